@@ -8,7 +8,8 @@ package NgxQueues::RedisServer;
 # everysec), password, port (1: a free one, else that one), tls (a hash of
 # NgxQueues::Tls->files: a TLS port, $redis->tls_port), config (a list of
 # further options: ['--maxmemory', '10mb']), port_only (no Unix socket),
-# replica_of (another one, with a port: this one is a replica of it).
+# replica_of (another one, with a port: this one is a replica of it), start
+# (0: do not start yet), file (a configuration file).
 #
 #     $redis->stop; $redis->cont;      SIGSTOP, SIGCONT
 #     $redis->written;                 waits until all of it is in the file
@@ -23,14 +24,17 @@ package NgxQueues::RedisServer;
 #     $redis->synced;                  waits until it has all of its primary
 #     $redis->calls('wait');           how often Redis was asked for that
 #     $redis->client;                  NgxQueues::Redis, connected
+#     $redis->command('GET', 'a');     one reply; dies on an error
+#     $redis->running;                 neither ended nor stopped
 #     $redis->cli('GET', 'a');         by redis-cli: its output
 #     $redis->check;                   problems found by NgxQueues::Check
 #     $redis->address;                 for queues_redis
+#     $redis->directives;              queues_redis, with TLS and password
 
 use strict;
 use warnings;
 
-use NgxQueues::Process qw/spawn gone free_port temp_dir slurp/;
+use NgxQueues::Process qw/spawn gone free_port temp_dir slurp spurt/;
 use NgxQueues::Wait;
 
 my $owner = $$;
@@ -45,7 +49,7 @@ sub new {
     $self->{port} = free_port() if ($self->{port} || 0) == 1;
     $self->{tls_port} = free_port() if $self->{tls};
 
-    $self->start;
+    $self->start if $self->{start} // 1;
     $self->synced if $self->{replica_of};
 
     return $self;
@@ -57,6 +61,17 @@ sub tls_port { $_[0]{tls_port} }
 sub dir { $_[0]{dir} }
 sub pid { $_[0]{pid} }
 sub log { slurp("$_[0]{dir}/redis.log") }
+sub client_port { $_[0]{tls_port} || $_[0]{port} }
+sub tcp_address { ($_[0]{host} // '127.0.0.1') . ':' . $_[0]->client_port }
+sub running { $_[0]{pid} && !$_[0]{stopped} && !gone($_[0]{pid}) }
+sub is_primary { $_[0]->command('ROLE')->[0] eq 'master' }
+
+sub offset {
+    my ($self) = @_;
+
+    return ($self->command(qw/INFO replication/)
+            =~ /^master_repl_offset:(\d+)/m)[0];
+}
 
 sub address {
     my ($self) = @_;
@@ -64,6 +79,22 @@ sub address {
     return "127.0.0.1:$self->{tls_port}" if $self->{tls_port};
     return "127.0.0.1:$self->{port}" if !$self->{socket};
     return "unix:$self->{socket}";
+}
+
+sub directives {
+    my ($self) = @_;
+
+    my $text = 'queues_redis ' . $self->address . ";\n";
+
+    $text .= "queues_redis_tls on;\nqueues_redis_trusted_certificate "
+             . "$self->{tls}{ca};\n" if $self->{tls};
+
+    if (defined $self->{password}) {
+        spurt("$self->{dir}/password", "$self->{password}\n", 0600);
+        $text .= "queues_redis_password_file $self->{dir}/password;\n";
+    }
+
+    return $text;
 }
 
 sub start {
@@ -99,8 +130,10 @@ sub start {
                        '--tls-auth-clients' => 'no';
     }
 
+    $self->{stopped} = 0;
     $self->{pid} = spawn({ out => "$dir/redis.out" },
-                         $ENV{REDIS_SERVER} || 'redis-server', @options,
+                         $ENV{REDIS_SERVER} || 'redis-server',
+                         $self->{file} // (), @options,
                          @{ $self->{config} || [] }, @more);
 
     # nginx' workers may run as another user
@@ -165,6 +198,25 @@ sub client {
     return $redis;
 }
 
+sub command {
+    my ($self, @command) = @_;
+
+    my $reply;
+
+    # A replica loads after a full synchronization, and Sentinel disconnects the
+    # clients of a node whose role it changes.
+
+    wait_for {
+        eval { $reply = $self->client->call(@command); 1 }
+            ? !(ref $reply && "$reply" =~ /^LOADING/) : gone($self->{pid})
+    };
+
+    die "@command: $@" if $@;
+    die "@command: $reply\n" if ref $reply eq 'NgxQueues::Redis::Error';
+
+    return $reply;
+}
+
 sub check {
     my ($self) = @_;
 
@@ -222,8 +274,8 @@ sub calls {
 
 sub signal { CORE::kill $_[1] => $_[0]{pid} if !gone($_[0]{pid}) }
 
-sub stop { $_[0]->signal('STOP') }
-sub cont { $_[0]->signal('CONT') }
+sub stop { $_[0]{stopped} = 1; $_[0]->signal('STOP') }
+sub cont { $_[0]{stopped} = 0; $_[0]->signal('CONT') }
 
 sub written {
     my ($self) = @_;

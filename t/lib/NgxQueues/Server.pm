@@ -11,7 +11,8 @@ package NgxQueues::Server;
 #
 #     workers          1
 #     redis            options for NgxQueues::RedisServer, or a running one
-#                      (the other server's, say), or 0 for none
+#                      (the other server's, say), or an
+#                      NgxQueues::RedisTopology, or 0 for none
 #     node_of          another server: this is one more node on its Redis, with
 #                      its secret and keys
 #     main, events, http, server, location
@@ -147,23 +148,12 @@ sub configure {
     if ($self->{queues} // 1) {
         $queues = "queues_secret_file $self->{secret_file};\n"
                   . "queues_api_keys $self->{keys_file};\n";
-        $queues .= 'queues_redis ' . $self->{redis}->address . ";\n"
-            if $self->{redis};
+        $queues .= $self->{redis}->directives if $self->{redis};
 
         # a machine that runs many tests may be slow to connect
 
         $queues .= "queues_redis_connect_timeout 10s;\n"
             if ($self->{http} // '') !~ /queues_redis_connect_timeout/;
-
-        if (ref $self->{redis} && $self->{redis}{tls}) {
-            $queues .= "queues_redis_tls on;\nqueues_redis_trusted_certificate "
-                       . "$self->{redis}{tls}{ca};\n";
-        }
-
-        if (ref $self->{redis} && defined $self->{redis}{password}) {
-            spurt("$dir/redis_password", "$self->{redis}{password}\n", 0600);
-            $queues .= "queues_redis_password_file $dir/redis_password;\n";
-        }
     }
 
     my $listen = "listen 127.0.0.1:$self->{port};\n";
