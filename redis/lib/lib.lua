@@ -57,11 +57,28 @@ function L.register(name, flags, fn)
                 return L.err('ARGUMENT', name .. ' needs the key of a project')
             end
 
+            -- A second key marks a durable call in a cluster.  WAIT covers only
+            -- what precedes the connection's last write, and a duplicate
+            -- writes nothing by itself.
+            if keys[2] then
+                call('SET', keys[1] .. ':mark', '1', 'PX', '1000')
+            end
+
             local reply = fn(keys[1], args)
 
             return L.damaged and L.with_damage(reply) or reply
         end
     }
+end
+
+
+-- Registers a function on a key outside all projects.  The module declares
+-- "ngxq:{KEY}", which is in the slot of KEY and never exists, so that Redis
+-- rejects the call while the slot migrates.
+function L.register_global(name, flags, fn)
+    L.register(name, flags, function(declared, args)
+        return fn(match(declared, '{(.+)}') or declared, args)
+    end)
 end
 
 

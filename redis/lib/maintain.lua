@@ -187,7 +187,7 @@ local NEAR = 500            -- ms: a moment that near has come
 -- Also where memory is full, as what is received then is due all the same: it is
 -- one entry for each project that has messages.
 -- Cost: O(n log).
-L.register('project_note', { 'allow-oom' }, function(key, args)
+L.register_global('project_note', { 'allow-oom' }, function(key, args)
     if #args == 0 or #args > 400 or #args % 2 > 0 then
         return L.wrong('project_note')
     end
@@ -240,7 +240,7 @@ end)
 -- were told, how many were: what is told once is in nobody's way, whether its
 -- moment changes then or not.
 -- Cost: O(limit + log).
-L.register('project_due', { 'no-writes' }, function(key, args)
+L.register_global('project_due', { 'no-writes' }, function(key, args)
     local ahead, limit = tonumber(args[1]), tonumber(args[2])
 
     if not (ahead and limit and args[3]) or limit < 1 then

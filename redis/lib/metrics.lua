@@ -241,7 +241,7 @@ do
     -- known.
     -- Also where memory is full, as it is one entry a project.
     -- Cost: O(n log projects).
-    L.register('known_note', { 'allow-oom' }, function(key, args)
+    L.register_global('known_note', { 'allow-oom' }, function(key, args)
         if #args == 0 or #args > NOTES then
             return L.wrong('known_note')
         end
@@ -266,7 +266,7 @@ do
     -- Keys: ngxq:known.  Arguments: cursor (empty at first), limit (up to 100).
     -- Reply: the next cursor (empty at the end), then roots.
     -- Cost: O(log projects + limit).
-    L.register('known_list', { 'no-writes' }, function(key, args)
+    L.register_global('known_list', { 'no-writes' }, function(key, args)
         local limit = tonumber(args[2])
 
         if not limit then
@@ -288,7 +288,7 @@ do
     -- those who use it note that anew every 5 minutes.
     -- Keys: ngxq:known.  Arguments: root.  Reply: 1 where it is forgotten, or 0.
     -- Cost: O(log projects).
-    L.register('known_forget', { 'allow-oom' }, function(key, args)
+    L.register_global('known_forget', { 'allow-oom' }, function(key, args)
         local root, now = args[1], L.now()
 
         if #args ~= 1 then

@@ -38,6 +38,8 @@ typedef enum {
     NGX_QUEUES_REDIS_NOPERM,
     NGX_QUEUES_REDIS_MASTERDOWN,
     NGX_QUEUES_REDIS_MOVED,
+    NGX_QUEUES_REDIS_ASK,
+    NGX_QUEUES_REDIS_CLUSTERDOWN,
     NGX_QUEUES_REDIS_TRYAGAIN,
     NGX_QUEUES_REDIS_SCRIPT,        /* the function itself failed */
     NGX_QUEUES_REDIS_OTHER
@@ -109,8 +111,8 @@ void ngx_queues_redis_reply_free(ngx_queues_redis_reply_t *reply);
 const char *ngx_queues_redis_result_text(ngx_queues_redis_result_e rc);
 
 
-/* 1 while the command link is ready. */
-ngx_uint_t ngx_queues_redis_ready(void);
+/* 1 while the key's shard takes calls; with NULL, while any shard does. */
+ngx_uint_t ngx_queues_redis_ready(ngx_str_t *key);
 
 
 /*

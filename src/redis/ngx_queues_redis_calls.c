@@ -573,7 +573,7 @@ ngx_queues_redis_calls_lost(ngx_queues_redis_link_t *l, ngx_queue_t *sent,
 
 
 ngx_uint_t
-ngx_queues_redis_ready(void)
+ngx_queues_redis_ready(ngx_str_t *key)
 {
     ngx_queues_redis_link_t  *l;
 

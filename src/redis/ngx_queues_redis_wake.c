@@ -521,7 +521,7 @@ ngx_queues_redis_wake_lost(ngx_queues_redis_link_t *l, ngx_queue_t *sent,
          * whole: then all look when it is back.
          */
 
-        if (!l->stopped && ngx_queues_redis_ready()) {
+        if (!l->stopped && ngx_queues_redis_ready(&watch->sn.str)) {
             wake->handler(&watch->sn.str, &none);
         }
     }

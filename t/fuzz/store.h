@@ -196,7 +196,7 @@ ngx_queues_redis_watch(ngx_str_t *key)
 
 
 ngx_uint_t
-ngx_queues_redis_ready(void)
+ngx_queues_redis_ready(ngx_str_t *key)
 {
     return 1;
 }

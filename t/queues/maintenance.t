@@ -189,7 +189,7 @@ cmp_ok($n->{send}{$q->{root}}, '>', 10, 'busy');
 cmp_ok($n->{maintain}{$q->{root}} // 0, '<=', $seconds + 2,
        'busy: about a call a second');
 cmp_ok($n->{maintain}{$q->{root}} // 0, '>=', 2, 'busy: not less');
-cmp_ok($n->{project_note}{'ngxq:projects'} // 0, '<=', 2 * $seconds + 2,
+cmp_ok($n->{project_note}{'ngxq:{ngxq:projects}'} // 0, '<=', 2 * $seconds + 2,
        'busy: noted as often');
 function($q->{root}, 'queue_purge', "q$q->{id}");
 $q = queue('a', dlq => $dead);
@@ -410,7 +410,7 @@ ok(wait_for(sub {
 }, 20), 'all of a large registry are looked after');
 is((grep { !/^ngxq:\{\w+\/\w+\}$/ } keys %{ $asked{maintain} }), 0,
    'and nothing else');
-cmp_ok($asked{project_due}{'ngxq:projects'}, '>=', 5, 'read in pages');
+cmp_ok($asked{project_due}{'ngxq:{ngxq:projects}'}, '>=', 5, 'read in pages');
 ok(wait_for(sub { registry() !~ /many/ }), 'and not again');
 like(registry(), qr/^junk ngxq:projects .*ngxq:\{\}/, 'what is no project stays');
 $redis->call('ZREM', 'ngxq:projects', @junk);

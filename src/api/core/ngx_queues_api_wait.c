@@ -457,7 +457,7 @@ ngx_queues_api_wait_end(ngx_queues_http_op_t *op)
 
     wait = api->data;
 
-    if (ngx_queues_store_ready() || ngx_exiting) {
+    if (ngx_queues_store_ready(&api->root) || ngx_exiting) {
         wait->calls->empty(api);
         return;
     }

@@ -261,7 +261,7 @@ ngx_queues_push_pause(void)
 static void
 ngx_queues_push_pause_handler(ngx_event_t *ev)
 {
-    if (!ngx_queues_store_ready()) {
+    if (!ngx_queues_store_ready(NULL)) {
         ngx_queues_push_pause();
         return;
     }

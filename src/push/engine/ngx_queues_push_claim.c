@@ -212,7 +212,7 @@ ngx_queues_push_job_claimed(ngx_queues_push_job_t *job,
     job->wanted = 1;
     job->eager = 0;
 
-    if (ngx_queues_store_ready()) {
+    if (ngx_queues_store_ready(&job->project->root)) {
         level = job->failures ? NGX_LOG_INFO : NGX_LOG_ERR;
 
         ngx_log_error(level, ngx_cycle->log, 0,

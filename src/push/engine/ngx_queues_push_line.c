@@ -98,7 +98,7 @@ ngx_queues_push_line_handler(ngx_event_t *ev)
         return;
     }
 
-    if (!ngx_queues_store_ready()) {
+    if (!ngx_queues_store_ready(NULL)) {
 
         /* the link comes back by itself, and nobody asks Redis meanwhile */
 
@@ -151,6 +151,15 @@ ngx_queues_push_line_serve(ngx_queues_push_line_e place)
         job = ngx_queue_data(q, ngx_queues_push_job_t, line);
 
         ngx_queues_push_job_leave(job);
+
+        if (!ngx_queues_store_ready(&job->project->root)) {
+
+            /* only its shard is unavailable: no backoff, and no slot taken */
+
+            job->failures = 0;
+            ngx_queues_push_job_pause(job);
+            continue;
+        }
 
         if (place == NGX_QUEUES_PUSH_BRISK && ngx_queues_push_job_hangs(job)) {
             ngx_queues_push_job_slow(job, 1);

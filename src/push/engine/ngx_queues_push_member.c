@@ -43,6 +43,8 @@ static uint64_t ngx_queues_push_member_mix(uint64_t project, uint64_t member);
 
 static ngx_queues_push_members_t  ngx_queues_push_members;
 
+static ngx_str_t  ngx_queues_push_root = ngx_string(NGX_QUEUES_STORE_PUSH_ROOT);
+
 
 ngx_int_t
 ngx_queues_push_member_init(void)
@@ -142,8 +144,6 @@ ngx_queues_push_member_call(void)
 {
     ngx_queues_push_members_t  *m;
 
-    static ngx_str_t  root = ngx_string(NGX_QUEUES_STORE_PUSH_ROOT);
-
     m = &ngx_queues_push_members;
 
     if (m->calling) {
@@ -153,7 +153,7 @@ ngx_queues_push_member_call(void)
 
     /* until hints come, the timer is what there is */
 
-    (void) ngx_queues_store_watch(&root);
+    (void) ngx_queues_store_watch(&ngx_queues_push_root);
 
     m->called = ngx_current_msec;
 
@@ -187,7 +187,9 @@ ngx_queues_push_member_done(void *data, ngx_queues_store_result_t *result)
 
     if (result->code != NGX_QUEUES_STORE_OK) {
 
-        if (m->failures++ == 0 && ngx_queues_store_ready()) {
+        if (m->failures++ == 0
+            && ngx_queues_store_ready(&ngx_queues_push_root))
+        {
             ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
                           "worker could not register for push delivery: %s",
                           result->reason);

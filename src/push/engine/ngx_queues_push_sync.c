@@ -20,7 +20,7 @@
 typedef struct {
     ngx_queue_t   line;
     ngx_uint_t    nready;        /* in the line */
-    ngx_uint_t    ncalls;
+    ngx_queue_t   calling;
     ngx_event_t   run;           /* posted */
     unsigned      left:1;        /* the worker has */
 } ngx_queues_push_syncs_t;
@@ -28,6 +28,7 @@ typedef struct {
 
 static void ngx_queues_push_sync_timer_handler(ngx_event_t *ev);
 static void ngx_queues_push_sync_run_handler(ngx_event_t *ev);
+static ngx_uint_t ngx_queues_push_sync_active(void);
 static void ngx_queues_push_sync_call(ngx_queues_push_project_t *p);
 static void ngx_queues_push_sync_done(void *data,
     ngx_queues_store_result_t *result);
@@ -55,6 +56,7 @@ ngx_queues_push_sync_init(void)
     ngx_memzero(t, sizeof(ngx_queues_push_syncs_t));
 
     ngx_queue_init(&t->line);
+    ngx_queue_init(&t->calling);
 
     ngx_queues_push_event(&t->run, ngx_queues_push_sync_run_handler);
 }
@@ -130,9 +132,11 @@ ngx_queues_push_sync_run_handler(ngx_event_t *ev)
 
     t = &ngx_queues_push_syncs;
 
-    while (t->nready && t->ncalls < NGX_QUEUES_PUSH_SYNCS) {
+    while (t->nready) {
 
-        if (!ngx_queues_store_ready()) {
+        if (!ngx_queues_store_ready(NULL)
+            || ngx_queues_push_sync_active() >= NGX_QUEUES_PUSH_SYNCS)
+        {
             ngx_queues_push_pause();
             return;
         }
@@ -144,10 +148,36 @@ ngx_queues_push_sync_run_handler(ngx_event_t *ev)
         p = ngx_queue_data(q, ngx_queues_push_project_t, line);
         p->ready = 0;
 
-        ngx_queues_push_sync_call(p);
+        if (ngx_queues_store_ready(&p->root)) {
+            ngx_queues_push_sync_call(p);
+
+        } else {
+            ngx_queues_push_timer(&p->timer, ngx_queues_push_backoff(1));
+        }
     }
 
     ngx_queues_push_sync_drained();
+}
+
+
+/* Calls that are stuck on an unavailable shard do not count to the limit. */
+
+static ngx_uint_t
+ngx_queues_push_sync_active(void)
+{
+    ngx_uint_t                  n;
+    ngx_queue_t                *q, *calling;
+    ngx_queues_push_project_t  *p;
+
+    calling = &ngx_queues_push_syncs.calling;
+    n = 0;
+
+    for (q = ngx_queue_head(calling); q != calling; q = ngx_queue_next(q)) {
+        p = ngx_queue_data(q, ngx_queues_push_project_t, line);
+        n += ngx_queues_store_ready(&p->root);
+    }
+
+    return n;
 }
 
 
@@ -190,7 +220,7 @@ ngx_queues_push_sync_call(ngx_queues_push_project_t *p)
     p->calling = 1;
     p->again = 0;
 
-    ngx_queues_push_syncs.ncalls++;
+    ngx_queue_insert_tail(&ngx_queues_push_syncs.calling, &p->line);
 }
 
 
@@ -200,7 +230,7 @@ ngx_queues_push_sync_done(void *data, ngx_queues_store_result_t *result)
     ngx_queues_push_project_t *p = data;
 
     p->calling = 0;
-    ngx_queues_push_syncs.ncalls--;
+    ngx_queue_remove(&p->line);
 
     /* the next one may start, and the last one is noticed */
 
@@ -244,7 +274,7 @@ ngx_queues_push_sync_failed(ngx_queues_push_project_t *p,
 
     p->failures++;
 
-    if (ngx_queues_store_ready()) {
+    if (ngx_queues_store_ready(&p->root)) {
 
         if (p->failures == 1) {
             ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
@@ -431,7 +461,7 @@ ngx_queues_push_sync_drained(void)
     t = &ngx_queues_push_syncs;
 
     if (ngx_queues_push_engine.draining && !t->left
-        && t->nready == 0 && t->ncalls == 0)
+        && t->nready == 0 && ngx_queue_empty(&t->calling))
     {
         t->left = 1;
         ngx_queues_push_member_leave();

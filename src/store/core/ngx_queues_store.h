@@ -393,8 +393,8 @@ void ngx_queues_store_undo(ngx_str_t *root, ngx_queues_store_place_t *place,
 void ngx_queues_store_undo_all(ngx_str_t *root,
     ngx_queues_store_result_t *result);
 
-/* 1 while a link to the store is up. */
-ngx_uint_t ngx_queues_store_ready(void);
+/* 1 while the project's shard takes calls; with NULL, while any shard does. */
+ngx_uint_t ngx_queues_store_ready(ngx_str_t *root);
 
 /*
  * Makes sure that hints of the project come to the handler that the worker's

@@ -346,9 +346,9 @@ ngx_queues_store_call_too_big(ngx_queues_store_call_t *call, ngx_str_t *word,
 
 
 ngx_uint_t
-ngx_queues_store_ready(void)
+ngx_queues_store_ready(ngx_str_t *root)
 {
-    return ngx_queues_redis_ready();
+    return ngx_queues_redis_ready(root);
 }
 
 

@@ -135,7 +135,7 @@ ngx_queues_store_batch_send_handler(ngx_event_t *ev)
         return;
     }
 
-    if (!ngx_queues_store_ready()) {
+    if (!ngx_queues_store_ready(&b->kind->key)) {
         ngx_queues_store_batch_failed(b, NULL);
         return;
     }
@@ -244,7 +244,7 @@ ngx_queues_store_batch_failed(ngx_queues_store_batch_t *b, const char *reason)
         ngx_queue_insert_head(&b->urgent, q);
     }
 
-    if (ngx_queues_store_ready()) {
+    if (ngx_queues_store_ready(&b->kind->key)) {
         b->failures++;
 
         ms = ngx_queues_store_maintain_pause(b->failures,

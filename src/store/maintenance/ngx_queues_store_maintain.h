@@ -13,10 +13,10 @@
 #include "ngx_queues_store_project.h"
 
 
-#define NGX_QUEUES_STORE_REGISTRY      "ngxq:projects"
+#define NGX_QUEUES_STORE_REGISTRY      "ngxq:{ngxq:projects}"
 
 /* of the projects that there are, for metrics */
-#define NGX_QUEUES_STORE_KNOWN         "ngxq:known"
+#define NGX_QUEUES_STORE_KNOWN         "ngxq:{ngxq:known}"
 
 /* ms for which a lease outlasts the moment of its holder, as in maintain */
 #define NGX_QUEUES_STORE_GRACE         2000

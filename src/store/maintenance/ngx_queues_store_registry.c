@@ -48,6 +48,9 @@ static void ngx_queues_store_registry_failed(const char *reason);
 
 static ngx_queues_store_registry_t  ngx_queues_store_registry;
 
+static ngx_str_t  ngx_queues_store_registry_key =
+    ngx_string(NGX_QUEUES_STORE_REGISTRY);
+
 
 void
 ngx_queues_store_registry_init(ngx_uint_t repeat)
@@ -89,15 +92,13 @@ ngx_queues_store_registry_handler(ngx_event_t *ev)
     ngx_str_t                     args[3];
     ngx_queues_store_registry_t  *reg;
 
-    static ngx_str_t  registry = ngx_string(NGX_QUEUES_STORE_REGISTRY);
-
     reg = &ngx_queues_store_registry;
 
     if (ngx_exiting) {
         return;
     }
 
-    if (!ngx_queues_store_ready()
+    if (!ngx_queues_store_ready(&ngx_queues_store_registry_key)
         || ngx_queues_store_projects_ready() > NGX_QUEUES_STORE_PAGE_BUSY)
     {
         ngx_add_timer(ev, NGX_QUEUES_STORE_PAGE_WAIT
@@ -109,8 +110,8 @@ ngx_queues_store_registry_handler(ngx_event_t *ev)
     ngx_str_set(&args[1], NGX_QUEUES_STORE_PAGE);
     args[2] = reg->cursor;
 
-    rc = ngx_queues_redis_call("project_due", &registry, args, 3,
-                               ngx_queues_store_registry_done, reg);
+    rc = ngx_queues_redis_call("project_due", &ngx_queues_store_registry_key,
+                               args, 3, ngx_queues_store_registry_done, reg);
 
     if (rc != NGX_OK) {
         ngx_queues_store_registry_failed("no memory");
@@ -240,7 +241,7 @@ ngx_queues_store_registry_failed(const char *reason)
 
     reg->cursor.len = 0;
 
-    if (!ngx_queues_store_ready()) {
+    if (!ngx_queues_store_ready(&ngx_queues_store_registry_key)) {
 
         /* the link comes back by itself */
 

@@ -152,7 +152,7 @@ ngx_queues_store_work_run_handler(ngx_event_t *ev)
         return;
     }
 
-    if (!ngx_queues_store_ready()) {
+    if (!ngx_queues_store_ready(NULL)) {
 
         /* the link comes back by itself, and nobody asks Redis meanwhile */
 
@@ -361,7 +361,7 @@ ngx_queues_store_work_failed(const char *reason)
 
     work = &ngx_queues_store_work;
 
-    if (!ngx_queues_store_ready() || work->pause.timer_set) {
+    if (!ngx_queues_store_ready(NULL) || work->pause.timer_set) {
 
         /* a link that is down is waited for without a call */
 

@@ -19,7 +19,7 @@ use NgxQueues::CheckPush;
 # the name is empty.
 sub check {
     my ($redis, $library) = @_;
-    my %roots;
+    my (%roots, @declared);
 
     $library //= _library($redis);
 
@@ -29,6 +29,11 @@ sub check {
                  _scan($redis, 'ngxq:*'))
     {
         my ($root) = $key =~ /^(ngxq:\{[^}]*\})/;
+
+        # a slot migration stops calls only if their declared key is missing
+
+        push @declared, "$key: a declared key exists" if $key eq ($root // '');
+        next if $key =~ /\}:mark\z/;
         push @{ $roots{$root // $key} }, $key;
     }
 
@@ -37,7 +42,8 @@ sub check {
     my $push = 'ngxq:{push}';
     my $members = delete $roots{$push};
 
-    return ($members ? NgxQueues::CheckPush::members($redis, $push, $members)
+    return (@declared,
+            $members ? NgxQueues::CheckPush::members($redis, $push, $members)
                      : (),
             map { _project($redis, $library, $_, $roots{$_}) }
             sort keys %roots);
