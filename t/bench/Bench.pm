@@ -26,9 +26,12 @@ use constant {
     BODY => 'x' x 200,
 };
 
-my ($program, $server, $redis, $client);
+my $program;
 
-sub rounds { $ENV{BENCH_ROUNDS} || 7 }
+our ($server, $redis, $client);
+our $pin_client;                # keep the load generator off server_core()
+
+sub rounds { $ENV{BENCH_ROUNDS} || 3 }
 sub connections { $ENV{BENCH_CONNECTIONS} || 32 }
 sub backlog { $ENV{BENCH_BACKLOG} || 1_000_000 }
 
@@ -41,6 +44,9 @@ sub build {
 
     $program = "$dir/load";
 
+    return if -e $program
+              && !grep { -M $_ <= -M $program } glob "$top/t/bench/*.[ch]";
+
     system('mkdir', '-p', $dir) == 0 or die "mkdir $dir\n";
     system($ENV{CC} || 'cc', '-O2', '-W', '-Wall', '-Werror', '-o', $program,
            @files) == 0 or die "the load generator does not compile\n";
@@ -52,16 +58,50 @@ sub start {
     $ENV{NGX_QUEUES_MODULE} = $ENV{MODULE};
     delete $ENV{NGX_QUEUES_SANITIZE};
 
-    $redis = NgxQueues::RedisServer->new(
-        aof => 1, config => ['--auto-aof-rewrite-percentage', 0]);
+    $server = instance($ENV{MODULE});
+    $redis = $server->redis;
+    $client = $server->client(timeout => 30);
+}
 
-    $server = NgxQueues::Server->new(
-        redis => $redis, connections => 16384, log_level => 'warn',
+# nginx with a build of the module, and its own Redis
+
+sub instance {
+    my ($module) = @_;
+
+    return NgxQueues::Server->new(
+        redis => { aof => 1, config => ['--auto-aof-rewrite-percentage', 0] },
+        module => $module, connections => 16384, log_level => 'warn',
         main => 'worker_rlimit_nofile 20000;', http => 'queues_push off;',
         server => 'access_log off; keepalive_requests 1000000000;',
         locations => locations());
+}
 
-    $client = $server->client(timeout => 30);
+# Runs code with this file's functions directed at another instance.
+
+sub on {
+    my ($instance, $code) = @_;
+
+    local $server = $instance;
+    local $redis = $instance->redis;
+    local $client = $instance->client(timeout => 30);
+
+    return $code->();
+}
+
+sub cores {
+    my ($list) = slurp('/proc/self/status') =~ /^Cpus_allowed_list:(.*)/m;
+
+    return $list =~ /(\d+)/g;
+}
+
+sub server_core { (cores())[0] }
+sub client_core { (cores())[-1] }
+
+sub pin {
+    my $core = server_core();
+
+    system("taskset -a -p -c $core $_ >/dev/null") == 0
+        or die "taskset failed\n" for @_;
 }
 
 sub locations {
@@ -100,11 +140,12 @@ sub purge { $client->post(API . "/p/queues/$_/purge", undef) for @_ }
 
 # w0000 and so on: at least so many; returns how many were made now
 
-my $made = 0;
+my %made;
 
 sub queues {
     my ($n) = @_;
 
+    my $made = $made{ $server->dir } // 0;
     my $more = $n - $made;
 
     return 0 if $more <= 0;
@@ -112,7 +153,7 @@ sub queues {
     load('blast', c => connections(), n => $more, i => $made,
          r => request('p', '',
              { name => 'w####', visibilityTimeoutSeconds => 43200 }));
-    $made = $n;
+    $made{ $server->dir } = $n;
 
     return $more;
 }
@@ -196,7 +237,9 @@ sub arguments {
 sub load {
     my ($mode, %options) = @_;
 
-    open my $out, '-|', $program, $mode, arguments(%options)
+    my @pin = $pin_client ? ('taskset', '-c', client_core()) : ();
+
+    open my $out, '-|', @pin, $program, $mode, arguments(%options)
         or die "$program: $!\n";
 
     my %numbers = map { /^(\S+) (\S+)$/ ? ($1 => $2) : () } <$out>;

@@ -12,6 +12,7 @@ use Figures;
 use constant {
     FEW => 10,                  # groups
     MANY => 100_000,
+    DEEP => 25_000,             # groups of 11 messages
     TENS => 2000,               # of a round
 };
 
@@ -92,8 +93,8 @@ sub groups {
     my $n = 3 * rounds;
     my (@few, @many, @ratios);
 
-    fill_groups($few, MANY * 11 / 10, FEW, 10);
-    fill_groups($many, MANY * 11 / 10, MANY, 11);
+    fill_groups($few, DEEP * 11 / 10, FEW, 10);
+    fill_groups($many, DEEP * 11 / 10, DEEP, 11);
 
     for (1 .. $n) {
         push @few, cycle($few, 500, c => 8);
@@ -103,7 +104,7 @@ sub groups {
 
     row('Receive + ack 10 from one of ' . FEW . ' groups',
         numbers(1, '', @few));
-    row('Receive + ack 10 from one of ' . MANY . ' groups',
+    row('Receive + ack 10 from one of ' . DEEP . ' groups',
         numbers(1, '', @many),
         values => [share(median(@ratios), 'row above', 1.1)]);
 

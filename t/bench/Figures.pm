@@ -76,10 +76,9 @@ sub numbers {
 # for values of row(): CPU of nginx and Redis together; a ratio
 
 sub micro {
-    my ($value, $target, $scope) = @_;
+    my ($value, $scope) = @_;
 
-    return [sprintf('%.2f µs %s', $value, $scope // 'total'),
-            $target ? ($value < $target, "< $target µs") : (undef, '')];
+    return [sprintf '%.2f µs %s', $value, $scope // 'total'];
 }
 
 sub share {

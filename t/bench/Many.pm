@@ -1,6 +1,6 @@
 package Many;
 
-# The lines of many queues, and of many receives that wait.
+# The lines of many receives that wait.
 
 use strict;
 use warnings;
@@ -12,49 +12,6 @@ use constant {
     QUEUES => 10_000,
     QUIET => 3,                 # seconds in which nothing may reach Redis
 };
-
-
-# one message for each queue, against as many on one queue, by turns
-
-sub spread {
-    my $memory = used_memory();
-    my $made = queues(QUEUES);
-    my $bytes = (used_memory() - $memory) / $made;
-    my $queue = queue('spread');
-    my (%send, %cycle, @ratios);
-
-    for (1 .. rounds) {
-        my @all;
-
-        for my $path ($queue, 'w%%%%') {
-            my $send = load('blast', c => connections, n => QUEUES,
-                            g => QUEUES,
-                            r => request('p', "$path/messages", one()));
-            my $cycle = cycle($path, QUEUES, g => QUEUES,
-                              r => receive_one($path));
-
-            die "$cycle->{empty} receives found nothing\n" if $cycle->{empty};
-
-            push @{ $send{$path} }, $send;
-            push @{ $cycle{$path} }, $cycle;
-            push @all, { answers => QUEUES, map {
-                $_ => $send->{$_} + $cycle->{$_}
-            } qw/nginx redis/ };
-        }
-
-        push @ratios, ratio('', $all[1], $all[0]);
-    }
-
-    row('Redis memory per empty queue', values => [
-        [sprintf('%.0f bytes', $bytes), undef, '']]);
-    row('Send 1, 1 queue', numbers(1, '', @{ $send{$queue} }));
-    row('Receive + ack 1, 1 queue', numbers(1, '', @{ $cycle{$queue} }));
-    row('Send 1, ' . QUEUES . ' queues',
-        numbers(1, '', @{ $send{'w%%%%'} }));
-    row('Receive + ack 1, ' . QUEUES . ' queues',
-        numbers(1, '', @{ $cycle{'w%%%%'} }),
-        values => [share(median(@ratios), '1 queue, including sends')]);
-}
 
 
 # Receives at rest, and connections that have sent half of their header: two

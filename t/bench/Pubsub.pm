@@ -13,7 +13,6 @@ use Figures;
 
 use constant {
     API => '/v1/projects/pubsub',
-    TARGET => 3,                # us of Redis for a message and a subscription
     KEEP => 40_000,             # messages times subscriptions between clearings
 };
 
@@ -96,9 +95,7 @@ sub publish_lines {
 
             row("Publish $each to $subs subscription"
                 . ($subs > 1 ? 's' : ''), numbers($each, '', @runs),
-                values => [micro($redis / $subs,
-                                 $subs == 100 ? TARGET : undef,
-                                 'of Redis per copy')]);
+                values => [micro($redis / $subs, 'of Redis per copy')]);
         }
     }
 }

@@ -198,12 +198,13 @@ sub tens {
         }
 
         my $ratio = median(@ratios);
+        my $target = $c == 32 ? 0.6 : 0.5;
 
         row("Baseline: `proxy_pass`, concurrency $c",
             numbers(1, '', @proxy));
         row("Deliver 10, concurrency $c", numbers(1, '', @push),
-            values => [[sprintf('%.2fx baseline rate', $ratio), $ratio >= 0.5,
-                        '>= 0.5']]);
+            values => [[sprintf('%.2fx baseline rate', $ratio),
+                        $ratio >= $target, ">= $target"]]);
     }
 
     call(DELETE => "/$id", undef, 204);

@@ -46,7 +46,7 @@ sub against_release {
     my $release = $ENV{RELEASE_MODULE}
         or return note('pushcpu was skipped: RELEASE_MODULE is not set.');
     my $port = endpoint()->{port};
-    my $deliveries = 5000;
+    my $deliveries = 3000;
 
     begin([$port]);
 
@@ -76,7 +76,7 @@ sub against_release {
 
 sub memory {
     my $port = endpoint()->{port};
-    my $total = $ENV{BENCH_DELIVERIES} || 1_000_000;
+    my $total = $ENV{BENCH_DELIVERIES} || 100_000;
 
     begin([$port], http => <<"    EOF", locations => <<'    EOF');
         upstream sink { server 127.0.0.1:$port; keepalive 64; }

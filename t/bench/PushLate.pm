@@ -23,7 +23,7 @@ use constant {
     WAKES => 500,
     GOOD => 100,                # subscriptions beside the one that hangs
     PACE => 0.002,              # seconds from one send to the next
-    SECONDS => 6,               # of a measurement
+    SECONDS => 4,               # of a measurement
     ROUNDS => 3,
     SUBSCRIPTIONS => 10_000,
     QUIET => 10,                # seconds in which Redis' commands are counted

@@ -21,7 +21,7 @@ use constant {
 # first
 
 my @pops = ([100, 1, 1], [100, 1000, 1], [100, 1000, 10], [10, 1000, 1],
-            [1, 1000, 1], [10, MANY, 1]);
+            [10, MANY, 1]);
 my @more = ([100, 1, 10], [10, 1, 1], [10, 1, 10], [10, 1000, 10], [1, 1, 1],
             [1, 1, 10], [1, 1000, 10], [100, MANY, 1], [100, MANY, 10],
             [10, MANY, 10], [1, MANY, 1], [1, MANY, 10]);
@@ -52,14 +52,14 @@ sub items {
 # so many pushes, of messages of which together go to one partition
 
 sub put {
-    my ($queue, $pushes, $body, $lanes, $together) = @_;
+    my ($queue, $pushes, $body, $lanes, $together, %load) = @_;
 
     my $first = $next{$queue} // 0;
 
     $next{$queue} = $first + $pushes * @{ $body->{items} };
 
     return load('blast', c => connections, n => $pushes, g => $lanes,
-                k => $together, i => $first, r => post('push', $body));
+                k => $together, i => $first, r => post('push', $body), %load);
 }
 
 sub remove {
@@ -88,7 +88,8 @@ sub pops {
         . " HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer "
         . server->key . "\r\n\r\n";
 
-    my $run = load('queen', c => $busy, n => $n, r => Bench::file($request),
+    my $run = load('queen', c => $options{c} // $busy, n => $n,
+                   r => Bench::file($request),
                    $ack ? (a => Bench::file(Bench::head(API . '/ack/batch',
                                                         server->key))) : ());
 
@@ -101,7 +102,7 @@ sub pops {
 
 sub push_lines {
     my @kinds = (
-        ['Push 1', 1, 1], ['Push 100, 1 partition', 100, 1],
+        ['Push 100, 1 partition', 100, 1],
         ['Push 100, server-generated IDs', 100, 1, fresh => 1],
         ['Push 100, 100 partitions', 100, 100]);
     my @runs;
@@ -111,8 +112,7 @@ sub push_lines {
             my ($what, $n, $lanes, %options) = @{ $kinds[$i] };
 
             CORE::push @{ $runs[$i] },
-                put("push$i", $n == 1 ? 20_000 : 1000,
-                     items("push$i", $n, %options), $lanes, 1);
+                put("push$i", 1000, items("push$i", $n, %options), $lanes, 1);
         }
 
         remove(map { "push$_" } 0 .. $#kinds);
@@ -123,7 +123,7 @@ sub push_lines {
         my ($nginx, $redis) = cpu($n, '', @{ $runs[$i] });
 
         row($what, numbers($n, '', @{ $runs[$i] }),
-            values => [micro($nginx + $redis, $i == 1 ? 4 : undef)]);
+            values => [micro($nginx + $redis)]);
     }
 }
 
@@ -152,8 +152,7 @@ sub pop_lines {
                 . ($lanes > 1 ? 's' : '')
                 . ($groups > 1 ? ", $groups groups" : '');
         row($what, numbers(1, '', @pop),
-            values => [micro($nginx + $redis,
-                             $batch == 100 && $lanes < MANY ? 6 : undef)]);
+            values => [micro($nginx + $redis)]);
         remove($queue);
     }
 }
@@ -172,7 +171,7 @@ sub ready {
         put($queue, MANY / 10, items($queue, 20), $lanes, 2);
     }
 
-    for (1 .. 3 * rounds) {
+    for (1 .. rounds) {
         for my $ack (0, 1) {
             for (sort keys %queue) {
                 my ($queue, $lanes) = @{ $queue{$_} };

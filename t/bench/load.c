@@ -10,6 +10,9 @@
  *     cycle    the same with two requests: r receives, a acknowledges; until n
  *              receives, or for s seconds
  *     drain    n receives, and when all are in, the acknowledgements
+ *     produce  n sends of b messages, optionally at a fixed rate per second;
+ *              HTTP, or p=nats or p=beanstalk
+ *     consume  the same for receives, each followed by its ack
  *     queen    n pops of the Queen API, r, and an acknowledgement of what each
  *              got, with the head a, unless there is none
  *     pubsub   n pulls of the Pub/Sub API, r, and an acknowledgement of what
@@ -51,7 +54,8 @@ static void load_read(load_request_t *request, const char *name);
 
 
 load_options_t  load_options = {
-    .connections = 32, .groups = 1, .together = 1
+    .connections = 32, .groups = 1, .together = 1, .batch = 1,
+    .protocol = &load_http
 };
 
 
@@ -59,6 +63,8 @@ static load_mode_t  load_modes[] = {
     { "blast", load_blast },
     { "cycle", load_cycle },
     { "drain", load_drain },
+    { "produce", load_produce },
+    { "consume", load_consume },
     { "queen", load_queen },
     { "pubsub", load_pubsub },
     { "park", load_park },
@@ -130,6 +136,18 @@ load_option(char *arg)
 
     } else if (strcmp(arg, "n") == 0) {
         o->requests = strtoull(value, NULL, 10);
+
+    } else if (strcmp(arg, "b") == 0) {
+        o->batch = strtoul(value, NULL, 10);
+
+    } else if (strcmp(arg, "rate") == 0) {
+        o->rate = strtoull(value, NULL, 10);
+
+    } else if (strcmp(arg, "p") == 0 && strcmp(value, "nats") == 0) {
+        o->protocol = &load_nats;
+
+    } else if (strcmp(arg, "p") == 0 && strcmp(value, "beanstalk") == 0) {
+        o->protocol = &load_beanstalk;
 
     } else if (strcmp(arg, "w") == 0) {
         o->warm = strtod(value, NULL);

@@ -25,6 +25,7 @@ struct load_conn_s {
     unsigned         index;
     unsigned         busy;       /* a request is under way */
     unsigned         acking;
+    uint64_t         started;    /* ns */
 
     load_answer_pt   answer;
 
@@ -35,6 +36,14 @@ struct load_conn_s {
     char            *buf;
     size_t           have;
 };
+
+
+typedef struct {
+    void        (*greet)(load_conn_t *c);     /* optional */
+    int         (*parse)(load_conn_t *c);     /* 1: the response is complete */
+    void        (*ack)(load_conn_t *c);
+    unsigned    (*acked)(load_conn_t *c);     /* NULL if parse checks acks */
+} load_protocol_t;
 
 
 /* a place for a number: load_request.c */
@@ -69,6 +78,8 @@ typedef struct {
     double         warm;
     double         delay;
     uint64_t       requests;
+    uint64_t       rate;         /* per second; 0: unlimited */
+    unsigned       batch;
 
     uint64_t       first;        /* of running numbers */
     uint64_t       groups;
@@ -76,15 +87,19 @@ typedef struct {
 
     load_request_t   request;
     load_request_t   second;     /* head of an acknowledgement, or a send */
+
+    const load_protocol_t  *protocol;
 } load_options_t;
 
 
 extern load_options_t  load_options;
 
+extern const load_protocol_t  load_http, load_nats, load_beanstalk;
+
 
 /* load.c */
 
-void load_fail(const char *text);
+void load_fail(const char *text) __attribute__((noreturn));
 uint64_t load_now(void);         /* ns */
 
 /* load_cpu.c */
@@ -100,6 +115,7 @@ void load_cpu_settle(void);
 void load_conn_init(void);
 load_conn_t *load_conn_open(load_answer_pt answer, unsigned index);
 void load_conn_send(load_conn_t *c, const char *data, size_t len);
+int load_conn_parse(load_conn_t *c);
 unsigned load_conn_poll(int ms);
 unsigned load_conn_busy(void);
 void load_conn_finish(void);
@@ -115,6 +131,11 @@ void load_request_body(load_conn_t *c, load_request_t *head, const char *body,
 /* load_blast.c */
 
 void load_blast(void);
+
+/* load_broker.c */
+
+void load_produce(void);
+void load_consume(void);
 
 /* load_cycle.c */
 
@@ -134,6 +155,7 @@ void load_pubsub(void);
 void load_park(void);
 void load_wake(void);
 void load_late(void);
+void load_wait_print(uint64_t *took, unsigned n);
 
 
 #endif /* _LOAD_H_INCLUDED_ */

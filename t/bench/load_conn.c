@@ -24,7 +24,6 @@
 
 
 static void load_conn_read(load_conn_t *c);
-static int load_conn_parse(load_conn_t *c);
 
 
 static int       load_epoll;
@@ -168,21 +167,21 @@ load_conn_read(load_conn_t *c)
     c->have += n;
     c->buf[c->have] = '\0';
 
-    if (!load_conn_parse(c)) {
+    if (!load_options.protocol->parse(c)) {
         return;
     }
 
-    c->have = 0;
     c->busy = 0;
     load_nbusy--;
 
     c->answer(c);
+    c->have = 0;
 }
 
 
 /* 1 where the answer is whole.  nginx writes "Content-Length" so. */
 
-static int
+int
 load_conn_parse(load_conn_t *c)
 {
     char    *end, *length;

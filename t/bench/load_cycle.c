@@ -27,7 +27,12 @@ static void load_drain_acked(load_conn_t *c);
 static load_conn_t **load_open(load_answer_pt answer);
 static unsigned load_handles(load_conn_t *c, char *out, size_t *len);
 static unsigned load_ok(load_conn_t *c);
+static void load_http_ack(load_conn_t *c);
 
+
+const load_protocol_t  load_http = {
+    NULL, load_conn_parse, load_http_ack, load_ok
+};
 
 static const char  load_handle_name[] = "\"receiptHandle\":\"";
 
@@ -290,6 +295,20 @@ load_open(load_answer_pt answer)
     }
 
     return conns;
+}
+
+
+static void
+load_http_ack(load_conn_t *c)
+{
+    char    body[LOAD_BATCH * LOAD_HANDLE];
+    size_t  len;
+
+    if (load_handles(c, body, &len) == 0) {
+        load_fail("a receive returned no messages");
+    }
+
+    load_request_body(c, &load_options.second, body, len);
 }
 
 

@@ -20,7 +20,6 @@ static void load_wake_sent(load_conn_t *c);
 static load_conn_t **load_wake_wait(void);
 static uint64_t load_wake_one(load_conn_t *waiter, load_conn_t *sender);
 static void load_late_answer(load_conn_t *c);
-static void load_wait_print(uint64_t *took, unsigned n);
 static void load_shuffle(unsigned *order, unsigned n);
 static int load_compare(const void *one, const void *two);
 
@@ -113,7 +112,7 @@ load_wake(void)
 }
 
 
-static void
+void
 load_wait_print(uint64_t *took, unsigned n)
 {
     qsort(took, n, sizeof(uint64_t), load_compare);

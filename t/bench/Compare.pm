@@ -1,0 +1,282 @@
+package Compare;
+
+# Side-by-side workloads: against other brokers, against a standard queue and
+# against the released module. Servers share one core, the client has another.
+
+use strict;
+use warnings;
+
+use Bench;
+use Brokers;
+use Chart;
+use Figures;
+use Queen;
+
+my $MESSAGES = $ENV{BENCH_MESSAGES} || 20_000;
+my $GROUPS = 1000;
+my $QUEUES = 5000;
+
+my @MODES = qw/produce consume/;
+my %LABEL = (produce => 'Send', consume => 'Receive + ack');
+
+my $queues = 0;
+
+sub current { Brokers::build_of('MODULE') }
+sub release { Brokers::build_of('RELEASE_MODULE') }
+
+sub new_queue {
+    my ($instance, %settings) = @_;
+
+    return Bench::on($instance, sub { queue('q' . ++$queues, %settings) });
+}
+
+sub standard {
+    my ($name, $instance) = @_;
+
+    return Brokers::ngx_queues($name, $instance, new_queue($instance));
+}
+
+sub fifo {
+    my ($name, $instance) = @_;
+
+    return Brokers::ngx_queues(
+        $name, $instance, new_queue($instance, kind => 'fifo'),
+        spread => $GROUPS,
+        message => { groupId => 'g-%%%%', deduplicationId => 'd-########' });
+}
+
+sub queen {
+    my ($name, $instance, $partitions) = @_;
+
+    my $queue = 'q' . ++$queues;
+
+    $partitions //= $GROUPS;
+
+    return {
+        name => $name,
+        label => { produce => 'Queen push', consume => 'Queen pop + ack' },
+        produce => sub {
+            my (undef, %load) = @_;
+
+            Bench::on($instance, sub {
+                Queen::put($queue, $load{n}, Queen::items($queue, 1),
+                           $partitions, 1, c => $load{c});
+            });
+        },
+        consume => sub {
+            my (undef, %load) = @_;
+
+            Bench::on($instance, sub {
+                Queen::pops($queue, $load{n}, 1, $partitions, 1, c => $load{c});
+            });
+        },
+    };
+}
+
+sub all_brokers {
+    return (Brokers::nats(), Brokers::beanstalkd(),
+            standard('ngx_queues', current()));
+}
+
+sub label { ($_[0]{label} || \%LABEL)->{ $_[1] } }
+
+# Each broker in turn is filled and drained, after one warm-up round. Returns
+# { mode => [the runs of each broker] }.
+
+sub alternate {
+    my ($brokers, %options) = @_;
+
+    my $batch = $options{batch} // 1;
+    my $requests = int(($options{messages} // $MESSAGES) / $batch);
+    my %runs;
+
+    local $Bench::pin_client = 1;
+
+    for my $round (0 .. $options{rounds} // rounds) {
+        my @order = 0 .. $#$brokers;
+
+        for my $index ($round % 2 ? @order : reverse @order) {
+            for my $mode (@{ $options{modes} || \@MODES }) {
+                my $run = $brokers->[$index]{$mode}->(
+                    $batch, c => $options{connections} // connections,
+                    n => $round ? $requests
+                                : $options{warm_up} // int($requests / 4),
+                    rate => $options{rates}{$mode}[$index] // 0);
+
+                push @{ $runs{$mode}[$index] }, $run if $round;
+            }
+        }
+    }
+
+    return \%runs;
+}
+
+# Server CPU per message, in microseconds.
+
+sub cost {
+    my ($run) = @_;
+
+    return 1e6 * ($run->{peer} // $run->{nginx} + $run->{redis})
+           / $run->{answers};
+}
+
+sub median_of {
+    my ($field, $runs) = @_;
+
+    return median(map { $_->{$field} } @$runs);
+}
+
+sub paired_ratio {
+    my ($figure, $runs, $base) = @_;
+
+    return median(map { $figure->($runs->[$_]) / $figure->($base->[$_]) }
+                      0 .. $#$runs);
+}
+
+# Compares the last broker with the others. Targets refer to the first.
+
+sub cpu_rows {
+    my ($brokers, $targets, %options) = @_;
+
+    my $runs = alternate($brokers, %options);
+
+    for my $mode (grep { $runs->{$_} } @MODES) {
+        my $title = label($brokers->[0], $mode) . ' ' . ($options{batch} // 1);
+
+        for my $index (0 .. $#$brokers) {
+            my $own = $runs->{$mode}[$index];
+            my $name = $brokers->[$index]{name};
+            my $cost = median(map { cost($_) } @$own);
+            my @ratios = map {
+                share(paired_ratio(\&cost, $own, $runs->{$mode}[$_]),
+                      $brokers->[$_]{name}, $_ ? undef : $targets->{$mode})
+            } $index == $#$brokers ? 0 .. $index - 1 : ();
+
+            row("$title, $name", numbers(1, '', @$own),
+                $own->[0]{peer} ? (cpu => undef) : (),
+                values => [micro($cost), @ratios]);
+            Chart::bar($title, $name, $cost) if $options{chart};
+        }
+    }
+}
+
+sub peers_unbatched {
+    cpu_rows([all_brokers()], { produce => 1.2, consume => 0.8 }, chart => 1);
+    note('Other brokers: ' . join(', ', Brokers::versions()) . '.');
+}
+
+sub peers_batched {
+    cpu_rows([all_brokers()], { consume => 0.7 }, chart => 1, batch => 10,
+             messages => 2 * $MESSAGES);
+}
+
+sub fifo_unbatched {
+    cpu_rows([standard('standard queue', current()),
+              fifo("FIFO with $GROUPS groups", current())],
+             { produce => 2, consume => 2 });
+}
+
+sub spread {
+    Bench::on(current(), sub {
+        my $before = used_memory();
+
+        queues($QUEUES);
+        row('Redis memory per empty queue', values => [
+            [sprintf '%.0f bytes', (used_memory() - $before) / $QUEUES]]);
+    });
+
+    cpu_rows([standard('1 queue', current()),
+              Brokers::ngx_queues("$QUEUES queues", current(), 'w%%%%',
+                                  spread => $QUEUES)],
+             { produce => 1.6 }, warm_up => $QUEUES);
+}
+
+sub queen_unbatched {
+    cpu_rows([queen('release', release()), queen('this build', current())],
+             { produce => 0.5, consume => 0.5 }, messages => $MESSAGES / 2,
+             warm_up => $GROUPS);
+    cpu_rows([queen('release (1 partition)', release(), 1),
+              queen('this build (1 partition)', current(), 1)],
+             { produce => 0.5 }, messages => $MESSAGES / 2,
+             modes => ['produce']);
+}
+
+sub half_load {
+    my @brokers = all_brokers();
+    my $full = alternate(\@brokers, rounds => 1, messages => $MESSAGES / 2);
+    my %rates = map {
+        $_ => [map { int($_->[0]{rate} / 2) } @{ $full->{$_} }]
+    } @MODES;
+    my $runs = alternate(\@brokers, rates => \%rates, warm_up => 100,
+                         messages => $MESSAGES / 2);
+
+    for my $mode (@MODES) {
+        for my $index (0 .. $#brokers) {
+            my $own = $runs->{$mode}[$index];
+
+            row("$LABEL{$mode} 1, $brokers[$index]{name}",
+                rate => median_of('rate', $own), values => [
+                map { [sprintf '%s %.3f ms', $_, median_of($_, $own)] }
+                    qw/p50 p99/]);
+        }
+    }
+}
+
+# Many short rounds, because the target is within the noise of a long one.
+
+sub one_connection {
+    my $latency = sub { 1e6 / $_[0]{rate} };
+
+    for my $kind (['', \&standard], [', FIFO', \&fifo], ['', \&queen]) {
+        my ($suffix, $create) = @$kind;
+        my @builds = map { $create->('', $_) } release(), current();
+        my $runs = alternate(\@builds, connections => 1, rounds => 5 * rounds,
+                             messages => $MESSAGES / 50, warm_up => $GROUPS);
+
+        for my $mode (@MODES) {
+            my ($old, $new) = @{ $runs->{$mode} };
+            my $ratio = paired_ratio($latency, $new, $old);
+
+            row(label($builds[0], $mode) . " 1$suffix, one connection",
+                values => [
+                    [sprintf 'mean latency %.0f µs',
+                             median(map { $latency->($_) } @$new)],
+                    [sprintf('%.2fx release', $ratio), $ratio <= 1.05,
+                     '<= 1.05']]);
+        }
+    }
+}
+
+sub stored {
+    for my $kind (['standard', \&standard], ['FIFO', \&fifo],
+                  ['Queen', \&queen])
+    {
+        my ($name, $create) = @$kind;
+        my ($old, $new) = map { stored_bytes($create, $_) }
+                              release(), current();
+        my $ratio = sprintf '%.2f', $new / $old;
+
+        row("Key memory per $name message, unbatched", values => [
+            [sprintf '%.0f bytes', $new],
+            ["${ratio}x release", $ratio <= 1, '<= 1']]);
+    }
+}
+
+# Sums the new keys, because used_memory includes buffers and Lua garbage.
+
+sub stored_bytes {
+    my ($create, $instance) = @_;
+
+    my $redis = $instance->redis->client;
+    my %existing = map { $_ => 1 } @{ $redis->call('KEYS', '*') };
+    my $bytes = 0;
+
+    $create->('', $instance)->{produce}->(1, c => connections, n => $MESSAGES);
+
+    $bytes += $redis->call('MEMORY', 'USAGE', $_, 'SAMPLES', 0) // 0
+        for grep { !$existing{$_} } @{ $redis->call('KEYS', '*') };
+
+    return $bytes / $MESSAGES;
+}
+
+1;
