@@ -340,7 +340,7 @@ end
 -- where the same was sent within the last 5 minutes.  Errors: NOQUEUE; TOOBIG
 -- limit; NOTFIFO; NODEDUP ("h", and the queue does not deduplicate by bodies).
 -- Cost: O(n), and O(log groups) for each group that had no message.
-L.register('send_fifo', {}, function(root, args)
+L.register_coalesced('send_fifo', {}, L.each_request(function(root, args)
     local p = L.find(root, args[1] or '', L.read_plan)
 
     if not p then
@@ -374,4 +374,4 @@ L.register('send_fifo', {}, function(root, args)
     end
 
     return p.head .. concat(L.append(p, list), ' ')
-end)
+end))

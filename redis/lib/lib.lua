@@ -41,8 +41,13 @@ L.PULL = 8388608            -- bytes of bodies that one receive of Pub/Sub takes
 L.PACK = 100                -- messages of one batch in flight
 
 
+L.handlers = {}             -- name → fn, for functions that wrap another
+
+
 -- Registers P..name; fn is called with the project's root and the arguments.
 function L.register(name, flags, fn)
+    L.handlers[name] = fn
+
     redis.register_function{
         function_name = P .. name,
         flags = flags,
@@ -52,6 +57,7 @@ function L.register(name, flags, fn)
             end
 
             L.work, L.subs, L.damaged, L.repaired = 0, false, false, false
+            L.clock = false
 
             if not keys[1] then
                 return L.err('ARGUMENT', name .. ' needs the key of a project')
@@ -123,10 +129,15 @@ function L.wrong(name)
 end
 
 
--- The one clock of everything: ms since 1970.
+-- The time in ms since 1970, read once per call.
 function L.now()
-    local t = call('TIME')
-    return t[1] * 1000 + floor(t[2] / 1000)
+    if not L.clock then
+        local time = call('TIME')
+
+        L.clock = time[1] * 1000 + floor(time[2] / 1000)
+    end
+
+    return L.clock
 end
 
 

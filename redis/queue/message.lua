@@ -253,7 +253,7 @@ end
 -- Cost: O(n), and O(log delayed) for each delayed one.
 local sent = {}
 
-L.register('send', {}, function(root, args)
+L.register_coalesced('send', {}, L.each_request(function(root, args)
     local p = L.find(root, args[1] or '', L.read_plan)
 
     if not p then
@@ -305,14 +305,14 @@ L.register('send', {}, function(root, args)
     L.wake(p)
 
     return p.head .. ids
-end)
+end))
 
 
 -- send_each: the same with a delay and attributes for each.
 -- Keys: root.  Arguments: ref, the longest decoded length of a body, then for
 -- each message: delay in seconds (empty: the queue's), body, attributes
 -- (empty: none).  Reply, errors, cost: as of send.
-L.register('send_each', {}, function(root, args)
+L.register_coalesced('send_each', {}, L.each_request(function(root, args)
     local p = L.find(root, args[1] or '', L.read_plan)
 
     if not p then
@@ -354,4 +354,4 @@ L.register('send_each', {}, function(root, args)
     L.wake(p)
 
     return p.head .. ids
-end)
+end))

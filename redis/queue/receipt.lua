@@ -416,9 +416,9 @@ end
 -- over (also for its second mention).
 -- Cost: O(n * log in flight), with one read of each queue named.
 -- On a FIFO queue an id is "gid:seq".
-L.register('ack', { 'allow-oom' }, function(root, args)
+L.register_coalesced('ack', { 'allow-oom' }, L.each_request(function(root, args)
     return L.ack(root, args, L.now())
-end)
+end))
 
 
 -- In how many ms from now the visibility of a message ends that a group g is to

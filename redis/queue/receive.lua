@@ -474,7 +474,7 @@ end
 -- Cost: O(max * log in flight), whatever the backlog.
 -- On a FIFO queue the string is another one: redis/fifo/receive.lua.
 -- token is a decimal integer below 2^40; max is capped at L.BATCH.
-L.register('receive', { 'allow-oom' }, function(root, args)
+L.register_coalesced('receive', { 'allow-oom' }, L.each_request(function(root, args)
     local p, h = L.find(root, args[1] or '', L.read_receive)
 
     if not p then
@@ -490,4 +490,4 @@ L.register('receive', { 'allow-oom' }, function(root, args)
     end
 
     return L.receive(p, h, need, token, vt, wait, L.now())
-end)
+end))

@@ -11,8 +11,6 @@ typedef struct {
 } ngx_queues_store_error_t;
 
 
-static void ngx_queues_store_call_done(void *data,
-    ngx_queues_redis_result_e rc, ngx_queues_redis_reply_t *reply);
 static void ngx_queues_store_call_late(ngx_queues_store_call_t *call,
     ngx_queues_redis_result_e rc, ngx_queues_redis_reply_t *reply);
 static void ngx_queues_store_call_note(ngx_queues_store_call_t *call,
@@ -141,7 +139,7 @@ ngx_queues_store_call(const char *function, ngx_str_t *root, ngx_str_t *args,
 }
 
 
-static void
+void
 ngx_queues_store_call_done(void *data, ngx_queues_redis_result_e rc,
     ngx_queues_redis_reply_t *reply)
 {
@@ -203,7 +201,7 @@ ngx_queues_store_call_end(ngx_queues_store_call_t *call,
 {
     call->done(call->data, result);
 
-    if (reply) {
+    if (reply && !call->shares_reply) {
         ngx_queues_redis_reply_free(reply);
     }
 
@@ -241,7 +239,7 @@ ngx_queues_store_call_late(ngx_queues_store_call_t *call,
         }
     }
 
-    if (reply) {
+    if (reply && !call->shares_reply) {
         ngx_queues_redis_reply_free(reply);
     }
 

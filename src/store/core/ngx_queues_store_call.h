@@ -85,6 +85,9 @@ struct ngx_queues_store_call_s {
 
     ngx_uint_t                   reads;       /* unsigned  reads:1; */
     ngx_uint_t                   answered;    /* unsigned  answered:1; */
+
+    /* the reply belongs to a batch of calls, which frees it */
+    ngx_uint_t                   shares_reply;
 };
 
 
@@ -108,6 +111,19 @@ ngx_int_t ngx_queues_store_call(const char *function, ngx_str_t *root,
     ngx_str_t *args, ngx_uint_t nargs, ngx_queues_store_kind_e kind,
     ngx_queues_store_parse_pt parse, ngx_queues_store_done_pt done,
     void *data);
+
+/*
+ * Like ngx_queues_store_call_start(), but concurrent calls share one command.
+ * function is a string literal that L.register_coalesced() knows; messages is
+ * how many the call can store, return or remove.  Not for calls with "tells".
+ */
+ngx_int_t ngx_queues_store_call_coalesce(ngx_queues_store_call_t *call,
+    const char *function, ngx_str_t *args, ngx_uint_t nargs,
+    ngx_uint_t messages);
+
+/* The ngx_queues_redis_done_pt of a call. */
+void ngx_queues_store_call_done(void *data, ngx_queues_redis_result_e rc,
+    ngx_queues_redis_reply_t *reply);
 
 /* The end of a call that was executed: done, and its memory. */
 void ngx_queues_store_call_end(ngx_queues_store_call_t *call,

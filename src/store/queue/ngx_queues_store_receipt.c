@@ -97,7 +97,11 @@ ngx_queues_store_receipts(const char *function, ngx_str_t *root,
 
     call->nreceipts = n;
 
-    return ngx_queues_store_call_start(call, function, args, k);
+    if (visibility) {
+        return ngx_queues_store_call_start(call, function, args, k);
+    }
+
+    return ngx_queues_store_call_coalesce(call, function, args, k, n);
 }
 
 

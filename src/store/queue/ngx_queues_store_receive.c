@@ -46,7 +46,8 @@ ngx_queues_store_receive(ngx_str_t *root, ngx_str_t *ref,
     p = ngx_queues_store_number_arg(&args[3], p, receive->wait);
     (void) ngx_queues_store_number_arg(&args[4], p, call->token);
 
-    return ngx_queues_store_call_start(call, "receive", args, 5);
+    return ngx_queues_store_call_coalesce(call, "receive", args, 5,
+                                          receive->max);
 }
 
 

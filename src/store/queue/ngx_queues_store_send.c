@@ -63,8 +63,8 @@ ngx_queues_store_send(ngx_str_t *root, ngx_str_t *ref,
         }
     }
 
-    return ngx_queues_store_call_start(call, each ? "send_each" : "send", args,
-                                       k);
+    return ngx_queues_store_call_coalesce(call, each ? "send_each" : "send",
+                                          args, k, n);
 }
 
 
@@ -115,7 +115,7 @@ ngx_queues_store_send_fifo(ngx_str_t *root, ngx_str_t *ref,
         args[k++] = messages[i].attributes;
     }
 
-    return ngx_queues_store_call_start(call, "send_fifo", args, k);
+    return ngx_queues_store_call_coalesce(call, "send_fifo", args, k, n);
 }
 
 

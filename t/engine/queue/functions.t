@@ -30,6 +30,8 @@ subtest 'library' => sub {
     my %one = @{ $r->call('FUNCTION', 'LIST', 'LIBRARYNAME', $lib)->[0] };
     my %flags = map { my %f = @$_; ($f{name} =~ s/^${lib}_//r, "@{$f{flags}}") }
                     @{ $one{functions} };
+    is(delete $flags{"${_}_many"}, $flags{$_}, "flags of ${_}_many")
+        for sort map { /^(.*)_many$/ } keys %flags;
     is_deeply(\%flags, {
         queue_create => '', queue_get => 'no-writes',
         queue_count => 'allow-oom', queue_list => 'no-writes',
