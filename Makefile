@@ -323,6 +323,7 @@ soak: install-test $(MODULE)
 	    t/soak/run && t/soak/push
 
 bench: install-test $(MODULE) release-build
+	@$(MISSING) bench
 	@NGINX_BINARY='$(NGINX_BINARY)' MODULE='$(MODULE)' \
 	    RELEASE_MODULE='$(BUILD)/release/build/ngx_queues_module.so' t/bench/run
 
