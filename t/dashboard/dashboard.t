@@ -43,7 +43,8 @@ my $node = spawn({ out => "$dir/out", env => {
     READER => $reader,
     MODULES => "$NgxQueues::Process::top/build/client",
     ENDPOINT_CERTIFICATE => $files->{certificate}, ENDPOINT_KEY => $files->{key},
-    REDIS_PID => $s->redis->pid, HOME => $dir, TMPDIR => $dir,
+    REDIS_PID => join(' ', map { $_->pid } $s->redis->primaries),
+    HOME => $dir, TMPDIR => $dir,
 } }, 'node', "$NgxQueues::Process::top/t/client/dashboard.mjs");
 
 is(reap($node, scaled(400)), 0, 'node ends');

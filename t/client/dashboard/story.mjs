@@ -195,12 +195,12 @@ export async function story(t) {
 // the store is silent for a while
 
 export async function away(t) {
-  const redis = Number(process.env.REDIS_PID)
+  const redis = process.env.REDIS_PID.split(" ").map(Number)
   await t.api("POST", "/queues", { name: "here" })
   const page = await t.inside()
   await page.getByRole("link", { name: "here" }).waitFor()
   await page.getByText("live", { exact: true }).waitFor()
-  process.kill(redis, "SIGSTOP")
+  for (const pid of redis) process.kill(pid, "SIGSTOP")
   try {
     await t.until(page, page.getByText(/unavailable, retrying in \d+ s/))
     t.ok(true, "the store is away: told, and when it is asked again")
@@ -209,7 +209,7 @@ export async function away(t) {
     await page.getByText("Service unavailable.").waitFor()
     t.ok(true, "in words, where it belongs")
   } finally {
-    process.kill(redis, "SIGCONT")
+    for (const pid of redis) process.kill(pid, "SIGCONT")
   }
   await page.getByRole("button", { name: "Try again" }).click()
   await page.getByRole("link", { name: "here" }).waitFor()

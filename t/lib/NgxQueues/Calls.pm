@@ -16,23 +16,31 @@ my $marks = 0;
 sub new {
     my ($class, $redis) = @_;
 
-    my $self = bless { monitor => $redis->client, redis => $redis->client,
-                       calls => [] }, $class;
+    my @shards = map { [ $_->client, $_->client ] } $redis->primaries;
 
-    $self->{monitor}->call('MONITOR');
+    $_->[0]->call('MONITOR') for @shards;
 
-    return $self;
+    return bless { shards => \@shards, calls => [] }, $class;
 }
 
 sub seen {
     my ($self, $name) = @_;
 
+    $self->collect(@$_) for @{ $self->{shards} };
+
+    return grep { !defined $name || $_->{name} eq $name }
+        sort { $a->{at} <=> $b->{at} } @{ $self->{calls} };
+}
+
+sub collect {
+    my ($self, $monitor, $redis) = @_;
+
     my $mark = 'mark ' . ++$marks;
 
-    $self->{redis}->call('PING', $mark);
+    $redis->call('PING', $mark);
 
     while (1) {
-        my $line = $self->{monitor}->get;
+        my $line = $monitor->get;
 
         last if $line =~ /\] "PING" "$mark"\z/;
 
@@ -45,8 +53,6 @@ sub seen {
             at => $at, key => $key, args => \@args,
         };
     }
-
-    return grep { !defined $name || $_->{name} eq $name } @{ $self->{calls} };
 }
 
 # The retries that push deliveries scheduled for a queue, in order: at (when)

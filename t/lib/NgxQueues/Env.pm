@@ -9,6 +9,7 @@ package NgxQueues::Env;
 # ports and a server root, and exports for the sections of the file
 #
 #     $TEST_NGINX_REDIS_SOCKET, $TEST_NGINX_REDIS_PORT   (port: with_port)
+#     $TEST_NGINX_REDIS                         the queues_redis* directives
 #     $TEST_NGINX_SECRET_FILE, $TEST_NGINX_KEYS_FILE
 #     $TEST_NGINX_KEY, $TEST_NGINX_KEY_READ     keys: everything; only get and
 #                                               list
@@ -33,7 +34,8 @@ package NgxQueues::Env;
 #
 #     add_block_preprocessor(\&NgxQueues::Env::defaults);
 #
-# NgxQueues::Env::redis() is the NgxQueues::RedisServer.
+# NgxQueues::Env::redis() is the NgxQueues::RedisServer, or with REDIS=cluster
+# or REDIS=sentinel in the environment an NgxQueues::RedisTopology.
 
 use strict;
 use warnings;
@@ -42,7 +44,7 @@ use Digest::SHA 'sha256_hex';
 
 use NgxQueues::Process qw/free_port temp_dir spurt sanitizer_env
                           sanitizer_reports/;
-use NgxQueues::RedisServer;
+use NgxQueues::RedisTopology;
 
 our $key_all = 'qk_test-all-0123456789abcdefghijklmn';
 our $key_get = 'qk_test-get-0123456789abcdefghijklmn';
@@ -95,16 +97,16 @@ sub import {
                  . "queues_api_keys $dir/keys;";
 
     if (!$is{no_redis}) {
-        $redis = NgxQueues::RedisServer->new(aof => $is{aof},
+        $redis = NgxQueues::RedisTopology->selected(aof => $is{aof},
             port => $is{with_port}, no_check => $is{no_check});
 
-        $env{REDIS_SOCKET} = $redis->socket;
+        $env{REDIS_SOCKET} = $redis->socket if $redis->can('socket');
         $env{REDIS_PORT} = $redis->port if $is{with_port};
 
         # a machine that runs many tests may be slow to connect
 
-        $queues .= " queues_redis unix:" . $redis->socket . ';'
-                   . ' queues_redis_connect_timeout 10s;';
+        $env{REDIS} = $redis->directives . 'queues_redis_connect_timeout 10s;';
+        $queues .= " $env{REDIS}";
     }
 
     $env{QUEUES} = $queues;

@@ -149,28 +149,37 @@ sub stop {
 
 # a port of 127.0.0.1 that nobody uses and, until this process ends, no other
 # test file is given; below those that the kernel gives to outgoing connections
+#
+# free_port(N) returns the first of N consecutive ports.
 
 sub free_port {
-    my $dir = "/tmp/ngx_queues-ports-$<";
-    mkdir $dir, 0700;
+    my ($count) = @_;
 
     for (1 .. 1000) {
         my $port = 10240 + int rand 22000;
 
-        next if $ports{$port};
-
-        sysopen my $lock, "$dir/$port", O_CREAT|O_RDWR or die "$dir: $!";
-        flock $lock, LOCK_EX|LOCK_NB or next;
-
-        IO::Socket::INET->new(Listen => 1, LocalAddr => '127.0.0.1',
-                              LocalPort => $port, ReuseAddr => 1)
-            or next;
-
-        $ports{$port} = $lock;
-        return $port;
+        return $port if !grep { !reserve($port + $_) } 0 .. ($count // 1) - 1;
     }
 
     die "no free port";
+}
+
+sub reserve {
+    my ($port) = @_;
+
+    my $dir = "/tmp/ngx_queues-ports-$<";
+    mkdir $dir, 0700;
+
+    return if $ports{$port};
+
+    sysopen my $lock, "$dir/$port", O_CREAT|O_RDWR or die "$dir: $!";
+    flock $lock, LOCK_EX|LOCK_NB or return;
+
+    IO::Socket::INET->new(Listen => 1, LocalAddr => '127.0.0.1',
+                          LocalPort => $port, ReuseAddr => 1)
+        or return;
+
+    return $ports{$port} = $lock;
 }
 
 

@@ -8,15 +8,30 @@ use warnings;
 
 use parent 'NgxQueues::Redis';
 
-use List::Util qw/first sum/;
+use List::Util qw/first sum uniq/;
 
 # how the primaries' replies are combined
 
 my %COMBINE = (
     KEYS => sub { [ map { @$_ } @_ ] },
     DBSIZE => \&sum,
+    INFO => \&add_counters,
+    CLIENT => sub { $_[0] =~ /^\d+\z/ ? sum(@_) : join '', uniq @_ },
+    PUBSUB => sub { [ $_[0][0], sum map { $_->[1] } @_ ] },     # SHARDNUMSUB
     map { $_ => sub { $_[0] } } qw/ACL CONFIG FLUSHALL FLUSHDB FUNCTION/,
 );
+
+sub add_counters {
+    my (@texts) = @_;
+
+    my %total;
+
+    for my $text (@texts) {
+        $total{$1} += $2 while $text =~ /^([^:\n]+:(?:calls=)?)(\d+)[,\r]/mg;
+    }
+
+    return join '', map { "$_$total{$_}\r\n" } sort keys %total;
+}
 
 sub new {
     my ($class, $cluster, %options) = @_;

@@ -64,6 +64,7 @@ sub log { slurp("$_[0]{dir}/redis.log") }
 sub client_port { $_[0]{tls_port} || $_[0]{port} }
 sub tcp_address { ($_[0]{host} // '127.0.0.1') . ':' . $_[0]->client_port }
 sub running { $_[0]{pid} && !$_[0]{stopped} && !gone($_[0]{pid}) }
+sub primaries { $_[0] }
 sub is_primary { $_[0]->command('ROLE')->[0] eq 'master' }
 
 sub offset {

@@ -40,6 +40,26 @@ sub new {
     return $self;
 }
 
+# The Redis of a test that works on any topology: the one that the environment
+# variable REDIS names. Options that only a single server has select that.
+
+sub selected {
+    my ($class, %options) = @_;
+
+    my $name = $ENV{REDIS} || 'standalone';
+
+    return NgxQueues::RedisServer->new(%options)
+        if $name eq 'standalone' || grep { $options{$_} } qw/port port_only tls/;
+
+    require NgxQueues::RedisCluster;
+    require NgxQueues::RedisSentinel;
+
+    return NgxQueues::RedisCluster->new(%options) if $name eq 'cluster';
+    return NgxQueues::RedisSentinel->new(%options) if $name eq 'sentinel';
+
+    die "unknown REDIS=$name. Allowed: standalone, cluster, sentinel\n";
+}
+
 sub nodes { @{ $_[0]{nodes} } }
 sub running { grep { $_->running } $_[0]->nodes }
 

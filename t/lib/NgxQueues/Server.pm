@@ -43,7 +43,7 @@ use Test::More ();
 use NgxQueues::Client;
 use NgxQueues::Process qw/spawn gone reap free_port temp_dir spurt slurp
                           children sanitizer_env sanitizer_reports/;
-use NgxQueues::RedisServer;
+use NgxQueues::RedisTopology;
 use NgxQueues::Tls;
 use NgxQueues::Wait;
 
@@ -65,7 +65,7 @@ sub new {
 
     if (!defined $self->{redis} || ref $self->{redis} eq 'HASH') {
         $self->{redis} =
-            NgxQueues::RedisServer->new(%{ $self->{redis} || {} });
+            NgxQueues::RedisTopology->selected(%{ $self->{redis} || {} });
         $self->{redis_is_ours} = 1;
     }
 
