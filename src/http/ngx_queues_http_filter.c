@@ -60,14 +60,6 @@ ngx_queues_http_header_filter(ngx_http_request_t *r)
         return NGX_ERROR;
     }
 
-    ngx_http_clear_content_length(r);
-    r->headers_out.content_length_n = body.len;
-
-    ngx_str_set(&r->headers_out.content_type, "application/json");
-    r->headers_out.content_type_len = r->headers_out.content_type.len;
-    r->headers_out.content_type_lowcase = NULL;
-    ngx_str_null(&r->headers_out.charset);
-
     return ngx_http_next_header_filter(r);
 }
 

@@ -129,6 +129,7 @@ typedef struct {
     ngx_str_t                     message;
     ngx_str_t                    *field;       /* JSON text, or NULL; of Pub/Sub
                                                   what "details" has */
+    ngx_http_request_t           *request;
 } ngx_queues_api_told_t;
 
 
@@ -148,6 +149,12 @@ typedef struct {
 
     /* serves the location without routes; NULL for a protocol */
     ngx_http_handler_pt           handler;
+
+    /*
+     * Takes over a request that is not routed by its path, and returns as a
+     * content handler does; NGX_DECLINED leaves it to the router.  May be NULL.
+     */
+    ngx_int_t                   (*dispatch)(ngx_queues_api_t *api);
 
     ngx_str_t                     label;       /* "api" in metrics, or empty */
     ngx_str_t                     prefix;      /* of its paths, or empty */
@@ -234,6 +241,11 @@ struct ngx_queues_api_s {
     uint64_t                      since;       /* us, when the request came */
 
     void                         *data;        /* of the route */
+
+    /* sends a JSON response in another wire format; may be NULL */
+    void                        (*respond)(ngx_queues_api_t *api,
+                                           ngx_uint_t status, ngx_str_t *json);
+    void                         *transport;   /* context of respond */
 };
 
 
@@ -284,7 +296,15 @@ ngx_int_t ngx_queues_api_set_project(ngx_queues_api_t *api, ngx_str_t *org,
 ngx_int_t ngx_queues_api_nginx_error(ngx_http_request_t *r, ngx_uint_t status,
     ngx_str_t *body);
 
-/* Checks the credential.  NGX_DECLINED with api->error set, or NGX_ERROR. */
+/* Responds with api->error, as set by routing, authorization or a limit. */
+void ngx_queues_api_refuse(ngx_queues_http_op_t *op);
+
+/*
+ * The first sets api->principal from a bearer credential.  The second does so
+ * unless it is set, and checks the route's permission.  NGX_DECLINED with
+ * api->error set, or NGX_ERROR.
+ */
+ngx_int_t ngx_queues_api_authenticate(ngx_queues_api_t *api);
 ngx_int_t ngx_queues_api_authorize(ngx_queues_api_t *api,
     ngx_queues_conf_loc_t *qlcf);
 

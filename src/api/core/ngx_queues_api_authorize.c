@@ -7,16 +7,9 @@
 
 
 ngx_int_t
-ngx_queues_api_authorize(ngx_queues_api_t *api, ngx_queues_conf_loc_t *qlcf)
+ngx_queues_api_authenticate(ngx_queues_api_t *api)
 {
     ngx_int_t  rc;
-    ngx_str_t  prefix, permission;
-
-    api->scope = NGX_QUEUES_BASE_GLOB_ALL;
-
-    if (!qlcf->auth || api->route->permission.len == 0) {
-        return NGX_OK;
-    }
 
     rc = ngx_queues_auth_bearer(api->qmcf, api->op->request, api->op->pool,
                                 api->surface->loose, &api->principal,
@@ -29,6 +22,27 @@ ngx_queues_api_authorize(ngx_queues_api_t *api, ngx_queues_conf_loc_t *qlcf)
     if (rc != NGX_OK) {
         api->error = NGX_QUEUES_API_UNAUTHENTICATED;
         return NGX_DECLINED;
+    }
+
+    return NGX_OK;
+}
+
+
+ngx_int_t
+ngx_queues_api_authorize(ngx_queues_api_t *api, ngx_queues_conf_loc_t *qlcf)
+{
+    ngx_int_t  rc;
+    ngx_str_t  prefix, permission;
+
+    api->scope = NGX_QUEUES_BASE_GLOB_ALL;
+
+    if (!qlcf->auth || api->route->permission.len == 0) {
+        return NGX_OK;
+    }
+
+    rc = api->principal ? NGX_OK : ngx_queues_api_authenticate(api);
+    if (rc != NGX_OK) {
+        return rc;
     }
 
     if (ngx_queues_http_note_principal(api->op, &api->principal->name)

@@ -82,6 +82,7 @@ ngx_queues_api_error(ngx_queues_api_t *api, ngx_queues_api_error_e error,
     told.status = code->status;
     told.code = code->code;
     told.field = field;
+    told.request = api->op->request;
 
     ngx_log_debug3(NGX_LOG_DEBUG_HTTP, api->op->request->connection->log, 0,
                    "queues error %ui %V: %V", code->status, &code->code,

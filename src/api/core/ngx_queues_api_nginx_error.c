@@ -50,6 +50,7 @@ ngx_queues_api_nginx_error(ngx_http_request_t *r, ngx_uint_t status,
 
     told.code = *note->error;
     told.field = NULL;
+    told.request = r;
     told.message.data = text;
 
     if (status == NGX_HTTP_REQUEST_ENTITY_TOO_LARGE) {
@@ -76,6 +77,14 @@ ngx_queues_api_nginx_error(ngx_http_request_t *r, ngx_uint_t status,
 
     r->err_status = told.status;
     r->headers_out.status = told.status;
+
+    ngx_http_clear_content_length(r);
+    r->headers_out.content_length_n = body->len;
+
+    ngx_str_set(&r->headers_out.content_type, "application/json");
+    r->headers_out.content_type_len = r->headers_out.content_type.len;
+    r->headers_out.content_type_lowcase = NULL;
+    ngx_str_null(&r->headers_out.charset);
 
     if ((status == 429 || status == 503)
         && ngx_queues_api_retry_after(r, 1) != NGX_OK)

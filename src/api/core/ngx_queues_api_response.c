@@ -33,6 +33,11 @@ ngx_queues_api_answer(ngx_queues_api_t *api, ngx_uint_t status, u_char *start,
     body.data = start;
     body.len = end - start;
 
+    if (api->respond) {
+        api->respond(api, status, &body);
+        return;
+    }
+
     if ((api->flags & NGX_QUEUES_API_CORS)
         && ngx_queues_api_cors(r) != NGX_OK)
     {

@@ -12,7 +12,6 @@
 static ngx_int_t ngx_queues_api_check_redirect(ngx_http_request_t *r);
 static ngx_int_t ngx_queues_api_check(ngx_queues_api_t *api);
 static ngx_int_t ngx_queues_api_check_body(ngx_queues_api_t *api);
-static void ngx_queues_api_refuse(ngx_queues_http_op_t *op);
 static ngx_uint_t ngx_queues_api_unnamed(ngx_queues_api_t *api);
 static void ngx_queues_api_run(ngx_queues_http_op_t *op);
 
@@ -63,6 +62,14 @@ ngx_queues_api_handler(ngx_http_request_t *r)
     api->since = ngx_queues_stat_now();
 
     op->over = ngx_queues_api_over;
+
+    if (api->surface->dispatch) {
+        rc = api->surface->dispatch(api);
+
+        if (rc != NGX_DECLINED) {
+            return rc;
+        }
+    }
 
     rc = ngx_queues_api_find(api, qlcf);
 
@@ -174,7 +181,7 @@ ngx_queues_api_check_body(ngx_queues_api_t *api)
 }
 
 
-static void
+void
 ngx_queues_api_refuse(ngx_queues_http_op_t *op)
 {
     ngx_queues_api_t *api = op->data;

@@ -278,6 +278,7 @@ struct ngx_queues_store_result_s {
     ngx_queues_base_spot_t        spot;       /* publish: the first one's */
     ngx_uint_t                    dead_letters;  /* pull: has the policy */
     ngx_uint_t                    once;       /* pull, ack: exactly once */
+    ngx_uint_t                    ordered;    /* pull for a stream */
 
     /* the rest is of ngx_queues_store_push.h */
 
