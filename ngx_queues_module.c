@@ -138,6 +138,13 @@ static ngx_command_t  ngx_queues_commands[] = {
       offsetof(ngx_queues_conf_main_t, api_keys_file),
       NULL },
 
+    { ngx_string("queues_sqs_credentials"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
+      ngx_conf_set_str_slot,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      offsetof(ngx_queues_conf_main_t, sqs_credentials_file),
+      NULL },
+
     { ngx_string("queues_jwt_key"),
       NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
       ngx_conf_set_str_array_slot,

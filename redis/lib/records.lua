@@ -169,6 +169,7 @@ do
                  'cur', L.text(now + MAX_DELAY),
                  'dw', L.text(floor(now / L.WINDOW)),
                  'cw', L.text(floor(now / L.DAY)))
+            L.apply_deduplication_scope(root, queue_id)
         else
             call('UNLINK', plan.f, plan.d)
         end

@@ -2,6 +2,7 @@
 #include "ngx_queues_auth.h"
 #include "ngx_queues_auth_jwt.h"
 #include "ngx_queues_auth_keys.h"
+#include "ngx_queues_auth_sigv4.h"
 #include "../base/jwt/ngx_queues_base_jwt.h"
 
 #include <openssl/evp.h>
@@ -46,6 +47,10 @@ ngx_queues_auth_load(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
     ngx_pool_cleanup_t       *cln;
     ngx_queues_auth_known_t  *known;
 
+    if (ngx_queues_auth_sigv4_load(cf, qmcf) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
     if (qmcf->api_keys_file.len == 0 && qmcf->jwt.key_files->nelts == 0) {
         return NGX_OK;
     }
@@ -74,7 +79,8 @@ ngx_queues_auth_load(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
     }
 
     if (qmcf->api_keys_file.len) {
-        known->keys = ngx_queues_auth_keys_load(cf, qmcf);
+        known->keys = ngx_queues_auth_keys_load(cf, &qmcf->api_keys_file,
+                                                NGX_QUEUES_AUTH_KEYS_API);
 
         if (known->keys == NULL) {
             return NGX_ERROR;
@@ -111,7 +117,8 @@ ngx_queues_auth_bearer(ngx_queues_conf_main_t *qmcf, ngx_http_request_t *r,
     ngx_queues_auth_principal_t **principal, const char **refused)
 {
     u_char                    hash[EVP_MAX_MD_SIZE];
-    ngx_str_t                 token;
+    ngx_str_t                 token, id;
+    ngx_queues_auth_key_t    *key;
     ngx_queues_auth_known_t  *known;
 
     known = qmcf->credentials;
@@ -128,9 +135,13 @@ ngx_queues_auth_bearer(ngx_queues_conf_main_t *qmcf, ngx_http_request_t *r,
     }
 
     if (known->keys) {
-        *principal = ngx_queues_auth_keys_find(known->keys, hash);
+        id.data = hash;
+        id.len = NGX_QUEUES_BASE_KEYS_HASH_SIZE;
 
-        if (*principal) {
+        key = ngx_queues_auth_keys_find(known->keys, &id);
+
+        if (key) {
+            *principal = &key->principal;
             return NGX_OK;
         }
     }

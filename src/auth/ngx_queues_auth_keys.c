@@ -5,37 +5,52 @@
 #define NGX_QUEUES_AUTH_FILE_MAX    (16 * 1024 * 1024)
 
 
+typedef ngx_int_t (*ngx_queues_auth_parse_pt)(ngx_str_t *line,
+    ngx_queues_base_keys_line_t *key, const char **error);
+
+
 typedef struct {
-    u_char                         hash[NGX_QUEUES_BASE_KEYS_HASH_SIZE];
-    ngx_queues_auth_principal_t    principal;
-    ngx_queues_base_keys_grant_t   grant;
-} ngx_queues_auth_key_t;
+    const char                      *directive;
+    const char                      *fields;     /* before the principal */
+    const char                      *id;
+    ngx_queues_auth_parse_pt         parse;
+} ngx_queues_auth_format_t;
 
 
 struct ngx_queues_auth_keys_s {
-    ngx_array_t                    keys;     /* ngx_queues_auth_key_t, sorted
-                                                by hash */
+    const ngx_queues_auth_format_t  *format;
+    ngx_array_t                      keys;   /* ngx_queues_auth_key_t, sorted
+                                                by id */
 };
 
 
-static ngx_int_t ngx_queues_auth_add(ngx_conf_t *cf, ngx_array_t *keys,
-    ngx_str_t *file, ngx_uint_t lineno, ngx_str_t *line);
+static ngx_int_t ngx_queues_auth_add(ngx_conf_t *cf,
+    ngx_queues_auth_keys_t *keys, ngx_str_t *file, ngx_uint_t lineno,
+    ngx_str_t *line);
 static ngx_int_t ngx_queues_auth_unique(ngx_conf_t *cf,
     ngx_queues_auth_keys_t *keys, ngx_str_t *file);
 static int ngx_libc_cdecl ngx_queues_auth_compare(const void *one,
     const void *two);
 
 
+static const ngx_queues_auth_format_t  ngx_queues_auth_formats[] = {
+    { "queues_api_keys", "SHA256-HEX", "key", ngx_queues_base_keys_parse },
+    { "queues_sqs_credentials", "ACCESS-KEY-ID SECRET", "access key id",
+      ngx_queues_base_keys_parse_sqs }
+};
+
+
 ngx_queues_auth_keys_t *
-ngx_queues_auth_keys_load(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
+ngx_queues_auth_keys_load(ngx_conf_t *cf, ngx_str_t *file,
+    ngx_queues_auth_keys_e kind)
 {
     ngx_str_t                text, line;
     ngx_uint_t               i, lineno;
     ngx_queues_auth_key_t   *key;
     ngx_queues_auth_keys_t  *keys;
 
-    if (ngx_queues_conf_read_file(cf, "queues_api_keys", &qmcf->api_keys_file,
-                                  NGX_QUEUES_AUTH_FILE_MAX, &text)
+    if (ngx_queues_conf_read_file(cf, ngx_queues_auth_formats[kind].directive,
+                                  file, NGX_QUEUES_AUTH_FILE_MAX, &text)
         != NGX_OK)
     {
         return NULL;
@@ -45,6 +60,8 @@ ngx_queues_auth_keys_load(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
     if (keys == NULL) {
         return NULL;
     }
+
+    keys->format = &ngx_queues_auth_formats[kind];
 
     if (ngx_array_init(&keys->keys, cf->pool, 16,
                        sizeof(ngx_queues_auth_key_t))
@@ -57,10 +74,7 @@ ngx_queues_auth_keys_load(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
          ngx_queues_conf_next_line(&text, &line) == NGX_OK;
          lineno++)
     {
-        if (ngx_queues_auth_add(cf, &keys->keys, &qmcf->api_keys_file, lineno,
-                                &line)
-            != NGX_OK)
-        {
+        if (ngx_queues_auth_add(cf, keys, file, lineno, &line) != NGX_OK) {
             return NULL;
         }
     }
@@ -68,7 +82,7 @@ ngx_queues_auth_keys_load(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
     ngx_qsort(keys->keys.elts, keys->keys.nelts,
               sizeof(ngx_queues_auth_key_t), ngx_queues_auth_compare);
 
-    if (ngx_queues_auth_unique(cf, keys, &qmcf->api_keys_file) != NGX_OK) {
+    if (ngx_queues_auth_unique(cf, keys, file) != NGX_OK) {
         return NULL;
     }
 
@@ -101,11 +115,11 @@ ngx_queues_auth_unique(ngx_conf_t *cf, ngx_queues_auth_keys_t *keys,
     for (i = 1; i < keys->keys.nelts; i++) {
         if (ngx_queues_auth_compare(&key[i - 1], &key[i]) == 0) {
             ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
-                          "\"queues_api_keys\": \"%V\" and \"%V\" have the "
-                          "same key in %V: merge the lines, or give each its "
-                          "own key",
+                          "\"%s\": \"%V\" and \"%V\" have the "
+                          "same %s in %V: merge the lines, or give each its "
+                          "own key", keys->format->directive,
                           &key[i - 1].principal.name, &key[i].principal.name,
-                          file);
+                          keys->format->id, file);
             return NGX_ERROR;
         }
     }
@@ -115,15 +129,15 @@ ngx_queues_auth_unique(ngx_conf_t *cf, ngx_queues_auth_keys_t *keys,
 
 
 static ngx_int_t
-ngx_queues_auth_add(ngx_conf_t *cf, ngx_array_t *keys, ngx_str_t *file,
-    ngx_uint_t lineno, ngx_str_t *line)
+ngx_queues_auth_add(ngx_conf_t *cf, ngx_queues_auth_keys_t *keys,
+    ngx_str_t *file, ngx_uint_t lineno, ngx_str_t *line)
 {
     ngx_int_t                     rc;
     const char                   *error;
     ngx_queues_auth_key_t        *key;
     ngx_queues_base_keys_line_t   parsed;
 
-    rc = ngx_queues_base_keys_parse(line, &parsed, &error);
+    rc = keys->format->parse(line, &parsed, &error);
 
     if (rc == NGX_DECLINED) {
         return NGX_OK;
@@ -131,19 +145,26 @@ ngx_queues_auth_add(ngx_conf_t *cf, ngx_array_t *keys, ngx_str_t *file,
 
     if (rc != NGX_OK) {
         ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
-                      "\"queues_api_keys\": %s in %V:%ui; a line is "
-                      "\"SHA256-HEX PRINCIPAL PERMISSIONS RESOURCES\"",
-                      error, file, lineno);
+                      "\"%s\": %s in %V:%ui; a line is "
+                      "\"%s PRINCIPAL PERMISSIONS RESOURCES\"",
+                      keys->format->directive, error, file, lineno,
+                      keys->format->fields);
         return NGX_ERROR;
     }
 
-    key = ngx_array_push(keys);
+    key = ngx_array_push(&keys->keys);
     if (key == NULL) {
         return NGX_ERROR;
     }
 
-    ngx_memcpy(key->hash, parsed.hash, NGX_QUEUES_BASE_KEYS_HASH_SIZE);
+    key->id.len = parsed.id.len;
+    key->id.data = ngx_pstrdup(cf->pool, &parsed.id);
 
+    if (key->id.data == NULL) {
+        return NGX_ERROR;
+    }
+
+    key->secret = parsed.secret;
     key->principal.name = parsed.principal;
     key->grant = parsed.grant;
 
@@ -157,43 +178,23 @@ ngx_queues_auth_compare(const void *one, const void *two)
     const ngx_queues_auth_key_t *a = one;
     const ngx_queues_auth_key_t *b = two;
 
-    return ngx_memcmp(a->hash, b->hash, NGX_QUEUES_BASE_KEYS_HASH_SIZE);
+    return (int) ngx_memn2cmp(a->id.data, b->id.data, a->id.len, b->id.len);
 }
 
 
 /*
  * What is compared is the hash of what the client sent, of which it cannot
  * choose the first bytes: how long the search takes tells nothing of a key.
+ * Access key ids are not secret.
  */
 
-ngx_queues_auth_principal_t *
-ngx_queues_auth_keys_find(ngx_queues_auth_keys_t *keys, u_char *hash)
+ngx_queues_auth_key_t *
+ngx_queues_auth_keys_find(ngx_queues_auth_keys_t *keys, ngx_str_t *id)
 {
-    int                     rc;
-    ngx_uint_t              low, high, middle;
-    ngx_queues_auth_key_t  *key;
+    ngx_queues_auth_key_t  wanted;
 
-    key = keys->keys.elts;
-    low = 0;
-    high = keys->keys.nelts;
+    wanted.id = *id;
 
-    while (low < high) {
-        middle = (low + high) / 2;
-
-        rc = ngx_memcmp(hash, key[middle].hash,
-                        NGX_QUEUES_BASE_KEYS_HASH_SIZE);
-
-        if (rc == 0) {
-            return &key[middle].principal;
-        }
-
-        if (rc < 0) {
-            high = middle;
-
-        } else {
-            low = middle + 1;
-        }
-    }
-
-    return NULL;
+    return bsearch(&wanted, keys->keys.elts, keys->keys.nelts,
+                   sizeof(ngx_queues_auth_key_t), ngx_queues_auth_compare);
 }

@@ -1,6 +1,6 @@
 
 /*
- * The keys file, queues_api_keys.
+ * The key files: queues_api_keys and queues_sqs_credentials.
  */
 
 #ifndef _NGX_QUEUES_AUTH_KEYS_H_INCLUDED_
@@ -8,6 +8,20 @@
 
 
 #include "ngx_queues_auth.h"
+
+
+typedef enum {
+    NGX_QUEUES_AUTH_KEYS_API = 0,
+    NGX_QUEUES_AUTH_KEYS_SQS
+} ngx_queues_auth_keys_e;
+
+
+typedef struct {
+    ngx_str_t                     id;
+    ngx_str_t                     secret;    /* SQS only */
+    ngx_queues_auth_principal_t   principal;
+    ngx_queues_base_keys_grant_t  grant;
+} ngx_queues_auth_key_t;
 
 
 typedef struct ngx_queues_auth_keys_s  ngx_queues_auth_keys_t;
@@ -18,11 +32,11 @@ typedef struct ngx_queues_auth_keys_s  ngx_queues_auth_keys_t;
 
 /* Reads the file; NULL after an [emerg]. */
 ngx_queues_auth_keys_t *ngx_queues_auth_keys_load(ngx_conf_t *cf,
-    ngx_queues_conf_main_t *qmcf);
+    ngx_str_t *file, ngx_queues_auth_keys_e kind);
 
-/* The principal whose key has this SHA-256, or NULL. */
-ngx_queues_auth_principal_t *ngx_queues_auth_keys_find(
-    ngx_queues_auth_keys_t *keys, u_char *hash);
+/* The key with this SHA-256 or access key id, or NULL. */
+ngx_queues_auth_key_t *ngx_queues_auth_keys_find(ngx_queues_auth_keys_t *keys,
+    ngx_str_t *id);
 
 
 #pragma GCC visibility pop

@@ -65,6 +65,10 @@ typedef struct {
     void                           *credentials;   /* of src/auth */
     ngx_queues_conf_oidc_t          oidc;
 
+    ngx_str_t                       sqs_credentials_file;
+    void                           *sqs_credentials;   /* of src/auth */
+    ngx_flag_t                      sqs_auth;      /* a location needs them */
+
     ngx_queues_conf_push_t          push;
 
     ngx_str_t                       zone_name;
@@ -139,6 +143,8 @@ typedef struct {
                                                       client_max_body_size */
     unsigned                        open:1;        /* ignores queues_auth */
     unsigned                        control:1;     /* creates subscriptions */
+    unsigned                        sigv4:1;       /* takes signatures, not
+                                                      bearer tokens */
 } ngx_queues_conf_api_t;
 
 

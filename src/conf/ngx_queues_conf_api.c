@@ -146,9 +146,16 @@ ngx_queues_conf_merge_api(ngx_conf_t *cf, ngx_queues_conf_loc_t *prev,
             *served = conf->api;
         }
 
-        qmcf->used = conf->directive;
+        /* the error about missing API keys must not name the SQS API */
 
-        if (conf->auth && !conf->api->open) {
+        if (!qmcf->auth || !conf->api->sigv4) {
+            qmcf->used = conf->directive;
+        }
+
+        if (conf->auth && conf->api->sigv4) {
+            qmcf->sqs_auth = 1;
+
+        } else if (conf->auth && !conf->api->open) {
             qmcf->auth = 1;
         }
 

@@ -56,6 +56,14 @@ ngx_queues_conf_required(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
         return NGX_ERROR;
     }
 
+    if (qmcf->sqs_auth && qmcf->sqs_credentials_file.len == 0) {
+        ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
+                      "\"queues_sqs_api\" has no credentials to check: add "
+                      "\"queues_sqs_credentials FILE;\" to \"http\", or "
+                      "disable authentication with \"queues_auth off;\"");
+        return NGX_ERROR;
+    }
+
     if (qmcf->auth
         && qmcf->api_keys_file.len == 0
         && qmcf->jwt.key_files->nelts == 0)

@@ -18,7 +18,7 @@ async function queueFields(queue, deadLetterName = "") {
   } catch { /* no suggestions, then */ }
 
   const name = !queue && field("name", "Name", {
-    wide: true, hint: "1 to 80 letters, digits, “_” or “-”. Cannot be changed later.", maxlength: 80,
+    wide: true, hint: "1 to 80 letters, digits, “_” or “-”. FIFO queue names may end in “.fifo”. Cannot be changed later.", maxlength: 80,
   })
   const kind = !queue && field("kind", "Kind", {
     wide: true, value: "standard", options: [["standard", "Standard"], ["fifo", "FIFO (ordered within each message group)"]],

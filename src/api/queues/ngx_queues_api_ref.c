@@ -1,5 +1,6 @@
 
 #include "ngx_queues_api_queues.h"
+#include "../../base/message/ngx_queues_base_queue_name.h"
 
 
 static void ngx_queues_api_other_named(ngx_queues_api_t *api,
@@ -121,7 +122,8 @@ ngx_queues_api_other(ngx_queues_api_t *api,
     ngx_queues_base_json_value_t *value, ngx_str_t *prefix,
     const ngx_str_t *field, ngx_str_t *text, ngx_str_t *ref)
 {
-    ngx_str_t  name;
+    ngx_str_t   name;
+    ngx_uint_t  suffix;
 
     if (value->type != NGX_QUEUES_BASE_JSON_STRING) {
         goto invalid;
@@ -137,9 +139,7 @@ ngx_queues_api_other(ngx_queues_api_t *api,
 
     /* all ids have the letters of names */
 
-    if (ngx_queues_base_name_check(&name, NGX_QUEUES_API_QUEUE_NAME_MAX)
-        != NGX_OK)
-    {
+    if (ngx_queues_base_queue_name_check(&name, &suffix) != NGX_OK) {
         goto invalid;
     }
 

@@ -1,5 +1,6 @@
 
 #include "ngx_queues_api_queues.h"
+#include "../../base/message/ngx_queues_base_queue_name.h"
 
 
 /* the members of a queue that a client may write: settings first */
@@ -26,7 +27,7 @@ static ngx_int_t ngx_queues_api_settings_read(ngx_queues_api_t *api,
 static ngx_int_t ngx_queues_api_settings_flag(ngx_queues_api_t *api,
     ngx_queues_base_json_value_t *value, int64_t *flag);
 static ngx_int_t ngx_queues_api_settings_name(ngx_queues_api_t *api,
-    ngx_queues_base_json_value_t *value, ngx_str_t *name);
+    ngx_queues_base_json_value_t *value, ngx_str_t *name, ngx_uint_t *suffix);
 static ngx_int_t ngx_queues_api_settings_kind(ngx_queues_api_t *api,
     ngx_queues_base_json_value_t *value, ngx_str_t *kind);
 static void ngx_queues_api_settings_not_fifo(ngx_queues_api_t *api);
@@ -66,7 +67,7 @@ ngx_int_t
 ngx_queues_api_settings_new(ngx_queues_api_t *api,
     ngx_queues_store_queue_t *queue)
 {
-    ngx_uint_t                     i;
+    ngx_uint_t                     i, suffix;
     ngx_queues_base_json_value_t   body;
     ngx_queues_base_json_value_t   values[NGX_QUEUES_API_NMEMBERS];
 
@@ -76,12 +77,19 @@ ngx_queues_api_settings_new(ngx_queues_api_t *api,
                                   NGX_QUEUES_API_NMEMBERS, values)
            != NGX_OK
         || ngx_queues_api_settings_name(api, &values[NGX_QUEUES_API_NAME],
-                                        &queue->name)
+                                        &queue->name, &suffix)
            != NGX_OK
         || ngx_queues_api_settings_kind(api, &values[NGX_QUEUES_API_KIND],
                                         &queue->kind)
            != NGX_OK)
     {
+        return NGX_ERROR;
+    }
+
+    if (suffix && queue->kind.data != ngx_queues_api_kinds[1].data) {
+        ngx_queues_api_invalid(api, NULL,
+                       &ngx_queues_api_members_of_queue[NGX_QUEUES_API_NAME],
+                       "may end in \".fifo\" only if the kind is \"fifo\"");
         return NGX_ERROR;
     }
 
@@ -250,7 +258,7 @@ ngx_queues_api_settings_error(ngx_queues_api_t *api,
 
 static ngx_int_t
 ngx_queues_api_settings_name(ngx_queues_api_t *api,
-    ngx_queues_base_json_value_t *value, ngx_str_t *name)
+    ngx_queues_base_json_value_t *value, ngx_str_t *name, ngx_uint_t *suffix)
 {
     if (value->type == NGX_QUEUES_BASE_JSON_STRING) {
 
@@ -262,9 +270,7 @@ ngx_queues_api_settings_name(ngx_queues_api_t *api,
         name->len = ngx_queues_base_json_decode(name->data, &value->raw)
                     - name->data;
 
-        if (ngx_queues_base_name_check(name, NGX_QUEUES_API_QUEUE_NAME_MAX)
-            == NGX_OK)
-        {
+        if (ngx_queues_base_queue_name_check(name, suffix) == NGX_OK) {
             return NGX_OK;
         }
     }

@@ -3,6 +3,10 @@
 #include "../text/ngx_queues_base_text.h"
 
 
+static ngx_int_t ngx_queues_base_keys_split(ngx_str_t rest,
+    ngx_uint_t has_secret, ngx_queues_base_keys_line_t *key);
+static ngx_int_t ngx_queues_base_keys_check(ngx_queues_base_keys_line_t *key,
+    const char **error);
 static void ngx_queues_base_keys_field(ngx_str_t *rest, ngx_str_t *field);
 static ngx_int_t ngx_queues_base_keys_check_text(ngx_str_t *text);
 static ngx_int_t ngx_queues_base_keys_check_list(ngx_str_t *list);
@@ -12,18 +16,90 @@ ngx_int_t
 ngx_queues_base_keys_parse(ngx_str_t *line, ngx_queues_base_keys_line_t *key,
     const char **error)
 {
-    ngx_str_t  rest, hash, more;
+    ngx_int_t  rc;
 
-    rest = *line;
+    rc = ngx_queues_base_keys_split(*line, 0, key);
+
+    if (rc == NGX_DECLINED) {
+        return rc;
+    }
+
+    if (key->id.len != 2 * NGX_QUEUES_BASE_KEYS_HASH_SIZE
+        || ngx_queues_base_hex_parse(&key->id, key->hash) != NGX_OK)
+    {
+        *error = "the first field must be 64 hex digits";
+        return NGX_ERROR;
+    }
+
+    if (rc != NGX_OK) {
+        *error = "there must be four fields: "
+                 "SHA256-HEX PRINCIPAL PERMISSIONS RESOURCES";
+        return NGX_ERROR;
+    }
+
+    key->id.data = key->hash;
+    key->id.len = NGX_QUEUES_BASE_KEYS_HASH_SIZE;
+
+    return ngx_queues_base_keys_check(key, error);
+}
+
+
+ngx_int_t
+ngx_queues_base_keys_parse_sqs(ngx_str_t *line,
+    ngx_queues_base_keys_line_t *key, const char **error)
+{
+    ngx_int_t  rc;
+
+    rc = ngx_queues_base_keys_split(*line, 1, key);
+
+    if (rc != NGX_OK) {
+        *error = "there must be five fields";
+        return rc;
+    }
+
+    if (key->id.len > NGX_QUEUES_BASE_KEYS_ID_MAX
+        || ngx_queues_base_keys_check_text(&key->id) != NGX_OK
+        || memchr(key->id.data, '/', key->id.len)
+        || memchr(key->id.data, ',', key->id.len))
+    {
+        *error = "the access key id must be 1 to 128 printable ASCII "
+                 "characters other than \"/\" and \",\"";
+        return NGX_ERROR;
+    }
+
+    if (key->secret.len > NGX_QUEUES_BASE_KEYS_SECRET_MAX
+        || ngx_queues_base_keys_check_text(&key->secret) != NGX_OK)
+    {
+        *error = "the secret must be 1 to 128 printable ASCII characters";
+        return NGX_ERROR;
+    }
+
+    return ngx_queues_base_keys_check(key, error);
+}
+
+
+/* NGX_ERROR for the wrong number of fields */
+
+static ngx_int_t
+ngx_queues_base_keys_split(ngx_str_t rest, ngx_uint_t has_secret,
+    ngx_queues_base_keys_line_t *key)
+{
+    ngx_str_t  more;
 
     if (rest.len && rest.data[rest.len - 1] == '\r') {
         rest.len--;
     }
 
-    ngx_queues_base_keys_field(&rest, &hash);
+    ngx_queues_base_keys_field(&rest, &key->id);
 
-    if (hash.len == 0 || hash.data[0] == '#') {
+    if (key->id.len == 0 || key->id.data[0] == '#') {
         return NGX_DECLINED;
+    }
+
+    ngx_str_null(&key->secret);
+
+    if (has_secret) {
+        ngx_queues_base_keys_field(&rest, &key->secret);
     }
 
     ngx_queues_base_keys_field(&rest, &key->principal);
@@ -31,19 +107,13 @@ ngx_queues_base_keys_parse(ngx_str_t *line, ngx_queues_base_keys_line_t *key,
     ngx_queues_base_keys_field(&rest, &key->grant.resources);
     ngx_queues_base_keys_field(&rest, &more);
 
-    if (hash.len != 2 * NGX_QUEUES_BASE_KEYS_HASH_SIZE
-        || ngx_queues_base_hex_parse(&hash, key->hash) != NGX_OK)
-    {
-        *error = "the first field must be 64 hex digits";
-        return NGX_ERROR;
-    }
+    return (key->grant.resources.len == 0 || more.len) ? NGX_ERROR : NGX_OK;
+}
 
-    if (key->grant.resources.len == 0 || more.len) {
-        *error = "there must be four fields: "
-                 "SHA256-HEX PRINCIPAL PERMISSIONS RESOURCES";
-        return NGX_ERROR;
-    }
 
+static ngx_int_t
+ngx_queues_base_keys_check(ngx_queues_base_keys_line_t *key, const char **error)
+{
     if (ngx_queues_base_keys_check_text(&key->principal) != NGX_OK) {
         *error = "the principal must be printable ASCII";
         return NGX_ERROR;

@@ -12,7 +12,9 @@
 #include <ngx_core.h>
 
 
-#define NGX_QUEUES_BASE_KEYS_HASH_SIZE  32
+#define NGX_QUEUES_BASE_KEYS_HASH_SIZE   32
+#define NGX_QUEUES_BASE_KEYS_ID_MAX      128
+#define NGX_QUEUES_BASE_KEYS_SECRET_MAX  128
 
 
 /* lists of globs */
@@ -25,6 +27,8 @@ typedef struct {
 
 typedef struct {
     u_char                        hash[NGX_QUEUES_BASE_KEYS_HASH_SIZE];
+    ngx_str_t                     id;      /* the hash, or the access key id */
+    ngx_str_t                     secret;  /* SQS only */
     ngx_str_t                     principal;
     ngx_queues_base_keys_grant_t  grant;
 } ngx_queues_base_keys_line_t;
@@ -40,6 +44,10 @@ typedef struct {
  * full stop that says what the line must be.
  */
 ngx_int_t ngx_queues_base_keys_parse(ngx_str_t *line,
+    ngx_queues_base_keys_line_t *key, const char **error);
+
+/* The same for ACCESS-KEY-ID SECRET PRINCIPAL PERMISSIONS RESOURCES. */
+ngx_int_t ngx_queues_base_keys_parse_sqs(ngx_str_t *line,
     ngx_queues_base_keys_line_t *key, const char **error);
 
 /*

@@ -14,6 +14,8 @@
 static queuectl_exit_e queuectl_keys_create(queuectl_t *q);
 static queuectl_exit_e queuectl_keys_check(queuectl_t *q, const char *what,
     const char *text, int list);
+static queuectl_exit_e queuectl_keys_create_sqs(queuectl_t *q,
+    const char *file);
 static void queuectl_keys_make(char *key, size_t size);
 static void queuectl_keys_line(queuectl_t *q, const char *key,
     queuectl_buf_t *line);
@@ -28,6 +30,8 @@ static const queuectl_flag_t  queuectl_keys_create_flags[] = {
       "Comma-separated ORG/PROJECT/QUEUE globs (required)" },
     { "secret-file", 0, QUEUECTL_TEXT, "FILE",
       "Write the key to this new file instead of printing it" },
+    { "sqs", 0, QUEUECTL_SWITCH, NULL,
+      "Generate an access key for queues_sqs_credentials" },
     { NULL, 0, 0, NULL, NULL }
 };
 
@@ -38,6 +42,8 @@ const queuectl_command_t  queuectl_keys_commands[] = {
       "This command does not contact the server. Add the printed line to the\n"
       "queues_api_keys file on every node and reload nginx. The key is shown\n"
       "only once.\n\n"
+      "With --sqs, the line is for the queues_sqs_credentials file and\n"
+      "contains the secret. --secret-file writes an AWS credentials file.\n\n"
       "  queuectl keys create worker --permissions 'queues.messages.*' "
       "--resources 'acme/shop/*'\n"
       "  queuectl keys create worker --permissions 'queues.messages.*' "
@@ -69,6 +75,11 @@ queuectl_keys_create(queuectl_t *q)
                                        queuectl_text(q, "permissions"), 1);
     rc = rc ? rc : queuectl_keys_check(q, "--resources",
                                        queuectl_text(q, "resources"), 1);
+
+    if (rc == QUEUECTL_OK && queuectl_given(q, "sqs")) {
+        return queuectl_keys_create_sqs(q, file);
+    }
+
     queuectl_keys_make(key, sizeof(key));
 
     if (rc == QUEUECTL_OK && file) {
@@ -93,6 +104,66 @@ queuectl_keys_create(queuectl_t *q)
     queuectl_buf_free(&line);
 
     return QUEUECTL_OK;
+}
+
+
+static queuectl_exit_e
+queuectl_keys_create_sqs(queuectl_t *q, const char *file)
+{
+    int                 fd;
+    char                id[21], secret[64];
+    queuectl_buf_t      line = { 0 }, text = { 0 };
+    queuectl_exit_e     rc;
+    queuectl_table_t    table;
+    unsigned long long  number;
+
+    queuectl_random((unsigned char *) &number, sizeof(number));
+    snprintf(id, sizeof(id), "NGXQ%016llX", number);
+    queuectl_keys_make(secret, sizeof(secret));
+
+    queuectl_buf_print(&line, "%s %s %s %s %s", id, secret, q->arguments[0],
+                       queuectl_text(q, "permissions"),
+                       queuectl_text(q, "resources"));
+    rc = QUEUECTL_OK;
+
+    if (file) {
+        queuectl_buf_print(&text, "[default]\naws_access_key_id = %s\n"
+                                  "aws_secret_access_key = %s", id, secret);
+
+        rc = queuectl_secret_open(file, &fd);
+        rc = rc ? rc : queuectl_secret_close(file, fd, text.data);
+
+        if (rc == QUEUECTL_OK) {
+            printf("%s\n", line.data);
+        }
+
+    } else if (q->json) {
+        queuectl_buf_text(&text, "{");
+        queuectl_buf_member_text(&text, "principal", q->arguments[0]);
+        queuectl_buf_member_text(&text, "accessKeyId", id);
+        queuectl_buf_member_text(&text, "secretAccessKey", secret);
+        queuectl_buf_member_text(&text, "line", line.data);
+        queuectl_buf_text(&text, "}");
+        queuectl_out_json(queuectl_buf_span(&text));
+
+    } else {
+        queuectl_table_init(&table, NULL, 2);
+        queuectl_table_add(&table, "Access key ID");
+        queuectl_table_add(&table, id);
+        queuectl_table_add(&table, "Secret access key");
+        queuectl_table_add(&table, secret);
+        queuectl_table_add(&table, "Line");
+        queuectl_table_add(&table, line.data);
+        queuectl_table_end(q, &table);
+
+        queuectl_note(q, "add the line to the queues_sqs_credentials file; it "
+                         "contains the secret");
+    }
+
+    queuectl_buf_free(&line);
+    queuectl_buf_free(&text);
+
+    return rc;
 }
 
 

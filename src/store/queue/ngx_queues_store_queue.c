@@ -1,16 +1,11 @@
 
-#include "../core/ngx_queues_store_call.h"
+#include "ngx_queues_store_queue.h"
 
 
 #define NGX_QUEUES_STORE_QUEUE_ELTS    14
 #define NGX_QUEUES_STORE_COUNT_ELTS    10   /* of queue_count after these */
 
 
-static ngx_int_t ngx_queues_store_queue_parse(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result);
-static ngx_int_t ngx_queues_store_queue_parse_count(
-    ngx_queues_store_call_t *call, ngx_queues_redis_reply_t *reply,
-    ngx_queues_store_result_t *result);
 static ngx_int_t ngx_queues_store_queue_parse_list(
     ngx_queues_store_call_t *call, ngx_queues_redis_reply_t *reply,
     ngx_queues_store_result_t *result);
@@ -35,15 +30,11 @@ static ngx_str_t  ngx_queues_store_names[] = {
 };
 
 
-ngx_int_t
-ngx_queues_store_queue_create(ngx_str_t *root, ngx_queues_store_queue_t *queue,
-    ngx_queues_store_once_t *once, ngx_queues_store_done_pt done, void *data)
+ngx_uint_t
+ngx_queues_store_queue_create_args(ngx_str_t *args, u_char *buf,
+    ngx_queues_store_queue_t *queue)
 {
     u_char                       *p;
-    u_char                        buf[(NGX_QUEUES_STORE_NSETTINGS + 2)
-                                      * NGX_QUEUES_BASE_DECIMAL_MAX];
-    u_char                        hex[NGX_QUEUES_STORE_ONCE_MAX];
-    ngx_str_t                     args[4 + NGX_QUEUES_STORE_NSETTINGS + 5];
     ngx_uint_t                    i, n;
     ngx_queues_store_settings_t  *settings;
 
@@ -65,6 +56,21 @@ ngx_queues_store_queue_create(ngx_str_t *root, ngx_queues_store_queue_t *queue,
     p = ngx_queues_store_number_arg(&args[n++], p, settings->by_content);
     args[n++] = settings->dead_letter;
     (void) ngx_queues_store_number_arg(&args[n++], p, settings->max_receives);
+
+    return n;
+}
+
+
+ngx_int_t
+ngx_queues_store_queue_create(ngx_str_t *root, ngx_queues_store_queue_t *queue,
+    ngx_queues_store_once_t *once, ngx_queues_store_done_pt done, void *data)
+{
+    u_char      buf[NGX_QUEUES_STORE_QUEUE_BUF];
+    u_char      hex[NGX_QUEUES_STORE_ONCE_MAX];
+    ngx_str_t   args[NGX_QUEUES_STORE_QUEUE_ARGS];
+    ngx_uint_t  n;
+
+    n = ngx_queues_store_queue_create_args(args, buf, queue);
 
     if (once) {
         ngx_queues_store_once_args(&args[n], hex, once);
@@ -119,15 +125,11 @@ ngx_queues_store_queue_list(ngx_str_t *root, ngx_str_t *prefix,
 }
 
 
-ngx_int_t
-ngx_queues_store_queue_update(ngx_str_t *root, ngx_str_t *ref,
-    ngx_queues_store_settings_t *settings, ngx_queues_store_done_pt done,
-    void *data)
+ngx_uint_t
+ngx_queues_store_queue_update_args(ngx_str_t *args, u_char *buf,
+    ngx_str_t *ref, ngx_queues_store_settings_t *settings)
 {
     u_char      *p;
-    u_char       buf[(NGX_QUEUES_STORE_NSETTINGS + 2)
-                     * NGX_QUEUES_BASE_DECIMAL_MAX];
-    ngx_str_t    args[1 + 2 * (NGX_QUEUES_STORE_NSETTINGS + 3)];
     ngx_uint_t   i, n;
 
     n = 0;
@@ -163,6 +165,21 @@ ngx_queues_store_queue_update(ngx_str_t *root, ngx_str_t *ref,
         (void) ngx_queues_store_number_arg(&args[n++], p,
                                            settings->max_receives);
     }
+
+    return n;
+}
+
+
+ngx_int_t
+ngx_queues_store_queue_update(ngx_str_t *root, ngx_str_t *ref,
+    ngx_queues_store_settings_t *settings, ngx_queues_store_done_pt done,
+    void *data)
+{
+    u_char      buf[NGX_QUEUES_STORE_QUEUE_BUF];
+    ngx_str_t   args[NGX_QUEUES_STORE_QUEUE_ARGS];
+    ngx_uint_t  n;
+
+    n = ngx_queues_store_queue_update_args(args, buf, ref, settings);
 
     return ngx_queues_store_call("queue_update", root, args, n,
                                  NGX_QUEUES_STORE_WRITES,
@@ -212,7 +229,7 @@ ngx_queues_store_queue_redrive(ngx_str_t *root, ngx_str_t *ref,
 }
 
 
-static ngx_int_t
+ngx_int_t
 ngx_queues_store_queue_parse(ngx_queues_store_call_t *call,
     ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
 {
@@ -240,7 +257,7 @@ ngx_queues_store_queue_parse(ngx_queues_store_call_t *call,
 }
 
 
-static ngx_int_t
+ngx_int_t
 ngx_queues_store_queue_parse_count(ngx_queues_store_call_t *call,
     ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
 {

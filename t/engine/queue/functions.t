@@ -52,6 +52,10 @@ subtest 'library' => sub {
         push_sync => 'allow-oom', push_claim => 'allow-oom',
         push_settle => 'allow-oom', push_done => 'allow-oom',
         push_decline => 'allow-oom',
+        sqs_get => 'no-writes',
+        (map { ("sqs_$_" => '') } qw(create update tag permission move_start)),
+        (map { ("sqs_$_" => 'allow-oom') } qw(count untag purge receive
+            move_cancel move_list)),
         log_push => '', log_tx => '',
         topic_create => '', topic_update => '', topic_publish => '',
         sub_create => '', sub_update => '', sub_seek => '',

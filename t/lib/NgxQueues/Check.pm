@@ -12,6 +12,7 @@ use NgxQueues::CheckFifo;
 use NgxQueues::CheckLog;
 use NgxQueues::CheckPubsub;
 use NgxQueues::CheckPush;
+use NgxQueues::CheckSqs;
 
 
 # The library is looked up in Redis where its name is not given.  Messages
@@ -109,7 +110,8 @@ sub _project {
         NgxQueues::CheckPubsub::project($r, $root, $keys, \%known);
     my %push = @{ $r->call('HGETALL', "$root:p") };
 
-    push @p, @wrong;
+    push @p, @wrong, NgxQueues::CheckSqs::project($r, $root, $keys, \%known);
+    $has{$_} = 1 for grep { /^m:/ } keys %agenda;   # may outlast their queue
     $has{"g:$_"} = 1 for grep { $topics->{$_}{log} } keys %$topics;
     $has{"n:$_"} = 1 for keys %$snaps;
     $has{"x:$_"} = 1 for grep { $subs->{$_}{ttl} } keys %$subs;

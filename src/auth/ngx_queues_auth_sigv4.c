@@ -1,0 +1,408 @@
+
+#include "ngx_queues_auth_sigv4.h"
+#include "ngx_queues_auth_keys.h"
+#include "../base/crypto/ngx_queues_base_sigv4.h"
+#include "../base/text/ngx_queues_base_text.h"
+
+#include <openssl/crypto.h>
+#include <openssl/evp.h>
+#include <openssl/hmac.h>
+
+
+#define NGX_QUEUES_AUTH_SIGV4_SKEW     900     /* seconds */
+#define NGX_QUEUES_AUTH_SIGV4_CACHE    251
+#define NGX_QUEUES_AUTH_SIGV4_BLOCK    64      /* of SHA-256 */
+#define NGX_QUEUES_AUTH_SIGV4_HEX_LEN  64
+
+#define NGX_QUEUES_AUTH_SIGV4_SCOPE_MAX                                       \
+    (sizeof("YYYYMMDD//sqs/aws4_request") + NGX_QUEUES_BASE_SIGV4_REGION_MAX)
+
+
+/* the signing key of a credential for one day and region */
+typedef struct {
+    ngx_queues_auth_key_t            *key;
+    size_t                            scope_len;
+    u_char                            scope[NGX_QUEUES_AUTH_SIGV4_SCOPE_MAX];
+    u_char                            bytes[NGX_QUEUES_BASE_SIGV4_SIZE];
+} ngx_queues_auth_sigv4_derived_t;
+
+
+typedef struct {
+    ngx_queues_auth_keys_t           *keys;
+    EVP_MD_CTX                       *md;      /* reused: saves the lookup */
+    ngx_queues_auth_sigv4_derived_t   cache[NGX_QUEUES_AUTH_SIGV4_CACHE];
+} ngx_queues_auth_sigv4_conf_t;
+
+
+struct ngx_queues_auth_sigv4_state_s {
+    ngx_queues_base_sigv4_t           sig;
+    ngx_queues_auth_sigv4_conf_t     *conf;
+    ngx_queues_auth_key_t            *key;
+    ngx_pool_t                       *pool;
+};
+
+
+static void
+ngx_queues_auth_sigv4_cleanup(void *data)
+{
+    ngx_queues_auth_sigv4_conf_t *conf = data;
+
+    EVP_MD_CTX_free(conf->md);
+}
+
+
+ngx_int_t
+ngx_queues_auth_sigv4_load(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
+{
+    ngx_pool_cleanup_t            *cln;
+    ngx_queues_auth_sigv4_conf_t  *conf;
+
+    if (qmcf->sqs_credentials_file.len == 0) {
+        return NGX_OK;
+    }
+
+    conf = ngx_pcalloc(cf->pool, sizeof(ngx_queues_auth_sigv4_conf_t));
+    cln = ngx_pool_cleanup_add(cf->pool, 0);
+
+    if (conf == NULL || cln == NULL) {
+        return NGX_ERROR;
+    }
+
+    cln->handler = ngx_queues_auth_sigv4_cleanup;
+    cln->data = conf;
+
+    conf->md = EVP_MD_CTX_new();
+    conf->keys = ngx_queues_auth_keys_load(cf, &qmcf->sqs_credentials_file,
+                                           NGX_QUEUES_AUTH_KEYS_SQS);
+
+    if (conf->keys == NULL || conf->md == NULL
+        || EVP_DigestInit_ex(conf->md, EVP_sha256(), NULL) != 1)
+    {
+        return NGX_ERROR;
+    }
+
+    qmcf->sqs_credentials = conf;
+
+    return NGX_OK;
+}
+
+
+static ngx_int_t
+ngx_queues_auth_sigv4_request(ngx_http_request_t *r, ngx_pool_t *pool,
+    ngx_queues_base_sigv4_t *sig)
+{
+    ngx_uint_t        i, n;
+    ngx_keyval_t     *header;
+    ngx_list_part_t  *part;
+    ngx_table_elt_t  *h;
+
+    sig->method = r->method_name;
+    sig->query = r->unparsed_uri;
+    (void) ngx_queues_base_word(&sig->query, '?', &sig->path);
+
+    n = 1;
+
+    for (part = &r->headers_in.headers.part; part; part = part->next) {
+        n += part->nelts;
+    }
+
+    header = ngx_palloc(pool, n * sizeof(ngx_keyval_t));
+    if (header == NULL) {
+        return NGX_ERROR;
+    }
+
+    sig->headers = header;
+
+    for (part = &r->headers_in.headers.part; part; part = part->next) {
+        h = part->elts;
+
+        for (i = 0; i < part->nelts; i++, header++) {
+            header->key.len = h[i].key.len;
+            header->key.data = h[i].lowcase_key;
+            header->value = h[i].value;
+        }
+    }
+
+    /* HTTP/3 does not turn ":authority" into a header */
+
+    if (r->headers_in.host == NULL && r->host_end) {
+        ngx_str_set(&header->key, "host");
+        header->value.data = r->host_start;
+        header->value.len = r->host_end - r->host_start;
+        header++;
+    }
+
+    sig->nheaders = header - sig->headers;
+
+    return NGX_OK;
+}
+
+
+/* SDKs recognize "Signature expired" and "Signature not yet current". */
+
+static const char *
+ngx_queues_auth_sigv4_check_scope(ngx_queues_base_sigv4_t *sig)
+{
+    int64_t  age;
+
+    if (!ngx_queues_base_sigv4_is(&sig->service, "sqs")) {
+        return "Credential must be scoped to the service sqs.";
+    }
+
+    if (ngx_memcmp(sig->scope.data, sig->timestamp.data,
+                   NGX_QUEUES_BASE_SIGV4_DATE_LEN)
+        != 0)
+    {
+        return "The date in Credential must be the date of X-Amz-Date.";
+    }
+
+    age = ngx_time() - sig->time;
+
+    if (age < -NGX_QUEUES_AUTH_SIGV4_SKEW) {
+        return "Signature not yet current: X-Amz-Date is more than 15 minutes "
+               "ahead of the server. Check both clocks.";
+    }
+
+    if (sig->expires == 0 && age > NGX_QUEUES_AUTH_SIGV4_SKEW) {
+        return "Signature expired: X-Amz-Date is more than 15 minutes behind "
+               "the server. Check both clocks.";
+    }
+
+    if (sig->expires && age > sig->expires) {
+        return "Signature expired: the URL is older than X-Amz-Expires. "
+               "Presign a new one.";
+    }
+
+    return NULL;
+}
+
+
+ngx_queues_auth_sigv4_e
+ngx_queues_auth_sigv4_begin(ngx_queues_conf_main_t *qmcf, ngx_http_request_t *r,
+    ngx_pool_t *pool, ngx_queues_auth_sigv4_t *auth)
+{
+    void                           *buf;
+    ngx_int_t                       rc;
+    ngx_queues_auth_sigv4_state_t  *state;
+
+    ngx_memzero(auth, sizeof(ngx_queues_auth_sigv4_t));
+
+    auth->message = "The signature could not be checked. Retry the request.";
+
+    state = ngx_pcalloc(pool, sizeof(ngx_queues_auth_sigv4_state_t));
+
+    if (state == NULL
+        || ngx_queues_auth_sigv4_request(r, pool, &state->sig) != NGX_OK)
+    {
+        return NGX_QUEUES_AUTH_SIGV4_ERROR;
+    }
+
+    buf = ngx_palloc(pool, ngx_queues_base_sigv4_parse_size(&state->sig));
+    if (buf == NULL) {
+        return NGX_QUEUES_AUTH_SIGV4_ERROR;
+    }
+
+    rc = ngx_queues_base_sigv4_parse(&state->sig, buf, &auth->message);
+
+    if (rc == NGX_DECLINED) {
+        auth->message = "The request is not signed. Sign it with AWS Signature "
+                        "Version 4.";
+        return NGX_QUEUES_AUTH_SIGV4_MISSING;
+    }
+
+    if (rc != NGX_OK) {
+        return NGX_QUEUES_AUTH_SIGV4_MALFORMED;
+    }
+
+    auth->region = state->sig.region;
+    auth->state = state;
+
+    state->pool = pool;
+    state->conf = qmcf->sqs_credentials;
+
+    if (state->conf) {
+        state->key = ngx_queues_auth_keys_find(state->conf->keys,
+                                               &state->sig.key_id);
+    }
+
+    if (state->key == NULL) {
+        auth->message = "Unknown access key id. Use one from the "
+                        "queues_sqs_credentials file.";
+        return NGX_QUEUES_AUTH_SIGV4_UNKNOWN_KEY;
+    }
+
+    auth->message = ngx_queues_auth_sigv4_check_scope(&state->sig);
+
+    return auth->message ? NGX_QUEUES_AUTH_SIGV4_MISMATCH
+                         : NGX_QUEUES_AUTH_SIGV4_OK;
+}
+
+
+static ngx_int_t
+ngx_queues_auth_sigv4_derive(ngx_queues_auth_key_t *key, ngx_str_t scope,
+    ngx_queues_auth_sigv4_derived_t *derived)
+{
+    u_char     *last;
+    u_char      secret[sizeof("AWS4") + NGX_QUEUES_BASE_KEYS_SECRET_MAX];
+    ngx_int_t   rc;
+    ngx_str_t   part;
+
+    ngx_memzero(derived, sizeof(ngx_queues_auth_sigv4_derived_t));
+
+    derived->key = key;
+    derived->scope_len = scope.len;
+    ngx_memcpy(derived->scope, scope.data, scope.len);
+
+    last = ngx_sprintf(secret, "AWS4%V", &key->secret);
+    rc = NGX_OK;
+
+    while (ngx_queues_base_word(&scope, '/', &part) == NGX_OK) {
+        if (HMAC(EVP_sha256(), secret, (int) (last - secret), part.data,
+                 part.len, derived->bytes, NULL)
+            == NULL)
+        {
+            rc = NGX_ERROR;
+            break;
+        }
+
+        last = ngx_cpymem(secret, derived->bytes, sizeof(derived->bytes));
+    }
+
+    ngx_explicit_memzero(secret, sizeof(secret));
+
+    return rc;
+}
+
+
+static ngx_int_t
+ngx_queues_auth_sigv4_hash(EVP_MD_CTX *md, u_char *data, size_t len,
+    u_char *hash)
+{
+    return (EVP_DigestInit_ex(md, NULL, NULL) == 1
+            && EVP_DigestUpdate(md, data, len) == 1
+            && EVP_DigestFinal_ex(md, hash, NULL) == 1)
+           ? NGX_OK : NGX_ERROR;
+}
+
+
+static u_char *
+ngx_queues_auth_sigv4_pad(u_char *p, const u_char *key, u_char pad)
+{
+    size_t  i;
+
+    ngx_memset(p, pad, NGX_QUEUES_AUTH_SIGV4_BLOCK);
+
+    for (i = 0; i < NGX_QUEUES_BASE_SIGV4_SIZE; i++) {
+        p[i] ^= key[i];
+    }
+
+    return p + NGX_QUEUES_AUTH_SIGV4_BLOCK;
+}
+
+
+/* HMAC (RFC 2104) is spelled out: HMAC() looks up its algorithms each time. */
+
+static ngx_int_t
+ngx_queues_auth_sigv4_sign(ngx_queues_auth_sigv4_state_t *state,
+    const u_char *key, ngx_str_t *body, u_char *hash)
+{
+    u_char                   *p, *canonical;
+    u_char                    text[NGX_QUEUES_AUTH_SIGV4_BLOCK
+                                   + sizeof(NGX_QUEUES_BASE_SIGV4_ALGORITHM)
+                                   + NGX_QUEUES_BASE_SIGV4_TIME_LEN + 1
+                                   + NGX_QUEUES_AUTH_SIGV4_SCOPE_MAX + 1
+                                   + NGX_QUEUES_AUTH_SIGV4_HEX_LEN];
+    EVP_MD_CTX               *md;
+    ngx_queues_base_sigv4_t  *sig;
+
+    md = state->conf->md;
+    sig = &state->sig;
+
+    canonical = ngx_pnalloc(state->pool,
+                            ngx_queues_base_sigv4_canonical_size(sig)
+                            + NGX_QUEUES_AUTH_SIGV4_HEX_LEN);
+
+    if (canonical == NULL
+        || ngx_queues_auth_sigv4_hash(md, body->data, body->len, hash)
+           != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    p = ngx_queues_base_sigv4_canonical(sig, canonical);
+    p = ngx_hex_dump(p, hash, NGX_QUEUES_BASE_SIGV4_SIZE);
+
+    if (ngx_queues_auth_sigv4_hash(md, canonical, p - canonical, hash)
+        != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    p = ngx_queues_auth_sigv4_pad(text, key, 0x36);
+    p = ngx_queues_base_copy(p, NGX_QUEUES_BASE_SIGV4_ALGORITHM "\n");
+    p = ngx_cpymem(p, sig->timestamp.data, NGX_QUEUES_BASE_SIGV4_TIME_LEN);
+    *p++ = LF;
+    p = ngx_cpymem(p, sig->scope.data, sig->scope.len);
+    *p++ = LF;
+    p = ngx_hex_dump(p, hash, NGX_QUEUES_BASE_SIGV4_SIZE);
+
+    if (ngx_queues_auth_sigv4_hash(md, text, p - text, hash) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    p = ngx_queues_auth_sigv4_pad(text, key, 0x5c);
+    p = ngx_cpymem(p, hash, NGX_QUEUES_BASE_SIGV4_SIZE);
+
+    return ngx_queues_auth_sigv4_hash(md, text, p - text, hash);
+}
+
+
+ngx_queues_auth_sigv4_e
+ngx_queues_auth_sigv4_verify(ngx_queues_auth_sigv4_t *auth, ngx_str_t *body)
+{
+    u_char                            expected[NGX_QUEUES_BASE_SIGV4_SIZE];
+    ngx_str_t                        *scope;
+    ngx_uint_t                        slot;
+    ngx_queues_auth_sigv4_state_t    *state;
+    ngx_queues_auth_sigv4_derived_t   derived;
+
+    state = auth->state;
+    scope = &state->sig.scope;
+
+    slot = ((uintptr_t) state->key
+            + ngx_hash_key(state->sig.region.data, state->sig.region.len))
+           % NGX_QUEUES_AUTH_SIGV4_CACHE;
+
+    derived = state->conf->cache[slot];
+
+    auth->message = "The signature could not be checked. Retry the request.";
+
+    if ((derived.key != state->key || derived.scope_len != scope->len
+         || ngx_memcmp(derived.scope, scope->data, scope->len) != 0)
+        && ngx_queues_auth_sigv4_derive(state->key, *scope, &derived) != NGX_OK)
+    {
+        return NGX_QUEUES_AUTH_SIGV4_ERROR;
+    }
+
+    if (ngx_queues_auth_sigv4_sign(state, derived.bytes, body, expected)
+        != NGX_OK)
+    {
+        return NGX_QUEUES_AUTH_SIGV4_ERROR;
+    }
+
+    if (CRYPTO_memcmp(expected, state->sig.signature, sizeof(expected)) != 0) {
+        auth->message = "The signature does not match the request. Check the "
+                        "secret access key, and that no proxy changes the "
+                        "Host header, the URL or the body.";
+        return NGX_QUEUES_AUTH_SIGV4_MISMATCH;
+    }
+
+    /* only a valid signature may evict a cached key */
+
+    state->conf->cache[slot] = derived;
+
+    auth->principal = &state->key->principal;
+    auth->message = NULL;
+
+    return NGX_QUEUES_AUTH_SIGV4_OK;
+}

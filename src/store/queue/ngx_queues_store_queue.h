@@ -1,0 +1,34 @@
+
+/* Arguments and replies of the queue_* functions.  For src/store only. */
+
+#ifndef _NGX_QUEUES_STORE_QUEUE_H_INCLUDED_
+#define _NGX_QUEUES_STORE_QUEUE_H_INCLUDED_
+
+
+#include "../core/ngx_queues_store_call.h"
+
+
+#define NGX_QUEUES_STORE_QUEUE_ARGS  (1 + 2 * (NGX_QUEUES_STORE_NSETTINGS + 3))
+#define NGX_QUEUES_STORE_QUEUE_BUF                                            \
+    ((NGX_QUEUES_STORE_NSETTINGS + 2) * NGX_QUEUES_BASE_DECIMAL_MAX)
+
+
+#pragma GCC visibility push(hidden)
+
+
+/* Both write numbers to buf and return the argument count. */
+ngx_uint_t ngx_queues_store_queue_create_args(ngx_str_t *args, u_char *buf,
+    ngx_queues_store_queue_t *queue);
+ngx_uint_t ngx_queues_store_queue_update_args(ngx_str_t *args, u_char *buf,
+    ngx_str_t *ref, ngx_queues_store_settings_t *settings);
+
+ngx_int_t ngx_queues_store_queue_parse(ngx_queues_store_call_t *call,
+    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result);
+ngx_int_t ngx_queues_store_queue_parse_count(ngx_queues_store_call_t *call,
+    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result);
+
+
+#pragma GCC visibility pop
+
+
+#endif /* _NGX_QUEUES_STORE_QUEUE_H_INCLUDED_ */
