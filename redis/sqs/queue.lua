@@ -135,8 +135,8 @@ do
     -- wrapped function's reply, the dead-letter queue's name or '', metadata.
     -- Errors: NOQUEUE.
     -- Cost: O(tags log tags) more.
-    local function register_read(name, flag, wrapped)
-        L.register(name, { flag }, function(root, args)
+    local function register_read(name, access, wrapped)
+        L.register(name, { access }, function(root, args)
             local queue = L.handlers[wrapped](root, args)
 
             if queue.err then
@@ -197,12 +197,12 @@ do
     L.register('sqs_purge', { 'allow-oom' }, function(root, args)
         local plan = L.find_settings(root, args[1])
         local reply = L.handlers.queue_purge(root, args)
-        local window = reply == 1 and call('HGET', plan.hot, 'dw')
+        local current = reply == 1 and call('HGET', plan.hot, 'dw')
 
-        if window then
+        if current then
             local prefix = root .. ':i:' .. plan.q .. ':'
 
-            call('UNLINK', prefix .. window, prefix .. L.text(window - 1))
+            call('UNLINK', prefix .. current, prefix .. L.text(current - 1))
         end
 
         return reply

@@ -4,7 +4,7 @@
  *
  * A queue id never changes its name, so each worker caches the names of ids,
  * and the usual request is one plain ack.  The name is looked up on a cache
- * miss, and after a stale receipt, because the queue may have been deleted.
+ * miss, and if all receipts are stale, because the queue may have been deleted.
  */
 
 #include "ngx_queues_store_sqs.h"
