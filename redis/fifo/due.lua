@@ -20,7 +20,9 @@ local function bury(c, to, g, entries)
         L.spend(value and #value or 0)
 
         if value and L.head(value) > c.now - p.ret then
-            local m = L.moved(c, g, value)
+            local m = L.moved(p, g, value,
+                              L.dead_letter_reason(p, entries[n].token,
+                                                   entries[n].last))
 
             m.origin = concat({ m.origin, p.q, entries[n].count,
                                 L.text(c.now) }, ',')
@@ -42,13 +44,13 @@ end
 
 
 -- A message of a group as L.append() takes it, to be stored in another queue.
-function L.moved(c, g, value)
+function L.moved(p, g, value, reason)
     local ms, n, _, length, origin, at = L.head(value)
     local id = L.text(ms) .. '-' .. n
 
     return { group = g.name, body = sub(value, at, at + length - 1),
-             attributes = sub(value, at + length),
-             origin = L.origin(c.p, id, origin ~= '' and origin or nil) }
+             attributes = L.with_reason(sub(value, at + length), reason),
+             origin = L.origin(p, id, origin ~= '' and origin or nil) }
 end
 
 
@@ -176,6 +178,8 @@ local function first_of(p, g)
     return first and first.seq or g.h
 end
 
+L.first_of = first_of
+
 
 -- When the first message of a group was sent; nothing where it is not there.
 local function age(p, g, seq)
@@ -273,6 +277,8 @@ local function out_of_batches(c, g, limit)
 
     return n, false
 end
+
+L.out_of_batches = out_of_batches
 
 
 -- Removes up to limit messages that outlived their retention, fewer where they

@@ -32,6 +32,11 @@ do
         local record = call('HGET', p.g, name)
         local g = record and L.group(name, record)
         local d = g and g.received and call('HGET', p.d, g.gid)
+
+        if g and not d then
+            L.skip_gap(p, g)
+        end
+
         local seq = d and match(d, '\n(%d+),') or g and L.text(g.h)
         local value = seq and call('HGET', p.u, g.gid .. ':' .. seq)
 
@@ -192,24 +197,7 @@ do
     end)
 
 
-    -- sub_count: how many messages a subscription of Pub/Sub has.
-    -- Keys: root.  Arguments: name.  Reply: visible, inFlight, delayed,
-    -- oldestAgeSeconds (-1: no message), sent, acknowledged, expired, deadLettered,
-    -- dropped.  Errors: NOSUB.
-    -- Cost: as of a queue of metrics_queues.
-    L.register('sub_count', { 'allow-oom' }, function(root, args)
-        local f, p = L.find_sub(root, args[1])
-
-        if not f then
-            return L.nosub()
-        end
-
-        local out = {}
-
-        tell(out, p, L.now())
-
-        return { unpack(out, 3) }
-    end)
+    L.append_counts = tell
 
 
     -- metrics_forget: forgets what became of a project's messages, where it has

@@ -26,21 +26,62 @@ end
 function L.damage(problem)
     local text = type(problem) == 'table' and problem.err or problem
 
-    L.damaged = L.damaged or (text:gsub('^QUEUES %u+ ', ''):gsub('%c', ' '))
+    if type(L.damaged) ~= 'string' then
+        L.damaged = text:gsub('^QUEUES %u+ ', ''):gsub('%c', ' ')
+    end
+end
+
+
+do
+    local WINDOW = 60000                -- ms
+    local MAX_NOTICES = 300             -- per window
+
+    local reported, count, window_start = {}, 0, 0
+
+
+    -- Has the module log a warning about a queue, once per event and window.
+    -- Notices are a list in L.damaged, so calls without any pay nothing; a
+    -- damage report replaces them.
+    function L.notice(plan, event, detail)
+        local key, now = plan.hot .. event, L.now()
+
+        if math.abs(now - window_start) >= WINDOW then
+            reported, count, window_start = {}, 0, now
+        end
+
+        if reported[key] or count >= MAX_NOTICES or type(L.damaged) == 'string'
+        then
+            return
+        end
+
+        reported[key], count, L.damaged = true, count + 1, L.damaged or {}
+
+        table_insert(L.damaged, format('%s "%s" %s%s',
+            plan.sub and 'subscription' or 'queue',
+            plan.sub and sub(plan.name, #'gcp.sub.' + 1) or plan.name,
+            event, detail and ' (' .. detail .. ')' or ''))
+    end
 end
 
 
 -- Attaches the report to a reply, which also works in read-only functions.  The
 -- result is a flat array that ends with an error element: "DAMAGE A text" after
 -- the elements of an array, or "DAMAGE S text" after any other reply.  An error
--- reply stays an error, with the text after a tab.
+-- reply stays an error, with the text after a tab.  Notices have NOTICE in
+-- place of DAMAGE, and tabs between them.
 function L.with_damage(reply)
+    local kind, text = 'DAMAGE', L.damaged
+
+    if type(text) == 'table' then
+        kind, text = 'NOTICE', concat(text, '\t')
+    end
+
     if type(reply) ~= 'table' then
-        return { reply or false, { err = 'DAMAGE S ' .. L.damaged } }
+        return { reply or false, { err = kind .. ' S ' .. text } }
     end
 
     if reply.err then
-        return { err = reply.err .. '\t' .. L.damaged }
+        return kind == 'DAMAGE' and { err = reply.err .. '\t' .. text } or reply
     end
 
     local copy = {}                 -- functions may reuse their reply tables
@@ -49,7 +90,7 @@ function L.with_damage(reply)
         copy[index] = element
     end
 
-    copy[#copy + 1] = { err = 'DAMAGE A ' .. L.damaged }
+    copy[#copy + 1] = { err = kind .. ' A ' .. text }
 
     return copy
 end

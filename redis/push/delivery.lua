@@ -170,24 +170,34 @@ end
 -- Messages that failed are visible again later, but no later than the queue
 -- has it, of Pub/Sub's no later than the longest backoff; those that were received as often as it allows at once, as these
 -- move to its dead-letter queue.
-local function put_off(root, p, run, now)
+local function put_off(root, p, run, failure, now)
     local most = p.sub and L.LONGEST or p.vt > 0 and p.vt * 1000 or AGAIN
-    local dead, to = false, p.mrc > 0 and L.dead_letter_queue(p)
+    local dead, to = {}, p.mrc > 0 and L.dead_letter_queue(p)
 
     for i = 1, #run do
         local g = run[i]
 
         if to and g.count >= p.mrc then
-            g.ms, dead = 0, true
+            g.ms, dead[#dead + 1] = 0, g.text
         else
             g.ms = min(g.ms, most)
         end
     end
 
+    local has_reason = dead[1] and not p.sub and failure ~= ''
+
+    if has_reason then
+        L.record_failure(p, run[1].token, failure)
+    end
+
     L.move_run(root, run, now, {})
 
-    if dead and not p.fifo then             -- on a FIFO queue they have moved
+    if dead[1] and not p.fifo then          -- on a FIFO queue they have moved
         pcall(L.catch_up, L.plan(root, L.read_plan(p.hot)), now, L.PACK)
+    end
+
+    if has_reason then
+        L.release_failure(p, run[1].token, (L.ids_of(concat(dead, ' '))))
     end
 end
 
@@ -251,10 +261,24 @@ local function finish(root, args, run, now)
     end
 
     if p then
-        put_off(root, p, run, now)
+        put_off(root, p, run, sub(args[9], 2), now)
     end
 
     return n
+end
+
+
+-- The response excerpt may hold secrets, so it is not logged.
+local function log_health(root, subscription, outcome)
+    local packed = L.read_plan(L.hot(root, subscription.q))
+    local class, status = match(outcome, '^%-(%S+) (%d+)')
+
+    if packed then
+        L.notice(L.plan(root, packed),
+                 class and 'has failing push deliveries'
+                 or 'has healthy push deliveries again',
+                 class and (status == '0' and class or class .. ' ' .. status))
+    end
 end
 
 
@@ -273,7 +297,7 @@ local function note(root, s, outcome, window, acknowledged, count, now)
 
     if outcome ~= 'u' then
         local second = L.text(floor(now / 1000))
-        local failed = outcome ~= '+'
+        local failed = outcome ~= '+' and sub(outcome, 1, 1) == '-'
         local fl = failed and '1' or '0'
 
         put('nd', L.text(s.nd + count))
@@ -288,6 +312,10 @@ local function note(root, s, outcome, window, acknowledged, count, now)
 
         if fl ~= s.fl then
             put('fl', fl)
+        end
+
+        if failed or fl ~= s.fl then
+            log_health(root, s, outcome)
         end
 
         if failed then
@@ -315,7 +343,8 @@ L.pushed = { read = read, claim = claim, note = note, NONE = NONE }
 -- ids.  ok: the ids of what was handled, separated by blanks; or
 -- empty.  outcome: "u", nothing was sent: ok has all ids, which are given back;
 -- "+"; or "-" and the class of an error, a status (0: none) and a message,
--- separated by blanks.  window: from now on so many deliveries at once, 0: as
+-- separated by blanks.  If only some messages failed, these follow the "+".
+-- window: from now on so many deliveries at once, 0: as
 -- many as may be; or empty.
 -- Reply: 1 where the delivery was open, else 0; then what push_claim answers,
 -- or 4 and now where none was asked for, or it failed. Who settles need not be
@@ -329,7 +358,7 @@ L.register('push_settle', { 'allow-oom' }, function(root, args)
     if not failed or not match(window, '^%d*$')
         or not match(args[5], '^%d*$')
         or not (outcome == 'u' or outcome == '+'
-                or match(outcome, '^%-[^ ]+ %d+ '))
+                or match(outcome, '^[+-][^ ]+ %d+ '))
     then
         return L.wrong('push_settle')
     end

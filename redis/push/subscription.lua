@@ -90,6 +90,21 @@ local function tell(out, root, s)
 end
 
 
+-- Appends the 11 elements of a queue's push status: K (empty if it has no
+-- subscription) url st ut owned fl ls, and the last error's four.
+function L.append_push_status(out, root, queue_id)
+    local subscription = L.find_push(root, queue_id)
+    local all = subscription and tell({}, root, subscription)
+
+    for _, value in ipairs(all and { all[1], all[6], all[10], all[12], all[23],
+                                     unpack(all, 13, 18) }
+                           or { '', '', '', 0, 0, 0, 0, 0, '', 0, '' })
+    do
+        out[#out + 1] = value
+    end
+end
+
+
 -- The reply of what changes a subscription.
 local function answer(root, repeated, s)
     return tell({ call('SCARD', L.active(root)), repeated }, root, s)

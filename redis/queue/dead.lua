@@ -12,6 +12,39 @@
 L.AGAIN = 100000000000000
 
 
+-- The stream that holds a standard queue's message, and its id there.
+function L.stream_of(plan, id)
+    if byte(id) == 122 then
+        return plan.z, sub(id, 2)
+    end
+
+    return plan.m, id
+end
+
+
+function L.entry_field(entry, name)
+    local fields = entry[2]
+
+    for index = 1, #fields, 2 do
+        if fields[index] == name then
+            return fields[index + 1]
+        end
+    end
+end
+
+
+-- The bytes of a stream entry's body, attributes and origin; 0 without entry.
+function L.entry_size(entry)
+    local size = 0
+
+    for index = 2, entry and #entry[2] or 0, 2 do
+        size = size + #entry[2][index]
+    end
+
+    return size
+end
+
+
 -- The origin of a message that moves: that of before, if it has one.
 function L.origin(p, id, origin)
     return origin and match(origin, '^[^,]*,[^,]*,[^,]*')
@@ -61,7 +94,8 @@ end
 -- Moves messages of a standard queue, none of which is in a batch, to another:
 -- one at least, and more unless the call has done enough; what outlived its
 -- retention is removed.
--- way is which way they go (redis/queue/totals.lua), note(id) what is appended to the origin.
+-- way is which way they go (redis/queue/totals.lua).  For dead letters, note(id)
+-- returns the origin's suffix and the reason.
 -- Returns how many ids it came through, and how many messages it moved.
 function L.move(p, to, ids, now, way, note)
     local n, moved, removed = 0, 0, 0
@@ -70,26 +104,22 @@ function L.move(p, to, ids, now, way, note)
 
     for i = 1, #ids do
         local id = ids[i]
-        local delayed = byte(id) == 122
-        local stream, raw = delayed and p.z or p.m, delayed and sub(id, 2) or id
+        local stream, raw = L.stream_of(p, id)
         local entry = call('XRANGE', stream, raw, raw)[1]
 
         n = i
-        L.spend(entry and #entry[2][2] or 0)
+        L.spend(L.entry_size(entry))
 
         if entry and L.sent(id) > now - p.ret then
-            local fields, attributes, origin = entry[2], '', nil
+            local suffix, reason = '', nil
 
-            for k = 3, #fields, 2 do
-                if fields[k] == 'a' then
-                    attributes = fields[k + 1]
-                else
-                    origin = fields[k + 1]
-                end
+            if note then
+                suffix, reason = note(id)
             end
 
-            L.put(to, now, fields[2], attributes,
-                  L.origin(p, id, origin) .. note(id))
+            L.put(to, now, entry[2][2],
+                  L.with_reason(L.entry_field(entry, 'a') or '', reason),
+                  L.origin(p, id, L.entry_field(entry, 'o')) .. suffix)
             moved = moved + 1
         end
 
@@ -116,8 +146,10 @@ end
 function L.bury(p, to, ids, now)
     local full = p.waits and L.full(p)
     local counts, states = {}, call('HMGET', p.d, unpack(ids))
+    local state_of = {}
 
     for i = 1, #ids do
+        state_of[ids[i]] = states[i] or '-:0'
         counts[ids[i]] = match(states[i] or '', '^[^:]*:(%d+):') or '0'
     end
 
@@ -127,7 +159,9 @@ function L.bury(p, to, ids, now)
         n = L.forward(p, to, ids, counts, now)
     else
         n = L.move(p, to, ids, now, 'dl', function(id)
-            return concat({ '', p.q, counts[id], L.text(now) }, ',')
+            return concat({ '', p.q, counts[id], L.text(now) }, ','),
+                   L.dead_letter_reason(p, match(state_of[id],
+                                                 '^([^:]*).-(%d+)$'))
         end)
     end
 

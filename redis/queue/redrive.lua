@@ -8,7 +8,7 @@ local OTHERS = '(' .. -L.AGAIN
 
 
 -- Finds the queue that a message goes to, by its origin.
-local function destinations(p, dest)
+function L.redrive_router(p, dest)
     local known = {}
 
     return function(origin)
@@ -38,28 +38,12 @@ local function spent(v)
 end
 
 
-local function nothing()
-    return ''
-end
-
-
 -- A message of a standard queue as it is needed here, by its id and entry.
 local function look(v, id, entry)
-    local m = { id = id }
-
     v.seen = v.seen + 1
 
-    for i = 1, entry and #entry[2] or 0, 2 do
-        local field, value = entry[2][i], entry[2][i + 1]
-
-        if field == 'o' then
-            m.origin = value
-        elseif field == 'b' then
-            m.size = #value
-        end
-    end
-
-    return m
+    return { id = id, origin = entry and L.entry_field(entry, 'o'),
+             size = L.entry_size(entry) }
 end
 
 
@@ -71,7 +55,7 @@ local function move_all(v, p, list, to_of, now, stay)
     for _, m in ipairs(list) do
         local to = to_of(m.origin)
 
-        v.bytes = v.bytes + (m.size or 0)
+        v.bytes = v.bytes + m.size
 
         if not to then
             stay(m.id)
@@ -85,7 +69,7 @@ local function move_all(v, p, list, to_of, now, stay)
     end
 
     for _, to in ipairs(order) do
-        local n, moved = L.move(p, to, by[to], now, 'rd', nothing)
+        local n, moved = L.move(p, to, by[to], now, 'rd')
 
         v.moved = v.moved + moved
 
@@ -203,7 +187,7 @@ local function take(v, c, g, to_of)
         end
 
         to = next_to
-        list[#list + 1] = L.moved(c, g, value)
+        list[#list + 1] = L.moved(p, g, value)
         gone[#gone + 1] = field
 
         if received[1] then
@@ -231,6 +215,13 @@ local function redrive_group(v, p, name, to_of, now, cutoff)
     local record = call('HGET', p.g, name)
     local g = record and L.group(name, record)
     local to, list, left, gone
+
+    if g and not g.received and L.skip_gap(p, g) then
+        L.settle(c, g, {}, now)
+        L.close_fifo(c)
+
+        return true
+    end
 
     if g then
         to, list, left, gone = take(v, c, g, to_of)
@@ -276,6 +267,39 @@ local function redrive_fifo(v, p, dest, to_of, now)
 end
 
 
+-- Returns the queue that a nonempty reference names, or nil and an error.
+function L.redrive_destination(plan, ref)
+    if ref == '' then
+        return
+    end
+
+    local destination = L.find(plan.root, ref, L.read_plan)
+
+    if not destination then
+        return nil, L.err('NODEST', 'no such queue')
+    elseif destination.fifo ~= plan.fifo then
+        return nil, L.err('DESTKIND', 'the queue is of another kind')
+    elseif destination.q == plan.q then
+        return nil, L.err('DESTSELF', 'a queue cannot be its own')
+    end
+
+    return destination
+end
+
+
+-- Moves up to limit messages (at most 100) to the destination, or to their
+-- sources if it is nil.  Returns how many moved and whether more may follow.
+function L.redrive_step(plan, destination, limit, now)
+    local progress = { limit = max(1, min(limit, 100)), moved = 0, seen = 0,
+                       bytes = 0 }
+    local redrive = plan.fifo and redrive_fifo or redrive_standard
+    local more = redrive(progress, plan, destination,
+                         L.redrive_router(plan, destination), now)
+
+    return progress.moved, more
+end
+
+
 -- redrive: moves visible messages of a dead-letter queue back to the queues that
 -- they came from, where they are new, or to another queue.
 -- Keys: root.  Arguments: ref, dest (a reference, or empty), limit (up to 100).
@@ -287,7 +311,7 @@ end
 -- 2 MiB.
 L.register('redrive', {}, function(root, args)
     local p = L.find(root, args[1] or '', L.read_plan)
-    local limit, dest = tonumber(args[3]), nil
+    local limit = tonumber(args[3])
 
     if not p then
         return L.noqueue()
@@ -297,23 +321,15 @@ L.register('redrive', {}, function(root, args)
         return L.wrong('redrive')
     end
 
-    if args[2] ~= '' then
-        dest = L.find(root, args[2], L.read_plan)
+    local dest, failure = L.redrive_destination(p, args[2])
 
-        if not dest then
-            return L.err('NODEST', 'no such queue')
-        elseif dest.fifo ~= p.fifo then
-            return L.err('DESTKIND', 'the queue is of another kind')
-        elseif dest.q == p.q then
-            return L.err('DESTSELF', 'a queue cannot be its own')
-        end
+    if failure then
+        return failure
     end
 
-    local now, to_of = L.now(), destinations(p, dest)
-    local v = { limit = max(1, min(limit, 100)), moved = 0, seen = 0, bytes = 0 }
-    local more = (p.fifo and redrive_fifo or redrive_standard)(v, p, dest, to_of,
-                                                              now)
+    local now = L.now()
+    local moved, more = L.redrive_step(p, dest, limit, now)
 
-    return { v.moved, ((p.fifo and L.counts_fifo or L.counts)(p, now)),
+    return { moved, ((p.fifo and L.counts_fifo or L.counts)(p, now)),
              more and 1 or 0 }
 end)

@@ -32,7 +32,7 @@ do
 
             for _, entry in ipairs(entries) do
                 call('ZADD', plan.y, L.text(now), 'z' .. entry[1])
-                L.spend(#entry[2][2])
+                L.spend(L.entry_size(entry))
                 from, repaired = '(' .. entry[1], true
             end
         end
@@ -82,6 +82,11 @@ do
     local function skip_lost(plan, group)
         local stored = group.t + 1
 
+        if L.has_gaps(plan) then            -- the search needs a single gap
+            L.skip_gap(plan, group)
+            return
+        end
+
         for _ = 1, STEP do
             if group.h == stored or is_stored(plan, group, group.h) then
                 return
@@ -107,7 +112,12 @@ do
         local plan, kept = change.p, {}
         local entries = L.received(plan, group.gid)
 
-        report(plan, 'a key was lost; its message groups are indexed again')
+        if not group.received and L.has_gaps(plan) and L.skip_gap(plan, group)
+        then
+            change.skipped = true
+        else
+            report(plan, 'a key was lost; its message groups are indexed again')
+        end
 
         if group.received and not entries[1] then
             entries = find_received(plan, group)

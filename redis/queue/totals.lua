@@ -5,7 +5,7 @@
 -- writes with others; what is not there any more and went no other way was
 -- acknowledged.  The other ways are fields of the hot hash, which are there once
 -- something went that way: ex outlived its retention, dl became a dead letter,
--- dropped likewise with nowhere to go, rd was moved by a redrive.
+-- dropped likewise with nowhere to go, rd was redriven or deleted by id.
 
 do
     -- The first three of all queues of a project that ever were.
@@ -19,7 +19,13 @@ do
             return
         end
 
-        call('HINCRBY', p.hot, way, n)
+        local total = call('HINCRBY', p.hot, way, n)
+
+        if way == 'dl' or way == 'dropped' then
+            L.notice(p, way == 'dl' and 'is dead-lettering messages'
+                        or 'is dropping undeliverable messages',
+                     L.text(total) .. ' so far')
+        end
 
         if way ~= 'rd' then
             try('HINCRBY', L.losses(p.root), way, n)
@@ -40,7 +46,7 @@ do
         if info.err then
             local head = call('XRANGE', key, '-', '+', 'COUNT', '1')[1]
 
-            L.spend(head and #head[2][2] or 0)
+            L.spend(L.entry_size(head))
 
             return call('XLEN', key), nil, head and L.sent(head[1])
         end
@@ -51,7 +57,7 @@ do
 
         local first, last = has['first-entry'], has['last-entry']
 
-        L.spend(first and #first[2][2] + #last[2][2] or 0)
+        L.spend(L.entry_size(first) + L.entry_size(last))
 
         return has.length, has['entries-added'], first and L.sent(first[1])
     end

@@ -8,6 +8,7 @@
 
 #include "store.h"
 
+#include "../../src/store/queue/ngx_queues_store_lookup.c"
 #include "../../src/store/queue/ngx_queues_store_queue.c"
 #include "../../src/store/queue/ngx_queues_store_send.c"
 
@@ -325,7 +326,7 @@ fuzz_start(u_char *operation)
     case 'k':
         return ngx_queues_store_peek(&fuzz_root, &fuzz_ref,
                                      NGX_QUEUES_STORE_PEEK_IN_FLIGHT, 100,
-                                     fuzz_result, operation);
+                                     &fuzz_ref, fuzz_result, operation);
     case 'a':
     case 'v':
         return fuzz_receipts(operation);

@@ -28,7 +28,7 @@ sub bodies { join ' ', map { $_->{body} } @_ }
 
 my $q = NgxQueues::Queue->new($s, visibilityTimeoutSeconds => 60);
 
-is($q->get('/messages')->{body}, '{"messages":[]}', 'nothing is there');
+is($q->get('/messages')->{body}, '{"messages":[],"nextPageToken":null}', 'nothing is there');
 
 my @ids = $q->send('1', { body => '2', attributes => { k => "v\0" } },
                    map { "$_" } 3 .. 120);

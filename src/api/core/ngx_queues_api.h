@@ -104,6 +104,8 @@ typedef struct {
 #define NGX_QUEUES_API_SENDS         0x0200  /* how its messages are counted */
 #define NGX_QUEUES_API_RECEIVES      0x0400
 #define NGX_QUEUES_API_ACKNOWLEDGES  0x0800
+#define NGX_QUEUES_API_UUID_LAST     0x8000  /* its path ends with a UUID, so
+                                               other words do not match it */
 
 
 /* in the method of a GET route that changes state: HEAD is not allowed */
@@ -111,7 +113,7 @@ typedef struct {
 
 
 /* the most braces of a route's path */
-#define NGX_QUEUES_API_CAPTURES  3
+#define NGX_QUEUES_API_CAPTURES  4
 
 
 /* an error of an API */

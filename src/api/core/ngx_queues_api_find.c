@@ -167,6 +167,13 @@ ngx_queues_api_match(ngx_queues_api_t *api, ngx_queues_conf_loc_t *qlcf,
                 continue;
             }
 
+            if ((route->flags & NGX_QUEUES_API_UUID_LAST)
+                && path->segments[path->nsegments - 1].len
+                   != NGX_QUEUES_BASE_UUID_LEN)
+            {
+                continue;
+            }
+
             api->flags |= route->flags;
 
             methods = route->method & ~NGX_QUEUES_API_NO_HEAD;

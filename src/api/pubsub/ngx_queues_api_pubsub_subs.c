@@ -2,6 +2,8 @@
 /* Subscriptions of the Pub/Sub API. */
 
 #include "ngx_queues_api_pubsub_sub.h"
+#include "../core/ngx_queues_api_push_status.h"
+#include "../../store/queue/ngx_queues_store_status.h"
 
 
 /* bytes of what is counted, without its nine numbers */
@@ -9,7 +11,7 @@
     (sizeof("{\"counts\":{\"visible\":,\"inFlight\":,\"delayed\":,"           \
             "\"oldestMessageAgeSeconds\":},\"totals\":{\"sent\":,"            \
             "\"acknowledged\":,\"expired\":,\"deadLettered\":,"               \
-            "\"dropped\":}}")                                                 \
+            "\"dropped\":},\"name\":\"\",\"pushStatus\":}")                   \
      + 9 * NGX_QUEUES_BASE_DECIMAL_MAX)
 
 /* bytes of a subscription's answer beside its names and its members */
@@ -28,8 +30,11 @@ static void ngx_queues_api_pubsub_sub_get(ngx_queues_api_t *api);
 static void ngx_queues_api_pubsub_sub_count(ngx_queues_api_t *api);
 static void ngx_queues_api_pubsub_sub_counted(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result);
-static void ngx_queues_api_pubsub_sub_counts(ngx_queues_api_t *api,
+static void ngx_queues_api_pubsub_counts_list(ngx_queues_api_t *api);
+static size_t ngx_queues_api_pubsub_counts_length(ngx_queues_api_t *api,
     ngx_queues_store_value_t *row);
+static u_char *ngx_queues_api_pubsub_counts_print(u_char *p,
+    ngx_queues_api_t *api, ngx_queues_store_value_t *row);
 static void ngx_queues_api_pubsub_sub_list(ngx_queues_api_t *api);
 static void ngx_queues_api_pubsub_sub_delete(ngx_queues_api_t *api);
 static void ngx_queues_api_pubsub_sub_detach(ngx_queues_api_t *api);
@@ -60,6 +65,15 @@ const ngx_queues_api_route_t  ngx_queues_api_pubsub_subs_routes[] = {
       NGX_QUEUES_API_NO_BODY,
       0,
       ngx_queues_api_pubsub_sub_count },
+
+    { NGX_HTTP_GET,
+      ngx_string("/v1/projects/{project}/subscriptions:counts"),
+      ngx_string("PubsubCountSubscriptions"),
+      0,
+      ngx_string("pubsub.subscriptions.get"),
+      NGX_QUEUES_API_NO_BODY,
+      0,
+      ngx_queues_api_pubsub_counts_list },
 
     { NGX_HTTP_PUT,
       ngx_string("/v1/projects/{project}/subscriptions/{subscription}"),
@@ -274,42 +288,94 @@ static void
 ngx_queues_api_pubsub_sub_counted(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
-    ngx_queues_api_pubsub_sub_counts(api, result->values);
+    u_char  *p, *start;
+
+    start = ngx_queues_api_alloc(api,
+                      ngx_queues_api_pubsub_counts_length(api, result->values));
+
+    if (start) {
+        p = ngx_queues_api_pubsub_counts_print(start, api, result->values);
+        ngx_queues_api_answer(api, NGX_HTTP_OK, start, p);
+    }
 }
 
 
-/* as the Queues API tells of a queue */
-
 static void
-ngx_queues_api_pubsub_sub_counts(ngx_queues_api_t *api,
-    ngx_queues_store_value_t *row)
+ngx_queues_api_pubsub_counts_list(ngx_queues_api_t *api)
 {
-    u_char   *p, *start;
-    int64_t   oldest;
+    ngx_queues_api_pubsub_page_t  page;
 
-    start = ngx_queues_api_alloc(api, NGX_QUEUES_API_PUBSUB_COUNTS_ANSWER);
-    if (start == NULL) {
+    static const ngx_queues_api_pubsub_kind_t  counts = {
+        .kind = NGX_QUEUES_BASE_RESOURCE_SUBSCRIPTION,
+        .name = ngx_string("subscriptions"),
+        .ncolumns = NGX_QUEUES_STORE_STATUS_COLUMNS,
+        .length = ngx_queues_api_pubsub_counts_length,
+        .print = ngx_queues_api_pubsub_counts_print
+    };
+
+    if (ngx_queues_api_pubsub_page(api, &counts, &page) != NGX_OK) {
         return;
     }
 
-    oldest = (int64_t) row[NGX_QUEUES_STORE_OF_COUNT_OLDEST].number;
+    ngx_queues_api_started(api,
+        ngx_queues_store_sub_count_list(&api->root, &page.after, page.size,
+                                        ngx_queues_api_done, api));
+}
 
-    p = ngx_sprintf(start, "{\"counts\":{\"visible\":%uL,\"inFlight\":%uL,"
-                    "\"delayed\":%uL,\"oldestMessageAgeSeconds\":%L}",
-                    row[NGX_QUEUES_STORE_OF_COUNT_VISIBLE].number,
-                    row[NGX_QUEUES_STORE_OF_COUNT_IN_FLIGHT].number,
-                    row[NGX_QUEUES_STORE_OF_COUNT_DELAYED].number,
-                    ngx_max(oldest, 0));
+
+static size_t
+ngx_queues_api_pubsub_counts_length(ngx_queues_api_t *api,
+    ngx_queues_store_value_t *row)
+{
+    ngx_queues_store_status_t  status;
+
+    ngx_queues_store_status_read(row, &status);
+    ngx_queues_api_subscription_diagnose(api, &status.push);
+
+    return NGX_QUEUES_API_PUBSUB_COUNTS_ANSWER
+           + ngx_queues_api_pubsub_name_length(api,
+                           NGX_QUEUES_BASE_RESOURCE_SUBSCRIPTION, &status.name)
+           + ngx_queues_api_status_length(&status.push);
+}
+
+
+static u_char *
+ngx_queues_api_pubsub_counts_print(u_char *p, ngx_queues_api_t *api,
+    ngx_queues_store_value_t *row)
+{
+    ngx_queues_store_status_t  status;
+
+    ngx_queues_store_status_read(row, &status);
+    ngx_queues_api_subscription_diagnose(api, &status.push);
+
+    *p++ = '{';
+
+    if (api->queue.len == 0) {
+        p = ngx_queues_base_copy(p, "\"name\":\"");
+        p = ngx_queues_api_pubsub_name(p, api,
+                          NGX_QUEUES_BASE_RESOURCE_SUBSCRIPTION, &status.name);
+        p = ngx_queues_base_copy(p, "\",");
+    }
+
+    p = ngx_sprintf(p, "\"counts\":{\"visible\":%L,\"inFlight\":%L,"
+                    "\"delayed\":%L,\"oldestMessageAgeSeconds\":%L}",
+                    status.counts.visible, status.counts.in_flight,
+                    status.counts.delayed, ngx_max(status.counts.oldest, 0));
 
     p = ngx_sprintf(p, ",\"totals\":{\"sent\":%uL,\"acknowledged\":%uL,"
-                    "\"expired\":%uL,\"deadLettered\":%uL,\"dropped\":%uL}}",
-                    row[NGX_QUEUES_STORE_OF_COUNT_SENT].number,
-                    row[NGX_QUEUES_STORE_OF_COUNT_ACKNOWLEDGED].number,
-                    row[NGX_QUEUES_STORE_OF_COUNT_EXPIRED].number,
-                    row[NGX_QUEUES_STORE_OF_COUNT_DEAD_LETTERED].number,
-                    row[NGX_QUEUES_STORE_OF_COUNT_DROPPED].number);
+                    "\"expired\":%uL,\"deadLettered\":%uL,\"dropped\":%uL}",
+                    status.totals.sent, status.totals.acknowledged,
+                    status.totals.expired, status.totals.dead_lettered,
+                    status.totals.dropped);
 
-    ngx_queues_api_answer(api, NGX_HTTP_OK, start, p);
+    if (status.push.id.len) {
+        p = ngx_queues_base_copy(p, ",\"pushStatus\":");
+        p = ngx_queues_api_status_print(p, &status.push);
+    }
+
+    *p++ = '}';
+
+    return p;
 }
 
 

@@ -8,6 +8,7 @@
 
 typedef enum {
     NGX_QUEUES_API_LIST_PREFIX = 0,
+    NGX_QUEUES_API_LIST_VIEW,
     NGX_QUEUES_API_LIST_PAGE,
     NGX_QUEUES_API_LIST_NPARAMS = NGX_QUEUES_API_LIST_PAGE + 2
 } ngx_queues_api_list_param_e;
@@ -19,6 +20,7 @@ static void ngx_queues_api_list_answer(ngx_queues_api_t *api,
 
 static const ngx_str_t  ngx_queues_api_list_names[] = {
     ngx_string("prefix"),
+    ngx_string("view"),
     NGX_QUEUES_API_PAGE_NAMES
 };
 
@@ -26,7 +28,7 @@ static const ngx_str_t  ngx_queues_api_list_names[] = {
 void
 ngx_queues_api_list(ngx_queues_api_t *api)
 {
-    ngx_str_t         values[NGX_QUEUES_API_LIST_NPARAMS], after;
+    ngx_str_t         values[NGX_QUEUES_API_LIST_NPARAMS], after, *view;
     ngx_uint_t        size;
     const ngx_str_t  *names;
 
@@ -54,7 +56,19 @@ ngx_queues_api_list(ngx_queues_api_t *api)
         return;
     }
 
-    api->reply = ngx_queues_api_list_answer;
+    view = &values[NGX_QUEUES_API_LIST_VIEW];
+
+    if (view->data
+        && (view->len != 4 || ngx_strncmp(view->data, "full", 4) != 0))
+    {
+        ngx_queues_api_invalid_input(api, "query parameter",
+                                     &names[NGX_QUEUES_API_LIST_VIEW],
+                                     "must be \"full\" or absent");
+        return;
+    }
+
+    api->reply = view->data ? ngx_queues_api_list_full
+                            : ngx_queues_api_list_answer;
 
     ngx_queues_api_started(api,
         ngx_queues_store_queue_list(&api->root,
@@ -75,7 +89,6 @@ ngx_queues_api_list_answer(ngx_queues_api_t *api,
 {
     u_char      *p, *start;
     size_t       size;
-    ngx_str_t   *last;
     ngx_uint_t   i, n;
 
     size = sizeof("{\"queues\":[") + NGX_QUEUES_API_PAGE_END;
@@ -104,12 +117,22 @@ ngx_queues_api_list_answer(ngx_queues_api_t *api,
         p = ngx_queues_api_queue_print(p, &result->queues[i], NULL);
     }
 
-    last = (result->more && result->nqueues)
-           ? &result->queues[result->nqueues - 1].name : NULL;
-
-    p = ngx_queues_api_page_end(api, NGX_QUEUES_API_LIST_KIND, p, last);
+    p = ngx_queues_api_list_end(api, p, result);
 
     if (p) {
         ngx_queues_api_answer(api, NGX_HTTP_OK, start, p);
     }
+}
+
+
+u_char *
+ngx_queues_api_list_end(ngx_queues_api_t *api, u_char *p,
+    ngx_queues_store_result_t *result)
+{
+    ngx_str_t  *last;
+
+    last = (result->more && result->nqueues)
+           ? &result->queues[result->nqueues - 1].name : NULL;
+
+    return ngx_queues_api_page_end(api, NGX_QUEUES_API_LIST_KIND, p, last);
 }

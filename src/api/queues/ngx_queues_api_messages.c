@@ -12,13 +12,6 @@
 #define NGX_QUEUES_API_MESSAGE_FIXED  128
 
 
-static size_t ngx_queues_api_message_length(ngx_str_t *project,
-    ngx_queues_store_message_t *message);
-static u_char *ngx_queues_api_message_print(u_char *p, ngx_str_t *project,
-    ngx_queues_base_handle_key_t *key, ngx_queues_store_result_t *result,
-    ngx_queues_store_message_t *message);
-
-
 const ngx_queues_api_route_t  ngx_queues_api_messages_routes[] = {
 
     { NGX_HTTP_POST,
@@ -47,11 +40,22 @@ ngx_int_t
 ngx_queues_api_messages_answer(ngx_queues_api_t *api,
     ngx_queues_base_handle_key_t *key, ngx_queues_store_result_t *result)
 {
+    static ngx_str_t  end = ngx_string("]}");
+
+    return ngx_queues_api_messages_page(api, key, result, &end);
+}
+
+
+ngx_int_t
+ngx_queues_api_messages_page(ngx_queues_api_t *api,
+    ngx_queues_base_handle_key_t *key, ngx_queues_store_result_t *result,
+    ngx_str_t *end)
+{
     u_char      *p, *start;
     size_t       size;
     ngx_uint_t   i;
 
-    size = sizeof("{\"messages\":[]}");
+    size = sizeof("{\"messages\":[") + end->len;
 
     for (i = 0; i < result->nmessages; i++) {
         size += ngx_queues_api_message_length(&api->project,
@@ -80,8 +84,7 @@ ngx_queues_api_messages_answer(ngx_queues_api_t *api,
         }
     }
 
-    *p++ = ']';
-    *p++ = '}';
+    p = ngx_cpymem(p, end->data, end->len);
 
     api->op->note->messages = result->nmessages;
 
@@ -91,7 +94,7 @@ ngx_queues_api_messages_answer(ngx_queues_api_t *api,
 }
 
 
-static size_t
+size_t
 ngx_queues_api_message_length(ngx_str_t *project,
     ngx_queues_store_message_t *message)
 {
@@ -103,7 +106,7 @@ ngx_queues_api_message_length(ngx_str_t *project,
 
 /* with a receipt handle where key is not NULL; NULL if none could be made */
 
-static u_char *
+u_char *
 ngx_queues_api_message_print(u_char *p, ngx_str_t *project,
     ngx_queues_base_handle_key_t *key, ngx_queues_store_result_t *result,
     ngx_queues_store_message_t *message)

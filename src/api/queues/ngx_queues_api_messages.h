@@ -25,6 +25,17 @@ void ngx_queues_api_receive(ngx_queues_api_t *api);
 ngx_int_t ngx_queues_api_messages_answer(ngx_queues_api_t *api,
     ngx_queues_base_handle_key_t *key, ngx_queues_store_result_t *result);
 
+/* The same, with "end" after the last message. */
+ngx_int_t ngx_queues_api_messages_page(ngx_queues_api_t *api,
+    ngx_queues_base_handle_key_t *key, ngx_queues_store_result_t *result,
+    ngx_str_t *end);
+
+size_t ngx_queues_api_message_length(ngx_str_t *project,
+    ngx_queues_store_message_t *message);
+u_char *ngx_queues_api_message_print(u_char *p, ngx_str_t *project,
+    ngx_queues_base_handle_key_t *key, ngx_queues_store_result_t *result,
+    ngx_queues_store_message_t *message);
+
 
 /* what is remembered of a send until its answer, for errors */
 typedef struct {

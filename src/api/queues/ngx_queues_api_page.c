@@ -6,7 +6,6 @@
 
 
 #define NGX_QUEUES_API_PAGE          50
-#define NGX_QUEUES_API_PAGE_MAX      100
 
 
 static ngx_int_t ngx_queues_api_page_mark(ngx_queues_api_t *api,

@@ -102,6 +102,33 @@ const ngx_queues_api_route_t  ngx_queues_api_queues_routes[] = {
       0,
       ngx_queues_api_peek },
 
+    { NGX_HTTP_GET,
+      ngx_string(NGX_QUEUES_API_QUEUE "/{queue}/messages/{messageId}"),
+      ngx_string("GetMessage"),
+      NGX_QUEUES_CONF_CONTROL|NGX_QUEUES_API_UUID_LAST,
+      ngx_string("queues.messages.peek"),
+      NGX_QUEUES_API_NO_BODY,
+      0,
+      ngx_queues_api_message_get },
+
+    { NGX_HTTP_DELETE,
+      ngx_string(NGX_QUEUES_API_QUEUE "/{queue}/messages/{messageId}"),
+      ngx_string("DeleteMessage"),
+      NGX_QUEUES_CONF_CONTROL|NGX_QUEUES_API_UUID_LAST,
+      ngx_string("queues.messages.delete"),
+      NGX_QUEUES_API_NO_BODY,
+      0,
+      ngx_queues_api_message_delete },
+
+    { NGX_HTTP_GET,
+      ngx_string("/v1/organizations/-/projects"),
+      ngx_string("ListProjects"),
+      NGX_QUEUES_CONF_CONTROL,
+      ngx_null_string,
+      NGX_QUEUES_API_NO_BODY,
+      0,
+      ngx_queues_api_projects },
+
     ngx_queues_api_null_route
 };
 

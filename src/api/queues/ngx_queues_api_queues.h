@@ -21,6 +21,9 @@
 #define NGX_QUEUES_API_PAGE_NAMES  ngx_string("pageSize"),                    \
                                    ngx_string("pageToken")
 
+#define NGX_QUEUES_API_PAGE_MAX    100
+#define NGX_QUEUES_API_COUNTS_MAX  384       /* bytes of counts and totals */
+
 #define NGX_QUEUES_API_PAGE_END                                               \
     (sizeof("],\"nextPageToken\":\"\"}") + NGX_QUEUES_BASE_HANDLE_TEXT_MAX)
 
@@ -123,8 +126,21 @@ void ngx_queues_api_policy_error(ngx_queues_api_t *api, const char *what);
 size_t ngx_queues_api_queue_length(ngx_queues_store_queue_t *queue);
 u_char *ngx_queues_api_queue_print(u_char *p, ngx_queues_store_queue_t *queue,
     ngx_queues_store_result_t *counted);
+u_char *ngx_queues_api_counts_print(u_char *p,
+    ngx_queues_store_counts_t *counts, ngx_queues_store_totals_t *totals);
 
-/* The routes of ListQueues, PeekMessages, RedriveMessages. */
+/* Responds to "view=full" with the result of a queue list. */
+void ngx_queues_api_list_full(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result);
+
+/* ngx_queues_api_page_end() for the result of a queue list. */
+u_char *ngx_queues_api_list_end(ngx_queues_api_t *api, u_char *p,
+    ngx_queues_store_result_t *result);
+
+/* Route handlers. */
+void ngx_queues_api_projects(ngx_queues_api_t *api);
+void ngx_queues_api_message_get(ngx_queues_api_t *api);
+void ngx_queues_api_message_delete(ngx_queues_api_t *api);
 void ngx_queues_api_list(ngx_queues_api_t *api);
 void ngx_queues_api_peek(ngx_queues_api_t *api);
 void ngx_queues_api_redrive(ngx_queues_api_t *api);

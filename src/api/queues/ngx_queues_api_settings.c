@@ -326,8 +326,6 @@ ngx_queues_api_queue_print(u_char *p, ngx_queues_store_queue_t *queue,
     ngx_queues_store_result_t *counted)
 {
     ngx_uint_t                    i;
-    ngx_queues_store_counts_t    *counts;
-    ngx_queues_store_totals_t    *totals;
     ngx_queues_store_settings_t  *settings;
 
     settings = &queue->settings;
@@ -362,22 +360,27 @@ ngx_queues_api_queue_print(u_char *p, ngx_queues_store_queue_t *queue,
     *p++ = '"';
 
     if (counted) {
-        counts = &counted->counts;
-        totals = &counted->totals;
-
-        p = ngx_sprintf(p, ",\"counts\":{\"visible\":%L,\"inFlight\":%L,"
-                        "\"delayed\":%L,\"deadLetterSource\":%L,"
-                        "\"oldestMessageAgeSeconds\":%L}",
-                        counts->visible, counts->in_flight, counts->delayed,
-                        counts->sources, ngx_max(counts->oldest, 0));
-
-        p = ngx_sprintf(p, ",\"totals\":{\"sent\":%uL,\"acknowledged\":%uL,"
-                        "\"expired\":%uL,\"deadLettered\":%uL}",
-                        totals->sent, totals->acknowledged, totals->expired,
-                        totals->dead_lettered);
+        p = ngx_queues_api_counts_print(p, &counted->counts, &counted->totals);
     }
 
     *p++ = '}';
 
     return p;
+}
+
+
+u_char *
+ngx_queues_api_counts_print(u_char *p, ngx_queues_store_counts_t *counts,
+    ngx_queues_store_totals_t *totals)
+{
+    p = ngx_sprintf(p, ",\"counts\":{\"visible\":%L,\"inFlight\":%L,"
+                    "\"delayed\":%L,\"deadLetterSource\":%L,"
+                    "\"oldestMessageAgeSeconds\":%L}",
+                    counts->visible, counts->in_flight, counts->delayed,
+                    counts->sources, ngx_max(counts->oldest, 0));
+
+    return ngx_sprintf(p, ",\"totals\":{\"sent\":%uL,\"acknowledged\":%uL,"
+                       "\"expired\":%uL,\"deadLettered\":%uL}",
+                       totals->sent, totals->acknowledged, totals->expired,
+                       totals->dead_lettered);
 }

@@ -9,6 +9,7 @@
 
 
 #include "ngx_queues_api_queues.h"
+#include "../core/ngx_queues_api_push_status.h"
 #include "../../base/crypto/ngx_queues_base_seal.h"
 #include "../../base/crypto/ngx_queues_base_sign.h"
 #include "../../store/push/ngx_queues_store_target.h"
@@ -81,10 +82,6 @@ ngx_int_t ngx_queues_api_headers_conceal(ngx_queues_api_t *api,
 size_t ngx_queues_api_target_length(ngx_queues_store_target_t *target);
 u_char *ngx_queues_api_target_print(u_char *p,
     ngx_queues_store_target_t *target);
-
-/* Sets the status if nothing delivers because this node has no resolver. */
-void ngx_queues_api_subscription_diagnose(ngx_queues_api_t *api,
-    ngx_queues_store_subscription_t *subscription);
 
 /* Answers the outcome of a create that was not OK. */
 void ngx_queues_api_subscription_refuse(ngx_queues_api_t *api,

@@ -3,7 +3,7 @@
 #include "../../base/text/ngx_queues_base_utf8.h"
 
 
-static void ngx_queues_push_judge_messages(ngx_queues_push_delivery_t *d,
+static ngx_uint_t ngx_queues_push_judge_messages(ngx_queues_push_delivery_t *d,
     ngx_queues_push_answer_t *answer);
 static ngx_queues_push_message_t *ngx_queues_push_judge_first(
     ngx_queues_push_delivery_t *d, ngx_uint_t n);
@@ -18,7 +18,7 @@ void
 ngx_queues_push_judge(ngx_queues_push_delivery_t *d,
     ngx_queues_push_answer_t *answer)
 {
-    ngx_uint_t  i;
+    ngx_uint_t  i, nfailed;
 
     d->class = answer->class;
 
@@ -49,25 +49,31 @@ ngx_queues_push_judge(ngx_queues_push_delivery_t *d,
         for (i = 0; i < d->nmessages; i++) {
             d->messages[i].failed = 1;
         }
-
-        ngx_queues_push_judge_text(d, answer);
     }
 
-    ngx_queues_push_judge_messages(d, answer);
+    nfailed = ngx_queues_push_judge_messages(d, answer);
+
+    if (nfailed) {
+        ngx_queues_push_judge_text(d, answer);
+        d->success = (nfailed < d->nmessages);
+    }
 }
 
 
 /*
  * When those that failed are tried again.  A message of a FIFO queue is before
- * the later ones of its group, so it takes them with it.
+ * the later ones of its group, so it takes them with it.  Returns the number
+ * of failed messages.
  */
 
-static void
+static ngx_uint_t
 ngx_queues_push_judge_messages(ngx_queues_push_delivery_t *d,
     ngx_queues_push_answer_t *answer)
 {
-    ngx_uint_t                  i;
+    ngx_uint_t                  i, nfailed;
     ngx_queues_push_message_t  *m, *first;
+
+    nfailed = 0;
 
     for (i = 0; i < d->nmessages; i++) {
         m = &d->messages[i];
@@ -80,7 +86,11 @@ ngx_queues_push_judge_messages(ngx_queues_push_delivery_t *d,
         } else if (m->failed) {
             m->ms = d->config->format->delay(d, m, answer);
         }
+
+        nfailed += m->failed;
     }
+
+    return nfailed;
 }
 
 
@@ -120,8 +130,8 @@ ngx_queues_push_judge_text(ngx_queues_push_delivery_t *d,
     d->message.data = d->text;
 
     if (answer->class == NGX_QUEUES_STAT_HTTP) {
-        p = ngx_sprintf(d->text, "The endpoint returned %ui.",
-                        answer->status);
+        p = ngx_sprintf(d->text, "The endpoint returned %ui%s.", answer->status,
+                        d->success ? " with failed messages" : "");
 
         d->message.len = p - d->text;
 

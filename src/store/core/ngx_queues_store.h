@@ -370,11 +370,6 @@ ngx_int_t ngx_queues_store_receive(ngx_str_t *root, ngx_str_t *ref,
     ngx_queues_store_receive_t *receive, ngx_queues_store_done_pt done,
     void *data);
 
-/* At most 100 messages as they are, without receiving them. */
-ngx_int_t ngx_queues_store_peek(ngx_str_t *root, ngx_str_t *ref,
-    ngx_queues_store_peek_e state, ngx_uint_t limit,
-    ngx_queues_store_done_pt done, void *data);
-
 /* The receipts are all of one project. */
 ngx_int_t ngx_queues_store_ack(ngx_str_t *root,
     ngx_queues_store_receipt_t *receipts, ngx_uint_t n,

@@ -18,6 +18,7 @@ typedef struct {
 
 static void ngx_queues_store_damage_log(ngx_str_t *root, u_char *text,
     u_char *last);
+static void ngx_queues_store_notices_log(ngx_str_t *root, ngx_str_t *text);
 
 
 static ngx_queues_store_failure_t  ngx_queues_store_failures[] = {
@@ -82,6 +83,7 @@ void
 ngx_queues_store_damage(ngx_str_t *root, ngx_queues_redis_reply_t *reply)
 {
     u_char                    *tab, *last;
+    ngx_str_t                  text;
     ngx_pool_t                *pool;
     ngx_queues_redis_reply_t  *report;
 
@@ -108,15 +110,23 @@ ngx_queues_store_damage(ngx_str_t *root, ngx_queues_redis_reply_t *reply)
     report = &reply->elts[reply->nelts - 1];
 
     if (report->type != NGX_QUEUES_REDIS_ERROR
-        || report->str.len < NGX_QUEUES_STORE_DAMAGE_PREFIX
-        || ngx_strncmp(report->str.data, "DAMAGE ", sizeof("DAMAGE ") - 1) != 0)
+        || report->str.len < NGX_QUEUES_STORE_DAMAGE_PREFIX)
     {
         return;
     }
 
-    ngx_queues_store_damage_log(root,
-                              report->str.data + NGX_QUEUES_STORE_DAMAGE_PREFIX,
-                              report->str.data + report->str.len);
+    text.data = report->str.data + NGX_QUEUES_STORE_DAMAGE_PREFIX;
+    text.len = report->str.len - NGX_QUEUES_STORE_DAMAGE_PREFIX;
+
+    if (ngx_strncmp(report->str.data, "DAMAGE ", 7) == 0) {
+        ngx_queues_store_damage_log(root, text.data, text.data + text.len);
+
+    } else if (ngx_strncmp(report->str.data, "NOTICE ", 7) == 0) {
+        ngx_queues_store_notices_log(root, &text);
+
+    } else {
+        return;
+    }
 
     reply->nelts--;
 
@@ -124,6 +134,20 @@ ngx_queues_store_damage(ngx_str_t *root, ngx_queues_redis_reply_t *reply)
         pool = reply->pool;
         *reply = reply->elts[0];
         reply->pool = pool;
+    }
+}
+
+
+/* L.notice() limits their rate */
+
+static void
+ngx_queues_store_notices_log(ngx_str_t *root, ngx_str_t *text)
+{
+    ngx_str_t  notice;
+
+    while (ngx_queues_base_word(text, '\t', &notice) == NGX_OK) {
+        ngx_log_error(NGX_LOG_WARN, ngx_cycle->log, 0,
+                      "delivery status in %V: %V", root, &notice);
     }
 }
 

@@ -2,6 +2,7 @@
 /* Pub/Sub: subscriptions. */
 
 #include "ngx_queues_store_pubsub_call.h"
+#include "../queue/ngx_queues_store_status.h"
 
 
 #define NGX_QUEUES_STORE_SUB_SHAPE    "snsssnnn"
@@ -150,9 +151,20 @@ ngx_int_t
 ngx_queues_store_sub_count(ngx_str_t *root, ngx_str_t *name,
     ngx_queues_store_done_pt done, void *data)
 {
-    return ngx_queues_store_pubsub_call("sub_count", "nnninnnnn",
+    return ngx_queues_store_pubsub_call("sub_count",
+                                        NGX_QUEUES_STORE_STATUS_SHAPE,
                                         NGX_QUEUES_STORE_READS, root, name, 1,
                                         done, data);
+}
+
+
+ngx_int_t
+ngx_queues_store_sub_count_list(ngx_str_t *root, ngx_str_t *after,
+    ngx_uint_t limit, ngx_queues_store_done_pt done, void *data)
+{
+    return ngx_queues_store_pubsub_list("sub_count_list",
+                                        "n*" NGX_QUEUES_STORE_STATUS_SHAPE,
+                                        root, after, limit, done, data);
 }
 
 

@@ -51,27 +51,6 @@ ngx_queues_store_receive(ngx_str_t *root, ngx_str_t *ref,
 }
 
 
-ngx_int_t
-ngx_queues_store_peek(ngx_str_t *root, ngx_str_t *ref,
-    ngx_queues_store_peek_e state, ngx_uint_t limit,
-    ngx_queues_store_done_pt done, void *data)
-{
-    u_char     buf[NGX_QUEUES_BASE_DECIMAL_MAX];
-    ngx_str_t  args[3];
-
-    static ngx_str_t  states[] = {
-        ngx_string("v"), ngx_string("f"), ngx_string("d")
-    };
-
-    args[0] = *ref;
-    args[1] = states[state];
-    (void) ngx_queues_store_number_arg(&args[2], buf, limit);
-
-    return ngx_queues_store_call("peek", root, args, 3, NGX_QUEUES_STORE_READS,
-                                 ngx_queues_store_receive_parse, done, data);
-}
-
-
 static ngx_int_t
 ngx_queues_store_receive_parse(ngx_queues_store_call_t *call,
     ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)

@@ -205,13 +205,15 @@ sub _group {
         push @p, "has messages in flight until $first and is in $place";
     }
 
-    push @p, 'has no message' unless @seqs;
+    my $gaps = ($c->{h}{gaps} // 0) == $c->{gen};
+
+    push @p, 'has no message' unless @seqs || $gaps;
     push @p, map { "$_ is stored, before $g->{h} and not received" }
              grep { $_ < $g->{h} && !$received{$_} } @seqs;
     push @p, map { "$_ is stored, after $g->{t}" }
              grep { $_ > $g->{t} } @seqs;
     push @p, map { "lacks $_" }
-             grep { !$messages->{$_} } $g->{h} .. $g->{t};
+             grep { !$messages->{$_} && !$gaps } $g->{h} .. $g->{t};
     push @p, map { "$seqs[$_] was sent before $seqs[$_ - 1]" }
              grep { $messages->{ $seqs[$_] }{ms}
                     < $messages->{ $seqs[$_ - 1] }{ms} } 1 .. $#seqs;

@@ -243,6 +243,7 @@ sub peek {
 
     my $reply = f('peek', "q$q", $state, $limit // 100);
     die "peek: $reply\n" unless ref $reply eq 'ARRAY';
+    shift @$reply;                  # the cursor
 
     return $reply->[4] =~ /^f/ ? _fifo($reply) : _standard($reply);
 }

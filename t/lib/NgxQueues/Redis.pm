@@ -62,11 +62,11 @@ sub _without_damage {
         $self->{damage} .= "$1\n";
 
     } elsif (ref $reply eq 'ARRAY' && ref $reply->[-1]
-             && "$reply->[-1]" =~ /^DAMAGE ([AS]) (.*)/)
+             && "$reply->[-1]" =~ /^(DAMAGE|NOTICE) ([AS]) (.*)/)
     {
-        $self->{damage} .= "$2\n";
+        $self->{damage} .= "$3\n" if $1 eq 'DAMAGE';
         pop @$reply;
-        return $reply->[0] if $1 eq 'S';
+        return $reply->[0] if $2 eq 'S';
     }
 
     return $reply;

@@ -1,0 +1,66 @@
+-- Removal of one message from anywhere in a FIFO group.  The others keep their
+-- sequence numbers, so it leaves a gap, which is skipped when it reaches the
+-- front.  The state field "gaps" names the generation that may have gaps; in
+-- any other, a missing message is damage.
+
+function L.read_group(plan, name)
+    local record = call('HGET', plan.g, name)
+
+    return record and L.group(name, record)
+end
+
+
+function L.has_gaps(plan)
+    return call('HGET', plan.hot, 'gaps') == plan.gen
+end
+
+
+-- Advances group.h over a gap, as far as the call's budget allows.  Returns
+-- whether it moved; the caller stores the group.
+function L.skip_gap(plan, group)
+    local first = group.h
+
+    while group.h <= group.t and (group.h == first or not L.spent())
+          and call('HEXISTS', plan.u, group.gid .. ':' .. L.text(group.h)) == 0
+    do
+        group.h = group.h + 1
+        L.spend(0)
+    end
+
+    return group.h > first
+end
+
+
+-- Removes a stored message from a group that is in no batch.
+function L.remove_from_group(plan, name, sequence, now)
+    local change, group = L.open_fifo(plan, now), L.read_group(plan, name)
+    local field, kept = group.gid .. ':' .. L.text(sequence), {}
+    local turn = tonumber(call('ZSCORE', plan.o, name)) or now
+
+    -- A group that redrive skipped may be movable without its first message.
+    if turn < 0 and sequence == L.first_of(plan, group) then
+        turn = now
+    end
+
+    for _, entry in ipairs((L.received(plan, group.gid))) do
+        if entry.seq ~= sequence then
+            kept[#kept + 1] = entry
+        elseif entry.moment > 0 then
+            change.nf = change.nf - 1
+        end
+    end
+
+    if sequence > group.h then
+        call('HSET', plan.hot, 'gaps', plan.gen)
+    end
+
+    call('HDEL', plan.u, field)
+    call('ZREM', plan.y, field .. ':' .. name)
+    change.n = change.n - 1
+
+    L.lose_fifo(change, 'rd', 1)
+    L.skip_gap(plan, group)
+    L.release_dead_letter(change, kept[1])
+    L.settle(change, group, kept, turn)
+    L.close_fifo(change)
+end

@@ -1,0 +1,105 @@
+-- Counts and push health of many queues or Pub/Sub subscriptions in one call.
+-- They cost as much as a metrics scrape, and are as exact.
+--
+-- A status row: name, visible, inFlight, delayed, oldest age (seconds, -1 if
+-- empty), sent, acknowledged, expired, deadLettered, dropped, the number of
+-- dead-letter sources, then the elements of L.append_push_status().
+
+do
+    local MAX_ROWS = 100
+    local UNREADABLE = { '', 0, 0, 0, 0, 0, 0, 0, 0, 0, 0,
+                         '', '', '', 0, 0, 0, 0, 0, '', 0, '' }
+
+
+    local function status_row(plan, name)
+        local row = {}
+
+        L.append_counts(row, plan, L.now())
+        row = { name, unpack(row, 3) }
+        row[#row + 1] = tonumber(call('HGET', L.sources(plan.root), plan.q) or 0)
+        L.append_push_status(row, plan.root, plan.q)
+
+        return row
+    end
+
+
+    local function queue_row(root, queue_id)
+        local plan = L.own_plan(root, L.read_state(root, queue_id, L.read_plan))
+
+        return plan and status_row(plan, plan.name)
+    end
+
+
+    local function append_row(reply, row)
+        for _, value in ipairs(row) do
+            reply[#reply + 1] = value
+        end
+    end
+
+
+    -- queue_status: status rows of queues.
+    -- Keys: root.  Arguments: up to 100 Q.  Reply: rows for the first queues, at
+    -- least one.  The name is empty if a queue is deleted or damaged.
+    L.register('queue_status', { 'allow-oom' }, function(root, args)
+        local reply = {}
+
+        for index = 1, min(#args, MAX_ROWS) do
+            local readable, row = pcall(queue_row, root, args[index])
+
+            if not readable then
+                L.damage(row)
+            end
+
+            append_row(reply, readable and row or UNREADABLE)
+
+            if L.spent() then
+                break
+            end
+        end
+
+        return reply
+    end)
+
+
+    -- sub_count: the status row of a Pub/Sub subscription.
+    -- Keys: root.  Arguments: name.  Errors: NOSUB.
+    L.register('sub_count', { 'allow-oom' }, function(root, args)
+        local record, plan = L.find_sub(root, args[1])
+
+        return record and status_row(plan, record.name) or L.nosub()
+    end)
+
+
+    -- sub_count_list: status rows of Pub/Sub subscriptions, sorted by name.
+    -- Keys: root.  Arguments: after limit.  Reply: more, then up to 100 rows.
+    L.register('sub_count_list', { 'allow-oom' }, function(root, args)
+        local limit, cache, cut_short = tonumber(args[2]), {}, false
+
+        if not limit then
+            return L.wrong('sub_count_list')
+        end
+
+        local function append(reply, name)
+            if reply[2] and L.spent() then
+                cut_short = true
+                return true
+            end
+
+            local id = L.resource_id(root, 'subscription', name, cache)
+            local plan = id and L.sub_plan(root, id)
+
+            if plan then
+                append_row(reply, status_row(plan, name))
+            end
+
+            return plan
+        end
+
+        local reply = L.name_page(root, 'subscription', nil, args[1],
+                                  min(limit, MAX_ROWS), append)
+
+        reply[1] = cut_short and 1 or reply[1]
+
+        return reply
+    end)
+end
