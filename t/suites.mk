@@ -11,6 +11,7 @@ ALL_TESTS := $(filter-out t/deb/%,$(call tests,*/* */*/*))
 
 TOOL_TESTS := $(call tests,dashboard/dashboard docs/guides_* docs/docs \
     docs/cli_docs docs/shapes docs/run docs/examples docs/backup docs/harness \
+    docs/openapi \
     admin/prometheus pubsub/*client pubsub/push_oidc push/clients \
     push/location_php queen/client queues/consumer_loop)
 

@@ -94,7 +94,9 @@ for my $n (1, 2, 3) {
     is($d->{receiveCount}, 1, 'received for the first time there');
 
     my $at = delete $d->{attributes}{'ezgh.deadLetteredAt'};
+    my $reason = delete $d->{attributes}{'ezgh.deadLetterReason'};
 
+    like($reason, qr/^visibility_timeout: /, 'why');
     like($at, $time, 'when it was moved');
     cmp_ok($at, 'ge', $d->{sentAt}, 'which is later');
     is_deeply($d->{attributes}, { k => 'v',
@@ -187,8 +189,8 @@ for my $case (['{ "a" : "\\u0041" ,"b":"\\/"}', '{ "a" : "\\u0041" ,"b":"\\/",']
 
     my $r = $dead->post('/messages/receive', {});
 
-    like($r->{body}, qr/"attributes":\Q$case->[1]\E"ezgh\.deadLetterSourceQueue":/,
-         'as they were, and three more');
+    like($r->{body}, qr/"attributes":\Q$case->[1]\E"ezgh\.deadLetterReason":/,
+         'as they were, and four more');
     is($dead->ack($r->{json}{messages}[0]), 'ok', 'ack');
 }
 

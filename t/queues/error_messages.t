@@ -29,12 +29,12 @@ __DATA__
 
 === an unknown query parameter
 --- request eval
-"GET $::queues/q/messages?pageToken=x"
+"GET $::queues/q/messages?offset=x"
 --- more_headers eval
 $::auth
 --- error_code: 400
 --- response_body eval
-main::invalid('Unknown query parameter "pageToken". Allowed: limit, state.')
+main::invalid('Unknown query parameter "offset". Allowed: limit, state, pageToken.')
 
 
 
@@ -58,7 +58,7 @@ $::auth
 --- error_code: 400
 --- response_body eval
 main::invalid('Unknown query parameter with a name of 600 bytes. Allowed: '
-              . 'limit, state.')
+              . 'limit, state, pageToken.')
 
 
 

@@ -144,10 +144,12 @@ both('what moves is what it was' => sub {
         my ($length, $rest) = $value =~ /^\d+-\d+::(\d+):[^:]*:(.*)\z/s;
         is($name, 'g:1 2', 'group');
         is(substr($rest, 0, $length), $body, 'body');
-        is(substr($rest, $length), $attributes, 'attributes');
+        is(substr($rest, $length) =~ s/,"ezgh.deadLetterReason":"[^"]+"//r,
+           $attributes, 'attributes');
     } else {
         is($reply->[5], $body, 'body');
-        is($reply->[6], $attributes, 'attributes');
+        is($reply->[6] =~ s/,"ezgh.deadLetterReason":"[^"]+"//r,
+           $attributes, 'attributes');
     }
 
     my ($origin) = $reply->[-1] =~ /(q\d+,1,[^:]*)/;

@@ -1,0 +1,715 @@
+openapi: 3.1.0
+info:
+  title: ngx_queues Queues API
+  version: v1
+  description: >-
+    Standard queues, FIFO queues and signed webhooks. queues.md describes their
+    behavior. x-permission is the permission that an operation needs. In
+    requests, null is the same as omitting a field, except for redrivePolicy.
+    Responses may gain fields.
+servers:
+  - url: /
+security:
+  - bearer: []
+
+paths:
+  /v1/organizations/-/projects:
+    get:
+      operationId: ListProjects
+      summary: List the projects that the credential may use
+      parameters:
+        - $ref: '#/components/parameters/pageSize'
+        - $ref: '#/components/parameters/pageToken'
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/ProjectPage'}}}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/organizations/{org}/projects/{project}/queues:
+    parameters:
+      - $ref: '#/components/parameters/org'
+      - $ref: '#/components/parameters/project'
+    post:
+      operationId: CreateQueue
+      summary: Create a queue
+      x-permission: queues.create
+      parameters:
+        - $ref: '#/components/parameters/idempotencyKey'
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/NewQueue'}}}
+      responses:
+        '201':
+          description: Created
+          content: {application/json: {schema: {$ref: '#/components/schemas/Queue'}}}
+        default: {$ref: '#/components/responses/Error'}
+    get:
+      operationId: ListQueues
+      summary: List queues by name
+      x-permission: queues.list
+      parameters:
+        - $ref: '#/components/parameters/prefix'
+        - $ref: '#/components/parameters/view'
+        - $ref: '#/components/parameters/pageSize'
+        - $ref: '#/components/parameters/pageToken'
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/QueuePage'}}}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/organizations/{org}/projects/{project}/queues/{queue}:
+    parameters:
+      - $ref: '#/components/parameters/org'
+      - $ref: '#/components/parameters/project'
+      - $ref: '#/components/parameters/queue'
+    get:
+      operationId: GetQueue
+      summary: Get a queue with its counts and totals
+      x-permission: queues.get
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/Queue'}}}
+        default: {$ref: '#/components/responses/Error'}
+    patch:
+      operationId: UpdateQueue
+      summary: Change a queue's settings
+      x-permission: queues.update
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/QueueSettings'}}}
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/Queue'}}}
+        default: {$ref: '#/components/responses/Error'}
+    delete:
+      operationId: DeleteQueue
+      summary: Delete a queue with its messages and subscription
+      x-permission: queues.delete
+      responses:
+        '204':
+          description: No content
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/organizations/{org}/projects/{project}/queues/{queue}/purge:
+    parameters:
+      - $ref: '#/components/parameters/org'
+      - $ref: '#/components/parameters/project'
+      - $ref: '#/components/parameters/queue'
+    post:
+      operationId: PurgeQueue
+      summary: Delete all messages
+      x-permission: queues.purge
+      responses:
+        '202':
+          description: Accepted
+          content: {application/json: {schema: {$ref: '#/components/schemas/Empty'}}}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/organizations/{org}/projects/{project}/queues/{queue}/redrive:
+    parameters:
+      - $ref: '#/components/parameters/org'
+      - $ref: '#/components/parameters/project'
+      - $ref: '#/components/parameters/queue'
+    post:
+      operationId: RedriveMessages
+      summary: Move messages to their source or another queue
+      x-permission: queues.redrive
+      requestBody:
+        content: {application/json: {schema: {$ref: '#/components/schemas/RedriveRequest'}}}
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/RedriveResult'}}}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/organizations/{org}/projects/{project}/queues/{queue}/messages:
+    parameters:
+      - $ref: '#/components/parameters/org'
+      - $ref: '#/components/parameters/project'
+      - $ref: '#/components/parameters/queue'
+    post:
+      operationId: SendMessages
+      summary: Send one message, or up to 10 atomically
+      x-permission: queues.messages.send
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/SendRequest'}}}
+      responses:
+        '201':
+          description: Created
+          content: {application/json: {schema: {$ref: '#/components/schemas/SendResult'}}}
+        default: {$ref: '#/components/responses/Error'}
+    get:
+      operationId: PeekMessages
+      summary: List messages without receiving them
+      x-permission: queues.messages.peek
+      parameters:
+        - $ref: '#/components/parameters/limit'
+        - $ref: '#/components/parameters/state'
+        - $ref: '#/components/parameters/pageToken'
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/MessagePage'}}}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/organizations/{org}/projects/{project}/queues/{queue}/messages/receive:
+    parameters:
+      - $ref: '#/components/parameters/org'
+      - $ref: '#/components/parameters/project'
+      - $ref: '#/components/parameters/queue'
+    post:
+      operationId: ReceiveMessages
+      summary: Receive messages
+      x-permission: queues.messages.receive
+      requestBody:
+        content: {application/json: {schema: {$ref: '#/components/schemas/ReceiveRequest'}}}
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/ReceiveResult'}}}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/organizations/{org}/projects/{project}/queues/{queue}/messages/{messageId}:
+    parameters:
+      - $ref: '#/components/parameters/org'
+      - $ref: '#/components/parameters/project'
+      - $ref: '#/components/parameters/queue'
+      - $ref: '#/components/parameters/messageId'
+    get:
+      operationId: GetMessage
+      summary: Get a message without receiving it
+      x-permission: queues.messages.peek
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/Message'}}}
+        default: {$ref: '#/components/responses/Error'}
+    delete:
+      operationId: DeleteMessage
+      summary: Delete a message in any state
+      x-permission: queues.messages.delete
+      responses:
+        '204':
+          description: No content
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/receipts/ack:
+    post:
+      operationId: AcknowledgeMessages
+      summary: Delete received messages
+      security: []
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/AckRequest'}}}
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/ReceiptResults'}}}
+        default: {$ref: '#/components/responses/Error'}
+    options:
+      operationId: PreflightAcknowledge
+      summary: CORS preflight
+      security: []
+      responses:
+        '204':
+          description: No content
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/receipts/visibility:
+    post:
+      operationId: ChangeMessageVisibility
+      summary: Extend or release received messages
+      security: []
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/VisibilityRequest'}}}
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/ReceiptResults'}}}
+        default: {$ref: '#/components/responses/Error'}
+    options:
+      operationId: PreflightVisibility
+      summary: CORS preflight
+      security: []
+      responses:
+        '204':
+          description: No content
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/organizations/{org}/projects/{project}/subscriptions:
+    parameters:
+      - $ref: '#/components/parameters/org'
+      - $ref: '#/components/parameters/project'
+    post:
+      operationId: CreateSubscription
+      summary: Push a queue's messages to a target
+      x-permission: queues.subscriptions.create
+      parameters:
+        - $ref: '#/components/parameters/idempotencyKey'
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/NewSubscription'}}}
+      responses:
+        '201':
+          description: Created
+          content: {application/json: {schema: {$ref: '#/components/schemas/Subscription'}}}
+        default: {$ref: '#/components/responses/Error'}
+    get:
+      operationId: ListSubscriptions
+      summary: List subscriptions in creation order
+      x-permission: queues.subscriptions.list
+      parameters:
+        - $ref: '#/components/parameters/queueFilter'
+        - $ref: '#/components/parameters/pageSize'
+        - $ref: '#/components/parameters/pageToken'
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/SubscriptionPage'}}}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/organizations/{org}/projects/{project}/subscriptions/{subscription}:
+    parameters:
+      - $ref: '#/components/parameters/org'
+      - $ref: '#/components/parameters/project'
+      - $ref: '#/components/parameters/subscription'
+    get:
+      operationId: GetSubscription
+      summary: Get a subscription
+      x-permission: queues.subscriptions.get
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/Subscription'}}}
+        default: {$ref: '#/components/responses/Error'}
+    patch:
+      operationId: UpdateSubscription
+      summary: Change a subscription's settings
+      x-permission: queues.subscriptions.update
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/SubscriptionSettings'}}}
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/Subscription'}}}
+        default: {$ref: '#/components/responses/Error'}
+    delete:
+      operationId: DeleteSubscription
+      summary: Delete a subscription
+      x-permission: queues.subscriptions.delete
+      responses:
+        '204':
+          description: No content
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/organizations/{org}/projects/{project}/subscriptions/{subscription}/pause:
+    parameters:
+      - $ref: '#/components/parameters/org'
+      - $ref: '#/components/parameters/project'
+      - $ref: '#/components/parameters/subscription'
+    post:
+      operationId: PauseSubscription
+      summary: Stop starting deliveries
+      x-permission: queues.subscriptions.pause
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/Subscription'}}}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/organizations/{org}/projects/{project}/subscriptions/{subscription}/resume:
+    parameters:
+      - $ref: '#/components/parameters/org'
+      - $ref: '#/components/parameters/project'
+      - $ref: '#/components/parameters/subscription'
+    post:
+      operationId: ResumeSubscription
+      summary: Resume deliveries
+      x-permission: queues.subscriptions.pause
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/Subscription'}}}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/organizations/{org}/projects/{project}/subscriptions/{subscription}/rotate-secret:
+    parameters:
+      - $ref: '#/components/parameters/org'
+      - $ref: '#/components/parameters/project'
+      - $ref: '#/components/parameters/subscription'
+    post:
+      operationId: RotateSubscriptionSecret
+      summary: Create a new signing secret
+      x-permission: queues.subscriptions.update
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/Subscription'}}}
+        default: {$ref: '#/components/responses/Error'}
+
+webhooks:
+  delivery:
+    post:
+      operationId: DeliverMessages
+      summary: A batch of messages for a subscription's target
+      description: Verify a signature before you trust the body. queues_push_header_prefix changes the EZGH prefix.
+      security: []
+      parameters:
+        - {name: EZGH-Signature, in: header, required: true, schema: {type: string, pattern: '^t=\d+(,v1=[0-9a-f]{64})+$'}}
+        - {name: EZGH-Delivery-Id, in: header, required: true, schema: {$ref: '#/components/schemas/Uuid'}}
+        - {name: webhook-id, in: header, required: true, schema: {$ref: '#/components/schemas/Uuid'}}
+        - {name: webhook-timestamp, in: header, required: true, schema: {type: string, pattern: '^\d+$'}}
+        - {name: webhook-signature, in: header, required: true, schema: {type: string, pattern: '^v1,'}}
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/Delivery'}}}
+      responses:
+        2XX:
+          description: Acknowledges the batch, except the messages in failed. The body is optional.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  failed: {type: array, items: {$ref: '#/components/schemas/Uuid'}}
+        default:
+          description: The batch is retried. Retry-After on a 429 or 503 replaces the backoff.
+
+components:
+  securitySchemes:
+    bearer: {type: http, scheme: bearer, description: An API key or JWT}
+
+  parameters:
+    org: {name: org, in: path, required: true, schema: {type: string, pattern: '^[A-Za-z0-9_-]{1,64}$'}}
+    project: {name: project, in: path, required: true, schema: {type: string, pattern: '^[A-Za-z0-9_-]{1,64}$'}}
+    queue: {name: queue, in: path, required: true, schema: {$ref: '#/components/schemas/QueueReference'}}
+    subscription: {name: subscription, in: path, required: true, description: A subscriptionId or qsb_ id, schema: {type: string}}
+    messageId: {name: messageId, in: path, required: true, schema: {$ref: '#/components/schemas/Uuid'}}
+    idempotencyKey: {name: Idempotency-Key, in: header, schema: {type: string, minLength: 1, maxLength: 255}}
+    pageSize: {name: pageSize, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 50}}
+    pageToken: {name: pageToken, in: query, description: The previous nextPageToken, schema: {type: string}}
+    prefix: {name: prefix, in: query, schema: {type: string, maxLength: 80}}
+    view: {name: view, in: query, description: 'Adds counts, totals and subscription', schema: {type: string, enum: [full]}}
+    queueFilter: {name: queue, in: query, schema: {$ref: '#/components/schemas/QueueReference'}}
+    limit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 10}}
+    state: {name: state, in: query, schema: {type: string, enum: [visible, inFlight, delayed], default: visible}}
+
+  responses:
+    Error:
+      description: An error
+      headers:
+        Retry-After: {description: 'Seconds, with 429 and 503', schema: {type: integer}}
+      content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
+
+  schemas:
+    Uuid: {type: string, format: uuid}
+    Timestamp: {type: string, format: date-time}
+    Count: {type: integer, format: int64, minimum: 0}
+    QueueReference: {type: string, description: 'A queue name, queueId or que_ id'}
+    QueueShortId: {type: string, pattern: '^que_[0-9a-z]{12}$'}
+    SubscriptionShortId: {type: string, pattern: '^qsb_[0-9a-z]{12}$'}
+    NextPageToken: {type: [string, 'null'], description: Null after the last page. Earlier pages can be short or empty.}
+    VisibilityTimeout: {type: integer, minimum: 0, maximum: 43200}
+    Empty: {type: object, properties: {}}
+
+    Error:
+      type: object
+      required: [error, message]
+      properties:
+        error:
+          type: string
+          enum: [invalid_json, invalid_argument, unauthenticated, permission_denied, queue_not_found, subscription_not_found,
+                 message_not_found, not_found, method_not_allowed, queue_exists, subscription_exists, queue_in_use,
+                 idempotency_conflict, request_too_large, unsupported_media_type, rate_limited, internal, unavailable]
+        message: {type: string}
+        field: {type: string, description: The path of the field that caused the error}
+
+    ProjectPage:
+      type: object
+      required: [projects, nextPageToken]
+      properties:
+        projects:
+          type: array
+          items:
+            type: object
+            required: [organization, project]
+            properties: {organization: {type: string}, project: {type: string}}
+        nextPageToken: {$ref: '#/components/schemas/NextPageToken'}
+
+    QueueSettings:
+      type: object
+      properties:
+        visibilityTimeoutSeconds: {$ref: '#/components/schemas/VisibilityTimeout'}
+        receiveWaitSeconds: {type: integer, minimum: 0, maximum: 20}
+        retentionSeconds: {type: integer, minimum: 60, maximum: 1209600}
+        delaySeconds: {type: integer, minimum: 0, maximum: 900}
+        maxMessageBytes: {type: integer, minimum: 1024, maximum: 1048576}
+        contentBasedDeduplication: {type: boolean}
+        redrivePolicy:
+          type: [object, 'null']
+          required: [deadLetterQueueId, maxReceiveCount]
+          properties:
+            deadLetterQueueId: {$ref: '#/components/schemas/QueueReference'}
+            maxReceiveCount: {type: integer, minimum: 1, maximum: 1000}
+
+    NewQueue:
+      allOf: [{$ref: '#/components/schemas/QueueSettings'}]
+      type: object
+      required: [name]
+      properties:
+        name: {type: string, pattern: '^[A-Za-z0-9_-]{1,80}$'}
+        kind: {type: string, enum: [standard, fifo], default: standard}
+
+    Queue:
+      allOf: [{$ref: '#/components/schemas/QueueSettings'}]
+      type: object
+      description: Get adds counts and totals. List with view=full also adds subscription.
+      required: [queueId, queue, name, kind, visibilityTimeoutSeconds, receiveWaitSeconds, retentionSeconds, delaySeconds,
+                 maxMessageBytes, contentBasedDeduplication, redrivePolicy, createdAt, updatedAt]
+      properties:
+        queueId: {$ref: '#/components/schemas/Uuid'}
+        queue: {$ref: '#/components/schemas/QueueShortId'}
+        name: {type: string}
+        kind: {type: string, enum: [standard, fifo]}
+        createdAt: {$ref: '#/components/schemas/Timestamp'}
+        updatedAt: {$ref: '#/components/schemas/Timestamp'}
+        counts:
+          type: object
+          required: [visible, inFlight, delayed, deadLetterSource, oldestMessageAgeSeconds]
+          properties:
+            visible: {$ref: '#/components/schemas/Count'}
+            inFlight: {$ref: '#/components/schemas/Count'}
+            delayed: {$ref: '#/components/schemas/Count'}
+            deadLetterSource: {$ref: '#/components/schemas/Count'}
+            oldestMessageAgeSeconds: {$ref: '#/components/schemas/Count'}
+        totals:
+          type: object
+          required: [sent, acknowledged, expired, deadLettered]
+          properties:
+            sent: {$ref: '#/components/schemas/Count'}
+            acknowledged: {$ref: '#/components/schemas/Count'}
+            expired: {$ref: '#/components/schemas/Count'}
+            deadLettered: {$ref: '#/components/schemas/Count'}
+        subscription:
+          type: [object, 'null']
+          required: [subscription, state, status]
+          properties:
+            subscription: {$ref: '#/components/schemas/SubscriptionShortId'}
+            state: {$ref: '#/components/schemas/SubscriptionState'}
+            status: {$ref: '#/components/schemas/SubscriptionStatus'}
+
+    QueuePage:
+      type: object
+      required: [queues, nextPageToken]
+      properties:
+        queues: {type: array, items: {$ref: '#/components/schemas/Queue'}}
+        nextPageToken: {$ref: '#/components/schemas/NextPageToken'}
+
+    NewMessage:
+      type: object
+      required: [body]
+      properties:
+        body: {type: string, minLength: 1}
+        attributes: {type: object, maxProperties: 10, additionalProperties: {type: string, maxLength: 1024}}
+        delaySeconds: {type: integer, minimum: 0, maximum: 900, description: Standard queues only}
+        groupId: {type: string, minLength: 1, maxLength: 128, description: Required in FIFO queues}
+        deduplicationId: {type: string, minLength: 1, maxLength: 128, description: FIFO queues only}
+
+    SendRequest:
+      oneOf:
+        - {$ref: '#/components/schemas/NewMessage'}
+        - type: object
+          required: [messages]
+          properties:
+            messages: {type: array, minItems: 1, maxItems: 10, items: {$ref: '#/components/schemas/NewMessage'}}
+
+    SendResult:
+      type: object
+      required: [messages]
+      properties:
+        messages:
+          type: array
+          items:
+            type: object
+            required: [messageId]
+            properties:
+              messageId: {$ref: '#/components/schemas/Uuid'}
+              seq: {type: string, pattern: '^\d+$', description: FIFO queues only}
+              duplicate: {type: boolean}
+
+    Message:
+      type: object
+      required: [messageId, body, attributes, sentAt, receiveCount]
+      properties:
+        messageId: {$ref: '#/components/schemas/Uuid'}
+        body: {type: string}
+        attributes:
+          type: object
+          description: Dead letters gain ezgh.deadLetterReason, ezgh.deadLetterSourceQueue, ezgh.deadLetterReceiveCount and ezgh.deadLetteredAt.
+          additionalProperties: {type: string}
+        sentAt: {$ref: '#/components/schemas/Timestamp'}
+        firstReceivedAt: {type: [string, 'null'], format: date-time, description: Absent in webhooks}
+        receiveCount: {$ref: '#/components/schemas/Count'}
+        groupId: {type: string, description: FIFO queues only}
+        seq: {type: string, pattern: '^\d+$', description: FIFO queues only}
+        state: {type: string, enum: [visible, inFlight, delayed], description: GetMessage only}
+
+    MessagePage:
+      type: object
+      required: [messages, nextPageToken]
+      properties:
+        messages: {type: array, items: {$ref: '#/components/schemas/Message'}}
+        nextPageToken: {$ref: '#/components/schemas/NextPageToken'}
+
+    ReceiveRequest:
+      type: object
+      properties:
+        maxMessages: {type: integer, minimum: 1, maximum: 10, default: 1}
+        waitSeconds: {type: integer, minimum: 0, maximum: 20}
+        visibilityTimeoutSeconds: {$ref: '#/components/schemas/VisibilityTimeout'}
+
+    ReceiveResult:
+      type: object
+      required: [messages]
+      properties:
+        messages:
+          type: array
+          items:
+            allOf: [{$ref: '#/components/schemas/Message'}]
+            required: [receiptHandle]
+            properties: {receiptHandle: {type: string}}
+
+    AckRequest:
+      type: object
+      required: [receiptHandles]
+      properties:
+        receiptHandles: {type: array, minItems: 1, maxItems: 10, items: {type: string}}
+
+    VisibilityRequest:
+      type: object
+      required: [entries]
+      properties:
+        entries:
+          type: array
+          minItems: 1
+          maxItems: 10
+          items:
+            type: object
+            required: [receiptHandle, visibilityTimeoutSeconds]
+            properties:
+              receiptHandle: {type: string}
+              visibilityTimeoutSeconds: {$ref: '#/components/schemas/VisibilityTimeout'}
+
+    ReceiptResults:
+      type: object
+      required: [results]
+      properties:
+        results:
+          type: array
+          items:
+            type: object
+            description: Either ok or error
+            properties:
+              ok: {type: boolean}
+              error: {type: string, enum: [receipt_handle_stale, receipt_handle_invalid]}
+
+    RedriveRequest:
+      type: object
+      properties:
+        destinationQueueId: {$ref: '#/components/schemas/QueueReference'}
+        messageIds: {type: array, minItems: 1, maxItems: 100, items: {$ref: '#/components/schemas/Uuid'}}
+
+    RedriveResult:
+      type: object
+      required: [moved, remaining]
+      properties:
+        moved: {$ref: '#/components/schemas/Count'}
+        remaining: {$ref: '#/components/schemas/Count'}
+        failed:
+          type: array
+          description: Present if the request had messageIds
+          items:
+            type: object
+            required: [messageId, error]
+            properties:
+              messageId: {$ref: '#/components/schemas/Uuid'}
+              error: {type: string, enum: [message_not_found, message_not_visible, no_source_queue]}
+
+    SubscriptionState: {type: string, enum: [active, paused]}
+
+    SubscriptionSettings:
+      type: object
+      properties:
+        target:
+          type: object
+          description: Has url for the kind https, or name for the kind location
+          properties:
+            kind: {type: string, enum: [https, location]}
+            url: {type: string, maxLength: 2048}
+            name: {type: string}
+            timeoutSeconds: {type: integer, minimum: 1, maximum: 60}
+            headers: {type: object, writeOnly: true, additionalProperties: {type: string}}
+            headerNames: {type: array, readOnly: true, items: {type: string}}
+        batchSize: {type: integer, minimum: 1, maximum: 10}
+        maxConcurrency: {type: integer, minimum: 1, maximum: 100}
+
+    NewSubscription:
+      allOf: [{$ref: '#/components/schemas/SubscriptionSettings'}]
+      type: object
+      required: [queueId, target]
+      properties:
+        queueId: {$ref: '#/components/schemas/QueueReference'}
+        state: {$ref: '#/components/schemas/SubscriptionState'}
+
+    Subscription:
+      allOf: [{$ref: '#/components/schemas/SubscriptionSettings'}]
+      type: object
+      required: [subscriptionId, subscription, queueId, queue, target, batchSize, maxConcurrency, state, status, createdAt, updatedAt]
+      properties:
+        subscriptionId: {$ref: '#/components/schemas/Uuid'}
+        subscription: {$ref: '#/components/schemas/SubscriptionShortId'}
+        queueId: {$ref: '#/components/schemas/Uuid'}
+        queue: {$ref: '#/components/schemas/QueueShortId'}
+        state: {$ref: '#/components/schemas/SubscriptionState'}
+        status: {$ref: '#/components/schemas/SubscriptionStatus'}
+        createdAt: {$ref: '#/components/schemas/Timestamp'}
+        updatedAt: {$ref: '#/components/schemas/Timestamp'}
+        signingSecret: {type: [string, 'null'], description: Only from create and rotate-secret; null for a repeated Idempotency-Key}
+
+    SubscriptionStatus:
+      type: object
+      required: [health, lastError, lastSuccessAt]
+      properties:
+        health: {type: string, enum: [healthy, failing]}
+        lastError:
+          type: [object, 'null']
+          required: [at, class, message]
+          properties:
+            at: {$ref: '#/components/schemas/Timestamp'}
+            class: {type: string, enum: [http, timeout, connection, refused, tls]}
+            status: {type: integer}
+            message: {type: string, maxLength: 200}
+        lastSuccessAt: {type: [string, 'null'], format: date-time}
+
+    SubscriptionPage:
+      type: object
+      required: [subscriptions, nextPageToken]
+      properties:
+        subscriptions: {type: array, items: {$ref: '#/components/schemas/Subscription'}}
+        nextPageToken: {$ref: '#/components/schemas/NextPageToken'}
+
+    Delivery:
+      type: object
+      required: [subscription, queue, deliveryId, messages]
+      properties:
+        subscription: {$ref: '#/components/schemas/SubscriptionShortId'}
+        queue: {$ref: '#/components/schemas/QueueShortId'}
+        deliveryId: {$ref: '#/components/schemas/Uuid'}
+        messages: {type: array, minItems: 1, maxItems: 10, items: {$ref: '#/components/schemas/Message'}}

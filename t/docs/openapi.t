@@ -1,0 +1,127 @@
+#!/usr/bin/perl
+
+# docs/api/openapi.yaml describes every route of the Queues API, and real
+# requests, responses and webhook deliveries match it.
+
+use strict;
+use warnings;
+
+use JSON::PP 'encode_json';
+use Test::More;
+
+use NgxQueues::Process qw/slurp spurt/;
+use NgxQueues::Push;
+use NgxQueues::Wait;
+
+chdir $NgxQueues::Process::top or die "chdir: $!\n";
+
+my $site = NgxQueues::Push->new;
+my $project = '/v1/organizations/o/projects/p';
+my %recording;
+
+# Returns "METHOD path" => permission for the routes of a source file.
+
+sub routes_in {
+    my ($file) = @_;
+    my $source = slurp($file) =~ s/\\\n//gr;
+    my %macros = $source =~ /^#define (\w+) +(".*)/mg;
+    my %routes;
+
+    while ($source =~ /\{ NGX_HTTP_(\w+)(.*?) \},/sg) {
+        my ($method, $fields) = ($1, $2);
+        my ($path, undef, $permission) = $fields =~ /ngx_string\((.*?)\)/sg;
+
+        $path =~ s/(NGX_\w+)/$macros{$1}/g;
+        $routes{"$method " . $path =~ s/["\s]//gr} = ($permission // '') =~ tr/"//dr;
+    }
+
+    return %routes;
+}
+
+sub call {
+    my ($method, $path, $body) = @_;
+    my $response = $site->client->request($method, $path, $body);
+
+    push @{ $recording{exchanges} }, {
+        method => $method, path => $path, request => $body,
+        status => 0 + $response->{status}, response => $response->{json} };
+
+    return $response->{json};
+}
+
+sub problems {
+    my $file = $site->server->dir . '/recording.json';
+
+    spurt($file, encode_json(\%recording));
+
+    open my $output, '-|', qw{/usr/bin/python3 t/docs/openapi.py
+                              docs/api/openapi.yaml}, $file or die "python: $!\n";
+    my @lines = <$output>;
+    close $output or die "openapi.py failed\n";
+
+    return join '', @lines;
+}
+
+$recording{routes} = { map { routes_in($_) } glob 'src/api/queues/*.c' };
+
+my $hook = $site->subscribe;
+
+$hook->on({ status => 500, body => 'no' });
+
+for my $kind (qw/standard fifo/) {
+    my ($queue, $dead) = map { "$project/queues/$_" } $kind, "$kind-dead";
+    my @messages = map { +{ body => $_, attributes => { order => $_ },
+        $kind eq 'fifo' ? (groupId => $_, deduplicationId => $_) : () } } qw/a b c/;
+
+    call(POST => "$project/queues", { name => $_, kind => $kind })
+        for $kind, "$kind-dead", $kind, 'in valid';
+    call(PATCH => $queue, { redrivePolicy => { deadLetterQueueId => "$kind-dead",
+                                               maxReceiveCount => 1 } });
+    call(POST => "$queue/messages", $_) for $messages[0], { messages => \@messages };
+
+    my $handle = call(POST => "$queue/messages/receive", { waitSeconds => 1 })
+                 ->{messages}[0]{receiptHandle};
+
+    call(POST => '/v1/receipts/visibility', { entries => [
+        { receiptHandle => $handle, visibilityTimeoutSeconds => 60 }] });
+    call(POST => '/v1/receipts/ack', { receiptHandles => [$handle, $handle, 'x'] });
+
+    my $subscription = "$project/subscriptions/"
+        . call(POST => "$project/subscriptions", { queueId => $kind, target => {
+              url => $hook->url, headers => { Key => 'x' } } })->{subscription};
+
+    wait_for { call(GET => $dead)->{counts}{visible} >= 2 };
+    call(POST => "$subscription/$_") for qw/resume pause rotate-secret/;
+    call(PATCH => $subscription, { batchSize => 2 });
+
+    my $page = call(GET => "$dead/messages?limit=1&state=visible");
+    my $id = $page->{messages}[0]{messageId};
+
+    call(GET => $_) for $subscription, "$project/subscriptions?queue=$kind",
+        "$project/queues?prefix=$kind&pageSize=1", "$project/queues?view=full",
+        "$dead/messages?pageToken=$page->{nextPageToken}", "$dead/messages/$id",
+        '/v1/organizations/-/projects';
+    call(DELETE => "$dead/messages/$id") for 1, 2;
+    call(POST => "$dead/redrive", $_) for { messageIds => [$id] }, {};
+    call(POST => "$queue/purge");
+    call(DELETE => $_) for $dead, ($subscription, $queue) x 2;
+}
+
+call(OPTIONS => "/v1/receipts/$_") for qw/ack visibility/;
+$recording{deliveries} = [map { +{ %$_{qw/headers json/} } } $hook->wait(2)];
+
+is(problems(), '', 'the document matches the server');
+
+$recording{routes}{'GET /v1/new'} = '';
+$recording{exchanges}[0]{response}{surprise} = 1;
+delete $recording{deliveries}[0]{json}{deliveryId};
+
+my $problems = problems();
+
+like($problems, qr{GET /v1/new: undescribed route}, 'a new route is noticed');
+like($problems, qr/'surprise' was unexpected/, 'a new field is noticed');
+like($problems, qr/'deliveryId' is a required/, 'a missing field is noticed');
+
+$site->finish;
+
+done_testing;
