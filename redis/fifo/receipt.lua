@@ -23,73 +23,6 @@ local function expiry(c)
 end
 
 
--- Removes a batch with its messages, of which ids are the fields.  A group whose
--- record in g is what the batch has of it had no other message.
-local function ack_batch(c, token, record, ids)
-    local p, names, words = c.p, {}, {}
-    local gone, left, turns, k, n = { p.g }, nil, nil, 1, 0
-
-    for word, name in gmatch(record, '(%d+:%d+:%d+) ([^\n]*)\n') do
-        n = n + 1
-        words[n], names[n] = word, name
-    end
-
-    local records = call('HMGET', p.g, unpack(names))
-
-    call('ZCARD', p.o)                      -- keys of a wrong type fail here
-    call('ZCARD', p.x)
-    call('HLEN', p.u)
-    call('ZREM', p.b, token)
-    call('HDEL', p.u, unpack(ids))
-    call('HDEL', p.e, token)
-
-    for i = 1, n do
-        local g
-
-        if records[i] == words[i] then
-            k = k + 1
-            gone[k] = names[i]
-
-        else
-            local gid, first = match(words[i], '^(%d+):(%d+)')
-
-            g = L.batch_group(names[i], records[i], gid, tonumber(first))
-        end
-
-        if g then
-            g.h = match(words[i], '%d+$') + 1
-            left, turns = left or { p.g }, turns or { p.o }
-            left[#left + 1] = g.name
-            left[#left + 1] = L.record_of(g)
-
-            if c.now < c.dl then
-                L.stand(c, g, c.now)
-            else
-                turns[#turns + 1] = L.text(c.now)
-                turns[#turns + 1] = g.name
-            end
-        end
-    end
-
-    if k > 1 then
-        call('HDEL', unpack(gone))
-        gone[1] = p.x
-        call('ZREM', unpack(gone))
-    end
-
-    if left then
-        call('HSET', unpack(left))
-    end
-
-    if turns and turns[2] then
-        call('ZADD', unpack(turns))
-        c.ready = true
-    end
-
-    c.n, c.nb = c.n - #ids, c.nb - #ids
-end
-
-
 -- Calls change(entry) for single messages, each with the id, token and place in
 -- the reply, that are held by their token: what it returns is whether the
 -- message stays.  Marks them in out.  turn: of groups that become ready.
@@ -212,55 +145,8 @@ local function singles_of(c, run, expired, together)
 end
 
 
-local function mark(g, out)
-    for k = g.at + 1, g.at + g.n do
-        out[k] = '1'
-    end
-
-    return true
-end
-
-
--- ack of a whole batch and nothing else; nothing where it is not that.
-function L.ack_fifo_one(p, h, token, text, now)
-    local c, record = L.open_fifo(p, now, h), call('HGET', p.e, token)
-
-    if not record or c.now >= c.t then
-        return
-    end
-
-    local first = find(record, '\n', 1, true)
-
-    if sub(record, first + 1, first + #text + 1) ~= text .. '\n' then
-        return
-    end
-
-    local ids, n = L.ids_of(text)
-
-    ack_batch(c, token, record, ids)
-    L.close_fifo(c)
-
-    return rep('1', n)
-end
-
-
--- ack of a run of groups.
-function L.ack_fifo(p, h, run, now, out)
-    local c = L.open_fifo(p, now, h)
-
-    check(p, run)
-
-    local singles = singles_of(c, run, expiry(c), function(g, record)
-        ack_batch(c, g.token, record, g.ids)
-        return mark(g, out)
-    end)
-
-    if singles[1] then
-        change_singles(c, singles, out, nil, function() return false end)
-    end
-
-    L.close_fifo(c)
-end
+Fifo.expire, Fifo.check_types = expiry, check
+Fifo.singles_of, Fifo.change_singles = singles_of, change_singles
 
 
 -- visibility of a run of groups.
@@ -290,7 +176,7 @@ function L.move_fifo(p, h, run, now, out)
             seen[g.ids[k]] = true
         end
 
-        return mark(g, out)
+        return Batch.confirm(g, out)
     end)
 
     for i = #singles, 1, -1 do
@@ -342,7 +228,7 @@ function L.undo_fifo(p, h, token, ids, now)
 
         c.nb, c.ready = c.nb - count, true
 
-        return mark(g, out)
+        return Batch.confirm(g, out)
     end)
 
     change_singles(c, singles, out, 0, function(e)

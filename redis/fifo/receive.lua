@@ -1,367 +1,411 @@
--- Receiving from FIFO queues.
+-- Receiving from FIFO queues.  Claims are described in queue/receive.lua.
+--
+-- The words of a reply are "f" and the time (ms); then "gid:first:last" per run
+-- of new messages, and "gid:seq:seq:count:first-receive" per redelivery.  For
+-- each of these, the reply has the group's name and the stored values.
+--
+-- A selection is what one claim takes: an array of runs, each with the group's
+-- name, its word, and the size and position "at" of its ids in scan.ids.
+-- selection.returned lists the groups that have messages to redeliver.
 
--- Which messages of the groups whose turn it is are to be received: from each
--- group as many as there is room for, so that others have the groups after it.
--- Returns lists of the groups' names, of words "gid:a:z" for them, of how many
--- messages these are, and of the fields of u; and of groups of which messages are visible again.
-local function choose(p, need)
-    local names, words, sizes, fields, again = {}, {}, {}, {}, {}
-    local n, k, from, more = 0, 0, 0, min(p.guess or 1, need)
+do
+    local STEP = 50                     -- due messages handled per receive
 
-    -- as many groups as the last receive had; if these are too few, as many as
-    -- may be needed
-    while need > 0 do
-        local some = call('ZRANGE', p.o, from, from + more - 1)
-        local records = some[1] and call('HMGET', p.g, unpack(some))
 
-        for i = 1, #some do
-            local record = records[i]
-            local gid, h, t = match(record or '', '^(%d+):(%d+):(%d+)$')
-
-            if need <= 0 then
-                break
+    -- Returns the name and record of the next ready group, or nothing.  The
+    -- first page is sized by the last receive, later ones by the worst case.
+    local function next_group(queue, scan)
+        if scan.index == #scan.names then
+            if scan.is_complete then
+                return
             end
 
-            if not record then
-                call('ZREM', p.o, some[i])
+            local size = max(1, min(scan.guess or scan.wanted, scan.wanted))
 
-            elseif not gid then
-                local g = L.group(some[i], record)
+            scan.names = call('ZRANGE', queue[Key.ready_groups],
+                              L.text(scan.rank), L.text(scan.rank + size - 1))
+            scan.records = scan.names[1] and call('HMGET', queue[Key.groups],
+                                                  unpack(scan.names))
+            scan.index, scan.guess = 0, false
+            scan.rank, scan.is_complete = scan.rank + size, #scan.names < size
 
-                g.list = L.received(p, g.gid)
-                again[#again + 1] = g
-                need = need - 1
-
-                for index = 2, #g.list do   -- up to a waiting dead letter
-                    if p.mrc > 0 and g.list[index].count >= p.mrc then
-                        break
-                    end
-
-                    need = need - 1
-                end
-
-            elseif h == t then
-                n, k, need = n + 1, k + 1, need - 1
-                names[n], words[n], sizes[n] = some[i], record, 1
-                fields[k] = gid .. ':' .. h
-
-            else
-                h, t = tonumber(h), tonumber(t)
-                n = n + 1
-                names[n], words[n] = some[i], record
-
-                if t - h >= need then
-                    t = h + need - 1
-                    words[n] = gid .. ':' .. h .. ':' .. t
-                end
-
-                sizes[n] = t - h + 1
-                need = need - sizes[n]
-
-                for seq = h, t do
-                    k = k + 1
-                    fields[k] = gid .. ':' .. seq
-                end
-            end
+            return next_group(queue, scan)
         end
 
-        if #some < more then
-            break
-        end
+        scan.index = scan.index + 1
 
-        from, more = from + more, max(need, 1)
+        return scan.names[scan.index], scan.records[scan.index]
     end
 
-    p.guess = max(n, 1)
 
-    return names, words, sizes, fields, again
-end
+    -- How many messages a group can redeliver before a waiting dead letter.
+    local function count_returned(queue, entries)
+        for index = 2, #entries do
+            if queue.mrc > 0 and entries[index].count >= queue.mrc then
+                return index - 1
+            end
+        end
+
+        return max(1, #entries)
+    end
 
 
--- Leaves out what is delayed or not there: a group's messages from there on; and
--- groups of which the first message outlived its retention.  Returns what choose()
--- does, and the values, without it.
-local function cut(c, names, words, fields, values)
-    local left, ranges, sizes, ids, bodies, k = {}, {}, {}, {}, {}, 0
+    -- Selects as many messages of each group as fit, which leaves the later
+    -- groups to other receivers.
+    local function select_groups(queue, scan, claim, wanted)
+        local selection = { nil, token = claim.token, wanted = wanted }
+        local ids = scan.ids
 
-    for i = 1, #names do
-        local gid, a, z = match(words[i], '^(%d+):(%d+):(%d+)$')
-        local first, last = values[k + 1], nil
-        local old = first and c.cutoff and L.head(first) <= c.cutoff
+        while wanted > 0 do
+            local name, record = next_group(queue, scan)
+            local prefix, head, tail = match(record or '',
+                                             '^(%d+:)(%d+):(%d+)$')
+            local size = 0
 
-        for seq = tonumber(a), tonumber(z) do
-            local value = values[k + seq - a + 1]
-            local _, _, due = L.head(value or '0-0::0::')
+            if prefix then
+                local at, last = #ids, head
 
-            if not value or old or (due and due > c.now) then
+                size = (wanted == 1 or head == tail) and 1
+                       or min(wanted, tail - head + 1)
+                ids[at + 1] = prefix .. head
+
+                for offset = 2, size do
+                    last = L.text(head + offset - 1)
+                    ids[at + offset] = prefix .. last
+                end
+
+                selection[#selection + 1] = {
+                    name = name, at = at, size = size,
+                    word = last == tail and record or ids[at + 1] .. ':' .. last
+                }
+
+            elseif record then
+                local group = L.group(name, record)
+
+                group.list = L.received(queue, group.gid)
+                size = count_returned(queue, group.list)
+                selection.returned = selection.returned or {}
+                table_insert(selection.returned, group)
+
+            elseif name then                -- its record was lost
+                call('ZREM', queue[Key.ready_groups], name)
+                scan.rank = scan.rank - 1
+
+            else
                 break
             end
 
-            last = seq
-            ids[#ids + 1] = fields[k + seq - a + 1]
-            bodies[#bodies + 1] = value
+            wanted, scan.wanted = wanted - size, scan.wanted - size
         end
 
-        k = k + z - a + 1
+        return selection
+    end
 
-        if last then
-            left[#left + 1] = names[i]
-            ranges[#left] = gid .. ':' .. a .. ':' .. last
-            sizes[#left] = last - a + 1
 
-        elseif not old then
-            local g = L.group(names[i], call('HGET', c.p.g, names[i]))
+    -- Returns the selections of the first claim and of those that can share its
+    -- writes, the ids of their new messages, and the stored values.
+    local function select_all(queue, claims, capacity)
+        local scan = { names = {}, records = false, index = 0, rank = 0,
+                       ids = {}, wanted = min(claims.total, capacity),
+                       guess = (queue.guess or 1) * #claims,
+                       is_complete = false }
+        local selections = {}
+
+        for index, claim in ipairs(claims) do
+            local selection = select_groups(queue, scan, claim,
+                                            min(claim.max, capacity - #scan.ids))
+
+            selections[index] = selection
+
+            if selection.returned then      -- keys of a wrong type fail here
+                call('ZCARD', queue[Key.deadlines])
+                call('ZCARD', queue[Key.delayed_groups])
+            end
+
+            if selection.returned or not selection[1] then
+                break
+            end
+        end
+
+        queue.guess = max(1, #selections[1])
+
+        return selections, scan.ids,
+               call_with('HMGET', queue[Key.fifo_messages], scan.ids)
+    end
+
+
+    local function is_visible(change, value)
+        if not value or change.now >= change.dl then
+            return value
+        end
+
+        local _, _, due = L.head(value)
+
+        return not due or due <= change.now
+    end
+
+
+    -- Ends a run before its first delayed or missing message.  A group whose
+    -- first message has expired is skipped.
+    local function shorten(change, run, ids, values)
+        local first, size = values[run.at + 1], 0
+
+        if first and change.cutoff and L.head(first) <= change.cutoff then
+            run.size = 0
+            return
+        end
+
+        while size < run.size and is_visible(change, values[run.at + size + 1])
+        do
+            size = size + 1
+        end
+
+        if size == 0 then
+            local group = L.group(run.name, call('HGET', change.p[Key.groups],
+                                                 run.name))
 
             if first then
-                L.settle(c, g, {}, c.now)
+                L.settle(change, group, {}, change.now)
             else
-                L.repair_group(c, g)
+                L.repair_group(change, group)
+            end
+
+        elseif size < run.size then
+            run.word = ids[run.at + 1] .. match(ids[run.at + size], ':%d+')
+        end
+
+        run.size = size
+    end
+
+
+    -- Adds a selection's new messages to its reply, and its batch record and
+    -- group names to writes.
+    local function deliver(change, selection, ids, values, reply, writes)
+        local words, lines, taken = { nil }, { nil }, { nil }
+        local size, runs, count, bytes = #reply, 0, 0, 0
+
+        for index = 1, #selection do
+            local run = selection[index]
+
+            shorten(change, run, ids, values)
+
+            if run.size > 0 then
+                runs, size = runs + 1, size + 1
+                words[runs], lines[runs] = run.word, run.word .. ' ' .. run.name
+                reply[size], writes.names[#writes.names + 1] = run.name, run.name
+            end
+
+            for position = run.at + 1, run.at + run.size do
+                size, count = size + 1, count + 1
+                reply[size], taken[count] = values[position], ids[position]
+                bytes = bytes + #values[position]
             end
         end
-    end
 
-    return left, ranges, sizes, ids, bodies
-end
-
-
--- Puts new messages of groups in flight as a batch.  Appends to the words of the
--- reply and to its bodies.  Returns an error, if any.
-local function fly(c, names, ranges, sizes, fields, values, token, deadline,
-                   words, out)
-    local p, n, k = c.p, #out, 0
-    local record = { L.text(c.now) .. ' ' .. #fields, concat(fields, ' ') }
-
-    for i = 1, #names do
-        record[i + 2] = ranges[i] .. ' ' .. names[i]
-    end
-
-    record[#record + 1] = ''
-
-    deadline = deadline + L.backoff(p, 1)
-
-    local failed = L.fly_together(p, token, concat(record, '\n'),
-                                  L.text(deadline))
-
-    if failed ~= nil then
-        return failed or L.err('TOKEN', 'the token is in use')
-    end
-
-    call('ZREM', p.o, unpack(names))
-
-    for i = 1, #names do
-        words[i + 1] = ranges[i]
-        n = n + 1
-        out[n] = names[i]
-
-        for _ = 1, sizes[i] do
-            n, k = n + 1, k + 1
-            out[n] = values[k]
+        if count > 0 then
+            reply[Reply.WORDS] = reply[Reply.WORDS] .. ' ' .. concat(words, ' ')
+            append_pair(writes.batches, selection.token,
+                        writes.now_text .. ' ' .. L.text(count) .. '\n'
+                        .. concat(taken, ' ') .. '\n' .. concat(lines, '\n')
+                        .. '\n')
+            selection.wanted = selection.wanted - count
+            change.nb, L.work = change.nb + count, L.work + bytes
         end
     end
 
-    c.nb = c.nb + #fields
-    c.soon = min(c.soon or deadline, deadline)
-end
 
+    -- Delivers a group's returned messages and then its new ones, all tracked
+    -- individually.  Adds them to reply and words.
+    local function redeliver(change, group, selection, deadline, reply, words)
+        local queue, entries, now = change.p, group.list, change.now
+        local has_dead_letters = queue.mrc > 0 and L.dead_letter_queue(queue)
+        local index, delivered, dead = 1, 0, 0
 
--- Puts up to need messages of a group in flight one by one: those that are
--- visible again first.  Returns how many.
-local function fly_again(c, g, need, token, deadline, words, out)
-    local p, n, list, dead = c.p, 0, g.list, 0
-    local to = p.mrc > 0 and L.dead_letter_queue(p)
-
-    if not list[1] then
-        L.repair_group(c, g)
-        return 0
-    end
-
-    if c.cutoff and L.outlived(p, g, list[1].seq, c.cutoff) then
-        return 0
-    end
-
-    for i = 1, #list do
-        local e = list[i]
-        local field = g.gid .. ':' .. L.text(e.seq)
-        local value = n < need and call('HGET', p.u, field)
-
-        if i == 1 and not value then
-            L.repair_group(c, g)
-            return 0
+        if entries[1] and change.cutoff
+            and L.outlived(queue, group, entries[1].seq, change.cutoff)
+        then
+            return
         end
 
-        -- A dead letter that waits for earlier messages ends the receive.
-        if to and e.count >= p.mrc and n > 0 then
-            need = n
-            break
+        while delivered < selection.wanted do
+            local is_new = not entries[index]
+            local entry = entries[index] or { seq = group.h, count = 0 }
+            local sequence = L.text(entry.seq)
+            local id = group.gid .. ':' .. sequence
+            local value = call('HGET', queue[Key.fifo_messages], id)
+            local is_dead = has_dead_letters and entry.count >= queue.mrc
+
+            if index == 1 and (is_new or not value) then
+                L.repair_group(change, group)
+                return
+            end
+
+            -- A dead letter that waits for earlier messages ends the receive.
+            if is_dead and delivered > 0
+                or is_new and (dead > 0 or group.h > group.t
+                               or not is_visible(change, value))
+            then
+                break
+            end
+
+            if is_dead then                 -- the receive limit was lowered
+                entry.moment, dead = now, dead + 1
+
+            elseif value then
+                entry.count, delivered = entry.count + 1, delivered + 1
+                entry.first = entry.count > 1 and entry.first or L.text(now)
+                entry.token, entry.last = selection.token, now
+                entry.moment = deadline + L.backoff(queue, entry.count)
+                words[#words + 1] = concat({ id, sequence, entry.count,
+                                             entry.first }, ':')
+                append_pair(reply, group.name, value)
+                L.work = L.work + #value
+            end
+
+            if is_new then
+                entries[index], group.h = entry, group.h + 1
+            end
+
+            index = index + 1
         end
 
-        -- the queue may have come to allow fewer receives
-        if to and e.count >= p.mrc then
-            e.moment, dead = c.now, dead + 1
-
-        elseif value then
-            e.count = e.count + 1
-            e.first = e.count > 1 and e.first or L.text(c.now)
-            e.token, e.last = token, c.now
-            e.moment = deadline + L.backoff(p, e.count)
-            n = n + 1
-            words[#words + 1] = concat({ field, L.text(e.seq), e.count,
-                                         e.first }, ':')
-            out[#out + 1], out[#out + 2] = g.name, value
-        end
+        selection.wanted = selection.wanted - delivered
+        change.nf = change.nf + delivered + dead
+        L.settle(change, group, entries, now)
     end
 
-    while n < need and dead == 0 and g.h <= g.t do
-        local field = g.gid .. ':' .. L.text(g.h)
-        local value = call('HGET', p.u, field)
-        local _, _, due = L.head(value or '0-0::0::')
 
-        if not value or (due and due > c.now) then
-            break
-        end
+    -- Puts up to capacity messages in flight.  Returns the replies of the first
+    -- claims; only the last can be empty.
+    local function take(change, claims, capacity)
+        local queue, replies = change.p, {}
+        local deadline = change.now + claims.visibility * 1000
+        local selections, ids, values = select_all(queue, claims, capacity)
+        local is_free = values and Batch.free_tokens(queue, selections)
+        local writes = { now_text = L.text(change.now), batches = {}, names = {} }
+        local time_word = 'f' .. writes.now_text
+        local selection, reply
 
-        list[#list + 1] = { seq = g.h, token = token, count = 1,
-                            first = L.text(c.now), last = c.now,
-                            moment = deadline + L.backoff(p, 1) }
-        g.h, n = g.h + 1, n + 1
-        words[#words + 1] = field .. ':' .. L.text(list[#list].seq)
-        out[#out + 1], out[#out + 2] = g.name, value
-    end
+        repeat
+            local index = #replies + 1
 
-    c.nf = c.nf + n + dead
-    L.settle(c, g, list, c.now)
+            selection = selections[index]
 
-    return n
-end
+            if selection[1] and not is_free[index] then
+                reply = L.err('TOKEN', 'the token is in use')
+            else
+                reply = Reply.new(queue, claims[index])
+                reply[Reply.WORDS] = time_word
+                deliver(change, selection, ids, values, reply, writes)
+            end
 
+            replies[index] = reply
+        until index == #selections or not reply[Reply.MESSAGES]
 
--- A group of which something may have outlived its retention is looked at
--- before it is received.
-local function trim_first(p, now, need)
-    local c = L.open_fifo(p, now)
-    local names = call('ZRANGE', p.o, '0', L.text(need - 1))
+        if writes.names[1] then
+            local first_deadline = deadline + L.backoff(queue, 1)
 
-    for i = 1, #names do
-        if i == 1 or not L.spent() then
-            L.look_at_age(c, names[i], now - p.ret, 50)
-        end
-    end
-
-    L.close_fifo(c)
-end
-
-
--- receive on a FIFO queue.  h is what was read of its hot hash.  The string of
--- the reply is "f" and now (ms), then for each group, or each message that was
--- received before, a word "gid:a:z", with the numbers of the first and the last
--- message, or "gid:a:z:count:first".  The group's name follows for each word
--- and the values of these messages.
-function L.receive_fifo(p, h, out, need, token, vt, wait, now, text)
-    local cutoff, full = nil, false
-    local checked, asked = now >= tonumber(h[3]), need
-
-    if checked then
-        cutoff = L.catch_up_fifo(p, now, max(need, 50))
-
-        if cutoff then
-            trim_first(p, now, need)
+            Batch.write(queue, writes.batches, L.text(first_deadline))
+            call('ZREM', queue[Key.ready_groups], unpack(writes.names))
+            change.soon = min(change.soon or first_deadline, first_deadline)
         end
 
-        h = call('HMGET', p.hot, 's', 'cur', 't', 'nb', 'nf')
-        p = L.plan(p.root, h[1])
-    end
+        if selection.returned and not reply.err then
+            local words = { reply[Reply.WORDS] }
 
-    local room = L.CAP_FIFO - h[4] - h[5]
+            for _, group in ipairs(selection.returned) do
+                if selection.wanted > 0 then
+                    redeliver(change, group, selection, deadline, reply, words)
+                end
+            end
 
-    if p.sub then
-        need = min(need, max(1, floor(L.PULL / p.limit)))
-    end
-
-    if room < need then
-        full, need = true, max(room, 0)
-    end
-
-    local c, words = L.open_fifo(p, now, h), { 'f' .. text }
-    local deadline = now + vt * 1000
-    local names, ranges, sizes, fields, again = choose(p, need)
-
-    c.cutoff = cutoff
-
-    if again[1] then                        -- keys of a wrong type fail here
-        call('ZCARD', p.f)
-        call('ZCARD', p.k)
-    end
-
-    if fields[1] then
-        local values = call('HMGET', p.u, unpack(fields))
-
-        -- a value that is not there, or is delayed
-        if now < c.dl or cutoff or L.holes(values, #fields) then
-            names, ranges, sizes, fields, values = cut(c, names, ranges, fields,
-                                                       values)
+            reply[Reply.WORDS] = concat(words, ' ')
         end
 
-        local failed = fields[1] and fly(c, names, ranges, sizes, fields, values,
-                                         token, deadline, words, out)
-        if failed then
-            return failed
+        return replies
+    end
+
+
+    -- Handles what is due.  Returns the change to continue with; its cutoff is
+    -- set if expired messages remain.
+    local function catch_up(queue, wanted, now)
+        local cutoff = L.catch_up_fifo(queue, now, max(wanted, STEP))
+
+        if cutoff then                      -- the groups about to be selected
+            local change = L.open_fifo(queue, now)
+            local names = call('ZRANGE', queue[Key.ready_groups], '0',
+                               L.text(wanted - 1))
+
+            for index, name in ipairs(names) do
+                if index == 1 or not L.spent() then
+                    L.look_at_age(change, name, cutoff, STEP)
+                end
+            end
+
+            L.close_fifo(change)
         end
+
+        local descriptor, fields = L.read_receive(queue.hot)
+        local change = L.open_fifo(L.plan(queue.root, descriptor), now, fields)
+
+        change.cutoff = cutoff
+
+        return change
     end
 
-    need = need - #fields
 
-    for i = 1, #again do
-        if need > 0 then
-            need = need - fly_again(c, again[i], need, token, deadline, words,
-                                    out)
+    -- Serves the first claim and as many more as get messages, and returns their
+    -- replies.  Without fields, it first checks the queue as if work were due.
+    function Fifo.receive(queue, fields, claims, now)
+        local change = fields and L.open_fifo(queue, now, fields)
+        local is_checked = not change or now >= change.t
+
+        if is_checked then
+            change = catch_up(queue, claims.total, now)
+            queue = change.p
         end
-    end
 
-    if c.nb ~= 0 or c.nf ~= 0 or c.soon then
-        c.ready = false
-        L.close_fifo(c)
-    end
+        local free = max(0, L.CAP_FIFO - change.had_nb - change.had_nf)
+        local fitting = queue.sub and max(1, floor(L.PULL / queue.limit))
+        local replies = take(change, claims, min(free, fitting or free))
 
-    if words[2] then
-        out[5] = concat(words, ' ')
-        return out
-    end
-
-    out[5] = words[1]
-
-    if wait > 0 then
-        L.wait(p)
-    end
-
-    local soon = L.next_end(p)
-
-    -- With nothing in flight or delayed, a message left over means that a key
-    -- was lost.  Setting t to 0 has the queue checked.
-    if not checked
-        and (L.damaged or not soon and call('EXISTS', p.g, p.u) > 0)
-    then
-        h = select(2, L.read_receive(p.hot))
-        h[3] = '0'
-
-        return L.receive_fifo(p, h, out, asked, token, vt, wait, now, text)
-    end
-
-    if not full and (checked or soon) and call('EXISTS', p.o) == 1 then
-        soon = now                          -- more was due than one call does
-    end
-
-    if soon then
-        out[4] = max(1, soon - now)
-    end
-
-    return out
-end
-
-
-function L.holes(values, n)
-    for i = 1, n do
-        if not values[i] then
-            return true
+        if change.nb ~= 0 or change.nf ~= 0 or change.soon or change.skipped then
+            change.ready = false
+            L.close_fifo(change)
         end
+
+        if replies[2] and not replies[#replies][Reply.MESSAGES] then
+            replies[#replies] = nil         -- it is the next step's first
+        end
+
+        if replies[1][Reply.MESSAGES] or replies[1].err then
+            return replies
+        end
+
+        -- The groups began with deleted messages.
+        if change.skipped and not L.spent() then
+            return Fifo.receive(queue, select(2, L.read_receive(queue.hot)),
+                                claims, now)
+        end
+
+        local retry_at = L.next_end(queue)
+
+        -- With nothing in flight or delayed, a message left over means that a
+        -- key was lost.
+        if not is_checked
+            and (L.damaged or not retry_at
+                              and call('EXISTS', queue[Key.groups],
+                                       queue[Key.fifo_messages]) > 0)
+        then
+            return Fifo.receive(queue, nil, claims, now)
+        end
+
+        if free > 0 and (is_checked or retry_at)
+            and call('EXISTS', queue[Key.ready_groups]) == 1
+        then
+            retry_at = now                  -- more is due than one call handles
+        end
+
+        return { Reply.empty(queue, replies[1], retry_at, now) }
     end
 end

@@ -60,96 +60,6 @@ function L.forget_old(p, now)
 end
 
 
--- Which messages of a list were sent before, by their keys: index → the value
--- in i, or true where one before it in the list has the same key.
-local function known_keys(p, list, w, now, dw)
-    local keys, at, found, seen = {}, {}, {}, {}
-
-    for i = 1, #list do
-        local key = list[i].key
-
-        if key then
-            keys[#keys + 1], at[#at + 1] = key, i
-            found[i], seen[key] = seen[key], true
-        end
-    end
-
-    if not keys[1] then
-        return found
-    end
-
-    if w ~= dw then
-        turn_over(p, 'i', 'dw', dw or w, w)
-        L.due(p, (w + 2) * L.WINDOW)
-    end
-
-    for back = 0, 1 do
-        local values = call('HMGET', window(p, 'i', w - back), unpack(keys))
-
-        for i = 1, #keys do
-            local value = values[i]
-
-            if value and type(found[at[i]]) ~= 'string'
-                and match(value, '(%d+)$') + L.WINDOW > now
-            then
-                found[at[i]] = value
-            end
-        end
-    end
-
-    return found
-end
-
-
--- The groups of a list's messages by name, also those that are new: these are
--- given a number and go on where their group had ended.
-local function groups_of(p, list, skip, gid, day)
-    local names, records, groups = {}, nil, {}
-
-    for i = 1, #list do
-        local name = list[i].group
-
-        if not skip[i] and not groups[name] then
-            groups[name] = true
-            names[#names + 1] = name
-        end
-    end
-
-    if not names[1] then
-        return groups, names, gid
-    end
-
-    records = call('HMGET', p.g, unpack(names))
-
-    local new = {}
-
-    for i = 1, #names do
-        if records[i] then
-            groups[names[i]] = L.group(names[i], records[i])
-        else
-            new[#new + 1] = names[i]
-        end
-    end
-
-    if not new[1] then
-        return groups, names, gid
-    end
-
-    local today = call('HMGET', window(p, 'c', day), unpack(new))
-    local before = call('HMGET', window(p, 'c', day - 1), unpack(new))
-
-    for i = 1, #new do
-        local t = tonumber(today[i] or before[i] or 0)
-
-        gid = gid + 1
-        groups[new[i]] = { name = new[i], gid = L.text(gid), h = t + 1, t = t,
-                           new = true }
-    end
-
-    return groups, names, gid
-end
-
-
 -- Keys of a wrong type fail here, and none after it.
 function L.can_append(p)
     call('HLEN', p.u)
@@ -176,202 +86,348 @@ function L.can_append_late(p, now)
 end
 
 
--- Whether the last number of a group is not remembered: on a subscription of
--- Pub/Sub, that of a message without ordering key.
-local function forgotten(p, name)
-    return p.sub and byte(name) == 109                              -- m
-end
+do
+    local function read_state(queue)
+        local newest, group_id, window_number, day, delays_end, next_due, stored,
+              added, scope = unpack(call('HMGET', queue.hot, 'last', 'gid', 'dw',
+                                         'cw', 'cur', 't', 'n', 'in', 'ds'))
+        local time, serial = L.parts(newest or '0-0')
+        local now = max(L.now(), time)
 
-
--- Appends messages to their groups.  Each has group, key (of deduplication, or
--- nothing), body, attributes, origin, and delay (ms, or nothing); and where it has
--- its id from elsewhere, id and ms; checked: L.can_append_late() was called.
--- Returns the words of a reply of send_fifo.
-function L.append(p, list)
-    local h = call('HMGET', p.hot, 'last', 'gid', 'dw', 'cw', 'cur', 't', 'n',
-                   'in')
-    local ms, n = match(h[1] or '0-0', '^(%d+)%-(%d+)$')
-    local now = max(L.now(), tonumber(ms))
-    local day, dl, t = floor(now / L.DAY), tonumber(h[5]) or 0, tonumber(h[6])
-    local newest = h[1] or '0-0'
-    local stored, words, dw = 0, {}, tonumber(h[3])
-    local w = max(floor(now / L.WINDOW), dw or 0)
-
-    n = tonumber(n)
-
-    if not list.checked then
-        L.can_append(p)
+        return {
+            now = now, now_text = L.text(now), newest = newest or '0-0',
+            serial = serial, group_id = tonumber(group_id) or 0,
+            stored_window = tonumber(window_number), stored_day = tonumber(day),
+            window = max(floor(now / L.WINDOW), window_number or 0),
+            day = floor(now / L.DAY), delays_end = tonumber(delays_end) or 0,
+            next_due = tonumber(next_due), stored = tonumber(stored),
+            added = tonumber(added or stored), is_scoped = scope
+        }
     end
 
-    local found = known_keys(p, list, w, now, dw)
-    local groups, names, gid = groups_of(p, list, found, tonumber(h[2]) or 0,
-                                         day)
 
-    if day ~= tonumber(h[4]) and names[1] then
-        turn_over(p, 'c', 'cw', tonumber(h[4]) or day, day)
-        L.due(p, (day + 2) * L.DAY)
+    local function if_recent(record, now)
+        return record and match(record, '(%d+)$') + L.WINDOW > now and record
     end
 
-    local bodies, delayed, keys, firsts = { p.u }, { p.y }, { false }, {}
-    local moment = L.text(now)
-    local b, k, stamp = 1, 1, ' ' .. p.gen .. ' ' .. moment
 
-    for i = 1, #list do
-        local m = list[i]
-        local known = found[i] == true and firsts[m.key] or found[i]
+    -- Returns the messages that are not duplicates, and a table from each
+    -- deduplication key to the record of its first send (true: in this call).
+    local function deduplicate(queue, state, messages)
+        local keys, fresh, first_send = {}, {}, {}
 
-        if known then
-            words[i] = concat({ match(known, '^(%S+) (%d+) (%d+) ') }, ':')
+        if not messages[1] or not messages[1].key then
+            return messages, first_send
+        end
 
-        else
-            local g, due, mark = groups[m.group], nil, '::'
-
-            n, stored, g.t = n + 1, stored + 1, g.t + 1
-
-            local id = m.id or moment .. '-' .. n % 4294967296
-            local seq = g.t .. ''
-            local field = g.gid .. ':' .. seq
-
-            if m.delay and m.delay > 0 then
-                due = now + m.delay
-                mark = ':' .. L.text(due) .. ':'
-                dl = max(dl, due)
-                delayed[#delayed + 1] = L.text(due)
-                delayed[#delayed + 1] = field .. ':' .. m.group
-                g.due = g.due or (g.new and due)
+        for index, message in ipairs(messages) do
+            if state.is_scoped then
+                message.key = 'g' .. message.group .. '\n' .. message.key
             end
 
-            if m.id and L.after(id, newest) then
-                newest = id
+            keys[index] = message.key
+        end
+
+        local current = call('HMGET', window(queue, 'i', state.window),
+                             unpack(keys))
+        local previous = call('HMGET', window(queue, 'i', state.window - 1),
+                              unpack(keys))
+
+        for index, key in ipairs(keys) do
+            local record = first_send[key]
+                           or if_recent(current[index] or previous[index],
+                                        state.now)
+
+            if not record then
+                fresh[#fresh + 1] = messages[index]
             end
 
-            g.sent = g.sent or m.id and L.text(m.ms) or moment
-            words[i] = id .. ':' .. seq
-            bodies[b + 1] = field
-            bodies[b + 2] = id .. mark .. #m.body .. ':' .. (m.origin or '')
-                            .. ':' .. m.body .. m.attributes
-            b = b + 2
+            first_send[key] = record or true
+        end
 
-            if m.key then
-                known = id .. ' ' .. seq .. stamp
-                firsts[m.key], keys[k + 1], keys[k + 2] = known, m.key, known
-                k = k + 2
+        return fresh, first_send
+    end
+
+
+    -- Returns the groups of the messages by name, all names, and the names of
+    -- the new groups.  A group's record is prefix .. head .. tail .. suffix.  A
+    -- new group continues the numbering of its name.
+    local function read_groups(queue, state, messages)
+        local groups, names, new_names = {}, {}, {}
+
+        for _, message in ipairs(messages) do
+            if not groups[message.group] then
+                groups[message.group], names[#names + 1] = true, message.group
             end
         end
+
+        local records = call('HMGET', queue[Key.groups], unpack(names))
+
+        for index, name in ipairs(names) do
+            if records[index] then
+                local prefix, head, tail, suffix =
+                    match(records[index], '^(%d+:)(%d+:)(%d+)(.*)$')
+
+                groups[name] = { prefix = prefix, head = head, tail = tail,
+                                 suffix = suffix }
+            else
+                new_names[#new_names + 1] = name
+            end
+        end
+
+        if new_names[1] then
+            local today = call('HMGET', window(queue, 'c', state.day),
+                               unpack(new_names))
+            local yesterday = call('HMGET', window(queue, 'c', state.day - 1),
+                                   unpack(new_names))
+
+            for index, name in ipairs(new_names) do
+                local tail = today[index] or yesterday[index] or '0'
+
+                state.group_id = state.group_id + 1
+                groups[name] = { prefix = L.text(state.group_id) .. ':',
+                                 head = L.text(tail + 1) .. ':', tail = tail,
+                                 suffix = '', is_new = true }
+            end
+        end
+
+        return groups, names, new_names
     end
 
-    if stored == 0 then
+
+    -- Gives each message its id, sequence number and word.  Returns the
+    -- arguments that store the values, the delays and the deduplication records.
+    local function number_messages(queue, state, messages, groups, first_send)
+        local values, delays, records = {}, {}, {}
+        local stamp = ' ' .. queue.gen .. ' ' .. state.now_text
+
+        for index, message in ipairs(messages) do
+            local group, due, due_text = groups[message.group], nil, ''
+            local sequence = L.text(group.tail + 1)
+            local field = group.prefix .. sequence
+            local id = message.id or state.now_text .. '-'
+                                     .. L.text((state.serial + index) % 2 ^ 32)
+
+            if message.delay and message.delay > 0 then
+                due = state.now + message.delay
+                due_text = L.text(due)
+                state.delays_end = max(state.delays_end, due)
+                append_pair(delays, due_text, field .. ':' .. message.group)
+            end
+
+            if group.is_new then
+                group.due = group.due or due
+                group.sent = group.sent or message.id and L.text(message.ms)
+                             or state.now_text
+            end
+
+            if message.id and L.after(id, state.newest) then
+                state.newest = id
+            end
+
+            group.tail, message.word = sequence, id .. ':' .. sequence
+            values[2 * index - 1] = field
+            values[2 * index] = id .. ':' .. due_text .. ':'
+                                .. L.text(#message.body) .. ':'
+                                .. (message.origin or '') .. ':' .. message.body
+                                .. message.attributes
+
+            if message.key then
+                local record = id .. ' ' .. sequence .. stamp
+
+                first_send[message.key] = record
+                records[2 * index - 1], records[2 * index] = message.key, record
+            end
+        end
+
+        if not queue.sub then
+            state.newest = state.now_text .. '-'
+                           .. L.text(state.serial + #messages)
+        end
+
+        return values, delays, records
+    end
+
+
+    local function write_groups(queue, state, groups, names)
+        local tails, records = {}, {}
+
+        for index, name in ipairs(names) do
+            local group = groups[name]
+
+            -- A Pub/Sub message without an ordering key is a group "m...".
+            if not (queue.sub and byte(name) == 109) then
+                append_pair(tails, name, group.tail)
+            end
+
+            records[2 * index - 1] = name
+            records[2 * index] = group.prefix .. group.head .. group.tail
+                                 .. group.suffix
+        end
+
+        call_with('HSET', window(queue, 'c', state.day), tails)
+        call_with('HSET', queue[Key.groups], records)
+    end
+
+
+    local function index_new_groups(queue, state, groups, new_names)
+        local ready, delayed, ages, first_due = {}, {}, {}, nil
+
+        for _, name in ipairs(new_names) do
+            local group = groups[name]
+
+            append_pair(ages, group.sent, name)
+
+            if group.due then
+                append_pair(delayed, L.text(group.due), name)
+                first_due = min(first_due or group.due, group.due)
+            else
+                append_pair(ready, state.now_text, name)
+            end
+        end
+
+        call_with('ZADD', queue[Key.ready_groups], ready)
+        call_with('ZADD', queue[Key.delayed_groups], delayed)
+        call_with('ZADD', queue[Key.group_ages], ages)
+
+        if first_due then
+            L.ends(queue, state.next_due, first_due)
+        end
+
+        L.wake(queue)
+    end
+
+
+    local function store(queue, state, messages, first_send, is_checked)
+        local groups, names, new_names = read_groups(queue, state, messages)
+        local values, delays, records = number_messages(queue, state, messages,
+                                                        groups, first_send)
+        local is_new_window = records[1] and state.window ~= state.stored_window
+        local is_new_day = state.day ~= state.stored_day
+
+        if not is_checked then              -- keys of a wrong type fail here
+            if new_names[1] or delays[1] or is_new_window or is_new_day then
+                L.can_append(queue)
+            else
+                call('HLEN', queue[Key.fifo_messages])
+            end
+        end
+
+        if is_new_window then
+            turn_over(queue, 'i', 'dw', state.stored_window or state.window,
+                      state.window)
+            L.due(queue, (state.window + 2) * L.WINDOW)
+        end
+
+        if is_new_day then
+            turn_over(queue, 'c', 'cw', state.stored_day or state.day, state.day)
+            L.due(queue, (state.day + 2) * L.DAY)
+        end
+
+        write_groups(queue, state, groups, names)
+        call_with('HSET', queue[Key.fifo_messages], values)
+        call_with('ZADD', queue[Key.delays], delays)
+        call_with('HSET', window(queue, 'i', state.window), records)
+
+        if new_names[1] then
+            index_new_groups(queue, state, groups, new_names)
+        end
+
+        call('HSET', queue.hot, 'last', state.newest,
+             'gid', L.text(state.group_id), 'cur', L.text(state.delays_end),
+             'n', L.text(state.stored + #messages),
+             'in', L.text(state.added + #messages))
+
+        L.stocked(queue, state.now)
+    end
+
+
+    -- Appends messages to their groups, and returns their words as send_fifo
+    -- does.  A message has group, body and attributes.  Optional: origin, delay
+    -- (ms), id and ms (from another queue), and a deduplication key, for all or
+    -- none.  messages.checked: the caller has called L.can_append_late().
+    function L.append(queue, messages)
+        local state, words = read_state(queue), {}
+        local fresh, first_send = deduplicate(queue, state, messages)
+
+        if fresh[1] then
+            store(queue, state, fresh, first_send, messages.checked)
+        end
+
+        for index, message in ipairs(messages) do
+            words[index] = message.word
+                           or concat({ match(first_send[message.key],
+                                             '^(%S+) (%d+) (%d+) ') }, ':')
+        end
+
         return words
     end
 
-    if not p.sub then
-        newest = moment .. '-' .. L.text(n)
-    end
 
-    local counts, records = { window(p, 'c', day) }, { p.g }
-    local turns, ages, later, soon = { p.o }, { p.x }, { p.k }, nil
+    -- Returns the error of a send_fifo request, or false.
+    local function rejection(queue, request)
+        local longest = tonumber(request[2])
 
-    for i = 1, #names do
-        local g = groups[names[i]]
-
-        if not forgotten(p, g.name) then
-            counts[#counts + 1] = g.name
-            counts[#counts + 1] = L.text(g.t)
+        if not queue then
+            return L.noqueue()
         end
 
-        records[i * 2], records[i * 2 + 1] = g.name, L.record_of(g, g.received)
+        if not (longest and request[3] and #request % 4 == 2) then
+            return L.wrong('send_fifo')
+        end
 
-        if g.new then
-            local place = g.due and later or turns
+        if not queue.fifo then
+            return L.err('NOTFIFO', 'a standard queue has no groups')
+        end
 
-            place[#place + 1] = g.due and L.text(g.due) or moment
-            place[#place + 1] = g.name
-            ages[#ages + 1], ages[#ages + 2] = g.sent, g.name
+        if longest > queue.limit then
+            return L.too_big(queue)
+        end
 
-            if g.due then
-                t = min(t, g.due)
-                soon = min(soon or g.due, g.due)
+        for index = 4, #request, 4 do
+            if not queue.cbd and byte(request[index]) == 104 then       -- h
+                return L.err('NODEDUP', 'a message needs a deduplication id')
             end
         end
+
+        return false
     end
 
-    if counts[2] then
-        call('HSET', unpack(counts))
-    end
 
-    call('HSET', unpack(bodies))
-    call('HSET', unpack(records))
+    -- send_fifo: appends messages to their groups, all or none.
+    -- Arguments: ref, the longest decoded body length, then per message: group,
+    -- deduplication key ("d" and an id, or "h" and the body's hash), body,
+    -- attributes (empty: none).
+    -- Reply: "Q G" and a word per message: "id:seq", or, for a duplicate within
+    -- 5 minutes, the first message's "id:seq:generation".
+    -- Errors: NOQUEUE, NOTFIFO, TOOBIG limit, NODEDUP ("h" without content-based
+    -- deduplication).
+    -- Cost: O(n), and O(log groups) per group that was empty.
+    L.register_coalesced('send_fifo', {}, function(root, requests)
+        local queue = L.find(root, requests[1][1] or '', L.read_plan)
+        local messages, delay = {}, queue and queue.delay * 1000
 
-    for _, args in ipairs({ turns, ages, later, delayed }) do
-        if args[2] then
-            call('ZADD', unpack(args))
+        for _, request in ipairs(requests) do
+            request.reply = rejection(queue, request)
+
+            for index = 3, request.reply and 0 or #request, 4 do
+                messages[#messages + 1] = {
+                    group = request[index], key = request[index + 1],
+                    body = request[index + 2], attributes = request[index + 3],
+                    delay = delay
+                }
+            end
         end
-    end
 
-    if keys[2] then
-        keys[1] = window(p, 'i', w)
-        call('HSET', unpack(keys))
-    end
+        local words, last = messages[1] and L.append(queue, messages), 0
 
-    call('HSET', p.hot, 'last', newest, 'gid', L.text(gid),
-         'cur', L.text(dl), 't', L.text(t), 'n', L.text(h[7] + stored),
-         'in', L.text((h[8] or h[7]) + stored))
+        for _, request in ipairs(requests) do
+            if not request.reply then
+                local first = last + 1
 
-    L.stocked(p, now)
-
-    if soon and p.mrc > 0 then
-        L.due(p, soon)
-    end
-
-    if turns[2] or later[2] then
-        L.wake(p)
-    end
-
-    return words
+                last = last + (#request - 2) / 4
+                request.reply = queue.head .. concat(words, ' ', first, last)
+            end
+        end
+    end, true)
 end
-
-
--- send_fifo: appends messages to their groups, all or none.
--- Keys: root.  Arguments: ref, the longest decoded length of a body, then for
--- each message: group, key of deduplication ("d" and an id, or "h" and the hash
--- of the body where there is none), body, attributes (empty: none).
--- Reply: one string: "Q G", and for each message a word "id:seq", with the
--- message's number in its group, or "id:seq:generation", those of the first one
--- where the same was sent within the last 5 minutes.  Errors: NOQUEUE; TOOBIG
--- limit; NOTFIFO; NODEDUP ("h", and the queue does not deduplicate by bodies).
--- Cost: O(n), and O(log groups) for each group that had no message.
-L.register_coalesced('send_fifo', {}, L.each_request(function(root, args)
-    local p = L.find(root, args[1] or '', L.read_plan)
-
-    if not p then
-        return L.noqueue()
-    end
-
-    local n, longest, list = #args, tonumber(args[2]), {}
-
-    if n < 6 or (n - 2) % 4 ~= 0 or not longest then
-        return L.wrong('send_fifo')
-    end
-
-    if not p.fifo then
-        return L.err('NOTFIFO', 'a standard queue has no groups')
-    end
-
-    if longest > p.limit then
-        return L.too_big(p)
-    end
-
-    for i = 3, n, 4 do
-        local key = args[i + 1]
-
-        if byte(key) == 104 and not p.cbd then                      -- h
-            return L.err('NODEDUP', 'a message needs a deduplication id')
-        end
-
-        list[#list + 1] = { group = args[i], key = key, body = args[i + 2],
-                            attributes = args[i + 3],
-                            delay = p.delay * 1000 }
-    end
-
-    return p.head .. concat(L.append(p, list), ' ')
-end))

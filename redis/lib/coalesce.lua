@@ -102,6 +102,8 @@ do
             end
 
             for index = 1, #groups do
+                L.repaired = false
+
                 local succeeded, problem = pcall(run, root, groups[index])
 
                 if not succeeded then
@@ -134,6 +136,14 @@ do
     end
 
 
+    -- Returns what serve(root, request) returns, or the error that it raises.
+    function L.reply_of(serve, root, request)
+        local succeeded, reply = pcall(serve, root, request)
+
+        return succeeded and reply or error_reply(reply)
+    end
+
+
     -- Returns a handler for requests that share no writes.  serve(root, request)
     -- returns the reply, which must not be a reused table.
     function L.each_request(serve)
@@ -144,9 +154,7 @@ do
             end
 
             for _, request in ipairs(requests) do
-                local succeeded, reply = pcall(serve, root, request)
-
-                request.reply = succeeded and reply or error_reply(reply)
+                request.reply = L.reply_of(serve, root, request)
                 L.spend_reply(request.reply)
 
                 if L.spent() then

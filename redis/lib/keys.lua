@@ -12,11 +12,43 @@ function L.hot(root, q)    return root .. ':h:' .. q end
 function L.once(root, key) return root .. ':j:' .. key end
 
 
--- Both caches are emptied when they have this many entries.
-local MOST = 1000
+-- The fields of a queue descriptor that hold its keys: queue[Key.messages].
+-- docs/internals/queues.md describes their contents.
+local Key = {
+    messages = 'm', delayed = 'z', delays = 'y',
+    batches = 'e', batch_deadlines = 'b', deliveries = 'd', deadlines = 'f',
+    fifo_messages = 'u', groups = 'g', ready_groups = 'o',
+    delayed_groups = 'k', group_ages = 'x'
+}
 
-local plans, nplans = {}, 0         -- the field s of a hot hash → its plan
-local known, nknown = {}, 0         -- root → reference → plan
+
+local plans = {}                    -- the field s of a hot hash → its plan
+local known = {}                    -- root → reference → plan
+local admit
+
+do
+    local SMALL, FULL = 1000, 20000         -- entries of both caches together
+    local LIFETIME = 60000                  -- ms
+    local entries, large_since = 0, nil
+
+    -- Returns whether the caches take another entry.  Full caches keep what
+    -- they have, since eviction would make a round over more queues miss every
+    -- time.  Large caches restart once a minute if new entries keep coming,
+    -- which drops deleted and idle queues.
+    function admit()
+        if entries >= SMALL then
+            large_since = large_since or L.now()
+
+            if math.abs(L.now() - large_since) >= LIFETIME then
+                plans, known, entries, large_since = {}, {}, 0, nil
+            end
+        end
+
+        entries = entries + 1
+
+        return entries <= FULL
+    end
+end
 
 
 -- Makes the next call look up a name that another queue may have had.
@@ -90,11 +122,9 @@ function L.plan(root, s)
 
     L.plan_sub(p)
 
-    if nplans >= MOST then
-        plans, nplans = {}, 0
+    if admit() then
+        plans[s] = p
     end
-
-    plans[s], nplans = p, nplans + 1
 
     return p
 end
@@ -184,17 +214,9 @@ function L.find(root, ref, read)
 
     local p, more, direct = look_up(root, ref, read)
 
-    if p and direct then
-        if nknown >= MOST then
-            known, nknown, refs = {}, 0, nil
-        end
-
-        if not refs then
-            refs = {}
-            known[root] = refs
-        end
-
-        refs[ref], nknown = p, nknown + 1
+    if p and direct and (old or admit()) then
+        known[root] = known[root] or {}
+        known[root][ref] = p
     end
 
     return p, more
@@ -278,6 +300,7 @@ function L.stocked(p, now)
 
     if type(L.due(p, moment)) == 'number' then
         flag(p, 2, true)
+        plans[p.s] = nil                    -- unused until the queue is idle
     end
 end
 

@@ -2,6 +2,7 @@
 -- are few (Lua allows 200), helpers hang on L.
 
 local L = {}
+local Standard, Fifo = {}, {}       -- the two kinds of queue
 
 -- Set by bind() at the first call: while a library is loaded there is neither
 -- redis.call nor anything of Lua's own.
@@ -22,6 +23,20 @@ local function bind()
     type, unpack = _G.type, _G.unpack
     table_insert, table_remove = table.insert, table.remove
     call, try = redis.call, redis.pcall
+    L.LONG = format('%d', 2 ^ 53) == '9007199254740992' and 2 ^ 53 or 2 ^ 31
+end
+
+
+local function append_pair(list, first, second)
+    local size = #list
+
+    list[size + 1], list[size + 2] = first, second
+end
+
+
+-- Runs a command with a list of arguments, unless the list is empty.
+local function call_with(command, key, list)
+    return list[1] and call(command, key, unpack(list))
 end
 
 
@@ -141,9 +156,32 @@ function L.now()
 end
 
 
--- A whole number as text; ".." would cut it at 14 digits.
-function L.text(number)
-    return format('%.0f', number)
+do
+    local SMALL, small = 1024, {}
+
+    -- A whole number as text; ".." would cut it at 14 digits.  "%d" is several
+    -- times faster than "%.0f", but takes a C long.
+    function L.text(number)
+        local text = small[number]
+
+        if text then
+            return text
+        end
+
+        number = number + 0
+
+        if number % 1 ~= 0 or number >= L.LONG or number <= -L.LONG then
+            return format('%.0f', number)
+        end
+
+        text = format('%d', number)
+
+        if number < SMALL and number > -SMALL then
+            small[number] = text
+        end
+
+        return text
+    end
 end
 
 

@@ -3,94 +3,8 @@
 -- itself, and most of what a command does, is paid once then.
 
 
--- Batches by the place of their first message: triples of its two numbers and
--- the ids.
-local function earlier(a, b)
-    return a[1] < b[1] or (a[1] == b[1] and a[2] < b[2])
-end
-
-
--- Removes batches from m, which are whole.  Those that have nothing before them
--- but each other are trimmed off.  Reads first: a key of a wrong type fails
--- before anything is removed.
-local function remove(p, tokens, texts)
-    local list, n, from, gone = {}, 0, '-', nil
-
-    for i = 1, #texts do
-        local ms, seq = match(texts[i], '^(%d+)-(%d+)')
-        list[i] = { tonumber(ms), tonumber(seq), texts[i] }
-    end
-
-    table.sort(list, earlier)
-
-    for i = 1, #list do
-        local text = list[i][3]
-
-        if call('XRANGE', p.m, from, '(' .. match(text, '^[^ ]+'), 'COUNT',
-                '1')[1]
-        then
-            break
-        end
-
-        -- what is greedy comes to the last one at once
-        n, from = i, '(' .. (match(text, '.* (.*)$') or text)
-    end
-
-    call('ZREM', p.b, unpack(tokens))
-
-    if n > 0 then
-        local ms, seq = match(from, '(%d+)-(%d+)$')
-
-        gone = call('XTRIM', p.m, 'MINID', '=', ms .. '-' .. L.text(seq + 1))
-    end
-
-    for i = n + 1, #list do
-        gone = (gone or 0) + call('XDEL', p.m, unpack((L.ids_of(list[i][3]))))
-    end
-
-    call('HDEL', p.e, unpack(tokens))
-    call('HINCRBY', p.hot, 'nb', -gone)
-
-    return gone
-end
-
-
--- In the usual case, where each delivery is a batch in flight: acknowledges all
--- of them.  Returns how many messages these were, or nothing.
-local function batches(root, args, tokens, texts, now)
-    local p, h, cutoff = L.open(root, args[7], args[8], now)
-
-    if not p or p.fifo or h[4] == '0' then
-        return
-    end
-
-    local list = call('HMGET', p.e, unpack(tokens))
-
-    for i = 1, #tokens do
-        if not list[i] or not L.whole(list[i], texts[i], cutoff) then
-            return
-        end
-    end
-
-    local full = p.waits and h[4] + call('ZCARD', p.f) >= L.CAP
-    local n = remove(p, tokens, texts)
-
-    if full then
-        L.wake(p)
-    end
-
-    return n
-end
-
-
--- Likewise in all cases; or an error.
+-- Acknowledges deliveries.  Returns how many messages they had, or an error.
 local function acknowledge(root, args, tokens, texts, now)
-    local n = tokens[2] and batches(root, args, tokens, texts, now)
-
-    if n then
-        return n
-    end
-
     local groups = {}
 
     for i = 1, #tokens do
@@ -103,81 +17,51 @@ local function acknowledge(root, args, tokens, texts, now)
 end
 
 
--- Puts n batches of size entries each in flight, as the deliveries of these
--- tokens.  Returns the words of each of them, or nothing where a token is in
--- use.
-local function fly_apart(root, p, s, entries, size, n, tokens, now)
-    local used = call('HMGET', p.e, unpack(tokens, 1, n))
-    local text, moment = L.text(now), L.text(now + L.hidden(p, s) * 1000)
-    local given_up = L.given_up(s, now)
-    local e, b, open = { p.e }, { p.b }, { L.deliveries(root, s.k) }
-    local all = {}
+-- Claims new messages for several tokens with shared writes, and appends the
+-- replies to out.  Returns how many tokens need no further claim.
+local function claim_new(root, subscription, queue, fields, tokens, now, out)
+    local key, size = L.deliveries(root, subscription.k), subscription.bs + 0
+    local count = min(#tokens, floor(L.PACK / size),
+                      subscription.mc - L.count_deliveries(key, subscription))
 
-    for i = 1, n do
-        local words = { text }
-
-        if used[i] then
-            return
-        end
-
-        for k = 1, size do
-            words[k + 1] = entries[(i - 1) * size + k][1]
-        end
-
-        all[i] = words
-        e[2 * i], e[2 * i + 1] = tokens[i], concat(words, ' ')
-        b[2 * i], b[2 * i + 1] = moment, tokens[i]
-        open[2 * i], open[2 * i + 1] = given_up, tokens[i]
-    end
-
-    call('ZADD', unpack(b))                 -- a key of a wrong type fails here
-    call('HSET', unpack(e))
-    call('ZADD', unpack(open))
-
-    return all
-end
-
-
--- Takes whole batches of messages that were never received, where that is all
--- there is to do for more than one of these tokens.  Appends what came of
--- them to out.  Returns how many they are.
-local function claim_new(root, s, p, h, tokens, now, out)
-    local size = tonumber(s.bs)
-    local room = s.mc - L.count_deliveries(L.deliveries(root, s.k), s)
-    local n = min(#tokens, room, floor(L.PACK / size))
-
-    if n < 2 or size < 2 or p.fifo or not L.usual(h, n * size, now) then
+    -- Claims for one message would share a token.
+    if count < 2 or size < 2 or queue.fifo then
         return 0
     end
 
-    local entries = call('XRANGE', p.m, '(' .. h[2], '+', 'COUNT', n * size)
+    local claims = { total = count * size,
+                     visibility = L.hidden(queue, subscription) }
 
-    n = floor(#entries / size)
+    for index = 1, count do
+        claims[index] = { max = size, token = tokens[index], wait = 1 }
+    end
 
-    local all = n > 1 and fly_apart(root, p, s, entries, size, n, tokens, now)
+    local replies = Standard.receive_new(queue, Standard.state(fields), claims,
+                                         now)
 
-    if not all then
+    if not replies then
         return 0
     end
 
-    L.took(p, h, entries[n * size][1], 'nb', h[4] + n * size,
-           now + L.hidden(p, s) * 1000)
+    local given_up, opened = L.given_up(subscription, now), {}
 
-    for i = 1, n do
-        local at, some = #out + 1, { unpack(entries, (i - 1) * size + 1,
-                                            i * size) }
-        local head = { 0, 0, now, p.vt, p.q, p.number, 1, -1, '' }
+    for index, reply in ipairs(replies) do
+        local at = #out + 4
 
-        for k = 1, #head do
-            out[at + k - 1] = head[k]
+        out[at - 3], out[at - 2] = #reply + 3, 0
+        out[at - 1], out[at] = now, queue.vt
+
+        for position = 1, #reply do
+            out[at + position] = reply[position]
         end
 
-        L.tell_new(all[i], 2, out, some)
-        out[at + 8] = concat(all[i], ' ')
-        out[at] = #out - at
+        append_pair(opened, given_up, tokens[index])
     end
 
-    return n
+    call('ZADD', key, unpack(opened))
+
+    -- A partial batch has emptied the queue.
+    return #replies[#replies] < Reply.WORDS + size and #tokens or #replies
 end
 
 

@@ -4,61 +4,54 @@
 -- has the token with the end of their visibility.
 
 
--- Puts messages in flight one by one.  k arguments of HSET and ZADD are in
--- hset and zadd from 2 on.  Returns nothing, or an error that has changed
--- nothing.
-local function fly(p, k)
-    hset[1], zadd[1] = p.d, p.f
-    call('HSET', unpack(hset, 1, k))
+local Batch = {}
 
-    local done = try('ZADD', unpack(zadd, 1, k))
 
-    if type(done) == 'table' then           -- a key of a wrong type
-        for i = 2, k, 2 do
-            call('HDEL', p.d, hset[i])
-        end
+-- Returns, for each element of list, whether its token can name a new batch.
+function Batch.free_tokens(queue, list)
+    local tokens, seen = { nil }, {}
 
-        return done
+    for index = 1, #list do
+        tokens[index] = list[index].token
     end
+
+    local is_free = call('HMGET', queue[Key.batches], unpack(tokens))
+
+    for index = 1, #tokens do
+        is_free[index] = not (is_free[index] or seen[tokens[index]])
+        seen[tokens[index]] = true
+    end
+
+    return is_free
 end
 
 
--- Puts messages in flight as a batch.  Likewise; and false where a batch has
--- this token already.
-function L.fly_together(p, token, record, deadline)
-    if call('HSETNX', p.e, token, record) == 0 then
-        return false
+-- records is token, record, ...  Call Batch.free_tokens() first.
+function Batch.write(queue, records, deadline_text)
+    local deadlines = { nil, nil }
+
+    for index = 1, #records, 2 do
+        deadlines[index], deadlines[index + 1] = deadline_text, records[index]
     end
 
-    local done = try('ZADD', p.b, deadline, token)
-
-    if type(done) == 'table' then
-        call('HDEL', p.e, token)
-        return done
-    end
+    call('ZADD', queue[Key.batch_deadlines], unpack(deadlines))
+    call('HSET', queue[Key.batches], unpack(records))
 end
 
 
--- Puts n entries of m that were never received in flight; record has their
--- ids.  Returns how many of them are in a batch; and an error, if any, that has
--- changed nothing.
-function L.fly_new(p, entries, n, record, token, text, deadline)
-    if n > 1 and n <= L.PACK then
-        local failed = L.fly_together(p, token, record, deadline)
+function Batch.delete(queue, tokens)
+    call('ZREM', queue[Key.batch_deadlines], unpack(tokens))
+    call('HDEL', queue[Key.batches], unpack(tokens))
+end
 
-        if failed ~= false then
-            return n, failed
-        end
+
+-- Marks all messages of a receipt as successful.  Returns true.
+function Batch.confirm(receipt, results)
+    for position = receipt.at + 1, receipt.at + receipt.n do
+        results[position] = '1'
     end
 
-    local state = token .. ':1:' .. text .. ':' .. text
-
-    for i = 1, n do
-        hset[i * 2], hset[i * 2 + 1] = entries[i][1], state
-        zadd[i * 2], zadd[i * 2 + 1] = deadline, entries[i][1]
-    end
-
-    return 0, fly(p, n * 2 + 1)
+    return true
 end
 
 

@@ -1,16 +1,22 @@
--- What ends a delivery or moves its end: ack, visibility.  Messages of a batch are
--- found by its token, all others by their ids.
+-- Receipts and visibility changes.  Messages of a batch are found by its token,
+-- all others by their ids.
 
--- Ids that are separated by blanks, as a table.
+-- Splits text at spaces.  Returns the ids and their number.
 function L.ids_of(text)
-    local ids, n = {}, 0
+    local ids, count, from = { nil }, 0, 1
 
-    for id in gmatch(text, '[^ ]+') do
-        n = n + 1
-        ids[n] = id
+    while from <= #text do
+        local space = find(text, ' ', from, true) or #text + 1
+
+        if space > from then
+            count = count + 1
+            ids[count] = sub(text, from, space - 1)
+        end
+
+        from = space + 1
     end
 
-    return ids, n
+    return ids, count
 end
 
 
@@ -122,8 +128,6 @@ local function whole(record, text, cutoff)
                     and L.sent(match(text, '^[^ ]+')) <= cutoff)
 end
 
-L.whole = whole
-
 
 local function add_singles(singles, g)
     local n = #singles
@@ -161,264 +165,6 @@ local function held(p, singles, cutoff)
 
     return states, ids
 end
-
-
--- Removes a batch, the ids of which are text, with its messages.  Returns how
--- many they were, or an error where it could not: then its visibility ends.
---
--- A batch is all that m has from its first to its last id.  So where m has
--- nothing before it, it can be trimmed off, which costs much less than XDEL:
--- that searches the stream's node once for each id.
-local function ack_whole(p, token, text)
-    local blank, n, done = find(text, ' ', 1, true), nil, nil
-
-    call('ZREM', p.b, token)
-
-    if blank and not (try('XRANGE', p.m, '-', '(' .. sub(text, 1, blank - 1),
-                          'COUNT', '1')[1])
-    then
-        local ms, seq = match(text, '.* (%d+)-(%d+)$')
-
-        done = try('XTRIM', p.m, 'MINID', '=', ms .. '-' .. L.text(seq + 1))
-        n = done ~= 0 and done or #L.ids_of(text)   -- m may be lost
-    else
-        local ids
-
-        ids, n = L.ids_of(text)
-        done = try('XDEL', p.m, unpack(ids))
-    end
-
-    if type(done) == 'table' then           -- a key of a wrong type
-        call('ZADD', p.b, '1', token)       -- its end is not known any more
-        call('HSET', p.hot, 't', '1')
-        L.due(p, 1)
-        return done
-    end
-
-    call('HDEL', p.e, token)
-    call('HINCRBY', p.hot, 'nb', -n)
-
-    return n
-end
-
-
--- Acknowledges what a group has of a batch: marks it in out, and appends the
--- rest of the group to singles.
-local function ack_part(p, g, record, cutoff, out, singles)
-    local moment, ids = split(record)
-    local left, gone = ' ' .. ids .. ' ', { p.m }
-
-    for i = 1, g.n do
-        local id, place = g.ids[i], g.at + i
-        local a, z = find(left, ' ' .. id .. ' ', 1, true)
-
-        if not a then
-            local k = #singles
-            singles[k + 1], singles[k + 2] = id, g.token
-            singles[k + 3] = place
-
-        elseif not (cutoff and L.sent(id) <= cutoff) then
-            left = sub(left, 1, a) .. sub(left, z + 1)
-            gone[#gone + 1] = id
-            out[place] = '1'
-        end
-    end
-
-    if not gone[2] then
-        return
-    end
-
-    call('ZCARD', p.b)                      -- a key of a wrong type fails here
-    call('XDEL', unpack(gone))
-
-    if left == ' ' then
-        call('ZREM', p.b, g.token)
-        call('HDEL', p.e, g.token)
-    else
-        call('HSET', p.e, g.token, moment .. sub(left, 1, -2))
-    end
-
-    call('HINCRBY', p.hot, 'nb', 1 - #gone)
-end
-
-
-local function ack_singles(p, singles, cutoff, out)
-    local states, ids = held(p, singles, cutoff)
-    local live, m, z, seen = {}, { p.m }, { p.z }, {}
-
-    for i = 1, #ids do
-        local id = ids[i]
-
-        if states[i] and not seen[id] then
-            seen[id] = true
-            live[#live + 1] = id
-            out[singles[i * 3]] = '1'
-
-            if byte(id) == 122 then
-                z[#z + 1] = sub(id, 2)
-            else
-                m[#m + 1] = id
-            end
-        end
-    end
-
-    if not live[1] then
-        return
-    end
-
-    call('ZCARD', p.f)                      -- keys of a wrong type fail here
-
-    if z[2] then
-        call('XLEN', p.m)
-        call('XDEL', unpack(z))
-    end
-
-    if m[2] then
-        call('XDEL', unpack(m))
-    end
-
-    call('ZREM', p.f, unpack(live))
-    call('HDEL', p.d, unpack(live))
-end
-
-
--- Acknowledges a run of groups; marks in out.  Returns an error or nothing.
-local function ack_run(root, run, now, out)
-    local p, h, cutoff = open(root, run.q, run.gen, now)
-
-    if not p then
-        return
-    end
-
-    if p.fifo then
-        L.ack_fifo(p, h, run, now, out)
-        return
-    end
-
-    local full = p.waits and h[4] + call('ZCARD', p.f) >= L.CAP
-    local list, singles = records(p, h, run), {}
-
-    if run[2] then                          -- keys of a wrong type fail here,
-        call('ZCARD', p.f)                  -- before the first group is done
-        call('HLEN', p.d)
-        call('XLEN', p.m)
-        call('XLEN', p.z)
-    end
-
-    for i = 1, #run do
-        local g, record = run[i], list[i]
-
-        -- an earlier group of this token may have changed the record
-        if record and i > 1 then
-            record = call('HGET', p.e, g.token)
-        end
-
-        if not record then
-            add_singles(singles, g)
-
-        elseif whole(record, g.text, cutoff) then
-            local done = ack_whole(p, g.token, g.text)
-
-            if type(done) == 'table' then
-                return done
-            end
-
-            for k = g.at + 1, g.at + g.n do
-                out[k] = '1'
-            end
-
-        else
-            ack_part(p, g, record, cutoff, out, singles)
-        end
-    end
-
-    if singles[1] then
-        ack_singles(p, singles, cutoff, out)
-    end
-
-    if full then
-        L.wake(p)
-    end
-end
-
-
--- The usual case, a whole batch and nothing else: the reply of ack, or nothing
--- where it is not that.
-local function ack_one(root, args, now)
-    local p, h, cutoff = open(root, args[1], args[2], now)
-    local record = p and h[4] ~= '0' and not p.fifo
-                   and call('HGET', p.e, args[3])
-
-    if p and p.fifo and h[4] ~= '0' then
-        return L.ack_fifo_one(p, h, args[3], args[4], now)
-    end
-
-    if not record or not whole(record, args[4], cutoff) then
-        return
-    end
-
-    local full = p.waits and h[4] + call('ZCARD', p.f) >= L.CAP
-    local done = ack_whole(p, args[3], args[4])
-
-    if type(done) == 'table' then
-        return done
-    end
-
-    if full then
-        L.wake(p)
-    end
-
-    return rep('1', done)
-end
-
-
--- Removes messages that were handled, for ack, whose arguments and reply these
--- are.
-function L.ack(root, args, now)
-    if #args == 4 and find(args[4], ' ', 1, true) then
-        local reply = ack_one(root, args, now)
-
-        if reply then
-            return reply
-        end
-    end
-
-    local list, total = parse(args, 4)
-
-    if not list then
-        return L.wrong('ack')
-    end
-
-    local out = { nil, nil, nil, nil, nil, nil, nil, nil, nil }
-
-    for i = 1, total do
-        out[i] = '0'
-    end
-
-    L.check_runs(root, list)
-
-    for i = 1, #list do
-        local failed = ack_run(root, list[i], now, out)
-
-        if failed then
-            return failed
-        end
-    end
-
-    return concat(out)
-end
-
-
--- ack: removes messages that were handled.
--- Keys: root.  Arguments: for each group of messages Q G token ids, which are
--- separated by blanks.
--- Reply: a string with a character for each: 1, or 0 where the delivery is
--- over (also for its second mention).
--- Cost: O(n * log in flight), with one read of each queue named.
--- On a FIFO queue an id is "gid:seq".
-L.register_coalesced('ack', { 'allow-oom' }, L.each_request(function(root, args)
-    return L.ack(root, args, L.now())
-end))
 
 
 -- In how many ms from now the visibility of a message ends that a group g is to

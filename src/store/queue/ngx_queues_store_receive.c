@@ -80,6 +80,7 @@ ngx_int_t
 ngx_queues_store_messages_parse(ngx_queues_redis_reply_t *reply,
     ngx_uint_t from, ngx_queues_store_result_t *result)
 {
+    u_char                    *slash;
     uint64_t                   now;
     ngx_str_t                  text, word;
     ngx_uint_t                 fifo, n;
@@ -105,7 +106,15 @@ ngx_queues_store_messages_parse(ngx_queues_redis_reply_t *reply,
     word.data += fifo;
     word.len -= fifo;
 
-    if (ngx_queues_base_decimal_parse(&word, &now) != NGX_OK) {
+    /* "/token": the messages share the lease record of another request */
+
+    slash = ngx_strlchr(word.data, word.data + word.len, '/');
+
+    if (ngx_queues_store_number(&word, '/', &now) != NGX_OK
+        || (slash
+            && (ngx_queues_base_decimal_parse(&word, &result->token) != NGX_OK
+                || result->token > NGX_QUEUES_STORE_TOKEN_MASK)))
+    {
         return NGX_ERROR;
     }
 

@@ -1,0 +1,145 @@
+-- Acknowledging messages of a FIFO queue.  Receipts and results are described
+-- in queue/ack.lua, the stored records in fifo.lua.
+
+do
+    -- If the receipt names exactly the messages of a batch record, adds the
+    -- batch to those to delete and returns true.
+    local function add_batch(batches, receipt, record)
+        local ids_start = find(record, '\n', 1, true) + 1
+        local line_end = find(record, '\n', ids_start, true)
+
+        if sub(record, ids_start, line_end - 1) ~= receipt.text then
+            return false
+        end
+
+        local ids, names, ranges = batches.ids, batches.names, batches.ranges
+
+        while line_end < #record do
+            local space = find(record, ' ', line_end, true)
+
+            ranges[#ranges + 1] = sub(record, line_end + 1, space - 1)
+            line_end = find(record, '\n', space, true)
+            names[#ranges] = sub(record, space + 1, line_end - 1)
+        end
+
+        for _, id in ipairs((L.ids_of(receipt.text))) do
+            ids[#ids + 1] = id
+        end
+
+        table_insert(batches.tokens, receipt.token)
+
+        return true
+    end
+
+
+    -- Returns a group's record without the range "gid:first:last" at its front,
+    -- or nothing if the record was lost since the receive.
+    local function advance(record, range)
+        local front, group_id, last = match(range, '^((%d+:)%d+:)(%d+)$')
+
+        if record and find(record, front, 1, true) == 1 then
+            return group_id .. L.text(last + 1) .. match(record, '^:%d+', #front)
+        end
+    end
+
+
+    -- Deletes the groups that are empty, and unblocks the others.
+    local function release_groups(change, batches, records)
+        local queue, now_text = change.p, L.text(change.now)
+        local emptied, advanced, ready = {}, {}, {}
+
+        for index, name in ipairs(batches.names) do
+            local range = batches.ranges[index]
+            local is_empty = records[index] == range
+            local record = not is_empty and advance(records[index], range)
+
+            if is_empty then
+                emptied[#emptied + 1] = name
+
+            elseif record then
+                append_pair(advanced, name, record)
+
+                if change.now < change.dl then  -- the next may be delayed
+                    L.stand(change, L.group(name, record), change.now)
+                else
+                    append_pair(ready, now_text, name)
+                end
+            end
+        end
+
+        call_with('HDEL', queue[Key.groups], emptied)
+        call_with('ZREM', queue[Key.group_ages], emptied)
+        call_with('HSET', queue[Key.groups], advanced)
+        call_with('ZADD', queue[Key.ready_groups], ready)
+
+        change.ready = change.ready or ready[1] ~= nil
+    end
+
+
+    local function delete_batches(change, batches)
+        local queue, count = change.p, #batches.ids
+        local records = call('HMGET', queue[Key.groups], unpack(batches.names))
+
+        call('ZCARD', queue[Key.ready_groups])  -- wrong types fail here
+        call('ZCARD', queue[Key.group_ages])
+        call('HLEN', queue[Key.fifo_messages])
+
+        if change.now < change.dl then
+            call('ZCARD', queue[Key.delayed_groups])
+        end
+
+        Batch.delete(queue, batches.tokens)
+        call('HDEL', queue[Key.fifo_messages], unpack(batches.ids))
+        release_groups(change, batches, records)
+
+        change.n, change.nb = change.n - count, change.nb - count
+    end
+
+
+    local function never()
+        return false
+    end
+
+
+    function Fifo.ack(queue, fields, receipts, now, results)
+        local change = L.open_fifo(queue, now, fields)
+        local is_expired = Fifo.expire(change)
+        local batches = { tokens = {}, ids = {}, names = {}, ranges = {} }
+        local tokens, seen, others = {}, {}, {}
+
+        for index, receipt in ipairs(receipts) do
+            tokens[index] = receipt.token
+        end
+
+        local records = call('HMGET', queue[Key.batches], unpack(tokens))
+
+        for index, receipt in ipairs(receipts) do
+            if records[index] and not is_expired and not seen[receipt.token]
+                and add_batch(batches, receipt, records[index])
+            then
+                Batch.confirm(receipt, results)
+            else
+                receipt.ids = L.ids_of(receipt.text)
+                others[#others + 1] = receipt
+            end
+
+            seen[receipt.token] = true
+        end
+
+        if others[1] then
+            Fifo.check_types(queue, receipts)
+        end
+
+        if batches.tokens[1] then
+            delete_batches(change, batches)
+        end
+
+        if others[1] then
+            local singles = Fifo.singles_of(change, others, is_expired, never)
+
+            Fifo.change_singles(change, singles, results, nil, never)
+        end
+
+        L.close_fifo(change)
+    end
+end

@@ -1,0 +1,129 @@
+-- Acknowledging, on either kind of queue.
+--
+-- A receipt names n messages of one delivery: its token, and text, their ids
+-- separated by spaces.  Their results, '1' or '0', follow position "at" in a
+-- list that all receipts share.
+
+do
+    -- Returns how many ids text has, or nothing if it is malformed.
+    local function count_ids(text)
+        local count, from = 1, 1
+        local space = find(text, ' ', 1, true)
+
+        while space and space > from do
+            count, from = count + 1, space + 1
+            space = find(text, ' ', from, true)
+        end
+
+        return not space and from <= #text and count
+    end
+
+
+    -- Adds the receipt at args[index] to receipts, unless it is malformed.
+    local function add_receipt(receipts, args, index, results)
+        local text, at = args[index + 3], #results
+        local count = text and count_ids(text)
+
+        if count then
+            for position = at + 1, at + count do
+                results[position] = '0'
+            end
+
+            receipts[#receipts + 1] = { token = args[index + 2], text = text,
+                                        n = count, at = at }
+        end
+
+        return count
+    end
+
+
+    -- receipts.q and receipts.gen are their queue and generation.
+    local function ack_queue(root, receipts, now, results)
+        local queue, fields, cutoff = L.open(root, receipts.q, receipts.gen, now)
+
+        if queue and queue.fifo then
+            Fifo.ack(queue, fields, receipts, now, results)
+
+        elseif queue then
+            Standard.ack(queue, Standard.state(fields), receipts, cutoff,
+                         results)
+        end
+    end
+
+
+    -- One request, with the arguments and the reply of ack.
+    function L.ack(root, args, now)
+        local queues, receipts_of, results = {}, {}, {}
+
+        for index = 1, #args, 4 do
+            local name = args[index] .. ':' .. (args[index + 1] or '')
+
+            if not receipts_of[name] then
+                receipts_of[name] = { q = args[index], gen = args[index + 1] }
+                queues[#queues + 1] = receipts_of[name]
+            end
+
+            if not add_receipt(receipts_of[name], args, index, results) then
+                return L.wrong('ack')
+            end
+        end
+
+        L.check_runs(root, queues)
+
+        for _, receipts in ipairs(queues) do
+            ack_queue(root, receipts, now or L.now(), results)
+        end
+
+        return concat(results)
+    end
+
+
+    -- Acknowledges together the requests from first on that have one receipt
+    -- each, of the same generation.  Returns how many they are.
+    local function ack_together(root, requests, first)
+        local request, results = requests[first], { nil }
+        local receipts = { nil, q = request[1], gen = request[2] }
+
+        while request and not request[5] and request[2] == receipts.gen
+            and add_receipt(receipts, request, 1, results)
+        do
+            request = requests[first + #receipts]
+        end
+
+        if receipts[1] then
+            ack_queue(root, receipts, L.now(), results)
+        end
+
+        for index = 1, #receipts do
+            local at, count = receipts[index].at, receipts[index].n
+
+            requests[first + index - 1].reply =
+                count == 1 and results[at + 1]
+                or concat(results, '', at + 1, at + count)
+        end
+
+        return #receipts
+    end
+
+
+    -- ack: deletes messages that were processed.
+    -- Arguments: per receipt, Q, G, token and ids.  On a FIFO queue, an id is
+    -- "gid:seq".
+    -- Reply: one character per id: 1, or 0 if the delivery is over, which
+    -- includes the second mention of an id.
+    -- Cost: O(n * log in flight).
+    L.register_coalesced('ack', { 'allow-oom' }, function(root, requests)
+        local index = 1
+
+        while requests[index] do
+            local count = ack_together(root, requests, index)
+
+            -- It may name other queues, whose errors are its own.
+            if count == 0 then
+                requests[index].reply = L.reply_of(L.ack, root, requests[index])
+            end
+
+            index = index + max(count, 1)
+        end
+    end, true)
+end

@@ -1,0 +1,282 @@
+-- Acknowledging messages of a standard queue.  Receipts and results are
+-- described in ack.lua.  All reads come first; they fill a removal:
+--
+--     ranges       runs of consecutive stream entries, as ids with spaces
+--     entries      other ids to delete from the stream
+--     finished     tokens of the batches that have no message left
+--     shortened    token, new record, ... of the other batches
+--     batched      how many messages leave batches
+--     singles      ids of individually tracked messages
+--     delayed      those of them that are in the delayed stream
+
+do
+    local function first_id(ids)
+        return sub(ids, 1, (find(ids, ' ', 1, true) or 0) - 1)
+    end
+
+
+    local function is_expired(id, cutoff)
+        return cutoff and L.sent(id) <= cutoff
+    end
+
+
+    -- If the receipts name consecutive messages of a batch in order, returns
+    -- the record without them.
+    local function cut_range(removal, record, receipts, cutoff, results)
+        local ids = receipts[1].text
+
+        if receipts[2] then
+            local texts = {}
+
+            for index = 1, #receipts do
+                texts[index] = receipts[index].text
+            end
+
+            ids = concat(texts, ' ')
+        end
+
+        local from, to = find(record, ids, 2, true)
+
+        if not from or byte(record, from - 1) ~= 32
+            or (byte(record, to + 1) or 32) ~= 32 or is_expired(ids, cutoff)
+        then
+            return
+        end
+
+        for index = 1, #receipts do
+            removal.batched = removal.batched + receipts[index].n
+            Batch.confirm(receipts[index], results)
+        end
+
+        table_insert(find(ids, ' ', 1, true) and removal.ranges
+                     or removal.entries, ids)
+
+        return sub(record, 1, from - 2) .. sub(record, to + 1)
+    end
+
+
+    -- Returns the record without the messages that the receipts name.
+    local function cut_ids(removal, record, receipts, cutoff, results)
+        local position_of, words = {}, L.ids_of(record)
+        local kept, removed = { words[1] }, {}
+
+        for _, receipt in ipairs(receipts) do
+            for offset, id in ipairs((L.ids_of(receipt.text))) do
+                position_of[id] = position_of[id] or receipt.at + offset
+            end
+        end
+
+        for index = 2, #words do
+            local id = words[index]
+
+            if position_of[id] and not is_expired(id, cutoff) then
+                results[position_of[id]], removed[#removed + 1] = '1', id
+            else
+                kept[#kept + 1] = id
+            end
+        end
+
+        removal.batched = removal.batched + #removed
+
+        if removed[2] and not kept[2] then
+            table_insert(removal.ranges, concat(removed, ' '))
+        else
+            for _, id in ipairs(removed) do
+                table_insert(removal.entries, id)
+            end
+        end
+
+        return concat(kept, ' ')
+    end
+
+
+    -- Returns whether every receipt was found in a batch.
+    local function find_batched(queue, removal, receipts, cutoff, results)
+        local tokens, receipts_of, total = {}, {}, 0
+
+        for index = 1, #receipts do
+            local receipt = receipts[index]
+            local list = receipts_of[receipt.token]
+
+            if list then
+                list[#list + 1] = receipt
+            else
+                tokens[#tokens + 1] = receipt.token
+                receipts_of[receipt.token] = { receipt }
+            end
+
+            total = total + receipt.n
+        end
+
+        local records = call('HMGET', queue[Key.batches], unpack(tokens))
+
+        removal.ranges, removal.finished, removal.shortened = {}, {}, {}
+
+        for index, token in ipairs(tokens) do
+            local record, list = records[index], receipts_of[token]
+            local rest = record
+                         and (cut_range(removal, record, list, cutoff, results)
+                              or cut_ids(removal, record, list, cutoff, results))
+
+            if rest and not find(rest, ' ', 1, true) then
+                table_insert(removal.finished, token)
+            elseif rest ~= record then
+                append_pair(removal.shortened, token, rest)
+            end
+        end
+
+        return removal.batched == total
+    end
+
+
+    local function find_singles(queue, removal, receipts, cutoff, results)
+        local ids, tokens, positions, count = { nil }, { nil }, { nil }, 0
+
+        for _, receipt in ipairs(receipts) do
+            for offset, id in ipairs((L.ids_of(receipt.text))) do
+                if results[receipt.at + offset] == '0' then
+                    count = count + 1
+                    ids[count], tokens[count] = id, receipt.token
+                    positions[count] = receipt.at + offset
+                end
+            end
+        end
+
+        local deliveries = call('HMGET', queue[Key.deliveries], unpack(ids))
+        local seen = {}
+
+        for index, id in ipairs(ids) do
+            if deliveries[index] and not seen[id]
+                and match(deliveries[index], '^[^:]*') == tokens[index]
+                and not is_expired(id, cutoff)
+            then
+                local _, entry_id = Standard.locate(queue, id)
+
+                seen[id], results[positions[index]] = true, '1'
+                removal.singles = removal.singles or { nil }
+                table_insert(removal.singles, id)
+
+                if entry_id == id then
+                    table_insert(removal.entries, id)
+                else
+                    removal.delayed = removal.delayed or {}
+                    table_insert(removal.delayed, entry_id)
+                end
+            end
+        end
+    end
+
+
+    local function sort_ranges(ranges)
+        local time_of, sequence_of = {}, {}
+
+        for _, ids in ipairs(ranges) do
+            time_of[ids], sequence_of[ids] = L.parts(first_id(ids))
+        end
+
+        table.sort(ranges, function(one, other)
+            if time_of[one] ~= time_of[other] then
+                return time_of[one] < time_of[other]
+            end
+
+            return sequence_of[one] < sequence_of[other]
+        end)
+    end
+
+
+    -- Ranges at the front of the stream are trimmed off.  That costs much less
+    -- than XDEL, which searches a stream node once per id.
+    local function delete_ranges(stream, ranges)
+        local leading, next_id = 0, '-'
+
+        if ranges[2] then
+            sort_ranges(ranges)
+        end
+
+        for index, ids in ipairs(ranges) do
+            local first = first_id(ids)
+
+            if first ~= next_id
+                and call('XRANGE', stream, next_id, '(' .. first, 'COUNT',
+                         '1')[1]
+            then
+                break
+            end
+
+            -- An id has at most 41 characters.
+            local time, sequence = match(ids, '^.* (%d+%-)(%d+)$', -42)
+
+            leading, next_id = index, time .. L.text(sequence + 1)
+        end
+
+        if leading > 0 then
+            call('XTRIM', stream, 'MINID', '=', next_id)
+        end
+
+        for index = leading + 1, #ranges do
+            call('XDEL', stream, unpack((L.ids_of(ranges[index]))))
+        end
+    end
+
+
+    local function remove(queue, removal)
+        local finished = removal.batched > 0 and removal.finished[1]
+
+        if removal.batched > 0 then         -- keys of a wrong type fail here
+            call('ZCARD', queue[Key.batch_deadlines])
+        end
+
+        if removal.singles then
+            call('ZCARD', queue[Key.deadlines])
+        end
+
+        if removal.delayed then
+            call('XLEN', queue[Key.messages])
+            call('XDEL', queue[Key.delayed], unpack(removal.delayed))
+        end
+
+        if removal.entries[1] then
+            call('XDEL', queue[Key.messages], unpack(removal.entries))
+        end
+
+        if removal.batched > 0 then
+            delete_ranges(queue[Key.messages], removal.ranges)
+            call('HINCRBY', queue.hot, 'nb', L.text(-removal.batched))
+
+            if removal.shortened[1] then
+                call('HSET', queue[Key.batches], unpack(removal.shortened))
+            end
+        end
+
+        if finished then
+            Batch.delete(queue, removal.finished)
+        end
+
+        if removal.singles then
+            call('ZREM', queue[Key.deadlines], unpack(removal.singles))
+            call('HDEL', queue[Key.deliveries], unpack(removal.singles))
+        end
+    end
+
+
+    -- Messages sent at cutoff or earlier have expired.
+    function Standard.ack(queue, state, receipts, cutoff, results)
+        local removal = { entries = { nil }, batched = 0, singles = false,
+                          delayed = false, ranges = false }
+        local was_full = queue.waits
+                         and state.batched + call('ZCARD', queue[Key.deadlines])
+                             >= L.CAP
+
+        if state.batched == 0
+            or not find_batched(queue, removal, receipts, cutoff, results)
+        then
+            find_singles(queue, removal, receipts, cutoff, results)
+        end
+
+        remove(queue, removal)
+
+        if was_full then
+            L.wake(queue)
+        end
+    end
+end

@@ -1,0 +1,227 @@
+-- First deliveries from the stream of a standard queue.  Claims and replies are
+-- described in receive.lua.
+
+do
+    -- Appends an entry's body, attributes and origin to a reply.  Returns the
+    -- letters of the optional fields, which end the message's word.
+    function L.tell(reply, fields)
+        local letters = ''
+
+        reply[#reply + 1] = fields[2]
+
+        for index = 3, #fields, 2 do
+            reply[#reply + 1] = fields[index + 1]
+            letters = letters .. fields[index]
+        end
+
+        return letters
+    end
+
+
+    -- Reads up to count entries, starting at from.  For a Pub/Sub subscription,
+    -- it stops with the entry that exceeds max_bytes.
+    function L.entries(queue, from, count, max_bytes)
+        local stream = queue[Key.messages]
+
+        if not queue.sub or queue.limit * count <= max_bytes then
+            return call('XRANGE', stream, from, '+', 'COUNT', L.text(count))
+        end
+
+        local entries, step = {}, max(1, floor(max_bytes / queue.limit))
+
+        while #entries < count and max_bytes > 0 do
+            local page = call('XRANGE', stream, from, '+', 'COUNT',
+                              min(step, count - #entries))
+
+            for _, entry in ipairs(page) do
+                if max_bytes > 0 then
+                    entries[#entries + 1] = entry
+                    max_bytes = max_bytes - #entry[2][2]
+                end
+            end
+
+            if #page < step then
+                break
+            end
+
+            from = '(' .. page[#page][1]
+        end
+
+        return entries
+    end
+
+
+    -- Appends entries first to last to a reply.  Returns their ids and their
+    -- words, both separated by spaces.
+    function Standard.deliver(reply, entries, first, last)
+        local ids = { nil, nil, nil, nil, nil, nil, nil, nil, nil, nil }
+        local words, size, bytes = nil, #reply, 0
+
+        for index = 1, last - first + 1 do
+            local entry = entries[first + index - 1]
+            local fields = entry[2]
+
+            ids[index], bytes = entry[1], bytes + #fields[2]
+
+            if words or fields[3] then
+                words = words or { unpack(ids, 1, index) }
+                words[index] = entry[1] .. L.tell(reply, fields)
+                bytes = bytes + #(fields[4] or '')
+            else
+                reply[size + index] = fields[2]
+            end
+        end
+
+        L.work = L.work + bytes
+        ids = concat(ids, ' ')
+
+        return ids, words and concat(words, ' ') or ids
+    end
+
+
+    -- Tracks messages individually.  The lists are arguments of HSET and ZADD.
+    local function write_singles(queue, deliveries, deadlines)
+        call('HSET', queue[Key.deliveries], unpack(deliveries))
+
+        local added = try('ZADD', queue[Key.deadlines], unpack(deadlines))
+
+        if type(added) == 'table' then      -- a key of a wrong type
+            for index = 1, #deliveries, 2 do
+                call('HDEL', queue[Key.deliveries], deliveries[index])
+            end
+
+            error(added)
+        end
+    end
+
+
+    -- Puts new messages in flight and counts them in state.  A lease has a
+    -- token, count, and ids: consecutive entries, separated by spaces.
+    function Standard.lease(queue, state, leases, now_text, deadline_text)
+        local tokens, batches, deliveries, deadlines
+
+        if leases[2] or leases[1].count > 1 then
+            tokens, batches = Batch.free_tokens(queue, leases), {}
+        end
+
+        for index = 1, #leases do
+            local lease = leases[index]
+
+            if lease.count > 1 and lease.count <= L.PACK and tokens[index] then
+                append_pair(batches, lease.token, now_text .. ' ' .. lease.ids)
+                state.batched = state.batched + lease.count
+            else
+                local delivery = lease.token .. ':1:' .. now_text .. ':'
+                                 .. now_text
+
+                deliveries = deliveries or { nil, nil }
+                deadlines = deadlines or { nil, nil }
+                state.single = state.single + lease.count
+
+                for _, id in ipairs((L.ids_of(lease.ids))) do
+                    append_pair(deliveries, id, delivery)
+                    append_pair(deadlines, deadline_text, id)
+                end
+            end
+        end
+
+        if deliveries then
+            if batches then                 -- a key of a wrong type fails here
+                call('ZCARD', queue[Key.batch_deadlines])
+            end
+
+            write_singles(queue, deliveries, deadlines)
+        end
+
+        if batches and batches[1] then
+            Batch.write(queue, batches, deadline_text)
+        end
+    end
+
+
+    -- Serves consecutive claims for one message, starting at claims[#replies + 1]
+    -- and entries[first].  They share the first one's token, so that one batch
+    -- record covers them all.  Returns the lease.
+    local function share_lease(queue, claims, entries, first, now_text, replies)
+        local served, ids, count, bytes = #replies, {}, 0, 0
+        local claim, entry = claims[served + 1], entries[first]
+        local token = claim.token
+        local prefix = now_text .. '/' .. token .. ' '
+
+        while entry and claim and claim.max == 1 and count < L.PACK do
+            local id, fields = entry[1], entry[2]
+            local reply = { queue.q, queue.number, claim.wait, -1, prefix .. id,
+                            fields[2] }
+
+            if fields[3] then
+                reply[Reply.MESSAGES], bytes = nil, bytes + #fields[4]
+                reply[Reply.WORDS] = prefix .. id .. L.tell(reply, fields)
+            end
+
+            count, bytes = count + 1, bytes + #fields[2]
+            ids[count], replies[served + count] = id, reply
+            claim, entry = claims[served + count + 1], entries[first + count]
+        end
+
+        L.work = L.work + bytes
+
+        return { token = token, count = count, ids = concat(ids, ' ') }
+    end
+
+
+    local function save_cursor(queue, state, cursor, deadline)
+        call('HSET', queue.hot, 'cur', cursor, 'nb', L.text(state.batched),
+             'nf', L.text(state.single))
+
+        if deadline < state.next_due then
+            L.ends(queue, state.next_due, deadline)
+        end
+    end
+
+
+    -- Serves claims in order while there are new messages, and returns their
+    -- replies.  Returns nothing if there are none, if something is due or if
+    -- the in-flight limit is near.
+    function Standard.receive_new(queue, state, claims, now)
+        if now >= state.next_due
+            or state.batched + state.single + claims.total > L.CAP
+        then
+            return
+        end
+
+        local entries = L.entries(queue, '(' .. state.cursor, claims.total,
+                                  L.PULL)
+
+        if not entries[1] then
+            return
+        end
+
+        local now_text, replies, leases, taken = L.text(now), {}, {}, 0
+        local deadline = now + claims.visibility * 1000 + L.backoff(queue, 1)
+
+        while taken < #entries do
+            local claim, lease = claims[#replies + 1]
+
+            if claim.max == 1 and claims[2] then
+                lease = share_lease(queue, claims, entries, taken + 1, now_text,
+                                    replies)
+            else
+                local count = min(claim.max, #entries - taken)
+                local reply = Reply.new(queue, claim)
+                local ids, words = Standard.deliver(reply, entries, taken + 1,
+                                                    taken + count)
+
+                reply[Reply.WORDS] = now_text .. ' ' .. words
+                replies[#replies + 1] = reply
+                lease = { token = claim.token, count = count, ids = ids }
+            end
+
+            leases[#leases + 1], taken = lease, taken + lease.count
+        end
+
+        Standard.lease(queue, state, leases, now_text, L.text(deadline))
+        save_cursor(queue, state, entries[taken][1], deadline)
+
+        return replies
+    end
+end

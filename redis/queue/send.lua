@@ -1,0 +1,191 @@
+-- Sending to standard queues.
+
+do
+    -- Returns the id argument of XADD.  Ids stay above the floor of a purge,
+    -- even if the clock went back.
+    local function next_id(queue, stream)
+        local floor_time = queue.low and L.sent(queue.low)
+
+        -- XADD may use a clock that was frozen up to a second earlier.
+        if not floor_time or L.now() > floor_time + 1000 then
+            return '*'
+        end
+
+        local earliest = max(floor_time + 1, L.now())
+
+        if call('EXISTS', stream) == 1
+            and L.sent(L.last(stream, '0-0')) > earliest
+        then
+            return '*'
+        end
+
+        return L.text(earliest) .. '-*'
+    end
+
+
+    local function add(stream, id, body, attributes)
+        if attributes == '' then
+            return call('XADD', stream, id, 'b', body)
+        end
+
+        return call('XADD', stream, id, 'b', body, 'a', attributes)
+    end
+
+
+    -- Appends a message that comes from another queue.
+    function L.put(queue, _, body, attributes, origin)
+        local stream = queue[Key.messages]
+        local id = next_id(queue, stream)
+
+        if attributes == '' then
+            return call('XADD', stream, id, 'b', body, 'o', origin)
+        end
+
+        return call('XADD', stream, id, 'b', body, 'a', attributes, 'o', origin)
+    end
+
+
+    -- Stores the messages of a send_each request and returns their ids.
+    local function store_each(queue, request, new_id)
+        local stream, delayed_stream = queue[Key.messages], queue[Key.delayed]
+        local ids, delays, delayed_id, first_due = {}, nil, nil, nil
+
+        for index = 3, #request, 3 do
+            if request[index] == '' then
+                request[index] = queue.delay
+            end
+
+            if request[index] ~= '0' and not delays then
+                call('XLEN', stream)        -- keys of a wrong type fail here
+                call('XLEN', delayed_stream)
+                call('ZCARD', queue[Key.delays])
+                delays, delayed_id = {}, next_id(queue, delayed_stream)
+            end
+        end
+
+        for index = 3, #request, 3 do
+            local delay, body, attributes = unpack(request, index, index + 2)
+
+            if delay == '0' then
+                ids[#ids + 1] = add(stream, new_id, body, attributes)
+            else
+                local due = L.now() + delay * 1000
+
+                ids[#ids + 1] = 'z' .. add(delayed_stream, delayed_id, body,
+                                           attributes)
+                append_pair(delays, L.text(due), ids[#ids])
+                first_due = min(first_due or due, due)
+            end
+        end
+
+        if delays then
+            call('ZADD', queue[Key.delays], unpack(delays))
+            L.ends(queue, call('HGET', queue.hot, 't'), first_due)
+        end
+
+        return concat(ids, ' ')
+    end
+
+
+    -- Stores the messages of a send request and returns their ids.
+    local function store_bodies(queue, request, new_id)
+        local stream = queue[Key.messages]
+
+        if queue.delay ~= '0' then
+            local expanded = { request[1], request[2] }
+
+            for index = 3, #request do
+                expanded[#expanded + 1] = queue.delay
+                append_pair(expanded, request[index], '')
+            end
+
+            return store_each(queue, expanded, new_id)
+        end
+
+        if not request[4] then
+            return call('XADD', stream, new_id, 'b', request[3])
+        end
+
+        -- Each id replaces its body, which saves a table.
+        for index = 3, #request do
+            request[index] = call('XADD', stream, new_id, 'b', request[index])
+        end
+
+        return concat(request, ' ', 3)
+    end
+
+
+    local function has_bodies(request)
+        return request[3]
+    end
+
+
+    local function has_triples(request)
+        for index = 3, #request, 3 do
+            if request[index] ~= '' and not tonumber(request[index]) then
+                return false
+            end
+        end
+
+        return request[3] and #request % 3 == 2
+    end
+
+
+    function L.too_big(queue)
+        return L.err('TOOBIG', L.text(queue.limit))
+    end
+
+
+    local function register_send(name, is_valid, store)
+        L.register_coalesced(name, {}, function(root, requests)
+            local queue = L.find(root, requests[1][1] or '', L.read_plan)
+            local new_id = queue and not queue.fifo
+                           and next_id(queue, queue[Key.messages])
+            local announced = false
+
+            for index = 1, #requests do
+                local request = requests[index]
+                local longest = tonumber(request[2])
+
+                if not queue then
+                    request.reply = L.noqueue()
+
+                elseif queue.fifo then
+                    request.reply = L.err('ISFIFO', 'the messages of a FIFO '
+                                                    .. 'queue need a group')
+
+                elseif not (longest and is_valid(request)) then
+                    request.reply = L.wrong(name)
+
+                elseif longest > queue.limit then
+                    request.reply = L.too_big(queue)
+
+                else
+                    request.reply = queue.head .. store(queue, request, new_id)
+
+                    -- Not after the loop, which a later request may abort.
+                    if not announced then
+                        if not queue.due then
+                            L.stocked(queue, L.now())
+                        end
+
+                        L.wake(queue)
+                        announced = true
+                    end
+                end
+            end
+        end, true)
+    end
+
+
+    -- send: stores messages, all or none, with the queue's delay and without
+    -- attributes.
+    -- Arguments: ref, the longest decoded body length, then the bodies.
+    -- Reply: "Q G id id ...".  Errors: NOQUEUE, ISFIFO, TOOBIG limit.
+    -- Cost: O(n), and O(log delayed) per delayed message.
+    register_send('send', has_bodies, store_bodies)
+
+    -- send_each: like send, with three arguments per message: delay in seconds
+    -- (empty: the queue's), body, attributes (empty: none).
+    register_send('send_each', has_triples, store_each)
+end
