@@ -8,17 +8,17 @@ L.DAY = 86400000
 -- up in two of them, and the ones before are dropped whole.
 
 
-local function window(p, letter, number)
+local function window_key(p, letter, number)
     return concat({ p.root, letter, p.q, L.text(number) }, ':')
 end
 
 
 -- Goes on to another window: drops those that are over.
 local function turn_over(p, letter, field, old, new)
-    call('UNLINK', window(p, letter, old - 1))
+    call('UNLINK', window_key(p, letter, old - 1))
 
     if new > old + 1 then
-        call('UNLINK', window(p, letter, old))
+        call('UNLINK', window_key(p, letter, old))
     end
 
     call('HSET', p.hot, field, L.text(new))
@@ -31,7 +31,7 @@ function L.forget(p)
 
     for i, letter in ipairs({ 'i', 'c' }) do
         if h[i] then
-            call('UNLINK', window(p, letter, h[i]), window(p, letter, h[i] - 1))
+            call('UNLINK', window_key(p, letter, h[i]), window_key(p, letter, h[i] - 1))
         end
     end
 end
@@ -48,7 +48,7 @@ function L.forget_old(p, now)
             local over = (old + 2) * (i == 1 and L.WINDOW or L.DAY)
 
             if now >= over then
-                call('UNLINK', window(p, letter, old), window(p, letter, old - 1))
+                call('UNLINK', window_key(p, letter, old), window_key(p, letter, old - 1))
                 call('HDEL', p.hot, i == 1 and 'dw' or 'cw')
             else
                 soon = soon and min(soon, over) or over
@@ -78,10 +78,10 @@ function L.can_append_late(p, now)
 
     L.can_append(p)
     call('HLEN', p.g)
-    call('HLEN', window(p, 'c', floor(max(now, ms) / L.DAY)))
+    call('HLEN', window_key(p, 'c', floor(max(now, ms) / L.DAY)))
 
     if days[2] then
-        call('HLEN', window(p, 'c', days[2]))
+        call('HLEN', window_key(p, 'c', days[2]))
     end
 end
 
@@ -128,9 +128,9 @@ do
             keys[index] = message.key
         end
 
-        local current = call('HMGET', window(queue, 'i', state.window),
+        local current = call('HMGET', window_key(queue, 'i', state.window),
                              unpack(keys))
-        local previous = call('HMGET', window(queue, 'i', state.window - 1),
+        local previous = call('HMGET', window_key(queue, 'i', state.window - 1),
                               unpack(keys))
 
         for index, key in ipairs(keys) do
@@ -176,9 +176,9 @@ do
         end
 
         if new_names[1] then
-            local today = call('HMGET', window(queue, 'c', state.day),
+            local today = call('HMGET', window_key(queue, 'c', state.day),
                                unpack(new_names))
-            local yesterday = call('HMGET', window(queue, 'c', state.day - 1),
+            local yesterday = call('HMGET', window_key(queue, 'c', state.day - 1),
                                    unpack(new_names))
 
             for index, name in ipairs(new_names) do
@@ -265,7 +265,7 @@ do
                                  .. group.suffix
         end
 
-        call_with('HSET', window(queue, 'c', state.day), tails)
+        call_with('HSET', window_key(queue, 'c', state.day), tails)
         call_with('HSET', queue[Key.groups], records)
     end
 
@@ -327,7 +327,7 @@ do
         write_groups(queue, state, groups, names)
         call_with('HSET', queue[Key.fifo_messages], values)
         call_with('ZADD', queue[Key.delays], delays)
-        call_with('HSET', window(queue, 'i', state.window), records)
+        call_with('HSET', window_key(queue, 'i', state.window), records)
 
         if new_names[1] then
             index_new_groups(queue, state, groups, new_names)

@@ -237,7 +237,7 @@ end
 
 
 -- Sets or clears a flag of s, as it is now.  Returns whether it was otherwise.
-local function flag(p, value, on)
+local function set_flag(p, value, on)
     local s = call('HGET', p.hot, 's')
     local flags = tonumber(sub(s, 1, 1))
     local is = floor(flags / value) % 2 == 1
@@ -254,7 +254,7 @@ end
 -- Likewise, where somebody waits; clears the flag.  p is as read in this
 -- call.
 function L.wake(p)
-    if p.waits and flag(p, 1, false) then
+    if p.waits and set_flag(p, 1, false) then
         L.hint(p.root, p.q)
     end
 end
@@ -262,7 +262,7 @@ end
 
 -- From now on somebody waits.  The flag may have been cleared in this call.
 function L.wait(p)
-    flag(p, 1, true)
+    set_flag(p, 1, true)
 end
 
 
@@ -299,7 +299,7 @@ function L.stocked(p, now)
     end
 
     if type(L.due(p, moment)) == 'number' then
-        flag(p, 2, true)
+        set_flag(p, 2, true)
         plans[p.s] = nil                    -- unused until the queue is idle
     end
 end
@@ -308,6 +308,6 @@ end
 -- A queue has none any more.
 function L.emptied(p)
     if p.due then
-        flag(p, 2, false)
+        set_flag(p, 2, false)
     end
 end

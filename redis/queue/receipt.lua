@@ -92,7 +92,7 @@ end
 
 
 -- The records of a run's batches: false where there is none.
-local function records(p, h, run)
+local function batch_records(p, h, run)
     if h[4] == '0' then
         return {}
     end
@@ -242,7 +242,7 @@ function L.move_run(root, run, now, out)
         return
     end
 
-    local list = records(p, h, run)
+    local list = batch_records(p, h, run)
     local singles, groups, first, earlier = {}, {}, nil, false
     local seen = {}                         -- a second mention is over
 
