@@ -23,7 +23,7 @@ do
     -- argument "MESSAGES BYTES" sets the fan-out limits.  Reply: the id of the first
     -- one, ms-n; those of the others follow by n.  Errors: NOTOPIC, LIMIT, FULL.
     -- Cost: O(messages * subscriptions).
-    L.register('topic_publish', {}, function(root, args)
+    local function publish(root, args)
         local t = L.resource_id(root, 'topic', args[1])
 
         if not t then
@@ -65,6 +65,10 @@ do
                              .. 'less per request or raise the limit.')
         end
 
+        L.work = L.work + bound             -- bounds a coalesced call
+
         return L.publish(root, topic, list)
-    end)
+    end
+
+    L.register_coalesced('topic_publish', {}, L.each_request(publish))
 end
