@@ -269,7 +269,7 @@ my %value = (
 );
 
 spurt("$dir/keys", '');
-$value{queues_api_keys} = "$dir/keys";
+$value{$_} = "$dir/keys" for qw/queues_api_keys queues_sqs_credentials/;
 
 sub line {
     my ($name, $value) = @_;
