@@ -8,7 +8,7 @@ do
     -- Reads what is acknowledged of one lane, from args[i] on, for a group of
     -- consumers.  Returns it and the next index, or nothing.
     local function read_group(args, i, name)
-        local n, errors = tonumber(args[i + 3]), tonumber(args[i + 5])
+        local n, errors = L.log_number(args[i + 3]), L.log_number(args[i + 5])
 
         if not (n and errors) or n < 1 or #args[i + 4] ~= n then
             return
@@ -16,7 +16,7 @@ do
 
         local a = { name = name, q = args[i], l = args[i + 1],
                     lease = args[i + 2], n = n, statuses = args[i + 4],
-                    errors = errors, from = i + 6, at = i + 6 + errors * 2 }
+                    args = args, from = i + 6, at = i + 6 + errors * 2 }
 
         if args[a.at + n - 1] then
             return a, a.at + n
@@ -163,7 +163,7 @@ do
 
     -- The error that was given for an item, or nothing.
     local function error_of(a, item, args)
-        for i = a.from, a.from + a.errors * 2 - 1, 2 do
+        for i = a.from, a.at - 1, 2 do
             if tonumber(args[i]) == item - 1 then
                 return args[i + 1]
             end
@@ -252,8 +252,15 @@ do
     -- Whether a group is, in order, all that is left of a leased batch, and all
     -- of it done.
     local function whole(a, cur, args)
-        return cur.lease ~= '' and a.n == cur.last - cur.committed
-               and not find(a.statuses, '[^c]')
+        if cur.lease == '' or a.n ~= cur.last - cur.committed then
+            return false
+        end
+
+        if a.statuses == 'c' then
+            return args[a.at] == cur.ids
+        end
+
+        return not find(a.statuses, '[^c]')
                and concat(args, '\n', a.at, a.at + a.n - 1) == cur.ids
     end
 
@@ -321,63 +328,52 @@ do
     end
 
 
-    -- Reads groups of acks from args[i] on, n of them: for the group of
-    -- consumers of this name, or each for one that is named before it.  Returns
-    -- the list of them, or nothing.
-    local function read_groups(c, args, i, n, name)
-        local list = {}
+    -- Reads count groups of acks from args[at] on, and adds them to
+    -- context.acks.  Without the name of a consumer group, each starts with its
+    -- own.  Returns their list, or nothing if the arguments are malformed.
+    function L.log_read_acks(context, args, at, count, name)
+        local own, all = { nil }, context.acks or {}
 
-        for k = 1, n do
-            local a, next = read_group(args, name and i or i + 1, name or args[i])
+        context.acks = all
 
-            if not a then
+        for index = 1, count or 0 do
+            local acks, following = read_group(args, name and at or at + 1,
+                                               name or args[at])
+            if not acks then
                 return
             end
 
-            list[k], i = a, next
+            own[index], all[#all + 1], at = acks, acks, following
 
-            local t = L.log_by_id(c, a.q)
-            local g = t and L.log_group_named(t, a.name)
+            local log = L.log_by_id(context, acks.q)
+            local group = log and L.log_group_named(log, acks.name)
 
-            if g then
-                a.t, a.g = t, g
-                g.lanes[#g.lanes + 1] = a.l
+            if group then
+                acks.t, acks.g = log, group
+                group.lanes[#group.lanes + 1] = acks.l
             end
         end
 
-        return not args[i] and list or nil
+        return count and not args[at] and own or nil
     end
 
 
-    -- Decides what becomes of acks, from args[i] on.  Returns the list of the
-    -- groups, each with its words; or nothing and an error.
-    function L.log_plan_acks(c, args, i, n, name)
-        local list = n and read_groups(c, args, i, n, name)
+    -- Decides context.acks.  Unless atomic, those beyond the work limit of the
+    -- call stay pending.
+    function L.log_decide_acks(context, atomic)
+        for index = 1, #context.acks do
+            local acks = context.acks[index]
 
-        if not list then
-            return nil, L.wrong('log_ack')
-        end
-
-        for k = 1, #list do
-            local a = list[k]
-
-            if a.g and a.g.lanes[1] then
-                read_cursors(a.t, a.g)
+            if acks.g and acks.g.lanes[1] then
+                read_cursors(acks.t, acks.g)
             end
+
+            acks.words = not atomic and L.spent() and rep('p', acks.n)
+                         or decide(acks.t, acks.g, acks, acks.args)
         end
 
-        for k = 1, #list do
-            local a = list[k]
-
-            -- only a transaction, which has no name, must decide all at once
-            a.words = name and L.spent() and rep('p', a.n)
-                      or decide(a.t, a.g, a, args)
+        for index = 1, #context.list do
+            check(context.list[index])
         end
-
-        for k = 1, #c.list do
-            check(c.list[k])
-        end
-
-        return list
     end
 end

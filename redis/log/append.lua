@@ -227,6 +227,9 @@ do
 
         lane.next, lane.last = next, ms
         w.last = max(w.last, ms)
-        L.log_put(w, 'records', lane.l, L.log_lane_text(lane))
+
+        if not lane.changed then
+            lane.changed, w.changed[#w.changed + 1] = true, lane
+        end
     end
 end

@@ -1,6 +1,8 @@
 -- Logs: what a pop gives of a lane.
 
 do
+    local number_of = L.log_number
+
     local LOOK = 10000          -- ms after which a lane that is held back is
                                 -- looked at again at the latest
     local SMALL = 2048          -- bytes of a segment that is given whole, though few
@@ -27,7 +29,9 @@ do
     -- value, the offset of a gap before the first message.
     function L.log_collect(c, t, lane, cur, found)
         local p, at, first = t.p, cur.seg, cur.committed + 1
-        local got, ids = { n = 0, first = first }, {}
+        local got = { nil, n = 0, first = first, last = 0, start = false,
+                      seg = false, lastseg = 0, ids = false }
+        local ids = { nil }
         local newest = p.delay > 0 and c.now - p.delay or nil
         local guess, want = 1, c.need
 
@@ -45,12 +49,12 @@ do
             end
 
             local ms, n, _, a, b, _, _, from = L.log_head(text)
-            local start, stop = at, at + n
+            local start, stop = at, at + number_of(n)
 
             guess = stop - at
 
             if stop > first then
-                ms = tonumber(ms)
+                ms = number_of(ms)
 
                 if got.n == 0 then
                     local till = held(c, p, lane, cur, ms)
@@ -73,7 +77,9 @@ do
                 end
 
                 if not c.auto then
-                    local list = sub(text, from + a, from + a + b - 1)
+                    from = from + number_of(a)
+
+                    local list = sub(text, from, from + number_of(b) - 1)
 
                     ids[got.n + 1] = part and L.log_items(list, '\n', low - at + 1,
                                                           high - at + 1)
@@ -96,7 +102,7 @@ do
         end
 
         if got.n > 0 then
-            got.ids = concat(ids, '\n')
+            got.ids = got.n == 1 and ids[1] or concat(ids, '\n')
             return got
         end
     end

@@ -73,7 +73,7 @@ do
 
     -- Pops of one queue.  Returns as L.log_take().
     local function take(c, name, group)
-        local t = L.log_listed(c, name) and L.log_open(c, name)
+        local t = L.log_listed(c.context, name) and L.log_open(c.context, name)
 
         if not t then
             return -1
@@ -88,7 +88,7 @@ do
         local next = L.log_take(c, t, g)
 
         if next and c.wait then
-            L.log_wait(t, 2)
+            L.log_wait(t, L.LOG_WAITS_BY_LABEL)
         end
 
         return next
@@ -105,10 +105,10 @@ do
     -- A hint is published as message d.
     -- Cost: as of 50 log_pop.
     L.register('log_find', { 'allow-oom' }, function(root, args)
-        local c, space, task, group = L.log_call(root), args[1], args[2], args[3]
+        local space, task, group = args[1], args[2], args[3]
+        local c = #args == 11 and L.log_read_pop(L.log_call(root), args, 4)
 
-        if #args ~= 11 or space .. task == '' or not L.log_read_pop(c, args, 4)
-        then
+        if not c or space .. task == '' or not L.log_is_lease(c.lease) then
             return L.wrong('log_find')
         end
 

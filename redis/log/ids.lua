@@ -237,13 +237,16 @@ do
     -- Looks in runs for the ids of a group, if they are to be looked for.  Returns
     -- whether its segments can be runs.
     local function apart(t, g, args, ask)
-        local first, last = g.ids[1], g.ids[#g.ids]
+        local first, last
 
         if g.n == 1 then
             first = L.log_id_of(g, args, 1)
             last = first
 
-        elseif not g.rising then
+        elseif g.ids then
+            first, last = g.ids[1], g.ids[#g.ids]
+
+        else
             first, last = match(args[g.at - 1], '^.([^\n]*)\n([^\n]*)\n$')
         end
 
@@ -314,7 +317,7 @@ do
 
     -- Looks for the ids of what is pushed to a queue.  Groups whose segments will
     -- be runs have g.run.
-    function L.log_name_ids(t, args)
+    function L.log_name_ids(t)
         local own, nown, n, k = {}, 0, 0, 0
         local pushes, write, ask = t.pushes, t.write, t.ask and t.p.dedup > 0
 
@@ -323,15 +326,15 @@ do
 
         for i = 1, #pushes do
             local g = pushes[i]
-            local lane = g.lane
+            local lane, args = g.lane, g.args
 
-            g.flat, g.run = k, g.rising
+            g.flat = k
             k = k + g.n
 
-            if lane.runs > 0 and (ask or g.rising)
+            if lane.runs > 0 and (ask or g.run)
                 and L.log_marked(t, lane.runs)
             then
-                g.run = apart(t, g, args, ask) and g.rising
+                g.run = apart(t, g, args, ask) and g.run
             end
 
             -- in the last window, as most often, or before it

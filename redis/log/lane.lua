@@ -1,7 +1,7 @@
 -- Logs: records of lanes, groups and cursors, and segments.
 
 do
-    local digits = L.log_n
+    local digits, number_of = L.log_n, L.log_number
     local LINE = '\n'
     local LANE = '>I6I6I6I6I6I6I2'
     local GROUP = '^(%d+):(%d+):(%a):(%d+):(%d+):(%d+):(%d+):(%d+)$'
@@ -105,23 +105,25 @@ do
     end
 
 
-    function L.log_group(p, name, text)
-        local g, seen, mode, from, ct, passed, base, consumed
+    -- "+ 0" converts a string in half the time of tonumber().
+    function L.log_group(plan, name, text)
+        local number, seen, mode, from, created, passed, base, consumed
             = match(text, GROUP)
 
-        return { name = name, g = g, seen = tonumber(seen), mode = mode,
-                 from = tonumber(from), ct = ct, passed = tonumber(passed),
-                 base = tonumber(base), consumed = tonumber(consumed),
+        return { name = name, g = number, seen = seen + 0, mode = mode,
+                 from = from + 0, ct = created, passed = passed + 0,
+                 base = base + 0, consumed = consumed + 0,
                  cursor_of = {}, lanes = {},
-                 cursors = concat({ p.root, 'lc', p.q, g }, ':'),
-                 ready = concat({ p.root, 'lr', p.q, g }, ':') }
+                 cursors = plan.root .. ':lc:' .. plan.q .. ':' .. number,
+                 ready = plan.root .. ':lr:' .. plan.q .. ':' .. number }
     end
 
 
-    function L.log_group_text(g)
-        return concat({ g.g, digits(g.seen), g.mode, digits(g.from), g.ct,
-                        digits(g.passed), digits(g.base),
-                        digits(g.consumed) }, ':')
+    function L.log_group_text(group)
+        return group.g .. ':' .. digits(group.seen) .. ':' .. group.mode .. ':'
+               .. digits(group.from) .. ':' .. group.ct .. ':'
+               .. digits(group.passed) .. ':' .. digits(group.base) .. ':'
+               .. digits(group.consumed)
     end
 
 
@@ -237,20 +239,22 @@ do
         local committed, seg, lease, expiry, last, lastseg, retries, consumed,
               at = match(text, CURSOR)
 
-        return { committed = tonumber(committed), seg = tonumber(seg),
-                 lease = lease, expiry = tonumber(expiry),
-                 last = tonumber(last), lastseg = tonumber(lastseg),
-                 retries = tonumber(retries), consumed = tonumber(consumed),
+        return { committed = number_of(committed), seg = number_of(seg),
+                 lease = lease, expiry = number_of(expiry),
+                 last = number_of(last), lastseg = number_of(lastseg),
+                 retries = number_of(retries), consumed = number_of(consumed),
                  ids = lease ~= '' and sub(text, at + 1) or nil }
     end
 
 
-    function L.log_cursor_text(c)
-        local head = concat({ digits(c.committed), digits(c.seg), c.lease,
-                              digits(c.expiry), digits(c.last), digits(c.lastseg),
-                              digits(c.retries), digits(c.consumed) }, ':')
+    function L.log_cursor_text(cursor)
+        local leased = cursor.lease ~= ''
 
-        return c.lease ~= '' and head .. LINE .. c.ids or head
+        return digits(cursor.committed) .. ':' .. digits(cursor.seg) .. ':'
+               .. cursor.lease .. ':' .. digits(cursor.expiry) .. ':'
+               .. digits(cursor.last) .. ':' .. digits(cursor.lastseg) .. ':'
+               .. digits(cursor.retries) .. ':' .. digits(cursor.consumed)
+               .. (leased and LINE or '') .. (leased and cursor.ids or '')
     end
 
 
@@ -332,7 +336,7 @@ do
 
         for start = at, min(at + (count - 1) * n, lane.next - 1), n do
             k = k + 1
-            fields[k] = prefix .. start
+            fields[k] = prefix .. digits(start)
         end
 
         local texts = call('HMGET', p.segments, unpack(fields, 1, k))

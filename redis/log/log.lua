@@ -24,11 +24,14 @@ L.LOG_SECONDS = 2147483647  -- the longest lease
 
 
 do
-    local texts, moment, moment_text = {}, nil, nil
+    local CACHED = 512
+    local SPLIT = 1000000000    -- "%d" may have only 32 bits
+
+    local texts, ntexts = {}, 0
 
 
-    -- A number below 10^14 as text.  Lua is slow in writing them: small ones and
-    -- the last moment are kept.
+    -- Formats an integer.  Lua's own conversion goes through floating point and
+    -- is several times slower.
     function L.log_n(number)
         local text = texts[number]
 
@@ -36,20 +39,42 @@ do
             return text
         end
 
-        if number < 1000 then
-            texts[number] = number .. ''
-            return texts[number]
+        if ntexts == CACHED then
+            texts, ntexts = {}, 0
         end
 
-        if number < 1000000000000 then
-            return number .. ''
+        text = number < SPLIT and format('%d', number)
+               or format('%d%09d', number / SPLIT, number % SPLIT)
+        texts[number], ntexts = text, ntexts + 1
+
+        return text
+    end
+end
+
+
+do
+    local CACHED = 512
+
+    local numbers, count = {}, 0
+
+
+    -- Parses a number; returns nothing if the text is none.  Counts and
+    -- timestamps repeat, and a lookup is much faster than strtod().
+    function L.log_number(text)
+        local number = numbers[text]
+
+        if number or not text then
+            return number
         end
 
-        if number ~= moment then
-            moment, moment_text = number, number .. ''
+        if count == CACHED then
+            numbers, count = {}, 0
         end
 
-        return moment_text
+        number = tonumber(text)
+        numbers[text], count = number, count + 1
+
+        return number
     end
 end
 
@@ -142,12 +167,11 @@ do
 
     local function add(c, p)
         -- all that it will have, since growing tables costs time
-        local t = { p = p, c = c, lane_of = {}, lane_named = {},
+        local t = { p = p, c = c, lane_of = {}, opened = false,
                     group_of = {}, group_list = {}, act = 0, seen = 0, last = 0,
                     reg = 0, n = 0, pushed = 0, lanes = 0, groups = 0, dead = 0,
                     iw = 0, is = 0, ip = 0, ir = 0, big = 0, read = false, set = false,
-                    pushes = false, write = false, fields = false, named = false,
-                    stored = 0,
+                    pushes = false, write = false, fields = false, stored = 0,
                     old = false, ask = false, dup = false, turned = false }
 
         c.list[#c.list + 1], c.by_q[p.q], c.by_name[p.name] = t, t, t
@@ -294,10 +318,16 @@ do
     function L.log_open(context, name)
         local log = L.log_by_name(context, name)
 
-        if log and not log.new and not L.log_repair(log) then
+        if not log or log.new or log.opened then
+            return log
+        end
+
+        if not L.log_repair(log) then
             known[context.root], context.by_name[name] = nil, nil
             return L.log_open(context, name)
         end
+
+        log.opened = true
 
         return log
     end
@@ -374,42 +404,6 @@ do
         end
 
         return t, failed
-    end
-
-
-    local function flags(t, value)
-        local s = value .. sub(t.p.s, 2)
-
-        call('HSET', t.p.hot, 's', s)
-        t.p = L.log_plan(t.p.root, s)
-    end
-
-
-    -- Something has become deliverable: tells all who wait for it.
-    function L.log_wake(t)
-        local p = t.p
-
-        if p.flags > 0 then
-            flags(t, 0)
-
-            if p.flags % 2 == 1 then
-                L.hint(p.root, p.q)
-            end
-
-            if p.flags > 1 then
-                L.hint(p.root, 'd')
-            end
-        end
-    end
-
-
-    -- From now on somebody waits: 1 a pop of this queue, 2 one by labels.
-    function L.log_wait(t, value)
-        local is = t.p.flags
-
-        if floor(is / value) % 2 == 0 then
-            flags(t, is + value)
-        end
     end
 
 

@@ -1,4 +1,5 @@
--- Logs: pops.
+-- Logs: scans a consumer group's partitions for a pop.  In this file and in
+-- collect.lua, c is the scan that L.log_read_pop() returns.
 
 do
     local MORE = 16             -- lanes taken from those noted, besides those
@@ -83,51 +84,6 @@ do
     end
 
 
-    -- Gives a lane's messages to the caller.
-    local function give(c, t, g, w, lane, cur, got)
-        local out = c.out
-        local n = #out
-
-        out[n + 1] = concat({ t.p.q, lane.l, got.first, got.last, got.start,
-                              got.n }, ':')
-        out[n + 2] = lane.name
-
-        for i = 1, got.n do
-            out[n + 2 + i] = got[i]
-        end
-
-        c.need = c.need - (got.last - got.first + 1)
-        c.lanes = c.lanes - 1
-
-        if c.auto then
-            L.log_commit(g, cur, got.last)
-            L.log_let_go(cur)
-            cur.seg, cur.consumed, cur.retries = got.lastseg, c.now, 0
-            g.consumed = c.now
-
-            if lane.next > got.last + 1 then
-                put(w.moments, c.text, lane.l)
-            else
-                w.gone[#w.gone + 1] = lane.l
-            end
-        else
-            local seconds = c.seconds or t.p.lease
-
-            seconds = max(0, min(seconds, L.LOG_SECONDS))
-            seconds = seconds > 0 and seconds or 60
-
-            cur.seg = got.seg
-            cur.lease, cur.expiry = c.lease, c.now + seconds * 1000
-            cur.last, cur.lastseg, cur.ids = got.last, got.lastseg, got.ids
-            c.longest = max(c.longest, cur.expiry)
-            c.held[#c.held + 1] = concat({ t.p.q, g.g, lane.l }, ':')
-            put(w.moments, L.text(cur.expiry), lane.l)
-        end
-
-        put(w.cursors, lane.l, L.log_cursor_text(cur))
-    end
-
-
     -- Looks at a lane.  Returns its cursor where it may have messages for the
     -- group; else nothing, or nothing and a moment.
     local function examine(c, t, g, w, lane, text)
@@ -161,7 +117,7 @@ do
                                   i + c.lanes - 1)
 
         for k = i, n do
-            fields[k - i + 1] = list[k].lane.l .. ':' .. list[k].cur.seg
+            fields[k - i + 1] = list[k].lane.l .. ':' .. L.log_n(list[k].cur.seg)
         end
 
         local texts = call('HMGET', t.p.segments, unpack(fields))
@@ -227,7 +183,7 @@ do
             end
 
             if cur then
-                list[#list + 1] = { lane = lane, cur = cur }
+                list[#list + 1] = { lane = lane, cur = cur, found = false }
             else
                 nothing(ls[i], moment)
             end
@@ -247,7 +203,7 @@ do
             end
 
             if got then
-                give(c, t, g, w, one.lane, one.cur, got)
+                L.log_give(c, t, g, w, one.lane, one.cur, got)
             else
                 if one.cur.moved then
                     put(w.cursors, one.lane.l, L.log_cursor_text(one.cur))
@@ -263,7 +219,7 @@ do
 
     local function wanting(c)
         return c.need > 0 and c.lanes > 0 and c.tries < c.most
-               and c.bytes < L.BYTES
+               and c.bytes < L.BYTES and not (c.leases and c.served > 0)
     end
 
 
@@ -292,7 +248,7 @@ do
         end
 
         while wanting(c) do
-            count = min(c.lanes, c.need, size)
+            count = c.leases and c.lanes or min(c.lanes, c.need, size)
 
             local list = read()
 
@@ -302,7 +258,7 @@ do
                     take_noted(c, t, g, c.lanes + MORE)
                     list = read()
                 elseif tried == 0 then
-                    local some = share(g, c.lanes)
+                    local some = share(g, c.leases and c.lanes * 8 or c.lanes)
 
                     if some > 0 then
                         mixed = true
@@ -351,28 +307,43 @@ do
     end
 
 
-    -- Reads what pops have in common from args[i] on; c is the call then.
-    -- Returns whether it is right.
-    function L.log_read_pop(c, args, i)
-        local need, lanes = tonumber(args[i]), tonumber(args[i + 1])
+    -- Reads the options of a pop from args[at] on.  Returns a new scan, or
+    -- nothing if they are malformed.
+    function L.log_read_pop(context, args, at)
+        local messages = L.log_number(args[at])
+        local partitions = L.log_number(args[at + 1])
+        local mode, lease = args[at + 4], args[at + 7]
+        local from = mode == 't' and tonumber(args[at + 5])
 
-        c.auto, c.seconds = args[i + 2] == '1', tonumber(args[i + 3])
-        c.mode, c.from = args[i + 4], tonumber(args[i + 5])
-        c.wait, c.lease = args[i + 6] == '1', args[i + 7]
-
-        if not (need and lanes and c.lease)
-            or not (c.mode == 'a' or c.mode == 'n' or (c.mode == 't' and c.from))
-            or (c.lease == '' or find(c.lease, '[:\n]'))
+        if not (messages and partitions and (mode == 'a' or mode == 'n' or from))
         then
-            return false
+            return
         end
 
-        c.need, c.lanes = max(1, min(need, L.LOG_POPS)),
-                          max(1, min(lanes, L.LOG_POPS))
-        c.bytes, c.tries, c.most = 0, 0, c.lanes + TRIES
-        c.held, c.longest, c.out = {}, 0, { '', -1, c.now }
+        partitions = max(1, min(partitions, L.LOG_POPS))
 
-        return true
+        return {
+            context = context, now = context.now, text = context.text,
+            need = max(1, min(messages, L.LOG_POPS)), lanes = partitions,
+            auto = args[at + 2] == '1', seconds = tonumber(args[at + 3]),
+            mode = mode, from = from, wait = args[at + 6] == '1', lease = lease,
+            bytes = 0, tries = 0, most = partitions + TRIES, served = 0,
+            held = {}, longest = 0, out = { '', -1, context.now }
+        }
+    end
+
+
+    function L.log_is_lease(text)
+        return text ~= '' and not find(text, ':', 1, true)
+               and not find(text, '\n', 1, true)
+    end
+
+
+    -- Makes a scan take one partition for each of the leases, in order.  The
+    -- results are in scan.replies.
+    function L.log_share_scan(scan, leases)
+        scan.leases, scan.replies = leases, {}
+        scan.lanes, scan.most = #leases, #leases + TRIES
     end
 
 
@@ -396,7 +367,7 @@ do
     -- nothing was got: -1 for ever, 0 where more lanes are to be looked at.
     function L.log_take(c, t, g, name)
         local w, before = { cursors = {}, moments = {}, gone = {}, tried = {} },
-                          #c.out
+                          c.served
 
         if name then
             local l = call('HGET', t.p.lanes, name)
@@ -413,7 +384,7 @@ do
 
         write(t, g, w)
 
-        if #c.out > before then
+        if c.served > before then
             return
         end
 
@@ -436,73 +407,8 @@ do
     end
 
 
-    -- What was taken is leased.
-    function L.log_hold(c)
-        if c.held[1] then
-            call('SET', L.log_lease(c.root, c.lease), concat(c.held, ' '), 'PX',
-                 L.text(c.longest - c.now))
-        end
-    end
-
-
     -- Whether nobody gets anything at present.
     function L.log_paused(root)
         return call('HGET', L.log_switches(root), 'pop') == '1'
     end
-
-
-    -- log_pop: leases the next messages of lanes for a group, or commits them at
-    -- once.  The queue is made, and the group registered, where they are not.
-    -- Keys: root.  Arguments: name Q UUID (the last two for a new queue), lane
-    -- (empty: any), group, batch (messages, at most), partitions (lanes, at
-    -- most), auto (1: commit), seconds (of the lease; empty: the queue's), mode
-    -- and from (where a group begins that is registered: a; n, now; t, at the
-    -- moment from), wait (1: where nothing is found the next change publishes a
-    -- hint), lease (its id).
-    -- Reply: Q; in how many ms there will be something by itself where nothing
-    -- was found, -1: never, 0: at once, as more is to be looked at; now (ms);
-    -- then for each lane "Q:l:first:last:start:n", its name, and n segments:
-    -- offsets first to last are given, start is that of the first segment.
-    -- Errors: IDTAKEN, GROUPS (the queue has as many as it may).
-    -- Cost: O(lanes * log(all lanes) + messages).
-    L.register('log_pop', { 'allow-oom' }, function(root, args)
-        local c = L.log_call(root)
-
-        if #args ~= 13 or not L.log_read_pop(c, args, 6) then
-            return L.wrong('log_pop')
-        end
-
-        if L.log_paused(root) then
-            c.out[2] = 1000
-            return c.out
-        end
-
-        local t, failed = L.log_open(c, args[1])
-
-        if not t then
-            t, failed = L.log_create_queue(c, args[1], args[2], args[3],
-                                           L.log_defaults(args[1]))
-            if failed then
-                return failed
-            end
-        end
-
-        local g
-
-        g, failed = L.log_contact(c, t, args[5])
-        if not g then
-            return failed
-        end
-
-        local next = L.log_take(c, t, g, args[4] ~= '' and args[4])
-
-        L.log_hold(c)
-        c.out[1], c.out[2] = t.p.q, next or -1
-
-        if next and next ~= 0 and c.wait then
-            L.log_wait(t, 1)
-        end
-
-        return c.out
-    end)
 end

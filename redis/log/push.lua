@@ -1,130 +1,68 @@
 -- Logs: pushes.
 
 do
-    -- Of the first queue of a call, as long as its messages are many: kept from
-    -- call to call, since growing tables costs time.  What was left is never read.
-    local kept = { fields = {}, index = {} }
+    -- Returns the names of the partitions that a log's appends go to, and the
+    -- position of each name.  Deduplication sees only stored ids, so appends
+    -- can share a partition only as single messages with different ids.
+    local function partition_names(appends)
+        local names, positions, firsts, hashes = {}, {}, {}, nil
 
+        for index = 1, #appends do
+            local append = appends[index]
+            local position = positions[append.lane]
 
-    -- Reads the queues of a push from args[i] on; those that are not there yet
-    -- will be made.  Returns the list of them and the next index; or nothing and
-    -- an error.
-    local function read_queues(c, args, i)
-        local n, list = tonumber(args[i]), {}
+            if position then
+                local first, hash = firsts[position], append.args[append.at]
 
-        if not n or i + n * 3 > #args then
-            return nil, L.wrong('log_push')
-        end
+                hashes = hashes or {}
+                hashes[first.args[first.at]] = true
 
-        for k = 1, n do
-            local name, q, uuid = args[i + 1], args[i + 2], args[i + 3]
-            local t, failed = L.log_open(c, name)
-
-            if not t then
-                t, failed = L.log_new_queue(c, name, q, uuid,
-                                            L.log_defaults(name))
-                if failed then
-                    return nil, failed
+                if first.n > 1 or append.n > 1 or hashes[hash] then
+                    return
                 end
-            end
 
-            list[k], i = t, i + 3
+                hashes[hash] = true
+            else
+                position = #names + 1
+                names[position], firsts[position] = append.lane, append
+                positions[append.lane] = position
+            end
         end
 
-        return list, i + 1
+        return names, positions
     end
 
 
-    local none = {}             -- never changed
+    -- Replaces the partition name of each append with the partition, and
+    -- numbers the new ones.  Returns false if appends conflict.
+    local function find_partitions(log)
+        local appends = log.pushes
+        local names, positions = partition_names(appends)
 
-
-    -- The ids that are with the flags of what is for one lane, if they rise.
-    local function read_ids(text)
-        local ids, k = {}, 0
-
-        for id in gmatch(sub(text, 2), '([^\n]*)\n') do
-            k = k + 1
-            ids[k] = id
+        if not names then
+            return false
         end
 
-        return ids
-    end
+        local partitions = L.log_lanes_named(log, names)
 
-
-    -- Reads what is for one lane, from args[i] on.  Returns it and the next
-    -- index, or nothing.
-    local function read_group(args, i)
-        local n, text = tonumber(args[i + 2]), args[i + 3]
-        local flags = byte(text or '')
-
-        if not (n and flags) or n < 1 then
-            return
-        end
-
-        local g = { name = args[i + 1], n = n, at = i + 4, counts = {}, ms = 0,
-                    t = false, lane = false, flat = 0, named = false,
-                    run = false, sealed = flags % 2 == 1 and '1' or '0',
-                    fresh = flags % 4 > 1, rising = flags % 8 > 3,
-                    ids = none }
-        local have = 0
-
-        if g.rising then
-            g.ids = read_ids(text)
-        end
-
-        i = g.at
-
-        while have < n do
-            local ms, count = match(args[i + 1] or '', '^(%d+):(%d+):[01]:')
-
-            count = tonumber(count)
-
-            if not count or count < 1
-                or count ~= L.log_count_hashes(args[i])
-            then
-                return
+        for index = 1, #names do
+            if partitions[index] then
+                log.old = true
+            else
+                L.log_will_create_lane(log.c, names[index])
+                L.log_set(log, 'lanes', log.lanes + 1)
+                partitions[index] = {
+                    l = L.log_n(log.lanes), next = 1, head = 1, seg = 1,
+                    last = 0, act = 0, since = 0, own = 0, runs = 0,
+                    name = names[index], new = true }
             end
-
-            g.counts[#g.counts + 1], g.ms = count, tonumber(ms)
-            have, i = have + count, i + 3
         end
 
-        if have == n and args[i - 1]
-            and not (g.rising and #g.ids ~= #g.counts * 2)
-        then
-            return g, i
-        end
-    end
-
-
-    -- Finds the lanes of a queue's groups; those that are not there yet get
-    -- their numbers.
-    local function find_lanes(t)
-        local groups, names = t.pushes, {}
-
-        for i = 1, #groups do
-            names[i] = groups[i].name
+        for index = 1, #appends do
+            appends[index].lane = partitions[positions[appends[index].lane]]
         end
 
-        local lanes = L.log_lanes_named(t, names)
-
-        for i = 1, #names do
-            local lane = t.lane_named[names[i]]
-
-            if lanes[i] then
-                lane = lane or lanes[i]
-                t.old, t.ask = true, t.ask or not groups[i].fresh
-            elseif not lane then
-                L.log_will_create_lane(t.c, names[i])
-                L.log_set(t, 'lanes', t.lanes + 1)
-                lane = { l = L.text(t.lanes), next = 1, head = 1, seg = 1,
-                         last = 0, act = 0, since = 0, own = 0, runs = 0,
-                         name = names[i], new = true }
-            end
-
-            t.lane_named[names[i]] = lane
-            groups[i].lane, t.lane_of[lane.l] = lane, lane
-        end
+        return true
     end
 
 
@@ -163,79 +101,93 @@ do
     end
 
 
-    -- What is to be written of a queue.
-    local function new_write(t, index)
-        index.n = 0
+    -- Assigns offsets to pushes, which are lists of appends, and replaces each
+    -- append with its part of the reply.  Returns false if appends conflict.
+    local function decide(context, pushes)
+        local logs = context.list
 
-        return { segments = false, index = index, records = false, lanes = false,
-                 noted = false, oldest = false, times = false, runs = false,
-                 big = t.big, last = t.last, mark = 0, looked = false,
-                 probed = false }
+        for index = 1, #logs do
+            if logs[index].pushes then
+                if not find_partitions(logs[index]) then
+                    return false
+                end
+
+                L.log_name_ids(logs[index])
+            end
+        end
+
+        for number = 1, #pushes do
+            local appends = pushes[number]
+
+            for index = 1, #appends do
+                local append = appends[index]
+
+                appends[index] = L.log_append(append.log, append, append.args)
+            end
+        end
+
+        -- a failed first write would also fail the requests for other logs
+        local first = not (context.combined and logs[2])
+
+        for index = 1, #logs do
+            if logs[index].write then
+                check(logs[index], first)
+                first = first and logs[index].stored == 0
+            end
+        end
+
+        return true
     end
 
 
-    -- Reads what a push has from args[i] on, and decides what becomes of it.
-    -- Returns the words of the reply and the next index; or nothing and an
-    -- error.
-    function L.log_plan_push(c, args, i)
-        local list, at = read_queues(c, args, i)
-        local groups, ngroups, words, tables = {}, 0, {}, kept
+    -- Plans the push of a transaction, from args[at] on.  Returns its reply and
+    -- the next index, or nothing and an error.
+    function L.log_plan_push(context, args, at)
+        local reply, following = L.log_read_push(context, args, at)
 
-        if not list then
-            return nil, at
-        end
-
-        ngroups, i = tonumber(args[at]), at + 1
-
-        for k = 1, ngroups or 0 do
-            local t = list[tonumber(args[i])]
-            local g, next = read_group(args, i)
-
-            if not (t and g) then
-                ngroups = nil
-                break
-            end
-
-            if g.sealed ~= t.p.sealed and not c.as_it_was then
-                return nil, L.err('SEAL', args[i])
-            end
-
-            if not t.pushes then
-                t.pushes = {}
-                t.fields, t.write = tables.fields, new_write(t, tables.index)
-                tables = { fields = {}, index = {} }
-            end
-
-            g.t, groups[k], i = t, g, next
-            t.pushes[#t.pushes + 1] = g
-        end
-
-        if not ngroups then
+        if reply and not decide(context, { reply }) then
             return nil, L.wrong('log_push')
         end
 
-        for k = 1, #list do
-            if list[k].pushes and not list[k].named then
-                list[k].named = true
-                find_lanes(list[k])
-                L.log_name_ids(list[k], args)
+        -- the transaction's acks must see the appended messages
+        for _, log in ipairs(context.list) do
+            for _, partition in ipairs(log.write and log.write.changed or {}) do
+                log.lane_of[partition.l] = partition
             end
         end
 
-        for k = 1, ngroups do
-            words[k] = L.log_append(groups[k].t, groups[k], args)
-        end
+        return reply, following
+    end
 
-        local first = true
 
-        for k = 1, #c.list do
-            if c.list[k].write then
-                check(c.list[k], first)
-                first = first and c.list[k].stored == 0
+    local function plan_requests(context, requests)
+        local replies = { nil }
+
+        for index = 1, #requests do
+            local appends, failure = L.log_read_push(context, requests[index], 1)
+
+            if not appends then
+                return nil, failure
             end
+
+            replies[index] = appends
         end
 
-        return words, i
+        if not decide(context, replies) then
+            return nil, L.wrong('log_push')
+        end
+
+        return replies
+    end
+
+
+    local function write_partitions(key, partitions)
+        for index = 1, #partitions do
+            hset[index * 2 - 1] = partitions[index].l
+            hset[index * 2] = L.log_lane_text(partitions[index])
+        end
+
+        L.log_many('HSET', key, hset, #partitions * 2)
     end
 
 
@@ -271,7 +223,7 @@ do
         end
 
         store('HSET', p.segments, w.segments)
-        store('HSET', p.records, w.records)
+        write_partitions(p.records, w.changed)
         store('HSET', p.lanes, w.lanes)
         store('ZADD', p.noted, w.noted)
         store('ZADD', p.oldest, w.oldest)
@@ -299,7 +251,7 @@ do
         t.big, t.last, t.n = w.big, w.last, t.n + t.stored
         L.log_set(t, 'pushed', t.pushed + t.stored)
         L.log_write_numbers(t)
-        L.log_wake(t)
+        L.log_wake(t, w.changed)
     end
 
 
@@ -329,16 +281,6 @@ do
     -- Errors: SEAL i (number of a queue), IDTAKEN (a new queue's Q), FULL.
     -- Cost: O(n), or O(n * log runs) where ids are among others that rose, and
     -- O(log lanes) for each lane.
-    L.register('log_push', {}, function(root, args)
-        local c = L.log_call(root)
-        local words, failed = L.log_plan_push(c, args, 1)
-
-        if not words then
-            return failed
-        end
-
-        L.log_write_push(c)
-
-        return words
-    end)
+    L.register_coalesced('log_push', {},
+                         L.log_combined(plan_requests, L.log_write_push))
 end

@@ -26,111 +26,158 @@ do
     end
 
 
-    -- Takes lanes off leases: over is lease → the words of these lanes.  Where
-    -- Redis refuses it what was decided is done all the same: a cursor says
-    -- itself who holds it.
-    local function release(c, leases, over)
-        for i = 1, #leases do
-            local key, gone = L.log_lease(c.root, leases[i]), over[leases[i]]
-            local text, left = try('GET', key), {}
+    -- Returns the entries of a lease that are not in the list released.
+    local function remaining(text, released)
+        local gone, left = {}, {}
 
-            if type(text) == 'string' then
-                for word in gmatch(text, '[^ ]+') do
-                    if not gone[word] then
-                        left[#left + 1] = word
-                    end
-                end
+        for index = 1, #released do
+            gone[released[index]] = true
+        end
 
-                if left[1] then
-                    try('SET', key, concat(left, ' '), 'KEEPTTL')
-                else
-                    try('UNLINK', key)
-                end
+        for entry in gmatch(text, '[^ ]+') do
+            if not gone[entry] then
+                left[#left + 1] = entry
             end
+        end
+
+        return concat(left, ' ')
+    end
+
+
+    -- Takes partitions off leases; released maps a lease to its "Q:g:l"
+    -- entries.  Errors are ignored, because the cursors are authoritative.
+    local function release(root, released)
+        local ended = {}
+
+        for lease, entries in pairs(released) do
+            local key = L.log_lease(root, lease)
+            local text = try('GET', key)
+            local left = text == entries[1] and ''
+                         or type(text) == 'string' and remaining(text, entries)
+
+            if left == '' then
+                ended[#ended + 1] = key
+            elseif left then
+                try('SET', key, left, 'KEEPTTL')
+            end
+        end
+
+        for first = 1, #ended, L.BATCH do
+            try('UNLINK', unpack(ended, first, min(#ended, first + L.BATCH - 1)))
         end
     end
 
 
-    -- Takes one lane off a lease.
-    function L.log_release(c, lease, word)
-        release(c, { lease }, { [lease] = { [word] = true } })
+    -- Takes one partition off a lease.
+    function L.log_release(context, lease, entry)
+        release(context.root, { [lease] = { entry } })
     end
 
 
-    -- Writes what was decided.
-    function L.log_write_acks(c, list)
-        local leases, over = {}, {}
+    -- Adds a changed cursor to the pending writes of its consumer group.
+    local function stage(context, acks)
+        local cursor, partition = acks.cur, acks.t.lane_of[acks.l]
+        local pending = acks.g.write
+                        or { cursors = {}, moments = {}, gone = {}, ready = {} }
 
-        for k = 1, #list do
-            local a = list[k]
-            local w = a.g and a.g.write
+        acks.g.write = pending
+        L.log_put(pending, 'cursors', acks.l, L.log_cursor_text(cursor))
 
-            if a.cur and not a.idle then
-                if not w then
-                    w = { cursors = {}, moments = {}, gone = {} }
-                    a.g.write = w
-                end
-
-                w.cursors[#w.cursors + 1] = a.l
-                w.cursors[#w.cursors + 1] = L.log_cursor_text(a.cur)
-
-                if a.t.lane_of[a.l].next <= a.cur.committed + 1 then
-                    w.gone[#w.gone + 1] = a.l
-                elseif a.cur.expiry <= c.now then
-                    w.moments[#w.moments + 1] = c.text
-                    w.moments[#w.moments + 1] = a.l
-                end
-            end
-
-            if a.over then
-                if not over[a.over] then
-                    leases[#leases + 1], over[a.over] = a.over, {}
-                end
-
-                over[a.over][concat({ a.q, a.g.g, a.l }, ':')] = true
-            end
+        if partition.next <= cursor.committed + 1 then
+            pending.gone[#pending.gone + 1] = acks.l
+        elseif cursor.expiry <= context.now then
+            L.log_put(pending, 'moments', context.text, acks.l)
+            pending.ready[#pending.ready + 1] = partition
         end
-
-        for k = 1, #c.list do
-            local t = c.list[k]
-
-            if t.rows then
-                write_rows(t)
-            end
-
-            for i = 1, #t.group_list do
-                local g = t.group_list[i]
-                local w = g.write
-
-                if w then
-                    L.log_many('HSET', g.cursors, w.cursors, #w.cursors)
-                    L.log_many('ZADD', g.ready, w.moments, #w.moments)
-                    L.log_many('ZREM', g.ready, w.gone, #w.gone)
-
-                    if w.moments[1] then
-                        L.log_wake(t)
-                    end
-                end
-
-                if g.dirty then
-                    call('HSET', t.p.groups, g.name, L.log_group_text(g))
-                end
-            end
-        end
-
-        release(c, leases, over)
     end
 
 
-    -- The words of a reply.
+    local function write_group(log, group)
+        local pending = group.write
+
+        if pending then
+            L.log_many('HSET', group.cursors, pending.cursors, #pending.cursors)
+            L.log_many('ZADD', group.ready, pending.moments, #pending.moments)
+            L.log_many('ZREM', group.ready, pending.gone, #pending.gone)
+
+            if pending.ready[1] then
+                L.log_wake(log, pending.ready)
+            end
+        end
+
+        if group.dirty then
+            call('HSET', log.p.groups, group.name, L.log_group_text(group))
+        end
+    end
+
+
+    -- Writes what L.log_decide_acks() decided.
+    function L.log_write_acks(context)
+        local released = {}
+
+        for index = 1, #context.acks do
+            local acks = context.acks[index]
+
+            if acks.cur and not acks.idle then
+                stage(context, acks)
+            end
+
+            if acks.over then
+                local entries = released[acks.over] or { nil }
+
+                entries[#entries + 1] = acks.q .. ':' .. acks.g.g .. ':' .. acks.l
+                released[acks.over] = entries
+            end
+        end
+
+        for index = 1, #context.list do
+            local log = context.list[index]
+
+            if log.rows then
+                write_rows(log)
+            end
+
+            for number = 1, #log.group_list do
+                write_group(log, log.group_list[number])
+            end
+        end
+
+        release(context.root, released)
+    end
+
+
+    -- Turns a list from L.log_read_acks() into its reply, in place.
     function L.log_tell_acks(list)
-        local words = {}
+        for index = 1, #list do
+            local acks = list[index]
 
-        for k = 1, #list do
-            words[k] = (list[k].released and '1' or '0') .. list[k].words
+            list[index] = (acks.released and '1' or '0') .. acks.words
         end
 
-        return words
+        return list
+    end
+
+
+    local function plan_requests(context, requests)
+        local replies = { nil }
+
+        for index = 1, #requests do
+            local args = requests[index]
+
+            replies[index] = L.log_read_acks(context, args, 3,
+                                             L.log_number(args[2]), args[1])
+            if not replies[index] then
+                return nil, L.wrong('log_ack')
+            end
+        end
+
+        L.log_decide_acks(context)
+
+        for index = 1, #replies do
+            L.log_tell_acks(replies[index])
+        end
+
+        return replies
     end
 
 
@@ -150,17 +197,6 @@ do
     -- Cost: O(n), and for each lane O(log lanes), and O(the leased batch) where
     -- not all that is left of it is acknowledged at once; where a message becomes
     -- a dead letter also the batch before it.
-    L.register('log_ack', { 'allow-oom' }, function(root, args)
-        local c = L.log_call(root)
-        local list, failed = L.log_plan_acks(c, args, 3, tonumber(args[2]),
-                                             args[1])
-
-        if not list then
-            return failed
-        end
-
-        L.log_write_acks(c, list)
-
-        return L.log_tell_acks(list)
-    end)
+    L.register_coalesced('log_ack', { 'allow-oom' },
+                         L.log_combined(plan_requests, L.log_write_acks))
 end

@@ -128,11 +128,13 @@ do
             return { 'failed', 'DUPLICATE', dup }
         end
 
-        local list, failed = L.log_plan_acks(c, args, i + 1, tonumber(args[i]))
+        local list = L.log_read_acks(c, args, i + 1, tonumber(args[i]))
 
         if not list then
-            return failed
+            return L.wrong('log_ack')
         end
+
+        L.log_decide_acks(c, true)
 
         local word = refused(list)
         if word then
@@ -140,7 +142,7 @@ do
         end
 
         L.log_write_push(c)
-        L.log_write_acks(c, list)
+        L.log_write_acks(c)
 
         local out, told = { 'ok' }, L.log_tell_acks(list)
 

@@ -7,7 +7,13 @@
 #define NGX_QUEUES_HTTP_WAKES         64      /* that are remembered */
 
 
-static void ngx_queues_http_lines_wake(uint32_t hash, ngx_str_t *key);
+static void ngx_queues_http_lines_wake(uint32_t hash, ngx_str_t *prefix);
+static ngx_rbtree_node_t *ngx_queues_http_lines_from(uint32_t hash,
+    ngx_str_t *key);
+static void ngx_queues_http_lines_insert(ngx_rbtree_node_t *parent,
+    ngx_rbtree_node_t *node, ngx_rbtree_node_t *sentinel);
+static ngx_int_t ngx_queues_http_line_compare(ngx_rbtree_node_t *node,
+    uint32_t hash, ngx_str_t *key);
 static ngx_queues_http_line_t *ngx_queues_http_line_create(ngx_str_t *key,
     size_t root_len, size_t queue_len);
 static ngx_queues_http_op_t *ngx_queues_http_line_next(
@@ -28,7 +34,7 @@ void
 ngx_queues_http_lines_init(void)
 {
     ngx_rbtree_init(&ngx_queues_http_lines, &ngx_queues_http_lines_sentinel,
-                    ngx_str_rbtree_insert_value);
+                    ngx_queues_http_lines_insert);
     ngx_queue_init(&ngx_queues_http_all_lines);
 }
 
@@ -63,24 +69,43 @@ ngx_queues_http_lines_end(void)
 }
 
 
+/*
+ * "QUEUE:TAG" wakes only the wait lists whose part starts with TAG.  A plain
+ * "QUEUE" follows such notifications, because older nodes ignore them; it
+ * then wakes only the lists with the tag "*".
+ */
+
 void
 ngx_queues_http_wake(ngx_str_t *root, ngx_str_t *queue)
 {
     u_char                   buf[NGX_QUEUES_HTTP_LINE_KEY_MAX];
+    u_char                  *tag, *end;
     uint32_t                 hash;
     ngx_str_t                key;
     ngx_uint_t               n;
     ngx_queue_t             *q;
     ngx_queues_http_line_t  *line;
 
-    if (root->len + 1 + queue->len > sizeof(buf)) {
+    static int64_t  tagged = -1;    /* the previous hash, if it had a tag */
+
+    if (root->len + queue->len + 3 > sizeof(buf)) {
         return;
     }
 
     key.data = buf;
     key.len = ngx_sprintf(buf, "%V\n%V", root, queue) - buf;
 
-    hash = ngx_crc32_short(buf, queue->len ? key.len : root->len);
+    tag = ngx_strlchr(buf + root->len, buf + key.len, ':');
+    end = tag ? tag : buf + key.len++;
+    *end = LF;
+
+    hash = ngx_crc32_short(buf, queue->len ? (size_t) (end - buf) : root->len);
+
+    if (tag == NULL && tagged == hash) {
+        buf[key.len++] = '*';
+    }
+
+    tagged = tag ? (int64_t) hash : -1;
 
     n = ngx_queues_http_nwakes++ % NGX_QUEUES_HTTP_WAKES;
     ngx_queues_http_wakes[n] = hash;
@@ -105,20 +130,44 @@ ngx_queues_http_wake(ngx_str_t *root, ngx_str_t *queue)
 }
 
 
-/* the lines of a queue: from the first node on that has its hash */
-
 static void
-ngx_queues_http_lines_wake(uint32_t hash, ngx_str_t *key)
+ngx_queues_http_lines_wake(uint32_t hash, ngx_str_t *prefix)
 {
-    ngx_rbtree_node_t       *node, *first;
+    ngx_rbtree_node_t       *node;
     ngx_queues_http_line_t  *line;
+
+    for (node = ngx_queues_http_lines_from(hash, prefix);
+         node;
+         node = ngx_rbtree_next(&ngx_queues_http_lines, node))
+    {
+        /* the node is the line's first member */
+
+        line = (ngx_queues_http_line_t *) node;
+
+        if (line->node.str.len < prefix->len
+            || ngx_memcmp(line->node.str.data, prefix->data, prefix->len) != 0)
+        {
+            return;
+        }
+
+        ngx_queues_http_line_wake(line);
+    }
+}
+
+
+/* the first node that does not precede the key, or NULL */
+
+static ngx_rbtree_node_t *
+ngx_queues_http_lines_from(uint32_t hash, ngx_str_t *key)
+{
+    ngx_rbtree_node_t  *node, *first;
 
     node = ngx_queues_http_lines.root;
     first = NULL;
 
     while (node != &ngx_queues_http_lines_sentinel) {
 
-        if (node->key >= hash) {
+        if (ngx_queues_http_line_compare(node, hash, key) >= 0) {
             first = node;
             node = node->left;
 
@@ -127,31 +176,64 @@ ngx_queues_http_lines_wake(uint32_t hash, ngx_str_t *key)
         }
     }
 
-    for (node = first;
-         node && node->key == hash;
-         node = ngx_rbtree_next(&ngx_queues_http_lines, node))
-    {
-        /* the node is the line's first member */
+    return first;
+}
 
-        line = (ngx_queues_http_line_t *) node;
 
-        if (line->queue_len == key->len
-            && ngx_memcmp(line->node.str.data, key->data, key->len) == 0)
-        {
-            ngx_queues_http_line_wake(line);
+static void
+ngx_queues_http_lines_insert(ngx_rbtree_node_t *parent, ngx_rbtree_node_t *node,
+    ngx_rbtree_node_t *sentinel)
+{
+    ngx_str_t           *key;
+    ngx_rbtree_node_t  **link;
+
+    key = &((ngx_str_node_t *) node)->str;
+
+    for ( ;; ) {
+        link = ngx_queues_http_line_compare(parent, node->key, key) > 0
+               ? &parent->left : &parent->right;
+
+        if (*link == sentinel) {
+            break;
         }
+
+        parent = *link;
     }
+
+    *link = node;
+    node->parent = parent;
+    node->left = sentinel;
+    node->right = sentinel;
+    ngx_rbt_red(node);
+}
+
+
+/* unlike nginx's string tree, keeps keys with a common prefix adjacent */
+
+static ngx_int_t
+ngx_queues_http_line_compare(ngx_rbtree_node_t *node, uint32_t hash,
+    ngx_str_t *key)
+{
+    ngx_str_t  *own;
+
+    if (node->key != hash) {
+        return node->key < hash ? -1 : 1;
+    }
+
+    own = &((ngx_str_node_t *) node)->str;
+
+    return ngx_memn2cmp(own->data, key->data, own->len, key->len);
 }
 
 
 ngx_queues_http_line_t *
 ngx_queues_http_line_get(ngx_str_t *root, ngx_str_t *queue, ngx_str_t *part)
 {
-    u_char           buf[NGX_QUEUES_HTTP_LINE_KEY_MAX];
-    size_t           len;
-    uint32_t         hash;
-    ngx_str_t        key;
-    ngx_str_node_t  *node;
+    u_char              buf[NGX_QUEUES_HTTP_LINE_KEY_MAX];
+    size_t              len;
+    uint32_t            hash;
+    ngx_str_t           key;
+    ngx_rbtree_node_t  *node;
 
     len = root->len + 1 + queue->len;
 
@@ -164,10 +246,13 @@ ngx_queues_http_line_get(ngx_str_t *root, ngx_str_t *queue, ngx_str_t *part)
 
     hash = ngx_crc32_short(buf, len);
 
-    node = ngx_str_rbtree_lookup(&ngx_queues_http_lines, &key, hash);
+    node = ngx_queues_http_lines_from(hash, &key);
 
-    return node ? (ngx_queues_http_line_t *) node
-                : ngx_queues_http_line_create(&key, root->len, len);
+    if (node && ngx_queues_http_line_compare(node, hash, &key) == 0) {
+        return (ngx_queues_http_line_t *) node;
+    }
+
+    return ngx_queues_http_line_create(&key, root->len, len);
 }
 
 
@@ -183,7 +268,6 @@ ngx_queues_http_line_create(ngx_str_t *key, size_t root_len, size_t queue_len)
     }
 
     line->root_len = root_len;
-    line->queue_len = queue_len;
 
     line->node.str.data = (u_char *) line + sizeof(ngx_queues_http_line_t);
     line->node.str.len = key->len;

@@ -26,7 +26,6 @@
 struct ngx_queues_http_line_s {
     ngx_str_node_t           node;        /* root LF queue LF part */
     size_t                   root_len;
-    size_t                   queue_len;   /* of "root LF queue" */
     ngx_queue_t              queue;       /* in all lines */
     ngx_queue_t              waits;       /* oldest first */
     ngx_event_t              due;         /* something becomes receivable by

@@ -130,12 +130,26 @@ static void
 ngx_queues_api_queen_pop_line(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
+    u_char                       digest[20];
     ngx_sha1_t                   sha1;
     ngx_queues_api_queen_pop_t  *ctx;
     ngx_queues_store_log_pop_t  *pop;
 
     ctx = api->data;
     pop = &ctx->pop;
+
+    /* the tag lets a notification wake only the pops of one partition */
+
+    if (pop->lane.len) {
+        ngx_sha1_init(&sha1);
+        ngx_sha1_update(&sha1, pop->lane.data, pop->lane.len);
+        ngx_sha1_final(digest, &sha1);
+
+        (void) ngx_hex_dump(ctx->hash, digest, NGX_QUEUES_API_QUEEN_TAG / 2);
+
+    } else {
+        ngx_memset(ctx->hash, '*', NGX_QUEUES_API_QUEEN_TAG);
+    }
 
     /* the texts have no control characters */
 
@@ -147,7 +161,7 @@ ngx_queues_api_queen_pop_line(ngx_queues_api_t *api,
     ngx_sha1_update(&sha1, pop->space.data, pop->space.len);
     ngx_sha1_update(&sha1, "\n", 1);
     ngx_sha1_update(&sha1, pop->task.data, pop->task.len);
-    ngx_sha1_final(ctx->hash, &sha1);
+    ngx_sha1_final(ctx->hash + NGX_QUEUES_API_QUEEN_TAG, &sha1);
 
     ctx->wait.part.data = ctx->hash;
     ctx->wait.part.len = sizeof(ctx->hash);

@@ -11,13 +11,18 @@
 #include "../core/ngx_queues_api_wait.h"
 
 
+#define NGX_QUEUES_API_QUEEN_TAG  8          /* as in redis/log/wake.lua */
+
+
 /* from the first try to the end of the request */
 
 typedef struct {
     ngx_queues_api_wait_t        wait;
     ngx_queues_store_log_pop_t   pop;
     ngx_msec_t                   timeout;    /* 0: it does not wait */
-    u_char                       hash[20];   /* of its line */
+
+    /* of its wait list: the partition's tag, and a SHA-1 */
+    u_char                       hash[NGX_QUEUES_API_QUEEN_TAG + 20];
 } ngx_queues_api_queen_pop_t;
 
 

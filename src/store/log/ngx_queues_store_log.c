@@ -144,9 +144,14 @@ ngx_queues_store_log_args_alloc(ngx_queues_store_log_args_t *args)
 
 ngx_int_t
 ngx_queues_store_log_start(ngx_queues_store_call_t *call,
-    const char *function, ngx_queues_store_log_args_t *args, ngx_int_t rc)
+    const char *function, ngx_queues_store_log_args_t *args,
+    ngx_uint_t messages, ngx_int_t rc)
 {
-    if (rc == NGX_OK) {
+    if (rc == NGX_OK && messages) {
+        rc = ngx_queues_store_call_coalesce(call, function, args->elts,
+                                            args->n, messages);
+
+    } else if (rc == NGX_OK) {
         rc = ngx_queues_store_call_start(call, function, args->elts, args->n);
 
     } else {

@@ -56,7 +56,7 @@ ngx_queues_store_log_ack(ngx_str_t *root, ngx_queues_store_log_ack_t *acks,
         ngx_queues_store_log_ack_args(call->log, 0, &args);
     }
 
-    return ngx_queues_store_log_start(call, "log_ack", &args, rc);
+    return ngx_queues_store_log_start(call, "log_ack", &args, n, rc);
 }
 
 

@@ -154,9 +154,13 @@ ngx_queues_store_call_t *ngx_queues_store_log_create(ngx_str_t *root,
 ngx_int_t ngx_queues_store_log_args_init(ngx_queues_store_log_args_t *args);
 ngx_int_t ngx_queues_store_log_args_alloc(ngx_queues_store_log_args_t *args);
 
-/* Starts the call unless rc says that it cannot be; frees args either way. */
+/*
+ * Starts the call unless rc says that it cannot be; frees args either way.
+ * If messages is not 0, the call may be coalesced with others.
+ */
 ngx_int_t ngx_queues_store_log_start(ngx_queues_store_call_t *call,
-    const char *function, ngx_queues_store_log_args_t *args, ngx_int_t rc);
+    const char *function, ngx_queues_store_log_args_t *args,
+    ngx_uint_t messages, ngx_int_t rc);
 
 ngx_int_t ngx_queues_store_log_table_init(ngx_queues_store_log_table_t *table,
     ngx_pool_t *pool, ngx_uint_t n);

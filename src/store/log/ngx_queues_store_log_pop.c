@@ -85,9 +85,12 @@ ngx_queues_store_log_pop(ngx_str_t *root, ngx_queues_store_log_pop_t *pop,
 
     ngx_queues_store_log_pop_args(pop, buf, &args[k]);
 
-    return ngx_queues_store_call_start(call,
-                                       pop->queue.data ? "log_pop" : "log_find",
-                                       args, k + 9);
+    if (pop->queue.data == NULL) {
+        return ngx_queues_store_call_start(call, "log_find", args, k + 9);
+    }
+
+    return ngx_queues_store_call_coalesce(call, "log_pop", args, k + 9,
+                                          pop->batch);
 }
 
 

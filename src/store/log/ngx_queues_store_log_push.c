@@ -66,7 +66,8 @@ ngx_queues_store_log_push(ngx_str_t *root, ngx_queues_store_log_push_t *push,
         rc = ngx_queues_store_log_push_args(call->log, &args);
     }
 
-    return ngx_queues_store_log_start(call, "log_push", &args, rc);
+    return ngx_queues_store_log_start(call, "log_push", &args, push->nitems,
+                                      rc);
 }
 
 

@@ -55,7 +55,7 @@ ngx_queues_store_log_tx(ngx_str_t *root, ngx_queues_store_log_tx_t *tx,
         rc = ngx_queues_store_log_tx_args(call, tx, &args);
     }
 
-    return ngx_queues_store_log_start(call, "log_tx", &args, rc);
+    return ngx_queues_store_log_start(call, "log_tx", &args, 0, rc);
 }
 
 

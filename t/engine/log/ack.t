@@ -130,7 +130,7 @@ is(cursor($name)->{retries}, 0, 'does not count');
 log_pop($name, group => 'waits', lane => 'none', wait => 1);
 is(ids($got = log_pop($name)), '2 3', 'what was not done comes again');
 is(log_ack($got, 'r'  . 'c'), '1oo', 'all before it only');
-is(hints(), log_q($name), 'who waits is told');
+is(hints(), log_notice($name, 'p'), 'who waits is told');
 is(ids(log_pop($name)), '2 3', 'and again');
 
 # which one counts

@@ -175,12 +175,16 @@ is(hints(), '', 'nobody waits, nobody is told');
 $got = log_pop('plain', lane => 'none', wait => 1);
 is($got->{next}, -1, 'nothing for the one who waits');
 log_push('plain', 'h', 2);
-is(hints(), log_q('plain'), 'the next push tells it');
+is(hints(), log_notice('plain', 'h'), 'a push names its partition');
 log_push('plain', 'h', 3);
-is(hints(), '', 'once');
+is(hints(), log_notice('plain', 'h'), 'the pop of another one still waits');
 log_pop('plain', lane => 'none', wait => 1);
 log_push('plain', 'h', 3);
 is(hints(), '', 'duplicates tell nobody');
+log_pop('awaited', wait => 1);
+hints();
+log_push('awaited', 'h', $_) for 1, 2;
+is(hints(), log_q('awaited'), 'a pop of any partition is notified once');
 
 # a group costs a push nothing
 

@@ -95,7 +95,7 @@ hints();
 is(tx(pushes => [ [ 'b', 'p', 'w' ] ],
       acks => [ [ 'g', log_items($got, 'd', errors => { 0 => 'bad' }) ] ]),
    'ok ' . log_q('b') . ':1:MS:3 1d', 'a dead letter in a bundle');
-is(hints(), log_q('b'), 'who waits is told');
+is(hints(), log_notice('b', 'p'), 'who waits is told');
 is($r->call('HLEN', lkey('lk', $q)), 1, 'there is a row');
 
 # two groups, several lanes
@@ -165,7 +165,7 @@ log_pop('u', group => 'waits', lane => 'none', wait => 1);
 hints();
 $got = log_pop('u', partitions => 2);
 is(log_ack($got, 'f', at => 1, ids => [1]), '1o', 'one lane is released');
-is(hints(), log_q('u'), 'which is told');
+is(hints(), log_notice('u', 'p2'), 'which is told');
 is(f('log_undo', $got->{lease}), 1, 'the other is given back');
 is($r->call('EXISTS', "$root:le:$got->{lease}"), 0, 'the lease is gone');
 is(log_ack($got, 'c', ids => [1]), '0l', 'and not valid');

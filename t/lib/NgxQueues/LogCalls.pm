@@ -174,7 +174,7 @@ sub pop_ {
     my $lease = uuid();
     my @how = ($op->{group}, @$op{qw(batch partitions)}, $op->{auto} ? 1 : 0,
                @$op{qw(seconds mode)}, sprintf('%.0f', $op->{from}),
-               rand() < 0.5 ? 1 : 0, $lease);
+               $op->{wait} // (rand() < 0.5 ? 1 : 0), $lease);
 
     my ($q, $next, $now, @rest) = defined $op->{queue}
         ? @{ $s->f('log_pop', $op->{queue}, candidate(), $op->{lane} // '',

@@ -20,7 +20,7 @@ use NgxQueues::LogRecords;
 our @EXPORT = qw(log_push log_pop log_find log_ack log_items log_q log_hot
                  log_hot_set log_lane_set
                  log_configure log_elapse log_set log_sound ids lkey log_group hashes
-                 pushes now_ms);
+                 pushes now_ms log_notice);
 
 our $producer = 'me';
 
@@ -29,6 +29,14 @@ my $lease = 0;
 
 sub lkey { my ($k, $q, $g) = @_; "$root:$k:$q" . (defined $g ? ":$g" : '') }
 sub log_q { $r->call('HGET', "$root:ln", $_[0]) }
+
+# the notifications for one partition of a log
+
+sub log_notice {
+    my $id = log_q($_[0]);
+
+    return "$id:" . substr(Digest::SHA::sha1_hex($_[1]), 0, 8) . " $id";
+}
 
 # one of the numbers of a queue, or another field of its hot hash
 

@@ -1,0 +1,159 @@
+-- Logs: reads the arguments of a push; push.lua describes them.
+
+do
+    local number_of = L.log_number
+
+    -- Reused for the first log of each call, because growing tables costs time.
+    local kept_hashes, kept_index = {}, {}
+
+    local SINGLE = { 1 }        -- the segment sizes of a one-message append
+
+
+    -- Opens the logs that a push names from args[at] on, or plans to create
+    -- them.  Returns their list and the next index, or nothing and an error.
+    local function read_logs(context, args, at)
+        local count, logs = number_of(args[at]), { nil }
+
+        if not count or at + count * 3 > #args then
+            return nil, L.wrong('log_push')
+        end
+
+        for index = 1, count do
+            local name = args[at + 1]
+            local log, failure = L.log_open(context, name)
+
+            if not log then
+                log, failure = L.log_new_queue(context, name, args[at + 2],
+                                               args[at + 3],
+                                               L.log_defaults(name))
+                if failure then
+                    return nil, failure
+                end
+            end
+
+            logs[index], at = log, at + 3
+        end
+
+        return logs, at + 1
+    end
+
+
+    -- The ids that are with the flags of what is for one lane, if they rise.
+    local function read_ids(text)
+        local ids, k = {}, 0
+
+        for id in gmatch(sub(text, 2), '([^\n]*)\n') do
+            k = k + 1
+            ids[k] = id
+        end
+
+        return ids
+    end
+
+
+    -- Reads an append: the messages of one request for one partition.  Returns
+    -- it and the next index, or nothing if the arguments are malformed.
+    local function read_append(log, args, at, rising)
+        local total, first = number_of(args[at + 2]), at + 4
+
+        if not total or total < 1 then
+            return
+        end
+
+        local counts, found, timestamp = total == 1 and SINGLE or {}, 0, nil
+
+        at = first
+
+        while found < total do
+            local count
+
+            timestamp, count = match(args[at + 1] or '', '^(%d+):(%d+):[01]:')
+            count = number_of(count)
+
+            if not count or count < 1 or count ~= L.log_count_hashes(args[at])
+            then
+                return
+            end
+
+            if total > 1 then
+                counts[#counts + 1] = count
+            end
+
+            found, at = found + count, at + 3
+        end
+
+        local append = { log = log, lane = args[first - 3], n = total,
+                         args = args, at = first, counts = counts, flat = 0,
+                         ms = number_of(timestamp) }
+
+        if rising then
+            append.ids, append.run = read_ids(args[first - 1]), true
+        end
+
+        if found == total and args[at - 1]
+            and not (rising and #append.ids ~= #counts * 2)
+        then
+            return append, at
+        end
+    end
+
+
+    local function begin_write(context, log)
+        local index = context.pushing and {} or kept_index
+
+        log.pushes, log.fields = {}, context.pushing and {} or kept_hashes
+        log.write = { segments = false, index = index, changed = {},
+                      lanes = false, noted = false, oldest = false,
+                      times = false, runs = false, big = log.big,
+                      last = log.last, mark = 0, looked = false, probed = false }
+        index.n, context.pushing = 0, true
+    end
+
+
+    -- Reads one push from args[at] on.  Returns its appends and the next index,
+    -- or nothing and an error.
+    function L.log_read_push(context, args, start)
+        local logs, at = read_logs(context, args, start)
+
+        if not logs then
+            return nil, at
+        end
+
+        local count, appends = number_of(args[at]), { nil }
+
+        if not count then
+            return nil, L.wrong('log_push')
+        end
+
+        at = at + 1
+
+        for index = 1, count do
+            local log, flags = logs[number_of(args[at])], byte(args[at + 3] or '')
+            local append, following
+
+            if log and flags then
+                append, following = read_append(log, args, at, flags % 8 > 3)
+            end
+
+            if not append then
+                return nil, L.wrong('log_push')
+            end
+
+            local encrypted, generated_ids = flags % 2 == 1, flags % 4 > 1
+
+            if encrypted ~= (log.p.sealed == '1') and not context.as_it_was then
+                return nil, L.err('SEAL', args[at])
+            end
+
+            if not log.pushes then
+                begin_write(context, log)
+            end
+
+            log.ask = log.ask or not generated_ids
+            log.pushes[#log.pushes + 1] = append
+            appends[index], at = append, following
+        end
+
+        return appends, at
+    end
+end
