@@ -41,7 +41,7 @@ ngx_queues_conf_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
 static ngx_int_t
 ngx_queues_conf_required(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
 {
-    if (qmcf->redis.address.len == 0) {
+    if (qmcf->redis.nseeds == 0) {
         ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
                       "\"%s\" needs Redis: add \"queues_redis unix:PATH;\" or "
                       "\"queues_redis HOST:PORT;\" to \"http\"", qmcf->used);

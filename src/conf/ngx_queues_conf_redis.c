@@ -9,17 +9,21 @@
 #include "../base/crypto/ngx_queues_base_wipe.h"
 
 
+static ngx_uint_t ngx_queues_conf_redis_differs(ngx_queues_conf_url_t *url,
+    ngx_queues_conf_url_t *first);
+static ngx_uint_t ngx_queues_conf_redis_overrides(ngx_str_t *value,
+    ngx_str_t *first);
 static ngx_int_t ngx_queues_conf_redis_merge_url(ngx_conf_t *cf,
     ngx_queues_conf_main_t *qmcf);
 static const char *ngx_queues_conf_redis_conflict(ngx_queues_conf_main_t *qmcf);
 static ngx_int_t ngx_queues_conf_redis_password(ngx_conf_t *cf,
     ngx_queues_conf_main_t *qmcf);
+static ngx_int_t ngx_queues_conf_redis_read(ngx_conf_t *cf, char *directive,
+    ngx_str_t *file, ngx_str_t *password, ngx_str_t *verbatim);
 static ngx_int_t ngx_queues_conf_redis_tls_options(ngx_conf_t *cf,
     ngx_queues_conf_main_t *qmcf);
 static ngx_int_t ngx_queues_conf_redis_tls(ngx_conf_t *cf,
     ngx_queues_conf_main_t *qmcf);
-static ngx_int_t ngx_queues_conf_redis_resolve(ngx_conf_t *cf,
-    ngx_url_t *server, ngx_queues_conf_redis_t *redis);
 static ngx_int_t ngx_queues_conf_redis_wipe_later(ngx_conf_t *cf,
     ngx_str_t *secret);
 static void ngx_queues_conf_redis_wipe(void *data);
@@ -30,36 +34,75 @@ ngx_queues_conf_set_redis(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 {
     ngx_queues_conf_main_t *qmcf = conf;
 
-    ngx_str_t   *value;
-    const char  *error;
+    ngx_str_t                *value;
+    ngx_uint_t                i;
+    const char               *error;
+    ngx_queues_conf_url_t     url;
+    ngx_queues_conf_redis_t  *redis;
 
-    if (qmcf->redis.address.len) {
-        return "is duplicate: specify only one address";
-    }
-
+    redis = &qmcf->redis;
     value = cf->args->elts;
 
-    if (ngx_queues_conf_redis_wipe_later(cf, &value[1]) != NGX_OK) {
+    if (redis->nseeds) {
+        return "is duplicate: list seeds or sentinels in one directive";
+    }
+
+    redis->servers = ngx_palloc(cf->pool, cf->args->nelts * sizeof(ngx_url_t));
+    if (redis->servers == NULL) {
         return NGX_CONF_ERROR;
     }
 
-    error = (cf->args->nelts > 2)
-            ? "the directive takes one address"
-            : ngx_queues_conf_parse_url(cf, value[1], &qmcf->redis_url);
+    for (i = 1; i < cf->args->nelts; i++) {
 
-    if (error) {
-        ngx_conf_log_error(NGX_LOG_EMERG, cf, 0,
-                           "\"queues_redis\": %s; write \"unix:PATH\" or "
-                           "\"HOST:PORT\" or \"redis[s]://[USER:PASSWORD@]"
-                           "HOST[:PORT][/DATABASE]\"", error);
-        return NGX_CONF_ERROR;
+        if (ngx_queues_conf_redis_wipe_later(cf, &value[i]) != NGX_OK) {
+            return NGX_CONF_ERROR;
+        }
+
+        error = ngx_queues_conf_parse_url(cf, value[i], &url);
+
+        if (error) {
+            ngx_conf_log_error(NGX_LOG_EMERG, cf, 0,
+                               "\"queues_redis\": %s; write \"unix:PATH\" or "
+                               "\"HOST:PORT\" or \"redis[s]://[USER:PASSWORD@]"
+                               "HOST[:PORT][/DATABASE]\"", error);
+            return NGX_CONF_ERROR;
+        }
+
+        if (i == 1) {
+            qmcf->redis_url = url;
+
+        } else if (ngx_queues_conf_redis_differs(&url, &qmcf->redis_url)) {
+            return "has URLs with different credentials, databases or TLS "
+                   "settings: specify these in the first URL";
+        }
+
+        redis->servers[redis->nseeds++] = url.server;
     }
-
-    qmcf->redis.address = qmcf->redis_url.server.url;
-    qmcf->redis.host = qmcf->redis_url.server.host;
-    qmcf->redis.port = qmcf->redis_url.server.port;
 
     return NGX_CONF_OK;
+}
+
+
+/* Later URLs may repeat or omit the settings of the first. */
+
+static ngx_uint_t
+ngx_queues_conf_redis_differs(ngx_queues_conf_url_t *url,
+    ngx_queues_conf_url_t *first)
+{
+    return (url->tls && !first->tls)
+           || (url->database != NGX_CONF_UNSET_UINT
+               && url->database != first->database)
+           || ngx_queues_conf_redis_overrides(&url->user, &first->user)
+           || ngx_queues_conf_redis_overrides(&url->password, &first->password);
+}
+
+
+static ngx_uint_t
+ngx_queues_conf_redis_overrides(ngx_str_t *value, ngx_str_t *first)
+{
+    return value->len
+           && (value->len != first->len
+               || ngx_memcmp(value->data, first->data, value->len) != 0);
 }
 
 
@@ -74,8 +117,7 @@ ngx_queues_conf_check_redis(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
         return NGX_ERROR;
     }
 
-    return ngx_queues_conf_redis_resolve(cf, &qmcf->redis_url.server,
-                                         &qmcf->redis);
+    return ngx_queues_conf_check_seeds(cf, &qmcf->redis);
 }
 
 
@@ -166,24 +208,45 @@ ngx_queues_conf_redis_conflict(ngx_queues_conf_main_t *qmcf)
 static ngx_int_t
 ngx_queues_conf_redis_password(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
 {
+    ngx_queues_conf_redis_t  *redis;
+
+    redis = &qmcf->redis;
+
+    if (ngx_queues_conf_redis_read(cf, "queues_redis_password_file",
+                                   &qmcf->redis_password_file, &redis->password,
+                                   &redis->password_verbatim)
+        != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    if (redis->user.len && redis->password.len == 0) {
+        ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
+                      "the user in \"%s\" has no password: add "
+                      "\"queues_redis_password_file FILE;\"",
+                      qmcf->redis_url.user.len ? "queues_redis"
+                                               : "queues_redis_user");
+        return NGX_ERROR;
+    }
+
+    return ngx_queues_conf_redis_read(cf, "queues_redis_sentinel_password_file",
+                                      &redis->sentinel_password_file,
+                                      &redis->sentinel_password,
+                                      &redis->sentinel_password_verbatim);
+}
+
+
+static ngx_int_t
+ngx_queues_conf_redis_read(ngx_conf_t *cf, char *directive, ngx_str_t *file,
+    ngx_str_t *password, ngx_str_t *verbatim)
+{
     ngx_str_t  text, raw, line;
 
-    if (qmcf->redis_password_file.len == 0) {
-
-        if (qmcf->redis.user.len && qmcf->redis.password.len == 0) {
-            ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
-                          "the user in \"%s\" has no password: add "
-                          "\"queues_redis_password_file FILE;\"",
-                          qmcf->redis_url.user.len ? "queues_redis"
-                                                   : "queues_redis_user");
-            return NGX_ERROR;
-        }
-
+    if (file->len == 0) {
         return NGX_OK;
     }
 
-    if (ngx_queues_conf_read_secret(cf, "queues_redis_password_file",
-                                    &qmcf->redis_password_file,
+    if (ngx_queues_conf_read_secret(cf, directive, file,
                                     NGX_QUEUES_CONF_FILE_MAX, &text, &raw)
         != NGX_OK
         || ngx_queues_conf_redis_wipe_later(cf, &text) != NGX_OK
@@ -194,17 +257,17 @@ ngx_queues_conf_redis_password(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
 
     ngx_queues_conf_drop_blank_lines(&text);
 
-    if (ngx_queues_conf_next_line(&text, &qmcf->redis.password) != NGX_OK) {
+    if (ngx_queues_conf_next_line(&text, password) != NGX_OK) {
         ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
-                      "\"queues_redis_password_file %V\" is empty: its first "
-                      "line must be the password", &qmcf->redis_password_file);
+                      "\"%s %V\" is empty: its first line must be the password",
+                      directive, file);
         return NGX_ERROR;
     }
 
     if (ngx_queues_conf_next_line(&raw, &line) == NGX_OK
-        && line.len > qmcf->redis.password.len)
+        && line.len > password->len)
     {
-        qmcf->redis.password_verbatim = line;
+        *verbatim = line;
     }
 
     return NGX_OK;
@@ -233,7 +296,7 @@ ngx_queues_conf_redis_tls_options(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
         return NGX_OK;
     }
 
-    if (qmcf->redis.host.len == 0) {
+    if (qmcf->redis_url.server.host.len == 0) {
         ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
                       "\"queues_redis_tls on\" does not work with a Unix "
                       "socket: use \"queues_redis HOST:PORT\" or disable TLS");
@@ -275,16 +338,6 @@ ngx_queues_conf_redis_tls(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
 
     redis = &qmcf->redis;
 
-    if (redis->tls_name.len == 0) {
-        redis->tls_name = redis->host;
-    }
-
-    /* neither SNI nor certificates have the final dot of an absolute name */
-
-    if (redis->tls_name.data[redis->tls_name.len - 1] == '.') {
-        redis->tls_name.len--;
-    }
-
     redis->ssl = ngx_queues_conf_tls_create(cf);
     if (redis->ssl == NULL) {
         return NGX_ERROR;
@@ -313,50 +366,6 @@ ngx_queues_conf_redis_tls(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
     }
 
     return rc;
-}
-
-
-/*
- * The system resolver is asked first, because only it knows /etc/hosts and
- * search domains.  It blocks, so workers can use only nginx's resolver.
- */
-
-static ngx_int_t
-ngx_queues_conf_redis_resolve(ngx_conf_t *cf, ngx_url_t *server,
-    ngx_queues_conf_redis_t *redis)
-{
-    if (server->naddrs == 0) {
-        redis->resolver = ngx_queues_conf_http_resolver(cf,
-                                                      &redis->resolver_timeout);
-
-        if (ngx_inet_resolve_host(cf->pool, server) != NGX_OK
-            && server->err == NULL)
-        {
-            return NGX_ERROR;
-        }
-    }
-
-    redis->addrs = server->addrs;
-    redis->naddrs = server->naddrs;
-
-    if (redis->naddrs) {
-        return NGX_OK;
-    }
-
-    if (redis->resolver == NULL) {
-        ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
-                      "host not found in \"queues_redis %V\": correct the "
-                      "name, or add \"resolver ADDRESS;\" to \"http\" so that "
-                      "nginx can start before the name resolves", &server->url);
-        return NGX_ERROR;
-    }
-
-    ngx_log_error(NGX_LOG_WARN, cf->log, 0,
-                  "host not found in \"queues_redis %V\": requests get 503 "
-                  "until \"resolver\" finds it (without /etc/hosts or search "
-                  "domains)", &server->url);
-
-    return NGX_OK;
 }
 
 

@@ -13,6 +13,14 @@
 #include <ngx_event.h>
 
 
+typedef enum {
+    NGX_QUEUES_CONF_MODE_UNSET = 0,
+    NGX_QUEUES_CONF_STANDALONE,
+    NGX_QUEUES_CONF_CLUSTER,
+    NGX_QUEUES_CONF_SENTINEL
+} ngx_queues_conf_mode_e;
+
+
 typedef struct {
     ngx_str_t         address;          /* for the log: no credentials */
     ngx_str_t         host;             /* DNS name or address; empty for a
@@ -21,6 +29,22 @@ typedef struct {
 
     ngx_addr_t       *addrs;            /* as the name resolved at start */
     ngx_uint_t        naddrs;           /* 0 if it did not resolve */
+    ngx_uint_t        named;            /* host is a DNS name */
+} ngx_queues_conf_node_t;
+
+
+typedef struct {
+    ngx_queues_conf_mode_e   mode;
+
+    ngx_url_t               *servers;   /* the arguments of queues_redis */
+    ngx_queues_conf_node_t  *seeds;     /* the same, resolved */
+    ngx_uint_t               nseeds;
+
+    ngx_str_t         sentinel_name;    /* of the monitored primary */
+    ngx_str_t         sentinel_user;
+    ngx_str_t         sentinel_password_file;
+    ngx_str_t         sentinel_password;
+    ngx_str_t         sentinel_password_verbatim;
 
     ngx_str_t         user;             /* empty: the default user */
     ngx_str_t         password;         /* empty: no AUTH */
@@ -35,16 +59,28 @@ typedef struct {
     ngx_msec_t        replicas_timeout;
 
     ngx_ssl_t        *ssl;              /* NULL: plain */
-    ngx_str_t         tls_name;         /* verified, and sent as SNI */
+    ngx_str_t         tls_name;         /* verified, and sent as SNI; empty:
+                                           the host of each node */
 
-    ngx_resolver_t   *resolver;         /* NULL unless host is a name and
-                                           http{} has a resolver */
+    ngx_resolver_t   *resolver;         /* NULL unless http{} has one */
     ngx_msec_t        resolver_timeout;
 
     ngx_str_t         library;          /* text of the function library with
                                            its "#!lua name=" line */
     ngx_str_t         library_name;     /* ngxq_<16 hex of SHA-256> */
 } ngx_queues_conf_redis_t;
+
+
+#pragma GCC visibility push(hidden)
+
+char *ngx_queues_conf_set_redis_mode(ngx_conf_t *cf, ngx_command_t *cmd,
+    void *conf);
+
+/* Checks the settings against the mode, and resolves the seeds. */
+ngx_int_t ngx_queues_conf_check_seeds(ngx_conf_t *cf,
+    ngx_queues_conf_redis_t *redis);
+
+#pragma GCC visibility pop
 
 
 #endif /* _NGX_QUEUES_CONF_REDIS_H_INCLUDED_ */

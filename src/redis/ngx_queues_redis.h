@@ -90,7 +90,8 @@ typedef void (*ngx_queues_redis_done_pt)(void *data,
  * leave in one write.  While the first connection or a reconnect is being
  * made the command waits for it within its deadline; in the pause between two
  * attempts it is answered DOWN.  In a failover it waits in the pause as well,
- * and what the old primary refused is sent once more, to the new one.
+ * and what the old primary refused is sent once more, to the new one.  The key
+ * selects the shard and must never exist: see _redirect.c.
  */
 ngx_int_t ngx_queues_redis_call(const char *function, ngx_str_t *key,
     ngx_str_t *args, ngx_uint_t nargs, ngx_queues_redis_done_pt done,
@@ -104,6 +105,14 @@ ngx_int_t ngx_queues_redis_call(const char *function, ngx_str_t *key,
 ngx_int_t ngx_queues_redis_call_durable(const char *function, ngx_str_t *key,
     ngx_str_t *args, ngx_uint_t nargs, ngx_queues_redis_done_pt done,
     void *data);
+
+/*
+ * Either of the two, for a batch that was collected since started.  The
+ * deadline counts from then, and the command is written immediately.
+ */
+ngx_int_t ngx_queues_redis_call_since(const char *function, ngx_str_t *key,
+    ngx_str_t *args, ngx_uint_t nargs, ngx_uint_t durable, ngx_msec_t started,
+    ngx_queues_redis_done_pt done, void *data);
 
 void ngx_queues_redis_reply_free(ngx_queues_redis_reply_t *reply);
 

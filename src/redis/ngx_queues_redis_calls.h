@@ -15,15 +15,6 @@
 
 
 typedef struct {
-    /* both in the order of deadlines, as all commands have the same timeout */
-    ngx_queue_t                  due;
-    ngx_queue_t                  overdue;   /* abandoned */
-
-    ngx_event_t                  event;
-} ngx_queues_redis_deadline_t;
-
-
-typedef struct {
     ngx_uint_t                   loading;
     ngx_queues_redis_result_e    rc;        /* of the last load */
 } ngx_queues_redis_library_t;
@@ -48,13 +39,9 @@ struct ngx_queues_redis_calls_s {
 
     ngx_queue_t                  waiting;   /* for the link to be ready, or
                                                for the next round */
-    ngx_queue_t                  refused;   /* will be answered DOWN */
-
-    ngx_event_t                  refuse;    /* a timer */
 
     time_t                       logged;
 
-    ngx_queues_redis_deadline_t  deadline;
     ngx_queues_redis_library_t   library;
     ngx_queues_redis_round_t     round;
     ngx_queues_redis_hold_t      hold;
@@ -63,13 +50,13 @@ struct ngx_queues_redis_calls_s {
 
 #pragma GCC visibility push(hidden)
 
-/* _calls.c: start and outcome */
-ngx_int_t ngx_queues_redis_calls_init(ngx_cycle_t *cycle,
-    ngx_queues_conf_redis_t *conf);
-void ngx_queues_redis_calls_exit(void);
+/* _calls.c: the connection and the outcome */
+ngx_int_t ngx_queues_redis_calls_open(ngx_queues_redis_shard_t *shard,
+    ngx_queues_redis_calls_t *calls);
+void ngx_queues_redis_calls_close(ngx_queues_redis_calls_t *calls);
 
-/* that of commands: the others go where it is */
-ngx_queues_redis_link_t *ngx_queues_redis_calls_link(void);
+/* passes waiting calls on if their slot has another owner */
+void ngx_queues_redis_calls_reroute(ngx_queues_redis_calls_t *calls);
 
 /* to the link, which is ready, or to the next round */
 void ngx_queues_redis_calls_send(ngx_queues_redis_calls_t *calls,
@@ -80,10 +67,10 @@ void ngx_queues_redis_calls_answer(ngx_queues_redis_command_t *cmd,
     ngx_queues_redis_result_e rc, ngx_queues_redis_reply_t *reply);
 
 /* _deadline.c */
-void ngx_queues_redis_deadline_init(ngx_queues_redis_calls_t *calls);
-void ngx_queues_redis_deadline_exit(ngx_queues_redis_calls_t *calls);
-void ngx_queues_redis_deadline_add(ngx_queues_redis_calls_t *calls,
-    ngx_queues_redis_command_t *cmd);
+void ngx_queues_redis_deadline_init(ngx_msec_t timeout);
+void ngx_queues_redis_deadline_exit(void);
+void ngx_queues_redis_deadline_add(ngx_queues_redis_command_t *cmd,
+    ngx_msec_t started);
 void ngx_queues_redis_deadline_remove(ngx_queues_redis_command_t *cmd);
 
 /* _library.c: NGX_OK when the command is sent again, after the library */

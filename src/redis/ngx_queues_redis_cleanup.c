@@ -10,25 +10,12 @@
 #include <ngx_config.h>
 #include <ngx_core.h>
 
-#include "ngx_queues_redis_inspect.h"
+#include "ngx_queues_redis_shard.h"
 #include "ngx_queues_redis_error.h"
 #include "ngx_queues_redis_text.h"
 
 
 #define NGX_QUEUES_REDIS_LIBRARY_PREFIX  "ngxq_"
-
-
-typedef struct {
-    /* state of the pass in progress */
-    ngx_queues_redis_reply_t  *libraries;
-    ngx_str_t                  candidate;   /* points into libraries */
-
-    /*
-     * Checksums of the names that this worker has removed.  A library that
-     * comes back may have a user that CLIENT LIST does not show, so it stays.
-     */
-    ngx_array_t               *removed;
-} ngx_queues_redis_cleanup_t;
 
 
 static void ngx_queues_redis_cleanup_libraries(void *data,
@@ -43,14 +30,12 @@ static ngx_int_t ngx_queues_redis_cleanup_select(ngx_queues_redis_link_t *l,
     ngx_str_t *clients);
 static ngx_str_t *ngx_queues_redis_cleanup_name(ngx_queues_redis_link_t *l,
     ngx_queues_redis_reply_t *library);
-static ngx_uint_t ngx_queues_redis_cleanup_was_removed(ngx_str_t *name);
+static ngx_uint_t ngx_queues_redis_cleanup_was_removed(
+    ngx_queues_redis_link_t *l, ngx_str_t *name);
 static ngx_uint_t ngx_queues_redis_cleanup_in_use(ngx_queues_redis_link_t *l,
     ngx_str_t *clients, ngx_str_t *library);
 static ngx_uint_t ngx_queues_redis_cleanup_may_use(ngx_queues_redis_link_t *l,
     ngx_str_t *client, ngx_str_t *library);
-
-
-static ngx_queues_redis_cleanup_t  ngx_queues_redis_cleanup;
 
 
 void
@@ -63,14 +48,14 @@ ngx_queues_redis_cleanup_start(ngx_queues_redis_link_t *l)
         ngx_string(NGX_QUEUES_REDIS_LIBRARY_PREFIX "*")
     };
 
-    cleanup = &ngx_queues_redis_cleanup;
+    cleanup = &l->shard->cleanup;
 
     if (ngx_worker != 0 || ngx_exiting || !l->named || l->no_cleanup) {
         return;
     }
 
     if (cleanup->removed == NULL) {
-        cleanup->removed = ngx_array_create(ngx_cycle->pool, 4,
+        cleanup->removed = ngx_array_create(l->shard->pool, 4,
                                             sizeof(uint32_t));
         if (cleanup->removed == NULL) {
             return;
@@ -101,7 +86,7 @@ ngx_queues_redis_cleanup_libraries(void *data, ngx_queues_redis_result_e rc,
 
     /* a slow Redis has not finished the previous pass */
 
-    if (ngx_queues_redis_cleanup.libraries) {
+    if (l->shard->cleanup.libraries) {
         ngx_queues_redis_reply_free(reply);
         return;
     }
@@ -111,7 +96,7 @@ ngx_queues_redis_cleanup_libraries(void *data, ngx_queues_redis_result_e rc,
         return;
     }
 
-    ngx_queues_redis_cleanup.libraries = reply;
+    l->shard->cleanup.libraries = reply;
 
     /* CLIENT LIST can be long: request it only if there is a candidate */
 
@@ -138,7 +123,7 @@ ngx_queues_redis_cleanup_clients(void *data, ngx_queues_redis_result_e rc,
     {
         ngx_str_set(&args[0], "FUNCTION");
         ngx_str_set(&args[1], "DELETE");
-        args[2] = ngx_queues_redis_cleanup.candidate;
+        args[2] = l->shard->cleanup.candidate;
 
         if (ngx_queues_redis_link_query(l, args, 3,
                                         ngx_queues_redis_cleanup_deleted)
@@ -163,12 +148,12 @@ ngx_queues_redis_cleanup_deleted(void *data, ngx_queues_redis_result_e rc,
     ngx_str_t  *name;
 
     if (rc == NGX_QUEUES_REDIS_OK) {
-        name = &ngx_queues_redis_cleanup.candidate;
+        name = &l->shard->cleanup.candidate;
 
         ngx_log_error(NGX_LOG_NOTICE, &l->log, 0,
                       "removed unused function library %V", name);
 
-        checksum = ngx_array_push(ngx_queues_redis_cleanup.removed);
+        checksum = ngx_array_push(l->shard->cleanup.removed);
 
         if (checksum) {
             *checksum = ngx_crc32_short(name->data, name->len);
@@ -186,9 +171,9 @@ static void
 ngx_queues_redis_cleanup_finish(ngx_queues_redis_link_t *l,
     ngx_queues_redis_reply_t *reply)
 {
-    if (ngx_queues_redis_cleanup.libraries) {
-        ngx_queues_redis_reply_free(ngx_queues_redis_cleanup.libraries);
-        ngx_queues_redis_cleanup.libraries = NULL;
+    if (l->shard->cleanup.libraries) {
+        ngx_queues_redis_reply_free(l->shard->cleanup.libraries);
+        l->shard->cleanup.libraries = NULL;
     }
 
     if (reply == NULL) {
@@ -225,7 +210,7 @@ ngx_queues_redis_cleanup_select(ngx_queues_redis_link_t *l, ngx_str_t *clients)
     ngx_uint_t                 i, loaded;
     ngx_queues_redis_reply_t  *libraries;
 
-    libraries = ngx_queues_redis_cleanup.libraries;
+    libraries = l->shard->cleanup.libraries;
     unused = NULL;
     loaded = 0;
 
@@ -240,7 +225,7 @@ ngx_queues_redis_cleanup_select(ngx_queues_redis_link_t *l, ngx_str_t *clients)
             loaded = 1;
 
         } else if (unused == NULL
-                   && !ngx_queues_redis_cleanup_was_removed(name)
+                   && !ngx_queues_redis_cleanup_was_removed(l, name)
                    && !ngx_queues_redis_cleanup_in_use(l, clients, name))
         {
             unused = name;
@@ -251,7 +236,7 @@ ngx_queues_redis_cleanup_select(ngx_queues_redis_link_t *l, ngx_str_t *clients)
         return NGX_DECLINED;
     }
 
-    ngx_queues_redis_cleanup.candidate = *unused;
+    l->shard->cleanup.candidate = *unused;
 
     return NGX_OK;
 }
@@ -292,15 +277,16 @@ ngx_queues_redis_cleanup_name(ngx_queues_redis_link_t *l,
 
 
 static ngx_uint_t
-ngx_queues_redis_cleanup_was_removed(ngx_str_t *name)
+ngx_queues_redis_cleanup_was_removed(ngx_queues_redis_link_t *l,
+    ngx_str_t *name)
 {
     uint32_t    checksum, *removed;
     ngx_uint_t  i;
 
     checksum = ngx_crc32_short(name->data, name->len);
-    removed = ngx_queues_redis_cleanup.removed->elts;
+    removed = l->shard->cleanup.removed->elts;
 
-    for (i = 0; i < ngx_queues_redis_cleanup.removed->nelts; i++) {
+    for (i = 0; i < l->shard->cleanup.removed->nelts; i++) {
         if (removed[i] == checksum) {
             return 1;
         }

@@ -107,3 +107,23 @@ ngx_queues_redis_command_free(ngx_queues_redis_command_t *cmd)
 
     ngx_free(cmd);
 }
+
+
+ngx_queues_redis_command_t *
+ngx_queues_redis_command_shift(ngx_queue_t *queue)
+{
+    ngx_queue_t  *q;
+
+    q = ngx_queue_head(queue);
+    ngx_queue_remove(q);
+
+    return ngx_queue_data(q, ngx_queues_redis_command_t, queue);
+}
+
+
+void
+ngx_queues_redis_command_rewind(ngx_queues_redis_command_t *cmd)
+{
+    cmd->resent = 0;
+    cmd->pos = ngx_queues_redis_command_start(cmd);
+}

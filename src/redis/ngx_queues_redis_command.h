@@ -19,7 +19,7 @@ struct ngx_queues_redis_command_s {
     ngx_queue_t                 queue;      /* place on the link */
     ngx_queue_t                 due;        /* place among the deadlines */
 
-    ngx_queues_redis_calls_t   *calls;      /* whose deadlines; NULL: none */
+    ngx_queues_redis_calls_t   *calls;      /* where it was last routed */
 
     ngx_queues_redis_done_pt    done;       /* NULL: the reply is not wanted */
     void                       *data;
@@ -31,6 +31,12 @@ struct ngx_queues_redis_command_s {
     u_char                     *pos;        /* not yet handed to the socket */
     u_char                     *last;
 
+    ngx_queues_redis_result_e   held;       /* why, if it was ever held */
+    uint16_t                    slot;
+
+    unsigned                    timed:1;    /* has a deadline */
+    unsigned                    probe:1;    /* other calls wait for its reply */
+    unsigned                    flush:1;    /* is written immediately */
     unsigned                    abandoned:1;    /* was answered TIMEOUT */
     unsigned                    resent:1;   /* the library was missing once */
     unsigned                    silent:1;   /* no reply comes in order */
@@ -51,6 +57,12 @@ struct ngx_queues_redis_command_s {
 ngx_queues_redis_command_t *ngx_queues_redis_command_create(ngx_str_t *head,
     ngx_uint_t nhead, ngx_str_t *args, ngx_uint_t nargs);
 void ngx_queues_redis_command_free(ngx_queues_redis_command_t *cmd);
+
+/* Removes and returns the first command of a queue that is not empty. */
+ngx_queues_redis_command_t *ngx_queues_redis_command_shift(ngx_queue_t *queue);
+
+/* Prepares a command that was not executed for another server. */
+void ngx_queues_redis_command_rewind(ngx_queues_redis_command_t *cmd);
 
 #pragma GCC visibility pop
 

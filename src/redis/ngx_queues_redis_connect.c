@@ -27,7 +27,9 @@ ngx_queues_redis_link_connect(ngx_queues_redis_link_t *l)
     ngx_peer_connection_t  pc;
 
     if (l->peers.naddrs == 0) {
-        ngx_queues_redis_link_lost(l, 0, "the Redis host name is not resolved");
+        ngx_queues_redis_link_lost(l, 0, l->conf->resolver
+            ? "the Redis host name is not resolved"
+            : "Redis announces a host name; add \"resolver\" to \"http\"");
         return;
     }
 

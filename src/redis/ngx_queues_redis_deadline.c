@@ -10,58 +10,83 @@
 #define NGX_QUEUES_REDIS_MIN_LIMIT  1000
 
 
+/* One for all shards: a call keeps its deadline when it is redirected. */
+
+typedef struct {
+    ngx_queue_t  due;           /* in the order of deadlines */
+    ngx_queue_t  overdue;       /* abandoned */
+    ngx_event_t  event;
+    ngx_msec_t   timeout;
+} ngx_queues_redis_deadline_t;
+
+
 static void ngx_queues_redis_deadline_handler(ngx_event_t *ev);
 static void ngx_queues_redis_deadline_expire(ngx_queues_redis_command_t *cmd);
 static ngx_msec_int_t ngx_queues_redis_deadline_left(ngx_queue_t *queue,
     ngx_msec_t grace);
-static ngx_msec_t ngx_queues_redis_deadline_grace(
-    ngx_queues_redis_calls_t *calls);
+
+
+static ngx_queues_redis_deadline_t  ngx_queues_redis_deadline;
 
 
 void
-ngx_queues_redis_deadline_init(ngx_queues_redis_calls_t *calls)
+ngx_queues_redis_deadline_init(ngx_msec_t timeout)
 {
     ngx_queues_redis_deadline_t  *deadline;
 
-    deadline = &calls->deadline;
+    deadline = &ngx_queues_redis_deadline;
 
     ngx_queue_init(&deadline->due);
     ngx_queue_init(&deadline->overdue);
 
-    deadline->event.data = calls;
-    deadline->event.log = &calls->link->log;
+    deadline->timeout = timeout;
+
+    deadline->event.data = deadline;
+    deadline->event.log = ngx_cycle->log;
     deadline->event.handler = ngx_queues_redis_deadline_handler;
 }
 
 
 void
-ngx_queues_redis_deadline_exit(ngx_queues_redis_calls_t *calls)
+ngx_queues_redis_deadline_exit(void)
 {
-    if (calls->deadline.event.timer_set) {
-        ngx_del_timer(&calls->deadline.event);
+    if (ngx_queues_redis_deadline.event.timer_set) {
+        ngx_del_timer(&ngx_queues_redis_deadline.event);
     }
 }
 
 
 void
-ngx_queues_redis_deadline_add(ngx_queues_redis_calls_t *calls,
-    ngx_queues_redis_command_t *cmd)
+ngx_queues_redis_deadline_add(ngx_queues_redis_command_t *cmd,
+    ngx_msec_t started)
 {
-    ngx_msec_t                    timeout;
+    ngx_queue_t                  *q;
     ngx_event_t                  *ev;
+    ngx_msec_int_t                left;
+    ngx_queues_redis_command_t   *other;
     ngx_queues_redis_deadline_t  *deadline;
 
-    deadline = &calls->deadline;
+    deadline = &ngx_queues_redis_deadline;
     ev = &deadline->event;
-    timeout = calls->link->conf->timeout;
 
-    cmd->calls = calls;
-    cmd->deadline = ngx_current_msec + timeout;
+    cmd->timed = 1;
+    cmd->deadline = started + deadline->timeout;
     cmd->since = ngx_queues_stat_now();
 
     ngx_queues_stat_gauge(NGX_QUEUES_STAT_COMMANDS, 1);
 
-    ngx_queue_insert_tail(&deadline->due, &cmd->due);
+    for (q = ngx_queue_last(&deadline->due);
+         q != ngx_queue_sentinel(&deadline->due);
+         q = ngx_queue_prev(q))
+    {
+        other = ngx_queue_data(q, ngx_queues_redis_command_t, due);
+
+        if ((ngx_msec_int_t) (other->deadline - cmd->deadline) <= 0) {
+            break;
+        }
+    }
+
+    ngx_queue_insert_after(q, &cmd->due);
 
     /*
      * A timer that runs for another call is early enough.  One that runs for
@@ -76,7 +101,8 @@ ngx_queues_redis_deadline_add(ngx_queues_redis_calls_t *calls,
     }
 
     if (!ev->timer_set) {
-        ngx_add_timer(ev, timeout);
+        left = ngx_queues_redis_deadline_left(&deadline->due, 0);
+        ngx_add_timer(ev, (ngx_msec_t) ngx_max(left, 1));
     }
 
     /* somebody waits: a worker that leaves stays that long */
@@ -90,7 +116,7 @@ ngx_queues_redis_deadline_remove(ngx_queues_redis_command_t *cmd)
 {
     ngx_queues_redis_deadline_t  *deadline;
 
-    deadline = &cmd->calls->deadline;
+    deadline = &ngx_queues_redis_deadline;
 
     ngx_queue_remove(&cmd->due);
 
@@ -108,13 +134,11 @@ ngx_queues_redis_deadline_handler(ngx_event_t *ev)
     ngx_msec_t                    grace;
     ngx_queue_t                  *q;
     ngx_msec_int_t                left, next;
-    ngx_queues_redis_calls_t     *calls;
     ngx_queues_redis_command_t   *cmd;
     ngx_queues_redis_deadline_t  *deadline;
 
-    calls = ev->data;
-    deadline = &calls->deadline;
-    grace = ngx_queues_redis_deadline_grace(calls);
+    deadline = ev->data;
+    grace = ngx_max(deadline->timeout, NGX_QUEUES_REDIS_MIN_LIMIT);
 
     while (ngx_queues_redis_deadline_left(&deadline->due, 0) <= 0) {
 
@@ -125,7 +149,10 @@ ngx_queues_redis_deadline_handler(ngx_event_t *ev)
     }
 
     if (ngx_queues_redis_deadline_left(&deadline->overdue, grace) <= 0) {
-        ngx_queues_redis_link_lost(calls->link, NGX_ETIMEDOUT,
+        q = ngx_queue_head(&deadline->overdue);
+        cmd = ngx_queue_data(q, ngx_queues_redis_command_t, due);
+
+        ngx_queues_redis_link_lost(cmd->calls->link, NGX_ETIMEDOUT,
                                    "a command timed out");
     }
 
@@ -156,7 +183,9 @@ ngx_queues_redis_deadline_expire(ngx_queues_redis_command_t *cmd)
         /* Redis has nothing of it, or has refused it, and gets no more */
 
         ngx_queue_remove(&cmd->queue);
-        ngx_queues_redis_calls_answer(cmd, NGX_QUEUES_REDIS_DOWN, NULL);
+        ngx_queues_redis_calls_answer(cmd, cmd->held ? cmd->held
+                                                     : NGX_QUEUES_REDIS_DOWN,
+                                      NULL);
         return;
     }
 
@@ -167,7 +196,7 @@ ngx_queues_redis_deadline_expire(ngx_queues_redis_command_t *cmd)
     ngx_queues_stat_add(overdue, 1);
 
     ngx_queue_remove(&cmd->due);
-    ngx_queue_insert_tail(&cmd->calls->deadline.overdue, &cmd->due);
+    ngx_queue_insert_tail(&ngx_queues_redis_deadline.overdue, &cmd->due);
 
     cmd->done(cmd->data, NGX_QUEUES_REDIS_TIMEOUT, NULL);
 }
@@ -189,11 +218,4 @@ ngx_queues_redis_deadline_left(ngx_queue_t *queue, ngx_msec_t grace)
     cmd = ngx_queue_data(q, ngx_queues_redis_command_t, due);
 
     return (ngx_msec_int_t) (cmd->deadline + grace - ngx_current_msec);
-}
-
-
-static ngx_msec_t
-ngx_queues_redis_deadline_grace(ngx_queues_redis_calls_t *calls)
-{
-    return ngx_max(calls->link->conf->timeout, NGX_QUEUES_REDIS_MIN_LIMIT);
 }

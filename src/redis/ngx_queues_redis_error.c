@@ -29,9 +29,9 @@ static ngx_queues_redis_error_t  ngx_queues_redis_errors[] = {
     { ngx_string("NOPERM"),      NGX_QUEUES_REDIS_NOPERM },
     { ngx_string("MASTERDOWN"),  NGX_QUEUES_REDIS_MASTERDOWN },
     { ngx_string("MOVED"),       NGX_QUEUES_REDIS_MOVED },
-    { ngx_string("ASK"),         NGX_QUEUES_REDIS_MOVED },
+    { ngx_string("ASK"),         NGX_QUEUES_REDIS_ASK },
     { ngx_string("TRYAGAIN"),    NGX_QUEUES_REDIS_TRYAGAIN },
-    { ngx_string("CLUSTERDOWN"), NGX_QUEUES_REDIS_TRYAGAIN },
+    { ngx_string("CLUSTERDOWN"), NGX_QUEUES_REDIS_CLUSTERDOWN },
     { ngx_string("WRONGTYPE"),   NGX_QUEUES_REDIS_SCRIPT },
     { ngx_string("CROSSSLOT"),   NGX_QUEUES_REDIS_SCRIPT },
     { ngx_null_string,           NGX_QUEUES_REDIS_OTHER }
@@ -56,7 +56,10 @@ static const char  *ngx_queues_redis_texts[] = {
     [NGX_QUEUES_REDIS_NOAUTH] = "Redis authentication failed",
     [NGX_QUEUES_REDIS_NOPERM] = "the Redis user lacks a permission",
     [NGX_QUEUES_REDIS_MASTERDOWN] = "the Redis replica has lost its primary",
-    [NGX_QUEUES_REDIS_MOVED] = "Redis Cluster is not supported",
+    [NGX_QUEUES_REDIS_MOVED] =
+                   "Redis is a cluster node; set \"queues_redis_mode cluster\"",
+    [NGX_QUEUES_REDIS_ASK] = "the project is migrating to another shard",
+    [NGX_QUEUES_REDIS_CLUSTERDOWN] = "the Redis cluster is down",
     [NGX_QUEUES_REDIS_TRYAGAIN] = "temporary Redis error",
     [NGX_QUEUES_REDIS_SCRIPT] = "function failed in Redis",
     [NGX_QUEUES_REDIS_OTHER] = "error from Redis"
@@ -106,6 +109,27 @@ const char *
 ngx_queues_redis_result_text(ngx_queues_redis_result_e rc)
 {
     return ngx_queues_redis_texts[rc];
+}
+
+
+const char *
+ngx_queues_redis_error_explain(ngx_queues_redis_reply_t *reply,
+    const char *denied, const char *unsupported)
+{
+    ngx_queues_redis_result_e  rc;
+
+    if (reply->type != NGX_QUEUES_REDIS_ERROR) {
+        return "unexpected reply";
+    }
+
+    rc = ngx_queues_redis_error_parse(&reply->str);
+
+    if (rc == NGX_QUEUES_REDIS_NOPERM) {
+        return denied;
+    }
+
+    return (rc == NGX_QUEUES_REDIS_OTHER) ? unsupported
+                                          : ngx_queues_redis_result_text(rc);
 }
 
 

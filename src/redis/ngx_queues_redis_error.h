@@ -18,6 +18,10 @@
 /* Where the error is our function's own, str is left with "CODE text". */
 ngx_queues_redis_result_e ngx_queues_redis_error_parse(ngx_str_t *str);
 
+/* The reason to log for a failed command, with the texts for NOPERM and ERR. */
+const char *ngx_queues_redis_error_explain(ngx_queues_redis_reply_t *reply,
+    const char *denied, const char *unsupported);
+
 /* This Redis is not the primary, or not any more: look for it again. */
 ngx_uint_t ngx_queues_redis_error_moved_on(ngx_queues_redis_result_e rc);
 

@@ -5,6 +5,7 @@
 
 #include "ngx_queues_redis_link.h"
 #include "ngx_queues_redis_error.h"
+#include "ngx_queues_redis_text.h"
 
 
 /* of an error text of Redis, which may repeat what was sent */
@@ -83,6 +84,13 @@ ngx_queues_redis_handshake_reply(ngx_queues_redis_link_t *l,
     {
         ngx_queues_redis_handshake_failed(l, &reply->str);
 
+    } else if (l->step == NGX_QUEUES_REDIS_HANDSHAKE_ROLE
+               && (reply->nelts == 0
+                   || !ngx_queues_redis_text_is(&reply->elts[0].str, "master")))
+    {
+        ngx_queues_redis_link_drop(l, "the server that the sentinel names is "
+                                      "not a primary");
+
     } else {
         l->step++;
         ngx_queues_redis_handshake_next(l);
@@ -128,6 +136,9 @@ ngx_queues_redis_handshake_needed(ngx_queues_redis_link_t *l)
     case NGX_QUEUES_REDIS_HANDSHAKE_SELECT:
         return l->conf->database != 0;
 
+    case NGX_QUEUES_REDIS_HANDSHAKE_ROLE:
+        return l->role->functions && l->conf->mode == NGX_QUEUES_CONF_SENTINEL;
+
     case NGX_QUEUES_REDIS_HANDSHAKE_LOAD:
         return l->role->functions;
 
@@ -169,6 +180,10 @@ ngx_queues_redis_handshake_command(ngx_queues_redis_link_t *l)
         }
 
         return ngx_queues_redis_command_create(args, 3, NULL, 0);
+
+    case NGX_QUEUES_REDIS_HANDSHAKE_ROLE:
+        ngx_str_set(&args[0], "ROLE");
+        return ngx_queues_redis_command_create(args, 1, NULL, 0);
 
     case NGX_QUEUES_REDIS_HANDSHAKE_LOAD:
         return ngx_queues_redis_handshake_load(l->conf);
@@ -286,6 +301,13 @@ ngx_queues_redis_handshake_reason(ngx_queues_redis_link_t *l,
     switch (rc) {
 
     case NGX_QUEUES_REDIS_NOAUTH:
+
+        if (l->shard == NULL && l->conf->mode == NGX_QUEUES_CONF_SENTINEL) {
+            return "sentinel authentication failed; check "
+                   "queues_redis_sentinel_user and "
+                   "queues_redis_sentinel_password_file";
+        }
+
         return l->conf->password.len
                ? "Redis rejected the user name or password; check "
                  "queues_redis_user and queues_redis_password_file"
@@ -297,7 +319,8 @@ ngx_queues_redis_handshake_reason(ngx_queues_redis_link_t *l,
         if (l->step == NGX_QUEUES_REDIS_HANDSHAKE_LOAD
             && ngx_queues_redis_error_unknown(text))
         {
-            return "Redis 7.0 or later is needed, with FUNCTION enabled";
+            return "Redis 7.0 or later is needed, with FUNCTION enabled; "
+                   "for a sentinel, set \"queues_redis_mode sentinel=NAME\"";
         }
 
         break;
@@ -313,10 +336,13 @@ ngx_queues_redis_handshake_reason(ngx_queues_redis_link_t *l,
 
     case NGX_QUEUES_REDIS_HANDSHAKE_SELECT:
         return "Redis rejected the database number; check "
-               "queues_redis_database";
+               "queues_redis_database and queues_redis_mode";
 
     case NGX_QUEUES_REDIS_HANDSHAKE_SETNAME:
         return "Redis rejected CLIENT SETNAME";
+
+    case NGX_QUEUES_REDIS_HANDSHAKE_ROLE:
+        return "Redis rejected ROLE";
 
     case NGX_QUEUES_REDIS_HANDSHAKE_LOAD:
         return "Redis rejected the function library";

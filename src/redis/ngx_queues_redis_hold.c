@@ -90,8 +90,7 @@ ngx_queues_redis_hold_refused(ngx_queues_redis_calls_t *calls,
     }
 
     cmd->again = 1;
-    cmd->resent = 0;
-    cmd->pos = ngx_queues_redis_command_start(cmd);
+    ngx_queues_redis_command_rewind(cmd);
 
     ngx_queue_insert_tail(&calls->hold.again, &cmd->queue);
 

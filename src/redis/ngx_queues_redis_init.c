@@ -2,7 +2,7 @@
 #include <ngx_config.h>
 #include <ngx_core.h>
 
-#include "ngx_queues_redis_calls.h"
+#include "ngx_queues_redis_discovery.h"
 #include "ngx_queues_redis_wake.h"
 
 
@@ -10,18 +10,54 @@ ngx_int_t
 ngx_queues_redis_init(ngx_cycle_t *cycle, ngx_queues_conf_redis_t *conf,
     ngx_queues_redis_wake_pt wake)
 {
-    if (ngx_queues_redis_calls_init(cycle, conf) != NGX_OK) {
+    ngx_queues_redis_shard_t  *shard;
+
+    if (ngx_queues_redis_map_init(conf) != NGX_OK) {
         return NGX_ERROR;
     }
 
-    return ngx_queues_redis_wake_init(cycle, conf,
-                                      ngx_queues_redis_calls_link(), wake);
+    ngx_queues_redis_deadline_init(conf->timeout);
+    ngx_queues_redis_route_init();
+    ngx_queues_redis_wake_init(wake);
+
+    if (conf->mode == NGX_QUEUES_CONF_CLUSTER) {
+        return ngx_queues_redis_cluster_init(conf);
+    }
+
+    if (conf->mode == NGX_QUEUES_CONF_SENTINEL) {
+        return ngx_queues_redis_sentinel_init(conf);
+    }
+
+    shard = ngx_queues_redis_shard_get(&conf->seeds->host, conf->seeds->port);
+    if (shard == NULL) {
+        return NGX_ERROR;
+    }
+
+    ngx_queues_redis_map_assign(0, 0, shard);
+    ngx_queues_redis_map_commit();
+
+    return NGX_OK;
 }
 
 
 void
 ngx_queues_redis_exit(ngx_cycle_t *cycle)
 {
+    if (!ngx_queues_redis_map.running) {
+        return;
+    }
+
+    /* a handler that starts another call gets NGX_ERROR */
+
+    ngx_queues_redis_map.running = 0;
+
+    ngx_queues_redis_route_exit();
+    ngx_queues_redis_discovery_exit();
+
+    while (!ngx_queue_empty(&ngx_queues_redis_map.shards)) {
+        ngx_queues_redis_shard_close(ngx_queues_redis_shard_next(NULL));
+    }
+
     ngx_queues_redis_wake_exit();
-    ngx_queues_redis_calls_exit();
+    ngx_queues_redis_deadline_exit();
 }

@@ -39,7 +39,7 @@ ngx_queues_redis_link_send(ngx_queues_redis_link_t *l,
 {
     ngx_queue_insert_tail(&l->unsent, &cmd->queue);
 
-    if (++l->nunsent >= NGX_QUEUES_REDIS_EARLY
+    if ((++l->nunsent >= NGX_QUEUES_REDIS_EARLY || cmd->flush)
         && l->drop == NULL
         && ngx_queues_redis_link_write_some(l) != NGX_OK)
     {
@@ -63,7 +63,7 @@ ngx_queues_redis_link_query(ngx_queues_redis_link_t *l, ngx_str_t *args,
 {
     ngx_queues_redis_command_t  *cmd;
 
-    if (l->state != NGX_QUEUES_REDIS_LINK_READY || l->drop) {
+    if (!ngx_queues_redis_link_usable(l)) {
         return NGX_DECLINED;
     }
 
@@ -283,6 +283,7 @@ ngx_queues_redis_link_feed(ngx_queues_redis_link_t *l, size_t len)
     ngx_queues_redis_reply_t  *reply;
 
     l->received = ngx_current_msec;
+    l->silence = 0;
     l->pinged = 0;
 
     last = l->buffer + len;

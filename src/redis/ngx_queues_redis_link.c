@@ -34,19 +34,22 @@ static void ngx_queues_redis_link_pause(ngx_queues_redis_link_t *l,
     ngx_queues_redis_link_state_e was);
 
 
+static const char  ngx_queues_redis_link_left[] = "no longer needed";
+
+
 ngx_queues_redis_link_t *
-ngx_queues_redis_link_create(ngx_cycle_t *cycle, ngx_queues_conf_redis_t *conf,
-    const ngx_queues_redis_role_t *role)
+ngx_queues_redis_link_create(ngx_queues_conf_redis_t *conf,
+    ngx_queues_conf_node_t *node, const ngx_queues_redis_role_t *role)
 {
     ngx_uint_t                i;
     ngx_queues_redis_link_t  *l;
 
-    l = ngx_calloc(sizeof(ngx_queues_redis_link_t), cycle->log);
+    l = ngx_calloc(sizeof(ngx_queues_redis_link_t), ngx_cycle->log);
     if (l == NULL) {
         return NULL;
     }
 
-    l->buffer = ngx_alloc(NGX_QUEUES_REDIS_BUFFER_SIZE, cycle->log);
+    l->buffer = ngx_alloc(NGX_QUEUES_REDIS_BUFFER_SIZE, ngx_cycle->log);
     if (l->buffer == NULL) {
         ngx_free(l);
         return NULL;
@@ -57,14 +60,13 @@ ngx_queues_redis_link_create(ngx_cycle_t *cycle, ngx_queues_conf_redis_t *conf,
     l->ident = (ngx_socket_t) -1;
     l->delay = NGX_QUEUES_REDIS_MIN_DELAY;
 
-    l->log = *cycle->log;
+    l->log = *ngx_cycle->log;
     l->log.handler = ngx_queues_redis_link_log;
     l->log.data = l;
     l->log.action = NULL;
     l->log_level = l->log.log_level;
 
-    l->peers.addrs = conf->addrs;
-    l->peers.naddrs = conf->naddrs;
+    ngx_queues_redis_peers_set(l, node);
 
     ngx_queue_init(&l->unsent);
     ngx_queue_init(&l->sent);
@@ -111,7 +113,7 @@ ngx_queues_redis_link_log(ngx_log_t *log, u_char *buf, size_t len)
     l = log->data;
 
     return ngx_snprintf(buf, len, " while talking to Redis %V",
-                        &l->conf->address);
+                        &l->node->address);
 }
 
 
@@ -238,6 +240,27 @@ ngx_queues_redis_link_drain(ngx_queues_redis_link_t *l, const char *reason)
 }
 
 
+void
+ngx_queues_redis_link_leave(ngx_queues_redis_link_t *l)
+{
+    ngx_queues_redis_link_drop(l, ngx_queues_redis_link_left);
+}
+
+
+void
+ngx_queues_redis_link_discard(ngx_queues_redis_link_t *l, ngx_queue_t *sent,
+    ngx_queue_t *unsent)
+{
+    while (!ngx_queue_empty(sent)) {
+        ngx_queues_redis_command_free(ngx_queues_redis_command_shift(sent));
+    }
+
+    while (!ngx_queue_empty(unsent)) {
+        ngx_queues_redis_command_free(ngx_queues_redis_command_shift(unsent));
+    }
+}
+
+
 static void
 ngx_queues_redis_link_drop_handler(ngx_event_t *ev)
 {
@@ -283,7 +306,7 @@ ngx_queues_redis_link_lost(ngx_queues_redis_link_t *l, ngx_err_t err,
         return;
     }
 
-    if (reason) {
+    if (reason && l->drop != ngx_queues_redis_link_left) {
 
         /* what was found before says more than what came of it */
 

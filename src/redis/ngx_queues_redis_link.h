@@ -39,12 +39,14 @@ typedef enum {
     NGX_QUEUES_REDIS_HANDSHAKE_SETNAME,
     NGX_QUEUES_REDIS_HANDSHAKE_PING,    /* before LOAD, which is too long to
                                            get a NOAUTH reply */
+    NGX_QUEUES_REDIS_HANDSHAKE_ROLE,
     NGX_QUEUES_REDIS_HANDSHAKE_LOAD,
     NGX_QUEUES_REDIS_HANDSHAKE_DONE
 } ngx_queues_redis_handshake_e;
 
 
-typedef struct ngx_queues_redis_link_s  ngx_queues_redis_link_t;
+typedef struct ngx_queues_redis_link_s   ngx_queues_redis_link_t;
+typedef struct ngx_queues_redis_shard_s  ngx_queues_redis_shard_t;
 
 typedef struct {
     ngx_str_t                         name;         /* in the log */
@@ -89,6 +91,9 @@ struct ngx_queues_redis_link_s {
     /* event ident must be after 3 pointers as in ngx_connection_t */
     ngx_socket_t                      ident;
 
+    ngx_queues_conf_node_t           *node;
+    ngx_queues_redis_shard_t         *shard;        /* NULL for discovery */
+
     ngx_queues_redis_link_state_e     state;
     ngx_queues_redis_handshake_e      step;
 
@@ -114,6 +119,7 @@ struct ngx_queues_redis_link_s {
     ngx_msec_t                        delay;        /* of the next retry */
     ngx_msec_t                        since;        /* when READY began */
     ngx_msec_t                        received;     /* when anything came */
+    ngx_uint_t                        silence;      /* shard checks since */
 
     ngx_log_t                         log;
     ngx_uint_t                        log_level;
@@ -133,11 +139,16 @@ struct ngx_queues_redis_link_s {
 };
 
 
+#define ngx_queues_redis_link_usable(l)                                       \
+    ((l)->state == NGX_QUEUES_REDIS_LINK_READY && (l)->drop == NULL)
+
+
 #pragma GCC visibility push(hidden)
 
 /* _link.c: life of the connection */
-ngx_queues_redis_link_t *ngx_queues_redis_link_create(ngx_cycle_t *cycle,
-    ngx_queues_conf_redis_t *conf, const ngx_queues_redis_role_t *role);
+ngx_queues_redis_link_t *ngx_queues_redis_link_create(
+    ngx_queues_conf_redis_t *conf, ngx_queues_conf_node_t *node,
+    const ngx_queues_redis_role_t *role);
 void ngx_queues_redis_link_start(ngx_queues_redis_link_t *l);
 void ngx_queues_redis_link_stop(ngx_queues_redis_link_t *l);
 void ngx_queues_redis_link_destroy(ngx_queues_redis_link_t *l);
@@ -151,6 +162,13 @@ void ngx_queues_redis_link_drain(ngx_queues_redis_link_t *l,
     const char *reason);
 void ngx_queues_redis_link_lost(ngx_queues_redis_link_t *l, ngx_err_t err,
     const char *reason);
+
+/* Drops the connection without reporting a failure. */
+void ngx_queues_redis_link_leave(ngx_queues_redis_link_t *l);
+
+/* Frees the commands of a lost connection without calling their handlers. */
+void ngx_queues_redis_link_discard(ngx_queues_redis_link_t *l,
+    ngx_queue_t *sent, ngx_queue_t *unsent);
 
 /* whether it is connected, or about to be, to the address of the other one */
 ngx_uint_t ngx_queues_redis_link_beside(ngx_queues_redis_link_t *l,
@@ -170,7 +188,13 @@ void ngx_queues_redis_link_read_handler(ngx_event_t *rev);
 void ngx_queues_redis_link_write_handler(ngx_event_t *wev);
 void ngx_queues_redis_link_flush_handler(ngx_event_t *ev);
 
+/* _node.c: returns the seed if there is one; NULL when out of memory */
+ngx_queues_conf_node_t *ngx_queues_redis_node_create(ngx_pool_t *pool,
+    ngx_queues_conf_redis_t *conf, ngx_str_t *host, in_port_t port);
+
 /* _peers.c: addresses */
+void ngx_queues_redis_peers_set(ngx_queues_redis_link_t *l,
+    ngx_queues_conf_node_t *node);
 void ngx_queues_redis_peers_start(ngx_queues_redis_link_t *l);
 void ngx_queues_redis_peers_cancel(ngx_queues_redis_link_t *l);
 void ngx_queues_redis_peers_free(ngx_queues_redis_link_t *l);

@@ -12,6 +12,18 @@ static ngx_int_t ngx_queues_redis_peers_copy(ngx_queues_redis_link_t *l,
     ngx_resolver_ctx_t *ctx);
 
 
+void
+ngx_queues_redis_peers_set(ngx_queues_redis_link_t *l,
+    ngx_queues_conf_node_t *node)
+{
+    ngx_queues_redis_peers_free(l);
+
+    l->node = node;
+    l->peers.addrs = node->addrs;
+    l->peers.naddrs = node->naddrs;
+}
+
+
 /*
  * A name is looked up again before each attempt but the first: a failover may
  * have given it to another host.  If it cannot be, the addresses known so far
@@ -26,7 +38,9 @@ ngx_queues_redis_peers_start(ngx_queues_redis_link_t *l)
 
     conf = l->conf;
 
-    if (conf->resolver == NULL || (!l->failed && l->peers.naddrs)) {
+    if (conf->resolver == NULL || !l->node->named
+        || (!l->failed && l->peers.naddrs))
+    {
         ngx_queues_redis_link_connect(l);
         return;
     }
@@ -38,7 +52,7 @@ ngx_queues_redis_peers_start(ngx_queues_redis_link_t *l)
         return;
     }
 
-    ctx->name = conf->host;
+    ctx->name = l->node->host;
     ctx->handler = ngx_queues_redis_peers_handler;
     ctx->data = l;
     ctx->timeout = ngx_min(conf->resolver_timeout, conf->connect_timeout);
@@ -101,7 +115,7 @@ ngx_queues_redis_peers_copy(ngx_queues_redis_link_t *l,
 
     for (i = 0; i < ctx->naddrs; i++) {
         if (ngx_queues_net_copy_addr(pool, &addrs[i], &ctx->addrs[i],
-                                     l->conf->port)
+                                     l->node->port)
             != NGX_OK)
         {
             goto failed;

@@ -14,6 +14,7 @@
  * WAIT is about what its own connection has written.  A send that finds its
  * message stored, by another connection, writes nothing; the mark, to which
  * nobody listens, does, and comes to the replicas after all that was before it.
+ * A cluster does not replicate SPUBLISH, so each function writes a mark there.
  */
 
 
@@ -100,8 +101,9 @@ ngx_queues_redis_round_close_handler(ngx_event_t *ev)
 
     cmd->done = ngx_queues_redis_round_done;
     cmd->data = calls;
+    cmd->calls = calls;
 
-    ngx_queues_redis_deadline_add(calls, cmd);
+    ngx_queues_redis_deadline_add(cmd, ngx_current_msec);
 
     calls->round.waiting = 1;
 
@@ -114,6 +116,10 @@ ngx_queues_redis_round_mark(ngx_queues_redis_link_t *l)
 {
     ngx_str_t                    args[3];
     ngx_queues_redis_command_t  *cmd;
+
+    if (l->conf->mode == NGX_QUEUES_CONF_CLUSTER) {
+        return NGX_OK;
+    }
 
     ngx_str_set(&args[0], "SPUBLISH");
     ngx_str_set(&args[1], "ngxq:round");

@@ -51,7 +51,9 @@ ngx_queues_redis_text_is(ngx_str_t *text, const char *word)
 static ngx_inline ngx_uint_t
 ngx_queues_redis_text_equal(ngx_str_t *one, ngx_str_t *two)
 {
-    return ngx_memn2cmp(one->data, two->data, one->len, two->len) == 0;
+    return one->len == two->len
+           && (one->len == 0
+               || ngx_memcmp(one->data, two->data, one->len) == 0);
 }
 
 

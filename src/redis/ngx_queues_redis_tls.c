@@ -6,11 +6,12 @@
 #include "ngx_queues_redis_link.h"
 
 
+static ngx_str_t ngx_queues_redis_tls_name(ngx_queues_redis_link_t *l);
 static ngx_int_t ngx_queues_redis_tls_server_name(ngx_connection_t *c,
-    ngx_queues_conf_redis_t *conf);
+    ngx_str_t host);
 static void ngx_queues_redis_tls_handler(ngx_connection_t *c);
 static ngx_int_t ngx_queues_redis_tls_verify(ngx_connection_t *c,
-    ngx_queues_conf_redis_t *conf);
+    ngx_str_t host);
 static ngx_int_t ngx_queues_redis_tls_check_host(ngx_connection_t *c,
     ngx_str_t *host);
 static ngx_uint_t ngx_queues_redis_tls_literal(ngx_str_t *host);
@@ -27,7 +28,8 @@ ngx_queues_redis_tls_start(ngx_queues_redis_link_t *l)
     if (ngx_ssl_create_connection(l->conf->ssl, c,
                                   NGX_SSL_BUFFER|NGX_SSL_CLIENT)
         != NGX_OK
-        || ngx_queues_redis_tls_server_name(c, l->conf) != NGX_OK)
+        || ngx_queues_redis_tls_server_name(c, ngx_queues_redis_tls_name(l))
+           != NGX_OK)
     {
         ngx_queues_redis_link_lost(l, 0, "cannot prepare TLS");
         return;
@@ -44,24 +46,41 @@ ngx_queues_redis_tls_start(ngx_queues_redis_link_t *l)
 }
 
 
+static ngx_str_t
+ngx_queues_redis_tls_name(ngx_queues_redis_link_t *l)
+{
+    ngx_str_t  name;
+
+    name = l->conf->tls_name.len ? l->conf->tls_name : l->node->host;
+
+    /* neither SNI nor certificates have the final dot of an absolute name */
+
+    if (name.data[name.len - 1] == '.') {
+        name.len--;
+    }
+
+    return name;
+}
+
+
 static ngx_int_t
 ngx_queues_redis_tls_server_name(ngx_connection_t *c,
-    ngx_queues_conf_redis_t *conf)
+    ngx_str_t host)
 {
     u_char  *name;
 
     /* as per RFC 6066, literal IPv4 and IPv6 addresses are not permitted */
 
-    if (ngx_queues_redis_tls_literal(&conf->tls_name)) {
+    if (ngx_queues_redis_tls_literal(&host)) {
         return NGX_OK;
     }
 
-    name = ngx_pnalloc(c->pool, conf->tls_name.len + 1);
+    name = ngx_pnalloc(c->pool, host.len + 1);
     if (name == NULL) {
         return NGX_ERROR;
     }
 
-    (void) ngx_cpystrn(name, conf->tls_name.data, conf->tls_name.len + 1);
+    (void) ngx_cpystrn(name, host.data, host.len + 1);
 
     if (SSL_set_tlsext_host_name(c->ssl->connection, (char *) name) == 0) {
         ngx_ssl_error(NGX_LOG_ERR, c->log, 0,
@@ -85,7 +104,9 @@ ngx_queues_redis_tls_handler(ngx_connection_t *c)
         return;
     }
 
-    if (ngx_queues_redis_tls_verify(c, l->conf) != NGX_OK) {
+    if (ngx_queues_redis_tls_verify(c, ngx_queues_redis_tls_name(l))
+        != NGX_OK)
+    {
         ngx_queues_redis_link_lost(l, 0, "untrusted certificate");
         return;
     }
@@ -95,7 +116,7 @@ ngx_queues_redis_tls_handler(ngx_connection_t *c)
 
 
 static ngx_int_t
-ngx_queues_redis_tls_verify(ngx_connection_t *c, ngx_queues_conf_redis_t *conf)
+ngx_queues_redis_tls_verify(ngx_connection_t *c, ngx_str_t host)
 {
     long  rc;
 
@@ -109,11 +130,11 @@ ngx_queues_redis_tls_verify(ngx_connection_t *c, ngx_queues_conf_redis_t *conf)
         return NGX_ERROR;
     }
 
-    if (ngx_queues_redis_tls_check_host(c, &conf->tls_name) != NGX_OK) {
+    if (ngx_queues_redis_tls_check_host(c, &host) != NGX_OK) {
         ngx_log_error(NGX_LOG_ERR, c->log, 0,
                       "Redis SSL certificate does not match \"%V\": set "
                       "\"queues_redis_tls_name\" to a name in the certificate",
-                      &conf->tls_name);
+                      &host);
         return NGX_ERROR;
     }
 

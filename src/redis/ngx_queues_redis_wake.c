@@ -3,7 +3,7 @@
 #include <ngx_core.h>
 #include <ngx_event.h>
 
-#include "ngx_queues_redis_link.h"
+#include "ngx_queues_redis_discovery.h"
 #include "ngx_queues_redis_error.h"
 #include "ngx_queues_redis_wake.h"
 
@@ -14,24 +14,21 @@
 
 #define NGX_QUEUES_REDIS_QUEUE_MAX    64
 
-
-typedef enum {
-    NGX_QUEUES_REDIS_WATCH_NONE = 0,
-    NGX_QUEUES_REDIS_WATCH_JOINING,
-    NGX_QUEUES_REDIS_WATCH_JOINED
-} ngx_queues_redis_watch_state_e;
+#define NGX_QUEUES_REDIS_REMAP        50      /* ms */
 
 
 typedef struct {
     ngx_str_node_t                   sn;        /* the project's key */
     ngx_queue_t                      queue;
     ngx_str_t                        channel;
-    ngx_queues_redis_watch_state_e   state;
+    ngx_uint_t                       slot;
+    ngx_queues_redis_link_t         *link;      /* that has sent SSUBSCRIBE */
+    ngx_uint_t                       joined;    /* and got the confirmation */
 } ngx_queues_redis_watch_t;
 
 
 typedef struct {
-    ngx_queues_redis_link_t         *link;
+    ngx_event_t                      remap;
     ngx_queues_redis_wake_pt         handler;
 
     ngx_rbtree_t                     rbtree;
@@ -45,12 +42,13 @@ typedef struct {
 static ngx_queues_redis_watch_t *ngx_queues_redis_watch_find(ngx_str_t *key);
 static ngx_queues_redis_watch_t *ngx_queues_redis_watch_create(
     ngx_str_t *key);
-static void ngx_queues_redis_watch_join(ngx_queues_redis_link_t *l,
-    ngx_queues_redis_watch_t *watch);
+static void ngx_queues_redis_watch_join(ngx_queues_redis_watch_t *watch);
+static void ngx_queues_redis_watch_lost(ngx_queues_redis_watch_t *watch);
+static void ngx_queues_redis_wake_remap_handler(ngx_event_t *ev);
 static void ngx_queues_redis_wake_ready(ngx_queues_redis_link_t *l);
 static void ngx_queues_redis_wake_reply(ngx_queues_redis_link_t *l,
     ngx_queues_redis_reply_t *reply);
-static void ngx_queues_redis_wake_refused(void);
+static void ngx_queues_redis_wake_refused(ngx_queues_redis_link_t *l);
 static void ngx_queues_redis_wake_push(ngx_queues_redis_link_t *l,
     ngx_queues_redis_reply_t *reply);
 static ngx_queues_redis_watch_t *ngx_queues_redis_wake_channel(
@@ -61,7 +59,6 @@ static ngx_int_t ngx_queues_redis_wake_message(
     ngx_queues_redis_watch_t *watch, ngx_queues_redis_reply_t *reply);
 static void ngx_queues_redis_wake_lost(ngx_queues_redis_link_t *l,
     ngx_queue_t *sent, ngx_queue_t *unsent);
-static void ngx_queues_redis_wake_free(ngx_queue_t *commands);
 
 
 static const ngx_queues_redis_role_t  ngx_queues_redis_wake_role = {
@@ -78,28 +75,41 @@ static const ngx_queues_redis_role_t  ngx_queues_redis_wake_role = {
 static ngx_queues_redis_wake_t  ngx_queues_redis_wake;
 
 
-ngx_int_t
-ngx_queues_redis_wake_init(ngx_cycle_t *cycle, ngx_queues_conf_redis_t *conf,
-    ngx_queues_redis_link_t *commands, ngx_queues_redis_wake_pt handler)
+void
+ngx_queues_redis_wake_init(ngx_queues_redis_wake_pt handler)
 {
-    ngx_queues_redis_link_t  *l;
     ngx_queues_redis_wake_t  *wake;
-
-    l = ngx_queues_redis_link_create(cycle, conf, &ngx_queues_redis_wake_role);
-    if (l == NULL) {
-        return NGX_ERROR;
-    }
 
     wake = &ngx_queues_redis_wake;
 
-    l->leader = commands;
-
-    wake->link = l;
     wake->handler = handler;
+
+    wake->remap.data = wake;
+    wake->remap.log = ngx_cycle->log;
+    wake->remap.handler = ngx_queues_redis_wake_remap_handler;
+    wake->remap.cancelable = 1;
 
     ngx_rbtree_init(&wake->rbtree, &wake->sentinel,
                     ngx_str_rbtree_insert_value);
     ngx_queue_init(&wake->watches);
+}
+
+
+ngx_int_t
+ngx_queues_redis_wake_open(ngx_queues_redis_shard_t *shard)
+{
+    ngx_queues_redis_link_t  *l;
+
+    l = ngx_queues_redis_link_create(ngx_queues_redis_map.conf, shard->node,
+                                     &ngx_queues_redis_wake_role);
+    if (l == NULL) {
+        return NGX_ERROR;
+    }
+
+    l->shard = shard;
+    l->leader = shard->commands.link;
+
+    shard->hints = l;
 
     ngx_queues_redis_link_start(l);
 
@@ -111,20 +121,14 @@ void
 ngx_queues_redis_wake_exit(void)
 {
     ngx_queue_t               *q;
-    ngx_queues_redis_link_t   *l;
     ngx_queues_redis_wake_t   *wake;
     ngx_queues_redis_watch_t  *watch;
 
     wake = &ngx_queues_redis_wake;
-    l = wake->link;
 
-    if (l == NULL) {
-        return;
+    if (wake->remap.timer_set) {
+        ngx_del_timer(&wake->remap);
     }
-
-    ngx_queues_redis_link_stop(l);
-
-    wake->link = NULL;
 
     while (!ngx_queue_empty(&wake->watches)) {
         q = ngx_queue_head(&wake->watches);
@@ -134,19 +138,13 @@ ngx_queues_redis_wake_exit(void)
 
         ngx_free(watch);
     }
-
-    ngx_queues_redis_link_destroy(l);
 }
 
 
 void
-ngx_queues_redis_wake_drop(const char *reason)
+ngx_queues_redis_wake_drop(ngx_queues_redis_link_t *l, const char *reason)
 {
-    ngx_queues_redis_link_t  *l;
-
-    l = ngx_queues_redis_wake.link;
-
-    if (l && l->state == NGX_QUEUES_REDIS_LINK_READY && l->drop == NULL) {
+    if (ngx_queues_redis_link_usable(l)) {
         l->peers.turn++;
         ngx_queues_redis_link_drop(l, reason);
     }
@@ -158,9 +156,9 @@ ngx_queues_redis_wake_follow(ngx_queues_redis_link_t *commands)
 {
     ngx_queues_redis_link_t  *l;
 
-    l = ngx_queues_redis_wake.link;
+    l = commands->shard->hints;
 
-    if (l == NULL || l->drop
+    if (l->drop
         || l->state == NGX_QUEUES_REDIS_LINK_IDLE
         || l->state == NGX_QUEUES_REDIS_LINK_RESOLVING)
     {
@@ -181,12 +179,9 @@ ngx_queues_redis_wake_follow(ngx_queues_redis_link_t *commands)
 ngx_int_t
 ngx_queues_redis_watch(ngx_str_t *key)
 {
-    ngx_queues_redis_link_t   *l;
     ngx_queues_redis_watch_t  *watch;
 
-    l = ngx_queues_redis_wake.link;
-
-    if (l == NULL) {
+    if (!ngx_queues_redis_map.running) {
         return NGX_ERROR;
     }
 
@@ -199,19 +194,11 @@ ngx_queues_redis_watch(ngx_str_t *key)
         }
     }
 
-    if (watch->state == NGX_QUEUES_REDIS_WATCH_JOINED) {
-        return NGX_OK;
+    if (watch->link == NULL) {
+        ngx_queues_redis_watch_join(watch);
     }
 
-    /* else all channels are joined when the link is ready */
-
-    if (watch->state == NGX_QUEUES_REDIS_WATCH_NONE
-        && l->state == NGX_QUEUES_REDIS_LINK_READY)
-    {
-        ngx_queues_redis_watch_join(l, watch);
-    }
-
-    return NGX_AGAIN;
+    return watch->joined ? NGX_OK : NGX_AGAIN;
 }
 
 
@@ -241,7 +228,9 @@ ngx_queues_redis_watch_create(ngx_str_t *key)
 
     p = (u_char *) watch + sizeof(ngx_queues_redis_watch_t);
 
-    watch->state = NGX_QUEUES_REDIS_WATCH_NONE;
+    watch->slot = ngx_queues_redis_map_slot(key);
+    watch->link = NULL;
+    watch->joined = 0;
 
     watch->sn.str.data = p;
     watch->sn.str.len = key->len;
@@ -260,12 +249,26 @@ ngx_queues_redis_watch_create(ngx_str_t *key)
 }
 
 
+/* Subscribes at the owner of the slot, unless that is done or in progress. */
+
 static void
-ngx_queues_redis_watch_join(ngx_queues_redis_link_t *l,
-    ngx_queues_redis_watch_t *watch)
+ngx_queues_redis_watch_join(ngx_queues_redis_watch_t *watch)
 {
     ngx_str_t                    args[2];
+    ngx_queues_redis_shard_t    *owner;
     ngx_queues_redis_command_t  *cmd;
+
+    owner = ngx_queues_redis_owner(watch->slot);
+
+    if (owner && watch->link && watch->link != owner->hints) {
+        ngx_queues_redis_watch_lost(watch);
+    }
+
+    if (owner == NULL || watch->link
+        || owner->hints->state != NGX_QUEUES_REDIS_LINK_READY)
+    {
+        return;
+    }
 
     ngx_str_set(&args[0], "SSUBSCRIBE");
     args[1] = watch->channel;
@@ -276,14 +279,48 @@ ngx_queues_redis_watch_join(ngx_queues_redis_link_t *l,
 
         /* the next one who watches it tries again */
 
-        watch->state = NGX_QUEUES_REDIS_WATCH_NONE;
         return;
     }
 
     cmd->silent = 1;
-    watch->state = NGX_QUEUES_REDIS_WATCH_JOINING;
+    watch->link = owner->hints;
 
-    ngx_queues_redis_link_send(l, cmd);
+    ngx_queues_redis_link_send(watch->link, cmd);
+}
+
+
+/*
+ * Wakes the waiters, which then poll until the channel is joined again.  If the
+ * shard is unavailable, they are woken when it is back.
+ */
+
+static void
+ngx_queues_redis_watch_lost(ngx_queues_redis_watch_t *watch)
+{
+    ngx_str_t  none = ngx_null_string;
+
+    watch->link = NULL;
+    watch->joined = 0;
+
+    if (ngx_queues_redis_ready(&watch->sn.str)) {
+        ngx_queues_redis_wake.handler(&watch->sn.str, &none);
+    }
+}
+
+
+void
+ngx_queues_redis_wake_remap(void)
+{
+    if (!ngx_queues_redis_wake.remap.timer_set) {
+        ngx_add_timer(&ngx_queues_redis_wake.remap, NGX_QUEUES_REDIS_REMAP);
+    }
+}
+
+
+static void
+ngx_queues_redis_wake_remap_handler(ngx_event_t *ev)
+{
+    ngx_queues_redis_wake_ready(NULL);
 }
 
 
@@ -302,7 +339,7 @@ ngx_queues_redis_wake_ready(ngx_queues_redis_link_t *l)
     {
         watch = ngx_queue_data(q, ngx_queues_redis_watch_t, queue);
 
-        ngx_queues_redis_watch_join(l, watch);
+        ngx_queues_redis_watch_join(watch);
     }
 }
 
@@ -311,6 +348,8 @@ static void
 ngx_queues_redis_wake_reply(ngx_queues_redis_link_t *l,
     ngx_queues_redis_reply_t *reply)
 {
+    ngx_queues_redis_result_e  rc;
+
     switch (reply->type) {
 
     case NGX_QUEUES_REDIS_ARRAY:
@@ -327,7 +366,19 @@ ngx_queues_redis_wake_reply(ngx_queues_redis_link_t *l,
 
         /* joining was refused: the next one who waits asks again */
 
-        ngx_queues_redis_wake_refused();
+        ngx_queues_redis_wake_refused(l);
+
+        if (ngx_queues_redis_mode_is(CLUSTER)) {
+            rc = ngx_queues_redis_error_parse(&reply->str);
+
+            if (rc == NGX_QUEUES_REDIS_MOVED) {
+                ngx_queues_redis_cluster_moved(l, &reply->str);
+                ngx_queues_redis_wake_remap();
+                break;
+            }
+
+            l->shard->unsubscribed = 1;
+        }
 
         if (ngx_queues_redis_wake.logged != ngx_time()) {
             ngx_queues_redis_wake.logged = ngx_time();
@@ -353,7 +404,7 @@ ngx_queues_redis_wake_reply(ngx_queues_redis_link_t *l,
 /* the error does not say which channel it is for */
 
 static void
-ngx_queues_redis_wake_refused(void)
+ngx_queues_redis_wake_refused(ngx_queues_redis_link_t *l)
 {
     ngx_queue_t               *q;
     ngx_queues_redis_wake_t   *wake;
@@ -367,8 +418,8 @@ ngx_queues_redis_wake_refused(void)
     {
         watch = ngx_queue_data(q, ngx_queues_redis_watch_t, queue);
 
-        if (watch->state == NGX_QUEUES_REDIS_WATCH_JOINING) {
-            watch->state = NGX_QUEUES_REDIS_WATCH_NONE;
+        if (watch->link == l && !watch->joined) {
+            watch->link = NULL;
         }
     }
 }
@@ -393,7 +444,12 @@ ngx_queues_redis_wake_push(ngx_queues_redis_link_t *l,
 
     if (ngx_queues_redis_wake_is(reply, "ssubscribe")) {
 
-        watch->state = NGX_QUEUES_REDIS_WATCH_JOINED;
+        if (ngx_queues_redis_owner(watch->slot) != l->shard) {
+            return;
+        }
+
+        watch->link = l;
+        watch->joined = 1;
 
         /* what was sent before it was joined gave no hint */
 
@@ -412,7 +468,11 @@ ngx_queues_redis_wake_push(ngx_queues_redis_link_t *l,
 
         /* the slot has moved to another node */
 
-        ngx_queues_redis_watch_join(l, watch);
+        if (watch->link == l) {
+            ngx_queues_redis_watch_lost(watch);
+            ngx_queues_redis_watch_join(watch);
+        }
+
         return;
     }
 
@@ -495,51 +555,20 @@ static void
 ngx_queues_redis_wake_lost(ngx_queues_redis_link_t *l, ngx_queue_t *sent,
     ngx_queue_t *unsent)
 {
-    ngx_str_t                  none;
-    ngx_queue_t               *q;
-    ngx_queues_redis_wake_t   *wake;
+    ngx_queue_t               *q, *watches;
     ngx_queues_redis_watch_t  *watch;
 
-    wake = &ngx_queues_redis_wake;
+    watches = &ngx_queues_redis_wake.watches;
 
-    ngx_queues_redis_wake_free(sent);
-    ngx_queues_redis_wake_free(unsent);
+    ngx_queues_redis_link_discard(l, sent, unsent);
 
-    ngx_str_null(&none);
-
-    for (q = ngx_queue_head(&wake->watches);
-         q != ngx_queue_sentinel(&wake->watches);
-         q = ngx_queue_next(q))
-    {
+    for (q = ngx_queue_head(watches); q != watches; q = ngx_queue_next(q)) {
         watch = ngx_queue_data(q, ngx_queues_redis_watch_t, queue);
 
-        watch->state = NGX_QUEUES_REDIS_WATCH_NONE;
-
-        /*
-         * Hints are lost from now on: whoever waits looks, and finds that it
-         * has to look by itself for a while.  Not where Redis is away as a
-         * whole: then all look when it is back.
-         */
-
-        if (!l->stopped && ngx_queues_redis_ready(&watch->sn.str)) {
-            wake->handler(&watch->sn.str, &none);
+        if (watch->link == l
+            || ngx_queues_redis_owner(watch->slot) == l->shard)
+        {
+            ngx_queues_redis_watch_lost(watch);
         }
-    }
-}
-
-
-static void
-ngx_queues_redis_wake_free(ngx_queue_t *commands)
-{
-    ngx_queue_t                 *q;
-    ngx_queues_redis_command_t  *cmd;
-
-    while (!ngx_queue_empty(commands)) {
-        q = ngx_queue_head(commands);
-        ngx_queue_remove(q);
-
-        cmd = ngx_queue_data(q, ngx_queues_redis_command_t, queue);
-
-        ngx_queues_redis_command_free(cmd);
     }
 }

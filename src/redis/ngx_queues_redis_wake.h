@@ -15,13 +15,16 @@
 
 #pragma GCC visibility push(hidden)
 
-ngx_int_t ngx_queues_redis_wake_init(ngx_cycle_t *cycle,
-    ngx_queues_conf_redis_t *conf, ngx_queues_redis_link_t *commands,
-    ngx_queues_redis_wake_pt handler);
+void ngx_queues_redis_wake_init(ngx_queues_redis_wake_pt handler);
 void ngx_queues_redis_wake_exit(void);
 
+ngx_int_t ngx_queues_redis_wake_open(ngx_queues_redis_shard_t *shard);
+
+/* slots have new owners: subscribes there shortly */
+void ngx_queues_redis_wake_remap(void);
+
 /* what it is connected to is not the primary any more */
-void ngx_queues_redis_wake_drop(const char *reason);
+void ngx_queues_redis_wake_drop(ngx_queues_redis_link_t *l, const char *reason);
 
 /* the link of commands is ready: hints are to come from where they go */
 void ngx_queues_redis_wake_follow(ngx_queues_redis_link_t *commands);

@@ -38,11 +38,12 @@ typedef enum {
     NGX_QUEUES_STAT_WINDOW,
     NGX_QUEUES_STAT_SUBSCRIPTIONS,
     NGX_QUEUES_STAT_COMMANDS,
-    NGX_QUEUES_STAT_LINK_COMMANDS,       /* 1: it is ready */
+    NGX_QUEUES_STAT_LINK_COMMANDS,       /* ready connections */
     NGX_QUEUES_STAT_LINK_SENDS,
     NGX_QUEUES_STAT_LINK_HINTS,
-    NGX_QUEUES_STAT_POLICY_KNOWN,        /* 1: maxmemory-policy was read */
-    NGX_QUEUES_STAT_POLICY_EVICTS,       /* 1: it is not "noeviction" */
+    NGX_QUEUES_STAT_LINK_DISCOVERY,
+    NGX_QUEUES_STAT_POLICY_KNOWN,        /* shards with a known policy */
+    NGX_QUEUES_STAT_POLICY_EVICTS,       /* those without "noeviction" */
     NGX_QUEUES_STAT_NGAUGES
 } ngx_queues_stat_gauge_e;
 
@@ -100,6 +101,8 @@ typedef struct {
     ngx_atomic_t                  reconnects;
     ngx_atomic_t                  overdue;
     ngx_atomic_t                  retried;
+    ngx_atomic_t                  redirects;
+    ngx_atomic_t                  held;
     ngx_atomic_t                  damage;
 
     ngx_queues_stat_histogram_t   delivery;

@@ -5,11 +5,16 @@
  */
 
 #include "../core/ngx_queues_api.h"
+#include "../../redis/ngx_queues_redis_status.h"
 
 
 static ngx_int_t ngx_queues_api_health_names(ngx_queues_api_t *api,
     ngx_queues_conf_loc_t *qlcf);
 static void ngx_queues_api_health(ngx_queues_api_t *api);
+static void ngx_queues_api_health_ping(ngx_queues_api_t *api,
+    ngx_queues_api_reply_pt done);
+static void ngx_queues_api_health_first(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result);
 static void ngx_queues_api_health_done(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result);
 
@@ -72,7 +77,39 @@ ngx_queues_api_health(ngx_queues_api_t *api)
         return;
     }
 
-    ngx_queues_api_ping(api, ngx_queues_api_health_done);
+    ngx_queues_api_health_ping(api, ngx_queues_api_health_first);
+}
+
+
+/* Any shard will do: a dead one must not take all nodes out of service. */
+
+static void
+ngx_queues_api_health_ping(ngx_queues_api_t *api, ngx_queues_api_reply_pt done)
+{
+    ngx_queues_store_result_t  result;
+
+    ngx_queues_redis_any_key(&api->root);
+
+    if (ngx_queues_redis_blocked(&api->root)) {
+        result.code = NGX_QUEUES_STORE_UNAVAILABLE;
+        ngx_queues_api_health_done(api, &result);
+        return;
+    }
+
+    ngx_queues_api_ping(api, done);
+}
+
+
+static void
+ngx_queues_api_health_first(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    if (result->code != NGX_QUEUES_STORE_OK && ngx_queues_redis_sharded()) {
+        ngx_queues_api_health_ping(api, ngx_queues_api_health_done);
+        return;
+    }
+
+    ngx_queues_api_health_done(api, result);
 }
 
 

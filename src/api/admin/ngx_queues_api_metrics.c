@@ -6,6 +6,8 @@
  */
 
 #include "ngx_queues_api_metrics.h"
+#include "../../redis/ngx_queues_redis_status.h"
+#include "../../store/maintenance/ngx_queues_store_maintain.h"
 
 
 /* of one scrape */
@@ -256,6 +258,13 @@ ngx_queues_api_metrics_next(ngx_queues_api_t *api)
 
     m = api->data;
 
+    while (m->root < m->nroots
+           && ngx_queues_redis_blocked(&m->roots[m->root]))
+    {
+        m->incomplete = 1;
+        ngx_queues_api_metrics_skip(api);
+    }
+
     if ((m->root < m->nroots || m->next.len)
         && (m->nprojects >= NGX_QUEUES_API_METRICS_PROJECTS
             || ngx_current_msec - m->since >= NGX_QUEUES_API_METRICS_MS))
@@ -285,7 +294,8 @@ ngx_queues_api_metrics_next(ngx_queues_api_t *api)
         return;
     }
 
-    ngx_queues_api_metrics_answer(api, 1);
+    ngx_queues_api_metrics_answer(api, !m->incomplete
+                                       || ngx_queues_store_ready(NULL));
 }
 
 
@@ -411,12 +421,14 @@ static void
 ngx_queues_api_metrics_failed(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
-    if (result->late) {
+    ngx_queues_redis_any_key(&api->root);
+
+    if (ngx_queues_redis_sharded() ? ngx_queues_redis_blocked(&api->root)
+                                   : result->late)
+    {
         ngx_queues_api_metrics_answer(api, 0);
         return;
     }
-
-    ngx_str_set(&api->root, NGX_QUEUES_STORE_PUSH_ROOT);
 
     ngx_queues_api_ping(api, ngx_queues_api_metrics_failed_done);
 }
@@ -489,8 +501,16 @@ ngx_queues_api_metrics_list_projects(ngx_queues_api_t *api)
 {
     ngx_queues_api_metrics_t  *m;
 
+    static ngx_str_t  known = ngx_string(NGX_QUEUES_STORE_KNOWN);
+
     m = api->data;
     m->page = ngx_queues_api_metrics_projects;
+
+    if (ngx_queues_redis_blocked(&known)) {
+        m->incomplete = 1;
+        ngx_queues_api_metrics_answer(api, ngx_queues_store_ready(NULL));
+        return;
+    }
 
     api->reply = ngx_queues_api_metrics_done;
 

@@ -61,6 +61,17 @@ const ngx_queues_api_family_t
         { ngx_string("queues_redis_links"), ngx_string("gauge"),
           ngx_string("Ready Redis connections, normally one of each kind per "
                      "worker.") },
+    [NGX_QUEUES_API_REDIS_SHARD_LINKS] =
+        { ngx_string("queues_redis_shard_links"), ngx_string("gauge"),
+          ngx_string("1 if the connection to a shard works, in the worker "
+                     "that served the scrape.") },
+    [NGX_QUEUES_API_REDIS_REDIRECTS] =
+        { ngx_string("queues_redis_redirects_total"), ngx_string("counter"),
+          ngx_string("MOVED replies from Redis Cluster.") },
+    [NGX_QUEUES_API_REDIS_HELD] =
+        { ngx_string("queues_redis_commands_held_total"), ngx_string("counter"),
+          ngx_string("Redis calls that waited because their slot was moving "
+                     "or the cluster was down.") },
     [NGX_QUEUES_API_REDIS_RECONNECTS] =
         { ngx_string("queues_redis_reconnects_total"), ngx_string("counter"),
           ngx_string("Reconnections to Redis.") },

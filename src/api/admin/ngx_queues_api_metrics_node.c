@@ -6,6 +6,7 @@
 
 #include "ngx_queues_api_metrics.h"
 #include "../../base/ngx_queues_base_version.h"
+#include "../../redis/ngx_queues_redis_status.h"
 
 
 /* bounds of histograms, by their indices: seconds */
@@ -31,6 +32,8 @@ static void ngx_queues_api_node_push(ngx_queues_stat_counters_t *c,
 static void ngx_queues_api_node_redis(ngx_queues_api_t *api,
     ngx_queues_stat_counters_t *c, int64_t *gauges,
     ngx_queues_api_samples_t *s);
+static void ngx_queues_api_node_shard(void *data, ngx_str_t *shard,
+    const ngx_str_t *kind, ngx_uint_t ready);
 static void ngx_queues_api_node_zone(ngx_queues_api_t *api,
     ngx_queues_api_samples_t *s);
 
@@ -244,6 +247,19 @@ ngx_queues_api_node_redis(ngx_queues_api_t *api,
                               gauges[NGX_QUEUES_STAT_LINK_SENDS]);
     }
 
+    if (api->qmcf->redis.mode == NGX_QUEUES_CONF_SENTINEL) {
+        ngx_str_set(&label.value, "sentinel");
+        ngx_queues_api_sample(links, NULL, &label, 1,
+                              gauges[NGX_QUEUES_STAT_LINK_DISCOVERY]);
+    }
+
+    ngx_queues_redis_visit_links(ngx_queues_api_node_shard,
+                                 &s[NGX_QUEUES_API_REDIS_SHARD_LINKS]);
+
+    ngx_queues_api_sample(&s[NGX_QUEUES_API_REDIS_REDIRECTS], NULL, NULL, 0,
+                          c->redirects);
+    ngx_queues_api_sample(&s[NGX_QUEUES_API_REDIS_HELD], NULL, NULL, 0,
+                          c->held);
     ngx_queues_api_sample(&s[NGX_QUEUES_API_REDIS_RECONNECTS], NULL, NULL, 0,
                           c->reconnects);
     ngx_queues_api_sample_histogram(&s[NGX_QUEUES_API_REDIS_SECONDS],
@@ -262,6 +278,22 @@ ngx_queues_api_node_redis(ngx_queues_api_t *api,
         ngx_queues_api_sample(&s[NGX_QUEUES_API_REDIS_EVICTION], NULL, NULL, 0,
                               gauges[NGX_QUEUES_STAT_POLICY_EVICTS] != 0);
     }
+}
+
+
+static void
+ngx_queues_api_node_shard(void *data, ngx_str_t *shard, const ngx_str_t *kind,
+    ngx_uint_t ready)
+{
+    ngx_queues_api_label_t  labels[2];
+
+    labels[0].name = "shard";
+    labels[0].value = *shard;
+
+    labels[1].name = "kind";
+    labels[1].value = *kind;
+
+    ngx_queues_api_sample(data, NULL, labels, 2, ready);
 }
 
 

@@ -1,5 +1,6 @@
 
 #include "ngx_queues_api_wait.h"
+#include "../../redis/ngx_queues_redis_status.h"
 
 
 /* of a project, for all lines of those that wait for any queue */
@@ -457,7 +458,9 @@ ngx_queues_api_wait_end(ngx_queues_http_op_t *op)
 
     wait = api->data;
 
-    if (ngx_queues_store_ready(&api->root) || ngx_exiting) {
+    if (ngx_queues_store_ready(&api->root) || ngx_exiting
+        || ngx_queues_redis_fails_over())
+    {
         wait->calls->empty(api);
         return;
     }

@@ -25,7 +25,7 @@ typedef struct ngx_queues_store_project_s  ngx_queues_store_project_t;
 
 struct ngx_queues_store_project_s {
     ngx_rbtree_node_t                  node;      /* TIMED: by the moment */
-    ngx_queue_t                        queue;     /* IDLE, READY */
+    ngx_queue_t                        queue;     /* in all other states */
 
     ngx_queues_store_project_t        *next;      /* of the same hash */
     uint64_t                           hash;

@@ -6,6 +6,7 @@
 
 #include "ngx_queues_store_maintain.h"
 #include "../core/ngx_queues_store_call.h"
+#include "../../redis/ngx_queues_redis_status.h"
 
 
 #define NGX_QUEUES_STORE_STEPS         "10"       /* queues in one call */
@@ -28,8 +29,9 @@ typedef struct {
 
     ngx_event_t    pause;        /* while it runs nothing is called */
     ngx_event_t    run;          /* posted */
+    ngx_event_t    recount;      /* while the limit of calls is reached */
 
-    ngx_uint_t     ncalls;
+    ngx_queue_t    calling;      /* projects */
     ngx_uint_t     failures;     /* in a row, of whatever project */
     time_t         logged;
 
@@ -41,6 +43,7 @@ typedef struct {
 static ngx_int_t ngx_queues_store_work_holder(ngx_cycle_t *cycle);
 static void ngx_queues_store_work_pause_handler(ngx_event_t *ev);
 static void ngx_queues_store_work_run_handler(ngx_event_t *ev);
+static ngx_uint_t ngx_queues_store_work_active(void);
 static ngx_int_t ngx_queues_store_work_start(ngx_queues_store_project_t *p);
 static void ngx_queues_store_work_done(void *data,
     ngx_queues_redis_result_e rc, ngx_queues_redis_reply_t *reply);
@@ -73,6 +76,10 @@ ngx_queues_store_work_init(ngx_cycle_t *cycle)
     work->pause.log = cycle->log;
     work->pause.cancelable = 1;
 
+    work->recount = work->pause;
+
+    ngx_queue_init(&work->calling);
+
     work->run.handler = ngx_queues_store_work_run_handler;
     work->run.data = work;
     work->run.log = cycle->log;
@@ -90,6 +97,10 @@ ngx_queues_store_work_exit(void)
 
     if (work->pause.timer_set) {
         ngx_del_timer(&work->pause);
+    }
+
+    if (work->recount.timer_set) {
+        ngx_del_timer(&work->recount);
     }
 
     if (work->run.posted) {
@@ -161,11 +172,17 @@ ngx_queues_store_work_run_handler(ngx_event_t *ev)
         return;
     }
 
-    while (work->ncalls < NGX_QUEUES_STORE_CALLS) {
+    while (ngx_queues_store_work_active() < NGX_QUEUES_STORE_CALLS) {
 
         p = ngx_queues_store_project_take();
         if (p == NULL) {
             return;
+        }
+
+        if (!ngx_queues_store_ready(&p->root)) {
+            ngx_queues_store_maintain_at(p, NGX_QUEUES_STORE_LINK
+                                        + ngx_random() % NGX_QUEUES_STORE_LINK);
+            continue;
         }
 
         if (ngx_queues_store_work_start(p) != NGX_OK) {
@@ -174,8 +191,31 @@ ngx_queues_store_work_run_handler(ngx_event_t *ev)
             return;
         }
 
-        work->ncalls++;
+        ngx_queue_insert_tail(&work->calling, &p->queue);
     }
+
+    ngx_add_timer(&work->recount, NGX_QUEUES_STORE_LINK);
+}
+
+
+/* Calls that are stuck on an unavailable shard do not count to the limit. */
+
+static ngx_uint_t
+ngx_queues_store_work_active(void)
+{
+    ngx_uint_t                   n;
+    ngx_queue_t                 *q, *calling;
+    ngx_queues_store_project_t  *p;
+
+    calling = &ngx_queues_store_work.calling;
+    n = 0;
+
+    for (q = ngx_queue_head(calling); q != calling; q = ngx_queue_next(q)) {
+        p = ngx_queue_data(q, ngx_queues_store_project_t, queue);
+        n += ngx_queues_store_ready(&p->root);
+    }
+
+    return n;
 }
 
 
@@ -202,11 +242,14 @@ ngx_queues_store_work_done(void *data, ngx_queues_redis_result_e rc,
 
         /* its own end is still to come; until then it keeps its room */
 
-        ngx_queues_store_work_failed(ngx_queues_redis_result_text(rc));
+        if (!ngx_queues_redis_sharded()) {
+            ngx_queues_store_work_failed(ngx_queues_redis_result_text(rc));
+        }
+
         return;
     }
 
-    ngx_queues_store_work.ncalls--;
+    ngx_queue_remove(&p->queue);
 
     ngx_queues_store_damage(&p->root, reply);
 
@@ -214,7 +257,10 @@ ngx_queues_store_work_done(void *data, ngx_queues_redis_result_e rc,
         ngx_queues_store_work.failures = 0;
         ngx_queues_store_work_settle(p, reply);
 
-    } else if (ngx_queues_store_work_own(rc)) {
+    } else if (ngx_queues_redis_blocked(&p->root)) {
+        ngx_queues_store_maintain_ready(p);
+
+    } else if (ngx_queues_store_work_own(rc) || ngx_queues_redis_sharded()) {
         ngx_queues_store_work_refused(p, ngx_queues_redis_result_text(rc));
 
     } else {

@@ -1,0 +1,190 @@
+
+/* queues_redis_mode, and the addresses of queues_redis that depend on it. */
+
+#include "ngx_queues_conf.h"
+
+
+#define NGX_QUEUES_CONF_SENTINEL_PORT  26379
+
+
+static const char *ngx_queues_conf_mode_error(ngx_queues_conf_redis_t *redis);
+static ngx_int_t ngx_queues_conf_resolve_seed(ngx_conf_t *cf,
+    ngx_queues_conf_redis_t *redis, ngx_url_t *server,
+    ngx_queues_conf_node_t *seed);
+
+
+char *
+ngx_queues_conf_set_redis_mode(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
+{
+    ngx_queues_conf_main_t *qmcf = conf;
+
+    size_t                    len;
+    ngx_str_t                *value;
+    ngx_queues_conf_redis_t  *redis;
+
+    redis = &qmcf->redis;
+    value = cf->args->elts;
+    len = sizeof("sentinel=") - 1;
+
+    if (redis->mode != NGX_QUEUES_CONF_MODE_UNSET) {
+        return "is duplicate";
+    }
+
+    if (ngx_strcmp(value[1].data, "standalone") == 0) {
+        redis->mode = NGX_QUEUES_CONF_STANDALONE;
+
+    } else if (ngx_strcmp(value[1].data, "cluster") == 0) {
+        redis->mode = NGX_QUEUES_CONF_CLUSTER;
+
+    } else if (value[1].len > len
+               && ngx_strncmp(value[1].data, "sentinel=", len) == 0)
+    {
+        redis->mode = NGX_QUEUES_CONF_SENTINEL;
+        redis->sentinel_name.data = value[1].data + len;
+        redis->sentinel_name.len = value[1].len - len;
+
+    } else {
+        ngx_conf_log_error(NGX_LOG_EMERG, cf, 0,
+                           "invalid \"queues_redis_mode %V\": write "
+                           "\"standalone\", \"cluster\" or \"sentinel=NAME\", "
+                           "with the name from \"sentinel monitor\"",
+                           &value[1]);
+        return NGX_CONF_ERROR;
+    }
+
+    return NGX_CONF_OK;
+}
+
+
+ngx_int_t
+ngx_queues_conf_check_seeds(ngx_conf_t *cf, ngx_queues_conf_redis_t *redis)
+{
+    ngx_uint_t   i;
+    const char  *error;
+
+    if (redis->mode == NGX_QUEUES_CONF_MODE_UNSET) {
+        redis->mode = NGX_QUEUES_CONF_STANDALONE;
+    }
+
+    error = ngx_queues_conf_mode_error(redis);
+
+    if (error) {
+        ngx_log_error(NGX_LOG_EMERG, cf->log, 0, "%s", error);
+        return NGX_ERROR;
+    }
+
+    redis->resolver = ngx_queues_conf_http_resolver(cf,
+                                                    &redis->resolver_timeout);
+
+    redis->seeds = ngx_pcalloc(cf->pool,
+                               redis->nseeds * sizeof(ngx_queues_conf_node_t));
+    if (redis->seeds == NULL) {
+        return NGX_ERROR;
+    }
+
+    for (i = 0; i < redis->nseeds; i++) {
+        if (ngx_queues_conf_resolve_seed(cf, redis, &redis->servers[i],
+                                         &redis->seeds[i])
+            != NGX_OK)
+        {
+            return NGX_ERROR;
+        }
+    }
+
+    return NGX_OK;
+}
+
+
+static const char *
+ngx_queues_conf_mode_error(ngx_queues_conf_redis_t *redis)
+{
+    ngx_uint_t  i;
+
+    if (redis->mode != NGX_QUEUES_CONF_SENTINEL
+        && (redis->sentinel_user.len || redis->sentinel_password.len))
+    {
+        return "sentinel credentials have no effect in this mode: remove them, "
+               "or set \"queues_redis_mode sentinel=NAME;\"";
+    }
+
+    if (redis->sentinel_user.len && redis->sentinel_password.len == 0) {
+        return "the user in \"queues_redis_sentinel_user\" has no password: "
+               "add \"queues_redis_sentinel_password_file FILE;\"";
+    }
+
+    if (redis->mode == NGX_QUEUES_CONF_STANDALONE) {
+        return redis->nseeds == 1
+               ? NULL
+               : "\"queues_redis\" takes one address in standalone mode: "
+                 "remove the others, or set \"queues_redis_mode\" to "
+                 "\"cluster\" or \"sentinel=NAME\"";
+    }
+
+    if (redis->mode == NGX_QUEUES_CONF_CLUSTER && redis->database) {
+        return "\"queues_redis_mode cluster\" supports only database 0: remove "
+               "\"queues_redis_database\" or the database in the URL";
+    }
+
+    for (i = 0; i < redis->nseeds; i++) {
+        if (redis->servers[i].host.len == 0) {
+            return "a Unix socket in \"queues_redis\" works only in standalone "
+                   "mode: write \"HOST:PORT\"";
+        }
+    }
+
+    return NULL;
+}
+
+
+/*
+ * The system resolver is asked first, because only it knows /etc/hosts and
+ * search domains.  It blocks, so workers can use only nginx's resolver.
+ */
+
+static ngx_int_t
+ngx_queues_conf_resolve_seed(ngx_conf_t *cf, ngx_queues_conf_redis_t *redis,
+    ngx_url_t *server, ngx_queues_conf_node_t *seed)
+{
+    seed->named = (server->naddrs == 0);
+
+    if (server->no_port && redis->mode == NGX_QUEUES_CONF_SENTINEL) {
+        server->port = NGX_QUEUES_CONF_SENTINEL_PORT;
+
+        if (!seed->named) {
+            ngx_inet_set_port(server->addrs->sockaddr, server->port);
+        }
+    }
+
+    if (seed->named
+        && ngx_inet_resolve_host(cf->pool, server) != NGX_OK
+        && server->err == NULL)
+    {
+        return NGX_ERROR;
+    }
+
+    seed->address = server->url;
+    seed->host = server->host;
+    seed->port = server->port;
+    seed->addrs = server->addrs;
+    seed->naddrs = server->naddrs;
+
+    if (seed->naddrs) {
+        return NGX_OK;
+    }
+
+    if (redis->resolver == NULL) {
+        ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
+                      "host not found in \"queues_redis %V\": correct the "
+                      "name, or add \"resolver ADDRESS;\" to \"http\" so that "
+                      "nginx can start before the name resolves", &server->url);
+        return NGX_ERROR;
+    }
+
+    ngx_log_error(NGX_LOG_WARN, cf->log, 0,
+                  "host not found in \"queues_redis %V\": %s until "
+                  "\"resolver\" finds it (without /etc/hosts or search "
+                  "domains)", &server->url,
+                  redis->nseeds > 1 ? "it is skipped" : "requests get 503");
+
+    return NGX_OK;
+}

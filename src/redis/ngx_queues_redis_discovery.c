@@ -1,0 +1,264 @@
+
+#include "ngx_queues_redis_discovery.h"
+#include "../conf/ngx_queues_conf_url.h"
+
+
+#define NGX_QUEUES_REDIS_CHECK_INTERVAL  500     /* ms */
+
+
+typedef struct {
+    const ngx_queues_redis_source_t  *source;
+    ngx_queues_redis_link_t          *link;
+    ngx_pool_t                       *pool;      /* of the link's node */
+    ngx_array_t                      *learned;   /* endpoints, or NULL */
+    ngx_uint_t                        turn;
+    ngx_event_t                       check;
+} ngx_queues_redis_discovery_t;
+
+
+static void ngx_queues_redis_discovery_check_handler(ngx_event_t *ev);
+static void ngx_queues_redis_discovery_ready(ngx_queues_redis_link_t *l);
+static void ngx_queues_redis_discovery_reply(ngx_queues_redis_link_t *l,
+    ngx_queues_redis_reply_t *reply);
+static void ngx_queues_redis_discovery_lost(ngx_queues_redis_link_t *l,
+    ngx_queue_t *sent, ngx_queue_t *unsent);
+static void ngx_queues_redis_discovery_next(ngx_queues_redis_link_t *l);
+
+
+static const ngx_queues_redis_role_t  ngx_queues_redis_discovery_role = {
+    ngx_string("discovery"),
+    ngx_string("ngx_queues-discovery"),
+    NGX_QUEUES_STAT_LINK_DISCOVERY,
+    0,
+    ngx_queues_redis_discovery_ready,
+    ngx_queues_redis_discovery_reply,
+    ngx_queues_redis_discovery_lost
+};
+
+
+static ngx_queues_redis_discovery_t  ngx_queues_redis_discovery;
+
+
+ngx_int_t
+ngx_queues_redis_discovery_init(ngx_queues_conf_redis_t *conf,
+    const ngx_queues_redis_source_t *source)
+{
+    ngx_queues_redis_discovery_t  *discovery;
+
+    discovery = &ngx_queues_redis_discovery;
+
+    discovery->source = source;
+
+    discovery->pool = ngx_create_pool(1024, ngx_cycle->log);
+    if (discovery->pool == NULL) {
+        return NGX_ERROR;
+    }
+
+    discovery->link = ngx_queues_redis_link_create(conf, &conf->seeds[0],
+                                              &ngx_queues_redis_discovery_role);
+    if (discovery->link == NULL) {
+        return NGX_ERROR;
+    }
+
+    discovery->check.data = discovery;
+    discovery->check.log = ngx_cycle->log;
+    discovery->check.handler = ngx_queues_redis_discovery_check_handler;
+    discovery->check.cancelable = 1;
+
+    ngx_add_timer(&discovery->check, NGX_QUEUES_REDIS_CHECK_INTERVAL);
+
+    ngx_queues_redis_link_start(discovery->link);
+
+    return NGX_OK;
+}
+
+
+void
+ngx_queues_redis_discovery_exit(void)
+{
+    ngx_queues_redis_discovery_t  *discovery;
+
+    discovery = &ngx_queues_redis_discovery;
+
+    if (discovery->link == NULL) {
+        return;
+    }
+
+    ngx_del_timer(&discovery->check);
+
+    ngx_queues_redis_link_stop(discovery->link);
+    ngx_queues_redis_link_destroy(discovery->link);
+    ngx_queues_redis_discovery_learn(NULL);
+    ngx_destroy_pool(discovery->pool);
+}
+
+
+void
+ngx_queues_redis_discovery_learn(ngx_array_t *endpoints)
+{
+    if (ngx_queues_redis_discovery.learned) {
+        ngx_destroy_pool(ngx_queues_redis_discovery.learned->pool);
+    }
+
+    ngx_queues_redis_discovery.learned = endpoints;
+}
+
+
+static void
+ngx_queues_redis_discovery_check_handler(ngx_event_t *ev)
+{
+    ngx_queues_redis_discovery_t *discovery = ev->data;
+
+    ngx_uint_t  degraded;
+
+    ngx_add_timer(ev, NGX_QUEUES_REDIS_CHECK_INTERVAL);
+
+    degraded = (ngx_queues_redis_shards_check() < ngx_queues_redis_map.nslots);
+
+    discovery->source->check(discovery->link, degraded);
+}
+
+
+static void
+ngx_queues_redis_discovery_ready(ngx_queues_redis_link_t *l)
+{
+    /* each query has a time limit, and a PING would confuse the replies */
+
+    ngx_del_timer(&l->alive);
+
+    ngx_queues_redis_discovery.source->ready(l);
+}
+
+
+void
+ngx_queues_redis_discovery_query(ngx_str_t *args, ngx_uint_t nargs,
+    ngx_queues_redis_done_pt done)
+{
+    ngx_queues_redis_link_t  *l;
+
+    l = ngx_queues_redis_discovery.link;
+
+    if (ngx_queues_redis_link_usable(l) && !l->limit.timer_set) {
+        ngx_add_timer(&l->limit, l->conf->connect_timeout);
+        (void) ngx_queues_redis_link_query(l, args, nargs, done);
+    }
+}
+
+
+static void
+ngx_queues_redis_discovery_reply(ngx_queues_redis_link_t *l,
+    ngx_queues_redis_reply_t *reply)
+{
+    if (ngx_queue_empty(&l->sent)) {
+        ngx_queues_redis_reply_free(reply);
+        ngx_queues_redis_link_drop(l, "unsolicited reply");
+        return;
+    }
+
+    if (l->limit.timer_set) {
+        ngx_del_timer(&l->limit);
+    }
+
+    ngx_queues_redis_calls_answer(ngx_queues_redis_command_shift(&l->sent),
+                                  NGX_QUEUES_REDIS_OK, reply);
+}
+
+
+void
+ngx_queues_redis_discovery_reject(ngx_queues_redis_link_t *l,
+    ngx_queues_redis_reply_t *reply, const char *reason)
+{
+    if (ngx_queues_redis_link_loud(l, reason)) {
+        l->failure = reason;
+        l->logged = ngx_time();
+
+        if (reply->type == NGX_QUEUES_REDIS_ERROR) {
+            ngx_log_error(NGX_LOG_ERR, &l->log, 0, "Redis replied: \"%V\"",
+                          &reply->str);
+        }
+
+        ngx_log_error(NGX_LOG_ERR, &l->log, 0,
+                      "could not discover the Redis primaries: %s", reason);
+    }
+
+    if (l == ngx_queues_redis_discovery.link) {
+        ngx_queues_redis_link_leave(l);
+    }
+}
+
+
+static void
+ngx_queues_redis_discovery_lost(ngx_queues_redis_link_t *l, ngx_queue_t *sent,
+    ngx_queue_t *unsent)
+{
+    ngx_queues_redis_link_discard(l, sent, unsent);
+
+    if (ngx_queues_redis_discovery.source->lost) {
+        ngx_queues_redis_discovery.source->lost(l);
+    }
+
+    ngx_queues_redis_discovery_next(l);
+}
+
+
+static void
+ngx_queues_redis_discovery_next(ngx_queues_redis_link_t *l)
+{
+    ngx_uint_t                     i, n;
+    ngx_queues_conf_node_t        *node;
+    ngx_queues_redis_endpoint_t   *endpoint;
+    ngx_queues_redis_discovery_t  *discovery;
+
+    discovery = &ngx_queues_redis_discovery;
+
+    n = l->conf->nseeds + (discovery->learned ? discovery->learned->nelts : 0);
+    i = ++discovery->turn % n;
+
+    ngx_reset_pool(discovery->pool);
+
+    if (i < l->conf->nseeds) {
+        node = &l->conf->seeds[i];
+
+    } else {
+        endpoint = discovery->learned->elts;
+        endpoint += i - l->conf->nseeds;
+
+        node = ngx_queues_redis_node_create(discovery->pool, l->conf,
+                                            &endpoint->host, endpoint->port);
+    }
+
+    ngx_queues_redis_peers_set(l, node ? node : &l->conf->seeds[0]);
+
+    /* each pass uses the next address of a name */
+
+    l->peers.turn = discovery->turn / n;
+    l->made = 0;
+
+    if (i == 0) {
+        ngx_queues_redis_route_begin();
+
+    } else if (l->retry.timer_set) {
+
+        /* the backoff applies between passes, not between nodes */
+
+        ngx_del_timer(&l->retry);
+        ngx_add_timer(&l->retry, 1);
+    }
+}
+
+
+ngx_int_t
+ngx_queues_redis_discovery_endpoint(ngx_queues_redis_link_t *l, ngx_str_t *host,
+    int64_t port, ngx_queues_redis_endpoint_t *endpoint)
+{
+    endpoint->host = host->len ? *host : l->node->host;
+    endpoint->port = (in_port_t) port;
+
+    if (port < 1 || port > 65535
+        || !ngx_queues_conf_valid_host(&endpoint->host))
+    {
+        return NGX_DECLINED;
+    }
+
+    return NGX_OK;
+}

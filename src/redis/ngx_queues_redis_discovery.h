@@ -1,0 +1,60 @@
+
+/* Finding the primaries: from the nodes of a cluster, or from sentinels. */
+
+#ifndef _NGX_QUEUES_REDIS_DISCOVERY_H_INCLUDED_
+#define _NGX_QUEUES_REDIS_DISCOVERY_H_INCLUDED_
+
+
+#include "ngx_queues_redis_shard.h"
+
+
+typedef struct {
+    ngx_str_t     host;
+    in_port_t     port;
+} ngx_queues_redis_endpoint_t;
+
+
+/* What differs between the modes.  The argument is the discovery connection. */
+
+typedef struct {
+    /* called twice a second; degraded: some slot is not served */
+    void        (*check)(ngx_queues_redis_link_t *l, ngx_uint_t degraded);
+    void        (*ready)(ngx_queues_redis_link_t *l);
+    void        (*lost)(ngx_queues_redis_link_t *l);        /* may be NULL */
+} ngx_queues_redis_source_t;
+
+
+#pragma GCC visibility push(hidden)
+
+/* _discovery.c: one connection that tries the known nodes in turn */
+ngx_int_t ngx_queues_redis_discovery_init(ngx_queues_conf_redis_t *conf,
+    const ngx_queues_redis_source_t *source);
+void ngx_queues_redis_discovery_exit(void);
+
+/* Sets the endpoints to try after the seeds, and takes over their pool. */
+void ngx_queues_redis_discovery_learn(ngx_array_t *endpoints);
+
+/* Does nothing while the previous query awaits its reply. */
+void ngx_queues_redis_discovery_query(ngx_str_t *args, ngx_uint_t nargs,
+    ngx_queues_redis_done_pt done);
+
+/* Logs why the reply is of no use, and moves on to the next node. */
+void ngx_queues_redis_discovery_reject(ngx_queues_redis_link_t *l,
+    ngx_queues_redis_reply_t *reply, const char *reason);
+
+/* Validates an announced address.  An empty host means that of l. */
+ngx_int_t ngx_queues_redis_discovery_endpoint(ngx_queues_redis_link_t *l,
+    ngx_str_t *host, int64_t port, ngx_queues_redis_endpoint_t *endpoint);
+
+/* _cluster.c */
+ngx_int_t ngx_queues_redis_cluster_init(ngx_queues_conf_redis_t *conf);
+void ngx_queues_redis_cluster_moved(ngx_queues_redis_link_t *l,
+    ngx_str_t *error);
+
+/* _sentinel.c */
+ngx_int_t ngx_queues_redis_sentinel_init(ngx_queues_conf_redis_t *conf);
+
+#pragma GCC visibility pop
+
+
+#endif /* _NGX_QUEUES_REDIS_DISCOVERY_H_INCLUDED_ */

@@ -1,0 +1,286 @@
+
+/* Starts function calls and passes them to the shard that owns their key. */
+
+#include "ngx_queues_redis_shard.h"
+
+
+typedef struct {
+    ngx_queue_t  early;         /* waiting for the first slot map */
+    ngx_queue_t  rejected;      /* about to end with DOWN */
+    ngx_event_t  reject;
+    ngx_uint_t   begun;
+} ngx_queues_redis_router_t;
+
+
+static ngx_queues_redis_command_t *ngx_queues_redis_route_create(
+    const char *function, ngx_str_t *key, ngx_str_t *args, ngx_uint_t nargs,
+    ngx_uint_t durable);
+static ngx_int_t ngx_queues_redis_route_start(ngx_queues_redis_command_t *cmd,
+    ngx_msec_t started, ngx_queues_redis_done_pt done, void *data);
+static void ngx_queues_redis_route_reject_handler(ngx_event_t *ev);
+
+
+static ngx_queues_redis_router_t  ngx_queues_redis_router;
+
+
+void
+ngx_queues_redis_route_init(void)
+{
+    ngx_queues_redis_router_t  *router;
+
+    router = &ngx_queues_redis_router;
+
+    ngx_queue_init(&router->early);
+    ngx_queue_init(&router->rejected);
+
+    router->reject.data = router;
+    router->reject.log = ngx_cycle->log;
+    router->reject.handler = ngx_queues_redis_route_reject_handler;
+}
+
+
+void
+ngx_queues_redis_route_exit(void)
+{
+    ngx_uint_t    slot;
+    ngx_event_t  *reject;
+
+    ngx_queues_redis_route_begin();
+
+    for (slot = 0; slot < ngx_queues_redis_map.nslots; slot++) {
+        ngx_queues_redis_owner(slot) = NULL;
+        ngx_queues_redis_redirect_end(slot);
+    }
+
+    reject = &ngx_queues_redis_router.reject;
+
+    if (reject->timer_set) {
+        ngx_del_timer(reject);
+        ngx_queues_redis_route_reject_handler(reject);
+    }
+}
+
+
+void
+ngx_queues_redis_route_begin(void)
+{
+    ngx_queues_redis_router.begun = 1;
+
+    ngx_queues_redis_route_all(&ngx_queues_redis_router.early);
+}
+
+
+ngx_int_t
+ngx_queues_redis_call(const char *function, ngx_str_t *key, ngx_str_t *args,
+    ngx_uint_t nargs, ngx_queues_redis_done_pt done, void *data)
+{
+    ngx_queues_redis_command_t  *cmd;
+
+    cmd = ngx_queues_redis_route_create(function, key, args, nargs, 0);
+
+    return ngx_queues_redis_route_start(cmd, ngx_current_msec, done, data);
+}
+
+
+ngx_int_t
+ngx_queues_redis_call_durable(const char *function, ngx_str_t *key,
+    ngx_str_t *args, ngx_uint_t nargs, ngx_queues_redis_done_pt done,
+    void *data)
+{
+    ngx_queues_redis_command_t  *cmd;
+
+    cmd = ngx_queues_redis_route_create(function, key, args, nargs, 1);
+
+    return ngx_queues_redis_route_start(cmd, ngx_current_msec, done, data);
+}
+
+
+ngx_int_t
+ngx_queues_redis_call_since(const char *function, ngx_str_t *key,
+    ngx_str_t *args, ngx_uint_t nargs, ngx_uint_t durable, ngx_msec_t started,
+    ngx_queues_redis_done_pt done, void *data)
+{
+    ngx_queues_redis_command_t  *cmd;
+
+    cmd = ngx_queues_redis_route_create(function, key, args, nargs, durable);
+
+    if (cmd) {
+        cmd->flush = 1;
+    }
+
+    return ngx_queues_redis_route_start(cmd, started, done, data);
+}
+
+
+static ngx_queues_redis_command_t *
+ngx_queues_redis_route_create(const char *function, ngx_str_t *key,
+    ngx_str_t *args, ngx_uint_t nargs, ngx_uint_t durable)
+{
+    u_char                      *p, name[NGX_QUEUES_REDIS_NAME_MAX];
+    size_t                       len;
+    ngx_str_t                    head[5], *library;
+    ngx_uint_t                   nhead;
+    ngx_queues_redis_command_t  *cmd;
+
+    if (!ngx_queues_redis_map.running) {
+        return NULL;
+    }
+
+    durable = durable && ngx_queues_redis_map.conf->replicas;
+    library = &ngx_queues_redis_map.conf->library_name;
+    len = ngx_strlen(function);
+
+    if (library->len + 1 + len > NGX_QUEUES_REDIS_NAME_MAX) {
+        ngx_log_error(NGX_LOG_ALERT, ngx_cycle->log, 0,
+                      "Redis function name \"%s\" is too long", function);
+        return NULL;
+    }
+
+    p = ngx_cpymem(name, library->data, library->len);
+    *p++ = '_';
+    p = ngx_cpymem(p, function, len);
+
+    ngx_str_set(&head[0], "FCALL");
+    head[1].data = name;
+    head[1].len = p - name;
+    ngx_str_set(&head[2], "1");
+    head[3] = *key;
+    nhead = 4;
+
+    /* a second key makes the function write the mark: see _round.c */
+
+    if (durable && ngx_queues_redis_mode_is(CLUSTER)) {
+        ngx_str_set(&head[2], "2");
+        head[nhead++] = *key;
+    }
+
+    cmd = ngx_queues_redis_command_create(head, nhead, args, nargs);
+    if (cmd == NULL) {
+        return NULL;
+    }
+
+    cmd->call = 1;
+    cmd->durable = durable;
+    cmd->slot = (uint16_t) ngx_queues_redis_map_slot(key);
+
+    return cmd;
+}
+
+
+static ngx_int_t
+ngx_queues_redis_route_start(ngx_queues_redis_command_t *cmd,
+    ngx_msec_t started, ngx_queues_redis_done_pt done, void *data)
+{
+    if (cmd == NULL) {
+        return NGX_ERROR;
+    }
+
+    cmd->done = done;
+    cmd->data = data;
+
+    ngx_queues_redis_deadline_add(cmd, started);
+
+    if (ngx_queues_redis_map.slots[cmd->slot].redirect) {
+        ngx_queues_redis_redirect_join(cmd);
+
+    } else {
+        ngx_queues_redis_route(cmd);
+    }
+
+    return NGX_OK;
+}
+
+
+void
+ngx_queues_redis_route(ngx_queues_redis_command_t *cmd)
+{
+    ngx_queues_redis_calls_t   *calls;
+    ngx_queues_redis_shard_t   *shard;
+    ngx_queues_redis_router_t  *router;
+
+    router = &ngx_queues_redis_router;
+    shard = ngx_queues_redis_owner(cmd->slot);
+
+    if (shard) {
+        calls = cmd->durable ? &shard->sends : &shard->commands;
+        cmd->calls = calls;
+
+        if (calls->link->state == NGX_QUEUES_REDIS_LINK_READY) {
+            ngx_queues_redis_calls_send(calls, cmd);
+            return;
+        }
+
+        if (calls->link->state != NGX_QUEUES_REDIS_LINK_IDLE
+            || ngx_queues_redis_hold_on(calls))
+        {
+            ngx_queue_insert_tail(&calls->waiting, &cmd->queue);
+            return;
+        }
+
+    } else if (!router->begun) {
+        ngx_queue_insert_tail(&router->early, &cmd->queue);
+        return;
+    }
+
+    /* in a later turn of the event loop, as the caller may retry immediately */
+
+    ngx_queue_insert_tail(&router->rejected, &cmd->queue);
+
+    if (!router->reject.timer_set) {
+        ngx_add_timer(&router->reject, 1);
+    }
+}
+
+
+void
+ngx_queues_redis_route_all(ngx_queue_t *commands)
+{
+    while (!ngx_queue_empty(commands)) {
+        ngx_queues_redis_route(ngx_queues_redis_command_shift(commands));
+    }
+}
+
+
+void
+ngx_queues_redis_route_moved(ngx_queues_redis_shard_t *shard,
+    ngx_queue_t *commands)
+{
+    ngx_queue_t                 *q, *next;
+    ngx_queues_redis_shard_t    *owner;
+    ngx_queues_redis_command_t  *cmd;
+
+    for (q = ngx_queue_head(commands); q != commands; q = next) {
+        next = ngx_queue_next(q);
+
+        cmd = ngx_queue_data(q, ngx_queues_redis_command_t, queue);
+        owner = ngx_queues_redis_owner(cmd->slot);
+
+        if (cmd->call && !cmd->abandoned && owner && owner != shard) {
+            ngx_queue_remove(q);
+            ngx_queues_redis_command_rewind(cmd);
+            ngx_queues_redis_route(cmd);
+        }
+    }
+}
+
+
+static void
+ngx_queues_redis_route_reject_handler(ngx_event_t *ev)
+{
+    ngx_queues_redis_router_t *router = ev->data;
+
+    ngx_queue_t  rejected;
+
+    if (ngx_queue_empty(&router->rejected)) {
+        return;
+    }
+
+    ngx_queue_init(&rejected);
+    ngx_queue_add(&rejected, &router->rejected);
+    ngx_queue_init(&router->rejected);
+
+    while (!ngx_queue_empty(&rejected)) {
+        ngx_queues_redis_calls_answer(ngx_queues_redis_command_shift(&rejected),
+                                      NGX_QUEUES_REDIS_DOWN, NULL);
+    }
+}

@@ -1,0 +1,111 @@
+
+/*
+ * Shards and the routing of calls to them.  A shard is the set of connections
+ * to one primary, so a failover replaces the shard.  Outside a cluster, all
+ * keys are in slot 0.
+ */
+
+#ifndef _NGX_QUEUES_REDIS_SHARD_H_INCLUDED_
+#define _NGX_QUEUES_REDIS_SHARD_H_INCLUDED_
+
+
+#include "ngx_queues_redis_calls.h"
+#include "ngx_queues_redis_inspect.h"
+
+
+#define NGX_QUEUES_REDIS_SLOTS  16384
+
+
+struct ngx_queues_redis_shard_s {
+    ngx_queue_t                   queue;
+    ngx_pool_t                   *pool;
+    ngx_queues_conf_node_t       *node;
+    ngx_uint_t                    nslots;
+
+    ngx_queues_redis_calls_t      commands;
+    ngx_queues_redis_calls_t      sends;      /* WAIT blocks its connection */
+    ngx_queues_redis_link_t      *hints;
+
+    ngx_queues_redis_inspect_t    inspect;
+    ngx_queues_redis_cleanup_t    cleanup;
+
+    /* in checks, see ngx_queues_redis_shards_check() */
+    ngx_uint_t                    unused;     /* since it last had a slot */
+    ngx_uint_t                    down;       /* until CLUSTERDOWN is stale */
+
+    ngx_uint_t                    unsubscribed;   /* SSUBSCRIBE has failed */
+};
+
+
+typedef struct ngx_queues_redis_redirect_s  ngx_queues_redis_redirect_t;
+
+typedef struct {
+    ngx_queues_redis_shard_t     *owner;      /* NULL: unknown */
+    ngx_queues_redis_redirect_t  *redirect;   /* set while calls are held */
+} ngx_queues_redis_slot_t;
+
+
+typedef struct {
+    ngx_queues_conf_redis_t      *conf;
+    ngx_queues_redis_slot_t      *slots;
+    ngx_uint_t                    nslots;
+    ngx_queue_t                   shards;
+    unsigned                      running:1;
+    unsigned                      changed:1;  /* since the last commit */
+} ngx_queues_redis_map_t;
+
+
+#define ngx_queues_redis_owner(slot)  ngx_queues_redis_map.slots[slot].owner
+
+#define ngx_queues_redis_mode_is(name)                                        \
+    (ngx_queues_redis_map.conf->mode == NGX_QUEUES_CONF_##name)
+
+
+#pragma GCC visibility push(hidden)
+
+extern ngx_queues_redis_map_t  ngx_queues_redis_map;
+
+/* _map.c */
+ngx_int_t ngx_queues_redis_map_init(ngx_queues_conf_redis_t *conf);
+ngx_uint_t ngx_queues_redis_map_slot(ngx_str_t *key);
+void ngx_queues_redis_map_assign(ngx_uint_t first, ngx_uint_t last,
+    ngx_queues_redis_shard_t *shard);
+/* Moves waiting calls and subscriptions to the owners just assigned. */
+void ngx_queues_redis_map_commit(void);
+
+/* _shard.c: finds or connects; NULL when out of memory */
+ngx_queues_redis_shard_t *ngx_queues_redis_shard_get(ngx_str_t *host,
+    in_port_t port);
+/* The shard after this one, or the first for NULL; NULL at the end. */
+ngx_queues_redis_shard_t *ngx_queues_redis_shard_next(
+    ngx_queues_redis_shard_t *shard);
+/* Not from a callback of one of its own connections. */
+void ngx_queues_redis_shard_close(ngx_queues_redis_shard_t *shard);
+/* During its first connection attempt, a shard is neither of these. */
+ngx_uint_t ngx_queues_redis_shard_ready(ngx_queues_redis_shard_t *shard);
+ngx_uint_t ngx_queues_redis_shard_failing(ngx_queues_redis_shard_t *shard);
+/* The periodic check.  Returns the number of slots that are served. */
+ngx_uint_t ngx_queues_redis_shards_check(void);
+
+/* _route.c: none of these calls a command's handler, except the exit */
+void ngx_queues_redis_route_init(void);
+void ngx_queues_redis_route_exit(void);
+/* Ends the wait for the first slot map, successful or not. */
+void ngx_queues_redis_route_begin(void);
+void ngx_queues_redis_route(ngx_queues_redis_command_t *cmd);
+void ngx_queues_redis_route_all(ngx_queue_t *commands);
+/* Routes those of the unsent commands whose slot has left the shard. */
+void ngx_queues_redis_route_moved(ngx_queues_redis_shard_t *shard,
+    ngx_queue_t *commands);
+
+/* _redirect.c: NGX_OK if the error is a redirect and the call is held */
+ngx_int_t ngx_queues_redis_redirect(ngx_queues_redis_command_t *cmd,
+    ngx_queues_redis_result_e rc, ngx_str_t *error);
+/* Adds a new call to a slot whose calls are held. */
+void ngx_queues_redis_redirect_join(ngx_queues_redis_command_t *cmd);
+void ngx_queues_redis_redirect_end(ngx_uint_t slot);
+
+#pragma GCC visibility pop
+
+
+#endif /* _NGX_QUEUES_REDIS_SHARD_H_INCLUDED_ */
