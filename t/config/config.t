@@ -45,7 +45,6 @@ our @wrong = (
     ['queues_redis 127.0.0.1:1; queues_secret_file $TEST_NGINX_SECRET_FILE;',
      'has no credentials to check: add "queues_api_keys FILE;"'],
     ["$base queues_redis 127.0.0.1:1;", '"queues_redis" directive is duplicate'],
-    ["queues_redis 127.0.0.1:1 127.0.0.1:2;", 'takes one address'],
     ['queues_redis 127.0.0.1:0;', 'write "unix:PATH" or "HOST:PORT"'],
     ['queues_redis 127.0.0.1:99999;', '"queues_redis": invalid port'],
     ['queues_redis localhost:x;', 'write "unix:PATH" or "HOST:PORT"'],

@@ -33,6 +33,15 @@ groups:
           summary: "Workers of {{ $labels.instance }} lack a connection to Redis ({{ $labels.kind }})"
           description: "Without the commands or sends connection, requests get 503. Without the hints connection, long polls see new messages late."
 
+      - alert: QueuesRedisShardDown
+        expr: queues_redis_shard_links{kind="commands"} == 0 and on (job, instance) queues_redis_up == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach Redis shard {{ $labels.shard }}"
+          description: "The projects on this shard get 503."
+
       - alert: QueuesRedisEvictionEnabled
         expr: queues_redis_eviction_enabled == 1
         labels:

@@ -336,3 +336,21 @@ tests:
             exp_annotations:
               summary: 25% of push deliveries fail (queues)
               description: "For webhooks, run 'queuectl subscriptions list'. For Pub/Sub, read the error log at level info."
+
+  - name: one shard is down
+    interval: 1m
+    input_series:
+      - series: queues_redis_up{job="queues", instance="a"}
+        values: 1x5
+      - series: queues_redis_shard_links{job="queues", instance="a", shard="r1:6379", kind="commands"}
+        values: 1x5
+      - series: queues_redis_shard_links{job="queues", instance="a", shard="r2:6379", kind="commands"}
+        values: 0x5
+    alert_rule_test:
+      - alertname: QueuesRedisShardDown
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: queues, instance: a, shard: "r2:6379", kind: commands }
+            exp_annotations:
+              summary: a cannot reach Redis shard r2:6379
+              description: The projects on this shard get 503.

@@ -60,7 +60,7 @@ const ngx_queues_api_family_t
     [NGX_QUEUES_API_REDIS_LINKS] =
         { ngx_string("queues_redis_links"), ngx_string("gauge"),
           ngx_string("Ready Redis connections, normally one of each kind per "
-                     "worker.") },
+                     "worker and shard.") },
     [NGX_QUEUES_API_REDIS_SHARD_LINKS] =
         { ngx_string("queues_redis_shard_links"), ngx_string("gauge"),
           ngx_string("1 if the connection to a shard works, in the worker "
