@@ -26,10 +26,14 @@ ngx_queues_redis_link_connect(ngx_queues_redis_link_t *l)
     ngx_uint_t             level;
     ngx_peer_connection_t  pc;
 
+    if (l->peers.naddrs == 0 && l->conf->resolver == NULL) {
+        ngx_queues_redis_link_lost(l, 0,
+                  "Redis announces a host name; add a resolver to http");
+        return;
+    }
+
     if (l->peers.naddrs == 0) {
-        ngx_queues_redis_link_lost(l, 0, l->conf->resolver
-            ? "the Redis host name is not resolved"
-            : "Redis announces a host name; add \"resolver\" to \"http\"");
+        ngx_queues_redis_link_lost(l, 0, "the Redis host name is not resolved");
         return;
     }
 

@@ -57,7 +57,7 @@ static const char  *ngx_queues_redis_texts[] = {
     [NGX_QUEUES_REDIS_NOPERM] = "the Redis user lacks a permission",
     [NGX_QUEUES_REDIS_MASTERDOWN] = "the Redis replica has lost its primary",
     [NGX_QUEUES_REDIS_MOVED] =
-                   "Redis is a cluster node; set \"queues_redis_mode cluster\"",
+                   "Redis is a cluster node; set queues_redis_mode cluster",
     [NGX_QUEUES_REDIS_ASK] = "the project is migrating to another shard",
     [NGX_QUEUES_REDIS_CLUSTERDOWN] = "the Redis cluster is down",
     [NGX_QUEUES_REDIS_TRYAGAIN] = "temporary Redis error",

@@ -88,8 +88,7 @@ ngx_queues_redis_handshake_reply(ngx_queues_redis_link_t *l,
                && (reply->nelts == 0
                    || !ngx_queues_redis_text_is(&reply->elts[0].str, "master")))
     {
-        ngx_queues_redis_link_drop(l, "the server that the sentinel names is "
-                                      "not a primary");
+        ngx_queues_redis_link_drop(l, "the sentinel names a replica");
 
     } else {
         l->step++;
