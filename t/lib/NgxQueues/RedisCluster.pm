@@ -143,7 +143,7 @@ sub add_shard {
 
 # Waits until all running nodes are up and agree on the members and the slots.
 
-sub settle {
+sub agree {
     my ($self) = @_;
 
     wait_for {
@@ -153,9 +153,9 @@ sub settle {
         && 1 == uniq map { view($_) } @nodes
     } 60 or die "the cluster did not settle:\n",
         map { $_->command(qw/CLUSTER NODES/) . "\n" } $self->running;
-
-    $self->synced;
 }
+
+sub settle { $_[0]->agree; $_[0]->synced }
 
 sub view {
     my ($node) = @_;
@@ -234,6 +234,7 @@ sub move {
     my ($self, $key, $target) = @_;
 
     $self->begin_move($key, $target)->();
+    $self->synced;
 }
 
 # Returns a function that finishes the migration.
@@ -264,7 +265,7 @@ sub begin_move {
         $_->command(@setslot, NODE => $target->{id})
             for uniq $target, $source, $self->primaries;
 
-        $self->settle;
+        $self->agree;
     };
 }
 

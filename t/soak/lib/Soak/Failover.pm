@@ -1,0 +1,67 @@
+package Soak::Failover;
+
+# Faults of an NgxQueues::RedisTopology without a password.
+
+use strict;
+use warnings;
+
+use Exporter 'import';
+use List::Util 'any';
+use Time::HiRes 'sleep';
+
+use NgxQueues::Wait;
+
+use Soak::Journal 'now';
+
+our @EXPORT = qw/cut_replication allow_replication promotion restore/;
+
+# On loopback a replica never lags, so a kill alone would lose nothing. A wrong
+# password keeps these replicas from reconnecting.
+
+sub cut_replication {
+    my ($redis, $primary, @replicas) = @_;
+
+    $_->command(qw/CONFIG SET masterauth wrong/) for @replicas;
+
+    return $primary->command(qw/CLIENT KILL TYPE replica/)
+        if @replicas == $redis->replicas_of($primary);
+
+    $_->command(qw/CLIENT KILL TYPE master/) for @replicas;
+}
+
+sub allow_replication { $_->command(qw/CONFIG SET masterauth/, '') for @_ }
+
+# Waits for a promotion. Returns the last time at which it had not happened.
+
+sub promotion {
+    my (@replicas) = @_;
+
+    my $before = now;
+    my $deadline = $before + 60;
+
+    while ((my $time = now) < $deadline) {
+        return $before if any { $_->is_primary } @replicas;
+
+        $before = $time;
+        sleep 0.02;
+    }
+
+    die "no replica was promoted:\n", map { $_->log } @replicas;
+}
+
+# Restarts dead nodes and waits until every primary has all its replicas.
+
+sub restore {
+    my ($redis) = @_;
+
+    $redis->settle;
+    $redis->start;
+
+    wait_for {
+        !any { $redis->replicas_of($_) < $redis->{replicas} } $redis->primaries
+    } 60 or die "a primary lacks replicas\n";
+
+    $redis->synced;
+}
+
+1;
