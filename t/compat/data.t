@@ -2,7 +2,8 @@
 
 # Stored data opens whole. Each scenario stores state through one version and
 # returns a check that uses the state through the other: after an upgrade with
-# a Redis restart, and in both directions while the versions run side by side.
+# a Redis restart, in both directions while the versions run side by side, and
+# after a move into a cluster.
 # A feature that stores something new adds a scenario here.
 
 use strict;
@@ -15,6 +16,8 @@ use NgxQueues::Api 'expect';
 use NgxQueues::Pubsub;
 use NgxQueues::Queen;
 use NgxQueues::Queue;
+use NgxQueues::RedisCluster;
+use NgxQueues::RedisImport;
 use NgxQueues::Release 'differences';
 use NgxQueues::Traffic;
 use NgxQueues::Wait;
@@ -359,6 +362,26 @@ is($traffic->problems, '', 'no message is lost, or delivered after its ack');
 is($traffic->count(503), 0, 'no request fails');
 
 $current->finish;
+
+my $cluster = NgxQueues::RedisCluster->new(password => 'sesame', tls => $site->tls);
+
+$release->quit;
+$release->configure(http => $site->directives . 'queues_redis_database 3;');
+$release->start;
+
+run_scenarios('cluster', $release, sub {
+    $release->quit;
+    import_ok($release->redis, 3, $cluster);
+
+    $current = $site->current(start => 0);
+    $current->configure(redis => $cluster);
+    $current->start;
+
+    return $current;
+});
+
+$current->finish;
+is_deeply([$cluster->check], [], 'the data in the cluster is consistent');
 $site->finish;
 
 done_testing;
