@@ -31,6 +31,7 @@ static void ngx_queues_wake(ngx_str_t *root, ngx_str_t *id);
 extern const ngx_queues_api_surface_t  ngx_queues_api_queues_surface;
 extern const ngx_queues_api_surface_t  ngx_queues_api_queen_surface;
 extern const ngx_queues_api_surface_t  ngx_queues_api_pubsub_surface;
+extern const ngx_queues_api_surface_t  ngx_queues_api_sqs_surface;
 extern const ngx_queues_api_surface_t  ngx_queues_api_oidc_surface;
 extern const ngx_queues_api_surface_t  ngx_queues_api_health_surface;
 extern const ngx_queues_api_surface_t  ngx_queues_api_metrics_surface;
@@ -375,6 +376,13 @@ static ngx_command_t  ngx_queues_commands[] = {
       NGX_HTTP_MAIN_CONF_OFFSET,
       0,
       NULL },
+
+    { ngx_string("queues_sqs_api"),
+      NGX_HTTP_LOC_CONF|NGX_CONF_TAKE12,
+      ngx_queues_conf_set_api,
+      NGX_HTTP_LOC_CONF_OFFSET,
+      0,
+      (void *) &ngx_queues_api_sqs_surface },
 
     { ngx_string("queues_oidc_discovery"),
       NGX_HTTP_LOC_CONF|NGX_CONF_NOARGS,

@@ -107,8 +107,9 @@ ngx_queues_api_error(ngx_queues_api_t *api, ngx_queues_api_error_e error,
 size_t
 ngx_queues_api_error_size(ngx_queues_api_told_t *told)
 {
-    return NGX_QUEUES_API_ERROR_MAX + told->code.len
-           + ngx_queues_base_json_escape_length(&told->message)
+    /* also enough for XML; an escape takes up to 6 bytes in either format */
+
+    return 2 * NGX_QUEUES_API_ERROR_MAX + told->code.len + 6 * told->message.len
            + (told->field ? told->field->len : 0);
 }
 

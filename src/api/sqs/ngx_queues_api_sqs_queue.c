@@ -1,0 +1,275 @@
+
+/*
+ * Actions that create, read and change one queue.
+ */
+
+#include "ngx_queues_api_sqs_settings.h"
+
+
+static void ngx_queues_sqs_create_try(ngx_queues_sqs_t *sqs);
+
+
+static void
+ngx_queues_sqs_respond_url(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    ngx_queues_sqs_t *sqs = api->data;
+
+    ngx_str_t  url;
+
+    url = ngx_queues_sqs_url(sqs, &api->queue);
+
+    ngx_queues_sqs_open_result(sqs);
+    ngx_queues_sqs_put_string(&sqs->out, "QueueUrl", &url);
+    (void) ngx_queues_sqs_respond(sqs);
+}
+
+
+static void
+ngx_queues_sqs_fifo_only(ngx_queues_sqs_t *sqs, const ngx_str_t *name)
+{
+    ngx_queues_sqs_fail(sqs, NGX_QUEUES_SQS_INVALID_ATTRIBUTE_NAME,
+                        "%V applies only to FIFO queues. Omit it for a "
+                        "standard queue.", name);
+}
+
+
+static void
+ngx_queues_sqs_compare_existing(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    ngx_queues_sqs_t *sqs = api->data;
+
+    const ngx_str_t  *different;
+
+    if (result->code == NGX_QUEUES_STORE_NO_QUEUE) {
+        ngx_queues_sqs_create_try(sqs);
+        return;
+    }
+
+    if (result->code != NGX_QUEUES_STORE_OK) {
+        ngx_queues_sqs_store_error(api, result);
+        return;
+    }
+
+    different = ngx_queues_sqs_different_setting(sqs, sqs->data, result);
+
+    if (different) {
+        ngx_queues_sqs_fail(sqs, NGX_QUEUES_API_QUEUE_EXISTS,
+                            "Queue \"%V\" already exists with a different %V. "
+                            "Use SetQueueAttributes to change it.", &api->queue,
+                            different);
+        return;
+    }
+
+    ngx_queues_sqs_respond_url(api, result);
+}
+
+
+static void
+ngx_queues_sqs_create_done(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    switch (result->code) {
+
+    case NGX_QUEUES_STORE_OK:
+        ngx_queues_sqs_respond_url(api, result);
+        break;
+
+    case NGX_QUEUES_STORE_ID_TAKEN:
+        ngx_queues_sqs_create_try(api->data);
+        break;
+
+    case NGX_QUEUES_STORE_EXISTS:
+        api->reply = ngx_queues_sqs_compare_existing;
+
+        ngx_queues_api_started(api,
+            ngx_queues_store_sqs_get(&api->root, &api->ref, 0,
+                                     ngx_queues_api_done_any, api));
+        break;
+
+    default:
+        ngx_queues_sqs_store_error(api, result);
+    }
+}
+
+
+static void
+ngx_queues_sqs_create_try(ngx_queues_sqs_t *sqs)
+{
+    ngx_queues_api_t *api = sqs->api;
+    ngx_queues_sqs_settings_t *settings = sqs->data;
+
+    u_char                    id[NGX_QUEUES_BASE_SHORT_LEN];
+    u_char                    uuid[NGX_QUEUES_BASE_UUID_LEN];
+    ngx_queues_store_queue_t  queue;
+
+    if (ngx_queues_sqs_repeat(sqs) != NGX_OK
+        || ngx_queues_api_new_id(api, id, uuid) != NGX_OK)
+    {
+        return;
+    }
+
+    queue = settings->queue;
+    queue.id = (ngx_str_t) { sizeof(id), id };
+    queue.uuid = (ngx_str_t) { sizeof(uuid), uuid };
+
+    api->reply = ngx_queues_sqs_create_done;
+
+    ngx_queues_api_started(api,
+        ngx_queues_store_sqs_create(&api->root, &queue, &settings->metadata,
+                                    ngx_queues_api_done_any, api));
+}
+
+
+void
+ngx_queues_sqs_create_queue(ngx_queues_api_t *api)
+{
+    ngx_queues_sqs_t *sqs = api->data;
+
+    ngx_uint_t                  fifo;
+    ngx_queues_sqs_settings_t  *settings;
+
+    static ngx_str_t  kinds[] = { ngx_string("standard"), ngx_string("fifo") };
+
+    settings = ngx_queues_sqs_read_settings(sqs, 1);
+
+    if (settings == NULL
+        || ngx_queues_sqs_read_tags(sqs, &settings->metadata) != NGX_OK)
+    {
+        return;
+    }
+
+    fifo = (settings->fifo == 1);
+
+    if (fifo != sqs->fifo_suffix) {
+        ngx_queues_sqs_invalid(sqs, "QueueName \"%V\" must end in \".fifo\" if "
+                               "and only if the attribute FifoQueue is true.",
+                               &api->queue);
+        return;
+    }
+
+    if (!fifo && settings->fifo_only) {
+        ngx_queues_sqs_fifo_only(sqs, settings->fifo_only);
+        return;
+    }
+
+    settings->queue.name = api->queue;
+    settings->queue.kind = kinds[fifo];
+    sqs->data = settings;
+
+    ngx_queues_sqs_create_try(sqs);
+}
+
+
+void
+ngx_queues_sqs_get_url(ngx_queues_api_t *api)
+{
+    api->reply = ngx_queues_sqs_respond_url;
+
+    ngx_queues_api_started(api,
+        ngx_queues_store_queue_get(&api->root, &api->ref, ngx_queues_api_done,
+                                   api));
+}
+
+
+static void
+ngx_queues_sqs_get_done(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    ngx_queues_sqs_t *sqs = api->data;
+    ngx_uint_t *selected = sqs->data;
+
+    ngx_queues_api_limit_learn(api, result->place.queue);
+
+    /* counts are final once all expired messages have been removed */
+
+    if (result->more) {
+        ngx_queues_sqs_get_attributes(api);
+        return;
+    }
+
+    ngx_queues_sqs_open_result(sqs);
+    ngx_queues_sqs_put_settings(sqs, *selected, result);
+    (void) ngx_queues_sqs_respond(sqs);
+}
+
+
+void
+ngx_queues_sqs_get_attributes(ngx_queues_api_t *api)
+{
+    ngx_queues_sqs_t *sqs = api->data;
+
+    ngx_uint_t  counts;
+
+    sqs->data = ngx_queues_sqs_alloc(sqs, sizeof(ngx_uint_t));
+
+    if (sqs->data == NULL
+        || ngx_queues_sqs_select_settings(sqs, sqs->data, &counts) != NGX_OK)
+    {
+        return;
+    }
+
+    api->reply = ngx_queues_sqs_get_done;
+
+    ngx_queues_api_started(api,
+        ngx_queues_store_sqs_get(&api->root, &api->ref, counts,
+                                 ngx_queues_api_done, api));
+}
+
+
+static void
+ngx_queues_sqs_update(ngx_queues_api_t *api, ngx_queues_store_result_t *result)
+{
+    ngx_queues_sqs_t *sqs = api->data;
+    ngx_queues_sqs_settings_t *settings = sqs->data;
+
+    if (settings->fifo_only && !ngx_queues_sqs_is_fifo(result->queues)) {
+        ngx_queues_sqs_fifo_only(sqs, settings->fifo_only);
+        return;
+    }
+
+    if (settings->fifo == 0) {
+        ngx_queues_sqs_fail(sqs, NGX_QUEUES_SQS_INVALID_ATTRIBUTE_VALUE,
+                            "FifoQueue cannot be changed. Create a new queue.");
+        return;
+    }
+
+    api->reply = ngx_queues_sqs_respond_empty;
+
+    ngx_queues_api_started(api,
+        ngx_queues_store_sqs_update(&api->root, &api->ref,
+                                    &settings->queue.settings,
+                                    &settings->metadata, ngx_queues_api_done,
+                                    api));
+}
+
+
+void
+ngx_queues_sqs_set_attributes(ngx_queues_api_t *api)
+{
+    ngx_queues_sqs_t *sqs = api->data;
+
+    if (ngx_queues_sqs_required(sqs, &sqs->params, NGX_QUEUES_SQS_ATTRIBUTES)) {
+        sqs->data = ngx_queues_sqs_read_settings(sqs, 0);
+    }
+
+    if (sqs->data == NULL) {
+        return;
+    }
+
+    api->reply = ngx_queues_sqs_update;
+
+    ngx_queues_api_started(api,
+        ngx_queues_store_queue_get(&api->root, &api->ref, ngx_queues_api_done,
+                                   api));
+}
+
+
+void
+ngx_queues_sqs_purge_queue(ngx_queues_api_t *api)
+{
+    ngx_queues_api_started(api,
+        ngx_queues_store_sqs_purge(&api->root, &api->ref, ngx_queues_api_done,
+                                   api));
+}

@@ -1,0 +1,143 @@
+
+/*
+ * DeleteMessage, ChangeMessageVisibility and their batch forms.
+ */
+
+#include "ngx_queues_api_sqs.h"
+
+
+#define ngx_queues_sqs_deletes(api)                                           \
+    ((api)->route->flags & NGX_QUEUES_API_ACKNOWLEDGES)
+
+
+static ngx_int_t
+ngx_queues_sqs_invalid_handle(ngx_queues_sqs_t *sqs)
+{
+    return ngx_queues_sqs_fail(sqs, NGX_QUEUES_SQS_INVALID_HANDLE,
+                               "ReceiptHandle is not valid for queue \"%V\". "
+                               "Pass the handle from ReceiveMessage unchanged.",
+                               &sqs->api->queue);
+}
+
+
+static ngx_int_t
+ngx_queues_sqs_read_receipt(ngx_queues_sqs_t *sqs,
+    ngx_queues_store_receipt_t *receipt)
+{
+    ngx_queues_api_t *api = sqs->api;
+    ngx_queues_sqs_param_t *params = sqs->entry->params;
+
+    u_char                     buf[NGX_QUEUES_BASE_HANDLE_MAX];
+    ngx_queues_sqs_param_t    *text;
+    ngx_queues_base_handle_t   handle;
+
+    ngx_memzero(receipt, sizeof(ngx_queues_store_receipt_t));
+
+    text = ngx_queues_sqs_required(sqs, params, NGX_QUEUES_SQS_RECEIPT_HANDLE);
+    if (text == NULL) {
+        return NGX_ERROR;
+    }
+
+    if (!ngx_queues_sqs_deletes(api)
+        && (!ngx_queues_sqs_required(sqs, params,
+                                     NGX_QUEUES_SQS_VISIBILITY_TIMEOUT)
+            || ngx_queues_sqs_integer(sqs, params,
+                                      NGX_QUEUES_SQS_VISIBILITY_TIMEOUT, 0,
+                                      NGX_QUEUES_API_VISIBILITY_MAX,
+                                      &receipt->visibility)
+               != NGX_OK))
+    {
+        return NGX_ERROR;
+    }
+
+    /* the text is already decoded: a backslash must not start a JSON escape */
+
+    if (memchr(text->value.data, '\\', text->value.len)
+        || ngx_queues_api_handle_open(api, &text->value, &handle, buf)
+           != NGX_OK)
+    {
+        ngx_queues_api_handle_count(api, 1);
+        return ngx_queues_sqs_invalid_handle(sqs);
+    }
+
+    if (!ngx_queues_sqs_equal(&handle.project, &api->project)) {
+        return ngx_queues_sqs_invalid_handle(sqs);
+    }
+
+    receipt->place.queue = handle.queue;
+    receipt->place.generation = handle.generation;
+    receipt->spot = handle.spot;
+    receipt->token = handle.token;
+
+    return NGX_OK;
+}
+
+
+static void
+ngx_queues_sqs_receipts_done(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    ngx_queues_sqs_t *sqs = api->data;
+
+    ngx_uint_t  i, n, outcome;
+
+    api->op->note->messages = 0;
+
+    for (i = 0, n = 0; i < sqs->nentries && n < result->nok; i++) {
+        sqs->entry = &sqs->entries[i];
+
+        if (sqs->entry->error) {
+            continue;
+        }
+
+        outcome = result->ok[n++];
+
+        if (outcome == NGX_QUEUES_STORE_RECEIPT_OK) {
+            api->op->note->messages++;
+
+        } else if (outcome == NGX_QUEUES_STORE_RECEIPT_FOREIGN) {
+            (void) ngx_queues_sqs_invalid_handle(sqs);
+
+        } else if (!ngx_queues_sqs_deletes(api)) {
+            ngx_queues_sqs_invalid(sqs, "ReceiptHandle has expired: the "
+                                   "message was deleted or received again. "
+                                   "Use the handle of the latest receive.");
+        }
+    }
+
+    sqs->entry = NULL;
+
+    ngx_queues_sqs_respond_entries(sqs, NULL, result);
+}
+
+
+void
+ngx_queues_sqs_receipts(ngx_queues_api_t *api)
+{
+    ngx_queues_sqs_t *sqs = api->data;
+
+    ngx_uint_t                  i, n;
+    ngx_queues_store_receipt_t  receipts[NGX_QUEUES_SQS_ITEMS_MAX];
+
+    if (ngx_queues_api_handle_limit(api) != NGX_OK
+        || ngx_queues_sqs_read_entries(sqs) != NGX_OK)
+    {
+        return;
+    }
+
+    for (i = 0, n = 0; i < sqs->nentries; i++) {
+        sqs->entry = &sqs->entries[i];
+
+        if (ngx_queues_sqs_read_receipt(sqs, &receipts[n]) == NGX_OK) {
+            n++;
+        }
+    }
+
+    sqs->entry = NULL;
+    api->reply = ngx_queues_sqs_receipts_done;
+
+    ngx_queues_api_started(api,
+        (ngx_queues_sqs_deletes(api) ? ngx_queues_store_sqs_ack
+                                     : ngx_queues_store_sqs_visibility)
+        (&api->root, &api->ref, receipts, n, ngx_queues_api_done, api));
+}

@@ -1,0 +1,550 @@
+
+#include "ngx_queues_api_sqs_settings.h"
+#include "ngx_queues_api_sqs_message.h"
+
+
+#define NGX_QUEUES_SQS_POLICY_MAX    8192
+#define NGX_QUEUES_SQS_KEY_ID_MAX    2048
+#define NGX_QUEUES_SQS_RECEIVES_MAX  1000
+#define NGX_QUEUES_SQS_VALUE_MAX     (NGX_QUEUES_SQS_ARN_MAX + 80)
+
+#define NGX_QUEUES_SQS_FIFO_ONLY     0x01
+#define NGX_QUEUES_SQS_UNENFORCED    0x02    /* unless it has the default */
+
+#define ngx_queues_sqs_row(text, source, ...)                                 \
+    { .name = ngx_string(text), .kind = NGX_QUEUES_SQS_KIND_##source,         \
+      __VA_ARGS__ }
+
+#define ngx_queues_sqs_range(text, setting, low, high, usual)                 \
+    ngx_queues_sqs_row(text, SETTING, .index = NGX_QUEUES_STORE_##setting,    \
+                       .min = (low), .max = (high), .initial = (usual))
+
+#define ngx_queues_sqs_choice(text, source, options, first, second)           \
+    ngx_queues_sqs_row(text, source, .flags = NGX_QUEUES_SQS_##options,       \
+                       .choices = { ngx_string(first), ngx_string(second) })
+
+
+typedef enum {
+    NGX_QUEUES_SQS_KIND_SETTING = 0,
+    NGX_QUEUES_SQS_KIND_FIFO,
+    NGX_QUEUES_SQS_KIND_BY_CONTENT,
+    NGX_QUEUES_SQS_KIND_REDRIVE,       /* its ARN is kept in the metadata */
+    NGX_QUEUES_SQS_KIND_POLICY,        /* a JSON object in the metadata */
+    NGX_QUEUES_SQS_KIND_STORED,        /* anything else in the metadata */
+
+    NGX_QUEUES_SQS_KIND_ARN,           /* read-only from here on */
+    NGX_QUEUES_SQS_KIND_TIME,
+    NGX_QUEUES_SQS_KIND_COUNT
+} ngx_queues_sqs_kind_e;
+
+
+typedef struct {
+    ngx_str_t              name;
+    ngx_queues_sqs_kind_e  kind;
+    ngx_uint_t             flags;
+    ngx_uint_t             index;
+    int64_t                min;
+    int64_t                max;          /* 0: not an integer */
+    int64_t                initial;
+    ngx_str_t              choices[2];   /* the first is the default */
+} ngx_queues_sqs_row_t;
+
+
+static const ngx_queues_sqs_row_t  ngx_queues_sqs_rows[] = {
+    ngx_queues_sqs_row("QueueArn", ARN, .index = 0),
+    ngx_queues_sqs_row("ApproximateNumberOfMessages", COUNT, .index = 0),
+    ngx_queues_sqs_row("ApproximateNumberOfMessagesNotVisible", COUNT,
+                       .index = 1),
+    ngx_queues_sqs_row("ApproximateNumberOfMessagesDelayed", COUNT, .index = 2),
+    ngx_queues_sqs_row("CreatedTimestamp", TIME, .index = 0),
+    ngx_queues_sqs_row("LastModifiedTimestamp", TIME, .index = 1),
+
+    ngx_queues_sqs_range("VisibilityTimeout", VISIBILITY, 0,
+                         NGX_QUEUES_API_VISIBILITY_MAX, 30),
+    ngx_queues_sqs_range("MaximumMessageSize", MAX_BYTES, 1024,
+                         NGX_QUEUES_SQS_MESSAGE_MAX,
+                         NGX_QUEUES_SQS_MESSAGE_MAX),
+    ngx_queues_sqs_range("MessageRetentionPeriod", RETENTION, 60, 1209600,
+                         345600),
+    ngx_queues_sqs_range("DelaySeconds", DELAY, 0, NGX_QUEUES_API_DELAY_MAX, 0),
+    ngx_queues_sqs_range("ReceiveMessageWaitTimeSeconds", WAIT, 0,
+                         NGX_QUEUES_API_WAIT_MAX, 0),
+    ngx_queues_sqs_row("RedrivePolicy", REDRIVE, .flags = 0),
+
+    ngx_queues_sqs_choice("FifoQueue", FIFO, FIFO_ONLY, "false", "true"),
+    ngx_queues_sqs_choice("ContentBasedDeduplication", BY_CONTENT, FIFO_ONLY,
+                          "false", "true"),
+    ngx_queues_sqs_choice("DeduplicationScope", STORED, FIFO_ONLY, "queue",
+                          "messageGroup"),
+    ngx_queues_sqs_choice("FifoThroughputLimit", STORED, FIFO_ONLY, "perQueue",
+                          "perMessageGroupId"),
+
+    ngx_queues_sqs_row("Policy", POLICY, .flags = NGX_QUEUES_SQS_UNENFORCED),
+    ngx_queues_sqs_row("RedriveAllowPolicy", POLICY,
+                       .flags = NGX_QUEUES_SQS_UNENFORCED),
+    ngx_queues_sqs_row("KmsMasterKeyId", STORED,
+                       .flags = NGX_QUEUES_SQS_UNENFORCED),
+    ngx_queues_sqs_row("KmsDataKeyReusePeriodSeconds", STORED, .min = 60,
+                       .max = 86400),
+    ngx_queues_sqs_choice("SqsManagedSseEnabled", STORED, UNENFORCED, "false",
+                          "true"),
+
+    { .name = ngx_null_string }
+};
+
+
+#define ngx_queues_sqs_bit(row)                                               \
+    ((ngx_uint_t) 1 << ((row) - ngx_queues_sqs_rows))
+
+#define ngx_queues_sqs_bad_value(sqs, ...)                                    \
+    ngx_queues_sqs_fail(sqs, NGX_QUEUES_SQS_INVALID_ATTRIBUTE_VALUE,          \
+                        __VA_ARGS__)
+
+
+static const ngx_queues_sqs_row_t *
+ngx_queues_sqs_find_row(ngx_queues_sqs_t *sqs, ngx_str_t *name)
+{
+    const ngx_queues_sqs_row_t  *row;
+
+    for (row = ngx_queues_sqs_rows; row->name.len; row++) {
+        if (ngx_queues_sqs_equal(&row->name, name)) {
+            return row;
+        }
+    }
+
+    ngx_queues_sqs_fail(sqs, NGX_QUEUES_SQS_INVALID_ATTRIBUTE_NAME,
+                        "Unknown queue attribute \"%*s\". Names are "
+                        "case-sensitive.", ngx_queues_sqs_excerpt(name));
+
+    return NULL;
+}
+
+
+/* the decoded text of a member, or an empty string; no data: not an object */
+
+static ngx_str_t
+ngx_queues_sqs_policy_member(ngx_queues_sqs_t *sqs, ngx_str_t *policy,
+    char *member)
+{
+    ngx_str_t                      key, name;
+    const char                    *error;
+    ngx_queues_base_json_iter_t    it;
+    ngx_queues_base_json_value_t   value;
+
+    if (policy->len > NGX_QUEUES_SQS_POLICY_MAX
+        || ngx_queues_base_json_parse(policy, &value, &error) != NGX_OK
+        || value.type != NGX_QUEUES_BASE_JSON_OBJECT)
+    {
+        return (ngx_str_t) ngx_null_string;
+    }
+
+    name = (ngx_str_t) { ngx_strlen(member), (u_char *) member };
+
+    ngx_queues_base_json_open(&it, &value);
+
+    while (ngx_queues_base_json_next(&it, &key, &value) == NGX_OK) {
+        if (ngx_queues_base_json_equal(&key, &name)) {
+            return ngx_queues_sqs_unescape(sqs, &value.raw);
+        }
+    }
+
+    return (ngx_str_t) ngx_string("");
+}
+
+
+/* replaces the policy with its ARN */
+
+static ngx_int_t
+ngx_queues_sqs_read_redrive(ngx_queues_sqs_t *sqs, ngx_str_t *value,
+    ngx_queues_store_settings_t *settings)
+{
+    ngx_str_t  count;
+
+    if (value->len == 0) {
+        settings->max_receives = 0;
+        return NGX_OK;
+    }
+
+    count = ngx_queues_sqs_policy_member(sqs, value, "maxReceiveCount");
+    settings->max_receives = ngx_atoi(count.data, count.len);
+
+    if (settings->max_receives < 1
+        || settings->max_receives > NGX_QUEUES_SQS_RECEIVES_MAX)
+    {
+        return ngx_queues_sqs_invalid(sqs, "RedrivePolicy must be a JSON "
+                                      "object with deadLetterTargetArn and a "
+                                      "maxReceiveCount from 1 to 1000.");
+    }
+
+    *value = ngx_queues_sqs_policy_member(sqs, value, "deadLetterTargetArn");
+
+    return ngx_queues_sqs_other_queue(sqs, "deadLetterTargetArn", value,
+                                      &settings->dead_letter);
+}
+
+
+/*
+ * Validates a value and normalizes a choice.  Returns the integer, the index of
+ * the choice, or whether a text restricts anything.
+ */
+
+static ngx_int_t
+ngx_queues_sqs_parse_value(ngx_queues_sqs_t *sqs,
+    const ngx_queues_sqs_row_t *row, ngx_str_t *value)
+{
+    ngx_int_t  n;
+    ngx_str_t  permission;
+
+    if (row->max) {
+        n = ngx_atoi(value->data, value->len);
+
+        if (n >= row->min && n <= row->max) {
+            return n;
+        }
+
+        return ngx_queues_sqs_bad_value(sqs, "%V must be an integer from %L to "
+                                        "%L, not \"%*s\".", &row->name,
+                                        row->min, row->max,
+                                        ngx_queues_sqs_excerpt(value));
+    }
+
+    if (row->choices[0].len) {
+
+        for (n = 0; n < 2; n++) {
+            if (value->len == row->choices[n].len
+                && ngx_strncasecmp(value->data, row->choices[n].data,
+                                   value->len) == 0)
+            {
+                *value = row->choices[n];
+                return n;
+            }
+        }
+
+        return ngx_queues_sqs_bad_value(sqs, "%V must be \"%V\" or \"%V\".",
+                                        &row->name, &row->choices[0],
+                                        &row->choices[1]);
+    }
+
+    if (value->len == 0) {
+        return 0;
+    }
+
+    if (row->kind == NGX_QUEUES_SQS_KIND_STORED) {
+        return ngx_queues_sqs_is_text(value, 1, NGX_QUEUES_SQS_KEY_ID_MAX)
+               ? 1 : ngx_queues_sqs_bad_value(sqs, "%V must be text of at most "
+                                              "2048 characters.", &row->name);
+    }
+
+    permission = ngx_queues_sqs_policy_member(sqs, value, "redrivePermission");
+
+    if (permission.data == NULL) {
+        return ngx_queues_sqs_bad_value(sqs, "%V must be a JSON object of at "
+                                        "most 8192 bytes.", &row->name);
+    }
+
+    return ngx_queues_sqs_is(&row->name, "Policy")
+           || !ngx_queues_sqs_is(&permission, "allowAll");
+}
+
+
+static ngx_int_t
+ngx_queues_sqs_read_setting(ngx_queues_sqs_t *sqs,
+    const ngx_queues_sqs_row_t *row, ngx_str_t value,
+    ngx_queues_sqs_settings_t *settings)
+{
+    ngx_queues_store_metadata_t *metadata = &settings->metadata;
+
+    ngx_int_t  n;
+
+    if (row->kind >= NGX_QUEUES_SQS_KIND_ARN) {
+        return ngx_queues_sqs_fail(sqs, NGX_QUEUES_SQS_INVALID_ATTRIBUTE_NAME,
+                                   "%V is read-only.", &row->name);
+    }
+
+    if (value.data == NULL || (settings->given & ngx_queues_sqs_bit(row))) {
+        return ngx_queues_sqs_bad_value(sqs, "%V must have exactly one value.",
+                                        &row->name);
+    }
+
+    settings->given |= ngx_queues_sqs_bit(row);
+
+    n = (row->kind == NGX_QUEUES_SQS_KIND_REDRIVE)
+        ? ngx_queues_sqs_read_redrive(sqs, &value, &settings->queue.settings)
+        : ngx_queues_sqs_parse_value(sqs, row, &value);
+
+    if (n == NGX_ERROR) {
+        return NGX_ERROR;
+    }
+
+    if (n && (row->flags & NGX_QUEUES_SQS_UNENFORCED)
+        && !sqs->store_unenforced)
+    {
+        return ngx_queues_sqs_bad_value(sqs, "%V is not enforced by this "
+                                        "server. "
+                                        NGX_QUEUES_SQS_UNENFORCED_HINT,
+                                        &row->name);
+    }
+
+    if (row->flags & NGX_QUEUES_SQS_FIFO_ONLY) {
+        settings->fifo_only = &row->name;
+    }
+
+    switch (row->kind) {
+
+    case NGX_QUEUES_SQS_KIND_SETTING:
+        settings->queue.settings.values[row->index] = n;
+        break;
+
+    case NGX_QUEUES_SQS_KIND_FIFO:
+        settings->fifo = n;
+        break;
+
+    case NGX_QUEUES_SQS_KIND_BY_CONTENT:
+        settings->queue.settings.by_content = n;
+        break;
+
+    default:
+        if (row->max) {
+            value.len = ngx_sprintf(value.data, "%i", n) - value.data;
+        }
+
+        metadata->attributes[metadata->nattributes++] =
+            (ngx_keyval_t) { row->name, value };
+    }
+
+    return NGX_OK;
+}
+
+
+ngx_queues_sqs_settings_t *
+ngx_queues_sqs_read_settings(ngx_queues_sqs_t *sqs, ngx_uint_t defaults)
+{
+    ngx_queues_sqs_param_t       *item;
+    ngx_queues_sqs_settings_t    *settings;
+    const ngx_queues_sqs_row_t   *row;
+    ngx_queues_store_settings_t  *stored;
+
+    settings = ngx_queues_sqs_alloc(sqs, sizeof(ngx_queues_sqs_settings_t));
+    if (settings == NULL) {
+        return NULL;
+    }
+
+    settings->fifo = -1;
+
+    stored = &settings->queue.settings;
+    stored->by_content = defaults ? 0 : -1;
+    stored->max_receives = defaults ? 0 : -1;
+
+    for (row = ngx_queues_sqs_rows; row->name.len; row++) {
+        if (row->kind == NGX_QUEUES_SQS_KIND_SETTING) {
+            stored->values[row->index] = defaults ? row->initial : -1;
+        }
+    }
+
+    item = ngx_queues_sqs_param(&sqs->params, NGX_QUEUES_SQS_ATTRIBUTES);
+
+    for (item = item->children; item; item = item->next) {
+        row = ngx_queues_sqs_find_row(sqs, &item->name);
+
+        if (row == NULL
+            || ngx_queues_sqs_read_setting(sqs, row, item->value, settings)
+               != NGX_OK)
+        {
+            return NULL;
+        }
+    }
+
+    return settings;
+}
+
+
+static ngx_str_t
+ngx_queues_sqs_stored_value(const ngx_queues_sqs_row_t *row,
+    ngx_queues_store_metadata_t *metadata)
+{
+    ngx_uint_t  i;
+
+    for (i = 0; i < metadata->nattributes; i++) {
+        if (ngx_queues_sqs_equal(&metadata->attributes[i].key, &row->name)) {
+            return metadata->attributes[i].value;
+        }
+    }
+
+    return row->choices[0];
+}
+
+
+/* empty if the queue does not have the attribute */
+
+static ngx_str_t
+ngx_queues_sqs_current_value(ngx_queues_sqs_t *sqs,
+    const ngx_queues_sqs_row_t *row, ngx_queues_store_queue_t *queue,
+    ngx_queues_store_metadata_t *metadata, ngx_queues_store_counts_t *counts,
+    u_char *buf)
+{
+    u_char     *p, built[NGX_QUEUES_SQS_ARN_MAX];
+    ngx_str_t   arn, name;
+
+    if ((row->flags & NGX_QUEUES_SQS_FIFO_ONLY)
+        && !ngx_queues_sqs_is_fifo(queue))
+    {
+        return (ngx_str_t) ngx_null_string;
+    }
+
+    switch (row->kind) {
+
+    case NGX_QUEUES_SQS_KIND_FIFO:
+        return row->choices[1];
+
+    case NGX_QUEUES_SQS_KIND_BY_CONTENT:
+        return row->choices[queue->settings.by_content != 0];
+
+    case NGX_QUEUES_SQS_KIND_ARN:
+        return ngx_queues_sqs_arn(sqs, &queue->name, buf);
+
+    case NGX_QUEUES_SQS_KIND_SETTING:
+        p = ngx_sprintf(buf, "%L", queue->settings.values[row->index]);
+        break;
+
+    case NGX_QUEUES_SQS_KIND_TIME:
+        p = ngx_sprintf(buf, "%L", row->index ? queue->updated
+                                              : queue->created);
+        break;
+
+    case NGX_QUEUES_SQS_KIND_COUNT:
+        p = ngx_sprintf(buf, "%L", row->index == 0 ? counts->visible
+                                   : row->index == 1 ? counts->in_flight
+                                   : counts->delayed);
+        break;
+
+    case NGX_QUEUES_SQS_KIND_REDRIVE:
+        if (metadata->dead_letter_name.len == 0) {
+            return metadata->dead_letter_name;
+        }
+
+        /* the Queues API may have changed the policy since the ARN was given */
+
+        arn = ngx_queues_sqs_stored_value(row, metadata);
+        name = ngx_queues_sqs_arn_name(&arn);
+
+        if (!ngx_queues_sqs_equal(&name, &metadata->dead_letter_name)) {
+            arn = ngx_queues_sqs_arn(sqs, &metadata->dead_letter_name, built);
+        }
+
+        p = ngx_sprintf(buf, "{\"deadLetterTargetArn\":\"%V\","
+                        "\"maxReceiveCount\":%L}", &arn,
+                        queue->settings.max_receives);
+        break;
+
+    default:
+        return ngx_queues_sqs_stored_value(row, metadata);
+    }
+
+    return (ngx_str_t) { p - buf, buf };
+}
+
+
+const ngx_str_t *
+ngx_queues_sqs_different_setting(ngx_queues_sqs_t *sqs,
+    ngx_queues_sqs_settings_t *settings, ngx_queues_store_result_t *result)
+{
+    u_char                        buf[2][NGX_QUEUES_SQS_VALUE_MAX];
+    ngx_str_t                     given, current;
+    const ngx_queues_sqs_row_t   *row;
+    ngx_queues_store_metadata_t   metadata;
+
+    ngx_queues_store_sqs_metadata(result, &metadata);
+
+    for (row = ngx_queues_sqs_rows; row->name.len; row++) {
+
+        if (!(settings->given & ngx_queues_sqs_bit(row))) {
+            continue;
+        }
+
+        if (row->kind != NGX_QUEUES_SQS_KIND_REDRIVE) {
+            given = ngx_queues_sqs_current_value(sqs, row, &settings->queue,
+                                                 &settings->metadata,
+                                                 &result->counts, buf[0]);
+            current = ngx_queues_sqs_current_value(sqs, row, result->queues,
+                                                   &metadata, &result->counts,
+                                                   buf[1]);
+
+        } else if (settings->queue.settings.max_receives
+                   == result->queues[0].settings.max_receives)
+        {
+            given = ngx_queues_sqs_stored_value(row, &settings->metadata);
+            given = ngx_queues_sqs_arn_name(&given);
+            current = metadata.dead_letter_name;
+
+        } else {
+            return &row->name;
+        }
+
+        if (!ngx_queues_sqs_equal(&given, &current)) {
+            return &row->name;
+        }
+    }
+
+    return NULL;
+}
+
+
+ngx_int_t
+ngx_queues_sqs_select_settings(ngx_queues_sqs_t *sqs, ngx_uint_t *selected,
+    ngx_uint_t *counts)
+{
+    ngx_queues_sqs_param_t      *name;
+    const ngx_queues_sqs_row_t  *row;
+
+    *selected = 0;
+    *counts = 0;
+
+    name = ngx_queues_sqs_param(&sqs->params, NGX_QUEUES_SQS_ATTRIBUTE_NAMES);
+
+    for (name = name->children; name; name = name->next) {
+
+        if (ngx_queues_sqs_is(&name->value, "All")) {
+            *selected = (ngx_uint_t) -1;
+            *counts = 1;
+            continue;
+        }
+
+        row = ngx_queues_sqs_find_row(sqs, &name->value);
+        if (row == NULL) {
+            return NGX_ERROR;
+        }
+
+        *selected |= ngx_queues_sqs_bit(row);
+        *counts |= (row->kind == NGX_QUEUES_SQS_KIND_COUNT);
+    }
+
+    return NGX_OK;
+}
+
+
+void
+ngx_queues_sqs_put_settings(ngx_queues_sqs_t *sqs, ngx_uint_t selected,
+    ngx_queues_store_result_t *result)
+{
+    u_char                       buf[NGX_QUEUES_SQS_VALUE_MAX];
+    ngx_str_t                    value;
+    const ngx_queues_sqs_row_t  *row;
+    ngx_queues_store_metadata_t  metadata;
+    ngx_queues_sqs_collection_t  map = { "Attributes", "Attribute", "Name", 0 };
+
+    ngx_queues_store_sqs_metadata(result, &metadata);
+
+    for (row = ngx_queues_sqs_rows; row->name.len; row++) {
+
+        if (selected & ngx_queues_sqs_bit(row)) {
+            value = ngx_queues_sqs_current_value(sqs, row, result->queues,
+                                                 &metadata, &result->counts,
+                                                 buf);
+            if (value.len) {
+                ngx_queues_sqs_put_item(&sqs->out, &map, &row->name, &value);
+            }
+        }
+    }
+
+    ngx_queues_sqs_close_collection(&sqs->out, &map);
+}

@@ -1,0 +1,50 @@
+
+/*
+ * Maps SQS queue attributes and tags to the store's settings and metadata.
+ */
+
+#ifndef _NGX_QUEUES_API_SQS_SETTINGS_H_INCLUDED_
+#define _NGX_QUEUES_API_SQS_SETTINGS_H_INCLUDED_
+
+
+#include "ngx_queues_api_sqs.h"
+
+
+#define NGX_QUEUES_SQS_UNENFORCED_HINT                                        \
+    "To store it without effect, add \"unenforced=store\" to queues_sqs_api."
+
+
+typedef struct {
+    ngx_queues_store_queue_t      queue;
+    ngx_queues_store_metadata_t   metadata;
+    ngx_uint_t                    given;       /* a bit for each attribute */
+    const ngx_str_t              *fifo_only;   /* one that was given, or NULL */
+    ngx_flag_t                    fifo;        /* FifoQueue; -1: not given */
+} ngx_queues_sqs_settings_t;
+
+
+#pragma GCC visibility push(hidden)
+
+
+/* Reads "Attributes"; the others get their defaults, or else stay unchanged. */
+ngx_queues_sqs_settings_t *ngx_queues_sqs_read_settings(ngx_queues_sqs_t *sqs,
+    ngx_uint_t defaults);
+
+/* The name of a given attribute that the queue has another value for. */
+const ngx_str_t *ngx_queues_sqs_different_setting(ngx_queues_sqs_t *sqs,
+    ngx_queues_sqs_settings_t *settings, ngx_queues_store_result_t *result);
+
+/* Reads "AttributeNames" as a bit mask; *counts: it needs message counts. */
+ngx_int_t ngx_queues_sqs_select_settings(ngx_queues_sqs_t *sqs,
+    ngx_uint_t *selected, ngx_uint_t *counts);
+void ngx_queues_sqs_put_settings(ngx_queues_sqs_t *sqs, ngx_uint_t selected,
+    ngx_queues_store_result_t *result);
+
+ngx_int_t ngx_queues_sqs_read_tags(ngx_queues_sqs_t *sqs,
+    ngx_queues_store_metadata_t *metadata);
+
+
+#pragma GCC visibility pop
+
+
+#endif /* _NGX_QUEUES_API_SQS_SETTINGS_H_INCLUDED_ */
