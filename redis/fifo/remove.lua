@@ -37,6 +37,8 @@ function L.remove_from_group(plan, name, sequence, now)
     local field, kept = group.gid .. ':' .. L.text(sequence), {}
     local turn = tonumber(call('ZSCORE', plan.o, name)) or now
 
+    L.skip_gap(plan, group)
+
     -- A group that redrive skipped may be movable without its first message.
     if turn < 0 and sequence == L.first_of(plan, group) then
         turn = now

@@ -61,6 +61,18 @@ for my $kind (sort keys %cases) {
        'after another failure, it has one reason');
 }
 
+subtest "the release's redrive stops at a gap" => sub {
+    my ($source, $dead) = queue_pair($release, 'fifo', client => $site->client);
+    my @ids = send_all($source, qw/a0 a1 a2 a3/);
+
+    dead_letter_all($source);
+    delete_message($dead, $ids[1]);
+    $dead->post('/redrive', {}, at => $release->client);
+    redrive_ids($dead, $ids[2]);
+    $dead->post('/redrive', {});
+    is(bodies(consume_all($source)), 'a0 a2 a3', 'a redrive by id resumes it');
+};
+
 $current->finish;
 $site->finish;
 

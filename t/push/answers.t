@@ -56,7 +56,7 @@ acknowledged("not a list: $_", { body => $_, headers => [@json] })
         '{"failed":["x","y"]}', '{"failed":[""]}', '{"failed":[', 'fine', ' ';
 listed('ids twice, and of others', { failed => { index => [1, 1],
     more => ['zzz', '01999f3d-02b4-7c1d-8e2f-3a4b5c6d7e8f', ''] } });
-answer('all of them', { failed => { all => 1 } }, '0 1 2', undef);
+answer('all of them', { failed => { all => 1 } }, '0 1 2', 'http 200');
 listed('a list as text/plain', { %list,
     headers => ['Content-Type' => 'text/plain'] });
 listed('a list as HTML', { %list,
