@@ -95,7 +95,7 @@ _queuectl_flags() {
         'logs purge-dead')              echo --group --yes ;;
         'logs maintenance')             ;;
         'keys create')                  echo --permissions --resources \
-                                             --secret-file ;;
+                                             --secret-file --sqs ;;
         'tail')                         echo --interval --once ;;
         'config set')                   ;;
         'config unset')                 ;;

@@ -1,0 +1,178 @@
+#!/usr/bin/perl
+
+# Signature Version 4, queues_sqs_credentials and "queuectl keys create --sqs".
+
+use strict;
+use warnings;
+
+use Test::More;
+
+use NgxQueues::Cli;
+use NgxQueues::Process qw/slurp spurt temp_dir/;
+use NgxQueues::Server;
+use NgxQueues::Sigv4 'signed';
+
+my $dir = temp_dir();
+my $secret = 'top/secret+value';
+my $long = 'x' x 128;
+my $lines = "# comment\r\nKEY $secret app * *\r\n\r\n$long $long long * *\n";
+
+spurt("$dir/sqs", $lines);
+
+my $server = NgxQueues::Server->new(api => 'queues_sqs_api acme/shop;',
+    http => "queues_sqs_credentials $dir/sqs;", http2 => 1);
+my $client = $server->client(key => undef);
+my %host = (Host => 'Queues.example.com:9324');
+my %json = ('X-Amz-Target' => 'AmazonSQS.ListQueues',
+            'Content-Type' => 'application/x-amz-json-1.0');
+my %get = (method => 'GET', body => '', headers => \%host,
+           query => [ Action => 'ListQueues', b => 'x y+#', b => '', 'a.' => 1,
+                      'a{' => "\xc3\xa9", a => '/' ]);
+
+sub list_queues {
+    my (%options) = @_;
+
+    return signed(id => 'KEY', secret => $secret, body => '{}',
+                  headers => { %host, %json }, %options);
+}
+
+# Returns 200, or the status and error code. "after" changes the signed request.
+
+sub outcome {
+    my (%options) = @_;
+
+    local $_ = list_queues(%options);
+
+    $options{after}->() if $options{after};
+
+    my $response = $client->request(@$_{qw/method url body/},
+        headers => $_->{headers}, chunked => $options{chunked});
+
+    return join ' ', $response->{status},
+                $response->{body} =~ /(?:sqs#|<Code>)(\w+)/;
+}
+
+sub header {
+    my ($name, $value) = @_;
+
+    return after => sub { $_->{headers}{$name} = $value };
+}
+
+my %cases = (
+    200 => {
+        'a signed header' => [],
+        'the longest key and region' => [ id => $long, secret => $long,
+                                          region => 'r' x 64 ],
+        'a slow clock' => [ time => time - 600 ],
+        'a fast clock' => [ time => time + 890 ],
+        'an encoded path' => [ path => '/a%20b//c:d' ],
+        'an unsorted query' => [%get],
+        'another encoding of the query' => [ %get, after => sub {
+            $_->{url} = $_->{url} =~ s/%20/+/r =~ s/%7B/%7b/r =~ s/b=&/b&/r } ],
+        'a presigned URL' => [ %get, expires => 600 ],
+        'a URL presigned days ago' => [ %get, expires => 604_800,
+                                        time => time - 500_000 ],
+        'a large chunked body' => [ body => '{' . ' ' x 200_000 . '}',
+                                    chunked => [ 1, 9000 ] ],
+        'a repeated header with spaces' => [
+            headers => { %host, %json, 'X-A' => 'a b,c' },
+            header('X-A', "a \t b \r\nx-a:  c") ],
+        'a session token' => [ header('X-Amz-Security-Token', 'any') ],
+    },
+    '403 SignatureDoesNotMatch' => {
+        'the secret of another key' => [ secret => $long ],
+        'another service' => [ service => 's3' ],
+        'the signing key of another day' => [ date => '20200101' ],
+        'an old request' => [ time => time - 910 ],
+        'a future request' => [ time => time + 1200 ],
+        'an expired URL' => [ %get, expires => 5, time => time - 10 ],
+        'a future URL' => [ %get, expires => 9000, time => time + 1200 ],
+        'a changed body' => [ after => sub { $_->{body} = '{ }' } ],
+        'a changed path' => [ after => sub { $_->{url} = '/a' } ],
+        'a changed query' => [ %get, after => sub { $_->{url} =~ s/%2B/+/ } ],
+        'a changed port' => [ header(Host => 'Queues.example.com') ],
+        'a changed action' => [ header('X-Amz-Target', 'AmazonSQS.PurgeQueue') ],
+    },
+    '400 IncompleteSignature' => {
+        'an API key' => [ header(Authorization => 'Bearer ' . $server->key) ],
+        'an unsigned host' => [ headers => \%json ],
+        'an unsigned action' => [ headers => \%host,
+                                  header(%json{'X-Amz-Target'}) ],
+        'no date' => [ header('X-Amz-Date', undef) ],
+        'an impossible date' => [ header('X-Amz-Date', '20260230T000000Z') ],
+        'an invalid region' => [ region => 'US<1' ],
+        'a long region' => [ region => 'r' x 65 ],
+        'a short signature' => [
+            after => sub { chop $_->{headers}{Authorization} } ],
+        'more than 7 days' => [ %get, expires => 604_801 ],
+        'two signatures' => [ query => [ 'X-Amz-Signature' => 1 ] ],
+        'a fragment' => [ %get, after => sub { $_->{url} =~ s/%23/#/ } ],
+    },
+    '403 InvalidClientTokenId' => { 'an unknown key' => [ id => 'KE' ] },
+    '403 MissingAuthenticationToken' => {
+        'no signature' => [ header(Authorization => undef) ] },
+);
+
+for my $expected (sort keys %cases) {
+    is(outcome(@{ $cases{$expected}{$_} }), $expected, "$_: $expected")
+        for sort keys %{ $cases{$expected} };
+}
+
+is(scalar(grep { outcome(region => "r$_") eq '200' } 1 .. 300, 1), 301,
+   'more regions than the key cache holds');
+is(NgxQueues::Client::h2(port => $server->h2_port,
+                         %{ list_queues() }{qw/method path body headers/})
+       ->{status}, 200, 'HTTP/2');
+
+subtest 'queuectl and reload' => sub {
+    my $cli = NgxQueues::Cli->new(server => $server);
+    my @create = qw{keys create app --sqs --permissions * --resources acme/*};
+    my $key = $cli->ok(@create, '--json')->{json}[0];
+    my $line = $cli->ok(@create, '--secret-file', "$dir/aws")->{out};
+    my %aws = slurp("$dir/aws") =~ /^aws_(\w+) = (\S+)$/mg;
+
+    like($cli->ok(@create)->{out},
+         qr/key ID +(\w{20})\n.*key +(\w+)\nLine +\1 \2 app /, 'the table');
+
+    spurt("$dir/sqs", "$key->{line}\n${line}KEY rotated app * *\n");
+    $server->reload(drained => 20);
+    $client = $server->client(key => undef);
+
+    is(outcome(id => $key->{accessKeyId}, secret => $key->{secretAccessKey}),
+       200, '--json');
+    is(outcome(id => $aws{access_key_id}, secret => $aws{secret_access_key}),
+       200, '--secret-file');
+    is(outcome(), '403 SignatureDoesNotMatch', 'a replaced secret');
+};
+
+subtest 'configuration errors' => sub {
+    for ([ "KEY $secret b * *", qr/have the same access key id/ ],
+         [ "B $secret * *", qr/five fields in \S+:5; a line is "ACCESS-KEY/ ],
+         [ "$secret B b * *", qr/the access key id must be/ ],
+         [ "B ${long}x b * *", qr/the secret must be/ ],
+         [ "B $secret b , *", qr/the permissions must be/ ])
+    {
+        my ($line, $error) = @$_;
+
+        spurt("$dir/sqs", "$lines$line\n");
+
+        my (undef, $output) = $server->test_configuration;
+
+        like($output, qr/emerg.*"queues_sqs_credentials": .*$error/, "$error");
+        unlike($output, qr/\Q$secret\E|$long/, 'without the secret');
+    }
+
+    my $conf = $server->dir . '/nginx.conf';
+
+    spurt("$dir/sqs", $lines);
+    spurt($conf, slurp($conf) =~ s/queues_api_keys [^;]+;//r);
+    ok(($server->test_configuration)[0], 'queues_api_keys is not required');
+
+    $server->configure(http => '');
+    like(($server->test_configuration)[1], qr/add "queues_sqs_credentials/,
+         'queues_sqs_credentials is');
+};
+
+$server->finish(allow => [qr/emerg.*queues_sqs_credentials/]);
+
+done_testing;
