@@ -371,16 +371,9 @@ ngx_queues_coalesce_send(ngx_queues_coalesce_batch_t *batch,
     const char *function, ngx_str_t *args, ngx_uint_t nargs,
     ngx_queues_redis_done_pt done, void *data)
 {
-    ngx_str_t  *root;
-
-    root = &batch->coalescer->node.str;
-
-    if (batch->coalescer->durable) {
-        return ngx_queues_redis_call_durable(function, root, args, nargs, done,
-                                             data);
-    }
-
-    return ngx_queues_redis_call(function, root, args, nargs, done, data);
+    return ngx_queues_redis_call_since(function, &batch->coalescer->node.str,
+                                       args, nargs, batch->coalescer->durable,
+                                       batch->started, done, data);
 }
 
 
@@ -534,8 +527,9 @@ ngx_queues_coalesce_reply(ngx_queues_store_call_t *call,
     if (logged != ngx_time()) {
         logged = ngx_time();
 
-        ngx_log_error(NGX_LOG_ALERT, ngx_cycle->log, 0,
-                      "function failed in Redis: \"%V\"", &part->str);
+        ngx_log_error(NGX_LOG_ALERT, ngx_cycle->log, 0, "%s: \"%V\"",
+                      ngx_queues_redis_result_text(NGX_QUEUES_REDIS_SCRIPT),
+                      &part->str);
     }
 
     ngx_queues_store_call_done(call, NGX_QUEUES_REDIS_SCRIPT, NULL);

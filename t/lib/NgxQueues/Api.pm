@@ -41,7 +41,32 @@ sub calls {
 
     my $stats = $self->redis->call(qw/INFO commandstats/);
 
-    return $stats =~ /^cmdstat_fcall:calls=(\d+)/m ? $1 : 0;
+    return ($stats =~ /^cmdstat_fcall:calls=(\d+)/m ? $1 : 0) + coalesced($self);
+}
+
+# How many requests have shared another one's function call since this was first
+# called. Redis's statistics do not show them.
+
+sub coalesced {
+    my ($self) = @_;
+
+    my $watch = $self->redis->{coalesced} //= do {
+        my $monitor = $self->{server}->redis->client;
+
+        $monitor->call('MONITOR');
+        $monitor->{socket}->blocking(0);
+        +{ socket => $monitor->{socket}, text => $monitor->{buffer}, count => 0 };
+    };
+
+    1 while sysread $watch->{socket}, $watch->{text}, 1 << 20,
+                    length $watch->{text};
+
+    my $lines = substr $watch->{text}, 0, rindex($watch->{text}, "\n") + 1, '';
+
+    $watch->{count} += length(s/\\(?:x..|.)/./gr) - 1
+        for $lines =~ /_many" "\d" (?:"ngxq:\S+ )+"((?:[^"\\]|\\.)*)"/g;
+
+    return $watch->{count};
 }
 
 # waits until so many calls that wait have looked at the store and found

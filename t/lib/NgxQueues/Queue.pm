@@ -183,7 +183,7 @@ sub calls {
     my $stats = $self->redis->call(qw/INFO commandstats/);
     my %calls = $stats =~ /^cmdstat_(\w+):calls=(\d+)/mg;
 
-    return ($calls{fcall} // 0)
+    return ($calls{fcall} // 0) + NgxQueues::Api::coalesced($self)
            - sum0(map { $calls{$_} // 0 } qw/get zmscore exists zremrangebyscore/);
 }
 
