@@ -7,11 +7,12 @@
 
 do
     local PAGE = 50                     -- index members read at once
+    local MAX_READS = 400               -- per call
     local MAX_NUMBER = 2 ^ 48
     local CURSOR = '^(%w+) (%d+) (%a) (%d) (%-?%d+) (%d+)%-(%d+) (.*)$'
 
 
-    -- Returns a scan that stops after limit results, 1,000 reads or 4 MiB, or
+    -- Returns a scan that stops after limit results, 400 reads or 4 MiB, or
     -- nothing if the cursor is not from a scan of this queue with this label.
     function L.open_scan(plan, label, cursor, limit)
         local scan = { plan = plan, label = label, now = L.now(), left = limit,
@@ -46,7 +47,7 @@ do
 
     -- Call before each read, with its position within the current member.
     function L.scan_stops(scan, major, minor)
-        if not scan.cursor and (scan.left <= 0 or scan.reads >= L.BATCH
+        if not scan.cursor and (scan.left <= 0 or scan.reads >= MAX_READS
                                 or scan.bytes > L.BYTES)
         then
             scan.cursor = format('%s %s %s %d %.0f %.0f-%.0f %s', scan.plan.q,

@@ -45,7 +45,8 @@ def validate(label, schema, value):
 
 def validate_body(label, described, body):
     if "content" in described:
-        validate(label, described["content"]["application/json"]["schema"], body)
+        schema = described["content"]["application/json"]["schema"]
+        validate(label, schema, body)
     elif body is not None:
         print(f"{label}: undescribed body")
 
@@ -56,8 +57,9 @@ def check_exchange(route, operation, exchange):
     validate_body(route, response, exchange["response"])
 
     if status < 400:
-        validate_body(route, operation.get("requestBody", {}), exchange["request"])
-        names = {parameter["name"] for parameter in operation.get("parameters", [])}
+        request = operation.get("requestBody", {})
+        validate_body(route, request, exchange["request"])
+        names = {item["name"] for item in operation.get("parameters", [])}
         for name in parse_qs(urlsplit(exchange["path"]).query).keys() - names:
             print(f"{route}: undescribed parameter {name}")
 

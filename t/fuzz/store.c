@@ -126,7 +126,7 @@ fuzz_good(u_char operation, ngx_queues_store_result_t *result)
 
     case 'r':
     case 'k':
-        fuzz_messages(result, 0);
+        fuzz_messages(result, operation == 'k');    /* after the cursor */
         break;
 
     case 'a':

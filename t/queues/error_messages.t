@@ -46,7 +46,7 @@ $::auth
 --- error_code: 400
 --- response_body eval
 main::invalid('Duplicate query parameter "limit". Allowed once each: limit, '
-              . 'state.')
+              . 'state, pageToken.')
 
 
 

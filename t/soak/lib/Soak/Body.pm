@@ -64,7 +64,8 @@ sub fails { hex(substr md5_hex("fate of $_[0]"), 0, 1) < 2 }
 
 # what a dead letter has besides
 
-my $dead = qr/"ezgh\.deadLetterSourceQueue":"que_[0-9a-zA-Z]{12}",
+my $dead = qr/(?:"ezgh\.deadLetterReason":"[^"]+",)?
+              "ezgh\.deadLetterSourceQueue":"que_[0-9a-zA-Z]{12}",
               "ezgh\.deadLetterReceiveCount":"(\d+)",
               "ezgh\.deadLetteredAt":"[-\dT:]+Z"\}\z/x;
 
