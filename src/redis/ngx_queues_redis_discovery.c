@@ -60,7 +60,7 @@ ngx_queues_redis_discovery_init(ngx_queues_conf_redis_t *conf,
         return NGX_ERROR;
     }
 
-    discovery->check.data = discovery;
+    discovery->check.data = discovery->link;
     discovery->check.log = ngx_cycle->log;
     discovery->check.handler = ngx_queues_redis_discovery_check_handler;
     discovery->check.cancelable = 1;
@@ -107,15 +107,13 @@ ngx_queues_redis_discovery_learn(ngx_array_t *endpoints)
 static void
 ngx_queues_redis_discovery_check_handler(ngx_event_t *ev)
 {
-    ngx_queues_redis_discovery_t *discovery = ev->data;
-
     ngx_uint_t  degraded;
 
     ngx_add_timer(ev, NGX_QUEUES_REDIS_CHECK_INTERVAL);
 
     degraded = (ngx_queues_redis_shards_check() < ngx_queues_redis_map.nslots);
 
-    discovery->source->check(discovery->link, degraded);
+    ngx_queues_redis_discovery.source->check(ev->data, degraded);
 }
 
 

@@ -445,6 +445,11 @@ ngx_queues_redis_wake_push(ngx_queues_redis_link_t *l,
     if (ngx_queues_redis_wake_is(reply, "ssubscribe")) {
 
         if (ngx_queues_redis_owner(watch->slot) != l->shard) {
+
+            if (watch->link == l) {
+                ngx_queues_redis_watch_lost(watch);
+            }
+
             return;
         }
 

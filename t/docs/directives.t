@@ -116,6 +116,11 @@ my %context = (
 sub initial {
     my ($d) = @_;
 
+    if ($d->{name} eq 'queues_redis_mode') {
+        return $conf =~ /MODE_UNSET\) \{\s+redis->mode = NGX_QUEUES_CONF_(\w+)/
+               ? lc qq{"$1"} : '';
+    }
+
     my %of = (
         queues_redis_database => 'redis.database',
         queues_rate_limit => 'limits', queues_zone => 'zone_name',
@@ -247,6 +252,8 @@ my %value = (
     queues_redis => '127.0.0.1:6379', queues_redis_user => 'queues',
     queues_redis_password_file => "$dir/text", queues_redis_database => '1',
     queues_redis_connect_timeout => '2s', queues_redis_timeout => '4s',
+    queues_redis_mode => 'sentinel=queues', queues_redis_sentinel_user => 'a',
+    queues_redis_sentinel_password_file => "$dir/text",
     queues_redis_replicas => '1 500ms',
     queues_redis_trusted_certificate => $tls->{ca},
     queues_redis_certificate => $tls->{certificate},
@@ -318,7 +325,7 @@ ok($right, 'nginx takes all of it') or diag($text);
 
 ($right, $text) = nginx(map { $_ => $said{$_}{default} }
                         grep { defined $said{$_}{default}
-                               && $_ ne 'queues_redis_tls' } @headings);
+                               && !/^queues_redis_(tls|mode)$/ } @headings);
 
 ok($right, 'and the defaults, when they are written') or diag($text);
 

@@ -11,7 +11,7 @@ use NgxQueues::Metrics;
 use NgxQueues::RedisCluster;
 use NgxQueues::Server;
 use NgxQueues::Shards qw/admin_locations queue_on send_status start_send bodies
-                         polled subscribed connections/;
+                         polled subscribed connections metric_is/;
 use NgxQueues::Wait;
 
 my $cluster = NgxQueues::RedisCluster->new;
@@ -25,9 +25,10 @@ $shards[1]->command(qw/CONFIG SET maxmemory-policy allkeys-lru/);
 my $server = NgxQueues::Server->new(redis => $cluster,
     server => admin_locations(), http => 'queues_redis_timeout 30s;');
 my $metrics = NgxQueues::Metrics->new($server->client, '/metrics');
+my $counters = NgxQueues::Metrics->new($server->client, '/node');
 my @queues = map { queue_on($server, $_) } @shards;
 
-sub metric { $metrics->scrape; return $metrics->value(shift) }
+sub metric { return $counters->value(shift) }
 sub held { return metric('queues_redis_commands_held_total') }
 
 # Starts a send and waits until the worker holds a call.
@@ -59,12 +60,12 @@ subtest 'routing' => sub {
     $queues[1]->ack($messages[1]);
     is($queues[0]->ack(@messages), 'ok stale ok', 'one ack spans the shards');
     is(metric('queues_redis_redirects_total'), 0, 'no call is redirected');
-    $metrics->is('queues_redis_links{kind="commands"}', 3);
+    metric_is($metrics, 'queues_redis_links{kind="commands"}', 3);
     is(connections($_), 'commands hints', 'two connections') for @shards;
 };
 
 subtest 'each shard is inspected and has the library' => sub {
-    $metrics->is('queues_redis_eviction_enabled', 1);
+    metric_is($metrics, 'queues_redis_eviction_enabled', 1);
 
     for my $shard (@shards) {
         ok(wait_for(sub {
@@ -83,13 +84,21 @@ subtest 'classic migration' => sub {
 
     my ($leased) = $queue->receive(maxMessages => 1);
     my $finish = $cluster->begin_move($queue->root, $shards[1]);
-    my @sends = map { held_send($queue, $_) } 1 .. 3;
+    my @sends = held_send($queue, 1);
+
+    for my $body (2, 3) {
+        push @sends, start_send($queue, $body);
+        $counters->scrape for 1, 2;    # the worker has read the request
+    }
+
+    my $receive = $queue->park(waitSeconds => 0, maxMessages => 2);
 
     is(send_status($queues[0]), 201, 'another slot of the source is served');
-    is(metric('queues_projects_complete'), 0, 'a scrape skips the project');
+    metric_is($metrics, 'queues_projects_complete', 0);
     $finish->();
     is(statuses($queue, @sends), '201 201 201', 'the held sends succeed');
-    is(bodies($queue->drain), 'stored 1 2 3', 'once each, in order');
+    is(polled($queue, $receive), '200 stored 1', 'calls keep their order');
+    is(bodies($queue->drain), '2 3', 'each send ran once');
     is($queue->ack($leased), 'ok', 'a receipt handle survives');
     is($cluster->calls('asking'), 0, 'ASKING is never sent');
     cmp_ok(metric('queues_redis_redirects_total'), '>', 0, 'MOVED is counted');
@@ -160,6 +169,17 @@ subtest 'a migration that outlasts a reload and the timeout' => sub {
     $finish->();
     is(statuses($queue, $send), 201, 'the old worker finishes its held call');
     is(bodies($queue->drain), 'old', 'the expired call never runs');
+};
+
+subtest 'a redirected send waits for the replicas of its new shard' => sub {
+    $server->configure(http => 'queues_redis_replicas 1 50ms;');
+    $server->reload(drained => 30);
+
+    my $queue = queue_on($server, $shards[0]);
+
+    $cluster->move($queue->root, $shards[1]);
+    is(send_status($queue), 503, 'which has none');
+    is($shards[1]->calls('wait'), 1, 'the new shard got WAIT');
 };
 
 $server->finish;

@@ -57,7 +57,7 @@ my $server = NgxQueues::Server->new(redis => $cluster,
     http => "$resolver queues_redis_replicas 1 1s; queues_redis_timeout 300s;");
 
 subtest 'a duplicate waits for the replicas' => sub {
-    my $queue = queue_on($server, $primary, fifo => \1);
+    my $queue = queue_on($server, $primary, kind => 'fifo');
     my $unreplicated = NgxQueues::Server->new(node_of => $server,
                                               http => $resolver);
     my @replicas = $cluster->replicas_of($primary);

@@ -10,7 +10,7 @@ use Test::More;
 use NgxQueues::Metrics;
 use NgxQueues::Push;
 use NgxQueues::RedisCluster;
-use NgxQueues::Shards qw/admin_locations queue_on send_status polled/;
+use NgxQueues::Shards qw/admin_locations queue_on send_status polled metric_is/;
 use NgxQueues::Wait;
 
 my $cluster = NgxQueues::RedisCluster->new(shards => 2, aof => 1);
@@ -39,14 +39,15 @@ sub shard_is {
     my $name = sprintf 'queues_redis_shard_links{shard="%s",kind="commands"}',
         $shard->tcp_address;
 
-    return $metrics->is($name, $value);
+    return metric_is($metrics, $name, $value);
 }
 
 sub others_work {
     my $dead_letters = queue_on($server, $healthy);
     my $queue = NgxQueues::Queue->new($server,
         project => $dead_letters->{project}, visibilityTimeoutSeconds => 2,
-        deadLetter => { queue => $dead_letters->name, maxReceiveCount => 1 });
+        redrivePolicy => { deadLetterQueueId => $dead_letters->name,
+                           maxReceiveCount => 1 });
 
     $queue->send('expired');
     $queue->receive;
@@ -56,8 +57,8 @@ sub others_work {
     ok($working->done, 'push continues');
     shard_is($failing, 0);
     shard_is($healthy, 1);
-    $metrics->is('queues_redis_up', 1);
-    $metrics->is('queues_projects_complete', 0);
+    metric_is($metrics, 'queues_redis_up', 1);
+    metric_is($metrics, 'queues_projects_complete', 0);
     like($metrics->scrape, qr/queue="${\ $kept->name}"/, 'metrics continue');
     is(health(), 200, 'the node is healthy');
 
@@ -74,6 +75,18 @@ subtest 'a shard hangs' => sub {
 };
 
 subtest 'a shard dies' => sub {
+    $server->configure(http => $push->directives
+                               . 'queues_push_max_deliveries 1;');
+    $server->reload(drained => 30);
+    $working->send('owned by the new worker');
+    $working->done;
+
+    # this delivery has the only slot, and its result cannot be recorded
+
+    $stalled[1]->on({ hold => 'outage' });
+    $stalled[1]->send('unsettled');
+    $stalled[1]->wait(2);
+
     my @messages = map { $_->send('leased'); $_->receive } $lost, $kept;
     my $poll = $lost->park(waitSeconds => 3);
 
@@ -81,6 +94,7 @@ subtest 'a shard dies' => sub {
     $failing->written;
     $failing->kill;
     is(send_status($lost), 503, 'its projects get 503');
+    $push->endpoint->release('outage');
     is($kept->client->post('/v1/receipts/ack', { receiptHandles =>
            [ map { $_->{receiptHandle} } @messages ] })->{status},
        503, 'so does an ack that spans both shards');
@@ -91,17 +105,17 @@ subtest 'a shard dies' => sub {
     is($kept->ack(@messages), 'ok stale', 'the ack can be retried');
     $stalled[0]->send('after');
     ok($stalled[0]->done, 'its push deliveries resume');
-    $metrics->is('queues_projects_complete', 1);
+    metric_is($metrics, 'queues_projects_complete', 1);
 };
 
 subtest 'the shard with the list of projects dies, then the other' => sub {
     $healthy->kill;
     is(health(), 200, 'either shard keeps the node healthy');
-    $metrics->is('queues_redis_up', 1);
-    $metrics->is('queues_projects_complete', 0);
+    metric_is($metrics, 'queues_redis_up', 1);
+    metric_is($metrics, 'queues_projects_complete', 0);
     $failing->kill;
     is(health(), 503, 'without any shard, it is unhealthy');
-    $metrics->is('queues_redis_up', 0);
+    metric_is($metrics, 'queues_redis_up', 0);
 };
 
 $push->finish;

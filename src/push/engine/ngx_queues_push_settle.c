@@ -1,5 +1,6 @@
 
 #include "ngx_queues_push_engine.h"
+#include "../../redis/ngx_queues_redis_status.h"
 
 
 #define NGX_QUEUES_PUSH_LEAVE  5000    /* ms: of a worker that leaves, for what
@@ -205,7 +206,9 @@ ngx_queues_push_settle_later(ngx_queues_push_delivery_t *d,
         return;
     }
 
-    if (!d->unsettled) {
+    /* a dead shard claims nothing more, and must leave the slots to others */
+
+    if (!d->unsettled && !ngx_queues_redis_blocked(&d->project->root)) {
         d->unsettled = 1;
         ngx_queues_push_engine.unsettled++;
     }

@@ -6,17 +6,27 @@ use strict;
 use warnings;
 
 use Exporter 'import';
+use Test::More;
 
 use NgxQueues::Process 'slurp';
 use NgxQueues::Queue;
 use NgxQueues::Wait;
 
 our @EXPORT_OK = qw/admin_locations documented_acl queue_on send_status
-                    start_send bodies polled subscribed connections/;
+                    start_send bodies polled subscribed connections metric_is/;
 
 sub admin_locations {
     return 'location = /health { queues_health; }
-            location = /metrics { queues_metrics; queues_auth off; }';
+            location = /metrics { queues_metrics; queues_auth off; }
+            location = /node { queues_metrics project=o/none; }';
+}
+
+sub metric_is {
+    my ($metrics, $name, $value) = @_;
+
+    local $Test::Builder::Level = $Test::Builder::Level + 1;
+
+    return ok($metrics->is($name, $value), "$name is $value");
 }
 
 sub documented_acl {
@@ -46,7 +56,7 @@ sub start_send {
     my ($queue, $body) = @_;
 
     return $queue->client->start(POST => $queue->path('/messages'),
-        { messages => [ { body => $body } ] }, timeout => 30);
+        { messages => [ { body => "$body" } ] }, timeout => 30);
 }
 
 sub bodies { return join ' ', map { $_->{body} } @_ }
