@@ -6,7 +6,6 @@
 
 #include "ngx_queues_redis_discovery.h"
 #include "ngx_queues_redis_error.h"
-#include "ngx_queues_redis_text.h"
 #include "../base/text/ngx_queues_base_text.h"
 
 
@@ -28,8 +27,6 @@ static const char *ngx_queues_redis_cluster_apply(ngx_queues_redis_link_t *l,
     ngx_queues_redis_reply_t *reply);
 static ngx_int_t ngx_queues_redis_cluster_range(ngx_queues_redis_link_t *l,
     ngx_queues_redis_reply_t *range, ngx_array_t *endpoints);
-static ngx_int_t ngx_queues_redis_cluster_remember(ngx_array_t *endpoints,
-    ngx_queues_redis_endpoint_t *endpoint);
 static ngx_int_t ngx_queues_redis_cluster_assign(int64_t first, int64_t last,
     ngx_queues_redis_endpoint_t *primary);
 
@@ -208,7 +205,9 @@ ngx_queues_redis_cluster_range(ngx_queues_redis_link_t *l,
             continue;
         }
 
-        if (ngx_queues_redis_cluster_remember(endpoints, &endpoint) != NGX_OK) {
+        if (ngx_queues_redis_discovery_remember(endpoints, &endpoint)
+            != NGX_OK)
+        {
             return NGX_ERROR;
         }
 
@@ -220,38 +219,6 @@ ngx_queues_redis_cluster_range(ngx_queues_redis_link_t *l,
     }
 
     return rc;
-}
-
-
-static ngx_int_t
-ngx_queues_redis_cluster_remember(ngx_array_t *endpoints,
-    ngx_queues_redis_endpoint_t *endpoint)
-{
-    u_char                       *host;
-    ngx_uint_t                    i;
-    ngx_queues_redis_endpoint_t  *known;
-
-    known = endpoints->elts;
-
-    for (i = 0; i < endpoints->nelts; i++) {
-        if (known[i].port == endpoint->port
-            && ngx_queues_redis_text_equal(&known[i].host, &endpoint->host))
-        {
-            return NGX_OK;
-        }
-    }
-
-    host = ngx_pstrdup(endpoints->pool, &endpoint->host);
-
-    known = host ? ngx_array_push(endpoints) : NULL;
-    if (known == NULL) {
-        return NGX_ERROR;
-    }
-
-    *known = *endpoint;
-    known->host.data = host;
-
-    return NGX_OK;
 }
 
 

@@ -1,9 +1,11 @@
 
 #include "ngx_queues_redis_discovery.h"
+#include "ngx_queues_redis_text.h"
 #include "../conf/ngx_queues_conf_url.h"
 
 
 #define NGX_QUEUES_REDIS_CHECK_INTERVAL  500     /* ms */
+#define NGX_QUEUES_REDIS_NODE_AGE        300000  /* ms */
 
 
 typedef struct {
@@ -93,14 +95,63 @@ ngx_queues_redis_discovery_exit(void)
 }
 
 
+ngx_int_t
+ngx_queues_redis_discovery_remember(ngx_array_t *endpoints,
+    ngx_queues_redis_endpoint_t *endpoint)
+{
+    u_char                       *host;
+    ngx_uint_t                    i;
+    ngx_queues_redis_endpoint_t  *known;
+
+    known = endpoints->elts;
+
+    for (i = 0; i < endpoints->nelts; i++) {
+        if (known[i].port == endpoint->port
+            && ngx_queues_redis_text_equal(&known[i].host, &endpoint->host))
+        {
+            return NGX_OK;
+        }
+    }
+
+    host = ngx_pstrdup(endpoints->pool, &endpoint->host);
+
+    known = host ? ngx_array_push(endpoints) : NULL;
+    if (known == NULL) {
+        return NGX_ERROR;
+    }
+
+    *known = *endpoint;
+    known->host.data = host;
+
+    return NGX_OK;
+}
+
+
+/* Right after a failover, a map omits replicas, so recent nodes are kept. */
+
 void
 ngx_queues_redis_discovery_learn(ngx_array_t *endpoints)
 {
-    if (ngx_queues_redis_discovery.learned) {
-        ngx_destroy_pool(ngx_queues_redis_discovery.learned->pool);
+    ngx_uint_t                    i;
+    ngx_array_t                  *previous;
+    ngx_queues_redis_endpoint_t  *known;
+
+    previous = ngx_queues_redis_discovery.learned;
+    ngx_queues_redis_discovery.learned = endpoints;
+
+    if (previous == NULL) {
+        return;
     }
 
-    ngx_queues_redis_discovery.learned = endpoints;
+    known = previous->elts;
+
+    for (i = 0; endpoints && i < previous->nelts; i++) {
+        if (ngx_current_msec - known[i].announced < NGX_QUEUES_REDIS_NODE_AGE) {
+            (void) ngx_queues_redis_discovery_remember(endpoints, &known[i]);
+        }
+    }
+
+    ngx_destroy_pool(previous->pool);
 }
 
 
@@ -251,6 +302,7 @@ ngx_queues_redis_discovery_endpoint(ngx_queues_redis_link_t *l, ngx_str_t *host,
 {
     endpoint->host = host->len ? *host : l->node->host;
     endpoint->port = (in_port_t) port;
+    endpoint->announced = ngx_current_msec;
 
     if (port < 1 || port > 65535
         || !ngx_queues_conf_valid_host(&endpoint->host))

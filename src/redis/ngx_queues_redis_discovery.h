@@ -11,6 +11,7 @@
 typedef struct {
     ngx_str_t     host;
     in_port_t     port;
+    ngx_msec_t    announced;
 } ngx_queues_redis_endpoint_t;
 
 
@@ -30,6 +31,10 @@ typedef struct {
 ngx_int_t ngx_queues_redis_discovery_init(ngx_queues_conf_redis_t *conf,
     const ngx_queues_redis_source_t *source);
 void ngx_queues_redis_discovery_exit(void);
+
+/* Adds a copy of the endpoint to the array, unless it is there. */
+ngx_int_t ngx_queues_redis_discovery_remember(ngx_array_t *endpoints,
+    ngx_queues_redis_endpoint_t *endpoint);
 
 /* Sets the endpoints to try after the seeds, and takes over their pool. */
 void ngx_queues_redis_discovery_learn(ngx_array_t *endpoints);

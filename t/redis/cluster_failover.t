@@ -52,6 +52,8 @@ subtest 'seeds' => sub {
 # The only seed dies below, so the worker must remember the other nodes.
 
 $cluster->{seeds} = [$primary];
+wait_for { @{ $primary->command(qw/CLUSTER SLOTS/)->[0] } == 5 }
+    or die "the map does not list both replicas\n";
 
 my $server = NgxQueues::Server->new(redis => $cluster,
     http => "$resolver queues_redis_replicas 1 1s; queues_redis_timeout 300s;");
