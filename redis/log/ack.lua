@@ -8,7 +8,7 @@ do
     -- Reads what is acknowledged of one lane, from args[i] on, for a group of
     -- consumers.  Returns it and the next index, or nothing.
     local function read_group(args, i, name)
-        local n, errors = L.log_number(args[i + 3]), L.log_number(args[i + 5])
+        local n, errors = L.log_number[args[i + 3]], L.log_number[args[i + 5]]
 
         if not (n and errors) or n < 1 or #args[i + 4] ~= n then
             return
@@ -26,11 +26,11 @@ do
 
     -- Reads the cursors and lanes that a group of consumers acknowledges.
     local function read_cursors(t, g)
-        local ls, unknown = g.lanes, {}
+        local ls, unknown = g.lanes, { nil }
         local texts = L.log_many('HMGET', g.cursors, ls, #ls)
 
         for i = 1, #ls do
-            g.cursor_of[ls[i]] = texts[i] and L.log_cursor(texts[i]) or nil
+            g.cursor_of[ls[i]] = texts[i] and L.log_leased_cursor(texts[i]) or nil
 
             if texts[i] and not t.lane_of[ls[i]] then
                 unknown[#unknown + 1] = ls[i]
@@ -332,7 +332,7 @@ do
     -- context.acks.  Without the name of a consumer group, each starts with its
     -- own.  Returns their list, or nothing if the arguments are malformed.
     function L.log_read_acks(context, args, at, count, name)
-        local own, all = { nil }, context.acks or {}
+        local own, all = { nil }, context.acks or { nil }
 
         context.acks = all
 

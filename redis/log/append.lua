@@ -1,6 +1,8 @@
 -- Logs: what a push appends to a lane.
 
 do
+    local digits = L.log_digits
+
     local SPARSE = 32           -- segments, or 8 KiB of one, for each entry in
                                 -- the index by time
     local BEHIND = 250          -- ms that a caller's moment may be behind, as
@@ -49,121 +51,153 @@ do
     end
 
 
-    -- The segment of n messages without what was pushed before.  Returns how
-    -- many messages are in it, and its text.  One that the caller made with the
-    -- moment that it gets is stored as it is: a long string more costs more than
-    -- the rest of a push.
-    local function segment(n, text, rest, keep, stamp)
-        if keep and not keep[1] then
-            return 0
-        end
+    -- Returns the timestamp of an append: nginx's if it is recent, so that the
+    -- segment can be stored as it is.  An overtaken append takes that of its
+    -- partition, because a later one would overtake the next appends too.
+    local function timestamp_of(log, append)
+        local plan, now, proposed = log.p, log.c.now, append.ms
+        local slack = plan.delay + plan.window > 0 and BEHIND_TIMED or BEHIND
 
-        if keep then
-            return #keep, pick(text .. rest, keep, stamp)
-        end
-
-        if sub(text, 1, #stamp + 1) ~= stamp .. ':' then
-            text = stamp .. sub(text, (find(text, ':', 1, true)))
-        end
-
-        return n, rest ~= '' and text .. rest or text
+        return max(append.lane.last, log.reg + 1,
+                   proposed <= now and proposed > now - slack and proposed or now)
     end
 
 
-    -- The moment that a lane's new messages get: the caller's where it has just
-    -- been, or what it has to be.  One that the lane has overtaken gets the
-    -- lane's: with a later one, those behind it would be overtaken as well.
-    local function moment(t, g)
-        local now, first, ms = t.c.now, max(g.lane.last, t.reg + 1), g.ms
-        local p = t.p
-        local behind = (p.delay > 0 or p.window > 0) and BEHIND_TIMED or BEHIND
-
-        return max(first, ms and ms <= now and ms > now - behind and ms or now)
-    end
-
-
-    -- What the index of ids gets of k messages of a chunk, of all of it or of
-    -- those that are kept.
-    local function index(t, g, c, offset, name, suffix, k, keep, flat, hashes)
-        local lane, w, fields = g.lane, t.write, t.fields
+    -- Adds the ids of an append's segment, by its number, to the pending index
+    -- writes.  Its hashes follow position flat; keep selects among them.
+    local function index_ids(append, number, suffix, flat, keep)
+        local log, partition = append.log, append.lane
+        local pending, hashes, offset = log.write, log.fields, partition.seg
+        local count = partition.next - offset
+        local joined = append.args[append.at + number * 3 - 3]
 
         if keep then
             local kept = {}
 
-            for i = 1, k do
-                kept[i] = fields[flat + keep[i]]
+            for index = 1, count do
+                kept[index] = hashes[flat + keep[index]]
             end
 
-            fields, flat, hashes = kept, 0, nil
+            hashes, flat, joined = kept, 0, concat(kept)
         end
 
-        if g.run then
-            L.log_run(t, w, lane, name, suffix, hashes or concat(fields),
-                      g.ids[c * 2 - 1], g.ids[c * 2])
+        if append.run then
+            L.log_run(log, pending, partition, digits[offset], suffix, joined,
+                      append.ids[number * 2 - 1], append.ids[number * 2])
         else
-            lane.own = w.mark
-            L.log_index(w.index, lane.l, offset, name, k, suffix, fields, flat,
-                        hashes)
+            partition.own = pending.mark
+            L.log_index(pending.index, partition.l, offset, digits[offset], count,
+                        suffix, hashes, flat, joined)
         end
     end
 
 
-    -- Appends what is for one lane: t.write has what is to be written.  Returns
-    -- the word of the reply.
-    function L.log_append(t, g, args)
-        local lane, w, dup = g.lane, t.write, t.dup
-        local ms = moment(t, g)
-        local start, offset, name = lane.next, lane.next, L.log_n(lane.next)
-        local stamp, first = L.log_n(ms), name
-        local suffix, at, flat = ':' .. stamp, g.at, g.flat
-        local words = dup and {}
+    local function mark_changed(log, partition, timestamp)
+        local pending, number = log.write, partition.l
 
-        for c = 1, #g.counts do
-            local n = g.counts[c]
-            local keep = dup and fresh(dup, flat, n)
-            local k, text = segment(n, args[at + 1], args[at + 2], keep, stamp)
+        if partition.head == partition.next then
+            L.log_put(pending, 'oldest', digits[timestamp], number)
+        end
 
-            if k > 0 then
-                L.log_will_write(t.c, #text)
-                L.log_put(w, 'segments', lane.l .. ':' .. name, text)
-                lane.seg = offset
-                lane.since = lane.since + 1 + floor(#text / 8192)
-                w.big = max(w.big, #text)
+        if partition.act <= log.seen then
+            log.act = log.act + 1
+            partition.act = log.act
+            L.log_put(pending, 'noted', digits[log.act], number)
+        end
 
-                if lane.since >= SPARSE then
-                    lane.since = 0
-                    L.log_put(w, 'times', '0',
-                              format('%012.0f:%013.0f:%012.0f', lane.l, ms,
-                                     offset))
-                end
-            end
+        if partition.new then
+            partition.created, partition.new = timestamp, nil
+            L.log_put(pending, 'lanes', partition.name, number)
+        end
 
-            if k > 0 then
-                index(t, g, c, offset, name, suffix, k, keep, flat, args[at])
-            end
+        partition.changed, pending.changed[#pending.changed + 1] = true, partition
+    end
 
-            for i = 1, dup and n or 0 do
-                if dup[flat + i] then
-                    words[#words + 1] = concat({ ' ', flat - g.flat + i - 1, ':',
-                                                 dup[flat + i] })
-                end
-            end
 
-            at, flat = at + 3, flat + n
+    -- Adds a segment of count messages to the pending writes.
+    local function add_segment(log, partition, text, count, timestamp)
+        local pending, offset, size = log.write, partition.next, #text
+        local segments = pending.segments
+        local position = #segments
+        local since = partition.since + 1 + (size - size % 8192) / 8192
 
-            if k > 0 then
-                offset = offset + k
-                name = L.log_n(offset)
+        L.log_will_write(log.c, size)
+
+        if not partition.changed then
+            mark_changed(log, partition, timestamp)
+        end
+
+        segments[position + 1] = partition.l .. ':' .. digits[offset]
+        segments[position + 2] = text
+
+        if since >= SPARSE then
+            since = 0
+            L.log_put(pending, 'times', '0',
+                      format('%012.0f:%013.0f:%012.0f', partition.l, timestamp,
+                             offset))
+        end
+
+        partition.seg, partition.next = offset, offset + count
+        partition.since, partition.last = since, timestamp
+        log.stored = log.stored + count
+
+        if size > pending.big then
+            pending.big = size
+        end
+
+        if timestamp > pending.last then
+            pending.last = timestamp
+        end
+    end
+
+
+    local function list_duplicates(duplicates, append)
+        local entries = {}
+
+        for number = 1, append.n do
+            local original = duplicates[append.flat + number]
+
+            if original then
+                entries[#entries + 1] = ' ' .. (number - 1) .. ':' .. original
             end
         end
 
-        if offset > start then
-            t.stored = t.stored + offset - start
-            L.log_appended(t, lane, start, offset, ms)
+        return concat(entries)
+    end
+
+
+    -- Adds an append, without its duplicates, to the pending writes of its log.
+    -- Returns its part of the reply.
+    function L.log_append(append)
+        local log, partition, args = append.log, append.lane, append.args
+        local at, flat, counts = append.at, append.flat, append.counts
+        local timestamp, duplicates = timestamp_of(log, append), log.dup
+        local stamp, start = digits[timestamp], partition.next
+        local suffix = ':' .. stamp
+
+        for number = 1, #counts do
+            local count, text, rest = counts[number], args[at + 1], args[at + 2]
+            local keep = duplicates and fresh(duplicates, flat, count)
+            local kept = keep and #keep or count
+
+            if kept > 0 then
+                if keep then
+                    text, rest = pick(text .. rest, keep, stamp), ''
+                elseif timestamp ~= append.ms
+                    or (counts[2] and sub(text, 1, #suffix) ~= stamp .. ':')
+                then
+                    text = stamp .. sub(text, (find(text, ':', 1, true)))
+                end
+
+                add_segment(log, partition, text .. rest, kept, timestamp)
+                index_ids(append, number, suffix, flat, keep)
+            end
+
+            at, flat = at + 3, flat + count
         end
 
-        return t.p.q .. ':' .. lane.l .. suffix .. ':' .. first
-               .. (words and concat(words) or '')
+        return log.p.q .. ':' .. partition.l .. suffix .. ':' .. digits[start]
+               .. (duplicates and list_duplicates(duplicates, append) or '')
     end
 
 
@@ -202,34 +236,6 @@ do
             end
 
             number, at = number - n, at + 3
-        end
-    end
-
-
-    -- A lane has got messages up to the offset before next.
-    function L.log_appended(t, lane, start, next, ms)
-        local w = t.write
-
-        if lane.head == start then
-            L.log_put(w, 'oldest', L.log_n(ms), lane.l)
-        end
-
-        if lane.act <= t.seen then
-            t.act = t.act + 1
-            lane.act = t.act
-            L.log_put(w, 'noted', L.log_n(t.act), lane.l)
-        end
-
-        if lane.new then
-            lane.created, lane.new = ms, nil
-            L.log_put(w, 'lanes', lane.name, lane.l)
-        end
-
-        lane.next, lane.last = next, ms
-        w.last = max(w.last, ms)
-
-        if not lane.changed then
-            lane.changed, w.changed[#w.changed + 1] = true, lane
         end
     end
 end

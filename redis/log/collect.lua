@@ -49,12 +49,12 @@ do
             end
 
             local ms, n, _, a, b, _, _, from = L.log_head(text)
-            local start, stop = at, at + number_of(n)
+            local start, stop = at, at + number_of[n]
 
             guess = stop - at
 
             if stop > first then
-                ms = number_of(ms)
+                ms = number_of[ms]
 
                 if got.n == 0 then
                     local till = held(c, p, lane, cur, ms)
@@ -77,9 +77,9 @@ do
                 end
 
                 if not c.auto then
-                    from = from + number_of(a)
+                    from = from + number_of[a]
 
-                    local list = sub(text, from, from + number_of(b) - 1)
+                    local list = sub(text, from, from + number_of[b] - 1)
 
                     ids[got.n + 1] = part and L.log_items(list, '\n', low - at + 1,
                                                           high - at + 1)

@@ -70,15 +70,15 @@ do
             return
         end
 
-        if call('EXISTS', p.index .. ':' .. L.log_n(t.iw)) == 0 then
+        if call('EXISTS', p.index .. ':' .. L.log_digits[t.iw]) == 0 then
             L.log_set(t, 'is', 0)
             L.log_write_numbers(t)
             return
         end
 
         for w = t.iw - t.ip, t.iw do
-            L.log_expire(p, p.index .. ':' .. L.log_n(w))
-            L.log_expire(p, p.runs .. ':' .. L.log_n(w))
+            L.log_expire(p, p.index .. ':' .. L.log_digits[w])
+            L.log_expire(p, p.runs .. ':' .. L.log_digits[w])
         end
     end
 
@@ -178,7 +178,7 @@ do
     -- are, the last one first; not in so many of them.
     local function look_up(t, fields, ls, n, but, found)
         for back = but, t.iw > 0 and t.ip or -1 do
-            local key = t.p.index .. ':' .. L.log_n(t.iw - back)
+            local key = t.p.index .. ':' .. L.log_digits[t.iw - back]
             local values, any = L.log_many('HMGET', key, fields, n), false
 
             for k = 1, n do
@@ -318,7 +318,7 @@ do
     -- Looks for the ids of what is pushed to a queue.  Groups whose segments will
     -- be runs have g.run.
     function L.log_name_ids(t)
-        local own, nown, n, k = {}, 0, 0, 0
+        local own, nown, n, k = { nil }, 0, 0, 0
         local pushes, write, ask = t.pushes, t.write, t.ask and t.p.dedup > 0
 
         turn_window(t)
@@ -387,7 +387,7 @@ do
 
     -- Adds what the index of ids gets of a segment of n messages from an offset
     -- on, as a text start, to a list of list.n.  Of these it has the fields after
-    -- from; text: all of them, if that is there.
+    -- from; text: all of them.
     function L.log_index(list, l, offset, start, n, suffix, fields, from, text)
         local k = list.n
 
@@ -416,8 +416,7 @@ do
             k = k + 2
         end
 
-        list[k + 1], list[k + 2] = l .. ':' .. start,
-                                   text or concat(fields, '', from + 1, from + n)
+        list[k + 1], list[k + 2] = l .. ':' .. start, text
         list.n = k + 2
     end
 end

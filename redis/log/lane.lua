@@ -1,11 +1,12 @@
 -- Logs: records of lanes, groups and cursors, and segments.
 
 do
-    local digits, number_of = L.log_n, L.log_number
+    local digits, number_of = L.log_digits, L.log_number
     local LINE = '\n'
     local LANE = '>I6I6I6I6I6I6I2'
     local GROUP = '^(%d+):(%d+):(%a):(%d+):(%d+):(%d+):(%d+):(%d+)$'
     local CURSOR = '^(%d+):(%d+):([^:]*):(%d+):(%d+):(%d+):(%d+):(%d+)()'
+    local IDLE = '^(%d+):(%d+)::0:0:0:0:(%d+)'    -- most cursors; matches faster
     local SEGMENT = '^(%d+):(%d+):(%d+):(%d+):(%d+):(%d+):(%d+)\n()'
     local KNOWN = 10000         -- lanes whose numbers are kept from call to call
 
@@ -34,7 +35,7 @@ do
 
     -- Lanes by their names, as far as they are all in known; or nothing.
     local function recall(t, known, names)
-        local ls, lanes = {}, {}
+        local ls, lanes = { nil }, { nil }
 
         for i = 1, #names do
             ls[i] = known[names[i]]
@@ -113,17 +114,17 @@ do
         return { name = name, g = number, seen = seen + 0, mode = mode,
                  from = from + 0, ct = created, passed = passed + 0,
                  base = base + 0, consumed = consumed + 0,
-                 cursor_of = {}, lanes = {},
+                 cursor_of = {}, lanes = { nil },
                  cursors = plan.root .. ':lc:' .. plan.q .. ':' .. number,
                  ready = plan.root .. ':lr:' .. plan.q .. ':' .. number }
     end
 
 
     function L.log_group_text(group)
-        return group.g .. ':' .. digits(group.seen) .. ':' .. group.mode .. ':'
-               .. digits(group.from) .. ':' .. group.ct .. ':'
-               .. digits(group.passed) .. ':' .. digits(group.base) .. ':'
-               .. digits(group.consumed)
+        return group.g .. ':' .. digits[group.seen] .. ':' .. group.mode .. ':'
+               .. digits[group.from] .. ':' .. group.ct .. ':'
+               .. digits[group.passed] .. ':' .. digits[group.base] .. ':'
+               .. digits[group.consumed]
     end
 
 
@@ -236,13 +237,21 @@ do
 
 
     function L.log_cursor(text)
+        local offset, start, timestamp = match(text, IDLE)
+
+        if offset then
+            return { committed = number_of[offset], seg = number_of[start],
+                     lease = '', expiry = 0, last = 0, lastseg = 0, retries = 0,
+                     consumed = number_of[timestamp], ids = nil }
+        end
+
         local committed, seg, lease, expiry, last, lastseg, retries, consumed,
               at = match(text, CURSOR)
 
-        return { committed = number_of(committed), seg = number_of(seg),
-                 lease = lease, expiry = number_of(expiry),
-                 last = number_of(last), lastseg = number_of(lastseg),
-                 retries = number_of(retries), consumed = number_of(consumed),
+        return { committed = number_of[committed], seg = number_of[seg],
+                 lease = lease, expiry = number_of[expiry],
+                 last = number_of[last], lastseg = number_of[lastseg],
+                 retries = number_of[retries], consumed = number_of[consumed],
                  ids = lease ~= '' and sub(text, at + 1) or nil }
     end
 
@@ -250,10 +259,10 @@ do
     function L.log_cursor_text(cursor)
         local leased = cursor.lease ~= ''
 
-        return digits(cursor.committed) .. ':' .. digits(cursor.seg) .. ':'
-               .. cursor.lease .. ':' .. digits(cursor.expiry) .. ':'
-               .. digits(cursor.last) .. ':' .. digits(cursor.lastseg) .. ':'
-               .. digits(cursor.retries) .. ':' .. digits(cursor.consumed)
+        return digits[cursor.committed] .. ':' .. digits[cursor.seg] .. ':'
+               .. cursor.lease .. ':' .. digits[cursor.expiry] .. ':'
+               .. digits[cursor.last] .. ':' .. digits[cursor.lastseg] .. ':'
+               .. digits[cursor.retries] .. ':' .. digits[cursor.consumed]
                .. (leased and LINE or '') .. (leased and cursor.ids or '')
     end
 
@@ -291,8 +300,8 @@ do
     -- ".." makes the long string once: what table.concat() does on its way costs
     -- more than the rest of a push.
     function L.log_segment(ms, n, flags, producer, ids, traces, lens, payloads)
-        return concat({ ms, digits(n), flags, digits(#producer), digits(#ids),
-                        digits(#traces), digits(#lens) }, ':')
+        return concat({ ms, digits[n], flags, digits[#producer], digits[#ids],
+                        digits[#traces], digits[#lens] }, ':')
                .. LINE .. producer .. ids .. traces .. lens .. payloads
     end
 
@@ -336,7 +345,7 @@ do
 
         for start = at, min(at + (count - 1) * n, lane.next - 1), n do
             k = k + 1
-            fields[k] = prefix .. digits(start)
+            fields[k] = prefix .. digits[start]
         end
 
         local texts = call('HMGET', p.segments, unpack(fields, 1, k))

@@ -1,13 +1,32 @@
 -- Logs: hands the messages that a scan found to their pop.
 
 do
-    local digits, put = L.log_n, L.log_put
+    local digits, put = L.log_digits, L.log_put
+
+    local CACHED, CACHED_BYTES = 256, 256
+
+    -- Stored text -> cursor, for recent leases.  Saves their acks the parsing.
+    local leased, nleased = {}, 0
+
+
+    -- Like L.log_cursor(), for a cursor that is probably leased.
+    function L.log_leased_cursor(text)
+        local cursor = leased[text]
+
+        if not cursor then
+            return L.log_cursor(text)
+        end
+
+        leased[text], nleased = nil, nleased - 1        -- the caller changes it
+
+        return cursor
+    end
 
 
     local function add_to_reply(scan, log, partition, taken)
-        local range = log.p.q .. ':' .. partition.l .. ':' .. digits(taken.first)
-                      .. ':' .. digits(taken.last) .. ':' .. digits(taken.start)
-                      .. ':' .. digits(taken.n)
+        local range = log.p.q .. ':' .. partition.l .. ':' .. digits[taken.first]
+                      .. ':' .. digits[taken.last] .. ':' .. digits[taken.start]
+                      .. ':' .. digits[taken.n]
 
         scan.served, scan.lanes = scan.served + 1, scan.lanes - 1
 
@@ -59,10 +78,20 @@ do
 
             scan.longest = max(scan.longest, expiry)
             scan.held[scan.served] = log.p.q .. ':' .. group.g .. ':' .. number
-            put(pending, 'moments', digits(expiry), number)
+            put(pending, 'moments', digits[expiry], number)
         end
 
-        put(pending, 'cursors', number, L.log_cursor_text(cursor))
+        local text = L.log_cursor_text(cursor)
+
+        put(pending, 'cursors', number, text)
+
+        if cursor.ids and #text <= CACHED_BYTES then
+            if nleased >= CACHED then
+                leased, nleased = {}, 0
+            end
+
+            leased[text], nleased = cursor, nleased + 1
+        end
     end
 
 
@@ -72,7 +101,7 @@ do
             return
         end
 
-        local root, duration = scan.context.root, digits(scan.longest - scan.now)
+        local root, duration = scan.context.root, digits[scan.longest - scan.now]
         local leases = scan.leases or { scan.lease }
         local held = scan.leases and scan.held or { concat(scan.held, ' ') }
 

@@ -4,6 +4,8 @@
 -- What a call knows of a queue is a table t: its plan p, the numbers of its hot
 -- hash, and what the call has read and will write.  A call reads and decides
 -- first, and writes when nothing can fail any more.
+--
+-- { nil } is an empty list with room for one element: growing a table is slow.
 
 function L.log_names(root)        return root .. ':ln' end
 function L.log_listing(root)      return root .. ':ll' end
@@ -23,58 +25,47 @@ L.LOG_FULL = 100            -- messages for which windowBuffer waits no longer
 L.LOG_SECONDS = 2147483647  -- the longest lease
 
 
+-- L.log_digits[integer] is its text.  L.log_number[text] is its value, or nil.
+-- Counts and timestamps repeat, and a lookup is much faster than a conversion.
+L.log_digits, L.log_number = {}, {}
+
 do
     local CACHED = 512
     local SPLIT = 1000000000    -- "%d" may have only 32 bits
 
-    local texts, ntexts = {}, 0
 
+    local function memoize(cache, convert)
+        local size = 0
 
-    -- Formats an integer.  Lua's own conversion goes through floating point and
-    -- is several times slower.
-    function L.log_n(number)
-        local text = texts[number]
+        setmetatable(cache, { __index = function(_, key)
+            local value = convert(key)
 
-        if text then
-            return text
-        end
+            if size == CACHED then
+                for old in pairs(cache) do
+                    cache[old] = nil
+                end
 
-        if ntexts == CACHED then
-            texts, ntexts = {}, 0
-        end
+                size = 0
+            end
 
-        text = number < SPLIT and format('%d', number)
-               or format('%d%09d', number / SPLIT, number % SPLIT)
-        texts[number], ntexts = text, ntexts + 1
+            if value then
+                cache[key], size = value, size + 1
+            end
 
-        return text
+            return value
+        end })
     end
-end
 
 
-do
-    local CACHED = 512
+    -- Runs in the first call: Lua's library is unavailable during loading.
+    function L.log_init_conversions()
+        memoize(L.log_number, tonumber)
+        memoize(L.log_digits, function(number)
+            return number < SPLIT and format('%d', number)
+                   or format('%d%09d', number / SPLIT, number % SPLIT)
+        end)
 
-    local numbers, count = {}, 0
-
-
-    -- Parses a number; returns nothing if the text is none.  Counts and
-    -- timestamps repeat, and a lookup is much faster than strtod().
-    function L.log_number(text)
-        local number = numbers[text]
-
-        if number or not text then
-            return number
-        end
-
-        if count == CACHED then
-            numbers, count = {}, 0
-        end
-
-        number = tonumber(text)
-        numbers[text], count = number, count + 1
-
-        return number
+        L.log_init_conversions = false
     end
 end
 
@@ -160,19 +151,20 @@ do
     function L.log_call(root)
         local now = L.now()
 
-        return { root = root, now = now, text = L.log_n(now), list = {}, by_q = {},
-                 by_name = {}, planned = 0 }
+        if L.log_init_conversions then
+            L.log_init_conversions()
+        end
+
+        return { root = root, now = now, text = L.log_digits[now],
+                 list = { nil }, by_q = {}, by_name = {}, planned = 0 }
     end
 
 
     local function add(c, p)
-        -- all that it will have, since growing tables costs time
-        local t = { p = p, c = c, lane_of = {}, opened = false,
-                    group_of = {}, group_list = {}, act = 0, seen = 0, last = 0,
-                    reg = 0, n = 0, pushed = 0, lanes = 0, groups = 0, dead = 0,
-                    iw = 0, is = 0, ip = 0, ir = 0, big = 0, read = false, set = false,
-                    pushes = false, write = false, fields = false, stored = 0,
-                    old = false, ask = false, dup = false, turned = false }
+        local t = { p = p, c = c, lane_of = {}, group_of = {}, group_list = {},
+                    act = 0, seen = 0, last = 0, reg = 0, n = 0, pushed = 0,
+                    lanes = 0, groups = 0, dead = 0, iw = 0, is = 0, ip = 0,
+                    ir = 0, big = 0, stored = 0 }
 
         c.list[#c.list + 1], c.by_q[p.q], c.by_name[p.name] = t, t, t
 

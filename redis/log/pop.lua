@@ -113,11 +113,11 @@ do
 
     -- Reads the first segments of lanes that are wanted, from the i-th on.
     local function read_firsts(c, t, list, i)
-        local fields, n = {}, min(#list, i + L.log_room(t, c.bytes) - 1,
-                                  i + c.lanes - 1)
+        local fields, n = { nil }, min(#list, i + L.log_room(t, c.bytes) - 1,
+                                       i + c.lanes - 1)
 
         for k = i, n do
-            fields[k - i + 1] = list[k].lane.l .. ':' .. L.log_n(list[k].cur.seg)
+            fields[k - i + 1] = list[k].lane.l .. ':' .. L.log_digits[list[k].cur.seg]
         end
 
         local texts = call('HMGET', t.p.segments, unpack(fields))
@@ -132,7 +132,9 @@ do
     local function collect(context, log, group, one)
         local lane, cursor = one.lane, one.cur
 
-        cursor.moved = L.log_skip_old(log, group, one) or cursor.moved
+        if log.p.age > 0 and L.log_skip_old(log, group, one) then
+            cursor.moved = true
+        end
 
         local got, moment, gap = L.log_collect(context, log, lane, cursor,
                                                one.found)
@@ -161,7 +163,7 @@ do
     local function try_lanes(c, t, g, w, ls)
         local records = call('HMGET', t.p.records, unpack(ls))
         local cursors = call('HMGET', g.cursors, unpack(ls))
-        local list = {}
+        local list = { nil }
 
         local function nothing(l, moment)
             c.tries = c.tries + 1
@@ -231,8 +233,8 @@ do
         -- once lanes were taken they may come before what was tried
         local function read()
             local list = call('ZRANGEBYSCORE', g.ready, '-inf', c.text, 'LIMIT',
-                              L.log_n(mixed and 0 or tried),
-                              L.log_n(mixed and tried + count or count))
+                              L.log_digits[mixed and 0 or tried],
+                              L.log_digits[mixed and tried + count or count])
 
             for i = #list, 1, -1 do
                 if w.tried[list[i]] then
@@ -310,8 +312,8 @@ do
     -- Reads the options of a pop from args[at] on.  Returns a new scan, or
     -- nothing if they are malformed.
     function L.log_read_pop(context, args, at)
-        local messages = L.log_number(args[at])
-        local partitions = L.log_number(args[at + 1])
+        local messages = L.log_number[args[at]]
+        local partitions = L.log_number[args[at + 1]]
         local mode, lease = args[at + 4], args[at + 7]
         local from = mode == 't' and tonumber(args[at + 5])
 
@@ -328,7 +330,8 @@ do
             auto = args[at + 2] == '1', seconds = tonumber(args[at + 3]),
             mode = mode, from = from, wait = args[at + 6] == '1', lease = lease,
             bytes = 0, tries = 0, most = partitions + TRIES, served = 0,
-            held = {}, longest = 0, out = { '', -1, context.now }
+            held = { nil }, longest = 0,
+            out = { '', -1, context.now, nil, nil, nil }
         }
     end
 
@@ -366,8 +369,9 @@ do
     -- to c.out.  Returns the milliseconds till there will be something where
     -- nothing was got: -1 for ever, 0 where more lanes are to be looked at.
     function L.log_take(c, t, g, name)
-        local w, before = { cursors = {}, moments = {}, gone = {}, tried = {} },
-                          c.served
+        local w = { cursors = { nil, nil }, moments = { nil, nil }, gone = {},
+                    tried = {} }
+        local before = c.served
 
         if name then
             local l = call('HGET', t.p.lanes, name)

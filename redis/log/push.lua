@@ -5,9 +5,10 @@ do
     -- position of each name.  Deduplication sees only stored ids, so appends
     -- can share a partition only as single messages with different ids.
     local function partition_names(appends)
-        local names, positions, firsts, hashes = {}, {}, {}, nil
+        local names, positions = { appends[1].lane }, { [appends[1].lane] = 1 }
+        local firsts, hashes = { appends[1] }, nil
 
-        for index = 1, #appends do
+        for index = 2, #appends do
             local append = appends[index]
             local position = positions[append.lane]
 
@@ -52,7 +53,7 @@ do
                 L.log_will_create_lane(log.c, names[index])
                 L.log_set(log, 'lanes', log.lanes + 1)
                 partitions[index] = {
-                    l = L.log_n(log.lanes), next = 1, head = 1, seg = 1,
+                    l = L.log_digits[log.lanes], next = 1, head = 1, seg = 1,
                     last = 0, act = 0, since = 0, own = 0, runs = 0,
                     name = names[index], new = true }
             end
@@ -80,11 +81,11 @@ do
         end
 
         if not w.looked then
-            call('HLEN', p.index .. ':' .. L.log_n(t.iw))
+            call('HLEN', p.index .. ':' .. L.log_digits[t.iw])
         end
 
         if w.runs and not w.probed then
-            call('ZCARD', p.runs .. ':' .. L.log_n(t.iw))
+            call('ZCARD', p.runs .. ':' .. L.log_digits[t.iw])
         end
 
         if w.noted then
@@ -120,9 +121,7 @@ do
             local appends = pushes[number]
 
             for index = 1, #appends do
-                local append = appends[index]
-
-                appends[index] = L.log_append(append.log, append, append.args)
+                appends[index] = L.log_append(appends[index])
             end
         end
 
@@ -199,7 +198,7 @@ do
 
 
     local function write_runs(t, w)
-        local key = t.p.runs .. ':' .. L.log_n(t.iw)
+        local key = t.p.runs .. ':' .. L.log_digits[t.iw]
 
         store('ZADD', key, w.runs)
 
@@ -212,7 +211,7 @@ do
 
     local function write(t)
         local p, w = t.p, t.write
-        local key = p.index .. ':' .. L.log_n(t.iw)
+        local key = p.index .. ':' .. L.log_digits[t.iw]
 
         if t.new then
             L.log_make(t)
@@ -274,7 +273,7 @@ do
     -- 4: their ids rise) and after these in lines the lowest and the highest id
     -- of all, or where they rise of each segment; then segments till these
     -- messages are there: the hashes of its ids, what it begins with, and the
-    -- rest or nothing.  The moment of a segment is kept where it may be.
+    -- rest or nothing.  A segment keeps its timestamp if possible.
     -- A lane is in one group, and ids in a group differ.  Reply: for each group
     -- "Q:l:ms:start", and " i:offset:ms" for each message that was pushed before
     -- (i from 0); the others have offsets from start on, in order, and ms.

@@ -12,7 +12,7 @@ do
     -- Opens the logs that a push names from args[at] on, or plans to create
     -- them.  Returns their list and the next index, or nothing and an error.
     local function read_logs(context, args, at)
-        local count, logs = number_of(args[at]), { nil }
+        local count, logs = number_of[args[at]], { nil }
 
         if not count or at + count * 3 > #args then
             return nil, L.wrong('log_push')
@@ -51,10 +51,28 @@ do
     end
 
 
+    local last_header, last_timestamp, last_count
+
+
+    -- Returns the timestamp and message count of a segment.  Coalesced pushes
+    -- mostly start alike, and comparing is faster than matching.
+    local function read_header(segment)
+        if not last_header or sub(segment, 1, #last_header) ~= last_header then
+            local header, timestamp, count = match(segment,
+                                                   '^((%d+):(%d+):[01]:)')
+
+            last_header = header
+            last_timestamp, last_count = tonumber(timestamp), tonumber(count)
+        end
+
+        return last_timestamp, last_count
+    end
+
+
     -- Reads an append: the messages of one request for one partition.  Returns
     -- it and the next index, or nothing if the arguments are malformed.
     local function read_append(log, args, at, rising)
-        local total, first = number_of(args[at + 2]), at + 4
+        local total, first = number_of[args[at + 2]], at + 4
 
         if not total or total < 1 then
             return
@@ -67,8 +85,7 @@ do
         while found < total do
             local count
 
-            timestamp, count = match(args[at + 1] or '', '^(%d+):(%d+):[01]:')
-            count = number_of(count)
+            timestamp, count = read_header(args[at + 1] or '')
 
             if not count or count < 1 or count ~= L.log_count_hashes(args[at])
             then
@@ -84,7 +101,7 @@ do
 
         local append = { log = log, lane = args[first - 3], n = total,
                          args = args, at = first, counts = counts, flat = 0,
-                         ms = number_of(timestamp) }
+                         ms = timestamp }
 
         if rising then
             append.ids, append.run = read_ids(args[first - 1]), true
@@ -101,11 +118,9 @@ do
     local function begin_write(context, log)
         local index = context.pushing and {} or kept_index
 
-        log.pushes, log.fields = {}, context.pushing and {} or kept_hashes
-        log.write = { segments = false, index = index, changed = {},
-                      lanes = false, noted = false, oldest = false,
-                      times = false, runs = false, big = log.big,
-                      last = log.last, mark = 0, looked = false, probed = false }
+        log.pushes, log.fields = { nil }, context.pushing and {} or kept_hashes
+        log.write = { segments = { nil, nil }, index = index, changed = { nil },
+                      big = log.big, last = log.last, mark = 0 }
         index.n, context.pushing = 0, true
     end
 
@@ -119,7 +134,7 @@ do
             return nil, at
         end
 
-        local count, appends = number_of(args[at]), { nil }
+        local count, appends = number_of[args[at]], { nil }
 
         if not count then
             return nil, L.wrong('log_push')
@@ -128,7 +143,7 @@ do
         at = at + 1
 
         for index = 1, count do
-            local log, flags = logs[number_of(args[at])], byte(args[at + 3] or '')
+            local log, flags = logs[number_of[args[at]]], byte(args[at + 3] or '')
             local append, following
 
             if log and flags then

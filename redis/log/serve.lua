@@ -117,7 +117,7 @@ do
 
     -- Returns lists of pops with equal options, and rejects malformed pops.
     local function classify(requests)
-        local classes, latest = {}, {}
+        local classes, latest = { nil }, {}
 
         for index = 1, #requests do
             local request = requests[index]

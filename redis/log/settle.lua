@@ -47,7 +47,7 @@ do
     -- Takes partitions off leases; released maps a lease to its "Q:g:l"
     -- entries.  Errors are ignored, because the cursors are authoritative.
     local function release(root, released)
-        local ended = {}
+        local ended = { nil }
 
         for lease, entries in pairs(released) do
             local key = L.log_lease(root, lease)
@@ -78,7 +78,8 @@ do
     local function stage(context, acks)
         local cursor, partition = acks.cur, acks.t.lane_of[acks.l]
         local pending = acks.g.write
-                        or { cursors = {}, moments = {}, gone = {}, ready = {} }
+                        or { cursors = { nil, nil }, moments = { nil, nil },
+                             gone = {}, ready = { nil } }
 
         acks.g.write = pending
         L.log_put(pending, 'cursors', acks.l, L.log_cursor_text(cursor))
@@ -165,7 +166,7 @@ do
             local args = requests[index]
 
             replies[index] = L.log_read_acks(context, args, 3,
-                                             L.log_number(args[2]), args[1])
+                                             L.log_number[args[2]], args[1])
             if not replies[index] then
                 return nil, L.wrong('log_ack')
             end

@@ -29,6 +29,11 @@ do
     -- that have become deliverable.
     function L.log_wake(log, partitions)
         local plan = log.p
+
+        if plan.flags == 0 then
+            return
+        end
+
         local by_name = plan.flags % 2 == BY_NAME
 
         if by_name and partitions and log.c.now < (targeted[plan.hot] or 0) then

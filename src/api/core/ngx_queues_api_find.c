@@ -217,11 +217,8 @@ ngx_queues_api_capture(ngx_queues_api_t *api, const char *name)
     len = ngx_strlen(name);
     capture = api->captures;
 
-    while (p < last) {
-
-        if (*p++ != '{') {
-            continue;
-        }
+    while ((p = memchr(p, '{', last - p)) != NULL) {
+        p++;
 
         if ((size_t) (last - p) > len
             && p[len] == '}' && ngx_memcmp(p, name, len) == 0)

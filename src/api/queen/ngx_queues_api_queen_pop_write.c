@@ -43,11 +43,18 @@ ngx_queues_api_queen_pop_write(ngx_queues_api_t *api,
     lease.data = ctx->pop.lease;
     lease.len = ctx->pop.auto_ack ? 0 : NGX_QUEUES_BASE_UUID_LEN;
 
-    p = ngx_sprintf(start, "{\"success\":true,\"queue\":\"%V\","
-                    "\"partition\":\"%V\"", &ctx->pop.queue, &m->lane);
+    p = ngx_queues_api_queen_literal(start, "{\"success\":true,\"queue\":\"");
+    p = ngx_queues_api_queen_copy(p, &ctx->pop.queue);
+    p = ngx_queues_api_queen_literal(p, "\",\"partition\":\"");
+    p = ngx_queues_api_queen_copy(p, &m->lane);
+    *p++ = '"';
+
     p = ngx_queues_api_queen_pop_partition(p, &m->place);
-    p = ngx_sprintf(p, ",\"leaseId\":\"%V\",\"consumerGroup\":\"%V\","
-                    "\"messages\":[", &lease, group);
+    p = ngx_queues_api_queen_literal(p, ",\"leaseId\":\"");
+    p = ngx_queues_api_queen_copy(p, &lease);
+    p = ngx_queues_api_queen_literal(p, "\",\"consumerGroup\":\"");
+    p = ngx_queues_api_queen_copy(p, group);
+    p = ngx_queues_api_queen_literal(p, "\",\"messages\":[");
 
     for (i = 0; i < log->nmessages; i++) {
 

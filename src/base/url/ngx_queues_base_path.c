@@ -258,10 +258,19 @@ static ngx_int_t
 ngx_queues_base_path_decode(u_char *p, u_char *last, ngx_uint_t query,
     ngx_uint_t controls, u_char **buf, ngx_str_t *text)
 {
-    u_char     *dst;
-    ngx_str_t   digits;
+    u_char      *dst;
+    ngx_str_t    digits;
+    ngx_uint_t   plain;
 
     dst = *buf;
+
+    /* most text is printable ASCII above '%' and '+', and needs no checks */
+
+    while (p < last && *p > '+' && *p < 0x7f) {
+        *dst++ = *p++;
+    }
+
+    plain = (p == last);
 
     for ( /* void */ ; p < last; p++) {
         *dst = *p;
@@ -297,7 +306,7 @@ ngx_queues_base_path_decode(u_char *p, u_char *last, ngx_uint_t query,
 
     *buf = dst;
 
-    return ngx_queues_base_utf8_check(text);
+    return plain ? NGX_OK : ngx_queues_base_utf8_check(text);
 }
 
 
@@ -306,9 +315,7 @@ ngx_queues_base_path_decode(u_char *p, u_char *last, ngx_uint_t query,
 static u_char *
 ngx_queues_base_path_find(u_char *p, u_char *last, u_char c)
 {
-    while (p < last && *p != c) {
-        p++;
-    }
+    p = (p < last) ? memchr(p, c, last - p) : NULL;
 
-    return p;
+    return p ? p : last;
 }
