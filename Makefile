@@ -82,7 +82,7 @@ all: $(MODULE) $(if $(CLI_HERE),queuectl)
 help:
 	@echo 'make                   Build build/ngx_queues_module.so'
 	@echo 'make queuectl          Build build/queuectl, the command-line client'
-	@echo 'make run               Run nginx and Redis locally (PORT, LISTEN, RUN_DIR)'
+	@echo 'make run               Run nginx and Redis locally (PORT, SQS_PORT, LISTEN, RUN_DIR)'
 	@echo 'make install           Install the module and queuectl (DESTDIR)'
 	@echo 'make deb               Build Debian packages in build/deb'
 	@echo 'make clean             Remove build/'

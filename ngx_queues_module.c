@@ -378,7 +378,7 @@ static ngx_command_t  ngx_queues_commands[] = {
       NULL },
 
     { ngx_string("queues_sqs_api"),
-      NGX_HTTP_LOC_CONF|NGX_CONF_TAKE12,
+      NGX_HTTP_LOC_CONF|NGX_CONF_TAKE1|NGX_CONF_TAKE2,
       ngx_queues_conf_set_api,
       NGX_HTTP_LOC_CONF_OFFSET,
       0,

@@ -17,6 +17,7 @@
  *              got, with the head a, unless there is none
  *     pubsub   n pulls of the Pub/Sub API, r, and an acknowledgement of what
  *              each got, with the head a
+ *     replay   each request in file f once
  *     park     c connections that have written r; "ready", then until EOF
  *     wake     c connections wait on queues 0000 to c - 1, one after the other
  *              is sent a message: "@@@@" in r (the receive) and a (the send)
@@ -67,6 +68,7 @@ static load_mode_t  load_modes[] = {
     { "consume", load_consume },
     { "queen", load_queen },
     { "pubsub", load_pubsub },
+    { "replay", load_replay },
     { "park", load_park },
     { "wake", load_wake },
     { "late", load_late },
@@ -169,6 +171,9 @@ load_option(char *arg)
 
     } else if (strcmp(arg, "a") == 0) {
         load_read(&o->second, value);
+
+    } else if (strcmp(arg, "f") == 0) {
+        o->file = value;
 
     } else if (strcmp(arg, "cpu") == 0) {
         load_cpu_server(value);

@@ -88,6 +88,8 @@ typedef struct {
     load_request_t   request;
     load_request_t   second;     /* head of an acknowledgement, or a send */
 
+    const char      *file;       /* of requests to replay */
+
     const load_protocol_t  *protocol;
 } load_options_t;
 
@@ -149,6 +151,10 @@ void load_queen(void);
 /* load_pubsub.c */
 
 void load_pubsub(void);
+
+/* load_replay.c */
+
+void load_replay(void);
 
 /* load_wait.c */
 

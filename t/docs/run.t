@@ -64,6 +64,7 @@ like($start->{text}, qr/^make run$/m, 'the README starts with make run');
 my ($sanitizer, $prefix) = sanitizer_env();
 my %env = (
     %$sanitizer, PORT => $port{8080}, RUN_DIR => "$dir/run",
+    SQS_PORT => free_port(),
     NGINX_BINARY => $ENV{TEST_NGINX_BINARY} || '/usr/sbin/nginx',
     MODULE => $ENV{NGX_QUEUES_MODULE} // '',
 );

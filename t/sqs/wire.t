@@ -123,10 +123,10 @@ GET /
  'MessageBody=a&MessageBody=b', 'MessageBody=a&MessageAttribute.-1.Name=a',
  'MessageBody=a&MessageAttribute.1.Value.DataType=String']
 --- error_code eval
-[(400) x 5]
+[404, 404, 400, 400, 400]
 --- response_body_like eval
-[map { "InvalidParameterValue.*$_" } 'UTF-8', 'UTF-8', 'only once', 'index',
- 'must have a name']
+[('MalformedQueryString') x 2,
+ map { "InvalidParameterValue.*$_" } 'only once', 'index', 'must have a name']
 
 
 

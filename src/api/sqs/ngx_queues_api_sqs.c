@@ -328,6 +328,11 @@ ngx_queues_sqs_decode(ngx_queues_sqs_t *sqs)
         }
     }
 
+    if (rc == NGX_ABORT) {
+        return ngx_queues_sqs_fail(sqs, NGX_QUEUES_SQS_MALFORMED_QUERY,
+                                   "Parameters must be percent-encoded UTF-8.");
+    }
+
     if (rc == NGX_DECLINED) {
         return ngx_queues_sqs_invalid(sqs, "%*s %s.",
                                       ngx_queues_sqs_excerpt(&decoder.subject),

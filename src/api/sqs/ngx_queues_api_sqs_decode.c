@@ -388,6 +388,7 @@ ngx_queues_sqs_decode_json(ngx_queues_sqs_decoder_t *decoder, ngx_str_t *text,
 static ngx_int_t
 ngx_queues_sqs_form_index(ngx_str_t *path)
 {
+    uint64_t   index;
     ngx_str_t  word;
 
     if (path->len == 0 || path->data[0] > '9'
@@ -396,7 +397,8 @@ ngx_queues_sqs_form_index(ngx_str_t *path)
         return 0;
     }
 
-    return ngx_atoi(word.data, word.len);
+    return (ngx_queues_base_decimal_parse(&word, &index) == NGX_OK
+            && index <= NGX_MAX_INT32_VALUE) ? (ngx_int_t) index : NGX_ERROR;
 }
 
 
@@ -503,9 +505,7 @@ ngx_queues_sqs_decode_form(ngx_queues_sqs_decoder_t *decoder, ngx_str_t *text,
         }
 
         if (rc != NGX_OK) {
-            ngx_str_set(&decoder->subject, "Parameters");
-            return ngx_queues_sqs_reject(decoder,
-                                         "must be percent-encoded UTF-8");
+            return NGX_ABORT;
         }
 
         rc = ngx_queues_sqs_form_target(decoder, decoder->subject, &value, root,

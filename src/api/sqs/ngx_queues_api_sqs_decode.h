@@ -101,7 +101,8 @@ typedef struct {
 
 /*
  * Both add the parameters in the text to root.  NGX_DECLINED with the decoder's
- * subject and error for invalid input; NGX_ERROR when out of memory.
+ * subject and error for invalid input; NGX_ABORT if a form is not
+ * percent-encoded UTF-8; NGX_ERROR when out of memory.
  */
 ngx_int_t ngx_queues_sqs_decode_json(ngx_queues_sqs_decoder_t *decoder,
     ngx_str_t *text, ngx_queues_sqs_param_t *root);

@@ -43,6 +43,7 @@ const ngx_queues_api_code_t  ngx_queues_sqs_codes[NGX_QUEUES_SQS_NERRORS] = {
     ngx_queues_sqs_code(SQS_INVALID_CONTENTS, 400, "InvalidMessageContents"),
     ngx_queues_sqs_code(SQS_INVALID_ACTION, 400, "InvalidAction"),
     ngx_queues_sqs_code(SQS_NO_ACTION, 404, "UnknownOperationException"),
+    ngx_queues_sqs_code(SQS_MALFORMED_QUERY, 404, "MalformedQueryString"),
     ngx_queues_sqs_code(SQS_INVALID_HANDLE, 404, "ReceiptHandleIsInvalid"),
     ngx_queues_sqs_code(SQS_RESOURCE_NOT_FOUND, 404,
                         "ResourceNotFoundException"),

@@ -41,6 +41,7 @@ sub new {
             queues_secret_file => sha256_hex('secret') . "\n",
             queues_redis_password_file => "password\n",
             queues_api_keys => $keys,
+            queues_sqs_credentials => 'ID ' . sha256_hex('sqs') . " app * *\n",
             include => '',
         },
     }, $class;

@@ -1,0 +1,23 @@
+"""A Celery task that fails once. Run this file to enqueue it."""
+
+import os
+from urllib.parse import urlsplit
+
+from celery import Celery, Task
+
+endpoint = urlsplit(os.environ["AWS_ENDPOINT_URL_SQS"])
+
+app = Celery("tasks", broker=f"sqs://{endpoint.netloc}")
+app.conf.broker_transport_options = {"is_secure": endpoint.scheme == "https"}
+app.conf.task_acks_late = True
+
+
+@app.task(bind=True)
+def charge(task: Task, order: int) -> str:
+    if task.request.retries == 0:
+        raise task.retry(countdown=1)
+    return f"charged order {order}"
+
+
+if __name__ == "__main__":
+    charge.delay(42)

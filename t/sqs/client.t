@@ -1,0 +1,94 @@
+#!/usr/bin/perl
+
+# Real SQS clients against "make run": the commands of docs/guides/sqs.md, and
+# the programs t/client/sqs.py and sqs.mjs.
+
+use strict;
+use warnings;
+
+use Test::More;
+
+use NgxQueues::Client;
+use NgxQueues::Docs 'blocks';
+use NgxQueues::Process qw/spawn reap gone stop free_port slurp temp_dir/;
+use NgxQueues::Wait;
+
+my $top = $NgxQueues::Process::top;
+my $dir = temp_dir();
+my $port = free_port();
+my $commands = 0;
+
+delete @ENV{ grep { /^(?:AWS|CELERY)_|_proxy$/i } keys %ENV };
+symlink "$top/docs", "$dir/docs" or die "symlink: $!\n";
+
+my $run = spawn({ out => "$dir/out", death => 'TERM', env => {
+    PORT => $port, SQS_PORT => free_port(), GRPC_PORT => free_port(),
+    RUN_DIR => "$dir/run", REDIS => 'standalone', LISTEN => '127.0.0.1',
+    NGINX_BINARY => $ENV{TEST_NGINX_BINARY} || '/usr/sbin/nginx',
+    MODULE => $ENV{NGX_QUEUES_MODULE} // '',
+} }, "$top/t/tools/run");
+
+wait_for { slurp("$dir/out") =~ /sqs\.env/ || gone($run) } 30;
+like(slurp("$dir/out"), qr{AWS_ENDPOINT_URL_SQS=http://127\.0\.0\.1:\d+$}m,
+     'the endpoint is printed') or die "make run failed\n";
+
+my ($setup, @steps) = grep { $_->{kind} ne 'nginx' } blocks('docs/guides/sqs.md');
+my $worker = pop @steps;
+
+sub start {
+    my ($script) = @_;
+
+    my $out = "$dir/command" . ++$commands;
+
+    return $out, spawn({ out => $out, death => 'TERM', env => {
+        HOME => $dir, PATH => "/usr/bin:$ENV{PATH}", MODULES => "$top/build/client",
+        AWS_EC2_METADATA_DISABLED => 'true', PYTHONDONTWRITEBYTECODE => 1,
+    } }, 'bash', '-euc', "cd $dir\n$setup->{text}$script");
+}
+
+sub succeeds {
+    my ($name, $script) = @_;
+
+    my ($out, $pid) = start($script);
+
+    is(reap($pid, 120), 0, $name) or diag(slurp($out));
+
+    return slurp($out);
+}
+
+sub is_empty {
+    my ($queue) = @_;
+
+    my $counts = NgxQueues::Client
+        ->new(port => $port, key => slurp("$dir/run/key") =~ s/\n//r)
+        ->get("/v1/organizations/acme/projects/shop/queues/$queue")->{json}{counts};
+
+    return "@$counts{qw/visible inFlight/}" eq '0 0';
+}
+
+my $output;
+
+for my $step (@steps) {
+    if ($step->{kind} eq 'sh') {
+        $output = succeeds("guide, line $step->{line}", $step->{text});
+    } else {
+        like($output, qr/^\Q$step->{text}\E\z/m, 'its output');
+    }
+}
+
+my ($log, $celery) = start("exec env $worker->{text}");
+
+succeeds('boto3', "exec python3 $top/t/client/sqs.py");
+succeeds('the JavaScript SDK and sqs-consumer', "exec node $top/t/client/sqs.mjs");
+
+wait_for { slurp($log) =~ /succeeded/ || gone($celery) } 90;
+like(slurp($log), qr/Retry in 1s.*succeeded.*charged order 42/s,
+     'Celery runs and retries the task');
+ok(wait_for(sub { is_empty($_) }, 30), "all messages of $_ were deleted")
+    for qw/jobs orders.fifo celery/;
+
+stop($celery, 'TERM', 20);
+ok(stop($run, 'INT', 20), 'the server stops');
+unlike(slurp("$dir/run/error.log"), qr/\[(?:error|crit|alert)\]/, 'no errors');
+
+done_testing;
