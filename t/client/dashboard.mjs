@@ -17,6 +17,7 @@ import { moves } from "./dashboard/moves.mjs"
 import { pushes } from "./dashboard/pushes.mjs"
 import { kinds, names, prefix, rights } from "./dashboard/rights.mjs"
 import { sampling } from "./dashboard/sampling.mjs"
+import { sqs } from "./dashboard/sqs.mjs"
 import { targets } from "./dashboard/targets.mjs"
 import { topics, topicsReadable } from "./dashboard/topics.mjs"
 import { away, story } from "./dashboard/story.mjs"
@@ -27,7 +28,7 @@ const browser = new Browser(require("playwright-core").chromium, require("axe-co
 await browser.start()
 try {
   const only = process.env.ONLY?.split(",")
-  const all = Object.entries({ story, reading, keyboard, moves, rights, prefix, kinds, names, late, logs, logsReadable, topics, topicsReadable, pushes, targets, sampling, readable })
+  const all = Object.entries({ story, reading, keyboard, moves, rights, prefix, kinds, names, late, logs, logsReadable, topics, topicsReadable, pushes, targets, sampling, sqs, readable })
   const wanted = all.filter(([name]) => !only || only.includes(name))
   await Promise.all(wanted.map(([name, play]) => browser.play(name, play)))
   if (!only || only.includes("away")) await browser.play("away", away)

@@ -271,6 +271,7 @@ my %value = (
     queues_push_max_deliveries => '16', queues_push_header_prefix => 'Acme',
     queues_redis_tls_name => 'redis.test', queues_worker_buffer_limit => '64m',
     queues_zone => 'other 1m', queues_rate_limit => 'queue=5/s',
+    queues_sqs_api => 'o/p',
     queues_queen_api => 'acme/shop', queues_pubsub_api => 'acme',
     queues_pubsub_max_delivery_attempts => '5',
 );
