@@ -113,10 +113,11 @@ install-build:
 
 $(BUILD)/inputs: install-build FORCE
 	@mkdir -p $(BUILD)
-	@{ cat config redis/order; \
+	@{ cat config redis/order src/api/*/*.proto; \
 	   find ngx_queues_module.c src redis -name '*.[ch]' -o -name '*.lua' \
 	       -o -path 'src/dashboard/*.*' | LC_ALL=C sort; \
-	   dpkg-query -W nginx-dev libhiredis-dev libssl-dev 2>/dev/null; \
+	   dpkg-query -W nginx-dev libhiredis-dev libssl-dev \
+	       libprotobuf-c-dev protobuf-c-compiler 2>/dev/null; \
 	   cksum $(NGINX_DEV)/src/core/nginx.h; \
 	   echo '$(CC) $(CC_OPT) $(LD_OPT)'; \
 	   echo '$(SANITIZE_CC_OPT) $(SANITIZE_LD_OPT)'; } > $@.new
@@ -135,6 +136,7 @@ $(BUILD)/objs/Makefile: $(BUILD)/inputs
 	    --add-dynamic-module=$(CURDIR) --builddir=$(BUILD)/objs \
 	    > $(BUILD)/configure.log 2>&1 \
 	    || { tail -n 20 $(BUILD)/configure.log; rm -f $@; exit 1; }
+	@grep 'gRPC is disabled' $(BUILD)/configure.log || :
 
 # never written over: an nginx that runs has it in its memory
 
@@ -315,7 +317,7 @@ $(BUILD)/fuzz/%: t/fuzz/%.c $(wildcard t/fuzz/*.h src/*/*.[ch] src/*/*/*.[ch]) \
                  $(BUILD)/objs/Makefile | install-fuzz
 	@mkdir -p $(BUILD)/fuzz
 	$(FUZZ_CC) $(FUZZ_CC_OPT) $(FUZZ_INCS) $< src/base/*/*.c \
-	    -lcrypto -lhiredis -o $@
+	    -lcrypto -lhiredis -lprotobuf-c -lz -o $@
 
 
 soak: install-test $(MODULE)

@@ -3,6 +3,7 @@
 do
     local USED = 3600000            -- ms between two notes of use
     local LONGEST = 600             -- s, of sub_modify
+    local DEFAULT_BYTES = L.PULL
 
 
     -- Notes that a subscription is used, by its hot hash: it does not expire then.
@@ -24,9 +25,12 @@ do
 
 
     -- A receive of a subscription, to which a seek may have to bring messages back
-    -- first; for pull and push.  h is what L.read_receive() read.
-    function L.receive_sub(p, h, need, token, vt, wait, now)
+    -- first; for pull and push.  h is what L.read_receive() read.  It stops
+    -- at the message that reaches the optional byte limit.
+    function L.receive_sub(p, h, need, token, vt, wait, now, bytes)
         local resume_at
+
+        L.PULL = bytes or DEFAULT_BYTES
 
         if p.is_y then
             p, h, resume_at = L.bring_back(p, now)
@@ -71,38 +75,53 @@ do
     end
 
 
+    -- As open(), but returns nil and an error unless clients may pull.
+    function L.open_pull(root, name)
+        local plan, state = open(root, name)
+
+        if not plan then
+            return nil, L.nosub()
+        end
+
+        if plan.is_x then
+            return nil, L.err('DETACHED', 'the subscription is detached')
+        end
+
+        if plan.is_p then
+            return nil, L.err('ISPUSH', 'messages of the subscription are pushed')
+        end
+
+        return plan, state
+    end
+
+
     -- sub_pull: takes messages of a subscription.
-    -- Keys: root.  Arguments: name max wait (seconds) token.  Reply: flags, then as
-    -- of receive.  Errors: NOSUB, ISPUSH, DETACHED.
+    -- Keys: root.  Arguments: name max wait (seconds) token [bytes [a stream's ack
+    -- deadline]].  Reply: flags (for a stream also o: ordered), then as of receive.
+    -- Errors: NOSUB, ISPUSH, DETACHED.
     -- Cost: as of receive; of bodies it takes up to 8 MiB, and one message.
     L.register('sub_pull', { 'allow-oom' }, function(root, args)
-        local p, h = open(root, args[1])
+        local p, h = L.open_pull(root, args[1])
         local need, wait, token = tonumber(args[2]), tonumber(args[3]), args[4]
+        local bytes, deadline = tonumber(args[5]), tonumber(args[6])
 
         if not p then
-            return L.nosub()
+            return h
         end
 
         if not (need and wait and token and match(token, '^%d+$')) then
             return L.wrong('sub_pull')
         end
 
-        if p.is_x then
-            return L.err('DETACHED', 'the subscription is detached')
-        end
-
-        if p.is_p then
-            return L.err('ISPUSH', 'messages of the subscription are pushed')
-        end
-
         local now = L.now()
 
         L.note_use(p.hot, now)
 
-        local out = L.receive_sub(p, h, need, token, p.vt, wait, now)
+        local out = L.receive_sub(p, h, need, token, deadline or p.vt, wait, now,
+                                  bytes)
 
         if not out.err then
-            table_insert(out, 1, flags(p))
+            table_insert(out, 1, flags(p) .. (deadline and p.fifo and 'o' or ''))
         end
 
         return out
@@ -125,7 +144,8 @@ do
 
 
     -- When the lease of a message ends that is in flight by itself, or nothing.
-    local function single_end(p, id, token)
+    -- groups caches the message groups of an ordered subscription.
+    local function single_end(p, id, token, groups)
         if not p.fifo then
             local by, count = match(call('HGET', p.d, id) or '', '^(%d+):(%d+):')
             local moment = by == token and call('ZSCORE', p.f, id)
@@ -135,25 +155,30 @@ do
 
         local gid, seq = match(id, '^(%d+):(%d+)$')
 
-        for _, e in ipairs(gid and L.received(p, gid) or {}) do
-            if e.seq == tonumber(seq) and e.token == token then
+        if not gid then
+            return
+        end
+
+        seq, groups[gid] = tonumber(seq), groups[gid] or L.received(p, gid)
+
+        for _, e in ipairs(groups[gid]) do
+            if e.seq == seq and e.token == token then
                 return e.moment - L.backoff(p, e.count)
             end
         end
     end
 
 
-    -- For which messages of a group the lease is not over.
-    local function leased(p, g, now)
-        local record = call('HGET', p.e, g.token)
-        local ends = record and call('ZSCORE', p.b, g.token)
-        local batch, list = record and ids_in(p, record) or {}, {}
+    -- When the leases expire that a token holds on messages; 0 if there is none.
+    function L.lease_ends(p, token, ids)
+        local record = call('HGET', p.e, token)
+        local ends = record and call('ZSCORE', p.b, token)
+        local batch, list, groups = record and ids_in(p, record) or {}, {}, {}
 
         ends = ends and ends - L.backoff(p, 1) or 0
 
-        for i = 1, g.n do
-            local id = g.ids[i]
-            list[i] = (batch[id] and ends or single_end(p, id, g.token) or 0) > now
+        for i, id in ipairs(ids) do
+            list[i] = batch[id] and ends or single_end(p, id, token, groups) or 0
         end
 
         return list
@@ -162,7 +187,8 @@ do
 
     -- The groups of a call that are of a subscription; or an error.  Where it
     -- delivers exactly once, only the messages the lease of which is not over.
-    -- Returns args as ack has them, and where the result for each is to stand.
+    -- Returns args as ack has them, where the result for each is to stand, their
+    -- number and their runs.
     local function parse(root, name, args, q, p, now)
         local groups = { unpack(args) }
         local list, total = L.groups_of_call(groups, 4)
@@ -178,18 +204,18 @@ do
         end
 
         if not p.is_e then
-            return nil, groups, nil, total
+            return nil, groups, nil, total, list
         end
 
         local left, places = {}, {}
 
         for _, run in ipairs(list) do
             for _, g in ipairs(run) do
-                local is = run.gen == p.gen and leased(p, g, now) or {}
+                local ends = run.gen == p.gen and L.lease_ends(p, g.token, g.ids)
                 local ids = {}
 
                 for i = 1, g.n do
-                    if is[i] then
+                    if ends and ends[i] > now then
                         ids[#ids + 1] = g.ids[i]
                         places[#places + 1] = g.at + i
                     end
@@ -203,20 +229,20 @@ do
             end
         end
 
-        return nil, left, places, total
+        return nil, left, places, total, list
     end
 
 
     -- Ends deliveries or moves their ends: act(p, groups, now) does, and returns a
     -- string as ack does, or an error.
-    local function settle(root, name, args, from, act)
+    local function settle(root, name, args, from, seconds, act)
         local p, now = open(root, args[1]), L.now()
 
         if not p then
             return L.nosub()
         end
 
-        local failed, groups, places, total =
+        local failed, groups, places, total, runs =
             parse(root, name, { unpack(args, from) }, p.q, p, now)
 
         if failed then
@@ -230,6 +256,10 @@ do
 
         if type(reply) == 'table' then
             return reply
+        end
+
+        for _, run in ipairs(runs) do
+            L.notify_streams(p, run, seconds)
         end
 
         if places then
@@ -257,7 +287,7 @@ do
     -- was done).
     -- Cost: as of ack.
     L.register('sub_ack', { 'allow-oom' }, function(root, args)
-        return settle(root, 'sub_ack', args, 2, function(_, groups, now)
+        return settle(root, 'sub_ack', args, 2, 0, function(_, groups, now)
             return L.ack(root, groups, now)
         end)
     end)
@@ -275,7 +305,7 @@ do
             return L.wrong('sub_modify')
         end
 
-        return settle(root, 'sub_modify', args, 3, function(p, groups, now)
+        return settle(root, 'sub_modify', args, 3, seconds, function(p, groups, now)
             local list, total = L.groups_of_call(groups, 4)
             local dead = seconds == 0 and p.mrc > 0 and L.dead_letter_queue(p)
             local out = {}

@@ -51,7 +51,7 @@ my $program = temp_path('fuzz');
 ok(@base
    && compile('-DFUZZ_TARGETS=' . join(' ', map { "FUZZ_TARGET($_)" } @all),
               "$dir/main.c", (map { temp_path("fuzz_$_.o") } @all), @base,
-              '-lcrypto', '-lhiredis', '-o', $program),
+              '-lcrypto', '-lhiredis', '-lprotobuf-c', '-lz', '-o', $program),
    'src/base and main.c compile');
 
 for my $name (@targets) {

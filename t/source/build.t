@@ -90,7 +90,7 @@ is(join("\n", @hiredis), '', 'hiredis is known to src/redis only');
 is(join("\n", @long_files), '', 'files have at most 600 lines');
 is(join("\n", @long_functions), '', 'functions have at most 100 lines');
 
-# In src/api, a folder may depend on itself and on core.
+# In src/api, a folder may depend on itself and on core; pubsub also on grpc.
 
 my (%code, %defined_in, %calls, @foreign, @from_core);
 
@@ -121,7 +121,8 @@ for my $file (sort keys %code) {
     for my $name (sort keys %uses) {
         my ($from, $to) = map { api_folder($_) } $file, $uses{$name};
 
-        next if !$to || $to eq $from || $to eq 'core';
+        next if !$to || $to eq $from || $to eq 'core'
+            || "$from $to" eq 'pubsub grpc';
 
         push @{ $from eq 'core' ? \@from_core : \@foreign }, "$file: $name";
     }

@@ -29,7 +29,6 @@ static void ngx_queues_api_wait_answer(ngx_queues_api_t *api,
 static void ngx_queues_api_wait_lost(ngx_queues_http_op_t *op);
 static void ngx_queues_api_wait_park(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result);
-static int64_t ngx_queues_api_wait_next(ngx_queues_api_t *api, int64_t next);
 static void ngx_queues_api_wait_end(ngx_queues_http_op_t *op);
 
 
@@ -432,7 +431,7 @@ ngx_queues_api_wait_park(ngx_queues_api_t *api,
  * waits looks now and then.
  */
 
-static int64_t
+int64_t
 ngx_queues_api_wait_next(ngx_queues_api_t *api, int64_t next)
 {
     int64_t  look;

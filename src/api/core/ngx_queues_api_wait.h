@@ -95,6 +95,9 @@ struct ngx_queues_api_wait_s {
 void ngx_queues_api_wait(ngx_queues_api_t *api, ngx_queues_api_wait_t *wait,
     const ngx_queues_api_waits_t *calls);
 
+/* Subscribes to notifications; shortens "next" (ms) while there are none. */
+int64_t ngx_queues_api_wait_next(ngx_queues_api_t *api, int64_t next);
+
 /* The done of a try: data is the api. */
 void ngx_queues_api_waited(void *data, ngx_queues_store_result_t *result);
 

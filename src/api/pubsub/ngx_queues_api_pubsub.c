@@ -5,6 +5,10 @@
 
 #include "ngx_queues_api_pubsub_resource.h"
 
+#if (NGX_QUEUES_GRPC)
+#include "ngx_queues_api_pubsub_grpc.h"
+#endif
+
 
 /* what Google takes of a publish */
 #define NGX_QUEUES_CONF_PUBSUB_BODY   10485760
@@ -81,6 +85,10 @@ const ngx_queues_api_surface_t  ngx_queues_api_pubsub_surface = {
     .names = ngx_queues_api_pubsub_names,
     .error = ngx_queues_api_pubsub_error,
     .store_error = ngx_queues_api_pubsub_store_error,
+#if (NGX_QUEUES_GRPC)
+    .dispatch = ngx_queues_pubsub_grpc_dispatch,
+    .headers = ngx_queues_grpc_nginx_error,
+#endif
     .charset = ngx_string("UTF-8"),
     .verbs = 1,
     .method_override = 1

@@ -8,13 +8,9 @@
 #include "ngx_queues_api_pubsub_ack.h"
 
 
-/* thousands of ids */
-#define NGX_QUEUES_API_ACK_BODY  1048576
-
-
 /* one call of the store */
 typedef struct {
-    ngx_queues_api_t            *api;
+    ngx_queues_api_ack_t        *ctx;
     ngx_uint_t                   first;
     ngx_uint_t                   n;
 } ngx_queues_api_ack_part_t;
@@ -34,7 +30,9 @@ static void ngx_queues_api_ack_answer(ngx_queues_api_t *api,
     ngx_queues_api_ack_t *ctx);
 static void ngx_queues_api_ack_refused(ngx_queues_api_t *api,
     ngx_queues_api_ack_t *ctx);
-static void ngx_queues_api_ack_looked(ngx_queues_api_t *api,
+static void ngx_queues_api_ack_looked(void *data,
+    ngx_queues_store_result_t *result);
+static void ngx_queues_api_ack_foreign(ngx_queues_api_ack_t *ctx,
     ngx_queues_store_result_t *result);
 static void ngx_queues_api_ack_invalid(ngx_queues_api_t *api, ngx_str_t *id);
 
@@ -79,32 +77,54 @@ ngx_queues_api_ack_start(ngx_queues_api_t *api, ngx_uint_t modifies)
 {
     ngx_queues_api_ack_t  *ctx;
 
-    if (ngx_queues_api_handle_limit(api) != NGX_OK) {
-        return;
-    }
-
-    ctx = ngx_queues_api_context(api, sizeof(ngx_queues_api_ack_t));
+    ctx = ngx_queues_api_ack_begin(api, api->op->pool);
     if (ctx == NULL) {
         return;
     }
 
     ctx->seconds = modifies ? 0 : -1;
 
-    if (ngx_queues_api_ack_parse(api, ctx) != NGX_OK) {
-        return;
+    if (ngx_queues_api_ack_parse(api, ctx) == NGX_OK) {
+        ngx_queues_api_ack_store(api, ctx);
+    }
+}
+
+
+ngx_queues_api_ack_t *
+ngx_queues_api_ack_begin(ngx_queues_api_t *api, ngx_pool_t *pool)
+{
+    ngx_queues_api_ack_t  *ctx;
+
+    if (ngx_queues_api_handle_limit(api) != NGX_OK) {
+        return NULL;
     }
 
+    ctx = ngx_pcalloc(pool, sizeof(ngx_queues_api_ack_t));
+    if (ctx == NULL) {
+        ngx_queues_api_no_memory(api);
+        return NULL;
+    }
+
+    ctx->api = api;
+    ctx->pool = pool;
+    ctx->seconds = -1;
+
+    return ctx;
+}
+
+
+void
+ngx_queues_api_ack_store(ngx_queues_api_t *api, ngx_queues_api_ack_t *ctx)
+{
     ngx_queues_api_handle_count(api, ctx->ninvalid);
 
     if (ctx->invalid.data || ctx->mixed) {
 
         /* a subscription that there is not is told first */
 
-        api->reply = ngx_queues_api_ack_looked;
-
         ngx_queues_api_started(api,
             ngx_queues_store_sub_get(&api->root, &api->queue,
-                                     ngx_queues_api_done, api));
+                                     ngx_queues_api_ack_looked, ctx));
         return;
     }
 
@@ -142,12 +162,12 @@ ngx_queues_api_ack_call_part(ngx_queues_api_t *api, ngx_queues_api_ack_t *ctx,
 {
     ngx_queues_api_ack_part_t  *part;
 
-    part = ngx_palloc(api->op->pool, sizeof(ngx_queues_api_ack_part_t));
+    part = ngx_palloc(ctx->pool, sizeof(ngx_queues_api_ack_part_t));
     if (part == NULL) {
         return NGX_ERROR;
     }
 
-    part->api = api;
+    part->ctx = ctx;
     part->first = first;
     part->n = ngx_min(ctx->n - first, NGX_QUEUES_STORE_PUBSUB_MAX);
 
@@ -172,19 +192,21 @@ ngx_queues_api_ack_done(void *data, ngx_queues_store_result_t *result)
     ngx_queues_api_t      *api;
     ngx_queues_api_ack_t  *ctx;
 
-    api = part->api;
-    ctx = api->data;
+    ctx = part->ctx;
+    api = ctx->api;
 
     if (result->code != NGX_QUEUES_STORE_OK) {
         ctx->code = result->code;
         ctx->reason = result->reason;
 
         if (result->detail.len) {
-            ctx->detail.data = ngx_pstrdup(api->op->pool, &result->detail);
+            ctx->detail.data = ngx_pstrdup(ctx->pool, &result->detail);
             ctx->detail.len = ctx->detail.data ? result->detail.len : 0;
         }
 
     } else {
+        ctx->once = result->once;
+
         for (i = 0; i < part->n; i++) {
 
             if (result->ok[i]) {
@@ -197,7 +219,7 @@ ngx_queues_api_ack_done(void *data, ngx_queues_store_result_t *result)
         }
     }
 
-    if (--ctx->waiting == 0 && api->op->request) {
+    if (--ctx->waiting == 0 && api->op->request && !api->op->answered) {
         ngx_queues_api_ack_answer(api, ctx);
     }
 
@@ -225,6 +247,11 @@ ngx_queues_api_ack_answer(ngx_queues_api_t *api, ngx_queues_api_ack_t *ctx)
         failed.detail = ctx->detail;
 
         ngx_queues_api_pubsub_store_error(api, &failed);
+        return;
+    }
+
+    if (ctx->settled) {
+        ctx->settled(api, ctx);
         return;
     }
 
@@ -293,18 +320,38 @@ ngx_queues_api_ack_refused(ngx_queues_api_t *api, ngx_queues_api_ack_t *ctx)
 }
 
 
+static void
+ngx_queues_api_ack_looked(void *data, ngx_queues_store_result_t *result)
+{
+    ngx_queues_api_ack_t *ctx = data;
+
+    ngx_queues_http_op_t  *op;
+
+    op = ctx->api->op;
+
+    if (op->request && !op->answered) {
+        if (result->code == NGX_QUEUES_STORE_OK) {
+            ngx_queues_api_ack_foreign(ctx, result);
+
+        } else {
+            ngx_queues_api_pubsub_store_error(ctx->api, result);
+        }
+    }
+
+    ngx_queues_http_op_release(op);
+}
+
+
 /* ids that cannot be of this subscription: the first of them is told */
 
 static void
-ngx_queues_api_ack_looked(ngx_queues_api_t *api,
+ngx_queues_api_ack_foreign(ngx_queues_api_ack_t *ctx,
     ngx_queues_store_result_t *result)
 {
     u_char                  queue[NGX_QUEUES_BASE_SHORT_LEN];
     ngx_str_t              *id, *text;
     ngx_uint_t              i;
-    ngx_queues_api_ack_t   *ctx;
 
-    ctx = api->data;
 
     id = &ctx->invalid;
     text = &result->values[NGX_QUEUES_STORE_AT_ONE
@@ -320,7 +367,7 @@ ngx_queues_api_ack_looked(ngx_queues_api_t *api,
         }
     }
 
-    ngx_queues_api_ack_invalid(api, id);
+    ngx_queues_api_ack_invalid(ctx->api, id);
 }
 
 

@@ -10,6 +10,16 @@
 #include "ngx_queues_api_pubsub.h"
 
 
+/* thousands of ids */
+#define NGX_QUEUES_API_ACK_BODY  1048576
+
+
+typedef struct ngx_queues_api_ack_s  ngx_queues_api_ack_t;
+
+typedef void (*ngx_queues_api_ack_pt)(ngx_queues_api_t *api,
+    ngx_queues_api_ack_t *ctx);
+
+
 typedef struct {
     ngx_str_t                    id;          /* as it came, JSON text */
     ngx_queues_store_receipt_t   receipt;
@@ -17,7 +27,11 @@ typedef struct {
 } ngx_queues_api_ack_id_t;
 
 
-typedef struct {
+struct ngx_queues_api_ack_s {
+    ngx_queues_api_t            *api;
+    ngx_pool_t                  *pool;
+    ngx_queues_api_ack_pt        settled;     /* replaces the response, unless
+                                                 the whole request failed */
     int64_t                      seconds;     /* -1: acknowledge */
     ngx_uint_t                   n;
     ngx_queues_api_ack_id_t     *ids;         /* in the order of their pulls */
@@ -31,14 +45,30 @@ typedef struct {
     ngx_uint_t                   waiting;     /* calls */
     ngx_uint_t                   nok;
     ngx_uint_t                   nrefused;
+    ngx_uint_t                   once;        /* exactly-once delivery */
     ngx_queues_store_code_e      code;        /* one of them failed */
     const char                  *reason;
     ngx_str_t                    detail;
-} ngx_queues_api_ack_t;
+};
 
 
 #pragma GCC visibility push(hidden)
 
+
+/*
+ * The steps of a request: begin, deadline unless it is an ack, reserve (for n
+ * ids in "size" bytes), id for each, store.  NULL or NGX_ERROR after an error
+ * response.
+ */
+ngx_queues_api_ack_t *ngx_queues_api_ack_begin(ngx_queues_api_t *api,
+    ngx_pool_t *pool);
+ngx_int_t ngx_queues_api_ack_deadline(ngx_queues_api_ack_t *ctx,
+    int64_t seconds);
+ngx_int_t ngx_queues_api_ack_reserve(ngx_queues_api_ack_t *ctx, ngx_uint_t n,
+    size_t size);
+void ngx_queues_api_ack_id(ngx_queues_api_t *api, ngx_queues_api_ack_t *ctx,
+    ngx_str_t *id);
+void ngx_queues_api_ack_store(ngx_queues_api_t *api, ngx_queues_api_ack_t *ctx);
 
 /*
  * Reads the body; with a deadline unless ctx->seconds is -1.  NGX_ERROR after

@@ -16,12 +16,11 @@ static ngx_int_t ngx_queues_api_ack_seconds(ngx_queues_api_t *api,
     ngx_queues_api_ack_t *ctx, ngx_queues_api_pubsub_object_t *object);
 static ngx_int_t ngx_queues_api_ack_ids(ngx_queues_api_t *api,
     ngx_queues_api_ack_t *ctx, ngx_queues_api_pubsub_object_t *object);
-static void ngx_queues_api_ack_id(ngx_queues_api_t *api,
-    ngx_queues_api_ack_t *ctx, ngx_str_t *id);
+static ngx_int_t ngx_queues_api_ack_no_ids(ngx_queues_api_t *api);
 static int ngx_queues_api_ack_compare(const void *one, const void *two);
 
 
-static const ngx_str_t  ngx_queues_api_ack_names[] = {
+static ngx_str_t  ngx_queues_api_ack_names[] = {
     ngx_string("ackIds"),
     ngx_string("ackDeadlineSeconds")
 };
@@ -64,11 +63,21 @@ ngx_queues_api_ack_seconds(ngx_queues_api_t *api, ngx_queues_api_ack_t *ctx,
         return NGX_ERROR;
     }
 
-    if (ctx->seconds < 0 || ctx->seconds > NGX_QUEUES_API_ACK_DEADLINE) {
-        ngx_queues_api_pubsub_invalid(api, object, NGX_QUEUES_API_ACK_SECONDS,
-                                      "must be from 0 to 600");
+    return ngx_queues_api_ack_deadline(ctx, ctx->seconds);
+}
+
+
+ngx_int_t
+ngx_queues_api_ack_deadline(ngx_queues_api_ack_t *ctx, int64_t seconds)
+{
+    if (seconds < 0 || seconds > NGX_QUEUES_API_ACK_DEADLINE) {
+        ngx_queues_api_pubsub_violation(ctx->api,
+                         &ngx_queues_api_ack_names[NGX_QUEUES_API_ACK_SECONDS],
+                         "must be from 0 to 600");
         return NGX_ERROR;
     }
+
+    ctx->seconds = seconds;
 
     return NGX_OK;
 }
@@ -90,8 +99,31 @@ ngx_queues_api_ack_ids(ngx_queues_api_t *api, ngx_queues_api_ack_t *ctx,
         return NGX_ERROR;
     }
 
+    array = &object->values[NGX_QUEUES_API_ACK_IDS];
+
+    if (ngx_queues_api_ack_reserve(ctx, n, array->raw.len) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    ngx_queues_base_json_open(&it, array);
+
+    while (ngx_queues_base_json_next(&it, NULL, &value) == NGX_OK) {
+        if (value.type != NGX_QUEUES_BASE_JSON_STRING) {
+            return ngx_queues_api_ack_no_ids(api);
+        }
+
+        ngx_queues_api_ack_id(api, ctx, &value.raw);
+    }
+
+    return NGX_OK;
+}
+
+
+ngx_int_t
+ngx_queues_api_ack_reserve(ngx_queues_api_ack_t *ctx, ngx_uint_t n, size_t size)
+{
     if (n == 0) {
-        goto invalid;
+        return ngx_queues_api_ack_no_ids(ctx->api);
     }
 
     /*
@@ -99,40 +131,33 @@ ngx_queues_api_ack_ids(ngx_queues_api_t *api, ngx_queues_api_ack_t *ctx,
      * empty strings would need fifty times as much as it has.
      */
 
-    array = &object->values[NGX_QUEUES_API_ACK_IDS];
-    n = ngx_min(n, array->raw.len / NGX_QUEUES_BASE_HANDLE_OVERHEAD + 1);
+    n = ngx_min(n, size / NGX_QUEUES_BASE_HANDLE_OVERHEAD + 1);
 
-    ctx->ids = ngx_palloc(api->op->pool, n * sizeof(ngx_queues_api_ack_id_t));
-    ctx->receipts = ngx_palloc(api->op->pool,
+    ctx->ids = ngx_palloc(ctx->pool, n * sizeof(ngx_queues_api_ack_id_t));
+    ctx->receipts = ngx_palloc(ctx->pool,
                                n * sizeof(ngx_queues_store_receipt_t));
 
     if (ctx->ids == NULL || ctx->receipts == NULL) {
-        ngx_queues_api_no_memory(api);
+        ngx_queues_api_no_memory(ctx->api);
         return NGX_ERROR;
     }
 
-    ngx_queues_base_json_open(&it, array);
-
-    while (ngx_queues_base_json_next(&it, NULL, &value) == NGX_OK) {
-
-        if (value.type != NGX_QUEUES_BASE_JSON_STRING) {
-            goto invalid;
-        }
-
-        ngx_queues_api_ack_id(api, ctx, &value.raw);
-    }
-
     return NGX_OK;
+}
 
-invalid:
 
-    ngx_queues_api_pubsub_invalid(api, object, NGX_QUEUES_API_ACK_IDS,
-                                  "must be an array of at least one string");
+static ngx_int_t
+ngx_queues_api_ack_no_ids(ngx_queues_api_t *api)
+{
+    ngx_queues_api_pubsub_violation(api,
+                             &ngx_queues_api_ack_names[NGX_QUEUES_API_ACK_IDS],
+                             "must be an array of at least one string");
+
     return NGX_ERROR;
 }
 
 
-static void
+void
 ngx_queues_api_ack_id(ngx_queues_api_t *api, ngx_queues_api_ack_t *ctx,
     ngx_str_t *id)
 {

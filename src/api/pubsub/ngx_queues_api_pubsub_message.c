@@ -91,7 +91,16 @@ ngx_queues_api_publish_data(ngx_queues_api_t *api,
 
     value = &object->values[NGX_QUEUES_API_PUBLISH_DATA];
 
-    if (value->type == NGX_QUEUES_BASE_JSON_NULL) {
+    if (ctx->binary && value->raw.len) {
+        text.data = ngx_queues_base_copy(ctx->pos, "\"data\":\"");
+        ngx_encode_base64(&text, &value->raw);
+
+        ctx->size += value->raw.len;
+        ctx->pos = text.data + text.len;
+        *ctx->pos++ = '"';
+    }
+
+    if (ctx->binary || value->type == NGX_QUEUES_BASE_JSON_NULL) {
         return NGX_OK;
     }
 

@@ -30,11 +30,31 @@ typedef struct {
     u_char                      *text;       /* of all of them */
     u_char                      *pos;
     size_t                       size;       /* of what is decoded */
+    ngx_uint_t                   binary;     /* "data" is bytes, not base64 */
+
+    /* the current message */
+    ngx_queues_api_pubsub_object_t  object;
+    ngx_queues_base_json_value_t    values[NGX_QUEUES_API_PUBLISH_NMEMBERS];
+    u_char                          at[sizeof("messages[999]")];
 } ngx_queues_api_publish_t;
 
 
 #pragma GCC visibility push(hidden)
 
+
+/*
+ * Starts a publish of n messages that take up to "size" bytes as JSON.  NULL
+ * after an error response.
+ */
+ngx_queues_api_publish_t *ngx_queues_api_publish_begin(ngx_queues_api_t *api,
+    ngx_uint_t n, size_t size);
+
+/* The object for message number ctx->n; the caller sets its values. */
+ngx_queues_api_pubsub_object_t *ngx_queues_api_publish_object(
+    ngx_queues_api_publish_t *ctx);
+
+void ngx_queues_api_publish_store(ngx_queues_api_t *api,
+    ngx_queues_api_publish_t *ctx, ngx_queues_api_reply_pt reply);
 
 /*
  * Writes the next message, whose members the object has: one JSON object, in

@@ -5,22 +5,13 @@
 /* bytes of all messages of a publish, once decoded */
 #define NGX_QUEUES_API_PUBLISH_SIZE   10000000
 
-/* "messages[999]" */
-#define NGX_QUEUES_API_PUBLISH_AT     32
-
 
 static void ngx_queues_api_publish(ngx_queues_api_t *api);
-static ngx_int_t ngx_queues_api_publish_parse(ngx_queues_api_t *api,
-    ngx_queues_api_publish_t *ctx);
-static ngx_int_t ngx_queues_api_publish_messages(ngx_queues_api_t *api,
-    ngx_queues_api_publish_t *ctx, ngx_queues_base_json_value_t *array);
 static void ngx_queues_api_publish_answer(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result);
 
 
-static const ngx_str_t  ngx_queues_api_publish_names[] = {
-    ngx_string("messages")
-};
+static ngx_str_t  ngx_queues_api_publish_field = ngx_string("messages");
 
 static const ngx_str_t  ngx_queues_api_publish_members[] = {
     ngx_string("data"),
@@ -49,19 +40,105 @@ const ngx_queues_api_route_t  ngx_queues_api_pubsub_publish_routes[] = {
 static void
 ngx_queues_api_publish(ngx_queues_api_t *api)
 {
-    ngx_int_t                  rc;
-    ngx_queues_api_publish_t  *ctx;
+    ngx_uint_t                       n;
+    ngx_queues_api_publish_t        *ctx;
+    ngx_queues_base_json_iter_t      it;
+    ngx_queues_base_json_value_t     array, value;
+    ngx_queues_api_pubsub_object_t   body, *object;
 
-    ctx = ngx_queues_api_context(api, sizeof(ngx_queues_api_publish_t));
+    body.names = &ngx_queues_api_publish_field;
+    body.values = &array;
+    body.n = 1;
+
+    if (ngx_queues_api_pubsub_body(api, &body) != NGX_OK
+        || ngx_queues_api_pubsub_array(api, &body, 0, &n) != NGX_OK)
+    {
+        return;
+    }
+
+    ctx = ngx_queues_api_publish_begin(api, n,
+                              array.raw.len + n * NGX_QUEUES_API_PUBLISH_MORE);
     if (ctx == NULL) {
         return;
     }
 
-    if (ngx_queues_api_publish_parse(api, ctx) != NGX_OK) {
+    ngx_queues_base_json_open(&it, &array);
+
+    while (ngx_queues_base_json_next(&it, NULL, &value) == NGX_OK) {
+        object = ngx_queues_api_publish_object(ctx);
+
+        if (ngx_queues_api_pubsub_members(api, &value, object) != NGX_OK
+            || ngx_queues_api_publish_message(api, ctx, object) != NGX_OK)
+        {
+            return;
+        }
+
+        ctx->n++;
+    }
+
+    ngx_queues_api_publish_store(api, ctx, ngx_queues_api_publish_answer);
+}
+
+
+ngx_queues_api_publish_t *
+ngx_queues_api_publish_begin(ngx_queues_api_t *api, ngx_uint_t n, size_t size)
+{
+    ngx_queues_api_publish_t  *ctx;
+
+    if (n == 0 || n > NGX_QUEUES_STORE_PUBSUB_MAX) {
+        ngx_queues_api_pubsub_violation(api, &ngx_queues_api_publish_field,
+                                        "must have 1 to 1000 messages");
+        return NULL;
+    }
+
+    ctx = ngx_queues_api_context(api, sizeof(ngx_queues_api_publish_t));
+    if (ctx == NULL) {
+        return NULL;
+    }
+
+    ctx->messages = ngx_palloc(api->op->pool,
+                               n * sizeof(ngx_queues_store_publish_t));
+    ctx->text = ngx_palloc(api->op->pool, size);
+
+    if (ctx->messages == NULL || ctx->text == NULL) {
+        ngx_queues_api_no_memory(api);
+        return NULL;
+    }
+
+    ctx->pos = ctx->text;
+
+    ctx->object.at.data = ctx->at;
+    ctx->object.names = ngx_queues_api_publish_members;
+    ctx->object.values = ctx->values;
+    ctx->object.n = NGX_QUEUES_API_PUBLISH_NMEMBERS;
+
+    return ctx;
+}
+
+
+ngx_queues_api_pubsub_object_t *
+ngx_queues_api_publish_object(ngx_queues_api_publish_t *ctx)
+{
+    ctx->object.at.len = ngx_sprintf(ctx->at, "messages[%ui]", ctx->n)
+                         - ctx->at;
+
+    return &ctx->object;
+}
+
+
+void
+ngx_queues_api_publish_store(ngx_queues_api_t *api,
+    ngx_queues_api_publish_t *ctx, ngx_queues_api_reply_pt reply)
+{
+    ngx_int_t  rc;
+
+    if (ctx->size > NGX_QUEUES_API_PUBLISH_SIZE) {
+        ngx_queues_api_pubsub_violation(api, &ngx_queues_api_publish_field,
+                                        "must total at most 10,000,000 bytes");
         return;
     }
 
-    api->reply = ngx_queues_api_publish_answer;
+    api->reply = reply;
 
     rc = ngx_queues_store_topic_publish(&api->root, &api->queue, ctx->messages,
                                         ctx->n, api->qmcf->pubsub_max_fanout,
@@ -73,93 +150,6 @@ ngx_queues_api_publish(ngx_queues_api_t *api)
     (void) ngx_pfree(api->op->pool, ctx->text);
 
     ngx_queues_api_started(api, rc);
-}
-
-
-static ngx_int_t
-ngx_queues_api_publish_parse(ngx_queues_api_t *api,
-    ngx_queues_api_publish_t *ctx)
-{
-    ngx_uint_t                      n;
-    ngx_queues_base_json_value_t    array;
-    ngx_queues_api_pubsub_object_t  object;
-
-    ngx_str_null(&object.at);
-    object.names = ngx_queues_api_publish_names;
-    object.values = &array;
-    object.n = 1;
-
-    n = 0;
-
-    if (ngx_queues_api_pubsub_body(api, &object) != NGX_OK
-        || ngx_queues_api_pubsub_array(api, &object, 0, &n) != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    if (n == 0 || n > NGX_QUEUES_STORE_PUBSUB_MAX) {
-        ngx_queues_api_pubsub_invalid(api, &object, 0,
-                                      "must have 1 to 1000 messages");
-        return NGX_ERROR;
-    }
-
-    ctx->messages = ngx_palloc(api->op->pool,
-                               n * sizeof(ngx_queues_store_publish_t));
-    ctx->text = ngx_palloc(api->op->pool,
-                           array.raw.len + n * NGX_QUEUES_API_PUBLISH_MORE);
-
-    if (ctx->messages == NULL || ctx->text == NULL) {
-        ngx_queues_api_no_memory(api);
-        return NGX_ERROR;
-    }
-
-    ctx->pos = ctx->text;
-
-    if (ngx_queues_api_publish_messages(api, ctx, &array) != NGX_OK) {
-        return NGX_ERROR;
-    }
-
-    if (ctx->size > NGX_QUEUES_API_PUBLISH_SIZE) {
-        ngx_queues_api_pubsub_invalid(api, &object, 0,
-                                      "must total at most 10,000,000 bytes");
-        return NGX_ERROR;
-    }
-
-    return NGX_OK;
-}
-
-
-static ngx_int_t
-ngx_queues_api_publish_messages(ngx_queues_api_t *api,
-    ngx_queues_api_publish_t *ctx, ngx_queues_base_json_value_t *array)
-{
-    u_char                          at[NGX_QUEUES_API_PUBLISH_AT];
-    ngx_queues_base_json_iter_t     it;
-    ngx_queues_base_json_value_t    value;
-    ngx_queues_base_json_value_t    values[NGX_QUEUES_API_PUBLISH_NMEMBERS];
-    ngx_queues_api_pubsub_object_t  object;
-
-    object.at.data = at;
-    object.names = ngx_queues_api_publish_members;
-    object.values = values;
-    object.n = NGX_QUEUES_API_PUBLISH_NMEMBERS;
-
-    ngx_queues_base_json_open(&it, array);
-
-    while (ngx_queues_base_json_next(&it, NULL, &value) == NGX_OK) {
-
-        object.at.len = ngx_sprintf(at, "messages[%ui]", ctx->n) - at;
-
-        if (ngx_queues_api_pubsub_members(api, &value, &object) != NGX_OK
-            || ngx_queues_api_publish_message(api, ctx, &object) != NGX_OK)
-        {
-            return NGX_ERROR;
-        }
-
-        ctx->n++;
-    }
-
-    return NGX_OK;
 }
 
 

@@ -1,10 +1,10 @@
 
-#include "ngx_queues_api_pubsub.h"
-#include "../core/ngx_queues_api_wait.h"
+#include "ngx_queues_api_pubsub_ack.h"
+#include "ngx_queues_api_pubsub_pull.h"
 
 
-/* seconds: some clients give a request up after 60, or 30 */
-#define NGX_QUEUES_API_PULL_WAIT  20
+/* ms: some clients give a request up after 60 s, or 30 */
+#define NGX_QUEUES_API_PULL_WAIT  20000
 
 
 typedef enum {
@@ -17,15 +17,14 @@ typedef enum {
 /* a pull from its first try to the end of its request */
 
 typedef struct {
-    ngx_queues_api_wait_t        wait;
-    ngx_uint_t                   max;
-    ngx_uint_t                   seconds;     /* 0: it does not wait */
+    ngx_queues_api_wait_t         wait;
+    ngx_queues_store_pull_t       pull;
+    ngx_msec_t                    ms;         /* 0: it does not wait */
+    ngx_queues_api_pull_write_pt  write;
 } ngx_queues_api_pull_t;
 
 
 static void ngx_queues_api_pull(ngx_queues_api_t *api);
-static ngx_int_t ngx_queues_api_pull_parse(ngx_queues_api_t *api,
-    ngx_queues_api_pull_t *ctx);
 static ngx_int_t ngx_queues_api_pull_try(ngx_queues_api_t *api);
 static ngx_msec_t ngx_queues_api_pull_ms(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result);
@@ -79,29 +78,23 @@ const ngx_queues_api_route_t  ngx_queues_api_pubsub_pull_routes[] = {
       NGX_QUEUES_API_RECEIVE_BODY,
       ngx_queues_api_pull },
 
+    /* gRPC only: no location has these parts, so no path leads here */
+
+    { NGX_HTTP_POST,
+      ngx_string("/v1/projects/{project}/subscriptions/{subscription}"),
+      ngx_string("PubsubStreamingPull"),
+      NGX_QUEUES_API_RECEIVES|NGX_QUEUES_API_PARTS,
+      ngx_string("pubsub.consume"),
+      NGX_QUEUES_API_BODY,
+      NGX_QUEUES_API_ACK_BODY,
+      NULL },
+
     ngx_queues_api_null_route
 };
 
 
 static void
 ngx_queues_api_pull(ngx_queues_api_t *api)
-{
-    ngx_queues_api_pull_t  *ctx;
-
-    ctx = ngx_pcalloc(api->op->pool, sizeof(ngx_queues_api_pull_t));
-    if (ctx == NULL) {
-        ngx_queues_api_no_memory(api);
-        return;
-    }
-
-    if (ngx_queues_api_pull_parse(api, ctx) == NGX_OK) {
-        ngx_queues_api_wait(api, &ctx->wait, &ngx_queues_api_pulls);
-    }
-}
-
-
-static ngx_int_t
-ngx_queues_api_pull_parse(ngx_queues_api_t *api, ngx_queues_api_pull_t *ctx)
 {
     int64_t                         max;
     ngx_uint_t                      at_once;
@@ -124,21 +117,41 @@ ngx_queues_api_pull_parse(ngx_queues_api_t *api, ngx_queues_api_pull_t *ctx)
                                       NGX_QUEUES_API_PULL_AT_ONCE, &at_once)
            != NGX_OK)
     {
-        return NGX_ERROR;
+        return;
     }
+
+    ngx_queues_api_pull_start(api, max, 0, at_once ? 0 : NGX_TIMER_INFINITE,
+                              ngx_queues_api_pull_write);
+}
+
+
+void
+ngx_queues_api_pull_start(ngx_queues_api_t *api, int64_t max, size_t bytes,
+    ngx_msec_t ms, ngx_queues_api_pull_write_pt write)
+{
+    ngx_queues_api_pull_t  *ctx;
 
     if (max <= 0) {
         ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
                              "You have passed an invalid argument to the "
                              "service (argument=max_messages): it must be at "
                              "least 1.");
-        return NGX_ERROR;
+        return;
     }
 
-    ctx->max = (ngx_uint_t) ngx_min(max, NGX_QUEUES_STORE_PUBSUB_MAX);
-    ctx->seconds = at_once ? 0 : NGX_QUEUES_API_PULL_WAIT;
+    ctx = ngx_queues_api_context(api, sizeof(ngx_queues_api_pull_t));
+    if (ctx == NULL) {
+        return;
+    }
 
-    return NGX_OK;
+    ctx->ms = ngx_min(ms, NGX_QUEUES_API_PULL_WAIT);
+    ctx->write = write;
+
+    ctx->pull.max = (ngx_uint_t) ngx_min(max, NGX_QUEUES_STORE_PUBSUB_MAX);
+    ctx->pull.wait = (ctx->ms + 999) / 1000;
+    ctx->pull.bytes = bytes;
+
+    ngx_queues_api_wait(api, &ctx->wait, &ngx_queues_api_pulls);
 }
 
 
@@ -149,8 +162,8 @@ ngx_queues_api_pull_try(ngx_queues_api_t *api)
 
     ctx = api->data;
 
-    return ngx_queues_store_sub_pull(&api->root, &api->queue, ctx->max,
-                                     ctx->seconds, ngx_queues_api_waited, api);
+    return ngx_queues_store_sub_pull(&api->root, &api->queue, &ctx->pull,
+                                     ngx_queues_api_waited, api);
 }
 
 
@@ -162,7 +175,7 @@ ngx_queues_api_pull_ms(ngx_queues_api_t *api,
 
     ctx = api->data;
 
-    return ctx->seconds * 1000;
+    return ctx->ms;
 }
 
 
@@ -174,7 +187,7 @@ ngx_queues_api_pull_cut(ngx_queues_api_t *api, ngx_queues_api_t *earlier,
 
     one = earlier->data;
 
-    ngx_queues_api_claims_cut(api, result, one->max, part);
+    ngx_queues_api_claims_cut(api, result, one->pull.max, part);
 
     return NGX_OK;
 }
@@ -184,11 +197,13 @@ static ngx_int_t
 ngx_queues_api_pull_answer(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
+    ngx_queues_api_pull_t *ctx = api->data;
+
     if (ngx_queues_api_claims_keep(api, result) != NGX_OK) {
         return NGX_ERROR;
     }
 
-    return ngx_queues_api_pull_write(api, result);
+    return ctx->write(api, result);
 }
 
 
@@ -214,8 +229,6 @@ ngx_queues_api_pull_write(ngx_queues_api_t *api,
 
         p = ngx_queues_api_pull_print(p, api, result, &result->messages[i]);
         if (p == NULL) {
-            ngx_queues_api_error(api, NGX_QUEUES_API_INTERNAL, NULL,
-                                 "Could not create an acknowledgement ID.");
             return NGX_ERROR;
         }
     }
@@ -262,16 +275,8 @@ static u_char *
 ngx_queues_api_pull_print(u_char *p, ngx_queues_api_t *api,
     ngx_queues_store_result_t *result, ngx_queues_store_message_t *m)
 {
-    ngx_queues_base_handle_t  handle;
-
-    handle.project = api->project;
-    handle.queue = result->place.queue;
-    handle.generation = result->place.generation;
-    handle.spot = m->spot;
-    handle.token = result->token;
-
     p = ngx_queues_base_copy(p, "{\"ackId\":\"");
-    p = ngx_queues_base_handle_print(api->qmcf->handle_keys[0], &handle, p);
+    p = ngx_queues_api_pull_ack_id(p, api, result, m);
     if (p == NULL) {
         return NULL;
     }
@@ -293,6 +298,29 @@ ngx_queues_api_pull_print(u_char *p, ngx_queues_api_t *api,
     }
 
     *p++ = '}';
+
+    return p;
+}
+
+
+u_char *
+ngx_queues_api_pull_ack_id(u_char *p, ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result, ngx_queues_store_message_t *m)
+{
+    ngx_queues_base_handle_t  handle;
+
+    handle.project = api->project;
+    handle.queue = result->place.queue;
+    handle.generation = result->place.generation;
+    handle.spot = m->spot;
+    handle.token = result->token;
+
+    p = ngx_queues_base_handle_print(api->qmcf->handle_keys[0], &handle, p);
+
+    if (p == NULL) {
+        ngx_queues_api_error(api, NGX_QUEUES_API_INTERNAL, NULL,
+                             "Could not create an acknowledgement ID.");
+    }
 
     return p;
 }

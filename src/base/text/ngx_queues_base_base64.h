@@ -2,7 +2,7 @@
 /*
  * Bytes in JSON (proto3's mapping): base64 of either alphabet comes in, padded
  * or not; the standard one goes out, padded.  Bytes are kept as that text and
- * never decoded here.  Tokens and receipt handles use strict base64url.
+ * decoded only for gRPC.  Tokens and receipt handles use strict base64url.
  */
 
 #ifndef _NGX_QUEUES_BASE_BASE64_H_INCLUDED_
@@ -39,6 +39,13 @@ ngx_int_t ngx_queues_base_base64_check(ngx_str_t *text, size_t *size);
  * p may be text->data where there is that room.
  */
 u_char *ngx_queues_base_base64_canonical(u_char *p, ngx_str_t *text);
+
+/*
+ * The decoded size of a text, and its decoding, which returns the end.  The
+ * text is not checked again: one that is invalid yields arbitrary bytes.
+ */
+size_t ngx_queues_base_base64_size(ngx_str_t *text);
+u_char *ngx_queues_base_base64_decode(u_char *p, u_char *text, size_t size);
 
 /*
  * Writes len bytes as base64url without padding (RFC 4648, 5) to p, which has

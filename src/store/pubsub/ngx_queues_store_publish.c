@@ -2,10 +2,14 @@
 /* Pub/Sub: messages. */
 
 #include "ngx_queues_store_pubsub_call.h"
+#include "ngx_queues_store_pull.h"
 
 
 /* Q G token ids */
 #define NGX_QUEUES_STORE_SUB_GROUP  4
+#define NGX_QUEUES_STORE_GROUP_MAX                                            \
+    (NGX_QUEUES_BASE_SHORT_LEN + 2 * NGX_QUEUES_BASE_DECIMAL_MAX              \
+     + NGX_QUEUES_STORE_SPOT_MAX)
 
 /* of the two numbers before a message's ordering key */
 #define NGX_QUEUES_STORE_META_MAX   (2 * (NGX_QUEUES_BASE_DECIMAL_MAX + 1))
@@ -140,16 +144,19 @@ ngx_queues_store_pubsub_id(u_char *p, ngx_queues_base_spot_t *spot,
 
 
 ngx_int_t
-ngx_queues_store_sub_pull(ngx_str_t *root, ngx_str_t *name, ngx_uint_t max,
-    int64_t wait, ngx_queues_store_done_pt done, void *data)
+ngx_queues_store_sub_pull(ngx_str_t *root, ngx_str_t *name,
+    ngx_queues_store_pull_t *pull, ngx_queues_store_done_pt done, void *data)
 {
     u_char                   *p;
-    u_char                    buf[3 * NGX_QUEUES_BASE_DECIMAL_MAX];
+    u_char                    buf[5 * NGX_QUEUES_BASE_DECIMAL_MAX];
     uint64_t                  token;
-    ngx_str_t                 args[4];
+    ngx_str_t                 args[6];
+    ngx_uint_t                n;
     ngx_queues_store_call_t  *call;
 
-    if (ngx_queues_store_token(&token) != NGX_OK) {
+    token = pull->token;
+
+    if (pull->deadline == 0 && ngx_queues_store_token(&token) != NGX_OK) {
         return NGX_ERROR;
     }
 
@@ -163,11 +170,73 @@ ngx_queues_store_sub_pull(ngx_str_t *root, ngx_str_t *name, ngx_uint_t max,
     call->late = ngx_queues_store_pull_late;
 
     args[0] = *name;
-    p = ngx_queues_store_number_arg(&args[1], buf, max);
-    p = ngx_queues_store_number_arg(&args[2], p, wait);
-    (void) ngx_queues_store_number_arg(&args[3], p, token);
+    p = ngx_queues_store_number_arg(&args[1], buf, pull->max);
+    p = ngx_queues_store_number_arg(&args[2], p, pull->wait);
+    p = ngx_queues_store_number_arg(&args[3], p, token);
+    n = 4;
 
-    return ngx_queues_store_call_start(call, "sub_pull", args, 4);
+    if (pull->bytes) {
+        p = ngx_queues_store_number_arg(&args[n++], p, pull->bytes);
+
+        if (pull->deadline) {
+            (void) ngx_queues_store_number_arg(&args[n++], p, pull->deadline);
+        }
+    }
+
+    return ngx_queues_store_call_start(call, "sub_pull", args, n);
+}
+
+
+ngx_int_t
+ngx_queues_store_stream_init(ngx_queues_store_pull_t *pull)
+{
+    if (ngx_queues_store_token(&pull->token) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    /* the tag lasts for at least 2^19 pulls, and the token never overflows */
+
+    pull->token &= ~((uint64_t) 1 << 39 | (uint64_t) 1 << 19);
+
+    return ngx_queues_store_token(&pull->owner);
+}
+
+
+ngx_int_t
+ngx_queues_store_sub_leases(ngx_str_t *root, ngx_str_t *name,
+    ngx_queues_store_pull_t *pull, ngx_queues_store_receipt_t *receipts,
+    ngx_uint_t n, ngx_queues_store_done_pt done, void *data)
+{
+    u_char      *p;
+    ngx_int_t    rc;
+    ngx_str_t   *args;
+    ngx_uint_t   nargs;
+
+    /* the four leading arguments take no more room than a group */
+
+    nargs = (n + 1) * NGX_QUEUES_STORE_SUB_GROUP;
+
+    args = ngx_alloc(nargs * sizeof(ngx_str_t)
+                     + (n + 1) * NGX_QUEUES_STORE_GROUP_MAX, ngx_cycle->log);
+    if (args == NULL) {
+        return NGX_ERROR;
+    }
+
+    args[0] = *name;
+
+    p = ngx_queues_store_number_arg(&args[1], (u_char *) &args[nargs],
+                                    ngx_queues_store_stream_tag(pull->token));
+    p = ngx_queues_store_number_arg(&args[2], p, pull->owner);
+    p = ngx_queues_store_number_arg(&args[3], p, pull->deadline);
+
+    nargs = 4 + ngx_queues_store_sub_groups(&args[4], p, receipts, n);
+
+    rc = ngx_queues_store_pubsub_call("sub_leases", "nn[sn]*nn",
+                                      NGX_QUEUES_STORE_READS, root, args, nargs,
+                                      done, data);
+    ngx_free(args);
+
+    return rc;
 }
 
 
@@ -217,6 +286,10 @@ ngx_queues_store_pull_flags(ngx_queues_redis_reply_t *elt,
             result->once = 1;
             break;
 
+        case 'o':
+            result->ordered = 1;
+            break;
+
         default:
             return NGX_ERROR;
         }
@@ -262,10 +335,7 @@ ngx_queues_store_sub_receipts(const char *function, ngx_str_t *root,
     max = 2 + n * NGX_QUEUES_STORE_SUB_GROUP;
 
     args = ngx_alloc(max * sizeof(ngx_str_t) + NGX_QUEUES_BASE_DECIMAL_MAX
-                     + n * (NGX_QUEUES_BASE_SHORT_LEN
-                            + 2 * NGX_QUEUES_BASE_DECIMAL_MAX
-                            + NGX_QUEUES_STORE_SPOT_MAX),
-                     ngx_cycle->log);
+                     + n * NGX_QUEUES_STORE_GROUP_MAX, ngx_cycle->log);
     if (args == NULL) {
         return NGX_ERROR;
     }

@@ -189,14 +189,6 @@ ngx_int_t ngx_queues_store_sub_detach(ngx_str_t *root, ngx_str_t *name,
     ngx_queues_store_done_pt done, void *data);
 
 /*
- * Takes up to max messages, which are in the result as those of a receive are:
- * what was published is message->origin.spot, of which the messageId is made,
- * and message->body.  What comes too late is given back here.  wait: seconds.
- */
-ngx_int_t ngx_queues_store_sub_pull(ngx_str_t *root, ngx_str_t *name,
-    ngx_uint_t max, int64_t wait, ngx_queues_store_done_pt done, void *data);
-
-/*
  * What ack and visibility are to the Queues API, for up to
  * NGX_QUEUES_STORE_PUBSUB_MAX receipts, whose visibility is not looked at.
  * FOREIGN: one of them is not of this subscription, so that nothing was done.

@@ -1,0 +1,96 @@
+
+/*
+ * StreamingPull.  See "Streams" in docs/internals/pubsub.md.
+ */
+
+#ifndef _NGX_QUEUES_API_PUBSUB_GRPC_STREAM_H_INCLUDED_
+#define _NGX_QUEUES_API_PUBSUB_GRPC_STREAM_H_INCLUDED_
+
+
+#include "ngx_queues_api_pubsub_grpc.h"
+
+
+/* messages per response: Redis leases up to so many with a single record */
+#define NGX_QUEUES_PUBSUB_STREAM_BATCH  100
+
+
+/* the messages sent on a stream that are not known to be settled */
+
+typedef struct {
+    ngx_queues_store_pull_t      pull;
+
+    int64_t                      max_messages;  /* INT64_MAX: no limit */
+    int64_t                      max_bytes;
+    int64_t                      messages;
+    int64_t                      bytes;
+
+    ngx_rbtree_t                 by_token;      /* of batches */
+    ngx_rbtree_t                 by_due;
+    ngx_rbtree_node_t            sentinels[2];
+
+    ngx_uint_t                   unchecked;     /* sent since the last check */
+    ngx_uint_t                   checking;      /* batches, from the first due */
+} ngx_queues_pubsub_flow_t;
+
+
+typedef struct {
+    ngx_queues_grpc_stream_t     grpc;          /* must be first */
+    ngx_queues_pubsub_flow_t     flow;
+
+    uint64_t                     queue;         /* 0 before the first pull */
+    ngx_int_t                    delivered;
+
+    Ngxq__StreamingPullRequest  *request;       /* what is left to settle */
+
+    unsigned                     fetching:1;    /* a pull or a lease check */
+    unsigned                     settling:1;
+    unsigned                     half_closed:1;
+    unsigned                     heartbeats:1;  /* get a response */
+    unsigned                     heartbeat_due:1;
+    unsigned                     exactly_once:1;
+    unsigned                     ordered:1;
+} ngx_queues_pubsub_stream_t;
+
+
+#define ngx_queues_pubsub_flow_full(flow)                                     \
+    ((flow)->messages >= (flow)->max_messages                                 \
+     || (flow)->bytes >= (flow)->max_bytes)
+
+
+#pragma GCC visibility push(hidden)
+
+
+/* Starts a pull or a lease check, unless the stream is busy or waiting. */
+void ngx_queues_pubsub_stream_fetch(ngx_queues_pubsub_stream_t *stream);
+
+/* As ngx_queues_grpc_stream_alloc(), with subscription_properties written. */
+ngx_queues_grpc_output_t *ngx_queues_pubsub_stream_response(
+    ngx_queues_pubsub_stream_t *stream, size_t size, size_t extra);
+
+
+/* Those with a result return NGX_ERROR when out of memory. */
+
+/* Limits of 0 or less mean none.  The batches are freed with the pool. */
+ngx_int_t ngx_queues_pubsub_flow_init(ngx_queues_pubsub_flow_t *flow,
+    ngx_pool_t *pool, int64_t max_messages, int64_t max_bytes);
+
+/* Records the messages of a pull, and moves on to the next token. */
+ngx_int_t ngx_queues_pubsub_flow_add(ngx_queues_pubsub_flow_t *flow,
+    ngx_queues_store_result_t *result, size_t *sizes);
+
+/* Asks Redis what is still leased; "done" gets the api. */
+ngx_int_t ngx_queues_pubsub_flow_check(ngx_queues_pubsub_flow_t *flow,
+    ngx_queues_api_t *api, ngx_queues_store_done_pt done);
+
+/*
+ * Applies the result.  Returns for how many ms the stream must wait unless it
+ * is notified: 0 to continue, NGX_ERROR for an unexpected result.
+ */
+ngx_int_t ngx_queues_pubsub_flow_checked(ngx_queues_pubsub_flow_t *flow,
+    ngx_queues_store_result_t *result);
+
+
+#pragma GCC visibility pop
+
+
+#endif /* _NGX_QUEUES_API_PUBSUB_GRPC_STREAM_H_INCLUDED_ */

@@ -1,0 +1,323 @@
+
+/*
+ * StreamingPull: counts a stream's outstanding messages.  Acks can reach any
+ * node, so the count is an upper bound that lease checks in Redis bring down.
+ */
+
+#include "ngx_queues_api_pubsub_grpc_stream.h"
+
+
+/* ms between checks of a batch whose acks go to another tag's mailbox */
+#define NGX_QUEUES_PUBSUB_FLOW_POLL  1000
+
+
+typedef struct {
+    ngx_queues_base_spot_t      spot;
+    size_t                      size;
+} ngx_queues_pubsub_lease_t;
+
+
+/* the messages of one pull */
+
+typedef struct {
+    ngx_rbtree_node_t           by_token;
+    ngx_rbtree_node_t           by_due;         /* of its next check */
+    ngx_queues_store_place_t    place;
+    uint64_t                    token;
+    ngx_uint_t                  sent;
+    ngx_uint_t                  n;
+    ngx_queues_pubsub_lease_t   leases[];
+} ngx_queues_pubsub_batch_t;
+
+
+#define ngx_queues_pubsub_batch(node, link)                                   \
+    ngx_rbtree_data(node, ngx_queues_pubsub_batch_t, link)
+
+
+static void ngx_queues_pubsub_flow_report(ngx_queues_pubsub_flow_t *flow,
+    uint64_t token, uint64_t settled);
+static void ngx_queues_pubsub_flow_keep(ngx_queues_pubsub_flow_t *flow,
+    ngx_queues_pubsub_batch_t *batch, u_char *leased, ngx_msec_t ms);
+static void ngx_queues_pubsub_flow_schedule(ngx_queues_pubsub_flow_t *flow,
+    ngx_queues_pubsub_batch_t *batch, ngx_msec_t ms);
+static ngx_rbtree_node_t *ngx_queues_pubsub_flow_first(ngx_rbtree_t *tree);
+static void ngx_queues_pubsub_flow_cleanup(void *data);
+
+
+ngx_int_t
+ngx_queues_pubsub_flow_init(ngx_queues_pubsub_flow_t *flow, ngx_pool_t *pool,
+    int64_t max_messages, int64_t max_bytes)
+{
+    ngx_pool_cleanup_t  *cln;
+
+    flow->max_messages = max_messages > 0 ? max_messages : INT64_MAX;
+    flow->max_bytes = max_bytes > 0 ? max_bytes : INT64_MAX;
+
+    ngx_rbtree_init(&flow->by_token, &flow->sentinels[0],
+                    ngx_rbtree_insert_value);
+    ngx_rbtree_init(&flow->by_due, &flow->sentinels[1],
+                    ngx_rbtree_insert_timer_value);
+
+    cln = ngx_pool_cleanup_add(pool, 0);
+    if (cln == NULL) {
+        return NGX_ERROR;
+    }
+
+    cln->handler = ngx_queues_pubsub_flow_cleanup;
+    cln->data = flow;
+
+    return ngx_queues_store_stream_init(&flow->pull);
+}
+
+
+ngx_int_t
+ngx_queues_pubsub_flow_add(ngx_queues_pubsub_flow_t *flow,
+    ngx_queues_store_result_t *result, size_t *sizes)
+{
+    ngx_uint_t                  i, n;
+    ngx_queues_pubsub_batch_t  *batch;
+
+    flow->pull.token++;
+
+    if (flow->max_messages == INT64_MAX && flow->max_bytes == INT64_MAX) {
+        return NGX_OK;
+    }
+
+    n = result->nmessages;
+
+    batch = ngx_alloc(sizeof(ngx_queues_pubsub_batch_t)
+                      + n * sizeof(ngx_queues_pubsub_lease_t), ngx_cycle->log);
+    if (batch == NULL) {
+        return NGX_ERROR;
+    }
+
+    batch->place = result->place;
+    batch->token = result->token;
+    batch->sent = n;
+    batch->n = n;
+
+    for (i = 0; i < n; i++) {
+        batch->leases[i].spot = result->messages[i].spot;
+        batch->leases[i].size = sizes[i];
+
+        flow->bytes += (int64_t) sizes[i];
+    }
+
+    flow->messages += (int64_t) n;
+    flow->unchecked += n;
+
+    batch->by_token.key = (ngx_rbtree_key_t) batch->token;
+    batch->by_due.key = ngx_current_msec + flow->pull.deadline * 1000;
+
+    ngx_rbtree_insert(&flow->by_token, &batch->by_token);
+    ngx_rbtree_insert(&flow->by_due, &batch->by_due);
+
+    return NGX_OK;
+}
+
+
+ngx_int_t
+ngx_queues_pubsub_flow_check(ngx_queues_pubsub_flow_t *flow,
+    ngx_queues_api_t *api, ngx_queues_store_done_pt done)
+{
+    ngx_uint_t                  i, n;
+    ngx_rbtree_node_t          *node;
+    ngx_queues_pubsub_batch_t  *batch;
+
+    static ngx_queues_store_receipt_t  receipts[NGX_QUEUES_STORE_PUBSUB_MAX];
+
+    n = 0;
+    flow->checking = 0;
+    flow->unchecked = 0;
+
+    for (node = ngx_queues_pubsub_flow_first(&flow->by_due);
+         node && (ngx_msec_int_t) (node->key - ngx_current_msec) <= 0;
+         node = ngx_rbtree_next(&flow->by_due, node))
+    {
+        batch = ngx_queues_pubsub_batch(node, by_due);
+
+        if (n + batch->n > NGX_QUEUES_STORE_PUBSUB_MAX) {
+            /* another check must follow */
+            flow->unchecked = NGX_QUEUES_STORE_PUBSUB_MAX;
+            break;
+        }
+
+        for (i = 0; i < batch->n; i++, n++) {
+            receipts[n].place = batch->place;
+            receipts[n].token = batch->token;
+            receipts[n].spot = batch->leases[i].spot;
+        }
+
+        flow->checking++;
+    }
+
+    return ngx_queues_store_sub_leases(&api->root, &api->queue, &flow->pull,
+                                       receipts, n, done, api);
+}
+
+
+ngx_int_t
+ngx_queues_pubsub_flow_checked(ngx_queues_pubsub_flow_t *flow,
+    ngx_queues_store_result_t *result)
+{
+    uint64_t                    mailbox;
+    ngx_uint_t                  waiting;
+    ngx_rbtree_node_t          *node;
+    ngx_queues_store_value_t   *value, *end;
+    ngx_queues_pubsub_batch_t  *batch;
+
+    mailbox = result->values[0].number;
+    value = &result->values[2];
+    end = &result->values[result->nvalues];
+
+    if (result->values[1].number != flow->checking) {
+        return NGX_ERROR;
+    }
+
+    /* each checked batch moves behind the others, or is removed */
+
+    for ( /* void */ ; flow->checking; flow->checking--, value += 2) {
+        node = ngx_rbtree_min(flow->by_due.root, flow->by_due.sentinel);
+        batch = ngx_queues_pubsub_batch(node, by_due);
+
+        if (value[0].text.len != batch->n) {
+            return NGX_ERROR;
+        }
+
+        ngx_queues_pubsub_flow_keep(flow, batch, value[0].text.data,
+                                    value[1].number + 1);
+    }
+
+    if (mailbox == NGX_QUEUES_STORE_MAILBOX_TAKEN) {
+        return ngx_queues_store_stream_init(&flow->pull) == NGX_OK ? 0
+                                                                   : NGX_ERROR;
+    }
+
+    /* Redis sends a notification only after a check without reports */
+
+    for (waiting = (value == end); value < end; value += 2) {
+        ngx_queues_pubsub_flow_report(flow, value[0].number, value[1].number);
+    }
+
+    if (mailbox == NGX_QUEUES_STORE_MAILBOX_CREATED) {
+        for (node = ngx_queues_pubsub_flow_first(&flow->by_token);
+             node;
+             node = ngx_rbtree_next(&flow->by_token, node))
+        {
+            batch = ngx_queues_pubsub_batch(node, by_token);
+            ngx_queues_pubsub_flow_schedule(flow, batch, 0);
+        }
+    }
+
+    node = ngx_queues_pubsub_flow_first(&flow->by_due);
+
+    if (!waiting || node == NULL || !ngx_queues_pubsub_flow_full(flow)) {
+        return 0;
+    }
+
+    return ngx_max((ngx_msec_int_t) (node->key - ngx_current_msec), 0);
+}
+
+
+/* a batch that one call has settled completely needs no check */
+
+static void
+ngx_queues_pubsub_flow_report(ngx_queues_pubsub_flow_t *flow, uint64_t token,
+    uint64_t settled)
+{
+    ngx_rbtree_key_t            key;
+    ngx_rbtree_node_t          *node;
+    ngx_queues_pubsub_batch_t  *batch;
+
+    key = (ngx_rbtree_key_t) token;
+    node = flow->by_token.root;
+
+    while (node != flow->by_token.sentinel && node->key != key) {
+        node = (key < node->key) ? node->left : node->right;
+    }
+
+    if (node == flow->by_token.sentinel) {
+        return;
+    }
+
+    batch = ngx_queues_pubsub_batch(node, by_token);
+
+    if (settled == batch->sent) {
+        ngx_queues_pubsub_flow_keep(flow, batch, NULL, 0);
+
+    } else {
+        ngx_queues_pubsub_flow_schedule(flow, batch, 0);
+    }
+}
+
+
+/* keeps the messages that are marked "1", and frees the batch if none is */
+
+static void
+ngx_queues_pubsub_flow_keep(ngx_queues_pubsub_flow_t *flow,
+    ngx_queues_pubsub_batch_t *batch, u_char *leased, ngx_msec_t ms)
+{
+    ngx_uint_t  i, kept;
+
+    for (i = 0, kept = 0; i < batch->n; i++) {
+        if (leased && leased[i] == '1') {
+            batch->leases[kept++] = batch->leases[i];
+
+        } else {
+            flow->messages--;
+            flow->bytes -= (int64_t) batch->leases[i].size;
+        }
+    }
+
+    batch->n = kept;
+
+    if (kept) {
+        ngx_queues_pubsub_flow_schedule(flow, batch, ms);
+        return;
+    }
+
+    ngx_rbtree_delete(&flow->by_token, &batch->by_token);
+    ngx_rbtree_delete(&flow->by_due, &batch->by_due);
+
+    ngx_free(batch);
+}
+
+
+static void
+ngx_queues_pubsub_flow_schedule(ngx_queues_pubsub_flow_t *flow,
+    ngx_queues_pubsub_batch_t *batch, ngx_msec_t ms)
+{
+    if (ngx_queues_store_stream_tag(batch->token)
+        != ngx_queues_store_stream_tag(flow->pull.token))
+    {
+        ms = ngx_min(ms, NGX_QUEUES_PUBSUB_FLOW_POLL);
+    }
+
+    ngx_rbtree_delete(&flow->by_due, &batch->by_due);
+
+    batch->by_due.key = ngx_current_msec + ms;
+
+    ngx_rbtree_insert(&flow->by_due, &batch->by_due);
+}
+
+
+static ngx_rbtree_node_t *
+ngx_queues_pubsub_flow_first(ngx_rbtree_t *tree)
+{
+    return tree->root == tree->sentinel
+           ? NULL : ngx_rbtree_min(tree->root, tree->sentinel);
+}
+
+
+static void
+ngx_queues_pubsub_flow_cleanup(void *data)
+{
+    ngx_queues_pubsub_flow_t *flow = data;
+
+    ngx_queues_pubsub_batch_t  *batch;
+
+    while (flow->by_token.root != flow->by_token.sentinel) {
+        batch = ngx_queues_pubsub_batch(flow->by_token.root, by_token);
+        ngx_queues_pubsub_flow_keep(flow, batch, NULL, 0);
+    }
+}
