@@ -3,7 +3,8 @@
 do
     local USED = 3600000            -- ms between two notes of use
     local LONGEST = 600             -- s, of sub_modify
-    local DEFAULT_BYTES = L.PULL
+
+    L.pull_bytes = L.PULL           -- of the current L.receive_sub()
 
 
     -- Notes that a subscription is used, by its hot hash: it does not expire then.
@@ -30,7 +31,7 @@ do
     function L.receive_sub(p, h, need, token, vt, wait, now, bytes)
         local resume_at
 
-        L.PULL = bytes or DEFAULT_BYTES
+        L.pull_bytes = bytes or L.PULL
 
         if p.is_y then
             p, h, resume_at = L.bring_back(p, now)
@@ -100,7 +101,7 @@ do
     -- deadline]].  Reply: flags (for a stream also o: ordered), then as of receive.
     -- Errors: NOSUB, ISPUSH, DETACHED.
     -- Cost: as of receive; of bodies it takes up to 8 MiB, and one message.
-    L.register('sub_pull', { 'allow-oom' }, function(root, args)
+    local function pull(root, args)
         local p, h = L.open_pull(root, args[1])
         local need, wait, token = tonumber(args[2]), tonumber(args[3]), args[4]
         local bytes, deadline = tonumber(args[5]), tonumber(args[6])
@@ -125,7 +126,9 @@ do
         end
 
         return out
-    end)
+    end
+
+    L.register_coalesced('sub_pull', { 'allow-oom' }, L.each_request(pull))
 
 
     -- Which messages of a group of a call (redis/queue/receipt.lua) are in a batch, by its
@@ -286,11 +289,13 @@ do
     -- the delivery is over.  Errors: NOSUB, FOREIGN (a Q is another one's; nothing
     -- was done).
     -- Cost: as of ack.
-    L.register('sub_ack', { 'allow-oom' }, function(root, args)
+    local function ack(root, args)
         return settle(root, 'sub_ack', args, 2, 0, function(_, groups, now)
             return L.ack(root, groups, now)
         end)
-    end)
+    end
+
+    L.register_coalesced('sub_ack', { 'allow-oom' }, L.each_request(ack))
 
 
     -- sub_modify: deliveries last seconds from now; 0 ends them for good.  A

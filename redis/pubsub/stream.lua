@@ -41,7 +41,10 @@ do
 
                 if state[2] == '1' then
                     state[2] = '0'
-                    L.hint(plan.root, plan.q .. '\n' .. tag)
+
+                    -- The second notification only ends the list of tags.
+                    L.hint(plan.root, plan.q .. ':' .. tag)
+                    L.hint(plan.root, plan.q)
                 end
             end
         end
@@ -82,7 +85,7 @@ do
 
 
     -- sub_leases: checks leases and empties a stream's mailbox.  If that held
-    -- no report, the next one publishes the notification "Q LF tag".
+    -- no report, the next one wakes the stream.
     -- Keys: root.  Arguments: name tag owner deadline (seconds), and groups as
     -- for sub_ack.  Reply: the mailbox's state (0 kept, 1 created, 2 owned by
     -- another stream); the number of groups; for each a string with 1 for a

@@ -130,7 +130,8 @@ do
                 selected[#selected + 1] = id
             end
 
-            if receive.wanted == 0 or (queue.sub and receive.bytes >= L.PULL)
+            if receive.wanted == 0
+                or (queue.sub and receive.bytes >= L.pull_bytes)
             then
                 break
             end
@@ -147,7 +148,8 @@ do
             from = L.text(receive.cutoff + 1)
         end
 
-        return L.entries(queue, from, receive.wanted, L.PULL - receive.bytes)
+        return L.entries(queue, from, receive.wanted,
+                         L.pull_bytes - receive.bytes)
     end
 
 

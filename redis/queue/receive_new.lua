@@ -190,7 +190,7 @@ do
         end
 
         local entries = L.entries(queue, '(' .. state.cursor, claims.total,
-                                  L.PULL)
+                                  L.pull_bytes)
 
         if not entries[1] then
             return

@@ -136,7 +136,11 @@ ngx_int_t ngx_queues_grpc_stream_read(ngx_queues_grpc_stream_t *stream);
 ngx_queues_grpc_output_t *ngx_queues_grpc_stream_alloc(
     ngx_queues_grpc_stream_t *stream, size_t size, size_t extra);
 
-/* The call may have ended afterwards. */
+/*
+ * The first sends the response headers, unless they are sent.  The call may
+ * have ended after either.
+ */
+void ngx_queues_grpc_stream_confirm(ngx_queues_grpc_stream_t *stream);
 void ngx_queues_grpc_stream_send(ngx_queues_grpc_stream_t *stream,
     ngx_queues_grpc_output_t *output);
 

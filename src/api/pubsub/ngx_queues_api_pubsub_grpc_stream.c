@@ -88,8 +88,8 @@ ngx_queues_pubsub_stream_run(ngx_queues_api_t *api)
             ngx_queues_grpc_stream_send(&stream->grpc, output);
         }
 
-    } else if (ngx_queues_grpc_send_header(api->op->request) != NGX_OK) {
-        ngx_queues_http_finalize(api->op, NGX_ERROR);
+    } else {
+        ngx_queues_grpc_stream_confirm(&stream->grpc);
     }
 
     if (ngx_queues_grpc_ended(api)) {

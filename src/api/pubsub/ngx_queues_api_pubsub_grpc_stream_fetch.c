@@ -30,6 +30,8 @@ static void ngx_queues_pubsub_stream_pulled(void *data,
     ngx_queues_store_result_t *result);
 static void ngx_queues_pubsub_stream_checked(void *data,
     ngx_queues_store_result_t *result);
+static void ngx_queues_pubsub_stream_wait(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result, int64_t next);
 static ngx_int_t ngx_queues_pubsub_stream_resume(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result);
 static ngx_int_t ngx_queues_pubsub_stream_deliver(ngx_queues_api_t *api,
@@ -141,6 +143,7 @@ ngx_queues_pubsub_stream_pulled(void *data, ngx_queues_store_result_t *result)
             result->code = NGX_QUEUES_STORE_NO_SUBSCRIPTION;
 
         } else if (found > NGX_QUEUES_PUBSUB_STREAM_BATCH) {
+            /* reported as an unexpected result */
             result->code = NGX_QUEUES_STORE_FOREIGN;
         }
 
@@ -158,14 +161,8 @@ ngx_queues_pubsub_stream_pulled(void *data, ngx_queues_store_result_t *result)
             ngx_queues_store_undo_all(&api->root, result);
         }
 
-    } else if (result->code == NGX_QUEUES_STORE_OK
-               && api->op->wait.state != NGX_QUEUES_HTTP_WAIT_NONE)
-    {
-        ngx_queues_http_tried(api->op, NGX_QUEUES_HTTP_TRY_EMPTY,
-                              ngx_queues_api_wait_next(api, result->next));
-
-    } else if (ngx_queues_pubsub_stream_resume(api, result) == NGX_OK) {
-        ngx_queues_pubsub_stream_park(api, result->next);
+    } else {
+        ngx_queues_pubsub_stream_wait(api, result, result->next);
     }
 
     ngx_queues_http_op_release(api->op);
@@ -185,18 +182,37 @@ ngx_queues_pubsub_stream_checked(void *data, ngx_queues_store_result_t *result)
 
     ngx_queues_grpc_stream_wake(&stream->grpc);
 
-    if (ngx_queues_pubsub_stream_resume(api, result) == NGX_OK) {
-        ms = ngx_queues_pubsub_flow_checked(&stream->flow, result);
+    ms = result->code == NGX_QUEUES_STORE_OK
+         ? ngx_queues_pubsub_flow_checked(&stream->flow, result) : 0;
 
-        if (ms == NGX_ERROR) {
-            ngx_queues_api_store_error(api, result);
+    if (ms > 0) {
+        ngx_queues_pubsub_stream_wait(api, result, ms);
 
-        } else if (ms) {
-            ngx_queues_pubsub_stream_park(api, ms);
-        }
+    } else if (ngx_queues_pubsub_stream_resume(api, result) == NGX_OK
+               && ms == NGX_ERROR)
+    {
+        ngx_queues_api_store_error(api, result);
     }
 
     ngx_queues_http_op_release(api->op);
+}
+
+
+/* waits for a notification, or for "next" ms unless that is -1 */
+
+static void
+ngx_queues_pubsub_stream_wait(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result, int64_t next)
+{
+    if (result->code == NGX_QUEUES_STORE_OK
+        && api->op->wait.state != NGX_QUEUES_HTTP_WAIT_NONE)
+    {
+        ngx_queues_http_tried(api->op, NGX_QUEUES_HTTP_TRY_EMPTY,
+                              ngx_queues_api_wait_next(api, next));
+
+    } else if (ngx_queues_pubsub_stream_resume(api, result) == NGX_OK) {
+        ngx_queues_pubsub_stream_park(api, next);
+    }
 }
 
 

@@ -78,7 +78,8 @@ ngx_queues_store_topic_publish(ngx_str_t *root, ngx_str_t *name,
 
     if (call) {
         call->durable = 1;
-        rc = ngx_queues_store_call_start(call, "topic_publish", args, nargs);
+        rc = ngx_queues_store_call_coalesce(call, "topic_publish", args, nargs,
+                                            n);
     }
 
     ngx_free(args);
@@ -183,7 +184,7 @@ ngx_queues_store_sub_pull(ngx_str_t *root, ngx_str_t *name,
         }
     }
 
-    return ngx_queues_store_call_start(call, "sub_pull", args, n);
+    return ngx_queues_store_call_coalesce(call, "sub_pull", args, n, pull->max);
 }
 
 
@@ -358,7 +359,9 @@ ngx_queues_store_sub_receipts(const char *function, ngx_str_t *root,
 
     if (call) {
         call->nreceipts = n;
-        rc = ngx_queues_store_call_start(call, function, args, k);
+        rc = seconds < 0
+             ? ngx_queues_store_call_coalesce(call, function, args, k, n)
+             : ngx_queues_store_call_start(call, function, args, k);
     }
 
     ngx_free(args);

@@ -18,6 +18,11 @@ sub project {
     my (@p, %topic, %sub, %snap);
 
     $known->{"$root:$_"} = 1 for qw(gt gl gs gk gn gm gy);
+
+    # mailboxes of streams, which must expire
+    $known->{$_} = 1
+        for grep { /^\Q$root\E:gflow:/ && $r->call('PTTL', $_) != -1 } @$keys;
+
     push @p, _listed($r, "$root:gl", \%t), _listed($r, "$root:gk", \%s),
              _listed($r, "$root:gm", \%n);
 

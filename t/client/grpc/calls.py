@@ -1,0 +1,303 @@
+"""Unary calls and streams. Streams use one node, and most calls another."""
+
+import itertools
+import time
+
+import grpc
+from pubsub import Client, Stream, action, detail, fails, run
+
+node = Client("TLS_HOST", tls=True)
+other = Client("OTHER_HOST")
+numbers = itertools.count()
+
+
+class Fixture:
+    def __init__(self, **settings):
+        self.id = f"case{next(numbers)}"
+        self.topic = "projects/shop/topics/" + self.id
+        self.name = "projects/shop/subscriptions/" + self.id
+        other.call("CreateTopic", name=self.topic)
+        other.call("CreateSubscription", name=self.name, topic=self.topic,
+                   **settings)
+
+    def publish(self, count, data=b"x", **fields):
+        other.call("Publish", topic=self.topic,
+                   messages=[{"data": data, **fields}] * count)
+
+    def call(self, method, **fields):
+        return other.call(method, subscription=self.name, **fields)
+
+    def pull(self):
+        return self.call("Pull", max_messages=1000,
+                         return_immediately=True).received_messages
+
+    def ack(self, received):
+        self.call("Acknowledge", ack_ids=ids(received))
+
+    def modify(self, received, seconds):
+        self.call("ModifyAckDeadline", ack_ids=ids(received),
+                  ack_deadline_seconds=seconds)
+
+    def stream(self, client=node, **fields):
+        return Stream(client, self.name, **fields)
+
+
+def ids(received):
+    return [message.ack_id for message in received]
+
+
+# This lease expires while the other cases run.
+expiring = Fixture(ack_deadline_seconds=600)
+expiring.publish(2)
+expiring_stream = expiring.stream(stream_ack_deadline_seconds=10,
+                                  max_outstanding_messages=1)
+
+
+def test_messages_arrive_byte_for_byte():
+    case = Fixture()
+    text = '\0"\\\n é😀'
+    sent = [{"data": (bytes(range(256)) * 70)[:size],
+             "attributes": {text: text, "empty": ""}, "ordering_key": text}
+            for size in [0, 1, 2, 3, 4, 127, 128, 16383, 16384]]
+    sent.append({"data": b"", "ordering_key": "", "attributes": {
+        f"{index:0256}": "v" * 1024 for index in range(100)}})
+
+    for compression in grpc.Compression:
+        published = node.call("Publish", compression=compression,
+                              topic=case.topic, messages=sent)
+        messages = [received.message for received in case.pull()]
+
+        assert sent == [
+            {"data": message.data, "attributes": dict(message.attributes),
+             "ordering_key": message.ordering_key} for message in messages]
+        assert [item.message_id for item in messages] == published.message_ids
+
+
+def test_responses_stay_below_4_MiB():
+    case = Fixture()
+    case.publish(1, b"a" * 2000000)
+    case.publish(1, b"b" * 3000000)
+
+    assert [len(case.pull()) for _ in range(3)] == [1, 1, 0]
+
+
+def test_size_limits_apply_to_protobuf_bytes():
+    case = Fixture()
+    case.publish(1, b"x" * 9000000)
+    case.call("DeleteSubscription")
+
+    fails("INVALID_ARGUMENT", "10,000,000", case.publish, 1, b"x" * 10000001)
+    fails("INVALID_ARGUMENT", "payload size", case.publish, 2, b"x" * 6000000)
+    case.publish(1000, attributes={str(key): "v" for key in range(100)})
+
+
+def test_a_waiting_pull_returns_before_its_deadline():
+    assert not Fixture().call("Pull", timeout=1.5, max_messages=1).ByteSize()
+
+
+def test_errors_carry_text_and_details():
+    error = fails("INVALID_ARGUMENT", "empty", Fixture().publish, 1, b"")
+    violation = detail(error, "BadRequest").field_violations[0]
+    assert violation.field == "messages[0].data"
+
+    for name in ["", "é 100%\n", "projects/shop/subscriptions/abc"]:
+        fails("INVALID_ARGUMENT", f"(name={name})", node.call, "GetTopic",
+              topic=name)
+
+    fails("INVALID_ARGUMENT", "name", node.call, "UpdateTopic")
+    fails("INVALID_ARGUMENT", "not supported", Fixture,
+          bigquery_config={"table": "table"})
+    fails("INVALID_ARGUMENT", "duration", Fixture,
+          message_retention_duration={"seconds": 700, "nanos": -1})
+    fails("INVALID_ARGUMENT", "(ack_id=\\u)", Fixture().call, "Acknowledge",
+          ack_ids=["\\u", ""])
+    fails("INVALID_ARGUMENT", "0 to 600", Fixture().modify, [], -1)
+    fails("UNIMPLEMENTED", "SchemaService", node.call, "ListSchemas")
+
+
+def test_credentials_and_permissions():
+    case = Fixture()
+    limited = Client("OTHER_HOST", key="limited")
+
+    for client, code in [(Client("OTHER_HOST", key="wrong"), "UNAUTHENTICATED"),
+                         (limited, "PERMISSION_DENIED")]:
+        fails(code, "", client.call, "GetTopic", topic=case.topic)
+        case.stream(client).ends(code)
+
+    Stream(limited, "projects/shop/subscriptions/mine").ends("NOT_FOUND")
+    case.stream(Client("OTHER_HOST", key=action("token", 3))).ends(
+        "UNAVAILABLE", "token has expired")
+
+
+def test_rate_limits():
+    case = Fixture()
+    client = Client("LIMITED_HOST")
+    case.stream(client).close()
+
+    case.stream(client).ends("UNAVAILABLE", "rate limit")
+    fails("RESOURCE_EXHAUSTED", "rate limit", client.call, "GetTopic",
+          topic=case.topic)
+
+
+def test_acks_nacks_and_expiry_on_another_node_free_capacity():
+    for ordered in [False, True]:
+        case = Fixture(enable_message_ordering=ordered,
+                       retry_policy={"minimum_backoff": {"seconds": 600}})
+        stream = case.stream(max_outstanding_messages=5)
+        other.call("Publish", topic=case.topic, messages=[
+            {"data": b"x", "ordering_key": str(key)} for key in range(30)])
+
+        case.ack(stream.take(5))
+        held = stream.take(5)
+        case.ack(held[:2])
+        stream.take(2)
+        case.ack(held[:2])
+        case.modify(held[2:], 300)
+        stream.take(0)
+        case.modify(held[2:3], 0)
+        stream.take(1)
+        case.modify(held[3:4], 1)
+        stream.take(1)
+        action("rest_ack", case.id, held[4].ack_id)
+        stream.take(1)
+        stream.close()
+
+        assert len(case.pull()) == 15, "leases outlive their stream"
+
+
+def test_the_message_that_crosses_the_byte_limit_is_sent():
+    case = Fixture()
+    case.publish(10, b"x" * 1000)
+    stream = case.stream(max_outstanding_bytes=2500)
+
+    case.ack(stream.take(3)[:1])
+    stream.take(1)
+    stream.close()
+
+
+def test_a_limit_above_one_lease_check():
+    case = Fixture()
+
+    for _ in range(3):
+        case.publish(1000)
+
+    stream = case.stream(max_outstanding_messages=2500)
+    case.ack(stream.take(2500)[::50])
+    stream.take(50)
+    stream.close()
+
+
+def test_a_seek_frees_capacity():
+    case = Fixture()
+    case.publish(2)
+    stream = case.stream(max_outstanding_messages=1)
+    stream.take(1)
+
+    case.call("Seek", time={"seconds": 1})
+    stream.take(1)
+    stream.close()
+
+
+def test_requests_on_the_stream_are_confirmed_and_counted():
+    case = Fixture(enable_exactly_once_delivery=True)
+    case.publish(3)
+    before = int(action("acknowledged"))
+    stream = case.stream()
+    held = ids(stream.take(3))
+
+    stream.send(ack_ids=held[:1], modify_deadline_ack_ids=held[:2],
+                modify_deadline_seconds=[30, 60])
+    acked, stale, extended = itertools.islice(stream.call, 3)
+
+    assert acked.acknowledge_confirmation.ack_ids == held[:1]
+    assert stale.modify_ack_deadline_confirmation.invalid_ack_ids == held[:1]
+    assert extended.modify_ack_deadline_confirmation.ack_ids == held[1:2]
+    assert int(action("acknowledged")) == before + 1
+    stream.close()
+
+
+def test_exactly_once_errors_list_all_ids_or_none():
+    case = Fixture(enable_exactly_once_delivery=True)
+    case.publish(100)
+    held = case.pull()
+    case.ack(held[1:])
+
+    error = fails("FAILED_PRECONDITION", "", case.ack, held[:41])
+    assert dict(detail(error, "ErrorInfo").metadata) == dict.fromkeys(
+        ids(held[1:41]), "PERMANENT_FAILURE_INVALID_ACK_ID")
+
+    error = fails("FAILED_PRECONDITION", "", case.ack, held)
+    assert detail(error, "ErrorInfo") is None
+
+
+def test_heartbeats_carry_the_properties():
+    case = Fixture(enable_exactly_once_delivery=True,
+                   enable_message_ordering=True)
+    stream, silent = case.stream(), case.stream(protocol_version=0)
+    stream.send()
+    silent.send()
+    properties = next(stream.call).subscription_properties
+
+    assert properties.exactly_once_delivery_enabled
+    assert properties.message_ordering_enabled
+    stream.close()
+    silent.close()
+
+
+def test_invalid_stream_requests():
+    case = Fixture()
+    case.stream(stream_ack_deadline_seconds=0).ends("INVALID_ARGUMENT")
+
+    for fields in [{"stream_ack_deadline_seconds": 9}, {"ack_ids": ["x"]},
+                   {"max_outstanding_bytes": 1}, {"protocol_version": 1},
+                   {"modify_deadline_seconds": [1]}]:
+        stream = case.stream()
+        stream.send(**fields)
+        stream.ends("INVALID_ARGUMENT")
+
+
+def test_full_and_idle_streams_end_with_their_subscription():
+    for method, code in [("DeleteSubscription", "NOT_FOUND"),
+                         ("DetachSubscription", "FAILED_PRECONDITION")]:
+        case = Fixture()
+        case.publish(1)
+        streams = [case.stream(max_outstanding_messages=1) for _ in range(4)]
+        case.call(method)
+
+        for stream in streams:
+            stream.ends(code)
+
+
+def test_the_stream_deadline_overrides_the_subscription():
+    first, again = (response.received_messages[0].message
+                    for response in itertools.islice(expiring_stream.call, 2))
+    assert first == again
+    expiring_stream.call.cancel()
+
+
+def test_waiting_streams_do_not_poll_and_end_on_reload():
+    case = Fixture()
+    case.publish(20)
+    streams = [case.stream(max_outstanding_messages=1) for _ in range(40)]
+    streams[-1].take(0)
+
+    before = int(action("redis_calls"))
+    time.sleep(2)
+    assert int(action("redis_calls")) - before < 15, "only maintenance runs"
+
+    action("reload")
+
+    for stream in streams:
+        stream.ends("UNAVAILABLE", "reloading")
+
+
+def test_streams_end_when_Redis_is_lost():
+    case = Fixture()
+    streams = [case.stream(other) for _ in range(2)]
+    action("stop_redis")
+
+    for stream in streams:
+        stream.ends("UNAVAILABLE", "Redis")
+
+
+run(globals())

@@ -1,0 +1,128 @@
+// Malformed input, nginx's own limits, and clients that stop reading.
+
+import assert from "node:assert/strict"
+import { once } from "node:events"
+import { setTimeout as sleep } from "node:timers/promises"
+import { gzipSync } from "node:zlib"
+import { call, encode, frame, open, responses } from "./wire.mjs"
+
+const PUBLISH = "Publisher/Publish"
+const STREAM = "Subscriber/StreamingPull"
+const gzip = { "grpc-encoding": "gzip" }
+const topic = [1, "projects/shop/topics/orders"]
+const first = frame(encode([1, "projects/shop/subscriptions/billing"], [5, 600], [10, 1]))
+const bomb = gzipSync(Buffer.alloc(11e6))
+let cases = 0
+
+async function test(name, body) {
+  cases++
+  await body().then(() => console.log(`ok - ${name}`),
+    (error) => console.log(`not ok - ${name}\n${error.stack}`))
+}
+
+async function action(name) {
+  console.log(`do ${name}`)
+
+  return Number((await once(process.stdin, "data"))[0])
+}
+
+const invalid = {
+  "no message": [Buffer.alloc(0), /^3 .*complete/],
+  "half a prefix": [Buffer.alloc(3), /^3 .*complete/],
+  "a cut message": [frame(encode(topic), 0, 100), /^3 .*complete/],
+  "an unknown flag": [frame(encode(topic), 2), /^3 .*flag/],
+  "malformed protobuf": [frame(Buffer.from([10, 200])), /^3 .*protobuf/],
+  "invalid UTF-8": [frame(encode([1, Buffer.alloc(9, 255)])), /^3 .*UTF-8/],
+  "compression without a header": [frame(bomb, 1), /^3 .*grpc-encoding/],
+  "unknown compression": [frame(bomb, 1), /^12 .*gzip/, { "grpc-encoding": "zstd" }],
+  "damaged gzip": [frame(bomb.subarray(0, 50), 1), /^3 .*damaged/, gzip],
+  "too much after gzip": [frame(bomb, 1), /^3 .*payload size/, gzip],
+  "half a million fields": [
+    frame(gzipSync(Buffer.alloc(1e6, encode([15, ""]))), 1), /^3 .*too many/, gzip,
+  ],
+}
+
+for (const method of [PUBLISH, STREAM]) {
+  for (const [name, [body, status, headers]] of Object.entries(invalid)) {
+    await test(`${method}: ${name}`, async () =>
+      assert.match(await call(method, body, headers), status))
+  }
+
+  await test(`${method}: a huge length is rejected before its data`, async () => {
+    const stream = open(method)
+
+    stream.write(frame(Buffer.alloc(0), 0, 2 ** 32 - 1))
+    assert.match(await stream.status, /^3 .*payload size/)
+  })
+}
+
+await test("unknown fields are skipped, a second message is not", async () => {
+  const request = frame(encode(topic, [99, "new"], [100, 1]))
+
+  assert.equal(await call("Publisher/GetTopic", request), "0")
+  assert.match(await call("Publisher/GetTopic", Buffer.concat([request, request])), /^3 /)
+})
+
+await test("errors of nginx get a gRPC status", async () => {
+  assert.match(await call("Publisher/DeleteTopic", frame(encode(topic))), /^7 /)
+  assert.match(await open(PUBLISH, { "content-length": 1e9 }).status,
+    /^3 .*client_max_body_size/)
+})
+
+await test("nginx's body limits apply to each request of a stream", async () => {
+  const [stream, stalled] = [open(STREAM), open(STREAM)]
+  const replies = responses(stream)
+
+  stream.write(first)
+  stalled.resume().write(Buffer.concat([first, first.subarray(0, 9)]))
+  assert.match(await stalled.status, /^14 .*client_body_timeout/)
+
+  for (let count = 0; count < 12; count++) {
+    const request = frame(encode([6, "x".repeat(1e6)]))
+
+    stream.write(request.subarray(0, 2))
+    await sleep(5)
+    stream.write(request.subarray(2))
+    assert.deepEqual((await replies.next()).value, encode([4, ""]))
+  }
+
+  stream.end()
+  await replies.next()
+  assert.equal(await stream.status, "0")
+})
+
+async function blockedStream() {
+  const stream = open(STREAM)
+
+  stream.write(first)
+  await once(stream, "response")
+  await sleep(200)
+  assert.equal(await action("in_flight"), 1)
+
+  return stream
+}
+
+await test("a blocked stream leases one response, and releases it", async () => {
+  const messages = Array(4).fill([2, encode([1, Buffer.alloc(1e6)])])
+
+  assert.equal(await call(PUBLISH, frame(encode(topic, ...messages))), "0")
+
+  const stream = await blockedStream()
+
+  stream.destroy()
+  assert.equal(await action("released"), 1)
+})
+
+await test("blocked and silent streams do not keep an old worker alive", async () => {
+  await blockedStream()
+
+  const silent = open(STREAM)
+
+  await call("Publisher/GetTopic", frame(encode(topic)))
+  await action("reload")
+  assert.match(await silent.status, /^14 /)
+  assert.equal(await action("released"), 1)
+})
+
+console.log(`1..${cases}`)
+process.exit()
