@@ -136,11 +136,7 @@ ngx_int_t ngx_queues_grpc_stream_read(ngx_queues_grpc_stream_t *stream);
 ngx_queues_grpc_output_t *ngx_queues_grpc_stream_alloc(
     ngx_queues_grpc_stream_t *stream, size_t size, size_t extra);
 
-/*
- * The first sends the response headers, unless they are sent.  The call may
- * have ended after either.
- */
-void ngx_queues_grpc_stream_confirm(ngx_queues_grpc_stream_t *stream);
+/* The call may have ended afterwards. */
 void ngx_queues_grpc_stream_send(ngx_queues_grpc_stream_t *stream,
     ngx_queues_grpc_output_t *output);
 

@@ -465,24 +465,6 @@ ngx_queues_grpc_stream_alloc(ngx_queues_grpc_stream_t *stream, size_t size,
 
 
 void
-ngx_queues_grpc_stream_confirm(ngx_queues_grpc_stream_t *stream)
-{
-    ngx_http_request_t  *r;
-
-    r = stream->api->op->request;
-
-    /* without a flush, the headers would stay in the TLS buffer */
-
-    if (!r->header_sent
-        && (ngx_queues_grpc_send_header(r) != NGX_OK
-            || ngx_http_send_special(r, NGX_HTTP_FLUSH) == NGX_ERROR))
-    {
-        ngx_queues_http_finalize(stream->api->op, NGX_ERROR);
-    }
-}
-
-
-void
 ngx_queues_grpc_stream_send(ngx_queues_grpc_stream_t *stream,
     ngx_queues_grpc_output_t *output)
 {

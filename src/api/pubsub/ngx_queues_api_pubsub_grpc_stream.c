@@ -87,9 +87,6 @@ ngx_queues_pubsub_stream_run(ngx_queues_api_t *api)
         if (output) {
             ngx_queues_grpc_stream_send(&stream->grpc, output);
         }
-
-    } else {
-        ngx_queues_grpc_stream_confirm(&stream->grpc);
     }
 
     if (ngx_queues_grpc_ended(api)) {

@@ -49,7 +49,7 @@ def ids(received):
 # This lease expires while the other cases run.
 expiring = Fixture(ack_deadline_seconds=600)
 expiring.publish(2)
-expiring_stream = expiring.stream(stream_ack_deadline_seconds=10,
+expiring_stream = expiring.stream(stream_ack_deadline_seconds=10, timeout=170,
                                   max_outstanding_messages=1)
 
 
@@ -207,7 +207,7 @@ def test_requests_on_the_stream_are_confirmed_and_counted():
 
     stream.send(ack_ids=held[:1], modify_deadline_ack_ids=held[:2],
                 modify_deadline_seconds=[30, 60])
-    acked, stale, extended = itertools.islice(stream.call, 3)
+    acked, stale, extended = stream.responses(3)
 
     assert acked.acknowledge_confirmation.ack_ids == held[:1]
     assert stale.modify_ack_deadline_confirmation.invalid_ack_ids == held[:1]
@@ -234,14 +234,14 @@ def test_heartbeats_carry_the_properties():
     case = Fixture(enable_exactly_once_delivery=True,
                    enable_message_ordering=True)
     stream, silent = case.stream(), case.stream(protocol_version=0)
-    stream.send()
     silent.send()
+    silent.requests.put(None)
     properties = next(stream.call).subscription_properties
 
     assert properties.exactly_once_delivery_enabled
     assert properties.message_ordering_enabled
     stream.close()
-    silent.close()
+    assert not list(silent.call)
 
 
 def test_invalid_stream_requests():
@@ -270,7 +270,7 @@ def test_full_and_idle_streams_end_with_their_subscription():
 
 def test_the_stream_deadline_overrides_the_subscription():
     first, again = (response.received_messages[0].message
-                    for response in itertools.islice(expiring_stream.call, 2))
+                    for response in expiring_stream.responses(2))
     assert first == again
     expiring_stream.call.cancel()
 

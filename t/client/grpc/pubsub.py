@@ -1,5 +1,6 @@
 """A Pub/Sub client on grpcio, with Google's schema from the npm package."""
 
+import itertools
 import os
 import queue
 import subprocess
@@ -10,7 +11,7 @@ import traceback
 import grpc
 from google.protobuf import descriptor_pb2, message_factory
 
-TIMEOUT = 60
+TIMEOUT = 30
 
 
 def load_types():
@@ -55,16 +56,25 @@ class Client:
 
 
 class Stream:
-    def __init__(self, client, subscription, **fields):
+    def __init__(self, client, subscription, timeout=TIMEOUT, **fields):
         path, self.request, response = METHODS["StreamingPull"]
         self.requests = queue.Queue()
         self.send(**{"subscription": subscription, "protocol_version": 1,
                      "stream_ack_deadline_seconds": 600, **fields})
         self.call = client.channel.stream_stream(
             path, response_deserializer=TYPES[response].FromString)(
-            iter(self.requests.get, None), timeout=TIMEOUT,
+            iter(self.requests.get, None), timeout=timeout,
             metadata=client.metadata)
-        self.call.initial_metadata()
+
+        # The response to a heartbeat shows that the stream is running.
+        if "protocol_version" not in fields:
+            self.send()
+            self.call.initial_metadata()
+
+    def responses(self, count):
+        """Returns the next responses other than heartbeats."""
+        return itertools.islice(
+            (item for item in self.call if len(item.ListFields()) > 1), count)
 
     def send(self, **fields):
         self.requests.put(TYPES[self.request](**fields).SerializeToString())
@@ -89,7 +99,7 @@ class Stream:
 
     def close(self):
         self.requests.put(None)
-        assert not list(self.call)
+        assert not list(self.responses(1))
 
 
 def fails(code, text, function, *arguments, **fields):
