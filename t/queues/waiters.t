@@ -92,8 +92,12 @@ served();
 
 # one who takes several
 
+$q->receive;                    # follows the retries that are still running
+$calls = $q->calls;
+
 my $all = $q->park(maxMessages => 10);
 
+wait_for { $q->calls > $calls } or die "the receive did not arrive\n";
 $q->send(map { "r$_" } 0 .. 9) for 1 .. 3;
 is(scalar(split ' ', answered(scalar @h)), scalar @h, 'all who are left');
 served();

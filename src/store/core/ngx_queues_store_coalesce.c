@@ -16,6 +16,9 @@
 #define NGX_QUEUES_COALESCE_MESSAGES   128
 #define NGX_QUEUES_COALESCE_BYTES      65536
 
+/* messages from which a larger batch saves little */
+#define NGX_QUEUES_COALESCE_SMALL      32
+
 /* per call: the number is sent as one byte */
 #define NGX_QUEUES_COALESCE_ARGS       255
 
@@ -51,6 +54,7 @@ struct ngx_queues_coalesce_batch_s {
     size_t                        bytes;
     ngx_uint_t                    messages;
     ngx_uint_t                    ncalls;
+    ngx_uint_t                    polled;       /* ncalls at the last poll */
     ngx_queues_store_call_t      *calls[NGX_QUEUES_COALESCE_CALLS];
     u_char                        counts[NGX_QUEUES_COALESCE_CALLS];
 };
@@ -304,6 +308,26 @@ ngx_queues_coalesce_flush_handler(ngx_event_t *ev)
 
     coalescer = ev->data;
     batch = coalescer->open;
+
+    /*
+     * Under load, more requests have arrived during this iteration.  A small
+     * batch that is still growing polls for them once more, without blocking.
+     */
+
+    if ((batch->ncalls > 1 || ev->timer_set)
+        && batch->ncalls > batch->polled
+        && batch->messages < NGX_QUEUES_COALESCE_SMALL
+        && ngx_current_msec - batch->started < NGX_QUEUES_COALESCE_HOLD
+        && !ngx_exiting && !ngx_terminate)
+    {
+        batch->polled = batch->ncalls;
+
+        /* only a timer keeps the worker from exiting meanwhile */
+
+        ngx_add_timer(ev, NGX_QUEUES_COALESCE_HOLD);
+        ngx_post_event(ev, &ngx_posted_next_events);
+        return;
+    }
 
     if (ngx_queues_coalesce_flush(coalescer) != NGX_OK) {
         ngx_queues_coalesce_close(coalescer);

@@ -1,0 +1,271 @@
+#!/usr/bin/perl
+
+# Random coalesced sends, receives and acks, mixed with rejected requests,
+# releases and purges. The model applies the requests one after the other and
+# checks each reply. TEST_SEED repeats a run; TEST_STEPS lengthens it.
+
+use strict;
+use warnings;
+
+use FindBin;
+use List::Util qw/first min shuffle/;
+use Test::More;
+
+use lib "$FindBin::Bin/../../lib";
+use NgxQueues::Check;
+use NgxQueues::Functions;
+
+NgxQueues::Functions::start();
+
+my $seed = $ENV{TEST_SEED} // int rand 1e6;
+
+diag("TEST_SEED=$seed");
+srand $seed;
+
+my @queues = map {
+    { id => create("q$_", kind => $_ % 2 ? 'fifo' : 'standard', vt => 3600),
+      fifo => $_ % 2, generation => 1, messages => [], first_send => {} }
+} 0 .. 3;
+
+my ($serial, @receipts, %covered) = (0);
+
+sub pick { return $_[rand @_] }
+
+sub same {
+    my ($got, $expected, $what) = @_;
+
+    die "$what: got '$got', expected '$expected'\n" if "$got" ne $expected;
+}
+
+# A request is [function that checks the reply, arguments].
+
+sub run {
+    my ($function, @requests) = @_;
+
+    my @checks = map { shift @$_ } @requests;
+    my $flat = f("${function}_many", pack('C*', map { scalar @$_ } @requests),
+                 map { @$_ } @requests);
+
+    for my $check (@checks) {
+        my $head = shift @$flat;
+
+        $check->($function eq 'receive' && !ref $head
+                 ? [splice @$flat, 0, $head] : $head);
+    }
+
+    same("@$flat", '', 'extra replies');
+}
+
+sub rejected {
+    my ($code, @args) = @_;
+
+    return [sub { same($_[0] =~ s/^QUEUES (\w+).*/$1/r, $code, 'error') }, @args];
+}
+
+sub store {
+    my ($queue, $message, $word) = @_;
+
+    if ($queue->{fifo}) {
+        if (my $first = $queue->{first_send}{ $message->{key} }) {
+            $covered{duplicate}++;
+            return same($word, $first, 'duplicate');
+        }
+
+        same($word =~ s/^.*?://r, ++$queue->{tail}{ $message->{group} },
+             'sequence number');
+        $queue->{first_send}{ $message->{key} } = "$word:$queue->{generation}";
+    }
+
+    push @{ $queue->{messages} }, { %$message, sent => $word, count => 0 };
+}
+
+sub send_request {
+    my ($queue, $function) = @_;
+
+    my %fields = (send => ['body'], send_each => [qw/delay body attributes/],
+                  send_fifo => [qw/group key body attributes/]);
+    my @messages = map {
+        { body => ++$serial, group => 'g ' . int rand 12, delay => pick('', 0),
+          key => 'd' . ($serial - pick(0, 0, 0, 1, 5)),
+          attributes => $function eq 'send' ? '' : pick('', "{$serial}") }
+    } 1 .. pick(1, 1, 4);
+    my @args = map { @$_{ @{ $fields{$function} } } } @messages;
+    my $ref = "q$queue->{id}";
+
+    return rejected($queue->{fifo} ? 'ISFIFO' : 'NOTFIFO', $ref, 1, @args)
+        if $queue->{fifo} xor $function eq 'send_fifo';
+    return pick(rejected('TOOBIG', $ref, 1e6, @args), rejected('ARGUMENT', $ref),
+                rejected('NOQUEUE', 'nnone', 1, @args)) if rand() < 0.1;
+
+    return [sub {
+        my ($id, $generation, @words) = split / /, shift;
+
+        same("$id $generation " . @words,
+             "$queue->{id} $queue->{generation} " . @messages, 'send');
+        store($queue, $_, shift @words) for @messages;
+    }, $ref, 1, @args];
+}
+
+sub available {
+    my ($queue) = @_;
+
+    my $unit = $queue->{fifo} ? 'group' : 'body';
+    my %blocked = map { $_->{hidden} ? ($_->{$unit} => 1) : () }
+                      @{ $queue->{messages} };
+
+    return grep { !$blocked{ $_->{$unit} } } @{ $queue->{messages} };
+}
+
+sub decode {
+    my ($queue, $reply) = @_;
+
+    return map { +{ %$_, sent => "$_->{ms}-$_->{n}:$_->{seq}" } }
+               NgxQueues::Functions::_fifo($reply) if $queue->{fifo};
+    return map {
+        { id => $_->[0], sent => $_->[0], body => $_->[1],
+          attributes => $_->[2], count => $_->[3] }
+    } NgxQueues::Functions::_standard($reply);
+}
+
+sub receive_request {
+    my ($queue) = @_;
+
+    my ($max, $token) = (pick(1, 1, 1, 2, 5), ++$serial);
+    my $timeout = pick(('') x 15, 0, 7200);
+
+    return rejected('ARGUMENT', "q$queue->{id}", 'x', '', '', 1) if rand() < 0.03;
+
+    return [sub {
+        my ($reply) = @_;
+
+        ($token, $covered{'shared token'}) = ($1, 1) if $reply->[4] =~ s{/(\d+)}{};
+
+        my @available = available($queue);
+        my @got = decode($queue, $reply);
+
+        same(scalar @got, min($max, scalar @available), 'messages received');
+        $covered{empty}++ unless @got;
+
+        for my $got (@got) {
+            # The oldest of its group; or a returned one, or the oldest new one.
+            my $message = first {
+                $queue->{fifo} ? $_->{group} eq $got->{group}
+                               : !$_->{id} || $_->{id} eq $got->{id}
+            } @available or die "$got->{body} is not available\n";
+
+            $covered{redelivery}++ if $message->{count}++;
+            same($got->{$_}, $message->{$_}, $_) for qw/body attributes count sent/;
+            @$message{qw/id token hidden/} = ($got->{id}, $token, $timeout ne '0');
+            @available = grep { $_ != $message } @available;
+        }
+
+        push @receipts, [$queue, $queue->{generation}, $token,
+                         map { $_->{id} } @got] if @got;
+    }, "q$queue->{id}", $max, $timeout, pick(0, 0, 5), $token];
+}
+
+sub leased {
+    my ($queue, $generation, $token, $id) = @_;
+
+    return $generation == $queue->{generation}
+           && first { ($_->{token} // '') eq $token && $_->{id} eq $id }
+                    @{ $queue->{messages} };
+}
+
+sub ack_request {
+    my ($receipt) = @_;
+
+    my ($queue, $generation, $token, @ids) = @$receipt;
+
+    if (rand() < 0.15) {
+        @ids = map { pick(@ids) } @ids;
+        push @receipts, $receipt;
+    }
+
+    return [sub {
+        my $expected = '';
+
+        for my $id (@ids) {
+            my $message = leased($queue, $generation, $token, $id) || 0;
+
+            $expected .= $message ? 1 : 0;
+            $covered{stale}++ unless $message;
+            $queue->{messages} = [grep { $_ != $message } @{ $queue->{messages} }];
+        }
+
+        same($_[0], $expected, "ack of @ids");
+    }, map { ($queue->{id}, $generation, $token, $_) }
+           rand() < 0.1 ? @ids : "@ids"];
+}
+
+sub release {
+    my ($queue, $generation, $token, @ids) = @{ pick(@receipts) // return };
+
+    my $id = pick(@ids);
+    my $message = leased($queue, $generation, $token, $id);
+    my $undo = pick(0, 1);
+
+    same(f($undo ? 'undo' : 'visibility', $queue->{id}, $generation, $token,
+           $undo ? () : 0, $id), $message ? 1 : 0, 'release');
+
+    return unless $message;
+
+    $message->{hidden} = 0;
+    @$message{qw/token count/} = (undef, $message->{count} - 1) if $undo;
+}
+
+sub step {
+    my $queue = pick(@queues);
+    my @targets = map { rand() < 0.8 ? $queue : pick(@queues) } 0 .. rand 24;
+    my $choice = rand;
+
+    if ($choice < 0.25) {
+        my $function = $queue->{fifo} ? 'send_fifo' : pick(qw/send send_each/);
+
+        run($function, map { send_request($_, $function) } @targets);
+
+    } elsif ($choice < 0.6) {
+        run('receive', map { receive_request($_) } @targets);
+
+    } elsif ($choice < 0.9) {
+        @receipts = shuffle @receipts if pick(0, 1);
+        run('ack', rejected('ARGUMENT', $queue->{id}, 1, 1, '1-1  1-2'),
+            map { ack_request($_) } map { ($_) x pick((1) x 15, 2) }
+                splice @receipts, 0, @targets);
+
+    } elsif ($choice < 0.99) {
+        release();
+
+    } else {
+        f('queue_purge', "q$queue->{id}");
+        @$queue{qw/generation messages/} = ($queue->{generation} + 1, []);
+    }
+}
+
+sub compare {
+    same(join("\n", NgxQueues::Check::check($r)) . $r->damage, '', 'invariants');
+
+    for my $queue (@queues) {
+        my $hidden = grep { $_->{hidden} } @{ $queue->{messages} };
+
+        same(counts($queue->{id}), @{ $queue->{messages} } - $hidden
+                                   . " $hidden 0", 'counts');
+    }
+}
+
+ok(eval {
+    for my $step (1 .. $ENV{TEST_STEPS} // 1000) {
+        step();
+        compare() if $step % 25 == 0;
+    }
+
+    1;
+}, 'every reply agrees with the model') or diag($@);
+
+ok($covered{$_}, "covered: $_")
+    for 'duplicate', 'empty', 'redelivery', 'shared token', 'stale';
+
+like(f('send_many', @$_), qr/^QUEUES ARGUMENT /, 'wrong argument counts')
+    for [], ["\3", 'nq0', 1], ["\1", 'nq0', 1];
+
+done_testing;
