@@ -25,9 +25,30 @@ SLOW_TESTS := $(call tests,soak/* redis/registry queues/maintenance \
     engine/*/planted* engine/queue/wrong_types compat/* unit/unit \
     engine/queue/bounded* engine/queue/fifo engine/queue/redrive \
     engine/queue/maintain engine/push/push engine/push/delivery \
-    engine/log/pop engine/log/list engine/pubsub/seek pubsub/memory)
+    engine/log/pop engine/log/list engine/pubsub/seek pubsub/memory \
+    docs/run_topologies)
 
 QUICK_TESTS := $(filter-out $(TOOL_TESTS) $(SLOW_TESTS),$(ALL_TESTS))
+
+# With REDIS=cluster or REDIS=sentinel, "make test" runs the API tests, except
+# those that need a single server's transactions, files or statistics.
+
+ifneq ($(filter cluster sentinel,$(REDIS)),)
+QUICK_TESTS := $(filter-out $(call tests,pubsub/damage queen/damage \
+    queen/faults queen/limits push/headers push/subscription_secrets), \
+    $(filter $(patsubst %,t/%/%,admin queues queen pubsub push sqs grpc), \
+             $(QUICK_TESTS)))
+endif
+
+# "make cluster-test" runs this sample on a cluster. On the newer server it adds
+# the tests that start their own topology.
+
+CLUSTER_TESTS := $(call tests,admin/metrics admin/totals queues/fifo \
+    queues/receipts queues/waiters queues/redrive queen/tx queen/walkthrough \
+    pubsub/ack pubsub/snapshots push/location sqs/messages dashboard/dashboard)
+
+TOPOLOGY_TESTS := $(call tests,redis/cluster* redis/sentinel redis/modes \
+    soak/cluster soak/reshard)
 
 # These gain nothing from an nginx with sanitizers: they run no nginx, have
 # sanitizers of their own, or test other programs.

@@ -50,8 +50,18 @@ sub calls {
 sub coalesced {
     my ($self) = @_;
 
-    my $watch = $self->redis->{coalesced} //= do {
-        my $monitor = $self->{server}->redis->client;
+    my $count = 0;
+
+    $count += coalesced_on($self, $_) for $self->{server}->redis->primaries;
+
+    return $count;
+}
+
+sub coalesced_on {
+    my ($self, $primary) = @_;
+
+    my $watch = $self->redis->{coalesced}{$primary} //= do {
+        my $monitor = $primary->client;
 
         $monitor->call('MONITOR');
         $monitor->{socket}->blocking(0);
