@@ -12,7 +12,7 @@ ALL_TESTS := $(filter-out t/deb/%,$(call tests,*/* */*/*))
 TOOL_TESTS := $(call tests,dashboard/dashboard docs/guides_* docs/docs \
     docs/cli_docs docs/shapes docs/run docs/examples docs/backup docs/harness \
     docs/openapi \
-    pubsub/grpc_* \
+    pubsub/grpc_* compat/grpc \
     admin/prometheus pubsub/*client pubsub/push_oidc push/clients \
     push/location_php queen/client sqs/*client queues/consumer_loop)
 

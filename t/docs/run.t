@@ -64,7 +64,7 @@ like($start->{text}, qr/^make run$/m, 'the README starts with make run');
 my ($sanitizer, $prefix) = sanitizer_env();
 my %env = (
     %$sanitizer, PORT => $port{8080}, RUN_DIR => "$dir/run",
-    SQS_PORT => free_port(),
+    SQS_PORT => free_port(), GRPC_PORT => free_port(),
     NGINX_BINARY => $ENV{TEST_NGINX_BINARY} || '/usr/sbin/nginx',
     MODULE => $ENV{NGX_QUEUES_MODULE} // '',
 );
@@ -94,6 +94,15 @@ SKIP: {
 }
 
 is(slurp("$dir/run/key"), "$key\n", 'run/key holds the printed key');
+
+my $export = wait_for { (slurp("$dir/out") =~ /(export PUBSUB_EMU.*)/)[0] } 20;
+
+like(($shell->run(<<"END"))[0]{out}, qr/^received Hello$/m, "Google's client");
+ln -s $top/build/client/node_modules .
+cp docs/guides/pubsub/quickstart.mjs .
+$export
+METADATA_SERVER_DETECTION=none no_grpc_proxy=127.0.0.1 node quickstart.mjs
+END
 
 my (undef, undef, $receive, $ack) = follow(@readme);
 

@@ -48,6 +48,13 @@ run_client('calls.py', {
             =~ /^queues_messages_acknowledged_total\{api="pubsub"\} (\d+)/m
             ? $1 : 0;
     },
+    take_mailboxes => sub {
+        $node->redis->client->call('EVAL', <<'END', 1, 'ngxq:{acme/shop}');
+local keys = redis.call('KEYS', KEYS[1] .. ':gflow:*')
+for _, key in ipairs(keys) do redis.call('HSET', key, 'owner', '1') end
+return #keys
+END
+    },
     redis_calls => sub { $node->redis->calls('fcall') },
     reload => sub { $node->reload(drained => 30) },
     stop_redis => sub { $node->redis->shutdown });

@@ -11,7 +11,8 @@ use NgxQueues::Grpc 'run_client';
 use NgxQueues::Pubsub;
 use NgxQueues::Wait;
 
-my $server = NgxQueues::Pubsub::server(http2 => 1, more => <<'END');
+my $server = NgxQueues::Pubsub::server(http2 => 1,
+    http => 'queues_worker_buffer_limit 8m;', more => <<'END');
 client_body_timeout 3s;
 if ($uri ~ DeleteTopic) { return 403; }
 END

@@ -36,6 +36,27 @@ END
     }
 }
 
+# gRPC is left out, with a reason, if a part is missing. A broken file in the
+# prefix hides the system's.
+
+for my $case (['YES', 'none', 'enabled'], ['NO', 'none', 'http_v2_module'],
+              ['YES', 'libprotobuf-c.so', 'libprotobuf-c-dev'],
+              ['YES', 'protoc protoc-c', 'protobuf-c-compiler'])
+{
+    my ($http2, $broken, $message) = @$case;
+    my $prefix = temp_dir();
+
+    my $log = <<`END`;
+cd $prefix && ln -s $nginx/auto . && mkdir objs && . auto/options && . auto/init
+for file in $broken; do echo 'exit 1' >\$file; chmod +x \$file; done
+HTTP_SSL=YES NGX_TEST_LD_OPT=-L$prefix ngx_module_link=DYNAMIC ngx_addon_dir=$top
+HTTP_V2=$http2 PATH=$prefix:\$PATH
+. $top/config && echo "\$ngx_module_srcs"
+END
+    like($log, qr/gRPC is .*$message.*pubsub\.c/s, "configure reports: $message");
+    is(!!($log =~ /_grpc\w*\.c/), $message eq 'enabled', 'and selects the sources');
+}
+
 my $bin = temp_dir();
 
 symlink "/usr/bin/$_", "$bin/$_" for qw/flock dirname curl/;

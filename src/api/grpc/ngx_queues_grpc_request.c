@@ -111,8 +111,17 @@ ngx_queues_grpc_check_upload(ngx_http_request_t *r)
     ngx_buf_t               *b;
     ngx_queues_api_t        *api;
     ngx_queues_grpc_call_t  *call;
+    ngx_queues_http_note_t  *note;
 
-    api = ngx_queues_http_note(r)->op->data;
+    note = ngx_http_get_module_ctx(r, ngx_queues_module);
+
+    /* nginx may have rejected the request since the event was posted */
+
+    if (note == NULL || note->op == NULL || r->header_sent) {
+        return;
+    }
+
+    api = note->op->data;
     call = api->transport;
     b = r->request_body->buf;
 

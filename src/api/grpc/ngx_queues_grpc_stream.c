@@ -12,6 +12,9 @@
 /* how long an exiting worker waits for a client that does not read */
 #define NGX_QUEUES_GRPC_EXIT_TICKS  3
 
+/* bytes of a response that any stream may hold beyond the buffer limit */
+#define NGX_QUEUES_GRPC_ALLOWANCE   131072
+
 
 static void ngx_queues_grpc_stream_start(ngx_http_request_t *r);
 static void ngx_queues_grpc_stream_io(ngx_http_request_t *r);
@@ -29,6 +32,10 @@ static void ngx_queues_grpc_stream_free_outputs(
 static void ngx_queues_grpc_stream_free_frame(ngx_queues_grpc_stream_t *stream);
 static void ngx_queues_grpc_stream_free_request(ngx_queues_http_op_t *op);
 static void ngx_queues_grpc_stream_cleanup(void *data);
+
+
+/* the one larger response beyond the limit, so that any message can be sent */
+static ngx_queues_grpc_output_t  *ngx_queues_grpc_oversized;
 
 
 ngx_int_t
@@ -407,7 +414,11 @@ ngx_queues_grpc_stream_receive(ngx_queues_api_t *api)
         }
 
         if (rc != NGX_OK && rc != NGX_AGAIN) {
-            ngx_queues_http_finalize(api->op, r->header_sent ? NGX_ERROR : rc);
+            ngx_queues_api_error(api, rc < NGX_HTTP_INTERNAL_SERVER_ERROR
+                                      ? NGX_QUEUES_API_INVALID_ARGUMENT
+                                      : NGX_QUEUES_API_INTERNAL,
+                                 NULL, "The server rejected the request with "
+                                 "status %i.", rc);
             return NGX_ERROR;
         }
     }
@@ -455,6 +466,16 @@ ngx_queues_grpc_stream_alloc(ngx_queues_grpc_stream_t *stream, size_t size,
         == NGX_OK)
     {
         output->counted = size;
+
+    } else if (size > NGX_QUEUES_GRPC_ALLOWANCE) {
+
+        if (ngx_queues_grpc_oversized) {
+            ngx_free(output);
+            ngx_queues_grpc_busy(stream->api);
+            return NULL;
+        }
+
+        ngx_queues_grpc_oversized = output;
     }
 
     ngx_queue_insert_tail(&stream->outputs, &output->queue);
@@ -512,6 +533,10 @@ ngx_queues_grpc_stream_free_outputs(ngx_queues_grpc_stream_t *stream,
             if (output->unsent) {
                 output->unsent(stream->api, output->data);
             }
+        }
+
+        if (output == ngx_queues_grpc_oversized) {
+            ngx_queues_grpc_oversized = NULL;
         }
 
         ngx_queue_remove(&output->queue);

@@ -187,6 +187,20 @@ def test_a_limit_above_one_lease_check():
     stream.close()
 
 
+def test_a_stream_survives_a_clash_of_tags():
+    case = Fixture()
+    case.publish(5)
+    stream = case.stream(max_outstanding_messages=2)
+    held = stream.take(2)
+    assert int(action("take_mailboxes")) > 0
+
+    for message in held:
+        case.ack([message])
+        stream.take(1)
+
+    stream.close()
+
+
 def test_a_seek_frees_capacity():
     case = Fixture()
     case.publish(2)

@@ -103,13 +103,22 @@ async function blockedStream() {
 }
 
 await test("a blocked stream leases one response, and releases it", async () => {
-  const messages = Array(4).fill([2, encode([1, Buffer.alloc(1e6)])])
+  const messages = Array(6).fill([2, encode([1, Buffer.alloc(1e6)])])
 
   assert.equal(await call(PUBLISH, frame(encode(topic, ...messages))), "0")
 
   const stream = await blockedStream()
 
   stream.destroy()
+  assert.equal(await action("released"), 1)
+})
+
+await test("blocked streams stay within queues_worker_buffer_limit", async () => {
+  const streams = Array.from({ length: 6 }, () => open(STREAM))
+
+  for (const stream of streams) stream.write(first)
+  assert.match(await Promise.race(streams.map((stream) => stream.status)), /^14 .*buffers/)
+  for (const stream of streams) stream.destroy()
   assert.equal(await action("released"), 1)
 })
 
