@@ -14,7 +14,7 @@ use NgxQueues::Process qw/slurp spurt/;
 use NgxQueues::Sigv4 'signed';
 use NgxQueues::Sqs;
 
-my $messages = 10_000;
+my $messages = 5000;
 my $url = 'http://localhost/000000000000/sqs';
 
 # Each protocol writes the request for an action with at most one parameter.

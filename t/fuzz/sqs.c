@@ -102,6 +102,8 @@ fuzz_request(ngx_str_t *text, ngx_uint_t json, ngx_uint_t shortage)
         .pool = ngx_create_pool(1024, &fuzz_log)
     };
 
+    fuzz_assert(decoder.pool);
+
     fuzz_shortage = shortage;
 
     rc = json ? ngx_queues_sqs_decode_json(&decoder, text, &root)

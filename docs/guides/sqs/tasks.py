@@ -12,7 +12,7 @@ app.conf.broker_transport_options = {"is_secure": endpoint.scheme == "https"}
 app.conf.task_acks_late = True
 
 
-@app.task(bind=True)
+@app.task(bind=True)  # type: ignore
 def charge(task: Task, order: int) -> str:
     if task.request.retries == 0:
         raise task.retry(countdown=1)
