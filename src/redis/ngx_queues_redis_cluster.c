@@ -80,10 +80,7 @@ ngx_queues_redis_cluster_check(ngx_queues_redis_link_t *l, ngx_uint_t degraded)
         }
     }
 
-    if (l->stopped && l->state == NGX_QUEUES_REDIS_LINK_IDLE) {
-        l->stopped = 0;
-        ngx_queues_redis_link_start(l);
-    }
+    ngx_queues_redis_discovery_resume(l);
 }
 
 

@@ -25,6 +25,8 @@ static void ngx_queues_redis_discovery_reply(ngx_queues_redis_link_t *l,
 static void ngx_queues_redis_discovery_lost(ngx_queues_redis_link_t *l,
     ngx_queue_t *sent, ngx_queue_t *unsent);
 static void ngx_queues_redis_discovery_next(ngx_queues_redis_link_t *l);
+static void ngx_queues_redis_discovery_select(ngx_queues_redis_link_t *l,
+    ngx_uint_t i);
 
 
 static const ngx_queues_redis_role_t  ngx_queues_redis_discovery_role = {
@@ -246,22 +248,71 @@ ngx_queues_redis_discovery_lost(ngx_queues_redis_link_t *l, ngx_queue_t *sent,
         ngx_queues_redis_discovery.source->lost(l);
     }
 
-    ngx_queues_redis_discovery_next(l);
+    if (!l->stopped) {
+        ngx_queues_redis_discovery_next(l);
+    }
+}
+
+
+void
+ngx_queues_redis_discovery_resume(ngx_queues_redis_link_t *l)
+{
+    if (l->stopped && l->state == NGX_QUEUES_REDIS_LINK_IDLE) {
+        l->stopped = 0;
+
+        ngx_queues_redis_discovery_next(l);
+        ngx_queues_redis_link_start(l);
+    }
 }
 
 
 static void
 ngx_queues_redis_discovery_next(ngx_queues_redis_link_t *l)
 {
-    ngx_uint_t                     i, n;
-    ngx_queues_conf_node_t        *node;
-    ngx_queues_redis_endpoint_t   *endpoint;
+    ngx_uint_t                     n, pass, tries;
     ngx_queues_redis_discovery_t  *discovery;
 
     discovery = &ngx_queues_redis_discovery;
 
     n = l->conf->nseeds + (discovery->learned ? discovery->learned->nelts : 0);
-    i = ++discovery->turn % n;
+    pass = discovery->turn / n;
+
+    /* a primary that hangs would cost a connect timeout in every pass */
+
+    for (tries = 0; tries < n; tries++) {
+        ngx_queues_redis_discovery_select(l, ++discovery->turn % n);
+
+        if (!ngx_queues_redis_shard_silent(l->node)) {
+            break;
+        }
+    }
+
+    /* each pass uses the next address of a name */
+
+    l->peers.turn = discovery->turn / n;
+    l->made = 0;
+
+    if (l->peers.turn != pass) {
+        ngx_queues_redis_route_begin();
+
+    } else if (l->retry.timer_set) {
+
+        /* the backoff applies between passes, not between nodes */
+
+        ngx_del_timer(&l->retry);
+        ngx_add_timer(&l->retry, 1);
+    }
+}
+
+
+static void
+ngx_queues_redis_discovery_select(ngx_queues_redis_link_t *l, ngx_uint_t i)
+{
+    ngx_queues_conf_node_t        *node;
+    ngx_queues_redis_endpoint_t   *endpoint;
+    ngx_queues_redis_discovery_t  *discovery;
+
+    discovery = &ngx_queues_redis_discovery;
 
     ngx_reset_pool(discovery->pool);
 
@@ -277,22 +328,6 @@ ngx_queues_redis_discovery_next(ngx_queues_redis_link_t *l)
     }
 
     ngx_queues_redis_peers_set(l, node ? node : &l->conf->seeds[0]);
-
-    /* each pass uses the next address of a name */
-
-    l->peers.turn = discovery->turn / n;
-    l->made = 0;
-
-    if (i == 0) {
-        ngx_queues_redis_route_begin();
-
-    } else if (l->retry.timer_set) {
-
-        /* the backoff applies between passes, not between nodes */
-
-        ngx_del_timer(&l->retry);
-        ngx_add_timer(&l->retry, 1);
-    }
 }
 
 

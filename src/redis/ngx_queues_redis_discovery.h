@@ -39,6 +39,9 @@ ngx_int_t ngx_queues_redis_discovery_remember(ngx_array_t *endpoints,
 /* Sets the endpoints to try after the seeds, and takes over their pool. */
 void ngx_queues_redis_discovery_learn(ngx_array_t *endpoints);
 
+/* Connects, unless the connection is in use. */
+void ngx_queues_redis_discovery_resume(ngx_queues_redis_link_t *l);
+
 /* Does nothing while the previous query awaits its reply. */
 void ngx_queues_redis_discovery_query(ngx_str_t *args, ngx_uint_t nargs,
     ngx_queues_redis_done_pt done);

@@ -14,6 +14,8 @@
 #define NGX_QUEUES_REDIS_UNUSED          4
 
 
+static ngx_queues_redis_shard_t *ngx_queues_redis_shard_find(ngx_str_t *host,
+    in_port_t port);
 static ngx_queues_redis_shard_t *ngx_queues_redis_shard_open(ngx_str_t *host,
     in_port_t port);
 static ngx_uint_t ngx_queues_redis_shard_obsolete(
@@ -22,6 +24,29 @@ static ngx_uint_t ngx_queues_redis_shard_obsolete(
 
 ngx_queues_redis_shard_t *
 ngx_queues_redis_shard_get(ngx_str_t *host, in_port_t port)
+{
+    ngx_queues_redis_shard_t  *shard;
+
+    shard = ngx_queues_redis_shard_find(host, port);
+
+    return shard ? shard : ngx_queues_redis_shard_open(host, port);
+}
+
+
+ngx_uint_t
+ngx_queues_redis_shard_silent(ngx_queues_conf_node_t *node)
+{
+    ngx_queues_redis_shard_t  *shard;
+
+    shard = ngx_queues_redis_shard_find(&node->host, node->port);
+
+    return shard
+           && shard->commands.link->silence >= NGX_QUEUES_REDIS_SILENT_FAILING;
+}
+
+
+static ngx_queues_redis_shard_t *
+ngx_queues_redis_shard_find(ngx_str_t *host, in_port_t port)
 {
     ngx_queues_redis_shard_t  *shard;
 
@@ -36,7 +61,7 @@ ngx_queues_redis_shard_get(ngx_str_t *host, in_port_t port)
         }
     }
 
-    return ngx_queues_redis_shard_open(host, port);
+    return NULL;
 }
 
 

@@ -84,6 +84,8 @@ void ngx_queues_redis_shard_close(ngx_queues_redis_shard_t *shard);
 /* During its first connection attempt, a shard is neither of these. */
 ngx_uint_t ngx_queues_redis_shard_ready(ngx_queues_redis_shard_t *shard);
 ngx_uint_t ngx_queues_redis_shard_failing(ngx_queues_redis_shard_t *shard);
+/* Whether the node is a shard that has stopped responding. */
+ngx_uint_t ngx_queues_redis_shard_silent(ngx_queues_conf_node_t *node);
 /* The periodic check.  Returns the number of slots that are served. */
 ngx_uint_t ngx_queues_redis_shards_check(void);
 

@@ -98,6 +98,8 @@ for my $fault (qw/kill planned stop/) {
     };
 }
 
+unlike($server->error_log, qr/discovery: \w+timeout/,
+       'discovery skips the primary that hangs');
 unlike($server->error_log, qr/sesame/, 'the password is not logged');
 $server->finish;
 is_deeply([ $cluster->check ], [], 'the stored data is consistent');
