@@ -27,6 +27,7 @@ sub run {
     my $out = temp_dir() . '/out';
     my $pid = spawn({ out => $out, death => 'TERM', env => {
         PORT => $port, RUN_DIR => $dir, REDIS_PORT => $redis_port,
+        SQS_PORT => free_port(),
         NGINX_BINARY => $ENV{TEST_NGINX_BINARY} || '/usr/sbin/nginx',
         MODULE => $ENV{NGX_QUEUES_MODULE} // '', %env,
     } }, "$NgxQueues::Process::top/t/tools/run");

@@ -35,7 +35,7 @@ our @elsewhere = (
     (map { ([$_, 'sh', qr/./, 't/docs/run.t'], [$_, 'json', qr/./, 't/docs/run.t']) }
          qw{README.md docs/guides/webhooks.md}),
     ['docs/queuectl.md', 'sh', qr/./, 't/docs/cli_docs.t'],
-    ['docs/guides/sqs.md', 'sh', qr/./, 't/sqs/client.t'],
+    ['docs/guides/sqs.md', 'sh', qr/./, 't/docs/guides_sqs.t'],
     ['docs/install.md', 'sh', qr/./, 't/deb/packages.t'],
     (map { ["docs/examples/$_/README.md", 'sh', qr/./, 't/docs/examples.t'] }
          qw/one-server tls-http2 several-nodes two-hosts systemd/),

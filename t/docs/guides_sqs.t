@@ -1,7 +1,7 @@
 #!/usr/bin/perl
 
-# Real SQS clients against "make run": the commands of docs/guides/sqs.md, and
-# the programs t/client/sqs.py and sqs.mjs.
+# Real SQS clients against "make run": the commands of docs/guides/sqs.md, which
+# run orders.py and tasks.py, and the programs t/client/sqs.py and sqs.mjs.
 
 use strict;
 use warnings;
