@@ -46,9 +46,11 @@ do
     -- Deletes the groups that are empty, and unblocks the others.
     local function release_groups(change, batches, records)
         local queue, now_text = change.p, L.text(change.now)
-        local emptied, advanced, ready = {}, {}, {}
+        local advanced, ready = new_list(2 * #records), new_list(2 * #records)
+        local emptied = new_list(#records)
 
-        for index, name in ipairs(batches.names) do
+        for index = 1, #batches.names do
+            local name = batches.names[index]
             local range = batches.ranges[index]
             local is_empty = records[index] == range
             local record = not is_empty and advance(records[index], range)
@@ -104,8 +106,9 @@ do
     function Fifo.ack(queue, fields, receipts, now, results)
         local change = L.open_fifo(queue, now, fields)
         local is_expired = Fifo.expire(change)
-        local batches = { tokens = {}, ids = {}, names = {}, ranges = {} }
-        local tokens, seen, others = {}, {}, {}
+        local batches = { tokens = new_list(#receipts), ids = new_list(#results),
+                          names = new_list(#results), ranges = new_list(#results) }
+        local tokens, seen, others = new_list(#receipts), {}, {}
 
         for index, receipt in ipairs(receipts) do
             tokens[index] = receipt.token

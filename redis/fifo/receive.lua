@@ -106,10 +106,11 @@ do
     -- writes, the ids of their new messages, and the stored values.
     local function select_all(queue, claims, capacity)
         local scan = { names = {}, records = false, index = 0, rank = 0,
-                       ids = {}, wanted = min(claims.total, capacity),
+                       ids = new_list(claims.total),
+                       wanted = min(claims.total, capacity),
                        guess = (queue.guess or 1) * #claims,
                        is_complete = false }
-        local selections = {}
+        local selections = new_list(#claims)
 
         for index, claim in ipairs(claims) do
             local selection = select_groups(queue, scan, claim,
@@ -181,7 +182,8 @@ do
     -- Adds a selection's new messages to its reply, and its batch record and
     -- group names to writes.
     local function deliver(change, selection, ids, values, reply, writes)
-        local words, lines, taken = { nil }, { nil }, { nil }
+        local words, lines = new_list(#selection), new_list(#selection)
+        local taken = new_list(selection.wanted)
         local size, runs, count, bytes = #reply, 0, 0, 0
 
         for index = 1, #selection do
@@ -278,11 +280,12 @@ do
     -- Puts up to capacity messages in flight.  Returns the replies of the first
     -- claims; only the last can be empty.
     local function take(change, claims, capacity)
-        local queue, replies = change.p, {}
+        local queue, replies = change.p, new_list(#claims)
         local deadline = change.now + claims.visibility * 1000
         local selections, ids, values = select_all(queue, claims, capacity)
         local is_free = values and Batch.free_tokens(queue, selections)
-        local writes = { now_text = L.text(change.now), batches = {}, names = {} }
+        local writes = { now_text = L.text(change.now), names = new_list(#ids),
+                         batches = new_list(2 * #selections) }
         local time_word = 'f' .. writes.now_text
         local selection, reply
 

@@ -114,13 +114,16 @@ do
     -- Returns the messages that are not duplicates, and a table from each
     -- deduplication key to the record of its first send (true: in this call).
     local function deduplicate(queue, state, messages)
-        local keys, fresh, first_send = {}, {}, {}
+        local keys, fresh = new_list(#messages), new_list(#messages)
+        local first_send = {}
 
         if not messages[1] or not messages[1].key then
             return messages, first_send
         end
 
-        for index, message in ipairs(messages) do
+        for index = 1, #messages do
+            local message = messages[index]
+
             if state.is_scoped then
                 message.key = 'g' .. message.group .. '\n' .. message.key
             end
@@ -133,7 +136,8 @@ do
         local previous = call('HMGET', window_key(queue, 'i', state.window - 1),
                               unpack(keys))
 
-        for index, key in ipairs(keys) do
+        for index = 1, #keys do
+            local key = keys[index]
             local record = first_send[key]
                            or if_recent(current[index] or previous[index],
                                         state.now)
@@ -153,9 +157,11 @@ do
     -- the new groups.  A group's record is prefix .. head .. tail .. suffix.  A
     -- new group continues the numbering of its name.
     local function read_groups(queue, state, messages)
-        local groups, names, new_names = {}, {}, {}
+        local groups, names, new_names = {}, new_list(#messages), {}
 
-        for _, message in ipairs(messages) do
+        for index = 1, #messages do
+            local message = messages[index]
+
             if not groups[message.group] then
                 groups[message.group], names[#names + 1] = true, message.group
             end
@@ -163,7 +169,9 @@ do
 
         local records = call('HMGET', queue[Key.groups], unpack(names))
 
-        for index, name in ipairs(names) do
+        for index = 1, #names do
+            local name = names[index]
+
             if records[index] then
                 local prefix, head, tail, suffix =
                     match(records[index], '^(%d+:)(%d+:)(%d+)(.*)$')
@@ -198,10 +206,12 @@ do
     -- Gives each message its id, sequence number and word.  Returns the
     -- arguments that store the values, the delays and the deduplication records.
     local function number_messages(queue, state, messages, groups, first_send)
-        local values, delays, records = {}, {}, {}
+        local values, records = new_list(2 * #messages), new_list(2 * #messages)
+        local delays = {}
         local stamp = ' ' .. queue.gen .. ' ' .. state.now_text
 
-        for index, message in ipairs(messages) do
+        for index = 1, #messages do
+            local message = messages[index]
             local group, due, due_text = groups[message.group], nil, ''
             local sequence = L.text(group.tail + 1)
             local field = group.prefix .. sequence
@@ -250,9 +260,10 @@ do
 
 
     local function write_groups(queue, state, groups, names)
-        local tails, records = {}, {}
+        local tails, records = new_list(2 * #names), new_list(2 * #names)
 
-        for index, name in ipairs(names) do
+        for index = 1, #names do
+            local name = names[index]
             local group = groups[name]
 
             -- A Pub/Sub message without an ordering key is a group "m...".
@@ -347,14 +358,16 @@ do
     -- (ms), id and ms (from another queue), and a deduplication key, for all or
     -- none.  messages.checked: the caller has called L.can_append_late().
     function L.append(queue, messages)
-        local state, words = read_state(queue), {}
+        local state, words = read_state(queue), new_list(#messages)
         local fresh, first_send = deduplicate(queue, state, messages)
 
         if fresh[1] then
             store(queue, state, fresh, first_send, messages.checked)
         end
 
-        for index, message in ipairs(messages) do
+        for index = 1, #messages do
+            local message = messages[index]
+
             words[index] = message.word
                            or concat({ match(first_send[message.key],
                                              '^(%S+) (%d+) (%d+) ') }, ':')
@@ -405,7 +418,7 @@ do
     -- Cost: O(n), and O(log groups) per group that was empty.
     L.register_coalesced('send_fifo', {}, function(root, requests)
         local queue = L.find(root, requests[1][1] or '', L.read_plan)
-        local messages, delay = {}, queue and queue.delay * 1000
+        local messages, delay = new_list(#requests), queue and queue.delay * 1000
 
         for _, request in ipairs(requests) do
             request.reply = rejection(queue, request)

@@ -18,34 +18,54 @@ do
     end
 
 
-    -- Returns the requests in order, and the lists of them that run together.
-    local function split(args, by_resource)
-        local counts, first = args[1], 2
-        local requests, groups, group_of = {}, {}, {}
+    -- Returns the requests, or nothing if the counts are wrong.
+    local function split(args)
+        local requests, first = { byte(args[1] or '', 1, -1) }, 2
 
-        for index = 1, #counts do
-            local last = first + byte(counts, index) - 1
-            local request = { reply = false, unpack(args, first, last) }
-            local resource = by_resource and request[1] or ''
-            local group = group_of[resource]
+        for index = 1, #requests do         -- each replaces its count
+            local last = first + requests[index] - 1
+
+            requests[index] = { reply = false, unpack(args, first, last) }
+            first = last + 1
+        end
+
+        return first == #args + 1 and requests[1] and requests
+    end
+
+
+    local function group_by_resource(requests)
+        local resource, same = requests[1][1], 1
+
+        while requests[same + 1] and requests[same + 1][1] == resource do
+            same = same + 1
+        end
+
+        if same == #requests then
+            return { requests }
+        end
+
+        local groups, group_of = new_list(#requests), {}
+
+        for index = 1, #requests do
+            local request = requests[index]
+            local group = group_of[request[1] or '']
 
             if group then
                 group[#group + 1] = request
             else
                 group = { request }
-                group_of[resource], groups[#groups + 1] = group, group
+                group_of[request[1] or ''], groups[#groups + 1] = group, group
             end
-
-            requests[index], first = request, last + 1
         end
 
-        return first == #args + 1 and requests, groups
+        return groups
     end
 
 
-    -- Redis converts a flat array much faster than nested ones.
-    local function join(requests)
-        local flat, size = {}, 0
+    -- Redis converts a flat array much faster than nested ones.  flat is a used
+    -- table to overwrite; the reply ends at the first nil.
+    local function join(requests, flat)
+        local size = 0
 
         for index = 1, #requests do
             local reply = requests[index].reply
@@ -72,6 +92,8 @@ do
             end
         end
 
+        flat[size + 1] = nil
+
         return flat
     end
 
@@ -91,15 +113,14 @@ do
         end)
 
         L.register(name .. '_many', flags, function(root, args)
-            local requests, groups
-
-            if args[1] then
-                requests, groups = split(args, by_resource)
-            end
+            local requests = split(args)
 
             if not requests then
                 return L.wrong(name .. '_many')
             end
+
+            local groups = by_resource and group_by_resource(requests)
+                           or { requests }
 
             for index = 1, #groups do
                 L.repaired = false
@@ -117,7 +138,7 @@ do
                 end
             end
 
-            return join(requests)
+            return join(requests, args)
         end)
     end
 

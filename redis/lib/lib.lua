@@ -27,6 +27,17 @@ local function bind()
 end
 
 
+-- Returns an empty list with space for size elements.  Growing a table costs far
+-- more than filling it.  In constructors, nils reserve space in the same way.
+local function new_list(size)
+    if size <= 2 then
+        return { nil, nil }
+    end
+
+    return { unpack(L, 1, min(size, 2 * L.BATCH)) }     -- L has no elements
+end
+
+
 local function append_pair(list, first, second)
     local size = #list
 

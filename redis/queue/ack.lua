@@ -37,9 +37,8 @@ do
     end
 
 
-    -- receipts.q and receipts.gen are their queue and generation.
-    local function ack_queue(root, receipts, now, results)
-        local queue, fields, cutoff = L.open(root, receipts.q, receipts.gen, now)
+    local function ack_queue(root, queue_id, generation, receipts, now, results)
+        local queue, fields, cutoff = L.open(root, queue_id, generation, now)
 
         if queue and queue.fifo then
             Fifo.ack(queue, fields, receipts, now, results)
@@ -53,13 +52,14 @@ do
 
     -- One request, with the arguments and the reply of ack.
     function L.ack(root, args, now)
-        local queues, receipts_of, results = {}, {}, {}
+        local queues, receipts_of, results = { nil }, {}, new_list(3 * #args)
 
         for index = 1, #args, 4 do
             local name = args[index] .. ':' .. (args[index + 1] or '')
 
             if not receipts_of[name] then
-                receipts_of[name] = { q = args[index], gen = args[index + 1] }
+                receipts_of[name] = { nil, q = args[index],
+                                      gen = args[index + 1] }
                 queues[#queues + 1] = receipts_of[name]
             end
 
@@ -71,7 +71,8 @@ do
         L.check_runs(root, queues)
 
         for _, receipts in ipairs(queues) do
-            ack_queue(root, receipts, now or L.now(), results)
+            ack_queue(root, receipts.q, receipts.gen, receipts, now or L.now(),
+                      results)
         end
 
         return concat(results)
@@ -81,17 +82,18 @@ do
     -- Acknowledges together the requests from first on that have one receipt
     -- each, of the same generation.  Returns how many they are.
     local function ack_together(root, requests, first)
-        local request, results = requests[first], { nil }
-        local receipts = { nil, q = request[1], gen = request[2] }
+        local request, results = requests[first], new_list(#requests + 9)
+        local receipts, queue_id, generation = new_list(#requests), request[1],
+                                               request[2]
 
-        while request and not request[5] and request[2] == receipts.gen
+        while request and not request[5] and request[2] == generation
             and add_receipt(receipts, request, 1, results)
         do
             request = requests[first + #receipts]
         end
 
         if receipts[1] then
-            ack_queue(root, receipts, L.now(), results)
+            ack_queue(root, queue_id, generation, receipts, L.now(), results)
         end
 
         for index = 1, #receipts do

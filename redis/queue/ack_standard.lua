@@ -26,7 +26,7 @@ do
         local ids = receipts[1].text
 
         if receipts[2] then
-            local texts = {}
+            local texts = new_list(#receipts)
 
             for index = 1, #receipts do
                 texts[index] = receipts[index].text
@@ -92,7 +92,7 @@ do
 
     -- Returns whether every receipt was found in a batch.
     local function find_batched(queue, removal, receipts, cutoff, results)
-        local tokens, receipts_of, total = {}, {}, 0
+        local tokens, receipts_of, total = new_list(#receipts), {}, 0
 
         for index = 1, #receipts do
             local receipt = receipts[index]
@@ -102,7 +102,8 @@ do
                 list[#list + 1] = receipt
             else
                 tokens[#tokens + 1] = receipt.token
-                receipts_of[receipt.token] = { receipt }
+                receipts_of[receipt.token] = { receipt, nil, nil, nil, nil, nil,
+                                               nil, nil }
             end
 
             total = total + receipt.n
@@ -110,9 +111,11 @@ do
 
         local records = call('HMGET', queue[Key.batches], unpack(tokens))
 
-        removal.ranges, removal.finished, removal.shortened = {}, {}, {}
+        removal.ranges, removal.finished = new_list(#tokens), new_list(#tokens)
+        removal.shortened = {}
 
-        for index, token in ipairs(tokens) do
+        for index = 1, #tokens do
+            local token = tokens[index]
             local record, list = records[index], receipts_of[token]
             local rest = record
                          and (cut_range(removal, record, list, cutoff, results)
@@ -145,9 +148,11 @@ do
         local deliveries = call('HMGET', queue[Key.deliveries], unpack(ids))
         local seen = {}
 
-        for index, id in ipairs(ids) do
+        for index = 1, #ids do
+            local id = ids[index]
+
             if deliveries[index] and not seen[id]
-                and match(deliveries[index], '^[^:]*') == tokens[index]
+                and find(deliveries[index], tokens[index] .. ':', 1, true) == 1
                 and not is_expired(id, cutoff)
             then
                 local _, entry_id = Standard.locate(queue, id)
@@ -170,7 +175,9 @@ do
     local function sort_ranges(ranges)
         local time_of, sequence_of = {}, {}
 
-        for _, ids in ipairs(ranges) do
+        for index = 1, #ranges do
+            local ids = ranges[index]
+
             time_of[ids], sequence_of[ids] = L.parts(first_id(ids))
         end
 
@@ -193,7 +200,8 @@ do
             sort_ranges(ranges)
         end
 
-        for index, ids in ipairs(ranges) do
+        for index = 1, #ranges do
+            local ids = ranges[index]
             local first = first_id(ids)
 
             if first ~= next_id
@@ -204,9 +212,11 @@ do
             end
 
             -- An id has at most 41 characters.
-            local time, sequence = match(ids, '^.* (%d+%-)(%d+)$', -42)
+            local last = match(ids, '^.* (.*)', -42)
+            local dash = find(last, '-', 1, true)
 
-            leading, next_id = index, time .. L.text(sequence + 1)
+            leading = index
+            next_id = sub(last, 1, dash) .. L.text(sub(last, dash + 1) + 1)
         end
 
         if leading > 0 then

@@ -9,7 +9,11 @@ local Batch = {}
 
 -- Returns, for each element of list, whether its token can name a new batch.
 function Batch.free_tokens(queue, list)
-    local tokens, seen = { nil }, {}
+    if not list[2] then
+        return { call('HEXISTS', queue[Key.batches], list[1].token) == 0 }
+    end
+
+    local tokens, seen = new_list(#list), {}
 
     for index = 1, #list do
         tokens[index] = list[index].token
@@ -28,7 +32,7 @@ end
 
 -- records is token, record, ...  Call Batch.free_tokens() first.
 function Batch.write(queue, records, deadline_text)
-    local deadlines = { nil, nil }
+    local deadlines = new_list(#records)
 
     for index = 1, #records, 2 do
         deadlines[index], deadlines[index + 1] = deadline_text, records[index]

@@ -3,7 +3,12 @@
 
 -- Splits text at spaces.  Returns the ids and their number.
 function L.ids_of(text)
-    local ids, count, from = { nil }, 0, 1
+    if text ~= '' and not find(text, ' ', 1, true) then
+        return { text }, 1
+    end
+
+    local ids = { nil, nil, nil, nil, nil, nil, nil, nil, nil, nil }
+    local count, from = 0, 1
 
     while from <= #text do
         local space = find(text, ' ', from, true) or #text + 1

@@ -37,8 +37,8 @@ do
 
 
     function Standard.state(fields)
-        return { cursor = fields[2], next_due = tonumber(fields[3]),
-                 batched = tonumber(fields[4]), single = tonumber(fields[5]) }
+        return { cursor = fields[2], next_due = fields[3] + 0,
+                 batched = fields[4] + 0, single = fields[5] + 0 }
     end
 
 
@@ -87,35 +87,46 @@ do
     end
 
 
+    local function parse_claim(queue, request)
+        local count = request[2] == '1' and 1
+                      or tonumber(request[2]) and max(1, min(request[2], L.BATCH))
+        local wait = request[4] == '' and queue.wait or tonumber(request[4])
+
+        return count and wait and request[5]
+               and { max = count, token = request[5], wait = wait }
+    end
+
+
     -- Returns the claims of the requests from first on that can be served
     -- together: none if the first is malformed.
     local function next_claims(queue, requests, first)
         local timeout = requests[first][3]
         local visibility = timeout == '' and queue.vt or tonumber(timeout)
-        local claims, total = { nil, total = 0, visibility = visibility }, 0
+        local claims = { nil, nil, nil, nil, nil, nil, nil, nil, total = 0,
+                         visibility = visibility }
+        local total, claim = 0, nil
 
         -- Sizes are unknown until the bodies are read.  A timeout of 0 makes
         -- messages due again for the next claim.
         local limit = visibility == 0 and 0 or L.PULL / queue.limit
 
         for index = first, #requests do
-            local request = requests[index]
-            local count, wait, token = request[2], request[4], request[5]
+            local request, previous = requests[index], requests[index - 1]
 
-            count = count == '1' and 1
-                    or tonumber(count) and max(1, min(count, L.BATCH))
-            wait = wait == '' and queue.wait or tonumber(wait)
+            -- Claims for one message of a standard queue share a token anyway.
+            if not (claim and claim.max == 1 and request[2] == '1' and request[5]
+                    and request[4] == previous[4] and not queue.fifo)
+            then
+                claim = parse_claim(queue, request)
+            end
 
-            if not (count and visibility and wait and token)
-                or request[3] ~= timeout
-                or (index > first and total + count > limit)
+            if not (claim and visibility) or request[3] ~= timeout
+                or (index > first and total + claim.max > limit)
             then
                 break
             end
 
-            total = total + count
-            claims[index - first + 1] = { max = count, token = token,
-                                          wait = wait }
+            claims[index - first + 1], total = claim, total + claim.max
         end
 
         claims.total = total

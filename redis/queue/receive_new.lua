@@ -73,7 +73,7 @@ do
         end
 
         L.work = L.work + bytes
-        ids = concat(ids, ' ')
+        ids = ids[2] and concat(ids, ' ') or ids[1]
 
         return ids, words and concat(words, ' ') or ids
     end
@@ -101,7 +101,8 @@ do
         local tokens, batches, deliveries, deadlines
 
         if leases[2] or leases[1].count > 1 then
-            tokens, batches = Batch.free_tokens(queue, leases), {}
+            tokens = Batch.free_tokens(queue, leases)
+            batches = new_list(2 * #leases)
         end
 
         for index = 1, #leases do
@@ -143,7 +144,7 @@ do
     -- and entries[first].  They share the first one's token, so that one batch
     -- record covers them all.  Returns the lease.
     local function share_lease(queue, claims, entries, first, now_text, replies)
-        local served, ids, count, bytes = #replies, {}, 0, 0
+        local served, ids, count, bytes = #replies, new_list(#claims), 0, 0
         local claim, entry = claims[served + 1], entries[first]
         local token = claim.token
         local prefix = now_text .. '/' .. token .. ' '
@@ -196,7 +197,8 @@ do
             return
         end
 
-        local now_text, replies, leases, taken = L.text(now), {}, {}, 0
+        local now_text, taken = L.text(now), 0
+        local replies, leases = new_list(#claims), { nil, nil, nil, nil }
         local deadline = now + claims.visibility * 1000 + L.backoff(queue, 1)
 
         while taken < #entries do

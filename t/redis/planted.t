@@ -133,10 +133,6 @@ for (@queues) {
 
     my $after = $q->counts;
 
-    # a batch that cannot be removed comes again at once
-
-    $before = '5 2 1' if "$kind-$call" eq 'm-ack_batch';
-
     push @wrong, "$kind-$call: $before, then $after" if $before ne $after;
 }
 
