@@ -284,7 +284,7 @@ do
         if whole(a, cur, args) then
             complete(t, g, a, cur)
             a.over = lease
-            return rep('o', a.n)
+            return a.n == 1 and 'o' or rep('o', a.n)
         end
 
         local words = {}

@@ -63,6 +63,16 @@ do
     end
 
 
+    -- Adds the id of a one-message segment to the pending index writes.
+    local function index_id(pending, partition, hash, suffix)
+        local entries = pending.index
+        local size = entries.n + 2
+
+        entries[size - 1], entries[size] = hash, digits[partition.seg] .. suffix
+        entries.n, partition.own = size, pending.mark
+    end
+
+
     -- Adds the ids of an append's segment, by its number, to the pending index
     -- writes.  Its hashes follow position flat; keep selects among them.
     local function index_ids(append, number, suffix, flat, keep)
@@ -190,7 +200,12 @@ do
                 end
 
                 add_segment(log, partition, text .. rest, kept, timestamp)
-                index_ids(append, number, suffix, flat, keep)
+
+                if count == 1 and not append.run then
+                    index_id(log.write, partition, args[at], suffix)
+                else
+                    index_ids(append, number, suffix, flat, keep)
+                end
             end
 
             at, flat = at + 3, flat + count

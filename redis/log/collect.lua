@@ -2,6 +2,7 @@
 
 do
     local number_of = L.log_number
+    local ids = {}              -- of each taken segment; reused
 
     local LOOK = 10000          -- ms after which a lane that is held back is
                                 -- looked at again at the latest
@@ -31,7 +32,6 @@ do
         local p, at, first = t.p, cur.seg, cur.committed + 1
         local got = { nil, n = 0, first = first, last = 0, start = false,
                       seg = false, lastseg = 0, ids = false }
-        local ids = { nil }
         local newest = p.delay > 0 and c.now - p.delay or nil
         local guess, want = 1, c.need
 
@@ -57,7 +57,8 @@ do
                 ms = number_of[ms]
 
                 if got.n == 0 then
-                    local till = held(c, p, lane, cur, ms)
+                    local till = p.delay + p.window > 0
+                                 and held(c, p, lane, cur, ms)
                     if till then
                         return nil, till
                     end
@@ -65,7 +66,8 @@ do
                     break
                 end
 
-                local low, high = max(first, at), min(stop, first + c.need) - 1
+                local low = first > at and first or at
+                local high = (stop < low + want and stop or low + want) - 1
                 local taken = high - low + 1
                 local part = taken < guess
 
@@ -102,7 +104,8 @@ do
         end
 
         if got.n > 0 then
-            got.ids = got.n == 1 and ids[1] or concat(ids, '\n')
+            got.ids = not c.auto and (got.n == 1 and ids[1]
+                                      or concat(ids, '\n', 1, got.n))
             return got
         end
     end

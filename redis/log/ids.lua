@@ -12,6 +12,8 @@ do
     -- 0 to 999 as text, and with three digits: Lua is slow in writing numbers.
     local SMALL, PADDED = {}, {}
 
+    L.LOG_HASH = HASH
+
 
     local function byte_of(digits)
         return string.char(tonumber(digits, 16))
@@ -26,13 +28,7 @@ do
     end
 
 
-    -- How many hashes a text is, a fraction where it is none.
-    function L.log_count_hashes(text)
-        return #text / HASH
-    end
-
-
-    -- Adds n of them to a list of k.
+    -- Adds n hashes to a list of k.
     local function cut(text, n, list, k)
         if n == 1 then
             list[k + 1] = text
@@ -220,11 +216,6 @@ do
     local function name_ids(t, g, args)
         local k, at = g.flat, g.at
 
-        if g.n == 1 then
-            t.fields[k + 1] = args[at]
-            return
-        end
-
         for c = 1, g.named and 0 or #g.counts do
             cut(args[at], g.counts[c], t.fields, k)
             k, at = k + g.counts[c], at + 3
@@ -317,43 +308,46 @@ do
 
     -- Looks for the ids of what is pushed to a queue.  Groups whose segments will
     -- be runs have g.run.
-    function L.log_name_ids(t)
-        local own, nown, n, k = { nil }, 0, 0, 0
-        local pushes, write, ask = t.pushes, t.write, t.ask and t.p.dedup > 0
+    function L.log_name_ids(log)
+        turn_window(log)
 
-        turn_window(t)
-        write.mark = L.log_mark(t.iw)
+        local appends, hashes, mark = log.pushes, log.fields, L.log_mark(log.iw)
+        local deduplicate = log.ask and log.p.dedup > 0
+        local queried, queried_ids, total = { nil }, 0, 0
 
-        for i = 1, #pushes do
-            local g = pushes[i]
-            local lane, args = g.lane, g.args
+        log.write.mark = mark
 
-            g.flat = k
-            k = k + g.n
+        for index = 1, #appends do
+            local append = appends[index]
+            local partition, args, count = append.lane, append.args, append.n
 
-            if lane.runs > 0 and (ask or g.run)
-                and L.log_marked(t, lane.runs)
+            append.flat, total = total, total + count
+
+            if partition.runs > 0 and (deduplicate or append.run)
+                and L.log_marked(log, partition.runs)
             then
-                g.run = apart(t, g, args, ask) and g.run
+                append.run = apart(log, append, args, deduplicate) and append.run
             end
 
-            -- in the last window, as most often, or before it
-            if ask and (lane.own == write.mark or L.log_marked(t, lane.own)) then
-                nown, n = nown + 1, n + g.n
-                own[nown] = g
-                name_ids(t, g, args)
+            local query = deduplicate and (partition.own == mark
+                                           or L.log_marked(log, partition.own))
+            if query then
+                queried[#queried + 1], queried_ids = append, queried_ids + count
+            end
 
-            elseif not g.run then
-                name_ids(t, g, args)
+            if count == 1 then
+                hashes[total] = args[append.at]
+            elseif query or not append.run then
+                name_ids(log, append, args)
             end
         end
 
-        if n > 0 then
-            look_up_own(t, own, n, n == k)
+        if queried_ids > 0 then
+            look_up_own(log, queried, queried_ids, queried_ids == total)
         end
 
-        if t.offsets then
-            note_duplicates(t, k)
+        if log.offsets then
+            note_duplicates(log, total)
         end
     end
 
@@ -390,12 +384,6 @@ do
     -- from; text: all of them.
     function L.log_index(list, l, offset, start, n, suffix, fields, from, text)
         local k = list.n
-
-        if n == 1 then
-            list[k + 1], list[k + 2] = fields[from + 1], start .. suffix
-            list.n = k + 2
-            return
-        end
 
         if n < LIST then
             local values = values_of(offset, n, suffix)

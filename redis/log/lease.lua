@@ -70,15 +70,15 @@ do
             end
         else
             local seconds = min(scan.seconds or log.p.lease, L.LOG_SECONDS)
-            local expiry = now + (seconds > 0 and seconds or 60) * 1000
+            local deadline = now + (seconds > 0 and seconds or 60) * 1000
 
             cursor.seg, cursor.last = taken.seg, taken.last
             cursor.lastseg, cursor.ids = taken.lastseg, taken.ids
-            cursor.lease, cursor.expiry = scan.lease, expiry
+            cursor.lease, cursor.expiry = scan.lease, deadline
 
-            scan.longest = max(scan.longest, expiry)
+            scan.longest = max(scan.longest, deadline)
             scan.held[scan.served] = log.p.q .. ':' .. group.g .. ':' .. number
-            put(pending, 'moments', digits[expiry], number)
+            put(pending, 'moments', digits[deadline], number)
         end
 
         local text = L.log_cursor_text(cursor)
@@ -90,6 +90,7 @@ do
                 leased, nleased = {}, 0
             end
 
+            cursor.whole_lease = scan.leases ~= nil
             leased[text], nleased = cursor, nleased + 1
         end
     end
@@ -103,10 +104,10 @@ do
 
         local root, duration = scan.context.root, digits[scan.longest - scan.now]
         local leases = scan.leases or { scan.lease }
-        local held = scan.leases and scan.held or { concat(scan.held, ' ') }
+        local entries = scan.leases and scan.held or { concat(scan.held, ' ') }
 
-        for index = 1, #held do
-            call('SET', L.log_lease(root, leases[index]), held[index], 'PX',
+        for index = 1, #entries do
+            call('SET', L.log_lease(root, leases[index]), entries[index], 'PX',
                  duration)
         end
     end

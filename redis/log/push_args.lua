@@ -20,9 +20,15 @@ do
 
         for index = 1, count do
             local name = args[at + 1]
-            local log, failure = L.log_open(context, name)
+            local log = context.by_name[name]
+
+            if not (log and log.opened) then
+                log = L.log_open(context, name)
+            end
 
             if not log then
+                local failure
+
                 log, failure = L.log_new_queue(context, name, args[at + 2],
                                                args[at + 3],
                                                L.log_defaults(name))
@@ -87,8 +93,7 @@ do
 
             timestamp, count = read_header(args[at + 1] or '')
 
-            if not count or count < 1 or count ~= L.log_count_hashes(args[at])
-            then
+            if not count or count < 1 or #args[at] ~= count * L.LOG_HASH then
                 return
             end
 

@@ -3,14 +3,15 @@
 
 do
     -- positions of arguments
-    local NAME, ID, UUID, PARTITION, GROUP, OPTIONS, LEASE = 1, 2, 3, 4, 5, 6, 13
+    local NAME, ID, UUID, PARTITION, GROUP, OPTIONS = 1, 2, 3, 4, 5, 6
+    local LEASE_ID = 13
 
     local PAUSED_RETRY = 1000   -- ms
 
 
     -- Returns the log and the consumer group of a pop, creating them if needed;
     -- or nothing and an error.
-    local function open(scan, request)
+    local function open_group(scan, request)
         local name = request[NAME]
         local log, failure = L.log_open(scan.context, name)
         local group
@@ -43,7 +44,7 @@ do
             return nil, { '', PAUSED_RETRY, context.now }
         end
 
-        local log, group = open(scan, request)
+        local log, group = open_group(scan, request)
 
         if not log then
             return nil, group
@@ -55,7 +56,7 @@ do
             local leases = {}
 
             for index = first, #pops do
-                leases[index - first + 1] = pops[index][LEASE]
+                leases[index - first + 1] = pops[index][LEASE_ID]
             end
 
             L.log_share_scan(scan, leases)
@@ -105,7 +106,7 @@ do
 
 
     local function same_options(one, other)
-        for index = PARTITION, LEASE - 1 do
+        for index = PARTITION, LEASE_ID - 1 do
             if one[index] ~= other[index] then
                 return false
             end
@@ -123,7 +124,7 @@ do
             local request = requests[index]
             local pops = latest[request[GROUP]]
 
-            if #request ~= LEASE or not L.log_is_lease(request[LEASE]) then
+            if #request ~= LEASE_ID or not L.log_is_lease(request[LEASE_ID]) then
                 request.reply = L.wrong('log_pop')
             elseif pops and same_options(pops[1], request) then
                 pops[#pops + 1] = request

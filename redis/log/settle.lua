@@ -45,10 +45,9 @@ do
 
 
     -- Takes partitions off leases; released maps a lease to its "Q:g:l"
-    -- entries.  Errors are ignored, because the cursors are authoritative.
-    local function release(root, released)
-        local ended = { nil }
-
+    -- entries, and ended lists the keys of leases that are known to be empty.
+    -- Errors are ignored, because the cursors are authoritative.
+    local function release(root, released, ended)
         for lease, entries in pairs(released) do
             local key = L.log_lease(root, lease)
             local text = try('GET', key)
@@ -70,7 +69,7 @@ do
 
     -- Takes one partition off a lease.
     function L.log_release(context, lease, entry)
-        release(context.root, { [lease] = { entry } })
+        release(context.root, { [lease] = { entry } }, {})
     end
 
 
@@ -114,7 +113,7 @@ do
 
     -- Writes what L.log_decide_acks() decided.
     function L.log_write_acks(context)
-        local released = {}
+        local released, ended = {}, { nil }
 
         for index = 1, #context.acks do
             local acks = context.acks[index]
@@ -123,7 +122,9 @@ do
                 stage(context, acks)
             end
 
-            if acks.over then
+            if acks.over and acks.cur.whole_lease then
+                ended[#ended + 1] = L.log_lease(context.root, acks.over)
+            elseif acks.over then
                 local entries = released[acks.over] or { nil }
 
                 entries[#entries + 1] = acks.q .. ':' .. acks.g.g .. ':' .. acks.l
@@ -143,7 +144,7 @@ do
             end
         end
 
-        release(context.root, released)
+        release(context.root, released, ended)
     end
 
 
