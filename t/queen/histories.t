@@ -48,6 +48,10 @@ my $http = NgxQueues::LogHttp->new($s);
 
 histories('HTTP', int($n / 4) || 1, $http);
 
+# maintenance would delete expired id indexes while they are being checked
+
+$s->quit;
+
 # each world had a time of its own: the end of all is late enough for any
 
 $http->clock(5_000_000_000_000);
