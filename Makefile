@@ -68,7 +68,7 @@ PROVE     = PERL5OPT='$(TEST_LIBS) -MNgxQueues::Warnings' \
 
 .PHONY: all help queuectl run test valkey sanitize fuzz soak bench install clean
 .PHONY: deb deb-ready deb-test distro-test release-build upgrade-test install-deb
-.PHONY: install-build install-cli install-run install-test install-fuzz
+.PHONY: cluster-test install-build install-cli install-run install-test install-fuzz
 .PHONY: test-all lint compile-commands install-tools install-queuectl FORCE
 
 # the command line is built with the module where its libraries are there
@@ -83,15 +83,17 @@ help:
 	@echo 'make                   Build build/ngx_queues_module.so'
 	@echo 'make queuectl          Build build/queuectl, the command-line client'
 	@echo 'make run               Run nginx and Redis locally (PORT, SQS_PORT, LISTEN, RUN_DIR)'
+	@echo 'make run REDIS=cluster Run on a local Redis Cluster; also REDIS=sentinel (REDIS_PORT)'
 	@echo 'make install           Install the module and queuectl (DESTDIR)'
 	@echo 'make deb               Build Debian packages in build/deb'
 	@echo 'make clean             Remove build/'
 	@echo ''
-	@echo 'make test              Run the functional tests (TESTS=t/push, JOBS, REDIS_SERVER)'
+	@echo 'make test              Run the functional tests (TESTS=t/push, JOBS, REDIS, REDIS_SERVER)'
 	@echo 'make test-all          Also run browser, client, example, model and soak tests'
 	@echo 'make lint              Run the linters and type checkers'
 	@echo 'make sanitize          Run the tests under ASan and UBSan (TESTS)'
 	@echo 'make valkey            Run the Redis tests on Valkey'
+	@echo 'make cluster-test      Run a sample of the tests on Redis Cluster, also on a newer server'
 	@echo 'make upgrade-test      Test compatibility with the released version'
 	@echo 'make deb-test          Install, use and remove the packages in a clean Debian'
 	@echo 'make distro-test       Try "make run" in a clean Debian (DEBIAN=trixie)'
@@ -220,6 +222,15 @@ release-build: $(BUILD)/release/built
 upgrade-test:
 	@$(MAKE) --no-print-directory test TESTS=t/compat
 
+# ONLY selects the dashboard's main story.
+
+cluster-test: export ONLY = story
+cluster-test:
+	@$(MAKE) --no-print-directory test REDIS=cluster TESTS='$(CLUSTER_TESTS)'
+	@server=$$(t/tools/newer_redis '$(BUILD)') && $$server --version \
+	    && $(MAKE) --no-print-directory test REDIS=cluster \
+	       REDIS_SERVER=$$server TESTS='$(CLUSTER_TESTS) $(TOPOLOGY_TESTS)'
+
 # Histories by chance look for faults of the functions, and their seeds differ
 # from run to run: all of them are on Redis, and fewer here.
 
@@ -322,7 +333,8 @@ $(BUILD)/fuzz/%: t/fuzz/%.c $(wildcard t/fuzz/*.h src/*/*.[ch] src/*/*/*.[ch]) \
 
 soak: install-test $(MODULE)
 	@export TEST_NGINX_BINARY='$(NGINX_BINARY)' NGX_QUEUES_MODULE='$(MODULE)'; \
-	    t/soak/run && t/soak/push
+	    t/soak/run && t/soak/push && t/soak/topology cluster \
+	    && t/soak/topology reshard && t/soak/topology sentinel
 
 bench: install-test $(MODULE) release-build
 	@$(MISSING) bench

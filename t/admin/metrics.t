@@ -55,7 +55,9 @@ sub delivered { qq[queues_deliveries_total{api="$_[0]",outcome="$_[1]"}] }
 
 # the form
 
-ok($m->is('queues_redis_links{kind="hints"}', 2), 'both workers have a Redis');
+my $links = 2 * (() = $s->redis->primaries);
+
+ok($m->is('queues_redis_links{kind="hints"}', $links), 'both workers have a Redis');
 
 my $r = $m->{client}->get('/metrics');
 
@@ -207,12 +209,12 @@ $pubsub->ack('mine', $pubsub->pull('mine', 10));
 
 cmp_ok($m->value('queues_redis_command_duration_seconds_count'), '>', 20, 'commands');
 is($m->look('queues_redis_up'), 1, 'it answers');
-is($m->look('queues_redis_links{kind="commands"}'), 2, 'two links');
+is($m->look('queues_redis_links{kind="commands"}'), $links, 'two links');
 is($m->look('queues_redis_reconnects_total'), 0, 'none was lost');
 my $redis = $s->redis->client;
 $redis->call(qw/CLIENT KILL TYPE normal SKIPME yes/);
-ok($m->is('queues_redis_reconnects_total', 2), 'both were, and are back');
-is($m->look('queues_redis_links{kind="commands"}'), 2, 'two links again');
+ok($m->is('queues_redis_reconnects_total', $links), 'both were, and are back');
+is($m->look('queues_redis_links{kind="commands"}'), $links, 'two links again');
 is($m->look('queues_redis_commands_overdue_total'), 0, 'nothing was overdue');
 like($m->{text}, qr/^queues_build_info\{version="[\d.]+",library="ngxq_\w+"\} 1$/m,
      'what it is');

@@ -427,7 +427,7 @@ sub _all_dead {
 # also where the library has a clock of its own: LogCalls.pm
 sub _now {
     my $fixed = $_[0]->call('GET', 'clock');
-    return $fixed if defined $fixed;
+    return $fixed if defined $fixed && !ref $fixed;     # not MOVED
 
     my ($s, $us) = @{ $_[0]->call('TIME') };
     return $s * 1000 + int($us / 1000);

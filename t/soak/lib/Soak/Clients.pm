@@ -49,12 +49,13 @@ sub start {
 
     my $client = {
         %$self, name => $name, flow => $flow, stop => "$self->{dir}/stop_$role",
-        port => $server->port, key => $server->key,
+        port => $server->port, key => $server->key, timeout => 90,
         path => "/v1/organizations/o/projects/$flow->{project}/queues",
         api => "/$flow->{project}/api/v1",
-        http => Soak::Http->new(port => $server->port, key => $server->key),
         journal => Soak::Journal->new($self->{journals}, $name),
     };
+
+    $client->{http} = Soak::Http->new(%$client);
 
     my $run = $role eq 'consumer' ? \&consume
               : $flow->{kind} eq 'log' ? \&append : \&send_to_queue;

@@ -20,7 +20,8 @@ sub new {
     my $self = bless { close => $options{close} }, $class;
 
     $self->{client} = NgxQueues::Client->new(
-        port => $options{port}, key => $options{key}, timeout => 10);
+        port => $options{port}, key => $options{key},
+        timeout => $options{timeout} // 10);
 
     # the answers here are read by Soak::Body, which is much faster
 
