@@ -13,6 +13,7 @@
 #include "src/store/core/ngx_queues_store.h"
 #include "src/http/ngx_queues_http.h"
 #include "src/api/core/ngx_queues_api_operations.h"
+#include "src/api/queues/ngx_queues_api_enqueue.h"
 #include "src/push/engine/ngx_queues_push.h"
 #include "src/push/transport/ngx_queues_push_attempt.h"
 
@@ -29,6 +30,7 @@ static void ngx_queues_wake(ngx_str_t *root, ngx_str_t *id);
 
 #pragma GCC visibility push(hidden)
 extern const ngx_queues_api_surface_t  ngx_queues_api_queues_surface;
+extern const ngx_queues_api_surface_t  ngx_queues_api_enqueue_surface;
 extern const ngx_queues_api_surface_t  ngx_queues_api_queen_surface;
 extern const ngx_queues_api_surface_t  ngx_queues_api_pubsub_surface;
 extern const ngx_queues_api_surface_t  ngx_queues_api_sqs_surface;
@@ -412,6 +414,20 @@ static ngx_command_t  ngx_queues_commands[] = {
       0,
       (void *) &ngx_queues_api_dashboard_surface },
 
+    { ngx_string("queues_queue"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_1MORE,
+      ngx_queues_api_declare,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      0,
+      NULL },
+
+    { ngx_string("queues_enqueue"),
+      NGX_HTTP_LOC_CONF|NGX_CONF_1MORE,
+      ngx_queues_conf_set_api,
+      NGX_HTTP_LOC_CONF_OFFSET,
+      0,
+      (void *) &ngx_queues_api_enqueue_surface },
+
       ngx_null_command
 };
 
@@ -477,6 +493,8 @@ ngx_queues_postconfiguration(ngx_conf_t *cf)
     ngx_queues_push_filter_init(&qmcf->push);
 
     if (ngx_queues_conf_check(cf, qmcf) != NGX_OK
+        || ngx_queues_api_declared_check(cf, qmcf) != NGX_OK
+        || ngx_queues_api_enqueue_check(cf, qmcf) != NGX_OK
         || ngx_queues_api_operations(cf, qmcf) != NGX_OK
         || ngx_queues_stat_add_zone(cf, qmcf) != NGX_OK
         || ngx_queues_auth_load(cf, qmcf) != NGX_OK)
@@ -522,6 +540,8 @@ ngx_queues_init_process(ngx_cycle_t *cycle)
     {
         return NGX_ERROR;
     }
+
+    ngx_queues_api_declared_start(cycle, qmcf);
 
     return ngx_queues_redis_init(cycle, &qmcf->redis, ngx_queues_wake);
 }

@@ -344,6 +344,7 @@ L.pushed = { read = read, claim = claim, note = note, NONE = NONE }
 -- empty.  outcome: "u", nothing was sent: ok has all ids, which are given back;
 -- "+"; or "-" and the class of an error, a status (0: none) and a message,
 -- separated by blanks.  If only some messages failed, these follow the "+".
+-- After a "u", they record a failure that does not count as a receive.
 -- window: from now on so many deliveries at once, 0: as
 -- many as may be; or empty.
 -- Reply: 1 where the delivery was open, else 0; then what push_claim answers,
@@ -358,9 +359,13 @@ L.register('push_settle', { 'allow-oom' }, function(root, args)
     if not failed or not match(window, '^%d*$')
         or not match(args[5], '^%d*$')
         or not (outcome == 'u' or outcome == '+'
-                or match(outcome, '^[+-][^ ]+ %d+ '))
+                or match(outcome, '^[u+-][^ ]+ %d+ '))
     then
         return L.wrong('push_settle')
+    end
+
+    if match(outcome, '^u.') then
+        args[9], outcome = 'u', '-' .. sub(outcome, 2)
     end
 
     L.subs = true

@@ -71,6 +71,9 @@ typedef struct {
 
     ngx_queues_conf_push_t          push;
 
+    void                           *declared;      /* lists of queues_queue */
+    void                           *enqueues;      /* and queues_enqueue */
+
     ngx_str_t                       zone_name;
     size_t                          zone_size;
     void                           *zone;          /* of src/stat */
@@ -145,6 +148,7 @@ typedef struct {
     unsigned                        control:1;     /* creates subscriptions */
     unsigned                        sigv4:1;       /* takes signatures, not
                                                       bearer tokens */
+    unsigned                        mirror:1;      /* serves "mirror" */
 } ngx_queues_conf_api_t;
 
 
@@ -158,6 +162,7 @@ typedef struct {
     ngx_str_t                       project;       /* and likewise */
     ngx_queues_conf_metrics_t      *metrics;
     ngx_queues_conf_dashboard_t    *dashboard;
+    void                           *enqueue;       /* of src/api/queues */
     const ngx_queues_conf_api_t    *serves[NGX_QUEUES_CONF_APIS_MAX + 1];
                                                    /* what locations of this
                                                       server have of APIs */

@@ -121,6 +121,7 @@ ngx_queues_conf_merge_api(ngx_conf_t *cf, ngx_queues_conf_loc_t *prev,
         conf->project = prev->project;
         conf->metrics = prev->metrics;
         conf->dashboard = prev->dashboard;
+        conf->enqueue = prev->enqueue;
     }
 
     ngx_queues_conf_merge_body(cf, prev, conf);

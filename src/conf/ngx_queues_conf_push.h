@@ -30,6 +30,7 @@ typedef struct {
     ngx_uint_t                    nglobs;
     ngx_str_t                     uri;
     ngx_http_conf_ctx_t          *ctx;
+    ngx_flag_t                    unwrap;
 } ngx_queues_conf_target_t;
 
 

@@ -19,6 +19,7 @@ ngx_queues_conf_set_push_target(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
     ngx_queues_conf_main_t *qmcf = conf;
 
     ngx_str_t                 *value;
+    ngx_flag_t                 unwrap;
     ngx_queues_conf_target_t  *target;
     ngx_http_core_loc_conf_t  *clcf;
 
@@ -31,6 +32,12 @@ ngx_queues_conf_set_push_target(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
     }
 #endif
 
+    value = cf->args->elts;
+
+    unwrap = cf->args->nelts > 3
+             && ngx_strcmp(value[cf->args->nelts - 1].data, "unwrap") == 0;
+    cf->args->nelts -= unwrap;
+
     if (ngx_queues_conf_target_check(cf, &qmcf->push) != NGX_OK) {
         return NGX_CONF_ERROR;
     }
@@ -40,9 +47,8 @@ ngx_queues_conf_set_push_target(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
         return NGX_CONF_ERROR;
     }
 
-    value = cf->args->elts;
-
     target->name = value[1];
+    target->unwrap = unwrap;
     target->ctx = cf->ctx;
     target->uri = clcf->name;
 
@@ -105,7 +111,8 @@ ngx_queues_conf_target_check(ngx_conf_t *cf, ngx_queues_conf_push_t *push)
                                "invalid pattern \"%V\" in "
                                "\"queues_push_target\": write "
                                "ORGANIZATION/PROJECT/QUEUE, with \"*\" for any "
-                               "text and spaces between patterns", &value[i]);
+                               "text and spaces between patterns; \"unwrap\" "
+                               "comes after them", &value[i]);
             return NGX_ERROR;
         }
     }

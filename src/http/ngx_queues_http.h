@@ -141,6 +141,7 @@ struct ngx_queues_http_op_s {
     ngx_queues_http_wait_t         wait;
 
     unsigned                       own_body:1;/* nobody else has read it */
+    unsigned                       raw_body:1;/* Content-Encoding stays */
     unsigned                       answered:1;
     unsigned                       parked:1;  /* at some time */
     unsigned                       async:1;   /* out of the request's event */

@@ -218,7 +218,8 @@ ngx_queues_http_body_load(ngx_queues_http_op_t *op, size_t allowance)
         return NGX_OK;
     }
 
-    encoding = ngx_queues_http_encoding(op->request);
+    encoding = op->raw_body ? NGX_QUEUES_HTTP_IDENTITY
+                            : ngx_queues_http_encoding(op->request);
 
     if (encoding == NGX_QUEUES_HTTP_UNSUPPORTED) {
         op->body_status = NGX_QUEUES_HTTP_BODY_UNSUPPORTED;

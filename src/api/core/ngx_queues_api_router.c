@@ -40,7 +40,10 @@ ngx_queues_api_handler(ngx_http_request_t *r)
         return ngx_queues_api_surface(qlcf)->handler(r);
     }
 
-    if (r->internal && ngx_queues_api_check_redirect(r) != NGX_OK) {
+    if (r->internal
+        && !(r->background && qlcf->api->mirror)
+        && ngx_queues_api_check_redirect(r) != NGX_OK)
+    {
         return NGX_HTTP_INTERNAL_SERVER_ERROR;
     }
 

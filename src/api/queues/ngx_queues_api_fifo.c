@@ -4,8 +4,6 @@
 #include <openssl/evp.h>
 
 
-#define NGX_QUEUES_API_ID_MAX      128
-
 /* "messages[9]." */
 #define NGX_QUEUES_API_PREFIX_MAX  16
 

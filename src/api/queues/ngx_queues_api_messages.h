@@ -11,8 +11,26 @@
 #include "../../store/push/ngx_queues_store_push.h"
 
 
+#define NGX_QUEUES_API_BODY_MAX        1048576   /* of any queue */
+#define NGX_QUEUES_API_ATTRIBUTES_MAX  10
+#define NGX_QUEUES_API_ATTRIBUTE_NAME  128
+#define NGX_QUEUES_API_ATTRIBUTE_VALUE 1024
+#define NGX_QUEUES_API_ID_MAX          128
+
+/* of the answer, for each message */
+#define NGX_QUEUES_API_SENT_MAX                                               \
+    (sizeof("{\"messageId\":\"\",\"seq\":\"\",\"duplicate\":true},")           \
+     + NGX_QUEUES_BASE_UUID_LEN + NGX_QUEUES_BASE_DECIMAL_MAX)
+
+
 #pragma GCC visibility push(hidden)
 
+
+/* The rule that an attribute, as JSON text, breaks; or NULL. */
+const char *ngx_queues_api_attribute_error(ngx_str_t *name,
+    ngx_queues_base_json_value_t *value);
+
+u_char *ngx_queues_api_sent_print(u_char *p, ngx_queues_store_sent_t *sent);
 
 /* The routes' starts. */
 void ngx_queues_api_send(ngx_queues_api_t *api);

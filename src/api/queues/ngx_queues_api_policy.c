@@ -2,9 +2,6 @@
 #include "ngx_queues_api_queues.h"
 
 
-#define NGX_QUEUES_API_RECEIVES_MAX  1000
-
-
 typedef enum {
     NGX_QUEUES_API_POLICY_QUEUE = 0,
     NGX_QUEUES_API_POLICY_COUNT,

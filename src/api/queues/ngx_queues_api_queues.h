@@ -28,8 +28,21 @@
     (sizeof("],\"nextPageToken\":\"\"}") + NGX_QUEUES_BASE_HANDLE_TEXT_MAX)
 
 
+#define NGX_QUEUES_API_RECEIVES_MAX  1000
+
+
+typedef struct {
+    int64_t      value;
+    int64_t      min;
+    int64_t      max;
+} ngx_queues_api_range_t;
+
+
 #pragma GCC visibility push(hidden)
 
+
+/* by ngx_queues_store_setting_e */
+extern const ngx_queues_api_range_t  ngx_queues_api_ranges[];
 
 extern const ngx_queues_api_route_t  ngx_queues_api_queues_routes[];
 extern const ngx_queues_api_route_t  ngx_queues_api_messages_routes[];

@@ -2,11 +2,6 @@
 #include "ngx_queues_api_messages.h"
 
 
-#define NGX_QUEUES_API_BODY_MAX        1048576   /* of any queue */
-#define NGX_QUEUES_API_ATTRIBUTES_MAX  10
-#define NGX_QUEUES_API_ATTRIBUTE_NAME  128
-#define NGX_QUEUES_API_ATTRIBUTE_VALUE 1024
-
 /* as JSON text: ten of the largest, all of it escaped, and some blanks */
 #define NGX_QUEUES_API_ATTRIBUTES_TEXT                                        \
     (NGX_QUEUES_API_ATTRIBUTES_MAX                                            \
@@ -15,11 +10,6 @@
 
 /* "messages[9]." */
 #define NGX_QUEUES_API_PREFIX_MAX      16
-
-/* of the answer, for each message */
-#define NGX_QUEUES_API_SENT_MAX                                               \
-    (sizeof("{\"messageId\":\"\",\"seq\":\"\",\"duplicate\":true},")           \
-     + NGX_QUEUES_BASE_UUID_LEN + NGX_QUEUES_BASE_DECIMAL_MAX)
 
 
 typedef enum {
@@ -49,8 +39,6 @@ static ngx_int_t ngx_queues_api_send_body(ngx_queues_api_t *api,
 static ngx_int_t ngx_queues_api_send_attributes(ngx_queues_api_t *api,
     ngx_queues_base_json_value_t *value, ngx_str_t *prefix,
     ngx_str_t *attributes);
-static const char *ngx_queues_api_attribute_error(ngx_str_t *name,
-    ngx_queues_base_json_value_t *value);
 static void ngx_queues_api_send_done(void *data,
     ngx_queues_store_result_t *result);
 static void ngx_queues_api_send_too_big(ngx_queues_api_t *api,
@@ -372,7 +360,7 @@ invalid:
 }
 
 
-static const char *
+const char *
 ngx_queues_api_attribute_error(ngx_str_t *name,
     ngx_queues_base_json_value_t *value)
 {
@@ -488,22 +476,7 @@ ngx_queues_api_send_answer(ngx_queues_api_t *api,
             *p++ = ',';
         }
 
-        p = ngx_cpymem(p, "{\"messageId\":\"", sizeof("{\"messageId\":\"") - 1);
-        p = ngx_queues_store_message_id(p, &sent->place, &sent->spot);
-        *p++ = '"';
-
-        if (sent->seq) {
-            p = ngx_cpymem(p, ",\"seq\":\"", sizeof(",\"seq\":\"") - 1);
-            p = ngx_queues_base_decimal_print(p, sent->seq);
-            *p++ = '"';
-        }
-
-        if (sent->duplicate) {
-            p = ngx_cpymem(p, ",\"duplicate\":true",
-                           sizeof(",\"duplicate\":true") - 1);
-        }
-
-        *p++ = '}';
+        p = ngx_queues_api_sent_print(p, sent);
     }
 
     *p++ = ']';
@@ -512,4 +485,28 @@ ngx_queues_api_send_answer(ngx_queues_api_t *api,
     api->op->note->messages = result->nsent;
 
     ngx_queues_api_answer(api, NGX_HTTP_CREATED, start, p);
+}
+
+
+u_char *
+ngx_queues_api_sent_print(u_char *p, ngx_queues_store_sent_t *sent)
+{
+    p = ngx_cpymem(p, "{\"messageId\":\"", sizeof("{\"messageId\":\"") - 1);
+    p = ngx_queues_store_message_id(p, &sent->place, &sent->spot);
+    *p++ = '"';
+
+    if (sent->seq) {
+        p = ngx_cpymem(p, ",\"seq\":\"", sizeof(",\"seq\":\"") - 1);
+        p = ngx_queues_base_decimal_print(p, sent->seq);
+        *p++ = '"';
+    }
+
+    if (sent->duplicate) {
+        p = ngx_cpymem(p, ",\"duplicate\":true",
+                       sizeof(",\"duplicate\":true") - 1);
+    }
+
+    *p++ = '}';
+
+    return p;
 }

@@ -14,13 +14,6 @@ typedef enum {
 } ngx_queues_api_member_e;
 
 
-typedef struct {
-    int64_t      value;
-    int64_t      min;
-    int64_t      max;
-} ngx_queues_api_range_t;
-
-
 static ngx_int_t ngx_queues_api_settings_read(ngx_queues_api_t *api,
     ngx_queues_base_json_value_t *values,
     ngx_queues_store_settings_t *settings);
@@ -54,7 +47,7 @@ static const ngx_str_t  ngx_queues_api_members_of_queue[] = {
 
 /* default and range, from the API page */
 
-static const ngx_queues_api_range_t  ngx_queues_api_ranges[] = {
+const ngx_queues_api_range_t  ngx_queues_api_ranges[] = {
     { 30, 0, NGX_QUEUES_API_VISIBILITY_MAX },
     { 0, 0, NGX_QUEUES_API_WAIT_MAX },
     { 345600, 60, 1209600 },

@@ -9,24 +9,19 @@
  */
 
 ngx_int_t
-ngx_queues_api_secret_make(ngx_queues_api_t *api, u_char *id,
-    ngx_queues_api_secret_t *secret)
+ngx_queues_api_secret_generate(ngx_queues_conf_push_t *push, ngx_str_t *root,
+    u_char *id, ngx_queues_api_secret_t *secret)
 {
     u_char     *p;
+    u_char      buf[NGX_QUEUES_STORE_PATH_MAX];
     ngx_str_t   context, plain;
 
     /* what it is bound to: "ngxq:{org/project}/" and the id */
 
-    context.len = api->root.len + 1 + NGX_QUEUES_BASE_SHORT_LEN;
-
-    context.data = ngx_pnalloc(api->op->pool, context.len);
-    if (context.data == NULL) {
-        goto failed;
-    }
-
-    p = ngx_cpymem(context.data, api->root.data, api->root.len);
-    *p++ = '/';
-    ngx_memcpy(p, id, NGX_QUEUES_BASE_SHORT_LEN);
+    context.data = buf;
+    context.len = ngx_snprintf(buf, sizeof(buf), "%V/%*s", root,
+                               (size_t) NGX_QUEUES_BASE_SHORT_LEN, id)
+                  - buf;
 
     do {
         if (ngx_queues_store_random(secret->plain, sizeof(secret->plain))
@@ -40,7 +35,7 @@ ngx_queues_api_secret_make(ngx_queues_api_t *api, u_char *id,
     plain.data = secret->plain;
     plain.len = sizeof(secret->plain);
 
-    p = ngx_queues_base_seal(api->qmcf->push.seal_keys[0], &context, &plain,
+    p = ngx_queues_base_seal(push->seal_keys[0], &context, &plain,
                              secret->text);
     if (p == NULL) {
         goto failed;
@@ -56,9 +51,23 @@ ngx_queues_api_secret_make(ngx_queues_api_t *api, u_char *id,
 failed:
 
     ngx_queues_api_secret_wipe(secret);
-    ngx_queues_api_no_memory(api);
 
     return NGX_ERROR;
+}
+
+
+ngx_int_t
+ngx_queues_api_secret_make(ngx_queues_api_t *api, u_char *id,
+    ngx_queues_api_secret_t *secret)
+{
+    if (ngx_queues_api_secret_generate(&api->qmcf->push, &api->root, id, secret)
+        != NGX_OK)
+    {
+        ngx_queues_api_no_memory(api);
+        return NGX_ERROR;
+    }
+
+    return NGX_OK;
 }
 
 

@@ -2,9 +2,6 @@
 #include "ngx_queues_api_subscriptions.h"
 
 
-#define NGX_QUEUES_API_CONCURRENCY_MAX  100
-
-
 /* the members of a subscription that a client may write */
 
 typedef enum {
@@ -59,9 +56,9 @@ ngx_queues_api_subscription_new(ngx_queues_api_t *api,
 
     api->op->note->names[NGX_QUEUES_HTTP_NAMES - 1] = api->queue;
 
-    target->stored.timeout = 30;
+    target->stored.timeout = NGX_QUEUES_API_TIMEOUT;
     target->stored.batch = 10;
-    target->stored.concurrency = 10;
+    target->stored.concurrency = NGX_QUEUES_API_CONCURRENCY;
 
     if (ngx_queues_api_subscription_state(api,
                                    &values[NGX_QUEUES_API_SUBSCRIPTION_STATE],

@@ -6,9 +6,6 @@
 #include "ngx_queues_api_subscriptions.h"
 
 
-#define NGX_QUEUES_API_TIMEOUT_MAX  60
-
-
 typedef enum {
     NGX_QUEUES_API_TARGET_KIND = 0,
     NGX_QUEUES_API_TARGET_URL,

@@ -15,6 +15,11 @@
 #include "../../store/push/ngx_queues_store_target.h"
 
 
+#define NGX_QUEUES_API_TIMEOUT          30
+#define NGX_QUEUES_API_TIMEOUT_MAX      60
+#define NGX_QUEUES_API_CONCURRENCY      10
+#define NGX_QUEUES_API_CONCURRENCY_MAX  100
+
 #define NGX_QUEUES_API_SEALED_MAX                                             \
     ngx_queues_base_seal_length(NGX_QUEUES_BASE_SECRET_SIZE)
 
@@ -99,6 +104,10 @@ u_char *ngx_queues_api_subscription_print(u_char *p,
  */
 ngx_int_t ngx_queues_api_secret_make(ngx_queues_api_t *api, u_char *id,
     ngx_queues_api_secret_t *secret);
+
+/* The same without a request. */
+ngx_int_t ngx_queues_api_secret_generate(ngx_queues_conf_push_t *push,
+    ngx_str_t *root, u_char *id, ngx_queues_api_secret_t *secret);
 
 /* Forgets it: due in every done, and where there will be none. */
 void ngx_queues_api_secret_wipe(ngx_queues_api_secret_t *secret);

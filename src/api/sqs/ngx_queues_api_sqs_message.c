@@ -1,5 +1,6 @@
 
 #include "ngx_queues_api_sqs_message.h"
+#include "../../base/message/ngx_queues_base_request.h"
 
 
 #define NGX_QUEUES_SQS_NAME_MAX       256        /* of types too */
@@ -371,7 +372,9 @@ ngx_queues_sqs_unpack_attributes(ngx_queues_sqs_t *sqs, ngx_str_t *stored,
         (void) ngx_queues_sqs_sanitize(&sqs->out, &text);
 
         if (text.len
-            && !ngx_queues_sqs_starts_with(&name, NGX_QUEUES_SQS_RESERVED))
+            && (!ngx_queues_sqs_starts_with(&name, NGX_QUEUES_SQS_RESERVED)
+                || ngx_queues_sqs_starts_with(&name, NGX_QUEUES_BASE_HEADER)
+                || ngx_queues_sqs_is(&name, NGX_QUEUES_BASE_ENCODING)))
         {
             item = ngx_array_push(&items);
             if (item == NULL) {

@@ -17,6 +17,8 @@ static u_char *ngx_queues_base_json_read_escape(u_char *p, u_char *last,
     uint32_t *c);
 static uint32_t ngx_queues_base_json_read_hex(u_char *p);
 static u_char *ngx_queues_base_json_write_escape(u_char *p, uint32_t c);
+static ngx_inline size_t ngx_queues_base_json_plain(u_char *start,
+    u_char *last);
 static size_t ngx_queues_base_json_escape_char(u_char *p, u_char **text,
     u_char *last);
 
@@ -116,14 +118,20 @@ size_t
 ngx_queues_base_json_escape_length(ngx_str_t *text)
 {
     u_char  *p, *last, scratch[NGX_QUEUES_BASE_JSON_ESCAPE_MAX];
-    size_t   len;
+    size_t   len, plain;
 
     p = text->data;
     last = p + text->len;
     len = 0;
 
     while (p < last) {
-        len += ngx_queues_base_json_escape_char(scratch, &p, last);
+        plain = ngx_queues_base_json_plain(p, last);
+        len += plain;
+        p += plain;
+
+        if (p < last) {
+            len += ngx_queues_base_json_escape_char(scratch, &p, last);
+        }
     }
 
     return len;
@@ -134,15 +142,58 @@ u_char *
 ngx_queues_base_json_escape(u_char *p, ngx_str_t *text)
 {
     u_char  *src, *last;
+    size_t   plain;
 
     src = text->data;
     last = src + text->len;
 
     while (src < last) {
-        p += ngx_queues_base_json_escape_char(p, &src, last);
+        plain = ngx_queues_base_json_plain(src, last);
+        p = ngx_cpymem(p, src, plain);
+        src += plain;
+
+        if (src < last) {
+            p += ngx_queues_base_json_escape_char(p, &src, last);
+        }
     }
 
     return p;
+}
+
+
+/* the length of the leading ASCII that needs no escape */
+
+static ngx_inline size_t
+ngx_queues_base_json_plain(u_char *start, u_char *last)
+{
+    u_char    *p;
+    uint64_t   word;
+
+    static const uint64_t  ones = 0x0101010101010101ULL;
+
+    for (p = start; last - p >= 8; p += 8) {
+        ngx_memcpy(&word, p, 8);
+
+        /* a byte that is not plain sets its high bit in one of the terms */
+
+        word = (word | (word - ones * 0x20) | ((word ^ ones * '"') - ones)
+                | ((word ^ ones * '\\') - ones))
+               & ones * 0x80;
+
+        if (word) {
+#if (NGX_HAVE_LITTLE_ENDIAN)
+            return p - start + __builtin_ctzll(word) / 8;
+#else
+            break;
+#endif
+        }
+    }
+
+    while (p < last && *p >= 0x20 && *p < 0x80 && *p != '"' && *p != '\\') {
+        p++;
+    }
+
+    return p - start;
 }
 
 

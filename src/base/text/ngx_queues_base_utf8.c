@@ -62,13 +62,24 @@ ngx_queues_base_utf8_length(u_char *p, u_char *last)
 ngx_int_t
 ngx_queues_base_utf8_check(ngx_str_t *text)
 {
-    u_char  *p, *last;
-    size_t   n;
+    u_char    *p, *last;
+    size_t     n;
+    uint64_t   word;
 
     p = text->data;
     last = p + text->len;
 
     while (p < last) {
+
+        if (last - p >= 8) {
+            ngx_memcpy(&word, p, 8);
+
+            if ((word & 0x8080808080808080ULL) == 0) {
+                p += 8;
+                continue;
+            }
+        }
+
         n = ngx_queues_base_utf8_length(p, last);
 
         if (n == 0) {

@@ -31,6 +31,9 @@ ngx_queues_push_ability_print(u_char *p)
     for (i = 0; i < conf->targets.nelts; i++) {
         ngx_crc32_update(&crc, targets[i].name.data, targets[i].name.len + 1);
 
+        flags[0] = (targets[i].unwrap != 0);
+        ngx_crc32_update(&crc, flags, 1);
+
         for (k = 0; k < targets[i].nglobs; k++) {
             ngx_crc32_update(&crc, targets[i].globs[k].data,
                              targets[i].globs[k].len + 1);
@@ -71,6 +74,7 @@ ngx_queues_push_obstacle(ngx_str_t *root, ngx_queues_store_job_t *owned)
     u_char                       buf[NGX_QUEUES_BASE_URL_MAX + 8];
     ngx_str_t                   *url, name;
     ngx_queues_conf_push_t      *conf;
+    ngx_queues_conf_target_t    *target;
     ngx_queues_base_endpoint_t   endpoint;
 
     conf = ngx_queues_push_engine.conf;
@@ -82,8 +86,17 @@ ngx_queues_push_obstacle(ngx_str_t *root, ngx_queues_store_job_t *owned)
     }
 
     if (ngx_queues_store_target_name(url, &name)) {
-        return ngx_queues_store_target_location(conf, root, &owned->queue_name,
-                                                &name)
+        target = ngx_queues_store_target_location(conf, root,
+                                                  &owned->queue_name, &name);
+
+        /* writeMetadata would let a publisher set any header */
+
+        if (target && target->unwrap && owned->format.len) {
+            return "A target with \"unwrap\" serves only queues. Use another "
+                   "target, and \"noWrapper\" for raw bodies.";
+        }
+
+        return target
                ? NULL
                : "No location offers this target to the queue. Add "
                  "\"queues_push_target\" to nginx, or change the target.";

@@ -113,6 +113,7 @@ ngx_queues_push_delivery_create(ngx_queues_push_job_t *job,
     }
 
     d->config = job->config;
+    d->project = job->project;
 
     if (d->config->format->request(d, result) != NGX_OK) {
         ngx_free(d);
@@ -124,7 +125,6 @@ ngx_queues_push_delivery_create(ngx_queues_push_job_t *job,
     d->window = ngx_queues_push_window(job);
     d->round = job->round;
 
-    d->project = job->project;
     ngx_queues_push_project_hold(d->project);
 
     return d;
@@ -260,7 +260,7 @@ ngx_queues_push_delivery_count(ngx_queues_push_delivery_t *d)
     ngx_queues_stat_observe(&ngx_queues_stat_counters->delivery,
                             (uint64_t) (ngx_current_msec - d->since) * 1000);
 
-    if (d->begun) {
+    if (d->begun && !d->undo) {
         ngx_queues_stat_add(messages[NGX_QUEUES_STAT_RECEIVED][api],
                             d->nmessages);
     }

@@ -317,6 +317,7 @@ extern ngx_queues_push_engine_t        ngx_queues_push_engine;
 
 extern const ngx_queues_push_format_t  ngx_queues_push_format_queues;
 extern const ngx_queues_push_format_t  ngx_queues_push_format_pubsub;
+extern const ngx_queues_push_format_t  ngx_queues_push_format_unwrap;
 
 
 /* The pause after so many failures in a row, from 1. */

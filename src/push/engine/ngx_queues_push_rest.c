@@ -12,6 +12,9 @@
 #define NGX_QUEUES_PUSH_REST_MIN  100
 #define NGX_QUEUES_PUSH_REST_MAX  60000
 
+/* a failed connection costs a stopped application nothing */
+#define NGX_QUEUES_PUSH_RECONNECT_MAX  5000
+
 
 static void ngx_queues_push_rest_handler(ngx_event_t *ev);
 static void ngx_queues_push_rest_end(ngx_queues_push_job_t *job);
@@ -38,6 +41,10 @@ ngx_queues_push_job_rest(ngx_queues_push_job_t *job,
     job->rests = job->rests ? ngx_min(job->rests * 2, NGX_QUEUES_PUSH_REST_MAX)
                             : NGX_QUEUES_PUSH_REST_MIN;
     job->resting = 1;
+
+    if (d->undo) {
+        job->rests = ngx_min(job->rests, NGX_QUEUES_PUSH_RECONNECT_MAX);
+    }
 
     ngx_queues_push_timer(&job->rest, job->rests);
 

@@ -12,7 +12,7 @@ ngx_queues_push_config_create(ngx_str_t *root, ngx_queues_store_job_t *owned)
 {
     u_char                    *buf;
     u_char                     path[NGX_QUEUES_STORE_PATH_MAX];
-    ngx_str_t                  url, text, queue;
+    ngx_str_t                  url, text, queue, name;
     ngx_queues_push_config_t  *config;
 
     url = owned->target.url;
@@ -55,8 +55,20 @@ ngx_queues_push_config_create(ngx_str_t *root, ngx_queues_store_job_t *owned)
     url.data = buf;
     buf = ngx_cpymem(buf, owned->target.url.data, url.len);
 
-    config->format = text.len ? &ngx_queues_push_format_pubsub
-                              : &ngx_queues_push_format_queues;
+    if (ngx_queues_store_target_name(&url, &name)) {
+        config->target = ngx_queues_conf_push_target(
+                          ngx_queues_push_engine.conf, &name, &config->queue);
+    }
+
+    if (text.len) {
+        config->format = &ngx_queues_push_format_pubsub;
+
+    } else if (config->target && config->target->unwrap) {
+        config->format = &ngx_queues_push_format_unwrap;
+
+    } else {
+        config->format = &ngx_queues_push_format_queues;
+    }
 
     config->format->configure(config, root, owned, &url, buf, &text);
 
@@ -70,7 +82,6 @@ static void
 ngx_queues_push_config_target(ngx_queues_push_config_t *config, ngx_str_t *root,
     ngx_queues_store_job_t *owned)
 {
-    ngx_str_t                name;
     ngx_queues_conf_push_t  *conf;
 
     conf = ngx_queues_push_engine.conf;
@@ -82,9 +93,7 @@ ngx_queues_push_config_target(ngx_queues_push_config_t *config, ngx_str_t *root,
         return;
     }
 
-    if (ngx_queues_store_target_name(&owned->target.url, &name)) {
-        config->target = ngx_queues_conf_push_target(conf, &name,
-                                                     &config->queue);
+    if (config->target) {
         config->wrong = NULL;
     }
 

@@ -27,9 +27,14 @@ ngx_queues_push_judge(ngx_queues_push_delivery_t *d,
         d->success = (answer->status >= 200 && answer->status < 300);
     }
 
-    d->throttled = d->config->format->throttled(d);
+    /* an application's downtime must not use up a message's receives */
 
-    if (d->job && d->config->format->rests) {
+    d->undo = answer->unreached
+              && d->config->format == &ngx_queues_push_format_unwrap;
+
+    d->throttled = d->undo || d->config->format->throttled(d);
+
+    if (d->job && (d->config->format->rests || d->undo)) {
 
         /* a message that failed rests as long as all of them */
 
@@ -39,6 +44,9 @@ ngx_queues_push_judge(ngx_queues_push_delivery_t *d,
         } else {
             ngx_queues_push_job_rest(d->job, d);
         }
+
+    } else if (d->job && d->job->rests) {
+        ngx_queues_push_job_rested(d->job);
     }
 
     if (d->success) {

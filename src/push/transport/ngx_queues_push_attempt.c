@@ -257,6 +257,7 @@ ngx_queues_push_attempt_fail(ngx_queues_push_attempt_t *a,
 
     a->answer.class = class;
     a->answer.reason = reason;
+    a->answer.unreached = ngx_queues_push_location_unreached(a);
 
     ngx_queues_push_attempt_end(a);
 }

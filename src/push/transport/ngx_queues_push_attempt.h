@@ -31,6 +31,8 @@ typedef struct {
                                                   exactly one */
     const char                   *reason;      /* where it was no answer, for
                                                   a person */
+    ngx_uint_t                    unreached;   /* a location's upstream got no
+                                                  byte of the request */
 } ngx_queues_push_answer_t;
 
 

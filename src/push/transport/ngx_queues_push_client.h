@@ -204,6 +204,7 @@ void ngx_queues_push_log(ngx_queues_push_attempt_t *a, ngx_uint_t status);
 ngx_int_t ngx_queues_push_location_prepare(ngx_queues_push_attempt_t *a,
     ngx_http_request_t *r);
 void ngx_queues_push_location_start(ngx_http_request_t *r);
+ngx_uint_t ngx_queues_push_location_unreached(ngx_queues_push_attempt_t *a);
 void ngx_queues_push_location_finalized(ngx_queues_push_attempt_t *a,
     ngx_int_t rc);
 

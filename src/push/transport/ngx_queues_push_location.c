@@ -155,6 +155,7 @@ ngx_queues_push_location_own_header(ngx_http_request_t *r, ngx_str_t *name)
 
     return ngx_strncmp(name->data, prefix->data, prefix->len) == 0
            && (ngx_strncmp(name->data + prefix->len, "-Signature:", 11) == 0
+               || ngx_strncmp(name->data + prefix->len, "-Message-Id:", 12) == 0
                || ngx_strncmp(name->data + prefix->len, "-Delivery-Id:", 13)
                   == 0);
 }
@@ -296,6 +297,38 @@ ngx_queues_push_location_status(ngx_http_request_t *r, ngx_uint_t status)
     }
 
     return status;
+}
+
+
+ngx_uint_t
+ngx_queues_push_location_unreached(ngx_queues_push_attempt_t *a)
+{
+    ngx_uint_t                  i;
+    ngx_connection_t           *peer;
+    ngx_http_request_t         *r;
+    ngx_http_upstream_state_t  *state;
+
+    r = a->subrequest;
+
+    if (a->request.target == NULL
+        || r == NULL
+        || r->upstream == NULL
+        || r->upstream_states == NULL)
+    {
+        return 0;
+    }
+
+    state = r->upstream_states->elts;
+
+    for (i = 0; i < r->upstream_states->nelts; i++) {
+        if (state[i].bytes_sent) {
+            return 0;
+        }
+    }
+
+    peer = r->upstream->peer.connection;
+
+    return peer == NULL || peer->sent == 0;
 }
 
 

@@ -167,7 +167,7 @@ ngx_queues_store_claim_args(ngx_str_t *args, u_char *p, ngx_str_t *id,
 }
 
 
-/* "u", "+" or "[+-]CLASS STATUS MESSAGE", in memory that the caller frees */
+/* "u", "+" or "[u+-]CLASS STATUS MESSAGE", in memory that the caller frees */
 
 static u_char *
 ngx_queues_store_outcome(ngx_str_t *arg, ngx_queues_store_settle_t *settle)
@@ -186,11 +186,11 @@ ngx_queues_store_outcome(ngx_str_t *arg, ngx_queues_store_settle_t *settle)
     if (settle->undo) {
         *p++ = 'u';
 
-    } else if (settle->success && settle->message.len == 0) {
-        *p++ = '+';
-
     } else {
         *p++ = settle->success ? '+' : '-';
+    }
+
+    if (*start == '-' || settle->message.len) {
         p = ngx_cpymem(p, settle->class.data, settle->class.len);
         *p++ = ' ';
         p = ngx_queues_base_decimal_print(p, settle->status);

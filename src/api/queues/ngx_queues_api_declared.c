@@ -1,0 +1,344 @@
+
+/*
+ * Brings Redis in line with queues_queue: get or create the queue, update it,
+ * then the same for its subscription.  Each step is idempotent, so workers may
+ * race.  Settings are applied once per stored queue and configuration, so nodes
+ * that differ during a rollout do not keep overwriting each other.
+ */
+
+#include "ngx_queues_api_declared.h"
+
+
+#define NGX_QUEUES_API_DECLARED_INTERVAL  2000    /* ms */
+
+#define ngx_queues_api_or_default(value, fallback)                            \
+    ((value) < 0 ? (fallback) : (value))
+
+#define ngx_queues_api_differs(declared, stored)                              \
+    ((declared) >= 0 && (declared) != (stored))
+
+
+static void ngx_queues_api_declared_timer(ngx_event_t *ev);
+static void ngx_queues_api_declared_queue(void *data,
+    ngx_queues_store_result_t *result);
+static ngx_int_t ngx_queues_api_declared_create(
+    ngx_queues_api_declared_t *declared);
+static ngx_uint_t ngx_queues_api_declared_differs(
+    ngx_queues_api_declared_t *declared, ngx_queues_store_settings_t *stored);
+static void ngx_queues_api_declared_updated(void *data,
+    ngx_queues_store_result_t *result);
+static void ngx_queues_api_declared_subscription(void *data,
+    ngx_queues_store_result_t *result);
+static ngx_int_t ngx_queues_api_declared_subscribe(
+    ngx_queues_api_declared_t *declared);
+static void ngx_queues_api_declared_done(void *data,
+    ngx_queues_store_result_t *result);
+static void ngx_queues_api_declared_fail(ngx_queues_api_declared_t *declared,
+    const char *problem);
+
+
+void
+ngx_queues_api_declared_start(ngx_cycle_t *cycle, ngx_queues_conf_main_t *qmcf)
+{
+    static ngx_event_t  timer;
+
+    if (qmcf->declared == NULL || ngx_worker != 0) {
+        return;
+    }
+
+    timer.handler = ngx_queues_api_declared_timer;
+    timer.data = qmcf->declared;
+    timer.log = cycle->log;
+    timer.cancelable = 1;
+
+    ngx_add_timer(&timer, 0);
+}
+
+
+static void
+ngx_queues_api_declared_timer(ngx_event_t *ev)
+{
+    ngx_queues_api_declared_t  *declared;
+
+    if (ngx_exiting) {
+        return;
+    }
+
+    for (declared = ev->data; declared; declared = declared->next) {
+        ngx_queues_api_declared_sync(declared);
+    }
+
+    ngx_add_timer(ev, NGX_QUEUES_API_DECLARED_INTERVAL);
+}
+
+
+void
+ngx_queues_api_declared_sync(ngx_queues_api_declared_t *declared)
+{
+    /* calls run in order, so dead-letter queues exist before any update */
+
+    while (declared && !declared->busy) {
+        if (ngx_queues_store_queue_get(&declared->address.root,
+                                       &declared->address.ref,
+                                       ngx_queues_api_declared_queue, declared)
+            != NGX_OK)
+        {
+            return;
+        }
+
+        declared->busy = 1;
+        declared = declared->dead_letter;
+    }
+}
+
+
+static void
+ngx_queues_api_declared_queue(void *data, ngx_queues_store_result_t *result)
+{
+    ngx_queues_api_declared_t *declared = data;
+
+    ngx_int_t                  rc;
+    ngx_queues_store_queue_t  *queue;
+
+    if (result->code == NGX_QUEUES_STORE_NO_QUEUE) {
+        declared->busy = (ngx_queues_api_declared_create(declared) == NGX_OK);
+        return;
+    }
+
+    if (result->code != NGX_QUEUES_STORE_OK) {
+        ngx_queues_api_declared_done(declared, result);
+        return;
+    }
+
+    queue = result->queues;
+
+    if ((queue->kind.data[0] == 'f') != declared->fifo) {
+        ngx_queues_api_declared_fail(declared,
+                              "the existing queue is of another kind; add or "
+                              "remove \"fifo\", or choose another name");
+        return;
+    }
+
+    if (queue->uuid.len == sizeof(declared->uuid)
+        && ngx_memcmp(declared->uuid, queue->uuid.data, queue->uuid.len) != 0)
+    {
+        ngx_memcpy(declared->uuid, queue->uuid.data, queue->uuid.len);
+        declared->queue_applied = 0;
+        declared->push_applied = 0;
+    }
+
+    if (declared->queue_applied
+        || !ngx_queues_api_declared_differs(declared, &queue->settings))
+    {
+        ngx_queues_api_declared_updated(declared, result);
+        return;
+    }
+
+    rc = ngx_queues_store_queue_update(&declared->address.root,
+                                    &declared->address.ref, &declared->settings,
+                                    ngx_queues_api_declared_updated, declared);
+
+    declared->busy = (rc == NGX_OK);
+}
+
+
+/* without the dead-letter queue, which may not exist yet */
+
+static ngx_int_t
+ngx_queues_api_declared_create(ngx_queues_api_declared_t *declared)
+{
+    u_char                    id[NGX_QUEUES_BASE_SHORT_LEN];
+    u_char                    uuid[NGX_QUEUES_BASE_UUID_LEN];
+    ngx_uint_t                i;
+    ngx_queues_store_queue_t  queue = {
+        .id = { sizeof(id), id },
+        .uuid = { sizeof(uuid), uuid },
+        .name = declared->address.names[2],
+        .kind = ngx_string("standard"),
+        .settings.by_content = (declared->settings.by_content == 1)
+    };
+
+    if (ngx_queues_store_new_id(id, uuid) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    if (declared->fifo) {
+        ngx_str_set(&queue.kind, "fifo");
+    }
+
+    for (i = 0; i < NGX_QUEUES_STORE_NSETTINGS; i++) {
+        queue.settings.values[i] = ngx_queues_api_or_default(
+                  declared->settings.values[i], ngx_queues_api_ranges[i].value);
+    }
+
+    return ngx_queues_store_queue_create(&declared->address.root, &queue, NULL,
+                                       ngx_queues_api_declared_queue, declared);
+}
+
+
+static ngx_uint_t
+ngx_queues_api_declared_differs(ngx_queues_api_declared_t *declared,
+    ngx_queues_store_settings_t *stored)
+{
+    ngx_uint_t                    i;
+    ngx_queues_store_settings_t  *wanted;
+
+    wanted = &declared->settings;
+
+    for (i = 0; i < NGX_QUEUES_STORE_NSETTINGS; i++) {
+        if (ngx_queues_api_differs(wanted->values[i], stored->values[i])) {
+            return 1;
+        }
+    }
+
+    /* a stored dead-letter queue is a UUID, which only Redis can compare */
+
+    return declared->dead_letter
+           || ngx_queues_api_differs(wanted->by_content, stored->by_content);
+}
+
+
+static void
+ngx_queues_api_declared_updated(void *data, ngx_queues_store_result_t *result)
+{
+    ngx_queues_api_declared_t *declared = data;
+
+    ngx_int_t  rc;
+    ngx_str_t  first_page = ngx_string("");
+
+    declared->queue_applied = (result->code == NGX_QUEUES_STORE_OK);
+
+    if (!declared->queue_applied || declared->push.len == 0) {
+        ngx_queues_api_declared_done(declared, result);
+        return;
+    }
+
+    rc = ngx_queues_store_subscription_list(&declared->address.root,
+                               &declared->address.ref, &first_page, 1,
+                               ngx_queues_api_declared_subscription, declared);
+
+    declared->busy = (rc == NGX_OK);
+}
+
+
+static void
+ngx_queues_api_declared_subscription(void *data,
+    ngx_queues_store_result_t *result)
+{
+    ngx_queues_api_declared_t *declared = data;
+
+    u_char                            buf[1 + NGX_QUEUES_BASE_SHORT_LEN];
+    ngx_int_t                         rc;
+    ngx_str_t                         name, ref;
+    ngx_queues_store_subscription_t  *stored;
+
+    if (result->code == NGX_QUEUES_STORE_OK && result->nsubscriptions == 0) {
+        declared->push_applied = 0;
+
+        rc = ngx_queues_api_declared_subscribe(declared);
+        declared->busy = (rc == NGX_OK);
+        return;
+    }
+
+    if (result->code != NGX_QUEUES_STORE_OK || declared->push_applied) {
+        ngx_queues_api_declared_done(declared, result);
+        return;
+    }
+
+    stored = result->subscriptions;
+
+    if (!ngx_queues_store_target_name(&stored->target.url, &name)
+        || !ngx_queues_store_headers_match(&stored->target.headers,
+                                           &declared->target.url))
+    {
+        ngx_queues_api_declared_fail(declared,
+                         "its subscription has a URL, or headers for another "
+                         "target; delete the subscription or remove \"push=\"");
+        return;
+    }
+
+    ref.data = buf;
+    ref.len = ngx_snprintf(buf, sizeof(buf), "q%V", &stored->id) - buf;
+
+    rc = ngx_queues_store_subscription_update(&declared->address.root, &ref,
+                                        &declared->target,
+                                        ngx_queues_api_declared_done, declared);
+
+    declared->busy = (rc == NGX_OK);
+}
+
+
+static ngx_int_t
+ngx_queues_api_declared_subscribe(ngx_queues_api_declared_t *declared)
+{
+    u_char                           id[NGX_QUEUES_BASE_SHORT_LEN];
+    u_char                           uuid[NGX_QUEUES_BASE_UUID_LEN];
+    ngx_queues_api_secret_t          secret;
+    ngx_queues_store_subscription_t  subscription = {
+        .id = { sizeof(id), id },
+        .uuid = { sizeof(uuid), uuid },
+        .target.url = declared->target.url,
+        .target.timeout = ngx_queues_api_or_default(
+            declared->target.timeout, NGX_QUEUES_API_TIMEOUT),
+        .target.batch = ngx_queues_api_or_default(
+            declared->target.batch, NGX_QUEUES_STORE_BATCH_MAX),
+        .target.concurrency = ngx_queues_api_or_default(
+            declared->target.concurrency, NGX_QUEUES_API_CONCURRENCY)
+    };
+
+    if (ngx_queues_store_new_id(id, uuid) != NGX_OK
+        || ngx_queues_api_secret_generate(&declared->qmcf->push,
+                                          &declared->address.root, id, &secret)
+           != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    ngx_queues_api_secret_wipe(&secret);
+
+    return ngx_queues_store_subscription_create(&declared->address.root,
+                        &declared->address.ref, &subscription, &secret.sealed,
+                        NULL, ngx_queues_api_declared_done, declared);
+}
+
+
+/* any other result is a lost race or an outage, and the timer retries */
+
+static void
+ngx_queues_api_declared_done(void *data, ngx_queues_store_result_t *result)
+{
+    ngx_queues_api_declared_t *declared = data;
+
+    declared->busy = 0;
+
+    if (result->code == NGX_QUEUES_STORE_OK) {
+        declared->push_applied = 1;
+        declared->problem = NULL;
+
+    } else if (result->code == NGX_QUEUES_STORE_DEAD_LETTER_KIND) {
+        ngx_queues_api_declared_fail(declared,
+                                     "the existing dead-letter queue is of "
+                                     "another kind; choose another name");
+
+    } else if (result->code == NGX_QUEUES_STORE_UNAVAILABLE
+               && !ngx_exiting && !ngx_terminate
+               && ngx_queues_store_ready(&declared->address.root))
+    {
+        ngx_queues_api_declared_fail(declared, result->reason);
+    }
+}
+
+
+static void
+ngx_queues_api_declared_fail(ngx_queues_api_declared_t *declared,
+    const char *problem)
+{
+    if (declared->problem != problem) {
+        ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
+                      "cannot apply \"queues_queue %V\": %s",
+                      &declared->address.path, problem);
+    }
+
+    declared->problem = problem;
+    declared->busy = 0;
+}

@@ -1,0 +1,75 @@
+
+/* Queues that nginx.conf declares with queues_queue. */
+
+#ifndef _NGX_QUEUES_API_DECLARED_H_INCLUDED_
+#define _NGX_QUEUES_API_DECLARED_H_INCLUDED_
+
+
+#include "ngx_queues_api_subscriptions.h"
+
+
+/* a queue in a directive; the strings are those of ngx_queues_api_t */
+typedef struct {
+    ngx_str_t                      path;        /* "org/project/queue" */
+    ngx_str_t                      names[NGX_QUEUES_HTTP_NAMES];
+    ngx_str_t                      root;
+    ngx_str_t                      ref;
+} ngx_queues_api_address_t;
+
+
+typedef struct ngx_queues_api_declared_s  ngx_queues_api_declared_t;
+
+/* an omitted number is -1 */
+struct ngx_queues_api_declared_s {
+    ngx_queues_api_declared_t     *next;
+    ngx_queues_conf_main_t        *qmcf;
+
+    ngx_queues_api_address_t       address;
+    ngx_flag_t                     fifo;
+    ngx_queues_store_settings_t    settings;
+    ngx_str_t                      dead_letter_name;
+    ngx_queues_api_declared_t     *dead_letter;
+    ngx_str_t                      push;        /* empty: no subscription */
+    ngx_queues_store_target_t      target;
+
+    /* a worker's progress with the stored queue of this UUID */
+    u_char                         uuid[NGX_QUEUES_BASE_UUID_LEN];
+    const char                    *problem;     /* the last one logged */
+    unsigned                       busy:1;
+    unsigned                       queue_applied:1;
+    unsigned                       push_applied:1;
+};
+
+
+#pragma GCC visibility push(hidden)
+
+
+/* Parses the first argument of the current directive. */
+ngx_int_t ngx_queues_api_address(ngx_conf_t *cf,
+    ngx_queues_api_address_t *address);
+
+/* 1 if the argument is "name=value" with a value that is not empty. */
+ngx_uint_t ngx_queues_api_parameter(ngx_str_t *arg, const char *name,
+    ngx_str_t *value);
+
+/* Logs the rule that an argument broke, and returns NGX_ERROR. */
+ngx_int_t ngx_queues_api_parameter_error(ngx_conf_t *cf, ngx_str_t *arg,
+    const char *rule);
+
+char *ngx_queues_api_declare(ngx_conf_t *cf, ngx_command_t *cmd, void *conf);
+ngx_int_t ngx_queues_api_declared_check(ngx_conf_t *cf,
+    ngx_queues_conf_main_t *qmcf);
+ngx_queues_api_declared_t *ngx_queues_api_declared_find(
+    ngx_queues_conf_main_t *qmcf, ngx_str_t *root, ngx_str_t *name);
+
+void ngx_queues_api_declared_start(ngx_cycle_t *cycle,
+    ngx_queues_conf_main_t *qmcf);
+
+/* Starts to create or update the queue, unless that is in progress. */
+void ngx_queues_api_declared_sync(ngx_queues_api_declared_t *declared);
+
+
+#pragma GCC visibility pop
+
+
+#endif /* _NGX_QUEUES_API_DECLARED_H_INCLUDED_ */

@@ -1,0 +1,356 @@
+
+/* Parses and checks queues_queue. */
+
+#include "ngx_queues_api_declared.h"
+#include "../../base/message/ngx_queues_base_queue_name.h"
+
+
+typedef struct {
+    const char                    *name;
+    const char                    *unit;
+    size_t                         offset;
+    const ngx_queues_api_range_t  *range;
+} ngx_queues_api_number_t;
+
+
+#define ngx_queues_api_setting(index)                                         \
+    offsetof(ngx_queues_api_declared_t, settings.values[index]),              \
+    &ngx_queues_api_ranges[index]
+
+#define ngx_queues_api_from_one(member, limit)                                \
+    offsetof(ngx_queues_api_declared_t, member),                              \
+    &(const ngx_queues_api_range_t) { .min = 1, .max = (limit) }
+
+#define ngx_queues_api_number(declared, number)                               \
+    (*(int64_t *) ((u_char *) (declared) + (number)->offset))
+
+
+static const ngx_queues_api_number_t  ngx_queues_api_numbers[] = {
+    { "visibility_timeout", "seconds",
+      ngx_queues_api_setting(NGX_QUEUES_STORE_VISIBILITY) },
+    { "receive_wait", "seconds",
+      ngx_queues_api_setting(NGX_QUEUES_STORE_WAIT) },
+    { "retention", "seconds",
+      ngx_queues_api_setting(NGX_QUEUES_STORE_RETENTION) },
+    { "delay", "seconds", ngx_queues_api_setting(NGX_QUEUES_STORE_DELAY) },
+    { "max_message_size", "bytes",
+      ngx_queues_api_setting(NGX_QUEUES_STORE_MAX_BYTES) },
+    { "max_receives", "receives",
+      ngx_queues_api_from_one(settings.max_receives,
+                              NGX_QUEUES_API_RECEIVES_MAX) },
+    { "push_timeout", "seconds",
+      ngx_queues_api_from_one(target.timeout, NGX_QUEUES_API_TIMEOUT_MAX) },
+    { "batch_size", "messages",
+      ngx_queues_api_from_one(target.batch, NGX_QUEUES_STORE_BATCH_MAX) },
+    { "max_concurrency", "deliveries",
+      ngx_queues_api_from_one(target.concurrency,
+                              NGX_QUEUES_API_CONCURRENCY_MAX) },
+    { NULL, NULL, 0, NULL }
+};
+
+
+ngx_uint_t
+ngx_queues_api_parameter(ngx_str_t *arg, const char *name, ngx_str_t *value)
+{
+    ngx_str_t  key;
+
+    *value = *arg;
+
+    return ngx_queues_base_word(value, '=', &key) == NGX_OK
+           && value->len
+           && key.len == ngx_strlen(name)
+           && ngx_memcmp(key.data, name, key.len) == 0;
+}
+
+
+ngx_int_t
+ngx_queues_api_parameter_error(ngx_conf_t *cf, ngx_str_t *arg, const char *rule)
+{
+    ngx_conf_log_error(NGX_LOG_EMERG, cf, 0, "invalid \"%V\" in \"%V\": %s",
+                       arg, cf->args->elts, rule);
+
+    return NGX_ERROR;
+}
+
+
+/* the format has one %V */
+
+static ngx_int_t
+ngx_queues_api_format(ngx_conf_t *cf, ngx_str_t *out, const char *format,
+    ngx_str_t *text)
+{
+    out->data = ngx_pnalloc(cf->pool, ngx_strlen(format) + text->len);
+    if (out->data == NULL) {
+        return NGX_ERROR;
+    }
+
+    out->len = ngx_sprintf(out->data, format, text) - out->data;
+
+    return NGX_OK;
+}
+
+
+ngx_int_t
+ngx_queues_api_address(ngx_conf_t *cf, ngx_queues_api_address_t *address)
+{
+    ngx_str_t   *names, project;
+    ngx_uint_t   suffix;
+
+    address->path = ((ngx_str_t *) cf->args->elts)[1];
+
+    names = address->names;
+    names[2] = address->path;
+
+    if (ngx_queues_base_word(&names[2], '/', &names[0]) != NGX_OK
+        || ngx_queues_base_word(&names[2], '/', &names[1]) != NGX_OK
+        || ngx_queues_base_name_check(&names[0], NGX_QUEUES_CONF_NAME_MAX)
+           != NGX_OK
+        || ngx_queues_base_name_check(&names[1], NGX_QUEUES_CONF_NAME_MAX)
+           != NGX_OK
+        || ngx_queues_base_queue_name_check(&names[2], &suffix) != NGX_OK)
+    {
+        return ngx_queues_api_parameter_error(cf, &address->path,
+                          "write ORGANIZATION/PROJECT/QUEUE, with at most 64, "
+                          "64 and 80 letters, digits, \"_\" or \"-\"");
+    }
+
+    project.data = address->path.data;
+    project.len = names[0].len + 1 + names[1].len;
+
+    if (ngx_queues_api_format(cf, &address->ref, "n%V", &names[2]) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    return ngx_queues_api_format(cf, &address->root,
+                                 NGX_QUEUES_STORE_ROOT_PREFIX "%V}", &project);
+}
+
+
+static ngx_int_t
+ngx_queues_api_declare_number(ngx_conf_t *cf,
+    ngx_queues_api_declared_t *declared, ngx_str_t *arg)
+{
+    u_char                          rule[64];
+    int64_t                         parsed;
+    ngx_str_t                       value;
+    const ngx_queues_api_number_t  *number;
+
+    for (number = ngx_queues_api_numbers; number->name; number++) {
+        if (ngx_queues_api_parameter(arg, number->name, &value)) {
+            break;
+        }
+    }
+
+    if (number->name == NULL || ngx_queues_api_number(declared, number) >= 0) {
+        return ngx_queues_api_parameter_error(cf, arg,
+                   "allowed, once each: fifo, content_deduplication=on|off, "
+                   "visibility_timeout=, receive_wait=, retention=, delay=, "
+                   "max_message_size=, dead_letter=, max_receives=, push=, "
+                   "push_timeout=, batch_size=, max_concurrency=");
+    }
+
+    if (ngx_strcmp(number->unit, "seconds") == 0) {
+        parsed = ngx_parse_time(&value, 1);
+
+    } else if (ngx_strcmp(number->unit, "bytes") == 0) {
+        parsed = ngx_parse_size(&value);
+
+    } else {
+        parsed = ngx_atoi(value.data, value.len);
+    }
+
+    if (parsed < number->range->min || parsed > number->range->max) {
+        (void) ngx_sprintf(rule, "specify %L to %L %s%Z", number->range->min,
+                           number->range->max, number->unit);
+
+        return ngx_queues_api_parameter_error(cf, arg, (char *) rule);
+    }
+
+    ngx_queues_api_number(declared, number) = parsed;
+
+    return NGX_OK;
+}
+
+
+char *
+ngx_queues_api_declare(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
+{
+    ngx_queues_conf_main_t *qmcf = conf;
+
+    ngx_str_t                      *args, value;
+    ngx_uint_t                      i;
+    ngx_queues_api_declared_t      *declared;
+    const ngx_queues_api_number_t  *number;
+
+    declared = ngx_pcalloc(cf->pool, sizeof(ngx_queues_api_declared_t));
+
+    if (declared == NULL
+        || ngx_queues_api_address(cf, &declared->address) != NGX_OK)
+    {
+        return NGX_CONF_ERROR;
+    }
+
+    if (ngx_queues_api_declared_find(qmcf, &declared->address.root,
+                                     &declared->address.names[2]))
+    {
+        return "is duplicate for this queue";
+    }
+
+    for (number = ngx_queues_api_numbers; number->name; number++) {
+        ngx_queues_api_number(declared, number) = -1;
+    }
+
+    args = cf->args->elts;
+
+    declared->settings.by_content = -1;
+    declared->fifo = (ngx_strstr(args[1].data, ".fifo") != NULL);
+
+    for (i = 2; i < cf->args->nelts; i++) {
+
+        if (ngx_strcmp(args[i].data, "fifo") == 0) {
+            declared->fifo = 1;
+
+        } else if (ngx_strcmp(args[i].data, "content_deduplication=on") == 0) {
+            declared->settings.by_content = 1;
+
+        } else if (ngx_strcmp(args[i].data, "content_deduplication=off") == 0) {
+            declared->settings.by_content = 0;
+
+        } else if (ngx_queues_api_parameter(&args[i], "dead_letter", &value)
+                   && declared->dead_letter_name.len == 0)
+        {
+            declared->dead_letter_name = value;
+
+        } else if (ngx_queues_api_parameter(&args[i], "push", &value)
+                   && declared->push.len == 0)
+        {
+            declared->push = value;
+
+        } else if (ngx_queues_api_declare_number(cf, declared, &args[i])
+                   != NGX_OK)
+        {
+            return NGX_CONF_ERROR;
+        }
+    }
+
+    declared->qmcf = qmcf;
+    declared->next = qmcf->declared;
+
+    qmcf->declared = declared;
+    qmcf->used = "queues_queue";
+
+    return ngx_queues_api_format(cf, &declared->target.url,
+                                 NGX_QUEUES_STORE_LOCATION "%V",
+                                 &declared->push)
+           == NGX_OK ? NGX_CONF_OK : NGX_CONF_ERROR;
+}
+
+
+ngx_queues_api_declared_t *
+ngx_queues_api_declared_find(ngx_queues_conf_main_t *qmcf, ngx_str_t *root,
+    ngx_str_t *name)
+{
+    ngx_str_t                  *own_root, *own_name;
+    ngx_queues_api_declared_t  *declared;
+
+    for (declared = qmcf->declared; declared; declared = declared->next) {
+        own_root = &declared->address.root;
+        own_name = &declared->address.names[2];
+
+        if (own_root->len == root->len
+            && own_name->len == name->len
+            && ngx_memcmp(own_root->data, root->data, root->len) == 0
+            && ngx_memcmp(own_name->data, name->data, name->len) == 0)
+        {
+            break;
+        }
+    }
+
+    return declared;
+}
+
+
+/* resolves references to other directives; returns the broken rule, or NULL */
+
+static const char *
+ngx_queues_api_declared_link(ngx_queues_api_declared_t *declared)
+{
+    ngx_queues_conf_target_t   *location;
+    ngx_queues_store_target_t  *target;
+    ngx_queues_api_declared_t  *other;
+
+    if (declared->settings.by_content == 1 && !declared->fifo) {
+        return "\"content_deduplication=on\" needs \"fifo\"";
+    }
+
+    if ((declared->dead_letter_name.len > 0)
+        != (declared->settings.max_receives > 0))
+    {
+        return "specify \"dead_letter=\" and \"max_receives=\" together";
+    }
+
+    if (declared->dead_letter_name.len) {
+        other = ngx_queues_api_declared_find(declared->qmcf,
+                                             &declared->address.root,
+                                             &declared->dead_letter_name);
+
+        if (other == NULL || other == declared || other->fifo != declared->fifo)
+        {
+            return "\"dead_letter=\" must be the bare name of another "
+                   "\"queues_queue\" of the same project and kind";
+        }
+
+        declared->dead_letter = other;
+        declared->settings.dead_letter = other->address.ref;
+    }
+
+    target = &declared->target;
+
+    if (declared->push.len == 0) {
+        return target->timeout < 0 && target->batch < 0
+               && target->concurrency < 0
+               ? NULL
+               : "\"push_timeout=\", \"batch_size=\" and \"max_concurrency=\" "
+                 "need \"push=\"";
+    }
+
+    location = ngx_queues_conf_push_target(&declared->qmcf->push,
+                                           &declared->push,
+                                           &declared->address.path);
+    if (location == NULL) {
+        return "\"push=\" must name a \"queues_push_target\" with a pattern "
+               "that matches this queue";
+    }
+
+    if (location->unwrap) {
+        if (target->batch > 1) {
+            return "a target with \"unwrap\" takes one message per request; "
+                   "remove \"batch_size=\"";
+        }
+
+        target->batch = 1;
+    }
+
+    return NULL;
+}
+
+
+ngx_int_t
+ngx_queues_api_declared_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
+{
+    const char                 *rule;
+    ngx_queues_api_declared_t  *declared;
+
+    for (declared = qmcf->declared; declared; declared = declared->next) {
+        rule = ngx_queues_api_declared_link(declared);
+
+        if (rule) {
+            ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
+                          "invalid \"queues_queue %V\": %s",
+                          &declared->address.path, rule);
+            return NGX_ERROR;
+        }
+    }
+
+    return NGX_OK;
+}

@@ -1,0 +1,315 @@
+
+/* The handler of queues_enqueue. */
+
+#include "ngx_queues_api_enqueue.h"
+#include "../core/ngx_queues_api_request.h"
+
+
+/* how a request waits for a declared queue to be created */
+#define NGX_QUEUES_API_ENQUEUE_PAUSE    50      /* ms */
+#define NGX_QUEUES_API_ENQUEUE_RETRIES  10
+
+
+typedef struct {
+    ngx_queues_api_enqueue_t  *conf;
+    ngx_queues_store_send_t    message;
+} ngx_queues_api_enqueuing_t;
+
+
+static ngx_int_t ngx_queues_api_enqueue_dispatch(ngx_queues_api_t *api);
+static void ngx_queues_api_enqueue_start(ngx_queues_http_op_t *op);
+static void ngx_queues_api_enqueue_send(ngx_queues_api_t *api);
+static void ngx_queues_api_enqueue_sent(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result);
+static void ngx_queues_api_enqueue_failed(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result);
+static void ngx_queues_api_enqueue_unique(ngx_queues_api_t *api,
+    ngx_str_t *id);
+static void ngx_queues_api_enqueue_wait(ngx_queues_api_t *api);
+static void ngx_queues_api_enqueue_resume(ngx_event_t *ev);
+static u_char *ngx_queues_api_enqueue_error(u_char *p, ngx_queues_api_t *api,
+    ngx_queues_api_told_t *told);
+
+
+static const ngx_queues_api_route_t  ngx_queues_api_enqueue_routes[] = {
+
+    { .method = NGX_HTTP_POST|NGX_HTTP_PUT|NGX_HTTP_PATCH,
+      .name = ngx_string("Enqueue"),
+      .flags = NGX_QUEUES_API_SENDS,
+      .permission = ngx_string("queues.messages.send"),
+      .max = NGX_QUEUES_API_BODY_MAX },
+
+    ngx_queues_api_null_route
+};
+
+
+static const ngx_queues_api_route_t *const  ngx_queues_api_enqueue_tables[] = {
+    ngx_queues_api_enqueue_routes,
+    NULL
+};
+
+
+const ngx_queues_api_surface_t  ngx_queues_api_enqueue_surface = {
+    .conf.parse = ngx_queues_api_enqueue_parse,
+    .conf.mirror = 1,
+    .dispatch = ngx_queues_api_enqueue_dispatch,
+    .label = ngx_string("queues"),
+    .tables = ngx_queues_api_enqueue_tables,
+    .codes = ngx_queues_api_codes,
+    .store_error = ngx_queues_api_enqueue_failed,
+    .error = ngx_queues_api_enqueue_error
+};
+
+
+static ngx_int_t
+ngx_queues_api_enqueue_dispatch(ngx_queues_api_t *api)
+{
+    ngx_int_t                  rc;
+    ngx_http_request_t        *r;
+    ngx_queues_http_op_t      *op;
+    ngx_queues_conf_loc_t     *qlcf;
+    ngx_queues_api_address_t  *address;
+
+    op = api->op;
+    r = op->request;
+
+    qlcf = ngx_http_get_module_loc_conf(r, ngx_queues_module);
+    address = &((ngx_queues_api_enqueue_t *) qlcf->enqueue)->address;
+
+    api->route = ngx_queues_api_enqueue_routes;
+    api->root = address->root;
+    api->ref = address->ref;
+    api->queue = address->names[2];
+    api->project.data = address->path.data;
+    api->project.len = address->path.len - api->queue.len - 1;
+
+    op->note->operation = &api->route->name;
+    ngx_memcpy(op->note->names, address->names, sizeof(address->names));
+
+    if (!(r->method & api->route->method)) {
+        api->allow = api->route->method;
+        api->error = NGX_QUEUES_API_METHOD_NOT_ALLOWED;
+
+        return ngx_queues_http_no_body(op, ngx_queues_api_refuse);
+    }
+
+    if (r != r->main && r->request_body == NULL) {
+        ngx_log_error(NGX_LOG_ERR, r->connection->log, 0,
+                      "mirrored request was not enqueued: "
+                      "\"mirror_request_body\" must be on");
+        return NGX_HTTP_INTERNAL_SERVER_ERROR;
+    }
+
+    rc = ngx_queues_api_authorize(api, qlcf);
+
+    if (rc == NGX_ERROR) {
+        return NGX_HTTP_INTERNAL_SERVER_ERROR;
+    }
+
+    if (rc != NGX_OK || ngx_queues_api_limit(api) != NGX_OK) {
+        return ngx_queues_http_no_body(op, ngx_queues_api_refuse);
+    }
+
+    if (r->headers_in.content_length_n > (off_t) api->route->max) {
+        api->error = NGX_QUEUES_API_REQUEST_TOO_LARGE;
+        return ngx_queues_http_no_body(op, ngx_queues_api_refuse);
+    }
+
+    /* the sender may have signed the compressed bytes */
+
+    op->raw_body = 1;
+    op->body_max = api->route->max;
+
+    return ngx_queues_http_read_body(op, ngx_queues_api_enqueue_start);
+}
+
+
+static void
+ngx_queues_api_enqueue_start(ngx_queues_http_op_t *op)
+{
+    ngx_queues_api_t *api = op->data;
+
+    ngx_int_t                    rc;
+    ngx_queues_conf_loc_t       *qlcf;
+    ngx_queues_api_enqueuing_t  *ctx;
+
+    if (op->body_status != NGX_QUEUES_HTTP_BODY_OK) {
+        (void) ngx_queues_api_request_check(api);
+        return;
+    }
+
+    ctx = ngx_queues_api_context(api, sizeof(ngx_queues_api_enqueuing_t));
+    if (ctx == NULL) {
+        return;
+    }
+
+    qlcf = ngx_http_get_module_loc_conf(op->request, ngx_queues_module);
+    ctx->conf = qlcf->enqueue;
+
+    rc = ngx_queues_api_enqueue_message(api, ctx->conf, &ctx->message);
+
+    if (rc == NGX_OK) {
+        ngx_queues_api_enqueue_send(api);
+
+    } else if (rc == NGX_ERROR) {
+        ngx_queues_api_no_memory(api);
+    }
+}
+
+
+static void
+ngx_queues_api_enqueue_send(ngx_queues_api_t *api)
+{
+    ngx_queues_api_enqueuing_t *ctx = api->data;
+
+    api->reply = ngx_queues_api_enqueue_sent;
+
+    ngx_queues_api_started(api,
+        (ctx->conf->group ? ngx_queues_store_send_fifo : ngx_queues_store_send)
+        (&api->root, &api->ref, &ctx->message, 1, ngx_queues_api_done, api));
+}
+
+
+static void
+ngx_queues_api_enqueue_sent(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    u_char  *p, *start;
+
+    ngx_queues_api_limit_learn(api, result->place.queue);
+
+    start = ngx_queues_api_alloc(api, NGX_QUEUES_API_SENT_MAX);
+    if (start == NULL) {
+        return;
+    }
+
+    p = ngx_queues_api_sent_print(start, result->sent);
+
+    api->op->note->messages = 1;
+
+    ngx_queues_api_answer(api, NGX_HTTP_ACCEPTED, start, p);
+}
+
+
+static void
+ngx_queues_api_enqueue_failed(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    ngx_queues_api_enqueuing_t *ctx = api->data;
+
+    const char  *problem;
+
+    switch (result->code) {
+
+    case NGX_QUEUES_STORE_TOO_BIG:
+        ngx_queues_api_error(api, NGX_QUEUES_API_REQUEST_TOO_LARGE, NULL,
+                             "The body exceeds the queue's limit of %L bytes "
+                             "(max_message_size).", result->limit);
+        return;
+
+    case NGX_QUEUES_STORE_NO_DEDUPLICATION:
+        ngx_queues_api_enqueue_unique(api, &ctx->message.id);
+        return;
+
+    case NGX_QUEUES_STORE_NO_QUEUE:
+
+        if (ctx->conf->declared
+            && api->repeats++ < NGX_QUEUES_API_ENQUEUE_RETRIES)
+        {
+            ngx_queues_api_declared_sync(ctx->conf->declared);
+            ngx_queues_api_enqueue_wait(api);
+            return;
+        }
+
+        problem = ctx->conf->declared
+                  ? "it could not be created"
+                  : "it does not exist; declare it with \"queues_queue\"";
+        break;
+
+    case NGX_QUEUES_STORE_IS_FIFO:
+        problem = "it is a FIFO queue; add \"group_id=\"";
+        break;
+
+    case NGX_QUEUES_STORE_NOT_FIFO:
+        problem = "it is not a FIFO queue; remove \"group_id=\"";
+        break;
+
+    default:
+        ngx_queues_api_store_error(api, result);
+        return;
+    }
+
+    /* the operator's mistake: a 4xx would make the sender give up */
+
+    ngx_log_error(NGX_LOG_ERR, api->op->request->connection->log, 0,
+                  "cannot enqueue to \"%V\": %s", &ctx->conf->address.path,
+                  problem);
+
+    ngx_queues_api_error(api, NGX_QUEUES_API_UNAVAILABLE, NULL,
+                         "The queue is not ready; see nginx's error log. "
+                         "Retry the request.");
+}
+
+
+/* without an id or content-based deduplication, no request is a duplicate */
+
+static void
+ngx_queues_api_enqueue_unique(ngx_queues_api_t *api, ngx_str_t *id)
+{
+    id->len = NGX_QUEUES_BASE_UUID_LEN;
+    id->data = ngx_queues_api_alloc(api, id->len);
+
+    if (id->data && ngx_queues_api_new_id(api, NULL, id->data) == NGX_OK) {
+        ngx_queues_api_enqueue_send(api);
+    }
+}
+
+
+static void
+ngx_queues_api_enqueue_wait(ngx_queues_api_t *api)
+{
+    ngx_event_t  *timer;
+
+    timer = ngx_pcalloc(api->op->pool, sizeof(ngx_event_t));
+    if (timer == NULL) {
+        ngx_queues_api_no_memory(api);
+        return;
+    }
+
+    timer->handler = ngx_queues_api_enqueue_resume;
+    timer->data = api;
+    timer->log = ngx_cycle->log;
+
+    ngx_queues_http_op_hold(api->op);
+    ngx_add_timer(timer, NGX_QUEUES_API_ENQUEUE_PAUSE);
+}
+
+
+static void
+ngx_queues_api_enqueue_resume(ngx_event_t *ev)
+{
+    ngx_queues_api_t *api = ev->data;
+
+    if (api->op->request) {
+        ngx_queues_api_enqueue_send(api);
+    }
+
+    ngx_queues_http_op_release(api->op);
+}
+
+
+/* nobody reads the response to a mirrored request */
+
+static u_char *
+ngx_queues_api_enqueue_error(u_char *p, ngx_queues_api_t *api,
+    ngx_queues_api_told_t *told)
+{
+    if (told->request != told->request->main
+        && told->error != NGX_QUEUES_API_METHOD_NOT_ALLOWED)
+    {
+        ngx_log_error(NGX_LOG_ERR, told->request->connection->log, 0,
+                      "mirrored request was not enqueued: %V", &told->message);
+    }
+
+    return ngx_queues_api_default_error(p, api, told);
+}

@@ -1,0 +1,239 @@
+
+/* Parses and checks queues_enqueue. */
+
+#include "ngx_queues_api_enqueue.h"
+
+
+/* these describe a connection, and a delivery has its own */
+
+static const char  *ngx_queues_api_connection_headers[] = {
+    "accept-encoding", "connection", "content-length", "expect", "host",
+    "keep-alive", "proxy", "proxy-connection", "te", "trailer",
+    "transfer-encoding", "upgrade", NULL
+};
+
+
+static ngx_uint_t
+ngx_queues_api_enqueue_keeps(ngx_queues_api_enqueue_t *enqueue,
+    const void *name)
+{
+    ngx_str_t   *kept;
+    ngx_uint_t   i;
+
+    kept = enqueue->headers.elts;
+
+    for (i = 0; i < enqueue->headers.nelts; i++) {
+        if (ngx_strcmp(kept[i].data, name) == 0) {
+            return 1;
+        }
+    }
+
+    return 0;
+}
+
+
+static ngx_int_t
+ngx_queues_api_enqueue_header(ngx_conf_t *cf,
+    ngx_queues_api_enqueue_t *enqueue, ngx_str_t *name)
+{
+    ngx_str_t    *kept;
+    const char  **reserved;
+
+    if (ngx_queues_base_name_check(name, NGX_QUEUES_BASE_HEADER_NAME_MAX)
+        != NGX_OK)
+    {
+        return ngx_queues_api_parameter_error(cf, name,
+                          "a header name has 1 to 100 letters, digits, \"-\" "
+                          "or \"_\"; repeat \"header=\" for several headers");
+    }
+
+    ngx_strlow(name->data, name->data, name->len);
+
+    for (reserved = ngx_queues_api_connection_headers; *reserved; reserved++) {
+        if (ngx_strcmp(name->data, *reserved) == 0) {
+            return ngx_queues_api_parameter_error(cf, name,
+                        "this header is reserved for the delivery; remove it");
+        }
+    }
+
+    if (ngx_queues_api_enqueue_keeps(enqueue, name->data)) {
+        return NGX_OK;
+    }
+
+    kept = ngx_array_push(&enqueue->headers);
+    if (kept == NULL) {
+        return NGX_ERROR;
+    }
+
+    *kept = *name;
+
+    return NGX_OK;
+}
+
+
+static ngx_int_t
+ngx_queues_api_enqueue_compile(ngx_conf_t *cf, ngx_str_t *text,
+    ngx_http_complex_value_t **value)
+{
+    ngx_http_compile_complex_value_t  ccv = { .cf = cf, .value = text };
+
+    *value = ngx_palloc(cf->pool, sizeof(ngx_http_complex_value_t));
+    ccv.complex_value = *value;
+
+    return *value ? ngx_http_compile_complex_value(&ccv) : NGX_ERROR;
+}
+
+
+static ngx_int_t
+ngx_queues_api_enqueue_attribute(ngx_conf_t *cf,
+    ngx_queues_api_enqueue_t *enqueue, ngx_str_t *pair)
+{
+    ngx_str_t                     name, text;
+    ngx_uint_t                    i;
+    ngx_queues_base_json_value_t  empty = { NGX_QUEUES_BASE_JSON_STRING,
+                                            ngx_string("") };
+
+    text = *pair;
+
+    /* without a backslash, the name is the same in JSON */
+
+    if (ngx_queues_base_word(&text, ':', &name) != NGX_OK
+        || text.len == 0
+        || ngx_strlchr(name.data, name.data + name.len, '\\')
+        || ngx_queues_api_attribute_error(&name, &empty))
+    {
+        return ngx_queues_api_parameter_error(cf, pair,
+                 "write attribute=NAME:VALUE; a name has 1 to 128 letters, "
+                 "digits, \"_\", \".\" or \"-\" and no \"ezgh.\" prefix");
+    }
+
+    for (i = 0; i < enqueue->nattributes; i++) {
+        if (i + 1 == NGX_QUEUES_API_ATTRIBUTES_MAX
+            || ngx_queues_base_json_equal(&enqueue->attributes[i].name, &name))
+        {
+            return ngx_queues_api_parameter_error(cf, pair,
+                       "specify at most 10 attributes, with different names");
+        }
+    }
+
+    enqueue->attributes[enqueue->nattributes++].name = name;
+
+    return ngx_queues_api_enqueue_compile(cf, &text,
+                                          &enqueue->attributes[i].value);
+}
+
+
+static ngx_int_t
+ngx_queues_api_enqueue_argument(ngx_conf_t *cf,
+    ngx_queues_api_enqueue_t *enqueue, ngx_str_t *arg)
+{
+    ngx_str_t  value;
+
+    if (ngx_queues_api_parameter(arg, "header", &value)) {
+        return ngx_queues_api_enqueue_header(cf, enqueue, &value);
+    }
+
+    if (ngx_queues_api_parameter(arg, "attribute", &value)) {
+        return ngx_queues_api_enqueue_attribute(cf, enqueue, &value);
+    }
+
+    if (ngx_queues_api_parameter(arg, "group_id", &value) && !enqueue->group) {
+        return ngx_queues_api_enqueue_compile(cf, &value, &enqueue->group);
+    }
+
+    if (ngx_queues_api_parameter(arg, "deduplication_id", &value)
+        && !enqueue->deduplication)
+    {
+        return ngx_queues_api_enqueue_compile(cf, &value,
+                                              &enqueue->deduplication);
+    }
+
+    return ngx_queues_api_parameter_error(cf, arg,
+                                   "allowed: header=, attribute=, and once "
+                                   "each group_id= and deduplication_id=");
+}
+
+
+char *
+ngx_queues_api_enqueue_parse(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
+{
+    ngx_str_t                 *args, *kept;
+    ngx_uint_t                 i;
+    ngx_queues_conf_main_t    *qmcf;
+    ngx_queues_api_enqueue_t  *enqueue;
+
+    enqueue = ngx_pcalloc(cf->pool, sizeof(ngx_queues_api_enqueue_t));
+
+    if (enqueue == NULL
+        || ngx_queues_api_address(cf, &enqueue->address) != NGX_OK
+        || ngx_array_init(&enqueue->headers, cf->pool, 4, sizeof(ngx_str_t))
+           != NGX_OK)
+    {
+        return NGX_CONF_ERROR;
+    }
+
+    kept = ngx_array_push_n(&enqueue->headers, 2);
+    if (kept == NULL) {
+        return NGX_CONF_ERROR;
+    }
+
+    ngx_str_set(&kept[0], "content-type");
+    ngx_str_set(&kept[1], "content-encoding");
+
+    args = cf->args->elts;
+
+    for (i = 2; i < cf->args->nelts; i++) {
+        if (ngx_queues_api_enqueue_argument(cf, enqueue, &args[i]) != NGX_OK) {
+            return NGX_CONF_ERROR;
+        }
+    }
+
+    qmcf = ngx_http_conf_get_module_main_conf(cf, ngx_queues_module);
+
+    enqueue->qlcf = conf;
+    enqueue->qlcf->enqueue = enqueue;
+
+    enqueue->next = qmcf->enqueues;
+    qmcf->enqueues = enqueue;
+
+    return NGX_CONF_OK;
+}
+
+
+ngx_int_t
+ngx_queues_api_enqueue_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
+{
+    const char                 *rule;
+    ngx_queues_api_enqueue_t   *enqueue;
+    ngx_queues_api_declared_t  *declared;
+
+    for (enqueue = qmcf->enqueues; enqueue; enqueue = enqueue->next) {
+        declared = ngx_queues_api_declared_find(qmcf, &enqueue->address.root,
+                                                &enqueue->address.names[2]);
+        enqueue->declared = declared;
+
+        if (enqueue->deduplication && !enqueue->group) {
+            rule = "\"deduplication_id=\" needs a FIFO queue and \"group_id=\"";
+
+        } else if (declared && declared->fifo != (enqueue->group != NULL)) {
+            rule = declared->fifo ? "a FIFO queue needs \"group_id=\""
+                                  : "\"group_id=\" needs a queue with \"fifo\"";
+
+        } else if (enqueue->qlcf->auth
+                   && ngx_queues_api_enqueue_keeps(enqueue, "authorization"))
+        {
+            rule = "\"header=Authorization\" would store API keys; remove it "
+                   "or add \"queues_auth off;\"";
+
+        } else {
+            continue;
+        }
+
+        ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
+                      "invalid \"queues_enqueue %V\": %s",
+                      &enqueue->address.path, rule);
+        return NGX_ERROR;
+    }
+
+    return NGX_OK;
+}

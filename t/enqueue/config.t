@@ -1,0 +1,70 @@
+#!/usr/bin/perl
+
+# nginx -t checks queues_queue, queues_enqueue and unwrap without Redis.
+
+use strict;
+use warnings;
+
+use Test::More;
+
+use NgxQueues::Server;
+
+my $server = NgxQueues::Server->new(redis => { start => 0 }, start => 0);
+
+sub check {
+    my ($http, $location) = @_;
+
+    $server->configure(http => "$http queues_queue o/p/dead;
+                                queues_queue o/p/dead.fifo;",
+        locations => "location /app { queues_push_target app o/p/q unwrap; }
+                      location / { $location }");
+
+    return $server->test_configuration;
+}
+
+my ($valid, $output) = check('queues_queue o/p/q fifo content_deduplication=on
+    visibility_timeout=12h receive_wait=20s retention=14d delay=0
+    max_message_size=1m dead_letter=dead.fifo max_receives=1000 push=app
+    push_timeout=1m batch_size=1 max_concurrency=100;', '');
+
+ok($valid, 'all parameters at their limits') or diag $output;
+
+while (my $case = <DATA>) {
+    my ($directive, $error) = $case =~ /(.*;)\s+(.*)/;
+
+    ($valid, $output) = check($directive =~ /^queues_queue/ ? ($directive, '')
+                                                            : ('', $directive));
+    like($valid ? 'accepted' : $output, qr/\Q$error/, $directive);
+}
+
+done_testing;
+
+__DATA__
+queues_queue o/p;                                        ORGANIZATION/PROJECT/QUEUE
+queues_queue o/p/q/r;                                    ORGANIZATION/PROJECT/QUEUE
+queues_queue o/p/dead;                                   is duplicate
+queues_queue o/p/q color=red;                            invalid "color=red"
+queues_queue o/p/q delay=1 delay=2;                      once each
+queues_queue o/p/q delay=500ms;                          0 to 900 seconds
+queues_queue o/p/q max_message_size=2m;                  1024 to 1048576 bytes
+queues_queue o/p/q content_deduplication=on;             needs "fifo"
+queues_queue o/p/q max_receives=3;                       together
+queues_queue o/p/q max_receives=3 dead_letter=q;         name of another
+queues_queue o/x/q max_receives=3 dead_letter=dead;      same project and kind
+queues_queue o/p/q max_receives=3 dead_letter=dead.fifo; same project and kind
+queues_queue o/p/other push=app;                         matches this queue
+queues_queue o/p/q max_concurrency=2;                    need "push="
+queues_queue o/p/q push=app batch_size=2;                one message per request
+queues_enqueue o/p/$arg_queue;                           ORGANIZATION/PROJECT/QUEUE
+queues_enqueue o/p/q headers=A;                          allowed: header=
+queues_enqueue o/p/q header=A,B;                         repeat "header="
+queues_enqueue o/p/q header=Content-Length;              reserved
+queues_enqueue o/p/q header=Authorization;               would store API keys
+queues_enqueue o/p/q attribute=ezgh.header.a:b;          no "ezgh." prefix
+queues_enqueue o/p/q attribute=a;                        NAME:VALUE
+queues_enqueue o/p/q attribute=a:1 attribute=a:2;        different names
+queues_enqueue o/p/q deduplication_id=1;                 needs a FIFO queue
+queues_enqueue o/p/dead group_id=1;                      needs a queue with "fifo"
+queues_enqueue o/p/dead.fifo;                            needs "group_id="
+queues_enqueue o/p/q; queues_api;                        same location
+queues_push_target other unwrap;                         comes after them

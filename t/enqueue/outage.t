@@ -1,0 +1,90 @@
+#!/usr/bin/perl
+
+# The README's example: 10,000 requests arrive while the application is stopped
+# and nginx is reloaded. The application is an nginx that logs each request.
+
+use strict;
+use warnings;
+
+use Digest::SHA 'sha256';
+use Test::More;
+
+use NgxQueues::Enqueue qw/queue subscription/;
+use NgxQueues::Process 'slurp';
+use NgxQueues::Server;
+use NgxQueues::Wait;
+
+my $REQUESTS = 10_000;
+my $CONCURRENCY = 50;
+
+# "mirror" makes nginx read the body; empty_gif rejects a POST after that.
+
+my $app = NgxQueues::Server->new(redis => 0, queues => 0, start => 0,
+    http => 'log_format bodies "$content_type $request_body";',
+    locations => <<'END');
+location = /webhooks { mirror /done; empty_gif; error_page 405 = /done; }
+location = /done { return 204; access_log %%DIR%%/bodies bodies; }
+END
+my ($queues, $locations) =
+    slurp('README.md') =~ /^(queues_queue .*?)^server \{(.*?)^\}/ms
+    or die "the README has no example\n";
+my $server = NgxQueues::Server->new(workers => 2, server => $locations,
+    http => $queues . 'upstream app { server 127.0.0.1:' . $app->port . '; }');
+my ($admin, $sender) = ($server->client, $server->client(key => undef));
+my %accepted;
+
+sub webhook {
+    my ($number) = @_;
+
+    return (['application/json', qq({"id": $number, "note":"\xc3\xa9\\n"}\n)],
+            ['application/x-www-form-urlencoded', "id=$number&note=a+%26+b"],
+            ['application/octet-stream', "\xff\0" . sha256($number)])
+        [$number % 3];
+}
+
+$sender->post('/webhooks', 'early', headers => { 'Content-Type' => 'a/b' });
+$accepted{'a/b early'} = 1;
+
+ok((wait_for { 6 < (() = $server->error_log =~ /connect\(\) failed/g) }),
+   'a message is attempted more often than max_receives');
+is(subscription($admin, 'inbox')->{status}{lastError}{class}, 'connection',
+   'the status shows the outage');
+
+my @pending = map { webhook($_) } 1 .. $REQUESTS;
+
+for my $round (1 .. 2 * $REQUESTS / $CONCURRENCY) {
+    my @batch = splice @pending, 0, $CONCURRENCY or last;
+    my @open = map {
+        $sender->start(POST => '/webhooks', $_->[1], timeout => 30,
+                       headers => { 'Content-Type' => $_->[0] })
+    } @batch;
+
+    $server->reload if $round % 60 == 0;
+
+    for my $response ($sender->wait_all(\@open, 30)) {
+        my $webhook = shift @batch;
+
+        $accepted{"@$webhook"} = 1 if $response->{status} == 202;
+
+        # nginx closes keep-alive connections that it has not read yet
+        push @pending, $webhook if $response->{status} == 0;
+    }
+}
+
+is(scalar keys %accepted, $REQUESTS + 1, 'all requests are accepted');
+
+$app->start;
+wait_for { queue($admin, 'inbox')->{totals}{acknowledged} > $REQUESTS } 120;
+$app->finish;
+
+my @received = map { s/\\x(..)/chr hex $1/ger }
+    split /\n/, slurp($app->dir . '/bodies');
+
+delete @accepted{@received};
+is(scalar keys %accepted, 0, 'each arrives byte for byte, with its type');
+is(scalar @received, $REQUESTS + 1, 'nothing else arrives');
+is(queue($admin, 'failed')->{totals}{sent}, 0, 'nothing is dead-lettered');
+
+$server->finish;
+
+done_testing;
