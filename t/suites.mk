@@ -26,6 +26,7 @@ SLOW_TESTS := $(call tests,soak/* redis/registry queues/maintenance \
     engine/queue/bounded* engine/queue/fifo engine/queue/redrive \
     engine/queue/maintain engine/push/push engine/push/delivery \
     engine/log/pop engine/log/list engine/pubsub/seek pubsub/memory \
+    enqueue/outage \
     docs/run_topologies)
 
 QUICK_TESTS := $(filter-out $(TOOL_TESTS) $(SLOW_TESTS),$(ALL_TESTS))

@@ -84,7 +84,7 @@ sub arguments {
             $max = 'inf';
 
         } else {
-            $max++;
+            $max++ if $max ne 'inf';
             $min++ if !$optional;
         }
 
@@ -271,7 +271,7 @@ my %value = (
     queues_push_max_deliveries => '16', queues_push_header_prefix => 'Acme',
     queues_redis_tls_name => 'redis.test', queues_worker_buffer_limit => '64m',
     queues_zone => 'other 1m', queues_rate_limit => 'queue=5/s',
-    queues_sqs_api => 'o/p',
+    queues_sqs_api => 'o/p', queues_queue => 'o/p/q', queues_enqueue => 'o/p/q',
     queues_queen_api => 'acme/shop', queues_pubsub_api => 'acme',
     queues_pubsub_max_delivery_attempts => '5',
 );

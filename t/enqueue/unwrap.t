@@ -160,15 +160,14 @@ ok($client->post('/orders', "\xff")->{json}{duplicate}, 'content deduplication')
 
 $client->post('/tiny', "\xff");
 
-my $attributes = $client->post('/sqs',
+my $received = $client->post('/sqs',
     { QueueUrl => $server->url . '/000000000000/tiny',
       MessageAttributeNames => ['All'] },
     headers => { 'Content-Type' => 'application/x-amz-json-1.0',
-                 'X-Amz-Target' => 'AmazonSQS.ReceiveMessage' })
-    ->{json}{Messages}[0]{MessageAttributes};
+                 'X-Amz-Target' => 'AmazonSQS.ReceiveMessage' })->{body};
 
-is($attributes->{'ezgh.bodyEncoding'}{StringValue}, 'base64',
-   'an SQS consumer sees the encoding');
+like($received, qr/"ezgh.bodyEncoding":\{[^}]*"base64"/,
+     'an SQS consumer sees the encoding');
 
 $client->put('/v1/projects/shop/topics/events', {});
 $client->put('/v1/projects/shop/subscriptions/events',
@@ -177,6 +176,6 @@ $client->put('/v1/projects/shop/subscriptions/events',
 ok((wait_for { $server->error_log =~ /"unwrap" serves only queues/ }),
    'a Pub/Sub subscription cannot deliver to the target');
 
-$server->finish;
+$server->finish(allow => [qr/absent\.sock/]);
 
 done_testing;

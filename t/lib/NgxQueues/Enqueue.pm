@@ -36,7 +36,7 @@ sub subscription {
     my ($client, $name) = @_;
 
     return wait_for {
-        $client->get(project . "/subscriptions?queueId=$name")
+        $client->get(project . "/subscriptions?queue=$name")
             ->{json}{subscriptions}[0];
     };
 }
