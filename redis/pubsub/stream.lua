@@ -54,7 +54,7 @@ do
     -- Moves a mailbox's reports to the reply.  Returns the mailbox's state.
 
     local function drain(key, owner, deadline, reply)
-        local size, before, header = try('HLEN', key), #reply, {}
+        local size, header = try('HLEN', key), {}
 
         if type(size) == 'number' and size <= MAILBOX_MAX then
             local fields = call('HGETALL', key)
@@ -76,16 +76,15 @@ do
         end
 
         call('UNLINK', key)
-        call('HSET', key, 'owner', owner, 'deadline', deadline,
-             'waiting', #reply == before and '1' or '0')
+        call('HSET', key, 'owner', owner, 'deadline', deadline, 'waiting', '1')
         call('PEXPIRE', key, MAILBOX_TTL)
 
         return header.deadline == deadline and KEPT or CREATED
     end
 
 
-    -- sub_leases: checks leases and empties a stream's mailbox.  If that held
-    -- no report, the next one wakes the stream.
+    -- sub_leases: checks leases and empties a stream's mailbox.  The next
+    -- report wakes the stream.
     -- Keys: root.  Arguments: name tag owner deadline (seconds), and groups as
     -- for sub_ack.  Reply: the mailbox's state (0 kept, 1 created, 2 owned by
     -- another stream); the number of groups; for each a string with 1 for a

@@ -85,11 +85,11 @@ sub against_rest {
     return with_client(sub {
         my (%single, %publish, %consume);
 
-        for my $protocol (qw/rest grpc/ x rounds) {
-            push @{ $single{$protocol} }, cost("${protocol}Publish", 4000, 1);
+        for my $protocol (qw/rest grpc grpc rest/ x rounds) {
+            push @{ $single{$protocol} }, cost("${protocol}Publish", 2000, 1);
             push @{ $publish{$protocol} },
-                cost("${protocol}Publish", 60_000, 100);
-            push @{ $consume{$protocol} }, cost("${protocol}Consume", 64_000);
+                cost("${protocol}Publish", 30_000, 100);
+            push @{ $consume{$protocol} }, cost("${protocol}Consume", 32_000);
             command('close');
         }
 

@@ -72,10 +72,17 @@ fuzz_convert(ngx_queues_grpc_decoder_t *decoder)
 static void
 fuzz_stored_data(ngx_str_t *data)
 {
-    ngx_str_t  text, decoded;
+    ngx_str_t  text, blocks, decoded;
 
     text.data = fuzz_alloc(ngx_queues_base_base64_length(data->len) + 1);
     text.len = EVP_EncodeBlock(text.data, data->data, (int) data->len);
+
+    blocks.data = fuzz_alloc(text.len);
+    blocks.len = ngx_queues_base_base64_encode_blocks(blocks.data, data->data,
+                                                      data->len) / 3 * 4;
+
+    fuzz_assert(ngx_memcmp(blocks.data, text.data, blocks.len) == 0);
+    free(blocks.data);
 
     decoded.len = ngx_queues_base_base64_size(&text);
     decoded.data = fuzz_alloc(decoded.len);

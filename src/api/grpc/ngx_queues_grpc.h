@@ -105,7 +105,7 @@ u_char *ngx_queues_grpc_alloc(ngx_queues_api_t *api, size_t size);
 /* Ends a call with OK, after the message from that room unless it is NULL. */
 void ngx_queues_grpc_finish(ngx_queues_api_t *api, u_char *start, u_char *end);
 
-/* Sends the response headers unless they are sent; NGX_OK or NGX_ERROR. */
+/* Queues the response headers, once.  Output must follow. */
 ngx_int_t ngx_queues_grpc_send_header(ngx_http_request_t *r);
 
 

@@ -28,8 +28,10 @@ typedef struct {
     ngx_rbtree_t                 by_due;
     ngx_rbtree_node_t            sentinels[2];
 
+    ngx_queues_store_pull_t      checked;       /* as of the last check */
+    ngx_msec_t                   checked_at;
     ngx_uint_t                   unchecked;     /* sent since the last check */
-    ngx_uint_t                   checking;      /* batches, from the first due */
+    ngx_uint_t                   checking;      /* the first batches by_due */
 } ngx_queues_pubsub_flow_t;
 
 
@@ -39,6 +41,7 @@ typedef struct {
 
     uint64_t                     queue;         /* 0 before the first pull */
     ngx_int_t                    delivered;
+    ngx_uint_t                   wakes;         /* before the last check */
 
     Ngxq__StreamingPullRequest  *request;       /* what is left to settle */
 
@@ -82,12 +85,12 @@ ngx_int_t ngx_queues_pubsub_flow_add(ngx_queues_pubsub_flow_t *flow,
 ngx_int_t ngx_queues_pubsub_flow_check(ngx_queues_pubsub_flow_t *flow,
     ngx_queues_api_t *api, ngx_queues_store_done_pt done);
 
-/*
- * Applies the result.  Returns for how many ms the stream must wait unless it
- * is notified: 0 to continue, NGX_ERROR for an unexpected result.
- */
+/* Applies the result; NGX_ERROR if it is unexpected. */
 ngx_int_t ngx_queues_pubsub_flow_checked(ngx_queues_pubsub_flow_t *flow,
     ngx_queues_store_result_t *result);
+
+/* If positive, the ms for which a full stream waits unless it is notified. */
+ngx_msec_int_t ngx_queues_pubsub_flow_delay(ngx_queues_pubsub_flow_t *flow);
 
 
 #pragma GCC visibility pop

@@ -44,20 +44,28 @@ static void ngx_queues_pubsub_stream_unpark(ngx_queues_http_op_t *op);
 void
 ngx_queues_pubsub_stream_fetch(ngx_queues_pubsub_stream_t *stream)
 {
+    ngx_msec_int_t         ms;
     ngx_queues_http_op_t  *op;
 
     op = stream->grpc.api->op;
 
     /* nothing is leased for a client that does not read */
 
-    if (stream->grpc.noutputs) {
+    if (stream->grpc.noutputs
+        || stream->fetching
+        || op->wait.state != NGX_QUEUES_HTTP_WAIT_NONE)
+    {
         return;
     }
 
-    if (!stream->fetching
-        && op->wait.state == NGX_QUEUES_HTTP_WAIT_NONE
-        && ngx_queues_pubsub_stream_try(op) != NGX_OK)
-    {
+    ms = ngx_queues_pubsub_flow_delay(&stream->flow);
+
+    if (ms > 0) {
+        /* any notification since the last check may have been for it */
+        op->wait.since = stream->wakes;
+        ngx_queues_pubsub_stream_park(stream->grpc.api, ms);
+
+    } else if (ngx_queues_pubsub_stream_try(op) != NGX_OK) {
         ngx_queues_api_no_memory(stream->grpc.api);
     }
 }
@@ -83,6 +91,8 @@ ngx_queues_pubsub_stream_try(ngx_queues_http_op_t *op)
     if (ngx_queues_pubsub_flow_full(flow)
         || flow->unchecked >= NGX_QUEUES_STORE_PUBSUB_MAX)
     {
+        stream->wakes = op->wait.since;
+
         rc = ngx_queues_pubsub_flow_check(flow, api,
                                           ngx_queues_pubsub_stream_checked);
 
@@ -174,7 +184,8 @@ ngx_queues_pubsub_stream_checked(void *data, ngx_queues_store_result_t *result)
 {
     ngx_queues_api_t *api = data;
 
-    ngx_int_t                    ms;
+    ngx_int_t                    rc;
+    ngx_msec_int_t               ms;
     ngx_queues_pubsub_stream_t  *stream;
 
     stream = api->data;
@@ -182,14 +193,16 @@ ngx_queues_pubsub_stream_checked(void *data, ngx_queues_store_result_t *result)
 
     ngx_queues_grpc_stream_wake(&stream->grpc);
 
-    ms = result->code == NGX_QUEUES_STORE_OK
-         ? ngx_queues_pubsub_flow_checked(&stream->flow, result) : 0;
+    rc = result->code == NGX_QUEUES_STORE_OK
+         ? ngx_queues_pubsub_flow_checked(&stream->flow, result) : NGX_ERROR;
+
+    ms = (rc == NGX_OK) ? ngx_queues_pubsub_flow_delay(&stream->flow) : 0;
 
     if (ms > 0) {
         ngx_queues_pubsub_stream_wait(api, result, ms);
 
     } else if (ngx_queues_pubsub_stream_resume(api, result) == NGX_OK
-               && ms == NGX_ERROR)
+               && rc != NGX_OK)
     {
         ngx_queues_api_store_error(api, result);
     }

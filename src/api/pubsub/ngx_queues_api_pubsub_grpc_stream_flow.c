@@ -10,6 +10,9 @@
 /* ms between checks of a batch whose acks go to another tag's mailbox */
 #define NGX_QUEUES_PUBSUB_FLOW_POLL  1000
 
+/* ms after a check for which its mailbox is relied on */
+#define NGX_QUEUES_PUBSUB_FLOW_TTL   60000
+
 
 typedef struct {
     ngx_queues_base_spot_t      spot;
@@ -130,6 +133,9 @@ ngx_queues_pubsub_flow_check(ngx_queues_pubsub_flow_t *flow,
     flow->checking = 0;
     flow->unchecked = 0;
 
+    flow->checked = flow->pull;
+    flow->checked_at = ngx_current_msec;
+
     for (node = ngx_queues_pubsub_flow_first(&flow->by_due);
          node && (ngx_msec_int_t) (node->key - ngx_current_msec) <= 0;
          node = ngx_rbtree_next(&flow->by_due, node))
@@ -161,7 +167,6 @@ ngx_queues_pubsub_flow_checked(ngx_queues_pubsub_flow_t *flow,
     ngx_queues_store_result_t *result)
 {
     uint64_t                    mailbox;
-    ngx_uint_t                  waiting;
     ngx_rbtree_node_t          *node;
     ngx_queues_store_value_t   *value, *end;
     ngx_queues_pubsub_batch_t  *batch;
@@ -189,13 +194,10 @@ ngx_queues_pubsub_flow_checked(ngx_queues_pubsub_flow_t *flow,
     }
 
     if (mailbox == NGX_QUEUES_STORE_MAILBOX_TAKEN) {
-        return ngx_queues_store_stream_init(&flow->pull) == NGX_OK ? 0
-                                                                   : NGX_ERROR;
+        return ngx_queues_store_stream_init(&flow->pull);
     }
 
-    /* Redis sends a notification only after a check without reports */
-
-    for (waiting = (value == end); value < end; value += 2) {
+    for ( /* void */ ; value < end; value += 2) {
         ngx_queues_pubsub_flow_report(flow, value[0].number, value[1].number);
     }
 
@@ -209,13 +211,32 @@ ngx_queues_pubsub_flow_checked(ngx_queues_pubsub_flow_t *flow,
         }
     }
 
+    return NGX_OK;
+}
+
+
+ngx_msec_int_t
+ngx_queues_pubsub_flow_delay(ngx_queues_pubsub_flow_t *flow)
+{
+    ngx_msec_int_t      due, trusted;
+    ngx_rbtree_node_t  *node;
+
     node = ngx_queues_pubsub_flow_first(&flow->by_due);
 
-    if (!waiting || node == NULL || !ngx_queues_pubsub_flow_full(flow)) {
+    if (node == NULL
+        || !ngx_queues_pubsub_flow_full(flow)
+        || flow->checked.deadline != flow->pull.deadline
+        || ngx_queues_store_stream_tag(flow->checked.token)
+           != ngx_queues_store_stream_tag(flow->pull.token))
+    {
         return 0;
     }
 
-    return ngx_max((ngx_msec_int_t) (node->key - ngx_current_msec), 0);
+    due = (ngx_msec_int_t) (node->key - ngx_current_msec);
+    trusted = (ngx_msec_int_t) (flow->checked_at + NGX_QUEUES_PUBSUB_FLOW_TTL
+                                - ngx_current_msec);
+
+    return ngx_min(due, trusted);
 }
 
 

@@ -93,9 +93,16 @@ ngx_queues_api_publish_data(ngx_queues_api_t *api,
 
     if (ctx->binary && value->raw.len) {
         text.data = ngx_queues_base_copy(ctx->pos, "\"data\":\"");
+        ctx->size += value->raw.len;
+
+        size = ngx_queues_base_base64_encode_blocks(text.data, value->raw.data,
+                                                    value->raw.len);
+        text.data += ngx_queues_base_base64_length(size);
+        value->raw.data += size;
+        value->raw.len -= size;
+
         ngx_encode_base64(&text, &value->raw);
 
-        ctx->size += value->raw.len;
         ctx->pos = text.data + text.len;
         *ctx->pos++ = '"';
     }

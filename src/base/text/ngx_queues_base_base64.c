@@ -139,31 +139,24 @@ ngx_queues_base_base64_size(ngx_str_t *text)
 u_char *
 ngx_queues_base_base64_decode(u_char *p, u_char *text, size_t size)
 {
-    size_t           i;
-    uint32_t         bits;
-    static uint32_t  tables[4][256];
+    size_t    done;
+    uint32_t  bits, nbits;
 
-    /* per position, a digit's bits as they lie in the three output bytes */
+    done = ngx_queues_base_base64_decode_blocks(p, text, size);
+    text += done / 3 * 4;
 
-    if (tables[0]['B'] == 0) {
-        for (i = 0; i < sizeof(tables) / sizeof(uint32_t); i++) {
-            bits = ngx_queues_base_base64_digits[i % 256]
-                   & ~NGX_QUEUES_BASE_BASE64_NONE;
-            tables[i / 256][i % 256] = htonl(bits << (26 - i / 256 * 6));
+    for (bits = 0, nbits = 0; done < size; text++) {
+        bits = bits << 6 | (ngx_queues_base_base64_digits[*text]
+                            & ~NGX_QUEUES_BASE_BASE64_NONE);
+        nbits += 6;
+
+        if (nbits >= 8) {
+            nbits -= 8;
+            p[done++] = (u_char) (bits >> nbits);
         }
     }
 
-    for ( /* void */ ; size > 3; size -= 3, text += 4, p += 3) {
-        bits = tables[0][text[0]] | tables[1][text[1]] | tables[2][text[2]]
-               | tables[3][text[3]];
-        ngx_memcpy(p, &bits, 4);
-    }
-
-    for (bits = 0, i = 0; size && i <= size; i++) {
-        bits |= tables[i][text[i]];
-    }
-
-    return ngx_cpymem(p, &bits, size);
+    return p + size;
 }
 
 

@@ -42,10 +42,19 @@ u_char *ngx_queues_base_base64_canonical(u_char *p, ngx_str_t *text);
 
 /*
  * The decoded size of a text, and its decoding, which returns the end.  The
- * text is not checked again: one that is invalid yields arbitrary bytes.
+ * text is not checked again: one that is not canonical yields arbitrary bytes.
  */
 size_t ngx_queues_base_base64_size(ngx_str_t *text);
 u_char *ngx_queues_base_base64_decode(u_char *p, u_char *text, size_t size);
+
+/*
+ * Convert the start of "size" bytes to or from the standard alphabet with
+ * vector instructions.  Return how many they did: a multiple of 3, perhaps 0.
+ */
+size_t ngx_queues_base_base64_encode_blocks(u_char *text, u_char *data,
+    size_t size);
+size_t ngx_queues_base_base64_decode_blocks(u_char *data, u_char *text,
+    size_t size);
 
 /*
  * Writes len bytes as base64url without padding (RFC 4648, 5) to p, which has
