@@ -210,6 +210,11 @@ ngx_queues_grpc_send_header(ngx_http_request_t *r)
     rc = ngx_http_send_header(r);
     wev->ready = ready;
 
+    /* the stream was marked as blocked, which the next write decides again */
+
+    r->connection->write->active = 0;
+    r->connection->write->ready = 1;
+
     return (rc == NGX_ERROR || rc > NGX_OK) ? NGX_ERROR : NGX_OK;
 }
 
