@@ -37,7 +37,7 @@ QUICK_TESTS := $(filter-out $(TOOL_TESTS) $(SLOW_TESTS),$(ALL_TESTS))
 ifneq ($(filter cluster sentinel,$(REDIS)),)
 QUICK_TESTS := $(filter-out $(call tests,pubsub/damage queen/damage \
     queen/faults queen/limits push/headers push/subscription_secrets), \
-    $(filter $(patsubst %,t/%/%,admin queues queen pubsub push sqs grpc), \
+    $(filter $(patsubst %,t/%/%,admin queues queen pubsub push sqs), \
              $(QUICK_TESTS)))
 endif
 
@@ -46,7 +46,8 @@ endif
 
 CLUSTER_TESTS := $(call tests,admin/metrics admin/totals queues/fifo \
     queues/receipts queues/waiters queues/redrive queen/tx queen/walkthrough \
-    pubsub/ack pubsub/snapshots push/location sqs/messages dashboard/dashboard)
+    pubsub/snapshots pubsub/grpc_calls push/location sqs/interfaces \
+    sqs/queues dashboard/dashboard)
 
 TOPOLOGY_TESTS := $(call tests,redis/cluster* redis/sentinel redis/modes \
     soak/cluster soak/reshard)
