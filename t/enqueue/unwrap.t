@@ -118,6 +118,18 @@ $request = delivered();
 is_deeply([ $request->{body}, $request->{headers}{cookie} ], ['a"b', undef],
           'an API message is unwrapped without its attributes');
 
+$server->redis->stop;
+
+my $pending = $client->start(POST => '/in', 'pending');
+
+is($server->client->post('/mirrored', 'copy')->{status}, 200,
+   'a mirrored client is served while Redis stalls, and disconnects');
+ok(!$client->wait_any([$pending], 0.1), 'no 202 before Redis has the message');
+$server->redis->cont;
+is($pending->response->{status}, 202, '202 afterwards');
+is_deeply([ sort map { $_->{body} } delivered(2) ], [qw/copy pending/],
+          'both are delivered');
+
 is($client->post('/fallback', $binary x 400)->{status}, 202, 'error_page');
 ok(delivered()->{body} eq $binary x 400, '... keeps the body');
 

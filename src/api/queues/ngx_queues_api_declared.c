@@ -47,7 +47,7 @@ ngx_queues_api_declared_start(ngx_cycle_t *cycle, ngx_queues_conf_main_t *qmcf)
     }
 
     timer.handler = ngx_queues_api_declared_timer;
-    timer.data = qmcf->declared;
+    timer.data = qmcf;
     timer.log = cycle->log;
     timer.cancelable = 1;
 
@@ -58,13 +58,15 @@ ngx_queues_api_declared_start(ngx_cycle_t *cycle, ngx_queues_conf_main_t *qmcf)
 static void
 ngx_queues_api_declared_timer(ngx_event_t *ev)
 {
+    ngx_queues_conf_main_t *qmcf = ev->data;
+
     ngx_queues_api_declared_t  *declared;
 
     if (ngx_exiting) {
         return;
     }
 
-    for (declared = ev->data; declared; declared = declared->next) {
+    for (declared = qmcf->declared; declared; declared = declared->next) {
         ngx_queues_api_declared_sync(declared);
     }
 

@@ -6,7 +6,8 @@
 
 
 #define NGX_QUEUES_API_ESCAPE_MAX  (sizeof("\\u0000") - 1)
-#define NGX_QUEUES_API_BASE64      ",\"" NGX_QUEUES_BASE_ENCODING "\":\"base64\""
+
+#define NGX_QUEUES_API_BASE64  ",\"" NGX_QUEUES_BASE_ENCODING "\":\"base64\""
 
 
 /* NGX_DECLINED: the body is not UTF-8, and is stored in base64 */
