@@ -82,7 +82,9 @@ do
     -- Acknowledges together the requests from first on that have one receipt
     -- each, of the same generation.  Returns how many they are.
     local function ack_together(root, requests, first)
-        local request, results = requests[first], new_list(#requests + 9)
+        local request = requests[first]
+        local results = new_list(#requests * (find(request[4] or '', ' ', 1, true)
+                                              and 10 or 1))
         local receipts, queue_id, generation = new_list(#requests), request[1],
                                                request[2]
 

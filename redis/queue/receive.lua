@@ -106,9 +106,10 @@ do
                          visibility = visibility }
         local total, claim = 0, nil
 
-        -- Sizes are unknown until the bodies are read.  A timeout of 0 makes
-        -- messages due again for the next claim.
-        local limit = visibility == 0 and 0 or L.PULL / queue.limit
+        -- A timeout of 0 makes messages due again for the next claim.  A FIFO
+        -- receive reads all its messages at once, whatever their size.
+        local limit = visibility == 0 and 0
+                      or queue.fifo and L.PULL / queue.limit or L.BATCH
 
         for index = first, #requests do
             local request, previous = requests[index], requests[index - 1]

@@ -170,6 +170,40 @@ do
     end
 
 
+    -- Reads the entries for as many claims as the work limit allows.  Sizes are
+    -- unknown beforehand, so each page is sized for the largest messages.
+    local function read_new(queue, cursor, claims)
+        local page_size = L.PULL / queue.limit
+
+        if not claims[2] or claims.total <= page_size or queue.sub then
+            return L.entries(queue, '(' .. cursor, claims.total, L.pull_bytes)
+        end
+
+        local entries, size, bytes, index = new_list(claims.total), 0, 0, 1
+
+        repeat
+            local count = 0
+
+            repeat
+                count, index = count + claims[index].max, index + 1
+            until not claims[index] or count + claims[index].max > page_size
+
+            local page = L.entries(queue, '(' .. cursor, count)
+
+            for position = 1, #page do
+                local fields = page[position][2]
+
+                entries[size + position] = page[position]
+                bytes = bytes + #fields[2] + #(fields[4] or '')
+            end
+
+            size, cursor = size + #page, page[count] and page[count][1]
+        until not (cursor and claims[index]) or bytes >= L.WORK
+
+        return entries
+    end
+
+
     local function save_cursor(queue, state, cursor, deadline)
         call('HSET', queue.hot, 'cur', cursor, 'nb', L.text(state.batched),
              'nf', L.text(state.single))
@@ -190,8 +224,7 @@ do
             return
         end
 
-        local entries = L.entries(queue, '(' .. state.cursor, claims.total,
-                                  L.pull_bytes)
+        local entries = read_new(queue, state.cursor, claims)
 
         if not entries[1] then
             return

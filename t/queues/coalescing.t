@@ -142,6 +142,12 @@ subtest 'bounds' => sub {
     is(sum0(map { length $_->{body} } @received), 3_000_000, 'large replies');
     is(scalar(() = $calls->seen('receive')), 1,
        'the request past the reply limit gets its own call');
+
+    $large[0]->send(($_ x 270_000) x 3) for 'a' .. 'c';
+    $calls = NgxQueues::Calls->new($redis);
+    is(scalar messages($burst->run(receives($large[0], 4, 4, 1))), 9,
+       'large messages of one queue');
+    is(scalar(() = $calls->seen('receive')), 1, 'have the same limit');
 };
 
 subtest 'deadlines' => sub {

@@ -23,7 +23,8 @@ diag("TEST_SEED=$seed");
 srand $seed;
 
 my @queues = map {
-    { id => create("q$_", kind => $_ % 2 ? 'fifo' : 'standard', vt => 3600),
+    { id => create("q$_", kind => $_ % 2 ? 'fifo' : 'standard', vt => 3600,
+                   max => $_ < 2 ? 1 << 20 : 1024),
       fifo => $_ % 2, generation => 1, messages => [], first_send => {} }
 } 0 .. 3;
 
@@ -94,7 +95,7 @@ sub send_request {
 
     return rejected($queue->{fifo} ? 'ISFIFO' : 'NOTFIFO', $ref, 1, @args)
         if $queue->{fifo} xor $function eq 'send_fifo';
-    return pick(rejected('TOOBIG', $ref, 1e6, @args), rejected('ARGUMENT', $ref),
+    return pick(rejected('TOOBIG', $ref, 2e6, @args), rejected('ARGUMENT', $ref),
                 rejected('NOQUEUE', 'nnone', 1, @args)) if rand() < 0.1;
 
     return [sub {
