@@ -1,167 +1,239 @@
--- Deliveries of a subscription all messages of which were handled: several of
--- them end in one call, and as many batches are claimed.  What a call costs by
--- itself, and most of what a command does, is paid once then.
+-- Settles several successful deliveries of a subscription in one call, and
+-- claims as many new batches.  They share the fixed cost of the call and of
+-- each command.
+
+do
+    -- Positions in the arguments of push_done.
+    local ID, WORKER, FENCE, VERSION, NEW_TOKENS = 1, 2, 3, 4, 5
+    local LIMIT, QUEUE, GENERATION, TOTAL, DELIVERIES = 6, 7, 8, 9, 10
+
+    local CLAIMED = 0
+    local CLAIM_HEAD = 3        -- code, time and visibility timeout
 
 
--- Acknowledges deliveries.  Returns how many messages they had, or an error.
-local function acknowledge(root, args, tokens, texts, now)
-    local groups = {}
+    -- Returns the tokens and id lists, or nothing if they are malformed.
+    local function parse_deliveries(args)
+        local count = (#args - DELIVERIES + 1) / 2
 
-    for i = 1, #tokens do
-        local k = #groups
-        groups[k + 1], groups[k + 2] = args[7], args[8]
-        groups[k + 3], groups[k + 4] = tokens[i], texts[i]
-    end
-
-    return L.acked(root, groups, now)
-end
-
-
--- Claims new messages for several tokens with shared writes, and appends the
--- replies to out.  Returns how many tokens need no further claim.
-local function claim_new(root, subscription, queue, fields, tokens, now, out)
-    local key, size = L.deliveries(root, subscription.k), subscription.bs + 0
-    local count = min(#tokens, floor(L.PACK / size),
-                      subscription.mc - L.count_deliveries(key, subscription))
-
-    -- Claims for one message would share a token.
-    if count < 2 or size < 2 or queue.fifo then
-        return 0
-    end
-
-    local claims = { total = count * size,
-                     visibility = L.hidden(queue, subscription) }
-
-    for index = 1, count do
-        claims[index] = { max = size, token = tokens[index], wait = 1 }
-    end
-
-    local replies = Standard.receive_new(queue, Standard.state(fields), claims,
-                                         now)
-
-    if not replies then
-        return 0
-    end
-
-    local given_up, opened = L.given_up(subscription, now), {}
-
-    for index, reply in ipairs(replies) do
-        local at = #out + 4
-
-        out[at - 3], out[at - 2] = #reply + 3, 0
-        out[at - 1], out[at] = now, queue.vt
-
-        for position = 1, #reply do
-            out[at + position] = reply[position]
-        end
-
-        append_pair(opened, given_up, tokens[index])
-    end
-
-    call('ZADD', key, unpack(opened))
-
-    -- A partial batch has emptied the queue.
-    return #replies[#replies] < Reply.WORDS + size and #tokens or #replies
-end
-
-
--- Claims a batch for each token till one gets less than it may have.  Appends
--- for each that was tried how many elements its answer has, and these.
-local function claims(root, s, args, tokens, now, out)
-    local done = 0
-
-    if tokens[2] and s and s.o == args[2] and s.fn == args[3] and s.st ~= 'p'
-        and s.ver == args[4]
-    then
-        local text, h = L.read_receive(L.hot(root, s.q))
-
-        done = text and claim_new(root, s, L.plan(root, text), h, tokens, now,
-                                  out) or 0
-    end
-
-    for i = done + 1, #tokens do
-        local reply = L.pushed.claim(root, s, args, tokens[i], now, {})
-
-        if reply.err then
+        if count < 1 or count % 1 ~= 0 then
             return
         end
 
-        local at = #out + 1
+        local tokens, id_lists, seen = new_list(count), new_list(count), {}
 
-        out[at] = #reply
+        for index = 1, count do
+            local at = DELIVERIES + 2 * (index - 1)
+            local token = args[at]
 
-        for k = 1, #reply do
-            out[at + k] = reply[k]
+            if seen[token] then
+                return
+            end
+
+            tokens[index], id_lists[index] = token, args[at + 1]
+            seen[token] = true
         end
 
-        -- "code now vt Q G wait next words", then at least one for each message
-        if reply[1] ~= 0 or #reply < 8 + s.bs then
-            return
+        return tokens, id_lists
+    end
+
+
+    -- Returns the number of acknowledged messages, or an error.  If it knows
+    -- the resulting state of the queue, the queue and that state follow.
+    local function acknowledge(root, args, tokens, id_lists, now)
+        local queue, fields, cutoff = L.open(root, args[QUEUE],
+                                             args[GENERATION], now)
+
+        if queue and not queue.fifo and not cutoff then
+            local state, total = Standard.state(fields), tonumber(args[TOTAL])
+
+            if Standard.ack_batches(queue, state, tokens, id_lists, total) then
+                return total, queue, state
+            end
+        end
+
+        local receipts = new_list(4 * #tokens)
+
+        for index = 1, #tokens do
+            append_pair(receipts, args[QUEUE], args[GENERATION])
+            append_pair(receipts, tokens[index], id_lists[index])
+        end
+
+        return L.acked(root, receipts, now)
+    end
+
+
+    -- Claims new messages for several tokens with shared writes, and appends
+    -- the replies to out.  Returns how many tokens need no further claim.
+    local function claim_new(subscription, queue, state, tokens, now, out)
+        local key = L.deliveries(subscription.root, subscription.k)
+        local size = tonumber(subscription.bs)
+        local count = min(#tokens, subscription.mc
+                                   - L.count_deliveries(key, subscription))
+
+        if count < 1 then
+            return 0
+        end
+
+        local claims = new_list(count)
+
+        claims.total = count * size
+        claims.visibility = L.hidden(queue, subscription)
+
+        for index = 1, count do
+            claims[index] = { max = size, token = tokens[index], wait = 1 }
+        end
+
+        local replies = Standard.receive_new(queue, state, claims, now)
+
+        if not replies then
+            return 0
+        end
+
+        local deadline = L.given_up(subscription, now)
+        local opened, at = new_list(2 * #replies), #out
+
+        for index = 1, #replies do
+            local reply = replies[index]
+            local length = #reply
+
+            out[at + 1], out[at + 2] = CLAIM_HEAD + length, CLAIMED
+            out[at + 3], out[at + 4] = now, queue.vt
+            at = at + 1 + CLAIM_HEAD
+
+            for position = 1, length do
+                out[at + position] = reply[position]
+            end
+
+            at = at + length
+            opened[2 * index - 1], opened[2 * index] = deadline, tokens[index]
+        end
+
+        call('ZADD', key, unpack(opened))
+
+        -- A partial batch has emptied the queue.
+        return #replies[#replies] < Reply.WORDS + size and #tokens or #replies
+    end
+
+
+    -- In receive_new, claims for one message would share a token.
+    local function can_claim_together(subscription, args)
+        return subscription and subscription.bs ~= '1'
+               and subscription.st ~= 'p' and subscription.o == args[WORKER]
+               and subscription.fn == args[FENCE]
+               and subscription.ver == args[VERSION]
+    end
+
+
+    local function read_standard(root, queue_id)
+        local descriptor, fields = L.read_receive(L.hot(root, queue_id))
+        local queue = descriptor and L.plan(root, descriptor)
+
+        if queue and not queue.fifo then
+            return queue, Standard.state(fields)
         end
     end
-end
 
 
--- push_done: ends deliveries all messages of which were handled, and may claim
--- further batches.
--- Keys: root.  Arguments: K worker fence ver newtokens (separated by blanks;
--- empty: no claim) window Q G, then of each delivery token and ids.  window, Q,
--- G and ids as of push_settle; to do it again does no harm either.
--- Reply: how many of the deliveries were open.  Then for each claim that was
--- tried how many elements its answer has, and the answer: as of push_claim; or
--- one answer, 4 and now, where none could be.  A claim is tried where the one
--- before got as much as it may.
--- Cost: as of ack and receive together.
-L.register('push_done', { 'allow-oom' }, function(root, args)
-    local new = L.ids_of(args[5] or '')
-    local tokens, texts, seen = {}, {}, {}
+    -- Claims a batch for each token, until one is not full.  Appends the length
+    -- and the elements of each reply to out.  queue and state are optional.
+    local function claim_all(root, subscription, args, tokens, out, queue, state)
+        local now, served = L.now(), 0
 
-    for i = 9, #args, 2 do
-        local token, n = args[i], #tokens + 1
+        if can_claim_together(subscription, args) then
+            if not queue or queue.q ~= subscription.q then
+                queue, state = read_standard(root, subscription.q)
+            end
 
-        -- ids are looked at where they are not those of a batch
-        tokens[n], texts[n] = token, args[i + 1]
+            if queue then
+                served = claim_new(subscription, queue, state, tokens, now, out)
+            end
+        end
 
-        if seen[token] or not texts[n] then
+        for index = served + 1, #tokens do
+            local reply = L.pushed.claim(root, subscription, args,
+                                         tokens[index], now, {})
+
+            if reply.err then
+                return
+            end
+
+            local at = #out + 1
+
+            out[at] = #reply
+
+            for position = 1, #reply do
+                out[at + position] = reply[position]
+            end
+
+            if reply[1] ~= CLAIMED
+                or #reply < CLAIM_HEAD + Reply.WORDS + subscription.bs
+            then
+                return
+            end
+        end
+    end
+
+
+    -- Records the deliveries as successful.  Returns how many were open.
+    local function close(root, subscription, args, tokens, acknowledged)
+        local open = try('ZREM', L.deliveries(root, args[ID]), unpack(tokens))
+
+        -- A key of a wrong type must not fail the acknowledgement.
+        if type(open) ~= 'number' or open == 0 then
+            return 0
+        end
+
+        L.pushed.note(root, subscription, '+', args[LIMIT], acknowledged, open,
+                      L.now())
+
+        return open
+    end
+
+
+    -- push_done: settles deliveries whose messages all succeeded, and claims
+    -- new batches.  Settling is idempotent.
+    -- Arguments: K, worker, fencing token, settings version, new tokens
+    -- (separated by spaces; empty: no claim), concurrency limit, Q, G, the total
+    -- number of ids; then each delivery's token and ids, as for push_settle.
+    -- Deliveries in stream order are the cheapest.
+    -- Reply: how many deliveries were open; then the length and the elements of
+    -- each claim's push_claim reply.  If the first claim fails: 2, 4, the time.
+    -- Cost: that of ack and receive.
+    L.register('push_done', { 'allow-oom' }, function(root, args)
+        local tokens, id_lists = parse_deliveries(args)
+
+        if not (tokens and find(args[LIMIT], '^%d*$')
+                and find(args[TOTAL], '^%d+$')
+                and find(args[NEW_TOKENS], '^[%d ]*$'))
+        then
             return L.wrong('push_done')
         end
 
-        seen[token] = true
-    end
+        L.subs = true
 
-    if not tokens[1] or not match(args[6], '^%d*$')
-        or not match(args[5], '^[%d ]*$')
-    then
-        return L.wrong('push_done')
-    end
+        local now, subscription = L.now(), L.pushed.read(root, args[ID])
+        local acknowledged, queue, state = acknowledge(root, args, tokens,
+                                                       id_lists, now)
 
-    L.subs = true
-
-    local now, s = L.now(), L.pushed.read(root, args[1])
-    local done = acknowledge(root, args, tokens, texts, now)
-
-    if type(done) == 'table' then
-        return done
-    end
-
-    -- where that is no sorted set, what the call is about is done all the same
-    local open = s and try('ZREM', L.deliveries(root, args[1]), unpack(tokens))
-
-    open = type(open) == 'number' and open or 0
-
-    if open > 0 then
-        L.pushed.note(root, s, '+', args[6], done, open, now)
-    end
-
-    local out = { open }
-
-    if new[1] then
-        pcall(claims, root, s, args, new, now, out)
-
-        if #out == 1 then
-            out[2], out[3], out[4] = 2, L.pushed.NONE, now
+        if type(acknowledged) == 'table' then
+            return acknowledged
         end
-    end
 
-    return out
-end)
+        local new_tokens, count = L.ids_of(args[NEW_TOKENS])
+        local out = new_list(20 * count)    -- enough for ten bodies per claim
+
+        out[1] = subscription
+                 and close(root, subscription, args, tokens, acknowledged) or 0
+
+        if count > 0 then
+            pcall(claim_all, root, subscription, args, new_tokens, out, queue,
+                  state)
+
+            if not out[2] then
+                out[2], out[3], out[4] = 2, L.pushed.NONE, now
+            end
+        end
+
+        return out
+    end)
+end

@@ -192,13 +192,10 @@ do
 
 
     -- Ranges at the front of the stream are trimmed off.  That costs much less
-    -- than XDEL, which searches a stream node once per id.
+    -- than XDEL, which searches a stream node once per id.  Ranges that are out
+    -- of order fall back to XDEL.
     local function delete_ranges(stream, ranges)
         local leading, next_id = 0, '-'
-
-        if ranges[2] then
-            sort_ranges(ranges)
-        end
 
         for index = 1, #ranges do
             local ids = ranges[index]
@@ -283,10 +280,44 @@ do
             find_singles(queue, removal, receipts, cutoff, results)
         end
 
+        if removal.batched > 0 and removal.ranges[2] then
+            sort_ranges(removal.ranges)
+        end
+
         remove(queue, removal)
 
         if was_full then
             L.wake(queue)
         end
+    end
+
+
+    -- Acknowledges whole batches without any work per message, and updates
+    -- state.  The tokens are distinct, and the lists have total ids, none of
+    -- them expired.  Returns false, with no effect, if Standard.ack() is needed.
+    function Standard.ack_batches(queue, state, tokens, id_lists, total)
+        if state.batched < total or state.batched + state.single >= L.CAP then
+            return false
+        end
+
+        local records = call('HMGET', queue[Key.batches], unpack(tokens))
+
+        for index = 1, #tokens do
+            local record, ids = records[index], id_lists[index]
+            local start = record and find(record, ' ', 1, true)
+
+            if not start or #record ~= start + #ids
+                or not find(record, ids, start + 1, true)
+                or not find(ids, ' ', 1, true)      -- a range has several ids
+            then
+                return false
+            end
+        end
+
+        remove(queue, { ranges = id_lists, finished = tokens, batched = total,
+                        entries = {}, shortened = {} })
+        state.batched = state.batched - total
+
+        return true
     end
 end

@@ -14,16 +14,20 @@
 
 typedef struct {
     ngx_queues_push_job_t        *job;
+    ngx_uint_t                    window;    /* after the last response */
     ngx_uint_t                    claims;
     ngx_uint_t                    n;
     ngx_queues_push_delivery_t   *deliveries[NGX_QUEUES_STORE_DONE_MAX];
 } ngx_queues_push_group_t;
 
 
+static void ngx_queues_push_done_gathered(ngx_event_t *ev);
 static void ngx_queues_push_done_run(ngx_queues_push_job_t *job);
 static ngx_int_t ngx_queues_push_done_start(ngx_queues_push_job_t *job);
 static void ngx_queues_push_done_take(ngx_queues_push_job_t *job,
     ngx_queues_push_group_t *group);
+static ngx_uint_t ngx_queues_push_done_precedes(ngx_queues_push_delivery_t *d,
+    ngx_queues_push_delivery_t *other);
 static ngx_int_t ngx_queues_push_done_call(ngx_queues_push_group_t *group);
 static void ngx_queues_push_done_handler(void *data,
     ngx_queues_store_result_t *result);
@@ -60,13 +64,28 @@ ngx_queues_push_done_add(ngx_queues_push_delivery_t *d,
     ngx_queue_insert_tail(&job->handled, &d->queue);
     job->nhandled++;
 
-    ngx_queues_push_done_run(job);
+    d->gather.handler = ngx_queues_push_done_gathered;
+    d->gather.data = job;
+    d->gather.log = ngx_cycle->log;
+
+    ngx_post_event(&d->gather, &ngx_posted_events);
+}
+
+
+static void
+ngx_queues_push_done_gathered(ngx_event_t *ev)
+{
+    ngx_queues_push_done_run(ev->data);
 }
 
 
 void
 ngx_queues_push_done_leave(ngx_queues_push_delivery_t *d)
 {
+    if (d->gather.posted) {
+        ngx_delete_posted_event(&d->gather);
+    }
+
     ngx_queue_remove(&d->queue);
     d->claimer->nhandled--;
 
@@ -88,7 +107,7 @@ static void
 ngx_queues_push_done_run(ngx_queues_push_job_t *job)
 {
     while (job->settles < NGX_QUEUES_PUSH_SETTLES
-           && !ngx_queue_empty(&job->handled))
+           && job->nhandled > (job->settles ? job->window / 4 : 0))
     {
         (void) ngx_queues_push_done_start(job);
     }
@@ -138,6 +157,7 @@ static void
 ngx_queues_push_done_take(ngx_queues_push_job_t *job,
     ngx_queues_push_group_t *group)
 {
+    ngx_uint_t                   i;
     ngx_queue_t                 *q;
     ngx_queues_push_delivery_t  *d, *first;
 
@@ -164,12 +184,37 @@ ngx_queues_push_done_take(ngx_queues_push_job_t *job,
 
         d->calling = 1;
 
-        group->deliveries[group->n++] = d;
+        group->window = d->window;
+
+        /* Redis deletes batches fastest in stream order */
+
+        for (i = group->n++;
+             i && ngx_queues_push_done_precedes(d, group->deliveries[i - 1]);
+             i--)
+        {
+            group->deliveries[i] = group->deliveries[i - 1];
+        }
+
+        group->deliveries[i] = d;
     }
 
     while (group->claims < group->n && ngx_queues_push_job_follow(job)) {
         group->claims++;
     }
+}
+
+
+static ngx_uint_t
+ngx_queues_push_done_precedes(ngx_queues_push_delivery_t *d,
+    ngx_queues_push_delivery_t *other)
+{
+    ngx_queues_base_spot_t  *one, *two;
+
+    one = &d->messages[0].spot;
+    two = &other->messages[0].spot;
+
+    return (one->major == two->major) ? one->minor < two->minor
+                                      : one->major < two->major;
 }
 
 
@@ -187,7 +232,7 @@ ngx_queues_push_done_call(ngx_queues_push_group_t *group)
     handled.id.data = d->id;
     handled.id.len = NGX_QUEUES_PUSH_ID_LEN;
     handled.place = d->place;
-    handled.window = d->window;
+    handled.window = group->window;
     handled.n = group->n;
 
     for (n = 0, i = 0; i < group->n; i++) {

@@ -234,6 +234,7 @@ struct ngx_queues_push_delivery_s {
     ngx_str_t                     message;
     ngx_uint_t                    window;
     ngx_event_t                   timer;       /* of the next try to settle */
+    ngx_event_t                   gather;      /* posted after a success */
     ngx_uint_t                    failures;
 
     unsigned                      success:1;

@@ -7,8 +7,8 @@
 #include "../core/ngx_queues_store_call.h"
 
 
-/* window Q G; then two of each delivery */
-#define NGX_QUEUES_STORE_DONE_ARGS  (NGX_QUEUES_STORE_CLAIM_ARGS + 3)
+/* window Q G total; then two of each delivery */
+#define NGX_QUEUES_STORE_DONE_ARGS  (NGX_QUEUES_STORE_CLAIM_ARGS + 4)
 
 
 static u_char *ngx_queues_store_tokens_arg(ngx_str_t *arg, u_char *p,
@@ -26,7 +26,7 @@ ngx_queues_store_push_done(ngx_str_t *root,
     ngx_uint_t nclaims, ngx_queues_store_done_pt done, void *data)
 {
     u_char                   *p;
-    u_char                    buf[(5 + 2 * NGX_QUEUES_STORE_DONE_MAX)
+    u_char                    buf[(6 + 2 * NGX_QUEUES_STORE_DONE_MAX)
                                   * (NGX_QUEUES_BASE_DECIMAL_MAX + 1)
                                   + NGX_QUEUES_BASE_SHORT_LEN
                                   + NGX_QUEUES_STORE_DONE_MESSAGES
@@ -62,6 +62,7 @@ ngx_queues_store_push_done(ngx_str_t *root,
     p = ngx_queues_store_number_arg(&args[5], p, (int64_t) handled->window);
     p = ngx_queues_store_short_arg(&args[6], p, handled->place.queue);
     p = ngx_queues_store_number_arg(&args[7], p, handled->place.generation);
+    p = ngx_queues_store_number_arg(&args[8], p, (int64_t) n);
 
     n = NGX_QUEUES_STORE_DONE_ARGS;
 

@@ -71,6 +71,7 @@ sub done {
     my @new = map { ++$token } 1 .. $o{claims} // 0;
     my $reply = f('push_done', $k, $o{worker} // 'w', $o{fence} // 1,
                   $o{ver} // 1, "@new", $o{window} // '', @{ $c->[0] }{qw(q gen)},
+                  scalar(map { @{ $_->{ids} } } @$c),
                   map { ($_->{token}, join ' ', @{ $_->{ids} }) } @$c);
 
     die "push_done: $reply\n" unless ref $reply eq 'ARRAY';
@@ -282,14 +283,15 @@ subtest 'what it refuses' => sub {
     put($q, '', 1 .. 6);
 
     my $c = claim($k);
-    my @args = ($k, 'w', 1, 1, '', '', $q, 1);
+    my @args = ($k, 'w', 1, 1, '', '', $q, 1, 3);
     my @of = ($c->{token}, "@{ $c->{ids} }");
 
     like(f('push_done', @$_), qr/^QUEUES ARGUMENT /, "not @$_[4 .. $#$_]")
         for [ @args ], [ @args, 1 ], [ @args, @of, @of ], [ @args, @of, 7 ],
             [ @args, @of, 7, '' ], [ @args, @of, 7, '1-1  1-2' ],
-            [ @args[0 .. 4], 'x', $q, 1, @of ],
-            [ @args[0 .. 3], 'x', '', $q, 1, @of ];
+            [ @args[0 .. 4], 'x', $q, 1, 3, @of ],
+            [ @args[0 .. 7], 'x', @of ],
+            [ @args[0 .. 3], 'x', '', $q, 1, 3, @of ];
     is(counts($q) . ' ' . open_($k), "3 3 0 $c->{token}", 'nothing has changed');
 
     # a token that is in use
@@ -298,7 +300,7 @@ subtest 'what it refuses' => sub {
     my (undef, @m) = take($q, 2);
     my @ids = map { $_->[0] } @m;
     my @reply = @{ f('push_done', @args[0 .. 3], join(' ', token(), 1, 2), '',
-                     $q, 1, map { ($_->{token}, "@{ $_->{ids} }") } @c) };
+                     $q, 1, 6, map { ($_->{token}, "@{ $_->{ids} }") } @c) };
     is(shift @reply, 2, 'settled');
     is(counts($q), '1 11 0', 'three more are taken');
     is(@{ ack(map { ($q, 1, $_, token()) } @ids) }, 2, 'and what it had as well');

@@ -174,7 +174,7 @@ my %do = (
         push @of, { token => 1, m => [ { id => '1-1' } ] } if rand() < .1;
 
         my @args = ($k, $worker, @$j{qw(fence ver)}, "@new", any('', 0, 3),
-            @$first{qw(q gen)}, map {
+            @$first{qw(q gen)}, scalar(map { @{ $_->{m} } } @of), map {
                 ($_->{token}, join ' ', map { $_->{id} } @{ $_->{m} }) } @of);
 
         if (rand() < .1) {                      # twice
