@@ -52,20 +52,20 @@ do
         end
 
         if task.quota > 0 then
-            local reply = L.handlers.redrive(plan.root, {
-                'q' .. plan.q, task.destination,
-                L.text(min(task.quota, task.total - task.moved)) })
+            local destination, failure = L.redrive_destination(plan,
+                                                               task.destination)
 
-            if reply.err then
+            if failure then
                 task.status = 'FAILED'
                 return
             end
 
-            local moved, _, more = unpack(reply)
+            local moved, more = L.redrive_step(plan, destination,
+                min(task.quota, task.total - task.moved), now)
 
             task.moved, task.quota = task.moved + moved, task.quota - moved
 
-            if more == 0 or task.moved >= task.total then
+            if not more or task.moved >= task.total then
                 task.status = 'COMPLETED'
                 return
             end
@@ -118,7 +118,7 @@ do
     -- Cost: that of queue_count.
     register('sqs_move_start', {}, 4, function(plan, args, tasks, running)
         local root, rate = plan.root, tonumber(match(args[3], '^%d+$'))
-        local destination = args[2] ~= '' and L.find_settings(root, args[2])
+        local destination, failure = L.redrive_destination(plan, args[2])
 
         if not rate then
             return L.wrong('sqs_move_start')
@@ -127,14 +127,8 @@ do
             L.fail('LIMIT', 'The source queue must be a dead-letter queue, but '
                             .. 'no RedrivePolicy names ' .. plan.name .. '.')
 
-        elseif args[2] ~= '' and not destination then
-            return L.err('NODEST', 'no such queue')
-
-        elseif destination and destination.fifo ~= plan.fifo then
-            return L.err('DESTKIND', 'the queue is of another kind')
-
-        elseif destination and destination.q == plan.q then
-            return L.err('DESTSELF', 'the destination is the source')
+        elseif failure then
+            return failure
 
         elseif running then
             L.fail('LIMIT', 'Queue ' .. plan.name .. ' already has a running '

@@ -170,17 +170,13 @@ do
 
 
     -- sqs_untag: removes tags; they need not exist.
-    -- Keys: root.  Arguments: ref, tag keys.  Reply: 1.  Errors: NOQUEUE, LIMIT.
+    -- Keys: root.  Arguments: ref, tag keys.  Reply: 1.  Errors: NOQUEUE.
     -- Cost: O(keys).
     L.register('sqs_untag', { 'allow-oom' }, function(root, args)
         local plan = L.find_settings(root, args[1])
 
         if not plan then
             return L.noqueue()
-        end
-
-        if #args - 1 > L.BATCH then
-            L.fail('LIMIT', 'TagKeys must have at most ' .. L.BATCH .. ' keys.')
         end
 
         for index = 2, #args do

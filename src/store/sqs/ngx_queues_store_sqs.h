@@ -66,7 +66,7 @@ ngx_int_t ngx_queues_store_sqs_get(ngx_str_t *root, ngx_str_t *ref,
 void ngx_queues_store_sqs_metadata(ngx_queues_store_result_t *result,
     ngx_queues_store_metadata_t *metadata);
 
-/* LIMIT if the queue would have more than 50 tags. */
+/* Each takes up to 50 tags.  LIMIT if the queue would have more than that. */
 ngx_int_t ngx_queues_store_sqs_tag(ngx_str_t *root, ngx_str_t *ref,
     ngx_queues_store_metadata_t *metadata, ngx_queues_store_done_pt done,
     void *data);

@@ -103,27 +103,14 @@ ngx_int_t
 ngx_queues_store_sqs_untag(ngx_str_t *root, ngx_str_t *ref, ngx_str_t *keys,
     ngx_uint_t n, ngx_queues_store_done_pt done, void *data)
 {
-    ngx_int_t    rc;
-    ngx_str_t   *args;
-    ngx_uint_t   i;
-
-    args = ngx_alloc((1 + n) * sizeof(ngx_str_t), ngx_cycle->log);
-    if (args == NULL) {
-        return NGX_ERROR;
-    }
+    ngx_str_t  args[1 + NGX_QUEUES_STORE_TAGS_MAX];
 
     args[0] = *ref;
+    ngx_memcpy(&args[1], keys, n * sizeof(ngx_str_t));
 
-    for (i = 0; i < n; i++) {
-        args[1 + i] = keys[i];
-    }
-
-    rc = ngx_queues_store_call("sqs_untag", root, args, 1 + n,
-                               NGX_QUEUES_STORE_WRITES,
-                               ngx_queues_store_integer_parse, done, data);
-    ngx_free(args);
-
-    return rc;
+    return ngx_queues_store_call("sqs_untag", root, args, 1 + n,
+                                 NGX_QUEUES_STORE_WRITES,
+                                 ngx_queues_store_integer_parse, done, data);
 }
 
 
