@@ -10,8 +10,8 @@ const require = createRequire(`${process.env.MODULES}/package.json`)
 const sdk = require("@aws-sdk/client-sqs")
 const { Consumer } = require("sqs-consumer")
 
-const options = { endpoint: process.env.AWS_ENDPOINT_URL_SQS, region: "eu-west-1" }
-const sqs = new sdk.SQS(options)
+const options = { endpoint: process.env.AWS_ENDPOINT_URL_SQS }
+const sqs = new sdk.SQS({ ...options, region: "eu-west-1" })
 
 async function attributes(QueueUrl) {
   return (await sqs.getQueueAttributes({ QueueUrl, AttributeNames: ["All"] })).Attributes
@@ -80,6 +80,8 @@ await assert.rejects(sqs.cancelMessageMoveTask({ TaskHandle }), sdk.ResourceNotF
 const permission = { QueueUrl, Label: "a", AWSAccountIds: ["111111111111"], Actions: ["*"] }
 await assert.rejects(sqs.addPermission(permission), sdk.UnsupportedOperation)
 await assert.rejects(sqs.removePermission(permission), { Code: "InvalidParameterValue" })
+
+// This client takes its region from the environment that "make run" prints.
 
 const credentials = { accessKeyId: process.env.AWS_ACCESS_KEY_ID, secretAccessKey: "wrong" }
 await assert.rejects(new sdk.SQS({ ...options, credentials }).listQueues({}), { name: "SignatureDoesNotMatch" })

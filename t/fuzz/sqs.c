@@ -10,7 +10,7 @@
 
 
 /* request, Entries, entry, MessageAttributes, attribute, DataType */
-#define FUZZ_DEPTH  6
+#define FUZZ_DEPTH  7
 
 
 ngx_int_t

@@ -131,6 +131,8 @@ sub invalid_input {
     is($sqs->error(@send, MessageBody => "12345${_}6789"),
        'InvalidMessageContents', 'forbidden character')
         for "\0", "\x1f", "\x{ffff}";
+    is($sqs->error(@send, MessageAttributes => { a => { %$text, $_ => ['AAAA'] } }),
+       'UnsupportedOperation', $_) for qw/StringListValues BinaryListValues/;
     is($sqs->error(@send, MessageBody => ''), 'MissingParameter', 'no body');
     is($sqs->error(ReceiveMessage => @queue, @$_), 'InvalidParameterValue',
        $_->[0]) for pairs MaxNumberOfMessages => 0, MaxNumberOfMessages => 11,
@@ -140,6 +142,7 @@ sub invalid_input {
 
     is($sqs->error(@send, MessageAttributes => { a => $_ }), '', 'at a limit')
         for typed(String => 'x' x 1016), typed(Binary => 'AAAA' x 338),
+            { %$text, StringListValues => [], BinaryListValues => [] },
             map { typed(Number => $_) } qw/1e126 .1E-127 0 +5./, '9' x 38;
     return;
 }

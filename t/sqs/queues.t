@@ -48,6 +48,15 @@ sub attributes {
 
     is($queue[1], "http://sqs.test:9324/000000000000/$name", 'URL');
 
+    for my $prefix (qw{/store /break /last}) {
+        my $path = "$prefix/000000000000/$name";
+
+        is($sqs->as(path => $_)->call(GetQueueUrl => QueueName => $name)->{QueueUrl},
+           "http://sqs.test:9324$path", "URL at $_") for "$prefix/", $path;
+        is($sqs->as(path => $path)->error('ListQueueTags'), '', 'it names the queue');
+    }
+
+
     for my $code (sort keys %invalid) {
         for my $pair (pairs @{ $invalid{$code} }) {
             is($sqs->error($_ => @queue, QueueName => 'never',

@@ -70,6 +70,13 @@ is(outcome(DeleteMessage => own => $old), 'ReceiptHandleIsInvalid',
    'a new queue of the same name rejects old handles');
 is(outcome(ChangeMessageVisibility => own => $new), 'ok', 'and takes its own');
 
+my $mixed = sqs(ChangeMessageVisibilityBatch => 'own', Entries => [
+    map { +{ Id => $_, ReceiptHandle => $_ eq 'old' ? $old : $new,
+             VisibilityTimeout => 600 } } qw/old new again/ ]);
+
+is_deeply($mixed->{Successful}, [ { Id => 'new' } ], 'also after an old one');
+like($mixed->{Failed}[1]{Message}, qr/repeated/, 'a repeated handle fails');
+
 sqs(CreateQueue => undef, QueueName => 'a.fifo',
     Attributes => { FifoQueue => 'true', ContentBasedDeduplication => 'true' });
 sqs(SendMessage => 'a.fifo', MessageBody => $_, MessageGroupId => 'g')

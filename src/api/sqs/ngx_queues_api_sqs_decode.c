@@ -97,6 +97,10 @@ static const ngx_queues_sqs_member_t  ngx_queues_sqs_members[] = {
     ngx_queues_sqs_member(ACCOUNT_IDS, "AWSAccountIds", "AWSAccountId", LIST,
                           REQUEST),
     ngx_queues_sqs_member(ACTIONS, "Actions", "ActionName", LIST, REQUEST),
+    ngx_queues_sqs_member(STRING_LIST, "StringListValues", "StringListValue",
+                          LIST, VALUE),
+    ngx_queues_sqs_member(BINARY_LIST, "BinaryListValues", "BinaryListValue",
+                          LIST, VALUE),
 
     { .id = NGX_QUEUES_SQS_NO_MEMBER }
 };

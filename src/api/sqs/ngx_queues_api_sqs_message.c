@@ -241,6 +241,16 @@ ngx_queues_sqs_read_attributes(ngx_queues_sqs_t *sqs,
         item->name = param->name;
         size = 0;
 
+        if (ngx_queues_sqs_param(param, NGX_QUEUES_SQS_STRING_LIST)->count
+            || ngx_queues_sqs_param(param, NGX_QUEUES_SQS_BINARY_LIST)->count)
+        {
+            return ngx_queues_sqs_fail(sqs, NGX_QUEUES_SQS_UNSUPPORTED,
+                                       "Message attribute \"%*s\" cannot have "
+                                       "list values. Encode the list in "
+                                       "StringValue or BinaryValue.",
+                                       ngx_queues_sqs_excerpt(&item->name));
+        }
+
         error = ngx_queues_sqs_check_name(&item->name);
 
         if (error == NULL) {

@@ -6,27 +6,60 @@
 #include "ngx_queues_api_sqs.h"
 
 
-/* the path of a prefix location, without its trailing slash */
+static ngx_str_t
+ngx_queues_sqs_trim_slashes(ngx_str_t path)
+{
+    while (path.len && path.data[path.len - 1] == '/') {
+        path.len--;
+    }
+
+    return path;
+}
+
+
+/* the request path after the location's prefix: empty, or "/ACCOUNT/NAME" */
 
 static ngx_str_t
-ngx_queues_sqs_location(ngx_http_request_t *r)
+ngx_queues_sqs_queue_path(ngx_http_request_t *r)
 {
-    ngx_str_t                  prefix;
+    size_t                     skip;
     ngx_http_core_loc_conf_t  *clcf;
 
     clcf = ngx_http_get_module_loc_conf(r, ngx_http_core_module);
-    prefix = clcf->name;
+    skip = ngx_queues_sqs_trim_slashes(clcf->name).len;
 
-    if (prefix.len == 0 || prefix.len > r->uri.len
-        || ngx_memcmp(prefix.data, r->uri.data, prefix.len) != 0)
+    if (skip && (clcf->name.len > r->uri.len
+                 || ngx_memcmp(clcf->name.data, r->uri.data, clcf->name.len)))
     {
-        prefix.len = 0;
-
-    } else if (prefix.data[prefix.len - 1] == '/') {
-        prefix.len--;
+        skip = 0;
     }
 
-    return prefix;
+    return ngx_queues_sqs_trim_slashes(
+               (ngx_str_t) { r->uri.len - skip, r->uri.data + skip });
+}
+
+
+/* what the client sent before the queue path; a rewrite may have changed it */
+
+static ngx_str_t
+ngx_queues_sqs_endpoint_path(ngx_http_request_t *r)
+{
+    ngx_str_t  sent, query, queue;
+
+    sent = r->unparsed_uri;
+    ngx_http_split_args(r, &sent, &query);
+
+    sent = ngx_queues_sqs_trim_slashes(sent);
+    queue = ngx_queues_sqs_queue_path(r);
+
+    if (sent.len >= queue.len
+        && ngx_memcmp(sent.data + sent.len - queue.len, queue.data, queue.len)
+           == 0)
+    {
+        return (ngx_str_t) { sent.len - queue.len, sent.data };
+    }
+
+    return (ngx_str_t) { queue.data - r->uri.data, r->uri.data };
 }
 
 
@@ -65,7 +98,7 @@ ngx_queues_sqs_url(ngx_queues_sqs_t *sqs, ngx_str_t *name)
         }
     }
 
-    prefix = ngx_queues_sqs_location(r);
+    prefix = ngx_queues_sqs_endpoint_path(r);
 
     p = ngx_pnalloc(sqs->pool, sizeof("https:///" NGX_QUEUES_SQS_ACCOUNT "/")
                                + host.len + prefix.len + name->len);
@@ -147,9 +180,7 @@ ngx_queues_sqs_last_segment(ngx_str_t path)
 {
     size_t  start;
 
-    while (path.len && path.data[path.len - 1] == '/') {
-        path.len--;
-    }
+    path = ngx_queues_sqs_trim_slashes(path);
 
     for (start = path.len; start && path.data[start - 1] != '/'; start--) {
         /* void */
@@ -177,10 +208,8 @@ ngx_queues_sqs_read_queue_name(ngx_queues_sqs_t *sqs, ngx_str_t *name)
 
     text = *ngx_queues_sqs_value(&sqs->params, member);
 
-    if (text.len == 0 && member == NGX_QUEUES_SQS_QUEUE_URL
-        && r->uri.len > ngx_queues_sqs_location(r).len + 1)
-    {
-        text = r->uri;
+    if (text.len == 0 && member == NGX_QUEUES_SQS_QUEUE_URL) {
+        text = ngx_queues_sqs_queue_path(r);
     }
 
     if (text.len == 0) {

@@ -99,9 +99,10 @@ ngx_queues_sqs_receipts_done(ngx_queues_api_t *api,
             (void) ngx_queues_sqs_invalid_handle(sqs);
 
         } else if (!ngx_queues_sqs_deletes(api)) {
-            ngx_queues_sqs_invalid(sqs, "ReceiptHandle has expired: the "
-                                   "message was deleted or received again. "
-                                   "Use the handle of the latest receive.");
+            ngx_queues_sqs_invalid(sqs, "ReceiptHandle is repeated in a batch, "
+                                   "or its message was deleted or received "
+                                   "again. Use the handle of the latest "
+                                   "receive.");
         }
     }
 

@@ -43,6 +43,8 @@ sub server_options {
 location / { queues_sqs_api o/p; }
 location /store/ { queues_sqs_api o/p unenforced=store; }
 location /limited/ { queues_sqs_api o/p; queues_rate_limit queue=1/m; }
+location /break/ { rewrite ^/break(/.*) $1 break; queues_sqs_api o/p; }
+location /last/ { rewrite ^/last(/.*) /store$1 last; }
 location /v1/ { queues_api; }
 location /metrics { queues_metrics; }
 END
