@@ -3,7 +3,7 @@
 # Stored data opens whole. Each scenario stores state through one version and
 # returns a check that uses the state through the other: after an upgrade with
 # a Redis restart, in both directions while the versions run side by side, and
-# after a move into a cluster.
+# after the move into a cluster that docs/operations.md describes.
 # A feature that stores something new adds a scenario here.
 
 use strict;

@@ -232,10 +232,10 @@ sub check {
     my @problems = eval {
         my $redis = $self->client;
 
-        # a Redis that no nginx has used has no library to ask
+        # a server without projects may have no library to ask
 
-        @{ $redis->call('KEYS', 'ngxq:*') }
-            ? NgxQueues::Check::check($redis) : ()
+        NgxQueues::Check::check($redis,
+            @{ $redis->call('KEYS', 'ngxq:{*/*') } ? undef : '')
     };
 
     return $@ ? "the check of Redis failed: $@" : @problems;
