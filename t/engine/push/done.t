@@ -176,6 +176,30 @@ subtest 'some are over' => sub {
 };
 
 
+subtest 'only the named messages are deleted' => sub {
+    my ($q, $k) = pushed();
+
+    put($q, '', 1 .. 15);
+
+    my @c = map { claim($k) } 1 .. 5;
+    my $stored = sub {
+        join ' ', map { $_->[1][1] =~ tr/"//dr }
+                  @{ $r->call('XRANGE', key('m', $q, 1), '-', '+') };
+    };
+
+    done($k, [ @c[0, 2] ]);
+    is($stored->(), '4 5 6 10 11 12 13 14 15', 'an open batch in between');
+    done($k, [ { %{ $c[1] }, ids => $c[3]{ids} } ]);
+    is($stored->(), '4 5 6 10 11 12 13 14 15', 'the ids of another batch');
+    done($k, [ { %{ $c[3] }, ids => [ @{ $c[3]{ids} }[1, 2] ] } ]);
+    is($stored->(), '4 5 6 10 13 14 15', 'part of a batch');
+    done($k, [ { %{ $c[3] }, ids => [ $c[3]{ids}[0] ] }, $c[1] ]);
+    is($stored->(), '13 14 15', 'its last message');
+    sound('the state is consistent');
+    none();
+};
+
+
 subtest 'who may claim' => sub {
     my ($q, $k) = pushed(mc => 3);
 
