@@ -2,6 +2,7 @@
 //
 //   PUBSUB_EMULATOR_HOST=127.0.0.1:8085 node quickstart.mjs
 
+import { Buffer } from "node:buffer"
 import { PubSub } from "@google-cloud/pubsub"
 
 const pubsub = new PubSub({ projectId: "shop" })
