@@ -28,6 +28,12 @@ _queuectl_flags() {
                                              --ack --raw ;;
         'drain')                        echo --max --raw ;;
         'peek')                         echo --max --state --raw ;;
+        'messages search')              echo --attribute --state --max --ids \
+                                             --raw ;;
+        'messages export')              echo --attribute --state --max ;;
+        'messages get')                 echo --raw ;;
+        'messages retry')               echo --destination ;;
+        'messages delete')              echo --yes ;;
         'ack')                          ;;
         'change-visibility')            echo --visibility-timeout ;;
         'subscriptions create')         echo $subscription --paused --secret-file ;;
@@ -211,7 +217,7 @@ _queuectl() {
 
         else
             case $group$word in
-                queues|subscriptions|logs|topics|subs|snapshots|\
+                queues|messages|subscriptions|logs|topics|subs|snapshots|\
                 keys|config)
                     group="$word " ;;
                 *)  command=$group$word ;;
@@ -237,7 +243,9 @@ _queuectl() {
             '')
                 value='queues send receive drain peek ack change-visibility
                        subscriptions tail logs topics subs snapshots keys config
-                       help' ;;
+                       messages help' ;;
+            'messages ')
+                value='search export get retry delete' ;;
             'queues ')
                 value='create list get update delete purge redrive' ;;
             'subscriptions ')
@@ -263,6 +271,7 @@ _queuectl() {
                 [ $arguments -gt 0 ] \
                     || value='endpoint project key key-file cacert' ;;
             *'queues get'|*'queues update'|*'queues delete'|*'queues purge'|\
+            'messages '?*|\
             *'queues redrive'|*'subscriptions create'|send|receive|drain|peek)
                 [ $arguments -gt 0 ] || value=queues ;;
             *'topics get'|*'topics update'|*'topics delete'|\

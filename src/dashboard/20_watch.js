@@ -19,7 +19,8 @@ const eyes = new IntersectionObserver((entries) => {
   soon()
 }, { rootMargin: "80px" })
 
-// run() asks and shows; what it throws is told to failed()
+// run() asks and shows; what it throws is told to failed(). If it takes many requests,
+// it returns { intervals } to be polled less often.
 
 function watch(element, run, failed = () => {}) {
   watched.set(element, { run, failed, visible: false, due: 0, busy: false })
@@ -69,8 +70,8 @@ function turn() {
 async function ask(w) {
   w.busy = true
   try {
-    await w.run()
-    w.due = Date.now() + EVERY
+    const result = await w.run()
+    w.due = Date.now() + EVERY * (result?.intervals ?? 1)
     if (wait) {
       wait = 0
       resting = 0

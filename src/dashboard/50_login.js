@@ -21,11 +21,26 @@ function loginPage(message) {
   const problem = h("div", { "aria-live": "assertive" })
   if (message) problem.append(note(message, "warn"))
   const go = h("button", { type: "submit", class: "first" }, "Log in")
+  const chooser = projectChooser(key.input, (chosen) => {
+    organization.input.value = chosen.organization
+    project.input.value = chosen.project
+    go.click()
+  })
+
+  function rejectKey() {
+    key.node.field.wrong("This API key or token is invalid or has expired.")
+    key.input.focus()
+  }
 
   async function onsubmit(event) {
     event.preventDefault()
     problem.replaceChildren()
     for (const f of [key, organization, project]) f.node.field.wrong("")
+    if (!organization.text && !project.text) {
+      if (!await chooser.load()) return rejectKey()
+      const first = chooser.node.querySelector("button")
+      if (first) return first.focus()
+    }
     const wrong = misnamed(organization, project)
     if (wrong) {
       const [f, why] = wrong
@@ -40,11 +55,7 @@ function loginPage(message) {
       await known(as)
     } catch (error) {
       go.disabled = false
-      if (error.status === 401) {
-        key.node.field.wrong("This API key or token is invalid or has expired.")
-        key.input.focus()
-        return
-      }
+      if (error.status === 401) return rejectKey()
       if (error.code !== "permission_denied") {          // else the key is known, and may do other things
         problem.replaceChildren(note(inWords(error)))
         return
@@ -56,9 +67,9 @@ function loginPage(message) {
 
   show("Log in", h("section", { class: "card login stack", "aria-labelledby": "login-title" },
     h("h1", { id: "login-title", tabindex: "-1" }, "Queues"),
-    h("p", { class: "muted" }, "Log in to view and manage a project. Your key's permissions apply."),
+    h("p", { class: "muted" }, "Enter your key, then choose one of its projects or type a name."),
     h("form", { class: "stack", novalidate: true, onsubmit }, key.node,
-      h("div", { class: "fields" }, organization.node, project.node), problem, go)))
+      h("div", { class: "fields" }, organization.node, project.node), problem, go), chooser.node))
   key.input.focus()
 }
 

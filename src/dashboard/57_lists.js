@@ -53,7 +53,6 @@ async function fillList(kind, list, ask, draw) {
   list.setAttribute("aria-busy", "true")
   const found = await ask().then((page) => () => draw(page), (error) => () => listRefused(kind, error, list))
   if (mine !== newest || !list.isConnected) return
-  forget()
   list.removeAttribute("aria-busy")
   list.replaceChildren(...found())
 }

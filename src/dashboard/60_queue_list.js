@@ -20,7 +20,7 @@ async function listPage() {
   const list = h("div", {})
   show("Queues",
     h("div", { class: "head" }, h("div", {}, h("h1", { tabindex: "-1" }, "Queues"))),
-    listTools(QUEUE_LIST, list, button("Create queue", () => createQueue(), "first")), list)
+    attentionCard(), listTools(QUEUE_LIST, list, button("Create queue", () => createQueue(), "first")), list)
   await showQueues(list)
 }
 
@@ -40,10 +40,31 @@ async function someQueuesOf({ text, from }) {
   let token = from[from.length - 1]
   for (let i = 0; ; i++) {
     const query = new URLSearchParams({ pageSize: PAGE, ...(text && { prefix: text }), ...(token && { pageToken: token }) })
-    const page = await get(`/queues?${query}`, { has: "queues" })
+    const page = await listQueuesWithStatus(query)
     if (page.queues.length || !page.nextPageToken || i === 9) return page
     token = page.nextPageToken
   }
 }
 
-const queueRow = (queue) => countsRow([queueLink(queue), kindBadge(queue)], QUEUE_COUNTS, () => get(queueAt(queue.queue)))
+// By queue id. The attention card's polling keeps it current, which saves each row a request.
+
+const listedSubscriptions = new Map()
+
+/** @param {URLSearchParams} query */
+async function listQueuesWithStatus(query) {
+  const page = await get(`/queues?${query}&view=full`, { has: "queues" }).catch((error) => {
+    if (error.status !== 400) throw error
+    return get(`/queues?${query}`, { has: "queues" })       // older servers reject "view"
+  })
+  for (const queue of page.queues) listedSubscriptions.set(queue.queue, queue.subscription)
+  return page
+}
+
+function queueRow(queue) {
+  const status = h("span", {}, statusBadges(queue))
+  return countsRow([queueLink(queue), kindBadge(queue), status], QUEUE_COUNTS, async () => {
+    const current = await get(queueAt(queue.queue))
+    status.replaceChildren(...statusBadges({ ...current, subscription: listedSubscriptions.get(queue.queue) }))
+    return current
+  })
+}

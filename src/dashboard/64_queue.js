@@ -7,14 +7,15 @@ async function queuePage(id) {
   if (!queue) return
 
   const page = { queue, deadLetterName: "" }
-  const messages = messagesCard(page)
+  const messages = new MessagesCard(page)
   const subscription = subscriptionCard(page)
   const settings = h("div", {})
   const overview = h("section", { class: "card", "aria-label": "Counts" })
   const charts = h("section", { class: "charts", "aria-label": `Last ${MINUTES} minutes` })
 
+  page.refreshCounts = () => watchAgain(overview)
   page.again = () => {                     // after something was done
-    watchAgain(overview)
+    page.refreshCounts()
     messages.load()
   }
   const changed = (now) => {
@@ -30,8 +31,9 @@ async function queuePage(id) {
       h("div", { class: "row", role: "group", "aria-label": "Actions" },
         button("Send message", () => sendMessage(page), "first"), button("Redrive…", () => redrive(page)),
         button("Purge…", () => purge(page), "danger"), button("Delete…", () => deleteQueue(page.queue), "danger"))),
-    h("div", { class: "stack" }, overview, charts,
-      h("div", { class: "halves" }, messages.node, h("div", { class: "stack" }, subscription, settings))))
+    h("div", { class: "stack" }, overview, !queue.counts.deadLetterSource && charts,
+      h("div", { class: "halves" }, messages.node, h("div", { class: "stack" }, subscription, settings)),
+      queue.counts.deadLetterSource > 0 && charts))
 
   const see = (now) => {
     overview.replaceChildren(...tiles(now))

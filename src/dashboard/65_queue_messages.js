@@ -1,42 +1,5 @@
 
-// The messages of a queue: peeked at, which receives none of them; and sent.
-
-const STATES = [["visible", "Visible"], ["inFlight", "In flight"], ["delayed", "Delayed"]]
-
-const WITHOUT = {
-  visible: "No visible messages. Unacknowledged messages are under In flight.",
-  inFlight: "No messages in flight.",
-  delayed: "No delayed messages.",
-}
-
-function messagesCard(page) {
-  const name = newId("state")
-  const list = h("div", {})
-  const limit = h("select", { "aria-label": "Number of messages", onchange: () => load() },
-    [10, 25, 100].map((n) => h("option", { value: n }, `Up to ${n}`)))
-  const choice = h("div", { class: "switch", role: "radiogroup", "aria-label": "State" }, STATES.map(([value, text]) =>
-    h("label", {}, h("input", { type: "radio", name, value, checked: value === "visible", onchange: () => load() }), text)))
-  const load = loader(list, async () => {
-    const state = choice.querySelector(":checked").value
-    const { messages } = await get(`${queueAt(page.queue.queue)}/messages?limit=${limit.value}&state=${state}`)
-    return messages.length
-      ? [h("p", { class: "muted small" }, `Showing the first ${count(messages.length)}, as of `, moment(new Date().toISOString())),
-         h("ol", {}, messages.map(messageItem))]
-      : [h("div", { class: "empty" }, h("p", {}, WITHOUT[state]),
-           state === "visible" && button("Send a test message", () => sendMessage(page)))]
-  })
-
-  return { load, node: card("Messages", { head: [choice, limit, button("Refresh", load, "plain")] }, list) }
-}
-
-function messageItem(m) {
-  return h("li", { class: "message" },
-    h("header", {}, h("code", {}, m.messageId), h("span", {}, "sent ", moment(m.sentAt)),
-      h("span", {}, m.receiveCount ? `received ${plural(m.receiveCount, "time")}` : "never received"),
-      m.groupId !== undefined && h("span", {}, "group ", h("bdi", {}, m.groupId), ` · ${m.seq}`)),
-    attributeList(m.attributes),
-    body(m.body))
-}
+// Sends a message to a queue.
 
 function sendMessage(page) {
   const { queue } = page

@@ -30,7 +30,7 @@ function subscriptionCard(page) {
 
   const badges = (s) => h("span", { class: "row" },
     h("span", { class: `badge ${s.state === "active" ? "ok" : "warn"}` }, s.state === "active" ? "Active" : "Paused"),
-    h("span", { class: `badge ${s.status.health === "healthy" ? "ok" : "bad"}` }, s.status.health === "healthy" ? "Healthy" : "Failing"))
+    healthBadge(s.status))
 
   const turn = (s, to) => async () => {
     try {
@@ -59,12 +59,8 @@ function subscriptionCard(page) {
 }
 
 function described(s) {
-  const error = s.status.lastError
   return [
-    error && h("div", { class: `note ${s.status.health === "failing" ? "bad" : ""}` },
-      h("h3", {}, s.status.health === "failing" ? "Last delivery failed" : "Last failure (recovered)"),
-      h("p", {}, visibleText(error.message)),
-      h("p", { class: "muted small" }, `${error.class} · `, moment(error.at))),
+    lastErrorNote(s.status),
     pairs(
       [s.target.kind === "location" ? "Location" : "Endpoint", h("span", { class: "mono" }, s.target.name ?? s.target.url)],
       ["Headers", s.target.headerNames?.join(", ") ?? "none"],

@@ -85,15 +85,17 @@ function topicRow(topic) {
 
 function subRow(id, sub) {
   const about = h("span", { class: "subject" })
+  const status = h("span", {})
   const tell = () => about.replaceChildren(...subBadges(sub).flat())
   if (sub) tell()
 
-  return countsRow([subLink(id), about, sub && h("span", { class: "labels small muted" }, "topic: ", topicName(sub.topic))], SUB_COUNTS, async () => {
+  return countsRow([subLink(id), about, status, sub && h("span", { class: "labels small muted" }, "topic: ", topicName(sub.topic))], SUB_COUNTS, async () => {
     const [is, counted] = await Promise.all([sub ?? getSub(id), getCounts(id)])
     if (!sub) {
       sub = is
       tell()
     }
+    status.replaceChildren(...statusBadges(counted))
     return countsOf(id, counted)
   })
 }

@@ -12,6 +12,7 @@ async function subPage(id) {
   const overview = h("section", { class: "card", "aria-label": "Counts" })
   const charts = h("section", { class: "charts", "aria-label": `Last ${MINUTES} minutes` })
   const settings = h("div", {})
+  const delivery = h("div", { class: "delivery" })
   const messages = h("div", {})
   const snapshots = h("div", {})
 
@@ -31,12 +32,13 @@ async function subPage(id) {
     page.counts = counted.counts
     page.changed(sub)
     overview.replaceChildren(...subTiles(counted))
+    delivery.replaceChildren(...(counted.pushStatus ? [deliveryCard(counted.pushStatus)] : []))
     const samples = remember(countsOf(id, counted))
     charts.replaceChildren(ratesChart(samples), depthChart(samples, SUB_DEPTHS))
   }
   see(first)
   show(id, head, h("div", { class: "stack" }, overview, charts,
-    h("div", { class: "halves" }, messages, h("div", { class: "stack" }, settings, snapshots))))
+    h("div", { class: "halves" }, h("div", {}, delivery, messages), h("div", { class: "stack" }, settings, snapshots))))
   watch(overview, async () => see(await read()), toldIn(overview, "subscription"))
 }
 

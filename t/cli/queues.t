@@ -71,7 +71,7 @@ is($r->{json}[0]{redrivePolicy}, undef, 'update: the policy goes');
 $r = $c->ok(qw/queues update jobs --dead-letter-queue dead
                --max-receive-count 1 --retention 90/);
 like($r->{out}, qr/^Retention +1m30s$/m, 'update: a time');
-like($r->{out}, qr/^Dead letters +to [0-9a-f-]{36} after 1 receives$/m,
+like($r->{out}, qr/^Dead letters +to dead after 1 receives$/m,
      'update: the policy comes');
 
 for my $words ('', '--dead-letter-queue dead', '--max-receive-count 3',
@@ -90,7 +90,7 @@ like($r->{err}, qr/invalid_argument in delaySeconds, 400/, 'with the field');
 
 $c->ok(qw/send pay x --group g/);
 $r = $c->ok(qw/queues list --counts/);
-is($r->{lines}[0] =~ s/  +/, /gr, 'NAME, KIND, VISIBILITY, RETENTION, DELAY, '
+is($r->{lines}[0] =~ s/  +/, /gr, 'NAME, KIND, STATUS, VISIBILITY, RETENTION, DELAY, '
    . 'DEAD LETTERS, CREATED, VISIBLE, IN FLIGHT, DELAYED', 'list: counts');
 like($r->{lines}[-1], qr/^pay +fifo +.* 1 +0 +0$/, 'of each');
 is($c->ok(qw/queues list --counts --prefix pay --json/)->{json}[0]{counts}{visible},
@@ -169,7 +169,7 @@ $r = $c->ok(qw/queues list --prefix list- --names/);
 is($r->{out}, join('', map { "$_\n" } @names), 'list: names');
 
 $r = $c->ok(qw/queues list/);
-is($r->{lines}[0] =~ s/  +/, /gr, 'NAME, KIND, VISIBILITY, RETENTION, DELAY, '
+is($r->{lines}[0] =~ s/  +/, /gr, 'NAME, KIND, STATUS, VISIBILITY, RETENTION, DELAY, '
    . 'DEAD LETTERS, CREATED', 'list: a table');
 is(@{ $r->{lines} }, 1 + 4 + 250, 'of all');
 

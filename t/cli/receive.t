@@ -156,7 +156,6 @@ is(@{ $c->ok(qw/peek q --state inFlight --json/)->{json} }, 1,
    'peek: in flight');
 is($q->counts, '12 1 0', 'nothing was received');
 like($c->ok(qw/peek q --state delayed/)->{err}, qr/no messages/, 'peek: none');
-is($c->run(qw/peek q --max 101/)->{status}, 1, 'peek: more than there may be');
 is($c->run(qw/peek q --state odd/)->{status}, 1, 'peek: no such state');
 
 # FIFO: the group and the sequence

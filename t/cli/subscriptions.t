@@ -79,7 +79,7 @@ my ($other) = $r->{out} =~ /(qsb_\w{12})/;
 $r = $c->ok(qw/subscriptions list/);
 is($r->{lines}[0] =~ s/  +/, /gr,
    'SUBSCRIPTION, QUEUE, STATE, HEALTH, LAST ERROR, URL', 'list: a table');
-like($r->{lines}[1], qr/^$id +que_\w{12} +paused +healthy +- +\Q$url\E$/,
+like($r->{lines}[1], qr/^$id +q +paused +healthy +- +\Q$url\E$/,
      'with its columns');
 is(@{ $r->{lines} }, 3, 'of both');
 $r = $c->ok(qw/subscriptions list --json --queue other/);
@@ -131,7 +131,7 @@ $p->endpoint->on('*', { status => 503 });
 $c->ok(qw/subscriptions resume/, $id);
 $q->send('a');
 
-ok(wait_for(sub { $c->out($h) =~ /^\S+Z  subscription $id of que_\w+ is failing: http, /m },
+ok(wait_for(sub { $c->out($h) =~ /^\S+Z  subscription $id of q is failing: http, /m },
             20), 'tail: a delivery that fails') or diag($c->out($h), $c->err($h));
 ok(wait_for(sub { $c->out($j) =~ /^\{"event":"failing","subscription":"$id",
             "queue":"que_\w+","lastError":\{"at":[^{}]*"status":503[^{}]*\},
@@ -184,7 +184,7 @@ for ($h, $j) {
 }
 
 like($c->out($h),
-     qr/Z  message [0-9a-f-]{36} was dead-lettered after 1 receives from que_\w+, now in dead$/m,
+     qr/Z  message [0-9a-f-]{36} was dead-lettered after 1 receives from q, now in dead: visibility_timeout: /m,
      'tail: which message');
 unlike($c->out($j), qr/"body":"x"/, 'tail: not that which was there before');
 like($c->out($j), qr/^\{"event":"deadLetter","queue":"dead","message":\{.*"body":"y"/m,

@@ -128,11 +128,11 @@ is_deeply($r->{json}[0]{pushConfig}{noWrapper}, { writeMetadata => JSON::PP::tru
 is_deeply($r->{json}[0]{expirationPolicy}, {}, 'and never deleted');
 
 is($c->ok(qw/subs list/)->{out}, <<'END_OF_TABLE', 'list: a table');
-SUBSCRIPTION  TOPIC   KIND  ACK DEADLINE  RETENTION  DEAD LETTERS  LABELS
-all           orders  pull            1m         1d  failed        a=b
-hook          orders  push           10s         7d  -             -
-one           orders  pull           10s         7d  -             -
-two           orders  pull           10s         7d  -             -
+SUBSCRIPTION  TOPIC   KIND  HEALTH   ACK DEADLINE  RETENTION  DEAD LETTERS  LABELS
+all           orders  pull  -                  1m         1d  failed        a=b
+hook          orders  push  healthy           10s         7d  -             -
+one           orders  pull  -                 10s         7d  -             -
+two           orders  pull  -                 10s         7d  -             -
 END_OF_TABLE
 
 is($c->ok(qw/subs list --names/)->{out}, "all\nhook\none\ntwo\n", 'names');

@@ -20,6 +20,7 @@ import { sampling } from "./dashboard/sampling.mjs"
 import { sqs } from "./dashboard/sqs.mjs"
 import { targets } from "./dashboard/targets.mjs"
 import { topics, topicsReadable } from "./dashboard/topics.mjs"
+import { attention, selection, triage } from "./dashboard/triage.mjs"
 import { away, story } from "./dashboard/story.mjs"
 
 const require = createRequire(`${process.env.MODULES}/package.json`)

@@ -118,6 +118,9 @@ struct queuectl_s {
     long                       retries;     /* -1: as the command has it */
 
     CURL                      *curl;
+
+    struct cJSON              *queue_names;     /* cache, by id */
+    unsigned                   name_lookups;
 };
 
 
@@ -127,6 +130,7 @@ extern const queuectl_command_t  queuectl_queues_commands[];
 extern const queuectl_command_t  queuectl_send_commands[];
 extern const queuectl_command_t  queuectl_receive_commands[];
 extern const queuectl_command_t  queuectl_receipts_commands[];
+extern const queuectl_command_t  queuectl_messages_commands[];
 extern const queuectl_command_t  queuectl_subscriptions_commands[];
 extern const queuectl_command_t  queuectl_topics_commands[];
 extern const queuectl_command_t  queuectl_topics_publish_commands[];

@@ -239,7 +239,7 @@ queuectl_http_again(queuectl_t *q, queuectl_request_t *r, queuectl_answer_t *a,
         most = q->retries;
     }
 
-    if (tries >= most) {
+    if (tries >= most || r->no_retry) {
         return 0;
     }
 

@@ -19,6 +19,7 @@ typedef struct {
     unsigned          public:1;         /* without the key */
     unsigned          patient:1;        /* part of long work: many retries */
     unsigned          finish:1;         /* Ctrl-C does not end it */
+    unsigned          no_retry:1;
 } queuectl_request_t;
 
 
@@ -95,12 +96,21 @@ typedef struct {
     const char       *token;            /* and which page */
     const char       *next;             /* in an answer: the token of the next */
     unsigned          optional:1;       /* an empty list may not be there */
+    unsigned          silent:1;         /* no retries or error messages */
+    unsigned          full:1;           /* view=full, if the server has it */
 } queuectl_pages_t;
 
 /* the same of any path */
 
 queuectl_exit_e queuectl_list_pages(queuectl_t *q,
     const queuectl_pages_t *pages, queuectl_buf_t *path, const char *member,
+    queuectl_item_pt handler, void *data);
+
+/* for details that the output can do without: no retries or error messages */
+
+queuectl_exit_e queuectl_try_get(queuectl_t *q, const char *path,
+    queuectl_answer_t *a);
+void queuectl_try_list(queuectl_t *q, queuectl_buf_t *path, const char *member,
     queuectl_item_pt handler, void *data);
 
 

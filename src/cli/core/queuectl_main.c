@@ -18,6 +18,7 @@ const queuectl_command_t *const  queuectl_commands[] = {
     queuectl_send_commands,
     queuectl_receive_commands,
     queuectl_receipts_commands,
+    queuectl_messages_commands,
     queuectl_subscriptions_commands,
     queuectl_tail_commands,
     queuectl_topics_commands,
@@ -176,6 +177,7 @@ main(int argc, char **argv)
     curl_easy_cleanup(q.curl);
     curl_global_cleanup();
 
+    cJSON_Delete(q.queue_names);
     free(q.endpoint);
     free(q.project);
     free(q.key);

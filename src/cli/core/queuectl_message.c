@@ -53,7 +53,8 @@ queuectl_message_field(queuectl_t *q, const char *label, queuectl_span_t text)
 
 
 void
-queuectl_message_attributes(queuectl_t *q, queuectl_span_t message)
+queuectl_message_attributes(queuectl_t *q, queuectl_span_t message,
+    const char *skip)
 {
     queuectl_buf_t   text;
     queuectl_span_t  attributes, name, value;
@@ -68,6 +69,11 @@ queuectl_message_attributes(queuectl_t *q, queuectl_span_t message)
     while (queuectl_json_next_member(attributes, &name, &value)) {
         queuectl_buf_clear(&text);
         queuectl_json_text(name, &text);
+
+        if (skip && strncmp(text.data, skip, strlen(skip)) == 0) {
+            continue;
+        }
+
         queuectl_buf_text(&text, "=");
         queuectl_json_text(value, &text);
         queuectl_message_field(q, "Attribute", queuectl_buf_span(&text));

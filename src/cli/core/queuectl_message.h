@@ -27,9 +27,10 @@ void queuectl_message_field(queuectl_t *q, const char *label,
 void queuectl_message_lines(queuectl_t *q, const char *label,
     queuectl_span_t text);
 
-/* the attributes of a message, a line each */
+/* the attributes of a message, a line each, except names with prefix "skip" */
 
-void queuectl_message_attributes(queuectl_t *q, queuectl_span_t message);
+void queuectl_message_attributes(queuectl_t *q, queuectl_span_t message,
+    const char *skip);
 
 
 /* receipt handles of queues, or ack ids of topics, as JSON strings */

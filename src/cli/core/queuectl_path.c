@@ -12,6 +12,8 @@
 static queuectl_exit_e queuectl_list_page(queuectl_t *q,
     const queuectl_pages_t *pages, const char *member, queuectl_answer_t *a,
     queuectl_buf_t *token, queuectl_item_pt handler, void *data);
+static queuectl_exit_e queuectl_list_get(queuectl_t *q,
+    const queuectl_pages_t *pages, queuectl_buf_t *path, queuectl_answer_t *a);
 
 
 void
@@ -132,7 +134,7 @@ queuectl_list(queuectl_t *q, const char *kind, const char *filter,
     queuectl_exit_e  rc;
 
     static const queuectl_pages_t  pages = {
-        "pageSize", "pageToken", "nextPageToken", 0
+        .size = "pageSize", .token = "pageToken", .next = "nextPageToken"
     };
 
     memset(&path, 0, sizeof(queuectl_buf_t));
@@ -152,14 +154,12 @@ queuectl_list_pages(queuectl_t *q, const queuectl_pages_t *pages,
     queuectl_buf_t *path, const char *member, queuectl_item_pt handler,
     void *data)
 {
-    size_t              len;
-    queuectl_buf_t      token;
-    queuectl_exit_e     rc;
-    queuectl_answer_t   a;
-    queuectl_request_t  r;
+    size_t             len;
+    queuectl_buf_t     token;
+    queuectl_exit_e    rc;
+    queuectl_answer_t  a;
 
     memset(&token, 0, sizeof(queuectl_buf_t));
-    memset(&r, 0, sizeof(queuectl_request_t));
 
     queuectl_path_query(path, pages->size, "100");
     len = path->len;
@@ -172,10 +172,7 @@ queuectl_list_pages(queuectl_t *q, const queuectl_pages_t *pages,
             queuectl_path_query(path, pages->token, token.data);
         }
 
-        r.method = "GET";
-        r.path = path->data;
-
-        rc = queuectl_http_call(q, &r, &a);
+        rc = queuectl_list_get(q, pages, path, &a);
 
         if (rc == QUEUECTL_OK) {
             rc = queuectl_list_page(q, pages, member, &a, &token, handler,
@@ -189,6 +186,61 @@ queuectl_list_pages(queuectl_t *q, const queuectl_pages_t *pages,
     queuectl_buf_free(&token);
 
     return rc;
+}
+
+
+static queuectl_exit_e
+queuectl_list_get(queuectl_t *q, const queuectl_pages_t *pages,
+    queuectl_buf_t *path, queuectl_answer_t *a)
+{
+    size_t              len;
+    queuectl_request_t  r = { .method = "GET" };
+
+    if (pages->silent) {
+        return queuectl_try_get(q, path->data, a);
+    }
+
+    len = path->len;
+    queuectl_path_query(path, "view", pages->full ? "full" : NULL);
+    r.path = path->data;
+
+    if (queuectl_http_send(q, &r, a) == QUEUECTL_OK) {
+        return QUEUECTL_OK;
+    }
+
+    if (!pages->full || a->status != 400) {
+        return queuectl_http_failed(q, a);
+    }
+
+    /* older servers reject the "view" parameter */
+
+    queuectl_http_free(a);
+    path->len = len;
+    path->data[len] = '\0';
+
+    return queuectl_http_call(q, &r, a);
+}
+
+
+queuectl_exit_e
+queuectl_try_get(queuectl_t *q, const char *path, queuectl_answer_t *a)
+{
+    queuectl_request_t  r = { .method = "GET", .path = path, .no_retry = 1 };
+
+    return queuectl_http_send(q, &r, a);
+}
+
+
+void
+queuectl_try_list(queuectl_t *q, queuectl_buf_t *path, const char *member,
+    queuectl_item_pt handler, void *data)
+{
+    static const queuectl_pages_t  pages = {
+        .size = "pageSize", .token = "pageToken", .next = "nextPageToken",
+        .optional = 1, .silent = 1
+    };
+
+    (void) queuectl_list_pages(q, &pages, path, member, handler, data);
 }
 
 

@@ -235,7 +235,8 @@ queuectl_logs_list(queuectl_t *q)
     queuectl_exit_e   rc;
     queuectl_table_t  table;
 
-    static const queuectl_pages_t  pages = { "limit", "after", "next", 0 };
+    static const queuectl_pages_t  pages = {
+ .size = "limit", .token = "after", .next = "next" };
 
     static const char *const  headings[] = {
         "NAME", "NAMESPACE", "TASK", ">PARTITIONS", ">MESSAGES", ">PENDING",

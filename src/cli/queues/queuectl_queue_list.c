@@ -9,24 +9,32 @@
 #include <string.h>
 
 
+#define QUEUECTL_OLD_BACKLOG_SECONDS  900
+
+
 static queuectl_exit_e queuectl_queue_item(queuectl_t *q,
     queuectl_span_t item, void *data);
 static queuectl_exit_e queuectl_queue_counted(queuectl_t *q,
     queuectl_span_t item, void *data);
 static void queuectl_queue_row(queuectl_t *q, queuectl_span_t item,
     queuectl_table_t *table);
+static void queuectl_queue_status(queuectl_table_t *table, const cJSON *queue);
 
 
 queuectl_exit_e
 queuectl_queues_list(queuectl_t *q)
 {
     int               counts;
+    queuectl_buf_t    path = { 0 };
     queuectl_exit_e   rc;
     queuectl_table_t  table;
+    queuectl_pages_t  pages = {
+        .size = "pageSize", .token = "pageToken", .next = "nextPageToken"
+    };
 
     static const char *const  headings[] = {
-        "NAME", "KIND", ">VISIBILITY", ">RETENTION", ">DELAY", "DEAD LETTERS",
-        "CREATED", ">VISIBLE", ">IN FLIGHT", ">DELAYED"
+        "NAME", "KIND", "STATUS", ">VISIBILITY", ">RETENTION", ">DELAY",
+        "DEAD LETTERS", "CREATED", ">VISIBLE", ">IN FLIGHT", ">DELAYED"
     };
 
     counts = queuectl_given(q, "counts");
@@ -35,11 +43,18 @@ queuectl_queues_list(queuectl_t *q)
         return queuectl_usage(q, "--counts and --names cannot be combined");
     }
 
-    queuectl_table_init(&table, headings, counts ? 10 : 7);
+    queuectl_table_init(&table, headings, counts ? 11 : 8);
 
-    rc = queuectl_list(q, "queues", "prefix", queuectl_text(q, "prefix"),
-                       counts ? queuectl_queue_counted : queuectl_queue_item,
-                       &table);
+    pages.full = !q->json && !queuectl_given(q, "names");
+
+    queuectl_path(q, &path, "queues", NULL, "");
+    queuectl_path_query(&path, "prefix", queuectl_text(q, "prefix"));
+
+    rc = queuectl_list_pages(q, &pages, &path, "queues",
+                             counts ? queuectl_queue_counted
+                                    : queuectl_queue_item, &table);
+
+    queuectl_buf_free(&path);
 
     if (table.ncells) {
         queuectl_table_end(q, &table);
@@ -74,14 +89,19 @@ queuectl_queue_item(queuectl_t *q, queuectl_span_t item, void *data)
 }
 
 
-/* a list has no counts: each queue is asked for */
+/* if the list has no counts, each queue is requested */
 
 static queuectl_exit_e
 queuectl_queue_counted(queuectl_t *q, queuectl_span_t item, void *data)
 {
     queuectl_buf_t     id;
     queuectl_exit_e    rc;
+    queuectl_span_t    counts;
     queuectl_answer_t  a;
+
+    if (queuectl_json_member(item, "counts", &counts)) {
+        return queuectl_queue_item(q, item, data);
+    }
 
     memset(&id, 0, sizeof(queuectl_buf_t));
 
@@ -126,12 +146,15 @@ queuectl_queue_row(queuectl_t *q, queuectl_span_t item,
 
     queuectl_table_add(table, queuectl_shown(queue, "name"));
     queuectl_table_add(table, queuectl_shown(queue, "kind"));
+    queuectl_queue_status(table, queue);
     queuectl_table_seconds(table,
         queuectl_shown_number(queue, "visibilityTimeoutSeconds"));
     queuectl_table_seconds(table,
         queuectl_shown_number(queue, "retentionSeconds"));
     queuectl_table_seconds(table, queuectl_shown_number(queue, "delaySeconds"));
-    queuectl_table_add(table, cJSON_IsObject(policy) ? "yes" : "-");
+    queuectl_table_add(table, cJSON_IsObject(policy)
+        ? queuectl_queue_name(q, queuectl_shown(policy, "deadLetterQueueId"))
+        : "-");
     queuectl_table_add(table, queuectl_shown(queue, "createdAt"));
 
     for (i = 0; i < 3 && queuectl_given(q, "counts"); i++) {
@@ -140,4 +163,39 @@ queuectl_queue_row(queuectl_t *q, queuectl_span_t item,
     }
 
     cJSON_Delete(queue);
+}
+
+
+static void
+queuectl_queue_status(queuectl_table_t *table, const cJSON *queue)
+{
+    long long        visible, age;
+    const cJSON     *counts, *subscription;
+    queuectl_buf_t   text = { 0 };
+
+    counts = cJSON_GetObjectItemCaseSensitive(queue, "counts");
+    subscription = cJSON_GetObjectItemCaseSensitive(queue, "subscription");
+    visible = queuectl_shown_number(counts, "visible");
+    age = queuectl_shown_number(counts, "oldestMessageAgeSeconds");
+
+    if (strcmp(queuectl_shown(subscription, "state"), "paused") == 0) {
+        queuectl_buf_text(&text, "paused");
+
+    } else if (cJSON_IsObject(subscription)) {
+        queuectl_buf_health(&text, cJSON_GetObjectItem(subscription, "status"));
+    }
+
+    if (visible > 0 && queuectl_shown_number(counts, "deadLetterSource") > 0) {
+        queuectl_buf_print(&text, "%s%lld dead %s", text.len ? ", " : "",
+                           visible, visible == 1 ? "letter" : "letters");
+
+    } else if (visible > 0 && age > QUEUECTL_OLD_BACKLOG_SECONDS
+                                 + queuectl_shown_number(queue, "delaySeconds"))
+    {
+        queuectl_buf_text(&text, text.len ? ", backlog age " : "backlog age ");
+        queuectl_buf_seconds(&text, age);
+    }
+
+    queuectl_table_add(table, text.len ? text.data : "-");
+    queuectl_buf_free(&text);
 }

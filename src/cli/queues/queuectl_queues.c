@@ -40,7 +40,7 @@ static queuectl_exit_e queuectl_queues_policy(queuectl_t *q,
 
 static const queuectl_flag_t  queuectl_queues_create_flags[] = {
     { "fifo", 0, QUEUECTL_SWITCH, NULL,
-      "Preserve order within each message group" },
+      "Preserve order within each group (implied by NAME.fifo)" },
     QUEUECTL_QUEUES_SETTINGS,
     { NULL, 0, 0, NULL, NULL }
 };
@@ -56,7 +56,7 @@ static const queuectl_flag_t  queuectl_queues_list_flags[] = {
     { "prefix", 0, QUEUECTL_TEXT, "PREFIX", "Filter by name prefix" },
     QUEUECTL_FLAG_NAMES,
     { "counts", 0, QUEUECTL_SWITCH, NULL,
-      "Include message counts (one extra request per queue)" },
+      "Include message counts" },
     { NULL, 0, 0, NULL, NULL }
 };
 
@@ -76,6 +76,7 @@ const queuectl_command_t  queuectl_queues_commands[] = {
       queuectl_queues_create_flags, queuectl_queues_create },
 
     { "queues", "list", "", 0, 0, QUEUECTL_API, "List queues",
+      "STATUS shows failing subscriptions, dead letters and old backlogs.\n"
       "The list is limited to resources that the key may list.\n",
       queuectl_queues_list_flags, queuectl_queues_list },
 
@@ -102,7 +103,7 @@ const queuectl_command_t  queuectl_queues_commands[] = {
     { "queues", "redrive", "QUEUE", 1, 1, QUEUECTL_API,
       "Move dead letters back to their source queues",
       "QUEUE is the dead-letter queue. Moves the messages that are visible\n"
-      "when the command starts.\n\n"
+      "when the command starts. To move only some, use messages retry.\n\n"
       "  queuectl queues redrive jobs-dead\n"
       "  queuectl queues redrive jobs-dead --destination jobs-again\n",
       queuectl_queues_redrive_flags, queuectl_redrive },
@@ -205,8 +206,9 @@ queuectl_queues_policy(queuectl_t *q, queuectl_buf_t *body)
 static queuectl_exit_e
 queuectl_queues_create(queuectl_t *q)
 {
-    queuectl_buf_t   body;
-    queuectl_exit_e  rc;
+    const char       *suffix;
+    queuectl_buf_t    body;
+    queuectl_exit_e   rc;
 
     memset(&body, 0, sizeof(queuectl_buf_t));
     queuectl_buf_text(&body, "{");
@@ -216,7 +218,9 @@ queuectl_queues_create(queuectl_t *q)
         return queuectl_usage(q, "the name is not UTF-8");
     }
 
-    if (queuectl_given(q, "fifo")) {
+    suffix = strrchr(q->arguments[0], '.');
+
+    if (queuectl_given(q, "fifo") || (suffix && strcmp(suffix, ".fifo") == 0)) {
         queuectl_buf_member_text(&body, "kind", "fifo");
     }
 

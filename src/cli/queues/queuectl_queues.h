@@ -23,6 +23,22 @@ queuectl_exit_e queuectl_queue_show(queuectl_t *q, queuectl_span_t queue);
 
 queuectl_exit_e queuectl_queues_list(queuectl_t *q);
 queuectl_exit_e queuectl_redrive(queuectl_t *q);
+queuectl_exit_e queuectl_peek(queuectl_t *q);
+queuectl_exit_e queuectl_search(queuectl_t *q);
+queuectl_exit_e queuectl_export(queuectl_t *q);
+
+/* validates --json, --raw and --max */
+queuectl_exit_e queuectl_receive_form(queuectl_t *q);
+
+/* messages in that state in the first argument's queue; 0 if unknown */
+long long queuectl_queue_count(queuectl_t *q, const char *state);
+
+/* returns the id if the queue was deleted or the key may not read it */
+const char *queuectl_queue_name(queuectl_t *q, const char *id);
+
+/* "text" may be NULL; "required" is a JSON object of attributes, or empty */
+int queuectl_message_matches(queuectl_span_t message, const char *text,
+    queuectl_span_t required);
 
 /* queuectl_line.c: a line of JSON, as "receive --json" prints it */
 

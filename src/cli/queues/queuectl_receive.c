@@ -1,5 +1,5 @@
 
-/* receive, drain and peek: messages are printed, then perhaps acknowledged. */
+/* receive and drain: messages are printed, then perhaps acknowledged. */
 
 #include "../core/queuectl_http.h"
 #include "../text/queuectl_json.h"
@@ -29,15 +29,12 @@ typedef struct {
 
 static queuectl_exit_e queuectl_receive(queuectl_t *q);
 static queuectl_exit_e queuectl_receive_drain(queuectl_t *q);
-static queuectl_exit_e queuectl_receive_peek(queuectl_t *q);
 static queuectl_exit_e queuectl_receive_all(queuectl_t *q,
     queuectl_receive_t *re);
 static queuectl_exit_e queuectl_receive_call(queuectl_t *q,
     queuectl_receive_t *re, int *n);
 static queuectl_exit_e queuectl_receive_messages(queuectl_t *q,
     queuectl_receive_t *re, queuectl_span_t answer, int *n);
-static long long queuectl_receive_visible(queuectl_t *q);
-static queuectl_exit_e queuectl_receive_form(queuectl_t *q);
 
 
 static const queuectl_flag_t  queuectl_receive_flags[] = {
@@ -64,7 +61,7 @@ static const queuectl_flag_t  queuectl_receive_drain_flags[] = {
 
 static const queuectl_flag_t  queuectl_receive_peek_flags[] = {
     { "max", 'n', QUEUECTL_NUMBER, "N",
-      "Maximum number of messages, 1-100 (default: 10)" },
+      "Maximum number of messages (default: 10)" },
     { "state", 's', QUEUECTL_TEXT, "STATE",
       "Message state: visible, inFlight or delayed (default: visible)" },
     { "raw", 'r', QUEUECTL_SWITCH, NULL,
@@ -96,13 +93,13 @@ const queuectl_command_t  queuectl_receive_commands[] = {
       "Show messages without receiving them",
       "  queuectl peek orders-dead\n"
       "  queuectl peek orders --state inFlight --max 100\n",
-      queuectl_receive_peek_flags, queuectl_receive_peek },
+      queuectl_receive_peek_flags, queuectl_peek },
 
     { NULL, NULL, NULL, 0, 0, 0, NULL, NULL, NULL, NULL }
 };
 
 
-static queuectl_exit_e
+queuectl_exit_e
 queuectl_receive_form(queuectl_t *q)
 {
     if (q->json && queuectl_given(q, "raw")) {
@@ -174,7 +171,7 @@ queuectl_receive_drain(queuectl_t *q)
     re.progress.shown = re.progress.shown && !isatty(STDOUT_FILENO);
 
     if (re.progress.shown) {
-        total = queuectl_receive_visible(q);
+        total = queuectl_queue_count(q, "visible");
         re.progress.total = total < re.most ? total : re.most;
     }
 
@@ -192,33 +189,28 @@ queuectl_receive_drain(queuectl_t *q)
 
 /* only for the bar: a key that may not ask does without */
 
-static long long
-queuectl_receive_visible(queuectl_t *q)
+long long
+queuectl_queue_count(queuectl_t *q, const char *state)
 {
-    long long           visible;
-    queuectl_buf_t      path;
-    queuectl_span_t     counts;
-    queuectl_answer_t   a;
-    queuectl_request_t  r;
+    long long          count;
+    queuectl_buf_t     path;
+    queuectl_span_t    counts;
+    queuectl_answer_t  a;
 
     memset(&path, 0, sizeof(queuectl_buf_t));
     queuectl_path(q, &path, "queues", q->arguments[0], "");
 
-    memset(&r, 0, sizeof(queuectl_request_t));
-    r.method = "GET";
-    r.path = path.data;
-
-    if (queuectl_http_send(q, &r, &a) != QUEUECTL_OK
+    if (queuectl_try_get(q, path.data, &a) != QUEUECTL_OK
         || !queuectl_json_member(a.json, "counts", &counts)
-        || !queuectl_json_member_number(counts, "visible", &visible))
+        || !queuectl_json_member_number(counts, state, &count))
     {
-        visible = 0;
+        count = 0;
     }
 
     queuectl_http_free(&a);
     queuectl_buf_free(&path);
 
-    return visible;
+    return count;
 }
 
 
@@ -348,52 +340,6 @@ queuectl_receive_messages(queuectl_t *q, queuectl_receive_t *re,
     }
 
     queuectl_receipts_free(&rs);
-
-    return rc;
-}
-
-
-static queuectl_exit_e
-queuectl_receive_peek(queuectl_t *q)
-{
-    char               limit[24];
-    queuectl_buf_t     path;
-    queuectl_exit_e    rc;
-    queuectl_span_t    messages, message;
-    queuectl_answer_t  a;
-
-    rc = queuectl_receive_form(q);
-
-    if (rc != QUEUECTL_OK) {
-        return rc;
-    }
-
-    snprintf(limit, sizeof(limit), "%lld", queuectl_number(q, "max", 10));
-
-    memset(&path, 0, sizeof(queuectl_buf_t));
-    queuectl_path(q, &path, "queues", q->arguments[0], "/messages");
-    queuectl_path_query(&path, "limit", limit);
-    queuectl_path_query(&path, "state", queuectl_text(q, "state"));
-
-    rc = queuectl_call(q, "GET", &path, NULL, &a);
-    message.data = NULL;
-
-    if (rc == QUEUECTL_OK
-        && !queuectl_json_member(a.json, "messages", &messages))
-    {
-        queuectl_error("the response has no \"messages\" field");
-        rc = QUEUECTL_FAILED;
-    }
-
-    while (rc == QUEUECTL_OK && queuectl_json_next(messages, &message)) {
-        rc = queuectl_message_print(q, message);
-    }
-
-    if (rc == QUEUECTL_OK && message.data == NULL) {
-        queuectl_note(q, "no messages");
-    }
-
-    queuectl_http_free(&a);
 
     return rc;
 }

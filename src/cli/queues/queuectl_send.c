@@ -24,7 +24,7 @@ static const queuectl_flag_t  queuectl_send_flags[] = {
     { "lines", 'l', QUEUECTL_SWITCH, NULL,
       "Send each non-empty line as a message" },
     { "jsonl", 0, QUEUECTL_SWITCH, NULL,
-      "Read messages in the format of receive --json" },
+      "Read messages in the format of messages export" },
     { "attribute", 'a', QUEUECTL_TEXT, "NAME=VALUE",
       "Message attribute (repeatable)" },
     { "delay", 'd', QUEUECTL_SECONDS, "TIME",

@@ -8,9 +8,11 @@
 #include <string.h>
 
 
-static void queuectl_show_optional(queuectl_table_t *t, const cJSON *queue);
+static void queuectl_show_optional(queuectl_t *q, queuectl_table_t *t,
+    const cJSON *queue);
 static void queuectl_show_counts(queuectl_table_t *t, const cJSON *counts);
 static void queuectl_show_totals(queuectl_table_t *t, const cJSON *totals);
+static void queuectl_message_history(queuectl_t *q, queuectl_span_t message);
 static queuectl_exit_e queuectl_message_raw(queuectl_span_t message);
 
 
@@ -58,7 +60,7 @@ queuectl_queue_show(queuectl_t *q, queuectl_span_t span)
     queuectl_table_print_cell(&t, "%lld bytes",
         queuectl_shown_number(queue, "maxMessageBytes"));
 
-    queuectl_show_optional(&t, queue);
+    queuectl_show_optional(q, &t, queue);
 
     queuectl_table_add(&t, "Created");
     queuectl_table_add(&t, queuectl_shown(queue, "createdAt"));
@@ -87,7 +89,7 @@ queuectl_queue_show(queuectl_t *q, queuectl_span_t span)
 /* what few queues have */
 
 static void
-queuectl_show_optional(queuectl_table_t *t, const cJSON *queue)
+queuectl_show_optional(queuectl_t *q, queuectl_table_t *t, const cJSON *queue)
 {
     const cJSON  *item;
 
@@ -103,7 +105,7 @@ queuectl_show_optional(queuectl_table_t *t, const cJSON *queue)
     if (cJSON_IsObject(item)) {
         queuectl_table_add(t, "Dead letters");
         queuectl_table_print_cell(t, "to %s after %lld receives",
-            queuectl_shown(item, "deadLetterQueueId"),
+            queuectl_queue_name(q, queuectl_shown(item, "deadLetterQueueId")),
             queuectl_shown_number(item, "maxReceiveCount"));
     }
 }
@@ -166,11 +168,11 @@ queuectl_message_print(queuectl_t *q, queuectl_span_t message)
 
     static const queuectl_message_label_t  labels[] = {
         { "messageId", "Message" },
+        { "state", "State" },
         { "sentAt", "Sent" },
         { "groupId", "Group" },
         { "seq", "Sequence" },
         { "receiptHandle", "Handle" },
-        { "receiveCount", "Receives" },
         { NULL, NULL }
     };
 
@@ -184,7 +186,8 @@ queuectl_message_print(queuectl_t *q, queuectl_span_t message)
     }
 
     queuectl_message_fields(q, message, labels);
-    queuectl_message_attributes(q, message);
+    queuectl_message_history(q, message);
+    queuectl_message_attributes(q, message, "ezgh.deadLetter");
 
     memset(&text, 0, sizeof(queuectl_buf_t));
     queuectl_json_member_text(message, "body", &text);
@@ -193,6 +196,48 @@ queuectl_message_print(queuectl_t *q, queuectl_span_t message)
     putchar('\n');
 
     return QUEUECTL_OK;
+}
+
+
+static void
+queuectl_message_history(queuectl_t *q, queuectl_span_t message)
+{
+    long long        receives;
+    queuectl_buf_t   source = { 0 };
+    queuectl_span_t  attributes = { 0 }, name;
+
+    static const queuectl_message_label_t  received[] = {
+        { "receiveCount", "Receives" },
+        { NULL, NULL }
+    };
+
+    static const queuectl_message_label_t  failed[] = {
+        { "ezgh.deadLetteredAt", "Failed" },
+        { "ezgh.deadLetterReceiveCount", "Attempts" },
+        { "ezgh.deadLetterReason", "Reason" },
+        { NULL, NULL }
+    };
+
+    queuectl_json_member(message, "attributes", &attributes);
+    queuectl_json_member_text(attributes, "ezgh.deadLetterSourceQueue",
+                              &source);
+
+    /* a dead letter's count restarts, and 0 would read as "never delivered" */
+
+    if (queuectl_json_member_number(message, "receiveCount", &receives)
+        && (receives || source.len == 0))
+    {
+        queuectl_message_fields(q, message, received);
+    }
+
+    if (source.len) {
+        name.data = queuectl_queue_name(q, source.data);
+        name.len = strlen(name.data);
+        queuectl_message_field(q, "Source", name);
+    }
+
+    queuectl_message_fields(q, attributes, failed);
+    queuectl_buf_free(&source);
 }
 
 

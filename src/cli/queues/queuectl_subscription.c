@@ -3,6 +3,7 @@
 
 #include "../core/queuectl_http.h"
 #include "../text/queuectl_out.h"
+#include "queuectl_queues.h"
 #include "queuectl_subscriptions.h"
 
 
@@ -10,8 +11,6 @@ static queuectl_exit_e queuectl_subscription_item(queuectl_t *q,
     queuectl_span_t item, void *data);
 static void queuectl_subscription_destination(queuectl_table_t *t,
     const cJSON *target);
-static void queuectl_subscription_status(queuectl_table_t *t,
-    const cJSON *subscription);
 
 
 queuectl_exit_e
@@ -59,7 +58,8 @@ queuectl_subscription_item(queuectl_t *q, queuectl_span_t item, void *data)
     target = cJSON_GetObjectItemCaseSensitive(subscription, "target");
 
     queuectl_table_add(table, queuectl_shown(subscription, "subscription"));
-    queuectl_table_add(table, queuectl_shown(subscription, "queue"));
+    queuectl_table_add(table,
+        queuectl_queue_name(q, queuectl_shown(subscription, "queue")));
     queuectl_table_add(table, queuectl_shown(subscription, "state"));
     queuectl_table_add(table, queuectl_shown(status, "health"));
     queuectl_table_add(table, queuectl_shown(error, "class"));
@@ -108,7 +108,8 @@ queuectl_subscription_show(queuectl_t *q, queuectl_span_t span, int secret)
                               queuectl_shown(subscription, "subscription"),
                               queuectl_shown(subscription, "subscriptionId"));
     queuectl_table_add(&t, "Queue");
-    queuectl_table_add(&t, queuectl_shown(subscription, "queue"));
+    queuectl_table_add(&t,
+        queuectl_queue_name(q, queuectl_shown(subscription, "queue")));
     queuectl_subscription_destination(&t, target);
     queuectl_table_add(&t, "Delivery timeout");
     queuectl_table_seconds(&t, queuectl_shown_number(target, "timeoutSeconds"));
@@ -121,7 +122,7 @@ queuectl_subscription_show(queuectl_t *q, queuectl_span_t span, int secret)
 
     queuectl_table_add(&t, "State");
     queuectl_table_add(&t, queuectl_shown(subscription, "state"));
-    queuectl_subscription_status(&t, subscription);
+    queuectl_table_health(&t, cJSON_GetObjectItem(subscription, "status"));
     queuectl_table_add(&t, "Created");
     queuectl_table_add(&t, queuectl_shown(subscription, "createdAt"));
     queuectl_table_add(&t, "Updated");
@@ -154,27 +155,5 @@ queuectl_subscription_destination(queuectl_table_t *t, const cJSON *target)
             queuectl_table_add(t, "Header");
             queuectl_table_add(t, name->valuestring);
         }
-    }
-}
-
-
-static void
-queuectl_subscription_status(queuectl_table_t *t, const cJSON *subscription)
-{
-    const cJSON  *status, *error;
-
-    status = cJSON_GetObjectItemCaseSensitive(subscription, "status");
-    error = cJSON_GetObjectItemCaseSensitive(status, "lastError");
-
-    queuectl_table_add(t, "Health");
-    queuectl_table_add(t, queuectl_shown(status, "health"));
-    queuectl_table_add(t, "Last success");
-    queuectl_table_add(t, queuectl_shown(status, "lastSuccessAt"));
-
-    if (cJSON_IsObject(error)) {
-        queuectl_table_add(t, "Last error");
-        queuectl_table_print_cell(t, "%s, %s: %s", queuectl_shown(error, "at"),
-                                  queuectl_shown(error, "class"),
-                                  queuectl_shown(error, "message"));
     }
 }

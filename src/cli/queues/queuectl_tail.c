@@ -1,5 +1,6 @@
 
 #include "queuectl_tail.h"
+#include "queuectl_queues.h"
 #include "../core/queuectl_http.h"
 #include "../text/queuectl_json.h"
 #include "../text/queuectl_out.h"
@@ -174,7 +175,7 @@ static void
 queuectl_tail_failing(queuectl_t *q, queuectl_span_t item,
     queuectl_span_t error, const char *id)
 {
-    queuectl_buf_t   json, line;
+    queuectl_buf_t   json, line, queue_id = { 0 };
     queuectl_span_t  queue;
 
     memset(&json, 0, sizeof(queuectl_buf_t));
@@ -189,9 +190,12 @@ queuectl_tail_failing(queuectl_t *q, queuectl_span_t item,
     if (queuectl_json_member(item, "queue", &queue)) {
         queuectl_buf_member(&json, "queue");
         queuectl_buf_add(&json, queue.data, queue.len);
+    }
 
-        queuectl_buf_text(&line, " of ");
-        queuectl_json_text(queue, &line);
+    if (queuectl_json_member_text(item, "queue", &queue_id)) {
+        queuectl_buf_print(&line, " of %s",
+                           queuectl_queue_name(q, queue_id.data));
+        queuectl_buf_free(&queue_id);
     }
 
     queuectl_buf_member(&json, "lastError");

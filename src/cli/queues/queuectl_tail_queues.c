@@ -4,6 +4,7 @@
 #include "../core/queuectl_http.h"
 #include "../text/queuectl_json.h"
 #include "../text/queuectl_out.h"
+#include "queuectl_queues.h"
 #include "queuectl_tail.h"
 
 #include <stdlib.h>
@@ -282,8 +283,8 @@ static void
 queuectl_tail_message(queuectl_t *q, queuectl_tail_queue_t *queue,
     queuectl_span_t message, int silent)
 {
-    queuectl_buf_t   id, at, json, line;
-    queuectl_span_t  attributes;
+    queuectl_buf_t   id, at, json, line, source = { 0 };
+    queuectl_span_t  attributes, reason;
 
     memset(&id, 0, sizeof(queuectl_buf_t));
     memset(&at, 0, sizeof(queuectl_buf_t));
@@ -305,10 +306,18 @@ queuectl_tail_message(queuectl_t *q, queuectl_tail_queue_t *queue,
                            id.data);
         queuectl_json_member_text(attributes, "ezgh.deadLetterReceiveCount",
                                   &line);
-        queuectl_buf_text(&line, " receives from ");
         queuectl_json_member_text(attributes, "ezgh.deadLetterSourceQueue",
-                                  &line);
-        queuectl_buf_print(&line, ", now in %s", queue->name);
+                                  &source);
+        queuectl_buf_print(&line, " receives from %s, now in %s",
+                        source.len ? queuectl_queue_name(q, source.data) : "-",
+                        queue->name);
+        queuectl_buf_free(&source);
+
+        if (queuectl_json_member(attributes, "ezgh.deadLetterReason", &reason))
+        {
+            queuectl_buf_text(&line, ": ");
+            queuectl_json_text(reason, &line);
+        }
 
         queuectl_tail_event(q, &json, &line);
     }

@@ -70,6 +70,12 @@ void queuectl_table_end(queuectl_t *q, queuectl_table_t *t);
 void queuectl_table_free(queuectl_table_t *t);
 
 
+/* queuectl_health.c: a push status as rows, or as "failing (http 500)" */
+
+void queuectl_table_health(queuectl_table_t *t, const cJSON *status);
+void queuectl_buf_health(queuectl_buf_t *b, const cJSON *status);
+
+
 /* queuectl_progress.c: a bar on a terminal; done of total, 0: not known */
 
 typedef struct {

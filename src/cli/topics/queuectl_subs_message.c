@@ -85,7 +85,7 @@ queuectl_subs_people(queuectl_t *q, queuectl_span_t received,
 
     queuectl_message_fields(q, message, published);
     queuectl_message_fields(q, received, delivered);
-    queuectl_message_attributes(q, message);
+    queuectl_message_attributes(q, message, NULL);
     queuectl_message_lines(q, "Data", queuectl_buf_span(data));
     putchar('\n');
 }

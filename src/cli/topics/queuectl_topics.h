@@ -85,4 +85,13 @@ queuectl_exit_e queuectl_topics_labels(queuectl_t *q, queuectl_buf_t *body,
     queuectl_buf_t *mask);
 
 
+/* queuectl_subs_status.c */
+
+/* push statuses by full subscription name; the caller deletes the object */
+cJSON *queuectl_subs_statuses(queuectl_t *q);
+
+void queuectl_subs_status_show(queuectl_t *q, queuectl_table_t *t,
+    const char *name);
+
+
 #endif /* QUEUECTL_TOPICS_H_INCLUDED_ */

@@ -12,7 +12,12 @@ typedef struct {
     const queuectl_topics_kind_t  *kind;
     queuectl_table_t               table;
     size_t                         n;
+    cJSON                         *statuses;
 } queuectl_topics_list_t;
+
+
+#define queuectl_topics_is_push(sub)                                          \
+    cJSON_HasObjectItem(cJSON_GetObjectItem(sub, "pushConfig"), "pushEndpoint")
 
 
 static void queuectl_topics_shown(queuectl_t *q,
@@ -24,7 +29,8 @@ static queuectl_exit_e queuectl_topics_name_item(queuectl_t *q,
 
 
 static const queuectl_pages_t  queuectl_topics_pages = {
-    "pageSize", "pageToken", "nextPageToken", 1
+    .size = "pageSize", .token = "pageToken", .next = "nextPageToken",
+    .optional = 1
 };
 
 
@@ -72,6 +78,11 @@ queuectl_topics_shown(queuectl_t *q, const queuectl_topics_kind_t *kind,
 
     queuectl_table_init(&table, NULL, 2);
     kind->show(&table, item);
+
+    if (queuectl_topics_is_push(item)) {
+        queuectl_subs_status_show(q, &table, queuectl_shown(item, "name"));
+    }
+
     queuectl_table_end(q, &table);
 
     cJSON_Delete(item);
@@ -114,6 +125,7 @@ queuectl_topics_list(queuectl_t *q, const queuectl_topics_kind_t *kind)
 
     list.kind = kind;
     list.n = 0;
+    list.statuses = NULL;
     queuectl_table_init(&list.table, kind->headings, kind->columns);
 
     rc = queuectl_list_pages(q, &queuectl_topics_pages, &path, kind->kind,
@@ -126,6 +138,7 @@ queuectl_topics_list(queuectl_t *q, const queuectl_topics_kind_t *kind)
         queuectl_note(q, "no %s in %s", kind->kind, q->project);
     }
 
+    cJSON_Delete(list.statuses);
     queuectl_buf_free(&path);
 
     return rc;
@@ -152,6 +165,14 @@ queuectl_topics_item(queuectl_t *q, queuectl_span_t span, void *data)
         queuectl_out_safe(queuectl_topics_short(queuectl_shown(item, "name")));
 
     } else {
+        if (list->statuses == NULL && queuectl_topics_is_push(item)) {
+            list->statuses = queuectl_subs_statuses(q);
+        }
+
+        cJSON_AddItemReferenceToObject(item, "pushStatus",
+            cJSON_GetObjectItemCaseSensitive(list->statuses,
+                                             queuectl_shown(item, "name")));
+
         list->kind->row(&list->table, item);
     }
 

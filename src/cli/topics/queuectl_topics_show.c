@@ -32,7 +32,7 @@ static const char *const  queuectl_topics_headings[] = {
 };
 
 static const char *const  queuectl_topics_sub_headings[] = {
-    "SUBSCRIPTION", "TOPIC", "KIND", ">ACK DEADLINE", ">RETENTION",
+    "SUBSCRIPTION", "TOPIC", "KIND", "HEALTH", ">ACK DEADLINE", ">RETENTION",
     "DEAD LETTERS", "LABELS"
 };
 
@@ -47,7 +47,7 @@ const queuectl_topics_kind_t  queuectl_topics_topics = {
 };
 
 const queuectl_topics_kind_t  queuectl_topics_subs = {
-    "subscriptions", "subscription", queuectl_topics_sub_headings, 7,
+    "subscriptions", "subscription", queuectl_topics_sub_headings, 8,
     queuectl_topics_sub_row, queuectl_topics_sub_show
 };
 
@@ -142,7 +142,8 @@ queuectl_topics_topic_show(queuectl_table_t *t, const cJSON *topic)
 static void
 queuectl_topics_sub_row(queuectl_table_t *t, const cJSON *sub)
 {
-    const cJSON  *push, *dead;
+    const cJSON     *push, *dead;
+    queuectl_buf_t   health = { 0 };
 
     push = cJSON_GetObjectItemCaseSensitive(sub, "pushConfig");
     dead = cJSON_GetObjectItemCaseSensitive(sub, "deadLetterPolicy");
@@ -154,6 +155,11 @@ queuectl_topics_sub_row(queuectl_table_t *t, const cJSON *sub)
         ? "detached"
         : cJSON_GetObjectItemCaseSensitive(push, "pushEndpoint") ? "push"
         : "pull");
+
+    queuectl_buf_health(&health, cJSON_GetObjectItem(sub, "pushStatus"));
+    queuectl_table_add(t, health.data);
+    queuectl_buf_free(&health);
+
     queuectl_table_seconds(t, queuectl_shown_number(sub, "ackDeadlineSeconds"));
     queuectl_topics_duration(t, sub, "messageRetentionDuration");
     queuectl_table_add(t, queuectl_topics_text(dead, "deadLetterTopic"));

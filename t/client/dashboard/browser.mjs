@@ -151,7 +151,7 @@ class Stage {
       request.on("end", () => {
         endpoint.got.push({ text, headers: request.headers, status: endpoint.status })
         response.writeHead(endpoint.status)
-        response.end()
+        response.end(endpoint.body?.(text))
       })
     })
     await new Promise((done) => { server.listen(0, "127.0.0.1", done) })

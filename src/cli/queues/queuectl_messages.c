@@ -1,0 +1,316 @@
+
+/* The "messages" commands, and those of them that take message ids. */
+
+#include "../text/queuectl_json.h"
+#include "../text/queuectl_out.h"
+#include "queuectl_queues.h"
+
+#include <ctype.h>
+#include <string.h>
+
+
+#define QUEUECTL_MESSAGES_BATCH  100
+
+#define QUEUECTL_MESSAGES_FILTERS                                             \
+    { "attribute", 'a', QUEUECTL_TEXT, "NAME=VALUE",                          \
+      "Require this exact attribute (repeatable)" },                          \
+    { "state", 's', QUEUECTL_TEXT, "STATE",                                   \
+      "Message state: visible, inFlight or delayed (default: all)" },         \
+    { "max", 'n', QUEUECTL_NUMBER, "N",                                       \
+      "Maximum number of messages (default: all)" }
+
+
+static queuectl_exit_e queuectl_messages_get(queuectl_t *q);
+static queuectl_exit_e queuectl_messages_delete(queuectl_t *q);
+static queuectl_exit_e queuectl_messages_retry(queuectl_t *q);
+static queuectl_exit_e queuectl_messages_retry_batch(queuectl_t *q, int first,
+    long long *total, queuectl_exit_e *rejected);
+static queuectl_exit_e queuectl_messages_not_moved(queuectl_t *q,
+    queuectl_span_t item);
+static queuectl_exit_e queuectl_messages_check_ids(queuectl_t *q);
+static queuectl_exit_e queuectl_messages_call(queuectl_t *q,
+    const char *method, const char *id, queuectl_answer_t *a);
+
+
+static const queuectl_flag_t  queuectl_messages_search_flags[] = {
+    QUEUECTL_MESSAGES_FILTERS,
+    { "ids", 0, QUEUECTL_SWITCH, NULL, "Print only message ids, one per line" },
+    { "raw", 'r', QUEUECTL_SWITCH, NULL,
+      "Print only bodies, each followed by a newline" },
+    { NULL, 0, 0, NULL, NULL }
+};
+
+static const queuectl_flag_t  queuectl_messages_export_flags[] = {
+    QUEUECTL_MESSAGES_FILTERS,
+    { NULL, 0, 0, NULL, NULL }
+};
+
+static const queuectl_flag_t  queuectl_messages_get_flags[] = {
+    { "raw", 'r', QUEUECTL_SWITCH, NULL,
+      "Print only the body, followed by a newline" },
+    { NULL, 0, 0, NULL, NULL }
+};
+
+static const queuectl_flag_t  queuectl_messages_retry_flags[] = {
+    { "destination", 0, QUEUECTL_TEXT, "QUEUE",
+      "Move messages to this queue instead of their source queues" },
+    { NULL, 0, 0, NULL, NULL }
+};
+
+
+const queuectl_command_t  queuectl_messages_commands[] = {
+    { "messages", "search", "QUEUE [TEXT]", 1, 2, QUEUECTL_API,
+      "Find messages by text or attribute",
+      "Scans the queue without receiving messages. TEXT matches part of the\n"
+      "body, group, failure reason or an attribute value, ignoring ASCII\n"
+      "case. It also matches a whole message id.\n\n"
+      "  queuectl messages search orders-dead A-1042\n"
+      "  queuectl messages search orders-dead --attribute customer=42\n"
+      "  queuectl messages search orders-dead 'http 503' --ids\n",
+      queuectl_messages_search_flags, queuectl_search },
+
+    { "messages", "export", "QUEUE [TEXT]", 1, 2, QUEUECTL_API,
+      "Print messages as JSON Lines without receiving them",
+      "TEXT filters as in messages search. send --jsonl restores bodies,\n"
+      "attributes and FIFO groups. If consumers are active or messages are\n"
+      "unacknowledged, a message can be missed or exported twice.\n\n"
+      "  queuectl messages export orders-dead > dead.jsonl\n"
+      "  queuectl send orders --jsonl --file dead.jsonl\n",
+      queuectl_messages_export_flags, queuectl_export },
+
+    { "messages", "get", "QUEUE ID", 2, 2, QUEUECTL_API,
+      "Show a message, its state and why it failed", NULL,
+      queuectl_messages_get_flags, queuectl_messages_get },
+
+    { "messages", "retry", "QUEUE ID...", 2, -1, QUEUECTL_API,
+      "Move specific dead letters back to their source queues",
+      "QUEUE is the dead-letter queue. To retry all of its messages, use\n"
+      "queuectl queues redrive.\n",
+      queuectl_messages_retry_flags, queuectl_messages_retry },
+
+    { "messages", "delete", "QUEUE ID...", 2, -1, QUEUECTL_API,
+      "Delete specific messages",
+      "Asks for confirmation unless you pass --yes.\n",
+      queuectl_yes_flags, queuectl_messages_delete },
+
+    { NULL, NULL, NULL, 0, 0, 0, NULL, NULL, NULL, NULL }
+};
+
+
+static queuectl_exit_e
+queuectl_messages_get(queuectl_t *q)
+{
+    queuectl_exit_e    rc;
+    queuectl_answer_t  a = { 0 };
+
+    rc = queuectl_receive_form(q);
+    rc = rc ? rc : queuectl_messages_check_ids(q);
+    rc = rc ? rc : queuectl_messages_call(q, "GET", q->arguments[1], &a);
+    rc = rc ? rc : queuectl_message_print(q, a.json);
+
+    queuectl_http_free(&a);
+
+    return rc;
+}
+
+
+static queuectl_exit_e
+queuectl_messages_delete(queuectl_t *q)
+{
+    int                i;
+    queuectl_buf_t     code = { 0 };
+    queuectl_exit_e    rc, rejected;
+    queuectl_answer_t  a;
+
+    rejected = QUEUECTL_OK;
+
+    rc = queuectl_messages_check_ids(q);
+    rc = rc ? rc : queuectl_confirm(q, "Delete %d %s from queue %s in %s?",
+                                    q->narguments - 1,
+                                    q->narguments == 2 ? "message" : "messages",
+                                    q->arguments[0], q->project);
+
+    for (i = 1; rc == QUEUECTL_OK && i < q->narguments; i++) {
+        rc = queuectl_messages_call(q, "DELETE", q->arguments[i], &a);
+        queuectl_buf_clear(&code);
+
+        if (rc == QUEUECTL_OK) {
+            queuectl_note(q, "deleted %s", q->arguments[i]);
+
+        } else if (rc == QUEUECTL_NOT_FOUND
+                   && queuectl_json_member_text(a.json, "error", &code)
+                   && strcmp(code.data, "message_not_found") == 0)
+        {
+            rejected = rc;
+            rc = QUEUECTL_OK;
+        }
+
+        queuectl_http_free(&a);
+    }
+
+    queuectl_buf_free(&code);
+
+    return rc ? rc : rejected;
+}
+
+
+static queuectl_exit_e
+queuectl_messages_retry(queuectl_t *q)
+{
+    int              i;
+    long long        moved;
+    queuectl_exit_e  rc, rejected;
+
+    moved = 0;
+    rejected = QUEUECTL_OK;
+    rc = queuectl_messages_check_ids(q);
+
+    for (i = 1; !rc && i < q->narguments; i += QUEUECTL_MESSAGES_BATCH) {
+        rc = queuectl_messages_retry_batch(q, i, &moved, &rejected);
+    }
+
+    if (rc == QUEUECTL_OK || moved) {
+        queuectl_note(q, "%lld %s moved", moved,
+                      moved == 1 ? "message" : "messages");
+    }
+
+    return rc ? rc : rejected;
+}
+
+
+static queuectl_exit_e
+queuectl_messages_retry_batch(queuectl_t *q, int first, long long *total,
+    queuectl_exit_e *rejected)
+{
+    int                 i;
+    long long           moved;
+    const char         *destination;
+    queuectl_buf_t      body = { 0 };
+    queuectl_exit_e     rc;
+    queuectl_span_t     failed, item = { 0 };
+    queuectl_answer_t   a;
+
+    destination = queuectl_text(q, "destination");
+    queuectl_buf_text(&body, "{");
+
+    if (destination
+        && queuectl_buf_member_text(&body, "destinationQueueId", destination)
+           == -1)
+    {
+        queuectl_buf_free(&body);
+        return queuectl_usage(q, "--destination is not UTF-8");
+    }
+
+    queuectl_buf_member(&body, "messageIds");
+
+    for (i = 0; i < QUEUECTL_MESSAGES_BATCH && first + i < q->narguments; i++) {
+        queuectl_buf_print(&body, "%c\"%s\"", i ? ',' : '[',
+                           q->arguments[first + i]);
+    }
+
+    queuectl_buf_text(&body, "]}");
+
+    rc = queuectl_queues_call(q, "POST", q->arguments[0], "/redrive", &body,
+                              &a);
+
+    if (rc == QUEUECTL_OK
+        && !(queuectl_json_member_number(a.json, "moved", &moved)
+             && queuectl_json_member(a.json, "failed", &failed)))
+    {
+        queuectl_error("the response lacks the \"moved\" or \"failed\" field");
+        rc = QUEUECTL_FAILED;
+    }
+
+    if (rc == QUEUECTL_OK) {
+        *total += moved;
+
+        if (q->json) {
+            queuectl_out_json(a.json);
+        }
+
+        while (queuectl_json_next(failed, &item)) {
+            *rejected = queuectl_messages_not_moved(q, item);
+        }
+    }
+
+    queuectl_http_free(&a);
+    queuectl_buf_free(&body);
+
+    return rc;
+}
+
+
+static queuectl_exit_e
+queuectl_messages_not_moved(queuectl_t *q, queuectl_span_t item)
+{
+    cJSON            *failure;
+    const char       *id, *code;
+    queuectl_exit_e   rc;
+
+    failure = cJSON_ParseWithLength(item.data, item.len);
+    id = queuectl_shown(failure, "messageId");
+    code = queuectl_shown(failure, "error");
+    rc = QUEUECTL_FAILED;
+
+    if (strcmp(code, "message_not_found") == 0) {
+        queuectl_error("message %s is not in queue %s", id, q->arguments[0]);
+        rc = QUEUECTL_NOT_FOUND;
+
+    } else if (strcmp(code, "message_not_visible") == 0) {
+        queuectl_error("message %s is in flight or delayed; retry when it is "
+                       "visible", id);
+
+    } else if (strcmp(code, "no_source_queue") == 0) {
+        queuectl_error("message %s has no source queue; pass --destination "
+                       "QUEUE", id);
+
+    } else {
+        queuectl_error("message %s was not moved: %s", id, code);
+    }
+
+    cJSON_Delete(failure);
+
+    return rc;
+}
+
+
+/* Checked ids need no escaping in a path or in JSON. */
+
+static queuectl_exit_e
+queuectl_messages_check_ids(queuectl_t *q)
+{
+    int          i;
+    size_t       n;
+    const char  *id;
+
+    static const char  form[] = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
+
+    for (i = 1; i < q->narguments; i++) {
+        id = q->arguments[i];
+
+        for (n = 0; n < sizeof(form); n++) {
+            if (form[n] == 'x' ? !isxdigit((unsigned char) id[n])
+                               : id[n] != form[n])
+            {
+                return queuectl_usage(q, "\"%s\" is not a message id (a UUID); "
+                                         "find ids with queuectl messages "
+                                         "search", id);
+            }
+        }
+    }
+
+    return QUEUECTL_OK;
+}
+
+
+static queuectl_exit_e
+queuectl_messages_call(queuectl_t *q, const char *method, const char *id,
+    queuectl_answer_t *a)
+{
+    queuectl_buf_t  path = { 0 };
+
+    queuectl_path(q, &path, "queues", q->arguments[0], "/messages/");
+    queuectl_buf_text(&path, id);
+
+    return queuectl_call(q, method, &path, NULL, a);
+}

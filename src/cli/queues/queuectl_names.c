@@ -1,0 +1,89 @@
+
+/* Resolves queue ids to names for human-readable output. */
+
+#include "../text/queuectl_out.h"
+#include "queuectl_queues.h"
+
+#include <string.h>
+
+
+/* after this many lookups, listing the queues takes fewer requests */
+
+#define QUEUECTL_NAMES_LOOKUPS  3
+
+
+static void queuectl_names_fetch(queuectl_t *q, const char *id);
+static queuectl_exit_e queuectl_names_add(queuectl_t *q, queuectl_span_t item,
+    void *data);
+
+
+const char *
+queuectl_queue_name(queuectl_t *q, const char *id)
+{
+    const char  *name;
+
+    if (q->json) {
+        return id;
+    }
+
+    if (q->queue_names == NULL) {
+        q->queue_names = cJSON_CreateObject();
+    }
+
+    if (!cJSON_HasObjectItem(q->queue_names, id)) {
+        queuectl_names_fetch(q, id);
+    }
+
+    name = cJSON_GetStringValue(cJSON_GetObjectItem(q->queue_names, id));
+
+    return name ? name : id;
+}
+
+
+static void
+queuectl_names_fetch(queuectl_t *q, const char *id)
+{
+    queuectl_buf_t     path = { 0 };
+    queuectl_answer_t  a;
+
+    if (q->name_lookups++ != QUEUECTL_NAMES_LOOKUPS) {
+        queuectl_path(q, &path, "queues", id, "");
+
+        if (queuectl_try_get(q, path.data, &a) == QUEUECTL_OK) {
+            queuectl_names_add(q, a.json, NULL);
+        }
+
+        queuectl_http_free(&a);
+
+    } else {
+        queuectl_path(q, &path, "queues", NULL, "");
+        queuectl_try_list(q, &path, "queues", queuectl_names_add, NULL);
+    }
+
+    if (!cJSON_HasObjectItem(q->queue_names, id)) {
+        cJSON_AddNullToObject(q->queue_names, id);
+    }
+
+    queuectl_buf_free(&path);
+}
+
+
+static queuectl_exit_e
+queuectl_names_add(queuectl_t *q, queuectl_span_t item, void *data)
+{
+    cJSON       *queue;
+    const char  *name;
+
+    (void) data;
+
+    queue = cJSON_ParseWithLength(item.data, item.len);
+    name = queuectl_shown(queue, "name");
+
+    cJSON_AddStringToObject(q->queue_names, queuectl_shown(queue, "queue"),
+                            name);
+    cJSON_AddStringToObject(q->queue_names, queuectl_shown(queue, "queueId"),
+                            name);
+    cJSON_Delete(queue);
+
+    return QUEUECTL_OK;
+}

@@ -1,0 +1,314 @@
+
+/* Peek, search and export: page through messages without receiving them. */
+
+#include "../core/queuectl_fields.h"
+#include "../text/queuectl_json.h"
+#include "../text/queuectl_out.h"
+#include "queuectl_queues.h"
+
+#include <limits.h>
+#include <string.h>
+#include <unistd.h>
+
+
+#define QUEUECTL_SCAN_PAGE  100
+
+
+typedef struct {
+    const char           *text;         /* NULL matches any message */
+    queuectl_buf_t        filter;       /* {"attributes": {...}} */
+    long long             max;
+    long long             scanned;
+    long long             matched;
+    int                   bulk;
+    queuectl_progress_t   progress;
+    queuectl_exit_e     (*print)(queuectl_t *q, queuectl_span_t message);
+} queuectl_scan_t;
+
+
+static queuectl_exit_e queuectl_scan_queue(queuectl_t *q,
+    queuectl_scan_t *scan);
+static queuectl_exit_e queuectl_scan_state(queuectl_t *q,
+    queuectl_scan_t *scan, const char *state);
+static queuectl_exit_e queuectl_scan_page(queuectl_t *q, queuectl_scan_t *scan,
+    queuectl_span_t page);
+static queuectl_exit_e queuectl_scan_token(queuectl_scan_t *scan,
+    queuectl_span_t page, queuectl_buf_t *token);
+static queuectl_exit_e queuectl_scan_print_id(queuectl_t *q,
+    queuectl_span_t message);
+static queuectl_exit_e queuectl_scan_print_line(queuectl_t *q,
+    queuectl_span_t message);
+
+
+/* in the order of a FIFO group, so that an export preserves that order */
+
+static const char *const  queuectl_scan_states[] = {
+    "inFlight", "visible", "delayed", NULL
+};
+
+
+queuectl_exit_e
+queuectl_peek(queuectl_t *q)
+{
+    queuectl_exit_e  rc;
+    queuectl_scan_t  scan = { .print = queuectl_message_print };
+
+    scan.max = queuectl_number(q, "max", 10);
+
+    rc = queuectl_receive_form(q);
+    rc = rc ? rc : queuectl_scan_state(q, &scan, queuectl_text(q, "state"));
+
+    if (rc == QUEUECTL_OK && scan.matched == 0) {
+        queuectl_note(q, "no messages");
+    }
+
+    return rc;
+}
+
+
+queuectl_exit_e
+queuectl_search(queuectl_t *q)
+{
+    queuectl_scan_t  scan = { .print = queuectl_message_print };
+
+    if (q->narguments == 1 && !queuectl_given(q, "attribute")) {
+        return queuectl_usage(q, "nothing to search for; specify TEXT or "
+                                 "--attribute NAME=VALUE");
+    }
+
+    if (queuectl_given(q, "ids")) {
+        if (q->json || queuectl_given(q, "raw")) {
+            return queuectl_usage(q, "--ids cannot be combined with --json or "
+                                     "--raw");
+        }
+
+        scan.print = queuectl_scan_print_id;
+    }
+
+    return queuectl_scan_queue(q, &scan);
+}
+
+
+queuectl_exit_e
+queuectl_export(queuectl_t *q)
+{
+    queuectl_scan_t  scan = { .print = queuectl_scan_print_line };
+
+    return queuectl_scan_queue(q, &scan);
+}
+
+
+static queuectl_exit_e
+queuectl_scan_queue(queuectl_t *q, queuectl_scan_t *scan)
+{
+    size_t              i;
+    const char         *chosen[] = { queuectl_text(q, "state"), NULL };
+    queuectl_exit_e     rc;
+    const char *const  *states;
+
+    states = chosen[0] ? chosen : queuectl_scan_states;
+
+    scan->bulk = 1;
+    scan->max = queuectl_number(q, "max", LLONG_MAX);
+    scan->text = q->narguments > 1 ? q->arguments[1] : NULL;
+
+    /* an unset shell variable must not select every message for deletion */
+
+    if (scan->text && scan->text[0] == '\0') {
+        return queuectl_usage(q, "TEXT must not be empty");
+    }
+
+    queuectl_buf_text(&scan->filter, "{");
+    rc = queuectl_fields_pairs(q, "attribute", "attributes", &scan->filter);
+    queuectl_buf_text(&scan->filter, "}");
+
+    rc = rc ? rc : queuectl_receive_form(q);
+    queuectl_progress_init(q, &scan->progress, "messages scanned", 0);
+
+    for (i = 0; rc == QUEUECTL_OK && scan->progress.shown && states[i]; i++) {
+        scan->progress.total += queuectl_queue_count(q, states[i]);
+    }
+
+    for (i = 0; rc == QUEUECTL_OK && states[i]; i++) {
+        rc = queuectl_scan_state(q, scan, states[i]);
+    }
+
+    queuectl_progress_end(&scan->progress);
+    queuectl_buf_free(&scan->filter);
+
+    if (rc == QUEUECTL_OK || scan->scanned) {
+        queuectl_note(q, "%lld scanned, %lld %s%s", scan->scanned,
+                      scan->matched, scan->print == queuectl_scan_print_line
+                                     ? "exported" : "found",
+                      rc ? " (incomplete)" : "");
+    }
+
+    return rc;
+}
+
+
+static queuectl_exit_e
+queuectl_scan_state(queuectl_t *q, queuectl_scan_t *scan, const char *state)
+{
+    long long           limit;
+    queuectl_buf_t      path = { 0 }, token = { 0 };
+    queuectl_exit_e     rc;
+    queuectl_answer_t   a;
+    queuectl_request_t  r = { .method = "GET" };
+
+    rc = QUEUECTL_OK;
+
+    while (rc == QUEUECTL_OK && scan->matched < scan->max) {
+        limit = scan->max - scan->matched;
+
+        if (scan->bulk || limit > QUEUECTL_SCAN_PAGE) {
+            limit = QUEUECTL_SCAN_PAGE;
+        }
+
+        queuectl_buf_clear(&path);
+        queuectl_path(q, &path, "queues", q->arguments[0], "/messages");
+        queuectl_buf_print(&path, "?limit=%lld", limit);
+        queuectl_path_query(&path, "state", state);
+        queuectl_path_query(&path, "pageToken", token.data);
+
+        r.path = path.data;
+        r.patient = scan->bulk && scan->scanned;
+
+        rc = queuectl_http_call(q, &r, &a);
+        rc = rc ? rc : queuectl_scan_page(q, scan, a.json);
+        rc = rc ? rc : queuectl_scan_token(scan, a.json, &token);
+
+        queuectl_http_free(&a);
+
+        if (token.len == 0) {
+            break;
+        }
+    }
+
+    queuectl_buf_free(&path);
+    queuectl_buf_free(&token);
+
+    return rc;
+}
+
+
+static queuectl_exit_e
+queuectl_scan_page(queuectl_t *q, queuectl_scan_t *scan, queuectl_span_t page)
+{
+    queuectl_exit_e  rc;
+    queuectl_span_t  messages, message = { 0 }, attributes = { 0 };
+
+    if (!queuectl_json_member(page, "messages", &messages)) {
+        queuectl_error("the response has no \"messages\" field");
+        return QUEUECTL_FAILED;
+    }
+
+    queuectl_json_member(queuectl_buf_span(&scan->filter), "attributes",
+                         &attributes);
+
+    while (scan->matched < scan->max && queuectl_json_next(messages, &message))
+    {
+        scan->scanned++;
+
+        if (!queuectl_message_matches(message, scan->text, attributes)) {
+            continue;
+        }
+
+        if (scan->progress.shown && isatty(STDOUT_FILENO)) {
+            fputs("\r\033[K", stderr);          /* erases the progress bar */
+        }
+
+        rc = scan->print(q, message);
+
+        if (rc != QUEUECTL_OK) {
+            return rc;
+        }
+
+        scan->matched++;
+    }
+
+    queuectl_progress(&scan->progress, scan->scanned, scan->scanned);
+
+    return queuectl_interrupts() ? QUEUECTL_INTERRUPTED : queuectl_out_flush();
+}
+
+
+static queuectl_exit_e
+queuectl_scan_token(queuectl_scan_t *scan, queuectl_span_t page,
+    queuectl_buf_t *token)
+{
+    int              repeated;
+    queuectl_buf_t   next = { 0 };
+    queuectl_span_t  value;
+
+    if (queuectl_json_member(page, "nextPageToken", &value)) {
+        queuectl_json_text(value, &next);
+
+    } else if (scan->bulk || scan->max > QUEUECTL_SCAN_PAGE) {
+        queuectl_error("the server cannot page through messages; upgrade it, "
+                       "or use queuectl peek --max 100");
+        return QUEUECTL_FAILED;
+    }
+
+    repeated = next.len && token->len && strcmp(next.data, token->data) == 0;
+
+    queuectl_buf_free(token);
+    *token = next;
+
+    if (repeated) {
+        queuectl_error("the server returned the same page twice");
+        return QUEUECTL_FAILED;
+    }
+
+    return QUEUECTL_OK;
+}
+
+
+static queuectl_exit_e
+queuectl_scan_print_id(queuectl_t *q, queuectl_span_t message)
+{
+    queuectl_buf_t  id = { 0 };
+
+    (void) q;
+
+    if (!queuectl_json_member_text(message, "messageId", &id)) {
+        queuectl_error("the response has a message without an id");
+        return QUEUECTL_FAILED;
+    }
+
+    queuectl_out_safe(id.data);
+    queuectl_buf_free(&id);
+
+    return QUEUECTL_OK;
+}
+
+
+/*
+ * A FIFO send needs a deduplication id, which peek does not return. Using the
+ * message id keeps equal bodies apart and makes an import safe to retry.
+ */
+
+static queuectl_exit_e
+queuectl_scan_print_line(queuectl_t *q, queuectl_span_t message)
+{
+    queuectl_buf_t   line = { 0 };
+    queuectl_span_t  group, id;
+
+    (void) q;
+
+    if (queuectl_json_member(message, "groupId", &group)
+        && queuectl_json_member(message, "messageId", &id))
+    {
+        queuectl_buf_add(&line, message.data, message.len - 1);
+        queuectl_buf_member(&line, "deduplicationId");
+        queuectl_buf_add(&line, id.data, id.len);
+        queuectl_buf_text(&line, "}");
+
+        message = queuectl_buf_span(&line);
+    }
+
+    queuectl_out_json(message);
+    queuectl_buf_free(&line);
+
+    return QUEUECTL_OK;
+}

@@ -1,0 +1,55 @@
+
+// Delivery health and backlog problems of queues and Pub/Sub subscriptions.
+
+/**
+ * @typedef {{ class: string, message: string, at: string }} PushError
+ * @typedef {{ health: string, lastError: PushError | null, lastSuccessAt: string | null }} PushStatus
+ * @typedef {{ visible: number, oldestMessageAgeSeconds: number, deadLetterSource?: number }} Counts
+ * @typedef {{ state: string, status: PushStatus }} SubscriptionSummary
+ * @typedef {{ counts?: Counts, delaySeconds?: number, pushStatus?: PushStatus, subscription?: SubscriptionSummary | null }} Monitored
+ * @typedef {{ rank: number, label: string, tone: string, detail: string }} Problem
+ */
+
+const OLD_BACKLOG_SECONDS = 900
+
+/** @type {(label: string, tone: string) => HTMLElement} */
+const badge = (label, tone) => h("span", { class: `badge ${tone}` }, label)
+
+/** @param {PushStatus} status */
+const healthBadge = (status) => (status.health === "healthy" ? badge("Healthy", "ok") : badge("Failing", "bad"))
+
+/** @param {PushStatus} status */
+function lastErrorNote({ health, lastError }) {
+  return lastError && h("div", { class: `note ${health === "failing" ? "bad" : ""}` },
+    h("h3", {}, health === "failing" ? "Last delivery failed" : "Last failure (recovered)"),
+    h("p", {}, visibleText(lastError.message)),
+    h("p", { class: "muted small" }, `${lastError.class} · `, moment(lastError.at)))
+}
+
+/** @param {PushStatus} status */
+const deliveryCard = (status) => card("Push delivery", { head: healthBadge(status) },
+  lastErrorNote(status), pairs(["Last success", moment(status.lastSuccessAt)]))
+
+/**
+ * @param {Monitored} resource
+ * @returns {Problem[]}
+ */
+function problemsOf({ counts, subscription, pushStatus = subscription?.status, delaySeconds = 0 }) {
+  const problems = []
+  if (pushStatus?.health === "failing") {
+    problems.push({ rank: 0, label: "Failing", tone: "bad", detail: pushStatus.lastError?.message ?? "" })
+  }
+  if (!counts?.visible) return problems
+
+  const age = counts.oldestMessageAgeSeconds
+  const detail = `${plural(counts.visible, "message")} waiting. The oldest is ${duration(age)} old.`
+  if (counts.deadLetterSource) problems.push({ rank: 1, label: "Dead letters", tone: "warn", detail })
+  else if (age > OLD_BACKLOG_SECONDS + delaySeconds) problems.push({ rank: 2, label: "Old backlog", tone: "warn", detail })
+  return problems
+}
+
+/** @param {Monitored} resource */
+function statusBadges(resource) {
+  const badges = problemsOf(resource).map(({ label, tone }) => badge(label, tone))
+  return resource.subscription?.state === "paused" ? [...badges, badge("Paused", "warn")] : badges
+}

@@ -1,0 +1,158 @@
+// Finding failed messages, reading their reasons, and retrying or deleting them.
+
+import { dialog, inDialog, within } from "./browser.mjs"
+
+const press = (scope, name) => scope.getByRole("button", { name, exact: true }).click()
+const visible = async (t, queue) => (await t.api("GET", `/queues/${queue}`)).counts.visible
+
+async function eventually(condition) {
+  for (const end = Date.now() + 120000; !await condition();) {
+    if (Date.now() > end) throw new Error(`timed out: ${condition}`)
+    await new Promise((done) => { setTimeout(done, 100) })
+  }
+}
+
+async function search(page, text) {
+  await page.getByLabel("Search messages").fill(text)
+  await press(page, "Search")
+}
+
+// Every delivery returns 200 and lists its messages as failed, which avoids the backoff after a 500.
+
+async function failOrders(t, total, kind) {
+  const endpoint = await t.endpoint()
+  endpoint.body = (request) => JSON.stringify({ error: "unknown <b>SKU</b>", failed: JSON.parse(request).messages.map((m) => m.messageId) })
+  await t.api("POST", "/queues", { name: "orders-dead", kind })
+  await t.api("POST", "/queues", { name: "orders", kind, redrivePolicy: { deadLetterQueueId: "orders-dead", maxReceiveCount: 1 } })
+  const orders = Array.from({ length: total }, (_, i) => ({
+    body: `{"order":"A-${i}","total":"49.90"}`, attributes: { customer: `c${i % 1000}` },
+    ...(kind === "fifo" && { groupId: `g${i}`, deduplicationId: `d${i}` }),
+  }))
+  await Promise.all(Array.from({ length: 8 }, async () => {
+    while (orders.length) await t.api("POST", "/queues/orders/messages", { messages: orders.splice(0, 10) })
+  }))
+  await t.api("POST", "/subscriptions", { queueId: "orders", target: { url: endpoint.url } })
+  await eventually(async () => await visible(t, "orders-dead") === total)
+  endpoint.body = undefined
+  endpoint.got.length = 0
+  return endpoint
+}
+
+const delivered = (endpoint) => endpoint.got.flatMap(({ text }) => JSON.parse(text).messages.map((m) => m.body))
+
+async function checkViews(t, page, what) {
+  for (const [view, colorScheme, width] of [["phone", "dark", 360], ["light", "light", 1280]]) {
+    await page.emulateMedia({ colorScheme })
+    await page.setViewportSize({ width, height: 900 })
+    await t.check(page, view, what)
+  }
+}
+
+export async function triage(t) {
+  const endpoint = await failOrders(t, 10000, "standard")
+  const page = await t.open()
+  await t.visit(page)
+  await page.getByLabel("API key").fill(process.env.KEY)
+  await page.getByRole("button", { name: "o / triage" }).waitFor()
+  await t.check(page, "light", "login")
+  await press(page, "o / triage")
+
+  const problems = within(page, "Needs attention")
+  await problems.getByRole("row", { name: /orders Failing .*unknown <b>SKU/ }).waitFor()
+  await problems.getByRole("row", { name: /orders-dead Dead letters 10,000 messages/ }).waitFor()
+  await page.getByRole("rowheader", { name: /orders ?Failing/ }).waitFor()
+  await problems.getByRole("link", { name: "orders-dead" }).click()
+  await page.getByText("Showing 1–10.").waitFor()
+
+  const held = []
+  await page.route(/pageToken/, (route) => held.push(route), { times: 1 })
+  await search(page, "a-9876")
+  await page.getByText("Searched 100 of 10,000 messages: 0 matches.").waitFor()
+  t.is(await page.getByLabel("Search progress").evaluate((bar) => bar.position), 0.01, "the search shows its progress")
+  await press(page, "Stop")
+  await t.shot(page, "stopped")
+  await held[0].continue()
+  await press(page, "Continue")
+  await page.getByText("Searched 10,000 of 10,000 messages: 1 match.").waitFor()
+
+  await page.getByText("Failed in orders after 1 attempt").waitFor()
+  const text = await page.locator(".message").textContent()
+  t.ok(/http 200 .*unknown <b>SKU<\/b>/.test(text) && !/que_|never received/.test(text), "the reason is shown as text", text)
+  await checkViews(t, page, "found")
+  await press(page, "Retry")
+  await inDialog(page, "Retry").click()
+  await eventually(() => endpoint.got.length)
+  t.is(delivered(endpoint), ['{"order":"A-9876","total":"49.90"}'], "only that order is delivered")
+  await within(page, "Counts").getByText("9,999", { exact: true }).waitFor()
+}
+
+export async function selection(t) {
+  const endpoint = await failOrders(t, 25, "fifo")
+  const page = await t.inside("#/queues/orders-dead", { colorScheme: "dark" })
+  const rows = page.locator(".message")
+  const bodies = () => page.locator("pre.text").allTextContents()
+  const seen = []
+  for (const range of ["1–10", "11–20", "21–25"]) {
+    if (seen.length) await press(page, "Next")
+    await page.getByText(`Showing ${range}.`).waitFor()
+    seen.push(...await bodies())
+  }
+  t.is(new Set(seen).size, 25, "the pages cover every message")
+
+  await search(page, "customer=c2")
+  await page.getByText("Searched 25 of 25 messages: 1 match.").waitFor()
+  await page.getByLabel("Search messages").fill("")
+  for (const i of [1, 3]) await rows.nth(i).getByRole("checkbox").check()
+  await t.shot(page, "selected")
+  await press(page, "Retry selected")
+  await inDialog(page, "Retry").click()
+  await eventually(() => delivered(endpoint).length >= 2)
+  t.is(delivered(endpoint).sort(), [seen[1], seen[3]].sort(), "the selected messages are retried")
+
+  await rows.getByText(seen[11]).waitFor()
+  await t.api("DELETE", `/queues/orders-dead/messages/${await rows.locator("header code").first().textContent()}`)
+  await page.getByLabel("Select page").check()
+  await press(page, "Delete selected")
+  await inDialog(page, "Delete").click()
+  t.is(await t.said(page, /deleted/), "9 messages deleted. 1 no longer in this queue.", "a missing message does not stop a delete")
+  await rows.nth(9).waitFor()
+  t.is([await bodies(), await visible(t, "orders-dead")], [seen.slice(12, 22), 13], "later messages fill the page")
+
+  await t.api("DELETE", "/queues/orders")
+  await t.api("POST", "/queues", { name: "other", kind: "fifo" })
+  await press(rows.first(), "Retry")
+  await inDialog(page, "Retry").click()
+  await dialog(page).getByText("1 not moved: no source queue.").waitFor()
+  await dialog(page).getByLabel("Destination").fill("other")
+  await inDialog(page, "Retry").click()
+  await dialog(page).waitFor({ state: "detached" })
+  t.is(await visible(t, "other"), 1, "a message without a source moves to a destination")
+}
+
+export async function attention(t) {
+  await t.api("POST", "/queues", { name: "reports" })
+  await t.api("POST", "/queues/reports/messages", { body: "x" })
+  const page = await t.inside()
+  await page.getByText("No failing subscriptions, dead letters or old backlogs").waitFor()
+
+  const endpoint = Object.assign(await t.endpoint(), { status: 500, body: () => "no database" })
+  await t.pubsub("PUT", "/topics/events", {})
+  await t.pubsub("PUT", "/subscriptions/billing", { topic: "projects/attention/topics/events", pushConfig: { pushEndpoint: endpoint.url } })
+  await t.pubsub("POST", "/topics/events:publish", { messages: [{ data: "eA==" }] })
+
+  // Ages the backlog by an hour.
+  await page.route(/view=full/, async (route) => {
+    const json = await t.api("GET", "/queues?view=full")
+    json.queues[0].counts.oldestMessageAgeSeconds += 3600
+    await route.fulfill({ json })
+  })
+  const problems = within(page, "Needs attention")
+  await t.until(page, problems.getByText("no database"))
+  await t.until(page, problems.getByText("Old backlog"))
+  t.is(await problems.getByRole("link").allTextContents(), ["billing", "reports"], "failures come before old backlogs")
+  await checkViews(t, page, "problems")
+  await problems.getByRole("link", { name: "billing" }).click()
+  await within(page, "Push delivery").getByText("no database").waitFor()
+  await t.shot(page, "push")
+  await t.pubsub("DELETE", "/subscriptions/billing")
+}
