@@ -18,11 +18,20 @@ const badge = (label, tone) => h("span", { class: `badge ${tone}` }, label)
 /** @param {PushStatus} status */
 const healthBadge = (status) => (status.health === "healthy" ? badge("Healthy", "ok") : badge("Failing", "bad"))
 
+/**
+ * Sets the endpoint's response apart from the server's sentence about it.
+ * @param {string} message
+ */
+function errorText(message) {
+  const parts = /^(The endpoint returned [^.]+\. )(.+)$/s.exec(message)
+  return parts ? [...visibleText(parts[1]), h("code", { class: "excerpt" }, visibleText(parts[2]))] : visibleText(message)
+}
+
 /** @param {PushStatus} status */
 function lastErrorNote({ health, lastError }) {
   return lastError && h("div", { class: `note ${health === "failing" ? "bad" : ""}` },
     h("h3", {}, health === "failing" ? "Last delivery failed" : "Last failure (recovered)"),
-    h("p", {}, visibleText(lastError.message)),
+    h("p", {}, errorText(lastError.message)),
     h("p", { class: "muted small" }, `${lastError.class} · `, moment(lastError.at)))
 }
 

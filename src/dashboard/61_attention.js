@@ -46,7 +46,7 @@ function findingsTable() {
       (resource.queue ? queueLink(resource) : [subLink(idOf(resource.name)), badge("Pub/Sub", "")]),
     put(/** @type {Finding} */ finding, /** @type {HTMLElement[]} */ [problem, details]) {
       problem.replaceChildren(badge(finding.label, finding.tone))
-      details.replaceChildren(...visibleText(finding.detail))
+      details.replaceChildren(...errorText(finding.detail))
     },
   })
 }

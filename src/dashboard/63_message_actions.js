@@ -14,7 +14,8 @@ const NOT_MOVED = {
  * @param {(ids: string[]) => void} onRemoved
  */
 function retryMessages(queue, messages, onRemoved) {
-  const destination = field("destinationQueueId", "Destination", { hint: "Leave empty to return each message to its source queue." })
+  const options = { type: "text", hint: "Leave empty to return each message to its source queue." }
+  const destination = field("destinationQueueId", "Destination", options)
   let pending = messages.map((message) => message.messageId)
 
   const { problem, back } = confirmIn({

@@ -52,6 +52,7 @@ class MessagesCard {
   load() {
     this.scan = new MessageScan(this.page.queue.queue, this.state.querySelector(":checked").value, this.search.value.trim())
     this.offset = 0
+    this.page.refreshCounts()
     this.read()
   }
 

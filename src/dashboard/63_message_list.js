@@ -16,7 +16,7 @@ const sourceOf = (message) => message.attributes?.["ezgh.deadLetterSourceQueue"]
 function failureNote(attributes, source) {
   const [, kind, text] = /^(?:(\w+(?: \d+)?): )?(.*)$/s.exec(attributes[REASON_ATTRIBUTE] ?? "No reason was recorded.") ?? []
   return h("div", { class: "note bad failure" },
-    h("p", {}, kind && [badge(kind, "bad"), " "], visibleText(text ?? "")),
+    h("p", {}, kind && [badge(kind, "bad"), " "], errorText(text ?? "")),
     h("p", { class: "muted small" }, "Failed in ", source, ` after ${plural(Number(attributes["ezgh.deadLetterReceiveCount"]), "attempt")} · `,
       moment(attributes["ezgh.deadLetteredAt"])))
 }

@@ -27,7 +27,7 @@ function messageMatches(message, text) {
   const idLike = /^[\da-f-]+$/.test(needle)
   return message.messageId === needle || contains(message.body) || contains(message.groupId)
     || Object.entries(message.attributes ?? {}).some(([name, value]) =>
-      `${name}=${value}` === text || ((name === REASON_ATTRIBUTE ? !idLike : !name.startsWith("ezgh.")) && contains(value)))
+      `${name}=${value}` === text || ((name === REASON_ATTRIBUTE ? !idLike : !name.startsWith("ezgh.deadLetter")) && contains(value)))
 }
 
 class MessageScan {

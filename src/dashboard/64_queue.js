@@ -14,10 +14,7 @@ async function queuePage(id) {
   const charts = h("section", { class: "charts", "aria-label": `Last ${MINUTES} minutes` })
 
   page.refreshCounts = () => watchAgain(overview)
-  page.again = () => {                     // after something was done
-    page.refreshCounts()
-    messages.load()
-  }
+  page.again = () => messages.load()       // after something was done
   const changed = (now) => {
     page.queue = now
     settings.replaceChildren(settingsCard(page, async () => changed(await get(queueAt(queue.queue)))))

@@ -131,6 +131,13 @@ $cli->ok({ stdin => '{"body":"\ud800"}' }, qw/send failed --jsonl/);
 $cli->ok({ stdin => output(qw/messages export failed/) }, qw/send orders --jsonl/);
 is(output(qw/peek orders --raw/), "\xed\xa0\x80\n", 'a lone surrogate survives');
 
+my $reserved = '{"body":"eA==","attributes":{"ezgh.bodyEncoding":"base64",'
+               . qq("ezgh.deadLetterReason":"x","ezgh.type.n":"Number"}}\n);
+
+is_deeply([$cli->ok({ stdin => $reserved x 2 }, qw/send orders --jsonl/)->{err}
+           =~ /(warning|ezgh[\w.]+)/g], [qw/warning ezgh.bodyEncoding ezgh.type.n/],
+          'one warning names the dropped attributes that carry meaning');
+
 is($cli->run(qw/messages search orders/, @$_)->{status}, 2, "usage: search @$_")
     for [], [''], [qw/-a x/], [qw/x --ids --json/], [qw/x --max 0/];
 

@@ -29,7 +29,7 @@ const browser = new Browser(require("playwright-core").chromium, require("axe-co
 await browser.start()
 try {
   const only = process.env.ONLY?.split(",")
-  const all = Object.entries({ story, reading, keyboard, moves, rights, prefix, kinds, names, late, logs, logsReadable, topics, topicsReadable, pushes, targets, sampling, sqs, readable })
+  const all = Object.entries({ story, reading, keyboard, moves, rights, prefix, kinds, names, late, logs, logsReadable, topics, topicsReadable, pushes, targets, sampling, sqs, readable, triage, selection, attention })
   const wanted = all.filter(([name]) => !only || only.includes(name))
   await Promise.all(wanted.map(([name, play]) => browser.play(name, play)))
   if (!only || only.includes("away")) await browser.play("away", away)

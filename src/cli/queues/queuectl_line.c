@@ -9,8 +9,17 @@
 #include <string.h>
 
 
+#define QUEUECTL_LINE_DROPPED_BYTES  400
+
+
+static void queuectl_line_drop(queuectl_span_t name);
 static void queuectl_line_attributes(queuectl_span_t attributes,
     queuectl_buf_t *object);
+
+
+/* the quoted names of the reserved attributes that were not sent */
+
+static queuectl_buf_t  queuectl_line_dropped;
 
 
 queuectl_exit_e
@@ -74,6 +83,10 @@ queuectl_line_attributes(queuectl_span_t attributes,
         queuectl_json_text(name, &text);
 
         if (text.len && strncasecmp(text.data, "ezgh.", 5) == 0) {
+            if (strstr(text.data, "ezgh.deadLetter") != text.data) {
+                queuectl_line_drop(name);
+            }
+
             continue;
         }
 
@@ -86,4 +99,37 @@ queuectl_line_attributes(queuectl_span_t attributes,
 
     queuectl_buf_text(object, "}");
     queuectl_buf_free(&text);
+}
+
+
+static void
+queuectl_line_drop(queuectl_span_t name)
+{
+    queuectl_buf_t  *names = &queuectl_line_dropped;
+
+    if (names->len > QUEUECTL_LINE_DROPPED_BYTES
+        || (names->len && memmem(names->data, names->len, name.data, name.len)))
+    {
+        return;
+    }
+
+    queuectl_buf_text(names, names->len ? ", " : "");
+    queuectl_buf_add(names, name.data, name.len);
+}
+
+
+void
+queuectl_send_line_warn(void)
+{
+    queuectl_buf_t  *names = &queuectl_line_dropped;
+
+    if (names->len) {
+        queuectl_error("warning: reserved attributes were dropped: %s%s. To "
+                       "keep them, move messages with queuectl queues redrive "
+                       "--destination QUEUE.", names->data,
+                       names->len > QUEUECTL_LINE_DROPPED_BYTES
+                       ? " and possibly more" : "");
+    }
+
+    queuectl_buf_free(names);
 }

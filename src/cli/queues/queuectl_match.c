@@ -50,10 +50,12 @@ queuectl_match_text(queuectl_span_t message, const char *text)
 {
     queuectl_span_t  attributes = { 0 }, name = { 0 }, value;
 
+    static const char  generated[] = "\"ezgh.deadLetter";
+
     queuectl_json_member(message, "attributes", &attributes);
 
     while (queuectl_json_next_member(attributes, &name, &value)) {
-        if (strncmp(name.data, "\"ezgh.", sizeof("\"ezgh.") - 1) != 0
+        if (strncmp(name.data, generated, sizeof(generated) - 1) != 0
             && queuectl_match_contains(value, text))
         {
             return 1;

@@ -45,6 +45,9 @@ int queuectl_message_matches(queuectl_span_t message, const char *text,
 queuectl_exit_e queuectl_send_line(queuectl_span_t line,
     queuectl_buf_t *object);
 
+/* names the attributes that it dropped, except dead-letter details */
+void queuectl_send_line_warn(void);
+
 /*
  * Of a queue, on stdout: as JSON, its body alone (--raw), or for people. The
  * body is never printed anew by a library: as JSON it is what the server sent,

@@ -58,6 +58,8 @@ const queuectl_command_t  queuectl_send_commands[] = {
 static queuectl_exit_e
 queuectl_send(queuectl_t *q)
 {
+    queuectl_exit_e  rc;
+
     static const char *const  single[] = { "deduplication-id", NULL };
     static const char *const  jsonl[] = { "attribute", "delay", "group",
                                           "lines", "deduplication-id", NULL };
@@ -75,7 +77,10 @@ queuectl_send(queuectl_t *q)
         .print = queuectl_send_print
     };
 
-    return queuectl_input(q, &sending);
+    rc = queuectl_input(q, &sending);
+    queuectl_send_line_warn();
+
+    return rc;
 }
 
 

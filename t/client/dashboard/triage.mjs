@@ -17,7 +17,7 @@ async function search(page, text) {
   await press(page, "Search")
 }
 
-// Every delivery returns 200 and lists its messages as failed, which avoids the backoff after a 500.
+// Every delivery returns 200 and lists its messages as failed.
 
 async function failOrders(t, total, kind) {
   const endpoint = await t.endpoint()
@@ -71,6 +71,7 @@ export async function triage(t) {
   t.is(await page.getByLabel("Search progress").evaluate((bar) => bar.position), 0.01, "the search shows its progress")
   await press(page, "Stop")
   await t.shot(page, "stopped")
+  await eventually(() => held.length)
   await held[0].continue()
   await press(page, "Continue")
   await page.getByText("Searched 10,000 of 10,000 messages: 1 match.").waitFor()
@@ -84,6 +85,7 @@ export async function triage(t) {
   await eventually(() => endpoint.got.length)
   t.is(delivered(endpoint), ['{"order":"A-9876","total":"49.90"}'], "only that order is delivered")
   await within(page, "Counts").getByText("9,999", { exact: true }).waitFor()
+  await t.api("POST", "/queues/orders-dead/purge", {})
 }
 
 export async function selection(t) {
