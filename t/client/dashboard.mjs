@@ -1,4 +1,4 @@
-// The dashboard in a real Chromium: the stories of t/client/dashboard, all at once but
+// The dashboard in a real Chromium: the stories of t/client/dashboard, four at a time but
 // for the last one, which takes the store away. Environment: URL, CHROMIUM, MODULES,
 // KEY (may all), LIMITED (may little), READER (may look at logs alone),
 // ENDPOINT_CERTIFICATE, ENDPOINT_KEY, REDIS_PID, SHOTS (a folder for pictures, to be looked at; may be missing), ONLY (names
@@ -31,7 +31,9 @@ try {
   const only = process.env.ONLY?.split(",")
   const all = Object.entries({ story, reading, keyboard, moves, rights, prefix, kinds, names, late, logs, logsReadable, topics, topicsReadable, pushes, targets, sampling, sqs, readable, triage, selection, attention })
   const wanted = all.filter(([name]) => !only || only.includes(name))
-  await Promise.all(wanted.map(([name, play]) => browser.play(name, play)))
+  await Promise.all(Array.from({ length: 4 }, async () => {
+    while (wanted.length) await browser.play(...wanted.shift())
+  }))
   if (!only || only.includes("away")) await browser.play("away", away)
 } finally {
   await browser.stop()

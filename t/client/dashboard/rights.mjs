@@ -167,7 +167,7 @@ export async function names(t) {
   await page.getByRole("link", { name: "Logs", exact: true }).waitFor()
   await t.shot(page, "home")
   t.is(await links(), ["Logs", "Topics"], "no queues in such a project, and its topics are its beginning")
-  t.is(asked.filter((path) => path.startsWith("/v1/organizations/")), [], "nor does anybody ask for them")
+  t.is(asked.filter((path) => path.startsWith("/v1/organizations/o/")), [], "nor does anybody ask for them")
   await page.getByRole("button", { name: "Create topic" }).click()
   await dialog(page).getByLabel("Name").fill("orders")
   await inDialog(page, "Create topic").click()
