@@ -31,7 +31,7 @@ async function survey(read, maxPages) {
  * @param {URLSearchParams} query
  */
 async function pubsubCounts(query) {
-  if (kinds.get("Topics") === false) return {}
+  if (!possible({ api: PUBSUB }) || kinds.get("Topics") === false) return {}
   return await get(`/subscriptions:counts?${query}`, { api: PUBSUB, as: keptSession() }).catch((error) => {
     if (error.passing && kinds.get("Topics")) throw error
   }) ?? {}
