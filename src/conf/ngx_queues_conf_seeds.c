@@ -152,6 +152,9 @@ ngx_queues_conf_resolve_seed(ngx_conf_t *cf, ngx_queues_conf_redis_t *redis,
 
         if (!seed->named) {
             ngx_inet_set_port(server->addrs->sockaddr, server->port);
+
+            /* the parsed name has Redis's default port */
+            server->addrs->name = server->url;
         }
     }
 

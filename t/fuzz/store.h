@@ -20,6 +20,7 @@
 #include "../../src/store/core/ngx_queues_store_call.c"
 #include "../../src/store/core/ngx_queues_store_report.c"
 #include "../../src/store/core/ngx_queues_store_words.c"
+#include "../../src/store/global/ngx_queues_store_global.c"
 #include "../../src/store/push/ngx_queues_store_tell.c"
 #include "../../src/store/push/ngx_queues_store_push.c"
 #include "../../src/store/queue/ngx_queues_store_receive.c"
@@ -210,6 +211,27 @@ ngx_uint_t
 ngx_queues_redis_ready(ngx_str_t *key)
 {
     return 1;
+}
+
+
+ngx_uint_t
+ngx_queues_redis_blocked(ngx_str_t *key)
+{
+    return 0;
+}
+
+
+ngx_uint_t
+ngx_queues_redis_sharded(void)
+{
+    return 0;
+}
+
+
+void
+ngx_queues_store_known_scraped(ngx_str_t *root)
+{
+    fuzz_assert(fuzz_same(root, &fuzz_root));
 }
 
 

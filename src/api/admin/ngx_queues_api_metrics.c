@@ -6,8 +6,7 @@
  */
 
 #include "ngx_queues_api_metrics.h"
-#include "../../redis/ngx_queues_redis_status.h"
-#include "../../store/maintenance/ngx_queues_store_maintain.h"
+#include "../../store/global/ngx_queues_store_global.h"
 
 
 /* of one scrape */
@@ -501,12 +500,10 @@ ngx_queues_api_metrics_list_projects(ngx_queues_api_t *api)
 {
     ngx_queues_api_metrics_t  *m;
 
-    static ngx_str_t  known = ngx_string(NGX_QUEUES_STORE_KNOWN);
-
     m = api->data;
     m->page = ngx_queues_api_metrics_projects;
 
-    if (ngx_queues_redis_blocked(&known)) {
+    if (ngx_queues_redis_blocked(ngx_queues_store_known_key())) {
         m->incomplete = 1;
         ngx_queues_api_metrics_answer(api, ngx_queues_store_ready(NULL));
         return;

@@ -2,6 +2,7 @@
 #include "ngx_queues_push_ability.h"
 #include "../../base/crypto/ngx_queues_base_siphash.h"
 #include "../../net/ngx_queues_net.h"
+#include "../../store/global/ngx_queues_store_global.h"
 
 
 /* ms: until the link is looked at again, and as much again at random */
@@ -274,7 +275,7 @@ ngx_queues_push_pause_handler(ngx_event_t *ev)
 void
 ngx_queues_push_wake(ngx_str_t *root, ngx_str_t *id)
 {
-    ngx_str_t                   sub;
+    ngx_str_t                   sub, *key;
     ngx_queues_push_job_t      *job;
     ngx_queues_push_project_t  *p;
 
@@ -282,9 +283,9 @@ ngx_queues_push_wake(ngx_str_t *root, ngx_str_t *id)
         return;
     }
 
-    if (root->len == sizeof(NGX_QUEUES_STORE_PUSH_ROOT) - 1
-        && ngx_memcmp(root->data, NGX_QUEUES_STORE_PUSH_ROOT, root->len) == 0)
-    {
+    key = ngx_queues_store_push_key();
+
+    if (ngx_memn2cmp(root->data, key->data, root->len, key->len) == 0) {
         ngx_queues_push_member_wake();
         return;
     }

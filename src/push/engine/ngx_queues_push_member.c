@@ -1,6 +1,7 @@
 
 #include "ngx_queues_push_ability.h"
 #include "../../base/crypto/ngx_queues_base_siphash.h"
+#include "../../store/global/ngx_queues_store_global.h"
 
 
 #define NGX_QUEUES_PUSH_PAGE         500     /* projects of a reply */
@@ -14,6 +15,7 @@
 typedef struct {
     ngx_event_t    timer;        /* of the next join */
     ngx_msec_t     called;       /* the last one */
+    ngx_str_t     *key;          /* of the last join */
     uint64_t       since;
     ngx_uint_t     failures;     /* in a row */
 
@@ -23,6 +25,7 @@ typedef struct {
 
     unsigned       calling:1;
     unsigned       again:1;      /* a hint came meanwhile */
+    unsigned       switched:1;   /* to or from the standby */
     unsigned       joined:1;     /* it is one of them */
     unsigned       ready:1;      /* all projects are known */
 } ngx_queues_push_members_t;
@@ -42,8 +45,6 @@ static uint64_t ngx_queues_push_member_mix(uint64_t project, uint64_t member);
 
 
 static ngx_queues_push_members_t  ngx_queues_push_members;
-
-static ngx_str_t  ngx_queues_push_root = ngx_string(NGX_QUEUES_STORE_PUSH_ROOT);
 
 
 ngx_int_t
@@ -151,9 +152,15 @@ ngx_queues_push_member_call(void)
         return;
     }
 
+    if (m->key != ngx_queues_store_push_key()) {
+        m->key = ngx_queues_store_push_key();
+        m->since = 0;
+        m->switched = 1;
+    }
+
     /* until hints come, the timer is what there is */
 
-    (void) ngx_queues_store_watch(&ngx_queues_push_root);
+    (void) ngx_queues_store_watch(m->key);
 
     m->called = ngx_current_msec;
 
@@ -187,9 +194,7 @@ ngx_queues_push_member_done(void *data, ngx_queues_store_result_t *result)
 
     if (result->code != NGX_QUEUES_STORE_OK) {
 
-        if (m->failures++ == 0
-            && ngx_queues_store_ready(&ngx_queues_push_root))
-        {
+        if (m->failures++ == 0 && ngx_queues_store_ready(m->key)) {
             ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
                           "worker could not register for push delivery: %s",
                           result->reason);
@@ -208,7 +213,8 @@ ngx_queues_push_member_done(void *data, ngx_queues_store_result_t *result)
         return;
     }
 
-    if (result->since < m->since) {
+    if (m->switched || result->since < m->since) {
+        m->switched = 0;
         ngx_queues_push_projects_lost();
     }
 

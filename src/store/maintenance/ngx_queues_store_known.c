@@ -12,6 +12,8 @@
 #define NGX_QUEUES_STORE_KNOWN_AGAIN  300000
 
 
+static void ngx_queues_store_known_add(ngx_queues_store_batch_t *batch,
+    ngx_queues_store_listing_t *listing, ngx_str_t *root);
 static void ngx_queues_store_known_args(ngx_queue_t *q, ngx_str_t *args,
     u_char *text);
 static void ngx_queues_store_known_told(ngx_queue_t *q);
@@ -19,6 +21,7 @@ static void ngx_queues_store_known_failed(const char *reason);
 
 
 static ngx_queues_store_batch_t  ngx_queues_store_knowing;
+static ngx_queues_store_batch_t  ngx_queues_store_known_standby;
 
 
 static ngx_queues_store_batch_kind_t  ngx_queues_store_known_kind = {
@@ -35,6 +38,13 @@ static ngx_queues_store_batch_kind_t  ngx_queues_store_known_kind = {
 void
 ngx_queues_store_known_init(ngx_cycle_t *cycle)
 {
+    static ngx_queues_store_batch_kind_t  standby;
+
+    standby = ngx_queues_store_known_kind;
+    ngx_str_set(&standby.key, NGX_QUEUES_STORE_KNOWN_STANDBY);
+
+    ngx_queues_store_batch_init(&ngx_queues_store_known_standby, &standby,
+                                cycle);
     ngx_queues_store_batch_init(&ngx_queues_store_knowing,
                                 &ngx_queues_store_known_kind, cycle);
 }
@@ -44,47 +54,74 @@ void
 ngx_queues_store_known_exit(void)
 {
     ngx_queues_store_batch_exit(&ngx_queues_store_knowing);
+    ngx_queues_store_batch_exit(&ngx_queues_store_known_standby);
 }
 
 
 void
 ngx_queues_store_known_note(ngx_queues_store_project_t *p)
 {
-    if (p->knowing
-        || (p->was_told
-            && ngx_current_msec - p->told < NGX_QUEUES_STORE_KNOWN_AGAIN))
+    ngx_queues_store_known_add(&ngx_queues_store_knowing, &p->known, &p->root);
+
+    if (ngx_queues_redis_sharded()) {
+        ngx_queues_store_known_add(&ngx_queues_store_known_standby, &p->standby,
+                                   &p->root);
+    }
+}
+
+
+void
+ngx_queues_store_known_scraped(ngx_str_t *root)
+{
+    ngx_queues_store_project_t  *p;
+
+    p = ngx_queues_redis_sharded() ? ngx_queues_store_project_get(root) : NULL;
+
+    if (p) {
+        ngx_queues_store_known_note(p);
+    }
+}
+
+
+static void
+ngx_queues_store_known_add(ngx_queues_store_batch_t *batch,
+    ngx_queues_store_listing_t *listing, ngx_str_t *root)
+{
+    if (listing->pending
+        || (listing->root
+            && ngx_current_msec - listing->sent < NGX_QUEUES_STORE_KNOWN_AGAIN))
     {
         return;
     }
 
-    p->knowing = 1;
-    ngx_queue_insert_tail(&ngx_queues_store_knowing.urgent, &p->known);
+    listing->root = root;
+    listing->pending = 1;
+    ngx_queue_insert_tail(&batch->urgent, &listing->queue);
 
-    ngx_queues_store_batch_next(&ngx_queues_store_knowing);
+    ngx_queues_store_batch_next(batch);
 }
 
 
 static void
 ngx_queues_store_known_args(ngx_queue_t *q, ngx_str_t *args, u_char *text)
 {
-    ngx_queues_store_project_t  *p;
+    ngx_queues_store_listing_t  *listing;
 
-    p = ngx_queue_data(q, ngx_queues_store_project_t, known);
+    listing = ngx_queue_data(q, ngx_queues_store_listing_t, queue);
 
-    args[0] = p->root;
-    p->told = ngx_current_msec;
+    args[0] = *listing->root;
+    listing->sent = ngx_current_msec;
 }
 
 
 static void
 ngx_queues_store_known_told(ngx_queue_t *q)
 {
-    ngx_queues_store_project_t  *p;
+    ngx_queues_store_listing_t  *listing;
 
-    p = ngx_queue_data(q, ngx_queues_store_project_t, known);
+    listing = ngx_queue_data(q, ngx_queues_store_listing_t, queue);
 
-    p->knowing = 0;
-    p->was_told = 1;
+    listing->pending = 0;
 }
 
 

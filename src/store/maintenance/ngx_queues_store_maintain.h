@@ -10,13 +10,11 @@
 
 
 #include "../core/ngx_queues_store.h"
+#include "../global/ngx_queues_store_global.h"
 #include "ngx_queues_store_project.h"
 
 
 #define NGX_QUEUES_STORE_REGISTRY      "ngxq:{ngxq:projects}"
-
-/* of the projects that there are, for metrics */
-#define NGX_QUEUES_STORE_KNOWN         "ngxq:{ngxq:known}"
 
 /* ms for which a lease outlasts the moment of its holder, as in maintain */
 #define NGX_QUEUES_STORE_GRACE         2000
@@ -92,6 +90,9 @@ void ngx_queues_store_note_nothing(ngx_queues_store_project_t *p);
 void ngx_queues_store_known_init(ngx_cycle_t *cycle);
 void ngx_queues_store_known_exit(void);
 void ngx_queues_store_known_note(ngx_queues_store_project_t *p);
+
+/* Fills the standby list with idle projects, such as imported ones. */
+void ngx_queues_store_known_scraped(ngx_str_t *root);
 
 
 /*

@@ -18,7 +18,7 @@ static ngx_int_t ngx_queues_store_metrics_queues_parse(
     ngx_queues_store_result_t *result);
 static ngx_int_t ngx_queues_store_metrics_queue(
     ngx_queues_redis_reply_t *elts, ngx_queues_store_metrics_queue_t *queue);
-static void ngx_queues_store_metrics_forget(ngx_str_t *root);
+static void ngx_queues_store_metrics_forget(ngx_str_t *list, ngx_str_t *root);
 static void ngx_queues_store_metrics_forget_done(void *data,
     ngx_queues_store_result_t *result);
 static void ngx_queues_store_metrics_forgotten(void *data,
@@ -26,6 +26,8 @@ static void ngx_queues_store_metrics_forgotten(void *data,
 
 
 static ngx_str_t  ngx_queues_store_known = ngx_string(NGX_QUEUES_STORE_KNOWN);
+static ngx_str_t  ngx_queues_store_known_standby =
+    ngx_string(NGX_QUEUES_STORE_KNOWN_STANDBY);
 
 
 ngx_int_t
@@ -38,8 +40,8 @@ ngx_queues_store_metrics_projects_start(ngx_str_t *cursor, ngx_uint_t limit,
     args[0] = *cursor;
     (void) ngx_queues_store_number_arg(&args[1], buf, limit);
 
-    return ngx_queues_store_call("known_list", &ngx_queues_store_known, args,
-                                 2, NGX_QUEUES_STORE_READS,
+    return ngx_queues_store_call("known_list", ngx_queues_store_known_key(),
+                                 args, 2, NGX_QUEUES_STORE_READS,
                                  ngx_queues_store_metrics_projects_parse, done,
                                  data);
 }
@@ -205,8 +207,16 @@ ngx_queues_store_metrics_queues_parse(ngx_queues_store_call_t *call,
         elt += NGX_QUEUES_STORE_METRICS_ELTS;
     }
 
-    if (nothing) {
-        ngx_queues_store_metrics_forget(&call->root);
+    if (!nothing) {
+        ngx_queues_store_known_scraped(&call->root);
+        return NGX_OK;
+    }
+
+    ngx_queues_store_metrics_forget(&ngx_queues_store_known, &call->root);
+
+    if (ngx_queues_redis_sharded()) {
+        ngx_queues_store_metrics_forget(&ngx_queues_store_known_standby,
+                                        &call->root);
     }
 
     return NGX_OK;
@@ -250,7 +260,7 @@ ngx_queues_store_metrics_queue(ngx_queues_redis_reply_t *elts,
  */
 
 static void
-ngx_queues_store_metrics_forget(ngx_str_t *root)
+ngx_queues_store_metrics_forget(ngx_str_t *list, ngx_str_t *root)
 {
     ngx_str_t                *copy;
     ngx_queues_store_call_t  *call;
@@ -264,8 +274,7 @@ ngx_queues_store_metrics_forget(ngx_str_t *root)
     copy->data = (u_char *) copy + sizeof(ngx_str_t);
     ngx_memcpy(copy->data, root->data, root->len);
 
-    call = ngx_queues_store_call_create(&ngx_queues_store_known,
-                                        ngx_queues_store_rows_parse,
+    call = ngx_queues_store_call_create(list, ngx_queues_store_rows_parse,
                                         ngx_queues_store_metrics_forget_done,
                                         copy);
     if (call == NULL) {

@@ -204,8 +204,12 @@ ngx_queues_store_project_forget(void)
         ngx_queue_remove(&p->notes);
     }
 
-    if (p->knowing) {
-        ngx_queue_remove(&p->known);
+    if (p->known.pending) {
+        ngx_queue_remove(&p->known.queue);
+    }
+
+    if (p->standby.pending) {
+        ngx_queue_remove(&p->standby.queue);
     }
 
     prev = &t->buckets[p->hash % NGX_QUEUES_STORE_BUCKETS];
@@ -249,7 +253,7 @@ ngx_queues_store_project_last(void)
 
     p = ngx_rbtree_data(node, ngx_queues_store_project_t, node);
 
-    if (p->noting || p->knowing
+    if (p->noting || p->known.pending
         || (ngx_msec_int_t) (node->key - ngx_current_msec)
            < NGX_QUEUES_STORE_LATER)
     {

@@ -23,6 +23,16 @@ typedef enum {
 
 typedef struct ngx_queues_store_project_s  ngx_queues_store_project_t;
 
+
+/* a project's registration in one list of known projects */
+typedef struct {
+    ngx_queue_t                        queue;     /* while pending */
+    ngx_str_t                         *root;      /* NULL: never registered */
+    ngx_msec_t                         sent;
+    unsigned                           pending:1;
+} ngx_queues_store_listing_t;
+
+
 struct ngx_queues_store_project_s {
     ngx_rbtree_node_t                  node;      /* TIMED: by the moment */
     ngx_queue_t                        queue;     /* in all other states */
@@ -38,13 +48,11 @@ struct ngx_queues_store_project_s {
                                                      of what is to be noted */
     ngx_msec_t                         moment;    /* that is to be noted */
 
-    ngx_queue_t                        known;     /* knowing: likewise */
-    ngx_msec_t                         told;      /* when it was made known */
+    ngx_queues_store_listing_t         known;
+    ngx_queues_store_listing_t         standby;
 
     unsigned                           noting:1;
     unsigned                           nothing:1; /* in place of a moment */
-    unsigned                           knowing:1; /* is to be made known */
-    unsigned                           was_told:1;
     unsigned                           used:1;    /* since its last call */
     unsigned                           touched:1; /* CALLING: used since */
     unsigned                           adopted:1; /* known by the registry

@@ -3,10 +3,15 @@
  * The registry of projects: a sorted set in Redis, by the moment at which each
  * is to be looked after.  It is how a worker learns of what it has never been
  * asked for, and what nobody else may be left to do.
+ *
+ * While the shard of the registry or of the push membership is unavailable, a
+ * pass maintains all known projects instead.  That finds their due work and
+ * their push subscriptions.
  */
 
 #include "ngx_queues_store_maintain.h"
 #include "../core/ngx_queues_store_call.h"
+#include "../../base/crypto/ngx_queues_base_handle.h"
 
 
 #define NGX_QUEUES_STORE_PAGE          "100"
@@ -30,14 +35,17 @@ typedef struct {
     ngx_event_t    timer;
 
     ngx_uint_t     repeat;       /* unsigned  repeat:1; */
+    ngx_uint_t     sweep;        /* unsigned  sweep:1; all known projects */
     ngx_uint_t     failures;     /* in a row */
 
     ngx_str_t      cursor;       /* empty: a pass begins, or has ended */
-    u_char         text[64];
+    u_char         text[sizeof(NGX_QUEUES_STORE_ROOT_PREFIX "}")
+                        + NGX_QUEUES_BASE_HANDLE_PROJECT_MAX];
 } ngx_queues_store_registry_t;
 
 
 static void ngx_queues_store_registry_handler(ngx_event_t *ev);
+static ngx_str_t *ngx_queues_store_registry_source(void);
 static void ngx_queues_store_registry_done(void *data,
     ngx_queues_redis_result_e rc, ngx_queues_redis_reply_t *reply);
 static ngx_int_t ngx_queues_store_registry_page(
@@ -89,7 +97,7 @@ static void
 ngx_queues_store_registry_handler(ngx_event_t *ev)
 {
     ngx_int_t                     rc;
-    ngx_str_t                     args[3];
+    ngx_str_t                     args[3], *key;
     ngx_queues_store_registry_t  *reg;
 
     reg = &ngx_queues_store_registry;
@@ -98,7 +106,14 @@ ngx_queues_store_registry_handler(ngx_event_t *ev)
         return;
     }
 
-    if (!ngx_queues_store_ready(&ngx_queues_store_registry_key)
+    key = ngx_queues_store_registry_source();
+
+    if (reg->sweep != (key != &ngx_queues_store_registry_key)) {
+        reg->sweep = !reg->sweep;
+        reg->cursor.len = 0;
+    }
+
+    if (!ngx_queues_store_ready(key)
         || ngx_queues_store_projects_ready() > NGX_QUEUES_STORE_PAGE_BUSY)
     {
         ngx_add_timer(ev, NGX_QUEUES_STORE_PAGE_WAIT
@@ -106,16 +121,38 @@ ngx_queues_store_registry_handler(ngx_event_t *ev)
         return;
     }
 
-    ngx_str_set(&args[0], NGX_QUEUES_STORE_AHEAD);
     ngx_str_set(&args[1], NGX_QUEUES_STORE_PAGE);
-    args[2] = reg->cursor;
 
-    rc = ngx_queues_redis_call("project_due", &ngx_queues_store_registry_key,
-                               args, 3, ngx_queues_store_registry_done, reg);
+    if (reg->sweep) {
+        args[0] = reg->cursor;
+
+        rc = ngx_queues_redis_call("known_list", key, args, 2,
+                                   ngx_queues_store_registry_done, reg);
+
+    } else {
+        ngx_str_set(&args[0], NGX_QUEUES_STORE_AHEAD);
+        args[2] = reg->cursor;
+
+        rc = ngx_queues_redis_call("project_due", key, args, 3,
+                                   ngx_queues_store_registry_done, reg);
+    }
 
     if (rc != NGX_OK) {
         ngx_queues_store_registry_failed("no memory");
     }
+}
+
+
+static ngx_str_t *
+ngx_queues_store_registry_source(void)
+{
+    if (ngx_queues_redis_blocked(&ngx_queues_store_registry_key)
+        || ngx_queues_store_push_on_standby())
+    {
+        return ngx_queues_store_known_key();
+    }
+
+    return &ngx_queues_store_registry_key;
 }
 
 
@@ -166,7 +203,7 @@ ngx_queues_store_registry_done(void *data, ngx_queues_redis_result_e rc,
 }
 
 
-/* cursor, then pairs of root and ms left */
+/* cursor, then pairs of root and ms left; in a sweep, only roots */
 
 static ngx_int_t
 ngx_queues_store_registry_page(ngx_queues_redis_reply_t *reply)
@@ -179,7 +216,8 @@ ngx_queues_store_registry_page(ngx_queues_redis_reply_t *reply)
     reg = &ngx_queues_store_registry;
 
     if (reply->type != NGX_QUEUES_REDIS_ARRAY
-        || reply->nelts % 2 == 0
+        || reply->nelts == 0
+        || (!reg->sweep && reply->nelts % 2 == 0)
         || ngx_queues_store_string(&reply->elts[0], &str) != NGX_OK
         || str.len > sizeof(reg->text))
     {
@@ -189,15 +227,21 @@ ngx_queues_store_registry_page(ngx_queues_redis_reply_t *reply)
     reg->cursor.len = str.len;
     ngx_memcpy(reg->text, str.data, str.len);
 
-    for (i = 1; i < reply->nelts; i += 2) {
+    left = -NGX_QUEUES_STORE_GRACE;
+
+    for (i = 1; i < reply->nelts; i++) {
 
         if (ngx_queues_store_string(&reply->elts[i], &str) != NGX_OK
-            || ngx_queues_store_integer(&reply->elts[i + 1], &left) != NGX_OK)
+            || (!reg->sweep
+                && ngx_queues_store_integer(&reply->elts[++i], &left)
+                   != NGX_OK))
         {
             goto wrong;
         }
 
-        ngx_queues_store_registry_project(&str, left);
+        if (!reg->sweep || !ngx_queues_redis_blocked(&str)) {
+            ngx_queues_store_registry_project(&str, left);
+        }
     }
 
     return NGX_OK;

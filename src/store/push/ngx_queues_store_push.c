@@ -76,14 +76,11 @@ ngx_queues_store_push_call(const char *function, ngx_str_t *args,
     ngx_uint_t nargs, ngx_queues_store_parse_pt parse,
     ngx_queues_store_done_pt done, void *data)
 {
-    ngx_str_t  root;
-
-    ngx_str_set(&root, NGX_QUEUES_STORE_PUSH_ROOT);
-
     /* it is no project: nothing is due there */
 
-    return ngx_queues_store_call(function, &root, args, nargs,
-                                 NGX_QUEUES_STORE_READS, parse, done, data);
+    return ngx_queues_store_call(function, ngx_queues_store_push_key(), args,
+                                 nargs, NGX_QUEUES_STORE_READS, parse, done,
+                                 data);
 }
 
 

@@ -26,6 +26,7 @@ typedef struct {
     int64_t                     active;
 
     ngx_uint_t                  failures;
+    ngx_uint_t                  standby;   /* unsigned  standby:1; */
     ngx_uint_t                  old;       /* a newer number has been told;
                                               unsigned  old:1; */
 
@@ -124,6 +125,7 @@ ngx_queues_store_tell(ngx_str_t *root, int64_t active,
     ngx_memcpy(tell->root.data, root->data, root->len);
 
     tell->active = active;
+    tell->standby = ngx_queues_store_push_on_standby();
 
     ngx_queues_store_tell_old(root);
 
@@ -194,7 +196,13 @@ ngx_queues_store_tell_done(void *data, ngx_queues_store_result_t *result)
         ngx_queues_store_call_end(call, tell->reply, &tell->result);
     }
 
-    if (result->code == NGX_QUEUES_STORE_OK || tell->old) {
+    /* in a short outage, other workers may never read the standby */
+
+    if (tell->old
+        || (result->code == NGX_QUEUES_STORE_OK
+            && (!tell->standby
+                || tell->failures + 1 == NGX_QUEUES_STORE_TELL_TRIES)))
+    {
         ngx_queues_store_tell_free(tell);
         return;
     }
@@ -230,6 +238,8 @@ static void
 ngx_queues_store_tell_handler(ngx_event_t *ev)
 {
     ngx_queues_store_tell_t *tell = ev->data;
+
+    tell->standby = ngx_queues_store_push_on_standby();
 
     if (ngx_queues_store_note_start(&tell->root, tell->active,
                                     ngx_queues_store_tell_done, tell)

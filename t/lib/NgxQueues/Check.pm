@@ -26,7 +26,9 @@ sub check {
 
     # the registry of projects is a key of none, as is what is known of them
 
-    for my $key (grep { !/^ngxq:(?:projects|known|\{ngxq:known\}:x)\z/ }
+    my $known = qr/known(?::23829)?/;
+
+    for my $key (grep { !/^ngxq:(?:projects|$known|\{ngxq:$known\}:x)\z/ }
                  _scan($redis, 'ngxq:*'))
     {
         my ($root) = $key =~ /^(ngxq:\{[^}]*\})/;
@@ -40,12 +42,11 @@ sub check {
 
     # nor are the members of push
 
-    my $push = 'ngxq:{push}';
-    my $members = delete $roots{$push};
+    my @members = map {
+        NgxQueues::CheckPush::members($redis, $_, delete $roots{$_})
+    } grep { $roots{$_} } qw/ngxq:{push} ngxq:{push:27479}/;
 
-    return (@declared,
-            $members ? NgxQueues::CheckPush::members($redis, $push, $members)
-                     : (),
+    return (@declared, @members,
             map { _project($redis, $library, $_, $roots{$_}) }
             sort keys %roots);
 }
