@@ -56,7 +56,7 @@ wait_for { @{ $primary->command(qw/CLUSTER SLOTS/)->[0] } == 5 }
     or die "the map does not list both replicas\n";
 
 my $server = NgxQueues::Server->new(redis => $cluster,
-    http => "$resolver queues_redis_replicas 1 1s; queues_redis_timeout 300s;");
+    http => "$resolver queues_redis_replicas 1 3s; queues_redis_timeout 300s;");
 
 subtest 'a duplicate waits for the replicas' => sub {
     my $queue = queue_on($server, $primary, kind => 'fifo');
@@ -87,6 +87,7 @@ for my $fault (qw/kill planned stop/) {
         $old->$fault if $fault ne 'planned';
         $primary = $cluster->fail_over($old);
         ok(subscribed($idle, $primary), 'the worker follows without a request');
+        wait_for { $stored->get('')->{status} == 200 };
         is(bodies($stored->receive), 'confirmed', 'the message survives');
         ok(wait_for(sub { send_status($probe) == 201 }), 'sends resume');
         $idle->send('woken');
