@@ -19,6 +19,7 @@ package NgxQueues::RedisCluster;
 
 use strict;
 use warnings;
+use feature 'state';
 
 use parent 'NgxQueues::RedisTopology';
 
@@ -92,7 +93,8 @@ sub new_shard {
         $node->{bus_port} = $bus_port;
 
         push @lines, join ' ', $node->{id},
-            '127.0.0.1:' . $node->client_port . "\@$bus_port",
+            '127.0.0.1:' . $node->client_port . "\@$bus_port"
+            . shard_id_field($primary // $node),
             $primary ? "slave $primary->{id}" : 'master -',
             "0 0 $epoch connected", $primary ? () : @slots;
 
@@ -100,6 +102,18 @@ sub new_shard {
     }
 
     return @lines;
+}
+
+# Redis 7.0 has no shard ids. Valkey 8.0.1 crashes in SPUBLISH without them.
+
+sub shard_id_field {
+    my ($primary) = @_;
+
+    my $program = $ENV{REDIS_SERVER} || 'redis-server';
+
+    state $version = `$program --version`;
+
+    return $version =~ /v=7\.0\./ ? '' : ",,shard-id=$primary->{id}";
 }
 
 # Nodes that know each other from the start need no gossip, which takes seconds.
