@@ -36,6 +36,23 @@ do
     end
 
 
+    -- Scans f, then b.  A lookup by id unpacks batches into f, earliest first.
+    -- If that happened to the cursor's batch, the scan follows it there.
+    local function scan_received(scan, after, last, visit_single, visit_batch)
+        local plan, from = scan.plan, scan.from
+
+        if from.phase == scan.phase + 2
+            and call('HEXISTS', plan.e, from.member) == 0
+            and call('ZCOUNT', plan.f, from.score, from.score) > 0
+        then
+            from.phase, from.member = from.phase - 1, ''
+        end
+
+        L.scan_index(scan, plan.f, after, last, visit_single)
+        L.scan_index(scan, plan.b, after, last, visit_batch)
+    end
+
+
     local function peek_standard(scan, state)
         local plan, after, last = scan.plan, L.text(scan.now), '+inf'
 
@@ -44,8 +61,7 @@ do
         end
 
         if state ~= 'd' then
-            L.scan_index(scan, plan.f, after, last, show_single)
-            L.scan_index(scan, plan.b, after, last, show_batch)
+            scan_received(scan, after, last, show_single, show_batch)
         end
 
         if state ~= 'f' then
@@ -72,6 +88,7 @@ do
 
         if sent > scan.cutoff then
             L.show_value(scan, group, sequence, value, count, first)
+            scan.unreceived = scan.unreceived + (count == '0' and 1 or 0)
         end
     end
 
@@ -183,8 +200,32 @@ do
     end
 
 
+    -- A redrive or a shorter delay puts visible messages behind delayed ones.
+    local function show_behind_delayed(scan, member, _, resume)
+        local sequence, name = match(member, '^%d+:(%d+):(.*)$')
+        local group = L.read_group(scan.plan, name)
+
+        if group then
+            show_rest(scan, group, 0, max(sequence + 1, resume))
+        end
+    end
+
+
+    -- Whether this page alone has every visible message.
+    local function has_all_visible(scan)
+        local plan = scan.plan
+        local counts = call('HMGET', plan.hot, 'n', 'nb', 'nf')
+        local delayed = call('ZCOUNT', plan.y, '(' .. L.text(scan.now), '+inf')
+
+        return scan.unreceived + delayed + (counts[2] or 0) + (counts[3] or 0)
+               == tonumber(counts[1])
+    end
+
+
     local function peek_fifo(scan, state)
         local plan = scan.plan
+
+        scan.unreceived = 0
 
         if state == 'd' then
             L.scan_index(scan, plan.y, L.text(scan.now), '+inf',
@@ -197,8 +238,12 @@ do
             L.scan_index(scan, plan.k, '-inf', L.text(scan.now), show_group)
         end
 
-        L.scan_index(scan, plan.f, '-inf', '+inf', show_group)
-        L.scan_index(scan, plan.b, '-inf', '+inf', show_fifo_batch)
+        scan_received(scan, '-inf', '+inf', show_group, show_fifo_batch)
+
+        if state == 'v' and not has_all_visible(scan) then
+            L.scan_index(scan, plan.y, L.text(scan.now), '+inf',
+                         show_behind_delayed)
+        end
     end
 
 

@@ -56,7 +56,7 @@ subtest 'one order among 10,000 dead letters' => sub {
     like(output(qw/messages get failed/, $id), qr/^State +visible$/m, 'get');
     like(($cli->terminal({}, qw/messages search failed/, $id))[1],
          qr/ 0%.*A-9876.*100% +10000 messages scanned.* 1 found/s,
-         'progress on a terminal; an id does not match the reasons of its batch');
+         'progress on a terminal');
 
     $cli->ok(qw/subscriptions delete --yes/, $subscription);
     $cli->ok(qw/messages retry failed/, $id);
@@ -146,6 +146,14 @@ like(output(qw/queues create a.fifo/), qr/^Kind +fifo$/m, '.fifo implies --fifo'
 queue_pair($server, 'standard') for 1 .. 2;
 unlike(output(qw/queues list/), qr/que_|-\w{12} /, 'many ids become names');
 unlike(output(qw/queues list --json/), qr/"counts"/, '--json has no counts');
+
+my $stale = NgxQueues::Queue->new($server, name => 'stale');
+
+$stale->redis->call('XADD', ($stale->key =~ s/:h:/:m:/r) . ':1',
+                    (time - 7200) . '000-0', b => 'old');
+like(output(qw/queues list/), qr/^stale +standard +backlog age 2h/m,
+     'an old backlog');
+$cli->ok(qw/queues delete --yes stale/);
 
 $cli->ok(qw/topics create events/);
 $cli->ok(qw/topics subscribe events billing --push-endpoint location:broken/);

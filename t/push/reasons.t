@@ -92,6 +92,17 @@ subtest 'a batch too large to move in one call' => sub {
          'the last message has the reason');
 };
 
+subtest 'an explanation after a long list of failed ids' => sub {
+    my ($queue, $dead) = queue_pair($server, 'standard');
+    my $ids = join ',', map { qq{"$_"} } send_all($queue, map { "a$_" } 0 .. 9);
+    my $hook = $site->subscribe(queue => $queue, state => 'paused');
+
+    $hook->on({ status => 200, body => qq({"failed":[$ids],"error":"no SKU"}) });
+    $hook->resume;
+    like(reason(dead_letters($dead, 10)),
+         qr/ \{"failed":\[\x{2026}\],"error":"no SKU"\}\z/, 'is in the reason');
+};
+
 subtest 'a redrive policy set after the failure' => sub {
     my $dead = NgxQueues::Queue->new($server);
     my $hook = $site->subscribe(queue => { visibilityTimeoutSeconds => 1 });

@@ -9,6 +9,7 @@ use Digest::SHA 'sha256_hex';
 use MIME::Base64 qw/encode_base64url decode_base64url/;
 use Test::More;
 
+use NgxQueues::Burst;
 use NgxQueues::Messages qw/queue_pair send_all peek_all bodies dead_letter_all
                            consume_all delete_message redrive_ids reason/;
 use NgxQueues::Server;
@@ -73,6 +74,35 @@ sub pages {
     is($queue->counts, '0 0 0', 'the queue is empty');
     is($queue->ack($received[0]), 'stale', 'receipt handles are stale');
     is($queue->get('')->{json}{totals}{acknowledged}, 0, 'a delete is no ack');
+
+    return;
+}
+
+sub coalesced {
+    my ($kind) = @_;
+    my ($queue, $dead) = queue_pair($server, $kind);
+    my @ids = send_all($queue, map { "${_}1" } 'a' .. 'p');
+    my @held = map { @{ $_->{json}{messages} } }
+        NgxQueues::Burst->new($server)->run(map {
+            [$queue->path('/messages/receive'), { maxMessages => $_ }]
+        } (1) x 6, 5, 5);
+    my ($kept, $released) = map { $_->{messageId} } @held;
+    my $query = 'state=inFlight&limit=3';
+
+    is_deeply([sort map { $_->{messageId} } peek_all($queue, $query)],
+              [sort @ids], 'each message is listed once');
+
+    peek_all($queue, $query, sub {
+        delete_message($queue, $_)
+            for grep { !/$kept|$released/ } map { $_->{messageId} } @_;
+    });
+    is($queue->counts, '0 2 0', 'deleting from batches skips nothing');
+    is($queue->ack(@held[0, 2]), 'ok stale', 'other handles work');
+
+    $queue->visibility(0, $held[1]);
+    dead_letter_all($queue);
+    like(reason($dead->get("/messages/$released")->{json}),
+         qr/^visibility_timeout: /, 'a dead letter has its reason');
 
     return;
 }
@@ -196,6 +226,7 @@ subtest "$_: random deletes" => \&random_deletes, $_ for qw/standard fifo/;
 
 for my $kind (qw/standard fifo/) {
     subtest "$kind: pages" => \&pages, $kind;
+    subtest "$kind: coalesced receives" => \&coalesced, $kind;
     subtest "$kind: redrive" => \&redrive, $kind;
     subtest "$kind: backlog" => \&backlog, $kind;
 }
@@ -207,6 +238,22 @@ subtest 'a gap does not make a receive return nothing' => sub {
     $queue->receive;
     delete_message($queue, $ids[2]);
     is_deeply([map { $_->{seq} } consume_all($queue)], [1, 3], 'seq is kept');
+};
+
+subtest 'visible FIFO messages behind delayed ones' => sub {
+    my $queue = queue('fifo', delaySeconds => 600);
+
+    send_all($queue, map { "a$_" } 101 .. 400);
+    is($queue->get('/messages')->{json}{nextPageToken}, undef,
+       'without any, the delayed messages are not scanned');
+
+    for my $step ([0, qw/a1 a2 b1/], [600, qw/a3 b2/], [0, qw/a4 b3/]) {
+        $queue->client->patch($queue->path, { delaySeconds => shift @$step });
+        send_all($queue, @$step);
+    }
+
+    is(bodies(peek_all($queue, "limit=$_")), 'b1 a1 a2 a4 b3', "in pages of $_")
+        for 1, 100;
 };
 
 subtest 'many batches in flight' => sub {
@@ -230,7 +277,7 @@ subtest 'requests' => sub {
         for 'x', 'x' x 36, $id =~ s/\w/0/gr, $id =~ s/\w/f/gr;
     is($queue->get('/messages/receive')->{status}, 405, '"receive" is no id');
     is($queue->post('/redrive', { messageIds => $_ })->{json}{field},
-       'messageIds', 'an invalid list') for [], $id, [($id) x 101];
+       'messageIds', 'an invalid list') for undef, [], $id, [($id) x 101];
     is($queue->post('/redrive', { messageIds => [$id, $_] })->{json}{field},
        'messageIds[1]', 'an invalid id') for 1, 'x', undef;
 };

@@ -81,7 +81,9 @@ ngx_queues_api_redrive_ids(ngx_queues_api_t *api,
     ngx_queues_base_json_iter_t   it;
     ngx_queues_base_json_value_t  value;
 
-    if (list->type == NGX_QUEUES_BASE_JSON_NULL) {
+    /* null is invalid: a client's empty list must not move every message */
+
+    if (list->raw.data == NULL) {
         return NGX_OK;
     }
 

@@ -1,6 +1,7 @@
 
 #include "../engine/ngx_queues_push_engine.h"
 #include "../../base/text/ngx_queues_base_utf8.h"
+#include "../../base/url/ngx_queues_base_retry.h"
 
 
 static ngx_uint_t ngx_queues_push_judge_messages(ngx_queues_push_delivery_t *d,
@@ -10,7 +11,7 @@ static ngx_queues_push_message_t *ngx_queues_push_judge_first(
 static void ngx_queues_push_judge_text(ngx_queues_push_delivery_t *d,
     ngx_queues_push_answer_t *answer);
 static u_char *ngx_queues_push_judge_clean(u_char *p, ngx_str_t *text,
-    ngx_uint_t max);
+    ngx_str_t *omit, ngx_uint_t max);
 static ngx_uint_t ngx_queues_push_judge_control(u_char *s, size_t len);
 
 
@@ -132,8 +133,19 @@ static void
 ngx_queues_push_judge_text(ngx_queues_push_delivery_t *d,
     ngx_queues_push_answer_t *answer)
 {
-    u_char     *p;
-    ngx_str_t   reason;
+    u_char                        *p;
+    ngx_str_t                      reason, ids;
+    ngx_queues_base_json_value_t   list;
+
+    ngx_str_null(&ids);
+
+    /* the ids in "failed" would leave no room for the endpoint's explanation */
+
+    if (d->success && ngx_queues_base_failures(&answer->body, &list) == NGX_OK)
+    {
+        ids.data = list.raw.data + 1;
+        ids.len = list.raw.len - 2;
+    }
 
     d->message.data = d->text;
 
@@ -148,7 +160,7 @@ ngx_queues_push_judge_text(ngx_queues_push_delivery_t *d,
 
             d->message.len++;
 
-            p = ngx_queues_push_judge_clean(p, &answer->body,
+            p = ngx_queues_push_judge_clean(p, &answer->body, &ids,
                                             NGX_QUEUES_STORE_LAST_ERROR
                                             - d->message.len);
         }
@@ -157,7 +169,7 @@ ngx_queues_push_judge_text(ngx_queues_push_delivery_t *d,
         reason.data = (u_char *) (answer->reason ? answer->reason : "");
         reason.len = ngx_strlen(reason.data);
 
-        p = ngx_queues_push_judge_clean(d->text, &reason,
+        p = ngx_queues_push_judge_clean(d->text, &reason, &ids,
                                         NGX_QUEUES_STORE_LAST_ERROR);
     }
 
@@ -172,11 +184,12 @@ ngx_queues_push_judge_text(ngx_queues_push_delivery_t *d,
 /*
  * Writes at most so many characters of a text that anybody may have sent, in
  * one line: blanks and what does not print become one blank, what is no UTF-8
- * becomes U+FFFD.
+ * becomes U+FFFD.  The part "omit" becomes an ellipsis.
  */
 
 static u_char *
-ngx_queues_push_judge_clean(u_char *p, ngx_str_t *text, ngx_uint_t max)
+ngx_queues_push_judge_clean(u_char *p, ngx_str_t *text, ngx_str_t *omit,
+    ngx_uint_t max)
 {
     size_t       len;
     u_char      *s, *last;
@@ -190,7 +203,11 @@ ngx_queues_push_judge_clean(u_char *p, ngx_str_t *text, ngx_uint_t max)
 
         len = ngx_queues_base_utf8_length(s, last);
 
-        if (len == 0) {
+        if (omit->len && s == omit->data) {
+            len = omit->len;
+            p = ngx_cpymem(p, "\xe2\x80\xa6", 3);
+
+        } else if (len == 0) {
             len = 1;
             p = ngx_cpymem(p, "\xef\xbf\xbd", 3);
 

@@ -142,10 +142,10 @@ export async function attention(t) {
   await t.pubsub("PUT", "/subscriptions/billing", { topic: "projects/attention/topics/events", pushConfig: { pushEndpoint: endpoint.url } })
   await t.pubsub("POST", "/topics/events:publish", { messages: [{ data: "eA==" }] })
 
-  // Ages the backlog by an hour.
+  // Ages the backlogs by an hour.
   await page.route(/view=full/, async (route) => {
     const json = await t.api("GET", "/queues?view=full")
-    json.queues[0].counts.oldestMessageAgeSeconds += 3600
+    for (const { counts } of json.queues) counts.oldestMessageAgeSeconds += 3600
     await route.fulfill({ json })
   })
   const problems = within(page, "Needs attention")
@@ -153,6 +153,14 @@ export async function attention(t) {
   await t.until(page, problems.getByText("Old backlog"))
   t.is(await problems.getByRole("link").allTextContents(), ["billing", "reports"], "failures come before old backlogs")
   await checkViews(t, page, "problems")
+
+  for (const name of "abcde") {
+    await t.api("POST", "/queues", { name })
+    await t.api("POST", `/queues/${name}/messages`, { body: "x" })
+  }
+  await t.until(page, page.getByText("Showing 6 of 7 problems."))
+  await press(page, "Show all")
+  await problems.getByRole("link").nth(6).waitFor()
   await problems.getByRole("link", { name: "billing" }).click()
   await within(page, "Push delivery").getByText("no database").waitFor()
   await t.shot(page, "push")
