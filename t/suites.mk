@@ -11,8 +11,7 @@ ALL_TESTS := $(filter-out t/deb/%,$(call tests,*/* */*/*))
 
 TOOL_TESTS := $(call tests,dashboard/dashboard docs/guides_* docs/docs \
     docs/cli_docs docs/shapes docs/run docs/examples docs/backup docs/harness \
-    docs/openapi \
-    pubsub/grpc_* compat/grpc \
+    docs/openapi pubsub/grpc_* compat/grpc \
     admin/prometheus pubsub/*client pubsub/push_oidc push/clients \
     push/location_php queen/client queues/consumer_loop)
 
@@ -26,8 +25,7 @@ SLOW_TESTS := $(call tests,soak/* redis/registry queues/maintenance \
     engine/queue/bounded* engine/queue/fifo engine/queue/redrive \
     engine/queue/maintain engine/push/push engine/push/delivery \
     engine/log/pop engine/log/list engine/pubsub/seek pubsub/memory \
-    enqueue/outage \
-    docs/run_topologies)
+    enqueue/outage docs/run_topologies)
 
 QUICK_TESTS := $(filter-out $(TOOL_TESTS) $(SLOW_TESTS),$(ALL_TESTS))
 

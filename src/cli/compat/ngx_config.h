@@ -14,6 +14,9 @@
 #include <sys/types.h>
 
 
+#define ngx_inline  inline
+
+
 typedef intptr_t   ngx_int_t;
 typedef uintptr_t  ngx_uint_t;
 

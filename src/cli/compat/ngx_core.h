@@ -17,6 +17,8 @@
 #define ngx_memcpy   memcpy
 #define ngx_memmove  memmove
 
+#define ngx_cpymem(dst, src, n)  ((u_char *) memcpy(dst, src, n) + (n))
+
 
 typedef struct {
     size_t   len;
