@@ -14,11 +14,13 @@ typedef struct {
     ngx_pool_t                       *pool;      /* of the link's node */
     ngx_array_t                      *learned;   /* endpoints, or NULL */
     ngx_uint_t                        turn;
+    ngx_msec_t                        selected;  /* when the turn began */
     ngx_event_t                       check;
 } ngx_queues_redis_discovery_t;
 
 
 static void ngx_queues_redis_discovery_check_handler(ngx_event_t *ev);
+static void ngx_queues_redis_discovery_skip_slow(ngx_queues_redis_link_t *l);
 static void ngx_queues_redis_discovery_ready(ngx_queues_redis_link_t *l);
 static void ngx_queues_redis_discovery_reply(ngx_queues_redis_link_t *l,
     ngx_queues_redis_reply_t *reply);
@@ -52,6 +54,7 @@ ngx_queues_redis_discovery_init(ngx_queues_conf_redis_t *conf,
     discovery = &ngx_queues_redis_discovery;
 
     discovery->source = source;
+    discovery->selected = ngx_current_msec;
 
     discovery->pool = ngx_create_pool(1024, ngx_cycle->log);
     if (discovery->pool == NULL) {
@@ -164,9 +167,32 @@ ngx_queues_redis_discovery_check_handler(ngx_event_t *ev)
 
     ngx_add_timer(ev, NGX_QUEUES_REDIS_CHECK_INTERVAL);
 
+    ngx_queues_redis_discovery_skip_slow(ev->data);
+
     degraded = (ngx_queues_redis_shards_check() < ngx_queues_redis_map.nslots);
 
     ngx_queues_redis_discovery.source->check(ev->data, degraded);
+}
+
+
+/*
+ * All calls of a new worker wait for the first pass over the seeds.  A seed
+ * that hangs must not use up their timeout while there is another to try.
+ */
+
+static void
+ngx_queues_redis_discovery_skip_slow(ngx_queues_redis_link_t *l)
+{
+    ngx_queues_redis_discovery_t  *discovery;
+
+    discovery = &ngx_queues_redis_discovery;
+
+    if (ngx_queue_empty(&ngx_queues_redis_map.shards)
+        && discovery->turn + 1 < l->conf->nseeds
+        && ngx_current_msec - discovery->selected >= l->conf->timeout / 2)
+    {
+        ngx_queues_redis_link_lost(l, NGX_ETIMEDOUT, "trying the next address");
+    }
 }
 
 
@@ -313,6 +339,8 @@ ngx_queues_redis_discovery_select(ngx_queues_redis_link_t *l, ngx_uint_t i)
     ngx_queues_redis_discovery_t  *discovery;
 
     discovery = &ngx_queues_redis_discovery;
+
+    discovery->selected = ngx_current_msec;
 
     ngx_reset_pool(discovery->pool);
 

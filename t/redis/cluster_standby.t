@@ -10,7 +10,8 @@ use Test::More;
 use NgxQueues::Metrics;
 use NgxQueues::Push;
 use NgxQueues::RedisCluster;
-use NgxQueues::Shards qw/admin_locations documented_acl queue_on metric_is/;
+use NgxQueues::Shards qw/admin_locations documented_acl queue_on send_status
+                         metric_is/;
 use NgxQueues::Wait;
 
 my $cluster = NgxQueues::RedisCluster->new(shards => 2, aof => 1,
@@ -101,6 +102,20 @@ subtest 'an empty project leaves the standby list too' => sub {
         metrics()->scrape;
         !defined $push_shard->command('ZSCORE', $standby_list, $root)
     }), 'after a scrape');
+};
+
+subtest 'the first seed hangs at startup' => sub {
+    my $queue = queue_on($server, $list_shard);
+    my $subscription = $push->subscribe(queue => $queue);
+
+    $server->configure(http => $push->directives
+        . 'queues_redis_connect_timeout 300s; queues_redis_timeout 2s;');
+    $server->quit;
+    $push_shard->stop;
+    $server->start;
+    ok(wait_for(sub { send_status($queue) == 201 }), 'the next seed is used');
+    ok($subscription->done, 'push continues');
+    $push_shard->cont;
 };
 
 $push->finish;
