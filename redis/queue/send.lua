@@ -47,6 +47,13 @@ do
 
     -- Stores the messages of a send_each request and returns their ids.
     local function store_each(queue, request, new_id)
+        if not request[6] and request[3] == '' and request[5] ~= ''
+            and queue.delay == '0'
+        then
+            return call('XADD', queue[Key.messages], new_id, 'b', request[4],
+                        'a', request[5])
+        end
+
         local stream, delayed_stream = queue[Key.messages], queue[Key.delayed]
         local ids, delays, delayed_id, first_due = {}, nil, nil, nil
 
@@ -121,6 +128,10 @@ do
 
 
     local function has_triples(request)
+        if request[3] == '' and not request[6] then
+            return request[5]
+        end
+
         for index = 3, #request, 3 do
             if request[index] ~= '' and not tonumber(request[index]) then
                 return false

@@ -19,32 +19,25 @@ sub lines {
     Bench::configure(locations => Bench::locations()
                      . "location = /in { queues_enqueue o/p/$queue; }");
 
-    # an attribute as long as the one that holds Content-Type
-
-    my %type = ('http.header.content-type' => 'application/json');
     my %requests = (
-        bare => request('p', "$queue/messages", { body => $DOCUMENT }),
-        same => request('p', "$queue/messages",
-                        { body => $DOCUMENT, attributes => \%type }),
+        send => request('p', "$queue/messages", { body => $DOCUMENT }),
         enqueue => Bench::file(Bench::post_text('/in', $DOCUMENT)),
     );
-    my (%runs, %ratios);
+    my (%runs, @ratios);
 
-    for my $round (1 .. 3 * rounds) {
-        push @{ $runs{$_} }, blast(0.3, r => $requests{$_})
-            for sort keys %requests;
-        push @{ $ratios{$_} }, ratio('', $runs{enqueue}[-1], $runs{$_}[-1])
-            for qw/bare same/;
+    for my $round (1 .. 4 * rounds) {
+        for my $name ($round % 2 ? qw/send enqueue/ : qw/enqueue send/) {
+            push @{ $runs{$name} }, blast(0.3, r => $requests{$name});
+            purge($queue);
+            used_memory();
+        }
 
-        purge($queue);
-        used_memory();
+        push @ratios, ratio('', $runs{enqueue}[-1], $runs{send}[-1]);
     }
 
-    row('API send, body only', numbers(1, '', @{ $runs{bare} }));
-    row('API send, body and content type', numbers(1, '', @{ $runs{same} }));
-    row('Enqueue', numbers(1, '', @{ $runs{enqueue} }), values => [
-        share(median(@{ $ratios{same} }), 'row above', 1),
-        share(median(@{ $ratios{bare} }), 'body only')]);
+    row('API send', numbers(1, '', @{ $runs{send} }));
+    row('Enqueue', numbers(1, '', @{ $runs{enqueue} }),
+        values => [share(median(@ratios), 'row above', 1)]);
 
     Bench::configure(locations => Bench::locations());
 

@@ -58,6 +58,7 @@ my %bodies = (
     'byte order mark' => "\xef\xbb\xbf{}",
     surrogate => "12345678\xed\xa0\x80",
     binary => $binary,
+    'only escapes' => "\0" x 4096,
     'text in a file' => qq("\xe2\x82\xac"\n) x 20_000,
     'binary in a file' => $binary x 400,
 );
@@ -113,6 +114,13 @@ my $messages = project . '/queues/inbox/messages';
 is($client->post($messages, { body => 'a',
        attributes => { 'ezgh.header.x-role' => 'admin' } })->{status},
    400, 'an API sender cannot forge a header');
+like($client->post('/sqs',
+         { QueueUrl => $server->url . '/000000000000/inbox', MessageBody => 'a',
+           MessageAttributes => { 'ezgh.header.x-role' =>
+               { DataType => 'String', StringValue => 'admin' } } },
+         headers => { 'Content-Type' => 'application/x-amz-json-1.0',
+                      'X-Amz-Target' => 'AmazonSQS.SendMessage' })->{body},
+     qr/must not start with/, 'nor can an SQS sender');
 $client->post($messages, { body => 'a"b', attributes => { Cookie => 'c' } });
 $request = delivered();
 is_deeply([ $request->{body}, $request->{headers}{cookie} ], ['a"b', undef],

@@ -7,6 +7,8 @@
 
 #define NGX_QUEUES_API_ESCAPE_MAX  (sizeof("\\u0000") - 1)
 
+#define NGX_QUEUES_API_SHORT_BODY  4096
+
 #define NGX_QUEUES_API_BASE64  ",\"" NGX_QUEUES_BASE_ENCODING "\":\"base64\""
 
 
@@ -18,11 +20,23 @@ ngx_queues_api_enqueue_body(ngx_queues_http_op_t *op, ngx_str_t *stored)
     ngx_uint_t   text;
     ngx_pool_t  *pool;
 
+    static u_char  buf[NGX_QUEUES_API_SHORT_BODY * NGX_QUEUES_API_ESCAPE_MAX];
+
     if (op->body.len == 0) {
         ngx_str_set(&op->body, "");
     }
 
     text = (ngx_queues_base_utf8_check(&op->body) == NGX_OK);
+
+    /* copying is cheaper than a pass that measures the escaped length */
+
+    if (text && op->body.len <= NGX_QUEUES_API_SHORT_BODY) {
+        stored->len = ngx_queues_base_json_escape(buf, &op->body) - buf;
+        stored->data = buf;
+        stored->data = ngx_pstrdup(op->request->pool, stored);
+
+        return stored->data ? NGX_OK : NGX_ERROR;
+    }
 
     stored->data = op->body.data;
     stored->len = text ? ngx_queues_base_json_escape_length(&op->body)

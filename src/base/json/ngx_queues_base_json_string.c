@@ -129,7 +129,11 @@ ngx_queues_base_json_escape_length(ngx_str_t *text)
         len += plain;
         p += plain;
 
-        if (p < last) {
+        if (p < last && *p == '"') {
+            len += 2;
+            p++;
+
+        } else if (p < last) {
             len += ngx_queues_base_json_escape_char(scratch, &p, last);
         }
     }
@@ -152,7 +156,13 @@ ngx_queues_base_json_escape(u_char *p, ngx_str_t *text)
         p = ngx_cpymem(p, src, plain);
         src += plain;
 
-        if (src < last) {
+        /* by far the most frequent escape, as most bodies are JSON */
+
+        if (src < last && *src == '"') {
+            *p++ = '\\';
+            *p++ = *src++;
+
+        } else if (src < last) {
             p += ngx_queues_base_json_escape_char(p, &src, last);
         }
     }
