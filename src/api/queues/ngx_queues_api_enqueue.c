@@ -13,20 +13,25 @@
 typedef struct {
     ngx_queues_api_enqueue_t  *conf;
     ngx_queues_store_send_t    message;
+    u_char                     unique_id[NGX_QUEUES_BASE_UUID_LEN];
+    unsigned                   detached:1;  /* outlives a mirrored request */
 } ngx_queues_api_enqueuing_t;
 
 
 static ngx_int_t ngx_queues_api_enqueue_dispatch(ngx_queues_api_t *api);
 static void ngx_queues_api_enqueue_start(ngx_queues_http_op_t *op);
+static void ngx_queues_api_enqueue_detach(ngx_queues_http_op_t *op);
 static void ngx_queues_api_enqueue_send(ngx_queues_api_t *api);
+static void ngx_queues_api_enqueue_done(void *data,
+    ngx_queues_store_result_t *result);
 static void ngx_queues_api_enqueue_sent(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result);
 static void ngx_queues_api_enqueue_failed(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result);
-static void ngx_queues_api_enqueue_unique(ngx_queues_api_t *api,
-    ngx_str_t *id);
-static void ngx_queues_api_enqueue_wait(ngx_queues_api_t *api);
+static ngx_int_t ngx_queues_api_enqueue_wait(ngx_queues_api_t *api);
 static void ngx_queues_api_enqueue_resume(ngx_event_t *ev);
+static void ngx_queues_api_enqueue_lost(ngx_queues_api_t *api,
+    const char *reason);
 static u_char *ngx_queues_api_enqueue_error(u_char *p, ngx_queues_api_t *api,
     ngx_queues_api_told_t *told);
 
@@ -56,7 +61,6 @@ const ngx_queues_api_surface_t  ngx_queues_api_enqueue_surface = {
     .label = ngx_string("queues"),
     .tables = ngx_queues_api_enqueue_tables,
     .codes = ngx_queues_api_codes,
-    .store_error = ngx_queues_api_enqueue_failed,
     .error = ngx_queues_api_enqueue_error
 };
 
@@ -94,9 +98,7 @@ ngx_queues_api_enqueue_dispatch(ngx_queues_api_t *api)
     }
 
     if (r != r->main && r->request_body == NULL) {
-        ngx_log_error(NGX_LOG_ERR, r->connection->log, 0,
-                      "mirrored request was not enqueued: "
-                      "\"mirror_request_body\" must be on");
+        ngx_queues_api_enqueue_lost(api, "\"mirror_request_body\" must be on");
         return NGX_HTTP_INTERNAL_SERVER_ERROR;
     }
 
@@ -113,6 +115,10 @@ ngx_queues_api_enqueue_dispatch(ngx_queues_api_t *api)
     if (r->headers_in.content_length_n > (off_t) api->route->max) {
         api->error = NGX_QUEUES_API_REQUEST_TOO_LARGE;
         return ngx_queues_http_no_body(op, ngx_queues_api_refuse);
+    }
+
+    if (r != r->main) {
+        op->lost = ngx_queues_api_enqueue_detach;
     }
 
     /* the sender may have signed the compressed bytes */
@@ -157,16 +163,81 @@ ngx_queues_api_enqueue_start(ngx_queues_http_op_t *op)
 }
 
 
+/*
+ * The application may have acted on a request that the client aborted, so its
+ * copy must still be stored.  That can take another send.
+ */
+
+static void
+ngx_queues_api_enqueue_detach(ngx_queues_http_op_t *op)
+{
+    ngx_queues_api_t *api = op->data;
+    ngx_queues_api_enqueuing_t *ctx = api->data;
+
+    ngx_str_t   *parts[4];
+    ngx_uint_t   i;
+
+    if (op->answered) {
+        return;
+    }
+
+    if (ctx == NULL) {
+        ngx_queues_api_enqueue_lost(api, "it ended before its body was loaded");
+        return;
+    }
+
+    parts[0] = &ctx->message.body;
+    parts[1] = &ctx->message.attributes;
+    parts[2] = &ctx->message.group;
+    parts[3] = &ctx->message.id;
+
+    for (i = 0; i < 4; i++) {
+        if (parts[i]->len == 0 || parts[i]->data == NULL) {
+            continue;
+        }
+
+        parts[i]->data = ngx_pstrdup(op->pool, parts[i]);
+        if (parts[i]->data == NULL) {
+            return;
+        }
+
+        op->memory.body += parts[i]->len;
+        ngx_queues_net_buffer_add(parts[i]->len);
+    }
+
+    ctx->detached = 1;
+}
+
+
 static void
 ngx_queues_api_enqueue_send(ngx_queues_api_t *api)
 {
     ngx_queues_api_enqueuing_t *ctx = api->data;
 
-    api->reply = ngx_queues_api_enqueue_sent;
+    if (api->op->request == NULL && !ctx->detached) {
+        return;
+    }
 
     ngx_queues_api_started(api,
         (ctx->conf->group ? ngx_queues_store_send_fifo : ngx_queues_store_send)
-        (&api->root, &api->ref, &ctx->message, 1, ngx_queues_api_done, api));
+        (&api->root, &api->ref, &ctx->message, 1, ngx_queues_api_enqueue_done,
+         api));
+}
+
+
+static void
+ngx_queues_api_enqueue_done(void *data, ngx_queues_store_result_t *result)
+{
+    ngx_queues_api_t *api = data;
+
+    if (result->code != NGX_QUEUES_STORE_OK) {
+        ngx_queues_api_enqueue_failed(api, result);
+
+    } else if (api->op->request) {
+        ngx_queues_api_enqueue_sent(api, result);
+    }
+
+    ngx_queues_http_op_release(api->op);
 }
 
 
@@ -202,22 +273,36 @@ ngx_queues_api_enqueue_failed(ngx_queues_api_t *api,
     switch (result->code) {
 
     case NGX_QUEUES_STORE_TOO_BIG:
+
+        if (api->op->request == NULL) {
+            problem = "the body exceeds max_message_size";
+            break;
+        }
+
         ngx_queues_api_error(api, NGX_QUEUES_API_REQUEST_TOO_LARGE, NULL,
                              "The body exceeds the queue's limit of %L bytes "
                              "(max_message_size).", result->limit);
         return;
 
     case NGX_QUEUES_STORE_NO_DEDUPLICATION:
-        ngx_queues_api_enqueue_unique(api, &ctx->message.id);
+
+        /* without an id or content deduplication, no request is a duplicate */
+
+        if (ngx_queues_store_new_id(NULL, ctx->unique_id) != NGX_OK) {
+            problem = "no deduplication id could be generated";
+            break;
+        }
+
+        ctx->message.id.data = ctx->unique_id;
+        ctx->message.id.len = sizeof(ctx->unique_id);
+
+        ngx_queues_api_enqueue_send(api);
         return;
 
     case NGX_QUEUES_STORE_NO_QUEUE:
 
-        if (ctx->conf->declared
-            && api->repeats++ < NGX_QUEUES_API_ENQUEUE_RETRIES)
-        {
+        if (ctx->conf->declared && ngx_queues_api_enqueue_wait(api) == NGX_OK) {
             ngx_queues_api_declared_sync(ctx->conf->declared);
-            ngx_queues_api_enqueue_wait(api);
             return;
         }
 
@@ -235,7 +320,20 @@ ngx_queues_api_enqueue_failed(ngx_queues_api_t *api,
         break;
 
     default:
-        ngx_queues_api_store_error(api, result);
+
+        if (api->op->request) {
+            ngx_queues_api_store_error(api, result);
+            return;
+        }
+
+        problem = "Redis did not confirm it";
+    }
+
+    if (api->op->request == NULL) {
+        if (ctx->detached) {
+            ngx_queues_api_enqueue_lost(api, problem);
+        }
+
         return;
     }
 
@@ -251,29 +349,15 @@ ngx_queues_api_enqueue_failed(ngx_queues_api_t *api,
 }
 
 
-/* without an id or content-based deduplication, no request is a duplicate */
-
-static void
-ngx_queues_api_enqueue_unique(ngx_queues_api_t *api, ngx_str_t *id)
-{
-    id->len = NGX_QUEUES_BASE_UUID_LEN;
-    id->data = ngx_queues_api_alloc(api, id->len);
-
-    if (id->data && ngx_queues_api_new_id(api, NULL, id->data) == NGX_OK) {
-        ngx_queues_api_enqueue_send(api);
-    }
-}
-
-
-static void
+static ngx_int_t
 ngx_queues_api_enqueue_wait(ngx_queues_api_t *api)
 {
     ngx_event_t  *timer;
 
     timer = ngx_pcalloc(api->op->pool, sizeof(ngx_event_t));
-    if (timer == NULL) {
-        ngx_queues_api_no_memory(api);
-        return;
+
+    if (timer == NULL || api->repeats++ >= NGX_QUEUES_API_ENQUEUE_RETRIES) {
+        return NGX_ERROR;
     }
 
     timer->handler = ngx_queues_api_enqueue_resume;
@@ -282,6 +366,8 @@ ngx_queues_api_enqueue_wait(ngx_queues_api_t *api)
 
     ngx_queues_http_op_hold(api->op);
     ngx_add_timer(timer, NGX_QUEUES_API_ENQUEUE_PAUSE);
+
+    return NGX_OK;
 }
 
 
@@ -290,11 +376,19 @@ ngx_queues_api_enqueue_resume(ngx_event_t *ev)
 {
     ngx_queues_api_t *api = ev->data;
 
-    if (api->op->request) {
-        ngx_queues_api_enqueue_send(api);
-    }
-
+    ngx_queues_api_enqueue_send(api);
     ngx_queues_http_op_release(api->op);
+}
+
+
+static void
+ngx_queues_api_enqueue_lost(ngx_queues_api_t *api, const char *reason)
+{
+    ngx_http_request_t *r = api->op->request;
+
+    ngx_log_error(NGX_LOG_ERR, r ? r->connection->log : ngx_cycle->log, 0,
+                  "mirrored request was not enqueued: %s (queue \"%V/%V\")",
+                  reason, &api->project, &api->queue);
 }
 
 
