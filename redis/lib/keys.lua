@@ -29,7 +29,8 @@ local admit
 do
     local SMALL, FULL = 1000, 20000         -- entries of both caches together
     local LIFETIME = 60000                  -- ms
-    local entries, large_since = 0, nil
+    local MAXMEMORY_PER_ENTRY = 50000       -- an entry takes about 5% of this
+    local entries, capacity, large_since = 0, SMALL, nil
 
     -- Returns whether the caches take another entry.  Full caches keep what
     -- they have, since eviction would make a round over more queues miss every
@@ -37,7 +38,12 @@ do
     -- which drops deleted and idle queues.
     function admit()
         if entries >= SMALL then
-            large_since = large_since or L.now()
+            if not large_since then         -- Lua can count towards maxmemory
+                local _, maxmemory = L.free_memory(1)
+
+                capacity = max(SMALL, min(FULL, maxmemory / MAXMEMORY_PER_ENTRY))
+                large_since = L.now()
+            end
 
             if math.abs(L.now() - large_since) >= LIFETIME then
                 plans, known, entries, large_since = {}, {}, 0, nil
@@ -46,7 +52,7 @@ do
 
         entries = entries + 1
 
-        return entries <= FULL
+        return entries <= capacity
     end
 end
 
