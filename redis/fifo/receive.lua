@@ -303,7 +303,7 @@ do
             end
 
             replies[index] = reply
-        until index == #selections or not reply[Reply.MESSAGES]
+        until index == #selections or not reply[Reply.MESSAGES] or L.spent()
 
         if writes.names[1] then
             local first_deadline = deadline + L.backoff(queue, 1)

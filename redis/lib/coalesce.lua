@@ -143,20 +143,6 @@ do
     end
 
 
-    -- Counts the strings of an array reply towards the work limit of the call.
-    function L.spend_reply(reply)
-        local bytes = 0
-
-        for index = 1, type(reply) == 'table' and #reply or 0 do
-            if type(reply[index]) == 'string' then
-                bytes = bytes + #reply[index]
-            end
-        end
-
-        L.work = L.work + bytes
-    end
-
-
     -- Returns what serve(root, request) returns, or the error that it raises.
     function L.reply_of(serve, root, request)
         local succeeded, reply = pcall(serve, root, request)
@@ -166,7 +152,7 @@ do
 
 
     -- Returns a handler for requests that share no writes.  serve(root, request)
-    -- returns the reply, which must not be a reused table.
+    -- returns the reply, which must not be a reused table, and adds to L.work.
     function L.each_request(serve)
         return function(root, requests)
             if not requests[2] then
@@ -176,7 +162,6 @@ do
 
             for _, request in ipairs(requests) do
                 request.reply = L.reply_of(serve, root, request)
-                L.spend_reply(request.reply)
 
                 if L.spent() then
                     return

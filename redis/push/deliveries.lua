@@ -134,8 +134,9 @@ do
     end
 
 
-    -- Claims a batch for each token, until one is not full.  Appends the length
-    -- and the elements of each reply to out.  queue and state are optional.
+    -- Claims a batch for each token, until one is not full or the work limit is
+    -- reached.  Appends the length and the elements of each reply to out.  queue
+    -- and state are optional.
     local function claim_all(root, subscription, args, tokens, out, queue, state)
         local now, served = L.now(), 0
 
@@ -150,6 +151,10 @@ do
         end
 
         for index = served + 1, #tokens do
+            if index > 1 and L.spent() then
+                return
+            end
+
             local reply = L.pushed.claim(root, subscription, args,
                                          tokens[index], now, {})
 

@@ -8,6 +8,9 @@
 local Reply = { WAIT = 3, NEXT = 4, WORDS = 5, MESSAGES = 6 }
 
 do
+    local MAX_PAGE = 32
+
+
     -- The nils reserve space for ten messages.
     function Reply.new(queue, claim)
         return { queue.q, queue.number, claim.wait, -1, '',
@@ -62,6 +65,13 @@ do
     end
 
 
+    -- How many messages several claims may read at once.  Moved messages, and
+    -- those sent before an update, can exceed the queue's size limit.
+    function L.page_size(queue)
+        return min(MAX_PAGE, L.PULL / queue.limit)
+    end
+
+
     -- Serves the first claim and as many more as can share its work.  Returns
     -- their replies.
     local function serve(queue, fields, claims, now)
@@ -109,7 +119,7 @@ do
         -- A timeout of 0 makes messages due again for the next claim.  A FIFO
         -- receive reads all its messages at once, whatever their size.
         local limit = visibility == 0 and 0
-                      or queue.fifo and L.PULL / queue.limit or L.BATCH
+                      or queue.fifo and L.page_size(queue) or L.BATCH
 
         for index = first, #requests do
             local request, previous = requests[index], requests[index - 1]

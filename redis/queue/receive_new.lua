@@ -146,10 +146,12 @@ do
     local function share_lease(queue, claims, entries, first, now_text, replies)
         local served, ids, count, bytes = #replies, new_list(#claims), 0, 0
         local claim, entry = claims[served + 1], entries[first]
-        local token = claim.token
+        local token, budget = claim.token, max(1, L.WORK - L.work)
         local prefix = now_text .. '/' .. token .. ' '
 
-        while entry and claim and claim.max == 1 and count < L.PACK do
+        while entry and claim and claim.max == 1 and count < L.PACK
+            and bytes < budget
+        do
             local id, fields = entry[1], entry[2]
             local reply = { queue.q, queue.number, claim.wait, -1, prefix .. id,
                             fields[2] }
@@ -173,7 +175,7 @@ do
     -- Reads the entries for as many claims as the work limit allows.  Sizes are
     -- unknown beforehand, so each page is sized for the largest messages.
     local function read_new(queue, cursor, claims)
-        local page_size = L.PULL / queue.limit
+        local page_size = L.page_size(queue)
 
         if not claims[2] or claims.total <= page_size or queue.sub then
             return L.entries(queue, '(' .. cursor, claims.total, L.pull_bytes)
@@ -234,7 +236,7 @@ do
         local replies, leases = new_list(#claims), { nil, nil, nil, nil }
         local deadline = now + claims.visibility * 1000 + L.backoff(queue, 1)
 
-        while taken < #entries do
+        repeat
             local claim, lease = claims[#replies + 1]
 
             if claim.max == 1 and claims[2] then
@@ -252,7 +254,7 @@ do
             end
 
             leases[#leases + 1], taken = lease, taken + lease.count
-        end
+        until taken == #entries or L.spent()
 
         Standard.lease(queue, state, leases, now_text, L.text(deadline))
         save_cursor(queue, state, entries[taken][1], deadline)

@@ -354,6 +354,22 @@ subtest 'what it refuses' => sub {
 };
 
 
+subtest 'claims stop after 2 MiB' => sub {
+    for my $size (1, 2) {
+        my ($q, $k) = pushed(bs => $size, max => 600_000);
+
+        put($q, '', 1 .. $size, ('x' x 600_000) x 8);
+
+        my (undef, @claims) = done($k, [claim($k)], claims => 8);
+
+        is(scalar @claims, 4 / $size, "batches of $size");
+        is(counts($q), '4 4 0', 'the other messages stay visible');
+    }
+
+    none();
+};
+
+
 sub none {
     for (@{ $r->call('HVALS', "$root:n") }) {
         f('queue_update', "q$_", 'dlq', '', 'mrc', 0);
