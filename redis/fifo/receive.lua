@@ -369,8 +369,7 @@ do
         end
 
         local free = max(0, L.CAP_FIFO - change.had_nb - change.had_nf)
-        local fitting = queue.sub
-                        and max(1, floor(L.pull_bytes / queue.limit))
+        local fitting = queue.sub and L.ordered_pull_size(queue, claims.total)
         local replies = take(change, claims, min(free, fitting or free))
 
         if change.nb ~= 0 or change.nf ~= 0 or change.soon or change.skipped then

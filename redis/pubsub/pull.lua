@@ -25,6 +25,50 @@ do
     end
 
 
+    -- Counts the next messages of an ordered subscription, in the order of
+    -- Fifo.receive(), up to the byte limit or a key that has redeliveries.
+    local function count_next(queue, wanted)
+        local count, bytes = 0, 0
+        local names = call('ZRANGE', queue[Key.ready_groups], 0, wanted - 1)
+
+        for _, name in ipairs(names) do
+            local record = call('HGET', queue[Key.groups], name) or ''
+            local prefix, head, tail = match(record, '^(%d+:)(%d+):(%d+)$')
+
+            if not prefix then
+                break
+            end
+
+            for sequence = tonumber(head), tonumber(tail) do
+                local value = call('HGET', queue[Key.fifo_messages],
+                                   prefix .. L.text(sequence))
+
+                count, bytes = count + 1, bytes + #(value or '')
+
+                if count == wanted or bytes >= L.pull_bytes then
+                    return count
+                end
+            end
+        end
+
+        return count
+    end
+
+
+    -- How many messages of an ordered subscription fit into the current pull.
+    -- queue.limit never shrinks, so with gRPC's small byte limits one large
+    -- message would otherwise reduce all later pulls to single messages.
+    function L.ordered_pull_size(queue, wanted)
+        local certain = max(1, floor(L.pull_bytes / queue.limit))
+
+        if certain >= wanted or L.pull_bytes == L.PULL then
+            return certain
+        end
+
+        return max(certain, count_next(queue, wanted))
+    end
+
+
     -- A receive of a subscription, to which a seek may have to bring messages back
     -- first; for pull and push.  h is what L.read_receive() read.  It stops
     -- at the message that reaches the optional byte limit.

@@ -175,6 +175,35 @@ def test_the_message_that_crosses_the_byte_limit_is_sent():
     stream.close()
 
 
+def test_a_large_message_does_not_shrink_later_ordered_responses():
+    case = Fixture(enable_message_ordering=True)
+    case.publish(1, b"x" * 600000, ordering_key="large")
+    case.ack(case.pull())
+
+    for key in "ab":
+        case.publish(30, ordering_key=key)
+
+    case.publish(3, b"x" * 600000, ordering_key="c")
+    stream = case.stream()
+
+    assert len(next(stream.responses(1)).received_messages) == 61
+    stream.close()
+
+
+def test_coalesced_single_pulls_keep_their_streams_apart():
+    case = Fixture()
+    case.publish(32)
+    streams = [case.stream(max_outstanding_messages=1) for _ in range(8)]
+
+    # One ack wakes all streams, so they pull at the same time.
+    for _ in range(4):
+        case.ack([next(stream.responses(1)).received_messages[0]
+                  for stream in streams])
+
+    for stream in streams:
+        stream.close()
+
+
 def test_a_limit_above_one_lease_check():
     case = Fixture()
 
