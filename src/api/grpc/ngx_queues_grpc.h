@@ -105,7 +105,7 @@ u_char *ngx_queues_grpc_alloc(ngx_queues_api_t *api, size_t size);
 /* Ends a call with OK, after the message from that room unless it is NULL. */
 void ngx_queues_grpc_finish(ngx_queues_api_t *api, u_char *start, u_char *end);
 
-/* Queues the response headers, once.  Output must follow. */
+/* Sends the response headers, once. */
 ngx_int_t ngx_queues_grpc_send_header(ngx_http_request_t *r);
 
 

@@ -8,6 +8,7 @@
 #include "../core/ngx_queues_api_site.h"
 
 
+static void ngx_queues_grpc_upload(ngx_http_request_t *r);
 static void ngx_queues_grpc_check_upload(ngx_http_request_t *r);
 static void ngx_queues_grpc_uploaded(ngx_queues_http_op_t *op);
 
@@ -74,15 +75,44 @@ ngx_queues_grpc_init_decoder(ngx_queues_api_t *api)
 }
 
 
+/*
+ * Lets nginx first parse the frames that arrived with the headers.  If they end
+ * the request, it needs no WINDOW_UPDATE, which saves a write.
+ */
+
 ngx_int_t
 ngx_queues_grpc_unary(ngx_queues_api_t *api)
 {
+    ngx_http_request_t  *r;
+
+    r = api->op->request;
+
+    r->main->count++;
+    r->read_event_handler = ngx_queues_grpc_upload;
+
+    ngx_post_event(r->connection->read, &ngx_posted_events);
+
+    return NGX_DONE;
+}
+
+
+static void
+ngx_queues_grpc_upload(ngx_http_request_t *r)
+{
     ngx_int_t              rc;
-    ngx_http_request_t    *r;
+    ngx_queues_api_t      *api;
     ngx_queues_http_op_t  *op;
 
-    op = api->op;
-    r = op->request;
+    r->read_event_handler = ngx_http_block_reading;
+
+    op = ngx_queues_http_note(r)->op;
+
+    if (r->connection->error || op == NULL) {
+        ngx_http_finalize_request(r, NGX_HTTP_CLIENT_CLOSED_REQUEST);
+        return;
+    }
+
+    api = op->data;
 
     ngx_queues_grpc_init_decoder(api);
     ngx_queues_http_op_hold(op);
@@ -98,7 +128,7 @@ ngx_queues_grpc_unary(ngx_queues_api_t *api)
 
     ngx_queues_http_op_release(op);
 
-    return rc;
+    ngx_http_finalize_request(r, rc);
 }
 
 

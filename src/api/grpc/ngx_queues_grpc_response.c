@@ -186,9 +186,7 @@ ngx_queues_grpc_stop(ngx_queues_http_op_t *op, ngx_uint_t status)
 ngx_int_t
 ngx_queues_grpc_send_header(ngx_http_request_t *r)
 {
-    ngx_int_t     rc;
-    ngx_uint_t    ready;
-    ngx_event_t  *wev;
+    ngx_int_t  rc;
 
     if (r->header_sent) {
         return NGX_OK;
@@ -198,22 +196,7 @@ ngx_queues_grpc_send_header(ngx_http_request_t *r)
 
     r->expect_trailers = 1;
 
-    /*
-     * A message follows immediately.  While the socket seems busy, nginx only
-     * queues the headers, and both go out in one write.
-     */
-
-    wev = r->stream->connection->connection->write;
-    ready = wev->ready;
-
-    wev->ready = 0;
     rc = ngx_http_send_header(r);
-    wev->ready = ready;
-
-    /* the stream was marked as blocked, which the next write decides again */
-
-    r->connection->write->active = 0;
-    r->connection->write->ready = 1;
 
     return (rc == NGX_ERROR || rc > NGX_OK) ? NGX_ERROR : NGX_OK;
 }

@@ -109,6 +109,12 @@ ngx_queues_pubsub_flow_add(ngx_queues_pubsub_flow_t *flow,
     flow->messages += (int64_t) n;
     flow->unchecked += n;
 
+    /* until a check creates the mailbox, each message must be looked up */
+
+    if (flow->checked.deadline == 0) {
+        flow->unchecked = NGX_QUEUES_STORE_PUBSUB_MAX;
+    }
+
     batch->by_token.key = (ngx_rbtree_key_t) batch->token;
     batch->by_due.key = ngx_current_msec + flow->pull.deadline * 1000;
 
