@@ -175,6 +175,20 @@ have('new', 1, 'it has been reloaded');
 page('Configure', 1);
 like(page('Configure', 2), qr/^hello$/m, 'a message goes through');
 
+# gRPC, with the server block from its documentation
+
+my ($grpc) = slurp("$top/docs/api/pubsub-grpc.md") =~ /^```nginx\n(.*?)^```$/ms;
+
+sh("cat >> /etc/nginx/conf.d/queues.conf <<'END'\n${grpc}END");
+sh('nginx -t && service nginx reload');
+have('new', 1, 'it has been reloaded for gRPC');
+
+like(sh(<<'END'), qr/^grpc-status: 0\s*$/m, 'a topic is created over gRPC');
+printf '\0\0\0\0\035\n\033projects/shop/topics/orders' | curl -sS -D - \
+    -o /dev/null --http2-prior-knowledge -H 'Content-Type: application/grpc' \
+    --data-binary @- http://127.0.0.1:8085/google.pubsub.v1.Publisher/CreateTopic
+END
+
 # another version: the code is that of the process
 
 sh('queuectl send first kept');

@@ -30,6 +30,8 @@ sub in_flight {
 run_client('framing.mjs', { GRPC_HOST => '127.0.0.1:' . $server->h2_port },
     in_flight => \&in_flight,
     released => sub { wait_for { in_flight() == 0 } 20 },
+    pause_redis => sub { $server->redis->stop },
+    resume_redis => sub { $server->redis->cont },
     reload => sub { $server->reload(drained => 30) });
 
 $server->finish;

@@ -2,6 +2,8 @@
 #include "unit.h"
 #include "text/ngx_queues_base_base64.h"
 
+#include <openssl/evp.h>
+
 
 typedef struct {
     const char  *text;
@@ -148,6 +150,57 @@ unit_digits(void)
 }
 
 
+/* the vector code agrees with OpenSSL, in buffers of the exact size */
+
+static void
+unit_blocks(void)
+{
+    size_t      i, done;
+    u_char      bytes[600], digits[801];
+    ngx_str_t   data, text, from, to;
+    ngx_uint_t  encodes, decodes;
+
+    data.data = bytes;
+    text.data = digits;
+    encodes = 1;
+    decodes = 1;
+
+    for (data.len = 1; data.len <= sizeof(bytes); data.len++) {
+
+        for (i = 0; i < data.len; i++) {
+            bytes[i] = (u_char) unit_random();
+        }
+
+        text.len = EVP_EncodeBlock(digits, bytes, (int) data.len);
+
+        from = unit_copy(&data);
+        to = unit_copy(&text);
+        memset(to.data, 0, to.len);
+
+        done = ngx_queues_base_base64_encode_blocks(to.data, from.data,
+                                                    from.len);
+        encodes &= (done % 3 == 0 && !memcmp(to.data, digits, done / 3 * 4));
+
+#if (defined __x86_64__)
+        encodes &= (data.len - done < 16 || !__builtin_cpu_supports("ssse3"));
+#endif
+
+        memcpy(to.data, digits, to.len);
+        memset(from.data, 0, from.len);
+
+        (void) ngx_queues_base_base64_decode(from.data, to.data,
+                                             ngx_queues_base_base64_size(&to));
+        decodes &= unit_same(&from, &data);
+
+        free(from.data);
+        free(to.data);
+    }
+
+    unit_ok(encodes, "every length is encoded", NULL);
+    unit_ok(decodes, "every length is decoded", NULL);
+}
+
+
 int
 main(void)
 {
@@ -158,6 +211,7 @@ main(void)
     }
 
     unit_digits();
+    unit_blocks();
 
     return unit_done();
 }

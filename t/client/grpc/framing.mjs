@@ -4,7 +4,7 @@ import assert from "node:assert/strict"
 import { once } from "node:events"
 import { setTimeout as sleep } from "node:timers/promises"
 import { gzipSync } from "node:zlib"
-import { call, encode, frame, open, responses } from "./wire.mjs"
+import { call, encode, frame, open, responses, values } from "./wire.mjs"
 
 const PUBLISH = "Publisher/Publish"
 const STREAM = "Subscriber/StreamingPull"
@@ -89,6 +89,37 @@ await test("nginx's body limits apply to each request of a stream", async () => 
   stream.end()
   await replies.next()
   assert.equal(await stream.status, "0")
+})
+
+await test("calls can be canceled while they wait for Redis", async () => {
+  const subscription = [1, "projects/shop/subscriptions/billing"]
+  const publish = frame(encode(topic, [2, encode([1, "x"])]))
+  const acking = open(STREAM)
+
+  acking.write(first)
+  assert.equal(await call(PUBLISH, publish), "0")
+
+  const [received] = values((await responses(acking).next()).value, 1)
+  const [ackId] = values(received, 1)
+
+  await action("pause_redis")
+
+  const pulling = open(STREAM)
+  const unary = open("Subscriber/Pull").end(frame(encode(subscription, [3, 1])))
+  const uploading = open(PUBLISH)
+
+  acking.write(frame(encode([2, ackId], [3, 0], [4, ackId])))
+  pulling.write(first)
+  uploading.write(publish.subarray(0, 9))
+
+  // This call needs no Redis. Its status shows that the others have arrived.
+  const roundTrip = () => call(PUBLISH, Buffer.alloc(3))
+
+  await roundTrip()
+  for (const stream of [acking, pulling, unary, uploading, open(PUBLISH)]) stream.destroy()
+  await roundTrip()
+  await action("resume_redis")
+  assert.equal(await action("released"), 1)
 })
 
 async function blockedStream() {
