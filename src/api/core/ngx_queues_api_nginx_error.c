@@ -79,7 +79,7 @@ ngx_queues_api_nginx_error(ngx_http_request_t *r, ngx_uint_t status,
     r->headers_out.status = told.status;
 
     ngx_http_clear_content_length(r);
-    r->headers_out.content_length_n = body->len;
+    r->headers_out.content_length_n = (off_t) body->len;
 
     ngx_str_set(&r->headers_out.content_type, "application/json");
     r->headers_out.content_type_len = r->headers_out.content_type.len;

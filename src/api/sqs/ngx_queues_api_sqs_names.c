@@ -28,8 +28,9 @@ ngx_queues_sqs_queue_path(ngx_http_request_t *r)
     clcf = ngx_http_get_module_loc_conf(r, ngx_http_core_module);
     skip = ngx_queues_sqs_trim_slashes(clcf->name).len;
 
-    if (skip && (clcf->name.len > r->uri.len
-                 || ngx_memcmp(clcf->name.data, r->uri.data, clcf->name.len)))
+    if (skip
+        && (clcf->name.len > r->uri.len
+            || ngx_memcmp(clcf->name.data, r->uri.data, clcf->name.len) != 0))
     {
         skip = 0;
     }
