@@ -26,6 +26,7 @@ my $unavailable = qr/(?:no\ connection\ to\ Redis
 my $late = 'Redis timed out, outcome unknown';
 my $replica = 'Redis is a read-only replica';
 my $refused = 'Redis rejected CLIENT SETNAME';
+my $status = qr/is dead-lettering|has (?:failing|healthy) push deliveries/;
 
 my $away = 'redis kick freeze replica limit';
 
@@ -67,6 +68,7 @@ my @explained = (
     [limit => error => qr/^Redis replied: "ERR max number of clients [^"]+"/],
     [worker => alert => qr/^worker process (\d+) exited on signal 9$/],
     ['' => warn => qr/^a client request body is buffered to a temporary file/],
+    ['' => warn => qr/^delivery status in \S+ \w+ "[^"]+" $status/],
 );
 
 sub new {
