@@ -55,7 +55,8 @@ sub follow {
     return @responses;
 }
 
-my ($start, @readme) = NgxQueues::Docs::blocks('README.md');
+my ($start, @readme) = grep { $_->{kind} ne 'nginx' }
+    NgxQueues::Docs::blocks('README.md');
 my @webhooks = grep { $_->{kind} ne 'nginx' }
     NgxQueues::Docs::blocks('docs/guides/webhooks.md');
 
