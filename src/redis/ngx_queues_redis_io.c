@@ -149,6 +149,18 @@ ngx_queues_redis_link_write_some(ngx_queues_redis_link_t *l)
         }
     }
 
+    /*
+     * With epoll, a Unix socket reports a write event whenever Redis reads.
+     * To avoid that wake-up, only a full socket is watched.  The flag keeps
+     * the read event edge-triggered.
+     */
+
+    if (c->write->ready && c->write->active
+        && (ngx_event_flags & NGX_USE_EPOLL_EVENT))
+    {
+        return ngx_del_event(c->write, NGX_WRITE_EVENT, NGX_CLEAR_EVENT);
+    }
+
     return ngx_handle_write_event(c->write, 0);
 }
 
