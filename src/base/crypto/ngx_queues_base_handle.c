@@ -422,7 +422,7 @@ ngx_queues_base_handle_crypt(ngx_queues_base_handle_key_t *key, u_char *tag,
     int        n;
     u_char     stream[NGX_QUEUES_BASE_HANDLE_STREAM];
     size_t     i;
-    uint64_t   high, low;
+    uint64_t   high, low, word, mask;
 
     high = ngx_queues_base_bytes_read(tag, 8);
     low = ngx_queues_base_bytes_read(tag + 8, 8);
@@ -445,7 +445,14 @@ ngx_queues_base_handle_crypt(ngx_queues_base_handle_key_t *key, u_char *tag,
         return NGX_ERROR;
     }
 
-    for (i = 0; i < len; i++) {
+    for (i = 0; i + 8 <= len; i += 8) {
+        ngx_memcpy(&word, src + i, 8);
+        ngx_memcpy(&mask, stream + i, 8);
+        word ^= mask;
+        ngx_memcpy(dst + i, &word, 8);
+    }
+
+    for ( /* void */ ; i < len; i++) {
         dst[i] = src[i] ^ stream[i];
     }
 

@@ -197,11 +197,22 @@ ngx_queues_base_base64url_print(u_char *p, u_char *data, size_t len)
 }
 
 
+/* Returns the value of a character and adds its alphabet flags to *seen. */
+
+static ngx_inline uint32_t
+ngx_queues_base_base64_digit(u_char c, u_char *seen)
+{
+    *seen |= ngx_queues_base_base64_digits[c];
+
+    return ngx_queues_base_base64_digits[c] & ~NGX_QUEUES_BASE_BASE64_NONE;
+}
+
+
 ngx_int_t
 ngx_queues_base_base64url_parse(ngx_str_t *text, u_char *dst, size_t *len)
 {
-    u_char    *p, *start, c, wrong;
-    size_t     i;
+    u_char    *p, *start, seen;
+    size_t     i, left;
     uint32_t   bits;
 
     if (text->len % 4 == 1) {
@@ -210,33 +221,32 @@ ngx_queues_base_base64url_parse(ngx_str_t *text, u_char *dst, size_t *len)
 
     p = text->data;
     start = dst;
+    seen = 0;
+
+    for (left = text->len; left >= 4; left -= 4, p += 4) {
+        bits = ngx_queues_base_base64_digit(p[0], &seen) << 18;
+        bits |= ngx_queues_base_base64_digit(p[1], &seen) << 12;
+        bits |= ngx_queues_base_base64_digit(p[2], &seen) << 6;
+        bits |= ngx_queues_base_base64_digit(p[3], &seen);
+
+        *dst++ = (u_char) (bits >> 16);
+        *dst++ = (u_char) (bits >> 8);
+        *dst++ = (u_char) bits;
+    }
+
     bits = 0;
-    wrong = 0;
 
-    for (i = 0; i < text->len; i++) {
-        c = ngx_queues_base_base64_digits[p[i]];
-        wrong |= c & NGX_QUEUES_BASE_BASE64_STANDARD;
-        bits = bits << 6 | (c & ~NGX_QUEUES_BASE_BASE64_NONE);
+    for (i = 0; i < left; i++) {
+        bits = bits << 6 | ngx_queues_base_base64_digit(p[i], &seen);
 
-        switch (i % 4) {
-
-        case 1:
-            *dst++ = (u_char) (bits >> 4);
-            bits &= 0x0f;
-            break;
-
-        case 2:
-            *dst++ = (u_char) (bits >> 2);
-            bits &= 0x03;
-            break;
-
-        case 3:
-            *dst++ = (u_char) bits;
-            bits = 0;
+        if (i) {
+            *dst++ = (u_char) (bits >> (6 - 2 * i));
         }
     }
 
-    if (wrong || bits) {
+    if ((seen & NGX_QUEUES_BASE_BASE64_STANDARD)
+        || (bits & ngx_queues_base_base64_spare[left]))
+    {
         return NGX_ERROR;
     }
 

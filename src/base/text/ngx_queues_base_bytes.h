@@ -17,14 +17,12 @@
 static ngx_inline u_char *
 ngx_queues_base_bytes_write(u_char *p, uint64_t n, size_t size)
 {
-    size_t  i;
+    uint32_t  words[2];
 
-    for (i = size; i > 0; i--) {
-        p[i - 1] = (u_char) n;
-        n >>= 8;
-    }
+    words[0] = htonl((uint32_t) (n >> 32));
+    words[1] = htonl((uint32_t) n);
 
-    return p + size;
+    return ngx_cpymem(p, (u_char *) words + 8 - size, size);
 }
 
 
@@ -34,16 +32,11 @@ ngx_queues_base_bytes_write(u_char *p, uint64_t n, size_t size)
 static ngx_inline uint64_t
 ngx_queues_base_bytes_read(u_char *p, size_t size)
 {
-    size_t    i;
-    uint64_t  n;
+    uint32_t  words[2] = { 0, 0 };
 
-    n = 0;
+    ngx_memcpy((u_char *) words + 8 - size, p, size);
 
-    for (i = 0; i < size; i++) {
-        n = n << 8 | p[i];
-    }
-
-    return n;
+    return (uint64_t) ntohl(words[0]) << 32 | ntohl(words[1]);
 }
 
 

@@ -72,7 +72,7 @@ ngx_queues_base_decimal_parse(ngx_str_t *text, uint64_t *n)
 
         digit = *p - '0';
 
-        if (sum > (UINT64_MAX - digit) / 10) {
+        if (sum >= UINT64_MAX / 10 && sum > (UINT64_MAX - digit) / 10) {
             return NGX_ERROR;
         }
 
@@ -94,7 +94,7 @@ ngx_queues_base_word(ngx_str_t *text, u_char separator, ngx_str_t *word)
         return NGX_ERROR;
     }
 
-    last = ngx_strlchr(text->data, text->data + text->len, separator);
+    last = memchr(text->data, separator, text->len);
 
     if (last == NULL) {
         *word = *text;
