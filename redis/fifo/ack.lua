@@ -12,7 +12,7 @@ do
             return false
         end
 
-        local ids, names, ranges = batches.ids, batches.names, batches.ranges
+        local names, ranges = batches.names, batches.ranges
 
         while line_end < #record do
             local space = find(record, ' ', line_end, true)
@@ -22,10 +22,7 @@ do
             names[#ranges] = sub(record, space + 1, line_end - 1)
         end
 
-        for _, id in ipairs((L.ids_of(receipt.text))) do
-            ids[#ids + 1] = id
-        end
-
+        table_insert(batches.id_lists, receipt.text)
         table_insert(batches.tokens, receipt.token)
 
         return true
@@ -45,7 +42,7 @@ do
 
     -- Deletes the groups that are empty, and unblocks the others.
     local function release_groups(change, batches, records)
-        local queue, now_text = change.p, L.text(change.now)
+        local queue, now_text = change.p, nil
         local advanced, ready = new_list(2 * #records), new_list(2 * #records)
         local emptied = new_list(#records)
 
@@ -64,6 +61,7 @@ do
                 if change.now < change.dl then  -- the next may be delayed
                     L.stand(change, L.group(name, record), change.now)
                 else
+                    now_text = now_text or L.text(change.now)
                     append_pair(ready, now_text, name)
                 end
             end
@@ -79,7 +77,8 @@ do
 
 
     local function delete_batches(change, batches)
-        local queue, count = change.p, #batches.ids
+        local queue, lists = change.p, batches.id_lists
+        local ids, count = L.ids_of(lists[2] and concat(lists, ' ') or lists[1])
         local records = call('HMGET', queue[Key.groups], unpack(batches.names))
 
         call('ZCARD', queue[Key.ready_groups])  -- wrong types fail here
@@ -91,7 +90,7 @@ do
         end
 
         Batch.delete(queue, batches.tokens)
-        call('HDEL', queue[Key.fifo_messages], unpack(batches.ids))
+        call('HDEL', queue[Key.fifo_messages], unpack(ids))
         release_groups(change, batches, records)
 
         change.n, change.nb = change.n - count, change.nb - count
@@ -106,17 +105,20 @@ do
     function Fifo.ack(queue, fields, receipts, now, results)
         local change = L.open_fifo(queue, now, fields)
         local is_expired = Fifo.expire(change)
-        local batches = { tokens = new_list(#receipts), ids = new_list(#results),
+        local batches = { tokens = new_list(#receipts),
+                          id_lists = new_list(#receipts),
                           names = new_list(#results), ranges = new_list(#results) }
         local tokens, seen, others = new_list(#receipts), {}, {}
 
-        for index, receipt in ipairs(receipts) do
-            tokens[index] = receipt.token
+        for index = 1, #receipts do
+            tokens[index] = receipts[index].token
         end
 
         local records = call('HMGET', queue[Key.batches], unpack(tokens))
 
-        for index, receipt in ipairs(receipts) do
+        for index = 1, #receipts do
+            local receipt = receipts[index]
+
             if records[index] and not is_expired and not seen[receipt.token]
                 and add_batch(batches, receipt, records[index])
             then

@@ -100,7 +100,8 @@ end
 
 
 function L.close_fifo(c)
-    local p, nb, nf = c.p, c.had_nb + c.nb, max(0, c.had_nf + c.nf)
+    local p = c.p
+    local nb, nf = L.text(c.had_nb + c.nb), L.text(max(0, c.had_nf + c.nf))
 
     -- what is due at t, or later, is on the agenda already
     if c.soon and c.soon < c.t then
@@ -114,7 +115,7 @@ function L.close_fifo(c)
     end
 
     if c.n ~= 0 then
-        call('HINCRBY', p.hot, 'n', c.n)
+        call('HINCRBY', p.hot, 'n', L.text(c.n))
     end
 
     if c.lost then

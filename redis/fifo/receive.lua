@@ -69,8 +69,10 @@ do
                        or min(wanted, tail - head + 1)
                 ids[at + 1] = prefix .. head
 
+                local before = size > 1 and head - 1
+
                 for offset = 2, size do
-                    last = L.text(head + offset - 1)
+                    last = L.text(before + offset)
                     ids[at + offset] = prefix .. last
                 end
 
@@ -112,7 +114,8 @@ do
                        is_complete = false }
         local selections = new_list(#claims)
 
-        for index, claim in ipairs(claims) do
+        for index = 1, #claims do
+            local claim = claims[index]
             local selection = select_groups(queue, scan, claim,
                                             min(claim.max, capacity - #scan.ids))
 

@@ -32,6 +32,8 @@ end
 local function new_list(size)
     if size <= 2 then
         return { nil, nil }
+    elseif size <= 10 then
+        return { nil, nil, nil, nil, nil, nil, nil, nil, nil, nil }
     end
 
     return { unpack(L, 1, min(size, 2 * L.BATCH)) }     -- L has no elements

@@ -37,9 +37,8 @@ do
     end
 
 
-    local function ack_queue(root, queue_id, generation, receipts, now, results)
-        local queue, fields, cutoff = L.open(root, queue_id, generation, now)
-
+    -- The last three arguments are the results of L.open().
+    local function ack_queue(receipts, now, results, queue, fields, cutoff)
         if queue and queue.fifo then
             Fifo.ack(queue, fields, receipts, now, results)
 
@@ -70,12 +69,47 @@ do
 
         L.check_runs(root, queues)
 
+        now = now or L.now()
+
         for _, receipts in ipairs(queues) do
-            ack_queue(root, receipts.q, receipts.gen, receipts, now or L.now(),
-                      results)
+            ack_queue(receipts, now, results,
+                      L.open(root, receipts.q, receipts.gen, now))
         end
 
         return concat(results)
+    end
+
+
+    -- If every request names one whole batch of a standard queue, acknowledges
+    -- them and returns true.
+    local function ack_batches(queue, fields, requests)
+        local tokens, id_lists = new_list(#requests), new_list(#requests)
+        local count_of, total = {}, 0
+
+        for index = 1, #requests do
+            local request = requests[index]
+            local token, ids = request[3], request[4]
+            local count = #request == 4 and count_ids(ids)
+
+            if not count or count_of[token] or request[2] ~= queue.gen then
+                return false
+            end
+
+            tokens[index], id_lists[index] = token, ids
+            count_of[token], total = count, total + count
+        end
+
+        if not Standard.ack_batches(queue, Standard.state(fields), tokens,
+                                    id_lists, total, true)
+        then
+            return false
+        end
+
+        for index = 1, #requests do
+            requests[index].reply = rep('1', count_of[tokens[index]])
+        end
+
+        return true
     end
 
 
@@ -83,10 +117,23 @@ do
     -- each, of the same generation.  Returns how many they are.
     local function ack_together(root, requests, first)
         local request = requests[first]
-        local results = new_list(#requests * (find(request[4] or '', ' ', 1, true)
-                                              and 10 or 1))
-        local receipts, queue_id, generation = new_list(#requests), request[1],
-                                               request[2]
+
+        if #request ~= 4 then
+            return 0
+        end
+
+        local generation, now = request[2], L.now()
+        local queue, fields, cutoff = L.open(root, request[1], generation, now)
+        local has_several = find(request[4], ' ', 1, true)
+
+        if has_several and first == 1 and queue and not (queue.fifo or cutoff)
+            and ack_batches(queue, fields, requests)
+        then
+            return #requests
+        end
+
+        local results = new_list(#requests * (has_several and 10 or 1))
+        local receipts = new_list(#requests)
 
         while request and not request[5] and request[2] == generation
             and add_receipt(receipts, request, 1, results)
@@ -95,7 +142,7 @@ do
         end
 
         if receipts[1] then
-            ack_queue(root, queue_id, generation, receipts, L.now(), results)
+            ack_queue(receipts, now, results, queue, fields, cutoff)
         end
 
         for index = 1, #receipts do

@@ -135,11 +135,14 @@ do
     local function find_singles(queue, removal, receipts, cutoff, results)
         local ids, tokens, positions, count = { nil }, { nil }, { nil }, 0
 
-        for _, receipt in ipairs(receipts) do
-            for offset, id in ipairs((L.ids_of(receipt.text))) do
+        for index = 1, #receipts do
+            local receipt = receipts[index]
+            local named = L.ids_of(receipt.text)
+
+            for offset = 1, #named do
                 if results[receipt.at + offset] == '0' then
                     count = count + 1
-                    ids[count], tokens[count] = id, receipt.token
+                    ids[count], tokens[count] = named[offset], receipt.token
                     positions[count] = receipt.at + offset
                 end
             end
@@ -172,29 +175,25 @@ do
     end
 
 
+    -- The order only saves work, so an approximate key is enough.
     local function sort_ranges(ranges)
-        local time_of, sequence_of = {}, {}
+        local key_of = {}
 
         for index = 1, #ranges do
-            local ids = ranges[index]
+            local time, sequence = match(ranges[index], '^(%d+)-(%d+)')
 
-            time_of[ids], sequence_of[ids] = L.parts(first_id(ids))
+            key_of[ranges[index]] = time * 4096 + sequence
         end
 
         table.sort(ranges, function(one, other)
-            if time_of[one] ~= time_of[other] then
-                return time_of[one] < time_of[other]
-            end
-
-            return sequence_of[one] < sequence_of[other]
+            return key_of[one] < key_of[other]
         end)
     end
 
 
-    -- Ranges at the front of the stream are trimmed off.  That costs much less
-    -- than XDEL, which searches a stream node once per id.  Ranges that are out
-    -- of order fall back to XDEL.
-    local function delete_ranges(stream, ranges)
+    -- Returns how many ranges form the front of the stream, and the id after
+    -- them.
+    local function find_leading(stream, ranges)
         local leading, next_id = 0, '-'
 
         for index = 1, #ranges do
@@ -216,6 +215,13 @@ do
             next_id = sub(last, 1, dash) .. L.text(sub(last, dash + 1) + 1)
         end
 
+        return leading, next_id
+    end
+
+
+    -- Leading ranges are trimmed off.  That costs much less than XDEL, which
+    -- searches a stream node once per id.
+    local function delete_ranges(stream, ranges, leading, next_id)
         if leading > 0 then
             call('XTRIM', stream, 'MINID', '=', next_id)
         end
@@ -247,7 +253,8 @@ do
         end
 
         if removal.batched > 0 then
-            delete_ranges(queue[Key.messages], removal.ranges)
+            delete_ranges(queue[Key.messages], removal.ranges,
+                          find_leading(queue[Key.messages], removal.ranges))
             call('HINCRBY', queue.hot, 'nb', L.text(-removal.batched))
 
             if removal.shortened[1] then
@@ -295,7 +302,8 @@ do
     -- Acknowledges whole batches without any work per message, and updates
     -- state.  The tokens are distinct, and the lists have total ids, none of
     -- them expired.  Returns false, with no effect, if Standard.ack() is needed.
-    function Standard.ack_batches(queue, state, tokens, id_lists, total)
+    -- Set sort if the batches may be out of order.
+    function Standard.ack_batches(queue, state, tokens, id_lists, total, sort)
         if state.batched < total or state.batched + state.single >= L.CAP then
             return false
         end
@@ -314,8 +322,16 @@ do
             end
         end
 
-        remove(queue, { ranges = id_lists, finished = tokens, batched = total,
-                        entries = {}, shortened = {} })
+        if sort and id_lists[2] then
+            sort_ranges(id_lists)
+        end
+
+        -- In this order, a key of a wrong type fails before any write.
+        local leading, next_id = find_leading(queue[Key.messages], id_lists)
+
+        Batch.delete(queue, tokens)
+        delete_ranges(queue[Key.messages], id_lists, leading, next_id)
+        call('HINCRBY', queue.hot, 'nb', L.text(-total))
         state.batched = state.batched - total
 
         return true

@@ -43,6 +43,24 @@ function Batch.write(queue, records, deadline_text)
 end
 
 
+-- Writes one batch, with a command less than the two functions above.  Returns
+-- false if the token is in use.
+function Batch.add(queue, token, record, deadline_text)
+    if call('HSETNX', queue[Key.batches], token, record) == 0 then
+        return false
+    end
+
+    local added = try('ZADD', queue[Key.batch_deadlines], deadline_text, token)
+
+    if type(added) == 'table' then          -- a key of a wrong type
+        call('HDEL', queue[Key.batches], token)
+        error(added)
+    end
+
+    return true
+end
+
+
 function Batch.delete(queue, tokens)
     call('ZREM', queue[Key.batch_deadlines], unpack(tokens))
     call('HDEL', queue[Key.batches], unpack(tokens))

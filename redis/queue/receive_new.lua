@@ -99,16 +99,26 @@ do
     -- token, count, and ids: consecutive entries, separated by spaces.
     function Standard.lease(queue, state, leases, now_text, deadline_text)
         local tokens, batches, deliveries, deadlines
+        local first = leases[1]
 
-        if leases[2] or leases[1].count > 1 then
+        if leases[2] then
             tokens = Batch.free_tokens(queue, leases)
             batches = new_list(2 * #leases)
+
+        elseif first.count > 1 and first.count <= L.PACK
+            and Batch.add(queue, first.token, now_text .. ' ' .. first.ids,
+                          deadline_text)
+        then
+            state.batched = state.batched + first.count
+            return
         end
 
         for index = 1, #leases do
             local lease = leases[index]
 
-            if lease.count > 1 and lease.count <= L.PACK and tokens[index] then
+            if tokens and tokens[index] and lease.count > 1
+                and lease.count <= L.PACK
+            then
                 append_pair(batches, lease.token, now_text .. ' ' .. lease.ids)
                 state.batched = state.batched + lease.count
             else

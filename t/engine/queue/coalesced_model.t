@@ -228,6 +228,13 @@ sub step {
     } elsif ($choice < 0.6) {
         run('receive', map { receive_request($_) } @targets);
 
+    } elsif ($choice < 0.7) {       # only receipts with several ids
+        my @batches = shuffle grep { @$_ > 4 } @receipts;
+
+        @receipts = grep { @$_ == 4 } @receipts;
+        run('ack', map { ack_request($_) }
+                   map { ($_) x pick((1) x 7, 2) } @batches) if @batches;
+
     } elsif ($choice < 0.9) {
         @receipts = shuffle @receipts if pick(0, 1);
         run('ack', rejected('ARGUMENT', $queue->{id}, 1, 1, '1-1  1-2'),
@@ -265,6 +272,25 @@ ok(eval {
 
 ok($covered{$_}, "covered: $_")
     for 'duplicate', 'empty', 'redelivery', 'shared token', 'stale';
+
+my $whole = create('whole', vt => 3600);
+
+f('send', "q$whole", 1, 1 .. 12);
+
+my @batches = map {
+    [$whole, 1, $_, f('receive', "q$whole", 3, '', 0, $_)->[4] =~ s/^\d+ //r]
+} 1 .. 4;
+
+for my $case ([[1, 1], '111 000', 9, 'one batch twice'],
+              [[3, 0], '111 111', 3, 'batches out of order, around another'])
+{
+    my ($indexes, $replies, $left, $name) = @$case;
+
+    is("@{ f('ack_many', pack('C*', 4, 4), map { @$_ } @batches[@$indexes]) }",
+       $replies, "$name: replies");
+    is(counts($whole), "0 $left 0", "$name: counts");
+    is(join("\n", NgxQueues::Check::check($r)), '', "$name: invariants");
+}
 
 like(f('send_many', @$_), qr/^QUEUES ARGUMENT /, 'wrong argument counts')
     for [], ["\3", 'nq0', 1], ["\1", 'nq0', 1];
