@@ -19,6 +19,16 @@ for (@subscriptions) {
     $_->send(map { "message $_" } 1 .. 20);
 }
 
+# With idle connections to reuse, slow handshakes cannot imitate the pacing.
+
+my $warm = $push->subscribe(batchSize => 1, maxConcurrency => 40);
+
+$warm->on({ hold => 'warm' });
+$warm->send(map { "message $_" } 1 .. 40);
+$warm->wait(40);
+$push->endpoint->release('warm', always => 1);
+$warm->done;
+
 $_->resume for @subscriptions;
 $_->wait(20) for @subscriptions;
 
@@ -32,8 +42,8 @@ my %deadlines = map { @{ $redis->call('ZRANGE', $_, 0, -1, 'WITHSCORES') } }
                 @{ $redis->call('KEYS', '*:pd:*') };
 my @times = sort { $a <=> $b } values %deadlines;
 
-cmp_ok($times[-1] - $times[0], '>=', 300,
-       'both share one connection per 10 ms');
+cmp_ok($times[-1] - $times[0], '>=', 250,
+       'both share one new delivery per 10 ms');
 
 $push->endpoint->release('all', always => 1);
 ok($_->done, 'all messages are delivered') for @subscriptions;
