@@ -1,6 +1,8 @@
 -- Logs: acks.  An ack commits a cursor; what failed holds it back.
 
 do
+    local number_of = L.log_number
+
     local RANK = { r = 1, f = 2, d = 3 }
     local ROW_MEMORY = 512      -- bytes of index entries per dead letter
 
@@ -8,40 +10,50 @@ do
     -- Reads what is acknowledged of one lane, from args[i] on, for a group of
     -- consumers.  Returns it and the next index, or nothing.
     local function read_group(args, i, name)
-        local n, errors = L.log_number[args[i + 3]], L.log_number[args[i + 5]]
+        local q, l, lease, n, statuses, errors = unpack(args, i, i + 5)
 
-        if not (n and errors) or n < 1 or #args[i + 4] ~= n then
+        n, errors = number_of[n], number_of[errors]
+
+        if not (n and errors) or n < 1 or #statuses ~= n then
             return
         end
 
-        local a = { name = name, q = args[i], l = args[i + 1],
-                    lease = args[i + 2], n = n, statuses = args[i + 4],
-                    args = args, from = i + 6, at = i + 6 + errors * 2 }
+        local at = i + 6 + errors * 2
 
-        if args[a.at + n - 1] then
-            return a, a.at + n
+        if args[at + n - 1] then
+            return { name = name, q = q, l = l, lease = lease, n = n,
+                     statuses = statuses, args = args, from = i + 6, at = at },
+                   at + n
         end
+    end
+
+
+    -- Returns the partition of some acks.  Most need only its next offset, so
+    -- the record is parsed on demand.
+    function L.log_acked_lane(acks)
+        local parsed, number = acks.t.lane_of, acks.l
+
+        parsed[number] = parsed[number]
+                         or L.log_lane(number, acks.cur.lane_record)
+
+        return parsed[number]
     end
 
 
     -- Reads the cursors and lanes that a group of consumers acknowledges.
     local function read_cursors(t, g)
-        local ls, unknown = g.lanes, { nil }
+        local ls, cursor_of, parse = g.lanes, g.cursor_of, L.log_leased_cursor
         local texts = L.log_many('HMGET', g.cursors, ls, #ls)
+        local records = L.log_many('HMGET', t.p.records, ls, #ls)
 
         for i = 1, #ls do
-            g.cursor_of[ls[i]] = texts[i] and L.log_leased_cursor(texts[i]) or nil
+            local text, record = texts[i], records[i]
 
-            if texts[i] and not t.lane_of[ls[i]] then
-                unknown[#unknown + 1] = ls[i]
+            if text and record then
+                local cursor = parse(text)
+
+                cursor_of[ls[i]], cursor.lane_record = cursor, record
             end
-        end
-
-        texts = L.log_many('HMGET', t.p.records, unknown, #unknown)
-
-        for i = 1, #unknown do
-            t.lane_of[unknown[i]] = texts[i] and L.log_lane(unknown[i], texts[i])
-                                    or nil
         end
 
         g.lanes = {}
@@ -98,7 +110,7 @@ do
         end
 
         if k > 0 then
-            local found = L.log_look_up(t, t.lane_of[a.l], missing)
+            local found = L.log_look_up(t, L.log_acked_lane(a), missing)
 
             for i = 1, found.offsets and k or 0 do
                 if found.offsets[i] then
@@ -173,7 +185,7 @@ do
 
     -- A message becomes a dead letter: its row is written later.
     local function bury(t, g, a, cur, offset, item, args)
-        local lane, id = t.lane_of[a.l], args[a.at + item - 1]
+        local lane, id = L.log_acked_lane(a), args[a.at + item - 1]
         local at, text = L.log_seek(t, lane, max(cur.seg, lane.head), offset)
         local why = error_of(a, item, args) or 'Retries exhausted'
         local ms, sealed, producer, payload = t.c.text, '0', '', 'null'
@@ -212,7 +224,7 @@ do
         cur.consumed, g.consumed = t.c.now, t.c.now
 
         if cur.lease == '' and a.ms then
-            local lane = t.lane_of[a.l]
+            local lane = L.log_acked_lane(a)
             cur.seg = max(cur.seg, L.log_landmark(t.p, lane, a.ms, offset + 1))
         end
     end
@@ -241,9 +253,10 @@ do
 
     -- All of a leased batch is done.
     local function complete(t, g, a, cur)
+        local now = t.c.now
+
         L.log_commit(g, cur, cur.last)
-        cur.consumed, cur.retries, cur.seg = t.c.now, 0, cur.lastseg
-        g.consumed = t.c.now
+        cur.consumed, cur.retries, cur.seg, g.consumed = now, 0, cur.lastseg, now
         L.log_let_go(cur)
         a.released = true
     end
@@ -269,7 +282,7 @@ do
     local function decide(t, g, a, args)
         local cur = g and g.cursor_of[a.l]
 
-        if not (cur and t.lane_of[a.l]) then
+        if not cur then
             return rep('c', a.n)
         end
 
@@ -345,8 +358,9 @@ do
 
             own[index], all[#all + 1], at = acks, acks, following
 
-            local log = L.log_by_id(context, acks.q)
-            local group = log and L.log_group_named(log, acks.name)
+            local log = context.by_q[acks.q] or L.log_by_id(context, acks.q)
+            local group = log and (log.group_of[acks.name]
+                                   or L.log_group_named(log, acks.name))
 
             if group then
                 acks.t, acks.g = log, group
@@ -361,15 +375,18 @@ do
     -- Decides context.acks.  Unless atomic, those beyond the work limit of the
     -- call stay pending.
     function L.log_decide_acks(context, atomic)
-        for index = 1, #context.acks do
-            local acks = context.acks[index]
+        local all = context.acks
 
-            if acks.g and acks.g.lanes[1] then
-                read_cursors(acks.t, acks.g)
+        for index = 1, #all do
+            local acks = all[index]
+            local log, group = acks.t, acks.g
+
+            if group and group.lanes[1] then
+                read_cursors(log, group)
             end
 
             acks.words = not atomic and L.spent() and rep('p', acks.n)
-                         or decide(acks.t, acks.g, acks, acks.args)
+                         or decide(log, group, acks, acks.args)
         end
 
         for index = 1, #context.list do

@@ -51,32 +51,10 @@ do
     end
 
 
-    -- Returns the timestamp of an append: nginx's if it is recent, so that the
-    -- segment can be stored as it is.  An overtaken append takes that of its
-    -- partition, because a later one would overtake the next appends too.
-    local function timestamp_of(log, append)
-        local plan, now, proposed = log.p, log.c.now, append.ms
-        local slack = plan.delay + plan.window > 0 and BEHIND_TIMED or BEHIND
-
-        return max(append.lane.last, log.reg + 1,
-                   proposed <= now and proposed > now - slack and proposed or now)
-    end
-
-
-    -- Adds the id of a one-message segment to the pending index writes.
-    local function index_id(pending, partition, hash, suffix)
-        local entries = pending.index
-        local size = entries.n + 2
-
-        entries[size - 1], entries[size] = hash, digits[partition.seg] .. suffix
-        entries.n, partition.own = size, pending.mark
-    end
-
-
     -- Adds the ids of an append's segment, by its number, to the pending index
     -- writes.  Its hashes follow position flat; keep selects among them.
-    local function index_ids(append, number, suffix, flat, keep)
-        local log, partition = append.log, append.lane
+    local function index_ids(log, append, number, suffix, flat, keep)
+        local partition = append.lane
         local pending, hashes, offset = log.write, log.fields, partition.seg
         local count = partition.next - offset
         local joined = append.args[append.at + number * 3 - 3]
@@ -102,40 +80,30 @@ do
     end
 
 
-    local function mark_changed(log, partition, timestamp)
-        local pending, number = log.write, partition.l
-
-        if partition.head == partition.next then
-            L.log_put(pending, 'oldest', digits[timestamp], number)
+    -- Indexes a partition for its first append of a call, at offset start.
+    local function index_partition(log, partition, start, timestamp)
+        if partition.head == start then
+            L.log_put(log.write, 'oldest', digits[timestamp], partition.l)
         end
 
         if partition.act <= log.seen then
             log.act = log.act + 1
             partition.act = log.act
-            L.log_put(pending, 'noted', digits[log.act], number)
+            L.log_put(log.write, 'noted', digits[log.act], partition.l)
         end
 
         if partition.new then
             partition.created, partition.new = timestamp, nil
-            L.log_put(pending, 'lanes', partition.name, number)
+            L.log_put(log.write, 'lanes', partition.name, partition.l)
         end
-
-        partition.changed, pending.changed[#pending.changed + 1] = true, partition
     end
 
 
     -- Adds a segment of count messages to the pending writes.
-    local function add_segment(log, partition, text, count, timestamp)
-        local pending, offset, size = log.write, partition.next, #text
-        local segments = pending.segments
+    local function add_segment(pending, partition, text, count, timestamp)
+        local segments, offset, size = pending.segments, partition.next, #text
         local position = #segments
         local since = partition.since + 1 + (size - size % 8192) / 8192
-
-        L.log_will_write(log.c, size)
-
-        if not partition.changed then
-            mark_changed(log, partition, timestamp)
-        end
 
         segments[position + 1] = partition.l .. ':' .. digits[offset]
         segments[position + 2] = text
@@ -149,14 +117,9 @@ do
 
         partition.seg, partition.next = offset, offset + count
         partition.since, partition.last = since, timestamp
-        log.stored = log.stored + count
 
         if size > pending.big then
             pending.big = size
-        end
-
-        if timestamp > pending.last then
-            pending.last = timestamp
         end
     end
 
@@ -176,14 +139,10 @@ do
     end
 
 
-    -- Adds an append, without its duplicates, to the pending writes of its log.
-    -- Returns its part of the reply.
-    function L.log_append(append)
-        local log, partition, args = append.log, append.lane, append.args
+    -- Adds the segments of an append, without duplicates, to the pending writes.
+    local function add_segments(log, append, partition, timestamp, stamp)
+        local pending, duplicates, args = log.write, log.dup, append.args
         local at, flat, counts = append.at, append.flat, append.counts
-        local timestamp, duplicates = timestamp_of(log, append), log.dup
-        local stamp, start = digits[timestamp], partition.next
-        local suffix = ':' .. stamp
 
         for number = 1, #counts do
             local count, text, rest = counts[number], args[at + 1], args[at + 2]
@@ -194,25 +153,77 @@ do
                 if keep then
                     text, rest = pick(text .. rest, keep, stamp), ''
                 elseif timestamp ~= append.ms
-                    or (counts[2] and sub(text, 1, #suffix) ~= stamp .. ':')
+                    or (#counts > 1 and sub(text, 1, #stamp + 1) ~= stamp .. ':')
                 then
                     text = stamp .. sub(text, (find(text, ':', 1, true)))
                 end
 
-                add_segment(log, partition, text .. rest, kept, timestamp)
+                L.log_will_write(log.c, #text + #rest)
+                add_segment(pending, partition, text .. rest, kept, timestamp)
 
                 if count == 1 and not append.run then
-                    index_id(log.write, partition, args[at], suffix)
+                    local entries = pending.index
+                    local size = entries.n + 2
+
+                    entries[size - 1] = args[at]
+                    entries[size] = digits[partition.seg] .. ':' .. stamp
+                    entries.n, partition.own = size, pending.mark
                 else
-                    index_ids(append, number, suffix, flat, keep)
+                    index_ids(log, append, number, ':' .. stamp, flat, keep)
                 end
             end
 
             at, flat = at + 3, flat + count
         end
+    end
 
-        return log.p.q .. ':' .. partition.l .. suffix .. ':' .. digits[start]
-               .. (duplicates and list_duplicates(duplicates, append) or '')
+
+    -- Adds the appends of a log to its pending writes, and sets their replies.
+    function L.log_append(log)
+        local appends, pending, duplicates = log.pushes, log.write, log.dup
+        local now, log_id, earliest = log.c.now, log.p.q, log.reg + 1
+        local stale = now - (log.p.timed and BEHIND_TIMED or BEHIND)
+        local changed, stored, latest = new_list(#log.names), 0, log.last
+
+        pending.segments = new_list(#appends * 2)
+
+        for index = 1, #appends do
+            local append = appends[index]
+            local partition, timestamp = append.lane, append.ms
+
+            -- With nginx's timestamp, the segment can be stored as it is.  An
+            -- overtaken append takes that of its partition, because a later one
+            -- would overtake the next appends too.
+            if timestamp > now or timestamp <= stale then
+                timestamp = now
+            end
+
+            if timestamp < earliest or timestamp < partition.last then
+                timestamp = max(earliest, partition.last)
+            end
+
+            local stamp, start = digits[timestamp], partition.next
+
+            add_segments(log, append, partition, timestamp, stamp)
+
+            local count = partition.next - start
+
+            if count > 0 then
+                stored = stored + count
+                latest = timestamp > latest and timestamp or latest
+
+                if not partition.changed then
+                    partition.changed, changed[#changed + 1] = true, partition
+                    index_partition(log, partition, start, timestamp)
+                end
+            end
+
+            append.reply = log_id .. ':' .. partition.l .. ':' .. stamp .. ':'
+                .. digits[start]
+                .. (duplicates and list_duplicates(duplicates, append) or '')
+        end
+
+        log.stored, pending.changed, pending.last = stored, changed, latest
     end
 
 

@@ -1,7 +1,7 @@
 -- Logs: what a pop gives of a lane.
 
 do
-    local number_of = L.log_number
+    local layout_of = L.log_layout
     local ids = {}              -- of each taken segment; reused
 
     local LOOK = 10000          -- ms after which a lane that is held back is
@@ -24,89 +24,99 @@ do
     end
 
 
-    -- Takes messages of a lane, c.need at most; found has its first segment.
-    -- Returns what was taken, with their ids where the pop does not commit; or
-    -- nothing and the moment till which they are held back; or, as the third
-    -- value, the offset of a gap before the first message.
-    function L.log_collect(c, t, lane, cur, found)
-        local p, at, first = t.p, cur.seg, cur.committed + 1
-        local got = { nil, n = 0, first = first, last = 0, start = false,
-                      seg = false, lastseg = 0, ids = false }
-        local newest = p.delay > 0 and c.now - p.delay or nil
-        local guess, want = 1, c.need
+    local function read_layout(text)
+        local header_end = find(text, '\n', 1, true)
 
-        while want > 0 and at < lane.next do
-            if not found[at] then
-                L.log_read_ahead(p, lane, at, guess, want,
-                                 L.log_room(t, c.bytes), found)
+        return layout_of[sub(text, find(text, ':', 1, true), header_end)],
+               header_end
+    end
+
+
+    -- Appends segments with up to scan.need messages of a partition to a reply,
+    -- after position base.  partition.segment is the one at the cursor, if read.
+    --
+    -- Returns their number, the first one's offset, and the last, seg, lastseg
+    -- and ids of the lease.  Otherwise returns nothing, the time until which the
+    -- messages are held back, and the offset of a gap before them.
+    function L.log_collect(scan, log, partition, cursor, reply, base)
+        local plan, text, ending = log.p, partition.segment, partition.next
+        local at, first = cursor.seg, cursor.committed + 1
+        local taken, size, wanted, leasing = 0, 1, scan.need, not scan.auto
+        local ahead, start, last, seg, lastseg
+
+        while wanted > 0 and at < ending do
+            if not text then
+                ahead = ahead or {}
+
+                if not ahead[at] then
+                    L.log_read_ahead(plan, partition, at, size, wanted,
+                                     L.log_room(log, scan.bytes), ahead)
+                end
+
+                text = ahead[at]
+
+                if not text and taken == 0 then
+                    return nil, nil, at
+                elseif not text then
+                    break
+                end
             end
 
-            local text = found[at]
-            if not text and got.n == 0 then
-                return nil, nil, at
-            elseif not text then
-                break
-            end
+            local layout, header_end = read_layout(text)
 
-            local ms, n, _, a, b, _, _, from = L.log_head(text)
-            local start, stop = at, at + number_of[n]
+            size = layout.count
 
-            guess = stop - at
-
-            if stop > first then
-                ms = number_of[ms]
-
-                if got.n == 0 then
-                    local till = p.delay + p.window > 0
-                                 and held(c, p, lane, cur, ms)
+            if at + size > first then
+                if plan.timed then
+                    local timestamp = match(text, '^%d+') + 0
+                    local till = taken == 0
+                        and held(scan, plan, partition, cursor, timestamp)
                     if till then
                         return nil, till
+                    elseif plan.delay > 0 and timestamp > scan.now - plan.delay
+                    then
+                        break
                     end
-                elseif newest and ms > newest then
-                    break
                 end
 
-                local low = first > at and first or at
-                local high = (stop < low + want and stop or low + want) - 1
-                local taken = high - low + 1
-                local part = taken < guess
+                local skipped = first > at and first - at or 0
+                local count = size - skipped < wanted and size - skipped or wanted
+                local cut = count * 2 <= size and #text > SMALL
 
-                if taken * 2 <= guess and #text > SMALL then
-                    text, start = L.log_cut(text, low - at + 1, high - at + 1),
-                                  low
-                    part = false
-                    _, _, _, a, b, _, _, from = L.log_head(text)
+                if cut then
+                    text = L.log_cut(text, skipped + 1, skipped + count)
+                    layout, header_end = read_layout(text)
                 end
 
-                if not c.auto then
-                    from = from + number_of[a]
-
-                    local list = sub(text, from, from + number_of[b] - 1)
-
-                    ids[got.n + 1] = part and L.log_items(list, '\n', low - at + 1,
-                                                          high - at + 1)
-                                     or list
+                if taken == 0 then
+                    start, seg = cut and at + skipped or at, at
                 end
 
-                got.n = got.n + 1
-                got.start, got.seg = got.start or start, got.seg or at
-                got[got.n], got.last = text, high
-                got.lastseg = high == stop - 1 and stop or at
-                want = want - taken
-                c.bytes = c.bytes + #text
+                taken, wanted = taken + 1, wanted - count
+                reply[base + taken], last = text, at + skipped + count - 1
+                lastseg = skipped + count == size and at + size or at
 
-                if c.bytes >= L.BYTES then
+                if leasing then
+                    local list = sub(text, header_end + layout.from,
+                                     header_end + layout.to)
+
+                    ids[taken] = (count == size or cut) and list
+                        or L.log_items(list, '\n', skipped + 1, skipped + count)
+                end
+
+                scan.bytes = scan.bytes + #text
+
+                if wanted > 0 and scan.bytes >= L.BYTES then
                     break
                 end
             end
 
-            at = stop
+            at, text = at + size, nil
         end
 
-        if got.n > 0 then
-            got.ids = not c.auto and (got.n == 1 and ids[1]
-                                      or concat(ids, '\n', 1, got.n))
-            return got
+        if taken > 0 then
+            return taken, start, last, seg, lastseg, leasing
+                   and (taken == 1 and ids[1] or concat(ids, '\n', 1, taken))
         end
     end
 end

@@ -17,12 +17,12 @@ do
     end
 
 
-    -- A group's cursor passes what is older than the queue keeps messages.  one
-    -- has the lane, the cursor, and as found the segment where that is.
+    -- A group's cursor passes what is older than the queue keeps messages.
+    -- lane.segment is the segment at the cursor.
     -- Returns whether it moved.
-    function L.log_skip_old(t, g, one)
-        local p, lane, cur = t.p, one.lane, one.cur
-        local text = p.age > 0 and one.found[cur.seg]
+    function L.log_skip_old(t, g, lane, cur)
+        local p = t.p
+        local text = p.age > 0 and lane.segment
         local ms = text and L.log_head(text)
         local limit = t.c.now - p.age
 
@@ -37,7 +37,7 @@ do
         end
 
         L.log_pass(g, cur, at - 1)
-        cur.seg, one.found = at, {}
+        cur.seg, lane.segment = at, nil
 
         return true
     end

@@ -262,13 +262,13 @@ do
             return look_up(t, fields, list[1].lane.l, n, but, t)
         end
 
-        local ls, at, some, found, k = {}, {}, {}, {}, 0
+        local ls, at, some, found, k = new_list(n), {}, {}, {}, 0
 
         for i = 1, #list do
             local g = list[i]
-            local l = g.lane.l
+            local l, flat = g.lane.l, g.flat
 
-            for j = g.flat + 1, g.flat + g.n do
+            for j = flat + 1, flat + g.n do
                 k = k + 1
                 ls[k] = l
 
@@ -313,7 +313,7 @@ do
 
         local appends, hashes, mark = log.pushes, log.fields, L.log_mark(log.iw)
         local deduplicate = log.ask and log.p.dedup > 0
-        local queried, queried_ids, total = { nil }, 0, 0
+        local queried, queried_ids, total = new_list(#appends), 0, 0
 
         log.write.mark = mark
 

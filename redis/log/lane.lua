@@ -27,6 +27,12 @@ do
     end
 
 
+    -- The next offset in a partition record.
+    function L.log_lane_next(text)
+        return (struct.unpack('>I6', text))
+    end
+
+
     function L.log_lane_text(a)
         return struct.pack(LANE, a.next, a.head, a.seg, a.last, a.act, a.created,
                            a.since + 32 * a.own + 1024 * a.runs) .. a.name
@@ -35,24 +41,29 @@ do
 
     -- Lanes by their names, as far as they are all in known; or nothing.
     local function recall(t, known, names)
-        local ls, lanes = { nil }, { nil }
+        local ls, parse = new_list(#names), L.log_lane
 
         for i = 1, #names do
-            ls[i] = known[names[i]]
+            local number = known[names[i]]
 
-            if not ls[i] then
+            if not number then
                 return
             end
+
+            ls[i] = number
         end
 
-        local records = L.log_many('HMGET', t.p.records, ls, #ls)
+        local lanes = L.log_many('HMGET', t.p.records, ls, #ls)
 
         for i = 1, #ls do
-            lanes[i] = records[i] and L.log_lane(ls[i], records[i])
+            local record = lanes[i]
+            local lane = record and parse(ls[i], record)
 
-            if not (lanes[i] and lanes[i].name == names[i]) then
+            if not lane or lane.name ~= names[i] then
                 return
             end
+
+            lanes[i] = lane
         end
 
         return lanes
@@ -257,13 +268,17 @@ do
 
 
     function L.log_cursor_text(cursor)
-        local leased = cursor.lease ~= ''
+        if cursor.lease == '' then
+            return digits[cursor.committed] .. ':' .. digits[cursor.seg]
+                   .. '::0:0:0:' .. digits[cursor.retries] .. ':'
+                   .. digits[cursor.consumed]
+        end
 
         return digits[cursor.committed] .. ':' .. digits[cursor.seg] .. ':'
                .. cursor.lease .. ':' .. digits[cursor.expiry] .. ':'
                .. digits[cursor.last] .. ':' .. digits[cursor.lastseg] .. ':'
                .. digits[cursor.retries] .. ':' .. digits[cursor.consumed]
-               .. (leased and LINE or '') .. (leased and cursor.ids or '')
+               .. LINE .. (cursor.ids or '')
     end
 
 

@@ -1,7 +1,7 @@
 -- Logs: hands the messages that a scan found to their pop.
 
 do
-    local digits, put = L.log_digits, L.log_put
+    local digits, collect = L.log_digits, L.log_collect
 
     local CACHED, CACHED_BYTES = 256, 256
 
@@ -23,76 +23,85 @@ do
     end
 
 
-    local function add_to_reply(scan, log, partition, taken)
-        local range = log.p.q .. ':' .. partition.l .. ':' .. digits[taken.first]
-                      .. ':' .. digits[taken.last] .. ':' .. digits[taken.start]
-                      .. ':' .. digits[taken.n]
+    local function commit(scan, group, pending, partition, cursor, final, seg)
+        L.log_commit(group, cursor, final)
+        L.log_let_go(cursor)
+        cursor.seg, cursor.consumed, cursor.retries = seg, scan.now, 0
+        group.consumed = scan.now
 
-        scan.served, scan.lanes = scan.served + 1, scan.lanes - 1
-
-        -- in a shared scan, each partition is the whole reply of one request
-        if scan.leases then
-            scan.lease = scan.leases[scan.served]
-            scan.replies[scan.served] = { log.p.q, -1, scan.now, range,
-                                          partition.name, unpack(taken) }
-            return
+        if partition.next > final + 1 then
+            append_pair(pending.moments, scan.text, partition.l)
+        else
+            pending.gone[#pending.gone + 1] = partition.l
         end
-
-        local reply = scan.out
-        local size = #reply + 2
-
-        reply[size - 1], reply[size] = range, partition.name
-
-        for index = 1, taken.n do
-            reply[size + index] = taken[index]
-        end
-
-        scan.need = scan.need - (taken.last - taken.first + 1)
     end
 
 
-    -- Leases or commits the messages taken from a partition.
-    function L.log_give(scan, log, group, pending, partition, cursor, taken)
-        local number, now = partition.l, scan.now
+    local function set_deadline(scan, log, pending)
+        local seconds = min(scan.seconds or log.p.lease, L.LOG_SECONDS)
 
-        add_to_reply(scan, log, partition, taken)
+        pending.deadline = scan.now + (seconds > 0 and seconds or 60) * 1000
+        scan.longest = max(scan.longest, pending.deadline)
 
-        if scan.auto then
-            L.log_commit(group, cursor, taken.last)
-            L.log_let_go(cursor)
-            cursor.seg, cursor.consumed, cursor.retries = taken.lastseg, now, 0
-            group.consumed = now
+        return pending.deadline
+    end
 
-            if partition.next > taken.last + 1 then
-                put(pending, 'moments', scan.text, number)
-            else
-                pending.gone[#pending.gone + 1] = number
-            end
+
+    -- Leases or commits the next messages of a partition, and returns true.
+    -- If there are none, returns what L.log_collect() does.
+    function L.log_give(scan, log, group, pending, partition, cursor)
+        local log_id, number, leases = log.p.q, partition.l, scan.leases
+
+        -- in a shared scan, each partition is the whole reply of one request
+        local reply = leases and { log_id, -1, scan.now, nil, nil, nil }
+                      or scan.out
+        local base, first = #reply + 2, cursor.committed + 1
+        local served = scan.served + 1
+        local segments, start, final, seg, lastseg, ids
+            = collect(scan, log, partition, cursor, reply, base)
+
+        if not segments then
+            return nil, start, final
+        end
+
+        reply[base - 1] = log_id .. ':' .. number .. ':' .. digits[first] .. ':'
+                          .. digits[final] .. ':' .. digits[start] .. ':'
+                          .. digits[segments]
+        reply[base] = partition.name
+        scan.served, scan.lanes = served, scan.lanes - 1
+
+        if leases then
+            scan.replies[served] = reply
         else
-            local seconds = min(scan.seconds or log.p.lease, L.LOG_SECONDS)
-            local deadline = now + (seconds > 0 and seconds or 60) * 1000
+            scan.need = scan.need - (final - first + 1)
+        end
 
-            cursor.seg, cursor.last = taken.seg, taken.last
-            cursor.lastseg, cursor.ids = taken.lastseg, taken.ids
-            cursor.lease, cursor.expiry = scan.lease, deadline
+        if ids then
+            local deadline = pending.deadline or set_deadline(scan, log, pending)
 
-            scan.longest = max(scan.longest, deadline)
-            scan.held[scan.served] = log.p.q .. ':' .. group.g .. ':' .. number
-            put(pending, 'moments', digits[deadline], number)
+            cursor.seg, cursor.last, cursor.lastseg = seg, final, lastseg
+            cursor.lease = leases and leases[served] or scan.lease
+            cursor.expiry, cursor.ids = deadline, ids
+            scan.held[served] = log_id .. ':' .. group.g .. ':' .. number
+            append_pair(pending.moments, digits[deadline], number)
+        else
+            commit(scan, group, pending, partition, cursor, final, lastseg)
         end
 
         local text = L.log_cursor_text(cursor)
 
-        put(pending, 'cursors', number, text)
+        append_pair(pending.cursors, number, text)
 
-        if cursor.ids and #text <= CACHED_BYTES then
+        if ids and #text <= CACHED_BYTES then
             if nleased >= CACHED then
                 leased, nleased = {}, 0
             end
 
-            cursor.whole_lease = scan.leases ~= nil
+            cursor.whole_lease = leases ~= nil
             leased[text], nleased = cursor, nleased + 1
         end
+
+        return true
     end
 
 
@@ -102,13 +111,13 @@ do
             return
         end
 
-        local root, duration = scan.context.root, digits[scan.longest - scan.now]
+        local prefix = L.log_lease(scan.context.root, '')
+        local duration = digits[scan.longest - scan.now]
         local leases = scan.leases or { scan.lease }
         local entries = scan.leases and scan.held or { concat(scan.held, ' ') }
 
         for index = 1, #entries do
-            call('SET', L.log_lease(root, leases[index]), entries[index], 'PX',
-                 duration)
+            call('SET', prefix .. leases[index], entries[index], 'PX', duration)
         end
     end
 end

@@ -27,7 +27,9 @@ L.LOG_SECONDS = 2147483647  -- the longest lease
 
 -- L.log_digits[integer] is its text.  L.log_number[text] is its value, or nil.
 -- Counts and timestamps repeat, and a lookup is much faster than a conversion.
-L.log_digits, L.log_number = {}, {}
+-- L.log_layout[a segment's header after the timestamp] has its message count
+-- and the bounds of its ids, counted from the end of the header.
+L.log_digits, L.log_number, L.log_layout = {}, {}, {}
 
 do
     local CACHED = 512
@@ -63,6 +65,11 @@ do
         memoize(L.log_digits, function(number)
             return number < SPLIT and format('%d', number)
                    or format('%d%09d', number / SPLIT, number % SPLIT)
+        end)
+        memoize(L.log_layout, function(header)
+            local count, producer, ids = match(header, '^:(%d+):%d+:(%d+):(%d+):')
+
+            return { count = count + 0, from = producer + 1, to = producer + ids }
         end)
 
         L.log_init_conversions = false
@@ -123,6 +130,7 @@ do
             s = s, root = root, q = q, flags = tonumber(flags), name = name,
             lease = tonumber(lease), retry = tonumber(retry),
             delay = delay * 1000, window = window * 1000,
+            timed = delay + window > 0,
             ret = ret * 1000, cret = cret * 1000, maxwait = maxwait * 1000,
             dlq = dlq == '1', sealed = enc, dedup = dedup * 1000,
             minpop = tonumber(minpop), hot = L.log_hot(root, q),

@@ -43,7 +43,7 @@ do
         local list = call('ZRANGEBYSCORE', p.noted, '(' .. L.text(g.seen),
                           '+inf', 'WITHSCORES', 'LIMIT', '0', L.text(count))
         local n = #list / 2
-        local args, ls = {}, {}
+        local args, ls = new_list(n * 2), new_list(n)
 
         for i = 1, n do
             ls[i] = list[i * 2 - 1]
@@ -78,12 +78,6 @@ do
     end
 
 
-    local function put(list, a, b)
-        local n = #list
-        list[n + 1], list[n + 2] = a, b
-    end
-
-
     -- Looks at a lane.  Returns its cursor where it may have messages for the
     -- group; else nothing, or nothing and a moment.
     local function examine(c, t, g, w, lane, text)
@@ -99,45 +93,52 @@ do
         end
 
         -- what the group has passed so is counted: the cursor is kept
-        cur.moved = L.log_skip_hole(g, cur, lane) or cur.fresh
+        if not text or cur.seg < lane.head or cur.committed + 1 < lane.head then
+            cur.moved = L.log_skip_hole(g, cur, lane) or cur.fresh
+        end
 
         if cur.committed + 1 < lane.next then
             return cur
         end
 
         if cur.moved then
-            put(w.cursors, lane.l, L.log_cursor_text(cur))
+            append_pair(w.cursors, lane.l, L.log_cursor_text(cur))
         end
     end
 
 
     -- Reads the first segments of lanes that are wanted, from the i-th on.
+    -- Returns the position of the last one.
     local function read_firsts(c, t, list, i)
-        local fields, n = { nil }, min(#list, i + L.log_room(t, c.bytes) - 1,
-                                       i + c.lanes - 1)
+        local n = min(#list, i + L.log_room(t, c.bytes) - 1, i + c.lanes - 1)
+        local fields, digits = new_list(n - i + 1), L.log_digits
 
         for k = i, n do
-            fields[k - i + 1] = list[k].lane.l .. ':' .. L.log_digits[list[k].cur.seg]
+            local lane = list[k]
+
+            fields[k - i + 1] = lane.l .. ':' .. digits[lane.cur.seg]
         end
 
         local texts = call('HMGET', t.p.segments, unpack(fields))
 
         for k = i, n do
-            list[k].found = { [list[k].cur.seg] = texts[k - i + 1] or nil }
+            list[k].segment = texts[k - i + 1]
         end
+
+        return n
     end
 
 
-    -- Takes messages of a lane, passing over gaps.
-    local function collect(context, log, group, one)
-        local lane, cursor = one.lane, one.cur
+    -- Like L.log_give(), but skips expired messages and gaps.
+    local function give(context, log, group, pending, lane)
+        local cursor = lane.cur
 
-        if log.p.age > 0 and L.log_skip_old(log, group, one) then
+        if log.p.age > 0 and L.log_skip_old(log, group, lane, cursor) then
             cursor.moved = true
         end
 
-        local got, moment, gap = L.log_collect(context, log, lane, cursor,
-                                               one.found)
+        local got, moment, gap = L.log_give(context, log, group, pending, lane,
+                                            cursor)
 
         if not gap then
             return got, moment
@@ -152,10 +153,9 @@ do
         cursor.seg = L.log_skip_gap(log, lane, gap)
         cursor.moved, context.skipped = true, true
         L.log_pass(group, cursor, max(cursor.committed, cursor.seg - 1))
-        one.found = { [cursor.seg] = call('HGET', log.p.segments,
-                                          lane.l .. ':' .. cursor.seg) }
+        lane.segment = call('HGET', log.p.segments, lane.l .. ':' .. cursor.seg)
 
-        return collect(context, log, group, one)
+        return give(context, log, group, pending, lane)
     end
 
 
@@ -163,13 +163,13 @@ do
     local function try_lanes(c, t, g, w, ls)
         local records = call('HMGET', t.p.records, unpack(ls))
         local cursors = call('HMGET', g.cursors, unpack(ls))
-        local list = { nil }
+        local list, read = new_list(#ls), 0
 
         local function nothing(l, moment)
             c.tries = c.tries + 1
 
             if moment then
-                put(w.moments, L.text(moment), l)
+                append_pair(w.moments, L.text(moment), l)
                 w.till = moment
             else
                 w.gone[#w.gone + 1] = l
@@ -185,34 +185,32 @@ do
             end
 
             if cur then
-                list[#list + 1] = { lane = lane, cur = cur, found = false }
+                list[#list + 1], lane.cur = lane, cur
             else
                 nothing(ls[i], moment)
             end
         end
 
         for i = 1, #list do
-            local one = list[i]
+            local lane = list[i]
             local over = c.need <= 0 or c.lanes <= 0 or c.bytes >= L.BYTES
             local got, moment
 
             if not over then
-                if not one.found then
-                    read_firsts(c, t, list, i)
+                if i > read then
+                    read = read_firsts(c, t, list, i)
                 end
 
-                got, moment = collect(c, t, g, one)
+                got, moment = give(c, t, g, w, lane)
             end
 
-            if got then
-                L.log_give(c, t, g, w, one.lane, one.cur, got)
-            else
-                if one.cur.moved then
-                    put(w.cursors, one.lane.l, L.log_cursor_text(one.cur))
+            if not got then
+                if lane.cur.moved then
+                    append_pair(w.cursors, lane.l, L.log_cursor_text(lane.cur))
                 end
 
                 if not over then
-                    nothing(one.lane.l, moment)
+                    nothing(lane.l, moment)
                 end
             end
         end
@@ -236,7 +234,7 @@ do
                               L.log_digits[mixed and 0 or tried],
                               L.log_digits[mixed and tried + count or count])
 
-            for i = #list, 1, -1 do
+            for i = tried > 0 and #list or 0, 1, -1 do
                 if w.tried[list[i]] then
                     table_remove(list, i)
                 end
@@ -273,12 +271,12 @@ do
                 return
             end
 
-            for i = 1, #list do
-                w.tried[list[i]] = true
-            end
-
             if list[1] then
                 try_lanes(c, t, g, w, list)
+            end
+
+            for i = 1, wanting(c) and #list or 0 do
+                w.tried[list[i]] = true
             end
 
             tried, size = tried + #list, size * 4
@@ -345,7 +343,8 @@ do
     -- Makes a scan take one partition for each of the leases, in order.  The
     -- results are in scan.replies.
     function L.log_share_scan(scan, leases)
-        scan.leases, scan.replies = leases, {}
+        scan.leases, scan.replies = leases, new_list(#leases)
+        scan.held = new_list(#leases)
         scan.lanes, scan.most = #leases, #leases + TRIES
     end
 
@@ -369,8 +368,9 @@ do
     -- to c.out.  Returns the milliseconds till there will be something where
     -- nothing was got: -1 for ever, 0 where more lanes are to be looked at.
     function L.log_take(c, t, g, name)
-        local w = { cursors = { nil, nil }, moments = { nil, nil }, gone = {},
-                    tried = {} }
+        local size = c.leases and c.lanes * 2 or 2
+        local w = { cursors = new_list(size), moments = new_list(size), gone = {},
+                    tried = {}, deadline = false }
         local before = c.served
 
         if name then

@@ -1,49 +1,9 @@
 -- Logs: pushes.
 
 do
-    -- Returns the names of the partitions that a log's appends go to, and the
-    -- position of each name.  Deduplication sees only stored ids, so appends
-    -- can share a partition only as single messages with different ids.
-    local function partition_names(appends)
-        local names, positions = { appends[1].lane }, { [appends[1].lane] = 1 }
-        local firsts, hashes = { appends[1] }, nil
-
-        for index = 2, #appends do
-            local append = appends[index]
-            local position = positions[append.lane]
-
-            if position then
-                local first, hash = firsts[position], append.args[append.at]
-
-                hashes = hashes or {}
-                hashes[first.args[first.at]] = true
-
-                if first.n > 1 or append.n > 1 or hashes[hash] then
-                    return
-                end
-
-                hashes[hash] = true
-            else
-                position = #names + 1
-                names[position], firsts[position] = append.lane, append
-                positions[append.lane] = position
-            end
-        end
-
-        return names, positions
-    end
-
-
-    -- Replaces the partition name of each append with the partition, and
-    -- numbers the new ones.  Returns false if appends conflict.
+    -- Gives each append its partition, and numbers the new ones.
     local function find_partitions(log)
-        local appends = log.pushes
-        local names, positions = partition_names(appends)
-
-        if not names then
-            return false
-        end
-
+        local appends, names = log.pushes, log.names
         local partitions = L.log_lanes_named(log, names)
 
         for index = 1, #names do
@@ -60,10 +20,10 @@ do
         end
 
         for index = 1, #appends do
-            appends[index].lane = partitions[positions[appends[index].lane]]
-        end
+            local append = appends[index]
 
-        return true
+            append.lane = partitions[append.lane]
+        end
     end
 
 
@@ -103,17 +63,15 @@ do
 
 
     -- Assigns offsets to pushes, which are lists of appends, and replaces each
-    -- append with its part of the reply.  Returns false if appends conflict.
+    -- append with its part of the reply.
     local function decide(context, pushes)
         local logs = context.list
 
         for index = 1, #logs do
             if logs[index].pushes then
-                if not find_partitions(logs[index]) then
-                    return false
-                end
-
+                find_partitions(logs[index])
                 L.log_name_ids(logs[index])
+                L.log_append(logs[index])
             end
         end
 
@@ -121,7 +79,7 @@ do
             local appends = pushes[number]
 
             for index = 1, #appends do
-                appends[index] = L.log_append(appends[index])
+                appends[index] = appends[index].reply
             end
         end
 
@@ -134,8 +92,6 @@ do
                 first = first and logs[index].stored == 0
             end
         end
-
-        return true
     end
 
 
@@ -144,8 +100,8 @@ do
     function L.log_plan_push(context, args, at)
         local reply, following = L.log_read_push(context, args, at)
 
-        if reply and not decide(context, { reply }) then
-            return nil, L.wrong('log_push')
+        if reply then
+            decide(context, { reply })
         end
 
         -- the transaction's acks must see the appended messages
@@ -160,7 +116,7 @@ do
 
 
     local function plan_requests(context, requests)
-        local replies = { nil }
+        local replies = new_list(#requests)
 
         for index = 1, #requests do
             local appends, failure = L.log_read_push(context, requests[index], 1)
@@ -172,9 +128,7 @@ do
             replies[index] = appends
         end
 
-        if not decide(context, replies) then
-            return nil, L.wrong('log_push')
-        end
+        decide(context, replies)
 
         return replies
     end
@@ -182,8 +136,10 @@ do
 
     local function write_partitions(key, partitions)
         for index = 1, #partitions do
-            hset[index * 2 - 1] = partitions[index].l
-            hset[index * 2] = L.log_lane_text(partitions[index])
+            local partition = partitions[index]
+
+            hset[index * 2 - 1] = partition.l
+            hset[index * 2] = L.log_lane_text(partition)
         end
 
         L.log_many('HSET', key, hset, #partitions * 2)

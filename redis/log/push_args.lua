@@ -12,6 +12,15 @@ do
     -- Opens the logs that a push names from args[at] on, or plans to create
     -- them.  Returns their list and the next index, or nothing and an error.
     local function read_logs(context, args, at)
+        local opened = context.list
+
+        -- most coalesced pushes go to the log that the first one has opened
+        if args[at] == '1' and #opened == 1 and opened[1].pushes
+            and opened[1].p.name == args[at + 1]
+        then
+            return opened, at + 4
+        end
+
         local count, logs = number_of[args[at]], { nil }
 
         if not count or at + count * 3 > #args then
@@ -46,11 +55,16 @@ do
 
     -- The ids that are with the flags of what is for one lane, if they rise.
     local function read_ids(text)
-        local ids, k = {}, 0
+        local ids, from = { nil, nil }, 2
 
-        for id in gmatch(sub(text, 2), '([^\n]*)\n') do
-            k = k + 1
-            ids[k] = id
+        while from <= #text do
+            local stop = find(text, '\n', from, true)
+
+            if not stop then
+                break
+            end
+
+            ids[#ids + 1], from = sub(text, from, stop - 1), stop + 1
         end
 
         return ids
@@ -77,14 +91,14 @@ do
 
     -- Reads an append: the messages of one request for one partition.  Returns
     -- it and the next index, or nothing if the arguments are malformed.
-    local function read_append(log, args, at, rising)
+    local function read_append(args, at, rising)
         local total, first = number_of[args[at + 2]], at + 4
 
         if not total or total < 1 then
             return
         end
 
-        local counts, found, timestamp = total == 1 and SINGLE or {}, 0, nil
+        local counts, found, timestamp = total == 1 and SINGLE or { nil }, 0, nil
 
         at = first
 
@@ -104,7 +118,7 @@ do
             found, at = found + count, at + 3
         end
 
-        local append = { log = log, lane = args[first - 3], n = total,
+        local append = { reply = false, lane = false, n = total,
                          args = args, at = first, counts = counts, flat = 0,
                          ms = timestamp }
 
@@ -120,13 +134,55 @@ do
     end
 
 
+    -- Whether an append can follow another to the same partition.  Deduplication
+    -- sees only stored ids, so both must be single messages with different ids,
+    -- or batches whose ids keep increasing.
+    local function can_follow(log, previous, append)
+        if previous.n > 1 or append.n > 1 then
+            return previous.n > 1 and append.n > 1 and previous.ids and append.ids
+                   and L.log_id_before(previous.ids[#previous.ids], append.ids[1])
+        end
+
+        local hashes = log.write.hashes or {}
+
+        log.write.hashes, hashes[previous.args[previous.at]] = hashes, true
+
+        return not hashes[append.args[append.at]]
+    end
+
+
     local function begin_write(context, log)
         local index = context.pushing and {} or kept_index
 
         log.pushes, log.fields = { nil }, context.pushing and {} or kept_hashes
-        log.write = { segments = { nil, nil }, index = index, changed = { nil },
+        log.names, log.latest = { nil }, {}
+        log.write = { segments = false, index = index, changed = false,
                       big = log.big, last = log.last, mark = 0 }
         index.n, context.pushing = 0, true
+
+        return log.pushes
+    end
+
+
+    -- Adds an append to its log, with the position of its partition in log.names
+    -- as its lane.  Returns false if it conflicts with an earlier one.
+    local function add_append(context, log, append, name)
+        local pushes = log.pushes or begin_write(context, log)
+        local names, latest = log.names, log.latest
+        local previous = latest[name]
+
+        pushes[#pushes + 1], latest[name] = append, append
+
+        if previous then
+            append.lane = previous.lane
+            return can_follow(log, previous, append)
+        end
+
+        local position = #names + 1
+
+        names[position], append.lane = name, position
+
+        return true
     end
 
 
@@ -152,7 +208,7 @@ do
             local append, following
 
             if log and flags then
-                append, following = read_append(log, args, at, flags % 8 > 3)
+                append, following = read_append(args, at, flags % 8 > 3)
             end
 
             if not append then
@@ -165,12 +221,11 @@ do
                 return nil, L.err('SEAL', args[at])
             end
 
-            if not log.pushes then
-                begin_write(context, log)
+            if not add_append(context, log, append, args[at + 1]) then
+                return nil, L.wrong('log_push')
             end
 
-            log.ask = log.ask or not generated_ids
-            log.pushes[#log.pushes + 1] = append
+            log.ask = not generated_ids or log.ask
             appends[index], at = append, following
         end
 

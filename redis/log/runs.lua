@@ -23,7 +23,7 @@ do
 
     -- The windows in which it may, the last one first.
     local function windows(t, mark)
-        local list = {}
+        local list = { nil }
 
         for back = (t.iw + 1 - mark) % MARKS, mark > 0 and t.ip or -1 do
             list[#list + 1] = L.log_digits[t.iw - back]
@@ -37,6 +37,10 @@ do
     local function before(a, b)
         local at = 1
 
+        while at < #a and sub(a, at, at + 7) == sub(b, at, at + 7) do
+            at = at + 8
+        end
+
         while true do
             local x, y = byte(a, at), byte(b, at)
 
@@ -47,6 +51,8 @@ do
             at = at + 1
         end
     end
+
+    L.log_id_before = before
 
 
     -- The runs of a lane in a window that may have ids from low to high, so many
@@ -120,7 +126,7 @@ do
             local last = w == L.log_digits[t.iw]
 
             if low and (found or last) then
-                list = runs_between(t, w, lane.l, low, high, FEW + 1)
+                list = runs_between(t, w, lane.l, low, high, L.log_digits[FEW + 1])
                 apart = apart and not (last and list[1])
             end
 
@@ -160,7 +166,7 @@ do
         list.n = k + 2
         lane.runs = w.mark
 
-        L.log_put(w, 'runs', '0', concat({ lane.l, ':', high, '\n', low, '\n',
-                                           start, ms }))
+        L.log_put(w, 'runs', '0', lane.l .. ':' .. high .. '\n' .. low .. '\n'
+                                  .. start .. ms)
     end
 end

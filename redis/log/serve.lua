@@ -53,7 +53,7 @@ do
         if pops[first + 1] and not partition
             and (scan.lanes == 1 or scan.need == 1)
         then
-            local leases = {}
+            local leases = new_list(#pops - first + 1)
 
             for index = first, #pops do
                 leases[index - first + 1] = pops[index][LEASE_ID]

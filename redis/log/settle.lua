@@ -1,6 +1,9 @@
 -- Logs: what acks decided is written.
 
 do
+    local RESERVED = 32         -- most cursors that new lists have space for
+
+
     -- Writes the rows of dead letters.
     local function write_rows(t)
         local p, row = t.p, t.dead
@@ -74,20 +77,30 @@ do
 
 
     -- Adds a changed cursor to the pending writes of its consumer group.
-    local function stage(context, acks)
-        local cursor, partition = acks.cur, acks.t.lane_of[acks.l]
-        local pending = acks.g.write
-                        or { cursors = { nil, nil }, moments = { nil, nil },
-                             gone = {}, ready = { nil } }
+    local function stage(context, acks, cursor)
+        local log, number, pending = acks.t, acks.l, acks.g.write
+        local parsed = log.lane_of[number]      -- has a transaction's own push
+        local ending = parsed and parsed.next
+                       or L.log_lane_next(cursor.lane_record)
 
-        acks.g.write = pending
-        L.log_put(pending, 'cursors', acks.l, L.log_cursor_text(cursor))
+        if not pending then
+            local size = min(#context.acks, RESERVED) * 2
 
-        if partition.next <= cursor.committed + 1 then
-            pending.gone[#pending.gone + 1] = acks.l
+            pending = { cursors = new_list(size), moments = new_list(size),
+                        gone = {}, ready = log.p.flags > 0 and {} }
+            acks.g.write = pending
+        end
+
+        append_pair(pending.cursors, number, L.log_cursor_text(cursor))
+
+        if ending <= cursor.committed + 1 then
+            pending.gone[#pending.gone + 1] = number
         elseif cursor.expiry <= context.now then
-            L.log_put(pending, 'moments', context.text, acks.l)
-            pending.ready[#pending.ready + 1] = partition
+            append_pair(pending.moments, context.text, number)
+
+            if pending.ready then               -- only waiting pops need the list
+                pending.ready[#pending.ready + 1] = L.log_acked_lane(acks)
+            end
         end
     end
 
@@ -100,7 +113,7 @@ do
             L.log_many('ZADD', group.ready, pending.moments, #pending.moments)
             L.log_many('ZREM', group.ready, pending.gone, #pending.gone)
 
-            if pending.ready[1] then
+            if pending.ready and pending.ready[1] then
                 L.log_wake(log, pending.ready)
             end
         end
@@ -113,22 +126,24 @@ do
 
     -- Writes what L.log_decide_acks() decided.
     function L.log_write_acks(context)
-        local released, ended = {}, { nil }
+        local all, prefix = context.acks, L.log_lease(context.root, '')
+        local released, ended = {}, new_list(#all)
 
-        for index = 1, #context.acks do
-            local acks = context.acks[index]
+        for index = 1, #all do
+            local acks = all[index]
+            local cursor, lease = acks.cur, acks.over
 
-            if acks.cur and not acks.idle then
-                stage(context, acks)
+            if cursor and not acks.idle then
+                stage(context, acks, cursor)
             end
 
-            if acks.over and acks.cur.whole_lease then
-                ended[#ended + 1] = L.log_lease(context.root, acks.over)
-            elseif acks.over then
-                local entries = released[acks.over] or { nil }
+            if lease and cursor.whole_lease then
+                ended[#ended + 1] = prefix .. lease
+            elseif lease then
+                local entries = released[lease] or { nil }
 
                 entries[#entries + 1] = acks.q .. ':' .. acks.g.g .. ':' .. acks.l
-                released[acks.over] = entries
+                released[lease] = entries
             end
         end
 
@@ -161,7 +176,9 @@ do
 
 
     local function plan_requests(context, requests)
-        local replies = { nil }
+        local replies = new_list(#requests)
+
+        context.acks = new_list(#requests)
 
         for index = 1, #requests do
             local args = requests[index]

@@ -92,6 +92,18 @@ cmp_ok(hash_commands(sub {
                         1 .. 50);
 }), '<', 50, '50 acks share their commands');
 
+sub batch { ['batches', 'p', map { "long-prefix-$_" } $_[0] .. $_[0] + 9] }
+
+cmp_ok(hash_commands(sub { push_many(map { batch($_ * 10) } 10 .. 39) }),
+       '<', 30, 'so do batches with increasing ids on one partition');
+
+push_many(map { batch($_) } @$_)
+    for [400, 410, 419], [425, 435], [445, 445], [455, 100], [205, 395];
+
+is(ids(log_pop('batches', batch => 1000)),
+   join(' ', map { "long-prefix-$_" } 100 .. 464),
+   'batches that overlap each other or stored ones are deduplicated');
+
 log_configure('large');
 f('log_push', 1, 'large', '', '', 1,
   log_group(1, $_, 0, [['id'], '', '1' x 2_200_000])) for 1 .. 3;
