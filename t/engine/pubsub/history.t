@@ -26,7 +26,7 @@ my $steps = $ENV{TEST_STEPS} // 1000;
 my ($n, %sub, %log, %snap, @bad) = (0);
 
 srand $seed;
-diag("TEST_SEED=$seed");
+END { diag("TEST_SEED=$seed") if $? || !Test::More->builder->is_passing }
 
 sub any { $_[rand @_] }
 sub now { my ($s, $us) = @{ $r->call('TIME') }; $s * 1000 + int($us / 1000) }

@@ -19,7 +19,7 @@ use NgxQueues::Topics;
 my $share = $ENV{TEST_SHARE} // 6;
 my $seed = $ENV{TEST_SEED} // int rand 1e6;
 
-diag("TEST_SEED=$seed");
+END { diag("TEST_SEED=$seed") if $? || !Test::More->builder->is_passing }
 
 NgxQueues::Functions::start();
 

@@ -26,7 +26,7 @@ my (%queue, %job, @open, %sent, %done, @workers);
 my %paused;
 
 srand $seed;
-diag("TEST_SEED=$seed");
+END { diag("TEST_SEED=$seed") if $? || !Test::More->builder->is_passing }
 
 sub any { $_[rand @_] }
 sub now { my ($s, $us) = @{ $r->call('TIME') }; $s * 1000 + int($us / 1000) }

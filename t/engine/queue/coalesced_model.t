@@ -19,7 +19,7 @@ NgxQueues::Functions::start();
 
 my $seed = $ENV{TEST_SEED} // int rand 1e6;
 
-diag("TEST_SEED=$seed");
+END { diag("TEST_SEED=$seed") if $? || !Test::More->builder->is_passing }
 srand $seed;
 
 my @queues = map {
