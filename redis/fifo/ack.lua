@@ -78,11 +78,20 @@ do
 
     local function delete_batches(change, batches)
         local queue, lists = change.p, batches.id_lists
-        local ids, count = L.ids_of(lists[2] and concat(lists, ' ') or lists[1])
+        local ids, count = L.ids_of(L.join(lists, ' '))
         local records = call('HMGET', queue[Key.groups], unpack(batches.names))
 
-        call('ZCARD', queue[Key.ready_groups])  -- wrong types fail here
-        call('ZCARD', queue[Key.group_ages])
+        -- Keys of a wrong type fail here.  One group needs only one of the sets.
+        local is_emptied = records[1] == batches.ranges[1]
+
+        if #records > 1 or is_emptied then
+            call('ZCARD', queue[Key.group_ages])
+        end
+
+        if #records > 1 or not is_emptied then
+            call('ZCARD', queue[Key.ready_groups])
+        end
+
         call('HLEN', queue[Key.fifo_messages])
 
         if change.now < change.dl then

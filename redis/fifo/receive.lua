@@ -208,10 +208,10 @@ do
         end
 
         if count > 0 then
-            reply[Reply.WORDS] = reply[Reply.WORDS] .. ' ' .. concat(words, ' ')
+            reply[Reply.WORDS] = reply[Reply.WORDS] .. ' ' .. L.join(words, ' ')
             append_pair(writes.batches, selection.token,
                         writes.now_text .. ' ' .. L.text(count) .. '\n'
-                        .. concat(taken, ' ') .. '\n' .. concat(lines, '\n')
+                        .. L.join(taken, ' ') .. '\n' .. L.join(lines, '\n')
                         .. '\n')
             selection.wanted = selection.wanted - count
             change.nb, L.work = change.nb + count, L.work + bytes

@@ -9,7 +9,7 @@ L.DAY = 86400000
 
 
 local function window_key(p, letter, number)
-    return concat({ p.root, letter, p.q, L.text(number) }, ':')
+    return p.root .. ':' .. letter .. ':' .. p.q .. ':' .. L.text(number)
 end
 
 
@@ -157,7 +157,7 @@ do
     -- the new groups.  A group's record is prefix .. head .. tail .. suffix.  A
     -- new group continues the numbering of its name.
     local function read_groups(queue, state, messages)
-        local groups, names, new_names = {}, new_list(#messages), {}
+        local groups, names, new_names = {}, new_list(#messages), { nil }
 
         for index = 1, #messages do
             local message = messages[index]
@@ -282,7 +282,8 @@ do
 
 
     local function index_new_groups(queue, state, groups, new_names)
-        local ready, delayed, ages, first_due = {}, {}, {}, nil
+        local ready, ages = new_list(2 * #new_names), new_list(2 * #new_names)
+        local delayed, first_due = {}, nil
 
         for _, name in ipairs(new_names) do
             local group = groups[name]
@@ -317,10 +318,15 @@ do
         local is_new_day = state.day ~= state.stored_day
 
         if not is_checked then              -- keys of a wrong type fail here
-            if new_names[1] or delays[1] or is_new_window or is_new_day then
+            if delays[1] or is_new_window or is_new_day then
                 L.can_append(queue)
             else
                 call('HLEN', queue[Key.fifo_messages])
+
+                if new_names[1] then
+                    call('ZCARD', queue[Key.ready_groups])
+                    call('ZCARD', queue[Key.group_ages])
+                end
             end
         end
 

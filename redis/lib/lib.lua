@@ -47,6 +47,12 @@ local function append_pair(list, first, second)
 end
 
 
+-- concat() for a nonempty list of strings, without a copy if there is only one.
+function L.join(list, separator)
+    return list[2] and concat(list, separator) or list[1]
+end
+
+
 -- Runs a command with a list of arguments, unless the list is empty.
 local function call_with(command, key, list)
     return list[1] and call(command, key, unpack(list))
