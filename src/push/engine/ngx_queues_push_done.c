@@ -91,6 +91,10 @@ ngx_queues_push_done_leave(ngx_queues_push_delivery_t *d)
 
     d->waiting = 0;
     d->claimer = NULL;
+
+    /* the job may have been passed over while this delivery counted as open */
+
+    ngx_queues_push_line_run();
 }
 
 
