@@ -133,6 +133,7 @@ for my $n (1 .. 3) {
 
 # large messages: as many as one answer has room for, but one at least
 
+$p->stop_monitor;
 $p->topic('large');
 $p->sub('large', 'large', ackDeadlineSeconds => 600);
 

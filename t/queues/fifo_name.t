@@ -24,9 +24,9 @@ my %status = (
 is($client->post($queues, { name => $_, kind => 'fifo' })->{status},
    $status{$_}, "$_: $status{$_}") for sort keys %status;
 
-like($cli->run(qw/queues create dead.fifo/)->{err}, qr/only if the kind is/,
-     'a standard queue cannot have the suffix');
-is($cli->run(qw/queues create dead.fifo --fifo/)->{status}, 0,
+like($client->post($queues, { name => 'dead.fifo' })->{body},
+     qr/only if the kind is/, 'a standard queue cannot have the suffix');
+is($cli->run(qw/queues create dead.fifo/)->{status}, 0,
    'dead.fifo and dead are different queues');
 
 my $jobs = NgxQueues::Queue->new($server, name => 'jobs.fifo', kind => 'fifo',

@@ -57,6 +57,10 @@ sub coalesced {
     return $count;
 }
 
+# Ends that count. It uses MONITOR, which takes seconds for a large argument.
+
+sub stop_monitor { delete $_[0]->redis->{coalesced} }
+
 sub coalesced_on {
     my ($self, $primary) = @_;
 
