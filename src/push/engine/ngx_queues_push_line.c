@@ -12,7 +12,6 @@
 #define NGX_QUEUES_PUSH_CLAIMS   64      /* at once, of a worker */
 #define NGX_QUEUES_PUSH_RESERVE  8       /* this part of the slots */
 #define NGX_QUEUES_PUSH_CONNECTING  2    /* at once, before an answer */
-#define NGX_QUEUES_PUSH_RAMP     10      /* ms between further TLS connects */
 #define NGX_QUEUES_PUSH_HANGS    5000    /* ms: an attempt that takes longer */
 
 
@@ -20,7 +19,6 @@ typedef struct {
     ngx_queue_t   jobs[NGX_QUEUES_PUSH_NLINES];
     ngx_uint_t    n[NGX_QUEUES_PUSH_NLINES];
     ngx_event_t   run;                   /* posted */
-    ngx_event_t   ramp;                  /* timer */
     unsigned      serving:1;
 } ngx_queues_push_lines_t;
 
@@ -30,8 +28,6 @@ static void ngx_queues_push_line_serve(ngx_queues_push_line_e place);
 static ngx_uint_t ngx_queues_push_slots(void);
 static ngx_uint_t ngx_queues_push_connections(void);
 static ngx_uint_t ngx_queues_push_job_may(ngx_queues_push_job_t *job);
-static ngx_uint_t ngx_queues_push_job_ramp(ngx_queues_push_job_t *job,
-    ngx_uint_t open);
 static ngx_uint_t ngx_queues_push_job_hangs(ngx_queues_push_job_t *job);
 
 
@@ -53,7 +49,6 @@ ngx_queues_push_line_init(void)
     }
 
     ngx_queues_push_event(&l->run, ngx_queues_push_line_handler);
-    ngx_queues_push_event(&l->ramp, ngx_queues_push_line_handler);
 }
 
 
@@ -66,12 +61,6 @@ ngx_queues_push_line_exit(void)
 
     if (ev->posted) {
         ngx_delete_posted_event(ev);
-    }
-
-    ev = &ngx_queues_push_lines.ramp;
-
-    if (ev->timer_set) {
-        ngx_del_timer(ev);
     }
 }
 
@@ -258,31 +247,7 @@ ngx_queues_push_job_may(ngx_queues_push_job_t *job)
     slots -= ngx_min(slots, ngx_queues_push_engine.conf->max
                             / NGX_QUEUES_PUSH_RESERVE);
 
-    return open < slots && ngx_queues_push_job_ramp(job, open);
-}
-
-
-/*
- * Back-to-back handshakes with hanging endpoints would saturate the worker.
- * Returns 1 if the job may claim, which can start the next interval.
- */
-
-static ngx_uint_t
-ngx_queues_push_job_ramp(ngx_queues_push_job_t *job, ngx_uint_t open)
-{
-    if (job->answers || open < NGX_QUEUES_PUSH_CONNECTING
-        || !job->config->endpoint.tls)
-    {
-        return 1;
-    }
-
-    if (ngx_queues_push_lines.ramp.timer_set) {
-        return 0;
-    }
-
-    ngx_queues_push_timer(&ngx_queues_push_lines.ramp, NGX_QUEUES_PUSH_RAMP);
-
-    return 1;
+    return open < slots;
 }
 
 
