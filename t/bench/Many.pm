@@ -10,7 +10,7 @@ use Figures;
 
 use constant {
     QUEUES => 10_000,
-    QUIET => 3,                 # seconds in which nothing may reach Redis
+    QUIET => 3,                 # seconds: at most one periodic maintenance call
 };
 
 
@@ -33,12 +33,12 @@ sub parked {
         [sprintf('%.0f bytes', $half_size), undef, '']]);
     row('Added cost per waiting long poll', values => [
         [sprintf('%.0f bytes', $more), $more < 2048, '< 2048'],
-        [$calls ? $calls : 'no Redis commands', !$calls, 'none']]);
+        ["$calls Redis calls for all in " . QUIET . ' s', $calls <= 1, '<= 1']]);
 
     note("$early of " . QUEUES . ' receives did not wait.') if $early;
 }
 
-# bytes for each connection, answers that came, commands meanwhile
+# bytes for each connection, answers that came, function calls meanwhile
 
 sub at_rest {
     my ($file) = @_;
@@ -60,10 +60,8 @@ sub at_rest {
     my $new = commands();
 
     my $end = load_stop($run);
-    my @calls = map { "$_ " . ($new->{$_} - ($old->{$_} || 0)) }
-        grep { $new->{$_} != ($old->{$_} || 0) } sort keys %$new;
 
-    return ($size, $end->{early}, join ', ', @calls);
+    return ($size, $end->{early}, $new->{fcall} - $old->{fcall});
 }
 
 
