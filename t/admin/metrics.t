@@ -213,8 +213,11 @@ is($m->look('queues_redis_links{kind="commands"}'), $links, 'two links');
 is($m->look('queues_redis_reconnects_total'), 0, 'none was lost');
 my $redis = $s->redis->client;
 $redis->call(qw/CLIENT KILL TYPE normal SKIPME yes/);
-ok($m->is('queues_redis_reconnects_total', $links), 'both were, and are back');
-is($m->look('queues_redis_links{kind="commands"}'), $links, 'two links again');
+ok(wait_for { $m->value('queues_redis_reconnects_total') >= $links },
+   'both were, and are back');
+ok($m->is('queues_redis_links{kind="commands"}', $links), 'two links again');
+cmp_ok($m->look('queues_redis_reconnects_total'), '<=',
+       $links + ($ENV{REDIS} ? 2 : 0), 'once each, plus discovery');
 is($m->look('queues_redis_commands_overdue_total'), 0, 'nothing was overdue');
 like($m->{text}, qr/^queues_build_info\{version="[\d.]+",library="ngxq_\w+"\} 1$/m,
      'what it is');
