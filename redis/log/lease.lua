@@ -30,7 +30,7 @@ do
         group.consumed = scan.now
 
         if partition.next > final + 1 then
-            append_pair(pending.moments, scan.text, partition.l)
+            append_pair(pending.due, scan.text, partition.l)
         else
             pending.gone[#pending.gone + 1] = partition.l
         end
@@ -83,7 +83,7 @@ do
             cursor.lease = leases and leases[served] or scan.lease
             cursor.expiry, cursor.ids = deadline, ids
             scan.held[served] = log_id .. ':' .. group.g .. ':' .. number
-            append_pair(pending.moments, digits[deadline], number)
+            append_pair(pending.due, digits[deadline], number)
         else
             commit(scan, group, pending, partition, cursor, final, lastseg)
         end

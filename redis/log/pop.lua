@@ -137,11 +137,11 @@ do
             cursor.moved = true
         end
 
-        local got, moment, gap = L.log_give(context, log, group, pending, lane,
-                                            cursor)
+        local got, due_time, gap = L.log_give(context, log, group, pending,
+                                              lane, cursor)
 
         if not gap then
-            return got, moment
+            return got, due_time
         end
 
         -- the lane stays ready, and the module calls again
@@ -165,12 +165,12 @@ do
         local cursors = call('HMGET', g.cursors, unpack(ls))
         local list, read = new_list(#ls), 0
 
-        local function nothing(l, moment)
+        local function nothing(l, due_time)
             c.tries = c.tries + 1
 
-            if moment then
-                append_pair(w.moments, L.text(moment), l)
-                w.till = moment
+            if due_time then
+                append_pair(w.due, L.text(due_time), l)
+                w.till = due_time
             else
                 w.gone[#w.gone + 1] = l
             end
@@ -178,30 +178,30 @@ do
 
         for i = 1, #ls do
             local lane = records[i] and L.log_lane(ls[i], records[i])
-            local cur, moment
+            local cur, due_time
 
             if lane then
-                cur, moment = examine(c, t, g, w, lane, cursors[i])
+                cur, due_time = examine(c, t, g, w, lane, cursors[i])
             end
 
             if cur then
                 list[#list + 1], lane.cur = lane, cur
             else
-                nothing(ls[i], moment)
+                nothing(ls[i], due_time)
             end
         end
 
         for i = 1, #list do
             local lane = list[i]
             local over = c.need <= 0 or c.lanes <= 0 or c.bytes >= L.BYTES
-            local got, moment
+            local got, due_time
 
             if not over then
                 if i > read then
                     read = read_firsts(c, t, list, i)
                 end
 
-                got, moment = give(c, t, g, w, lane)
+                got, due_time = give(c, t, g, w, lane)
             end
 
             if not got then
@@ -210,7 +210,7 @@ do
                 end
 
                 if not over then
-                    nothing(lane.l, moment)
+                    nothing(lane.l, due_time)
                 end
             end
         end
@@ -286,7 +286,7 @@ do
 
     local function write(t, g, w)
         L.log_many('HSET', g.cursors, w.cursors, #w.cursors)
-        L.log_many('ZADD', g.ready, w.moments, #w.moments)
+        L.log_many('ZADD', g.ready, w.due, #w.due)
         L.log_many('ZREM', g.ready, w.gone, #w.gone)
 
         if g.dirty then
@@ -369,7 +369,7 @@ do
     -- nothing was got: -1 for ever, 0 where more lanes are to be looked at.
     function L.log_take(c, t, g, name)
         local size = c.leases and c.lanes * 2 or 2
-        local w = { cursors = new_list(size), moments = new_list(size), gone = {},
+        local w = { cursors = new_list(size), due = new_list(size), gone = {},
                     tried = {}, deadline = false }
         local before = c.served
 

@@ -144,7 +144,7 @@ do
     -- (empty: any), group, batch (messages, at most), partitions (lanes, at
     -- most), auto (1: commit), seconds (of the lease; empty: the queue's), mode
     -- and from (where a group begins that is registered: a; n, now; t, at the
-    -- moment from), wait (1: where nothing is found the next change publishes a
+    -- time from), wait (1: where nothing is found the next change publishes a
     -- hint), lease (its id).
     -- Reply: Q; in how many ms there will be something by itself where nothing
     -- was found, -1: never, 0: at once, as more is to be looked at; now (ms);

@@ -86,7 +86,7 @@ do
         if not pending then
             local size = min(#context.acks, RESERVED) * 2
 
-            pending = { cursors = new_list(size), moments = new_list(size),
+            pending = { cursors = new_list(size), due = new_list(size),
                         gone = {}, ready = log.p.flags > 0 and {} }
             acks.g.write = pending
         end
@@ -96,7 +96,7 @@ do
         if ending <= cursor.committed + 1 then
             pending.gone[#pending.gone + 1] = number
         elseif cursor.expiry <= context.now then
-            append_pair(pending.moments, context.text, number)
+            append_pair(pending.due, context.text, number)
 
             if pending.ready then               -- only waiting pops need the list
                 pending.ready[#pending.ready + 1] = L.log_acked_lane(acks)
@@ -110,7 +110,7 @@ do
 
         if pending then
             L.log_many('HSET', group.cursors, pending.cursors, #pending.cursors)
-            L.log_many('ZADD', group.ready, pending.moments, #pending.moments)
+            L.log_many('ZADD', group.ready, pending.due, #pending.due)
             L.log_many('ZREM', group.ready, pending.gone, #pending.gone)
 
             if pending.ready and pending.ready[1] then
