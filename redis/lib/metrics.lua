@@ -29,8 +29,7 @@ do
 
     -- When the first message of a group was sent, or nothing.
     local function sent_of(p, name)
-        local record = call('HGET', p.g, name)
-        local g = record and L.group(name, record)
+        local g = L.read_group(p, name)
         local d = g and g.received and call('HGET', p.d, g.gid)
 
         if g and not d then

@@ -63,8 +63,7 @@ do
                 local token = tonumber(fields[index])
 
                 if token then
-                    reply[#reply + 1] = token
-                    reply[#reply + 1] = tonumber(fields[index + 1])
+                    append_pair(reply, token, tonumber(fields[index + 1]))
                 else
                     header[fields[index]] = fields[index + 1]
                 end
@@ -120,8 +119,7 @@ do
                 first = left > 0 and min(first, left) or first
             end
 
-            reply[#reply + 1] = concat(leased)
-            reply[#reply + 1] = first
+            append_pair(reply, concat(leased), first)
         end
 
         reply[1] = drain(mailbox(plan, args[2]), args[3], args[4], reply)

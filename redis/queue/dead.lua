@@ -12,16 +12,6 @@
 L.AGAIN = 100000000000000
 
 
--- The stream that holds a standard queue's message, and its id there.
-function L.stream_of(plan, id)
-    if byte(id) == 122 then
-        return plan.z, sub(id, 2)
-    end
-
-    return plan.m, id
-end
-
-
 function L.entry_field(entry, name)
     local fields = entry[2]
 
@@ -104,7 +94,7 @@ function L.move(p, to, ids, now, way, note)
 
     for i = 1, #ids do
         local id = ids[i]
-        local stream, raw = L.stream_of(p, id)
+        local stream, raw = Standard.locate(p, id)
         local entry = call('XRANGE', stream, raw, raw)[1]
 
         n = i
@@ -117,7 +107,7 @@ function L.move(p, to, ids, now, way, note)
                 suffix, reason = note(id)
             end
 
-            L.put(to, now, entry[2][2],
+            L.put(to, entry[2][2],
                   L.with_reason(L.entry_field(entry, 'a') or '', reason),
                   L.origin(p, id, L.entry_field(entry, 'o')) .. suffix)
             moved = moved + 1

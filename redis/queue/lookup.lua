@@ -99,7 +99,7 @@ do
 
     function standard.delete(scan, message)
         local plan = scan.plan
-        local stream, stream_id = L.stream_of(plan, message.id)
+        local stream, stream_id = Standard.locate(plan, message.id)
 
         L.can_drop(plan)
         L.lose(plan, 'rd', L.drop(plan, stream, { message.id }, { stream_id }))

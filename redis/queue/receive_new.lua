@@ -73,7 +73,7 @@ do
         end
 
         L.work = L.work + bytes
-        ids = ids[2] and concat(ids, ' ') or ids[1]
+        ids = L.join(ids, ' ')
 
         return ids, words and concat(words, ' ') or ids
     end

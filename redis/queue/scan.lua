@@ -66,7 +66,7 @@ do
 
     -- Reads a standard queue's stream entry.
     function L.scan_entry(scan, id)
-        local stream, stream_id = L.stream_of(scan.plan, id)
+        local stream, stream_id = Standard.locate(scan.plan, id)
         local entry = call('XRANGE', stream, stream_id, stream_id)[1]
 
         count_read(scan, L.entry_size(entry))
@@ -199,7 +199,7 @@ do
 
         scan.words[#scan.words + 1] = concat({ group.gid, number, number, count,
                                                first }, ':')
-        values[#values + 1], values[#values + 2] = group.name, value
+        append_pair(values, group.name, value)
         scan.left = scan.left - 1
     end
 

@@ -33,7 +33,7 @@ do
 
 
     -- Appends a message that comes from another queue.
-    function L.put(queue, _, body, attributes, origin)
+    function L.put(queue, body, attributes, origin)
         local stream = queue[Key.messages]
         local id = next_id(queue, stream)
 

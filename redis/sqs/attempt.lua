@@ -56,8 +56,7 @@ do
 
             reply[5] = reply[5] .. ' ' .. concat({ id, sequence, delivery.count,
                                                    delivery.first }, ':')
-            reply[#reply + 1] = group
-            reply[#reply + 1] = message
+            append_pair(reply, group, message)
         end
 
         return reply

@@ -156,8 +156,7 @@ do
                 reply[#reply + 1] = #keys
 
                 for _, key in ipairs(keys) do
-                    reply[#reply + 1] = key
-                    reply[#reply + 1] = fields[prefix .. key]
+                    append_pair(reply, key, fields[prefix .. key])
                 end
             end
 
