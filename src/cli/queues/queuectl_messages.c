@@ -184,21 +184,14 @@ queuectl_messages_retry_batch(queuectl_t *q, int first, long long *total,
 {
     int                 i;
     long long           moved;
-    const char         *destination;
     queuectl_buf_t      body = { 0 };
     queuectl_exit_e     rc;
     queuectl_span_t     failed, item = { 0 };
     queuectl_answer_t   a;
 
-    destination = queuectl_text(q, "destination");
-    queuectl_buf_text(&body, "{");
-
-    if (destination
-        && queuectl_buf_member_text(&body, "destinationQueueId", destination)
-           == -1)
-    {
-        queuectl_buf_free(&body);
-        return queuectl_usage(q, "--destination is not UTF-8");
+    rc = queuectl_redrive_body(q, &body);
+    if (rc != QUEUECTL_OK) {
+        return rc;
     }
 
     queuectl_buf_member(&body, "messageIds");

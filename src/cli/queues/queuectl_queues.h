@@ -27,6 +27,9 @@ queuectl_exit_e queuectl_peek(queuectl_t *q);
 queuectl_exit_e queuectl_search(queuectl_t *q);
 queuectl_exit_e queuectl_export(queuectl_t *q);
 
+/* opens the JSON object and adds --destination; frees it after an error */
+queuectl_exit_e queuectl_redrive_body(queuectl_t *q, queuectl_buf_t *body);
+
 /* validates --json, --raw and --max */
 queuectl_exit_e queuectl_receive_form(queuectl_t *q);
 

@@ -18,22 +18,15 @@ static queuectl_exit_e queuectl_redrive_call(queuectl_t *q,
 queuectl_exit_e
 queuectl_redrive(queuectl_t *q)
 {
-    const char          *destination;
     queuectl_buf_t       path, body;
     queuectl_exit_e      rc;
     queuectl_request_t   r;
 
-    destination = queuectl_text(q, "destination");
-
     memset(&body, 0, sizeof(queuectl_buf_t));
-    queuectl_buf_text(&body, "{");
 
-    if (destination
-        && queuectl_buf_member_text(&body, "destinationQueueId", destination)
-           == -1)
-    {
-        queuectl_buf_free(&body);
-        return queuectl_usage(q, "--destination is not UTF-8");
+    rc = queuectl_redrive_body(q, &body);
+    if (rc != QUEUECTL_OK) {
+        return rc;
     }
 
     queuectl_buf_text(&body, "}");
@@ -53,6 +46,26 @@ queuectl_redrive(queuectl_t *q)
     queuectl_buf_free(&body);
 
     return rc;
+}
+
+
+queuectl_exit_e
+queuectl_redrive_body(queuectl_t *q, queuectl_buf_t *body)
+{
+    const char  *destination;
+
+    destination = queuectl_text(q, "destination");
+    queuectl_buf_text(body, "{");
+
+    if (destination
+        && queuectl_buf_member_text(body, "destinationQueueId", destination)
+           == -1)
+    {
+        queuectl_buf_free(body);
+        return queuectl_usage(q, "--destination is not UTF-8");
+    }
+
+    return QUEUECTL_OK;
 }
 
 
