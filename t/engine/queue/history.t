@@ -237,7 +237,6 @@ sub history {
 subtest 'history' => sub {
     my $seed = $ENV{TEST_SEED} // (int(time) ^ $$) % 1e6;
 
-    diag("TEST_SEED=$seed");
     ok(history($seed + $_, 700), 'seed ' . ($seed + $_))
         for 0 .. ($ENV{TEST_HISTORIES} // 4) - 1;
 };

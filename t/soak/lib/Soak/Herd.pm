@@ -222,8 +222,11 @@ sub window {
 sub falls {
     my ($self, $name, @all) = @_;
 
-    my $from = $self->{begin} + TIMEOUT + 2 + $self->server_lag;
+    # If a worker was just killed, deliveries start only after the takeover.
+
     my @before = grep { $_->{claimed} < $self->{works} } @all;
+    my $first = @before ? $before[0]{claimed} : $self->{begin};
+    my $from = $first + TIMEOUT + 2 + $self->server_lag;
     my $most = max 0, map { $_->{at_once} }
         grep { $_->{claimed} > $from } @before;
     my $rest = max 0, map {
