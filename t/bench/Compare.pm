@@ -138,7 +138,7 @@ sub paired_ratio {
 sub cpu_rows {
     my ($brokers, $targets, %options) = @_;
 
-    my $runs = alternate($brokers, %options);
+    my $runs = alternate($brokers, rounds => 3 * rounds, %options);
 
     for my $mode (grep { $runs->{$_} } @MODES) {
         my $title = label($brokers->[0], $mode) . ' ' . ($options{batch} // 1);
@@ -230,7 +230,7 @@ sub one_connection {
     for my $kind (['', \&standard], [', FIFO', \&fifo], ['', \&queen]) {
         my ($suffix, $create) = @$kind;
         my @builds = map { $create->('', $_) } release(), current();
-        my $runs = alternate(\@builds, connections => 1, rounds => 5 * rounds,
+        my $runs = alternate(\@builds, connections => 1, rounds => 15 * rounds,
                              messages => $MESSAGES / 50, warm_up => $GROUPS);
 
         for my $mode (@MODES) {

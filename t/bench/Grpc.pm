@@ -7,6 +7,7 @@ use strict;
 use warnings;
 
 use IPC::Open2;
+use List::Util 'sum';
 
 use Bench;
 use Figures;
@@ -73,23 +74,25 @@ sub compare {
         }
     }
 
-    my ($rest, $grpc) = map { $_->[0] + $_->[1] } @cpu{qw/rest grpc/};
+    my @rest = map { sum @$_ } @{ $runs->{rest} };
+    my @grpc = map { sum @$_ } @{ $runs->{grpc} };
+    my $ratio = median(map { $grpc[$_] / $rest[$_] } 0 .. $#rest);
 
-    row("$title, REST", cpu => $cpu{rest}, values => [micro($rest)]);
+    row("$title, REST", cpu => $cpu{rest}, values => [micro(median(@rest))]);
 
     return row("$title, gRPC", cpu => $cpu{grpc},
-               values => [share($grpc / $rest, 'REST', 1)]);
+               values => [share($ratio, 'REST', 1)]);
 }
 
 sub against_rest {
     return with_client(sub {
         my (%single, %publish, %consume);
 
-        for my $protocol (qw/rest grpc grpc rest/ x rounds) {
-            push @{ $single{$protocol} }, cost("${protocol}Publish", 2000, 1);
+        for my $protocol (qw/rest grpc grpc rest/ x (6 * rounds)) {
+            push @{ $single{$protocol} }, cost("${protocol}Publish", 500, 1);
             push @{ $publish{$protocol} },
-                cost("${protocol}Publish", 30_000, 100);
-            push @{ $consume{$protocol} }, cost("${protocol}Consume", 32_000);
+                cost("${protocol}Publish", 10_000, 100);
+            push @{ $consume{$protocol} }, cost("${protocol}Consume", 10_500);
             command('close');
         }
 

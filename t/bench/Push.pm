@@ -191,7 +191,7 @@ sub tens {
 
         call(PATCH => "/$id", { maxConcurrency => $c });
 
-        for (1 .. rounds) {
+        for (1 .. 3 * rounds) {
             push @push, delivered($queue, $id);
             push @proxy, blast(1, c => $c, r => $proxied);
             push @ratios, $push[-1]{rate} / $proxy[-1]{rate};
