@@ -16,6 +16,7 @@ $TEST_NGINX_QUEUES
 queues_queue o/p/small max_message_size=1k;
 queues_queue o/p/stored;
 queues_queue o/p/orders.fifo;
+queues_queue o/p/sqs.fifo;
 END
     $block->set_value(config => <<'END');
 queues_auth off;
@@ -27,6 +28,9 @@ location = /stored  { queues_enqueue o/p/stored header=X-Kept
                           attribute=from:$arg_from attribute=none:$arg_none; }
 location = /orders  { queues_enqueue o/p/orders.fifo group_id=$arg_group
                           deduplication_id=$arg_id; }
+location = /for_sqs { queues_enqueue o/p/sqs.fifo group_id=g
+                          deduplication_id=$arg_id; }
+location = /sqs     { queues_sqs_api o/p; }
 END
 });
 
@@ -135,3 +139,15 @@ X-Other: no
 [400, 400, 400]
 --- response_body_like eval
 ['group id must', 'deduplication id must', 'at most 1024 bytes']
+
+
+
+=== TEST 11: SQS gets binary data that is valid UTF-8, and the deduplication id
+--- request eval
+["POST /for_sqs?id=a\"1\n\x08\x01\x12\x03abc",
+ 'GET /sqs?Action=ReceiveMessage&QueueUrl=sqs.fifo'
+ . '&AttributeName=MessageDeduplicationId&MessageAttributeName=All']
+--- error_code eval
+[202, 200]
+--- response_body_like eval
+['messageId', '<Body>CAESA2FiYw==<.*<Value>a&quot;1<.*bodyEncoding.*>base64<']

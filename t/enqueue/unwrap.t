@@ -54,11 +54,12 @@ my $binary = join '', map { chr } 0 .. 255;
 my %bodies = (
     empty => '',
     JSON => qq({ "a" : "\\u00e9 \xc3\xa9\\n", "n": 1.0 }\r\n),
-    ASCII => join('', map { 'x' x ($_ % 11) . chr } 0 .. 127),
+    ASCII => join('', map { 'x' x ($_ % 11) . chr } 9, 10, 13, 32 .. 127),
+    controls => join('', map { chr } 0 .. 31),
     'byte order mark' => "\xef\xbb\xbf{}",
     surrogate => "12345678\xed\xa0\x80",
     binary => $binary,
-    'only escapes' => "\0" x 4096,
+    'only escapes' => "\t" x 4096,
     'text in a file' => qq("\xe2\x82\xac"\n) x 20_000,
     'binary in a file' => $binary x 400,
 );

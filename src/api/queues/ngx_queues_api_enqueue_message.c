@@ -11,8 +11,10 @@
 
 #define NGX_QUEUES_API_BASE64  ",\"" NGX_QUEUES_BASE_ENCODING "\":\"base64\""
 
+#define NGX_QUEUES_API_ID_NAME  ",\"" NGX_QUEUES_BASE_DEDUPLICATION "\":\""
 
-/* NGX_DECLINED: the body is not UTF-8, and is stored in base64 */
+
+/* NGX_DECLINED: the body is binary, and is stored in base64 */
 
 static ngx_int_t
 ngx_queues_api_enqueue_body(ngx_queues_http_op_t *op, ngx_str_t *stored)
@@ -26,7 +28,9 @@ ngx_queues_api_enqueue_body(ngx_queues_http_op_t *op, ngx_str_t *stored)
         ngx_str_set(&op->body, "");
     }
 
-    text = (ngx_queues_base_utf8_check(&op->body) == NGX_OK);
+    /* binary data can be valid UTF-8, but SQS cannot deliver it as text */
+
+    text = (ngx_queues_base_utf8_xml_length(&op->body) == op->body.len);
 
     /* copying is cheaper than a pass that measures the escaped length */
 
@@ -150,7 +154,8 @@ ngx_queues_api_enqueue_keep(ngx_http_request_t *r, ngx_str_t *name,
 
 static ngx_int_t
 ngx_queues_api_enqueue_attributes(ngx_queues_api_t *api,
-    ngx_queues_api_enqueue_t *conf, ngx_uint_t base64, ngx_str_t *json)
+    ngx_queues_api_enqueue_t *conf, ngx_uint_t base64, ngx_str_t *id,
+    ngx_str_t *json)
 {
     u_char              *p;
     ngx_str_t           *kept, values[NGX_QUEUES_API_ATTRIBUTES_MAX];
@@ -161,7 +166,8 @@ ngx_queues_api_enqueue_attributes(ngx_queues_api_t *api,
     kept = conf->headers.elts;
     count = conf->nattributes;
 
-    json->len = sizeof(NGX_QUEUES_API_BASE64 "}");
+    json->len = sizeof(NGX_QUEUES_API_BASE64 NGX_QUEUES_API_ID_NAME "\"}")
+                + NGX_QUEUES_API_ESCAPE_MAX * id->len;
 
     for (i = 0; i < count; i++) {
         if (ngx_http_complex_value(r, conf->attributes[i].value, &values[i])
@@ -194,6 +200,12 @@ ngx_queues_api_enqueue_attributes(ngx_queues_api_t *api,
 
     p = base64 ? ngx_queues_base_copy(json->data, NGX_QUEUES_API_BASE64)
                : json->data;
+
+    if (id->len) {
+        p = ngx_queues_base_copy(p, NGX_QUEUES_API_ID_NAME);
+        p = ngx_queues_base_json_escape(p, id);
+        *p++ = '"';
+    }
 
     for (i = 0; i < count; i++) {
         if (values[i].len) {
@@ -256,21 +268,24 @@ ngx_queues_api_enqueue_message(ngx_queues_api_t *api,
     message->delay = -1;
     message->length = api->op->body.len;
 
-    rc = ngx_queues_api_enqueue_body(api->op, &message->body);
-
-    if (rc != NGX_ERROR) {
-        rc = ngx_queues_api_enqueue_attributes(api, conf, rc == NGX_DECLINED,
-                                               &message->attributes);
-    }
-
-    if (rc == NGX_OK) {
-        rc = ngx_queues_api_enqueue_id(api, "group", conf->group, 1,
-                                       &message->group);
-    }
+    rc = ngx_queues_api_enqueue_id(api, "group", conf->group, 1,
+                                   &message->group);
 
     if (rc == NGX_OK) {
         rc = ngx_queues_api_enqueue_id(api, "deduplication",
                                        conf->deduplication, 0, &message->id);
+    }
+
+    if (rc != NGX_OK) {
+        return rc;
+    }
+
+    rc = ngx_queues_api_enqueue_body(api->op, &message->body);
+
+    if (rc != NGX_ERROR) {
+        rc = ngx_queues_api_enqueue_attributes(api, conf, rc == NGX_DECLINED,
+                                               &message->id,
+                                               &message->attributes);
     }
 
     if (rc == NGX_OK && conf->group && message->id.len == 0

@@ -9,41 +9,6 @@
 #define NGX_QUEUES_SQS_OUT_SPARE    192
 
 
-size_t
-ngx_queues_sqs_valid_length(const ngx_str_t *text)
-{
-    u_char    *p;
-    size_t     i, n;
-    uint64_t   word;
-
-    for (i = 0; i < text->len; i += n) {
-        p = text->data + i;
-        n = sizeof(word);
-
-        /* eight bytes at a time while all are in 0x20-0x7f */
-
-        if (text->len - i >= n) {
-            ngx_memcpy(&word, p, n);
-
-            if (!((word | (word - 0x2020202020202020)) & 0x8080808080808080)) {
-                continue;
-            }
-        }
-
-        n = ngx_queues_base_utf8_length(p, text->data + text->len);
-
-        if (n == 0
-            || (*p < ' ' && *p != '\t' && *p != LF && *p != CR)
-            || (n == 3 && p[0] == 0xef && p[1] == 0xbf && p[2] >= 0xbe))
-        {
-            break;
-        }
-    }
-
-    return i;
-}
-
-
 ngx_uint_t
 ngx_queues_sqs_sanitize(ngx_queues_sqs_out_t *out, ngx_str_t *text)
 {
@@ -54,7 +19,7 @@ ngx_queues_sqs_sanitize(ngx_queues_sqs_out_t *out, ngx_str_t *text)
     for (i = 0, copied = 0; i < text->len; i += n) {
         rest = (ngx_str_t) { text->len - i, text->data + i };
 
-        n = ngx_queues_sqs_valid_length(&rest);
+        n = ngx_queues_base_utf8_xml_length(&rest);
         if (n) {
             continue;
         }

@@ -37,9 +37,6 @@ typedef struct {
 #pragma GCC visibility push(hidden)
 
 
-/* The length of the prefix that has only characters allowed in XML and SQS. */
-size_t ngx_queues_sqs_valid_length(const ngx_str_t *text);
-
 /*
  * Replaces what the encoding cannot carry with U+FFFD, in a copy.  Returns 1 if
  * it changed the text.

@@ -1,6 +1,7 @@
 
 #include "ngx_queues_api_sqs_message.h"
 #include "../../base/message/ngx_queues_base_request.h"
+#include "../../base/text/ngx_queues_base_utf8.h"
 
 
 #define NGX_QUEUES_SQS_NAME_MAX       256        /* of types too */
@@ -30,7 +31,7 @@ typedef struct {
 static const ngx_queues_sqs_extra_t  ngx_queues_sqs_extras[] = {
     { ngx_string("ezgh.groupId"),
       offsetof(ngx_queues_sqs_attributes_t, group_id) },
-    { ngx_string("ezgh.deduplicationId"),
+    { ngx_string(NGX_QUEUES_BASE_DEDUPLICATION),
       offsetof(ngx_queues_sqs_attributes_t, deduplication_id) },
     { ngx_string("ezgh.traceHeader"),
       offsetof(ngx_queues_sqs_attributes_t, trace_header) },
@@ -198,7 +199,7 @@ ngx_queues_sqs_read_value(ngx_queues_sqs_t *sqs, ngx_queues_sqs_param_t *param,
         return "must have a non-empty StringValue and no BinaryValue";
     }
 
-    if (ngx_queues_sqs_valid_length(string) != string->len) {
+    if (ngx_queues_base_utf8_xml_length(string) != string->len) {
         return "has a character that XML forbids; use the Binary type";
     }
 

@@ -4,6 +4,7 @@
  */
 
 #include "ngx_queues_api_sqs.h"
+#include "../../base/text/ngx_queues_base_utf8.h"
 
 
 #define NGX_QUEUES_SQS_TOKEN_MAX     128
@@ -116,7 +117,7 @@ ngx_queues_sqs_is_text(ngx_str_t *text, size_t min, size_t max)
 {
     size_t  length;
 
-    if (ngx_queues_sqs_valid_length(text) != text->len) {
+    if (ngx_queues_base_utf8_xml_length(text) != text->len) {
         return 0;
     }
 

@@ -6,6 +6,7 @@
  */
 
 #include "ngx_queues_api_sqs_message.h"
+#include "../../base/text/ngx_queues_base_utf8.h"
 
 
 #define NGX_QUEUES_SQS_TRACE_MAX  1024
@@ -47,7 +48,7 @@ ngx_queues_sqs_read_body(ngx_queues_sqs_t *sqs,
     message->body = body->value;
     message->stored.body = body->json;
 
-    valid = ngx_queues_sqs_valid_length(&body->value);
+    valid = ngx_queues_base_utf8_xml_length(&body->value);
 
     if (valid != body->value.len) {
         return ngx_queues_sqs_fail(sqs, NGX_QUEUES_SQS_INVALID_CONTENTS,

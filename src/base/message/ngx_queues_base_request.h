@@ -12,6 +12,9 @@
 #define NGX_QUEUES_BASE_HEADER    "ezgh.header."
 #define NGX_QUEUES_BASE_ENCODING  "ezgh.bodyEncoding"
 
+/* also set by the SQS API */
+#define NGX_QUEUES_BASE_DEDUPLICATION  "ezgh.deduplicationId"
+
 #define NGX_QUEUES_BASE_HEADER_NAME_MAX  100
 
 

@@ -93,6 +93,41 @@ ngx_queues_base_utf8_check(ngx_str_t *text)
 }
 
 
+size_t
+ngx_queues_base_utf8_xml_length(const ngx_str_t *text)
+{
+    u_char    *p;
+    size_t     i, n;
+    uint64_t   word;
+
+    for (i = 0; i < text->len; i += n) {
+        p = text->data + i;
+        n = sizeof(word);
+
+        /* eight bytes at a time while all are in 0x20-0x7f */
+
+        if (text->len - i >= n) {
+            ngx_memcpy(&word, p, n);
+
+            if (!((word | (word - 0x2020202020202020)) & 0x8080808080808080)) {
+                continue;
+            }
+        }
+
+        n = ngx_queues_base_utf8_length(p, text->data + text->len);
+
+        if (n == 0
+            || (*p < ' ' && *p != '\t' && *p != '\n' && *p != '\r')
+            || (n == 3 && p[0] == 0xef && p[1] == 0xbf && p[2] >= 0xbe))
+        {
+            break;
+        }
+    }
+
+    return i;
+}
+
+
 u_char *
 ngx_queues_base_utf8_write(u_char *p, uint32_t c)
 {
