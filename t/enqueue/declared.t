@@ -16,6 +16,7 @@ my $app = NgxQueues::Endpoint->new(plain => 1);
 my $port = $app->port;
 my %site = (workers => 2, server => app_target($app) . <<"END", http => <<'END');
 location = /in { queues_enqueue acme/shop/inbox; }
+location = /sqs { queues_sqs_api acme/shop; queues_auth off; }
 location = /signed { queues_push_target signed *; proxy_pass http://127.0.0.1:$port; }
 END
 queues_push_allow_localhost on;
@@ -51,6 +52,13 @@ as_declared('once Redis is up');
 
 $server->redis->command('FLUSHALL');
 as_declared('after Redis lost them');
+
+$other->quit;
+is($client->get('/sqs?Action=DeleteQueue&QueueUrl=failed')->{status}, 200,
+   'SQS deletes the dead-letter queue');
+wait_for { queue($client, 'inbox')->{redrivePolicy} } 20;
+as_declared('with their dead-letter policy again');
+$other->start;
 
 $server->redis->command('FLUSHALL');
 is($client->post('/in', 'first')->{status}, 202, 'a request waits for its queue');

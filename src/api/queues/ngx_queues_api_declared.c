@@ -99,8 +99,9 @@ ngx_queues_api_declared_queue(void *data, ngx_queues_store_result_t *result)
 {
     ngx_queues_api_declared_t *declared = data;
 
-    ngx_int_t                  rc;
-    ngx_queues_store_queue_t  *queue;
+    ngx_int_t                   rc;
+    ngx_queues_store_queue_t   *queue;
+    ngx_queues_api_declared_t  *other;
 
     if (result->code == NGX_QUEUES_STORE_NO_QUEUE) {
         declared->busy = (ngx_queues_api_declared_create(declared) == NGX_OK);
@@ -127,6 +128,14 @@ ngx_queues_api_declared_queue(void *data, ngx_queues_store_result_t *result)
         ngx_memcpy(declared->uuid, queue->uuid.data, queue->uuid.len);
         declared->queue_applied = 0;
         declared->push_applied = 0;
+
+        /* SQS removes the sources' policies with a dead-letter queue */
+
+        for (other = declared->qmcf->declared; other; other = other->next) {
+            if (other->dead_letter == declared) {
+                other->queue_applied = 0;
+            }
+        }
     }
 
     if (declared->queue_applied
