@@ -149,7 +149,7 @@ ngx_queues_push_judge_text(ngx_queues_push_delivery_t *d,
 
     d->message.data = d->text;
 
-    if (answer->class == NGX_QUEUES_STAT_HTTP) {
+    if (answer->class == NGX_QUEUES_STAT_HTTP && answer->reason == NULL) {
         p = ngx_sprintf(d->text, "The endpoint returned %ui%s.", answer->status,
                         d->success ? " with failed messages" : "");
 

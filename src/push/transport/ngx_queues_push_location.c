@@ -7,6 +7,12 @@
 #include "ngx_queues_push_client.h"
 
 
+/* nginx defines these in its modules' source files */
+#define NGX_QUEUES_LIMIT_REQ_DELAYED    2
+#define NGX_QUEUES_LIMIT_REQ_REJECTED   3
+#define NGX_QUEUES_LIMIT_CONN_REJECTED  2
+
+
 static ngx_int_t ngx_queues_push_location_headers(ngx_http_request_t *r,
     ngx_buf_t *b);
 static ngx_uint_t ngx_queues_push_location_own_header(ngx_http_request_t *r,
@@ -16,6 +22,7 @@ static ngx_int_t ngx_queues_push_location_body_filter(ngx_http_request_t *r,
     ngx_chain_t *in);
 static ngx_uint_t ngx_queues_push_location_status(ngx_http_request_t *r,
     ngx_uint_t status);
+static ngx_uint_t ngx_queues_push_location_limited(ngx_http_request_t *r);
 static void ngx_queues_push_location_no_response(ngx_queues_push_attempt_t *a,
     ngx_int_t rc);
 
@@ -300,6 +307,19 @@ ngx_queues_push_location_status(ngx_http_request_t *r, ngx_uint_t status)
 }
 
 
+/* whether limit_req or limit_conn has rejected the request or still holds it */
+
+static ngx_uint_t
+ngx_queues_push_location_limited(ngx_http_request_t *r)
+{
+    return r->upstream == NULL
+           && (r->main->limit_req_status == NGX_QUEUES_LIMIT_REQ_REJECTED
+               || r->main->limit_conn_status == NGX_QUEUES_LIMIT_CONN_REJECTED
+               || (r->main->limit_req_status == NGX_QUEUES_LIMIT_REQ_DELAYED
+                   && r->connection->write->delayed));
+}
+
+
 ngx_uint_t
 ngx_queues_push_location_unreached(ngx_queues_push_attempt_t *a)
 {
@@ -310,12 +330,12 @@ ngx_queues_push_location_unreached(ngx_queues_push_attempt_t *a)
 
     r = a->subrequest;
 
-    if (a->request.target == NULL
-        || r == NULL
-        || r->upstream == NULL
-        || r->upstream_states == NULL)
-    {
+    if (a->request.target == NULL || r == NULL) {
         return 0;
+    }
+
+    if (r->upstream == NULL || r->upstream_states == NULL) {
+        return ngx_queues_push_location_limited(r);
     }
 
     state = r->upstream_states->elts;
@@ -393,6 +413,12 @@ ngx_queues_push_location_no_response(ngx_queues_push_attempt_t *a, ngx_int_t rc)
         ngx_queues_push_attempt_fail(a, NGX_QUEUES_STAT_CONNECTION,
                                      "The location sent no response.");
         return;
+    }
+
+    if (ngx_queues_push_location_limited(a->subrequest)) {
+        a->answer.unreached = 1;
+        a->answer.reason = "The location's limit_req or limit_conn rejected "
+                           "the delivery.";
     }
 
     a->response.status.code = ngx_queues_push_location_status(a->subrequest,
