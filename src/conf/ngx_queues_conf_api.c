@@ -129,6 +129,13 @@ ngx_queues_conf_merge_api(ngx_conf_t *cf, ngx_queues_conf_loc_t *prev,
     if (conf->api) {
         qmcf = ngx_http_conf_get_module_main_conf(cf, ngx_queues_module);
 
+        if (clcf->handler) {
+            ngx_log_error(NGX_LOG_WARN, cf->log, 0,
+                          "\"%s\" overrides the other handler of location "
+                          "\"%V\", such as \"proxy_pass\": give each its own "
+                          "location", conf->directive, &clcf->name);
+        }
+
         clcf->handler = qmcf->handler;
 
         /* of the server, however deep the location is */

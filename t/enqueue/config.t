@@ -29,6 +29,15 @@ my ($valid, $output) = check('queues_queue o/p/q fifo content_deduplication=on
 
 ok($valid, 'all parameters at their limits') or diag $output;
 
+for my $api ('queues_enqueue o/p/q;', 'queues_api;') {
+    my $proxy = 'proxy_pass http://127.0.0.1:1;';
+
+    like(join(' ', check('', $_)), qr/^1 .*overrides the other handler/s, $_)
+        for "$api $proxy", "$proxy $api";
+    unlike((check('', "$proxy location /a { $api if (\$args) {} }"))[1],
+           qr/overrides/, "$api in a nested location");
+}
+
 while (my $case = <DATA>) {
     my ($directive, $error) = $case =~ /(.*;)\s+(.*)/;
 
