@@ -50,10 +50,12 @@ is($client->post('/in', 'a')->{status}, 503, '503 without Redis');
 $server->redis->start;
 as_declared('once Redis is up');
 
+# A second node would apply its settings late, and hide a lost policy.
+
+$other->quit;
 $server->redis->command('FLUSHALL');
 as_declared('after Redis lost them');
 
-$other->quit;
 is($client->get('/sqs?Action=DeleteQueue&QueueUrl=failed')->{status}, 200,
    'SQS deletes the dead-letter queue');
 wait_for { queue($client, 'inbox')->{redrivePolicy} } 20;

@@ -38,19 +38,20 @@ for my $name (keys %cases) {
 my $server = NgxQueues::Server->new(http => $http, server => $locations);
 my $client = $server->client;
 
-$app->on('/busy', { hold => 1 }, {});
+$app->on('/busy', { hold => 'first' }, {});
 
 for my $name (sort keys %cases) {
     $client->post("/in/$name", 'first');
     $app->wait(1, path => "/$name");
     $client->post("/in/$name", 'second');
 
-    my $error = wait_for { subscription($client, $name)->{lastError} } 20;
+    my $error =
+        wait_for { subscription($client, $name)->{status}{lastError} } 20;
 
     like("$error->{class} $error->{message}", $cases{$name}[2], "$name: the error");
 }
 
-$app->release;
+$app->release('first');
 $server->configure(server => $locations =~ s/limit_[^;]*;//gr);
 $server->reload(drained => 20);
 
