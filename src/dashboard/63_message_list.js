@@ -98,6 +98,7 @@ class MessageList {
     const node = h("li", { class: "message" },
       h("header", {}, h("label", {}, checkbox, h("code", {}, messageId)), h("span", {}, "sent ", moment(message.sentAt)),
         receiveCount ? h("span", {}, `received ${plural(receiveCount, "time")}`) : !source && h("span", {}, "never received"),
+        isBinary(message) && h("span", {}, "binary data, shown as base64"),
         message.groupId !== undefined && h("span", {}, "group ", h("bdi", {}, message.groupId), ` · ${message.seq}`)),
       source && failureNote(attributes, this.sourceLink(source)),
       attributeList(Object.fromEntries(Object.entries(attributes).filter(([name]) => !name.startsWith("ezgh.deadLetter")))),

@@ -15,6 +15,16 @@
 const REASON_ATTRIBUTE = "ezgh.deadLetterReason"
 const SEARCH_PAGE = 100
 
+/** @param {Message} message */
+const isBinary = (message) => message.attributes?.["ezgh.bodyEncoding"] === "base64"
+
+/**
+ * Binary bodies often contain text, such as an order number.
+ * @param {Message} message
+ */
+const searchableBody = (message) => isBinary(message)
+  ? new TextDecoder().decode(Uint8Array.from(atob(message.body), (byte) => byte.charCodeAt(0))) : message.body
+
 /**
  * Generated ids and timestamps match only whole: their parts would match most short numbers.
  * So would a reason, which can quote the ids of a whole batch.
@@ -25,7 +35,7 @@ function messageMatches(message, text) {
   const needle = text.toLowerCase()
   const contains = (value = "") => value.toLowerCase().includes(needle)
   const idLike = /^[\da-f-]+$/.test(needle)
-  return message.messageId === needle || contains(message.body) || contains(message.groupId)
+  return message.messageId === needle || contains(searchableBody(message)) || contains(message.groupId)
     || Object.entries(message.attributes ?? {}).some(([name, value]) =>
       `${name}=${value}` === text || ((name === REASON_ATTRIBUTE ? !idLike : !name.startsWith("ezgh.deadLetter")) && contains(value)))
 }

@@ -15,6 +15,7 @@ use NgxQueues::Wait;
 
 my $site = NgxQueues::Push->new(server => <<'END');
 location /v1/projects/ { queues_pubsub_api o; }
+location = /in { queues_enqueue o/p/binary; }
 location @broken { queues_push_target broken *; return 500 "no database"; }
 END
 my $server = $site->server;
@@ -69,6 +70,17 @@ subtest 'one order among 10,000 dead letters' => sub {
     $cli->ok(qw/messages retry failed/, sort keys %ids);
     is($orders->counts, '250 0 0', 'peek and retry take more than 100');
     $cli->ok(qw/queues purge --yes/, $_) for qw/orders failed/;
+};
+
+subtest 'search in enqueued binary bodies' => sub {
+    NgxQueues::Queue->new($server, name => 'binary');
+
+    my @ids = map { $server->client->post('/in', $_)->{json}{messageId} }
+        "M\xfcller A-77", "\0\1A-77", "\xffA-78";
+
+    is_deeply($cli->ok(qw/messages search --ids binary a-77/)->{lines},
+              [@ids[0, 1]], 'the decoded bytes match');
+    $cli->ok(qw/queues delete --yes binary/);
 };
 
 for my $kind (qw/standard fifo/) {

@@ -1,6 +1,7 @@
 
 /* Decides whether a message matches a search. */
 
+#include "../text/queuectl_bytes.h"
 #include "../text/queuectl_json.h"
 #include "queuectl_queues.h"
 
@@ -9,6 +10,8 @@
 
 static int queuectl_match_text(queuectl_span_t message, const char *text);
 static int queuectl_match_contains(queuectl_span_t string, const char *text);
+static int queuectl_match_base64(queuectl_span_t string, const char *text);
+static int queuectl_match_bytes(queuectl_buf_t *bytes, const char *text);
 static int queuectl_match_equals(queuectl_span_t object, const char *name,
     const char *text);
 
@@ -63,7 +66,9 @@ queuectl_match_text(queuectl_span_t message, const char *text)
     }
 
     return (queuectl_json_member(message, "body", &value)
-            && queuectl_match_contains(value, text))
+            && (queuectl_match_equals(attributes, "ezgh.bodyEncoding", "base64")
+                ? queuectl_match_base64(value, text)
+                : queuectl_match_contains(value, text)))
            || (queuectl_json_member(message, "groupId", &value)
                && queuectl_match_contains(value, text))
            || (queuectl_json_member(attributes, "ezgh.deadLetterReason", &value)
@@ -77,21 +82,48 @@ static int
 queuectl_match_contains(queuectl_span_t string, const char *text)
 {
     int             found;
-    size_t          i;
     queuectl_buf_t  value = { 0 };
 
-    found = 0;
-    queuectl_json_text(string, &value);
-
-    /* the value can contain NUL bytes */
-
-    for (i = 0; !found && i < value.len; i += strlen(value.data + i) + 1) {
-        found = strcasestr(value.data + i, text) != NULL;
-    }
+    found = queuectl_json_text(string, &value)
+            && queuectl_match_bytes(&value, text);
 
     queuectl_buf_free(&value);
 
     return found;
+}
+
+
+static int
+queuectl_match_base64(queuectl_span_t string, const char *text)
+{
+    int             found;
+    queuectl_buf_t  encoded = { 0 }, bytes = { 0 };
+
+    found = queuectl_json_text(string, &encoded)
+            && queuectl_bytes_read(&bytes, queuectl_buf_span(&encoded)) == 0
+            && queuectl_match_bytes(&bytes, text);
+
+    queuectl_buf_free(&encoded);
+    queuectl_buf_free(&bytes);
+
+    return found;
+}
+
+
+static int
+queuectl_match_bytes(queuectl_buf_t *bytes, const char *text)
+{
+    size_t  i;
+
+    /* the bytes can include NUL */
+
+    for (i = 0; i < bytes->len; i += strlen(bytes->data + i) + 1) {
+        if (strcasestr(bytes->data + i, text)) {
+            return 1;
+        }
+    }
+
+    return 0;
 }
 
 

@@ -131,6 +131,16 @@ export async function selection(t) {
   t.is(await visible(t, "other"), 1, "a message without a source moves to a destination")
 }
 
+export async function binary(t) {
+  await t.api("POST", "/queues", { name: "inbox" })
+  for (const order of ["A-77", "A-78"]) await t.ask("POST", "/in", `\0${order}`)
+  const page = await t.inside("#/queues/inbox")
+  await search(page, "a-77")
+  await page.getByText("Searched 2 of 2 messages: 1 match.").waitFor()
+  const text = await page.locator(".message").textContent()
+  t.ok(text.includes("shown as base64") && text.includes(btoa("\0A-77")), "the search decodes an enqueued binary body", text)
+}
+
 export async function attention(t) {
   await t.api("POST", "/queues", { name: "reports" })
   await t.api("POST", "/queues/reports/messages", { body: "x" })
