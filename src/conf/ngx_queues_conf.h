@@ -78,6 +78,7 @@ typedef struct {
     size_t                          zone_size;
     void                           *zone;          /* of src/stat */
     ngx_slab_pool_t                *zone_pool;
+    ngx_uint_t                      generation;    /* reloads of the zone */
 
     size_t                          buffer_limit;  /* per worker */
     ngx_int_t                       queen_max_atomic_items;

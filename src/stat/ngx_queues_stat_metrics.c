@@ -72,6 +72,8 @@ ngx_queues_stat_begin(ngx_queues_conf_main_t *qmcf)
 
     ngx_shmtx_lock(&qmcf->zone_pool->mutex);
 
+    z->generation = ngx_max(z->generation, qmcf->generation);
+
     for (i = 0; i < z->nworkers; i++) {
         slot = &z->workers[i];
 
@@ -269,4 +271,13 @@ ngx_queues_stat_api(const ngx_str_t *label)
     }
 
     return NGX_QUEUES_CONF_APIS_MAX - 1;
+}
+
+
+ngx_uint_t
+ngx_queues_stat_superseded(ngx_queues_conf_main_t *qmcf)
+{
+    ngx_queues_stat_zone_t *z = qmcf->zone;
+
+    return ngx_exiting || z->generation > qmcf->generation;
 }

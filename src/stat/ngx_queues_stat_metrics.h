@@ -147,6 +147,9 @@ ngx_uint_t ngx_queues_stat_api(const ngx_str_t *label);
 void ngx_queues_stat_begin(ngx_queues_conf_main_t *qmcf);
 void ngx_queues_stat_end(ngx_queues_conf_main_t *qmcf);
 
+/* Whether this worker is exiting, or a reload has started its successors. */
+ngx_uint_t ngx_queues_stat_superseded(ngx_queues_conf_main_t *qmcf);
+
 
 /* us of the monotonic clock, as it was when this turn of the event loop asked
  * first: reading it costs more than counting. */

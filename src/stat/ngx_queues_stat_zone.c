@@ -51,6 +51,7 @@ ngx_queues_stat_init_zone(ngx_shm_zone_t *zone, void *data)
 
     if (old) {
         qmcf->zone = old->zone;
+        qmcf->generation = old->generation + 1;
         return NGX_OK;
     }
 

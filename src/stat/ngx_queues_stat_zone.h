@@ -53,6 +53,7 @@ typedef struct {
     ngx_uint_t                    nsets;
 
     time_t                        since;      /* is counted */
+    ngx_atomic_t                  generation; /* of the newest worker */
 
     u_char                       *copies;     /* of counters */
     ngx_uint_t                    ncopies;

@@ -7,6 +7,7 @@
  */
 
 #include "ngx_queues_api_declared.h"
+#include "../../stat/ngx_queues_stat_metrics.h"
 
 
 #define NGX_QUEUES_API_DECLARED_INTERVAL  2000    /* ms */
@@ -62,7 +63,7 @@ ngx_queues_api_declared_timer(ngx_event_t *ev)
 
     ngx_queues_api_declared_t  *declared;
 
-    if (ngx_exiting) {
+    if (ngx_queues_stat_superseded(qmcf)) {
         return;
     }
 
@@ -110,6 +111,13 @@ ngx_queues_api_declared_queue(void *data, ngx_queues_store_result_t *result)
 
     if (result->code != NGX_QUEUES_STORE_OK) {
         ngx_queues_api_declared_done(declared, result);
+        return;
+    }
+
+    /* the new configuration may already have been applied */
+
+    if (ngx_queues_stat_superseded(declared->qmcf)) {
+        declared->busy = 0;
         return;
     }
 
@@ -242,6 +250,11 @@ ngx_queues_api_declared_subscription(void *data,
     ngx_int_t                         rc;
     ngx_str_t                         name, ref;
     ngx_queues_store_subscription_t  *stored;
+
+    if (ngx_queues_stat_superseded(declared->qmcf)) {
+        declared->busy = 0;
+        return;
+    }
 
     if (result->code == NGX_QUEUES_STORE_OK && result->nsubscriptions == 0) {
         declared->push_applied = 0;
