@@ -205,10 +205,11 @@ is(ended($h), '404 404 NOT_FOUND', 'its subscription was deleted');
 $p->sub('empty', 'empty');
 $h = parked('empty');
 $p->delete('subscriptions', 'empty');
-$p->sub('empty', 'empty');
+$p->sub('empty', 'empty', ackDeadlineSeconds => 600);
 $p->publish('empty', 'of another one');
 is(ended($h), '404 404 NOT_FOUND', 'and made anew');
-is(data($p->pull('empty', 1)), 'of another one', 'takes nothing of it');
+is(data($p->pull('empty', 1, wait => 1)), 'of another one',
+   'the old pull keeps no message of the new subscription');
 
 $h = parked('empty');
 $p->call('empty', 'detach', {});
