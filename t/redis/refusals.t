@@ -109,7 +109,7 @@ my ($used, $buffers) = map {
     $redis->cli('INFO', 'memory') =~ /^$_:(\d+)/m
 } qw/used_memory mem_clients_normal/;
 
-is($admin->call(qw/CONFIG SET maxmemory/, $used - $buffers - 100_000), 'OK', 'full');
+is($admin->call(qw/CONFIG SET maxmemory/, 1_000_000), 'OK', 'full');
 unavailable($big->post('/messages', { body => 'x' }), 'full: send');
 unavailable($c->post($queues, { name => 'more' }), 'full: create');
 
@@ -121,6 +121,8 @@ is($big->visibility(0, $m[9]), 'ok', 'full: release');
 is($big->ack(@m), join(' ', ('ok') x 10), 'full: ack');
 is($big->counts, '10 0 0', 'full: counts');
 
+is($admin->call(qw/CONFIG SET maxmemory/, $used - $buffers - 100_000), 'OK',
+   'a limit below the usage before the acks');
 wait_for { $big->post('/messages', { body => 'fits' })->{status} == 201 }
     or fail('there is room again');
 is(scalar($big->drain), 11, 'drain');
