@@ -240,7 +240,7 @@ my %step = (
         return if keys %snap > 3;
         my $snap = 'p' . ++$n;
         bury();
-        my $reply = f('snap_create', sprintf('n%011d', $n), $snap, $name, '');
+        my $reply = snapshot(sprintf('n%011d', $n), $snap, $name);
         return if $reply =~ /TOOMANY/;
         fine($reply);
         $snap{$snap} = { %$s, has => { %{ $s->{has} } } };

@@ -10,6 +10,7 @@ use Test::More;
 use Time::HiRes qw(sleep time);
 
 use lib "$FindBin::Bin/../../lib";
+use NgxQueues::Check;
 use NgxQueues::Functions;
 use NgxQueues::Topics;
 
@@ -357,14 +358,7 @@ for (0, 1) {
 
 
 sub snapshot_step { return f('snap_create', 'n-----------', 'n', 's', '') }
-
-sub finish_snapshot {
-    my $reply = snapshot_step();
-
-    $reply = snapshot_step() while ref $reply eq 'ARRAY' && !$reply->[1];
-
-    return $reply;
-}
+sub finish_snapshot { return snapshot('n-----------', 'n', 's') }
 
 subtest 'a snapshot in steps' => sub {
     my ($record, $stream) = map { "$root:$_:n-----------" } qw(gn gx);
@@ -377,6 +371,7 @@ subtest 'a snapshot in steps' => sub {
     is(snapshot_step()->[1], 0, 'unfinished after one step');
     is($r->call('XLEN', $stream), 1000, 'which copies 1,000 messages');
     is(shown(f('snap_get', 'n')), 'QUEUES NOSNAP', 'a draft is hidden');
+    is_deeply([ NgxQueues::Check::check($r) ], [], 'and is a consistent state');
 
     $r->call('HSET', $record, 'expire', 1);
     $r->call('ZADD', "$root:t", 'XX', 1, 'n:n-----------');

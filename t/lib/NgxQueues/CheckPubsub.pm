@@ -53,6 +53,17 @@ sub project {
              sort keys %topic;
     push @p, _sources($r, $root, $known, \%topic, \%sub, \%snap);
 
+    # A draft has no name yet. Only its maintenance deadline removes it.
+
+    for my $id (map { /^\Q$root\E:gn:(.+)/ } @$keys) {
+        next if ($r->call('HGET', "$root:gn:$id", 'name') // 'none') ne '';
+
+        $snap{$id} = {};
+        $known->{"$root:$_:$id"} = 1 for qw(gn gx);
+        push @p, "the draft $id never expires"
+            if !defined $r->call('ZSCORE', "$root:t", "n:$id");
+    }
+
     return (\%sub, \%topic, \%snap, map { "$root: $_" } @p);
 }
 

@@ -9,7 +9,7 @@ use Exporter 'import';
 use NgxQueues::Functions;
 
 our @EXPORT = qw(topic subscribe change publish pull datas ids_of acks modify part
-                 message filter settled lease_ends);
+                 message filter settled lease_ends snapshot);
 
 my $serial = 0;
 my %options;                    # of each subscription, for change()
@@ -153,6 +153,19 @@ sub pull {
 
     return ([ $flags, $q, $gen, $seconds, $next ], @m);
 }
+
+
+# Repeats snap_create until the copy is complete, as the module does.
+sub snapshot {
+    my ($id, $name, $subscription) = @_;
+    my $reply;
+
+    do { $reply = f('snap_create', $id, $name, $subscription, '') }
+        while ref $reply eq 'ARRAY' && !$reply->[1];
+
+    return $reply;
+}
+
 
 sub datas { join ' ', map { $_->{data} } grep { ref eq 'HASH' } @_ }
 sub ids_of { join ' ', map { $_->{id} } grep { ref eq 'HASH' } @_ }
