@@ -17,7 +17,7 @@ use NgxQueues::Logs;
 NgxQueues::Functions::start();
 
 my $seed = $ENV{NGX_QUEUES_SEED} || 1 + int rand 1e6;
-note("NGX_QUEUES_SEED=$seed");
+END { diag("NGX_QUEUES_SEED=$seed") if $? || !Test::More->builder->is_passing }
 srand $seed;
 
 my @queues = qw(a.x a.y b);

@@ -16,7 +16,7 @@ use NgxQueues::Logs;
 NgxQueues::Functions::start();
 
 my $seed = $ENV{NGX_QUEUES_SEED} || 1 + int rand 1e6;
-note("NGX_QUEUES_SEED=$seed");
+END { diag("NGX_QUEUES_SEED=$seed") if $? || !Test::More->builder->is_passing }
 srand $seed;
 
 sub of_window { lkey($_[0], log_q('q')) . ':' . log_hot('q', 'iw') }
@@ -97,6 +97,7 @@ for my $flags (4, "4a\n", "4a\nb\nc\n") {
 
 my (%at, %next, %last, @bad);
 my $window = 0;
+my $opened = 0;     # a window opens only when a push stores a message
 
 sub some {
     my ($lane) = @_;
@@ -131,9 +132,9 @@ for my $step (1 .. 400) {
 
     next unless @groups;
 
-    if (rand(60) < 1 && $window) {
+    if (rand(60) < 1 && $opened) {
         log_hot_set('r', is => now_ms() - 3_600_001);
-        $window++;
+        ($window, $opened) = ($window + 1, 0);
     }
 
     my $words = f('log_push', pushes(@groups));
@@ -150,7 +151,10 @@ for my $step (1 .. 400) {
             my $is = $dups->{$i} // '';
 
             push @bad, "$step: $ids[$i] of $lane is at $is, not '$known'" if $is ne $known;
-            $at{$lane}{ $ids[$i] } = [ $start++, $window ] unless defined $dups->{$i};
+            next if defined $dups->{$i};
+
+            $at{$lane}{ $ids[$i] } = [ $start++, $window ];
+            $opened = 1;
         }
     }
 
@@ -165,7 +169,7 @@ for my $lane (sort keys %at) {
     my $l = $r->call('HGET', lkey('lp', $q), $lane);
     my @in = grep { $at{$lane}{$_}[1] >= $window - 1 } sort keys %{ $at{$lane} };
 
-    for my $id (map { $in[rand @in] } 1 .. 20) {
+    for my $id (map { $in[rand @in] } @in ? 1 .. 20 : ()) {
         my $reply = f('log_message', $q, $l, $id);
         push @bad, "$id of $lane is not found" unless ref $reply && grep { defined && /\Q$id\E/ } @$reply;
     }
