@@ -18,6 +18,7 @@
 #include "../../src/redis/ngx_queues_redis_reply.c"
 #include "../../src/redis/ngx_queues_redis_error.c"
 #include "../../src/store/core/ngx_queues_store_call.c"
+#include "../../src/store/core/ngx_queues_store_create.c"
 #include "../../src/store/core/ngx_queues_store_report.c"
 #include "../../src/store/core/ngx_queues_store_words.c"
 #include "../../src/store/global/ngx_queues_store_global.c"

@@ -240,6 +240,8 @@ struct ngx_queues_store_result_s {
                                                  for the client, or empty */
     ngx_uint_t                    late;       /* unavailable: there was no
                                                  answer in time */
+    ngx_uint_t                    full;       /* unavailable: Redis is out of
+                                                 memory */
 
     ngx_queues_store_queue_t     *queues;     /* create, get, update, list */
     ngx_uint_t                    nqueues;

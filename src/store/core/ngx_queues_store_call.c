@@ -182,6 +182,7 @@ ngx_queues_store_call_done(void *data, ngx_queues_redis_result_e rc,
     } else {
         result.code = NGX_QUEUES_STORE_UNAVAILABLE;
         result.reason = ngx_queues_redis_result_text(rc);
+        result.full = (rc == NGX_QUEUES_REDIS_OOM);
     }
 
     if (rc == NGX_QUEUES_REDIS_TIMEOUT) {

@@ -121,6 +121,15 @@ ngx_int_t ngx_queues_store_call_coalesce(ngx_queues_store_call_t *call,
     const char *function, ngx_str_t *args, ngx_uint_t nargs,
     ngx_uint_t messages);
 
+/*
+ * Like ngx_queues_store_call_start(), for a function that creates a resource.
+ * If Redis is full, the result is still EXISTS if the read-only function "get"
+ * finds the resource.  Its argument is the prefix followed by the name.
+ */
+ngx_int_t ngx_queues_store_create_start(ngx_queues_store_call_t *call,
+    const char *function, ngx_str_t *args, ngx_uint_t nargs, const char *get,
+    const char *prefix, ngx_str_t *name);
+
 /* The ngx_queues_redis_done_pt of a call. */
 void ngx_queues_store_call_done(void *data, ngx_queues_redis_result_e rc,
     ngx_queues_redis_reply_t *reply);

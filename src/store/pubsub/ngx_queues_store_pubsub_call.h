@@ -21,6 +21,11 @@ ngx_int_t ngx_queues_store_pubsub_call(const char *function,
     ngx_str_t *args, ngx_uint_t nargs, ngx_queues_store_done_pt done,
     void *data);
 
+/* The same call, not yet started; NULL when out of memory. */
+ngx_queues_store_call_t *ngx_queues_store_pubsub_call_create(const char *shape,
+    ngx_queues_store_kind_e kind, ngx_str_t *root,
+    ngx_queues_store_done_pt done, void *data);
+
 /* A page of all of a kind. */
 ngx_int_t ngx_queues_store_pubsub_list(const char *function,
     const char *shape, ngx_str_t *root, ngx_str_t *after, ngx_uint_t limit,

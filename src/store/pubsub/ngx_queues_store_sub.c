@@ -35,7 +35,15 @@ ngx_int_t
 ngx_queues_store_sub_create(ngx_str_t *root, ngx_queues_store_sub_t *sub,
     ngx_queues_store_done_pt done, void *data)
 {
-    ngx_queues_store_sub_args_t  args;
+    ngx_queues_store_call_t      *call;
+    ngx_queues_store_sub_args_t   args;
+
+    call = ngx_queues_store_pubsub_call_create("i" NGX_QUEUES_STORE_SUB_SHAPE,
+                                               NGX_QUEUES_STORE_TELLS, root,
+                                               done, data);
+    if (call == NULL) {
+        return NGX_ERROR;
+    }
 
     args.n = 0;
     args.p = args.text;
@@ -48,10 +56,8 @@ ngx_queues_store_sub_create(ngx_str_t *root, ngx_queues_store_sub_t *sub,
     args.args[args.n++] = sub->filter;
     ngx_queues_store_sub_push(&args, sub);
 
-    return ngx_queues_store_pubsub_call("sub_create",
-                                        "i" NGX_QUEUES_STORE_SUB_SHAPE,
-                                        NGX_QUEUES_STORE_TELLS, root,
-                                        args.args, args.n, done, data);
+    return ngx_queues_store_create_start(call, "sub_create", args.args, args.n,
+                                         "sub_get", "", &sub->name);
 }
 
 

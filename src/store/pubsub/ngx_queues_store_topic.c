@@ -23,20 +23,36 @@ ngx_queues_store_pubsub_call(const char *function, const char *shape,
 {
     ngx_queues_store_call_t  *call;
 
+    call = ngx_queues_store_pubsub_call_create(shape, kind, root, done, data);
+    if (call == NULL) {
+        return NGX_ERROR;
+    }
+
+    return ngx_queues_store_call_start(call, function, args, nargs);
+}
+
+
+ngx_queues_store_call_t *
+ngx_queues_store_pubsub_call_create(const char *shape,
+    ngx_queues_store_kind_e kind, ngx_str_t *root,
+    ngx_queues_store_done_pt done, void *data)
+{
+    ngx_queues_store_call_t  *call;
+
     call = ngx_queues_store_call_create(root,
                                         kind == NGX_QUEUES_STORE_TELLS
                                         ? ngx_queues_store_pubsub_changed
                                         : ngx_queues_store_rows_parse,
                                         done, data);
     if (call == NULL) {
-        return NGX_ERROR;
+        return NULL;
     }
 
     call->shape = shape;
     call->reads = (kind == NGX_QUEUES_STORE_READS);
     call->tells = (kind == NGX_QUEUES_STORE_TELLS);
 
-    return ngx_queues_store_call_start(call, function, args, nargs);
+    return call;
 }
 
 
@@ -94,18 +110,24 @@ ngx_int_t
 ngx_queues_store_topic_create(ngx_str_t *root,
     ngx_queues_store_topic_t *topic, ngx_queues_store_done_pt done, void *data)
 {
-    u_char     buf[NGX_QUEUES_BASE_DECIMAL_MAX];
-    ngx_str_t  args[4];
+    u_char                    buf[NGX_QUEUES_BASE_DECIMAL_MAX];
+    ngx_str_t                 args[4];
+    ngx_queues_store_call_t  *call;
+
+    call = ngx_queues_store_pubsub_call_create(NGX_QUEUES_STORE_TOPIC_SHAPE,
+                                               NGX_QUEUES_STORE_WRITES, root,
+                                               done, data);
+    if (call == NULL) {
+        return NGX_ERROR;
+    }
 
     args[0] = topic->id;
     args[1] = topic->name;
     args[2] = topic->members;
     (void) ngx_queues_store_number_arg(&args[3], buf, topic->retention);
 
-    return ngx_queues_store_pubsub_call("topic_create",
-                                        NGX_QUEUES_STORE_TOPIC_SHAPE,
-                                        NGX_QUEUES_STORE_WRITES, root, args, 4,
-                                        done, data);
+    return ngx_queues_store_create_start(call, "topic_create", args, 4,
+                                         "topic_get", "", &topic->name);
 }
 
 

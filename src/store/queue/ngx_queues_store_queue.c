@@ -65,22 +65,29 @@ ngx_int_t
 ngx_queues_store_queue_create(ngx_str_t *root, ngx_queues_store_queue_t *queue,
     ngx_queues_store_once_t *once, ngx_queues_store_done_pt done, void *data)
 {
-    u_char      buf[NGX_QUEUES_STORE_QUEUE_BUF];
-    u_char      hex[NGX_QUEUES_STORE_ONCE_MAX];
-    ngx_str_t   args[NGX_QUEUES_STORE_QUEUE_ARGS];
-    ngx_uint_t  n;
+    u_char                    buf[NGX_QUEUES_STORE_QUEUE_BUF];
+    u_char                    hex[NGX_QUEUES_STORE_ONCE_MAX];
+    ngx_str_t                 args[NGX_QUEUES_STORE_QUEUE_ARGS];
+    ngx_uint_t                n;
+    ngx_queues_store_call_t  *call;
+
+    call = ngx_queues_store_call_create(root, ngx_queues_store_queue_parse,
+                                        done, data);
+    if (call == NULL) {
+        return NGX_ERROR;
+    }
 
     n = ngx_queues_store_queue_create_args(args, buf, queue);
 
     if (once) {
+        /* a retry must get its first response, never EXISTS */
         ngx_queues_store_once_args(&args[n], hex, once);
-        n += 2;
+
+        return ngx_queues_store_call_start(call, "queue_create", args, n + 2);
     }
 
-    return ngx_queues_store_call("queue_create", root, args, n,
-                                 NGX_QUEUES_STORE_WRITES,
-                                 ngx_queues_store_queue_parse, done,
-                                 data);
+    return ngx_queues_store_create_start(call, "queue_create", args, n,
+                                         "queue_get", "n", &queue->name);
 }
 
 

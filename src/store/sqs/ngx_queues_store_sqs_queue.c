@@ -53,15 +53,21 @@ ngx_queues_store_sqs_create(ngx_str_t *root, ngx_queues_store_queue_t *queue,
     ngx_queues_store_metadata_t *metadata, ngx_queues_store_done_pt done,
     void *data)
 {
-    ngx_queues_store_sqs_args_t  args;
+    ngx_queues_store_call_t      *call;
+    ngx_queues_store_sqs_args_t   args;
+
+    call = ngx_queues_store_call_create(root, ngx_queues_store_queue_parse,
+                                        done, data);
+    if (call == NULL) {
+        return NGX_ERROR;
+    }
 
     ngx_queues_store_sqs_metadata_args(&args, metadata);
     args.n += ngx_queues_store_queue_create_args(&args.elts[args.n], args.pos,
                                                  queue);
 
-    return ngx_queues_store_call("sqs_create", root, args.elts, args.n,
-                                 NGX_QUEUES_STORE_WRITES,
-                                 ngx_queues_store_queue_parse, done, data);
+    return ngx_queues_store_create_start(call, "sqs_create", args.elts, args.n,
+                                         "queue_get", "n", &queue->name);
 }
 
 

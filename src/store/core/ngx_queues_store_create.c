@@ -1,0 +1,114 @@
+
+/*
+ * A full Redis rejects a create function before it can find that the name is
+ * taken.  But consumers often create their queue or subscription at startup,
+ * and only they can free the memory.  So the name is looked up separately.
+ */
+
+#include "ngx_queues_store_call.h"
+
+
+typedef struct {
+    ngx_queues_store_done_pt   done;
+    void                      *data;
+    const char                *get;
+    ngx_str_t                  root;
+    ngx_str_t                  ref;
+} ngx_queues_store_create_t;
+
+
+static void ngx_queues_store_create_done(void *data,
+    ngx_queues_store_result_t *result);
+static ngx_int_t ngx_queues_store_create_parse(ngx_queues_store_call_t *call,
+    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result);
+static void ngx_queues_store_create_get_done(void *data,
+    ngx_queues_store_result_t *result);
+
+
+ngx_int_t
+ngx_queues_store_create_start(ngx_queues_store_call_t *call,
+    const char *function, ngx_str_t *args, ngx_uint_t nargs, const char *get,
+    const char *prefix, ngx_str_t *name)
+{
+    size_t                      len;
+    ngx_queues_store_create_t  *create;
+
+    len = ngx_strlen(prefix) + name->len;
+
+    create = ngx_alloc(sizeof(ngx_queues_store_create_t) + call->root.len + len,
+                       ngx_cycle->log);
+    if (create == NULL) {
+        ngx_queues_store_call_free(call);
+        return NGX_ERROR;
+    }
+
+    create->done = call->done;
+    create->data = call->data;
+    create->get = get;
+
+    create->root.len = call->root.len;
+    create->root.data = (u_char *) &create[1];
+
+    create->ref.len = len;
+    create->ref.data = ngx_cpymem(create->root.data, call->root.data,
+                                  call->root.len);
+
+    (void) ngx_sprintf(create->ref.data, "%s%V", prefix, name);
+
+    call->done = ngx_queues_store_create_done;
+    call->data = create;
+
+    if (ngx_queues_store_call_start(call, function, args, nargs) != NGX_OK) {
+        ngx_free(create);
+        return NGX_ERROR;
+    }
+
+    return NGX_OK;
+}
+
+
+static void
+ngx_queues_store_create_done(void *data, ngx_queues_store_result_t *result)
+{
+    ngx_queues_store_create_t *create = data;
+
+    if (result->full
+        && ngx_queues_store_call(create->get, &create->root, &create->ref, 1,
+                                 NGX_QUEUES_STORE_READS,
+                                 ngx_queues_store_create_parse,
+                                 ngx_queues_store_create_get_done, create)
+           == NGX_OK)
+    {
+        return;
+    }
+
+    create->done(create->data, result);
+    ngx_free(create);
+}
+
+
+/* any reply but an error means that the resource exists */
+
+static ngx_int_t
+ngx_queues_store_create_parse(ngx_queues_store_call_t *call,
+    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
+{
+    result->code = NGX_QUEUES_STORE_EXISTS;
+
+    return NGX_OK;
+}
+
+
+static void
+ngx_queues_store_create_get_done(void *data, ngx_queues_store_result_t *result)
+{
+    ngx_queues_store_create_t *create = data;
+
+    if (result->code != NGX_QUEUES_STORE_EXISTS) {
+        result->code = NGX_QUEUES_STORE_UNAVAILABLE;
+        result->reason = ngx_queues_redis_result_text(NGX_QUEUES_REDIS_OOM);
+    }
+
+    create->done(create->data, result);
+    ngx_free(create);
+}
