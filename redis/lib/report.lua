@@ -41,8 +41,9 @@ do
 
     -- Has the module log a warning about a queue, once per event and window.
     -- Notices are a list in L.damaged, so calls without any pay nothing; a
-    -- damage report replaces them.
-    function L.notice(plan, event, detail)
+    -- damage report replaces them.  If the event is logged, the optional
+    -- opposite event may be logged again.
+    function L.notice(plan, event, detail, opposite)
         local key, now = plan.hot .. event, L.now()
 
         if math.abs(now - window_start) >= WINDOW then
@@ -55,6 +56,10 @@ do
         end
 
         reported[key], count, L.damaged = true, count + 1, L.damaged or {}
+
+        if opposite then
+            reported[plan.hot .. opposite] = nil
+        end
 
         table_insert(L.damaged, format('%s "%s" %s%s',
             plan.sub and 'subscription' or 'queue',

@@ -272,12 +272,14 @@ end
 local function log_health(root, subscription, outcome)
     local packed = L.read_plan(L.hot(root, subscription.q))
     local class, status = match(outcome, '^%-(%S+) (%d+)')
+    local healthy = 'has healthy push deliveries again'
 
-    if packed then
-        L.notice(L.plan(root, packed),
-                 class and 'has failing push deliveries'
-                 or 'has healthy push deliveries again',
-                 class and (status == '0' and class or class .. ' ' .. status))
+    -- A failure is reported again in the next window, but a recovery only once.
+    if packed and class then
+        L.notice(L.plan(root, packed), 'has failing push deliveries',
+                 status == '0' and class or class .. ' ' .. status, healthy)
+    elseif packed then
+        L.notice(L.plan(root, packed), healthy)
     end
 end
 

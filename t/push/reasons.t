@@ -115,6 +115,26 @@ subtest 'a redrive policy set after the failure' => sub {
     like(reason(dead_letters($dead, 1)), qr/http 502: /, 'the error is included');
 };
 
+subtest 'the log does not end on a failure that is over' => sub {
+    my $hook = $site->subscribe(queue => {});
+    my $name = 'queue "' . $hook->queue->name . '"';
+
+    $hook->on({ status => 502 });
+    $hook->send('a');
+    logged($server, "$name has failing");
+
+    # a new library starts a new rate limit window
+    $hook->pause;
+    $server->redis->client->call(qw/FUNCTION FLUSH/);
+    $hook->on({}, { status => 502 }, {});
+    $hook->resume;
+    logged($server, "$name has healthy");
+    $hook->send('b');
+
+    ok(wait_for(sub { logged($server, "$name has healthy") == 2 }),
+       'the second recovery of a window is logged');
+};
+
 $site->finish;
 
 subtest 'Pub/Sub' => sub {
