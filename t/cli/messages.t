@@ -100,6 +100,7 @@ for my $kind (qw/standard fifo/) {
     for my $case ([['AFTER'], 2], [['"\\'], 3], [[$ids[4]], 4], [['N=1'], 1],
                   [[qw/same -a index=n=0/], 0], [[qw/-a index=n/]], [['que_']],
                   [[qw/-a index=n=0 -a a1=/]], [[qw/same --max 1/], 0],
+                  [['index=n=3'], 3], [['index=n']],
                   [['timeout expired'], 0 .. 4], [[qw/same -s delayed/]])
     {
         my ($words, @matches) = @$case;

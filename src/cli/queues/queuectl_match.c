@@ -9,6 +9,8 @@
 
 
 static int queuectl_match_text(queuectl_span_t message, const char *text);
+static int queuectl_match_pair(queuectl_span_t name, queuectl_span_t value,
+    const char *text);
 static int queuectl_match_contains(queuectl_span_t string, const char *text);
 static int queuectl_match_base64(queuectl_span_t string, const char *text);
 static int queuectl_match_bytes(queuectl_buf_t *bytes, const char *text);
@@ -58,8 +60,9 @@ queuectl_match_text(queuectl_span_t message, const char *text)
     queuectl_json_member(message, "attributes", &attributes);
 
     while (queuectl_json_next_member(attributes, &name, &value)) {
-        if (strncmp(name.data, generated, sizeof(generated) - 1) != 0
-            && queuectl_match_contains(value, text))
+        if (queuectl_match_pair(name, value, text)
+            || (strncmp(name.data, generated, sizeof(generated) - 1) != 0
+                && queuectl_match_contains(value, text)))
         {
             return 1;
         }
@@ -75,6 +78,26 @@ queuectl_match_text(queuectl_span_t message, const char *text)
                && text[strspn(text, "0123456789abcdefABCDEF-")] != '\0'
                && queuectl_match_contains(value, text))
            || queuectl_match_equals(message, "messageId", text);
+}
+
+
+static int
+queuectl_match_pair(queuectl_span_t name, queuectl_span_t value,
+    const char *text)
+{
+    int             equal;
+    queuectl_buf_t  pair = { 0 };
+
+    queuectl_json_text(name, &pair);
+    queuectl_buf_add(&pair, "=", 1);
+
+    equal = queuectl_json_text(value, &pair)
+            && pair.len == strlen(text)
+            && memcmp(pair.data, text, pair.len) == 0;
+
+    queuectl_buf_free(&pair);
+
+    return equal;
 }
 
 

@@ -63,7 +63,8 @@ const queuectl_command_t  queuectl_messages_commands[] = {
       "Find messages by text or attribute",
       "Scans the queue without receiving messages. TEXT matches part of the\n"
       "body, group, failure reason or an attribute value, ignoring ASCII\n"
-      "case. It also matches a whole message id.\n\n"
+      "case. It also matches a whole message id or attribute, as NAME=VALUE.\n"
+      "Numbers alone skip reasons: search for 'http 503', not 503.\n\n"
       "  queuectl messages search orders-dead A-1042\n"
       "  queuectl messages search orders-dead --attribute customer=42\n"
       "  queuectl messages search orders-dead 'http 503' --ids\n",
@@ -72,8 +73,9 @@ const queuectl_command_t  queuectl_messages_commands[] = {
     { "messages", "export", "QUEUE [TEXT]", 1, 2, QUEUECTL_API,
       "Print messages as JSON Lines without receiving them",
       "TEXT filters as in messages search. send --jsonl restores bodies,\n"
-      "attributes and FIFO groups. If consumers are active or messages are\n"
-      "unacknowledged, a message can be missed or exported twice.\n\n"
+      "attributes and FIFO groups, but not enqueued requests: redrive those.\n"
+      "If consumers are active or messages are unacknowledged, a message can\n"
+      "be missed or exported twice.\n\n"
       "  queuectl messages export orders-dead > dead.jsonl\n"
       "  queuectl send orders --jsonl --file dead.jsonl\n",
       queuectl_messages_export_flags, queuectl_export },
