@@ -44,6 +44,7 @@ our @elsewhere = (
     ['docs/operations.md', 'sh',
      qr/appendonly no|rewrite-percentage 0|appendonlydir/, 't/docs/backup.t'],
     ['docs/operations.md', 'sh', qr/--cluster import/, 't/compat/data.t'],
+    ['docs/operations.md', 'sh', qr/GETKEYSINSLOT/, 't/redis/cluster_scripts.t'],
     ['docs/security.md', 'redis', qr/^ACL SETUSER/, 't/redis/acl.t'],
     ['docs/api/queues.md', 'http', qr/^EZGH-Signature/m, 't/docs/shapes.t'],
     ['docs/api/queues.md', 'json', qr/"deliveryId"|"delaySeconds"/,

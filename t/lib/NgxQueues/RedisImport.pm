@@ -11,7 +11,7 @@ use Test::More;
 use NgxQueues::Docs 'block';
 use NgxQueues::Process qw/spawn reap free_port temp_dir slurp/;
 
-our @EXPORT = 'import_ok';
+our @EXPORT = qw/import_ok run_import/;
 
 sub script {
     my ($source, $database, $cluster) = @_;
@@ -44,21 +44,29 @@ sub permanent_keys {
                       @{ $redis->call('KEYS', '*') } ];
 }
 
-sub import_ok {
+# Returns the exit status, and the output followed by the logs.
+
+sub run_import {
     my ($source, $database, $cluster) = @_;
 
     my $dir = temp_dir();
+    my $status = reap(spawn({ out => "$dir/0.log" }, 'sh', '-c',
+        "cd $dir || exit\n" . script($source, $database, $cluster)), 120);
+
+    return ($status, join '', map { slurp($_) } glob "$dir/*.log");
+}
+
+sub import_ok {
+    my ($source, $database, $cluster) = @_;
+
     my $old = $source->client;
 
     $old->call('SELECT', $database);
 
     my $keys = permanent_keys($old);
 
-    reap(spawn({ out => "$dir/out" }, 'sh', '-c',
-               "cd $dir || exit\n" . script($source, $database, $cluster)), 120);
-
-    like(slurp("$dir/out"), qr/^0\n+\z/m, 'no key is left to copy')
-        or diag map { slurp("$dir/$_.log") } qw/copy import/;
+    like(join(' ', run_import($source, $database, $cluster)),
+         qr/\A0 .*^All keys were copied$/ms, 'the script succeeds');
     is_deeply(permanent_keys($cluster->client), $keys, 'the cluster has the keys');
     is_deeply(permanent_keys($old), $keys, 'the old Redis keeps them');
 }
