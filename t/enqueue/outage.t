@@ -26,7 +26,7 @@ location = /webhooks { mirror /done; empty_gif; error_page 405 = /done; }
 location = /done { return 204; access_log %%DIR%%/bodies bodies; }
 END
 my ($queues, $locations) =
-    slurp('README.md') =~ /^(queues_queue .*?)^server \{(.*?)^\}/ms
+    slurp('README.md') =~ /^(queues_queue .*?)^server \{\s*listen [^;]+;(.*?)^\}/ms
     or die "the README has no example\n";
 my $server = NgxQueues::Server->new(workers => 2, server => $locations,
     http => $queues . 'upstream app { server 127.0.0.1:' . $app->port . '; }');
