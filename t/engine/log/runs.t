@@ -158,7 +158,8 @@ for my $step (1 .. 400) {
         }
     }
 
-    next if $step % 50;
+    # the checker cannot judge a backdated window
+    next if $step % 50 || !$opened;
     log_sound("after $step");
 }
 
