@@ -31,6 +31,7 @@ ngx_queues_store_create_start(ngx_queues_store_call_t *call,
     const char *prefix, ngx_str_t *name)
 {
     size_t                      len;
+    u_char                     *p;
     ngx_queues_store_create_t  *create;
 
     len = ngx_strlen(prefix) + name->len;
@@ -53,7 +54,8 @@ ngx_queues_store_create_start(ngx_queues_store_call_t *call,
     create->ref.data = ngx_cpymem(create->root.data, call->root.data,
                                   call->root.len);
 
-    (void) ngx_sprintf(create->ref.data, "%s%V", prefix, name);
+    p = ngx_cpymem(create->ref.data, prefix, len - name->len);
+    ngx_memcpy(p, name->data, name->len);
 
     call->done = ngx_queues_store_create_done;
     call->data = create;
