@@ -66,8 +66,9 @@ sub others_work {
 }
 
 subtest 'a shard hangs' => sub {
-    $_->send('before') for @stalled;
-    $_->done for @stalled;
+    # the worker learns of new subscriptions through the failing shard
+    $_->send('before') for @stalled, $working;
+    $_->done for @stalled, $working;
     $failing->stop;
     others_work();
     $failing->cont;
