@@ -233,6 +233,14 @@ sub fail_over {
 
     die "the primary has no replica\n" if !$replica;
 
+    # A primary ignores the request until gossip has told it the replica's role.
+
+    wait_for {
+        !$primary->running
+        || $primary->command(qw/CLUSTER NODES/)
+           =~ /^$replica->{id} \S+ slave $primary->{id} /m
+    } 60 or die "the primary does not know its replica\n";
+
     $replica->command(qw/CLUSTER FAILOVER/,
                       $primary->running ? () : 'TAKEOVER');
 
