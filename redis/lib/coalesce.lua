@@ -8,9 +8,13 @@
 --
 -- Once L.spent(), a handler may leave requests after the first without a reply
 -- and without any effect.  The worker sends those again, one per call.
+--
+-- The worker can merge requests that differ only in their last argument, which
+-- then has the values of all, separated by spaces.  request.merged is their
+-- number.  They share the reply, and each takes its part of it.
 
 do
-    local DEFERRED, INTEGER = -1, -2
+    local DEFERRED, INTEGER, SHARED = -1, -2, -3
 
 
     local function error_reply(problem)
@@ -20,13 +24,19 @@ do
 
     -- Returns the requests, or nothing if the counts are wrong.
     local function split(args)
-        local requests, first = { byte(args[1] or '', 1, -1) }, 2
+        local counts, first = { byte(args[1] or '', 1, -1) }, 2
+        local requests, size = new_list(#counts), 0
 
-        for index = 1, #requests do         -- each replaces its count
-            local last = first + requests[index] - 1
+        for index = 1, #counts do
+            local last = first + counts[index] - 1
 
-            requests[index] = { reply = false, unpack(args, first, last) }
-            first = last + 1
+            if last < first and size > 0 then
+                requests[size].merged = (requests[size].merged or 1) + 1
+            else
+                size = size + 1
+                requests[size] = { reply = false, unpack(args, first, last) }
+                first = last + 1
+            end
         end
 
         return first == #args + 1 and requests[1] and requests
@@ -41,7 +51,7 @@ do
         end
 
         if same == #requests then
-            return { requests }
+            return { { unpack(requests) } }     -- L.divide() changes a group
         end
 
         local groups, group_of = new_list(#requests), {}
@@ -65,10 +75,10 @@ do
     -- Redis converts a flat array much faster than nested ones.  flat is a used
     -- table to overwrite; the reply ends at the first nil.
     local function join(requests, flat)
-        local size = 0
+        local size, index, request = 0, 1, requests[1]
 
-        for index = 1, #requests do
-            local reply = requests[index].reply
+        while request do
+            local reply = request.reply
             local kind = type(reply)
 
             size = size + 1
@@ -90,6 +100,17 @@ do
             else
                 flat[size] = reply or DEFERRED
             end
+
+            for _ = 2, request.merged or 1 do
+                flat[size + 1], size = SHARED, size + 1
+            end
+
+            request = request.rest
+
+            if not request then
+                index = index + 1
+                request = requests[index]
+            end
         end
 
         flat[size + 1] = nil
@@ -102,9 +123,10 @@ do
     -- is set, run is called once for each distinct first argument.
     --
     -- Arguments of NAME_many: a string with one byte per request, its number of
-    -- arguments; then all arguments.  Reply, for each request: a string; an
-    -- error; the length of an array and its elements; -2 and an integer; or -1
-    -- if the request did not run.
+    -- arguments, or 0 if it is merged into the previous one; then all arguments.
+    -- Reply, for each request: a string; an error; the length of an array and
+    -- its elements; -2 and an integer; -1 if the request did not run; or -3 if
+    -- it shares the previous reply.
     function L.register_coalesced(name, flags, run, by_resource)
         L.register(name, flags, function(root, request)
             run(root, { request })
@@ -140,6 +162,30 @@ do
 
             return join(requests, args)
         end)
+    end
+
+
+    -- Keeps at most count merged requests in requests[index], and inserts the
+    -- others after it.  Only for handlers that are registered by resource.
+    function L.divide(requests, index, count)
+        local request = requests[index]
+
+        if (request.merged or 1) <= count then
+            return
+        end
+
+        local rest = { reply = false, merged = request.merged - count,
+                       rest = request.rest, unpack(request) }
+        local values, space = request[#request], 0
+
+        for _ = 1, count do
+            space = find(values, ' ', space + 1, true)
+        end
+
+        request[#request] = sub(values, 1, space - 1)
+        rest[#rest] = sub(values, space + 1)
+        request.merged, request.rest = count, rest
+        table_insert(requests, index + 1, rest)
     end
 
 

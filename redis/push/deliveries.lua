@@ -115,10 +115,9 @@ do
     end
 
 
-    -- In receive_new, claims for one message would share a token.
     local function can_claim_together(subscription, args)
-        return subscription and subscription.bs ~= '1'
-               and subscription.st ~= 'p' and subscription.o == args[WORKER]
+        return subscription and subscription.st ~= 'p'
+               and subscription.o == args[WORKER]
                and subscription.fn == args[FENCE]
                and subscription.ver == args[VERSION]
     end

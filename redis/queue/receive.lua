@@ -3,6 +3,9 @@
 -- A claim is one receive request: max (messages), token and wait (seconds).  A
 -- list of claims also has their total of messages and their common visibility
 -- timeout (seconds).  Its claims share the reads and writes of the queue.
+--
+-- Merged requests for one message each are a single claim with the first one's
+-- token.  Only such a claim has "served": how many of them its messages are for.
 
 -- Positions in the reply of receive.
 local Reply = { WAIT = 3, NEXT = 4, WORDS = 5, MESSAGES = 6 }
@@ -68,7 +71,7 @@ do
     -- How many messages several claims may read at once.  Moved messages, and
     -- those sent before an update, can exceed the queue's size limit.
     function L.page_size(queue)
-        return min(MAX_PAGE, L.PULL / queue.limit)
+        return min(MAX_PAGE, floor(L.PULL / queue.limit))
     end
 
 
@@ -79,11 +82,19 @@ do
             return Fifo.receive(queue, fields, claims, now)
         end
 
-        local state = Standard.state(fields)
+        local state, claim = Standard.state(fields), claims[1]
+        local replies = Standard.receive_new(queue, state, claims, now)
 
-        return Standard.receive_new(queue, state, claims, now)
-               or { Standard.receive_due(queue, state, claims[1],
-                                         claims.visibility, now) }
+        if replies then
+            return replies
+        end
+
+        if claim.served then                -- the sizes are unknown
+            claim.max = 1
+        end
+
+        return { Standard.receive_due(queue, state, claim, claims.visibility,
+                                      now) }
     end
 
 
@@ -102,8 +113,16 @@ do
                       or tonumber(request[2]) and max(1, min(request[2], L.BATCH))
         local wait = request[4] == '' and queue.wait or tonumber(request[4])
 
-        return count and wait and request[5]
-               and { max = count, token = request[5], wait = wait }
+        if not (count and wait and request[5]) then
+            return
+        end
+
+        if (request.merged or 1) == 1 then
+            return { max = count, token = request[5], wait = wait }
+        end
+
+        return { max = request.merged, token = match(request[5], '^[^ ]*'),
+                 wait = wait, served = 1 }
     end
 
 
@@ -114,45 +133,41 @@ do
         local visibility = timeout == '' and queue.vt or tonumber(timeout)
         local claims = { nil, nil, nil, nil, nil, nil, nil, nil, total = 0,
                          visibility = visibility }
-        local total, claim = 0, nil
+        local page_size, index = L.page_size(queue), first
 
         -- A timeout of 0 makes messages due again for the next claim.  A FIFO
         -- receive reads all its messages at once, whatever their size.
-        local limit = visibility == 0 and 0
-                      or queue.fifo and L.page_size(queue) or L.BATCH
+        local limit = visibility == 0 and 0 or queue.fifo and page_size or L.BATCH
 
-        for index = first, #requests do
-            local request, previous = requests[index], requests[index - 1]
+        while visibility and requests[index] and requests[index][3] == timeout do
+            -- Messages of one FIFO group must not go to several receivers.
+            L.divide(requests, index,
+                     (queue.fifo or visibility == 0) and 1 or page_size)
 
-            -- Claims for one message of a standard queue share a token anyway.
-            if not (claim and claim.max == 1 and request[2] == '1' and request[5]
-                    and request[4] == previous[4] and not queue.fifo)
-            then
-                claim = parse_claim(queue, request)
-            end
+            local claim = parse_claim(queue, requests[index])
 
-            if not (claim and visibility) or request[3] ~= timeout
-                or (index > first and total + claim.max > limit)
+            if not claim or (index > first and claims.total + claim.max > limit)
             then
                 break
             end
 
-            claims[index - first + 1], total = claim, total + claim.max
+            claims[index - first + 1] = claim
+            claims.total, index = claims.total + claim.max, index + 1
         end
-
-        claims.total = total
 
         return claims
     end
 
 
-    -- If nothing is visible or due, equal claims get the same empty reply.
-    local function repeat_empty(claims, replies)
-        local reply, claim = replies[1], claims[1]
+    -- Whether a reply says that nothing is visible or due.
+    local function is_drained(reply)
+        return not (reply.err or reply[Reply.MESSAGES] or reply[Reply.NEXT] == 1)
+    end
 
-        if reply.err or reply[Reply.MESSAGES] or reply[Reply.NEXT] == 1 then
-            return
-        end
+
+    -- Gives equal claims the empty reply of the first.
+    local function repeat_empty(claims, replies)
+        local claim = claims[1]
 
         for index = 2, #claims do
             if claims[index].max ~= claim.max
@@ -161,7 +176,7 @@ do
                 return
             end
 
-            replies[index] = reply
+            replies[index] = replies[1]
         end
     end
 
@@ -172,10 +187,10 @@ do
     -- (seconds; empty: the queue's), token (a decimal integer below 2^40).
     -- Reply: Q, G, the wait in force, next, words, then the messages.
     --
-    -- The first word is the time (ms), with "/token" if the messages are leased
-    -- under that token instead of the request's.  Each message has a word: "id",
-    -- or "id:count:first" for a redelivery, plus "a" if attributes follow its
-    -- body and "o" if an origin does.  For FIFO queues, see fifo/receive.lua.
+    -- The first word is the time (ms).  Each message has a word: "id", or
+    -- "id:count:first" for a redelivery, plus "a" if attributes follow its body
+    -- and "o" if an origin does.  For FIFO queues, see fifo/receive.lua.
+    -- Requests that share a reply with messages take one message each.
     --
     -- In an empty reply, next is the number of ms, at least 1, until a message
     -- or in-flight capacity becomes available; otherwise it is -1.  After an
@@ -191,7 +206,13 @@ do
 
             if claims and claims[1] then
                 replies = serve(queue, fields, claims, L.now())
-                repeat_empty(claims, replies)
+
+                if is_drained(replies[1]) then
+                    repeat_empty(claims, replies)
+                else                        -- only the last claim can be short
+                    L.divide(requests, served + #replies,
+                             claims[#replies].served or 1)
+                end
             else
                 replies = { queue and L.wrong('receive') or L.noqueue() }
             end

@@ -150,35 +150,22 @@ do
     end
 
 
-    -- Serves consecutive claims for one message, starting at claims[#replies + 1]
-    -- and entries[first].  They share the first one's token, so that one batch
-    -- record covers them all.  Returns the lease.
-    local function share_lease(queue, claims, entries, first, now_text, replies)
-        local served, ids, count, bytes = #replies, new_list(#claims), 0, 0
-        local claim, entry = claims[served + 1], entries[first]
-        local token, budget = claim.token, max(1, L.WORK - L.work)
-        local prefix = now_text .. '/' .. token .. ' '
+    -- Returns how many of count entries, from entries[first] on, it takes to
+    -- reach the work limit.
+    local function within_work_limit(entries, first, count)
+        local budget = L.WORK - L.work
 
-        while entry and claim and claim.max == 1 and count < L.PACK
-            and bytes < budget
-        do
-            local id, fields = entry[1], entry[2]
-            local reply = { queue.q, queue.number, claim.wait, -1, prefix .. id,
-                            fields[2] }
+        for index = 1, count - 1 do
+            local fields = entries[first + index - 1][2]
 
-            if fields[3] then
-                reply[Reply.MESSAGES], bytes = nil, bytes + #fields[4]
-                reply[Reply.WORDS] = prefix .. id .. L.tell(reply, fields)
+            budget = budget - #fields[2] - #(fields[4] or '')
+
+            if budget <= 0 then
+                return index
             end
-
-            count, bytes = count + 1, bytes + #fields[2]
-            ids[count], replies[served + count] = id, reply
-            claim, entry = claims[served + count + 1], entries[first + count]
         end
 
-        L.work = L.work + bytes
-
-        return { token = token, count = count, ids = concat(ids, ' ') }
+        return count
     end
 
 
@@ -247,23 +234,22 @@ do
         local deadline = now + claims.visibility * 1000 + L.backoff(queue, 1)
 
         repeat
-            local claim, lease = claims[#replies + 1]
+            local claim = claims[#replies + 1]
+            local count = min(claim.max, #entries - taken)
+            local reply = Reply.new(queue, claim)
 
-            if claim.max == 1 and claims[2] then
-                lease = share_lease(queue, claims, entries, taken + 1, now_text,
-                                    replies)
-            else
-                local count = min(claim.max, #entries - taken)
-                local reply = Reply.new(queue, claim)
-                local ids, words = Standard.deliver(reply, entries, taken + 1,
-                                                    taken + count)
-
-                reply[Reply.WORDS] = now_text .. ' ' .. words
-                replies[#replies + 1] = reply
-                lease = { token = claim.token, count = count, ids = ids }
+            if claim.served then
+                count = within_work_limit(entries, taken + 1, count)
+                claim.served = count
             end
 
-            leases[#leases + 1], taken = lease, taken + lease.count
+            local ids, words = Standard.deliver(reply, entries, taken + 1,
+                                                taken + count)
+
+            reply[Reply.WORDS] = now_text .. ' ' .. words
+            replies[#replies + 1], taken = reply, taken + count
+            leases[#leases + 1] = { token = claim.token, count = count,
+                                    ids = ids }
         until taken == #entries or L.spent()
 
         Standard.lease(queue, state, leases, now_text, L.text(deadline))

@@ -530,10 +530,6 @@ fuzz_messages(ngx_queues_store_result_t *result, ngx_uint_t from)
     fifo = fuzz_char(&p, 'f');
     now = fuzz_decimal(&p);
 
-    if (fuzz_char(&p, '/')) {
-        (void) fuzz_decimal(&p);            /* a shared token */
-    }
-
     (void) fuzz_char(&p, ' ');
 
     m = result->messages;

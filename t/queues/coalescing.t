@@ -89,6 +89,34 @@ for my $kind (qw/standard fifo/) {
     };
 }
 
+subtest 'merged requests' => sub {
+    my @queues = (queue(), queue());
+    my $missing = [$queues[0]->path('-missing/messages/receive'), {}];
+
+    $_->receive for @queues;        # a queue's first receive is served alone
+    $queues[0]->send(qw/a1 a2 a3/);
+    $queues[1]->send(qw/b1 b2/);
+
+    my $calls = NgxQueues::Calls->new($redis);
+    my @responses = $burst->run(((map { receives($_, 1) } @queues), $missing) x 4);
+    my @received = map { $_->{json}{messages} // [] } @responses;
+
+    is(statuses(@responses), join(' ', (200, 200, 404) x 4), 'statuses');
+    is(bodies(map { @{ $received[$_] } } 0, 3, 6, 9), 'a1 a2 a3', 'one queue');
+    is(bodies(map { @{ $received[$_] } } 1, 4, 7, 10), 'b1 b2', 'the other');
+    is(max(map { scalar @$_ } @received), 1, 'nobody gets two messages');
+
+    my @acks = acks(map { @$_ } @received);
+
+    is(join(' ', sort map { NgxQueues::Queue::words($_) }
+                          $burst->run(@acks, $acks[0])),
+       'ok ok ok ok ok stale', 'a repeated ack succeeds once');
+    is($_->counts, '0 0 0', 'nothing is left') for @queues;
+    is_deeply([map { scalar @{ $_->{args} } }
+                   map { $calls->seen($_) } qw/receive_many ack_many/],
+              [1 + 3 * 5, 1 + 2 * 4], 'Redis gets one request per queue');
+};
+
 subtest 'errors' => sub {
     my ($good, $fifo) = (queue(maxMessageBytes => 1024), queue(kind => 'fifo'));
     my ($newer, $broken, $elsewhere) = (queue(), queue(), queue(project => 'o/x'));

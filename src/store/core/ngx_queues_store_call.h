@@ -47,6 +47,12 @@ typedef enum {
     NGX_QUEUES_STORE_TELLS               /* tells of subscriptions as well */
 } ngx_queues_store_kind_e;
 
+/* the progress of merged calls through the reply that they share */
+typedef struct {
+    ngx_uint_t                   taken;       /* messages or receipts */
+    ngx_queues_store_result_t    result;      /* of the whole reply */
+} ngx_queues_store_shared_t;
+
 /* a result that nobody waits for any more */
 typedef void (*ngx_queues_store_late_pt)(ngx_queues_store_call_t *call,
     ngx_queues_store_result_t *result);
@@ -88,6 +94,13 @@ struct ngx_queues_store_call_s {
 
     /* the reply belongs to a batch of calls, which frees it */
     ngx_uint_t                   shares_reply;
+
+    /*
+     * Coalesced calls with this flag become one request if they differ only in
+     * their last argument.  Their parser must then use "shared", if it is set.
+     */
+    ngx_uint_t                   merges;      /* unsigned  merges:1; */
+    ngx_queues_store_shared_t   *shared;
 };
 
 

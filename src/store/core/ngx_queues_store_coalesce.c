@@ -5,6 +5,9 @@
  *
  * A batch is sent at the end of the event loop iteration.  While an earlier
  * batch is outstanding, it collects more calls until that reply arrives.
+ *
+ * Redis pays for each argument and reply element, so calls that differ only in
+ * their last argument can be merged into one request.
  */
 
 #include "ngx_queues_store_call.h"
@@ -30,6 +33,7 @@
 /* markers in the reply */
 #define NGX_QUEUES_COALESCE_DEFERRED   (-1)
 #define NGX_QUEUES_COALESCE_INTEGER    (-2)
+#define NGX_QUEUES_COALESCE_SHARED     (-3)
 
 
 typedef struct ngx_queues_coalesce_batch_s  ngx_queues_coalesce_batch_t;
@@ -46,17 +50,24 @@ typedef struct {
 } ngx_queues_coalescer_t;
 
 
+typedef struct {
+    ngx_queues_store_call_t      *call;
+    ngx_uint_t                    merged;       /* into the previous entry */
+    ngx_uint_t                    nargs;
+    ngx_str_t                     args[];
+} ngx_queues_coalesce_entry_t;
+
+
 struct ngx_queues_coalesce_batch_s {
     ngx_queues_coalescer_t       *coalescer;
     ngx_pool_t                   *pool;
-    ngx_array_t                   args;         /* counts, then the calls' */
     ngx_msec_t                    started;
     size_t                        bytes;
+    ngx_uint_t                    nargs;
     ngx_uint_t                    messages;
     ngx_uint_t                    ncalls;
     ngx_uint_t                    polled;       /* ncalls at the last poll */
-    ngx_queues_store_call_t      *calls[NGX_QUEUES_COALESCE_CALLS];
-    u_char                        counts[NGX_QUEUES_COALESCE_CALLS];
+    ngx_queues_coalesce_entry_t  *entries[NGX_QUEUES_COALESCE_CALLS];
 };
 
 
@@ -68,8 +79,14 @@ static ngx_queues_coalesce_batch_t *ngx_queues_coalesce_open(
 static ngx_int_t ngx_queues_coalesce_add(ngx_queues_coalescer_t *coalescer,
     ngx_queues_store_call_t *call, ngx_str_t *args, ngx_uint_t nargs,
     size_t bytes);
+static void ngx_queues_coalesce_insert(ngx_queues_coalesce_batch_t *batch,
+    ngx_queues_coalesce_entry_t *entry);
+static ngx_uint_t ngx_queues_coalesce_can_merge(
+    ngx_queues_coalesce_entry_t *one, ngx_queues_coalesce_entry_t *other);
 static void ngx_queues_coalesce_flush_handler(ngx_event_t *ev);
 static ngx_int_t ngx_queues_coalesce_flush(ngx_queues_coalescer_t *coalescer);
+static ngx_int_t ngx_queues_coalesce_send_many(
+    ngx_queues_coalesce_batch_t *batch);
 static void ngx_queues_coalesce_close(ngx_queues_coalescer_t *coalescer);
 static ngx_int_t ngx_queues_coalesce_send(ngx_queues_coalesce_batch_t *batch,
     const char *function, ngx_str_t *args, ngx_uint_t nargs,
@@ -234,10 +251,7 @@ ngx_queues_coalesce_open(ngx_queues_coalescer_t *coalescer)
 
     batch = ngx_pcalloc(pool, sizeof(ngx_queues_coalesce_batch_t));
 
-    if (batch == NULL
-        || ngx_array_init(&batch->args, pool, 128, sizeof(ngx_str_t)) != NGX_OK
-        || ngx_array_push(&batch->args) == NULL)
-    {
+    if (batch == NULL) {
         ngx_destroy_pool(pool);
         return NULL;
     }
@@ -256,8 +270,8 @@ ngx_queues_coalesce_add(ngx_queues_coalescer_t *coalescer,
     size_t bytes)
 {
     u_char                       *p;
-    ngx_str_t                    *copies;
     ngx_uint_t                    i;
+    ngx_queues_coalesce_entry_t  *entry;
     ngx_queues_coalesce_batch_t  *batch;
 
     batch = coalescer->open ? coalescer->open
@@ -266,10 +280,9 @@ ngx_queues_coalesce_add(ngx_queues_coalescer_t *coalescer,
         return NGX_ERROR;
     }
 
-    p = ngx_pnalloc(batch->pool, bytes);
-    copies = p ? ngx_array_push_n(&batch->args, nargs) : NULL;
-
-    if (copies == NULL) {
+    entry = ngx_palloc(batch->pool, sizeof(ngx_queues_coalesce_entry_t)
+                                    + nargs * sizeof(ngx_str_t) + bytes);
+    if (entry == NULL) {
 
         if (batch->ncalls == 0) {
             ngx_destroy_pool(batch->pool);
@@ -278,17 +291,24 @@ ngx_queues_coalesce_add(ngx_queues_coalescer_t *coalescer,
         return NGX_ERROR;
     }
 
+    entry->call = call;
+    entry->merged = 0;
+    entry->nargs = nargs;
+
+    p = (u_char *) &entry->args[nargs];
+
     for (i = 0; i < nargs; i++) {
-        copies[i].data = p;
-        copies[i].len = args[i].len;
+        entry->args[i].data = p;
+        entry->args[i].len = args[i].len;
 
         if (args[i].len) {
             p = ngx_cpymem(p, args[i].data, args[i].len);
         }
     }
 
-    batch->counts[batch->ncalls] = (u_char) nargs;
-    batch->calls[batch->ncalls++] = call;
+    ngx_queues_coalesce_insert(batch, entry);
+
+    batch->nargs += nargs;
     batch->bytes += bytes;
 
     ngx_queues_net_buffer_add(bytes);
@@ -297,6 +317,61 @@ ngx_queues_coalesce_add(ngx_queues_coalescer_t *coalescer,
     coalescer->open = batch;
 
     return NGX_OK;
+}
+
+
+/* Adds an entry after the last one that it can merge with, or at the end. */
+
+static void
+ngx_queues_coalesce_insert(ngx_queues_coalesce_batch_t *batch,
+    ngx_queues_coalesce_entry_t *entry)
+{
+    ngx_uint_t                     at;
+    ngx_queues_coalesce_entry_t  **entries;
+
+    entries = batch->entries;
+    at = entry->call->merges ? batch->ncalls : 0;
+
+    while (at && !ngx_queues_coalesce_can_merge(entries[at - 1], entry)) {
+        at--;
+    }
+
+    if (at) {
+        entry->merged = 1;
+
+        ngx_memmove(&entries[at + 1], &entries[at],
+                    (batch->ncalls - at) * sizeof(entries[0]));
+
+    } else {
+        at = batch->ncalls;
+    }
+
+    entries[at] = entry;
+    batch->ncalls++;
+}
+
+
+static ngx_uint_t
+ngx_queues_coalesce_can_merge(ngx_queues_coalesce_entry_t *one,
+    ngx_queues_coalesce_entry_t *other)
+{
+    ngx_uint_t  i;
+
+    if (!one->call->merges || one->nargs != other->nargs) {
+        return 0;
+    }
+
+    for (i = 0; i + 1 < one->nargs; i++) {
+        if (one->args[i].len != other->args[i].len) {
+            return 0;
+        }
+    }
+
+    /* the arguments of an entry are contiguous */
+
+    return ngx_memcmp(one->args[0].data, other->args[0].data,
+                      one->args[i].data - one->args[0].data)
+           == 0;
 }
 
 
@@ -341,29 +416,20 @@ ngx_queues_coalesce_flush_handler(ngx_event_t *ev)
 static ngx_int_t
 ngx_queues_coalesce_flush(ngx_queues_coalescer_t *coalescer)
 {
-    u_char                        name[NGX_QUEUES_COALESCE_NAME_MAX];
     ngx_int_t                     rc;
-    ngx_str_t                    *args;
+    ngx_queues_coalesce_entry_t  *first;
     ngx_queues_coalesce_batch_t  *batch;
 
     batch = coalescer->open;
-    args = batch->args.elts;
+    first = batch->entries[0];
 
     if (batch->ncalls == 1) {
-        rc = ngx_queues_coalesce_send(batch, coalescer->function, &args[1],
-                                      batch->counts[0],
-                                      ngx_queues_coalesce_done, batch);
+        rc = ngx_queues_coalesce_send(batch, coalescer->function, first->args,
+                                      first->nargs, ngx_queues_coalesce_done,
+                                      batch);
 
     } else {
-        *ngx_snprintf(name, sizeof(name) - 1, "%s_many", coalescer->function)
-            = '\0';
-
-        args[0].data = batch->counts;
-        args[0].len = batch->ncalls;
-
-        rc = ngx_queues_coalesce_send(batch, (char *) name, args,
-                                      batch->args.nelts,
-                                      ngx_queues_coalesce_done, batch);
+        rc = ngx_queues_coalesce_send_many(batch);
     }
 
     if (rc == NGX_OK) {
@@ -371,6 +437,64 @@ ngx_queues_coalesce_flush(ngx_queues_coalescer_t *coalescer)
     }
 
     return rc;
+}
+
+
+static ngx_int_t
+ngx_queues_coalesce_send_many(ngx_queues_coalesce_batch_t *batch)
+{
+    u_char                       *p;
+    u_char                        name[NGX_QUEUES_COALESCE_NAME_MAX];
+    u_char                        counts[NGX_QUEUES_COALESCE_CALLS];
+    ngx_str_t                    *args, *last, *value;
+    ngx_uint_t                    i;
+    ngx_queues_coalesce_entry_t  *entry;
+
+    static u_char  joined[NGX_QUEUES_COALESCE_BYTES
+                          + NGX_QUEUES_COALESCE_CALLS];
+
+    args = ngx_palloc(batch->pool, (1 + batch->nargs) * sizeof(ngx_str_t));
+    if (args == NULL) {
+        return NGX_ERROR;
+    }
+
+    args[0].data = counts;
+    args[0].len = batch->ncalls;
+
+    last = args;
+    p = joined;
+
+    for (i = 0; i < batch->ncalls; i++) {
+        entry = batch->entries[i];
+
+        if (!entry->merged) {
+            counts[i] = (u_char) entry->nargs;
+
+            ngx_memcpy(last + 1, entry->args, entry->nargs * sizeof(ngx_str_t));
+            last += entry->nargs;
+            continue;
+        }
+
+        counts[i] = 0;
+
+        if (!batch->entries[i - 1]->merged) {
+            p = ngx_cpymem(p, last->data, last->len);
+            last->data = p - last->len;
+        }
+
+        value = &entry->args[entry->nargs - 1];
+
+        *p++ = ' ';
+        p = ngx_cpymem(p, value->data, value->len);
+
+        last->len = p - last->data;
+    }
+
+    *ngx_snprintf(name, sizeof(name) - 1, "%s_many", batch->coalescer->function)
+        = '\0';
+
+    return ngx_queues_coalesce_send(batch, (char *) name, args, last - args + 1,
+                                    ngx_queues_coalesce_done, batch);
 }
 
 
@@ -417,7 +541,7 @@ ngx_queues_coalesce_done(void *data, ngx_queues_redis_result_e rc,
 
     } else {
         for (i = 0; i < batch->ncalls; i++) {
-            ngx_queues_store_call_done(batch->calls[i], rc, reply);
+            ngx_queues_store_call_done(batch->entries[i]->call, rc, reply);
         }
     }
 
@@ -447,21 +571,39 @@ static void
 ngx_queues_coalesce_dispatch(ngx_queues_coalesce_batch_t *batch,
     ngx_queues_redis_reply_t *reply)
 {
-    ngx_str_t                 *args;
-    ngx_uint_t                 i, position;
-    ngx_queues_store_call_t   *call;
-    ngx_queues_redis_reply_t   part;
+    ngx_int_t                     rc;
+    ngx_uint_t                    i, position;
+    ngx_queues_store_call_t      *call;
+    ngx_queues_redis_reply_t      part;
+    ngx_queues_store_shared_t     shared;
+    ngx_queues_coalesce_entry_t  *entry;
 
     ngx_queues_store_damage(&batch->coalescer->node.str, reply);
 
-    args = (ngx_str_t *) batch->args.elts + 1;
+    rc = NGX_AGAIN;
     position = 0;
 
-    for (i = 0; i < batch->ncalls; args += batch->counts[i++]) {
-        call = batch->calls[i];
+    for (i = 0; i < batch->ncalls; i++) {
+        entry = batch->entries[i];
+        call = entry->call;
 
-        if (ngx_queues_coalesce_next(reply, &position, &part) == NGX_OK) {
+        if (entry->merged
+            && position < reply->nelts
+            && reply->elts[position].type == NGX_QUEUES_REDIS_INTEGER
+            && reply->elts[position].integer == NGX_QUEUES_COALESCE_SHARED)
+        {
+            position++;
+
+        } else {
+            rc = ngx_queues_coalesce_next(reply, &position, &part);
+
             part.pool = reply->pool;
+            shared.taken = 0;
+        }
+
+        if (rc == NGX_OK) {
+            call->shared = call->merges ? &shared : NULL;
+
             ngx_queues_coalesce_reply(call, &part);
             continue;
         }
@@ -471,8 +613,8 @@ ngx_queues_coalesce_dispatch(ngx_queues_coalesce_batch_t *batch,
         call->shares_reply = 0;
 
         if (call->answered
-            || ngx_queues_coalesce_send(batch, batch->coalescer->function, args,
-                                        batch->counts[i],
+            || ngx_queues_coalesce_send(batch, batch->coalescer->function,
+                                        entry->args, entry->nargs,
                                         ngx_queues_store_call_done, call)
                != NGX_OK)
         {
@@ -530,6 +672,8 @@ static void
 ngx_queues_coalesce_reply(ngx_queues_store_call_t *call,
     ngx_queues_redis_reply_t *part)
 {
+    ngx_queues_redis_reply_t  error;
+
     static time_t     logged;
     static ngx_str_t  prefix = ngx_string("QUEUES ");
 
@@ -541,10 +685,11 @@ ngx_queues_coalesce_reply(ngx_queues_store_call_t *call,
     if (part->str.len > prefix.len
         && ngx_memcmp(part->str.data, prefix.data, prefix.len) == 0)
     {
-        part->str.data += prefix.len;
-        part->str.len -= prefix.len;
+        error = *part;
+        error.str.data += prefix.len;
+        error.str.len -= prefix.len;
 
-        ngx_queues_store_call_done(call, NGX_QUEUES_REDIS_APP, part);
+        ngx_queues_store_call_done(call, NGX_QUEUES_REDIS_APP, &error);
         return;
     }
 

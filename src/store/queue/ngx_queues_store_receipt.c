@@ -101,6 +101,10 @@ ngx_queues_store_receipts(const char *function, ngx_str_t *root,
         return ngx_queues_store_call_start(call, function, args, k);
     }
 
+    /* the ids of one group are the last argument */
+
+    call->merges = (k < NGX_QUEUES_STORE_GROUP_ARGS);
+
     return ngx_queues_store_call_coalesce(call, function, args, k, n);
 }
 
@@ -120,7 +124,21 @@ static ngx_int_t
 ngx_queues_store_receipts_parse(ngx_queues_store_call_t *call,
     ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
 {
-    return ngx_queues_store_ok(call, reply->pool, reply, result);
+    size_t                    start;
+    ngx_queues_redis_reply_t  own;
+
+    own = *reply;
+
+    if (call->shared && reply->type == NGX_QUEUES_REDIS_STRING) {
+        start = ngx_min(call->shared->taken, own.str.len);
+
+        own.str.data += start;
+        own.str.len = ngx_min(call->nreceipts, own.str.len - start);
+
+        call->shared->taken += call->nreceipts;
+    }
+
+    return ngx_queues_store_ok(call, reply->pool, &own, result);
 }
 
 

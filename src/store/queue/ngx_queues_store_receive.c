@@ -37,6 +37,7 @@ ngx_queues_store_receive(ngx_str_t *root, ngx_str_t *ref,
 
     call->token = token;
     call->late = ngx_queues_store_receive_late;
+    call->merges = (receive->max == 1);
 
     p = buf;
 
@@ -55,11 +56,43 @@ static ngx_int_t
 ngx_queues_store_receive_parse(ngx_queues_store_call_t *call,
     ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
 {
+    ngx_uint_t                  index;
+    ngx_queues_store_shared_t  *shared;
+
     if (reply->type != NGX_QUEUES_REDIS_ARRAY) {
         return NGX_ERROR;
     }
 
-    return ngx_queues_store_messages_parse(reply, 0, result);
+    shared = call->shared;
+
+    if (shared == NULL || reply->nelts == NGX_QUEUES_STORE_HEAD_ELTS) {
+        return ngx_queues_store_messages_parse(reply, 0, result);
+    }
+
+    /* each merged call takes one message, leased under the first one's token */
+
+    index = shared->taken++;
+
+    if (index == 0) {
+        shared->result = *result;
+
+        if (ngx_queues_store_messages_parse(reply, 0, &shared->result)
+            != NGX_OK)
+        {
+            shared->result.nmessages = 0;
+        }
+    }
+
+    if (index >= shared->result.nmessages) {
+        return NGX_ERROR;
+    }
+
+    *result = shared->result;
+
+    result->messages += index;
+    result->nmessages = 1;
+
+    return NGX_OK;
 }
 
 
@@ -80,7 +113,6 @@ ngx_int_t
 ngx_queues_store_messages_parse(ngx_queues_redis_reply_t *reply,
     ngx_uint_t from, ngx_queues_store_result_t *result)
 {
-    u_char                    *slash;
     uint64_t                   now;
     ngx_str_t                  text, word;
     ngx_uint_t                 fifo, n;
@@ -106,15 +138,7 @@ ngx_queues_store_messages_parse(ngx_queues_redis_reply_t *reply,
     word.data += fifo;
     word.len -= fifo;
 
-    /* "/token": the messages share the lease record of another request */
-
-    slash = ngx_strlchr(word.data, word.data + word.len, '/');
-
-    if (ngx_queues_store_number(&word, '/', &now) != NGX_OK
-        || (slash
-            && (ngx_queues_base_decimal_parse(&word, &result->token) != NGX_OK
-                || result->token > NGX_QUEUES_STORE_TOKEN_MASK)))
-    {
+    if (ngx_queues_base_decimal_parse(&word, &now) != NGX_OK) {
         return NGX_ERROR;
     }
 

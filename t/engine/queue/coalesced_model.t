@@ -38,23 +38,60 @@ sub same {
     die "$what: got '$got', expected '$expected'\n" if "$got" ne $expected;
 }
 
-# A request is [function that checks the reply, arguments].
+# A request is [function that checks the reply, arguments]. The function also
+# gets what requests with one reply share: how much of it they took, and a token.
 
 sub run {
     my ($function, @requests) = @_;
 
     my @checks = map { shift @$_ } @requests;
-    my $flat = f("${function}_many", pack('C*', map { scalar @$_ } @requests),
-                 map { @$_ } @requests);
+    my $flat = f("${function}_many", merge($function, @requests));
+    my ($reply, $shared);
 
     for my $check (@checks) {
         my $head = shift @$flat;
 
-        $check->($function eq 'receive' && !ref $head
-                 ? [splice @$flat, 0, $head] : $head);
+        if ($head eq '-3') {
+            $covered{"shared $function"}++;
+
+        } else {
+            same($shared->{left} // 0, 0, 'messages left in a reply');
+            $reply = $function eq 'receive' && !ref $head
+                     ? [splice @$flat, 0, $head] : $head;
+            $shared = { taken => 0 };
+        }
+
+        $check->($reply, $shared);
     }
 
+    same($shared->{left} // 0, 0, 'messages left in the last reply');
     same("@$flat", '', 'extra replies');
+}
+
+# The arguments of a call, with requests merged as the worker does.
+
+sub merge {
+    my ($function, @requests) = @_;
+
+    my ($counts, $previous, @args) = ('', '');
+
+    for my $request (@requests) {
+        my $merges = $function eq 'receive' ? $request->[1] eq '1'
+                   : $function eq 'ack' && @$request == 4 && $request->[3] !~ /  /;
+        my $key = $merges ? join "\n", @$request[0 .. $#$request - 1] : '';
+
+        if ($merges && $key eq $previous) {
+            $counts .= "\0";
+            $args[-1] .= " $request->[-1]";
+            next;
+        }
+
+        $counts .= chr @$request;
+        $previous = $key;
+        push @args, @$request;
+    }
+
+    return ($counts, @args);
 }
 
 sub rejected {
@@ -131,18 +168,23 @@ sub decode {
 sub receive_request {
     my ($queue) = @_;
 
-    my ($max, $token) = (pick(1, 1, 1, 2, 5), ++$serial);
+    my ($max, $token) = (pick((1) x 6, 2, 5), ++$serial);
     my $timeout = pick(('') x 15, 0, 7200);
 
     return rejected('ARGUMENT', "q$queue->{id}", 'x', '', '', 1) if rand() < 0.03;
 
     return [sub {
-        my ($reply) = @_;
-
-        ($token, $covered{'shared token'}) = ($1, 1) if $reply->[4] =~ s{/(\d+)}{};
+        my ($reply, $shared) = @_;
 
         my @available = available($queue);
         my @got = decode($queue, $reply);
+
+        $token = $shared->{token} //= $token;
+
+        if ($max == 1 && @got) {
+            $shared->{left} = @got - ++$shared->{taken};
+            @got = $got[ $shared->{taken} - 1 ] // ();
+        }
 
         same(scalar @got, min($max, scalar @available), 'messages received');
         $covered{empty}++ unless @got;
@@ -162,7 +204,7 @@ sub receive_request {
 
         push @receipts, [$queue, $queue->{generation}, $token,
                          map { $_->{id} } @got] if @got;
-    }, "q$queue->{id}", $max, $timeout, pick(0, 0, 5), $token];
+    }, "q$queue->{id}", $max, $timeout, pick((0) x 7, 5), $token];
 }
 
 sub leased {
@@ -184,6 +226,7 @@ sub ack_request {
     }
 
     return [sub {
+        my ($reply, $shared) = @_;
         my $expected = '';
 
         for my $id (@ids) {
@@ -194,7 +237,9 @@ sub ack_request {
             $queue->{messages} = [grep { $_ != $message } @{ $queue->{messages} }];
         }
 
-        same($_[0], $expected, "ack of @ids");
+        same(substr($reply, $shared->{taken}, scalar @ids), $expected,
+             "ack of @ids");
+        $shared->{left} = length($reply) - ($shared->{taken} += @ids);
     }, map { ($queue->{id}, $generation, $token, $_) }
            rand() < 0.1 ? @ids : "@ids"];
 }
@@ -271,7 +316,8 @@ ok(eval {
 }, 'every reply agrees with the model') or diag($@);
 
 ok($covered{$_}, "covered: $_")
-    for 'duplicate', 'empty', 'redelivery', 'shared token', 'stale';
+    for 'duplicate', 'empty', 'redelivery', 'stale', 'shared receive',
+        'shared ack';
 
 my $whole = create('whole', vt => 3600);
 
