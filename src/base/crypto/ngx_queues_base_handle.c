@@ -1,4 +1,7 @@
 
+/* for SHA256_CTX: unlike an EVP_MD_CTX, it is copied without an allocation */
+#define OPENSSL_SUPPRESS_DEPRECATED
+
 #include "ngx_queues_base_handle.h"
 #include "../text/ngx_queues_base_bytes.h"
 #include "../text/ngx_queues_base_text.h"
@@ -6,6 +9,7 @@
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
+#include <openssl/sha.h>
 
 
 #define NGX_QUEUES_BASE_HANDLE_VERSION     0x01
@@ -30,15 +34,11 @@
      * NGX_QUEUES_BASE_HANDLE_AES_BLOCK)
 
 
-/*
- * inner and outer have taken the first block of HMAC (RFC 2104) already;
- * digest is a copy of one of them at work.
- */
+/* inner and outer have taken the first block of HMAC (RFC 2104) already */
 
 struct ngx_queues_base_handle_key_s {
-    EVP_MD_CTX                   *inner;
-    EVP_MD_CTX                   *outer;
-    EVP_MD_CTX                   *digest;
+    SHA256_CTX                    inner;
+    SHA256_CTX                    outer;
     EVP_CIPHER_CTX               *cipher;
 };
 
@@ -47,7 +47,8 @@ static ngx_int_t ngx_queues_base_handle_key_init(
     ngx_queues_base_handle_key_t *key, u_char *secret, size_t len);
 static ngx_int_t ngx_queues_base_handle_derive(u_char *secret, size_t len,
     const char *label, u_char *derived);
-static EVP_MD_CTX *ngx_queues_base_handle_pad(u_char *mac_key, u_char pad);
+static ngx_int_t ngx_queues_base_handle_pad(SHA256_CTX *ctx, u_char *mac_key,
+    u_char pad);
 static ngx_int_t ngx_queues_base_handle_tag(ngx_queues_base_handle_key_t *key,
     u_char *plain, size_t len, u_char *tag);
 static ngx_int_t ngx_queues_base_handle_crypt(
@@ -100,13 +101,11 @@ ngx_queues_base_handle_key_init(ngx_queues_base_handle_key_t *key,
         goto done;
     }
 
-    key->inner = ngx_queues_base_handle_pad(derived, 0x36);
-    key->outer = ngx_queues_base_handle_pad(derived, 0x5c);
-    key->digest = EVP_MD_CTX_new();
     key->cipher = EVP_CIPHER_CTX_new();
 
-    if (key->inner == NULL || key->outer == NULL || key->digest == NULL
-        || key->cipher == NULL)
+    if (key->cipher == NULL
+        || ngx_queues_base_handle_pad(&key->inner, derived, 0x36) != NGX_OK
+        || ngx_queues_base_handle_pad(&key->outer, derived, 0x5c) != NGX_OK)
     {
         goto done;
     }
@@ -150,17 +149,11 @@ ngx_queues_base_handle_derive(u_char *secret, size_t len, const char *label,
 }
 
 
-static EVP_MD_CTX *
-ngx_queues_base_handle_pad(u_char *mac_key, u_char pad)
+static ngx_int_t
+ngx_queues_base_handle_pad(SHA256_CTX *ctx, u_char *mac_key, u_char pad)
 {
-    u_char       block[NGX_QUEUES_BASE_HANDLE_BLOCK_SIZE];
-    ngx_uint_t   i;
-    EVP_MD_CTX  *ctx;
-
-    ctx = EVP_MD_CTX_new();
-    if (ctx == NULL) {
-        return NULL;
-    }
+    u_char      block[NGX_QUEUES_BASE_HANDLE_BLOCK_SIZE];
+    ngx_uint_t  i, ok;
 
     ngx_memset(block, pad, sizeof(block));
 
@@ -168,16 +161,11 @@ ngx_queues_base_handle_pad(u_char *mac_key, u_char pad)
         block[i] ^= mac_key[i];
     }
 
-    if (EVP_DigestInit_ex(ctx, EVP_sha256(), NULL) != 1
-        || EVP_DigestUpdate(ctx, block, sizeof(block)) != 1)
-    {
-        EVP_MD_CTX_free(ctx);
-        ctx = NULL;
-    }
+    ok = SHA256_Init(ctx) == 1 && SHA256_Update(ctx, block, sizeof(block)) == 1;
 
     OPENSSL_cleanse(block, sizeof(block));
 
-    return ctx;
+    return ok ? NGX_OK : NGX_ERROR;
 }
 
 
@@ -188,11 +176,8 @@ ngx_queues_base_handle_key_destroy(ngx_queues_base_handle_key_t *key)
         return;
     }
 
-    /* OpenSSL wipes the states with the keys in them */
+    /* OpenSSL wipes the cipher's key */
 
-    EVP_MD_CTX_free(key->inner);
-    EVP_MD_CTX_free(key->outer);
-    EVP_MD_CTX_free(key->digest);
     EVP_CIPHER_CTX_free(key->cipher);
 
     OPENSSL_cleanse(key, sizeof(ngx_queues_base_handle_key_t));
@@ -390,14 +375,16 @@ static ngx_int_t
 ngx_queues_base_handle_tag(ngx_queues_base_handle_key_t *key, u_char *plain,
     size_t len, u_char *tag)
 {
-    u_char  mac[NGX_QUEUES_BASE_HANDLE_MAC_SIZE];
+    u_char      mac[NGX_QUEUES_BASE_HANDLE_MAC_SIZE];
+    SHA256_CTX  inner, outer;
 
-    if (EVP_MD_CTX_copy_ex(key->digest, key->inner) != 1
-        || EVP_DigestUpdate(key->digest, plain, len) != 1
-        || EVP_DigestFinal_ex(key->digest, mac, NULL) != 1
-        || EVP_MD_CTX_copy_ex(key->digest, key->outer) != 1
-        || EVP_DigestUpdate(key->digest, mac, sizeof(mac)) != 1
-        || EVP_DigestFinal_ex(key->digest, mac, NULL) != 1)
+    inner = key->inner;
+    outer = key->outer;
+
+    if (SHA256_Update(&inner, plain, len) != 1
+        || SHA256_Final(mac, &inner) != 1
+        || SHA256_Update(&outer, mac, sizeof(mac)) != 1
+        || SHA256_Final(mac, &outer) != 1)
     {
         return NGX_ERROR;
     }
