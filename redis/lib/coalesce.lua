@@ -9,9 +9,9 @@
 -- Once L.spent(), a handler may leave requests after the first without a reply
 -- and without any effect.  The worker sends those again, one per call.
 --
--- The worker can merge requests that differ only in their last argument, which
--- then has the values of all, separated by spaces.  request.merged is their
--- number.  They share the reply, and each takes its part of it.
+-- The worker can merge requests that differ only in their last argument.  Their
+-- values become further arguments or, separated by spaces, a single one.
+-- request.merged is their number.  Each takes its part of the request's reply.
 
 do
     local DEFERRED, INTEGER, SHARED = -1, -2, -3
@@ -166,7 +166,8 @@ do
 
 
     -- Keeps at most count merged requests in requests[index], and inserts the
-    -- others after it.  Only for handlers that are registered by resource.
+    -- others after it.  Only for values in a single argument, and for handlers
+    -- that are registered by resource.
     function L.divide(requests, index, count)
         local request = requests[index]
 

@@ -47,13 +47,6 @@ do
 
     -- Stores the messages of a send_each request and returns their ids.
     local function store_each(queue, request, new_id)
-        if not request[6] and request[3] == '' and request[5] ~= ''
-            and queue.delay == '0'
-        then
-            return call('XADD', queue[Key.messages], new_id, 'b', request[4],
-                        'a', request[5])
-        end
-
         local stream, delayed_stream = queue[Key.messages], queue[Key.delayed]
         local ids, delays, delayed_id, first_due = {}, nil, nil, nil
 
@@ -94,44 +87,35 @@ do
     end
 
 
-    -- Stores the messages of a send request and returns their ids.
-    local function store_bodies(queue, request, new_id)
-        local stream = queue[Key.messages]
-
+    -- Stores the bodies from request[first] on, and returns their ids.
+    local function store_bodies(queue, request, new_id, first, attributes)
         if queue.delay ~= '0' then
             local expanded = { request[1], request[2] }
 
-            for index = 3, #request do
+            for index = first, #request do
                 expanded[#expanded + 1] = queue.delay
-                append_pair(expanded, request[index], '')
+                append_pair(expanded, request[index], attributes)
             end
 
             return store_each(queue, expanded, new_id)
         end
 
-        if not request[4] then
-            return call('XADD', stream, new_id, 'b', request[3])
+        local stream = queue[Key.messages]
+
+        if not request[first + 1] then
+            return add(stream, new_id, request[first], attributes)
         end
 
         -- Each id replaces its body, which saves a table.
-        for index = 3, #request do
-            request[index] = call('XADD', stream, new_id, 'b', request[index])
+        for index = first, #request do
+            request[index] = add(stream, new_id, request[index], attributes)
         end
 
-        return concat(request, ' ', 3)
-    end
-
-
-    local function has_bodies(request)
-        return request[3]
+        return concat(request, ' ', first)
     end
 
 
     local function has_triples(request)
-        if request[3] == '' and not request[6] then
-            return request[5]
-        end
-
         for index = 3, #request, 3 do
             if request[index] ~= '' and not tonumber(request[index]) then
                 return false
@@ -194,7 +178,19 @@ do
     -- Arguments: ref, the longest decoded body length, then the bodies.
     -- Reply: "Q G id id ...".  Errors: NOQUEUE, ISFIFO, TOOBIG limit.
     -- Cost: O(n), and O(log delayed) per delayed message.
-    register_send('send', has_bodies, store_bodies)
+    register_send('send', function(request)
+        return request[3]
+    end, function(queue, request, new_id)
+        return store_bodies(queue, request, new_id, 3, '')
+    end)
+
+    -- send_with: like send, with the attributes of all messages before the
+    -- bodies.
+    register_send('send_with', function(request)
+        return request[4]
+    end, function(queue, request, new_id)
+        return store_bodies(queue, request, new_id, 4, request[3])
+    end)
 
     -- send_each: like send, with three arguments per message: delay in seconds
     -- (empty: the queue's), body, attributes (empty: none).

@@ -89,7 +89,33 @@ for my $kind (qw/standard fifo/) {
     };
 }
 
-subtest 'merged requests' => sub {
+subtest 'merged sends' => sub {
+    my @queues = (queue(maxMessageBytes => 1024), queue(delaySeconds => 1));
+    my @messages = map {
+        { body => $_ x 1024, $_ % 3 ? (attributes => { kind => 'k' . $_ % 3 }) : () }
+    } 0 .. 8;
+
+    for my $queue (@queues) {
+        my @responses = $burst->run(sends($queue, @messages));
+        my @ids = map { $_->{messageId} } messages(@responses);
+        my %stored;
+
+        wait_for {
+            $stored{ $_->{messageId} } = $_ for $queue->drain;
+            keys %stored == @messages;
+        } 30;
+
+        is_deeply([map { [$_->{body}, $_->{attributes}{kind}] } @stored{@ids}],
+                  [map { [$_->{body}, ($_->{attributes} // {})->{kind}] } @messages],
+                  'each sender gets the id of its body and attributes');
+    }
+
+    is(statuses($burst->run(sends($queues[0], map { { body => 'x' x $_ } }
+                                                  1, 1025, 1024, 1025, 1026))),
+       '201 400 201 400 400', 'only oversized messages are rejected');
+};
+
+subtest 'merged receives and acks' => sub {
     my @queues = (queue(), queue());
     my $missing = [$queues[0]->path('-missing/messages/receive'), {}];
 

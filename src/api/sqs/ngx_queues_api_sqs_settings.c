@@ -61,7 +61,8 @@ static const ngx_queues_sqs_row_t  ngx_queues_sqs_rows[] = {
 
     ngx_queues_sqs_range("VisibilityTimeout", VISIBILITY, 0,
                          NGX_QUEUES_API_VISIBILITY_MAX, 30),
-    ngx_queues_sqs_range("MaximumMessageSize", MAX_BYTES, 1024,
+    ngx_queues_sqs_range("MaximumMessageSize", MAX_BYTES,
+                         NGX_QUEUES_STORE_LIMIT_MIN,
                          NGX_QUEUES_SQS_MESSAGE_MAX,
                          NGX_QUEUES_SQS_MESSAGE_MAX),
     ngx_queues_sqs_range("MessageRetentionPeriod", RETENTION, 60, 1209600,

@@ -18,6 +18,7 @@
 
 #define NGX_QUEUES_STORE_ROOT_PREFIX     "ngxq:{"
 #define NGX_QUEUES_STORE_BATCH_MAX       10
+#define NGX_QUEUES_STORE_LIMIT_MIN       1024  /* of maxMessageBytes */
 
 #define NGX_QUEUES_STORE_HASH_SIZE       32    /* SHA-256 */
 

@@ -47,9 +47,16 @@ typedef enum {
     NGX_QUEUES_STORE_TELLS               /* tells of subscriptions as well */
 } ngx_queues_store_kind_e;
 
+/* what becomes of the last arguments of merged calls */
+typedef enum {
+    NGX_QUEUES_STORE_NO_MERGE = 0,
+    NGX_QUEUES_STORE_MERGE_WORDS,        /* one argument, with spaces */
+    NGX_QUEUES_STORE_MERGE_ARGS          /* an argument each */
+} ngx_queues_store_merge_e;
+
 /* the progress of merged calls through the reply that they share */
 typedef struct {
-    ngx_uint_t                   taken;       /* messages or receipts */
+    ngx_uint_t                   taken;       /* messages or bytes */
     ngx_queues_store_result_t    result;      /* of the whole reply */
 } ngx_queues_store_shared_t;
 
@@ -96,10 +103,10 @@ struct ngx_queues_store_call_s {
     ngx_uint_t                   shares_reply;
 
     /*
-     * Coalesced calls with this flag become one request if they differ only in
+     * Coalesced calls that allow it become one request if they differ only in
      * their last argument.  Their parser must then use "shared", if it is set.
      */
-    ngx_uint_t                   merges;      /* unsigned  merges:1; */
+    ngx_queues_store_merge_e     merge;
     ngx_queues_store_shared_t   *shared;
 };
 

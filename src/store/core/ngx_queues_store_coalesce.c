@@ -330,7 +330,7 @@ ngx_queues_coalesce_insert(ngx_queues_coalesce_batch_t *batch,
     ngx_queues_coalesce_entry_t  **entries;
 
     entries = batch->entries;
-    at = entry->call->merges ? batch->ncalls : 0;
+    at = entry->call->merge ? batch->ncalls : 0;
 
     while (at && !ngx_queues_coalesce_can_merge(entries[at - 1], entry)) {
         at--;
@@ -357,7 +357,7 @@ ngx_queues_coalesce_can_merge(ngx_queues_coalesce_entry_t *one,
 {
     ngx_uint_t  i;
 
-    if (!one->call->merges || one->nargs != other->nargs) {
+    if (!one->call->merge || one->nargs != other->nargs) {
         return 0;
     }
 
@@ -447,7 +447,7 @@ ngx_queues_coalesce_send_many(ngx_queues_coalesce_batch_t *batch)
     u_char                        name[NGX_QUEUES_COALESCE_NAME_MAX];
     u_char                        counts[NGX_QUEUES_COALESCE_CALLS];
     ngx_str_t                    *args, *last, *value;
-    ngx_uint_t                    i;
+    ngx_uint_t                    i, first;
     ngx_queues_coalesce_entry_t  *entry;
 
     static u_char  joined[NGX_QUEUES_COALESCE_BYTES
@@ -463,11 +463,13 @@ ngx_queues_coalesce_send_many(ngx_queues_coalesce_batch_t *batch)
 
     last = args;
     p = joined;
+    first = 0;
 
     for (i = 0; i < batch->ncalls; i++) {
         entry = batch->entries[i];
 
         if (!entry->merged) {
+            first = i;
             counts[i] = (u_char) entry->nargs;
 
             ngx_memcpy(last + 1, entry->args, entry->nargs * sizeof(ngx_str_t));
@@ -476,13 +478,18 @@ ngx_queues_coalesce_send_many(ngx_queues_coalesce_batch_t *batch)
         }
 
         counts[i] = 0;
+        value = &entry->args[entry->nargs - 1];
 
-        if (!batch->entries[i - 1]->merged) {
+        if (entry->call->merge == NGX_QUEUES_STORE_MERGE_ARGS) {
+            counts[first]++;
+            *++last = *value;
+            continue;
+        }
+
+        if (i == first + 1) {
             p = ngx_cpymem(p, last->data, last->len);
             last->data = p - last->len;
         }
-
-        value = &entry->args[entry->nargs - 1];
 
         *p++ = ' ';
         p = ngx_cpymem(p, value->data, value->len);
@@ -602,7 +609,7 @@ ngx_queues_coalesce_dispatch(ngx_queues_coalesce_batch_t *batch,
         }
 
         if (rc == NGX_OK) {
-            call->shared = call->merges ? &shared : NULL;
+            call->shared = call->merge ? &shared : NULL;
 
             ngx_queues_coalesce_reply(call, &part);
             continue;

@@ -103,7 +103,9 @@ ngx_queues_store_receipts(const char *function, ngx_str_t *root,
 
     /* the ids of one group are the last argument */
 
-    call->merges = (k < NGX_QUEUES_STORE_GROUP_ARGS);
+    if (k < NGX_QUEUES_STORE_GROUP_ARGS) {
+        call->merge = NGX_QUEUES_STORE_MERGE_WORDS;
+    }
 
     return ngx_queues_store_call_coalesce(call, function, args, k, n);
 }

@@ -37,7 +37,10 @@ ngx_queues_store_receive(ngx_str_t *root, ngx_str_t *ref,
 
     call->token = token;
     call->late = ngx_queues_store_receive_late;
-    call->merges = (receive->max == 1);
+
+    if (receive->max == 1) {
+        call->merge = NGX_QUEUES_STORE_MERGE_WORDS;
+    }
 
     p = buf;
 

@@ -9,6 +9,8 @@
 #define NGX_QUEUES_STORE_DEDUPLICATION   (1 + 128)
 
 
+static ngx_int_t ngx_queues_store_send_one(ngx_queues_store_call_t *call,
+    ngx_str_t *ref, ngx_queues_store_send_t *message);
 static ngx_queues_store_call_t *ngx_queues_store_send_create(ngx_str_t *root,
     ngx_queues_store_send_t *messages, ngx_uint_t n, size_t *longest,
     ngx_queues_store_done_pt done, void *data);
@@ -38,6 +40,10 @@ ngx_queues_store_send(ngx_str_t *root, ngx_str_t *ref,
         return NGX_ERROR;
     }
 
+    if (n == 1 && messages->delay < 0) {
+        return ngx_queues_store_send_one(call, ref, messages);
+    }
+
     each = 0;
 
     for (i = 0; i < n; i++) {
@@ -65,6 +71,37 @@ ngx_queues_store_send(ngx_str_t *root, ngx_str_t *ref,
 
     return ngx_queues_store_call_coalesce(call, each ? "send_each" : "send",
                                           args, k, n);
+}
+
+
+static ngx_int_t
+ngx_queues_store_send_one(ngx_queues_store_call_t *call, ngx_str_t *ref,
+    ngx_queues_store_send_t *message)
+{
+    u_char      buf[NGX_QUEUES_BASE_DECIMAL_MAX];
+    size_t      length;
+    ngx_str_t   args[4];
+    ngx_uint_t  k;
+
+    /* messages that fit into any queue can be merged whatever their length */
+
+    length = message->length > NGX_QUEUES_STORE_LIMIT_MIN ? message->length : 0;
+    k = 0;
+
+    args[k++] = *ref;
+    (void) ngx_queues_store_number_arg(&args[k++], buf, length);
+
+    if (message->attributes.len) {
+        args[k++] = message->attributes;
+    }
+
+    args[k++] = message->body;
+
+    call->merge = NGX_QUEUES_STORE_MERGE_ARGS;
+
+    return ngx_queues_store_call_coalesce(call, message->attributes.len
+                                                ? "send_with" : "send",
+                                          args, k, 1);
 }
 
 
@@ -155,6 +192,7 @@ static ngx_int_t
 ngx_queues_store_send_parse(ngx_queues_store_call_t *call,
     ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
 {
+    size_t      taken;
     ngx_str_t   text, word;
     ngx_uint_t  i;
 
@@ -162,6 +200,22 @@ ngx_queues_store_send_parse(ngx_queues_store_call_t *call,
         || ngx_queues_store_place_words(&text, ' ', &result->place) != NGX_OK)
     {
         return NGX_ERROR;
+    }
+
+    if (call->shared) {
+
+        /* merged calls take one id each */
+
+        taken = ngx_min(call->shared->taken, text.len);
+
+        word.data = text.data + taken;
+        word.len = text.len - taken;
+
+        if (ngx_queues_base_word(&word, ' ', &text) != NGX_OK) {
+            return NGX_ERROR;
+        }
+
+        call->shared->taken += text.len + 1;
     }
 
     result->nsent = call->nlengths;

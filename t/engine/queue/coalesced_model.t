@@ -68,6 +68,14 @@ sub run {
     same("@$flat", '', 'extra replies');
 }
 
+sub can_merge {
+    my ($function, @args) = @_;
+
+    return $args[1] eq '1' if $function eq 'receive';
+    return @args == 4 && $args[3] !~ /  / if $function eq 'ack';
+    return @args == ({ send => 3, send_with => 4 }->{$function} // 0);
+}
+
 # The arguments of a call, with requests merged as the worker does.
 
 sub merge {
@@ -76,13 +84,19 @@ sub merge {
     my ($counts, $previous, @args) = ('', '');
 
     for my $request (@requests) {
-        my $merges = $function eq 'receive' ? $request->[1] eq '1'
-                   : $function eq 'ack' && @$request == 4 && $request->[3] !~ /  /;
-        my $key = $merges ? join "\n", @$request[0 .. $#$request - 1] : '';
+        my $key = can_merge($function, @$request)
+                  ? join "\n", @$request[0 .. $#$request - 1] : '';
 
-        if ($merges && $key eq $previous) {
+        if (length $key && $key eq $previous) {
+            if ($function =~ /^send/) {
+                $counts =~ s/([^\0])(\0*)\z/chr(1 + ord $1) . $2/e;
+                push @args, $request->[-1];
+
+            } else {
+                $args[-1] .= " $request->[-1]";
+            }
+
             $counts .= "\0";
-            $args[-1] .= " $request->[-1]";
             next;
         }
 
@@ -120,14 +134,16 @@ sub store {
 sub send_request {
     my ($queue, $function) = @_;
 
-    my %fields = (send => ['body'], send_each => [qw/delay body attributes/],
+    my %fields = (send => ['body'], send_with => ['body'],
+                  send_each => [qw/delay body attributes/],
                   send_fifo => [qw/group key body attributes/]);
+    my $common = { send => '', send_with => pick('{a}', '{a}', '{b}') }->{$function};
     my @messages = map {
         { body => ++$serial, group => 'g ' . int rand 12, delay => pick('', 0),
           key => 'd' . ($serial - pick(0, 0, 0, 1, 5)),
-          attributes => $function eq 'send' ? '' : pick('', "{$serial}") }
+          attributes => $common // pick('', "{$serial}") }
     } 1 .. pick(1, 1, 4);
-    my @args = map { @$_{ @{ $fields{$function} } } } @messages;
+    my @args = ($common || (), map { @$_{ @{ $fields{$function} } } } @messages);
     my $ref = "q$queue->{id}";
 
     return rejected($queue->{fifo} ? 'ISFIFO' : 'NOTFIFO', $ref, 1, @args)
@@ -136,11 +152,12 @@ sub send_request {
                 rejected('NOQUEUE', 'nnone', 1, @args)) if rand() < 0.1;
 
     return [sub {
-        my ($id, $generation, @words) = split / /, shift;
+        my ($reply, $shared) = @_;
+        my ($id, $generation, @words) = split / /, $reply;
 
-        same("$id $generation " . @words,
-             "$queue->{id} $queue->{generation} " . @messages, 'send');
-        store($queue, $_, shift @words) for @messages;
+        same("$id $generation", "$queue->{id} $queue->{generation}", 'send');
+        store($queue, $_, $words[ $shared->{taken}++ ]) for @messages;
+        $shared->{left} = @words - $shared->{taken};
     }, $ref, 1, @args];
 }
 
@@ -266,7 +283,8 @@ sub step {
     my $choice = rand;
 
     if ($choice < 0.25) {
-        my $function = $queue->{fifo} ? 'send_fifo' : pick(qw/send send_each/);
+        my $function = $queue->{fifo} ? 'send_fifo'
+                                      : pick(qw/send send_with send_each/);
 
         run($function, map { send_request($_, $function) } @targets);
 
@@ -316,8 +334,8 @@ ok(eval {
 }, 'every reply agrees with the model') or diag($@);
 
 ok($covered{$_}, "covered: $_")
-    for 'duplicate', 'empty', 'redelivery', 'stale', 'shared receive',
-        'shared ack';
+    for 'duplicate', 'empty', 'redelivery', 'stale',
+        map { "shared $_" } qw/send send_with receive ack/;
 
 my $whole = create('whole', vt => 3600);
 
