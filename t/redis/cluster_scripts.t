@@ -19,7 +19,7 @@ my $cluster = NgxQueues::RedisCluster->new(password => 'sesame');
 my ($source, $target) = $cluster->primaries;
 
 sub finish_migration {
-    my ($key, $port) = @_;
+    my ($key, $port, $option) = @_;
 
     my %value = (SLOT => $cluster->slot($key), AUTH => 'AUTH sesame',
                  SOURCE => join(' ', $source->where, '-a', 'sesame'),
@@ -27,6 +27,8 @@ sub finish_migration {
                  ADDRESS => "127.0.0.1 $port");
     my $script = block('docs/operations.md', qr/GETKEYSINSLOT/)
         =~ s/^(\w+)=[\d"].*/$1='$value{$1}'/mgr;
+
+    $script =~ s/ 60000 / 60000 $option / if $option;
 
     return reap(spawn({ out => temp_dir() . '/out' }, 'sh', '-c', $script), 60);
 }
@@ -60,7 +62,16 @@ subtest 'an interrupted migration' => sub {
 
     isnt(finish_migration($queue->root, free_port()), 0, 'an error stops the script');
     is($cluster->owner($cluster->slot($queue->root)), $source, 'the slot stays');
-    is(finish_migration($queue->root, $target->client_port), 0, 'a second run finishes');
+
+    my ($key) = @{ $source->command(qw/CLUSTER GETKEYSINSLOT/,
+                                    $cluster->slot($queue->root), 1) };
+
+    $source->command('MIGRATE', '127.0.0.1', $target->client_port, $key,
+                     qw/0 60000 COPY AUTH sesame/);
+    isnt(finish_migration($queue->root, $target->client_port), 0,
+         'so does a key that is on both nodes');
+    is(finish_migration($queue->root, $target->client_port, 'REPLACE'), 0,
+         'a run with REPLACE finishes');
 
     $queue->client->wait_all([$send]);
     is($send->result->{status}, 201, 'the held send succeeds');
