@@ -280,6 +280,13 @@ subtest 'requests' => sub {
        'messageIds', 'an invalid list') for undef, [], $id, [($id) x 101];
     is($queue->post('/redrive', { messageIds => [$id, $_] })->{json}{field},
        'messageIds[1]', 'an invalid id') for 1, 'x', undef;
+
+    my $other = queue('standard');
+
+    like($queue->post("/redrive?messageIds=$id", { destinationQueueId => $other->name })
+             ->{json}{message}, qr/messageIds.* must be in the JSON body/,
+         'ids in the query string');
+    is($other->counts, '0 0 0', 'move nothing');
 };
 
 subtest 'attributes count towards the size of a page' => sub {

@@ -38,8 +38,20 @@ static const ngx_str_t  ngx_queues_api_redrive_names[] = {
 void
 ngx_queues_api_redrive(ngx_queues_api_t *api)
 {
+    ngx_str_t                      ids;
     ngx_queues_api_redrive_t      *redrive;
     ngx_queues_base_json_value_t   body, values[2];
+
+    /* other parameters are ignored, but this mistake would move all messages */
+
+    if (ngx_http_arg(api->op->request, ngx_queues_api_redrive_names[1].data,
+                     ngx_queues_api_redrive_names[1].len, &ids)
+        == NGX_OK)
+    {
+        ngx_queues_api_invalid(api, NULL, &ngx_queues_api_redrive_names[1],
+                               "must be in the JSON body, not in the query");
+        return;
+    }
 
     redrive = ngx_queues_api_context(api, sizeof(ngx_queues_api_redrive_t));
     if (redrive == NULL) {
