@@ -1,5 +1,5 @@
 -- Runs the concurrent requests of one project in one function call.  The other
--- half is ngx_queues_store_coalesce.c.
+-- half is ngx_queues_store_coalesce_batch.c.
 --
 -- A request is the array of its arguments.  A handler, run(root, requests),
 -- sets request.reply of each to a string, an integer, an error or an array.  If
