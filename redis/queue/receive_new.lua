@@ -250,7 +250,7 @@ do
             replies[#replies + 1], taken = reply, taken + count
             leases[#leases + 1] = { token = claim.token, count = count,
                                     ids = ids }
-        until taken == #entries or L.spent()
+        until count < claim.max or taken == #entries or L.spent()
 
         Standard.lease(queue, state, leases, now_text, L.text(deadline))
         save_cursor(queue, state, entries[taken][1], deadline)

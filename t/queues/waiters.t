@@ -26,10 +26,12 @@ wait_for { $q->calls >= $begin + 2 } or die "the first one does not look again\n
 
 my @h = ($first);
 
+# Receives with equal arguments are merged, which must not reorder them.
+
 for my $n (1 .. 59) {
     my $calls = $q->calls;
 
-    push @h, $q->park(fresh => 1);
+    push @h, $q->park(fresh => 1, waitSeconds => 20 - $n % 2);
     wait_for { $q->calls > $calls } or die "no call of waiter $n\n";
 }
 

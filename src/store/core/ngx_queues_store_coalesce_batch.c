@@ -23,8 +23,9 @@ static ngx_queues_coalesce_batch_t *ngx_queues_coalesce_open(
     ngx_queues_coalescer_t *coalescer);
 static void ngx_queues_coalesce_insert(ngx_queues_coalesce_batch_t *batch,
     ngx_queues_coalesce_entry_t *entry);
-static ngx_uint_t ngx_queues_coalesce_can_merge(
-    ngx_queues_coalesce_entry_t *one, ngx_queues_coalesce_entry_t *other);
+static ngx_uint_t ngx_queues_coalesce_same_args(
+    ngx_queues_coalesce_entry_t *one, ngx_queues_coalesce_entry_t *other,
+    ngx_uint_t n);
 static ngx_int_t ngx_queues_coalesce_call(ngx_queues_coalesce_batch_t *batch,
     const char *function, ngx_str_t *args, ngx_uint_t nargs,
     ngx_queues_redis_done_pt done, void *data);
@@ -116,7 +117,10 @@ ngx_queues_coalesce_add(ngx_queues_coalescer_t *coalescer,
 }
 
 
-/* Adds an entry after the last one that it can merge with, or at the end. */
+/*
+ * Adds an entry at the end, or merges it with the last one for its queue, which
+ * is the first argument.  Long polls rely on the order within a queue.
+ */
 
 static void
 ngx_queues_coalesce_insert(ngx_queues_coalesce_batch_t *batch,
@@ -128,11 +132,16 @@ ngx_queues_coalesce_insert(ngx_queues_coalesce_batch_t *batch,
     entries = batch->entries;
     at = entry->call->merge ? batch->ncalls : 0;
 
-    while (at && !ngx_queues_coalesce_can_merge(entries[at - 1], entry)) {
+    while (at && !ngx_queues_coalesce_same_args(entries[at - 1], entry, 1)) {
         at--;
     }
 
-    if (at) {
+    if (at
+        && entries[at - 1]->call->merge
+        && entries[at - 1]->nargs == entry->nargs
+        && ngx_queues_coalesce_same_args(entries[at - 1], entry,
+                                         entry->nargs - 1))
+    {
         entry->merged = 1;
 
         ngx_memmove(&entries[at + 1], &entries[at],
@@ -148,26 +157,22 @@ ngx_queues_coalesce_insert(ngx_queues_coalesce_batch_t *batch,
 
 
 static ngx_uint_t
-ngx_queues_coalesce_can_merge(ngx_queues_coalesce_entry_t *one,
-    ngx_queues_coalesce_entry_t *other)
+ngx_queues_coalesce_same_args(ngx_queues_coalesce_entry_t *one,
+    ngx_queues_coalesce_entry_t *other, ngx_uint_t n)
 {
     ngx_uint_t  i;
 
-    if (!one->call->merge || one->nargs != other->nargs) {
-        return 0;
-    }
-
-    for (i = 0; i + 1 < one->nargs; i++) {
-        if (one->args[i].len != other->args[i].len) {
+    for (i = 0; i < n; i++) {
+        if (one->args[i].len != other->args[i].len
+            || ngx_memcmp(one->args[i].data, other->args[i].data,
+                          one->args[i].len)
+               != 0)
+        {
             return 0;
         }
     }
 
-    /* the arguments of an entry are contiguous */
-
-    return ngx_memcmp(one->args[0].data, other->args[0].data,
-                      one->args[i].data - one->args[0].data)
-           == 0;
+    return 1;
 }
 
 

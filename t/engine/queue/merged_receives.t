@@ -1,0 +1,64 @@
+#!/usr/bin/perl
+
+# How merged receives of one message are divided among replies.
+
+use strict;
+use warnings;
+
+use FindBin;
+use Test::More;
+
+use lib "$FindBin::Bin/../../lib";
+use NgxQueues::Functions;
+
+NgxQueues::Functions::start();
+
+# Returns "MESSAGES/REQUESTS" for each reply; a deferred one has "-" messages.
+
+sub receive_merged {
+    my ($queue, $requests, $visibility) = @_;
+
+    my $flat = f('receive_many', chr(5) . chr(0) x ($requests - 1), "q$queue", 1,
+                 $visibility, 0, join ' ', 1001 .. 1000 + $requests);
+    my @replies;
+
+    while (defined(my $head = shift @$flat)) {
+        if ($head == -3) {
+            $replies[-1][1]++;
+
+        } elsif ($head == -1) {
+            push @replies, ['-', 1];
+
+        } else {
+            my @words = split ' ', (splice @$flat, 0, $head)[4];
+
+            push @replies, [@words - 1, 1];
+        }
+    }
+
+    return join ' ', map { join '/', @$_ } @replies;
+}
+
+sub filled {
+    my ($name, $count, $attributes) = @_;
+
+    my $queue = create($name, max => 1 << 20);
+
+    f('receive', "q$queue", 1, 600, 0, 1);      # the first one is served alone
+    f('send_with', "q$queue", 1, $attributes // '', map { qq("$_") } 1 .. $count);
+
+    return $queue;
+}
+
+is(receive_merged(filled('full', 30), 20, 600), '8/8 8/8 4/4',
+   'one reply has at most 8 MiB by the size limit');
+is(receive_merged(filled('short', 11), 20, 600), '8/8 3/3 0/5 0/4',
+   'the requests without a message get empty replies');
+is(receive_merged(filled('visible', 3), 4, 0), '1/1 1/1 1/1 1/1',
+   'without a visibility timeout, each request is served alone');
+is(receive_merged(filled('large', 8, 'x' x 600_000), 8, 600), '4/4 -/4',
+   'attributes count towards the work limit');
+
+sound('the invariants hold');
+
+done_testing;
