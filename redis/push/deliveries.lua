@@ -144,7 +144,7 @@ do
                 queue, state = read_standard(root, subscription.q)
             end
 
-            if queue then
+            if queue and not queue.sub then     -- Pub/Sub needs L.receive_sub()
                 served = claim_new(subscription, queue, state, tokens, now, out)
             end
         end
