@@ -138,6 +138,9 @@ do
                            and next_id(queue, queue[Key.messages])
             local announced = false
 
+            -- Before the writes, so that it is not later than their ids.
+            local now = queue and not queue.due and L.now()
+
             for index = 1, #requests do
                 local request = requests[index]
                 local longest = tonumber(request[2])
@@ -160,10 +163,7 @@ do
 
                     -- Not after the loop, which a later request may abort.
                     if not announced then
-                        if not queue.due then
-                            L.stocked(queue, L.now())
-                        end
-
+                        L.stocked(queue, now)
                         L.wake(queue)
                         announced = true
                     end
