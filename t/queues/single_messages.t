@@ -283,10 +283,12 @@ subtest 'requests' => sub {
 
     my $other = queue('standard');
 
-    like($queue->post("/redrive?messageIds=$id", { destinationQueueId => $other->name })
-             ->{json}{message}, qr/messageIds.* must be in the JSON body/,
-         'ids in the query string');
-    is($other->counts, '0 0 0', 'move nothing');
+    like($queue->post("/redrive?$_=$id", { destinationQueueId => $other->name })
+             ->{json}{message}, qr/must be in the JSON body/, "$_ in the query")
+        for qw/messageIds messageId messageIds%5B%5D destinationQueueId/;
+    is($other->counts, '0 0 0', 'moves nothing');
+    is($queue->post('/redrive?trace=1', { destinationQueueId => $other->name })
+           ->{json}{moved}, 1, 'other parameters are ignored');
 };
 
 subtest 'attributes count towards the size of a page' => sub {

@@ -16,6 +16,7 @@ typedef struct {
 } ngx_queues_api_redrive_t;
 
 
+static ngx_int_t ngx_queues_api_redrive_query(ngx_queues_api_t *api);
 static ngx_int_t ngx_queues_api_redrive_ids(ngx_queues_api_t *api,
     ngx_queues_base_json_value_t *list, ngx_queues_store_lookup_t *lookup);
 static u_char *ngx_queues_api_redrive_failures(u_char *p,
@@ -38,18 +39,10 @@ static const ngx_str_t  ngx_queues_api_redrive_names[] = {
 void
 ngx_queues_api_redrive(ngx_queues_api_t *api)
 {
-    ngx_str_t                      ids;
     ngx_queues_api_redrive_t      *redrive;
     ngx_queues_base_json_value_t   body, values[2];
 
-    /* other parameters are ignored, but this mistake would move all messages */
-
-    if (ngx_http_arg(api->op->request, ngx_queues_api_redrive_names[1].data,
-                     ngx_queues_api_redrive_names[1].len, &ids)
-        == NGX_OK)
-    {
-        ngx_queues_api_invalid(api, NULL, &ngx_queues_api_redrive_names[1],
-                               "must be in the JSON body, not in the query");
+    if (ngx_queues_api_redrive_query(api) != NGX_OK) {
         return;
     }
 
@@ -79,6 +72,36 @@ ngx_queues_api_redrive(ngx_queues_api_t *api)
 
     ngx_queues_api_with_other(api, &redrive->lookup.destination,
                               ngx_queues_api_redrive_step);
+}
+
+
+/*
+ * The query string is ignored, so a field in it would move the wrong messages.
+ * The search also finds spellings such as "messageId" and "messageIds[]".
+ */
+
+static ngx_int_t
+ngx_queues_api_redrive_query(ngx_queues_api_t *api)
+{
+    ngx_str_t        *query;
+    ngx_uint_t        i;
+    const ngx_str_t  *name;
+
+    query = &api->op->request->args;
+
+    for (i = 0; query->len && i < 2; i++) {
+        name = &ngx_queues_api_redrive_names[i];
+
+        if (ngx_strlcasestrn(query->data, query->data + query->len, name->data,
+                             name->len - 2))
+        {
+            ngx_queues_api_invalid(api, NULL, name, "must be in the JSON body, "
+                                   "not in the query string");
+            return NGX_ERROR;
+        }
+    }
+
+    return NGX_OK;
 }
 
 
