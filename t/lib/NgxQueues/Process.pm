@@ -68,6 +68,7 @@ sub spawn {
             die_with_parent($options->{death} || 'KILL');
 
             delete $ENV{NGINX};     # to nginx, sockets to inherit
+            delete $ENV{REDISCLI_AUTH};
 
             while (my ($name, $value) = each %{ $options->{env} || {} }) {
                 $ENV{$name} = $value;
