@@ -11,6 +11,7 @@ use Test::More;
 
 use NgxQueues::KeyLoss 'snapshot';
 use NgxQueues::Queen;
+use NgxQueues::Wait;
 
 my $MIB = 1024 * 1024;
 
@@ -81,6 +82,11 @@ sub rejected {
 
 sub leave_free {
     my ($bytes) = @_;
+
+    # Redis shrinks a large query buffer after a while, which would free more.
+
+    wait_for { $redis->call(qw(CLIENT LIST)) !~ /tot-mem=\d{7}/ } 30
+        or die "Redis keeps a large client buffer\n";
 
     collect_garbage();
 
