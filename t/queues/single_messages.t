@@ -285,10 +285,12 @@ subtest 'requests' => sub {
 
     like($queue->post("/redrive?$_=$id", { destinationQueueId => $other->name })
              ->{json}{message}, qr/must be in the JSON body/, "$_ in the query")
-        for qw/messageIds messageId messageIds%5B%5D destinationQueueId/;
+        for qw/messageIds messageId messageIds%5B%5D destinationQueueId
+               a=%zz&&MESSAGEIDS/;
     is($other->counts, '0 0 0', 'moves nothing');
-    is($queue->post('/redrive?trace=1', { destinationQueueId => $other->name })
-           ->{json}{moved}, 1, 'other parameters are ignored');
+    is($queue->post('/redrive?note=messageIds&lastMessageId=1',
+                    { destinationQueueId => $other->name })->{json}{moved},
+       1, 'other parameters are ignored');
 };
 
 subtest 'attributes count towards the size of a page' => sub {

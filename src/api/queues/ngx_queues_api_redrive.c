@@ -77,27 +77,32 @@ ngx_queues_api_redrive(ngx_queues_api_t *api)
 
 /*
  * The query string is ignored, so a field in it would move the wrong messages.
- * The search also finds spellings such as "messageId" and "messageIds[]".
+ * Comparing prefixes also finds names such as "messageId" and "messageIds[]".
  */
 
 static ngx_int_t
 ngx_queues_api_redrive_query(ngx_queues_api_t *api)
 {
-    ngx_str_t        *query;
+    size_t            len;
+    ngx_str_t         query, parameter;
     ngx_uint_t        i;
     const ngx_str_t  *name;
 
-    query = &api->op->request->args;
+    query = api->op->request->args;
 
-    for (i = 0; query->len && i < 2; i++) {
-        name = &ngx_queues_api_redrive_names[i];
+    while (ngx_queues_base_word(&query, '&', &parameter) == NGX_OK) {
 
-        if (ngx_strlcasestrn(query->data, query->data + query->len, name->data,
-                             name->len - 2))
-        {
-            ngx_queues_api_invalid(api, NULL, name, "must be in the JSON body, "
-                                   "not in the query string");
-            return NGX_ERROR;
+        for (i = 0; i < 2; i++) {
+            name = &ngx_queues_api_redrive_names[i];
+            len = name->len - 1;
+
+            if (parameter.len >= len
+                && ngx_strncasecmp(parameter.data, name->data, len) == 0)
+            {
+                ngx_queues_api_invalid(api, NULL, name, "must be in the JSON "
+                                       "body, not in the query string");
+                return NGX_ERROR;
+            }
         }
     }
 
