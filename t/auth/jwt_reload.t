@@ -137,7 +137,7 @@ for my $turn (1 .. 2) {
 }
 
 is(join(' ', %wrong), '', 'each token has its own rights');
-is((grep { $_->{done} } @waiting), 0, 'who waits has waited');
+is((grep { $_->answered } @waiting), 0, 'who waits has waited');
 $q->send('a', 'b', 'c', 'd');
 
 my @r = map { $_->result } grep { $s->client->wait_any([$_], 10) } @waiting;

@@ -7,6 +7,7 @@
 use strict;
 use warnings;
 
+use List::Util 'sum0';
 use Test::More;
 
 use NgxQueues::Docs 'block';
@@ -25,28 +26,19 @@ sub body { ('-d', $_[0]) }
 
 sub by_socket { (ping => ['-s', "$_[0]{dir}/run/redis/redis.sock"]) }
 
-# waiting($e) looks at what Redis is asked from now on; waiting($e, 4) returns
-# when four receives have asked, and so wait
-
-my ($monitor, $seen);
+# Returns once $count long polls wait on the given nodes together.
 
 sub waiting {
-    my ($e, $n) = @_;
+    my ($e, $count, $nodes, @credential) = @_;
 
-    if (!$n) {
-        $seen = temp_dir() . '/seen';
-        $monitor = spawn({ out => $seen }, 'redis-cli',
-                         @{ $e->{redis}{redis}{ping} }, 'MONITOR');
-        wait_for { slurp($seen) =~ /^OK/m } or die 'Redis tells nothing';
-        return;
-    }
+    my @urls = map { 'http://127.0.0.1:' . $e->port(8081, $_) . '/metrics' }
+        @$nodes;
 
     wait_for {
-        my @asked = slurp($seen) =~ /"FCALL" "ngxq_\w+_receive"/gi;
-        @asked >= $n
-    } or die "no $n receives: ", slurp($seen);
-
-    NgxQueues::Process::stop($monitor, 'TERM', 5);
+        $count == sum0 map {
+            $e->curl($_, @credential)->{body} =~ /^queues_parked_requests (\d+)$/m
+        } @urls
+    } or die "$count receives do not wait\n";
 }
 
 subtest 'one-server' => sub {
@@ -161,14 +153,12 @@ subtest 'tls-http2' => sub {
 
     # two receives wait over HTTP/2; a send ends one of them, the other goes on
 
-    waiting($e);
-
     my @waits = map {
         $e->later("$url$P/queues/wait/messages/receive", @key,
                   body('{"waitSeconds":' . $_ . '}'))
     } 20, 20;
 
-    waiting($e, 2);
+    waiting($e, 2, ['nginx']);
     $r = $e->curl("$url$P/queues/wait/messages", @key,
                   body('{"messages":[{"body":"a"},{"body":"b"}]}'));
     is($r->{status}, 201, 'a send');
@@ -330,14 +320,12 @@ subtest 'several-nodes' => sub {
     # one node is lost: receives that wait there end with 503, the next calls
     # go to the other one, and each send is there once
 
-    waiting($e);
-
     my @waits = map {
         $e->later("$url$P/queues/orders/messages/receive", @key,
                   body('{"waitSeconds":20}'))
     } 1 .. 4;
 
-    waiting($e, 4);
+    waiting($e, 4, [qw/node1 node2/], @key);
     $e->kill('node1');
 
     for (7 .. 12) {

@@ -11,6 +11,7 @@ use Test::More;
 use Time::HiRes qw/sleep time/;
 
 use NgxQueues::Idle;
+use NgxQueues::Metrics;
 use NgxQueues::Queue;
 use NgxQueues::RedisServer;
 use NgxQueues::Server;
@@ -18,7 +19,8 @@ use NgxQueues::Wait;
 
 my $redis = NgxQueues::RedisServer->new(aof => 1);
 my $s = NgxQueues::Server->new(redis => $redis, workers => 2,
-    server => 'location = /status { stub_status; }');
+    server => 'location = /status { stub_status; }'
+              . ' location = /metrics { queues_metrics; queues_auth off; }');
 my $c = $s->client;
 my $q = NgxQueues::Queue->new($s, client => $c,
                               visibilityTimeoutSeconds => 60);
@@ -86,10 +88,11 @@ is($q->ack($done), 'ok', 'one is acknowledged');
 $redis->written;
 
 my $other = NgxQueues::Queue->new($s, client => $c, name => 'other');
-my $calls = $other->calls;
 my @parked = map { $other->park(fresh => 1, waitSeconds => 20) } 1 .. 300;
 
-wait_for { $other->calls >= $calls + 300 };
+# A receive whose first call is still under way would get 503 instead.
+
+ok(NgxQueues::Metrics->new($c)->is('queues_parked_requests', 300), 'all wait');
 
 my $from = length $s->error_log;
 
@@ -115,7 +118,7 @@ $attempts = stat_of('total_connections_received') - $attempts;
 cmp_ok($attempts, '<=', 4 * (2 * $took + 4), "few attempts: $attempts");
 cmp_ok($attempts, '>', 2, 'but there are some');
 cmp_ok(scalar(lines_of($from)), '<=', 24, 'few lines: ' . lines_of($from));
-is((grep { $_->{done} } @parked), 0, 'nobody who waits was answered');
+is((grep { $_->answered } @parked), 0, 'nobody who waits was answered');
 ok((wait_for { asleep($s->worker_pids) }), 'the workers do not spin');
 like($redis->cli('PING'), qr/^LOADING/, 'while it is loading');
 is($redis->cli(qw/CONFIG SET key-load-delay 0/), "OK\n", 'the rest loads fast');

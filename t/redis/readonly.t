@@ -106,7 +106,7 @@ sub refused {
     $admin->call('REPLICAOF', $address{$to}, $to->port);
     $admin->call(qw/CLIENT UNPAUSE/);
     ok(wait_for { rejected($from) > $rejected }, 'and are refused');
-    is((grep { $_->{done} } @h), 0, 'nobody is told');
+    is((grep { $_->answered } @h), 0, 'nobody is told');
     @at = ($to, $from);
 
     return @h;
@@ -185,7 +185,7 @@ is(wait_for { ($q->receive)[0] && 'given back' }, 'given back',
 
 @h = refused($s, 50, sub { send_all($q, map { "reload $_" } 1 .. 50) });
 $s->reload;
-is((grep { $_->{done} } @h), 0, 'a reload waits for them');
+is((grep { $_->answered } @h), 0, 'a reload waits for them');
 found($s);
 is((grep { $_->{status} == 201 } $c->wait_all(\@h, 20)), 50, 'all are stored');
 ok(wait_for { $s->worker_pids(all => 1) == 2 }, 'and the workers have left');
@@ -260,7 +260,7 @@ ok(wait_for { busy($two) >= 11 }, 'and others for their turn');
 $primary->client->call('REPLICAOF', $address{$replica}, $replica->port);
 responses_within(3, @first);
 is($first[0]->result->{status}, 503, 'the first one is refused');
-is((grep { $_->{done} } @h), 0, 'the others are not');
+is((grep { $_->answered } @h), 0, 'the others are not');
 $replica->cont;
 $replica->client->call(qw/REPLICAOF NO ONE/);
 @at = ($replica, $primary);

@@ -30,6 +30,7 @@ package NgxQueues::Client;
 #
 #     my @h = map { $c->start(POST => "$queue/receive", {}) } 1 .. 500;
 #     my $h = $c->wait_any(\@h, 5);     one that has ended, or undef
+#     $h->answered;                     whether it has ended, without waiting
 #     my $r = $h->result;
 #     my @r = $c->wait_all(\@h, 20);    all results, in order
 #     $h->half_close; $h->reset; $h->close;
@@ -487,6 +488,14 @@ sub close {
 }
 
 # the result; before the end: undef
+
+sub answered {
+    my ($self) = @_;
+
+    $self->progress;
+
+    return $self->{done};
+}
 
 sub result {
     my ($self) = @_;
