@@ -14,9 +14,7 @@ use NgxQueues::Queue;
 use NgxQueues::Server;
 use NgxQueues::Wait;
 
-my $s = NgxQueues::Server->new(workers => 2, server =>
-    'send_timeout 1s; keepalive_timeout 1s; client_header_timeout 1s;'
-    . ' client_body_timeout 1s; lingering_timeout 1s;');
+my $s = NgxQueues::Server->new(workers => 2);
 my $node = NgxQueues::Server->new(node_of => $s);
 
 my $c = $s->client;
@@ -110,6 +108,12 @@ woken($q->park, 'later', $begin + 2, 'and then of the longer one');
 # the wait ends: at its time, with an empty list; also where nginx' timeouts
 # are shorter, by HTTP/1.0, and where the queue says how long
 
+# On a node of its own, because keepalive_timeout can close a connection just as
+# the client uses it again.
+
+my $impatient = NgxQueues::Server->new(node_of => $s, server =>
+    'send_timeout 1s; keepalive_timeout 1s; client_header_timeout 1s;'
+    . ' client_body_timeout 1s; lingering_timeout 1s;');
 my @ending;
 
 for my $how ('', 'HTTP/1.0', 'queue') {
@@ -118,7 +122,7 @@ for my $how ('', 'HTTP/1.0', 'queue') {
     my $body = $how eq '' ? '{"waitSeconds":2}' : '{}';
     my $version = $how eq 'HTTP/1.0' ? $how : 'HTTP/1.1';
 
-    push @ending, $c->start(POST => '', undef, fresh => 1, raw => 'POST '
+    push @ending, $impatient->client->start(POST => '', undef, raw => 'POST '
         . $own->path('/messages/receive') . " $version\r\nHost: a\r\n"
         . 'Authorization: Bearer ' . $s->key . "\r\nContent-Length: "
         . length($body) . "\r\n\r\n$body");
@@ -133,6 +137,8 @@ for my $r ($c->wait_all(\@ending, 0)) {
     cmp_ok($r->{time}, '>=', 1.99, 'not before');
 }
 
+$impatient->finish;
+
 my $patient = NgxQueues::Queue->new($s, receiveWaitSeconds => 20);
 
 is((responses_within(0.5, $patient->park(waitSeconds => 0)))[0]{status}, 200,
@@ -141,10 +147,11 @@ is((responses_within(0.5, $patient->park(waitSeconds => 0)))[0]{status}, 200,
 # a deleted queue
 
 my $gone = NgxQueues::Queue->new($s);
+my $calls = $gone->calls;
 my @h = map { $gone->park(fresh => 1) } 1 .. 4;
 
 $gone->parked;
-wait_for { $gone->calls >= 4 };
+wait_for { $gone->calls >= $calls + 4 };
 is($c->delete($gone->path)->{status}, 204, 'delete');
 is(join(' ', map { $_->{status} . $_->{json}{error} } $c->wait_all(\@h, 10)),
    join(' ', ('404queue_not_found') x 4), 'who waits for it is told');
