@@ -59,6 +59,17 @@ is(receive_merged(filled('visible', 3), 4, 0), '1/1 1/1 1/1 1/1',
 is(receive_merged(filled('large', 8, 'x' x 600_000), 8, 600), '4/4 -/4',
    'attributes count towards the work limit');
 
+# One receive moves at most 50 messages to the dead-letter queue.
+
+my $exhausted = create('exhausted', dlq => create('dead'), mrc => 1);
+
+put($exhausted, '', 1 .. 40) for 1 .. 3;
+f('receive', "q$exhausted", 40, 600, 0, $_) for 1 .. 3;
+elapse(900);
+
+is(receive_merged($exhausted, 8, 600), '0/1 0/1 0/6',
+   'an empty reply is not shared while messages are still due');
+
 sound('the invariants hold');
 
 done_testing;

@@ -92,6 +92,8 @@ my %do = (
                               'new', 'dnew2', '"new"', '')
                           : f('send_each', "q$q", 1, 0, '"new"', '', 450,
                               '"new"', '') },
+    'send one' => sub { $fifo ? f('send_fifo', "q$q", 1, 'n', 'dnew', '"new"', '')
+                              : f('send_with', "q$q", 1, '{}', '"new"') },
     'receive' => sub { f('receive', "q$q", 100, 450, 5, 77) },
     'receive one' => sub { f('receive', "q$q", 1, 450, 5, 77) },
     'ack' => sub { f('ack', handles('batch')) },
