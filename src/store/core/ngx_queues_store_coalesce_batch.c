@@ -163,10 +163,9 @@ ngx_queues_coalesce_same_args(ngx_queues_coalesce_entry_t *one,
     ngx_uint_t  i;
 
     for (i = 0; i < n; i++) {
-        if (one->args[i].len != other->args[i].len
-            || ngx_memcmp(one->args[i].data, other->args[i].data,
-                          one->args[i].len)
-               != 0)
+        if (ngx_memn2cmp(one->args[i].data, other->args[i].data,
+                         one->args[i].len, other->args[i].len)
+            != 0)
         {
             return 0;
         }
