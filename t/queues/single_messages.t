@@ -286,9 +286,10 @@ subtest 'requests' => sub {
     like($queue->post("/redrive?$_=$id", { destinationQueueId => $other->name })
              ->{json}{message}, qr/must be in the JSON body/, "$_ in the query")
         for qw/messageIds messageId messageIds%5B%5D destinationQueueId
-               a=%zz&&MESSAGEIDS/;
+               a=%0A&&MESSAGEIDS messageIds%5B0%5D %6DessageIds/;
     is($other->counts, '0 0 0', 'moves nothing');
-    is($queue->post('/redrive?note=messageIds&lastMessageId=1',
+    is($queue->post('/redrive?note=messageIds&lastMessageId=1'
+                    . '&messageIdFormat=1&a=%zz',
                     { destinationQueueId => $other->name })->{json}{moved},
        1, 'other parameters are ignored');
 };

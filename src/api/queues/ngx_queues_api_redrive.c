@@ -77,29 +77,42 @@ ngx_queues_api_redrive(ngx_queues_api_t *api)
 
 /*
  * The query string is ignored, so a field in it would move the wrong messages.
- * Comparing prefixes also finds names such as "messageId" and "messageIds[]".
+ * A name also counts without its last letter, as in "messageId", and with an
+ * index, as in "messageIds[0]".
  */
 
 static ngx_int_t
 ngx_queues_api_redrive_query(ngx_queues_api_t *api)
 {
-    size_t            len;
-    ngx_str_t         query, parameter;
-    ngx_uint_t        i;
-    const ngx_str_t  *name;
+    u_char                   *buf, *bracket;
+    ngx_str_t                *args, name, value;
+    ngx_uint_t                i;
+    const ngx_str_t          *field;
+    ngx_queues_base_query_t   query;
 
-    query = api->op->request->args;
+    args = &api->op->request->args;
 
-    while (ngx_queues_base_word(&query, '&', &parameter) == NGX_OK) {
+    buf = ngx_queues_api_alloc(api, args->len + 1);
+    if (buf == NULL) {
+        return NGX_ERROR;
+    }
+
+    ngx_queues_base_query_open(&query, args, 1, buf);
+
+    while (ngx_queues_base_query_next(&query, &name, &value) == NGX_OK) {
+        bracket = ngx_strlchr(name.data, name.data + name.len, '[');
+
+        if (bracket) {
+            name.len = bracket - name.data;
+        }
 
         for (i = 0; i < 2; i++) {
-            name = &ngx_queues_api_redrive_names[i];
-            len = name->len - 1;
+            field = &ngx_queues_api_redrive_names[i];
 
-            if (parameter.len >= len
-                && ngx_strncasecmp(parameter.data, name->data, len) == 0)
+            if ((name.len == field->len || name.len == field->len - 1)
+                && ngx_strncasecmp(name.data, field->data, name.len) == 0)
             {
-                ngx_queues_api_invalid(api, NULL, name, "must be in the JSON "
+                ngx_queues_api_invalid(api, NULL, field, "must be in the JSON "
                                        "body, not in the query string");
                 return NGX_ERROR;
             }
