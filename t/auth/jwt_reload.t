@@ -142,7 +142,8 @@ $q->send('a', 'b', 'c', 'd');
 
 my @r = map { $_->result } grep { $s->client->wait_any([$_], 10) } @waiting;
 
-is(join(' ', map { $_->{status} } @r), '200 200 200 200', 'and receives');
+is(join(' ', sort map { $_->{json}{messages}[0]{body} // '-' } @r), 'a b c d',
+   'and receives');
 
 # nothing of all that is written down
 

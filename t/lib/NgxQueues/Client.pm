@@ -487,8 +487,6 @@ sub close {
     CORE::close $self->{fh};
 }
 
-# the result; before the end: undef
-
 sub answered {
     my ($self) = @_;
 
@@ -496,6 +494,8 @@ sub answered {
 
     return $self->{done};
 }
+
+# the result; before the end: undef
 
 sub result {
     my ($self) = @_;
