@@ -63,7 +63,10 @@ for my $directive (@lacking) {
     is(($hook->wait(1))[0]{json}{messages}[0]{receiveCount}, 1,
        "a node with $directive takes over; no receive was counted");
     ok($hook->done(30), 'acknowledged');
-    is($hook->last_error, '', 'the status is cleared');
+
+    # While workers join, rebalancing can give it to one that declines it again.
+
+    ok(wait_for(sub { $hook->last_error eq '' }), 'the status is cleared');
 }
 
 $limited->finish;
