@@ -137,17 +137,18 @@ $small->finish;
 
 system('mkfifo', "$dir/fifo");
 
-my $h = $c->start(qw/logs push fifo --lines --file/, "$dir/fifo");
+my $h = $c->start(qw/logs push fifo -v --lines --file/, "$dir/fifo");
 
 open my $end, '>', "$dir/fifo" or die $!;
 $end->autoflush;
 print $end map { "$_\n" } 1 .. 1005;
-ok(wait_for(sub { my @all = payloads('fifo'); @all == 1000 }),
-   'a batch is stored');
+wait_for { $c->err($h) =~ /^queuectl: < 20/m };
+is(scalar(() = payloads('fifo')), 1000, 'a batch is stored');
 $r = $c->end($h, 'INT');
 is($r->{signal}, 2, 'then Ctrl-C');
-is($r->{err}, "queuectl: 1000 messages sent; resume with --start-line 1001\n",
-   'and it says where to go on');
+like($r->{err},
+     qr/\nqueuectl: 1000 messages sent; resume with --start-line 1001\n\z/,
+     'and it says where to go on');
 close $end;
 
 # pop: for people, with a handle; raw; JSON as it came
