@@ -10,8 +10,10 @@ use warnings;
 use List::Util 'sum0';
 use Test::More;
 
+use NgxQueues::Client;
 use NgxQueues::Docs 'block';
 use NgxQueues::Example;
+use NgxQueues::Metrics;
 use NgxQueues::Process qw/spawn reap slurp spurt temp_dir/;
 use NgxQueues::Wait;
 
@@ -29,15 +31,15 @@ sub by_socket { (ping => ['-s', "$_[0]{dir}/run/redis/redis.sock"]) }
 # Returns once $count long polls wait on the given nodes together.
 
 sub waiting {
-    my ($e, $count, $nodes, @credential) = @_;
+    my ($e, $count, @nodes) = @_;
 
-    my @urls = map { 'http://127.0.0.1:' . $e->port(8081, $_) . '/metrics' }
-        @$nodes;
+    my @metrics = map {
+        NgxQueues::Metrics->new(NgxQueues::Client->new(
+            port => $e->port(8081, $_), key => $e->set('KEY')))
+    } @nodes;
 
     wait_for {
-        $count == sum0 map {
-            $e->curl($_, @credential)->{body} =~ /^queues_parked_requests (\d+)$/m
-        } @urls
+        $count == sum0 map { $_->value('queues_parked_requests') } @metrics
     } or die "$count receives do not wait\n";
 }
 
@@ -158,7 +160,7 @@ subtest 'tls-http2' => sub {
                   body('{"waitSeconds":' . $_ . '}'))
     } 20, 20;
 
-    waiting($e, 2, ['nginx']);
+    waiting($e, 2, 'nginx');
     $r = $e->curl("$url$P/queues/wait/messages", @key,
                   body('{"messages":[{"body":"a"},{"body":"b"}]}'));
     is($r->{status}, 201, 'a send');
@@ -325,7 +327,7 @@ subtest 'several-nodes' => sub {
                   body('{"waitSeconds":20}'))
     } 1 .. 4;
 
-    waiting($e, 4, [qw/node1 node2/], @key);
+    waiting($e, 4, qw/node1 node2/);
     $e->kill('node1');
 
     for (7 .. 12) {
