@@ -146,9 +146,9 @@ wait_for { $c->err($h) =~ /^queuectl: < 20/m };
 is(scalar(() = payloads('fifo')), 1000, 'a batch is stored');
 $r = $c->end($h, 'INT');
 is($r->{signal}, 2, 'then Ctrl-C');
-like($r->{err},
-     qr/\nqueuectl: 1000 messages sent; resume with --start-line 1001\n\z/,
-     'and it says where to go on');
+is($r->{err} =~ s/^queuectl: [<>] .*\n//mgr,
+   "queuectl: 1000 messages sent; resume with --start-line 1001\n",
+   'it reports the line to resume from');
 close $end;
 
 # pop: for people, with a handle; raw; JSON as it came
