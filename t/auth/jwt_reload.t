@@ -142,7 +142,7 @@ $q->send('a', 'b', 'c', 'd');
 # On a slow machine, the polls have reached their 20 seconds by now.
 
 for my $r ($s->client->wait_all(\@waiting)) {
-    is($r->{status}, 200, 'a poll keeps its rights');
+    is($r->{status}, 200, 'a long poll keeps its permissions');
     ok(@{ $r->{json}{messages} || [] } || $r->{time} >= 20, 'and has waited');
 }
 

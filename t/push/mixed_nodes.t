@@ -64,7 +64,8 @@ for my $directive (@lacking) {
        "a node with $directive takes over; no receive was counted");
     ok($hook->done(30), 'acknowledged');
 
-    # While workers join, rebalancing can give it to one that declines it again.
+    # While workers join, rebalancing can move the subscription to a worker that
+    # declines it again.
 
     ok(wait_for(sub { $hook->last_error eq '' }), 'the status is cleared');
 }

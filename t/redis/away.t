@@ -90,7 +90,7 @@ $redis->written;
 my $other = NgxQueues::Queue->new($s, client => $c, name => 'other');
 my @parked = map { $other->park(fresh => 1, waitSeconds => 20) } 1 .. 300;
 
-# A receive whose first call is still under way would get 503 instead.
+# A receive whose first call is still in progress would get 503 instead.
 
 ok(NgxQueues::Metrics->new($c)->is('queues_parked_requests', 300), 'all wait');
 
@@ -118,7 +118,7 @@ $attempts = stat_of('total_connections_received') - $attempts;
 cmp_ok($attempts, '<=', 4 * (2 * $took + 4), "few attempts: $attempts");
 cmp_ok($attempts, '>', 2, 'but there are some');
 cmp_ok(scalar(lines_of($from)), '<=', 24, 'few lines: ' . lines_of($from));
-is((grep { $_->answered } @parked), 0, 'nobody who waits was answered');
+is((grep { $_->answered } @parked), 0, 'no long poll has a response');
 ok((wait_for { asleep($s->worker_pids) }), 'the workers do not spin');
 like($redis->cli('PING'), qr/^LOADING/, 'while it is loading');
 is($redis->cli(qw/CONFIG SET key-load-delay 0/), "OK\n", 'the rest loads fast');

@@ -106,7 +106,7 @@ sub refused {
     $admin->call('REPLICAOF', $address{$to}, $to->port);
     $admin->call(qw/CLIENT UNPAUSE/);
     ok(wait_for { rejected($from) > $rejected }, 'and are refused');
-    is((grep { $_->answered } @h), 0, 'nobody is told');
+    is((grep { $_->answered } @h), 0, 'no request has a response yet');
     @at = ($to, $from);
 
     return @h;
