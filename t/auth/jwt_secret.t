@@ -10,6 +10,7 @@ use Test::More;
 
 use NgxQueues::Jwt;
 use NgxQueues::Process qw/slurp spurt temp_dir/;
+use NgxQueues::Seed;
 use NgxQueues::Server;
 use NgxQueues::TextForms qw/$BOM %UTF16/;
 use NgxQueues::Tls;
@@ -78,7 +79,7 @@ for my $cause (sort keys %rejected) {
     }
 }
 
-srand 1;
+srand seed();
 
 sub random_bytes { return pack 'C*', map { rand 256 } 1 .. shift }
 

@@ -11,6 +11,7 @@ use JSON::PP ();
 use Test::More;
 
 use NgxQueues::Process qw/slurp spurt spawn reap temp_dir/;
+use NgxQueues::Seed;
 
 my $top = $NgxQueues::Process::top;
 my $dir = temp_dir();
@@ -99,9 +100,6 @@ for my $i (0 .. $#strings) {
 # texts by chance, and texts with a change: as Perl says
 
 my $perl = JSON::PP->new->utf8->allow_nonref->max_depth(64);
-my $seed = $ENV{NGX_QUEUES_SEED} || 20261130;
-
-srand $seed;
 
 sub text {
     my ($depth) = @_;
@@ -145,7 +143,7 @@ my @differ = grep {
 } 0 .. $#texts;
 
 is(join("\n", map { "$verdicts[$_]: $texts[$_]" } @differ), '',
-   "3000 texts by chance, seed $seed");
+   '3000 random texts');
 
 my $good = grep { $_ eq 'yes' } @verdicts;
 

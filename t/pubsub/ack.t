@@ -10,6 +10,7 @@ use Test::More;
 use Time::HiRes qw/time/;
 
 use NgxQueues::Pubsub;
+use NgxQueues::Seed;
 use NgxQueues::Wait;
 
 my $s = NgxQueues::Pubsub::server(

@@ -11,10 +11,7 @@ use MIME::Base64 qw/encode_base64 encode_base64url/;
 use Test::More;
 
 use NgxQueues::Pubsub;
-
-my $seed = $ENV{NGX_QUEUES_SEED} || time;
-
-srand $seed;
+use NgxQueues::Seed;
 
 my $s = NgxQueues::Pubsub::server(workers => 2,
     location => 'client_body_buffer_size 4k;');
@@ -132,7 +129,7 @@ for my $round (1 .. 40) {
         blank() . '{' . member('messages', '[' . join(',', @texts) . ']') . '}');
 
     if ($r->{status} != 200) {
-        fail("seed $seed: $r->{body}");
+        fail("publish: $r->{body}");
         next;
     }
 
@@ -164,8 +161,8 @@ for my $sub (sort keys %expected) {
         }
     }
 
-    is($came, $all, "$sub: all that were sent (seed $seed)");
-    is($same, $all, "$sub: as they were (seed $seed)");
+    is($came, $all, "$sub: all that were sent");
+    is($same, $all, "$sub: as they were");
 }
 
 cmp_ok($sent, '>', 100, "$sent messages");

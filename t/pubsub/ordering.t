@@ -11,6 +11,7 @@ use utf8;
 use Test::More;
 
 use NgxQueues::Pubsub;
+use NgxQueues::Seed;
 use NgxQueues::Wait;
 
 my $s = NgxQueues::Pubsub::server(workers => 2);

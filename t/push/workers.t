@@ -13,6 +13,7 @@ use Time::HiRes qw/time sleep/;
 use NgxQueues::Idle;
 use NgxQueues::Process 'gone';
 use NgxQueues::Push;
+use NgxQueues::Seed;
 use NgxQueues::Wait;
 
 my $p = NgxQueues::Push->new(workers => 2, redis => { aof => 1 });

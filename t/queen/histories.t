@@ -2,7 +2,7 @@
 
 # Random histories of logs against a small model of the contract: of the
 # functions in Redis, and over HTTP.  Time stands still but for where a history
-# lets it pass.  QUEEN_SEED for the first one, QUEEN_HISTORIES for how many.
+# lets it pass.  QUEEN_HISTORIES sets their number; their seeds are consecutive.
 
 use strict;
 use warnings;
@@ -14,10 +14,11 @@ use NgxQueues::LogCalls;
 use NgxQueues::LogHistory;
 use NgxQueues::LogHttp;
 use NgxQueues::RedisServer;
+use NgxQueues::Seed;
 use NgxQueues::Server;
 
-my $seed = $ENV{QUEEN_SEED} // (int(time) ^ $$ << 4) % 1e6;
-my $n = $ENV{QUEEN_HISTORIES} // ($ENV{QUEEN_SEED} ? 1 : 1000);
+my $seed = seed();
+my $n = $ENV{QUEEN_HISTORIES} // 1000;
 
 sub histories {
     my ($name, $n, $server) = @_;
@@ -27,12 +28,12 @@ sub histories {
     for ($seed .. $seed + $n - 1) {
         my $problem = $history->check($_) // next;
 
-        fail("$name: QUEEN_SEED=$_");
+        fail("$name: NGX_QUEUES_SEED=$_ QUEEN_HISTORIES=1");
         diag($problem);
         last if ++$failed > 2;
     }
 
-    ok(!$failed, "$name: $n histories from QUEEN_SEED=$seed");
+    ok(!$failed, "$name: $n histories from seed $seed");
 }
 
 my $redis = NgxQueues::RedisServer->new(no_check => 1);

@@ -3,7 +3,7 @@
 # Many consumers of a queue with many partitions, at once with its producers:
 # each partition's order holds in each group, one consumer at a time has it,
 # nothing is lost, and nothing comes again but what was refused or left to the
-# end of its lease.  ORDER_SEED chooses.
+# end of its lease.
 
 use strict;
 use warnings;
@@ -12,14 +12,12 @@ use JSON::PP ();
 use Test::More;
 use Time::HiRes 'time';
 
+use NgxQueues::Seed;
 use NgxQueues::Server;
 use NgxQueues::Wait;
 
-my $seed = $ENV{ORDER_SEED} || time * 1000 % 1_000_000_000;
 my $lanes = 20;
 my $each = 120;                     # messages of a lane
-
-srand $seed;
 
 my $s = NgxQueues::Server->new(workers => 2,
     locations => 'location /api/v1/ { queues_queen_api o/p; '
@@ -205,8 +203,7 @@ while (@open && @faults < 5 && time < $last + scaled(10)) {
     $h->{on}->($h->result);
 }
 
-is("@faults", '', 'order, one consumer at a time, nothing twice')
-    or diag("ORDER_SEED=$seed");
+is("@faults", '', 'order, one consumer at a time, nothing twice');
 
 for my $group (sort keys %lane) {
     is(join(' ', map { $lane{$group}{$_}{next} - 1 } @names),

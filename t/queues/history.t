@@ -1,7 +1,7 @@
 #!/usr/bin/perl
 
 # Random histories of a queue, over two workers and two nodes, against a small
-# model of what it is to do. HISTORY_SEED and HISTORY_STEPS choose.
+# model of what it is to do. HISTORY_STEPS sets the length.
 
 use strict;
 use warnings;
@@ -10,13 +10,10 @@ use Test::More;
 use Time::HiRes 'time';
 
 use NgxQueues::Queue;
+use NgxQueues::Seed;
 use NgxQueues::Server;
 
-my $seed = $ENV{HISTORY_SEED} || time * 1000 % 1_000_000_000;
 my $steps = $ENV{HISTORY_STEPS} || 700;
-
-srand $seed;
-diag("HISTORY_SEED=$seed") if $ENV{HISTORY_SEED};
 
 my $s = NgxQueues::Server->new(workers => 2);
 my $node = NgxQueues::Server->new(node_of => $s);
@@ -36,7 +33,6 @@ sub wrong {
     my ($what) = @_;
 
     fail("step " . @history . ": $what");
-    diag("HISTORY_SEED=$seed");
     diag($_) for @history > 40 ? @history[-40 .. -1] : @history;
     $node->finish;
     $s->finish;
@@ -247,7 +243,7 @@ for (1 .. $steps) {
 }
 
 $step{counts}->();
-pass("$steps steps, HISTORY_SEED=$seed");
+pass("$steps steps");
 
 $node->finish;
 $s->finish;

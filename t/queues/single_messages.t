@@ -12,6 +12,7 @@ use Test::More;
 use NgxQueues::Burst;
 use NgxQueues::Messages qw/queue_pair send_all peek_all bodies dead_letter_all
                            consume_all delete_message redrive_ids reason/;
+use NgxQueues::Seed;
 use NgxQueues::Server;
 use NgxQueues::Wait;
 
@@ -175,7 +176,7 @@ sub random_deletes {
     my $queue = queue($kind);
     my (%stored, @held, @problems);
 
-    srand 21;
+    srand seed();
 
     for my $step (100 .. 499) {
         my @bodies = sort keys %stored;

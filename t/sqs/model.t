@@ -1,8 +1,8 @@
 #!/usr/bin/perl
 
 # Random histories of a queue and its dead-letter queue against a model of the
-# rules for receipt handles. MODEL_SEED is the first seed, and MODEL_HISTORIES
-# the number of histories. Timeouts are 0 or long, so speed does not matter.
+# rules for receipt handles. MODEL_HISTORIES sets their number; their seeds are
+# consecutive. Timeouts are 0 or long, so speed does not matter.
 
 use strict;
 use warnings;
@@ -11,6 +11,7 @@ use JSON::PP 'encode_json';
 use List::Util qw/min/;
 use Test::More;
 
+use NgxQueues::Seed;
 use NgxQueues::Server;
 use NgxQueues::Sqs;
 
@@ -247,7 +248,7 @@ sub history {
     return 1;
 }
 
-my $first = $ENV{MODEL_SEED} // 1;
+my $first = seed();
 
 for my $seed ($first .. $first + ($ENV{MODEL_HISTORIES} // 9) - 1) {
     my $passed = eval { history($seed) };
@@ -255,7 +256,9 @@ for my $seed ($first .. $first + ($ENV{MODEL_HISTORIES} // 9) - 1) {
     ok($passed, "seed $seed") or diag(join "\n", @log, $@);
 }
 
-if (!$ENV{MODEL_SEED}) {
+# Only the default histories are known to meet every rule.
+
+if ($first == 1 && !$ENV{MODEL_HISTORIES}) {
     ok($covered{$_}, "a delete met the rule: $_")
         for qw/latest earlier protected purged redriven deleted repeated expired/,
             'dead letter', 'dead letter taken';

@@ -86,12 +86,18 @@ unit_same(ngx_str_t *a, ngx_str_t *b)
 }
 
 
-/* the same numbers in every run (Marsaglia's xorshift) */
+/* Marsaglia's xorshift, seeded with NGX_QUEUES_SEED (default: 1) */
 
 static ngx_inline uint32_t
 unit_random(void)
 {
-    static uint32_t  n = 2463534242U;
+    const char       *seed;
+    static uint32_t   n;
+
+    if (n == 0) {
+        seed = getenv("NGX_QUEUES_SEED");
+        n = 2463534241U + (seed ? atoi(seed) : 1);
+    }
 
     n ^= n << 13;
     n ^= n >> 17;

@@ -10,6 +10,7 @@ use File::Basename qw(basename);
 use Test::More;
 
 use NgxQueues::Compile qw/compile build_base no_headers temp_path/;
+use NgxQueues::Seed;
 
 my @tests = sort glob "$NgxQueues::Compile::top/t/unit/*.c";
 

@@ -14,7 +14,7 @@ use Cwd ();
 use Exporter 'import';
 use Fcntl qw/:flock O_CREAT O_RDWR/;
 use File::Path ();
-use File::Temp ();
+use File::Spec ();
 use IO::Socket::INET;
 use POSIX ();
 use Time::HiRes ();
@@ -148,6 +148,17 @@ sub stop {
 }
 
 
+# Ports and folder names must differ between tests that share a seed. A retry
+# after a collision must not shift the test's own random sequence either.
+
+sub unseeded {
+    open my $fh, '<:raw', '/dev/urandom' or die "/dev/urandom: $!";
+    sysread $fh, my $bytes, 4 or die "/dev/urandom: $!";
+
+    return unpack 'N', $bytes;
+}
+
+
 # a port of 127.0.0.1 that nobody uses and, until this process ends, no other
 # test file is given; below those that the kernel gives to outgoing connections
 #
@@ -157,7 +168,7 @@ sub free_port {
     my ($count) = @_;
 
     for (1 .. 1000) {
-        my $port = 10240 + int rand 22000;
+        my $port = 10240 + unseeded() % 22000;
 
         return $port if !grep { !reserve($port + $_) } 0 .. ($count // 1) - 1;
     }
@@ -185,7 +196,12 @@ sub reserve {
 
 
 sub temp_dir {
-    my $dir = File::Temp::tempdir('ngxq-XXXXXXXX', TMPDIR => 1);
+    my $dir = sprintf '%s/ngxq-%08x', File::Spec->tmpdir, unseeded();
+
+    if (!mkdir $dir, 0700) {
+        return temp_dir() if $!{EEXIST};
+        die "$dir: $!";
+    }
 
     push @dirs, $dir;
 
