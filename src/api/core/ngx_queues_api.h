@@ -11,6 +11,7 @@
 
 
 #include "../../base/json/ngx_queues_base_json.h"
+#include "../../base/json/ngx_queues_base_writer.h"
 #include "../../base/url/ngx_queues_base_path.h"
 #include "../../base/text/ngx_queues_base_text.h"
 #include "../../base/message/ngx_queues_base_id.h"
@@ -157,10 +158,6 @@ typedef struct {
 #define NGX_QUEUES_API_FIELD_MAX  128
 
 
-/* bytes of an error's answer beside its texts, and of what replaces those */
-#define NGX_QUEUES_API_ERROR_MAX  128
-
-
 /* what tells the APIs apart, one constant record each */
 typedef struct {
     ngx_queues_conf_api_t         conf;        /* must be first */
@@ -188,7 +185,8 @@ typedef struct {
                                          ngx_queues_conf_loc_t *qlcf);
 
     /* writes the body of an error; api is NULL for one of nginx itself */
-    u_char                     *(*error)(u_char *p, ngx_queues_api_t *api,
+    void                        (*error)(ngx_queues_json_t *out,
+                                         ngx_queues_api_t *api,
                                          ngx_queues_api_told_t *told);
 
     /* responds to a failed store call; NULL: ngx_queues_api_store_error() */
@@ -291,8 +289,8 @@ const ngx_queues_api_surface_t *ngx_queues_api_surface_of(
 
 
 /* For APIs without an error format of their own. */
-u_char *ngx_queues_api_default_error(u_char *p, ngx_queues_api_t *api,
-    ngx_queues_api_told_t *told);
+void ngx_queues_api_default_error(ngx_queues_json_t *out,
+    ngx_queues_api_t *api, ngx_queues_api_told_t *told);
 
 /* The content handler of a location with an API. */
 ngx_int_t ngx_queues_api_handler(ngx_http_request_t *r);
@@ -388,9 +386,6 @@ void ngx_queues_api_invalid_input(ngx_queues_api_t *api, const char *kind,
 /* Lists names for an error; buf has NGX_QUEUES_API_MESSAGE_MAX bytes. */
 ngx_str_t ngx_queues_api_join(u_char *buf, const ngx_str_t *names,
     ngx_uint_t n);
-
-/* The most bytes that a surface writes for an error. */
-size_t ngx_queues_api_error_size(ngx_queues_api_told_t *told);
 
 ngx_int_t ngx_queues_api_retry_after(ngx_http_request_t *r, ngx_uint_t seconds);
 
@@ -496,6 +491,14 @@ void *ngx_queues_api_context(ngx_queues_api_t *api, size_t size);
 
 /* Room for an answer in the request's pool; NULL after it has answered. */
 u_char *ngx_queues_api_alloc(ngx_queues_api_t *api, size_t size);
+
+/* Starts a response in the request's pool; hint is its likely size, or 0. */
+#define ngx_queues_api_json(api, out, hint)                                   \
+    ngx_queues_json_init(out, (api)->op->request->pool, hint)
+
+/* Sends it.  NGX_ERROR if it ran out of memory: the client then gets 503. */
+ngx_int_t ngx_queues_api_respond(ngx_queues_api_t *api, ngx_uint_t status,
+    ngx_queues_json_t *out);
 
 /* Answers with the JSON that was written from start to end. */
 void ngx_queues_api_answer(ngx_queues_api_t *api, ngx_uint_t status,

@@ -62,9 +62,10 @@ void
 ngx_queues_api_error(ngx_queues_api_t *api, ngx_queues_api_error_e error,
     ngx_str_t *field, const char *fmt, ...)
 {
-    u_char                       *p, *start;
+    u_char                       *p;
     u_char                        buf[NGX_QUEUES_API_MESSAGE_MAX];
     va_list                       args;
+    ngx_queues_json_t             out;
     ngx_queues_api_told_t         told;
     const ngx_queues_api_code_t  *code;
 
@@ -93,24 +94,15 @@ ngx_queues_api_error(ngx_queues_api_t *api, ngx_queues_api_error_e error,
         return;
     }
 
-    start = ngx_queues_api_alloc(api, ngx_queues_api_error_size(&told));
-    if (start == NULL) {
+    ngx_queues_api_json(api, &out, 0);
+    api->surface->error(&out, api, &told);
+
+    if (out.failed) {
+        ngx_queues_http_finalize(api->op, NGX_HTTP_INTERNAL_SERVER_ERROR);
         return;
     }
 
-    p = api->surface->error(start, api, &told);
-
-    ngx_queues_api_answer(api, code->status, start, p);
-}
-
-
-size_t
-ngx_queues_api_error_size(ngx_queues_api_told_t *told)
-{
-    /* also enough for XML; an escape takes up to 6 bytes in either format */
-
-    return 2 * NGX_QUEUES_API_ERROR_MAX + told->code.len + 6 * told->message.len
-           + (told->field ? told->field->len : 0);
+    (void) ngx_queues_api_respond(api, code->status, &out);
 }
 
 
@@ -292,21 +284,19 @@ ngx_queues_api_retry_after(ngx_http_request_t *r, ngx_uint_t seconds)
 }
 
 
-u_char *
-ngx_queues_api_default_error(u_char *p, ngx_queues_api_t *api,
+void
+ngx_queues_api_default_error(ngx_queues_json_t *out, ngx_queues_api_t *api,
     ngx_queues_api_told_t *told)
 {
-    p = ngx_sprintf(p, "{\"error\":\"%V\",\"message\":\"", &told->code);
-    p = ngx_queues_base_json_escape(p, &told->message);
-    *p++ = '"';
+    ngx_queues_json_object(out, NULL);
+    ngx_queues_json_string(out, "error", &told->code);
+    ngx_queues_json_string(out, "message", &told->message);
 
     if (told->field) {
-        p = ngx_sprintf(p, ",\"field\":\"%V\"", told->field);
+        ngx_queues_json_escaped(out, "field", told->field);
     }
 
-    *p++ = '}';
-
-    return p;
+    ngx_queues_json_end_object(out);
 }
 
 

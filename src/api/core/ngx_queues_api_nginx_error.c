@@ -21,6 +21,7 @@ ngx_queues_api_nginx_error(ngx_http_request_t *r, ngx_uint_t status,
     ngx_str_t *body)
 {
     u_char                         *end, text[NGX_QUEUES_API_MESSAGE_MAX];
+    ngx_queues_json_t               out;
     ngx_queues_api_told_t           told;
     ngx_queues_http_note_t         *note;
     const ngx_queues_api_surface_t *surface;
@@ -64,12 +65,12 @@ ngx_queues_api_nginx_error(ngx_http_request_t *r, ngx_uint_t status,
 
     told.message.len = end - text;
 
-    body->data = ngx_pnalloc(r->pool, ngx_queues_api_error_size(&told));
-    if (body->data == NULL) {
+    ngx_queues_json_init(&out, r->pool, 0);
+    surface->error(&out, NULL, &told);
+
+    if (ngx_queues_json_finish(&out, body) != NGX_OK) {
         return NGX_ERROR;
     }
-
-    body->len = surface->error(body->data, NULL, &told) - body->data;
 
     note->body = *body;
 

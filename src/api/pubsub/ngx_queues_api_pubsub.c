@@ -16,8 +16,8 @@
 
 static ngx_int_t ngx_queues_api_pubsub_names(ngx_queues_api_t *api,
     ngx_queues_conf_loc_t *qlcf);
-static u_char *ngx_queues_api_pubsub_error(u_char *p, ngx_queues_api_t *api,
-    ngx_queues_api_told_t *told);
+static void ngx_queues_api_pubsub_error(ngx_queues_json_t *out,
+    ngx_queues_api_t *api, ngx_queues_api_told_t *told);
 
 
 static const ngx_queues_api_route_t *const  ngx_queues_api_pubsub_tables[] = {
@@ -168,23 +168,24 @@ ngx_queues_api_pubsub_names(ngx_queues_api_t *api, ngx_queues_conf_loc_t *qlcf)
 }
 
 
-static u_char *
-ngx_queues_api_pubsub_error(u_char *p, ngx_queues_api_t *api,
+static void
+ngx_queues_api_pubsub_error(ngx_queues_json_t *out, ngx_queues_api_t *api,
     ngx_queues_api_told_t *told)
 {
-    p = ngx_sprintf(p, "{\"error\":{\"code\":%ui,\"message\":\"",
-                    told->status);
-    p = ngx_queues_base_json_escape(p, &told->message);
-    p = ngx_sprintf(p, "\",\"status\":\"%V\"", &told->code);
+    ngx_queues_json_object(out, NULL);
+    ngx_queues_json_object(out, "error");
+    ngx_queues_json_uint(out, "code", told->status);
+    ngx_queues_json_string(out, "message", &told->message);
+    ngx_queues_json_string(out, "status", &told->code);
 
     if (told->field) {
-        p = ngx_sprintf(p, ",\"details\":[%V]", told->field);
+        ngx_queues_json_array(out, "details");
+        ngx_queues_json_raw(out, NULL, told->field);
+        ngx_queues_json_end_array(out);
     }
 
-    *p++ = '}';
-    *p++ = '}';
-
-    return p;
+    ngx_queues_json_end_object(out);
+    ngx_queues_json_end_object(out);
 }
 
 

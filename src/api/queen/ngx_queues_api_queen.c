@@ -16,8 +16,8 @@ static ngx_int_t ngx_queues_api_queen_names(ngx_queues_api_t *api,
     ngx_queues_conf_loc_t *qlcf);
 static ngx_int_t ngx_queues_api_queen_shown(ngx_queues_api_t *api,
     ngx_str_t *name);
-static u_char *ngx_queues_api_queen_error(u_char *p, ngx_queues_api_t *api,
-    ngx_queues_api_told_t *told);
+static void ngx_queues_api_queen_error(ngx_queues_json_t *out,
+    ngx_queues_api_t *api, ngx_queues_api_told_t *told);
 static void ngx_queues_api_queen_refused(ngx_queues_api_t *api,
     ngx_str_t *text);
 
@@ -180,8 +180,8 @@ ngx_queues_api_queen_shown(ngx_queues_api_t *api, ngx_str_t *name)
 }
 
 
-static u_char *
-ngx_queues_api_queen_error(u_char *p, ngx_queues_api_t *api,
+static void
+ngx_queues_api_queen_error(ngx_queues_json_t *out, ngx_queues_api_t *api,
     ngx_queues_api_told_t *told)
 {
     ngx_str_t  text, code;
@@ -213,17 +213,14 @@ ngx_queues_api_queen_error(u_char *p, ngx_queues_api_t *api,
         break;
     }
 
-    p = ngx_cpymem(p, "{\"error\":\"", sizeof("{\"error\":\"") - 1);
-    p = ngx_queues_base_json_escape(p, &text);
-    *p++ = '"';
+    ngx_queues_json_object(out, NULL);
+    ngx_queues_json_string(out, "error", &text);
 
     if (code.len) {
-        p = ngx_sprintf(p, ",\"code\":\"%V\"", &code);
+        ngx_queues_json_string(out, "code", &code);
     }
 
-    *p++ = '}';
-
-    return p;
+    ngx_queues_json_end_object(out);
 }
 
 

@@ -37,8 +37,8 @@ static void ngx_queues_api_enqueue_respond(ngx_queues_api_t *api,
     ngx_uint_t status, ngx_str_t *json);
 static void ngx_queues_api_enqueue_lost(ngx_queues_api_t *api,
     const char *reason);
-static u_char *ngx_queues_api_enqueue_error(u_char *p, ngx_queues_api_t *api,
-    ngx_queues_api_told_t *told);
+static void ngx_queues_api_enqueue_error(ngx_queues_json_t *out,
+    ngx_queues_api_t *api, ngx_queues_api_told_t *told);
 
 
 static const ngx_queues_api_route_t  ngx_queues_api_enqueue_routes[] = {
@@ -497,8 +497,8 @@ ngx_queues_api_enqueue_lost(ngx_queues_api_t *api, const char *reason)
 
 /* nobody reads the response to a mirrored request */
 
-static u_char *
-ngx_queues_api_enqueue_error(u_char *p, ngx_queues_api_t *api,
+static void
+ngx_queues_api_enqueue_error(ngx_queues_json_t *out, ngx_queues_api_t *api,
     ngx_queues_api_told_t *told)
 {
     if (told->request != told->request->main
@@ -508,5 +508,5 @@ ngx_queues_api_enqueue_error(u_char *p, ngx_queues_api_t *api,
                       "mirrored request was not enqueued: %V", &told->message);
     }
 
-    return ngx_queues_api_default_error(p, api, told);
+    ngx_queues_api_default_error(out, api, told);
 }

@@ -121,8 +121,8 @@ extern const ngx_queues_api_route_t  ngx_queues_sqs_actions[];
 /* Fails sqs->entry if that is set, or else the request.  Returns NGX_ERROR. */
 ngx_int_t ngx_queues_sqs_fail(ngx_queues_sqs_t *sqs, ngx_uint_t error,
     const char *fmt, ...);
-u_char *ngx_queues_sqs_error(u_char *p, ngx_queues_api_t *api,
-    ngx_queues_api_told_t *told);
+void ngx_queues_sqs_error(ngx_queues_json_t *out,
+    ngx_queues_api_t *api, ngx_queues_api_told_t *told);
 ngx_int_t ngx_queues_sqs_error_headers(ngx_http_request_t *r);
 void ngx_queues_sqs_store_error(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result);

@@ -277,8 +277,8 @@ ngx_queues_sqs_put_json_error(ngx_queues_sqs_out_t *out, ngx_http_request_t *r,
 }
 
 
-u_char *
-ngx_queues_sqs_error(u_char *p, ngx_queues_api_t *api,
+void
+ngx_queues_sqs_error(ngx_queues_json_t *body, ngx_queues_api_t *api,
     ngx_queues_api_told_t *told)
 {
     ngx_http_request_t *r = told->request;
@@ -309,14 +309,12 @@ ngx_queues_sqs_error(u_char *p, ngx_queues_api_t *api,
     }
 
     if ((ngx_uint_t) told->error == NGX_QUEUES_SQS_NO_ACTION) {
-        return ngx_queues_base_copy(p, "<UnknownOperationException/>");
+        ngx_str_set(&out.text, "<UnknownOperationException/>");
     }
 
-    if (out.failed || out.text.len > ngx_queues_api_error_size(told)) {
-        return p;
+    if (!out.failed) {
+        ngx_queues_json_append(body, out.text.data, out.text.len);
     }
-
-    return ngx_cpymem(p, out.text.data, out.text.len);
 }
 
 

@@ -20,6 +20,15 @@
 #define ngx_queues_base_copy(p, text)                                         \
     ngx_cpymem(p, text, sizeof(text) - 1)
 
+/* whether an ngx_str_t equals a C string */
+#define ngx_queues_text_is(text, string)                                      \
+    ((text)->len == ngx_strlen(string)                                        \
+     && ngx_memcmp((text)->data, string, ngx_strlen(string)) == 0)
+
+#define ngx_queues_text_is_nocase(text, string)                               \
+    ((text)->len == ngx_strlen(string)                                        \
+     && ngx_strncasecmp((text)->data, (u_char *) (string), (text)->len) == 0)
+
 
 #pragma GCC visibility push(hidden)
 

@@ -114,7 +114,7 @@ sub reap {
 # a hash of all that they are made from.
 
 sub build_base {
-    my @sources = sort glob "$top/src/base/*/*.c";
+    my @sources = (sort(glob "$top/src/base/*/*.c"), "$top/t/lib/pool.c");
     my $dir = -d "$top/build" ? "$top/build/base" : temp_path('base');
 
     mkdir $dir;
@@ -147,7 +147,7 @@ sub base_hash {
 
     $sha->add(join(' ', compiler()), `$version`);
     $sha->addfile($_) for sort(glob "$top/src/base/*/*.[ch]"),
-        defined $objs ? "$objs/ngx_auto_config.h" : ();
+        "$top/t/lib/pool.c", defined $objs ? "$objs/ngx_auto_config.h" : ();
 
     return substr $sha->hexdigest, 0, 16;
 }
