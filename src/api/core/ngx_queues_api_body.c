@@ -5,7 +5,7 @@
 static ngx_int_t ngx_queues_api_member(ngx_queues_api_t *api,
     ngx_str_t *prefix, const ngx_str_t *names, ngx_uint_t n, ngx_str_t *key,
     ngx_uint_t *index);
-static ngx_int_t ngx_queues_api_field(ngx_queues_api_t *api,
+static ngx_int_t ngx_queues_api_field_path(ngx_queues_api_t *api,
     ngx_str_t *prefix, const ngx_str_t *name, ngx_str_t *field);
 
 
@@ -109,7 +109,7 @@ ngx_queues_api_member(ngx_queues_api_t *api, ngx_str_t *prefix,
         return NGX_ERROR;
     }
 
-    if (ngx_queues_api_field(api, prefix, key, &name) == NGX_OK) {
+    if (ngx_queues_api_field_path(api, prefix, key, &name) == NGX_OK) {
         ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, &name,
                              "Unknown field \"%V\". Allowed: %V.",
                              &name, &allowed);
@@ -138,7 +138,7 @@ ngx_queues_api_integer(ngx_queues_api_t *api,
         return NGX_OK;
     }
 
-    if (ngx_queues_api_field(api, prefix, name, &field) != NGX_OK) {
+    if (ngx_queues_api_field_path(api, prefix, name, &field) != NGX_OK) {
         return NGX_ERROR;
     }
 
@@ -156,7 +156,7 @@ ngx_queues_api_invalid(ngx_queues_api_t *api, ngx_str_t *prefix,
 {
     ngx_str_t  field;
 
-    if (ngx_queues_api_field(api, prefix, name, &field) == NGX_OK) {
+    if (ngx_queues_api_field_path(api, prefix, name, &field) == NGX_OK) {
         ngx_queues_api_invalid_input(api, "field", &field, what);
     }
 }
@@ -165,7 +165,7 @@ ngx_queues_api_invalid(ngx_queues_api_t *api, ngx_str_t *prefix,
 /* prefix and name, "messages[3]." "body" */
 
 static ngx_int_t
-ngx_queues_api_field(ngx_queues_api_t *api, ngx_str_t *prefix,
+ngx_queues_api_field_path(ngx_queues_api_t *api, ngx_str_t *prefix,
     const ngx_str_t *name, ngx_str_t *field)
 {
     u_char  *p;
