@@ -244,6 +244,7 @@ struct ngx_queues_store_result_s {
                                                  answer in time */
     ngx_uint_t                    full;       /* unavailable: Redis is out of
                                                  memory */
+    void                         *reply;      /* the function's own struct */
 
     ngx_queues_store_queue_t     *queues;     /* create, get, update, list */
     ngx_uint_t                    nqueues;

@@ -86,6 +86,56 @@ ngx_queues_store_call_create(ngx_str_t *root, ngx_queues_store_parse_pt parse,
 }
 
 
+ngx_queues_store_call_t *
+ngx_queues_store_prepare(const ngx_queues_function_t *function, ngx_str_t *root,
+    size_t context, ngx_queues_store_done_pt done, void *data)
+{
+    size_t                    size;
+    ngx_queues_store_call_t  *call;
+
+    size = sizeof(ngx_queues_store_call_t) + context;
+
+    call = ngx_alloc(size + root->len, ngx_cycle->log);
+    if (call == NULL) {
+        return NULL;
+    }
+
+    ngx_memzero(call, size);
+
+    call->function = function;
+    call->context = &call[1];
+    call->parse = function->parse ? function->parse : ngx_queues_decode_reply;
+    call->done = done;
+    call->data = data;
+
+    call->reads = function->flags & NGX_QUEUES_FUNCTION_READS;
+    call->durable = (function->flags & NGX_QUEUES_FUNCTION_DURABLE) != 0;
+    call->coalesce = function->flags & NGX_QUEUES_FUNCTION_COALESCED;
+    call->tells = function->flags & NGX_QUEUES_FUNCTION_ANNOUNCES;
+
+    call->root.len = root->len;
+    call->root.data = (u_char *) call + size;
+    ngx_memcpy(call->root.data, root->data, root->len);
+
+    return call;
+}
+
+
+ngx_int_t
+ngx_queues_store_invoke(const ngx_queues_function_t *function, ngx_str_t *root,
+    const void *args, ngx_queues_store_done_pt done, void *data)
+{
+    ngx_queues_store_call_t  *call;
+
+    call = ngx_queues_store_prepare(function, root, 0, done, data);
+    if (call == NULL) {
+        return NGX_ERROR;
+    }
+
+    return ngx_queues_store_start(call, args);
+}
+
+
 ngx_int_t
 ngx_queues_store_call_start(ngx_queues_store_call_t *call,
     const char *function, ngx_str_t *args, ngx_uint_t nargs)
@@ -297,6 +347,14 @@ ngx_queues_store_call_error(ngx_queues_store_call_t *call, ngx_str_t *text,
             && ngx_memcmp(e->code.data, text->data, len) == 0)
         {
             result->code = e->value;
+
+            if (call->function && call->function->error) {
+                if (call->function->error(call, &word, result) != NGX_OK) {
+                    break;
+                }
+
+                return;
+            }
 
             if (e->value == NGX_QUEUES_STORE_TOO_BIG) {
                 ngx_queues_store_call_too_big(call, &word, result);

@@ -8,7 +8,7 @@
 #define _NGX_QUEUES_STORE_CALL_H_INCLUDED_
 
 
-#include "ngx_queues_store.h"
+#include "ngx_queues_store_function.h"
 #include "../push/ngx_queues_store_push.h"
 #include "../log/ngx_queues_store_log.h"
 #include "../../base/text/ngx_queues_base_text.h"
@@ -31,14 +31,8 @@
 #define NGX_QUEUES_STORE_CLAIM_ARGS  5
 
 
-typedef struct ngx_queues_store_call_s      ngx_queues_store_call_t;
-
 /* of ngx_queues_store_log_call.h */
 typedef struct ngx_queues_store_log_work_s  ngx_queues_store_log_work_t;
-
-/* NGX_OK, or NGX_ERROR for a reply that is not of the documented shape */
-typedef ngx_int_t (*ngx_queues_store_parse_pt)(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result);
 
 /* what is to be done after a call */
 typedef enum {
@@ -65,6 +59,13 @@ typedef void (*ngx_queues_store_late_pt)(ngx_queues_store_call_t *call,
     ngx_queues_store_result_t *result);
 
 struct ngx_queues_store_call_s {
+    const ngx_queues_function_t *function;
+    void                        *context;
+
+    /* a coalesced call: how many messages it can store, return or remove */
+    ngx_uint_t                   coalesce;
+    ngx_uint_t                   messages;
+
     ngx_queues_store_parse_pt    parse;
     ngx_queues_store_done_pt     done;
     void                        *data;

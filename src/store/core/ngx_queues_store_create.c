@@ -69,6 +69,49 @@ ngx_queues_store_create_start(ngx_queues_store_call_t *call,
 }
 
 
+ngx_int_t
+ngx_queues_store_invoke_create(const ngx_queues_function_t *function,
+    ngx_str_t *root, const void *args, const ngx_queues_function_t *get,
+    const char *prefix, const ngx_str_t *name, ngx_queues_store_done_pt done,
+    void *data)
+{
+    size_t                      len;
+    u_char                     *p;
+    ngx_queues_store_create_t  *create;
+
+    len = ngx_strlen(prefix) + name->len;
+
+    create = ngx_alloc(sizeof(ngx_queues_store_create_t) + root->len + len,
+                       ngx_cycle->log);
+    if (create == NULL) {
+        return NGX_ERROR;
+    }
+
+    create->done = done;
+    create->data = data;
+    create->get = get->name;
+
+    create->root.len = root->len;
+    create->root.data = (u_char *) &create[1];
+
+    create->ref.len = len;
+    create->ref.data = ngx_cpymem(create->root.data, root->data, root->len);
+
+    p = ngx_cpymem(create->ref.data, prefix, len - name->len);
+    ngx_memcpy(p, name->data, name->len);
+
+    if (ngx_queues_store_invoke(function, root, args,
+                                ngx_queues_store_create_done, create)
+        != NGX_OK)
+    {
+        ngx_free(create);
+        return NGX_ERROR;
+    }
+
+    return NGX_OK;
+}
+
+
 static void
 ngx_queues_store_create_done(void *data, ngx_queues_store_result_t *result)
 {
