@@ -76,7 +76,7 @@ static ngx_int_t ngx_queues_api_queen_configure_fill(ngx_queues_api_t *api,
     ngx_queues_base_json_value_t *values);
 static ngx_int_t ngx_queues_api_queen_configure_supported(ngx_queues_api_t *api,
     ngx_queues_base_json_value_t *values);
-static ngx_int_t ngx_queues_api_queen_options(ngx_queues_api_t *api,
+static ngx_int_t ngx_queues_api_queen_setters(ngx_queues_api_t *api,
     ngx_queues_base_json_value_t *values,
     ngx_queues_api_queen_configure_t *ctx);
 static ngx_int_t ngx_queues_api_queen_retry_delay(ngx_queues_api_t *api,
@@ -266,7 +266,7 @@ ngx_queues_api_queen_configure_read(ngx_queues_api_t *api,
         return NGX_ERROR;
     }
 
-    return ngx_queues_api_queen_options(api, options, ctx);
+    return ngx_queues_api_queen_setters(api, options, ctx);
 }
 
 
@@ -335,7 +335,7 @@ ngx_queues_api_queen_configure_supported(ngx_queues_api_t *api,
 /* those that are given are answered as they were written */
 
 static ngx_int_t
-ngx_queues_api_queen_options(ngx_queues_api_t *api,
+ngx_queues_api_queen_setters(ngx_queues_api_t *api,
     ngx_queues_base_json_value_t *values,
     ngx_queues_api_queen_configure_t *ctx)
 {
@@ -471,7 +471,7 @@ ngx_queues_api_queen_defaults(ngx_queues_api_t *api, ngx_str_t *options)
     ngx_memzero(none, sizeof(none));
     ngx_memzero(&ctx, sizeof(ngx_queues_api_queen_configure_t));
 
-    if (ngx_queues_api_queen_options(api, none, &ctx) != NGX_OK) {
+    if (ngx_queues_api_queen_setters(api, none, &ctx) != NGX_OK) {
         return NGX_ERROR;
     }
 

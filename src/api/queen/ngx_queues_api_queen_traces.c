@@ -36,7 +36,7 @@ static void ngx_queues_api_queen_traces_answer(ngx_queues_api_t *api,
 static void ngx_queues_api_queen_traces_named(ngx_queues_api_t *api);
 static void ngx_queues_api_queen_traces_named_answer(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result);
-static void ngx_queues_api_queen_names(ngx_queues_api_t *api);
+static void ngx_queues_api_queen_catalog(ngx_queues_api_t *api);
 static void ngx_queues_api_queen_names_answer(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result);
 static ngx_queues_api_queen_page_t *ngx_queues_api_queen_traces_page(
@@ -73,7 +73,7 @@ const ngx_queues_api_route_t  ngx_queues_api_queen_traces_routes[] = {
       ngx_string("queen.read.traces"),
       NGX_QUEUES_API_NO_BODY,
       0,
-      ngx_queues_api_queen_names },
+      ngx_queues_api_queen_catalog },
 
     /* before the one whose partition may be any */
 
@@ -405,7 +405,7 @@ ngx_queues_api_queen_traces_named_answer(ngx_queues_api_t *api,
 
 
 static void
-ngx_queues_api_queen_names(ngx_queues_api_t *api)
+ngx_queues_api_queen_catalog(ngx_queues_api_t *api)
 {
     ngx_queues_store_logs_t       call;
     ngx_queues_api_queen_page_t  *page;

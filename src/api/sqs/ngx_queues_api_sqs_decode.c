@@ -154,7 +154,7 @@ ngx_queues_sqs_find_member(ngx_str_t *name, ngx_uint_t query, ngx_uint_t scope)
 
 
 static ngx_int_t
-ngx_queues_sqs_reject(ngx_queues_sqs_decoder_t *decoder, const char *error)
+ngx_queues_sqs_broken(ngx_queues_sqs_decoder_t *decoder, const char *error)
 {
     decoder->error = error;
 
@@ -189,7 +189,7 @@ ngx_queues_sqs_child(ngx_queues_sqs_decoder_t *decoder,
     }
 
     if (parent->count == NGX_QUEUES_SQS_LIST_MAX) {
-        return ngx_queues_sqs_reject(decoder, "exceeds the limit of 100 items");
+        return ngx_queues_sqs_broken(decoder, "exceeds the limit of 100 items");
     }
 
     *child = ngx_pcalloc(decoder->pool, sizeof(ngx_queues_sqs_param_t));
@@ -234,7 +234,7 @@ ngx_queues_sqs_json_scalar(ngx_queues_sqs_decoder_t *decoder,
             && shape != NGX_QUEUES_SQS_SHAPE_INTEGER
             && shape != NGX_QUEUES_SQS_SHAPE_MAP))
     {
-        return ngx_queues_sqs_reject(decoder,
+        return ngx_queues_sqs_broken(decoder,
                                      shape == NGX_QUEUES_SQS_SHAPE_INTEGER
                                      ? "must be an integer"
                                      : "accepts only strings");
@@ -285,7 +285,7 @@ ngx_queues_sqs_json_items(ngx_queues_sqs_decoder_t *decoder,
         && (container->type != NGX_QUEUES_BASE_JSON_ARRAY
             || !ngx_queues_sqs_is(&container->raw, "[]")))
     {
-        return ngx_queues_sqs_reject(decoder, map ? "must be an object"
+        return ngx_queues_sqs_broken(decoder, map ? "must be an object"
                                                   : "must be an array");
     }
 
@@ -319,7 +319,7 @@ ngx_queues_sqs_json_items(ngx_queues_sqs_decoder_t *decoder,
                                                    : NGX_QUEUES_SQS_IN_ENTRY);
 
         } else {
-            rc = ngx_queues_sqs_reject(decoder, "accepts only objects");
+            rc = ngx_queues_sqs_broken(decoder, "accepts only objects");
         }
 
         if (rc != NGX_OK) {
@@ -361,7 +361,7 @@ ngx_queues_sqs_json_structure(ngx_queues_sqs_decoder_t *decoder,
         }
 
         if (param->value.data || param->count) {
-            return ngx_queues_sqs_reject(decoder, "must be given only once");
+            return ngx_queues_sqs_broken(decoder, "must be given only once");
         }
 
         rc = member->shape < NGX_QUEUES_SQS_SHAPE_LIST
@@ -394,7 +394,7 @@ ngx_queues_sqs_decode_json(ngx_queues_sqs_decoder_t *decoder, ngx_str_t *text,
     }
 
     if (body.type != NGX_QUEUES_BASE_JSON_OBJECT) {
-        return ngx_queues_sqs_reject(decoder, "found another type");
+        return ngx_queues_sqs_broken(decoder, "found another type");
     }
 
     decoder->free = ngx_pnalloc(decoder->pool, text->len);
@@ -471,7 +471,7 @@ ngx_queues_sqs_form_target(ngx_queues_sqs_decoder_t *decoder, ngx_str_t path,
 
         index = ngx_queues_sqs_form_index(&path);
         if (index == NGX_ERROR) {
-            return ngx_queues_sqs_reject(decoder, "needs a positive index");
+            return ngx_queues_sqs_broken(decoder, "needs a positive index");
         }
 
         rc = ngx_queues_sqs_child(decoder, param, member->shape, index, &param);
@@ -552,7 +552,7 @@ ngx_queues_sqs_decode_form(ngx_queues_sqs_decoder_t *decoder, ngx_str_t *text,
         }
 
         if (target->data && !ngx_queues_sqs_equal(target, &value)) {
-            return ngx_queues_sqs_reject(decoder, "must be given only once");
+            return ngx_queues_sqs_broken(decoder, "must be given only once");
         }
 
         *target = value;

@@ -17,7 +17,7 @@ static u_char *ngx_queues_base_json_read_escape(u_char *p, u_char *last,
     uint32_t *c);
 static uint32_t ngx_queues_base_json_read_hex(u_char *p);
 static u_char *ngx_queues_base_json_write_escape(u_char *p, uint32_t c);
-static ngx_inline size_t ngx_queues_base_json_plain(u_char *start,
+static ngx_inline size_t ngx_queues_base_json_clean(u_char *start,
     u_char *last);
 static size_t ngx_queues_base_json_escape_char(u_char *p, u_char **text,
     u_char *last);
@@ -125,7 +125,7 @@ ngx_queues_base_json_escape_length(ngx_str_t *text)
     len = 0;
 
     while (p < last) {
-        plain = ngx_queues_base_json_plain(p, last);
+        plain = ngx_queues_base_json_clean(p, last);
         len += plain;
         p += plain;
 
@@ -152,7 +152,7 @@ ngx_queues_base_json_escape(u_char *p, ngx_str_t *text)
     last = src + text->len;
 
     while (src < last) {
-        plain = ngx_queues_base_json_plain(src, last);
+        plain = ngx_queues_base_json_clean(src, last);
         p = ngx_cpymem(p, src, plain);
         src += plain;
 
@@ -174,7 +174,7 @@ ngx_queues_base_json_escape(u_char *p, ngx_str_t *text)
 /* the length of the leading ASCII that needs no escape */
 
 static ngx_inline size_t
-ngx_queues_base_json_plain(u_char *start, u_char *last)
+ngx_queues_base_json_clean(u_char *start, u_char *last)
 {
     u_char    *p;
     uint64_t   word;

@@ -38,7 +38,7 @@ static const char *ngx_queues_base_jwt_inspect(ngx_str_t *text,
     ngx_uint_t depth);
 static void ngx_queues_base_jwt_unescape(ngx_str_t *text, ngx_str_t *plain);
 static const char *ngx_queues_base_jwt_structured(ngx_str_t *text);
-static const char *ngx_queues_base_jwt_words(ngx_str_t *text, ngx_uint_t depth);
+static const char *ngx_queues_base_jwt_parts(ngx_str_t *text, ngx_uint_t depth);
 static const char *ngx_queues_base_jwt_encoded(ngx_str_t *text,
     ngx_uint_t depth);
 static void ngx_queues_base_jwt_digits(ngx_str_t *text, ngx_uint_t width,
@@ -148,7 +148,7 @@ ngx_queues_base_jwt_inspect(ngx_str_t *text, ngx_uint_t depth)
     error = ngx_queues_base_jwt_structured(&plain);
 
     if (error == NULL && depth < NGX_QUEUES_BASE_JWT_NESTING) {
-        error = ngx_queues_base_jwt_words(&plain, depth);
+        error = ngx_queues_base_jwt_parts(&plain, depth);
     }
 
     OPENSSL_cleanse(buf, sizeof(buf));
@@ -238,7 +238,7 @@ ngx_queues_base_jwt_structured(ngx_str_t *text)
 /* decodes the whole text, then each word: a label may precede the key */
 
 static const char *
-ngx_queues_base_jwt_words(ngx_str_t *text, ngx_uint_t depth)
+ngx_queues_base_jwt_parts(ngx_str_t *text, ngx_uint_t depth)
 {
     size_t       start, end;
     ngx_str_t    word;

@@ -2,7 +2,7 @@
 #include "ngx_queues_push_engine.h"
 
 
-#define NGX_QUEUES_PUSH_BUCKETS  8192    /* a power of two */
+#define NGX_QUEUES_PUSH_CHAINS  8192    /* a power of two */
 
 
 typedef struct {
@@ -29,7 +29,7 @@ ngx_queues_push_projects_init(ngx_cycle_t *cycle)
 
     ngx_queue_init(&t->all);
 
-    t->buckets = ngx_calloc(NGX_QUEUES_PUSH_BUCKETS
+    t->buckets = ngx_calloc(NGX_QUEUES_PUSH_CHAINS
                             * sizeof(ngx_queues_push_project_t *),
                             cycle->log);
 
@@ -73,7 +73,7 @@ ngx_queues_push_project_find(ngx_str_t *root)
     ngx_queues_push_project_t  *p;
 
     hash = ngx_queues_push_hash(root->data, root->len);
-    p = ngx_queues_push_projects.buckets[hash % NGX_QUEUES_PUSH_BUCKETS];
+    p = ngx_queues_push_projects.buckets[hash % NGX_QUEUES_PUSH_CHAINS];
 
     for ( /* void */ ; p; p = p->next) {
         if (p->hash == hash
@@ -107,7 +107,7 @@ ngx_queues_push_project_create(ngx_str_t *root, uint64_t hash)
 
     ngx_queue_init(&p->jobs);
 
-    bucket = &ngx_queues_push_projects.buckets[hash % NGX_QUEUES_PUSH_BUCKETS];
+    bucket = &ngx_queues_push_projects.buckets[hash % NGX_QUEUES_PUSH_CHAINS];
 
     p->hash = hash;
     p->next = *bucket;
@@ -152,7 +152,7 @@ ngx_queues_push_project_check(ngx_queues_push_project_t *p)
     }
 
     prev = &ngx_queues_push_projects.buckets[p->hash
-                                             % NGX_QUEUES_PUSH_BUCKETS];
+                                             % NGX_QUEUES_PUSH_CHAINS];
 
     while (*prev != p) {
         prev = &(*prev)->next;

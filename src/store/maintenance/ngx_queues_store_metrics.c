@@ -26,7 +26,7 @@ static void ngx_queues_store_metrics_forgotten(void *data,
 
 
 static ngx_str_t  ngx_queues_store_known = ngx_string(NGX_QUEUES_STORE_KNOWN);
-static ngx_str_t  ngx_queues_store_known_standby =
+static ngx_str_t  ngx_queues_store_standby_field =
     ngx_string(NGX_QUEUES_STORE_KNOWN_STANDBY);
 
 
@@ -215,7 +215,7 @@ ngx_queues_store_metrics_queues_parse(ngx_queues_store_call_t *call,
     ngx_queues_store_metrics_forget(&ngx_queues_store_known, &call->root);
 
     if (ngx_queues_redis_sharded()) {
-        ngx_queues_store_metrics_forget(&ngx_queues_store_known_standby,
+        ngx_queues_store_metrics_forget(&ngx_queues_store_standby_field,
                                         &call->root);
     }
 
