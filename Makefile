@@ -61,16 +61,16 @@ SANITIZE_LD_OPT := -fsanitize=address,undefined \
 PARALLEL = $(if $(findstring jobserver,$(MAKEFLAGS)),,-j$(shell nproc))
 
 # how Debian packages that are missing are installed; ":": not at all
-MISSING ?= t/tools/install
+MISSING ?= src/tools/install
 
 # $(call nginx_make,source directory,objects directory,target,description)
 
 nginx_args = --no-print-directory -C $(1) -f $(2)/Makefile \
-    -f $(CURDIR)/t/tools/addon.mk ADDON_DEPS= OBJS=$(2) TOP=$(CURDIR) $(3)
+    -f $(CURDIR)/src/tools/addon.mk ADDON_DEPS= OBJS=$(2) TOP=$(CURDIR) $(3)
 nginx_make = $(MAKE) -q $(nginx_args) \
     || { echo 'Compiling $(4)'; $(MAKE) $(PARALLEL) $(nginx_args) && echo; }
 
-include t/suites.mk
+-include t/suites.mk
 
 # the server that they start
 REDIS_SERVER ?= redis-server
@@ -199,7 +199,7 @@ install-run:
 	@$(MISSING) run
 
 run: install-run $(MODULE)
-	@NGINX_BINARY='$(NGINX_BINARY)' MODULE='$(MODULE)' t/tools/run
+	@NGINX_BINARY='$(NGINX_BINARY)' MODULE='$(MODULE)' src/tools/run
 
 
 install-test:
@@ -352,7 +352,7 @@ fuzz: $(addprefix $(BUILD)/fuzz/,$(FUZZ))
 $(BUILD)/fuzz/%: t/fuzz/%.c $(wildcard t/fuzz/*.h src/*/*.[ch] src/*/*/*.[ch]) \
                  $(BUILD)/objs/Makefile | install-fuzz
 	@mkdir -p $(BUILD)/fuzz
-	$(FUZZ_CC) $(FUZZ_CC_OPT) $(FUZZ_INCS) $< src/base/*/*.c \
+	$(FUZZ_CC) $(FUZZ_CC_OPT) $(FUZZ_INCS) $< src/base/*/*.c t/lib/pool.c \
 	    -lcrypto -lhiredis -lprotobuf-c -lz -o $@
 
 
@@ -385,13 +385,13 @@ DEB := $(BUILD)/deb
 install-deb:
 	@$(MISSING) build deb $(if $(CLI_HERE),,cli)
 
-DEB_SOURCES := config LICENSE Makefile README.md ngx_queues_module.c t/tools/deb \
+DEB_SOURCES := config LICENSE Makefile README.md ngx_queues_module.c \
                $(shell find src redis docs -type f)
 
 deb: $(DEB)/built
 
 $(DEB)/built: $(DEB_SOURCES) | install-deb
-	@t/tools/deb '$(DEB)'
+	@src/tools/deb '$(DEB)'
 	@touch $@
 
 $(DEB)/root.tar: t/tools/deb_root | install-deb

@@ -37,7 +37,7 @@ my $files = $p->tls->files('*.example.com');
 my ($chromium) = grep { -x } map { my $dir = $_; map { "$dir/$_" }
     qw/chromium chromium-browser google-chrome/ } split /:/, $ENV{PATH};
 
-die "there is no chromium: t/tools/install test\n" if !defined $chromium;
+die "there is no chromium: src/tools/install test\n" if !defined $chromium;
 
 my $dir = temp_dir();
 my $node = spawn({ out => "$dir/out", env => {

@@ -26,7 +26,7 @@ my $run = spawn({ out => "$dir/out", death => 'TERM', env => {
     RUN_DIR => "$dir/run", REDIS => 'standalone', LISTEN => '127.0.0.1',
     NGINX_BINARY => $ENV{TEST_NGINX_BINARY} || '/usr/sbin/nginx',
     MODULE => $ENV{NGX_QUEUES_MODULE} // '',
-} }, "$top/t/tools/run");
+} }, "$top/src/tools/run");
 
 wait_for { slurp("$dir/out") =~ /sqs\.env/ || gone($run) } 30;
 like(slurp("$dir/out"), qr{AWS_ENDPOINT_URL_SQS=http://127\.0\.0\.1:\d+$}m,

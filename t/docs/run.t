@@ -34,7 +34,7 @@ my %env = (
     MODULE => $ENV{NGX_QUEUES_MODULE} // '',
 );
 my $run = spawn({ out => "$dir/out", death => 'TERM', env => \%env },
-                "$top/t/tools/run");
+                "$top/src/tools/run");
 
 ok(wait_for(sub { slurp("$dir/out") =~ /API key/ || gone($run) }, 20), 'it runs')
     or diag(slurp("$dir/out"));
@@ -76,7 +76,7 @@ ok(!IO::Socket::INET->new(PeerAddr => "127.0.0.1:$port{8080}"), 'nginx has ended
 ok(!-e "$dir/run/redis.sock", 'and Redis');
 
 $run = spawn({ out => "$dir/listen", death => 'TERM',
-               env => { %env, LISTEN => '127.0.0.2' } }, "$top/t/tools/run");
+               env => { %env, LISTEN => '127.0.0.2' } }, "$top/src/tools/run");
 wait_for(sub { slurp("$dir/listen") =~ /API key/ || gone($run) }, 20);
 like(slurp("$dir/listen"), qr{Base URL +http://127\.0\.0\.2:}, 'LISTEN is printed');
 ok(IO::Socket::INET->new(PeerAddr => "127.0.0.2:$port{8080}"), 'and served');

@@ -30,7 +30,7 @@ sub run {
         SQS_PORT => free_port(),
         NGINX_BINARY => $ENV{TEST_NGINX_BINARY} || '/usr/sbin/nginx',
         MODULE => $ENV{NGX_QUEUES_MODULE} // '', %env,
-    } }, "$NgxQueues::Process::top/t/tools/run");
+    } }, "$NgxQueues::Process::top/src/tools/run");
 
     wait_for { gone($pid) || slurp($out) =~ /shutdown$/m } 90;
 

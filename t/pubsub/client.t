@@ -22,7 +22,7 @@ my $dir = temp_dir();
 my $runs = 0;
 
 ok(-d "$modules/node_modules/\@google-cloud/pubsub", 'the client is installed')
-    or BAIL_OUT('t/tools/install test');
+    or BAIL_OUT('src/tools/install test');
 
 # where Node.js finds it
 

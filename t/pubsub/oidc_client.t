@@ -31,7 +31,7 @@ my $issuer = 'http://127.0.0.1:' . $s->port;
 my $dir = $s->dir;
 
 ok(-d "$modules/node_modules/jose", 'jose is installed')
-    or diag('t/tools/install test');
+    or diag('src/tools/install test');
 
 # what is published of a server's keys, in their order
 

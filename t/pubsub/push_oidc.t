@@ -21,7 +21,7 @@ my $json = JSON::PP->new->utf8->canonical;
 my ($one, $two) = map { NgxQueues::Jwt->rsa } 1 .. 2;
 
 ok(-d "$modules/node_modules/jose", 'jose is installed')
-    or diag('t/tools/install test');
+    or diag('src/tools/install test');
 
 my $discovery = 'location /.well-known/ { queues_oidc_discovery; }';
 my $base;

@@ -114,7 +114,7 @@ works(go => '/', NgxQueues::Go::binary('client/endpoint'));
 # standardwebhooks: deliveries as they came
 
 ok(-d "$modules/node_modules/standardwebhooks", 'standardwebhooks is installed')
-    or diag('t/tools/install test');
+    or diag('src/tools/install test');
 
 my $w = $p->subscribe(state => 'paused');
 

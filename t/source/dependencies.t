@@ -61,7 +61,7 @@ my $bin = temp_dir();
 
 symlink "/usr/bin/$_", "$bin/$_" for qw/flock dirname curl/;
 
-my $report = `env -i PATH=$bin $top/t/tools/install build run 2>&1`;
+my $report = `env -i PATH=$bin $top/src/tools/install build run 2>&1`;
 
 isnt($?, 0, 'missing dependencies stop the build');
 like($report, qr/^  .*\Q$_\E/m, "$_ is listed")

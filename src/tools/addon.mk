@@ -6,12 +6,12 @@ CFLAGS += -MMD -MP
 
 -include $(wildcard $(OBJS)/addon/*/*.d)
 
-$(OBJS)/addon/conf/ngx_queues_conf_library.o: \
+$(OBJS)/addon/ngx_queues/conf.o: \
     $(OBJS)/ngx_queues_lua.inc $(wildcard $(TOP)/redis/*/*.lua)
-$(OBJS)/addon/conf/ngx_queues_conf_dashboard.o: \
+$(OBJS)/addon/ngx_queues/conf.o: \
     $(OBJS)/ngx_queues_dashboard.inc $(wildcard $(TOP)/src/dashboard/*)
 
-# progress: one dot per file
+# progress: one dot per unit
 
 ifneq ($(V),1)
 CC := @printf .; $(CC)

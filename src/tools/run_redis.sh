@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC2034,SC2153,SC2154
 #
-# The Redis servers of t/tools/run, which defines $dir and die.
+# The Redis servers of src/tools/run, which defines $dir and die.
 #
 # REDIS=standalone   one server on a Unix socket
 # REDIS=cluster      three primaries and three replicas on six ports from
