@@ -1,0 +1,51 @@
+#!/usr/bin/perl
+
+# Which Test::Nginx "make test" loads: the checkout TEST_NGINX, an installed
+# one, or the reader in t/lib.
+
+use strict;
+use warnings;
+
+use File::Path 'make_path';
+use Test::More;
+
+use NgxQueues::Process qw/spurt temp_dir/;
+
+my $top = $NgxQueues::Process::top;
+my $dir = temp_dir();
+
+for my $copy (qw/installed checkout/) {
+    make_path("$dir/$copy/lib/Test/Nginx");
+    spurt("$dir/$copy/lib/Test/Nginx/$_.pm", "1;\n") for qw/Socket Util/;
+}
+
+spurt("$dir/probe.t", <<'END');
+my ($lib) = grep { -f "$_/Test/Nginx/Socket.pm" } @INC;
+print "1..1\nok - $lib\n";
+END
+
+delete @ENV{qw/MAKEFLAGS MFLAGS MAKELEVEL PERL5OPT TEST_NGINX/};
+
+sub selected {
+    my ($arguments) = @_;
+
+    my $rule = "probe: ; \$(PROVE) -v $dir/probe.t";
+    my $output = `make -C $top --eval '$rule' probe $arguments 2>&1`;
+
+    return $output =~ /^ok - (.*)/m ? $1 : $output;
+}
+
+SKIP: {
+    skip 'Test::Nginx is installed', 1
+        if `$^X -e 'print eval { require Test::Nginx }' 2>/dev/null`;
+
+    is(selected(''), "$top/t/lib", 'the reader is the fallback');
+}
+
+local $ENV{PERL5LIB} = join ':', "$dir/installed/lib", $ENV{PERL5LIB} // ();
+
+is(selected(''), "$dir/installed/lib", 'an installed one replaces the reader');
+is(selected("TEST_NGINX=$dir/checkout"), "$dir/checkout/lib",
+   'TEST_NGINX replaces both');
+
+done_testing;
