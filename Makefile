@@ -80,9 +80,14 @@ export REDIS_SERVER
 
 JOBS  := 8
 
-# TEST_NGINX: a checkout of the real Test::Nginx, to use instead of t/lib's
+# The real Test::Nginx replaces the reader in t/lib: the checkout TEST_NGINX, or
+# else an installed one. Only the real one has Util.pm. The last -I wins.
 
-TEST_LIBS = $(addprefix -I,$(abspath t/lib $(TEST_NGINX:%=%/lib)))
+INSTALLED_TEST_NGINX = $(shell perl -e \
+    'print((grep { -f "$$_/Test/Nginx/Util.pm" } @INC)[0])')
+
+TEST_LIBS = $(addprefix -I,$(abspath t/lib \
+                $(or $(TEST_NGINX:%=%/lib),$(INSTALLED_TEST_NGINX))))
 PROVE     = PERL5OPT='$(TEST_LIBS) -MNgxQueues::Warnings' \
             prove -r --timer -j$(JOBS)
 
@@ -256,8 +261,8 @@ cluster-test:
 	    && $(MAKE) --no-print-directory test REDIS=cluster \
 	       REDIS_SERVER=$$server TESTS='$(CLUSTER_TESTS) $(TOPOLOGY_TESTS)'
 
-# Histories by chance look for faults of the functions, and their seeds differ
-# from run to run: all of them are on Redis, and fewer here.
+# The model tests look for faults in the functions, not in the server, so they
+# run fewer histories here.
 
 valkey: install-test $(MODULE)
 	@if server=$$(t/tools/valkey '$(BUILD)/valkey'); then \
@@ -357,7 +362,8 @@ $(BUILD)/fuzz/%: t/fuzz/%.c $(wildcard t/fuzz/*.h src/*/*.[ch] src/*/*/*.[ch]) \
 
 
 soak: install-test $(MODULE)
-	@export TEST_NGINX_BINARY='$(NGINX_BINARY)' NGX_QUEUES_MODULE='$(MODULE)'; \
+	@export TEST_NGINX_BINARY='$(NGINX_BINARY)' NGX_QUEUES_MODULE='$(MODULE)' \
+	        NGX_QUEUES_SEED=$${NGX_QUEUES_SEED:-random}; \
 	    t/soak/run && t/soak/push && t/soak/topology cluster \
 	    && t/soak/topology reshard && t/soak/topology sentinel
 
