@@ -231,6 +231,7 @@ test test-all: $(MODULE) queuectl
 lint: $(BUILD)/objs/Makefile install-cli
 	@$(MISSING) lint
 	t/tools/lint
+	t/tools/compile_alone
 
 compile-commands: $(BUILD)/objs/Makefile
 	t/tools/compile_commands

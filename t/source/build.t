@@ -162,10 +162,20 @@ my @lua = NgxQueues::Redis::library_files('redis');
 is_deeply([sort @lua], [sort glob 'redis/*.lua redis/*/*.lua'],
           'redis/order lists each Lua file once');
 
-my %seen;
-my @twice = grep { $seen{$_}++ } map { basename($_) } @sources;
+# A folder is one translation unit, where C merges two declarations of a static
+# variable without a warning.
 
-is("@twice", '', 'file names are unique: nginx names objects by them');
+my (%seen, @merged);
+
+for my $file (grep { /\.c\z/ } @sources) {
+    my %names = map { $_ => 1 }
+        slurp($file) =~ /^static [^(;={]*?(\w+)(?:\[[^]]*\])*\s*[;=]/mg;
+
+    push @merged, grep { $seen{ dirname($file) }{$_}++ } sort keys %names;
+}
+
+ok($seen{'src/store/core'}{ngx_queues_coalescers}, 'variables are recognized');
+is("@merged", '', 'static variables have unique names within a folder');
 
 # curl says that what follows -d is a form, unless it is told
 
@@ -194,7 +204,9 @@ my $objs = dirname($binary) . ($module ? '' : '/src') . '/objs';
 
 if (-e "$objs/Makefile") {
     my $makefile = slurp("$objs/Makefile");
-    my @left = grep { index($makefile, "/$_") < 0 } @sources;
+    my $units = join '', map { slurp($_) } glob "$objs/ngx_queues/*.c";
+    my @left = grep { index(m{/.*\.c\z} ? $units : $makefile, "/$_") < 0 }
+        @sources;
 
     is("@left", '', 'every source is built, every header watched');
 

@@ -109,3 +109,18 @@ ngx_queues_api_context(ngx_queues_api_t *api, size_t size)
 
     return context;
 }
+
+
+ngx_int_t
+ngx_queues_api_respond(ngx_queues_api_t *api, ngx_uint_t status,
+    ngx_queues_json_t *out)
+{
+    if (out->failed) {
+        ngx_queues_api_no_memory(api);
+        return NGX_ERROR;
+    }
+
+    ngx_queues_api_answer(api, status, out->start, out->pos);
+
+    return NGX_OK;
+}

@@ -102,7 +102,7 @@ ngx_queues_api_error(ngx_queues_api_t *api, ngx_queues_api_error_e error,
         return;
     }
 
-    (void) ngx_queues_api_respond(api, code->status, &out);
+    ngx_queues_api_answer(api, code->status, out.start, out.pos);
 }
 
 
