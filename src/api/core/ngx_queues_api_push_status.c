@@ -117,3 +117,38 @@ ngx_queues_api_last_expired_print(u_char *p, int64_t seconds)
 
     return p;
 }
+
+
+void
+ngx_queues_api_status_write(ngx_queues_json_t *out, const char *name,
+    ngx_queues_store_subscription_t *subscription)
+{
+    ngx_queues_json_object(out, name);
+    ngx_queues_json_cstring(out, "health",
+                            subscription->failing ? "failing" : "healthy");
+
+    if (subscription->failed_at) {
+        ngx_queues_json_object(out, "lastError");
+        ngx_queues_json_time(out, "at", subscription->failed_at);
+        ngx_queues_json_string(out, "class", &subscription->class);
+
+        if (subscription->status) {
+            ngx_queues_json_int(out, "status", subscription->status);
+        }
+
+        ngx_queues_json_string(out, "message", &subscription->message);
+        ngx_queues_json_end_object(out);
+
+    } else {
+        ngx_queues_json_null(out, "lastError");
+    }
+
+    if (subscription->last_success) {
+        ngx_queues_json_time(out, "lastSuccessAt", subscription->last_success);
+
+    } else {
+        ngx_queues_json_null(out, "lastSuccessAt");
+    }
+
+    ngx_queues_json_end_object(out);
+}

@@ -19,6 +19,9 @@
 void ngx_queues_api_subscription_diagnose(ngx_queues_api_t *api,
     ngx_queues_store_subscription_t *subscription);
 
+void ngx_queues_api_status_write(ngx_queues_json_t *out, const char *name,
+    ngx_queues_store_subscription_t *subscription);
+
 size_t ngx_queues_api_status_length(
     ngx_queues_store_subscription_t *subscription);
 u_char *ngx_queues_api_status_print(u_char *p,

@@ -164,3 +164,46 @@ ngx_queues_api_page_token(ngx_queues_api_t *api, const char *kind,
 
     return NGX_ERROR;
 }
+
+
+/*
+ * A token holds the sort key of the page's last item, so it stays valid while
+ * others come and go.  The principal may not know that item, so the token is
+ * encrypted, as a handle of no queue with the key in the project's place.  It
+ * is marked with its project and list: in a project where the principal can
+ * create queues, their order would reveal the key.
+ */
+
+void
+ngx_queues_api_page_respond(ngx_queues_api_t *api, const char *kind,
+    ngx_queues_json_t *out, ngx_str_t *last)
+{
+    u_char                    *end, token[NGX_QUEUES_BASE_HANDLE_TEXT_MAX];
+    ngx_queues_base_handle_t   handle = { .queue = 0 };
+
+    ngx_queues_json_end_array(out);
+
+    if (last) {
+        handle.project = *last;
+
+        end = (ngx_queues_api_page_mark(api, kind, &handle) == NGX_OK)
+              ? ngx_queues_base_handle_print(api->qmcf->handle_keys[0], &handle,
+                                             token)
+              : NULL;
+
+        if (end == NULL) {
+            ngx_queues_api_error(api, NGX_QUEUES_API_INTERNAL, NULL,
+                                 "Could not create a page token.");
+            return;
+        }
+
+        ngx_queues_json_printed(out, "nextPageToken", token, end);
+
+    } else {
+        ngx_queues_json_null(out, "nextPageToken");
+    }
+
+    ngx_queues_json_end_object(out);
+
+    (void) ngx_queues_api_respond(api, NGX_HTTP_OK, out);
+}

@@ -377,18 +377,85 @@ ngx_queues_api_purge_done(ngx_queues_api_t *api,
 }
 
 
+void
+ngx_queues_api_queue_write(ngx_queues_json_t *out,
+    ngx_queues_store_queue_t *queue)
+{
+    ngx_uint_t                    i;
+    ngx_queues_store_settings_t  *settings;
+
+    static const char  *names[] = {
+        "visibilityTimeoutSeconds", "receiveWaitSeconds", "retentionSeconds",
+        "delaySeconds", "maxMessageBytes"
+    };
+
+    settings = &queue->settings;
+
+    ngx_queues_json_string(out, "queueId", &queue->uuid);
+    ngx_queues_json_format(out, "queue", "que_%V", &queue->id);
+    ngx_queues_json_string(out, "name", &queue->name);
+    ngx_queues_json_string(out, "kind", &queue->kind);
+
+    for (i = 0; i < NGX_QUEUES_STORE_NSETTINGS; i++) {
+        ngx_queues_json_int(out, names[i], settings->values[i]);
+    }
+
+    ngx_queues_json_bool(out, "contentBasedDeduplication",
+                         settings->by_content != 0);
+
+    if (settings->dead_letter.len) {
+        ngx_queues_json_object(out, "redrivePolicy");
+        ngx_queues_json_string(out, "deadLetterQueueId",
+                               &settings->dead_letter);
+        ngx_queues_json_int(out, "maxReceiveCount", settings->max_receives);
+        ngx_queues_json_end_object(out);
+
+    } else {
+        ngx_queues_json_null(out, "redrivePolicy");
+    }
+
+    ngx_queues_json_time(out, "createdAt", queue->created);
+    ngx_queues_json_time(out, "updatedAt", queue->updated);
+}
+
+
+void
+ngx_queues_api_counts_write(ngx_queues_json_t *out,
+    ngx_queues_store_counts_t *counts, ngx_queues_store_totals_t *totals)
+{
+    ngx_queues_json_object(out, "counts");
+    ngx_queues_json_int(out, "visible", counts->visible);
+    ngx_queues_json_int(out, "inFlight", counts->in_flight);
+    ngx_queues_json_int(out, "delayed", counts->delayed);
+    ngx_queues_json_int(out, "deadLetterSource", counts->sources);
+    ngx_queues_json_int(out, "oldestMessageAgeSeconds",
+                        ngx_max(counts->oldest, 0));
+    ngx_queues_json_end_object(out);
+
+    ngx_queues_json_object(out, "totals");
+    ngx_queues_json_uint(out, "sent", totals->sent);
+    ngx_queues_json_uint(out, "acknowledged", totals->acknowledged);
+    ngx_queues_json_uint(out, "expired", totals->expired);
+    ngx_queues_json_uint(out, "deadLettered", totals->dead_lettered);
+    ngx_queues_json_end_object(out);
+}
+
+
 static void
 ngx_queues_api_answer_queue(ngx_queues_api_t *api, ngx_uint_t status,
     ngx_queues_store_queue_t *queue, ngx_queues_store_result_t *counted)
 {
-    u_char  *p, *start;
+    ngx_queues_json_t  out;
 
-    start = ngx_queues_api_alloc(api, ngx_queues_api_queue_length(queue));
-    if (start == NULL) {
-        return;
+    ngx_queues_api_json(api, &out, 512);
+    ngx_queues_json_object(&out, NULL);
+    ngx_queues_api_queue_write(&out, queue);
+
+    if (counted) {
+        ngx_queues_api_counts_write(&out, &counted->counts, &counted->totals);
     }
 
-    p = ngx_queues_api_queue_print(start, queue, counted);
+    ngx_queues_json_end_object(&out);
 
-    ngx_queues_api_answer(api, status, start, p);
+    (void) ngx_queues_api_respond(api, status, &out);
 }

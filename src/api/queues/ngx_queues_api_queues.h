@@ -7,7 +7,7 @@
 #define _NGX_QUEUES_API_QUEUES_H_INCLUDED_
 
 
-#include "../core/ngx_queues_api.h"
+#include "../core/ngx_queues_api_fields.h"
 
 
 /* the parts of the Queues API that a location may serve */
@@ -78,6 +78,15 @@ ngx_int_t ngx_queues_api_other(ngx_queues_api_t *api,
     ngx_queues_base_json_value_t *value, ngx_str_t *prefix,
     const ngx_str_t *field, ngx_str_t *text, ngx_str_t *ref);
 
+/* Reads a queue's id or name: its text, and how the store refers to it. */
+ngx_int_t ngx_queues_api_read_queue(ngx_queues_api_input_t *in, ngx_str_t *text,
+    ngx_str_t *ref);
+
+/* Field types: only that ngx_str_t ref; an int64_t that must be present. */
+ngx_int_t ngx_queues_api_read_ref(ngx_queues_api_input_t *in, void *member);
+ngx_int_t ngx_queues_api_read_required(ngx_queues_api_input_t *in,
+    void *member);
+
 /*
  * Goes on with next if the principal has the route's permission on that queue
  * too, or ref is empty; else answers 403.
@@ -102,6 +111,13 @@ ngx_int_t ngx_queues_api_idempotency(ngx_queues_api_t *api, const char *call,
  */
 ngx_int_t ngx_queues_api_page(ngx_queues_api_t *api, const char *kind,
     ngx_str_t *values, ngx_uint_t *size, ngx_str_t *after);
+
+/*
+ * Closes the page's array, adds nextPageToken and responds.  last is NULL if no
+ * page follows.
+ */
+void ngx_queues_api_page_respond(ngx_queues_api_t *api, const char *kind,
+    ngx_queues_json_t *out, ngx_str_t *last);
 
 /*
  * Writes the end of a page's answer, NGX_QUEUES_API_PAGE_END bytes at most, and
@@ -140,6 +156,9 @@ void ngx_queues_api_settings_error(ngx_queues_api_t *api,
 ngx_int_t ngx_queues_api_policy(ngx_queues_api_t *api,
     ngx_queues_base_json_value_t *value, const ngx_str_t *name,
     ngx_queues_store_settings_t *settings);
+
+/* Its field type, for ngx_queues_store_settings_t and NGX_QUEUES_API_ALWAYS. */
+ngx_int_t ngx_queues_api_read_policy(ngx_queues_api_input_t *in, void *member);
 void ngx_queues_api_policy_error(ngx_queues_api_t *api, const char *what);
 
 /* Writes a queue, with counts and totals where a result of a count is given. */
@@ -149,13 +168,11 @@ u_char *ngx_queues_api_queue_print(u_char *p, ngx_queues_store_queue_t *queue,
 u_char *ngx_queues_api_counts_print(u_char *p,
     ngx_queues_store_counts_t *counts, ngx_queues_store_totals_t *totals);
 
-/* Responds to "view=full" with the result of a queue list. */
-void ngx_queues_api_list_full(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result);
-
-/* ngx_queues_api_page_end() for the result of a queue list. */
-u_char *ngx_queues_api_list_end(ngx_queues_api_t *api, u_char *p,
-    ngx_queues_store_result_t *result);
+/* Write members of a queue's object: its settings; "counts" and "totals". */
+void ngx_queues_api_queue_write(ngx_queues_json_t *out,
+    ngx_queues_store_queue_t *queue);
+void ngx_queues_api_counts_write(ngx_queues_json_t *out,
+    ngx_queues_store_counts_t *counts, ngx_queues_store_totals_t *totals);
 
 /* Route handlers. */
 void ngx_queues_api_projects(ngx_queues_api_t *api);

@@ -163,6 +163,49 @@ invalid:
 }
 
 
+ngx_int_t
+ngx_queues_api_read_queue(ngx_queues_api_input_t *in, ngx_str_t *text,
+    ngx_str_t *ref)
+{
+    u_char      *p;
+    ngx_uint_t   suffix;
+
+    if (in->value.type != NGX_QUEUES_BASE_JSON_STRING) {
+        return ngx_queues_api_reject(in, "must be the id or name of a queue");
+    }
+
+    p = ngx_queues_api_alloc(in->api, in->value.raw.len + 1);
+    if (p == NULL) {
+        return NGX_ERROR;
+    }
+
+    text->data = p;
+    text->len = ngx_queues_base_json_decode(p, &in->value.raw) - p;
+
+    /* every id is also a valid name */
+
+    if (ngx_queues_base_queue_name_check(text, &suffix) != NGX_OK) {
+        return ngx_queues_api_reject(in, "must be the id or name of a queue");
+    }
+
+    if (ngx_queues_api_ref(in->api, text, ref) != NGX_OK) {
+        ngx_queues_api_no_memory(in->api);
+        return NGX_ERROR;
+    }
+
+    return NGX_OK;
+}
+
+
+ngx_int_t
+ngx_queues_api_read_ref(ngx_queues_api_input_t *in, void *member)
+{
+    ngx_str_t  text;
+
+    return ngx_queues_api_read_queue(in, &text, member);
+}
+
+
 void
 ngx_queues_api_with_other(ngx_queues_api_t *api, ngx_str_t *ref,
     ngx_queues_api_start_pt next)

@@ -1,4 +1,5 @@
 
+#include "ngx_queues_store_message.h"
 #include "../push/ngx_queues_store_push.h"
 #include "../../base/json/ngx_queues_base_json.h"
 #include "../../base/text/ngx_queues_base_text.h"
@@ -147,4 +148,72 @@ ngx_queues_store_no_attributes(ngx_str_t *attributes)
     }
 
     return 1;
+}
+
+
+/* A dead letter's own attributes are kept byte for byte, before its origin. */
+
+static void
+ngx_queues_store_dead_letter_write(ngx_queues_json_t *out,
+    ngx_queues_store_message_t *message)
+{
+    u_char                      buf[NGX_QUEUES_BASE_SHORT_LEN];
+    ngx_str_t                   own, source = { sizeof(buf), buf };
+    ngx_queues_store_origin_t  *origin;
+
+    own = message->attributes;
+    origin = &message->origin;
+
+    if (own.len && ngx_strlchr(own.data + 1, own.data + own.len, '"')) {
+        own.len--;                              /* leaves the object open */
+        ngx_queues_json_raw(out, "attributes", &own);
+
+    } else {
+        ngx_queues_json_object(out, "attributes");
+    }
+
+    (void) ngx_queues_base_short_print(buf, origin->source);
+
+    ngx_queues_json_format(out, "ezgh.deadLetterSourceQueue", "que_%V",
+                           &source);
+    ngx_queues_json_format(out, "ezgh.deadLetterReceiveCount", "%L",
+                           origin->receives);
+    ngx_queues_json_time(out, "ezgh.deadLetteredAt", origin->moved / 1000);
+    ngx_queues_json_end_object(out);
+}
+
+
+void
+ngx_queues_store_message_write(ngx_queues_json_t *out,
+    ngx_queues_store_message_t *message)
+{
+    static ngx_str_t  none = ngx_string("{}");
+
+    ngx_queues_json_escaped(out, "body", &message->body);
+
+    if (message->origin.source) {
+        ngx_queues_store_dead_letter_write(out, message);
+
+    } else {
+        ngx_queues_json_raw(out, "attributes", message->attributes.len
+                                               ? &message->attributes : &none);
+    }
+
+    ngx_queues_json_time(out, "sentAt", message->origin.spot.major / 1000);
+}
+
+
+void
+ngx_queues_store_message_write_count(ngx_queues_json_t *out,
+    ngx_queues_store_message_t *message)
+{
+    u_char  seq[NGX_QUEUES_BASE_DECIMAL_MAX];
+
+    ngx_queues_json_uint(out, "receiveCount", message->count);
+
+    if (message->group.len) {
+        ngx_queues_json_string(out, "groupId", &message->group);
+        ngx_queues_json_printed(out, "seq", seq,
+                       ngx_queues_base_decimal_print(seq, message->spot.minor));
+    }
 }

@@ -3,24 +3,127 @@
 #include "../core/ngx_queues_store_call.h"
 
 
-ngx_int_t
-ngx_queues_store_queue_status(ngx_str_t *root, ngx_str_t *ids, ngx_uint_t n,
-    ngx_queues_store_done_pt done, void *data)
-{
-    ngx_queues_store_call_t  *call;
+typedef int64_t     ngx_queues_COUNT_t;         /* never negative */
+typedef ngx_uint_t  ngx_queues_IS_PAUSED_t;     /* from the state's name */
 
-    call = ngx_queues_store_call_create(root, ngx_queues_store_rows_parse, done,
-                                        data);
-    if (call == NULL) {
+
+static ngx_int_t
+ngx_queues_store_status_count(ngx_queues_decoder_t *decoder,
+    const ngx_queues_column_t *column, void *member)
+{
+    return ngx_queues_codec_UINT.decode(decoder, column, member);
+}
+
+
+static ngx_int_t
+ngx_queues_store_status_paused(ngx_queues_decoder_t *decoder,
+    const ngx_queues_column_t *column, void *member)
+{
+    ngx_str_t  state;
+
+    if (ngx_queues_codec_TEXT.decode(decoder, column, &state) != NGX_OK) {
         return NGX_ERROR;
     }
 
-    call->reads = 1;
-    call->shape = NGX_QUEUES_STORE_STATUS_SHAPE
-                  "*" NGX_QUEUES_STORE_STATUS_SHAPE;
+    *(ngx_uint_t *) member = (state.len && state.data[0] == 'p');
 
-    return ngx_queues_store_call_start(call, "queue_status", ids, n);
+    return NGX_OK;
 }
+
+
+static ngx_int_t
+ngx_queues_store_status_failing(ngx_queues_decoder_t *decoder,
+    const ngx_queues_column_t *column, void *member)
+{
+    uint64_t                          health;
+    ngx_queues_store_subscription_t  *push;
+
+    if (ngx_queues_codec_UINT.decode(decoder, column, &health) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    push = ngx_queue_data(member, ngx_queues_store_subscription_t, failing);
+
+    push->failing = (health != 0);
+    push->unserved = (health == NGX_QUEUES_STORE_UNSERVED);
+
+    return NGX_OK;
+}
+
+
+typedef ngx_uint_t  ngx_queues_IS_FAILING_t;    /* also sets "unserved" */
+
+static const ngx_queues_codec_t
+    ngx_queues_codec_COUNT = { NULL, ngx_queues_store_status_count },
+    ngx_queues_codec_IS_PAUSED = { NULL, ngx_queues_store_status_paused },
+    ngx_queues_codec_IS_FAILING = { NULL, ngx_queues_store_status_failing };
+
+
+const ngx_queues_column_t  ngx_queues_store_status_columns[] = {
+    ngx_queues_column(ngx_queues_store_status_t, name, TEXT),
+    ngx_queues_column(ngx_queues_store_status_t, counts.visible, COUNT),
+    ngx_queues_column(ngx_queues_store_status_t, counts.in_flight, COUNT),
+    ngx_queues_column(ngx_queues_store_status_t, counts.delayed, COUNT),
+    ngx_queues_column(ngx_queues_store_status_t, counts.oldest, INT),
+    ngx_queues_column(ngx_queues_store_status_t, totals.sent, UINT),
+    ngx_queues_column(ngx_queues_store_status_t, totals.acknowledged, UINT),
+    ngx_queues_column(ngx_queues_store_status_t, totals.expired, UINT),
+    ngx_queues_column(ngx_queues_store_status_t, totals.dead_lettered, UINT),
+    ngx_queues_column(ngx_queues_store_status_t, totals.dropped, UINT),
+    ngx_queues_column(ngx_queues_store_status_t, counts.sources, COUNT),
+    ngx_queues_column(ngx_queues_store_status_t, push.id, TEXT),
+    ngx_queues_column(ngx_queues_store_status_t, push.target.url, TEXT),
+    ngx_queues_column(ngx_queues_store_status_t, push.paused, IS_PAUSED),
+    ngx_queues_column(ngx_queues_store_status_t, push.updated, COUNT),
+    ngx_queues_column(ngx_queues_store_status_t, push.owned, FLAG),
+    ngx_queues_column(ngx_queues_store_status_t, push.failing, IS_FAILING),
+    ngx_queues_column(ngx_queues_store_status_t, push.last_success, COUNT),
+    ngx_queues_column(ngx_queues_store_status_t, push.failed_at, COUNT),
+    ngx_queues_column(ngx_queues_store_status_t, push.class, TEXT),
+    ngx_queues_column(ngx_queues_store_status_t, push.status, COUNT),
+    ngx_queues_column(ngx_queues_store_status_t, push.message, TEXT),
+    ngx_queues_column(ngx_queues_store_status_t, last_expired, COUNT),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_status_id[] = {
+    ngx_queues_column_value(id, TEXT),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_status_args[] = {
+    ngx_queues_column_rows(ngx_queues_store_statuses_t, queues, ROWS, ngx_str_t,
+                           ngx_queues_store_status_id),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_status_reply[] = {
+    ngx_queues_column_rows(ngx_queues_store_statuses_t, queues, ROWS,
+                           ngx_queues_store_status_t,
+                           ngx_queues_store_status_columns),
+    ngx_queues_null_column
+};
+
+
+/* a reply without rows would make the caller ask forever */
+
+static ngx_int_t
+ngx_queues_store_status_parse(ngx_queues_store_call_t *call,
+    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
+{
+    return reply->nelts ? ngx_queues_decode_reply(call, reply, result)
+                        : NGX_ERROR;
+}
+
+
+const ngx_queues_function_t  ngx_queues_store_queue_status_function = {
+    .name = "queue_status",
+    .flags = NGX_QUEUES_FUNCTION_READS,
+    .args = ngx_queues_store_status_args,
+    .reply = ngx_queues_store_status_reply,
+    .size = sizeof(ngx_queues_store_statuses_t),
+    .parse = ngx_queues_store_status_parse
+};
 
 
 void

@@ -5,6 +5,7 @@
 #define _NGX_QUEUES_STORE_STATUS_H_INCLUDED_
 
 
+#include "../core/ngx_queues_store_function.h"
 #include "../push/ngx_queues_store_push.h"
 
 
@@ -22,12 +23,23 @@ typedef struct {
 } ngx_queues_store_status_t;
 
 
+typedef struct {
+    ngx_queues_list_t                queues;
+} ngx_queues_store_statuses_t;
+
+
 #pragma GCC visibility push(hidden)
 
 
-/* The result's values are rows for the first of these queues, at least one. */
-ngx_int_t ngx_queues_store_queue_status(ngx_str_t *root, ngx_str_t *ids,
-    ngx_uint_t n, ngx_queues_store_done_pt done, void *data);
+/* of a ngx_queues_store_status_t */
+extern const ngx_queues_column_t  ngx_queues_store_status_columns[];
+
+/*
+ * The arguments are up to 100 queue ids, each an ngx_str_t.  The reply has the
+ * status of the first ones, at least one.
+ */
+ngx_queues_store_declare(ngx_queues_store_queue_status,
+    ngx_queues_store_statuses_t);
 
 void ngx_queues_store_status_read(ngx_queues_store_value_t *row,
     ngx_queues_store_status_t *status);
