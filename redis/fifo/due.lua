@@ -1,68 +1,84 @@
 -- What becomes due on FIFO queues by the passing of time: ends of visibility and
 -- delay, dead letters, retention.
 
+local FifoDue = ...
+local Fifo = require('fifo.fifo')
+local FifoSend = require('fifo.send')
+local Context = require('lib.context')
+local Lib = require('lib.lib')
+local Dead = require('queue.dead')
+local Hooks = require('queue.hooks')
+local Reason = require('queue.reason')
+local Repair = require('queue.repair')
+local History = require('queue.sqs_history')
+local call, match, sub = redis.call, string.match, string.sub
+local concat, table_insert = table.concat, table.insert
+local table_remove, min = table.remove, math.min
+
+
 -- Moves messages of a group (entries of d) to the dead-letter queue: one at
 -- least, and more unless the call has done enough.  Returns those that are left,
 -- and when to look at them again if that is not now.
 local function bury(c, to, g, entries)
     if c.p.sub then
-        return L.forward_fifo(c, to, g, entries)
+        return Hooks.forward_fifo(c, to, g, entries)
     end
 
     local p, fields, list, n = c.p, {}, {}, 0
 
-    while n < #entries and (n == 0 or not L.spent()) do
+    while n < #entries and (n == 0 or not Context.spent()) do
         n = n + 1
-        fields[n] = g.gid .. ':' .. L.text(entries[n].seq)
+        fields[n] = g.gid .. ':' .. Lib.text(entries[n].seq)
 
         local value = call('HGET', p.u, fields[n])
 
-        L.spend(value and #value or 0)
+        Context.spend(value and #value or 0)
 
-        if value and L.head(value) > c.now - p.ret then
-            local m = L.moved(p, g, value,
-                              L.dead_letter_reason(p, entries[n].token,
-                                                   entries[n].last))
+        if value and Fifo.head(value) > c.now - p.ret then
+            local m = FifoDue.moved(p, g, value,
+                                    Reason.dead_letter_reason(p, entries[n].token,
+                                                              entries[n].last))
 
             m.origin = concat({ m.origin, p.q, entries[n].count,
-                                L.text(c.now) }, ',')
+                                Lib.text(c.now) }, ',')
             list[#list + 1] = m
         end
     end
 
     if list[1] then
-        L.append(to, list)
+        FifoSend.append(to, list)
     end
 
     for index = 1, n do
-        if Sqs.is_marked(entries[index].first) then
-            Sqs.record_dead_letter(p, fields[index], to)
+        if History.is_marked(entries[index].first) then
+            History.record_dead_letter(p, fields[index], to)
         end
     end
 
     call('HDEL', p.u, unpack(fields))
     c.n = c.n - n
-    L.lose_fifo(c, 'dl', #list)
-    L.lose_fifo(c, 'ex', n - #list)
+    Fifo.lose_fifo(c, 'dl', #list)
+    Fifo.lose_fifo(c, 'ex', n - #list)
 
     return { unpack(entries, n + 1) }
 end
 
 
--- A message of a group as L.append() takes it, to be stored in another queue.
-function L.moved(p, g, value, reason)
-    local ms, n, _, length, origin, at = L.head(value)
-    local id = L.text(ms) .. '-' .. n
+-- A message of a group as FifoSend.append() takes it, to be stored in another
+-- queue.
+function FifoDue.moved(p, g, value, reason)
+    local ms, n, _, length, origin, at = Fifo.head(value)
+    local id = Lib.text(ms) .. '-' .. n
 
     return { group = g.name, body = sub(value, at, at + length - 1),
-             attributes = L.with_reason(sub(value, at + length), reason),
-             origin = L.origin(p, id, origin ~= '' and origin or nil) }
+             attributes = Reason.with_reason(sub(value, at + length), reason),
+             origin = Dead.origin(p, id, origin ~= '' and origin or nil) }
 end
 
 
 -- Makes a group's new first entry due if it is a dead letter that waited for
 -- the messages before it.
-function L.release_dead_letter(change, entry)
+function FifoDue.release_dead_letter(change, entry)
     local max_receives = change.p.mrc
 
     if entry and entry.moment == 0 and max_receives > 0
@@ -76,18 +92,18 @@ end
 -- Ends what ended of a group that is in f.
 local function end_group(c, name)
     local p, record = c.p, call('HGET', c.p.g, name)
-    local g = record and L.group(name, record)
+    local g = record and Fifo.group(name, record)
 
     if not (g and g.received) then
         call('ZREM', p.f, name)
         return 1
     end
 
-    local list, dead, stay = L.received(p, g.gid), {}, {}
-    local to = p.mrc > 0 and L.dead_letter_queue(p)
+    local list, dead, stay = Fifo.received(p, g.gid), {}, {}
+    local to = p.mrc > 0 and Dead.dead_letter_queue(p)
 
     if not list[1] then
-        L.repair_group(c, g)
+        Repair.repair_group(c, g)
         return 1
     end
 
@@ -99,7 +115,7 @@ local function end_group(c, name)
             c.nf = c.nf - 1
 
             if p.sub then
-                L.lapse_ack(e)
+                Hooks.lapse_ack(e)
             end
         end
 
@@ -120,16 +136,16 @@ local function end_group(c, name)
             table_insert(stay, e)
         end
 
-        L.sort(stay)
+        FifoDue.sort(stay)
     end
 
-    L.settle(c, g, stay, c.now)
+    Fifo.settle(c, g, stay, c.now)
 
     return #list
 end
 
 
-function L.sort(list)
+function FifoDue.sort(list)
     for i = 2, #list do
         local e, k = list[i], i - 1
 
@@ -144,17 +160,17 @@ end
 
 -- Ends what ended by now of batches, groups and delays: about limit messages,
 -- fewer where dead letters are large, of one group at least.
-function L.end_fifo(c, limit)
-    local p, n, text = c.p, 0, L.text(c.now)
+function FifoDue.end_fifo(c, limit)
+    local p, n, text = c.p, 0, Lib.text(c.now)
 
-    L.explode_fifo_ended(c, text, limit)
+    Fifo.explode_fifo_ended(c, text, limit)
 
-    while n == 0 or (n < limit and not L.spent()) do
+    while n == 0 or (n < limit and not Context.spent()) do
         local names = call('ZRANGEBYSCORE', p.f, '-inf', text, 'LIMIT', '0',
                            '10')
 
         for i = 1, #names do
-            if n == 0 or not L.spent() then
+            if n == 0 or not Context.spent() then
                 n = n + end_group(c, names[i])
             end
         end
@@ -183,29 +199,29 @@ end
 
 -- The number of a group's first message, which is in d, in a batch or neither.
 local function first_of(p, g)
-    local first = g.received and L.received(p, g.gid)[1]
+    local first = g.received and Fifo.received(p, g.gid)[1]
 
     return first and first.seq or g.h
 end
 
-L.first_of = first_of
+FifoDue.first_of = first_of
 
 
 -- When the first message of a group was sent; nothing where it is not there.
 local function age(p, g, seq)
-    local value = call('HGET', p.u, g.gid .. ':' .. L.text(seq))
+    local value = call('HGET', p.u, g.gid .. ':' .. Lib.text(seq))
 
-    L.spend(value and #value or 0)
+    Context.spend(value and #value or 0)
 
     if value then
-        local ms, _, due = L.head(value)
+        local ms, _, due = Fifo.head(value)
         return ms, due
     end
 end
 
 
 -- Whether a message was sent at the moment cutoff or before.
-function L.outlived(p, g, seq, cutoff)
+function FifoDue.outlived(p, g, seq, cutoff)
     local ms = age(p, g, seq)
     return ms and ms <= cutoff
 end
@@ -216,9 +232,9 @@ end
 local function trim(c, g, cutoff, limit)
     local p, n = c.p, 0
     local gone, late = { p.u }, { p.y }
-    local list = g.received and L.received(p, g.gid) or {}
+    local list = g.received and Fifo.received(p, g.gid) or {}
 
-    while n < limit and (n == 0 or not L.spent())
+    while n < limit and (n == 0 or not Context.spent())
           and (list[1] or g.h <= g.t)
     do
         local seq = list[1] and list[1].seq or g.h
@@ -229,7 +245,7 @@ local function trim(c, g, cutoff, limit)
         end
 
         n = n + 1
-        gone[#gone + 1] = g.gid .. ':' .. L.text(seq)
+        gone[#gone + 1] = g.gid .. ':' .. Lib.text(seq)
 
         if due then
             late[#late + 1] = gone[#gone] .. ':' .. g.name
@@ -247,18 +263,18 @@ local function trim(c, g, cutoff, limit)
         local removed = call('HDEL', unpack(gone))
 
         c.n = c.n - removed
-        L.lose_fifo(c, 'ex', removed)
+        Fifo.lose_fifo(c, 'ex', removed)
     end
 
     if late[2] then
         call('ZREM', unpack(late))
     end
 
-    L.release_dead_letter(c, list[1])
+    FifoDue.release_dead_letter(c, list[1])
 
     -- one of which the first message stays at a redrive has another one now
     local turn = tonumber(call('ZSCORE', p.o, g.name))
-    L.settle(c, g, list, turn and turn >= 0 and turn or c.now)
+    Fifo.settle(c, g, list, turn and turn >= 0 and turn or c.now)
 
     return n
 end
@@ -275,7 +291,7 @@ local function out_of_batches(c, g, limit)
     end
 
     while n < limit do
-        local some = L.explode_fifo_ended(c, '+inf', 10)
+        local some = Fifo.explode_fifo_ended(c, '+inf', 10)
         local record = call('HGET', p.g, g.name)
 
         n = n + some
@@ -288,14 +304,14 @@ local function out_of_batches(c, g, limit)
     return n, false
 end
 
-L.out_of_batches = out_of_batches
+FifoDue.out_of_batches = out_of_batches
 
 
 -- Removes up to limit messages that outlived their retention, fewer where they
 -- are large, of one group at least.  Returns true and sets hx when no such
 -- message is left.  x has for each group a moment at which, or after which, its
 -- first message was sent.
-function L.sweep_fifo(c, limit)
+function FifoDue.sweep_fifo(c, limit)
     local p, left = c.p, limit
     local cutoff = c.now - p.ret
     local last = call('HGET', p.hot, 'last')
@@ -303,19 +319,19 @@ function L.sweep_fifo(c, limit)
     if last and tonumber(match(last, '^%d+')) <= cutoff then
         call('UNLINK', unpack(p.keys))
         c.n, c.nb, c.nf = -call('HGET', p.hot, 'n'), -c.had_nb, -c.had_nf
-        L.lose_fifo(c, 'ex', -c.n)
+        Fifo.lose_fifo(c, 'ex', -c.n)
     end
 
-    while left == limit or (left > 0 and not L.spent()) do
+    while left == limit or (left > 0 and not Context.spent()) do
         local name, score = unpack(call('ZRANGE', p.x, '0', '0', 'WITHSCORES'))
 
         if not name or tonumber(score) > cutoff then
-            call('HSET', p.hot, 'hx', L.text((tonumber(score) or c.now)
-                                             + p.ret))
+            call('HSET', p.hot, 'hx', Lib.text((tonumber(score) or c.now)
+                                               + p.ret))
             return true
         end
 
-        left = left - L.look_at_age(c, name, cutoff, left)
+        left = left - FifoDue.look_at_age(c, name, cutoff, left)
     end
 
     return false
@@ -324,7 +340,7 @@ end
 
 -- Sets right what x says of a group, and removes what outlived its retention.
 -- Returns how many messages it looked at.
-function L.look_at_age(c, name, cutoff, limit)
+function FifoDue.look_at_age(c, name, cutoff, limit)
     local p, record = c.p, call('HGET', c.p.g, name)
 
     if not record then
@@ -332,7 +348,7 @@ function L.look_at_age(c, name, cutoff, limit)
         return 1
     end
 
-    local g, n = L.group(name, record), 0
+    local g, n = Fifo.group(name, record), 0
     local ms = age(p, g, first_of(p, g))
 
     if not ms or ms <= cutoff then
@@ -341,17 +357,17 @@ function L.look_at_age(c, name, cutoff, limit)
         n = some
 
         if out and n < limit then
-            g = L.group(name, call('HGET', p.g, name))
+            g = Fifo.group(name, call('HGET', p.g, name))
             n = n + trim(c, g, cutoff, limit - n)
         end
 
         record = call('HGET', p.g, name)
-        g = record and L.group(name, record)
+        g = record and Fifo.group(name, record)
         ms = g and age(p, g, first_of(p, g))
     end
 
     if ms and ms > cutoff then
-        call('ZADD', p.x, 'XX', L.text(ms), name)
+        call('ZADD', p.x, 'XX', Lib.text(ms), name)
     end
 
     return n + 1
@@ -359,7 +375,7 @@ end
 
 
 -- The first moment at which something ends on a FIFO queue, or nothing.
-function L.next_end(p)
+function FifoDue.next_end(p)
     local soon
 
     for _, key in ipairs({ p.b, p.f, p.k }) do
@@ -372,7 +388,7 @@ end
 
 
 -- Keys of a wrong type fail here.  Returns the size of each key.
-function L.check_fifo(p)
+function FifoDue.check_fifo(p)
     local sizes = {}
 
     for i = 1, #p.keys do
@@ -390,33 +406,33 @@ end
 -- Returns the moment up to which was sent what is left and outlived its
 -- retention, or nothing; and the first moment at which something ends, or
 -- nothing.
-function L.catch_up_fifo(p, now, limit)
-    local c = L.open_fifo(p, now)
+function FifoDue.catch_up_fifo(p, now, limit)
+    local c = Fifo.open_fifo(p, now)
     local state = call('HMGET', p.hot, 'hx', 'n', 'repair')
     local hx, cutoff = tonumber(state[1]), nil
-    local to = p.mrc > 0 and L.dead_letter_queue(p)
-    local sizes = L.check_fifo(p)
+    local to = p.mrc > 0 and Dead.dead_letter_queue(p)
+    local sizes = FifoDue.check_fifo(p)
 
     if to and not p.sub then
-        L.can_append_late(to, now)
+        FifoSend.can_append_late(to, now)
     end
 
     local repairing = not p.is_y
-                      and L.repair_fifo(c, sizes, tonumber(state[2]), state[3])
+                      and Repair.repair_fifo(c, sizes, tonumber(state[2]), state[3])
 
-    if now >= hx and not L.sweep_fifo(c, limit) then
+    if now >= hx and not FifoDue.sweep_fifo(c, limit) then
         cutoff = now - p.ret
     end
 
-    L.end_fifo(c, limit)
-    L.close_fifo(c)
+    FifoDue.end_fifo(c, limit)
+    Fifo.close_fifo(c)
 
     hx = tonumber(call('HGET', p.hot, 'hx'))
 
-    local soon = repairing and now or L.next_end(p)
+    local soon = repairing and now or FifoDue.next_end(p)
 
     c.t = min(soon or hx, hx)
-    call('HSET', p.hot, 't', L.text(c.t))
+    call('HSET', p.hot, 't', Lib.text(c.t))
 
     return cutoff, soon
 end

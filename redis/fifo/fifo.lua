@@ -22,9 +22,19 @@
 -- a line feed "seq,token,count,first,last,moment;" for each; the moment is the
 -- end of the visibility, or 0 where it is over.  g says "gid:h:t:d" then.
 
+local Fifo = ...
+local Lib = require('lib.lib')
+local Hooks = require('queue.hooks')
+local Keys = require('queue.keys')
+local Limits = require('queue.limits')
+local Repair = require('queue.repair')
+local Totals = require('queue.totals')
+local call, gmatch, match = redis.call, string.gmatch, string.match
+local concat, max, min = table.concat, math.max, math.min
+
 
 -- A group by its record in g.
-function L.group(name, record)
+function Fifo.group(name, record)
     local gid, h, t, mark = match(record, '^(%d+):(%d+):(%d+)(.*)$')
 
     return { name = name, gid = gid, h = tonumber(h), t = tonumber(t),
@@ -32,15 +42,15 @@ function L.group(name, record)
 end
 
 
-function L.record_of(g, received)
-    return g.gid .. ':' .. L.text(g.h) .. ':' .. L.text(g.t)
+function Fifo.record_of(g, received)
+    return g.gid .. ':' .. Lib.text(g.h) .. ':' .. Lib.text(g.t)
            .. (received and ':d' or '')
 end
 
 
 -- When a message was sent, its number, the end of its delay, the length of its
 -- body, its origin, and where the body begins in its value.
-function L.head(value)
+function Fifo.head(value)
     local ms, n, due, length, origin, at =
         match(value, '^(%d+)%-(%d+):(%d*):(%d+):([^:]*):()')
 
@@ -49,7 +59,7 @@ end
 
 
 -- What was received of a group and is not in a batch; and the group's name.
-function L.received(p, gid)
+function Fifo.received(p, gid)
     local text = call('HGET', p.d, gid)
     local list = {}
 
@@ -77,8 +87,8 @@ local function text_of(name, list)
     for i = 1, #list do
         local e = list[i]
 
-        out[#out + 1] = concat({ L.text(e.seq), e.token, e.count, e.first,
-                                 L.text(e.last), L.text(e.moment) }, ',')
+        out[#out + 1] = concat({ Lib.text(e.seq), e.token, e.count, e.first,
+                                 Lib.text(e.last), Lib.text(e.moment) }, ',')
         out[#out + 1] = ';'
     end
 
@@ -90,7 +100,7 @@ end
 -- messages it has (n), are in batches (nb), and in flight one by one (nf); the
 -- first moment that came to be (soon); whether a group became ready; which ways
 -- messages went (lost).  h is what the hot hash has: s, cur, t, nb, nf.
-function L.open_fifo(p, now, h)
+function Fifo.open_fifo(p, now, h)
     h = h or call('HMGET', p.hot, 's', 'cur', 't', 'nb', 'nf')
 
     return { p = p, now = now, dl = tonumber(h[2]) or 0, t = tonumber(h[3]),
@@ -99,41 +109,41 @@ function L.open_fifo(p, now, h)
 end
 
 
-function L.close_fifo(c)
+function Fifo.close_fifo(c)
     local p = c.p
-    local nb, nf = L.text(c.had_nb + c.nb), L.text(max(0, c.had_nf + c.nf))
+    local nb, nf = Lib.text(c.had_nb + c.nb), Lib.text(max(0, c.had_nf + c.nf))
 
     -- what is due at t, or later, is on the agenda already
     if c.soon and c.soon < c.t then
-        call('HSET', p.hot, 'nb', nb, 'nf', nf, 't', L.text(c.soon))
+        call('HSET', p.hot, 'nb', nb, 'nf', nf, 't', Lib.text(c.soon))
 
         if p.mrc > 0 then
-            L.due(p, c.soon)
+            Keys.due(p, c.soon)
         end
     else
         call('HSET', p.hot, 'nb', nb, 'nf', nf)
     end
 
     if c.n ~= 0 then
-        call('HINCRBY', p.hot, 'n', L.text(c.n))
+        call('HINCRBY', p.hot, 'n', Lib.text(c.n))
     end
 
     if c.lost then
         for _, way in ipairs({ 'ex', 'dl', 'dropped', 'rd' }) do
-            L.lose(p, way, c.lost[way] or 0)
+            Totals.lose(p, way, c.lost[way] or 0)
         end
     end
 
-    if c.ready or (p.waits and c.had_nb + c.had_nf >= L.CAP_FIFO
+    if c.ready or (p.waits and c.had_nb + c.had_nf >= Limits.CAP_FIFO
                    and c.nb + c.nf < 0)
     then
-        L.wake(p)
+        Keys.wake(p)
     end
 end
 
 
 -- Messages went another way than by an ack: redis/queue/totals.lua.
-function L.lose_fifo(c, way, n)
+function Fifo.lose_fifo(c, way, n)
     c.lost = c.lost or {}
     c.lost[way] = (c.lost[way] or 0) + n
 end
@@ -146,27 +156,27 @@ end
 
 -- Puts a group with no message received or in flight where its next message
 -- is visible or delayed.  turn is its score among those that are ready.
-function L.stand(c, g, turn)
+function Fifo.stand(c, g, turn)
     local p = c.p
 
     if c.now < c.dl then
-        local value = call('HGET', p.u, g.gid .. ':' .. L.text(g.h))
-        local _, _, due = L.head(value or '0-0::0::')
+        local value = call('HGET', p.u, g.gid .. ':' .. Lib.text(g.h))
+        local _, _, due = Fifo.head(value or '0-0::0::')
 
         if due and due > c.now then
-            call('ZADD', p.k, L.text(due), g.name)
+            call('ZADD', p.k, Lib.text(due), g.name)
             call('ZREM', p.o, g.name)
             sooner(c, due)
 
             if p.mrc > 0 then
-                L.due(p, due)
+                Keys.due(p, due)
             end
 
             return
         end
     end
 
-    call('ZADD', p.o, L.text(turn), g.name)
+    call('ZADD', p.o, Lib.text(turn), g.name)
     call('ZREM', p.k, g.name)
     c.ready = true
 end
@@ -174,11 +184,11 @@ end
 
 -- Writes a group with what was received of it (list), and puts it where it
 -- belongs: nowhere where nothing is left of it.
-function L.settle(c, g, list, turn)
+function Fifo.settle(c, g, list, turn)
     local p, first = c.p, nil
 
     if p.sub and list[1] then
-        list = L.keep_order(c, g, list)
+        list = Hooks.keep_order(c, g, list)
     end
 
     if not list[1] then
@@ -188,8 +198,8 @@ function L.settle(c, g, list, turn)
         end
 
         if g.h <= g.t then
-            call('HSET', p.g, g.name, L.record_of(g))
-            L.stand(c, g, turn)
+            call('HSET', p.g, g.name, Fifo.record_of(g))
+            Fifo.stand(c, g, turn)
             return
         end
 
@@ -209,16 +219,16 @@ function L.settle(c, g, list, turn)
     end
 
     call('HSET', p.d, g.gid, text_of(g.name, list))
-    call('HSET', p.g, g.name, L.record_of(g, true))
+    call('HSET', p.g, g.name, Fifo.record_of(g, true))
 
     if first then
         call('ZREM', p.o, g.name)
         call('ZREM', p.k, g.name)
-        call('ZADD', p.f, L.text(first), g.name)
+        call('ZADD', p.f, Lib.text(first), g.name)
         sooner(c, first)
     else
         call('ZREM', p.f, g.name)
-        call('ZADD', p.o, L.text(turn), g.name)
+        call('ZADD', p.o, Lib.text(turn), g.name)
         c.ready = true
     end
 end
@@ -228,7 +238,7 @@ end
 -- has; the fields of u; then for each group "gid:a:z", with its first and its last
 -- message, and after a blank its name.  Returns a list of groups with name, gid,
 -- a, z; how many messages there are; and when they were received.
-function L.groups_of(record)
+function Fifo.groups_of(record)
     local moment, n, rest = match(record, '^(%d+) (%d+)\n[^\n]*\n(.*)$')
     local list = {}
 
@@ -243,10 +253,10 @@ end
 
 -- Takes a batch apart: its messages are in flight one by one, until the same
 -- moment.
-function L.explode_fifo(c, token, record)
+function Fifo.explode_fifo(c, token, record)
     local p = c.p
     local moment = tonumber(call('ZSCORE', p.b, token)) or c.now
-    local list, n, last = L.groups_of(record)
+    local list, n, last = Fifo.groups_of(record)
     local first = match(record, '^%d+')     -- as text, to keep SQS's mark
 
     call('ZCARD', p.f)                      -- keys of a wrong type fail here
@@ -254,8 +264,8 @@ function L.explode_fifo(c, token, record)
 
     for i = 1, #list do
         local name, entries = list[i].name, {}
-        local g = L.batch_group(name, call('HGET', p.g, name), list[i].gid,
-                                list[i].a)
+        local g = Repair.batch_group(name, call('HGET', p.g, name), list[i].gid,
+                                     list[i].a)
 
         for seq = list[i].a, list[i].z do
             entries[#entries + 1] = { seq = seq, token = token, count = 1,
@@ -265,7 +275,7 @@ function L.explode_fifo(c, token, record)
 
         if g then
             g.h = list[i].z + 1
-            L.settle(c, g, entries)
+            Fifo.settle(c, g, entries)
         end
     end
 
@@ -277,7 +287,7 @@ end
 
 -- Takes batches apart that end at the moment until_ (text) or before, the first
 -- of them first, till they had limit messages or more.  Returns how many.
-function L.explode_fifo_ended(c, until_, limit)
+function Fifo.explode_fifo_ended(c, until_, limit)
     local p, n = c.p, 0
 
     while n < limit do
@@ -292,7 +302,7 @@ function L.explode_fifo_ended(c, until_, limit)
         if record then
             local before = c.nf
 
-            L.explode_fifo(c, list[1], record)
+            Fifo.explode_fifo(c, list[1], record)
             n = n + c.nf - before
         else
             call('ZREM', p.b, list[1])

@@ -1,6 +1,18 @@
 -- What ends a delivery on a FIFO queue or moves its end.  Receipts have the
 -- fields of u as ids.
 
+local FifoReceipt = ...
+local FifoDue = require('fifo.due')
+local Fifo = require('fifo.fifo')
+local Lib = require('lib.lib')
+local Batch = require('queue.batch')
+local Limits = require('queue.limits')
+local Receipt = require('queue.receipt')
+local History = require('queue.sqs_history')
+local call, match, concat = redis.call, string.match, table.concat
+local table_insert, table_remove, min = table.insert, table.remove, math.min
+
+
 -- Removes messages that outlived their retention.  Returns nothing where none
 -- is left; else whether one of these fields is such a message.
 local function expiry(c)
@@ -10,15 +22,15 @@ local function expiry(c)
         return
     end
 
-    L.check_fifo(p)
+    FifoDue.check_fifo(p)
 
-    if L.sweep_fifo(c, 50) then
+    if FifoDue.sweep_fifo(c, 50) then
         return
     end
 
     return function(field)
         local value = call('HGET', p.u, field)
-        return not value or L.head(value) <= c.now - p.ret
+        return not value or Fifo.head(value) <= c.now - p.ret
     end
 end
 
@@ -48,9 +60,9 @@ local function change_singles(c, singles, out, turn, change)
     end
 
     for _, gid in ipairs(order) do
-        local list, name = L.received(p, gid)
+        local list, name = Fifo.received(p, gid)
         local record = name and call('HGET', p.g, name)
-        local group = record and L.group(name, record)
+        local group = record and Fifo.group(name, record)
 
         if group and group.gid == gid then
             local by, gone, stay, changed = {}, { p.u }, {}, false
@@ -79,10 +91,10 @@ local function change_singles(c, singles, out, turn, change)
                         stay[#stay + 1] = e
                     else
                         c.nf = c.nf - before
-                        gone[#gone + 1] = gid .. ':' .. L.text(e.seq)
+                        gone[#gone + 1] = gid .. ':' .. Lib.text(e.seq)
 
-                        if e.count > 1 and Sqs.is_marked(e.first) then
-                            Sqs.record_deletion(p, gone[#gone], e.token)
+                        if e.count > 1 and History.is_marked(e.first) then
+                            History.record_deletion(p, gone[#gone], e.token)
                         end
                     end
                 else
@@ -96,8 +108,8 @@ local function change_singles(c, singles, out, turn, change)
             end
 
             if changed then
-                L.release_dead_letter(c, stay[1])
-                L.settle(c, group, stay, turn or c.now)
+                FifoDue.release_dead_letter(c, stay[1])
+                Fifo.settle(c, group, stay, turn or c.now)
             end
         end
     end
@@ -118,9 +130,10 @@ local function check(p, run)
 end
 
 
--- Goes through the groups of a run (redis/queue/receipt.lua).  together(g, record) acts on
--- a whole batch and returns true; where it does not, and where a group is a part
--- of a batch, or of none, they are taken as singles.  Returns these.
+-- Goes through the groups of a run (redis/queue/receipt.lua).  together(g,
+-- record) acts on a whole batch and returns true; where it does not, and where
+-- a group is a part of a batch, or of none, they are taken as singles.  Returns
+-- these.
 local function singles_of(c, run, expired, together)
     local p, singles = c.p, {}
 
@@ -133,7 +146,7 @@ local function singles_of(c, run, expired, together)
                 and together(g, record))
         then
             if record then
-                L.explode_fifo(c, g.token, record)
+                Fifo.explode_fifo(c, g.token, record)
             end
 
             for k = 1, g.n do
@@ -149,13 +162,13 @@ local function singles_of(c, run, expired, together)
 end
 
 
-Fifo.expire, Fifo.check_types = expiry, check
-Fifo.singles_of, Fifo.change_singles = singles_of, change_singles
+FifoReceipt.expire, FifoReceipt.check_types = expiry, check
+FifoReceipt.singles_of, FifoReceipt.change_singles = singles_of, change_singles
 
 
 -- visibility of a run of groups.
-function L.move_fifo(p, h, run, now, out)
-    local c = L.open_fifo(p, now, h)
+function FifoReceipt.move_fifo(p, h, run, now, out)
+    local c = Fifo.open_fifo(p, now, h)
     local seen = {}                         -- a second mention is over
 
     check(p, run)
@@ -165,15 +178,15 @@ function L.move_fifo(p, h, run, now, out)
             return false
         end
 
-        local _, _, received = L.groups_of(record)
-        local moment = min(now + L.delay_of(p, g, 1), received + L.HOLD)
+        local _, _, received = Fifo.groups_of(record)
+        local moment = min(now + Receipt.delay_of(p, g, 1), received + Limits.HOLD)
 
         -- those who wait know of the later end
         if moment < tonumber(call('ZSCORE', p.b, g.token) or 0) then
             c.ready = true
         end
 
-        call('ZADD', p.b, 'XX', L.text(moment), g.token)
+        call('ZADD', p.b, 'XX', Lib.text(moment), g.token)
         c.soon = min(c.soon or moment, moment)
 
         for k = 1, g.n do
@@ -190,30 +203,30 @@ function L.move_fifo(p, h, run, now, out)
     end
 
     change_singles(c, singles, out, nil, function(e, single)
-        local moment = min(now + L.delay_of(p, single.group, e.count),
-                           e.last + L.HOLD)
+        local moment = min(now + Receipt.delay_of(p, single.group, e.count),
+                           e.last + Limits.HOLD)
 
         c.ready = c.ready or moment < e.moment
         e.moment = moment
 
         if single.group.final then          -- see move_singles()
-            e.last = moment - L.HOLD
+            e.last = moment - Limits.HOLD
         end
 
         return true
     end)
 
-    L.close_fifo(c)
+    Fifo.close_fifo(c)
 
     if c.soon and c.soon <= now then
-        L.catch_up_fifo(p, now, 50)
+        FifoDue.catch_up_fifo(p, now, 50)
     end
 end
 
 
 -- undo on a FIFO queue.  Returns how many messages were given back.
-function L.undo_fifo(p, h, token, ids, now)
-    local c = L.open_fifo(p, now, h)
+function FifoReceipt.undo_fifo(p, h, token, ids, now)
+    local c = Fifo.open_fifo(p, now, h)
     local out, n = {}, 0
     local run = { { token = token, ids = ids, n = #ids, at = 0,
                     text = concat(ids, ' ') } }
@@ -221,7 +234,7 @@ function L.undo_fifo(p, h, token, ids, now)
     check(p, run)
 
     local singles = singles_of(c, run, nil, function(g, record)
-        local list, count = L.groups_of(record)
+        local list, count = Fifo.groups_of(record)
 
         call('ZREM', p.b, token)
         call('HDEL', p.e, token)
@@ -242,7 +255,7 @@ function L.undo_fifo(p, h, token, ids, now)
         return true
     end)
 
-    L.close_fifo(c)
+    Fifo.close_fifo(c)
 
     for i = 1, #ids do
         n = n + (out[i] and 1 or 0)

@@ -3,28 +3,36 @@
 -- front.  The state field "gaps" names the generation that may have gaps; in
 -- any other, a missing message is damage.
 
-function L.read_group(plan, name)
+local FifoRemove = ...
+local FifoDue = require('fifo.due')
+local Fifo = require('fifo.fifo')
+local Context = require('lib.context')
+local Lib = require('lib.lib')
+local call = redis.call
+
+
+function FifoRemove.read_group(plan, name)
     local record = call('HGET', plan.g, name)
 
-    return record and L.group(name, record)
+    return record and Fifo.group(name, record)
 end
 
 
-function L.has_gaps(plan)
+function FifoRemove.has_gaps(plan)
     return call('HGET', plan.hot, 'gaps') == plan.gen
 end
 
 
 -- Advances group.h over a gap, as far as the call's budget allows.  Returns
 -- whether it moved; the caller stores the group.
-function L.skip_gap(plan, group)
+function FifoRemove.skip_gap(plan, group)
     local first = group.h
 
-    while group.h <= group.t and (group.h == first or not L.spent())
-          and call('HEXISTS', plan.u, group.gid .. ':' .. L.text(group.h)) == 0
+    while group.h <= group.t and (group.h == first or not Context.spent())
+          and call('HEXISTS', plan.u, group.gid .. ':' .. Lib.text(group.h)) == 0
     do
         group.h = group.h + 1
-        L.spend(0)
+        Context.spend(0)
     end
 
     return group.h > first
@@ -32,19 +40,20 @@ end
 
 
 -- Removes a stored message from a group that is in no batch.
-function L.remove_from_group(plan, name, sequence, now)
-    local change, group = L.open_fifo(plan, now), L.read_group(plan, name)
-    local field, kept = group.gid .. ':' .. L.text(sequence), {}
+function FifoRemove.remove_from_group(plan, name, sequence, now)
+    local change, group = Fifo.open_fifo(plan, now),
+                          FifoRemove.read_group(plan, name)
+    local field, kept = group.gid .. ':' .. Lib.text(sequence), {}
     local turn = tonumber(call('ZSCORE', plan.o, name)) or now
 
-    L.skip_gap(plan, group)
+    FifoRemove.skip_gap(plan, group)
 
     -- A group that redrive skipped may be movable without its first message.
-    if turn < 0 and sequence == L.first_of(plan, group) then
+    if turn < 0 and sequence == FifoDue.first_of(plan, group) then
         turn = now
     end
 
-    for _, entry in ipairs((L.received(plan, group.gid))) do
+    for _, entry in ipairs((Fifo.received(plan, group.gid))) do
         if entry.seq ~= sequence then
             kept[#kept + 1] = entry
         elseif entry.moment > 0 then
@@ -60,9 +69,9 @@ function L.remove_from_group(plan, name, sequence, now)
     call('ZREM', plan.y, field .. ':' .. name)
     change.n = change.n - 1
 
-    L.lose_fifo(change, 'rd', 1)
-    L.skip_gap(plan, group)
-    L.release_dead_letter(change, kept[1])
-    L.settle(change, group, kept, turn)
-    L.close_fifo(change)
+    Fifo.lose_fifo(change, 'rd', 1)
+    FifoRemove.skip_gap(plan, group)
+    FifoDue.release_dead_letter(change, kept[1])
+    Fifo.settle(change, group, kept, turn)
+    Fifo.close_fifo(change)
 end

@@ -1,7 +1,19 @@
 -- Sending to FIFO queues.
 
-L.WINDOW = 300000           -- ms in which a message is known again
-L.DAY = 86400000
+local FifoSend = ...
+local Context = require('lib.context')
+local Lib = require('lib.lib')
+local Project = require('lib.project')
+local Report = require('lib.report')
+local Key = require('queue.key')
+local Keys = require('queue.keys')
+local Send = require('queue.send')
+local append_pair, call_with = Lib.append_pair, Lib.call_with
+local new_list, call, byte = Lib.new_list, redis.call, string.byte
+local find, match, sub = string.find, string.match, string.sub
+local concat, floor, max, min = table.concat, math.floor, math.max, math.min
+
+FifoSend.WINDOW = 300000    -- ms in which a message is known again
 
 -- What was sent in a window is known by the hash i of that window, and which
 -- sequence number a group had last by the hash c of that day.  Each is looked
@@ -9,7 +21,7 @@ L.DAY = 86400000
 
 
 local function window_key(p, letter, number)
-    return p.root .. ':' .. letter .. ':' .. p.q .. ':' .. L.text(number)
+    return p.root .. ':' .. letter .. ':' .. p.q .. ':' .. Lib.text(number)
 end
 
 
@@ -21,17 +33,18 @@ local function turn_over(p, letter, field, old, new)
         call('UNLINK', window_key(p, letter, old))
     end
 
-    call('HSET', p.hot, field, L.text(new))
+    call('HSET', p.hot, field, Lib.text(new))
 end
 
 
 -- Drops what a FIFO queue knows besides its messages.
-function L.forget(p)
+function FifoSend.forget(p)
     local h = call('HMGET', p.hot, 'dw', 'cw')
 
     for i, letter in ipairs({ 'i', 'c' }) do
         if h[i] then
-            call('UNLINK', window_key(p, letter, h[i]), window_key(p, letter, h[i] - 1))
+            call('UNLINK', window_key(p, letter, h[i]),
+                 window_key(p, letter, h[i] - 1))
         end
     end
 end
@@ -39,16 +52,17 @@ end
 
 -- Drops what is not needed any more.  Returns when there will be more to drop,
 -- or nothing.
-function L.forget_old(p, now)
+function FifoSend.forget_old(p, now)
     local h, soon = call('HMGET', p.hot, 'dw', 'cw'), nil
 
     for i, letter in ipairs({ 'i', 'c' }) do
         if h[i] then
             local old = tonumber(h[i])
-            local over = (old + 2) * (i == 1 and L.WINDOW or L.DAY)
+            local over = (old + 2) * (i == 1 and FifoSend.WINDOW or Lib.DAY)
 
             if now >= over then
-                call('UNLINK', window_key(p, letter, old), window_key(p, letter, old - 1))
+                call('UNLINK', window_key(p, letter, old),
+                     window_key(p, letter, old - 1))
                 call('HDEL', p.hot, i == 1 and 'dw' or 'cw')
             else
                 soon = soon and min(soon, over) or over
@@ -61,24 +75,24 @@ end
 
 
 -- Keys of a wrong type fail here, and none after it.
-function L.can_append(p)
+function FifoSend.can_append(p)
     call('HLEN', p.u)
     call('ZCARD', p.o)
     call('ZCARD', p.x)
     call('ZCARD', p.k)
     call('ZCARD', p.y)
-    call('ZCARD', L.agenda(p.root))
+    call('ZCARD', Project.agenda(p.root))
 end
 
 
 -- The same of what a send finds by reading: for those who have written before.
-function L.can_append_late(p, now)
+function FifoSend.can_append_late(p, now)
     local days = call('HMGET', p.hot, 'last', 'cw')
     local ms = tonumber(match(days[1] or '0', '^%d+'))
 
-    L.can_append(p)
+    FifoSend.can_append(p)
     call('HLEN', p.g)
-    call('HLEN', window_key(p, 'c', floor(max(now, ms) / L.DAY)))
+    call('HLEN', window_key(p, 'c', floor(max(now, ms) / Lib.DAY)))
 
     if days[2] then
         call('HLEN', window_key(p, 'c', days[2]))
@@ -86,433 +100,431 @@ function L.can_append_late(p, now)
 end
 
 
-do
-    local function read_state(queue)
-        local newest, group_id, window_number, day, delays_end, next_due, stored,
-              added, scope = unpack(call('HMGET', queue.hot, 'last', 'gid', 'dw',
-                                         'cw', 'cur', 't', 'n', 'in', 'ds'))
-        local time, serial = L.parts(newest or '0-0')
-        local now = max(L.now(), time)
+local function read_state(queue)
+    local newest, group_id, window_number, day, delays_end, next_due, stored,
+          added, scope = unpack(call('HMGET', queue.hot, 'last', 'gid', 'dw',
+                                     'cw', 'cur', 't', 'n', 'in', 'ds'))
+    local time, serial = Lib.parts(newest or '0-0')
+    local now = max(Context.now(), time)
 
-        return {
-            now = now, now_text = L.text(now), newest = newest or '0-0',
-            serial = serial, group_id = tonumber(group_id) or 0,
-            stored_window = tonumber(window_number), stored_day = tonumber(day),
-            window = max(floor(now / L.WINDOW), window_number or 0),
-            day = floor(now / L.DAY), delays_end = tonumber(delays_end) or 0,
-            next_due = tonumber(next_due), stored = tonumber(stored),
-            added = tonumber(added or stored), is_scoped = scope
-        }
-    end
-
-
-    local function if_recent(record, now)
-        return record and match(record, '(%d+)$') + L.WINDOW > now and record
-    end
+    return {
+        now = now, now_text = Lib.text(now), newest = newest or '0-0',
+        serial = serial, group_id = tonumber(group_id) or 0,
+        stored_window = tonumber(window_number), stored_day = tonumber(day),
+        window = max(floor(now / FifoSend.WINDOW), window_number or 0),
+        day = floor(now / Lib.DAY), delays_end = tonumber(delays_end) or 0,
+        next_due = tonumber(next_due), stored = tonumber(stored),
+        added = tonumber(added or stored), is_scoped = scope
+    }
+end
 
 
-    -- Appends the messages' aliases to keys.
-    local function add_aliases(state, messages, keys)
-        for _, message in ipairs(messages) do
-            if message.alias then
-                keys[#keys + 1] = state.is_scoped
-                                  and 'g' .. message.group .. '\n' .. message.alias
-                                  or message.alias
-                message.alias, message.alias_index = keys[#keys], #keys
-            end
+local function if_recent(record, now)
+    return record and match(record, '(%d+)$') + FifoSend.WINDOW > now and record
+end
+
+
+-- Appends the messages' aliases to keys.
+local function add_aliases(state, messages, keys)
+    for _, message in ipairs(messages) do
+        if message.alias then
+            keys[#keys + 1] = state.is_scoped
+                              and 'g' .. message.group .. '\n' .. message.alias
+                              or message.alias
+            message.alias, message.alias_index = keys[#keys], #keys
         end
     end
+end
 
 
-    -- Returns the messages that are not duplicates, and a table from each
-    -- deduplication key to the record of its first send (true: in this call).
-    local function deduplicate(queue, state, messages)
-        local keys, fresh = new_list(#messages), new_list(#messages)
-        local first_send = {}
+-- Returns the messages that are not duplicates, and a table from each
+-- deduplication key to the record of its first send (true: in this call).
+local function deduplicate(queue, state, messages)
+    local keys, fresh = new_list(#messages), new_list(#messages)
+    local first_send = {}
 
-        if not messages[1] or not messages[1].key then
-            return messages, first_send
-        end
-
-        for index = 1, #messages do
-            local message = messages[index]
-
-            if state.is_scoped then
-                message.key = 'g' .. message.group .. '\n' .. message.key
-            end
-
-            keys[index] = message.key
-        end
-
-        if messages.has_aliases then
-            state.has_aliases = true
-            add_aliases(state, messages, keys)
-        end
-
-        local current = call('HMGET', window_key(queue, 'i', state.window),
-                             unpack(keys))
-        local previous = call('HMGET', window_key(queue, 'i', state.window - 1),
-                              unpack(keys))
-
-        for index = 1, #messages do
-            local key, message = keys[index], messages[index]
-            local record = first_send[key]
-                           or if_recent(current[index] or previous[index],
-                                        state.now)
-
-            if message.alias and not record then
-                local at = message.alias_index
-
-                record = first_send[message.alias]
-                         or if_recent(current[at] or previous[at], state.now)
-                first_send[message.alias] = record or true
-
-                if record then
-                    key, message.key = message.alias, message.alias
-                end
-            end
-
-            if not record then
-                fresh[#fresh + 1] = message
-            end
-
-            first_send[key] = record or true
-        end
-
-        return fresh, first_send
+    if not messages[1] or not messages[1].key then
+        return messages, first_send
     end
 
+    for index = 1, #messages do
+        local message = messages[index]
 
-    -- Returns the groups of the messages by name, all names, and the names of
-    -- the new groups.  A group's record is prefix .. head .. tail .. suffix.  A
-    -- new group continues the numbering of its name.
-    local function read_groups(queue, state, messages)
-        local groups, names, new_names = {}, new_list(#messages), { nil }
+        if state.is_scoped then
+            message.key = 'g' .. message.group .. '\n' .. message.key
+        end
 
-        for index = 1, #messages do
-            local message = messages[index]
+        keys[index] = message.key
+    end
 
-            if not groups[message.group] then
-                groups[message.group], names[#names + 1] = true, message.group
+    if messages.has_aliases then
+        state.has_aliases = true
+        add_aliases(state, messages, keys)
+    end
+
+    local current = call('HMGET', window_key(queue, 'i', state.window),
+                         unpack(keys))
+    local previous = call('HMGET', window_key(queue, 'i', state.window - 1),
+                          unpack(keys))
+
+    for index = 1, #messages do
+        local key, message = keys[index], messages[index]
+        local record = first_send[key]
+                       or if_recent(current[index] or previous[index],
+                                    state.now)
+
+        if message.alias and not record then
+            local at = message.alias_index
+
+            record = first_send[message.alias]
+                     or if_recent(current[at] or previous[at], state.now)
+            first_send[message.alias] = record or true
+
+            if record then
+                key, message.key = message.alias, message.alias
             end
         end
 
-        local records = call('HMGET', queue[Key.groups], unpack(names))
-
-        for index = 1, #names do
-            local name = names[index]
-
-            if records[index] then
-                local prefix, head, tail, suffix =
-                    match(records[index], '^(%d+:)(%d+:)(%d+)(.*)$')
-
-                groups[name] = { prefix = prefix, head = head, tail = tail,
-                                 suffix = suffix }
-            else
-                new_names[#new_names + 1] = name
-            end
+        if not record then
+            fresh[#fresh + 1] = message
         end
 
-        if new_names[1] then
-            local today = call('HMGET', window_key(queue, 'c', state.day),
+        first_send[key] = record or true
+    end
+
+    return fresh, first_send
+end
+
+
+-- Returns the groups of the messages by name, all names, and the names of
+-- the new groups.  A group's record is prefix .. head .. tail .. suffix.  A
+-- new group continues the numbering of its name.
+local function read_groups(queue, state, messages)
+    local groups, names, new_names = {}, new_list(#messages), { nil }
+
+    for index = 1, #messages do
+        local message = messages[index]
+
+        if not groups[message.group] then
+            groups[message.group], names[#names + 1] = true, message.group
+        end
+    end
+
+    local records = call('HMGET', queue[Key.groups], unpack(names))
+
+    for index = 1, #names do
+        local name = names[index]
+
+        if records[index] then
+            local prefix, head, tail, suffix =
+                match(records[index], '^(%d+:)(%d+:)(%d+)(.*)$')
+
+            groups[name] = { prefix = prefix, head = head, tail = tail,
+                             suffix = suffix }
+        else
+            new_names[#new_names + 1] = name
+        end
+    end
+
+    if new_names[1] then
+        local today = call('HMGET', window_key(queue, 'c', state.day),
+                           unpack(new_names))
+        local yesterday = call('HMGET', window_key(queue, 'c', state.day - 1),
                                unpack(new_names))
-            local yesterday = call('HMGET', window_key(queue, 'c', state.day - 1),
-                                   unpack(new_names))
 
-            for index, name in ipairs(new_names) do
-                local tail = today[index] or yesterday[index] or '0'
+        for index, name in ipairs(new_names) do
+            local tail = today[index] or yesterday[index] or '0'
 
-                state.group_id = state.group_id + 1
-                groups[name] = { prefix = L.text(state.group_id) .. ':',
-                                 head = L.text(tail + 1) .. ':', tail = tail,
-                                 suffix = '', is_new = true }
-            end
+            state.group_id = state.group_id + 1
+            groups[name] = { prefix = Lib.text(state.group_id) .. ':',
+                             head = Lib.text(tail + 1) .. ':', tail = tail,
+                             suffix = '', is_new = true }
         end
-
-        return groups, names, new_names
     end
 
+    return groups, names, new_names
+end
 
-    -- Gives each message its id, sequence number and word.  Returns the
-    -- arguments that store the values, the delays and the deduplication records.
-    local function number_messages(queue, state, messages, groups, first_send)
-        local values, records = new_list(2 * #messages), new_list(2 * #messages)
-        local delays = {}
-        local stamp = ' ' .. queue.gen .. ' ' .. state.now_text
 
-        for index = 1, #messages do
-            local message = messages[index]
-            local group, due, due_text = groups[message.group], nil, ''
-            local sequence = L.text(group.tail + 1)
-            local field = group.prefix .. sequence
-            local id = message.id or state.now_text .. '-'
-                                     .. L.text((state.serial + index) % 2 ^ 32)
+-- Gives each message its id, sequence number and word.  Returns the
+-- arguments that store the values, the delays and the deduplication records.
+local function number_messages(queue, state, messages, groups, first_send)
+    local values, records = new_list(2 * #messages), new_list(2 * #messages)
+    local delays = {}
+    local stamp = ' ' .. queue.gen .. ' ' .. state.now_text
 
-            if message.delay and message.delay > 0 then
-                due = state.now + message.delay
-                due_text = L.text(due)
-                state.delays_end = max(state.delays_end, due)
-                append_pair(delays, due_text, field .. ':' .. message.group)
-            end
+    for index = 1, #messages do
+        local message = messages[index]
+        local group, due, due_text = groups[message.group], nil, ''
+        local sequence = Lib.text(group.tail + 1)
+        local field = group.prefix .. sequence
+        local id = message.id or state.now_text .. '-'
+                                 .. Lib.text((state.serial + index) % 2 ^ 32)
 
-            if group.is_new then
-                group.due = group.due or due
-                group.sent = group.sent or message.id and L.text(message.ms)
-                             or state.now_text
-            end
-
-            if message.id and L.after(id, state.newest) then
-                state.newest = id
-            end
-
-            group.tail, message.word = sequence, id .. ':' .. sequence
-            values[2 * index - 1] = field
-            values[2 * index] = id .. ':' .. due_text .. ':'
-                                .. L.text(#message.body) .. ':'
-                                .. (message.origin or '') .. ':' .. message.body
-                                .. message.attributes
-
-            if message.key then
-                local record = id .. ' ' .. sequence .. stamp
-
-                first_send[message.key] = record
-                records[2 * index - 1], records[2 * index] = message.key, record
-            end
+        if message.delay and message.delay > 0 then
+            due = state.now + message.delay
+            due_text = Lib.text(due)
+            state.delays_end = max(state.delays_end, due)
+            append_pair(delays, due_text, field .. ':' .. message.group)
         end
 
-        for index = 1, state.has_aliases and #messages or 0 do
-            local message = messages[index]
-
-            if message.alias then
-                first_send[message.alias] = first_send[message.key]
-                append_pair(records, message.alias, first_send[message.key])
-            end
+        if group.is_new then
+            group.due = group.due or due
+            group.sent = group.sent or message.id and Lib.text(message.ms)
+                         or state.now_text
         end
 
-        if not queue.sub then
-            state.newest = state.now_text .. '-'
-                           .. L.text(state.serial + #messages)
+        if message.id and Lib.after(id, state.newest) then
+            state.newest = id
         end
 
-        return values, delays, records
+        group.tail, message.word = sequence, id .. ':' .. sequence
+        values[2 * index - 1] = field
+        values[2 * index] = id .. ':' .. due_text .. ':'
+                            .. Lib.text(#message.body) .. ':'
+                            .. (message.origin or '') .. ':' .. message.body
+                            .. message.attributes
+
+        if message.key then
+            local record = id .. ' ' .. sequence .. stamp
+
+            first_send[message.key] = record
+            records[2 * index - 1], records[2 * index] = message.key, record
+        end
     end
 
+    for index = 1, state.has_aliases and #messages or 0 do
+        local message = messages[index]
 
-    local function write_groups(queue, state, groups, names)
-        local tails, records = new_list(2 * #names), new_list(2 * #names)
-
-        for index = 1, #names do
-            local name = names[index]
-            local group = groups[name]
-
-            -- A Pub/Sub message without an ordering key is a group "m...".
-            if not (queue.sub and byte(name) == 109) then
-                append_pair(tails, name, group.tail)
-            end
-
-            records[2 * index - 1] = name
-            records[2 * index] = group.prefix .. group.head .. group.tail
-                                 .. group.suffix
+        if message.alias then
+            first_send[message.alias] = first_send[message.key]
+            append_pair(records, message.alias, first_send[message.key])
         end
-
-        call_with('HSET', window_key(queue, 'c', state.day), tails)
-        call_with('HSET', queue[Key.groups], records)
     end
 
-
-    local function index_new_groups(queue, state, groups, new_names)
-        local ready, ages = new_list(2 * #new_names), new_list(2 * #new_names)
-        local delayed, first_due = {}, nil
-
-        for _, name in ipairs(new_names) do
-            local group = groups[name]
-
-            append_pair(ages, group.sent, name)
-
-            if group.due then
-                append_pair(delayed, L.text(group.due), name)
-                first_due = min(first_due or group.due, group.due)
-            else
-                append_pair(ready, state.now_text, name)
-            end
-        end
-
-        call_with('ZADD', queue[Key.ready_groups], ready)
-        call_with('ZADD', queue[Key.delayed_groups], delayed)
-        call_with('ZADD', queue[Key.group_ages], ages)
-
-        if first_due then
-            L.ends(queue, state.next_due, first_due)
-        end
-
-        L.wake(queue)
+    if not queue.sub then
+        state.newest = state.now_text .. '-'
+                       .. Lib.text(state.serial + #messages)
     end
 
+    return values, delays, records
+end
 
-    local function store(queue, state, messages, first_send, is_checked)
-        local groups, names, new_names = read_groups(queue, state, messages)
-        local values, delays, records = number_messages(queue, state, messages,
-                                                        groups, first_send)
-        local is_new_window = records[1] and state.window ~= state.stored_window
-        local is_new_day = state.day ~= state.stored_day
 
-        if not is_checked then              -- keys of a wrong type fail here
-            if delays[1] or is_new_window or is_new_day then
-                L.can_append(queue)
-            else
-                call('HLEN', queue[Key.fifo_messages])
+local function write_groups(queue, state, groups, names)
+    local tails, records = new_list(2 * #names), new_list(2 * #names)
 
-                if new_names[1] then
-                    call('ZCARD', queue[Key.ready_groups])
-                    call('ZCARD', queue[Key.group_ages])
-                end
-            end
+    for index = 1, #names do
+        local name = names[index]
+        local group = groups[name]
+
+        -- A Pub/Sub message without an ordering key is a group "m...".
+        if not (queue.sub and byte(name) == 109) then
+            append_pair(tails, name, group.tail)
         end
 
-        if is_new_window then
-            turn_over(queue, 'i', 'dw', state.stored_window or state.window,
-                      state.window)
-            L.due(queue, (state.window + 2) * L.WINDOW)
-        end
-
-        if is_new_day then
-            turn_over(queue, 'c', 'cw', state.stored_day or state.day, state.day)
-            L.due(queue, (state.day + 2) * L.DAY)
-        end
-
-        write_groups(queue, state, groups, names)
-        call_with('HSET', queue[Key.fifo_messages], values)
-        call_with('ZADD', queue[Key.delays], delays)
-        call_with('HSET', window_key(queue, 'i', state.window), records)
-
-        if new_names[1] then
-            index_new_groups(queue, state, groups, new_names)
-        end
-
-        call('HSET', queue.hot, 'last', state.newest,
-             'gid', L.text(state.group_id), 'cur', L.text(state.delays_end),
-             'n', L.text(state.stored + #messages),
-             'in', L.text(state.added + #messages))
-
-        L.stocked(queue, state.now)
+        records[2 * index - 1] = name
+        records[2 * index] = group.prefix .. group.head .. group.tail
+                             .. group.suffix
     end
 
+    call_with('HSET', window_key(queue, 'c', state.day), tails)
+    call_with('HSET', queue[Key.groups], records)
+end
 
-    -- Appends messages to their groups, and returns their words as send_fifo
-    -- does.  A message has group, body and attributes.  Optional: origin, delay
-    -- (ms), id and ms (from another queue), and a deduplication key, for all or
-    -- none.  With messages.has_aliases, some have a second key, alias.
-    -- messages.checked: the caller has called L.can_append_late().
-    function L.append(queue, messages)
-        local state, words = read_state(queue), new_list(#messages)
-        local fresh, first_send = deduplicate(queue, state, messages)
 
-        if fresh[1] then
-            store(queue, state, fresh, first_send, messages.checked)
+local function index_new_groups(queue, state, groups, new_names)
+    local ready, ages = new_list(2 * #new_names), new_list(2 * #new_names)
+    local delayed, first_due = {}, nil
+
+    for _, name in ipairs(new_names) do
+        local group = groups[name]
+
+        append_pair(ages, group.sent, name)
+
+        if group.due then
+            append_pair(delayed, Lib.text(group.due), name)
+            first_due = min(first_due or group.due, group.due)
+        else
+            append_pair(ready, state.now_text, name)
         end
-
-        for index = 1, #messages do
-            local message = messages[index]
-
-            words[index] = message.word
-                           or concat({ match(first_send[message.key],
-                                             '^(%S+) (%d+) (%d+) ') }, ':')
-        end
-
-        return words
     end
 
+    call_with('ZADD', queue[Key.ready_groups], ready)
+    call_with('ZADD', queue[Key.delayed_groups], delayed)
+    call_with('ZADD', queue[Key.group_ages], ages)
 
-    -- Returns the error of a send_fifo request, or false.
-    local function rejection(queue, request)
-        local longest = tonumber(request[2])
-
-        if not queue then
-            return L.noqueue()
-        end
-
-        if not (longest and request[3] and #request % 4 == 2) then
-            return L.wrong('send_fifo')
-        end
-
-        if not queue.fifo then
-            return L.err('NOTFIFO', 'a standard queue has no groups')
-        end
-
-        if longest > queue.limit then
-            return L.too_big(queue)
-        end
-
-        for index = 4, #request, 4 do
-            if not queue.cbd and byte(request[index]) == 104 then       -- h
-                return L.err('NODEDUP', 'a message needs a deduplication id')
-            end
-        end
-
-        return L.outlasts_retention(queue, queue.delay)
+    if first_due then
+        Keys.ends(queue, state.next_due, first_due)
     end
 
+    Keys.wake(queue)
+end
 
-    -- An explicit id that looks like a SHA-256 also counts as that body hash.
-    -- It keeps its own key, under which older nodes and other APIs look for it.
-    local function alias_hash_ids(messages)
-        for index = 1, #messages do
-            local key = messages[index].key
 
-            if #key == 65 and find(key, '^d[0-9a-f]+$') then
-                messages[index].alias = 'h' .. sub(key, 2)
-                messages.has_aliases = true
+local function store(queue, state, messages, first_send, is_checked)
+    local groups, names, new_names = read_groups(queue, state, messages)
+    local values, delays, records = number_messages(queue, state, messages,
+                                                    groups, first_send)
+    local is_new_window = records[1] and state.window ~= state.stored_window
+    local is_new_day = state.day ~= state.stored_day
+
+    if not is_checked then              -- keys of a wrong type fail here
+        if delays[1] or is_new_window or is_new_day then
+            FifoSend.can_append(queue)
+        else
+            call('HLEN', queue[Key.fifo_messages])
+
+            if new_names[1] then
+                call('ZCARD', queue[Key.ready_groups])
+                call('ZCARD', queue[Key.group_ages])
             end
         end
     end
 
+    if is_new_window then
+        turn_over(queue, 'i', 'dw', state.stored_window or state.window,
+                  state.window)
+        Keys.due(queue, (state.window + 2) * FifoSend.WINDOW)
+    end
 
-    -- send_fifo: appends messages to their groups, all or none.
-    -- Arguments: ref, the longest decoded body length, then per message: group,
-    -- deduplication key ("d" and an id, or "h" and the body's hash), body,
-    -- attributes (empty: none).
-    -- Reply: "Q G" and a word per message: "id:seq", or, for a duplicate within
-    -- 5 minutes, the first message's "id:seq:generation".
-    -- Errors: NOQUEUE, NOTFIFO, TOOBIG limit, NODEDUP ("h" without content-based
-    -- deduplication), LIMIT (the delay is not shorter than the retention).
-    -- Cost: O(n), and O(log groups) per group that was empty.
-    local function send(root, requests, via_sqs)
-        local queue = L.find(root, requests[1][1] or '', L.read_plan)
-        local messages, delay = new_list(#requests), queue and queue.delay * 1000
+    if is_new_day then
+        turn_over(queue, 'c', 'cw', state.stored_day or state.day, state.day)
+        Keys.due(queue, (state.day + 2) * Lib.DAY)
+    end
 
-        for _, request in ipairs(requests) do
-            request.reply = rejection(queue, request)
+    write_groups(queue, state, groups, names)
+    call_with('HSET', queue[Key.fifo_messages], values)
+    call_with('ZADD', queue[Key.delays], delays)
+    call_with('HSET', window_key(queue, 'i', state.window), records)
 
-            for index = 3, request.reply and 0 or #request, 4 do
-                messages[#messages + 1] = {
-                    group = request[index], key = request[index + 1],
-                    body = request[index + 2], attributes = request[index + 3],
-                    delay = delay
-                }
-            end
-        end
+    if new_names[1] then
+        index_new_groups(queue, state, groups, new_names)
+    end
 
-        if via_sqs and queue and queue.cbd then
-            alias_hash_ids(messages)
-        end
+    call('HSET', queue.hot, 'last', state.newest,
+         'gid', Lib.text(state.group_id), 'cur', Lib.text(state.delays_end),
+         'n', Lib.text(state.stored + #messages),
+         'in', Lib.text(state.added + #messages))
 
-        local words, last = messages[1] and L.append(queue, messages), 0
+    Keys.stocked(queue, state.now)
+end
 
-        for _, request in ipairs(requests) do
-            if not request.reply then
-                local first = last + 1
 
-                last = last + (#request - 2) / 4
-                request.reply = queue.head .. concat(words, ' ', first, last)
-            end
+-- Appends messages to their groups, and returns their words as send_fifo
+-- does.  A message has group, body and attributes.  Optional: origin, delay
+-- (ms), id and ms (from another queue), and a deduplication key, for all or
+-- none.  With messages.has_aliases, some have a second key, alias.
+-- messages.checked: the caller has called FifoSend.can_append_late().
+function FifoSend.append(queue, messages)
+    local state, words = read_state(queue), new_list(#messages)
+    local fresh, first_send = deduplicate(queue, state, messages)
+
+    if fresh[1] then
+        store(queue, state, fresh, first_send, messages.checked)
+    end
+
+    for index = 1, #messages do
+        local message = messages[index]
+
+        words[index] = message.word
+                       or concat({ match(first_send[message.key],
+                                         '^(%S+) (%d+) (%d+) ') }, ':')
+    end
+
+    return words
+end
+
+
+-- Returns the error of a send_fifo request, or false.
+local function rejection(queue, request)
+    local longest = tonumber(request[2])
+
+    if not queue then
+        return Report.noqueue()
+    end
+
+    if not (longest and request[3] and #request % 4 == 2) then
+        return Report.wrong('send_fifo')
+    end
+
+    if not queue.fifo then
+        return Report.err('NOTFIFO', 'a standard queue has no groups')
+    end
+
+    if longest > queue.limit then
+        return Send.too_big(queue)
+    end
+
+    for index = 4, #request, 4 do
+        if not queue.cbd and byte(request[index]) == 104 then       -- h
+            return Report.err('NODEDUP', 'a message needs a deduplication id')
         end
     end
 
-    L.register_coalesced('send_fifo', {}, send, true)
+    return Send.outlasts_retention(queue, queue.delay)
+end
 
 
-    -- send_fifo_sqs: send_fifo in which explicit ids match generated ones.
-    L.register_coalesced('send_fifo_sqs', {}, function(root, requests)
-        send(root, requests, true)
-    end, true)
+-- An explicit id that looks like a SHA-256 also counts as that body hash.
+-- It keeps its own key, under which older nodes and other APIs look for it.
+local function alias_hash_ids(messages)
+    for index = 1, #messages do
+        local key = messages[index].key
+
+        if #key == 65 and find(key, '^d[0-9a-f]+$') then
+            messages[index].alias = 'h' .. sub(key, 2)
+            messages.has_aliases = true
+        end
+    end
+end
+
+
+-- send_fifo: appends messages to their groups, all or none.
+-- Arguments: ref, the longest decoded body length, then per message: group,
+-- deduplication key ("d" and an id, or "h" and the body's hash), body,
+-- attributes (empty: none).
+-- Reply: "Q G" and a word per message: "id:seq", or, for a duplicate within
+-- 5 minutes, the first message's "id:seq:generation".
+-- Errors: NOQUEUE, NOTFIFO, TOOBIG limit, NODEDUP ("h" without content-based
+-- deduplication), LIMIT (the delay is not shorter than the retention).
+-- Cost: O(n), and O(log groups) per group that was empty.
+local function send(root, requests, via_sqs)
+    local queue = Keys.find(root, requests[1][1] or '', Keys.read_plan)
+    local messages, delay = new_list(#requests), queue and queue.delay * 1000
+
+    for _, request in ipairs(requests) do
+        request.reply = rejection(queue, request)
+
+        for index = 3, request.reply and 0 or #request, 4 do
+            messages[#messages + 1] = {
+                group = request[index], key = request[index + 1],
+                body = request[index + 2], attributes = request[index + 3],
+                delay = delay
+            }
+        end
+    end
+
+    if via_sqs and queue and queue.cbd then
+        alias_hash_ids(messages)
+    end
+
+    local words, last = messages[1] and FifoSend.append(queue, messages), 0
+
+    for _, request in ipairs(requests) do
+        if not request.reply then
+            local first = last + 1
+
+            last = last + (#request - 2) / 4
+            request.reply = queue.head .. concat(words, ' ', first, last)
+        end
+    end
+end
+
+FifoSend.send_fifo = send
+
+
+-- send_fifo_sqs: send_fifo in which explicit ids match generated ones.
+function FifoSend.send_fifo_sqs(root, requests)
+    send(root, requests, true)
 end

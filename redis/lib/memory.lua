@@ -1,75 +1,78 @@
 -- Redis checks maxmemory only before a function starts.  A function that
 -- writes a lot, or multiplies its input, checks here before its first write.
 
-do
-    local ROUNDING = 1.25           -- worst case of the allocator's size classes
-    local PEAK_SHARE = 1.125        -- of maxmemory, with temporary buffers
+local Memory = ...
+local Report = require('lib.report')
+local try, format, match = redis.pcall, string.format, string.match
+local floor, max, min = math.floor, math.max, math.min
 
-    -- Work that grows Redis in steps stops at this share of maxmemory, which
-    -- leaves room for other clients.
-    L.STEPS_SHARE = 0.9
+local ROUNDING = 1.25           -- worst case of the allocator's size classes
+local PEAK_SHARE = 1.125        -- of maxmemory, with temporary buffers
 
-    L.SMALL_WRITE = 1048576         -- bytes that are not worth an INFO
+-- Work that grows Redis in steps stops at this share of maxmemory, which
+-- leaves room for other clients.
+Memory.STEPS_SHARE = 0.9
+
+Memory.SMALL_WRITE = 1048576    -- bytes that are not worth an INFO
 
 
-    local function field(info, name)
-        return tonumber(match(info, '\n' .. name .. ':(%d+)'))
+local function field(info, name)
+    return tonumber(match(info, '\n' .. name .. ':(%d+)'))
+end
+
+
+-- Returns how many more bytes can be written until stored data takes the
+-- given share of maxmemory; maxmemory; and how many an empty Redis takes.
+-- Without maxmemory or without INFO, all three are infinite.
+-- by_copy: COPY writes them, so they do not pass through any buffer.
+function Memory.free_memory(share, by_copy)
+    local info = try('INFO', 'memory', 'persistence', 'replication')
+    local limit = type(info) == 'string' and field(info, 'maxmemory')
+    local used = limit and field(info, 'used_memory')
+
+    if not used or limit == 0 then
+        return math.huge, math.huge, math.huge
     end
 
+    -- The AOF and replication each buffer a copy.  For either, Redis also
+    -- keeps the arguments of every write until the function returns.
+    local buffers = (field(info, 'aof_enabled') or 1)
+                    + (field(info, 'repl_backlog_active') or 1)
+    local copies = (by_copy or buffers == 0) and 1 or 2 + buffers
+    local stored = used - (field(info, 'mem_not_counted_for_evict') or 0)
+    local baseline = field(info, 'used_memory_startup') or 0
 
-    -- Returns how many more bytes can be written until stored data takes the
-    -- given share of maxmemory; maxmemory; and how many an empty Redis takes.
-    -- Without maxmemory or without INFO, all three are infinite.
-    -- by_copy: COPY writes them, so they do not pass through any buffer.
-    function L.free_memory(share, by_copy)
-        local info = try('INFO', 'memory', 'persistence', 'replication')
-        local limit = type(info) == 'string' and field(info, 'maxmemory')
-        local used = limit and field(info, 'used_memory')
+    local function fitting(data, total)
+        local free = min(limit * share - data,
+                         (limit * PEAK_SHARE - total) / copies)
 
-        if not used or limit == 0 then
-            return math.huge, math.huge, math.huge
-        end
-
-        -- The AOF and replication each buffer a copy.  For either, Redis also
-        -- keeps the arguments of every write until the function returns.
-        local buffers = (field(info, 'aof_enabled') or 1)
-                        + (field(info, 'repl_backlog_active') or 1)
-        local copies = (by_copy or buffers == 0) and 1 or 2 + buffers
-        local stored = used - (field(info, 'mem_not_counted_for_evict') or 0)
-        local baseline = field(info, 'used_memory_startup') or 0
-
-        local function fitting(data, total)
-            local free = min(limit * share - data,
-                             (limit * PEAK_SHARE - total) / copies)
-
-            return max(0, floor(free / ROUNDING))
-        end
-
-        return fitting(stored, used), limit, fitting(baseline, baseline)
+        return max(0, floor(free / ROUNDING))
     end
 
+    return fitting(stored, used), limit, fitting(baseline, baseline)
+end
 
-    -- Aborts the call unless that many more bytes fit.  The error invites a
-    -- retry only if they would fit in an empty Redis.
-    function L.require_memory(bytes, advice, by_copy)
-        local free, limit, capacity = L.free_memory(1, by_copy)
 
-        if bytes > capacity then
-            L.fail('LIMIT', format('The request needs %.0f bytes, but one '
-                .. 'request can use at most %.0f under the Redis maxmemory '
-                .. 'limit of %.0f bytes. %s', bytes, capacity, limit, advice))
-        end
+-- Aborts the call unless that many more bytes fit.  The error invites a
+-- retry only if they would fit in an empty Redis.
+function Memory.require_memory(bytes, advice, by_copy)
+    local free, limit, capacity = Memory.free_memory(1, by_copy)
 
-        -- Newer servers count Lua's garbage as used memory.
-        if bytes > free then
-            collectgarbage()
-            free = L.free_memory(1, by_copy)
-        end
+    if bytes > capacity then
+        Report.fail('LIMIT', format('The request needs %.0f bytes, but one '
+            .. 'request can use at most %.0f under the Redis maxmemory '
+            .. 'limit of %.0f bytes. %s', bytes, capacity, limit, advice))
+    end
 
-        if bytes > free then
-            L.fail('FULL', format('The request needs %.0f bytes, but only %.0f '
-                .. 'more fit under the Redis maxmemory limit of %.0f bytes. %s',
-                bytes, free, limit, advice))
-        end
+    -- Newer servers count Lua's garbage as used memory.
+    if bytes > free then
+        collectgarbage()
+        free = Memory.free_memory(1, by_copy)
+    end
+
+    if bytes > free then
+        Report.fail('FULL', format('The request needs %.0f bytes, but only %.0f '
+            .. 'more fit under the Redis maxmemory limit of %.0f bytes. %s',
+            bytes, free, limit, advice))
     end
 end

@@ -1,33 +1,56 @@
 -- Failures and damage that must reach the client or the operator.  The module
 -- reads both in ngx_queues_store_report.c.
 
+local Report = ...
+local Context = require('lib.context')
+local Lib = require('lib.lib')
+local format, sub, concat = string.format, string.sub, table.concat
+local table_insert = table.insert
+
+
+function Report.err(code, text)
+    return redis.error_reply('QUEUES ' .. code .. ' ' .. text)
+end
+
+
+function Report.noqueue()
+    return Report.err('NOQUEUE', 'no such queue')
+end
+
+
+-- Arguments that no caller of ours sends.
+function Report.wrong(name)
+    return Report.err('ARGUMENT', 'wrong arguments of ' .. name)
+end
+
+
 -- Aborts the call from any depth.  Redis does not roll back, so call it before
 -- the first write.  The API client receives text.  Codes: VERSION, DAMAGED and
 -- FULL (503, logged), LIMIT (400).
-function L.fail(code, text)
-    error(L.err(code, text))
+function Report.fail(code, text)
+    error(Report.err(code, text))
 end
 
 
 -- Aborts the call if a record has a format that this build cannot read.  A
 -- missing version passes: the caller handles lost records.
-function L.check_version(version, kind, name)
-    if version and version ~= L.SCHEMA then
-        L.fail('VERSION', format('The %s "%s" has format version %s, but this '
-                                 .. 'build reads version %s. Upgrade '
-                                 .. 'ngx_queues on this node.',
-                                 kind, name or '', version, L.SCHEMA))
+function Report.check_version(version, kind, name)
+    if version and version ~= Lib.SCHEMA then
+        Report.fail('VERSION', format('The %s "%s" has format version %s, but this '
+                                      .. 'build reads version %s. Upgrade '
+                                      .. 'ngx_queues on this node.',
+                                      kind, name or '', version, Lib.SCHEMA))
     end
 end
 
 
 -- Reports data that the call skipped or repaired; the call continues.  problem
 -- is a string or an error caught by pcall.  A call reports its first problem.
-function L.damage(problem)
+function Report.damage(problem)
     local text = type(problem) == 'table' and problem.err or problem
 
-    if type(L.damaged) ~= 'string' then
-        L.damaged = text:gsub('^QUEUES %u+ ', ''):gsub('%c', ' ')
+    if type(Context.damaged) ~= 'string' then
+        Context.damaged = text:gsub('^QUEUES %u+ ', ''):gsub('%c', ' ')
     end
 end
 
@@ -40,28 +63,30 @@ do
 
 
     -- Has the module log a warning about a queue, once per event and window.
-    -- Notices are a list in L.damaged, so calls without any pay nothing; a
+    -- Notices are a list in Context.damaged, so calls without any pay nothing; a
     -- damage report replaces them.  If the event is logged, the optional
     -- opposite event may be logged again.
-    function L.notice(plan, event, detail, opposite)
-        local key, now = plan.hot .. event, L.now()
+    function Report.notice(plan, event, detail, opposite)
+        local key, now = plan.hot .. event, Context.now()
 
         if math.abs(now - window_start) >= WINDOW then
             reported, count, window_start = {}, 0, now
         end
 
-        if reported[key] or count >= MAX_NOTICES or type(L.damaged) == 'string'
+        if reported[key] or count >= MAX_NOTICES
+            or type(Context.damaged) == 'string'
         then
             return
         end
 
-        reported[key], count, L.damaged = true, count + 1, L.damaged or {}
+        reported[key], count, Context.damaged = true, count + 1, Context.damaged
+                                                or {}
 
         if opposite then
             reported[plan.hot .. opposite] = nil
         end
 
-        table_insert(L.damaged, format('%s "%s" %s%s',
+        table_insert(Context.damaged, format('%s "%s" %s%s',
             plan.sub and 'subscription' or 'queue',
             plan.sub and sub(plan.name, #'gcp.sub.' + 1) or plan.name,
             event, detail and ' (' .. detail .. ')' or ''))
@@ -74,8 +99,8 @@ end
 -- the elements of an array, or "DAMAGE S text" after any other reply.  An error
 -- reply stays an error, with the text after a tab.  Notices have NOTICE in
 -- place of DAMAGE, and tabs between them.
-function L.with_damage(reply)
-    local kind, text = 'DAMAGE', L.damaged
+function Report.with_damage(reply)
+    local kind, text = 'DAMAGE', Context.damaged
 
     if type(text) == 'table' then
         kind, text = 'NOTICE', concat(text, '\t')

@@ -1,14 +1,20 @@
 -- Logs: runs coalesced pushes or acks as one operation, so that they share
 -- their reads and writes.
 
--- Returns a handler for L.register_coalesced().
+local Combine = ...
+local Coalesce = require('lib.coalesce')
+local Context = require('lib.context')
+local Log = require('log.log')
+
+
+-- Returns the handler of a coalesced function.
 --
 -- plan(context, requests) decides without writing.  It returns the replies, or
 -- nothing and an error.  write(context) then stores the result.  If requests
 -- cannot be planned together, each runs alone and gets its own result.
-function L.log_combined(plan, write)
-    local separately = L.each_request(function(root, request)
-        local context = L.log_call(root)
+function Combine.combined(plan, write)
+    local separately = Coalesce.each_request(function(root, request)
+        local context = Log.call(root)
         local replies, failure = plan(context, { request })
 
         if not replies then
@@ -25,14 +31,14 @@ function L.log_combined(plan, write)
             return separately(root, requests)
         end
 
-        local context = L.log_call(root)
+        local context = Log.call(root)
 
         context.combined = true
 
         local succeeded, replies = pcall(plan, context, requests)
 
         if not (succeeded and replies) then
-            L.work = 0
+            Context.work = 0
             return separately(root, requests)
         end
 

@@ -1,195 +1,201 @@
 -- Logs: the backlog of a queue, measured with a bounded amount of work.
 
-do
-    local CURSORS = 1000        -- most cursors that a call reads
-    local SEARCHES = 20         -- most partitions that it searches by time
-    local DEFAULT_GROUP = '__QUEUE_MODE__'
-    local UNREGISTERED = '0:0:a:0:0:0:0:0'      -- a record; no group has number 0
+local Depth = ...
+local Lib = require('lib.lib')
+local Report = require('lib.report')
+local Group = require('log.group')
+local Lane = require('log.lane')
+local Log = require('log.log')
+local call, max, min = redis.call, math.max, math.min
+
+local CURSORS = 1000        -- most cursors that a call reads
+local SEARCHES = 20         -- most partitions that it searches by time
+local DEFAULT_GROUP = '__QUEUE_MODE__'
+local UNREGISTERED = '0:0:a:0:0:0:0:0'      -- a record; no group has number 0
 
 
-    -- Returns the groups whose backlog counts: the named one, otherwise all
-    -- named groups, otherwise the default group.
-    local function groups_of(log, name)
-        local groups = {}
+-- Returns the groups whose backlog counts: the named one, otherwise all
+-- named groups, otherwise the default group.
+local function groups_of(log, name)
+    local groups = {}
 
-        if name == '' then
-            for _, group in ipairs(L.log_groups_of(log)) do
-                if group.name ~= DEFAULT_GROUP then
-                    groups[#groups + 1] = group
-                end
-            end
-
-            name = DEFAULT_GROUP
-        end
-
-        groups[1] = groups[1] or L.log_group_named(log, name)
-                    or L.log_group(log.p, name, UNREGISTERED)
-
-        return groups
-    end
-
-
-    -- The lag according to the counters.
-    local function lag_of(log, group)
-        local waits = group.from > max(log.c.now, log.last)
-
-        return waits and call('EXISTS', group.cursors) == 0 and 0
-               or L.log_lag(log, group)
-    end
-
-
-    local function slowest(log, groups)
-        local worst, worst_lag = nil, -1
-
-        for _, group in ipairs(groups) do
-            local lag = lag_of(log, group)
-
-            if lag > worst_lag then
-                worst, worst_lag = group, lag
+    if name == '' then
+        for _, group in ipairs(Lane.groups_of(log)) do
+            if group.name ~= DEFAULT_GROUP then
+                groups[#groups + 1] = group
             end
         end
 
-        return worst
+        name = DEFAULT_GROUP
     end
 
+    groups[1] = groups[1] or Lane.group_named(log, name)
+                or Lane.group(log.p, name, UNREGISTERED)
 
-    -- Returns the numbers of the partitions to inspect for a group, and how many
-    -- more may have a backlog.
-    local function select_partitions(log, group)
-        local selected, listed = {}, {}
-
-        if log.lanes <= CURSORS then
-            for number = 1, log.lanes do
-                selected[number] = L.text(number)
-            end
-
-            return selected, 0
-        end
-
-        -- leased partitions have the highest scores
-        local unseen = '(' .. L.text(group.seen)
-        local ready = call('ZRANGE', group.ready, '0', L.text(CURSORS - 1), 'REV')
-        local pushed = call('ZRANGEBYSCORE', log.p.noted, unseen, '+inf',
-                            'LIMIT', '0', L.text(CURSORS - #ready))
-
-        for _, list in ipairs({ ready, pushed }) do
-            for _, number in ipairs(list) do
-                if not listed[number] then
-                    listed[number], selected[#selected + 1] = true, number
-                end
-            end
-        end
-
-        return selected, call('ZCARD', group.ready) - #ready
-                        + call('ZCOUNT', log.p.noted, unseen, '+inf') - #pushed
-    end
+    return groups
+end
 
 
-    -- Returns the group's first unconsumed offset in a partition, or nothing if
-    -- finding it would exceed the work limit.
-    local function first_pending(log, group, partition, cursor)
-        if cursor then
-            return max(cursor.committed + 1, partition.head)
-        elseif group.mode ~= 't' or partition.created >= group.from then
-            return partition.head
-        elseif partition.last < group.from then
-            return partition.next
-        end
+-- The lag according to the counters.
+local function lag_of(log, group)
+    local waits = group.from > max(log.c.now, log.last)
 
-        log.searches = (log.searches or 0) + 1
+    return waits and call('EXISTS', group.cursors) == 0 and 0
+           or Group.lag(log, group)
+end
 
-        if log.searches <= SEARCHES then
-            return L.log_since(log.p, partition, group.from) or partition.next
+
+local function slowest(log, groups)
+    local worst, worst_lag = nil, -1
+
+    for _, group in ipairs(groups) do
+        local lag = lag_of(log, group)
+
+        if lag > worst_lag then
+            worst, worst_lag = group, lag
         end
     end
 
+    return worst
+end
 
-    -- Adds a group's backlog to rows, which maps a partition number to its row.
-    local function measure(log, group, selected, rows)
-        for _, entry in ipairs(L.log_group_lanes(log, group, selected)) do
-            local partition, cursor = entry.lane, entry.cur
-            local first = first_pending(log, group, partition, cursor)
-            local row = rows[partition.l]
-                        or { name = partition.name, pending = 0, processing = 0 }
 
-            if first then
-                row.pending = max(row.pending, partition.next - first)
-            else
-                row.unknown = true
+-- Returns the numbers of the partitions to inspect for a group, and how many
+-- more may have a backlog.
+local function select_partitions(log, group)
+    local selected, listed = {}, {}
+
+    if log.lanes <= CURSORS then
+        for number = 1, log.lanes do
+            selected[number] = Lib.text(number)
+        end
+
+        return selected, 0
+    end
+
+    -- leased partitions have the highest scores
+    local unseen = '(' .. Lib.text(group.seen)
+    local ready = call('ZRANGE', group.ready, '0', Lib.text(CURSORS - 1), 'REV')
+    local pushed = call('ZRANGEBYSCORE', log.p.noted, unseen, '+inf',
+                        'LIMIT', '0', Lib.text(CURSORS - #ready))
+
+    for _, list in ipairs({ ready, pushed }) do
+        for _, number in ipairs(list) do
+            if not listed[number] then
+                listed[number], selected[#selected + 1] = true, number
             end
-
-            if cursor and L.log_is_leased(cursor, log.c.now) then
-                row.processing = row.processing + max(0, cursor.last + 1 - first)
-            end
-
-            rows[partition.l] = row
         end
     end
 
+    return selected, call('ZCARD', group.ready) - #ready
+                    + call('ZCOUNT', log.p.noted, unseen, '+inf') - #pushed
+end
 
-    -- log_depth: the unconsumed messages of a queue.
-    -- Keys: root.  Arguments: name, group (empty: per partition, the slowest).
-    -- Reply: pending, processing, partitions with pending messages, partitions
-    -- with messages that are not leased, 1 if these are estimates; then name,
-    -- pending and processing of each inspected partition, sorted by name.
-    -- Errors: NOQUEUE.
-    -- Cost: O(CURSORS); without a group also O(groups).
-    L.register('log_depth', { 'no-writes' }, function(root, args)
-        if #args ~= 2 then
-            return L.wrong('log_depth')
+
+-- Returns the group's first unconsumed offset in a partition, or nothing if
+-- finding it would exceed the work limit.
+local function first_pending(log, group, partition, cursor)
+    if cursor then
+        return max(cursor.committed + 1, partition.head)
+    elseif group.mode ~= 't' or partition.created >= group.from then
+        return partition.head
+    elseif partition.last < group.from then
+        return partition.next
+    end
+
+    log.searches = (log.searches or 0) + 1
+
+    if log.searches <= SEARCHES then
+        return Lane.since(log.p, partition, group.from) or partition.next
+    end
+end
+
+
+-- Adds a group's backlog to rows, which maps a partition number to its row.
+local function measure(log, group, selected, rows)
+    for _, entry in ipairs(Group.group_lanes(log, group, selected)) do
+        local partition, cursor = entry.lane, entry.cur
+        local first = first_pending(log, group, partition, cursor)
+        local row = rows[partition.l]
+                    or { name = partition.name, pending = 0, processing = 0 }
+
+        if first then
+            row.pending = max(row.pending, partition.next - first)
+        else
+            row.unknown = true
         end
 
-        local log = L.log_by_name(L.log_call(root), args[1])
-
-        if not log then
-            return L.noqueue()
+        if cursor and Lane.is_leased(cursor, log.c.now) then
+            row.processing = row.processing + max(0, cursor.last + 1 - first)
         end
 
-        local groups = groups_of(log, args[2])
-        local worst = slowest(log, groups)
-        local selected, skipped = select_partitions(log, worst)
-        local sampled = groups[2] and #groups * log.lanes > CURSORS
-        local rows, sorted = {}, {}
+        rows[partition.l] = row
+    end
+end
 
-        for _, group in ipairs(sampled and { worst } or groups) do
-            measure(log, group, selected, rows)
+
+-- log_depth: the unconsumed messages of a queue.
+-- Keys: root.  Arguments: name, group (empty: per partition, the slowest).
+-- Reply: pending, processing, partitions with pending messages, partitions
+-- with messages that are not leased, 1 if these are estimates; then name,
+-- pending and processing of each inspected partition, sorted by name.
+-- Errors: NOQUEUE.
+-- Cost: O(CURSORS); without a group also O(groups).
+function Depth.log_depth(root, args)
+    if #args ~= 2 then
+        return Report.wrong('log_depth')
+    end
+
+    local log = Log.by_name(Log.call(root), args[1])
+
+    if not log then
+        return Report.noqueue()
+    end
+
+    local groups = groups_of(log, args[2])
+    local worst = slowest(log, groups)
+    local selected, skipped = select_partitions(log, worst)
+    local sampled = groups[2] and #groups * log.lanes > CURSORS
+    local rows, sorted = {}, {}
+
+    for _, group in ipairs(sampled and { worst } or groups) do
+        measure(log, group, selected, rows)
+    end
+
+    for _, row in pairs(rows) do
+        if row.unknown then
+            skipped = skipped + 1
+        else
+            sorted[#sorted + 1] = row
         end
+    end
 
-        for _, row in pairs(rows) do
-            if row.unknown then
-                skipped = skipped + 1
-            else
-                sorted[#sorted + 1] = row
-            end
-        end
-
-        table.sort(sorted, function(one, other)
-            return one.name < other.name
-        end)
-
-        local reply = { 0, 0, 0, 0, (sampled or skipped > 0) and 1 or 0 }
-        local pending, processing, lagging, ready = 0, 0, 0, 0
-
-        for _, row in ipairs(sorted) do
-            local leased, size = min(row.processing, row.pending), #reply
-
-            reply[size + 1], reply[size + 2] = row.name, row.pending
-            reply[size + 3] = leased
-            pending, processing = pending + row.pending, processing + leased
-            lagging = lagging + min(1, row.pending)
-            ready = ready + min(1, row.pending - leased)
-        end
-
-        if skipped > 0 then
-            local rest = max(0, lag_of(log, worst) - pending)
-
-            pending, skipped = pending + rest, min(skipped, rest,
-                                                   log.lanes - #sorted)
-        end
-
-        reply[1], reply[2] = pending, processing
-        reply[3], reply[4] = lagging + skipped, ready + skipped
-
-        return reply
+    table.sort(sorted, function(one, other)
+        return one.name < other.name
     end)
+
+    local reply = { 0, 0, 0, 0, (sampled or skipped > 0) and 1 or 0 }
+    local pending, processing, lagging, ready = 0, 0, 0, 0
+
+    for _, row in ipairs(sorted) do
+        local leased, size = min(row.processing, row.pending), #reply
+
+        reply[size + 1], reply[size + 2] = row.name, row.pending
+        reply[size + 3] = leased
+        pending, processing = pending + row.pending, processing + leased
+        lagging = lagging + min(1, row.pending)
+        ready = ready + min(1, row.pending - leased)
+    end
+
+    if skipped > 0 then
+        local rest = max(0, lag_of(log, worst) - pending)
+
+        pending, skipped = pending + rest, min(skipped, rest,
+                                               log.lanes - #sorted)
+    end
+
+    reply[1], reply[2] = pending, processing
+    reply[3], reply[4] = lagging + skipped, ready + skipped
+
+    return reply
 end

@@ -1,349 +1,357 @@
 -- Logs: what is due where nobody calls.  Messages leave by retention, in whole
 -- segments, from the heads of lanes; windows of ids leave when they are over.
 
-do
-    local STEP = 100            -- segments, or lanes, of one call
-    local CURSORS = 2000        -- cursors that it reads
-    local PAUSE = 5000          -- ms between rounds over what may be consumed
-    local REST = 10             -- and how often the time that the last one took
+local LogDue = ...
+local Context = require('lib.context')
+local Lib = require('lib.lib')
+local Gap = require('log.gap')
+local Lane = require('log.lane')
+local Log = require('log.log')
+local LogRepair = require('log.repair')
+local call, format, match = redis.call, string.format, string.match
+local concat, floor, max, min = table.concat, math.floor, math.max, math.min
+
+local STEP = 100            -- segments, or lanes, of one call
+local CURSORS = 2000        -- cursors that it reads
+local PAUSE = 5000          -- ms between rounds over what may be consumed
+local REST = 10             -- and how often the time that the last one took
 
 
-    -- The moment at which retention first concerns a message.
-    function L.log_soonest(p, ms)
-        local age = p.age > 0 and p.cret > 0 and min(p.age, p.cret)
-                    or max(p.age, p.cret)
+-- The moment at which retention first concerns a message.
+function LogDue.soonest(p, ms)
+    local age = p.age > 0 and p.cret > 0 and min(p.age, p.cret)
+                or max(p.age, p.cret)
 
-        return ms + age
+    return ms + age
+end
+
+
+-- A group's cursor passes what is older than the queue keeps messages.
+-- lane.segment is the segment at the cursor.
+-- Returns whether it moved.
+function LogDue.skip_old(t, g, lane, cur)
+    local p = t.p
+    local text = p.age > 0 and lane.segment
+    local ms = text and Lane.head(text)
+    local limit = t.c.now - p.age
+
+    if not ms or tonumber(ms) > limit then
+        return false
     end
 
+    local at = Lane.since(p, lane, limit + 1) or lane.next
 
-    -- A group's cursor passes what is older than the queue keeps messages.
-    -- lane.segment is the segment at the cursor.
-    -- Returns whether it moved.
-    function L.log_skip_old(t, g, lane, cur)
-        local p = t.p
-        local text = p.age > 0 and lane.segment
-        local ms = text and L.log_head(text)
-        local limit = t.c.now - p.age
-
-        if not ms or tonumber(ms) > limit then
-            return false
-        end
-
-        local at = L.log_since(p, lane, limit + 1) or lane.next
-
-        if at <= cur.committed + 1 then
-            return false
-        end
-
-        L.log_pass(g, cur, at - 1)
-        cur.seg, lane.segment = at, nil
-
-        return true
+    if at <= cur.committed + 1 then
+        return false
     end
 
+    Lane.pass(g, cur, at - 1)
+    cur.seg, lane.segment = at, nil
 
-    -- Finds the segments at the head of a lane that are from limit or before,
-    -- and end before an offset; b.left is how many may be removed.
-    local function old_ones(t, lane, limit, offset, b)
-        local at, n, found, ahead = lane.head, 1, {}, 1
-        local old = { fields = {}, at = at }
+    return true
+end
 
-        while at < min(lane.next, offset) and b.left > 0 and not L.spent() do
-            if not found[at] then
-                found = {}
-                L.log_read_ahead(t.p, lane, at, n, lane.next - at,
-                                 min(ahead, b.left, L.log_room(t, 0)), found)
-                ahead = ahead * 4
-            end
 
-            local text = found[at]
-            local ms, count = L.log_head(text or '')
+-- Finds the segments at the head of a lane that are from limit or before,
+-- and end before an offset; b.left is how many may be removed.
+local function old_ones(t, lane, limit, offset, b)
+    local at, n, found, ahead = lane.head, 1, {}, 1
+    local old = { fields = {}, at = at }
 
-            if not ms then
-                old.gap = true
-                break
-            end
-
-            n, old.next = tonumber(count), tonumber(ms)
-
-            if old.next > limit or at + n > offset then
-                old.stays = true
-                break
-            end
-
-            L.spend(#text)
-            b.left = b.left - 1
-            old.fields[#old.fields + 1] = lane.l .. ':' .. at
-            old.ms, old.last, at = old.next, at, at + n
+    while at < min(lane.next, offset) and b.left > 0 and not Context.spent() do
+        if not found[at] then
+            found = {}
+            Lane.read_ahead(t.p, lane, at, n, lane.next - at,
+                            min(ahead, b.left, Lane.room(t, 0)), found)
+            ahead = ahead * 4
         end
 
-        old.at = at
+        local text = found[at]
+        local ms, count = Lane.head(text or '')
 
-        return old
+        if not ms then
+            old.gap = true
+            break
+        end
+
+        n, old.next = tonumber(count), tonumber(ms)
+
+        if old.next > limit or at + n > offset then
+            old.stays = true
+            break
+        end
+
+        Context.spend(#text)
+        b.left = b.left - 1
+        old.fields[#old.fields + 1] = lane.l .. ':' .. at
+        old.ms, old.last, at = old.next, at, at + n
     end
 
+    old.at = at
 
-    -- Removes them.  Returns whether there were any.
-    local function cut(t, lane, limit, offset, b)
-        local p, old = t.p, old_ones(t, lane, limit, offset, b)
+    return old
+end
 
-        if not old.ms then
-            return old.gap and L.log_skip_gap(t, lane, lane.head)
-        end
 
-        L.log_many('HDEL', p.segments, old.fields, #old.fields)
-        call('ZREMRANGEBYLEX', p.times, format('[%012.0f:', lane.l),
-             format('[%012.0f:%013.0f:%012.0f', lane.l, old.ms, old.last))
-        L.log_set(t, 'n', max(0, t.n - (old.at - lane.head)))
-        lane.head = old.at
-        call('HSET', p.records, lane.l, L.log_lane_text(lane))
+-- Removes them.  Returns whether there were any.
+local function cut(t, lane, limit, offset, b)
+    local p, old = t.p, old_ones(t, lane, limit, offset, b)
 
-        -- where the next one was not looked at it is no older than the last
-        if lane.head == lane.next then
-            call('ZREM', p.oldest, lane.l)
-        else
-            call('ZADD', p.oldest, L.text(old.stays and old.next or old.ms),
-                 lane.l)
-        end
-
-        return true
+    if not old.ms then
+        return old.gap and Gap.skip_gap(t, lane, lane.head)
     end
 
+    Log.many('HDEL', p.segments, old.fields, #old.fields)
+    call('ZREMRANGEBYLEX', p.times, format('[%012.0f:', lane.l),
+         format('[%012.0f:%013.0f:%012.0f', lane.l, old.ms, old.last))
+    Log.set(t, 'n', max(0, t.n - (old.at - lane.head)))
+    lane.head = old.at
+    call('HSET', p.records, lane.l, Lane.lane_text(lane))
 
-    local function read_lanes(t, ls)
-        local list = {}
-
-        for i, text in ipairs(L.log_many('HMGET', t.p.records, ls, #ls)) do
-            list[i] = text and L.log_lane(ls[i], text) or nil
-        end
-
-        return list
+    -- where the next one was not looked at it is no older than the last
+    if lane.head == lane.next then
+        call('ZREM', p.oldest, lane.l)
+    else
+        call('ZADD', p.oldest, Lib.text(old.stays and old.next or old.ms),
+             lane.l)
     end
 
+    return true
+end
 
-    -- Removes what is older than the queue keeps messages.  Returns whether
-    -- there is more to do, else when there will be, if ever.
-    local function expire(t, b)
-        local p, limit = t.p, t.c.now - t.p.age
-        local ls = call('ZRANGEBYSCORE', p.oldest, '-inf', L.text(limit),
-                        'LIMIT', '0', L.text(STEP))
-        local lanes = ls[1] and read_lanes(t, ls)
 
-        for i = 1, #ls do
-            if b.left == 0 or L.spent() then
-                return true
-            end
+local function read_lanes(t, ls)
+    local list = {}
 
-            -- none was removed: what retention knew of the lane was too early
-            if not lanes[i] then
-                call('ZREM', p.oldest, ls[i])
-            elseif not cut(t, lanes[i], limit, lanes[i].next, b) then
-                local ms = L.log_head(call('HGET', p.segments, ls[i] .. ':'
-                                           .. lanes[i].head) or '')
+    for i, text in ipairs(Log.many('HMGET', t.p.records, ls, #ls)) do
+        list[i] = text and Lane.lane(ls[i], text) or nil
+    end
 
-                call('ZADD', p.oldest, ms or t.c.text, ls[i])
-            end
-        end
+    return list
+end
 
-        if #ls == STEP then
+
+-- Removes what is older than the queue keeps messages.  Returns whether
+-- there is more to do, else when there will be, if ever.
+local function expire(t, b)
+    local p, limit = t.p, t.c.now - t.p.age
+    local ls = call('ZRANGEBYSCORE', p.oldest, '-inf', Lib.text(limit),
+                    'LIMIT', '0', Lib.text(STEP))
+    local lanes = ls[1] and read_lanes(t, ls)
+
+    for i = 1, #ls do
+        if b.left == 0 or Context.spent() then
             return true
         end
 
-        local head = call('ZRANGE', p.oldest, '0', '0', 'WITHSCORES')[2]
+        -- none was removed: what retention knew of the lane was too early
+        if not lanes[i] then
+            call('ZREM', p.oldest, ls[i])
+        elseif not cut(t, lanes[i], limit, lanes[i].next, b) then
+            local ms = Lane.head(call('HGET', p.segments, ls[i] .. ':'
+                                      .. lanes[i].head) or '')
 
-        if head then
-            return head + p.age <= t.c.now, head + p.age
+            call('ZADD', p.oldest, ms or t.c.text, ls[i])
         end
     end
 
-
-    -- What all groups of a queue have passed of lanes: for each an offset, and
-    -- the moment from which on messages are to be kept anyway; nothing where
-    -- no group has a cursor.
-    local function passed_by_all(t, groups, ls)
-        local low, keep = {}, {}
-
-        for i = 1, #groups do
-            local g = groups[i]
-            local texts = call('HMGET', g.cursors, unpack(ls))
-
-            for k = 1, #ls do
-                local text = texts[k]
-
-                if text then
-                    local to = tonumber(match(text, '^%d+'))
-                    low[k] = min(low[k] or to, to)
-                elseif g.mode == 'a' then
-                    keep[k] = 0
-                else
-                    keep[k] = min(keep[k] or g.from, g.from)
-                end
-            end
-        end
-
-        return low, keep
+    if #ls == STEP then
+        return true
     end
 
+    local head = call('ZRANGE', p.oldest, '0', '0', 'WITHSCORES')[2]
 
-    -- Looks at some lanes of a round over those that have something old enough:
-    -- from is the moment of the last one of before, skip how many lanes of that
-    -- moment were seen.  Returns from, skip, and whether the round is over.
-    local function go_round(t, b, from, skip)
-        local p, limit = t.p, t.c.now - t.p.cret
-        local groups = L.log_groups_of(t)
-        local count = max(1, min(STEP, floor(CURSORS / max(1, #groups))))
-        local list = groups[1]
-                     and call('ZRANGEBYSCORE', p.oldest, from, L.text(limit),
-                              'WITHSCORES', 'LIMIT', skip, L.text(count))
-                     or {}
-        local ls, n = {}, #list / 2
+    if head then
+        return head + p.age <= t.c.now, head + p.age
+    end
+end
 
-        if n == 0 then
-            return from, skip, true
-        end
 
-        for i = 1, n do
-            ls[i] = list[i * 2 - 1]
-        end
+-- What all groups of a queue have passed of lanes: for each an offset, and
+-- the moment from which on messages are to be kept anyway; nothing where
+-- no group has a cursor.
+local function passed_by_all(t, groups, ls)
+    local low, keep = {}, {}
 
-        local lanes = read_lanes(t, ls)
-        local low, keep = passed_by_all(t, groups, ls)
+    for i = 1, #groups do
+        local g = groups[i]
+        local texts = call('HMGET', g.cursors, unpack(ls))
 
-        for i = 1, n do
-            if b.left == 0 or L.spent() then
-                return from, skip, false
-            end
+        for k = 1, #ls do
+            local text = texts[k]
 
-            L.spend(#groups * 100)
-
-            local score = list[i * 2]
-            local moved = lanes[i] and low[i]
-                          and cut(t, lanes[i],
-                                  min(limit, (keep[i] or 9e15) - 1), low[i] + 1,
-                                  b)
-
-            if score ~= from then
-                from, skip = score, 0
-            end
-
-            if not moved then
-                skip = skip + 1
+            if text then
+                local to = tonumber(match(text, '^%d+'))
+                low[k] = min(low[k] or to, to)
+            elseif g.mode == 'a' then
+                keep[k] = 0
+            else
+                keep[k] = min(keep[k] or g.from, g.from)
             end
         end
-
-        return from, skip, n < count
     end
 
+    return low, keep
+end
 
-    -- Removes what is consumed and old enough, in rounds over all lanes that
-    -- have something so old, with pauses: rr in the hot hash says where a round
-    -- is, "start:from:skip", or when the next may begin, ":moment".  Returns
-    -- whether there is more to do, else when there will be, if ever.
-    local function remove_consumed(t, b)
-        local p, now = t.p, t.c.now
-        local head = call('ZRANGE', p.oldest, '0', '0', 'WITHSCORES')[2]
-        local due = head and head + p.cret
-        local start, from, skip = match(call('HGET', p.hot, 'rr') or '',
-                                        '^(%d*):([^:]*):?(%d*)$')
 
-        if start == '' and due then
-            due = max(due, tonumber(from))
+-- Looks at some lanes of a round over those that have something old enough:
+-- from is the moment of the last one of before, skip how many lanes of that
+-- moment were seen.  Returns from, skip, and whether the round is over.
+local function go_round(t, b, from, skip)
+    local p, limit = t.p, t.c.now - t.p.cret
+    local groups = Lane.groups_of(t)
+    local count = max(1, min(STEP, floor(CURSORS / max(1, #groups))))
+    local list = groups[1]
+                 and call('ZRANGEBYSCORE', p.oldest, from, Lib.text(limit),
+                          'WITHSCORES', 'LIMIT', skip, Lib.text(count))
+                 or {}
+    local ls, n = {}, #list / 2
+
+    if n == 0 then
+        return from, skip, true
+    end
+
+    for i = 1, n do
+        ls[i] = list[i * 2 - 1]
+    end
+
+    local lanes = read_lanes(t, ls)
+    local low, keep = passed_by_all(t, groups, ls)
+
+    for i = 1, n do
+        if b.left == 0 or Context.spent() then
+            return from, skip, false
         end
 
-        if not due or due > now then
-            return false, due
+        Context.spend(#groups * 100)
+
+        local score = list[i * 2]
+        local moved = lanes[i] and low[i]
+                      and cut(t, lanes[i],
+                              min(limit, (keep[i] or 9e15) - 1), low[i] + 1,
+                              b)
+
+        if score ~= from then
+            from, skip = score, 0
         end
 
-        if not start or start == '' then
-            start, from, skip = now, '-inf', 0
+        if not moved then
+            skip = skip + 1
         end
+    end
 
-        local over
+    return from, skip, n < count
+end
 
-        from, skip, over = go_round(t, b, from, tonumber(skip))
 
-        if not over then
-            call('HSET', p.hot, 'rr', concat({ L.text(start), from, skip }, ':'))
-            return true
-        end
+-- Removes what is consumed and old enough, in rounds over all lanes that
+-- have something so old, with pauses: rr in the hot hash says where a round
+-- is, "start:from:skip", or when the next may begin, ":moment".  Returns
+-- whether there is more to do, else when there will be, if ever.
+local function remove_consumed(t, b)
+    local p, now = t.p, t.c.now
+    local head = call('ZRANGE', p.oldest, '0', '0', 'WITHSCORES')[2]
+    local due = head and head + p.cret
+    local start, from, skip = match(call('HGET', p.hot, 'rr') or '',
+                                    '^(%d*):([^:]*):?(%d*)$')
 
-        due = now + max(PAUSE, (now - start) * REST)
-        call('HSET', p.hot, 'rr', ':' .. L.text(due))
+    if start == '' and due then
+        due = max(due, tonumber(from))
+    end
 
+    if not due or due > now then
         return false, due
     end
 
-
-    -- Removes windows of ids that are over.  Returns when the next one is.
-    local function drop_windows(t)
-        local p, now = t.p, t.c.now
-        local function drop(w)
-            call('UNLINK', p.index .. ':' .. w, p.runs .. ':' .. w)
-        end
-
-        if t.iw == 0 or call('EXISTS', p.index .. ':' .. L.text(t.iw)) == 0 then
-            return
-        end
-
-        if t.ip == 1 and now >= t.is + p.span then
-            drop(L.text(t.iw - 1))
-            L.log_set(t, 'ip', 0)
-        end
-
-        if now >= t.is + p.span * 2 then
-            drop(L.text(t.iw))
-            return
-        end
-
-        return t.is + (t.ip == 1 and p.span or p.span * 2)
+    if not start or start == '' then
+        start, from, skip = now, '-inf', 0
     end
 
+    local over
 
-    -- Keys of a wrong type fail here.
-    local function check(p)
-        call('HLEN', p.segments)
-        call('HLEN', p.records)
-        call('ZCARD', p.oldest)
-        call('ZCARD', p.times)
+    from, skip, over = go_round(t, b, from, tonumber(skip))
+
+    if not over then
+        call('HSET', p.hot, 'rr', concat({ Lib.text(start), from, skip }, ':'))
+        return true
     end
 
+    due = now + max(PAUSE, (now - start) * REST)
+    call('HSET', p.hot, 'rr', ':' .. Lib.text(due))
 
-    -- A step of what is due for a queue.  Returns when to come again, or
-    -- nothing.
-    function L.log_due(root, q, now)
-        local c = L.log_call(root)
-        local t = L.log_by_id(c, q)
+    return false, due
+end
 
-        if not t then
-            return
-        end
 
-        c.now, c.text = now, L.text(now)
-        L.log_numbers(t)
-
-        check(t.p)
-        L.log_repair(t)
-
-        local b, soon = { left = STEP }, drop_windows(t)
-
-        local function step(fn)
-            local more, next = fn(t, b)
-
-            next = more and now or next
-            soon = next and min(next, soon or next) or soon
-        end
-
-        if t.p.age > 0 then
-            step(expire)
-        end
-
-        if t.p.cret > 0 then
-            step(remove_consumed)
-        end
-
-        L.log_write_numbers(t)
-
-        return t.repairing and now or soon
+-- Removes windows of ids that are over.  Returns when the next one is.
+local function drop_windows(t)
+    local p, now = t.p, t.c.now
+    local function drop(w)
+        call('UNLINK', p.index .. ':' .. w, p.runs .. ':' .. w)
     end
+
+    if t.iw == 0 or call('EXISTS', p.index .. ':' .. Lib.text(t.iw)) == 0 then
+        return
+    end
+
+    if t.ip == 1 and now >= t.is + p.span then
+        drop(Lib.text(t.iw - 1))
+        Log.set(t, 'ip', 0)
+    end
+
+    if now >= t.is + p.span * 2 then
+        drop(Lib.text(t.iw))
+        return
+    end
+
+    return t.is + (t.ip == 1 and p.span or p.span * 2)
+end
+
+
+-- Keys of a wrong type fail here.
+local function check(p)
+    call('HLEN', p.segments)
+    call('HLEN', p.records)
+    call('ZCARD', p.oldest)
+    call('ZCARD', p.times)
+end
+
+
+-- A step of what is due for a queue.  Returns when to come again, or
+-- nothing.
+function LogDue.due(root, q, now)
+    local c = Log.call(root)
+    local t = Log.by_id(c, q)
+
+    if not t then
+        return
+    end
+
+    c.now, c.text = now, Lib.text(now)
+    Log.numbers(t)
+
+    check(t.p)
+    LogRepair.repair(t)
+
+    local b, soon = { left = STEP }, drop_windows(t)
+
+    local function step(fn)
+        local more, next = fn(t, b)
+
+        next = more and now or next
+        soon = next and min(next, soon or next) or soon
+    end
+
+    if t.p.age > 0 then
+        step(expire)
+    end
+
+    if t.p.cret > 0 then
+        step(remove_consumed)
+    end
+
+    Log.write_numbers(t)
+
+    return t.repairing and now or soon
 end

@@ -1,220 +1,229 @@
 -- Logs: moving the offsets of a consumer group, and deleting a group.
 
-do
-    local QUEUES = 1000         -- queues of a call
+local GroupChange = ...
+local Report = require('lib.report')
+local Group = require('log.group')
+local Lane = require('log.lane')
+local Log = require('log.log')
+local LogQueue = require('log.queue')
+local Settle = require('log.settle')
+local Start = require('log.start')
+local Wake = require('log.wake')
+local call, find, concat = redis.call, string.find, table.concat
+
+local QUEUES = 1000         -- queues of a call
 
 
-    local function write_group(t, g)
-        call('HSET', t.p.groups, g.name, L.log_group_text(g))
-        g.dirty = nil
+local function write_group(t, g)
+    call('HSET', t.p.groups, g.name, Lane.group_text(g))
+    g.dirty = nil
+end
+
+
+-- Reads the logs first, so that an unknown format fails before any write.
+local function preload(context, names)
+    for _, name in ipairs(names) do
+        Log.by_name(context, name)
+    end
+end
+
+
+-- log_subscription: where a group begins on lanes on which it has no cursor
+-- yet, on all its queues.
+-- Keys: root.  Arguments: group, from (ms).  Reply: how many records were
+-- changed.
+-- Cost: O(queues of the group).
+function GroupChange.log_subscription(root, args)
+    local c, from, n = Log.call(root), tonumber(args[2]), 0
+
+    if #args ~= 2 or not from or from < 0 then
+        return Report.wrong('log_subscription')
     end
 
+    local names = Group.after(Log.of_group(root, args[1]), '', Log.GROUPS)
 
-    -- Reads the logs first, so that an unknown format fails before any write.
-    local function preload(context, names)
-        for _, name in ipairs(names) do
-            L.log_by_name(context, name)
+    preload(c, names)
+
+    for _, name in ipairs(names) do
+        local t = Log.by_name(c, name)
+        local g = t and Lane.group_named(t, args[1])
+
+        if g then
+            Start.set_start(t, g, from)
+            write_group(t, g)
+            Log.write_numbers(t)
+            Wake.wake(t)
+            n = n + 1
         end
     end
 
-
-    -- log_subscription: where a group begins on lanes on which it has no cursor
-    -- yet, on all its queues.
-    -- Keys: root.  Arguments: group, from (ms).  Reply: how many records were
-    -- changed.
-    -- Cost: O(queues of the group).
-    L.register('log_subscription', { 'allow-oom' }, function(root, args)
-        local c, from, n = L.log_call(root), tonumber(args[2]), 0
-
-        if #args ~= 2 or not from or from < 0 then
-            return L.wrong('log_subscription')
-        end
-
-        local names = L.log_after(L.log_of_group(root, args[1]), '', L.LOG_GROUPS)
-
-        preload(c, names)
-
-        for _, name in ipairs(names) do
-            local t = L.log_by_name(c, name)
-            local g = t and L.log_group_named(t, args[1])
-
-            if g then
-                L.log_set_start(t, g, from)
-                write_group(t, g)
-                L.log_write_numbers(t)
-                L.log_wake(t)
-                n = n + 1
-            end
-        end
-
-        return n
-    end)
+    return n
+end
 
 
-    -- A group has no cursors any more.  Returns how many there were.
-    local function forget_cursors(g)
-        local n = call('HLEN', g.cursors)
+-- A group has no cursors any more.  Returns how many there were.
+local function forget_cursors(g)
+    local n = call('HLEN', g.cursors)
 
-        call('UNLINK', g.cursors, g.ready)
-        g.passed, g.seen, g.consumed = 0, 0, 0
+    call('UNLINK', g.cursors, g.ready)
+    g.passed, g.seen, g.consumed = 0, 0, 0
 
-        return n
+    return n
+end
+
+
+-- All lanes of a group: its record begins anew.
+local function seek_all(t, g, to)
+    local p = t.p
+
+    forget_cursors(g)
+    Start.close_start(t, g)
+    g.base = 0
+
+    if to then
+        Lane.begin_at(t, g, to)
+    else
+        Lane.begin_now(t, g)
     end
 
+    write_group(t, g)
+    Log.write_numbers(t)
 
-    -- All lanes of a group: its record begins anew.
-    local function seek_all(t, g, to)
-        local p = t.p
+    return call('HLEN', p.records)
+end
 
-        forget_cursors(g)
-        L.log_close_start(t, g)
-        g.base = 0
 
-        if to then
-            L.log_begin_at(t, g, to)
-        else
-            L.log_begin_now(t, g)
-        end
+-- One lane of a group: its cursor is set.
+local function seek_lane(t, g, l, to)
+    local p = t.p
+    local one = Group.group_lanes(t, g, { l })[1]
+    local lane = one.lane
+    local at = to and Lane.since(p, lane, to) or lane.next
 
-        write_group(t, g)
-        L.log_write_numbers(t)
-
-        return call('HLEN', p.records)
+    if one.cur and one.cur.lease ~= '' then
+        Settle.release(t.c, one.cur.lease, concat({ p.q, g.g, l }, ':'))
     end
 
+    local cur = Lane.move_cursor(t, g, lane, one.cur, at)
 
-    -- One lane of a group: its cursor is set.
-    local function seek_lane(t, g, l, to)
-        local p = t.p
-        local one = L.log_group_lanes(t, g, { l })[1]
-        local lane = one.lane
-        local at = to and L.log_since(p, lane, to) or lane.next
+    call('HSET', g.cursors, l, Lane.cursor_text(cur))
+    write_group(t, g)
 
-        if one.cur and one.cur.lease ~= '' then
-            L.log_release(t.c, one.cur.lease, concat({ p.q, g.g, l }, ':'))
-        end
-
-        local cur = L.log_move_cursor(t, g, lane, one.cur, at)
-
-        call('HSET', g.cursors, l, L.log_cursor_text(cur))
-        write_group(t, g)
-
-        if at < lane.next then
-            call('ZADD', g.ready, t.c.text, l)
-        else
-            call('ZREM', g.ready, l)
-        end
-
-        return 1
+    if at < lane.next then
+        call('ZADD', g.ready, t.c.text, l)
+    else
+        call('ZREM', g.ready, l)
     end
 
+    return 1
+end
 
-    -- log_seek: a group goes on from another place: the first message of a moment
-    -- or later, or the end.  Its leases are over.
-    -- Keys: root.  Arguments: group, name, lane (empty: all), to (ms, or "end").
-    -- Reply: how many lanes.  Errors: NOQUEUE, NOLANE, GROUPS.
-    -- Cost: O(log lanes).
-    L.register('log_seek', { 'allow-oom' }, function(root, args)
-        local c, to = L.log_call(root), tonumber(args[4])
 
-        if #args ~= 4 or not (args[4] == 'end' or (to and to >= 0)) then
-            return L.wrong('log_seek')
-        end
+-- log_seek: a group goes on from another place: the first message of a moment
+-- or later, or the end.  Its leases are over.
+-- Keys: root.  Arguments: group, name, lane (empty: all), to (ms, or "end").
+-- Reply: how many lanes.  Errors: NOQUEUE, NOLANE, GROUPS.
+-- Cost: O(log lanes).
+function GroupChange.log_seek(root, args)
+    local c, to = Log.call(root), tonumber(args[4])
 
-        local t = L.log_open(c, args[2])
+    if #args ~= 4 or not (args[4] == 'end' or (to and to >= 0)) then
+        return Report.wrong('log_seek')
+    end
 
-        if not t then
-            return L.noqueue()
-        end
+    local t = Log.open(c, args[2])
 
-        local l = args[3] ~= '' and call('HGET', t.p.lanes, args[3])
+    if not t then
+        return Report.noqueue()
+    end
 
-        if args[3] ~= '' and not l then
-            return L.err('NOLANE', 'no such partition')
-        end
+    local l = args[3] ~= '' and call('HGET', t.p.lanes, args[3])
 
-        local g = L.log_group_named(t, args[1])
+    if args[3] ~= '' and not l then
+        return Report.err('NOLANE', 'no such partition')
+    end
 
+    local g = Lane.group_named(t, args[1])
+
+    if not g then
+        local failed
+
+        g, failed = Lane.register(t, args[1], 'a')
         if not g then
-            local failed
-
-            g, failed = L.log_register(t, args[1], 'a')
-            if not g then
-                return failed
-            end
+            return failed
         end
-
-        call('ZCARD', g.ready)              -- keys of a wrong type fail here
-        call('HLEN', g.cursors)
-
-        local n = l and seek_lane(t, g, l, to) or seek_all(t, g, to)
-
-        L.log_wake(t)
-
-        return n
-    end)
-
-
-    -- A group leaves a queue.  Dead letters of it stay, and with them its number.
-    local function forget_group(t, g)
-        local p = t.p
-
-        if call('EXISTS', p.rows .. ':' .. g.g) == 1 then
-            call('HSET', p.former, g.name, g.g)
-        end
-
-        call('HDEL', p.groups, g.name)
-        L.log_close_start(t, g)
-        L.log_leave(p.root, g.name, p.name)
     end
 
+    call('ZCARD', g.ready)              -- keys of a wrong type fail here
+    call('HLEN', g.cursors)
 
-    -- log_forget: removes the cursors of a group, on one queue or all.
-    -- Keys: root.  Arguments: group, name, metadata (1: its records too; 0: it
-    -- begins anew where it began), all (1: on all its queues, 1,000 in a call).
-    -- Reply: how many cursors, how many records; 1 where there are more queues.
-    -- Cost: O(queues of the group).
-    L.register('log_forget', { 'allow-oom' }, function(root, args)
-        local c, out, names = L.log_call(root), { 0, 0, 0 }, { args[2] }
+    local n = l and seek_lane(t, g, l, to) or seek_all(t, g, to)
 
-        if #args ~= 4 or not find(args[3] .. args[4], '^[01][01]$') then
-            return L.wrong('log_forget')
-        end
+    Wake.wake(t)
 
-        if args[4] == '1' then
-            names = L.log_after(L.log_of_group(root, args[1]), '',
-                                args[3] == '1' and QUEUES or L.LOG_GROUPS)
-        end
+    return n
+end
 
-        preload(c, names)
 
-        for i = 1, #names do
-            local t = L.log_by_name(c, names[i])
-            local g = t and L.log_group_named(t, args[1])
+-- A group leaves a queue.  Dead letters of it stay, and with them its number.
+local function forget_group(t, g)
+    local p = t.p
 
-            if g then
-                call('ZCARD', L.log_groups(root))
-                call('HLEN', t.p.former)    -- keys of a wrong type fail here
-                out[1] = out[1] + forget_cursors(g)
+    if call('EXISTS', p.rows .. ':' .. g.g) == 1 then
+        call('HSET', p.former, g.name, g.g)
+    end
 
-                if args[3] == '1' then
-                    forget_group(t, g)
-                    out[2] = out[2] + 1
-                else
-                    write_group(t, g)
-                end
+    call('HDEL', p.groups, g.name)
+    Start.close_start(t, g)
+    LogQueue.leave(p.root, g.name, p.name)
+end
 
-                L.log_wake(t)
 
-            elseif args[3] == '1' then
-                L.log_leave(root, args[1], names[i])    -- its record may be lost
+-- log_forget: removes the cursors of a group, on one queue or all.
+-- Keys: root.  Arguments: group, name, metadata (1: its records too; 0: it
+-- begins anew where it began), all (1: on all its queues, 1,000 in a call).
+-- Reply: how many cursors, how many records; 1 where there are more queues.
+-- Cost: O(queues of the group).
+function GroupChange.log_forget(root, args)
+    local c, out, names = Log.call(root), { 0, 0, 0 }, { args[2] }
+
+    if #args ~= 4 or not find(args[3] .. args[4], '^[01][01]$') then
+        return Report.wrong('log_forget')
+    end
+
+    if args[4] == '1' then
+        names = Group.after(Log.of_group(root, args[1]), '',
+                            args[3] == '1' and QUEUES or Log.GROUPS)
+    end
+
+    preload(c, names)
+
+    for i = 1, #names do
+        local t = Log.by_name(c, names[i])
+        local g = t and Lane.group_named(t, args[1])
+
+        if g then
+            call('ZCARD', LogQueue.groups(root))
+            call('HLEN', t.p.former)    -- keys of a wrong type fail here
+            out[1] = out[1] + forget_cursors(g)
+
+            if args[3] == '1' then
+                forget_group(t, g)
+                out[2] = out[2] + 1
+            else
+                write_group(t, g)
             end
-        end
 
-        if args[4] == '1' and args[3] == '1' then
-            out[3] = call('EXISTS', L.log_of_group(root, args[1]))
-        end
+            Wake.wake(t)
 
-        return out
-    end)
+        elseif args[3] == '1' then
+            LogQueue.leave(root, args[1], names[i])  -- its record may be lost
+        end
+    end
+
+    if args[4] == '1' and args[3] == '1' then
+        out[3] = call('EXISTS', Log.of_group(root, args[1]))
+    end
+
+    return out
 end

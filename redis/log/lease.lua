@@ -1,123 +1,130 @@
 -- Logs: hands the messages that a scan found to their pop.
 
-do
-    local digits, collect = L.log_digits, L.log_collect
+local Lease = ...
+local Lib = require('lib.lib')
+local Collect = require('log.collect')
+local Convert = require('log.convert')
+local Lane = require('log.lane')
+local Log = require('log.log')
+local append_pair, call, concat = Lib.append_pair, redis.call, table.concat
+local max, min = math.max, math.min
 
-    local CACHED, CACHED_BYTES = 256, 256
+local digits, collect = Convert.digits, Collect.collect
 
-    -- Stored text -> cursor, for recent leases.  Saves their acks the parsing.
-    local leased, nleased = {}, 0
+local CACHED, CACHED_BYTES = 256, 256
+
+-- Stored text -> cursor, for recent leases.  Saves their acks the parsing.
+local leased, nleased = {}, 0
 
 
-    -- Like L.log_cursor(), for a cursor that is probably leased.
-    function L.log_leased_cursor(text)
-        local cursor = leased[text]
+-- Like Lane.cursor(), for a cursor that is probably leased.
+function Lease.leased_cursor(text)
+    local cursor = leased[text]
 
-        if not cursor then
-            return L.log_cursor(text)
-        end
-
-        leased[text], nleased = nil, nleased - 1        -- the caller changes it
-
-        return cursor
+    if not cursor then
+        return Lane.cursor(text)
     end
 
+    leased[text], nleased = nil, nleased - 1        -- the caller changes it
 
-    local function commit(scan, group, pending, partition, cursor, final, seg)
-        L.log_commit(group, cursor, final)
-        L.log_let_go(cursor)
-        cursor.seg, cursor.consumed, cursor.retries = seg, scan.now, 0
-        group.consumed = scan.now
+    return cursor
+end
 
-        if partition.next > final + 1 then
-            append_pair(pending.due, scan.text, partition.l)
-        else
-            pending.gone[#pending.gone + 1] = partition.l
-        end
+
+local function commit(scan, group, pending, partition, cursor, final, seg)
+    Lane.commit(group, cursor, final)
+    Lane.let_go(cursor)
+    cursor.seg, cursor.consumed, cursor.retries = seg, scan.now, 0
+    group.consumed = scan.now
+
+    if partition.next > final + 1 then
+        append_pair(pending.due, scan.text, partition.l)
+    else
+        pending.gone[#pending.gone + 1] = partition.l
+    end
+end
+
+
+local function set_deadline(scan, log, pending)
+    local seconds = min(scan.seconds or log.p.lease, Log.SECONDS)
+
+    pending.deadline = scan.now + (seconds > 0 and seconds or 60) * 1000
+    scan.longest = max(scan.longest, pending.deadline)
+
+    return pending.deadline
+end
+
+
+-- Leases or commits the next messages of a partition, and returns true.
+-- If there are none, returns what Collect.collect() does.
+function Lease.give(scan, log, group, pending, partition, cursor)
+    local log_id, number, leases = log.p.q, partition.l, scan.leases
+
+    -- in a shared scan, each partition is the whole reply of one request
+    local reply = leases and { log_id, -1, scan.now, nil, nil, nil }
+                  or scan.out
+    local base, first = #reply + 2, cursor.committed + 1
+    local served = scan.served + 1
+    local segments, start, final, seg, lastseg, ids
+        = collect(scan, log, partition, cursor, reply, base)
+
+    if not segments then
+        return nil, start, final
     end
 
+    reply[base - 1] = log_id .. ':' .. number .. ':' .. digits[first] .. ':'
+                      .. digits[final] .. ':' .. digits[start] .. ':'
+                      .. digits[segments]
+    reply[base] = partition.name
+    scan.served, scan.lanes = served, scan.lanes - 1
 
-    local function set_deadline(scan, log, pending)
-        local seconds = min(scan.seconds or log.p.lease, L.LOG_SECONDS)
-
-        pending.deadline = scan.now + (seconds > 0 and seconds or 60) * 1000
-        scan.longest = max(scan.longest, pending.deadline)
-
-        return pending.deadline
+    if leases then
+        scan.replies[served] = reply
+    else
+        scan.need = scan.need - (final - first + 1)
     end
 
+    if ids then
+        local deadline = pending.deadline or set_deadline(scan, log, pending)
 
-    -- Leases or commits the next messages of a partition, and returns true.
-    -- If there are none, returns what L.log_collect() does.
-    function L.log_give(scan, log, group, pending, partition, cursor)
-        local log_id, number, leases = log.p.q, partition.l, scan.leases
-
-        -- in a shared scan, each partition is the whole reply of one request
-        local reply = leases and { log_id, -1, scan.now, nil, nil, nil }
-                      or scan.out
-        local base, first = #reply + 2, cursor.committed + 1
-        local served = scan.served + 1
-        local segments, start, final, seg, lastseg, ids
-            = collect(scan, log, partition, cursor, reply, base)
-
-        if not segments then
-            return nil, start, final
-        end
-
-        reply[base - 1] = log_id .. ':' .. number .. ':' .. digits[first] .. ':'
-                          .. digits[final] .. ':' .. digits[start] .. ':'
-                          .. digits[segments]
-        reply[base] = partition.name
-        scan.served, scan.lanes = served, scan.lanes - 1
-
-        if leases then
-            scan.replies[served] = reply
-        else
-            scan.need = scan.need - (final - first + 1)
-        end
-
-        if ids then
-            local deadline = pending.deadline or set_deadline(scan, log, pending)
-
-            cursor.seg, cursor.last, cursor.lastseg = seg, final, lastseg
-            cursor.lease = leases and leases[served] or scan.lease
-            cursor.expiry, cursor.ids = deadline, ids
-            scan.held[served] = log_id .. ':' .. group.g .. ':' .. number
-            append_pair(pending.due, digits[deadline], number)
-        else
-            commit(scan, group, pending, partition, cursor, final, lastseg)
-        end
-
-        local text = L.log_cursor_text(cursor)
-
-        append_pair(pending.cursors, number, text)
-
-        if ids and #text <= CACHED_BYTES then
-            if nleased >= CACHED then
-                leased, nleased = {}, 0
-            end
-
-            cursor.whole_lease = leases ~= nil
-            leased[text], nleased = cursor, nleased + 1
-        end
-
-        return true
+        cursor.seg, cursor.last, cursor.lastseg = seg, final, lastseg
+        cursor.lease = leases and leases[served] or scan.lease
+        cursor.expiry, cursor.ids = deadline, ids
+        scan.held[served] = log_id .. ':' .. group.g .. ':' .. number
+        append_pair(pending.due, digits[deadline], number)
+    else
+        commit(scan, group, pending, partition, cursor, final, lastseg)
     end
 
+    local text = Lane.cursor_text(cursor)
 
-    -- Stores the lease, or leases, of a scan.
-    function L.log_hold(scan)
-        if not scan.held[1] then
-            return
+    append_pair(pending.cursors, number, text)
+
+    if ids and #text <= CACHED_BYTES then
+        if nleased >= CACHED then
+            leased, nleased = {}, 0
         end
 
-        local prefix = L.log_lease(scan.context.root, '')
-        local duration = digits[scan.longest - scan.now]
-        local leases = scan.leases or { scan.lease }
-        local entries = scan.leases and scan.held or { concat(scan.held, ' ') }
+        cursor.whole_lease = leases ~= nil
+        leased[text], nleased = cursor, nleased + 1
+    end
 
-        for index = 1, #entries do
-            call('SET', prefix .. leases[index], entries[index], 'PX', duration)
-        end
+    return true
+end
+
+
+-- Stores the lease, or leases, of a scan.
+function Lease.hold(scan)
+    if not scan.held[1] then
+        return
+    end
+
+    local prefix = Log.lease(scan.context.root, '')
+    local duration = digits[scan.longest - scan.now]
+    local leases = scan.leases or { scan.lease }
+    local entries = scan.leases and scan.held or { concat(scan.held, ' ') }
+
+    for index = 1, #entries do
+        call('SET', prefix .. leases[index], entries[index], 'PX', duration)
     end
 end

@@ -7,445 +7,400 @@
 --
 -- { nil } is an empty list with room for one element: growing a table is slow.
 
-function L.log_names(root)        return root .. ':ln' end
-function L.log_listing(root)      return root .. ':ll' end
-function L.log_switches(root)     return root .. ':lz' end
-function L.log_rounds(root)       return root .. ':lF' end
-function L.log_settings(root, q)  return root .. ':lq:' .. q end
-function L.log_hot(root, q)       return root .. ':lh:' .. q end
-function L.log_lease(root, lease) return root .. ':le:' .. lease end
-function L.log_of_space(root, s)  return root .. ':lN:' .. s end
-function L.log_of_task(root, s)   return root .. ':lT:' .. s end
-function L.log_of_group(root, s)  return root .. ':lG:' .. s end
+local Log = ...
+local Context = require('lib.context')
+local Lib = require('lib.lib')
+local Project = require('lib.project')
+local Report = require('lib.report')
+local Convert = require('log.convert')
+local LogMemory = require('log.memory')
+local LogQueue = require('log.queue')
+local Recover = require('log.recover')
+local LogRepair = require('log.repair')
+local call, find, match, rep = redis.call, string.find, string.match, string.rep
+local concat, max, min = table.concat, math.max, math.min
 
-L.LOG_POPS = 1000           -- messages of a pop
-L.LOG_GROUPS = 10000        -- groups of a queue
-L.LOG_KNOWN = 900           -- s for which ids are known at least
-L.LOG_FULL = 100            -- messages for which windowBuffer waits no longer
-L.LOG_SECONDS = 2147483647  -- the longest lease
+function Log.names(root)        return root .. ':ln' end
+function Log.listing(root)      return root .. ':ll' end
+function Log.switches(root)     return root .. ':lz' end
+function Log.rounds(root)       return root .. ':lF' end
+function Log.settings(root, q)  return root .. ':lq:' .. q end
+function Log.hot(root, q)       return root .. ':lh:' .. q end
+function Log.lease(root, lease) return root .. ':le:' .. lease end
+function Log.of_space(root, s)  return root .. ':lN:' .. s end
+function Log.of_task(root, s)   return root .. ':lT:' .. s end
+function Log.of_group(root, s)  return root .. ':lG:' .. s end
+
+Log.POPS = 1000             -- messages of a pop
+Log.GROUPS = 10000          -- groups of a queue
+Log.KNOWN = 900             -- s for which ids are known at least
+Log.FULL = 100              -- messages for which windowBuffer waits no longer
+Log.SECONDS = 2147483647    -- the longest lease
 
 
--- L.log_digits[integer] is its text.  L.log_number[text] is its value, or nil.
--- Counts and timestamps repeat, and a lookup is much faster than a conversion.
--- L.log_layout[a segment's header after the timestamp] has its message count
--- and the bounds of its ids, counted from the end of the header.
-L.log_digits, L.log_number, L.log_layout = {}, {}, {}
+local plans, nplans = {}, 0         -- the field s → its plan
+local known, nknown = {}, 0         -- root → name → Q
 
-do
-    local CACHED = 512
-    local SPLIT = 1000000000    -- "%d" may have only 32 bits
+local KEYS = { lanes = 'lp', records = 'ld', segments = 'lm', noted = 'la',
+               times = 'lt', oldest = 'lo', groups = 'lg', dead = 'lk',
+               rows = 'lK', row_of = 'lX', index = 'li', runs = 'lj',
+               traces = 'lv', traced = 'lu', former = 'lf' }
+local LETTERS = { 'lanes', 'records', 'segments', 'noted', 'times',
+                  'oldest', 'groups', 'dead', 'rows', 'row_of', 'index',
+                  'runs', 'traces', 'traced', 'former' }
+
+-- The numbers of a hot hash are one field of it, as they are read and written
+-- together with each push: of 13 fields that took a tenth of its time.
+local NUMBERS = '>I6I6I6I6I6I6I6I6I6I6I6I6I6I6'
 
 
-    local function memoize(cache, convert)
-        local size = 0
+-- The settings of a queue that a push or pop gives birth to.  Labels are
+-- the first two parts of its name.
+function Log.defaults(name)
+    local space, task = match(name, '^([^.]*)%.?([^.]*)')
 
-        setmetatable(cache, { __index = function(_, key)
-            local value = convert(key)
+    return { lease = 300, retry = 3, delay = 0, window = 0, ret = 0,
+             cret = 0, maxwait = 0, dlq = 1, enc = 0, dedup = 3600,
+             minpop = 0, ns = space, task = task, opt = '' }
+end
 
-            if size == CACHED then
-                for old in pairs(cache) do
-                    cache[old] = nil
-                end
 
-                size = 0
-            end
+-- The field s of a hot hash.
+function Log.pack(flags, q, name, s)
+    return concat({ flags, q, s.lease, s.retry, s.delay, s.window, s.ret,
+                    s.cret, s.maxwait, s.dlq, s.enc, s.dedup, s.minpop,
+                    name }, ':')
+end
 
-            if value then
-                cache[key], size = value, size + 1
-            end
 
-            return value
-        end })
+-- What it says, with the names of the queue's keys; shared by calls, and
+-- never changed.
+function Log.plan(root, s)
+    local p = plans[s]
+
+    if p and p.root == root then
+        return p
     end
 
+    local flags, q, lease, retry, delay, window, ret, cret, maxwait, dlq,
+          enc, dedup, minpop, name
+        = match(s, '^(%d):([^:]*):' .. rep('(%d+):', 11) .. '(.*)$')
 
-    -- Runs in the first call: Lua's library is unavailable during loading.
-    function L.log_init_conversions()
-        memoize(L.log_number, tonumber)
-        memoize(L.log_digits, function(number)
-            return number < SPLIT and format('%d', number)
-                   or format('%d%09d', number / SPLIT, number % SPLIT)
-        end)
-        memoize(L.log_layout, function(header)
-            local count, producer, ids = match(header, '^:(%d+):%d+:(%d+):(%d+):')
+    p = {
+        s = s, root = root, q = q, flags = tonumber(flags), name = name,
+        lease = tonumber(lease), retry = tonumber(retry),
+        delay = delay * 1000, window = window * 1000,
+        timed = delay + window > 0,
+        ret = ret * 1000, cret = cret * 1000, maxwait = maxwait * 1000,
+        dlq = dlq == '1', sealed = enc, dedup = dedup * 1000,
+        minpop = tonumber(minpop), hot = Log.hot(root, q),
+        span = max(dedup + 0, cret + 0, Log.KNOWN) * 1000
+    }
 
-            return { count = count + 0, from = producer + 1, to = producer + ids }
-        end)
+    -- how old a message gets, whatever becomes of it
+    p.age = p.ret > 0 and p.maxwait > 0 and min(p.ret, p.maxwait)
+            or max(p.ret, p.maxwait)
 
-        L.log_init_conversions = false
+    for i = 1, #LETTERS do
+        p[LETTERS[i]] = concat({ root, KEYS[LETTERS[i]], q }, ':')
+    end
+
+    if nplans >= 1000 then
+        plans, nplans = {}, 0
+    end
+
+    plans[s], nplans = p, nplans + 1
+
+    return p
+end
+
+
+-- A call: what it has read of queues, by Q and by name.
+function Log.call(root)
+    local now = Context.now()
+
+    return { root = root, now = now, text = Convert.digits[now],
+             list = { nil }, by_q = {}, by_name = {}, planned = 0 }
+end
+
+
+local function add(c, p)
+    local t = { p = p, c = c, lane_of = {}, group_of = {}, group_list = {},
+                act = 0, seen = 0, last = 0, reg = 0, n = 0, pushed = 0,
+                lanes = 0, groups = 0, dead = 0, iw = 0, is = 0, ip = 0,
+                ir = 0, big = 0, stored = 0 }
+
+    c.list[#c.list + 1], c.by_q[p.q], c.by_name[p.name] = t, t, t
+
+    return t
+end
+
+
+-- The numbers of the hot hash are fields of t then.
+local function numbers(t, text)
+    t.act, t.seen, t.last, t.reg, t.n, t.pushed, t.lanes, t.groups, t.dead,
+    t.iw, t.is, t.ip, t.ir, t.big
+        = struct.unpack(NUMBERS, text or rep('\0', 84))
+
+    t.read = true
+end
+
+
+function Log.numbers(t)
+    if not t.read then
+        numbers(t, call('HGET', t.p.hot, 'n'))
     end
 end
 
 
-do
-    local plans, nplans = {}, 0         -- the field s → its plan
-    local known, nknown = {}, 0         -- root → name → Q
-
-    local KEYS = { lanes = 'lp', records = 'ld', segments = 'lm', noted = 'la',
-                   times = 'lt', oldest = 'lo', groups = 'lg', dead = 'lk',
-                   rows = 'lK', row_of = 'lX', index = 'li', runs = 'lj',
-                   traces = 'lv', traced = 'lu', former = 'lf' }
-    local LETTERS = { 'lanes', 'records', 'segments', 'noted', 'times',
-                      'oldest', 'groups', 'dead', 'rows', 'row_of', 'index',
-                      'runs', 'traces', 'traced', 'former' }
-
-    -- The numbers of a hot hash are one field of it, as they are read and written
-    -- together with each push: of 13 fields that took a tenth of its time.
-    local NUMBERS = '>I6I6I6I6I6I6I6I6I6I6I6I6I6I6'
+-- One that log_write_numbers() writes.
+function Log.set(t, name, value)
+    Log.numbers(t)
+    t[name], t.set = value, true
+end
 
 
-    -- The settings of a queue that a push or pop gives birth to.  Labels are
-    -- the first two parts of its name.
-    function L.log_defaults(name)
-        local space, task = match(name, '^([^.]*)%.?([^.]*)')
-
-        return { lease = 300, retry = 3, delay = 0, window = 0, ret = 0,
-                 cret = 0, maxwait = 0, dlq = 1, enc = 0, dedup = 3600,
-                 minpop = 0, ns = space, task = task, opt = '' }
+function Log.write_numbers(t)
+    if t.set then
+        call('HSET', t.p.hot, 'n',
+             struct.pack(NUMBERS, t.act, t.seen, t.last, t.reg, t.n, t.pushed,
+                         t.lanes, t.groups, t.dead, t.iw, t.is, t.ip, t.ir,
+                         t.big))
+        t.set = false
     end
+end
 
 
-    -- The field s of a hot hash.
-    function L.log_pack(flags, q, name, s)
-        return concat({ flags, q, s.lease, s.retry, s.delay, s.window, s.ret,
-                        s.cret, s.maxwait, s.dlq, s.enc, s.dedup, s.minpop,
-                        name }, ':')
-    end
+-- Adds a log to the call; text is the field s, or false if that is missing.
+-- A call that lists logs skips one of an unknown format; others fail.
+local function load(c, q, text)
+    local settings = Log.settings(c.root, q)
+    local version = call('HGET', settings, 'v')
 
+    if version and version ~= Lib.SCHEMA then
+        local name = call('HGET', settings, 'name')
 
-    -- What it says, with the names of the queue's keys; shared by calls, and
-    -- never changed.
-    function L.log_plan(root, s)
-        local p = plans[s]
-
-        if p and p.root == root then
-            return p
+        if not c.listing then
+            Report.check_version(version, 'log', name)
         end
 
-        local flags, q, lease, retry, delay, window, ret, cret, maxwait, dlq,
-              enc, dedup, minpop, name
-            = match(s, '^(%d):([^:]*):' .. rep('(%d+):', 11) .. '(.*)$')
-
-        p = {
-            s = s, root = root, q = q, flags = tonumber(flags), name = name,
-            lease = tonumber(lease), retry = tonumber(retry),
-            delay = delay * 1000, window = window * 1000,
-            timed = delay + window > 0,
-            ret = ret * 1000, cret = cret * 1000, maxwait = maxwait * 1000,
-            dlq = dlq == '1', sealed = enc, dedup = dedup * 1000,
-            minpop = tonumber(minpop), hot = L.log_hot(root, q),
-            span = max(dedup + 0, cret + 0, L.LOG_KNOWN) * 1000
-        }
-
-        -- how old a message gets, whatever becomes of it
-        p.age = p.ret > 0 and p.maxwait > 0 and min(p.ret, p.maxwait)
-                or max(p.ret, p.maxwait)
-
-        for i = 1, #LETTERS do
-            p[LETTERS[i]] = concat({ root, KEYS[LETTERS[i]], q }, ':')
-        end
-
-        if nplans >= 1000 then
-            plans, nplans = {}, 0
-        end
-
-        plans[s], nplans = p, nplans + 1
-
-        return p
+        Report.damage(select(2, pcall(Report.check_version, version, 'log', name)))
+        return
     end
 
-
-    -- A call: what it has read of queues, by Q and by name.
-    function L.log_call(root)
-        local now = L.now()
-
-        if L.log_init_conversions then
-            L.log_init_conversions()
-        end
-
-        return { root = root, now = now, text = L.log_digits[now],
-                 list = { nil }, by_q = {}, by_name = {}, planned = 0 }
+    if text then
+        return add(c, Log.plan(c.root, text))
     end
 
+    text = version and Recover.recover_plan(c.root, q)
 
-    local function add(c, p)
-        local t = { p = p, c = c, lane_of = {}, group_of = {}, group_list = {},
-                    act = 0, seen = 0, last = 0, reg = 0, n = 0, pushed = 0,
-                    lanes = 0, groups = 0, dead = 0, iw = 0, is = 0, ip = 0,
-                    ir = 0, big = 0, stored = 0 }
+    if text then
+        local log = add(c, Log.plan(c.root, text))
 
-        c.list[#c.list + 1], c.by_q[p.q], c.by_name[p.name] = t, t, t
+        Recover.recover_numbers(log)
+        return log
+    end
+end
+
+
+-- The queue with this Q, or nothing.  Without its numbers.
+function Log.by_id(c, q)
+    local t = c.by_q[q]
+
+    if t == nil then
+        local s = call('HGET', Log.hot(c.root, q), 's')
+
+        t = load(c, q, s) or false
+        c.by_q[q] = t
+    end
+
+    return t or nil
+end
+
+
+local function read_hot(c, q, name)
+    local h = call('HMGET', Log.hot(c.root, q), 's', 'n')
+    local t = c.by_q[q] or load(c, q, h[1])
+
+    if t and t.p.name == name then
+        if not t.read then
+            numbers(t, h[2])
+        end
 
         return t
     end
+end
 
 
-    -- The numbers of the hot hash are fields of t then.
-    local function numbers(t, text)
-        t.act, t.seen, t.last, t.reg, t.n, t.pushed, t.lanes, t.groups, t.dead,
-        t.iw, t.is, t.ip, t.ir, t.big
-            = struct.unpack(NUMBERS, text or rep('\0', 84))
+-- The queue of this name, or nothing.  s says itself whether Q is still the
+-- one that was meant.
+function Log.by_name(c, name)
+    local t = c.by_name[name]
 
-        t.read = true
+    if t then
+        Log.numbers(t)
+        return t
     end
 
+    local names = known[c.root]
+    local q = names and names[name]
 
-    function L.log_numbers(t)
-        if not t.read then
-            numbers(t, call('HGET', t.p.hot, 'n'))
-        end
+    t = q and read_hot(c, q, name)
+    if t then
+        return t
     end
 
+    q = call('HGET', Log.names(c.root), name) or Recover.recover_id(c, name)
+    t = q and read_hot(c, q, name)
 
-    -- One that log_write_numbers() writes.
-    function L.log_set(t, name, value)
-        L.log_numbers(t)
-        t[name], t.set = value, true
+    if t then
+        if nknown >= 1000 then
+            known, nknown, names = {}, 0, nil
+        end
+
+        if not names then
+            names = {}
+            known[c.root] = names
+        end
+
+        names[name], nknown = q, nknown + 1
     end
 
-
-    function L.log_write_numbers(t)
-        if t.set then
-            call('HSET', t.p.hot, 'n',
-                 struct.pack(NUMBERS, t.act, t.seen, t.last, t.reg, t.n, t.pushed,
-                             t.lanes, t.groups, t.dead, t.iw, t.is, t.ip, t.ir,
-                             t.big))
-            t.set = false
-        end
-    end
+    return t or nil
+end
 
 
-    -- Adds a log to the call; text is the field s, or false if that is missing.
-    -- A call that lists logs skips one of an unknown format; others fail.
-    local function load(c, q, text)
-        local settings = L.log_settings(c.root, q)
-        local version = call('HGET', settings, 'v')
+-- Like log_by_name(), for a call that writes: repairs lost keys first.
+function Log.open(context, name)
+    local log = Log.by_name(context, name)
 
-        if version and version ~= L.SCHEMA then
-            local name = call('HGET', settings, 'name')
-
-            if not c.listing then
-                L.check_version(version, 'log', name)
-            end
-
-            L.damage(select(2, pcall(L.check_version, version, 'log', name)))
-            return
-        end
-
-        if text then
-            return add(c, L.log_plan(c.root, text))
-        end
-
-        text = version and L.log_recover_plan(c.root, q)
-
-        if text then
-            local log = add(c, L.log_plan(c.root, text))
-
-            L.log_recover_numbers(log)
-            return log
-        end
-    end
-
-
-    -- The queue with this Q, or nothing.  Without its numbers.
-    function L.log_by_id(c, q)
-        local t = c.by_q[q]
-
-        if t == nil then
-            local s = call('HGET', L.log_hot(c.root, q), 's')
-
-            t = load(c, q, s) or false
-            c.by_q[q] = t
-        end
-
-        return t or nil
-    end
-
-
-    local function read_hot(c, q, name)
-        local h = call('HMGET', L.log_hot(c.root, q), 's', 'n')
-        local t = c.by_q[q] or load(c, q, h[1])
-
-        if t and t.p.name == name then
-            if not t.read then
-                numbers(t, h[2])
-            end
-
-            return t
-        end
-    end
-
-
-    -- The queue of this name, or nothing.  s says itself whether Q is still the
-    -- one that was meant.
-    function L.log_by_name(c, name)
-        local t = c.by_name[name]
-
-        if t then
-            L.log_numbers(t)
-            return t
-        end
-
-        local names = known[c.root]
-        local q = names and names[name]
-
-        t = q and read_hot(c, q, name)
-        if t then
-            return t
-        end
-
-        q = call('HGET', L.log_names(c.root), name) or L.log_recover_id(c, name)
-        t = q and read_hot(c, q, name)
-
-        if t then
-            if nknown >= 1000 then
-                known, nknown, names = {}, 0, nil
-            end
-
-            if not names then
-                names = {}
-                known[c.root] = names
-            end
-
-            names[name], nknown = q, nknown + 1
-        end
-
-        return t or nil
-    end
-
-
-    -- Like log_by_name(), for a call that writes: repairs lost keys first.
-    function L.log_open(context, name)
-        local log = L.log_by_name(context, name)
-
-        if not log or log.new or log.opened then
-            return log
-        end
-
-        if not L.log_repair(log) then
-            known[context.root], context.by_name[name] = nil, nil
-            return L.log_open(context, name)
-        end
-
-        log.opened = true
-
+    if not log or log.new or log.opened then
         return log
     end
 
-
-    -- Like log_by_name(), for a call that goes through many logs.
-    function L.log_listed(context, name)
-        context.listing = true
-
-        return L.log_by_name(context, name)
+    if not LogRepair.repair(log) then
+        known[context.root], context.by_name[name] = nil, nil
+        return Log.open(context, name)
     end
 
+    log.opened = true
 
-    -- A queue that is to be made, or nothing and an error; log_make() writes it.
-    -- Keys of a wrong type fail here.
-    function L.log_new_queue(c, name, q, uuid, s)
-        local root = c.root
+    return log
+end
 
-        if q == '' or find(q, '[: ]') then
-            return nil, L.wrong('log_push')
-        end
 
-        if call('EXISTS', L.log_settings(root, q), L.log_hot(root, q)) > 0 then
-            return nil, L.err('IDTAKEN', 'a queue with this id exists')
-        end
+-- Like log_by_name(), for a call that goes through many logs.
+function Log.listed(context, name)
+    context.listing = true
 
-        L.log_will_create_queue(c, name)
-        call('ZCARD', L.log_listing(root))
-        L.log_check_labels(root, s.ns, s.task)
+    return Log.by_name(context, name)
+end
 
-        local t = add(c, L.log_plan(root, L.log_pack(0, q, name, s)))
 
-        numbers(t)
-        t.new = { uuid = uuid, s = s }
+-- A queue that is to be made, or nothing and an error; log_make() writes it.
+-- Keys of a wrong type fail here.
+function Log.new_queue(c, name, q, uuid, s)
+    local root = c.root
 
-        return t
+    if q == '' or find(q, '[: ]') then
+        return nil, Report.wrong('log_push')
     end
 
-
-    function L.log_label(root, name, space, task)
-        if space ~= '' then
-            call('ZADD', L.log_of_space(root, space), '0', name)
-            call('ZADD', L.log_spaces(root), '0', space)
-        end
-
-        if task ~= '' then
-            call('ZADD', L.log_of_task(root, task), '0', name)
-            call('ZADD', L.log_tasks(root), '0', task)
-        end
+    if call('EXISTS', Log.settings(root, q), Log.hot(root, q)) > 0 then
+        return nil, Report.err('IDTAKEN', 'a queue with this id exists')
     end
 
+    LogMemory.will_create_queue(c, name)
+    call('ZCARD', Log.listing(root))
+    LogQueue.check_labels(root, s.ns, s.task)
 
-    -- Whoever waits for queues with its labels does not know it yet.
-    function L.log_make(t)
-        local root, p, s = t.c.root, t.p, t.new.s
+    local t = add(c, Log.plan(root, Log.pack(0, q, name, s)))
 
-        call('HSET', L.log_names(root), p.name, p.q)
-        call('ZADD', L.log_listing(root), '0', p.name)
-        call('HSET', L.log_settings(root, p.q), 'v', L.SCHEMA, 'id', t.new.uuid,
-             'name', p.name, 'ns', s.ns, 'task', s.task, 'ct', t.c.text, 'opt',
-             s.opt)
-        call('HSET', p.hot, 's', p.s)
-        L.log_label(root, p.name, s.ns, s.task)
-        L.hint(root, 'd')
-        t.new = nil
+    numbers(t)
+    t.new = { uuid = uuid, s = s }
+
+    return t
+end
+
+
+function Log.label(root, name, space, task)
+    if space ~= '' then
+        call('ZADD', Log.of_space(root, space), '0', name)
+        call('ZADD', LogQueue.spaces(root), '0', space)
     end
 
+    if task ~= '' then
+        call('ZADD', Log.of_task(root, task), '0', name)
+        call('ZADD', LogQueue.tasks(root), '0', task)
+    end
+end
 
-    function L.log_create_queue(c, name, q, uuid, s)
-        local t, failed = L.log_new_queue(c, name, q, uuid, s)
 
-        if t then
-            L.log_make(t)
+-- Whoever waits for queues with its labels does not know it yet.
+function Log.make(t)
+    local root, p, s = t.c.root, t.p, t.new.s
+
+    call('HSET', Log.names(root), p.name, p.q)
+    call('ZADD', Log.listing(root), '0', p.name)
+    call('HSET', Log.settings(root, p.q), 'v', Lib.SCHEMA, 'id', t.new.uuid,
+         'name', p.name, 'ns', s.ns, 'task', s.task, 'ct', t.c.text, 'opt',
+         s.opt)
+    call('HSET', p.hot, 's', p.s)
+    Log.label(root, p.name, s.ns, s.task)
+    Project.hint(root, 'd')
+    t.new = nil
+end
+
+
+function Log.create_queue(c, name, q, uuid, s)
+    local t, failed = Log.new_queue(c, name, q, uuid, s)
+
+    if t then
+        Log.make(t)
+    end
+
+    return t, failed
+end
+
+
+-- Adds two arguments to one of the lists of a table, which is false at first.
+function Log.put(lists, name, a, b)
+    local list = lists[name]
+
+    if not list then
+        lists[name] = { a, b }
+        return
+    end
+
+    local n = #list
+
+    list[n + 1], list[n + 2] = a, b
+end
+
+
+-- Calls a command with a key and many arguments, n of them.
+function Log.many(command, key, list, n)
+    if n <= 1000 then
+        if n > 0 then
+            return call(command, key, unpack(list, 1, n))
         end
 
-        return t, failed
+        return {}
     end
 
+    local all, k = {}, 0
 
-    -- Adds two arguments to one of the lists of a table, which is false at first.
-    function L.log_put(lists, name, a, b)
-        local list = lists[name]
+    for a = 1, n, 1000 do
+        local some = call(command, key, unpack(list, a, min(a + 999, n)))
 
-        if not list then
-            lists[name] = { a, b }
-            return
-        end
-
-        local n = #list
-
-        list[n + 1], list[n + 2] = a, b
-    end
-
-
-    -- Calls a command with a key and many arguments, n of them.
-    function L.log_many(command, key, list, n)
-        if n <= 1000 then
-            if n > 0 then
-                return call(command, key, unpack(list, 1, n))
+        if type(some) == 'table' then
+            for i = 1, min(1000, n - a + 1) do
+                all[k + i] = some[i]
             end
 
-            return {}
+            k = k + 1000
         end
-
-        local all, k = {}, 0
-
-        for a = 1, n, 1000 do
-            local some = call(command, key, unpack(list, a, min(a + 999, n)))
-
-            if type(some) == 'table' then
-                for i = 1, min(1000, n - a + 1) do
-                    all[k + i] = some[i]
-                end
-
-                k = k + 1000
-            end
-        end
-
-        return all
     end
+
+    return all
 end

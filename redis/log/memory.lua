@@ -1,69 +1,72 @@
 -- Logs: keeps large writes under maxmemory.
 
-do
-    -- Smaller writes skip the check, so a full Redis still takes small dead
-    -- letters.
-    local UNCHECKED = 262144
+local LogMemory = ...
+local Memory = require('lib.memory')
+local Report = require('lib.report')
+local format = string.format
 
-    -- Estimated overhead in bytes.
-    local QUEUE_MEMORY = 2048
-    local LANE_MEMORY = 512
-    local NAME_COPIES = 8
+-- Smaller writes skip the check, so a full Redis still takes small dead
+-- letters.
+local UNCHECKED = 262144
+
+-- Estimated overhead in bytes.
+local QUEUE_MEMORY = 2048
+local LANE_MEMORY = 512
+local NAME_COPIES = 8
 
 
-    -- Aborts the call unless that many more bytes fit.  largest is the longest
-    -- single value, which a pop copies even if Redis is full.
-    function L.log_require_memory(bytes, largest)
-        if bytes <= UNCHECKED then
-            return
-        end
-
-        local limit = largest > UNCHECKED and select(2, L.free_memory(1))
-
-        if limit and largest > limit / 4 then
-            L.fail('LIMIT', format('A message has %.0f bytes, but the limit is '
-                                   .. '%.0f bytes, a quarter of the Redis '
-                                   .. 'maxmemory.', largest, limit / 4))
-        end
-
-        L.require_memory(bytes, 'Send less per request or raise the limit.')
+-- Aborts the call unless that many more bytes fit.  largest is the longest
+-- single value, which a pop copies even if Redis is full.
+function LogMemory.require_memory(bytes, largest)
+    if bytes <= UNCHECKED then
+        return
     end
 
+    local limit = largest > UNCHECKED and select(2, Memory.free_memory(1))
 
-    -- Adds to the bytes that the call will write.  Checking as the total grows
-    -- also bounds what a rejected call has built up in Lua.
-    function L.log_will_write(context, bytes)
-        context.planned = context.planned + bytes
-
-        if context.planned > UNCHECKED + (context.checked or 0) then
-            context.checked = context.planned
-            L.log_require_memory(context.planned, bytes)
-        end
+    if limit and largest > limit / 4 then
+        Report.fail('LIMIT', format('A message has %.0f bytes, but the limit is '
+                                    .. '%.0f bytes, a quarter of the Redis '
+                                    .. 'maxmemory.', largest, limit / 4))
     end
 
+    Memory.require_memory(bytes, 'Send less per request or raise the limit.')
+end
 
-    function L.log_will_create_queue(context, name)
-        L.log_will_write(context, QUEUE_MEMORY + NAME_COPIES * #name)
+
+-- Adds to the bytes that the call will write.  Checking as the total grows
+-- also bounds what a rejected call has built up in Lua.
+function LogMemory.will_write(context, bytes)
+    context.planned = context.planned + bytes
+
+    if context.planned > UNCHECKED + (context.checked or 0) then
+        context.checked = context.planned
+        LogMemory.require_memory(context.planned, bytes)
+    end
+end
+
+
+function LogMemory.will_create_queue(context, name)
+    LogMemory.will_write(context, QUEUE_MEMORY + NAME_COPIES * #name)
+end
+
+
+function LogMemory.will_create_lane(context, name)
+    LogMemory.will_write(context, LANE_MEMORY + 2 * #name)
+end
+
+
+-- log_fits: checks that a write fits before the module sends it.
+-- Keys: root.  Arguments: bytes.  Reply: 1.  Errors: FULL, LIMIT.
+-- Cost: O(1).
+function LogMemory.log_fits(_, args)
+    local bytes = #args == 1 and tonumber(args[1])
+
+    if not bytes then
+        return Report.wrong('log_fits')
     end
 
+    LogMemory.require_memory(bytes, 0)
 
-    function L.log_will_create_lane(context, name)
-        L.log_will_write(context, LANE_MEMORY + 2 * #name)
-    end
-
-
-    -- log_fits: checks that a write fits before the module sends it.
-    -- Keys: root.  Arguments: bytes.  Reply: 1.  Errors: FULL, LIMIT.
-    -- Cost: O(1).
-    L.register('log_fits', { 'no-writes' }, function(_, args)
-        local bytes = #args == 1 and tonumber(args[1])
-
-        if not bytes then
-            return L.wrong('log_fits')
-        end
-
-        L.log_require_memory(bytes, 0)
-
-        return 1
-    end)
+    return 1
 end

@@ -1,160 +1,169 @@
 -- Logs: derives the content of a lost key from the remaining ones.  Nothing
 -- here writes, so read-only functions can use it; redis/log/repair.lua writes.
 
-do
-    local SCAN = 10000          -- most entries that one recovery reads
+local Recover = ...
+local Lib = require('lib.lib')
+local Project = require('lib.project')
+local Report = require('lib.report')
+local Group = require('log.group')
+local Lane = require('log.lane')
+local Log = require('log.log')
+local LogQueue = require('log.queue')
+local call, format, match = redis.call, string.format, string.match
+local floor, max, min = math.floor, math.max, math.min
+
+local SCAN = 10000          -- most entries that one recovery reads
 
 
-    function L.log_lost(name, what)
-        L.damage(format('log "%s" lost its %s', name, what))
+function Recover.lost(name, what)
+    Report.damage(format('log "%s" lost its %s', name, what))
+end
+
+
+-- Mirrors ngx_queues_api_queen_configure_start().
+local function settings_of(name, json)
+    if not json or json == '' then
+        return Log.defaults(name)
     end
 
+    local options = cjson.decode(json)
+    local retains = options.retentionEnabled
 
-    -- Mirrors ngx_queues_api_queen_configure_start().
-    local function settings_of(name, json)
-        if not json or json == '' then
-            return L.log_defaults(name)
+    return {
+        lease = options.leaseTime > 0 and options.leaseTime or 60,
+        retry = options.retryLimit, delay = options.delayedProcessing,
+        window = options.windowBuffer, maxwait = options.maxWaitTimeSeconds,
+        ret = retains and options.retentionSeconds or 0,
+        cret = retains and options.completedRetentionSeconds or 0,
+        dlq = (options.deadLetterQueue or options.dlqAfterMaxRetries)
+              and 1 or 0,
+        enc = options.encryptionEnabled and 1 or 0,
+        dedup = options.dedupWindowSeconds, minpop = options.minPopWaitTime
+    }
+end
+
+
+-- Returns the field s of a lost state hash, or nothing if the log does not
+-- exist.
+function Recover.recover_plan(root, id)
+    local name, json = unpack(call('HMGET', Log.settings(root, id),
+                                   'name', 'opt'))
+
+    if name and call('HGET', Log.names(root), name) == id then
+        Recover.lost(name, 'state hash; rebuilding it')
+        return Log.pack(0, id, name, settings_of(name, json))
+    end
+end
+
+
+local function top_score(key)
+    return tonumber(call('ZRANGE', key, '-1', '-1', 'WITHSCORES')[2] or 0)
+end
+
+
+-- Fills in the counters of a lost state hash.  Message counts are
+-- extrapolated if there are more than SCAN lanes.
+function Recover.recover_numbers(log)
+    local plan = log.p
+    local total = call('HLEN', plan.records)
+    local sample = call('HSCAN', plan.records, '0', 'COUNT', SCAN)[2]
+    local scale = total / max(1, #sample / 2)
+
+    for index = 1, #sample, 2 do
+        local lane = Lane.lane(sample[index], sample[index + 1])
+
+        log.n = log.n + lane.next - lane.head
+        log.pushed = log.pushed + lane.next - 1
+        log.lanes = max(log.lanes, total, tonumber(lane.l))
+    end
+
+    for _, key in ipairs({ plan.groups, plan.former }) do
+        for _, record in ipairs(call('HVALS', key)) do
+            log.groups = max(log.groups, tonumber(match(record, '^%d+')))
         end
-
-        local options = cjson.decode(json)
-        local retains = options.retentionEnabled
-
-        return {
-            lease = options.leaseTime > 0 and options.leaseTime or 60,
-            retry = options.retryLimit, delay = options.delayedProcessing,
-            window = options.windowBuffer, maxwait = options.maxWaitTimeSeconds,
-            ret = retains and options.retentionSeconds or 0,
-            cret = retains and options.completedRetentionSeconds or 0,
-            dlq = (options.deadLetterQueue or options.dlqAfterMaxRetries)
-                  and 1 or 0,
-            enc = options.encryptionEnabled and 1 or 0,
-            dedup = options.dedupWindowSeconds, minpop = options.minPopWaitTime
-        }
     end
 
+    log.n, log.pushed = floor(log.n * scale), floor(log.pushed * scale)
+    log.act, log.dead = top_score(plan.noted), top_score(plan.rows)
+    log.seen, log.last = log.act, log.c.now
+    log.big = Lib.BYTES         -- unknown: read one segment at a time
+    log.read, log.recovered = true, true
+end
 
-    -- Returns the field s of a lost state hash, or nothing if the log does not
-    -- exist.
-    function L.log_recover_plan(root, id)
-        local name, json = unpack(call('HMGET', L.log_settings(root, id),
-                                       'name', 'opt'))
 
-        if name and call('HGET', L.log_names(root), name) == id then
-            L.log_lost(name, 'state hash; rebuilding it')
-            return L.log_pack(0, id, name, settings_of(name, json))
-        end
+-- Returns the id of a log that is listed but missing from the name index.
+-- The maintenance schedule has the id of every recently used log.
+function Recover.recover_id(context, name)
+    local root = context.root
+
+    if not call('ZSCORE', Log.listing(root), name) then
+        return
     end
 
+    if not context.scheduled then
+        context.scheduled = {}
 
-    local function top_score(key)
-        return tonumber(call('ZRANGE', key, '-1', '-1', 'WITHSCORES')[2] or 0)
-    end
+        for _, member in ipairs(call('ZRANGE', Project.agenda(root), '0', SCAN)) do
+            local id = match(member, '^l:(.*)$')
+            local owner = id and call('HGET', Log.settings(root, id),
+                                      'name')
 
-
-    -- Fills in the counters of a lost state hash.  Message counts are
-    -- extrapolated if there are more than SCAN lanes.
-    function L.log_recover_numbers(log)
-        local plan = log.p
-        local total = call('HLEN', plan.records)
-        local sample = call('HSCAN', plan.records, '0', 'COUNT', SCAN)[2]
-        local scale = total / max(1, #sample / 2)
-
-        for index = 1, #sample, 2 do
-            local lane = L.log_lane(sample[index], sample[index + 1])
-
-            log.n = log.n + lane.next - lane.head
-            log.pushed = log.pushed + lane.next - 1
-            log.lanes = max(log.lanes, total, tonumber(lane.l))
-        end
-
-        for _, key in ipairs({ plan.groups, plan.former }) do
-            for _, record in ipairs(call('HVALS', key)) do
-                log.groups = max(log.groups, tonumber(match(record, '^%d+')))
+            if owner then
+                context.scheduled[owner] = id
             end
         end
-
-        log.n, log.pushed = floor(log.n * scale), floor(log.pushed * scale)
-        log.act, log.dead = top_score(plan.noted), top_score(plan.rows)
-        log.seen, log.last = log.act, log.c.now
-        log.big = L.BYTES           -- unknown: read one segment at a time
-        log.read, log.recovered = true, true
     end
 
+    Recover.lost(name, 'entry in the name index')
 
-    -- Returns the id of a log that is listed but missing from the name index.
-    -- The maintenance schedule has the id of every recently used log.
-    function L.log_recover_id(context, name)
-        local root = context.root
+    return context.scheduled[name]
+end
 
-        if not call('ZSCORE', L.log_listing(root), name) then
-            return
+
+local function label_of(root, labels, members_of, name)
+    for _, label in ipairs(call('ZRANGE', labels, '0', SCAN)) do
+        if call('ZSCORE', members_of(root, label), name) then
+            return label
         end
-
-        if not context.scheduled then
-            context.scheduled = {}
-
-            for _, member in ipairs(call('ZRANGE', L.agenda(root), '0', SCAN)) do
-                local id = match(member, '^l:(.*)$')
-                local owner = id and call('HGET', L.log_settings(root, id),
-                                          'name')
-
-                if owner then
-                    context.scheduled[owner] = id
-                end
-            end
-        end
-
-        L.log_lost(name, 'entry in the name index')
-
-        return context.scheduled[name]
     end
 
+    return ''
+end
 
-    local function label_of(root, labels, members_of, name)
-        for _, label in ipairs(call('ZRANGE', labels, '0', SCAN)) do
-            if call('ZSCORE', members_of(root, label), name) then
-                return label
-            end
-        end
 
-        return ''
+-- Returns the namespace and task of a log, even without its settings.
+function Recover.labels_of(plan)
+    local root = plan.root
+    local space, task = unpack(call('HMGET', Log.settings(root, plan.q),
+                                    'ns', 'task'))
+
+    return space or label_of(root, LogQueue.spaces(root), Log.of_space,
+                             plan.name),
+           task or label_of(root, LogQueue.tasks(root), Log.of_task,
+                            plan.name)
+end
+
+
+-- Returns a page of the project's log names.  The name index stands in for
+-- an incomplete listing.
+function Recover.names_after(root, after, count, offset)
+    local total = call('HLEN', Log.names(root))
+
+    if total <= call('ZCARD', Log.listing(root)) or total > SCAN then
+        return Group.after(Log.listing(root), after, count, offset)
     end
 
+    local all, names = call('HGETALL', Log.names(root)), {}
 
-    -- Returns the namespace and task of a log, even without its settings.
-    function L.log_labels_of(plan)
-        local root = plan.root
-        local space, task = unpack(call('HMGET', L.log_settings(root, plan.q),
-                                        'ns', 'task'))
-
-        return space or label_of(root, L.log_spaces(root), L.log_of_space,
-                                 plan.name),
-               task or label_of(root, L.log_tasks(root), L.log_of_task,
-                                plan.name)
+    for index = 1, #all, 2 do
+        if after == '' or all[index] > after then
+            names[#names + 1] = all[index]
+        end
     end
 
+    Report.damage('the list of logs is incomplete; using the name index')
+    table.sort(names)
+    offset = min(offset or 0, #names)
 
-    -- Returns a page of the project's log names.  The name index stands in for
-    -- an incomplete listing.
-    function L.log_names_after(root, after, count, offset)
-        local total = call('HLEN', L.log_names(root))
-
-        if total <= call('ZCARD', L.log_listing(root)) or total > SCAN then
-            return L.log_after(L.log_listing(root), after, count, offset)
-        end
-
-        local all, names = call('HGETALL', L.log_names(root)), {}
-
-        for index = 1, #all, 2 do
-            if after == '' or all[index] > after then
-                names[#names + 1] = all[index]
-            end
-        end
-
-        L.damage('the list of logs is incomplete; using the name index')
-        table.sort(names)
-        offset = min(offset or 0, #names)
-
-        return { unpack(names, offset + 1, offset + count) }
-    end
+    return { unpack(names, offset + 1, offset + count) }
 end

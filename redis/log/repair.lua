@@ -4,295 +4,306 @@
 -- that count changes, and every INTERVAL, because another log or an older node
 -- may have recreated a lost key with only part of its content.
 
-do
-    local INTERVAL = 10000      -- ms
-    local CACHED = 5000         -- most logs and groups that are remembered
-    local PER_CALL = 100        -- logs of one call that are checked
-    local BATCH = 500            -- lanes or dead letters reindexed per call
+local LogRepair = ...
+local Context = require('lib.context')
+local Lib = require('lib.lib')
+local Project = require('lib.project')
+local LogDead = require('log.dead')
+local Lane = require('log.lane')
+local Log = require('log.log')
+local LogQueue = require('log.queue')
+local Recover = require('log.recover')
+local Wake = require('log.wake')
+local call, try, find = redis.call, redis.pcall, string.find
+local format, max = string.format, math.max
 
-    -- state hash key -> result of the last full check
-    local checked, nchecked = {}, 0
+local INTERVAL = 10000      -- ms
+local CACHED = 5000         -- most logs and groups that are remembered
+local PER_CALL = 100        -- logs of one call that are checked
+local BATCH = 500            -- lanes or dead letters reindexed per call
+
+-- state hash key -> result of the last full check
+local checked, nchecked = {}, 0
 
 
-    local function missing(key)
-        return call('EXISTS', key) == 0
+local function missing(key)
+    return call('EXISTS', key) == 0
+end
+
+
+-- Adds a name to a project index.  Returns whether it was missing.
+local function enlist(key, name)
+    return not try('ZSCORE', key, name) and call('ZADD', key, '0', name) > 0
+end
+
+
+local function restore_state(log)
+    local plan = log.p
+
+    call('HSET', plan.hot, 's', plan.s, 'tr', call('HLEN', plan.traces))
+    log.set, log.recovered = true, nil
+    Log.write_numbers(log)
+
+    -- the flags of waiting pops are lost too
+    Project.hint(plan.root, plan.q)
+    Project.hint(plan.root, 'd')
+end
+
+
+-- The state hash has every option that has an effect, except retryDelay.
+local function restore_settings(log, space, task)
+    local plan = log.p
+    local uuid = redis.sha1hex(plan.q):gsub(
+        '^(........)(....)(...)(...)(............).*', '%1-%2-4%3-8%4-%5')
+    local options = cjson.encode({
+        leaseTime = plan.lease, retryLimit = plan.retry,
+        delayedProcessing = plan.delay / 1000,
+        windowBuffer = plan.window / 1000,
+        retentionEnabled = plan.ret + plan.cret > 0,
+        retentionSeconds = plan.ret / 1000,
+        completedRetentionSeconds = plan.cret / 1000,
+        maxWaitTimeSeconds = plan.maxwait / 1000,
+        dedupWindowSeconds = plan.dedup / 1000,
+        minPopWaitTime = plan.minpop, deadLetterQueue = plan.dlq,
+        dlqAfterMaxRetries = plan.dlq, encryptionEnabled = plan.sealed == '1'
+    })
+
+    call('HSET', Log.settings(plan.root, plan.q), 'v', Lib.SCHEMA,
+         'id', uuid, 'name', plan.name, 'ns', space, 'task', task,
+         'ct', log.c.text, 'opt', options)
+    Recover.lost(plan.name, 'settings; rebuilding them')
+end
+
+
+-- Appends the project indexes that name the log to keys.
+local function restore_listings(plan, space, task, keys)
+    local root, name = plan.root, plan.name
+    local lost = try('HSETNX', Log.names(root), name, plan.q) == 1
+
+    local function expect(key, member)
+        keys[#keys + 1] = key
+        lost = enlist(key, member) or lost
     end
 
+    expect(Log.listing(root), name)
 
-    -- Adds a name to a project index.  Returns whether it was missing.
-    local function enlist(key, name)
-        return not try('ZSCORE', key, name) and call('ZADD', key, '0', name) > 0
+    if space ~= '' then
+        expect(Log.of_space(root, space), name)
+        expect(LogQueue.spaces(root), space)
     end
 
-
-    local function restore_state(log)
-        local plan = log.p
-
-        call('HSET', plan.hot, 's', plan.s, 'tr', call('HLEN', plan.traces))
-        log.set, log.recovered = true, nil
-        L.log_write_numbers(log)
-
-        -- the flags of waiting pops are lost too
-        L.hint(plan.root, plan.q)
-        L.hint(plan.root, 'd')
+    if task ~= '' then
+        expect(Log.of_task(root, task), name)
+        expect(LogQueue.tasks(root), task)
     end
 
+    if lost then
+        Recover.lost(name, 'entry in a project index; restoring it')
+        Project.hint(root, 'd')
+        checked, nchecked = {}, 0       -- other logs share these keys
+    end
+end
 
-    -- The state hash has every option that has an effect, except retryDelay.
-    local function restore_settings(log, space, task)
-        local plan = log.p
-        local uuid = redis.sha1hex(plan.q):gsub(
-            '^(........)(....)(...)(...)(............).*', '%1-%2-4%3-8%4-%5')
-        local options = cjson.encode({
-            leaseTime = plan.lease, retryLimit = plan.retry,
-            delayedProcessing = plan.delay / 1000,
-            windowBuffer = plan.window / 1000,
-            retentionEnabled = plan.ret + plan.cret > 0,
-            retentionSeconds = plan.ret / 1000,
-            completedRetentionSeconds = plan.cret / 1000,
-            maxWaitTimeSeconds = plan.maxwait / 1000,
-            dedupWindowSeconds = plan.dedup / 1000,
-            minPopWaitTime = plan.minpop, deadLetterQueue = plan.dlq,
-            dlqAfterMaxRetries = plan.dlq, encryptionEnabled = plan.sealed == '1'
-        })
 
-        call('HSET', L.log_settings(plan.root, plan.q), 'v', L.SCHEMA,
-             'id', uuid, 'name', plan.name, 'ns', space, 'task', task,
-             'ct', log.c.text, 'opt', options)
-        L.log_lost(plan.name, 'settings; rebuilding them')
+-- Without lane records no segment can be found.  Partitions start again
+-- under new numbers; the old segments stay until the log is deleted.
+local function abandon_lanes(log)
+    local plan = log.p
+
+    for _, group in ipairs(Lane.groups_of(log)) do
+        group.passed = max(0, log.pushed - group.base)
+        call('HSET', plan.groups, group.name, Lane.group_text(group))
+        call('UNLINK', group.ready)
     end
 
+    Recover.lost(plan.name, format('partition records; skipped %.0f messages',
+                                   log.n))
+    call('UNLINK', plan.lanes, plan.noted, plan.oldest, plan.times)
+    Log.set(log, 'n', 0)
+    Log.write_numbers(log)
+end
 
-    -- Appends the project indexes that name the log to keys.
-    local function restore_listings(plan, space, task, keys)
-        local root, name = plan.root, plan.name
-        local lost = try('HSETNX', L.log_names(root), name, plan.q) == 1
 
-        local function expect(key, member)
-            keys[#keys + 1] = key
-            lost = enlist(key, member) or lost
-        end
+local function reindex_lane(log, number)
+    local plan = log.p
+    local record = call('HGET', plan.records, number)
+    local lane = record and Lane.lane(number, record)
 
-        expect(L.log_listing(root), name)
-
-        if space ~= '' then
-            expect(L.log_of_space(root, space), name)
-            expect(L.log_spaces(root), space)
-        end
-
-        if task ~= '' then
-            expect(L.log_of_task(root, task), name)
-            expect(L.log_tasks(root), task)
-        end
-
-        if lost then
-            L.log_lost(name, 'entry in a project index; restoring it')
-            L.hint(root, 'd')
-            checked, nchecked = {}, 0       -- other logs share these keys
-        end
+    if not lane then
+        return
     end
 
+    -- a new activity number makes every group inspect the lane
+    Log.set(log, 'act', log.act + 1)
+    lane.act = log.act
+    call('ZADD', plan.noted, Lib.text(lane.act), number)
+    call('HSET', plan.records, number, Lane.lane_text(lane))
+    call('HSETNX', plan.lanes, lane.name, number)
 
-    -- Without lane records no segment can be found.  Partitions start again
-    -- under new numbers; the old segments stay until the log is deleted.
-    local function abandon_lanes(log)
-        local plan = log.p
+    if lane.head < lane.next then
+        call('ZADD', plan.oldest, 'NX', Lib.text(lane.created), number)
+    end
+end
 
-        for _, group in ipairs(L.log_groups_of(log)) do
-            group.passed = max(0, log.pushed - group.base)
-            call('HSET', plan.groups, group.name, L.log_group_text(group))
-            call('UNLINK', group.ready)
-        end
 
-        L.log_lost(plan.name, format('partition records; skipped %.0f messages',
-                                     log.n))
-        call('UNLINK', plan.lanes, plan.noted, plan.oldest, plan.times)
-        L.log_set(log, 'n', 0)
-        L.log_write_numbers(log)
+local function reindex_dead_letter(log, number)
+    local plan = log.p
+    local row = LogDead.dead_rows(log, { number }, 0)[1]
+
+    if not row then
+        return
     end
 
+    local field = row.l .. ':' .. row.id
+    local others = call('HGET', plan.row_of, field)
 
-    local function reindex_lane(log, number)
-        local plan = log.p
-        local record = call('HGET', plan.records, number)
-        local lane = record and L.log_lane(number, record)
-
-        if not lane then
-            return
-        end
-
-        -- a new activity number makes every group inspect the lane
-        L.log_set(log, 'act', log.act + 1)
-        lane.act = log.act
-        call('ZADD', plan.noted, L.text(lane.act), number)
-        call('HSET', plan.records, number, L.log_lane_text(lane))
-        call('HSETNX', plan.lanes, lane.name, number)
-
-        if lane.head < lane.next then
-            call('ZADD', plan.oldest, 'NX', L.text(lane.created), number)
-        end
+    if not (others and find(' ' .. others .. ' ', ' ' .. number .. ' ')) then
+        call('HSET', plan.row_of, field,
+             others and number .. ' ' .. others or number)
     end
 
+    call('ZADD', plan.rows, number, number)
+    Context.spend(#row.payload)
+end
 
-    local function reindex_dead_letter(log, number)
-        local plan = log.p
-        local row = L.log_dead_rows(log, { number }, 0)[1]
 
-        if not row then
-            return
-        end
-
-        local field = row.l .. ':' .. row.id
-        local others = call('HGET', plan.row_of, field)
-
-        if not (others and find(' ' .. others .. ' ', ' ' .. number .. ' ')) then
-            call('HSET', plan.row_of, field,
-                 others and number .. ' ' .. others or number)
-        end
-
-        call('ZADD', plan.rows, number, number)
-        L.spend(#row.payload)
+-- One step of reindexing, from the highest number down.  A field of the
+-- state hash holds the position.  Returns whether more remains.
+local function reindex(log, field, number, handler)
+    if not number then
+        return false
     end
 
+    local stop = max(0, number - BATCH)
 
-    -- One step of reindexing, from the highest number down.  A field of the
-    -- state hash holds the position.  Returns whether more remains.
-    local function reindex(log, field, number, handler)
-        if not number then
-            return false
-        end
+    while number > stop and not Context.spent() do
+        handler(log, Lib.text(number))
+        number = number - 1
+    end
 
-        local stop = max(0, number - BATCH)
+    Log.write_numbers(log)
+    Wake.wake(log)
 
-        while number > stop and not L.spent() do
-            handler(log, L.text(number))
-            number = number - 1
-        end
+    if number == 0 then
+        call('HDEL', log.p.hot, field)
+        return false
+    end
 
-        L.log_write_numbers(log)
-        L.log_wake(log)
+    call('HSET', log.p.hot, field, Lib.text(number))
+    LogQueue.due_at(log, log.c.now)
 
-        if number == 0 then
-            call('HDEL', log.p.hot, field)
-            return false
-        end
+    return true
+end
 
-        call('HSET', log.p.hot, field, L.text(number))
-        L.log_due_at(log, log.c.now)
 
+local function check_lanes(log, position)
+    local plan = log.p
+    local count, noted = try('HLEN', plan.records), try('ZCARD', plan.noted)
+
+    if not (tonumber(count) and tonumber(noted)) then
+        return false            -- a key of a wrong type fails where it is used
+    end
+
+    if count == 0 and noted > 0 then
+        abandon_lanes(log)
+
+    elseif count > 0 and not position
+        and (noted < count or missing(plan.lanes)
+             or (log.n > 0 and missing(plan.oldest)
+                 and plan.age + plan.cret > 0 and count == log.lanes))
+    then
+        Recover.lost(plan.name, 'partition index; rebuilding it')
+        position = log.lanes
+    end
+
+    return reindex(log, 'rl', position, reindex_lane)
+end
+
+
+local function check_dead_letters(log, position)
+    local plan = log.p
+    local present = call('EXISTS', plan.dead, plan.rows, plan.row_of)
+
+    if present == 2 and missing(plan.dead) then
+        Recover.lost(plan.name, 'dead letters')
+        LogDead.purge_dead(log)
+
+    elseif present == 2 and not position then
+        Recover.lost(plan.name, 'dead-letter index; rebuilding it')
+        position = log.dead
+    end
+
+    return reindex(log, 'rd', position, reindex_dead_letter)
+end
+
+
+-- Checks and repairs a log before a call changes it.  Returns false if its
+-- name belongs to another log.  Sets log.repairing if more steps remain.
+function LogRepair.repair(log)
+    local plan, now = log.p, log.c.now
+    local cached = checked[plan.hot]
+
+    if not log.recovered
+        and (#log.c.list > PER_CALL
+             or (cached and now < cached.expires
+                 and call('EXISTS', unpack(cached.keys)) == cached.count))
+    then
         return true
     end
 
+    local owner = try('HGET', Log.names(plan.root), plan.name)
 
-    local function check_lanes(log, position)
-        local plan = log.p
-        local count, noted = try('HLEN', plan.records), try('ZCARD', plan.noted)
-
-        if not (tonumber(count) and tonumber(noted)) then
-            return false            -- a key of a wrong type fails where it is used
-        end
-
-        if count == 0 and noted > 0 then
-            abandon_lanes(log)
-
-        elseif count > 0 and not position
-            and (noted < count or missing(plan.lanes)
-                 or (log.n > 0 and missing(plan.oldest)
-                     and plan.age + plan.cret > 0 and count == log.lanes))
-        then
-            L.log_lost(plan.name, 'partition index; rebuilding it')
-            position = log.lanes
-        end
-
-        return reindex(log, 'rl', position, reindex_lane)
+    if type(owner) == 'string' and owner ~= plan.q then
+        return false
     end
 
+    local space, task = Recover.labels_of(plan)
+    local keys = { Log.settings(plan.root, plan.q), Log.names(plan.root),
+                   LogQueue.groups(plan.root), plan.lanes, plan.records,
+                   plan.noted, plan.oldest, plan.dead, plan.rows,
+                   plan.row_of }
 
-    local function check_dead_letters(log, position)
-        local plan = log.p
-        local present = call('EXISTS', plan.dead, plan.rows, plan.row_of)
-
-        if present == 2 and missing(plan.dead) then
-            L.log_lost(plan.name, 'dead letters')
-            L.log_purge_dead(log)
-
-        elseif present == 2 and not position then
-            L.log_lost(plan.name, 'dead-letter index; rebuilding it')
-            position = log.dead
-        end
-
-        return reindex(log, 'rd', position, reindex_dead_letter)
+    if log.recovered then
+        restore_state(log)
+    elseif missing(keys[1]) then
+        restore_settings(log, space, task)
     end
 
+    restore_listings(plan, space, task, keys)
 
-    -- Checks and repairs a log before a call changes it.  Returns false if its
-    -- name belongs to another log.  Sets log.repairing if more steps remain.
-    function L.log_repair(log)
-        local plan, now = log.p, log.c.now
-        local cached = checked[plan.hot]
+    local positions = call('HMGET', plan.hot, 'rl', 'rd')
 
-        if not log.recovered
-            and (#log.c.list > PER_CALL
-                 or (cached and now < cached.expires
-                     and call('EXISTS', unpack(cached.keys)) == cached.count))
-        then
-            return true
-        end
+    log.repairing = check_lanes(log, tonumber(positions[1]))
+                    or check_dead_letters(log, tonumber(positions[2]))
 
-        local owner = try('HGET', L.log_names(plan.root), plan.name)
-
-        if type(owner) == 'string' and owner ~= plan.q then
-            return false
-        end
-
-        local space, task = L.log_labels_of(plan)
-        local keys = { L.log_settings(plan.root, plan.q), L.log_names(plan.root),
-                       L.log_groups(plan.root), plan.lanes, plan.records,
-                       plan.noted, plan.oldest, plan.dead, plan.rows,
-                       plan.row_of }
-
-        if log.recovered then
-            restore_state(log)
-        elseif missing(keys[1]) then
-            restore_settings(log, space, task)
-        end
-
-        restore_listings(plan, space, task, keys)
-
-        local positions = call('HMGET', plan.hot, 'rl', 'rd')
-
-        log.repairing = check_lanes(log, tonumber(positions[1]))
-                        or check_dead_letters(log, tonumber(positions[2]))
-
-        if nchecked >= CACHED then
-            checked, nchecked = {}, 0
-        end
-
-        nchecked = nchecked + 1
-        checked[plan.hot] = { keys = keys, count = call('EXISTS', unpack(keys)),
-                              expires = log.repairing and 0 or now + INTERVAL,
-                              groups = {} }
-
-        return true
+    if nchecked >= CACHED then
+        checked, nchecked = {}, 0
     end
 
+    nchecked = nchecked + 1
+    checked[plan.hot] = { keys = keys, count = call('EXISTS', unpack(keys)),
+                          expires = log.repairing and 0 or now + INTERVAL,
+                          groups = {} }
 
-    -- Restores a group's entries in the project indexes, once per full check.
-    function L.log_repair_group(log, name)
-        local plan = log.p
-        local cached = checked[plan.hot]
+    return true
+end
 
-        if not cached or cached.groups[name] then
-            return
-        end
 
-        local lost = enlist(L.log_of_group(plan.root, name), plan.name)
+-- Restores a group's entries in the project indexes, once per full check.
+function LogRepair.repair_group(log, name)
+    local plan = log.p
+    local cached = checked[plan.hot]
 
-        if enlist(L.log_groups(plan.root), name) or lost then
-            L.log_lost(plan.name, format('entry in the index of group "%s"; '
-                                         .. 'restoring it', name))
-        end
-
-        cached.groups[name], nchecked = true, nchecked + 1
+    if not cached or cached.groups[name] then
+        return
     end
+
+    local lost = enlist(Log.of_group(plan.root, name), plan.name)
+
+    if enlist(LogQueue.groups(plan.root), name) or lost then
+        Recover.lost(plan.name, format('entry in the index of group "%s"; '
+                                       .. 'restoring it', name))
+    end
+
+    cached.groups[name], nchecked = true, nchecked + 1
 end

@@ -3,170 +3,174 @@
 -- nothing for each id.  So runs are in order, by their last ids, and whether an
 -- id is known is seen by the one that it would be in.
 
-do
-    local FEW = 4               -- runs in which each of some ids is looked for
-    local MARKS = 31            -- marks of windows are from 1 to it
+local Runs = ...
+local Convert = require('log.convert')
+local Ids = require('log.ids')
+local Log = require('log.log')
+local call, byte, match, sub = redis.call, string.byte, string.match, string.sub
+
+local FEW = 4               -- runs in which each of some ids is looked for
+local MARKS = 31            -- marks of windows are from 1 to it
 
 
-    -- A lane's record says by marks in which window it last had ids of its own in
-    -- the index, and runs.  One that is much older may look like a new one.
-    function L.log_mark(w)
-        return w % MARKS + 1
+-- A lane's record says by marks in which window it last had ids of its own in
+-- the index, and runs.  One that is much older may look like a new one.
+function Runs.mark(w)
+    return w % MARKS + 1
+end
+
+
+-- Whether a lane with that mark may have something in a window that there is.
+function Runs.marked(t, mark)
+    return mark > 0 and (t.iw + 1 - mark) % MARKS <= t.ip
+end
+
+
+-- The windows in which it may, the last one first.
+local function windows(t, mark)
+    local list = { nil }
+
+    for back = (t.iw + 1 - mark) % MARKS, mark > 0 and t.ip or -1 do
+        list[#list + 1] = Convert.digits[t.iw - back]
     end
 
+    return list
+end
 
-    -- Whether a lane with that mark may have something in a window that there is.
-    function L.log_marked(t, mark)
-        return mark > 0 and (t.iw + 1 - mark) % MARKS <= t.ip
+
+-- Whether a text is before another one, byte by byte: "<" goes by the locale.
+local function before(a, b)
+    local at = 1
+
+    while at < #a and sub(a, at, at + 7) == sub(b, at, at + 7) do
+        at = at + 8
     end
 
+    while true do
+        local x, y = byte(a, at), byte(b, at)
 
-    -- The windows in which it may, the last one first.
-    local function windows(t, mark)
-        local list = { nil }
-
-        for back = (t.iw + 1 - mark) % MARKS, mark > 0 and t.ip or -1 do
-            list[#list + 1] = L.log_digits[t.iw - back]
+        if x ~= y or not x then
+            return (x or -1) < (y or -1)
         end
 
-        return list
+        at = at + 1
     end
+end
+
+Runs.id_before = before
 
 
-    -- Whether a text is before another one, byte by byte: "<" goes by the locale.
-    local function before(a, b)
-        local at = 1
+-- The runs of a lane in a window that may have ids from low to high, so many
+-- at most.
+local function runs_between(t, w, l, low, high, most)
+    local list = call('ZRANGEBYLEX', t.p.runs .. ':' .. w,
+                      '[' .. l .. ':' .. low, '(' .. l .. ';', 'LIMIT', '0',
+                      most)
+    local n = #list
 
-        while at < #a and sub(a, at, at + 7) == sub(b, at, at + 7) do
-            at = at + 8
-        end
+    for i = 1, n do
+        local first, start, ms
+            = match(list[i], '^[^\n]*\n([^\n]*)\n(%d+):(%d+)$')
 
-        while true do
-            local x, y = byte(a, at), byte(b, at)
-
-            if x ~= y or not x then
-                return (x or -1) < (y or -1)
+        if before(high, first) then
+            for k = i, n do
+                list[k] = nil
             end
 
-            at = at + 1
+            break
         end
+
+        list[i] = { name = l .. ':' .. start, start = tonumber(start),
+                    ms = tonumber(ms) }
     end
 
-    L.log_id_before = before
+    return list
+end
 
 
-    -- The runs of a lane in a window that may have ids from low to high, so many
-    -- at most.
-    local function runs_between(t, w, l, low, high, most)
-        local list = call('ZRANGEBYLEX', t.p.runs .. ':' .. w,
-                          '[' .. l .. ':' .. low, '(' .. l .. ';', 'LIMIT', '0',
-                          most)
-        local n = #list
+-- Looks in a run for the k-th of some ids.
+local function look(run, list, field, k, found)
+    local at = Ids.place(list, field)
 
-        for i = 1, n do
-            local first, start, ms
-                = match(list[i], '^[^\n]*\n([^\n]*)\n(%d+):(%d+)$')
+    if at then
+        Ids.found(found, k, run.start + at, run.ms)
+    end
 
-            if before(high, first) then
-                for k = i, n do
-                    list[k] = nil
+    return at
+end
+
+
+-- Looks for ids one by one: most often the next one is in the same run.
+local function each(t, w, l, fields, from, ids, found)
+    local run, list
+    local key = t.p.index .. ':' .. w
+
+    for i = 1, #ids do
+        if not (run and look(run, list, fields[from + i], from + i, found))
+        then
+            local one = runs_between(t, w, l, ids[i], ids[i], '1')[1]
+
+            if one then
+                run, list = one, call('HGET', key, one.name) or ''
+                look(run, list, fields[from + i], from + i, found)
+            end
+        end
+    end
+end
+
+
+-- Looks in the runs of a lane for ids: fields after from are what the index
+-- has of them, fn() gives them as texts.  low and high, if they are known:
+-- none is before or behind.  found, if they are to be looked for.  Returns
+-- whether none of the runs in the last window is between them.
+function Runs.look_in_runs(t, lane, fields, from, n, low, high, fn, found)
+    local ws, apart = windows(t, lane.runs), true
+
+    for i = 1, #ws do
+        local w, list = ws[i], nil
+        local last = w == Convert.digits[t.iw]
+
+        if low and (found or last) then
+            list = runs_between(t, w, lane.l, low, high, Convert.digits[FEW + 1])
+            apart = apart and not (last and list[1])
+        end
+
+        if found and (not list or #list > FEW) then
+            each(t, w, lane.l, fields(), from, fn(), found)
+
+        elseif found and list[1] then
+            local names = {}
+
+            for k = 1, #list do
+                names[k] = list[k].name
+            end
+
+            local texts = call('HMGET', t.p.index .. ':' .. w,
+                               unpack(names))
+            local hashes = fields()
+
+            for k = 1, #list do
+                for j = from + 1, texts[k] and from + n or 0 do
+                    look(list[k], texts[k], hashes[j], j, found)
                 end
-
-                break
-            end
-
-            list[i] = { name = l .. ':' .. start, start = tonumber(start),
-                        ms = tonumber(ms) }
-        end
-
-        return list
-    end
-
-
-    -- Looks in a run for the k-th of some ids.
-    local function look(run, list, field, k, found)
-        local at = L.log_place(list, field)
-
-        if at then
-            L.log_found(found, k, run.start + at, run.ms)
-        end
-
-        return at
-    end
-
-
-    -- Looks for ids one by one: most often the next one is in the same run.
-    local function each(t, w, l, fields, from, ids, found)
-        local run, list
-        local key = t.p.index .. ':' .. w
-
-        for i = 1, #ids do
-            if not (run and look(run, list, fields[from + i], from + i, found))
-            then
-                local one = runs_between(t, w, l, ids[i], ids[i], '1')[1]
-
-                if one then
-                    run, list = one, call('HGET', key, one.name) or ''
-                    look(run, list, fields[from + i], from + i, found)
-                end
             end
         end
     end
 
-
-    -- Looks in the runs of a lane for ids: fields after from are what the index
-    -- has of them, fn() gives them as texts.  low and high, if they are known:
-    -- none is before or behind.  found, if they are to be looked for.  Returns
-    -- whether none of the runs in the last window is between them.
-    function L.log_look_in_runs(t, lane, fields, from, n, low, high, fn, found)
-        local ws, apart = windows(t, lane.runs), true
-
-        for i = 1, #ws do
-            local w, list = ws[i], nil
-            local last = w == L.log_digits[t.iw]
-
-            if low and (found or last) then
-                list = runs_between(t, w, lane.l, low, high, L.log_digits[FEW + 1])
-                apart = apart and not (last and list[1])
-            end
-
-            if found and (not list or #list > FEW) then
-                each(t, w, lane.l, fields(), from, fn(), found)
-
-            elseif found and list[1] then
-                local names = {}
-
-                for k = 1, #list do
-                    names[k] = list[k].name
-                end
-
-                local texts = call('HMGET', t.p.index .. ':' .. w,
-                                   unpack(names))
-                local hashes = fields()
-
-                for k = 1, #list do
-                    for j = from + 1, texts[k] and from + n or 0 do
-                        look(list[k], texts[k], hashes[j], j, found)
-                    end
-                end
-            end
-        end
-
-        return apart
-    end
+    return apart
+end
 
 
-    -- Adds a segment to what is written of runs: of its ids the hashes in one
-    -- text, the first and the last one.
-    function L.log_run(t, w, lane, start, ms, hashes, low, high)
-        local list = w.index
-        local k = list.n
+-- Adds a segment to what is written of runs: of its ids the hashes in one
+-- text, the first and the last one.
+function Runs.run(t, w, lane, start, ms, hashes, low, high)
+    local list = w.index
+    local k = list.n
 
-        list[k + 1], list[k + 2] = lane.l .. ':' .. start, hashes
-        list.n = k + 2
-        lane.runs = w.mark
+    list[k + 1], list[k + 2] = lane.l .. ':' .. start, hashes
+    list.n = k + 2
+    lane.runs = w.mark
 
-        L.log_put(w, 'runs', '0', lane.l .. ':' .. high .. '\n' .. low .. '\n'
-                                  .. start .. ms)
-    end
+    Log.put(w, 'runs', '0', lane.l .. ':' .. high .. '\n' .. low .. '\n'
+                            .. start .. ms)
 end

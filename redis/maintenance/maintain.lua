@@ -3,6 +3,27 @@
 -- for a call: retention, and visibility where there is a dead-letter queue.
 -- One worker at a time looks after a project, by its lease.
 
+local Maintain = ...
+local FifoDue = require('fifo.due')
+local FifoSend = require('fifo.send')
+local Context = require('lib.context')
+local Lib = require('lib.lib')
+local Project = require('lib.project')
+local Report = require('lib.report')
+local LogDue = require('log.due')
+local BringBack = require('pubsub.bring_back')
+local Forward = require('pubsub.forward')
+local Snapshot = require('pubsub.snapshot')
+local Health = require('push.health')
+local Subscription = require('push.subscription')
+local Count = require('queue.count')
+local Dead = require('queue.dead')
+local Keys = require('queue.keys')
+local Records = require('queue.records')
+local Move = require('sqs.move')
+local call, match, sub, floor = redis.call, string.match, string.sub, math.floor
+local max, min = math.max, math.min
+
 -- ms for which a lease outlasts the moment at which its holder wants to come.
 local GRACE = 2000
 local PAUSE = 10000         -- ms until a queue is tried again that failed
@@ -11,10 +32,10 @@ local PAUSE = 10000         -- ms until a queue is tried again that failed
 -- Brings a queue up to now, about limit messages.  Returns when to come again,
 -- or nothing.
 local function tend(p, now, limit)
-    local left = L.catch_up(p, now, limit)
+    local left = Count.catch_up(p, now, limit)
 
     if call('XLEN', p.m) + call('XLEN', p.z) == 0 then
-        L.emptied(p)
+        Keys.emptied(p)
         return
     end
 
@@ -26,12 +47,12 @@ local function tend(p, now, limit)
     local soon, t = tonumber(h[1]), tonumber(h[2])
 
     -- a receive that ends at t, or later, asks for no earlier look
-    if p.mrc > 0 and L.dead_letter_queue(p) then
+    if p.mrc > 0 and Dead.dead_letter_queue(p) then
         soon = t > now and min(soon, t) or soon
 
         for i, key in ipairs({ p.f, p.b, p.y }) do
             local head = call('ZRANGEBYSCORE', key, i < 3 and '0'
-                              or '(' .. L.text(now), '+inf', 'WITHSCORES',
+                              or '(' .. Lib.text(now), '+inf', 'WITHSCORES',
                               'LIMIT', '0', '1')
             soon = min(soon, tonumber(head[2]) or soon)
         end
@@ -42,12 +63,12 @@ end
 
 
 local function tend_fifo(p, now, limit)
-    local cutoff, soon = L.catch_up_fifo(p, now, limit)
-    local later = L.forget_old(p, now)
+    local cutoff, soon = FifoDue.catch_up_fifo(p, now, limit)
+    local later = FifoSend.forget_old(p, now)
     local h = call('HMGET', p.hot, 'n', 'hx')
 
     if h[1] == '0' then
-        L.emptied(p)
+        Keys.emptied(p)
         return later
     end
 
@@ -62,28 +83,29 @@ end
 
 
 -- Members of the agenda that are no queues, by how they begin: logs; of Pub/Sub
--- subscriptions that expire, logs of topics, and snapshots.
-L.others = {
-    ['l:'] = function(...) return L.log_due(...) end,
-    ['x:'] = function(...) return L.expire_sub(...) end,
-    ['g:'] = function(...) return L.trim_log(...) end,
-    ['n:'] = function(...) return L.expire_snap(...) end,
+-- subscriptions that expire, logs of topics, and snapshots; SQS move tasks.
+local OTHERS = {
+    ['l:'] = LogDue.due,
+    ['x:'] = Forward.expire_sub,
+    ['g:'] = BringBack.trim_log,
+    ['n:'] = Snapshot.expire_snap,
+    [Move.PREFIX] = Move.run_task
 }
 
 
 -- Looks after a queue.  Returns when to come again, or nothing.
 local function look_after(root, q, now)
-    local other = L.others[sub(q, 1, 2)]
+    local other = OTHERS[sub(q, 1, 2)]
 
     if other then
         return other(root, sub(q, 3), now)
     end
 
-    local s = L.read_state(root, q, L.read_plan)
-    local p = s and L.plan(root, s)
+    local s = Records.read_state(root, q, Keys.read_plan)
+    local p = s and Keys.plan(root, s)
 
     if p and p.is_y then
-        local plan, _, resume_at = L.bring_back(p, now)
+        local plan, _, resume_at = BringBack.bring_back(p, now)
 
         if plan.is_y then
             return resume_at or now
@@ -100,24 +122,24 @@ end
 -- which goes behind the others.  One that cannot be looked after does not keep
 -- them from it.
 local function work(root, now, steps)
-    local agenda = L.agenda(root)
-    local list = call('ZRANGEBYSCORE', agenda, '-inf', L.text(now), 'LIMIT', '0',
+    local agenda = Project.agenda(root)
+    local list = call('ZRANGEBYSCORE', agenda, '-inf', Lib.text(now), 'LIMIT', '0',
                       steps)
 
     for i, q in ipairs(list) do
-        if i > 1 and L.spent() then
+        if i > 1 and Context.spent() then
             return
         end
 
         local done, soon = pcall(look_after, root, q, now)
 
         if not done then
-            L.damage(soon)
+            Report.damage(soon)
             soon = now + PAUSE
         end
 
         if soon then
-            call('ZADD', agenda, L.text(soon), q)
+            call('ZADD', agenda, Lib.text(soon), q)
         else
             call('ZREM', agenda, q)
         end
@@ -132,7 +154,7 @@ end
 -- When the project next needs maintenance (ms), or nothing.  The check of push
 -- subscriptions is not on the agenda, from which older nodes would remove it.
 local function next_due(root, check_at)
-    local head = tonumber(call('ZRANGE', L.agenda(root), '0', '0',
+    local head = tonumber(call('ZRANGE', Project.agenda(root), '0', '0',
                                'WITHSCORES')[2])
 
     return head and check_at and min(head, check_at) or head or check_at
@@ -140,14 +162,14 @@ end
 
 
 local function check_subscriptions(root, now)
-    local done, result = pcall(L.watch_subscriptions, root, now,
-                               call('EXISTS', L.agenda(root)) == 1)
+    local done, result = pcall(Health.watch_subscriptions, root, now,
+                               call('EXISTS', Project.agenda(root)) == 1)
 
     if done then
         return result
     end
 
-    L.damage(result)
+    Report.damage(result)
 end
 
 
@@ -159,15 +181,15 @@ end
 -- who will come in time; next in how many ms its lease ends.  active is how many
 -- subscriptions of the project are active.
 -- Cost: O(steps * 100 * log).
-L.register('maintain', { 'allow-oom' }, function(root, args)
+function Maintain.maintain(root, args)
     local holder, steps = args[1], tonumber(args[2])
 
     if not (holder and steps) then
-        return L.wrong('maintain')
+        return Report.wrong('maintain')
     end
 
-    local lease, now = L.lease(root), L.now()
-    local active = call('SCARD', L.active(root))
+    local lease, now = Project.lease(root), Context.now()
+    local active = call('SCARD', Subscription.active(root))
     local owner, at = match(call('GET', lease) or '', '^(.*) (%d+)$')
     local check_at = active > 0 and check_subscriptions(root, now) or nil
     local head = next_due(root, check_at)
@@ -178,7 +200,7 @@ L.register('maintain', { 'allow-oom' }, function(root, args)
 
     if head and head <= now then
         work(root, now, max(1, min(steps, 100)))
-        active = call('SCARD', L.active(root))
+        active = call('SCARD', Subscription.active(root))
         head = next_due(root, check_at)
     end
 
@@ -189,11 +211,11 @@ L.register('maintain', { 'allow-oom' }, function(root, args)
 
     local soon = max(0, head - now)
 
-    call('SET', lease, holder .. ' ' .. L.text(now + soon), 'PX',
-         L.text(soon + GRACE))
+    call('SET', lease, holder .. ' ' .. Lib.text(now + soon), 'PX',
+         Lib.text(soon + GRACE))
 
     return { 1, soon, active }
-end)
+end
 
 
 -- The registry: a sorted set of the roots of those projects where something is to
@@ -205,14 +227,14 @@ end)
 local NEAR = 500            -- ms: a moment that near has come
 
 -- project_note: when projects are to be looked after.
--- Keys: the registry.  Arguments: pairs of root and ms from now, -1 where nothing is
--- to come; 200 at most, no root twice.  Reply: how many were changed.
--- Also where memory is full, as what is received then is due all the same: it is
--- one entry for each project that has messages.
+-- Keys: the registry.  Arguments: pairs of root and ms from now, -1 where
+-- nothing is to come; 200 at most, no root twice.  Reply: how many were
+-- changed.  Also where memory is full, as what is received then is due all the
+-- same: it is one entry for each project that has messages.
 -- Cost: O(n log).
-L.register_global('project_note', { 'allow-oom' }, function(key, args)
+function Maintain.project_note(key, args)
     if #args == 0 or #args > 400 or #args % 2 > 0 then
-        return L.wrong('project_note')
+        return Report.wrong('project_note')
     end
 
     local roots, times = {}, {}
@@ -223,10 +245,10 @@ L.register_global('project_note', { 'allow-oom' }, function(key, args)
     end
 
     if #times < #roots then
-        return L.wrong('project_note')
+        return Report.wrong('project_note')
     end
 
-    local now = L.now()
+    local now = Context.now()
     local old = call('ZMSCORE', key, unpack(roots))
     local set, gone = { key }, { key }
 
@@ -238,7 +260,7 @@ L.register_global('project_note', { 'allow-oom' }, function(key, args)
             gone[#gone + 1] = was and came and root or nil
 
         elseif came or moment < was then
-            set[#set + 1] = L.text(moment)
+            set[#set + 1] = Lib.text(moment)
             set[#set + 1] = root
         end
     end
@@ -252,22 +274,22 @@ L.register_global('project_note', { 'allow-oom' }, function(key, args)
     end
 
     return floor(#set / 2) + #gone - 1
-end)
+end
 
 
 -- project_due: the projects whose moment has come, or comes soon, the earliest
 -- first.
--- Keys: the registry.  Arguments: ahead (ms, may be negative), limit, cursor (empty at
--- first).  Reply: the next cursor (empty at the end), then pairs of root and ms left
--- (negative: it is late).  The cursor is a moment, and where not all of that moment
--- were told, how many were: what is told once is in nobody's way, whether its
--- moment changes then or not.
+-- Keys: the registry.  Arguments: ahead (ms, may be negative), limit, cursor
+-- (empty at first).  Reply: the next cursor (empty at the end), then pairs of
+-- root and ms left (negative: it is late).  The cursor is a moment, and where
+-- not all of that moment were told, how many were: what is told once is in
+-- nobody's way, whether its moment changes then or not.
 -- Cost: O(limit + log).
-L.register_global('project_due', { 'no-writes' }, function(key, args)
+function Maintain.project_due(key, args)
     local ahead, limit = tonumber(args[1]), tonumber(args[2])
 
     if not (ahead and limit and args[3]) or limit < 1 then
-        return L.wrong('project_due')
+        return Report.wrong('project_due')
     end
 
     if call('EXISTS', key) == 0 then
@@ -277,12 +299,12 @@ L.register_global('project_due', { 'no-writes' }, function(key, args)
     limit = min(limit, 1000)
 
     local from, skip = match(args[3], '^(.+) (%d+)$')
-    local now = L.now()
+    local now = Context.now()
 
     -- one more than is told, as the cursor depends on it
 
-    local list = call('ZRANGEBYSCORE', key, from or '-inf', L.text(now + ahead),
-                      'WITHSCORES', 'LIMIT', skip or '0', L.text(limit + 1))
+    local list = call('ZRANGEBYSCORE', key, from or '-inf', Lib.text(now + ahead),
+                      'WITHSCORES', 'LIMIT', skip or '0', Lib.text(limit + 1))
     local n = min(#list, 2 * limit)
     local last, more = list[n], list[n + 2]
     local same = last and last == from and tonumber(skip) or 0
@@ -295,9 +317,9 @@ L.register_global('project_due', { 'no-writes' }, function(key, args)
     end
 
     if more then
-        reply[1] = more == last and last .. ' ' .. L.text(same)
+        reply[1] = more == last and last .. ' ' .. Lib.text(same)
                    or '(' .. last .. ' 0'
     end
 
     return reply
-end)
+end

@@ -2,310 +2,323 @@
 -- by page.  What is due is not done here, and where it would have to be for exact
 -- numbers these are near enough.
 
-do
-    local QUEUES = 50               -- of one page
-    local HEADS = 10                -- groups whose age is looked up
-    local PROJECTS = 100            -- of one page
-    local NOTES = 200               -- projects of one call
-    local EMPTY = 900000            -- ms that a project has nothing until it is
-                                    -- forgotten
+local Metrics = ...
+local Fifo = require('fifo.fifo')
+local FifoRemove = require('fifo.remove')
+local Context = require('lib.context')
+local Lib = require('lib.lib')
+local Report = require('lib.report')
+local Sub = require('pubsub.sub')
+local Health = require('push.health')
+local PushRepair = require('push.subscription_repair')
+local Keys = require('queue.keys')
+local Totals = require('queue.totals')
+local call, try, match = redis.call, redis.pcall, string.match
+local concat, table_remove, floor = table.concat, table.remove, math.floor
+local max, min = math.max, math.min
+
+local QUEUES = 50               -- of one page
+local HEADS = 10                -- groups whose age is looked up
+local PROJECTS = 100            -- of one page
+local NOTES = 200               -- projects of one call
+local EMPTY = 900000            -- ms that a project has nothing until it is
+                                -- forgotten
 
 
-    -- How many of n messages are in flight that are in batches, or groups, the ends
-    -- of which are in a key: all or none where all or none have ended, else a part
-    -- of them by how many have.
-    local function flying(key, n, after)
-        n = tonumber(n)
+-- How many of n messages are in flight that are in batches, or groups, the ends
+-- of which are in a key: all or none where all or none have ended, else a part
+-- of them by how many have.
+local function flying(key, n, after)
+    n = tonumber(n)
 
-        if n == 0 then
-            return 0
-        end
-
-        local live, all = call('ZCOUNT', key, after, '+inf'), call('ZCARD', key)
-
-        return all > 0 and floor(n * live / all + 0.5) or 0
+    if n == 0 then
+        return 0
     end
 
+    local live, all = call('ZCOUNT', key, after, '+inf'), call('ZCARD', key)
 
-    -- When the first message of a group was sent, or nothing.
-    local function sent_of(p, name)
-        local g = L.read_group(p, name)
-        local d = g and g.received and call('HGET', p.d, g.gid)
+    return all > 0 and floor(n * live / all + 0.5) or 0
+end
 
-        if g and not d then
-            L.skip_gap(p, g)
-        end
 
-        local seq = d and match(d, '\n(%d+),') or g and L.text(g.h)
-        local value = seq and call('HGET', p.u, g.gid .. ':' .. seq)
+-- When the first message of a group was sent, or nothing.
+local function sent_of(p, name)
+    local g = FifoRemove.read_group(p, name)
+    local d = g and g.received and call('HGET', p.d, g.gid)
 
-        L.spend((value and #value or 0) + (d and #d or 0))
-
-        return value and L.head(value)
+    if g and not d then
+        FifoRemove.skip_gap(p, g)
     end
 
+    local seq = d and match(d, '\n(%d+),') or g and Lib.text(g.h)
+    local value = seq and call('HGET', p.u, g.gid .. ':' .. seq)
 
-    -- When the oldest message of a FIFO queue was sent, or nothing.  What x says of a
-    -- group may be of long ago: it is set right for some groups a call, and the
-    -- oldest of these is told where none was right.
-    local function oldest_fifo(p)
-        local oldest
+    Context.spend((value and #value or 0) + (d and #d or 0))
 
-        for i = 1, HEADS do
-            local name, score = unpack(call('ZRANGE', p.x, '0', '0',
-                                            'WITHSCORES'))
-            local sent = name and sent_of(p, name)
+    return value and Fifo.head(value)
+end
 
-            if not sent or (i > 1 and L.spent()) then
-                return oldest
-            end
 
-            oldest = min(oldest or sent, sent)
+-- When the oldest message of a FIFO queue was sent, or nothing.  What x says of a
+-- group may be of long ago: it is set right for some groups a call, and the
+-- oldest of these is told where none was right.
+local function oldest_fifo(p)
+    local oldest
 
-            if sent <= tonumber(score) then
-                return oldest
-            end
+    for i = 1, HEADS do
+        local name, score = unpack(call('ZRANGE', p.x, '0', '0',
+                                        'WITHSCORES'))
+        local sent = name and sent_of(p, name)
 
-            call('ZADD', p.x, 'XX', L.text(sent), name)
+        if not sent or (i > 1 and Context.spent()) then
+            return oldest
         end
 
-        return oldest
-    end
+        oldest = min(oldest or sent, sent)
 
-
-    -- Appends the 11 elements that tell of a queue.
-    local function tell(out, p, now)
-        local after, n = '(' .. L.text(now), #out
-        local totals, there, oldest = L.totals(p)
-        local h = call('HMGET', p.hot, 'nb', 'nf')
-        local in_flight = flying(p.b, h[1], after)
-        local delayed = call('ZCOUNT', p.y, after, '+inf')
-
-        if p.fifo then
-            in_flight = in_flight + flying(p.f, h[2], after)
-            oldest = oldest_fifo(p)
-        else
-            in_flight = in_flight + call('ZCOUNT', p.f, after, '+inf')
+        if sent <= tonumber(score) then
+            return oldest
         end
 
-        for i, value in ipairs({
-            p.name, p.fifo and 'fifo' or 'standard',
-            max(0, there - in_flight - delayed), in_flight, delayed,
-            oldest and max(0, floor((now - oldest) / 1000)) or -1,
-            unpack(totals)
-        }) do
-            out[n + i] = value
+        call('ZADD', p.x, 'XX', Lib.text(sent), name)
+    end
+
+    return oldest
+end
+
+
+-- Appends the 11 elements that tell of a queue.
+local function tell(out, p, now)
+    local after, n = '(' .. Lib.text(now), #out
+    local totals, there, oldest = Totals.totals(p)
+    local h = call('HMGET', p.hot, 'nb', 'nf')
+    local in_flight = flying(p.b, h[1], after)
+    local delayed = call('ZCOUNT', p.y, after, '+inf')
+
+    if p.fifo then
+        in_flight = in_flight + flying(p.f, h[2], after)
+        oldest = oldest_fifo(p)
+    else
+        in_flight = in_flight + call('ZCOUNT', p.f, after, '+inf')
+    end
+
+    for i, value in ipairs({
+        p.name, p.fifo and 'fifo' or 'standard',
+        max(0, there - in_flight - delayed), in_flight, delayed,
+        oldest and max(0, floor((now - oldest) / 1000)) or -1,
+        unpack(totals)
+    }) do
+        out[n + i] = value
+    end
+end
+
+
+local function append_metrics(row, plan, now)
+    local id = call('HGET', Keys.subscriptions(plan.root), plan.q)
+    local subscription = id and PushRepair.usable_subscription(plan.root, id)
+
+    tell(row, plan, now)
+    row[#row + 1] = subscription
+                    and min(1, (Health.push_health(plan.root, subscription))) or -1
+end
+
+
+-- Appends what there is to tell of queues by their names.  One that cannot be
+-- looked at is left out.  Returns the last name that it came to.
+local function tell_all(out, root, ids, names, now)
+    local last
+
+    for i = 1, #names do
+        if Context.spent() then
+            return last
         end
-    end
 
+        local done, p = pcall(function()
+            local q = call('HGET', ids, names[i])
+            local s = q and Keys.read_plan(Keys.hot(root, q))
 
-    local function append_metrics(row, plan, now)
-        local id = call('HGET', L.subscriptions(plan.root), plan.q)
-        local subscription = id and L.usable_subscription(plan.root, id)
+            return s and Keys.plan(root, s)
+        end)
 
-        tell(row, plan, now)
-        row[#row + 1] = subscription
-                        and min(1, (L.push_health(plan.root, subscription))) or -1
-    end
+        last = names[i]
 
+        if done and p then
+            local more = {}
 
-    -- Appends what there is to tell of queues by their names.  One that cannot be
-    -- looked at is left out.  Returns the last name that it came to.
-    local function tell_all(out, root, ids, names, now)
-        local last
-
-        for i = 1, #names do
-            if L.spent() then
-                return last
-            end
-
-            local done, p = pcall(function()
-                local q = call('HGET', ids, names[i])
-                local s = q and L.read_plan(L.hot(root, q))
-
-                return s and L.plan(root, s)
-            end)
-
-            last = names[i]
-
-            if done and p then
-                local more = {}
-
-                if pcall(append_metrics, more, p, now) then
-                    for k = 1, #more do
-                        out[#out + 1] = more[k]
-                    end
+            if pcall(append_metrics, more, p, now) then
+                for k = 1, #more do
+                    out[#out + 1] = more[k]
                 end
             end
         end
-
-        return last
     end
 
+    return last
+end
 
-    -- metrics_queues: what became of a project's messages, and some of its queues: in
-    -- the order of their names, then subscriptions of Pub/Sub.
-    -- Keys: root.  Arguments: cursor (empty at first), limit (up to 50; 0: none).
-    -- Reply: the next cursor (empty at the end), how many queues there are, expired,
-    -- deadLettered, dropped (of the project), nothing (1: it has no queue,
-    -- subscription, topic, snapshot or log), then for each queue name, kind, visible,
-    -- inFlight, delayed, oldestAgeSeconds (-1: no message), sent, acknowledged,
-    -- expired, deadLettered, dropped, and whether its push subscription is failing
-    -- (-1: it has none).
-    -- Cost: about 10 commands, 25 us, a queue (FIFO up to 45 more while ages of its
-    -- groups are set right), whatever it has; two bodies of each stream are read, so
-    -- a page ends after 2 MiB.
-    L.register('metrics_queues', { 'allow-oom' }, function(root, args)
-        local kind, after = match(args[1] or '', '^([qs])(.*)$')
-        local limit = tonumber(args[2])
 
-        if not limit or (args[1] ~= '' and not kind) then
-            return L.wrong('metrics_queues')
-        end
+-- metrics_queues: what became of a project's messages, and some of its queues: in
+-- the order of their names, then subscriptions of Pub/Sub.
+-- Keys: root.  Arguments: cursor (empty at first), limit (up to 50; 0: none).
+-- Reply: the next cursor (empty at the end), how many queues there are, expired,
+-- deadLettered, dropped (of the project), nothing (1: it has no queue,
+-- subscription, topic, snapshot or log), then for each queue name, kind, visible,
+-- inFlight, delayed, oldestAgeSeconds (-1: no message), sent, acknowledged,
+-- expired, deadLettered, dropped, and whether its push subscription is failing
+-- (-1: it has none).
+-- Cost: about 10 commands, 25 us, a queue (FIFO up to 45 more while ages of its
+-- groups are set right), whatever it has; two bodies of each stream are read, so
+-- a page ends after 2 MiB.
+function Metrics.metrics_queues(root, args)
+    local kind, after = match(args[1] or '', '^([qs])(.*)$')
+    local limit = tonumber(args[2])
 
-        local subs, now = root .. ':gk', L.now()
-        local lost = try('HMGET', L.losses(root), 'ex', 'dl', 'dropped')
-        local all = call('ZCARD', L.listing(root)) + call('ZCARD', subs)
-        local out = { '', all, 0, 0, 0, 0 }
+    if not limit or (args[1] ~= '' and not kind) then
+        return Report.wrong('metrics_queues')
+    end
 
-        for i = 1, 3 do
-            out[i + 2] = tonumber(lost[i] or 0)
-        end
+    local subs, now = root .. ':gk', Context.now()
+    local lost = try('HMGET', Totals.losses(root), 'ex', 'dl', 'dropped')
+    local all = call('ZCARD', Keys.listing(root)) + call('ZCARD', subs)
+    local out = { '', all, 0, 0, 0, 0 }
 
-        if all == 0 and call('EXISTS', root .. ':gl', root .. ':gm',
-                             root .. ':ln') == 0
-        then
-            out[6] = 1
-        end
+    for i = 1, 3 do
+        out[i + 2] = tonumber(lost[i] or 0)
+    end
 
-        limit = max(0, min(limit, QUEUES))
+    if all == 0 and call('EXISTS', root .. ':gl', root .. ':gm',
+                         root .. ':ln') == 0
+    then
+        out[6] = 1
+    end
 
-        for _, list in ipairs({ { 'q', L.listing(root), L.names(root) },
-                                { 's', subs, L.subs_by_name(root) } })
-        do
-            if limit > 0 and (not kind or kind == list[1] or kind == 'q') then
-                local from = kind == list[1] and '(' .. after or '-'
-                local names = call('ZRANGEBYLEX', list[2], from, '+', 'LIMIT',
-                                   '0', limit + 1)
-                local more = table_remove(names, limit + 1)
-                local last = tell_all(out, root, list[3], names, now)
+    limit = max(0, min(limit, QUEUES))
 
-                if more or last ~= names[#names] then
-                    out[1] = list[1] .. (last or '')
-                    break
-                end
+    for _, list in ipairs({ { 'q', Keys.listing(root), Keys.names(root) },
+                            { 's', subs, Sub.subs_by_name(root) } })
+    do
+        if limit > 0 and (not kind or kind == list[1] or kind == 'q') then
+            local from = kind == list[1] and '(' .. after or '-'
+            local names = call('ZRANGEBYLEX', list[2], from, '+', 'LIMIT',
+                               '0', limit + 1)
+            local more = table_remove(names, limit + 1)
+            local last = tell_all(out, root, list[3], names, now)
 
-                limit = limit - #names
+            if more or last ~= names[#names] then
+                out[1] = list[1] .. (last or '')
+                break
+            end
 
-                if limit == 0 and list[1] == 'q' and call('EXISTS', subs) == 1 then
-                    out[1] = 's'
-                end
+            limit = limit - #names
+
+            if limit == 0 and list[1] == 'q' and call('EXISTS', subs) == 1 then
+                out[1] = 's'
             end
         end
+    end
 
-        return out
-    end)
-
-
-    L.append_counts = tell
+    return out
+end
 
 
-    -- metrics_forget: forgets what became of a project's messages, where it has
-    -- nothing.
-    -- Keys: root.  Reply: 1, or 0 where it has something.
-    -- Cost: O(1).
-    L.register('metrics_forget', { 'allow-oom' }, function(root)
-        if call('EXISTS', L.listing(root), root .. ':gk', root .. ':gl',
-                root .. ':gm', root .. ':ln') > 0
-        then
-            return 0
-        end
+Metrics.append_counts = tell
 
-        call('UNLINK', L.losses(root))
+
+-- metrics_forget: forgets what became of a project's messages, where it has
+-- nothing.
+-- Keys: root.  Reply: 1, or 0 where it has something.
+-- Cost: O(1).
+function Metrics.metrics_forget(root)
+    if call('EXISTS', Keys.listing(root), root .. ':gk', root .. ':gl',
+            root .. ':gm', root .. ':ln') > 0
+    then
+        return 0
+    end
+
+    call('UNLINK', Totals.losses(root))
+
+    return 1
+end
+
+
+-- Projects that had nothing when they were looked at: root → since when (ms).  In
+-- the slot of the key of those that are known.
+local function empty(key)
+    return concat({ 'ngxq:{', key, '}:x' })
+end
+
+
+-- known_note: that projects are used.
+-- Keys: ngxq:known.  Arguments: roots, 200 at most.  Reply: how many were not
+-- known.
+-- Also where memory is full, as it is one entry a project.
+-- Cost: O(n log projects).
+function Metrics.known_note(key, args)
+    if #args == 0 or #args > NOTES then
+        return Report.wrong('known_note')
+    end
+
+    local add = { key }
+
+    for i = 1, #args do
+        add[2 * i], add[2 * i + 1] = '0', args[i]
+    end
+
+    call('ZCARD', key)                  -- a key of a wrong type fails here
+
+    if call('EXISTS', empty(key)) == 1 then
+        call('ZREM', empty(key), unpack(args))
+    end
+
+    return call('ZADD', unpack(add))
+end
+
+
+-- known_list: projects, in the order of their roots.
+-- Keys: ngxq:known.  Arguments: cursor (empty at first), limit (up to 100).
+-- Reply: the next cursor (empty at the end), then roots.
+-- Cost: O(log projects + limit).
+function Metrics.known_list(key, args)
+    local limit = tonumber(args[2])
+
+    if not limit then
+        return Report.wrong('known_list')
+    end
+
+    limit = max(1, min(limit, PROJECTS))
+
+    local roots = call('ZRANGEBYLEX', key, args[1] == '' and '-'
+                       or '(' .. args[1], '+', 'LIMIT', '0', limit + 1)
+    local more = table_remove(roots, limit + 1)
+
+    return { more and roots[limit] or '', unpack(roots) }
+end
+
+
+-- known_forget: a project had nothing when it was looked at.  It is forgotten
+-- where that was so a quarter of an hour ago too and nobody has used it since:
+-- those who use it note that anew every 5 minutes.
+-- Keys: ngxq:known.  Arguments: root.  Reply: 1 where it is forgotten, or 0.
+-- Cost: O(log projects).
+function Metrics.known_forget(key, args)
+    local root, now = args[1], Context.now()
+
+    if #args ~= 1 then
+        return Report.wrong('known_forget')
+    end
+
+    local since = call('ZSCORE', empty(key), root)
+
+    call('ZCARD', key)                  -- a key of a wrong type fails here
+
+    if since and tonumber(since) <= now - EMPTY then
+        call('ZREM', key, root)
+        call('ZREM', empty(key), root)
 
         return 1
-    end)
-
-
-    -- Projects that had nothing when they were looked at: root → since when (ms).  In
-    -- the slot of the key of those that are known.
-    local function empty(key)
-        return concat({ 'ngxq:{', key, '}:x' })
     end
 
+    call('ZADD', empty(key), 'NX', Lib.text(now), root)
 
-    -- known_note: that projects are used.
-    -- Keys: ngxq:known.  Arguments: roots, 200 at most.  Reply: how many were not
-    -- known.
-    -- Also where memory is full, as it is one entry a project.
-    -- Cost: O(n log projects).
-    L.register_global('known_note', { 'allow-oom' }, function(key, args)
-        if #args == 0 or #args > NOTES then
-            return L.wrong('known_note')
-        end
-
-        local add = { key }
-
-        for i = 1, #args do
-            add[2 * i], add[2 * i + 1] = '0', args[i]
-        end
-
-        call('ZCARD', key)                  -- a key of a wrong type fails here
-
-        if call('EXISTS', empty(key)) == 1 then
-            call('ZREM', empty(key), unpack(args))
-        end
-
-        return call('ZADD', unpack(add))
-    end)
-
-
-    -- known_list: projects, in the order of their roots.
-    -- Keys: ngxq:known.  Arguments: cursor (empty at first), limit (up to 100).
-    -- Reply: the next cursor (empty at the end), then roots.
-    -- Cost: O(log projects + limit).
-    L.register_global('known_list', { 'no-writes' }, function(key, args)
-        local limit = tonumber(args[2])
-
-        if not limit then
-            return L.wrong('known_list')
-        end
-
-        limit = max(1, min(limit, PROJECTS))
-
-        local roots = call('ZRANGEBYLEX', key, args[1] == '' and '-'
-                           or '(' .. args[1], '+', 'LIMIT', '0', limit + 1)
-        local more = table_remove(roots, limit + 1)
-
-        return { more and roots[limit] or '', unpack(roots) }
-    end)
-
-
-    -- known_forget: a project had nothing when it was looked at.  It is forgotten
-    -- where that was so a quarter of an hour ago too and nobody has used it since:
-    -- those who use it note that anew every 5 minutes.
-    -- Keys: ngxq:known.  Arguments: root.  Reply: 1 where it is forgotten, or 0.
-    -- Cost: O(log projects).
-    L.register_global('known_forget', { 'allow-oom' }, function(key, args)
-        local root, now = args[1], L.now()
-
-        if #args ~= 1 then
-            return L.wrong('known_forget')
-        end
-
-        local since = call('ZSCORE', empty(key), root)
-
-        call('ZCARD', key)                  -- a key of a wrong type fails here
-
-        if since and tonumber(since) <= now - EMPTY then
-            call('ZREM', key, root)
-            call('ZREM', empty(key), root)
-
-            return 1
-        end
-
-        call('ZADD', empty(key), 'NX', L.text(now), root)
-
-        return 0
-    end)
+    return 0
 end

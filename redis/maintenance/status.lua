@@ -3,108 +3,118 @@
 --
 -- A status row: name, visible, inFlight, delayed, oldest age (seconds, -1 if
 -- empty), sent, acknowledged, expired, deadLettered, dropped, the number of
--- dead-letter sources, the elements of L.append_push_status(), and when a message
--- last expired (seconds, 0: never).
+-- dead-letter sources, the elements of Subscription.append_push_status(), and
+-- when a message last expired (seconds, 0: never).
 
-do
-    local MAX_ROWS = 100
-    local UNREADABLE = { '', 0, 0, 0, 0, 0, 0, 0, 0, 0, 0,
-                         '', '', '', 0, 0, 0, 0, 0, '', 0, '', 0 }
+local Status = ...
+local Context = require('lib.context')
+local Report = require('lib.report')
+local Metrics = require('maintenance.metrics')
+local Catalog = require('pubsub.catalog')
+local Sub = require('pubsub.sub')
+local Subscription = require('push.subscription')
+local Keys = require('queue.keys')
+local Records = require('queue.records')
+local call, min = redis.call, math.min
+
+local MAX_ROWS = 100
+local UNREADABLE = { '', 0, 0, 0, 0, 0, 0, 0, 0, 0, 0,
+                     '', '', '', 0, 0, 0, 0, 0, '', 0, '', 0 }
 
 
-    local function status_row(plan, name)
-        local row = {}
+local function status_row(plan, name)
+    local row = {}
 
-        L.append_counts(row, plan, L.now())
-        row = { name, unpack(row, 3) }
-        row[#row + 1] = tonumber(call('HGET', L.sources(plan.root), plan.q) or 0)
-        L.append_push_status(row, plan.root, plan.q)
+    Metrics.append_counts(row, plan, Context.now())
+    row = { name, unpack(row, 3) }
+    row[#row + 1] = tonumber(call('HGET', Keys.sources(plan.root), plan.q) or 0)
+    Subscription.append_push_status(row, plan.root, plan.q)
 
-        local expired = call('HMGET', plan.hot, 'ex', 'xt')
+    local expired = call('HMGET', plan.hot, 'ex', 'xt')
 
-        row[#row + 1] = tonumber(expired[1] and expired[2] or 0)
+    row[#row + 1] = tonumber(expired[1] and expired[2] or 0)
 
-        return row
+    return row
+end
+
+
+local function queue_row(root, queue_id)
+    local plan = Keys.own_plan(root, Records.read_state(root, queue_id,
+                                                        Keys.read_plan))
+
+    return plan and status_row(plan, plan.name)
+end
+
+
+local function append_row(reply, row)
+    for _, value in ipairs(row) do
+        reply[#reply + 1] = value
+    end
+end
+
+
+-- queue_status: status rows of queues.
+-- Keys: root.  Arguments: up to 100 Q.  Reply: rows for the first queues, at
+-- least one.  The name is empty if a queue is deleted or damaged.
+function Status.queue_status(root, args)
+    local reply = {}
+
+    for index = 1, min(#args, MAX_ROWS) do
+        local readable, row = pcall(queue_row, root, args[index])
+
+        if not readable then
+            Report.damage(row)
+        end
+
+        append_row(reply, readable and row or UNREADABLE)
+
+        if Context.spent() then
+            break
+        end
     end
 
+    return reply
+end
 
-    local function queue_row(root, queue_id)
-        local plan = L.own_plan(root, L.read_state(root, queue_id, L.read_plan))
 
-        return plan and status_row(plan, plan.name)
+-- sub_count: the status row of a Pub/Sub subscription.
+-- Keys: root.  Arguments: name.  Errors: NOSUB.
+function Status.sub_count(root, args)
+    local record, plan = Sub.find_sub(root, args[1])
+
+    return record and status_row(plan, record.name) or Sub.nosub()
+end
+
+
+-- sub_count_list: status rows of Pub/Sub subscriptions, sorted by name.
+-- Keys: root.  Arguments: after limit.  Reply: more, then up to 100 rows.
+function Status.sub_count_list(root, args)
+    local limit, cache, cut_short = tonumber(args[2]), {}, false
+
+    if not limit then
+        return Report.wrong('sub_count_list')
     end
 
-
-    local function append_row(reply, row)
-        for _, value in ipairs(row) do
-            reply[#reply + 1] = value
+    local function append(reply, name)
+        if reply[2] and Context.spent() then
+            cut_short = true
+            return true
         end
+
+        local id = Catalog.resource_id(root, 'subscription', name, cache)
+        local plan = id and Sub.sub_plan(root, id)
+
+        if plan then
+            append_row(reply, status_row(plan, name))
+        end
+
+        return plan
     end
 
+    local reply = Catalog.name_page(root, 'subscription', nil, args[1],
+                                    min(limit, MAX_ROWS), append)
 
-    -- queue_status: status rows of queues.
-    -- Keys: root.  Arguments: up to 100 Q.  Reply: rows for the first queues, at
-    -- least one.  The name is empty if a queue is deleted or damaged.
-    L.register('queue_status', { 'allow-oom' }, function(root, args)
-        local reply = {}
+    reply[1] = cut_short and 1 or reply[1]
 
-        for index = 1, min(#args, MAX_ROWS) do
-            local readable, row = pcall(queue_row, root, args[index])
-
-            if not readable then
-                L.damage(row)
-            end
-
-            append_row(reply, readable and row or UNREADABLE)
-
-            if L.spent() then
-                break
-            end
-        end
-
-        return reply
-    end)
-
-
-    -- sub_count: the status row of a Pub/Sub subscription.
-    -- Keys: root.  Arguments: name.  Errors: NOSUB.
-    L.register('sub_count', { 'allow-oom' }, function(root, args)
-        local record, plan = L.find_sub(root, args[1])
-
-        return record and status_row(plan, record.name) or L.nosub()
-    end)
-
-
-    -- sub_count_list: status rows of Pub/Sub subscriptions, sorted by name.
-    -- Keys: root.  Arguments: after limit.  Reply: more, then up to 100 rows.
-    L.register('sub_count_list', { 'allow-oom' }, function(root, args)
-        local limit, cache, cut_short = tonumber(args[2]), {}, false
-
-        if not limit then
-            return L.wrong('sub_count_list')
-        end
-
-        local function append(reply, name)
-            if reply[2] and L.spent() then
-                cut_short = true
-                return true
-            end
-
-            local id = L.resource_id(root, 'subscription', name, cache)
-            local plan = id and L.sub_plan(root, id)
-
-            if plan then
-                append_row(reply, status_row(plan, name))
-            end
-
-            return plan
-        end
-
-        local reply = L.name_page(root, 'subscription', nil, args[1],
-                                  min(limit, MAX_ROWS), append)
-
-        reply[1] = cut_short and 1 or reply[1]
-
-        return reply
-    end)
+    return reply
 end

@@ -15,431 +15,450 @@
 -- A stream may be one of several that seek: the log of a topic, gg:T, a snapshot,
 -- gx:N, with N:0 of a FIFO one.  In gy is how many lines read from it.
 
-do
-    local STEP = 100                -- messages of a call
-    local TRIMMED = 10000           -- entries of a log that a call removes
-    local PAUSE = 250               -- ms that a seek waits for memory
+local BringBack = ...
+local Fifo = require('fifo.fifo')
+local FifoSend = require('fifo.send')
+local Context = require('lib.context')
+local Lib = require('lib.lib')
+local Memory = require('lib.memory')
+local Project = require('lib.project')
+local Report = require('lib.report')
+local Catalog = require('pubsub.catalog')
+local Filter = require('pubsub.filter')
+local Publish = require('pubsub.publish')
+local Sub = require('pubsub.sub')
+local Topic = require('pubsub.topic')
+local Keys = require('queue.keys')
+local Limits = require('queue.limits')
+local Receive = require('queue.receive')
+local call, try, format = redis.call, redis.pcall, string.format
+local gmatch, match, sub = string.gmatch, string.match, string.sub
+local concat, table_remove, max = table.concat, table.remove, math.max
+local min = math.min
+
+local STEP = 100                -- messages of a call
+local TRIMMED = 10000           -- entries of a log that a call removes
+local PAUSE = 250               -- ms that a seek waits for memory
 
 
-    function L.uses(root)           return root .. ':gy' end
-    function L.snap(root, n)        return root .. ':gn:' .. n end
-    function L.snap_stream(root, n) return root .. ':gx:' .. n end
+function BringBack.uses(root)           return root .. ':gy' end
+function BringBack.snap(root, n)        return root .. ':gn:' .. n end
+function BringBack.snap_stream(root, n) return root .. ':gx:' .. n end
 
 
-    local function unlink(root, letters, head)
-        local keys = {}
+local function unlink(root, letters, head)
+    local keys = {}
 
-        for letter in gmatch(letters, '.') do
-            keys[#keys + 1] = concat({ root, letter, head }, ':')
-        end
-
-        call('UNLINK', unpack(keys))
+    for letter in gmatch(letters, '.') do
+        keys[#keys + 1] = concat({ root, letter, head }, ':')
     end
 
+    call('UNLINK', unpack(keys))
+end
 
-    local function unlink_shared(root, name)
-        local n = match(name, '^gx:(.*)$')
 
-        call('UNLINK', root .. ':' .. name)
+local function unlink_shared(root, name)
+    local n = match(name, '^gx:(.*)$')
 
-        if n then
-            unlink(root, 'ugdx', n .. ':0')
-        end
+    call('UNLINK', root .. ':' .. name)
+
+    if n then
+        unlink(root, 'ugdx', n .. ':0')
+    end
+end
+
+
+-- Removes a log or snapshot that nobody appends to any more, unless a seek reads
+-- from it.
+function BringBack.drop_source(root, name)
+    if call('HEXISTS', BringBack.uses(root), name) == 0 then
+        unlink_shared(root, name)
+    end
+end
+
+
+-- Which log or snapshot a line reads from, or nothing.
+local function shared(line)
+    local key = match(line, '^s (g[gx]:%S+)')
+    local n = not key and match(line, '^g (%S+):0 ')
+
+    return key or n and 'gx:' .. n
+end
+
+
+-- Whether nothing but seeks knows of a log or snapshot any more.
+local function orphan(root, name)
+    local kind, id = sub(name, 1, 3), sub(name, 4)
+
+    if kind == 'gx:' then
+        return call('EXISTS', BringBack.snap(root, id)) == 0
     end
 
+    return (call('HGET', Topic.topic(root, id), 'log') or '0') == '0'
+end
 
-    -- Removes a log or snapshot that nobody appends to any more, unless a seek reads
-    -- from it.
-    function L.drop_source(root, name)
-        if call('HEXISTS', L.uses(root), name) == 0 then
+
+-- A line is read no more.
+local function release(root, line)
+    local name = shared(line)
+    local kind, key = match(line, '^(%a) (%S+)')
+
+    if not name then
+        if kind == 's' then
+            call('UNLINK', root .. ':' .. key)
+        else
+            unlink(root, 'ugdx', key)
+        end
+
+    elseif call('HINCRBY', BringBack.uses(root), name, -1) <= 0 then
+        call('HDEL', BringBack.uses(root), name)
+
+        if orphan(root, name) then
             unlink_shared(root, name)
         end
     end
+end
 
 
-    -- Which log or snapshot a line reads from, or nothing.
-    local function shared(line)
-        local key = match(line, '^s (g[gx]:%S+)')
-        local n = not key and match(line, '^g (%S+):0 ')
+function BringBack.src_lines(f)
+    local lines = {}
 
-        return key or n and 'gx:' .. n
+    for line in gmatch(f.src, '([^\n]+)\n') do
+        lines[#lines + 1] = line
     end
 
+    return lines
+end
 
-    -- Whether nothing but seeks knows of a log or snapshot any more.
-    local function orphan(root, name)
-        local kind, id = sub(name, 1, 3), sub(name, 4)
 
-        if kind == 'gx:' then
-            return call('EXISTS', L.snap(root, id)) == 0
-        end
-
-        return (call('HGET', L.topic(root, id), 'log') or '0') == '0'
+-- A seek is over or done otherwise: none of these lines is read any more.
+function BringBack.release_lines(root, lines)
+    for i = 1, #lines do
+        release(root, lines[i])
     end
+end
 
 
-    -- A line is read no more.
-    local function release(root, line)
-        local name = shared(line)
-        local kind, key = match(line, '^(%a) (%S+)')
-
-        if not name then
-            if kind == 's' then
-                call('UNLINK', root .. ':' .. key)
-            else
-                unlink(root, 'ugdx', key)
-            end
-
-        elseif call('HINCRBY', L.uses(root), name, -1) <= 0 then
-            call('HDEL', L.uses(root), name)
-
-            if orphan(root, name) then
-                unlink_shared(root, name)
-            end
+-- From now on these are read from.
+function BringBack.use_lines(root, lines)
+    for i = 1, #lines do
+        local name = shared(lines[i])
+        if name then
+            call('HINCRBY', BringBack.uses(root), name, 1)
         end
     end
+end
 
 
-    function L.src_lines(f)
-        local lines = {}
+-- Takes a message, unless the subscription does not want it or its retention is
+-- over.
+local function take(c, id, body)
+    local p, ms = c.p, Lib.sent(id)
 
-        for line in gmatch(f.src, '([^\n]+)\n') do
-            lines[#lines + 1] = line
-        end
+    Context.spend(#body)
+    c.left = c.left - 1
 
-        return lines
+    if ms <= c.now - p.ret then
+        return
     end
 
+    local m = { id = id, ms = ms, body = body }
 
-    -- A seek is over or done otherwise: none of these lines is read any more.
-    function L.release_lines(root, lines)
-        for i = 1, #lines do
-            release(root, lines[i])
+    if c.program or p.fifo then
+        m.at, m.len, m.key = Publish.parts_of(body)
+    end
+
+    if not c.program or Filter.matches(c.program, Publish.attributes(m)) then
+        c.list[#c.list + 1] = m
+        c.size = max(c.size, #body)
+        c.oldest = min(c.oldest or ms, ms)
+    end
+end
+
+
+local function enough(c)
+    return c.left <= 0 or Context.spent()
+end
+
+
+-- What was read of a stream or queue that is the subscription's own goes, so
+-- that it is not stored twice for long.
+local function shorten(c, line)
+    if not line or shared(line) then
+        return
+    end
+
+    local key, ms, seq = match(line, '^s (%S+) (%d+)%-(%d+) ')
+
+    if key then
+        call('XTRIM', c.p.root .. ':' .. key, 'MINID', '=', ms .. '-'
+             .. Lib.text(seq + 1))
+
+    elseif c.fields[2] then
+        call('HDEL', unpack(c.fields))
+    end
+end
+
+
+-- Each takes what a line has.  Returns the line as it is now, or nothing where it
+-- has no more.
+local from = {}
+
+function from.s(c, line)
+    local key, pos, to = match(line, '^s (%S+) (%S+) (%S+)$')
+    local few = shared(line) and 1 or Limits.few(c.p)   -- of any size, then
+
+    while not enough(c) do
+        local count = min(c.left, few)
+        local entries = call('XRANGE', c.p.root .. ':' .. key, '(' .. pos,
+                             to, 'COUNT', count)
+
+        for i = 1, #entries do
+            pos = entries[i][1]
+            take(c, pos, entries[i][2][2])
+        end
+
+        if #entries < count then
+            return
         end
     end
 
+    return concat({ 's', key, pos, to }, ' ')
+end
 
-    -- From now on these are read from.
-    function L.use_lines(root, lines)
-        for i = 1, #lines do
-            local name = shared(lines[i])
-            if name then
-                call('HINCRBY', L.uses(root), name, 1)
-            end
+
+-- The numbers of a group's messages from seq on, in their order: a list of those
+-- that were received, and the first and the last of those that follow.
+local function numbers(z, g, seq)
+    local list = {}
+
+    for _, e in ipairs(g.received and Fifo.received(z, g.gid) or {}) do
+        if e.seq >= seq then
+            list[#list + 1] = e.seq
         end
     end
 
+    return list, max(g.h, seq), g.t
+end
 
-    -- Takes a message, unless the subscription does not want it or its retention is
-    -- over.
-    local function take(c, id, body)
-        local p, ms = c.p, L.sent(id)
 
-        L.spend(#body)
-        c.left = c.left - 1
+function from.g(c, line)
+    local head, rank, seq, low, high =
+        match(line, '^g (%S+) (%d+) (%d+) (%d+) (%d*)$')
+    local z = {}
 
-        if ms <= c.now - p.ret then
+    for letter in gmatch('ugdx', '.') do
+        z[letter] = concat({ c.p.root, letter, head }, ':')
+    end
+
+    rank, seq, low = tonumber(rank), tonumber(seq), tonumber(low)
+    c.fields = { z.u }
+    high = tonumber(high)
+
+    local function message(g, number)
+        local value = call('HGET', z.u, g.gid .. ':' .. Lib.text(number))
+        local ms, n, _, length, _, at = Fifo.head(value or '0-0::0::')
+
+        c.fields[#c.fields + 1] = g.gid .. ':' .. Lib.text(number)
+        seq = number + 1
+
+        if not value then
+            Report.damage(format('a seek of "%s" skipped missing messages',
+                                 sub(c.p.name, 9)))
+        end
+
+        if value and ms >= low and not (high and ms >= high) then
+            take(c, Lib.text(ms) .. '-' .. n, sub(value, at, at + length - 1))
+        else
+            Context.spend(length)
+            c.left = c.left - 1
+        end
+
+        return high and ms >= high      -- so are those that follow
+    end
+
+    while not enough(c) do
+        local name, score = unpack(call('ZRANGE', z.x, Lib.text(rank),
+                                        Lib.text(rank), 'WITHSCORES'))
+
+        -- no message of a group is older than its score
+        if not name or (high and tonumber(score) >= high) then
             return
         end
 
-        local m = { id = id, ms = ms, body = body }
+        local record = call('HGET', z.g, name)
 
-        if c.program or p.fifo then
-            m.at, m.len, m.key = L.parts_of(body)
+        if not record then
+            Report.damage(format('a seek of "%s" skipped missing ordering keys',
+                                 sub(c.p.name, 9)))
+            c.left = c.left - 1
         end
 
-        if not c.program or L.matches(c.program, L.attributes(m)) then
-            c.list[#c.list + 1] = m
-            c.size = max(c.size, #body)
-            c.oldest = min(c.oldest or ms, ms)
-        end
-    end
+        local g = Fifo.group(name, record or '0:1:0')
+        local list, a, last = numbers(z, g, seq)
+        local i, late = 1, false
 
-
-    local function enough(c)
-        return c.left <= 0 or L.spent()
-    end
-
-
-    -- What was read of a stream or queue that is the subscription's own goes, so that it
-    -- is not stored twice for long.
-    local function shorten(c, line)
-        if not line or shared(line) then
-            return
+        while not late and i <= #list + last - a + 1 and not enough(c) do
+            late = message(g, list[i] or a + i - #list - 1)
+            i = i + 1
         end
 
-        local key, ms, seq = match(line, '^s (%S+) (%d+)%-(%d+) ')
-
-        if key then
-            call('XTRIM', c.p.root .. ':' .. key, 'MINID', '=', ms .. '-'
-                 .. L.text(seq + 1))
-
-        elseif c.fields[2] then
-            call('HDEL', unpack(c.fields))
+        if late or i > #list + last - a + 1 then
+            rank, seq = rank + 1, 0
         end
     end
 
+    return concat({ 'g', head, Lib.text(rank), Lib.text(seq), Lib.text(low),
+                    high and Lib.text(high) or '' }, ' ')
+end
 
-    -- Each takes what a line has.  Returns the line as it is now, or nothing where it
-    -- has no more.
-    local from = {}
 
-    function from.s(c, line)
-        local key, pos, to = match(line, '^s (%S+) (%S+) (%S+)$')
-        local few = shared(line) and 1 or L.few(c.p)    -- of any size, then
+-- Keys of a wrong type fail here.
+local function check(p, t)
+    local root = p.root
 
-        while not enough(c) do
-            local count = min(c.left, few)
-            local entries = call('XRANGE', c.p.root .. ':' .. key, '(' .. pos,
-                                 to, 'COUNT', count)
+    Catalog.check_record(root, 'topic', t)
+    call('HLEN', Keys.subscriptions(root))
 
-            for i = 1, #entries do
-                pos = entries[i][1]
-                take(c, pos, entries[i][2][2])
-            end
-
-            if #entries < count then
-                return
-            end
-        end
-
-        return concat({ 's', key, pos, to }, ' ')
+    if p.fifo then
+        FifoSend.can_append_late(p, Context.now())
+    else
+        call('XLEN', p.m)
     end
 
-
-    -- The numbers of a group's messages from seq on, in their order: a list of those
-    -- that were received, and the first and the last of those that follow.
-    local function numbers(z, g, seq)
-        local list = {}
-
-        for _, e in ipairs(g.received and L.received(z, g.gid) or {}) do
-            if e.seq >= seq then
-                list[#list + 1] = e.seq
-            end
-        end
-
-        return list, max(g.h, seq), g.t
-    end
+    call('ZCARD', Project.agenda(root))
+    call('HLEN', BringBack.uses(root))
+end
 
 
-    function from.g(c, line)
-        local head, rank, seq, low, high =
-            match(line, '^g (%S+) (%d+) (%d+) (%d+) (%d*)$')
-        local z = {}
+-- Adds what was taken to the queue, the oldest of which sets when retention is
+-- to look at it.
+local function add(c)
+    local p = c.size > c.p.limit and Sub.grow(c.p, c.size) or c.p
+    local list = c.list
 
-        for letter in gmatch('ugdx', '.') do
-            z[letter] = concat({ c.p.root, letter, head }, ':')
-        end
-
-        rank, seq, low = tonumber(rank), tonumber(seq), tonumber(low)
-        c.fields = { z.u }
-        high = tonumber(high)
-
-        local function message(g, number)
-            local value = call('HGET', z.u, g.gid .. ':' .. L.text(number))
-            local ms, n, _, length, _, at = L.head(value or '0-0::0::')
-
-            c.fields[#c.fields + 1] = g.gid .. ':' .. L.text(number)
-            seq = number + 1
-
-            if not value then
-                L.damage(format('a seek of "%s" skipped missing messages',
-                                sub(c.p.name, 9)))
-            end
-
-            if value and ms >= low and not (high and ms >= high) then
-                take(c, L.text(ms) .. '-' .. n, sub(value, at, at + length - 1))
-            else
-                L.spend(length)
-                c.left = c.left - 1
-            end
-
-            return high and ms >= high      -- so are those that follow
-        end
-
-        while not enough(c) do
-            local name, score = unpack(call('ZRANGE', z.x, L.text(rank),
-                                            L.text(rank), 'WITHSCORES'))
-
-            -- no message of a group is older than its score
-            if not name or (high and tonumber(score) >= high) then
-                return
-            end
-
-            local record = call('HGET', z.g, name)
-
-            if not record then
-                L.damage(format('a seek of "%s" skipped missing ordering keys',
-                                sub(c.p.name, 9)))
-                c.left = c.left - 1
-            end
-
-            local g = L.group(name, record or '0:1:0')
-            local list, a, last = numbers(z, g, seq)
-            local i, late = 1, false
-
-            while not late and i <= #list + last - a + 1 and not enough(c) do
-                late = message(g, list[i] or a + i - #list - 1)
-                i = i + 1
-            end
-
-            if late or i > #list + last - a + 1 then
-                rank, seq = rank + 1, 0
-            end
-        end
-
-        return concat({ 'g', head, L.text(rank), L.text(seq), L.text(low),
-                        high and L.text(high) or '' }, ' ')
-    end
-
-
-    -- Keys of a wrong type fail here.
-    local function check(p, t)
-        local root = p.root
-
-        L.check_record(root, 'topic', t)
-        call('HLEN', L.subscriptions(root))
-
-        if p.fifo then
-            L.can_append_late(p, L.now())
-        else
-            call('XLEN', p.m)
-        end
-
-        call('ZCARD', L.agenda(root))
-        call('HLEN', L.uses(root))
-    end
-
-
-    -- Adds what was taken to the queue, the oldest of which sets when retention is
-    -- to look at it.
-    local function add(c)
-        local p = c.size > c.p.limit and L.grow(c.p, c.size) or c.p
-        local list = c.list
-
-        if not list[1] then
-            return p
-        end
-
-        if p.fifo then
-            for i = 1, #list do
-                list[i].group, list[i].attributes = L.group_of(list[i]), ''
-                list[i].key = nil
-            end
-
-            L.append(p, list)
-        else
-            for i = 1, #list do
-                -- what is not after the last one is there already
-                try('XADD', p.m, list[i].id, 'b', list[i].body)
-            end
-        end
-
-        local h = call('HMGET', p.hot, 'hx', 't')
-        local ends = c.oldest + p.ret
-
-        call('HSET', p.hot, 'hx', L.text(min(tonumber(h[1]), ends)), 't',
-             L.text(min(tonumber(h[2]), ends)))
-        L.stocked(p, c.now)
-        L.due(p, ends)
-
+    if not list[1] then
         return p
     end
 
-
-    -- Replaying a log or snapshot copies it.  If memory is short, the replay
-    -- stays only a little ahead of the consumers.
-    local function must_pause(plan, line)
-        if not (line and shared(line)) then
-            return false
+    if p.fifo then
+        for i = 1, #list do
+            list[i].group, list[i].attributes = Publish.group_of(list[i]), ''
+            list[i].key = nil
         end
 
-        local backlog = plan.fifo and call('HLEN', plan.u)
-                        or call('XLEN', plan.m)
-
-        return backlog * plan.limit >= L.BYTES
-               and L.free_memory(L.STEPS_SHARE) < L.WORK
+        FifoSend.append(p, list)
+    else
+        for i = 1, #list do
+            -- what is not after the last one is there already
+            try('XADD', p.m, list[i].id, 'b', list[i].body)
+        end
     end
 
+    local h = call('HMGET', p.hot, 'hx', 't')
+    local ends = c.oldest + p.ret
 
-    -- A step of what a seek brings back to the subscription of p.  Returns its plan,
-    -- and its hot hash as L.read_receive() reads it.  If the seek is waiting for
-    -- memory, also returns when to try again.
-    function L.bring_back(p, now)
-        local root, f = p.root, L.read_sub(p.root, p.q)
+    call('HSET', p.hot, 'hx', Lib.text(min(tonumber(h[1]), ends)), 't',
+         Lib.text(min(tonumber(h[2]), ends)))
+    Keys.stocked(p, c.now)
+    Keys.due(p, ends)
 
-        if not f then
-            L.fail('DAMAGED', L.lost_record('subscription', sub(p.name, 9)))
-        end
+    return p
+end
 
-        local lines, done = L.src_lines(f), {}
-        local c = { p = p, now = now, left = STEP, list = {}, size = 0,
-                    program = f.filter ~= '' and L.program(f.filter) or nil }
 
-        check(p, f.t)
-
-        if must_pause(p, lines[1]) then
-            local _, state = L.read_receive(p.hot)
-
-            return p, state, now + PAUSE
-        end
-
-        while lines[1] and not enough(c) do
-            local line = from[sub(lines[1], 1, 1)](c, lines[1])
-
-            if line then
-                c.cut = line ~= lines[1] and line
-                lines[1] = line
-            else
-                done[#done + 1] = table_remove(lines, 1)
-            end
-        end
-
-        local plan = add(c)
-
-        call('HSET', L.sub(root, p.q), 'src', lines[1]
-             and concat(lines, '\n') .. '\n' or '')
-        L.release_lines(root, done)
-        shorten(c, c.cut)
-
-        if not lines[1] then
-            plan = L.repack(root, p.q, { back = false })
-            L.fan_set(root, f.t, p.q, p.fifo and 'f' or 's')
-        end
-
-        if c.list[1] then
-            L.wake(plan)
-        end
-
-        local s, h = L.read_receive(p.hot)
-
-        return L.plan(root, s), h
+-- Replaying a log or snapshot copies it.  If memory is short, the replay
+-- stays only a little ahead of the consumers.
+local function must_pause(plan, line)
+    if not (line and shared(line)) then
+        return false
     end
 
+    local backlog = plan.fifo and call('HLEN', plan.u)
+                    or call('XLEN', plan.m)
 
-    -- Removes from a topic's log what is older than it keeps.  Returns when to come
-    -- again, or nothing.
-    function L.trim_log(root, t, now)
-        L.check_record(root, 'topic', t)
+    return backlog * plan.limit >= Lib.BYTES
+           and Memory.free_memory(Memory.STEPS_SHARE) < Context.WORK
+end
 
-        local keep = tonumber(call('HGET', L.topic(root, t), 'log') or 0)
-        local key, first = L.topic_log(root, t), L.text(now - keep + 1)
 
-        if keep == 0 then
-            return
-        end
+-- A step of what a seek brings back to the subscription of p.  Returns its plan,
+-- and its hot hash as Receive.read_receive() reads it.  If the seek is waiting for
+-- memory, also returns when to try again.
+function BringBack.bring_back(p, now)
+    local root, f = p.root, Sub.read_sub(p.root, p.q)
 
-        -- whole nodes of the stream first, and then a part of one
-        if call('XTRIM', key, 'MINID', '~', first, 'LIMIT', TRIMMED)
-           >= TRIMMED / 2
-        then
-            return now
-        end
-
-        call('XTRIM', key, 'MINID', '=', first)
-
-        local head = call('XRANGE', key, '-', '+', 'COUNT', '1')[1]
-
-        return keep + (head and L.sent(head[1]) or now)
+    if not f then
+        Report.fail('DAMAGED', Catalog.lost_record('subscription', sub(p.name, 9)))
     end
+
+    local lines, done = BringBack.src_lines(f), {}
+    local c = { p = p, now = now, left = STEP, list = {}, size = 0,
+                program = f.filter ~= '' and Filter.program(f.filter) or nil }
+
+    check(p, f.t)
+
+    if must_pause(p, lines[1]) then
+        local _, state = Receive.read_receive(p.hot)
+
+        return p, state, now + PAUSE
+    end
+
+    while lines[1] and not enough(c) do
+        local line = from[sub(lines[1], 1, 1)](c, lines[1])
+
+        if line then
+            c.cut = line ~= lines[1] and line
+            lines[1] = line
+        else
+            done[#done + 1] = table_remove(lines, 1)
+        end
+    end
+
+    local plan = add(c)
+
+    call('HSET', Sub.sub(root, p.q), 'src', lines[1]
+         and concat(lines, '\n') .. '\n' or '')
+    BringBack.release_lines(root, done)
+    shorten(c, c.cut)
+
+    if not lines[1] then
+        plan = Sub.repack(root, p.q, { back = false })
+        Sub.fan_set(root, f.t, p.q, p.fifo and 'f' or 's')
+    end
+
+    if c.list[1] then
+        Keys.wake(plan)
+    end
+
+    local s, h = Receive.read_receive(p.hot)
+
+    return Keys.plan(root, s), h
+end
+
+
+-- Removes from a topic's log what is older than it keeps.  Returns when to come
+-- again, or nothing.
+function BringBack.trim_log(root, t, now)
+    Catalog.check_record(root, 'topic', t)
+
+    local keep = tonumber(call('HGET', Topic.topic(root, t), 'log') or 0)
+    local key, first = Topic.topic_log(root, t), Lib.text(now - keep + 1)
+
+    if keep == 0 then
+        return
+    end
+
+    -- whole nodes of the stream first, and then a part of one
+    if call('XTRIM', key, 'MINID', '~', first, 'LIMIT', TRIMMED)
+       >= TRIMMED / 2
+    then
+        return now
+    end
+
+    call('XTRIM', key, 'MINID', '=', first)
+
+    local head = call('XRANGE', key, '-', '+', 'COUNT', '1')[1]
+
+    return keep + (head and Lib.sent(head[1]) or now)
 end

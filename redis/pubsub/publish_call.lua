@@ -1,74 +1,84 @@
 -- Pub/Sub: the publish function and its limits.
 
-do
-    local FANOUT = 20000            -- messages times subscriptions of a call,
-    local BYTES = 1073741824        -- and bytes of their bodies times these
+local PublishCall = ...
+local Coalesce = require('lib.coalesce')
+local Context = require('lib.context')
+local Lib = require('lib.lib')
+local Memory = require('lib.memory')
+local Report = require('lib.report')
+local Catalog = require('pubsub.catalog')
+local Publish = require('pubsub.publish')
+local Topic = require('pubsub.topic')
+local find, format, match = string.find, string.format, string.match
+local floor = math.floor
+
+local FANOUT = 20000            -- messages times subscriptions of a call,
+local BYTES = 1073741824        -- and bytes of their bodies times these
 
 
-    local function check_fanout(amount, unit, copies, limit, directive)
-        if amount * copies > limit then
-            L.fail('LIMIT', format('Publishing %.0f %s to %d subscriptions and '
-                .. 'snapshots exceeds the fan-out limit of %.0f %s (%s). '
-                .. 'Publish at most %.0f %s per request.', amount, unit, copies,
-                limit, unit, directive, floor(limit / copies), unit))
-        end
+local function check_fanout(amount, unit, copies, limit, directive)
+    if amount * copies > limit then
+        Report.fail('LIMIT', format('Publishing %.0f %s to %d subscriptions and '
+            .. 'snapshots exceeds the fan-out limit of %.0f %s (%s). '
+            .. 'Publish at most %.0f %s per request.', amount, unit, copies,
+            limit, unit, directive, floor(limit / copies), unit))
     end
-
-
-    -- topic_publish: appends messages to all subscriptions of a topic whose filters
-    -- they pass, all or none.
-    -- Keys: root.  Arguments: name, then per message its body and meta: empty, or
-    -- AT:LEN:KEY: where the text of its attributes' object begins in the body, from
-    -- 1 (0: it has none), the bytes of it, and the ordering key.  An optional last
-    -- argument "MESSAGES BYTES" sets the fan-out limits.  Reply: the id of the first
-    -- one, ms-n; those of the others follow by n.  Errors: NOTOPIC, LIMIT, FULL.
-    -- Cost: O(messages * subscriptions).
-    local function publish(root, args)
-        local t = L.resource_id(root, 'topic', args[1])
-
-        if not t then
-            return L.notopic()
-        end
-
-        local topic = L.read_topic(root, t)
-                      or L.fail('DAMAGED', L.lost_record('topic', args[1]))
-        local max_messages, max_bytes = match(args[#args], '^(%d+) (%d+)$')
-        local n, list, bytes = #args - (max_messages and 1 or 0), {}, 0
-        local copies = #topic.fan
-
-        if n < 3 or n % 2 == 0 or n > 2 * L.BATCH + 1 then
-            return L.wrong('topic_publish')
-        end
-
-        for i = 2, n, 2 do
-            local body, meta = args[i], args[i + 1]
-
-            if meta ~= '' and not find(meta, '^%d+:%d+:') then
-                return L.wrong('topic_publish')
-            end
-
-            list[i / 2] = { body = body, meta = meta }
-            bytes = bytes + #body
-        end
-
-        check_fanout(#list, 'messages', copies, tonumber(max_messages) or FANOUT,
-                     'queues_pubsub_max_fanout')
-        check_fanout(bytes, 'bytes', copies, tonumber(max_bytes) or BYTES,
-                     'queues_pubsub_max_fanout_size')
-
-        -- Filters are evaluated twice only if the upper bound does not fit.
-        local bound = (copies + 1) * (bytes + #list * L.COPY_OVERHEAD)
-
-        if bound > L.SMALL_WRITE and bound > L.free_memory(1) then
-            L.require_memory(L.fanout_bytes(root, topic, list),
-                             'Each subscription stores its own copy. Publish '
-                             .. 'less per request or raise the limit.')
-        end
-
-        L.work = L.work + bound             -- bounds a coalesced call
-
-        return L.publish(root, topic, list)
-    end
-
-    L.register_coalesced('topic_publish', {}, L.each_request(publish))
 end
+
+
+-- topic_publish: appends messages to all subscriptions of a topic whose filters
+-- they pass, all or none.
+-- Keys: root.  Arguments: name, then per message its body and meta: empty, or
+-- AT:LEN:KEY: where the text of its attributes' object begins in the body, from
+-- 1 (0: it has none), the bytes of it, and the ordering key.  An optional last
+-- argument "MESSAGES BYTES" sets the fan-out limits.  Reply: the id of the first
+-- one, ms-n; those of the others follow by n.  Errors: NOTOPIC, LIMIT, FULL.
+-- Cost: O(messages * subscriptions).
+local function publish(root, args)
+    local t = Catalog.resource_id(root, 'topic', args[1])
+
+    if not t then
+        return Topic.notopic()
+    end
+
+    local topic = Publish.read_topic(root, t)
+                  or Report.fail('DAMAGED', Catalog.lost_record('topic', args[1]))
+    local max_messages, max_bytes = match(args[#args], '^(%d+) (%d+)$')
+    local n, list, bytes = #args - (max_messages and 1 or 0), {}, 0
+    local copies = #topic.fan
+
+    if n < 3 or n % 2 == 0 or n > 2 * Lib.BATCH + 1 then
+        return Report.wrong('topic_publish')
+    end
+
+    for i = 2, n, 2 do
+        local body, meta = args[i], args[i + 1]
+
+        if meta ~= '' and not find(meta, '^%d+:%d+:') then
+            return Report.wrong('topic_publish')
+        end
+
+        list[i / 2] = { body = body, meta = meta }
+        bytes = bytes + #body
+    end
+
+    check_fanout(#list, 'messages', copies, tonumber(max_messages) or FANOUT,
+                 'queues_pubsub_max_fanout')
+    check_fanout(bytes, 'bytes', copies, tonumber(max_bytes) or BYTES,
+                 'queues_pubsub_max_fanout_size')
+
+    -- Filters are evaluated twice only if the upper bound does not fit.
+    local bound = (copies + 1) * (bytes + #list * Publish.COPY_OVERHEAD)
+
+    if bound > Memory.SMALL_WRITE and bound > Memory.free_memory(1) then
+        Memory.require_memory(Publish.fanout_bytes(root, topic, list),
+                              'Each subscription stores its own copy. Publish '
+                              .. 'less per request or raise the limit.')
+    end
+
+    Context.work = Context.work + bound  -- bounds a coalesced call
+
+    return Publish.publish(root, topic, list)
+end
+
+PublishCall.topic_publish = Coalesce.each_request(publish)

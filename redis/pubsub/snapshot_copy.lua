@@ -5,164 +5,174 @@
 -- the client goes away.  The step that reaches the end of the stream also adds the
 -- snapshot to the topic's fan-out list, so no message is missed.
 
-do
-    local MAX_MESSAGES = 1000000
-    local MAX_ORDERED = 100000      -- default; copied in one call
-    local MAX_BYTES = 268435456
-    local MIN_STEP, MAX_STEP = 1000, 10000          -- messages
-    local DRAFT_LIFE = 15000        -- ms after the last step
-    local FIELD_OVERHEAD = 100      -- bytes
+local SnapshotCopy = ...
+local Context = require('lib.context')
+local Lib = require('lib.lib')
+local Memory = require('lib.memory')
+local Project = require('lib.project')
+local Report = require('lib.report')
+local BringBack = require('pubsub.bring_back')
+local ReceiveNew = require('queue.receive_new')
+local call, try, format = redis.call, redis.pcall, string.format
+local gmatch, concat, max, min = string.gmatch, table.concat, math.max, math.min
+
+local MAX_MESSAGES = 1000000
+local MAX_ORDERED = 100000      -- default; copied in one call
+local MAX_BYTES = 268435456
+local MIN_STEP, MAX_STEP = 1000, 10000          -- messages
+local DRAFT_LIFE = 15000        -- ms after the last step
+local FIELD_OVERHEAD = 100      -- bytes
 
 
-    local function too_big(limit)
-        return L.err('TOOBIG', L.text(limit))
+local function too_big(limit)
+    return Report.err('TOOBIG', Lib.text(limit))
+end
+
+
+local function discard_draft(root, id)
+    call('UNLINK', BringBack.snap(root, id), BringBack.snap_stream(root, id))
+    call('ZREM', Project.agenda(root), 'n:' .. id)
+end
+
+
+local function read_draft(plan, id, backlog)
+    local fields = call('HMGET', BringBack.snap(plan.root, id), 'source', 'cursor',
+                        'bytes', 'backlog')
+
+    if fields[1] == plan.m
+        and call('EXISTS', BringBack.snap_stream(plan.root, id)) == 1
+    then
+        return fields[2], tonumber(fields[3]), tonumber(fields[4])
     end
 
+    -- The first step, or a seek has replaced the backlog.
+    discard_draft(plan.root, id)
 
-    local function discard_draft(root, id)
-        call('UNLINK', L.snap(root, id), L.snap_stream(root, id))
-        call('ZREM', L.agenda(root), 'n:' .. id)
+    return '0-0', 0, backlog
+end
+
+
+-- Returns an error unless a step fits.  copied includes the step's bytes.
+local function check_step(backlog, step_bytes, copied)
+    if backlog > MAX_MESSAGES then
+        return too_big(MAX_MESSAGES)
     end
 
-
-    local function read_draft(plan, id, backlog)
-        local fields = call('HMGET', L.snap(plan.root, id), 'source', 'cursor',
-                            'bytes', 'backlog')
-
-        if fields[1] == plan.m
-            and call('EXISTS', L.snap_stream(plan.root, id)) == 1
-        then
-            return fields[2], tonumber(fields[3]), tonumber(fields[4])
-        end
-
-        -- The first step, or a seek has replaced the backlog.
-        discard_draft(plan.root, id)
-
-        return '0-0', 0, backlog
+    if copied > MAX_BYTES then
+        return too_big(MAX_BYTES)
     end
 
+    local free, limit = Memory.free_memory(Memory.STEPS_SHARE)
 
-    -- Returns an error unless a step fits.  copied includes the step's bytes.
-    local function check_step(backlog, step_bytes, copied)
-        if backlog > MAX_MESSAGES then
-            return too_big(MAX_MESSAGES)
-        end
+    if step_bytes > free and copied > Context.WORK then
+        return Report.err('FULL', format('The snapshot does not fit in %.0f%% '
+            .. 'of the Redis maxmemory limit of %.0f bytes. Acknowledge '
+            .. 'messages or raise maxmemory.', Memory.STEPS_SHARE * 100, limit))
+    end
+end
 
-        if copied > MAX_BYTES then
-            return too_big(MAX_BYTES)
-        end
 
-        local free, limit = L.free_memory(L.STEPS_SHARE)
+local function copy_step(plan, id, topic_id, now)
+    local root, backlog = plan.root, call('XLEN', plan.m)
+    local cursor, copied, last_backlog = read_draft(plan, id, backlog)
 
-        if step_bytes > free and copied > L.WORK then
-            return L.err('FULL', format('The snapshot does not fit in %.0f%% '
-                .. 'of the Redis maxmemory limit of %.0f bytes. Acknowledge '
-                .. 'messages or raise maxmemory.', L.STEPS_SHARE * 100, limit))
-        end
+    -- The copy has to outrun the publishers.
+    local count = min(MIN_STEP + max(0, backlog - last_backlog), MAX_STEP)
+    local entries = ReceiveNew.entries(plan, '(' .. cursor, count, Lib.BYTES)
+    local stream, bytes = BringBack.snap_stream(root, id), 0
+
+    for _, entry in ipairs(entries) do
+        bytes = bytes + #entry[2][2]
     end
 
+    local failed = check_step(backlog, bytes, copied + bytes)
 
-    local function copy_step(plan, id, topic_id, now)
-        local root, backlog = plan.root, call('XLEN', plan.m)
-        local cursor, copied, last_backlog = read_draft(plan, id, backlog)
-
-        -- The copy has to outrun the publishers.
-        local count = min(MIN_STEP + max(0, backlog - last_backlog), MAX_STEP)
-        local entries = L.entries(plan, '(' .. cursor, count, L.BYTES)
-        local stream, bytes = L.snap_stream(root, id), 0
-
-        for _, entry in ipairs(entries) do
-            bytes = bytes + #entry[2][2]
-        end
-
-        local failed = check_step(backlog, bytes, copied + bytes)
-
-        if failed then
-            discard_draft(root, id)
-            return false, failed
-        end
-
-        for _, entry in ipairs(entries) do
-            cursor = entry[1]
-            call('XADD', stream, cursor, 'b', entry[2][2])
-        end
-
-        if not call('XRANGE', plan.m, '(' .. cursor, '+', 'COUNT', '1')[1] then
-            call('UNLINK', L.snap(root, id))
-            return true
-        end
-
-        local expire = L.text(now + DRAFT_LIFE)
-
-        call('HSET', L.snap(root, id), 'v', L.SCHEMA, 'name', '', 't', topic_id,
-             'expire', expire, 'source', plan.m, 'cursor', cursor, 'bytes',
-             L.text(copied + bytes), 'backlog', L.text(backlog))
-        call('ZADD', L.agenda(root), expire, 'n:' .. id)
-
-        return false
+    if failed then
+        discard_draft(root, id)
+        return false, failed
     end
 
-
-    -- Counts every field: a sample can miss the large messages.
-    local function hash_bytes(key)
-        local usage = try('MEMORY', 'USAGE', key, 'SAMPLES', '0')
-
-        if type(usage) ~= 'table' then
-            return usage or 0
-        end
-
-        local cursor, bytes = '0', 0
-
-        repeat
-            local page = call('HSCAN', key, cursor)
-
-            for _, text in ipairs(page[2]) do
-                bytes = bytes + #text + FIELD_OVERHEAD / 2
-            end
-
-            cursor = page[1]
-        until cursor == '0' or bytes > MAX_BYTES
-
-        return bytes
+    for _, entry in ipairs(entries) do
+        cursor = entry[1]
+        call('XADD', stream, cursor, 'b', entry[2][2])
     end
 
-
-    -- The four keys describe each other, so they are copied together.
-    local function copy_ordered(plan, id, limit)
-        if call('HLEN', plan.u) > limit then
-            return false, too_big(limit)
-        end
-
-        local bytes = hash_bytes(plan.u)
-
-        if bytes > MAX_BYTES then
-            return false, too_big(MAX_BYTES)
-        end
-
-        -- The sorted set x has the same names as g, at about twice the size.
-        bytes = bytes + 3 * hash_bytes(plan.g) + hash_bytes(plan.d)
-
-        if bytes > L.SMALL_WRITE then
-            L.require_memory(bytes, 'Acknowledge messages or raise the limit.',
-                             true)
-        end
-
-        discard_draft(plan.root, id)
-
-        for letter in gmatch('ugdx', '.') do
-            call('COPY', plan[letter], concat({ plan.root, letter, id, 0 }, ':'))
-        end
-
+    if not call('XRANGE', plan.m, '(' .. cursor, '+', 'COUNT', '1')[1] then
+        call('UNLINK', BringBack.snap(root, id))
         return true
     end
 
+    local expire = Lib.text(now + DRAFT_LIFE)
 
-    -- Returns whether the copy is complete, and an error if it was abandoned.
-    function L.copy_backlog(plan, id, topic_id, now, ordered_limit)
-        if plan.fifo then
-            return copy_ordered(plan, id, ordered_limit or MAX_ORDERED)
+    call('HSET', BringBack.snap(root, id), 'v', Lib.SCHEMA, 'name', '', 't',
+         topic_id,
+         'expire', expire, 'source', plan.m, 'cursor', cursor, 'bytes',
+         Lib.text(copied + bytes), 'backlog', Lib.text(backlog))
+    call('ZADD', Project.agenda(root), expire, 'n:' .. id)
+
+    return false
+end
+
+
+-- Counts every field: a sample can miss the large messages.
+local function hash_bytes(key)
+    local usage = try('MEMORY', 'USAGE', key, 'SAMPLES', '0')
+
+    if type(usage) ~= 'table' then
+        return usage or 0
+    end
+
+    local cursor, bytes = '0', 0
+
+    repeat
+        local page = call('HSCAN', key, cursor)
+
+        for _, text in ipairs(page[2]) do
+            bytes = bytes + #text + FIELD_OVERHEAD / 2
         end
 
-        return copy_step(plan, id, topic_id, now)
+        cursor = page[1]
+    until cursor == '0' or bytes > MAX_BYTES
+
+    return bytes
+end
+
+
+-- The four keys describe each other, so they are copied together.
+local function copy_ordered(plan, id, limit)
+    if call('HLEN', plan.u) > limit then
+        return false, too_big(limit)
     end
+
+    local bytes = hash_bytes(plan.u)
+
+    if bytes > MAX_BYTES then
+        return false, too_big(MAX_BYTES)
+    end
+
+    -- The sorted set x has the same names as g, at about twice the size.
+    bytes = bytes + 3 * hash_bytes(plan.g) + hash_bytes(plan.d)
+
+    if bytes > Memory.SMALL_WRITE then
+        Memory.require_memory(bytes, 'Acknowledge messages or raise the limit.',
+                              true)
+    end
+
+    discard_draft(plan.root, id)
+
+    for letter in gmatch('ugdx', '.') do
+        call('COPY', plan[letter], concat({ plan.root, letter, id, 0 }, ':'))
+    end
+
+    return true
+end
+
+
+-- Returns whether the copy is complete, and an error if it was abandoned.
+function SnapshotCopy.copy_backlog(plan, id, topic_id, now, ordered_limit)
+    if plan.fifo then
+        return copy_ordered(plan, id, ordered_limit or MAX_ORDERED)
+    end
+
+    return copy_step(plan, id, topic_id, now)
 end

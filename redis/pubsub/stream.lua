@@ -8,122 +8,130 @@
 -- The mailbox is a hash of owner, deadline, waiting, and for each token with
 -- changed leases the number of messages that one call acked or nacked.
 
-do
-    local TOKENS_PER_TAG = 1048576
-    local MAILBOX_TTL = 180000      -- ms; a full stream calls every minute
-    local MAILBOX_MAX = 2000        -- fields that one call reads
-    local KEPT, CREATED, TAKEN = 0, 1, 2
+local Stream = ...
+local Context = require('lib.context')
+local Lib = require('lib.lib')
+local Project = require('lib.project')
+local Report = require('lib.report')
+local Pull = require('pubsub.pull')
+local Receipt = require('queue.receipt')
+local append_pair, call, try = Lib.append_pair, redis.call, redis.pcall
+local concat, floor, min = table.concat, math.floor, math.min
+
+local TOKENS_PER_TAG = 1048576
+local MAILBOX_TTL = 180000      -- ms; a full stream calls every minute
+local MAILBOX_MAX = 2000        -- fields that one call reads
+local KEPT, CREATED, TAKEN = 0, 1, 2
 
 
-    local function mailbox(plan, tag)
-        return concat({ plan.root, 'gflow', plan.q, plan.gen, tag }, ':')
+local function mailbox(plan, tag)
+    return concat({ plan.root, 'gflow', plan.q, plan.gen, tag }, ':')
+end
+
+
+-- Reports the groups of an ack or nack (seconds is 0) or of a deadline
+-- change to their streams.  A stream checks each lease once per deadline
+-- anyway, so longer extensions need no report.
+
+function Stream.notify_streams(plan, groups, seconds)
+    local last_tag, key, state
+
+    for _, group in ipairs(groups) do
+        local tag = floor((tonumber(group.token) or 0) / TOKENS_PER_TAG)
+
+        if tag ~= last_tag then
+            last_tag, key = tag, mailbox(plan, tag)
+            state = try('HMGET', key, 'deadline', 'waiting')
+        end
+
+        if state[1] and seconds < tonumber(state[1]) then
+            call('HSET', key, group.token, seconds == 0 and group.n or 0,
+                 'waiting', '0')
+
+            if state[2] == '1' then
+                state[2] = '0'
+
+                -- The second notification only ends the list of tags.
+                Project.hint(plan.root, plan.q .. ':' .. tag)
+                Project.hint(plan.root, plan.q)
+            end
+        end
+    end
+end
+
+
+-- Moves a mailbox's reports to the reply.  Returns the mailbox's state.
+
+local function drain(key, owner, deadline, reply)
+    local size, header = try('HLEN', key), {}
+
+    if type(size) == 'number' and size <= MAILBOX_MAX then
+        local fields = call('HGETALL', key)
+
+        for index = 1, #fields, 2 do
+            local token = tonumber(fields[index])
+
+            if token then
+                append_pair(reply, token, tonumber(fields[index + 1]))
+            else
+                header[fields[index]] = fields[index + 1]
+            end
+        end
     end
 
-
-    -- Reports the groups of an ack or nack (seconds is 0) or of a deadline
-    -- change to their streams.  A stream checks each lease once per deadline
-    -- anyway, so longer extensions need no report.
-
-    function L.notify_streams(plan, groups, seconds)
-        local last_tag, key, state
-
-        for _, group in ipairs(groups) do
-            local tag = floor((tonumber(group.token) or 0) / TOKENS_PER_TAG)
-
-            if tag ~= last_tag then
-                last_tag, key = tag, mailbox(plan, tag)
-                state = try('HMGET', key, 'deadline', 'waiting')
-            end
-
-            if state[1] and seconds < tonumber(state[1]) then
-                call('HSET', key, group.token, seconds == 0 and group.n or 0,
-                     'waiting', '0')
-
-                if state[2] == '1' then
-                    state[2] = '0'
-
-                    -- The second notification only ends the list of tags.
-                    L.hint(plan.root, plan.q .. ':' .. tag)
-                    L.hint(plan.root, plan.q)
-                end
-            end
-        end
+    if header.owner and header.owner ~= owner then
+        return TAKEN
     end
 
+    call('UNLINK', key)
+    call('HSET', key, 'owner', owner, 'deadline', deadline, 'waiting', '1')
+    call('PEXPIRE', key, MAILBOX_TTL)
 
-    -- Moves a mailbox's reports to the reply.  Returns the mailbox's state.
+    return header.deadline == deadline and KEPT or CREATED
+end
 
-    local function drain(key, owner, deadline, reply)
-        local size, header = try('HLEN', key), {}
 
-        if type(size) == 'number' and size <= MAILBOX_MAX then
-            local fields = call('HGETALL', key)
+-- sub_leases: checks leases and empties a stream's mailbox.  The next
+-- report wakes the stream.
+-- Keys: root.  Arguments: name tag owner deadline (seconds), and groups as
+-- for sub_ack.  Reply: the mailbox's state (0 kept, 1 created, 2 owned by
+-- another stream); the number of groups; for each a string with 1 for a
+-- leased message, else 0, and the ms until its first lease expires (at most
+-- the deadline); then token and count of each report.
+-- Errors: as for sub_pull.  Cost: O(messages + reports).
 
-            for index = 1, #fields, 2 do
-                local token = tonumber(fields[index])
+function Stream.sub_leases(root, args)
+    local deadline = tonumber(args[4])
 
-                if token then
-                    append_pair(reply, token, tonumber(fields[index + 1]))
-                else
-                    header[fields[index]] = fields[index + 1]
-                end
-            end
-        end
-
-        if header.owner and header.owner ~= owner then
-            return TAKEN
-        end
-
-        call('UNLINK', key)
-        call('HSET', key, 'owner', owner, 'deadline', deadline, 'waiting', '1')
-        call('PEXPIRE', key, MAILBOX_TTL)
-
-        return header.deadline == deadline and KEPT or CREATED
+    if not deadline or #args % 4 ~= 0 then
+        return Report.wrong('sub_leases')
     end
 
+    local plan, failure = Pull.open_pull(root, args[1])
 
-    -- sub_leases: checks leases and empties a stream's mailbox.  The next
-    -- report wakes the stream.
-    -- Keys: root.  Arguments: name tag owner deadline (seconds), and groups as
-    -- for sub_ack.  Reply: the mailbox's state (0 kept, 1 created, 2 owned by
-    -- another stream); the number of groups; for each a string with 1 for a
-    -- leased message, else 0, and the ms until its first lease expires (at most
-    -- the deadline); then token and count of each report.
-    -- Errors: as for sub_pull.  Cost: O(messages + reports).
+    if not plan then
+        return failure
+    end
 
-    L.register('sub_leases', { 'allow-oom' }, function(root, args)
-        local deadline = tonumber(args[4])
+    local reply, now = { KEPT, #args / 4 - 1 }, args[5] and Context.now()
 
-        if not deadline or #args % 4 ~= 0 then
-            return L.wrong('sub_leases')
+    for at = 5, #args, 4 do
+        local ids, count = Receipt.ids_of(args[at + 3])
+        local current = args[at] == plan.q and args[at + 1] == plan.gen
+        local ends = current and Pull.lease_ends(plan, args[at + 2], ids) or {}
+        local leased, first = {}, deadline * 1000
+
+        for index = 1, count do
+            local left = (ends[index] or 0) - now
+
+            leased[index] = left > 0 and '1' or '0'
+            first = left > 0 and min(first, left) or first
         end
 
-        local plan, failure = L.open_pull(root, args[1])
+        append_pair(reply, concat(leased), first)
+    end
 
-        if not plan then
-            return failure
-        end
+    reply[1] = drain(mailbox(plan, args[2]), args[3], args[4], reply)
 
-        local reply, now = { KEPT, #args / 4 - 1 }, args[5] and L.now()
-
-        for at = 5, #args, 4 do
-            local ids, count = L.ids_of(args[at + 3])
-            local current = args[at] == plan.q and args[at + 1] == plan.gen
-            local ends = current and L.lease_ends(plan, args[at + 2], ids) or {}
-            local leased, first = {}, deadline * 1000
-
-            for index = 1, count do
-                local left = (ends[index] or 0) - now
-
-                leased[index] = left > 0 and '1' or '0'
-                first = left > 0 and min(first, left) or first
-            end
-
-            append_pair(reply, concat(leased), first)
-        end
-
-        reply[1] = drain(mailbox(plan, args[2]), args[3], args[4], reply)
-
-        return reply
-    end)
+    return reply
 end

@@ -2,242 +2,257 @@
 -- claims as many new batches.  They share the fixed cost of the call and of
 -- each command.
 
-do
-    -- Positions in the arguments of push_done.
-    local ID, WORKER, FENCE, VERSION, NEW_TOKENS = 1, 2, 3, 4, 5
-    local LIMIT, QUEUE, GENERATION, TOTAL, DELIVERIES = 6, 7, 8, 9, 10
+local Deliveries = ...
+local Context = require('lib.context')
+local Lib = require('lib.lib')
+local Report = require('lib.report')
+local Delivery = require('push.delivery')
+local Restricted = require('push.restricted')
+local Subscription = require('push.subscription')
+local AckStandard = require('queue.ack_standard')
+local Keys = require('queue.keys')
+local Receipt = require('queue.receipt')
+local Receive = require('queue.receive')
+local ReceiveNew = require('queue.receive_new')
+local Reply = require('queue.reply')
+local append_pair, new_list, call = Lib.append_pair, Lib.new_list, redis.call
+local try, find, min = redis.pcall, string.find, math.min
 
-    local CLAIMED = 0
-    local CLAIM_HEAD = 3        -- code, time and visibility timeout
+-- Positions in the arguments of push_done.
+local ID, WORKER, FENCE, VERSION, NEW_TOKENS = 1, 2, 3, 4, 5
+local LIMIT, QUEUE, GENERATION, TOTAL, DELIVERIES = 6, 7, 8, 9, 10
+
+local CLAIMED = 0
+local CLAIM_HEAD = 3        -- code, time and visibility timeout
 
 
-    -- Returns the tokens and id lists, or nothing if they are malformed.
-    local function parse_deliveries(args)
-        local count = (#args - DELIVERIES + 1) / 2
+-- Returns the tokens and id lists, or nothing if they are malformed.
+local function parse_deliveries(args)
+    local count = (#args - DELIVERIES + 1) / 2
 
-        if count < 1 or count % 1 ~= 0 then
+    if count < 1 or count % 1 ~= 0 then
+        return
+    end
+
+    local tokens, id_lists, seen = new_list(count), new_list(count), {}
+
+    for index = 1, count do
+        local at = DELIVERIES + 2 * (index - 1)
+        local token = args[at]
+
+        if seen[token] then
             return
         end
 
-        local tokens, id_lists, seen = new_list(count), new_list(count), {}
-
-        for index = 1, count do
-            local at = DELIVERIES + 2 * (index - 1)
-            local token = args[at]
-
-            if seen[token] then
-                return
-            end
-
-            tokens[index], id_lists[index] = token, args[at + 1]
-            seen[token] = true
-        end
-
-        return tokens, id_lists
+        tokens[index], id_lists[index] = token, args[at + 1]
+        seen[token] = true
     end
 
-
-    -- Returns the number of acknowledged messages, or an error.  If it knows
-    -- the resulting state of the queue, the queue and that state follow.
-    local function acknowledge(root, args, tokens, id_lists, now)
-        local queue, fields, cutoff = L.open(root, args[QUEUE],
-                                             args[GENERATION], now)
-
-        if queue and not queue.fifo and not cutoff then
-            local state, total = Standard.state(fields), tonumber(args[TOTAL])
-
-            if Standard.ack_batches(queue, state, tokens, id_lists, total) then
-                return total, queue, state
-            end
-        end
-
-        local receipts = new_list(4 * #tokens)
-
-        for index = 1, #tokens do
-            append_pair(receipts, args[QUEUE], args[GENERATION])
-            append_pair(receipts, tokens[index], id_lists[index])
-        end
-
-        return L.acked(root, receipts, now)
-    end
+    return tokens, id_lists
+end
 
 
-    -- Claims new messages for several tokens with shared writes, and appends
-    -- the replies to out.  Returns how many tokens need no further claim.
-    local function claim_new(subscription, queue, state, tokens, now, out)
-        local key = L.deliveries(subscription.root, subscription.k)
-        local size = tonumber(subscription.bs)
-        local count = min(#tokens, subscription.mc
-                                   - L.count_deliveries(key, subscription))
+-- Returns the number of acknowledged messages, or an error.  If it knows
+-- the resulting state of the queue, the queue and that state follow.
+local function acknowledge(root, args, tokens, id_lists, now)
+    local queue, fields, cutoff = Receipt.open(root, args[QUEUE],
+                                               args[GENERATION], now)
 
-        if count < 1 then
-            return 0
-        end
+    if queue and not queue.fifo and not cutoff then
+        local state, total = Receive.state(fields), tonumber(args[TOTAL])
 
-        local claims = new_list(count)
-
-        claims.total = count * size
-        claims.visibility = L.hidden(queue, subscription)
-
-        for index = 1, count do
-            claims[index] = { max = size, token = tokens[index], wait = 1 }
-        end
-
-        local replies = Standard.receive_new(queue, state, claims, now)
-
-        if not replies then
-            return 0
-        end
-
-        local deadline = L.given_up(subscription, now)
-        local opened, at = new_list(2 * #replies), #out
-
-        for index = 1, #replies do
-            local reply = replies[index]
-            local length = #reply
-
-            out[at + 1], out[at + 2] = CLAIM_HEAD + length, CLAIMED
-            out[at + 3], out[at + 4] = now, queue.vt
-            at = at + 1 + CLAIM_HEAD
-
-            for position = 1, length do
-                out[at + position] = reply[position]
-            end
-
-            at = at + length
-            opened[2 * index - 1], opened[2 * index] = deadline, tokens[index]
-        end
-
-        call('ZADD', key, unpack(opened))
-
-        -- A partial batch has emptied the queue.
-        return #replies[#replies] < Reply.WORDS + size and #tokens or #replies
-    end
-
-
-    local function can_claim_together(subscription, args)
-        return subscription and subscription.st ~= 'p'
-               and subscription.o == args[WORKER]
-               and subscription.fn == args[FENCE]
-               and subscription.ver == args[VERSION]
-    end
-
-
-    local function read_standard(root, queue_id)
-        local descriptor, fields = L.read_receive(L.hot(root, queue_id))
-        local queue = descriptor and L.plan(root, descriptor)
-
-        if queue and not queue.fifo then
-            return queue, Standard.state(fields)
+        if AckStandard.ack_batches(queue, state, tokens, id_lists, total) then
+            return total, queue, state
         end
     end
 
+    local receipts = new_list(4 * #tokens)
 
-    -- Claims a batch for each token, until one is not full or the work limit is
-    -- reached.  Appends the length and the elements of each reply to out.  queue
-    -- and state are optional.
-    local function claim_all(root, subscription, args, tokens, out, queue, state)
-        local now, served = L.now(), 0
+    for index = 1, #tokens do
+        append_pair(receipts, args[QUEUE], args[GENERATION])
+        append_pair(receipts, tokens[index], id_lists[index])
+    end
 
-        if can_claim_together(subscription, args) then
-            if not queue or queue.q ~= subscription.q then
-                queue, state = read_standard(root, subscription.q)
-            end
+    return Delivery.acked(root, receipts, now)
+end
 
-            if queue and not queue.sub then     -- Pub/Sub needs L.receive_sub()
-                served = claim_new(subscription, queue, state, tokens, now, out)
-            end
+
+-- Claims new messages for several tokens with shared writes, and appends
+-- the replies to out.  Returns how many tokens need no further claim.
+local function claim_new(subscription, queue, state, tokens, now, out)
+    local key = Subscription.deliveries(subscription.root, subscription.k)
+    local size = tonumber(subscription.bs)
+    local count = min(#tokens, subscription.mc
+                               - Restricted.count_deliveries(key, subscription))
+
+    if count < 1 then
+        return 0
+    end
+
+    local claims = new_list(count)
+
+    claims.total = count * size
+    claims.visibility = Delivery.hidden(queue, subscription)
+
+    for index = 1, count do
+        claims[index] = { max = size, token = tokens[index], wait = 1 }
+    end
+
+    local replies = ReceiveNew.receive_new(queue, state, claims, now)
+
+    if not replies then
+        return 0
+    end
+
+    local deadline = Delivery.given_up(subscription, now)
+    local opened, at = new_list(2 * #replies), #out
+
+    for index = 1, #replies do
+        local reply = replies[index]
+        local length = #reply
+
+        out[at + 1], out[at + 2] = CLAIM_HEAD + length, CLAIMED
+        out[at + 3], out[at + 4] = now, queue.vt
+        at = at + 1 + CLAIM_HEAD
+
+        for position = 1, length do
+            out[at + position] = reply[position]
         end
 
-        for index = served + 1, #tokens do
-            if index > 1 and L.spent() then
-                return
-            end
+        at = at + length
+        opened[2 * index - 1], opened[2 * index] = deadline, tokens[index]
+    end
 
-            local reply = L.pushed.claim(root, subscription, args,
-                                         tokens[index], now, {})
+    call('ZADD', key, unpack(opened))
 
-            if reply.err then
-                return
-            end
+    -- A partial batch has emptied the queue.
+    return #replies[#replies] < Reply.WORDS + size and #tokens or #replies
+end
 
-            local at = #out + 1
 
-            out[at] = #reply
+local function can_claim_together(subscription, args)
+    return subscription and subscription.st ~= 'p'
+           and subscription.o == args[WORKER]
+           and subscription.fn == args[FENCE]
+           and subscription.ver == args[VERSION]
+end
 
-            for position = 1, #reply do
-                out[at + position] = reply[position]
-            end
 
-            if reply[1] ~= CLAIMED
-                or #reply < CLAIM_HEAD + Reply.WORDS + subscription.bs
-            then
-                return
-            end
+local function read_standard(root, queue_id)
+    local descriptor, fields = Receive.read_receive(Keys.hot(root, queue_id))
+    local queue = descriptor and Keys.plan(root, descriptor)
+
+    if queue and not queue.fifo then
+        return queue, Receive.state(fields)
+    end
+end
+
+
+-- Claims a batch for each token, until one is not full or the work limit is
+-- reached.  Appends the length and the elements of each reply to out.  queue
+-- and state are optional.
+local function claim_all(root, subscription, args, tokens, out, queue, state)
+    local now, served = Context.now(), 0
+
+    if can_claim_together(subscription, args) then
+        if not queue or queue.q ~= subscription.q then
+            queue, state = read_standard(root, subscription.q)
+        end
+
+        if queue and not queue.sub then     -- Pub/Sub needs Hooks.receive_sub()
+            served = claim_new(subscription, queue, state, tokens, now, out)
         end
     end
 
-
-    -- Records the deliveries as successful.  Returns how many were open.
-    local function close(root, subscription, args, tokens, acknowledged)
-        local open = try('ZREM', L.deliveries(root, args[ID]), unpack(tokens))
-
-        -- A key of a wrong type must not fail the acknowledgement.
-        if type(open) ~= 'number' or open == 0 then
-            return 0
+    for index = served + 1, #tokens do
+        if index > 1 and Context.spent() then
+            return
         end
 
-        L.pushed.note(root, subscription, '+', args[LIMIT], acknowledged, open,
-                      L.now())
+        local reply = Delivery.pushed.claim(root, subscription, args,
+                                            tokens[index], now, {})
 
-        return open
-    end
+        if reply.err then
+            return
+        end
 
+        local at = #out + 1
 
-    -- push_done: settles deliveries whose messages all succeeded, and claims
-    -- new batches.  Settling is idempotent.
-    -- Arguments: K, worker, fencing token, settings version, new tokens
-    -- (separated by spaces; empty: no claim), concurrency limit, Q, G, the total
-    -- number of ids; then each delivery's token and ids, as for push_settle.
-    -- Deliveries in stream order are the cheapest.
-    -- Reply: how many deliveries were open; then the length and the elements of
-    -- each claim's push_claim reply.  If the first claim fails: 2, 4, the time.
-    -- Cost: that of ack and receive.
-    L.register('push_done', { 'allow-oom' }, function(root, args)
-        local tokens, id_lists = parse_deliveries(args)
+        out[at] = #reply
 
-        if not (tokens and find(args[LIMIT], '^%d*$')
-                and find(args[TOTAL], '^%d+$')
-                and find(args[NEW_TOKENS], '^[%d ]*$'))
+        for position = 1, #reply do
+            out[at + position] = reply[position]
+        end
+
+        if reply[1] ~= CLAIMED
+            or #reply < CLAIM_HEAD + Reply.WORDS + subscription.bs
         then
-            return L.wrong('push_done')
+            return
         end
+    end
+end
 
-        L.subs = true
 
-        local now, subscription = L.now(), L.pushed.read(root, args[ID])
-        local acknowledged, queue, state = acknowledge(root, args, tokens,
-                                                       id_lists, now)
+-- Records the deliveries as successful.  Returns how many were open.
+local function close(root, subscription, args, tokens, acknowledged)
+    local open = try('ZREM', Subscription.deliveries(root, args[ID]),
+                     unpack(tokens))
 
-        if type(acknowledged) == 'table' then
-            return acknowledged
+    -- A key of a wrong type must not fail the acknowledgement.
+    if type(open) ~= 'number' or open == 0 then
+        return 0
+    end
+
+    Delivery.pushed.note(root, subscription, '+', args[LIMIT], acknowledged, open,
+                         Context.now())
+
+    return open
+end
+
+
+-- push_done: settles deliveries whose messages all succeeded, and claims
+-- new batches.  Settling is idempotent.
+-- Arguments: K, worker, fencing token, settings version, new tokens
+-- (separated by spaces; empty: no claim), concurrency limit, Q, G, the total
+-- number of ids; then each delivery's token and ids, as for push_settle.
+-- Deliveries in stream order are the cheapest.
+-- Reply: how many deliveries were open; then the length and the elements of
+-- each claim's push_claim reply.  If the first claim fails: 2, 4, the time.
+-- Cost: that of ack and receive.
+function Deliveries.push_done(root, args)
+    local tokens, id_lists = parse_deliveries(args)
+
+    if not (tokens and find(args[LIMIT], '^%d*$')
+            and find(args[TOTAL], '^%d+$')
+            and find(args[NEW_TOKENS], '^[%d ]*$'))
+    then
+        return Report.wrong('push_done')
+    end
+
+    Context.subs = true
+
+    local now, subscription = Context.now(), Delivery.pushed.read(root, args[ID])
+    local acknowledged, queue, state = acknowledge(root, args, tokens,
+                                                   id_lists, now)
+
+    if type(acknowledged) == 'table' then
+        return acknowledged
+    end
+
+    local new_tokens, count = Receipt.ids_of(args[NEW_TOKENS])
+    local out = new_list(20 * count)    -- enough for ten bodies per claim
+
+    out[1] = subscription
+             and close(root, subscription, args, tokens, acknowledged) or 0
+
+    if count > 0 then
+        pcall(claim_all, root, subscription, args, new_tokens, out, queue,
+              state)
+
+        if not out[2] then
+            out[2], out[3], out[4] = 2, Delivery.pushed.NONE, now
         end
+    end
 
-        local new_tokens, count = L.ids_of(args[NEW_TOKENS])
-        local out = new_list(20 * count)    -- enough for ten bodies per claim
-
-        out[1] = subscription
-                 and close(root, subscription, args, tokens, acknowledged) or 0
-
-        if count > 0 then
-            pcall(claim_all, root, subscription, args, new_tokens, out, queue,
-                  state)
-
-            if not out[2] then
-                out[2], out[3], out[4] = 2, L.pushed.NONE, now
-            end
-        end
-
-        return out
-    end)
+    return out
 end

@@ -1,8 +1,34 @@
 -- Deliveries of subscriptions: the owner claims a batch, and settles it.
 
+local Delivery = ...
+local FifoDue = require('fifo.due')
+local Context = require('lib.context')
+local Lib = require('lib.lib')
+local Project = require('lib.project')
+local Report = require('lib.report')
+local FirstAttempt = require('push.first_attempt')
+local Push = require('push.push')
+local Restricted = require('push.restricted')
+local Subscription = require('push.subscription')
+local Ack = require('queue.ack')
+local Count = require('queue.count')
+local Dead = require('queue.dead')
+local Hooks = require('queue.hooks')
+local Keys = require('queue.keys')
+local Limits = require('queue.limits')
+local Message = require('queue.message')
+local Reason = require('queue.reason')
+local Receipt = require('queue.receipt')
+local Receive = require('queue.receive')
+local Records = require('queue.records')
+local Undo = require('queue.undo')
+local call, try, gmatch = redis.call, redis.pcall, string.gmatch
+local match, sub, concat = string.match, string.sub, table.concat
+local floor, max, min = math.floor, math.max, math.min
+
 local GIVEN_UP = 10         -- s past its timeout that a delivery counts as open
 local HIDDEN = 30           -- s past it for which messages stay hidden, at least
-L.LONGEST = 600000          -- ms, likewise of one of Pub/Sub
+Delivery.LONGEST = 600000   -- ms, likewise of one of Pub/Sub
 local AGAIN = 1000          -- ms until a failed one of a queue without visibility
                             -- timeout is visible
 
@@ -11,29 +37,30 @@ local LOST, CHANGED, FULL, NONE = 1, 2, 3, 4
 
 -- For how many seconds messages of a delivery are hidden; and the moment at
 -- which it counts as given up.
-function L.hidden(p, s)
+function Delivery.hidden(p, s)
     return max(p.vt, s.to + HIDDEN)
 end
 
 
-function L.given_up(s, now)
-    return L.text(now + (s.to + GIVEN_UP) * 1000)
+function Delivery.given_up(s, now)
+    return Lib.text(now + (s.to + GIVEN_UP) * 1000)
 end
 
 
 -- What a claim or the end of a delivery needs of a subscription, or nothing.
 local function read(root, k)
-    local s = call('HMGET', L.subscription(root, k), 'q', 'o', 'fn', 'ver', 'st',
+    local s = call('HMGET', Keys.subscription(root, k), 'q', 'o', 'fn', 'ver', 'st',
                    'to', 'bs', 'mc', 'fl', 'ls', 'nd', 'ne', 'nm', 'x',
                    'v')
 
-    if s[15] ~= L.SCHEMA then
-        L.check_version(s[15], 'subscription', 'qsb_' .. k)
+    if s[15] ~= Lib.SCHEMA then
+        Report.check_version(s[15], 'subscription', 'qsb_' .. k)
     end
 
     if s[1] then
         return { root = root, k = k, q = s[1], o = s[2], fn = s[3],
-                 ver = s[4], st = s[5], to = s[6], bs = s[7], mc = s[8], fl = s[9], ls = s[10],
+                 ver = s[4], st = s[5], to = s[6], bs = s[7], mc = s[8],
+                       fl = s[9], ls = s[10],
                  nd = s[11], ne = s[12], nm = s[13], x = s[14] }
     end
 end
@@ -44,13 +71,13 @@ end
 local function full(key, s, now)
     local most = tonumber(s.mc)
 
-    if L.count_deliveries(key, s) < most then
+    if Restricted.count_deliveries(key, s) < most then
         return false
     end
 
-    call('ZREMRANGEBYSCORE', key, '-inf', L.text(now))
+    call('ZREMRANGEBYSCORE', key, '-inf', Lib.text(now))
 
-    if L.count_deliveries(key, s) < most then
+    if Restricted.count_deliveries(key, s) < most then
         return false
     end
 
@@ -73,10 +100,10 @@ local function claim(root, s, args, token, now, out, new_only)
 
     if s.ver ~= args[4] then
         out[n + 1] = CHANGED
-        return L.job(out, root, L.read_subscription(root, s.k))
+        return Push.job(out, root, Subscription.read_subscription(root, s.k))
     end
 
-    local key = L.deliveries(root, s.k)
+    local key = Subscription.deliveries(root, s.k)
     local is, soon = full(key, s, now)
 
     if is then
@@ -84,25 +111,25 @@ local function claim(root, s, args, token, now, out, new_only)
         return out
     end
 
-    local text, h = L.read_state(root, s.q, L.read_receive)
+    local text, h = Records.read_state(root, s.q, Receive.read_receive)
 
-    if not text and L.restore_sub(root, s.q) then
-        text, h = L.read_receive(L.hot(root, s.q))
+    if not text and Hooks.restore_sub(root, s.q) then
+        text, h = Receive.read_receive(Keys.hot(root, s.q))
     end
 
-    local p = text and L.plan(root, text)
+    local p = text and Keys.plan(root, text)
 
     if not p then                           -- only by somebody else's hand
         out[n + 1] = LOST
         return out
     end
 
-    local vt = L.hidden(p, s)
-    local receive = p.sub and L.receive_sub or L.receive
+    local vt = Delivery.hidden(p, s)
+    local receive = p.sub and Hooks.receive_sub or Receive.receive
     local got
 
     if new_only and p.sub and not p.is_y then
-        got = L.receive_first_attempt(s, p, h, token, vt, now)
+        got = FirstAttempt.receive_first_attempt(s, p, h, token, vt, now)
     else
         got = receive(p, h, tonumber(s.bs), token, vt, 1, now)
     end
@@ -117,7 +144,7 @@ local function claim(root, s, args, token, now, out, new_only)
     end
 
     if got[6] then
-        call('ZADD', key, L.given_up(s, now), token)
+        call('ZADD', key, Delivery.given_up(s, now), token)
     end
 
     out[n + 1], out[n + 3] = 0, p.vt
@@ -144,25 +171,25 @@ end
 -- Messages are hidden for the queue's visibility timeout, at least for 30 s more
 -- than the delivery may take.
 -- Cost: as of receive.
-L.register('push_claim', { 'allow-oom' }, function(root, args)
+function Delivery.push_claim(root, args)
     local k, token = args[1], args[5]
 
     if #args ~= (args[6] == 'new' and 6 or 5) or not match(token, '^%d+$') then
-        return L.wrong('push_claim')
+        return Report.wrong('push_claim')
     end
 
-    return claim(root, read(root, k), args, token, L.now(), {}, args[6])
-end)
+    return claim(root, read(root, k), args, token, Context.now(), {}, args[6])
+end
 
 
 -- What failed, of the arguments of push_settle from the 12th on, as a run of
--- groups for L.move_run(); nothing where they are wrong.
+-- groups for Receipt.move_run(); nothing where they are wrong.
 local function failures(args)
     local run, n = { q = args[7], gen = args[8] }, 0
 
     for i = 12, #args, 3 do
         local ms, count = tonumber(args[i]), tonumber(args[i + 1])
-        local ids, some = L.ids_of(args[i + 2] or '')
+        local ids, some = Receipt.ids_of(args[i + 2] or '')
 
         if not (ms and count) or some == 0
             or concat(ids, ' ') ~= args[i + 2]
@@ -180,11 +207,12 @@ end
 
 
 -- Messages that failed are visible again later, but no later than the queue
--- has it, of Pub/Sub's no later than the longest backoff; those that were received as often as it allows at once, as these
--- move to its dead-letter queue.
+-- has it, of Pub/Sub's no later than the longest backoff; those that were
+-- received as often as it allows at once, as these move to its dead-letter
+-- queue.
 local function put_off(root, p, run, failure, now)
-    local most = p.sub and L.LONGEST or p.vt > 0 and p.vt * 1000 or AGAIN
-    local dead, to = {}, p.mrc > 0 and L.dead_letter_queue(p)
+    local most = p.sub and Delivery.LONGEST or p.vt > 0 and p.vt * 1000 or AGAIN
+    local dead, to = {}, p.mrc > 0 and Dead.dead_letter_queue(p)
 
     for i = 1, #run do
         local g = run[i]
@@ -199,17 +227,18 @@ local function put_off(root, p, run, failure, now)
     local has_reason = dead[1] and not p.sub and failure ~= ''
 
     if has_reason then
-        L.record_failure(p, run[1].token, failure)
+        Reason.record_failure(p, run[1].token, failure)
     end
 
-    L.move_run(root, run, now, {})
+    Receipt.move_run(root, run, now, {})
 
     if dead[1] and not p.fifo then          -- on a FIFO queue they have moved
-        pcall(L.catch_up, L.plan(root, L.read_plan(p.hot)), now, L.PACK)
+        pcall(Count.catch_up, Keys.plan(root, Keys.read_plan(p.hot)), now,
+              Limits.PACK)
     end
 
     if has_reason then
-        L.release_failure(p, run[1].token, (L.ids_of(concat(dead, ' '))))
+        Reason.release_failure(p, run[1].token, (Receipt.ids_of(concat(dead, ' '))))
     end
 end
 
@@ -217,20 +246,20 @@ end
 -- Keys of a wrong type fail here.
 local function check(p)
     if p.fifo then
-        L.check_fifo(p)
+        FifoDue.check_fifo(p)
     else
-        L.can_drop(p)
+        Message.can_drop(p)
         call('HLEN', p.e)
         call('ZCARD', p.b)
     end
 
-    call('ZCARD', L.agenda(p.root))
+    call('ZCARD', Project.agenda(p.root))
 end
 
 
 -- Acknowledges.  Returns how many were, or an error.
-function L.acked(root, groups, now)
-    local done, n = L.ack(root, groups, now), 0
+function Delivery.acked(root, groups, now)
+    local done, n = Ack.ack(root, groups, now), 0
 
     if type(done) == 'table' then
         return done
@@ -250,12 +279,12 @@ local function finish(root, args, run, now)
     local ok, n, p = args[11], 0, nil
 
     if args[9] == 'u' then
-        L.undo(root, args[7], args[8], args[6], L.ids_of(ok), now)
+        Undo.undo(root, args[7], args[8], args[6], Receipt.ids_of(ok), now)
         return 0
     end
 
     if run[1] then
-        p = L.open(root, args[7], args[8], now)
+        p = Receipt.open(root, args[7], args[8], now)
 
         if not p then
             return 0
@@ -265,7 +294,7 @@ local function finish(root, args, run, now)
     end
 
     if ok ~= '' then
-        n = L.acked(root, { args[7], args[8], args[6], ok }, now)
+        n = Delivery.acked(root, { args[7], args[8], args[6], ok }, now)
 
         if type(n) == 'table' then
             return n
@@ -282,23 +311,23 @@ end
 
 -- The response excerpt may hold secrets, so it is not logged.
 local function log_health(root, subscription, outcome)
-    local packed = L.read_plan(L.hot(root, subscription.q))
+    local packed = Keys.read_plan(Keys.hot(root, subscription.q))
     local class, status = match(outcome, '^%-(%S+) (%d+)')
     local healthy = 'has healthy push deliveries again'
 
     -- A failure is reported again in the next window, but a recovery only once.
     if packed and class then
-        L.notice(L.plan(root, packed), 'has failing push deliveries',
-                 status == '0' and class or class .. ' ' .. status, healthy)
+        Report.notice(Keys.plan(root, packed), 'has failing push deliveries',
+                      status == '0' and class or class .. ' ' .. status, healthy)
     elseif packed then
-        L.notice(L.plan(root, packed), healthy)
+        Report.notice(Keys.plan(root, packed), healthy)
     end
 end
 
 
 -- Notes how deliveries of s ended that were open, count of them.
 local function note(root, s, outcome, window, acknowledged, count, now)
-    local fields, n = { L.subscription(root, s.k) }, 1
+    local fields, n = { Keys.subscription(root, s.k) }, 1
 
     local function put(field, value)
         fields[n + 1], fields[n + 2] = field, value
@@ -310,17 +339,17 @@ local function note(root, s, outcome, window, acknowledged, count, now)
     end
 
     if outcome ~= 'u' then
-        local second = L.text(floor(now / 1000))
+        local second = Lib.text(floor(now / 1000))
         local failed = outcome ~= '+' and sub(outcome, 1, 1) == '-'
         local fl = failed and '1' or '0'
 
-        put('nd', L.text(s.nd + count))
+        put('nd', Lib.text(s.nd + count))
 
         if acknowledged > 0 then
-            put('nm', L.text(s.nm + acknowledged))
+            put('nm', Lib.text(s.nm + acknowledged))
 
             if s.x then
-                L.note_use(L.hot(s.root, s.q), now)
+                Hooks.note_use(Keys.hot(s.root, s.q), now)
             end
         end
 
@@ -333,7 +362,7 @@ local function note(root, s, outcome, window, acknowledged, count, now)
         end
 
         if failed then
-            put('ne', L.text(s.ne + count))
+            put('ne', Lib.text(s.ne + count))
             put('le', second .. ' ' .. sub(outcome, 2))
         elseif second ~= s.ls then
             put('ls', second)
@@ -347,7 +376,7 @@ end
 
 
 -- For what ends several deliveries.
-L.pushed = { read = read, claim = claim, note = note, NONE = NONE }
+Delivery.pushed = { read = read, claim = claim, note = note, NONE = NONE }
 
 
 -- push_settle: ends a delivery, and may claim the next batch.
@@ -366,7 +395,7 @@ L.pushed = { read = read, claim = claim, note = note, NONE = NONE }
 -- the owner any more.  Where the subscription or the queue is gone, what is
 -- left of them is done all the same.
 -- Cost: as of ack, visibility and receive together.
-L.register('push_settle', { 'allow-oom' }, function(root, args)
+function Delivery.push_settle(root, args)
     local k, token, outcome, window = args[1], args[6], args[9], args[10]
     local failed = #args >= 11 and #args % 3 == 2 and failures(args)
 
@@ -375,17 +404,17 @@ L.register('push_settle', { 'allow-oom' }, function(root, args)
         or not (outcome == 'u' or outcome == '+'
                 or match(outcome, '^[u+-][^ ]+ %d+ '))
     then
-        return L.wrong('push_settle')
+        return Report.wrong('push_settle')
     end
 
     if match(outcome, '^u.') then
         args[9], outcome = 'u', '-' .. sub(outcome, 2)
     end
 
-    L.subs = true
+    Context.subs = true
 
-    local now, s = L.now(), read(root, k)
-    local key = L.deliveries(root, k)
+    local now, s = Context.now(), read(root, k)
+    local key = Subscription.deliveries(root, k)
     local done = finish(root, args, failed, now)
 
     if type(done) == 'table' then
@@ -413,4 +442,4 @@ L.register('push_settle', { 'allow-oom' }, function(root, args)
     out[2], out[3] = NONE, now
 
     return out
-end)
+end

@@ -1,83 +1,93 @@
 -- Claims that skip the retries of a Pub/Sub subscription, so that messages
 -- which its endpoint rejects cannot keep the others waiting.
 
-do
-    local PAGE = 100                    -- ordering keys inspected per call
+local FirstAttempt = ...
+local FifoDue = require('fifo.due')
+local Context = require('lib.context')
+local Lib = require('lib.lib')
+local Key = require('queue.key')
+local Keys = require('queue.keys')
+local Limits = require('queue.limits')
+local Receive = require('queue.receive')
+local ReceiveDue = require('queue.receive_due')
+local Reply = require('queue.reply')
+local call, sub, max = redis.call, string.sub, math.max
+
+local PAGE = 100                    -- ordering keys inspected per call
 
 
-    -- Moves the first ready group without redeliveries to the front.  Returns
-    -- whether there is one, or nil if the search must continue in another call.
-    -- Groups become ready with the current time as their score, so the search
-    -- resumes at the score in the record's field nc.
-    local function promote_new_group(queue, record_key)
-        local ready = queue[Key.ready_groups]
-        local from = call('HGET', record_key, 'nc') or '0'
-        local page = call('ZRANGEBYSCORE', ready, from, '+inf', 'WITHSCORES',
-                          'LIMIT', '0', PAGE)
+-- Moves the first ready group without redeliveries to the front.  Returns
+-- whether there is one, or nil if the search must continue in another call.
+-- Groups become ready with the current time as their score, so the search
+-- resumes at the score in the record's field nc.
+local function promote_new_group(queue, record_key)
+    local ready = queue[Key.ready_groups]
+    local from = call('HGET', record_key, 'nc') or '0'
+    local page = call('ZRANGEBYSCORE', ready, from, '+inf', 'WITHSCORES',
+                      'LIMIT', '0', PAGE)
 
-        for index = 1, #page, 2 do
-            local record = call('HGET', queue[Key.groups], page[index]) or ''
+    for index = 1, #page, 2 do
+        local record = call('HGET', queue[Key.groups], page[index]) or ''
 
-            if sub(record, -2) ~= ':d' then
-                call('HSET', record_key, 'nc', page[index + 1])
-                call('ZADD', ready, '0', page[index])
+        if sub(record, -2) ~= ':d' then
+            call('HSET', record_key, 'nc', page[index + 1])
+            call('ZADD', ready, '0', page[index])
 
-                return true
-            end
-        end
-
-        if #page < 2 * PAGE then
-            call('HSET', record_key, 'nc', page[#page] or from)
-            return false
-        end
-
-        call('HSET', record_key, 'nc',
-             L.text(max(tonumber(page[#page]), from + 1)))
-    end
-
-
-    local function receive_ordered(queue, fields, claim, visibility, now,
-                                   record_key)
-        if now >= tonumber(fields[3]) then
-            local descriptor
-
-            L.catch_up_fifo(queue, now, L.PACK)
-            descriptor, fields = L.read_receive(queue.hot)
-            queue = L.plan(queue.root, descriptor)
-        end
-
-        local is_found = promote_new_group(queue, record_key)
-
-        if is_found then
-            return L.receive(queue, fields, claim.max, claim.token, visibility,
-                             claim.wait, now)
-        end
-
-        if is_found == false then
-            local reply = Reply.new(queue, claim)
-
-            reply[Reply.WORDS] = 'f' .. L.text(now)
-
-            return Reply.empty(queue, reply, now, now)
+            return true
         end
     end
 
-
-    -- Receives one message that was never delivered.  Returns the reply of a
-    -- receive, or nothing if the call must be repeated.  fields are those of
-    -- L.read_receive().
-    function L.receive_first_attempt(subscription, queue, fields, token,
-                                     visibility, now)
-        local claim = { max = 1, token = token, wait = 1, new_only = true }
-
-        L.pull_bytes = L.PULL
-
-        if queue.fifo then
-            return receive_ordered(queue, fields, claim, visibility, now,
-                                   L.subscription(queue.root, subscription.k))
-        end
-
-        return Standard.receive_due(queue, Standard.state(fields), claim,
-                                    visibility, now)
+    if #page < 2 * PAGE then
+        call('HSET', record_key, 'nc', page[#page] or from)
+        return false
     end
+
+    call('HSET', record_key, 'nc',
+         Lib.text(max(tonumber(page[#page]), from + 1)))
+end
+
+
+local function receive_ordered(queue, fields, claim, visibility, now,
+                               record_key)
+    if now >= tonumber(fields[3]) then
+        local descriptor
+
+        FifoDue.catch_up_fifo(queue, now, Limits.PACK)
+        descriptor, fields = Receive.read_receive(queue.hot)
+        queue = Keys.plan(queue.root, descriptor)
+    end
+
+    local is_found = promote_new_group(queue, record_key)
+
+    if is_found then
+        return Receive.receive(queue, fields, claim.max, claim.token, visibility,
+                               claim.wait, now)
+    end
+
+    if is_found == false then
+        local reply = Reply.new(queue, claim)
+
+        reply[Reply.WORDS] = 'f' .. Lib.text(now)
+
+        return Reply.empty(queue, reply, now, now)
+    end
+end
+
+
+-- Receives one message that was never delivered.  Returns the reply of a
+-- receive, or nothing if the call must be repeated.  fields are those of
+-- Receive.read_receive().
+function FirstAttempt.receive_first_attempt(subscription, queue, fields, token,
+                                            visibility, now)
+    local claim = { max = 1, token = token, wait = 1, new_only = true }
+
+    Context.pull_bytes = Lib.PULL
+
+    if queue.fifo then
+        return receive_ordered(queue, fields, claim, visibility, now,
+                               Keys.subscription(queue.root, subscription.k))
+    end
+
+    return ReceiveDue.receive_due(queue, Receive.state(fields), claim,
+                                  visibility, now)
 end

@@ -1,154 +1,166 @@
 -- Detects subscriptions that no worker delivers.  See "Unserved subscriptions"
 -- in docs/internals/push.md.
 
-do
-    local TAKEOVER = 3000       -- ms in which another worker would take over
-    local RECHECK = 60000       -- ms
-    local SAMPLE = 100
+local Health = ...
+local Context = require('lib.context')
+local Lib = require('lib.lib')
+local Report = require('lib.report')
+local Restricted = require('push.restricted')
+local Subscription = require('push.subscription')
+local PushRepair = require('push.subscription_repair')
+local Keys = require('queue.keys')
+local call, try, match = redis.call, redis.pcall, string.match
+local concat, max, min = table.concat, math.max, math.min
 
-    local HEALTHY, FAILING, UNOWNED = 0, 1, 2
+local TAKEOVER = 3000       -- ms in which another worker would take over
+local RECHECK = 60000       -- ms
+local SAMPLE = 100
 
-    local NO_NODE = 'No node delivers this subscription. Check "queues_push", '
-                    .. '"resolver" and the connection to Redis on the nodes '
-                    .. 'that should.'
-    local NODE_GONE = 'The node that delivered this subscription has stopped '
-                      .. 'or lost its connection to Redis, and no other node '
-                      .. 'has taken over.'
-    local NODE_TOO_OLD = 'The node that holds this subscription does not '
-                         .. 'support its target. Upgrade that node, or start '
-                         .. 'a newer one that has "queues_push on".'
+local HEALTHY, FAILING, UNOWNED = 0, 1, 2
+
+local NO_NODE = 'No node delivers this subscription. Check "queues_push", '
+                .. '"resolver" and the connection to Redis on the nodes '
+                .. 'that should.'
+local NODE_GONE = 'The node that delivered this subscription has stopped '
+                  .. 'or lost its connection to Redis, and no other node '
+                  .. 'has taken over.'
+local NODE_TOO_OLD = 'The node that holds this subscription does not '
+                     .. 'support its target. Upgrade that node, or start '
+                     .. 'a newer one that has "queues_push on".'
 
 
-    -- Returns the recorded start of the interruption (ms), and whether it is
-    -- about the current owner.  Older nodes change owners without clearing it.
-    local function recorded_since(subscription)
-        local fence, version, time = match(subscription.us or '',
-                                           '^(%d+) (%d+) (%d+)$')
+-- Returns the recorded start of the interruption (ms), and whether it is
+-- about the current owner.  Older nodes change owners without clearing it.
+local function recorded_since(subscription)
+    local fence, version, time = match(subscription.us or '',
+                                       '^(%d+) (%d+) (%d+)$')
 
-        if version == subscription.ver then
-            return tonumber(time), fence == subscription.fn
-        end
+    if version == subscription.ver then
+        return tonumber(time), fence == subscription.fn
+    end
+end
+
+
+-- Records that a subscription is unserved since time (ms), unless that is
+-- known already.  Returns the start.  A read-only call cannot record it.
+function Health.mark_unserved(root, subscription, time)
+    local since, is_current = recorded_since(subscription)
+
+    if is_current then
+        return since
     end
 
+    try('HSET', Keys.subscription(root, subscription.k), 'us',
+        concat({ subscription.fn, subscription.ver, Lib.text(time) }, ' '))
 
-    -- Records that a subscription is unserved since time (ms), unless that is
-    -- known already.  Returns the start.  A read-only call cannot record it.
-    function L.mark_unserved(root, subscription, time)
-        local since, is_current = recorded_since(subscription)
+    return time
+end
 
-        if is_current then
-            return since
-        end
 
-        try('HSET', L.subscription(root, subscription.k), 'us',
-            concat({ subscription.fn, subscription.ver, L.text(time) }, ' '))
+-- Returns since when (ms) nobody delivers an active subscription, the
+-- reason and the health code.  Returns nothing if its owner delivers it.
+local function interruption(root, subscription, now)
+    local declined_at, reason = Restricted.declined(subscription)
 
-        return time
+    if declined_at then
+        return Health.mark_unserved(root, subscription, declined_at * 1000),
+               reason, FAILING
     end
 
+    local owner = subscription.o
+    local lease = owner ~= ''
+                  and tonumber(call('ZSCORE', Subscription.leases(root), owner)
+                               or 0)
 
-    -- Returns since when (ms) nobody delivers an active subscription, the
-    -- reason and the health code.  Returns nothing if its owner delivers it.
-    local function interruption(root, subscription, now)
-        local declined_at, reason = L.declined(subscription)
-
-        if declined_at then
-            return L.mark_unserved(root, subscription, declined_at * 1000),
-                   reason, FAILING
-        end
-
-        local owner = subscription.o
-        local lease = owner ~= ''
-                      and tonumber(call('ZSCORE', L.leases(root), owner) or 0)
-
-        if not lease or lease == 0 then
-            return subscription.fn == '0' and 0
-                   or L.mark_unserved(root, subscription, now), NO_NODE, UNOWNED
-        end
-
-        if lease <= now then
-            return lease, NODE_GONE, FAILING
-        end
-
-        -- A legacy owner releases and retakes it every few seconds.
-        if L.blocked_by_legacy(root, subscription) then
-            return recorded_since(subscription) or 0, NODE_TOO_OLD, FAILING
-        end
+    if not lease or lease == 0 then
+        return subscription.fn == '0' and 0
+               or Health.mark_unserved(root, subscription, now), NO_NODE, UNOWNED
     end
 
-
-    -- Returns a subscription's health: 0 healthy, 1 failing, 2 failing for lack
-    -- of an owner.  If nobody delivers it, the time (ms) from which that counts
-    -- as a failure follows, and after that time the reason, which is logged.
-    function L.push_health(root, subscription)
-        local health = subscription.fl == '1' and FAILING or HEALTHY
-        local now = L.now()
-
-        if subscription.st == 'p' then
-            return health
-        end
-
-        local since, reason, code = interruption(root, subscription, now)
-
-        if not since then
-            return health
-        end
-
-        local failing_at = max(since, (subscription.ut + 1) * 1000) + TAKEOVER
-
-        if now < failing_at then
-            return health, failing_at
-        end
-
-        local packed = L.read_plan(L.hot(root, subscription.q))
-
-        if packed then
-            L.notice(L.plan(root, packed), 'gets no push deliveries', reason)
-        end
-
-        return code, failing_at, reason
+    if lease <= now then
+        return lease, NODE_GONE, FAILING
     end
 
+    -- A legacy owner releases and retakes it every few seconds.
+    if Restricted.blocked_by_legacy(root, subscription) then
+        return recorded_since(subscription) or 0, NODE_TOO_OLD, FAILING
+    end
+end
 
-    -- Up to 100 ids of subscriptions without a current, live owner.  An owner
-    -- that declines a subscription logs that itself.
-    local function suspects(root, now)
-        local ids = call('SRANDMEMBER', L.free(root), SAMPLE)
-        local leases = call('ZRANGE', L.leases(root), '0', SAMPLE, 'WITHSCORES')
 
-        for index = 1, #leases, 2 do
-            local worker = leases[index]
+-- Returns a subscription's health: 0 healthy, 1 failing, 2 failing for lack
+-- of an owner.  If nobody delivers it, the time (ms) from which that counts
+-- as a failure follows, and after that time the reason, which is logged.
+function Health.push_health(root, subscription)
+    local health = subscription.fl == '1' and FAILING or HEALTHY
+    local now = Context.now()
 
-            if tonumber(leases[index + 1]) <= now or L.is_legacy(worker) then
-                for _, id in ipairs(call('SRANDMEMBER', L.owned(root, worker),
-                                         SAMPLE - #ids))
-                do
-                    ids[#ids + 1] = id
-                end
+    if subscription.st == 'p' then
+        return health
+    end
+
+    local since, reason, code = interruption(root, subscription, now)
+
+    if not since then
+        return health
+    end
+
+    local failing_at = max(since, (subscription.ut + 1) * 1000) + TAKEOVER
+
+    if now < failing_at then
+        return health, failing_at
+    end
+
+    local packed = Keys.read_plan(Keys.hot(root, subscription.q))
+
+    if packed then
+        Report.notice(Keys.plan(root, packed), 'gets no push deliveries', reason)
+    end
+
+    return code, failing_at, reason
+end
+
+
+-- Up to 100 ids of subscriptions without a current, live owner.  An owner
+-- that declines a subscription logs that itself.
+local function suspects(root, now)
+    local ids = call('SRANDMEMBER', Subscription.free(root), SAMPLE)
+    local leases = call('ZRANGE', Subscription.leases(root), '0', SAMPLE,
+                        'WITHSCORES')
+
+    for index = 1, #leases, 2 do
+        local worker = leases[index]
+
+        if tonumber(leases[index + 1]) <= now or Restricted.is_legacy(worker) then
+            for _, id in ipairs(call('SRANDMEMBER',
+                                     Subscription.owned(root, worker),
+                                     SAMPLE - #ids))
+            do
+                ids[#ids + 1] = id
             end
         end
-
-        return ids
     end
 
+    return ids
+end
 
-    -- Logs a project's unserved subscriptions.  Returns when (ms) to check
-    -- again, or nothing if no message and no subscription is waiting.
-    function L.watch_subscriptions(root, now, has_messages)
-        local check_at = has_messages and now + RECHECK or nil
 
-        for _, id in ipairs(suspects(root, now)) do
-            local subscription = L.usable_subscription(root, id)
+-- Logs a project's unserved subscriptions.  Returns when (ms) to check
+-- again, or nothing if no message and no subscription is waiting.
+function Health.watch_subscriptions(root, now, has_messages)
+    local check_at = has_messages and now + RECHECK or nil
 
-            if subscription then
-                local _, failing_at, reason = L.push_health(root, subscription)
+    for _, id in ipairs(suspects(root, now)) do
+        local subscription = PushRepair.usable_subscription(root, id)
 
-                if failing_at and not reason then
-                    check_at = min(check_at or failing_at, failing_at)
-                end
+        if subscription then
+            local _, failing_at, reason = Health.push_health(root, subscription)
+
+            if failing_at and not reason then
+                check_at = min(check_at or failing_at, failing_at)
             end
         end
-
-        return check_at
     end
+
+    return check_at
 end

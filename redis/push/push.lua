@@ -6,6 +6,19 @@
 -- the project itself, by a lease that it renews for all of them together; the
 -- subscriptions of one whose lease ended are free for the others.
 
+local Push = ...
+local Context = require('lib.context')
+local Lib = require('lib.lib')
+local Project = require('lib.project')
+local Report = require('lib.report')
+local Health = require('push.health')
+local Restricted = require('push.restricted')
+local Subscription = require('push.subscription')
+local PushRepair = require('push.subscription_repair')
+local Keys = require('queue.keys')
+local call, find, match, max = redis.call, string.find, string.match, math.max
+local min = math.min
+
 local LEASE = 6000          -- ms, of a member and of what it owns
 local FORGET = 60000        -- ms for which a project without any is remembered
 local STEP = 100            -- subscriptions, or projects, of one call
@@ -37,7 +50,7 @@ end
 -- Forgets projects that have had no active subscription for a while, but for the
 -- one that changed last, by which the others' numbers go on.
 local function forget(key, now, newest)
-    local list = call('ZRANGEBYSCORE', idle(key), '-inf', L.text(now - FORGET),
+    local list = call('ZRANGEBYSCORE', idle(key), '-inf', Lib.text(now - FORGET),
                       'LIMIT', '0', STEP)
     local gone = {}
 
@@ -65,16 +78,16 @@ end
 -- Adds or renews a member, and returns 1 if the set of members changed.  Legacy
 -- workers cannot adopt declined subscriptions, so a worker without a resolver
 -- stays out while there are any.  It then has no share, but still adopts.
-function L.enroll_member(key, worker, now)
+function Push.enroll_member(key, worker, now)
     if find(worker, '-nodns+', 1, true) then
         for _, name in ipairs(call('ZRANGE', members(key), '0', '-1')) do
-            if L.is_legacy(name) then
+            if Restricted.is_legacy(name) then
                 return call('ZREM', members(key), worker)
             end
         end
     end
 
-    return call('ZADD', members(key), L.text(now + LEASE), worker)
+    return call('ZADD', members(key), Lib.text(now + LEASE), worker)
 end
 
 
@@ -88,24 +101,24 @@ end
 -- are are told anew, and since is less than it was.  A member that is new, or whose
 -- time is over, is told to all others by a hint.
 -- Cost: O(members * log members + limit + log projects).
-L.register('push_join', { 'allow-oom' }, function(key, args)
+function Push.push_join(key, args)
     local worker, since = args[1], tonumber(args[2])
     local limit = tonumber(args[3])
 
     if not (worker and since and limit) or worker == '' then
-        return L.wrong('push_join')
+        return Report.wrong('push_join')
     end
 
     check(key)
-    limit = max(1, min(limit, L.BATCH))
+    limit = max(1, min(limit, Lib.BATCH))
 
-    local now = L.now()
+    local now = Context.now()
 
-    local ended = call('ZREMRANGEBYSCORE', members(key), '-inf', L.text(now))
-    local new = L.enroll_member(key, worker, now)
+    local ended = call('ZREMRANGEBYSCORE', members(key), '-inf', Lib.text(now))
+    local new = Push.enroll_member(key, worker, now)
 
     if ended + new > 0 then
-        L.hint(key, 'm')
+        Project.hint(key, 'm')
     end
 
     local newest, number = last(key)
@@ -117,7 +130,7 @@ L.register('push_join', { 'allow-oom' }, function(key, args)
     forget(key, now, newest)
 
     local names = call('ZRANGE', members(key), '0', '-1')
-    local list = call('ZRANGEBYSCORE', changes(key), '(' .. L.text(since),
+    local list = call('ZRANGEBYSCORE', changes(key), '(' .. Lib.text(since),
                       '+inf', 'WITHSCORES', 'LIMIT', '0', limit + 1)
     local n = min(#list, 2 * limit)
     local out, roots = { since, #list > n and 1 or 0,
@@ -145,26 +158,26 @@ L.register('push_join', { 'allow-oom' }, function(key, args)
     end
 
     return out
-end)
+end
 
 
 -- push_leave: a worker is no member any more, which is told to all others.
 -- Keys: the place of all members.  Arguments: worker.  Reply: 1.
 -- Cost: O(log members).
-L.register('push_leave', { 'allow-oom' }, function(key, args)
+function Push.push_leave(key, args)
     if not args[1] then
-        return L.wrong('push_leave')
+        return Report.wrong('push_leave')
     end
 
     local ended = call('ZREMRANGEBYSCORE', members(key), '-inf',
-                       L.text(L.now()))
+                       Lib.text(Context.now()))
 
     if call('ZREM', members(key), args[1]) + ended > 0 then
-        L.hint(key, 'm')
+        Project.hint(key, 'm')
     end
 
     return 1
-end)
+end
 
 
 -- push_note: how many active subscriptions projects have.
@@ -172,35 +185,35 @@ end)
 -- most.  Reply: how many were changed; where one was, it is told to all
 -- members.  Also where memory is full, as subscriptions may be deleted then.
 -- Cost: O(n log projects).
-L.register('push_note', { 'allow-oom' }, function(key, args)
+function Push.push_note(key, args)
     if #args == 0 or #args > 400 or #args % 2 > 0 then
-        return L.wrong('push_note')
+        return Report.wrong('push_note')
     end
 
     for i = 2, #args, 2 do
         if not match(args[i], '^%d+$') then
-            return L.wrong('push_note')
+            return Report.wrong('push_note')
         end
     end
 
     check(key)
 
-    local now, changed = L.now(), 0
+    local now, changed = Context.now(), 0
     local _, number = last(key)
     local seq = max(number + 1, now)
 
     for i = 1, #args, 2 do
-        local root, active = args[i], L.text(tonumber(args[i + 1]))
+        local root, active = args[i], Lib.text(tonumber(args[i + 1]))
         local was = call('HGET', numbers(key), root)
 
         if (was or active ~= '0')
             and (was ~= active or not call('ZSCORE', changes(key), root))
         then
-            call('ZADD', changes(key), L.text(seq), root)
+            call('ZADD', changes(key), Lib.text(seq), root)
             call('HSET', numbers(key), root, active)
 
             if active == '0' then
-                call('ZADD', idle(key), L.text(now), root)
+                call('ZADD', idle(key), Lib.text(now), root)
             else
                 call('ZREM', idle(key), root)
             end
@@ -210,17 +223,17 @@ L.register('push_note', { 'allow-oom' }, function(key, args)
     end
 
     if changed > 0 then
-        L.hint(key, 'p')
+        Project.hint(key, 'p')
     end
 
     return changed
-end)
+end
 
 
 -- What the owner of a subscription needs, 13 elements appended.
 -- Elements: K Q fn ver url to bs mc sec w x (empty except for Pub/Sub) hd, and
 -- the name of the queue or Pub/Sub subscription.
-function L.job(out, root, s)
+function Push.job(out, root, s)
     local n = #out
 
     out[n + 1], out[n + 2], out[n + 3] = s.k, s.q, tonumber(s.fn)
@@ -229,38 +242,38 @@ function L.job(out, root, s)
     out[n + 9], out[n + 10], out[n + 11] = s.sec, tonumber(s.w), s.x or ''
     out[n + 12] = s.hd
     out[n + 13] = s.x and match(match(s.x, '^[^\n]*'), '[^/]*$')
-                  or L.subscribed_queue(root, s)[2] or ''
+                  or Subscription.subscribed_queue(root, s)[2] or ''
 
     return out
 end
 
 
--- Makes up to limit subscriptions of a worker free.  Returns which.  What a dead one
--- was delivering is over: with it, its connections have ended.
+-- Makes up to limit subscriptions of a worker free.  Returns which.  What a
+-- dead one was delivering is over: with it, its connections have ended.
 local function release(root, worker, limit, dead, keep_adopted)
-    local owned = L.owned(root, worker)
-    local list = keep_adopted and L.unadopted(root, worker, limit)
+    local owned = Subscription.owned(root, worker)
+    local list = keep_adopted and Restricted.unadopted(root, worker, limit)
                  or call('SRANDMEMBER', owned, limit)
     local read = {}
 
     for i = 1, #list do                     -- keys of a wrong type fail here
-        read[i] = call('HMGET', L.subscription(root, list[i]), 'o', 'st', 'v')
+        read[i] = call('HMGET', Keys.subscription(root, list[i]), 'o', 'st', 'v')
     end
 
     for i = 1, #list do
-        if read[i][1] == worker and read[i][3] == L.SCHEMA then
-            local subscription = L.read_subscription(root, list[i])
+        if read[i][1] == worker and read[i][3] == Lib.SCHEMA then
+            local subscription = Subscription.read_subscription(root, list[i])
 
-            call('HSET', L.subscription(root, list[i]), 'o', '')
-            L.mark_unserved(root, subscription, L.now())
+            call('HSET', Keys.subscription(root, list[i]), 'o', '')
+            Health.mark_unserved(root, subscription, Context.now())
 
             if dead then
-                call('UNLINK', L.deliveries(root, list[i]))
-                L.guard_subscription(root, subscription)
+                call('UNLINK', Subscription.deliveries(root, list[i]))
+                Restricted.guard_subscription(root, subscription)
             end
 
             if read[i][2] ~= 'p' then
-                call('SADD', L.free(root), list[i])
+                call('SADD', Subscription.free(root), list[i])
             end
         end
     end
@@ -278,10 +291,10 @@ end
 local function retire(root, worker, limit)
     local n = #release(root, worker, limit, true)
 
-    if call('SCARD', L.owned(root, worker)) > 0 then
-        call('ZADD', L.leases(root), '0', worker)
+    if call('SCARD', Subscription.owned(root, worker)) > 0 then
+        call('ZADD', Subscription.leases(root), '0', worker)
     else
-        call('ZREM', L.leases(root), worker)
+        call('ZREM', Subscription.leases(root), worker)
     end
 
     return n
@@ -290,8 +303,8 @@ end
 
 -- Makes free what workers own whose leases ended, but for one of them.
 local function bring_back(root, now, but)
-    local list = call('ZRANGEBYSCORE', L.leases(root), '-inf', L.text(now),
-                      'LIMIT', '0', STEP)
+    local list = call('ZRANGEBYSCORE', Subscription.leases(root), '-inf',
+                      Lib.text(now), 'LIMIT', '0', STEP)
     local left = STEP
 
     for i = 1, #list do
@@ -305,39 +318,39 @@ end
 -- Makes free what keys that are lost made nobody's, up to 100 of those that are
 -- active.  Only for who owns less than it wants while nothing is free.
 local function recover(root)
-    local key = L.leases(root)
+    local key = Subscription.leases(root)
     local workers = call('ZRANGE', key, '0', '-1')
-    local n = call('SCARD', L.active(root))
+    local n = call('SCARD', Subscription.active(root))
 
     for i = 1, #workers do
-        n = n - call('SCARD', L.owned(root, workers[i]))
+        n = n - call('SCARD', Subscription.owned(root, workers[i]))
     end
 
     if n <= 0 then
         return
     end
 
-    local list, has = call('SRANDMEMBER', L.active(root), STEP), {}
+    local list, has = call('SRANDMEMBER', Subscription.active(root), STEP), {}
 
     for i = 1, #list do                     -- keys of a wrong type fail here
-        local o = call('HGET', L.subscription(root, list[i]), 'o')
+        local o = call('HGET', Keys.subscription(root, list[i]), 'o')
 
         -- The documented ACL does not allow SISMEMBER.
         has[i] = o and o ~= '' and call('ZSCORE', key, o)
-                 and call('SREM', L.owned(root, o), list[i]) == 1
-                 and call('SADD', L.owned(root, o), list[i])
+                 and call('SREM', Subscription.owned(root, o), list[i]) == 1
+                 and call('SADD', Subscription.owned(root, o), list[i])
     end
 
     for i = 1, #list do
-        local s = not has[i] and L.usable_subscription(root, list[i])
+        local s = not has[i] and PushRepair.usable_subscription(root, list[i])
 
         if s then
             if s.o ~= '' then
-                call('SREM', L.owned(root, s.o), s.k)
+                call('SREM', Subscription.owned(root, s.o), s.k)
             end
 
-            call('HSET', L.subscription(root, s.k), 'o', '')
-            call('SADD', L.free(root), s.k)
+            call('HSET', Keys.subscription(root, s.k), 'o', '')
+            call('SADD', Subscription.free(root), s.k)
         end
     end
 end
@@ -346,26 +359,26 @@ end
 -- Takes up to limit subscriptions that are free; appends them as jobs.  Returns
 -- how many.
 local function take(root, worker, limit, out)
-    local list, read = call('SRANDMEMBER', L.free(root), limit), {}
-    local taken = { L.owned(root, worker) }
+    local list, read = call('SRANDMEMBER', Subscription.free(root), limit), {}
+    local taken = { Subscription.owned(root, worker) }
 
     for i = 1, #list do                     -- keys of a wrong type fail here
-        read[i] = L.usable_subscription(root, list[i]) or false
+        read[i] = PushRepair.usable_subscription(root, list[i]) or false
     end
 
     for i = 1, #list do
         local s = read[i]
 
         if s then
-            s.o, s.fn = worker, L.text(s.fn + 1)
-            call('HSET', L.subscription(root, s.k), 'o', worker, 'fn', s.fn)
+            s.o, s.fn = worker, Lib.text(s.fn + 1)
+            call('HSET', Keys.subscription(root, s.k), 'o', worker, 'fn', s.fn)
             taken[#taken + 1] = s.k
-            L.job(out, root, L.guard_subscription(root, s))
+            Push.job(out, root, Restricted.guard_subscription(root, s))
         end
     end
 
     if list[1] then
-        call('SREM', L.free(root), unpack(list))
+        call('SREM', Subscription.free(root), unpack(list))
     end
 
     if taken[2] then
@@ -392,30 +405,31 @@ end
 -- beyond want, and the reply ends with further offers: jobs with fence 0.
 -- Cost: O(want + log workers), at most that of some hundred subscriptions; and
 -- O(workers) where there is nothing to take.
-L.register('push_sync', { 'allow-oom' }, function(root, args)
+function Push.push_sync(root, args)
     local worker, want, adopt = args[1], tonumber(args[2]), args[3]
 
     if not (worker and want) or worker == '' then
-        return L.wrong('push_sync')
+        return Report.wrong('push_sync')
     end
 
-    local now, key, mine = L.now(), L.leases(root), L.owned(root, worker)
+    local now, key, mine = Context.now(), Subscription.leases(root),
+                           Subscription.owned(root, worker)
     local score = tonumber(call('ZSCORE', key, worker) or nil)
     local renewed = score and score > 0
-    local active = call('SCARD', L.active(root))
+    local active = call('SCARD', Subscription.active(root))
     local owned, released, jobs = call('SCARD', mine), {}, {}
 
     -- A legacy node that resumes an active subscription in state "r" frees it
     -- without taking it from its owner.
-    if active < owned + call('SCARD', L.free(root)) then
-        for _, id in ipairs(call('SRANDMEMBER', L.free(root), STEP)) do
+    if active < owned + call('SCARD', Subscription.free(root)) then
+        for _, id in ipairs(call('SRANDMEMBER', Subscription.free(root), STEP)) do
             owned = owned - call('SREM', mine, id)
         end
     end
 
-    if active < owned + call('SCARD', L.free(root)) then
-        L.repair_subscriptions(root)
-        active = call('SCARD', L.active(root))
+    if active < owned + call('SCARD', Subscription.free(root)) then
+        PushRepair.repair_subscriptions(root)
+        active = call('SCARD', Subscription.active(root))
     end
 
     bring_back(root, now, worker)
@@ -432,7 +446,7 @@ L.register('push_sync', { 'allow-oom' }, function(root, args)
         owned = owned - #released
 
     elseif owned < want then
-        if call('SCARD', L.free(root)) == 0 then
+        if call('SCARD', Subscription.free(root)) == 0 then
             recover(root)
         end
 
@@ -440,8 +454,8 @@ L.register('push_sync', { 'allow-oom' }, function(root, args)
     end
 
     if adopt and not lost then
-        L.adopt_stalled(root, worker, adopt, jobs)
-        L.offer_stalled(root, worker, jobs)
+        Restricted.adopt_stalled(root, worker, adopt, jobs)
+        Restricted.offer_stalled(root, worker, jobs)
         owned = call('SCARD', mine)
         want = max(want, owned)
     end
@@ -449,14 +463,15 @@ L.register('push_sync', { 'allow-oom' }, function(root, args)
     if lost or (want == 0 and owned > 0) then
         call('ZADD', key, '0', worker)      -- anybody may free the rest
     elseif want > 0 and active > 0 then
-        call('ZADD', key, L.text(now + LEASE), worker)
+        call('ZADD', key, Lib.text(now + LEASE), worker)
     else
         call('ZREM', key, worker)
     end
 
-    local out = { active, lost and 0 or owned, call('SCARD', L.free(root)),
-                  renewed and 1 or 0,
-                  lost and 1 or next_end(L.leases(root), worker, now), #released }
+    local out = { active, lost and 0 or owned,
+                  call('SCARD', Subscription.free(root)), renewed and 1 or 0,
+                  lost and 1 or next_end(Subscription.leases(root), worker,
+                                         now), #released }
 
     for i = 1, #released do
         out[i + 6] = released[i]
@@ -467,4 +482,4 @@ L.register('push_sync', { 'allow-oom' }, function(root, args)
     end
 
     return out
-end)
+end

@@ -1,14 +1,29 @@
 -- Push subscriptions: create, get, list, update, pause and resume, rotate the
 -- secret, delete.  A queue has one at most.  K is a subscription's id, like Q.
 
-function L.subscriptions(root)     return root .. ':p' end
-function L.creations(root)         return root .. ':v' end
-function L.active(root)            return root .. ':pa' end
-function L.free(root)              return root .. ':pf' end
-function L.leases(root)            return root .. ':pw' end
-function L.owned(root, worker)     return root .. ':po:' .. worker end
-function L.deliveries(root, k)     return root .. ':pd:' .. k end
-function L.subscription(root, k)   return root .. ':s:' .. k end
+local Subscription = ...
+local Context = require('lib.context')
+local Lib = require('lib.lib')
+local Page = require('lib.page')
+local Project = require('lib.project')
+local Report = require('lib.report')
+local Health = require('push.health')
+local Restricted = require('push.restricted')
+local PushRepair = require('push.subscription_repair')
+local Hooks = require('queue.hooks')
+local Keys = require('queue.keys')
+local Queue = require('queue.queue')
+local Records = require('queue.records')
+local call, try, gmatch = redis.call, redis.pcall, string.gmatch
+local match, sub, concat = string.match, string.sub, table.concat
+local floor, max, min = math.floor, math.max, math.min
+
+function Subscription.creations(root)         return root .. ':v' end
+function Subscription.active(root)            return root .. ':pa' end
+function Subscription.free(root)              return root .. ':pf' end
+function Subscription.leases(root)            return root .. ':pw' end
+function Subscription.owned(root, worker)     return root .. ':po:' .. worker end
+function Subscription.deliveries(root, k)     return root .. ':pd:' .. k end
 
 
 local SECRETS = 4           -- of one subscription, at most
@@ -16,13 +31,13 @@ local PREVIOUS = 86400      -- s for which the secret before is still in use
 
 
 -- A subscription, or nothing.
-function L.read_subscription(root, k)
-    local s = call('HMGET', L.subscription(root, k), 'id', 'q', 'url', 'to',
+function Subscription.read_subscription(root, k)
+    local s = call('HMGET', Keys.subscription(root, k), 'id', 'q', 'url', 'to',
                    'bs', 'mc', 'st', 'ct', 'ut', 'fl', 'ls', 'le', 'nd', 'ne',
                    'nm', 'sec', 'ver', 'o', 'fn', 'w', 'x', 'v', 'hd', 'dc',
                    'us')
 
-    L.check_version(s[22], 'subscription', 'qsb_' .. k)
+    Report.check_version(s[22], 'subscription', 'qsb_' .. k)
 
     if s[1] then
         return { k = k, id = s[1], q = s[2], url = s[3], to = s[4], bs = s[5],
@@ -38,7 +53,7 @@ end
 -- Pub/Sub, which has a field x, is not meant.
 local function find_subscription(root, ref)
     local kind, k, id = match(ref or '', '^([qu])(............)(.*)$')
-    local s = k and L.read_subscription(root, k)
+    local s = k and Subscription.read_subscription(root, k)
 
     if s and not s.x
         and (kind == 'q' and id == '' or kind == 'u' and id == s.id)
@@ -49,25 +64,25 @@ end
 
 
 local function nosub()
-    return L.err('NOSUB', 'no such subscription')
+    return Report.err('NOSUB', 'no such subscription')
 end
 
 
 -- The UUID and name of a subscription's queue, in a list.
-function L.subscribed_queue(root, s)
-    local q = call('HMGET', L.queue(root, s.q), 'id', 'name')
+function Subscription.subscribed_queue(root, s)
+    local q = call('HMGET', Keys.queue(root, s.q), 'id', 'name')
 
-    return q[1] and q or { unpack(L.load_settings(root, s.q) or {}, 2, 3) }
+    return q[1] and q or { unpack(Records.load_settings(root, s.q) or {}, 2, 3) }
 end
 
 
 -- Appends the 23 elements that tell of a subscription.
 -- Elements: K id Q queue-id queue-name url to bs mc st ct ut health ls, the
 -- last error's time, class, status and message, then nd ne nm hd, and 1 if it has
--- an owner.  Absent values are 0 or empty.  L.push_health() describes health.
+-- an owner.  Absent values are 0 or empty.  Health.push_health() describes health.
 local function tell(out, root, s)
-    local q = L.subscribed_queue(root, s)
-    local health, failing_at, reason = L.push_health(root, s)
+    local q = Subscription.subscribed_queue(root, s)
+    local health, failing_at, reason = Health.push_health(root, s)
     local at, class, status, message =
         match(s.le or '', '^(%d+) ([^ ]*) (%d+) (.*)$')
 
@@ -94,8 +109,8 @@ end
 
 -- Appends the 11 elements of a queue's push status: K (empty if it has no
 -- subscription) url st ut owned health ls, and the last error's four.
-function L.append_push_status(out, root, queue_id)
-    local subscription = L.find_push(root, queue_id)
+function Subscription.append_push_status(out, root, queue_id)
+    local subscription = PushRepair.find_push(root, queue_id)
     local all = subscription and tell({}, root, subscription)
 
     for _, value in ipairs(all and { all[1], all[6], all[10], all[12], all[23],
@@ -109,24 +124,24 @@ end
 
 -- The reply of what changes a subscription.
 local function answer(root, repeated, s)
-    return tell({ call('SCARD', L.active(root)), repeated }, root, s)
+    return tell({ call('SCARD', Subscription.active(root)), repeated }, root, s)
 end
 
 
 -- Keys of a wrong type fail here.
 local function check(root, s)
-    call('HLEN', L.subscriptions(root))
-    call('ZCARD', L.creations(root))
-    call('SCARD', L.active(root))
-    call('SCARD', L.free(root))
+    call('HLEN', Keys.subscriptions(root))
+    call('ZCARD', Subscription.creations(root))
+    call('SCARD', Subscription.active(root))
+    call('SCARD', Subscription.free(root))
 
     if s and s.o ~= '' then
-        call('SCARD', L.owned(root, s.o))
+        call('SCARD', Subscription.owned(root, s.o))
     end
 end
 
 
-L.check_push = check
+Subscription.check_push = check
 
 
 -- A number as create and update have it.
@@ -138,13 +153,13 @@ end
 -- What a call was answered that had this key: its reply; or an error where
 -- the call was another one.
 local function answered(root, key, hash)
-    local parts, failed = L.answered(root, key, hash)
+    local parts, failed = Queue.answered(root, key, hash)
 
     if not parts then
         return failed
     end
 
-    local out = { call('SCARD', L.active(root)), 1 }
+    local out = { call('SCARD', Subscription.active(root)), 1 }
 
     for i = 1, #parts do
         local number = i > 6 and i ~= 10 and i ~= 16 and i ~= 18
@@ -167,7 +182,7 @@ end
 -- SUBEXISTS (the queue has one), IDTAKEN (K is in use), CONFLICT.
 -- The arguments may end with "hd" and the encrypted headers.
 -- Cost: O(log subscriptions).
-L.register('subscription_create', {}, function(root, args)
+function Subscription.subscription_create(root, args)
     local headers
 
     if args[#args - 1] == 'hd' then
@@ -182,7 +197,7 @@ L.register('subscription_create', {}, function(root, args)
                 and whole_number(args[7]))
         or (st ~= 'a' and st ~= 'p')
     then
-        return L.wrong('subscription_create')
+        return Report.wrong('subscription_create')
     end
 
     local before = key and answered(root, key, args[11])
@@ -190,64 +205,64 @@ L.register('subscription_create', {}, function(root, args)
         return before
     end
 
-    local p = L.find(root, args[1], L.read_plan)
+    local p = Keys.find(root, args[1], Keys.read_plan)
 
     if not p then
-        return L.noqueue()
+        return Report.noqueue()
     end
 
-    if L.find_push(root, p.q) then
-        return L.err('SUBEXISTS', 'the queue has a subscription')
+    if PushRepair.find_push(root, p.q) then
+        return Report.err('SUBEXISTS', 'the queue has a subscription')
     end
 
-    if call('EXISTS', L.subscription(root, k)) == 1 then
-        return L.err('IDTAKEN', 'a subscription with this id exists')
+    if call('EXISTS', Keys.subscription(root, k)) == 1 then
+        return Report.err('IDTAKEN', 'a subscription with this id exists')
     end
 
     check(root)
-    L.restore_creations(root)
+    PushRepair.restore_creations(root)
 
-    local now = L.text(floor(L.now() / 1000))
+    local now = Lib.text(floor(Context.now() / 1000))
 
-    call('HSET', L.subscription(root, k), 'v', L.SCHEMA, 'id', id, 'q', p.q,
+    call('HSET', Keys.subscription(root, k), 'v', Lib.SCHEMA, 'id', id, 'q', p.q,
          'url', args[4], 'to', args[5], 'bs', args[6], 'mc', args[7], 'st', st,
          'sec', '0 ' .. args[9], 'ct', now, 'ut', now, 'ver', '1', 'o', '',
          'fn', '0', 'w', '0', 'fl', '0', 'ls', '0', 'le', '', 'nd', '0', 'ne',
          '0', 'nm', '0')
-    call('HSET', L.subscriptions(root), p.q, k)
-    call('ZADD', L.creations(root), '0', id .. k)
+    call('HSET', Keys.subscriptions(root), p.q, k)
+    call('ZADD', Subscription.creations(root), '0', id .. k)
 
     if st == 'a' then
-        call('SADD', L.active(root), k)
-        call('SADD', L.free(root), k)
+        call('SADD', Subscription.active(root), k)
+        call('SADD', Subscription.free(root), k)
     end
 
     if headers then
-        call('HSET', L.subscription(root, k), 'hd', headers)
+        call('HSET', Keys.subscription(root, k), 'hd', headers)
     end
 
     local out = answer(root, 0,
-                       L.guard_subscription(root, L.read_subscription(root, k)))
+                       Restricted.guard_subscription(root, Subscription.read_subscription(root, k)))
 
     if key then
-        call('SET', L.once(root, key),
+        call('SET', Keys.once(root, key),
              args[11] .. '\n' .. concat(out, '\n', 3, 23) .. '\n', 'EX',
              '86400')
     end
 
     return out
-end)
+end
 
 
 -- subscription_get: what there is to tell of a subscription.
 -- Keys: root.  Arguments: sub ("q" and K, or "u", K and its UUID).  Reply: what
 -- tells of it.  Errors: NOSUB.
 -- Cost: O(1).
-L.register('subscription_get', { 'no-writes' }, function(root, args)
+function Subscription.subscription_get(root, args)
     local s = find_subscription(root, args[1])
 
     return s and tell({}, root, s) or nosub()
-end)
+end
 
 
 -- subscription_list: subscriptions in the order of their creation.
@@ -255,45 +270,45 @@ end)
 -- and the UUID of the last one of the page before, or empty.  Reply: more (1:
 -- there are further ones), then what tells of each.  Errors: NOQUEUE.
 -- Cost: O(log subscriptions + limit).
-L.register('subscription_list', { 'no-writes' }, function(root, args)
+function Subscription.subscription_list(root, args)
     local ref, after, limit = args[1], args[2], tonumber(args[3])
     local list
 
     if not limit then
-        return L.wrong('subscription_list')
+        return Report.wrong('subscription_list')
     end
 
-    limit = max(1, min(limit, L.BATCH))
+    limit = max(1, min(limit, Lib.BATCH))
     after = sub(after, 13) .. sub(after, 1, 12)
 
     if ref ~= '' then
-        local p = L.find(root, ref, L.read_plan)
+        local p = Keys.find(root, ref, Keys.read_plan)
 
         if not p then
-            return L.noqueue()
+            return Report.noqueue()
         end
 
-        local s = L.find_push(root, p.q)
+        local s = PushRepair.find_push(root, p.q)
 
         list = s and { s.id .. s.k } or {}
 
     else
-        list = L.restore_creations(root) or L.creations(root)
+        list = PushRepair.restore_creations(root) or Subscription.creations(root)
     end
 
     local function append(out, member)
-        local subscription = L.read_subscription(root, sub(member, 37))
+        local subscription = Subscription.read_subscription(root, sub(member, 37))
 
         if subscription then
             return tell(out, root, subscription)
         end
 
-        L.damage('subscription qsb_' .. sub(member, 37) .. ' was lost')
+        Report.damage('subscription qsb_' .. sub(member, 37) .. ' was lost')
     end
 
-    return L.index_page(list, after == '' and '-' or '(' .. after, '+', limit,
-                        append)
-end)
+    return Page.index_page(list, after == '' and '-' or '(' .. after, '+', limit,
+                           append)
+end
 
 
 -- Writes fields of a subscription, which changes what its owner has of it, and
@@ -301,19 +316,19 @@ end)
 local function change(root, s, fields)
     local n = #fields
 
-    fields[1] = L.subscription(root, s.k)
-    fields[n + 1], fields[n + 2] = 'ver', L.text(s.ver + 1)
-    fields[n + 3], fields[n + 4] = 'ut', L.text(floor(L.now() / 1000))
+    fields[1] = Keys.subscription(root, s.k)
+    fields[n + 1], fields[n + 2] = 'ver', Lib.text(s.ver + 1)
+    fields[n + 3], fields[n + 4] = 'ut', Lib.text(floor(Context.now() / 1000))
 
     call('HSET', unpack(fields))
-    L.hint(root, 's' .. s.k)
+    Project.hint(root, 's' .. s.k)
 
     return answer(root, 0,
-                  L.guard_subscription(root, L.read_subscription(root, s.k)))
+                  Restricted.guard_subscription(root, Subscription.read_subscription(root, s.k)))
 end
 
 
-L.change_subscription = change
+Subscription.change_subscription = change
 
 
 -- subscription_update: changes settings, also where memory is full: deliveries
@@ -321,7 +336,7 @@ L.change_subscription = change
 -- Keys: root.  Arguments: sub, then pairs of a field (url hd to bs mc) and its
 -- value.  Reply: as of create.  Errors: NOSUB.
 -- Cost: O(fields).
-L.register('subscription_update', { 'allow-oom' }, function(root, args)
+function Subscription.subscription_update(root, args)
     local s = find_subscription(root, args[1])
 
     if not s then
@@ -329,7 +344,7 @@ L.register('subscription_update', { 'allow-oom' }, function(root, args)
     end
 
     if #args % 2 == 0 then
-        return L.wrong('subscription_update')
+        return Report.wrong('subscription_update')
     end
 
     local differs = false
@@ -341,33 +356,33 @@ L.register('subscription_update', { 'allow-oom' }, function(root, args)
             and not ((field == 'to' or field == 'bs' or field == 'mc')
                      and whole_number(value))
         then
-            return L.wrong('subscription_update')
+            return Report.wrong('subscription_update')
         end
 
         differs = differs or s[field] ~= value
     end
 
-    call('SCARD', L.active(root))           -- a key of a wrong type fails here
+    call('SCARD', Subscription.active(root))  -- a key of a wrong type fails here
 
     if not differs then
         return answer(root, 0, s)
     end
 
     return change(root, s, { '', unpack(args, 2) })
-end)
+end
 
 
 -- Takes a subscription from its owner and those who might own it.
 local function retire(root, s)
-    call('SREM', L.active(root), s.k)
-    call('SREM', L.free(root), s.k)
+    call('SREM', Subscription.active(root), s.k)
+    call('SREM', Subscription.free(root), s.k)
 
     if s.o ~= '' then
-        call('SREM', L.owned(root, s.o), s.k)
+        call('SREM', Subscription.owned(root, s.o), s.k)
     end
 
-    if call('SCARD', L.active(root)) == 0 then
-        call('UNLINK', L.leases(root))      -- of nothing
+    if call('SCARD', Subscription.active(root)) == 0 then
+        call('UNLINK', Subscription.leases(root))  -- of nothing
     end
 end
 
@@ -376,7 +391,7 @@ end
 -- paused.  Also where memory is full.
 -- Keys: root.  Arguments: sub, a or p.  Reply: as of create.  Errors: NOSUB.
 -- Cost: O(1).
-L.register('subscription_state', { 'allow-oom' }, function(root, args)
+function Subscription.subscription_state(root, args)
     local s, st = find_subscription(root, args[1]), args[2]
 
     if not s then
@@ -384,7 +399,7 @@ L.register('subscription_state', { 'allow-oom' }, function(root, args)
     end
 
     if st ~= 'a' and st ~= 'p' then
-        return L.wrong('subscription_state')
+        return Report.wrong('subscription_state')
     end
 
     check(root, s)
@@ -396,12 +411,12 @@ L.register('subscription_state', { 'allow-oom' }, function(root, args)
     if st == 'p' then
         retire(root, s)
     else
-        call('SADD', L.active(root), s.k)
-        call('SADD', L.free(root), s.k)
+        call('SADD', Subscription.active(root), s.k)
+        call('SADD', Subscription.free(root), s.k)
     end
 
     return change(root, s, { '', 'st', st, 'o', '' })
-end)
+end
 
 
 -- subscription_rotate: a new secret.  For 24 hours the one before is in use as
@@ -409,7 +424,7 @@ end)
 -- Keys: root.  Arguments: sub sealed, and optionally hd as it was read and hd
 -- encrypted with the current key.  Reply: as of create.  Errors: NOSUB.
 -- Cost: O(1).
-L.register('subscription_rotate', {}, function(root, args)
+function Subscription.subscription_rotate(root, args)
     local s, sealed = find_subscription(root, args[1]), args[2]
 
     if not s then
@@ -417,45 +432,45 @@ L.register('subscription_rotate', {}, function(root, args)
     end
 
     if not sealed or not match(sealed, '^[^ ]+$') then
-        return L.wrong('subscription_rotate')
+        return Report.wrong('subscription_rotate')
     end
 
-    call('SCARD', L.active(root))           -- a key of a wrong type fails here
+    call('SCARD', Subscription.active(root))  -- a key of a wrong type fails here
 
-    local now = floor(L.now() / 1000)
+    local now = floor(Context.now() / 1000)
     local secrets = { '0 ' .. sealed }
 
     for ends, old in gmatch(s.sec, '(%d+) ([^ ]+)') do
         ends = ends == '0' and now + PREVIOUS or tonumber(ends)
 
         if ends > now and #secrets < SECRETS then
-            secrets[#secrets + 1] = L.text(ends) .. ' ' .. old
+            secrets[#secrets + 1] = Lib.text(ends) .. ' ' .. old
         end
     end
 
     if args[4] and s.hd == args[3] then
-        call('HSET', L.subscription(root, s.k), 'hd', args[4])
+        call('HSET', Keys.subscription(root, s.k), 'hd', args[4])
     end
 
     return change(root, s, { '', 'sec', concat(secrets, ' ') })
-end)
+end
 
 
 -- Removes a subscription, with what is known of its open deliveries: their ends
 -- acknowledge messages and no more.
 local function remove(root, s)
     retire(root, s)
-    call('HDEL', L.subscriptions(root), s.q)
-    try('SREM', L.restricted(root), s.k)
-    call('ZREM', L.creations(root), s.id .. s.k)
-    call('UNLINK', L.subscription(root, s.k), L.deliveries(root, s.k))
-    L.hint(root, 's' .. s.k)
+    call('HDEL', Keys.subscriptions(root), s.q)
+    try('SREM', Restricted.restricted(root), s.k)
+    call('ZREM', Subscription.creations(root), s.id .. s.k)
+    call('UNLINK', Keys.subscription(root, s.k), Subscription.deliveries(root, s.k))
+    Project.hint(root, 's' .. s.k)
 end
 
 
 -- The subscription of a queue, if it has one.  Keys of a wrong type fail here.
-function L.subscription_of(root, q)
-    local s = L.find_push(root, q)
+function Subscription.subscription_of(root, q)
+    local s = PushRepair.find_push(root, q)
 
     if s then
         check(root, s)
@@ -465,16 +480,16 @@ end
 
 
 -- Removes the subscription of a queue.  Returns how many are active.
-function L.unsubscribe(root, s)
+function Subscription.unsubscribe(root, s)
     remove(root, s)
-    return call('SCARD', L.active(root))
+    return call('SCARD', Subscription.active(root))
 end
 
 
 -- subscription_delete: removes a subscription.
 -- Keys: root.  Arguments: sub.  Reply: active.  Errors: NOSUB.
 -- Cost: O(log subscriptions).
-L.register('subscription_delete', { 'allow-oom' }, function(root, args)
+function Subscription.subscription_delete(root, args)
     local s = find_subscription(root, args[1])
 
     if not s then
@@ -483,5 +498,9 @@ L.register('subscription_delete', { 'allow-oom' }, function(root, args)
 
     check(root, s)
 
-    return L.unsubscribe(root, s)
-end)
+    return Subscription.unsubscribe(root, s)
+end
+
+
+Hooks.subscription_of = Subscription.subscription_of
+Hooks.unsubscribe = Subscription.unsubscribe

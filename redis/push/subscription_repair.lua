@@ -2,138 +2,146 @@
 -- the active set.  It reads every subscription of the project, so callers need
 -- evidence of damage.  In a read-only function the writes fail harmlessly.
 
-do
-    local function reindex(root, id, listed)
-        local queue_id, uuid, state, pubsub =
-            unpack(call('HMGET', L.subscription(root, id), 'q', 'id', 'st',
-                        'x'))
-
-        if not queue_id then
-            try('SREM', L.active(root), id)
-            try('SREM', L.free(root), id)
-            try('UNLINK', L.deliveries(root, id))
-
-            for _, worker in ipairs(call('ZRANGE', L.leases(root), '0', '-1'))
-            do
-                try('SREM', L.owned(root, worker), id)
-            end
-
-            return false
-        end
-
-        try('HSETNX', L.subscriptions(root), queue_id, id)
-
-        if state ~= 'p' then
-            try('SADD', L.active(root), id)
-        end
-
-        if not pubsub then
-            listed[#listed + 1] = uuid .. id
-            try('ZADD', L.creations(root), '0', uuid .. id)
-        end
-
-        return true
-    end
+local PushRepair = ...
+local Context = require('lib.context')
+local Report = require('lib.report')
+local Subscription = require('push.subscription')
+local Keys = require('queue.keys')
+local call, try, sub, max = redis.call, redis.pcall, string.sub, math.max
 
 
-    -- Rebuilds each index from the others and drops the entries of lost
-    -- records.  Returns the members of the creation index.
-    function L.repair_subscriptions(root)
-        local by_queue = call('HGETALL', L.subscriptions(root))
-        local active, found, listed = L.active(root), {}, {}
+local function reindex(root, id, listed)
+    local queue_id, uuid, state, pubsub =
+        unpack(call('HMGET', Keys.subscription(root, id), 'q', 'id', 'st',
+                    'x'))
 
-        local function exists(id)
-            found[id] = found[id] or reindex(root, id, listed)
+    if not queue_id then
+        try('SREM', Subscription.active(root), id)
+        try('SREM', Subscription.free(root), id)
+        try('UNLINK', Subscription.deliveries(root, id))
 
-            return found[id]
-        end
-
-        L.damage('a push subscription or one of their indexes was lost')
-
-        for index = 1, #by_queue, 2 do
-            if not exists(by_queue[index + 1]) then
-                try('HDEL', L.subscriptions(root), by_queue[index])
-            end
-        end
-
-        for _, member in ipairs(call('ZRANGE', L.creations(root), '0', '-1')) do
-            if not exists(sub(member, 37)) then
-                try('ZREM', L.creations(root), member)
-            end
-        end
-
-        for _, id in ipairs(call('SRANDMEMBER', active,
-                                 call('SCARD', active)))
+        for _,
+        worker in ipairs(call('ZRANGE', Subscription.leases(root), '0', '-1'))
         do
-            exists(id)
+            try('SREM', Subscription.owned(root, worker), id)
         end
 
-        return listed
+        return false
     end
 
+    try('HSETNX', Keys.subscriptions(root), queue_id, id)
 
-    -- If the creation index was lost, restores it and returns its members.  A
-    -- project that only has Pub/Sub subscriptions has no such index.
-    function L.restore_creations(root)
-        if call('EXISTS', L.creations(root)) == 1 then
-            return
-        end
+    if state ~= 'p' then
+        try('SADD', Subscription.active(root), id)
+    end
 
-        local sample = call('HSCAN', L.subscriptions(root), '0', 'COUNT',
-                            '100')[2]
+    if not pubsub then
+        listed[#listed + 1] = uuid .. id
+        try('ZADD', Subscription.creations(root), '0', uuid .. id)
+    end
 
-        for index = 2, #sample, 2 do
-            if call('HEXISTS', L.subscription(root, sample[index]), 'x') == 0
-            then
-                return L.repair_subscriptions(root)
-            end
+    return true
+end
+
+
+-- Rebuilds each index from the others and drops the entries of lost
+-- records.  Returns the members of the creation index.
+function PushRepair.repair_subscriptions(root)
+    local by_queue = call('HGETALL', Keys.subscriptions(root))
+    local active, found, listed = Subscription.active(root), {}, {}
+
+    local function exists(id)
+        found[id] = found[id] or reindex(root, id, listed)
+
+        return found[id]
+    end
+
+    Report.damage('a push subscription or one of their indexes was lost')
+
+    for index = 1, #by_queue, 2 do
+        if not exists(by_queue[index + 1]) then
+            try('HDEL', Keys.subscriptions(root), by_queue[index])
         end
     end
 
+    for _,
+    member in ipairs(call('ZRANGE', Subscription.creations(root), '0', '-1')) do
+        if not exists(sub(member, 37)) then
+            try('ZREM', Subscription.creations(root), member)
+        end
+    end
 
-    -- Returns the subscription of a queue, or nothing.
-    function L.find_push(root, queue_id)
-        local index = L.subscriptions(root)
-        local id = call('HGET', index, queue_id)
+    for _, id in ipairs(call('SRANDMEMBER', active,
+                             call('SCARD', active)))
+    do
+        exists(id)
+    end
 
-        if not id and call('HLEN', index)
-                      < max(call('ZCARD', L.creations(root)),
-                            call('SCARD', L.active(root)))
+    return listed
+end
+
+
+-- If the creation index was lost, restores it and returns its members.  A
+-- project that only has Pub/Sub subscriptions has no such index.
+function PushRepair.restore_creations(root)
+    if call('EXISTS', Subscription.creations(root)) == 1 then
+        return
+    end
+
+    local sample = call('HSCAN', Keys.subscriptions(root), '0', 'COUNT',
+                        '100')[2]
+
+    for index = 2, #sample, 2 do
+        if call('HEXISTS', Keys.subscription(root, sample[index]), 'x') == 0
         then
-            for _, member in ipairs(L.repair_subscriptions(root)) do
-                if call('HGET', L.subscription(root, sub(member, 37)), 'q')
-                   == queue_id
-                then
-                    id = sub(member, 37)
-                end
+            return PushRepair.repair_subscriptions(root)
+        end
+    end
+end
+
+
+-- Returns the subscription of a queue, or nothing.
+function PushRepair.find_push(root, queue_id)
+    local index = Keys.subscriptions(root)
+    local id = call('HGET', index, queue_id)
+
+    if not id and call('HLEN', index)
+                  < max(call('ZCARD', Subscription.creations(root)),
+                        call('SCARD', Subscription.active(root)))
+    then
+        for _, member in ipairs(PushRepair.repair_subscriptions(root)) do
+            if call('HGET', Keys.subscription(root, sub(member, 37)), 'q')
+               == queue_id
+            then
+                id = sub(member, 37)
             end
-
-            id = id or call('HGET', index, queue_id)
         end
 
-        local subscription = id and L.read_subscription(root, id)
-
-        if id and not subscription then
-            L.repair_subscriptions(root)
-        end
-
-        return subscription
+        id = id or call('HGET', index, queue_id)
     end
 
+    local subscription = id and Subscription.read_subscription(root, id)
 
-    -- L.read_subscription() for calls that handle many subscriptions: a lost or
-    -- unreadable one is reported and does not stop the others.
-    function L.usable_subscription(root, id)
-        local version = call('HGET', L.subscription(root, id), 'v')
-        local valid, problem = pcall(L.check_version, version, 'subscription',
-                                     'qsb_' .. id)
+    if id and not subscription then
+        PushRepair.repair_subscriptions(root)
+    end
 
-        if not valid then
-            L.damage(problem)
-        elseif version then
-            return L.read_subscription(root, id)
-        elseif not L.damaged then
-            L.repair_subscriptions(root)
-        end
+    return subscription
+end
+
+
+-- Subscription.read_subscription() for calls that handle many subscriptions: a
+-- lost or unreadable one is reported and does not stop the others.
+function PushRepair.usable_subscription(root, id)
+    local version = call('HGET', Keys.subscription(root, id), 'v')
+    local valid, problem = pcall(Report.check_version, version, 'subscription',
+                                 'qsb_' .. id)
+
+    if not valid then
+        Report.damage(problem)
+    elseif version then
+        return Subscription.read_subscription(root, id)
+    elseif not Context.damaged then
+        PushRepair.repair_subscriptions(root)
     end
 end

@@ -4,177 +4,189 @@
 -- separated by spaces.  Their results, '1' or '0', follow position "at" in a
 -- list that all receipts share.
 
-do
-    -- Returns how many ids text has, or nothing if it is malformed.
-    local function count_ids(text)
-        local count, from = 1, 1
-        local space = find(text, ' ', 1, true)
+local Ack = ...
+local FifoAck = require('fifo.ack')
+local Coalesce = require('lib.coalesce')
+local Context = require('lib.context')
+local Lib = require('lib.lib')
+local Report = require('lib.report')
+local AckStandard = require('queue.ack_standard')
+local Receipt = require('queue.receipt')
+local Receive = require('queue.receive')
+local new_list, find, rep = Lib.new_list, string.find, string.rep
+local concat, max = table.concat, math.max
 
-        while space and space > from do
-            count, from = count + 1, space + 1
-            space = find(text, ' ', from, true)
-        end
 
-        return not space and from <= #text and count
+-- Returns how many ids text has, or nothing if it is malformed.
+local function count_ids(text)
+    local count, from = 1, 1
+    local space = find(text, ' ', 1, true)
+
+    while space and space > from do
+        count, from = count + 1, space + 1
+        space = find(text, ' ', from, true)
     end
 
+    return not space and from <= #text and count
+end
 
-    -- Adds the receipt at args[index] to receipts, unless it is malformed.
-    local function add_receipt(receipts, args, index, results)
-        local text, at = args[index + 3], #results
-        local count = text and count_ids(text)
 
-        if count then
-            for position = at + 1, at + count do
-                results[position] = '0'
-            end
+-- Adds the receipt at args[index] to receipts, unless it is malformed.
+local function add_receipt(receipts, args, index, results)
+    local text, at = args[index + 3], #results
+    local count = text and count_ids(text)
 
-            receipts[#receipts + 1] = { token = args[index + 2], text = text,
-                                        n = count, at = at }
+    if count then
+        for position = at + 1, at + count do
+            results[position] = '0'
         end
 
-        return count
+        receipts[#receipts + 1] = { token = args[index + 2], text = text,
+                                    n = count, at = at }
     end
 
+    return count
+end
 
-    -- The last three arguments are the results of L.open().
-    local function ack_queue(receipts, now, results, queue, fields, cutoff)
-        if queue and queue.fifo then
-            Fifo.ack(queue, fields, receipts, now, results)
 
-        elseif queue then
-            Standard.ack(queue, Standard.state(fields), receipts, cutoff,
-                         results)
+-- The last three arguments are the results of Receipt.open().
+local function ack_queue(receipts, now, results, queue, fields, cutoff)
+    if queue and queue.fifo then
+        FifoAck.ack(queue, fields, receipts, now, results)
+
+    elseif queue then
+        AckStandard.ack(queue, Receive.state(fields), receipts, cutoff,
+                        results)
+    end
+end
+
+
+-- One request, with the arguments and the reply of ack.
+function Ack.ack(root, args, now)
+    local queues, receipts_of, results = { nil }, {}, new_list(3 * #args)
+
+    for index = 1, #args, 4 do
+        local name = args[index] .. ':' .. (args[index + 1] or '')
+
+        if not receipts_of[name] then
+            receipts_of[name] = { nil, q = args[index],
+                                  gen = args[index + 1] }
+            queues[#queues + 1] = receipts_of[name]
+        end
+
+        if not add_receipt(receipts_of[name], args, index, results) then
+            return Report.wrong('ack')
         end
     end
 
+    Receipt.check_runs(root, queues)
 
-    -- One request, with the arguments and the reply of ack.
-    function L.ack(root, args, now)
-        local queues, receipts_of, results = { nil }, {}, new_list(3 * #args)
+    now = now or Context.now()
 
-        for index = 1, #args, 4 do
-            local name = args[index] .. ':' .. (args[index + 1] or '')
-
-            if not receipts_of[name] then
-                receipts_of[name] = { nil, q = args[index],
-                                      gen = args[index + 1] }
-                queues[#queues + 1] = receipts_of[name]
-            end
-
-            if not add_receipt(receipts_of[name], args, index, results) then
-                return L.wrong('ack')
-            end
-        end
-
-        L.check_runs(root, queues)
-
-        now = now or L.now()
-
-        for _, receipts in ipairs(queues) do
-            ack_queue(receipts, now, results,
-                      L.open(root, receipts.q, receipts.gen, now))
-        end
-
-        return concat(results)
+    for _, receipts in ipairs(queues) do
+        ack_queue(receipts, now, results,
+                  Receipt.open(root, receipts.q, receipts.gen, now))
     end
 
+    return concat(results)
+end
 
-    -- If every request names one whole batch of a standard queue, acknowledges
-    -- them and returns true.
-    local function ack_batches(queue, fields, requests)
-        local tokens, id_lists = new_list(#requests), new_list(#requests)
-        local count_of, total = {}, 0
 
-        for index = 1, #requests do
-            local request = requests[index]
-            local token, ids = request[3], request[4]
-            local count = #request == 4 and count_ids(ids)
+-- If every request names one whole batch of a standard queue, acknowledges
+-- them and returns true.
+local function ack_batches(queue, fields, requests)
+    local tokens, id_lists = new_list(#requests), new_list(#requests)
+    local count_of, total = {}, 0
 
-            if not count or count_of[token] or request[2] ~= queue.gen then
-                return false
-            end
+    for index = 1, #requests do
+        local request = requests[index]
+        local token, ids = request[3], request[4]
+        local count = #request == 4 and count_ids(ids)
 
-            tokens[index], id_lists[index] = token, ids
-            count_of[token], total = count, total + count
-        end
-
-        if not Standard.ack_batches(queue, Standard.state(fields), tokens,
-                                    id_lists, total, true)
-        then
+        if not count or count_of[token] or request[2] ~= queue.gen then
             return false
         end
 
-        for index = 1, #requests do
-            requests[index].reply = rep('1', count_of[tokens[index]])
-        end
-
-        return true
+        tokens[index], id_lists[index] = token, ids
+        count_of[token], total = count, total + count
     end
 
-
-    -- Acknowledges together the requests from first on that have one receipt
-    -- each, of the same generation.  Returns how many they are.
-    local function ack_together(root, requests, first)
-        local request = requests[first]
-
-        if #request ~= 4 then
-            return 0
-        end
-
-        local generation, now = request[2], L.now()
-        local queue, fields, cutoff = L.open(root, request[1], generation, now)
-        local has_several = find(request[4], ' ', 1, true)
-
-        if has_several and first == 1 and queue and not (queue.fifo or cutoff)
-            and ack_batches(queue, fields, requests)
-        then
-            return #requests
-        end
-
-        local results = new_list(#requests * (has_several and 10 or 1))
-        local receipts = new_list(#requests)
-
-        while request and not request[5] and request[2] == generation
-            and add_receipt(receipts, request, 1, results)
-        do
-            request = requests[first + #receipts]
-        end
-
-        if receipts[1] then
-            ack_queue(receipts, now, results, queue, fields, cutoff)
-        end
-
-        for index = 1, #receipts do
-            local at, count = receipts[index].at, receipts[index].n
-
-            requests[first + index - 1].reply =
-                count == 1 and results[at + 1]
-                or concat(results, '', at + 1, at + count)
-        end
-
-        return #receipts
+    if not AckStandard.ack_batches(queue, Receive.state(fields), tokens,
+                                   id_lists, total, true)
+    then
+        return false
     end
 
+    for index = 1, #requests do
+        requests[index].reply = rep('1', count_of[tokens[index]])
+    end
 
-    -- ack: deletes messages that were processed.
-    -- Arguments: per receipt, Q, G, token and ids.  On a FIFO queue, an id is
-    -- "gid:seq".
-    -- Reply: one character per id: 1, or 0 if the delivery is over, which
-    -- includes the second mention of an id.
-    -- Cost: O(n * log in flight).
-    L.register_coalesced('ack', { 'allow-oom' }, function(root, requests)
-        local index = 1
+    return true
+end
 
-        while requests[index] do
-            local count = ack_together(root, requests, index)
 
-            -- It may name other queues, whose errors are its own.
-            if count == 0 then
-                requests[index].reply = L.reply_of(L.ack, root, requests[index])
-            end
+-- Acknowledges together the requests from first on that have one receipt
+-- each, of the same generation.  Returns how many they are.
+local function ack_together(root, requests, first)
+    local request = requests[first]
 
-            index = index + max(count, 1)
+    if #request ~= 4 then
+        return 0
+    end
+
+    local generation, now = request[2], Context.now()
+    local queue, fields, cutoff = Receipt.open(root, request[1], generation, now)
+    local has_several = find(request[4], ' ', 1, true)
+
+    if has_several and first == 1 and queue and not (queue.fifo or cutoff)
+        and ack_batches(queue, fields, requests)
+    then
+        return #requests
+    end
+
+    local results = new_list(#requests * (has_several and 10 or 1))
+    local receipts = new_list(#requests)
+
+    while request and not request[5] and request[2] == generation
+        and add_receipt(receipts, request, 1, results)
+    do
+        request = requests[first + #receipts]
+    end
+
+    if receipts[1] then
+        ack_queue(receipts, now, results, queue, fields, cutoff)
+    end
+
+    for index = 1, #receipts do
+        local at, count = receipts[index].at, receipts[index].n
+
+        requests[first + index - 1].reply =
+            count == 1 and results[at + 1]
+            or concat(results, '', at + 1, at + count)
+    end
+
+    return #receipts
+end
+
+
+-- ack: deletes messages that were processed.
+-- Arguments: per receipt, Q, G, token and ids.  On a FIFO queue, an id is
+-- "gid:seq".
+-- Reply: one character per id: 1, or 0 if the delivery is over, which
+-- includes the second mention of an id.
+-- Cost: O(n * log in flight).
+function Ack.handle_ack(root, requests)
+    local index = 1
+
+    while requests[index] do
+        local count = ack_together(root, requests, index)
+
+        -- It may name other queues, whose errors are its own.
+        if count == 0 then
+            requests[index].reply = Coalesce.reply_of(Ack.ack, root,
+                                                      requests[index])
         end
-    end, true)
+
+        index = index + max(count, 1)
+    end
 end

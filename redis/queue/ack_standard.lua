@@ -9,331 +9,342 @@
 --     singles      ids of individually tracked messages
 --     delayed      those of them that are in the delayed stream
 
-do
-    local function first_id(ids)
-        return sub(ids, 1, (find(ids, ' ', 1, true) or 0) - 1)
-    end
+local AckStandard = ...
+local Lib = require('lib.lib')
+local Batch = require('queue.batch')
+local Key = require('queue.key')
+local Keys = require('queue.keys')
+local Limits = require('queue.limits')
+local Receipt = require('queue.receipt')
+local Receive = require('queue.receive')
+local append_pair, new_list, call = Lib.append_pair, Lib.new_list, redis.call
+local byte, find, match = string.byte, string.find, string.match
+local sub, concat, table_insert = string.sub, table.concat, table.insert
 
 
-    local function is_expired(id, cutoff)
-        return cutoff and L.sent(id) <= cutoff
-    end
+local function first_id(ids)
+    return sub(ids, 1, (find(ids, ' ', 1, true) or 0) - 1)
+end
 
 
-    -- If the receipts name consecutive messages of a batch in order, returns
-    -- the record without them.
-    local function cut_range(removal, record, receipts, cutoff, results)
-        local ids = receipts[1].text
+local function is_expired(id, cutoff)
+    return cutoff and Lib.sent(id) <= cutoff
+end
 
-        if receipts[2] then
-            local texts = new_list(#receipts)
 
-            for index = 1, #receipts do
-                texts[index] = receipts[index].text
-            end
+-- If the receipts name consecutive messages of a batch in order, returns
+-- the record without them.
+local function cut_range(removal, record, receipts, cutoff, results)
+    local ids = receipts[1].text
 
-            ids = concat(texts, ' ')
-        end
-
-        local from, to = find(record, ids, 2, true)
-
-        if not from or byte(record, from - 1) ~= 32
-            or (byte(record, to + 1) or 32) ~= 32 or is_expired(ids, cutoff)
-        then
-            return
-        end
+    if receipts[2] then
+        local texts = new_list(#receipts)
 
         for index = 1, #receipts do
-            removal.batched = removal.batched + receipts[index].n
-            Batch.confirm(receipts[index], results)
+            texts[index] = receipts[index].text
         end
 
-        table_insert(find(ids, ' ', 1, true) and removal.ranges
-                     or removal.entries, ids)
-
-        return sub(record, 1, from - 2) .. sub(record, to + 1)
+        ids = concat(texts, ' ')
     end
 
+    local from, to = find(record, ids, 2, true)
 
-    -- Returns the record without the messages that the receipts name.
-    local function cut_ids(removal, record, receipts, cutoff, results)
-        local position_of, words = {}, L.ids_of(record)
-        local kept, removed = { words[1] }, {}
+    if not from or byte(record, from - 1) ~= 32
+        or (byte(record, to + 1) or 32) ~= 32 or is_expired(ids, cutoff)
+    then
+        return
+    end
 
-        for _, receipt in ipairs(receipts) do
-            for offset, id in ipairs((L.ids_of(receipt.text))) do
-                position_of[id] = position_of[id] or receipt.at + offset
-            end
+    for index = 1, #receipts do
+        removal.batched = removal.batched + receipts[index].n
+        Batch.confirm(receipts[index], results)
+    end
+
+    table_insert(find(ids, ' ', 1, true) and removal.ranges
+                 or removal.entries, ids)
+
+    return sub(record, 1, from - 2) .. sub(record, to + 1)
+end
+
+
+-- Returns the record without the messages that the receipts name.
+local function cut_ids(removal, record, receipts, cutoff, results)
+    local position_of, words = {}, Receipt.ids_of(record)
+    local kept, removed = { words[1] }, {}
+
+    for _, receipt in ipairs(receipts) do
+        for offset, id in ipairs((Receipt.ids_of(receipt.text))) do
+            position_of[id] = position_of[id] or receipt.at + offset
         end
+    end
 
-        for index = 2, #words do
-            local id = words[index]
+    for index = 2, #words do
+        local id = words[index]
 
-            if position_of[id] and not is_expired(id, cutoff) then
-                results[position_of[id]], removed[#removed + 1] = '1', id
-            else
-                kept[#kept + 1] = id
-            end
-        end
-
-        removal.batched = removal.batched + #removed
-
-        if removed[2] and not kept[2] then
-            table_insert(removal.ranges, concat(removed, ' '))
+        if position_of[id] and not is_expired(id, cutoff) then
+            results[position_of[id]], removed[#removed + 1] = '1', id
         else
-            for _, id in ipairs(removed) do
-                table_insert(removal.entries, id)
-            end
+            kept[#kept + 1] = id
         end
-
-        return concat(kept, ' ')
     end
 
+    removal.batched = removal.batched + #removed
 
-    -- Returns whether every receipt was found in a batch.
-    local function find_batched(queue, removal, receipts, cutoff, results)
-        local tokens, receipts_of, total = new_list(#receipts), {}, 0
-
-        for index = 1, #receipts do
-            local receipt = receipts[index]
-            local list = receipts_of[receipt.token]
-
-            if list then
-                list[#list + 1] = receipt
-            else
-                tokens[#tokens + 1] = receipt.token
-                receipts_of[receipt.token] = { receipt, nil, nil, nil, nil, nil,
-                                               nil, nil }
-            end
-
-            total = total + receipt.n
+    if removed[2] and not kept[2] then
+        table_insert(removal.ranges, concat(removed, ' '))
+    else
+        for _, id in ipairs(removed) do
+            table_insert(removal.entries, id)
         end
-
-        local records = call('HMGET', queue[Key.batches], unpack(tokens))
-
-        removal.ranges, removal.finished = new_list(#tokens), new_list(#tokens)
-        removal.shortened = {}
-
-        for index = 1, #tokens do
-            local token = tokens[index]
-            local record, list = records[index], receipts_of[token]
-            local rest = record
-                         and (cut_range(removal, record, list, cutoff, results)
-                              or cut_ids(removal, record, list, cutoff, results))
-
-            if rest and not find(rest, ' ', 1, true) then
-                table_insert(removal.finished, token)
-            elseif rest ~= record then
-                append_pair(removal.shortened, token, rest)
-            end
-        end
-
-        return removal.batched == total
     end
 
+    return concat(kept, ' ')
+end
 
-    local function find_singles(queue, removal, receipts, cutoff, results)
-        local ids, tokens, positions, count = { nil }, { nil }, { nil }, 0
 
-        for index = 1, #receipts do
-            local receipt = receipts[index]
-            local named = L.ids_of(receipt.text)
+-- Returns whether every receipt was found in a batch.
+local function find_batched(queue, removal, receipts, cutoff, results)
+    local tokens, receipts_of, total = new_list(#receipts), {}, 0
 
-            for offset = 1, #named do
-                if results[receipt.at + offset] == '0' then
-                    count = count + 1
-                    ids[count], tokens[count] = named[offset], receipt.token
-                    positions[count] = receipt.at + offset
-                end
-            end
+    for index = 1, #receipts do
+        local receipt = receipts[index]
+        local list = receipts_of[receipt.token]
+
+        if list then
+            list[#list + 1] = receipt
+        else
+            tokens[#tokens + 1] = receipt.token
+            receipts_of[receipt.token] = { receipt, nil, nil, nil, nil, nil,
+                                           nil, nil }
         end
 
-        local deliveries = call('HMGET', queue[Key.deliveries], unpack(ids))
-        local seen = {}
+        total = total + receipt.n
+    end
 
-        for index = 1, #ids do
-            local id = ids[index]
+    local records = call('HMGET', queue[Key.batches], unpack(tokens))
 
-            if deliveries[index] and not seen[id]
-                and find(deliveries[index], tokens[index] .. ':', 1, true) == 1
-                and not is_expired(id, cutoff)
-            then
-                local _, entry_id = Standard.locate(queue, id)
+    removal.ranges, removal.finished = new_list(#tokens), new_list(#tokens)
+    removal.shortened = {}
 
-                seen[id], results[positions[index]] = true, '1'
-                removal.singles = removal.singles or { nil }
-                table_insert(removal.singles, id)
+    for index = 1, #tokens do
+        local token = tokens[index]
+        local record, list = records[index], receipts_of[token]
+        local rest = record
+                     and (cut_range(removal, record, list, cutoff, results)
+                          or cut_ids(removal, record, list, cutoff, results))
 
-                if entry_id == id then
-                    table_insert(removal.entries, id)
-                else
-                    removal.delayed = removal.delayed or {}
-                    table_insert(removal.delayed, entry_id)
-                end
+        if rest and not find(rest, ' ', 1, true) then
+            table_insert(removal.finished, token)
+        elseif rest ~= record then
+            append_pair(removal.shortened, token, rest)
+        end
+    end
+
+    return removal.batched == total
+end
+
+
+local function find_singles(queue, removal, receipts, cutoff, results)
+    local ids, tokens, positions, count = { nil }, { nil }, { nil }, 0
+
+    for index = 1, #receipts do
+        local receipt = receipts[index]
+        local named = Receipt.ids_of(receipt.text)
+
+        for offset = 1, #named do
+            if results[receipt.at + offset] == '0' then
+                count = count + 1
+                ids[count], tokens[count] = named[offset], receipt.token
+                positions[count] = receipt.at + offset
             end
         end
     end
 
+    local deliveries = call('HMGET', queue[Key.deliveries], unpack(ids))
+    local seen = {}
 
-    -- The order only saves work, so an approximate key is enough.
-    local function sort_ranges(ranges)
-        local key_of = {}
+    for index = 1, #ids do
+        local id = ids[index]
 
-        for index = 1, #ranges do
-            local time, sequence = match(ranges[index], '^(%d+)-(%d+)')
-
-            key_of[ranges[index]] = time * 4096 + sequence
-        end
-
-        table.sort(ranges, function(one, other)
-            return key_of[one] < key_of[other]
-        end)
-    end
-
-
-    -- Returns how many ranges form the front of the stream, and the id after
-    -- them.
-    local function find_leading(stream, ranges)
-        local leading, next_id = 0, '-'
-
-        for index = 1, #ranges do
-            local ids = ranges[index]
-            local first = first_id(ids)
-
-            if first ~= next_id
-                and call('XRANGE', stream, next_id, '(' .. first, 'COUNT',
-                         '1')[1]
-            then
-                break
-            end
-
-            -- An id has at most 41 characters.
-            local last = match(ids, '^.* (.*)', -42)
-            local dash = find(last, '-', 1, true)
-
-            leading = index
-            next_id = sub(last, 1, dash) .. L.text(sub(last, dash + 1) + 1)
-        end
-
-        return leading, next_id
-    end
-
-
-    -- Leading ranges are trimmed off.  That costs much less than XDEL, which
-    -- searches a stream node once per id.
-    local function delete_ranges(stream, ranges, leading, next_id)
-        if leading > 0 then
-            call('XTRIM', stream, 'MINID', '=', next_id)
-        end
-
-        for index = leading + 1, #ranges do
-            call('XDEL', stream, unpack((L.ids_of(ranges[index]))))
-        end
-    end
-
-
-    local function remove(queue, removal)
-        local finished = removal.batched > 0 and removal.finished[1]
-
-        if removal.batched > 0 then         -- keys of a wrong type fail here
-            call('ZCARD', queue[Key.batch_deadlines])
-        end
-
-        if removal.singles then
-            call('ZCARD', queue[Key.deadlines])
-        end
-
-        if removal.delayed then
-            call('XLEN', queue[Key.messages])
-            call('XDEL', queue[Key.delayed], unpack(removal.delayed))
-        end
-
-        if removal.entries[1] then
-            call('XDEL', queue[Key.messages], unpack(removal.entries))
-        end
-
-        if removal.batched > 0 then
-            delete_ranges(queue[Key.messages], removal.ranges,
-                          find_leading(queue[Key.messages], removal.ranges))
-            call('HINCRBY', queue.hot, 'nb', L.text(-removal.batched))
-
-            if removal.shortened[1] then
-                call('HSET', queue[Key.batches], unpack(removal.shortened))
-            end
-        end
-
-        if finished then
-            Batch.delete(queue, removal.finished)
-        end
-
-        if removal.singles then
-            call('ZREM', queue[Key.deadlines], unpack(removal.singles))
-            call('HDEL', queue[Key.deliveries], unpack(removal.singles))
-        end
-    end
-
-
-    -- Messages sent at cutoff or earlier have expired.
-    function Standard.ack(queue, state, receipts, cutoff, results)
-        local removal = { entries = { nil }, batched = 0, singles = false,
-                          delayed = false, ranges = false }
-        local was_full = queue.waits
-                         and state.batched + call('ZCARD', queue[Key.deadlines])
-                             >= L.CAP
-
-        if state.batched == 0
-            or not find_batched(queue, removal, receipts, cutoff, results)
+        if deliveries[index] and not seen[id]
+            and find(deliveries[index], tokens[index] .. ':', 1, true) == 1
+            and not is_expired(id, cutoff)
         then
-            find_singles(queue, removal, receipts, cutoff, results)
+            local _, entry_id = Receive.locate(queue, id)
+
+            seen[id], results[positions[index]] = true, '1'
+            removal.singles = removal.singles or { nil }
+            table_insert(removal.singles, id)
+
+            if entry_id == id then
+                table_insert(removal.entries, id)
+            else
+                removal.delayed = removal.delayed or {}
+                table_insert(removal.delayed, entry_id)
+            end
+        end
+    end
+end
+
+
+-- The order only saves work, so an approximate key is enough.
+local function sort_ranges(ranges)
+    local key_of = {}
+
+    for index = 1, #ranges do
+        local time, sequence = match(ranges[index], '^(%d+)-(%d+)')
+
+        key_of[ranges[index]] = time * 4096 + sequence
+    end
+
+    table.sort(ranges, function(one, other)
+        return key_of[one] < key_of[other]
+    end)
+end
+
+
+-- Returns how many ranges form the front of the stream, and the id after
+-- them.
+local function find_leading(stream, ranges)
+    local leading, next_id = 0, '-'
+
+    for index = 1, #ranges do
+        local ids = ranges[index]
+        local first = first_id(ids)
+
+        if first ~= next_id
+            and call('XRANGE', stream, next_id, '(' .. first, 'COUNT',
+                     '1')[1]
+        then
+            break
         end
 
-        if removal.batched > 0 and removal.ranges[2] then
-            sort_ranges(removal.ranges)
-        end
+        -- An id has at most 41 characters.
+        local last = match(ids, '^.* (.*)', -42)
+        local dash = find(last, '-', 1, true)
 
-        remove(queue, removal)
+        leading = index
+        next_id = sub(last, 1, dash) .. Lib.text(sub(last, dash + 1) + 1)
+    end
 
-        if was_full then
-            L.wake(queue)
+    return leading, next_id
+end
+
+
+-- Leading ranges are trimmed off.  That costs much less than XDEL, which
+-- searches a stream node once per id.
+local function delete_ranges(stream, ranges, leading, next_id)
+    if leading > 0 then
+        call('XTRIM', stream, 'MINID', '=', next_id)
+    end
+
+    for index = leading + 1, #ranges do
+        call('XDEL', stream, unpack((Receipt.ids_of(ranges[index]))))
+    end
+end
+
+
+local function remove(queue, removal)
+    local finished = removal.batched > 0 and removal.finished[1]
+
+    if removal.batched > 0 then         -- keys of a wrong type fail here
+        call('ZCARD', queue[Key.batch_deadlines])
+    end
+
+    if removal.singles then
+        call('ZCARD', queue[Key.deadlines])
+    end
+
+    if removal.delayed then
+        call('XLEN', queue[Key.messages])
+        call('XDEL', queue[Key.delayed], unpack(removal.delayed))
+    end
+
+    if removal.entries[1] then
+        call('XDEL', queue[Key.messages], unpack(removal.entries))
+    end
+
+    if removal.batched > 0 then
+        delete_ranges(queue[Key.messages], removal.ranges,
+                      find_leading(queue[Key.messages], removal.ranges))
+        call('HINCRBY', queue.hot, 'nb', Lib.text(-removal.batched))
+
+        if removal.shortened[1] then
+            call('HSET', queue[Key.batches], unpack(removal.shortened))
         end
     end
 
+    if finished then
+        Batch.delete(queue, removal.finished)
+    end
 
-    -- Acknowledges whole batches without any work per message, and updates
-    -- state.  The tokens are distinct, and the lists have total ids, none of
-    -- them expired.  Returns false, with no effect, if Standard.ack() is needed.
-    -- Set sort if the batches may be out of order.
-    function Standard.ack_batches(queue, state, tokens, id_lists, total, sort)
-        if state.batched < total or state.batched + state.single >= L.CAP then
+    if removal.singles then
+        call('ZREM', queue[Key.deadlines], unpack(removal.singles))
+        call('HDEL', queue[Key.deliveries], unpack(removal.singles))
+    end
+end
+
+
+-- Messages sent at cutoff or earlier have expired.
+function AckStandard.ack(queue, state, receipts, cutoff, results)
+    local removal = { entries = { nil }, batched = 0, singles = false,
+                      delayed = false, ranges = false }
+    local was_full = queue.waits
+                     and state.batched + call('ZCARD', queue[Key.deadlines])
+                         >= Limits.CAP
+
+    if state.batched == 0
+        or not find_batched(queue, removal, receipts, cutoff, results)
+    then
+        find_singles(queue, removal, receipts, cutoff, results)
+    end
+
+    if removal.batched > 0 and removal.ranges[2] then
+        sort_ranges(removal.ranges)
+    end
+
+    remove(queue, removal)
+
+    if was_full then
+        Keys.wake(queue)
+    end
+end
+
+
+-- Acknowledges whole batches without any work per message, and updates
+-- state.  The tokens are distinct, and the lists have total ids, none of
+-- them expired.  Returns false, with no effect, if AckStandard.ack() is needed.
+-- Set sort if the batches may be out of order.
+function AckStandard.ack_batches(queue, state, tokens, id_lists, total, sort)
+    if state.batched < total or state.batched + state.single >= Limits.CAP then
+        return false
+    end
+
+    local records = call('HMGET', queue[Key.batches], unpack(tokens))
+
+    for index = 1, #tokens do
+        local record, ids = records[index], id_lists[index]
+        local start = record and find(record, ' ', 1, true)
+
+        if not start or #record ~= start + #ids
+            or not find(record, ids, start + 1, true)
+            or not find(ids, ' ', 1, true)      -- a range has several ids
+        then
             return false
         end
-
-        local records = call('HMGET', queue[Key.batches], unpack(tokens))
-
-        for index = 1, #tokens do
-            local record, ids = records[index], id_lists[index]
-            local start = record and find(record, ' ', 1, true)
-
-            if not start or #record ~= start + #ids
-                or not find(record, ids, start + 1, true)
-                or not find(ids, ' ', 1, true)      -- a range has several ids
-            then
-                return false
-            end
-        end
-
-        if sort and id_lists[2] then
-            sort_ranges(id_lists)
-        end
-
-        -- In this order, a key of a wrong type fails before any write.
-        local leading, next_id = find_leading(queue[Key.messages], id_lists)
-
-        Batch.delete(queue, tokens)
-        delete_ranges(queue[Key.messages], id_lists, leading, next_id)
-        call('HINCRBY', queue.hot, 'nb', L.text(-total))
-        state.batched = state.batched - total
-
-        return true
     end
+
+    if sort and id_lists[2] then
+        sort_ranges(id_lists)
+    end
+
+    -- In this order, a key of a wrong type fails before any write.
+    local leading, next_id = find_leading(queue[Key.messages], id_lists)
+
+    Batch.delete(queue, tokens)
+    delete_ranges(queue[Key.messages], id_lists, leading, next_id)
+    call('HINCRBY', queue.hot, 'nb', Lib.text(-total))
+    state.batched = state.batched - total
+
+    return true
 end

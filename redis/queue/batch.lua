@@ -3,8 +3,11 @@
 -- its value the moment of the receive (ms) and the ids, separated by blanks; b
 -- has the token with the end of their visibility.
 
-
-local Batch = {}
+local Batch = ...
+local Lib = require('lib.lib')
+local Key = require('queue.key')
+local new_list, hset, zadd, call = Lib.new_list, Lib.hset, Lib.zadd, redis.call
+local try, gmatch, match = redis.pcall, string.gmatch, string.match
 
 
 -- Returns, for each element of list, whether its token can name a new batch.
@@ -110,13 +113,13 @@ end
 
 
 local function recount(p, n)
-    call('HINCRBY', p.hot, 'nb', L.text(-n))
-    call('HINCRBY', p.hot, 'nf', L.text(n))
+    call('HINCRBY', p.hot, 'nb', Lib.text(-n))
+    call('HINCRBY', p.hot, 'nf', Lib.text(n))
 end
 
 
 -- Takes the batch of this token and record apart.
-function L.explode(p, token, record)
+function Batch.explode(p, token, record)
     local moment = call('ZSCORE', p.b, token) or '1'    -- b may be lost
 
     check(p)
@@ -126,7 +129,7 @@ end
 
 -- Takes batches apart that end at the moment until (text) or before, the first
 -- of them first, till they had limit messages or more.  Returns how many.
-function L.explode_ended(p, until_, limit)
+function Batch.explode_ended(p, until_, limit)
     local n, full = 0, true
 
     check(p)

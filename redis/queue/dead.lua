@@ -6,13 +6,29 @@
 -- ",Q,count,moment": the queue it was in before, how often it was received
 -- there, and when it was moved (ms).
 
+local Dead = ...
+local Context = require('lib.context')
+local Lib = require('lib.lib')
+local Report = require('lib.report')
+local Hooks = require('queue.hooks')
+local Keys = require('queue.keys')
+local Limits = require('queue.limits')
+local Message = require('queue.message')
+local Reason = require('queue.reason')
+local Receive = require('queue.receive')
+local Records = require('queue.records')
+local Send = require('queue.send')
+local History = require('queue.sqs_history')
+local Totals = require('queue.totals')
+local call, match, concat = redis.call, string.match, table.concat
+
 -- What is visible again on a queue with a dead-letter queue has the moment
 -- less this as score in f: before all moments, and in their order.  So a
 -- message whose visibility ended is looked at once, not at every step.
-L.AGAIN = 100000000000000
+Dead.AGAIN = 100000000000000
 
 
-function L.entry_field(entry, name)
+function Dead.entry_field(entry, name)
     local fields = entry[2]
 
     for index = 1, #fields, 2 do
@@ -24,7 +40,7 @@ end
 
 
 -- The bytes of a stream entry's body, attributes and origin; 0 without entry.
-function L.entry_size(entry)
+function Dead.entry_size(entry)
     local size = 0
 
     for index = 2, entry and #entry[2] or 0, 2 do
@@ -36,7 +52,7 @@ end
 
 
 -- The origin of a message that moves: that of before, if it has one.
-function L.origin(p, id, origin)
+function Dead.origin(p, id, origin)
     return origin and match(origin, '^[^,]*,[^,]*,[^,]*')
            or concat({ p.q, p.gen, id }, ',')
 end
@@ -45,35 +61,35 @@ end
 -- The plan of the dead-letter queue, or nothing where it is gone, which only
 -- somebody else's hand can do.  Of a subscription of Pub/Sub: see
 -- redis/pubsub/forward.lua.
-function L.dead_letter_queue(p)
+function Dead.dead_letter_queue(p)
     if p.sub then
-        return L.dead_letter_topic(p)
+        return Hooks.dead_letter_topic(p)
     end
 
-    local readable, s = pcall(L.read_state, p.root, p.dlq, L.read_plan)
+    local readable, s = pcall(Records.read_state, p.root, p.dlq, Keys.read_plan)
 
     -- The source queue keeps working, and keeps its messages.
     if not readable then
-        L.damage(s)
+        Report.damage(s)
         return
     end
 
-    local to = s and L.plan(p.root, s)
+    local to = s and Keys.plan(p.root, s)
 
     return to and to.fifo == p.fifo and to or nil
 end
 
 
 -- Whether a queue has as many messages in flight as it may have.
-function L.full(p)
+function Dead.full(p)
     return call('HGET', p.hot, 'nb') + call('ZCARD', p.f)
-           >= (p.fifo and L.CAP_FIFO or L.CAP)
+           >= (p.fifo and Limits.CAP_FIFO or Limits.CAP)
 end
 
 
 -- Keys of a wrong type fail here.
-function L.can_move(p, to)
-    L.can_drop(p)
+function Dead.can_move(p, to)
+    Message.can_drop(p)
 
     if to.m then
         call('XLEN', to.m)
@@ -87,59 +103,59 @@ end
 -- way is which way they go (redis/queue/totals.lua).  For dead letters, note(id)
 -- returns the origin's suffix, the reason and whether SQS received it last.
 -- Returns how many ids it came through, and how many messages it moved.
-function L.move(p, to, ids, now, way, note)
+function Dead.move(p, to, ids, now, way, note)
     local n, moved, removed = 0, 0, 0
 
-    L.can_move(p, to)
+    Dead.can_move(p, to)
 
     for i = 1, #ids do
         local id = ids[i]
-        local stream, raw = Standard.locate(p, id)
+        local stream, raw = Receive.locate(p, id)
         local entry = call('XRANGE', stream, raw, raw)[1]
 
         n = i
-        L.spend(L.entry_size(entry))
+        Context.spend(Dead.entry_size(entry))
 
-        if entry and L.sent(id) > now - p.ret then
+        if entry and Lib.sent(id) > now - p.ret then
             local suffix, reason, via_sqs = '', nil, false
 
             if note then
                 suffix, reason, via_sqs = note(id)
             end
 
-            local new_id = L.put(to, entry[2][2],
-                L.with_reason(L.entry_field(entry, 'a') or '', reason),
-                L.origin(p, id, L.entry_field(entry, 'o')) .. suffix)
+            local new_id = Send.put(to, entry[2][2],
+                Reason.with_reason(Dead.entry_field(entry, 'a') or '', reason),
+                Dead.origin(p, id, Dead.entry_field(entry, 'o')) .. suffix)
 
             if via_sqs then
-                Sqs.record_dead_letter(p, id, to, new_id)
+                History.record_dead_letter(p, id, to, new_id)
             end
 
             moved = moved + 1
         end
 
-        removed = removed + L.drop(p, stream, { id }, { raw })
+        removed = removed + Message.drop(p, stream, { id }, { raw })
 
-        if L.spent() then
+        if Context.spent() then
             break
         end
     end
 
-    L.lose(p, way, moved)
-    L.lose(p, 'ex', removed - moved)
+    Totals.lose(p, way, moved)
+    Totals.lose(p, 'ex', removed - moved)
 
     if moved > 0 then
-        L.stocked(to, now)
-        L.wake(to)
+        Keys.stocked(to, now)
+        Keys.wake(to)
     end
 
     return n, moved
 end
 
 
--- Moves messages of f to the dead-letter queue, as L.move() does.
-function L.bury(p, to, ids, now)
-    local full = p.waits and L.full(p)
+-- Moves messages of f to the dead-letter queue, as Dead.move() does.
+function Dead.bury(p, to, ids, now)
+    local full = p.waits and Dead.full(p)
     local counts, states = {}, call('HMGET', p.d, unpack(ids))
     local state_of = {}
 
@@ -151,19 +167,19 @@ function L.bury(p, to, ids, now)
     local n
 
     if p.sub then
-        n = L.forward(p, to, ids, counts, now)
+        n = Hooks.forward(p, to, ids, counts, now)
     else
-        n = L.move(p, to, ids, now, 'dl', function(id)
+        n = Dead.move(p, to, ids, now, 'dl', function(id)
             local token, received = match(state_of[id], '^([^:]*).-(%d+)$')
 
-            return concat({ '', p.q, counts[id], L.text(now) }, ','),
-                   L.dead_letter_reason(p, token, received),
-                   Sqs.is_marked(received)
+            return concat({ '', p.q, counts[id], Lib.text(now) }, ','),
+                   Reason.dead_letter_reason(p, token, received),
+                   History.is_marked(received)
         end)
     end
 
     if full then
-        L.wake(p)
+        Keys.wake(p)
     end
 
     return n
@@ -173,10 +189,10 @@ end
 -- Looks at up to limit single messages whose visibility ended: moves those that
 -- were received often enough, and marks the others.  Returns whether there
 -- may be more.
-function L.bury_ended(p, now, limit)
-    local list = call('ZRANGEBYSCORE', p.f, '0', L.text(now), 'WITHSCORES',
+function Dead.bury_ended(p, now, limit)
+    local list = call('ZRANGEBYSCORE', p.f, '0', Lib.text(now), 'WITHSCORES',
                       'LIMIT', '0', limit)
-    local to = list[1] and L.dead_letter_queue(p)
+    local to = list[1] and Dead.dead_letter_queue(p)
     local ids, dead, again, left = {}, {}, { p.f, 'XX' }, false
 
     if not to then
@@ -195,7 +211,7 @@ function L.bury_ended(p, now, limit)
         if count and tonumber(count) >= p.mrc then
             dead[#dead + 1] = ids[i]
         else
-            again[#again + 1] = L.text(list[i * 2] - L.AGAIN)
+            again[#again + 1] = Lib.text(list[i * 2] - Dead.AGAIN)
             again[#again + 1] = ids[i]
         end
     end
@@ -205,7 +221,7 @@ function L.bury_ended(p, now, limit)
     end
 
     if dead[1] then
-        left = L.bury(p, to, dead, now) < #dead
+        left = Dead.bury(p, to, dead, now) < #dead
     end
 
     return left or #ids >= limit

@@ -1,31 +1,32 @@
 -- The names of all keys, what the hot hash of a queue says, and how a
 -- reference finds a queue.
 
-function L.names(root)     return root .. ':n' end
-function L.listing(root)   return root .. ':l' end
-function L.sources(root)   return root .. ':r' end
-function L.channel(root)   return root .. ':w' end
-function L.agenda(root)    return root .. ':t' end
-function L.lease(root)     return root .. ':a' end
-function L.queue(root, q)  return root .. ':q:' .. q end
-function L.hot(root, q)    return root .. ':h:' .. q end
-function L.once(root, key) return root .. ':j:' .. key end
+local Keys = ...
+local Context = require('lib.context')
+local Lib = require('lib.lib')
+local Memory = require('lib.memory')
+local Project = require('lib.project')
+local Records = require('queue.records')
+local call, try, byte = redis.call, redis.pcall, string.byte
+local gmatch, match, sub = string.gmatch, string.match, string.sub
+local concat, floor, max, min = table.concat, math.floor, math.max, math.min
+
+function Keys.names(root)     return root .. ':n' end
+function Keys.listing(root)   return root .. ':l' end
+function Keys.sources(root)   return root .. ':r' end
+function Keys.queue(root, q)  return root .. ':q:' .. q end
+function Keys.hot(root, q)    return root .. ':h:' .. q end
+function Keys.once(root, key) return root .. ':j:' .. key end
+
+-- Push subscriptions: the id of each queue's, and its record.
+function Keys.subscriptions(root) return root .. ':p' end
+function Keys.subscription(root, k) return root .. ':s:' .. k end
 
 
--- A queue's exit records, and their deadlines: see sqs/history.lua.
-function L.exit_keys(queue)
+-- A queue's exit records, and their deadlines: see queue/sqs_history.lua.
+function Keys.exit_keys(queue)
     return queue.root .. ':sx:' .. queue.q, queue.root .. ':sy:' .. queue.q
 end
-
-
--- The fields of a queue descriptor that hold its keys: queue[Key.messages].
--- docs/internals/queues.md describes their contents.
-local Key = {
-    messages = 'm', delayed = 'z', delays = 'y',
-    batches = 'e', batch_deadlines = 'b', deliveries = 'd', deadlines = 'f',
-    fifo_messages = 'u', groups = 'g', ready_groups = 'o',
-    delayed_groups = 'k', group_ages = 'x'
-}
 
 
 local plans = {}                    -- the field s of a hot hash → its plan
@@ -45,13 +46,13 @@ do
     function admit()
         if entries >= SMALL then
             if not large_since then         -- Lua can count towards maxmemory
-                local _, maxmemory = L.free_memory(1)
+                local _, maxmemory = Memory.free_memory(1)
 
                 capacity = max(SMALL, min(FULL, maxmemory / MAXMEMORY_PER_ENTRY))
-                large_since = L.now()
+                large_since = Context.now()
             end
 
-            if math.abs(L.now() - large_since) >= LIFETIME then
+            if math.abs(Context.now() - large_since) >= LIFETIME then
                 plans, known, entries, large_since = {}, {}, 0, nil
             end
         end
@@ -64,7 +65,7 @@ end
 
 
 -- Makes the next call look up a name that another queue may have had.
-function L.forget_name(root, name)
+function Keys.forget_name(root, name)
     if known[root] then
         known[root]['n' .. name] = nil
     end
@@ -80,7 +81,7 @@ local KEYS = { 'y', 'f', 'd', 'b', 'e', s = { 'm', 'z' },
 -- "MIN,MAX,LETTERS": the backoff of its retry policy (ms; empty: it has none); e
 -- it delivers exactly once, r it retains what is acknowledged, p it has a push
 -- part, x it is detached, y a seek brings messages back.
-function L.plan_sub(p)
+function Keys.plan_sub(p)
     local low, high, letters = match(p.id, '^(%d*),(%d*),(%a*)$')
 
     if low then
@@ -97,7 +98,7 @@ end
 -- What the field s of a hot hash says, with the names of the generation's
 -- keys.  Plans are shared by calls: they are never changed, but for guess, how
 -- many groups the last receive of a FIFO queue had.
-function L.plan(root, s)
+function Keys.plan(root, s)
     local p = plans[s]
 
     if p and p.root == root then
@@ -111,7 +112,7 @@ function L.plan(root, s)
     local keys = {}
 
     if not flags then                       -- perhaps a later format
-        L.check_queue(L.queue(root, match(s, ':([^:]*)') or ''))
+        Records.check_queue(Keys.queue(root, match(s, ':([^:]*)') or ''))
     end
 
     p = {
@@ -121,8 +122,8 @@ function L.plan(root, s)
         mrc = dlq ~= '' and tonumber(mrc) or 0, dlq = dlq,
         limit = tonumber(limit), delay = delay, vt = tonumber(vt),
         wait = tonumber(wait), ret = tonumber(ret) * 1000, id = id,
-        name = name, head = q .. ' ' .. gen .. ' ', hot = L.hot(root, q),
-        settings = L.queue(root, q), keys = keys
+        name = name, head = q .. ' ' .. gen .. ' ', hot = Keys.hot(root, q),
+        settings = Keys.queue(root, q), keys = keys
     }
 
     for _, list in ipairs({ KEYS, KEYS[kind] }) do
@@ -132,7 +133,7 @@ function L.plan(root, s)
         end
     end
 
-    L.plan_sub(p)
+    Keys.plan_sub(p)
 
     if admit() then
         plans[s] = p
@@ -144,8 +145,8 @@ end
 
 -- The field s, what a plan is made of: flags, 1 where somebody waits for a
 -- hint and 2 where the queue is on the agenda for its retention; the id, the
--- generation, the floor; then settings as L.read_settings() has them.
-function L.pack(flags, q, gen, low, s)
+-- generation, the floor; then settings as Queue.read_settings() has them.
+function Keys.pack(flags, q, gen, low, s)
     return concat({ flags, q, gen, low,
                     (s[4] == 'fifo' and 'f' or 's') .. s[10], s[12], s[11],
                     s[9], s[8], s[5], s[6], s[7], s[2], s[3] }, ':')
@@ -153,8 +154,8 @@ end
 
 
 -- The plan of a queue of the Queues API, whom nothing of Pub/Sub is told.
-function L.own_plan(root, s)
-    local p = s and L.plan(root, s)
+function Keys.own_plan(root, s)
+    local p = s and Keys.plan(root, s)
 
     return p and not p.sub and p or nil
 end
@@ -170,8 +171,8 @@ local function look_up(root, ref, read)
     local direct = kind == 110                                      -- n
 
     if kind == 113 then                                             -- q
-        local s, more = L.read_state(root, name, read)
-        local p = L.own_plan(root, s)
+        local s, more = Records.read_state(root, name, read)
+        local p = Keys.own_plan(root, s)
 
         if p then
             return p, more, true
@@ -183,19 +184,19 @@ local function look_up(root, ref, read)
         local q = sub(name, 1, 12)
         name = sub(name, 13)
 
-        local s, more = L.read_state(root, q, read)
-        local p = L.own_plan(root, s)
+        local s, more = Records.read_state(root, q, read)
+        local p = Keys.own_plan(root, s)
 
         if p and p.id == name then
             return p, more, true
         end
     end
 
-    local q = L.queue_id(root, name)
+    local q = Records.queue_id(root, name)
     if q then
-        local s, more = L.read_state(root, q, read)
+        local s, more = Records.read_state(root, q, read)
         if s then
-            return L.plan(root, s), more, direct
+            return Keys.plan(root, s), more, direct
         end
     end
 end
@@ -203,12 +204,12 @@ end
 
 -- The same with one read where the reference was seen before: s says itself
 -- whether the queue is still the one that was meant.
-function L.find(root, ref, read)
+function Keys.find(root, ref, read)
     local refs = known[root]
     local old = refs and refs[ref]
 
     if old then
-        L.check_queue(old.settings)
+        Records.check_queue(old.settings)
 
         local s, more = read(old.hot)
 
@@ -216,7 +217,7 @@ function L.find(root, ref, read)
             return old, more
         end
 
-        local p = s and L.plan(root, s)
+        local p = s and Keys.plan(root, s)
 
         if p and p.id == old.id and p.name == old.name then
             refs[ref] = p
@@ -236,15 +237,8 @@ end
 
 
 -- Reads no more than s.
-function L.read_plan(key)
+function Keys.read_plan(key)
     return call('HGET', key, 's')
-end
-
-
--- Tells all who wait on a queue to try again.  Where Redis refuses it, what it
--- would tell of is done all the same, and no error may say otherwise.
-function L.hint(root, q)
-    try('SPUBLISH', L.channel(root), q)
 end
 
 
@@ -265,40 +259,40 @@ end
 
 -- Likewise, where somebody waits; clears the flag.  p is as read in this
 -- call.
-function L.wake(p)
+function Keys.wake(p)
     if p.waits and set_flag(p, 1, false) then
-        L.hint(p.root, p.q)
+        Project.hint(p.root, p.q)
     end
 end
 
 
 -- From now on somebody waits.  The flag may have been cleared in this call.
-function L.wait(p)
+function Keys.wait(p)
     set_flag(p, 1, true)
 end
 
 
 -- Something of a queue is due at a moment, or earlier than it was.  Where the
 -- agenda is no sorted set, what the call is about is done all the same.
-function L.due(p, moment)
-    return try('ZADD', L.agenda(p.root), 'LT', L.text(moment), p.q)
+function Keys.due(p, moment)
+    return try('ZADD', Project.agenda(p.root), 'LT', Lib.text(moment), p.q)
 end
 
 
 -- Something ends at a moment; t is as it was read of the hot hash.
-function L.ends(p, t, moment)
+function Keys.ends(p, t, moment)
     if moment < tonumber(t) then
-        call('HSET', p.hot, 't', L.text(moment))
+        call('HSET', p.hot, 't', Lib.text(moment))
     end
 
     if p.mrc > 0 then
-        L.due(p, moment)
+        Keys.due(p, moment)
     end
 end
 
 
 -- A queue has messages: it is on the agenda until it was found empty.
-function L.stocked(p, now)
+function Keys.stocked(p, now)
     if p.due then
         return
     end
@@ -310,7 +304,7 @@ function L.stocked(p, now)
         moment = min(moment, max(now, tonumber(call('HGET', p.hot, 't'))))
     end
 
-    if type(L.due(p, moment)) == 'number' then
+    if type(Keys.due(p, moment)) == 'number' then
         set_flag(p, 2, true)
         plans[p.s] = nil                    -- unused until the queue is idle
     end
@@ -318,7 +312,7 @@ end
 
 
 -- A queue has none any more.
-function L.emptied(p)
+function Keys.emptied(p)
     if p.due then
         set_flag(p, 2, false)
     end

@@ -2,288 +2,314 @@
 -- miss what older nodes store, so FIFO and moved messages are found by a scan
 -- that the caller continues step by step.
 
-do
-    local MAX_IDS = 100
-    local UNPACK_LIMIT = 500            -- batched messages unpacked per step
+local Lookup = ...
+local FifoDue = require('fifo.due')
+local Fifo = require('fifo.fifo')
+local FifoRemove = require('fifo.remove')
+local FifoSend = require('fifo.send')
+local Lib = require('lib.lib')
+local Report = require('lib.report')
+local Batch = require('queue.batch')
+local Count = require('queue.count')
+local Dead = require('queue.dead')
+local Keys = require('queue.keys')
+local Message = require('queue.message')
+local MessageId = require('queue.message_id')
+local Receive = require('queue.receive')
+local Redrive = require('queue.redrive')
+local Scan = require('queue.scan')
+local Totals = require('queue.totals')
+local call, find, match = redis.call, string.find, string.match
+local concat, max, min = table.concat, math.max, math.min
 
-    -- Outcomes, as in ngx_queues_store_lookup.h.
-    local PENDING, DONE, EXPIRED, NO_SOURCE = '?', '+', 'x', 's'
-    local VISIBLE, IN_FLIGHT, DELAYED = 'v', 'f', 'd'
+local MAX_IDS = 100
+local UNPACK_LIMIT = 500            -- batched messages unpacked per step
 
-    local standard, fifo = {}, {}
+-- Outcomes, as in ngx_queues_store_lookup.h.
+local PENDING, DONE, EXPIRED, NO_SOURCE = '?', '+', 'x', 's'
+local VISIBLE, IN_FLIGHT, DELAYED = 'v', 'f', 'd'
+
+local standard, fifo = {}, {}
 
 
-    -- Adds the message to scan.found if it is one of the requested ones.
-    local function consider(scan, origin, message)
-        local original = origin and match(origin, '^[^,]*,[^,]*,([^,]*)')
-                         or message.id
-        local uuid = scan.original_ids[original]
-                     and L.message_uuid(L.origin(scan.plan, message.id, origin))
+-- Adds the message to scan.found if it is one of the requested ones.
+local function consider(scan, origin, message)
+    local original = origin and match(origin, '^[^,]*,[^,]*,([^,]*)')
+                     or message.id
+    local uuid = scan.original_ids[original]
+                 and MessageId.message_uuid(Dead.origin(scan.plan, message.id,
+                                                        origin))
 
-        if uuid and scan.indexes[uuid] then
-            message.index, message.origin = scan.indexes[uuid], origin
-            scan.found[#scan.found + 1] = message
-            scan.indexes[uuid], scan.left = nil, scan.left - 1
+    if uuid and scan.indexes[uuid] then
+        message.index, message.origin = scan.indexes[uuid], origin
+        scan.found[#scan.found + 1] = message
+        scan.indexes[uuid], scan.left = nil, scan.left - 1
+    end
+end
+
+
+local function consider_entry(scan, entry, id)
+    consider(scan, Dead.entry_field(entry, 'o'),
+             { id = id or entry[1], entry = entry })
+end
+
+
+function standard.search(scan, uuids)
+    local plan, earliest = scan.plan, math.huge
+
+    for _, uuid in ipairs(uuids) do
+        local id = MessageId.original_id(uuid)
+        local entry = scan.from.phase == 0 and scan.bytes < Lib.BYTES
+                      and MessageId.message_uuid(Dead.origin(plan, id)) == uuid
+                      and Scan.scan_entry(scan, id)
+
+        if entry then
+            consider_entry(scan, entry, id)
         end
+
+        earliest = min(earliest, Lib.sent(id))
     end
 
-
-    local function consider_entry(scan, entry, id)
-        consider(scan, L.entry_field(entry, 'o'),
-                 { id = id or entry[1], entry = entry })
+    if scan.found[1] then
+        scan.cursor = ''
+        return
     end
 
+    -- A message is moved after it was sent, unless the clock went back.
+    local boundary = Scan.last_id_at(earliest - 1)
 
-    function standard.search(scan, uuids)
-        local plan, earliest = scan.plan, math.huge
+    Scan.scan_stream(scan, boundary, '+', consider_entry)
+    Scan.scan_stream(scan, '0-0', boundary, consider_entry)
+end
 
-        for _, uuid in ipairs(uuids) do
-            local id = L.original_id(uuid)
-            local entry = scan.from.phase == 0 and scan.bytes < L.BYTES
-                          and L.message_uuid(L.origin(plan, id)) == uuid
-                          and L.scan_entry(scan, id)
 
-            if entry then
-                consider_entry(scan, entry, id)
-            end
+-- Takes the message out of its batch and returns its state, or nothing if
+-- that needs another step.  A batch cannot be found from its messages.
+function standard.isolate(scan, message)
+    local plan, id = scan.plan, message.id
+    local due = tonumber(call('ZSCORE', plan.y, id))
+    local received = not find(id, '^z')
+                     and not Lib.after(id, call('HGET', plan.hot, 'cur'))
 
-            earliest = min(earliest, L.sent(id))
-        end
-
-        if scan.found[1] then
-            scan.cursor = ''
+    while received and call('HEXISTS', plan.d, id) == 0
+          and call('ZCARD', plan.b) > 0
+    do
+        if scan.unpacked >= UNPACK_LIMIT then
             return
         end
 
-        -- A message is moved after it was sent, unless the clock went back.
-        local boundary = L.last_id_at(earliest - 1)
-
-        L.scan_stream(scan, boundary, '+', consider_entry)
-        L.scan_stream(scan, '0-0', boundary, consider_entry)
+        scan.unpacked = scan.unpacked + Batch.explode_ended(plan, '+inf', 10)
     end
 
+    message.count, message.first = match(call('HGET', plan.d, id) or '',
+                                         '^[^:]*:(%d+):(%d+):')
 
-    -- Takes the message out of its batch and returns its state, or nothing if
-    -- that needs another step.  A batch cannot be found from its messages.
-    function standard.isolate(scan, message)
-        local plan, id = scan.plan, message.id
-        local due = tonumber(call('ZSCORE', plan.y, id))
-        local received = not find(id, '^z')
-                         and not L.after(id, call('HGET', plan.hot, 'cur'))
+    return (due or 0) > scan.now and DELAYED
+           or tonumber(call('ZSCORE', plan.f, id) or 0) > scan.now
+              and IN_FLIGHT
+           or VISIBLE
+end
 
-        while received and call('HEXISTS', plan.d, id) == 0
-              and call('ZCARD', plan.b) > 0
-        do
-            if scan.unpacked >= UNPACK_LIMIT then
-                return
-            end
 
-            scan.unpacked = scan.unpacked + L.explode_ended(plan, '+inf', 10)
-        end
+function standard.show(scan, message)
+    Scan.show_entry(scan, message.id, message.entry, message.count or '0',
+                    message.first or '0')
+end
 
-        message.count, message.first = match(call('HGET', plan.d, id) or '',
-                                             '^[^:]*:(%d+):(%d+):')
 
-        return (due or 0) > scan.now and DELAYED
-               or tonumber(call('ZSCORE', plan.f, id) or 0) > scan.now
-                  and IN_FLIGHT
-               or VISIBLE
+function standard.delete(scan, message)
+    local plan = scan.plan
+    local stream, stream_id = Receive.locate(plan, message.id)
+
+    Message.can_drop(plan)
+    Totals.lose(plan, 'rd',
+                Message.drop(plan, stream, { message.id }, { stream_id }))
+    Keys.wake(plan)                 -- it may have been at the in-flight limit
+end
+
+
+function standard.move(scan, message, destination)
+    Dead.move(scan.plan, destination, { message.id }, scan.now, 'rd')
+end
+
+
+local function search_group(scan, name, _, resume)
+    local group = FifoRemove.read_group(scan.plan, name)
+
+    if not group then
+        return
     end
 
-
-    function standard.show(scan, message)
-        L.show_entry(scan, message.id, message.entry, message.count or '0',
-                     message.first or '0')
-    end
-
-
-    function standard.delete(scan, message)
-        local plan = scan.plan
-        local stream, stream_id = Standard.locate(plan, message.id)
-
-        L.can_drop(plan)
-        L.lose(plan, 'rd', L.drop(plan, stream, { message.id }, { stream_id }))
-        L.wake(plan)                    -- it may have been at the in-flight limit
-    end
-
-
-    function standard.move(scan, message, destination)
-        L.move(scan.plan, destination, { message.id }, scan.now, 'rd')
-    end
-
-
-    local function search_group(scan, name, _, resume)
-        local group = L.read_group(scan.plan, name)
-
-        if not group then
+    for sequence = max(FifoDue.first_of(scan.plan, group), resume), group.t do
+        if Scan.scan_stops(scan, 0, sequence) then
             return
         end
 
-        for sequence = max(L.first_of(scan.plan, group), resume), group.t do
-            if L.scan_stops(scan, 0, sequence) then
-                return
-            end
+        local value = Scan.scan_value(scan, group, sequence)
 
-            local value = L.scan_value(scan, group, sequence)
+        if value then
+            local _, _, due, _, origin = Fifo.head(value)
 
-            if value then
-                local _, _, due, _, origin = L.head(value)
+            consider(scan, origin ~= '' and origin or nil,
+                     { id = match(value, '^[^:]*'), value = value, due = due,
+                       group = group, sequence = sequence })
+        end
+    end
+end
 
-                consider(scan, origin ~= '' and origin or nil,
-                         { id = match(value, '^[^:]*'), value = value, due = due,
-                           group = group, sequence = sequence })
-            end
+
+-- x has every group, and its scores only rise, so the scan misses none.
+function fifo.search(scan)
+    FifoDue.check_fifo(scan.plan)
+    Scan.scan_index(scan, scan.plan.x, '-inf', '+inf', search_group)
+end
+
+
+function fifo.isolate(scan, message)
+    local plan = scan.plan
+    local change = Fifo.open_fifo(plan, scan.now)
+    local count, done = FifoDue.out_of_batches(change,
+                                    FifoRemove.read_group(plan, message.group.name),
+                                    UNPACK_LIMIT - scan.unpacked)
+
+    Fifo.close_fifo(change)
+    scan.unpacked = scan.unpacked + count
+
+    if not done then
+        return
+    end
+
+    for _, entry in ipairs((Fifo.received(plan, message.group.gid))) do
+        if entry.seq == message.sequence then
+            message.count, message.first = entry.count, entry.first
+
+            return entry.moment > scan.now and IN_FLIGHT or VISIBLE
         end
     end
 
+    return (message.due or 0) > scan.now and DELAYED or VISIBLE
+end
 
-    -- x has every group, and its scores only rise, so the scan misses none.
-    function fifo.search(scan)
-        L.check_fifo(scan.plan)
-        L.scan_index(scan, scan.plan.x, '-inf', '+inf', search_group)
+
+function fifo.show(scan, message)
+    Scan.show_value(scan, message.group, message.sequence, message.value,
+                    message.count or '0', message.first or '0')
+end
+
+
+function fifo.delete(scan, message)
+    FifoRemove.remove_from_group(scan.plan, message.group.name, message.sequence,
+                                 scan.now)
+end
+
+
+function fifo.move(scan, message, destination)
+    FifoSend.append(destination, { FifoDue.moved(scan.plan, message.group,
+                                                 message.value) })
+    fifo.delete(scan, message)
+end
+
+
+-- One step; act(kind, scan, message, state) returns a message's outcome.
+local function step(plan, cursor, uuids, act)
+    local scan = Scan.open_scan(plan, 'i', cursor, #uuids)
+    local kind, outcomes = plan.fifo and fifo or standard, {}
+
+    if not scan then                -- another queue has taken its name
+        return Report.noqueue()
     end
 
+    scan.original_ids, scan.indexes = {}, {}
+    scan.found, scan.unpacked = {}, 0
 
-    function fifo.isolate(scan, message)
-        local plan = scan.plan
-        local change = L.open_fifo(plan, scan.now)
-        local count, done = L.out_of_batches(change,
-                                        L.read_group(plan, message.group.name),
-                                        UNPACK_LIMIT - scan.unpacked)
+    for index, uuid in ipairs(uuids) do
+        scan.original_ids[MessageId.original_id(uuid)] = true
+        scan.indexes[uuid], outcomes[index] = index, PENDING
+    end
 
-        L.close_fifo(change)
-        scan.unpacked = scan.unpacked + count
+    kind.search(scan, uuids)
 
-        if not done then
-            return
+    for _, message in ipairs(scan.found) do
+        local state = Lib.sent(message.id) <= scan.cutoff and EXPIRED
+                      or kind.isolate(scan, message)
+
+        if not state then
+            scan.cursor = cursor
+            break
         end
 
-        for _, entry in ipairs((L.received(plan, message.group.gid))) do
-            if entry.seq == message.sequence then
-                message.count, message.first = entry.count, entry.first
+        outcomes[message.index] = state == EXPIRED and state
+                                  or act(kind, scan, message, state)
+    end
 
-                return entry.moment > scan.now and IN_FLIGHT or VISIBLE
-            end
+    return { scan.cursor or '', concat(outcomes), scan.cursor and 1 or 0,
+             ((plan.fifo and Count.counts_fifo or Count.counts)(plan, scan.now)),
+             Scan.scan_results(scan) }
+end
+
+
+-- message_get, message_delete, message_redrive: a step of a search by id.
+-- Keys: root.  Arguments: ref, destination (as for redrive), cursor (empty
+-- at first), then up to 100 distinct lowercase UUIDs.  Reply: cursor, one
+-- outcome character per id, more (1: call again with the cursor and the
+-- pending ids), the number of visible messages, then a receive reply with
+-- the messages of message_get.  Errors: as for redrive.
+-- Cost: one scan step, and O(log) for each message found or unpacked.
+local function search_handler(name, act)
+    return function(root, args)
+        local plan = Keys.find(root, args[1] or '', Keys.read_plan)
+
+        if not plan then
+            return Report.noqueue()
         end
 
-        return (message.due or 0) > scan.now and DELAYED or VISIBLE
-    end
-
-
-    function fifo.show(scan, message)
-        L.show_value(scan, message.group, message.sequence, message.value,
-                     message.count or '0', message.first or '0')
-    end
-
-
-    function fifo.delete(scan, message)
-        L.remove_from_group(scan.plan, message.group.name, message.sequence,
-                            scan.now)
-    end
-
-
-    function fifo.move(scan, message, destination)
-        L.append(destination, { L.moved(scan.plan, message.group,
-                                        message.value) })
-        fifo.delete(scan, message)
-    end
-
-
-    -- One step; act(kind, scan, message, state) returns a message's outcome.
-    local function step(plan, cursor, uuids, act)
-        local scan = L.open_scan(plan, 'i', cursor, #uuids)
-        local kind, outcomes = plan.fifo and fifo or standard, {}
-
-        if not scan then                -- another queue has taken its name
-            return L.noqueue()
+        if #args < 4 or #args > 3 + MAX_IDS then
+            return Report.wrong(name)
         end
 
-        scan.original_ids, scan.indexes = {}, {}
-        scan.found, scan.unpacked = {}, 0
+        local destination, failure = Redrive.redrive_destination(plan, args[2])
+        local route = Redrive.redrive_router(plan, destination)
 
-        for index, uuid in ipairs(uuids) do
-            scan.original_ids[L.original_id(uuid)] = true
-            scan.indexes[uuid], outcomes[index] = index, PENDING
-        end
-
-        kind.search(scan, uuids)
-
-        for _, message in ipairs(scan.found) do
-            local state = L.sent(message.id) <= scan.cutoff and EXPIRED
-                          or kind.isolate(scan, message)
-
-            if not state then
-                scan.cursor = cursor
-                break
-            end
-
-            outcomes[message.index] = state == EXPIRED and state
-                                      or act(kind, scan, message, state)
-        end
-
-        return { scan.cursor or '', concat(outcomes), scan.cursor and 1 or 0,
-                 ((plan.fifo and L.counts_fifo or L.counts)(plan, scan.now)),
-                 L.scan_results(scan) }
-    end
-
-
-    -- message_get, message_delete, message_redrive: a step of a search by id.
-    -- Keys: root.  Arguments: ref, destination (as for redrive), cursor (empty
-    -- at first), then up to 100 distinct lowercase UUIDs.  Reply: cursor, one
-    -- outcome character per id, more (1: call again with the cursor and the
-    -- pending ids), the number of visible messages, then a receive reply with
-    -- the messages of message_get.  Errors: as for redrive.
-    -- Cost: one scan step, and O(log) for each message found or unpacked.
-    local function register(name, flags, act)
-        L.register(name, flags, function(root, args)
-            local plan = L.find(root, args[1] or '', L.read_plan)
-
-            if not plan then
-                return L.noqueue()
-            end
-
-            if #args < 4 or #args > 3 + MAX_IDS then
-                return L.wrong(name)
-            end
-
-            local destination, failure = L.redrive_destination(plan, args[2])
-            local route = L.redrive_router(plan, destination)
-
-            return failure or step(plan, args[3], { unpack(args, 4) },
-                                   function(kind, scan, message, state)
-                return act(kind, scan, message, state, route)
-            end)
+        return failure or step(plan, args[3], { unpack(args, 4) },
+                               function(kind, scan, message, state)
+            return act(kind, scan, message, state, route)
         end)
     end
-
-
-    register('message_get', { 'allow-oom' }, function(kind, scan, message, state)
-        kind.show(scan, message)
-
-        return state
-    end)
-
-
-    register('message_delete', { 'allow-oom' }, function(kind, scan, message)
-        kind.delete(scan, message)
-
-        return DONE
-    end)
-
-
-    register('message_redrive', {}, function(kind, scan, message, state, route)
-        if state ~= VISIBLE then
-            return state
-        end
-
-        local destination = route(message.origin)
-
-        if not destination then
-            return NO_SOURCE
-        end
-
-        kind.move(scan, message, destination)
-
-        return DONE
-    end)
 end
+
+
+local function on_get(kind, scan, message, state)
+    kind.show(scan, message)
+
+    return state
+end
+
+Lookup.message_get = search_handler('message_get', on_get)
+
+
+local function on_delete(kind, scan, message)
+    kind.delete(scan, message)
+
+    return DONE
+end
+
+Lookup.message_delete = search_handler('message_delete', on_delete)
+
+
+local function on_redrive(kind, scan, message, state, route)
+    if state ~= VISIBLE then
+        return state
+    end
+
+    local destination = route(message.origin)
+
+    if not destination then
+        return NO_SOURCE
+    end
+
+    kind.move(scan, message, destination)
+
+    return DONE
+end
+
+Lookup.message_redrive = search_handler('message_redrive', on_redrive)

@@ -1,10 +1,19 @@
 -- Removal of messages from standard queues, and their expiry.
 
+local Message = ...
+local Context = require('lib.context')
+local Lib = require('lib.lib')
+local Project = require('lib.project')
+local Batch = require('queue.batch')
+local Limits = require('queue.limits')
+local Totals = require('queue.totals')
+local call, min = redis.call, math.min
+
 
 -- Removes messages with all that points to them, but batches.  ids are message
 -- ids, raw the same as ids of the stream's entries: they differ for delayed
 -- ones.  Returns how many there were.
-function L.drop(p, stream, ids, raw)
+function Message.drop(p, stream, ids, raw)
     local n = call('XDEL', stream, unpack(raw))
 
     call('ZREM', p.f, unpack(ids))
@@ -23,7 +32,7 @@ local function hidden(p, ids, cur)
     local states = call('HMGET', p.d, unpack(ids))
 
     for i = 1, #ids do
-        if not states[i] and not L.after(ids[i], cur) then
+        if not states[i] and not Lib.after(ids[i], cur) then
             return true
         end
     end
@@ -41,8 +50,8 @@ local function sweep_stream(p, stream, prefix, cutoff, left, cur, gone)
     local first = true
 
     -- a few at once, since bodies are read with the ids
-    while left > 0 and (first or not L.spent()) do
-        local count = min(left, L.few(p))
+    while left > 0 and (first or not Context.spent()) do
+        local count = min(left, Limits.few(p))
         local entries = call('XRANGE', stream, '-', '+', 'COUNT', count)
         local ids, raw, stays = {}, {}, nil
 
@@ -51,10 +60,10 @@ local function sweep_stream(p, stream, prefix, cutoff, left, cur, gone)
         for i = 1, #entries do
             local id = entries[i][1]
 
-            stays = L.sent(id)
+            stays = Lib.sent(id)
             if stays <= cutoff then
                 raw[i], ids[i], stays = id, prefix .. id, nil
-                L.spend(#entries[i][2][2])
+                Context.spend(#entries[i][2][2])
             else
                 break
             end
@@ -62,7 +71,7 @@ local function sweep_stream(p, stream, prefix, cutoff, left, cur, gone)
 
         if ids[1] then
             while cur and hidden(p, ids, cur) do
-                local n = L.explode_ended(p, '+inf', 10)
+                local n = Batch.explode_ended(p, '+inf', 10)
 
                 left = left - n
                 if left <= 0 then
@@ -74,7 +83,7 @@ local function sweep_stream(p, stream, prefix, cutoff, left, cur, gone)
                 end
             end
 
-            gone.n = gone.n + L.drop(p, stream, ids, raw)
+            gone.n = gone.n + Message.drop(p, stream, ids, raw)
             left = left - #ids
         end
 
@@ -88,7 +97,7 @@ end
 
 
 -- Keys of a wrong type fail here.
-function L.can_drop(p)
+function Message.can_drop(p)
     call('XLEN', p.m)
     call('XLEN', p.z)
     call('HLEN', p.d)
@@ -100,36 +109,36 @@ end
 -- Removes up to limit messages that outlived their retention, and up to 1,000
 -- at once where whole nodes of the stream go.  Returns true and sets hx when
 -- no such message is left; else hx stays, so that the next call goes on.
-function L.sweep(p, now, limit)
+function Message.sweep(p, now, limit)
     local cutoff = now - p.ret
     local left, gone, a, b = limit, { n = 0 }, nil, nil
 
-    L.can_drop(p)
+    Message.can_drop(p)
 
     local h = call('HMGET', p.hot, 'cur', 'nb')
     local batches = h[2] ~= '0'
 
     if not batches and call('ZCARD', p.f) == 0 then
-        gone.n = call('XTRIM', p.m, 'MINID', '~', L.text(cutoff + 1), 'LIMIT',
+        gone.n = call('XTRIM', p.m, 'MINID', '~', Lib.text(cutoff + 1), 'LIMIT',
                       '1000')
         left = left - gone.n
     end
 
     left, a = sweep_stream(p, p.m, '', cutoff, left, batches and h[1], gone)
     left, b = sweep_stream(p, p.z, 'z', cutoff, left, nil, gone)
-    L.lose(p, 'ex', gone.n)
+    Totals.lose(p, 'ex', gone.n)
 
     -- there may be room again under the cap; w stays as whoever called us has
     -- read it
     if left < limit and p.waits then
-        L.hint(p.root, p.q)
+        Project.hint(p.root, p.q)
     end
 
     if left <= 0 then
         return false
     end
 
-    call('HSET', p.hot, 'hx', L.text(min(a or now, b or now) + p.ret))
+    call('HSET', p.hot, 'hx', Lib.text(min(a or now, b or now) + p.ret))
 
     return true
 end

@@ -1,280 +1,291 @@
 -- Peek: pages of messages, without receiving them.
 
-do
-    local function show(scan, id, count, first)
-        local entry = L.sent(id) > scan.cutoff and L.scan_entry(scan, id)
+local Peek = ...
+local Fifo = require('fifo.fifo')
+local FifoRemove = require('fifo.remove')
+local Lib = require('lib.lib')
+local Report = require('lib.report')
+local Keys = require('queue.keys')
+local Repair = require('queue.repair')
+local Scan = require('queue.scan')
+local call, find, format = redis.call, string.find, string.format
+local gmatch, match, floor = string.gmatch, string.match, math.floor
+local max, min = math.max, math.min
 
-        if entry then
-            L.show_entry(scan, id, entry, count or '0', first or '0')
-        end
+
+local function show(scan, id, count, first)
+    local entry = Lib.sent(id) > scan.cutoff and Scan.scan_entry(scan, id)
+
+    if entry then
+        Scan.show_entry(scan, id, entry, count or '0', first or '0')
     end
+end
 
 
-    local function show_single(scan, id)
-        show(scan, id, match(call('HGET', scan.plan.d, id) or '',
-                             '^[^:]*:(%d+):(%d+):'))
-    end
+local function show_single(scan, id)
+    show(scan, id, match(call('HGET', scan.plan.d, id) or '',
+                         '^[^:]*:(%d+):(%d+):'))
+end
 
 
-    local function show_batch(scan, token, major, minor)
-        local resume = format('%.0f-%.0f', major, minor)
-        local received, ids = match(call('HGET', scan.plan.e, token) or '0 ',
-                                    '^(%d+) (.*)$')
+local function show_batch(scan, token, major, minor)
+    local resume = format('%.0f-%.0f', major, minor)
+    local received, ids = match(call('HGET', scan.plan.e, token) or '0 ',
+                                '^(%d+) (.*)$')
 
-        for id in gmatch(ids, '[^ ]+') do
-            if not L.after(resume, id) and not L.scan_stops(scan, L.parts(id))
-            then
-                scan.reads = scan.reads + 1     -- also if it has expired
-                show(scan, id, '1', received)
-            end
-        end
-    end
-
-
-    local function show_unread(scan, entry)
-        L.show_entry(scan, entry[1], entry, '0', '0')
-    end
-
-
-    -- Scans f, then b.  A lookup by id unpacks batches into f, earliest first.
-    -- If that happened to the cursor's batch, the scan follows it there.
-    local function scan_received(scan, after, last, visit_single, visit_batch)
-        local plan, from = scan.plan, scan.from
-
-        if from.phase == scan.phase + 2
-            and call('HEXISTS', plan.e, from.member) == 0
-            and call('ZCOUNT', plan.f, from.score, from.score) > 0
+    for id in gmatch(ids, '[^ ]+') do
+        if not Lib.after(resume, id) and not Scan.scan_stops(scan, Lib.parts(id))
         then
-            from.phase, from.member = from.phase - 1, ''
-        end
-
-        L.scan_index(scan, plan.f, after, last, visit_single)
-        L.scan_index(scan, plan.b, after, last, visit_batch)
-    end
-
-
-    local function peek_standard(scan, state)
-        local plan, after, last = scan.plan, L.text(scan.now), '+inf'
-
-        if state == 'v' then
-            after, last = '-inf', after
-        end
-
-        if state ~= 'd' then
-            scan_received(scan, after, last, show_single, show_batch)
-        end
-
-        if state ~= 'f' then
-            L.scan_index(scan, plan.y, after, last, show_single)
-        end
-
-        if state == 'v' then
-            local read = call('HGET', plan.hot, 'cur') or '0-0'
-
-            L.scan_stream(scan, L.sent(read) > scan.cutoff and read
-                                or L.last_id_at(scan.cutoff), '+', show_unread)
+            scan.reads = scan.reads + 1     -- also if it has expired
+            show(scan, id, '1', received)
         end
     end
+end
 
 
-    -- Returns true instead of showing a delayed message in another state's list.
-    local function show_fifo(scan, group, sequence, count, first)
-        local value = L.scan_value(scan, group, sequence)
-        local sent, _, due = L.head(value or '0-0::0::')
+local function show_unread(scan, entry)
+    Scan.show_entry(scan, entry[1], entry, '0', '0')
+end
 
-        if due and due > scan.now and scan.label ~= 'd' then
-            return true
-        end
 
-        if sent > scan.cutoff then
-            L.show_value(scan, group, sequence, value, count, first)
-            scan.unreceived = scan.unreceived + (count == '0' and 1 or 0)
-        end
+-- Scans f, then b.  A lookup by id unpacks batches into f, earliest first.
+-- If that happened to the cursor's batch, the scan follows it there.
+local function scan_received(scan, after, last, visit_single, visit_batch)
+    local plan, from = scan.plan, scan.from
+
+    if from.phase == scan.phase + 2
+        and call('HEXISTS', plan.e, from.member) == 0
+        and call('ZCOUNT', plan.f, from.score, from.score) > 0
+    then
+        from.phase, from.member = from.phase - 1, ''
     end
 
+    Scan.scan_index(scan, plan.f, after, last, visit_single)
+    Scan.scan_index(scan, plan.b, after, last, visit_batch)
+end
 
-    -- Expired messages are at the front of a group.  A gap may end the search
-    -- too early, but never too late.
-    local function skip_expired(scan, group, low)
-        local function expired(sequence)
-            local value = L.scan_value(scan, group, sequence)
 
-            return value and L.head(value) <= scan.cutoff
-        end
+local function peek_standard(scan, state)
+    local plan, after, last = scan.plan, Lib.text(scan.now), '+inf'
 
-        if tonumber(call('ZSCORE', scan.plan.x, group.name) or 0) > scan.cutoff
-            or not expired(low)
-        then
-            return low
-        end
+    if state == 'v' then
+        after, last = '-inf', after
+    end
 
-        local high = group.t
+    if state ~= 'd' then
+        scan_received(scan, after, last, show_single, show_batch)
+    end
 
-        low = (expired(high) and high or low) + 1
+    if state ~= 'f' then
+        Scan.scan_index(scan, plan.y, after, last, show_single)
+    end
 
-        while low < high do
-            local middle = floor((low + high) / 2)
+    if state == 'v' then
+        local read = call('HGET', plan.hot, 'cur') or '0-0'
 
-            if expired(middle) then
-                low = middle + 1
-            else
-                high = middle
-            end
-        end
+        Scan.scan_stream(scan, Lib.sent(read) > scan.cutoff and read
+                               or Scan.last_id_at(scan.cutoff), '+', show_unread)
+    end
+end
 
+
+-- Returns true instead of showing a delayed message in another state's list.
+local function show_fifo(scan, group, sequence, count, first)
+    local value = Scan.scan_value(scan, group, sequence)
+    local sent, _, due = Fifo.head(value or '0-0::0::')
+
+    if due and due > scan.now and scan.label ~= 'd' then
+        return true
+    end
+
+    if sent > scan.cutoff then
+        Scan.show_value(scan, group, sequence, value, count, first)
+        scan.unreceived = scan.unreceived + (count == '0' and 1 or 0)
+    end
+end
+
+
+-- Expired messages are at the front of a group.  A gap may end the search
+-- too early, but never too late.
+local function skip_expired(scan, group, low)
+    local function expired(sequence)
+        local value = Scan.scan_value(scan, group, sequence)
+
+        return value and Fifo.head(value) <= scan.cutoff
+    end
+
+    if tonumber(call('ZSCORE', scan.plan.x, group.name) or 0) > scan.cutoff
+        or not expired(low)
+    then
         return low
     end
 
+    local high = group.t
 
-    -- Shows a group's visible messages that were never received.
-    local function show_rest(scan, group, major, first)
-        if first > group.t or L.scan_stops(scan, major, first) then
+    low = (expired(high) and high or low) + 1
+
+    while low < high do
+        local middle = floor((low + high) / 2)
+
+        if expired(middle) then
+            low = middle + 1
+        else
+            high = middle
+        end
+    end
+
+    return low
+end
+
+
+-- Shows a group's visible messages that were never received.
+local function show_rest(scan, group, major, first)
+    if first > group.t or Scan.scan_stops(scan, major, first) then
+        return
+    end
+
+    for sequence = skip_expired(scan, group, first), group.t do
+        if Scan.scan_stops(scan, major, sequence)
+            or show_fifo(scan, group, sequence, '0', '0')
+        then
             return
         end
+    end
+end
 
-        for sequence = skip_expired(scan, group, first), group.t do
-            if L.scan_stops(scan, major, sequence)
-                or show_fifo(scan, group, sequence, '0', '0')
+
+local function show_group(scan, name, _, resume)
+    local group = FifoRemove.read_group(scan.plan, name)
+    local in_flight = scan.label == 'f'
+
+    for _, entry in ipairs(group and Fifo.received(scan.plan, group.gid) or {})
+    do
+        if entry.seq >= resume and (entry.moment > scan.now) == in_flight
+            and not Scan.scan_stops(scan, 0, entry.seq)
+        then
+            show_fifo(scan, group, entry.seq, entry.count, entry.first)
+        end
+    end
+
+    if group and not in_flight then
+        show_rest(scan, group, 0, max(group.h, resume))
+    end
+end
+
+
+-- The position in a batch is the index of a group and a sequence number.
+local function show_fifo_batch(scan, token, first_index, resume)
+    local plan, in_flight = scan.plan, scan.label == 'f'
+    local ranges, _, received = Fifo.groups_of(call('HGET', plan.e, token)
+                                               or '0 0\n\n')
+
+    for index = max(first_index, 1), #ranges do
+        local range = ranges[index]
+
+        for sequence = max(range.a, resume), range.z do
+            if (scan.score > scan.now) == in_flight
+                and not Scan.scan_stops(scan, index, sequence)
             then
-                return
-            end
-        end
-    end
-
-
-    local function show_group(scan, name, _, resume)
-        local group = L.read_group(scan.plan, name)
-        local in_flight = scan.label == 'f'
-
-        for _, entry in ipairs(group and L.received(scan.plan, group.gid) or {})
-        do
-            if entry.seq >= resume and (entry.moment > scan.now) == in_flight
-                and not L.scan_stops(scan, 0, entry.seq)
-            then
-                show_fifo(scan, group, entry.seq, entry.count, entry.first)
+                show_fifo(scan, range, sequence, '1', Lib.text(received))
             end
         end
 
-        if group and not in_flight then
-            show_rest(scan, group, 0, max(group.h, resume))
-        end
-    end
-
-
-    -- The position in a batch is the index of a group and a sequence number.
-    local function show_fifo_batch(scan, token, first_index, resume)
-        local plan, in_flight = scan.plan, scan.label == 'f'
-        local ranges, _, received = L.groups_of(call('HGET', plan.e, token)
-                                                or '0 0\n\n')
-
-        for index = max(first_index, 1), #ranges do
-            local range = ranges[index]
-
-            for sequence = max(range.a, resume), range.z do
-                if (scan.score > scan.now) == in_flight
-                    and not L.scan_stops(scan, index, sequence)
-                then
-                    show_fifo(scan, range, sequence, '1', L.text(received))
-                end
-            end
-
-            local group = not in_flight and not scan.cursor
-                          and L.batch_group(range.name,
-                                            call('HGET', plan.g, range.name),
-                                            range.gid, range.a)
-
-            if group then
-                scan.reads = scan.reads + 1
-                show_rest(scan, group, index, max(range.z + 1, resume))
-            end
-
-            resume = 0
-        end
-    end
-
-
-    local function show_fifo_delayed(scan, member)
-        local group_id, sequence, name = match(member, '^(%d+):(%d+):(.*)$')
-
-        show_fifo(scan, { gid = group_id, name = name }, sequence, '0', '0')
-    end
-
-
-    -- A redrive or a shorter delay puts visible messages behind delayed ones.
-    local function show_behind_delayed(scan, member, _, resume)
-        local sequence, name = match(member, '^%d+:(%d+):(.*)$')
-        local group = L.read_group(scan.plan, name)
+        local group = not in_flight and not scan.cursor
+                      and Repair.batch_group(range.name,
+                                             call('HGET', plan.g, range.name),
+                                             range.gid, range.a)
 
         if group then
-            show_rest(scan, group, 0, max(sequence + 1, resume))
+            scan.reads = scan.reads + 1
+            show_rest(scan, group, index, max(range.z + 1, resume))
         end
+
+        resume = 0
+    end
+end
+
+
+local function show_fifo_delayed(scan, member)
+    local group_id, sequence, name = match(member, '^(%d+):(%d+):(.*)$')
+
+    show_fifo(scan, { gid = group_id, name = name }, sequence, '0', '0')
+end
+
+
+-- A redrive or a shorter delay puts visible messages behind delayed ones.
+local function show_behind_delayed(scan, member, _, resume)
+    local sequence, name = match(member, '^%d+:(%d+):(.*)$')
+    local group = FifoRemove.read_group(scan.plan, name)
+
+    if group then
+        show_rest(scan, group, 0, max(sequence + 1, resume))
+    end
+end
+
+
+-- Whether this page alone has every visible message.
+local function has_all_visible(scan)
+    local plan = scan.plan
+    local counts = call('HMGET', plan.hot, 'n', 'nb', 'nf')
+    local delayed = call('ZCOUNT', plan.y, '(' .. Lib.text(scan.now), '+inf')
+
+    return scan.unreceived + delayed + (counts[2] or 0) + (counts[3] or 0)
+           == tonumber(counts[1])
+end
+
+
+local function peek_fifo(scan, state)
+    local plan = scan.plan
+
+    scan.unreceived = 0
+
+    if state == 'd' then
+        Scan.scan_index(scan, plan.y, Lib.text(scan.now), '+inf',
+                        show_fifo_delayed)
+        return
     end
 
-
-    -- Whether this page alone has every visible message.
-    local function has_all_visible(scan)
-        local plan = scan.plan
-        local counts = call('HMGET', plan.hot, 'n', 'nb', 'nf')
-        local delayed = call('ZCOUNT', plan.y, '(' .. L.text(scan.now), '+inf')
-
-        return scan.unreceived + delayed + (counts[2] or 0) + (counts[3] or 0)
-               == tonumber(counts[1])
+    if state == 'v' then
+        Scan.scan_index(scan, plan.o, '-inf', '+inf', show_group)
+        Scan.scan_index(scan, plan.k, '-inf', Lib.text(scan.now), show_group)
     end
 
+    scan_received(scan, '-inf', '+inf', show_group, show_fifo_batch)
 
-    local function peek_fifo(scan, state)
-        local plan = scan.plan
+    if state == 'v' and not has_all_visible(scan) then
+        Scan.scan_index(scan, plan.y, Lib.text(scan.now), '+inf',
+                        show_behind_delayed)
+    end
+end
 
-        scan.unreceived = 0
 
-        if state == 'd' then
-            L.scan_index(scan, plan.y, L.text(scan.now), '+inf',
-                         show_fifo_delayed)
-            return
-        end
+-- peek: a page of the messages in one state.
+-- Keys: root.  Arguments: ref, state (v visible, f in flight, d delayed),
+-- limit (up to 100), cursor (empty at first).  Reply: the next cursor (empty
+-- at the end), then a receive reply with count and first in every word, 0
+-- if never received.  Errors: NOQUEUE; LIMIT (invalid cursor).
+-- Cost: one scan step.
+function Peek.peek(root, args)
+    local plan = Keys.find(root, args[1] or '', Keys.read_plan)
+    local state, limit = args[2], tonumber(args[3])
 
-        if state == 'v' then
-            L.scan_index(scan, plan.o, '-inf', '+inf', show_group)
-            L.scan_index(scan, plan.k, '-inf', L.text(scan.now), show_group)
-        end
-
-        scan_received(scan, '-inf', '+inf', show_group, show_fifo_batch)
-
-        if state == 'v' and not has_all_visible(scan) then
-            L.scan_index(scan, plan.y, L.text(scan.now), '+inf',
-                         show_behind_delayed)
-        end
+    if not plan then
+        return Report.noqueue()
     end
 
+    if not limit or not find(state, '^[vfd]$') then
+        return Report.wrong('peek')
+    end
 
-    -- peek: a page of the messages in one state.
-    -- Keys: root.  Arguments: ref, state (v visible, f in flight, d delayed),
-    -- limit (up to 100), cursor (empty at first).  Reply: the next cursor (empty
-    -- at the end), then a receive reply with count and first in every word, 0
-    -- if never received.  Errors: NOQUEUE; LIMIT (invalid cursor).
-    -- Cost: one scan step.
-    L.register('peek', { 'no-writes' }, function(root, args)
-        local plan = L.find(root, args[1] or '', L.read_plan)
-        local state, limit = args[2], tonumber(args[3])
+    local scan = Scan.open_scan(plan, state, args[4] or '',
+                                max(1, min(limit, 100)))
+    local peek = plan.fifo and peek_fifo or peek_standard
 
-        if not plan then
-            return L.noqueue()
-        end
+    if not scan then
+        return Report.err('LIMIT', 'invalid cursor')
+    end
 
-        if not limit or not find(state, '^[vfd]$') then
-            return L.wrong('peek')
-        end
+    peek(scan, state)
 
-        local scan = L.open_scan(plan, state, args[4] or '',
-                                 max(1, min(limit, 100)))
-        local peek = plan.fifo and peek_fifo or peek_standard
-
-        if not scan then
-            return L.err('LIMIT', 'invalid cursor')
-        end
-
-        peek(scan, state)
-
-        return { scan.cursor or '', L.scan_results(scan) }
-    end)
+    return { scan.cursor or '', Scan.scan_results(scan) }
 end

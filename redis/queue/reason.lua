@@ -1,93 +1,97 @@
 -- Why a message was dead-lettered.  The reason is the last member of the
 -- message's attributes, the only place where older nodes accept more data.
 
-do
-    local MEMBER = '"ezgh.deadLetterReason":"'
-    local TIMED_OUT = 'visibility_timeout: The visibility timeout expired '
-                      .. 'before the message was acknowledged.'
-    local KEEP = 86400                  -- seconds
+local Reason = ...
+local Keys = require('queue.keys')
+local call, try, byte, find = redis.call, redis.pcall, string.byte, string.find
+local format, match, sub = string.format, string.match, string.sub
+local concat, floor = table.concat, math.floor
+
+local MEMBER = '"ezgh.deadLetterReason":"'
+local TIMED_OUT = 'visibility_timeout: The visibility timeout expired '
+                  .. 'before the message was acknowledged.'
+local KEEP = 86400                  -- seconds
 
 
-    local function failure_key(plan, token)
-        return concat({ plan.root, 'dr', plan.q, token }, ':')
-    end
+local function failure_key(plan, token)
+    return concat({ plan.root, 'dr', plan.q, token }, ':')
+end
 
 
-    -- Turns "CLASS STATUS MESSAGE" into the content of a JSON string that has
-    -- no quote character.
-    local function describe(failure)
-        local class, status, message = match(failure, '^(%S+) (%d+) (.*)$')
-        local text = class .. (status == '0' and '' or ' ' .. status) .. ': '
-                     .. message
+-- Turns "CLASS STATUS MESSAGE" into the content of a JSON string that has
+-- no quote character.
+local function describe(failure)
+    local class, status, message = match(failure, '^(%S+) (%d+) (.*)$')
+    local text = class .. (status == '0' and '' or ' ' .. status) .. ': '
+                 .. message
 
-        return (text:gsub('[%z\1-\31"\\]', function(character)
-            return format('\\u%04x', byte(character))
-        end))
-    end
-
-
-    -- Stores a delivery's failure until its messages have moved.  That can take
-    -- several calls if they are large or wait for their FIFO group.
-    function L.record_failure(plan, token, failure)
-        call('SET', failure_key(plan, token), describe(failure), 'EX', KEEP)
-    end
+    return (text:gsub('[%z\1-\31"\\]', function(character)
+        return format('\\u%04x', byte(character))
+    end))
+end
 
 
-    -- Deletes the failure if none of these messages is left in the queue.
-    function L.release_failure(plan, token, ids)
-        for _, id in ipairs(ids) do
-            if call('HEXISTS', plan.fifo and plan.u or plan.d, id) == 1 then
-                return
-            end
+-- Stores a delivery's failure until its messages have moved.  That can take
+-- several calls if they are large or wait for their FIFO group.
+function Reason.record_failure(plan, token, failure)
+    call('SET', failure_key(plan, token), describe(failure), 'EX', KEEP)
+end
+
+
+-- Deletes the failure if none of these messages is left in the queue.
+function Reason.release_failure(plan, token, ids)
+    for _, id in ipairs(ids) do
+        if call('HEXISTS', plan.fifo and plan.u or plan.d, id) == 1 then
+            return
         end
-
-        call('UNLINK', failure_key(plan, token))
     end
 
+    call('UNLINK', failure_key(plan, token))
+end
 
-    local function read_string(...)
-        local value = try(...)
 
-        return type(value) == 'string' and value
+local function read_string(...)
+    local value = try(...)
+
+    return type(value) == 'string' and value
+end
+
+
+-- The reason for a message last received with this token at this time (ms).
+function Reason.dead_letter_reason(plan, token, received)
+    local reason = read_string('GET', failure_key(plan, token))
+
+    if reason then
+        return reason
     end
 
+    -- The delivery may have failed before the redrive policy was set.
+    local id = read_string('HGET', Keys.subscriptions(plan.root), plan.q)
+    local last = id and read_string('HGET', Keys.subscription(plan.root, id),
+                                    'le')
+    local time, failure = match(last or '', '^(%d+) (%S+ %d+ .*)$')
 
-    -- The reason for a message last received with this token at this time (ms).
-    function L.dead_letter_reason(plan, token, received)
-        local reason = read_string('GET', failure_key(plan, token))
-
-        if reason then
-            return reason
-        end
-
-        -- The delivery may have failed before the redrive policy was set.
-        local id = read_string('HGET', L.subscriptions(plan.root), plan.q)
-        local last = id and read_string('HGET', L.subscription(plan.root, id),
-                                        'le')
-        local time, failure = match(last or '', '^(%d+) (%S+ %d+ .*)$')
-
-        if time and tonumber(time) >= floor(received / 1000) then
-            return TIMED_OUT .. " The subscription's last error was "
-                   .. describe(failure)
-        end
-
-        return TIMED_OUT
+    if time and tonumber(time) >= floor(received / 1000) then
+        return TIMED_OUT .. " The subscription's last error was "
+               .. describe(failure)
     end
 
+    return TIMED_OUT
+end
 
-    -- Replaces the reason in attributes, or removes it if reason is nil.
-    function L.with_reason(attributes, reason)
-        local first, last = find(attributes, MEMBER, 1, true)
 
-        if first and find(attributes, '^[^"]*"}$', last + 1) then
-            attributes = first > 2 and sub(attributes, 1, first - 2) .. '}' or ''
-        end
+-- Replaces the reason in attributes, or removes it if reason is nil.
+function Reason.with_reason(attributes, reason)
+    local first, last = find(attributes, MEMBER, 1, true)
 
-        if not reason then
-            return attributes
-        end
-
-        return (find(attributes, '"', 1, true) and sub(attributes, 1, -2) .. ','
-                or '{') .. MEMBER .. reason .. '"}'
+    if first and find(attributes, '^[^"]*"}$', last + 1) then
+        attributes = first > 2 and sub(attributes, 1, first - 2) .. '}' or ''
     end
+
+    if not reason then
+        return attributes
+    end
+
+    return (find(attributes, '"', 1, true) and sub(attributes, 1, -2) .. ','
+            or '{') .. MEMBER .. reason .. '"}'
 end

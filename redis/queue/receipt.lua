@@ -1,8 +1,22 @@
 -- Receipts and visibility changes.  Messages of a batch are found by its token,
 -- all others by their ids.
 
+local Receipt = ...
+local FifoReceipt = require('fifo.receipt')
+local Context = require('lib.context')
+local Lib = require('lib.lib')
+local Report = require('lib.report')
+local Batch = require('queue.batch')
+local Keys = require('queue.keys')
+local Limits = require('queue.limits')
+local Receive = require('queue.receive')
+local Records = require('queue.records')
+local call, find, match, sub = redis.call, string.find, string.match, string.sub
+local concat, min = table.concat, math.min
+
+
 -- Splits text at spaces.  Returns the ids and their number.
-function L.ids_of(text)
+function Receipt.ids_of(text)
     if text ~= '' and not find(text, ' ', 1, true) then
         return { text }, 1
     end
@@ -38,7 +52,7 @@ local function parse(args, width)
 
     for i = 1, #args, width do
         local q, gen, text = args[i], args[i + 1], args[i + width - 1]
-        local ids, n = L.ids_of(text)
+        local ids, n = Receipt.ids_of(text)
 
         if n == 0 or concat(ids, ' ') ~= text then
             return
@@ -64,34 +78,34 @@ local function parse(args, width)
 end
 
 
-L.groups_of_call = parse
+Receipt.groups_of_call = parse
 
 
 -- Reads a queue.  Returns its plan and the fields s, cur, t, nb, nf
 -- of its hot hash, or nothing where the generation is gone; and as the third
 -- the moment at which or before which was sent what outlived retention.
 local function open(root, q, gen, now)
-    local h = call('HMGET', L.hot(root, q), 's', 'cur', 't', 'nb', 'nf')
-    local p = h[1] and L.plan(root, h[1])
+    local h = call('HMGET', Keys.hot(root, q), 's', 'cur', 't', 'nb', 'nf')
+    local p = h[1] and Keys.plan(root, h[1])
 
     if p and not p.sub then
-        L.check_queue(p.settings)
+        Records.check_queue(p.settings)
     end
 
-    if not p or p.gen ~= gen or (p.sub and not L.subs) then
+    if not p or p.gen ~= gen or (p.sub and not Context.subs) then
         return
     end
 
     return p, h, now >= tonumber(h[3]) and now - p.ret or nil
 end
 
-L.open = open
+Receipt.open = open
 
 
 -- Checks the format of a call's further queues before the first is changed.
-function L.check_runs(root, runs)
+function Receipt.check_runs(root, runs)
     for index = 2, #runs do
-        L.check_queue(L.queue(root, runs[index].q))
+        Records.check_queue(Keys.queue(root, runs[index].q))
     end
 end
 
@@ -130,7 +144,7 @@ local function whole(record, text, cutoff)
 
     return #record == blank + #text and find(record, text, blank + 1, true)
            and not (cutoff
-                    and L.sent(match(text, '^[^ ]+')) <= cutoff)
+                    and Lib.sent(match(text, '^[^ ]+')) <= cutoff)
 end
 
 
@@ -162,7 +176,7 @@ local function held(p, singles, cutoff)
 
         if states[i]
             and (sub(states[i], 1, #token + 1) ~= token .. ':'
-                 or (cutoff and L.sent(ids[i]) <= cutoff))
+                 or (cutoff and Lib.sent(ids[i]) <= cutoff))
         then
             states[i] = false
         end
@@ -175,12 +189,12 @@ end
 -- In how many ms from now the visibility of a message ends that a group g is to
 -- move, which was received count times: of Pub/Sub later by the backoff, unless
 -- it goes to the dead letters.
-function L.delay_of(p, g, count)
+function Receipt.delay_of(p, g, count)
     if not g.backs_off or (g.dead and count >= p.mrc) then
         return g.ms
     end
 
-    return g.ms + L.backoff(p, count)
+    return g.ms + Receive.backoff(p, count)
 end
 
 
@@ -195,17 +209,18 @@ local function move_singles(p, singles, groups, cutoff, now, out, seen)
     for i = 1, #ids do
         if states[i] and not seen[ids[i]] then
             local count, last = match(states[i], '^[^:]*:(%d+):%d+:(%d+)$')
-            local moment = min(now + L.delay_of(p, groups[i], tonumber(count)),
-                               last + L.HOLD)
+            local moment = min(now + Receipt.delay_of(p, groups[i],
+                                                      tonumber(count)),
+                               last + Limits.HOLD)
 
-            -- Backdating the receive makes L.HOLD block any later extension.
+            -- Backdating the receive makes Limits.HOLD block any later extension.
             if groups[i].final then
                 call('ZCARD', p.f)          -- a key of a wrong type fails here
                 call('HSET', p.d, ids[i],
-                     match(states[i], '^.*:') .. L.text(moment - L.HOLD))
+                     match(states[i], '^.*:') .. Lib.text(moment - Limits.HOLD))
             end
 
-            moves[k + 1], moves[k + 2] = L.text(moment), ids[i]
+            moves[k + 1], moves[k + 2] = Lib.text(moment), ids[i]
             k, seen[ids[i]] = k + 2, true
             first = min(first or moment, moment)
             out[singles[i * 3]] = '1'
@@ -235,7 +250,7 @@ end
 
 
 -- Moves the ends of a run of groups, each to its ms from now; marks in out.
-function L.move_run(root, run, now, out)
+function Receipt.move_run(root, run, now, out)
     local p, h, cutoff = open(root, run.q, run.gen, now)
 
     if not p then
@@ -243,7 +258,7 @@ function L.move_run(root, run, now, out)
     end
 
     if p.fifo then
-        L.move_fifo(p, h, run, now, out)
+        FifoReceipt.move_fifo(p, h, run, now, out)
         return
     end
 
@@ -262,13 +277,13 @@ function L.move_run(root, run, now, out)
             and (g.final or mentioned(g, seen)
                  or not whole(record, g.text, cutoff))
         then
-            L.explode(p, g.token, record)
+            Batch.explode(p, g.token, record)
             record = nil
         end
 
         if record then
-            local moment = min(now + L.delay_of(p, g, 1),
-                               split(record) + L.HOLD)
+            local moment = min(now + Receipt.delay_of(p, g, 1),
+                               split(record) + Limits.HOLD)
 
             if p.waits
                 and moment < tonumber(call('ZSCORE', p.b, g.token) or 0)
@@ -276,7 +291,7 @@ function L.move_run(root, run, now, out)
                 earlier = true
             end
 
-            call('ZADD', p.b, L.text(moment), g.token)
+            call('ZADD', p.b, Lib.text(moment), g.token)
             first = min(first or moment, moment)
 
             for k = 1, g.n do
@@ -301,11 +316,11 @@ function L.move_run(root, run, now, out)
     end
 
     if first then
-        L.ends(p, h[3], first)
+        Keys.ends(p, h[3], first)
     end
 
     if earlier then
-        L.wake(p)
+        Keys.wake(p)
     end
 end
 
@@ -315,14 +330,14 @@ end
 -- Keys: root.  Arguments: for each group of messages Q G token vt ids.  Reply:
 -- as of ack.
 -- Cost: O(n * log in flight), with one read of each queue named.
-L.register('visibility', { 'allow-oom' }, function(root, args)
+function Receipt.visibility(root, args)
     local list, total = parse(args, 5)
 
     if not list then
-        return L.wrong('visibility')
+        return Report.wrong('visibility')
     end
 
-    local out, now = {}, L.now()
+    local out, now = {}, Context.now()
 
     for i = 1, total do
         out[i] = '0'
@@ -333,18 +348,18 @@ L.register('visibility', { 'allow-oom' }, function(root, args)
             local vt = tonumber(g.vt)
 
             if not vt then
-                return L.wrong('visibility')
+                return Report.wrong('visibility')
             end
 
             g.ms = vt * 1000
         end
     end
 
-    L.check_runs(root, list)
+    Receipt.check_runs(root, list)
 
     for i = 1, #list do
-        L.move_run(root, list[i], now, out)
+        Receipt.move_run(root, list[i], now, out)
     end
 
     return concat(out)
-end)
+end

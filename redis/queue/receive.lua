@@ -7,241 +7,233 @@
 -- Merged requests for one message each are a single claim with the first one's
 -- token.  Only such a claim has "served": how many of them its messages are for.
 
--- Positions in the reply of receive.
-local Reply = { WAIT = 3, NEXT = 4, WORDS = 5, MESSAGES = 6 }
+local Receive = ...
+local FifoReceive = require('fifo.receive')
+local Coalesce = require('lib.coalesce')
+local Context = require('lib.context')
+local Lib = require('lib.lib')
+local Report = require('lib.report')
+local Key = require('queue.key')
+local Keys = require('queue.keys')
+local ReceiveDue = require('queue.receive_due')
+local ReceiveNew = require('queue.receive_new')
+local Reply = require('queue.reply')
+local History = require('queue.sqs_history')
+local call, byte, match, sub = redis.call, string.byte, string.match, string.sub
+local floor, max, min = math.floor, math.max, math.min
 
-do
-    local MAX_PAGE = 32
+local MAX_PAGE = 32
 
 
-    -- The nils reserve space for ten messages.
-    function Reply.new(queue, claim)
-        return { queue.q, queue.number, claim.wait, -1, '',
-                 nil, nil, nil, nil, nil, nil, nil, nil, nil, nil }
+-- Returns the descriptor string of a state hash, and the fields that
+-- Receive.state() and Fifo.open_fifo() take.
+function Receive.read_receive(key)
+    local fields = call('HMGET', key, 's', 'cur', 't', 'nb', 'nf')
+
+    return fields[1], fields
+end
+
+
+function Receive.state(fields)
+    return { cursor = fields[2], next_due = fields[3] + 0,
+             batched = fields[4] + 0, single = fields[5] + 0 }
+end
+
+
+-- Returns the stream of a message and its id there.
+function Receive.locate(queue, id)
+    if byte(id) == 122 then                                     -- z
+        return queue[Key.delayed], sub(id, 2)
     end
 
+    return queue[Key.messages], id
+end
 
-    -- Completes a reply without messages.  retry_at may be nil.
-    function Reply.empty(queue, reply, retry_at, now)
-        if reply[Reply.WAIT] > 0 then
-            L.wait(queue)
+
+-- How many ms a Pub/Sub retry policy adds to the visibility timeout of a
+-- message that was received count times.
+function Receive.backoff(queue, count)
+    return queue.low_backoff
+           and min(queue.low_backoff * 2 ^ min(count - 1, 30),
+                   queue.high_backoff)
+           or 0
+end
+
+
+-- How many messages several claims may read at once.  Moved messages, and
+-- those sent before an update, can exceed the queue's size limit.
+function Receive.page_size(queue)
+    return min(MAX_PAGE, floor(Lib.PULL / queue.limit))
+end
+
+
+-- Serves the first claim and as many more as can share its work.  Returns
+-- their replies.
+local function serve(queue, fields, claims, now)
+    if queue.fifo then
+        return FifoReceive.receive(queue, fields, claims, now)
+    end
+
+    local state, claim = Receive.state(fields), claims[1]
+    local replies = ReceiveNew.receive_new(queue, state, claims, now)
+
+    if replies then
+        return replies
+    end
+
+    if claim.served then                -- the sizes are unknown
+        claim.max = 1
+    end
+
+    return { ReceiveDue.receive_due(queue, state, claim, claims.visibility,
+                                    now) }
+end
+
+
+-- One receive.  fields are those of Receive.read_receive().
+function Receive.receive(queue, fields, count, token, visibility, wait, now)
+    count = max(1, min(count, Lib.BATCH))
+
+    return serve(queue, fields,
+                 { total = count, visibility = visibility,
+                   { max = count, token = token, wait = wait } }, now)[1]
+end
+
+
+local function parse_claim(queue, request)
+    local count = request[2] == '1' and 1
+                  or tonumber(request[2]) and max(1, min(request[2], Lib.BATCH))
+    local wait = request[4] == '' and queue.wait or tonumber(request[4])
+
+    if not (count and wait and request[5]) then
+        return
+    end
+
+    if (request.merged or 1) == 1 then
+        return { max = count, token = request[5], wait = wait }
+    end
+
+    return { max = request.merged, token = match(request[5], '^[^ ]*'),
+             wait = wait, served = 1 }
+end
+
+
+-- Returns the claims of the requests from first on that can be served
+-- together: none if the first is malformed.
+local function next_claims(queue, requests, first)
+    local timeout = requests[first][3]
+    local visibility = timeout == '' and queue.vt or tonumber(timeout)
+    local claims = { nil, nil, nil, nil, nil, nil, nil, nil, total = 0,
+                     visibility = visibility }
+    local page_size, index = Receive.page_size(queue), first
+
+    -- A timeout of 0 makes messages due again for the next claim.  A FIFO
+    -- receive reads all its messages at once, whatever their size.
+    local limit = visibility == 0 and 0 or queue.fifo and page_size or Lib.BATCH
+
+    while visibility and requests[index] and requests[index][3] == timeout do
+        -- Messages of one FIFO group must not go to several receivers.
+        Coalesce.divide(requests, index,
+                        (queue.fifo or visibility == 0) and 1 or page_size)
+
+        local claim = parse_claim(queue, requests[index])
+
+        if not claim or (index > first and claims.total + claim.max > limit)
+        then
+            break
         end
 
-        reply[Reply.NEXT] = retry_at and max(1, retry_at - now) or -1
-
-        return reply
+        claims[index - first + 1] = claim
+        claims.total, index = claims.total + claim.max, index + 1
     end
 
-
-    -- Returns the descriptor string of a state hash, and the fields that
-    -- Standard.state() and L.open_fifo() take.
-    function L.read_receive(key)
-        local fields = call('HMGET', key, 's', 'cur', 't', 'nb', 'nf')
-
-        return fields[1], fields
-    end
+    return claims
+end
 
 
-    function Standard.state(fields)
-        return { cursor = fields[2], next_due = fields[3] + 0,
-                 batched = fields[4] + 0, single = fields[5] + 0 }
-    end
+-- Whether a reply says that nothing is visible or due.
+local function is_drained(reply)
+    return not (reply.err or reply[Reply.MESSAGES] or reply[Reply.NEXT] == 1)
+end
 
 
-    -- Returns the stream of a message and its id there.
-    function Standard.locate(queue, id)
-        if byte(id) == 122 then                                     -- z
-            return queue[Key.delayed], sub(id, 2)
-        end
+-- Gives equal claims the empty reply of the first.
+local function repeat_empty(claims, replies)
+    local claim = claims[1]
 
-        return queue[Key.messages], id
-    end
-
-
-    -- How many ms a Pub/Sub retry policy adds to the visibility timeout of a
-    -- message that was received count times.
-    function L.backoff(queue, count)
-        return queue.low_backoff
-               and min(queue.low_backoff * 2 ^ min(count - 1, 30),
-                       queue.high_backoff)
-               or 0
-    end
-
-
-    -- How many messages several claims may read at once.  Moved messages, and
-    -- those sent before an update, can exceed the queue's size limit.
-    function L.page_size(queue)
-        return min(MAX_PAGE, floor(L.PULL / queue.limit))
-    end
-
-
-    -- Serves the first claim and as many more as can share its work.  Returns
-    -- their replies.
-    local function serve(queue, fields, claims, now)
-        if queue.fifo then
-            return Fifo.receive(queue, fields, claims, now)
-        end
-
-        local state, claim = Standard.state(fields), claims[1]
-        local replies = Standard.receive_new(queue, state, claims, now)
-
-        if replies then
-            return replies
-        end
-
-        if claim.served then                -- the sizes are unknown
-            claim.max = 1
-        end
-
-        return { Standard.receive_due(queue, state, claim, claims.visibility,
-                                      now) }
-    end
-
-
-    -- One receive.  fields are those of L.read_receive().
-    function L.receive(queue, fields, count, token, visibility, wait, now)
-        count = max(1, min(count, L.BATCH))
-
-        return serve(queue, fields,
-                     { total = count, visibility = visibility,
-                       { max = count, token = token, wait = wait } }, now)[1]
-    end
-
-
-    local function parse_claim(queue, request)
-        local count = request[2] == '1' and 1
-                      or tonumber(request[2]) and max(1, min(request[2], L.BATCH))
-        local wait = request[4] == '' and queue.wait or tonumber(request[4])
-
-        if not (count and wait and request[5]) then
+    for index = 2, #claims do
+        if claims[index].max ~= claim.max
+            or claims[index].wait ~= claim.wait
+        then
             return
         end
 
-        if (request.merged or 1) == 1 then
-            return { max = count, token = request[5], wait = wait }
+        replies[index] = replies[1]
+    end
+end
+
+
+-- receive: takes visible messages: timed-out ones first, then delayed ones,
+-- then new ones, each in order.
+-- Arguments: ref, max (capped at Lib.BATCH), visibility timeout and wait
+-- (seconds; empty: the queue's), token (a decimal integer below 2^40).
+-- Reply: Q, G, the wait in force, next, words, then the messages.
+--
+-- The first word is the time (ms).  Each message has a word: "id", or
+-- "id:count:first" for a redelivery, plus "a" if attributes follow its body
+-- and "o" if an origin does.  For FIFO queues, see fifo/receive.lua.
+-- Requests that share a reply with messages take one message each.
+--
+-- In an empty reply, next is the number of ms, at least 1, until a message
+-- or in-flight capacity becomes available; otherwise it is -1.  After an
+-- empty reply with wait > 0, the next change publishes a notification.
+-- Errors: NOQUEUE.  Cost: O(max * log in flight).
+local function receive(root, requests)
+    local queue, fields = Keys.find(root, requests[1][1] or '',
+                                    Receive.read_receive)
+    local served = 0
+
+    while true do
+        local claims = queue and next_claims(queue, requests, served + 1)
+        local replies
+
+        if claims and claims[1] then
+            replies = serve(queue, fields, claims, Context.now())
+
+            if is_drained(replies[1]) then
+                repeat_empty(claims, replies)
+            else                        -- only the last claim can be short
+                Coalesce.divide(requests, served + #replies,
+                                claims[#replies].served or 1)
+            end
+        else
+            replies = { queue and Report.wrong('receive') or Report.noqueue() }
         end
 
-        return { max = request.merged, token = match(request[5], '^[^ ]*'),
-                 wait = wait, served = 1 }
-    end
-
-
-    -- Returns the claims of the requests from first on that can be served
-    -- together: none if the first is malformed.
-    local function next_claims(queue, requests, first)
-        local timeout = requests[first][3]
-        local visibility = timeout == '' and queue.vt or tonumber(timeout)
-        local claims = { nil, nil, nil, nil, nil, nil, nil, nil, total = 0,
-                         visibility = visibility }
-        local page_size, index = L.page_size(queue), first
-
-        -- A timeout of 0 makes messages due again for the next claim.  A FIFO
-        -- receive reads all its messages at once, whatever their size.
-        local limit = visibility == 0 and 0 or queue.fifo and page_size or L.BATCH
-
-        while visibility and requests[index] and requests[index][3] == timeout do
-            -- Messages of one FIFO group must not go to several receivers.
-            L.divide(requests, index,
-                     (queue.fifo or visibility == 0) and 1 or page_size)
-
-            local claim = parse_claim(queue, requests[index])
-
-            if not claim or (index > first and claims.total + claim.max > limit)
-            then
-                break
-            end
-
-            claims[index - first + 1] = claim
-            claims.total, index = claims.total + claim.max, index + 1
+        for index = 1, #replies do
+            requests[served + index].reply = replies[index]
         end
 
-        return claims
-    end
+        served = served + #replies
 
+        if served == #requests or Context.spent() then
+            return
+        end
 
-    -- Whether a reply says that nothing is visible or due.
-    local function is_drained(reply)
-        return not (reply.err or reply[Reply.MESSAGES] or reply[Reply.NEXT] == 1)
-    end
+        if queue then
+            local descriptor
 
-
-    -- Gives equal claims the empty reply of the first.
-    local function repeat_empty(claims, replies)
-        local claim = claims[1]
-
-        for index = 2, #claims do
-            if claims[index].max ~= claim.max
-                or claims[index].wait ~= claim.wait
-            then
-                return
-            end
-
-            replies[index] = replies[1]
+            descriptor, fields = Receive.read_receive(queue.hot)
+            queue = Keys.plan(root, descriptor)
         end
     end
+end
+
+Receive.handle_receive = receive
 
 
-    -- receive: takes visible messages: timed-out ones first, then delayed ones,
-    -- then new ones, each in order.
-    -- Arguments: ref, max (capped at L.BATCH), visibility timeout and wait
-    -- (seconds; empty: the queue's), token (a decimal integer below 2^40).
-    -- Reply: Q, G, the wait in force, next, words, then the messages.
-    --
-    -- The first word is the time (ms).  Each message has a word: "id", or
-    -- "id:count:first" for a redelivery, plus "a" if attributes follow its body
-    -- and "o" if an origin does.  For FIFO queues, see fifo/receive.lua.
-    -- Requests that share a reply with messages take one message each.
-    --
-    -- In an empty reply, next is the number of ms, at least 1, until a message
-    -- or in-flight capacity becomes available; otherwise it is -1.  After an
-    -- empty reply with wait > 0, the next change publishes a notification.
-    -- Errors: NOQUEUE.  Cost: O(max * log in flight).
-    local function receive(root, requests)
-        local queue, fields = L.find(root, requests[1][1] or '', L.read_receive)
-        local served = 0
-
-        while true do
-            local claims = queue and next_claims(queue, requests, served + 1)
-            local replies
-
-            if claims and claims[1] then
-                replies = serve(queue, fields, claims, L.now())
-
-                if is_drained(replies[1]) then
-                    repeat_empty(claims, replies)
-                else                        -- only the last claim can be short
-                    L.divide(requests, served + #replies,
-                             claims[#replies].served or 1)
-                end
-            else
-                replies = { queue and L.wrong('receive') or L.noqueue() }
-            end
-
-            for index = 1, #replies do
-                requests[served + index].reply = replies[index]
-            end
-
-            served = served + #replies
-
-            if served == #requests or L.spent() then
-                return
-            end
-
-            if queue then
-                local descriptor
-
-                descriptor, fields = L.read_receive(queue.hot)
-                queue = L.plan(root, descriptor)
-            end
-        end
-    end
-
-    L.register_coalesced('receive', { 'allow-oom' }, receive, true)
-
-
-    -- receive_sqs: receive that marks its deliveries as those of SQS.
-    L.register_coalesced('receive_sqs', { 'allow-oom' }, function(root, requests)
-        L.receive_mark = Sqs.MARK
-        receive(root, requests)
-    end, true)
+-- receive_sqs: receive that marks its deliveries as those of SQS.
+function Receive.receive_sqs(root, requests)
+    Context.receive_mark = History.MARK
+    receive(root, requests)
 end

@@ -1,310 +1,326 @@
 -- The general receive of a standard queue, for one claim: expiry, timed-out and
 -- delayed messages, dead letters, the in-flight limit and the empty reply.
 
-do
-    local STEP = 50             -- expired messages or dead letters per receive
+local ReceiveDue = ...
+local Context = require('lib.context')
+local Lib = require('lib.lib')
+local Report = require('lib.report')
+local Batch = require('queue.batch')
+local Dead = require('queue.dead')
+local Key = require('queue.key')
+local Keys = require('queue.keys')
+local Limits = require('queue.limits')
+local Message = require('queue.message')
+local Receive = require('queue.receive')
+local ReceiveNew = require('queue.receive_new')
+local Repair = require('queue.repair')
+local Reply = require('queue.reply')
+local Totals = require('queue.totals')
+local append_pair, call, match = Lib.append_pair, redis.call, string.match
+local concat, table_insert, min = table.concat, table.insert, math.min
+
+local STEP = 50             -- expired messages or dead letters per receive
 
 
-    local function first_score(key)
-        return tonumber(call('ZRANGE', key, '0', '0', 'WITHSCORES')[2])
+local function first_score(key)
+    return tonumber(call('ZRANGE', key, '0', '0', 'WITHSCORES')[2])
+end
+
+
+local function first_score_after(key, time)
+    return tonumber(call('ZRANGEBYSCORE', key, '(' .. time, '+inf',
+                         'WITHSCORES', 'LIMIT', '0', '1')[2])
+end
+
+
+local function earlier(one, other)
+    return one and other and min(one, other) or one or other
+end
+
+
+local function read_due_times(queue)
+    local due = { single = first_score(queue[Key.deadlines]),
+                  delay = first_score(queue[Key.delays]),
+                  batch = first_score(queue[Key.batch_deadlines]) }
+
+    due.first = earlier(earlier(due.single, due.delay), due.batch)
+
+    return due
+end
+
+
+-- Removes expired messages and splits batches that timed out.  Returns the
+-- new state, in which next_due is the next expiry.  Sets receive.cutoff if
+-- expired messages remain.
+local function catch_up(queue, receive)
+    local expiry, batched = unpack(call('HMGET', queue.hot, 'hx', 'nb'))
+
+    if receive.now >= tonumber(expiry)
+        and not Message.sweep(queue, receive.now, STEP)
+    then
+        receive.cutoff = receive.now - queue.ret
     end
 
-
-    local function first_score_after(key, time)
-        return tonumber(call('ZRANGEBYSCORE', key, '(' .. time, '+inf',
-                             'WITHSCORES', 'LIMIT', '0', '1')[2])
+    if batched ~= '0' then
+        Batch.explode_ended(queue, receive.now_text, receive.wanted)
     end
 
+    return Receive.state(call('HMGET', queue.hot, 's', 'cur', 'hx', 'nb',
+                              'nf'))
+end
 
-    local function earlier(one, other)
-        return one and other and min(one, other) or one or other
+
+-- Returns whether the in-flight limit reduces the receive.
+local function apply_limit(queue, state, receive)
+    if state.batched + state.single + receive.wanted <= Limits.CAP then
+        return false
     end
 
+    local deadlines, wanted = queue[Key.deadlines], receive.wanted
+    local free = Limits.CAP - state.batched
+                 - call('ZCOUNT', deadlines, '(' .. receive.now_text, '+inf')
 
-    local function read_due_times(queue)
-        local due = { single = first_score(queue[Key.deadlines]),
-                      delay = first_score(queue[Key.delays]),
-                      batch = first_score(queue[Key.batch_deadlines]) }
+    state.single = call('ZCARD', deadlines)
+    receive.wanted = min(wanted, free)
 
-        due.first = earlier(earlier(due.single, due.delay), due.batch)
+    return free < wanted
+end
 
-        return due
+
+-- Adds a due message to the reply and returns true, unless it is expired,
+-- lost or a dead letter.  delivery is the record of its last delivery.
+local function select_message(queue, receive, id, delivery)
+    local stream, entry_id = Receive.locate(queue, id)
+    local live = not (receive.cutoff and Lib.sent(id) <= receive.cutoff)
+    local count, first_receive = match(delivery or '',
+                                       '^[^:]*:(%d+):(%d+):')
+
+    count = (count or 0) + 1
+
+    if live and receive.dead_letter_queue and count > queue.mrc then
+        table_insert(receive.dead_letters, id)
+        return false
     end
 
+    local entry = live and call('XRANGE', stream, entry_id, entry_id)[1]
 
-    -- Removes expired messages and splits batches that timed out.  Returns the
-    -- new state, in which next_due is the next expiry.  Sets receive.cutoff if
-    -- expired messages remain.
-    local function catch_up(queue, receive)
-        local expiry, batched = unpack(call('HMGET', queue.hot, 'hx', 'nb'))
+    if not entry then
+        if live then
+            Report.damage('messages of "' .. queue.name .. '" were lost')
+        end
 
-        if receive.now >= tonumber(expiry)
-            and not L.sweep(queue, receive.now, STEP)
+        table_insert(receive.gone, id)
+        return false
+    end
+
+    local history = ':' .. Lib.text(count) .. ':'
+                    .. (count > 1 and first_receive or receive.now_text)
+
+    table_insert(receive.words, id .. (count > 1 and history or '')
+                                .. ReceiveNew.tell(receive.reply, entry[2]))
+    append_pair(receive.deliveries, id,
+                receive.token .. history .. ':' .. Context.receive_mark
+                .. receive.now_text)
+    append_pair(receive.deadlines,
+                Lib.text(receive.deadline + Receive.backoff(queue, count)), id)
+
+    receive.bytes = receive.bytes + #entry[2][2] + #(entry[2][4] or '')
+    receive.wanted = receive.wanted - 1
+
+    return true
+end
+
+
+-- Selects the due messages of Key.deadlines or Key.delays, without writing.
+-- Returns their ids.
+local function select_due(queue, receive, source)
+    local extra = (receive.cutoff or queue.mrc > 0) and STEP or 0
+    local ids = call('ZRANGEBYSCORE', queue[source], '-inf',
+                     receive.now_text, 'LIMIT', '0', receive.wanted + extra)
+    local deliveries = source == Key.deadlines and ids[1]
+                       and call('HMGET', queue[Key.deliveries], unpack(ids))
+    local selected = {}
+
+    for index, id in ipairs(ids) do
+        if select_message(queue, receive, id,
+                          deliveries and deliveries[index])
         then
-            receive.cutoff = receive.now - queue.ret
+            selected[#selected + 1] = id
         end
 
-        if batched ~= '0' then
-            L.explode_ended(queue, receive.now_text, receive.wanted)
-        end
-
-        return Standard.state(call('HMGET', queue.hot, 's', 'cur', 'hx', 'nb',
-                                   'nf'))
-    end
-
-
-    -- Returns whether the in-flight limit reduces the receive.
-    local function apply_limit(queue, state, receive)
-        if state.batched + state.single + receive.wanted <= L.CAP then
-            return false
-        end
-
-        local deadlines, wanted = queue[Key.deadlines], receive.wanted
-        local free = L.CAP - state.batched
-                     - call('ZCOUNT', deadlines, '(' .. receive.now_text, '+inf')
-
-        state.single = call('ZCARD', deadlines)
-        receive.wanted = min(wanted, free)
-
-        return free < wanted
-    end
-
-
-    -- Adds a due message to the reply and returns true, unless it is expired,
-    -- lost or a dead letter.  delivery is the record of its last delivery.
-    local function select_message(queue, receive, id, delivery)
-        local stream, entry_id = Standard.locate(queue, id)
-        local live = not (receive.cutoff and L.sent(id) <= receive.cutoff)
-        local count, first_receive = match(delivery or '',
-                                           '^[^:]*:(%d+):(%d+):')
-
-        count = (count or 0) + 1
-
-        if live and receive.dead_letter_queue and count > queue.mrc then
-            table_insert(receive.dead_letters, id)
-            return false
-        end
-
-        local entry = live and call('XRANGE', stream, entry_id, entry_id)[1]
-
-        if not entry then
-            if live then
-                L.damage('messages of "' .. queue.name .. '" were lost')
-            end
-
-            table_insert(receive.gone, id)
-            return false
-        end
-
-        local history = ':' .. L.text(count) .. ':'
-                        .. (count > 1 and first_receive or receive.now_text)
-
-        table_insert(receive.words, id .. (count > 1 and history or '')
-                                    .. L.tell(receive.reply, entry[2]))
-        append_pair(receive.deliveries, id,
-                    receive.token .. history .. ':' .. L.receive_mark
-                    .. receive.now_text)
-        append_pair(receive.deadlines,
-                    L.text(receive.deadline + L.backoff(queue, count)), id)
-
-        receive.bytes = receive.bytes + #entry[2][2] + #(entry[2][4] or '')
-        receive.wanted = receive.wanted - 1
-
-        return true
-    end
-
-
-    -- Selects the due messages of Key.deadlines or Key.delays, without writing.
-    -- Returns their ids.
-    local function select_due(queue, receive, source)
-        local extra = (receive.cutoff or queue.mrc > 0) and STEP or 0
-        local ids = call('ZRANGEBYSCORE', queue[source], '-inf',
-                         receive.now_text, 'LIMIT', '0', receive.wanted + extra)
-        local deliveries = source == Key.deadlines and ids[1]
-                           and call('HMGET', queue[Key.deliveries], unpack(ids))
-        local selected = {}
-
-        for index, id in ipairs(ids) do
-            if select_message(queue, receive, id,
-                              deliveries and deliveries[index])
-            then
-                selected[#selected + 1] = id
-            end
-
-            if receive.wanted == 0
-                or (queue.sub and receive.bytes >= L.pull_bytes)
-            then
-                break
-            end
-        end
-
-        return selected
-    end
-
-
-    local function read_new(queue, state, receive)
-        local from = '(' .. state.cursor
-
-        if receive.cutoff and L.sent(state.cursor) <= receive.cutoff then
-            from = L.text(receive.cutoff + 1)
-        end
-
-        return L.entries(queue, from, receive.wanted,
-                         L.pull_bytes - receive.bytes)
-    end
-
-
-    local function discard(queue, receive)
-        local removed = 0
-
-        for _, id in ipairs(receive.gone) do
-            local stream, entry_id = Standard.locate(queue, id)
-
-            removed = removed + L.drop(queue, stream, { id }, { entry_id })
-        end
-
-        L.lose(queue, 'ex', removed)
-
-        if receive.dead_letters[1] then
-            L.bury(queue, receive.dead_letter_queue, receive.dead_letters,
-                   receive.now)
-        end
-    end
-
-
-    -- Takes timed-out, then delayed, then new messages.
-    local function take(queue, state, receive, due)
-        local now, undelayed, entries = receive.now, nil, nil
-
-        if receive.wanted > 0 and due.single and due.single <= now
-            and not receive.new_only
+        if receive.wanted == 0
+            or (queue.sub and receive.bytes >= Context.pull_bytes)
         then
-            select_due(queue, receive, Key.deadlines)
-        end
-
-        if receive.wanted > 0 and due.delay and due.delay <= now then
-            undelayed = select_due(queue, receive, Key.delays)
-        end
-
-        if receive.wanted > 0 then
-            entries = read_new(queue, state, receive)
-        end
-
-        if receive.dead_letters[1] then
-            L.can_move(queue, receive.dead_letter_queue)
-        end
-
-        if receive.deliveries[1] or receive.dead_letters[1] then
-            call('HLEN', queue[Key.batches])    -- a wrong type fails here
-        end
-
-        if receive.deliveries[1] then
-            call('HSET', queue[Key.deliveries], unpack(receive.deliveries))
-            call('ZADD', queue[Key.deadlines], unpack(receive.deadlines))
-        end
-
-        if undelayed and undelayed[1] then
-            call('ZREM', queue[Key.delays], unpack(undelayed))
-            state.single = state.single + #undelayed
-        end
-
-        discard(queue, receive)
-        L.work = L.work + receive.bytes
-
-        if entries and entries[1] then
-            local ids, words = Standard.deliver(receive.reply, entries, 1,
-                                                #entries)
-            local lease = { token = receive.token, count = #entries, ids = ids }
-
-            Standard.lease(queue, state, { lease }, receive.now_text,
-                           L.text(receive.deadline + L.backoff(queue, 1)))
-            table_insert(receive.words, words)
-            state.cursor = entries[#entries][1]
+            break
         end
     end
 
+    return selected
+end
 
-    -- With nothing to receive and nothing in flight, a message left in a stream
-    -- has lost its index.  Returns whether there was one.
-    local function repair(queue, receive, due)
-        return receive.wanted > 0
-               and not (receive.dead_letters[1] or due.single or due.batch
-                        or receive.cutoff or queue.is_y or L.repaired)
-               and L.repair_standard(queue, receive.now, due.delay)
+
+local function read_new(queue, state, receive)
+    local from = '(' .. state.cursor
+
+    if receive.cutoff and Lib.sent(state.cursor) <= receive.cutoff then
+        from = Lib.text(receive.cutoff + 1)
     end
 
+    return ReceiveNew.entries(queue, from, receive.wanted,
+                              Context.pull_bytes - receive.bytes)
+end
 
-    -- When an empty receive is worth repeating, or nothing.
-    local function retry_time(queue, receive, due, is_full)
-        -- A subscription's dead letters may have been published to itself.
-        if receive.dead_letters[1] and queue.sub then
-            return receive.now
-        end
 
-        if is_full then
-            return earlier(
-                first_score_after(queue[Key.deadlines], receive.now_text),
-                first_score_after(queue[Key.batch_deadlines], receive.now_text))
-        end
+local function discard(queue, receive)
+    local removed = 0
 
-        return due.first
+    for _, id in ipairs(receive.gone) do
+        local stream, entry_id = Receive.locate(queue, id)
+
+        removed = removed + Message.drop(queue, stream, { id }, { entry_id })
     end
 
+    Totals.lose(queue, 'ex', removed)
 
-    function Standard.receive_due(queue, state, claim, visibility, now)
-        local reply, stored_due = Reply.new(queue, claim), state.next_due
-        local now_text = L.text(now)
-        local receive = {
-            now = now, now_text = now_text, deadline = now + visibility * 1000,
-            token = claim.token, wanted = claim.max, bytes = 0,
-            reply = reply, words = { now_text }, new_only = claim.new_only,
-            deliveries = {}, deadlines = {}, gone = {}, dead_letters = {},
-            dead_letter_queue = queue.mrc > 0 and L.dead_letter_queue(queue)
-        }
-
-        if now >= stored_due then
-            state = catch_up(queue, receive)
-        end
-
-        local due = read_due_times(queue)
-        local is_full = apply_limit(queue, state, receive)
-
-        take(queue, state, receive, due)
-        reply[Reply.WORDS] = concat(receive.words, ' ')
-
-        if receive.words[2] or receive.gone[1] or receive.dead_letters[1] then
-            due = read_due_times(queue)
-        end
-
-        local next_due = earlier(state.next_due, due.first)
-
-        if receive.words[2] then
-            if queue.mrc > 0 then
-                L.due(queue, receive.deadline)
-            end
-
-            call('HSET', queue.hot, 't', L.text(next_due), 'cur', state.cursor,
-                 'nb', state.batched, 'nf', state.single)
-
-            return reply
-        end
-
-        if (now >= stored_due or state.batched > 0)
-            and repair(queue, receive, due)
-        then
-            local _, fields = L.read_receive(queue.hot)
-
-            L.repaired = true               -- one attempt per call
-
-            return Standard.receive_due(queue, Standard.state(fields), claim,
-                                        visibility, now)
-        end
-
-        if next_due ~= stored_due then
-            call('HSET', queue.hot, 't', L.text(next_due))
-        end
-
-        return Reply.empty(queue, reply, retry_time(queue, receive, due,
-                                                    is_full), now)
+    if receive.dead_letters[1] then
+        Dead.bury(queue, receive.dead_letter_queue, receive.dead_letters,
+                  receive.now)
     end
+end
+
+
+-- Takes timed-out, then delayed, then new messages.
+local function take(queue, state, receive, due)
+    local now, undelayed, entries = receive.now, nil, nil
+
+    if receive.wanted > 0 and due.single and due.single <= now
+        and not receive.new_only
+    then
+        select_due(queue, receive, Key.deadlines)
+    end
+
+    if receive.wanted > 0 and due.delay and due.delay <= now then
+        undelayed = select_due(queue, receive, Key.delays)
+    end
+
+    if receive.wanted > 0 then
+        entries = read_new(queue, state, receive)
+    end
+
+    if receive.dead_letters[1] then
+        Dead.can_move(queue, receive.dead_letter_queue)
+    end
+
+    if receive.deliveries[1] or receive.dead_letters[1] then
+        call('HLEN', queue[Key.batches])    -- a wrong type fails here
+    end
+
+    if receive.deliveries[1] then
+        call('HSET', queue[Key.deliveries], unpack(receive.deliveries))
+        call('ZADD', queue[Key.deadlines], unpack(receive.deadlines))
+    end
+
+    if undelayed and undelayed[1] then
+        call('ZREM', queue[Key.delays], unpack(undelayed))
+        state.single = state.single + #undelayed
+    end
+
+    discard(queue, receive)
+    Context.work = Context.work + receive.bytes
+
+    if entries and entries[1] then
+        local ids, words = ReceiveNew.deliver(receive.reply, entries, 1,
+                                              #entries)
+        local lease = { token = receive.token, count = #entries, ids = ids }
+
+        ReceiveNew.lease(queue, state, { lease }, receive.now_text,
+                         Lib.text(receive.deadline + Receive.backoff(queue, 1)))
+        table_insert(receive.words, words)
+        state.cursor = entries[#entries][1]
+    end
+end
+
+
+-- With nothing to receive and nothing in flight, a message left in a stream
+-- has lost its index.  Returns whether there was one.
+local function repair(queue, receive, due)
+    return receive.wanted > 0
+           and not (receive.dead_letters[1] or due.single or due.batch
+                    or receive.cutoff or queue.is_y or Context.repaired)
+           and Repair.repair_standard(queue, receive.now, due.delay)
+end
+
+
+-- When an empty receive is worth repeating, or nothing.
+local function retry_time(queue, receive, due, is_full)
+    -- A subscription's dead letters may have been published to itself.
+    if receive.dead_letters[1] and queue.sub then
+        return receive.now
+    end
+
+    if is_full then
+        return earlier(
+            first_score_after(queue[Key.deadlines], receive.now_text),
+            first_score_after(queue[Key.batch_deadlines], receive.now_text))
+    end
+
+    return due.first
+end
+
+
+function ReceiveDue.receive_due(queue, state, claim, visibility, now)
+    local reply, stored_due = Reply.new(queue, claim), state.next_due
+    local now_text = Lib.text(now)
+    local receive = {
+        now = now, now_text = now_text, deadline = now + visibility * 1000,
+        token = claim.token, wanted = claim.max, bytes = 0,
+        reply = reply, words = { now_text }, new_only = claim.new_only,
+        deliveries = {}, deadlines = {}, gone = {}, dead_letters = {},
+        dead_letter_queue = queue.mrc > 0 and Dead.dead_letter_queue(queue)
+    }
+
+    if now >= stored_due then
+        state = catch_up(queue, receive)
+    end
+
+    local due = read_due_times(queue)
+    local is_full = apply_limit(queue, state, receive)
+
+    take(queue, state, receive, due)
+    reply[Reply.WORDS] = concat(receive.words, ' ')
+
+    if receive.words[2] or receive.gone[1] or receive.dead_letters[1] then
+        due = read_due_times(queue)
+    end
+
+    local next_due = earlier(state.next_due, due.first)
+
+    if receive.words[2] then
+        if queue.mrc > 0 then
+            Keys.due(queue, receive.deadline)
+        end
+
+        call('HSET', queue.hot, 't', Lib.text(next_due), 'cur', state.cursor,
+             'nb', state.batched, 'nf', state.single)
+
+        return reply
+    end
+
+    if (now >= stored_due or state.batched > 0)
+        and repair(queue, receive, due)
+    then
+        local _, fields = Receive.read_receive(queue.hot)
+
+        Context.repaired = true         -- one attempt per call
+
+        return ReceiveDue.receive_due(queue, Receive.state(fields), claim,
+                                      visibility, now)
+    end
+
+    if next_due ~= stored_due then
+        call('HSET', queue.hot, 't', Lib.text(next_due))
+    end
+
+    return Reply.empty(queue, reply, retry_time(queue, receive, due,
+                                                is_full), now)
 end

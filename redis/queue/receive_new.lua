@@ -1,262 +1,276 @@
 -- First deliveries from the stream of a standard queue.  Claims and replies are
 -- described in receive.lua.
 
-do
-    -- Appends an entry's body, attributes and origin to a reply.  Returns the
-    -- letters of the optional fields, which end the message's word.
-    function L.tell(reply, fields)
-        local letters = ''
+local ReceiveNew = ...
+local Context = require('lib.context')
+local Lib = require('lib.lib')
+local Batch = require('queue.batch')
+local Key = require('queue.key')
+local Keys = require('queue.keys')
+local Limits = require('queue.limits')
+local Receipt = require('queue.receipt')
+local Receive = require('queue.receive')
+local Reply = require('queue.reply')
+local append_pair, new_list, call = Lib.append_pair, Lib.new_list, redis.call
+local try, concat, floor, max = redis.pcall, table.concat, math.floor, math.max
+local min = math.min
 
-        reply[#reply + 1] = fields[2]
 
-        for index = 3, #fields, 2 do
-            reply[#reply + 1] = fields[index + 1]
-            letters = letters .. fields[index]
-        end
+-- Appends an entry's body, attributes and origin to a reply.  Returns the
+-- letters of the optional fields, which end the message's word.
+function ReceiveNew.tell(reply, fields)
+    local letters = ''
 
-        return letters
+    reply[#reply + 1] = fields[2]
+
+    for index = 3, #fields, 2 do
+        reply[#reply + 1] = fields[index + 1]
+        letters = letters .. fields[index]
     end
 
+    return letters
+end
 
-    -- Reads up to count entries, starting at from.  For a Pub/Sub subscription,
-    -- it stops with the entry that exceeds max_bytes.
-    function L.entries(queue, from, count, max_bytes)
-        local stream = queue[Key.messages]
 
-        if not queue.sub or queue.limit * count <= max_bytes then
-            return call('XRANGE', stream, from, '+', 'COUNT', L.text(count))
-        end
+-- Reads up to count entries, starting at from.  For a Pub/Sub subscription,
+-- it stops with the entry that exceeds max_bytes.
+function ReceiveNew.entries(queue, from, count, max_bytes)
+    local stream = queue[Key.messages]
 
-        local entries, step = {}, max(1, floor(max_bytes / queue.limit))
-
-        while #entries < count and max_bytes > 0 do
-            local page = call('XRANGE', stream, from, '+', 'COUNT',
-                              min(step, count - #entries))
-
-            for _, entry in ipairs(page) do
-                if max_bytes > 0 then
-                    entries[#entries + 1] = entry
-                    max_bytes = max_bytes - #entry[2][2]
-                end
-            end
-
-            if #page < step then
-                break
-            end
-
-            from = '(' .. page[#page][1]
-        end
-
-        return entries
+    if not queue.sub or queue.limit * count <= max_bytes then
+        return call('XRANGE', stream, from, '+', 'COUNT', Lib.text(count))
     end
 
+    local entries, step = {}, max(1, floor(max_bytes / queue.limit))
 
-    -- Appends entries first to last to a reply.  Returns their ids and their
-    -- words, both separated by spaces.
-    function Standard.deliver(reply, entries, first, last)
-        local ids = { nil, nil, nil, nil, nil, nil, nil, nil, nil, nil }
-        local words, size, bytes = nil, #reply, 0
+    while #entries < count and max_bytes > 0 do
+        local page = call('XRANGE', stream, from, '+', 'COUNT',
+                          min(step, count - #entries))
 
-        for index = 1, last - first + 1 do
-            local entry = entries[first + index - 1]
-            local fields = entry[2]
-
-            ids[index], bytes = entry[1], bytes + #fields[2]
-
-            if words or fields[3] then
-                words = words or { unpack(ids, 1, index) }
-                words[index] = entry[1] .. L.tell(reply, fields)
-                bytes = bytes + #(fields[4] or '')
-            else
-                reply[size + index] = fields[2]
+        for _, entry in ipairs(page) do
+            if max_bytes > 0 then
+                entries[#entries + 1] = entry
+                max_bytes = max_bytes - #entry[2][2]
             end
         end
 
-        L.work = L.work + bytes
-        ids = L.join(ids, ' ')
+        if #page < step then
+            break
+        end
 
-        return ids, words and concat(words, ' ') or ids
+        from = '(' .. page[#page][1]
     end
 
+    return entries
+end
 
-    -- Tracks messages individually.  The lists are arguments of HSET and ZADD.
-    local function write_singles(queue, deliveries, deadlines)
-        call('HSET', queue[Key.deliveries], unpack(deliveries))
 
-        local added = try('ZADD', queue[Key.deadlines], unpack(deadlines))
+-- Appends entries first to last to a reply.  Returns their ids and their
+-- words, both separated by spaces.
+function ReceiveNew.deliver(reply, entries, first, last)
+    local ids = { nil, nil, nil, nil, nil, nil, nil, nil, nil, nil }
+    local words, size, bytes = nil, #reply, 0
 
-        if type(added) == 'table' then      -- a key of a wrong type
-            for index = 1, #deliveries, 2 do
-                call('HDEL', queue[Key.deliveries], deliveries[index])
-            end
+    for index = 1, last - first + 1 do
+        local entry = entries[first + index - 1]
+        local fields = entry[2]
 
-            error(added)
+        ids[index], bytes = entry[1], bytes + #fields[2]
+
+        if words or fields[3] then
+            words = words or { unpack(ids, 1, index) }
+            words[index] = entry[1] .. ReceiveNew.tell(reply, fields)
+            bytes = bytes + #(fields[4] or '')
+        else
+            reply[size + index] = fields[2]
         end
     end
 
+    Context.work = Context.work + bytes
+    ids = Lib.join(ids, ' ')
 
-    -- Puts new messages in flight and counts them in state.  A lease has a
-    -- token, count, and ids: consecutive entries, separated by spaces.
-    function Standard.lease(queue, state, leases, now_text, deadline_text)
-        local tokens, batches, deliveries, deadlines
-        local first = leases[1]
+    return ids, words and concat(words, ' ') or ids
+end
 
-        now_text = L.receive_mark .. now_text
 
-        if leases[2] then
-            tokens = Batch.free_tokens(queue, leases)
-            batches = new_list(2 * #leases)
+-- Tracks messages individually.  The lists are arguments of HSET and ZADD.
+local function write_singles(queue, deliveries, deadlines)
+    call('HSET', queue[Key.deliveries], unpack(deliveries))
 
-        elseif first.count > 1 and first.count <= L.PACK
-            and Batch.add(queue, first.token, now_text .. ' ' .. first.ids,
-                          deadline_text)
+    local added = try('ZADD', queue[Key.deadlines], unpack(deadlines))
+
+    if type(added) == 'table' then      -- a key of a wrong type
+        for index = 1, #deliveries, 2 do
+            call('HDEL', queue[Key.deliveries], deliveries[index])
+        end
+
+        error(added)
+    end
+end
+
+
+-- Puts new messages in flight and counts them in state.  A lease has a
+-- token, count, and ids: consecutive entries, separated by spaces.
+function ReceiveNew.lease(queue, state, leases, now_text, deadline_text)
+    local tokens, batches, deliveries, deadlines
+    local first = leases[1]
+
+    now_text = Context.receive_mark .. now_text
+
+    if leases[2] then
+        tokens = Batch.free_tokens(queue, leases)
+        batches = new_list(2 * #leases)
+
+    elseif first.count > 1 and first.count <= Limits.PACK
+        and Batch.add(queue, first.token, now_text .. ' ' .. first.ids,
+                      deadline_text)
+    then
+        state.batched = state.batched + first.count
+        return
+    end
+
+    for index = 1, #leases do
+        local lease = leases[index]
+
+        if tokens and tokens[index] and lease.count > 1
+            and lease.count <= Limits.PACK
         then
-            state.batched = state.batched + first.count
-            return
-        end
+            append_pair(batches, lease.token, now_text .. ' ' .. lease.ids)
+            state.batched = state.batched + lease.count
+        else
+            local delivery = lease.token .. ':1:' .. now_text .. ':'
+                             .. now_text
 
-        for index = 1, #leases do
-            local lease = leases[index]
+            deliveries = deliveries or { nil, nil }
+            deadlines = deadlines or { nil, nil }
+            state.single = state.single + lease.count
 
-            if tokens and tokens[index] and lease.count > 1
-                and lease.count <= L.PACK
-            then
-                append_pair(batches, lease.token, now_text .. ' ' .. lease.ids)
-                state.batched = state.batched + lease.count
-            else
-                local delivery = lease.token .. ':1:' .. now_text .. ':'
-                                 .. now_text
-
-                deliveries = deliveries or { nil, nil }
-                deadlines = deadlines or { nil, nil }
-                state.single = state.single + lease.count
-
-                for _, id in ipairs((L.ids_of(lease.ids))) do
-                    append_pair(deliveries, id, delivery)
-                    append_pair(deadlines, deadline_text, id)
-                end
+            for _, id in ipairs((Receipt.ids_of(lease.ids))) do
+                append_pair(deliveries, id, delivery)
+                append_pair(deadlines, deadline_text, id)
             end
-        end
-
-        if deliveries then
-            if batches then                 -- a key of a wrong type fails here
-                call('ZCARD', queue[Key.batch_deadlines])
-            end
-
-            write_singles(queue, deliveries, deadlines)
-        end
-
-        if batches and batches[1] then
-            Batch.write(queue, batches, deadline_text)
         end
     end
 
-
-    -- Returns how many of count entries, from entries[first] on, it takes to
-    -- reach the work limit.
-    local function within_work_limit(entries, first, count)
-        local budget = L.WORK - L.work
-
-        for index = 1, count - 1 do
-            local fields = entries[first + index - 1][2]
-
-            budget = budget - #fields[2] - #(fields[4] or '')
-
-            if budget <= 0 then
-                return index
-            end
+    if deliveries then
+        if batches then                 -- a key of a wrong type fails here
+            call('ZCARD', queue[Key.batch_deadlines])
         end
 
-        return count
+        write_singles(queue, deliveries, deadlines)
     end
 
+    if batches and batches[1] then
+        Batch.write(queue, batches, deadline_text)
+    end
+end
 
-    -- Reads the entries for as many claims as the work limit allows.  Sizes are
-    -- unknown beforehand, so each page is sized for the largest messages.
-    local function read_new(queue, cursor, claims)
-        local page_size = L.page_size(queue)
 
-        if not claims[2] or claims.total <= page_size or queue.sub then
-            return L.entries(queue, '(' .. cursor, claims.total, L.pull_bytes)
+-- Returns how many of count entries, from entries[first] on, it takes to
+-- reach the work limit.
+local function within_work_limit(entries, first, count)
+    local budget = Context.WORK - Context.work
+
+    for index = 1, count - 1 do
+        local fields = entries[first + index - 1][2]
+
+        budget = budget - #fields[2] - #(fields[4] or '')
+
+        if budget <= 0 then
+            return index
         end
+    end
 
-        local entries, size, bytes, index = new_list(claims.total), 0, 0, 1
+    return count
+end
+
+
+-- Reads the entries for as many claims as the work limit allows.  Sizes are
+-- unknown beforehand, so each page is sized for the largest messages.
+local function read_new(queue, cursor, claims)
+    local page_size = Receive.page_size(queue)
+
+    if not claims[2] or claims.total <= page_size or queue.sub then
+        return ReceiveNew.entries(queue, '(' .. cursor, claims.total,
+                                  Context.pull_bytes)
+    end
+
+    local entries, size, bytes, index = new_list(claims.total), 0, 0, 1
+
+    repeat
+        local count = 0
 
         repeat
-            local count = 0
+            count, index = count + claims[index].max, index + 1
+        until not claims[index] or count + claims[index].max > page_size
 
-            repeat
-                count, index = count + claims[index].max, index + 1
-            until not claims[index] or count + claims[index].max > page_size
+        local page = ReceiveNew.entries(queue, '(' .. cursor, count)
 
-            local page = L.entries(queue, '(' .. cursor, count)
+        for position = 1, #page do
+            local fields = page[position][2]
 
-            for position = 1, #page do
-                local fields = page[position][2]
-
-                entries[size + position] = page[position]
-                bytes = bytes + #fields[2] + #(fields[4] or '')
-            end
-
-            size, cursor = size + #page, page[count] and page[count][1]
-        until not (cursor and claims[index]) or bytes >= L.WORK
-
-        return entries
-    end
-
-
-    local function save_cursor(queue, state, cursor, deadline)
-        call('HSET', queue.hot, 'cur', cursor, 'nb', L.text(state.batched),
-             'nf', L.text(state.single))
-
-        if deadline < state.next_due then
-            L.ends(queue, state.next_due, deadline)
-        end
-    end
-
-
-    -- Serves claims in order while there are new messages, and returns their
-    -- replies.  Returns nothing if there are none, if something is due or if
-    -- the in-flight limit is near.
-    function Standard.receive_new(queue, state, claims, now)
-        if now >= state.next_due
-            or state.batched + state.single + claims.total > L.CAP
-        then
-            return
+            entries[size + position] = page[position]
+            bytes = bytes + #fields[2] + #(fields[4] or '')
         end
 
-        local entries = read_new(queue, state.cursor, claims)
+        size, cursor = size + #page, page[count] and page[count][1]
+    until not (cursor and claims[index]) or bytes >= Context.WORK
 
-        if not entries[1] then
-            return
+    return entries
+end
+
+
+local function save_cursor(queue, state, cursor, deadline)
+    call('HSET', queue.hot, 'cur', cursor, 'nb', Lib.text(state.batched),
+         'nf', Lib.text(state.single))
+
+    if deadline < state.next_due then
+        Keys.ends(queue, state.next_due, deadline)
+    end
+end
+
+
+-- Serves claims in order while there are new messages, and returns their
+-- replies.  Returns nothing if there are none, if something is due or if
+-- the in-flight limit is near.
+function ReceiveNew.receive_new(queue, state, claims, now)
+    if now >= state.next_due
+        or state.batched + state.single + claims.total > Limits.CAP
+    then
+        return
+    end
+
+    local entries = read_new(queue, state.cursor, claims)
+
+    if not entries[1] then
+        return
+    end
+
+    local now_text, taken = Lib.text(now), 0
+    local replies, leases = new_list(#claims), { nil, nil, nil, nil }
+    local deadline = now + claims.visibility * 1000 + Receive.backoff(queue, 1)
+
+    repeat
+        local claim = claims[#replies + 1]
+        local count = min(claim.max, #entries - taken)
+        local reply = Reply.new(queue, claim)
+
+        if claim.served then
+            count = within_work_limit(entries, taken + 1, count)
+            claim.served = count
         end
 
-        local now_text, taken = L.text(now), 0
-        local replies, leases = new_list(#claims), { nil, nil, nil, nil }
-        local deadline = now + claims.visibility * 1000 + L.backoff(queue, 1)
+        local ids, words = ReceiveNew.deliver(reply, entries, taken + 1,
+                                              taken + count)
 
-        repeat
-            local claim = claims[#replies + 1]
-            local count = min(claim.max, #entries - taken)
-            local reply = Reply.new(queue, claim)
+        reply[Reply.WORDS] = now_text .. ' ' .. words
+        replies[#replies + 1], taken = reply, taken + count
+        leases[#leases + 1] = { token = claim.token, count = count,
+                                ids = ids }
+    until count < claim.max or taken == #entries or Context.spent()
 
-            if claim.served then
-                count = within_work_limit(entries, taken + 1, count)
-                claim.served = count
-            end
+    ReceiveNew.lease(queue, state, leases, now_text, Lib.text(deadline))
+    save_cursor(queue, state, entries[taken][1], deadline)
 
-            local ids, words = Standard.deliver(reply, entries, taken + 1,
-                                                taken + count)
-
-            reply[Reply.WORDS] = now_text .. ' ' .. words
-            replies[#replies + 1], taken = reply, taken + count
-            leases[#leases + 1] = { token = claim.token, count = count,
-                                    ids = ids }
-        until count < claim.max or taken == #entries or L.spent()
-
-        Standard.lease(queue, state, leases, now_text, L.text(deadline))
-        save_cursor(queue, state, entries[taken][1], deadline)
-
-        return replies
-    end
+    return replies
 end

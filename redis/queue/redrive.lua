@@ -1,14 +1,30 @@
 -- Redrive: dead letters go back to where they came from, or to another queue.
 
+local Redrive = ...
+local FifoDue = require('fifo.due')
+local Fifo = require('fifo.fifo')
+local FifoRemove = require('fifo.remove')
+local FifoSend = require('fifo.send')
+local Context = require('lib.context')
+local Lib = require('lib.lib')
+local Report = require('lib.report')
+local Count = require('queue.count')
+local Dead = require('queue.dead')
+local Keys = require('queue.keys')
+local Limits = require('queue.limits')
+local Records = require('queue.records')
+local call, byte, match, sub = redis.call, string.byte, string.match, string.sub
+local table_remove, max, min = table.remove, math.max, math.min
+
 -- What has no queue to go back to stays, and is not looked at again unless a
 -- destination is named: rc in the hot hash is the last such message of m, and
 -- those of f, and groups that begin with one, have a score before all others.
-local STAYS = 2 * L.AGAIN
-local OTHERS = '(' .. -L.AGAIN
+local STAYS = 2 * Dead.AGAIN
+local OTHERS = '(' .. -Dead.AGAIN
 
 
 -- Finds the queue that a message goes to, by its origin.
-function L.redrive_router(p, dest)
+function Redrive.redrive_router(p, dest)
     local known = {}
 
     return function(origin)
@@ -19,8 +35,8 @@ function L.redrive_router(p, dest)
         local q = origin and match(origin, '^[^,]*,[^,]*,[^,]*,([^,]*)')
 
         if q and known[q] == nil then
-            local s = L.read_state(p.root, q, L.read_plan)
-            local to = s and L.plan(p.root, s)
+            local s = Records.read_state(p.root, q, Keys.read_plan)
+            local to = s and Keys.plan(p.root, s)
 
             known[q] = to and to.fifo == p.fifo and to.q ~= p.q and to or false
         end
@@ -33,8 +49,8 @@ end
 -- Whether a call has done or seen enough: limit messages moved, 1,000 looked at,
 -- or 2 MiB of them.
 local function spent(v)
-    return v.moved >= v.limit or v.seen >= L.BATCH or v.bytes >= L.WORK
-           or L.spent()
+    return v.moved >= v.limit or v.seen >= Lib.BATCH or v.bytes >= Context.WORK
+           or Context.spent()
 end
 
 
@@ -42,8 +58,8 @@ end
 local function look(v, id, entry)
     v.seen = v.seen + 1
 
-    return { id = id, origin = entry and L.entry_field(entry, 'o'),
-             size = L.entry_size(entry) }
+    return { id = id, origin = entry and Dead.entry_field(entry, 'o'),
+             size = Dead.entry_size(entry) }
 end
 
 
@@ -69,7 +85,7 @@ local function move_all(v, p, list, to_of, now, stay)
     end
 
     for _, to in ipairs(order) do
-        local n, moved = L.move(p, to, by[to], now, 'rd')
+        local n, moved = Dead.move(p, to, by[to], now, 'rd')
 
         v.moved = v.moved + moved
 
@@ -85,14 +101,14 @@ end
 -- Messages of an index, f or y, whose moment came.  Returns whether there may be
 -- more.
 local function redrive_due(v, p, index, from, to_of, now)
-    local text, full = L.text(now), true
+    local text, full = Lib.text(now), true
 
     local function stay(id)
-        call('ZADD', p.f, 'XX', L.text(now - STAYS), id)
+        call('ZADD', p.f, 'XX', Lib.text(now - STAYS), id)
     end
 
     while full and not spent(v) do
-        local count = min(v.limit - v.moved, L.few(p))
+        local count = min(v.limit - v.moved, Limits.few(p))
         local ids = call('ZRANGEBYSCORE', index, from, text, 'LIMIT', '0', count)
         local list = {}
 
@@ -120,13 +136,13 @@ local function redrive_new(v, p, dest, to_of, now)
     local h = call('HMGET', p.hot, 'cur', 'rc')
     local from = h[1]
 
-    if not dest and h[2] and L.after(h[2], from) then
+    if not dest and h[2] and Lib.after(h[2], from) then
         from = h[2]
     end
 
     while not spent(v) do
         local entries = call('XRANGE', p.m, '(' .. from, '+', 'COUNT',
-                             min(v.limit - v.moved, L.few(p)))
+                             min(v.limit - v.moved, Limits.few(p)))
         local list, stays = {}, nil
 
         if not entries[1] then
@@ -151,7 +167,7 @@ end
 
 
 local function redrive_standard(v, p, dest, to_of, now)
-    local more = L.catch_up(p, now, v.limit)
+    local more = Count.catch_up(p, now, v.limit)
     local from = dest and '-inf' or OTHERS
 
     -- what is delayed never came from elsewhere
@@ -166,16 +182,16 @@ end
 -- Returns that, the messages, what is left of those in d, and HDEL's arguments.
 local function take(v, c, g, to_of)
     local p, to, list, moved = c.p, nil, {}, v.moved
-    local received = g.received and L.received(p, g.gid) or {}
+    local received = g.received and Fifo.received(p, g.gid) or {}
     local gone = { p.u }
 
-    while moved + #list < v.limit and v.bytes < L.WORK
+    while moved + #list < v.limit and v.bytes < Context.WORK
           and (received[1] or g.h <= g.t)
     do
         local seq = received[1] and received[1].seq or g.h
-        local field = g.gid .. ':' .. L.text(seq)
+        local field = g.gid .. ':' .. Lib.text(seq)
         local value = call('HGET', p.u, field)
-        local ms, _, due, _, origin = L.head(value or '0-0::0::')
+        local ms, _, due, _, origin = Fifo.head(value or '0-0::0::')
         local next_to = value and to_of(origin)
 
         v.bytes = v.bytes + (value and #value or 0)
@@ -187,7 +203,7 @@ local function take(v, c, g, to_of)
         end
 
         to = next_to
-        list[#list + 1] = L.moved(p, g, value)
+        list[#list + 1] = FifoDue.moved(p, g, value)
         gone[#gone + 1] = field
 
         if received[1] then
@@ -204,21 +220,21 @@ end
 -- Moves what it can of a group whose turn it is.  Returns whether that was
 -- anything.
 local function redrive_group(v, p, name, to_of, now, cutoff)
-    local c = L.open_fifo(p, now)
+    local c = Fifo.open_fifo(p, now)
 
     if cutoff then
-        v.seen = v.seen + L.look_at_age(c, name, cutoff, 50)
-        L.close_fifo(c)                     -- before what may fail
-        c = L.open_fifo(p, now)
+        v.seen = v.seen + FifoDue.look_at_age(c, name, cutoff, 50)
+        Fifo.close_fifo(c)                  -- before what may fail
+        c = Fifo.open_fifo(p, now)
     end
 
     local record = call('HGET', p.g, name)
-    local g = record and L.group(name, record)
+    local g = record and Fifo.group(name, record)
     local to, list, left, gone
 
-    if g and not g.received and L.skip_gap(p, g) then
-        L.settle(c, g, {}, now)
-        L.close_fifo(c)
+    if g and not g.received and FifoRemove.skip_gap(p, g) then
+        Fifo.settle(c, g, {}, now)
+        Fifo.close_fifo(c)
 
         return true
     end
@@ -228,14 +244,14 @@ local function redrive_group(v, p, name, to_of, now, cutoff)
     end
 
     if to then
-        L.append(to, list)
+        FifoSend.append(to, list)
         call('HDEL', unpack(gone))
         c.n, v.moved = c.n - #list, v.moved + #list
-        L.lose_fifo(c, 'rd', #list)
-        L.settle(c, g, left, now)
+        Fifo.lose_fifo(c, 'rd', #list)
+        Fifo.settle(c, g, left, now)
     end
 
-    L.close_fifo(c)
+    Fifo.close_fifo(c)
     v.seen = v.seen + 1 + (list and #list or 0)
 
     return to or not record
@@ -243,7 +259,7 @@ end
 
 
 local function redrive_fifo(v, p, dest, to_of, now)
-    local cutoff, soon = L.catch_up_fifo(p, now, v.limit)
+    local cutoff, soon = FifoDue.catch_up_fifo(p, now, v.limit)
     local more = cutoff or (soon and soon <= now)
 
     while not spent(v) do
@@ -259,7 +275,7 @@ local function redrive_fifo(v, p, dest, to_of, now)
                 return more
             end
 
-            call('ZADD', p.o, 'XX', L.text(now - STAYS), name)
+            call('ZADD', p.o, 'XX', Lib.text(now - STAYS), name)
         end
     end
 
@@ -268,19 +284,19 @@ end
 
 
 -- Returns the queue that a nonempty reference names, or nil and an error.
-function L.redrive_destination(plan, ref)
+function Redrive.redrive_destination(plan, ref)
     if ref == '' then
         return
     end
 
-    local destination = L.find(plan.root, ref, L.read_plan)
+    local destination = Keys.find(plan.root, ref, Keys.read_plan)
 
     if not destination then
-        return nil, L.err('NODEST', 'no such queue')
+        return nil, Report.err('NODEST', 'no such queue')
     elseif destination.fifo ~= plan.fifo then
-        return nil, L.err('DESTKIND', 'the queue is of another kind')
+        return nil, Report.err('DESTKIND', 'the queue is of another kind')
     elseif destination.q == plan.q then
-        return nil, L.err('DESTSELF', 'a queue cannot be its own')
+        return nil, Report.err('DESTSELF', 'a queue cannot be its own')
     end
 
     return destination
@@ -289,12 +305,12 @@ end
 
 -- Moves up to limit messages (at most 100) to the destination, or to their
 -- sources if it is nil.  Returns how many moved and whether more may follow.
-function L.redrive_step(plan, destination, limit, now)
+function Redrive.redrive_step(plan, destination, limit, now)
     local progress = { limit = max(1, min(limit, 100)), moved = 0, seen = 0,
                        bytes = 0 }
     local redrive = plan.fifo and redrive_fifo or redrive_standard
     local more = redrive(progress, plan, destination,
-                         L.redrive_router(plan, destination), now)
+                         Redrive.redrive_router(plan, destination), now)
 
     return progress.moved, more
 end
@@ -309,27 +325,27 @@ end
 -- NODEST, DESTKIND (a queue of another kind), DESTSELF.
 -- Cost: O(log in flight) for each of at most 1,000 messages; it stops after
 -- 2 MiB.
-L.register('redrive', {}, function(root, args)
-    local p = L.find(root, args[1] or '', L.read_plan)
+function Redrive.redrive(root, args)
+    local p = Keys.find(root, args[1] or '', Keys.read_plan)
     local limit = tonumber(args[3])
 
     if not p then
-        return L.noqueue()
+        return Report.noqueue()
     end
 
     if not limit then
-        return L.wrong('redrive')
+        return Report.wrong('redrive')
     end
 
-    local dest, failure = L.redrive_destination(p, args[2])
+    local dest, failure = Redrive.redrive_destination(p, args[2])
 
     if failure then
         return failure
     end
 
-    local now = L.now()
-    local moved, more = L.redrive_step(p, dest, limit, now)
+    local now = Context.now()
+    local moved, more = Redrive.redrive_step(p, dest, limit, now)
 
-    return { moved, ((p.fifo and L.counts_fifo or L.counts)(p, now)),
+    return { moved, ((p.fifo and Count.counts_fifo or Count.counts)(p, now)),
              more and 1 or 0 }
-end)
+end

@@ -1,222 +1,232 @@
 -- Recovery from the loss of a key that holds or indexes a queue's messages.
 -- Repairs run in bounded steps and prefer a repeated delivery to a lost one.
 
-do
-    local STEP = 100                    -- groups per call
+local Repair = ...
+local Fifo = require('fifo.fifo')
+local FifoRemove = require('fifo.remove')
+local Context = require('lib.context')
+local Lib = require('lib.lib')
+local Report = require('lib.report')
+local Dead = require('queue.dead')
+local Limits = require('queue.limits')
+local call, format, table_insert = redis.call, string.format, table.insert
+local floor = math.floor
+
+local STEP = 100                    -- groups per call
 
 
-    local function report(plan, problem)
-        L.damage(format('%s "%s": %s', plan.sub and 'subscription' or 'queue',
-                        plan.name, problem))
+local function report(plan, problem)
+    Report.damage(format('%s "%s": %s', plan.sub and 'subscription' or 'queue',
+                         plan.name, problem))
+end
+
+
+-- For a standard queue with no unread message and nothing in flight: any
+-- entry left in a stream has lost its index.  Makes such entries visible
+-- and returns whether there were any.
+function Repair.repair_standard(plan, now, has_delayed)
+    local repaired = call('XLEN', plan.m) > 0
+
+    if repaired then
+        call('UNLINK', plan.e, plan.d)
+        call('HSET', plan.hot, 'cur', '0-0', 'nb', '0', 'nf', '0')
     end
 
+    local from = not has_delayed and '-'
 
-    -- For a standard queue with no unread message and nothing in flight: any
-    -- entry left in a stream has lost its index.  Makes such entries visible
-    -- and returns whether there were any.
-    function L.repair_standard(plan, now, has_delayed)
-        local repaired = call('XLEN', plan.m) > 0
+    while from and not Context.spent() do
+        local entries = call('XRANGE', plan.z, from, '+', 'COUNT',
+                             Limits.few(plan))
 
-        if repaired then
-            call('UNLINK', plan.e, plan.d)
-            call('HSET', plan.hot, 'cur', '0-0', 'nb', '0', 'nf', '0')
+        from = nil
+
+        for _, entry in ipairs(entries) do
+            call('ZADD', plan.y, Lib.text(now), 'z' .. entry[1])
+            Context.spend(Dead.entry_size(entry))
+            from, repaired = '(' .. entry[1], true
         end
-
-        local from = not has_delayed and '-'
-
-        while from and not L.spent() do
-            local entries = call('XRANGE', plan.z, from, '+', 'COUNT',
-                                 L.few(plan))
-
-            from = nil
-
-            for _, entry in ipairs(entries) do
-                call('ZADD', plan.y, L.text(now), 'z' .. entry[1])
-                L.spend(L.entry_size(entry))
-                from, repaired = '(' .. entry[1], true
-            end
-        end
-
-        if repaired then
-            call('HSET', plan.hot, 't', '0')
-            report(plan, 'a message index was lost; its messages are '
-                         .. 'delivered again')
-        end
-
-        return repaired
     end
 
-
-    local function is_stored(plan, group, sequence)
-        return call('HEXISTS', plan.u, group.gid .. ':' .. L.text(sequence))
-               == 1
+    if repaired then
+        call('HSET', plan.hot, 't', '0')
+        report(plan, 'a message index was lost; its messages are '
+                     .. 'delivered again')
     end
 
+    return repaired
+end
 
-    -- Rebuilds a group's lost delivery state from the messages before its head.
-    -- Acknowledged messages leave gaps, but none longer than one receive.
-    local function find_received(plan, group)
-        local entries, gap, sequence = {}, 0, group.h - 1
 
-        while sequence > 0 and gap < (plan.sub and L.BATCH or L.PACK) do
-            if is_stored(plan, group, sequence) then
-                table_insert(entries, 1, { seq = sequence, token = '-',
-                                           count = 0, first = '0', last = 0,
-                                           moment = 0 })
-                gap = 0
-            else
-                gap = gap + 1
-            end
+local function is_stored(plan, group, sequence)
+    return call('HEXISTS', plan.u, group.gid .. ':' .. Lib.text(sequence))
+           == 1
+end
 
-            sequence = sequence - 1
+
+-- Rebuilds a group's lost delivery state from the messages before its head.
+-- Acknowledged messages leave gaps, but none longer than one receive.
+local function find_received(plan, group)
+    local entries, gap, sequence = {}, 0, group.h - 1
+
+    while sequence > 0 and gap < (plan.sub and Lib.BATCH or Limits.PACK) do
+        if is_stored(plan, group, sequence) then
+            table_insert(entries, 1, { seq = sequence, token = '-',
+                                       count = 0, first = '0', last = 0,
+                                       moment = 0 })
+            gap = 0
+        else
+            gap = gap + 1
         end
 
-        L.spend((group.h - sequence) * 256)
-
-        return entries
+        sequence = sequence - 1
     end
 
+    Context.spend((group.h - sequence) * 256)
 
-    -- Moves a group's head past lost messages.  A long gap means that the whole
-    -- hash was lost, so a binary search finds the first message sent since.
-    local function skip_lost(plan, group)
-        local stored = group.t + 1
+    return entries
+end
 
-        if L.has_gaps(plan) then            -- the search needs a single gap
-            L.skip_gap(plan, group)
+
+-- Moves a group's head past lost messages.  A long gap means that the whole
+-- hash was lost, so a binary search finds the first message sent since.
+local function skip_lost(plan, group)
+    local stored = group.t + 1
+
+    if FifoRemove.has_gaps(plan) then   -- the search needs a single gap
+        FifoRemove.skip_gap(plan, group)
+        return
+    end
+
+    for _ = 1, STEP do
+        if group.h == stored or is_stored(plan, group, group.h) then
             return
         end
 
-        for _ = 1, STEP do
-            if group.h == stored or is_stored(plan, group, group.h) then
-                return
-            end
-
-            group.h = group.h + 1
-        end
-
-        while group.h < stored do
-            local middle = floor((group.h + stored) / 2)
-
-            if is_stored(plan, group, middle) then
-                stored = middle
-            else
-                group.h = middle + 1
-            end
-        end
+        group.h = group.h + 1
     end
 
+    while group.h < stored do
+        local middle = floor((group.h + stored) / 2)
 
-    -- Rebuilds the index entries of a FIFO group that is in no batch.
-    function L.repair_group(change, group)
-        local plan, kept = change.p, {}
-        local entries = L.received(plan, group.gid)
-
-        if not group.received and L.has_gaps(plan) and L.skip_gap(plan, group)
-        then
-            change.skipped = true
+        if is_stored(plan, group, middle) then
+            stored = middle
         else
-            report(plan, 'a key was lost; its message groups are indexed again')
-        end
-
-        if group.received and not entries[1] then
-            entries = find_received(plan, group)
-        end
-
-        for _, entry in ipairs(entries) do
-            if is_stored(plan, group, entry.seq) then
-                kept[#kept + 1] = entry
-            elseif entry.moment > 0 then
-                change.nf = change.nf - 1
-            end
-        end
-
-        skip_lost(plan, group)
-        call('ZADD', plan.x, 'NX', '0', group.name)
-        L.settle(change, group, kept, change.now)
-    end
-
-
-    -- Returns the group that a batch holds from message first on, or nothing if
-    -- its record was lost, and perhaps created again, since the receive.
-    function L.batch_group(name, record, group_id, first)
-        local group = record and L.group(name, record)
-
-        if group and group.gid == group_id and group.h == first then
-            return group
+            group.h = middle + 1
         end
     end
+end
 
 
-    -- One step of a scan over all groups.  Returns the next cursor, or nothing.
-    local function repair_groups(change, cursor)
-        local plan = change.p
+-- Rebuilds the index entries of a FIFO group that is in no batch.
+function Repair.repair_group(change, group)
+    local plan, kept = change.p, {}
+    local entries = Fifo.received(plan, group.gid)
 
-        -- A group's record does not show whether it is in a batch.
-        if L.explode_fifo_ended(change, '+inf', 2 * L.BATCH) >= 2 * L.BATCH then
-            return cursor
+    if not group.received and FifoRemove.has_gaps(plan)
+        and FifoRemove.skip_gap(plan, group)
+    then
+        change.skipped = true
+    else
+        report(plan, 'a key was lost; its message groups are indexed again')
+    end
+
+    if group.received and not entries[1] then
+        entries = find_received(plan, group)
+    end
+
+    for _, entry in ipairs(entries) do
+        if is_stored(plan, group, entry.seq) then
+            kept[#kept + 1] = entry
+        elseif entry.moment > 0 then
+            change.nf = change.nf - 1
         end
+    end
 
-        call('UNLINK', plan.e)
-        change.nb = -change.had_nb
+    skip_lost(plan, group)
+    call('ZADD', plan.x, 'NX', '0', group.name)
+    Fifo.settle(change, group, kept, change.now)
+end
 
-        for _ = 1, STEP / 10 do
-            local page = call('HSCAN', plan.g, cursor, 'COUNT', '10')
-            local fields = page[2]
 
-            for index = 1, #fields, 2 do
-                L.repair_group(change,
-                               L.group(fields[index], fields[index + 1]))
-            end
+-- Returns the group that a batch holds from message first on, or nothing if
+-- its record was lost, and perhaps created again, since the receive.
+function Repair.batch_group(name, record, group_id, first)
+    local group = record and Fifo.group(name, record)
 
-            cursor = page[1] ~= '0' and page[1] or nil
+    if group and group.gid == group_id and group.h == first then
+        return group
+    end
+end
 
-            if not cursor or L.spent() then
-                break
-            end
-        end
 
+-- One step of a scan over all groups.  Returns the next cursor, or nothing.
+local function repair_groups(change, cursor)
+    local plan = change.p
+
+    -- A group's record does not show whether it is in a batch.
+    if Fifo.explode_fifo_ended(change, '+inf', 2 * Lib.BATCH) >= 2 * Lib.BATCH then
         return cursor
     end
 
+    call('UNLINK', plan.e)
+    change.nb = -change.had_nb
 
-    -- Compares the sizes of a FIFO queue's keys, from L.check_fifo(), with each
-    -- other and with its counters, and repairs what differs.  cursor is that of
-    -- an unfinished scan.  Returns whether another step is needed.
-    function L.repair_fifo(change, sizes, counted, cursor)
-        local plan = change.p
-        local groups, stored = sizes[plan.g], sizes[plan.u]
-        local placed = sizes[plan.o] + sizes[plan.k] + sizes[plan.f]
-                       + change.had_nb
+    for _ = 1, STEP / 10 do
+        local page = call('HSCAN', plan.g, cursor, 'COUNT', '10')
+        local fields = page[2]
 
-        if groups == 0 and stored > 0 then
-            -- Without group names, the messages cannot be delivered.
-            call('UNLINK', unpack(plan.keys))
-            stored, change.nf = 0, -change.had_nf
-
-        elseif sizes[plan.d] == 0 then
-            change.nf = -change.had_nf
+        for index = 1, #fields, 2 do
+            Repair.repair_group(change,
+                                Fifo.group(fields[index], fields[index + 1]))
         end
 
-        if stored < counted then
-            report(plan, L.text(counted - stored) .. ' messages were lost')
+        cursor = page[1] ~= '0' and page[1] or nil
+
+        if not cursor or Context.spent() then
+            break
         end
-
-        if not cursor and stored == counted and groups <= placed
-            and groups <= sizes[plan.x] and sizes[plan.e] == sizes[plan.b]
-        then
-            return false
-        end
-
-        cursor = repair_groups(change, cursor or '0')
-        call('HSET', plan.hot, 'n', stored, 'hx', '0')
-
-        if cursor then
-            call('HSET', plan.hot, 'repair', cursor)
-        else
-            call('HDEL', plan.hot, 'repair')
-        end
-
-        return cursor ~= nil
     end
+
+    return cursor
+end
+
+
+-- Compares the sizes of a FIFO queue's keys, from FifoDue.check_fifo(), with each
+-- other and with its counters, and repairs what differs.  cursor is that of
+-- an unfinished scan.  Returns whether another step is needed.
+function Repair.repair_fifo(change, sizes, counted, cursor)
+    local plan = change.p
+    local groups, stored = sizes[plan.g], sizes[plan.u]
+    local placed = sizes[plan.o] + sizes[plan.k] + sizes[plan.f]
+                   + change.had_nb
+
+    if groups == 0 and stored > 0 then
+        -- Without group names, the messages cannot be delivered.
+        call('UNLINK', unpack(plan.keys))
+        stored, change.nf = 0, -change.had_nf
+
+    elseif sizes[plan.d] == 0 then
+        change.nf = -change.had_nf
+    end
+
+    if stored < counted then
+        report(plan, Lib.text(counted - stored) .. ' messages were lost')
+    end
+
+    if not cursor and stored == counted and groups <= placed
+        and groups <= sizes[plan.x] and sizes[plan.e] == sizes[plan.b]
+    then
+        return false
+    end
+
+    cursor = repair_groups(change, cursor or '0')
+    call('HSET', plan.hot, 'n', stored, 'hx', '0')
+
+    if cursor then
+        call('HSET', plan.hot, 'repair', cursor)
+    else
+        call('HDEL', plan.hot, 'repair')
+    end
+
+    return cursor ~= nil
 end

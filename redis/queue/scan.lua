@@ -5,211 +5,220 @@
 -- "Q G label phase score major-minor member".  The position is a sort key, not
 -- a rank, so it stays valid while messages are added and removed.
 
-do
-    local PAGE = 50                     -- index members read at once
-    local MAX_READS = 400               -- per call
-    local MAX_NUMBER = 2 ^ 48
-    local CURSOR = '^(%w+) (%d+) (%a) (%d) (%-?%d+) (%d+)%-(%d+) (.*)$'
+local Scan = ...
+local Context = require('lib.context')
+local Lib = require('lib.lib')
+local Dead = require('queue.dead')
+local Limits = require('queue.limits')
+local Receive = require('queue.receive')
+local ReceiveNew = require('queue.receive_new')
+local append_pair, call, format = Lib.append_pair, redis.call, string.format
+local match, concat, floor = string.match, table.concat, math.floor
+local max, min = math.max, math.min
+
+local PAGE = 50                     -- index members read at once
+local MAX_READS = 400               -- per call
+local MAX_NUMBER = 2 ^ 48
+local CURSOR = '^(%w+) (%d+) (%a) (%d) (%-?%d+) (%d+)%-(%d+) (.*)$'
 
 
-    -- Returns a scan that stops after limit results, 400 reads or 4 MiB, or
-    -- nothing if the cursor is not from a scan of this queue with this label.
-    function L.open_scan(plan, label, cursor, limit)
-        local scan = { plan = plan, label = label, now = L.now(), left = limit,
-                       reads = 0, bytes = 0, phase = 0, from = { phase = 0 },
-                       words = {}, values = {} }
+-- Returns a scan that stops after limit results, 400 reads or 4 MiB, or
+-- nothing if the cursor is not from a scan of this queue with this label.
+function Scan.open_scan(plan, label, cursor, limit)
+    local scan = { plan = plan, label = label, now = Context.now(), left = limit,
+                   reads = 0, bytes = 0, phase = 0, from = { phase = 0 },
+                   words = {}, values = {} }
 
-        scan.cutoff = scan.now - plan.ret
+    scan.cutoff = scan.now - plan.ret
 
-        if cursor == '' then
-            return scan
-        end
-
-        local queue_id, generation, its_label, phase, score, major, minor,
-              member = match(cursor, CURSOR)
-
-        if queue_id ~= plan.q or its_label ~= label
-            or max(math.abs(score), major, minor) > MAX_NUMBER
-        then
-            return
-        end
-
-        -- After a purge, all messages are newer than the cursor.
-        if generation == plan.gen then
-            scan.from = { phase = tonumber(phase), score = score,
-                          major = tonumber(major), minor = tonumber(minor),
-                          member = member }
-        end
-
+    if cursor == '' then
         return scan
     end
 
+    local queue_id, generation, its_label, phase, score, major, minor,
+          member = match(cursor, CURSOR)
 
-    -- Call before each read, with its position within the current member.
-    function L.scan_stops(scan, major, minor)
-        if not scan.cursor and (scan.left <= 0 or scan.reads >= MAX_READS
-                                or scan.bytes > L.BYTES)
+    if queue_id ~= plan.q or its_label ~= label
+        or max(math.abs(score), major, minor) > MAX_NUMBER
+    then
+        return
+    end
+
+    -- After a purge, all messages are newer than the cursor.
+    if generation == plan.gen then
+        scan.from = { phase = tonumber(phase), score = score,
+                      major = tonumber(major), minor = tonumber(minor),
+                      member = member }
+    end
+
+    return scan
+end
+
+
+-- Call before each read, with its position within the current member.
+function Scan.scan_stops(scan, major, minor)
+    if not scan.cursor and (scan.left <= 0 or scan.reads >= MAX_READS
+                            or scan.bytes > Lib.BYTES)
+    then
+        scan.cursor = format('%s %s %s %d %.0f %.0f-%.0f %s', scan.plan.q,
+                             scan.plan.gen, scan.label, scan.phase,
+                             scan.score, major, minor, scan.member)
+    end
+
+    return scan.cursor ~= nil
+end
+
+
+local function count_read(scan, size)
+    scan.reads, scan.bytes = scan.reads + 1, scan.bytes + size
+end
+
+
+-- Reads a standard queue's stream entry.
+function Scan.scan_entry(scan, id)
+    local stream, stream_id = Receive.locate(scan.plan, id)
+    local entry = call('XRANGE', stream, stream_id, stream_id)[1]
+
+    count_read(scan, Dead.entry_size(entry))
+
+    return entry
+end
+
+
+-- Reads a FIFO queue's message.
+function Scan.scan_value(scan, group, sequence)
+    local value = call('HGET', scan.plan.u,
+                       group.gid .. ':' .. Lib.text(sequence))
+
+    count_read(scan, value and #value or 0)
+
+    return value
+end
+
+
+-- Returns whether the next phase runs, and the position it resumes from.
+local function next_phase(scan)
+    scan.phase, scan.score, scan.member = scan.phase + 1, 0, ''
+
+    return not scan.cursor and scan.phase >= scan.from.phase,
+           scan.phase == scan.from.phase and scan.from
+end
+
+
+-- Binary search, since any number of members can share a score.
+local function rank_of(key, position)
+    local low = call('ZCOUNT', key, '-inf', '(' .. position.score)
+    local high = call('ZCOUNT', key, '-inf', position.score)
+
+    while low < high do
+        local middle = floor((low + high) / 2)
+
+        if Lib.before(call('ZRANGE', key, middle, middle)[1], position.member)
         then
-            scan.cursor = format('%s %s %s %d %.0f %.0f-%.0f %s', scan.plan.q,
-                                 scan.plan.gen, scan.label, scan.phase,
-                                 scan.score, major, minor, scan.member)
-        end
-
-        return scan.cursor ~= nil
-    end
-
-
-    local function count_read(scan, size)
-        scan.reads, scan.bytes = scan.reads + 1, scan.bytes + size
-    end
-
-
-    -- Reads a standard queue's stream entry.
-    function L.scan_entry(scan, id)
-        local stream, stream_id = Standard.locate(scan.plan, id)
-        local entry = call('XRANGE', stream, stream_id, stream_id)[1]
-
-        count_read(scan, L.entry_size(entry))
-
-        return entry
-    end
-
-
-    -- Reads a FIFO queue's message.
-    function L.scan_value(scan, group, sequence)
-        local value = call('HGET', scan.plan.u,
-                           group.gid .. ':' .. L.text(sequence))
-
-        count_read(scan, value and #value or 0)
-
-        return value
-    end
-
-
-    -- Returns whether the next phase runs, and the position it resumes from.
-    local function next_phase(scan)
-        scan.phase, scan.score, scan.member = scan.phase + 1, 0, ''
-
-        return not scan.cursor and scan.phase >= scan.from.phase,
-               scan.phase == scan.from.phase and scan.from
-    end
-
-
-    -- Binary search, since any number of members can share a score.
-    local function rank_of(key, position)
-        local low = call('ZCOUNT', key, '-inf', '(' .. position.score)
-        local high = call('ZCOUNT', key, '-inf', position.score)
-
-        while low < high do
-            local middle = floor((low + high) / 2)
-
-            if L.before(call('ZRANGE', key, middle, middle)[1], position.member)
-            then
-                low = middle + 1
-            else
-                high = middle
-            end
-        end
-
-        return low
-    end
-
-
-    -- Calls visit(scan, member, major, minor) for the members with scores in
-    -- (after, last].  major and minor are where to resume in the member, or 0.
-    function L.scan_index(scan, key, after, last, visit)
-        local runs, from = next_phase(scan)
-
-        if not runs then
-            return
-        end
-
-        local first_rank = max(call('ZCOUNT', key, '-inf', after),
-                               from and rank_of(key, from) or 0)
-        local last_rank = call('ZCOUNT', key, '-inf', last) - 1
-
-        for rank = first_rank, last_rank, PAGE do
-            local page = call('ZRANGE', key, rank,
-                              min(rank + PAGE - 1, last_rank), 'WITHSCORES')
-
-            for index = 1, #page, 2 do
-                local major, minor = 0, 0
-
-                scan.member, scan.score = page[index], tonumber(page[index + 1])
-
-                if from and from.member == scan.member then
-                    major, minor = from.major, from.minor
-                end
-
-                if L.scan_stops(scan, major, minor) then
-                    return
-                end
-
-                count_read(scan, 0)
-                visit(scan, scan.member, major, minor)
-            end
+            low = middle + 1
+        else
+            high = middle
         end
     end
 
+    return low
+end
 
-    -- Calls visit(scan, entry) for the entries of m with ids in (after, last].
-    function L.scan_stream(scan, after, last, visit)
-        local runs, from = next_phase(scan)
-        local resume = from and format('%.0f-%.0f', from.major, from.minor)
-        local start = resume and L.after(resume, after) and resume
-                      or '(' .. after
 
-        while runs do
-            local count = min(scan.left + 1, L.few(scan.plan))
-            local entries = call('XRANGE', scan.plan.m, start, last, 'COUNT',
-                                 count)
+-- Calls visit(scan, member, major, minor) for the members with scores in
+-- (after, last].  major and minor are where to resume in the member, or 0.
+function Scan.scan_index(scan, key, after, last, visit)
+    local runs, from = next_phase(scan)
 
-            for _, entry in ipairs(entries) do
-                if L.scan_stops(scan, L.parts(entry[1])) then
-                    return
-                end
+    if not runs then
+        return
+    end
 
-                count_read(scan, L.entry_size(entry))
-                visit(scan, entry)
+    local first_rank = max(call('ZCOUNT', key, '-inf', after),
+                           from and rank_of(key, from) or 0)
+    local last_rank = call('ZCOUNT', key, '-inf', last) - 1
+
+    for rank = first_rank, last_rank, PAGE do
+        local page = call('ZRANGE', key, rank,
+                          min(rank + PAGE - 1, last_rank), 'WITHSCORES')
+
+        for index = 1, #page, 2 do
+            local major, minor = 0, 0
+
+            scan.member, scan.score = page[index], tonumber(page[index + 1])
+
+            if from and from.member == scan.member then
+                major, minor = from.major, from.minor
             end
 
-            runs = #entries == count
-            start = runs and '(' .. entries[count][1]
+            if Scan.scan_stops(scan, major, minor) then
+                return
+            end
+
+            count_read(scan, 0)
+            visit(scan, scan.member, major, minor)
         end
     end
+end
 
 
-    -- The highest stream id of a millisecond.
-    function L.last_id_at(time)
-        return L.text(max(time, 0)) .. '-18446744073709551615'
+-- Calls visit(scan, entry) for the entries of m with ids in (after, last].
+function Scan.scan_stream(scan, after, last, visit)
+    local runs, from = next_phase(scan)
+    local resume = from and format('%.0f-%.0f', from.major, from.minor)
+    local start = resume and Lib.after(resume, after) and resume
+                  or '(' .. after
+
+    while runs do
+        local count = min(scan.left + 1, Limits.few(scan.plan))
+        local entries = call('XRANGE', scan.plan.m, start, last, 'COUNT',
+                             count)
+
+        for _, entry in ipairs(entries) do
+            if Scan.scan_stops(scan, Lib.parts(entry[1])) then
+                return
+            end
+
+            count_read(scan, Dead.entry_size(entry))
+            visit(scan, entry)
+        end
+
+        runs = #entries == count
+        start = runs and '(' .. entries[count][1]
     end
+end
 
 
-    -- Adds a standard queue's message to the scan's results.
-    function L.show_entry(scan, id, entry, count, first)
-        scan.words[#scan.words + 1] = id .. ':' .. count .. ':' .. first
-                                      .. L.tell(scan.values, entry[2])
-        scan.left = scan.left - 1
-    end
+-- The highest stream id of a millisecond.
+function Scan.last_id_at(time)
+    return Lib.text(max(time, 0)) .. '-18446744073709551615'
+end
 
 
-    -- Adds a FIFO queue's message to the scan's results.
-    function L.show_value(scan, group, sequence, value, count, first)
-        local values, number = scan.values, L.text(sequence)
-
-        scan.words[#scan.words + 1] = concat({ group.gid, number, number, count,
-                                               first }, ':')
-        append_pair(values, group.name, value)
-        scan.left = scan.left - 1
-    end
+-- Adds a standard queue's message to the scan's results.
+function Scan.show_entry(scan, id, entry, count, first)
+    scan.words[#scan.words + 1] = id .. ':' .. count .. ':' .. first
+                                  .. ReceiveNew.tell(scan.values, entry[2])
+    scan.left = scan.left - 1
+end
 
 
-    -- Returns the results as the elements of a receive reply.
-    function L.scan_results(scan)
-        local plan = scan.plan
-        local time = (plan.fifo and 'f' or '') .. L.text(scan.now)
+-- Adds a FIFO queue's message to the scan's results.
+function Scan.show_value(scan, group, sequence, value, count, first)
+    local values, number = scan.values, Lib.text(sequence)
 
-        return plan.q, plan.number, 0, -1,
-               concat({ time, unpack(scan.words) }, ' '), unpack(scan.values)
-    end
+    scan.words[#scan.words + 1] = concat({ group.gid, number, number, count,
+                                           first }, ':')
+    append_pair(values, group.name, value)
+    scan.left = scan.left - 1
+end
+
+
+-- Returns the results as the elements of a receive reply.
+function Scan.scan_results(scan)
+    local plan = scan.plan
+    local time = (plan.fifo and 'f' or '') .. Lib.text(scan.now)
+
+    return plan.q, plan.number, 0, -1,
+           concat({ time, unpack(scan.words) }, ' '), unpack(scan.values)
 end

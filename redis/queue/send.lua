@@ -1,234 +1,244 @@
 -- Sending to standard queues.
 
-do
-    -- Returns the id argument of XADD.  Ids stay above the floor of a purge,
-    -- even if the clock went back.
-    local function next_id(queue, stream)
-        local floor_time = queue.low and L.sent(queue.low)
+local Send = ...
+local Context = require('lib.context')
+local Lib = require('lib.lib')
+local Report = require('lib.report')
+local Key = require('queue.key')
+local Keys = require('queue.keys')
+local Queue = require('queue.queue')
+local append_pair, call, concat = Lib.append_pair, redis.call, table.concat
+local max, min = math.max, math.min
 
-        -- XADD may use a clock that was frozen up to a second earlier.
-        if not floor_time or L.now() > floor_time + 1000 then
-            return '*'
-        end
 
-        local earliest = max(floor_time + 1, L.now())
+-- Returns the id argument of XADD.  Ids stay above the floor of a purge,
+-- even if the clock went back.
+local function next_id(queue, stream)
+    local floor_time = queue.low and Lib.sent(queue.low)
 
-        if call('EXISTS', stream) == 1
-            and L.sent(L.last(stream, '0-0')) > earliest
-        then
-            return '*'
-        end
-
-        return L.text(earliest) .. '-*'
+    -- XADD may use a clock that was frozen up to a second earlier.
+    if not floor_time or Context.now() > floor_time + 1000 then
+        return '*'
     end
 
+    local earliest = max(floor_time + 1, Context.now())
 
-    local function add(stream, id, body, attributes)
-        if attributes == '' then
-            return call('XADD', stream, id, 'b', body)
-        end
-
-        return call('XADD', stream, id, 'b', body, 'a', attributes)
+    if call('EXISTS', stream) == 1
+        and Lib.sent(Queue.last(stream, '0-0')) > earliest
+    then
+        return '*'
     end
 
-
-    -- Appends a message that comes from another queue.
-    function L.put(queue, body, attributes, origin)
-        local stream = queue[Key.messages]
-        local id = next_id(queue, stream)
-
-        if attributes == '' then
-            return call('XADD', stream, id, 'b', body, 'o', origin)
-        end
-
-        return call('XADD', stream, id, 'b', body, 'a', attributes, 'o', origin)
-    end
-
-
-    -- Stores the messages of a send_each request and returns their ids.
-    local function store_each(queue, request, new_id)
-        local stream, delayed_stream = queue[Key.messages], queue[Key.delayed]
-        local ids, delays, delayed_id, first_due = {}, nil, nil, nil
-
-        for index = 3, #request, 3 do
-            if request[index] == '' then
-                request[index] = queue.delay
-            end
-
-            if request[index] ~= '0' and not delays then
-                call('XLEN', stream)        -- keys of a wrong type fail here
-                call('XLEN', delayed_stream)
-                call('ZCARD', queue[Key.delays])
-                delays, delayed_id = {}, next_id(queue, delayed_stream)
-            end
-        end
-
-        for index = 3, #request, 3 do
-            local delay, body, attributes = unpack(request, index, index + 2)
-
-            if delay == '0' then
-                ids[#ids + 1] = add(stream, new_id, body, attributes)
-            else
-                local due = L.now() + delay * 1000
-
-                ids[#ids + 1] = 'z' .. add(delayed_stream, delayed_id, body,
-                                           attributes)
-                append_pair(delays, L.text(due), ids[#ids])
-                first_due = min(first_due or due, due)
-            end
-        end
-
-        if delays then
-            call('ZADD', queue[Key.delays], unpack(delays))
-            L.ends(queue, call('HGET', queue.hot, 't'), first_due)
-        end
-
-        return concat(ids, ' ')
-    end
-
-
-    -- Stores the bodies from request[first] on, and returns their ids.
-    local function store_bodies(queue, request, new_id, first, attributes)
-        if queue.delay ~= '0' then
-            local expanded = { request[1], request[2] }
-
-            for index = first, #request do
-                expanded[#expanded + 1] = queue.delay
-                append_pair(expanded, request[index], attributes)
-            end
-
-            return store_each(queue, expanded, new_id)
-        end
-
-        local stream = queue[Key.messages]
-
-        if not request[first + 1] then
-            return add(stream, new_id, request[first], attributes)
-        end
-
-        -- Each id replaces its body, which saves a table.
-        for index = first, #request do
-            request[index] = add(stream, new_id, request[index], attributes)
-        end
-
-        return concat(request, ' ', first)
-    end
-
-
-    local function has_triples(request)
-        for index = 3, #request, 3 do
-            if request[index] ~= '' and not tonumber(request[index]) then
-                return false
-            end
-        end
-
-        return request[3] and #request % 3 == 2
-    end
-
-
-    function L.too_big(queue)
-        return L.err('TOOBIG', L.text(queue.limit))
-    end
-
-
-    -- Returns an error if a message with this delay (seconds) would expire
-    -- before it becomes visible.
-    function L.outlasts_retention(queue, delay)
-        return delay ~= '0' and delay * 1000 >= queue.ret
-               and L.err('LIMIT', 'The delay of ' .. delay .. ' seconds must be '
-                         .. "shorter than the queue's retention of "
-                         .. L.text(queue.ret / 1000) .. ' seconds, or the '
-                         .. 'message would expire before it is delivered.')
-    end
-
-
-    local function check_default_delay(queue)
-        return queue.delay ~= '0' and L.outlasts_retention(queue, queue.delay)
-    end
-
-
-    local function check_each_delay(queue, request)
-        local longest = 0
-
-        for index = 3, #request, 3 do
-            local delay = request[index] == '' and queue.delay or request[index]
-
-            if delay ~= '0' then
-                longest = max(longest, tonumber(delay))
-            end
-        end
-
-        return longest > 0 and L.outlasts_retention(queue, longest)
-    end
-
-
-    local function register_send(name, is_valid, check_delay, store)
-        L.register_coalesced(name, {}, function(root, requests)
-            local queue = L.find(root, requests[1][1] or '', L.read_plan)
-            local new_id = queue and not queue.fifo
-                           and next_id(queue, queue[Key.messages])
-            local announced = false
-
-            -- Before the writes, so that it is not later than their ids.
-            local now = queue and not queue.due and L.now()
-
-            for index = 1, #requests do
-                local request = requests[index]
-                local longest = tonumber(request[2])
-
-                if not queue then
-                    request.reply = L.noqueue()
-
-                elseif queue.fifo then
-                    request.reply = L.err('ISFIFO', 'the messages of a FIFO '
-                                                    .. 'queue need a group')
-
-                elseif not (longest and is_valid(request)) then
-                    request.reply = L.wrong(name)
-
-                elseif longest > queue.limit then
-                    request.reply = L.too_big(queue)
-
-                else
-                    request.reply = check_delay(queue, request)
-                end
-
-                if not request.reply then
-                    request.reply = queue.head .. store(queue, request, new_id)
-
-                    -- Not after the loop, which a later request may abort.
-                    if not announced then
-                        L.stocked(queue, now)
-                        L.wake(queue)
-                        announced = true
-                    end
-                end
-            end
-        end, true)
-    end
-
-
-    -- send: stores messages, all or none, with the queue's delay and without
-    -- attributes.
-    -- Arguments: ref, the longest decoded body length, then the bodies.
-    -- Reply: "Q G id id ...".  Errors: NOQUEUE, ISFIFO, TOOBIG limit, LIMIT
-    -- (a delay is not shorter than the retention).
-    -- Cost: O(n), and O(log delayed) per delayed message.
-    register_send('send', function(request)
-        return request[3]
-    end, check_default_delay, function(queue, request, new_id)
-        return store_bodies(queue, request, new_id, 3, '')
-    end)
-
-    -- send_with: like send, with the attributes of all messages before the
-    -- bodies.
-    register_send('send_with', function(request)
-        return request[4]
-    end, check_default_delay, function(queue, request, new_id)
-        return store_bodies(queue, request, new_id, 4, request[3])
-    end)
-
-    -- send_each: like send, with three arguments per message: delay in seconds
-    -- (empty: the queue's), body, attributes (empty: none).
-    register_send('send_each', has_triples, check_each_delay, store_each)
+    return Lib.text(earliest) .. '-*'
 end
+
+
+local function add(stream, id, body, attributes)
+    if attributes == '' then
+        return call('XADD', stream, id, 'b', body)
+    end
+
+    return call('XADD', stream, id, 'b', body, 'a', attributes)
+end
+
+
+-- Appends a message that comes from another queue.
+function Send.put(queue, body, attributes, origin)
+    local stream = queue[Key.messages]
+    local id = next_id(queue, stream)
+
+    if attributes == '' then
+        return call('XADD', stream, id, 'b', body, 'o', origin)
+    end
+
+    return call('XADD', stream, id, 'b', body, 'a', attributes, 'o', origin)
+end
+
+
+-- Stores the messages of a send_each request and returns their ids.
+local function store_each(queue, request, new_id)
+    local stream, delayed_stream = queue[Key.messages], queue[Key.delayed]
+    local ids, delays, delayed_id, first_due = {}, nil, nil, nil
+
+    for index = 3, #request, 3 do
+        if request[index] == '' then
+            request[index] = queue.delay
+        end
+
+        if request[index] ~= '0' and not delays then
+            call('XLEN', stream)        -- keys of a wrong type fail here
+            call('XLEN', delayed_stream)
+            call('ZCARD', queue[Key.delays])
+            delays, delayed_id = {}, next_id(queue, delayed_stream)
+        end
+    end
+
+    for index = 3, #request, 3 do
+        local delay, body, attributes = unpack(request, index, index + 2)
+
+        if delay == '0' then
+            ids[#ids + 1] = add(stream, new_id, body, attributes)
+        else
+            local due = Context.now() + delay * 1000
+
+            ids[#ids + 1] = 'z' .. add(delayed_stream, delayed_id, body,
+                                       attributes)
+            append_pair(delays, Lib.text(due), ids[#ids])
+            first_due = min(first_due or due, due)
+        end
+    end
+
+    if delays then
+        call('ZADD', queue[Key.delays], unpack(delays))
+        Keys.ends(queue, call('HGET', queue.hot, 't'), first_due)
+    end
+
+    return concat(ids, ' ')
+end
+
+
+-- Stores the bodies from request[first] on, and returns their ids.
+local function store_bodies(queue, request, new_id, first, attributes)
+    if queue.delay ~= '0' then
+        local expanded = { request[1], request[2] }
+
+        for index = first, #request do
+            expanded[#expanded + 1] = queue.delay
+            append_pair(expanded, request[index], attributes)
+        end
+
+        return store_each(queue, expanded, new_id)
+    end
+
+    local stream = queue[Key.messages]
+
+    if not request[first + 1] then
+        return add(stream, new_id, request[first], attributes)
+    end
+
+    -- Each id replaces its body, which saves a table.
+    for index = first, #request do
+        request[index] = add(stream, new_id, request[index], attributes)
+    end
+
+    return concat(request, ' ', first)
+end
+
+
+local function has_triples(request)
+    for index = 3, #request, 3 do
+        if request[index] ~= '' and not tonumber(request[index]) then
+            return false
+        end
+    end
+
+    return request[3] and #request % 3 == 2
+end
+
+
+function Send.too_big(queue)
+    return Report.err('TOOBIG', Lib.text(queue.limit))
+end
+
+
+-- Returns an error if a message with this delay (seconds) would expire
+-- before it becomes visible.
+function Send.outlasts_retention(queue, delay)
+    return delay ~= '0' and delay * 1000 >= queue.ret
+           and Report.err('LIMIT', 'The delay of ' .. delay .. ' seconds must be '
+                          .. "shorter than the queue's retention of "
+                          .. Lib.text(queue.ret / 1000) .. ' seconds, or the '
+                          .. 'message would expire before it is delivered.')
+end
+
+
+local function check_default_delay(queue)
+    return queue.delay ~= '0' and Send.outlasts_retention(queue, queue.delay)
+end
+
+
+local function check_each_delay(queue, request)
+    local longest = 0
+
+    for index = 3, #request, 3 do
+        local delay = request[index] == '' and queue.delay or request[index]
+
+        if delay ~= '0' then
+            longest = max(longest, tonumber(delay))
+        end
+    end
+
+    return longest > 0 and Send.outlasts_retention(queue, longest)
+end
+
+
+local function send_handler(name, is_valid, check_delay, store)
+    return function(root, requests)
+        local queue = Keys.find(root, requests[1][1] or '', Keys.read_plan)
+        local new_id = queue and not queue.fifo
+                       and next_id(queue, queue[Key.messages])
+        local announced = false
+
+        -- Before the writes, so that it is not later than their ids.
+        local now = queue and not queue.due and Context.now()
+
+        for index = 1, #requests do
+            local request = requests[index]
+            local longest = tonumber(request[2])
+
+            if not queue then
+                request.reply = Report.noqueue()
+
+            elseif queue.fifo then
+                request.reply = Report.err('ISFIFO', 'the messages of a FIFO '
+                                                     .. 'queue need a group')
+
+            elseif not (longest and is_valid(request)) then
+                request.reply = Report.wrong(name)
+
+            elseif longest > queue.limit then
+                request.reply = Send.too_big(queue)
+
+            else
+                request.reply = check_delay(queue, request)
+            end
+
+            if not request.reply then
+                request.reply = queue.head .. store(queue, request, new_id)
+
+                -- Not after the loop, which a later request may abort.
+                if not announced then
+                    Keys.stocked(queue, now)
+                    Keys.wake(queue)
+                    announced = true
+                end
+            end
+        end
+    end
+end
+
+
+-- send: stores messages, all or none, with the queue's delay and without
+-- attributes.
+-- Arguments: ref, the longest decoded body length, then the bodies.
+-- Reply: "Q G id id ...".  Errors: NOQUEUE, ISFIFO, TOOBIG limit, LIMIT
+-- (a delay is not shorter than the retention).
+-- Cost: O(n), and O(log delayed) per delayed message.
+Send.send = send_handler('send', function(request)
+    return request[3]
+end, check_default_delay, function(queue, request, new_id)
+    return store_bodies(queue, request, new_id, 3, '')
+end)
+
+-- send_with: like send, with the attributes of all messages before the
+-- bodies.
+Send.send_with = send_handler('send_with', function(request)
+    return request[4]
+end, check_default_delay, function(queue, request, new_id)
+    return store_bodies(queue, request, new_id, 4, request[3])
+end)
+
+-- send_each: like send, with three arguments per message: delay in seconds
+-- (empty: the queue's), body, attributes (empty: none).
+Send.send_each = send_handler('send_each', has_triples, check_each_delay,
+                              store_each)

@@ -5,79 +5,85 @@
 -- keeps it in a delivery's last receive time.  A FIFO queue keeps it in the
 -- first receive time, where it means that SQS has received the message before.
 
-local Sqs = { MARK = '0' }
+local History = ...
+local Context = require('lib.context')
+local Lib = require('lib.lib')
+local Keys = require('queue.keys')
+local Limits = require('queue.limits')
+local call_with, call, try = Lib.call_with, redis.call, redis.pcall
+local byte, find, concat = string.byte, string.find, table.concat
 
-do
-    local DEAD_LETTER_LIFETIME = L.HOLD
-    local DELETED_LIFETIME = 300000     -- ms; short, because retries are common
-    local EXIT_CAP = 5000
+History.MARK = '0'
+
+local DEAD_LETTER_LIFETIME = Limits.HOLD
+local DELETED_LIFETIME = 300000     -- ms; short, because retries are common
+local EXIT_CAP = 5000
 
 
-    function Sqs.is_marked(time)
-        return find(time, '^0%d') ~= nil
+function History.is_marked(time)
+    return find(time, '^0%d') ~= nil
+end
+
+
+-- Adds the mark if this call is an SQS receive.
+function History.mark(time)
+    return byte(time) == 48 and time or Context.receive_mark .. time  -- 0
+end
+
+
+-- An exit record says where a message went that has left its queue.  A
+-- queue holds at most EXIT_CAP of them, and its purge removes them.
+local function exit_name(queue, id)
+    return concat({ queue.q, queue.gen, id }, ':')
+end
+
+
+local function record_exit(holder, name, value, lifetime)
+    local records, deadlines = Keys.exit_keys(holder)
+    local count = try('ZCARD', deadlines)
+
+    -- a key of the wrong type must not stop the move or the ack
+    if type(count) ~= 'number'
+        or type(try('HSET', records, name, value)) ~= 'number'
+    then
+        return
     end
 
+    -- two for each new record, so that expired ones do not accumulate
+    local oldest = call('ZRANGEBYSCORE', deadlines, '-inf',
+                        count >= EXIT_CAP and '+inf' or Lib.text(Context.now()),
+                        'LIMIT', '0', '2')
 
-    -- Adds the mark if this call is an SQS receive.
-    function Sqs.mark(time)
-        return byte(time) == 48 and time or L.receive_mark .. time       -- 0
-    end
+    call_with('HDEL', records, oldest)
+    call_with('ZREM', deadlines, oldest)
+    call('ZADD', deadlines, Lib.text(Context.now() + lifetime), name)
 
-
-    -- An exit record says where a message went that has left its queue.  A
-    -- queue holds at most EXIT_CAP of them, and its purge removes them.
-    local function exit_name(queue, id)
-        return concat({ queue.q, queue.gen, id }, ':')
-    end
-
-
-    local function record_exit(holder, name, value, lifetime)
-        local records, deadlines = L.exit_keys(holder)
-        local count = try('ZCARD', deadlines)
-
-        -- a key of the wrong type must not stop the move or the ack
-        if type(count) ~= 'number'
-            or type(try('HSET', records, name, value)) ~= 'number'
-        then
-            return
+    for _, key in ipairs({ records, deadlines }) do
+        if call('PTTL', key) < lifetime then
+            call('PEXPIRE', key, Lib.text(lifetime))
         end
-
-        -- two for each new record, so that expired ones do not accumulate
-        local oldest = call('ZRANGEBYSCORE', deadlines, '-inf',
-                            count >= EXIT_CAP and '+inf' or L.text(L.now()),
-                            'LIMIT', '0', '2')
-
-        call_with('HDEL', records, oldest)
-        call_with('ZREM', deadlines, oldest)
-        call('ZADD', deadlines, L.text(L.now() + lifetime), name)
-
-        for _, key in ipairs({ records, deadlines }) do
-            if call('PTTL', key) < lifetime then
-                call('PEXPIRE', key, L.text(lifetime))
-            end
-        end
     end
+end
 
 
-    -- Returns the record of a queue's message that holder has, if any.
-    function Sqs.find_exit(holder, queue, id)
-        local records, deadlines = L.exit_keys(holder)
-        local name = exit_name(queue, id)
+-- Returns the record of a queue's message that holder has, if any.
+function History.find_exit(holder, queue, id)
+    local records, deadlines = Keys.exit_keys(holder)
+    local name = exit_name(queue, id)
 
-        return tonumber(call('ZSCORE', deadlines, name) or 0) > L.now()
-               and call('HGET', records, name)
-    end
-
-
-    -- entry_id is the dead letter's stream id; FIFO queues need none.
-    function Sqs.record_dead_letter(queue, id, target, entry_id)
-        record_exit(target, exit_name(queue, id),
-                    concat({ target.gen, entry_id }, ' '), DEAD_LETTER_LIFETIME)
-    end
+    return tonumber(call('ZSCORE', deadlines, name) or 0) > Context.now()
+           and call('HGET', records, name)
+end
 
 
-    -- Records which delivery deleted a redelivered FIFO message.
-    function Sqs.record_deletion(queue, id, token)
-        record_exit(queue, exit_name(queue, id), token, DELETED_LIFETIME)
-    end
+-- entry_id is the dead letter's stream id; FIFO queues need none.
+function History.record_dead_letter(queue, id, target, entry_id)
+    record_exit(target, exit_name(queue, id),
+                concat({ target.gen, entry_id }, ' '), DEAD_LETTER_LIFETIME)
+end
+
+
+-- Records which delivery deleted a redelivered FIFO message.
+function History.record_deletion(queue, id, token)
+    record_exit(queue, exit_name(queue, id), token, DELETED_LIFETIME)
 end

@@ -1,25 +1,35 @@
 -- What a receive took and nobody got is given back.
 
+local Undo = ...
+local FifoReceipt = require('fifo.receipt')
+local Context = require('lib.context')
+local Lib = require('lib.lib')
+local Report = require('lib.report')
+local Batch = require('queue.batch')
+local Keys = require('queue.keys')
+local Receipt = require('queue.receipt')
+local call, match = redis.call, string.match
+
 
 -- Gives messages back, for undo, whose reply it is.
-function L.undo(root, q, gen, token, ids, now)
-    local p, h = L.open(root, q, gen, now)
+function Undo.undo(root, q, gen, token, ids, now)
+    local p, h = Receipt.open(root, q, gen, now)
 
     if not p or not ids[1] then
         return 0
     end
 
     if p.fifo then
-        return L.undo_fifo(p, h, token, ids, now)
+        return FifoReceipt.undo_fifo(p, h, token, ids, now)
     end
 
     local record = h[4] ~= '0' and call('HGET', p.e, token)
 
     if record then
-        L.explode(p, token, record)
+        Batch.explode(p, token, record)
     end
 
-    local states, text = call('HMGET', p.d, unpack(ids)), L.text(now)
+    local states, text = call('HMGET', p.d, unpack(ids)), Lib.text(now)
     local back, moments, seen, n = { p.d }, { p.f }, {}, 0
 
     for i = 1, #states do
@@ -42,8 +52,8 @@ function L.undo(root, q, gen, token, ids, now)
         call('HSET', unpack(back))
         call('ZADD', unpack(moments))
 
-        L.ends(p, h[3], now)
-        L.wake(p)
+        Keys.ends(p, h[3], now)
+        Keys.wake(p)
     end
 
     return n
@@ -55,14 +65,15 @@ end
 -- Keys: root.  Arguments: Q G token, then ids.  Reply: how many were given
 -- back: those still held with this token.
 -- Cost: O(n * log in flight).
-L.register('undo', { 'allow-oom' }, function(root, args)
+function Undo.handle_undo(root, args)
     local token = args[3]
 
     if not token then
-        return L.wrong('undo')
+        return Report.wrong('undo')
     end
 
-    L.subs = true
+    Context.subs = true
 
-    return L.undo(root, args[1], args[2], token, { unpack(args, 4) }, L.now())
-end)
+    return Undo.undo(root, args[1], args[2], token, { unpack(args, 4) },
+                     Context.now())
+end

@@ -5,183 +5,196 @@
 -- In replies, "tasks" is a count and then, for each: id, status, destination
 -- name, rate, moved, total, start time (ms).
 
-do
-    local PREFIX = 'm:'
-    local MAX_TASKS = 10
+local Move = ...
+local Context = require('lib.context')
+local Lib = require('lib.lib')
+local Project = require('lib.project')
+local Report = require('lib.report')
+local Count = require('queue.count')
+local Keys = require('queue.keys')
+local Queue = require('queue.queue')
+local Redrive = require('queue.redrive')
+local call, match, table_insert = redis.call, string.match, table.insert
+local min = math.min
+
+Move.PREFIX = 'm:'
+
+local MAX_TASKS = 10
 
 
-    -- Returns all tasks, and the running one.
-    local function load_tasks(plan)
-        local tasks = cjson.decode(call('HGET', plan.settings, 'tasks') or '[]')
+-- Returns all tasks, and the running one.
+local function load_tasks(plan)
+    local tasks = cjson.decode(call('HGET', plan.settings, 'tasks') or '[]')
 
-        return tasks, tasks[1] and tasks[1].status == 'RUNNING' and tasks[1]
-    end
-
-
-    local function save_tasks(plan, tasks)
-        call('HSET', plan.settings, 'tasks', cjson.encode(tasks))
-    end
+    return tasks, tasks[1] and tasks[1].status == 'RUNNING' and tasks[1]
+end
 
 
-    local function schedule(plan)
-        call('ZADD', L.agenda(plan.root), 'NX', L.text(L.now()),
-             PREFIX .. plan.q)
-    end
+local function save_tasks(plan, tasks)
+    call('HSET', plan.settings, 'tasks', cjson.encode(tasks))
+end
 
 
-    local function describe(tasks)
-        local reply = { #tasks }
+local function schedule(plan)
+    call('ZADD', Project.agenda(plan.root), 'NX', Lib.text(Context.now()),
+         Move.PREFIX .. plan.q)
+end
 
-        for _, task in ipairs(tasks) do
-            for _, field in ipairs({ 'id', 'status', 'destination_name', 'rate',
-                                     'moved', 'total', 'started' })
-            do
-                reply[#reply + 1] = task[field]
-            end
+
+local function describe(tasks)
+    local reply = { #tasks }
+
+    for _, task in ipairs(tasks) do
+        for _, field in ipairs({ 'id', 'status', 'destination_name', 'rate',
+                                 'moved', 'total', 'started' })
+        do
+            reply[#reply + 1] = task[field]
         end
-
-        return reply
     end
 
+    return reply
+end
 
-    -- Runs one redrive.  Returns when to continue, or nothing at the end.
-    local function step(plan, task, now)
-        if math.abs(now - task.second) >= 1000 then
-            task.second = now
-            task.quota = task.rate > 0 and task.rate or task.total
-        end
 
-        if task.quota > 0 then
-            local destination, failure = L.redrive_destination(plan,
-                                                               task.destination)
-
-            if failure then
-                task.status = 'FAILED'
-                return
-            end
-
-            local moved, more = L.redrive_step(plan, destination,
-                min(task.quota, task.total - task.moved), now)
-
-            task.moved, task.quota = task.moved + moved, task.quota - moved
-
-            if not more or task.moved >= task.total then
-                task.status = 'COMPLETED'
-                return
-            end
-        end
-
-        return task.quota > 0 and now or task.second + 1000
+-- Runs one redrive.  Returns when to continue, or nothing at the end.
+local function step(plan, task, now)
+    if math.abs(now - task.second) >= 1000 then
+        task.second = now
+        task.quota = task.rate > 0 and task.rate or task.total
     end
 
+    if task.quota > 0 then
+        local destination, failure = Redrive.redrive_destination(plan,
+                                                                 task.destination)
 
-    L.others[PREFIX] = function(root, queue_id, now)
-        local plan = L.find_settings(root, 'q' .. queue_id)
-
-        if not plan then
+        if failure then
+            task.status = 'FAILED'
             return
         end
 
-        local tasks, running = load_tasks(plan)
+        local moved, more = Redrive.redrive_step(plan, destination,
+            min(task.quota, task.total - task.moved), now)
 
-        if running then
-            local due = step(plan, running, now)
+        task.moved, task.quota = task.moved + moved, task.quota - moved
 
-            save_tasks(plan, tasks)
-
-            return due
+        if not more or task.moved >= task.total then
+            task.status = 'COMPLETED'
+            return
         end
     end
 
-
-    local function register(name, flags, argument_count, handler)
-        L.register(name, flags, function(root, args)
-            if #args ~= argument_count then
-                return L.wrong(name)
-            end
-
-            local plan = L.find_settings(root, args[1])
-
-            if not plan then
-                return L.noqueue()
-            end
-
-            return handler(plan, args, load_tasks(plan))
-        end)
-    end
-
-
-    -- sqs_move_start: starts moving the messages that are visible now.
-    -- Keys: root.  Arguments: ref, destination (a ref, or empty), rate (per
-    -- second, 0: unlimited), id.  Reply: tasks, only the new one.  Errors:
-    -- those of redrive; LIMIT.
-    -- Cost: that of queue_count.
-    register('sqs_move_start', {}, 4, function(plan, args, tasks, running)
-        local root, rate = plan.root, tonumber(match(args[3], '^%d+$'))
-        local destination, failure = L.redrive_destination(plan, args[2])
-
-        if not rate then
-            return L.wrong('sqs_move_start')
-
-        elseif call('HEXISTS', L.sources(root), plan.q) == 0 then
-            L.fail('LIMIT', 'The source queue must be a dead-letter queue, but '
-                            .. 'no RedrivePolicy names ' .. plan.name .. '.')
-
-        elseif failure then
-            return failure
-
-        elseif running then
-            L.fail('LIMIT', 'Queue ' .. plan.name .. ' already has a running '
-                            .. 'move task. Wait for it or cancel it.')
-        end
-
-        local visible = L.handlers.queue_count(root, { args[1] })[16]
-
-        if visible > 0 then
-            schedule(plan)
-        end
-
-        table_insert(tasks, 1, {
-            id = args[4], status = visible > 0 and 'RUNNING' or 'COMPLETED',
-            destination = destination and 'q' .. destination.q or '',
-            destination_name = destination and destination.name or '',
-            rate = rate, moved = 0, total = visible, started = L.now(),
-            second = 0, quota = 0 })
-        tasks[MAX_TASKS + 1] = nil
-        save_tasks(plan, tasks)
-
-        return describe({ tasks[1] })
-    end)
-
-
-    -- sqs_move_cancel: stops a task; moved messages stay moved.
-    -- Keys: root.  Arguments: ref, id.  Reply: tasks, only the cancelled one;
-    -- none if it is not running.  Errors: NOQUEUE.
-    -- Cost: O(log queues).
-    register('sqs_move_cancel', { 'allow-oom' }, 2,
-             function(plan, args, tasks, running)
-        if not running or running.id ~= args[2] then
-            return describe({})
-        end
-
-        call('ZREM', L.agenda(plan.root), PREFIX .. plan.q)
-        running.status = 'CANCELLED'
-        save_tasks(plan, tasks)
-
-        return describe({ running })
-    end)
-
-
-    -- sqs_move_list: the last tasks.  Reschedules a running one, which a node
-    -- without move tasks drops from the schedule.
-    -- Keys: root.  Arguments: ref.  Reply: tasks.  Errors: NOQUEUE.
-    -- Cost: O(log queues).
-    register('sqs_move_list', { 'allow-oom' }, 1,
-             function(plan, _, tasks, running)
-        if running then
-            schedule(plan)
-        end
-
-        return describe(tasks)
-    end)
+    return task.quota > 0 and now or task.second + 1000
 end
+
+
+-- Runs a member of the maintenance schedule.  Returns when it is due again.
+function Move.run_task(root, queue_id, now)
+    local plan = Queue.find_settings(root, 'q' .. queue_id)
+
+    if not plan then
+        return
+    end
+
+    local tasks, running = load_tasks(plan)
+
+    if running then
+        local due = step(plan, running, now)
+
+        save_tasks(plan, tasks)
+
+        return due
+    end
+end
+
+
+local function task_handler(name, argument_count, handler)
+    return function(root, args)
+        if #args ~= argument_count then
+            return Report.wrong(name)
+        end
+
+        local plan = Queue.find_settings(root, args[1])
+
+        if not plan then
+            return Report.noqueue()
+        end
+
+        return handler(plan, args, load_tasks(plan))
+    end
+end
+
+
+-- sqs_move_start: starts moving the messages that are visible now.
+-- Keys: root.  Arguments: ref, destination (a ref, or empty), rate (per
+-- second, 0: unlimited), id.  Reply: tasks, only the new one.  Errors:
+-- those of redrive; LIMIT.
+-- Cost: that of queue_count.
+Move.sqs_move_start = task_handler('sqs_move_start', 4,
+                                   function(plan, args, tasks, running)
+    local root, rate = plan.root, tonumber(match(args[3], '^%d+$'))
+    local destination, failure = Redrive.redrive_destination(plan, args[2])
+
+    if not rate then
+        return Report.wrong('sqs_move_start')
+
+    elseif call('HEXISTS', Keys.sources(root), plan.q) == 0 then
+        Report.fail('LIMIT', 'The source queue must be a dead-letter queue, but '
+                             .. 'no RedrivePolicy names ' .. plan.name .. '.')
+
+    elseif failure then
+        return failure
+
+    elseif running then
+        Report.fail('LIMIT', 'Queue ' .. plan.name .. ' already has a running '
+                             .. 'move task. Wait for it or cancel it.')
+    end
+
+    local visible = Count.queue_count(root, { args[1] })[16]
+
+    if visible > 0 then
+        schedule(plan)
+    end
+
+    table_insert(tasks, 1, {
+        id = args[4], status = visible > 0 and 'RUNNING' or 'COMPLETED',
+        destination = destination and 'q' .. destination.q or '',
+        destination_name = destination and destination.name or '',
+        rate = rate, moved = 0, total = visible, started = Context.now(),
+        second = 0, quota = 0 })
+    tasks[MAX_TASKS + 1] = nil
+    save_tasks(plan, tasks)
+
+    return describe({ tasks[1] })
+end)
+
+
+-- sqs_move_cancel: stops a task; moved messages stay moved.
+-- Keys: root.  Arguments: ref, id.  Reply: tasks, only the cancelled one;
+-- none if it is not running.  Errors: NOQUEUE.
+-- Cost: O(log queues).
+Move.sqs_move_cancel = task_handler('sqs_move_cancel', 2,
+                                   function(plan, args, tasks, running)
+    if not running or running.id ~= args[2] then
+        return describe({})
+    end
+
+    call('ZREM', Project.agenda(plan.root), Move.PREFIX .. plan.q)
+    running.status = 'CANCELLED'
+    save_tasks(plan, tasks)
+
+    return describe({ running })
+end)
+
+
+-- sqs_move_list: the last tasks.  Reschedules a running one, which a node
+-- without move tasks drops from the schedule.
+-- Keys: root.  Arguments: ref.  Reply: tasks.  Errors: NOQUEUE.
+-- Cost: O(log queues).
+Move.sqs_move_list = task_handler('sqs_move_list', 1,
+                                   function(plan, _, tasks, running)
+    if running then
+        schedule(plan)
+    end
+
+    return describe(tasks)
+end)

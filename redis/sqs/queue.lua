@@ -4,202 +4,198 @@
 -- In arguments and replies, "metadata" is two lists, attributes and tags.  Each
 -- is a count followed by that many pairs of name and value.
 
-do
-    local ATTRIBUTE, TAG = 'a:', 't:'
-    local MAX_TAGS = 50
+local SqsQueue = ...
+local Lib = require('lib.lib')
+local Report = require('lib.report')
+local Count = require('queue.count')
+local Keys = require('queue.keys')
+local Queue = require('queue.queue')
+local Records = require('queue.records')
+local append_pair, call, format = Lib.append_pair, redis.call, string.format
+local match, sub = string.match, string.sub
+
+local ATTRIBUTE, TAG = 'a:', 't:'
+local MAX_TAGS = 50
 
 
-    -- Returns the metadata as a map of hash fields, and the other arguments.
-    local function split_metadata(args)
-        local fields, position = {}, 1
+-- Returns the metadata as a map of hash fields, and the other arguments.
+local function split_metadata(args)
+    local fields, position = {}, 1
+
+    for _, prefix in ipairs({ ATTRIBUTE, TAG }) do
+        local count = tonumber(match(args[position] or '', '^%d+$'))
+
+        if not count or position + 2 * count > #args then
+            return
+        end
+
+        for index = position + 1, position + 2 * count, 2 do
+            fields[prefix .. args[index]] = args[index + 1]
+        end
+
+        position = position + 2 * count + 1
+    end
+
+    return fields, { unpack(args, position) }
+end
+
+
+-- Returns the sorted names in a map of hash fields that have this prefix.
+local function names_with(prefix, fields)
+    local names = {}
+
+    for field in pairs(fields) do
+        if sub(field, 1, #prefix) == prefix then
+            names[#names + 1] = sub(field, #prefix + 1)
+        end
+    end
+
+    table.sort(names, Lib.before)
+
+    return names
+end
+
+
+local function read_fields(key)
+    local list, fields = call('HGETALL', key), {}
+
+    for index = 1, #list, 2 do
+        fields[list[index]] = list[index + 1]
+    end
+
+    return fields
+end
+
+
+local function check_tag_count(plan, changes)
+    local fields = plan and read_fields(plan.settings) or {}
+
+    for field, value in pairs(changes) do
+        fields[field] = value
+    end
+
+    local count = #names_with(TAG, fields)
+
+    if count > MAX_TAGS then
+        Report.fail('LIMIT', format('The queue would have %d tags, but at most '
+                                    .. '%d are allowed. Remove some first.',
+                                    count, MAX_TAGS))
+    end
+end
+
+
+-- sqs_create, sqs_update, sqs_tag: queue_create, queue_update and queue_get
+-- that also store metadata, all or none.  An empty attribute is removed.
+-- Keys: root.  Arguments: metadata, then those of the wrapped function.
+-- Reply and errors: those of the wrapped function; LIMIT (too many tags).
+-- Cost: O(tags log tags) more.
+local function with_metadata_write(name, wrapped)
+    return function(root, args)
+        local fields, rest = split_metadata(args)
+
+        if not fields then
+            return Report.wrong(name)
+        end
+
+        check_tag_count(wrapped ~= Queue.queue_create
+                        and Queue.find_settings(root, rest[1]), fields)
+
+        local reply = wrapped(root, rest)
+
+        if reply.err then
+            return reply
+        end
+
+        local queue_id = reply[1]
+
+        for field, value in pairs(fields) do
+            if value == '' and sub(field, 1, #ATTRIBUTE) == ATTRIBUTE then
+                call('HDEL', Keys.queue(root, queue_id), field)
+            else
+                call('HSET', Keys.queue(root, queue_id), field, value)
+            end
+        end
+
+        Records.apply_deduplication_scope(root, queue_id)
+
+        return reply
+    end
+end
+
+SqsQueue.sqs_create = with_metadata_write('sqs_create', Queue.queue_create)
+SqsQueue.sqs_update = with_metadata_write('sqs_update', Queue.queue_update)
+SqsQueue.sqs_tag = with_metadata_write('sqs_tag', Queue.queue_get)
+
+
+-- sqs_get, sqs_count: queue_get and queue_count with metadata.
+-- Keys: root.  Arguments: ref.  Reply: the length and the elements of the
+-- wrapped function's reply, the dead-letter queue's name or '', metadata.
+-- Errors: NOQUEUE.
+-- Cost: O(tags log tags) more.
+local function with_metadata_read(wrapped)
+    return function(root, args)
+        local queue = wrapped(root, args)
+
+        if queue.err then
+            return queue
+        end
+
+        local plan = Keys.find(root, args[1], Keys.read_plan)
+        local fields = read_fields(plan.settings)
+        local target = plan.dlq ~= '' and Records.load_settings(root, plan.dlq)
+        local reply = { #queue, unpack(queue) }
+
+        reply[#reply + 1] = target and target[3] or ''
 
         for _, prefix in ipairs({ ATTRIBUTE, TAG }) do
-            local count = tonumber(match(args[position] or '', '^%d+$'))
+            local keys = names_with(prefix, fields)
 
-            if not count or position + 2 * count > #args then
-                return
+            reply[#reply + 1] = #keys
+
+            for _, key in ipairs(keys) do
+                append_pair(reply, key, fields[prefix .. key])
             end
-
-            for index = position + 1, position + 2 * count, 2 do
-                fields[prefix .. args[index]] = args[index + 1]
-            end
-
-            position = position + 2 * count + 1
-        end
-
-        return fields, { unpack(args, position) }
-    end
-
-
-    -- Returns the sorted names in a map of hash fields that have this prefix.
-    local function names_with(prefix, fields)
-        local names = {}
-
-        for field in pairs(fields) do
-            if sub(field, 1, #prefix) == prefix then
-                names[#names + 1] = sub(field, #prefix + 1)
-            end
-        end
-
-        table.sort(names, L.before)
-
-        return names
-    end
-
-
-    local function read_fields(key)
-        local list, fields = call('HGETALL', key), {}
-
-        for index = 1, #list, 2 do
-            fields[list[index]] = list[index + 1]
-        end
-
-        return fields
-    end
-
-
-    local function check_tag_count(plan, changes)
-        local fields = plan and read_fields(plan.settings) or {}
-
-        for field, value in pairs(changes) do
-            fields[field] = value
-        end
-
-        local count = #names_with(TAG, fields)
-
-        if count > MAX_TAGS then
-            L.fail('LIMIT', format('The queue would have %d tags, but at most '
-                                   .. '%d are allowed. Remove some first.',
-                                   count, MAX_TAGS))
-        end
-    end
-
-
-    -- Copies DeduplicationScope to the state hash, where a send reads it.
-    function L.apply_deduplication_scope(root, queue_id)
-        if call('HGET', L.queue(root, queue_id), 'a:DeduplicationScope')
-            == 'messageGroup'
-        then
-            call('HSET', L.hot(root, queue_id), 'ds', 'g')
-        else
-            call('HDEL', L.hot(root, queue_id), 'ds')
-        end
-    end
-
-
-    -- sqs_create, sqs_update, sqs_tag: queue_create, queue_update and queue_get
-    -- that also store metadata, all or none.  An empty attribute is removed.
-    -- Keys: root.  Arguments: metadata, then those of the wrapped function.
-    -- Reply and errors: those of the wrapped function; LIMIT (too many tags).
-    -- Cost: O(tags log tags) more.
-    local function register_write(name, wrapped)
-        L.register(name, {}, function(root, args)
-            local fields, rest = split_metadata(args)
-
-            if not fields then
-                return L.wrong(name)
-            end
-
-            check_tag_count(wrapped ~= 'queue_create'
-                            and L.find_settings(root, rest[1]), fields)
-
-            local reply = L.handlers[wrapped](root, rest)
-
-            if reply.err then
-                return reply
-            end
-
-            local queue_id = reply[1]
-
-            for field, value in pairs(fields) do
-                if value == '' and sub(field, 1, #ATTRIBUTE) == ATTRIBUTE then
-                    call('HDEL', L.queue(root, queue_id), field)
-                else
-                    call('HSET', L.queue(root, queue_id), field, value)
-                end
-            end
-
-            L.apply_deduplication_scope(root, queue_id)
-
-            return reply
-        end)
-    end
-
-    register_write('sqs_create', 'queue_create')
-    register_write('sqs_update', 'queue_update')
-    register_write('sqs_tag', 'queue_get')
-
-
-    -- sqs_get, sqs_count: queue_get and queue_count with metadata.
-    -- Keys: root.  Arguments: ref.  Reply: the length and the elements of the
-    -- wrapped function's reply, the dead-letter queue's name or '', metadata.
-    -- Errors: NOQUEUE.
-    -- Cost: O(tags log tags) more.
-    local function register_read(name, access, wrapped)
-        L.register(name, { access }, function(root, args)
-            local queue = L.handlers[wrapped](root, args)
-
-            if queue.err then
-                return queue
-            end
-
-            local plan = L.find(root, args[1], L.read_plan)
-            local fields = read_fields(plan.settings)
-            local target = plan.dlq ~= '' and L.load_settings(root, plan.dlq)
-            local reply = { #queue, unpack(queue) }
-
-            reply[#reply + 1] = target and target[3] or ''
-
-            for _, prefix in ipairs({ ATTRIBUTE, TAG }) do
-                local keys = names_with(prefix, fields)
-
-                reply[#reply + 1] = #keys
-
-                for _, key in ipairs(keys) do
-                    append_pair(reply, key, fields[prefix .. key])
-                end
-            end
-
-            return reply
-        end)
-    end
-
-    register_read('sqs_get', 'no-writes', 'queue_get')
-    register_read('sqs_count', 'allow-oom', 'queue_count')
-
-
-    -- sqs_untag: removes tags; they need not exist.
-    -- Keys: root.  Arguments: ref, tag keys.  Reply: 1.  Errors: NOQUEUE.
-    -- Cost: O(keys).
-    L.register('sqs_untag', { 'allow-oom' }, function(root, args)
-        local plan = L.find_settings(root, args[1])
-
-        if not plan then
-            return L.noqueue()
-        end
-
-        for index = 2, #args do
-            call('HDEL', plan.settings, TAG .. args[index])
-        end
-
-        return 1
-    end)
-
-
-    -- sqs_purge: queue_purge that also drops the deduplication windows.
-    -- Keys: root.  Arguments: ref.  Reply: 1.  Errors: NOQUEUE.
-    -- Cost: O(1).
-    L.register('sqs_purge', { 'allow-oom' }, function(root, args)
-        local plan = L.find_settings(root, args[1])
-        local reply = L.handlers.queue_purge(root, args)
-        local current = reply == 1 and call('HGET', plan.hot, 'dw')
-
-        if current then
-            local prefix = root .. ':i:' .. plan.q .. ':'
-
-            call('UNLINK', prefix .. current, prefix .. L.text(current - 1))
         end
 
         return reply
-    end)
+    end
+end
+
+SqsQueue.sqs_get = with_metadata_read(Queue.queue_get)
+SqsQueue.sqs_count = with_metadata_read(Count.queue_count)
+
+
+-- sqs_untag: removes tags; they need not exist.
+-- Keys: root.  Arguments: ref, tag keys.  Reply: 1.  Errors: NOQUEUE.
+-- Cost: O(keys).
+function SqsQueue.sqs_untag(root, args)
+    local plan = Queue.find_settings(root, args[1])
+
+    if not plan then
+        return Report.noqueue()
+    end
+
+    for index = 2, #args do
+        call('HDEL', plan.settings, TAG .. args[index])
+    end
+
+    return 1
+end
+
+
+-- sqs_purge: queue_purge that also drops the deduplication windows.
+-- Keys: root.  Arguments: ref.  Reply: 1.  Errors: NOQUEUE.
+-- Cost: O(1).
+function SqsQueue.sqs_purge(root, args)
+    local plan = Queue.find_settings(root, args[1])
+    local reply = Queue.queue_purge(root, args)
+    local current = reply == 1 and call('HGET', plan.hot, 'dw')
+
+    if current then
+        local prefix = root .. ':i:' .. plan.q .. ':'
+
+        call('UNLINK', prefix .. current, prefix .. Lib.text(current - 1))
+    end
+
+    return reply
 end

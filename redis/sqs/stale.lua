@@ -1,133 +1,148 @@
 -- SQS's rules for receipt handles that ack or visibility found stale.
 
-do
-    -- Outcomes, as in ngx_queues_store_sqs.h.
-    local STALE, DONE, FOREIGN, EXPIRED = '0', '1', '2', '3'
-    local RECEIPT_ARGS = 4
+local Stale = ...
+local Fifo = require('fifo.fifo')
+local Context = require('lib.context')
+local Lib = require('lib.lib')
+local Report = require('lib.report')
+local Ack = require('queue.ack')
+local Dead = require('queue.dead')
+local Key = require('queue.key')
+local Keys = require('queue.keys')
+local Message = require('queue.message')
+local Receipt = require('queue.receipt')
+local History = require('queue.sqs_history')
+local Totals = require('queue.totals')
+local call, find, match = redis.call, string.find, string.match
+local concat = table.concat
+
+-- Outcomes, as in ngx_queues_store_sqs.h.
+local STALE, DONE, FOREIGN, EXPIRED = '0', '1', '2', '3'
+local RECEIPT_ARGS = 4
 
 
-    -- The token of a message's latest delivery, unless another API made it.
-    -- After an undo, the token is "-" and the message has no holder.
-    local function latest_token(queue, id)
-        local delivery = call('HGET', queue[Key.deliveries], id)
-        local token, time = match(delivery or '', '^([^:]*):.*:(%d+)$')
+-- The token of a message's latest delivery, unless another API made it.
+-- After an undo, the token is "-" and the message has no holder.
+local function latest_token(queue, id)
+    local delivery = call('HGET', queue[Key.deliveries], id)
+    local token, time = match(delivery or '', '^([^:]*):.*:(%d+)$')
 
-        return token and (token == '-' or Sqs.is_marked(time)) and token
+    return token and (token == '-' or History.is_marked(time)) and token
+end
+
+
+local function was_received(queue, id)
+    return not Lib.after(id, call('HGET', queue.hot, 'cur'))
+           and not find(call('HGET', queue[Key.deliveries], id) or '',
+                        '^%-:0:')
+end
+
+
+-- Returns a message's exit record in the dead-letter queue, and that queue.
+local function dead_letter_record(queue, id)
+    local target = queue.mrc > 0 and Dead.dead_letter_queue(queue)
+
+    return target and History.find_exit(target, queue, id), target
+end
+
+
+-- Deletes the dead letter that a message became, unless it was received.
+-- A redrive gives a message a new stream id, which no exit record names.
+local function delete_dead_letter(queue, id)
+    local record, target = dead_letter_record(queue, id)
+    local generation, entry_id = match(record or '', '^(%d+) (%S+)$')
+
+    target = generation
+             and Receipt.open(queue.root, target.q, generation, Context.now())
+
+    if not target or was_received(target, entry_id) then
+        return STALE
     end
 
+    Message.can_drop(target)
 
-    local function was_received(queue, id)
-        return not L.after(id, call('HGET', queue.hot, 'cur'))
-               and not find(call('HGET', queue[Key.deliveries], id) or '',
-                            '^%-:0:')
+    local removed = Message.drop(target, target[Key.messages], { entry_id },
+                                 { entry_id })
+
+    Totals.lose(target, 'rd', removed)
+
+    return removed > 0 and DONE or STALE
+end
+
+
+local function resolve_standard(queue, id, timeout)
+    local token = latest_token(queue, id)
+
+    if timeout == '' then
+        return token and Ack.ack(queue.root, { queue.q, queue.gen, token, id })
+               or delete_dead_letter(queue, id)
     end
 
+    return token and Receipt.visibility(queue.root, { queue.q, queue.gen,
+                                                      token, timeout, id })
+           or STALE
+end
 
-    -- Returns a message's exit record in the dead-letter queue, and that queue.
-    local function dead_letter_record(queue, id)
-        local target = queue.mrc > 0 and L.dead_letter_queue(queue)
 
-        return target and Sqs.find_exit(target, queue, id), target
+-- Whether a FIFO message went to another receiver or a dead-letter queue.
+-- A repeated delete must succeed, because SDKs retry after a lost response.
+local function was_taken_over(queue, id, token)
+    local message = call('HGET', queue[Key.fifo_messages], id)
+
+    if message then
+        return Fifo.head(message) > Context.now() - queue.ret
     end
 
+    return (History.find_exit(queue, queue, id) or token) ~= token
+           or dead_letter_record(queue, id)
+end
 
-    -- Deletes the dead letter that a message became, unless it was received.
-    -- A redrive gives a message a new stream id, which no exit record names.
-    local function delete_dead_letter(queue, id)
-        local record, target = dead_letter_record(queue, id)
-        local generation, entry_id = match(record or '', '^(%d+) (%S+)$')
 
-        target = generation and L.open(queue.root, target.q, generation, L.now())
-
-        if not target or was_received(target, entry_id) then
-            return STALE
-        end
-
-        L.can_drop(target)
-
-        local removed = L.drop(target, target[Key.messages], { entry_id },
-                               { entry_id })
-
-        L.lose(target, 'rd', removed)
-
-        return removed > 0 and DONE or STALE
+local function resolve(queue, generation, token, id, timeout)
+    if generation ~= queue.gen then
+        return STALE
     end
 
-
-    local function resolve_standard(queue, id, timeout)
-        local token = latest_token(queue, id)
-
-        if timeout == '' then
-            return token and L.ack(queue.root, { queue.q, queue.gen, token, id })
-                   or delete_dead_letter(queue, id)
-        end
-
-        return token and L.handlers.visibility(queue.root, { queue.q, queue.gen,
-                                                             token, timeout, id })
-               or STALE
+    if not queue.fifo then
+        return resolve_standard(queue, id, timeout)
     end
 
+    return timeout == '' and was_taken_over(queue, id, token) and EXPIRED
+           or STALE
+end
 
-    -- Whether a FIFO message went to another receiver or a dead-letter queue.
-    -- A repeated delete must succeed, because SDKs retry after a lost response.
-    local function was_taken_over(queue, id, token)
-        local message = call('HGET', queue[Key.fifo_messages], id)
 
-        if message then
-            return L.head(message) > L.now() - queue.ret
-        end
+-- sqs_stale: on a standard queue, applies earlier handles to the latest SQS
+-- delivery or deletes the dead letter.  On a FIFO queue, changes nothing.
+-- Keys: root.  Arguments: ref, the Q of the receipts, then per receipt: G,
+-- token, id, and the visibility timeout (seconds; empty: delete).
+-- Reply: one character per receipt: 0 no effect, 1 applied, 2 ref names
+-- another queue, 3 a FIFO delete came too late.  Errors: NOQUEUE.
+-- Cost: O(n * log in flight).
+function Stale.sqs_stale(root, args)
+    local queue = Keys.find(root, args[1] or '', Keys.read_plan)
+    local outcomes = {}
 
-        return (Sqs.find_exit(queue, queue, id) or token) ~= token
-               or dead_letter_record(queue, id)
+    if not queue then
+        return Report.noqueue()
     end
 
-
-    local function resolve(queue, generation, token, id, timeout)
-        if generation ~= queue.gen then
-            return STALE
-        end
-
-        if not queue.fifo then
-            return resolve_standard(queue, id, timeout)
-        end
-
-        return timeout == '' and was_taken_over(queue, id, token) and EXPIRED
-               or STALE
+    if #args % RECEIPT_ARGS ~= 2 then
+        return Report.wrong('sqs_stale')
     end
 
-
-    -- sqs_stale: on a standard queue, applies earlier handles to the latest SQS
-    -- delivery or deletes the dead letter.  On a FIFO queue, changes nothing.
-    -- Keys: root.  Arguments: ref, the Q of the receipts, then per receipt: G,
-    -- token, id, and the visibility timeout (seconds; empty: delete).
-    -- Reply: one character per receipt: 0 no effect, 1 applied, 2 ref names
-    -- another queue, 3 a FIFO delete came too late.  Errors: NOQUEUE.
-    -- Cost: O(n * log in flight).
-    L.register('sqs_stale', { 'allow-oom' }, function(root, args)
-        local queue = L.find(root, args[1] or '', L.read_plan)
-        local outcomes = {}
-
-        if not queue then
-            return L.noqueue()
+    for index = 3, #args, RECEIPT_ARGS do
+        if not find(args[index + 2], '^z?%d+[-:]%d+$')
+            or not find(args[index + 3], '^%d*$')
+        then
+            return Report.wrong('sqs_stale')
         end
+    end
 
-        if #args % RECEIPT_ARGS ~= 2 then
-            return L.wrong('sqs_stale')
-        end
+    for index = 3, #args, RECEIPT_ARGS do
+        outcomes[#outcomes + 1] = queue.q ~= args[2] and FOREIGN
+            or resolve(queue, unpack(args, index, index + RECEIPT_ARGS - 1))
+    end
 
-        for index = 3, #args, RECEIPT_ARGS do
-            if not find(args[index + 2], '^z?%d+[-:]%d+$')
-                or not find(args[index + 3], '^%d*$')
-            then
-                return L.wrong('sqs_stale')
-            end
-        end
-
-        for index = 3, #args, RECEIPT_ARGS do
-            outcomes[#outcomes + 1] = queue.q ~= args[2] and FOREIGN
-                or resolve(queue, unpack(args, index, index + RECEIPT_ARGS - 1))
-        end
-
-        return concat(outcomes)
-    end)
+    return concat(outcomes)
 end

@@ -12,7 +12,7 @@ extern const u_char  ngx_queues_conf_library_end[];
 #pragma GCC visibility pop
 
 
-/* the included lines are written by "config": one .incbin for each .lua */
+/* "config" writes the included lines with src/tools/bundle_lua.sh */
 
 __asm__(
     ".pushsection .rodata\n"

@@ -9,7 +9,7 @@
 
 #pragma GCC visibility push(hidden)
 
-/* the text of all the .lua files of redis/ in name order; read-only, for ever */
+/* the bundle of the .lua files of redis/; static and read-only */
 void ngx_queues_conf_library_text(ngx_str_t *text);
 
 #pragma GCC visibility pop

@@ -336,7 +336,8 @@ my ($ours) = grep { $_->{library_name} =~ /^ngxq_/ }
     map { { @$_ } } @{ $admin->call(qw/FUNCTION LIST WITHCODE/) };
 my ($library, $code) = @$ours{qw/library_name library_code/};
 
-ok($code =~ s/'queue_count'/'queue_count_of_ours'/g, 'a function of ours');
+ok($code =~ s/name = ('queue_count')/name = 'of_ours', handler = $1/,
+   'a function of ours');
 is($admin->call(qw/FUNCTION LOAD REPLACE/, $code
     . "redis.register_function('${library}_queue_count', function()"
     . " redis.call('INCR', 'n') return redis.error_reply('READONLY x') end)"),

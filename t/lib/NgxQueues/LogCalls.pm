@@ -25,12 +25,12 @@ sub freeze {
     my ($name, $text) = defined $folder ? NgxQueues::Redis::library($folder)
                                         : loaded($redis);
 
-    $text =~ s/^(function L\.now\(\)\n)/$1    local fixed = call('GET', 'clock')
+    $text =~ s/^(function Context\.now\(\)\n)/$1    local fixed = call('GET', 'clock')
     if fixed then
         return tonumber(fixed)
     end
 
-/m or die "there is no L.now()\n";
+/m or die "there is no Context.now()\n";
 
     my $reply = $redis->call('FUNCTION', 'LOAD', 'REPLACE', $text);
     die "FUNCTION LOAD: $reply\n" if ref $reply;

@@ -54,7 +54,7 @@ sub call {
 }
 
 
-# Removes the report of L.damage() from a reply, as the module does.
+# Removes the report of Report.damage() from a reply, as the module does.
 sub _without_damage {
     my ($self, $reply) = @_;
 
@@ -152,24 +152,16 @@ sub load_library {
 }
 
 
-sub library_files {
-    my ($folder) = @_;
-
-    open my $order, '<', "$folder/order" or die "$folder/order: $!\n";
-
-    return map { /^([a-z]\S+)/ ? "$folder/$1" : () } <$order>;
-}
-
-
 sub library {
     my ($folder) = @_;
-    my $body = '';
+    my $script = __FILE__ =~ s{[^/]*$}{../../../src/tools/bundle_lua.sh}r;
 
-    for my $file (library_files($folder)) {
-        open my $fh, '<:raw', $file or die "$file: $!\n";
-        local $/;
-        $body .= <$fh>;
-    }
+    open my $bundle, '-|:raw', 'sh', $script, $folder, 'text'
+        or die "$script: $!\n";
+
+    my $body = do { local $/; <$bundle> };
+
+    close $bundle or die "$script failed\n";
 
     my $name = 'ngxq_' . substr Digest::SHA::sha256_hex($body), 0, 16;
 

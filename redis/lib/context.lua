@@ -1,0 +1,47 @@
+-- The state of the function call in progress.
+
+local Context = ...
+local Lib = require('lib.lib')
+local call, floor = redis.call, math.floor
+
+Context.WORK = 2097152  -- bytes of due work in one call: see spend()
+
+-- The byte limit of a receive from a Pub/Sub subscription, which sets it first.
+Context.pull_bytes = Lib.PULL
+
+
+-- Runs at the start of every call.
+function Context.reset()
+    Context.work = 0            -- see spend()
+    Context.clock = false       -- see now()
+    Context.subs = false        -- the call may use Pub/Sub subscriptions
+    Context.damaged = false     -- see lib/report.lua
+    Context.repaired = false    -- the call has already tried a repair
+    Context.receive_mark = ''   -- see queue/sqs_history.lua
+end
+
+
+-- Notes that a call has come to a message of so many bytes which it is to move,
+-- remove or pass.  What there is to do is endless: a call does some of it, by
+-- its limits, but no more where it has spent 2 MiB, at 4 KiB and the bytes a
+-- message.
+function Context.spend(size)
+    Context.work = Context.work + 4096 + size
+end
+
+
+function Context.spent()
+    return Context.work >= Context.WORK
+end
+
+
+-- The time in ms since 1970, read once per call.
+function Context.now()
+    if not Context.clock then
+        local time = call('TIME')
+
+        Context.clock = time[1] * 1000 + floor(time[2] / 1000)
+    end
+
+    return Context.clock
+end

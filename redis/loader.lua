@@ -1,0 +1,115 @@
+-- Registers the functions of redis/functions.lua, and runs the modules at the
+-- first call: during FUNCTION LOAD, neither redis.call nor Lua's library exists.
+--
+-- sources lists the modules as { name, run }: see src/tools/bundle_lua.sh.
+
+local prefix, functions, sources = ...
+
+local handlers, Context, Report     -- set once all modules have run
+
+
+-- Runs every module, so that all hooks are in place.  Returns them by name.
+local function run_modules()
+    local modules, pending = {}, {}
+
+    -- Modules of one layer may import each other, so an import can still be
+    -- incomplete while the importing module runs.
+    local incomplete = { __index = function(_, field)
+        error('import cycle: "' .. field .. '" is not defined yet', 2)
+    end }
+
+    local function require(name)
+        if not modules[name] then
+            modules[name] = setmetatable({}, incomplete)
+            assert(pending[name], 'no module ' .. name)(require, modules[name])
+            setmetatable(modules[name], nil)
+        end
+
+        return modules[name]
+    end
+
+    for _, source in ipairs(sources) do
+        pending[source.name] = source.run
+    end
+
+    for _, source in ipairs(sources) do
+        require(source.name)
+    end
+
+    return modules
+end
+
+
+-- The module declares "ngxq:{KEY}", which is in the slot of KEY and never
+-- exists, so that Redis rejects the call while the slot migrates.
+local function with_global_key(handler)
+    return function(declared, args)
+        return handler(string.match(declared, '{(.+)}') or declared, args)
+    end
+end
+
+
+-- Publishes its results last: after a failure, the next call starts afresh.
+local function start()
+    local modules, found = run_modules(), {}
+    local Coalesce = modules['lib.coalesce']
+
+    for _, entry in ipairs(functions) do
+        local name = entry.name
+        local handler = assert(modules[entry.module][entry.handler or name],
+                               'no handler for ' .. name)
+
+        if entry.coalesced then
+            found[name] = Coalesce.one_request(handler)
+            found[name .. '_many'] = Coalesce.many_requests(
+                name, handler, entry.coalesced == 'by resource')
+        else
+            found[name] = entry.global and with_global_key(handler) or handler
+        end
+    end
+
+    Context, Report = modules['lib.context'], modules['lib.report']
+    handlers = found
+end
+
+
+local function register(name, flags)
+    redis.register_function{
+        function_name = prefix .. name,
+        flags = flags,
+        callback = function(keys, args)
+            if not handlers then
+                start()
+            end
+
+            Context.reset()
+
+            if not keys[1] then
+                return Report.err('ARGUMENT',
+                                  name .. ' needs the key of a project')
+            end
+
+            -- A second key marks a durable call in a cluster.  WAIT covers only
+            -- what precedes the connection's last write, and a duplicate
+            -- writes nothing by itself.
+            if keys[2] then
+                redis.call('SET', keys[1] .. ':mark', '1', 'PX', '1000')
+            end
+
+            local reply = handlers[name](keys[1], args)
+
+            return Context.damaged and Report.with_damage(reply) or reply
+        end
+    }
+end
+
+
+for index = 1, #functions do
+    local entry = functions[index]
+
+    register(entry.name, entry.flags)
+
+    if entry.coalesced then
+        register(entry.name .. '_many', entry.flags)
+    end
+end
