@@ -140,7 +140,7 @@ install-build:
 
 $(BUILD)/inputs: install-build FORCE
 	@mkdir -p $(BUILD)
-	@{ cat config redis/order src/api/*/*.proto; \
+	@{ cat config src/tools/bundle_lua.sh src/api/*/*.proto; \
 	   find ngx_queues_module.c src redis -name '*.[ch]' -o -name '*.lua' \
 	       -o -path 'src/dashboard/*.*' | LC_ALL=C sort; \
 	   dpkg-query -W nginx-dev libhiredis-dev libssl-dev \

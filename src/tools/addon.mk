@@ -6,8 +6,12 @@ CFLAGS += -MMD -MP
 
 -include $(wildcard $(OBJS)/addon/*/*.d)
 
+$(OBJS)/ngx_queues_lua.map: \
+    $(wildcard $(TOP)/redis/*.lua $(TOP)/redis/*/*.lua)
+	@sh $(TOP)/src/tools/bundle_lua.sh $(TOP)/redis map > $@
+
 $(OBJS)/addon/ngx_queues/conf.o: \
-    $(OBJS)/ngx_queues_lua.inc $(wildcard $(TOP)/redis/*/*.lua)
+    $(OBJS)/ngx_queues_lua.inc $(OBJS)/ngx_queues_lua.map
 $(OBJS)/addon/ngx_queues/conf.o: \
     $(OBJS)/ngx_queues_dashboard.inc $(wildcard $(TOP)/src/dashboard/*)
 

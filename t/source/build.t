@@ -157,11 +157,6 @@ is(join("\n", @foreign), '', 'no protocol includes or calls another');
 is(join("\n", @from_core), '', 'api/core includes and calls no protocol');
 is($cycle, undef, 'the files of api/core have no call cycle');
 
-my @lua = NgxQueues::Redis::library_files('redis');
-
-is_deeply([sort @lua], [sort glob 'redis/*.lua redis/*/*.lua'],
-          'redis/order lists each Lua file once');
-
 # A folder is one translation unit, where C merges two declarations of a static
 # variable without a warning.
 
@@ -210,7 +205,7 @@ if (-e "$objs/Makefile") {
 
     is("@left", '', 'every source is built, every header watched');
 
-    my $text = join '', map { slurp($_) . "\n" } @lua;
+    my $text = (NgxQueues::Redis::library('redis'))[1] =~ s/\A.*\n.*\n//r;
 
     cmp_ok(index(slurp($binary), $text), '>=', 0,
            'the text of redis/ is in the module');

@@ -135,7 +135,7 @@ ngx_int_t ngx_queues_store_call(const char *function, ngx_str_t *root,
 
 /*
  * Like ngx_queues_store_call_start(), but concurrent calls share one command.
- * function is a string literal that L.register_coalesced() knows; messages is
+ * function is a string literal that functions.lua marks coalesced; messages is
  * how many the call can store, return or remove.  Not for calls with "tells".
  */
 ngx_int_t ngx_queues_store_call_coalesce(ngx_queues_store_call_t *call,
@@ -200,11 +200,11 @@ ngx_int_t ngx_queues_store_push_call(const char *function, ngx_str_t *args,
 ngx_int_t ngx_queues_store_log_seal(ngx_queues_store_call_t *call,
     ngx_str_t *word, ngx_queues_store_result_t *result);
 
-/* Fills result from an error of L.fail(); NGX_DECLINED for other errors. */
+/* Fills result from an error of Report.fail(); NGX_DECLINED for others. */
 ngx_int_t ngx_queues_store_failure(ngx_str_t *root, ngx_str_t *text,
     ngx_queues_store_result_t *result);
 
-/* Logs, counts and removes the report of L.damage(); reply may be NULL. */
+/* Logs, counts and removes what Report.damage() added; reply may be NULL. */
 void ngx_queues_store_damage(ngx_str_t *root, ngx_queues_redis_reply_t *reply);
 
 /* A token of 40 random bits. */

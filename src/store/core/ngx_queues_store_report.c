@@ -138,7 +138,7 @@ ngx_queues_store_damage(ngx_str_t *root, ngx_queues_redis_reply_t *reply)
 }
 
 
-/* L.notice() limits their rate */
+/* Report.notice() limits their rate */
 
 static void
 ngx_queues_store_notices_log(ngx_str_t *root, ngx_str_t *text)
