@@ -79,11 +79,7 @@ function settingsCard(page, done) {
   if (q.counts.deadLetterSource) sourceLinks(q, sources)
   return card("Settings", { head: button("Edit settings", () => editQueue(page.queue, page.deadLetterName, done), "plain") },
     pairs(
-      ["Visibility timeout", duration(q.visibilityTimeoutSeconds)],
-      ["Receive wait time", duration(q.receiveWaitSeconds)],
-      ["Retention", duration(q.retentionSeconds)],
-      ["Delay", duration(q.delaySeconds)],
-      ["Max message size", bytes(q.maxMessageBytes)],
+      ...SETTINGS.map(([id, label, unit]) => [label, ({ seconds: duration, bytes }[unit] ?? count)(q[id])]),
       q.kind === "fifo" && ["Content-based deduplication", q.contentBasedDeduplication ? "on" : "off"],
       ["Dead letters", ...(q.redrivePolicy
         ? ["to ", dead, ` after ${plural(q.redrivePolicy.maxReceiveCount, "receive")}`]

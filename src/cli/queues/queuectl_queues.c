@@ -20,17 +20,13 @@ static queuectl_exit_e queuectl_queues_policy(queuectl_t *q,
     queuectl_buf_t *body);
 
 
-#define QUEUECTL_QUEUES_SETTINGS                                              \
-    { "visibility-timeout", 't', QUEUECTL_SECONDS, "TIME",                    \
-      "Time a received message is hidden, 0-12h (default: 30s)" },            \
-    { "receive-wait", 'w', QUEUECTL_SECONDS, "TIME",                          \
-      "Long-poll wait, 0-20s (default: 0)" },                                 \
-    { "retention", 0, QUEUECTL_SECONDS, "TIME",                               \
-      "Message retention, 1m-14d (default: 4d)" },                            \
-    { "delay", 'd', QUEUECTL_SECONDS, "TIME",                                 \
-      "Delivery delay, 0-15m (default: 0)" },                                 \
-    { "max-message-bytes", 0, QUEUECTL_BYTES, "SIZE",                         \
-      "Maximum body size, 1k-1m (default: 256k)" },                           \
+#define queuectl_setting_flag(member, label, ...)  { __VA_ARGS__ },
+
+#define queuectl_setting_field(member, label, flag, ...)                      \
+    { flag, member, QUEUECTL_FIELD_NUMBER },
+
+#define QUEUECTL_QUEUES_FLAGS                                                 \
+    QUEUECTL_QUEUE_SETTINGS(queuectl_setting_flag)                            \
     { "content-based-deduplication", 0, QUEUECTL_TEXT, "on|off",              \
       "FIFO only: drop identical bodies for 5 minutes" },                     \
     { "dead-letter-queue", 0, QUEUECTL_TEXT, "QUEUE",                         \
@@ -41,12 +37,12 @@ static queuectl_exit_e queuectl_queues_policy(queuectl_t *q,
 static const queuectl_flag_t  queuectl_queues_create_flags[] = {
     { "fifo", 0, QUEUECTL_SWITCH, NULL,
       "Preserve order within each group (implied by NAME.fifo)" },
-    QUEUECTL_QUEUES_SETTINGS,
+    QUEUECTL_QUEUES_FLAGS,
     { NULL, 0, 0, NULL, NULL }
 };
 
 static const queuectl_flag_t  queuectl_queues_update_flags[] = {
-    QUEUECTL_QUEUES_SETTINGS,
+    QUEUECTL_QUEUES_FLAGS,
     { "no-dead-letter-queue", 0, QUEUECTL_SWITCH, NULL,
       "Disable dead-lettering" },
     { NULL, 0, 0, NULL, NULL }
@@ -145,12 +141,7 @@ queuectl_queues_settings(queuectl_t *q, queuectl_buf_t *body)
     queuectl_exit_e  rc;
 
     static const queuectl_field_t  settings[] = {
-        { "visibility-timeout", "visibilityTimeoutSeconds",
-          QUEUECTL_FIELD_NUMBER },
-        { "receive-wait", "receiveWaitSeconds", QUEUECTL_FIELD_NUMBER },
-        { "retention", "retentionSeconds", QUEUECTL_FIELD_NUMBER },
-        { "delay", "delaySeconds", QUEUECTL_FIELD_NUMBER },
-        { "max-message-bytes", "maxMessageBytes", QUEUECTL_FIELD_NUMBER },
+        QUEUECTL_QUEUE_SETTINGS(queuectl_setting_field)
         { "content-based-deduplication", "contentBasedDeduplication",
           QUEUECTL_FIELD_ON_OFF },
         { NULL, NULL, 0 }

@@ -11,6 +11,26 @@
 #include "../text/queuectl_text.h"
 
 
+/* a queue's integer settings: JSON field, label, then a queuectl_flag_t */
+
+#define QUEUECTL_QUEUE_SETTINGS(row)                                          \
+    row("visibilityTimeoutSeconds", "Visibility timeout",                     \
+        "visibility-timeout", 't', QUEUECTL_SECONDS, "TIME",                  \
+        "Time a received message is hidden, 0-12h (default: 30s)")            \
+    row("receiveWaitSeconds", "Receive wait",                                 \
+        "receive-wait", 'w', QUEUECTL_SECONDS, "TIME",                        \
+        "Long-poll wait, 0-20s (default: 0)")                                 \
+    row("retentionSeconds", "Retention",                                      \
+        "retention", 0, QUEUECTL_SECONDS, "TIME",                             \
+        "Message retention, 1m-14d (default: 4d)")                            \
+    row("delaySeconds", "Delay",                                              \
+        "delay", 'd', QUEUECTL_SECONDS, "TIME",                               \
+        "Delivery delay, 0-15m (default: 0)")                                 \
+    row("maxMessageBytes", "Max message size",                                \
+        "max-message-bytes", 0, QUEUECTL_BYTES, "SIZE",                       \
+        "Maximum body size, 1k-1m (default: 256k)")
+
+
 /* a call of one queue, or with a name of NULL of all; body of NULL: none */
 
 queuectl_exit_e queuectl_queues_call(queuectl_t *q, const char *method,

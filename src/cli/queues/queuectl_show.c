@@ -8,6 +8,10 @@
 #include <string.h>
 
 
+#define queuectl_setting_shown(member, label, flag, letter, kind, ...)        \
+    { member, label, kind },
+
+
 static void queuectl_show_optional(queuectl_t *q, queuectl_table_t *t,
     const cJSON *queue);
 static void queuectl_show_counts(queuectl_table_t *t, const cJSON *counts);
@@ -21,18 +25,15 @@ queuectl_queue_show(queuectl_t *q, queuectl_span_t span)
 {
     size_t             i;
     cJSON             *queue;
+    long long          value;
     const cJSON       *item;
     queuectl_table_t   t;
 
     static const struct {
-        const char  *member;
-        const char  *label;
-    } times[] = {
-        { "visibilityTimeoutSeconds", "Visibility timeout" },
-        { "receiveWaitSeconds", "Receive wait" },
-        { "retentionSeconds", "Retention" },
-        { "delaySeconds", "Delay" },
-    };
+        const char       *member;
+        const char       *label;
+        queuectl_kind_e   kind;
+    } settings[] = { QUEUECTL_QUEUE_SETTINGS(queuectl_setting_shown) };
 
     if (q->json) {
         queuectl_out_json(span);
@@ -50,15 +51,19 @@ queuectl_queue_show(queuectl_t *q, queuectl_span_t span)
     queuectl_table_add(&t, "Kind");
     queuectl_table_add(&t, queuectl_shown(queue, "kind"));
 
-    for (i = 0; i < sizeof(times) / sizeof(times[0]); i++) {
-        queuectl_table_add(&t, times[i].label);
-        queuectl_table_seconds(&t,
-                               queuectl_shown_number(queue, times[i].member));
-    }
+    for (i = 0; i < sizeof(settings) / sizeof(settings[0]); i++) {
+        value = queuectl_shown_number(queue, settings[i].member);
 
-    queuectl_table_add(&t, "Max message size");
-    queuectl_table_print_cell(&t, "%lld bytes",
-        queuectl_shown_number(queue, "maxMessageBytes"));
+        queuectl_table_add(&t, settings[i].label);
+
+        if (settings[i].kind == QUEUECTL_SECONDS) {
+            queuectl_table_seconds(&t, value);
+
+        } else {
+            queuectl_table_print_cell(&t, "%lld%s", value,
+                            settings[i].kind == QUEUECTL_BYTES ? " bytes" : "");
+        }
+    }
 
     queuectl_show_optional(q, &t, queue);
 
