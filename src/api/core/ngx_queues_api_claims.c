@@ -9,7 +9,9 @@
 ngx_uint_t
 ngx_queues_api_claims_found(ngx_queues_store_result_t *result)
 {
-    return result->nmessages;
+    ngx_queues_store_received_t *received = result->reply;
+
+    return received->nmessages;
 }
 
 
@@ -24,7 +26,8 @@ void
 ngx_queues_api_claims_undo(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
-    ngx_queues_store_undo_all(&api->root, result);
+    ngx_queues_store_undo_range(&api->root, result, 0,
+                                ngx_queues_api_claims_found(result));
 }
 
 
@@ -32,23 +35,25 @@ ngx_int_t
 ngx_queues_api_claims_keep(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
+    ngx_queues_store_received_t *received = result->reply;
+
     ngx_uint_t                i;
     ngx_queues_api_claims_t  *claims;
 
     claims = &((ngx_queues_api_wait_t *) api->data)->claims;
 
-    claims->spots = ngx_palloc(api->op->pool, result->nmessages
+    claims->spots = ngx_palloc(api->op->pool, received->nmessages
                                               * sizeof(ngx_queues_base_spot_t));
     if (claims->spots == NULL) {
         ngx_queues_api_no_memory(api);
         return NGX_ERROR;
     }
 
-    for (i = 0; i < result->nmessages; i++) {
-        claims->spots[i] = result->messages[i].spot;
+    for (i = 0; i < received->nmessages; i++) {
+        claims->spots[i] = received->messages[i].spot;
     }
 
-    claims->n = result->nmessages;
+    claims->n = received->nmessages;
     claims->place = result->place;
     claims->token = result->token;
 
@@ -75,16 +80,18 @@ ngx_queues_api_claims_cut(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result, ngx_uint_t max,
     ngx_queues_store_result_t *part)
 {
+    ngx_queues_api_wait_t *wait = api->data;
+    ngx_queues_store_received_t *received = result->reply;
+
     ngx_uint_t                   n, same;
     ngx_queues_base_spot_t      *last;
-    ngx_queues_store_result_t    rest;
     ngx_queues_store_message_t  *m;
 
-    m = result->messages;
-    n = ngx_min(result->nmessages, max);
+    m = received->messages;
+    n = ngx_min(received->nmessages, max);
     last = &m[n - 1].spot;
 
-    for (same = n; same < result->nmessages; same++) {
+    for (same = n; same < received->nmessages; same++) {
         if (last->kind != NGX_QUEUES_BASE_SPOT_FIFO
             || last->major != m[same].spot.major)
         {
@@ -92,15 +99,17 @@ ngx_queues_api_claims_cut(ngx_queues_api_t *api,
         }
     }
 
+    ngx_queues_store_undo_range(&api->root, result, n, same - n);
+
+    wait->rest = *received;
+    wait->rest.messages += same;
+    wait->rest.nmessages -= same;
+
+    received->nmessages = n;
+
     *part = *result;
     part->nmessages = n;
 
-    rest = *result;
-    rest.messages = &m[n];
-    rest.nmessages = same - n;
-
-    ngx_queues_store_undo_all(&api->root, &rest);
-
-    result->messages = &m[same];
-    result->nmessages -= same;
+    result->messages = wait->rest.messages;
+    result->nmessages = wait->rest.nmessages;
 }

@@ -50,6 +50,16 @@ ngx_queues_api_wait(ngx_queues_api_t *api, ngx_queues_api_wait_t *wait,
 }
 
 
+static int64_t
+ngx_queues_api_wait_due(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    ngx_queues_api_wait_t *wait = api->data;
+
+    return wait->next ? wait->next(result) : result->next;
+}
+
+
 /* a long poll ends, as if it had timed out, when its token expires */
 
 static ngx_msec_t
@@ -142,7 +152,7 @@ ngx_queues_api_wait_first(ngx_queues_api_t *api,
         return;
     }
 
-    if (wait->calls->looks && result->next == 0) {
+    if (wait->calls->looks && ngx_queues_api_wait_due(api, result) == 0) {
 
         if (ngx_queues_api_wait_try(api->op) != NGX_OK) {
             ngx_queues_api_no_memory(api);
@@ -187,7 +197,8 @@ ngx_queues_api_wait_again(ngx_queues_api_t *api,
         && !ngx_queues_api_wait_found(wait, result))
     {
         ngx_queues_http_tried(op, NGX_QUEUES_HTTP_TRY_EMPTY,
-                              ngx_queues_api_wait_next(api, result->next));
+                              ngx_queues_api_wait_next(api,
+                                        ngx_queues_api_wait_due(api, result)));
         return;
     }
 
@@ -290,6 +301,8 @@ ngx_queues_api_wait_pass(ngx_queues_api_t *api,
         }
 
         ngx_queues_http_op_release(op);
+
+        *(ngx_queues_store_received_t *) result->reply = wait->rest;
     }
 
     if (ngx_queues_api_wait_found(wait, result)) {
@@ -415,7 +428,8 @@ ngx_queues_api_wait_park(ngx_queues_api_t *api,
 
     if (ngx_queues_http_park(api->op, &api->root, &queue, &wait->part,
                              ms - passed,
-                             ngx_queues_api_wait_next(api, result->next),
+                             ngx_queues_api_wait_next(api,
+                                         ngx_queues_api_wait_due(api, result)),
                              ngx_queues_api_wait_try, ngx_queues_api_wait_end)
         != NGX_OK)
     {

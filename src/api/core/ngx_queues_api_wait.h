@@ -80,6 +80,13 @@ struct ngx_queues_api_wait_s {
     ngx_msec_t                    limit;       /* until its token expires */
     ngx_uint_t                    taken;       /* and not yet written */
     ngx_queues_api_claims_t       claims;
+    ngx_queues_store_received_t   rest;        /* while a part is passed on */
+
+    /*
+     * For a reply that does not start with ngx_queues_store_received_t: in how
+     * many ms a message is due, or -1.  Set it before ngx_queues_api_wait().
+     */
+    int64_t                     (*next)(ngx_queues_store_result_t *result);
 
     /* its line: of a queue, 0: of the project */
     uint64_t                      id;
@@ -116,7 +123,8 @@ void ngx_queues_api_claims_lost(ngx_queues_api_t *api);
 
 /*
  * Cuts the first messages off, max at most.  What would be left of a group of
- * a FIFO queue is given back: a group is with one receiver at a time.
+ * a FIFO queue is given back: a group is with one receiver at a time.  The part
+ * shares the result's reply, so the other messages are kept in wait->rest.
  */
 void ngx_queues_api_claims_cut(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result, ngx_uint_t max,

@@ -121,7 +121,7 @@ ngx_queues_api_declared_queue(void *data, ngx_queues_store_result_t *result)
         return;
     }
 
-    queue = result->queues;
+    queue = result->reply;
 
     if ((queue->kind.data[0] == 'f') != declared->fifo) {
         ngx_queues_api_declared_fail(declared,

@@ -52,7 +52,7 @@ const ngx_queues_api_range_t  ngx_queues_api_ranges[] = {
     { 0, 0, NGX_QUEUES_API_WAIT_MAX },
     { 345600, 60, 1209600 },
     { 0, 0, NGX_QUEUES_API_DELAY_MAX },
-    { 262144, NGX_QUEUES_STORE_LIMIT_MIN, 1048576 }
+    { 262144, NGX_QUEUES_STORE_MAX_BYTES_MIN, 1048576 }
 };
 
 

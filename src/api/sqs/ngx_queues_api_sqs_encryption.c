@@ -30,10 +30,10 @@ ngx_queues_sqs_choose_encryption(ngx_queues_sqs_t *sqs,
     }
 
     if ((key.len && managed.data == NULL) || (enabled && key.data == NULL)) {
-        metadata->attributes[metadata->nattributes++] = (ngx_keyval_t) {
-            enabled ? ngx_queues_sqs_kms_key : ngx_queues_sqs_managed_sse,
-            ngx_string("")
-        };
+        ngx_queues_sqs_add_pair(&metadata->attributes,
+                                enabled ? ngx_queues_sqs_kms_key
+                                        : ngx_queues_sqs_managed_sse,
+                                (ngx_str_t) ngx_string(""));
     }
 
     return NGX_OK;

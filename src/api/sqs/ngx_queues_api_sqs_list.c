@@ -87,12 +87,13 @@ ngx_queues_sqs_scan_page(ngx_queues_api_t *api,
 {
     ngx_queues_sqs_t *sqs = api->data;
     ngx_queues_sqs_scan_t *scan = sqs->data;
+    ngx_queues_store_queue_page_t *page = result->reply;
 
     ngx_uint_t                 i;
     ngx_queues_store_queue_t  *queue;
 
-    for (i = 0, queue = NULL; i < result->nqueues; i++) {
-        queue = &result->queues[i];
+    for (i = 0, queue = NULL; i < page->queues.nelts; i++) {
+        queue = (ngx_queues_store_queue_t *) page->queues.elts + i;
 
         if ((scan->dead_letter.len
              && !ngx_queues_sqs_equal(&scan->dead_letter,
@@ -115,7 +116,7 @@ ngx_queues_sqs_scan_page(ngx_queues_api_t *api,
         }
     }
 
-    if (queue && result->more && !scan->more) {
+    if (queue && page->more && !scan->more) {
         ngx_queues_sqs_scan_from(sqs, &queue->name);
 
     } else {
@@ -130,10 +131,9 @@ ngx_queues_sqs_found_target(ngx_queues_api_t *api,
 {
     ngx_queues_sqs_t *sqs = api->data;
     ngx_queues_sqs_scan_t *scan = sqs->data;
+    ngx_queues_store_queue_t *queue = result->reply;
 
-    if (ngx_queues_sqs_keep(sqs, &scan->dead_letter, &result->queues[0].uuid)
-        == NGX_OK)
-    {
+    if (ngx_queues_sqs_keep(sqs, &scan->dead_letter, &queue->uuid) == NGX_OK) {
         ngx_queues_sqs_scan_from(sqs, &scan->after);
     }
 }
@@ -264,8 +264,7 @@ ngx_queues_sqs_detach_next(ngx_queues_api_t *api)
     ngx_str_t *names = scan->names.elts;
 
     ngx_str_t                    ref;
-    ngx_uint_t                   i;
-    ngx_queues_store_settings_t  no_policy = { .by_content = -1 };
+    ngx_queues_store_settings_t  no_policy;
 
     if (scan->names.nelts == 0) {
         ngx_queues_sqs_delete_queue(api);
@@ -276,9 +275,8 @@ ngx_queues_sqs_detach_next(ngx_queues_api_t *api)
         return;
     }
 
-    for (i = 0; i < NGX_QUEUES_STORE_NSETTINGS; i++) {
-        no_policy.values[i] = -1;
-    }
+    ngx_queues_store_settings_init(&no_policy);
+    no_policy.max_receives = 0;
 
     api->reply = ngx_queues_sqs_detach_done;
 

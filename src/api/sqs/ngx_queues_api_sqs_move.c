@@ -26,10 +26,10 @@ ngx_queues_sqs_respond_task(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
     ngx_queues_sqs_t *sqs = api->data;
+    ngx_queues_store_tasks_t *reply = result->reply;
+    ngx_queues_store_task_t *task = reply->tasks.elts;
 
-    ngx_queues_store_task_t  task;
-
-    if (ngx_queues_store_sqs_task(result, 0, &task) != NGX_OK) {
+    if (reply->tasks.nelts == 0) {
         ngx_queues_sqs_fail(sqs, NGX_QUEUES_SQS_RESOURCE_NOT_FOUND,
                             "TaskHandle does not name a running task. See "
                             "ListMessageMoveTasks.");
@@ -40,10 +40,10 @@ ngx_queues_sqs_respond_task(ngx_queues_api_t *api,
 
     if (api->route->flags & NGX_QUEUES_SQS_BY_TASK) {
         ngx_queues_sqs_put_number(&sqs->out, "ApproximateNumberOfMessagesMoved",
-                                  task.moved);
+                                  task->moved);
 
     } else {
-        ngx_queues_sqs_put_task_handle(sqs, &task);
+        ngx_queues_sqs_put_task_handle(sqs, task);
     }
 
     (void) ngx_queues_sqs_respond(sqs);
@@ -55,18 +55,20 @@ ngx_queues_sqs_start_move(ngx_queues_api_t *api)
 {
     ngx_queues_sqs_t *sqs = api->data;
 
-    int64_t     rate;
-    ngx_str_t  *arn, destination = ngx_string("");
+    u_char                        id[NGX_QUEUES_BASE_UUID_LEN];
+    ngx_str_t                    *arn;
+    ngx_queues_store_sqs_move_t   move = {
+        api->ref, ngx_string(""), 0, { sizeof(id), id }
+    };
 
-    rate = 0;
     arn = ngx_queues_sqs_value(&sqs->params, NGX_QUEUES_SQS_DESTINATION_ARN);
 
     if (ngx_queues_sqs_integer(sqs, &sqs->params, NGX_QUEUES_SQS_MAX_RATE, 1,
-                               NGX_QUEUES_SQS_RATE_MAX, &rate)
+                               NGX_QUEUES_SQS_RATE_MAX, &move.rate)
         != NGX_OK
         || (arn->len
             && ngx_queues_sqs_other_queue(sqs, "DestinationArn", arn,
-                                          &destination)
+                                          &move.destination)
                != NGX_OK))
     {
         return;
@@ -74,9 +76,13 @@ ngx_queues_sqs_start_move(ngx_queues_api_t *api)
 
     api->reply = ngx_queues_sqs_respond_task;
 
+    if (ngx_queues_store_new_id(NULL, id) != NGX_OK) {
+        ngx_queues_api_no_memory(api);
+        return;
+    }
+
     ngx_queues_api_started(api,
-        ngx_queues_store_sqs_move_start(&api->root, &api->ref, &destination,
-                                        (ngx_uint_t) rate, ngx_queues_api_done,
+        ngx_queues_store_sqs_move_start(&api->root, &move, ngx_queues_api_done,
                                         api));
 }
 
@@ -86,24 +92,24 @@ ngx_queues_sqs_cancel_move(ngx_queues_api_t *api)
 {
     ngx_queues_sqs_t *sqs = api->data;
 
-    ngx_str_t  id;
+    ngx_queues_store_sqs_move_t  move = { .ref = api->ref };
 
-    id = *ngx_queues_sqs_value(&sqs->params, NGX_QUEUES_SQS_TASK_HANDLE);
+    move.id = *ngx_queues_sqs_value(&sqs->params, NGX_QUEUES_SQS_TASK_HANDLE);
 
-    if (id.len != NGX_QUEUES_BASE_UUID_LEN + 1 + api->queue.len) {
+    if (move.id.len != NGX_QUEUES_BASE_UUID_LEN + 1 + api->queue.len) {
         ngx_queues_sqs_invalid(sqs, "Value for parameter TaskHandle is "
                                "invalid. Use one from StartMessageMoveTask or "
                                "ListMessageMoveTasks.");
         return;
     }
 
-    id.len = NGX_QUEUES_BASE_UUID_LEN;
+    move.id.len = NGX_QUEUES_BASE_UUID_LEN;
 
     api->reply = ngx_queues_sqs_respond_task;
 
     ngx_queues_api_started(api,
-        ngx_queues_store_sqs_move_cancel(&api->root, &api->ref, &id,
-                                         ngx_queues_api_done, api));
+        ngx_queues_store_sqs_move_cancel(&api->root, &move, ngx_queues_api_done,
+                                         api));
 }
 
 
@@ -153,9 +159,10 @@ ngx_queues_sqs_respond_tasks(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
     ngx_queues_sqs_t *sqs = api->data;
+    ngx_queues_store_tasks_t *reply = result->reply;
+    ngx_queues_store_task_t *task = reply->tasks.elts;
 
     int64_t                      max;
-    ngx_queues_store_task_t      task;
     ngx_queues_sqs_collection_t  list = {
         "Results", "ListMessageMoveTasksResultEntry", NULL, 0
     };
@@ -171,11 +178,9 @@ ngx_queues_sqs_respond_tasks(ngx_queues_api_t *api,
 
     ngx_queues_sqs_open_result(sqs);
 
-    while (list.count < (ngx_uint_t) max
-           && ngx_queues_store_sqs_task(result, list.count, &task) == NGX_OK)
-    {
+    while (list.count < (ngx_uint_t) max && list.count < reply->tasks.nelts) {
         ngx_queues_sqs_open_item(&sqs->out, &list, NULL);
-        ngx_queues_sqs_put_task(sqs, &task);
+        ngx_queues_sqs_put_task(sqs, task++);
         ngx_queues_sqs_close_item(&sqs->out, &list);
     }
 

@@ -132,8 +132,10 @@ ngx_queues_sqs_add_permission(ngx_queues_api_t *api)
     id.len = ngx_sprintf(buf + arn.len, NGX_QUEUES_SQS_POLICY_ID) - buf;
 
     ngx_queues_api_started(api, json.failed ? NGX_ERROR :
-        ngx_queues_store_sqs_permission(&api->root, &api->ref, label,
-                                        &json.text, &id, ngx_queues_api_done,
+        ngx_queues_store_sqs_permission(&api->root,
+                                        &(ngx_queues_store_sqs_permission_t) {
+                                            api->ref, *label, json.text, id },
+                                        ngx_queues_api_done,
                                         api));
 }
 
@@ -141,13 +143,17 @@ ngx_queues_sqs_add_permission(ngx_queues_api_t *api)
 void
 ngx_queues_sqs_remove_permission(ngx_queues_api_t *api)
 {
-    ngx_str_t  *label, none = ngx_string("");
+    ngx_str_t                          *label;
+    ngx_queues_store_sqs_permission_t   args = { .ref = api->ref };
 
     label = ngx_queues_sqs_read_label(api->data);
-
-    if (label) {
-        ngx_queues_api_started(api,
-            ngx_queues_store_sqs_permission(&api->root, &api->ref, label, &none,
-                                            &none, ngx_queues_api_done, api));
+    if (label == NULL) {
+        return;
     }
+
+    args.label = *label;
+
+    ngx_queues_api_started(api,
+        ngx_queues_store_sqs_permission(&api->root, &args, ngx_queues_api_done,
+                                        api));
 }

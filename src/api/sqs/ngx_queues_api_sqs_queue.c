@@ -52,7 +52,7 @@ ngx_queues_sqs_compare_existing(ngx_queues_api_t *api,
         return;
     }
 
-    different = ngx_queues_sqs_different_setting(sqs, sqs->data, result);
+    different = ngx_queues_sqs_different_setting(sqs, sqs->data, result->reply);
 
     if (different) {
         ngx_queues_sqs_fail(sqs, NGX_QUEUES_API_QUEUE_EXISTS,
@@ -85,7 +85,7 @@ ngx_queues_sqs_create_done(ngx_queues_api_t *api,
         api->reply = ngx_queues_sqs_compare_existing;
 
         ngx_queues_api_started(api,
-            ngx_queues_store_sqs_get(&api->root, &api->ref, 0,
+            ngx_queues_store_sqs_get(&api->root, &api->ref,
                                      ngx_queues_api_done_any, api));
         break;
 
@@ -133,7 +133,7 @@ ngx_queues_sqs_create_queue(ngx_queues_api_t *api)
 
     static ngx_str_t  kinds[] = { ngx_string("standard"), ngx_string("fifo") };
 
-    settings = ngx_queues_sqs_read_settings(sqs, 1);
+    settings = ngx_queues_sqs_read_settings(sqs);
 
     if (settings == NULL
         || ngx_queues_sqs_read_tags(sqs, &settings->metadata) != NGX_OK)
@@ -154,6 +154,8 @@ ngx_queues_sqs_create_queue(ngx_queues_api_t *api)
         ngx_queues_sqs_fifo_only(sqs, settings->fifo_only);
         return;
     }
+
+    ngx_queues_store_settings_complete(&settings->queue.settings, 1);
 
     settings->queue.name = api->queue;
     settings->queue.kind = kinds[fifo];
@@ -180,18 +182,19 @@ ngx_queues_sqs_get_done(ngx_queues_api_t *api,
 {
     ngx_queues_sqs_t *sqs = api->data;
     ngx_uint_t *selected = sqs->data;
+    ngx_queues_store_sqs_queue_t *stored = result->reply;
 
     ngx_queues_api_limit_learn(api, result->place.queue);
 
     /* counts are final once all expired messages have been removed */
 
-    if (result->more) {
+    if (stored->counted.more) {
         ngx_queues_sqs_get_attributes(api);
         return;
     }
 
     ngx_queues_sqs_open_result(sqs);
-    ngx_queues_sqs_put_settings(sqs, *selected, result);
+    ngx_queues_sqs_put_settings(sqs, *selected, stored);
     (void) ngx_queues_sqs_respond(sqs);
 }
 
@@ -214,8 +217,8 @@ ngx_queues_sqs_get_attributes(ngx_queues_api_t *api)
     api->reply = ngx_queues_sqs_get_done;
 
     ngx_queues_api_started(api,
-        ngx_queues_store_sqs_get(&api->root, &api->ref, counts,
-                                 ngx_queues_api_done, api));
+        (counts ? ngx_queues_store_sqs_count : ngx_queues_store_sqs_get)
+        (&api->root, &api->ref, ngx_queues_api_done, api));
 }
 
 
@@ -224,8 +227,13 @@ ngx_queues_sqs_update(ngx_queues_api_t *api, ngx_queues_store_result_t *result)
 {
     ngx_queues_sqs_t *sqs = api->data;
     ngx_queues_sqs_settings_t *settings = sqs->data;
+    ngx_queues_store_queue_t *queue = result->reply;
 
-    if (settings->fifo_only && !ngx_queues_sqs_is_fifo(result->queues)) {
+    ngx_queues_store_sqs_update_t  args = {
+        settings->metadata, { api->ref, settings->queue.settings }
+    };
+
+    if (settings->fifo_only && !ngx_queues_sqs_is_fifo(queue)) {
         ngx_queues_sqs_fifo_only(sqs, settings->fifo_only);
         return;
     }
@@ -239,9 +247,7 @@ ngx_queues_sqs_update(ngx_queues_api_t *api, ngx_queues_store_result_t *result)
     api->reply = ngx_queues_sqs_respond_empty;
 
     ngx_queues_api_started(api,
-        ngx_queues_store_sqs_update(&api->root, &api->ref,
-                                    &settings->queue.settings,
-                                    &settings->metadata, ngx_queues_api_done,
+        ngx_queues_store_sqs_update(&api->root, &args, ngx_queues_api_done,
                                     api));
 }
 
@@ -252,7 +258,7 @@ ngx_queues_sqs_set_attributes(ngx_queues_api_t *api)
     ngx_queues_sqs_t *sqs = api->data;
 
     if (ngx_queues_sqs_required(sqs, &sqs->params, NGX_QUEUES_SQS_ATTRIBUTES)) {
-        sqs->data = ngx_queues_sqs_read_settings(sqs, 0);
+        sqs->data = ngx_queues_sqs_read_settings(sqs);
     }
 
     if (sqs->data == NULL) {

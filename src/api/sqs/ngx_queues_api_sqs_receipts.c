@@ -145,19 +145,20 @@ ngx_queues_sqs_receipts_done(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
     ngx_queues_sqs_t *sqs = api->data;
+    ngx_queues_store_acked_t *acked = result->reply;
 
     ngx_uint_t  i, n, outcome;
 
     api->op->note->messages = 0;
 
-    for (i = 0, n = 0; i < sqs->nentries && n < result->nok; i++) {
+    for (i = 0, n = 0; i < sqs->nentries && n < acked->nok; i++) {
         sqs->entry = &sqs->entries[i];
 
         if (sqs->entry->error) {
             continue;
         }
 
-        outcome = result->ok[n++];
+        outcome = acked->ok[n++];
 
         if (outcome == NGX_QUEUES_STORE_RECEIPT_OK) {
             api->op->note->messages++;

@@ -11,7 +11,8 @@ typedef struct {
     ngx_str_t                    attempt;
 
     /* while the source queues of dead letters are looked up */
-    ngx_queues_store_result_t   *result;
+    ngx_queues_store_result_t    result;
+    ngx_queues_store_received_t  received;
     ngx_str_t                   *sources;
     ngx_uint_t                   resolved;
 } ngx_queues_sqs_receive_t;
@@ -50,9 +51,11 @@ static ngx_msec_t
 ngx_queues_sqs_receive_ms(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
-    ngx_queues_sqs_receive_of(api)->options.wait = result->wait;
+    ngx_queues_store_received_t *received = result->reply;
 
-    return (ngx_msec_t) result->wait * 1000;
+    ngx_queues_sqs_receive_of(api)->options.wait = received->wait;
+
+    return (ngx_msec_t) received->wait * 1000;
 }
 
 
@@ -62,8 +65,10 @@ static ngx_uint_t
 ngx_queues_sqs_is_repeatable(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
+    ngx_queues_store_received_t *received = result->reply;
+
     return ngx_queues_sqs_receive_of(api)->attempt.len
-           && result->messages[0].spot.kind == NGX_QUEUES_BASE_SPOT_FIFO;
+           && received->messages[0].spot.kind == NGX_QUEUES_BASE_SPOT_FIFO;
 }
 
 
@@ -114,7 +119,7 @@ static void
 ngx_queues_sqs_next_source(ngx_queues_api_t *api)
 {
     ngx_queues_sqs_receive_t *receive = ngx_queues_sqs_receive_of(api);
-    ngx_queues_store_message_t *messages = receive->result->messages;
+    ngx_queues_store_message_t *messages = receive->received.messages;
 
     u_char      id[1 + NGX_QUEUES_BASE_SHORT_LEN] = "q";
     ngx_str_t   ref = { sizeof(id), id };
@@ -122,7 +127,7 @@ ngx_queues_sqs_next_source(ngx_queues_api_t *api)
 
     api->reply = ngx_queues_sqs_source_done;
 
-    while (receive->resolved < receive->result->nmessages) {
+    while (receive->resolved < receive->received.nmessages) {
         i = receive->resolved++;
 
         if (i && messages[i].origin.source == messages[i - 1].origin.source) {
@@ -142,7 +147,7 @@ ngx_queues_sqs_next_source(ngx_queues_api_t *api)
         }
     }
 
-    ngx_queues_sqs_put_messages(api->data, receive->result, receive->sources);
+    ngx_queues_sqs_put_messages(api->data, &receive->result, receive->sources);
 
     if (ngx_queues_sqs_respond(api->data) != NGX_OK) {
         ngx_queues_api_claims_lost(api);
@@ -173,17 +178,18 @@ ngx_queues_sqs_source_done(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
     ngx_queues_sqs_receive_t *receive = ngx_queues_sqs_receive_of(api);
+    ngx_queues_store_queue_t *queue = result->reply;
 
     ngx_str_t  name;
 
     if (result->code == NGX_QUEUES_STORE_OK) {
-        name = result->queues[0].name;
+        name = queue->name;
         name.data = ngx_queues_sqs_copy(api->data, name.data, name.len);
 
         receive->sources[receive->resolved - 1] = name;
 
     } else if (result->code == NGX_QUEUES_STORE_UNAVAILABLE) {
-        receive->resolved = receive->result->nmessages;
+        receive->resolved = receive->received.nmessages;
     }
 
     ngx_queues_sqs_next_source(api);
@@ -201,17 +207,20 @@ ngx_queues_sqs_keep_result(ngx_queues_sqs_t *sqs,
     ngx_uint_t                   n;
     ngx_queues_store_message_t  *m;
 
-    n = result->nmessages;
-    m = ngx_queues_sqs_copy(sqs, result->messages, n * sizeof(*m));
+    receive->received = *(ngx_queues_store_received_t *) result->reply;
+    receive->result = *result;
+    receive->result.reply = &receive->received;
 
-    receive->result = ngx_queues_sqs_copy(sqs, result, sizeof(*result));
+    n = receive->received.nmessages;
+    m = ngx_queues_sqs_copy(sqs, receive->received.messages, n * sizeof(*m));
+
     receive->sources = ngx_pcalloc(sqs->pool, n * sizeof(ngx_str_t));
 
-    if (m == NULL || receive->result == NULL || receive->sources == NULL) {
+    if (m == NULL || receive->sources == NULL) {
         return NGX_ERROR;
     }
 
-    for (receive->result->messages = m; n; n--, m++) {
+    for (receive->received.messages = m; n; n--, m++) {
         m->body.data = ngx_queues_sqs_copy(sqs, m->body.data, m->body.len);
         m->group.data = ngx_queues_sqs_copy(sqs, m->group.data, m->group.len);
         m->attributes.data = ngx_queues_sqs_copy(sqs, m->attributes.data,
@@ -227,6 +236,7 @@ ngx_queues_sqs_receive_answer(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
     ngx_queues_sqs_t *sqs = api->data;
+    ngx_queues_store_received_t *received = result->reply;
 
     ngx_uint_t  i, look_up;
 
@@ -236,8 +246,8 @@ ngx_queues_sqs_receive_answer(ngx_queues_api_t *api,
         return NGX_ERROR;
     }
 
-    for (i = 0, look_up = 0; i < result->nmessages; i++) {
-        look_up |= (result->messages[i].origin.source != 0);
+    for (i = 0, look_up = 0; i < received->nmessages; i++) {
+        look_up |= (received->messages[i].origin.source != 0);
     }
 
     look_up = look_up && ngx_queues_sqs_wants_sources(sqs);
@@ -253,7 +263,7 @@ ngx_queues_sqs_receive_answer(ngx_queues_api_t *api,
         return NGX_ERROR;
     }
 
-    api->op->note->messages = (ngx_int_t) result->nmessages;
+    api->op->note->messages = (ngx_int_t) received->nmessages;
 
     if (look_up) {
         ngx_queues_sqs_next_source(api);

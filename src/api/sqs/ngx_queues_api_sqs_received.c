@@ -303,6 +303,8 @@ void
 ngx_queues_sqs_put_messages(ngx_queues_sqs_t *sqs,
     ngx_queues_store_result_t *result, ngx_str_t *sources)
 {
+    ngx_queues_store_received_t *received = result->reply;
+
     size_t                        size;
     ngx_uint_t                    i, system;
     ngx_queues_sqs_param_t       *names;
@@ -313,16 +315,17 @@ ngx_queues_sqs_put_messages(ngx_queues_sqs_t *sqs,
     names = ngx_queues_sqs_param(&sqs->params,
                                  NGX_QUEUES_SQS_MESSAGE_ATTRIBUTE_NAMES);
 
-    for (i = 0, size = 0; i < result->nmessages; i++) {
-        size += NGX_QUEUES_SQS_MESSAGE_OVERHEAD + result->messages[i].body.len;
+    for (i = 0, size = 0; i < received->nmessages; i++) {
+        size += NGX_QUEUES_SQS_MESSAGE_OVERHEAD
+                + received->messages[i].body.len;
     }
 
     (void) ngx_queues_sqs_reserve(&sqs->out, size);
 
     ngx_queues_sqs_open_result(sqs);
 
-    for (i = 0; i < result->nmessages; i++) {
-        message.stored = &result->messages[i];
+    for (i = 0; i < received->nmessages; i++) {
+        message.stored = &received->messages[i];
         message.source = sources ? &sources[i] : NULL;
         message.body = ngx_queues_sqs_unescape(sqs, &message.stored->body);
 

@@ -23,7 +23,7 @@ typedef struct {
 typedef struct {
     ngx_uint_t                    fifo;
     ngx_uint_t                    confirmed;     /* fifo is not a guess */
-    ngx_uint_t                    nsent;
+    ngx_uint_t                    nsent;         /* 0: looks up the queue */
     ngx_queues_sqs_outgoing_t     messages[];    /* one for each entry */
 } ngx_queues_sqs_send_t;
 
@@ -307,7 +307,8 @@ ngx_queues_sqs_put_sent(ngx_queues_sqs_t *sqs, ngx_uint_t index,
     ngx_queues_store_result_t *result, ngx_uint_t nth)
 {
     ngx_queues_sqs_send_t *send = sqs->data;
-    ngx_queues_store_sent_t *sent = &result->sent[nth];
+    ngx_queues_store_send_reply_t *reply = result->reply;
+    ngx_queues_store_sent_t *sent = &reply->sent[nth];
     ngx_queues_sqs_outgoing_t *message = &send->messages[index];
 
     u_char  id[NGX_QUEUES_BASE_UUID_LEN], number[NGX_QUEUES_SQS_SEQUENCE_MAX];
@@ -337,13 +338,12 @@ ngx_queues_sqs_send_done(ngx_queues_api_t *api,
 
     ngx_queues_api_limit_learn(api, result->place.queue);
 
-    if (result->code == NGX_QUEUES_STORE_OK && result->nqueues) {
-        send->fifo = ngx_queues_sqs_is_fifo(result->queues);
+    if (result->code == NGX_QUEUES_STORE_OK && send->nsent == 0) {
+        send->fifo = ngx_queues_sqs_is_fifo(
+                                   (ngx_queues_store_queue_t *) result->reply);
 
-    } else if (result->code == NGX_QUEUES_STORE_OK
-               && result->nsent == send->nsent)
-    {
-        api->op->note->messages = (ngx_int_t) result->nsent;
+    } else if (result->code == NGX_QUEUES_STORE_OK) {
+        api->op->note->messages = (ngx_int_t) send->nsent;
         ngx_queues_sqs_respond_entries(sqs, ngx_queues_sqs_put_sent, result);
         return;
 

@@ -5,8 +5,6 @@
 
 #define NGX_QUEUES_SQS_POLICY_MAX    8192
 #define NGX_QUEUES_SQS_KEY_ID_MAX    2048
-#define NGX_QUEUES_SQS_RECEIVES_MAX  1000
-#define NGX_QUEUES_SQS_VALUE_MAX     (NGX_QUEUES_SQS_ARN_MAX + 80)
 
 #define NGX_QUEUES_SQS_FIFO_ONLY     0x01
 #define NGX_QUEUES_SQS_UNENFORCED    0x02    /* unless it has the default */
@@ -15,9 +13,20 @@
     { .name = ngx_string(text), .kind = NGX_QUEUES_SQS_KIND_##source,         \
       __VA_ARGS__ }
 
-#define ngx_queues_sqs_range(text, setting, low, high, usual)                 \
-    ngx_queues_sqs_row(text, SETTING, .index = NGX_QUEUES_STORE_##setting,    \
-                       .min = (low), .max = (high), .initial = (usual))
+/* the settings are listed from here on, with the size and the wait swapped */
+#define NGX_QUEUES_SQS_FIRST_SETTING  6
+
+#define ngx_queues_sqs_position(index)                                        \
+    (NGX_QUEUES_SQS_FIRST_SETTING                                             \
+     + ((index) == NGX_QUEUES_STORE_WAIT ? NGX_QUEUES_STORE_MAX_BYTES         \
+        : (index) == NGX_QUEUES_STORE_MAX_BYTES ? NGX_QUEUES_STORE_WAIT       \
+        : (index)))
+
+#define ngx_queues_sqs_setting(id, column, field, json, sqs, conf, unit,      \
+                               low, high, ...)                                \
+    [ngx_queues_sqs_position(NGX_QUEUES_STORE_##id)] =                        \
+    ngx_queues_sqs_row(sqs, SETTING, .index = NGX_QUEUES_STORE_##id,          \
+                       .min = (low), .max = (high)),
 
 #define ngx_queues_sqs_choice(text, source, options, first, second)           \
     ngx_queues_sqs_row(text, source, .flags = NGX_QUEUES_SQS_##options,       \
@@ -45,7 +54,6 @@ typedef struct {
     ngx_uint_t             index;
     int64_t                min;
     int64_t                max;          /* 0: not an integer */
-    int64_t                initial;
     ngx_str_t              choices[2];   /* the first is the default */
 } ngx_queues_sqs_row_t;
 
@@ -59,17 +67,9 @@ static const ngx_queues_sqs_row_t  ngx_queues_sqs_rows[] = {
     ngx_queues_sqs_row("CreatedTimestamp", TIME, .index = 0),
     ngx_queues_sqs_row("LastModifiedTimestamp", TIME, .index = 1),
 
-    ngx_queues_sqs_range("VisibilityTimeout", VISIBILITY, 0,
-                         NGX_QUEUES_API_VISIBILITY_MAX, 30),
-    ngx_queues_sqs_range("MaximumMessageSize", MAX_BYTES,
-                         NGX_QUEUES_STORE_LIMIT_MIN,
-                         NGX_QUEUES_SQS_MESSAGE_MAX,
-                         NGX_QUEUES_SQS_MESSAGE_MAX),
-    ngx_queues_sqs_range("MessageRetentionPeriod", RETENTION, 60, 1209600,
-                         345600),
-    ngx_queues_sqs_range("DelaySeconds", DELAY, 0, NGX_QUEUES_API_DELAY_MAX, 0),
-    ngx_queues_sqs_range("ReceiveMessageWaitTimeSeconds", WAIT, 0,
-                         NGX_QUEUES_API_WAIT_MAX, 0),
+    NGX_QUEUES_SETTINGS(ngx_queues_sqs_setting)
+
+    [NGX_QUEUES_SQS_FIRST_SETTING + NGX_QUEUES_STORE_NSETTINGS] =
     ngx_queues_sqs_row("RedrivePolicy", REDRIVE, .flags = 0),
 
     ngx_queues_sqs_choice("FifoQueue", FIFO, FIFO_ONLY, "false", "true"),
@@ -170,7 +170,7 @@ ngx_queues_sqs_read_redrive(ngx_queues_sqs_t *sqs, ngx_str_t *value,
     settings->max_receives = ngx_atoi(count.data, count.len);
 
     if (settings->max_receives < 1
-        || settings->max_receives > NGX_QUEUES_SQS_RECEIVES_MAX)
+        || settings->max_receives > NGX_QUEUES_STORE_RECEIVES_MAX)
     {
         return ngx_queues_sqs_invalid(sqs, "RedrivePolicy must be a JSON "
                                       "object with deadLetterTargetArn and a "
@@ -253,8 +253,6 @@ ngx_queues_sqs_read_setting(ngx_queues_sqs_t *sqs,
     const ngx_queues_sqs_row_t *row, ngx_str_t value,
     ngx_queues_sqs_settings_t *settings)
 {
-    ngx_queues_store_metadata_t *metadata = &settings->metadata;
-
     ngx_int_t  n;
 
     if (row->kind >= NGX_QUEUES_SQS_KIND_ARN) {
@@ -309,8 +307,8 @@ ngx_queues_sqs_read_setting(ngx_queues_sqs_t *sqs,
             value.len = ngx_sprintf(value.data, "%i", n) - value.data;
         }
 
-        metadata->attributes[metadata->nattributes++] =
-            (ngx_keyval_t) { row->name, value };
+        ngx_queues_sqs_add_pair(&settings->metadata.attributes, row->name,
+                                value);
     }
 
     return NGX_OK;
@@ -321,11 +319,13 @@ ngx_str_t
 ngx_queues_sqs_lookup(ngx_queues_store_metadata_t *metadata,
     const ngx_str_t *name)
 {
+    ngx_keyval_t *attributes = metadata->attributes.elts;
+
     ngx_uint_t  i;
 
-    for (i = 0; i < metadata->nattributes; i++) {
-        if (ngx_queues_sqs_equal(&metadata->attributes[i].key, name)) {
-            return metadata->attributes[i].value;
+    for (i = 0; i < metadata->attributes.nelts; i++) {
+        if (ngx_queues_sqs_equal(&attributes[i].key, name)) {
+            return attributes[i].value;
         }
     }
 
@@ -334,12 +334,11 @@ ngx_queues_sqs_lookup(ngx_queues_store_metadata_t *metadata,
 
 
 ngx_queues_sqs_settings_t *
-ngx_queues_sqs_read_settings(ngx_queues_sqs_t *sqs, ngx_uint_t defaults)
+ngx_queues_sqs_read_settings(ngx_queues_sqs_t *sqs)
 {
-    ngx_queues_sqs_param_t       *item;
-    ngx_queues_sqs_settings_t    *settings;
-    const ngx_queues_sqs_row_t   *row;
-    ngx_queues_store_settings_t  *stored;
+    ngx_queues_sqs_param_t      *item;
+    ngx_queues_sqs_settings_t   *settings;
+    const ngx_queues_sqs_row_t  *row;
 
     settings = ngx_queues_sqs_alloc(sqs, sizeof(ngx_queues_sqs_settings_t));
     if (settings == NULL) {
@@ -347,16 +346,9 @@ ngx_queues_sqs_read_settings(ngx_queues_sqs_t *sqs, ngx_uint_t defaults)
     }
 
     settings->fifo = -1;
+    settings->metadata.attributes.elts = settings->attributes;
 
-    stored = &settings->queue.settings;
-    stored->by_content = defaults ? 0 : -1;
-    stored->max_receives = defaults ? 0 : -1;
-
-    for (row = ngx_queues_sqs_rows; row->name.len; row++) {
-        if (row->kind == NGX_QUEUES_SQS_KIND_SETTING) {
-            stored->values[row->index] = defaults ? row->initial : -1;
-        }
-    }
+    ngx_queues_store_settings_init(&settings->queue.settings);
 
     item = ngx_queues_sqs_param(&sqs->params, NGX_QUEUES_SQS_ATTRIBUTES);
 
@@ -396,16 +388,53 @@ ngx_queues_sqs_stored_value(const ngx_queues_sqs_row_t *row,
 }
 
 
+static ngx_str_t
+ngx_queues_sqs_redrive_policy(ngx_queues_sqs_t *sqs,
+    const ngx_queues_sqs_row_t *row, ngx_queues_store_sqs_queue_t *stored,
+    u_char *buf)
+{
+    ngx_str_t          arn, name, policy;
+    ngx_queues_json_t  json;
+
+    if (stored->dead_letter_name.len == 0) {
+        return stored->dead_letter_name;
+    }
+
+    /* the Queues API may have changed the policy since the ARN was given */
+
+    arn = ngx_queues_sqs_stored_value(row, &stored->metadata);
+    name = ngx_queues_sqs_arn_name(&arn);
+
+    if (!ngx_queues_sqs_equal(&name, &stored->dead_letter_name)) {
+        arn = ngx_queues_sqs_arn(sqs, &stored->dead_letter_name, buf);
+    }
+
+    ngx_queues_json_init(&json, sqs->pool, 0);
+    ngx_queues_json_object(&json, NULL);
+    ngx_queues_json_string(&json, "deadLetterTargetArn", &arn);
+    ngx_queues_json_int(&json, "maxReceiveCount",
+                        stored->counted.queue.settings.max_receives);
+    ngx_queues_json_end_object(&json);
+
+    if (ngx_queues_json_finish(&json, &policy) != NGX_OK) {
+        sqs->out.failed = 1;
+    }
+
+    return policy;
+}
+
+
 /* empty if the queue does not have the attribute */
 
 static ngx_str_t
 ngx_queues_sqs_current_value(ngx_queues_sqs_t *sqs,
-    const ngx_queues_sqs_row_t *row, ngx_queues_store_queue_t *queue,
-    ngx_queues_store_metadata_t *metadata, ngx_queues_store_counts_t *counts,
+    const ngx_queues_sqs_row_t *row, ngx_queues_store_sqs_queue_t *stored,
     u_char *buf)
 {
-    u_char     *p, built[NGX_QUEUES_SQS_ARN_MAX];
-    ngx_str_t   arn, name;
+    ngx_queues_store_queue_t *queue = &stored->counted.queue;
+    ngx_queues_store_counts_t *counts = &stored->counted.counts;
+
+    u_char  *p;
 
     if ((row->flags & NGX_QUEUES_SQS_FIFO_ONLY)
         && !ngx_queues_sqs_is_fifo(queue))
@@ -440,26 +469,10 @@ ngx_queues_sqs_current_value(ngx_queues_sqs_t *sqs,
         break;
 
     case NGX_QUEUES_SQS_KIND_REDRIVE:
-        if (metadata->dead_letter_name.len == 0) {
-            return metadata->dead_letter_name;
-        }
-
-        /* the Queues API may have changed the policy since the ARN was given */
-
-        arn = ngx_queues_sqs_stored_value(row, metadata);
-        name = ngx_queues_sqs_arn_name(&arn);
-
-        if (!ngx_queues_sqs_equal(&name, &metadata->dead_letter_name)) {
-            arn = ngx_queues_sqs_arn(sqs, &metadata->dead_letter_name, built);
-        }
-
-        p = ngx_sprintf(buf, "{\"deadLetterTargetArn\":\"%V\","
-                        "\"maxReceiveCount\":%L}", &arn,
-                        queue->settings.max_receives);
-        break;
+        return ngx_queues_sqs_redrive_policy(sqs, row, stored, buf);
 
     default:
-        return ngx_queues_sqs_stored_value(row, metadata);
+        return ngx_queues_sqs_stored_value(row, &stored->metadata);
     }
 
     return (ngx_str_t) { p - buf, buf };
@@ -468,14 +481,14 @@ ngx_queues_sqs_current_value(ngx_queues_sqs_t *sqs,
 
 const ngx_str_t *
 ngx_queues_sqs_different_setting(ngx_queues_sqs_t *sqs,
-    ngx_queues_sqs_settings_t *settings, ngx_queues_store_result_t *result)
+    ngx_queues_sqs_settings_t *settings, ngx_queues_store_sqs_queue_t *stored)
 {
-    u_char                        buf[2][NGX_QUEUES_SQS_VALUE_MAX];
-    ngx_str_t                     given, current;
-    const ngx_queues_sqs_row_t   *row;
-    ngx_queues_store_metadata_t   metadata;
-
-    ngx_queues_store_sqs_metadata(result, &metadata);
+    u_char                         buf[2][NGX_QUEUES_SQS_ARN_MAX];
+    ngx_str_t                      given, current;
+    const ngx_queues_sqs_row_t    *row;
+    ngx_queues_store_sqs_queue_t   wanted = {
+        .counted.queue = settings->queue, .metadata = settings->metadata
+    };
 
     for (row = ngx_queues_sqs_rows; row->name.len; row++) {
 
@@ -484,19 +497,15 @@ ngx_queues_sqs_different_setting(ngx_queues_sqs_t *sqs,
         }
 
         if (row->kind != NGX_QUEUES_SQS_KIND_REDRIVE) {
-            given = ngx_queues_sqs_current_value(sqs, row, &settings->queue,
-                                                 &settings->metadata,
-                                                 &result->counts, buf[0]);
-            current = ngx_queues_sqs_current_value(sqs, row, result->queues,
-                                                   &metadata, &result->counts,
-                                                   buf[1]);
+            given = ngx_queues_sqs_current_value(sqs, row, &wanted, buf[0]);
+            current = ngx_queues_sqs_current_value(sqs, row, stored, buf[1]);
 
         } else if (settings->queue.settings.max_receives
-                   == result->queues[0].settings.max_receives)
+                   == stored->counted.queue.settings.max_receives)
         {
             given = ngx_queues_sqs_stored_value(row, &settings->metadata);
             given = ngx_queues_sqs_arn_name(&given);
-            current = metadata.dead_letter_name;
+            current = stored->dead_letter_name;
 
         } else {
             return &row->name;
@@ -546,22 +555,18 @@ ngx_queues_sqs_select_settings(ngx_queues_sqs_t *sqs, ngx_uint_t *selected,
 
 void
 ngx_queues_sqs_put_settings(ngx_queues_sqs_t *sqs, ngx_uint_t selected,
-    ngx_queues_store_result_t *result)
+    ngx_queues_store_sqs_queue_t *stored)
 {
-    u_char                       buf[NGX_QUEUES_SQS_VALUE_MAX];
+    u_char                       buf[NGX_QUEUES_SQS_ARN_MAX];
     ngx_str_t                    value;
     const ngx_queues_sqs_row_t  *row;
-    ngx_queues_store_metadata_t  metadata;
     ngx_queues_sqs_collection_t  map = { "Attributes", "Attribute", "Name", 0 };
-
-    ngx_queues_store_sqs_metadata(result, &metadata);
 
     for (row = ngx_queues_sqs_rows; row->name.len; row++) {
 
         if (selected & ngx_queues_sqs_bit(row)) {
-            value = ngx_queues_sqs_current_value(sqs, row, result->queues,
-                                                 &metadata, &result->counts,
-                                                 buf);
+            value = ngx_queues_sqs_current_value(sqs, row, stored, buf);
+
             if (value.len) {
                 ngx_queues_sqs_put_item(&sqs->out, &map, &row->name, &value);
             }

@@ -17,6 +17,7 @@
 typedef struct {
     ngx_queues_store_queue_t      queue;
     ngx_queues_store_metadata_t   metadata;
+    ngx_keyval_t                  attributes[NGX_QUEUES_STORE_ATTRIBUTES_MAX];
     ngx_uint_t                    given;       /* a bit for each attribute */
     const ngx_str_t              *fifo_only;   /* one that was given, or NULL */
     ngx_flag_t                    fifo;        /* FifoQueue; -1: not given */
@@ -26,23 +27,26 @@ typedef struct {
 #pragma GCC visibility push(hidden)
 
 
-/* Reads "Attributes"; the others get their defaults, or else stay unchanged. */
-ngx_queues_sqs_settings_t *ngx_queues_sqs_read_settings(ngx_queues_sqs_t *sqs,
-    ngx_uint_t defaults);
+/* Reads "Attributes"; the other settings are -1. */
+ngx_queues_sqs_settings_t *ngx_queues_sqs_read_settings(ngx_queues_sqs_t *sqs);
 
 /* The name of a given attribute that the queue has another value for. */
 const ngx_str_t *ngx_queues_sqs_different_setting(ngx_queues_sqs_t *sqs,
-    ngx_queues_sqs_settings_t *settings, ngx_queues_store_result_t *result);
+    ngx_queues_sqs_settings_t *settings, ngx_queues_store_sqs_queue_t *stored);
 
 /* Reads "AttributeNames" as a bit mask; *counts: it needs message counts. */
 ngx_int_t ngx_queues_sqs_select_settings(ngx_queues_sqs_t *sqs,
     ngx_uint_t *selected, ngx_uint_t *counts);
 void ngx_queues_sqs_put_settings(ngx_queues_sqs_t *sqs, ngx_uint_t selected,
-    ngx_queues_store_result_t *result);
+    ngx_queues_store_sqs_queue_t *stored);
 
 /* The value of a stored attribute; without data if it is absent. */
 ngx_str_t ngx_queues_sqs_lookup(ngx_queues_store_metadata_t *metadata,
     const ngx_str_t *name);
+
+#define ngx_queues_sqs_add_pair(list, key, value)                             \
+    ((ngx_keyval_t *) (list)->elts)[(list)->nelts++] =                        \
+        (ngx_keyval_t) { key, value }
 
 /* A queue has one type of encryption, so setting one removes the other. */
 ngx_int_t ngx_queues_sqs_choose_encryption(ngx_queues_sqs_t *sqs,

@@ -37,17 +37,22 @@ ngx_queues_sqs_read_tags(ngx_queues_sqs_t *sqs,
 
     tag = ngx_queues_sqs_param(&sqs->params, NGX_QUEUES_SQS_TAGS);
 
+    metadata->tags.elts = ngx_queues_sqs_alloc(sqs, tag->count
+                                                    * sizeof(ngx_keyval_t));
+    if (metadata->tags.elts == NULL) {
+        return NGX_ERROR;
+    }
+
     for (tag = tag->children; tag; tag = tag->next) {
 
-        if (ngx_queues_sqs_check_tag(sqs, metadata->ntags, &tag->name,
+        if (ngx_queues_sqs_check_tag(sqs, metadata->tags.nelts, &tag->name,
                                      &tag->value)
             != NGX_OK)
         {
             return NGX_ERROR;
         }
 
-        metadata->tags[metadata->ntags++] =
-            (ngx_keyval_t) { tag->name, tag->value };
+        ngx_queues_sqs_add_pair(&metadata->tags, tag->name, tag->value);
     }
 
     return NGX_OK;
@@ -59,14 +64,14 @@ ngx_queues_sqs_tag(ngx_queues_api_t *api)
 {
     ngx_queues_sqs_t *sqs = api->data;
 
-    ngx_queues_store_metadata_t  metadata = { .ntags = 0 };
+    ngx_queues_store_sqs_tag_t  args = { .ref = api->ref };
 
     if (ngx_queues_sqs_required(sqs, &sqs->params, NGX_QUEUES_SQS_TAGS)
-        && ngx_queues_sqs_read_tags(sqs, &metadata) == NGX_OK)
+        && ngx_queues_sqs_read_tags(sqs, &args.metadata) == NGX_OK)
     {
         ngx_queues_api_started(api,
-            ngx_queues_store_sqs_tag(&api->root, &api->ref, &metadata,
-                                     ngx_queues_api_done, api));
+            ngx_queues_store_sqs_tag(&api->root, &args, ngx_queues_api_done,
+                                     api));
     }
 }
 
@@ -76,9 +81,10 @@ ngx_queues_sqs_untag(ngx_queues_api_t *api)
 {
     ngx_queues_sqs_t *sqs = api->data;
 
-    ngx_str_t                keys[NGX_QUEUES_STORE_TAGS_MAX];
-    ngx_uint_t               n;
-    ngx_queues_sqs_param_t  *key;
+    ngx_str_t                      keys[NGX_QUEUES_STORE_TAGS_MAX];
+    ngx_uint_t                     n;
+    ngx_queues_sqs_param_t        *key;
+    ngx_queues_store_sqs_untag_t   args = { api->ref, { keys, 0 } };
 
     key = ngx_queues_sqs_required(sqs, &sqs->params, NGX_QUEUES_SQS_TAG_KEYS);
     if (key == NULL) {
@@ -94,9 +100,11 @@ ngx_queues_sqs_untag(ngx_queues_api_t *api)
         keys[n++] = key->value;
     }
 
+    args.keys.nelts = n;
+
     ngx_queues_api_started(api,
-        ngx_queues_store_sqs_untag(&api->root, &api->ref, keys, n,
-                                   ngx_queues_api_done, api));
+        ngx_queues_store_sqs_untag(&api->root, &args, ngx_queues_api_done,
+                                   api));
 }
 
 
@@ -105,17 +113,16 @@ ngx_queues_sqs_respond_tags(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
     ngx_queues_sqs_t *sqs = api->data;
+    ngx_queues_store_sqs_queue_t *stored = result->reply;
+    ngx_keyval_t *tags = stored->metadata.tags.elts;
 
     ngx_uint_t                   i;
-    ngx_queues_store_metadata_t  metadata;
     ngx_queues_sqs_collection_t  map = { "Tags", "Tag", "Key", 0 };
 
-    ngx_queues_store_sqs_metadata(result, &metadata);
     ngx_queues_sqs_open_result(sqs);
 
-    for (i = 0; i < metadata.ntags; i++) {
-        ngx_queues_sqs_put_item(&sqs->out, &map, &metadata.tags[i].key,
-                                &metadata.tags[i].value);
+    for (i = 0; i < stored->metadata.tags.nelts; i++) {
+        ngx_queues_sqs_put_item(&sqs->out, &map, &tags[i].key, &tags[i].value);
     }
 
     ngx_queues_sqs_close_collection(&sqs->out, &map);
@@ -129,6 +136,6 @@ ngx_queues_sqs_list_tags(ngx_queues_api_t *api)
     api->reply = ngx_queues_sqs_respond_tags;
 
     ngx_queues_api_started(api,
-        ngx_queues_store_sqs_get(&api->root, &api->ref, 0, ngx_queues_api_done,
+        ngx_queues_store_sqs_get(&api->root, &api->ref, ngx_queues_api_done,
                                  api));
 }

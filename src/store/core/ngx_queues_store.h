@@ -17,9 +17,6 @@
 
 
 #define NGX_QUEUES_STORE_ROOT_PREFIX     "ngxq:{"
-#define NGX_QUEUES_STORE_BATCH_MAX       10
-#define NGX_QUEUES_STORE_LIMIT_MIN       1024  /* of maxMessageBytes */
-
 #define NGX_QUEUES_STORE_HASH_SIZE       32    /* SHA-256 */
 
 
@@ -72,37 +69,6 @@ typedef enum {
 } ngx_queues_store_code_e;
 
 
-/* the settings of a queue, in the order in which the functions take them */
-typedef enum {
-    NGX_QUEUES_STORE_VISIBILITY = 0,
-    NGX_QUEUES_STORE_WAIT,
-    NGX_QUEUES_STORE_RETENTION,
-    NGX_QUEUES_STORE_DELAY,
-    NGX_QUEUES_STORE_MAX_BYTES,
-    NGX_QUEUES_STORE_NSETTINGS
-} ngx_queues_store_setting_e;
-
-
-/* what an update leaves alone is -1 */
-typedef struct {
-    int64_t                   values[NGX_QUEUES_STORE_NSETTINGS];
-    int64_t                   by_content;    /* deduplication: 0, 1 */
-    int64_t                   max_receives;  /* 0: no dead-letter queue */
-    ngx_str_t                 dead_letter;   /* a ref; in results the UUID */
-} ngx_queues_store_settings_t;
-
-
-typedef struct {
-    ngx_str_t                    id;         /* 12 characters */
-    ngx_str_t                    uuid;
-    ngx_str_t                    name;
-    ngx_str_t                    kind;
-    ngx_queues_store_settings_t  settings;
-    int64_t                      created;    /* seconds */
-    int64_t                      updated;
-} ngx_queues_store_queue_t;
-
-
 /* what makes a create that comes again the same one */
 typedef struct {
     u_char                    key[NGX_QUEUES_STORE_HASH_SIZE];
@@ -138,75 +104,17 @@ typedef struct {
 } ngx_queues_store_place_t;
 
 
-/*
- * Where a message was first sent, of which its messageId is made: a spot in a
- * stream.  If it was moved to a dead-letter queue, also from where, after how
- * many receives and when.
- */
-typedef struct {
-    ngx_queues_store_place_t  place;
-    ngx_queues_base_spot_t    spot;
-    uint64_t                  source;    /* short id, 0: it was not */
-    uint64_t                  receives;
-    uint64_t                  moved;     /* ms */
-} ngx_queues_store_origin_t;
-
-
-typedef struct {
-    int64_t                   delay;     /* -1: the queue's */
-    size_t                    length;    /* of the body once decoded */
-    ngx_str_t                 body;      /* raw JSON text */
-    ngx_str_t                 attributes;
-
-    /* send_fifo */
-    ngx_str_t                 group;
-    ngx_str_t                 id;        /* of deduplication; empty: by */
-    u_char                    hash[NGX_QUEUES_STORE_HASH_SIZE];
-                                         /* that of the decoded body */
-} ngx_queues_store_send_t;
-
-
-typedef struct {
-    ngx_queues_store_place_t  place;     /* a duplicate's: of the first one */
-    ngx_queues_base_spot_t    spot;
-    uint64_t                  seq;       /* in its group; 0: no FIFO queue */
-    ngx_uint_t                duplicate; /* unsigned  duplicate:1; */
-} ngx_queues_store_sent_t;
-
-
-typedef struct {
-    ngx_queues_base_spot_t     spot;     /* where it is, for its receipts */
-    ngx_queues_store_origin_t  origin;
-    ngx_str_t                  group;    /* FIFO only */
-    ngx_uint_t                 moved;    /* FIFO only: from another queue */
-    ngx_str_t                  body;
-    ngx_str_t                  attributes;
-    uint64_t                   count;
-    uint64_t                   first;    /* ms, 0: never received */
-} ngx_queues_store_message_t;
-
-
-typedef struct {
-    ngx_queues_store_place_t  place;
-    ngx_queues_base_spot_t    spot;
-    uint64_t                  token;
-    int64_t                   visibility;
-} ngx_queues_store_receipt_t;
-
-
-typedef struct {
-    int64_t                   visibility;     /* -1: the queue's */
-    int64_t                   wait;           /* -1: the queue's */
-    ngx_uint_t                max;
-} ngx_queues_store_receive_t;
-
-
 typedef enum {
     NGX_QUEUES_STORE_PEEK_VISIBLE = 0,
     NGX_QUEUES_STORE_PEEK_IN_FLIGHT,
     NGX_QUEUES_STORE_PEEK_DELAYED
 } ngx_queues_store_peek_e;
 
+
+/* of ngx_queues_store_queue.h */
+typedef struct ngx_queues_store_queue_s    ngx_queues_store_queue_t;
+typedef struct ngx_queues_store_sent_s     ngx_queues_store_sent_t;
+typedef struct ngx_queues_store_message_s  ngx_queues_store_message_t;
 
 /* of ngx_queues_store_push.h */
 typedef struct ngx_queues_store_subscription_s
@@ -323,77 +231,6 @@ typedef void (*ngx_queues_store_done_pt)(void *data,
 
 #pragma GCC visibility push(hidden)
 
-
-/*
- * All of these return NGX_OK, or NGX_ERROR when out of memory: then done is
- * not called.  The arguments are copied.  root is "ngxq:{org/project}", ref
- * names a queue as docs/internals/queues.md says.
- */
-
-/* once: NULL where no key came with the request */
-ngx_int_t ngx_queues_store_queue_create(ngx_str_t *root,
-    ngx_queues_store_queue_t *queue, ngx_queues_store_once_t *once,
-    ngx_queues_store_done_pt done, void *data);
-ngx_int_t ngx_queues_store_queue_get(ngx_str_t *root, ngx_str_t *ref,
-    ngx_queues_store_done_pt done, void *data);
-ngx_int_t ngx_queues_store_queue_count(ngx_str_t *root, ngx_str_t *ref,
-    ngx_queues_store_done_pt done, void *data);
-ngx_int_t ngx_queues_store_queue_list(ngx_str_t *root, ngx_str_t *prefix,
-    ngx_str_t *after, ngx_uint_t limit, ngx_queues_store_done_pt done,
-    void *data);
-
-/*
- * Changes the settings that are not -1; dead_letter goes with max_receives.
- */
-ngx_int_t ngx_queues_store_queue_update(ngx_str_t *root, ngx_str_t *ref,
-    ngx_queues_store_settings_t *settings, ngx_queues_store_done_pt done,
-    void *data);
-ngx_int_t ngx_queues_store_queue_purge(ngx_str_t *root, ngx_str_t *ref,
-    ngx_queues_store_done_pt done, void *data);
-ngx_int_t ngx_queues_store_queue_delete(ngx_str_t *root, ngx_str_t *ref,
-    ngx_queues_store_done_pt done, void *data);
-
-/*
- * A bounded step of moving messages of a dead-letter queue back to where they
- * came from, or to a destination that is not empty.
- */
-ngx_int_t ngx_queues_store_queue_redrive(ngx_str_t *root, ngx_str_t *ref,
-    ngx_str_t *destination, ngx_uint_t limit, ngx_queues_store_done_pt done,
-    void *data);
-
-ngx_int_t ngx_queues_store_send(ngx_str_t *root, ngx_str_t *ref,
-    ngx_queues_store_send_t *messages, ngx_uint_t n,
-    ngx_queues_store_done_pt done, void *data);
-ngx_int_t ngx_queues_store_send_fifo(ngx_str_t *root, ngx_str_t *ref,
-    ngx_queues_store_send_t *messages, ngx_uint_t n,
-    ngx_queues_store_done_pt done, void *data);
-
-/*
- * Messages of a receive whose deadline had passed before they came are given
- * back here, without done being called again.
- */
-ngx_int_t ngx_queues_store_receive(ngx_str_t *root, ngx_str_t *ref,
-    ngx_queues_store_receive_t *receive, ngx_queues_store_done_pt done,
-    void *data);
-
-/* The receipts are all of one project. */
-ngx_int_t ngx_queues_store_ack(ngx_str_t *root,
-    ngx_queues_store_receipt_t *receipts, ngx_uint_t n,
-    ngx_queues_store_done_pt done, void *data);
-ngx_int_t ngx_queues_store_visibility(ngx_str_t *root,
-    ngx_queues_store_receipt_t *receipts, ngx_uint_t n,
-    ngx_queues_store_done_pt done, void *data);
-
-/*
- * Gives claimed messages back as if they had not been received.  Nobody waits
- * for it: where it fails they come back when their visibility ends.
- */
-void ngx_queues_store_undo(ngx_str_t *root, ngx_queues_store_place_t *place,
-    uint64_t token, ngx_queues_base_spot_t *spots, ngx_uint_t n);
-
-/* The same of all messages of a receive's result. */
-void ngx_queues_store_undo_all(ngx_str_t *root,
-    ngx_queues_store_result_t *result);
 
 /* 1 while the project's shard takes calls; with NULL, while any shard does. */
 ngx_uint_t ngx_queues_store_ready(ngx_str_t *root);

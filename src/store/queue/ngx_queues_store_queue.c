@@ -1,394 +1,141 @@
 
-#include "ngx_queues_store_queue.h"
+/* Queue management, and the table of settings. */
+
+#include "ngx_queues_store_queue_call.h"
 
 
-#define NGX_QUEUES_STORE_QUEUE_ELTS    14
-#define NGX_QUEUES_STORE_COUNT_ELTS    10   /* of queue_count after these */
+/* TEXT that is also parsed into result->place.queue */
+typedef ngx_str_t  ngx_queues_QUEUE_ID_t;
+
+/* the name and value of each setting that is not -1 */
+typedef ngx_queues_store_settings_t  ngx_queues_CHANGES_t;
+
+typedef struct {
+    ngx_queues_store_queue_t   queue;
+    ngx_queues_store_once_t   *once;
+} ngx_queues_store_queue_create_t;
 
 
-static ngx_int_t ngx_queues_store_queue_parse_list(
-    ngx_queues_store_call_t *call, ngx_queues_redis_reply_t *reply,
-    ngx_queues_store_result_t *result);
-static ngx_int_t ngx_queues_store_queue_parse_redrive(
-    ngx_queues_store_call_t *call, ngx_queues_redis_reply_t *reply,
-    ngx_queues_store_result_t *result);
-static ngx_int_t ngx_queues_store_queue_parse_delete(
-    ngx_queues_store_call_t *call, ngx_queues_redis_reply_t *reply,
-    ngx_queues_store_result_t *result);
-static ngx_int_t ngx_queues_store_queue_elts(ngx_queues_redis_reply_t *elts,
-    ngx_queues_store_queue_t *queue);
+#define ngx_queues_setting_entry(id, column, field, json, sqs, conf, unit,    \
+                                 min, max, initial, sqs_initial)              \
+    { ngx_string(field), ngx_string(json), initial, sqs_initial },
+
+#define ngx_queues_setting_column(id, column, ...)                            \
+    ngx_queues_column(ngx_queues_store_queue_t, settings.column, INT),
 
 
-/* names of the settings in queue_update, in the order of the enum */
-
-static ngx_str_t  ngx_queues_store_names[] = {
-    ngx_string("vt"),
-    ngx_string("wait"),
-    ngx_string("ret"),
-    ngx_string("delay"),
-    ngx_string("max")
+const ngx_queues_store_setting_t  ngx_queues_store_settings[] = {
+    NGX_QUEUES_SETTINGS(ngx_queues_setting_entry)
 };
 
 
-ngx_uint_t
-ngx_queues_store_queue_create_args(ngx_str_t *args, u_char *buf,
-    ngx_queues_store_queue_t *queue)
+void
+ngx_queues_store_settings_init(ngx_queues_store_settings_t *settings)
 {
-    u_char                       *p;
-    ngx_uint_t                    i, n;
-    ngx_queues_store_settings_t  *settings;
-
-    settings = &queue->settings;
-
-    n = 0;
-
-    args[n++] = queue->id;
-    args[n++] = queue->uuid;
-    args[n++] = queue->name;
-    args[n++] = queue->kind;
-
-    p = buf;
+    ngx_uint_t  i;
 
     for (i = 0; i < NGX_QUEUES_STORE_NSETTINGS; i++) {
-        p = ngx_queues_store_number_arg(&args[n++], p, settings->values[i]);
+        settings->values[i] = -1;
     }
 
-    p = ngx_queues_store_number_arg(&args[n++], p, settings->by_content);
-    args[n++] = settings->dead_letter;
-    (void) ngx_queues_store_number_arg(&args[n++], p, settings->max_receives);
-
-    return n;
+    settings->by_content = -1;
+    settings->max_receives = -1;
+    ngx_str_null(&settings->dead_letter);
 }
 
 
-ngx_int_t
-ngx_queues_store_queue_create(ngx_str_t *root, ngx_queues_store_queue_t *queue,
-    ngx_queues_store_once_t *once, ngx_queues_store_done_pt done, void *data)
+void
+ngx_queues_store_settings_complete(ngx_queues_store_settings_t *settings,
+    ngx_uint_t sqs)
 {
-    u_char                    buf[NGX_QUEUES_STORE_QUEUE_BUF];
-    u_char                    hex[NGX_QUEUES_STORE_ONCE_MAX];
-    ngx_str_t                 args[NGX_QUEUES_STORE_QUEUE_ARGS];
-    ngx_uint_t                n;
-    ngx_queues_store_call_t  *call;
-
-    call = ngx_queues_store_call_create(root, ngx_queues_store_queue_parse,
-                                        done, data);
-    if (call == NULL) {
-        return NGX_ERROR;
-    }
-
-    n = ngx_queues_store_queue_create_args(args, buf, queue);
-
-    if (once) {
-        /* a retry must get its first response, never EXISTS */
-        ngx_queues_store_once_args(&args[n], hex, once);
-
-        return ngx_queues_store_call_start(call, "queue_create", args, n + 2);
-    }
-
-    return ngx_queues_store_create_start(call, "queue_create", args, n,
-                                         "queue_get", "n", &queue->name);
-}
-
-
-ngx_int_t
-ngx_queues_store_queue_get(ngx_str_t *root, ngx_str_t *ref,
-    ngx_queues_store_done_pt done, void *data)
-{
-    return ngx_queues_store_call("queue_get", root, ref, 1,
-                                 NGX_QUEUES_STORE_READS,
-                                 ngx_queues_store_queue_parse, done,
-                                 data);
-}
-
-
-ngx_int_t
-ngx_queues_store_queue_count(ngx_str_t *root, ngx_str_t *ref,
-    ngx_queues_store_done_pt done, void *data)
-{
-    return ngx_queues_store_call("queue_count", root, ref, 1,
-                                 NGX_QUEUES_STORE_READS,
-                                 ngx_queues_store_queue_parse_count, done,
-                                 data);
-}
-
-
-ngx_int_t
-ngx_queues_store_queue_list(ngx_str_t *root, ngx_str_t *prefix,
-    ngx_str_t *after, ngx_uint_t limit, ngx_queues_store_done_pt done,
-    void *data)
-{
-    u_char     buf[NGX_QUEUES_BASE_DECIMAL_MAX];
-    ngx_str_t  args[3];
-
-    args[0] = *prefix;
-    args[1] = *after;
-    (void) ngx_queues_store_number_arg(&args[2], buf, limit);
-
-    return ngx_queues_store_call("queue_list", root, args, 3,
-                                 NGX_QUEUES_STORE_READS,
-                                 ngx_queues_store_queue_parse_list, done,
-                                 data);
-}
-
-
-ngx_uint_t
-ngx_queues_store_queue_update_args(ngx_str_t *args, u_char *buf,
-    ngx_str_t *ref, ngx_queues_store_settings_t *settings)
-{
-    u_char      *p;
-    ngx_uint_t   i, n;
-
-    n = 0;
-    p = buf;
-
-    args[n++] = *ref;
+    ngx_uint_t  i;
 
     for (i = 0; i < NGX_QUEUES_STORE_NSETTINGS; i++) {
         if (settings->values[i] < 0) {
-            continue;
+            settings->values[i] = sqs ? ngx_queues_store_settings[i].sqs_initial
+                                      : ngx_queues_store_settings[i].initial;
         }
+    }
 
-        args[n++] = ngx_queues_store_names[i];
-        p = ngx_queues_store_number_arg(&args[n++], p, settings->values[i]);
+    settings->by_content = ngx_max(settings->by_content, 0);
+    settings->max_receives = ngx_max(settings->max_receives, 0);
+}
+
+
+static void
+ngx_queues_changes_encode(ngx_queues_encoder_t *encoder,
+    const ngx_queues_column_t *column, const void *member)
+{
+    const ngx_queues_store_settings_t *settings = member;
+
+    ngx_uint_t  i;
+
+    static const ngx_str_t  by_content = ngx_string("cbd");
+    static const ngx_str_t  dead_letter = ngx_string("dlq");
+    static const ngx_str_t  max_receives = ngx_string("mrc");
+
+    for (i = 0; i < NGX_QUEUES_STORE_NSETTINGS; i++) {
+        if (settings->values[i] >= 0) {
+            ngx_queues_encode_text(encoder,
+                                   &ngx_queues_store_settings[i].field);
+            ngx_queues_encode_int(encoder, settings->values[i]);
+        }
     }
 
     if (settings->by_content >= 0) {
-        ngx_str_set(&args[n], "cbd");
-        n++;
-
-        p = ngx_queues_store_number_arg(&args[n++], p, settings->by_content);
+        ngx_queues_encode_text(encoder, &by_content);
+        ngx_queues_encode_int(encoder, settings->by_content);
     }
 
     if (settings->max_receives >= 0) {
-        ngx_str_set(&args[n], "dlq");
-        n++;
-
-        args[n++] = settings->dead_letter;
-
-        ngx_str_set(&args[n], "mrc");
-        n++;
-
-        (void) ngx_queues_store_number_arg(&args[n++], p,
-                                           settings->max_receives);
+        ngx_queues_encode_text(encoder, &dead_letter);
+        ngx_queues_encode_text(encoder, &settings->dead_letter);
+        ngx_queues_encode_text(encoder, &max_receives);
+        ngx_queues_encode_int(encoder, settings->max_receives);
     }
-
-    return n;
 }
 
 
-ngx_int_t
-ngx_queues_store_queue_update(ngx_str_t *root, ngx_str_t *ref,
-    ngx_queues_store_settings_t *settings, ngx_queues_store_done_pt done,
-    void *data)
+static void
+ngx_queues_hash_encode(ngx_queues_encoder_t *encoder, u_char *hash)
 {
-    u_char      buf[NGX_QUEUES_STORE_QUEUE_BUF];
-    ngx_str_t   args[NGX_QUEUES_STORE_QUEUE_ARGS];
-    ngx_uint_t  n;
+    u_char  *p;
 
-    n = ngx_queues_store_queue_update_args(args, buf, ref, settings);
+    p = ngx_queues_encode_reserve(encoder, 2 * NGX_QUEUES_STORE_HASH_SIZE);
 
-    return ngx_queues_store_call("queue_update", root, args, n,
-                                 NGX_QUEUES_STORE_WRITES,
-                                 ngx_queues_store_queue_parse, done,
-                                 data);
+    if (p) {
+        p = ngx_hex_dump(p, hash, NGX_QUEUES_STORE_HASH_SIZE);
+        ngx_queues_encode_commit(encoder, p);
+    }
 }
 
 
-ngx_int_t
-ngx_queues_store_queue_purge(ngx_str_t *root, ngx_str_t *ref,
-    ngx_queues_store_done_pt done, void *data)
+static void
+ngx_queues_once_encode(ngx_queues_encoder_t *encoder,
+    const ngx_queues_column_t *column, const void *member)
 {
-    return ngx_queues_store_call("queue_purge", root, ref, 1,
-                                 NGX_QUEUES_STORE_WRITES,
-                                 ngx_queues_store_integer_parse, done,
-                                 data);
-}
+    ngx_queues_store_once_t *once = *(const ngx_queues_ONCE_t *) member;
 
-
-ngx_int_t
-ngx_queues_store_queue_delete(ngx_str_t *root, ngx_str_t *ref,
-    ngx_queues_store_done_pt done, void *data)
-{
-    return ngx_queues_store_call("queue_delete", root, ref, 1,
-                                 NGX_QUEUES_STORE_TELLS,
-                                 ngx_queues_store_queue_parse_delete, done,
-                                 data);
-}
-
-
-ngx_int_t
-ngx_queues_store_queue_redrive(ngx_str_t *root, ngx_str_t *ref,
-    ngx_str_t *destination, ngx_uint_t limit, ngx_queues_store_done_pt done,
-    void *data)
-{
-    u_char     buf[NGX_QUEUES_BASE_DECIMAL_MAX];
-    ngx_str_t  args[3];
-
-    args[0] = *ref;
-    args[1] = *destination;
-    (void) ngx_queues_store_number_arg(&args[2], buf, limit);
-
-    return ngx_queues_store_call("redrive", root, args, 3,
-                                 NGX_QUEUES_STORE_WRITES,
-                                 ngx_queues_store_queue_parse_redrive, done,
-                                 data);
-}
-
-
-ngx_int_t
-ngx_queues_store_queue_parse(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
-{
-    ngx_queues_store_queue_t  *queue;
-
-    if (reply->type != NGX_QUEUES_REDIS_ARRAY
-        || reply->nelts < NGX_QUEUES_STORE_QUEUE_ELTS)
-    {
-        return NGX_ERROR;
+    if (once) {
+        ngx_queues_hash_encode(encoder, once->key);
+        ngx_queues_hash_encode(encoder, once->body);
     }
-
-    queue = ngx_pcalloc(reply->pool, sizeof(ngx_queues_store_queue_t));
-    if (queue == NULL) {
-        return NGX_ERROR;
-    }
-
-    result->queues = queue;
-    result->nqueues = 1;
-
-    if (ngx_queues_store_queue_elts(reply->elts, queue) != NGX_OK) {
-        return NGX_ERROR;
-    }
-
-    return ngx_queues_base_short_parse(&queue->id, &result->place.queue);
-}
-
-
-ngx_int_t
-ngx_queues_store_queue_parse_count(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
-{
-    int64_t                     more;
-    ngx_queues_redis_reply_t   *elt;
-    ngx_queues_store_counts_t  *counts;
-
-    if (ngx_queues_store_queue_parse(call, reply, result) != NGX_OK
-        || reply->nelts != NGX_QUEUES_STORE_QUEUE_ELTS
-                           + NGX_QUEUES_STORE_COUNT_ELTS)
-    {
-        return NGX_ERROR;
-    }
-
-    elt = reply->elts + NGX_QUEUES_STORE_QUEUE_ELTS;
-    counts = &result->counts;
-
-    if (ngx_queues_store_integer(&elt[0], &more) != NGX_OK
-        || ngx_queues_store_integer(&elt[1], &counts->visible) != NGX_OK
-        || ngx_queues_store_integer(&elt[2], &counts->in_flight) != NGX_OK
-        || ngx_queues_store_integer(&elt[3], &counts->delayed) != NGX_OK
-        || ngx_queues_store_integer(&elt[4], &counts->oldest) != NGX_OK
-        || ngx_queues_store_integer(&elt[5], &counts->sources) != NGX_OK
-        || ngx_queues_store_totals(&elt[6], &result->totals) != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    result->more = (more != 0);
-
-    return NGX_OK;
-}
-
-
-/* sent acknowledged expired deadLettered */
-
-ngx_int_t
-ngx_queues_store_totals(ngx_queues_redis_reply_t *elts,
-    ngx_queues_store_totals_t *totals)
-{
-    if (ngx_queues_store_unsigned(&elts[0], &totals->sent) != NGX_OK
-        || ngx_queues_store_unsigned(&elts[1], &totals->acknowledged)
-           != NGX_OK
-        || ngx_queues_store_unsigned(&elts[2], &totals->expired) != NGX_OK
-        || ngx_queues_store_unsigned(&elts[3], &totals->dead_lettered)
-           != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    return NGX_OK;
 }
 
 
 static ngx_int_t
-ngx_queues_store_queue_parse_list(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
+ngx_queues_queue_id_decode(ngx_queues_decoder_t *decoder,
+    const ngx_queues_column_t *column, void *member)
 {
-    int64_t                    more;
-    ngx_uint_t                 i, n;
-    ngx_queues_redis_reply_t  *elt;
-
-    if (reply->type != NGX_QUEUES_REDIS_ARRAY
-        || reply->nelts == 0
-        || (reply->nelts - 1) % NGX_QUEUES_STORE_QUEUE_ELTS
-        || ngx_queues_store_integer(&reply->elts[0], &more) != NGX_OK)
-    {
+    if (ngx_queues_codec_TEXT.decode(decoder, column, member) != NGX_OK) {
         return NGX_ERROR;
     }
 
-    n = (reply->nelts - 1) / NGX_QUEUES_STORE_QUEUE_ELTS;
-
-    result->more = (more != 0);
-    result->nqueues = n;
-
-    if (n == 0) {
-        return NGX_OK;
-    }
-
-    result->queues = ngx_pcalloc(reply->pool,
-                                 n * sizeof(ngx_queues_store_queue_t));
-    if (result->queues == NULL) {
-        return NGX_ERROR;
-    }
-
-    elt = reply->elts + 1;
-
-    for (i = 0; i < n; i++) {
-        if (ngx_queues_store_queue_elts(elt, &result->queues[i]) != NGX_OK) {
-            return NGX_ERROR;
-        }
-
-        elt += NGX_QUEUES_STORE_QUEUE_ELTS;
-    }
-
-    return NGX_OK;
+    return ngx_queues_base_short_parse(member, &decoder->result->place.queue);
 }
 
 
-/* moved remaining more */
-
-static ngx_int_t
-ngx_queues_store_queue_parse_redrive(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
-{
-    int64_t  more;
-
-    if (reply->type != NGX_QUEUES_REDIS_ARRAY
-        || reply->nelts != 3
-        || ngx_queues_store_integer(&reply->elts[0], &result->moved) != NGX_OK
-        || ngx_queues_store_integer(&reply->elts[1], &result->remaining)
-           != NGX_OK
-        || ngx_queues_store_integer(&reply->elts[2], &more) != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    result->more = (more != 0);
-
-    return NGX_OK;
-}
-
-
-/* 1, or where a subscription went with it: 1 active */
+/* the reply is 1, or [1, active] if a subscription was deleted too */
 
 static ngx_int_t
 ngx_queues_store_queue_parse_delete(ngx_queues_store_call_t *call,
@@ -412,39 +159,302 @@ ngx_queues_store_queue_parse_delete(ngx_queues_store_call_t *call,
 }
 
 
-/* Q id name kind vt wait ret delay max cbd dlq mrc ct ut */
+/* also fills the result's former fields, while they have readers */
 
 static ngx_int_t
-ngx_queues_store_queue_elts(ngx_queues_redis_reply_t *elts,
-    ngx_queues_store_queue_t *queue)
+ngx_queues_store_queue_parse(ngx_queues_store_call_t *call,
+    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
 {
-    ngx_uint_t                    i;
-    ngx_queues_store_settings_t  *settings;
+    ngx_queues_store_counted_t     *counted;
+    ngx_queues_store_redriven_t    *redriven;
+    ngx_queues_store_queue_page_t  *page;
 
-    settings = &queue->settings;
+    if (ngx_queues_decode_reply(call, reply, result) != NGX_OK) {
+        return NGX_ERROR;
+    }
 
-    if (ngx_queues_store_string(&elts[0], &queue->id) != NGX_OK
-        || ngx_queues_store_string(&elts[1], &queue->uuid) != NGX_OK
-        || ngx_queues_store_string(&elts[2], &queue->name) != NGX_OK
-        || ngx_queues_store_string(&elts[3], &queue->kind) != NGX_OK
-        || ngx_queues_store_integer(&elts[9], &settings->by_content) != NGX_OK
-        || ngx_queues_store_string(&elts[10], &settings->dead_letter)
+    if (ngx_strcmp(call->function->name, "redrive") == 0) {
+        redriven = result->reply;
+        result->moved = redriven->moved;
+        result->remaining = redriven->remaining;
+        result->more = redriven->more;
+        return NGX_OK;
+    }
+
+    if (ngx_strcmp(call->function->name, "queue_list") == 0) {
+        page = result->reply;
+        result->queues = page->queues.elts;
+        result->nqueues = page->queues.nelts;
+        result->more = page->more;
+        return NGX_OK;
+    }
+
+    if (call->function->reply == ngx_queues_store_counted_columns) {
+        counted = result->reply;
+        result->more = counted->more;
+        result->counts = counted->counts;
+        result->totals = counted->totals;
+    }
+
+    result->queues = result->reply;
+    result->nqueues = 1;
+
+    return NGX_OK;
+}
+
+
+ngx_int_t
+ngx_queues_store_totals(ngx_queues_redis_reply_t *elts,
+    ngx_queues_store_totals_t *totals)
+{
+    if (ngx_queues_store_unsigned(&elts[0], &totals->sent) != NGX_OK
+        || ngx_queues_store_unsigned(&elts[1], &totals->acknowledged)
            != NGX_OK
-        || ngx_queues_store_integer(&elts[11], &settings->max_receives)
-           != NGX_OK
-        || ngx_queues_store_integer(&elts[12], &queue->created) != NGX_OK
-        || ngx_queues_store_integer(&elts[13], &queue->updated) != NGX_OK)
+        || ngx_queues_store_unsigned(&elts[2], &totals->expired) != NGX_OK
+        || ngx_queues_store_unsigned(&elts[3], &totals->dead_lettered)
+           != NGX_OK)
     {
         return NGX_ERROR;
     }
 
-    for (i = 0; i < NGX_QUEUES_STORE_NSETTINGS; i++) {
-        if (ngx_queues_store_integer(&elts[4 + i], &settings->values[i])
-            != NGX_OK)
-        {
-            return NGX_ERROR;
-        }
+    return NGX_OK;
+}
+
+
+const ngx_queues_codec_t  ngx_queues_codec_ONCE = {
+    .encode = ngx_queues_once_encode
+};
+
+static const ngx_queues_codec_t  ngx_queues_codec_CHANGES = {
+    .encode = ngx_queues_changes_encode
+};
+
+static const ngx_queues_codec_t  ngx_queues_codec_QUEUE_ID = {
+    .decode = ngx_queues_queue_id_decode
+};
+
+
+static const ngx_queues_column_t  ngx_queues_store_queue_ref_columns[] = {
+    ngx_queues_column_value(ref, TEXT),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_settings_columns[] = {
+    ngx_queues_column(ngx_queues_store_settings_t, visibility, INT),
+    ngx_queues_column(ngx_queues_store_settings_t, wait, INT),
+    ngx_queues_column(ngx_queues_store_settings_t, retention, INT),
+    ngx_queues_column(ngx_queues_store_settings_t, delay, INT),
+    ngx_queues_column(ngx_queues_store_settings_t, max_bytes, INT),
+    ngx_queues_column(ngx_queues_store_settings_t, by_content, INT),
+    ngx_queues_column(ngx_queues_store_settings_t, dead_letter, TEXT),
+    ngx_queues_column(ngx_queues_store_settings_t, max_receives, INT),
+    ngx_queues_null_column
+};
+
+const ngx_queues_column_t  ngx_queues_store_new_queue_columns[] = {
+    ngx_queues_column(ngx_queues_store_queue_t, id, TEXT),
+    ngx_queues_column(ngx_queues_store_queue_t, uuid, TEXT),
+    ngx_queues_column(ngx_queues_store_queue_t, name, TEXT),
+    ngx_queues_column(ngx_queues_store_queue_t, kind, TEXT),
+    ngx_queues_column_struct(ngx_queues_store_queue_t, settings,
+                             ngx_queues_store_settings_columns),
+    NGX_QUEUES_EXTRA_SETTINGS(ngx_queues_setting_column)
+    ngx_queues_null_column
+};
+
+const ngx_queues_column_t  ngx_queues_store_queue_columns[] = {
+    ngx_queues_column(ngx_queues_store_queue_t, id, QUEUE_ID),
+    ngx_queues_column(ngx_queues_store_queue_t, uuid, TEXT),
+    ngx_queues_column(ngx_queues_store_queue_t, name, TEXT),
+    ngx_queues_column(ngx_queues_store_queue_t, kind, TEXT),
+    ngx_queues_column_struct(ngx_queues_store_queue_t, settings,
+                             ngx_queues_store_settings_columns),
+    ngx_queues_column(ngx_queues_store_queue_t, created, INT),
+    ngx_queues_column(ngx_queues_store_queue_t, updated, INT),
+    NGX_QUEUES_EXTRA_SETTINGS(ngx_queues_setting_column)
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_queue_create_columns[] = {
+    ngx_queues_column_struct(ngx_queues_store_queue_create_t, queue,
+                             ngx_queues_store_new_queue_columns),
+    ngx_queues_column(ngx_queues_store_queue_create_t, once, ONCE),
+    ngx_queues_null_column
+};
+
+const ngx_queues_column_t  ngx_queues_store_update_columns[] = {
+    ngx_queues_column(ngx_queues_store_update_t, ref, TEXT),
+    ngx_queues_column(ngx_queues_store_update_t, settings, CHANGES),
+    ngx_queues_null_column
+};
+
+const ngx_queues_column_t  ngx_queues_store_totals_columns[] = {
+    ngx_queues_column(ngx_queues_store_totals_t, sent, UINT),
+    ngx_queues_column(ngx_queues_store_totals_t, acknowledged, UINT),
+    ngx_queues_column(ngx_queues_store_totals_t, expired, UINT),
+    ngx_queues_column(ngx_queues_store_totals_t, dead_lettered, UINT),
+    ngx_queues_null_column
+};
+
+const ngx_queues_column_t  ngx_queues_store_counted_columns[] = {
+    ngx_queues_column_struct(ngx_queues_store_counted_t, queue,
+                             ngx_queues_store_queue_columns),
+    ngx_queues_column(ngx_queues_store_counted_t, more, FLAG),
+    ngx_queues_column(ngx_queues_store_counted_t, counts.visible, INT),
+    ngx_queues_column(ngx_queues_store_counted_t, counts.in_flight, INT),
+    ngx_queues_column(ngx_queues_store_counted_t, counts.delayed, INT),
+    ngx_queues_column(ngx_queues_store_counted_t, counts.oldest, INT),
+    ngx_queues_column(ngx_queues_store_counted_t, counts.sources, INT),
+    ngx_queues_column_struct(ngx_queues_store_counted_t, totals,
+                             ngx_queues_store_totals_columns),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_queue_list_columns[] = {
+    ngx_queues_column(ngx_queues_store_queue_list_t, prefix, TEXT),
+    ngx_queues_column(ngx_queues_store_queue_list_t, after, TEXT),
+    ngx_queues_column(ngx_queues_store_queue_list_t, limit, UINT),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_queue_page_columns[] = {
+    ngx_queues_column(ngx_queues_store_queue_page_t, more, FLAG),
+    ngx_queues_column_rows(ngx_queues_store_queue_page_t, queues, ROWS,
+                           ngx_queues_store_queue_t,
+                           ngx_queues_store_queue_columns),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_redrive_columns[] = {
+    ngx_queues_column(ngx_queues_store_redrive_t, ref, TEXT),
+    ngx_queues_column(ngx_queues_store_redrive_t, destination, TEXT),
+    ngx_queues_column(ngx_queues_store_redrive_t, limit, UINT),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_redriven_columns[] = {
+    ngx_queues_column(ngx_queues_store_redriven_t, moved, INT),
+    ngx_queues_column(ngx_queues_store_redriven_t, remaining, INT),
+    ngx_queues_column(ngx_queues_store_redriven_t, more, FLAG),
+    ngx_queues_null_column
+};
+
+
+static const ngx_queues_function_t  ngx_queues_store_queue_create_function = {
+    .name = "queue_create",
+    .args = ngx_queues_store_queue_create_columns,
+    .parse = ngx_queues_store_queue_parse,
+    .reply = ngx_queues_store_queue_columns,
+    .size = sizeof(ngx_queues_store_queue_t)
+};
+
+const ngx_queues_function_t  ngx_queues_store_queue_get_function = {
+    .name = "queue_get",
+    .flags = NGX_QUEUES_FUNCTION_READS,
+    .args = ngx_queues_store_queue_ref_columns,
+    .parse = ngx_queues_store_queue_parse,
+    .reply = ngx_queues_store_queue_columns,
+    .size = sizeof(ngx_queues_store_queue_t)
+};
+
+const ngx_queues_function_t  ngx_queues_store_queue_count_function = {
+    .name = "queue_count",
+    .flags = NGX_QUEUES_FUNCTION_READS,
+    .args = ngx_queues_store_queue_ref_columns,
+    .parse = ngx_queues_store_queue_parse,
+    .reply = ngx_queues_store_counted_columns,
+    .size = sizeof(ngx_queues_store_counted_t)
+};
+
+static const ngx_queues_function_t  ngx_queues_store_queue_list_function = {
+    .name = "queue_list",
+    .flags = NGX_QUEUES_FUNCTION_READS,
+    .args = ngx_queues_store_queue_list_columns,
+    .parse = ngx_queues_store_queue_parse,
+    .reply = ngx_queues_store_queue_page_columns,
+    .size = sizeof(ngx_queues_store_queue_page_t)
+};
+
+static const ngx_queues_function_t  ngx_queues_store_queue_update_function = {
+    .name = "queue_update",
+    .args = ngx_queues_store_update_columns,
+    .parse = ngx_queues_store_queue_parse,
+    .reply = ngx_queues_store_queue_columns,
+    .size = sizeof(ngx_queues_store_queue_t)
+};
+
+const ngx_queues_function_t  ngx_queues_store_queue_purge_function = {
+    .name = "queue_purge",
+    .args = ngx_queues_store_queue_ref_columns
+};
+
+const ngx_queues_function_t  ngx_queues_store_queue_delete_function = {
+    .name = "queue_delete",
+    .flags = NGX_QUEUES_FUNCTION_ANNOUNCES,
+    .args = ngx_queues_store_queue_ref_columns,
+    .parse = ngx_queues_store_queue_parse_delete
+};
+
+static const ngx_queues_function_t  ngx_queues_store_queue_redrive_function = {
+    .name = "redrive",
+    .args = ngx_queues_store_redrive_columns,
+    .parse = ngx_queues_store_queue_parse,
+    .reply = ngx_queues_store_redriven_columns,
+    .size = sizeof(ngx_queues_store_redriven_t)
+};
+
+
+ngx_int_t
+ngx_queues_store_queue_create(ngx_str_t *root, ngx_queues_store_queue_t *queue,
+    ngx_queues_store_once_t *once, ngx_queues_store_done_pt done, void *data)
+{
+    ngx_queues_store_queue_create_t  args = { *queue, once };
+
+    if (once) {
+        /* a retry must get its first response, never EXISTS */
+
+        return ngx_queues_store_invoke(&ngx_queues_store_queue_create_function,
+                                       root, &args, done, data);
     }
 
-    return NGX_OK;
+    return ngx_queues_store_invoke_create(
+                              &ngx_queues_store_queue_create_function, root,
+                              &args, &ngx_queues_store_queue_get_function, "n",
+                              &queue->name, done, data);
+}
+
+
+ngx_int_t
+ngx_queues_store_queue_list(ngx_str_t *root, ngx_str_t *prefix,
+    ngx_str_t *after, ngx_uint_t limit, ngx_queues_store_done_pt done,
+    void *data)
+{
+    ngx_queues_store_queue_list_t  args = { *prefix, *after, limit };
+
+    return ngx_queues_store_invoke(&ngx_queues_store_queue_list_function, root,
+                                   &args, done, data);
+}
+
+
+ngx_int_t
+ngx_queues_store_queue_update(ngx_str_t *root, ngx_str_t *ref,
+    ngx_queues_store_settings_t *settings, ngx_queues_store_done_pt done,
+    void *data)
+{
+    ngx_queues_store_update_t  args = { *ref, *settings };
+
+    return ngx_queues_store_invoke(&ngx_queues_store_queue_update_function,
+                                   root, &args, done, data);
+}
+
+
+ngx_int_t
+ngx_queues_store_queue_redrive(ngx_str_t *root, ngx_str_t *ref,
+    ngx_str_t *destination, ngx_uint_t limit, ngx_queues_store_done_pt done,
+    void *data)
+{
+    ngx_queues_store_redrive_t  args = { *ref, *destination, limit };
+
+    return ngx_queues_store_invoke(&ngx_queues_store_queue_redrive_function,
+                                   root, &args, done, data);
 }

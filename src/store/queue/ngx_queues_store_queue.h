@@ -1,39 +1,230 @@
 
-/* Parts of the queue operations that SQS reuses.  For src/store only. */
+/*
+ * The operations of the queue engine; see docs/internals/queues.md.  They
+ * return NGX_OK, or NGX_ERROR when out of memory: then done is not called.  The
+ * arguments are copied.  root is "ngxq:{org/project}", and ref names a queue.
+ */
 
 #ifndef _NGX_QUEUES_STORE_QUEUE_H_INCLUDED_
 #define _NGX_QUEUES_STORE_QUEUE_H_INCLUDED_
 
 
-#include "../core/ngx_queues_store_call.h"
+#include "ngx_queues_store_settings.h"
+#include "../core/ngx_queues_store_function.h"
 
 
-#define NGX_QUEUES_STORE_QUEUE_ARGS  (1 + 2 * (NGX_QUEUES_STORE_NSETTINGS + 3))
-#define NGX_QUEUES_STORE_QUEUE_BUF                                            \
-    ((NGX_QUEUES_STORE_NSETTINGS + 2) * NGX_QUEUES_BASE_DECIMAL_MAX)
+#define NGX_QUEUES_STORE_BATCH_MAX  10
+
+
+/* the reply of create, get and update, which also set result->place.queue */
+struct ngx_queues_store_queue_s {
+    ngx_str_t                    id;         /* 12 characters */
+    ngx_str_t                    uuid;
+    ngx_str_t                    name;
+    ngx_str_t                    kind;
+    ngx_queues_store_settings_t  settings;
+    int64_t                      created;    /* seconds */
+    int64_t                      updated;
+};
+
+
+/*
+ * Where a message was first sent, of which its messageId is made: a spot in a
+ * stream.  If it was moved to a dead-letter queue, also from where, after how
+ * many receives and when.
+ */
+typedef struct {
+    ngx_queues_store_place_t  place;
+    ngx_queues_base_spot_t    spot;
+    uint64_t                  source;    /* short id, 0: it was not */
+    uint64_t                  receives;
+    uint64_t                  moved;     /* ms */
+} ngx_queues_store_origin_t;
+
+
+typedef struct {
+    int64_t                   delay;     /* -1: the queue's */
+    size_t                    length;    /* of the body once decoded */
+    ngx_str_t                 body;      /* raw JSON text */
+    ngx_str_t                 attributes;
+
+    /* send_fifo */
+    ngx_str_t                 group;
+    ngx_str_t                 id;        /* of deduplication; empty: by */
+    u_char                    hash[NGX_QUEUES_STORE_HASH_SIZE];
+                                         /* that of the decoded body */
+} ngx_queues_store_send_t;
+
+
+struct ngx_queues_store_sent_s {
+    ngx_queues_store_place_t  place;     /* a duplicate's: of the first one */
+    ngx_queues_base_spot_t    spot;
+    uint64_t                  seq;       /* in its group; 0: no FIFO queue */
+    ngx_uint_t                duplicate; /* unsigned  duplicate:1; */
+};
+
+
+struct ngx_queues_store_message_s {
+    ngx_queues_base_spot_t     spot;     /* where it is, for its receipts */
+    ngx_queues_store_origin_t  origin;
+    ngx_str_t                  group;    /* FIFO only */
+    ngx_uint_t                 moved;    /* FIFO only: from another queue */
+    ngx_str_t                  body;
+    ngx_str_t                  attributes;
+    uint64_t                   count;
+    uint64_t                   first;    /* ms, 0: never received */
+};
+
+
+typedef struct {
+    ngx_queues_store_place_t  place;
+    ngx_queues_base_spot_t    spot;
+    uint64_t                  token;
+    int64_t                   visibility;
+} ngx_queues_store_receipt_t;
+
+
+typedef struct {
+    int64_t                   visibility;     /* -1: the queue's */
+    int64_t                   wait;           /* -1: the queue's */
+    ngx_uint_t                max;
+} ngx_queues_store_receive_t;
+
+
+typedef struct {
+    ngx_str_t                    ref;
+    ngx_queues_store_settings_t  settings;
+} ngx_queues_store_update_t;
+
+
+typedef struct {
+    ngx_str_t                 prefix;
+    ngx_str_t                 after;     /* a name, or empty */
+    uint64_t                  limit;
+} ngx_queues_store_queue_list_t;
+
+
+typedef struct {
+    ngx_str_t                 ref;
+    ngx_str_t                 destination;    /* a ref; empty: the sources */
+    uint64_t                  limit;
+} ngx_queues_store_redrive_t;
+
+
+/* The other replies. */
+
+/* of count */
+typedef struct {
+    ngx_queues_store_queue_t     queue;
+    ngx_uint_t                   more;       /* the counts are not final */
+    ngx_queues_store_counts_t    counts;
+    ngx_queues_store_totals_t    totals;
+} ngx_queues_store_counted_t;
+
+
+/* of list */
+typedef struct {
+    ngx_uint_t                   more;
+    ngx_queues_list_t            queues;     /* ngx_queues_store_queue_t */
+} ngx_queues_store_queue_page_t;
+
+
+/* of redrive */
+typedef struct {
+    int64_t                      moved;
+    int64_t                      remaining;
+    ngx_uint_t                   more;
+} ngx_queues_store_redriven_t;
+
+
+/* of send, with result->place */
+typedef struct {
+    ngx_queues_store_sent_t     *sent;
+    ngx_uint_t                   nsent;
+} ngx_queues_store_send_reply_t;
+
+
+/*
+ * Of receive, with result->place and result->token.  Another reply that has
+ * messages starts with this struct.
+ */
+typedef struct {
+    ngx_queues_store_message_t  *messages;
+    ngx_uint_t                   nmessages;
+    int64_t                      wait;       /* seconds, the one in force */
+    int64_t                      next;       /* ms, -1: nothing is due */
+} ngx_queues_store_received_t;
+
+
+/* of ack and visibility: 1 for each receipt that was valid, or else 0 */
+typedef struct {
+    u_char                      *ok;
+    ngx_uint_t                   nok;
+} ngx_queues_store_acked_t;
 
 
 #pragma GCC visibility push(hidden)
 
 
-/* Both write numbers to buf and return the argument count. */
-ngx_uint_t ngx_queues_store_queue_create_args(ngx_str_t *args, u_char *buf,
-    ngx_queues_store_queue_t *queue);
-ngx_uint_t ngx_queues_store_queue_update_args(ngx_str_t *args, u_char *buf,
-    ngx_str_t *ref, ngx_queues_store_settings_t *settings);
-
-ngx_int_t ngx_queues_store_queue_parse(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result);
-ngx_int_t ngx_queues_store_queue_parse_count(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result);
-
-/* receive and send_fifo through a function with the same contract */
-ngx_int_t ngx_queues_store_receive_as(const char *function, ngx_str_t *root,
-    ngx_str_t *ref, ngx_queues_store_receive_t *receive,
+/* once is NULL if the request has no idempotency key. */
+ngx_int_t ngx_queues_store_queue_create(ngx_str_t *root,
+    ngx_queues_store_queue_t *queue, ngx_queues_store_once_t *once,
     ngx_queues_store_done_pt done, void *data);
-ngx_int_t ngx_queues_store_send_fifo_as(const char *function, ngx_str_t *root,
-    ngx_str_t *ref, ngx_queues_store_send_t *messages, ngx_uint_t n,
+
+/* The argument of these four is a ref. */
+ngx_queues_store_declare(ngx_queues_store_queue_get, ngx_str_t);
+ngx_queues_store_declare(ngx_queues_store_queue_count, ngx_str_t);
+ngx_queues_store_declare(ngx_queues_store_queue_purge, ngx_str_t);
+ngx_queues_store_declare(ngx_queues_store_queue_delete, ngx_str_t);
+
+ngx_int_t ngx_queues_store_queue_list(ngx_str_t *root, ngx_str_t *prefix,
+    ngx_str_t *after, ngx_uint_t limit, ngx_queues_store_done_pt done,
+    void *data);
+
+/* Changes the settings that are not -1; dead_letter goes with max_receives. */
+ngx_int_t ngx_queues_store_queue_update(ngx_str_t *root, ngx_str_t *ref,
+    ngx_queues_store_settings_t *settings, ngx_queues_store_done_pt done,
+    void *data);
+
+/* One bounded step of moving messages out of a dead-letter queue. */
+ngx_int_t ngx_queues_store_queue_redrive(ngx_str_t *root, ngx_str_t *ref,
+    ngx_str_t *destination, ngx_uint_t limit, ngx_queues_store_done_pt done,
+    void *data);
+
+ngx_int_t ngx_queues_store_send(ngx_str_t *root, ngx_str_t *ref,
+    ngx_queues_store_send_t *messages, ngx_uint_t n,
     ngx_queues_store_done_pt done, void *data);
+ngx_int_t ngx_queues_store_send_fifo(ngx_str_t *root, ngx_str_t *ref,
+    ngx_queues_store_send_t *messages, ngx_uint_t n,
+    ngx_queues_store_done_pt done, void *data);
+
+/* Messages that arrive after the call has timed out are released. */
+ngx_int_t ngx_queues_store_receive(ngx_str_t *root, ngx_str_t *ref,
+    ngx_queues_store_receive_t *receive, ngx_queues_store_done_pt done,
+    void *data);
+
+/* The receipts are all of one project. */
+ngx_int_t ngx_queues_store_ack(ngx_str_t *root,
+    ngx_queues_store_receipt_t *receipts, ngx_uint_t n,
+    ngx_queues_store_done_pt done, void *data);
+ngx_int_t ngx_queues_store_visibility(ngx_str_t *root,
+    ngx_queues_store_receipt_t *receipts, ngx_uint_t n,
+    ngx_queues_store_done_pt done, void *data);
+
+/*
+ * Releases messages as if they had not been received.  If that fails, they are
+ * redelivered after their visibility timeout.
+ */
+void ngx_queues_store_undo(ngx_str_t *root, ngx_queues_store_place_t *place,
+    uint64_t token, ngx_queues_base_spot_t *spots, ngx_uint_t n);
+
+/* The same for n messages of a receive, from the one at index "from" on. */
+void ngx_queues_store_undo_range(ngx_str_t *root,
+    ngx_queues_store_result_t *result, ngx_uint_t from, ngx_uint_t n);
+
+/* The same for result->messages; it goes when that field does. */
+void ngx_queues_store_undo_all(ngx_str_t *root,
+    ngx_queues_store_result_t *result);
 
 
 #pragma GCC visibility pop

@@ -1,131 +1,122 @@
 
-#include "../core/ngx_queues_store_call.h"
+/* Calls on received messages: ack, visibility and undo. */
+
+#include "ngx_queues_store_queue_call.h"
 
 
-#define NGX_QUEUES_STORE_GROUP_ARGS    5     /* at most */
+/* the message ids of ngx_queues_store_receipt_t, as one argument with spaces */
+typedef ngx_queues_list_t  ngx_queues_RECEIPT_IDS_t;
+
+/* messages of one receive */
+typedef struct {
+    uint64_t           queue;
+    uint64_t           generation;
+    uint64_t           token;
+    int64_t            visibility;
+    ngx_queues_list_t  ids;
+} ngx_queues_store_lease_t;
+
+typedef struct {
+    ngx_queues_list_t  leases;
+} ngx_queues_store_leases_t;
 
 
-static ngx_int_t ngx_queues_store_receipts(const char *function,
-    ngx_str_t *root, ngx_queues_store_receipt_t *receipts, ngx_uint_t n,
-    ngx_uint_t visibility, ngx_queues_store_done_pt done, void *data);
-static ngx_uint_t ngx_queues_store_together(ngx_queues_store_receipt_t *a,
-    ngx_queues_store_receipt_t *b, ngx_uint_t visibility);
-static ngx_int_t ngx_queues_store_receipts_parse(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result);
-
-
-ngx_int_t
-ngx_queues_store_ack(ngx_str_t *root, ngx_queues_store_receipt_t *receipts,
-    ngx_uint_t n, ngx_queues_store_done_pt done, void *data)
+static void
+ngx_queues_spot_encode(ngx_queues_encoder_t *encoder,
+    const ngx_queues_column_t *column, const void *member)
 {
-    return ngx_queues_store_receipts("ack", root, receipts, n, 0, done, data);
+    u_char     *p;
+    ngx_str_t   id;
+
+    p = ngx_queues_encode_reserve(encoder, NGX_QUEUES_STORE_SPOT_MAX);
+
+    if (p) {
+        p = ngx_queues_store_spot_arg(&id, p, (ngx_queues_SPOT_t *) member);
+        ngx_queues_encode_commit(encoder, p);
+    }
+}
+
+
+static void
+ngx_queues_receipt_ids_encode(ngx_queues_encoder_t *encoder,
+    const ngx_queues_column_t *column, const void *member)
+{
+    const ngx_queues_list_t *ids = member;
+    ngx_queues_store_receipt_t *receipts = ids->elts;
+
+    u_char      *p;
+    ngx_str_t    id;
+    ngx_uint_t   i;
+
+    p = ngx_queues_encode_reserve(encoder,
+                                  ids->nelts * (NGX_QUEUES_STORE_SPOT_MAX + 1));
+    if (p == NULL) {
+        return;
+    }
+
+    for (i = 0; i < ids->nelts; i++) {
+        p = ngx_queues_store_spot_arg(&id, p, &receipts[i].spot);
+        *p++ = ' ';
+    }
+
+    ngx_queues_encode_commit(encoder, p - 1);
 }
 
 
 ngx_int_t
-ngx_queues_store_visibility(ngx_str_t *root,
-    ngx_queues_store_receipt_t *receipts, ngx_uint_t n,
-    ngx_queues_store_done_pt done, void *data)
+ngx_queues_store_acked_parse(ngx_queues_redis_reply_t *elt, ngx_uint_t n,
+    ngx_pool_t *pool, ngx_queues_store_acked_t *acked)
 {
-    return ngx_queues_store_receipts("visibility", root, receipts, n, 1, done,
-                                     data);
-}
+    ngx_uint_t  i;
 
-
-/*
- * In groups: what follows one another and is of the same receive, as all of
- * a request is as a rule.
- */
-
-static ngx_int_t
-ngx_queues_store_receipts(const char *function, ngx_str_t *root,
-    ngx_queues_store_receipt_t *receipts, ngx_uint_t n, ngx_uint_t visibility,
-    ngx_queues_store_done_pt done, void *data)
-{
-    u_char                   *p;
-    u_char                    buf[NGX_QUEUES_STORE_BATCH_MAX
-                                  * (NGX_QUEUES_BASE_SHORT_LEN
-                                     + NGX_QUEUES_STORE_SPOT_MAX
-                                     + 3 * NGX_QUEUES_BASE_DECIMAL_MAX)];
-    ngx_str_t                 id;
-    ngx_str_t                 args[NGX_QUEUES_STORE_BATCH_MAX
-                                   * NGX_QUEUES_STORE_GROUP_ARGS];
-    ngx_uint_t                i, k, next;
-    ngx_queues_store_call_t  *call;
-
-    call = ngx_queues_store_call_create(root, ngx_queues_store_receipts_parse,
-                                        done, data);
-    if (call == NULL) {
+    if (elt->type != NGX_QUEUES_REDIS_STRING || elt->str.len != n) {
         return NGX_ERROR;
     }
 
-    k = 0;
-    p = buf;
+    acked->nok = n;
+    acked->ok = ngx_pnalloc(pool, n);
 
-    for (i = 0; i < n; i = next) {
-
-        for (next = i + 1; next < n; next++) {
-            if (!ngx_queues_store_together(&receipts[i], &receipts[next],
-                                           visibility))
-            {
-                break;
-            }
-        }
-
-        p = ngx_queues_store_short_arg(&args[k++], p, receipts[i].place.queue);
-        p = ngx_queues_store_number_arg(&args[k++], p,
-                                        receipts[i].place.generation);
-        p = ngx_queues_store_number_arg(&args[k++], p, receipts[i].token);
-
-        if (visibility) {
-            p = ngx_queues_store_number_arg(&args[k++], p,
-                                            receipts[i].visibility);
-        }
-
-        /* the ids, separated by blanks */
-
-        args[k].data = p;
-
-        for ( /* void */ ; i < next; i++) {
-            p = ngx_queues_store_spot_arg(&id, p, &receipts[i].spot);
-            *p++ = ' ';
-        }
-
-        args[k].len = p - 1 - args[k].data;
-        k++;
+    if (acked->ok == NULL) {
+        return NGX_ERROR;
     }
 
-    call->nreceipts = n;
-
-    if (visibility) {
-        return ngx_queues_store_call_start(call, function, args, k);
+    for (i = 0; i < n; i++) {
+        acked->ok[i] = (elt->str.data[i] == '1');
     }
 
-    /* the ids of one group are the last argument */
-
-    if (k < NGX_QUEUES_STORE_GROUP_ARGS) {
-        call->merge = NGX_QUEUES_STORE_MERGE_WORDS;
-    }
-
-    return ngx_queues_store_call_coalesce(call, function, args, k, n);
+    return NGX_OK;
 }
 
 
-static ngx_uint_t
-ngx_queues_store_together(ngx_queues_store_receipt_t *a,
-    ngx_queues_store_receipt_t *b, ngx_uint_t visibility)
+/* for callers that still read result->ok */
+
+ngx_int_t
+ngx_queues_store_ok(ngx_queues_store_call_t *call, ngx_pool_t *pool,
+    ngx_queues_redis_reply_t *elt, ngx_queues_store_result_t *result)
 {
-    return a->place.queue == b->place.queue
-           && a->place.generation == b->place.generation
-           && a->token == b->token
-           && (!visibility || a->visibility == b->visibility);
+    ngx_queues_store_acked_t  acked;
+
+    if (ngx_queues_store_acked_parse(elt, call->nreceipts, pool, &acked)
+        != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    result->ok = acked.ok;
+    result->nok = acked.nok;
+
+    return NGX_OK;
 }
 
+
+/* the call's context is the reply, and already has the number of receipts */
 
 static ngx_int_t
 ngx_queues_store_receipts_parse(ngx_queues_store_call_t *call,
     ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
 {
+    ngx_queues_store_acked_t *acked = call->context;
+
     size_t                    start;
     ngx_queues_redis_reply_t  own;
 
@@ -135,40 +126,173 @@ ngx_queues_store_receipts_parse(ngx_queues_store_call_t *call,
         start = ngx_min(call->shared->taken, own.str.len);
 
         own.str.data += start;
-        own.str.len = ngx_min(call->nreceipts, own.str.len - start);
+        own.str.len = ngx_min(acked->nok, own.str.len - start);
 
-        call->shared->taken += call->nreceipts;
+        call->shared->taken += acked->nok;
     }
 
-    return ngx_queues_store_ok(call, reply->pool, &own, result);
-}
+    result->reply = acked;
 
-
-ngx_int_t
-ngx_queues_store_ok(ngx_queues_store_call_t *call, ngx_pool_t *pool,
-    ngx_queues_redis_reply_t *elt, ngx_queues_store_result_t *result)
-{
-    ngx_str_t   text;
-    ngx_uint_t  i;
-
-    if (ngx_queues_store_string(elt, &text) != NGX_OK
-        || text.len != call->nreceipts)
+    if (ngx_queues_store_acked_parse(&own, acked->nok, reply->pool, acked)
+        != NGX_OK)
     {
         return NGX_ERROR;
     }
 
-    result->ok = ngx_pnalloc(pool, text.len);
-    if (result->ok == NULL) {
+    result->ok = acked->ok;
+    result->nok = acked->nok;
+
+    return NGX_OK;
+}
+
+
+const ngx_queues_codec_t  ngx_queues_codec_SPOT = {
+    .encode = ngx_queues_spot_encode
+};
+
+static const ngx_queues_codec_t  ngx_queues_codec_RECEIPT_IDS = {
+    .encode = ngx_queues_receipt_ids_encode
+};
+
+
+static const ngx_queues_column_t  ngx_queues_store_ack_lease_columns[] = {
+    ngx_queues_column(ngx_queues_store_lease_t, queue, SHORT_ID),
+    ngx_queues_column(ngx_queues_store_lease_t, generation, UINT),
+    ngx_queues_column(ngx_queues_store_lease_t, token, UINT),
+    ngx_queues_column(ngx_queues_store_lease_t, ids, RECEIPT_IDS),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_ack_columns[] = {
+    ngx_queues_column_rows(ngx_queues_store_leases_t, leases, ROWS,
+                           ngx_queues_store_lease_t,
+                           ngx_queues_store_ack_lease_columns),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_new_lease_columns[] = {
+    ngx_queues_column(ngx_queues_store_lease_t, queue, SHORT_ID),
+    ngx_queues_column(ngx_queues_store_lease_t, generation, UINT),
+    ngx_queues_column(ngx_queues_store_lease_t, token, UINT),
+    ngx_queues_column(ngx_queues_store_lease_t, visibility, INT),
+    ngx_queues_column(ngx_queues_store_lease_t, ids, RECEIPT_IDS),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_visibility_columns[] = {
+    ngx_queues_column_rows(ngx_queues_store_leases_t, leases, ROWS,
+                           ngx_queues_store_lease_t,
+                           ngx_queues_store_new_lease_columns),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_undo_id_columns[] = {
+    ngx_queues_column_value(id, SPOT),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_undo_columns[] = {
+    ngx_queues_column(ngx_queues_store_lease_t, queue, SHORT_ID),
+    ngx_queues_column(ngx_queues_store_lease_t, generation, UINT),
+    ngx_queues_column(ngx_queues_store_lease_t, token, UINT),
+    ngx_queues_column_rows(ngx_queues_store_lease_t, ids, ROWS,
+                           ngx_queues_base_spot_t,
+                           ngx_queues_store_undo_id_columns),
+    ngx_queues_null_column
+};
+
+
+static const ngx_queues_function_t  ngx_queues_store_ack_function = {
+    .name = "ack",
+    .flags = NGX_QUEUES_FUNCTION_COALESCED,
+    .args = ngx_queues_store_ack_columns,
+    .parse = ngx_queues_store_receipts_parse
+};
+
+static const ngx_queues_function_t  ngx_queues_store_visibility_function = {
+    .name = "visibility",
+    .args = ngx_queues_store_visibility_columns,
+    .parse = ngx_queues_store_receipts_parse
+};
+
+static const ngx_queues_function_t  ngx_queues_store_undo_function = {
+    .name = "undo",
+    .args = ngx_queues_store_undo_columns
+};
+
+
+/* Consecutive receipts of one receive share their arguments. */
+
+static ngx_int_t
+ngx_queues_store_receipts(const ngx_queues_function_t *function,
+    ngx_str_t *root, ngx_queues_store_receipt_t *receipts, ngx_uint_t n,
+    ngx_queues_store_done_pt done, void *data)
+{
+    ngx_uint_t                   ack;
+    ngx_queues_store_call_t     *call;
+    ngx_queues_store_lease_t    *last, leases[NGX_QUEUES_STORE_BATCH_MAX];
+    ngx_queues_store_leases_t    args = { { leases, 0 } };
+    ngx_queues_store_receipt_t  *receipt;
+
+    ack = (function == &ngx_queues_store_ack_function);
+    last = NULL;
+
+    for (receipt = receipts; receipt < receipts + n; receipt++) {
+
+        if (last
+            && last->queue == receipt->place.queue
+            && last->generation == receipt->place.generation
+            && last->token == receipt->token
+            && (ack || last->visibility == receipt->visibility))
+        {
+            last->ids.nelts++;
+            continue;
+        }
+
+        last = &leases[args.leases.nelts++];
+
+        *last = (ngx_queues_store_lease_t) {
+            receipt->place.queue, receipt->place.generation, receipt->token,
+            receipt->visibility, { receipt, 1 }
+        };
+    }
+
+    call = ngx_queues_store_prepare(function, root,
+                                    sizeof(ngx_queues_store_acked_t), done,
+                                    data);
+    if (call == NULL) {
         return NGX_ERROR;
     }
 
-    for (i = 0; i < text.len; i++) {
-        result->ok[i] = (text.data[i] == '1');
+    ((ngx_queues_store_acked_t *) call->context)->nok = n;
+    call->messages = n;
+
+    /* the ids of a single lease are the last argument */
+
+    if (ack && args.leases.nelts <= 1) {
+        call->merge = NGX_QUEUES_STORE_MERGE_WORDS;
     }
 
-    result->nok = text.len;
+    return ngx_queues_store_start(call, &args);
+}
 
-    return NGX_OK;
+
+ngx_int_t
+ngx_queues_store_ack(ngx_str_t *root, ngx_queues_store_receipt_t *receipts,
+    ngx_uint_t n, ngx_queues_store_done_pt done, void *data)
+{
+    return ngx_queues_store_receipts(&ngx_queues_store_ack_function, root,
+                                     receipts, n, done, data);
+}
+
+
+ngx_int_t
+ngx_queues_store_visibility(ngx_str_t *root,
+    ngx_queues_store_receipt_t *receipts, ngx_uint_t n,
+    ngx_queues_store_done_pt done, void *data)
+{
+    return ngx_queues_store_receipts(&ngx_queues_store_visibility_function,
+                                     root, receipts, n, done, data);
 }
 
 
@@ -176,46 +300,24 @@ void
 ngx_queues_store_undo(ngx_str_t *root, ngx_queues_store_place_t *place,
     uint64_t token, ngx_queues_base_spot_t *spots, ngx_uint_t n)
 {
-    u_char                   *p;
-    ngx_str_t                *args;
-    ngx_uint_t                i;
-    ngx_queues_store_call_t  *call;
+    ngx_queues_store_lease_t  lease = {
+        place->queue, place->generation, token, 0, { spots, n }
+    };
 
-    args = ngx_alloc((3 + n) * sizeof(ngx_str_t) + NGX_QUEUES_BASE_SHORT_LEN
-                     + 2 * NGX_QUEUES_BASE_DECIMAL_MAX
-                     + n * NGX_QUEUES_STORE_SPOT_MAX, ngx_cycle->log);
-    if (args == NULL) {
-        return;
-    }
-
-    call = ngx_queues_store_call_create(root, ngx_queues_store_integer_parse,
-                                        ngx_queues_store_undo_done, NULL);
-
-    if (call) {
-        p = (u_char *) &args[3 + n];
-
-        p = ngx_queues_store_short_arg(&args[0], p, place->queue);
-        p = ngx_queues_store_number_arg(&args[1], p, place->generation);
-        p = ngx_queues_store_number_arg(&args[2], p, token);
-
-        for (i = 0; i < n; i++) {
-            p = ngx_queues_store_spot_arg(&args[3 + i], p, &spots[i]);
-        }
-
-        (void) ngx_queues_store_call_start(call, "undo", args, 3 + n);
-    }
-
-    ngx_free(args);
+    (void) ngx_queues_store_invoke(&ngx_queues_store_undo_function, root,
+                                   &lease, ngx_queues_store_undo_done, NULL);
 }
 
 
 void
-ngx_queues_store_undo_all(ngx_str_t *root, ngx_queues_store_result_t *result)
+ngx_queues_store_undo_range(ngx_str_t *root, ngx_queues_store_result_t *result,
+    ngx_uint_t from, ngx_uint_t n)
 {
-    ngx_uint_t               i, n;
+    ngx_queues_store_received_t *received = result->reply;
+
+    ngx_uint_t               i;
     ngx_queues_base_spot_t  *spots;
 
-    n = result->nmessages;
     if (n == 0) {
         return;
     }
@@ -226,12 +328,24 @@ ngx_queues_store_undo_all(ngx_str_t *root, ngx_queues_store_result_t *result)
     }
 
     for (i = 0; i < n; i++) {
-        spots[i] = result->messages[i].spot;
+        spots[i] = received->messages[from + i].spot;
     }
 
     ngx_queues_store_undo(root, &result->place, result->token, spots, n);
 
     ngx_free(spots);
+}
+
+
+void
+ngx_queues_store_undo_all(ngx_str_t *root, ngx_queues_store_result_t *result)
+{
+    ngx_queues_store_result_t    copy = *result;
+    ngx_queues_store_received_t  received = { .messages = result->messages };
+
+    copy.reply = &received;
+
+    ngx_queues_store_undo_range(root, &copy, 0, result->nmessages);
 }
 
 

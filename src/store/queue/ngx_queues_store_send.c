@@ -1,252 +1,22 @@
 
-#include "ngx_queues_store_queue.h"
+#include "ngx_queues_store_queue_call.h"
 
 
-#define NGX_QUEUES_STORE_EACH_ARGS       3     /* of a message of send_each */
-#define NGX_QUEUES_STORE_FIFO_ARGS       4     /* of send_fifo */
+/* "d" and a message's deduplication id, or else "h" and its hash in hex */
+typedef ngx_queues_store_send_t  ngx_queues_DEDUPLICATION_t;
 
-/* the longest deduplication id, or a hash in hex, and a letter before it */
-#define NGX_QUEUES_STORE_DEDUPLICATION   (1 + 128)
+typedef struct {
+    ngx_str_t          ref;
+    uint64_t           longest;        /* decoded body */
+    ngx_str_t          attributes;     /* of send_with */
+    ngx_queues_list_t  messages;
+} ngx_queues_store_send_args_t;
 
-
-static ngx_int_t ngx_queues_store_send_one(ngx_queues_store_call_t *call,
-    ngx_str_t *ref, ngx_queues_store_send_t *message);
-static ngx_queues_store_call_t *ngx_queues_store_send_create(ngx_str_t *root,
-    ngx_queues_store_send_t *messages, ngx_uint_t n, size_t *longest,
-    ngx_queues_store_done_pt done, void *data);
-static ngx_int_t ngx_queues_store_send_parse(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result);
-static ngx_int_t ngx_queues_store_sent_word(ngx_str_t *word,
-    ngx_queues_store_sent_t *sent);
-
-
-ngx_int_t
-ngx_queues_store_send(ngx_str_t *root, ngx_str_t *ref,
-    ngx_queues_store_send_t *messages, ngx_uint_t n,
-    ngx_queues_store_done_pt done, void *data)
-{
-    size_t                    longest;
-    u_char                   *p;
-    u_char                    buf[(NGX_QUEUES_STORE_BATCH_MAX + 1)
-                                  * NGX_QUEUES_BASE_DECIMAL_MAX];
-    ngx_str_t                 args[2 + NGX_QUEUES_STORE_BATCH_MAX
-                                       * NGX_QUEUES_STORE_EACH_ARGS];
-    ngx_uint_t                i, k, each;
-    ngx_queues_store_call_t  *call;
-
-    call = ngx_queues_store_send_create(root, messages, n, &longest, done,
-                                        data);
-    if (call == NULL) {
-        return NGX_ERROR;
-    }
-
-    if (n == 1 && messages->delay < 0) {
-        return ngx_queues_store_send_one(call, ref, messages);
-    }
-
-    each = 0;
-
-    for (i = 0; i < n; i++) {
-        if (messages[i].delay >= 0 || messages[i].attributes.len) {
-            each = 1;
-        }
-    }
-
-    k = 0;
-
-    args[k++] = *ref;
-    p = ngx_queues_store_number_arg(&args[k++], buf, longest);
-
-    for (i = 0; i < n; i++) {
-        if (each) {
-            p = ngx_queues_store_number_arg(&args[k++], p, messages[i].delay);
-        }
-
-        args[k++] = messages[i].body;
-
-        if (each) {
-            args[k++] = messages[i].attributes;
-        }
-    }
-
-    return ngx_queues_store_call_coalesce(call, each ? "send_each" : "send",
-                                          args, k, n);
-}
-
-
-static ngx_int_t
-ngx_queues_store_send_one(ngx_queues_store_call_t *call, ngx_str_t *ref,
-    ngx_queues_store_send_t *message)
-{
-    u_char      buf[NGX_QUEUES_BASE_DECIMAL_MAX];
-    size_t      length;
-    ngx_str_t   args[4];
-    ngx_uint_t  k;
-
-    /* messages that fit into any queue can be merged whatever their length */
-
-    length = message->length > NGX_QUEUES_STORE_LIMIT_MIN ? message->length : 0;
-    k = 0;
-
-    args[k++] = *ref;
-    (void) ngx_queues_store_number_arg(&args[k++], buf, length);
-
-    if (message->attributes.len) {
-        args[k++] = message->attributes;
-    }
-
-    args[k++] = message->body;
-
-    call->merge = NGX_QUEUES_STORE_MERGE_ARGS;
-
-    return ngx_queues_store_call_coalesce(call, message->attributes.len
-                                                ? "send_with" : "send",
-                                          args, k, 1);
-}
-
-
-ngx_int_t
-ngx_queues_store_send_fifo(ngx_str_t *root, ngx_str_t *ref,
-    ngx_queues_store_send_t *messages, ngx_uint_t n,
-    ngx_queues_store_done_pt done, void *data)
-{
-    return ngx_queues_store_send_fifo_as("send_fifo", root, ref, messages, n,
-                                         done, data);
-}
-
-
-ngx_int_t
-ngx_queues_store_send_fifo_as(const char *function, ngx_str_t *root,
-    ngx_str_t *ref, ngx_queues_store_send_t *messages, ngx_uint_t n,
-    ngx_queues_store_done_pt done, void *data)
-{
-    size_t                    longest;
-    u_char                   *p;
-    u_char                    buf[NGX_QUEUES_BASE_DECIMAL_MAX
-                                  + NGX_QUEUES_STORE_BATCH_MAX
-                                    * NGX_QUEUES_STORE_DEDUPLICATION];
-    ngx_str_t                 args[2 + NGX_QUEUES_STORE_BATCH_MAX
-                                       * NGX_QUEUES_STORE_FIFO_ARGS];
-    ngx_uint_t                i, k;
-    ngx_queues_store_call_t  *call;
-
-    call = ngx_queues_store_send_create(root, messages, n, &longest, done,
-                                        data);
-    if (call == NULL) {
-        return NGX_ERROR;
-    }
-
-    k = 0;
-
-    args[k++] = *ref;
-    p = ngx_queues_store_number_arg(&args[k++], buf, longest);
-
-    for (i = 0; i < n; i++) {
-        args[k++] = messages[i].group;
-
-        args[k].data = p;
-
-        if (messages[i].id.len) {
-            *p++ = 'd';
-            p = ngx_cpymem(p, messages[i].id.data, messages[i].id.len);
-
-        } else {
-            *p++ = 'h';
-            p = ngx_hex_dump(p, messages[i].hash, NGX_QUEUES_STORE_HASH_SIZE);
-        }
-
-        args[k].len = p - args[k].data;
-        k++;
-
-        args[k++] = messages[i].body;
-        args[k++] = messages[i].attributes;
-    }
-
-    return ngx_queues_store_call_coalesce(call, function, args, k, n);
-}
-
-
-/* with the lengths of the messages, which a refusal refers to */
-
-static ngx_queues_store_call_t *
-ngx_queues_store_send_create(ngx_str_t *root,
-    ngx_queues_store_send_t *messages, ngx_uint_t n, size_t *longest,
-    ngx_queues_store_done_pt done, void *data)
-{
-    ngx_uint_t                i;
-    ngx_queues_store_call_t  *call;
-
-    call = ngx_queues_store_call_create(root, ngx_queues_store_send_parse,
-                                        done, data);
-    if (call == NULL) {
-        return NULL;
-    }
-
-    *longest = 0;
-
-    for (i = 0; i < n; i++) {
-        *longest = ngx_max(*longest, messages[i].length);
-        call->lengths[i] = messages[i].length;
-    }
-
-    call->nlengths = n;
-    call->durable = 1;
-
-    return call;
-}
-
-
-/* "Q G id ..." */
-
-static ngx_int_t
-ngx_queues_store_send_parse(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
-{
-    size_t      taken;
-    ngx_str_t   text, word;
-    ngx_uint_t  i;
-
-    if (ngx_queues_store_string(reply, &text) != NGX_OK
-        || ngx_queues_store_place_words(&text, ' ', &result->place) != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    if (call->shared) {
-
-        /* merged calls take one id each */
-
-        taken = ngx_min(call->shared->taken, text.len);
-
-        word.data = text.data + taken;
-        word.len = text.len - taken;
-
-        if (ngx_queues_base_word(&word, ' ', &text) != NGX_OK) {
-            return NGX_ERROR;
-        }
-
-        call->shared->taken += text.len + 1;
-    }
-
-    result->nsent = call->nlengths;
-    result->sent = ngx_pcalloc(reply->pool, result->nsent
-                                            * sizeof(ngx_queues_store_sent_t));
-    if (result->sent == NULL) {
-        return NGX_ERROR;
-    }
-
-    for (i = 0; i < result->nsent; i++) {
-        result->sent[i].place = result->place;
-
-        if (ngx_queues_base_word(&text, ' ', &word) != NGX_OK
-            || ngx_queues_store_sent_word(&word, &result->sent[i]) != NGX_OK)
-        {
-            return NGX_ERROR;
-        }
-    }
-
-    return text.len ? NGX_ERROR : NGX_OK;
-}
+/* the context of a send: decoded lengths, to report which one is too big */
+typedef struct {
+    ngx_uint_t         n;
+    size_t             lengths[];
+} ngx_queues_store_lengths_t;
 
 
 /* "id"; of a FIFO queue "id:seq", of a duplicate "id:seq:G" */
@@ -279,4 +49,294 @@ ngx_queues_store_sent_word(ngx_str_t *word, ngx_queues_store_sent_t *sent)
     sent->duplicate = 1;
 
     return ngx_queues_base_decimal_parse(&text, &sent->place.generation);
+}
+
+
+/* "Q G id ..." */
+
+ngx_int_t
+ngx_queues_store_send_parse(ngx_queues_store_call_t *call,
+    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
+{
+    ngx_queues_store_lengths_t *lengths = call->context;
+
+    size_t                          taken;
+    ngx_str_t                       text, word;
+    ngx_uint_t                      i;
+    ngx_queues_store_send_reply_t  *send;
+
+    if (ngx_queues_store_string(reply, &text) != NGX_OK
+        || ngx_queues_store_place_words(&text, ' ', &result->place) != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    if (call->shared) {
+
+        /* merged calls take one id each */
+
+        taken = ngx_min(call->shared->taken, text.len);
+
+        word.data = text.data + taken;
+        word.len = text.len - taken;
+
+        if (ngx_queues_base_word(&word, ' ', &text) != NGX_OK) {
+            return NGX_ERROR;
+        }
+
+        call->shared->taken += text.len + 1;
+    }
+
+    send = ngx_pcalloc(reply->pool,
+                       sizeof(*send) + lengths->n * sizeof(*send->sent));
+    if (send == NULL) {
+        return NGX_ERROR;
+    }
+
+    send->sent = (ngx_queues_store_sent_t *) &send[1];
+    send->nsent = lengths->n;
+
+    result->reply = send;
+    result->sent = send->sent;
+    result->nsent = send->nsent;
+
+    for (i = 0; i < send->nsent; i++) {
+        send->sent[i].place = result->place;
+
+        if (ngx_queues_base_word(&text, ' ', &word) != NGX_OK
+            || ngx_queues_store_sent_word(&word, &send->sent[i]) != NGX_OK)
+        {
+            return NGX_ERROR;
+        }
+    }
+
+    return text.len ? NGX_ERROR : NGX_OK;
+}
+
+
+ngx_int_t
+ngx_queues_store_send_error(ngx_queues_store_call_t *call, ngx_str_t *text,
+    ngx_queues_store_result_t *result)
+{
+    ngx_queues_store_lengths_t *lengths = call->context;
+
+    uint64_t    limit;
+    ngx_uint_t  i;
+
+    if (result->code != NGX_QUEUES_STORE_TOO_BIG
+        || ngx_queues_base_decimal_parse(text, &limit) != NGX_OK)
+    {
+        return NGX_OK;
+    }
+
+    result->limit = (int64_t) limit;
+
+    for (i = 0; i < lengths->n; i++) {
+        if (lengths->lengths[i] > limit) {
+            result->index = i;
+            break;
+        }
+    }
+
+    return NGX_OK;
+}
+
+
+static void
+ngx_queues_deduplication_encode(ngx_queues_encoder_t *encoder,
+    const ngx_queues_column_t *column, const void *member)
+{
+    const ngx_queues_DEDUPLICATION_t *message = member;
+
+    u_char  *p;
+
+    p = ngx_queues_encode_reserve(encoder, 1 + message->id.len
+                                           + 2 * NGX_QUEUES_STORE_HASH_SIZE);
+    if (p == NULL) {
+        return;
+    }
+
+    if (message->id.len) {
+        *p++ = 'd';
+        p = ngx_cpymem(p, message->id.data, message->id.len);
+
+    } else {
+        *p++ = 'h';
+        p = ngx_hex_dump(p, (u_char *) message->hash, sizeof(message->hash));
+    }
+
+    ngx_queues_encode_commit(encoder, p);
+}
+
+
+static const ngx_queues_codec_t  ngx_queues_codec_DEDUPLICATION = {
+    .encode = ngx_queues_deduplication_encode
+};
+
+
+static const ngx_queues_column_t  ngx_queues_store_body_columns[] = {
+    ngx_queues_column(ngx_queues_store_send_t, body, TEXT),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_each_message_columns[] = {
+    ngx_queues_column(ngx_queues_store_send_t, delay, INT),
+    ngx_queues_column(ngx_queues_store_send_t, body, TEXT),
+    ngx_queues_column(ngx_queues_store_send_t, attributes, TEXT),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_fifo_message_columns[] = {
+    ngx_queues_column(ngx_queues_store_send_t, group, TEXT),
+    ngx_queues_column_value(deduplication, DEDUPLICATION),
+    ngx_queues_column(ngx_queues_store_send_t, body, TEXT),
+    ngx_queues_column(ngx_queues_store_send_t, attributes, TEXT),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_send_columns[] = {
+    ngx_queues_column(ngx_queues_store_send_args_t, ref, TEXT),
+    ngx_queues_column(ngx_queues_store_send_args_t, longest, UINT),
+    ngx_queues_column_rows(ngx_queues_store_send_args_t, messages, ROWS,
+                           ngx_queues_store_send_t,
+                           ngx_queues_store_body_columns),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_send_with_columns[] = {
+    ngx_queues_column(ngx_queues_store_send_args_t, ref, TEXT),
+    ngx_queues_column(ngx_queues_store_send_args_t, longest, UINT),
+    ngx_queues_column(ngx_queues_store_send_args_t, attributes, TEXT),
+    ngx_queues_column_rows(ngx_queues_store_send_args_t, messages, ROWS,
+                           ngx_queues_store_send_t,
+                           ngx_queues_store_body_columns),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_send_each_columns[] = {
+    ngx_queues_column(ngx_queues_store_send_args_t, ref, TEXT),
+    ngx_queues_column(ngx_queues_store_send_args_t, longest, UINT),
+    ngx_queues_column_rows(ngx_queues_store_send_args_t, messages, ROWS,
+                           ngx_queues_store_send_t,
+                           ngx_queues_store_each_message_columns),
+    ngx_queues_null_column
+};
+
+const ngx_queues_column_t  ngx_queues_store_send_fifo_columns[] = {
+    ngx_queues_column(ngx_queues_store_send_args_t, ref, TEXT),
+    ngx_queues_column(ngx_queues_store_send_args_t, longest, UINT),
+    ngx_queues_column_rows(ngx_queues_store_send_args_t, messages, ROWS,
+                           ngx_queues_store_send_t,
+                           ngx_queues_store_fifo_message_columns),
+    ngx_queues_null_column
+};
+
+
+static const ngx_queues_function_t  ngx_queues_store_send_function = {
+    .name = "send",
+    .flags = NGX_QUEUES_FUNCTION_DURABLE|NGX_QUEUES_FUNCTION_COALESCED,
+    .args = ngx_queues_store_send_columns,
+    .parse = ngx_queues_store_send_parse,
+    .error = ngx_queues_store_send_error
+};
+
+static const ngx_queues_function_t  ngx_queues_store_send_with_function = {
+    .name = "send_with",
+    .flags = NGX_QUEUES_FUNCTION_DURABLE|NGX_QUEUES_FUNCTION_COALESCED,
+    .args = ngx_queues_store_send_with_columns,
+    .parse = ngx_queues_store_send_parse,
+    .error = ngx_queues_store_send_error
+};
+
+static const ngx_queues_function_t  ngx_queues_store_send_each_function = {
+    .name = "send_each",
+    .flags = NGX_QUEUES_FUNCTION_DURABLE|NGX_QUEUES_FUNCTION_COALESCED,
+    .args = ngx_queues_store_send_each_columns,
+    .parse = ngx_queues_store_send_parse,
+    .error = ngx_queues_store_send_error
+};
+
+static const ngx_queues_function_t  ngx_queues_store_send_fifo_function = {
+    .name = "send_fifo",
+    .flags = NGX_QUEUES_FUNCTION_DURABLE|NGX_QUEUES_FUNCTION_COALESCED,
+    .args = ngx_queues_store_send_fifo_columns,
+    .parse = ngx_queues_store_send_parse,
+    .error = ngx_queues_store_send_error
+};
+
+
+ngx_int_t
+ngx_queues_store_send_as(const ngx_queues_function_t *function, ngx_str_t *root,
+    ngx_str_t *ref, ngx_queues_store_send_t *messages, ngx_uint_t n,
+    ngx_queues_store_done_pt done, void *data)
+{
+    ngx_uint_t                     i;
+    ngx_queues_store_call_t       *call;
+    ngx_queues_store_lengths_t    *lengths;
+    ngx_queues_store_send_args_t   args = {
+        *ref, 0, messages->attributes, { messages, n }
+    };
+
+    call = ngx_queues_store_prepare(function, root,
+                                    sizeof(*lengths) + n * sizeof(size_t), done,
+                                    data);
+    if (call == NULL) {
+        return NGX_ERROR;
+    }
+
+    lengths = call->context;
+    lengths->n = n;
+    call->messages = n;
+
+    for (i = 0; i < n; i++) {
+        lengths->lengths[i] = messages[i].length;
+        args.longest = ngx_max(args.longest, messages[i].length);
+    }
+
+    if (n == 1 && (function == &ngx_queues_store_send_function
+                   || function == &ngx_queues_store_send_with_function))
+    {
+        call->merge = NGX_QUEUES_STORE_MERGE_ARGS;
+
+        /* messages that fit into any queue can merge whatever their length */
+
+        if (args.longest <= NGX_QUEUES_STORE_MAX_BYTES_MIN) {
+            args.longest = 0;
+        }
+    }
+
+    return ngx_queues_store_start(call, &args);
+}
+
+
+ngx_int_t
+ngx_queues_store_send(ngx_str_t *root, ngx_str_t *ref,
+    ngx_queues_store_send_t *messages, ngx_uint_t n,
+    ngx_queues_store_done_pt done, void *data)
+{
+    ngx_uint_t                    i;
+    const ngx_queues_function_t  *function;
+
+    function = &ngx_queues_store_send_function;
+
+    for (i = 0; i < n; i++) {
+        if (messages[i].delay >= 0 || messages[i].attributes.len) {
+            function = (n == 1 && messages->delay < 0)
+                       ? &ngx_queues_store_send_with_function
+                       : &ngx_queues_store_send_each_function;
+        }
+    }
+
+    return ngx_queues_store_send_as(function, root, ref, messages, n, done,
+                                    data);
+}
+
+
+ngx_int_t
+ngx_queues_store_send_fifo(ngx_str_t *root, ngx_str_t *ref,
+    ngx_queues_store_send_t *messages, ngx_uint_t n,
+    ngx_queues_store_done_pt done, void *data)
+{
+    return ngx_queues_store_send_as(&ngx_queues_store_send_fifo_function, root,
+                                    ref, messages, n, done, data);
 }

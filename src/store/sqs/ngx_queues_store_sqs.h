@@ -1,7 +1,7 @@
 
 /*
  * Store operations that the SQS API needs in addition to those of
- * ngx_queues_store.h, with the same conventions.  Any of them that takes a ref
+ * ngx_queues_store_queue.h, with the same conventions.  Any that takes a ref
  * can end with NO_QUEUE.  See docs/internals/sqs.md.
  */
 
@@ -9,14 +9,14 @@
 #define _NGX_QUEUES_STORE_SQS_H_INCLUDED_
 
 
-#include "../core/ngx_queues_store.h"
+#include "../queue/ngx_queues_store_queue.h"
 
 
 #define NGX_QUEUES_STORE_ATTRIBUTES_MAX   16
 #define NGX_QUEUES_STORE_TAGS_MAX         50
 #define NGX_QUEUES_STORE_TASKS_MAX        10
 
-/* values of result->ok[] */
+/* values of ok[] in ngx_queues_store_acked_t */
 #define NGX_QUEUES_STORE_RECEIPT_STALE    0
 #define NGX_QUEUES_STORE_RECEIPT_OK       1
 #define NGX_QUEUES_STORE_RECEIPT_FOREIGN  2    /* of another queue */
@@ -29,12 +29,53 @@
  * an attribute with an empty value removes it.
  */
 typedef struct {
-    ngx_keyval_t  attributes[NGX_QUEUES_STORE_ATTRIBUTES_MAX];
-    ngx_uint_t    nattributes;
-    ngx_keyval_t  tags[NGX_QUEUES_STORE_TAGS_MAX];
-    ngx_uint_t    ntags;
-    ngx_str_t     dead_letter_name;      /* results only; empty: none */
+    ngx_queues_list_t             attributes;    /* ngx_keyval_t */
+    ngx_queues_list_t             tags;          /* ngx_keyval_t */
 } ngx_queues_store_metadata_t;
+
+
+/* the reply of get and count */
+typedef struct {
+    ngx_queues_store_counted_t    counted;       /* of get: only the queue */
+    uint64_t                      length;        /* of "counted", in elements */
+    ngx_str_t                     dead_letter_name;      /* empty: none */
+    ngx_queues_store_metadata_t   metadata;
+} ngx_queues_store_sqs_queue_t;
+
+
+typedef struct {
+    ngx_queues_store_metadata_t   metadata;
+    ngx_queues_store_update_t     update;
+} ngx_queues_store_sqs_update_t;
+
+
+typedef struct {
+    ngx_queues_store_metadata_t   metadata;
+    ngx_str_t                     ref;
+} ngx_queues_store_sqs_tag_t;
+
+
+typedef struct {
+    ngx_str_t                     ref;
+    ngx_queues_list_t             keys;          /* ngx_str_t */
+} ngx_queues_store_sqs_untag_t;
+
+
+typedef struct {
+    ngx_str_t     ref;
+    ngx_str_t     label;
+    ngx_str_t     statement;             /* a JSON object; "Sid" is the label */
+    ngx_str_t     policy_id;             /* the "Id" of a new policy, as JSON
+                                            string content */
+} ngx_queues_store_sqs_permission_t;
+
+
+typedef struct {
+    ngx_str_t     ref;
+    ngx_str_t     destination;           /* to start: a ref, or empty */
+    int64_t       rate;                  /* to start */
+    ngx_str_t     id;                    /* a UUID */
+} ngx_queues_store_sqs_move_t;
 
 
 typedef struct {
@@ -49,6 +90,12 @@ typedef struct {
 } ngx_queues_store_task_t;
 
 
+/* the reply of the calls on move tasks */
+typedef struct {
+    ngx_queues_list_t             tasks;         /* newest first */
+} ngx_queues_store_tasks_t;
+
+
 #pragma GCC visibility push(hidden)
 
 
@@ -56,37 +103,28 @@ typedef struct {
 ngx_int_t ngx_queues_store_sqs_create(ngx_str_t *root,
     ngx_queues_store_queue_t *queue, ngx_queues_store_metadata_t *metadata,
     ngx_queues_store_done_pt done, void *data);
-ngx_int_t ngx_queues_store_sqs_update(ngx_str_t *root, ngx_str_t *ref,
-    ngx_queues_store_settings_t *settings,
-    ngx_queues_store_metadata_t *metadata, ngx_queues_store_done_pt done,
-    void *data);
+ngx_queues_store_declare(ngx_queues_store_sqs_update,
+                         ngx_queues_store_sqs_update_t);
 
-/* queue_get, or queue_count if count is set; then the metadata of its result */
-ngx_int_t ngx_queues_store_sqs_get(ngx_str_t *root, ngx_str_t *ref,
-    ngx_uint_t count, ngx_queues_store_done_pt done, void *data);
-void ngx_queues_store_sqs_metadata(ngx_queues_store_result_t *result,
-    ngx_queues_store_metadata_t *metadata);
+/* queue_get and queue_count of a ref, with metadata */
+ngx_queues_store_declare(ngx_queues_store_sqs_get, ngx_str_t);
+ngx_queues_store_declare(ngx_queues_store_sqs_count, ngx_str_t);
 
 /* Each takes up to 50 tags.  LIMIT if the queue would have more than that. */
-ngx_int_t ngx_queues_store_sqs_tag(ngx_str_t *root, ngx_str_t *ref,
-    ngx_queues_store_metadata_t *metadata, ngx_queues_store_done_pt done,
-    void *data);
-ngx_int_t ngx_queues_store_sqs_untag(ngx_str_t *root, ngx_str_t *ref,
-    ngx_str_t *keys, ngx_uint_t n, ngx_queues_store_done_pt done, void *data);
+ngx_queues_store_declare(ngx_queues_store_sqs_tag, ngx_queues_store_sqs_tag_t);
+ngx_queues_store_declare(ngx_queues_store_sqs_untag,
+                         ngx_queues_store_sqs_untag_t);
 
 /*
- * Adds a statement, a JSON object whose "Sid" is the label, to "Policy".  If
- * statement is empty, removes the one with that label.  policy_id is the "Id"
- * of a new policy, as JSON string content.  LIMIT if the label is repeated or
- * unknown, or if the policy would exceed 8 KiB.
+ * Adds a statement to "Policy".  If the statement is empty, removes the one
+ * with that label.  LIMIT if the label is repeated or unknown, or if the policy
+ * would exceed 8 KiB.
  */
-ngx_int_t ngx_queues_store_sqs_permission(ngx_str_t *root, ngx_str_t *ref,
-    ngx_str_t *label, ngx_str_t *statement, ngx_str_t *policy_id,
-    ngx_queues_store_done_pt done, void *data);
+ngx_queues_store_declare(ngx_queues_store_sqs_permission,
+                         ngx_queues_store_sqs_permission_t);
 
 /* queue_purge that also drops the deduplication windows */
-ngx_int_t ngx_queues_store_sqs_purge(ngx_str_t *root, ngx_str_t *ref,
-    ngx_queues_store_done_pt done, void *data);
+ngx_queues_store_declare(ngx_queues_store_sqs_purge, ngx_str_t);
 
 /* send_fifo in which an explicit id matches an equal body hash */
 ngx_int_t ngx_queues_store_sqs_send_fifo(ngx_str_t *root, ngx_str_t *ref,
@@ -95,7 +133,7 @@ ngx_int_t ngx_queues_store_sqs_send_fifo(ngx_str_t *root, ngx_str_t *ref,
 
 /*
  * ack and visibility of 0 to 10 receipts, limited to the queue that ref names.
- * ref is "n" + name.  result->ok[] has a NGX_QUEUES_STORE_RECEIPT_* for each.
+ * ref is "n" + name.  The reply has a NGX_QUEUES_STORE_RECEIPT_* for each.
  * On a standard queue, receipts of earlier deliveries can also succeed.
  */
 ngx_int_t ngx_queues_store_sqs_ack(ngx_str_t *root, ngx_str_t *ref,
@@ -115,23 +153,16 @@ ngx_int_t ngx_queues_store_sqs_receive(ngx_str_t *root, ngx_str_t *ref,
     ngx_queues_store_done_pt done, void *data);
 
 /*
- * Starts a move task with a new UUID as its id.  destination is a ref or empty.
  * NO_DESTINATION, DESTINATION_KIND, DESTINATION_SELF; LIMIT if the source is
  * not a dead-letter queue or has a running task.
  */
-ngx_int_t ngx_queues_store_sqs_move_start(ngx_str_t *root, ngx_str_t *ref,
-    ngx_str_t *destination, ngx_uint_t rate, ngx_queues_store_done_pt done,
-    void *data);
+ngx_queues_store_declare(ngx_queues_store_sqs_move_start,
+                         ngx_queues_store_sqs_move_t);
 
-/* The result has no task if none with this id is running. */
-ngx_int_t ngx_queues_store_sqs_move_cancel(ngx_str_t *root, ngx_str_t *ref,
-    ngx_str_t *id, ngx_queues_store_done_pt done, void *data);
-ngx_int_t ngx_queues_store_sqs_move_list(ngx_str_t *root, ngx_str_t *ref,
-    ngx_queues_store_done_pt done, void *data);
-
-/* Task i of a result of those three, newest first; NGX_DONE past the last. */
-ngx_int_t ngx_queues_store_sqs_task(ngx_queues_store_result_t *result,
-    ngx_uint_t i, ngx_queues_store_task_t *task);
+/* The reply has no task if none with this id is running. */
+ngx_queues_store_declare(ngx_queues_store_sqs_move_cancel,
+                         ngx_queues_store_sqs_move_t);
+ngx_queues_store_declare(ngx_queues_store_sqs_move_list, ngx_str_t);
 
 
 #pragma GCC visibility pop

@@ -9,13 +9,11 @@
  */
 
 #include "ngx_queues_store_sqs.h"
-#include "../core/ngx_queues_store_call.h"
+#include "../queue/ngx_queues_store_queue_call.h"
 
 
 #define NGX_QUEUES_STORE_SQS_NAMES     1024
 #define NGX_QUEUES_STORE_SQS_NAME_MAX  240     /* root and ref */
-
-#define NGX_QUEUES_STORE_SQS_STALE_ARGS  4     /* per receipt */
 
 
 typedef ngx_int_t (*ngx_queues_store_sqs_apply_pt)(ngx_str_t *root,
@@ -38,12 +36,18 @@ typedef struct {
     ngx_str_t                       root;
     ngx_str_t                       ref;       /* follows root in memory */
     uint64_t                        queue;
-    ngx_uint_t                      deletes;
 
     ngx_uint_t                      n;
     ngx_queues_store_receipt_t      receipts[NGX_QUEUES_STORE_BATCH_MAX];
     u_char                          ok[NGX_QUEUES_STORE_BATCH_MAX];
 } ngx_queues_store_sqs_receipts_t;
+
+
+typedef struct {
+    ngx_str_t                       ref;
+    uint64_t                        queue;
+    ngx_queues_list_t               receipts;  /* visibility -1: delete */
+} ngx_queues_store_sqs_stale_t;
 
 
 static ngx_queues_store_sqs_name_t
@@ -90,6 +94,7 @@ static void
 ngx_queues_store_sqs_finalize(ngx_queues_store_sqs_receipts_t *ctx,
     ngx_queues_store_result_t *result, ngx_int_t rc)
 {
+    ngx_queues_store_acked_t   acked = { ctx->ok, ctx->n };
     ngx_queues_store_result_t  own;
 
     if (rc == NGX_OK) {
@@ -98,8 +103,7 @@ ngx_queues_store_sqs_finalize(ngx_queues_store_sqs_receipts_t *ctx,
 
     own = *result;
     own.place.queue = ctx->queue;
-    own.ok = ctx->ok;
-    own.nok = ctx->n;
+    own.reply = &acked;
 
     if (rc == NGX_ERROR) {
         own.code = NGX_QUEUES_STORE_UNAVAILABLE;
@@ -112,32 +116,65 @@ ngx_queues_store_sqs_finalize(ngx_queues_store_sqs_receipts_t *ctx,
 }
 
 
+/* the call's context is the reply, and already has the number of receipts */
+
 static ngx_int_t
 ngx_queues_store_sqs_parse_stale(ngx_queues_store_call_t *call,
     ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
 {
+    ngx_queues_store_acked_t *acked = call->context;
+
     ngx_uint_t  i;
 
-    if (ngx_queues_store_ok(call, reply->pool, reply, result) != NGX_OK) {
+    if (ngx_queues_store_acked_parse(reply, acked->nok, reply->pool, acked)
+        != NGX_OK)
+    {
         return NGX_ERROR;
     }
 
-    for (i = 0; i < result->nok; i++) {
-        result->ok[i] = (u_char) (reply->str.data[i] - '0');
+    for (i = 0; i < acked->nok; i++) {
+        acked->ok[i] = (u_char) (reply->str.data[i] - '0');
 
-        if (result->ok[i] > NGX_QUEUES_STORE_RECEIPT_EXPIRED) {
+        if (acked->ok[i] > NGX_QUEUES_STORE_RECEIPT_EXPIRED) {
             return NGX_ERROR;
         }
     }
 
+    result->reply = acked;
+
     return NGX_OK;
 }
+
+
+static const ngx_queues_column_t  ngx_queues_store_stale_receipt_columns[] = {
+    ngx_queues_column(ngx_queues_store_receipt_t, place.generation, UINT),
+    ngx_queues_column(ngx_queues_store_receipt_t, token, UINT),
+    ngx_queues_column(ngx_queues_store_receipt_t, spot, SPOT),
+    ngx_queues_column(ngx_queues_store_receipt_t, visibility, INT),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_sqs_stale_columns[] = {
+    ngx_queues_column(ngx_queues_store_sqs_stale_t, ref, TEXT),
+    ngx_queues_column(ngx_queues_store_sqs_stale_t, queue, SHORT_ID),
+    ngx_queues_column_rows(ngx_queues_store_sqs_stale_t, receipts, ROWS,
+                           ngx_queues_store_receipt_t,
+                           ngx_queues_store_stale_receipt_columns),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_function_t  ngx_queues_store_sqs_stale_function = {
+    .name = "sqs_stale",
+    .args = ngx_queues_store_sqs_stale_columns,
+    .parse = ngx_queues_store_sqs_parse_stale
+};
 
 
 static void
 ngx_queues_store_sqs_resolved(void *data, ngx_queues_store_result_t *result)
 {
     ngx_queues_store_sqs_receipts_t *ctx = data;
+    ngx_queues_store_acked_t *acked = result->reply;
 
     ngx_uint_t  i, next;
 
@@ -145,7 +182,7 @@ ngx_queues_store_sqs_resolved(void *data, ngx_queues_store_result_t *result)
 
         for (i = 0, next = 0; i < ctx->n; i++) {
             if (ctx->ok[i] == NGX_QUEUES_STORE_RECEIPT_STALE) {
-                ctx->ok[i] = result->ok[next++];
+                ctx->ok[i] = acked->ok[next++];
             }
         }
     }
@@ -157,46 +194,38 @@ ngx_queues_store_sqs_resolved(void *data, ngx_queues_store_result_t *result)
 static ngx_int_t
 ngx_queues_store_sqs_resolve_stale(ngx_queues_store_sqs_receipts_t *ctx)
 {
-    u_char                      *p;
-    u_char                       buf[NGX_QUEUES_BASE_SHORT_LEN
-                                     + NGX_QUEUES_STORE_BATCH_MAX
-                                       * (NGX_QUEUES_STORE_SPOT_MAX
-                                          + 3 * NGX_QUEUES_BASE_DECIMAL_MAX)];
-    ngx_str_t                    args[2 + NGX_QUEUES_STORE_BATCH_MAX
-                                          * NGX_QUEUES_STORE_SQS_STALE_ARGS];
-    ngx_uint_t                   i, nargs;
-    ngx_queues_store_call_t     *call;
-    ngx_queues_store_receipt_t  *receipt;
+    ngx_uint_t                     i, n;
+    ngx_queues_store_call_t       *call;
+    ngx_queues_store_receipt_t     stale[NGX_QUEUES_STORE_BATCH_MAX];
+    ngx_queues_store_sqs_stale_t   args;
 
-    call = ngx_queues_store_call_create(&ctx->root,
-                                        ngx_queues_store_sqs_parse_stale,
-                                        ngx_queues_store_sqs_resolved, ctx);
+    for (i = 0, n = 0; i < ctx->n; i++) {
+        if (ctx->ok[i] == NGX_QUEUES_STORE_RECEIPT_STALE) {
+            stale[n] = ctx->receipts[i];
+
+            if (ctx->apply == ngx_queues_store_ack) {
+                stale[n].visibility = -1;
+            }
+
+            n++;
+        }
+    }
+
+    call = ngx_queues_store_prepare(&ngx_queues_store_sqs_stale_function,
+                                    &ctx->root,
+                                    sizeof(ngx_queues_store_acked_t),
+                                    ngx_queues_store_sqs_resolved, ctx);
     if (call == NULL) {
         return NGX_ERROR;
     }
 
-    args[0] = ctx->ref;
-    p = ngx_queues_store_short_arg(&args[1], buf, ctx->queue);
+    ((ngx_queues_store_acked_t *) call->context)->nok = n;
 
-    for (i = 0, nargs = 2; i < ctx->n; i++) {
-        if (ctx->ok[i] != NGX_QUEUES_STORE_RECEIPT_STALE) {
-            continue;
-        }
+    args = (ngx_queues_store_sqs_stale_t) {
+        ctx->ref, ctx->queue, { stale, n }
+    };
 
-        receipt = &ctx->receipts[i];
-
-        p = ngx_queues_store_number_arg(&args[nargs++], p,
-                                        (int64_t) receipt->place.generation);
-        p = ngx_queues_store_number_arg(&args[nargs++], p,
-                                        (int64_t) receipt->token);
-        p = ngx_queues_store_spot_arg(&args[nargs++], p, &receipt->spot);
-        p = ngx_queues_store_number_arg(&args[nargs++], p, ctx->deletes
-                                        ? -1 : receipt->visibility);
-    }
-
-    call->nreceipts = (nargs - 2) / NGX_QUEUES_STORE_SQS_STALE_ARGS;
-
-    return ngx_queues_store_call_start(call, "sqs_stale", args, nargs);
+    return ngx_queues_store_start(call, &args);
 }
 
 
@@ -204,6 +233,7 @@ static void
 ngx_queues_store_sqs_applied(void *data, ngx_queues_store_result_t *result)
 {
     ngx_queues_store_sqs_receipts_t *ctx = data;
+    ngx_queues_store_acked_t *acked = result->reply;
 
     ngx_int_t   rc;
     ngx_uint_t  i, next;
@@ -214,7 +244,7 @@ ngx_queues_store_sqs_applied(void *data, ngx_queues_store_result_t *result)
 
         for (i = 0, next = 0; i < ctx->n; i++) {
             if (ctx->ok[i] != NGX_QUEUES_STORE_RECEIPT_FOREIGN) {
-                ctx->ok[i] = result->ok[next++];
+                ctx->ok[i] = acked->ok[next++];
             }
         }
 
@@ -292,7 +322,6 @@ ngx_queues_store_sqs_receipts(ngx_queues_store_sqs_apply_pt apply,
     ctx->done = done;
     ctx->data = data;
     ctx->queue = n ? receipts[0].place.queue : 0;
-    ctx->deletes = (apply == ngx_queues_store_ack);
     ctx->n = n;
 
     ctx->root.len = root->len;

@@ -1,0 +1,189 @@
+#!/usr/bin/perl
+
+# Compares each file that repeats the queue settings with their table in
+# ngx_queues_store_settings.h. A failure names the stale file and shows the
+# text that it should have.
+
+use strict;
+use warnings;
+
+use Test::More;
+
+use NgxQueues::Process 'slurp';
+
+my $top = $NgxQueues::Process::top;
+my $table = slurp("$top/src/store/queue/ngx_queues_store_settings.h");
+my @settings;
+
+while ($table =~ /^ +row\((.*?)\)/gms) {
+    my %setting;
+
+    @setting{qw/id column field json sqs conf unit min max default sqs_default/}
+        = $1 =~ /(\w+)/g;
+    push @settings, \%setting;
+}
+
+cmp_ok(scalar @settings, '>=', 5, 'the table is read');
+
+# 1209600 as "1,209,600"
+sub grouped {
+    my ($number) = @_;
+
+    return $number =~ s/(?<=\d)(?=(?:\d{3})+$)/,/gr;
+}
+
+# unit => size, suffix in nginx.conf and queuectl, name in docs/limits.md
+my %scales = (
+    seconds => [[86_400, 'd', 'days'], [3600, 'h', 'hours'],
+                [60, 'm', 'minutes'], [1, 's', 'seconds']],
+    bytes => [[1 << 20, 'm', 'MiB'], [1 << 10, 'k', 'KiB']],
+);
+
+sub scale {
+    my ($setting, $which) = @_;
+    my $value = $setting->{$which};
+    my ($scale) = grep { $value && $value % $_->[0] == 0 }
+                       @{ $scales{ $setting->{unit} } || [] };
+
+    return $scale ? ($value / $scale->[0], @{$scale}[1, 2])
+                  : ($value, '', $setting->{unit});
+}
+
+# 1209600 seconds as "14d"
+sub short {
+    my ($setting, $which) = @_;
+    my ($number, $suffix) = scale($setting, $which);
+
+    return "$number$suffix";
+}
+
+# In the expected text of each setting, "*" stands for anything within a line.
+sub check {
+    my ($file, $section, $expected) = @_;
+    my ($text) = slurp("$top/$file") =~ $section;
+    my @missing = grep {
+        my $pattern = join '.*', map { quotemeta } split /[*]/;
+        ($text // '') !~ /$pattern/;
+    } map { $expected->($_) } @settings;
+
+    ok(!@missing, "$file matches the table")
+        or diag(map { "expected: $_\n" } @missing);
+
+    return $text // '';
+}
+
+# A list must have no settings other than those of the table.
+sub check_list {
+    my ($file, $key, @names) = @_;
+
+    return is("@names", join(' ', map { $_->{$key} } @settings),
+              "$file lists the settings in the table's order");
+}
+
+my $whole = qr/\A(.*)\z/s;
+
+# LUA
+
+# queuectl's table also supplies the flags to look for in its documentation
+
+my $cli = 'src/cli/queues/queuectl_queues.h';
+my %kinds = (seconds => 'SECONDS', bytes => 'BYTES');
+my $rows = slurp("$top/$cli") =~ s/\s*\\\n\s*/ /gr;
+my %flags = $rows =~ /row\("(\w+)", "[^"]+", "([\w-]+)"/g;
+
+sub flag {
+    my ($setting) = @_;
+
+    return '--' . ($flags{ $setting->{json} } // $setting->{conf} =~ tr/_/-/r);
+}
+
+sub help {
+    my ($setting) = @_;
+
+    return sprintf '%s-%s (default: %s)',
+                   map { short($setting, $_) } qw/min max default/;
+}
+
+check_list($cli, 'json', $rows =~ /row\("(\w+)"/g);
+check($cli, $whole, sub {
+    my ($setting) = @_;
+    my $kind = $kinds{ $setting->{unit} } // 'NUMBER';
+
+    return sprintf qq{"%s", *QUEUECTL_%s, *\n*, %s"},
+                   substr(flag($setting), 2), $kind, help($setting);
+});
+
+check('docs/queuectl.bash', qr/local queue='(.*?)'/s, sub { flag(@_) });
+check('docs/queuectl.bash', qr/(--endpoint[|]-e[|].*?\))/s, sub { flag(@_) });
+
+for my $command (qw/create update/) {
+    check('docs/queuectl.1', qr/^[.]B queuectl queues $command (.*?)^[.]RE/ms,
+          sub { (flag(@_) . " *\n*, " . help(@_)) =~ s/-/\\-/gr });
+}
+
+my $dashboard = 'src/dashboard/62_queue_settings.js';
+my $list = check($dashboard, qr/^const SETTINGS = \[(.*?)^\]/ms, sub {
+    my ($setting) = @_;
+
+    return sprintf '["%s", "*", "%s", "%s", "*%s to %s."]',
+                   @{$setting}{qw/json unit default/},
+                   map { grouped($setting->{$_}) } qw/min max/;
+});
+
+check_list($dashboard, 'json', $list =~ /^ +\["(\w+)"/gm);
+
+my $openapi = 'docs/api/openapi.yaml';
+my $schemas = slurp("$top/$openapi");
+
+check($openapi, qr/^    (QueueSettings:.*?)\n\n/ms, sub {
+    my ($setting) = @_;
+    my $type = "{type: integer, minimum: $setting->{min}, "
+               . "maximum: $setting->{max}";
+    my ($shared) = $schemas =~ m{^ +$setting->{json}: .*/schemas/(\w+)'}m;
+
+    return $shared && $schemas =~ /^    $shared: \Q$type\E[,}]/m
+           ? "$setting->{json}: *$shared" : "$setting->{json}: $type";
+});
+check($openapi, qr/^    Queue:.*?required: \[(.*?)\]/ms, sub { $_[0]{json} });
+
+check('docs/api/queues.md', $whole, sub {
+    my ($setting) = @_;
+
+    return sprintf '| `%s` | %s *| %s to %s', $setting->{json},
+                   map { grouped($setting->{$_}) } qw/default min max/;
+});
+
+check('docs/api/sqs.md', $whole, sub {
+    my ($setting) = @_;
+    my ($min, $max, $default, $other)
+        = map { grouped($setting->{$_}) } qw/min max sqs_default default/;
+
+    return "| `$setting->{sqs}` | $min\xe2\x80\x93$max *| $default"
+           . ($default eq $other ? ' |' : "; $other ");
+});
+
+check('docs/directives.md', qr/^### queues_queue$(.*?)^### /ms, sub {
+    my ($setting) = @_;
+
+    return sprintf '| `%s=` | `%s` to `%s` | `%s` |', $setting->{conf},
+                   map { short($setting, $_) } qw/min max default/;
+});
+
+# a setting that has no row by one of these titles must be named in its row
+
+my %titles = (visibility => 'Visibility timeout', wait => 'Long poll',
+              retention => 'Retention', delay => 'Delay');
+
+check('docs/limits.md', qr/^[|] \[Queues\](.*?)^[|] \[SQS\]/ms, sub {
+    my ($setting) = @_;
+    my ($number, undef, $unit) = scale($setting, 'max');
+    my $limit = grouped($number) . " $unit";
+    my $title = $titles{ $setting->{column} };
+
+    return $title ? "| $title | $limit |" : "| $limit (`$setting->{json}`";
+});
+
+check('docs/internals/queues.md', qr/^[|] Settings field(.*?)\n\n/ms,
+      sub { "`$_[0]{field}`" });
+
+done_testing();
