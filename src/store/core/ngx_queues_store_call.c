@@ -384,20 +384,10 @@ static void
 ngx_queues_store_call_too_big(ngx_queues_store_call_t *call, ngx_str_t *word,
     ngx_queues_store_result_t *result)
 {
-    uint64_t    n;
-    ngx_uint_t  i;
+    uint64_t  n;
 
-    if (ngx_queues_base_decimal_parse(word, &n) != NGX_OK) {
-        return;
-    }
-
-    result->limit = (int64_t) n;
-
-    for (i = 0; i < call->nlengths; i++) {
-        if (call->lengths[i] > n) {
-            result->index = i;
-            return;
-        }
+    if (ngx_queues_base_decimal_parse(word, &n) == NGX_OK) {
+        result->limit = (int64_t) n;
     }
 }
 

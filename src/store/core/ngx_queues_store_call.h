@@ -24,9 +24,6 @@
 #define NGX_QUEUES_STORE_TOKEN_SIZE  5
 #define NGX_QUEUES_STORE_TOKEN_MASK  (((uint64_t) 1 << 40) - 1)
 
-/* elements of a reply of receive before the messages */
-#define NGX_QUEUES_STORE_HEAD_ELTS  5
-
 /* arguments of all that may claim, to begin with */
 #define NGX_QUEUES_STORE_CLAIM_ARGS  5
 
@@ -85,10 +82,6 @@ struct ngx_queues_store_call_s {
 
     ngx_uint_t                   claims;      /* settle, done: how many there
                                                  are with it */
-
-    /* send: decoded lengths, to say which one was too big */
-    ngx_uint_t                   nlengths;
-    size_t                       lengths[NGX_QUEUES_STORE_BATCH_MAX];
 
     ngx_uint_t                   nreceipts;   /* ack, visibility ... */
 
@@ -246,10 +239,6 @@ ngx_int_t ngx_queues_store_place_words(ngx_str_t *text, u_char separator,
 /* "ms-seq", of a delayed one with a "z" before it */
 ngx_int_t ngx_queues_store_spot(ngx_str_t *word, ngx_queues_base_spot_t *spot);
 
-/* "Q,G,id" and, of a dead letter, ",source,count,moment" */
-ngx_int_t ngx_queues_store_origin(ngx_str_t *text,
-    ngx_queues_store_origin_t *origin);
-
 /* A reply that is an integer of which nothing is wanted. */
 ngx_int_t ngx_queues_store_integer_parse(ngx_queues_store_call_t *call,
     ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result);
@@ -274,14 +263,6 @@ ngx_int_t ngx_queues_store_totals(ngx_queues_redis_reply_t *elts,
 /* What receive answers, from an element of the reply to its end. */
 ngx_int_t ngx_queues_store_messages_parse(ngx_queues_redis_reply_t *reply,
     ngx_uint_t from, ngx_queues_store_result_t *result);
-
-/*
- * The messages of a receive from a FIFO queue: text has the words after the
- * moment now, elt is the first element after the head.
- */
-ngx_int_t ngx_queues_store_fifo_parse(ngx_queues_redis_reply_t *reply,
-    ngx_queues_redis_reply_t *elt, ngx_str_t *text, uint64_t now,
-    ngx_queues_store_result_t *result);
 
 /* The done of what gives messages back. */
 void ngx_queues_store_undo_done(void *data,

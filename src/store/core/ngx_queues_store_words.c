@@ -198,32 +198,3 @@ ngx_queues_store_spot(ngx_str_t *word, ngx_queues_base_spot_t *spot)
 
     return ngx_queues_base_decimal_parse(&text, &spot->minor);
 }
-
-
-ngx_int_t
-ngx_queues_store_origin(ngx_str_t *text, ngx_queues_store_origin_t *origin)
-{
-    ngx_str_t  rest, word;
-
-    rest = *text;
-
-    if (ngx_queues_store_place_words(&rest, ',', &origin->place) != NGX_OK
-        || ngx_queues_base_word(&rest, ',', &word) != NGX_OK
-        || ngx_queues_store_spot(&word, &origin->spot) != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    if (rest.len == 0) {
-        return NGX_OK;
-    }
-
-    if (ngx_queues_base_word(&rest, ',', &word) != NGX_OK
-        || ngx_queues_base_short_parse(&word, &origin->source) != NGX_OK
-        || ngx_queues_store_number(&rest, ',', &origin->receives) != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    return ngx_queues_base_decimal_parse(&rest, &origin->moved);
-}

@@ -8,7 +8,7 @@
 #define _NGX_QUEUES_STORE_PUSH_H_INCLUDED_
 
 
-#include "../core/ngx_queues_store.h"
+#include "../queue/ngx_queues_store_queue.h"
 
 
 /* the place of all nodes' workers, and of the projects that have
