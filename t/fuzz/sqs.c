@@ -25,15 +25,20 @@ fuzz_xml(ngx_pool_t *pool, ngx_str_t *text)
 {
     u_char                c;
     size_t                i;
-    ngx_str_t             rest;
-    ngx_queues_sqs_out_t  out = { .pool = pool, .xml = 1 };
+    ngx_str_t             xml, rest;
+    ngx_queues_sqs_out_t  out = { .json.pool = pool, .xml = 1 };
 
-    ngx_queues_sqs_put_escaped(&out, text);
+    ngx_queues_sqs_put_string(&out, "a", text);
 
-    fuzz_assert(fuzz_utf8_all(&out.text));
+    fuzz_assert(ngx_queues_json_finish(&out.json, &xml) == NGX_OK);
 
-    for (i = 0; i < out.text.len; i++) {
-        rest = (ngx_str_t) { out.text.len - i, out.text.data + i };
+    xml.data += sizeof("<a>") - 1;
+    xml.len -= sizeof("<a></a>") - 1;
+
+    fuzz_assert(fuzz_utf8_all(&xml));
+
+    for (i = 0; i < xml.len; i++) {
+        rest = (ngx_str_t) { xml.len - i, xml.data + i };
         c = rest.data[0];
 
         fuzz_assert(c >= ' ' || c == '\t' || c == '\n');
@@ -53,7 +58,8 @@ fuzz_xml(ngx_pool_t *pool, ngx_str_t *text)
 static void
 fuzz_text(ngx_pool_t *pool, ngx_str_t *text)
 {
-    ngx_queues_sqs_out_t      out = { .pool = pool };
+    ngx_str_t                 json;
+    ngx_queues_sqs_out_t      out = { .json.pool = pool };
     ngx_queues_sqs_param_t    root = { .count = 0 };
     ngx_queues_sqs_decoder_t  decoder = { .pool = pool };
 
@@ -63,12 +69,12 @@ fuzz_text(ngx_pool_t *pool, ngx_str_t *text)
 
     fuzz_xml(pool, text);
 
-    ngx_queues_sqs_put_literal(&out, "{");
+    ngx_queues_json_object(&out.json, NULL);
     ngx_queues_sqs_put_string(&out, "Label", text);
-    ngx_queues_sqs_put_literal(&out, "}");
+    ngx_queues_json_end_object(&out.json);
 
-    fuzz_assert(ngx_queues_sqs_decode_json(&decoder, &out.text, &root)
-                == NGX_OK);
+    fuzz_assert(ngx_queues_json_finish(&out.json, &json) == NGX_OK);
+    fuzz_assert(ngx_queues_sqs_decode_json(&decoder, &json, &root) == NGX_OK);
     fuzz_assert(root.count == 1);
     fuzz_assert(!fuzz_utf8_all(text) || fuzz_same(text, &root.children->value));
 }

@@ -148,10 +148,10 @@ ngx_queues_sqs_parse(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 
     if (cf->args->nelts == 3) {
 
-        if (ngx_queues_sqs_is(&value[2], "unenforced=store")) {
+        if (ngx_queues_text_is(&value[2], "unenforced=store")) {
             qlcf->parts = NGX_QUEUES_SQS_STORE_UNENFORCED;
 
-        } else if (!ngx_queues_sqs_is(&value[2], "unenforced=reject")) {
+        } else if (!ngx_queues_text_is(&value[2], "unenforced=reject")) {
             ngx_conf_log_error(NGX_LOG_EMERG, cf, 0,
                                "invalid parameter \"%V\" in \"%V\": write "
                                "\"unenforced=reject\" or \"unenforced=store\"",
@@ -186,7 +186,7 @@ ngx_queues_sqs_dispatch(ngx_queues_api_t *api)
     sqs->api = api;
     sqs->pool = r->pool;
     sqs->target = ngx_queues_sqs_target(r);
-    sqs->out.pool = r->pool;
+    sqs->out.json.pool = r->pool;
     sqs->out.xml = (sqs->target == NULL);
     sqs->store_unenforced = qlcf->parts & NGX_QUEUES_SQS_STORE_UNENFORCED;
 
@@ -404,7 +404,7 @@ ngx_queues_sqs_find_action(ngx_queues_sqs_t *sqs, ngx_str_t *name)
 
         if ((sts && sqs->target)
             || (sqs->api->principal
-                && sts != ngx_queues_sqs_is(&sqs->auth.service, "sts")))
+                && sts != ngx_queues_text_is(&sqs->auth.service, "sts")))
         {
             return NULL;
         }
@@ -444,7 +444,7 @@ ngx_queues_sqs_route(ngx_queues_sqs_t *sqs)
     }
 
     if (sqs->auth.service.len
-        && !ngx_queues_sqs_is(&sqs->auth.service, "sqs"))
+        && !ngx_queues_text_is(&sqs->auth.service, "sqs"))
     {
         return ngx_queues_sqs_other_service(sqs);
     }

@@ -39,7 +39,8 @@
 #define ngx_queues_sqs_value(parent, member)                                  \
     (&ngx_queues_sqs_param(parent, member)->value)
 
-#define ngx_queues_sqs_is_fifo(queue)  ngx_queues_sqs_is(&(queue)->kind, "fifo")
+#define ngx_queues_sqs_is_fifo(queue)                                         \
+    ngx_queues_text_is(&(queue)->kind, "fifo")
 
 #define ngx_queues_sqs_invalid(sqs, ...)                                      \
     ngx_queues_sqs_fail(sqs, NGX_QUEUES_API_INVALID_ARGUMENT, __VA_ARGS__)
@@ -191,7 +192,7 @@ ngx_str_t ngx_queues_sqs_arn_name(ngx_str_t *arn);
 ngx_str_t ngx_queues_sqs_arn(ngx_queues_sqs_t *sqs, ngx_str_t *name,
     u_char *buf);
 
-/* Sets sqs->out.failed when out of memory. */
+/* Sets sqs->out.json.failed when out of memory. */
 ngx_str_t ngx_queues_sqs_url(ngx_queues_sqs_t *sqs, ngx_str_t *name);
 
 

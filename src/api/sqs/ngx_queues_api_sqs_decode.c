@@ -283,7 +283,7 @@ ngx_queues_sqs_json_items(ngx_queues_sqs_decoder_t *decoder,
     if (container->type != (map ? NGX_QUEUES_BASE_JSON_OBJECT
                                 : NGX_QUEUES_BASE_JSON_ARRAY)
         && (container->type != NGX_QUEUES_BASE_JSON_ARRAY
-            || !ngx_queues_sqs_is(&container->raw, "[]")))
+            || !ngx_queues_text_is(&container->raw, "[]")))
     {
         return ngx_queues_sqs_broken(decoder, map ? "must be an object"
                                                   : "must be an array");
@@ -491,13 +491,13 @@ ngx_queues_sqs_form_target(ngx_queues_sqs_decoder_t *decoder, ngx_str_t path,
                                           NGX_QUEUES_SQS_IN_ENTRY, target);
     }
 
-    if (ngx_queues_sqs_is(&path, "Name") || ngx_queues_sqs_is(&path, "Key")) {
+    if (ngx_queues_text_is(&path, "Name") || ngx_queues_text_is(&path, "Key")) {
         *target = &param->name;
         return NGX_OK;
     }
 
     if (ngx_queues_base_word(&path, '.', &word) != NGX_OK
-        || !ngx_queues_sqs_is(&word, "Value"))
+        || !ngx_queues_text_is(&word, "Value"))
     {
         return NGX_DONE;
     }

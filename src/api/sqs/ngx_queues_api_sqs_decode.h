@@ -7,8 +7,7 @@
 #define _NGX_QUEUES_API_SQS_DECODE_H_INCLUDED_
 
 
-#include <ngx_config.h>
-#include <ngx_core.h>
+#include "../../base/text/ngx_queues_base_text.h"
 
 
 /*
@@ -92,10 +91,6 @@ typedef struct {
 #define ngx_queues_sqs_starts_with(text, literal)                             \
     ((text)->len >= sizeof(literal) - 1                                       \
      && ngx_memcmp((text)->data, literal, sizeof(literal) - 1) == 0)
-
-#define ngx_queues_sqs_is(text, literal)                                      \
-    ((text)->len == sizeof(literal) - 1                                       \
-     && ngx_queues_sqs_starts_with(text, literal))
 
 
 #pragma GCC visibility push(hidden)

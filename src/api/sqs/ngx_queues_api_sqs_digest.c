@@ -92,7 +92,7 @@ ngx_queues_sqs_put_attributes_md5(ngx_queues_sqs_out_t *out, const char *name,
 
             /* the unused end of the response serves as a work buffer */
 
-            value.data = ngx_queues_sqs_reserve(out, value.len);
+            value.data = ngx_queues_json_reserve(&out->json, value.len);
 
             if (value.data == NULL
                 || ngx_decode_base64(&value, &item->value) != NGX_OK)
@@ -115,7 +115,7 @@ void
 ngx_queues_sqs_sha256(ngx_queues_sqs_t *sqs, ngx_str_t *text, u_char *hash)
 {
     if (!EVP_Digest(text->data, text->len, hash, NULL, EVP_sha256(), NULL)) {
-        sqs->out.failed = 1;
+        sqs->out.json.failed = 1;
     }
 }
 

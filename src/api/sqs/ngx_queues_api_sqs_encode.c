@@ -1,12 +1,10 @@
 
 #include "ngx_queues_api_sqs_encode.h"
-#include "../../base/json/ngx_queues_base_json.h"
 #include "../../base/text/ngx_queues_base_text.h"
 #include "../../base/text/ngx_queues_base_utf8.h"
 
 
 #define NGX_QUEUES_SQS_REPLACEMENT  "\xef\xbf\xbd"
-#define NGX_QUEUES_SQS_OUT_SPARE    192
 
 
 ngx_uint_t
@@ -14,7 +12,7 @@ ngx_queues_sqs_sanitize(ngx_queues_sqs_out_t *out, ngx_str_t *text)
 {
     size_t                n, copied, i;
     ngx_str_t             rest;
-    ngx_queues_sqs_out_t  copy = { .pool = out->pool };
+    ngx_queues_sqs_out_t  copy = { .json.pool = out->json.pool };
 
     for (i = 0, copied = 0; i < text->len; i += n) {
         rest = (ngx_str_t) { text->len - i, text->data + i };
@@ -35,7 +33,7 @@ ngx_queues_sqs_sanitize(ngx_queues_sqs_out_t *out, ngx_str_t *text)
             n = (rest.data[0] == 0xed && rest.len >= 3) ? 3 : 1;
         }
 
-        ngx_queues_sqs_put_bytes(&copy, text->data + copied, i - copied);
+        ngx_queues_json_append(&copy.json, text->data + copied, i - copied);
         ngx_queues_sqs_put_literal(&copy, NGX_QUEUES_SQS_REPLACEMENT);
         copied = i + n;
     }
@@ -44,64 +42,32 @@ ngx_queues_sqs_sanitize(ngx_queues_sqs_out_t *out, ngx_str_t *text)
         return 0;
     }
 
-    ngx_queues_sqs_put_bytes(&copy, text->data + copied, text->len - copied);
+    ngx_queues_json_append(&copy.json, text->data + copied, text->len - copied);
 
-    out->failed |= copy.failed;
-    *text = copy.text;
+    if (ngx_queues_json_finish(&copy.json, text) != NGX_OK) {
+        out->json.failed = 1;
+    }
 
     return 1;
 }
 
 
-u_char *
-ngx_queues_sqs_reserve(ngx_queues_sqs_out_t *out, size_t size)
+static void
+ngx_queues_sqs_put_tag(ngx_queues_sqs_out_t *out, const char *start,
+    const char *name)
 {
-    u_char  *p;
-
-    if (out->failed) {
-        return NULL;
-    }
-
-    if (out->text.data == NULL || size > out->capacity - out->text.len) {
-        out->capacity = 2 * out->text.len + size + NGX_QUEUES_SQS_OUT_SPARE;
-
-        p = ngx_pnalloc(out->pool, out->capacity);
-        if (p == NULL) {
-            out->failed = 1;
-            return NULL;
-        }
-
-        if (out->text.data) {
-            ngx_memcpy(p, out->text.data, out->text.len);
-            (void) ngx_pfree(out->pool, out->text.data);
-        }
-
-        out->text.data = p;
-    }
-
-    return out->text.data + out->text.len;
+    ngx_queues_json_append(&out->json, start, ngx_strlen(start));
+    ngx_queues_json_append(&out->json, name, ngx_strlen(name));
+    ngx_queues_sqs_put_literal(out, ">");
 }
 
 
 void
-ngx_queues_sqs_put_bytes(ngx_queues_sqs_out_t *out, const void *data,
-    size_t len)
+ngx_queues_sqs_put_string(ngx_queues_sqs_out_t *out, const char *name,
+    const ngx_str_t *value)
 {
-    u_char  *p;
-
-    p = ngx_queues_sqs_reserve(out, len);
-
-    if (p && len) {
-        ngx_memcpy(p, data, len);
-        out->text.len += len;
-    }
-}
-
-
-static void
-ngx_queues_sqs_put_xml(ngx_queues_sqs_out_t *out, ngx_str_t *text)
-{
-    size_t  i, copied;
+    size_t     i, copied;
+    ngx_str_t  text;
 
     /* an XML parser would turn a literal CR into LF */
 
@@ -113,114 +79,30 @@ ngx_queues_sqs_put_xml(ngx_queues_sqs_out_t *out, ngx_str_t *text)
         ['\r'] = ngx_string("&#xD;")
     };
 
-    for (i = 0, copied = 0; i < text->len; i++) {
-        if (text->data[i] <= '>' && entities[text->data[i]].len) {
-            ngx_queues_sqs_put_bytes(out, text->data + copied, i - copied);
-            ngx_queues_sqs_put_bytes(out, entities[text->data[i]].data,
-                                     entities[text->data[i]].len);
+    text = *value;
+    (void) ngx_queues_sqs_sanitize(out, &text);
+
+    if (!out->xml) {
+        ngx_queues_json_string(&out->json, name, &text);
+        return;
+    }
+
+    ngx_queues_sqs_put_tag(out, "<", name);
+
+    for (i = 0, copied = 0; i < text.len; i++) {
+        if (text.data[i] <= '>' && entities[text.data[i]].len) {
+            ngx_queues_json_append(&out->json, text.data + copied, i - copied);
+            ngx_queues_json_append(&out->json, entities[text.data[i]].data,
+                                   entities[text.data[i]].len);
             copied = i + 1;
         }
     }
 
-    ngx_queues_sqs_put_bytes(out, text->data + copied, i - copied);
-}
-
-
-void
-ngx_queues_sqs_put_escaped(ngx_queues_sqs_out_t *out, const ngx_str_t *text)
-{
-    u_char     *p;
-    size_t      n;
-    ngx_str_t   rest;
-
-    rest = *text;
-    (void) ngx_queues_sqs_sanitize(out, &rest);
-
-    if (rest.len == 0) {
-        return;
+    if (copied < text.len) {
+        ngx_queues_json_append(&out->json, text.data + copied, i - copied);
     }
 
-    if (out->xml) {
-        ngx_queues_sqs_put_xml(out, &rest);
-        return;
-    }
-
-    for (n = 0, p = rest.data; n < rest.len; n++) {
-        if (p[n] < ' ' || p[n] == '"' || p[n] == '\\') {
-            break;
-        }
-    }
-
-    ngx_queues_sqs_put_bytes(out, p, n);
-
-    rest = (ngx_str_t) { rest.len - n, p + n };
-
-    p = ngx_queues_sqs_reserve(out, ngx_queues_base_json_escape_length(&rest));
-    if (p) {
-        out->text.len += ngx_queues_base_json_escape(p, &rest) - p;
-    }
-}
-
-
-static void
-ngx_queues_sqs_open_member(ngx_queues_sqs_out_t *out, const char *name,
-    ngx_uint_t quoted)
-{
-    u_char  *p;
-    size_t   len;
-
-    len = ngx_strlen(name);
-
-    p = ngx_queues_sqs_reserve(out, len + sizeof(",\"\":\""));
-    if (p == NULL) {
-        return;
-    }
-
-    if (out->xml) {
-        *p++ = '<';
-        p = ngx_cpymem(p, name, len);
-        *p++ = '>';
-
-    } else {
-        if (out->text.len && p[-1] != '{') {
-            *p++ = ',';
-        }
-
-        *p++ = '"';
-        p = ngx_cpymem(p, name, len);
-        p = ngx_queues_base_copy(p, "\":");
-
-        if (quoted) {
-            *p++ = '"';
-        }
-    }
-
-    out->text.len = p - out->text.data;
-}
-
-
-static void
-ngx_queues_sqs_close_member(ngx_queues_sqs_out_t *out, const char *name,
-    ngx_uint_t quoted)
-{
-    if (out->xml) {
-        ngx_queues_sqs_put_literal(out, "</");
-        ngx_queues_sqs_put_bytes(out, name, ngx_strlen(name));
-        ngx_queues_sqs_put_literal(out, ">");
-
-    } else if (quoted) {
-        ngx_queues_sqs_put_literal(out, "\"");
-    }
-}
-
-
-void
-ngx_queues_sqs_put_string(ngx_queues_sqs_out_t *out, const char *name,
-    const ngx_str_t *value)
-{
-    ngx_queues_sqs_open_member(out, name, 1);
-    ngx_queues_sqs_put_escaped(out, value);
-    ngx_queues_sqs_close_member(out, name, 1);
+    ngx_queues_sqs_put_tag(out, "</", name);
 }
 
 
@@ -228,9 +110,14 @@ void
 ngx_queues_sqs_put_verbatim(ngx_queues_sqs_out_t *out, const char *name,
     const u_char *start, const u_char *end)
 {
-    ngx_queues_sqs_open_member(out, name, 1);
-    ngx_queues_sqs_put_bytes(out, start, end - start);
-    ngx_queues_sqs_close_member(out, name, 1);
+    if (out->xml) {
+        ngx_queues_sqs_put_tag(out, "<", name);
+        ngx_queues_json_append(&out->json, start, end - start);
+        ngx_queues_sqs_put_tag(out, "</", name);
+
+    } else {
+        ngx_queues_json_printed(&out->json, name, start, end);
+    }
 }
 
 
@@ -240,73 +127,65 @@ ngx_queues_sqs_put_number(ngx_queues_sqs_out_t *out, const char *name,
 {
     u_char  buf[NGX_QUEUES_BASE_DECIMAL_MAX];
 
-    ngx_queues_sqs_open_member(out, name, 0);
-    ngx_queues_sqs_put_bytes(out, buf,
-                             ngx_queues_base_decimal_print(buf, value) - buf);
-    ngx_queues_sqs_close_member(out, name, 0);
+    if (out->xml) {
+        ngx_queues_sqs_put_verbatim(out, name, buf,
+                                    ngx_queues_base_decimal_print(buf, value));
+
+    } else {
+        ngx_queues_json_uint(&out->json, name, value);
+    }
 }
 
 
 void
 ngx_queues_sqs_put_true(ngx_queues_sqs_out_t *out, const char *name)
 {
-    ngx_queues_sqs_open_member(out, name, 0);
-    ngx_queues_sqs_put_literal(out, "true");
-    ngx_queues_sqs_close_member(out, name, 0);
+    static const ngx_str_t  text = ngx_string("true");
+
+    if (out->xml) {
+        ngx_queues_sqs_put_string(out, name, &text);
+
+    } else {
+        ngx_queues_json_bool(&out->json, name, 1);
+    }
 }
 
 
-/* delimiter is the first or last character of the item in JSON */
+/* writes all that precedes an item's value; returns the value's name */
 
-static void
+static const char *
 ngx_queues_sqs_start_item(ngx_queues_sqs_out_t *out,
-    ngx_queues_sqs_collection_t *items, const ngx_str_t *key, char delimiter)
+    ngx_queues_sqs_collection_t *items, const ngx_str_t *key)
 {
+    ngx_str_t  text;
+
     items->count++;
 
     if (out->xml) {
-        ngx_queues_sqs_open_member(out, items->xml, 0);
 
-        if (key) {
-            ngx_queues_sqs_put_string(out, items->key, key);
-            ngx_queues_sqs_put_literal(out, "<Value>");
+        if (key == NULL) {
+            return items->xml;
         }
 
-        return;
+        ngx_queues_sqs_put_tag(out, "<", items->xml);
+        ngx_queues_sqs_put_string(out, items->key, key);
+
+        return "Value";
     }
 
     if (items->count == 1) {
-        ngx_queues_sqs_open_member(out, items->json, 0);
-        ngx_queues_sqs_put_bytes(out, key ? "{" : "[", 1);
-
-    } else {
-        ngx_queues_sqs_put_literal(out, ",");
+        (key ? ngx_queues_json_object : ngx_queues_json_array)
+        (&out->json, items->json);
     }
 
     if (key) {
-        ngx_queues_sqs_put_literal(out, "\"");
-        ngx_queues_sqs_put_escaped(out, key);
-        ngx_queues_sqs_put_literal(out, "\":");
+        text = *key;
+        (void) ngx_queues_sqs_sanitize(out, &text);
+
+        ngx_queues_json_key(&out->json, &text);
     }
 
-    ngx_queues_sqs_put_bytes(out, &delimiter, 1);
-}
-
-
-static void
-ngx_queues_sqs_end_item(ngx_queues_sqs_out_t *out,
-    ngx_queues_sqs_collection_t *items, char delimiter)
-{
-    if (!out->xml) {
-        ngx_queues_sqs_put_bytes(out, &delimiter, 1);
-        return;
-    }
-
-    if (items->key) {
-        ngx_queues_sqs_put_literal(out, "</Value>");
-    }
-
-    ngx_queues_sqs_close_member(out, items->xml, 0);
+    return NULL;
 }
 
 
@@ -315,9 +194,12 @@ ngx_queues_sqs_put_item(ngx_queues_sqs_out_t *out,
     ngx_queues_sqs_collection_t *items, const ngx_str_t *key,
     const ngx_str_t *value)
 {
-    ngx_queues_sqs_start_item(out, items, key, '"');
-    ngx_queues_sqs_put_escaped(out, value);
-    ngx_queues_sqs_end_item(out, items, '"');
+    ngx_queues_sqs_put_string(out, ngx_queues_sqs_start_item(out, items, key),
+                              value);
+
+    if (out->xml && key) {
+        ngx_queues_sqs_put_tag(out, "</", items->xml);
+    }
 }
 
 
@@ -325,7 +207,16 @@ void
 ngx_queues_sqs_open_item(ngx_queues_sqs_out_t *out,
     ngx_queues_sqs_collection_t *items, const ngx_str_t *key)
 {
-    ngx_queues_sqs_start_item(out, items, key, '{');
+    const char  *name;
+
+    name = ngx_queues_sqs_start_item(out, items, key);
+
+    if (out->xml) {
+        ngx_queues_sqs_put_tag(out, "<", name);
+
+    } else {
+        ngx_queues_json_object(&out->json, NULL);
+    }
 }
 
 
@@ -333,7 +224,13 @@ void
 ngx_queues_sqs_close_item(ngx_queues_sqs_out_t *out,
     ngx_queues_sqs_collection_t *items)
 {
-    ngx_queues_sqs_end_item(out, items, '}');
+    if (out->xml) {
+        ngx_queues_sqs_put_tag(out, items->key ? "</Value></" : "</",
+                               items->xml);
+
+    } else {
+        ngx_queues_json_end_object(&out->json);
+    }
 }
 
 
@@ -342,6 +239,7 @@ ngx_queues_sqs_close_collection(ngx_queues_sqs_out_t *out,
     ngx_queues_sqs_collection_t *items)
 {
     if (items->count && !out->xml) {
-        ngx_queues_sqs_put_bytes(out, items->key ? "}" : "]", 1);
+        (items->key ? ngx_queues_json_end_object : ngx_queues_json_end_array)
+        (&out->json);
     }
 }

@@ -1,23 +1,19 @@
 
 /*
  * Writes a response as JSON or XML from the same sequence of calls.  After an
- * allocation failure the calls do nothing, so check "failed" once at the end.
+ * allocation failure the calls do nothing, so check json.failed at the end.
  */
 
 #ifndef _NGX_QUEUES_API_SQS_ENCODE_H_INCLUDED_
 #define _NGX_QUEUES_API_SQS_ENCODE_H_INCLUDED_
 
 
-#include <ngx_config.h>
-#include <ngx_core.h>
+#include "../../base/json/ngx_queues_base_writer.h"
 
 
 typedef struct {
-    ngx_pool_t   *pool;
-    ngx_str_t     text;
-    size_t        capacity;
-    unsigned      xml:1;
-    unsigned      failed:1;
+    ngx_queues_json_t  json;   /* also the buffer of XML */
+    ngx_uint_t         xml;
 } ngx_queues_sqs_out_t;
 
 
@@ -31,7 +27,7 @@ typedef struct {
 
 
 #define ngx_queues_sqs_put_literal(out, literal)                              \
-    ngx_queues_sqs_put_bytes(out, literal, sizeof(literal) - 1)
+    ngx_queues_json_append(&(out)->json, literal, sizeof(literal) - 1)
 
 
 #pragma GCC visibility push(hidden)
@@ -42,14 +38,6 @@ typedef struct {
  * it changed the text.
  */
 ngx_uint_t ngx_queues_sqs_sanitize(ngx_queues_sqs_out_t *out, ngx_str_t *text);
-
-/* Makes space for more bytes and returns their position, or NULL. */
-u_char *ngx_queues_sqs_reserve(ngx_queues_sqs_out_t *out, size_t size);
-
-void ngx_queues_sqs_put_bytes(ngx_queues_sqs_out_t *out, const void *data,
-    size_t len);
-void ngx_queues_sqs_put_escaped(ngx_queues_sqs_out_t *out,
-    const ngx_str_t *text);
 
 /* Members of a structure.  "verbatim" takes a string that needs no escaping. */
 void ngx_queues_sqs_put_string(ngx_queues_sqs_out_t *out, const char *name,

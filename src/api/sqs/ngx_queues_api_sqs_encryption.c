@@ -20,7 +20,7 @@ ngx_queues_sqs_choose_encryption(ngx_queues_sqs_t *sqs,
 
     key = ngx_queues_sqs_lookup(metadata, &ngx_queues_sqs_kms_key);
     managed = ngx_queues_sqs_lookup(metadata, &ngx_queues_sqs_managed_sse);
-    enabled = ngx_queues_sqs_is(&managed, "true");
+    enabled = ngx_queues_text_is(&managed, "true");
 
     if (key.len && enabled) {
         return ngx_queues_sqs_fail(sqs, NGX_QUEUES_SQS_INVALID_ATTRIBUTE_NAME,

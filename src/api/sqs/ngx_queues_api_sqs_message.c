@@ -151,7 +151,7 @@ ngx_queues_sqs_read_binary(ngx_queues_sqs_t *sqs, ngx_str_t *value,
 
     p = ngx_pnalloc(sqs->pool, ngx_queues_base_base64_length(*size));
     if (p == NULL) {
-        sqs->out.failed = 1;
+        sqs->out.json.failed = 1;
         return NULL;
     }
 
@@ -173,9 +173,9 @@ ngx_queues_sqs_read_value(ngx_queues_sqs_t *sqs, ngx_queues_sqs_param_t *param,
     if (!ngx_queues_sqs_is_text(&label, 1, NGX_QUEUES_SQS_NAME_MAX)
         || label.len == sizeof("String.") - 1
         || ngx_queues_base_word(&label, '.', &base) != NGX_OK
-        || !(ngx_queues_sqs_is(&base, "String")
-             || ngx_queues_sqs_is(&base, "Number")
-             || ngx_queues_sqs_is(&base, "Binary")))
+        || !(ngx_queues_text_is(&base, "String")
+             || ngx_queues_text_is(&base, "Number")
+             || ngx_queues_text_is(&base, "Binary")))
     {
         return "must have the DataType String, Number or Binary, with an "
                "optional \".label\" and at most 256 characters";
@@ -232,7 +232,7 @@ ngx_queues_sqs_read_attributes(ngx_queues_sqs_t *sqs,
 
     item = ngx_palloc(sqs->pool, map->count * sizeof(*item));
     if (item == NULL) {
-        sqs->out.failed = 1;
+        sqs->out.json.failed = 1;
         return NGX_ERROR;
     }
 
@@ -278,53 +278,48 @@ ngx_queues_sqs_read_attributes(ngx_queues_sqs_t *sqs,
 }
 
 
-static void
-ngx_queues_sqs_pack(ngx_queues_sqs_out_t *json, const char *prefix,
-    const ngx_str_t *name, ngx_str_t *value)
-{
-    ngx_queues_sqs_put_bytes(json, json->text.len ? ",\"" : "{\"", 2);
-    ngx_queues_sqs_put_bytes(json, prefix, ngx_strlen(prefix));
-    ngx_queues_sqs_put_escaped(json, name);
-    ngx_queues_sqs_put_literal(json, "\":\"");
-    ngx_queues_sqs_put_escaped(json, value);
-    ngx_queues_sqs_put_literal(json, "\"");
-}
-
-
 ngx_str_t
 ngx_queues_sqs_pack_attributes(ngx_queues_sqs_t *sqs,
     ngx_queues_sqs_attributes_t *attributes)
 {
+    u_char                         buf[sizeof(NGX_QUEUES_SQS_TYPE_OF)
+                                       + 4 * NGX_QUEUES_SQS_NAME_MAX];
+    ngx_str_t                      key, text;
     ngx_uint_t                     i;
-    ngx_queues_sqs_out_t           json = { .pool = sqs->pool };
+    ngx_queues_sqs_out_t           out = { .json.pool = sqs->pool };
     ngx_queues_sqs_attribute_t    *item;
+    ngx_queues_sqs_collection_t    map = { NULL, NULL, "Name", 0 };
     const ngx_queues_sqs_extra_t  *extra;
 
     for (i = 0; i < attributes->count; i++) {
         item = &attributes->items[i];
 
-        ngx_queues_sqs_pack(&json, "", &item->name, &item->value);
+        ngx_queues_sqs_put_item(&out, &map, &item->name, &item->value);
 
-        if (!ngx_queues_sqs_is(&item->type, "String")) {
-            ngx_queues_sqs_pack(&json, NGX_QUEUES_SQS_TYPE_OF, &item->name,
-                                &item->type);
+        if (!ngx_queues_text_is(&item->type, "String")) {
+            key.data = buf;
+            key.len = ngx_snprintf(buf, sizeof(buf),
+                                   NGX_QUEUES_SQS_TYPE_OF "%V", &item->name)
+                      - buf;
+
+            ngx_queues_sqs_put_item(&out, &map, &key, &item->type);
         }
     }
 
     for (extra = ngx_queues_sqs_extras; extra->name.len; extra++) {
         if (ngx_queues_sqs_extra(attributes, extra)->len) {
-            ngx_queues_sqs_pack(&json, "", &extra->name,
-                                ngx_queues_sqs_extra(attributes, extra));
+            ngx_queues_sqs_put_item(&out, &map, &extra->name,
+                                    ngx_queues_sqs_extra(attributes, extra));
         }
     }
 
-    if (json.text.len) {
-        ngx_queues_sqs_put_literal(&json, "}");
+    ngx_queues_sqs_close_collection(&out, &map);
+
+    if (ngx_queues_json_finish(&out.json, &text) != NGX_OK) {
+        sqs->out.json.failed = 1;
     }
 
-    sqs->out.failed |= json.failed;
-
-    return json.text;
+    return text;
 }
 
 
@@ -339,7 +334,7 @@ ngx_queues_sqs_unescape(ngx_queues_sqs_t *sqs, ngx_str_t *raw)
 
     p = ngx_pnalloc(sqs->pool, raw->len);
     if (p == NULL) {
-        sqs->out.failed = 1;
+        sqs->out.json.failed = 1;
         return *raw;
     }
 
@@ -369,7 +364,7 @@ ngx_queues_sqs_unpack_attributes(ngx_queues_sqs_t *sqs, ngx_str_t *stored,
     }
 
     if (ngx_array_init(&items, sqs->pool, 4, sizeof(*item)) != NGX_OK) {
-        sqs->out.failed = 1;
+        sqs->out.json.failed = 1;
         return;
     }
 
@@ -385,11 +380,11 @@ ngx_queues_sqs_unpack_attributes(ngx_queues_sqs_t *sqs, ngx_str_t *stored,
         if (text.len
             && (!ngx_queues_sqs_starts_with(&name, NGX_QUEUES_SQS_RESERVED)
                 || ngx_queues_sqs_starts_with(&name, NGX_QUEUES_BASE_HEADER)
-                || ngx_queues_sqs_is(&name, NGX_QUEUES_BASE_ENCODING)))
+                || ngx_queues_text_is(&name, NGX_QUEUES_BASE_ENCODING)))
         {
             item = ngx_array_push(&items);
             if (item == NULL) {
-                sqs->out.failed = 1;
+                sqs->out.json.failed = 1;
                 return;
             }
 

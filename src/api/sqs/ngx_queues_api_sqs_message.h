@@ -37,7 +37,7 @@ typedef struct {
 #pragma GCC visibility push(hidden)
 
 
-/* When out of memory, these functions set sqs->out.failed. */
+/* When out of memory, these functions set sqs->out.json.failed. */
 
 /* Validates a map of typed values in the request and sets items and size. */
 ngx_int_t ngx_queues_sqs_read_attributes(ngx_queues_sqs_t *sqs,

@@ -121,7 +121,7 @@ ngx_queues_sqs_put_task(ngx_queues_sqs_t *sqs, ngx_queues_store_task_t *task)
     u_char     buf[NGX_QUEUES_SQS_ARN_MAX];
     ngx_str_t  arn;
 
-    if (ngx_queues_sqs_is(&task->status, "RUNNING")) {
+    if (ngx_queues_text_is(&task->status, "RUNNING")) {
         ngx_queues_sqs_put_task_handle(sqs, task);
     }
 
@@ -145,7 +145,7 @@ ngx_queues_sqs_put_task(ngx_queues_sqs_t *sqs, ngx_queues_store_task_t *task)
     ngx_queues_sqs_put_number(out, "ApproximateNumberOfMessagesToMove",
                               task->total);
 
-    if (ngx_queues_sqs_is(&task->status, "FAILED")) {
+    if (ngx_queues_text_is(&task->status, "FAILED")) {
         ngx_queues_sqs_put_string(out, "FailureReason",
                     &ngx_queues_sqs_codes[NGX_QUEUES_API_QUEUE_NOT_FOUND].code);
     }

@@ -81,8 +81,8 @@ ngx_queues_sqs_url(ngx_queues_sqs_t *sqs, ngx_str_t *name)
     tls = (r->connection->ssl != NULL);
 
     if (proto) {
-        tls = tls ? !ngx_queues_sqs_is(&proto->value, "http")
-                  : ngx_queues_sqs_is(&proto->value, "https");
+        tls = tls ? !ngx_queues_text_is(&proto->value, "http")
+                  : ngx_queues_text_is(&proto->value, "https");
     }
 
     if (r->headers_in.host) {
@@ -104,7 +104,7 @@ ngx_queues_sqs_url(ngx_queues_sqs_t *sqs, ngx_str_t *name)
     p = ngx_pnalloc(sqs->pool, sizeof("https:///" NGX_QUEUES_SQS_ACCOUNT "/")
                                + host.len + prefix.len + name->len);
     if (p == NULL) {
-        sqs->out.failed = 1;
+        sqs->out.json.failed = 1;
         return *name;
     }
 
@@ -149,8 +149,8 @@ ngx_queues_sqs_arn_name(ngx_str_t *arn)
     }
 
     if (arn->len > NGX_QUEUES_SQS_ARN_MAX
-        || !ngx_queues_sqs_is(&fields[0], "arn")
-        || !ngx_queues_sqs_is(&fields[2], "sqs")
+        || !ngx_queues_text_is(&fields[0], "arn")
+        || !ngx_queues_text_is(&fields[2], "sqs")
         || ngx_queues_base_queue_name_check(&rest, &fifo) != NGX_OK)
     {
         rest.len = 0;

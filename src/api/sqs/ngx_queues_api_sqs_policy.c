@@ -35,23 +35,24 @@ ngx_queues_sqs_read_label(ngx_queues_sqs_t *sqs)
 /* a list of one is written as a string */
 
 static ngx_int_t
-ngx_queues_sqs_put_policy_list(ngx_queues_sqs_t *sqs,
-    ngx_queues_sqs_out_t *json, const char *name,
-    ngx_queues_sqs_member_e member, const char *format)
+ngx_queues_sqs_put_policy_list(ngx_queues_sqs_t *sqs, ngx_queues_json_t *json,
+    const char *name, ngx_queues_sqs_member_e member, const char *format)
 {
-    u_char                        buf[NGX_QUEUES_SQS_ARN_MAX];
-    ngx_str_t                     text;
-    ngx_queues_sqs_param_t       *items, *item;
-    ngx_queues_sqs_collection_t   list = { name, NULL, NULL, 0 };
+    ngx_queues_sqs_param_t  *items, *item;
 
     items = ngx_queues_sqs_required(sqs, &sqs->params, member);
     if (items == NULL) {
         return NGX_ERROR;
     }
 
+    if (items->count > 1) {
+        ngx_queues_json_array(json, name);
+        name = NULL;
+    }
+
     for (item = items->children; item; item = item->next) {
 
-        if (!ngx_queues_sqs_is(&item->value, "*")
+        if (!ngx_queues_text_is(&item->value, "*")
             && ngx_queues_base_name_check(&item->value,
                                           NGX_QUEUES_SQS_LABEL_MAX)
                != NGX_OK)
@@ -62,18 +63,12 @@ ngx_queues_sqs_put_policy_list(ngx_queues_sqs_t *sqs,
                                           ngx_queues_sqs_member_name(member));
         }
 
-        text.data = buf;
-        text.len = ngx_sprintf(buf, format, &item->value) - buf;
-
-        if (items->count == 1) {
-            ngx_queues_sqs_put_string(json, name, &text);
-
-        } else {
-            ngx_queues_sqs_put_item(json, &list, NULL, &text);
-        }
+        ngx_queues_json_format(json, name, format, &item->value);
     }
 
-    ngx_queues_sqs_close_collection(json, &list);
+    if (items->count > 1) {
+        ngx_queues_json_end_array(json);
+    }
 
     return NGX_OK;
 }
@@ -84,10 +79,12 @@ ngx_queues_sqs_add_permission(ngx_queues_api_t *api)
 {
     ngx_queues_sqs_t *sqs = api->data;
 
-    u_char                buf[NGX_QUEUES_SQS_ARN_MAX
-                              + sizeof(NGX_QUEUES_SQS_POLICY_ID)];
-    ngx_str_t            *label, arn, id;
-    ngx_queues_sqs_out_t  json = { .pool = sqs->pool };
+    u_char                              buf[NGX_QUEUES_SQS_ARN_MAX];
+    u_char                              id[sizeof(buf)
+                                           + sizeof(NGX_QUEUES_SQS_POLICY_ID)];
+    ngx_str_t                          *label, arn;
+    ngx_queues_json_t                   json;
+    ngx_queues_store_sqs_permission_t   args = { .ref = api->ref };
 
     if (!sqs->store_unenforced) {
         ngx_queues_sqs_fail(sqs, NGX_QUEUES_SQS_UNSUPPORTED,
@@ -102,9 +99,11 @@ ngx_queues_sqs_add_permission(ngx_queues_api_t *api)
         return;
     }
 
-    ngx_queues_sqs_put_literal(&json, "{");
-    ngx_queues_sqs_put_string(&json, "Sid", label);
-    ngx_queues_sqs_put_literal(&json, ",\"Effect\":\"Allow\",\"Principal\":{");
+    ngx_queues_json_init(&json, sqs->pool, 0);
+    ngx_queues_json_object(&json, NULL);
+    ngx_queues_json_string(&json, "Sid", label);
+    ngx_queues_json_cstring(&json, "Effect", "Allow");
+    ngx_queues_json_object(&json, "Principal");
 
     if (ngx_queues_sqs_put_policy_list(sqs, &json, "AWS",
                                        NGX_QUEUES_SQS_ACCOUNT_IDS,
@@ -114,7 +113,7 @@ ngx_queues_sqs_add_permission(ngx_queues_api_t *api)
         return;
     }
 
-    ngx_queues_sqs_put_literal(&json, "}");
+    ngx_queues_json_end_object(&json);
 
     if (ngx_queues_sqs_put_policy_list(sqs, &json, "Action",
                                        NGX_QUEUES_SQS_ACTIONS, "SQS:%V")
@@ -125,17 +124,21 @@ ngx_queues_sqs_add_permission(ngx_queues_api_t *api)
 
     arn = ngx_queues_sqs_arn(sqs, &api->queue, buf);
 
-    ngx_queues_sqs_put_string(&json, "Resource", &arn);
-    ngx_queues_sqs_put_literal(&json, "}");
+    ngx_queues_json_string(&json, "Resource", &arn);
+    ngx_queues_json_end_object(&json);
 
-    id.data = buf;
-    id.len = ngx_sprintf(buf + arn.len, NGX_QUEUES_SQS_POLICY_ID) - buf;
+    if (ngx_queues_json_finish(&json, &args.statement) != NGX_OK) {
+        ngx_queues_api_no_memory(api);
+        return;
+    }
 
-    ngx_queues_api_started(api, json.failed ? NGX_ERROR :
-        ngx_queues_store_sqs_permission(&api->root,
-                                        &(ngx_queues_store_sqs_permission_t) {
-                                            api->ref, *label, json.text, id },
-                                        ngx_queues_api_done,
+    args.label = *label;
+    args.policy_id.data = id;
+    args.policy_id.len = ngx_sprintf(id, "%V" NGX_QUEUES_SQS_POLICY_ID, &arn)
+                         - id;
+
+    ngx_queues_api_started(api,
+        ngx_queues_store_sqs_permission(&api->root, &args, ngx_queues_api_done,
                                         api));
 }
 

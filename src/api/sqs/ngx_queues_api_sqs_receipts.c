@@ -50,7 +50,7 @@ ngx_queues_sqs_read_receipt(ngx_queues_sqs_t *sqs,
                                      NGX_QUEUES_SQS_VISIBILITY_TIMEOUT)
             || ngx_queues_sqs_integer(sqs, params,
                                       NGX_QUEUES_SQS_VISIBILITY_TIMEOUT, 0,
-                                      NGX_QUEUES_API_VISIBILITY_MAX,
+                                      NGX_QUEUES_STORE_VISIBILITY_MAX,
                                       &receipt->visibility)
                != NGX_OK))
     {

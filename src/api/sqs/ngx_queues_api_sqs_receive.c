@@ -163,7 +163,7 @@ ngx_queues_sqs_copy(ngx_queues_sqs_t *sqs, void *data, size_t size)
     copy = ngx_palloc(sqs->pool, size);
 
     if (copy == NULL) {
-        sqs->out.failed = 1;
+        sqs->out.json.failed = 1;
 
     } else if (size) {
         ngx_memcpy(copy, data, size);
@@ -227,7 +227,7 @@ ngx_queues_sqs_keep_result(ngx_queues_sqs_t *sqs,
                                                  m->attributes.len);
     }
 
-    return sqs->out.failed ? NGX_ERROR : NGX_OK;
+    return sqs->out.json.failed ? NGX_ERROR : NGX_OK;
 }
 
 
@@ -315,12 +315,12 @@ ngx_queues_sqs_receive(ngx_queues_api_t *api)
                                NGX_QUEUES_SQS_ITEMS_MAX, &max)
         != NGX_OK
         || ngx_queues_sqs_integer(sqs, params, NGX_QUEUES_SQS_WAIT_TIME, 0,
-                                  NGX_QUEUES_API_WAIT_MAX,
+                                  NGX_QUEUES_STORE_WAIT_MAX,
                                   &receive->options.wait)
            != NGX_OK
         || ngx_queues_sqs_integer(sqs, params,
                                   NGX_QUEUES_SQS_VISIBILITY_TIMEOUT, 0,
-                                  NGX_QUEUES_API_VISIBILITY_MAX,
+                                  NGX_QUEUES_STORE_VISIBILITY_MAX,
                                   &receive->options.visibility)
            != NGX_OK
         || ngx_queues_sqs_token(sqs, params, NGX_QUEUES_SQS_ATTEMPT_ID,

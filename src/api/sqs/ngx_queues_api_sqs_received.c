@@ -56,7 +56,7 @@ ngx_queues_sqs_named_system(ngx_queues_sqs_t *sqs, ngx_queues_sqs_member_e list)
     for (mask = 0; name; name = name->next) {
         for (i = 0; i < NGX_QUEUES_SQS_NSYSTEM; i++) {
 
-            if (ngx_queues_sqs_is(&name->value, "All")
+            if (ngx_queues_text_is(&name->value, "All")
                 || ngx_queues_sqs_equal(&name->value,
                                         &ngx_queues_sqs_system_names[i]))
             {
@@ -191,8 +191,8 @@ ngx_queues_sqs_is_selected(ngx_queues_sqs_param_t *selector, ngx_str_t *name)
     for ( /* void */ ; selector; selector = selector->next) {
         text = &selector->value;
 
-        if (ngx_queues_sqs_is(text, "All")
-            || ngx_queues_sqs_is(text, "*")
+        if (ngx_queues_text_is(text, "All")
+            || ngx_queues_text_is(text, "*")
             || ngx_queues_sqs_equal(text, name)
             || (text->len >= 2 && name->len >= text->len - 2
                 && ngx_memcmp(text->data + text->len - 2, ".*", 2) == 0
@@ -262,7 +262,7 @@ ngx_queues_sqs_put_ids(ngx_queues_sqs_t *sqs, ngx_queues_store_result_t *result,
     end = ngx_queues_base_handle_print(sqs->api->qmcf->handle_keys[0], &handle,
                                        buf);
     if (end == NULL) {
-        sqs->out.failed = 1;
+        sqs->out.json.failed = 1;
         return;
     }
 
@@ -294,7 +294,7 @@ ngx_queues_sqs_put_body(ngx_queues_sqs_out_t *out, ngx_str_t *json,
     }
 
     if (replaced) {
-        (void) ngx_pfree(out->pool, body.data);
+        (void) ngx_pfree(out->json.pool, body.data);
     }
 }
 
@@ -320,7 +320,7 @@ ngx_queues_sqs_put_messages(ngx_queues_sqs_t *sqs,
                 + received->messages[i].body.len;
     }
 
-    (void) ngx_queues_sqs_reserve(&sqs->out, size);
+    sqs->out.json.hint = size;
 
     ngx_queues_sqs_open_result(sqs);
 

@@ -112,7 +112,7 @@ ngx_queues_sqs_put_request_id(ngx_queues_sqs_out_t *out, ngx_http_request_t *r)
         || ngx_queues_store_new_id(NULL, id.data) != NGX_OK
         || ngx_queues_http_add_header(r, "x-amzn-RequestId", &id) != NGX_OK)
     {
-        out->failed = 1;
+        out->json.failed = 1;
 
     } else if (out->xml) {
         ngx_queues_sqs_put_string(out, "RequestId", &id);
@@ -128,9 +128,9 @@ ngx_queues_sqs_put_action_tag(ngx_queues_sqs_t *sqs, const char *before,
 
     action = &sqs->api->route->path;
 
-    ngx_queues_sqs_put_bytes(&sqs->out, before, ngx_strlen(before));
-    ngx_queues_sqs_put_bytes(&sqs->out, action->data, action->len);
-    ngx_queues_sqs_put_bytes(&sqs->out, after, ngx_strlen(after));
+    ngx_queues_json_append(&sqs->out.json, before, ngx_strlen(before));
+    ngx_queues_json_append(&sqs->out.json, action->data, action->len);
+    ngx_queues_json_append(&sqs->out.json, after, ngx_strlen(after));
 }
 
 
@@ -144,7 +144,7 @@ ngx_queues_sqs_open_response(ngx_queues_sqs_t *sqs)
                                   : "Response" NGX_QUEUES_SQS_XMLNS ">");
 
     } else {
-        ngx_queues_sqs_put_literal(&sqs->out, "{");
+        ngx_queues_json_object(&sqs->out.json, NULL);
     }
 }
 
@@ -162,18 +162,10 @@ ngx_queues_sqs_send_response(ngx_queues_sqs_t *sqs)
 
     } else {
         ngx_queues_sqs_put_request_id(out, sqs->api->op->request);
-        ngx_queues_sqs_put_literal(out, "}");
+        ngx_queues_json_end_object(&out->json);
     }
 
-    if (out->failed) {
-        ngx_queues_api_no_memory(sqs->api);
-        return NGX_ERROR;
-    }
-
-    ngx_queues_api_answer(sqs->api, NGX_HTTP_OK, out->text.data,
-                          out->text.data + out->text.len);
-
-    return NGX_OK;
+    return ngx_queues_api_respond(sqs->api, NGX_HTTP_OK, &out->json);
 }
 
 
@@ -241,9 +233,8 @@ static void
 ngx_queues_sqs_put_json_error(ngx_queues_sqs_out_t *out, ngx_http_request_t *r,
     ngx_queues_api_told_t *told, ngx_str_t *fault)
 {
-    ngx_str_t              type;
-    const ngx_keyval_t    *renamed;
-    ngx_queues_sqs_out_t   header = { .pool = r->pool };
+    ngx_str_t            type, header;
+    const ngx_keyval_t  *renamed;
 
     type = told->code;
 
@@ -258,21 +249,23 @@ ngx_queues_sqs_put_json_error(ngx_queues_sqs_out_t *out, ngx_http_request_t *r,
         }
     }
 
-    ngx_queues_sqs_put_literal(out, "{\"__type\":\"com.amazonaws.sqs#");
-    ngx_queues_sqs_put_escaped(out, &type);
-    ngx_queues_sqs_put_literal(out, "\"");
+    ngx_queues_json_object(&out->json, NULL);
+    ngx_queues_json_format(&out->json, "__type", "com.amazonaws.sqs#%V", &type);
     ngx_queues_sqs_put_string(out, "message", &told->message);
-    ngx_queues_sqs_put_literal(out, "}");
+    ngx_queues_json_end_object(&out->json);
 
-    ngx_queues_sqs_put_escaped(&header, &told->code);
-    ngx_queues_sqs_put_literal(&header, ";");
-    ngx_queues_sqs_put_escaped(&header, fault);
+    header.len = told->code.len + 1 + fault->len;
+    header.data = ngx_pnalloc(r->pool, header.len);
 
-    if (header.failed
-        || ngx_queues_http_add_header(r, "x-amzn-query-error", &header.text)
+    if (header.data) {
+        (void) ngx_sprintf(header.data, "%V;%V", &told->code, fault);
+    }
+
+    if (header.data == NULL
+        || ngx_queues_http_add_header(r, "x-amzn-query-error", &header)
            != NGX_OK)
     {
-        out->failed = 1;
+        out->json.failed = 1;
     }
 }
 
@@ -284,7 +277,7 @@ ngx_queues_sqs_error(ngx_queues_json_t *body, ngx_queues_api_t *api,
     ngx_http_request_t *r = told->request;
 
     ngx_str_t             *fault;
-    ngx_queues_sqs_out_t   out = { .pool = r->pool };
+    ngx_queues_sqs_out_t   out = { .json = *body };
 
     static ngx_str_t  sender = ngx_string("Sender");
     static ngx_str_t  receiver = ngx_string("Receiver");
@@ -309,12 +302,11 @@ ngx_queues_sqs_error(ngx_queues_json_t *body, ngx_queues_api_t *api,
     }
 
     if ((ngx_uint_t) told->error == NGX_QUEUES_SQS_NO_ACTION) {
-        ngx_str_set(&out.text, "<UnknownOperationException/>");
+        out.json.pos = out.json.start;
+        ngx_queues_sqs_put_literal(&out, "<UnknownOperationException/>");
     }
 
-    if (!out.failed) {
-        ngx_queues_json_append(body, out.text.data, out.text.len);
-    }
+    *body = out.json;
 }
 
 

@@ -36,7 +36,7 @@ ngx_queues_sqs_read_body(ngx_queues_sqs_t *sqs,
     ngx_queues_sqs_outgoing_t *message)
 {
     size_t                   valid;
-    ngx_queues_sqs_out_t     json = { .pool = sqs->pool };
+    ngx_queues_json_t        json;
     ngx_queues_sqs_param_t  *body;
 
     body = ngx_queues_sqs_required(sqs, sqs->entry->params,
@@ -60,10 +60,12 @@ ngx_queues_sqs_read_body(ngx_queues_sqs_t *sqs,
     }
 
     if (body->json.data == NULL && valid <= NGX_QUEUES_SQS_MESSAGE_MAX) {
-        ngx_queues_sqs_put_escaped(&json, &body->value);
+        ngx_queues_json_init(&json, sqs->pool, 0);
+        ngx_queues_json_append_text(&json, &body->value);
 
-        sqs->out.failed |= json.failed;
-        message->stored.body = json.text;
+        if (ngx_queues_json_finish(&json, &message->stored.body) != NGX_OK) {
+            sqs->out.json.failed = 1;
+        }
     }
 
     return NGX_OK;
@@ -90,8 +92,8 @@ ngx_queues_sqs_read_trace(ngx_queues_sqs_t *sqs,
     item = message->system.items;
 
     if (map->count > 1
-        || !ngx_queues_sqs_is(&item->name, "AWSTraceHeader")
-        || !ngx_queues_sqs_is(&item->type, "String")
+        || !ngx_queues_text_is(&item->name, "AWSTraceHeader")
+        || !ngx_queues_text_is(&item->type, "String")
         || item->value.len > NGX_QUEUES_SQS_TRACE_MAX)
     {
         return ngx_queues_sqs_invalid(sqs, "MessageSystemAttributes accepts "
@@ -116,7 +118,7 @@ ngx_queues_sqs_read_message(ngx_queues_sqs_t *sqs,
 
     if (ngx_queues_sqs_read_body(sqs, message) == NGX_OK
         && ngx_queues_sqs_integer(sqs, params, NGX_QUEUES_SQS_DELAY, 0,
-                                  NGX_QUEUES_API_DELAY_MAX, &stored->delay)
+                                  NGX_QUEUES_STORE_DELAY_MAX, &stored->delay)
            == NGX_OK
         && ngx_queues_sqs_token(sqs, params, NGX_QUEUES_SQS_GROUP_ID,
                                 &stored->group)
@@ -392,7 +394,7 @@ ngx_queues_sqs_send_try(ngx_queues_sqs_t *sqs)
     send->nsent = n;
     api->reply = ngx_queues_sqs_send_done;
 
-    if (sqs->out.failed) {
+    if (sqs->out.json.failed) {
         rc = NGX_ERROR;
 
     } else if (n) {

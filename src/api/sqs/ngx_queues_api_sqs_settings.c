@@ -243,8 +243,8 @@ ngx_queues_sqs_parse_value(ngx_queues_sqs_t *sqs,
                                         "most 8192 bytes.", &row->name);
     }
 
-    return ngx_queues_sqs_is(&row->name, "Policy")
-           || !ngx_queues_sqs_is(&permission, "allowAll");
+    return ngx_queues_text_is(&row->name, "Policy")
+           || !ngx_queues_text_is(&permission, "allowAll");
 }
 
 
@@ -380,7 +380,7 @@ ngx_queues_sqs_stored_value(const ngx_queues_sqs_row_t *row,
         return value;
     }
 
-    if (ngx_queues_sqs_is(&row->name, "KmsDataKeyReusePeriodSeconds")) {
+    if (ngx_queues_text_is(&row->name, "KmsDataKeyReusePeriodSeconds")) {
         return ngx_queues_sqs_default_key_reuse(metadata);
     }
 
@@ -417,7 +417,7 @@ ngx_queues_sqs_redrive_policy(ngx_queues_sqs_t *sqs,
     ngx_queues_json_end_object(&json);
 
     if (ngx_queues_json_finish(&json, &policy) != NGX_OK) {
-        sqs->out.failed = 1;
+        sqs->out.json.failed = 1;
     }
 
     return policy;
@@ -534,7 +534,7 @@ ngx_queues_sqs_select_settings(ngx_queues_sqs_t *sqs, ngx_uint_t *selected,
 
     for (name = name->children; name; name = name->next) {
 
-        if (ngx_queues_sqs_is(&name->value, "All")) {
+        if (ngx_queues_text_is(&name->value, "All")) {
             *selected = (ngx_uint_t) -1;
             *counts = 1;
             continue;
