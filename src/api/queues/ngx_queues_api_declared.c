@@ -168,13 +168,12 @@ ngx_queues_api_declared_create(ngx_queues_api_declared_t *declared)
 {
     u_char                    id[NGX_QUEUES_BASE_SHORT_LEN];
     u_char                    uuid[NGX_QUEUES_BASE_UUID_LEN];
-    ngx_uint_t                i;
     ngx_queues_store_queue_t  queue = {
         .id = { sizeof(id), id },
         .uuid = { sizeof(uuid), uuid },
         .name = declared->address.names[2],
         .kind = ngx_string("standard"),
-        .settings.by_content = (declared->settings.by_content == 1)
+        .settings = declared->settings
     };
 
     if (ngx_queues_store_new_id(id, uuid) != NGX_OK) {
@@ -185,10 +184,10 @@ ngx_queues_api_declared_create(ngx_queues_api_declared_t *declared)
         ngx_str_set(&queue.kind, "fifo");
     }
 
-    for (i = 0; i < NGX_QUEUES_STORE_NSETTINGS; i++) {
-        queue.settings.values[i] = ngx_queues_api_or_default(
-                  declared->settings.values[i], ngx_queues_api_ranges[i].value);
-    }
+    ngx_queues_store_settings_complete(&queue.settings, 0);
+
+    queue.settings.max_receives = 0;
+    ngx_str_null(&queue.settings.dead_letter);
 
     return ngx_queues_store_queue_create(&declared->address.root, &queue, NULL,
                                        ngx_queues_api_declared_queue, declared);

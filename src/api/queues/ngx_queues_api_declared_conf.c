@@ -6,38 +6,34 @@
 
 
 typedef struct {
-    const char                    *name;
-    const char                    *unit;
-    size_t                         offset;
-    const ngx_queues_api_range_t  *range;
+    const char  *name;
+    const char  *unit;
+    size_t       offset;
+    int64_t      min;
+    int64_t      max;
 } ngx_queues_api_number_t;
 
 
-#define ngx_queues_api_setting(index)                                         \
-    offsetof(ngx_queues_api_declared_t, settings.values[index]),              \
-    &ngx_queues_api_ranges[index]
+#define ngx_queues_api_declared_setting(id, column, field, json, sqs, conf,   \
+                                        unit, min, max, ...)                  \
+    { conf, unit, offsetof(ngx_queues_api_declared_t, settings.column),       \
+      min, max },
+
+#define ngx_queues_api_declared_name(id, column, field, json, sqs, conf, ...) \
+    conf "=, "
 
 #define ngx_queues_api_from_one(member, limit)                                \
-    offsetof(ngx_queues_api_declared_t, member),                              \
-    &(const ngx_queues_api_range_t) { .min = 1, .max = (limit) }
+    offsetof(ngx_queues_api_declared_t, member), 1, limit
 
 #define ngx_queues_api_number(declared, number)                               \
     (*(int64_t *) ((u_char *) (declared) + (number)->offset))
 
 
 static const ngx_queues_api_number_t  ngx_queues_api_numbers[] = {
-    { "visibility_timeout", "seconds",
-      ngx_queues_api_setting(NGX_QUEUES_STORE_VISIBILITY) },
-    { "receive_wait", "seconds",
-      ngx_queues_api_setting(NGX_QUEUES_STORE_WAIT) },
-    { "retention", "seconds",
-      ngx_queues_api_setting(NGX_QUEUES_STORE_RETENTION) },
-    { "delay", "seconds", ngx_queues_api_setting(NGX_QUEUES_STORE_DELAY) },
-    { "max_message_size", "bytes",
-      ngx_queues_api_setting(NGX_QUEUES_STORE_MAX_BYTES) },
+    NGX_QUEUES_SETTINGS(ngx_queues_api_declared_setting)
     { "max_receives", "receives",
       ngx_queues_api_from_one(settings.max_receives,
-                              NGX_QUEUES_API_RECEIVES_MAX) },
+                              NGX_QUEUES_STORE_RECEIVES_MAX) },
     { "push_timeout", "seconds",
       ngx_queues_api_from_one(target.timeout, NGX_QUEUES_API_TIMEOUT_MAX) },
     { "batch_size", "messages",
@@ -45,7 +41,7 @@ static const ngx_queues_api_number_t  ngx_queues_api_numbers[] = {
     { "max_concurrency", "deliveries",
       ngx_queues_api_from_one(target.concurrency,
                               NGX_QUEUES_API_CONCURRENCY_MAX) },
-    { NULL, NULL, 0, NULL }
+    { .name = NULL }
 };
 
 
@@ -57,9 +53,7 @@ ngx_queues_api_parameter(ngx_str_t *arg, const char *name, ngx_str_t *value)
     *value = *arg;
 
     return ngx_queues_base_word(value, '=', &key) == NGX_OK
-           && value->len
-           && key.len == ngx_strlen(name)
-           && ngx_memcmp(key.data, name, key.len) == 0;
+           && value->len && ngx_queues_text_is(&key, name);
 }
 
 
@@ -144,9 +138,9 @@ ngx_queues_api_declare_number(ngx_conf_t *cf,
     if (number->name == NULL || ngx_queues_api_number(declared, number) >= 0) {
         return ngx_queues_api_parameter_error(cf, arg,
                    "allowed, once each: fifo, content_deduplication=on|off, "
-                   "visibility_timeout=, receive_wait=, retention=, delay=, "
-                   "max_message_size=, dead_letter=, max_receives=, push=, "
-                   "push_timeout=, batch_size=, max_concurrency=");
+                   NGX_QUEUES_SETTINGS(ngx_queues_api_declared_name)
+                   "dead_letter=, max_receives=, push=, push_timeout=, "
+                   "batch_size=, max_concurrency=");
     }
 
     if (ngx_strcmp(number->unit, "seconds") == 0) {
@@ -159,9 +153,9 @@ ngx_queues_api_declare_number(ngx_conf_t *cf,
         parsed = ngx_atoi(value.data, value.len);
     }
 
-    if (parsed < number->range->min || parsed > number->range->max) {
-        (void) ngx_sprintf(rule, "specify %L to %L %s%Z", number->range->min,
-                           number->range->max, number->unit);
+    if (parsed < number->min || parsed > number->max) {
+        (void) ngx_sprintf(rule, "specify %L to %L %s%Z", number->min,
+                           number->max, number->unit);
 
         return ngx_queues_api_parameter_error(cf, arg, (char *) rule);
     }
@@ -234,8 +228,8 @@ ngx_queues_api_declare(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
         }
     }
 
-    delay = declared->settings.values[NGX_QUEUES_STORE_DELAY];
-    retention = declared->settings.values[NGX_QUEUES_STORE_RETENTION];
+    delay = declared->settings.delay;
+    retention = declared->settings.retention;
 
     if (retention >= 0 && delay >= retention) {
         ngx_conf_log_error(NGX_LOG_WARN, cf, 0,
