@@ -6,55 +6,53 @@
 
 #include "store.h"
 
-#include "../../src/store/core/ngx_queues_store_rows.c"
-#include "../../src/store/queue/ngx_queues_store_queue.c"
 #include "../../src/store/maintenance/ngx_queues_store_metrics.c"
 
 
-/* each is a root, and those that are left out are none */
+/* exactly the roots have a name */
 
 static void
-fuzz_projects(ngx_queues_store_metrics_t *metrics)
+fuzz_projects(ngx_queues_store_known_t *known)
 {
-    ngx_str_t                           *root;
-    ngx_uint_t                           i, n;
-    ngx_queues_store_metrics_project_t  *project;
+    ngx_str_t   *root, name;
+    ngx_uint_t   i, valid;
 
-    n = 0;
+    fuzz_assert(known->roots.nelts + 1 == ngx_max(fuzz_call.reply->nelts, 1));
 
-    for (i = 1; i < fuzz_call.reply->nelts; i++) {
-        root = &fuzz_call.reply->elts[i].str;
+    for (i = 1, root = known->roots.elts; i <= known->roots.nelts; i++, root++)
+    {
+        fuzz_assert(fuzz_same(root, &fuzz_call.reply->elts[i].str));
 
-        if (root->len < 8
-            || memcmp(root->data, "ngxq:{", 6) != 0
-            || root->data[root->len - 1] != '}'
-            || memchr(root->data + 6, '/', root->len - 7) == NULL)
-        {
-            continue;
-        }
+        valid = root->len >= 8 && memcmp(root->data, "ngxq:{", 6) == 0
+                && root->data[root->len - 1] == '}';
 
-        project = &metrics->projects[n++];
+        fuzz_assert((ngx_queues_store_root_name(root, &name) == NGX_OK)
+                    == valid);
+        fuzz_assert(!valid || (name.data == root->data + 6
+                               && name.len == root->len - 7));
+    }
+}
 
-        fuzz_assert(fuzz_same(&project->root, root));
-        fuzz_assert(project->organization.data == root->data + 6);
-        fuzz_assert(project->organization.data[project->organization.len]
-                    == '/');
-        fuzz_assert(memchr(project->organization.data, '/',
-                           project->organization.len)
-                    == NULL);
-        fuzz_assert(project->project.data
-                    == project->organization.data + project->organization.len
-                       + 1);
-        fuzz_assert(project->project.data + project->project.len
-                    == root->data + root->len - 1);
+
+/* an unsigned number may also come as decimal text */
+
+static uint64_t
+fuzz_number(ngx_queues_redis_reply_t *elt)
+{
+    uint64_t  n;
+
+    if (elt->type == NGX_QUEUES_REDIS_INTEGER) {
+        return elt->integer;
     }
 
-    fuzz_assert(metrics->nprojects == n && metrics->nqueues == 0);
+    fuzz_assert(ngx_queues_base_decimal_parse(&elt->str, &n) == NGX_OK);
+
+    return n;
 }
 
 
 static void
-fuzz_metrics_queues(ngx_queues_store_metrics_t *metrics)
+fuzz_metrics_queues(ngx_queues_store_scrape_t *metrics)
 {
     ngx_uint_t                         i;
     ngx_queues_redis_reply_t          *elts;
@@ -62,17 +60,17 @@ fuzz_metrics_queues(ngx_queues_store_metrics_t *metrics)
 
     elts = fuzz_call.reply->elts;
 
-    fuzz_assert(fuzz_call.reply->nelts == 6 + 11 * metrics->nqueues);
-    fuzz_assert(metrics->all == (uint64_t) elts[1].integer
-                && metrics->totals.expired == (uint64_t) elts[2].integer
-                && metrics->totals.dead_lettered == (uint64_t) elts[3].integer
-                && metrics->totals.dropped == (uint64_t) elts[4].integer);
-    fuzz_assert(fuzz_call.told == (elts[5].integer != 0));
+    fuzz_assert(fuzz_call.reply->nelts == 6 + 12 * metrics->queues.nelts);
+    fuzz_assert(metrics->queue_count == fuzz_number(&elts[1])
+                && metrics->totals.expired == fuzz_number(&elts[2])
+                && metrics->totals.dead_lettered == fuzz_number(&elts[3])
+                && metrics->totals.dropped == fuzz_number(&elts[4]));
+    fuzz_assert(fuzz_call.told == (fuzz_number(&elts[5]) != 0));
 
     elts += 6;
 
-    for (i = 0; i < metrics->nqueues; i++) {
-        queue = &metrics->queues[i];
+    for (i = 0; i < metrics->queues.nelts; i++) {
+        queue = (ngx_queues_store_metrics_queue_t *) metrics->queues.elts + i;
 
         fuzz_assert(fuzz_same(&queue->name, &elts[0].str)
                     && fuzz_same(&queue->kind, &elts[1].str)
@@ -80,15 +78,13 @@ fuzz_metrics_queues(ngx_queues_store_metrics_t *metrics)
                     && queue->counts.in_flight == elts[3].integer
                     && queue->counts.delayed == elts[4].integer
                     && queue->counts.oldest == elts[5].integer
-                    && queue->totals.sent == (uint64_t) elts[6].integer
-                    && queue->totals.acknowledged
-                       == (uint64_t) elts[7].integer
-                    && queue->totals.expired == (uint64_t) elts[8].integer
-                    && queue->totals.dead_lettered
-                       == (uint64_t) elts[9].integer
-                    && queue->totals.dropped == (uint64_t) elts[10].integer);
+                    && queue->totals.sent == fuzz_number(&elts[6])
+                    && queue->totals.acknowledged == fuzz_number(&elts[7])
+                    && queue->totals.expired == fuzz_number(&elts[8])
+                    && queue->totals.dead_lettered == fuzz_number(&elts[9])
+                    && queue->totals.dropped == fuzz_number(&elts[10]));
 
-        elts += 11;
+        elts += 12;
     }
 }
 
@@ -102,15 +98,19 @@ fuzz_result(void *data, ngx_queues_store_result_t *result)
         return;
     }
 
-    fuzz_assert(result->metrics);
-    fuzz_assert(fuzz_same(&result->metrics->next,
-                          &fuzz_call.reply->elts[0].str));
+    /* both replies start with the cursor */
+
+    fuzz_assert(result->reply);
+    fuzz_assert(fuzz_same(result->reply,
+                          fuzz_call.reply->type == NGX_QUEUES_REDIS_ARRAY
+                          ? &fuzz_call.reply->elts[0].str
+                          : &fuzz_call.reply->str));
 
     if (*(u_char *) data == 'p') {
-        fuzz_projects(result->metrics);
+        fuzz_projects(result->reply);
 
     } else {
-        fuzz_metrics_queues(result->metrics);
+        fuzz_metrics_queues(result->reply);
     }
 }
 
@@ -123,6 +123,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     ngx_str_t   bytes;
     ngx_uint_t  late;
 
+    ngx_queues_store_page_args_t  args = { fuzz_ref, 50 };
+
     if (size == 0 || data[0] == '\0') {
         return 0;
     }
@@ -132,13 +134,13 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     switch (operation) {
 
     case 'p':
-        rc = ngx_queues_store_metrics_projects_start(&fuzz_ref, 100,
-                                                     fuzz_result, &operation);
+        rc = ngx_queues_store_known_list(ngx_queues_store_known_key(), &args,
+                                         fuzz_result, &operation);
         break;
 
     case 'q':
-        rc = ngx_queues_store_metrics_queues_start(&fuzz_root, &fuzz_ref, 50,
-                                                   fuzz_result, &operation);
+        rc = ngx_queues_store_metrics_queues(&fuzz_root, &args, fuzz_result,
+                                             &operation);
         break;
 
     default:

@@ -6,7 +6,6 @@
  */
 
 #include "ngx_queues_api_metrics.h"
-#include "../../store/global/ngx_queues_store_global.h"
 
 
 /* of one scrape */
@@ -15,7 +14,7 @@
 
 
 typedef ngx_int_t (*ngx_queues_api_metrics_pt)(ngx_queues_api_t *api,
-    ngx_queues_store_metrics_t *page);
+    void *reply);
 
 
 typedef struct {
@@ -41,81 +40,346 @@ typedef struct {
 } ngx_queues_api_metrics_t;
 
 
-static ngx_int_t ngx_queues_api_metrics_names(ngx_queues_api_t *api,
-    ngx_queues_conf_loc_t *qlcf);
-static void ngx_queues_api_metrics(ngx_queues_api_t *api);
-static ngx_int_t ngx_queues_api_metrics_listed(ngx_queues_api_t *api,
-    ngx_array_t *projects);
-static ngx_int_t ngx_queues_api_metrics_roots(ngx_queues_api_t *api,
-    ngx_uint_t n);
-static ngx_int_t ngx_queues_api_metrics_root(ngx_queues_api_t *api,
-    ngx_str_t *organization, ngx_str_t *project);
-static void ngx_queues_api_metrics_next(ngx_queues_api_t *api);
 static void ngx_queues_api_metrics_done(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result);
-static ngx_int_t ngx_queues_api_metrics_projects(ngx_queues_api_t *api,
-    ngx_queues_store_metrics_t *page);
-static ngx_int_t ngx_queues_api_metrics_queues(ngx_queues_api_t *api,
-    ngx_queues_store_metrics_t *page);
-static void ngx_queues_api_metrics_skip(ngx_queues_api_t *api);
-static void ngx_queues_api_metrics_failed(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result);
-static void ngx_queues_api_metrics_failed_done(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result);
-static ngx_int_t ngx_queues_api_metrics_copy(ngx_queues_api_t *api,
-    ngx_str_t *to, ngx_str_t *from);
-static void ngx_queues_api_metrics_answer(ngx_queues_api_t *api,
-    ngx_uint_t redis);
 static void ngx_queues_api_metrics_list_projects(ngx_queues_api_t *api);
 
 
-static const ngx_queues_api_route_t  ngx_queues_api_metrics_routes[] = {
+static ngx_int_t
+ngx_queues_api_metrics_copy(ngx_queues_api_t *api, ngx_str_t *to,
+    ngx_str_t *from)
+{
+    to->len = from->len;
+    to->data = ngx_pstrdup(api->op->pool, from);
 
-    { NGX_HTTP_GET,
-      ngx_string("/-"),
-      ngx_string("Metrics"),
-      0,
-      ngx_string("queues.metrics.read"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_metrics },
-
-    ngx_queues_api_null_route
-};
+    return (to->data || from->len == 0) ? NGX_OK : NGX_ERROR;
+}
 
 
-static const ngx_queues_api_route_t *const  ngx_queues_api_metrics_tables[] = {
-    ngx_queues_api_metrics_routes,
-    NULL
-};
+static ngx_int_t
+ngx_queues_api_metrics_roots(ngx_queues_api_t *api, ngx_uint_t n)
+{
+    ngx_queues_api_metrics_t  *m;
+
+    m = api->data;
+
+    m->roots = ngx_palloc(api->op->pool, n * sizeof(ngx_str_t));
+    m->labels = ngx_pcalloc(api->op->pool, n * sizeof(ngx_queues_api_names_t));
+    m->nroots = 0;
+    m->root = 0;
+
+    return (m->roots && m->labels) ? NGX_OK : NGX_ERROR;
+}
 
 
-/* as of queues_health: the path is the location's affair */
+/* copies of the names, as labels and as the store has them */
 
-const ngx_queues_api_surface_t  ngx_queues_api_metrics_surface = {
-    .conf.parse = ngx_queues_conf_set_metrics,
-    .tables = ngx_queues_api_metrics_tables,
-    .codes = ngx_queues_api_codes,
-    .names = ngx_queues_api_metrics_names,
-    .error = ngx_queues_api_default_error,
-    .any_path = 1
-};
+static ngx_int_t
+ngx_queues_api_metrics_root(ngx_queues_api_t *api, ngx_str_t *organization,
+    ngx_str_t *project)
+{
+    ngx_str_t                  names;
+    ngx_queues_api_label_t    *labels;
+    ngx_queues_api_metrics_t  *m;
+
+    m = api->data;
+
+    if (ngx_queues_api_set_project(api, organization, project) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    m->roots[m->nroots] = api->root;
+
+    labels = m->labels[m->nroots++];
+    names = api->project;
+
+    labels[0].name = "organization";
+    labels[1].name = "project";
+
+    if (ngx_queues_base_word(&names, '/', &labels[0].value) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    labels[1].value = names;
+
+    return NGX_OK;
+}
+
+
+static ngx_int_t
+ngx_queues_api_metrics_projects(ngx_queues_api_t *api, void *reply)
+{
+    ngx_queues_api_metrics_t *m = api->data;
+    ngx_queues_store_known_t *page = reply;
+
+    ngx_str_t   *root, organization, name;
+    ngx_uint_t   i;
+
+    if (ngx_queues_api_metrics_copy(api, &m->next, &page->cursor) != NGX_OK
+        || ngx_queues_api_metrics_roots(api, ngx_max(page->roots.nelts, 1))
+           != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    for (i = 0, root = page->roots.elts; i < page->roots.nelts; i++, root++) {
+
+        if (ngx_queues_store_root_name(root, &name) == NGX_OK
+            && ngx_queues_base_word(&name, '/', &organization) == NGX_OK
+            && ngx_queues_base_name_check(&organization,
+                                          NGX_QUEUES_CONF_NAME_MAX)
+               == NGX_OK
+            && ngx_queues_base_name_check(&name, NGX_QUEUES_CONF_NAME_MAX)
+               == NGX_OK
+            && ngx_queues_api_metrics_root(api, &organization, &name) != NGX_OK)
+        {
+            return NGX_ERROR;
+        }
+    }
+
+    return NGX_OK;
+}
+
+
+/* what the store has told before it went away is not half told */
+
+static void
+ngx_queues_api_metrics_answer(ngx_queues_api_t *api, ngx_uint_t redis)
+{
+    ngx_queues_api_metrics_t  *m;
+
+    m = api->data;
+
+    ngx_queues_api_metrics_node(api, m->samples, redis);
+
+    if (redis) {
+        ngx_queues_api_sample(&m->samples[NGX_QUEUES_API_COMPLETE], NULL,
+                              NULL, 0, !m->incomplete);
+        ngx_queues_api_sample(&m->samples[NGX_QUEUES_API_LEFT_OUT], NULL,
+                              NULL, 0, m->out);
+    }
+
+    ngx_queues_api_samples_answer(api, m->samples,
+                                  redis ? NGX_QUEUES_API_NFAMILIES
+                                        : NGX_QUEUES_API_STORE_FIRST,
+                              "text/plain; version=0.0.4; charset=utf-8");
+}
+
+
+/* to the next project */
+
+static void
+ngx_queues_api_metrics_skip(ngx_queues_api_t *api)
+{
+    ngx_queues_api_metrics_t  *m;
+
+    m = api->data;
+
+    ngx_str_null(&m->cursor);
+
+    m->told = 0;
+    m->root++;
+    m->nprojects++;
+}
+
+
+static ngx_int_t
+ngx_queues_api_metrics_queues(ngx_queues_api_t *api, void *reply)
+{
+    ngx_queues_api_metrics_t *m = api->data;
+    ngx_queues_store_scrape_t *page = reply;
+    ngx_queues_store_metrics_queue_t *queues = page->queues.elts;
+
+    ngx_uint_t  i;
+
+    if (m->cursor.len == 0) {
+        ngx_queues_api_metrics_project(m->samples, m->labels[m->root], page);
+    }
+
+    for (i = 0; i < page->queues.nelts && m->queues; i++) {
+        ngx_queues_api_metrics_queue(m->samples, m->labels[m->root],
+                                     &queues[i]);
+
+        m->queues--;
+        m->told++;
+    }
+
+    if (page->cursor.len && m->queues) {
+        return ngx_queues_api_metrics_copy(api, &m->cursor, &page->cursor);
+    }
+
+    m->out += page->queue_count > m->told ? page->queue_count - m->told : 0;
+
+    ngx_queues_api_metrics_skip(api);
+
+    return NGX_OK;
+}
+
+
+/* the next call, or the answer */
+
+static void
+ngx_queues_api_metrics_next(ngx_queues_api_t *api)
+{
+    ngx_queues_api_metrics_t *m = api->data;
+
+    ngx_queues_store_page_args_t  args;
+
+    while (m->root < m->nroots
+           && ngx_queues_redis_blocked(&m->roots[m->root]))
+    {
+        m->incomplete = 1;
+        ngx_queues_api_metrics_skip(api);
+    }
+
+    if ((m->root < m->nroots || m->next.len)
+        && (m->nprojects >= NGX_QUEUES_API_METRICS_PROJECTS
+            || ngx_current_msec - m->since >= NGX_QUEUES_API_METRICS_MS))
+    {
+        m->incomplete = 1;
+        ngx_queues_api_metrics_answer(api, 1);
+        return;
+    }
+
+    if (m->root < m->nroots) {
+        args.cursor = m->cursor;
+        args.limit = ngx_min(m->queues, NGX_QUEUES_STORE_METRICS_QUEUES);
+
+        m->page = ngx_queues_api_metrics_queues;
+
+        api->reply = ngx_queues_api_metrics_done;
+
+        ngx_queues_api_started(api,
+            ngx_queues_store_metrics_queues(&m->roots[m->root], &args,
+                                            ngx_queues_api_done_any, api));
+        return;
+    }
+
+    if (m->next.len) {
+        ngx_queues_api_metrics_list_projects(api);
+        return;
+    }
+
+    ngx_queues_api_metrics_answer(api, !m->incomplete
+                                       || ngx_queues_store_ready(NULL));
+}
+
+
+static void
+ngx_queues_api_metrics_failed_done(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    ngx_queues_api_metrics_t  *m;
+
+    m = api->data;
+
+    if (result->code != NGX_QUEUES_STORE_OK) {
+        ngx_queues_api_metrics_answer(api, 0);
+
+    } else {
+        m->incomplete = 1;
+
+        if (m->root < m->nroots) {
+            ngx_queues_api_metrics_skip(api);
+
+        } else {
+            ngx_str_null(&m->next);
+        }
+
+        ngx_queues_api_metrics_next(api);
+    }
+}
 
 
 /*
- * It is about all projects: what a credential must permit is the resource that
- * is written so.  No organization pays for it.
+ * Keys of one project that are not ours do not hide the rest.  But who was
+ * silent for so long is not asked again: the scrape would be over before.
  */
 
-static ngx_int_t
-ngx_queues_api_metrics_names(ngx_queues_api_t *api,
-    ngx_queues_conf_loc_t *qlcf)
+static void
+ngx_queues_api_metrics_failed(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
 {
-    ngx_str_set(&api->project, "*");
-    ngx_str_set(&api->queue, "*");
-    ngx_str_set(&api->ref, "n*");
+    ngx_queues_redis_any_key(&api->root);
 
-    api->limits = NULL;
+    if (ngx_queues_redis_sharded() ? ngx_queues_redis_blocked(&api->root)
+                                   : result->late)
+    {
+        ngx_queues_api_metrics_answer(api, 0);
+        return;
+    }
+
+    ngx_queues_api_ping(api, ngx_queues_api_metrics_failed_done);
+}
+
+
+static void
+ngx_queues_api_metrics_done(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    ngx_queues_api_metrics_t  *m;
+
+    m = api->data;
+
+    if (result->code != NGX_QUEUES_STORE_OK) {
+        ngx_queues_api_metrics_failed(api, result);
+
+    } else if (m->page(api, result->reply) != NGX_OK) {
+        ngx_queues_api_no_memory(api);
+
+    } else {
+        ngx_queues_api_metrics_next(api);
+    }
+}
+
+
+static void
+ngx_queues_api_metrics_list_projects(ngx_queues_api_t *api)
+{
+    ngx_queues_api_metrics_t *m = api->data;
+
+    ngx_queues_store_page_args_t  args = {
+        m->next, NGX_QUEUES_STORE_METRICS_PROJECTS
+    };
+
+    m->page = ngx_queues_api_metrics_projects;
+
+    if (ngx_queues_redis_blocked(ngx_queues_store_known_key())) {
+        m->incomplete = 1;
+        ngx_queues_api_metrics_answer(api, ngx_queues_store_ready(NULL));
+        return;
+    }
+
+    api->reply = ngx_queues_api_metrics_done;
+
+    ngx_queues_api_started(api,
+        ngx_queues_store_known_list(ngx_queues_store_known_key(), &args,
+                                    ngx_queues_api_done_any, api));
+}
+
+
+static ngx_int_t
+ngx_queues_api_metrics_listed(ngx_queues_api_t *api, ngx_array_t *projects)
+{
+    ngx_str_t   organization, project, *value;
+    ngx_uint_t  i;
+
+    value = projects->elts;
+
+    if (ngx_queues_api_metrics_roots(api, projects->nelts) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    for (i = 0; i < projects->nelts; i++) {
+        project = value[i];
+
+        if (ngx_queues_base_word(&project, '/', &organization) != NGX_OK
+            || ngx_queues_api_metrics_root(api, &organization, &project)
+               != NGX_OK)
+        {
+            return NGX_ERROR;
+        }
+    }
 
     return NGX_OK;
 }
@@ -170,349 +434,53 @@ ngx_queues_api_metrics(ngx_queues_api_t *api)
 }
 
 
-static ngx_int_t
-ngx_queues_api_metrics_listed(ngx_queues_api_t *api, ngx_array_t *projects)
-{
-    ngx_str_t   organization, project, *value;
-    ngx_uint_t  i;
-
-    value = projects->elts;
-
-    if (ngx_queues_api_metrics_roots(api, projects->nelts) != NGX_OK) {
-        return NGX_ERROR;
-    }
-
-    for (i = 0; i < projects->nelts; i++) {
-        project = value[i];
-
-        if (ngx_queues_base_word(&project, '/', &organization) != NGX_OK
-            || ngx_queues_api_metrics_root(api, &organization, &project)
-               != NGX_OK)
-        {
-            return NGX_ERROR;
-        }
-    }
-
-    return NGX_OK;
-}
-
-
-static ngx_int_t
-ngx_queues_api_metrics_roots(ngx_queues_api_t *api, ngx_uint_t n)
-{
-    ngx_queues_api_metrics_t  *m;
-
-    m = api->data;
-
-    m->roots = ngx_palloc(api->op->pool, n * sizeof(ngx_str_t));
-    m->labels = ngx_pcalloc(api->op->pool, n * sizeof(ngx_queues_api_names_t));
-    m->nroots = 0;
-    m->root = 0;
-
-    return (m->roots && m->labels) ? NGX_OK : NGX_ERROR;
-}
-
-
-/* copies of the names, as labels and as the store has them */
-
-static ngx_int_t
-ngx_queues_api_metrics_root(ngx_queues_api_t *api, ngx_str_t *organization,
-    ngx_str_t *project)
-{
-    ngx_str_t                  names;
-    ngx_queues_api_label_t    *labels;
-    ngx_queues_api_metrics_t  *m;
-
-    m = api->data;
-
-    if (ngx_queues_api_set_project(api, organization, project) != NGX_OK) {
-        return NGX_ERROR;
-    }
-
-    m->roots[m->nroots] = api->root;
-
-    labels = m->labels[m->nroots++];
-    names = api->project;
-
-    labels[0].name = "organization";
-    labels[1].name = "project";
-
-    if (ngx_queues_base_word(&names, '/', &labels[0].value) != NGX_OK) {
-        return NGX_ERROR;
-    }
-
-    labels[1].value = names;
-
-    return NGX_OK;
-}
-
-
-/* the next call, or the answer */
-
-static void
-ngx_queues_api_metrics_next(ngx_queues_api_t *api)
-{
-    ngx_uint_t                 limit;
-    ngx_queues_api_metrics_t  *m;
-
-    m = api->data;
-
-    while (m->root < m->nroots
-           && ngx_queues_redis_blocked(&m->roots[m->root]))
-    {
-        m->incomplete = 1;
-        ngx_queues_api_metrics_skip(api);
-    }
-
-    if ((m->root < m->nroots || m->next.len)
-        && (m->nprojects >= NGX_QUEUES_API_METRICS_PROJECTS
-            || ngx_current_msec - m->since >= NGX_QUEUES_API_METRICS_MS))
-    {
-        m->incomplete = 1;
-        ngx_queues_api_metrics_answer(api, 1);
-        return;
-    }
-
-    if (m->root < m->nroots) {
-        limit = ngx_min(m->queues, NGX_QUEUES_STORE_METRICS_QUEUES);
-
-        m->page = ngx_queues_api_metrics_queues;
-
-        api->reply = ngx_queues_api_metrics_done;
-
-        ngx_queues_api_started(api,
-            ngx_queues_store_metrics_queues_start(&m->roots[m->root],
-                                                  &m->cursor, limit,
-                                                  ngx_queues_api_done_any,
-                                                  api));
-        return;
-    }
-
-    if (m->next.len) {
-        ngx_queues_api_metrics_list_projects(api);
-        return;
-    }
-
-    ngx_queues_api_metrics_answer(api, !m->incomplete
-                                       || ngx_queues_store_ready(NULL));
-}
-
-
-static void
-ngx_queues_api_metrics_done(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result)
-{
-    ngx_queues_api_metrics_t  *m;
-
-    m = api->data;
-
-    if (result->code != NGX_QUEUES_STORE_OK) {
-        ngx_queues_api_metrics_failed(api, result);
-
-    } else if (m->page(api, result->metrics) != NGX_OK) {
-        ngx_queues_api_no_memory(api);
-
-    } else {
-        ngx_queues_api_metrics_next(api);
-    }
-}
-
-
-static ngx_int_t
-ngx_queues_api_metrics_projects(ngx_queues_api_t *api,
-    ngx_queues_store_metrics_t *page)
-{
-    ngx_uint_t                           i;
-    ngx_queues_api_metrics_t            *m;
-    ngx_queues_store_metrics_project_t  *p;
-
-    m = api->data;
-
-    if (ngx_queues_api_metrics_copy(api, &m->next, &page->next) != NGX_OK
-        || ngx_queues_api_metrics_roots(api, ngx_max(page->nprojects, 1))
-           != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    for (i = 0; i < page->nprojects; i++) {
-        p = &page->projects[i];
-
-        /* what others wrote there */
-
-        if (ngx_queues_base_name_check(&p->organization,
-                                       NGX_QUEUES_CONF_NAME_MAX)
-            != NGX_OK
-            || ngx_queues_base_name_check(&p->project,
-                                          NGX_QUEUES_CONF_NAME_MAX)
-               != NGX_OK)
-        {
-            continue;
-        }
-
-        if (ngx_queues_api_metrics_root(api, &p->organization, &p->project)
-            != NGX_OK)
-        {
-            return NGX_ERROR;
-        }
-    }
-
-    return NGX_OK;
-}
-
-
-static ngx_int_t
-ngx_queues_api_metrics_queues(ngx_queues_api_t *api,
-    ngx_queues_store_metrics_t *page)
-{
-    ngx_uint_t                 i;
-    ngx_queues_api_metrics_t  *m;
-
-    m = api->data;
-
-    if (m->cursor.len == 0) {
-        ngx_queues_api_metrics_project(m->samples, m->labels[m->root], page);
-    }
-
-    for (i = 0; i < page->nqueues && m->queues; i++) {
-        ngx_queues_api_metrics_queue(m->samples, m->labels[m->root],
-                                     &page->queues[i]);
-
-        m->queues--;
-        m->told++;
-    }
-
-    if (page->next.len && m->queues) {
-        return ngx_queues_api_metrics_copy(api, &m->cursor, &page->next);
-    }
-
-    m->out += page->all > m->told ? page->all - m->told : 0;
-
-    ngx_queues_api_metrics_skip(api);
-
-    return NGX_OK;
-}
-
-
-/* to the next project */
-
-static void
-ngx_queues_api_metrics_skip(ngx_queues_api_t *api)
-{
-    ngx_queues_api_metrics_t  *m;
-
-    m = api->data;
-
-    ngx_str_null(&m->cursor);
-
-    m->told = 0;
-    m->root++;
-    m->nprojects++;
-}
+static const ngx_queues_api_route_t  ngx_queues_api_metrics_routes[] = {
+
+    { NGX_HTTP_GET,
+      ngx_string("/-"),
+      ngx_string("Metrics"),
+      0,
+      ngx_string("queues.metrics.read"),
+      NGX_QUEUES_API_NO_BODY,
+      0,
+      ngx_queues_api_metrics },
+
+    ngx_queues_api_null_route
+};
+
+
+static const ngx_queues_api_route_t *const  ngx_queues_api_metrics_tables[] = {
+    ngx_queues_api_metrics_routes,
+    NULL
+};
 
 
 /*
- * Keys of one project that are not ours do not hide the rest.  But who was
- * silent for so long is not asked again: the scrape would be over before.
+ * It is about all projects: what a credential must permit is the resource that
+ * is written so.  No organization pays for it.
  */
 
-static void
-ngx_queues_api_metrics_failed(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result)
-{
-    ngx_queues_redis_any_key(&api->root);
-
-    if (ngx_queues_redis_sharded() ? ngx_queues_redis_blocked(&api->root)
-                                   : result->late)
-    {
-        ngx_queues_api_metrics_answer(api, 0);
-        return;
-    }
-
-    ngx_queues_api_ping(api, ngx_queues_api_metrics_failed_done);
-}
-
-
-static void
-ngx_queues_api_metrics_failed_done(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result)
-{
-    ngx_queues_api_metrics_t  *m;
-
-    m = api->data;
-
-    if (result->code != NGX_QUEUES_STORE_OK) {
-        ngx_queues_api_metrics_answer(api, 0);
-
-    } else {
-        m->incomplete = 1;
-
-        if (m->root < m->nroots) {
-            ngx_queues_api_metrics_skip(api);
-
-        } else {
-            ngx_str_null(&m->next);
-        }
-
-        ngx_queues_api_metrics_next(api);
-    }
-}
-
-
 static ngx_int_t
-ngx_queues_api_metrics_copy(ngx_queues_api_t *api, ngx_str_t *to,
-    ngx_str_t *from)
+ngx_queues_api_metrics_names(ngx_queues_api_t *api,
+    ngx_queues_conf_loc_t *qlcf)
 {
-    to->len = from->len;
-    to->data = ngx_pstrdup(api->op->pool, from);
+    ngx_str_set(&api->project, "*");
+    ngx_str_set(&api->queue, "*");
+    ngx_str_set(&api->ref, "n*");
 
-    return (to->data || from->len == 0) ? NGX_OK : NGX_ERROR;
+    api->limits = NULL;
+
+    return NGX_OK;
 }
 
 
-/* what the store has told before it went away is not half told */
+/* as of queues_health: the path is the location's affair */
 
-static void
-ngx_queues_api_metrics_answer(ngx_queues_api_t *api, ngx_uint_t redis)
-{
-    ngx_queues_api_metrics_t  *m;
-
-    m = api->data;
-
-    ngx_queues_api_metrics_node(api, m->samples, redis);
-
-    if (redis) {
-        ngx_queues_api_sample(&m->samples[NGX_QUEUES_API_COMPLETE], NULL,
-                              NULL, 0, !m->incomplete);
-        ngx_queues_api_sample(&m->samples[NGX_QUEUES_API_LEFT_OUT], NULL,
-                              NULL, 0, m->out);
-    }
-
-    ngx_queues_api_samples_answer(api, m->samples,
-                                  redis ? NGX_QUEUES_API_NFAMILIES
-                                        : NGX_QUEUES_API_STORE_FIRST,
-                              "text/plain; version=0.0.4; charset=utf-8");
-}
-
-
-static void
-ngx_queues_api_metrics_list_projects(ngx_queues_api_t *api)
-{
-    ngx_queues_api_metrics_t  *m;
-
-    m = api->data;
-    m->page = ngx_queues_api_metrics_projects;
-
-    if (ngx_queues_redis_blocked(ngx_queues_store_known_key())) {
-        m->incomplete = 1;
-        ngx_queues_api_metrics_answer(api, ngx_queues_store_ready(NULL));
-        return;
-    }
-
-    api->reply = ngx_queues_api_metrics_done;
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_metrics_projects_start(&m->next,
-                                        NGX_QUEUES_STORE_METRICS_PROJECTS,
-                                        ngx_queues_api_done_any, api));
-}
+const ngx_queues_api_surface_t  ngx_queues_api_metrics_surface = {
+    .conf.parse = ngx_queues_conf_set_metrics,
+    .tables = ngx_queues_api_metrics_tables,
+    .codes = ngx_queues_api_codes,
+    .names = ngx_queues_api_metrics_names,
+    .error = ngx_queues_api_default_error,
+    .any_path = 1
+};

@@ -73,7 +73,7 @@ extern const ngx_queues_api_family_t
 
 /* _store.c: what the store tells of a project, and of a queue */
 void ngx_queues_api_metrics_project(ngx_queues_api_samples_t *samples,
-    ngx_queues_api_names_t names, ngx_queues_store_metrics_t *page);
+    ngx_queues_api_names_t names, ngx_queues_store_scrape_t *page);
 void ngx_queues_api_metrics_queue(ngx_queues_api_samples_t *samples,
     ngx_queues_api_names_t names, ngx_queues_store_metrics_queue_t *queue);
 

@@ -49,7 +49,7 @@ ngx_queues_api_metrics_node(ngx_queues_api_t *api,
     c = ngx_queues_stat_sum(api->qmcf, api->op->request->pool);
 
     if (c == NULL) {
-        samples[NGX_QUEUES_API_BUILD_INFO].failed = 1;
+        samples[NGX_QUEUES_API_BUILD_INFO].out.failed = 1;
         return;
     }
 

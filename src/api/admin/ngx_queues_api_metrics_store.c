@@ -4,10 +4,10 @@
 
 void
 ngx_queues_api_metrics_project(ngx_queues_api_samples_t *samples,
-    ngx_queues_api_names_t names, ngx_queues_store_metrics_t *page)
+    ngx_queues_api_names_t names, ngx_queues_store_scrape_t *page)
 {
     ngx_queues_api_sample(&samples[NGX_QUEUES_API_PROJECT_QUEUES], NULL,
-                          names, 2, page->all);
+                          names, 2, page->queue_count);
     ngx_queues_api_sample(&samples[NGX_QUEUES_API_EXPIRED], NULL, names, 2,
                           page->totals.expired);
     ngx_queues_api_sample(&samples[NGX_QUEUES_API_DEAD_LETTERED], NULL,

@@ -24,16 +24,10 @@ typedef struct {
 } ngx_queues_api_label_t;
 
 
-/* the text of one family, as it grows; its samples must not be among those of
- * another */
+/* one family's text; the JSON writer serves as a growing buffer */
 typedef struct {
-    ngx_pool_t                   *pool;
     const ngx_queues_api_family_t  *family;
-    ngx_chain_t                  *out;
-    ngx_chain_t                 **last;
-    ngx_buf_t                    *buf;
-    ngx_uint_t                    failed;      /* unsigned  failed:1; no memory
-                                                  was left */
+    ngx_queues_json_t               out;
 } ngx_queues_api_samples_t;
 
 

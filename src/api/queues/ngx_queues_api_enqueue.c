@@ -284,20 +284,18 @@ static void
 ngx_queues_api_enqueue_sent(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
-    u_char  *p, *start;
+    ngx_queues_store_send_reply_t *reply = result->reply;
+
+    ngx_queues_json_t  out;
 
     ngx_queues_api_limit_learn(api, result->place.queue);
 
-    start = ngx_queues_api_alloc(api, NGX_QUEUES_API_SENT_MAX);
-    if (start == NULL) {
-        return;
-    }
-
-    p = ngx_queues_api_sent_print(start, result->sent);
+    ngx_queues_api_json(api, &out, 0);
+    ngx_queues_api_sent_write(&out, reply->sent);
 
     api->op->note->messages = 1;
 
-    ngx_queues_api_answer(api, NGX_HTTP_ACCEPTED, start, p);
+    (void) ngx_queues_api_respond(api, NGX_HTTP_ACCEPTED, &out);
 }
 
 

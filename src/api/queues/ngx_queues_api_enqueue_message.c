@@ -9,12 +9,6 @@
 
 #define NGX_QUEUES_API_SHORT_BODY  4096
 
-#define NGX_QUEUES_API_BASE64  ",\"" NGX_QUEUES_BASE_ENCODING "\":\"base64\""
-
-#define NGX_QUEUES_API_ID_NAME  ",\"" NGX_QUEUES_BASE_DEDUPLICATION "\":\""
-
-#define NGX_QUEUES_API_HEADER_NAMES  ",\"" NGX_QUEUES_BASE_HEADER_NAMES "\":\""
-
 
 /* NGX_DECLINED: the body is binary, and is stored in base64 */
 
@@ -81,42 +75,42 @@ ngx_queues_api_enqueue_body(ngx_queues_http_op_t *op, ngx_str_t *stored)
 
 /* a header value may have any bytes, so it is read as Latin-1 */
 
-static u_char *
-ngx_queues_api_enqueue_latin1(u_char *p, ngx_str_t *value)
+static void
+ngx_queues_api_enqueue_latin1(ngx_queues_json_t *out, ngx_str_t *value)
 {
-    u_char  *src, *last;
+    u_char  *p, *plain, *last, escape[] = "\\u00XX";
 
-    for (src = value->data, last = src + value->len; src < last; src++) {
+    plain = value->data;
 
-        if (*src < ' ' || *src > '~' || *src == '"' || *src == '\\') {
-            p = ngx_hex_dump(ngx_queues_base_copy(p, "\\u00"), src, 1);
+    for (p = plain, last = p + value->len; p < last; p++) {
 
-        } else {
-            *p++ = *src;
+        if (*p < ' ' || *p > '~' || *p == '"' || *p == '\\') {
+            (void) ngx_hex_dump(&escape[4], p, 1);
+
+            ngx_queues_json_append(out, plain, p - plain);
+            ngx_queues_json_append(out, escape, sizeof(escape) - 1);
+            plain = p + 1;
         }
     }
 
-    return p;
+    ngx_queues_json_append(out, plain, last - plain);
 }
 
 
 /*
- * Appends a header, with repeated lines joined, to the JSON.  If that has no
- * data, only its length grows, by an upper bound, and the result is the name
- * as the sender first spelled it.
+ * Writes a header as a member, with repeated lines joined.  Returns the name as
+ * the sender first spelled it, or NULL if the request has no such header.
  */
 
 static ngx_str_t *
 ngx_queues_api_enqueue_keep(ngx_http_request_t *r, ngx_str_t *name,
-    ngx_str_t *json)
+    ngx_queues_json_t *out)
 {
-    u_char           *p;
     ngx_str_t        *spelling;
     ngx_uint_t        i;
     ngx_list_part_t  *part;
     ngx_table_elt_t  *header;
 
-    p = NULL;
     spelling = NULL;
 
     for (part = &r->headers_in.headers.part; part; part = part->next) {
@@ -128,35 +122,75 @@ ngx_queues_api_enqueue_keep(ngx_http_request_t *r, ngx_str_t *name,
                 continue;
             }
 
-            if (json->data == NULL) {
-                spelling = spelling ? spelling : &header->key;
-                json->len += sizeof(",\"\":\"\"" NGX_QUEUES_BASE_HEADER)
-                             + name->len
-                             + NGX_QUEUES_API_ESCAPE_MAX * header->value.len;
-                continue;
-            }
-
-            if (p == NULL) {
-                p = ngx_queues_base_copy(json->data + json->len,
-                                         ",\"" NGX_QUEUES_BASE_HEADER);
-                p = ngx_cpymem(p, name->data, name->len);
-                p = ngx_queues_base_copy(p, "\":\"");
+            if (spelling) {
+                ngx_queues_json_append(out, ngx_queues_text_is(name, "cookie")
+                                            ? "; " : ", ", 2);
 
             } else {
-                *p++ = (ngx_strcmp(name->data, "cookie") == 0) ? ';' : ',';
-                *p++ = ' ';
+                spelling = &header->key;
+
+                ngx_queues_json_format(out, NULL, NGX_QUEUES_BASE_HEADER "%V",
+                                       name);
+                ngx_queues_json_append(out, ":", 1);
+                ngx_queues_json_open_string(out, NULL);
             }
 
-            p = ngx_queues_api_enqueue_latin1(p, &header->value);
+            ngx_queues_api_enqueue_latin1(out, &header->value);
         }
     }
 
-    if (p) {
-        *p++ = '"';
-        json->len = p - json->data;
+    if (spelling) {
+        ngx_queues_json_close_string(out);
     }
 
     return spelling;
+}
+
+
+/* The headers are written aside, because their spellings must precede them. */
+
+static ngx_int_t
+ngx_queues_api_enqueue_headers(ngx_http_request_t *r, ngx_array_t *kept,
+    ngx_queues_json_t *out)
+{
+    ngx_str_t          *names, *spelling, members;
+    ngx_uint_t          i, n;
+    ngx_queues_json_t   headers;
+
+    names = kept->elts;
+
+    ngx_queues_json_init(&headers, r->pool, 0);
+
+    for (i = 0, n = 0; i < kept->nelts; i++) {
+        spelling = ngx_queues_api_enqueue_keep(r, &names[i], &headers);
+
+        if (spelling == NULL
+            || ngx_memcmp(spelling->data, names[i].data, names[i].len) == 0)
+        {
+            continue;
+        }
+
+        if (n++) {
+            ngx_queues_json_append(out, ",", 1);
+
+        } else {
+            ngx_queues_json_open_string(out, NGX_QUEUES_BASE_HEADER_NAMES);
+        }
+
+        ngx_queues_json_append_text(out, spelling);
+    }
+
+    if (n) {
+        ngx_queues_json_close_string(out);
+    }
+
+    if (ngx_queues_json_finish(&headers, &members) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    ngx_queues_json_raw(out, NULL, &members);
+
+    return NGX_OK;
 }
 
 
@@ -165,28 +199,32 @@ ngx_queues_api_enqueue_attributes(ngx_queues_api_t *api,
     ngx_queues_api_enqueue_t *conf, ngx_uint_t base64, ngx_str_t *id,
     ngx_str_t *json)
 {
-    u_char              *p;
-    ngx_str_t           *kept, values[NGX_QUEUES_API_ATTRIBUTES_MAX];
-    ngx_str_t           *name, names;
-    ngx_uint_t           i, count;
-    ngx_http_request_t  *r;
+    ngx_http_request_t *r = api->op->request;
 
-    r = api->op->request;
-    kept = conf->headers.elts;
-    count = conf->nattributes;
+    ngx_str_t          value;
+    ngx_uint_t         i;
+    ngx_queues_json_t  out;
 
-    json->len = sizeof(NGX_QUEUES_API_BASE64 NGX_QUEUES_API_ID_NAME "\"}")
-                + NGX_QUEUES_API_ESCAPE_MAX * id->len;
+    ngx_queues_json_init(&out, r->pool, 0);
+    ngx_queues_json_object(&out, NULL);
 
-    for (i = 0; i < count; i++) {
-        if (ngx_http_complex_value(r, conf->attributes[i].value, &values[i])
+    if (base64) {
+        ngx_queues_json_cstring(&out, NGX_QUEUES_BASE_ENCODING, "base64");
+    }
+
+    if (id->len) {
+        ngx_queues_json_string(&out, NGX_QUEUES_BASE_DEDUPLICATION, id);
+    }
+
+    for (i = 0; i < conf->nattributes; i++) {
+        if (ngx_http_complex_value(r, conf->attributes[i].value, &value)
             != NGX_OK)
         {
             return NGX_ERROR;
         }
 
-        if (values[i].len > NGX_QUEUES_API_ATTRIBUTE_VALUE
-            || ngx_queues_base_utf8_check(&values[i]) != NGX_OK)
+        if (value.len > NGX_QUEUES_API_ATTRIBUTE_VALUE
+            || ngx_queues_base_utf8_check(&value) != NGX_OK)
         {
             ngx_queues_api_invalid_input(api, "attribute",
                                        &conf->attributes[i].name,
@@ -194,65 +232,24 @@ ngx_queues_api_enqueue_attributes(ngx_queues_api_t *api,
             return NGX_DONE;
         }
 
-        json->len += sizeof(",\"\":\"\"") + conf->attributes[i].name.len
-                     + NGX_QUEUES_API_ESCAPE_MAX * values[i].len;
-    }
-
-    names.data = ngx_pnalloc(r->pool, conf->headers.nelts
-                                      * (NGX_QUEUES_BASE_HEADER_NAME_MAX + 1));
-    if (names.data == NULL) {
-        return NGX_ERROR;
-    }
-
-    for (p = names.data, i = 0; i < conf->headers.nelts; i++) {
-        name = ngx_queues_api_enqueue_keep(r, &kept[i], json);
-
-        if (name && ngx_memcmp(name->data, kept[i].data, name->len) != 0) {
-            p = ngx_cpymem(p, name->data, name->len);
-            *p++ = ',';
+        if (value.len) {
+            ngx_queues_json_key(&out, &conf->attributes[i].name);
+            ngx_queues_json_string(&out, NULL, &value);
         }
     }
 
-    names.len = p - names.data;
-    json->len += sizeof(NGX_QUEUES_API_HEADER_NAMES) + names.len;
-
-    json->data = ngx_pnalloc(r->pool, json->len);
-    if (json->data == NULL) {
+    if (ngx_queues_api_enqueue_headers(r, &conf->headers, &out) != NGX_OK) {
         return NGX_ERROR;
     }
 
-    p = base64 ? ngx_queues_base_copy(json->data, NGX_QUEUES_API_BASE64)
-               : json->data;
+    ngx_queues_json_end_object(&out);
 
-    if (id->len) {
-        p = ngx_queues_base_copy(p, NGX_QUEUES_API_ID_NAME);
-        p = ngx_queues_base_json_escape(p, id);
-        *p++ = '"';
+    if (ngx_queues_json_finish(&out, json) != NGX_OK) {
+        return NGX_ERROR;
     }
 
-    for (i = 0; i < count; i++) {
-        if (values[i].len) {
-            p = ngx_sprintf(p, ",\"%V\":\"", &conf->attributes[i].name);
-            p = ngx_queues_base_json_escape(p, &values[i]);
-            *p++ = '"';
-        }
-    }
-
-    if (names.len) {
-        p = ngx_queues_base_copy(p, NGX_QUEUES_API_HEADER_NAMES);
-        p = ngx_cpymem(p, names.data, names.len - 1);
-        *p++ = '"';
-    }
-
-    json->len = p - json->data;
-
-    for (i = 0; i < conf->headers.nelts; i++) {
-        (void) ngx_queues_api_enqueue_keep(r, &kept[i], json);
-    }
-
-    if (json->len) {
-        json->data[0] = '{';                    /* over the first comma */
-        json->data[json->len++] = '}';
+    if (ngx_queues_text_is(json, "{}")) {
+        json->len = 0;
     }
 
     return NGX_OK;
@@ -263,8 +260,6 @@ static ngx_int_t
 ngx_queues_api_enqueue_id(ngx_queues_api_t *api, const char *name,
     ngx_http_complex_value_t *value, size_t min, ngx_str_t *id)
 {
-    size_t  i;
-
     if (value == NULL) {
         return NGX_OK;
     }
@@ -273,11 +268,9 @@ ngx_queues_api_enqueue_id(ngx_queues_api_t *api, const char *name,
         return NGX_ERROR;
     }
 
-    for (i = 0; i < id->len && id->data[i] >= ' ' && id->data[i] <= '~'; i++) {
-        /* void */
-    }
-
-    if (i < id->len || id->len < min || id->len > NGX_QUEUES_API_ID_MAX) {
+    if ((id->len || min)
+        && !ngx_queues_api_printable(id, NGX_QUEUES_API_ID_MAX))
+    {
         ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
                              "The request's %s id must be 1 to 128 printable "
                              "ASCII characters.", name);

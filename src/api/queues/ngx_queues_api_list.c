@@ -150,12 +150,12 @@ ngx_queues_api_list_done(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
     ngx_queues_api_list_t *list = api->data;
+    ngx_queues_store_queue_page_t *page = result->reply;
+    ngx_queues_store_queue_t *queues = page->queues.elts;
 
-    ngx_uint_t                 i, n;
-    ngx_queues_store_queue_t  *queues;
+    ngx_uint_t  i, n;
 
-    queues = result->queues;
-    n = ngx_min(result->nqueues, NGX_QUEUES_API_PAGE_MAX);
+    n = ngx_min(page->queues.nelts, NGX_QUEUES_API_PAGE_MAX);
 
     ngx_queues_api_json(api, &list->out, n * 512);
     ngx_queues_json_object(&list->out, NULL);
@@ -170,7 +170,7 @@ ngx_queues_api_list_done(ngx_queues_api_t *api,
         }
     }
 
-    if (result->more && n) {
+    if (page->more && n) {
         list->last.len = queues[n - 1].name.len;
         list->last.data = ngx_pstrdup(api->op->pool, &queues[n - 1].name);
 

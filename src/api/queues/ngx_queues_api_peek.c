@@ -1,7 +1,7 @@
 
-#include "ngx_queues_api_queues.h"
+/* Access to messages without a receive: peek, and get and delete by id. */
+
 #include "ngx_queues_api_messages.h"
-#include "../../base/text/ngx_queues_base_base64.h"
 #include "../../store/queue/ngx_queues_store_lookup.h"
 
 
@@ -13,175 +13,213 @@
     ngx_queues_base_base64url_length(NGX_QUEUES_STORE_CURSOR_MAX)
 
 
-typedef enum {
-    NGX_QUEUES_API_PEEK_LIMIT = 0,
-    NGX_QUEUES_API_PEEK_STATE,
-    NGX_QUEUES_API_PEEK_TOKEN,
-    NGX_QUEUES_API_PEEK_NPARAMS
-} ngx_queues_api_peek_param_e;
-
-
-static ngx_int_t ngx_queues_api_peek_state(ngx_queues_api_t *api,
-    ngx_str_t *value, ngx_queues_store_peek_e *state);
-static void ngx_queues_api_peek_done(void *data,
-    ngx_queues_store_result_t *result);
-static void ngx_queues_api_peek_respond(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result);
-static void ngx_queues_api_peek_bad_token(ngx_queues_api_t *api);
-
-
-static const ngx_str_t  ngx_queues_api_peek_names[] = {
-    ngx_string("limit"),
-    ngx_string("state"),
-    ngx_string("pageToken")
-};
-
-/* in the order of the store's enum */
-
-static const ngx_str_t  ngx_queues_api_peek_states[] = {
-    ngx_string("visible"),
-    ngx_string("inFlight"),
-    ngx_string("delayed")
-};
-
-
-void
-ngx_queues_api_peek(ngx_queues_api_t *api)
+static const char *
+ngx_queues_api_state_name(u_char state)
 {
-    u_char                    buf[NGX_QUEUES_STORE_CURSOR_MAX];
-    ngx_str_t                 cursor, *token;
-    ngx_str_t                 values[NGX_QUEUES_API_PEEK_NPARAMS];
-    ngx_uint_t                limit;
-    const ngx_str_t          *names;
-    ngx_queues_store_peek_e   state;
-
-    names = ngx_queues_api_peek_names;
-    limit = NGX_QUEUES_API_PEEK;
-
-    if (ngx_queues_api_query(api, names, NGX_QUEUES_API_PEEK_NPARAMS, values)
-        != NGX_OK
-        || ngx_queues_api_query_integer(api,
-                                        &values[NGX_QUEUES_API_PEEK_LIMIT],
-                                        &names[NGX_QUEUES_API_PEEK_LIMIT], 1,
-                                        NGX_QUEUES_API_PEEK_MAX, &limit)
-           != NGX_OK
-        || ngx_queues_api_peek_state(api, &values[NGX_QUEUES_API_PEEK_STATE],
-                                     &state)
-           != NGX_OK)
-    {
-        return;
-    }
-
-    token = &values[NGX_QUEUES_API_PEEK_TOKEN];
-
-    cursor.data = buf;
-    cursor.len = 0;
-
-    if (token->data
-        && (token->len == 0 || token->len > NGX_QUEUES_API_PEEK_TOKEN_MAX
-            || ngx_queues_base_base64url_parse(token, buf, &cursor.len)
-               != NGX_OK))
-    {
-        ngx_queues_api_peek_bad_token(api);
-        return;
-    }
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_peek(&api->root, &api->ref, state, limit, &cursor,
-                              ngx_queues_api_peek_done, api));
-}
-
-
-static ngx_int_t
-ngx_queues_api_peek_state(ngx_queues_api_t *api, ngx_str_t *value,
-    ngx_queues_store_peek_e *state)
-{
-    ngx_uint_t        i;
-    const ngx_str_t  *name, *states;
-
-    name = &ngx_queues_api_peek_names[NGX_QUEUES_API_PEEK_STATE];
-    states = ngx_queues_api_peek_states;
-
-    if (value->data == NULL) {
-        *state = NGX_QUEUES_STORE_PEEK_VISIBLE;
-        return NGX_OK;
-    }
-
-    for (i = NGX_QUEUES_STORE_PEEK_VISIBLE;
-         i <= NGX_QUEUES_STORE_PEEK_DELAYED;
-         i++)
-    {
-        if (value->len == states[i].len
-            && ngx_memcmp(value->data, states[i].data, value->len) == 0)
-        {
-            *state = i;
-            return NGX_OK;
-        }
-    }
-
-    ngx_queues_api_invalid_input(api, "query parameter", name,
-                                 "must be \"visible\", \"inFlight\" or "
-                                 "\"delayed\"");
-
-    return NGX_ERROR;
-}
-
-
-static void
-ngx_queues_api_peek_done(void *data, ngx_queues_store_result_t *result)
-{
-    ngx_queues_api_t *api = data;
-
-    ngx_queues_api_limit_learn(api, result->place.queue);
-
-    if (api->op->request) {
-
-        if (result->code == NGX_QUEUES_STORE_LIMIT) {
-            ngx_queues_api_peek_bad_token(api);
-
-        } else if (result->code != NGX_QUEUES_STORE_OK) {
-            ngx_queues_api_store_error(api, result);
-
-        } else {
-            ngx_queues_api_peek_respond(api, result);
-        }
-    }
-
-    ngx_queues_http_op_release(api->op);
-}
-
-
-static void
-ngx_queues_api_peek_respond(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result)
-{
-    u_char     *p, buf[sizeof("],\"nextPageToken\":null}")
-                       + NGX_QUEUES_API_PEEK_TOKEN_MAX];
-    ngx_str_t   end, *cursor;
-
-    cursor = ngx_queues_store_cursor(result);
-
-    if (cursor->len) {
-        p = ngx_sprintf(buf, "],\"nextPageToken\":\"");
-        p = ngx_queues_base_base64url_print(p, cursor->data, cursor->len);
-        p = ngx_sprintf(p, "\"}");
-
-    } else {
-        p = ngx_sprintf(buf, "],\"nextPageToken\":null}");
-    }
-
-    end.data = buf;
-    end.len = p - buf;
-
-    (void) ngx_queues_api_messages_page(api, NULL, result, &end);
+    return state == NGX_QUEUES_STORE_LOOKUP_IN_FLIGHT ? "inFlight"
+           : state == NGX_QUEUES_STORE_LOOKUP_DELAYED ? "delayed" : "visible";
 }
 
 
 static void
 ngx_queues_api_peek_bad_token(ngx_queues_api_t *api)
 {
-    ngx_queues_api_invalid_input(api, "query parameter",
-                          &ngx_queues_api_peek_names[NGX_QUEUES_API_PEEK_TOKEN],
-                          "must be the nextPageToken of a previous response "
-                          "for the same queue and state");
+    static const ngx_str_t  name = ngx_string("pageToken");
+
+    ngx_queues_api_invalid_input(api, "query parameter", &name,
+                                 "must be the nextPageToken of a previous "
+                                 "response for the same queue and state");
+}
+
+
+static void
+ngx_queues_api_peek_done(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    ngx_queues_store_scan_t *scan = result->reply;
+
+    u_char             token[NGX_QUEUES_API_PEEK_TOKEN_MAX];
+    ngx_queues_json_t  out;
+
+    if (result->code == NGX_QUEUES_STORE_LIMIT) {
+        ngx_queues_api_peek_bad_token(api);
+        return;
+    }
+
+    if (result->code != NGX_QUEUES_STORE_OK) {
+        ngx_queues_api_store_error(api, result);
+        return;
+    }
+
+    if (ngx_queues_api_messages_write(api, &out, NULL, result) != NGX_OK) {
+        return;
+    }
+
+    if (scan->cursor.len) {
+        ngx_queues_json_printed(&out, "nextPageToken", token,
+                    ngx_queues_base_base64url_print(token, scan->cursor.data,
+                                                    scan->cursor.len));
+
+    } else {
+        ngx_queues_json_null(&out, "nextPageToken");
+    }
+
+    ngx_queues_json_end_object(&out);
+
+    (void) ngx_queues_api_respond(api, NGX_HTTP_OK, &out);
+}
+
+
+void
+ngx_queues_api_peek(ngx_queues_api_t *api)
+{
+    u_char                   buf[NGX_QUEUES_STORE_CURSOR_MAX], *letter;
+    ngx_str_t                values[3];
+    ngx_str_t               *state = &values[1], *token = &values[2];
+    ngx_uint_t               limit;
+    ngx_queues_store_peek_t  peek;
+
+    static u_char  states[] = {
+        NGX_QUEUES_STORE_LOOKUP_VISIBLE, NGX_QUEUES_STORE_LOOKUP_IN_FLIGHT,
+        NGX_QUEUES_STORE_LOOKUP_DELAYED, '\0'
+    };
+
+    static const ngx_str_t  names[] = {
+        ngx_string("limit"), ngx_string("state"), ngx_string("pageToken")
+    };
+
+    limit = NGX_QUEUES_API_PEEK;
+
+    if (ngx_queues_api_query(api, names, 3, values) != NGX_OK
+        || ngx_queues_api_query_integer(api, &values[0], &names[0], 1,
+                                        NGX_QUEUES_API_PEEK_MAX, &limit)
+           != NGX_OK)
+    {
+        return;
+    }
+
+    for (letter = states; state->data && *letter; letter++) {
+        if (ngx_queues_text_is(state, ngx_queues_api_state_name(*letter))) {
+            break;
+        }
+    }
+
+    if (*letter == '\0') {
+        ngx_queues_api_invalid_input(api, "query parameter", &names[1],
+                                     "must be \"visible\", \"inFlight\" or "
+                                     "\"delayed\"");
+        return;
+    }
+
+    peek = (ngx_queues_store_peek_t) {
+        .ref = api->ref, .state = { 1, letter }, .limit = limit,
+        .cursor = { 0, buf }
+    };
+
+    if (token->data
+        && (token->len == 0 || token->len > NGX_QUEUES_API_PEEK_TOKEN_MAX
+            || ngx_queues_base_base64url_parse(token, buf, &peek.cursor.len)
+               != NGX_OK))
+    {
+        ngx_queues_api_peek_bad_token(api);
+        return;
+    }
+
+    api->reply = ngx_queues_api_peek_done;
+
+    ngx_queues_api_started(api,
+        ngx_queues_store_peek(&api->root, &peek, ngx_queues_api_queue_done,
+                              api));
+}
+
+
+static void
+ngx_queues_api_lookup_missing(ngx_queues_api_t *api)
+{
+    ngx_str_t  id;
+
+    id = ngx_queues_api_capture(api, "messageId");
+
+    ngx_queues_api_error(api, NGX_QUEUES_API_MESSAGE_NOT_FOUND, NULL,
+                         "The queue has no message \"%V\". It may have been "
+                         "acknowledged, moved or deleted, or have expired.",
+                         &id);
+}
+
+
+static void
+ngx_queues_api_lookup_step(ngx_queues_api_t *api)
+{
+    ngx_queues_api_started(api,
+        ngx_queues_store_lookup(&api->root, &api->ref, api->data,
+                                ngx_queues_api_done, api));
+}
+
+
+static void
+ngx_queues_api_lookup_done(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    ngx_queues_store_lookup_t *lookup = api->data;
+    ngx_queues_store_scan_t *scan = result->reply;
+
+    ngx_queues_json_t            out;
+    ngx_queues_store_message_t  *message;
+
+    if (ngx_queues_store_lookup_advance(lookup, scan) == NGX_AGAIN) {
+        ngx_queues_api_lookup_step(api);
+        return;
+    }
+
+    if (lookup->outcomes[0] == NGX_QUEUES_STORE_LOOKUP_DONE) {
+        api->op->note->messages = 1;
+        ngx_queues_api_answer(api, NGX_HTTP_NO_CONTENT, NULL, NULL);
+        return;
+    }
+
+    if (scan->received.nmessages == 0) {
+        ngx_queues_api_lookup_missing(api);
+        return;
+    }
+
+    message = scan->received.messages;
+
+    ngx_queues_api_json(api, &out, ngx_queues_store_message_hint(message));
+    ngx_queues_json_object(&out, NULL);
+    ngx_queues_api_message_write(&out, message, NULL);
+    ngx_queues_json_cstring(&out, "state",
+                            ngx_queues_api_state_name(lookup->outcomes[0]));
+    ngx_queues_json_end_object(&out);
+
+    api->op->note->messages = 1;
+
+    (void) ngx_queues_api_respond(api, NGX_HTTP_OK, &out);
+}
+
+
+void
+ngx_queues_api_lookup(ngx_queues_api_t *api)
+{
+    ngx_str_t                   id;
+    ngx_queues_store_lookup_t  *lookup;
+
+    lookup = ngx_queues_api_context(api, sizeof(ngx_queues_store_lookup_t));
+    if (lookup == NULL) {
+        return;
+    }
+
+    lookup->function = (api->route->method == NGX_HTTP_DELETE)
+                       ? &ngx_queues_store_message_delete_function
+                       : &ngx_queues_store_message_get_function;
+
+    id = ngx_queues_api_capture(api, "messageId");
+
+    if (ngx_queues_store_lookup_add(lookup, &id) != NGX_OK) {
+        ngx_queues_api_lookup_missing(api);
+        return;
+    }
+
+    api->reply = ngx_queues_api_lookup_done;
+
+    ngx_queues_api_lookup_step(api);
 }

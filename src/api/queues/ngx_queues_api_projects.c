@@ -9,8 +9,6 @@
 
 
 #define NGX_QUEUES_API_PROJECTS_KIND  "/projects"
-#define NGX_QUEUES_API_PROJECT_JSON                                           \
-    "{\"organization\":\"%V\",\"project\":\"%V\"}"
 
 
 /* all elements are strings */
@@ -19,69 +17,6 @@ typedef struct {
     ngx_array_t  names;      /* "org/project": named ones, then matches */
     ngx_uint_t   first;      /* the first name of this page */
 } ngx_queues_api_projects_t;
-
-
-static ngx_int_t ngx_queues_api_projects_authenticate(ngx_queues_api_t *api);
-static ngx_int_t ngx_queues_api_projects_grants(ngx_queues_api_t *api);
-static ngx_int_t ngx_queues_api_projects_add(ngx_array_t *list,
-    ngx_str_t *text);
-static void ngx_queues_api_projects_done(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result);
-static ngx_uint_t ngx_queues_api_projects_match(ngx_array_t *globs,
-    ngx_str_t *name);
-static ngx_str_t ngx_queues_api_projects_name(ngx_str_t *root);
-static void ngx_queues_api_projects_respond(ngx_queues_api_t *api,
-    ngx_str_t *last);
-
-
-void
-ngx_queues_api_projects(ngx_queues_api_t *api)
-{
-    u_char                      buf[sizeof(NGX_QUEUES_STORE_ROOT_PREFIX "}")
-                                    + NGX_QUEUES_BASE_HANDLE_PROJECT_MAX];
-    ngx_str_t                   values[2], after;
-    ngx_uint_t                  size;
-    ngx_queues_api_projects_t  *projects;
-
-    static const ngx_str_t  names[] = { NGX_QUEUES_API_PAGE_NAMES };
-
-    projects = ngx_queues_api_context(api, sizeof(ngx_queues_api_projects_t));
-
-    if (projects == NULL
-        || ngx_queues_api_projects_authenticate(api) != NGX_OK
-        || ngx_queues_api_query(api, names, 2, values) != NGX_OK
-        || ngx_queues_api_page(api, NGX_QUEUES_API_PROJECTS_KIND, values, &size,
-                               &after)
-           != NGX_OK)
-    {
-        return;
-    }
-
-    if (ngx_queues_api_projects_grants(api) != NGX_OK) {
-        ngx_queues_api_no_memory(api);
-        return;
-    }
-
-    if (after.len) {
-        projects->first = projects->names.nelts;
-
-        after.len = ngx_snprintf(buf, sizeof(buf),
-                                 NGX_QUEUES_STORE_ROOT_PREFIX "%V}", &after)
-                    - buf;
-        after.data = buf;
-    }
-
-    if (api->principal && projects->globs.nelts == 0) {
-        ngx_queues_api_projects_respond(api, NULL);
-        return;
-    }
-
-    api->reply = ngx_queues_api_projects_done;
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_metrics_projects_start(&after, size,
-                                                ngx_queues_api_done, api));
-}
 
 
 /* the route has no permission, so the router has not read the credential */
@@ -115,6 +50,33 @@ ngx_queues_api_projects_authenticate(ngx_queues_api_t *api)
     }
 
     return rc;
+}
+
+
+static ngx_int_t
+ngx_queues_api_projects_add(ngx_array_t *list, ngx_str_t *text)
+{
+    ngx_str_t   *element;
+    ngx_uint_t   i;
+
+    element = list->elts;
+
+    for (i = 0; i < list->nelts; i++) {
+        if (ngx_memn2cmp(element[i].data, text->data, element[i].len, text->len)
+            == 0)
+        {
+            return NGX_OK;
+        }
+    }
+
+    element = ngx_array_push(list);
+    if (element == NULL) {
+        return NGX_ERROR;
+    }
+
+    *element = *text;
+
+    return NGX_OK;
 }
 
 
@@ -164,57 +126,38 @@ ngx_queues_api_projects_grants(ngx_queues_api_t *api)
 }
 
 
-static ngx_int_t
-ngx_queues_api_projects_add(ngx_array_t *list, ngx_str_t *text)
-{
-    ngx_str_t   *element;
-    ngx_uint_t   i;
-
-    element = list->elts;
-
-    for (i = 0; i < list->nelts; i++) {
-        if (ngx_memn2cmp(element[i].data, text->data, element[i].len, text->len)
-            == 0)
-        {
-            return NGX_OK;
-        }
-    }
-
-    element = ngx_array_push(list);
-    if (element == NULL) {
-        return NGX_ERROR;
-    }
-
-    *element = *text;
-
-    return NGX_OK;
-}
-
+/* omits names that this API cannot address */
 
 static void
-ngx_queues_api_projects_done(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result)
+ngx_queues_api_projects_respond(ngx_queues_api_t *api, ngx_str_t *last)
 {
     ngx_queues_api_projects_t *projects = api->data;
 
-    ngx_str_t   name;
-    ngx_uint_t  i;
+    ngx_str_t          org, name;
+    ngx_uint_t         i;
+    ngx_queues_json_t  out;
 
-    for (i = 0; i < result->metrics->nprojects; i++) {
-        name = ngx_queues_api_projects_name(&result->metrics->projects[i].root);
+    ngx_queues_api_json(api, &out, 0);
+    ngx_queues_json_object(&out, NULL);
+    ngx_queues_json_array(&out, "projects");
 
-        if ((api->principal == NULL
-             || ngx_queues_api_projects_match(&projects->globs, &name))
-            && ngx_queues_api_projects_add(&projects->names, &name) != NGX_OK)
+    for (i = projects->first; i < projects->names.nelts; i++) {
+        name = ((ngx_str_t *) projects->names.elts)[i];
+
+        if (ngx_queues_base_word(&name, '/', &org) == NGX_OK
+            && ngx_queues_base_name_check(&org, NGX_QUEUES_CONF_NAME_MAX)
+               == NGX_OK
+            && ngx_queues_base_name_check(&name, NGX_QUEUES_CONF_NAME_MAX)
+               == NGX_OK)
         {
-            ngx_queues_api_no_memory(api);
-            return;
+            ngx_queues_json_object(&out, NULL);
+            ngx_queues_json_string(&out, "organization", &org);
+            ngx_queues_json_string(&out, "project", &name);
+            ngx_queues_json_end_object(&out);
         }
     }
 
-    name = ngx_queues_api_projects_name(&result->metrics->next);
-
-    ngx_queues_api_projects_respond(api, name.len ? &name : NULL);
+    ngx_queues_api_page_respond(api, NGX_QUEUES_API_PROJECTS_KIND, &out, last);
 }
 
 
@@ -252,59 +195,80 @@ ngx_queues_api_projects_match(ngx_array_t *globs, ngx_str_t *name)
 }
 
 
-static ngx_str_t
-ngx_queues_api_projects_name(ngx_str_t *root)
-{
-    ngx_str_t  name = ngx_null_string;
-
-    if (root->len >= sizeof(NGX_QUEUES_STORE_ROOT_PREFIX "}")) {
-        name.data = root->data + sizeof(NGX_QUEUES_STORE_ROOT_PREFIX) - 1;
-        name.len = root->len - (sizeof(NGX_QUEUES_STORE_ROOT_PREFIX "}") - 1);
-    }
-
-    return name;
-}
-
-
-/* omits names that this API cannot address, so none needs escaping */
-
 static void
-ngx_queues_api_projects_respond(ngx_queues_api_t *api, ngx_str_t *last)
+ngx_queues_api_projects_done(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
 {
     ngx_queues_api_projects_t *projects = api->data;
+    ngx_queues_store_known_t *page = result->reply;
 
-    u_char      *p, *start;
-    ngx_str_t    org, name;
-    ngx_uint_t   i, n;
+    ngx_str_t   *root, name;
+    ngx_uint_t   i;
 
-    start = ngx_queues_api_alloc(api, sizeof("{\"projects\":[")
-                                 + NGX_QUEUES_API_PAGE_END
-                                 + projects->names.nelts
-                                   * (sizeof(NGX_QUEUES_API_PROJECT_JSON)
-                                      + NGX_QUEUES_BASE_HANDLE_PROJECT_MAX));
-    if (start == NULL) {
-        return;
-    }
+    for (i = 0, root = page->roots.elts; i < page->roots.nelts; i++, root++) {
 
-    p = ngx_sprintf(start, "{\"projects\":[");
-
-    for (i = projects->first, n = 0; i < projects->names.nelts; i++) {
-        name = ((ngx_str_t *) projects->names.elts)[i];
-
-        if (ngx_queues_base_word(&name, '/', &org) == NGX_OK
-            && ngx_queues_base_name_check(&org, NGX_QUEUES_CONF_NAME_MAX)
-               == NGX_OK
-            && ngx_queues_base_name_check(&name, NGX_QUEUES_CONF_NAME_MAX)
-               == NGX_OK)
+        if (ngx_queues_store_root_name(root, &name) == NGX_OK
+            && (api->principal == NULL
+                || ngx_queues_api_projects_match(&projects->globs, &name))
+            && ngx_queues_api_projects_add(&projects->names, &name) != NGX_OK)
         {
-            p = ngx_sprintf(p, "%s" NGX_QUEUES_API_PROJECT_JSON, n++ ? "," : "",
-                            &org, &name);
+            ngx_queues_api_no_memory(api);
+            return;
         }
     }
 
-    p = ngx_queues_api_page_end(api, NGX_QUEUES_API_PROJECTS_KIND, p, last);
+    (void) ngx_queues_store_root_name(&page->cursor, &name);
 
-    if (p) {
-        ngx_queues_api_answer(api, NGX_HTTP_OK, start, p);
+    ngx_queues_api_projects_respond(api, name.len ? &name : NULL);
+}
+
+
+void
+ngx_queues_api_projects(ngx_queues_api_t *api)
+{
+    u_char                      buf[sizeof(NGX_QUEUES_STORE_ROOT_PREFIX "}")
+                                    + NGX_QUEUES_BASE_HANDLE_PROJECT_MAX];
+    ngx_str_t                   values[2], after;
+    ngx_uint_t                  size;
+    ngx_queues_api_projects_t  *projects;
+
+    static const ngx_str_t  names[] = { NGX_QUEUES_API_PAGE_NAMES };
+
+    projects = ngx_queues_api_context(api, sizeof(ngx_queues_api_projects_t));
+
+    if (projects == NULL
+        || ngx_queues_api_projects_authenticate(api) != NGX_OK
+        || ngx_queues_api_query(api, names, 2, values) != NGX_OK
+        || ngx_queues_api_page(api, NGX_QUEUES_API_PROJECTS_KIND, values, &size,
+                               &after)
+           != NGX_OK)
+    {
+        return;
     }
+
+    if (ngx_queues_api_projects_grants(api) != NGX_OK) {
+        ngx_queues_api_no_memory(api);
+        return;
+    }
+
+    if (after.len) {
+        projects->first = projects->names.nelts;
+
+        after.len = ngx_snprintf(buf, sizeof(buf),
+                                 NGX_QUEUES_STORE_ROOT_PREFIX "%V}", &after)
+                    - buf;
+        after.data = buf;
+    }
+
+    if (api->principal && projects->globs.nelts == 0) {
+        ngx_queues_api_projects_respond(api, NULL);
+        return;
+    }
+
+    api->reply = ngx_queues_api_projects_done;
+
+    ngx_queues_api_started(api,
+        ngx_queues_store_known_list(ngx_queues_store_known_key(),
+                                &(ngx_queues_store_page_args_t) { after, size },
+                                ngx_queues_api_done, api));
 }

@@ -8,27 +8,258 @@
 #define NGX_QUEUES_API_CREATE_TRIES  4
 
 
-static void ngx_queues_api_create(ngx_queues_api_t *api);
+typedef struct {
+    ngx_queues_store_queue_t   queue;
+    ngx_queues_store_once_t   *once;
+    ngx_uint_t                 tries;
+    u_char                     id[NGX_QUEUES_BASE_SHORT_LEN];
+    u_char                     uuid[NGX_QUEUES_BASE_UUID_LEN];
+} ngx_queues_api_create_t;
+
+
 static void ngx_queues_api_create_try(ngx_queues_api_t *api);
-static void ngx_queues_api_create_done(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result);
 static void ngx_queues_api_get(ngx_queues_api_t *api);
-static void ngx_queues_api_get_done(void *data,
-    ngx_queues_store_result_t *result);
-static void ngx_queues_api_update(ngx_queues_api_t *api);
-static void ngx_queues_api_update_read(ngx_queues_api_t *api);
-static void ngx_queues_api_update_check(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result);
-static void ngx_queues_api_update_start(ngx_queues_api_t *api);
-static void ngx_queues_api_update_done(void *data,
-    ngx_queues_store_result_t *result);
-static void ngx_queues_api_delete(ngx_queues_api_t *api);
-static void ngx_queues_api_purge(ngx_queues_api_t *api);
-static void ngx_queues_api_purge_done(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result);
-static void ngx_queues_api_answer_queue(ngx_queues_api_t *api,
-    ngx_uint_t status, ngx_queues_store_queue_t *queue,
-    ngx_queues_store_result_t *counted);
+
+
+static void
+ngx_queues_api_answer_queue(ngx_queues_api_t *api, ngx_uint_t status,
+    ngx_queues_store_queue_t *queue, ngx_queues_store_counted_t *counted)
+{
+    ngx_queues_json_t  out;
+
+    ngx_queues_api_json(api, &out, 512);
+    ngx_queues_json_object(&out, NULL);
+    ngx_queues_api_queue_write(&out, queue);
+
+    if (counted) {
+        ngx_queues_api_counts_write(&out, &counted->counts, &counted->totals);
+    }
+
+    ngx_queues_json_end_object(&out);
+
+    (void) ngx_queues_api_respond(api, status, &out);
+}
+
+
+static void
+ngx_queues_api_create_done(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    ngx_queues_api_create_t  *create;
+
+    create = api->data;
+
+    if (result->code == NGX_QUEUES_STORE_OK) {
+        ngx_queues_api_answer_queue(api, NGX_HTTP_CREATED, result->reply, NULL);
+
+    } else if (result->code == NGX_QUEUES_STORE_ID_TAKEN
+               && create->tries < NGX_QUEUES_API_CREATE_TRIES)
+    {
+        ngx_queues_api_create_try(api);
+
+    } else {
+        ngx_queues_api_settings_error(api, result);
+    }
+}
+
+
+static void
+ngx_queues_api_create_try(ngx_queues_api_t *api)
+{
+    ngx_queues_api_create_t  *create;
+
+    create = api->data;
+
+    if (ngx_queues_api_new_id(api, create->id, create->uuid) != NGX_OK) {
+        return;
+    }
+
+    create->queue.id.len = NGX_QUEUES_BASE_SHORT_LEN;
+    create->queue.id.data = create->id;
+    create->queue.uuid.len = NGX_QUEUES_BASE_UUID_LEN;
+    create->queue.uuid.data = create->uuid;
+
+    create->tries++;
+
+    api->reply = ngx_queues_api_create_done;
+
+    ngx_queues_api_started(api,
+        ngx_queues_store_queue_create(&api->root, &create->queue,
+                                      create->once,
+                                      ngx_queues_api_done_any, api));
+}
+
+
+static void
+ngx_queues_api_create(ngx_queues_api_t *api)
+{
+    ngx_queues_api_create_t  *create;
+
+    create = ngx_queues_api_context(api, sizeof(ngx_queues_api_create_t));
+    if (create == NULL) {
+        return;
+    }
+
+    if (ngx_queues_api_idempotency(api, "CreateQueue", &create->once) != NGX_OK
+        || ngx_queues_api_settings_new(api, &create->queue) != NGX_OK)
+    {
+        return;
+    }
+
+    if (!ngx_queues_api_permits(api, NULL, &create->queue.name)) {
+        ngx_queues_api_error(api, NGX_QUEUES_API_PERMISSION_DENIED, NULL,
+                             "The credential lacks the permission "
+                             "queues.create on \"%V\".", &create->queue.name);
+        return;
+    }
+
+    ngx_queues_api_with_other(api, &create->queue.settings.dead_letter,
+                              ngx_queues_api_create_try);
+}
+
+
+/*
+ * Counts are final once nothing expired is left: each call sweeps a bounded
+ * part of it.
+ */
+
+static void
+ngx_queues_api_get_done(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    ngx_queues_store_counted_t *counted = result->reply;
+
+    if (result->code != NGX_QUEUES_STORE_OK) {
+        ngx_queues_api_store_error(api, result);
+
+    } else if (counted->more) {
+        ngx_queues_api_get(api);
+
+    } else {
+        ngx_queues_api_answer_queue(api, NGX_HTTP_OK, &counted->queue, counted);
+    }
+}
+
+
+static void
+ngx_queues_api_get(ngx_queues_api_t *api)
+{
+    api->reply = ngx_queues_api_get_done;
+
+    ngx_queues_api_started(api,
+        ngx_queues_store_queue_count(&api->root, &api->ref,
+                                     ngx_queues_api_queue_done, api));
+}
+
+
+static void
+ngx_queues_api_update_done(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    if (result->code == NGX_QUEUES_STORE_OK) {
+        ngx_queues_api_answer_queue(api, NGX_HTTP_OK, result->reply, NULL);
+
+    } else {
+        ngx_queues_api_settings_error(api, result);
+    }
+}
+
+
+static void
+ngx_queues_api_update_start(ngx_queues_api_t *api)
+{
+    api->reply = ngx_queues_api_update_done;
+
+    ngx_queues_api_started(api,
+        ngx_queues_store_queue_update(&api->root, &api->ref, api->data,
+                                      ngx_queues_api_queue_done, api));
+}
+
+
+static void
+ngx_queues_api_update_check(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    ngx_queues_store_queue_t *stored = result->reply;
+
+    if (ngx_queues_api_settings_delay(api, api->data, &stored->settings)
+        == NGX_OK)
+    {
+        ngx_queues_api_update_start(api);
+    }
+}
+
+
+/* not atomic with the update, but each send checks its delay again */
+
+static void
+ngx_queues_api_update_read(ngx_queues_api_t *api)
+{
+    ngx_queues_store_settings_t *settings = api->data;
+
+    if (settings->values[NGX_QUEUES_STORE_DELAY] <= 0
+        && settings->values[NGX_QUEUES_STORE_RETENTION] < 0)
+    {
+        ngx_queues_api_update_start(api);
+        return;
+    }
+
+    api->reply = ngx_queues_api_update_check;
+
+    ngx_queues_api_started(api,
+        ngx_queues_store_queue_get(&api->root, &api->ref, ngx_queues_api_done,
+                                   api));
+}
+
+
+static void
+ngx_queues_api_update(ngx_queues_api_t *api)
+{
+    ngx_queues_store_settings_t  *settings;
+
+    settings = ngx_queues_api_context(api, sizeof(ngx_queues_store_settings_t));
+    if (settings == NULL) {
+        return;
+    }
+
+    if (ngx_queues_api_settings_change(api, settings) != NGX_OK) {
+        return;
+    }
+
+    ngx_queues_api_with_other(api, &settings->dead_letter,
+                              ngx_queues_api_update_read);
+}
+
+
+static void
+ngx_queues_api_delete(ngx_queues_api_t *api)
+{
+    ngx_queues_api_started(api,
+        ngx_queues_store_queue_delete(&api->root, &api->ref,
+                                      ngx_queues_api_no_content, api));
+}
+
+
+static void
+ngx_queues_api_purge_done(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    static u_char  empty[] = "{}";
+
+    ngx_queues_api_answer(api, NGX_HTTP_ACCEPTED, empty,
+                          empty + sizeof(empty) - 1);
+}
+
+
+static void
+ngx_queues_api_purge(ngx_queues_api_t *api)
+{
+    api->reply = ngx_queues_api_purge_done;
+
+    ngx_queues_api_started(api,
+        ngx_queues_store_queue_purge(&api->root, &api->ref,
+                                     ngx_queues_api_done, api));
+}
 
 
 const ngx_queues_api_route_t  ngx_queues_api_queues_routes[] = {
@@ -112,7 +343,7 @@ const ngx_queues_api_route_t  ngx_queues_api_queues_routes[] = {
       ngx_string("queues.messages.peek"),
       NGX_QUEUES_API_NO_BODY,
       0,
-      ngx_queues_api_message_get },
+      ngx_queues_api_lookup },
 
     { NGX_HTTP_DELETE,
       ngx_string(NGX_QUEUES_API_QUEUE "/{queue}/messages/{messageId}"),
@@ -121,7 +352,7 @@ const ngx_queues_api_route_t  ngx_queues_api_queues_routes[] = {
       ngx_string("queues.messages.delete"),
       NGX_QUEUES_API_NO_BODY,
       0,
-      ngx_queues_api_message_delete },
+      ngx_queues_api_lookup },
 
     { NGX_HTTP_GET,
       ngx_string("/v1/organizations/-/projects"),
@@ -136,244 +367,11 @@ const ngx_queues_api_route_t  ngx_queues_api_queues_routes[] = {
 };
 
 
-typedef struct {
-    ngx_queues_store_queue_t   queue;
-    ngx_queues_store_once_t   *once;
-    ngx_uint_t                 tries;
-    u_char                     id[NGX_QUEUES_BASE_SHORT_LEN];
-    u_char                     uuid[NGX_QUEUES_BASE_UUID_LEN];
-} ngx_queues_api_create_t;
-
-
-static void
-ngx_queues_api_create(ngx_queues_api_t *api)
+void
+ngx_queues_api_queue_done(void *data, ngx_queues_store_result_t *result)
 {
-    ngx_queues_api_create_t  *create;
-
-    create = ngx_queues_api_context(api, sizeof(ngx_queues_api_create_t));
-    if (create == NULL) {
-        return;
-    }
-
-    if (ngx_queues_api_idempotency(api, "CreateQueue", &create->once) != NGX_OK
-        || ngx_queues_api_settings_new(api, &create->queue) != NGX_OK)
-    {
-        return;
-    }
-
-    if (!ngx_queues_api_permits(api, NULL, &create->queue.name)) {
-        ngx_queues_api_error(api, NGX_QUEUES_API_PERMISSION_DENIED, NULL,
-                             "The credential lacks the permission "
-                             "queues.create on \"%V\".", &create->queue.name);
-        return;
-    }
-
-    ngx_queues_api_with_other(api, &create->queue.settings.dead_letter,
-                              ngx_queues_api_create_try);
-}
-
-
-static void
-ngx_queues_api_create_try(ngx_queues_api_t *api)
-{
-    ngx_queues_api_create_t  *create;
-
-    create = api->data;
-
-    if (ngx_queues_api_new_id(api, create->id, create->uuid) != NGX_OK) {
-        return;
-    }
-
-    create->queue.id.len = NGX_QUEUES_BASE_SHORT_LEN;
-    create->queue.id.data = create->id;
-    create->queue.uuid.len = NGX_QUEUES_BASE_UUID_LEN;
-    create->queue.uuid.data = create->uuid;
-
-    create->tries++;
-
-    api->reply = ngx_queues_api_create_done;
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_queue_create(&api->root, &create->queue,
-                                      create->once,
-                                      ngx_queues_api_done_any, api));
-}
-
-
-static void
-ngx_queues_api_create_done(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result)
-{
-    ngx_queues_api_create_t  *create;
-
-    create = api->data;
-
-    if (result->code == NGX_QUEUES_STORE_OK) {
-        ngx_queues_api_answer_queue(api, NGX_HTTP_CREATED, result->queues,
-                                    NULL);
-
-    } else if (result->code == NGX_QUEUES_STORE_ID_TAKEN
-               && create->tries < NGX_QUEUES_API_CREATE_TRIES)
-    {
-        ngx_queues_api_create_try(api);
-
-    } else {
-        ngx_queues_api_settings_error(api, result);
-    }
-}
-
-
-static void
-ngx_queues_api_get(ngx_queues_api_t *api)
-{
-    ngx_queues_api_started(api,
-        ngx_queues_store_queue_count(&api->root, &api->ref,
-                                     ngx_queues_api_get_done, api));
-}
-
-
-/*
- * Counts are final once nothing expired is left: each call sweeps a bounded
- * part of it.
- */
-
-static void
-ngx_queues_api_get_done(void *data, ngx_queues_store_result_t *result)
-{
-    ngx_queues_api_t *api = data;
-
-    ngx_queues_api_limit_learn(api, result->place.queue);
-
-    if (api->op->request) {
-
-        if (result->code != NGX_QUEUES_STORE_OK) {
-            ngx_queues_api_store_error(api, result);
-
-        } else if (result->more) {
-            ngx_queues_api_get(api);
-
-        } else {
-            ngx_queues_api_answer_queue(api, NGX_HTTP_OK, result->queues,
-                                        result);
-        }
-    }
-
-    ngx_queues_http_op_release(api->op);
-}
-
-
-static void
-ngx_queues_api_update(ngx_queues_api_t *api)
-{
-    ngx_queues_store_settings_t  *settings;
-
-    settings = ngx_queues_api_context(api, sizeof(ngx_queues_store_settings_t));
-    if (settings == NULL) {
-        return;
-    }
-
-    if (ngx_queues_api_settings_change(api, settings) != NGX_OK) {
-        return;
-    }
-
-    ngx_queues_api_with_other(api, &settings->dead_letter,
-                              ngx_queues_api_update_read);
-}
-
-
-/* not atomic with the update, but each send checks its delay again */
-
-static void
-ngx_queues_api_update_read(ngx_queues_api_t *api)
-{
-    ngx_queues_store_settings_t *settings = api->data;
-
-    if (settings->values[NGX_QUEUES_STORE_DELAY] <= 0
-        && settings->values[NGX_QUEUES_STORE_RETENTION] < 0)
-    {
-        ngx_queues_api_update_start(api);
-        return;
-    }
-
-    api->reply = ngx_queues_api_update_check;
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_queue_get(&api->root, &api->ref, ngx_queues_api_done,
-                                   api));
-}
-
-
-static void
-ngx_queues_api_update_check(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result)
-{
-    if (ngx_queues_api_settings_delay(api, api->data, &result->queues->settings)
-        == NGX_OK)
-    {
-        ngx_queues_api_update_start(api);
-    }
-}
-
-
-static void
-ngx_queues_api_update_start(ngx_queues_api_t *api)
-{
-    ngx_queues_api_started(api,
-        ngx_queues_store_queue_update(&api->root, &api->ref, api->data,
-                                      ngx_queues_api_update_done, api));
-}
-
-
-static void
-ngx_queues_api_update_done(void *data, ngx_queues_store_result_t *result)
-{
-    ngx_queues_api_t *api = data;
-
-    ngx_queues_api_limit_learn(api, result->place.queue);
-
-    if (api->op->request) {
-
-        if (result->code == NGX_QUEUES_STORE_OK) {
-            ngx_queues_api_answer_queue(api, NGX_HTTP_OK, result->queues,
-                                        NULL);
-
-        } else {
-            ngx_queues_api_settings_error(api, result);
-        }
-    }
-
-    ngx_queues_http_op_release(api->op);
-}
-
-
-static void
-ngx_queues_api_delete(ngx_queues_api_t *api)
-{
-    ngx_queues_api_started(api,
-        ngx_queues_store_queue_delete(&api->root, &api->ref,
-                                      ngx_queues_api_no_content, api));
-}
-
-
-static void
-ngx_queues_api_purge(ngx_queues_api_t *api)
-{
-    api->reply = ngx_queues_api_purge_done;
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_queue_purge(&api->root, &api->ref,
-                                     ngx_queues_api_done, api));
-}
-
-
-static void
-ngx_queues_api_purge_done(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result)
-{
-    static u_char  empty[] = "{}";
-
-    ngx_queues_api_answer(api, NGX_HTTP_ACCEPTED, empty,
-                          empty + sizeof(empty) - 1);
+    ngx_queues_api_limit_learn(data, result->place.queue);
+    ngx_queues_api_done_any(data, result);
 }
 
 
@@ -384,11 +382,6 @@ ngx_queues_api_queue_write(ngx_queues_json_t *out,
     ngx_uint_t                    i;
     ngx_queues_store_settings_t  *settings;
 
-    static const char  *names[] = {
-        "visibilityTimeoutSeconds", "receiveWaitSeconds", "retentionSeconds",
-        "delaySeconds", "maxMessageBytes"
-    };
-
     settings = &queue->settings;
 
     ngx_queues_json_string(out, "queueId", &queue->uuid);
@@ -397,7 +390,8 @@ ngx_queues_api_queue_write(ngx_queues_json_t *out,
     ngx_queues_json_string(out, "kind", &queue->kind);
 
     for (i = 0; i < NGX_QUEUES_STORE_NSETTINGS; i++) {
-        ngx_queues_json_int(out, names[i], settings->values[i]);
+        ngx_queues_json_int(out, (char *) ngx_queues_store_settings[i].json.data,
+                            settings->values[i]);
     }
 
     ngx_queues_json_bool(out, "contentBasedDeduplication",
@@ -438,24 +432,4 @@ ngx_queues_api_counts_write(ngx_queues_json_t *out,
     ngx_queues_json_uint(out, "expired", totals->expired);
     ngx_queues_json_uint(out, "deadLettered", totals->dead_lettered);
     ngx_queues_json_end_object(out);
-}
-
-
-static void
-ngx_queues_api_answer_queue(ngx_queues_api_t *api, ngx_uint_t status,
-    ngx_queues_store_queue_t *queue, ngx_queues_store_result_t *counted)
-{
-    ngx_queues_json_t  out;
-
-    ngx_queues_api_json(api, &out, 512);
-    ngx_queues_json_object(&out, NULL);
-    ngx_queues_api_queue_write(&out, queue);
-
-    if (counted) {
-        ngx_queues_api_counts_write(&out, &counted->counts, &counted->totals);
-    }
-
-    ngx_queues_json_end_object(&out);
-
-    (void) ngx_queues_api_respond(api, status, &out);
 }

@@ -50,6 +50,12 @@ extern const ngx_queues_api_route_t  ngx_queues_api_receipts_routes[];
 extern const ngx_queues_api_route_t  ngx_queues_api_subscriptions_routes[];
 
 
+/* Like ngx_queues_api_done_any(); also gives the queue's id to the limits. */
+void ngx_queues_api_queue_done(void *data, ngx_queues_store_result_t *result);
+
+/* 1 for 1 to max printable ASCII characters. */
+ngx_uint_t ngx_queues_api_printable(ngx_str_t *text, size_t max);
+
 /* The resolve handler for a path with a queue or subscription id. */
 void ngx_queues_api_resolve(ngx_queues_api_t *api);
 
@@ -176,8 +182,7 @@ void ngx_queues_api_counts_write(ngx_queues_json_t *out,
 
 /* Route handlers. */
 void ngx_queues_api_projects(ngx_queues_api_t *api);
-void ngx_queues_api_message_get(ngx_queues_api_t *api);
-void ngx_queues_api_message_delete(ngx_queues_api_t *api);
+void ngx_queues_api_lookup(ngx_queues_api_t *api);
 void ngx_queues_api_list(ngx_queues_api_t *api);
 void ngx_queues_api_peek(ngx_queues_api_t *api);
 void ngx_queues_api_redrive(ngx_queues_api_t *api);

@@ -1,9 +1,5 @@
 
-#include "ngx_queues_api_queues.h"
-
-
-/* "entries[9]." */
-#define NGX_QUEUES_API_PREFIX_MAX  16
+#include "ngx_queues_api_messages.h"
 
 
 typedef enum {
@@ -46,317 +42,10 @@ struct ngx_queues_api_receipts_s {
 };
 
 
-static void ngx_queues_api_ack(ngx_queues_api_t *api);
-static void ngx_queues_api_visibility(ngx_queues_api_t *api);
-static ngx_queues_api_receipts_t *ngx_queues_api_receipts_create(
-    ngx_queues_api_t *api, ngx_queues_api_receipts_pt call);
-static ngx_int_t ngx_queues_api_ack_parse(ngx_queues_api_t *api,
-    ngx_queues_api_receipts_t *ctx);
-static ngx_int_t ngx_queues_api_visibility_parse(ngx_queues_api_t *api,
-    ngx_queues_api_receipts_t *ctx);
-static ngx_int_t ngx_queues_api_entry_parse(ngx_queues_api_t *api,
-    ngx_queues_api_receipts_t *ctx, ngx_queues_base_json_value_t *entry);
-static ngx_int_t ngx_queues_api_receipt_add(ngx_queues_api_t *api,
-    ngx_queues_api_receipts_t *ctx, ngx_str_t *raw, int64_t visibility);
-static ngx_queues_api_group_t *ngx_queues_api_receipt_group(
-    ngx_queues_api_t *api, ngx_queues_api_receipts_t *ctx,
-    ngx_str_t *project);
-static void ngx_queues_api_receipts_start(ngx_queues_api_t *api,
-    ngx_queues_api_receipts_t *ctx);
-static void ngx_queues_api_receipts_done(void *data,
-    ngx_queues_store_result_t *result);
-static void ngx_queues_api_receipts_answer(ngx_queues_api_t *api,
-    ngx_queues_api_receipts_t *ctx);
-static void ngx_queues_api_preflight(ngx_queues_api_t *api);
-
-
-const ngx_queues_api_route_t  ngx_queues_api_receipts_routes[] = {
-
-    { NGX_HTTP_POST,
-      ngx_string("/v1/receipts/ack"),
-      ngx_string("AcknowledgeMessages"),
-      NGX_QUEUES_CONF_RECEIPTS|NGX_QUEUES_API_CORS|NGX_QUEUES_API_ACKNOWLEDGES,
-      ngx_null_string,
-      NGX_QUEUES_API_ANY_BODY,
-      NGX_QUEUES_API_SMALL_BODY,
-      ngx_queues_api_ack },
-
-    { NGX_HTTP_POST,
-      ngx_string("/v1/receipts/visibility"),
-      ngx_string("ChangeMessageVisibility"),
-      NGX_QUEUES_CONF_RECEIPTS|NGX_QUEUES_API_CORS,
-      ngx_null_string,
-      NGX_QUEUES_API_ANY_BODY,
-      NGX_QUEUES_API_SMALL_BODY,
-      ngx_queues_api_visibility },
-
-    { NGX_HTTP_OPTIONS,
-      ngx_string("/v1/receipts/ack"),
-      ngx_string("Preflight"),
-      NGX_QUEUES_CONF_RECEIPTS|NGX_QUEUES_API_CORS,
-      ngx_null_string,
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_preflight },
-
-    { NGX_HTTP_OPTIONS,
-      ngx_string("/v1/receipts/visibility"),
-      ngx_string("Preflight"),
-      NGX_QUEUES_CONF_RECEIPTS|NGX_QUEUES_API_CORS,
-      ngx_null_string,
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_preflight },
-
-    ngx_queues_api_null_route
-};
-
-
-static const ngx_str_t  ngx_queues_api_ack_names[] = {
-    ngx_string("receiptHandles")
-};
-
-static const ngx_str_t  ngx_queues_api_visibility_names[] = {
-    ngx_string("entries")
-};
-
-static const ngx_str_t  ngx_queues_api_entry_names[] = {
-    ngx_string("receiptHandle"),
-    ngx_string("visibilityTimeoutSeconds")
-};
-
-static ngx_str_t  ngx_queues_api_receipt_texts[] = {
-    ngx_string("{\"error\":\"receipt_handle_stale\"}"),
-    ngx_string("{\"ok\":true}"),
-    ngx_string("{\"error\":\"receipt_handle_stale\"}"),
-    ngx_string("{\"error\":\"receipt_handle_invalid\"}")
-};
-
-
-static void
-ngx_queues_api_ack(ngx_queues_api_t *api)
-{
-    ngx_queues_api_receipts_t  *ctx;
-
-    ctx = ngx_queues_api_receipts_create(api, ngx_queues_store_ack);
-
-    if (ctx && ngx_queues_api_ack_parse(api, ctx) == NGX_OK) {
-        ngx_queues_api_receipts_start(api, ctx);
-    }
-}
-
-
-static void
-ngx_queues_api_visibility(ngx_queues_api_t *api)
-{
-    ngx_queues_api_receipts_t  *ctx;
-
-    ctx = ngx_queues_api_receipts_create(api, ngx_queues_store_visibility);
-
-    if (ctx && ngx_queues_api_visibility_parse(api, ctx) == NGX_OK) {
-        ngx_queues_api_receipts_start(api, ctx);
-    }
-}
-
-
-static ngx_queues_api_receipts_t *
-ngx_queues_api_receipts_create(ngx_queues_api_t *api,
-    ngx_queues_api_receipts_pt call)
-{
-    ngx_queues_api_receipts_t  *ctx;
-
-    if (ngx_queues_api_handle_limit(api) != NGX_OK) {
-        return NULL;
-    }
-
-    ctx = ngx_queues_api_context(api, sizeof(ngx_queues_api_receipts_t));
-    if (ctx == NULL) {
-        return NULL;
-    }
-
-    ctx->call = call;
-
-    return ctx;
-}
-
-
-static ngx_int_t
-ngx_queues_api_ack_parse(ngx_queues_api_t *api,
-    ngx_queues_api_receipts_t *ctx)
-{
-    ngx_queues_base_json_iter_t    it;
-    ngx_queues_base_json_value_t   body, handles, v;
-
-    if (ngx_queues_api_body(api, 0, &body) != NGX_OK
-        || ngx_queues_api_members(api, &body, NULL, ngx_queues_api_ack_names,
-                                  1, &handles)
-           != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    if (handles.type != NGX_QUEUES_BASE_JSON_ARRAY) {
-        goto invalid;
-    }
-
-    ngx_queues_base_json_open(&it, &handles);
-
-    while (ngx_queues_base_json_next(&it, NULL, &v) == NGX_OK) {
-
-        if (ctx->n == NGX_QUEUES_STORE_BATCH_MAX
-            || v.type != NGX_QUEUES_BASE_JSON_STRING)
-        {
-            goto invalid;
-        }
-
-        if (ngx_queues_api_receipt_add(api, ctx, &v.raw, 0) != NGX_OK) {
-            return NGX_ERROR;
-        }
-    }
-
-    if (ctx->n) {
-        return NGX_OK;
-    }
-
-invalid:
-
-    ngx_queues_api_invalid(api, NULL, &ngx_queues_api_ack_names[0],
-                           "must be an array of 1 to 10 strings");
-
-    return NGX_ERROR;
-}
-
-
-static ngx_int_t
-ngx_queues_api_visibility_parse(ngx_queues_api_t *api,
-    ngx_queues_api_receipts_t *ctx)
-{
-    ngx_queues_base_json_iter_t    it;
-    ngx_queues_base_json_value_t   body, entries, v;
-
-    if (ngx_queues_api_body(api, 0, &body) != NGX_OK
-        || ngx_queues_api_members(api, &body, NULL,
-                                  ngx_queues_api_visibility_names, 1,
-                                  &entries)
-           != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    if (entries.type != NGX_QUEUES_BASE_JSON_ARRAY) {
-        goto invalid;
-    }
-
-    ngx_queues_base_json_open(&it, &entries);
-
-    while (ngx_queues_base_json_next(&it, NULL, &v) == NGX_OK) {
-
-        if (ctx->n == NGX_QUEUES_STORE_BATCH_MAX
-            || v.type != NGX_QUEUES_BASE_JSON_OBJECT)
-        {
-            goto invalid;
-        }
-
-        if (ngx_queues_api_entry_parse(api, ctx, &v) != NGX_OK) {
-            return NGX_ERROR;
-        }
-    }
-
-    if (ctx->n) {
-        return NGX_OK;
-    }
-
-invalid:
-
-    ngx_queues_api_invalid(api, NULL, &ngx_queues_api_visibility_names[0],
-                           "must be an array of 1 to 10 objects");
-
-    return NGX_ERROR;
-}
-
-
-static ngx_int_t
-ngx_queues_api_entry_parse(ngx_queues_api_t *api,
-    ngx_queues_api_receipts_t *ctx, ngx_queues_base_json_value_t *entry)
-{
-    u_char                         buf[NGX_QUEUES_API_PREFIX_MAX];
+typedef struct {
+    ngx_str_t                      handle;
     int64_t                        visibility;
-    ngx_str_t                      prefix;
-    const ngx_str_t               *names;
-    ngx_queues_base_json_value_t   values[2];
-
-    names = ngx_queues_api_entry_names;
-
-    prefix.data = buf;
-    prefix.len = ngx_snprintf(buf, sizeof(buf), "entries[%ui].", ctx->n)
-                 - buf;
-
-    if (ngx_queues_api_members(api, entry, &prefix, names, 2, values)
-        != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    if (values[0].type != NGX_QUEUES_BASE_JSON_STRING) {
-        ngx_queues_api_invalid(api, &prefix, &names[0], "must be a string");
-        return NGX_ERROR;
-    }
-
-    if (values[1].type == NGX_QUEUES_BASE_JSON_NULL) {
-        ngx_queues_api_invalid(api, &prefix, &names[1], "is required");
-        return NGX_ERROR;
-    }
-
-    visibility = 0;
-
-    if (ngx_queues_api_integer(api, &values[1], &prefix, &names[1], 0,
-                               NGX_QUEUES_API_VISIBILITY_MAX,
-                               &visibility)
-        != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    return ngx_queues_api_receipt_add(api, ctx, &values[0].raw, visibility);
-}
-
-
-static ngx_int_t
-ngx_queues_api_receipt_add(ngx_queues_api_t *api,
-    ngx_queues_api_receipts_t *ctx, ngx_str_t *raw, int64_t visibility)
-{
-    u_char                       buf[NGX_QUEUES_BASE_HANDLE_MAX];
-    ngx_uint_t                   index;
-    ngx_queues_api_group_t      *group;
-    ngx_queues_base_handle_t     handle;
-    ngx_queues_store_receipt_t  *receipt;
-
-    index = ctx->n++;
-
-    if (ngx_queues_api_handle_open(api, raw, &handle, buf) != NGX_OK) {
-        ctx->results[index] = NGX_QUEUES_API_RECEIPT_INVALID;
-        ctx->ninvalid++;
-        return NGX_OK;
-    }
-
-    group = ngx_queues_api_receipt_group(api, ctx, &handle.project);
-    if (group == NULL) {
-        ngx_queues_api_no_memory(api);
-        return NGX_ERROR;
-    }
-
-    receipt = &group->receipts[group->n];
-
-    receipt->place.queue = handle.queue;
-    receipt->place.generation = handle.generation;
-    receipt->spot = handle.spot;
-    receipt->token = handle.token;
-    receipt->visibility = visibility;
-
-    group->index[group->n++] = index;
-
-    return NGX_OK;
-}
+} ngx_queues_api_entry_t;
 
 
 static ngx_queues_api_group_t *
@@ -406,6 +95,143 @@ ngx_queues_api_receipt_group(ngx_queues_api_t *api,
 }
 
 
+static ngx_int_t
+ngx_queues_api_receipt_add(ngx_queues_api_t *api,
+    ngx_queues_api_receipts_t *ctx, ngx_str_t *raw, int64_t visibility)
+{
+    u_char                       buf[NGX_QUEUES_BASE_HANDLE_MAX];
+    ngx_uint_t                   index;
+    ngx_queues_api_group_t      *group;
+    ngx_queues_base_handle_t     handle;
+    ngx_queues_store_receipt_t  *receipt;
+
+    index = ctx->n++;
+
+    if (ngx_queues_api_handle_open(api, raw, &handle, buf) != NGX_OK) {
+        ctx->results[index] = NGX_QUEUES_API_RECEIPT_INVALID;
+        ctx->ninvalid++;
+        return NGX_OK;
+    }
+
+    group = ngx_queues_api_receipt_group(api, ctx, &handle.project);
+    if (group == NULL) {
+        ngx_queues_api_no_memory(api);
+        return NGX_ERROR;
+    }
+
+    receipt = &group->receipts[group->n];
+
+    receipt->place.queue = handle.queue;
+    receipt->place.generation = handle.generation;
+    receipt->spot = handle.spot;
+    receipt->token = handle.token;
+    receipt->visibility = visibility;
+
+    group->index[group->n++] = index;
+
+    return NGX_OK;
+}
+
+
+static ngx_int_t
+ngx_queues_api_read_ack(ngx_queues_api_input_t *item, void *ctx)
+{
+    return ngx_queues_api_receipt_add(item->api, ctx, &item->value.raw, 0);
+}
+
+
+static ngx_int_t
+ngx_queues_api_read_acks(ngx_queues_api_input_t *in, void *ctx)
+{
+    return ngx_queues_api_read_batch(in, NGX_QUEUES_BASE_JSON_STRING, "strings",
+                                     ngx_queues_api_read_ack, ctx)
+           == NGX_ERROR ? NGX_ERROR : NGX_OK;
+}
+
+
+static ngx_str_t  ngx_queues_api_receipt_texts[] = {
+    ngx_string("{\"error\":\"receipt_handle_stale\"}"),
+    ngx_string("{\"ok\":true}"),
+    ngx_string("{\"error\":\"receipt_handle_stale\"}"),
+    ngx_string("{\"error\":\"receipt_handle_invalid\"}")
+};
+
+
+static void
+ngx_queues_api_receipts_answer(ngx_queues_api_t *api,
+    ngx_queues_api_receipts_t *ctx)
+{
+    ngx_uint_t                 i, nok;
+    ngx_queues_json_t          out;
+    ngx_queues_store_result_t  failed;
+
+    if (ctx->reason) {
+        ngx_memzero(&failed, sizeof(ngx_queues_store_result_t));
+
+        failed.code = NGX_QUEUES_STORE_UNAVAILABLE;
+        failed.reason = ctx->reason;
+        failed.detail = ctx->detail;
+
+        ngx_queues_api_store_error(api, &failed);
+        return;
+    }
+
+    ngx_queues_api_json(api, &out, 0);
+    ngx_queues_json_object(&out, NULL);
+    ngx_queues_json_array(&out, "results");
+
+    for (i = 0, nok = 0; i < ctx->n; i++) {
+        ngx_queues_json_raw(&out, NULL,
+                            &ngx_queues_api_receipt_texts[ctx->results[i]]);
+        nok += (ctx->results[i] == NGX_QUEUES_API_RECEIPT_OK);
+    }
+
+    ngx_queues_json_end_array(&out);
+    ngx_queues_json_end_object(&out);
+
+    api->op->note->messages = nok;
+
+    (void) ngx_queues_api_respond(api, NGX_HTTP_OK, &out);
+}
+
+
+static void
+ngx_queues_api_receipts_done(void *data, ngx_queues_store_result_t *result)
+{
+    ngx_queues_api_group_t *group = data;
+    ngx_queues_store_acked_t *acked = result->reply;
+
+    ngx_uint_t                  i;
+    ngx_queues_api_t           *api;
+    ngx_queues_api_receipts_t  *ctx;
+
+    api = group->api;
+    ctx = api->data;
+
+    if (result->code != NGX_QUEUES_STORE_OK || acked->nok != group->n) {
+        ctx->reason = result->reason ? result->reason : "unexpected reply";
+
+        if (result->detail.len) {
+            ctx->detail.data = ngx_pstrdup(api->op->pool, &result->detail);
+            ctx->detail.len = ctx->detail.data ? result->detail.len : 0;
+        }
+
+    } else {
+        for (i = 0; i < group->n; i++) {
+            ctx->results[group->index[i]] = acked->ok[i]
+                                            ? NGX_QUEUES_API_RECEIPT_OK
+                                            : NGX_QUEUES_API_RECEIPT_STALE;
+        }
+    }
+
+    if (--ctx->waiting == 0 && api->op->request) {
+        ngx_queues_api_receipts_answer(api, ctx);
+    }
+
+    ngx_queues_http_op_release(api->op);
+}
+
+
 static void
 ngx_queues_api_receipts_start(ngx_queues_api_t *api,
     ngx_queues_api_receipts_t *ctx)
@@ -437,95 +263,95 @@ ngx_queues_api_receipts_start(ngx_queues_api_t *api,
 
 
 static void
-ngx_queues_api_receipts_done(void *data, ngx_queues_store_result_t *result)
+ngx_queues_api_receipts(ngx_queues_api_t *api,
+    const ngx_queues_api_field_t *fields, ngx_queues_api_receipts_pt call)
 {
-    ngx_queues_api_group_t *group = data;
-
-    ngx_uint_t                  i;
-    ngx_queues_api_t           *api;
     ngx_queues_api_receipts_t  *ctx;
 
-    api = group->api;
-    ctx = api->data;
-
-    if (result->code != NGX_QUEUES_STORE_OK || result->nok != group->n) {
-        ctx->reason = result->reason ? result->reason : "unexpected reply";
-
-        if (result->detail.len) {
-            ctx->detail.data = ngx_pstrdup(api->op->pool, &result->detail);
-            ctx->detail.len = ctx->detail.data ? result->detail.len : 0;
-        }
-
-    } else {
-        for (i = 0; i < group->n; i++) {
-            ctx->results[group->index[i]] = result->ok[i]
-                                            ? NGX_QUEUES_API_RECEIPT_OK
-                                            : NGX_QUEUES_API_RECEIPT_STALE;
-        }
+    if (ngx_queues_api_handle_limit(api) != NGX_OK) {
+        return;
     }
 
-    if (--ctx->waiting == 0 && api->op->request) {
-        ngx_queues_api_receipts_answer(api, ctx);
-    }
+    ctx = ngx_queues_api_context(api, sizeof(ngx_queues_api_receipts_t));
 
-    ngx_queues_http_op_release(api->op);
+    if (ctx
+        && ngx_queues_api_read_body(api, &ngx_queues_api_strict, 0, fields, ctx)
+           == NGX_OK)
+    {
+        ctx->call = call;
+        ngx_queues_api_receipts_start(api, ctx);
+    }
 }
 
 
 static void
-ngx_queues_api_receipts_answer(ngx_queues_api_t *api,
-    ngx_queues_api_receipts_t *ctx)
+ngx_queues_api_ack(ngx_queues_api_t *api)
 {
-    u_char                     *p, *start;
-    size_t                      size;
-    ngx_str_t                  *text;
-    ngx_uint_t                  i, nok;
-    ngx_queues_store_result_t   failed;
+    static const ngx_queues_api_field_t  fields[] = {
+        { ngx_string("receiptHandles"), ngx_queues_api_read_acks,
+          .flags = NGX_QUEUES_API_ALWAYS },
+        ngx_queues_api_null_field
+    };
 
-    if (ctx->reason) {
-        ngx_memzero(&failed, sizeof(ngx_queues_store_result_t));
+    ngx_queues_api_receipts(api, fields, ngx_queues_store_ack);
+}
 
-        failed.code = NGX_QUEUES_STORE_UNAVAILABLE;
-        failed.reason = ctx->reason;
-        failed.detail = ctx->detail;
 
-        ngx_queues_api_store_error(api, &failed);
-        return;
+static ngx_int_t
+ngx_queues_api_read_handle(ngx_queues_api_input_t *in, void *member)
+{
+    *(ngx_str_t *) member = in->value.raw;
+
+    return in->value.type == NGX_QUEUES_BASE_JSON_STRING
+           ? NGX_OK : ngx_queues_api_reject(in, "must be a string");
+}
+
+
+static ngx_int_t
+ngx_queues_api_read_entry(ngx_queues_api_input_t *item, void *ctx)
+{
+    ngx_queues_api_entry_t  entry;
+
+    static const ngx_queues_api_field_t  fields[] = {
+        ngx_queues_api_field("receiptHandle", ngx_queues_api_read_handle,
+                             ngx_queues_api_entry_t, handle,
+                             .flags = NGX_QUEUES_API_ALWAYS),
+        ngx_queues_api_field("visibilityTimeoutSeconds",
+                             ngx_queues_api_read_required,
+                             ngx_queues_api_entry_t, visibility,
+                             .max = NGX_QUEUES_API_VISIBILITY_MAX,
+                             .flags = NGX_QUEUES_API_ALWAYS),
+        ngx_queues_api_null_field
+    };
+
+    if (ngx_queues_api_read(item, fields, &entry) != NGX_OK) {
+        return NGX_ERROR;
     }
 
-    text = ngx_queues_api_receipt_texts;
+    return ngx_queues_api_receipt_add(item->api, ctx, &entry.handle,
+                                      entry.visibility);
+}
 
-    size = sizeof("{\"results\":[]}");
-    nok = 0;
 
-    for (i = 0; i < ctx->n; i++) {
-        size += text[ctx->results[i]].len + 1;
-        nok += (ctx->results[i] == NGX_QUEUES_API_RECEIPT_OK);
-    }
+static ngx_int_t
+ngx_queues_api_read_entries(ngx_queues_api_input_t *in, void *ctx)
+{
+    return ngx_queues_api_read_batch(in, NGX_QUEUES_BASE_JSON_OBJECT, "objects",
+                                     ngx_queues_api_read_entry, ctx)
+           == NGX_ERROR ? NGX_ERROR : NGX_OK;
+}
 
-    api->op->note->messages = nok;
 
-    start = ngx_queues_api_alloc(api, size);
-    if (start == NULL) {
-        return;
-    }
+static void
+ngx_queues_api_visibility(ngx_queues_api_t *api)
+{
+    static const ngx_queues_api_field_t  fields[] = {
+        { ngx_string("entries"), ngx_queues_api_read_entries,
+          .flags = NGX_QUEUES_API_ALWAYS },
+        ngx_queues_api_null_field
+    };
 
-    p = ngx_cpymem(start, "{\"results\":[", sizeof("{\"results\":[") - 1);
-
-    for (i = 0; i < ctx->n; i++) {
-
-        if (i) {
-            *p++ = ',';
-        }
-
-        p = ngx_cpymem(p, text[ctx->results[i]].data,
-                       text[ctx->results[i]].len);
-    }
-
-    *p++ = ']';
-    *p++ = '}';
-
-    ngx_queues_api_answer(api, NGX_HTTP_OK, start, p);
+    ngx_queues_api_receipts(api, fields, ngx_queues_store_visibility);
 }
 
 
@@ -539,3 +365,45 @@ ngx_queues_api_preflight(ngx_queues_api_t *api)
 
     ngx_queues_api_answer(api, NGX_HTTP_NO_CONTENT, NULL, NULL);
 }
+
+
+const ngx_queues_api_route_t  ngx_queues_api_receipts_routes[] = {
+
+    { NGX_HTTP_POST,
+      ngx_string("/v1/receipts/ack"),
+      ngx_string("AcknowledgeMessages"),
+      NGX_QUEUES_CONF_RECEIPTS|NGX_QUEUES_API_CORS|NGX_QUEUES_API_ACKNOWLEDGES,
+      ngx_null_string,
+      NGX_QUEUES_API_ANY_BODY,
+      NGX_QUEUES_API_SMALL_BODY,
+      ngx_queues_api_ack },
+
+    { NGX_HTTP_POST,
+      ngx_string("/v1/receipts/visibility"),
+      ngx_string("ChangeMessageVisibility"),
+      NGX_QUEUES_CONF_RECEIPTS|NGX_QUEUES_API_CORS,
+      ngx_null_string,
+      NGX_QUEUES_API_ANY_BODY,
+      NGX_QUEUES_API_SMALL_BODY,
+      ngx_queues_api_visibility },
+
+    { NGX_HTTP_OPTIONS,
+      ngx_string("/v1/receipts/ack"),
+      ngx_string("Preflight"),
+      NGX_QUEUES_CONF_RECEIPTS|NGX_QUEUES_API_CORS,
+      ngx_null_string,
+      NGX_QUEUES_API_NO_BODY,
+      0,
+      ngx_queues_api_preflight },
+
+    { NGX_HTTP_OPTIONS,
+      ngx_string("/v1/receipts/visibility"),
+      ngx_string("Preflight"),
+      NGX_QUEUES_CONF_RECEIPTS|NGX_QUEUES_API_CORS,
+      ngx_null_string,
+      NGX_QUEUES_API_NO_BODY,
+      0,
+      ngx_queues_api_preflight },
+
+    ngx_queues_api_null_route
+};

@@ -3,6 +3,10 @@
 #include "../core/ngx_queues_api_wait.h"
 
 
+#define NGX_QUEUES_API_MESSAGES  "/v1/organizations/{org}/projects/{project}" \
+                                 "/queues/{queue}/messages"
+
+
 /* a receive from its first try to the end of its request */
 
 typedef struct {
@@ -11,116 +15,51 @@ typedef struct {
 } ngx_queues_api_receive_t;
 
 
-typedef enum {
-    NGX_QUEUES_API_RECEIVE_MAX = 0,
-    NGX_QUEUES_API_RECEIVE_WAIT,
-    NGX_QUEUES_API_RECEIVE_VISIBILITY,
-    NGX_QUEUES_API_RECEIVE_NMEMBERS
-} ngx_queues_api_receive_member_e;
+typedef struct {
+    int64_t                      max;
+    int64_t                      wait;
+    int64_t                      visibility;
+} ngx_queues_api_receive_options_t;
 
 
-static ngx_int_t ngx_queues_api_receive_parse(ngx_queues_api_t *api,
-    ngx_queues_store_receive_t *receive);
-static ngx_int_t ngx_queues_api_receive_try(ngx_queues_api_t *api);
-static void ngx_queues_api_receive_done(void *data,
-    ngx_queues_store_result_t *result);
-static ngx_msec_t ngx_queues_api_receive_ms(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result);
-static void ngx_queues_api_receive_line(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result);
-static ngx_int_t ngx_queues_api_receive_cut(ngx_queues_api_t *api,
-    ngx_queues_api_t *earlier, ngx_queues_store_result_t *result,
-    ngx_queues_store_result_t *part);
-static ngx_int_t ngx_queues_api_receive_answer(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result);
-static void ngx_queues_api_receive_empty(ngx_queues_api_t *api);
+/* an integer that may also come from the query string */
 
-
-static const ngx_str_t  ngx_queues_api_receive_names[] = {
-    ngx_string("maxMessages"),
-    ngx_string("waitSeconds"),
-    ngx_string("visibilityTimeoutSeconds")
-};
-
-
-static const ngx_queues_api_waits_t  ngx_queues_api_receives = {
-    ngx_queues_api_receive_try,
-    ngx_queues_api_claims_found,
-    ngx_queues_api_claims_queue,
-    ngx_queues_api_receive_ms,
-    ngx_queues_api_receive_line,
-    ngx_queues_api_receive_cut,
-    ngx_queues_api_receive_answer,
-    ngx_queues_api_claims_undo,
-    ngx_queues_api_claims_lost,
-    ngx_queues_api_receive_empty,
-    ngx_queues_api_store_error,
-    0,
-    0
-};
-
-
-void
-ngx_queues_api_receive(ngx_queues_api_t *api)
+static ngx_int_t
+ngx_queues_api_read_option(ngx_queues_api_input_t *in, void *member)
 {
-    ngx_queues_api_receive_t  *ctx;
-
-    ctx = ngx_pcalloc(api->op->pool, sizeof(ngx_queues_api_receive_t));
-    if (ctx == NULL) {
-        ngx_queues_api_no_memory(api);
-        return;
+    if (!ngx_queues_api_absent(in)) {
+        return ngx_queues_api_read_integer(in, member);
     }
 
-    if (ngx_queues_api_receive_parse(api, &ctx->receive) == NGX_OK) {
-        ngx_queues_api_wait(api, &ctx->wait, &ngx_queues_api_receives);
-    }
+    ngx_queues_api_query_option(in->api, &in->field->name, in->field->min,
+                                in->field->max, member);
+    return NGX_OK;
 }
 
 
-static ngx_int_t
-ngx_queues_api_receive_parse(ngx_queues_api_t *api,
-    ngx_queues_store_receive_t *receive)
+#define ngx_queues_api_receive_field(name, member, low, high)                 \
+    ngx_queues_api_field(name, ngx_queues_api_read_option,                    \
+                         ngx_queues_api_receive_options_t, member,            \
+                         .min = low, .max = high,                             \
+                         .flags = NGX_QUEUES_API_ALWAYS)
+
+static const ngx_queues_api_field_t  ngx_queues_api_receive_fields[] = {
+    ngx_queues_api_receive_field("maxMessages", max,
+                                 1, NGX_QUEUES_STORE_BATCH_MAX),
+    ngx_queues_api_receive_field("waitSeconds", wait,
+                                 0, NGX_QUEUES_API_WAIT_MAX),
+    ngx_queues_api_receive_field("visibilityTimeoutSeconds", visibility,
+                                 0, NGX_QUEUES_API_VISIBILITY_MAX),
+    ngx_queues_api_null_field
+};
+
+
+static void
+ngx_queues_api_receive_done(void *data, ngx_queues_store_result_t *result)
 {
-    int64_t                        numbers[] = { 1, -1, -1 };
-    ngx_uint_t                     i;
-    const ngx_str_t               *names;
-    ngx_queues_base_json_value_t   body;
-    ngx_queues_base_json_value_t   values[NGX_QUEUES_API_RECEIVE_NMEMBERS];
+    ngx_queues_api_limit_learn(data, result->place.queue);
 
-    static const int64_t  min[] = { 1, 0, 0 };
-    static const int64_t  max[] = { NGX_QUEUES_STORE_BATCH_MAX,
-                                    NGX_QUEUES_API_WAIT_MAX,
-                                    NGX_QUEUES_API_VISIBILITY_MAX };
-
-    names = ngx_queues_api_receive_names;
-
-    if (ngx_queues_api_body(api, 1, &body) != NGX_OK
-        || ngx_queues_api_members(api, &body, NULL, names,
-                                  NGX_QUEUES_API_RECEIVE_NMEMBERS, values)
-           != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    for (i = 0; i < NGX_QUEUES_API_RECEIVE_NMEMBERS; i++) {
-
-        if (values[i].type == NGX_QUEUES_BASE_JSON_NULL) {
-            ngx_queues_api_query_option(api, &names[i], min[i], max[i],
-                                        &numbers[i]);
-
-        } else if (ngx_queues_api_integer(api, &values[i], NULL, &names[i],
-                                          min[i], max[i], &numbers[i])
-                   != NGX_OK)
-        {
-            return NGX_ERROR;
-        }
-    }
-
-    receive->max = (ngx_uint_t) numbers[NGX_QUEUES_API_RECEIVE_MAX];
-    receive->wait = numbers[NGX_QUEUES_API_RECEIVE_WAIT];
-    receive->visibility = numbers[NGX_QUEUES_API_RECEIVE_VISIBILITY];
-
-    return NGX_OK;
+    ngx_queues_api_waited(data, result);
 }
 
 
@@ -136,20 +75,13 @@ ngx_queues_api_receive_try(ngx_queues_api_t *api)
 }
 
 
-static void
-ngx_queues_api_receive_done(void *data, ngx_queues_store_result_t *result)
-{
-    ngx_queues_api_limit_learn(data, result->place.queue);
-
-    ngx_queues_api_waited(data, result);
-}
-
-
 static ngx_msec_t
 ngx_queues_api_receive_ms(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
-    return (ngx_msec_t) result->wait * 1000;
+    ngx_queues_store_received_t *received = result->reply;
+
+    return (ngx_msec_t) received->wait * 1000;
 }
 
 
@@ -159,10 +91,10 @@ static void
 ngx_queues_api_receive_line(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
-    ngx_queues_api_receive_t  *ctx;
+    ngx_queues_api_receive_t *ctx = api->data;
+    ngx_queues_store_received_t *received = result->reply;
 
-    ctx = api->data;
-    ctx->receive.wait = result->wait;
+    ctx->receive.wait = received->wait;
 }
 
 
@@ -191,12 +123,19 @@ static ngx_int_t
 ngx_queues_api_receive_answer(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
-    if (ngx_queues_api_claims_keep(api, result) != NGX_OK) {
+    ngx_queues_json_t  out;
+
+    if (ngx_queues_api_claims_keep(api, result) != NGX_OK
+        || ngx_queues_api_messages_write(api, &out, api->qmcf->handle_keys[0],
+                                         result)
+           != NGX_OK)
+    {
         return NGX_ERROR;
     }
 
-    return ngx_queues_api_messages_answer(api, api->qmcf->handle_keys[0],
-                                          result);
+    ngx_queues_json_end_object(&out);
+
+    return ngx_queues_api_respond(api, NGX_HTTP_OK, &out);
 }
 
 
@@ -208,4 +147,159 @@ ngx_queues_api_receive_empty(ngx_queues_api_t *api)
     api->op->note->messages = 0;
 
     ngx_queues_api_answer(api, NGX_HTTP_OK, empty, empty + sizeof(empty) - 1);
+}
+
+
+static const ngx_queues_api_waits_t  ngx_queues_api_receives = {
+    ngx_queues_api_receive_try,
+    ngx_queues_api_claims_found,
+    ngx_queues_api_claims_queue,
+    ngx_queues_api_receive_ms,
+    ngx_queues_api_receive_line,
+    ngx_queues_api_receive_cut,
+    ngx_queues_api_receive_answer,
+    ngx_queues_api_claims_undo,
+    ngx_queues_api_claims_lost,
+    ngx_queues_api_receive_empty,
+    ngx_queues_api_store_error,
+    0,
+    0
+};
+
+
+static void
+ngx_queues_api_receive(ngx_queues_api_t *api)
+{
+    ngx_queues_api_receive_t          *ctx;
+    ngx_queues_api_receive_options_t   options = { 1, -1, -1 };
+
+    if (ngx_queues_api_read_body(api, &ngx_queues_api_strict, 1,
+                                 ngx_queues_api_receive_fields, &options)
+        != NGX_OK)
+    {
+        return;
+    }
+
+    ctx = ngx_queues_api_context(api, sizeof(ngx_queues_api_receive_t));
+    if (ctx == NULL) {
+        return;
+    }
+
+    ctx->receive.max = options.max;
+    ctx->receive.wait = options.wait;
+    ctx->receive.visibility = options.visibility;
+
+    ngx_queues_api_wait(api, &ctx->wait, &ngx_queues_api_receives);
+}
+
+
+const ngx_queues_api_route_t  ngx_queues_api_messages_routes[] = {
+
+    { NGX_HTTP_POST,
+      ngx_string(NGX_QUEUES_API_MESSAGES "/receive"),
+      ngx_string("ReceiveMessages"),
+      NGX_QUEUES_CONF_LIVE|NGX_QUEUES_API_RECEIVES,
+      ngx_string("queues.messages.receive"),
+      NGX_QUEUES_API_BODY,
+      NGX_QUEUES_API_RECEIVE_BODY,
+      ngx_queues_api_receive },
+
+    { NGX_HTTP_POST,
+      ngx_string(NGX_QUEUES_API_MESSAGES),
+      ngx_string("SendMessages"),
+      NGX_QUEUES_CONF_LIVE|NGX_QUEUES_API_SENDS,
+      ngx_string("queues.messages.send"),
+      NGX_QUEUES_API_BODY,
+      0,
+      ngx_queues_api_send },
+
+    ngx_queues_api_null_route
+};
+
+
+void
+ngx_queues_api_message_write(ngx_queues_json_t *out,
+    ngx_queues_store_message_t *message, ngx_str_t *handle)
+{
+    u_char  id[NGX_QUEUES_BASE_UUID_LEN];
+
+    ngx_queues_json_printed(out, "messageId", id,
+                        ngx_queues_store_message_id(id, &message->origin.place,
+                                                    &message->origin.spot));
+
+    if (handle) {
+        ngx_queues_json_escaped(out, "receiptHandle", handle);
+    }
+
+    ngx_queues_store_message_write(out, message);
+
+    if (message->first) {
+        ngx_queues_json_time(out, "firstReceivedAt", message->first / 1000);
+
+    } else {
+        ngx_queues_json_null(out, "firstReceivedAt");
+    }
+
+    ngx_queues_store_message_write_count(out, message);
+}
+
+
+ngx_int_t
+ngx_queues_api_messages_write(ngx_queues_api_t *api, ngx_queues_json_t *out,
+    ngx_queues_base_handle_key_t *key, ngx_queues_store_result_t *result)
+{
+    ngx_queues_store_received_t *received = result->reply;
+
+    u_char                      *end, buf[NGX_QUEUES_BASE_HANDLE_TEXT_MAX];
+    size_t                       hint;
+    ngx_str_t                    text = { 0, buf };
+    ngx_uint_t                   i, n;
+    ngx_queues_base_handle_t     handle;
+    ngx_queues_store_message_t  *messages;
+
+    messages = received->messages;
+    n = received->nmessages;
+
+    /* each has an id, a handle and the time of its first receive */
+
+    hint = n * (192 + 2 * api->project.len);
+
+    for (i = 0; i < n; i++) {
+        hint += ngx_queues_store_message_hint(&messages[i]);
+    }
+
+    handle.project = api->project;
+    handle.queue = result->place.queue;
+    handle.generation = result->place.generation;
+    handle.token = result->token;
+
+    ngx_queues_api_json(api, out, hint);
+    ngx_queues_json_object(out, NULL);
+    ngx_queues_json_array(out, "messages");
+
+    for (i = 0; i < n; i++) {
+
+        if (key) {
+            handle.spot = messages[i].spot;
+
+            end = ngx_queues_base_handle_print(key, &handle, buf);
+            if (end == NULL) {
+                ngx_queues_api_error(api, NGX_QUEUES_API_INTERNAL, NULL,
+                                     "Could not create a receipt handle.");
+                return NGX_ERROR;
+            }
+
+            text.len = end - buf;
+        }
+
+        ngx_queues_json_object(out, NULL);
+        ngx_queues_api_message_write(out, &messages[i], key ? &text : NULL);
+        ngx_queues_json_end_object(out);
+    }
+
+    ngx_queues_json_end_array(out);
+
+    api->op->note->messages = n;
+
+    return NGX_OK;
 }

@@ -274,7 +274,7 @@ ngx_queues_api_named_permits(ngx_queues_api_t *api,
     }
 
     name = result->nsubscriptions ? &result->subscriptions[0].queue_name
-                                  : &result->queues[0].name;
+           : &((ngx_queues_store_queue_t *) result->reply)->name;
 
     return ngx_queues_api_permits(api, NULL, name) ? NGX_OK : NGX_DECLINED;
 }

@@ -1,6 +1,6 @@
 
 #include "ngx_queues_store_global.h"
-#include "../core/ngx_queues_store_call.h"
+#include "../push/ngx_queues_store_push.h"
 
 
 typedef struct {

@@ -10,22 +10,29 @@
 
 
 #include "ngx_queues_store_project.h"
+#include "../core/ngx_queues_store_function.h"
 #include "../../base/text/ngx_queues_base_text.h"
 
 
-#define NGX_QUEUES_STORE_BATCH_ARGS  2         /* of one, at most */
+typedef struct {
+    ngx_str_t          root;
+    ngx_str_t          delay;    /* project_note only: ms, or "-1" */
+    u_char             digits[NGX_INT64_LEN];
+} ngx_queues_store_batch_row_t;
+
+
+typedef struct {
+    ngx_queues_list_t  projects;
+} ngx_queues_store_batch_args_t;
 
 
 /* what is told: q is what a project has in the lists of this batch */
 typedef struct {
-    const char    *function;
+    const ngx_queues_function_t *function;
     ngx_str_t      key;
-    ngx_uint_t     nargs;        /* of each */
     ngx_msec_t     gap;          /* between calls */
 
-    /* writes nargs; text is there until the call is made, and has room for a
-       decimal */
-    void         (*args)(ngx_queue_t *q, ngx_str_t *args, u_char *text);
+    void         (*row)(ngx_queue_t *q, ngx_queues_store_batch_row_t *row);
 
     /* it was told, and is in no list any more */
     void         (*told)(ngx_queue_t *q);

@@ -12,24 +12,64 @@
 #define NGX_QUEUES_STORE_KNOWN_AGAIN  300000
 
 
-static void ngx_queues_store_known_add(ngx_queues_store_batch_t *batch,
-    ngx_queues_store_listing_t *listing, ngx_str_t *root);
-static void ngx_queues_store_known_args(ngx_queue_t *q, ngx_str_t *args,
-    u_char *text);
-static void ngx_queues_store_known_told(ngx_queue_t *q);
-static void ngx_queues_store_known_failed(const char *reason);
-
-
 static ngx_queues_store_batch_t  ngx_queues_store_knowing;
 static ngx_queues_store_batch_t  ngx_queues_store_known_standby;
 
 
+static const ngx_queues_column_t  ngx_queues_store_known_columns[] = {
+    ngx_queues_column(ngx_queues_store_batch_row_t, root, TEXT),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_known_args[] = {
+    ngx_queues_column_rows(ngx_queues_store_batch_args_t, projects, ROWS,
+                           ngx_queues_store_batch_row_t,
+                           ngx_queues_store_known_columns),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_function_t  ngx_queues_store_known_note_function = {
+    .name = "known_note",
+    .args = ngx_queues_store_known_args
+};
+
+
+static void
+ngx_queues_store_known_row(ngx_queue_t *q, ngx_queues_store_batch_row_t *row)
+{
+    ngx_queues_store_listing_t  *listing;
+
+    listing = ngx_queue_data(q, ngx_queues_store_listing_t, queue);
+
+    row->root = *listing->root;
+    listing->sent = ngx_current_msec;
+}
+
+
+static void
+ngx_queues_store_known_told(ngx_queue_t *q)
+{
+    ngx_queues_store_listing_t  *listing;
+
+    listing = ngx_queue_data(q, ngx_queues_store_listing_t, queue);
+
+    listing->pending = 0;
+}
+
+
+static void
+ngx_queues_store_known_failed(const char *reason)
+{
+    ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
+                  "could not register projects for metrics: %s", reason);
+}
+
+
 static ngx_queues_store_batch_kind_t  ngx_queues_store_known_kind = {
-    "known_note",
+    &ngx_queues_store_known_note_function,
     ngx_string(NGX_QUEUES_STORE_KNOWN),
-    1,
     0,
-    ngx_queues_store_known_args,
+    ngx_queues_store_known_row,
     ngx_queues_store_known_told,
     ngx_queues_store_known_failed
 };
@@ -58,6 +98,25 @@ ngx_queues_store_known_exit(void)
 }
 
 
+static void
+ngx_queues_store_known_add(ngx_queues_store_batch_t *batch,
+    ngx_queues_store_listing_t *listing, ngx_str_t *root)
+{
+    if (listing->pending
+        || (listing->root
+            && ngx_current_msec - listing->sent < NGX_QUEUES_STORE_KNOWN_AGAIN))
+    {
+        return;
+    }
+
+    listing->root = root;
+    listing->pending = 1;
+    ngx_queue_insert_tail(&batch->urgent, &listing->queue);
+
+    ngx_queues_store_batch_next(batch);
+}
+
+
 void
 ngx_queues_store_known_note(ngx_queues_store_project_t *p)
 {
@@ -80,54 +139,4 @@ ngx_queues_store_known_scraped(ngx_str_t *root)
     if (p) {
         ngx_queues_store_known_note(p);
     }
-}
-
-
-static void
-ngx_queues_store_known_add(ngx_queues_store_batch_t *batch,
-    ngx_queues_store_listing_t *listing, ngx_str_t *root)
-{
-    if (listing->pending
-        || (listing->root
-            && ngx_current_msec - listing->sent < NGX_QUEUES_STORE_KNOWN_AGAIN))
-    {
-        return;
-    }
-
-    listing->root = root;
-    listing->pending = 1;
-    ngx_queue_insert_tail(&batch->urgent, &listing->queue);
-
-    ngx_queues_store_batch_next(batch);
-}
-
-
-static void
-ngx_queues_store_known_args(ngx_queue_t *q, ngx_str_t *args, u_char *text)
-{
-    ngx_queues_store_listing_t  *listing;
-
-    listing = ngx_queue_data(q, ngx_queues_store_listing_t, queue);
-
-    args[0] = *listing->root;
-    listing->sent = ngx_current_msec;
-}
-
-
-static void
-ngx_queues_store_known_told(ngx_queue_t *q)
-{
-    ngx_queues_store_listing_t  *listing;
-
-    listing = ngx_queue_data(q, ngx_queues_store_listing_t, queue);
-
-    listing->pending = 0;
-}
-
-
-static void
-ngx_queues_store_known_failed(const char *reason)
-{
-    ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
-                  "could not register projects for metrics: %s", reason);
 }

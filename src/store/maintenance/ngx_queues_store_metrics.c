@@ -4,315 +4,178 @@
 #include "../core/ngx_queues_store_call.h"
 
 
-#define NGX_QUEUES_STORE_METRICS_HEAD  6     /* elements before the queues */
-#define NGX_QUEUES_STORE_METRICS_ELTS  12    /* of each */
-
-
-static ngx_int_t ngx_queues_store_metrics_projects_parse(
-    ngx_queues_store_call_t *call, ngx_queues_redis_reply_t *reply,
-    ngx_queues_store_result_t *result);
-static ngx_int_t ngx_queues_store_metrics_project(ngx_str_t *root,
-    ngx_queues_store_metrics_project_t *project);
-static ngx_int_t ngx_queues_store_metrics_queues_parse(
-    ngx_queues_store_call_t *call, ngx_queues_redis_reply_t *reply,
-    ngx_queues_store_result_t *result);
-static ngx_int_t ngx_queues_store_metrics_queue(
-    ngx_queues_redis_reply_t *elts, ngx_queues_store_metrics_queue_t *queue);
-static void ngx_queues_store_metrics_forget(ngx_str_t *list, ngx_str_t *root);
-static void ngx_queues_store_metrics_forget_done(void *data,
-    ngx_queues_store_result_t *result);
-static void ngx_queues_store_metrics_forgotten(void *data,
-    ngx_queues_store_result_t *result);
-
-
-static ngx_str_t  ngx_queues_store_known = ngx_string(NGX_QUEUES_STORE_KNOWN);
-static ngx_str_t  ngx_queues_store_standby_field =
-    ngx_string(NGX_QUEUES_STORE_KNOWN_STANDBY);
-
-
 ngx_int_t
-ngx_queues_store_metrics_projects_start(ngx_str_t *cursor, ngx_uint_t limit,
-    ngx_queues_store_done_pt done, void *data)
+ngx_queues_store_root_name(ngx_str_t *root, ngx_str_t *name)
 {
-    u_char     buf[NGX_QUEUES_BASE_DECIMAL_MAX];
-    ngx_str_t  args[2];
+    size_t  prefix;
 
-    args[0] = *cursor;
-    (void) ngx_queues_store_number_arg(&args[1], buf, limit);
+    prefix = sizeof(NGX_QUEUES_STORE_ROOT_PREFIX) - 1;
 
-    return ngx_queues_store_call("known_list", ngx_queues_store_known_key(),
-                                 args, 2, NGX_QUEUES_STORE_READS,
-                                 ngx_queues_store_metrics_projects_parse, done,
-                                 data);
-}
-
-
-/* cursor, then roots */
-
-static ngx_int_t
-ngx_queues_store_metrics_projects_parse(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
-{
-    ngx_str_t                            root;
-    ngx_uint_t                           i;
-    ngx_queues_store_metrics_t          *metrics;
-    ngx_queues_store_metrics_project_t  *project;
-
-    if (reply->type != NGX_QUEUES_REDIS_ARRAY || reply->nelts == 0) {
-        return NGX_ERROR;
-    }
-
-    metrics = ngx_pcalloc(reply->pool,
-                          sizeof(ngx_queues_store_metrics_t)
-                          + (reply->nelts - 1)
-                            * sizeof(ngx_queues_store_metrics_project_t));
-    if (metrics == NULL) {
-        return NGX_ERROR;
-    }
-
-    result->metrics = metrics;
-    metrics->projects = (ngx_queues_store_metrics_project_t *) &metrics[1];
-
-    if (ngx_queues_store_string(&reply->elts[0], &metrics->next) != NGX_OK) {
-        return NGX_ERROR;
-    }
-
-    for (i = 1; i < reply->nelts; i++) {
-
-        if (ngx_queues_store_string(&reply->elts[i], &root) != NGX_OK) {
-            return NGX_ERROR;
-        }
-
-        project = &metrics->projects[metrics->nprojects];
-
-        /* what others wrote there is left alone */
-
-        if (ngx_queues_store_metrics_project(&root, project) == NGX_OK) {
-            metrics->nprojects++;
-        }
-    }
-
-    return NGX_OK;
-}
-
-
-static ngx_int_t
-ngx_queues_store_metrics_project(ngx_str_t *root,
-    ngx_queues_store_metrics_project_t *project)
-{
-    size_t   len;
-    u_char  *slash, *start, *last;
-
-    len = sizeof(NGX_QUEUES_STORE_ROOT_PREFIX) - 1;
-
-    if (root->len <= len
-        || ngx_memcmp(root->data, NGX_QUEUES_STORE_ROOT_PREFIX, len) != 0
-        || root->data[root->len - 1] != '}')
-    {
+    if (root->len <= prefix + 1) {
+        ngx_str_null(name);
         return NGX_DECLINED;
     }
 
-    start = root->data + len;
-    last = root->data + root->len - 1;
+    name->data = root->data + prefix;
+    name->len = root->len - prefix - 1;
 
-    slash = ngx_strlchr(start, last, '/');
-    if (slash == NULL) {
-        return NGX_DECLINED;
-    }
-
-    project->root = *root;
-    project->organization.data = start;
-    project->organization.len = slash - start;
-    project->project.data = slash + 1;
-    project->project.len = last - slash - 1;
-
-    return NGX_OK;
+    return (ngx_memcmp(root->data, NGX_QUEUES_STORE_ROOT_PREFIX, prefix) == 0
+            && name->data[name->len] == '}') ? NGX_OK : NGX_DECLINED;
 }
 
 
-ngx_int_t
-ngx_queues_store_metrics_queues_start(ngx_str_t *root, ngx_str_t *cursor,
-    ngx_uint_t limit, ngx_queues_store_done_pt done, void *data)
-{
-    u_char     buf[NGX_QUEUES_BASE_DECIMAL_MAX];
-    ngx_str_t  args[2];
+static const ngx_queues_column_t  ngx_queues_store_page_args[] = {
+    ngx_queues_column(ngx_queues_store_page_args_t, cursor, TEXT),
+    ngx_queues_column(ngx_queues_store_page_args_t, limit, UINT),
+    ngx_queues_null_column
+};
 
-    args[0] = *cursor;
-    (void) ngx_queues_store_number_arg(&args[1], buf, limit);
+static const ngx_queues_column_t  ngx_queues_store_root_column[] = {
+    ngx_queues_column_value(root, TEXT),
+    ngx_queues_null_column
+};
 
-    return ngx_queues_store_call("metrics_queues", root, args, 2,
-                                 NGX_QUEUES_STORE_READS,
-                                 ngx_queues_store_metrics_queues_parse, done,
-                                 data);
-}
+static const ngx_queues_column_t  ngx_queues_store_known_reply[] = {
+    ngx_queues_column(ngx_queues_store_known_t, cursor, TEXT),
+    ngx_queues_column_rows(ngx_queues_store_known_t, roots, ROWS,
+                           ngx_str_t, ngx_queues_store_root_column),
+    ngx_queues_null_column
+};
 
+static const ngx_queues_column_t  ngx_queues_store_forget_reply[] = {
+    ngx_queues_column_value(forgotten, FLAG),
+    ngx_queues_null_column
+};
 
-/* cursor all expired deadLettered dropped nothing, then queues */
+const ngx_queues_function_t  ngx_queues_store_known_list_function = {
+    .name = "known_list",
+    .flags = NGX_QUEUES_FUNCTION_READS,
+    .args = ngx_queues_store_page_args,
+    .reply = ngx_queues_store_known_reply,
+    .size = sizeof(ngx_queues_store_known_t)
+};
 
-static ngx_int_t
-ngx_queues_store_metrics_queues_parse(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
-{
-    uint64_t                     nothing;
-    ngx_uint_t                   i, n;
-    ngx_queues_redis_reply_t    *elt;
-    ngx_queues_store_metrics_t  *metrics;
+static const ngx_queues_function_t  ngx_queues_store_known_forget_function = {
+    .name = "known_forget",
+    .flags = NGX_QUEUES_FUNCTION_READS,
+    .args = ngx_queues_store_root_column,
+    .reply = ngx_queues_store_forget_reply,
+    .size = sizeof(ngx_uint_t)
+};
 
-    n = NGX_QUEUES_STORE_METRICS_HEAD;
-
-    if (reply->type != NGX_QUEUES_REDIS_ARRAY
-        || reply->nelts < n
-        || (reply->nelts - n) % NGX_QUEUES_STORE_METRICS_ELTS)
-    {
-        return NGX_ERROR;
-    }
-
-    n = (reply->nelts - n) / NGX_QUEUES_STORE_METRICS_ELTS;
-
-    metrics = ngx_pcalloc(reply->pool,
-                          sizeof(ngx_queues_store_metrics_t)
-                          + n * sizeof(ngx_queues_store_metrics_queue_t));
-    if (metrics == NULL) {
-        return NGX_ERROR;
-    }
-
-    result->metrics = metrics;
-    metrics->queues = (ngx_queues_store_metrics_queue_t *) &metrics[1];
-    metrics->nqueues = n;
-
-    elt = reply->elts;
-
-    if (ngx_queues_store_string(&elt[0], &metrics->next) != NGX_OK
-        || ngx_queues_store_unsigned(&elt[1], &metrics->all) != NGX_OK
-        || ngx_queues_store_unsigned(&elt[2], &metrics->totals.expired)
-           != NGX_OK
-        || ngx_queues_store_unsigned(&elt[3], &metrics->totals.dead_lettered)
-           != NGX_OK
-        || ngx_queues_store_unsigned(&elt[4], &metrics->totals.dropped)
-           != NGX_OK
-        || ngx_queues_store_unsigned(&elt[5], &nothing) != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    elt += NGX_QUEUES_STORE_METRICS_HEAD;
-
-    for (i = 0; i < n; i++) {
-        if (ngx_queues_store_metrics_queue(elt, &metrics->queues[i])
-            != NGX_OK)
-        {
-            return NGX_ERROR;
-        }
-
-        elt += NGX_QUEUES_STORE_METRICS_ELTS;
-    }
-
-    if (!nothing) {
-        ngx_queues_store_known_scraped(&call->root);
-        return NGX_OK;
-    }
-
-    ngx_queues_store_metrics_forget(&ngx_queues_store_known, &call->root);
-
-    if (ngx_queues_redis_sharded()) {
-        ngx_queues_store_metrics_forget(&ngx_queues_store_standby_field,
-                                        &call->root);
-    }
-
-    return NGX_OK;
-}
-
-
-/*
- * name kind visible inFlight delayed oldest
- *     sent acknowledged expired deadLettered dropped pushFailing
- */
-
-static ngx_int_t
-ngx_queues_store_metrics_queue(ngx_queues_redis_reply_t *elts,
-    ngx_queues_store_metrics_queue_t *queue)
-{
-    ngx_queues_store_counts_t  *counts;
-    ngx_queues_store_totals_t  *totals;
-
-    counts = &queue->counts;
-    totals = &queue->totals;
-
-    if (ngx_queues_store_string(&elts[0], &queue->name) != NGX_OK
-        || ngx_queues_store_string(&elts[1], &queue->kind) != NGX_OK
-        || ngx_queues_store_integer(&elts[2], &counts->visible) != NGX_OK
-        || ngx_queues_store_integer(&elts[3], &counts->in_flight) != NGX_OK
-        || ngx_queues_store_integer(&elts[4], &counts->delayed) != NGX_OK
-        || ngx_queues_store_integer(&elts[5], &counts->oldest) != NGX_OK
-        || ngx_queues_store_unsigned(&elts[10], &totals->dropped) != NGX_OK
-        || ngx_queues_store_integer(&elts[11], &queue->push_failing) != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    return ngx_queues_store_totals(&elts[6], totals);
-}
-
-
-/*
- * A project that has nothing is forgotten when it was so for a while, and what
- * was counted of it goes then.  Nobody waits for this: where it fails the next
- * one who looks does it.
- */
-
-static void
-ngx_queues_store_metrics_forget(ngx_str_t *list, ngx_str_t *root)
-{
-    ngx_str_t                *copy;
-    ngx_queues_store_call_t  *call;
-
-    copy = ngx_alloc(sizeof(ngx_str_t) + root->len, ngx_cycle->log);
-    if (copy == NULL) {
-        return;
-    }
-
-    copy->len = root->len;
-    copy->data = (u_char *) copy + sizeof(ngx_str_t);
-    ngx_memcpy(copy->data, root->data, root->len);
-
-    call = ngx_queues_store_call_create(list, ngx_queues_store_rows_parse,
-                                        ngx_queues_store_metrics_forget_done,
-                                        copy);
-    if (call == NULL) {
-        ngx_free(copy);
-        return;
-    }
-
-    call->reads = 1;
-    call->shape = "n";
-
-    if (ngx_queues_store_call_start(call, "known_forget", copy, 1) != NGX_OK)
-    {
-        ngx_free(copy);
-    }
-}
-
-
-static void
-ngx_queues_store_metrics_forget_done(void *data,
-    ngx_queues_store_result_t *result)
-{
-    ngx_str_t *root = data;
-
-    if (result->code == NGX_QUEUES_STORE_OK && result->values[0].number) {
-        (void) ngx_queues_store_call("metrics_forget", root, NULL, 0,
-                                     NGX_QUEUES_STORE_READS,
-                                     ngx_queues_store_integer_parse,
-                                     ngx_queues_store_metrics_forgotten, NULL);
-    }
-
-    ngx_free(root);
-}
+static const ngx_queues_function_t  ngx_queues_store_metrics_forget_function = {
+    .name = "metrics_forget",
+    .flags = NGX_QUEUES_FUNCTION_READS
+};
 
 
 static void
 ngx_queues_store_metrics_forgotten(void *data,
     ngx_queues_store_result_t *result)
 {
-    /* the next one who looks does what was not done */
+    /* after a failure, the next scrape retries */
 }
+
+
+static void
+ngx_queues_store_known_forgotten(void *root, ngx_queues_store_result_t *result)
+{
+    if (result->code == NGX_QUEUES_STORE_OK && *(ngx_uint_t *) result->reply) {
+        (void) ngx_queues_store_invoke(
+                         &ngx_queues_store_metrics_forget_function, root, NULL,
+                         ngx_queues_store_metrics_forgotten, NULL);
+    }
+}
+
+
+/* A project that has been empty for a while is forgotten, with its totals. */
+
+static void
+ngx_queues_store_known_forget(ngx_str_t *list, ngx_str_t *root)
+{
+    ngx_str_t                *copy;
+    ngx_queues_store_call_t  *call;
+
+    call = ngx_queues_store_prepare(&ngx_queues_store_known_forget_function,
+                                    list, sizeof(ngx_str_t) + root->len,
+                                    ngx_queues_store_known_forgotten, NULL);
+    if (call == NULL) {
+        return;
+    }
+
+    copy = call->context;
+    copy->len = root->len;
+    copy->data = (u_char *) &copy[1];
+    ngx_memcpy(copy->data, root->data, root->len);
+
+    call->data = copy;
+
+    (void) ngx_queues_store_start(call, copy);
+}
+
+
+static ngx_int_t
+ngx_queues_store_scrape_parse(ngx_queues_store_call_t *call,
+    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
+{
+    static ngx_str_t  known = ngx_string(NGX_QUEUES_STORE_KNOWN);
+    static ngx_str_t  standby = ngx_string(NGX_QUEUES_STORE_KNOWN_STANDBY);
+
+    if (ngx_queues_decode_reply(call, reply, result) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    if (!((ngx_queues_store_scrape_t *) result->reply)->empty) {
+        ngx_queues_store_known_scraped(&call->root);
+        return NGX_OK;
+    }
+
+    ngx_queues_store_known_forget(&known, &call->root);
+
+    if (ngx_queues_redis_sharded()) {
+        ngx_queues_store_known_forget(&standby, &call->root);
+    }
+
+    return NGX_OK;
+}
+
+
+static const ngx_queues_column_t  ngx_queues_store_scrape_queue[] = {
+    ngx_queues_column(ngx_queues_store_metrics_queue_t, name, TEXT),
+    ngx_queues_column(ngx_queues_store_metrics_queue_t, kind, TEXT),
+    ngx_queues_column(ngx_queues_store_metrics_queue_t, counts.visible, INT),
+    ngx_queues_column(ngx_queues_store_metrics_queue_t, counts.in_flight, INT),
+    ngx_queues_column(ngx_queues_store_metrics_queue_t, counts.delayed, INT),
+    ngx_queues_column(ngx_queues_store_metrics_queue_t, counts.oldest, INT),
+    ngx_queues_column(ngx_queues_store_metrics_queue_t, totals.sent, UINT),
+    ngx_queues_column(ngx_queues_store_metrics_queue_t,
+                      totals.acknowledged, UINT),
+    ngx_queues_column(ngx_queues_store_metrics_queue_t, totals.expired, UINT),
+    ngx_queues_column(ngx_queues_store_metrics_queue_t,
+                      totals.dead_lettered, UINT),
+    ngx_queues_column(ngx_queues_store_metrics_queue_t, totals.dropped, UINT),
+    ngx_queues_column(ngx_queues_store_metrics_queue_t, push_failing, INT),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_scrape_reply[] = {
+    ngx_queues_column(ngx_queues_store_scrape_t, cursor, TEXT),
+    ngx_queues_column(ngx_queues_store_scrape_t, queue_count, UINT),
+    ngx_queues_column(ngx_queues_store_scrape_t, totals.expired, UINT),
+    ngx_queues_column(ngx_queues_store_scrape_t, totals.dead_lettered, UINT),
+    ngx_queues_column(ngx_queues_store_scrape_t, totals.dropped, UINT),
+    ngx_queues_column(ngx_queues_store_scrape_t, empty, FLAG),
+    ngx_queues_column_rows(ngx_queues_store_scrape_t, queues, ROWS,
+                           ngx_queues_store_metrics_queue_t,
+                           ngx_queues_store_scrape_queue),
+    ngx_queues_null_column
+};
+
+const ngx_queues_function_t  ngx_queues_store_metrics_queues_function = {
+    .name = "metrics_queues",
+    .flags = NGX_QUEUES_FUNCTION_READS,
+    .args = ngx_queues_store_page_args,
+    .reply = ngx_queues_store_scrape_reply,
+    .size = sizeof(ngx_queues_store_scrape_t),
+    .parse = ngx_queues_store_scrape_parse
+};

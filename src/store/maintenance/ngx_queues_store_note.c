@@ -11,23 +11,69 @@
 #define NGX_QUEUES_STORE_NOTE_GAP  20      /* ms between calls */
 
 
-static void ngx_queues_store_note_put(ngx_queues_store_project_t *p,
-    ngx_queue_t *list);
-static void ngx_queues_store_note_args(ngx_queue_t *q, ngx_str_t *args,
-    u_char *text);
-static void ngx_queues_store_note_told(ngx_queue_t *q);
-static void ngx_queues_store_note_failed(const char *reason);
-
-
 static ngx_queues_store_batch_t  ngx_queues_store_note;
 
 
+static const ngx_queues_column_t  ngx_queues_store_note_columns[] = {
+    ngx_queues_column(ngx_queues_store_batch_row_t, root, TEXT),
+    ngx_queues_column(ngx_queues_store_batch_row_t, delay, TEXT),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_note_args[] = {
+    ngx_queues_column_rows(ngx_queues_store_batch_args_t, projects, ROWS,
+                           ngx_queues_store_batch_row_t,
+                           ngx_queues_store_note_columns),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_function_t  ngx_queues_store_project_note_function = {
+    .name = "project_note",
+    .args = ngx_queues_store_note_args
+};
+
+
+static void
+ngx_queues_store_note_row(ngx_queue_t *q, ngx_queues_store_batch_row_t *row)
+{
+    int64_t                      ms;
+    ngx_queues_store_project_t  *p;
+
+    p = ngx_queue_data(q, ngx_queues_store_project_t, notes);
+
+    ms = (ngx_msec_int_t) (p->moment - ngx_current_msec);
+    ms = p->nothing ? -1 : ngx_max(ms, 0);
+
+    row->root = p->root;
+    row->delay.data = row->digits;
+    row->delay.len = ngx_sprintf(row->digits, "%L", ms) - row->digits;
+}
+
+
+static void
+ngx_queues_store_note_told(ngx_queue_t *q)
+{
+    ngx_queues_store_project_t  *p;
+
+    p = ngx_queue_data(q, ngx_queues_store_project_t, notes);
+
+    p->noting = 0;
+}
+
+
+static void
+ngx_queues_store_note_failed(const char *reason)
+{
+    ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
+                  "could not update the maintenance schedule: %s", reason);
+}
+
+
 static ngx_queues_store_batch_kind_t  ngx_queues_store_note_kind = {
-    "project_note",
+    &ngx_queues_store_project_note_function,
     ngx_string(NGX_QUEUES_STORE_REGISTRY),
-    2,
     NGX_QUEUES_STORE_NOTE_GAP,
-    ngx_queues_store_note_args,
+    ngx_queues_store_note_row,
     ngx_queues_store_note_told,
     ngx_queues_store_note_failed
 };
@@ -45,6 +91,20 @@ void
 ngx_queues_store_note_exit(void)
 {
     ngx_queues_store_batch_exit(&ngx_queues_store_note);
+}
+
+
+static void
+ngx_queues_store_note_put(ngx_queues_store_project_t *p, ngx_queue_t *list)
+{
+    if (p->noting) {
+        ngx_queue_remove(&p->notes);
+    }
+
+    p->noting = 1;
+    ngx_queue_insert_tail(list, &p->notes);
+
+    ngx_queues_store_batch_next(&ngx_queues_store_note);
 }
 
 
@@ -74,58 +134,4 @@ ngx_queues_store_note_nothing(ngx_queues_store_project_t *p)
     p->nothing = 1;
 
     ngx_queues_store_note_put(p, &ngx_queues_store_note.later);
-}
-
-
-static void
-ngx_queues_store_note_put(ngx_queues_store_project_t *p, ngx_queue_t *list)
-{
-    if (p->noting) {
-        ngx_queue_remove(&p->notes);
-    }
-
-    p->noting = 1;
-    ngx_queue_insert_tail(list, &p->notes);
-
-    ngx_queues_store_batch_next(&ngx_queues_store_note);
-}
-
-
-static void
-ngx_queues_store_note_args(ngx_queue_t *q, ngx_str_t *args, u_char *text)
-{
-    ngx_msec_int_t               ms;
-    ngx_queues_store_project_t  *p;
-
-    p = ngx_queue_data(q, ngx_queues_store_project_t, notes);
-
-    args[0] = p->root;
-
-    if (p->nothing) {
-        ngx_str_set(&args[1], "-1");
-        return;
-    }
-
-    ms = (ngx_msec_int_t) (p->moment - ngx_current_msec);
-
-    (void) ngx_queues_store_number_arg(&args[1], text, ngx_max(ms, 0));
-}
-
-
-static void
-ngx_queues_store_note_told(ngx_queue_t *q)
-{
-    ngx_queues_store_project_t  *p;
-
-    p = ngx_queue_data(q, ngx_queues_store_project_t, notes);
-
-    p->noting = 0;
-}
-
-
-static void
-ngx_queues_store_note_failed(const char *reason)
-{
-    ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
-                  "could not update the maintenance schedule: %s", reason);
 }

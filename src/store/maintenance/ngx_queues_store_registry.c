@@ -10,15 +10,16 @@
  */
 
 #include "ngx_queues_store_maintain.h"
+#include "ngx_queues_store_metrics.h"
 #include "../core/ngx_queues_store_call.h"
 #include "../../base/crypto/ngx_queues_base_handle.h"
 
 
-#define NGX_QUEUES_STORE_PAGE          "100"
+#define NGX_QUEUES_STORE_PAGE          100
 #define NGX_QUEUES_STORE_PAGE_BUSY     100     /* wait: no next page */
 
 /* all in ms; what is to come until the next pass is told in this one */
-#define NGX_QUEUES_STORE_AHEAD         "6000"
+#define NGX_QUEUES_STORE_AHEAD         6000
 #define NGX_QUEUES_STORE_PASS          4750    /* from pass to pass */
 #define NGX_QUEUES_STORE_PASS_JITTER   500
 #define NGX_QUEUES_STORE_PAGE_NEXT     200     /* from page to page */
@@ -44,20 +45,277 @@ typedef struct {
 } ngx_queues_store_registry_t;
 
 
-static void ngx_queues_store_registry_handler(ngx_event_t *ev);
-static ngx_str_t *ngx_queues_store_registry_source(void);
-static void ngx_queues_store_registry_done(void *data,
-    ngx_queues_redis_result_e rc, ngx_queues_redis_reply_t *reply);
-static ngx_int_t ngx_queues_store_registry_page(
-    ngx_queues_redis_reply_t *reply);
-static void ngx_queues_store_registry_project(ngx_str_t *root, int64_t left);
-static void ngx_queues_store_registry_failed(const char *reason);
+typedef struct {
+    uint64_t           ahead;    /* ms */
+    uint64_t           limit;
+    ngx_str_t          cursor;
+} ngx_queues_store_due_args_t;
+
+
+typedef struct {
+    ngx_str_t          root;
+    int64_t            left;     /* ms; negative: overdue */
+} ngx_queues_store_due_project_t;
+
+
+typedef struct {
+    ngx_str_t          cursor;
+    ngx_queues_list_t  projects;
+} ngx_queues_store_due_t;
+
+
+static const ngx_queues_column_t  ngx_queues_store_due_args[] = {
+    ngx_queues_column(ngx_queues_store_due_args_t, ahead, UINT),
+    ngx_queues_column(ngx_queues_store_due_args_t, limit, UINT),
+    ngx_queues_column(ngx_queues_store_due_args_t, cursor, TEXT),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_due_project[] = {
+    ngx_queues_column(ngx_queues_store_due_project_t, root, TEXT),
+    ngx_queues_column(ngx_queues_store_due_project_t, left, INT),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_due_reply[] = {
+    ngx_queues_column(ngx_queues_store_due_t, cursor, TEXT),
+    ngx_queues_column_rows(ngx_queues_store_due_t, projects, ROWS,
+                           ngx_queues_store_due_project_t,
+                           ngx_queues_store_due_project),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_function_t  ngx_queues_store_project_due_function = {
+    .name = "project_due",
+    .args = ngx_queues_store_due_args,
+    .reply = ngx_queues_store_due_reply,
+    .size = sizeof(ngx_queues_store_due_t)
+};
 
 
 static ngx_queues_store_registry_t  ngx_queues_store_registry;
 
 static ngx_str_t  ngx_queues_store_registry_key =
     ngx_string(NGX_QUEUES_STORE_REGISTRY);
+
+
+static ngx_str_t *
+ngx_queues_store_registry_source(void)
+{
+    if (ngx_queues_redis_blocked(&ngx_queues_store_registry_key)
+        || ngx_queues_store_push_on_standby())
+    {
+        return ngx_queues_store_known_key();
+    }
+
+    return &ngx_queues_store_registry_key;
+}
+
+
+static ngx_int_t
+ngx_queues_store_registry_cursor(ngx_str_t *cursor)
+{
+    ngx_queues_store_registry_t *reg = &ngx_queues_store_registry;
+
+    if (cursor->len > sizeof(reg->text)) {
+        ngx_log_error(NGX_LOG_ALERT, ngx_cycle->log, 0,
+                      "unexpected reply from a Redis function");
+        return NGX_ERROR;
+    }
+
+    reg->cursor.len = cursor->len;
+    ngx_memcpy(reg->text, cursor->data, cursor->len);
+
+    return NGX_OK;
+}
+
+
+static ngx_int_t
+ngx_queues_store_registry_sweep(ngx_queues_redis_reply_t *reply)
+{
+    ngx_str_t                  name, *root;
+    ngx_uint_t                 i;
+    ngx_queues_store_known_t  *known;
+
+    known = ngx_queues_store_decode_raw(&ngx_queues_store_known_list_function,
+                                        reply);
+
+    if (known == NULL
+        || ngx_queues_store_registry_cursor(&known->cursor) != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    for (i = 0, root = known->roots.elts; i < known->roots.nelts; i++, root++) {
+        if (!ngx_queues_redis_blocked(root)
+            && ngx_queues_store_root_name(root, &name) == NGX_OK)
+        {
+            ngx_queues_store_maintain_adopt(root, -NGX_QUEUES_STORE_GRACE);
+        }
+    }
+
+    return NGX_OK;
+}
+
+
+static ngx_int_t
+ngx_queues_store_registry_page(ngx_queues_redis_reply_t *reply)
+{
+    ngx_str_t                        name;
+    ngx_uint_t                       i;
+    ngx_queues_store_due_t          *due;
+    ngx_queues_store_due_project_t  *p;
+
+    due = ngx_queues_store_decode_raw(&ngx_queues_store_project_due_function,
+                                      reply);
+
+    if (due == NULL || ngx_queues_store_registry_cursor(&due->cursor) != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    for (i = 0, p = due->projects.elts; i < due->projects.nelts; i++, p++) {
+        if (ngx_queues_store_root_name(&p->root, &name) == NGX_OK) {
+            ngx_queues_store_maintain_adopt(&p->root, p->left);
+        }
+    }
+
+    return NGX_OK;
+}
+
+
+static void
+ngx_queues_store_registry_failed(const char *reason)
+{
+    ngx_msec_t                    ms;
+    ngx_queues_store_registry_t  *reg;
+
+    reg = &ngx_queues_store_registry;
+
+    reg->cursor.len = 0;
+
+    if (!ngx_queues_store_ready(&ngx_queues_store_registry_key)) {
+
+        /* the link comes back by itself */
+
+        ngx_add_timer(&reg->timer, NGX_QUEUES_STORE_PAGE_WAIT);
+        return;
+    }
+
+    reg->failures++;
+
+    ms = ngx_queues_store_maintain_pause(reg->failures,
+                                         NGX_QUEUES_STORE_PAGE_REFUSED);
+
+    ngx_add_timer(&reg->timer, ms);
+
+    ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
+                  "could not read the maintenance schedule: %s", reason);
+}
+
+
+static void
+ngx_queues_store_registry_done(void *data, ngx_queues_redis_result_e rc,
+    ngx_queues_redis_reply_t *reply)
+{
+    const char                   *reason;
+    ngx_queues_store_registry_t  *reg;
+
+    reg = &ngx_queues_store_registry;
+
+    if (rc == NGX_QUEUES_REDIS_TIMEOUT) {
+
+        /* it will be called once more, and no other call is made till then */
+
+        return;
+    }
+
+    reason = NULL;
+
+    if (rc != NGX_QUEUES_REDIS_OK) {
+        reason = ngx_queues_redis_result_text(rc);
+
+    } else if ((reg->sweep ? ngx_queues_store_registry_sweep(reply)
+                           : ngx_queues_store_registry_page(reply))
+               != NGX_OK)
+    {
+        reason = "unexpected reply";
+    }
+
+    if (reply) {
+        ngx_queues_redis_reply_free(reply);
+    }
+
+    if (reason) {
+        ngx_queues_store_registry_failed(reason);
+        return;
+    }
+
+    reg->failures = 0;
+
+    if (reg->cursor.len) {
+        ngx_add_timer(&reg->timer, NGX_QUEUES_STORE_PAGE_NEXT);
+
+    } else if (reg->repeat) {
+        ngx_add_timer(&reg->timer, NGX_QUEUES_STORE_PASS
+                                   + ngx_random()
+                                     % NGX_QUEUES_STORE_PASS_JITTER);
+    }
+}
+
+
+static void
+ngx_queues_store_registry_handler(ngx_event_t *ev)
+{
+    ngx_int_t                      rc;
+    ngx_str_t                     *key;
+    ngx_queues_store_registry_t   *reg;
+    ngx_queues_store_due_args_t    due;
+    ngx_queues_store_page_args_t   page;
+
+    reg = &ngx_queues_store_registry;
+
+    if (ngx_exiting) {
+        return;
+    }
+
+    key = ngx_queues_store_registry_source();
+
+    if (reg->sweep != (key != &ngx_queues_store_registry_key)) {
+        reg->sweep = !reg->sweep;
+        reg->cursor.len = 0;
+    }
+
+    if (!ngx_queues_store_ready(key)
+        || ngx_queues_store_projects_ready() > NGX_QUEUES_STORE_PAGE_BUSY)
+    {
+        ngx_add_timer(ev, NGX_QUEUES_STORE_PAGE_WAIT
+                          + ngx_random() % NGX_QUEUES_STORE_PAGE_WAIT);
+        return;
+    }
+
+    if (reg->sweep) {
+        page.cursor = reg->cursor;
+        page.limit = NGX_QUEUES_STORE_PAGE;
+
+        rc = ngx_queues_store_invoke_raw(&ngx_queues_store_known_list_function,
+                                         key, &page,
+                                         ngx_queues_store_registry_done, reg);
+
+    } else {
+        due.ahead = NGX_QUEUES_STORE_AHEAD;
+        due.limit = NGX_QUEUES_STORE_PAGE;
+        due.cursor = reg->cursor;
+
+        rc = ngx_queues_store_invoke_raw(&ngx_queues_store_project_due_function,
+                                         key, &due,
+                                         ngx_queues_store_registry_done, reg);
+    }
+
+    if (rc != NGX_OK) {
+        ngx_queues_store_registry_failed("no memory");
+    }
+}
 
 
 void
@@ -90,216 +348,4 @@ ngx_queues_store_registry_exit(void)
     if (ngx_queues_store_registry.timer.timer_set) {
         ngx_del_timer(&ngx_queues_store_registry.timer);
     }
-}
-
-
-static void
-ngx_queues_store_registry_handler(ngx_event_t *ev)
-{
-    ngx_int_t                     rc;
-    ngx_str_t                     args[3], *key;
-    ngx_queues_store_registry_t  *reg;
-
-    reg = &ngx_queues_store_registry;
-
-    if (ngx_exiting) {
-        return;
-    }
-
-    key = ngx_queues_store_registry_source();
-
-    if (reg->sweep != (key != &ngx_queues_store_registry_key)) {
-        reg->sweep = !reg->sweep;
-        reg->cursor.len = 0;
-    }
-
-    if (!ngx_queues_store_ready(key)
-        || ngx_queues_store_projects_ready() > NGX_QUEUES_STORE_PAGE_BUSY)
-    {
-        ngx_add_timer(ev, NGX_QUEUES_STORE_PAGE_WAIT
-                          + ngx_random() % NGX_QUEUES_STORE_PAGE_WAIT);
-        return;
-    }
-
-    ngx_str_set(&args[1], NGX_QUEUES_STORE_PAGE);
-
-    if (reg->sweep) {
-        args[0] = reg->cursor;
-
-        rc = ngx_queues_redis_call("known_list", key, args, 2,
-                                   ngx_queues_store_registry_done, reg);
-
-    } else {
-        ngx_str_set(&args[0], NGX_QUEUES_STORE_AHEAD);
-        args[2] = reg->cursor;
-
-        rc = ngx_queues_redis_call("project_due", key, args, 3,
-                                   ngx_queues_store_registry_done, reg);
-    }
-
-    if (rc != NGX_OK) {
-        ngx_queues_store_registry_failed("no memory");
-    }
-}
-
-
-static ngx_str_t *
-ngx_queues_store_registry_source(void)
-{
-    if (ngx_queues_redis_blocked(&ngx_queues_store_registry_key)
-        || ngx_queues_store_push_on_standby())
-    {
-        return ngx_queues_store_known_key();
-    }
-
-    return &ngx_queues_store_registry_key;
-}
-
-
-static void
-ngx_queues_store_registry_done(void *data, ngx_queues_redis_result_e rc,
-    ngx_queues_redis_reply_t *reply)
-{
-    const char                   *reason;
-    ngx_queues_store_registry_t  *reg;
-
-    reg = &ngx_queues_store_registry;
-
-    if (rc == NGX_QUEUES_REDIS_TIMEOUT) {
-
-        /* it will be called once more, and no other call is made till then */
-
-        return;
-    }
-
-    reason = NULL;
-
-    if (rc != NGX_QUEUES_REDIS_OK) {
-        reason = ngx_queues_redis_result_text(rc);
-
-    } else if (ngx_queues_store_registry_page(reply) != NGX_OK) {
-        reason = "unexpected reply";
-    }
-
-    if (reply) {
-        ngx_queues_redis_reply_free(reply);
-    }
-
-    if (reason) {
-        ngx_queues_store_registry_failed(reason);
-        return;
-    }
-
-    reg->failures = 0;
-
-    if (reg->cursor.len) {
-        ngx_add_timer(&reg->timer, NGX_QUEUES_STORE_PAGE_NEXT);
-
-    } else if (reg->repeat) {
-        ngx_add_timer(&reg->timer, NGX_QUEUES_STORE_PASS
-                                   + ngx_random()
-                                     % NGX_QUEUES_STORE_PASS_JITTER);
-    }
-}
-
-
-/* cursor, then pairs of root and ms left; in a sweep, only roots */
-
-static ngx_int_t
-ngx_queues_store_registry_page(ngx_queues_redis_reply_t *reply)
-{
-    int64_t                       left;
-    ngx_str_t                     str;
-    ngx_uint_t                    i;
-    ngx_queues_store_registry_t  *reg;
-
-    reg = &ngx_queues_store_registry;
-
-    if (reply->type != NGX_QUEUES_REDIS_ARRAY
-        || reply->nelts == 0
-        || (!reg->sweep && reply->nelts % 2 == 0)
-        || ngx_queues_store_string(&reply->elts[0], &str) != NGX_OK
-        || str.len > sizeof(reg->text))
-    {
-        goto wrong;
-    }
-
-    reg->cursor.len = str.len;
-    ngx_memcpy(reg->text, str.data, str.len);
-
-    left = -NGX_QUEUES_STORE_GRACE;
-
-    for (i = 1; i < reply->nelts; i++) {
-
-        if (ngx_queues_store_string(&reply->elts[i], &str) != NGX_OK
-            || (!reg->sweep
-                && ngx_queues_store_integer(&reply->elts[++i], &left)
-                   != NGX_OK))
-        {
-            goto wrong;
-        }
-
-        if (!reg->sweep || !ngx_queues_redis_blocked(&str)) {
-            ngx_queues_store_registry_project(&str, left);
-        }
-    }
-
-    return NGX_OK;
-
-wrong:
-
-    ngx_log_error(NGX_LOG_ALERT, ngx_cycle->log, 0,
-                  "unexpected reply from a Redis function");
-
-    return NGX_ERROR;
-}
-
-
-/* what others wrote there is left alone */
-
-static void
-ngx_queues_store_registry_project(ngx_str_t *root, int64_t left)
-{
-    size_t  len;
-
-    len = sizeof(NGX_QUEUES_STORE_ROOT_PREFIX) - 1;
-
-    if (root->len <= len + 1
-        || ngx_memcmp(root->data, NGX_QUEUES_STORE_ROOT_PREFIX, len) != 0
-        || root->data[root->len - 1] != '}')
-    {
-        return;
-    }
-
-    ngx_queues_store_maintain_adopt(root, left);
-}
-
-
-static void
-ngx_queues_store_registry_failed(const char *reason)
-{
-    ngx_msec_t                    ms;
-    ngx_queues_store_registry_t  *reg;
-
-    reg = &ngx_queues_store_registry;
-
-    reg->cursor.len = 0;
-
-    if (!ngx_queues_store_ready(&ngx_queues_store_registry_key)) {
-
-        /* the link comes back by itself */
-
-        ngx_add_timer(&reg->timer, NGX_QUEUES_STORE_PAGE_WAIT);
-        return;
-    }
-
-    reg->failures++;
-
-    ms = ngx_queues_store_maintain_pause(reg->failures,
-                                         NGX_QUEUES_STORE_PAGE_REFUSED);
-
-    ngx_add_timer(&reg->timer, ms);
-
-    ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
-                  "could not read the maintenance schedule: %s", reason);
 }

@@ -9,7 +9,7 @@
 #include "../../redis/ngx_queues_redis_status.h"
 
 
-#define NGX_QUEUES_STORE_STEPS         "10"       /* queues in one call */
+#define NGX_QUEUES_STORE_STEPS         10         /* queues in one call */
 #define NGX_QUEUES_STORE_CALLS         8          /* at once, of a worker */
 
 /* all in ms */
@@ -40,111 +40,289 @@ typedef struct {
 } ngx_queues_store_work_t;
 
 
-static ngx_int_t ngx_queues_store_work_holder(ngx_cycle_t *cycle);
-static void ngx_queues_store_work_pause_handler(ngx_event_t *ev);
-static void ngx_queues_store_work_run_handler(ngx_event_t *ev);
-static ngx_uint_t ngx_queues_store_work_active(void);
-static ngx_int_t ngx_queues_store_work_start(ngx_queues_store_project_t *p);
-static void ngx_queues_store_work_done(void *data,
-    ngx_queues_redis_result_e rc, ngx_queues_redis_reply_t *reply);
-static void ngx_queues_store_work_settle(ngx_queues_store_project_t *p,
-    ngx_queues_redis_reply_t *reply);
-static void ngx_queues_store_work_behind(ngx_queues_store_project_t *p,
-    ngx_msec_t next);
-static void ngx_queues_store_work_refused(ngx_queues_store_project_t *p,
-    const char *reason);
-static void ngx_queues_store_work_failed(const char *reason);
-static ngx_uint_t ngx_queues_store_work_own(ngx_queues_redis_result_e rc);
+typedef struct {
+    ngx_str_t      holder;
+    uint64_t       steps;
+} ngx_queues_store_maintain_args_t;
+
+
+typedef struct {
+    ngx_uint_t     leased;       /* this worker holds the lease */
+    int64_t        next;         /* ms, -1: never; or until the lease ends */
+    int64_t        active;       /* push subscriptions */
+} ngx_queues_store_maintained_t;
+
+
+static const ngx_queues_column_t  ngx_queues_store_maintain_args[] = {
+    ngx_queues_column(ngx_queues_store_maintain_args_t, holder, TEXT),
+    ngx_queues_column(ngx_queues_store_maintain_args_t, steps, UINT),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_maintain_reply[] = {
+    ngx_queues_column(ngx_queues_store_maintained_t, leased, FLAG),
+    ngx_queues_column(ngx_queues_store_maintained_t, next, INT),
+    ngx_queues_column(ngx_queues_store_maintained_t, active, INT),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_function_t  ngx_queues_store_maintain_function = {
+    .name = "maintain",
+    .args = ngx_queues_store_maintain_args,
+    .reply = ngx_queues_store_maintain_reply,
+    .size = sizeof(ngx_queues_store_maintained_t)
+};
 
 
 static ngx_queues_store_work_t  ngx_queues_store_work;
-
-
-ngx_int_t
-ngx_queues_store_work_init(ngx_cycle_t *cycle)
-{
-    ngx_queues_store_work_t  *work;
-
-    work = &ngx_queues_store_work;
-
-    ngx_memzero(work, sizeof(ngx_queues_store_work_t));
-
-    work->ident = (ngx_socket_t) -1;
-
-    work->pause.handler = ngx_queues_store_work_pause_handler;
-    work->pause.data = work;
-    work->pause.log = cycle->log;
-    work->pause.cancelable = 1;
-
-    work->recount = work->pause;
-
-    ngx_queue_init(&work->calling);
-
-    work->run.handler = ngx_queues_store_work_run_handler;
-    work->run.data = work;
-    work->run.log = cycle->log;
-
-    return ngx_queues_store_work_holder(cycle);
-}
-
-
-void
-ngx_queues_store_work_exit(void)
-{
-    ngx_queues_store_work_t  *work;
-
-    work = &ngx_queues_store_work;
-
-    if (work->pause.timer_set) {
-        ngx_del_timer(&work->pause);
-    }
-
-    if (work->recount.timer_set) {
-        ngx_del_timer(&work->recount);
-    }
-
-    if (work->run.posted) {
-        ngx_delete_posted_event(&work->run);
-    }
-}
-
-
-/* a text that no other worker has, also after a reboot or in a container */
-
-static ngx_int_t
-ngx_queues_store_work_holder(ngx_cycle_t *cycle)
-{
-    u_char                   *p, bytes[8];
-    ngx_queues_store_work_t  *work;
-
-    work = &ngx_queues_store_work;
-
-    if (ngx_queues_store_random(bytes, sizeof(bytes)) != NGX_OK) {
-        return NGX_ERROR;
-    }
-
-    p = ngx_snprintf(work->name, sizeof(work->name) - 2 * sizeof(bytes),
-                     "%V:%P:", &cycle->hostname, ngx_pid);
-    p = ngx_hex_dump(p, bytes, sizeof(bytes));
-
-    work->holder.data = work->name;
-    work->holder.len = p - work->name;
-
-    return NGX_OK;
-}
-
-
-void
-ngx_queues_store_work_run(void)
-{
-    ngx_post_event(&ngx_queues_store_work.run, &ngx_posted_events);
-}
 
 
 static void
 ngx_queues_store_work_pause_handler(ngx_event_t *ev)
 {
     ngx_queues_store_work_run();
+}
+
+
+/* Calls that are stuck on an unavailable shard do not count to the limit. */
+
+static ngx_uint_t
+ngx_queues_store_work_active(void)
+{
+    ngx_uint_t                   n;
+    ngx_queue_t                 *q, *calling;
+    ngx_queues_store_project_t  *p;
+
+    calling = &ngx_queues_store_work.calling;
+    n = 0;
+
+    for (q = ngx_queue_head(calling); q != calling; q = ngx_queue_next(q)) {
+        p = ngx_queue_data(q, ngx_queues_store_project_t, queue);
+        n += ngx_queues_store_ready(&p->root);
+    }
+
+    return n;
+}
+
+
+/* nobody's own: Redis is not as it should be */
+
+static void
+ngx_queues_store_work_failed(const char *reason)
+{
+    ngx_queues_store_work_t  *work;
+
+    work = &ngx_queues_store_work;
+
+    if (!ngx_queues_store_ready(NULL) || work->pause.timer_set) {
+
+        /* a link that is down is waited for without a call */
+
+        return;
+    }
+
+    work->failures++;
+
+    ngx_add_timer(&work->pause,
+                  ngx_queues_store_maintain_pause(work->failures,
+                                                  NGX_QUEUES_STORE_PAUSE));
+
+    ngx_log_error(NGX_LOG_WARN, ngx_cycle->log, 0, "background maintenance is "
+                                                   "paused: %s",
+                  reason);
+}
+
+
+/* the project's own failure: others are not to wait for it */
+
+static void
+ngx_queues_store_work_refused(ngx_queues_store_project_t *p,
+    const char *reason)
+{
+    ngx_msec_t  ms;
+
+    p->failures++;
+
+    ms = ngx_queues_store_maintain_pause(p->failures,
+                                         NGX_QUEUES_STORE_REFUSED);
+
+    ngx_queues_store_maintain_at(p, ms);
+    ngx_queues_store_note_soon(p, ms);
+
+    if (ngx_queues_store_work.logged != ngx_time()) {
+        ngx_queues_store_work.logged = ngx_time();
+
+        ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
+                      "maintenance of \"%V\" failed: %s", &p->root, reason);
+    }
+}
+
+
+/* another worker has the lease, for so many ms */
+
+static void
+ngx_queues_store_work_behind(ngx_queues_store_project_t *p, ngx_msec_t next)
+{
+    ngx_msec_t  ms;
+
+    /*
+     * Where this worker has noted an earlier moment, that has come, and its
+     * holder may have been before it.
+     */
+
+    ms = next > NGX_QUEUES_STORE_GRACE ? next - NGX_QUEUES_STORE_GRACE : next;
+
+    ngx_queues_store_note_soon(p, ms);
+
+    if (!p->adopted) {
+
+        /* should the one who is first not come; and not all at once */
+
+        ngx_queues_store_maintain_at(p, next + NGX_QUEUES_STORE_BEHIND
+                                     + ngx_random()
+                                       % NGX_QUEUES_STORE_BEHIND_JITTER);
+
+    } else if (ms == next) {
+
+        /* the holder's moment has come, and it has not */
+
+        ngx_queues_store_maintain_at(p, next + ngx_random()
+                                               % NGX_QUEUES_STORE_BEHIND);
+
+    } else {
+
+        /* the registry will tell when it has to be looked after again */
+
+        ngx_queues_store_project_idle(p);
+    }
+}
+
+
+static void
+ngx_queues_store_work_settle(ngx_queues_store_project_t *p,
+    ngx_queues_redis_reply_t *reply)
+{
+    int64_t                         next;
+    ngx_queues_store_maintained_t  *done;
+
+    done = ngx_queues_store_decode_raw(&ngx_queues_store_maintain_function,
+                                       reply);
+    if (done == NULL) {
+        ngx_queues_store_work_refused(p, "unexpected reply");
+        return;
+    }
+
+    p->failures = 0;
+
+    ngx_queues_store_push_saw(&p->root, done->active);
+
+    next = ngx_min(done->next, NGX_QUEUES_STORE_FAR);
+
+    if (!done->leased) {
+        ngx_queues_store_work_behind(p, (ngx_msec_t) ngx_max(next, 0));
+
+    } else if (next < 0) {
+        ngx_queues_store_project_idle(p);
+        ngx_queues_store_note_nothing(p);
+
+    } else if (next == 0) {
+
+        /* after the others that wait: a long work is not in their way */
+
+        ngx_queues_store_maintain_ready(p);
+        return;
+
+    } else {
+        ngx_queues_store_maintain_at(p, (ngx_msec_t) next);
+        ngx_queues_store_note_soon(p, (ngx_msec_t) next);
+    }
+
+    if (p->touched) {
+
+        /* noted anew: what is to be noted was of the moment just replaced */
+
+        p->used = 0;
+
+        ngx_queues_store_maintain_use(p);
+    }
+}
+
+
+/* whether another project may well fare better */
+
+static ngx_uint_t
+ngx_queues_store_work_own(ngx_queues_redis_result_e rc)
+{
+    switch (rc) {
+
+    case NGX_QUEUES_REDIS_APP:
+    case NGX_QUEUES_REDIS_OOM:
+    case NGX_QUEUES_REDIS_NOPERM:
+    case NGX_QUEUES_REDIS_MOVED:
+    case NGX_QUEUES_REDIS_SCRIPT:
+    case NGX_QUEUES_REDIS_OTHER:
+        return 1;
+
+    default:
+        return 0;
+    }
+}
+
+
+static void
+ngx_queues_store_work_done(void *data, ngx_queues_redis_result_e rc,
+    ngx_queues_redis_reply_t *reply)
+{
+    ngx_queues_store_project_t *p = data;
+
+    if (rc == NGX_QUEUES_REDIS_TIMEOUT) {
+
+        /* its own end is still to come; until then it keeps its room */
+
+        if (!ngx_queues_redis_sharded()) {
+            ngx_queues_store_work_failed(ngx_queues_redis_result_text(rc));
+        }
+
+        return;
+    }
+
+    ngx_queue_remove(&p->queue);
+
+    ngx_queues_store_damage(&p->root, reply);
+
+    if (rc == NGX_QUEUES_REDIS_OK) {
+        ngx_queues_store_work.failures = 0;
+        ngx_queues_store_work_settle(p, reply);
+
+    } else if (ngx_queues_redis_blocked(&p->root)) {
+        ngx_queues_store_maintain_ready(p);
+
+    } else if (ngx_queues_store_work_own(rc) || ngx_queues_redis_sharded()) {
+        ngx_queues_store_work_refused(p, ngx_queues_redis_result_text(rc));
+
+    } else {
+        ngx_queues_store_maintain_ready(p);
+        ngx_queues_store_work_failed(ngx_queues_redis_result_text(rc));
+    }
+
+    if (reply) {
+        ngx_queues_redis_reply_free(reply);
+    }
+
+    ngx_queues_store_work_run();
+}
+
+
+static ngx_int_t
+ngx_queues_store_work_start(ngx_queues_store_project_t *p)
+{
+    ngx_queues_store_maintain_args_t  args = {
+        ngx_queues_store_work.holder, NGX_QUEUES_STORE_STEPS
+    };
+
+    return ngx_queues_store_invoke_raw(&ngx_queues_store_maintain_function,
+                                       &p->root, &args,
+                                       ngx_queues_store_work_done, p);
 }
 
 
@@ -198,250 +376,82 @@ ngx_queues_store_work_run_handler(ngx_event_t *ev)
 }
 
 
-/* Calls that are stuck on an unavailable shard do not count to the limit. */
-
-static ngx_uint_t
-ngx_queues_store_work_active(void)
-{
-    ngx_uint_t                   n;
-    ngx_queue_t                 *q, *calling;
-    ngx_queues_store_project_t  *p;
-
-    calling = &ngx_queues_store_work.calling;
-    n = 0;
-
-    for (q = ngx_queue_head(calling); q != calling; q = ngx_queue_next(q)) {
-        p = ngx_queue_data(q, ngx_queues_store_project_t, queue);
-        n += ngx_queues_store_ready(&p->root);
-    }
-
-    return n;
-}
-
+/* a text that no other worker has, also after a reboot or in a container */
 
 static ngx_int_t
-ngx_queues_store_work_start(ngx_queues_store_project_t *p)
+ngx_queues_store_work_holder(ngx_cycle_t *cycle)
 {
-    ngx_str_t  args[2];
+    u_char                   *p, bytes[8];
+    ngx_queues_store_work_t  *work;
 
-    args[0] = ngx_queues_store_work.holder;
-    ngx_str_set(&args[1], NGX_QUEUES_STORE_STEPS);
+    work = &ngx_queues_store_work;
 
-    return ngx_queues_redis_call("maintain", &p->root, args, 2,
-                                 ngx_queues_store_work_done, p);
+    if (ngx_queues_store_random(bytes, sizeof(bytes)) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    p = ngx_snprintf(work->name, sizeof(work->name) - 2 * sizeof(bytes),
+                     "%V:%P:", &cycle->hostname, ngx_pid);
+    p = ngx_hex_dump(p, bytes, sizeof(bytes));
+
+    work->holder.data = work->name;
+    work->holder.len = p - work->name;
+
+    return NGX_OK;
 }
 
 
-static void
-ngx_queues_store_work_done(void *data, ngx_queues_redis_result_e rc,
-    ngx_queues_redis_reply_t *reply)
-{
-    ngx_queues_store_project_t *p = data;
-
-    if (rc == NGX_QUEUES_REDIS_TIMEOUT) {
-
-        /* its own end is still to come; until then it keeps its room */
-
-        if (!ngx_queues_redis_sharded()) {
-            ngx_queues_store_work_failed(ngx_queues_redis_result_text(rc));
-        }
-
-        return;
-    }
-
-    ngx_queue_remove(&p->queue);
-
-    ngx_queues_store_damage(&p->root, reply);
-
-    if (rc == NGX_QUEUES_REDIS_OK) {
-        ngx_queues_store_work.failures = 0;
-        ngx_queues_store_work_settle(p, reply);
-
-    } else if (ngx_queues_redis_blocked(&p->root)) {
-        ngx_queues_store_maintain_ready(p);
-
-    } else if (ngx_queues_store_work_own(rc) || ngx_queues_redis_sharded()) {
-        ngx_queues_store_work_refused(p, ngx_queues_redis_result_text(rc));
-
-    } else {
-        ngx_queues_store_maintain_ready(p);
-        ngx_queues_store_work_failed(ngx_queues_redis_result_text(rc));
-    }
-
-    if (reply) {
-        ngx_queues_redis_reply_free(reply);
-    }
-
-    ngx_queues_store_work_run();
-}
-
-
-/* mine next active */
-
-static void
-ngx_queues_store_work_settle(ngx_queues_store_project_t *p,
-    ngx_queues_redis_reply_t *reply)
-{
-    int64_t  mine, next, active;
-
-    if (reply->type != NGX_QUEUES_REDIS_ARRAY
-        || reply->nelts != 3
-        || ngx_queues_store_integer(&reply->elts[0], &mine) != NGX_OK
-        || ngx_queues_store_integer(&reply->elts[1], &next) != NGX_OK
-        || ngx_queues_store_integer(&reply->elts[2], &active) != NGX_OK)
-    {
-        ngx_log_error(NGX_LOG_ALERT, ngx_cycle->log, 0,
-                      "unexpected reply from a Redis function");
-
-        ngx_queues_store_work_refused(p, "unexpected reply");
-        return;
-    }
-
-    p->failures = 0;
-
-    ngx_queues_store_push_saw(&p->root, active);
-
-    next = ngx_min(next, NGX_QUEUES_STORE_FAR);
-
-    if (!mine) {
-        ngx_queues_store_work_behind(p, (ngx_msec_t) ngx_max(next, 0));
-
-    } else if (next < 0) {
-        ngx_queues_store_project_idle(p);
-        ngx_queues_store_note_nothing(p);
-
-    } else if (next == 0) {
-
-        /* after the others that wait: a long work is not in their way */
-
-        ngx_queues_store_maintain_ready(p);
-        return;
-
-    } else {
-        ngx_queues_store_maintain_at(p, (ngx_msec_t) next);
-        ngx_queues_store_note_soon(p, (ngx_msec_t) next);
-    }
-
-    if (p->touched) {
-
-        /* noted anew: what is to be noted was of the moment just replaced */
-
-        p->used = 0;
-
-        ngx_queues_store_maintain_use(p);
-    }
-}
-
-
-/* another worker has the lease, for so many ms */
-
-static void
-ngx_queues_store_work_behind(ngx_queues_store_project_t *p, ngx_msec_t next)
-{
-    ngx_msec_t  ms;
-
-    /*
-     * Where this worker has noted an earlier moment, that has come, and its
-     * holder may have been before it.
-     */
-
-    ms = next > NGX_QUEUES_STORE_GRACE ? next - NGX_QUEUES_STORE_GRACE : next;
-
-    ngx_queues_store_note_soon(p, ms);
-
-    if (!p->adopted) {
-
-        /* should the one who is first not come; and not all at once */
-
-        ngx_queues_store_maintain_at(p, next + NGX_QUEUES_STORE_BEHIND
-                                     + ngx_random()
-                                       % NGX_QUEUES_STORE_BEHIND_JITTER);
-
-    } else if (ms == next) {
-
-        /* the holder's moment has come, and it has not */
-
-        ngx_queues_store_maintain_at(p, next + ngx_random()
-                                               % NGX_QUEUES_STORE_BEHIND);
-
-    } else {
-
-        /* the registry will tell when it has to be looked after again */
-
-        ngx_queues_store_project_idle(p);
-    }
-}
-
-
-/* the project's own failure: others are not to wait for it */
-
-static void
-ngx_queues_store_work_refused(ngx_queues_store_project_t *p,
-    const char *reason)
-{
-    ngx_msec_t  ms;
-
-    p->failures++;
-
-    ms = ngx_queues_store_maintain_pause(p->failures,
-                                         NGX_QUEUES_STORE_REFUSED);
-
-    ngx_queues_store_maintain_at(p, ms);
-    ngx_queues_store_note_soon(p, ms);
-
-    if (ngx_queues_store_work.logged != ngx_time()) {
-        ngx_queues_store_work.logged = ngx_time();
-
-        ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
-                      "maintenance of \"%V\" failed: %s", &p->root, reason);
-    }
-}
-
-
-/* nobody's own: Redis is not as it should be */
-
-static void
-ngx_queues_store_work_failed(const char *reason)
+ngx_int_t
+ngx_queues_store_work_init(ngx_cycle_t *cycle)
 {
     ngx_queues_store_work_t  *work;
 
     work = &ngx_queues_store_work;
 
-    if (!ngx_queues_store_ready(NULL) || work->pause.timer_set) {
+    ngx_memzero(work, sizeof(ngx_queues_store_work_t));
 
-        /* a link that is down is waited for without a call */
+    work->ident = (ngx_socket_t) -1;
 
-        return;
-    }
+    work->pause.handler = ngx_queues_store_work_pause_handler;
+    work->pause.data = work;
+    work->pause.log = cycle->log;
+    work->pause.cancelable = 1;
 
-    work->failures++;
+    work->recount = work->pause;
 
-    ngx_add_timer(&work->pause,
-                  ngx_queues_store_maintain_pause(work->failures,
-                                                  NGX_QUEUES_STORE_PAUSE));
+    ngx_queue_init(&work->calling);
 
-    ngx_log_error(NGX_LOG_WARN, ngx_cycle->log, 0, "background maintenance is "
-                                                   "paused: %s",
-                  reason);
+    work->run.handler = ngx_queues_store_work_run_handler;
+    work->run.data = work;
+    work->run.log = cycle->log;
+
+    return ngx_queues_store_work_holder(cycle);
 }
 
 
-/* whether another project may well fare better */
-
-static ngx_uint_t
-ngx_queues_store_work_own(ngx_queues_redis_result_e rc)
+void
+ngx_queues_store_work_exit(void)
 {
-    switch (rc) {
+    ngx_queues_store_work_t  *work;
 
-    case NGX_QUEUES_REDIS_APP:
-    case NGX_QUEUES_REDIS_OOM:
-    case NGX_QUEUES_REDIS_NOPERM:
-    case NGX_QUEUES_REDIS_MOVED:
-    case NGX_QUEUES_REDIS_SCRIPT:
-    case NGX_QUEUES_REDIS_OTHER:
-        return 1;
+    work = &ngx_queues_store_work;
 
-    default:
-        return 0;
+    if (work->pause.timer_set) {
+        ngx_del_timer(&work->pause);
     }
+
+    if (work->recount.timer_set) {
+        ngx_del_timer(&work->recount);
+    }
+
+    if (work->run.posted) {
+        ngx_delete_posted_event(&work->run);
+    }
+}
+
+
+void
+ngx_queues_store_work_run(void)
+{
+    ngx_post_event(&ngx_queues_store_work.run, &ngx_posted_events);
 }

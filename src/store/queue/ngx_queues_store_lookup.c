@@ -1,40 +1,117 @@
 
 #include "ngx_queues_store_lookup.h"
-#include "../core/ngx_queues_store_call.h"
+#include "ngx_queues_store_queue_call.h"
 
 
-#define NGX_QUEUES_STORE_LOOKUP_ARGS  3      /* before the ids */
-#define NGX_QUEUES_STORE_LOOKUP_ELTS  4      /* before the messages */
+typedef struct {
+    ngx_str_t          ref;
+    ngx_str_t          destination;
+    ngx_str_t          cursor;
+    ngx_queues_list_t  ids;
+} ngx_queues_store_lookup_args_t;
 
 
-static ngx_int_t ngx_queues_store_peek_parse(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result);
-static ngx_int_t ngx_queues_store_lookup_parse(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result);
-static ngx_int_t ngx_queues_store_scan_parse(ngx_queues_redis_reply_t *reply,
-    ngx_uint_t from, ngx_queues_store_result_t *result);
+/* The reply's columns are followed by a packed receive reply. */
 
-
-ngx_int_t
-ngx_queues_store_peek(ngx_str_t *root, ngx_str_t *ref,
-    ngx_queues_store_peek_e state, ngx_uint_t limit, ngx_str_t *cursor,
-    ngx_queues_store_done_pt done, void *data)
+static ngx_int_t
+ngx_queues_store_scan_parse(ngx_queues_store_call_t *call,
+    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
 {
-    u_char     buf[NGX_QUEUES_BASE_DECIMAL_MAX];
-    ngx_str_t  args[4];
+    ngx_queues_decoder_t      decoder;
+    ngx_queues_store_scan_t  *scan;
 
-    static ngx_str_t  states[] = {
-        ngx_string("v"), ngx_string("f"), ngx_string("d")
+    scan = ngx_pcalloc(reply->pool, sizeof(ngx_queues_store_scan_t));
+
+    if (scan == NULL || reply->type != NGX_QUEUES_REDIS_ARRAY
+        || reply->nelts == 0)
+    {
+        return NGX_ERROR;
+    }
+
+    result->reply = scan;
+
+    decoder = (ngx_queues_decoder_t) {
+        reply->elts, reply->elts + reply->nelts, reply->pool, result
     };
 
-    args[0] = *ref;
-    args[1] = states[state];
-    (void) ngx_queues_store_number_arg(&args[2], buf, (int64_t) limit);
-    args[3] = *cursor;
+    if (ngx_queues_decode(&decoder, call->function->reply, scan) != NGX_OK
+        || ngx_queues_store_messages_parse(reply, decoder.pos - reply->elts,
+                                           result)
+           != NGX_OK
+        || scan->cursor.len > NGX_QUEUES_STORE_CURSOR_MAX
+        || scan->outcomes.len != call->messages)
+    {
+        return NGX_ERROR;
+    }
 
-    return ngx_queues_store_call("peek", root, args, 4, NGX_QUEUES_STORE_READS,
-                                 ngx_queues_store_peek_parse, done, data);
+    return NGX_OK;
 }
+
+
+static const ngx_queues_column_t  ngx_queues_store_peek_args[] = {
+    ngx_queues_column(ngx_queues_store_peek_t, ref, TEXT),
+    ngx_queues_column(ngx_queues_store_peek_t, state, TEXT),
+    ngx_queues_column(ngx_queues_store_peek_t, limit, UINT),
+    ngx_queues_column(ngx_queues_store_peek_t, cursor, TEXT),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_peek_reply[] = {
+    ngx_queues_column(ngx_queues_store_scan_t, cursor, TEXT),
+    ngx_queues_null_column
+};
+
+const ngx_queues_function_t  ngx_queues_store_peek_function = {
+    .name = "peek",
+    .flags = NGX_QUEUES_FUNCTION_READS,
+    .args = ngx_queues_store_peek_args,
+    .reply = ngx_queues_store_peek_reply,
+    .parse = ngx_queues_store_scan_parse
+};
+
+
+static const ngx_queues_column_t  ngx_queues_store_lookup_id[] = {
+    ngx_queues_column_value(id, TEXT),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_lookup_args[] = {
+    ngx_queues_column(ngx_queues_store_lookup_args_t, ref, TEXT),
+    ngx_queues_column(ngx_queues_store_lookup_args_t, destination, TEXT),
+    ngx_queues_column(ngx_queues_store_lookup_args_t, cursor, TEXT),
+    ngx_queues_column_rows(ngx_queues_store_lookup_args_t, ids, ROWS, ngx_str_t,
+                           ngx_queues_store_lookup_id),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_lookup_reply[] = {
+    ngx_queues_column(ngx_queues_store_scan_t, cursor, TEXT),
+    ngx_queues_column(ngx_queues_store_scan_t, outcomes, TEXT),
+    ngx_queues_column(ngx_queues_store_scan_t, more, FLAG),
+    ngx_queues_column(ngx_queues_store_scan_t, remaining, INT),
+    ngx_queues_null_column
+};
+
+const ngx_queues_function_t  ngx_queues_store_message_get_function = {
+    .name = "message_get",
+    .args = ngx_queues_store_lookup_args,
+    .reply = ngx_queues_store_lookup_reply,
+    .parse = ngx_queues_store_scan_parse
+};
+
+const ngx_queues_function_t  ngx_queues_store_message_delete_function = {
+    .name = "message_delete",
+    .args = ngx_queues_store_lookup_args,
+    .reply = ngx_queues_store_lookup_reply,
+    .parse = ngx_queues_store_scan_parse
+};
+
+const ngx_queues_function_t  ngx_queues_store_message_redrive_function = {
+    .name = "message_redrive",
+    .args = ngx_queues_store_lookup_args,
+    .reply = ngx_queues_store_lookup_reply,
+    .parse = ngx_queues_store_scan_parse
+};
 
 
 ngx_int_t
@@ -69,51 +146,40 @@ ngx_queues_store_lookup(ngx_str_t *root, ngx_str_t *ref,
     ngx_queues_store_lookup_t *lookup, ngx_queues_store_done_pt done,
     void *data)
 {
-    ngx_str_t                 args[NGX_QUEUES_STORE_LOOKUP_ARGS
-                                   + NGX_QUEUES_STORE_LOOKUP_MAX];
-    ngx_uint_t                i, n;
-    ngx_queues_store_call_t  *call;
-
-    static const char  *functions[] = {
-        "message_get", "message_delete", "message_redrive"
+    ngx_str_t                        ids[NGX_QUEUES_STORE_LOOKUP_MAX];
+    ngx_uint_t                       i;
+    ngx_queues_store_call_t         *call;
+    ngx_queues_store_lookup_args_t   args = {
+        *ref, lookup->destination, { lookup->cursor_len, lookup->cursor },
+        { ids, 0 }
     };
 
-    call = ngx_queues_store_call_create(root, ngx_queues_store_lookup_parse,
-                                        done, data);
+    for (i = 0; i < lookup->nids; i++) {
+        if (lookup->outcomes[i] == NGX_QUEUES_STORE_LOOKUP_PENDING) {
+            ids[args.ids.nelts].data = lookup->ids[i];
+            ids[args.ids.nelts++].len = NGX_QUEUES_BASE_UUID_LEN;
+        }
+    }
+
+    call = ngx_queues_store_prepare(lookup->function, root, 0, done, data);
     if (call == NULL) {
         return NGX_ERROR;
     }
 
-    args[0] = *ref;
-    args[1] = lookup->destination;
-    args[2].data = lookup->cursor;
-    args[2].len = lookup->cursor_len;
+    call->messages = args.ids.nelts;
 
-    n = NGX_QUEUES_STORE_LOOKUP_ARGS;
-
-    for (i = 0; i < lookup->nids; i++) {
-        if (lookup->outcomes[i] == NGX_QUEUES_STORE_LOOKUP_PENDING) {
-            args[n].data = lookup->ids[i];
-            args[n++].len = NGX_QUEUES_BASE_UUID_LEN;
-        }
-    }
-
-    call->nreceipts = n - NGX_QUEUES_STORE_LOOKUP_ARGS;
-
-    return ngx_queues_store_call_start(call, functions[lookup->action], args,
-                                       n);
+    return ngx_queues_store_start(call, &args);
 }
 
 
 ngx_int_t
 ngx_queues_store_lookup_advance(ngx_queues_store_lookup_t *lookup,
-    ngx_queues_store_result_t *result)
+    ngx_queues_store_scan_t *scan)
 {
     u_char      *outcome;
-    ngx_str_t   *cursor;
     ngx_uint_t   i, pending;
 
-    outcome = result->ok;
+    outcome = scan->outcomes.data;
     pending = 0;
 
     for (i = 0; i < lookup->nids; i++) {
@@ -123,74 +189,11 @@ ngx_queues_store_lookup_advance(ngx_queues_store_lookup_t *lookup,
         }
     }
 
-    cursor = ngx_queues_store_cursor(result);
-    lookup->cursor_len = cursor->len;
+    lookup->cursor_len = scan->cursor.len;
 
-    if (cursor->len) {
-        ngx_memcpy(lookup->cursor, cursor->data, cursor->len);
+    if (scan->cursor.len) {
+        ngx_memcpy(lookup->cursor, scan->cursor.data, scan->cursor.len);
     }
 
-    return (pending && result->more) ? NGX_AGAIN : NGX_OK;
-}
-
-
-static ngx_int_t
-ngx_queues_store_peek_parse(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
-{
-    return ngx_queues_store_scan_parse(reply, 1, result);
-}
-
-
-/* cursor outcomes more remaining */
-
-static ngx_int_t
-ngx_queues_store_lookup_parse(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
-{
-    int64_t    more;
-    ngx_str_t  outcomes;
-
-    if (ngx_queues_store_scan_parse(reply, NGX_QUEUES_STORE_LOOKUP_ELTS, result)
-        != NGX_OK
-        || ngx_queues_store_string(&reply->elts[1], &outcomes) != NGX_OK
-        || outcomes.len != call->nreceipts
-        || ngx_queues_store_integer(&reply->elts[2], &more) != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    result->ok = outcomes.data;
-    result->nok = outcomes.len;
-    result->more = (more != 0);
-
-    return ngx_queues_store_integer(&reply->elts[3], &result->remaining);
-}
-
-
-/* the cursor comes first, and a receive reply starts at element "from" */
-
-static ngx_int_t
-ngx_queues_store_scan_parse(ngx_queues_redis_reply_t *reply, ngx_uint_t from,
-    ngx_queues_store_result_t *result)
-{
-    ngx_str_t  cursor;
-
-    if (reply->type != NGX_QUEUES_REDIS_ARRAY
-        || ngx_queues_store_messages_parse(reply, from, result) != NGX_OK
-        || ngx_queues_store_string(&reply->elts[0], &cursor) != NGX_OK
-        || cursor.len > NGX_QUEUES_STORE_CURSOR_MAX)
-    {
-        return NGX_ERROR;
-    }
-
-    result->values = ngx_pcalloc(reply->pool, sizeof(ngx_queues_store_value_t));
-    if (result->values == NULL) {
-        return NGX_ERROR;
-    }
-
-    result->values[0].text = cursor;
-    result->nvalues = 1;
-
-    return NGX_OK;
+    return (pending && scan->more) ? NGX_AGAIN : NGX_OK;
 }

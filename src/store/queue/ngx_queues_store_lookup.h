@@ -5,21 +5,11 @@
 #define _NGX_QUEUES_STORE_LOOKUP_H_INCLUDED_
 
 
-#include "../core/ngx_queues_store.h"
+#include "ngx_queues_store_queue.h"
 
 
 #define NGX_QUEUES_STORE_LOOKUP_MAX  100     /* ids per call */
 #define NGX_QUEUES_STORE_CURSOR_MAX  320     /* bytes */
-
-/* where the next step starts */
-#define ngx_queues_store_cursor(result)  (&(result)->values[0].text)
-
-
-typedef enum {
-    NGX_QUEUES_STORE_LOOKUP_GET = 0,
-    NGX_QUEUES_STORE_LOOKUP_DELETE,
-    NGX_QUEUES_STORE_LOOKUP_REDRIVE
-} ngx_queues_store_lookup_e;
 
 
 typedef enum {
@@ -33,35 +23,53 @@ typedef enum {
 } ngx_queues_store_lookup_outcome_e;
 
 
+typedef struct {
+    ngx_str_t                     ref;
+    ngx_str_t                     state;        /* one letter: v, f or d */
+    uint64_t                      limit;        /* up to 100 */
+    ngx_str_t                     cursor;       /* empty at first */
+} ngx_queues_store_peek_t;
+
+
+/* the reply to a step; a peek has only the cursor and the messages */
+typedef struct {
+    ngx_queues_store_received_t   received;     /* must be first */
+    ngx_str_t                     cursor;       /* empty at the end */
+    ngx_str_t                     outcomes;     /* a letter per pending id */
+    ngx_uint_t                    more;
+    int64_t                       remaining;    /* visible messages */
+} ngx_queues_store_scan_t;
+
+
 /* a search in progress; it starts zeroed */
 typedef struct {
-    ngx_queues_store_lookup_e  action;
-    ngx_str_t                  destination;  /* a ref; empty: the source */
-    ngx_uint_t                 nids;
-    u_char                     ids[NGX_QUEUES_STORE_LOOKUP_MAX]
-                                  [NGX_QUEUES_BASE_UUID_LEN];
-    u_char                     outcomes[NGX_QUEUES_STORE_LOOKUP_MAX];
-    size_t                     cursor_len;
-    u_char                     cursor[NGX_QUEUES_STORE_CURSOR_MAX];
+    const ngx_queues_function_t  *function;
+    ngx_str_t                     destination;  /* a ref; empty: the source */
+    ngx_uint_t                    nids;
+    u_char                        ids[NGX_QUEUES_STORE_LOOKUP_MAX]
+                                     [NGX_QUEUES_BASE_UUID_LEN];
+    u_char                        outcomes[NGX_QUEUES_STORE_LOOKUP_MAX];
+    size_t                        cursor_len;
+    u_char                        cursor[NGX_QUEUES_STORE_CURSOR_MAX];
 } ngx_queues_store_lookup_t;
 
 
 #pragma GCC visibility push(hidden)
 
 
-/*
- * Up to 100 messages.  The cursor is empty at the start and at the end; an
- * invalid one gives NGX_QUEUES_STORE_LIMIT.
- */
-ngx_int_t ngx_queues_store_peek(ngx_str_t *root, ngx_str_t *ref,
-    ngx_queues_store_peek_e state, ngx_uint_t limit, ngx_str_t *cursor,
-    ngx_queues_store_done_pt done, void *data);
+/* An invalid cursor gives NGX_QUEUES_STORE_LIMIT. */
+ngx_queues_store_declare(ngx_queues_store_peek, ngx_queues_store_peek_t);
+
+/* the functions of a search */
+extern const ngx_queues_function_t  ngx_queues_store_message_get_function;
+extern const ngx_queues_function_t  ngx_queues_store_message_delete_function;
+extern const ngx_queues_function_t  ngx_queues_store_message_redrive_function;
 
 /* Adds an id unless it repeats.  NGX_ERROR if it is no UUID or does not fit. */
 ngx_int_t ngx_queues_store_lookup_add(ngx_queues_store_lookup_t *lookup,
     ngx_str_t *id);
 
-/* Starts a step.  Its result has "remaining" and, for a get, the messages. */
+/* Starts a step.  Only the reply of a get has messages. */
 ngx_int_t ngx_queues_store_lookup(ngx_str_t *root, ngx_str_t *ref,
     ngx_queues_store_lookup_t *lookup, ngx_queues_store_done_pt done,
     void *data);
@@ -71,7 +79,7 @@ ngx_int_t ngx_queues_store_lookup(ngx_str_t *root, ngx_str_t *ref,
  * ids that are still pending are not in the queue.
  */
 ngx_int_t ngx_queues_store_lookup_advance(ngx_queues_store_lookup_t *lookup,
-    ngx_queues_store_result_t *result);
+    ngx_queues_store_scan_t *scan);
 
 
 #pragma GCC visibility pop

@@ -5,7 +5,7 @@
 #define _NGX_QUEUES_STORE_MESSAGE_H_INCLUDED_
 
 
-#include "../core/ngx_queues_store.h"
+#include "ngx_queues_store_queue.h"
 #include "../../base/json/ngx_queues_base_writer.h"
 
 

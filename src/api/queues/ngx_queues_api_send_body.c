@@ -1,0 +1,332 @@
+
+/* Reads the body of a send: one message, or a batch in "messages". */
+
+#include "ngx_queues_api_messages.h"
+
+
+/* as JSON text: ten of the largest, fully escaped, and some whitespace */
+#define NGX_QUEUES_API_ATTRIBUTES_TEXT                                        \
+    (NGX_QUEUES_API_ATTRIBUTES_MAX                                            \
+     * 6 * (NGX_QUEUES_API_ATTRIBUTE_NAME + NGX_QUEUES_API_ATTRIBUTE_VALUE)   \
+     + 1024)
+
+#define ngx_queues_api_send_field(name, member, ...)                          \
+    ngx_queues_api_field(name, ngx_queues_api_read_later,                     \
+                         ngx_queues_api_send_input_t, member,                 \
+                         .flags = NGX_QUEUES_API_ALWAYS, __VA_ARGS__)
+
+#define NGX_QUEUES_API_MESSAGE_FIELDS                                         \
+    ngx_queues_api_send_field("body", body),                                  \
+    ngx_queues_api_send_field("attributes", attributes),                      \
+    ngx_queues_api_send_field("delaySeconds", delay,                          \
+                              .max = NGX_QUEUES_API_DELAY_MAX),               \
+    ngx_queues_api_send_field("groupId", group),                              \
+    ngx_queues_api_send_field("deduplicationId", id)
+
+
+/* checked later, because "messages" decides whether the others are allowed */
+typedef struct {
+    ngx_queues_api_input_t  body;
+    ngx_queues_api_input_t  attributes;
+    ngx_queues_api_input_t  delay;
+    ngx_queues_api_input_t  group;
+    ngx_queues_api_input_t  id;
+    ngx_queues_api_input_t  messages;
+} ngx_queues_api_send_input_t;
+
+
+static const ngx_queues_api_field_t  ngx_queues_api_message_fields[] = {
+    NGX_QUEUES_API_MESSAGE_FIELDS,
+    ngx_queues_api_null_field
+};
+
+static const ngx_queues_api_field_t  ngx_queues_api_send_fields[] = {
+    NGX_QUEUES_API_MESSAGE_FIELDS,
+    ngx_queues_api_send_field("messages", messages),
+    ngx_queues_api_null_field
+};
+
+
+static ngx_int_t
+ngx_queues_api_read_message_body(ngx_queues_api_input_t *in,
+    ngx_queues_store_send_t *message)
+{
+    if (ngx_queues_api_absent(in) || in->value.raw.len == 0) {
+        return ngx_queues_api_reject(in, "must be a non-empty string");
+    }
+
+    if (in->value.type != NGX_QUEUES_BASE_JSON_STRING) {
+        return ngx_queues_api_reject(in, "must be a non-empty string. To send "
+                                     "JSON, serialize it first, as "
+                                     "JSON.stringify() does");
+    }
+
+    message->body = in->value.raw;
+    message->length = ngx_queues_base_json_decoded_length(&message->body);
+
+    if (message->length > NGX_QUEUES_API_BODY_MAX) {
+        return ngx_queues_api_reject(in, "exceeds 1048576 bytes, the highest "
+                                     "possible maxMessageBytes");
+    }
+
+    return NGX_OK;
+}
+
+
+const char *
+ngx_queues_api_attribute_error(ngx_str_t *name,
+    ngx_queues_base_json_value_t *value)
+{
+    u_char      decoded[NGX_QUEUES_API_ATTRIBUTE_NAME];
+    u_char      c;
+    ngx_uint_t  i, len;
+
+    len = ngx_queues_base_json_decoded_length(name);
+
+    if (len < 1 || len > NGX_QUEUES_API_ATTRIBUTE_NAME) {
+        return "must have names of 1 to 128 characters";
+    }
+
+    (void) ngx_queues_base_json_decode(decoded, name);
+
+    for (i = 0; i < len; i++) {
+        c = decoded[i];
+
+        if (!(c >= 'a' && c <= 'z') && !(c >= 'A' && c <= 'Z')
+            && !(c >= '0' && c <= '9') && c != '_' && c != '.' && c != '-')
+        {
+            return "must have names of letters, digits, \"_\", \".\" and "
+                   "\"-\" only";
+        }
+    }
+
+    if (len >= 5 && ngx_strncasecmp(decoded, (u_char *) "ezgh.", 5) == 0) {
+        return "must not have names that start with \"ezgh.\"";
+    }
+
+    if (value->type != NGX_QUEUES_BASE_JSON_STRING
+        || ngx_queues_base_json_decoded_length(&value->raw)
+           > NGX_QUEUES_API_ATTRIBUTE_VALUE)
+    {
+        return "must have string values of at most 1024 bytes";
+    }
+
+    return NULL;
+}
+
+
+/* Attributes are stored as they were sent, byte for byte. */
+
+static ngx_int_t
+ngx_queues_api_read_attributes(ngx_queues_api_input_t *in,
+    ngx_str_t *attributes)
+{
+    ngx_str_t                      name, names[NGX_QUEUES_API_ATTRIBUTES_MAX];
+    ngx_uint_t                     i, n;
+    const char                    *error;
+    ngx_queues_base_json_iter_t    it;
+    ngx_queues_base_json_value_t   value;
+
+    if (ngx_queues_api_absent(in)) {
+        return NGX_OK;
+    }
+
+    if (in->value.type != NGX_QUEUES_BASE_JSON_OBJECT) {
+        return ngx_queues_api_reject(in, "must be an object of at most 10 "
+                                     "strings");
+    }
+
+    /* whitespace is stored too, and counts in no other limit */
+
+    if (in->value.raw.len > NGX_QUEUES_API_ATTRIBUTES_TEXT) {
+        return ngx_queues_api_reject(in, "is too large; remove whitespace or "
+                                     "send fewer attributes");
+    }
+
+    ngx_queues_base_json_open(&it, &in->value);
+
+    for (n = 0; ngx_queues_base_json_next(&it, &name, &value) == NGX_OK; n++) {
+
+        error = (n == NGX_QUEUES_API_ATTRIBUTES_MAX)
+                ? "must have at most 10 entries"
+                : ngx_queues_api_attribute_error(&name, &value);
+
+        if (error) {
+            return ngx_queues_api_reject(in, "%s", error);
+        }
+
+        for (i = 0; i < n; i++) {
+            if (ngx_queues_base_json_equal(&names[i], &name)) {
+                ngx_queues_api_error(in->api, NGX_QUEUES_API_INVALID_JSON, NULL,
+                                     "Duplicate attribute \"%V\". Send each "
+                                     "attribute once.", &name);
+                return NGX_ERROR;
+            }
+        }
+
+        names[n] = name;
+        *attributes = in->value.raw;
+    }
+
+    return NGX_OK;
+}
+
+
+ngx_uint_t
+ngx_queues_api_printable(ngx_str_t *text, size_t max)
+{
+    size_t  i;
+
+    for (i = 0; i < text->len; i++) {
+        if (text->data[i] < ' ' || text->data[i] > '~') {
+            return 0;
+        }
+    }
+
+    return text->len && text->len <= max;
+}
+
+
+/* An id is decoded, so that its escapes make no difference. */
+
+static ngx_int_t
+ngx_queues_api_read_fifo_id(ngx_queues_api_input_t *in, ngx_str_t *id)
+{
+    size_t  len;
+
+    if (ngx_queues_api_absent(in)) {
+        return NGX_OK;
+    }
+
+    if (in->value.type == NGX_QUEUES_BASE_JSON_STRING) {
+        *id = in->value.raw;
+        len = ngx_queues_base_json_decoded_length(id);
+
+        if (len != id->len && len <= NGX_QUEUES_API_ID_MAX) {
+            id->data = ngx_pnalloc(in->api->op->pool, len);
+            if (id->data == NULL) {
+                ngx_queues_api_no_memory(in->api);
+                return NGX_ERROR;
+            }
+
+            id->len = ngx_queues_base_json_decode(id->data, &in->value.raw)
+                      - id->data;
+        }
+
+        if (ngx_queues_api_printable(id, NGX_QUEUES_API_ID_MAX)) {
+            return NGX_OK;
+        }
+    }
+
+    return ngx_queues_api_reject(in, "must be 1 to 128 printable ASCII "
+                                 "characters");
+}
+
+
+static ngx_int_t
+ngx_queues_api_read_message(ngx_queues_api_send_input_t *in,
+    ngx_queues_store_send_t *message)
+{
+    *message = (ngx_queues_store_send_t) { .delay = -1 };
+
+    if (ngx_queues_api_read_message_body(&in->body, message) != NGX_OK
+        || ngx_queues_api_read_attributes(&in->attributes, &message->attributes)
+           != NGX_OK
+        || (!ngx_queues_api_absent(&in->delay)
+            && ngx_queues_api_read_integer(&in->delay, &message->delay)
+               != NGX_OK)
+        || ngx_queues_api_read_fifo_id(&in->group, &message->group) != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    return ngx_queues_api_read_fifo_id(&in->id, &message->id);
+}
+
+
+static ngx_int_t
+ngx_queues_api_read_batch_item(ngx_queues_api_input_t *item, void *messages)
+{
+    ngx_queues_api_send_input_t  in;
+
+    if (ngx_queues_api_read(item, ngx_queues_api_message_fields, &in) != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    return ngx_queues_api_read_message(&in,
+                            (ngx_queues_store_send_t *) messages + item->index);
+}
+
+
+ngx_int_t
+ngx_queues_api_read_batch(ngx_queues_api_input_t *in,
+    ngx_queues_base_json_type_e type, const char *items,
+    ngx_queues_api_read_pt read, void *data)
+{
+    ngx_queues_api_input_t       item;
+    ngx_queues_base_json_iter_t  it;
+
+    if (in->value.type != NGX_QUEUES_BASE_JSON_ARRAY) {
+        goto invalid;
+    }
+
+    ngx_queues_api_items(in, &it, &item);
+
+    while (ngx_queues_api_next_item(&it, &item) == NGX_OK) {
+
+        if (item.index == NGX_QUEUES_STORE_BATCH_MAX || item.value.type != type)
+        {
+            goto invalid;
+        }
+
+        if (read(&item, data) != NGX_OK) {
+            return NGX_ERROR;
+        }
+    }
+
+    if (item.index) {
+        return item.index;
+    }
+
+invalid:
+
+    return ngx_queues_api_reject(in, "must be an array of 1 to 10 %s", items);
+}
+
+
+ngx_int_t
+ngx_queues_api_read_send(ngx_queues_api_t *api,
+    ngx_queues_store_send_t *messages, ngx_uint_t *batch)
+{
+    ngx_uint_t                    i;
+    ngx_queues_api_send_input_t   in;
+    ngx_queues_api_input_t       *single[] = {
+        &in.body, &in.attributes, &in.delay, &in.group, &in.id
+    };
+
+    if (ngx_queues_api_read_body(api, &ngx_queues_api_strict, 0,
+                                 ngx_queues_api_send_fields, &in)
+        != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    *batch = !ngx_queues_api_absent(&in.messages);
+
+    if (!*batch) {
+        return ngx_queues_api_read_message(&in, messages) == NGX_OK ? 1
+                                                                    : NGX_ERROR;
+    }
+
+    for (i = 0; i < sizeof(single) / sizeof(single[0]); i++) {
+        if (!ngx_queues_api_absent(single[i])) {
+            return ngx_queues_api_reject(single[i], "cannot be combined with "
+                                         "\"messages\"");
+        }
+    }
+
+    return ngx_queues_api_read_batch(&in.messages, NGX_QUEUES_BASE_JSON_OBJECT,
+                                     "message objects",
+                                     ngx_queues_api_read_batch_item, messages);
+}
