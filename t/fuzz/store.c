@@ -324,9 +324,11 @@ fuzz_start(u_char *operation)
         return ngx_queues_store_receive(&fuzz_root, &fuzz_ref, &receive,
                                         fuzz_result, operation);
     case 'k':
-        return ngx_queues_store_peek(&fuzz_root, &fuzz_ref,
-                                     NGX_QUEUES_STORE_PEEK_IN_FLIGHT, 100,
-                                     &fuzz_ref, fuzz_result, operation);
+        return ngx_queues_store_peek(&fuzz_root,
+                    &(ngx_queues_store_peek_t) {
+                        fuzz_ref, ngx_string("f"), 100, fuzz_ref
+                    },
+                    fuzz_result, operation);
     case 'a':
     case 'v':
         return fuzz_receipts(operation);
