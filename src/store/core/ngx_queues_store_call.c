@@ -137,6 +137,41 @@ ngx_queues_store_invoke(const ngx_queues_function_t *function, ngx_str_t *root,
 
 
 ngx_int_t
+ngx_queues_store_invoke_raw(const ngx_queues_function_t *function,
+    ngx_str_t *root, const void *args, ngx_queues_redis_done_pt done,
+    void *data)
+{
+    ngx_queues_store_call_t  *call;
+
+    call = ngx_queues_store_prepare(function, root, 0, NULL, data);
+    if (call == NULL) {
+        return NGX_ERROR;
+    }
+
+    call->raw = done;
+
+    return ngx_queues_store_start(call, args);
+}
+
+
+void *
+ngx_queues_store_decode_raw(const ngx_queues_function_t *function,
+    ngx_queues_redis_reply_t *reply)
+{
+    ngx_queues_store_call_t    call = { .function = function };
+    ngx_queues_store_result_t  result = { .reply = NULL };
+
+    if (ngx_queues_decode_reply(&call, reply, &result) != NGX_OK) {
+        ngx_log_error(NGX_LOG_ALERT, ngx_cycle->log, 0,
+                      "unexpected reply from a Redis function");
+        return NULL;
+    }
+
+    return result.reply;
+}
+
+
+ngx_int_t
 ngx_queues_store_call_start(ngx_queues_store_call_t *call,
     const char *function, ngx_str_t *args, ngx_uint_t nargs)
 {
@@ -196,6 +231,18 @@ ngx_queues_store_call_done(void *data, ngx_queues_redis_result_e rc,
     ngx_queues_store_call_t *call = data;
 
     ngx_queues_store_result_t  result;
+
+    if (call->raw) {
+        call->raw(call->data, rc, reply);
+
+        /* a timeout is followed by the call's real end */
+
+        if (rc != NGX_QUEUES_REDIS_TIMEOUT) {
+            ngx_queues_store_call_free(call);
+        }
+
+        return;
+    }
 
     ngx_queues_store_damage(&call->root, reply);
     ngx_queues_store_call_note(call, rc);

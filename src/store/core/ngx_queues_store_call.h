@@ -63,6 +63,7 @@ struct ngx_queues_store_call_s {
     ngx_uint_t                   coalesce;
     ngx_uint_t                   messages;
 
+    ngx_queues_redis_done_pt     raw;         /* replaces parse and done */
     ngx_queues_store_parse_pt    parse;
     ngx_queues_store_done_pt     done;
     void                        *data;
@@ -143,6 +144,16 @@ ngx_int_t ngx_queues_store_call_coalesce(ngx_queues_store_call_t *call,
 ngx_int_t ngx_queues_store_create_start(ngx_queues_store_call_t *call,
     const char *function, ngx_str_t *args, ngx_uint_t nargs, const char *get,
     const char *prefix, ngx_str_t *name);
+
+/*
+ * For background work that handles timeouts and errors itself: done is that of
+ * src/redis.  Decoding returns the reply's struct, or logs and returns NULL.
+ */
+ngx_int_t ngx_queues_store_invoke_raw(const ngx_queues_function_t *function,
+    ngx_str_t *root, const void *args, ngx_queues_redis_done_pt done,
+    void *data);
+void *ngx_queues_store_decode_raw(const ngx_queues_function_t *function,
+    ngx_queues_redis_reply_t *reply);
 
 /* The ngx_queues_redis_done_pt of a call. */
 void ngx_queues_store_call_done(void *data, ngx_queues_redis_result_e rc,
