@@ -27,6 +27,7 @@ END
 
 plan tests => 2 * 2 * 7;
 
+no_shuffle();
 run_tests();
 
 __DATA__

@@ -35,6 +35,7 @@ END
 });
 
 no_long_string();
+no_shuffle();
 run_tests();
 
 __DATA__

@@ -13,6 +13,7 @@ our $ack = "POST /v1/receipts/ack\n{\"receiptHandles\":[\"x\"]}";
 
 plan tests => 15;
 
+no_shuffle();
 run_tests();
 
 __DATA__

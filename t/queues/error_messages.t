@@ -23,6 +23,7 @@ sub invalid {
 
 plan tests => 2 * blocks();
 
+no_shuffle();
 run_tests();
 
 __DATA__
