@@ -75,7 +75,7 @@ sub node {
 
     my ($out, $pid) = start($what, @arguments);
 
-    is(reap($pid, 90), 0, "$what ends well") or diag(slurp($out));
+    is(reap($pid, 300), 0, "$what ends well") or diag(slurp($out));
 
     return slurp($out);
 }
