@@ -25,7 +25,7 @@ sub park {
     my $poll = $api->park('log', timeout => 30_000, %options,
                           at => $api->{server}->client);
 
-    within_idle { $api->client->wait_any([$poll], 0) } 0.1;
+    sleep_idle(0.1);
 
     return $poll;
 }

@@ -72,7 +72,7 @@ for (@languages) {
     my $dies = pop @{ $consumers{$_} };
 
     kill KILL => $dies->{pid};
-    reap($dies->{pid}, 5);
+    reap($dies->{pid}, 20);
 }
 
 $s->redis->written;

@@ -32,7 +32,7 @@ $q->parked;
 # bytes that nobody reads keep the connection in lingering_close
 
 $n->write("GET / HTTP/1.1\r\nHo");
-sleep 1;
+sleep_idle(0.1);
 
 $s->redis->stop;
 

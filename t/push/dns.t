@@ -153,8 +153,8 @@ my $turned = time;
 
 ok(wait_for(sub {
     $s{rebound}->send('y');
-    wait_for { $s{rebound}->last_error ne ''
-               || $s{rebound}->requests > $before } 1;
+    wait_at_most { $s{rebound}->last_error ne ''
+                   || $s{rebound}->requests > $before } 1;
     $before = $s{rebound}->requests;
     $s{rebound}->last_error eq 'refused'
 }), 'is not any more');

@@ -98,7 +98,7 @@ for (@hanging, $failing) {
 
 # nothing to do: nothing is asked but leases
 
-sleep 0.5;
+sleep_idle(0.5);
 
 my $begin = time;
 

@@ -187,7 +187,8 @@ traffic(0.3);
 $redis->written;
 $redis->kill;
 $e->release('outage');
-sleep 0.5;
+$answered->wait(1, answered => 1);
+sleep_idle(0.5);
 $redis->start;
 $e->on('*', { delay => 0.02 });
 
@@ -208,7 +209,9 @@ sub missing {
 
 sub left { grep { $_->counts ne '0 0 0' } @s }
 
-wait_for { !missing() && !grep { $_->counts !~ /^0 \d+ 0/ } @s } 10;
+# The messages of a killed worker stay hidden for longer than this.
+
+wait_at_most { !missing() && !grep { $_->counts !~ /^0 \d+ 0/ } @s } 10;
 $_->hurry for @s;
 ok(wait_for(sub { !left() }), 'all is acknowledged')
     or diag(map { $_->path . ': ' . $_->counts . "\n" } left());

@@ -103,7 +103,7 @@ for my $options ([], [partition => 'Default']) {
     my $poll = $queen->park('poll', @$options, timeout => 20_000,
                             at => $server->client);
 
-    within_idle { $queen->client->wait_any([$poll], 0) } 0.1;
+    sleep_idle(0.1);
 
     my $start = time;
 

@@ -102,7 +102,7 @@ for (1 .. 2) {
     my $calls = $q->calls;
 
     $s->reload(drained => 15);
-    wait_for { $q->calls > $calls } 10;
+    wait_for { $q->calls > $calls };
 }
 
 $q->send('after a reload');

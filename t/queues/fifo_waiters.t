@@ -8,6 +8,7 @@ use warnings;
 
 use Test::More;
 
+use NgxQueues::Idle;
 use NgxQueues::Queue;
 use NgxQueues::Server;
 use NgxQueues::Wait;
@@ -105,9 +106,9 @@ $q->send(of('gone', '1', '2', '3'));
 $s->redis->stop;
 $h = $c->start(POST => $q->path('/messages/receive'), { maxMessages => 10 },
                fresh => 1);
-select undef, undef, undef, 0.1;
+wait_for { asleep($s->worker_pids) };
 $h->close;
-select undef, undef, undef, 0.1;
+wait_for { asleep($s->worker_pids) };
 $s->redis->cont;
 @m = ();
 wait_for { @m = $q->receive(maxMessages => 10) };

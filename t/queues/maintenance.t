@@ -180,7 +180,7 @@ $begin = time;
 
 my $monitor = watch();
 
-within_idle { put($c, $q, 'busy'); 0 } 2.6;
+sleep_idle(2.6, sub { put($c, $q, 'busy') });
 
 my $n = seen($monitor);
 my $seconds = time - $begin;

@@ -164,12 +164,12 @@ $redis->call('ZADD', $key, map { ($far + $_, "ngxq:{far/p$_}") }
     $_ * 1000 .. $_ * 1000 + 999) for 0 .. 9;
 wait_for { !$redis->call('ZCOUNT', $key, 0, 1000 * (time + 60)) }
     or die "some projects stay due\n";
-within_idle { 0 } 3;            # other workers' timers for them run out
+sleep_idle(3);                  # other workers' timers for them run out
 
 my $idle_since = time;
 my $monitor = watch();
 
-within_idle { 0 } 5.5;
+sleep_idle(5.5);
 
 my $seen = seen($monitor);
 

@@ -33,7 +33,7 @@ if ($pid == 0) {
             $c->start(POST => $q->path('/messages'), { body => 'a' })
         } 1 .. 16;
 
-        $c->wait_all(\@h, 5);
+        () = $c->wait_all(\@h, 5);      # only load; timeouts do not matter
     }
 }
 

@@ -299,6 +299,8 @@ sub wait_all {
 
     $_->fail('timeout') for @open;
 
+    return NgxQueues::Wait::timed_out() if @open && !defined wantarray;
+
     return map { $_->result } @$handles;
 }
 

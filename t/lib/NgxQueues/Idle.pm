@@ -11,11 +11,17 @@ package NgxQueues::Idle;
 #     within_idle { $queue->counts eq '0 0 0' } 0.5;
 #
 # returns the condition's value once it is true, or undef after 0.5 seconds of
-# idle time. The condition must not block.
+# idle time. The condition must not block. As with wait_for, a timeout fails the
+# test if the result is discarded.
 #
 #     my @responses = responses_within(0.5, @requests);
 #
 # does the same for started requests. Those left over fail with "timeout".
+#
+#     sleep_idle(0.1);
+#
+# lets idle time pass, so the servers have handled all that was sent to them.
+# An optional second argument is a function to call repeatedly meanwhile.
 
 use strict;
 use warnings;
@@ -27,7 +33,7 @@ use Time::HiRes qw/time sleep/;
 use NgxQueues::Process qw/children slurp/;
 use NgxQueues::Wait;
 
-our @EXPORT = qw/within_idle responses_within asleep/;
+our @EXPORT = qw/within_idle responses_within sleep_idle asleep/;
 
 # Processes to watch in addition to the test's descendants.
 our @OTHER_PIDS;
@@ -66,7 +72,13 @@ sub within_idle :prototype(&$) {
         $value = $condition->();
     }
 
-    return $value || undef;
+    return $value || timed_out();
+}
+
+sub sleep_idle {
+    my ($seconds, $meanwhile) = @_;
+
+    return !within_idle { $meanwhile->() if $meanwhile; 0 } $seconds;
 }
 
 sub responses_within {
@@ -74,9 +86,12 @@ sub responses_within {
 
     my $client = $requests[0]{client};
 
-    within_idle { all { $client->wait_any([$_], 0.003) } @requests } $seconds;
+    my $answered = within_idle {
+        all { $client->wait_any([$_], 0.003) } @requests
+    } $seconds;
 
-    return $client->wait_all(\@requests, 0);
+    return $answered ? map { $_->result } @requests
+                     : $client->wait_all(\@requests, 0);
 }
 
 1;

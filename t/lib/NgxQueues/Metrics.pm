@@ -59,7 +59,7 @@ sub is {
 
     Test::More::diag("$name is $is") if !$found;
 
-    return $found;
+    return $found || timed_out();
 }
 
 sub families {

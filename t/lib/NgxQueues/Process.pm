@@ -3,7 +3,7 @@ package NgxQueues::Process;
 # What tests start, and its end: children, ports and temporary folders.
 #
 # Whatever a test starts is gone when the test is: at its end, when it dies,
-# by Ctrl-C, after NGX_QUEUES_TEST_TIMEOUT seconds (600), and, as the kernel
+# by Ctrl-C, after NGX_QUEUES_TEST_TIMEOUT seconds (1800), and, as the kernel
 # sends it a signal then, also when the test is killed.
 
 use strict;
@@ -43,7 +43,7 @@ $SIG{ALRM} ||= sub {
     exit 1;
 };
 
-alarm($ENV{NGX_QUEUES_TEST_TIMEOUT} || 600);
+alarm($ENV{NGX_QUEUES_TEST_TIMEOUT} || 1800);
 
 
 # spawn({ out => file, env => { }, death => 'KILL' }, program, arguments) → pid
@@ -124,7 +124,7 @@ sub gone {
 sub reap {
     my ($pid, $seconds) = @_;
 
-    wait_for { gone($pid) } $seconds or return undef;
+    wait_for { gone($pid) } $seconds or return timed_out();
 
     return $status{$pid} || 0;
 }

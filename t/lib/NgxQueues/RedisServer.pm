@@ -210,7 +210,7 @@ sub command {
     wait_for {
         eval { $reply = $self->client->call(@command); 1 }
             ? !(ref $reply && "$reply" =~ /^LOADING/) : gone($self->{pid})
-    };
+    } or die "@command: ", $@ || "$reply\n";
 
     die "@command: $@" if $@;
     die "@command: $reply\n" if ref $reply eq 'NgxQueues::Redis::Error';

@@ -180,7 +180,8 @@ sub finish {
 
     my @running = map { $_->{h} || () } @{ $self->{slots} };
 
-    $self->{q}->client->wait_all(\@running, scaled(5));
+    # done() decides whether a timeout is a problem
+    () = $self->{q}->client->wait_all(\@running, scaled(5));
     $_->{h} && $self->done($_) for @{ $self->{slots} };
 
     $self->problem('lost: ' . join ' ', sort $self->left) if $self->left;

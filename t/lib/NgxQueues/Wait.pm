@@ -8,6 +8,10 @@ package NgxQueues::Wait;
 # seconds (20 where not said: a busy machine is slow). Under sanitizers all is
 # slower, and the time is three times as long; scaled(5) is for limits of other
 # kinds.
+#
+# If the caller discards the result, a timeout fails the test. A helper that
+# ends with "return wait_for ..." passes this on to its own caller. Use
+# wait_at_most for a condition that need not come true.
 
 use strict;
 use warnings;
@@ -15,7 +19,9 @@ use warnings;
 use Exporter 'import';
 use Time::HiRes qw/time sleep/;
 
-our @EXPORT = qw/wait_for scaled/;
+our @EXPORT = qw/wait_for wait_at_most timed_out scaled/;
+
+my $owner = $$;
 
 sub scaled {
     my ($seconds) = @_;
@@ -24,6 +30,12 @@ sub scaled {
 }
 
 sub wait_for (&;$) {
+    my ($condition, $seconds) = @_;
+
+    return &wait_at_most($condition, $seconds) || timed_out();
+}
+
+sub wait_at_most (&$) {
     my ($condition, $seconds) = @_;
 
     my $deadline = time + scaled($seconds || 20);
@@ -39,6 +51,29 @@ sub wait_for (&;$) {
         sleep $pause;
         $pause *= 1.5 if $pause < 0.05;
     }
+}
+
+# A waiting helper ends with "return timed_out()". In void context that fails
+# the test and names all callers. Without a test to fail, it dies.
+
+sub timed_out {
+    return undef if defined wantarray;
+
+    my @callers;
+
+    for (my $level = 0; my (undef, $file, $line) = caller $level; $level++) {
+        push @callers, "$file line $line" if $file ne __FILE__;
+    }
+
+    my $message = 'a wait timed out at ' . join ', called from ', @callers;
+
+    die "$message\n" if !$INC{'Test/Builder.pm'} || $$ != $owner;
+
+    local $Test::Builder::Level = 2;
+
+    Test::Builder->new->ok(0, $message);
+
+    return;
 }
 
 1;

@@ -22,7 +22,8 @@ use warnings;
 use JSON::PP ();
 
 use NgxQueues::Cli;
-use NgxQueues::Process qw/spawn reap temp_dir spurt slurp/;
+use NgxQueues::Process qw/spawn gone temp_dir spurt slurp/;
+use NgxQueues::Wait;
 
 my $top = $NgxQueues::Process::top;
 my $json = JSON::PP->new->utf8->allow_nonref;
@@ -125,7 +126,8 @@ sub run {
         DOCS_DIR => $dir, PATH => "$dir/bin:$ENV{PATH}", %{ $self->{env} || {} },
     } }, 'setsid', 'bash', "$dir/sh");
 
-    reap($pid, $self->{seconds} // 60);
+    # a block that hangs is returned as not ok
+    wait_at_most { gone($pid) } $self->{seconds} // 180;
     kill -15 => $pid;
 
     return map { {
