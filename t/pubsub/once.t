@@ -7,10 +7,10 @@ use strict;
 use warnings;
 
 use Test::More;
+use Time::HiRes 'sleep';
 use Time::HiRes 'time';
 
 use NgxQueues::Pubsub;
-use NgxQueues::Wait;
 
 my $s = NgxQueues::Pubsub::server(workers => 2);
 my $p = NgxQueues::Pubsub->new($s);
@@ -72,10 +72,8 @@ for my $ordered (0, 1) {
 
     # the end of a deadline: late, though nobody else has it
 
-    my $begin = time;
-
     $p->modify($sub, 1, @m[3, 4]);
-    wait_for { time > $begin + 1.1 };
+    sleep 1.1;
     is(failed($p->call($sub, 'acknowledge', { ackIds => [$ids[3]] }),
               "$sub: too late"), $ids[3], "$sub: which");
     is(failed($p->call($sub, 'modifyAckDeadline',
@@ -138,10 +136,8 @@ $p->sub('slow', 'many', enableExactlyOnceDelivery => \1,
 $p->publish('many', 'x');
 @m = $p->pull('slow', 1);
 
-my $begin = time;
-
 $p->modify('slow', 1, @m);
-wait_for { time > $begin + 1.1 };
+sleep 1.1;
 is(failed($p->call('slow', 'acknowledge', { ackIds => [$m[0]{ackId}] }),
           'in the backoff'), $m[0]{ackId}, 'is too late');
 

@@ -6,8 +6,8 @@
 use strict;
 use warnings;
 
+use List::Util 'first';
 use Test::More;
-use Time::HiRes 'sleep';
 
 use NgxQueues::Calls;
 use NgxQueues::Idle;
@@ -86,20 +86,31 @@ is(scalar keys %ends, 2, 'of both nodes');
 # moments.
 
 my $calls = NgxQueues::Calls->new($p->server->redis);
-my $dead;
+my ($victim) = $node->worker_pids;
 
 $node->kill;
+$redis->call('PING');           # Redis has now read the worker's last renewal
 %ends = ends("$members:m");
-wait_for {
-    my %now = ends("$members:m");
-    my @same = grep { $ends{$_} == ($now{$_} // 0) } keys %ends;
 
-    $dead = $ends{ $same[0] };
-    @same == 1;
-};
+my ($dead) = @ends{ grep { /^$victim-/ } keys %ends };
+
 wait_for { now_ms() > $dead - 600 };
+
+my $woken = now_ms();
+
 $redis->call('SPUBLISH', "$members:w", 'm');
-wait_for { now_ms() > $dead };
+
+# The worker's timer starts when it reads the reply, which load can delay.
+
+my $join = wait_for {
+    first { 1000 * $_->{at} >= $woken } $calls->seen('push_join')
+} or die "the worker was not woken\n";
+
+wait_for { asleep($p->server->redis->pid, $p->server->worker_pids) };
+
+my $delay = now_ms() - 1000 * $join->{at};
+
+wait_for { now_ms() > $dead + $delay };
 ok((within_idle {
     grep { 1000 * $_->{at} >= $dead } $calls->seen('push_join')
 } 0.4), 'a dead node is noticed when its lease expires');
@@ -153,7 +164,11 @@ my $still = $p->subscribe(endpoint => $e, queue => { project => 'o/two' });
 
 $e->accepting({ do => 'stall', seconds => 60 });
 $still->send('c');
-ok((wait_for { $still->counts eq '0 1 0' }), 'a delivery that hangs');
+
+# Only one connection stalls, and it must not be the next owner's.
+
+wait_for { scalar $e->connections };
+is($still->counts, '0 1 0', 'a delivery that hangs');
 
 my $key = $still->queue->root . ':s:' . $still->is('subscription') =~ s/^qsb_//r;
 my $owner = $redis->call('HGET', $key, 'o');
@@ -166,28 +181,28 @@ kill CONT => $worker;
 ok($still->done, 'and delivers it once the first one goes on');
 is(scalar @{ [$still->requests] }, 1, 'once');
 
-# a worker that nginx does not wait for: what it has sent has failed
+# a worker that nginx does not wait for: what it has sent has failed. With two
+# nodes, the second reload could also cut off the retry.
+
+$node->finish(name => 'the other node');
 
 my $cut = $p->subscribe(endpoint => $e, maxConcurrency => 1, batchSize => 1,
                         queue => { project => 'o/three' });
 
-for my $server ($p->server, $node) {
-    $server->configure(main => 'worker_shutdown_timeout 500ms;');
-    $server->reload(drained => 30);
-}
+$p->server->configure(main => 'worker_shutdown_timeout 500ms;');
+$p->server->reload(drained => 30);
 
 $cut->on({ hold => 'cut' }, {});
 $cut->send('d', 'e');
 $cut->wait(1);
 
-$_->reload(drained => 20) for $p->server, $node;
+$p->server->reload(drained => 20);
 ok($cut->done, 'all is delivered') or diag($cut->counts);
 is(join(' ', sort map { $_->{body} } $cut->messages), 'd d e',
    'and again what was open');
 is($cut->last_error, 'connection', 'which has failed');
 $e->release('cut');
 
-$node->finish(name => 'the other node');
 $p->finish;
 
 done_testing;

@@ -184,6 +184,7 @@ sub _queue {
     # a moment that passes between the reads looks like a fault: look again
     for (1 .. 5) {
         my $count;
+        my $began = _now($r);
 
         for (1 .. ($library ? 1000 : 0)) {
             local $r->{damage};
@@ -202,10 +203,10 @@ sub _queue {
 
         my %h = @{ $r->call('HGETALL', "$root:h:$q") };
         my ($gen, $mrc, $dlq, $ret, $sub) = (split /:/, $h{s})[2, 5, 6, 11, 12];
-        my ($s, $us) = @{ $r->call('TIME') };
-        my $now = $s * 1000 + int($us / 1000);
+        my $now = _now($r);
         my %c = (now => $now, live => $now - $ret * 1000, count => $count,
-                 root => $root, q => $q, gen => $gen, h => \%h);
+                 began => $began, root => $root, q => $q, gen => $gen,
+                 h => \%h);
 
         @p = $fifo ? NgxQueues::CheckFifo::generation($r, \%c)
                    : _generation($r, \%c);
@@ -216,6 +217,14 @@ sub _queue {
     }
 
     return map { "$root: $q: $_" } @p;
+}
+
+
+sub _now {
+    my ($r) = @_;
+    my ($s, $us) = @{ $r->call('TIME') };
+
+    return $s * 1000 + int($us / 1000);
 }
 
 
@@ -244,10 +253,12 @@ sub _agenda {
         # XADD takes the moment at which its call began
         $latest{retention} = $c->{oldest} + $ret * 1000 + 100;
 
-        my $age = int(($c->{now} - $c->{oldest}) / 1000);
+        # the count was taken between these two readings of the clock
+        my ($least, $age) = map { int(($_ - $c->{oldest}) / 1000) }
+                            @$c{qw(began now)};
         push @p, "the oldest message is of $age s, told as $c->{count}[18]"
             if $c->{count}
-               && ($age < $c->{count}[18] || $age > $c->{count}[18] + 1);
+               && ($age < $c->{count}[18] || $least > $c->{count}[18] + 1);
 
     } elsif ($c->{count} && $c->{count}[18] != -1) {
         push @p, "no message, told as of $c->{count}[18] s";
