@@ -1,7 +1,7 @@
 
 /*
  * gRPC requests: any frame is decoded within the memory budget or rejected with
- * a reason, and the conversions to JSON and back stay within their size bounds.
+ * a reason, and its JSON form is valid and converts back within the size bound.
  *
  * The first byte selects the method.  The second selects grpc-encoding, and
  * whether the rest is a whole frame or gets a correct prefix.
@@ -40,15 +40,16 @@ fuzz_convert(ngx_queues_grpc_decoder_t *decoder)
     u_char                            *end;
     ngx_str_t                          json, frame;
     const char                        *error;
+    ngx_queues_json_t                  out;
     ngx_queues_base_json_value_t       object;
     const ProtobufCMessageDescriptor  *type;
 
     type = decoder->message->descriptor;
 
-    json.data = fuzz_alloc(ngx_queues_grpc_json_size(decoder->size));
-    json.len = ngx_queues_grpc_to_json(json.data, decoder->message, 0)
-               - json.data;
+    ngx_queues_json_init(&out, decoder->pool, 0);
+    ngx_queues_grpc_to_json(&out, NULL, decoder->message, 0);
 
+    fuzz_assert(ngx_queues_json_finish(&out, &json) == NGX_OK);
     fuzz_assert(ngx_queues_base_json_parse(&json, &object, &error) == NGX_OK);
 
     frame.data = fuzz_alloc(NGX_QUEUES_GRPC_PREFIX
@@ -63,7 +64,6 @@ fuzz_convert(ngx_queues_grpc_decoder_t *decoder)
     fuzz_assert(ngx_queues_grpc_decode(decoder, &frame, type) == NGX_OK);
 
     free(frame.data);
-    free(json.data);
 }
 
 

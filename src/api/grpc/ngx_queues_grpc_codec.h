@@ -8,6 +8,7 @@
 
 
 #include "../../base/json/ngx_queues_base_proto.h"
+#include "../../base/json/ngx_queues_base_writer.h"
 #include "../../base/text/ngx_queues_base_text.h"
 
 #include <ngx_event.h>
@@ -20,18 +21,13 @@
 /* a field's tag, and its length or integer value */
 #define NGX_QUEUES_GRPC_FIELD_MAX  12
 
-/* upper bounds for the conversion of so many bytes */
-#define ngx_queues_grpc_json_size(protobuf)  (6 * (protobuf) + 4096)
+/* an upper bound for the conversion of so many bytes */
 #define ngx_queues_grpc_protobuf_size(json)  (2 * (json) + 64)
 
 #define ngx_queues_grpc_str(bytes)  ((ngx_str_t) { (bytes).len, (bytes).data })
 
 #define ngx_queues_grpc_at(message, offset)                                   \
     ((void *) ((u_char *) (message) + (offset)))
-
-#define ngx_queues_grpc_is(text, name)                                        \
-    ((text)->len == ngx_strlen(name)                                          \
-     && ngx_memcmp((text)->data, name, (text)->len) == 0)
 
 
 typedef struct {
@@ -73,12 +69,14 @@ ngx_int_t ngx_queues_grpc_decode(ngx_queues_grpc_decoder_t *decoder,
 ngx_msec_t ngx_queues_grpc_timeout(ngx_str_t *value);
 
 
-/* All writers return the end of their output. */
-
 /* Writes a message as JSON, from the field with index "first" on. */
-u_char *ngx_queues_grpc_to_json(u_char *p, ProtobufCMessage *message,
-    ngx_uint_t first);
-u_char *ngx_queues_grpc_map_to_json(u_char *p, Ngxq__Entry **entries, size_t n);
+void ngx_queues_grpc_to_json(ngx_queues_json_t *out, const char *name,
+    ProtobufCMessage *message, ngx_uint_t first);
+void ngx_queues_grpc_map_to_json(ngx_queues_json_t *out, const char *name,
+    Ngxq__Entry **entries, size_t n);
+
+
+/* The protobuf writers return the end of their output. */
 
 /* Writes a JSON object as protobuf; members not in the type are skipped. */
 u_char *ngx_queues_grpc_from_json(u_char *p,

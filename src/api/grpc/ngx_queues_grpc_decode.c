@@ -106,14 +106,14 @@ ngx_queues_grpc_inflate(ngx_queues_grpc_decoder_t *decoder,
 
     encoding = &decoder->encoding;
 
-    if (encoding->len == 0 || ngx_queues_grpc_is(encoding, "identity")) {
+    if (encoding->len == 0 || ngx_queues_text_is(encoding, "identity")) {
         return ngx_queues_grpc_reject(decoder, "A compressed message needs a "
                                       "grpc-encoding of gzip or deflate.");
     }
 
-    gzip = ngx_queues_grpc_is(encoding, "gzip");
+    gzip = ngx_queues_text_is(encoding, "gzip");
 
-    if (!gzip && !ngx_queues_grpc_is(encoding, "deflate")) {
+    if (!gzip && !ngx_queues_text_is(encoding, "deflate")) {
         (void) ngx_queues_grpc_reject(decoder, "Unsupported grpc-encoding. Use "
                                       "gzip, deflate or identity.");
         return NGX_ABORT;

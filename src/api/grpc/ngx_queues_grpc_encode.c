@@ -148,7 +148,7 @@ ngx_queues_grpc_write_string(u_char *p, const ProtobufCFieldDescriptor *field,
         type = field->descriptor;
 
         for (i = 0; i < type->n_values; i++) {
-            if (ngx_queues_grpc_is(&value->raw, type->values[i].name)) {
+            if (ngx_queues_text_is(&value->raw, type->values[i].name)) {
                 return ngx_queues_grpc_write_integer(p, field->id,
                                                      type->values[i].value);
             }

@@ -30,8 +30,8 @@ ngx_queues_grpc_is_call(ngx_http_request_t *r)
         type.len = end - type.data;
     }
 
-    return ngx_queues_grpc_is(&type, "application/grpc")
-           || ngx_queues_grpc_is(&type, "application/grpc+proto");
+    return ngx_queues_text_is(&type, "application/grpc")
+           || ngx_queues_text_is(&type, "application/grpc+proto");
 }
 
 

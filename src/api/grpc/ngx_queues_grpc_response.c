@@ -248,7 +248,7 @@ ngx_queues_grpc_add_error(ngx_http_request_t *r, ngx_str_t *json)
     code = NGX_QUEUES_GRPC_UNKNOWN;
 
     for (i = 0; ngx_queues_grpc_codes[i]; i++) {
-        if (ngx_queues_grpc_is(&name, ngx_queues_grpc_codes[i])) {
+        if (ngx_queues_text_is(&name, ngx_queues_grpc_codes[i])) {
             code = i;
         }
     }
@@ -331,7 +331,7 @@ ngx_queues_grpc_add_details(ngx_http_request_t *r, ngx_uint_t code,
     {
         url = ngx_queues_grpc_member(&detail, "@type").raw;
 
-        type = ngx_queues_grpc_is(&url,
+        type = ngx_queues_text_is(&url,
                                   "type.googleapis.com/google.rpc.ErrorInfo")
                ? &ngxq__error_info__descriptor : &ngxq__bad_request__descriptor;
 
@@ -398,7 +398,7 @@ ngx_queues_grpc_member(ngx_queues_base_json_value_t *object, const char *name)
     ngx_queues_base_json_open(&members, object);
 
     while (ngx_queues_base_json_next(&members, &key, &value) == NGX_OK) {
-        if (ngx_queues_grpc_is(&key, name)) {
+        if (ngx_queues_text_is(&key, name)) {
             return value;
         }
     }

@@ -241,42 +241,66 @@ ngx_queues_api_pubsub_store_error(ngx_queues_api_t *api,
 }
 
 
-size_t
-ngx_queues_api_pubsub_name_length(ngx_queues_api_t *api,
-    ngx_queues_base_resource_e kind, ngx_str_t *id)
+void
+ngx_queues_api_pubsub_error_info(ngx_queues_api_t *api, ngx_queues_json_t *out,
+    const char *reason)
 {
-    if (id->len == 0) {
-        return sizeof("_deleted-topic_") - 1;
-    }
+    ngx_queues_api_json(api, out, 0);
 
-    return sizeof("projects/") - 1 + api->op->note->names[1].len + 1
-           + ngx_queues_api_pubsub_kinds[kind].len + 1 + id->len;
+    ngx_queues_json_object(out, NULL);
+    ngx_queues_json_cstring(out, "@type",
+                            "type.googleapis.com/google.rpc.ErrorInfo");
+    ngx_queues_json_cstring(out, "reason", reason);
+    ngx_queues_json_cstring(out, "domain", "pubsub.googleapis.com");
+    ngx_queues_json_object(out, "metadata");
 }
 
 
-/* there is nothing in these names that JSON would escape */
-
-u_char *
-ngx_queues_api_pubsub_name(u_char *p, ngx_queues_api_t *api,
-    ngx_queues_base_resource_e kind, ngx_str_t *id)
+ngx_int_t
+ngx_queues_api_pubsub_finish(ngx_queues_api_t *api, ngx_queues_json_t *out,
+    ngx_str_t *text)
 {
-    ngx_str_t        *project;
-    const ngx_str_t  *name;
-
-    if (id->len == 0) {
-        return ngx_queues_base_copy(p, "_deleted-topic_");
+    if (ngx_queues_json_finish(out, text) != NGX_OK) {
+        ngx_queues_api_no_memory(api);
+        return NGX_ERROR;
     }
 
-    name = &ngx_queues_api_pubsub_kinds[kind];
-    project = &api->op->note->names[1];
+    return NGX_OK;
+}
 
-    p = ngx_queues_base_copy(p, "projects/");
-    p = ngx_cpymem(p, project->data, project->len);
-    *p++ = '/';
-    p = ngx_cpymem(p, name->data, name->len);
-    *p++ = '/';
 
-    return ngx_cpymem(p, id->data, id->len);
+void
+ngx_queues_api_pubsub_write_name(ngx_queues_json_t *out, const char *name,
+    ngx_queues_api_t *api, ngx_queues_base_resource_e kind, ngx_str_t *id)
+{
+    ngx_queues_json_format(out, name,
+                           id->len ? "projects/%V/%V/%V" : "_deleted-topic_",
+                           &api->op->note->names[1],
+                           &ngx_queues_api_pubsub_kinds[kind], id);
+}
+
+
+void
+ngx_queues_api_pubsub_write_time(ngx_queues_json_t *out, const char *name,
+    uint64_t ms)
+{
+    u_char  buf[NGX_QUEUES_BASE_PROTO_TIME_MAX];
+
+    ngx_queues_json_printed(out, name, buf,
+                            ngx_queues_base_proto_time_print(buf, ms));
+}
+
+
+void
+ngx_queues_api_pubsub_write_duration(ngx_queues_json_t *out, const char *name,
+    ngx_queues_api_pubsub_time_t *time)
+{
+    u_char  buf[NGX_QUEUES_BASE_PROTO_DURATION_MAX];
+
+    if (time->given) {
+        ngx_queues_json_printed(out, name, buf,
+                       ngx_queues_base_proto_duration_print(buf, &time->value));
+    }
 }
 
 

@@ -12,7 +12,7 @@
 #define _NGX_QUEUES_API_PUBSUB_H_INCLUDED_
 
 
-#include "../core/ngx_queues_api.h"
+#include "../core/ngx_queues_api_fields.h"
 #include "../../base/json/ngx_queues_base_mask.h"
 #include "../../base/json/ngx_queues_base_proto.h"
 #include "../../base/message/ngx_queues_base_resource.h"
@@ -24,14 +24,24 @@
 #define NGX_QUEUES_API_PUBSUB_BODY    10485760
 
 
-/* members of an object, by the numbers of their names, at most 32 */
+/* a duration that may be missing */
 typedef struct {
-    ngx_str_t                     at;        /* of the object, "messages[3]";
-                                                empty: the body itself */
-    const ngx_str_t              *names;     /* lowerCamelCase */
-    ngx_queues_base_json_value_t *values;
-    ngx_uint_t                    n;
-} ngx_queues_api_pubsub_object_t;
+    ngx_uint_t                        given;
+    ngx_queues_base_proto_duration_t  value;
+} ngx_queues_api_pubsub_time_t;
+
+
+/* a field that is accepted and has no effect */
+#define ngx_queues_api_pubsub_ignored(field)  { .name = ngx_string(field) }
+
+/* a field of Google's Pub/Sub that must be missing or empty here */
+#define ngx_queues_api_pubsub_unsupported(field)                              \
+    { .name = ngx_string(field),                                              \
+      .read = ngx_queues_api_pubsub_read_unsupported }
+
+#define ngx_queues_api_pubsub_body(api, fields, target)                       \
+    ngx_queues_api_read_body(api, &ngx_queues_api_pubsub_policy, 1, fields,   \
+                             target)
 
 
 #pragma GCC visibility push(hidden)
@@ -48,51 +58,56 @@ extern const ngx_queues_api_route_t  ngx_queues_api_pubsub_snaps_routes[];
 extern const ngx_queues_api_route_t  ngx_queues_api_pubsub_none_routes[];
 
 
-/*
- * Bodies, as proto3 has them in JSON: members have two spellings, null is as
- * good as nothing, and so is no body at all.  All of these return NGX_OK, or
- * NGX_ERROR after they have answered 400.
- */
+/* proto3's JSON mapping: names have two spellings, and null means missing. */
+extern const ngx_queues_api_policy_t  ngx_queues_api_pubsub_policy;
 
-/* The members of the body, and of an object in it; missing ones: type NULL. */
-ngx_int_t ngx_queues_api_pubsub_body(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_object_t *object);
-ngx_int_t ngx_queues_api_pubsub_members(ngx_queues_api_t *api,
-    ngx_queues_base_json_value_t *value,
-    ngx_queues_api_pubsub_object_t *object);
 
 /*
- * A member's value, by its number; what is given for it is untouched where it
- * is missing.  A string is decoded.
+ * Field types, for these members in order: a decoded ngx_str_t, int64_t,
+ * ngx_queues_api_pubsub_time_t (from min to max seconds, if the field has a
+ * max), and an ngx_str_t of canonical JSON that stays empty without labels.
  */
-ngx_int_t ngx_queues_api_pubsub_string(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_object_t *object, ngx_uint_t i, ngx_str_t *text);
-ngx_int_t ngx_queues_api_pubsub_integer(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_object_t *object, ngx_uint_t i, int64_t *n);
-ngx_int_t ngx_queues_api_pubsub_bool(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_object_t *object, ngx_uint_t i, ngx_uint_t *flag);
-ngx_int_t ngx_queues_api_pubsub_duration(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_object_t *object, ngx_uint_t i,
-    ngx_queues_base_proto_duration_t *duration);
-ngx_int_t ngx_queues_api_pubsub_time(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_object_t *object, ngx_uint_t i, int64_t *ms);
+ngx_int_t ngx_queues_api_pubsub_read_string(ngx_queues_api_input_t *in,
+    void *member);
+ngx_int_t ngx_queues_api_pubsub_read_int32(ngx_queues_api_input_t *in,
+    void *member);
+ngx_int_t ngx_queues_api_pubsub_read_duration(ngx_queues_api_input_t *in,
+    void *member);
+ngx_int_t ngx_queues_api_pubsub_read_labels(ngx_queues_api_input_t *in,
+    void *member);
+ngx_int_t ngx_queues_api_pubsub_read_unsupported(ngx_queues_api_input_t *in,
+    void *member);
 
-/* That a member, unless it is missing, is an array: with n elements. */
-ngx_int_t ngx_queues_api_pubsub_array(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_object_t *object, ngx_uint_t i, ngx_uint_t *n);
+/* 1 for null, {} and [], which clients send for fields that they do not set. */
+ngx_uint_t ngx_queues_api_pubsub_unset(ngx_queues_api_input_t *in);
 
-/* Answers that a member's value is wrong; what begins with a verb. */
-void ngx_queues_api_pubsub_invalid(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_object_t *object, ngx_uint_t i, const char *what);
+/* 1 if a duration is from min to max seconds. */
+ngx_uint_t ngx_queues_api_pubsub_within(
+    ngx_queues_base_proto_duration_t *duration, int64_t min, int64_t max);
 
-/* The same of a field by its whole name, JSON text. */
-void ngx_queues_api_pubsub_violation(ngx_queues_api_t *api, ngx_str_t *field,
-    const char *what);
 
-/* Only the details of that error: for one that has a message of its own. */
-ngx_int_t ngx_queues_api_pubsub_violated(ngx_queues_api_t *api,
-    ngx_str_t *field, const char *what, ngx_str_t *details);
+/* These return NGX_ERROR after an error response. */
 
+/* Counts the items of an array, which may be missing. */
+ngx_int_t ngx_queues_api_pubsub_count(ngx_queues_api_input_t *in,
+    ngx_uint_t *n);
+
+/* Responds that a field breaks a rule that is checked after reading. */
+ngx_int_t ngx_queues_api_pubsub_violation(ngx_queues_api_t *api,
+    const char *field, const char *rule);
+
+/* Only the details of that error, for a caller with its own message. */
+ngx_int_t ngx_queues_api_pubsub_bad_request(ngx_queues_api_t *api,
+    const ngx_str_t *field, const char *rule, ngx_str_t *details);
+
+/* Ends JSON that is not a response. */
+ngx_int_t ngx_queues_api_pubsub_finish(ngx_queues_api_t *api,
+    ngx_queues_json_t *out, ngx_str_t *text);
+
+
+/* Opens an ErrorInfo and its "metadata"; the caller closes both. */
+void ngx_queues_api_pubsub_error_info(ngx_queues_api_t *api,
+    ngx_queues_json_t *out, const char *reason);
 
 /* Answers 404 for a resource: the one of the path, where id is NULL. */
 void ngx_queues_api_pubsub_not_found(ngx_queues_api_t *api, ngx_str_t *id);
@@ -101,14 +116,15 @@ void ngx_queues_api_pubsub_not_found(ngx_queues_api_t *api, ngx_str_t *id);
 void ngx_queues_api_pubsub_store_error(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result);
 
-/*
- * The full name of a resource of the request's project, "projects/P/topics/T".
- * An empty id is that of a topic which was deleted.
- */
-size_t ngx_queues_api_pubsub_name_length(ngx_queues_api_t *api,
-    ngx_queues_base_resource_e kind, ngx_str_t *id);
-u_char *ngx_queues_api_pubsub_name(u_char *p, ngx_queues_api_t *api,
-    ngx_queues_base_resource_e kind, ngx_str_t *id);
+/* Writes "projects/P/topics/T".  An empty id is that of a deleted topic. */
+void ngx_queues_api_pubsub_write_name(ngx_queues_json_t *out, const char *name,
+    ngx_queues_api_t *api, ngx_queues_base_resource_e kind, ngx_str_t *id);
+
+/* Writes a Timestamp, and a Duration if it is given. */
+void ngx_queues_api_pubsub_write_time(ngx_queues_json_t *out, const char *name,
+    uint64_t ms);
+void ngx_queues_api_pubsub_write_duration(ngx_queues_json_t *out,
+    const char *name, ngx_queues_api_pubsub_time_t *time);
 
 /* Answers 200 with {}. */
 void ngx_queues_api_pubsub_empty(ngx_queues_api_t *api);

@@ -82,7 +82,12 @@ ngx_queues_api_ack_start(ngx_queues_api_t *api, ngx_uint_t modifies)
 
     ctx->seconds = modifies ? 0 : -1;
 
-    if (ngx_queues_api_ack_parse(api, ctx) == NGX_OK) {
+    if (ngx_queues_api_pubsub_body(api,
+                                 modifies ? ngx_queues_api_pubsub_modify_fields
+                                          : ngx_queues_api_pubsub_ack_fields,
+                                 ctx)
+        == NGX_OK)
+    {
         ngx_queues_api_ack_store(api, ctx);
     }
 }
@@ -158,7 +163,8 @@ static ngx_int_t
 ngx_queues_api_ack_call_part(ngx_queues_api_t *api, ngx_queues_api_ack_t *ctx,
     ngx_uint_t first)
 {
-    ngx_queues_api_ack_part_t  *part;
+    ngx_queues_api_ack_part_t        *part;
+    ngx_queues_store_sub_receipts_t   args;
 
     part = ngx_palloc(ctx->pool, sizeof(ngx_queues_api_ack_part_t));
     if (part == NULL) {
@@ -169,14 +175,12 @@ ngx_queues_api_ack_call_part(ngx_queues_api_t *api, ngx_queues_api_ack_t *ctx,
     part->first = first;
     part->n = ngx_min(ctx->n - first, NGX_QUEUES_STORE_PUBSUB_MAX);
 
-    if (ctx->seconds < 0) {
-        return ngx_queues_store_sub_ack(&api->root, &api->queue,
-                                        &ctx->receipts[first], part->n,
-                                        ngx_queues_api_ack_done, part);
-    }
+    args.name = api->queue;
+    args.deadline = ctx->seconds;
+    args.receipts.elts = &ctx->receipts[first];
+    args.receipts.nelts = part->n;
 
-    return ngx_queues_store_sub_modify(&api->root, &api->queue, ctx->seconds,
-                                       &ctx->receipts[first], part->n,
+    return ngx_queues_store_sub_settle(&api->root, &args,
                                        ngx_queues_api_ack_done, part);
 }
 
@@ -184,7 +188,8 @@ ngx_queues_api_ack_call_part(ngx_queues_api_t *api, ngx_queues_api_ack_t *ctx,
 static void
 ngx_queues_api_ack_done(void *data, ngx_queues_store_result_t *result)
 {
-    ngx_queues_api_ack_part_t *part = data;
+    ngx_queues_api_ack_part_t      *part = data;
+    ngx_queues_store_sub_settled_t *settled = result->reply;
 
     ngx_uint_t                i;
     ngx_queues_api_t         *api;
@@ -205,19 +210,19 @@ ngx_queues_api_ack_done(void *data, ngx_queues_store_result_t *result)
         }
 
     } else {
-        ctx->once = result->once;
+        ctx->once = settled->flags.exactly_once;
 
         for (i = 0; i < part->n; i++) {
 
-            if (result->ok[i]) {
+            if (settled->outcomes.data[i] == '1') {
                 ctx->nok++;
 
-            } else if (result->outcomes[i] == 'u') {
+            } else if (settled->outcomes.data[i] == 'u') {
                 ids[i].outcome = NGX_QUEUES_API_ACK_UNORDERED;
                 ctx->nunordered++;
                 ctx->nrefused++;
 
-            } else if (result->once) {
+            } else if (ctx->once) {
                 ids[i].outcome = NGX_QUEUES_API_ACK_INVALID;
                 ctx->nrefused++;
             }
@@ -297,21 +302,22 @@ static void
 ngx_queues_api_ack_foreign(ngx_queues_api_ack_t *ctx,
     ngx_queues_store_result_t *result)
 {
-    u_char                  queue[NGX_QUEUES_BASE_SHORT_LEN];
-    ngx_str_t              *id, *text;
-    ngx_uint_t              i;
+    ngx_queues_store_sub_t *sub = result->reply;
 
+    u_char       queue[NGX_QUEUES_BASE_SHORT_LEN];
+    ngx_str_t   *id;
+    ngx_uint_t   i;
 
     id = &ctx->invalid;
-    text = &result->values[NGX_QUEUES_STORE_AT_ONE
-                           + NGX_QUEUES_STORE_OF_SUB_QUEUE].text;
 
     for (i = 0; id->data == NULL && i < ctx->n; i++) {
 
         (void) ngx_queues_base_short_print(queue,
                                            ctx->ids[i].receipt.place.queue);
 
-        if (ngx_memcmp(queue, text->data, NGX_QUEUES_BASE_SHORT_LEN) != 0) {
+        if (sub->id.len != sizeof(queue)
+            || ngx_memcmp(queue, sub->id.data, sizeof(queue)) != 0)
+        {
             id = &ctx->ids[i].id;
         }
     }

@@ -81,12 +81,9 @@ void ngx_queues_api_ack_id(ngx_queues_api_t *api, ngx_queues_api_ack_t *ctx,
     ngx_str_t *id);
 void ngx_queues_api_ack_store(ngx_queues_api_t *api, ngx_queues_api_ack_t *ctx);
 
-/*
- * Reads the body; with a deadline unless ctx->seconds is -1.  NGX_ERROR after
- * it has answered.
- */
-ngx_int_t ngx_queues_api_ack_parse(ngx_queues_api_t *api,
-    ngx_queues_api_ack_t *ctx);
+/* The bodies of acknowledge and modifyAckDeadline, read into the context. */
+extern const ngx_queues_api_field_t  ngx_queues_api_pubsub_ack_fields[];
+extern const ngx_queues_api_field_t  ngx_queues_api_pubsub_modify_fields[];
 
 /* Responds with the ids that exactly-once delivery has not confirmed. */
 void ngx_queues_api_ack_failures(ngx_queues_api_t *api,

@@ -5,76 +5,12 @@
 #define NGX_QUEUES_API_ACK_DEADLINE  600         /* seconds */
 
 
-typedef enum {
-    NGX_QUEUES_API_ACK_IDS = 0,
-    NGX_QUEUES_API_ACK_SECONDS,
-    NGX_QUEUES_API_ACK_NMEMBERS
-} ngx_queues_api_ack_member_e;
-
-
-static ngx_int_t ngx_queues_api_ack_seconds(ngx_queues_api_t *api,
-    ngx_queues_api_ack_t *ctx, ngx_queues_api_pubsub_object_t *object);
-static ngx_int_t ngx_queues_api_ack_ids(ngx_queues_api_t *api,
-    ngx_queues_api_ack_t *ctx, ngx_queues_api_pubsub_object_t *object);
-static ngx_int_t ngx_queues_api_ack_no_ids(ngx_queues_api_t *api);
-static int ngx_queues_api_ack_compare(const void *one, const void *two);
-
-
-static ngx_str_t  ngx_queues_api_ack_names[] = {
-    ngx_string("ackIds"),
-    ngx_string("ackDeadlineSeconds")
-};
-
-
-ngx_int_t
-ngx_queues_api_ack_parse(ngx_queues_api_t *api, ngx_queues_api_ack_t *ctx)
-{
-    ngx_uint_t                      modifies;
-    ngx_queues_base_json_value_t    values[NGX_QUEUES_API_ACK_NMEMBERS];
-    ngx_queues_api_pubsub_object_t  object;
-
-    modifies = (ctx->seconds >= 0);
-
-    ngx_str_null(&object.at);
-    object.names = ngx_queues_api_ack_names;
-    object.values = values;
-    object.n = modifies ? NGX_QUEUES_API_ACK_NMEMBERS
-                        : NGX_QUEUES_API_ACK_SECONDS;
-
-    if (ngx_queues_api_pubsub_body(api, &object) != NGX_OK
-        || (modifies
-            && ngx_queues_api_ack_seconds(api, ctx, &object) != NGX_OK))
-    {
-        return NGX_ERROR;
-    }
-
-    return ngx_queues_api_ack_ids(api, ctx, &object);
-}
-
-
-static ngx_int_t
-ngx_queues_api_ack_seconds(ngx_queues_api_t *api, ngx_queues_api_ack_t *ctx,
-    ngx_queues_api_pubsub_object_t *object)
-{
-    if (ngx_queues_api_pubsub_integer(api, object, NGX_QUEUES_API_ACK_SECONDS,
-                                      &ctx->seconds)
-        != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    return ngx_queues_api_ack_deadline(ctx, ctx->seconds);
-}
-
-
 ngx_int_t
 ngx_queues_api_ack_deadline(ngx_queues_api_ack_t *ctx, int64_t seconds)
 {
     if (seconds < 0 || seconds > NGX_QUEUES_API_ACK_DEADLINE) {
-        ngx_queues_api_pubsub_violation(ctx->api,
-                         &ngx_queues_api_ack_names[NGX_QUEUES_API_ACK_SECONDS],
-                         "must be from 0 to 600");
-        return NGX_ERROR;
+        return ngx_queues_api_pubsub_violation(ctx->api, "ackDeadlineSeconds",
+                                               "must be from 0 to 600");
     }
 
     ctx->seconds = seconds;
@@ -84,38 +20,10 @@ ngx_queues_api_ack_deadline(ngx_queues_api_ack_t *ctx, int64_t seconds)
 
 
 static ngx_int_t
-ngx_queues_api_ack_ids(ngx_queues_api_t *api, ngx_queues_api_ack_t *ctx,
-    ngx_queues_api_pubsub_object_t *object)
+ngx_queues_api_ack_no_ids(ngx_queues_api_t *api)
 {
-    ngx_uint_t                     n;
-    ngx_queues_base_json_iter_t    it;
-    ngx_queues_base_json_value_t   value, *array;
-
-    n = 0;
-
-    if (ngx_queues_api_pubsub_array(api, object, NGX_QUEUES_API_ACK_IDS, &n)
-        != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    array = &object->values[NGX_QUEUES_API_ACK_IDS];
-
-    if (ngx_queues_api_ack_reserve(ctx, n, array->raw.len) != NGX_OK) {
-        return NGX_ERROR;
-    }
-
-    ngx_queues_base_json_open(&it, array);
-
-    while (ngx_queues_base_json_next(&it, NULL, &value) == NGX_OK) {
-        if (value.type != NGX_QUEUES_BASE_JSON_STRING) {
-            return ngx_queues_api_ack_no_ids(api);
-        }
-
-        ngx_queues_api_ack_id(api, ctx, &value.raw);
-    }
-
-    return NGX_OK;
+    return ngx_queues_api_pubsub_violation(api, "ackIds", "must be an array of "
+                                           "at least one string");
 }
 
 
@@ -143,17 +51,6 @@ ngx_queues_api_ack_reserve(ngx_queues_api_ack_t *ctx, ngx_uint_t n, size_t size)
     }
 
     return NGX_OK;
-}
-
-
-static ngx_int_t
-ngx_queues_api_ack_no_ids(ngx_queues_api_t *api)
-{
-    ngx_queues_api_pubsub_violation(api,
-                             &ngx_queues_api_ack_names[NGX_QUEUES_API_ACK_IDS],
-                             "must be an array of at least one string");
-
-    return NGX_ERROR;
 }
 
 
@@ -200,31 +97,59 @@ ngx_queues_api_ack_id(ngx_queues_api_t *api, ngx_queues_api_ack_t *ctx,
 }
 
 
-void
-ngx_queues_api_ack_sort(ngx_queues_api_ack_t *ctx)
+static ngx_int_t
+ngx_queues_api_ack_read_deadline(ngx_queues_api_input_t *in, void *ctx)
 {
-    ngx_uint_t                i, n;
-    ngx_queues_api_ack_id_t  *ids;
+    int64_t  seconds;
 
-    ids = ctx->ids;
-
-    qsort(ids, ctx->n, sizeof(ngx_queues_api_ack_id_t),
-          ngx_queues_api_ack_compare);
-
-    n = 1;
-
-    for (i = 1; i < ctx->n; i++) {
-        if (ngx_queues_api_ack_compare(&ids[n - 1], &ids[i]) != 0) {
-            ids[n++] = ids[i];
-        }
+    if (ngx_queues_api_pubsub_read_int32(in, &seconds) != NGX_OK) {
+        return NGX_ERROR;
     }
 
-    ctx->n = n;
-
-    for (i = 0; i < n; i++) {
-        ctx->receipts[i] = ids[i].receipt;
-    }
+    return ngx_queues_api_ack_deadline(ctx, seconds);
 }
+
+
+static ngx_int_t
+ngx_queues_api_ack_read_ids(ngx_queues_api_input_t *in, void *ctx)
+{
+    ngx_uint_t                    n;
+    ngx_queues_base_json_iter_t   it;
+    ngx_queues_base_json_value_t  value;
+
+    if (ngx_queues_api_pubsub_count(in, &n) != NGX_OK
+        || ngx_queues_api_ack_reserve(ctx, n, in->value.raw.len) != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    ngx_queues_base_json_open(&it, &in->value);
+
+    while (ngx_queues_base_json_next(&it, NULL, &value) == NGX_OK) {
+        if (value.type != NGX_QUEUES_BASE_JSON_STRING) {
+            return ngx_queues_api_ack_no_ids(in->api);
+        }
+
+        ngx_queues_api_ack_id(in->api, ctx, &value.raw);
+    }
+
+    return NGX_OK;
+}
+
+
+const ngx_queues_api_field_t  ngx_queues_api_pubsub_ack_fields[] = {
+    { ngx_string("ackIds"), .read = ngx_queues_api_ack_read_ids,
+      .flags = NGX_QUEUES_API_ALWAYS },
+    ngx_queues_api_null_field
+};
+
+const ngx_queues_api_field_t  ngx_queues_api_pubsub_modify_fields[] = {
+    { ngx_string("ackDeadlineSeconds"),
+      .read = ngx_queues_api_ack_read_deadline },
+    { ngx_string("ackIds"), .read = ngx_queues_api_ack_read_ids,
+      .flags = NGX_QUEUES_API_ALWAYS },
+    ngx_queues_api_null_field
+};
 
 
 /* all are of one queue */
@@ -258,4 +183,31 @@ ngx_queues_api_ack_compare(const void *one, const void *two)
     }
 
     return 0;
+}
+
+
+void
+ngx_queues_api_ack_sort(ngx_queues_api_ack_t *ctx)
+{
+    ngx_uint_t                i, n;
+    ngx_queues_api_ack_id_t  *ids;
+
+    ids = ctx->ids;
+
+    qsort(ids, ctx->n, sizeof(ngx_queues_api_ack_id_t),
+          ngx_queues_api_ack_compare);
+
+    n = 1;
+
+    for (i = 1; i < ctx->n; i++) {
+        if (ngx_queues_api_ack_compare(&ids[n - 1], &ids[i]) != 0) {
+            ids[n++] = ids[i];
+        }
+    }
+
+    ctx->n = n;
+
+    for (i = 0; i < n; i++) {
+        ctx->receipts[i] = ids[i].receipt;
+    }
 }

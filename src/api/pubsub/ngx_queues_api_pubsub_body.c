@@ -1,128 +1,104 @@
 
 /*
- * Bodies of the Pub/Sub API: JSON as proto3 has it.
+ * Request bodies of the Pub/Sub API: the policy and field types of proto3's
+ * JSON mapping, and their errors.
  */
 
 #include "ngx_queues_api_pubsub.h"
 
 
-/* of an unknown member's name in an error */
-#define NGX_QUEUES_API_PUBSUB_UNKNOWN_MAX  128
-
-
-static ngx_int_t ngx_queues_api_pubsub_member(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_object_t *object, ngx_str_t *key, ngx_uint_t *i);
-static void ngx_queues_api_pubsub_unknown(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_object_t *object, ngx_str_t *key);
-
-
 ngx_int_t
-ngx_queues_api_pubsub_body(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_object_t *object)
+ngx_queues_api_pubsub_bad_request(ngx_queues_api_t *api, const ngx_str_t *field,
+    const char *rule, ngx_str_t *details)
 {
-    ngx_str_t                     *body;
-    const char                    *error;
-    ngx_queues_base_json_value_t   value;
+    ngx_queues_json_t  out;
 
-    static ngx_str_t  none = ngx_string("{}");
+    ngx_queues_api_json(api, &out, 0);
 
-    body = &api->op->body;
+    ngx_queues_json_object(&out, NULL);
+    ngx_queues_json_cstring(&out, "@type",
+                            "type.googleapis.com/google.rpc.BadRequest");
+    ngx_queues_json_array(&out, "fieldViolations");
+    ngx_queues_json_object(&out, NULL);
+    ngx_queues_json_string(&out, "field", field);
+    ngx_queues_json_format(&out, "description", "It %s.", rule);
+    ngx_queues_json_end_object(&out);
+    ngx_queues_json_end_array(&out);
+    ngx_queues_json_end_object(&out);
 
-    if (body->len == 0) {
-        body = &none;
+    return ngx_queues_api_pubsub_finish(api, &out, details);
+}
+
+
+static void
+ngx_queues_api_pubsub_invalid_at(ngx_queues_api_t *api, ngx_str_t *path,
+    const char *rule)
+{
+    ngx_str_t  details;
+
+    if (ngx_queues_api_pubsub_bad_request(api, path, rule, &details)
+        == NGX_OK)
+    {
+        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, &details,
+                             "Invalid value at '%V': it %s.", path, rule);
     }
-
-    if (ngx_queues_base_json_parse(body, &value, &error) != NGX_OK) {
-        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_JSON, NULL,
-                             "Invalid JSON payload received: %s.", error);
-        return NGX_ERROR;
-    }
-
-    ngx_str_null(&object->at);
-
-    return ngx_queues_api_pubsub_members(api, &value, object);
 }
 
 
 ngx_int_t
-ngx_queues_api_pubsub_members(ngx_queues_api_t *api,
-    ngx_queues_base_json_value_t *value,
-    ngx_queues_api_pubsub_object_t *object)
+ngx_queues_api_pubsub_violation(ngx_queues_api_t *api, const char *field,
+    const char *rule)
 {
-    ngx_str_t                      key;
-    ngx_uint_t                     i;
-    uint64_t                       seen;
-    ngx_queues_base_json_iter_t    it;
-    ngx_queues_base_json_value_t   member;
+    ngx_str_t  path = { ngx_strlen(field), (u_char *) field };
 
-    for (i = 0; i < object->n; i++) {
-        object->values[i].type = NGX_QUEUES_BASE_JSON_NULL;
-        ngx_str_null(&object->values[i].raw);
-    }
-
-    if (value->type != NGX_QUEUES_BASE_JSON_OBJECT) {
-        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
-                             "Invalid JSON payload received: %s%V%s must be "
-                             "an object.", object->at.len ? "\"" : "the body",
-                             &object->at, object->at.len ? "\"" : "");
-        return NGX_ERROR;
-    }
-
-    seen = 0;
-
-    ngx_queues_base_json_open(&it, value);
-
-    while (ngx_queues_base_json_next(&it, &key, &member) == NGX_OK) {
-
-        if (ngx_queues_api_pubsub_member(api, object, &key, &i) != NGX_OK) {
-            return NGX_ERROR;
-        }
-
-        if (seen & ((uint64_t) 1 << i)) {
-            ngx_queues_api_pubsub_invalid(api, object, i,
-                                          "must appear only once");
-            return NGX_ERROR;
-        }
-
-        seen |= (uint64_t) 1 << i;
-        object->values[i] = member;
-    }
-
-    return NGX_OK;
-}
-
-
-static ngx_int_t
-ngx_queues_api_pubsub_member(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_object_t *object, ngx_str_t *key, ngx_uint_t *i)
-{
-    ngx_str_t   name;
-    ngx_uint_t  k;
-
-    for (k = 0; k < object->n; k++) {
-        name = object->names[k];
-
-        if (ngx_queues_base_field_equal(key, &name)) {
-            *i = k;
-            return NGX_OK;
-        }
-    }
-
-    ngx_queues_api_pubsub_unknown(api, object, key);
+    ngx_queues_api_pubsub_invalid_at(api, &path, rule);
 
     return NGX_ERROR;
 }
 
 
 static void
-ngx_queues_api_pubsub_unknown(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_object_t *object, ngx_str_t *key)
+ngx_queues_api_pubsub_invalid(ngx_queues_api_input_t *in, const char *rule)
 {
-    u_char     buf[NGX_QUEUES_API_PUBSUB_UNKNOWN_MAX];
-    ngx_str_t  name;
+    ngx_str_t  path;
+
+    if (ngx_queues_api_path(in, &path) == NGX_OK) {
+        ngx_queues_api_pubsub_invalid_at(in->api, &path, rule);
+    }
+}
+
+
+static void
+ngx_queues_api_pubsub_malformed(ngx_queues_api_t *api, const char *reason)
+{
+    ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_JSON, NULL,
+                         "Invalid JSON payload received: %s.", reason);
+}
+
+
+static void
+ngx_queues_api_pubsub_not_object(ngx_queues_api_input_t *in)
+{
+    ngx_str_t  path;
+
+    if (ngx_queues_api_path(in, &path) == NGX_OK) {
+        ngx_queues_api_error(in->api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
+                             "Invalid JSON payload received: %s%V%s must be "
+                             "an object.", path.len ? "\"" : "the body", &path,
+                             path.len ? "\"" : "");
+    }
+}
+
+
+static void
+ngx_queues_api_pubsub_unknown(ngx_queues_api_input_t *object, ngx_str_t *key,
+    const ngx_queues_api_field_t *fields)
+{
+    u_char     buf[NGX_QUEUES_API_FIELD_MAX];
+    ngx_str_t  name, path;
 
     if (key->len > sizeof(buf)) {
-        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
+        ngx_queues_api_error(object->api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
                              "Invalid JSON payload received. Unknown name of "
                              "%uz bytes: Cannot find field.", key->len);
         return;
@@ -131,129 +107,53 @@ ngx_queues_api_pubsub_unknown(ngx_queues_api_t *api,
     name.data = buf;
     name.len = ngx_queues_base_json_decode(buf, key) - buf;
 
-    if (object->at.len == 0) {
-        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
+    if (ngx_queues_api_path(object, &path) == NGX_OK) {
+        ngx_queues_api_error(object->api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
                              "Invalid JSON payload received. Unknown name "
-                             "\"%V\": Cannot find field.", &name);
-        return;
+                             "\"%V\"%s%V%s: Cannot find field.", &name,
+                             path.len ? " at '" : "", &path,
+                             path.len ? "'" : "");
     }
-
-    ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
-                         "Invalid JSON payload received. Unknown name \"%V\" "
-                         "at '%V': Cannot find field.", &name, &object->at);
 }
 
 
-void
-ngx_queues_api_pubsub_invalid(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_object_t *object, ngx_uint_t i, const char *what)
+static void
+ngx_queues_api_pubsub_repeated(ngx_queues_api_input_t *in, ngx_str_t *key)
 {
-    u_char     *p;
-    ngx_str_t   field;
-
-    field.len = object->at.len + 1 + object->names[i].len;
-
-    p = ngx_queues_api_alloc(api, field.len);
-    if (p == NULL) {
-        return;
-    }
-
-    field.data = p;
-    p = ngx_cpymem(p, object->at.data, object->at.len);
-
-    if (object->at.len) {
-        *p++ = '.';
-    }
-
-    p = ngx_cpymem(p, object->names[i].data, object->names[i].len);
-    field.len = p - field.data;
-
-    ngx_queues_api_pubsub_violation(api, &field, what);
+    ngx_queues_api_pubsub_invalid(in, "must appear only once");
 }
 
 
-void
-ngx_queues_api_pubsub_violation(ngx_queues_api_t *api, ngx_str_t *field,
-    const char *what)
-{
-    ngx_str_t  details;
-
-    if (ngx_queues_api_pubsub_violated(api, field, what, &details) != NGX_OK) {
-        return;
-    }
-
-    ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, &details,
-                         "Invalid value at '%V': it %s.", field, what);
-}
+const ngx_queues_api_policy_t  ngx_queues_api_pubsub_policy = {
+    .match = ngx_queues_base_field_equal,
+    .malformed = ngx_queues_api_pubsub_malformed,
+    .not_object = ngx_queues_api_pubsub_not_object,
+    .unknown = ngx_queues_api_pubsub_unknown,
+    .repeated = ngx_queues_api_pubsub_repeated,
+    .invalid = ngx_queues_api_pubsub_invalid
+};
 
 
 ngx_int_t
-ngx_queues_api_pubsub_violated(ngx_queues_api_t *api, ngx_str_t *field,
-    const char *what, ngx_str_t *details)
+ngx_queues_api_pubsub_read_string(ngx_queues_api_input_t *in, void *member)
 {
-    u_char     *p;
-    ngx_str_t   text;
-
-    static const char  head[] =
-        "{\"@type\":\"type.googleapis.com/google.rpc.BadRequest\","
-        "\"fieldViolations\":[{\"field\":\"";
-
-    static const char  middle[] = "\",\"description\":\"It ";
-
-    text.data = (u_char *) what;
-    text.len = ngx_strlen(what);
-
-    p = ngx_queues_api_alloc(api, sizeof(head) + sizeof(middle)
-                                  + sizeof(".\"}]}") + field->len
-                                  + ngx_queues_base_json_escape_length(&text));
-    if (p == NULL) {
-        return NGX_ERROR;
-    }
-
-    details->data = p;
-
-    p = ngx_cpymem(p, head, sizeof(head) - 1);
-    p = ngx_cpymem(p, field->data, field->len);
-    p = ngx_cpymem(p, middle, sizeof(middle) - 1);
-    p = ngx_queues_base_json_escape(p, &text);
-    p = ngx_cpymem(p, ".\"}]}", sizeof(".\"}]}") - 1);
-
-    details->len = p - details->data;
-
-    return NGX_OK;
-}
-
-
-ngx_int_t
-ngx_queues_api_pubsub_string(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_object_t *object, ngx_uint_t i, ngx_str_t *text)
-{
-    u_char                        *buf;
-    ngx_queues_base_json_value_t  *value;
-
-    value = &object->values[i];
-
-    if (value->type == NGX_QUEUES_BASE_JSON_NULL) {
-        return NGX_OK;
-    }
+    u_char  *buf;
 
     buf = NULL;
 
-    if (value->type == NGX_QUEUES_BASE_JSON_STRING
-        && value->raw.len
-        && memchr(value->raw.data, '\\', value->raw.len))
+    if (in->value.type == NGX_QUEUES_BASE_JSON_STRING
+        && in->value.raw.len
+        && memchr(in->value.raw.data, '\\', in->value.raw.len))
     {
-        buf = ngx_queues_api_alloc(api, value->raw.len);
+        buf = ngx_queues_api_alloc(in->api, in->value.raw.len);
         if (buf == NULL) {
             return NGX_ERROR;
         }
     }
 
-    if (ngx_queues_base_proto_text(value, buf, text) != NGX_OK) {
-        ngx_queues_api_pubsub_invalid(api, object, i,
-                                      "must be a string without unpaired "
-                                      "surrogates");
-        return NGX_ERROR;
+    if (ngx_queues_base_proto_text(&in->value, buf, member) != NGX_OK) {
+        return ngx_queues_api_reject(in, "must be a string without unpaired "
+                                     "surrogates");
     }
 
     return NGX_OK;
@@ -261,111 +161,174 @@ ngx_queues_api_pubsub_string(ngx_queues_api_t *api,
 
 
 ngx_int_t
-ngx_queues_api_pubsub_integer(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_object_t *object, ngx_uint_t i, int64_t *n)
+ngx_queues_api_pubsub_read_int32(ngx_queues_api_input_t *in, void *member)
 {
-    ngx_queues_base_json_value_t  *value;
-
-    value = &object->values[i];
-
-    if (value->type != NGX_QUEUES_BASE_JSON_NULL
-        && ngx_queues_base_proto_integer(value, INT32_MIN, INT32_MAX, n)
-           != NGX_OK)
+    if (ngx_queues_base_proto_integer(&in->value, INT32_MIN, INT32_MAX, member)
+        != NGX_OK)
     {
-        ngx_queues_api_pubsub_invalid(api, object, i,
-                                      "must be a 32-bit integer");
-        return NGX_ERROR;
+        return ngx_queues_api_reject(in, "must be a 32-bit integer");
     }
 
     return NGX_OK;
 }
 
 
-ngx_int_t
-ngx_queues_api_pubsub_bool(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_object_t *object, ngx_uint_t i, ngx_uint_t *flag)
+ngx_uint_t
+ngx_queues_api_pubsub_within(ngx_queues_base_proto_duration_t *duration,
+    int64_t min, int64_t max)
 {
-    ngx_queues_base_json_value_t  *value;
+    return duration->seconds >= min
+           && duration->ns >= 0
+           && (duration->seconds < max
+               || (duration->seconds == max && duration->ns == 0));
+}
 
-    value = &object->values[i];
 
-    if (value->type != NGX_QUEUES_BASE_JSON_NULL
-        && ngx_queues_base_proto_bool(value, flag) != NGX_OK)
+ngx_int_t
+ngx_queues_api_pubsub_read_duration(ngx_queues_api_input_t *in, void *member)
+{
+    ngx_queues_api_pubsub_time_t *time = member;
+
+    time->given = 1;
+
+    if (ngx_queues_base_proto_duration(&in->value, &time->value) != NGX_OK) {
+        return ngx_queues_api_reject(in, "must be a duration such as \"600s\"");
+    }
+
+    if (in->field->max
+        && !ngx_queues_api_pubsub_within(&time->value, in->field->min,
+                                         in->field->max))
     {
-        ngx_queues_api_pubsub_invalid(api, object, i,
-                                      "must be true or false");
-        return NGX_ERROR;
+        return ngx_queues_api_reject(in, "must be from %Ls to %Ls",
+                                     in->field->min, in->field->max);
     }
 
     return NGX_OK;
 }
 
 
-ngx_int_t
-ngx_queues_api_pubsub_duration(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_object_t *object, ngx_uint_t i,
-    ngx_queues_base_proto_duration_t *duration)
+/* buf has space to decode the key or the value */
+
+static ngx_int_t
+ngx_queues_api_pubsub_copy_label(ngx_queues_api_input_t *in, ngx_str_t *key,
+    ngx_queues_base_json_value_t *value, u_char *buf, ngx_queues_json_t *out)
 {
-    ngx_queues_base_json_value_t  *value;
+    ngx_str_t                     text;
+    ngx_queues_base_json_value_t  name = { NGX_QUEUES_BASE_JSON_STRING, *key };
 
-    value = &object->values[i];
-
-    if (value->type != NGX_QUEUES_BASE_JSON_NULL
-        && ngx_queues_base_proto_duration(value, duration) != NGX_OK)
+    if (ngx_queues_base_proto_text(&name, buf, &text) != NGX_OK
+        || ngx_queues_base_label_key(&text) != NGX_OK)
     {
-        ngx_queues_api_pubsub_invalid(api, object, i,
-                                      "must be a duration such as \"600s\"");
-        return NGX_ERROR;
+        return ngx_queues_api_reject(in,
+            "must have keys of 1 to 63 lowercase letters, digits, \"_\" or "
+            "\"-\" that start with a letter");
     }
 
-    return NGX_OK;
-}
+    ngx_queues_json_key(out, &text);
 
-
-ngx_int_t
-ngx_queues_api_pubsub_time(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_object_t *object, ngx_uint_t i, int64_t *ms)
-{
-    ngx_queues_base_json_value_t  *value;
-
-    value = &object->values[i];
-
-    if (value->type != NGX_QUEUES_BASE_JSON_NULL
-        && ngx_queues_base_proto_time(value, ms) != NGX_OK)
+    if (ngx_queues_base_proto_text(value, buf, &text) != NGX_OK
+        || ngx_queues_base_label_value(&text) != NGX_OK)
     {
-        ngx_queues_api_pubsub_invalid(api, object, i,
-                                      "must be a timestamp such as "
-                                      "\"2026-10-13T17:02:40Z\"");
-        return NGX_ERROR;
+        return ngx_queues_api_reject(in,
+            "must have string values of at most 63 lowercase letters, digits, "
+            "\"_\" or \"-\"");
     }
+
+    ngx_queues_json_string(out, NULL, &text);
 
     return NGX_OK;
 }
 
 
 ngx_int_t
-ngx_queues_api_pubsub_array(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_object_t *object, ngx_uint_t i, ngx_uint_t *n)
+ngx_queues_api_pubsub_read_labels(ngx_queues_api_input_t *in, void *member)
 {
+    u_char                        *buf;
+    ngx_str_t                      key, keys[NGX_QUEUES_BASE_LABELS_MAX];
+    ngx_uint_t                     i, n;
+    ngx_queues_json_t              out;
     ngx_queues_base_json_iter_t    it;
-    ngx_queues_base_json_value_t   member, *value;
+    ngx_queues_base_json_value_t   value;
 
-    *n = 0;
-    value = &object->values[i];
-
-    if (value->type == NGX_QUEUES_BASE_JSON_NULL) {
-        return NGX_OK;
+    if (in->value.type != NGX_QUEUES_BASE_JSON_OBJECT) {
+        return ngx_queues_api_reject(in, "must be an object");
     }
 
-    if (value->type != NGX_QUEUES_BASE_JSON_ARRAY) {
-        ngx_queues_api_pubsub_invalid(api, object, i, "must be an array");
+    buf = ngx_queues_api_alloc(in->api, in->value.raw.len);
+    if (buf == NULL) {
         return NGX_ERROR;
     }
 
-    ngx_queues_base_json_open(&it, value);
+    ngx_queues_api_json(in->api, &out, in->value.raw.len);
+    ngx_queues_json_object(&out, NULL);
 
-    while (ngx_queues_base_json_next(&it, NULL, &member) == NGX_OK) {
-        (*n)++;
+    ngx_queues_base_json_open(&it, &in->value);
+
+    for (n = 0; ngx_queues_base_json_next(&it, &key, &value) == NGX_OK; n++) {
+
+        if (n == NGX_QUEUES_BASE_LABELS_MAX) {
+            return ngx_queues_api_reject(in, "must have at most 64 labels");
+        }
+
+        for (i = 0; i < n; i++) {
+            if (ngx_queues_base_json_equal(&keys[i], &key)) {
+                return ngx_queues_api_reject(in, "must not have duplicate "
+                                             "keys");
+            }
+        }
+
+        keys[n] = key;
+
+        if (ngx_queues_api_pubsub_copy_label(in, &key, &value, buf, &out)
+            != NGX_OK)
+        {
+            return NGX_ERROR;
+        }
+    }
+
+    ngx_queues_json_end_object(&out);
+
+    return n ? ngx_queues_api_pubsub_finish(in->api, &out, member) : NGX_OK;
+}
+
+
+ngx_uint_t
+ngx_queues_api_pubsub_unset(ngx_queues_api_input_t *in)
+{
+    ngx_queues_base_json_iter_t   it;
+    ngx_queues_base_json_value_t  first;
+
+    if (in->value.type != NGX_QUEUES_BASE_JSON_OBJECT
+        && in->value.type != NGX_QUEUES_BASE_JSON_ARRAY)
+    {
+        return ngx_queues_api_absent(in);
+    }
+
+    ngx_queues_base_json_open(&it, &in->value);
+
+    return ngx_queues_base_json_next(&it, NULL, &first) == NGX_DONE;
+}
+
+
+ngx_int_t
+ngx_queues_api_pubsub_read_unsupported(ngx_queues_api_input_t *in, void *member)
+{
+    return ngx_queues_api_pubsub_unset(in)
+           ? NGX_OK
+           : ngx_queues_api_reject(in, "is not supported by this server");
+}
+
+
+ngx_int_t
+ngx_queues_api_pubsub_count(ngx_queues_api_input_t *in, ngx_uint_t *n)
+{
+    *n = 0;
+
+    if (in->value.type == NGX_QUEUES_BASE_JSON_ARRAY) {
+        *n = ngx_queues_api_count_items(in);
+
+    } else if (!ngx_queues_api_absent(in)) {
+        return ngx_queues_api_reject(in, "must be an array");
     }
 
     return NGX_OK;

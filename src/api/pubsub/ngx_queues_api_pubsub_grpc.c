@@ -117,7 +117,7 @@ ngx_queues_pubsub_grpc_method(ngx_str_t path)
     }
 
     for (i = 0; i < service->n_methods; i++) {
-        if (ngx_queues_grpc_is(&path, service->methods[i].name)) {
+        if (ngx_queues_text_is(&path, service->methods[i].name)) {
             return &service->methods[i];
         }
     }
@@ -138,7 +138,7 @@ ngx_queues_pubsub_grpc_route(ngx_queues_api_t *api, const char *method)
             name = route->name;
 
             if (ngx_queues_pubsub_grpc_skip(&name, NGX_QUEUES_PUBSUB_GRPC_ROUTE)
-                && ngx_queues_grpc_is(&name, method))
+                && ngx_queues_text_is(&name, method))
             {
                 api->route = route;
                 api->op->note->operation = &route->name;
@@ -322,28 +322,23 @@ ngx_queues_pubsub_grpc_list(ngx_queues_api_t *api)
 static void
 ngx_queues_pubsub_grpc_admin(ngx_queues_api_t *api)
 {
-    u_char                     *json;
     ngx_uint_t                  first;
+    ngx_queues_json_t           out;
     ngx_queues_grpc_decoder_t  *decoder;
 
     decoder = &ngx_queues_grpc_call(api)->decoder;
-
-    json = ngx_pnalloc(decoder->pool, ngx_queues_grpc_json_size(decoder->size));
-    if (json == NULL) {
-        ngx_queues_api_no_memory(api);
-        return;
-    }
 
     /* REST has the resource name in the path instead */
 
     first = (decoder->message->descriptor->fields[0].type
              == PROTOBUF_C_TYPE_BYTES);
 
-    api->op->body.data = json;
-    api->op->body.len = ngx_queues_grpc_to_json(json, decoder->message, first)
-                        - json;
+    ngx_queues_json_init(&out, decoder->pool, decoder->size);
+    ngx_queues_grpc_to_json(&out, NULL, decoder->message, first);
 
-    api->route->start(api);
+    if (ngx_queues_api_pubsub_finish(api, &out, &api->op->body) == NGX_OK) {
+        api->route->start(api);
+    }
 }
 
 

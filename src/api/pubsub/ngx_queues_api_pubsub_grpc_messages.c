@@ -22,6 +22,9 @@
  */
 #define NGX_QUEUES_PUBSUB_GRPC_OVERHEAD      448
 
+/* about how many bytes of JSON syntax a published message gains */
+#define NGX_QUEUES_PUBSUB_GRPC_JSON_HINT     48
+
 /* what an error's message and the rest of its ErrorInfo leave for ack ids */
 #define NGX_QUEUES_PUBSUB_LIST_MAX           (NGX_QUEUES_GRPC_STATUS_MAX - 250)
 
@@ -44,9 +47,6 @@ enum {
 };
 
 
-static size_t ngx_queues_pubsub_grpc_text_size(Ngxq__PubsubMessage *message);
-static void ngx_queues_pubsub_grpc_values(Ngxq__PubsubMessage *message,
-    u_char *p, ngx_queues_base_json_value_t *values);
 static void ngx_queues_pubsub_grpc_published(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result);
 static ngx_int_t ngx_queues_pubsub_grpc_pulled(ngx_queues_api_t *api,
@@ -57,107 +57,98 @@ static u_char *ngx_queues_pubsub_grpc_write_id(u_char *p, ngx_uint_t field,
     ngx_queues_base_spot_t *spot, ngx_uint_t n);
 
 
+/* sets the values of the current message, with "out" as their storage */
+
+static ngx_int_t
+ngx_queues_pubsub_grpc_values(ngx_queues_api_publish_t *ctx,
+    Ngxq__PubsubMessage *message, ngx_queues_json_t *out)
+{
+    size_t     len;
+    ngx_str_t  text;
+
+    ctx->data.value.raw = ngx_queues_grpc_str(message->data);
+    ctx->attributes.value.type = NGX_QUEUES_BASE_JSON_NULL;
+    ctx->key.value.type = NGX_QUEUES_BASE_JSON_NULL;
+
+    if (message->n_attributes == 0 && message->ordering_key.len == 0) {
+        return NGX_OK;
+    }
+
+    out->pos = out->start;
+
+    ngx_queues_grpc_map_to_json(out, NULL, message->attributes,
+                                message->n_attributes);
+    len = out->pos - out->start;
+
+    ngx_queues_json_append_text(out,
+                                &ngx_queues_grpc_str(message->ordering_key));
+
+    if (ngx_queues_api_pubsub_finish(ctx->data.api, out, &text) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    ctx->attributes.value.type = NGX_QUEUES_BASE_JSON_OBJECT;
+    ctx->attributes.value.raw = (ngx_str_t) { len, text.data };
+
+    ctx->key.value.type = NGX_QUEUES_BASE_JSON_STRING;
+    ctx->key.value.raw = (ngx_str_t) { text.len - len, text.data + len };
+
+    return NGX_OK;
+}
+
+
 void
 ngx_queues_pubsub_grpc_publish(ngx_queues_api_t *api)
 {
-    size_t                           i, size, text_size, largest;
-    u_char                          *text;
-    Ngxq__PublishRequest            *request;
-    ngx_queues_api_publish_t        *ctx;
-    ngx_queues_api_pubsub_object_t  *object;
+    size_t                     size;
+    ngx_queues_json_t          scratch;
+    Ngxq__PublishRequest      *request;
+    ngx_queues_api_publish_t  *ctx;
+
+    ngx_queues_api_input_t  messages = {
+        .field = ngx_queues_api_publish_fields
+    };
+
+    ngx_queues_api_input_t  item = {
+        .value = { NGX_QUEUES_BASE_JSON_OBJECT, ngx_string("{}") },
+        .api = api,
+        .policy = &ngx_queues_api_pubsub_policy,
+        .parent = &messages
+    };
 
     request = ngx_queues_pubsub_grpc_request(api);
-    size = 0;
-    largest = 0;
 
-    for (i = 0; i < request->n_messages; i++) {
-        text_size = ngx_queues_pubsub_grpc_text_size(request->messages[i]);
-        largest = ngx_max(largest, text_size);
+    size = ngx_queues_grpc_call(api)->decoder.size;
+    size = ngx_queues_base_base64_length(size)
+           + request->n_messages * NGX_QUEUES_PUBSUB_GRPC_JSON_HINT;
 
-        size += text_size
-                + ngx_queues_base_base64_length(request->messages[i]->data.len);
-    }
+    /* reading an empty message gives its fields their paths for errors */
 
     ctx = ngx_queues_api_publish_begin(api, request->n_messages, size);
-    if (ctx == NULL) {
+
+    if (ctx == NULL
+        || ngx_queues_api_read(&item, ngx_queues_api_publish_message_fields,
+                               ctx)
+           != NGX_OK)
+    {
         return;
     }
 
     ctx->binary = 1;
 
-    text = ngx_pnalloc(api->op->scratch, largest);
-    if (text == NULL) {
-        ngx_queues_api_no_memory(api);
-        return;
-    }
+    ngx_queues_json_init(&scratch, api->op->scratch, 0);
 
-    for ( /* void */ ; ctx->n < request->n_messages; ctx->n++) {
-        object = ngx_queues_api_publish_object(ctx);
-
-        ngx_queues_pubsub_grpc_values(request->messages[ctx->n], text,
-                                      object->values);
-
-        if (ngx_queues_api_publish_message(api, ctx, object) != NGX_OK) {
+    for ( /* void */ ; item.index < request->n_messages; item.index++) {
+        if (ngx_queues_pubsub_grpc_values(ctx, request->messages[item.index],
+                                          &scratch)
+            != NGX_OK
+            || ngx_queues_api_publish_message(ctx) != NGX_OK)
+        {
             return;
         }
     }
 
     ngx_queues_api_publish_store(api, ctx, ngx_queues_pubsub_grpc_published);
-}
-
-
-/* the most that a message takes as JSON, apart from its data */
-
-static size_t
-ngx_queues_pubsub_grpc_text_size(Ngxq__PubsubMessage *message)
-{
-    size_t  i, len;
-
-    len = message->ordering_key.len;
-
-    for (i = 0; i < message->n_attributes; i++) {
-        len += message->attributes[i]->key.len
-               + message->attributes[i]->value.len;
-    }
-
-    return sizeof("{\"data\":\"\",\"attributes\":{},\"orderingKey\":\"\"}")
-           + message->n_attributes * sizeof("\"\":\"\",")
-           + len * (sizeof("\\u0000") - 1);
-}
-
-
-static void
-ngx_queues_pubsub_grpc_values(Ngxq__PubsubMessage *message, u_char *p,
-    ngx_queues_base_json_value_t *values)
-{
-    ngx_queues_base_json_value_t  *value;
-
-    values[NGX_QUEUES_API_PUBLISH_DATA].raw =
-        ngx_queues_grpc_str(message->data);
-
-    value = &values[NGX_QUEUES_API_PUBLISH_ATTRIBUTES];
-    value->type = NGX_QUEUES_BASE_JSON_NULL;
-
-    if (message->n_attributes) {
-        value->type = NGX_QUEUES_BASE_JSON_OBJECT;
-        value->raw.data = p;
-
-        p = ngx_queues_grpc_map_to_json(p, message->attributes,
-                                        message->n_attributes);
-        value->raw.len = p - value->raw.data;
-    }
-
-    value = &values[NGX_QUEUES_API_PUBLISH_KEY];
-    value->type = NGX_QUEUES_BASE_JSON_NULL;
-
-    if (message->ordering_key.len) {
-        value->type = NGX_QUEUES_BASE_JSON_STRING;
-        value->raw.data = p;
-
-        p = ngx_queues_base_json_escape(p,
-                                  &ngx_queues_grpc_str(message->ordering_key));
-        value->raw.len = p - value->raw.data;
-    }
 }
 
 
@@ -178,7 +169,7 @@ ngx_queues_pubsub_grpc_published(ngx_queues_api_t *api,
 
     for (p = start, i = 0; i < ctx->n; i++) {
         p = ngx_queues_pubsub_grpc_write_id(p, NGX_QUEUES_PUBSUB_MESSAGE_IDS,
-                                            &result->spot, i);
+                                            result->reply, i);
     }
 
     api->op->note->messages = (ngx_int_t) ctx->n;
@@ -210,22 +201,25 @@ static ngx_int_t
 ngx_queues_pubsub_grpc_pulled(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
+    ngx_queues_store_received_t *received = result->reply;
+
     size_t       size;
     u_char      *start, *p;
     ngx_uint_t   i;
 
     start = ngx_queues_grpc_alloc(api, ngx_queues_pubsub_grpc_fit(api, result));
 
-    for (p = start, i = 0; p && i < result->nmessages; i++) {
+    for (p = start, i = 0; p && i < received->nmessages; i++) {
         p = ngx_queues_pubsub_grpc_write_received(p, api, result,
-                                                  &result->messages[i], &size);
+                                                  &received->messages[i],
+                                                  &size);
     }
 
     if (p == NULL) {
         return NGX_ERROR;
     }
 
-    api->op->note->messages = (ngx_int_t) result->nmessages;
+    api->op->note->messages = (ngx_int_t) received->nmessages;
 
     ngx_queues_grpc_finish(api, start, p);
 
@@ -237,26 +231,23 @@ size_t
 ngx_queues_pubsub_grpc_fit(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
-    size_t                     size, total, overhead;
-    ngx_uint_t                 n;
-    ngx_queues_store_result_t  rest;
+    ngx_queues_store_received_t *received = result->reply;
+
+    size_t      size, total, overhead;
+    ngx_uint_t  n;
 
     total = 0;
     overhead = NGX_QUEUES_PUBSUB_GRPC_OVERHEAD
                + ngx_queues_base_handle_length(NGX_QUEUES_BASE_SPOT_FIFO,
                                                api->project.len);
 
-    for (n = 0; n < result->nmessages; n++) {
-        size = result->messages[n].body.len + overhead;
+    for (n = 0; n < received->nmessages; n++) {
+        size = received->messages[n].body.len + overhead;
 
         if (n && total + size > NGX_QUEUES_PUBSUB_GRPC_RESPONSE_MAX) {
-            rest = *result;
-            rest.messages += n;
-            rest.nmessages -= n;
-
-            ngx_queues_store_undo_all(&api->root, &rest);
-
-            result->nmessages = n;
+            ngx_queues_store_undo_range(&api->root, result, n,
+                                        received->nmessages - n);
+            received->nmessages = n;
             break;
         }
 
@@ -272,6 +263,8 @@ ngx_queues_pubsub_grpc_write_received(u_char *p, ngx_queues_api_t *api,
     ngx_queues_store_result_t *result, ngx_queues_store_message_t *message,
     size_t *size)
 {
+    ngx_queues_store_pulled_t *pulled = result->reply;
+
     u_char  *received, *content;
 
     received = ngx_queues_grpc_open(p, NGX_QUEUES_PUBSUB_RECEIVED_MESSAGES);
@@ -293,7 +286,7 @@ ngx_queues_pubsub_grpc_write_received(u_char *p, ngx_queues_api_t *api,
                                    (int64_t) message->origin.spot.major);
     p = ngx_queues_grpc_close(content, p);
 
-    if (result->dead_letters) {
+    if (pulled->flags.dead_letters) {
         p = ngx_queues_grpc_write_integer(p, NGX_QUEUES_PUBSUB_DELIVERY_ATTEMPT,
                                           (int64_t) message->count);
     }
@@ -418,8 +411,8 @@ ngx_queues_pubsub_grpc_settle(ngx_queues_api_t *api, ProtobufCBinaryData *ids,
     size_t n, int32_t *seconds, ngx_queues_api_ack_pt settled)
 {
     size_t                      i;
-    u_char                     *escaped;
     ngx_str_t                   id;
+    ngx_queues_json_t           out;
     ngx_queues_api_ack_t       *ctx;
     ngx_queues_grpc_decoder_t  *decoder;
 
@@ -444,15 +437,20 @@ ngx_queues_pubsub_grpc_settle(ngx_queues_api_t *api, ProtobufCBinaryData *ids,
         /* ids are read as JSON text; no valid one needs escaping */
 
         if (memchr(id.data, '\\', id.len)) {
-            escaped = ngx_pnalloc(ctx->pool,
-                                  ngx_queues_base_json_escape_length(&id));
-            if (escaped == NULL) {
-                ngx_queues_api_no_memory(api);
-                return;
+
+            /* only the first invalid id is reported */
+
+            if (ctx->ninvalid) {
+                ctx->ninvalid++;
+                continue;
             }
 
-            id.len = ngx_queues_base_json_escape(escaped, &id) - escaped;
-            id.data = escaped;
+            ngx_queues_json_init(&out, ctx->pool, 0);
+            ngx_queues_json_append_text(&out, &id);
+
+            if (ngx_queues_api_pubsub_finish(api, &out, &id) != NGX_OK) {
+                return;
+            }
         }
 
         ngx_queues_api_ack_id(api, ctx, &id);

@@ -97,12 +97,13 @@ ngx_queues_pubsub_stream_try(ngx_queues_http_op_t *op)
     } else {
         budget = (int64_t) ngx_queues_pubsub_stream_budget(api);
 
+        flow->pull.name = api->queue;
         flow->pull.wait = 1;
         flow->pull.bytes = ngx_min(flow->max_bytes - flow->bytes, budget);
         flow->pull.max = ngx_min(flow->max_messages - flow->messages,
                                  NGX_QUEUES_PUBSUB_STREAM_BATCH);
 
-        rc = ngx_queues_store_sub_pull(&api->root, &api->queue, &flow->pull,
+        rc = ngx_queues_store_sub_pull(&api->root, &flow->pull,
                                        ngx_queues_pubsub_stream_pulled, api);
     }
 
@@ -134,17 +135,21 @@ ngx_queues_pubsub_stream_budget(ngx_queues_api_t *api)
 static void
 ngx_queues_pubsub_stream_pulled(void *data, ngx_queues_store_result_t *result)
 {
-    ngx_queues_api_t *api = data;
+    ngx_queues_api_t          *api = data;
+    ngx_queues_store_pulled_t *pulled = result->reply;
 
+    int64_t                      next;
     ngx_uint_t                   found;
     ngx_queues_pubsub_stream_t  *stream;
 
     stream = api->data;
     stream->fetching = 0;
     found = 0;
+    next = -1;
 
     if (result->code == NGX_QUEUES_STORE_OK) {
-        found = result->nmessages;
+        found = pulled->received.nmessages;
+        next = pulled->received.next;
 
         if (stream->queue && stream->queue != result->place.queue) {
             /* it was deleted, and a new subscription has its name */
@@ -156,8 +161,8 @@ ngx_queues_pubsub_stream_pulled(void *data, ngx_queues_store_result_t *result)
         }
 
         stream->queue = result->place.queue;
-        stream->exactly_once = result->once;
-        stream->ordered = result->ordered;
+        stream->exactly_once = pulled->flags.exactly_once;
+        stream->ordered = pulled->flags.ordered;
     }
 
     ngx_queues_grpc_stream_wake(&stream->grpc);
@@ -166,11 +171,11 @@ ngx_queues_pubsub_stream_pulled(void *data, ngx_queues_store_result_t *result)
         if (ngx_queues_pubsub_stream_resume(api, result) != NGX_OK
             || ngx_queues_pubsub_stream_deliver(api, result) != NGX_OK)
         {
-            ngx_queues_store_undo_all(&api->root, result);
+            ngx_queues_api_claims_undo(api, result);
         }
 
     } else {
-        ngx_queues_pubsub_stream_wait(api, result, result->next);
+        ngx_queues_pubsub_stream_wait(api, result, next);
     }
 
     ngx_queues_http_op_release(api->op);
@@ -268,7 +273,8 @@ static ngx_int_t
 ngx_queues_pubsub_stream_deliver(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
-    ngx_queues_pubsub_stream_t *stream = api->data;
+    ngx_queues_pubsub_stream_t  *stream = api->data;
+    ngx_queues_store_received_t *received = result->reply;
 
     size_t                     size, sizes[NGX_QUEUES_PUBSUB_STREAM_BATCH];
     u_char                    *p;
@@ -277,7 +283,7 @@ ngx_queues_pubsub_stream_deliver(ngx_queues_api_t *api,
     ngx_queues_grpc_output_t  *output;
 
     size = ngx_queues_pubsub_grpc_fit(api, result);
-    n = result->nmessages;
+    n = received->nmessages;
 
     output = ngx_queues_pubsub_stream_response(stream, size,
                                          sizeof(ngx_queues_api_claims_t)
@@ -293,10 +299,10 @@ ngx_queues_pubsub_stream_deliver(ngx_queues_api_t *api,
     claims->n = n;
 
     for (p = output->buf.last, i = 0; i < n; i++) {
-        claims->spots[i] = result->messages[i].spot;
+        claims->spots[i] = received->messages[i].spot;
 
         p = ngx_queues_pubsub_grpc_write_received(p, api, result,
-                                                  &result->messages[i],
+                                                  &received->messages[i],
                                                   &sizes[i]);
         if (p == NULL) {
             return NGX_ERROR;

@@ -91,12 +91,14 @@ ngx_int_t
 ngx_queues_pubsub_flow_add(ngx_queues_pubsub_flow_t *flow,
     ngx_queues_store_result_t *result, size_t *sizes)
 {
+    ngx_queues_store_received_t *received = result->reply;
+
     ngx_uint_t                  i, n;
     ngx_queues_pubsub_batch_t  *batch;
 
     flow->pull.token++;
 
-    n = result->nmessages;
+    n = received->nmessages;
 
     batch = ngx_alloc(sizeof(ngx_queues_pubsub_batch_t)
                       + n * sizeof(ngx_queues_pubsub_lease_t), ngx_cycle->log);
@@ -112,7 +114,7 @@ ngx_queues_pubsub_flow_add(ngx_queues_pubsub_flow_t *flow,
     batch->unreported = 0;
 
     for (i = 0; i < n; i++) {
-        batch->leases[i].spot = result->messages[i].spot;
+        batch->leases[i].spot = received->messages[i].spot;
         batch->leases[i].size = sizes[i];
 
         flow->bytes += (int64_t) sizes[i];
@@ -136,9 +138,10 @@ ngx_int_t
 ngx_queues_pubsub_flow_check(ngx_queues_pubsub_flow_t *flow,
     ngx_queues_api_t *api, ngx_queues_store_done_pt done)
 {
-    ngx_uint_t                  i, n;
-    ngx_rbtree_node_t          *node;
-    ngx_queues_pubsub_batch_t  *batch;
+    ngx_uint_t                        i, n;
+    ngx_rbtree_node_t                *node;
+    ngx_queues_pubsub_batch_t        *batch;
+    ngx_queues_store_sub_receipts_t   args;
 
     static ngx_queues_store_receipt_t  receipts[NGX_QUEUES_STORE_PUBSUB_MAX];
 
@@ -170,8 +173,14 @@ ngx_queues_pubsub_flow_check(ngx_queues_pubsub_flow_t *flow,
         flow->checking++;
     }
 
-    return ngx_queues_store_sub_leases(&api->root, &api->queue, &flow->pull,
-                                       receipts, n, done, api);
+    args.name = api->queue;
+    args.tag = ngx_queues_store_stream_tag(flow->pull.token);
+    args.owner = flow->pull.owner;
+    args.deadline = flow->pull.deadline;
+    args.receipts.elts = receipts;
+    args.receipts.nelts = n;
+
+    return ngx_queues_store_sub_leases(&api->root, &args, done, api);
 }
 
 
@@ -179,50 +188,53 @@ ngx_int_t
 ngx_queues_pubsub_flow_checked(ngx_queues_pubsub_flow_t *flow,
     ngx_queues_store_result_t *result)
 {
-    uint64_t                    mailbox, ended;
-    ngx_rbtree_node_t          *node;
-    ngx_queues_store_value_t   *value, *end;
-    ngx_queues_pubsub_batch_t  *batch;
+    ngx_queues_store_leases_t *leases = result->reply;
+
+    uint64_t                          ended;
+    ngx_uint_t                        i;
+    ngx_rbtree_node_t                *node;
+    ngx_queues_pubsub_batch_t        *batch;
+    ngx_queues_store_lease_group_t   *group;
+    ngx_queues_store_lease_report_t  *reports;
 
     ended = 0;
-    mailbox = result->values[0].number;
-    value = &result->values[2];
-    end = &result->values[result->nvalues];
+    group = leases->groups.elts;
+    reports = leases->reports.elts;
 
-    if (result->values[1].number != flow->checking) {
+    if (leases->groups.nelts != flow->checking) {
         return NGX_ERROR;
     }
 
     /* each checked batch moves behind the others, or is removed */
 
-    for ( /* void */ ; flow->checking; flow->checking--, value += 2) {
+    for ( /* void */ ; flow->checking; flow->checking--, group++) {
         node = ngx_rbtree_min(flow->by_due.root, flow->by_due.sentinel);
         batch = ngx_queues_pubsub_batch(node, by_due);
 
-        if (value[0].text.len != batch->n) {
+        if (group->leased.len != batch->n) {
             return NGX_ERROR;
         }
 
         if (!batch->unreported && ngx_queues_pubsub_flow_reported(flow, batch)
-            && memchr(value[0].text.data, '0', batch->n))
+            && memchr(group->leased.data, '0', batch->n))
         {
             ended = ngx_max(ended, batch->token + 1);
         }
 
-        ngx_queues_pubsub_flow_keep(flow, batch, value[0].text.data,
-                                    value[1].number + 1);
+        ngx_queues_pubsub_flow_keep(flow, batch, group->leased.data,
+                                    group->expires_in + 1);
     }
 
-    if (mailbox == NGX_QUEUES_STORE_MAILBOX_TAKEN) {
+    if (leases->mailbox == NGX_QUEUES_STORE_MAILBOX_TAKEN) {
         flow->silent_from = 0;
         return ngx_queues_store_stream_init(&flow->pull);
     }
 
-    for ( /* void */ ; value < end; value += 2) {
-        ngx_queues_pubsub_flow_report(flow, value[0].number, value[1].number);
+    for (i = 0; i < leases->reports.nelts; i++) {
+        ngx_queues_pubsub_flow_report(flow, reports[i].token, reports[i].count);
     }
 
-    if (mailbox == NGX_QUEUES_STORE_MAILBOX_CREATED) {
+    if (leases->mailbox == NGX_QUEUES_STORE_MAILBOX_CREATED) {
         for (node = ngx_queues_pubsub_flow_first(&flow->by_token);
              node;
              node = ngx_rbtree_next(&flow->by_token, node))

@@ -8,15 +8,6 @@
 #define NGX_QUEUES_API_PUBSUB_PAGE      100
 #define NGX_QUEUES_API_PUBSUB_PAGE_MAX  1000
 
-/* bytes of a token */
-#define NGX_QUEUES_API_PUBSUB_TOKEN_MAX                                       \
-    ngx_queues_base_seal_length(NGX_QUEUES_BASE_RESOURCE_ID_MAX)
-
-/* and of an answer beside its rows and the list's name */
-#define NGX_QUEUES_API_PUBSUB_LIST_MAX                                        \
-    (sizeof("{\"\":[],\"nextPageToken\":\"\"}")                               \
-     + NGX_QUEUES_API_PUBSUB_TOKEN_MAX)
-
 
 /* of the query, which has fields in both spellings, too */
 typedef enum {
@@ -28,25 +19,6 @@ typedef enum {
 } ngx_queues_api_pubsub_param_e;
 
 
-static void ngx_queues_api_pubsub_listed(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result);
-static ngx_int_t ngx_queues_api_pubsub_page_size(ngx_queues_api_t *api,
-    ngx_str_t *value, ngx_uint_t *size);
-static ngx_int_t ngx_queues_api_pubsub_page_after(ngx_queues_api_t *api,
-    const ngx_queues_api_pubsub_kind_t *kind, ngx_str_t *value,
-    ngx_str_t *after);
-static ngx_int_t ngx_queues_api_pubsub_page_context(ngx_queues_api_t *api,
-    const ngx_queues_api_pubsub_kind_t *kind, ngx_str_t *context);
-static size_t ngx_queues_api_pubsub_row_length(ngx_queues_api_t *api,
-    const ngx_queues_api_pubsub_kind_t *kind, ngx_queues_store_value_t *row);
-static u_char *ngx_queues_api_pubsub_row_print(u_char *p,
-    ngx_queues_api_t *api, const ngx_queues_api_pubsub_kind_t *kind,
-    ngx_queues_store_value_t *row);
-static u_char *ngx_queues_api_pubsub_page_token(u_char *p,
-    ngx_queues_api_t *api, const ngx_queues_api_pubsub_kind_t *kind,
-    ngx_str_t *last);
-
-
 static const ngx_str_t  ngx_queues_api_pubsub_params[] = {
     ngx_string("pageSize"),
     ngx_string("page_size"),
@@ -55,50 +27,13 @@ static const ngx_str_t  ngx_queues_api_pubsub_params[] = {
 };
 
 
-ngx_int_t
-ngx_queues_api_pubsub_page(ngx_queues_api_t *api,
-    const ngx_queues_api_pubsub_kind_t *kind,
-    ngx_queues_api_pubsub_page_t *page)
-{
-    ngx_str_t  values[NGX_QUEUES_API_PUBSUB_NPARAMS], odd, *size, *token;
-
-    /* all others, and what is no query, are passed over */
-
-    if (ngx_queues_api_query_read(api, ngx_queues_api_pubsub_params,
-                                  NGX_QUEUES_API_PUBSUB_NPARAMS, values, &odd)
-        == NGX_ERROR)
-    {
-        return NGX_ERROR;
-    }
-
-    size = &values[NGX_QUEUES_API_PUBSUB_SIZE];
-    size += (size->len == 0);
-
-    token = &values[NGX_QUEUES_API_PUBSUB_TOKEN];
-    token += (token->len == 0);
-
-    api->reply = ngx_queues_api_pubsub_listed;
-
-    if (ngx_queues_api_pubsub_call(api, kind, NGX_QUEUES_STORE_AT_LISTED)
-        == NULL
-        || ngx_queues_api_pubsub_page_size(api, size, &page->size) != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    return ngx_queues_api_pubsub_page_after(api, kind, token, &page->after);
-}
-
-
 static ngx_int_t
 ngx_queues_api_pubsub_page_size(ngx_queues_api_t *api, ngx_str_t *value,
-    ngx_uint_t *size)
+    uint64_t *size)
 {
-    uint64_t  n;
+    *size = 0;
 
-    n = 0;
-
-    if (value->len && ngx_queues_base_decimal_parse(value, &n) != NGX_OK) {
+    if (value->len && ngx_queues_base_decimal_parse(value, size) != NGX_OK) {
         ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
                              "You have passed an invalid argument to the "
                              "service (argument=page_size): it must be a "
@@ -106,8 +41,29 @@ ngx_queues_api_pubsub_page_size(ngx_queues_api_t *api, ngx_str_t *value,
         return NGX_ERROR;
     }
 
-    *size = n ? (ngx_uint_t) ngx_min(n, NGX_QUEUES_API_PUBSUB_PAGE_MAX)
-              : NGX_QUEUES_API_PUBSUB_PAGE;
+    *size = *size ? ngx_min(*size, NGX_QUEUES_API_PUBSUB_PAGE_MAX)
+                  : NGX_QUEUES_API_PUBSUB_PAGE;
+
+    return NGX_OK;
+}
+
+
+/* binds a token to its list and project */
+
+static ngx_int_t
+ngx_queues_api_pubsub_page_context(ngx_queues_api_t *api,
+    const ngx_queues_api_pubsub_kind_t *kind, ngx_str_t *context)
+{
+    context->len = sizeof("pubsub   ") - 1 + ngx_strlen(kind->plural)
+                   + api->project.len + api->queue.len;
+
+    context->data = ngx_queues_api_alloc(api, context->len);
+    if (context->data == NULL) {
+        return NGX_ERROR;
+    }
+
+    ngx_sprintf(context->data, "pubsub %s %V %V", kind->plural, &api->project,
+                &api->queue);
 
     return NGX_OK;
 }
@@ -177,164 +133,128 @@ invalid:
 }
 
 
-/* the list, of what, in which project */
-
 static ngx_int_t
-ngx_queues_api_pubsub_page_context(ngx_queues_api_t *api,
-    const ngx_queues_api_pubsub_kind_t *kind, ngx_str_t *context)
+ngx_queues_api_pubsub_write_token(ngx_queues_json_t *out, ngx_queues_api_t *api,
+    const ngx_queues_api_pubsub_kind_t *kind, ngx_str_t *last)
 {
     u_char     *p;
-    ngx_str_t   name;
+    ngx_str_t   context;
 
-    name = kind->name;
-
-    context->len = sizeof("pubsub   ") - 1 + name.len + api->project.len
-                   + api->queue.len;
-
-    p = ngx_queues_api_alloc(api, context->len);
-    if (p == NULL) {
+    if (ngx_queues_api_pubsub_page_context(api, kind, &context) != NGX_OK) {
         return NGX_ERROR;
     }
 
-    context->data = p;
+    ngx_queues_json_open_string(out, "nextPageToken");
 
-    ngx_sprintf(p, "pubsub %V %V %V", &name, &api->project, &api->queue);
+    p = ngx_queues_json_reserve(out, ngx_queues_base_seal_length(last->len));
+    if (p == NULL) {
+        ngx_queues_api_no_memory(api);
+        return NGX_ERROR;
+    }
+
+    p = ngx_queues_base_seal(api->qmcf->push.seal_keys[0], &context, last, p);
+    if (p == NULL) {
+        ngx_queues_api_error(api, NGX_QUEUES_API_INTERNAL, NULL,
+                             "Could not create a page token.");
+        return NGX_ERROR;
+    }
+
+    out->pos = p;
+    ngx_queues_json_close_string(out);
 
     return NGX_OK;
 }
 
 
 /*
- * Only what the principal may list is shown: a page may then be
- * short, its token goes on all the same.
+ * Resources that the principal may not list are skipped.  A page can then be
+ * short or empty, and still have a token.
  */
 
 static void
 ngx_queues_api_pubsub_listed(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
-    u_char                              *p, *start;
-    size_t                               size;
-    ngx_uint_t                           n;
-    ngx_queues_store_value_t            *row, *first, *last;
+    ngx_queues_pubsub_page_t *page = result->reply;
+
+    u_char                              *row;
+    ngx_str_t                           *name;
+    ngx_uint_t                           i, n;
+    ngx_queues_json_t                    out;
     const ngx_queues_api_pubsub_kind_t  *kind;
 
     kind = ((ngx_queues_api_pubsub_call_t *) api->data)->kind;
+    name = NULL;
 
-    first = &result->values[NGX_QUEUES_STORE_AT_LISTED];
-    last = &result->values[result->nvalues];
+    ngx_queues_api_json(api, &out, 0);
+    ngx_queues_json_object(&out, NULL);
 
-    size = NGX_QUEUES_API_PUBSUB_LIST_MAX + kind->name.len;
+    for (i = 0, n = 0; i < page->rows.nelts; i++) {
+        row = (u_char *) page->rows.elts + i * kind->row_size;
+        name = (ngx_str_t *) (row + kind->name_offset);
 
-    for (row = first; row < last; row += kind->ncolumns) {
-        size += ngx_queues_api_pubsub_row_length(api, kind, row) + 1;
-    }
-
-    start = ngx_queues_api_alloc(api, size);
-    if (start == NULL) {
-        return;
-    }
-
-    p = start;
-    *p++ = '{';
-
-    for (row = first, n = 0; row < last; row += kind->ncolumns) {
-
-        if (api->ref.len == 0
-            && !ngx_queues_api_permits(api, NULL, &row[kind->column].text))
-        {
+        if (api->ref.len == 0 && !ngx_queues_api_permits(api, NULL, name)) {
             continue;
         }
 
         if (n++ == 0) {
-            *p++ = '"';
-            p = ngx_cpymem(p, kind->name.data, kind->name.len);
-            p = ngx_queues_base_copy(p, "\":[");
-
-        } else {
-            *p++ = ',';
+            ngx_queues_json_array(&out, kind->plural);
         }
 
-        p = ngx_queues_api_pubsub_row_print(p, api, kind, row);
+        kind->write(&out, api, row);
     }
 
     if (n) {
-        *p++ = ']';
+        ngx_queues_json_end_array(&out);
     }
 
-    if (result->values[0].number && first < last) {
-
-        if (n) {
-            *p++ = ',';
-        }
-
-        row = last - kind->ncolumns;
-
-        p = ngx_queues_api_pubsub_page_token(p, api, kind,
-                                             &row[kind->column].text);
-        if (p == NULL) {
-            return;
-        }
+    if (page->more && name
+        && ngx_queues_api_pubsub_write_token(&out, api, kind, name) != NGX_OK)
+    {
+        return;
     }
 
-    *p++ = '}';
+    ngx_queues_json_end_object(&out);
 
-    ngx_queues_api_answer(api, NGX_HTTP_OK, start, p);
+    (void) ngx_queues_api_respond(api, NGX_HTTP_OK, &out);
 }
 
 
-static size_t
-ngx_queues_api_pubsub_row_length(ngx_queues_api_t *api,
-    const ngx_queues_api_pubsub_kind_t *kind, ngx_queues_store_value_t *row)
+void
+ngx_queues_api_pubsub_list(ngx_queues_api_t *api,
+    const ngx_queues_api_pubsub_kind_t *kind)
 {
-    if (kind->length) {
-        return kind->length(api, row);
+    ngx_str_t                      values[NGX_QUEUES_API_PUBSUB_NPARAMS];
+    ngx_str_t                      odd, *size, *token;
+    ngx_queues_pubsub_list_args_t  args = { .topic = api->queue };
+
+    /* other parameters and a malformed query are ignored */
+
+    if (ngx_queues_api_query_read(api, ngx_queues_api_pubsub_params,
+                                  NGX_QUEUES_API_PUBSUB_NPARAMS, values, &odd)
+        == NGX_ERROR)
+    {
+        return;
     }
 
-    return sizeof("\"\"") + ngx_queues_api_pubsub_name_length(api, kind->kind,
-                                                    &row[kind->column].text);
-}
+    size = &values[NGX_QUEUES_API_PUBSUB_SIZE];
+    size += (size->len == 0);
 
+    token = &values[NGX_QUEUES_API_PUBSUB_TOKEN];
+    token += (token->len == 0);
 
-static u_char *
-ngx_queues_api_pubsub_row_print(u_char *p, ngx_queues_api_t *api,
-    const ngx_queues_api_pubsub_kind_t *kind, ngx_queues_store_value_t *row)
-{
-    if (kind->print) {
-        return kind->print(p, api, row);
+    if (!ngx_queues_api_pubsub_call(api, kind,
+                                    sizeof(ngx_queues_api_pubsub_call_t))
+        || ngx_queues_api_pubsub_page_size(api, size, &args.limit) != NGX_OK
+        || ngx_queues_api_pubsub_page_after(api, kind, token, &args.after)
+           != NGX_OK)
+    {
+        return;
     }
 
-    *p++ = '"';
-    p = ngx_queues_api_pubsub_name(p, api, kind->kind,
-                                   &row[kind->column].text);
-    *p++ = '"';
+    api->reply = ngx_queues_api_pubsub_listed;
 
-    return p;
-}
-
-
-/* NULL after it has answered */
-
-static u_char *
-ngx_queues_api_pubsub_page_token(u_char *p, ngx_queues_api_t *api,
-    const ngx_queues_api_pubsub_kind_t *kind, ngx_str_t *last)
-{
-    ngx_str_t  context;
-
-    if (ngx_queues_api_pubsub_page_context(api, kind, &context) != NGX_OK) {
-        return NULL;
-    }
-
-    p = ngx_queues_base_copy(p, "\"nextPageToken\":\"");
-    p = ngx_queues_base_seal(api->qmcf->push.seal_keys[0], &context, last, p);
-
-    if (p == NULL) {
-        ngx_queues_api_error(api, NGX_QUEUES_API_INTERNAL, NULL,
-                             "Could not create a page token.");
-        return NULL;
-    }
-
-    *p++ = '"';
-
-    return p;
+    ngx_queues_api_started(api,
+        ngx_queues_store_invoke(kind->list, &api->root, &args,
+                                ngx_queues_api_done, api));
 }

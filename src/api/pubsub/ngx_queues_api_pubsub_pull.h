@@ -9,7 +9,6 @@
 
 #include "ngx_queues_api_pubsub.h"
 #include "../core/ngx_queues_api_wait.h"
-#include "../../store/pubsub/ngx_queues_store_pull.h"
 
 
 /* Responds with the messages; NGX_ERROR after an error response. */

@@ -1,20 +1,93 @@
 
+/* Gets and updates of resources, update masks, and references by name. */
+
 #include "ngx_queues_api_pubsub_resource.h"
 
 
-#define ngx_queues_api_pubsub_is(text, literal)                               \
-    ((text)->len == sizeof(literal) - 1                                       \
-     && ngx_memcmp((text)->data, literal, sizeof(literal) - 1) == 0)
+/* attempts of an update that conflicts with others */
+#define NGX_QUEUES_API_PUBSUB_TRIES  10
 
 
-static ngx_int_t ngx_queues_api_pubsub_mask(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_object_t *object, ngx_uint_t i,
-    ngx_queues_base_field_t *fields, uint64_t *bits);
-static ngx_int_t ngx_queues_api_pubsub_label(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_object_t *object, ngx_uint_t i, ngx_str_t *key,
-    ngx_queues_base_json_value_t *value);
-static ngx_uint_t ngx_queues_api_pubsub_label_twice(
-    ngx_queues_base_json_value_t *map, ngx_str_t *key);
+void
+ngx_queues_api_pubsub_resource(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    ngx_queues_api_pubsub_call_t *call = api->data;
+
+    ngx_queues_json_t  out;
+
+    if (result->code != NGX_QUEUES_STORE_OK) {
+        ngx_queues_api_pubsub_store_error(api, result);
+        return;
+    }
+
+    ngx_queues_api_json(api, &out, 0);
+    call->kind->write(&out, api, result->reply);
+
+    (void) ngx_queues_api_respond(api, NGX_HTTP_OK, &out);
+}
+
+
+void *
+ngx_queues_api_pubsub_call(ngx_queues_api_t *api,
+    const ngx_queues_api_pubsub_kind_t *kind, size_t size)
+{
+    ngx_queues_api_pubsub_call_t  *call;
+
+    call = ngx_queues_api_context(api, size);
+
+    if (call) {
+        call->kind = kind;
+        api->reply = ngx_queues_api_pubsub_resource;
+    }
+
+    return call;
+}
+
+
+void
+ngx_queues_api_pubsub_get(ngx_queues_api_t *api,
+    const ngx_queues_api_pubsub_kind_t *kind)
+{
+    if (ngx_queues_api_pubsub_call(api, kind,
+                                   sizeof(ngx_queues_api_pubsub_call_t)))
+    {
+        ngx_queues_api_started(api,
+            ngx_queues_store_invoke(kind->get, &api->root, &api->queue,
+                                    ngx_queues_api_done, api));
+    }
+}
+
+
+void
+ngx_queues_api_pubsub_update(ngx_queues_api_t *api)
+{
+    ngx_queues_api_pubsub_call_t *call = api->data;
+
+    api->reply = call->apply;
+
+    ngx_queues_api_started(api,
+        ngx_queues_store_invoke(call->kind->get, &api->root, &api->queue,
+                                ngx_queues_api_done, api));
+}
+
+
+void
+ngx_queues_api_pubsub_updated(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    if (result->code != NGX_QUEUES_STORE_CHANGED) {
+        ngx_queues_api_pubsub_resource(api, result);
+
+    } else if (++api->repeats < NGX_QUEUES_API_PUBSUB_TRIES) {
+        ngx_queues_api_pubsub_update(api);
+
+    } else {
+        ngx_queues_api_error(api, NGX_QUEUES_API_ABORTED, NULL,
+                             "The update conflicted with concurrent changes. "
+                             "Retry the request (resource=%V).", &api->queue);
+    }
+}
 
 
 ngx_int_t
@@ -31,41 +104,6 @@ ngx_queues_api_pubsub_new_id(ngx_queues_api_t *api, ngx_str_t *id)
     }
 
     return ngx_queues_api_new_id(api, id->data, uuid);
-}
-
-
-ngx_int_t
-ngx_queues_api_pubsub_patch(ngx_queues_api_t *api, const ngx_str_t *name,
-    ngx_queues_base_field_t *fields, ngx_queues_api_pubsub_object_t *object,
-    uint64_t *bits)
-{
-    ngx_str_t                       names[2];
-    ngx_queues_base_json_value_t    values[2];
-    ngx_queues_api_pubsub_object_t  patch;
-
-    names[0] = *name;
-    ngx_str_set(&names[1], "updateMask");
-
-    patch.names = names;
-    patch.values = values;
-    patch.n = 2;
-
-    object->at = *name;
-
-    if (ngx_queues_api_pubsub_body(api, &patch) != NGX_OK) {
-        return NGX_ERROR;
-    }
-
-    if (values[0].type == NGX_QUEUES_BASE_JSON_NULL) {
-        ngx_queues_api_pubsub_invalid(api, &patch, 0, "is required");
-        return NGX_ERROR;
-    }
-
-    if (ngx_queues_api_pubsub_members(api, &values[0], object) != NGX_OK) {
-        return NGX_ERROR;
-    }
-
-    return ngx_queues_api_pubsub_mask(api, &patch, 1, fields, bits);
 }
 
 
@@ -124,8 +162,8 @@ ngx_queues_api_pubsub_query_mask(ngx_queues_api_t *api,
 
         if (rc != NGX_OK
             || value.len == 0
-            || (!ngx_queues_api_pubsub_is(&name, "updateMask")
-                && !ngx_queues_api_pubsub_is(&name, "update_mask")))
+            || (!ngx_queues_text_is(&name, "updateMask")
+                && !ngx_queues_text_is(&name, "update_mask")))
         {
             continue;
         }
@@ -145,46 +183,46 @@ ngx_queues_api_pubsub_query_mask(ngx_queues_api_t *api,
 
 
 static ngx_int_t
-ngx_queues_api_pubsub_mask(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_object_t *object, ngx_uint_t i,
-    ngx_queues_base_field_t *fields, uint64_t *bits)
+ngx_queues_api_pubsub_read_mask(ngx_queues_api_input_t *in,
+    ngx_queues_base_field_t *paths, uint64_t *mask)
 {
     uint64_t   in_query;
     ngx_int_t  rc;
-    ngx_str_t  text;
+    ngx_str_t  text = ngx_null_string;
 
-    ngx_str_null(&text);
-
-    if (ngx_queues_api_pubsub_string(api, object, i, &text) != NGX_OK) {
+    if (!ngx_queues_api_absent(in)
+        && ngx_queues_api_pubsub_read_string(in, &text) != NGX_OK)
+    {
         return NGX_ERROR;
     }
 
-    rc = ngx_queues_api_pubsub_query_mask(api, fields, &in_query);
+    rc = ngx_queues_api_pubsub_query_mask(in->api, paths, &in_query);
 
     if (rc == NGX_ERROR) {
         return NGX_ERROR;
     }
 
     if (text.len == 0 && rc == NGX_OK) {
-        *bits = in_query;
+        *mask = in_query;
         return NGX_OK;
     }
 
     if (text.len == 0) {
-        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
+        ngx_queues_api_error(in->api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
                              "The update_mask in the request must be set, and "
                              "must contain a non-empty paths list.");
         return NGX_ERROR;
     }
 
-    if (ngx_queues_api_pubsub_mask_parse(api, &text, fields, bits) != NGX_OK) {
+    if (ngx_queues_api_pubsub_mask_parse(in->api, &text, paths, mask)
+        != NGX_OK)
+    {
         return NGX_ERROR;
     }
 
-    if (rc == NGX_OK && in_query != *bits) {
-        ngx_queues_api_pubsub_invalid(api, object, i,
-                                      "differs from updateMask in the query");
-        return NGX_ERROR;
+    if (rc == NGX_OK && in_query != *mask) {
+        return ngx_queues_api_reject(in, "differs from updateMask in the "
+                                     "query");
     }
 
     return NGX_OK;
@@ -192,27 +230,57 @@ ngx_queues_api_pubsub_mask(ngx_queues_api_t *api,
 
 
 ngx_int_t
-ngx_queues_api_pubsub_stored(ngx_queues_api_t *api, ngx_str_t *text,
-    ngx_queues_base_json_value_t *value)
+ngx_queues_api_pubsub_read_patch(ngx_queues_api_t *api,
+    const ngx_queues_api_field_t *fields, ngx_queues_base_field_t *paths,
+    void *resource)
 {
-    u_char      *p;
-    ngx_str_t    object;
-    const char  *error;
+    ngx_queues_api_pubsub_call_t *call = api->data;
 
-    object.len = text->len + 2;
+    ngx_queues_api_pubsub_patch_t  patch;
 
-    p = ngx_queues_api_alloc(api, object.len);
-    if (p == NULL) {
+    if (ngx_queues_api_pubsub_body(api, fields, &patch) != NGX_OK) {
         return NGX_ERROR;
     }
 
-    object.data = p;
+    if (ngx_queues_api_absent(&patch.resource)) {
+        return ngx_queues_api_reject(&patch.resource, "is required");
+    }
 
-    *p++ = '{';
-    p = ngx_cpymem(p, text->data, text->len);
-    *p = '}';
+    /* unknown fields are reported before the mask, invalid values after it */
 
-    if (ngx_queues_base_json_parse(&object, value, &error) != NGX_OK) {
+    if (ngx_queues_api_check_names(&patch.resource, patch.resource.field->data)
+        != NGX_OK
+        || ngx_queues_api_pubsub_read_mask(&patch.mask, paths, &call->mask)
+           != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    return ngx_queues_api_read_object(&patch.resource, resource);
+}
+
+
+ngx_int_t
+ngx_queues_api_pubsub_read_config(ngx_queues_api_t *api, ngx_str_t *config,
+    const ngx_queues_api_field_t *fields, void *resource)
+{
+    ngx_str_t                text;
+    const char              *error;
+    ngx_queues_json_t        out;
+    ngx_queues_api_input_t   in = {
+        .api = api, .policy = &ngx_queues_api_pubsub_policy
+    };
+
+    ngx_queues_api_json(api, &out, config->len);
+    ngx_queues_json_object(&out, NULL);
+    ngx_queues_json_raw(&out, NULL, config);
+    ngx_queues_json_end_object(&out);
+
+    if (ngx_queues_api_pubsub_finish(api, &out, &text) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    if (ngx_queues_base_json_parse(&text, &in.value, &error) != NGX_OK) {
         ngx_log_error(NGX_LOG_ALERT, api->op->request->connection->log, 0,
                       "the Redis record of \"%V\" is not JSON: %s",
                       &api->queue, error);
@@ -222,213 +290,7 @@ ngx_queues_api_pubsub_stored(ngx_queues_api_t *api, ngx_str_t *text,
         return NGX_ERROR;
     }
 
-    return NGX_OK;
-}
-
-
-ngx_int_t
-ngx_queues_api_pubsub_labels(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_object_t *object, ngx_uint_t i, ngx_str_t *labels)
-{
-    u_char                        *p;
-    ngx_str_t                      key;
-    ngx_uint_t                     n;
-    ngx_queues_base_json_iter_t    it;
-    ngx_queues_base_json_value_t   value, *map;
-
-    ngx_str_null(labels);
-
-    map = &object->values[i];
-
-    if (map->type == NGX_QUEUES_BASE_JSON_NULL) {
-        return NGX_OK;
-    }
-
-    if (map->type != NGX_QUEUES_BASE_JSON_OBJECT) {
-        ngx_queues_api_pubsub_invalid(api, object, i, "must be an object");
-        return NGX_ERROR;
-    }
-
-    /* no longer than it was: a canonical string is not */
-
-    p = ngx_queues_api_alloc(api, map->raw.len);
-    if (p == NULL) {
-        return NGX_ERROR;
-    }
-
-    labels->data = p;
-    *p++ = '{';
-
-    ngx_queues_base_json_open(&it, map);
-
-    for (n = 0; ngx_queues_base_json_next(&it, &key, &value) == NGX_OK; n++) {
-
-        if (n == NGX_QUEUES_BASE_LABELS_MAX) {
-            ngx_queues_api_pubsub_invalid(api, object, i,
-                                          "must have at most 64 labels");
-            return NGX_ERROR;
-        }
-
-        if (ngx_queues_api_pubsub_label(api, object, i, &key, &value)
-            != NGX_OK)
-        {
-            return NGX_ERROR;
-        }
-
-        if (n) {
-            *p++ = ',';
-        }
-
-        *p++ = '"';
-        p = ngx_queues_base_json_canonical(p, &key);
-        p = ngx_queues_base_copy(p, "\":\"");
-        p = ngx_queues_base_json_canonical(p, &value.raw);
-        *p++ = '"';
-    }
-
-    *p++ = '}';
-
-    labels->len = n ? p - labels->data : 0;
-
-    return NGX_OK;
-}
-
-
-static ngx_int_t
-ngx_queues_api_pubsub_label(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_object_t *object, ngx_uint_t i, ngx_str_t *key,
-    ngx_queues_base_json_value_t *value)
-{
-    u_char                        *buf;
-    ngx_str_t                      text;
-    ngx_queues_base_json_value_t   name;
-
-    if (ngx_queues_api_pubsub_label_twice(&object->values[i], key)) {
-        ngx_queues_api_pubsub_invalid(api, object, i,
-                                      "must not have duplicate keys");
-        return NGX_ERROR;
-    }
-
-    buf = ngx_queues_api_alloc(api, ngx_max(key->len, value->raw.len) + 1);
-    if (buf == NULL) {
-        return NGX_ERROR;
-    }
-
-    name.type = NGX_QUEUES_BASE_JSON_STRING;
-    name.raw = *key;
-
-    if (ngx_queues_base_proto_text(&name, buf, &text) != NGX_OK
-        || ngx_queues_base_label_key(&text) != NGX_OK)
-    {
-        ngx_queues_api_pubsub_invalid(api, object, i,
-            "must have keys of 1 to 63 lowercase letters, digits, \"_\" or "
-            "\"-\" that start with a letter");
-        return NGX_ERROR;
-    }
-
-    if (ngx_queues_base_proto_text(value, buf, &text) != NGX_OK
-        || ngx_queues_base_label_value(&text) != NGX_OK)
-    {
-        ngx_queues_api_pubsub_invalid(api, object, i,
-            "must have string values of at most 63 lowercase letters, digits, "
-            "\"_\" or \"-\"");
-        return NGX_ERROR;
-    }
-
-    return NGX_OK;
-}
-
-
-/* whether another key of the map, before this one, is the same */
-
-static ngx_uint_t
-ngx_queues_api_pubsub_label_twice(ngx_queues_base_json_value_t *map,
-    ngx_str_t *key)
-{
-    ngx_str_t                      other;
-    ngx_queues_base_json_iter_t    it;
-    ngx_queues_base_json_value_t   value;
-
-    ngx_queues_base_json_open(&it, map);
-
-    while (ngx_queues_base_json_next(&it, &other, &value) == NGX_OK
-           && other.data != key->data)
-    {
-        if (ngx_queues_base_json_equal(&other, key)) {
-            return 1;
-        }
-    }
-
-    return 0;
-}
-
-
-/* clients send empty maps and lists for what they do not set */
-
-ngx_int_t
-ngx_queues_api_pubsub_refused(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_object_t *object, ngx_uint_t first, ngx_uint_t last)
-{
-    ngx_uint_t                     i;
-    ngx_queues_base_json_iter_t    it;
-    ngx_queues_base_json_value_t   member, *value;
-
-    for (i = first; i <= last; i++) {
-        value = &object->values[i];
-
-        if (value->type == NGX_QUEUES_BASE_JSON_NULL) {
-            continue;
-        }
-
-        if (value->type == NGX_QUEUES_BASE_JSON_OBJECT
-            || value->type == NGX_QUEUES_BASE_JSON_ARRAY)
-        {
-            ngx_queues_base_json_open(&it, value);
-
-            if (ngx_queues_base_json_next(&it, NULL, &member) == NGX_DONE) {
-                continue;
-            }
-        }
-
-        ngx_queues_api_pubsub_invalid(api, object, i,
-                                      "is not supported by this server");
-        return NGX_ERROR;
-    }
-
-    return NGX_OK;
-}
-
-
-ngx_int_t
-ngx_queues_api_pubsub_time_of(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_object_t *object, ngx_uint_t i,
-    ngx_queues_api_pubsub_time_t *time)
-{
-    if (object->values[i].type == NGX_QUEUES_BASE_JSON_NULL) {
-        return NGX_OK;
-    }
-
-    time->given = 1;
-
-    return ngx_queues_api_pubsub_duration(api, object, i, &time->value);
-}
-
-
-ngx_uint_t
-ngx_queues_api_pubsub_within(ngx_queues_base_proto_duration_t *duration,
-    int64_t min, int64_t max)
-{
-    return duration->seconds >= min
-           && duration->ns >= 0
-           && (duration->seconds < max
-               || (duration->seconds == max && duration->ns == 0));
-}
-
-
-int64_t
-ngx_queues_api_pubsub_seconds(ngx_queues_base_proto_duration_t *duration)
-{
-    return duration->seconds + (duration->ns > 0);
+    return ngx_queues_api_read(&in, fields, resource);
 }
 
 

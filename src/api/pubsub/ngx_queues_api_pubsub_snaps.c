@@ -4,246 +4,117 @@
 #include "ngx_queues_api_pubsub_resource.h"
 
 
-/* bytes of a snapshot's answer beside its names and its members */
-#define NGX_QUEUES_API_PUBSUB_SNAP_FIXED                                      \
-    (sizeof("{\"name\":\"\",\"topic\":\"\",\"expireTime\":\"\",}")            \
-     + NGX_QUEUES_BASE_PROTO_TIME_MAX)
-
-#define NGX_QUEUES_API_PUBSUB_MASK_LABELS  0x0001
-
-
-/* members of a new one, and of one in a patch */
-typedef enum {
-    NGX_QUEUES_API_PUBSUB_SNAP_NAME = 0,
-    NGX_QUEUES_API_PUBSUB_SNAP_SUB,
-    NGX_QUEUES_API_PUBSUB_SNAP_TOPIC,
-    NGX_QUEUES_API_PUBSUB_SNAP_EXPIRE,
-    NGX_QUEUES_API_PUBSUB_SNAP_LABELS,
-    NGX_QUEUES_API_PUBSUB_SNAP_TAGS,
-    NGX_QUEUES_API_PUBSUB_SNAP_NMEMBERS
-} ngx_queues_api_pubsub_snap_member_e;
+typedef struct {
+    ngx_queues_api_pubsub_call_t  call;
+    ngx_str_t                     subscription;
+    ngx_str_t                     labels;
+    ngx_queues_store_snap_t       stored;
+} ngx_queues_api_snap_t;
 
 
-static void ngx_queues_api_pubsub_snap_create(ngx_queues_api_t *api);
-static ngx_int_t ngx_queues_api_pubsub_snap_new(ngx_queues_api_t *api,
-    ngx_queues_store_snap_t *stored);
-static void ngx_queues_api_pubsub_snap_created(void *data,
-    ngx_queues_store_result_t *result);
-static void ngx_queues_api_pubsub_snap_get(ngx_queues_api_t *api);
-static void ngx_queues_api_pubsub_snap_list(ngx_queues_api_t *api);
-static void ngx_queues_api_pubsub_snap_delete(ngx_queues_api_t *api);
-static void ngx_queues_api_pubsub_snap_patch(ngx_queues_api_t *api);
-static void ngx_queues_api_pubsub_snap_overlay(ngx_queues_api_t *api,
-    ngx_queues_store_value_t *row);
-static ngx_int_t ngx_queues_api_pubsub_snap_write(ngx_queues_api_t *api,
-    ngx_str_t *labels, ngx_queues_store_snap_t *stored);
-static size_t ngx_queues_api_pubsub_snap_length(ngx_queues_api_t *api,
-    ngx_queues_store_value_t *row);
-static u_char *ngx_queues_api_pubsub_snap_print(u_char *p,
-    ngx_queues_api_t *api, ngx_queues_store_value_t *row);
-
-
-const ngx_queues_api_route_t  ngx_queues_api_pubsub_snaps_routes[] = {
-
-    { NGX_HTTP_GET,
-      ngx_string("/v1/projects/{project}/snapshots/{snapshot}"),
-      ngx_string("PubsubGetSnapshot"),
-      0,
-      ngx_string("pubsub.snapshots.get"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_pubsub_snap_get },
-
-    { NGX_HTTP_PUT,
-      ngx_string("/v1/projects/{project}/snapshots/{snapshot}"),
-      ngx_string("PubsubCreateSnapshot"),
-      0,
-      ngx_string("pubsub.snapshots.create"),
-      NGX_QUEUES_API_BODY,
-      NGX_QUEUES_API_SMALL_BODY,
-      ngx_queues_api_pubsub_snap_create },
-
-    { NGX_HTTP_PATCH,
-      ngx_string("/v1/projects/{project}/snapshots/{snapshot}"),
-      ngx_string("PubsubUpdateSnapshot"),
-      0,
-      ngx_string("pubsub.snapshots.update"),
-      NGX_QUEUES_API_BODY,
-      NGX_QUEUES_API_SMALL_BODY,
-      ngx_queues_api_pubsub_snap_patch },
-
-    { NGX_HTTP_DELETE,
-      ngx_string("/v1/projects/{project}/snapshots/{snapshot}"),
-      ngx_string("PubsubDeleteSnapshot"),
-      0,
-      ngx_string("pubsub.snapshots.delete"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_pubsub_snap_delete },
-
-    { NGX_HTTP_GET,
-      ngx_string("/v1/projects/{project}/snapshots"),
-      ngx_string("PubsubListSnapshots"),
-      0,
-      ngx_string("pubsub.snapshots.list"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_pubsub_snap_list },
-
-    ngx_queues_api_null_route
+static const ngx_queues_api_field_t  ngx_queues_api_snap_create_fields[] = {
+    ngx_queues_api_pubsub_unsupported("tags"),
+    ngx_queues_api_field("subscription", ngx_queues_api_pubsub_read_string,
+                         ngx_queues_api_snap_t, subscription),
+    ngx_queues_api_field("labels", ngx_queues_api_pubsub_read_labels,
+                         ngx_queues_api_snap_t, labels),
+    ngx_queues_api_pubsub_ignored("name"),
+    ngx_queues_api_pubsub_ignored("topic"),
+    ngx_queues_api_pubsub_ignored("expireTime"),
+    ngx_queues_api_null_field
 };
 
-
-static const ngx_str_t  ngx_queues_api_pubsub_snap_members[] = {
-    ngx_string("name"),
-    ngx_string("subscription"),
-    ngx_string("topic"),
-    ngx_string("expireTime"),
-    ngx_string("labels"),
-    ngx_string("tags")
+static const ngx_queues_api_field_t  ngx_queues_api_snap_fields[] = {
+    ngx_queues_api_field("labels", ngx_queues_api_pubsub_read_labels,
+                         ngx_queues_api_snap_t, labels),
+    ngx_queues_api_pubsub_ignored("name"),
+    ngx_queues_api_pubsub_ignored("subscription"),
+    ngx_queues_api_pubsub_ignored("topic"),
+    ngx_queues_api_pubsub_ignored("expireTime"),
+    ngx_queues_api_pubsub_ignored("tags"),
+    ngx_queues_api_null_field
 };
 
+static const ngx_queues_api_field_t  ngx_queues_api_snap_patch_fields[] = {
+    ngx_queues_api_pubsub_patch_fields("snapshot", ngx_queues_api_snap_fields),
+    ngx_queues_api_null_field
+};
 
-static ngx_queues_base_field_t  ngx_queues_api_pubsub_snap_fields[] = {
-    { ngx_string("labels"), NGX_QUEUES_API_PUBSUB_MASK_LABELS, 1 },
+/* a snapshot's config has only labels, so every update replaces all of it */
+
+static ngx_queues_base_field_t  ngx_queues_api_snap_paths[] = {
+    { ngx_string("labels"), 1, 1 },
     { ngx_null_string, 0, 0 }
 };
 
 
-static const ngx_queues_api_pubsub_kind_t  ngx_queues_api_pubsub_snaps = {
-    NGX_QUEUES_BASE_RESOURCE_SNAPSHOT,
-    ngx_string("snapshots"),
-    NGX_QUEUES_STORE_OF_SNAP_NCOLUMNS,
-    NGX_QUEUES_STORE_OF_SNAP_NAME,
-    ngx_queues_api_pubsub_snap_length,
-    ngx_queues_api_pubsub_snap_print,
-    ngx_queues_store_snap_get
+static void
+ngx_queues_api_snap_write(ngx_queues_json_t *out, ngx_queues_api_t *api,
+    void *row)
+{
+    ngx_queues_store_snap_t *snap = row;
+
+    ngx_queues_json_object(out, NULL);
+    ngx_queues_api_pubsub_write_name(out, "name", api,
+                                     NGX_QUEUES_BASE_RESOURCE_SNAPSHOT,
+                                     &snap->name);
+    ngx_queues_api_pubsub_write_name(out, "topic", api,
+                                     NGX_QUEUES_BASE_RESOURCE_TOPIC,
+                                     &snap->topic);
+    ngx_queues_api_pubsub_write_time(out, "expireTime", snap->expires);
+    ngx_queues_json_raw(out, NULL, &snap->config);
+    ngx_queues_json_end_object(out);
+}
+
+
+static const ngx_queues_api_pubsub_kind_t  ngx_queues_api_snaps = {
+    .plural = "snapshots",
+    .get = &ngx_queues_store_snap_get_function,
+    .list = &ngx_queues_store_snap_list_function,
+    .row_size = sizeof(ngx_queues_store_snap_t),
+    .name_offset = offsetof(ngx_queues_store_snap_t, name),
+    .write = ngx_queues_api_snap_write
 };
 
 
-/* {"subscription": "projects/P/subscriptions/S", "labels": {...}} */
-
-static void
-ngx_queues_api_pubsub_snap_create(ngx_queues_api_t *api)
-{
-    ngx_queues_store_snap_t       *stored;
-    ngx_queues_api_pubsub_call_t  *call;
-
-    call = ngx_queues_api_pubsub_call(api, &ngx_queues_api_pubsub_snaps,
-                                      NGX_QUEUES_STORE_AT_ONE);
-    if (call == NULL) {
-        return;
-    }
-
-    stored = ngx_palloc(api->op->pool, sizeof(ngx_queues_store_snap_t));
-    if (stored == NULL) {
-        ngx_queues_api_no_memory(api);
-        return;
-    }
-
-    call->data = stored;
-
-    if (ngx_queues_api_pubsub_snap_new(api, stored) != NGX_OK) {
-        return;
-    }
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_snap_create(&api->root, stored,
-                                     ngx_queues_api_pubsub_snap_created, api));
-}
-
-
-/* who makes a snapshot of a subscription can read what that has */
-
 static ngx_int_t
-ngx_queues_api_pubsub_snap_new(ngx_queues_api_t *api,
-    ngx_queues_store_snap_t *stored)
+ngx_queues_api_snap_encode(ngx_queues_api_t *api, ngx_queues_api_snap_t *snap)
 {
-    ngx_str_t                       name, labels, sub;
-    ngx_queues_base_json_value_t    values[
-                                        NGX_QUEUES_API_PUBSUB_SNAP_NMEMBERS];
-    ngx_queues_api_pubsub_object_t  object;
+    ngx_queues_json_t  out;
 
-    object.names = ngx_queues_api_pubsub_snap_members;
-    object.values = values;
-    object.n = NGX_QUEUES_API_PUBSUB_SNAP_NMEMBERS;
+    snap->stored.name = api->queue;
 
-    ngx_str_null(&name);
+    ngx_queues_api_json(api, &out, snap->labels.len);
 
-    if (ngx_queues_api_pubsub_body(api, &object) != NGX_OK
-        || ngx_queues_api_pubsub_refused(api, &object,
-                                         NGX_QUEUES_API_PUBSUB_SNAP_TAGS,
-                                         NGX_QUEUES_API_PUBSUB_SNAP_TAGS)
-           != NGX_OK
-        || ngx_queues_api_pubsub_string(api, &object,
-                                        NGX_QUEUES_API_PUBSUB_SNAP_SUB, &name)
-           != NGX_OK
-        || ngx_queues_api_pubsub_labels(api, &object,
-                                        NGX_QUEUES_API_PUBSUB_SNAP_LABELS,
-                                        &labels)
-           != NGX_OK)
-    {
-        return NGX_ERROR;
+    if (snap->labels.len) {
+        ngx_queues_json_raw(&out, "labels", &snap->labels);
     }
 
-    if (name.len == 0) {
-        ngx_queues_api_pubsub_invalid(api, &object,
-                                      NGX_QUEUES_API_PUBSUB_SNAP_SUB,
-                                      "is required");
-        return NGX_ERROR;
-    }
-
-    if (ngx_queues_api_pubsub_id_of(api, &name,
-                                    NGX_QUEUES_BASE_RESOURCE_SUBSCRIPTION,
-                                    &sub)
-        != NGX_OK
-        || ngx_queues_api_pubsub_may(api, "pubsub.consume", &sub) != NGX_OK
-        || ngx_queues_api_pubsub_snap_write(api, &labels, stored) != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    stored->sub = sub;
-    stored->max_ordered = api->qmcf->pubsub_max_ordered_snapshot;
-
-    return ngx_queues_api_pubsub_new_id(api, &stored->id);
+    return ngx_queues_api_pubsub_finish(api, &out, &snap->stored.config);
 }
 
 
 static void
-ngx_queues_api_pubsub_snap_created(void *data,
+ngx_queues_api_snap_created(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
-    ngx_queues_api_t *api = data;
+    ngx_queues_api_snap_t   *snap = api->data;
+    ngx_queues_store_snap_t *created = result->reply;
 
-    ngx_queues_store_snap_t       *stored;
-    ngx_queues_api_pubsub_call_t  *call;
+    if (result->code == NGX_QUEUES_STORE_OK && created->version == 0) {
 
-    call = api->data;
-    stored = call->data;
+        /* a large backlog is copied in steps */
 
-    if (api->op->request == NULL) {
-        ngx_queues_http_op_release(api->op);
+        ngx_queues_api_started(api,
+            ngx_queues_store_snap_create(&api->root, &snap->stored,
+                                         ngx_queues_api_done_any, api));
         return;
     }
 
     switch (result->code) {
 
-    case NGX_QUEUES_STORE_OK:
-        if (result->values[NGX_QUEUES_STORE_OF_SNAP_VERSION].number != 0) {
-            ngx_queues_api_pubsub_resource_done(data, result);
-            return;
-        }
-
-        /* a large backlog is copied in steps */
-
-        ngx_queues_api_started(api,
-            ngx_queues_store_snap_create(&api->root, stored,
-                                     ngx_queues_api_pubsub_snap_created, api));
-        break;
-
     case NGX_QUEUES_STORE_NO_SUBSCRIPTION:
-        ngx_queues_api_pubsub_not_found(api, &stored->sub);
+        ngx_queues_api_pubsub_not_found(api, &snap->stored.subscription);
         break;
 
     case NGX_QUEUES_STORE_TOO_OLD:
@@ -257,10 +128,10 @@ ngx_queues_api_pubsub_snap_created(void *data,
         ngx_queues_api_error(api, NGX_QUEUES_API_FAILED_PRECONDITION, NULL,
                              "The backlog exceeds the snapshot limit of %L. "
                              "A snapshot holds up to 268435456 bytes and "
-                             "1000000 messages, or %ui ordered messages "
+                             "1000000 messages, or %uL ordered messages "
                              "(queues_pubsub_max_ordered_snapshot). "
                              "Acknowledge messages first.",
-                             result->limit, stored->max_ordered);
+                             result->limit, snap->stored.max_ordered);
         break;
 
     case NGX_QUEUES_STORE_SEEKING:
@@ -270,40 +141,111 @@ ngx_queues_api_pubsub_snap_created(void *data,
         break;
 
     default:
-        ngx_queues_api_pubsub_resource_done(data, result);
-        return;
+        ngx_queues_api_pubsub_resource(api, result);
     }
-
-    ngx_queues_http_op_release(api->op);
 }
 
 
 static void
-ngx_queues_api_pubsub_snap_get(ngx_queues_api_t *api)
+ngx_queues_api_snap_create(ngx_queues_api_t *api)
 {
-    ngx_queues_api_pubsub_get(api, &ngx_queues_api_pubsub_snaps);
-}
+    ngx_str_t              *source;
+    ngx_queues_api_snap_t  *snap;
 
-
-static void
-ngx_queues_api_pubsub_snap_list(ngx_queues_api_t *api)
-{
-    ngx_queues_api_pubsub_page_t  page;
-
-    if (ngx_queues_api_pubsub_page(api, &ngx_queues_api_pubsub_snaps, &page)
-        != NGX_OK)
+    snap = ngx_queues_api_pubsub_call(api, &ngx_queues_api_snaps,
+                                      sizeof(ngx_queues_api_snap_t));
+    if (snap == NULL
+        || ngx_queues_api_pubsub_body(api, ngx_queues_api_snap_create_fields,
+                                      snap)
+           != NGX_OK)
     {
         return;
     }
 
+    if (snap->subscription.len == 0) {
+        ngx_queues_api_pubsub_violation(api, "subscription", "is required");
+        return;
+    }
+
+    /* a snapshot gives access to the subscription's messages */
+
+    source = &snap->stored.subscription;
+
+    if (ngx_queues_api_pubsub_id_of(api, &snap->subscription,
+                                    NGX_QUEUES_BASE_RESOURCE_SUBSCRIPTION,
+                                    source)
+        != NGX_OK
+        || ngx_queues_api_pubsub_may(api, "pubsub.consume", source) != NGX_OK
+        || ngx_queues_api_snap_encode(api, snap) != NGX_OK
+        || ngx_queues_api_pubsub_new_id(api, &snap->stored.id) != NGX_OK)
+    {
+        return;
+    }
+
+    snap->stored.max_ordered = api->qmcf->pubsub_max_ordered_snapshot;
+    api->reply = ngx_queues_api_snap_created;
+
     ngx_queues_api_started(api,
-        ngx_queues_store_snap_list(&api->root, &page.after, page.size,
-                                   ngx_queues_api_done, api));
+        ngx_queues_store_snap_create(&api->root, &snap->stored,
+                                     ngx_queues_api_done_any, api));
 }
 
 
 static void
-ngx_queues_api_pubsub_snap_delete(ngx_queues_api_t *api)
+ngx_queues_api_snap_apply(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    ngx_queues_api_snap_t   *snap = api->data;
+    ngx_queues_store_snap_t *current = result->reply;
+
+    snap->stored.version = current->version;
+    api->reply = ngx_queues_api_pubsub_updated;
+
+    ngx_queues_api_started(api,
+        ngx_queues_store_snap_update(&api->root, &snap->stored,
+                                     ngx_queues_api_done_any, api));
+}
+
+
+static void
+ngx_queues_api_snap_update(ngx_queues_api_t *api)
+{
+    ngx_queues_api_snap_t  *snap;
+
+    snap = ngx_queues_api_pubsub_call(api, &ngx_queues_api_snaps,
+                                      sizeof(ngx_queues_api_snap_t));
+    if (snap == NULL
+        || ngx_queues_api_pubsub_read_patch(api,
+                                            ngx_queues_api_snap_patch_fields,
+                                            ngx_queues_api_snap_paths, snap)
+           != NGX_OK
+        || ngx_queues_api_snap_encode(api, snap) != NGX_OK)
+    {
+        return;
+    }
+
+    snap->call.apply = ngx_queues_api_snap_apply;
+
+    ngx_queues_api_pubsub_update(api);
+}
+
+
+static void
+ngx_queues_api_snap_get(ngx_queues_api_t *api)
+{
+    ngx_queues_api_pubsub_get(api, &ngx_queues_api_snaps);
+}
+
+
+static void
+ngx_queues_api_snap_list(ngx_queues_api_t *api)
+{
+    ngx_queues_api_pubsub_list(api, &ngx_queues_api_snaps);
+}
+
+
+static void
+ngx_queues_api_snap_delete(ngx_queues_api_t *api)
 {
     ngx_queues_api_started(api,
         ngx_queues_store_snap_delete(&api->root, &api->queue,
@@ -311,148 +253,52 @@ ngx_queues_api_pubsub_snap_delete(ngx_queues_api_t *api)
 }
 
 
-/* {"snapshot": {...}, "updateMask": "labels"} */
+const ngx_queues_api_route_t  ngx_queues_api_pubsub_snaps_routes[] = {
 
-static void
-ngx_queues_api_pubsub_snap_patch(ngx_queues_api_t *api)
-{
-    ngx_str_t                       *labels;
-    ngx_queues_base_json_value_t     values[
-                                        NGX_QUEUES_API_PUBSUB_SNAP_NMEMBERS];
-    ngx_queues_api_pubsub_call_t    *call;
-    ngx_queues_api_pubsub_object_t   object;
+    { NGX_HTTP_GET,
+      ngx_string("/v1/projects/{project}/snapshots/{snapshot}"),
+      ngx_string("PubsubGetSnapshot"),
+      0,
+      ngx_string("pubsub.snapshots.get"),
+      NGX_QUEUES_API_NO_BODY,
+      0,
+      ngx_queues_api_snap_get },
 
-    static const ngx_str_t  name = ngx_string("snapshot");
+    { NGX_HTTP_PUT,
+      ngx_string("/v1/projects/{project}/snapshots/{snapshot}"),
+      ngx_string("PubsubCreateSnapshot"),
+      0,
+      ngx_string("pubsub.snapshots.create"),
+      NGX_QUEUES_API_BODY,
+      NGX_QUEUES_API_SMALL_BODY,
+      ngx_queues_api_snap_create },
 
-    call = ngx_queues_api_pubsub_call(api, &ngx_queues_api_pubsub_snaps,
-                                      NGX_QUEUES_STORE_AT_ONE);
-    if (call == NULL) {
-        return;
-    }
+    { NGX_HTTP_PATCH,
+      ngx_string("/v1/projects/{project}/snapshots/{snapshot}"),
+      ngx_string("PubsubUpdateSnapshot"),
+      0,
+      ngx_string("pubsub.snapshots.update"),
+      NGX_QUEUES_API_BODY,
+      NGX_QUEUES_API_SMALL_BODY,
+      ngx_queues_api_snap_update },
 
-    labels = ngx_palloc(api->op->pool, sizeof(ngx_str_t));
-    if (labels == NULL) {
-        ngx_queues_api_no_memory(api);
-        return;
-    }
+    { NGX_HTTP_DELETE,
+      ngx_string("/v1/projects/{project}/snapshots/{snapshot}"),
+      ngx_string("PubsubDeleteSnapshot"),
+      0,
+      ngx_string("pubsub.snapshots.delete"),
+      NGX_QUEUES_API_NO_BODY,
+      0,
+      ngx_queues_api_snap_delete },
 
-    call->overlay = ngx_queues_api_pubsub_snap_overlay;
-    call->data = labels;
+    { NGX_HTTP_GET,
+      ngx_string("/v1/projects/{project}/snapshots"),
+      ngx_string("PubsubListSnapshots"),
+      0,
+      ngx_string("pubsub.snapshots.list"),
+      NGX_QUEUES_API_NO_BODY,
+      0,
+      ngx_queues_api_snap_list },
 
-    object.names = ngx_queues_api_pubsub_snap_members;
-    object.values = values;
-    object.n = NGX_QUEUES_API_PUBSUB_SNAP_NMEMBERS;
-
-    if (ngx_queues_api_pubsub_patch(api, &name,
-                                    ngx_queues_api_pubsub_snap_fields, &object,
-                                    &call->bits)
-        != NGX_OK
-        || ngx_queues_api_pubsub_labels(api, &object,
-                                        NGX_QUEUES_API_PUBSUB_SNAP_LABELS,
-                                        labels)
-           != NGX_OK)
-    {
-        return;
-    }
-
-    ngx_queues_api_pubsub_modify(api);
-}
-
-
-/* the labels are all that can be changed, and all that is in the members */
-
-static void
-ngx_queues_api_pubsub_snap_overlay(ngx_queues_api_t *api,
-    ngx_queues_store_value_t *row)
-{
-    ngx_queues_store_snap_t        stored;
-    ngx_queues_api_pubsub_call_t  *call;
-
-    call = api->data;
-
-    if (ngx_queues_api_pubsub_snap_write(api, call->data, &stored) != NGX_OK) {
-        return;
-    }
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_snap_update(&api->root, &stored,
-                              row[NGX_QUEUES_STORE_OF_SNAP_VERSION].number,
-                              ngx_queues_api_pubsub_modified, api));
-}
-
-
-static ngx_int_t
-ngx_queues_api_pubsub_snap_write(ngx_queues_api_t *api, ngx_str_t *labels,
-    ngx_queues_store_snap_t *stored)
-{
-    u_char  *p;
-
-    ngx_memzero(stored, sizeof(ngx_queues_store_snap_t));
-
-    stored->name = api->queue;
-
-    if (labels->len == 0) {
-        return NGX_OK;
-    }
-
-    p = ngx_queues_api_alloc(api, sizeof("\"labels\":") + labels->len);
-    if (p == NULL) {
-        return NGX_ERROR;
-    }
-
-    stored->members.data = p;
-
-    p = ngx_queues_base_copy(p, "\"labels\":");
-    p = ngx_cpymem(p, labels->data, labels->len);
-
-    stored->members.len = p - stored->members.data;
-
-    return NGX_OK;
-}
-
-
-static size_t
-ngx_queues_api_pubsub_snap_length(ngx_queues_api_t *api,
-    ngx_queues_store_value_t *row)
-{
-    return NGX_QUEUES_API_PUBSUB_SNAP_FIXED
-           + ngx_queues_api_pubsub_name_length(api,
-                                     NGX_QUEUES_BASE_RESOURCE_SNAPSHOT,
-                                     &row[NGX_QUEUES_STORE_OF_SNAP_NAME].text)
-           + ngx_queues_api_pubsub_name_length(api,
-                                     NGX_QUEUES_BASE_RESOURCE_TOPIC,
-                                     &row[NGX_QUEUES_STORE_OF_SNAP_TOPIC].text)
-           + row[NGX_QUEUES_STORE_OF_SNAP_MEMBERS].text.len;
-}
-
-
-static u_char *
-ngx_queues_api_pubsub_snap_print(u_char *p, ngx_queues_api_t *api,
-    ngx_queues_store_value_t *row)
-{
-    ngx_str_t  *members;
-
-    members = &row[NGX_QUEUES_STORE_OF_SNAP_MEMBERS].text;
-
-    p = ngx_queues_base_copy(p, "{\"name\":\"");
-    p = ngx_queues_api_pubsub_name(p, api, NGX_QUEUES_BASE_RESOURCE_SNAPSHOT,
-                                   &row[NGX_QUEUES_STORE_OF_SNAP_NAME].text);
-
-    p = ngx_queues_base_copy(p, "\",\"topic\":\"");
-    p = ngx_queues_api_pubsub_name(p, api, NGX_QUEUES_BASE_RESOURCE_TOPIC,
-                                   &row[NGX_QUEUES_STORE_OF_SNAP_TOPIC].text);
-
-    p = ngx_queues_base_copy(p, "\",\"expireTime\":\"");
-    p = ngx_queues_base_proto_time_print(p,
-                              row[NGX_QUEUES_STORE_OF_SNAP_EXPIRE].number);
-    *p++ = '"';
-
-    if (members->len) {
-        *p++ = ',';
-        p = ngx_cpymem(p, members->data, members->len);
-    }
-
-    *p++ = '}';
-
-    return p;
-}
+    ngx_queues_api_null_route
+};

@@ -1,6 +1,6 @@
 
 /*
- * The Pub/Sub API: what a subscription has.
+ * The settings of a subscription, as the Pub/Sub API has them.
  */
 
 #ifndef _NGX_QUEUES_API_PUBSUB_SUB_H_INCLUDED_
@@ -8,53 +8,6 @@
 
 
 #include "ngx_queues_api_pubsub_resource.h"
-#include "../../base/message/ngx_queues_base_filter.h"
-
-
-/* members; those from _BIGQUERY on are of other servers */
-typedef enum {
-    NGX_QUEUES_API_PUBSUB_SUB_NAME = 0,
-    NGX_QUEUES_API_PUBSUB_SUB_TOPIC,
-    NGX_QUEUES_API_PUBSUB_SUB_PUSH,
-    NGX_QUEUES_API_PUBSUB_SUB_DEADLINE,
-    NGX_QUEUES_API_PUBSUB_SUB_RETAINS,
-    NGX_QUEUES_API_PUBSUB_SUB_RETENTION,
-    NGX_QUEUES_API_PUBSUB_SUB_LABELS,
-    NGX_QUEUES_API_PUBSUB_SUB_ORDERED,
-    NGX_QUEUES_API_PUBSUB_SUB_EXPIRATION,
-    NGX_QUEUES_API_PUBSUB_SUB_FILTER,
-    NGX_QUEUES_API_PUBSUB_SUB_DEAD,
-    NGX_QUEUES_API_PUBSUB_SUB_RETRY,
-    NGX_QUEUES_API_PUBSUB_SUB_ONCE,
-
-    /* what only answers have */
-    NGX_QUEUES_API_PUBSUB_SUB_DETACHED,
-    NGX_QUEUES_API_PUBSUB_SUB_STATE,
-    NGX_QUEUES_API_PUBSUB_SUB_TOPICS_RETENTION,
-    NGX_QUEUES_API_PUBSUB_SUB_HUB,
-
-    NGX_QUEUES_API_PUBSUB_SUB_BIGQUERY,
-    NGX_QUEUES_API_PUBSUB_SUB_STORAGE,
-    NGX_QUEUES_API_PUBSUB_SUB_BIGTABLE,
-    NGX_QUEUES_API_PUBSUB_SUB_TRANSFORMS,
-    NGX_QUEUES_API_PUBSUB_SUB_TAGS,
-    NGX_QUEUES_API_PUBSUB_SUB_NMEMBERS
-} ngx_queues_api_pubsub_sub_member_e;
-
-
-/* bits of masks */
-#define NGX_QUEUES_API_PUBSUB_SUB_BIT(member)                                 \
-    ((uint64_t) 1 << NGX_QUEUES_API_PUBSUB_SUB_ ## member)
-
-/* and of parts of what is a message itself */
-#define NGX_QUEUES_API_PUBSUB_ENDPOINT_BIT    ((uint64_t) 1 << 32)
-#define NGX_QUEUES_API_PUBSUB_ATTRIBUTES_BIT  ((uint64_t) 1 << 33)
-#define NGX_QUEUES_API_PUBSUB_OIDC_BIT        ((uint64_t) 1 << 34)
-#define NGX_QUEUES_API_PUBSUB_WRAPPER_BIT     ((uint64_t) 1 << 35)
-#define NGX_QUEUES_API_PUBSUB_DEAD_TOPIC_BIT  ((uint64_t) 1 << 36)
-#define NGX_QUEUES_API_PUBSUB_ATTEMPTS_BIT    ((uint64_t) 1 << 37)
-#define NGX_QUEUES_API_PUBSUB_MIN_BIT         ((uint64_t) 1 << 38)
-#define NGX_QUEUES_API_PUBSUB_MAX_BIT         ((uint64_t) 1 << 39)
 
 
 typedef enum {
@@ -65,60 +18,78 @@ typedef enum {
 } ngx_queues_api_pubsub_wrapper_e;
 
 
-/* texts are decoded */
+/* An object whose presence matters starts with "given". */
+
+typedef struct {
+    ngx_uint_t                        given;
+    ngx_str_t                         email;
+    ngx_str_t                         audience;
+} ngx_queues_api_pubsub_oidc_t;
+
 typedef struct {
     ngx_str_t                         endpoint;  /* empty: pull */
     ngx_str_t                         version;   /* x-goog-version, or empty */
-    ngx_uint_t                        oidc;      /* unsigned  oidc:1; */
-    ngx_str_t                         email;
-    ngx_str_t                         audience;
+    ngx_queues_api_pubsub_oidc_t      oidc;
     ngx_queues_api_pubsub_wrapper_e   wrapper;
 } ngx_queues_api_pubsub_push_t;
 
+typedef struct {
+    ngx_uint_t                        given;
+    ngx_queues_api_pubsub_time_t      ttl;       /* not given: never */
+} ngx_queues_api_pubsub_expiration_t;
 
 typedef struct {
-    ngx_str_t                         topic;     /* full names, or empty */
-    ngx_str_t                         dead;
-    int64_t                           attempts;
-
-    int64_t                           deadline;  /* seconds */
-    ngx_queues_api_pubsub_time_t      retention;
-    ngx_uint_t                        retains;   /* unsigned  retains:1; */
-    ngx_uint_t                        ordered;   /* unsigned  ordered:1; */
-    ngx_uint_t                        once;      /* unsigned  once:1; */
-
-    ngx_uint_t                        expires;   /* there is a policy: */
-    ngx_queues_api_pubsub_time_t      ttl;       /* not given: never */
-
-    ngx_uint_t                        retry;     /* there is a policy */
+    ngx_uint_t                        given;
     ngx_queues_api_pubsub_time_t      min;
     ngx_queues_api_pubsub_time_t      max;
+} ngx_queues_api_pubsub_retry_t;
 
+typedef struct {
+    ngx_str_t                         topic;     /* a full name, or empty */
+    int64_t                           attempts;
+} ngx_queues_api_pubsub_dead_t;
+
+typedef struct {
+    ngx_str_t                         topic;     /* a full name, or empty */
+    int64_t                           deadline;  /* seconds */
+    ngx_queues_api_pubsub_time_t      retention;
+    ngx_uint_t                        retains;
+    ngx_uint_t                        ordered;
+    ngx_uint_t                        once;
     ngx_str_t                         labels;    /* canonical JSON */
     ngx_str_t                         filter;
+
+    ngx_queues_api_pubsub_expiration_t  expiration;
+    ngx_queues_api_pubsub_retry_t     retry;
+    ngx_queues_api_pubsub_dead_t      dead;
     ngx_queues_api_pubsub_push_t      push;
+
+    /* only their types are checked */
+    ngx_str_t                         name;
+    ngx_uint_t                        detached;
 } ngx_queues_api_pubsub_sub_t;
+
+
+/* api->data of a create or an update */
+typedef struct {
+    ngx_queues_api_pubsub_call_t      call;
+    ngx_queues_api_pubsub_sub_t       sub;       /* from the request */
+    ngx_queues_store_sub_t            stored;
+    ngx_uint_t                        push_only; /* modifyPushConfig */
+} ngx_queues_api_pubsub_sub_call_t;
 
 
 #pragma GCC visibility push(hidden)
 
 
-extern const ngx_str_t  ngx_queues_api_pubsub_sub_members[];
+/* Both read into a zeroed ngx_queues_api_pubsub_sub_t. */
+extern const ngx_queues_api_field_t  ngx_queues_api_pubsub_sub_fields[];
+extern const ngx_queues_api_field_t  ngx_queues_api_pubsub_modify_push_fields[];
+
 extern const ngx_queues_api_pubsub_kind_t  ngx_queues_api_pubsub_subs;
 
 
 /* All of these return NGX_OK, or NGX_ERROR after they have answered. */
-
-/* What an object of ngx_queues_api_pubsub_sub_members[] says, as it is. */
-ngx_int_t ngx_queues_api_pubsub_sub_read(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_object_t *object, ngx_queues_api_pubsub_sub_t *sub);
-
-/* The same of a push config, and of what the store has. */
-ngx_int_t ngx_queues_api_pubsub_push_read(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_object_t *parent, ngx_uint_t i,
-    ngx_queues_api_pubsub_push_t *push);
-ngx_int_t ngx_queues_api_pubsub_sub_stored(ngx_queues_api_t *api,
-    ngx_str_t *members, ngx_queues_api_pubsub_sub_t *sub);
 
 /*
  * Fills in what is not said, and checks all that can be without the store.  A
@@ -130,17 +101,13 @@ ngx_int_t ngx_queues_api_pubsub_sub_check(ngx_queues_api_t *api,
 ngx_int_t ngx_queues_api_pubsub_push_check(ngx_queues_api_t *api,
     ngx_queues_api_pubsub_push_t *push);
 
-/* What the store is to have of a checked one. */
-ngx_int_t ngx_queues_api_pubsub_sub_write(ngx_queues_api_t *api,
+/* Converts checked settings to the arguments of sub_update or sub_create. */
+ngx_int_t ngx_queues_api_pubsub_sub_encode(ngx_queues_api_t *api,
     ngx_queues_api_pubsub_sub_t *sub, ngx_queues_store_sub_t *stored);
 
 /* That the principal may publish to the topic for dead letters, if any. */
 ngx_int_t ngx_queues_api_pubsub_may_dead(ngx_queues_api_t *api,
     ngx_queues_api_pubsub_sub_t *sub, ngx_queues_store_sub_t *stored);
-
-/* Answers what came of a create or an update that was not OK. */
-void ngx_queues_api_pubsub_sub_error(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result, ngx_queues_store_sub_t *stored);
 
 
 #pragma GCC visibility pop

@@ -24,33 +24,160 @@
 #define NGX_QUEUES_API_PUBSUB_AUDIENCE_MAX    2048
 
 
-static void ngx_queues_api_pubsub_sub_wrong(ngx_queues_api_t *api,
-    const char *field, const char *what);
-static void ngx_queues_api_pubsub_sub_defaults(
-    ngx_queues_api_pubsub_sub_t *sub);
-static ngx_int_t ngx_queues_api_pubsub_check_times(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_sub_t *sub);
-static ngx_int_t ngx_queues_api_pubsub_check_retry(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_sub_t *sub);
-static ngx_int_t ngx_queues_api_pubsub_check_dead(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_sub_t *sub);
-static ngx_int_t ngx_queues_api_pubsub_check_oidc(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_push_t *push);
-static ngx_uint_t ngx_queues_api_pubsub_printable(ngx_str_t *text);
-static ngx_int_t ngx_queues_api_pubsub_compare(
-    ngx_queues_base_proto_duration_t *a, ngx_queues_base_proto_duration_t *b);
+static ngx_int_t
+ngx_queues_api_pubsub_compare(ngx_queues_base_proto_duration_t *a,
+    ngx_queues_base_proto_duration_t *b)
+{
+    if (a->seconds != b->seconds) {
+        return a->seconds < b->seconds ? -1 : 1;
+    }
+
+    return (a->ns > b->ns) - (a->ns < b->ns);
+}
 
 
 static void
-ngx_queues_api_pubsub_sub_wrong(ngx_queues_api_t *api, const char *field,
-    const char *what)
+ngx_queues_api_pubsub_sub_defaults(ngx_queues_api_pubsub_sub_t *sub)
 {
-    ngx_str_t  name;
+    ngx_queues_api_pubsub_time_t *ttl = &sub->expiration.ttl;
 
-    name.data = (u_char *) field;
-    name.len = ngx_strlen(field);
+    if (sub->deadline == 0) {
+        sub->deadline = NGX_QUEUES_API_PUBSUB_DEADLINE;
+    }
 
-    ngx_queues_api_pubsub_violation(api, &name, what);
+    if (!sub->expiration.given) {
+        sub->expiration.given = 1;
+        ttl->given = 1;
+        ttl->value.seconds = NGX_QUEUES_API_PUBSUB_TTL;
+    }
+
+    if (!sub->retention.given) {
+        sub->retention.given = 1;
+        sub->retention.value.seconds = NGX_QUEUES_API_PUBSUB_RETENTION;
+
+        if (ttl->given
+            && ngx_queues_api_pubsub_compare(&sub->retention.value,
+                                             &ttl->value)
+               > 0)
+        {
+            sub->retention.value = ttl->value;
+        }
+    }
+
+    if (sub->retry.given && !sub->retry.min.given) {
+        sub->retry.min.given = 1;
+        sub->retry.min.value.seconds = NGX_QUEUES_API_PUBSUB_BACKOFF_LEAST;
+    }
+
+    if (sub->retry.given && !sub->retry.max.given) {
+        sub->retry.max.given = 1;
+        sub->retry.max.value.seconds = NGX_QUEUES_API_PUBSUB_BACKOFF_MOST;
+    }
+
+    if (sub->dead.topic.len && sub->dead.attempts == 0) {
+        sub->dead.attempts = NGX_QUEUES_API_PUBSUB_ATTEMPTS;
+    }
+}
+
+
+static ngx_int_t
+ngx_queues_api_pubsub_check_times(ngx_queues_api_t *api,
+    ngx_queues_api_pubsub_sub_t *sub)
+{
+    ngx_queues_api_pubsub_time_t *ttl = &sub->expiration.ttl;
+
+    if (sub->deadline < NGX_QUEUES_API_PUBSUB_DEADLINE
+        || sub->deadline > NGX_QUEUES_API_PUBSUB_DEADLINE_MAX)
+    {
+        return ngx_queues_api_pubsub_violation(api, "ackDeadlineSeconds",
+                                               "must be from 10 to 600");
+    }
+
+    if (ttl->given
+        && !ngx_queues_api_pubsub_within(&ttl->value,
+                                         NGX_QUEUES_API_PUBSUB_TTL_MIN,
+                                         NGX_QUEUES_BASE_PROTO_SECONDS))
+    {
+        return ngx_queues_api_pubsub_violation(api, "expirationPolicy.ttl",
+                                               "must be at least 86400s");
+    }
+
+    if (!ngx_queues_api_pubsub_within(&sub->retention.value,
+                                      NGX_QUEUES_API_PUBSUB_RETENTION_MIN,
+                                      NGX_QUEUES_API_PUBSUB_RETENTION_MAX))
+    {
+        return ngx_queues_api_pubsub_violation(api, "messageRetentionDuration",
+                                               "must be from 600s to 2678400s");
+    }
+
+    if (ttl->given
+        && ngx_queues_api_pubsub_compare(&sub->retention.value,
+                                         &ttl->value)
+           > 0)
+    {
+        return ngx_queues_api_pubsub_violation(api,
+            "messageRetentionDuration", "must not exceed expirationPolicy.ttl");
+    }
+
+    return NGX_OK;
+}
+
+
+static ngx_int_t
+ngx_queues_api_pubsub_check_retry(ngx_queues_api_t *api,
+    ngx_queues_api_pubsub_sub_t *sub)
+{
+    if (!sub->retry.given) {
+        return NGX_OK;
+    }
+
+    if (!ngx_queues_api_pubsub_within(&sub->retry.min.value, 0,
+                                      NGX_QUEUES_API_PUBSUB_BACKOFF_MOST))
+    {
+        return ngx_queues_api_pubsub_violation(api,
+            "retryPolicy.minimumBackoff", "must be from 0s to 600s");
+    }
+
+    if (!ngx_queues_api_pubsub_within(&sub->retry.max.value, 0,
+                                      NGX_QUEUES_API_PUBSUB_BACKOFF_MOST))
+    {
+        return ngx_queues_api_pubsub_violation(api,
+            "retryPolicy.maximumBackoff", "must be from 0s to 600s");
+    }
+
+    if (ngx_queues_api_pubsub_compare(&sub->retry.min.value,
+                                      &sub->retry.max.value)
+        > 0)
+    {
+        return ngx_queues_api_pubsub_violation(api,
+            "retryPolicy.minimumBackoff", "must not exceed maximumBackoff");
+    }
+
+    return NGX_OK;
+}
+
+
+static ngx_int_t
+ngx_queues_api_pubsub_check_dead(ngx_queues_api_t *api,
+    ngx_queues_api_pubsub_sub_t *sub)
+{
+    if (sub->dead.topic.len == 0 && sub->dead.attempts == 0) {
+        return NGX_OK;
+    }
+
+    if (sub->dead.topic.len == 0) {
+        return ngx_queues_api_pubsub_violation(api,
+            "deadLetterPolicy.deadLetterTopic", "is required");
+    }
+
+    if (sub->dead.attempts < NGX_QUEUES_API_PUBSUB_ATTEMPTS
+        || sub->dead.attempts > NGX_QUEUES_API_PUBSUB_ATTEMPTS_MAX)
+    {
+        return ngx_queues_api_pubsub_violation(api,
+            "deadLetterPolicy.maxDeliveryAttempts", "must be from 5 to 100");
+    }
+
+    return NGX_OK;
 }
 
 
@@ -68,162 +195,64 @@ ngx_queues_api_pubsub_sub_check(ngx_queues_api_t *api,
     }
 
     if (sub->once && sub->push.endpoint.len) {
-        ngx_queues_api_pubsub_sub_wrong(api, "enableExactlyOnceDelivery",
-                                        "is not supported for push "
-                                        "subscriptions");
-        return NGX_ERROR;
+        return ngx_queues_api_pubsub_violation(api,
+            "enableExactlyOnceDelivery",
+            "is not supported for push subscriptions");
     }
 
     return NGX_OK;
 }
 
 
-static void
-ngx_queues_api_pubsub_sub_defaults(ngx_queues_api_pubsub_sub_t *sub)
+/* lines of the store are made of them */
+
+static ngx_uint_t
+ngx_queues_api_pubsub_printable(ngx_str_t *text)
 {
-    if (sub->deadline == 0) {
-        sub->deadline = NGX_QUEUES_API_PUBSUB_DEADLINE;
-    }
+    size_t  i;
 
-    if (!sub->expires) {
-        sub->expires = 1;
-        sub->ttl.given = 1;
-        sub->ttl.value.seconds = NGX_QUEUES_API_PUBSUB_TTL;
-        sub->ttl.value.ns = 0;
-    }
-
-    if (!sub->retention.given) {
-        sub->retention.given = 1;
-        sub->retention.value.seconds = NGX_QUEUES_API_PUBSUB_RETENTION;
-        sub->retention.value.ns = 0;
-
-        if (sub->ttl.given
-            && ngx_queues_api_pubsub_compare(&sub->retention.value,
-                                             &sub->ttl.value)
-               > 0)
-        {
-            sub->retention.value = sub->ttl.value;
+    for (i = 0; i < text->len; i++) {
+        if (text->data[i] < 0x20 || text->data[i] == 0x7f) {
+            return 0;
         }
     }
 
-    if (sub->retry && !sub->min.given) {
-        sub->min.given = 1;
-        sub->min.value.seconds = NGX_QUEUES_API_PUBSUB_BACKOFF_LEAST;
-        sub->min.value.ns = 0;
-    }
-
-    if (sub->retry && !sub->max.given) {
-        sub->max.given = 1;
-        sub->max.value.seconds = NGX_QUEUES_API_PUBSUB_BACKOFF_MOST;
-        sub->max.value.ns = 0;
-    }
-
-    if (sub->dead.len && sub->attempts == 0) {
-        sub->attempts = NGX_QUEUES_API_PUBSUB_ATTEMPTS;
-    }
+    return 1;
 }
 
 
 static ngx_int_t
-ngx_queues_api_pubsub_check_times(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_sub_t *sub)
+ngx_queues_api_pubsub_check_oidc(ngx_queues_api_t *api,
+    ngx_queues_api_pubsub_push_t *push)
 {
-    if (sub->deadline < NGX_QUEUES_API_PUBSUB_DEADLINE
-        || sub->deadline > NGX_QUEUES_API_PUBSUB_DEADLINE_MAX)
+    static ngx_str_t  no_key = ngx_string(
+        "{\"@type\":\"type.googleapis.com/google.rpc.PreconditionFailure\","
+        "\"violations\":[{\"type\":\"OIDC_KEY\","
+        "\"subject\":\"pushConfig.oidcToken.serviceAccountEmail\","
+        "\"description\":\"This server has no key for OIDC tokens.\"}]}");
+
+    if (push->oidc.email.len == 0
+        || push->oidc.email.len > NGX_QUEUES_API_PUBSUB_EMAIL_MAX
+        || !ngx_queues_api_pubsub_printable(&push->oidc.email))
     {
-        ngx_queues_api_pubsub_sub_wrong(api, "ackDeadlineSeconds",
-                                        "must be from 10 to 600");
-        return NGX_ERROR;
+        return ngx_queues_api_pubsub_violation(api,
+            "pushConfig.oidcToken.serviceAccountEmail",
+            "must have 1 to 320 bytes and no control characters");
     }
 
-    if (sub->ttl.given
-        && !ngx_queues_api_pubsub_within(&sub->ttl.value,
-                                         NGX_QUEUES_API_PUBSUB_TTL_MIN,
-                                         NGX_QUEUES_BASE_PROTO_SECONDS))
+    if (push->oidc.audience.len > NGX_QUEUES_API_PUBSUB_AUDIENCE_MAX
+        || !ngx_queues_api_pubsub_printable(&push->oidc.audience))
     {
-        ngx_queues_api_pubsub_sub_wrong(api, "expirationPolicy.ttl",
-                                        "must be at least 86400s");
-        return NGX_ERROR;
+        return ngx_queues_api_pubsub_violation(api,
+            "pushConfig.oidcToken.audience",
+            "must have at most 2048 bytes and no control characters");
     }
 
-    if (!ngx_queues_api_pubsub_within(&sub->retention.value,
-                                      NGX_QUEUES_API_PUBSUB_RETENTION_MIN,
-                                      NGX_QUEUES_API_PUBSUB_RETENTION_MAX))
-    {
-        ngx_queues_api_pubsub_sub_wrong(api, "messageRetentionDuration",
-                                        "must be from 600s to 2678400s");
-        return NGX_ERROR;
-    }
-
-    if (sub->ttl.given
-        && ngx_queues_api_pubsub_compare(&sub->retention.value,
-                                         &sub->ttl.value)
-           > 0)
-    {
-        ngx_queues_api_pubsub_sub_wrong(api, "messageRetentionDuration",
-                                        "must not exceed expirationPolicy.ttl");
-        return NGX_ERROR;
-    }
-
-    return NGX_OK;
-}
-
-
-static ngx_int_t
-ngx_queues_api_pubsub_check_retry(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_sub_t *sub)
-{
-    if (!sub->retry) {
-        return NGX_OK;
-    }
-
-    if (!ngx_queues_api_pubsub_within(&sub->min.value, 0,
-                                      NGX_QUEUES_API_PUBSUB_BACKOFF_MOST))
-    {
-        ngx_queues_api_pubsub_sub_wrong(api, "retryPolicy.minimumBackoff",
-                                        "must be from 0s to 600s");
-        return NGX_ERROR;
-    }
-
-    if (!ngx_queues_api_pubsub_within(&sub->max.value, 0,
-                                      NGX_QUEUES_API_PUBSUB_BACKOFF_MOST))
-    {
-        ngx_queues_api_pubsub_sub_wrong(api, "retryPolicy.maximumBackoff",
-                                        "must be from 0s to 600s");
-        return NGX_ERROR;
-    }
-
-    if (ngx_queues_api_pubsub_compare(&sub->min.value, &sub->max.value) > 0) {
-        ngx_queues_api_pubsub_sub_wrong(api, "retryPolicy.minimumBackoff",
-                                        "must not exceed maximumBackoff");
-        return NGX_ERROR;
-    }
-
-    return NGX_OK;
-}
-
-
-static ngx_int_t
-ngx_queues_api_pubsub_check_dead(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_sub_t *sub)
-{
-    if (sub->dead.len == 0 && sub->attempts == 0) {
-        return NGX_OK;
-    }
-
-    if (sub->dead.len == 0) {
-        ngx_queues_api_pubsub_sub_wrong(api,
-                                        "deadLetterPolicy.deadLetterTopic",
-                                        "is required");
-        return NGX_ERROR;
-    }
-
-    if (sub->attempts < NGX_QUEUES_API_PUBSUB_ATTEMPTS
-        || sub->attempts > NGX_QUEUES_API_PUBSUB_ATTEMPTS_MAX)
-    {
-        ngx_queues_api_pubsub_sub_wrong(api,
-                                        "deadLetterPolicy.maxDeliveryAttempts",
-                                        "must be from 5 to 100");
+    if (!ngx_queues_auth_oidc_ready(api->qmcf)) {
+        ngx_queues_api_error(api, NGX_QUEUES_API_FAILED_PRECONDITION,
+                             &no_key,
+                             "This server has no key for OIDC tokens: "
+                             "\"queues_oidc_key\" is not configured.");
         return NGX_ERROR;
     }
 
@@ -245,16 +274,13 @@ ngx_queues_api_pubsub_push_check(ngx_queues_api_t *api,
     /* v1beta1 to v1, of which nothing depends here */
 
     if (push->version.len
-        && !(push->version.len == 2
-             && ngx_memcmp(push->version.data, "v1", 2) == 0)
-        && !(push->version.len == 7
-             && (ngx_memcmp(push->version.data, "v1beta1", 7) == 0
-                 || ngx_memcmp(push->version.data, "v1beta2", 7) == 0)))
+        && !ngx_queues_text_is(&push->version, "v1")
+        && !ngx_queues_text_is(&push->version, "v1beta1")
+        && !ngx_queues_text_is(&push->version, "v1beta2"))
     {
-        ngx_queues_api_pubsub_sub_wrong(api,
-                                        "pushConfig.attributes.x-goog-version",
-                                        "must be v1beta1, v1beta2 or v1");
-        return NGX_ERROR;
+        return ngx_queues_api_pubsub_violation(api,
+            "pushConfig.attributes.x-goog-version",
+            "must be v1beta1, v1beta2 or v1");
     }
 
     if (push->endpoint.len == 0) {
@@ -281,7 +307,7 @@ ngx_queues_api_pubsub_push_check(ngx_queues_api_t *api,
     }
 
     if (error) {
-        if (ngx_queues_api_pubsub_violated(api, &field, error, &details)
+        if (ngx_queues_api_pubsub_bad_request(api, &field, error, &details)
             != NGX_OK)
         {
             return NGX_ERROR;
@@ -293,74 +319,6 @@ ngx_queues_api_pubsub_push_check(ngx_queues_api_t *api,
         return NGX_ERROR;
     }
 
-    return push->oidc ? ngx_queues_api_pubsub_check_oidc(api, push) : NGX_OK;
-}
-
-
-static ngx_int_t
-ngx_queues_api_pubsub_check_oidc(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_push_t *push)
-{
-    static ngx_str_t  no_key = ngx_string(
-        "{\"@type\":\"type.googleapis.com/google.rpc.PreconditionFailure\","
-        "\"violations\":[{\"type\":\"OIDC_KEY\","
-        "\"subject\":\"pushConfig.oidcToken.serviceAccountEmail\","
-        "\"description\":\"This server has no key for OIDC tokens.\"}]}");
-
-    if (push->email.len == 0
-        || push->email.len > NGX_QUEUES_API_PUBSUB_EMAIL_MAX
-        || !ngx_queues_api_pubsub_printable(&push->email))
-    {
-        ngx_queues_api_pubsub_sub_wrong(api,
-            "pushConfig.oidcToken.serviceAccountEmail",
-            "must have 1 to 320 bytes and no control characters");
-        return NGX_ERROR;
-    }
-
-    if (push->audience.len > NGX_QUEUES_API_PUBSUB_AUDIENCE_MAX
-        || !ngx_queues_api_pubsub_printable(&push->audience))
-    {
-        ngx_queues_api_pubsub_sub_wrong(api, "pushConfig.oidcToken.audience",
-            "must have at most 2048 bytes and no control characters");
-        return NGX_ERROR;
-    }
-
-    if (!ngx_queues_auth_oidc_ready(api->qmcf)) {
-        ngx_queues_api_error(api, NGX_QUEUES_API_FAILED_PRECONDITION,
-                             &no_key,
-                             "This server has no key for OIDC tokens: "
-                             "\"queues_oidc_key\" is not configured.");
-        return NGX_ERROR;
-    }
-
-    return NGX_OK;
-}
-
-
-/* lines of the store are made of them */
-
-static ngx_uint_t
-ngx_queues_api_pubsub_printable(ngx_str_t *text)
-{
-    size_t  i;
-
-    for (i = 0; i < text->len; i++) {
-        if (text->data[i] < 0x20 || text->data[i] == 0x7f) {
-            return 0;
-        }
-    }
-
-    return 1;
-}
-
-
-static ngx_int_t
-ngx_queues_api_pubsub_compare(ngx_queues_base_proto_duration_t *a,
-    ngx_queues_base_proto_duration_t *b)
-{
-    if (a->seconds != b->seconds) {
-        return a->seconds < b->seconds ? -1 : 1;
-    }
-
-    return (a->ns > b->ns) - (a->ns < b->ns);
+    return push->oidc.given ? ngx_queues_api_pubsub_check_oidc(api, push)
+                            : NGX_OK;
 }

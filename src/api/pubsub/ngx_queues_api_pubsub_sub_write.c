@@ -2,64 +2,226 @@
 /* Subscriptions as the store keeps them. */
 
 #include "ngx_queues_api_pubsub_sub.h"
+#include "../../base/message/ngx_queues_base_filter.h"
 
 
-/* bytes of the members beside their texts, and of what pushes are to know */
-#define NGX_QUEUES_API_PUBSUB_SUB_FIXED                                       \
-    (1024 + 4 * NGX_QUEUES_BASE_PROTO_DURATION_MAX)
-#define NGX_QUEUES_API_PUBSUB_EXTRA_FIXED                                     \
-    (sizeof("\nm\nd\n,\n\n") + 2 * NGX_QUEUES_BASE_DECIMAL_MAX)
+#define ngx_queues_api_pubsub_ms(time)                                        \
+    ((time)->value.seconds * 1000 + (time)->value.ns / 1000000)
 
 
-static ngx_int_t ngx_queues_api_pubsub_write_filter(ngx_queues_api_t *api,
-    ngx_str_t *filter, ngx_str_t *program);
-static void ngx_queues_api_pubsub_filter_error(ngx_queues_api_t *api,
-    ngx_queues_base_filter_error_t *error);
-static ngx_int_t ngx_queues_api_pubsub_write_members(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_sub_t *sub, ngx_str_t *members);
-static u_char *ngx_queues_api_pubsub_print_push(u_char *p,
-    ngx_queues_api_pubsub_push_t *push);
-static u_char *ngx_queues_api_pubsub_print_policies(u_char *p,
-    ngx_queues_api_pubsub_sub_t *sub);
-static u_char *ngx_queues_api_pubsub_print_text(u_char *p, const char *name,
-    ngx_str_t *text);
-static u_char *ngx_queues_api_pubsub_print_time(u_char *p, const char *name,
-    ngx_queues_base_proto_duration_t *time);
-static ngx_int_t ngx_queues_api_pubsub_write_extra(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_sub_t *sub, ngx_queues_store_sub_t *stored);
-static int64_t ngx_queues_api_pubsub_ms(
-    ngx_queues_base_proto_duration_t *duration);
+static ngx_int_t
+ngx_queues_api_pubsub_compile_filter(ngx_queues_api_t *api, ngx_str_t *filter,
+    ngx_str_t *program)
+{
+    ngx_str_t                       details;
+    ngx_queues_json_t               out;
+    ngx_queues_base_filter_error_t  error;
+
+    if (filter->len == 0) {
+        return NGX_OK;
+    }
+
+    program->data = ngx_queues_api_alloc(api, NGX_QUEUES_BASE_FILTER_MAX);
+    if (program->data == NULL) {
+        return NGX_ERROR;
+    }
+
+    if (ngx_queues_base_filter_parse(filter, program, &error) == NGX_OK) {
+        return NGX_OK;
+    }
+
+    ngx_queues_api_pubsub_error_info(api, &out,
+                                     "FILTER_EXPRESSION_FAILED_TO_PARSE");
+    ngx_queues_json_format(&out, "line", "%L", (int64_t) error.line);
+    ngx_queues_json_format(&out, "column", "%L", (int64_t) error.column);
+    ngx_queues_json_string(&out, "token", &error.token);
+    ngx_queues_json_end_object(&out);
+    ngx_queues_json_end_object(&out);
+
+    if (ngx_queues_api_pubsub_finish(api, &out, &details) == NGX_OK) {
+        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, &details,
+                             "The filter expression is invalid: syntax error: "
+                             "%s (line %ui, column %ui, token \"%V\").",
+                             error.text, error.line, error.column,
+                             &error.token);
+    }
+
+    return NGX_ERROR;
+}
+
+
+static void
+ngx_queues_api_pubsub_write_push(ngx_queues_json_t *out,
+    ngx_queues_api_pubsub_push_t *push)
+{
+    ngx_queues_json_string(out, "pushEndpoint", &push->endpoint);
+
+    if (push->version.len) {
+        ngx_queues_json_object(out, "attributes");
+        ngx_queues_json_string(out, "x-goog-version", &push->version);
+        ngx_queues_json_end_object(out);
+    }
+
+    if (push->oidc.given) {
+        ngx_queues_json_object(out, "oidcToken");
+        ngx_queues_json_string(out, "serviceAccountEmail", &push->oidc.email);
+
+        if (push->oidc.audience.len) {
+            ngx_queues_json_string(out, "audience", &push->oidc.audience);
+        }
+
+        ngx_queues_json_end_object(out);
+    }
+
+    if (push->wrapper != NGX_QUEUES_API_PUBSUB_WRAPPER_NONE) {
+        ngx_queues_json_object(out,
+                               push->wrapper == NGX_QUEUES_API_PUBSUB_WRAPPED
+                               ? "pubsubWrapper" : "noWrapper");
+
+        if (push->wrapper == NGX_QUEUES_API_PUBSUB_METADATA) {
+            ngx_queues_json_bool(out, "writeMetadata", 1);
+        }
+
+        ngx_queues_json_end_object(out);
+    }
+}
+
+
+/* defaults are left out, as proto3 does */
+
+static void
+ngx_queues_api_pubsub_write_config(ngx_queues_json_t *out,
+    ngx_queues_api_pubsub_sub_t *sub)
+{
+    ngx_queues_json_object(out, "pushConfig");
+
+    if (sub->push.endpoint.len) {
+        ngx_queues_api_pubsub_write_push(out, &sub->push);
+    }
+
+    ngx_queues_json_end_object(out);
+
+    ngx_queues_json_int(out, "ackDeadlineSeconds", sub->deadline);
+
+    if (sub->retains) {
+        ngx_queues_json_bool(out, "retainAckedMessages", 1);
+    }
+
+    ngx_queues_api_pubsub_write_duration(out, "messageRetentionDuration",
+                                         &sub->retention);
+
+    if (sub->labels.len) {
+        ngx_queues_json_raw(out, "labels", &sub->labels);
+    }
+
+    if (sub->ordered) {
+        ngx_queues_json_bool(out, "enableMessageOrdering", 1);
+    }
+
+    ngx_queues_json_object(out, "expirationPolicy");
+    ngx_queues_api_pubsub_write_duration(out, "ttl", &sub->expiration.ttl);
+    ngx_queues_json_end_object(out);
+
+    if (sub->dead.topic.len) {
+        ngx_queues_json_object(out, "deadLetterPolicy");
+        ngx_queues_json_string(out, "deadLetterTopic", &sub->dead.topic);
+        ngx_queues_json_int(out, "maxDeliveryAttempts", sub->dead.attempts);
+        ngx_queues_json_end_object(out);
+    }
+
+    if (sub->retry.given) {
+        ngx_queues_json_object(out, "retryPolicy");
+        ngx_queues_api_pubsub_write_duration(out, "minimumBackoff",
+                                             &sub->retry.min);
+        ngx_queues_api_pubsub_write_duration(out, "maximumBackoff",
+                                             &sub->retry.max);
+        ngx_queues_json_end_object(out);
+    }
+
+    if (sub->filter.len) {
+        ngx_queues_json_string(out, "filter", &sub->filter);
+    }
+
+    if (sub->once) {
+        ngx_queues_json_bool(out, "enableExactlyOnceDelivery", 1);
+    }
+}
+
+
+/* the lines of docs/internals/pubsub.md */
+
+static ngx_int_t
+ngx_queues_api_pubsub_push_options(ngx_queues_api_t *api,
+    ngx_queues_api_pubsub_sub_t *sub, ngx_queues_store_sub_t *stored)
+{
+    u_char                        *p;
+    ngx_str_t                     *project;
+    ngx_queues_api_pubsub_push_t  *push;
+
+    push = &sub->push;
+    project = &api->op->note->names[1];
+
+    if (push->endpoint.len == 0) {
+        return NGX_OK;
+    }
+
+    p = ngx_queues_api_alloc(api,
+                             sizeof("projects//subscriptions/\nm\nd\n,\n\n")
+                             + project->len + api->queue.len + 2 * NGX_INT64_LEN
+                             + push->oidc.email.len + push->oidc.audience.len);
+    if (p == NULL) {
+        return NGX_ERROR;
+    }
+
+    stored->push_options.data = p;
+
+    p = ngx_sprintf(p, "projects/%V/subscriptions/%V\n%c\n%s\n", project,
+                    &api->queue,
+                    push->wrapper == NGX_QUEUES_API_PUBSUB_METADATA ? 'm'
+                    : push->wrapper == NGX_QUEUES_API_PUBSUB_UNWRAPPED ? 'n'
+                                                                       : 'w',
+                    sub->dead.topic.len ? "d" : "");
+
+    if (sub->retry.given) {
+        p = ngx_sprintf(p, "%L,%L", stored->min_backoff, stored->max_backoff);
+    }
+
+    p = ngx_sprintf(p, "\n%V\n%V", &push->oidc.email, &push->oidc.audience);
+
+    stored->push_options.len = p - stored->push_options.data;
+
+    return NGX_OK;
+}
 
 
 ngx_int_t
-ngx_queues_api_pubsub_sub_write(ngx_queues_api_t *api,
+ngx_queues_api_pubsub_sub_encode(ngx_queues_api_t *api,
     ngx_queues_api_pubsub_sub_t *sub, ngx_queues_store_sub_t *stored)
 {
-    ngx_memzero(stored, sizeof(ngx_queues_store_sub_t));
+    ngx_queues_json_t  out;
 
-    stored->name = api->queue;
-    stored->deadline = sub->deadline;
-    stored->retention = ngx_queues_api_pubsub_seconds(&sub->retention.value);
-    stored->ordered = sub->ordered;
-    stored->once = sub->once;
-    stored->retains = sub->retains;
-    stored->url = sub->push.endpoint;
+    *stored = (ngx_queues_store_sub_t) {
+        .name = api->queue,
+        .ack_deadline = sub->deadline,
+        .retention = ngx_queues_api_pubsub_seconds(&sub->retention),
+        .max_attempts = -1,
+        .min_backoff = -1,
+        .max_backoff = -1,
+        .flags.exactly_once = sub->once,
+        .flags.retains_acked = sub->retains,
+        .ttl = ngx_queues_api_pubsub_seconds(&sub->expiration.ttl),
+        .url = sub->push.endpoint
+    };
 
-    stored->ttl = sub->ttl.given
-                  ? ngx_queues_api_pubsub_seconds(&sub->ttl.value) : 0;
-
-    stored->min_backoff = -1;
-    stored->max_backoff = -1;
-
-    if (sub->retry) {
-        stored->min_backoff = ngx_queues_api_pubsub_ms(&sub->min.value);
-        stored->max_backoff = ngx_queues_api_pubsub_ms(&sub->max.value);
+    if (sub->retry.given) {
+        stored->min_backoff = ngx_queues_api_pubsub_ms(&sub->retry.min);
+        stored->max_backoff = ngx_queues_api_pubsub_ms(&sub->retry.max);
     }
 
-    if (sub->dead.len) {
-        stored->max_attempts = sub->attempts;
+    if (sub->dead.topic.len) {
+        stored->max_attempts = sub->dead.attempts;
 
-        if (ngx_queues_api_pubsub_id_of(api, &sub->dead,
+        if (ngx_queues_api_pubsub_id_of(api, &sub->dead.topic,
                                         NGX_QUEUES_BASE_RESOURCE_TOPIC,
                                         &stored->dead_letter)
             != NGX_OK)
@@ -72,308 +234,16 @@ ngx_queues_api_pubsub_sub_write(ngx_queues_api_t *api,
         ngx_str_set(&stored->dead_letter, "-");
     }
 
-    if (ngx_queues_api_pubsub_write_filter(api, &sub->filter, &stored->filter)
+    ngx_queues_api_json(api, &out, 0);
+    ngx_queues_api_pubsub_write_config(&out, sub);
+
+    if (ngx_queues_api_pubsub_compile_filter(api, &sub->filter, &stored->filter)
         != NGX_OK
-        || ngx_queues_api_pubsub_write_members(api, sub, &stored->members)
-           != NGX_OK
-        || ngx_queues_api_pubsub_write_extra(api, sub, stored) != NGX_OK)
+        || ngx_queues_api_pubsub_finish(api, &out, &stored->config) != NGX_OK
+        || ngx_queues_api_pubsub_push_options(api, sub, stored) != NGX_OK)
     {
         return NGX_ERROR;
     }
 
     return ngx_queues_api_pubsub_new_id(api, &stored->push_id);
-}
-
-
-static ngx_int_t
-ngx_queues_api_pubsub_write_filter(ngx_queues_api_t *api, ngx_str_t *filter,
-    ngx_str_t *program)
-{
-    ngx_queues_base_filter_error_t  error;
-
-    if (filter->len == 0) {
-        ngx_str_null(program);
-        return NGX_OK;
-    }
-
-    program->data = ngx_queues_api_alloc(api, NGX_QUEUES_BASE_FILTER_MAX);
-    if (program->data == NULL) {
-        return NGX_ERROR;
-    }
-
-    if (ngx_queues_base_filter_parse(filter, program, &error) != NGX_OK) {
-        ngx_queues_api_pubsub_filter_error(api, &error);
-        return NGX_ERROR;
-    }
-
-    return NGX_OK;
-}
-
-
-static void
-ngx_queues_api_pubsub_filter_error(ngx_queues_api_t *api,
-    ngx_queues_base_filter_error_t *error)
-{
-    u_char     *p;
-    ngx_str_t   details;
-
-    static char  format[] =
-        "{\"@type\":\"type.googleapis.com/google.rpc.ErrorInfo\","
-        "\"reason\":\"FILTER_EXPRESSION_FAILED_TO_PARSE\","
-        "\"domain\":\"pubsub.googleapis.com\","
-        "\"metadata\":{\"line\":\"%ui\",\"column\":\"%ui\",\"token\":\"";
-
-    p = ngx_queues_api_alloc(api, sizeof(format) + 2 * NGX_INT_T_LEN
-                     + ngx_queues_base_json_escape_length(&error->token) + 3);
-    if (p == NULL) {
-        return;
-    }
-
-    details.data = p;
-
-    p = ngx_sprintf(p, format, error->line, error->column);
-    p = ngx_queues_base_json_escape(p, &error->token);
-    p = ngx_queues_base_copy(p, "\"}}");
-
-    details.len = p - details.data;
-
-    ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, &details,
-                         "The filter expression is invalid: syntax error: %s "
-                         "(line %ui, column %ui, token \"%V\").", error->text,
-                         error->line, error->column, &error->token);
-}
-
-
-/* defaults are left out, as proto3 does */
-
-static ngx_int_t
-ngx_queues_api_pubsub_write_members(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_sub_t *sub, ngx_str_t *members)
-{
-    u_char  *p;
-
-    p = ngx_queues_api_alloc(api, NGX_QUEUES_API_PUBSUB_SUB_FIXED
-                  + sub->labels.len
-                  + ngx_queues_base_json_escape_length(&sub->filter)
-                  + ngx_queues_base_json_escape_length(&sub->dead)
-                  + ngx_queues_base_json_escape_length(&sub->push.endpoint)
-                  + ngx_queues_base_json_escape_length(&sub->push.version)
-                  + ngx_queues_base_json_escape_length(&sub->push.email)
-                  + ngx_queues_base_json_escape_length(&sub->push.audience));
-    if (p == NULL) {
-        return NGX_ERROR;
-    }
-
-    members->data = p;
-
-    p = ngx_queues_api_pubsub_print_push(p, &sub->push);
-    p = ngx_sprintf(p, ",\"ackDeadlineSeconds\":%L", sub->deadline);
-
-    if (sub->retains) {
-        p = ngx_queues_base_copy(p, ",\"retainAckedMessages\":true");
-    }
-
-    *p++ = ',';
-    p = ngx_queues_api_pubsub_print_time(p, "messageRetentionDuration",
-                                         &sub->retention.value);
-
-    if (sub->labels.len) {
-        p = ngx_queues_base_copy(p, ",\"labels\":");
-        p = ngx_cpymem(p, sub->labels.data, sub->labels.len);
-    }
-
-    if (sub->ordered) {
-        p = ngx_queues_base_copy(p, ",\"enableMessageOrdering\":true");
-    }
-
-    p = ngx_queues_api_pubsub_print_policies(p, sub);
-
-    if (sub->filter.len) {
-        *p++ = ',';
-        p = ngx_queues_api_pubsub_print_text(p, "filter", &sub->filter);
-    }
-
-    if (sub->once) {
-        p = ngx_queues_base_copy(p, ",\"enableExactlyOnceDelivery\":true");
-    }
-
-    members->len = p - members->data;
-
-    return NGX_OK;
-}
-
-
-static u_char *
-ngx_queues_api_pubsub_print_push(u_char *p, ngx_queues_api_pubsub_push_t *push)
-{
-    p = ngx_queues_base_copy(p, "\"pushConfig\":{");
-
-    if (push->endpoint.len == 0) {
-        *p++ = '}';
-        return p;
-    }
-
-    p = ngx_queues_api_pubsub_print_text(p, "pushEndpoint", &push->endpoint);
-
-    if (push->version.len) {
-        p = ngx_queues_base_copy(p, ",\"attributes\":{");
-        p = ngx_queues_api_pubsub_print_text(p, "x-goog-version",
-                                             &push->version);
-        *p++ = '}';
-    }
-
-    if (push->oidc) {
-        p = ngx_queues_base_copy(p, ",\"oidcToken\":{");
-        p = ngx_queues_api_pubsub_print_text(p, "serviceAccountEmail",
-                                             &push->email);
-
-        if (push->audience.len) {
-            *p++ = ',';
-            p = ngx_queues_api_pubsub_print_text(p, "audience",
-                                                 &push->audience);
-        }
-
-        *p++ = '}';
-    }
-
-    switch (push->wrapper) {
-
-    case NGX_QUEUES_API_PUBSUB_WRAPPED:
-        p = ngx_queues_base_copy(p, ",\"pubsubWrapper\":{}");
-        break;
-
-    case NGX_QUEUES_API_PUBSUB_UNWRAPPED:
-        p = ngx_queues_base_copy(p, ",\"noWrapper\":{}");
-        break;
-
-    case NGX_QUEUES_API_PUBSUB_METADATA:
-        p = ngx_queues_base_copy(p,
-                                 ",\"noWrapper\":{\"writeMetadata\":true}");
-        break;
-
-    default:
-        break;
-    }
-
-    *p++ = '}';
-
-    return p;
-}
-
-
-static u_char *
-ngx_queues_api_pubsub_print_policies(u_char *p,
-    ngx_queues_api_pubsub_sub_t *sub)
-{
-    p = ngx_queues_base_copy(p, ",\"expirationPolicy\":{");
-
-    if (sub->ttl.given) {
-        p = ngx_queues_api_pubsub_print_time(p, "ttl", &sub->ttl.value);
-    }
-
-    *p++ = '}';
-
-    if (sub->dead.len) {
-        p = ngx_queues_base_copy(p, ",\"deadLetterPolicy\":{");
-        p = ngx_queues_api_pubsub_print_text(p, "deadLetterTopic", &sub->dead);
-        p = ngx_sprintf(p, ",\"maxDeliveryAttempts\":%L}", sub->attempts);
-    }
-
-    if (sub->retry) {
-        p = ngx_queues_base_copy(p, ",\"retryPolicy\":{");
-        p = ngx_queues_api_pubsub_print_time(p, "minimumBackoff",
-                                             &sub->min.value);
-        *p++ = ',';
-        p = ngx_queues_api_pubsub_print_time(p, "maximumBackoff",
-                                             &sub->max.value);
-        *p++ = '}';
-    }
-
-    return p;
-}
-
-
-static u_char *
-ngx_queues_api_pubsub_print_text(u_char *p, const char *name, ngx_str_t *text)
-{
-    p = ngx_sprintf(p, "\"%s\":\"", name);
-    p = ngx_queues_base_json_escape(p, text);
-    *p++ = '"';
-
-    return p;
-}
-
-
-static u_char *
-ngx_queues_api_pubsub_print_time(u_char *p, const char *name,
-    ngx_queues_base_proto_duration_t *time)
-{
-    p = ngx_sprintf(p, "\"%s\":\"", name);
-    p = ngx_queues_base_proto_duration_print(p, time);
-    *p++ = '"';
-
-    return p;
-}
-
-
-/* the lines of docs/internals/pubsub.md */
-
-static ngx_int_t
-ngx_queues_api_pubsub_write_extra(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_sub_t *sub, ngx_queues_store_sub_t *stored)
-{
-    u_char                        *p;
-    ngx_queues_api_pubsub_push_t  *push;
-
-    push = &sub->push;
-
-    if (push->endpoint.len == 0) {
-        return NGX_OK;
-    }
-
-    p = ngx_queues_api_alloc(api, NGX_QUEUES_API_PUBSUB_EXTRA_FIXED
-                     + ngx_queues_api_pubsub_name_length(api,
-                                       NGX_QUEUES_BASE_RESOURCE_SUBSCRIPTION,
-                                       &api->queue)
-                     + push->email.len + push->audience.len);
-    if (p == NULL) {
-        return NGX_ERROR;
-    }
-
-    stored->extra.data = p;
-
-    p = ngx_queues_api_pubsub_name(p, api,
-                                   NGX_QUEUES_BASE_RESOURCE_SUBSCRIPTION,
-                                   &api->queue);
-    *p++ = '\n';
-
-    *p++ = (push->wrapper == NGX_QUEUES_API_PUBSUB_METADATA) ? 'm'
-           : (push->wrapper == NGX_QUEUES_API_PUBSUB_UNWRAPPED) ? 'n' : 'w';
-    *p++ = '\n';
-
-    if (sub->dead.len) {
-        *p++ = 'd';
-    }
-
-    *p++ = '\n';
-
-    if (sub->retry) {
-        p = ngx_sprintf(p, "%L,%L", stored->min_backoff, stored->max_backoff);
-    }
-
-    *p++ = '\n';
-    p = ngx_cpymem(p, push->email.data, push->email.len);
-    *p++ = '\n';
-    p = ngx_cpymem(p, push->audience.data, push->audience.len);
-
-    stored->extra.len = p - stored->extra.data;
-
-    return NGX_OK;
-}
-
-
-static int64_t
-ngx_queues_api_pubsub_ms(ngx_queues_base_proto_duration_t *duration)
-{
-    return duration->seconds * 1000 + duration->ns / 1000000;
 }

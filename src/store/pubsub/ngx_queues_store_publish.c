@@ -1,113 +1,188 @@
 
-/* Pub/Sub: messages. */
+/* Pub/Sub: the functions that publish, lease and settle messages. */
 
-#include "ngx_queues_store_pubsub_call.h"
-#include "ngx_queues_store_pull.h"
-
-
-/* Q G token ids */
-#define NGX_QUEUES_STORE_SUB_GROUP  4
-#define NGX_QUEUES_STORE_GROUP_MAX                                            \
-    (NGX_QUEUES_BASE_SHORT_LEN + 2 * NGX_QUEUES_BASE_DECIMAL_MAX              \
-     + NGX_QUEUES_STORE_SPOT_MAX)
-
-/* of the two numbers before a message's ordering key */
-#define NGX_QUEUES_STORE_META_MAX   (2 * (NGX_QUEUES_BASE_DECIMAL_MAX + 1))
+#include "ngx_queues_store_pubsub.h"
+#include "../queue/ngx_queues_store_queue_call.h"
 
 
-static ngx_int_t ngx_queues_store_publish_parse(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result);
-static u_char *ngx_queues_store_publish_meta(ngx_str_t *arg, u_char *p,
-    ngx_queues_store_publish_t *message);
-static ngx_int_t ngx_queues_store_pull_parse(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result);
-static void ngx_queues_store_pull_late(ngx_queues_store_call_t *call,
-    ngx_queues_store_result_t *result);
-static ngx_int_t ngx_queues_store_pull_flags(ngx_queues_redis_reply_t *elt,
-    ngx_queues_store_result_t *result);
-static ngx_int_t ngx_queues_store_sub_receipts(const char *function,
-    ngx_str_t *root, ngx_str_t *name, int64_t seconds,
-    ngx_queues_store_receipt_t *receipts, ngx_uint_t n,
-    ngx_queues_store_done_pt done, void *data);
-static ngx_uint_t ngx_queues_store_sub_groups(ngx_str_t *args, u_char *p,
-    ngx_queues_store_receipt_t *receipts, ngx_uint_t n);
-static ngx_int_t ngx_queues_store_sub_receipts_parse(
-    ngx_queues_store_call_t *call, ngx_queues_redis_reply_t *reply,
-    ngx_queues_store_result_t *result);
+typedef ngx_queues_store_layout_t  ngx_queues_LAYOUT_t;
+typedef ngx_queues_store_fanout_t  ngx_queues_FANOUT_t;
+typedef int64_t                    ngx_queues_UNLESS_ZERO_t;
+typedef ngx_queues_list_t          ngx_queues_PULL_GROUPS_t;
 
 
-ngx_int_t
-ngx_queues_store_topic_publish(ngx_str_t *root, ngx_str_t *name,
-    ngx_queues_store_publish_t *messages, ngx_uint_t n, ngx_uint_t max_fanout,
-    size_t max_fanout_size, ngx_queues_store_done_pt done, void *data)
+/* empty, or "OFFSET:LENGTH:KEY" */
+
+static void
+ngx_queues_store_layout_encode(ngx_queues_encoder_t *encoder,
+    const ngx_queues_column_t *column, const void *member)
 {
-    size_t                    size;
-    u_char                   *p;
-    ngx_int_t                 rc;
-    ngx_str_t                *args;
-    ngx_uint_t                i, nargs;
-    ngx_queues_store_call_t  *call;
+    const ngx_queues_store_layout_t *layout = member;
 
-    nargs = 2 + 2 * n;
-    size = nargs * sizeof(ngx_str_t) + NGX_INT_T_LEN + 1 + NGX_SIZE_T_LEN;
+    u_char  *p;
 
-    for (i = 0; i < n; i++) {
-        size += NGX_QUEUES_STORE_META_MAX + messages[i].key.len;
+    p = ngx_queues_encode_reserve(encoder, 2 * (NGX_QUEUES_BASE_DECIMAL_MAX + 1)
+                                           + layout->key.len);
+    if (p == NULL) {
+        return;
     }
 
-    args = ngx_alloc(size, ngx_cycle->log);
-    if (args == NULL) {
+    if (layout->attributes || layout->key.len) {
+        p = ngx_queues_base_decimal_print(p, layout->attributes);
+        *p++ = ':';
+        p = ngx_queues_base_decimal_print(p, layout->length);
+        *p++ = ':';
+        p = ngx_cpymem(p, layout->key.data, layout->key.len);
+    }
+
+    ngx_queues_encode_commit(encoder, p);
+}
+
+
+static void
+ngx_queues_store_fanout_encode(ngx_queues_encoder_t *encoder,
+    const ngx_queues_column_t *column, const void *member)
+{
+    const ngx_queues_store_fanout_t *fanout = member;
+
+    u_char  *p;
+
+    p = ngx_queues_encode_reserve(encoder, NGX_INT_T_LEN + 1 + NGX_SIZE_T_LEN);
+
+    if (p) {
+        p = ngx_sprintf(p, "%ui %uz", fanout->count, fanout->size);
+        ngx_queues_encode_commit(encoder, p);
+    }
+}
+
+
+/* a trailing argument that is omitted if it is 0 */
+
+static void
+ngx_queues_store_unless_zero_encode(ngx_queues_encoder_t *encoder,
+    const ngx_queues_column_t *column, const void *member)
+{
+    const int64_t *n = member;
+
+    if (*n) {
+        ngx_queues_encode_int(encoder, *n);
+    }
+}
+
+
+/* adjacent receipts of one pull are a group: queue, generation, token, ids */
+
+static void
+ngx_queues_store_groups_encode(ngx_queues_encoder_t *encoder,
+    const ngx_queues_column_t *column, const void *member)
+{
+    const ngx_queues_list_t *list = member;
+
+    u_char                      *p;
+    ngx_str_t                    id;
+    ngx_queues_store_receipt_t  *receipt, *next, *end;
+
+    receipt = list->elts;
+    end = receipt + list->nelts;
+
+    while (receipt < end) {
+        next = receipt + 1;
+
+        while (next < end
+               && next->token == receipt->token
+               && next->place.queue == receipt->place.queue
+               && next->place.generation == receipt->place.generation)
+        {
+            next++;
+        }
+
+        ngx_queues_codec_SHORT_ID.encode(encoder, NULL, &receipt->place.queue);
+        ngx_queues_encode_int(encoder, (int64_t) receipt->place.generation);
+        ngx_queues_encode_int(encoder, (int64_t) receipt->token);
+
+        p = ngx_queues_encode_reserve(encoder,
+                            (next - receipt) * (NGX_QUEUES_STORE_SPOT_MAX + 1));
+        if (p == NULL) {
+            return;
+        }
+
+        for ( /* void */ ; receipt < next; receipt++) {
+            p = ngx_queues_store_spot_arg(&id, p, &receipt->spot);
+            *p++ = ' ';
+        }
+
+        ngx_queues_encode_commit(encoder, p - 1);
+    }
+}
+
+
+static void
+ngx_queues_store_sub_flags_encode(ngx_queues_encoder_t *encoder,
+    const ngx_queues_column_t *column, const void *member)
+{
+    const ngx_queues_store_sub_flags_t *flags = member;
+
+    u_char  *p;
+
+    p = ngx_queues_encode_reserve(encoder, sizeof("oer"));
+
+    if (p) {
+        p = ngx_sprintf(p, "%s%s%s", flags->ordered ? "o" : "",
+                        flags->exactly_once ? "e" : "",
+                        flags->retains_acked ? "r" : "");
+        ngx_queues_encode_commit(encoder, p);
+    }
+}
+
+
+static ngx_int_t
+ngx_queues_store_sub_flags_decode(ngx_queues_decoder_t *decoder,
+    const ngx_queues_column_t *column, void *member)
+{
+    ngx_queues_store_sub_flags_t *flags = member;
+
+    size_t     i;
+    ngx_str_t  letters;
+
+    if (ngx_queues_codec_TEXT.decode(decoder, column, &letters) != NGX_OK) {
         return NGX_ERROR;
     }
 
-    args[0] = *name;
-    p = (u_char *) &args[nargs];
+    for (i = 0; i < letters.len; i++) {
 
-    for (i = 0; i < n; i++) {
-        args[1 + 2 * i] = messages[i].body;
-        p = ngx_queues_store_publish_meta(&args[2 + 2 * i], p, &messages[i]);
+        switch (letters.data[i]) {
+
+        case 'd':
+            flags->dead_letters = 1;
+            break;
+
+        case 'e':
+            flags->exactly_once = 1;
+            break;
+
+        case 'o':
+            flags->ordered = 1;
+            break;
+
+        default:
+            return NGX_ERROR;
+        }
     }
 
-    args[nargs - 1].data = p;
-    args[nargs - 1].len = ngx_sprintf(p, "%ui %uz", max_fanout, max_fanout_size)
-                          - p;
-
-    call = ngx_queues_store_call_create(root, ngx_queues_store_publish_parse,
-                                        done, data);
-    rc = NGX_ERROR;
-
-    if (call) {
-        call->durable = 1;
-        rc = ngx_queues_store_call_coalesce(call, "topic_publish", args, nargs,
-                                            n);
-    }
-
-    ngx_free(args);
-
-    return rc;
+    return NGX_OK;
 }
 
 
-/* empty or "AT:LEN:KEY" */
+static const ngx_queues_codec_t
+    ngx_queues_codec_LAYOUT = { ngx_queues_store_layout_encode, NULL },
+    ngx_queues_codec_FANOUT = { ngx_queues_store_fanout_encode, NULL },
+    ngx_queues_codec_PULL_GROUPS = { ngx_queues_store_groups_encode, NULL },
+    ngx_queues_codec_UNLESS_ZERO = { ngx_queues_store_unless_zero_encode,
+                                     NULL };
 
-static u_char *
-ngx_queues_store_publish_meta(ngx_str_t *arg, u_char *p,
-    ngx_queues_store_publish_t *message)
-{
-    arg->data = p;
-
-    if (message->attributes || message->key.len) {
-        p = ngx_queues_base_decimal_print(p, message->attributes);
-        *p++ = ':';
-        p = ngx_queues_base_decimal_print(p, message->length);
-        *p++ = ':';
-        p = ngx_cpymem(p, message->key.data, message->key.len);
-    }
-
-    arg->len = p - arg->data;
-
-    return p;
-}
+const ngx_queues_codec_t  ngx_queues_codec_SUB_FLAGS = {
+    ngx_queues_store_sub_flags_encode, ngx_queues_store_sub_flags_decode
+};
 
 
 static ngx_int_t
@@ -116,11 +191,197 @@ ngx_queues_store_publish_parse(ngx_queues_store_call_t *call,
 {
     ngx_str_t  text;
 
-    if (ngx_queues_store_string(reply, &text) != NGX_OK) {
+    result->reply = ngx_pcalloc(reply->pool, sizeof(ngx_queues_base_spot_t));
+
+    if (result->reply == NULL
+        || ngx_queues_store_string(reply, &text) != NGX_OK)
+    {
         return NGX_ERROR;
     }
 
-    return ngx_queues_store_spot(&text, &result->spot);
+    return ngx_queues_store_spot(&text, result->reply);
+}
+
+
+static ngx_int_t
+ngx_queues_store_pull_parse(ngx_queues_store_call_t *call,
+    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
+{
+    ngx_queues_decoder_t        decoder = { 0 };
+    ngx_queues_store_pulled_t  *pulled;
+
+    pulled = ngx_pcalloc(reply->pool, sizeof(ngx_queues_store_pulled_t));
+
+    if (pulled == NULL
+        || reply->type != NGX_QUEUES_REDIS_ARRAY
+        || reply->nelts == 0)
+    {
+        return NGX_ERROR;
+    }
+
+    result->reply = pulled;
+
+    decoder.pos = reply->elts;
+    decoder.end = reply->elts + 1;
+
+    if (ngx_queues_store_sub_flags_decode(&decoder, NULL, &pulled->flags)
+        != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    return ngx_queues_store_messages_parse(reply, 1, result);
+}
+
+
+static ngx_int_t
+ngx_queues_store_settled_parse(ngx_queues_store_call_t *call,
+    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
+{
+    ngx_queues_store_sub_settled_t  *settled;
+
+    if (ngx_queues_decode_reply(call, reply, result) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    settled = result->reply;
+
+    return settled->outcomes.len == call->messages ? NGX_OK : NGX_ERROR;
+}
+
+
+static const ngx_queues_column_t  ngx_queues_pubsub_message_row[] = {
+    ngx_queues_column(ngx_queues_store_published_t, body, TEXT),
+    ngx_queues_column(ngx_queues_store_published_t, layout, LAYOUT),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_pubsub_publish_args[] = {
+    ngx_queues_column(ngx_queues_store_publish_t, name, TEXT),
+    ngx_queues_column_rows(ngx_queues_store_publish_t, messages, ROWS,
+                           ngx_queues_store_published_t,
+                           ngx_queues_pubsub_message_row),
+    ngx_queues_column(ngx_queues_store_publish_t, max_fanout, FANOUT),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_pubsub_pull_args[] = {
+    ngx_queues_column(ngx_queues_store_pull_t, name, TEXT),
+    ngx_queues_column(ngx_queues_store_pull_t, max, INT),
+    ngx_queues_column(ngx_queues_store_pull_t, wait, INT),
+    ngx_queues_column(ngx_queues_store_pull_t, token, UINT),
+    ngx_queues_column(ngx_queues_store_pull_t, bytes, UNLESS_ZERO),
+    ngx_queues_column(ngx_queues_store_pull_t, deadline, UNLESS_ZERO),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_pubsub_ack_args[] = {
+    ngx_queues_column(ngx_queues_store_sub_receipts_t, name, TEXT),
+    ngx_queues_column(ngx_queues_store_sub_receipts_t, receipts, PULL_GROUPS),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_pubsub_modify_args[] = {
+    ngx_queues_column(ngx_queues_store_sub_receipts_t, name, TEXT),
+    ngx_queues_column(ngx_queues_store_sub_receipts_t, deadline, INT),
+    ngx_queues_column(ngx_queues_store_sub_receipts_t, receipts, PULL_GROUPS),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_pubsub_leases_args[] = {
+    ngx_queues_column(ngx_queues_store_sub_receipts_t, name, TEXT),
+    ngx_queues_column(ngx_queues_store_sub_receipts_t, tag, UINT),
+    ngx_queues_column(ngx_queues_store_sub_receipts_t, owner, UINT),
+    ngx_queues_column(ngx_queues_store_sub_receipts_t, deadline, INT),
+    ngx_queues_column(ngx_queues_store_sub_receipts_t, receipts, PULL_GROUPS),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_pubsub_settled[] = {
+    ngx_queues_column(ngx_queues_store_sub_settled_t, flags, SUB_FLAGS),
+    ngx_queues_column(ngx_queues_store_sub_settled_t, outcomes, TEXT),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_pubsub_lease_group[] = {
+    ngx_queues_column(ngx_queues_store_lease_group_t, leased, TEXT),
+    ngx_queues_column(ngx_queues_store_lease_group_t, expires_in, UINT),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_pubsub_lease_report[] = {
+    ngx_queues_column(ngx_queues_store_lease_report_t, token, UINT),
+    ngx_queues_column(ngx_queues_store_lease_report_t, count, UINT),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_pubsub_leases[] = {
+    ngx_queues_column(ngx_queues_store_leases_t, mailbox, UINT),
+    ngx_queues_column_rows(ngx_queues_store_leases_t, groups, LIST,
+                           ngx_queues_store_lease_group_t,
+                           ngx_queues_pubsub_lease_group),
+    ngx_queues_column_rows(ngx_queues_store_leases_t, reports, ROWS,
+                           ngx_queues_store_lease_report_t,
+                           ngx_queues_pubsub_lease_report),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_function_t  ngx_queues_store_topic_publish_function = {
+    .name = "topic_publish",
+    .flags = NGX_QUEUES_FUNCTION_DURABLE|NGX_QUEUES_FUNCTION_COALESCED,
+    .args = ngx_queues_pubsub_publish_args,
+    .parse = ngx_queues_store_publish_parse
+};
+
+static const ngx_queues_function_t  ngx_queues_store_sub_pull_function = {
+    .name = "sub_pull",
+    .flags = NGX_QUEUES_FUNCTION_COALESCED,
+    .args = ngx_queues_pubsub_pull_args,
+    .parse = ngx_queues_store_pull_parse
+};
+
+static const ngx_queues_function_t  ngx_queues_store_sub_ack_function = {
+    .name = "sub_ack",
+    .flags = NGX_QUEUES_FUNCTION_COALESCED,
+    .args = ngx_queues_pubsub_ack_args,
+    .reply = ngx_queues_pubsub_settled,
+    .size = sizeof(ngx_queues_store_sub_settled_t),
+    .parse = ngx_queues_store_settled_parse
+};
+
+static const ngx_queues_function_t  ngx_queues_store_sub_modify_function = {
+    .name = "sub_modify",
+    .args = ngx_queues_pubsub_modify_args,
+    .reply = ngx_queues_pubsub_settled,
+    .size = sizeof(ngx_queues_store_sub_settled_t),
+    .parse = ngx_queues_store_settled_parse
+};
+
+const ngx_queues_function_t  ngx_queues_store_sub_leases_function = {
+    .name = "sub_leases",
+    .flags = NGX_QUEUES_FUNCTION_READS,
+    .args = ngx_queues_pubsub_leases_args,
+    .reply = ngx_queues_pubsub_leases,
+    .size = sizeof(ngx_queues_store_leases_t)
+};
+
+
+ngx_int_t
+ngx_queues_store_topic_publish(ngx_str_t *root,
+    const ngx_queues_store_publish_t *args, ngx_queues_store_done_pt done,
+    void *data)
+{
+    ngx_queues_store_call_t  *call;
+
+    call = ngx_queues_store_prepare(&ngx_queues_store_topic_publish_function,
+                                    root, 0, done, data);
+    if (call == NULL) {
+        return NGX_ERROR;
+    }
+
+    call->messages = args->messages.nelts;
+
+    return ngx_queues_store_start(call, args);
 }
 
 
@@ -145,46 +406,26 @@ ngx_queues_store_pubsub_id(u_char *p, ngx_queues_base_spot_t *spot,
 
 
 ngx_int_t
-ngx_queues_store_sub_pull(ngx_str_t *root, ngx_str_t *name,
-    ngx_queues_store_pull_t *pull, ngx_queues_store_done_pt done, void *data)
+ngx_queues_store_sub_pull(ngx_str_t *root, ngx_queues_store_pull_t *pull,
+    ngx_queues_store_done_pt done, void *data)
 {
-    u_char                   *p;
-    u_char                    buf[5 * NGX_QUEUES_BASE_DECIMAL_MAX];
-    uint64_t                  token;
-    ngx_str_t                 args[6];
-    ngx_uint_t                n;
     ngx_queues_store_call_t  *call;
 
-    token = pull->token;
-
-    if (pull->deadline == 0 && ngx_queues_store_token(&token) != NGX_OK) {
+    if (pull->deadline == 0 && ngx_queues_store_token(&pull->token) != NGX_OK) {
         return NGX_ERROR;
     }
 
-    call = ngx_queues_store_call_create(root, ngx_queues_store_pull_parse,
-                                        done, data);
+    call = ngx_queues_store_prepare(&ngx_queues_store_sub_pull_function, root,
+                                    0, done, data);
     if (call == NULL) {
         return NGX_ERROR;
     }
 
-    call->token = token;
-    call->late = ngx_queues_store_pull_late;
+    call->token = pull->token;
+    call->late = ngx_queues_store_receive_late;
+    call->messages = (ngx_uint_t) pull->max;
 
-    args[0] = *name;
-    p = ngx_queues_store_number_arg(&args[1], buf, pull->max);
-    p = ngx_queues_store_number_arg(&args[2], p, pull->wait);
-    p = ngx_queues_store_number_arg(&args[3], p, token);
-    n = 4;
-
-    if (pull->bytes) {
-        p = ngx_queues_store_number_arg(&args[n++], p, pull->bytes);
-
-        if (pull->deadline) {
-            (void) ngx_queues_store_number_arg(&args[n++], p, pull->deadline);
-        }
-    }
-
-    return ngx_queues_store_call_coalesce(call, "sub_pull", args, n, pull->max);
+    return ngx_queues_store_start(call, pull);
 }
 
 
@@ -204,228 +445,21 @@ ngx_queues_store_stream_init(ngx_queues_store_pull_t *pull)
 
 
 ngx_int_t
-ngx_queues_store_sub_leases(ngx_str_t *root, ngx_str_t *name,
-    ngx_queues_store_pull_t *pull, ngx_queues_store_receipt_t *receipts,
-    ngx_uint_t n, ngx_queues_store_done_pt done, void *data)
+ngx_queues_store_sub_settle(ngx_str_t *root,
+    const ngx_queues_store_sub_receipts_t *args, ngx_queues_store_done_pt done,
+    void *data)
 {
-    u_char      *p;
-    ngx_int_t    rc;
-    ngx_str_t   *args;
-    ngx_uint_t   nargs;
-
-    /* the four leading arguments take no more room than a group */
-
-    nargs = (n + 1) * NGX_QUEUES_STORE_SUB_GROUP;
-
-    args = ngx_alloc(nargs * sizeof(ngx_str_t)
-                     + (n + 1) * NGX_QUEUES_STORE_GROUP_MAX, ngx_cycle->log);
-    if (args == NULL) {
-        return NGX_ERROR;
-    }
-
-    args[0] = *name;
-
-    p = ngx_queues_store_number_arg(&args[1], (u_char *) &args[nargs],
-                                    ngx_queues_store_stream_tag(pull->token));
-    p = ngx_queues_store_number_arg(&args[2], p, pull->owner);
-    p = ngx_queues_store_number_arg(&args[3], p, pull->deadline);
-
-    nargs = 4 + ngx_queues_store_sub_groups(&args[4], p, receipts, n);
-
-    rc = ngx_queues_store_pubsub_call("sub_leases", "nn[sn]*nn",
-                                      NGX_QUEUES_STORE_READS, root, args, nargs,
-                                      done, data);
-    ngx_free(args);
-
-    return rc;
-}
-
-
-static ngx_int_t
-ngx_queues_store_pull_parse(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
-{
-    if (reply->type != NGX_QUEUES_REDIS_ARRAY
-        || reply->nelts == 0
-        || ngx_queues_store_pull_flags(&reply->elts[0], result) != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    return ngx_queues_store_messages_parse(reply, 1, result);
-}
-
-
-static void
-ngx_queues_store_pull_late(ngx_queues_store_call_t *call,
-    ngx_queues_store_result_t *result)
-{
-    ngx_queues_store_undo_all(&call->root, result);
-}
-
-
-static ngx_int_t
-ngx_queues_store_pull_flags(ngx_queues_redis_reply_t *elt,
-    ngx_queues_store_result_t *result)
-{
-    size_t     i;
-    ngx_str_t  flags;
-
-    if (ngx_queues_store_string(elt, &flags) != NGX_OK) {
-        return NGX_ERROR;
-    }
-
-    for (i = 0; i < flags.len; i++) {
-
-        switch (flags.data[i]) {
-
-        case 'd':
-            result->dead_letters = 1;
-            break;
-
-        case 'e':
-            result->once = 1;
-            break;
-
-        case 'o':
-            result->ordered = 1;
-            break;
-
-        default:
-            return NGX_ERROR;
-        }
-    }
-
-    return NGX_OK;
-}
-
-
-ngx_int_t
-ngx_queues_store_sub_ack(ngx_str_t *root, ngx_str_t *name,
-    ngx_queues_store_receipt_t *receipts, ngx_uint_t n,
-    ngx_queues_store_done_pt done, void *data)
-{
-    return ngx_queues_store_sub_receipts("sub_ack", root, name, -1, receipts,
-                                         n, done, data);
-}
-
-
-ngx_int_t
-ngx_queues_store_sub_modify(ngx_str_t *root, ngx_str_t *name, int64_t seconds,
-    ngx_queues_store_receipt_t *receipts, ngx_uint_t n,
-    ngx_queues_store_done_pt done, void *data)
-{
-    return ngx_queues_store_sub_receipts("sub_modify", root, name, seconds,
-                                         receipts, n, done, data);
-}
-
-
-/* seconds: -1 for a function that has none */
-
-static ngx_int_t
-ngx_queues_store_sub_receipts(const char *function, ngx_str_t *root,
-    ngx_str_t *name, int64_t seconds, ngx_queues_store_receipt_t *receipts,
-    ngx_uint_t n, ngx_queues_store_done_pt done, void *data)
-{
-    u_char                   *p;
-    ngx_int_t                 rc;
-    ngx_str_t                *args;
-    ngx_uint_t                k, max;
     ngx_queues_store_call_t  *call;
 
-    max = 2 + n * NGX_QUEUES_STORE_SUB_GROUP;
-
-    args = ngx_alloc(max * sizeof(ngx_str_t) + NGX_QUEUES_BASE_DECIMAL_MAX
-                     + n * NGX_QUEUES_STORE_GROUP_MAX, ngx_cycle->log);
-    if (args == NULL) {
+    call = ngx_queues_store_prepare(args->deadline < 0
+                                    ? &ngx_queues_store_sub_ack_function
+                                    : &ngx_queues_store_sub_modify_function,
+                                    root, 0, done, data);
+    if (call == NULL) {
         return NGX_ERROR;
     }
 
-    p = (u_char *) &args[max];
-    k = 0;
+    call->messages = args->receipts.nelts;
 
-    args[k++] = *name;
-
-    if (seconds >= 0) {
-        p = ngx_queues_store_number_arg(&args[k++], p, seconds);
-    }
-
-    k += ngx_queues_store_sub_groups(&args[k], p, receipts, n);
-
-    call = ngx_queues_store_call_create(root,
-                                        ngx_queues_store_sub_receipts_parse,
-                                        done, data);
-    rc = NGX_ERROR;
-
-    if (call) {
-        call->nreceipts = n;
-        rc = seconds < 0
-             ? ngx_queues_store_call_coalesce(call, function, args, k, n)
-             : ngx_queues_store_call_start(call, function, args, k);
-    }
-
-    ngx_free(args);
-
-    return rc;
-}
-
-
-/* what follows one another and is of the same pull is one group */
-
-static ngx_uint_t
-ngx_queues_store_sub_groups(ngx_str_t *args, u_char *p,
-    ngx_queues_store_receipt_t *receipts, ngx_uint_t n)
-{
-    ngx_str_t                    id;
-    ngx_uint_t                   i, k;
-    ngx_queues_store_receipt_t  *first;
-
-    k = 0;
-    i = 0;
-
-    while (i < n) {
-        first = &receipts[i];
-
-        p = ngx_queues_store_short_arg(&args[k++], p, first->place.queue);
-        p = ngx_queues_store_number_arg(&args[k++], p,
-                                        first->place.generation);
-        p = ngx_queues_store_number_arg(&args[k++], p, first->token);
-
-        args[k].data = p;
-
-        do {
-            p = ngx_queues_store_spot_arg(&id, p, &receipts[i].spot);
-            *p++ = ' ';
-            i++;
-
-        } while (i < n
-                 && receipts[i].token == first->token
-                 && receipts[i].place.queue == first->place.queue
-                 && receipts[i].place.generation == first->place.generation);
-
-        args[k].len = p - 1 - args[k].data;
-        k++;
-    }
-
-    return k;
-}
-
-
-static ngx_int_t
-ngx_queues_store_sub_receipts_parse(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
-{
-    ngx_str_t  outcomes;
-
-    if (reply->type != NGX_QUEUES_REDIS_ARRAY
-        || reply->nelts != 2
-        || ngx_queues_store_pull_flags(&reply->elts[0], result) != NGX_OK
-        || ngx_queues_store_string(&reply->elts[1], &outcomes) != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    result->outcomes = outcomes.data;
-
-    return ngx_queues_store_ok(call, reply->pool, &reply->elts[1], result);
+    return ngx_queues_store_start(call, args);
 }

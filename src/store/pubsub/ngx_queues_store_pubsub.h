@@ -1,166 +1,236 @@
 
 /*
- * Pub/Sub: topics, subscriptions, which are queues of the message engine, and
- * snapshots.  docs/internals/pubsub.md is its reference.  Names are short ids, as text.
+ * The Redis functions of Pub/Sub: see docs/internals/pubsub.md.  Names are
+ * resource ids without a project.  A "config" is the resource's fields as a
+ * JSON object without its braces.
  */
 
 #ifndef _NGX_QUEUES_STORE_PUBSUB_H_INCLUDED_
 #define _NGX_QUEUES_STORE_PUBSUB_H_INCLUDED_
 
 
-#include "../push/ngx_queues_store_push.h"
+#include "../queue/ngx_queues_store_queue.h"
 
 
-/* of a publish, a pull, and of acks */
+/* messages in one publish, pull or ack */
 #define NGX_QUEUES_STORE_PUBSUB_MAX     1000
 
-/* digits of a messageId behind its moment, and the longest one */
+/* digits of a messageId after its timestamp, and the longest messageId */
 #define NGX_QUEUES_STORE_PUBSUB_DIGITS  6
 #define NGX_QUEUES_STORE_PUBSUB_ID_MAX                                        \
     (NGX_QUEUES_BASE_DECIMAL_MAX + NGX_QUEUES_STORE_PUBSUB_DIGITS)
 
+/* the pulls of a stream have consecutive tokens, and so the same tag */
+#define ngx_queues_store_stream_tag(token)  ((token) >> 20)
+
+
+/* Lists are sorted by name. */
+
+typedef struct {
+    ngx_str_t                 topic;         /* topic_subs, topic_snaps */
+    ngx_str_t                 after;         /* empty: the first page */
+    uint64_t                  limit;
+} ngx_queues_pubsub_list_args_t;
+
+typedef struct {
+    ngx_uint_t                more;
+    ngx_queues_list_t         rows;
+} ngx_queues_pubsub_page_t;
+
 
 /*
- * Where in result->values the rows of resources begin; they follow one another
- * to the end.  ONE is of gets, of creates and updates of topics and snapshots,
- * CHANGED of those of subscriptions (before it is what is active), LISTED of
- * lists (before it is whether there are more).
+ * Each resource has one struct for arguments and replies.  An update passes
+ * the version that was read, and fails with CHANGED if that is outdated.
  */
-#define NGX_QUEUES_STORE_AT_ONE      0
-#define NGX_QUEUES_STORE_AT_CHANGED  1
-#define NGX_QUEUES_STORE_AT_LISTED   1
 
-
-typedef enum {
-    NGX_QUEUES_STORE_OF_TOPIC_ID = 0,    /* 12 characters */
-    NGX_QUEUES_STORE_OF_TOPIC_VERSION,   /* a number */
-    NGX_QUEUES_STORE_OF_TOPIC_NAME,
-    NGX_QUEUES_STORE_OF_TOPIC_MEMBERS,   /* JSON, as they were given */
-    NGX_QUEUES_STORE_OF_TOPIC_NCOLUMNS
-} ngx_queues_store_of_topic_e;
-
-
-typedef enum {
-    NGX_QUEUES_STORE_OF_SUB_QUEUE = 0,   /* 12 characters */
-    NGX_QUEUES_STORE_OF_SUB_VERSION,     /* a number */
-    NGX_QUEUES_STORE_OF_SUB_NAME,
-    NGX_QUEUES_STORE_OF_SUB_TOPIC,       /* a name; empty: it was deleted */
-    NGX_QUEUES_STORE_OF_SUB_MEMBERS,
-    NGX_QUEUES_STORE_OF_SUB_DETACHED,    /* 0, 1 */
-    NGX_QUEUES_STORE_OF_SUB_RETENTION,   /* seconds, the topic's, 0: none */
-    NGX_QUEUES_STORE_OF_SUB_PUSH,        /* 0, 1 */
-    NGX_QUEUES_STORE_OF_SUB_NCOLUMNS
-} ngx_queues_store_of_sub_e;
-
-
-typedef enum {
-    NGX_QUEUES_STORE_OF_SNAP_ID = 0,     /* 12 characters */
-    NGX_QUEUES_STORE_OF_SNAP_VERSION,    /* a number */
-    NGX_QUEUES_STORE_OF_SNAP_NAME,
-    NGX_QUEUES_STORE_OF_SNAP_TOPIC,      /* a name; empty: it was deleted */
-    NGX_QUEUES_STORE_OF_SNAP_EXPIRE,     /* ms */
-    NGX_QUEUES_STORE_OF_SNAP_MEMBERS,
-    NGX_QUEUES_STORE_OF_SNAP_NCOLUMNS
-} ngx_queues_store_of_snap_e;
-
-
-/* of create and update; members: JSON, of an object without its braces */
 typedef struct {
-    ngx_str_t                 id;            /* create: 12 characters */
+    ngx_str_t                 id;
+    uint64_t                  version;
     ngx_str_t                 name;
-    ngx_str_t                 members;
+    ngx_str_t                 config;
     int64_t                   retention;     /* seconds, 0: none */
 } ngx_queues_store_topic_t;
 
 
 typedef struct {
-    ngx_str_t                 id;            /* create: 12 characters */
+    ngx_str_t                 id;
+    uint64_t                  version;       /* 0: repeat snap_create */
     ngx_str_t                 name;
-    ngx_str_t                 topic;         /* create */
-    ngx_str_t                 members;
-    int64_t                   deadline;      /* seconds, of an ack */
+    ngx_str_t                 config;
+
+    ngx_str_t                 subscription;  /* snap_create */
+    uint64_t                  max_ordered;   /* snap_create: messages */
+
+    /* replies only */
+    ngx_str_t                 topic;         /* empty: it was deleted */
+    uint64_t                  expires;       /* ms */
+} ngx_queues_store_snap_t;
+
+
+typedef struct {
+    unsigned                  ordered:1;     /* never in sub_update */
+    unsigned                  exactly_once:1;
+    unsigned                  retains_acked:1;
+    unsigned                  dead_letters:1;  /* replies only */
+} ngx_queues_store_sub_flags_t;
+
+typedef ngx_queues_store_sub_flags_t  ngx_queues_SUB_FLAGS_t;
+
+
+typedef struct {
+    ngx_str_t                 id;            /* of its queue */
+    uint64_t                  version;
+    ngx_str_t                 name;
+    ngx_str_t                 topic;         /* empty: it was deleted */
+    ngx_str_t                 config;
+
+    int64_t                   ack_deadline;  /* seconds */
     int64_t                   retention;     /* seconds */
-
-    /* no dead letters: 0; a name of a topic; "-": dropped after so many */
-    int64_t                   max_attempts;
-    ngx_str_t                 dead_letter;
-
-    int64_t                   min_backoff;   /* ms, -1: no policy */
+    int64_t                   max_attempts;  /* -1: no limit */
+    ngx_str_t                 dead_letter;   /* a topic; "-": drop messages */
+    int64_t                   min_backoff;   /* ms, -1: no retry policy */
     int64_t                   max_backoff;
-
-    ngx_uint_t                ordered;       /* unsigned  ordered:1; create */
-    ngx_uint_t                once;          /* unsigned  once:1; */
-    ngx_uint_t                retains;       /* unsigned  retains:1; what is
-                                                acknowledged */
-
-    ngx_str_t                 filter;        /* create: a program of
-                                                ngx_queues_base_filter.h */
-    int64_t                   ttl;           /* seconds, 0: never */
-
-    ngx_str_t                 push_id;       /* 12 characters, for a push part
-                                                if one is to be made */
+    ngx_queues_store_sub_flags_t  flags;
+    ngx_str_t                 filter;        /* see ngx_queues_base_filter.h */
+    int64_t                   ttl;           /* seconds, 0: never expires */
+    ngx_str_t                 push_id;       /* used if pushes begin now */
     ngx_str_t                 url;           /* empty: pull */
-    ngx_str_t                 extra;         /* of a job */
+    ngx_str_t                 push_options;
+
+    /* replies only */
+    ngx_uint_t                detached;
+    uint64_t                  topic_retention;  /* seconds, 0: none */
+    ngx_uint_t                is_push;
 } ngx_queues_store_sub_t;
 
 
 typedef struct {
-    ngx_str_t                 id;            /* create: 12 characters */
     ngx_str_t                 name;
-    ngx_str_t                 sub;           /* create */
-    ngx_str_t                 members;
-    ngx_uint_t                max_ordered;   /* create: messages */
-} ngx_queues_store_snap_t;
+    ngx_str_t                 kind;          /* "t" or "s" */
+    ngx_str_t                 target;        /* a time in ms, or a snapshot */
+} ngx_queues_store_seek_t;
 
 
-/* a message: canonical JSON, {"data","attributes","orderingKey"}, and where in
- * it the attributes' object begins, from 1 (0: there is none), and its bytes */
+/* what Redis needs to filter and order a message without parsing it */
 typedef struct {
-    ngx_str_t                 body;
-    size_t                    attributes;
-    size_t                    length;
-    ngx_str_t                 key;           /* JSON-string content, or empty */
+    size_t                    attributes;    /* offset, from 1; 0: none */
+    size_t                    length;        /* of the attributes */
+    ngx_str_t                 key;           /* JSON string content */
+} ngx_queues_store_layout_t;
+
+typedef struct {
+    ngx_str_t                 body;          /* canonical JSON */
+    ngx_queues_store_layout_t layout;
+} ngx_queues_store_published_t;
+
+typedef struct {
+    ngx_uint_t                count;
+    size_t                    size;
+} ngx_queues_store_fanout_t;
+
+typedef struct {
+    ngx_str_t                 name;
+    ngx_queues_list_t         messages;      /* ngx_queues_store_published_t */
+    ngx_queues_store_fanout_t max_fanout;
 } ngx_queues_store_publish_t;
+
+
+typedef struct {
+    ngx_str_t                 name;
+    int64_t                   max;
+    int64_t                   wait;          /* seconds */
+    uint64_t                  token;
+    int64_t                   bytes;         /* stop after these; 0: default */
+
+    /* streams only; a deadline of 0 means another kind of pull */
+    int64_t                   deadline;      /* seconds */
+    uint64_t                  owner;         /* of the tag's mailbox */
+} ngx_queues_store_pull_t;
+
+typedef struct {
+    ngx_queues_store_received_t   received;  /* must be first */
+    ngx_queues_store_sub_flags_t  flags;
+} ngx_queues_store_pulled_t;
+
+
+/* the arguments of sub_ack, sub_modify and sub_leases */
+typedef struct {
+    ngx_str_t                 name;
+    int64_t                   deadline;      /* seconds; -1 for sub_ack */
+    ngx_queues_list_t         receipts;      /* ngx_queues_store_receipt_t */
+    uint64_t                  tag;           /* sub_leases */
+    uint64_t                  owner;
+} ngx_queues_store_sub_receipts_t;
+
+typedef struct {
+    ngx_queues_store_sub_flags_t  flags;
+    ngx_str_t                 outcomes;      /* per receipt: "1" for success,
+                                                "u" for out of order */
+} ngx_queues_store_sub_settled_t;
+
+
+typedef enum {
+    NGX_QUEUES_STORE_MAILBOX_KEPT = 0,
+    NGX_QUEUES_STORE_MAILBOX_CREATED,
+    NGX_QUEUES_STORE_MAILBOX_TAKEN
+} ngx_queues_store_mailbox_e;
+
+typedef struct {
+    ngx_str_t                 leased;        /* "1" or "0" per message */
+    uint64_t                  expires_in;    /* ms, of the first lease */
+} ngx_queues_store_lease_group_t;
+
+typedef struct {
+    uint64_t                  token;
+    uint64_t                  count;
+} ngx_queues_store_lease_report_t;
+
+typedef struct {
+    uint64_t                  mailbox;
+    ngx_queues_list_t         groups;
+    ngx_queues_list_t         reports;
+} ngx_queues_store_leases_t;
 
 
 #pragma GCC visibility push(hidden)
 
 
-/*
- * All of these return as those of ngx_queues_store.h do.  Resources of results
- * are in result->values.  Lists are in the order of names: after is the last
- * one of the page before, or empty.  Updates have the version that was read:
- * CHANGED is the result where it is another one now.
- */
+extern const ngx_queues_codec_t  ngx_queues_codec_SUB_FLAGS;
 
-ngx_int_t ngx_queues_store_topic_create(ngx_str_t *root,
-    ngx_queues_store_topic_t *topic, ngx_queues_store_done_pt done,
-    void *data);
-ngx_int_t ngx_queues_store_topic_get(ngx_str_t *root, ngx_str_t *name,
-    ngx_queues_store_done_pt done, void *data);
-ngx_int_t ngx_queues_store_topic_update(ngx_str_t *root,
-    ngx_queues_store_topic_t *topic, uint64_t version,
-    ngx_queues_store_done_pt done, void *data);
-ngx_int_t ngx_queues_store_topic_delete(ngx_str_t *root, ngx_str_t *name,
-    ngx_queues_store_done_pt done, void *data);
-ngx_int_t ngx_queues_store_topic_list(ngx_str_t *root, ngx_str_t *after,
-    ngx_uint_t limit, ngx_queues_store_done_pt done, void *data);
+/* Call these two with ngx_queues_store_invoke_create(). */
+extern const ngx_queues_function_t  ngx_queues_store_topic_create_function,
+    ngx_queues_store_sub_create_function;
 
-/* Names of its subscriptions and snapshots, one value each. */
-ngx_int_t ngx_queues_store_topic_subs(ngx_str_t *root, ngx_str_t *name,
-    ngx_str_t *after, ngx_uint_t limit, ngx_queues_store_done_pt done,
-    void *data);
-ngx_int_t ngx_queues_store_topic_snaps(ngx_str_t *root, ngx_str_t *name,
-    ngx_str_t *after, ngx_uint_t limit, ngx_queues_store_done_pt done,
-    void *data);
+ngx_queues_store_declare(ngx_queues_store_topic_get, ngx_str_t);
+ngx_queues_store_declare(ngx_queues_store_topic_update,
+    ngx_queues_store_topic_t);
+ngx_queues_store_declare(ngx_queues_store_topic_delete, ngx_str_t);
 
-/*
- * To a topic, up to NGX_QUEUES_STORE_PUBSUB_MAX messages.  result->spot is that
- * of the first one; the others have those that follow it.
- */
-ngx_int_t ngx_queues_store_topic_publish(ngx_str_t *root, ngx_str_t *name,
-    ngx_queues_store_publish_t *messages, ngx_uint_t n, ngx_uint_t max_fanout,
-    size_t max_fanout_size, ngx_queues_store_done_pt done, void *data);
+ngx_queues_store_declare(ngx_queues_store_sub_get, ngx_str_t);
+ngx_queues_store_declare(ngx_queues_store_sub_count, ngx_str_t);
+ngx_queues_store_declare(ngx_queues_store_sub_update, ngx_queues_store_sub_t);
+ngx_queues_store_declare(ngx_queues_store_sub_delete, ngx_str_t);
+ngx_queues_store_declare(ngx_queues_store_sub_detach, ngx_str_t);
+ngx_queues_store_declare(ngx_queues_store_sub_seek, ngx_queues_store_seek_t);
+ngx_queues_store_declare(ngx_queues_store_sub_leases,
+    ngx_queues_store_sub_receipts_t);
+
+ngx_queues_store_declare(ngx_queues_store_snap_create, ngx_queues_store_snap_t);
+ngx_queues_store_declare(ngx_queues_store_snap_get, ngx_str_t);
+ngx_queues_store_declare(ngx_queues_store_snap_update, ngx_queues_store_snap_t);
+ngx_queues_store_declare(ngx_queues_store_snap_delete, ngx_str_t);
+
+/* These return a page.  The rows of topic_subs and topic_snaps are names. */
+extern const ngx_queues_function_t  ngx_queues_store_topic_list_function,
+    ngx_queues_store_topic_subs_function, ngx_queues_store_topic_snaps_function,
+    ngx_queues_store_sub_list_function, ngx_queues_store_snap_list_function,
+    ngx_queues_store_sub_count_list_function;
+
+
+/* The reply is the first message's ngx_queues_base_spot_t. */
+ngx_int_t ngx_queues_store_topic_publish(ngx_str_t *root,
+    const ngx_queues_store_publish_t *args, ngx_queues_store_done_pt done,
+    void *data);
 
 /*
  * Writes the messageId of the n-th message, from 0, after one that has that
@@ -169,56 +239,23 @@ ngx_int_t ngx_queues_store_topic_publish(ngx_str_t *root, ngx_str_t *name,
 u_char *ngx_queues_store_pubsub_id(u_char *p, ngx_queues_base_spot_t *spot,
     ngx_uint_t n);
 
+/*
+ * Leases messages.  A messageId is made from message->origin.spot.  Messages
+ * that arrive after a timeout are released here.
+ */
+ngx_int_t ngx_queues_store_sub_pull(ngx_str_t *root,
+    ngx_queues_store_pull_t *pull, ngx_queues_store_done_pt done, void *data);
 
-ngx_int_t ngx_queues_store_sub_create(ngx_str_t *root,
-    ngx_queues_store_sub_t *sub, ngx_queues_store_done_pt done, void *data);
-ngx_int_t ngx_queues_store_sub_get(ngx_str_t *root, ngx_str_t *name,
-    ngx_queues_store_done_pt done, void *data);
-ngx_int_t ngx_queues_store_sub_count(ngx_str_t *root, ngx_str_t *name,
-    ngx_queues_store_done_pt done, void *data);
-ngx_int_t ngx_queues_store_sub_count_list(ngx_str_t *root, ngx_str_t *after,
-    ngx_uint_t limit, ngx_queues_store_done_pt done, void *data);
-ngx_int_t ngx_queues_store_sub_list(ngx_str_t *root, ngx_str_t *after,
-    ngx_uint_t limit, ngx_queues_store_done_pt done, void *data);
-ngx_int_t ngx_queues_store_sub_update(ngx_str_t *root,
-    ngx_queues_store_sub_t *sub, uint64_t version,
-    ngx_queues_store_done_pt done, void *data);
-ngx_int_t ngx_queues_store_sub_delete(ngx_str_t *root, ngx_str_t *name,
-    ngx_queues_store_done_pt done, void *data);
-ngx_int_t ngx_queues_store_sub_detach(ngx_str_t *root, ngx_str_t *name,
-    ngx_queues_store_done_pt done, void *data);
+/* Gives a stream a random first token and owner. */
+ngx_int_t ngx_queues_store_stream_init(ngx_queues_store_pull_t *pull);
 
 /*
- * What ack and visibility are to the Queues API, for up to
- * NGX_QUEUES_STORE_PUBSUB_MAX receipts, whose visibility is not looked at.
- * FOREIGN: one of them is not of this subscription, so that nothing was done.
- * result->once: the subscription delivers exactly once.
+ * Calls sub_ack, or sub_modify if there is a deadline.  FOREIGN: a receipt
+ * belongs to another subscription, and nothing was changed.
  */
-ngx_int_t ngx_queues_store_sub_ack(ngx_str_t *root, ngx_str_t *name,
-    ngx_queues_store_receipt_t *receipts, ngx_uint_t n,
-    ngx_queues_store_done_pt done, void *data);
-ngx_int_t ngx_queues_store_sub_modify(ngx_str_t *root, ngx_str_t *name,
-    int64_t seconds, ngx_queues_store_receipt_t *receipts, ngx_uint_t n,
-    ngx_queues_store_done_pt done, void *data);
-
-ngx_int_t ngx_queues_store_sub_seek_time(ngx_str_t *root, ngx_str_t *name,
-    uint64_t ms, ngx_queues_store_done_pt done, void *data);
-ngx_int_t ngx_queues_store_sub_seek_snap(ngx_str_t *root, ngx_str_t *name,
-    ngx_str_t *snap, ngx_queues_store_done_pt done, void *data);
-
-
-/* create: version 0 in the result means unfinished; repeat the call. */
-ngx_int_t ngx_queues_store_snap_create(ngx_str_t *root,
-    ngx_queues_store_snap_t *snap, ngx_queues_store_done_pt done, void *data);
-ngx_int_t ngx_queues_store_snap_get(ngx_str_t *root, ngx_str_t *name,
-    ngx_queues_store_done_pt done, void *data);
-ngx_int_t ngx_queues_store_snap_list(ngx_str_t *root, ngx_str_t *after,
-    ngx_uint_t limit, ngx_queues_store_done_pt done, void *data);
-ngx_int_t ngx_queues_store_snap_update(ngx_str_t *root,
-    ngx_queues_store_snap_t *snap, uint64_t version,
-    ngx_queues_store_done_pt done, void *data);
-ngx_int_t ngx_queues_store_snap_delete(ngx_str_t *root, ngx_str_t *name,
-    ngx_queues_store_done_pt done, void *data);
+ngx_int_t ngx_queues_store_sub_settle(ngx_str_t *root,
+    const ngx_queues_store_sub_receipts_t *args, ngx_queues_store_done_pt done,
+    void *data);
 
 
 #pragma GCC visibility pop
