@@ -22,27 +22,13 @@
                                    ngx_string("pageToken")
 
 #define NGX_QUEUES_API_PAGE_MAX    100
-#define NGX_QUEUES_API_COUNTS_MAX  384       /* bytes of counts and totals */
 
 #define NGX_QUEUES_API_PAGE_END                                               \
     (sizeof("],\"nextPageToken\":\"\"}") + NGX_QUEUES_BASE_HANDLE_TEXT_MAX)
 
 
-#define NGX_QUEUES_API_RECEIVES_MAX  1000
-
-
-typedef struct {
-    int64_t      value;
-    int64_t      min;
-    int64_t      max;
-} ngx_queues_api_range_t;
-
-
 #pragma GCC visibility push(hidden)
 
-
-/* by ngx_queues_store_setting_e */
-extern const ngx_queues_api_range_t  ngx_queues_api_ranges[];
 
 extern const ngx_queues_api_route_t  ngx_queues_api_queues_routes[];
 extern const ngx_queues_api_route_t  ngx_queues_api_messages_routes[];
@@ -156,23 +142,11 @@ void ngx_queues_api_settings_error(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result);
 
 /*
- * The redrive policy, whose member is so named, and an error about the queue
- * that it names.  A missing one leaves the settings as they are.
+ * The field type of the redrive policy, for ngx_queues_store_settings_t and
+ * NGX_QUEUES_API_ALWAYS; and an error about the queue that it names.
  */
-ngx_int_t ngx_queues_api_policy(ngx_queues_api_t *api,
-    ngx_queues_base_json_value_t *value, const ngx_str_t *name,
-    ngx_queues_store_settings_t *settings);
-
-/* Its field type, for ngx_queues_store_settings_t and NGX_QUEUES_API_ALWAYS. */
 ngx_int_t ngx_queues_api_read_policy(ngx_queues_api_input_t *in, void *member);
 void ngx_queues_api_policy_error(ngx_queues_api_t *api, const char *what);
-
-/* Writes a queue, with counts and totals where a result of a count is given. */
-size_t ngx_queues_api_queue_length(ngx_queues_store_queue_t *queue);
-u_char *ngx_queues_api_queue_print(u_char *p, ngx_queues_store_queue_t *queue,
-    ngx_queues_store_result_t *counted);
-u_char *ngx_queues_api_counts_print(u_char *p,
-    ngx_queues_store_counts_t *counts, ngx_queues_store_totals_t *totals);
 
 /* Write members of a queue's object: its settings; "counts" and "totals". */
 void ngx_queues_api_queue_write(ngx_queues_json_t *out,
