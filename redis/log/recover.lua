@@ -20,7 +20,7 @@ function Recover.lost(name, what)
 end
 
 
--- Mirrors ngx_queues_api_queen_configure_start().
+-- Mirrors ngx_queues_api_queen_configure().
 local function settings_of(name, json)
     if not json or json == '' then
         return Log.defaults(name)

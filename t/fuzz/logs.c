@@ -226,33 +226,37 @@ static void
 fuzz_pops(ngx_queues_store_result_t *result)
 {
     ngx_uint_t                       n;
+    ngx_queues_log_popped_t         *popped;
     ngx_queues_redis_reply_t        *elt, *end;
     ngx_queues_store_log_message_t  *m;
 
+    popped = result->reply;
     elt = fuzz_call.reply->elts;
     end = elt + fuzz_call.reply->nelts;
 
-    fuzz_assert(result->next == elt[1].integer
-                && result->now == (uint64_t) elt[2].integer);
-    fuzz_assert(result->log->queue == 0 || elt[0].str.len == 12);
+    fuzz_assert(popped->next == elt[1].integer
+                && popped->now == (uint64_t) elt[2].integer);
+    fuzz_assert(popped->queue == 0 || elt[0].str.len == 12);
 
-    m = result->log->messages;
+    m = popped->messages;
     n = 0;
 
     for (elt += 3; elt < end; n++) {
         elt = fuzz_popped(elt, &m);
     }
 
-    fuzz_assert(elt == end && n == result->log->nlanes);
-    fuzz_assert((ngx_uint_t) (m - result->log->messages)
-                == result->log->nmessages
-                && result->log->nmessages <= FUZZ_BATCH);
+    fuzz_assert(elt == end && n == popped->nlanes);
+    fuzz_assert((ngx_uint_t) (m - popped->messages)
+                == popped->nmessages
+                && popped->nmessages <= FUZZ_BATCH);
 }
 
 
 static void
 fuzz_bundle(ngx_queues_store_result_t *result, ngx_queues_redis_reply_t *elts)
 {
+    ngx_queues_log_committed_t *committed = result->reply;
+
     char        *text;
     ngx_uint_t   i;
 
@@ -262,7 +266,7 @@ fuzz_bundle(ngx_queues_store_result_t *result, ngx_queues_redis_reply_t *elts)
 
     static ngx_uint_t   numbers[] = { 0, 1, 3, 2 };
 
-    i = result->log->outcome;
+    i = committed->outcome;
 
     if (i == NGX_QUEUES_STORE_LOG_DONE) {
         fuzz_assert(elts[0].str.len == 2 && elts[0].str.data[0] == 'o');
@@ -273,7 +277,7 @@ fuzz_bundle(ngx_queues_store_result_t *result, ngx_queues_redis_reply_t *elts)
 
     fuzz_assert(elts[1].str.len == strlen(codes[i])
                 && memcmp(elts[1].str.data, codes[i], elts[1].str.len) == 0);
-    fuzz_assert(fuzz_same(&result->log->detail, &elts[2].str));
+    fuzz_assert(fuzz_same(&committed->detail, &elts[2].str));
 
     if (i == NGX_QUEUES_STORE_LOG_ACK_REFUSED) {
         text = fuzz_string(&elts[2].str);
@@ -291,8 +295,9 @@ fuzz_bundle(ngx_queues_store_result_t *result, ngx_queues_redis_reply_t *elts)
 static void
 fuzz_result(void *data, ngx_queues_store_result_t *result)
 {
-    u_char                     operation;
-    ngx_queues_redis_reply_t  *elts;
+    u_char                      operation;
+    ngx_queues_redis_reply_t   *elts;
+    ngx_queues_log_extended_t  *extended;
 
     operation = *(u_char *) data;
     fuzz_call.results++;
@@ -336,8 +341,10 @@ fuzz_result(void *data, ngx_queues_store_result_t *result)
         break;
 
     case 'x':
-        fuzz_assert(result->log->renewed == (uint64_t) elts[0].integer
-                    && result->log->expires == (uint64_t) elts[1].integer);
+        extended = result->reply;
+
+        fuzz_assert(extended->renewed == (uint64_t) elts[0].integer
+                    && extended->deadline == (uint64_t) elts[1].integer);
         break;
     }
 }
@@ -349,6 +356,7 @@ fuzz_start(u_char *operation)
     ngx_queues_store_log_tx_t    tx;
     ngx_queues_store_log_pop_t   pop;
     ngx_queues_store_log_push_t  push;
+    ngx_queues_log_extension_t   extension = { fuzz_ref, INT64_MAX };
 
     memset(&pop, 0, sizeof(pop));
 
@@ -374,23 +382,23 @@ fuzz_start(u_char *operation)
         return ngx_queues_store_log_tx(&fuzz_root, &tx, fuzz_result,
                                        operation);
     case 'o':
-        pop.queue = fuzz_ref;
+        pop.log.name = fuzz_ref;
 
         /* fall through */
 
     case 'f':
-        pop.group = fuzz_ref;
-        pop.batch = FUZZ_BATCH;
-        pop.lanes = INT64_MAX;
-        pop.seconds = INT64_MAX;
-        pop.from = NGX_QUEUES_STORE_LOG_FROM_TIME;
-        pop.moment = INT64_MAX;
+        pop.claim.group = fuzz_ref;
+        pop.claim.batch = FUZZ_BATCH;
+        pop.claim.partitions = INT64_MAX;
+        pop.claim.seconds = INT64_MAX;
+        ngx_str_set(&pop.claim.mode, NGX_QUEUES_STORE_LOG_FROM_TIME);
+        pop.claim.from = INT64_MAX;
 
         return ngx_queues_store_log_pop(&fuzz_root, &pop, fuzz_result,
                                         operation);
     case 'x':
-        return ngx_queues_store_log_extend(&fuzz_root, &fuzz_ref, INT64_MAX,
-                                           fuzz_result, operation);
+        return ngx_queues_store_log_extend(&fuzz_root, &extension, fuzz_result,
+                                           operation);
     default:
         return NGX_DECLINED;
     }

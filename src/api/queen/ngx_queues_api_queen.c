@@ -3,7 +3,7 @@
  * What of the Queen API is not a route: where its projects are, its errors.
  */
 
-#include "ngx_queues_api_queen_extra.h"
+#include "ngx_queues_api_queen.h"
 
 
 typedef struct {
@@ -84,6 +84,7 @@ const ngx_queues_api_surface_t  ngx_queues_api_queen_surface = {
     .codes = ngx_queues_api_codes,
     .names = ngx_queues_api_queen_names,
     .error = ngx_queues_api_queen_error,
+    .store_error = ngx_queues_api_queen_failed,
     .loose = 1,
     .controls = 1
 };

@@ -8,10 +8,10 @@
 #define _NGX_QUEUES_API_QUEEN_H_INCLUDED_
 
 
-#include "../core/ngx_queues_api.h"
+#include "../core/ngx_queues_api_fields.h"
 #include "../../base/message/ngx_queues_base_lane.h"
 #include "../../base/text/ngx_queues_base_moment.h"
-#include "../../store/log/ngx_queues_store_log.h"
+#include "../../store/log/ngx_queues_store_log_inspect.h"
 
 
 /* bytes of a name, once canonical */
@@ -20,8 +20,8 @@
 /* the longest lease, seconds: a year */
 #define NGX_QUEUES_API_QUEEN_LEASE_MAX    31536000
 
-/* bytes of what is said of an ack */
-#define NGX_QUEUES_API_QUEEN_VERDICT_MAX  64
+/* of a list: what is beyond costs as much as what is shown */
+#define NGX_QUEUES_API_QUEEN_OFFSET_MAX   1000000000
 
 
 /* an acknowledgement of a request */
@@ -33,13 +33,39 @@ typedef struct {
 } ngx_queues_api_queen_ack_t;
 
 
-/* of answers with many messages: ngx_sprintf() costs more than the copying */
+/* an ack batch that is split into several calls */
+typedef struct {
+    ngx_uint_t    nsteps;
+    ngx_uint_t    step;       /* the current one, from 0 */
+    ngx_uint_t   *ack_steps;  /* the step of each ack; NULL: not split */
+} ngx_queues_api_queen_batch_t;
 
-#define ngx_queues_api_queen_literal(p, text)                                 \
-    ngx_cpymem(p, text, sizeof(text) - 1)
 
-#define ngx_queues_api_queen_copy(p, text)                                    \
-    ngx_cpymem(p, (text)->data, (text)->len)
+#define ngx_queues_api_queen_in_step(batch, i)                                \
+    ((batch)->ack_steps == NULL || (batch)->ack_steps[i] == (batch)->step)
+
+
+/* Calls a Redis function.  The handler gets the result if it succeeds. */
+#define ngx_queues_api_queen_invoke(api, function, args, handler)             \
+    ((api)->reply = handler,                                                  \
+     ngx_queues_api_started(api, function(&(api)->root, args,                 \
+                                          ngx_queues_api_done, api)))
+
+
+/* Routes.  Every DELETE of this API counts as a bulk operation. */
+
+#define NGX_QUEUES_API_QUEEN_GET(path, name, permission, start)               \
+    { NGX_HTTP_GET, ngx_string(path), ngx_string(name), 0,                    \
+      ngx_string(permission), NGX_QUEUES_API_NO_BODY, 0, start }
+
+#define NGX_QUEUES_API_QUEEN_POST(path, name, permission, flags, max, start)  \
+    { NGX_HTTP_POST, ngx_string(path), ngx_string(name), flags,               \
+      ngx_string(permission), NGX_QUEUES_API_ANY_BODY, max, start }
+
+#define NGX_QUEUES_API_QUEEN_DELETE(path, name, permission, start)            \
+    { NGX_HTTP_DELETE, ngx_string(path), ngx_string(name),                    \
+      NGX_QUEUES_API_BULK, ngx_string(permission), NGX_QUEUES_API_NO_BODY, 0, \
+      start }
 
 
 #pragma GCC visibility push(hidden)
@@ -51,6 +77,18 @@ extern const ngx_queues_api_route_t  ngx_queues_api_queen_ack_routes[];
 extern const ngx_queues_api_route_t  ngx_queues_api_queen_tx_routes[];
 extern const ngx_queues_api_route_t  ngx_queues_api_queen_lease_routes[];
 extern const ngx_queues_api_route_t  ngx_queues_api_queen_health_routes[];
+extern const ngx_queues_api_route_t  ngx_queues_api_queen_configure_routes[];
+extern const ngx_queues_api_route_t  ngx_queues_api_queen_dead_routes[];
+extern const ngx_queues_api_route_t  ngx_queues_api_queen_groups_routes[];
+extern const ngx_queues_api_route_t  ngx_queues_api_queen_seek_routes[];
+extern const ngx_queues_api_route_t  ngx_queues_api_queen_queues_routes[];
+extern const ngx_queues_api_route_t  ngx_queues_api_queen_depth_routes[];
+extern const ngx_queues_api_route_t  ngx_queues_api_queen_labels_routes[];
+extern const ngx_queues_api_route_t  ngx_queues_api_queen_messages_routes[];
+extern const ngx_queues_api_route_t  ngx_queues_api_queen_message_routes[];
+extern const ngx_queues_api_route_t  ngx_queues_api_queen_traces_routes[];
+extern const ngx_queues_api_route_t  ngx_queues_api_queen_maintenance_routes[];
+extern const ngx_queues_api_route_t  ngx_queues_api_queen_metrics_routes[];
 
 
 /* the group of those who name none */
@@ -58,87 +96,85 @@ extern const ngx_queues_api_route_t  ngx_queues_api_queen_health_routes[];
 
 
 /*
- * The members of a body that must be an object.  NGX_ERROR after it has
- * answered.
+ * Reading requests.  Unless noted, these functions return NGX_OK, or NGX_ERROR
+ * after they have sent an error response.
  */
-ngx_int_t ngx_queues_api_queen_body(ngx_queues_api_t *api,
-    const ngx_str_t *names, ngx_uint_t n,
-    ngx_queues_base_json_value_t *values);
+
+/* Unknown members are ignored; repeated ones are errors. */
+extern const ngx_queues_api_policy_t  ngx_queues_api_queen_policy;
+
+#define ngx_queues_api_queen_body(api, fields, target)                        \
+    ngx_queues_api_read_body(api, &ngx_queues_api_queen_policy, 0, fields,    \
+                             target)
 
 /*
- * The members of an object by their names: those that are missing have no
- * data and type NULL.  Others are passed over.  NGX_ERROR after it has
- * answered, where one of the names is there twice.
+ * Reads the query by a field table.  Values are decoded strings, and an empty
+ * one is absent.  Unknown parameters and repeats are ignored.
  */
-ngx_int_t ngx_queues_api_queen_members(ngx_queues_api_t *api,
-    ngx_queues_base_json_value_t *object, const ngx_str_t *names, ngx_uint_t n,
-    ngx_queues_base_json_value_t *values);
+ngx_int_t ngx_queues_api_queen_query(ngx_queues_api_t *api,
+    const ngx_queues_api_field_t *fields, void *target);
 
-/*
- * The same without an answer: the place among the names of one that is there
- * twice, NGX_DECLINED where all is well.  After both the object's end is known,
- * if it was entered.
- */
-ngx_int_t ngx_queues_api_queen_read(ngx_queues_base_json_value_t *object,
-    const ngx_str_t *names, ngx_uint_t n,
-    ngx_queues_base_json_value_t *values);
+/* Types of query parameters: a string as it is, and as a canonical name. */
+ngx_int_t ngx_queues_api_queen_read_raw(ngx_queues_api_input_t *in,
+    void *member);
+ngx_int_t ngx_queues_api_queen_read_name(ngx_queues_api_input_t *in,
+    void *member);
 
-/* Sends a 400 for a field of Queen that is not implemented. */
-void ngx_queues_api_queen_unsupported(ngx_queues_api_t *api,
-    const ngx_str_t *name);
+/* uint64_t, clamped to the field's range */
+ngx_int_t ngx_queues_api_queen_read_clamped(ngx_queues_api_input_t *in,
+    void *member);
 
-/*
- * The number of elements of an array, NGX_ERROR after it has answered 400 for
- * another value or more than max.
- */
-ngx_int_t ngx_queues_api_queen_count(ngx_queues_api_t *api,
-    ngx_queues_base_json_value_t *array, const char *what, ngx_uint_t max);
+/* Types of JSON fields: a canonical name, and ngx_uint_t from a boolean. */
+ngx_int_t ngx_queues_api_queen_read_string(ngx_queues_api_input_t *in,
+    void *member);
+ngx_int_t ngx_queues_api_queen_read_bool(ngx_queues_api_input_t *in,
+    void *member);
 
-/* The same for who counts while it reads: whether it is one, and the answer. */
-ngx_int_t ngx_queues_api_queen_array(ngx_queues_api_t *api,
-    ngx_queues_base_json_value_t *value, const char *what);
-void ngx_queues_api_queen_too_many(ngx_queues_api_t *api, const char *what,
-    ngx_uint_t max);
+/* any value as it was written, also null */
+ngx_int_t ngx_queues_api_queen_read_json(ngx_queues_api_input_t *in,
+    void *member);
 
-/*
- * The canonical text of a checked string, which may be the string itself.
- * NGX_ERROR when out of memory.
- */
-ngx_int_t ngx_queues_api_queen_canonical(ngx_queues_api_t *api,
-    ngx_str_t *raw, ngx_str_t *text);
+/* a consumer group; that of queue mode if it is absent or empty */
+ngx_int_t ngx_queues_api_queen_read_group(ngx_queues_api_input_t *in,
+    void *member);
 
-/*
- * The same of a name; *text is untouched where the value is null or missing.
- * NGX_ERROR after it has answered, also for another type or a text that is too
- * long.
- */
-ngx_int_t ngx_queues_api_queen_string(ngx_queues_api_t *api,
-    ngx_queues_base_json_value_t *value, const char *what, ngx_str_t *text);
+/* Rejects a field or parameter of Queen that is not implemented. */
+ngx_int_t ngx_queues_api_queen_read_unsupported(ngx_queues_api_input_t *in,
+    void *member);
 
-/* The same of a text of the path or the query. */
-ngx_int_t ngx_queues_api_queen_text(ngx_queues_api_t *api, ngx_str_t *decoded,
-    const char *what, ngx_str_t *text);
+/* Checks an array against the field's max.  Returns its size, or NGX_ERROR. */
+ngx_int_t ngx_queues_api_queen_count(ngx_queues_api_input_t *array);
+
+/* Responds with 400 and returns NGX_ERROR. */
+ngx_int_t ngx_queues_api_queen_invalid(ngx_queues_api_t *api,
+    const char *message);
+
+/* The canonical form of a JSON string's content; it may be raw itself. */
+ngx_int_t ngx_queues_api_queen_canonical(ngx_queues_api_t *api, ngx_str_t *raw,
+    ngx_str_t *text);
+
+/* Makes a decoded name canonical, in place. */
+ngx_int_t ngx_queues_api_queen_escape(ngx_queues_api_t *api, const char *what,
+    ngx_str_t *text);
+
+/* The canonical text of "{name}" in the path; empty if there is none. */
+ngx_int_t ngx_queues_api_queen_capture(ngx_queues_api_t *api, const char *name,
+    ngx_str_t *text);
 
 /* A new UUIDv7, behind those before; NGX_ERROR after it has answered. */
 ngx_int_t ngx_queues_api_queen_uuid(ngx_queues_api_t *api, ngx_str_t *text);
 
 
 /*
- * An item to push, of {"queue", "partition", "transactionId", "traceId",
- * "payload", "headers"}; loose: also "data" is taken for a payload, and none
- * for {}.  NGX_ERROR after it has answered, also where the principal may not
- * push to the queue.
+ * Reads an item to push, and checks the permission on its queue.  If
+ * item->payload has a default, "payload" is optional and "data" is an alias.
  */
-ngx_int_t ngx_queues_api_queen_item(ngx_queues_api_t *api,
-    ngx_queues_base_json_value_t *value, ngx_uint_t loose,
+ngx_int_t ngx_queues_api_queen_item(ngx_queues_api_input_t *in,
     ngx_queues_store_log_item_t *item);
 
-/*
- * Validates an item's headers and appends them to its payload.  Returns
- * NGX_ERROR after sending an error response.
- */
-ngx_int_t ngx_queues_api_queen_append_headers(ngx_queues_api_t *api,
-    ngx_queues_base_json_value_t *headers, ngx_str_t *payload);
+/* The type of an item's headers, which are appended to the payload. */
+ngx_int_t ngx_queues_api_queen_read_headers(ngx_queues_api_input_t *in,
+    void *member);
 
 /* Returns a stored, decrypted payload without its headers. */
 ngx_str_t ngx_queues_api_queen_strip_headers(ngx_str_t *payload);
@@ -147,27 +183,30 @@ ngx_str_t ngx_queues_api_queen_strip_headers(ngx_str_t *payload);
 ngx_int_t ngx_queues_api_queen_producer(ngx_queues_api_t *api,
     ngx_str_t *text);
 
-/* Writes a message's id, a UUID. */
-u_char *ngx_queues_api_queen_message_id(u_char *p,
-    ngx_queues_store_lane_t *place, uint64_t offset, uint64_t ms);
-
-
-/*
- * An acknowledgement, of {"transactionId", "partitionId", "leaseId", "status",
- * "error"}, with the group of an operation that names none.  NGX_OK with
- * item->ack set to ack, or with NULL where the store need not be asked;
- * NGX_ERROR after it has answered.
- */
-ngx_int_t ngx_queues_api_queen_read_ack(ngx_queues_api_t *api,
-    ngx_queues_base_json_value_t *value, ngx_str_t *group,
-    ngx_queues_store_log_ack_t *ack, ngx_queues_api_queen_ack_t *item);
-
-/* The group of a "consumerGroup"; NGX_ERROR after it has answered. */
-ngx_int_t ngx_queues_api_queen_group(ngx_queues_api_t *api,
-    ngx_queues_base_json_value_t *value, ngx_str_t *group);
+/* Reads an ack.  Sets item->ack to ack, or to NULL if Redis is not needed. */
+ngx_int_t ngx_queues_api_queen_read_ack(ngx_queues_api_input_t *in,
+    ngx_str_t *group, ngx_queues_store_log_ack_t *ack,
+    ngx_queues_api_queen_ack_t *item);
 
 /* What is said of an item after the store's call; NULL: it succeeded. */
 const char *ngx_queues_api_queen_verdict(ngx_queues_api_queen_ack_t *item);
+
+
+/*
+ * Checks the limits of an atomic write, encrypts its payloads and calls commit,
+ * possibly later; or sends an error response.
+ */
+void ngx_queues_api_queen_admit(ngx_queues_api_t *api,
+    ngx_queues_store_log_tx_t *tx, ngx_queues_api_start_pt commit);
+
+/* Returns NGX_ERROR after sending an error response. */
+ngx_int_t ngx_queues_api_queen_split_acks(ngx_queues_api_t *api,
+    ngx_queues_store_log_ack_t *acks, ngx_uint_t n,
+    ngx_queues_api_queen_batch_t *batch);
+
+/* Responds to a failed step; earlier steps applied "applied" acks. */
+void ngx_queues_api_queen_step_error(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result, ngx_uint_t applied);
 
 
 /*
@@ -190,6 +229,70 @@ ngx_int_t ngx_queues_api_queen_reseal(ngx_queues_api_t *api,
  */
 ngx_int_t ngx_queues_api_queen_unseal(ngx_queues_api_t *api,
     ngx_str_t *payload);
+
+
+/* Starts a response that is an object; closes and sends it. */
+void ngx_queues_api_queen_begin(ngx_queues_api_t *api, ngx_queues_json_t *out);
+ngx_int_t ngx_queues_api_queen_end(ngx_queues_api_t *api, ngx_uint_t status,
+    ngx_queues_json_t *out);
+
+/* A canonical string, or null if it is empty. */
+void ngx_queues_api_queen_put_optional(ngx_queues_json_t *out, const char *name,
+    const ngx_str_t *text);
+
+/* A timestamp in ms, or null unless it is positive. */
+void ngx_queues_api_queen_put_time(ngx_queues_json_t *out, const char *name,
+    int64_t ms);
+
+/* The ids of a partition and of a message. */
+void ngx_queues_api_queen_put_partition(ngx_queues_json_t *out,
+    const char *name, uint64_t log_id, uint64_t partition);
+void ngx_queues_api_queen_put_message(ngx_queues_json_t *out, const char *name,
+    const ngx_queues_store_lane_t *place, uint64_t offset, uint64_t ms);
+
+/* Members that never change. */
+#define ngx_queues_api_queen_put_constant(out, json)                          \
+    ngx_queues_json_raw(out, NULL, &(ngx_str_t) ngx_string(json))
+
+
+/* For what is not of one queue: 403 for who may not use all of them. */
+ngx_int_t ngx_queues_api_queen_any(ngx_queues_api_t *api);
+
+/* The same for what is of a queue where that is named. */
+ngx_int_t ngx_queues_api_queen_of(ngx_queues_api_t *api, ngx_str_t *queue);
+
+/* The type of a query's "queue", which is followed by that check. */
+ngx_int_t ngx_queues_api_queen_read_queue(ngx_queues_api_input_t *in,
+    void *member);
+
+/* Reads "limit", "offset" and "after"; the limit argument is the default. */
+ngx_int_t ngx_queues_api_queen_page(ngx_queues_api_t *api, uint64_t limit,
+    uint64_t max, ngx_queues_log_filter_t *filter);
+void ngx_queues_api_queen_put_page(ngx_queues_json_t *out,
+    ngx_queues_log_filter_t *filter);
+
+/* Parses a partition id; 404 if it is none. */
+ngx_int_t ngx_queues_api_queen_partition(ngx_queues_api_t *api, ngx_str_t *text,
+    ngx_queues_log_message_ref_t *message);
+
+/* The message in the path, as api->data; NULL after an error response. */
+ngx_queues_log_message_ref_t *ngx_queues_api_queen_message_ref(
+    ngx_queues_api_t *api);
+
+/* ms since 1970, by the worker's clock. */
+uint64_t ngx_queues_api_queen_now(void);
+
+/* Writes the options of a queue that was not configured. */
+void ngx_queues_api_queen_put_defaults(ngx_queues_json_t *out,
+    const char *name);
+
+/* Writes the message counts of a project, queue or partition. */
+void ngx_queues_api_queen_put_counts(ngx_queues_json_t *out, uint64_t total,
+    uint64_t pending, uint64_t dead_letters);
+
+/* The surface's store_error. */
+void ngx_queues_api_queen_failed(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result);
 
 
 #pragma GCC visibility pop

@@ -11,37 +11,16 @@
 #define NGX_QUEUES_API_QUEEN_ERROR_MAX  4096
 
 
-typedef enum {
-    NGX_QUEUES_API_QUEEN_ACK_TRANSACTION = 0,
-    NGX_QUEUES_API_QUEEN_ACK_PARTITION,
-    NGX_QUEUES_API_QUEEN_ACK_LEASE,
-    NGX_QUEUES_API_QUEEN_ACK_STATUS,
-    NGX_QUEUES_API_QUEEN_ACK_ERROR,
-    NGX_QUEUES_API_QUEEN_ACK_NMEMBERS
-} ngx_queues_api_queen_ack_member_e;
+typedef struct {
+    ngx_queues_store_log_ack_t     ack;
+    ngx_str_t                      partition_id;
+} ngx_queues_api_queen_ack_input_t;
 
 
 typedef struct {
     ngx_str_t                      name;
     ngx_queues_store_log_status_e  status;
 } ngx_queues_api_queen_status_t;
-
-
-static ngx_int_t ngx_queues_api_queen_ack_texts(ngx_queues_api_t *api,
-    ngx_queues_base_json_value_t *values, ngx_queues_store_log_ack_t *ack);
-static ngx_int_t ngx_queues_api_queen_ack_error(ngx_queues_api_t *api,
-    ngx_queues_base_json_value_t *value, ngx_str_t *text);
-static ngx_queues_store_log_status_e ngx_queues_api_queen_ack_status(
-    ngx_queues_base_json_value_t *value);
-
-
-static const ngx_str_t  ngx_queues_api_queen_ack_names[] = {
-    ngx_string("transactionId"),
-    ngx_string("partitionId"),
-    ngx_string("leaseId"),
-    ngx_string("status"),
-    ngx_string("error")
-};
 
 
 /* all other words mean that it failed */
@@ -57,164 +36,80 @@ static const ngx_queues_api_queen_status_t  ngx_queues_api_queen_statuses[] = {
 };
 
 
-ngx_int_t
-ngx_queues_api_queen_group(ngx_queues_api_t *api,
-    ngx_queues_base_json_value_t *value, ngx_str_t *group)
+/* A value that is not a string counts as missing. */
+
+static ngx_int_t
+ngx_queues_api_queen_read_id(ngx_queues_api_input_t *in, void *member)
 {
-    ngx_str_null(group);
-
-    if (ngx_queues_api_queen_string(api, value, "consumerGroup", group)
-        != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    if (group->len == 0) {
-        ngx_str_set(group, NGX_QUEUES_API_QUEEN_NO_GROUP);
-    }
-
-    return NGX_OK;
-}
-
-
-/*
- * What is wrong with one is said of it alone: whoever acknowledges has to learn
- * of the others, too.
- */
-
-ngx_int_t
-ngx_queues_api_queen_read_ack(ngx_queues_api_t *api,
-    ngx_queues_base_json_value_t *value, ngx_str_t *group,
-    ngx_queues_store_log_ack_t *ack, ngx_queues_api_queen_ack_t *item)
-{
-    ngx_queues_base_json_value_t   values[NGX_QUEUES_API_QUEEN_ACK_NMEMBERS];
-    ngx_queues_base_json_value_t  *partition;
-
-    item->ack = NULL;
-    item->error = "transactionId and partitionId are required";
-
-    if (value->type != NGX_QUEUES_BASE_JSON_OBJECT) {
+    if (in->value.type != NGX_QUEUES_BASE_JSON_STRING) {
         return NGX_OK;
     }
 
-    if (ngx_queues_api_queen_members(api, value,
-                                     ngx_queues_api_queen_ack_names,
-                                     NGX_QUEUES_API_QUEEN_ACK_NMEMBERS, values)
-        != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    ngx_memzero(ack, sizeof(ngx_queues_store_log_ack_t));
-
-    if (ngx_queues_api_queen_ack_texts(api, values, ack) != NGX_OK) {
-        ngx_queues_api_no_memory(api);
-        return NGX_ERROR;
-    }
-
-    ack->group = *group;
-    ack->status = ngx_queues_api_queen_ack_status(
-                                   &values[NGX_QUEUES_API_QUEEN_ACK_STATUS]);
-
-    item->id = ack->id;
-
-    partition = &values[NGX_QUEUES_API_QUEEN_ACK_PARTITION];
-
-    if (partition->type != NGX_QUEUES_BASE_JSON_STRING
-        || partition->raw.len == 0
-        || ack->id.len == 0)
-    {
-        return NGX_OK;
-    }
-
-    item->error = "unresolvable transactionId";
-
-    if (ack->id.len > NGX_QUEUES_API_QUEEN_NAME_MAX) {
-        return NGX_OK;
-    }
-
-    item->error = "consumer not found";
-
-    if (ngx_queues_base_lane_parse(&partition->raw, &ack->place.queue,
-                                   &ack->place.lane)
-        != NGX_OK)
-    {
-        return NGX_OK;
-    }
-
-    item->error = "invalid or expired lease";
-
-    if (ack->lease.len > NGX_QUEUES_API_QUEEN_NAME_MAX) {
-        return NGX_OK;
-    }
-
-    item->ack = ack;
-
-    return NGX_OK;
+    return ngx_queues_api_queen_canonical(in->api, &in->value.raw, member);
 }
 
 
 static ngx_int_t
-ngx_queues_api_queen_ack_texts(ngx_queues_api_t *api,
-    ngx_queues_base_json_value_t *values, ngx_queues_store_log_ack_t *ack)
+ngx_queues_api_queen_read_place(ngx_queues_api_input_t *in, void *member)
 {
-    ngx_queues_base_json_value_t  *value;
+    return in->value.type == NGX_QUEUES_BASE_JSON_STRING
+           ? ngx_queues_api_queen_read_raw(in, member) : NGX_OK;
+}
 
-    value = &values[NGX_QUEUES_API_QUEEN_ACK_TRANSACTION];
 
-    if (value->type == NGX_QUEUES_BASE_JSON_STRING
-        && ngx_queues_api_queen_canonical(api, &value->raw, &ack->id)
-           != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
+static ngx_int_t
+ngx_queues_api_queen_read_lease(ngx_queues_api_input_t *in, void *member)
+{
+    /* a value that is not a string matches no lease */
 
-    /* what is no string is nobody's lease */
+    ngx_str_set((ngx_str_t *) member, "-");
 
-    value = &values[NGX_QUEUES_API_QUEEN_ACK_LEASE];
+    return ngx_queues_api_queen_read_id(in, member);
+}
 
-    if (value->type == NGX_QUEUES_BASE_JSON_STRING) {
 
-        if (ngx_queues_api_queen_canonical(api, &value->raw, &ack->lease)
-            != NGX_OK)
+static ngx_int_t
+ngx_queues_api_queen_read_status(ngx_queues_api_input_t *in, void *member)
+{
+    const ngx_queues_api_queen_status_t  *s;
+
+    for (s = ngx_queues_api_queen_statuses; s->name.len; s++) {
+        if (in->value.type == NGX_QUEUES_BASE_JSON_STRING
+            && ngx_queues_base_json_equal(&in->value.raw,
+                                          (ngx_str_t *) &s->name))
         {
-            return NGX_ERROR;
+            break;
         }
-
-    } else if (value->type != NGX_QUEUES_BASE_JSON_NULL) {
-        ngx_str_set(&ack->lease, "-");
     }
 
-    return ngx_queues_api_queen_ack_error(api,
-                                     &values[NGX_QUEUES_API_QUEEN_ACK_ERROR],
-                                     &ack->error);
+    *(ngx_queues_store_log_status_e *) member = s->status;
+
+    return NGX_OK;
 }
 
 
-/* a long one is cut, between two characters */
+/* A long error is truncated between two characters. */
 
 static ngx_int_t
-ngx_queues_api_queen_ack_error(ngx_queues_api_t *api,
-    ngx_queues_base_json_value_t *value, ngx_str_t *text)
+ngx_queues_api_queen_read_error(ngx_queues_api_input_t *in, void *member)
 {
-    u_char     *p;
-    ngx_str_t   decoded;
+    u_char             *p;
+    ngx_str_t           decoded;
+    ngx_queues_json_t   out;
 
-    if (value->type != NGX_QUEUES_BASE_JSON_STRING) {
-        return NGX_OK;
+    if (in->value.type != NGX_QUEUES_BASE_JSON_STRING
+        || in->value.raw.len <= NGX_QUEUES_API_QUEEN_ERROR_MAX)
+    {
+        return ngx_queues_api_queen_read_id(in, member);
     }
 
-    if (value->raw.len <= NGX_QUEUES_API_QUEEN_ERROR_MAX) {
-        return ngx_queues_api_queen_canonical(api, &value->raw, text);
-    }
-
-    p = ngx_pnalloc(api->op->pool, value->raw.len);
+    p = ngx_queues_api_alloc(in->api, in->value.raw.len);
     if (p == NULL) {
         return NGX_ERROR;
     }
 
     decoded.data = p;
-    decoded.len = ngx_queues_base_json_decode(p, &value->raw) - p;
+    decoded.len = ngx_queues_base_json_decode(p, &in->value.raw) - p;
 
     if (decoded.len > NGX_QUEUES_API_QUEEN_ERROR_MAX) {
         decoded.len = NGX_QUEUES_API_QUEEN_ERROR_MAX;
@@ -224,40 +119,75 @@ ngx_queues_api_queen_ack_error(ngx_queues_api_t *api,
         }
     }
 
-    text->len = ngx_queues_base_json_escape_length(&decoded);
+    ngx_queues_json_init(&out, in->api->op->pool, 0);
+    ngx_queues_json_append_text(&out, &decoded);
 
-    text->data = ngx_pnalloc(api->op->pool, text->len);
-    if (text->data == NULL) {
+    if (ngx_queues_json_finish(&out, member) != NGX_OK) {
+        ngx_queues_api_no_memory(in->api);
         return NGX_ERROR;
     }
-
-    ngx_queues_base_json_escape(text->data, &decoded);
 
     return NGX_OK;
 }
 
 
-static ngx_queues_store_log_status_e
-ngx_queues_api_queen_ack_status(ngx_queues_base_json_value_t *value)
+static const ngx_queues_api_field_t  ngx_queues_api_queen_ack_fields[] = {
+    ngx_queues_api_field("transactionId", ngx_queues_api_queen_read_id,
+                         ngx_queues_api_queen_ack_input_t, ack.id),
+    ngx_queues_api_field("partitionId", ngx_queues_api_queen_read_place,
+                         ngx_queues_api_queen_ack_input_t, partition_id),
+    ngx_queues_api_field("leaseId", ngx_queues_api_queen_read_lease,
+                         ngx_queues_api_queen_ack_input_t, ack.lease),
+    ngx_queues_api_field("status", ngx_queues_api_queen_read_status,
+                         ngx_queues_api_queen_ack_input_t, ack.status),
+    ngx_queues_api_field("error", ngx_queues_api_queen_read_error,
+                         ngx_queues_api_queen_ack_input_t, ack.error),
+    ngx_queues_api_null_field
+};
+
+
+/* An invalid ack fails alone: the client needs the results of the others. */
+
+ngx_int_t
+ngx_queues_api_queen_read_ack(ngx_queues_api_input_t *in, ngx_str_t *group,
+    ngx_queues_store_log_ack_t *ack, ngx_queues_api_queen_ack_t *item)
 {
-    ngx_str_t                             name;
-    const ngx_queues_api_queen_status_t  *s;
+    ngx_queues_api_queen_ack_input_t  input = {
+        .ack = { .group = *group, .status = NGX_QUEUES_STORE_LOG_COMPLETED }
+    };
 
-    if (value->type == NGX_QUEUES_BASE_JSON_NULL) {
-        return NGX_QUEUES_STORE_LOG_COMPLETED;
+    if (in->value.type == NGX_QUEUES_BASE_JSON_OBJECT
+        && ngx_queues_api_read(in, ngx_queues_api_queen_ack_fields, &input)
+           != NGX_OK)
+    {
+        return NGX_ERROR;
     }
 
-    for (s = ngx_queues_api_queen_statuses; s->name.len; s++) {
-        name = s->name;
+    *ack = input.ack;
 
-        if (value->type == NGX_QUEUES_BASE_JSON_STRING
-            && ngx_queues_base_json_equal(&value->raw, &name))
-        {
-            break;
-        }
+    item->id = ack->id;
+    item->ack = NULL;
+
+    if (input.partition_id.len == 0 || ack->id.len == 0) {
+        item->error = "transactionId and partitionId are required";
+
+    } else if (ack->id.len > NGX_QUEUES_API_QUEEN_NAME_MAX) {
+        item->error = "unresolvable transactionId";
+
+    } else if (ngx_queues_base_lane_parse(&input.partition_id,
+                                          &ack->place.queue, &ack->place.lane)
+               != NGX_OK)
+    {
+        item->error = "consumer not found";
+
+    } else if (ack->lease.len > NGX_QUEUES_API_QUEEN_NAME_MAX) {
+        item->error = "invalid or expired lease";
+
+    } else {
+        item->ack = ack;
     }
 
-    return s->status;
+    return NGX_OK;
 }
 
 

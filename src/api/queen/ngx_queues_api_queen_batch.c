@@ -1,5 +1,11 @@
 
-#include "ngx_queues_api_queen_batch.h"
+/*
+ * Bounds the work of one Redis call.  A push or transaction is one commit, so
+ * it is checked against limits.  An ack batch is split into several calls
+ * (steps) of whole partitions, so that Redis serves other clients in between.
+ */
+
+#include "ngx_queues_api_queen.h"
 
 
 #define NGX_QUEUES_API_QUEEN_STEP_PARTITIONS  250
@@ -65,11 +71,10 @@ ngx_queues_api_queen_admit(ngx_queues_api_t *api, ngx_queues_store_log_tx_t *tx,
      */
 
     api->next = commit;
-    api->reply = ngx_queues_api_queen_admit_done;
 
-    ngx_queues_api_started(api,
-        ngx_queues_store_log_fits(&api->root, size + largest,
-                                  ngx_queues_api_done, api));
+    ngx_queues_api_queen_invoke(api, ngx_queues_store_log_fits,
+                                &(uint64_t) { size + largest },
+                                ngx_queues_api_queen_admit_done);
 }
 
 

@@ -1,276 +1,181 @@
 
 /* Dead letters. */
 
-#include "ngx_queues_api_queen_extra.h"
+#include "ngx_queues_api_queen.h"
 
 
 #define NGX_QUEUES_API_QUEEN_DEAD_LIMIT  100
 #define NGX_QUEUES_API_QUEEN_DEAD_MAX    1000
 
 
-typedef enum {
-    NGX_QUEUES_API_QUEEN_DEAD_QUEUE = 0,
-    NGX_QUEUES_API_QUEEN_DEAD_GROUP,
-    NGX_QUEUES_API_QUEEN_DEAD_LIMITED,
-    NGX_QUEUES_API_QUEEN_DEAD_OFFSET,
-    NGX_QUEUES_API_QUEEN_DEAD_NPARAMETERS
-} ngx_queues_api_queen_dead_parameter_e;
-
-
 typedef struct {
-    ngx_str_t                     queue;
-    ngx_str_t                     group;
-    uint64_t                      limit;
-    uint64_t                      offset;
-    uint64_t                      deleted;
+    ngx_queues_log_filter_t  filter;
+    uint64_t                 deleted;
 } ngx_queues_api_queen_dead_t;
 
 
-static void ngx_queues_api_queen_dead(ngx_queues_api_t *api);
-static ngx_queues_api_queen_dead_t *ngx_queues_api_queen_dead_read(
-    ngx_queues_api_t *api);
-static void ngx_queues_api_queen_dead_answer(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result);
-static ngx_int_t ngx_queues_api_queen_dead_row(ngx_queues_api_t *api,
-    ngx_queues_store_value_t *row, ngx_queues_api_queen_out_t *out);
-static void ngx_queues_api_queen_purge(ngx_queues_api_t *api);
-static void ngx_queues_api_queen_purge_start(ngx_queues_api_t *api);
-static void ngx_queues_api_queen_purge_answer(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result);
-
-
-static const ngx_str_t  ngx_queues_api_queen_dead_names[] = {
-    ngx_string("queue"),
-    ngx_string("consumerGroup"),
-    ngx_string("limit"),
-    ngx_string("offset")
+static const ngx_queues_api_field_t  ngx_queues_api_queen_dead_query[] = {
+    ngx_queues_api_field("queue", ngx_queues_api_queen_read_name,
+                         ngx_queues_log_filter_t, name),
+    ngx_queues_api_field("consumerGroup", ngx_queues_api_queen_read_name,
+                         ngx_queues_log_filter_t, group),
+    ngx_queues_api_field("limit", ngx_queues_api_queen_read_clamped,
+                         ngx_queues_log_filter_t, limit, .min = 1,
+                         .max = NGX_QUEUES_API_QUEEN_DEAD_MAX),
+    ngx_queues_api_field("offset", ngx_queues_api_queen_read_clamped,
+                         ngx_queues_log_filter_t, offset,
+                         .max = NGX_QUEUES_API_QUEEN_OFFSET_MAX),
+    ngx_queues_api_null_field
 };
 
 
-const ngx_queues_api_route_t  ngx_queues_api_queen_dead_routes[] = {
+/* Returns NULL after an error response. */
 
-    { NGX_HTTP_GET,
-      ngx_string("/api/v1/dlq"),
-      ngx_string("QueenDeadLetters"),
-      0,
-      ngx_string("queen.read.deadLetters"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_queen_dead },
-
-    { NGX_HTTP_DELETE,
-      ngx_string("/api/v1/dlq"),
-      ngx_string("QueenPurgeDeadLetters"),
-      NGX_QUEUES_API_BULK,
-      ngx_string("queen.admin.purgeDeadLetters"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_queen_purge },
-
-    ngx_queues_api_null_route
-};
-
-
-static void
-ngx_queues_api_queen_dead(ngx_queues_api_t *api)
-{
-    ngx_queues_store_logs_t       call;
-    ngx_queues_api_queen_dead_t  *ctx;
-
-    ctx = ngx_queues_api_queen_dead_read(api);
-    if (ctx == NULL) {
-        return;
-    }
-
-    ngx_queues_store_logs_init(&call, NGX_QUEUES_STORE_LOGS_DEAD);
-    ngx_queues_store_logs_text(&call, &ctx->queue);
-    ngx_queues_store_logs_text(&call, &ctx->group);
-    ngx_queues_store_logs_number(&call, ctx->offset);
-    ngx_queues_store_logs_number(&call, ctx->limit);
-
-    ngx_queues_api_queen_start(api, &call, ngx_queues_api_queen_dead_answer);
-}
-
-
-/* NULL after it has answered */
-
-static ngx_queues_api_queen_dead_t *
+static ngx_queues_log_filter_t *
 ngx_queues_api_queen_dead_read(ngx_queues_api_t *api)
 {
-    ngx_str_t                     *v;
-    const ngx_str_t               *names;
-    ngx_queues_api_queen_dead_t   *ctx;
-    ngx_str_t   values[NGX_QUEUES_API_QUEEN_DEAD_NPARAMETERS];
+    ngx_queues_api_queen_dead_t  *ctx;
 
     ctx = ngx_queues_api_context(api, sizeof(ngx_queues_api_queen_dead_t));
     if (ctx == NULL) {
         return NULL;
     }
 
-    ctx->limit = NGX_QUEUES_API_QUEEN_DEAD_LIMIT;
+    ctx->filter.limit = NGX_QUEUES_API_QUEEN_DEAD_LIMIT;
 
-    v = values;
-    names = ngx_queues_api_queen_dead_names;
-
-    if (ngx_queues_api_queen_query(api, names,
-                                   NGX_QUEUES_API_QUEEN_DEAD_NPARAMETERS, v)
+    if (ngx_queues_api_queen_query(api, ngx_queues_api_queen_dead_query,
+                                   &ctx->filter)
         != NGX_OK
-        || ngx_queues_api_queen_word(api, "queue",
-                                     &v[NGX_QUEUES_API_QUEEN_DEAD_QUEUE],
-                                     &ctx->queue)
-           != NGX_OK
-        || ngx_queues_api_queen_word(api, "consumerGroup",
-                                     &v[NGX_QUEUES_API_QUEEN_DEAD_GROUP],
-                                     &ctx->group)
-           != NGX_OK
-        || ngx_queues_api_queen_number(api,
-                                  &names[NGX_QUEUES_API_QUEEN_DEAD_LIMITED],
-                                  &v[NGX_QUEUES_API_QUEEN_DEAD_LIMITED], 1,
-                                  NGX_QUEUES_API_QUEEN_DEAD_MAX, &ctx->limit)
-           != NGX_OK
-        || ngx_queues_api_queen_number(api,
-                                  &names[NGX_QUEUES_API_QUEEN_DEAD_OFFSET],
-                                  &v[NGX_QUEUES_API_QUEEN_DEAD_OFFSET], 0,
-                                  NGX_QUEUES_API_QUEEN_OFFSET_MAX,
-                                  &ctx->offset)
-           != NGX_OK
-        || ngx_queues_api_queen_of(api, &ctx->queue) != NGX_OK)
+        || ngx_queues_api_queen_of(api, &ctx->filter.name) != NGX_OK)
     {
         return NULL;
     }
 
-    return ctx;
+    return &ctx->filter;
 }
 
 
 static void
-ngx_queues_api_queen_dead_answer(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result)
+ngx_queues_api_queen_put_dead(ngx_queues_json_t *out,
+    ngx_queues_log_dead_letter_t *row)
 {
-    ngx_uint_t                    i;
-    ngx_queues_api_queen_out_t    out;
-    ngx_queues_api_queen_dead_t  *ctx;
+    ngx_queues_store_lane_t  place = { row->log_id, row->partition };
 
-    ctx = api->data;
-
-    ngx_queues_api_queen_open(api, &out);
-    ngx_queues_api_queen_write(&out, "{'messages':[");
-
-    for (i = 1; i < result->nvalues; i += NGX_QUEUES_STORE_OF_DEAD_NCOLUMNS) {
-
-        if (ngx_queues_api_queen_dead_row(api, &result->values[i], &out)
-            != NGX_OK)
-        {
-            return;
-        }
-    }
-
-    ngx_queues_api_queen_trim(&out);
-    ngx_queues_api_queen_write(&out, "],'pagination':{'limit':%d,'offset':%d},"
-                               "'total':%v}", ctx->limit, ctx->offset,
-                               &result->values[0]);
-    ngx_queues_api_queen_close(&out, NGX_HTTP_OK);
+    ngx_queues_json_object(out, NULL);
+    ngx_queues_api_queen_put_message(out, "id", &place, row->offset,
+                                     row->created);
+    ngx_queues_json_escaped(out, "transactionId", &row->transaction_id);
+    ngx_queues_api_queen_put_partition(out, "partitionId", row->log_id,
+                                       row->partition);
+    ngx_queues_json_escaped(out, "queue", &row->name);
+    ngx_queues_json_escaped(out, "partition", &row->partition_name);
+    ngx_queues_json_escaped(out, "consumerGroup", &row->group);
+    ngx_queues_api_queen_put_optional(out, "errorMessage", &row->error);
+    ngx_queues_json_uint(out, "retryCount", row->retries);
+    ngx_queues_json_raw(out, "data", &row->payload);
+    ngx_queues_api_queen_put_optional(out, "producerSub", &row->producer);
+    ngx_queues_api_queen_put_time(out, "createdAt", row->created);
+    ngx_queues_api_queen_put_time(out, "failedAt", row->failed);
+    ngx_queues_json_end_object(out);
 }
 
 
-static ngx_int_t
-ngx_queues_api_queen_dead_row(ngx_queues_api_t *api,
-    ngx_queues_store_value_t *row, ngx_queues_api_queen_out_t *out)
+static void
+ngx_queues_api_queen_dead_respond(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
 {
-    uint64_t                  ms;
-    ngx_str_t                *payload;
-    ngx_queues_store_lane_t   lane;
+    ngx_queues_log_dead_letters_t *reply = result->reply;
+    ngx_queues_log_dead_letter_t *row = reply->dead_letters.elts;
+    ngx_queues_api_queen_dead_t *ctx = api->data;
 
-    payload = &row[NGX_QUEUES_STORE_OF_DEAD_PAYLOAD].text;
+    ngx_uint_t         i;
+    ngx_queues_json_t  out;
 
-    if (row[NGX_QUEUES_STORE_OF_DEAD_SEALED].number
-        && ngx_queues_api_queen_unseal(api, payload) != NGX_OK)
-    {
-        return NGX_ERROR;
+    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_json_array(&out, "messages");
+
+    for (i = 0; i < reply->dead_letters.nelts; i++, row++) {
+        if (row->encrypted
+            && ngx_queues_api_queen_unseal(api, &row->payload) != NGX_OK)
+        {
+            return;
+        }
+
+        ngx_queues_api_queen_put_dead(&out, row);
     }
 
-    ngx_queues_api_queen_lane(&row[NGX_QUEUES_STORE_OF_DEAD_ID],
-                              &row[NGX_QUEUES_STORE_OF_DEAD_L], &lane);
+    ngx_queues_json_end_array(&out);
+    ngx_queues_api_queen_put_page(&out, &ctx->filter);
+    ngx_queues_json_uint(&out, "total", reply->total);
+    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
+}
 
-    ms = row[NGX_QUEUES_STORE_OF_DEAD_MS].number;
 
-    ngx_queues_api_queen_write(out,
-        "{'id':%m,'transactionId':%s,'partitionId':%l,'queue':%s,"
-        "'partition':%s,'consumerGroup':%s,'errorMessage':%n,",
-        &lane, row[NGX_QUEUES_STORE_OF_DEAD_OFFSET].number, ms,
-        &row[NGX_QUEUES_STORE_OF_DEAD_TXN].text, &lane,
-        &row[NGX_QUEUES_STORE_OF_DEAD_QUEUE].text,
-        &row[NGX_QUEUES_STORE_OF_DEAD_LANE].text,
-        &row[NGX_QUEUES_STORE_OF_DEAD_GROUP].text,
-        &row[NGX_QUEUES_STORE_OF_DEAD_ERROR].text);
+static void
+ngx_queues_api_queen_dead(ngx_queues_api_t *api)
+{
+    ngx_queues_log_filter_t *filter = ngx_queues_api_queen_dead_read(api);
 
-    ngx_queues_api_queen_write(out,
-        "'retryCount':%v,'data':%r,'producerSub':%n,'createdAt':%t,"
-        "'failedAt':%t},",
-        &row[NGX_QUEUES_STORE_OF_DEAD_RETRIES], payload,
-        &row[NGX_QUEUES_STORE_OF_DEAD_PRODUCER].text, ms,
-        row[NGX_QUEUES_STORE_OF_DEAD_FAILED].number);
+    if (filter) {
+        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_dead, filter,
+                                    ngx_queues_api_queen_dead_respond);
+    }
+}
 
-    return NGX_OK;
+
+/* The dead letters of one group are deleted in steps. */
+
+static void
+ngx_queues_api_queen_purged(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    ngx_queues_log_purged_t *reply = result->reply;
+    ngx_queues_api_queen_dead_t *ctx = api->data;
+
+    ngx_queues_json_t  out;
+
+    ctx->deleted += reply->deleted;
+
+    if (reply->more) {
+        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_purge_dead,
+                                    &ctx->filter, ngx_queues_api_queen_purged);
+        return;
+    }
+
+    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_json_bool(&out, "success", 1);
+    ngx_queues_json_uint(&out, "deleted", ctx->deleted);
+    ngx_queues_json_escaped(&out, "queue", &ctx->filter.name);
+    ngx_queues_api_queen_put_optional(&out, "consumerGroup",
+                                      &ctx->filter.group);
+    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
 }
 
 
 static void
 ngx_queues_api_queen_purge(ngx_queues_api_t *api)
 {
-    ngx_queues_api_queen_dead_t  *ctx;
+    ngx_queues_log_filter_t *filter = ngx_queues_api_queen_dead_read(api);
 
-    ctx = ngx_queues_api_queen_dead_read(api);
-    if (ctx == NULL) {
-        return;
+    if (filter && filter->name.len == 0) {
+        (void) ngx_queues_api_queen_invalid(api, "queue is required");
+
+    } else if (filter) {
+        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_purge_dead,
+                                    filter, ngx_queues_api_queen_purged);
     }
-
-    if (ctx->queue.len == 0) {
-        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
-                             "queue is required");
-        return;
-    }
-
-    ngx_queues_api_queen_purge_start(api);
 }
 
 
-static void
-ngx_queues_api_queen_purge_start(ngx_queues_api_t *api)
-{
-    ngx_queues_store_logs_t       call;
-    ngx_queues_api_queen_dead_t  *ctx;
+const ngx_queues_api_route_t  ngx_queues_api_queen_dead_routes[] = {
 
-    ctx = api->data;
+    NGX_QUEUES_API_QUEEN_GET("/api/v1/dlq", "QueenDeadLetters",
+                             "queen.read.deadLetters",
+                             ngx_queues_api_queen_dead),
 
-    ngx_queues_store_logs_init(&call, NGX_QUEUES_STORE_LOGS_PURGE_DEAD);
-    ngx_queues_store_logs_text(&call, &ctx->queue);
-    ngx_queues_store_logs_text(&call, &ctx->group);
+    NGX_QUEUES_API_QUEEN_DELETE("/api/v1/dlq", "QueenPurgeDeadLetters",
+                                "queen.admin.purgeDeadLetters",
+                                ngx_queues_api_queen_purge),
 
-    ngx_queues_api_queen_start(api, &call, ngx_queues_api_queen_purge_answer);
-}
-
-
-/* those of one group leave in steps */
-
-static void
-ngx_queues_api_queen_purge_answer(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result)
-{
-    ngx_queues_api_queen_out_t    out;
-    ngx_queues_api_queen_dead_t  *ctx;
-
-    ctx = api->data;
-    ctx->deleted += result->values[0].number;
-
-    if (result->values[1].number) {
-        ngx_queues_api_queen_purge_start(api);
-        return;
-    }
-
-    ngx_queues_api_queen_open(api, &out);
-    ngx_queues_api_queen_write(&out, "{'success':true,'deleted':%d,'queue':%s,"
-                               "'consumerGroup':%n}", ctx->deleted,
-                               &ctx->queue, &ctx->group);
-    ngx_queues_api_queen_close(&out, NGX_HTTP_OK);
-}
+    ngx_queues_api_null_route
+};

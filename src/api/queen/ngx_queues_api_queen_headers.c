@@ -12,27 +12,21 @@
 #include "ngx_queues_api_queen.h"
 
 
-#define NGX_QUEUES_API_QUEEN_HEADERS  ",\"headers\":"
-
-
 ngx_int_t
-ngx_queues_api_queen_append_headers(ngx_queues_api_t *api,
-    ngx_queues_base_json_value_t *headers, ngx_str_t *payload)
+ngx_queues_api_queen_read_headers(ngx_queues_api_input_t *in, void *member)
 {
-    u_char                        *p, *start;
-    ngx_uint_t                     count;
-    ngx_queues_base_json_iter_t    it;
-    ngx_queues_base_json_value_t   value;
+    ngx_str_t *payload = member;
 
-    if (headers->type == NGX_QUEUES_BASE_JSON_NULL) {
-        return NGX_OK;
-    }
+    ngx_uint_t                    count;
+    ngx_queues_json_t             out;
+    ngx_queues_base_json_iter_t   it;
+    ngx_queues_base_json_value_t  value;
 
-    if (headers->type != NGX_QUEUES_BASE_JSON_OBJECT) {
+    if (in->value.type != NGX_QUEUES_BASE_JSON_OBJECT) {
         goto invalid;
     }
 
-    ngx_queues_base_json_open(&it, headers);
+    ngx_queues_base_json_open(&it, &in->value);
 
     for (count = 0;
          ngx_queues_base_json_next(&it, NULL, &value) == NGX_OK;
@@ -47,29 +41,22 @@ ngx_queues_api_queen_append_headers(ngx_queues_api_t *api,
         return NGX_OK;
     }
 
-    start = ngx_pnalloc(api->op->pool,
-                        payload->len + sizeof(NGX_QUEUES_API_QUEEN_HEADERS)
-                        + headers->raw.len);
-    if (start == NULL) {
-        ngx_queues_api_no_memory(api);
+    ngx_queues_json_init(&out, in->api->op->pool,
+                         payload->len + in->value.raw.len);
+    ngx_queues_json_raw(&out, NULL, payload);
+    ngx_queues_json_raw(&out, "headers", &in->value.raw);
+
+    if (ngx_queues_json_finish(&out, payload) != NGX_OK) {
+        ngx_queues_api_no_memory(in->api);
         return NGX_ERROR;
     }
-
-    p = ngx_queues_api_queen_copy(start, payload);
-    p = ngx_queues_api_queen_literal(p, NGX_QUEUES_API_QUEEN_HEADERS);
-    p = ngx_queues_api_queen_copy(p, &headers->raw);
-
-    payload->data = start;
-    payload->len = p - start;
 
     return NGX_OK;
 
 invalid:
 
-    ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
-                         "headers must be an object whose values are strings");
-
-    return NGX_ERROR;
+    return ngx_queues_api_reject(in, "must be an object whose values are "
+                                 "strings");
 }
 
 

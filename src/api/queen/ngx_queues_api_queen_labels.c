@@ -1,221 +1,171 @@
 
 /* Namespaces, tasks, and sums over a project. */
 
-#include "ngx_queues_api_queen_extra.h"
+#include "ngx_queues_api_queen.h"
 
 
 #define NGX_QUEUES_API_QUEEN_LABELS_MAX  100
 
 
-typedef struct {
-    ngx_queues_api_queen_page_t   page;
-    ngx_uint_t                    tasks;     /* unsigned  tasks:1; */
-} ngx_queues_api_queen_labels_t;
+static void
+ngx_queues_api_queen_labels_respond(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    ngx_str_t *kind = api->data;
+    ngx_queues_log_labels_t *reply = result->reply;
+    ngx_queues_log_label_t *row = reply->labels.elts;
+
+    ngx_uint_t         i, tasks;
+    ngx_queues_json_t  out;
+
+    tasks = ngx_queues_text_is(kind, "T");
+
+    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_json_array(&out, tasks ? "tasks" : "namespaces");
+
+    for (i = 0; i < reply->labels.nelts; i++, row++) {
+        ngx_queues_json_object(&out, NULL);
+        ngx_queues_json_escaped(&out, tasks ? "task" : "namespace", &row->name);
+        ngx_queues_json_uint(&out, "queues", row->logs);
+        ngx_queues_json_uint(&out, "partitions", row->partitions);
+        ngx_queues_json_object(&out, "messages");
+        ngx_queues_json_uint(&out, "total", row->messages);
+        ngx_queues_json_uint(&out, "pending", row->pending);
+        ngx_queues_json_end_object(&out);
+        ngx_queues_json_end_object(&out);
+    }
+
+    ngx_queues_json_end_array(&out);
+
+    if (i && reply->more) {
+        ngx_queues_json_escaped(&out, "next", &row[-1].name);
+
+    } else {
+        ngx_queues_json_null(&out, "next");
+    }
+
+    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
+}
 
 
-static void ngx_queues_api_queen_namespaces(ngx_queues_api_t *api);
-static void ngx_queues_api_queen_tasks(ngx_queues_api_t *api);
-static void ngx_queues_api_queen_labels(ngx_queues_api_t *api,
-    ngx_uint_t tasks);
-static void ngx_queues_api_queen_labels_answer(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result);
-static void ngx_queues_api_queen_overview(ngx_queues_api_t *api);
-static void ngx_queues_api_queen_overview_answer(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result);
+static void
+ngx_queues_api_queen_labels(ngx_queues_api_t *api, ngx_str_t *kind)
+{
+    ngx_queues_log_filter_t  filter = { .label = *kind };
 
+    api->data = kind;
 
-const ngx_queues_api_route_t  ngx_queues_api_queen_labels_routes[] = {
-
-    { NGX_HTTP_GET,
-      ngx_string("/api/v1/resources/namespaces"),
-      ngx_string("QueenNamespaces"),
-      0,
-      ngx_string("queen.read.overview"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_queen_namespaces },
-
-    { NGX_HTTP_GET,
-      ngx_string("/api/v1/resources/tasks"),
-      ngx_string("QueenTasks"),
-      0,
-      ngx_string("queen.read.overview"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_queen_tasks },
-
-    { NGX_HTTP_GET,
-      ngx_string("/api/v1/resources/overview"),
-      ngx_string("QueenOverview"),
-      0,
-      ngx_string("queen.read.overview"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_queen_overview },
-
-    { NGX_HTTP_GET,
-      ngx_string("/api/v1/status"),
-      ngx_string("QueenOverview"),
-      0,
-      ngx_string("queen.read.overview"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_queen_overview },
-
-    ngx_queues_api_null_route
-};
+    if (ngx_queues_api_queen_any(api) == NGX_OK
+        && ngx_queues_api_queen_page(api, NGX_QUEUES_API_QUEEN_LABELS_MAX,
+                                     NGX_QUEUES_API_QUEEN_LABELS_MAX, &filter)
+           == NGX_OK)
+    {
+        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_labels, &filter,
+                                    ngx_queues_api_queen_labels_respond);
+    }
+}
 
 
 static void
 ngx_queues_api_queen_namespaces(ngx_queues_api_t *api)
 {
-    ngx_queues_api_queen_labels(api, 0);
+    static ngx_str_t  kind = ngx_string("N");
+
+    ngx_queues_api_queen_labels(api, &kind);
 }
 
 
 static void
 ngx_queues_api_queen_tasks(ngx_queues_api_t *api)
 {
-    ngx_queues_api_queen_labels(api, 1);
+    static ngx_str_t  kind = ngx_string("T");
+
+    ngx_queues_api_queen_labels(api, &kind);
 }
 
 
-static void
-ngx_queues_api_queen_labels(ngx_queues_api_t *api, ngx_uint_t tasks)
-{
-    ngx_str_t                       kind;
-    ngx_queues_store_logs_t         call;
-    ngx_queues_api_queen_labels_t  *ctx;
-
-    ctx = ngx_queues_api_context(api, sizeof(ngx_queues_api_queen_labels_t));
-    if (ctx == NULL) {
-        return;
-    }
-
-    ctx->tasks = tasks;
-
-    if (ngx_queues_api_queen_any(api) != NGX_OK
-        || ngx_queues_api_queen_page(api, NGX_QUEUES_API_QUEEN_LABELS_MAX,
-                                     NGX_QUEUES_API_QUEEN_LABELS_MAX,
-                                     &ctx->page)
-           != NGX_OK)
-    {
-        return;
-    }
-
-    kind.data = (u_char *) (tasks ? "T" : "N");
-    kind.len = 1;
-
-    ngx_queues_store_logs_init(&call, NGX_QUEUES_STORE_LOGS_LABELS);
-    ngx_queues_store_logs_text(&call, &kind);
-    ngx_queues_store_logs_text(&call, &ctx->page.after);
-    ngx_queues_store_logs_number(&call, ctx->page.limit);
-
-    ngx_queues_api_queen_start(api, &call, ngx_queues_api_queen_labels_answer);
-}
-
+/* Adds up the pages, and responds after the last one. */
 
 static void
-ngx_queues_api_queen_labels_answer(ngx_queues_api_t *api,
+ngx_queues_api_queen_overview_page(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
-    ngx_uint_t                      i;
-    ngx_queues_store_value_t       *row;
-    ngx_queues_api_queen_out_t      out;
-    ngx_queues_api_queen_labels_t  *ctx;
+    ngx_queues_log_overview_t *sum = api->data, *page = result->reply;
 
-    ctx = api->data;
-    row = NULL;
+    ngx_queues_json_t        out;
+    ngx_queues_log_filter_t  filter = { .after = page->next };
 
-    ngx_queues_api_queen_open(api, &out);
-    ngx_queues_api_queen_write(&out, "{'%c':[",
-                               ctx->tasks ? "tasks" : "namespaces");
+    sum->logs += page->logs;
+    sum->partitions += page->partitions;
+    sum->messages += page->messages;
+    sum->pushed += page->pushed;
+    sum->dead_letters += page->dead_letters;
+    sum->pending += page->pending;
+    sum->groups += page->groups;
 
-    for (i = 1; i < result->nvalues; i += NGX_QUEUES_STORE_OF_LABEL_NCOLUMNS) {
-        row = &result->values[i];
-
-        ngx_queues_api_queen_write(&out,
-            "{'%c':%s,'queues':%v,'partitions':%v,'messages':{'total':%v,"
-            "'pending':%v}},",
-            ctx->tasks ? "task" : "namespace",
-            &row[NGX_QUEUES_STORE_OF_LABEL_NAME].text,
-            &row[NGX_QUEUES_STORE_OF_LABEL_QUEUES],
-            &row[NGX_QUEUES_STORE_OF_LABEL_LANES],
-            &row[NGX_QUEUES_STORE_OF_LABEL_MESSAGES],
-            &row[NGX_QUEUES_STORE_OF_LABEL_PENDING]);
+    if (page->next.len) {
+        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_overview, &filter,
+                                    ngx_queues_api_queen_overview_page);
+        return;
     }
 
-    ngx_queues_api_queen_trim(&out);
+    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_json_uint(&out, "queues", sum->logs);
+    ngx_queues_json_uint(&out, "partitions", sum->partitions);
+    ngx_queues_json_uint(&out, "namespaces", page->namespaces);
+    ngx_queues_json_uint(&out, "tasks", page->tasks);
+    ngx_queues_json_uint(&out, "consumerGroups", sum->groups);
 
-    if (row && result->values[0].number) {
-        ngx_queues_api_queen_write(&out, "],'next':%s}",
-                                   &row[NGX_QUEUES_STORE_OF_LABEL_NAME].text);
+    ngx_queues_json_object(&out, "messages");
+    ngx_queues_api_queen_put_counts(&out, sum->messages, sum->pending,
+                                    sum->dead_letters);
+    ngx_queues_json_uint(&out, "pushed", sum->pushed);
+    ngx_queues_json_end_object(&out);
 
-    } else {
-        ngx_queues_api_queen_write(&out, "],'next':null}");
-    }
+    /* no rates are kept */
 
-    ngx_queues_api_queen_close(&out, NGX_HTTP_OK);
+    ngx_queues_api_queen_put_constant(&out,
+        "\"lag\":{\"time\":{\"avg\":0,\"median\":0,\"min\":0,\"max\":0},"
+        "\"offset\":{\"avg\":0,\"median\":0,\"min\":0,\"max\":0}},"
+        "\"throughput\":{\"ingestedPerSecond\":0,\"processedPerSecond\":0}");
+
+    ngx_queues_api_queen_put_time(&out, "timestamp",
+                                  ngx_queues_api_queen_now());
+    ngx_queues_json_uint(&out, "statsAge", 0);
+    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
 }
 
 
 static void
 ngx_queues_api_queen_overview(ngx_queues_api_t *api)
 {
-    uint64_t  *sums;
+    ngx_queues_log_filter_t  filter = { .after = ngx_null_string };
 
-    sums = ngx_queues_api_context(api,
-                           NGX_QUEUES_STORE_OF_SUM_NCOLUMNS * sizeof(uint64_t));
-    if (sums == NULL) {
-        return;
-    }
-
-    if (ngx_queues_api_queen_any(api) == NGX_OK) {
-        ngx_queues_api_queen_sum(api, NULL,
-                                 ngx_queues_api_queen_overview_answer);
+    if (ngx_queues_api_context(api, sizeof(ngx_queues_log_overview_t))
+        && ngx_queues_api_queen_any(api) == NGX_OK)
+    {
+        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_overview, &filter,
+                                    ngx_queues_api_queen_overview_page);
     }
 }
 
 
-static void
-ngx_queues_api_queen_overview_answer(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result)
-{
-    uint64_t                    *s, pending, done;
-    ngx_queues_api_queen_out_t   out;
+const ngx_queues_api_route_t  ngx_queues_api_queen_labels_routes[] = {
 
-    s = api->data;
+    NGX_QUEUES_API_QUEEN_GET("/api/v1/resources/namespaces", "QueenNamespaces",
+                             "queen.read.overview",
+                             ngx_queues_api_queen_namespaces),
 
-    if (ngx_queues_api_queen_summed(result, s)) {
-        ngx_queues_api_queen_sum(api,
-                         &result->values[NGX_QUEUES_STORE_OF_SUM_MORE].text,
-                         ngx_queues_api_queen_overview_answer);
-        return;
-    }
+    NGX_QUEUES_API_QUEEN_GET("/api/v1/resources/tasks", "QueenTasks",
+                             "queen.read.overview", ngx_queues_api_queen_tasks),
 
-    pending = s[NGX_QUEUES_STORE_OF_SUM_PENDING];
-    done = s[NGX_QUEUES_STORE_OF_SUM_MESSAGES]
-           - ngx_min(s[NGX_QUEUES_STORE_OF_SUM_MESSAGES], pending);
+    NGX_QUEUES_API_QUEEN_GET("/api/v1/resources/overview", "QueenOverview",
+                             "queen.read.overview",
+                             ngx_queues_api_queen_overview),
 
-    ngx_queues_api_queen_open(api, &out);
-    ngx_queues_api_queen_write(&out,
-        "{'queues':%d,'partitions':%d,'namespaces':%d,'tasks':%d,"
-        "'consumerGroups':%d,'messages':{'total':%d,'pending':%d,"
-        "'processing':0,'completed':%d,'failed':0,'deadLetter':%d,"
-        "'pushed':%d},",
-        s[NGX_QUEUES_STORE_OF_SUM_QUEUES], s[NGX_QUEUES_STORE_OF_SUM_LANES],
-        s[NGX_QUEUES_STORE_OF_SUM_SPACES], s[NGX_QUEUES_STORE_OF_SUM_TASKS],
-        s[NGX_QUEUES_STORE_OF_SUM_GROUPS],
-        s[NGX_QUEUES_STORE_OF_SUM_MESSAGES], pending, done,
-        s[NGX_QUEUES_STORE_OF_SUM_DEAD], s[NGX_QUEUES_STORE_OF_SUM_PUSHED]);
+    NGX_QUEUES_API_QUEEN_GET("/api/v1/status", "QueenOverview",
+                             "queen.read.overview",
+                             ngx_queues_api_queen_overview),
 
-    /* no rates are kept, so none are told */
-
-    ngx_queues_api_queen_write(&out,
-        "'lag':{'time':{'avg':0,'median':0,'min':0,'max':0},"
-        "'offset':{'avg':0,'median':0,'min':0,'max':0}},"
-        "'throughput':{'ingestedPerSecond':0,'processedPerSecond':0},"
-        "'timestamp':%t,'statsAge':0}", ngx_queues_api_queen_now());
-
-    ngx_queues_api_queen_close(&out, NGX_HTTP_OK);
-}
+    ngx_queues_api_null_route
+};

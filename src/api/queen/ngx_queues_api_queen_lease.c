@@ -5,147 +5,101 @@
 #define NGX_QUEUES_API_QUEEN_EXTENSION  60    /* seconds */
 
 
-static void ngx_queues_api_queen_extend(ngx_queues_api_t *api);
-static ngx_uint_t ngx_queues_api_queen_extend_seconds(ngx_queues_api_t *api);
-static void ngx_queues_api_queen_extend_done(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result);
-static void ngx_queues_api_queen_extend_answer(ngx_queues_api_t *api,
-    uint64_t renewed, uint64_t expires);
+/* A number is clamped.  Any other value is ignored. */
+
+static ngx_int_t
+ngx_queues_api_queen_read_seconds(ngx_queues_api_input_t *in, void *member)
+{
+    double  n;
+    u_char  text[NGX_INT64_LEN + 1];
+
+    if (in->value.type == NGX_QUEUES_BASE_JSON_NUMBER) {
+
+        /* the form of a JSON number is one that strtod() knows */
+
+        *ngx_snprintf(text, NGX_INT64_LEN, "%V", &in->value.raw) = '\0';
+
+        n = strtod((char *) text, NULL);
+        n = ngx_min(n, NGX_QUEUES_API_QUEEN_LEASE_MAX);
+
+        *(uint64_t *) member = n < 1 ? 1 : (uint64_t) n;
+    }
+
+    return NGX_OK;
+}
 
 
-static const ngx_str_t  ngx_queues_api_queen_extend_names[] = {
-    ngx_string("seconds")
+static const ngx_queues_api_field_t  ngx_queues_api_queen_extend_fields[] = {
+    ngx_queues_api_field("seconds", ngx_queues_api_queen_read_seconds,
+                         ngx_queues_log_extension_t, seconds),
+    ngx_queues_api_null_field
 };
 
 
-const ngx_queues_api_route_t  ngx_queues_api_queen_lease_routes[] = {
+/* Has both the documented members and those that clients look for. */
 
-    { NGX_HTTP_POST,
-      ngx_string("/api/v1/lease/{leaseId}/extend"),
-      ngx_string("QueenExtendLease"),
-      0,
-      ngx_string("queen.use.extend"),
-      NGX_QUEUES_API_ANY_BODY,
-      0,
-      ngx_queues_api_queen_extend },
+static void
+ngx_queues_api_queen_extend_respond(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    ngx_queues_log_extension_t *extension = api->data;
+    ngx_queues_log_extended_t *reply = result->reply;
 
-    ngx_queues_api_null_route
-};
+    ngx_queues_json_t  out;
+
+    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_json_uint(&out, "renewed", reply->renewed);
+    ngx_queues_api_queen_put_time(&out, "expiresAt", reply->deadline);
+    ngx_queues_json_escaped(&out, "leaseId", &extension->lease);
+    ngx_queues_json_bool(&out, "success", reply->renewed != 0);
+    ngx_queues_api_queen_put_time(&out, "newExpiresAt", reply->deadline);
+    ngx_queues_api_queen_put_time(&out, "lease_expires_at", reply->deadline);
+    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
+}
 
 
 static void
 ngx_queues_api_queen_extend(ngx_queues_api_t *api)
 {
-    ngx_str_t   lease, *text;
-    ngx_uint_t  seconds;
+    const char                  *error;
+    ngx_queues_api_input_t       body = { .api = api };
+    ngx_queues_log_extension_t  *args;
 
-    text = ngx_queues_api_context(api, sizeof(ngx_str_t));
-    if (text == NULL) {
-        return;
-    }
+    static const ngx_queues_api_policy_t  lenient = {
+        .match = ngx_queues_base_json_equal
+    };
 
-    lease = ngx_queues_api_capture(api, "leaseId");
+    args = ngx_queues_api_context(api, sizeof(ngx_queues_log_extension_t));
 
-    if (ngx_queues_api_queen_text(api, &lease, "leaseId", text) != NGX_OK) {
-        return;
-    }
-
-    seconds = ngx_queues_api_queen_extend_seconds(api);
-
-    api->reply = ngx_queues_api_queen_extend_done;
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_log_extend(&api->root, text, seconds,
-                                    ngx_queues_api_done, api));
-}
-
-
-/* a body that says nothing of it, whatever it is, is as good as none */
-
-static ngx_uint_t
-ngx_queues_api_queen_extend_seconds(ngx_queues_api_t *api)
-{
-    double                         n;
-    u_char                        *p, text[NGX_INT64_LEN + 1];
-    size_t                         len;
-    const char                    *error;
-    ngx_queues_base_json_value_t   body, value;
-
-    if (ngx_queues_base_json_parse(&api->op->body, &body, &error) != NGX_OK
-        || body.type != NGX_QUEUES_BASE_JSON_OBJECT)
+    if (args == NULL
+        || ngx_queues_api_queen_capture(api, "leaseId", &args->lease) != NGX_OK)
     {
-        return NGX_QUEUES_API_QUEEN_EXTENSION;
-    }
-
-    (void) ngx_queues_api_queen_read(&body, ngx_queues_api_queen_extend_names,
-                                     1, &value);
-
-    if (value.type != NGX_QUEUES_BASE_JSON_NUMBER) {
-        return NGX_QUEUES_API_QUEEN_EXTENSION;
-    }
-
-    /* the form of a JSON number is one that strtod() knows */
-
-    len = ngx_min(value.raw.len, sizeof(text) - 1);
-    p = ngx_cpymem(text, value.raw.data, len);
-    *p = '\0';
-
-    n = strtod((char *) text, NULL);
-
-    if (n < 1) {
-        return 1;
-    }
-
-    return n < NGX_QUEUES_API_QUEEN_LEASE_MAX
-           ? (ngx_uint_t) n : NGX_QUEUES_API_QUEEN_LEASE_MAX;
-}
-
-
-static void
-ngx_queues_api_queen_extend_done(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result)
-{
-    ngx_queues_api_queen_extend_answer(api, result->log->renewed,
-                                       result->log->expires);
-}
-
-
-/* the keys of the API page, and those that clients look for */
-
-static void
-ngx_queues_api_queen_extend_answer(ngx_queues_api_t *api, uint64_t renewed,
-    uint64_t expires)
-{
-    u_char      *p, *start, text[NGX_QUEUES_BASE_MOMENT_LEN + 2];
-    ngx_str_t   *lease, moment;
-
-    lease = api->data;
-
-    start = ngx_queues_api_alloc(api,
-                sizeof("{\"renewed\":,\"expiresAt\":,\"leaseId\":\"\","
-                       "\"success\":false,\"newExpiresAt\":,"
-                       "\"lease_expires_at\":}")
-                + NGX_INT64_LEN + lease->len + 3 * sizeof(text));
-    if (start == NULL) {
         return;
     }
 
-    ngx_str_set(&moment, "null");
+    args->seconds = NGX_QUEUES_API_QUEEN_EXTENSION;
+    body.policy = &lenient;
 
-    if (expires) {
-        p = text;
-        *p++ = '"';
-        p = ngx_queues_base_moment_print(p, expires);
-        *p++ = '"';
+    /* an invalid body is the same as none */
 
-        moment.data = text;
-        moment.len = p - text;
+    if (ngx_queues_base_json_parse(&api->op->body, &body.value, &error)
+        == NGX_OK
+        && body.value.type == NGX_QUEUES_BASE_JSON_OBJECT)
+    {
+        (void) ngx_queues_api_read(&body, ngx_queues_api_queen_extend_fields,
+                                   args);
     }
 
-    p = ngx_sprintf(start, "{\"renewed\":%uL,\"expiresAt\":%V,"
-                    "\"leaseId\":\"%V\",\"success\":%s,\"newExpiresAt\":%V,"
-                    "\"lease_expires_at\":%V}", renewed, &moment, lease,
-                    renewed ? "true" : "false", &moment, &moment);
-
-    ngx_queues_api_answer(api, NGX_HTTP_OK, start, p);
+    ngx_queues_api_queen_invoke(api, ngx_queues_store_log_extend, args,
+                                ngx_queues_api_queen_extend_respond);
 }
+
+
+const ngx_queues_api_route_t  ngx_queues_api_queen_lease_routes[] = {
+
+    NGX_QUEUES_API_QUEEN_POST("/api/v1/lease/{leaseId}/extend",
+                              "QueenExtendLease", "queen.use.extend", 0, 0,
+                              ngx_queues_api_queen_extend),
+
+    ngx_queues_api_null_route
+};

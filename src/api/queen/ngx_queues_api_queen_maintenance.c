@@ -4,105 +4,85 @@
  * ever while theirs is on: it is kept and told for those who ask.
  */
 
-#include "ngx_queues_api_queen_extra.h"
+#include "ngx_queues_api_queen.h"
 
 
-static void ngx_queues_api_queen_maintenance(ngx_queues_api_t *api);
-static void ngx_queues_api_queen_maintenance_answer(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result);
-static void ngx_queues_api_queen_switch_push(ngx_queues_api_t *api);
-static void ngx_queues_api_queen_switch_push_answer(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result);
-static void ngx_queues_api_queen_switch_pop(ngx_queues_api_t *api);
-static void ngx_queues_api_queen_show_pop(ngx_queues_api_t *api);
-static void ngx_queues_api_queen_switch_pop_answer(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result);
-static void ngx_queues_api_queen_switch(ngx_queues_api_t *api,
-    const char *kind, ngx_queues_api_reply_pt answer);
-static void ngx_queues_api_queen_switch_call(ngx_queues_api_t *api,
-    const char *kind, const char *value,
-    ngx_queues_api_reply_pt answer);
-
-
-/* the columns of log_switch */
-
-typedef enum {
-    NGX_QUEUES_API_QUEEN_SWITCH_PUSH = 0,
-    NGX_QUEUES_API_QUEEN_SWITCH_POP
-} ngx_queues_api_queen_switch_e;
-
-
-static const ngx_str_t  ngx_queues_api_queen_switch_names[] = {
-    ngx_string("enabled")
+static const ngx_queues_api_field_t  ngx_queues_api_queen_switch_fields[] = {
+    { ngx_string("enabled"), ngx_queues_api_queen_read_bool,
+      .flags = NGX_QUEUES_API_ALWAYS },
+    ngx_queues_api_null_field
 };
 
 
-const ngx_queues_api_route_t  ngx_queues_api_queen_maintenance_routes[] = {
+/* Sets the switch of this kind.  If kind is empty, only reads both. */
 
-    { NGX_HTTP_GET,
-      ngx_string("/api/v1/system/maintenance"),
-      ngx_string("QueenMaintenance"),
-      0,
-      ngx_string("queen.admin.maintenance"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_queen_maintenance },
+static void
+ngx_queues_api_queen_switch(ngx_queues_api_t *api, const char *kind,
+    ngx_queues_api_reply_pt respond)
+{
+    ngx_uint_t               enabled;
+    ngx_queues_log_switch_t  args = { .kind = ngx_null_string };
 
-    { NGX_HTTP_POST,
-      ngx_string("/api/v1/system/maintenance"),
-      ngx_string("QueenMaintenance"),
-      0,
-      ngx_string("queen.admin.maintenance"),
-      NGX_QUEUES_API_ANY_BODY,
-      NGX_QUEUES_API_SMALL_BODY,
-      ngx_queues_api_queen_switch_push },
+    if (*kind) {
+        if (ngx_queues_api_queen_body(api, ngx_queues_api_queen_switch_fields,
+                                      &enabled)
+            != NGX_OK)
+        {
+            return;
+        }
 
-    { NGX_HTTP_GET,
-      ngx_string("/api/v1/system/maintenance/pop"),
-      ngx_string("QueenMaintenance"),
-      0,
-      ngx_string("queen.admin.maintenance"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_queen_show_pop },
+        args.kind = (ngx_str_t) { ngx_strlen(kind), (u_char *) kind };
+        args.enabled = (ngx_str_t) { 1, (u_char *) (enabled ? "1" : "0") };
+    }
 
-    { NGX_HTTP_POST,
-      ngx_string("/api/v1/system/maintenance/pop"),
-      ngx_string("QueenMaintenance"),
-      0,
-      ngx_string("queen.admin.maintenance"),
-      NGX_QUEUES_API_ANY_BODY,
-      NGX_QUEUES_API_SMALL_BODY,
-      ngx_queues_api_queen_switch_pop },
+    if (ngx_queues_api_queen_any(api) == NGX_OK) {
+        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_switch, &args,
+                                    respond);
+    }
+}
 
-    ngx_queues_api_null_route
-};
+
+static void
+ngx_queues_api_queen_maintenance_respond(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    ngx_queues_log_paused_t *paused = result->reply;
+
+    ngx_queues_json_t  out;
+
+    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_json_bool(&out, "maintenanceMode", paused->push);
+    ngx_queues_json_bool(&out, "popMaintenanceMode", paused->pop);
+    ngx_queues_api_queen_put_constant(&out,
+        "\"bufferedMessages\":0,\"bufferHealthy\":true,"
+        "\"bufferStats\":{\"pending\":0,\"failed\":0}");
+    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
+}
 
 
 static void
 ngx_queues_api_queen_maintenance(ngx_queues_api_t *api)
 {
-    ngx_queues_api_queen_switch_call(api, "", "",
-                                     ngx_queues_api_queen_maintenance_answer);
+    ngx_queues_api_queen_switch(api, "",
+                                ngx_queues_api_queen_maintenance_respond);
 }
 
 
 static void
-ngx_queues_api_queen_maintenance_answer(ngx_queues_api_t *api,
+ngx_queues_api_queen_push_switched(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
-    ngx_queues_store_value_t    *v;
-    ngx_queues_api_queen_out_t   out;
+    ngx_queues_log_paused_t *paused = result->reply;
 
-    v = result->values;
+    ngx_queues_json_t  out;
 
-    ngx_queues_api_queen_open(api, &out);
-    ngx_queues_api_queen_write(&out,
-        "{'maintenanceMode':%b,'popMaintenanceMode':%b,'bufferedMessages':0,"
-        "'bufferHealthy':true,'bufferStats':{'pending':0,'failed':0}}",
-        (ngx_uint_t) v[NGX_QUEUES_API_QUEEN_SWITCH_PUSH].number,
-        (ngx_uint_t) v[NGX_QUEUES_API_QUEEN_SWITCH_POP].number);
-    ngx_queues_api_queen_close(&out, NGX_HTTP_OK);
+    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_json_bool(&out, "maintenanceMode", paused->push);
+    ngx_queues_json_uint(&out, "bufferedMessages", 0);
+    ngx_queues_json_bool(&out, "bufferHealthy", 1);
+    ngx_queues_json_format(&out, "message", "Maintenance mode is %s; messages "
+                           "are stored as usual", paused->push ? "on" : "off");
+    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
 }
 
 
@@ -110,109 +90,60 @@ static void
 ngx_queues_api_queen_switch_push(ngx_queues_api_t *api)
 {
     ngx_queues_api_queen_switch(api, "push",
-                                ngx_queues_api_queen_switch_push_answer);
+                                ngx_queues_api_queen_push_switched);
 }
 
 
 static void
-ngx_queues_api_queen_switch_push_answer(ngx_queues_api_t *api,
+ngx_queues_api_queen_pop_switched(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
-    ngx_uint_t                  on;
-    ngx_queues_api_queen_out_t  out;
+    ngx_queues_log_paused_t *paused = result->reply;
 
-    on = (ngx_uint_t) result->values[NGX_QUEUES_API_QUEEN_SWITCH_PUSH].number;
+    ngx_queues_json_t  out;
 
-    ngx_queues_api_queen_open(api, &out);
-    ngx_queues_api_queen_write(&out,
-        "{'maintenanceMode':%b,'bufferedMessages':0,'bufferHealthy':true,"
-        "'message':'Maintenance mode is %c; messages are stored as usual'}",
-        on, on ? "on" : "off");
-    ngx_queues_api_queen_close(&out, NGX_HTTP_OK);
+    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_json_bool(&out, "popMaintenanceMode", paused->pop);
+    ngx_queues_json_format(&out, "message", "Pop maintenance mode is %s",
+                           paused->pop ? "on; pops return no messages"
+                                       : "off; pops deliver");
+    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
 }
 
 
 static void
 ngx_queues_api_queen_switch_pop(ngx_queues_api_t *api)
 {
-    ngx_queues_api_queen_switch(api, "pop",
-                                ngx_queues_api_queen_switch_pop_answer);
+    ngx_queues_api_queen_switch(api, "pop", ngx_queues_api_queen_pop_switched);
 }
 
 
 static void
 ngx_queues_api_queen_show_pop(ngx_queues_api_t *api)
 {
-    ngx_queues_api_queen_switch_call(api, "", "",
-                                     ngx_queues_api_queen_switch_pop_answer);
+    ngx_queues_api_queen_switch(api, "", ngx_queues_api_queen_pop_switched);
 }
 
 
-static void
-ngx_queues_api_queen_switch_pop_answer(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result)
-{
-    ngx_uint_t                  on;
-    ngx_queues_api_queen_out_t  out;
+const ngx_queues_api_route_t  ngx_queues_api_queen_maintenance_routes[] = {
 
-    on = (ngx_uint_t) result->values[NGX_QUEUES_API_QUEEN_SWITCH_POP].number;
+    NGX_QUEUES_API_QUEEN_GET("/api/v1/system/maintenance", "QueenMaintenance",
+                             "queen.admin.maintenance",
+                             ngx_queues_api_queen_maintenance),
 
-    ngx_queues_api_queen_open(api, &out);
-    ngx_queues_api_queen_write(&out,
-        "{'popMaintenanceMode':%b,'message':'Pop maintenance mode is %c; pops "
-        "%c'}", on, on ? "on" : "off",
-        on ? "return no messages" : "deliver");
-    ngx_queues_api_queen_close(&out, NGX_HTTP_OK);
-}
+    NGX_QUEUES_API_QUEEN_POST("/api/v1/system/maintenance", "QueenMaintenance",
+                              "queen.admin.maintenance", 0,
+                              NGX_QUEUES_API_SMALL_BODY,
+                              ngx_queues_api_queen_switch_push),
 
+    NGX_QUEUES_API_QUEEN_GET("/api/v1/system/maintenance/pop",
+                             "QueenMaintenance", "queen.admin.maintenance",
+                             ngx_queues_api_queen_show_pop),
 
-static void
-ngx_queues_api_queen_switch(ngx_queues_api_t *api, const char *kind,
-    ngx_queues_api_reply_pt answer)
-{
-    ngx_queues_base_json_value_t  value;
+    NGX_QUEUES_API_QUEEN_POST("/api/v1/system/maintenance/pop",
+                              "QueenMaintenance", "queen.admin.maintenance", 0,
+                              NGX_QUEUES_API_SMALL_BODY,
+                              ngx_queues_api_queen_switch_pop),
 
-    if (ngx_queues_api_queen_body(api, ngx_queues_api_queen_switch_names, 1,
-                                  &value)
-        != NGX_OK)
-    {
-        return;
-    }
-
-    if (value.type != NGX_QUEUES_BASE_JSON_TRUE
-        && value.type != NGX_QUEUES_BASE_JSON_FALSE)
-    {
-        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
-                             "enabled must be a boolean");
-        return;
-    }
-
-    ngx_queues_api_queen_switch_call(api, kind,
-                                     value.type == NGX_QUEUES_BASE_JSON_TRUE
-                                     ? "1" : "0", answer);
-}
-
-
-static void
-ngx_queues_api_queen_switch_call(ngx_queues_api_t *api, const char *kind,
-    const char *value, ngx_queues_api_reply_pt answer)
-{
-    ngx_str_t                text;
-    ngx_queues_store_logs_t  call;
-
-    if (ngx_queues_api_queen_any(api) != NGX_OK) {
-        return;
-    }
-
-    ngx_queues_store_logs_init(&call, NGX_QUEUES_STORE_LOGS_SWITCH);
-
-    text.data = (u_char *) kind;
-    text.len = ngx_strlen(kind);
-    ngx_queues_store_logs_text(&call, &text);
-
-    text.data = (u_char *) value;
-    text.len = ngx_strlen(value);
-    ngx_queues_store_logs_text(&call, &text);
-
-    ngx_queues_api_queen_start(api, &call, answer);
-}
+    ngx_queues_api_null_route
+};

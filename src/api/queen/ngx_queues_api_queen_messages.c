@@ -1,7 +1,7 @@
 
-/* Messages are looked at, as lists. */
+/* Inspects stored messages, and deletes or retries their dead letters. */
 
-#include "ngx_queues_api_queen_extra.h"
+#include "ngx_queues_api_queen.h"
 
 
 #define NGX_QUEUES_API_QUEEN_MESSAGES_MAX  200
@@ -11,320 +11,487 @@
 #define NGX_QUEUES_API_QUEEN_EVER          9999999999999ULL
 
 
-typedef enum {
-    NGX_QUEUES_API_QUEEN_MESSAGES_QUEUE = 0,
-    NGX_QUEUES_API_QUEEN_MESSAGES_LANE,
-    NGX_QUEUES_API_QUEEN_MESSAGES_NS,
-    NGX_QUEUES_API_QUEEN_MESSAGES_SPACE,
-    NGX_QUEUES_API_QUEEN_MESSAGES_TASK,
-    NGX_QUEUES_API_QUEEN_MESSAGES_STATUS,
-    NGX_QUEUES_API_QUEEN_MESSAGES_FROM,
-    NGX_QUEUES_API_QUEEN_MESSAGES_TO,
-    NGX_QUEUES_API_QUEEN_MESSAGES_NPARAMETERS
-} ngx_queues_api_queen_messages_parameter_e;
-
-
 typedef struct {
-    ngx_str_t                     status;    /* empty: any */
-    ngx_queues_api_queen_out_t    out;
-    ngx_uint_t                    queue_mode;
-    uint64_t                      groups;
+    ngx_queues_log_filter_t  filter;
+    ngx_str_t                status;    /* empty: any */
 } ngx_queues_api_queen_messages_t;
 
 
-static void ngx_queues_api_queen_messages(ngx_queues_api_t *api);
-static ngx_int_t ngx_queues_api_queen_messages_times(ngx_queues_api_t *api,
-    ngx_str_t *values, uint64_t *from, uint64_t *to);
-static ngx_int_t ngx_queues_api_queen_messages_args(ngx_queues_api_t *api,
-    ngx_str_t *values, ngx_queues_store_logs_t *call);
-static void ngx_queues_api_queen_messages_answer(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result);
-static ngx_int_t ngx_queues_api_queen_messages_row(ngx_queues_api_t *api,
-    ngx_queues_store_value_t *row);
+static ngx_int_t
+ngx_queues_api_queen_read_bound(ngx_queues_api_input_t *in, void *member)
+{
+    if (ngx_queues_base_moment_parse(&in->value.raw, member) == NGX_OK) {
+        return NGX_OK;
+    }
+
+    return ngx_queues_api_queen_invalid(in->api, "from and to must be "
+                                  "timestamps such as 2026-10-13T17:02:40Z");
+}
 
 
-static const ngx_str_t  ngx_queues_api_queen_messages_names[] = {
-    ngx_string("queue"),
-    ngx_string("partition"),
-    ngx_string("ns"),
-    ngx_string("namespace"),
-    ngx_string("task"),
-    ngx_string("status"),
-    ngx_string("from"),
-    ngx_string("to")
+static const ngx_queues_api_field_t  ngx_queues_api_queen_period_query[] = {
+    ngx_queues_api_field("from", ngx_queues_api_queen_read_bound,
+                         ngx_queues_log_filter_t, from),
+    ngx_queues_api_field("to", ngx_queues_api_queen_read_bound,
+                         ngx_queues_log_filter_t, to),
+    ngx_queues_api_null_field
 };
 
 
-const ngx_queues_api_route_t  ngx_queues_api_queen_messages_routes[] = {
-
-    { NGX_HTTP_GET,
-      ngx_string("/api/v1/messages"),
-      ngx_string("QueenMessages"),
-      0,
-      ngx_string("queen.read.messages"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_queen_messages },
-
-    ngx_queues_api_null_route
+static const ngx_queues_api_field_t  ngx_queues_api_queen_messages_query[] = {
+    ngx_queues_api_field("queue", ngx_queues_api_queen_read_queue,
+                         ngx_queues_api_queen_messages_t, filter.name,
+                         .flags = NGX_QUEUES_API_ALWAYS),
+    ngx_queues_api_field("partition", ngx_queues_api_queen_read_name,
+                         ngx_queues_api_queen_messages_t,
+                         filter.partition_name),
+    ngx_queues_api_field("namespace", ngx_queues_api_queen_read_raw,
+                         ngx_queues_api_queen_messages_t, filter.namespace),
+    ngx_queues_api_field("ns", ngx_queues_api_queen_read_name,
+                         ngx_queues_api_queen_messages_t, filter.namespace,
+                         .flags = NGX_QUEUES_API_ALWAYS),
+    ngx_queues_api_field("task", ngx_queues_api_queen_read_name,
+                         ngx_queues_api_queen_messages_t, filter.task),
+    ngx_queues_api_field("status", ngx_queues_api_queen_read_raw,
+                         ngx_queues_api_queen_messages_t, status),
+    ngx_queues_api_null_field
 };
+
+
+/* The status of a message in queue mode alone. */
+
+static const char *
+ngx_queues_api_queen_queue_status(ngx_queues_log_state_t *state,
+    uint64_t offset)
+{
+    if ((uint64_t) ngx_max(state->committed, 0) >= offset) {
+        return "completed";
+    }
+
+    return state->lease_deadline > 0 ? "processing" : "pending";
+}
+
+
+static const char *
+ngx_queues_api_queen_status(ngx_queues_log_state_t *state, uint64_t offset)
+{
+    if (state->dead) {
+        return "dead_letter";
+    }
+
+    if (state->queue_mode || state->groups == 0) {
+        return ngx_queues_api_queen_queue_status(state, offset);
+    }
+
+    return state->passed == state->groups ? "completed" : "pending";
+}
+
+
+static void
+ngx_queues_api_queen_put_mode(ngx_queues_json_t *out,
+    ngx_queues_log_state_t *state)
+{
+    const char  *type;
+
+    if (state->queue_mode) {
+        type = state->groups ? "hybrid" : "queue";
+
+    } else {
+        type = state->groups ? "bus" : "none";
+    }
+
+    ngx_queues_json_object(out, "mode");
+    ngx_queues_json_bool(out, "hasQueueMode", state->queue_mode);
+    ngx_queues_json_uint(out, "busGroupsCount", state->groups);
+    ngx_queues_json_cstring(out, "type", type);
+    ngx_queues_json_end_object(out);
+}
+
+
+static void
+ngx_queues_api_queen_put_path(ngx_queues_json_t *out, ngx_str_t *queue,
+    ngx_str_t *partition)
+{
+    ngx_queues_json_open_string(out, "queuePath");
+    ngx_queues_json_append(out, queue->data, queue->len);
+    ngx_queues_json_append(out, "/", 1);
+    ngx_queues_json_append(out, partition->data, partition->len);
+    ngx_queues_json_close_string(out);
+}
+
+
+static void
+ngx_queues_api_queen_put_entry(ngx_queues_json_t *out,
+    ngx_queues_log_entry_t *row, const char *status)
+{
+    ngx_str_t                data;
+    ngx_queues_store_lane_t  place = { row->log_id, row->partition };
+
+    data = ngx_queues_api_queen_strip_headers(&row->payload);
+
+    ngx_queues_json_object(out, NULL);
+    ngx_queues_api_queen_put_message(out, "id", &place, row->offset,
+                                     row->created);
+    ngx_queues_json_escaped(out, "transactionId", &row->transaction_id);
+    ngx_queues_api_queen_put_partition(out, "partitionId", row->log_id,
+                                       row->partition);
+    ngx_queues_api_queen_put_path(out, &row->name, &row->partition_name);
+    ngx_queues_json_escaped(out, "queue", &row->name);
+    ngx_queues_json_escaped(out, "partition", &row->partition_name);
+    ngx_queues_json_escaped(out, "namespace", &row->namespace);
+    ngx_queues_json_escaped(out, "task", &row->task);
+    ngx_queues_json_cstring(out, "status", status);
+
+    if (row->state.queue_mode) {
+        status = ngx_queues_api_queen_queue_status(&row->state, row->offset);
+        ngx_queues_json_cstring(out, "queueStatus", status);
+
+    } else {
+        ngx_queues_json_null(out, "queueStatus");
+    }
+
+    ngx_queues_json_object(out, "busStatus");
+    ngx_queues_json_uint(out, "consumedBy", row->state.passed);
+    ngx_queues_json_uint(out, "totalGroups", row->state.groups);
+    ngx_queues_json_end_object(out);
+
+    ngx_queues_api_queen_put_optional(out, "traceId", &row->trace_id);
+    ngx_queues_api_queen_put_optional(out, "producerSub", &row->producer);
+    ngx_queues_api_queen_put_time(out, "createdAt", row->created);
+    ngx_queues_api_queen_put_time(out, "leaseExpiresAt",
+                                  row->state.lease_deadline);
+    ngx_queues_json_raw(out, "data", &data);
+    ngx_queues_json_raw(out, "payload", &row->payload);
+    ngx_queues_json_end_object(out);
+}
+
+
+static void
+ngx_queues_api_queen_messages_respond(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    ngx_queues_log_entries_t *reply = result->reply;
+    ngx_queues_log_entry_t *row = reply->messages.elts;
+    ngx_queues_api_queen_messages_t *ctx = api->data;
+
+    ngx_uint_t               i;
+    const char              *status;
+    ngx_queues_json_t        out;
+    ngx_queues_log_state_t   all = { .groups = 0 };
+
+    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_json_array(&out, "messages");
+
+    for (i = 0; i < reply->messages.nelts; i++, row++) {
+        all.queue_mode |= row->state.queue_mode;
+        all.groups = ngx_max(all.groups, row->state.groups);
+
+        status = ngx_queues_api_queen_status(&row->state, row->offset);
+
+        if (ctx->status.len && !ngx_queues_text_is(&ctx->status, status)) {
+            continue;
+        }
+
+        if (row->encrypted
+            && ngx_queues_api_queen_unseal(api, &row->payload) != NGX_OK)
+        {
+            return;
+        }
+
+        ngx_queues_api_queen_put_entry(&out, row, status);
+    }
+
+    ngx_queues_json_end_array(&out);
+    ngx_queues_api_queen_put_mode(&out, &all);
+    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
+}
 
 
 static void
 ngx_queues_api_queen_messages(ngx_queues_api_t *api)
 {
-    uint64_t                          from, to;
-    ngx_queues_store_logs_t           call;
-    ngx_queues_api_queen_page_t       page;
     ngx_queues_api_queen_messages_t  *ctx;
-    ngx_str_t  values[NGX_QUEUES_API_QUEEN_MESSAGES_NPARAMETERS];
 
     ctx = ngx_queues_api_context(api, sizeof(ngx_queues_api_queen_messages_t));
     if (ctx == NULL) {
         return;
     }
 
-    ngx_queues_store_logs_init(&call, NGX_QUEUES_STORE_LOGS_MESSAGES);
+    ctx->filter.from = ngx_queues_api_queen_now() - NGX_QUEUES_API_QUEEN_HOUR;
+    ctx->filter.to = NGX_QUEUES_API_QUEEN_EVER;
 
-    if (ngx_queues_api_queen_query(api, ngx_queues_api_queen_messages_names,
-                                   NGX_QUEUES_API_QUEEN_MESSAGES_NPARAMETERS,
-                                   values)
-        != NGX_OK
-        || ngx_queues_api_queen_messages_times(api, values, &from, &to)
-           != NGX_OK
-        || ngx_queues_api_queen_page(api, NGX_QUEUES_API_QUEEN_MESSAGES_MAX,
-                                     NGX_QUEUES_API_QUEEN_MESSAGES_MAX, &page)
-           != NGX_OK
-        || ngx_queues_api_queen_messages_args(api, values, &call) != NGX_OK)
+    if (ngx_queues_api_queen_query(api, ngx_queues_api_queen_period_query,
+                                   &ctx->filter)
+        == NGX_OK
+        && ngx_queues_api_queen_page(api, NGX_QUEUES_API_QUEEN_MESSAGES_MAX,
+                                     NGX_QUEUES_API_QUEEN_MESSAGES_MAX,
+                                     &ctx->filter)
+           == NGX_OK
+        && ngx_queues_api_queen_query(api, ngx_queues_api_queen_messages_query,
+                                      ctx)
+           == NGX_OK)
     {
-        return;
+        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_messages,
+                                    &ctx->filter,
+                                    ngx_queues_api_queen_messages_respond);
     }
-
-    ctx->status = values[NGX_QUEUES_API_QUEEN_MESSAGES_STATUS];
-
-    ngx_queues_store_logs_number(&call, from);
-    ngx_queues_store_logs_number(&call, to);
-    ngx_queues_store_logs_number(&call, page.offset);
-    ngx_queues_store_logs_number(&call, page.limit);
-
-    ngx_queues_api_queen_start(api, &call,
-                               ngx_queues_api_queen_messages_answer);
 }
 
 
-/* the last hour where nothing is said */
+#define ngx_queues_api_queen_consumed(consumer, message)                      \
+    ((uint64_t) ngx_max((consumer)->committed, 0) >= (message)->offset)
 
-static ngx_int_t
-ngx_queues_api_queen_messages_times(ngx_queues_api_t *api, ngx_str_t *values,
-    uint64_t *from, uint64_t *to)
+
+static ngx_queues_log_state_t
+ngx_queues_api_queen_message_state(ngx_queues_log_detail_t *message)
 {
-    ngx_str_t  *first, *last;
+    ngx_queues_log_consumer_t *row = message->consumers.elts;
 
-    first = &values[NGX_QUEUES_API_QUEEN_MESSAGES_FROM];
-    last = &values[NGX_QUEUES_API_QUEEN_MESSAGES_TO];
+    ngx_uint_t              i;
+    ngx_queues_log_state_t  state = { .dead = message->dead_letters.nelts };
 
-    *from = ngx_queues_api_queen_now() - NGX_QUEUES_API_QUEEN_HOUR;
-    *to = NGX_QUEUES_API_QUEEN_EVER;
+    for (i = 0; i < message->consumers.nelts; i++, row++) {
 
-    if ((first->len && ngx_queues_base_moment_parse(first, from) != NGX_OK)
-        || (last->len && ngx_queues_base_moment_parse(last, to) != NGX_OK))
-    {
-        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
-                             "from and to must be timestamps such as "
-                             "2026-10-13T17:02:40Z");
-        return NGX_ERROR;
+        if (ngx_queues_text_is(&row->group, NGX_QUEUES_API_QUEEN_NO_GROUP)) {
+            state.queue_mode = 1;
+            state.committed = row->committed;
+            state.lease_deadline = row->lease_deadline;
+
+        } else {
+            state.groups++;
+            state.passed += ngx_queues_api_queen_consumed(row, message);
+        }
     }
 
-    return NGX_OK;
+    return state;
 }
 
 
-/* queue, lane and labels */
+/* The settings are "w:Q:lease:retry:delay:window:...". */
 
-static ngx_int_t
-ngx_queues_api_queen_messages_args(ngx_queues_api_t *api, ngx_str_t *values,
-    ngx_queues_store_logs_t *call)
+static void
+ngx_queues_api_queen_put_config(ngx_queues_json_t *out, ngx_str_t settings)
 {
-    ngx_str_t   text;
+    ngx_str_t   word;
     ngx_uint_t  i;
 
-    if (values[NGX_QUEUES_API_QUEEN_MESSAGES_NS].len == 0) {
-        values[NGX_QUEUES_API_QUEEN_MESSAGES_NS]
-                                 = values[NGX_QUEUES_API_QUEEN_MESSAGES_SPACE];
+    static const char  *names[] = {
+        "leaseTime", "retryLimit", "delayedProcessing", "windowBuffer", NULL
+    };
+
+    (void) ngx_queues_base_word(&settings, ':', &word);
+    (void) ngx_queues_base_word(&settings, ':', &word);
+
+    ngx_queues_json_object(out, "queueConfig");
+
+    for (i = 0; names[i]; i++) {
+        if (ngx_queues_base_word(&settings, ':', &word) == NGX_OK) {
+            ngx_queues_json_raw(out, names[i], &word);
+        }
     }
 
-    for (i = 0; i <= NGX_QUEUES_API_QUEEN_MESSAGES_TASK; i++) {
-
-        if (i == NGX_QUEUES_API_QUEEN_MESSAGES_SPACE) {
-            continue;
-        }
-
-        if (ngx_queues_api_queen_word(api,
-                      (char *) ngx_queues_api_queen_messages_names[i].data,
-                      &values[i], &text)
-            != NGX_OK
-            || (i == NGX_QUEUES_API_QUEEN_MESSAGES_QUEUE
-                && ngx_queues_api_queen_of(api, &text) != NGX_OK))
-        {
-            return NGX_ERROR;
-        }
-
-        ngx_queues_store_logs_text(call, &text);
-    }
-
-    return NGX_OK;
+    ngx_queues_json_end_object(out);
 }
 
 
 static void
-ngx_queues_api_queen_messages_answer(ngx_queues_api_t *api,
+ngx_queues_api_queen_put_consumers(ngx_queues_json_t *out,
+    ngx_queues_log_detail_t *message)
+{
+    ngx_queues_log_consumer_t *row = message->consumers.elts;
+
+    ngx_uint_t  i;
+
+    ngx_queues_json_array(out, "consumerGroups");
+
+    for (i = 0; i < message->consumers.nelts; i++, row++) {
+        ngx_queues_json_object(out, NULL);
+        ngx_queues_json_escaped(out, "name", &row->group);
+        ngx_queues_json_bool(out, "consumed",
+                             ngx_queues_api_queen_consumed(row, message));
+        ngx_queues_api_queen_put_time(out, "leaseExpiresAt",
+                                      row->lease_deadline);
+        ngx_queues_json_end_object(out);
+    }
+
+    ngx_queues_json_end_array(out);
+}
+
+
+static void
+ngx_queues_api_queen_message_respond(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
-    ngx_uint_t                        i;
-    ngx_queues_api_queen_messages_t  *ctx;
+    ngx_queues_log_message_ref_t *ref = api->data;
+    ngx_queues_log_detail_t *m = result->reply;
+    ngx_queues_log_dead_letter_t *dead = m->dead_letters.elts;
 
-    ctx = api->data;
+    ngx_queues_json_t        out;
+    ngx_queues_log_state_t   state = ngx_queues_api_queen_message_state(m);
+    ngx_queues_store_lane_t  place = { ref->log_id, ref->partition };
 
-    ngx_queues_api_queen_open(api, &ctx->out);
-    ngx_queues_api_queen_write(&ctx->out, "{'messages':[");
-
-    for (i = 0; i < result->nvalues; i += NGX_QUEUES_STORE_OF_ROW_NCOLUMNS) {
-        if (ngx_queues_api_queen_messages_row(api, &result->values[i])
-            != NGX_OK)
-        {
-            return;
-        }
-    }
-
-    ngx_queues_api_queen_trim(&ctx->out);
-    ngx_queues_api_queen_write(&ctx->out, "],'mode':");
-    ngx_queues_api_queen_mode(&ctx->out, ctx->queue_mode, ctx->groups);
-    ngx_queues_api_queen_write(&ctx->out, "}");
-    ngx_queues_api_queen_close(&ctx->out, NGX_HTTP_OK);
-}
-
-
-static ngx_int_t
-ngx_queues_api_queen_messages_row(ngx_queues_api_t *api,
-    ngx_queues_store_value_t *row)
-{
-    uint64_t                          offset, ms;
-    ngx_str_t                        *payload, *queue, *lane, status, own;
-    ngx_str_t                         data;
-    ngx_queues_store_lane_t           place;
-    ngx_queues_api_queen_out_t       *out;
-    ngx_queues_api_queen_state_t      state;
-    ngx_queues_api_queen_messages_t  *ctx;
-
-    ctx = api->data;
-    out = &ctx->out;
-
-    offset = row[NGX_QUEUES_STORE_OF_ROW_OFFSET].number;
-    ms = row[NGX_QUEUES_STORE_OF_ROW_MS].number;
-    queue = &row[NGX_QUEUES_STORE_OF_ROW_QUEUE].text;
-    lane = &row[NGX_QUEUES_STORE_OF_ROW_LANE].text;
-    payload = &row[NGX_QUEUES_STORE_OF_ROW_PAYLOAD].text;
-
-    state.dead = row[NGX_QUEUES_STORE_OF_ROW_DEAD].number != 0;
-    state.queue_mode = row[NGX_QUEUES_STORE_OF_ROW_MODE].number != 0;
-    state.committed = row[NGX_QUEUES_STORE_OF_ROW_COMMITTED].number;
-    state.expiry = row[NGX_QUEUES_STORE_OF_ROW_EXPIRY].number;
-    state.groups = row[NGX_QUEUES_STORE_OF_ROW_GROUPS].number;
-    state.passed = row[NGX_QUEUES_STORE_OF_ROW_PASSED].number;
-
-    ctx->queue_mode |= state.queue_mode;
-    ctx->groups = ngx_max(ctx->groups, state.groups);
-
-    ngx_queues_api_queen_state(&state, offset, &status, &own);
-
-    if (ctx->status.len
-        && (ctx->status.len != status.len
-            || ngx_memcmp(ctx->status.data, status.data, status.len) != 0))
+    if (m->encrypted && ngx_queues_api_queen_unseal(api, &m->payload) != NGX_OK)
     {
-        return NGX_OK;
+        return;
     }
 
-    if (row[NGX_QUEUES_STORE_OF_ROW_SEALED].number
-        && ngx_queues_api_queen_unseal(api, payload) != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
+    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_api_queen_put_message(&out, "id", &place, m->offset, m->created);
+    ngx_queues_json_escaped(&out, "transactionId", &ref->transaction_id);
+    ngx_queues_api_queen_put_partition(&out, "partitionId", ref->log_id,
+                                       ref->partition);
+    ngx_queues_json_escaped(&out, "queue", &m->name);
+    ngx_queues_json_escaped(&out, "partition", &m->partition_name);
+    ngx_queues_api_queen_put_path(&out, &m->name, &m->partition_name);
+    ngx_queues_json_escaped(&out, "namespace", &m->namespace);
+    ngx_queues_json_escaped(&out, "task", &m->task);
+    ngx_queues_json_cstring(&out, "status",
+                            ngx_queues_api_queen_status(&state, m->offset));
+    ngx_queues_json_raw(&out, "payload", &m->payload);
+    ngx_queues_json_bool(&out, "isEncrypted", m->encrypted);
+    ngx_queues_api_queen_put_optional(&out, "traceId", &m->trace_id);
+    ngx_queues_api_queen_put_optional(&out, "producerSub", &m->producer);
+    ngx_queues_api_queen_put_time(&out, "createdAt", m->created);
 
-    data = ngx_queues_api_queen_strip_headers(payload);
+    if (m->dead_letters.nelts) {
+        dead += m->dead_letters.nelts - 1;    /* the newest */
 
-    ngx_queues_api_queen_lane(&row[NGX_QUEUES_STORE_OF_ROW_ID],
-                              &row[NGX_QUEUES_STORE_OF_ROW_L], &place);
-
-    ngx_queues_api_queen_write(out,
-        "{'id':%m,'transactionId':%s,'partitionId':%l,'queuePath':'%r/%r',"
-        "'queue':%s,'partition':%s,'namespace':%s,'task':%s,'status':%s,"
-        "'queueStatus':%n,'busStatus':{'consumedBy':%d,'totalGroups':%d},",
-        &place, offset, ms, &row[NGX_QUEUES_STORE_OF_ROW_TXN].text, &place,
-        queue, lane, queue, lane, &row[NGX_QUEUES_STORE_OF_ROW_SPACE].text,
-        &row[NGX_QUEUES_STORE_OF_ROW_TASK].text, &status, &own, state.passed,
-        state.groups);
-
-    ngx_queues_api_queen_write(out,
-        "'traceId':%n,'producerSub':%n,'createdAt':%t,'leaseExpiresAt':%t,"
-        "'data':%r,'payload':%r},",
-        &row[NGX_QUEUES_STORE_OF_ROW_TRACE].text,
-        &row[NGX_QUEUES_STORE_OF_ROW_PRODUCER].text, ms, state.expiry, &data,
-        payload);
-
-    return NGX_OK;
-}
-
-
-/* own: of the queue mode alone, empty where nobody uses that */
-
-void
-ngx_queues_api_queen_state(ngx_queues_api_queen_state_t *state,
-    uint64_t offset, ngx_str_t *status, ngx_str_t *own)
-{
-    ngx_str_null(own);
-
-    if (state->queue_mode || state->groups == 0) {
-
-        if (state->committed >= offset) {
-            ngx_str_set(status, "completed");
-
-        } else if (state->expiry) {
-            ngx_str_set(status, "processing");
-
-        } else {
-            ngx_str_set(status, "pending");
-        }
-
-        if (state->queue_mode) {
-            *own = *status;
-        }
-
-    } else if (state->passed == state->groups) {
-        ngx_str_set(status, "completed");
+        ngx_queues_api_queen_put_optional(&out, "errorMessage", &dead->error);
+        ngx_queues_json_uint(&out, "retryCount", dead->retries);
 
     } else {
-        ngx_str_set(status, "pending");
+        ngx_queues_json_null(&out, "errorMessage");
+        ngx_queues_json_null(&out, "retryCount");
     }
 
-    if (state->dead) {
-        ngx_str_set(status, "dead_letter");
-    }
+    ngx_queues_api_queen_put_time(&out, "leaseExpiresAt", state.lease_deadline);
+    ngx_queues_api_queen_put_config(&out, m->settings);
+    ngx_queues_api_queen_put_consumers(&out, m);
+    ngx_queues_api_queen_put_mode(&out, &state);
+    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
 }
 
 
-void
-ngx_queues_api_queen_mode(ngx_queues_api_queen_out_t *out,
-    ngx_uint_t queue_mode, uint64_t groups)
+static void
+ngx_queues_api_queen_message(ngx_queues_api_t *api)
 {
-    const char  *type;
+    if (ngx_queues_api_queen_message_ref(api)) {
+        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_message,
+                                    api->data,
+                                    ngx_queues_api_queen_message_respond);
+    }
+}
 
-    if (queue_mode) {
-        type = groups ? "hybrid" : "queue";
 
-    } else {
-        type = groups ? "bus" : "none";
+static void
+ngx_queues_api_queen_begin_success(ngx_queues_api_t *api,
+    ngx_queues_json_t *out)
+{
+    ngx_queues_log_message_ref_t *ref = api->data;
+
+    ngx_queues_api_queen_begin(api, out);
+    ngx_queues_json_bool(out, "success", 1);
+    ngx_queues_api_queen_put_partition(out, "partitionId", ref->log_id,
+                                       ref->partition);
+    ngx_queues_json_escaped(out, "transactionId", &ref->transaction_id);
+}
+
+
+/* Messages stay in their log: only dead letters can be deleted. */
+
+static void
+ngx_queues_api_queen_message_deleted(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    ngx_queues_json_t  out;
+
+    if (*(uint64_t *) result->reply == 0) {
+        ngx_queues_api_error(api, NGX_QUEUES_API_MESSAGE_NOT_FOUND, NULL,
+                             "Message not found in the dead-letter queue");
+        return;
     }
 
-    ngx_queues_api_queen_write(out, "{'hasQueueMode':%b,'busGroupsCount':%d,"
-                               "'type':'%c'}", queue_mode, groups, type);
+    ngx_queues_api_queen_begin_success(api, &out);
+    ngx_queues_json_cstring(&out, "message", "Dead letter deleted");
+    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
 }
+
+
+static void
+ngx_queues_api_queen_message_delete(ngx_queues_api_t *api)
+{
+    if (ngx_queues_api_queen_message_ref(api)) {
+        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_delete_dead,
+                                    api->data,
+                                    ngx_queues_api_queen_message_deleted);
+    }
+}
+
+
+static void
+ngx_queues_api_queen_message_retried(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    ngx_queues_log_message_ref_t *ref = api->data;
+    ngx_queues_log_retried_t *reply = result->reply;
+
+    ngx_queues_json_t        out;
+    ngx_queues_store_lane_t  place = { reply->log_id, reply->partition };
+
+    ref->log_id = reply->log_id;
+    ref->partition = reply->partition;
+
+    ngx_queues_api_queen_begin_success(api, &out);
+    ngx_queues_json_escaped(&out, "newTransactionId", &ref->new_transaction_id);
+    ngx_queues_api_queen_put_message(&out, "messageId", &place, reply->offset,
+                                     reply->created);
+    ngx_queues_json_cstring(&out, "message", "Message pushed again");
+    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
+}
+
+
+static void
+ngx_queues_api_queen_message_retry(ngx_queues_api_t *api)
+{
+    ngx_queues_log_message_ref_t *ref = ngx_queues_api_queen_message_ref(api);
+
+    if (ref
+        && ngx_queues_api_queen_uuid(api, &ref->new_transaction_id) == NGX_OK)
+    {
+        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_retry_dead, ref,
+                                    ngx_queues_api_queen_message_retried);
+    }
+}
+
+
+const ngx_queues_api_route_t  ngx_queues_api_queen_messages_routes[] = {
+
+    NGX_QUEUES_API_QUEEN_GET("/api/v1/messages", "QueenMessages",
+                             "queen.read.messages",
+                             ngx_queues_api_queen_messages),
+
+    ngx_queues_api_null_route
+};
+
+
+const ngx_queues_api_route_t  ngx_queues_api_queen_message_routes[] = {
+
+    NGX_QUEUES_API_QUEEN_GET("/api/v1/messages/{partitionId}/{transactionId}",
+                             "QueenMessage", "queen.read.messages",
+                             ngx_queues_api_queen_message),
+
+    NGX_QUEUES_API_QUEEN_DELETE(
+        "/api/v1/messages/{partitionId}/{transactionId}", "QueenDeleteMessage",
+        "queen.use.deleteMessage", ngx_queues_api_queen_message_delete),
+
+    { NGX_HTTP_POST,
+      ngx_string("/api/v1/messages/{partitionId}/{transactionId}/retry"),
+      ngx_string("QueenRetryMessage"),
+      NGX_QUEUES_API_BULK,
+      ngx_string("queen.use.retryMessage"),
+      NGX_QUEUES_API_NO_BODY,
+      0,
+      ngx_queues_api_queen_message_retry },
+
+    ngx_queues_api_null_route
+};

@@ -1,13 +1,13 @@
 
 /*
- * Metrics: what this node has counted, for all its projects, and whether the
- * store answers.  Nobody is asked for a credential, so it costs next to nothing.
+ * Health and metrics: whether Redis responds, and this node's counters for all
+ * its projects.  These routes need no credential, so they must stay cheap.
  * The numbers are those of queues_metrics, by other names.
  */
 
 #include "../core/ngx_queues_api_operations.h"
 #include "../core/ngx_queues_api_samples.h"
-#include "ngx_queues_api_queen_extra.h"
+#include "ngx_queues_api_queen.h"
 
 #include <sys/resource.h>
 
@@ -42,19 +42,6 @@ typedef struct {
     uint64_t                      total;
     uint64_t                      messages[NGX_QUEUES_STAT_NMOVES];
 } ngx_queues_api_queen_counts_t;
-
-
-static ngx_int_t ngx_queues_api_queen_counted(ngx_queues_api_t *api,
-    ngx_queues_api_queen_counts_t *counts);
-static void ngx_queues_api_queen_count_statuses(
-    ngx_queues_api_queen_counts_t *counts, ngx_uint_t call,
-    ngx_atomic_t *statuses);
-static void ngx_queues_api_queen_metrics(ngx_queues_api_t *api);
-static void ngx_queues_api_queen_metrics_done(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result);
-static void ngx_queues_api_queen_prometheus(ngx_queues_api_t *api);
-static void ngx_queues_api_queen_prometheus_answer(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result);
 
 
 static const ngx_queues_api_queen_call_t
@@ -102,28 +89,40 @@ static const ngx_queues_api_family_t
 };
 
 
-const ngx_queues_api_route_t  ngx_queues_api_queen_metrics_routes[] = {
+static void
+ngx_queues_api_queen_count_statuses(ngx_queues_api_queen_counts_t *counts,
+    ngx_uint_t call, ngx_atomic_t *statuses)
+{
+    ngx_uint_t  i, class, status;
 
-    { NGX_HTTP_GET,
-      ngx_string("/metrics"),
-      ngx_string("QueenMetrics"),
-      0,
-      ngx_null_string,
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_queen_metrics },
+    for (i = 0; i < NGX_QUEUES_STAT_STATUSES; i++) {
+        status = ngx_queues_stat_statuses[i];
 
-    { NGX_HTTP_GET,
-      ngx_string("/metrics/prometheus"),
-      ngx_string("QueenMetrics"),
-      0,
-      ngx_null_string,
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_queen_prometheus },
+        if (status == NGX_HTTP_REQUEST_TIME_OUT
+            || status == NGX_HTTP_CLIENT_CLOSED_REQUEST)
+        {
+            /* there was no answer */
 
-    ngx_queues_api_null_route
-};
+            continue;
+        }
+
+        if (status >= NGX_HTTP_INTERNAL_SERVER_ERROR) {
+            class = 2;
+
+        } else if (status >= NGX_HTTP_BAD_REQUEST || status == 0) {
+
+            /* 0: those that only nginx itself gives */
+
+            class = 1;
+
+        } else {
+            class = 0;
+        }
+
+        counts->requests[call][class] += statuses[i];
+        counts->total += statuses[i];
+    }
+}
 
 
 /* NGX_ERROR after it has answered */
@@ -172,55 +171,12 @@ ngx_queues_api_queen_counted(ngx_queues_api_t *api,
 
 
 static void
-ngx_queues_api_queen_count_statuses(ngx_queues_api_queen_counts_t *counts,
-    ngx_uint_t call, ngx_atomic_t *statuses)
-{
-    ngx_uint_t  i, class, status;
-
-    for (i = 0; i < NGX_QUEUES_STAT_STATUSES; i++) {
-        status = ngx_queues_stat_statuses[i];
-
-        if (status == NGX_HTTP_REQUEST_TIME_OUT
-            || status == NGX_HTTP_CLIENT_CLOSED_REQUEST)
-        {
-            /* there was no answer */
-
-            continue;
-        }
-
-        if (status >= NGX_HTTP_INTERNAL_SERVER_ERROR) {
-            class = 2;
-
-        } else if (status >= NGX_HTTP_BAD_REQUEST || status == 0) {
-
-            /* 0: those that only nginx itself gives */
-
-            class = 1;
-
-        } else {
-            class = 0;
-        }
-
-        counts->requests[call][class] += statuses[i];
-        counts->total += statuses[i];
-    }
-}
-
-
-static void
-ngx_queues_api_queen_metrics(ngx_queues_api_t *api)
-{
-    ngx_queues_api_ping(api, ngx_queues_api_queen_metrics_done);
-}
-
-
-static void
 ngx_queues_api_queen_metrics_done(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
     uint64_t                       uptime;
     struct rusage                  usage;
-    ngx_queues_api_queen_out_t     out;
+    ngx_queues_json_t              out;
     ngx_queues_api_queen_counts_t  counts;
 
     if (ngx_queues_api_queen_counted(api, &counts) != NGX_OK) {
@@ -232,33 +188,48 @@ ngx_queues_api_queen_metrics_done(ngx_queues_api_t *api,
     ngx_memzero(&usage, sizeof(usage));
     (void) getrusage(RUSAGE_SELF, &usage);
 
-    ngx_queues_api_queen_open(api, &out);
-    ngx_queues_api_queen_write(&out,
-        "{'uptime':%d,'requests':{'total':%d,'rate':%d},'messages':{"
-        "'pushed':%d,'popped':%d,'acknowledged':%d},"
-        "'database':{'connected':%b},",
-        uptime, counts.total, counts.total / uptime,
-        counts.messages[NGX_QUEUES_STAT_SENT],
-        counts.messages[NGX_QUEUES_STAT_RECEIVED],
-        counts.messages[NGX_QUEUES_STAT_ACKNOWLEDGED],
-        (ngx_uint_t) (result->code == NGX_QUEUES_STORE_OK));
+    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_json_uint(&out, "uptime", uptime);
 
-    /* of this worker: the most memory it had, us it has run */
+    ngx_queues_json_object(&out, "requests");
+    ngx_queues_json_uint(&out, "total", counts.total);
+    ngx_queues_json_uint(&out, "rate", counts.total / uptime);
+    ngx_queues_json_end_object(&out);
 
-    ngx_queues_api_queen_write(&out,
-        "'memory':{'maxRss':%d},'cpu':{'user':%d,'system':%d}}",
-        (uint64_t) usage.ru_maxrss * 1024,
-        (uint64_t) usage.ru_utime.tv_sec * 1000000 + usage.ru_utime.tv_usec,
-        (uint64_t) usage.ru_stime.tv_sec * 1000000 + usage.ru_stime.tv_usec);
+    ngx_queues_json_object(&out, "messages");
+    ngx_queues_json_uint(&out, "pushed", counts.messages[NGX_QUEUES_STAT_SENT]);
+    ngx_queues_json_uint(&out, "popped",
+                         counts.messages[NGX_QUEUES_STAT_RECEIVED]);
+    ngx_queues_json_uint(&out, "acknowledged",
+                         counts.messages[NGX_QUEUES_STAT_ACKNOWLEDGED]);
+    ngx_queues_json_end_object(&out);
 
-    ngx_queues_api_queen_close(&out, NGX_HTTP_OK);
+    ngx_queues_json_object(&out, "database");
+    ngx_queues_json_bool(&out, "connected",
+                         result->code == NGX_QUEUES_STORE_OK);
+    ngx_queues_json_end_object(&out);
+
+    /* this worker's peak memory, and its CPU time in microseconds */
+
+    ngx_queues_json_object(&out, "memory");
+    ngx_queues_json_uint(&out, "maxRss", (uint64_t) usage.ru_maxrss * 1024);
+    ngx_queues_json_end_object(&out);
+
+    ngx_queues_json_object(&out, "cpu");
+    ngx_queues_json_uint(&out, "user", usage.ru_utime.tv_usec
+                         + (uint64_t) usage.ru_utime.tv_sec * 1000000);
+    ngx_queues_json_uint(&out, "system", usage.ru_stime.tv_usec
+                         + (uint64_t) usage.ru_stime.tv_sec * 1000000);
+    ngx_queues_json_end_object(&out);
+
+    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
 }
 
 
 static void
-ngx_queues_api_queen_prometheus(ngx_queues_api_t *api)
+ngx_queues_api_queen_metrics(ngx_queues_api_t *api)
 {
-    ngx_queues_api_ping(api, ngx_queues_api_queen_prometheus_answer);
+    ngx_queues_api_ping(api, ngx_queues_api_queen_metrics_done);
 }
 
 
@@ -310,3 +281,56 @@ ngx_queues_api_queen_prometheus_answer(ngx_queues_api_t *api,
                                   NGX_QUEUES_API_QUEEN_NFAMILIES,
                                   "text/plain; version=0.0.4");
 }
+
+
+static void
+ngx_queues_api_queen_prometheus(ngx_queues_api_t *api)
+{
+    ngx_queues_api_ping(api, ngx_queues_api_queen_prometheus_answer);
+}
+
+
+const ngx_queues_api_route_t  ngx_queues_api_queen_metrics_routes[] = {
+
+    NGX_QUEUES_API_QUEEN_GET("/metrics", "QueenMetrics", "",
+                             ngx_queues_api_queen_metrics),
+
+    NGX_QUEUES_API_QUEEN_GET("/metrics/prometheus", "QueenMetrics", "",
+                             ngx_queues_api_queen_prometheus),
+
+    ngx_queues_api_null_route
+};
+
+
+static void
+ngx_queues_api_queen_health_done(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    static u_char  up[] = "{\"status\":\"healthy\",\"database\":\"connected\"}";
+    static u_char  down[] = "{\"status\":\"unhealthy\","
+                            "\"database\":\"disconnected\"}";
+
+    if (result->code == NGX_QUEUES_STORE_OK) {
+        ngx_queues_api_answer(api, NGX_HTTP_OK, up, up + sizeof(up) - 1);
+
+    } else {
+        ngx_queues_api_answer(api, NGX_HTTP_SERVICE_UNAVAILABLE, down,
+                              down + sizeof(down) - 1);
+    }
+}
+
+
+static void
+ngx_queues_api_queen_health(ngx_queues_api_t *api)
+{
+    ngx_queues_api_ping(api, ngx_queues_api_queen_health_done);
+}
+
+
+const ngx_queues_api_route_t  ngx_queues_api_queen_health_routes[] = {
+
+    NGX_QUEUES_API_QUEEN_GET("/health", "QueenHealth", "",
+                             ngx_queues_api_queen_health),
+
+    ngx_queues_api_null_route
+};

@@ -4,7 +4,7 @@
  * much of it is leased would take a look at every partition.
  */
 
-#include "ngx_queues_api_queen_extra.h"
+#include "ngx_queues_api_queen.h"
 
 
 #define NGX_QUEUES_API_QUEEN_QUEUES_MAX  100
@@ -12,358 +12,348 @@
 
 
 typedef struct {
-    ngx_queues_api_queen_page_t   page;
-    ngx_queues_api_queen_out_t    out;
-    ngx_uint_t                    status;    /* of /status, not /resources;
-                                                unsigned  status:1; */
-    uint64_t                      messages;
-    uint64_t                      pushed;
-    uint64_t                      pending;
-    uint64_t                      dead;
+    ngx_queues_log_filter_t  filter;
+    ngx_uint_t               status;    /* of /status, not /resources */
+
+    /* of one queue, between the two calls */
+    ngx_queues_json_t        out;
+    ngx_queues_log_counts_t  counts;
+    uint64_t                 pending;
 } ngx_queues_api_queen_queues_t;
 
 
-static void ngx_queues_api_queen_queues(ngx_queues_api_t *api);
-static void ngx_queues_api_queen_status_queues(ngx_queues_api_t *api);
-static ngx_queues_api_queen_queues_t *ngx_queues_api_queen_queues_create(
-    ngx_queues_api_t *api, uint64_t max, ngx_uint_t status);
-static void ngx_queues_api_queen_queues_start(ngx_queues_api_t *api,
-    ngx_uint_t status);
-static void ngx_queues_api_queen_queues_answer(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result);
-static void ngx_queues_api_queen_queue(ngx_queues_api_t *api);
-static void ngx_queues_api_queen_status_queue(ngx_queues_api_t *api);
-static void ngx_queues_api_queen_queue_start(ngx_queues_api_t *api,
-    ngx_uint_t status);
-static void ngx_queues_api_queen_queue_head(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result);
-static void ngx_queues_api_queen_queue_lanes(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result);
-static void ngx_queues_api_queen_queue_lane(ngx_queues_api_queen_out_t *out,
-    ngx_queues_store_value_t *id, ngx_queues_store_value_t *row);
-static uint64_t ngx_queues_api_queen_pending(
-    ngx_queues_store_value_t *messages, ngx_queues_store_value_t *lag);
+/* all messages, if queue mode has not been used */
+#define ngx_queues_api_queen_pending(log)                                     \
+    ((log)->lag < 0 ? (log)->counts.messages : (uint64_t) (log)->lag)
 
 
-const ngx_queues_api_route_t  ngx_queues_api_queen_queues_routes[] = {
+void
+ngx_queues_api_queen_put_counts(ngx_queues_json_t *out, uint64_t total,
+    uint64_t pending, uint64_t dead_letters)
+{
+    ngx_queues_json_uint(out, "total", total);
+    ngx_queues_json_uint(out, "pending", pending);
+    ngx_queues_json_uint(out, "processing", 0);
+    ngx_queues_json_uint(out, "completed", total - ngx_min(total, pending));
+    ngx_queues_json_uint(out, "failed", 0);
+    ngx_queues_json_uint(out, "deadLetter", dead_letters);
+}
 
-    { NGX_HTTP_GET,
-      ngx_string("/api/v1/resources/queues"),
-      ngx_string("QueenQueues"),
-      0,
-      ngx_string("queen.read.queues"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_queen_queues },
 
-    { NGX_HTTP_GET,
-      ngx_string("/api/v1/resources/queues/{queue}"),
-      ngx_string("QueenQueue"),
-      0,
-      ngx_string("queen.read.queues"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_queen_queue },
+/* Returns NULL after an error response. */
 
-    { NGX_HTTP_GET,
-      ngx_string("/api/v1/status/queues"),
-      ngx_string("QueenQueues"),
-      0,
-      ngx_string("queen.read.queues"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_queen_status_queues },
+static ngx_queues_log_filter_t *
+ngx_queues_api_queen_queues_read(ngx_queues_api_t *api, uint64_t max)
+{
+    ngx_queues_api_queen_queues_t  *ctx;
 
-    { NGX_HTTP_GET,
-      ngx_string("/api/v1/status/queues/{queue}"),
-      ngx_string("QueenQueue"),
-      0,
-      ngx_string("queen.read.queues"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_queen_status_queue },
+    ctx = ngx_queues_api_context(api, sizeof(ngx_queues_api_queen_queues_t));
 
-    ngx_queues_api_null_route
-};
+    if (ctx == NULL
+        || ngx_queues_api_queen_page(api, max, max, &ctx->filter) != NGX_OK)
+    {
+        return NULL;
+    }
+
+    ctx->filter.name = api->queue;
+    ctx->status = (ngx_strstr(api->route->path.data, "/status/") != NULL);
+
+    return &ctx->filter;
+}
+
+
+static void
+ngx_queues_api_queen_put_summary(ngx_queues_json_t *out,
+    ngx_queues_log_summary_t *row)
+{
+    ngx_queues_json_object(out, NULL);
+    ngx_queues_json_escaped(out, "id", &row->uuid);
+    ngx_queues_json_escaped(out, "name", &row->name);
+    ngx_queues_json_escaped(out, "namespace", &row->namespace);
+    ngx_queues_json_escaped(out, "task", &row->task);
+    ngx_queues_api_queen_put_time(out, "createdAt", row->created);
+    ngx_queues_json_uint(out, "partitions", row->counts.partitions);
+    ngx_queues_json_object(out, "messages");
+    ngx_queues_json_uint(out, "total", row->counts.messages);
+    ngx_queues_json_uint(out, "pending", ngx_queues_api_queen_pending(row));
+    ngx_queues_json_uint(out, "processing", 0);
+    ngx_queues_json_uint(out, "deadLetter", row->counts.dead_letters);
+    ngx_queues_json_end_object(out);
+    ngx_queues_json_end_object(out);
+}
+
+
+/* Lists the queues that the principal may see, so a page may be short. */
+
+static void
+ngx_queues_api_queen_queues_respond(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    ngx_queues_log_summaries_t *reply = result->reply;
+    ngx_queues_log_summary_t *rows = reply->logs.elts;
+    ngx_queues_api_queen_queues_t *ctx = api->data;
+
+    ngx_str_t          last = ngx_null_string;
+    ngx_uint_t         i;
+    ngx_queues_json_t  out;
+
+    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_json_array(&out, "queues");
+
+    for (i = 0; i < reply->logs.nelts; i++) {
+        last = rows[i].name;
+
+        if (ngx_queues_api_permits(api, NULL, &last)) {
+            ngx_queues_api_queen_put_summary(&out, &rows[i]);
+        }
+    }
+
+    ngx_queues_json_end_array(&out);
+
+    if (ctx->status) {
+        ngx_queues_api_queen_put_page(&out, &ctx->filter);
+    }
+
+    if (reply->more) {
+        ngx_queues_json_escaped(&out, "next", &last);
+
+    } else {
+        ngx_queues_json_null(&out, "next");
+    }
+
+    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
+}
 
 
 static void
 ngx_queues_api_queen_queues(ngx_queues_api_t *api)
 {
-    ngx_queues_api_queen_queues_start(api, 0);
+    ngx_queues_log_filter_t  *filter;
+
+    filter = ngx_queues_api_queen_queues_read(api,
+                                              NGX_QUEUES_API_QUEEN_QUEUES_MAX);
+    if (filter) {
+        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_queues, filter,
+                                    ngx_queues_api_queen_queues_respond);
+    }
 }
 
 
 static void
-ngx_queues_api_queen_status_queues(ngx_queues_api_t *api)
+ngx_queues_api_queen_put_stats(ngx_queues_json_t *out, uint64_t log_id,
+    ngx_queues_log_partition_t *row)
 {
-    ngx_queues_api_queen_queues_start(api, 1);
-}
+    uint64_t  passed;
 
+    /* messages that were removed are neither pending nor completed */
 
-/* NULL after it has answered */
+    passed = ngx_max(row->committed, 0);
+    passed = ngx_max(passed, row->head - 1);
 
-static ngx_queues_api_queen_queues_t *
-ngx_queues_api_queen_queues_create(ngx_queues_api_t *api, uint64_t max,
-    ngx_uint_t status)
-{
-    ngx_queues_api_queen_queues_t  *ctx;
-
-    ctx = ngx_queues_api_context(api, sizeof(ngx_queues_api_queen_queues_t));
-    if (ctx == NULL) {
-        return NULL;
-    }
-
-    ctx->status = status;
-
-    ngx_queues_api_queen_open(api, &ctx->out);
-
-    if (ngx_queues_api_queen_page(api, max, max, &ctx->page) != NGX_OK) {
-        return NULL;
-    }
-
-    return ctx;
+    ngx_queues_json_object(out, NULL);
+    ngx_queues_api_queen_put_partition(out, "id", log_id, row->partition);
+    ngx_queues_json_escaped(out, "name", &row->name);
+    ngx_queues_api_queen_put_time(out, "createdAt", row->created);
+    ngx_queues_json_object(out, "stats");
+    ngx_queues_api_queen_put_counts(out, row->next - row->head,
+                                    row->next - 1 - passed, 0);
+    ngx_queues_json_end_object(out);
+    ngx_queues_api_queen_put_time(out, "oldestMessage", row->oldest);
+    ngx_queues_api_queen_put_time(out, "newestMessage",
+                                  row->oldest < 0 ? 0 : row->newest);
+    ngx_queues_api_queen_put_time(out, "leasedUntil", row->lease_deadline);
+    ngx_queues_json_end_object(out);
 }
 
 
 static void
-ngx_queues_api_queen_queues_start(ngx_queues_api_t *api, ngx_uint_t status)
-{
-    ngx_queues_store_logs_t         call;
-    ngx_queues_api_queen_queues_t  *ctx;
-
-    ctx = ngx_queues_api_queen_queues_create(api,
-                                             NGX_QUEUES_API_QUEEN_QUEUES_MAX,
-                                             status);
-    if (ctx == NULL) {
-        return;
-    }
-
-    ngx_queues_store_logs_init(&call, NGX_QUEUES_STORE_LOGS_QUEUES);
-    ngx_queues_store_logs_text(&call, &ctx->page.after);
-    ngx_queues_store_logs_number(&call, ctx->page.limit);
-    ngx_queues_store_logs_number(&call, ctx->page.offset);
-
-    ngx_queues_api_queen_start(api, &call, ngx_queues_api_queen_queues_answer);
-}
-
-
-/* those that the principal may see: a page may be short */
-
-static void
-ngx_queues_api_queen_queues_answer(ngx_queues_api_t *api,
+ngx_queues_api_queen_queue_respond(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
-    ngx_str_t                       last;
-    ngx_uint_t                      i;
-    ngx_queues_store_value_t       *row;
-    ngx_queues_api_queen_out_t     *out;
-    ngx_queues_api_queen_queues_t  *ctx;
+    ngx_queues_log_partitions_t *reply = result->reply;
+    ngx_queues_log_partition_t *rows = reply->partitions.elts;
+    ngx_queues_api_queen_queues_t *ctx = api->data;
 
-    ctx = api->data;
-    out = &ctx->out;
+    ngx_uint_t          i;
+    ngx_queues_json_t  *out = &ctx->out;
 
-    ngx_str_null(&last);
+    ngx_queues_json_array(out, "partitions");
 
-    ngx_queues_api_queen_write(out, "{'queues':[");
-
-    for (i = 1; i < result->nvalues; i += NGX_QUEUES_STORE_OF_LISTED_NCOLUMNS) {
-        row = &result->values[i];
-        last = row[NGX_QUEUES_STORE_OF_LISTED_NAME].text;
-
-        if (!ngx_queues_api_permits(api, NULL, &last)) {
-            continue;
-        }
-
-        ngx_queues_api_queen_write(out,
-            "{'id':%s,'name':%s,'namespace':%s,'task':%s,'createdAt':%t,"
-            "'partitions':%v,'messages':{'total':%v,'pending':%d,"
-            "'processing':0,'deadLetter':%v}},",
-            &row[NGX_QUEUES_STORE_OF_LISTED_UUID].text, &last,
-            &row[NGX_QUEUES_STORE_OF_LISTED_SPACE].text,
-            &row[NGX_QUEUES_STORE_OF_LISTED_TASK].text,
-            row[NGX_QUEUES_STORE_OF_LISTED_CREATED].number,
-            &row[NGX_QUEUES_STORE_OF_LISTED_LANES],
-            &row[NGX_QUEUES_STORE_OF_LISTED_MESSAGES],
-            ngx_queues_api_queen_pending(
-                                     &row[NGX_QUEUES_STORE_OF_LISTED_MESSAGES],
-                                     &row[NGX_QUEUES_STORE_OF_LISTED_LAG]),
-            &row[NGX_QUEUES_STORE_OF_LISTED_DEAD]);
+    for (i = 0; i < reply->partitions.nelts; i++) {
+        ngx_queues_api_queen_put_stats(out, reply->log_id, &rows[i]);
     }
 
-    ngx_queues_api_queen_trim(out);
-    ngx_queues_api_queen_write(out, "],");
+    ngx_queues_json_end_array(out);
+
+    ngx_queues_json_object(out, "totals");
+    ngx_queues_json_uint(out, "partitions", reply->total);
+    ngx_queues_api_queen_put_counts(out, ctx->counts.messages, ctx->pending,
+                                    ctx->counts.dead_letters);
+    ngx_queues_json_uint(out, "pushed", ctx->counts.pushed);
+    ngx_queues_json_end_object(out);
+
+    ngx_queues_api_queen_put_page(out, &ctx->filter);
+    ngx_queues_api_queen_end(api, NGX_HTTP_OK, out);
+}
+
+
+/* Starts the response, and fetches the partitions. */
+
+static void
+ngx_queues_api_queen_queue_found(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    ngx_queues_log_info_t *log = result->reply;
+    ngx_queues_api_queen_queues_t *ctx = api->data;
+
+    const char         *options = ctx->status ? "config" : "options";
+    ngx_queues_json_t  *out = &ctx->out;
+
+    ctx->counts = log->counts;
+    ctx->pending = ngx_queues_api_queen_pending(log);
+
+    ngx_queues_api_queen_begin(api, out);
 
     if (ctx->status) {
-        ngx_queues_api_queen_write(out, "'pagination':{'limit':%d,"
-                                   "'offset':%d},", ctx->page.limit,
-                                   ctx->page.offset);
+        ngx_queues_json_object(out, "queue");
     }
 
-    if (result->values[0].number) {
-        ngx_queues_api_queen_write(out, "'next':%s}", &last);
+    ngx_queues_json_escaped(out, "id", &log->uuid);
+    ngx_queues_json_escaped(out, "name", &api->queue);
+    ngx_queues_json_escaped(out, "namespace", &log->namespace);
+    ngx_queues_json_escaped(out, "task", &log->task);
+    ngx_queues_api_queen_put_time(out, "createdAt", log->created);
+
+    if (log->options.len) {
+        ngx_queues_json_raw(out, options, &log->options);
 
     } else {
-        ngx_queues_api_queen_write(out, "'next':null}");
+        ngx_queues_api_queen_put_defaults(out, options);
     }
 
-    ngx_queues_api_queen_close(out, NGX_HTTP_OK);
+    if (ctx->status) {
+        ngx_queues_json_end_object(out);
+    }
+
+    ngx_queues_api_queen_invoke(api, ngx_queues_store_log_lanes, &ctx->filter,
+                                ngx_queues_api_queen_queue_respond);
 }
 
 
 static void
 ngx_queues_api_queen_queue(ngx_queues_api_t *api)
 {
-    ngx_queues_api_queen_queue_start(api, 0);
-}
-
-
-static void
-ngx_queues_api_queen_status_queue(ngx_queues_api_t *api)
-{
-    ngx_queues_api_queen_queue_start(api, 1);
-}
-
-
-static void
-ngx_queues_api_queen_queue_start(ngx_queues_api_t *api, ngx_uint_t status)
-{
-    ngx_queues_store_logs_t  call;
-
-    if (ngx_queues_api_queen_queues_create(api, NGX_QUEUES_API_QUEEN_LANES_MAX,
-                                           status)
-        == NULL)
-    {
-        return;
+    if (ngx_queues_api_queen_queues_read(api, NGX_QUEUES_API_QUEEN_LANES_MAX)) {
+        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_get, &api->queue,
+                                    ngx_queues_api_queen_queue_found);
     }
+}
 
-    ngx_queues_store_logs_init(&call, NGX_QUEUES_STORE_LOGS_GET);
-    ngx_queues_store_logs_text(&call, &api->queue);
 
-    ngx_queues_api_queen_start(api, &call, ngx_queues_api_queen_queue_head);
+const ngx_queues_api_route_t  ngx_queues_api_queen_queues_routes[] = {
+
+    NGX_QUEUES_API_QUEEN_GET("/api/v1/resources/queues", "QueenQueues",
+                             "queen.read.queues", ngx_queues_api_queen_queues),
+
+    NGX_QUEUES_API_QUEEN_GET("/api/v1/resources/queues/{queue}", "QueenQueue",
+                             "queen.read.queues", ngx_queues_api_queen_queue),
+
+    NGX_QUEUES_API_QUEEN_GET("/api/v1/status/queues", "QueenQueues",
+                             "queen.read.queues",
+                             ngx_queues_api_queen_queues),
+
+    NGX_QUEUES_API_QUEEN_GET("/api/v1/status/queues/{queue}", "QueenQueue",
+                             "queen.read.queues",
+                             ngx_queues_api_queen_queue),
+
+    ngx_queues_api_null_route
+};
+
+
+/* the other routes name it "consumerGroup", so that is an alias */
+
+static const ngx_queues_api_field_t  ngx_queues_api_queen_depth_query[] = {
+    ngx_queues_api_field("consumerGroup", ngx_queues_api_queen_read_raw,
+                         ngx_queues_log_filter_t, group),
+    ngx_queues_api_field("group", ngx_queues_api_queen_read_name,
+                         ngx_queues_log_filter_t, group,
+                         .flags = NGX_QUEUES_API_ALWAYS),
+    ngx_queues_api_null_field
+};
+
+
+static void
+ngx_queues_api_queen_put_backlog(ngx_queues_json_t *out, uint64_t pending,
+    uint64_t processing)
+{
+    ngx_queues_json_uint(out, "pending", pending);
+    ngx_queues_json_uint(out, "processing", processing);
+    ngx_queues_json_uint(out, "ready", pending - processing);
 }
 
 
 static void
-ngx_queues_api_queen_queue_head(ngx_queues_api_t *api,
+ngx_queues_api_queen_depth_respond(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
-    ngx_str_t                       options;
-    ngx_queues_store_logs_t         call;
-    ngx_queues_store_value_t       *v;
-    ngx_queues_api_queen_queues_t  *ctx;
+    ngx_queues_log_filter_t *filter = api->data;
+    ngx_queues_log_depth_t *depth = result->reply;
+    ngx_queues_log_backlog_t *row = depth->partitions.elts;
 
-    v = result->values;
-    ctx = api->data;
+    ngx_uint_t         i;
+    ngx_queues_json_t  out;
 
-    options = v[NGX_QUEUES_STORE_OF_QUEUE_OPTIONS].text;
+    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_json_escaped(&out, "queue", &filter->name);
+    ngx_queues_api_queen_put_optional(&out, "group", &filter->group);
+    ngx_queues_api_queen_put_backlog(&out, depth->pending, depth->processing);
+    ngx_queues_json_uint(&out, "partitionsPending", depth->partitions_pending);
+    ngx_queues_json_uint(&out, "partitionsReady", depth->partitions_ready);
+    ngx_queues_json_bool(&out, "conflation", 0);
+    ngx_queues_json_uint(&out, "effectivePending", depth->pending);
+    ngx_queues_json_uint(&out, "effectiveReady",
+                         depth->pending - depth->processing);
+    ngx_queues_json_bool(&out, "estimated", depth->estimated);
+    ngx_queues_json_array(&out, "partitions");
 
-    if (options.len == 0
-        && ngx_queues_api_queen_defaults(api, &options) != NGX_OK)
-    {
-        return;
+    for (i = 0; i < depth->partitions.nelts; i++, row++) {
+        ngx_queues_json_object(&out, NULL);
+        ngx_queues_json_escaped(&out, "partition", &row->name);
+        ngx_queues_api_queen_put_backlog(&out, row->pending, row->processing);
+        ngx_queues_json_end_object(&out);
     }
 
-    ctx->messages = v[NGX_QUEUES_STORE_OF_QUEUE_MESSAGES].number;
-    ctx->pushed = v[NGX_QUEUES_STORE_OF_QUEUE_PUSHED].number;
-    ctx->dead = v[NGX_QUEUES_STORE_OF_QUEUE_DEAD].number;
-    ctx->pending = ngx_queues_api_queen_pending(
-                                       &v[NGX_QUEUES_STORE_OF_QUEUE_MESSAGES],
-                                       &v[NGX_QUEUES_STORE_OF_QUEUE_LAG]);
-
-    ngx_queues_api_queen_write(&ctx->out,
-        "%c{'id':%s,'name':%s,'namespace':%s,'task':%s,'createdAt':%t,"
-        "'%c':%r%c,'partitions':[",
-        ctx->status ? "{\"queue\":" : "",
-        &v[NGX_QUEUES_STORE_OF_QUEUE_UUID].text, &api->queue,
-        &v[NGX_QUEUES_STORE_OF_QUEUE_SPACE].text,
-        &v[NGX_QUEUES_STORE_OF_QUEUE_TASK].text,
-        v[NGX_QUEUES_STORE_OF_QUEUE_CREATED].number,
-        ctx->status ? "config" : "options", &options,
-        ctx->status ? "}" : "");
-
-    ngx_queues_store_logs_init(&call, NGX_QUEUES_STORE_LOGS_LANES);
-    ngx_queues_store_logs_text(&call, &api->queue);
-    ngx_queues_store_logs_number(&call, ctx->page.offset);
-    ngx_queues_store_logs_number(&call, ctx->page.limit);
-
-    ngx_queues_api_queen_start(api, &call, ngx_queues_api_queen_queue_lanes);
+    ngx_queues_json_end_array(&out);
+    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
 }
 
 
+/* The backlog of a queue, for autoscalers. */
+
 static void
-ngx_queues_api_queen_queue_lanes(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result)
+ngx_queues_api_queen_depth(ngx_queues_api_t *api)
 {
-    uint64_t                        done;
-    ngx_uint_t                      i;
-    ngx_queues_store_value_t       *v;
-    ngx_queues_api_queen_out_t     *out;
-    ngx_queues_api_queen_queues_t  *ctx;
+    ngx_queues_log_filter_t  *filter;
 
-    /* before the rows */
+    filter = ngx_queues_api_context(api, sizeof(ngx_queues_log_filter_t));
 
-    enum { id = 0, now, total, rows };
-
-    ctx = api->data;
-    out = &ctx->out;
-    v = result->values;
-
-    for (i = rows; i < result->nvalues; i += NGX_QUEUES_STORE_OF_LANE_NCOLUMNS)
+    if (filter
+        && ngx_queues_api_queen_query(api, ngx_queues_api_queen_depth_query,
+                                      filter)
+           == NGX_OK)
     {
-        ngx_queues_api_queen_queue_lane(out, &v[id], &v[i]);
+        filter->name = api->queue;
+        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_depth, filter,
+                                    ngx_queues_api_queen_depth_respond);
     }
-
-    done = ctx->messages - ngx_min(ctx->messages, ctx->pending);
-
-    ngx_queues_api_queen_trim(out);
-    ngx_queues_api_queen_write(out,
-        "],'totals':{'partitions':%v,'total':%d,'pending':%d,'processing':0,"
-        "'completed':%d,'failed':0,'deadLetter':%d,'pushed':%d},"
-        "'pagination':{'limit':%d,'offset':%d}}",
-        &v[total], ctx->messages, ctx->pending, done, ctx->dead, ctx->pushed,
-        ctx->page.limit, ctx->page.offset);
-
-    ngx_queues_api_queen_close(out, NGX_HTTP_OK);
 }
 
 
-static void
-ngx_queues_api_queen_queue_lane(ngx_queues_api_queen_out_t *out,
-    ngx_queues_store_value_t *id, ngx_queues_store_value_t *row)
-{
-    uint64_t                   head, next, passed, newest;
-    ngx_queues_store_lane_t    lane;
-    ngx_queues_store_value_t  *first;
+const ngx_queues_api_route_t  ngx_queues_api_queen_depth_routes[] = {
 
-    ngx_queues_api_queen_lane(id, &row[NGX_QUEUES_STORE_OF_LANE_L], &lane);
+    NGX_QUEUES_API_QUEEN_GET("/api/v1/resources/queues/{queue}/depth",
+                             "QueenQueueDepth", "queen.read.queues",
+                             ngx_queues_api_queen_depth),
 
-    head = row[NGX_QUEUES_STORE_OF_LANE_HEAD].number;
-    next = row[NGX_QUEUES_STORE_OF_LANE_NEXT].number;
-    first = &row[NGX_QUEUES_STORE_OF_LANE_FIRST];
-
-    /* what is gone is neither pending nor completed */
-
-    passed = ngx_max(row[NGX_QUEUES_STORE_OF_LANE_COMMITTED].number,
-                     head - 1);
-    newest = first->none ? 0 : row[NGX_QUEUES_STORE_OF_LANE_LAST].number;
-
-    ngx_queues_api_queen_write(out,
-        "{'id':%l,'name':%s,'createdAt':%t,'stats':{'total':%d,'pending':%d,"
-        "'processing':0,'completed':%d,'failed':0,'deadLetter':0},"
-        "'oldestMessage':%t,'newestMessage':%t,'leasedUntil':%t},",
-        &lane, &row[NGX_QUEUES_STORE_OF_LANE_NAME].text,
-        row[NGX_QUEUES_STORE_OF_LANE_CREATED].number, next - head,
-        next - 1 - passed, passed - (head - 1), first->number, newest,
-        row[NGX_QUEUES_STORE_OF_LANE_EXPIRY].number);
-}
-
-
-/* all, where the queue mode has not been used */
-
-static uint64_t
-ngx_queues_api_queen_pending(ngx_queues_store_value_t *messages,
-    ngx_queues_store_value_t *lag)
-{
-    return lag->none ? messages->number : lag->number;
-}
+    ngx_queues_api_null_route
+};

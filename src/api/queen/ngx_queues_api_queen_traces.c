@@ -1,7 +1,7 @@
 
 /* Traces: what those who handle messages note of them. */
 
-#include "ngx_queues_api_queen_extra.h"
+#include "ngx_queues_api_queen.h"
 
 
 #define NGX_QUEUES_API_QUEEN_TRACE_NAMES     100     /* of one trace */
@@ -10,228 +10,73 @@
 #define NGX_QUEUES_API_QUEEN_TRACES_MAX      1000
 
 
-typedef enum {
-    NGX_QUEUES_API_QUEEN_TRACE_TRANSACTION = 0,
-    NGX_QUEUES_API_QUEEN_TRACE_PARTITION,
-    NGX_QUEUES_API_QUEEN_TRACE_DATA,
-    NGX_QUEUES_API_QUEEN_TRACE_GROUP,
-    NGX_QUEUES_API_QUEEN_TRACE_TYPE,
-    NGX_QUEUES_API_QUEEN_TRACE_NAMED,
-    NGX_QUEUES_API_QUEEN_TRACE_NMEMBERS
-} ngx_queues_api_queen_trace_member_e;
+typedef struct {
+    ngx_queues_log_new_trace_t  trace;
+    ngx_str_t                   partition_id;
+    ngx_str_t                   names[NGX_QUEUES_API_QUEEN_TRACE_NAMES];
+} ngx_queues_api_queen_trace_t;
 
 
-static void ngx_queues_api_queen_trace(ngx_queues_api_t *api);
-static ngx_int_t ngx_queues_api_queen_trace_place(ngx_queues_api_t *api,
-    ngx_queues_base_json_value_t *values, ngx_queues_store_logs_t *call);
-static ngx_int_t ngx_queues_api_queen_trace_names(ngx_queues_api_t *api,
-    ngx_queues_base_json_value_t *value, ngx_queues_store_logs_t *call);
-static ngx_int_t ngx_queues_api_queen_trace_name(ngx_queues_api_t *api,
-    ngx_queues_base_json_value_t *value, ngx_queues_store_logs_t *call);
-static void ngx_queues_api_queen_trace_answer(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result);
-static void ngx_queues_api_queen_traces(ngx_queues_api_t *api);
-static void ngx_queues_api_queen_traces_answer(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result);
-static void ngx_queues_api_queen_traces_named(ngx_queues_api_t *api);
-static void ngx_queues_api_queen_traces_named_answer(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result);
-static void ngx_queues_api_queen_catalog(ngx_queues_api_t *api);
-static void ngx_queues_api_queen_names_answer(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result);
-static ngx_queues_api_queen_page_t *ngx_queues_api_queen_traces_page(
-    ngx_queues_api_t *api, uint64_t limit);
-static ngx_queues_store_value_t *ngx_queues_api_queen_traces_row(
-    ngx_queues_api_queen_out_t *out, ngx_queues_store_value_t *row);
+/* Reads the last required field, and checks all three. */
 
-
-static const ngx_str_t  ngx_queues_api_queen_trace_members[] = {
-    ngx_string("transactionId"),
-    ngx_string("partitionId"),
-    ngx_string("data"),
-    ngx_string("consumerGroup"),
-    ngx_string("eventType"),
-    ngx_string("traceNames")
-};
-
-
-const ngx_queues_api_route_t  ngx_queues_api_queen_traces_routes[] = {
-
-    { NGX_HTTP_POST,
-      ngx_string("/api/v1/traces"),
-      ngx_string("QueenTrace"),
-      0,
-      ngx_string("queen.use.trace"),
-      NGX_QUEUES_API_ANY_BODY,
-      NGX_QUEUES_API_SMALL_BODY,
-      ngx_queues_api_queen_trace },
-
-    { NGX_HTTP_GET,
-      ngx_string("/api/v1/traces/names"),
-      ngx_string("QueenTraceNames"),
-      0,
-      ngx_string("queen.read.traces"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_queen_catalog },
-
-    /* before the one whose partition may be any */
-
-    { NGX_HTTP_GET,
-      ngx_string("/api/v1/traces/by-name/{name}"),
-      ngx_string("QueenTracesByName"),
-      0,
-      ngx_string("queen.read.traces"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_queen_traces_named },
-
-    { NGX_HTTP_GET,
-      ngx_string("/api/v1/traces/{partitionId}/{transactionId}"),
-      ngx_string("QueenTraces"),
-      0,
-      ngx_string("queen.read.traces"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_queen_traces },
-
-    ngx_queues_api_null_route
-};
-
-
-/* Q l id group type data, the trace's id, names */
-
-static void
-ngx_queues_api_queen_trace(ngx_queues_api_t *api)
+static ngx_int_t
+ngx_queues_api_queen_read_event(ngx_queues_api_input_t *in, void *member)
 {
-    ngx_str_t                      group, type, *id;
-    ngx_queues_store_logs_t        call;
-    ngx_queues_base_json_value_t  *data;
-    ngx_queues_base_json_value_t   values[NGX_QUEUES_API_QUEEN_TRACE_NMEMBERS];
+    ngx_queues_api_queen_trace_t *ctx = in->target;
 
-    ngx_str_set(&group, "");
-    ngx_str_set(&type, "info");
-
-    id = ngx_queues_api_context(api, sizeof(ngx_str_t));
-    if (id == NULL) {
-        return;
-    }
-
-    ngx_queues_store_logs_init(&call, NGX_QUEUES_STORE_LOGS_TRACE);
-
-    if (ngx_queues_api_queen_any(api) != NGX_OK
-        || ngx_queues_api_queen_body(api, ngx_queues_api_queen_trace_members,
-                                     NGX_QUEUES_API_QUEEN_TRACE_NMEMBERS,
-                                     values)
-           != NGX_OK
-        || ngx_queues_api_queen_trace_place(api, values, &call) != NGX_OK
-        || ngx_queues_api_queen_string(api,
-                                 &values[NGX_QUEUES_API_QUEEN_TRACE_GROUP],
-                                 "consumerGroup", &group)
-           != NGX_OK
-        || ngx_queues_api_queen_string(api,
-                                 &values[NGX_QUEUES_API_QUEEN_TRACE_TYPE],
-                                 "eventType", &type)
-           != NGX_OK
-        || ngx_queues_api_queen_uuid(api, id) != NGX_OK)
+    if (ctx->trace.message.transaction_id.len == 0
+        || ctx->partition_id.len == 0
+        || in->value.raw.data == NULL)
     {
-        return;
+        return ngx_queues_api_queen_invalid(in->api, "transactionId, "
+                                         "partitionId and data are required");
     }
 
-    data = &values[NGX_QUEUES_API_QUEEN_TRACE_DATA];
+    (void) ngx_queues_api_queen_read_json(in, member);
 
-    if (data->type == NGX_QUEUES_BASE_JSON_STRING) {
-        data->raw.data--;
-        data->raw.len += 2;
-    }
-
-    ngx_queues_store_logs_text(&call, &group);
-    ngx_queues_store_logs_text(&call, &type);
-    ngx_queues_store_logs_text(&call, &data->raw);
-    ngx_queues_store_logs_text(&call, id);
-
-    if (ngx_queues_api_queen_trace_names(api,
-                                 &values[NGX_QUEUES_API_QUEEN_TRACE_NAMED],
-                                 &call)
-        == NGX_OK)
-    {
-        ngx_queues_api_queen_start(api, &call,
-                                   ngx_queues_api_queen_trace_answer);
-    }
+    return ngx_queues_api_queen_partition(in->api, &ctx->partition_id,
+                                          &ctx->trace.message);
 }
 
 
+/* Empty names are skipped. */
+
 static ngx_int_t
-ngx_queues_api_queen_trace_place(ngx_queues_api_t *api,
-    ngx_queues_base_json_value_t *values, ngx_queues_store_logs_t *call)
+ngx_queues_api_queen_add_name(ngx_queues_api_input_t *in,
+    ngx_queues_list_t *names)
 {
-    ngx_str_t                partition, id;
-    ngx_queues_store_lane_t  place;
+    ngx_str_t *name = (ngx_str_t *) names->elts + names->nelts;
 
-    ngx_str_null(&partition);
-    ngx_str_null(&id);
-
-    if (ngx_queues_api_queen_string(api,
-                              &values[NGX_QUEUES_API_QUEEN_TRACE_TRANSACTION],
-                              "transactionId", &id)
-        != NGX_OK
-        || ngx_queues_api_queen_string(api,
-                              &values[NGX_QUEUES_API_QUEEN_TRACE_PARTITION],
-                              "partitionId", &partition)
-           != NGX_OK)
-    {
+    if (ngx_queues_api_queen_read_string(in, name) != NGX_OK) {
         return NGX_ERROR;
     }
 
-    if (id.len == 0 || partition.len == 0
-        || values[NGX_QUEUES_API_QUEEN_TRACE_DATA].raw.data == NULL)
-    {
-        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
-                             "transactionId, partitionId and data are "
-                             "required");
-        return NGX_ERROR;
-    }
-
-    if (ngx_queues_base_lane_parse(&partition, &place.queue, &place.lane)
-        != NGX_OK)
-    {
-        ngx_queues_api_error(api, NGX_QUEUES_API_MESSAGE_NOT_FOUND, NULL,
-                             "Message not found");
-        return NGX_ERROR;
-    }
-
-    ngx_queues_store_logs_lane(call, &place);
-    ngx_queues_store_logs_text(call, &id);
+    names->nelts += (name->len != 0);
 
     return NGX_OK;
 }
 
 
-/* an array, one, or none */
+/* An array of names, or one name. */
 
 static ngx_int_t
-ngx_queues_api_queen_trace_names(ngx_queues_api_t *api,
-    ngx_queues_base_json_value_t *value, ngx_queues_store_logs_t *call)
+ngx_queues_api_queen_read_names(ngx_queues_api_input_t *in, void *member)
 {
-    ngx_queues_base_json_iter_t    it;
-    ngx_queues_base_json_value_t   name;
+    ngx_queues_api_input_t       item;
+    ngx_queues_base_json_iter_t  it;
 
-    if (value->type != NGX_QUEUES_BASE_JSON_ARRAY) {
-        return ngx_queues_api_queen_trace_name(api, value, call);
+    if (in->value.type != NGX_QUEUES_BASE_JSON_ARRAY) {
+        return ngx_queues_api_queen_add_name(in, member);
     }
 
-    if (ngx_queues_api_queen_count(api, value, "traceNames",
-                                   NGX_QUEUES_API_QUEEN_TRACE_NAMES)
-        == NGX_ERROR)
-    {
+    if (ngx_queues_api_queen_count(in) == NGX_ERROR) {
         return NGX_ERROR;
     }
 
-    ngx_queues_base_json_open(&it, value);
+    ngx_queues_api_items(in, &it, &item);
 
-    while (ngx_queues_base_json_next(&it, NULL, &name) == NGX_OK) {
-
-        if (ngx_queues_api_queen_trace_name(api, &name, call) != NGX_OK) {
+    while (ngx_queues_api_next_item(&it, &item) == NGX_OK) {
+        if (ngx_queues_api_queen_add_name(&item, member) != NGX_OK) {
             return NGX_ERROR;
         }
     }
@@ -240,274 +85,266 @@ ngx_queues_api_queen_trace_names(ngx_queues_api_t *api,
 }
 
 
-static ngx_int_t
-ngx_queues_api_queen_trace_name(ngx_queues_api_t *api,
-    ngx_queues_base_json_value_t *value, ngx_queues_store_logs_t *call)
+static const ngx_queues_api_field_t  ngx_queues_api_queen_trace_fields[] = {
+    ngx_queues_api_field("transactionId", ngx_queues_api_queen_read_string,
+                         ngx_queues_api_queen_trace_t,
+                         trace.message.transaction_id),
+    ngx_queues_api_field("partitionId", ngx_queues_api_queen_read_string,
+                         ngx_queues_api_queen_trace_t, partition_id),
+    ngx_queues_api_field("data", ngx_queues_api_queen_read_event,
+                         ngx_queues_api_queen_trace_t, trace.data,
+                         .flags = NGX_QUEUES_API_ALWAYS),
+    ngx_queues_api_field("consumerGroup", ngx_queues_api_queen_read_string,
+                         ngx_queues_api_queen_trace_t, trace.group),
+    ngx_queues_api_field("eventType", ngx_queues_api_queen_read_string,
+                         ngx_queues_api_queen_trace_t, trace.type),
+    ngx_queues_api_field("traceNames", ngx_queues_api_queen_read_names,
+                         ngx_queues_api_queen_trace_t, trace.names,
+                         .max = NGX_QUEUES_API_QUEEN_TRACE_NAMES),
+    ngx_queues_api_null_field
+};
+
+
+static void
+ngx_queues_api_queen_trace_respond(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
 {
-    ngx_str_t  text;
+    ngx_queues_api_queen_trace_t *ctx = api->data;
 
-    ngx_str_null(&text);
+    ngx_queues_json_t  out;
 
-    if (ngx_queues_api_queen_string(api, value, "traceNames", &text)
-        != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    if (text.len) {
-        ngx_queues_store_logs_text(call, &text);
-    }
-
-    return NGX_OK;
+    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_json_bool(&out, "success", 1);
+    ngx_queues_json_escaped(&out, "traceId", &ctx->trace.id);
+    ngx_queues_api_queen_end(api, NGX_HTTP_CREATED, &out);
 }
 
 
 static void
-ngx_queues_api_queen_trace_answer(ngx_queues_api_t *api,
+ngx_queues_api_queen_trace(ngx_queues_api_t *api)
+{
+    ngx_queues_api_queen_trace_t  *ctx;
+
+    ctx = ngx_queues_api_context(api, sizeof(ngx_queues_api_queen_trace_t));
+    if (ctx == NULL) {
+        return;
+    }
+
+    ngx_str_set(&ctx->trace.type, "info");
+    ctx->trace.names.elts = ctx->names;
+
+    if (ngx_queues_api_queen_any(api) == NGX_OK
+        && ngx_queues_api_queen_body(api, ngx_queues_api_queen_trace_fields,
+                                     ctx)
+           == NGX_OK
+        && ngx_queues_api_queen_uuid(api, &ctx->trace.id) == NGX_OK)
+    {
+        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_trace,
+                                    &ctx->trace,
+                                    ngx_queues_api_queen_trace_respond);
+    }
+}
+
+
+/* Leaves the object open. */
+
+static void
+ngx_queues_api_queen_put_trace(ngx_queues_json_t *out,
+    ngx_queues_log_trace_t *trace)
+{
+    ngx_str_t *names = trace->names.elts;
+
+    ngx_uint_t  i;
+
+    ngx_queues_json_object(out, NULL);
+    ngx_queues_json_escaped(out, "id", &trace->id);
+    ngx_queues_json_escaped(out, "event_type", &trace->type);
+    ngx_queues_json_raw(out, "data", &trace->data);
+    ngx_queues_api_queen_put_optional(out, "consumer_group", &trace->group);
+    ngx_queues_json_null(out, "worker_id");
+    ngx_queues_api_queen_put_time(out, "created_at", trace->created);
+    ngx_queues_json_array(out, "trace_names");
+
+    for (i = 0; i < trace->names.nelts; i++) {
+        ngx_queues_json_escaped(out, NULL, &names[i]);
+    }
+
+    ngx_queues_json_end_array(out);
+}
+
+
+static void
+ngx_queues_api_queen_traces_respond(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
-    ngx_queues_api_queen_out_t  out;
+    ngx_queues_log_traces_t *reply = result->reply;
+    ngx_queues_log_trace_t *rows = reply->traces.elts;
 
-    ngx_queues_api_queen_open(api, &out);
-    ngx_queues_api_queen_write(&out, "{'success':true,'traceId':%s}",
-                               (ngx_str_t *) api->data);
-    ngx_queues_api_queen_close(&out, NGX_HTTP_CREATED);
+    ngx_uint_t         i;
+    ngx_queues_json_t  out;
+
+    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_json_array(&out, "traces");
+
+    for (i = 0; i < reply->traces.nelts; i++) {
+        ngx_queues_api_queen_put_trace(&out, &rows[i]);
+        ngx_queues_json_end_object(&out);
+    }
+
+    ngx_queues_json_end_array(&out);
+    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
 }
 
 
 static void
 ngx_queues_api_queen_traces(ngx_queues_api_t *api)
 {
-    ngx_str_t                id, text;
-    ngx_queues_store_lane_t  place;
-    ngx_queues_store_logs_t  call;
+    if (ngx_queues_api_queen_message_ref(api)) {
+        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_traces, api->data,
+                                    ngx_queues_api_queen_traces_respond);
+    }
+}
 
-    id = ngx_queues_api_capture(api, "transactionId");
 
-    if (ngx_queues_api_queen_partition(api, &place) != NGX_OK
-        || ngx_queues_api_queen_word(api, "transactionId", &id, &text)
-           != NGX_OK)
+/* Returns NULL after an error response. */
+
+static ngx_queues_log_filter_t *
+ngx_queues_api_queen_traces_page(ngx_queues_api_t *api, uint64_t limit)
+{
+    ngx_queues_log_filter_t  *filter;
+
+    filter = ngx_queues_api_context(api, sizeof(ngx_queues_log_filter_t));
+
+    if (filter == NULL
+        || ngx_queues_api_queen_any(api) != NGX_OK
+        || ngx_queues_api_queen_page(api, limit,
+                                     NGX_QUEUES_API_QUEEN_TRACES_MAX, filter)
+           != NGX_OK
+        || ngx_queues_api_queen_capture(api, "name", &filter->name) != NGX_OK)
     {
-        return;
+        return NULL;
     }
 
-    ngx_queues_store_logs_init(&call, NGX_QUEUES_STORE_LOGS_TRACES);
-    ngx_queues_store_logs_lane(&call, &place);
-    ngx_queues_store_logs_text(&call, &text);
-
-    ngx_queues_api_queen_start(api, &call, ngx_queues_api_queen_traces_answer);
+    return filter;
 }
 
 
 static void
-ngx_queues_api_queen_traces_answer(ngx_queues_api_t *api,
+ngx_queues_api_queen_matches_respond(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
-    ngx_queues_store_value_t    *v, *last;
-    ngx_queues_api_queen_out_t   out;
+    ngx_queues_log_matches_t *reply = result->reply;
+    ngx_queues_log_match_t *row = reply->traces.elts;
 
-    v = result->values;
-    last = v + result->nvalues;
+    ngx_uint_t         i;
+    ngx_queues_json_t  out;
 
-    ngx_queues_api_queen_open(api, &out);
-    ngx_queues_api_queen_write(&out, "{'traces':[");
+    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_json_array(&out, "traces");
 
-    while (v < last) {
-        v = ngx_queues_api_queen_traces_row(&out, v);
-        ngx_queues_api_queen_write(&out, "},");
+    for (i = 0; i < reply->traces.nelts; i++, row++) {
+
+        if (row->payload.len == 0) {
+            ngx_str_set(&row->payload, "null");
+
+        } else if (row->encrypted
+                   && ngx_queues_api_queen_unseal(api, &row->payload) != NGX_OK)
+        {
+            return;
+        }
+
+        row->payload = ngx_queues_api_queen_strip_headers(&row->payload);
+
+        ngx_queues_api_queen_put_trace(&out, &row->trace);
+        ngx_queues_json_escaped(&out, "transaction_id", &row->transaction_id);
+        ngx_queues_api_queen_put_partition(&out, "partition_id", row->log_id,
+                                           row->partition);
+        ngx_queues_json_escaped(&out, "queue_name", &row->name);
+        ngx_queues_json_escaped(&out, "partition_name", &row->partition_name);
+        ngx_queues_json_raw(&out, "message_payload", &row->payload);
+        ngx_queues_json_end_object(&out);
     }
 
-    ngx_queues_api_queen_trim(&out);
-    ngx_queues_api_queen_write(&out, "]}");
-    ngx_queues_api_queen_close(&out, NGX_HTTP_OK);
+    ngx_queues_json_end_array(&out);
+    ngx_queues_json_uint(&out, "total", reply->total);
+    ngx_queues_api_queen_put_page(&out, api->data);
+    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
 }
 
 
 static void
 ngx_queues_api_queen_traces_named(ngx_queues_api_t *api)
 {
-    ngx_str_t                     name, text;
-    ngx_queues_store_logs_t       call;
-    ngx_queues_api_queen_page_t  *page;
-
-    page = ngx_queues_api_queen_traces_page(api,
-                                            NGX_QUEUES_API_QUEEN_TRACES_LIMIT);
-    name = ngx_queues_api_capture(api, "name");
-
-    if (page == NULL
-        || ngx_queues_api_queen_word(api, "name", &name, &text) != NGX_OK)
+    if (ngx_queues_api_queen_traces_page(api,
+                                         NGX_QUEUES_API_QUEEN_TRACES_LIMIT))
     {
-        return;
+        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_traces_named,
+                                    api->data,
+                                    ngx_queues_api_queen_matches_respond);
     }
-
-    ngx_queues_store_logs_init(&call, NGX_QUEUES_STORE_LOGS_TRACES_NAMED);
-    ngx_queues_store_logs_text(&call, &text);
-    ngx_queues_store_logs_number(&call, page->limit);
-    ngx_queues_store_logs_number(&call, page->offset);
-
-    ngx_queues_api_queen_start(api, &call,
-                               ngx_queues_api_queen_traces_named_answer);
 }
 
 
 static void
-ngx_queues_api_queen_traces_named_answer(ngx_queues_api_t *api,
+ngx_queues_api_queen_trace_names_respond(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
-    ngx_str_t                     payload;
-    ngx_queues_store_lane_t       place;
-    ngx_queues_store_value_t     *v, *last;
-    ngx_queues_api_queen_out_t    out;
-    ngx_queues_api_queen_page_t  *page;
+    ngx_queues_log_tags_t *reply = result->reply;
+    ngx_queues_log_tag_t *row = reply->names.elts;
 
-    page = api->data;
-    v = result->values + 1;
-    last = result->values + result->nvalues;
+    ngx_uint_t         i;
+    ngx_queues_json_t  out;
 
-    ngx_queues_api_queen_open(api, &out);
-    ngx_queues_api_queen_write(&out, "{'traces':[");
+    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_json_array(&out, "trace_names");
 
-    while (v < last) {
-        v = ngx_queues_api_queen_traces_row(&out, v);
-
-        payload = v[NGX_QUEUES_STORE_OF_TRACED_PAYLOAD].text;
-
-        if (payload.len == 0) {
-            ngx_str_set(&payload, "null");
-
-        } else if (v[NGX_QUEUES_STORE_OF_TRACED_SEALED].number
-                   && ngx_queues_api_queen_unseal(api, &payload) != NGX_OK)
-        {
-            return;
-        }
-
-        payload = ngx_queues_api_queen_strip_headers(&payload);
-
-        ngx_queues_api_queen_lane(&v[NGX_QUEUES_STORE_OF_TRACED_ID],
-                                  &v[NGX_QUEUES_STORE_OF_TRACED_L], &place);
-
-        ngx_queues_api_queen_write(&out,
-            ",'transaction_id':%s,'partition_id':%l,'queue_name':%s,"
-            "'partition_name':%s,'message_payload':%r},",
-            &v[NGX_QUEUES_STORE_OF_TRACED_TXN].text, &place,
-            &v[NGX_QUEUES_STORE_OF_TRACED_QUEUE].text,
-            &v[NGX_QUEUES_STORE_OF_TRACED_LANE].text, &payload);
-
-        v += NGX_QUEUES_STORE_OF_TRACED_NCOLUMNS;
+    for (i = 0; i < reply->names.nelts; i++, row++) {
+        ngx_queues_json_object(&out, NULL);
+        ngx_queues_json_escaped(&out, "trace_name", &row->name);
+        ngx_queues_json_uint(&out, "trace_count", row->traces);
+        ngx_queues_json_uint(&out, "message_count", row->messages);
+        ngx_queues_api_queen_put_time(&out, "last_seen", row->last_used);
+        ngx_queues_json_end_object(&out);
     }
 
-    ngx_queues_api_queen_trim(&out);
-    ngx_queues_api_queen_write(&out, "],'total':%v,'pagination':{'limit':%d,"
-                               "'offset':%d}}", &result->values[0],
-                               page->limit, page->offset);
-    ngx_queues_api_queen_close(&out, NGX_HTTP_OK);
+    ngx_queues_json_end_array(&out);
+    ngx_queues_json_uint(&out, "total", reply->total);
+    ngx_queues_api_queen_put_page(&out, api->data);
+    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
 }
 
 
 static void
-ngx_queues_api_queen_catalog(ngx_queues_api_t *api)
+ngx_queues_api_queen_trace_names(ngx_queues_api_t *api)
 {
-    ngx_queues_store_logs_t       call;
-    ngx_queues_api_queen_page_t  *page;
-
-    page = ngx_queues_api_queen_traces_page(api,
-                                            NGX_QUEUES_API_QUEEN_NAMES_LIMIT);
-    if (page == NULL) {
-        return;
-    }
-
-    ngx_queues_store_logs_init(&call, NGX_QUEUES_STORE_LOGS_TRACE_NAMES);
-    ngx_queues_store_logs_number(&call, page->limit);
-    ngx_queues_store_logs_number(&call, page->offset);
-
-    ngx_queues_api_queen_start(api, &call, ngx_queues_api_queen_names_answer);
-}
-
-
-static void
-ngx_queues_api_queen_names_answer(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result)
-{
-    ngx_uint_t                    i;
-    ngx_queues_store_value_t     *row;
-    ngx_queues_api_queen_out_t    out;
-    ngx_queues_api_queen_page_t  *page;
-
-    page = api->data;
-
-    ngx_queues_api_queen_open(api, &out);
-    ngx_queues_api_queen_write(&out, "{'trace_names':[");
-
-    for (i = 1; i < result->nvalues; i += NGX_QUEUES_STORE_OF_NAME_NCOLUMNS) {
-        row = &result->values[i];
-
-        ngx_queues_api_queen_write(&out,
-            "{'trace_name':%s,'trace_count':%v,'message_count':%v,"
-            "'last_seen':%t},",
-            &row[NGX_QUEUES_STORE_OF_NAME_NAME].text,
-            &row[NGX_QUEUES_STORE_OF_NAME_TRACES],
-            &row[NGX_QUEUES_STORE_OF_NAME_MESSAGES],
-            row[NGX_QUEUES_STORE_OF_NAME_LAST].number);
-    }
-
-    ngx_queues_api_queen_trim(&out);
-    ngx_queues_api_queen_write(&out, "],'total':%v,'pagination':{'limit':%d,"
-                               "'offset':%d}}", &result->values[0],
-                               page->limit, page->offset);
-    ngx_queues_api_queen_close(&out, NGX_HTTP_OK);
-}
-
-
-/* NULL after it has answered */
-
-static ngx_queues_api_queen_page_t *
-ngx_queues_api_queen_traces_page(ngx_queues_api_t *api, uint64_t limit)
-{
-    ngx_queues_api_queen_page_t  *page;
-
-    page = ngx_queues_api_context(api, sizeof(ngx_queues_api_queen_page_t));
-    if (page == NULL) {
-        return NULL;
-    }
-
-    if (ngx_queues_api_queen_any(api) != NGX_OK
-        || ngx_queues_api_queen_page(api, limit,
-                                     NGX_QUEUES_API_QUEEN_TRACES_MAX, page)
-           != NGX_OK)
+    if (ngx_queues_api_queen_traces_page(api, NGX_QUEUES_API_QUEEN_NAMES_LIMIT))
     {
-        return NULL;
+        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_trace_names,
+                                    api->data,
+                                    ngx_queues_api_queen_trace_names_respond);
     }
-
-    return page;
 }
 
 
-/* up to its closing brace; returns the end of the row */
+const ngx_queues_api_route_t  ngx_queues_api_queen_traces_routes[] = {
 
-static ngx_queues_store_value_t *
-ngx_queues_api_queen_traces_row(ngx_queues_api_queen_out_t *out,
-    ngx_queues_store_value_t *row)
-{
-    uint64_t                   n;
-    ngx_queues_store_value_t  *name;
+    NGX_QUEUES_API_QUEEN_POST("/api/v1/traces", "QueenTrace", "queen.use.trace",
+                              0, NGX_QUEUES_API_SMALL_BODY,
+                              ngx_queues_api_queen_trace),
 
-    ngx_queues_api_queen_write(out,
-        "{'id':%s,'event_type':%s,'data':%r,'consumer_group':%n,"
-        "'worker_id':null,'created_at':%t,'trace_names':[",
-        &row[NGX_QUEUES_STORE_OF_TRACE_ID].text,
-        &row[NGX_QUEUES_STORE_OF_TRACE_TYPE].text,
-        &row[NGX_QUEUES_STORE_OF_TRACE_DATA].text,
-        &row[NGX_QUEUES_STORE_OF_TRACE_GROUP].text,
-        row[NGX_QUEUES_STORE_OF_TRACE_MS].number);
+    NGX_QUEUES_API_QUEEN_GET("/api/v1/traces/names", "QueenTraceNames",
+                             "queen.read.traces",
+                             ngx_queues_api_queen_trace_names),
 
-    name = row + NGX_QUEUES_STORE_OF_TRACE_NCOLUMNS;
+    /* before the one whose partition may be any */
 
-    for (n = name++->number; n; n--) {
-        ngx_queues_api_queen_write(out, "%s,", &name++->text);
-    }
+    NGX_QUEUES_API_QUEEN_GET("/api/v1/traces/by-name/{name}",
+                             "QueenTracesByName", "queen.read.traces",
+                             ngx_queues_api_queen_traces_named),
 
-    ngx_queues_api_queen_trim(out);
-    ngx_queues_api_queen_write(out, "]");
+    NGX_QUEUES_API_QUEEN_GET("/api/v1/traces/{partitionId}/{transactionId}",
+                             "QueenTraces", "queen.read.traces",
+                             ngx_queues_api_queen_traces),
 
-    return name;
-}
+    ngx_queues_api_null_route
+};

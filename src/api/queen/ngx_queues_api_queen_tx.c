@@ -1,126 +1,344 @@
 
-#include "ngx_queues_api_queen_tx.h"
-#include "ngx_queues_api_queen_batch.h"
+#include "ngx_queues_api_queen.h"
 #include "../core/ngx_queues_api_operations.h"
 
 
-static void ngx_queues_api_queen_tx(ngx_queues_api_t *api);
-static void ngx_queues_api_queen_tx_start(ngx_queues_api_t *api);
-static void ngx_queues_api_queen_tx_done(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result);
-static void ngx_queues_api_queen_tx_refused(ngx_queues_api_t *api,
-    ngx_queues_store_log_ack_t *ack);
-static void ngx_queues_api_queen_tx_failed(ngx_queues_api_t *api,
-    const char *reason, const char *text, ngx_str_t *detail);
-static void ngx_queues_api_queen_tx_answer(ngx_queues_api_t *api);
-static u_char *ngx_queues_api_queen_tx_step(u_char *p, ngx_uint_t index,
-    ngx_queues_api_queen_step_t *step);
+/* one of the flattened list of operations, each item of a push by itself */
+typedef struct {
+    ngx_queues_store_log_item_t  *item;    /* NULL: an ack */
+    ngx_queues_api_queen_ack_t    ack;
+} ngx_queues_api_queen_step_t;
 
 
-const ngx_queues_api_route_t  ngx_queues_api_queen_tx_routes[] = {
+typedef struct {
+    ngx_str_t                     id;      /* of the call */
+    ngx_queues_store_log_tx_t     tx;
+    ngx_queues_api_queen_step_t  *steps;
+    ngx_uint_t                    nsteps;
+    const char                   *refused; /* an ack that never goes to the
+                                              store */
+    ngx_queues_api_input_t        operations;
+} ngx_queues_api_queen_tx_t;
 
-    { NGX_HTTP_POST,
-      ngx_string("/api/v1/transaction"),
-      ngx_string("QueenTransaction"),
-      0,
-      ngx_string("queen.use.transaction"),
-      NGX_QUEUES_API_ANY_BODY,
-      0,
-      ngx_queues_api_queen_tx },
 
-    ngx_queues_api_null_route
+/* the members of an operation, other than those of its item or ack */
+typedef struct {
+    ngx_queues_api_input_t        type;
+    ngx_queues_api_input_t        items;
+    ngx_queues_api_input_t        group;
+    ngx_queues_api_input_t        headers;
+} ngx_queues_api_queen_operation_t;
+
+
+/* Ignoring these members would report a partial commit as a success. */
+
+static ngx_int_t
+ngx_queues_api_queen_read_empty(ngx_queues_api_input_t *in, void *member)
+{
+    if (in->value.type == NGX_QUEUES_BASE_JSON_ARRAY
+        && ngx_queues_api_count_items(in) == 0)
+    {
+        return NGX_OK;
+    }
+
+    ngx_queues_api_error(in->api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
+                         "\"%V\" is not supported in a transaction; "
+                         "remove it. Nothing was committed.", &in->field->name);
+    return NGX_ERROR;
+}
+
+
+static ngx_int_t
+ngx_queues_api_queen_read_operations(ngx_queues_api_input_t *in, void *member)
+{
+    ngx_int_t  n;
+
+    n = ngx_queues_api_queen_count(in);
+
+    if (n == 0) {
+        return ngx_queues_api_reject(in, "must not be empty");
+    }
+
+    return n == NGX_ERROR ? NGX_ERROR : ngx_queues_api_read_later(in, member);
+}
+
+
+static ngx_int_t
+ngx_queues_api_queen_read_leases(ngx_queues_api_input_t *in, void *member)
+{
+    ngx_queues_store_log_tx_t *tx = member;
+
+    ngx_int_t                    n;
+    ngx_queues_api_input_t       item;
+    ngx_queues_base_json_iter_t  it;
+
+    static const ngx_queues_api_field_t  lease = {
+        .name = ngx_string("a required lease")
+    };
+
+    n = ngx_queues_api_queen_count(in);
+    if (n == NGX_ERROR) {
+        return NGX_ERROR;
+    }
+
+    tx->leases = ngx_pcalloc(in->api->op->pool, (n + 1) * sizeof(ngx_str_t));
+    if (tx->leases == NULL) {
+        ngx_queues_api_no_memory(in->api);
+        return NGX_ERROR;
+    }
+
+    ngx_queues_api_items(in, &it, &item);
+    item.field = &lease;
+
+    while (ngx_queues_api_next_item(&it, &item) == NGX_OK) {
+
+        if (ngx_queues_api_queen_read_string(&item, &tx->leases[tx->nleases])
+            != NGX_OK)
+        {
+            return NGX_ERROR;
+        }
+
+        /* null, or the empty lease of an auto-ack pop, requires nothing */
+
+        tx->nleases += (tx->leases[tx->nleases].len != 0);
+    }
+
+    return NGX_OK;
+}
+
+
+static const ngx_queues_api_field_t  ngx_queues_api_queen_tx_fields[] = {
+    ngx_queues_api_field("kv", ngx_queues_api_queen_read_empty,
+                         ngx_queues_api_queen_tx_t, tx),
+    ngx_queues_api_field("timers", ngx_queues_api_queen_read_empty,
+                         ngx_queues_api_queen_tx_t, tx),
+    ngx_queues_api_field("positions", ngx_queues_api_queen_read_empty,
+                         ngx_queues_api_queen_tx_t, tx),
+    ngx_queues_api_field("operations", ngx_queues_api_queen_read_operations,
+                         ngx_queues_api_queen_tx_t, operations,
+                         .flags = NGX_QUEUES_API_ALWAYS,
+                         .max = NGX_QUEUES_STORE_LOG_PUSHES
+                                + NGX_QUEUES_STORE_LOG_ACKS),
+    ngx_queues_api_field("requiredLeases", ngx_queues_api_queen_read_leases,
+                         ngx_queues_api_queen_tx_t, tx,
+                         .max = NGX_QUEUES_STORE_LOG_ACKS),
+    ngx_queues_api_null_field
 };
 
 
-static void
-ngx_queues_api_queen_tx(ngx_queues_api_t *api)
-{
-    ngx_queues_api_queen_tx_t  *ctx;
+static const ngx_queues_api_field_t  ngx_queues_api_queen_step_fields[] = {
+    ngx_queues_api_field("type", ngx_queues_api_read_later,
+                         ngx_queues_api_queen_operation_t, type),
+    ngx_queues_api_field("items", ngx_queues_api_read_later,
+                         ngx_queues_api_queen_operation_t, items,
+                         .max = NGX_QUEUES_STORE_LOG_PUSHES),
+    ngx_queues_api_field("consumerGroup", ngx_queues_api_read_later,
+                         ngx_queues_api_queen_operation_t, group),
+    ngx_queues_api_field("headers", ngx_queues_api_read_later,
+                         ngx_queues_api_queen_operation_t, headers),
+    ngx_queues_api_null_field
+};
 
-    ctx = ngx_queues_api_context(api, sizeof(ngx_queues_api_queen_tx_t));
-    if (ctx == NULL) {
-        return;
+
+/* Until ctx->steps is allocated, the following functions only count. */
+
+static ngx_int_t
+ngx_queues_api_queen_tx_item(ngx_queues_api_input_t *in,
+    ngx_queues_api_queen_tx_t *ctx)
+{
+    ngx_queues_store_log_item_t  *item;
+
+    if (ctx->steps == NULL) {
+        ctx->tx.push.nitems++;
+        return NGX_OK;
     }
 
-    if (ngx_queues_api_queen_uuid(api, &ctx->id) != NGX_OK
-        || ngx_queues_api_queen_tx_parse(api, ctx) != NGX_OK
-        || ngx_queues_api_queen_producer(api, &ctx->tx.push.producer)
+    item = &ctx->tx.push.items[ctx->tx.push.nitems++];
+    ctx->steps[ctx->nsteps++].item = item;
+
+    ngx_str_set(&item->payload, "{}");
+
+    return ngx_queues_api_queen_item(in, item);
+}
+
+
+static ngx_int_t
+ngx_queues_api_queen_tx_push(ngx_queues_api_input_t *in,
+    ngx_queues_api_queen_operation_t *operation, ngx_queues_api_queen_tx_t *ctx)
+{
+    ngx_queues_api_input_t       item;
+    ngx_queues_base_json_iter_t  it;
+
+    if (ngx_queues_api_absent(&operation->items)) {
+        return ngx_queues_api_queen_tx_item(in, ctx);
+    }
+
+    if (!ngx_queues_api_absent(&operation->headers)) {
+        return ngx_queues_api_reject(&operation->headers, "cannot be combined "
+                                     "with items; set them on each item");
+    }
+
+    if (ngx_queues_api_queen_count(&operation->items) == NGX_ERROR) {
+        return NGX_ERROR;
+    }
+
+    ngx_queues_api_items(&operation->items, &it, &item);
+
+    while (ngx_queues_api_next_item(&it, &item) == NGX_OK) {
+        if (ngx_queues_api_queen_tx_item(&item, ctx) != NGX_OK) {
+            return NGX_ERROR;
+        }
+    }
+
+    return NGX_OK;
+}
+
+
+static ngx_int_t
+ngx_queues_api_queen_tx_ack(ngx_queues_api_input_t *in,
+    ngx_queues_api_queen_operation_t *operation, ngx_queues_api_queen_tx_t *ctx)
+{
+    ngx_str_t                    group;
+    ngx_queues_api_queen_ack_t  *item;
+
+    if (ctx->steps == NULL) {
+        ctx->tx.nacks++;
+        return NGX_OK;
+    }
+
+    item = &ctx->steps[ctx->nsteps++].ack;
+
+    if (ngx_queues_api_queen_read_group(&operation->group, &group) != NGX_OK
+        || ngx_queues_api_queen_read_ack(in, &group,
+                                         &ctx->tx.acks[ctx->tx.nacks++], item)
            != NGX_OK)
     {
-        return;
+        return NGX_ERROR;
     }
 
-    if (ctx->refused) {
-        ngx_queues_api_queen_tx_failed(api, "ack_rejected", ctx->refused,
-                                       NULL);
-        return;
+    if (item->ack == NULL && ctx->refused == NULL) {
+        ctx->refused = item->error;
     }
 
-    if (ctx->nsteps == 0 && ctx->tx.nleases == 0) {
-        ngx_queues_api_queen_tx_answer(api);
-        return;
+    return NGX_OK;
+}
+
+
+static ngx_int_t
+ngx_queues_api_queen_tx_operation(ngx_queues_api_input_t *in,
+    ngx_queues_api_queen_tx_t *ctx)
+{
+    ngx_queues_api_queen_operation_t  operation;
+
+    static ngx_str_t  push = ngx_string("push"), ack = ngx_string("ack");
+
+    ngx_memzero(&operation, sizeof(operation));
+
+    if (in->value.type == NGX_QUEUES_BASE_JSON_OBJECT
+        && ngx_queues_api_read(in, ngx_queues_api_queen_step_fields, &operation)
+           != NGX_OK)
+    {
+        return NGX_ERROR;
     }
 
-    ngx_queues_api_queen_admit(api, &ctx->tx, ngx_queues_api_queen_tx_start);
+    if (operation.type.value.type == NGX_QUEUES_BASE_JSON_STRING) {
+
+        if (ngx_queues_base_json_equal(&operation.type.value.raw, &push)) {
+            return ngx_queues_api_queen_tx_push(in, &operation, ctx);
+        }
+
+        if (ngx_queues_base_json_equal(&operation.type.value.raw, &ack)) {
+            return ngx_queues_api_queen_tx_ack(in, &operation, ctx);
+        }
+    }
+
+    return ngx_queues_api_queen_invalid(in->api, "the type of an operation "
+                                        "must be push or ack");
+}
+
+
+static ngx_int_t
+ngx_queues_api_queen_tx_walk(ngx_queues_api_queen_tx_t *ctx)
+{
+    ngx_queues_api_input_t       item;
+    ngx_queues_base_json_iter_t  it;
+
+    ngx_queues_api_items(&ctx->operations, &it, &item);
+
+    while (ngx_queues_api_next_item(&it, &item) == NGX_OK) {
+        if (ngx_queues_api_queen_tx_operation(&item, ctx) != NGX_OK) {
+            return NGX_ERROR;
+        }
+    }
+
+    return NGX_OK;
+}
+
+
+static ngx_int_t
+ngx_queues_api_queen_tx_alloc(ngx_queues_api_t *api,
+    ngx_queues_api_queen_tx_t *ctx)
+{
+    ngx_pool_t                 *pool;
+    ngx_queues_store_log_tx_t  *tx;
+
+    pool = api->op->pool;
+    tx = &ctx->tx;
+
+    if (tx->push.nitems > NGX_QUEUES_STORE_LOG_PUSHES
+        || tx->nacks > NGX_QUEUES_STORE_LOG_ACKS)
+    {
+        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
+                             "operations has more than %d items or %d acks",
+                             NGX_QUEUES_STORE_LOG_PUSHES,
+                             NGX_QUEUES_STORE_LOG_ACKS);
+        return NGX_ERROR;
+    }
+
+    ctx->steps = ngx_pcalloc(pool, (tx->push.nitems + tx->nacks + 1)
+                                   * sizeof(ngx_queues_api_queen_step_t));
+    tx->push.items = ngx_pcalloc(pool, (tx->push.nitems + 1)
+                                       * sizeof(ngx_queues_store_log_item_t));
+    tx->acks = ngx_pcalloc(pool, (tx->nacks + 1)
+                                 * sizeof(ngx_queues_store_log_ack_t));
+
+    if (ctx->steps == NULL || tx->push.items == NULL || tx->acks == NULL) {
+        ngx_queues_api_no_memory(api);
+        return NGX_ERROR;
+    }
+
+    tx->push.nitems = 0;
+    tx->nacks = 0;
+
+    return NGX_OK;
 }
 
 
 static void
-ngx_queues_api_queen_tx_start(ngx_queues_api_t *api)
+ngx_queues_api_queen_tx_failed(ngx_queues_api_t *api, const char *reason,
+    const char *text, ngx_str_t *detail)
 {
     ngx_queues_api_queen_tx_t *ctx = api->data;
 
-    api->reply = ngx_queues_api_queen_tx_done;
+    ngx_queues_json_t  out;
 
-    ngx_queues_api_started(api,
-        ngx_queues_store_log_tx(&api->root, &ctx->tx,
-                                ngx_queues_api_done_any, api));
-}
+    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_json_escaped(&out, "transactionId", &ctx->id);
+    ngx_queues_json_bool(&out, "success", 0);
 
+    ngx_queues_json_open_string(&out, "error");
+    ngx_queues_json_append(&out, text, ngx_strlen(text));
 
-static void
-ngx_queues_api_queen_tx_done(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result)
-{
-    ngx_queues_store_log_t     *log;
-    ngx_queues_api_queen_tx_t  *ctx;
-
-    log = result->log;
-    ctx = api->data;
-
-    if (result->code == NGX_QUEUES_STORE_LOG_SEAL) {
-
-        if (ngx_queues_api_queen_reseal(api, &ctx->tx.push, result) == NGX_OK) {
-            ngx_queues_api_queen_tx_start(api);
-        }
-
-    } else if (result->code != NGX_QUEUES_STORE_OK) {
-        ngx_queues_api_store_error(api, result);
-
-    } else {
-
-        switch (log->outcome) {
-
-        case NGX_QUEUES_STORE_LOG_DONE:
-            ngx_queues_api_queen_tx_answer(api);
-            break;
-
-        case NGX_QUEUES_STORE_LOG_LEASE_OVER:
-            ngx_queues_api_queen_tx_failed(api, "lease_expired",
-                                           "invalid or expired lease",
-                                           &log->detail);
-            break;
-
-        case NGX_QUEUES_STORE_LOG_DUPLICATE:
-            ngx_queues_api_queen_tx_failed(api, "duplicate",
-                                           "QDUP: duplicate transactionId",
-                                           &log->detail);
-            break;
-
-        case NGX_QUEUES_STORE_LOG_ACK_REFUSED:
-            ngx_queues_api_queen_tx_refused(api, &ctx->tx.acks[result->index]);
-        }
+    if (detail && detail->len) {
+        ngx_queues_json_append(&out, ": ", 2);
+        ngx_queues_json_append(&out, detail->data, detail->len);
     }
+
+    ngx_queues_json_close_string(&out);
+
+    ngx_queues_json_cstring(&out, "reason", reason);
+    ngx_queues_api_queen_put_constant(&out, "\"results\":[]");
+    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
 }
 
 
@@ -143,117 +361,175 @@ ngx_queues_api_queen_tx_refused(ngx_queues_api_t *api,
 
 
 static void
-ngx_queues_api_queen_tx_failed(ngx_queues_api_t *api, const char *reason,
-    const char *text, ngx_str_t *detail)
+ngx_queues_api_queen_put_step(ngx_queues_json_t *out, ngx_uint_t index,
+    ngx_queues_api_queen_step_t *step)
 {
-    u_char                     *p, *start;
-    ngx_queues_api_queen_tx_t  *ctx;
+    ngx_queues_store_log_item_t *item = step->item;
 
-    ctx = api->data;
+    ngx_queues_json_object(out, NULL);
+    ngx_queues_json_uint(out, "index", index);
+    ngx_queues_json_cstring(out, "type", item ? "push" : "ack");
+    ngx_queues_json_bool(out, "success", 1);
+    ngx_queues_json_escaped(out, "transactionId",
+                            item ? &item->id : &step->ack.id);
 
-    start = ngx_queues_api_alloc(api,
-                sizeof("{\"transactionId\":\"\",\"success\":false,\"error\":"
-                       "\": \",\"reason\":\"\",\"results\":[]}")
-                + ctx->id.len + ngx_strlen(reason) + ngx_strlen(text)
-                + (detail ? detail->len : 0));
-    if (start == NULL) {
-        return;
+    if (item) {
+        ngx_queues_api_queen_put_message(out, "messageId", &item->place,
+                                         item->offset, item->ms);
+        ngx_queues_json_escaped(out, "queueName", &item->queue);
+
+        if (item->duplicate) {
+            ngx_queues_json_bool(out, "duplicate", 1);
+        }
+
+    } else {
+        ngx_queues_json_null(out, "error");
+        ngx_queues_json_bool(out, "dlq", step->ack.ack->verdict
+                                         == NGX_QUEUES_STORE_LOG_BURIED);
     }
 
-    p = ngx_sprintf(start, "{\"transactionId\":\"%V\",\"success\":false,"
-                    "\"error\":\"%s", &ctx->id, text);
-
-    if (detail && detail->len) {
-        p = ngx_sprintf(p, ": %V", detail);
-    }
-
-    p = ngx_sprintf(p, "\",\"reason\":\"%s\",\"results\":[]}", reason);
-
-    ngx_queues_api_answer(api, NGX_HTTP_OK, start, p);
+    ngx_queues_json_end_object(out);
 }
 
 
 static void
-ngx_queues_api_queen_tx_answer(ngx_queues_api_t *api)
+ngx_queues_api_queen_tx_respond(ngx_queues_api_t *api)
 {
-    u_char                       *p, *start;
-    size_t                        size;
-    ngx_uint_t                    i, nacks, slot;
-    ngx_queues_api_queen_tx_t    *ctx;
-    ngx_queues_api_queen_step_t  *step;
+    ngx_queues_api_queen_tx_t *ctx = api->data;
 
-    ctx = api->data;
-    nacks = 0;
+    ngx_uint_t         i, slot;
+    ngx_queues_json_t  out;
 
-    size = sizeof("{\"transactionId\":\"\",\"success\":true,\"results\":[]}")
-           + ctx->id.len;
+    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_json_escaped(&out, "transactionId", &ctx->id);
+    ngx_queues_json_bool(&out, "success", 1);
+    ngx_queues_json_array(&out, "results");
 
     for (i = 0; i < ctx->nsteps; i++) {
-        step = &ctx->steps[i];
-
-        size += sizeof(",{\"index\":,\"type\":\"push\",\"success\":true,"
-                       "\"transactionId\":\"\",\"messageId\":\"\","
-                       "\"queueName\":\"\",\"duplicate\":true}")
-                + NGX_INT_T_LEN + NGX_QUEUES_BASE_UUID_LEN
-                + (step->item ? step->item->id.len + step->item->queue.len
-                              : step->ack.id.len);
+        ngx_queues_api_queen_put_step(&out, i, &ctx->steps[i]);
     }
 
-    start = ngx_queues_api_alloc(api, size);
-    if (start == NULL) {
-        return;
-    }
-
-    p = ngx_sprintf(start, "{\"transactionId\":\"%V\",\"success\":true,"
-                    "\"results\":[", &ctx->id);
-
-    for (i = 0; i < ctx->nsteps; i++) {
-
-        if (i) {
-            *p++ = ',';
-        }
-
-        p = ngx_queues_api_queen_tx_step(p, i, &ctx->steps[i]);
-        nacks += (ctx->steps[i].item == NULL);
-    }
-
-    *p++ = ']';
-    *p++ = '}';
+    ngx_queues_json_end_array(&out);
 
     api->op->note->messages = ctx->nsteps;
 
     slot = ngx_queues_api_slot(api->surface);
 
     ngx_queues_stat_add(transacted[NGX_QUEUES_STAT_SENT][slot],
-                        ctx->nsteps - nacks);
-    ngx_queues_stat_add(transacted[NGX_QUEUES_STAT_ACKNOWLEDGED][slot], nacks);
+                        ctx->tx.push.nitems);
+    ngx_queues_stat_add(transacted[NGX_QUEUES_STAT_ACKNOWLEDGED][slot],
+                        ctx->tx.nacks);
 
-    ngx_queues_api_answer(api, NGX_HTTP_OK, start, p);
+    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
 }
 
 
-static u_char *
-ngx_queues_api_queen_tx_step(u_char *p, ngx_uint_t index,
-    ngx_queues_api_queen_step_t *step)
+static void ngx_queues_api_queen_tx_start(ngx_queues_api_t *api);
+
+
+static void
+ngx_queues_api_queen_tx_done(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
 {
-    ngx_queues_store_log_item_t  *item;
+    ngx_queues_log_committed_t  *log;
+    ngx_queues_api_queen_tx_t   *ctx;
 
-    item = step->item;
+    log = result->reply;
+    ctx = api->data;
 
-    if (item == NULL) {
-        return ngx_sprintf(p, "{\"index\":%ui,\"type\":\"ack\","
-                           "\"success\":true,\"transactionId\":\"%V\","
-                           "\"error\":null,\"dlq\":%s}", index, &step->ack.id,
-                           step->ack.ack->verdict
-                           == NGX_QUEUES_STORE_LOG_BURIED ? "true" : "false");
+    if (result->code == NGX_QUEUES_STORE_LOG_SEAL) {
+
+        if (ngx_queues_api_queen_reseal(api, &ctx->tx.push, result) == NGX_OK) {
+            ngx_queues_api_queen_tx_start(api);
+        }
+
+    } else if (result->code != NGX_QUEUES_STORE_OK) {
+        ngx_queues_api_store_error(api, result);
+
+    } else {
+
+        switch (log->outcome) {
+
+        case NGX_QUEUES_STORE_LOG_DONE:
+            ngx_queues_api_queen_tx_respond(api);
+            break;
+
+        case NGX_QUEUES_STORE_LOG_LEASE_OVER:
+            ngx_queues_api_queen_tx_failed(api, "lease_expired",
+                                           "invalid or expired lease",
+                                           &log->detail);
+            break;
+
+        case NGX_QUEUES_STORE_LOG_DUPLICATE:
+            ngx_queues_api_queen_tx_failed(api, "duplicate",
+                                           "QDUP: duplicate transactionId",
+                                           &log->detail);
+            break;
+
+        case NGX_QUEUES_STORE_LOG_ACK_REFUSED:
+            ngx_queues_api_queen_tx_refused(api, &ctx->tx.acks[result->index]);
+        }
+    }
+}
+
+
+static void
+ngx_queues_api_queen_tx_start(ngx_queues_api_t *api)
+{
+    ngx_queues_api_queen_tx_t *ctx = api->data;
+
+    api->reply = ngx_queues_api_queen_tx_done;
+
+    ngx_queues_api_started(api,
+        ngx_queues_store_log_tx(&api->root, &ctx->tx,
+                                ngx_queues_api_done_any, api));
+}
+
+
+static void
+ngx_queues_api_queen_tx(ngx_queues_api_t *api)
+{
+    ngx_queues_api_queen_tx_t  *ctx;
+
+    ctx = ngx_queues_api_context(api, sizeof(ngx_queues_api_queen_tx_t));
+    if (ctx == NULL) {
+        return;
     }
 
-    p = ngx_sprintf(p, "{\"index\":%ui,\"type\":\"push\",\"success\":true,"
-                    "\"transactionId\":\"%V\",\"messageId\":\"", index,
-                    &item->id);
-    p = ngx_queues_api_queen_message_id(p, &item->place, item->offset,
-                                        item->ms);
+    /* the first walk counts, as items must not move once they are filled */
 
-    return ngx_sprintf(p, "\",\"queueName\":\"%V\"%s}", &item->queue,
-                       item->duplicate ? ",\"duplicate\":true" : "");
+    if (ngx_queues_api_queen_uuid(api, &ctx->id) != NGX_OK
+        || ngx_queues_api_queen_body(api, ngx_queues_api_queen_tx_fields, ctx)
+           != NGX_OK
+        || ngx_queues_api_queen_tx_walk(ctx) != NGX_OK
+        || ngx_queues_api_queen_tx_alloc(api, ctx) != NGX_OK
+        || ngx_queues_api_queen_tx_walk(ctx) != NGX_OK
+        || ngx_queues_api_queen_producer(api, &ctx->tx.push.producer)
+           != NGX_OK)
+    {
+        return;
+    }
+
+    if (ctx->refused) {
+        ngx_queues_api_queen_tx_failed(api, "ack_rejected", ctx->refused,
+                                       NULL);
+        return;
+    }
+
+    if (ctx->nsteps == 0 && ctx->tx.nleases == 0) {
+        ngx_queues_api_queen_tx_respond(api);
+        return;
+    }
+
+    ngx_queues_api_queen_admit(api, &ctx->tx, ngx_queues_api_queen_tx_start);
 }
+
+
+const ngx_queues_api_route_t  ngx_queues_api_queen_tx_routes[] = {
+
+    NGX_QUEUES_API_QUEEN_POST("/api/v1/transaction", "QueenTransaction",
+                              "queen.use.transaction", 0, 0,
+                              ngx_queues_api_queen_tx),
+
+    ngx_queues_api_null_route
+};

@@ -3,13 +3,8 @@
 #include "../../base/crypto/ngx_queues_base_siphash.h"
 
 
-#define NGX_QUEUES_STORE_LOG_POOL  1024
-
-
-static ngx_int_t ngx_queues_store_log_key_init(void);
-static ngx_int_t ngx_queues_store_log_extend_parse(
-    ngx_queues_store_call_t *call, ngx_queues_redis_reply_t *reply,
-    ngx_queues_store_result_t *result);
+#define NGX_QUEUES_STORE_LOG_POOL     1024
+#define NGX_QUEUES_STORE_LOG_SCRATCH  4096
 
 
 /* names are chosen by others, who are not to choose what meets in a table */
@@ -18,149 +13,151 @@ static u_char      ngx_queues_store_log_key[NGX_QUEUES_BASE_SIPHASH_KEY];
 static ngx_uint_t  ngx_queues_store_log_keyed;
 
 
-ngx_int_t
-ngx_queues_store_log_extend(ngx_str_t *root, ngx_str_t *lease,
-    ngx_uint_t seconds, ngx_queues_store_done_pt done, void *data)
+const ngx_queues_column_t  ngx_queues_log_identity_columns[] = {
+    ngx_queues_column(ngx_queues_log_identity_t, name, TEXT),
+    ngx_queues_column(ngx_queues_log_identity_t, log_id, TEXT),
+    ngx_queues_column(ngx_queues_log_identity_t, uuid, TEXT),
+    ngx_queues_null_column
+};
+
+
+static const ngx_queues_column_t  ngx_queues_log_extend_args[] = {
+    ngx_queues_column(ngx_queues_log_extension_t, lease, TEXT),
+    ngx_queues_column(ngx_queues_log_extension_t, seconds, UINT),
+    ngx_queues_null_column
+};
+
+
+static const ngx_queues_column_t  ngx_queues_log_extended_columns[] = {
+    ngx_queues_column(ngx_queues_log_extended_t, renewed, UINT),
+    ngx_queues_column(ngx_queues_log_extended_t, deadline, UINT),
+    ngx_queues_null_column
+};
+
+
+const ngx_queues_function_t  ngx_queues_store_log_extend_function = {
+    .name = "log_extend",
+    .args = ngx_queues_log_extend_args,
+    .reply = ngx_queues_log_extended_columns,
+    .size = sizeof(ngx_queues_log_extended_t)
+};
+
+
+static const ngx_queues_column_t  ngx_queues_log_fits_args[] = {
+    ngx_queues_column_value(bytes, UINT),
+    ngx_queues_null_column
+};
+
+
+const ngx_queues_function_t  ngx_queues_store_log_fits_function = {
+    .name = "log_fits",
+    .flags = NGX_QUEUES_FUNCTION_READS,
+    .args = ngx_queues_log_fits_args
+};
+
+
+const ngx_queues_function_t  ngx_queues_store_log_ping_function = {
+    .name = "log_ping",
+    .flags = NGX_QUEUES_FUNCTION_READS
+};
+
+
+static const ngx_queues_column_t  ngx_queues_log_undo_args[] = {
+    ngx_queues_column_value(lease, TEXT),
+    ngx_queues_null_column
+};
+
+
+static const ngx_queues_function_t  ngx_queues_store_log_undo_function = {
+    .name = "log_undo",
+    .args = ngx_queues_log_undo_args
+};
+
+
+void
+ngx_queues_store_log_undo(ngx_str_t *root, ngx_str_t *lease)
 {
-    u_char     buf[NGX_QUEUES_BASE_DECIMAL_MAX];
-    ngx_str_t  args[2];
+    (void) ngx_queues_store_invoke(&ngx_queues_store_log_undo_function, root,
+                                   lease, ngx_queues_store_undo_done, NULL);
+}
 
-    args[0] = *lease;
-    (void) ngx_queues_store_number_arg(&args[1], buf, seconds);
 
-    return ngx_queues_store_call("log_extend", root, args, 2,
-                                 NGX_QUEUES_STORE_WRITES,
-                                 ngx_queues_store_log_extend_parse, done,
-                                 data);
+ngx_int_t
+ngx_queues_store_log_identify(ngx_queues_log_identity_t *log)
+{
+    log->log_id.data = log->buf;
+    log->log_id.len = NGX_QUEUES_BASE_SHORT_LEN;
+
+    log->uuid.data = log->buf + NGX_QUEUES_BASE_SHORT_LEN;
+    log->uuid.len = NGX_QUEUES_BASE_UUID_LEN;
+
+    return ngx_queues_store_new_id(log->log_id.data, log->uuid.data);
 }
 
 
 static ngx_int_t
-ngx_queues_store_log_extend_parse(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
+ngx_queues_store_log_key_init(void)
 {
-    if (reply->type != NGX_QUEUES_REDIS_ARRAY || reply->nelts != 2) {
-        return NGX_ERROR;
+    if (!ngx_queues_store_log_keyed) {
+        if (ngx_queues_store_random(ngx_queues_store_log_key,
+                                    NGX_QUEUES_BASE_SIPHASH_KEY)
+            != NGX_OK)
+        {
+            return NGX_ERROR;
+        }
+
+        ngx_queues_store_log_keyed = 1;
     }
 
-    result->log = ngx_pcalloc(reply->pool, sizeof(ngx_queues_store_log_t));
-    if (result->log == NULL) {
-        return NGX_ERROR;
-    }
-
-    if (ngx_queues_store_unsigned(&reply->elts[0], &result->log->renewed)
-        != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    return ngx_queues_store_unsigned(&reply->elts[1], &result->log->expires);
-}
-
-
-ngx_int_t
-ngx_queues_store_log_fits(ngx_str_t *root, size_t size,
-    ngx_queues_store_done_pt done, void *data)
-{
-    u_char     buf[NGX_QUEUES_BASE_DECIMAL_MAX];
-    ngx_str_t  arg;
-
-    (void) ngx_queues_store_number_arg(&arg, buf, size);
-
-    return ngx_queues_store_call("log_fits", root, &arg, 1,
-                                 NGX_QUEUES_STORE_READS,
-                                 ngx_queues_store_integer_parse, done, data);
-}
-
-
-void
-ngx_queues_store_log_undo(ngx_str_t *root, u_char *lease)
-{
-    ngx_str_t  arg;
-
-    arg.data = lease;
-    arg.len = NGX_QUEUES_BASE_UUID_LEN;
-
-    (void) ngx_queues_store_call("log_undo", root, &arg, 1,
-                                 NGX_QUEUES_STORE_WRITES,
-                                 ngx_queues_store_integer_parse,
-                                 ngx_queues_store_undo_done, NULL);
+    return NGX_OK;
 }
 
 
 ngx_queues_store_call_t *
-ngx_queues_store_log_create(ngx_str_t *root, ngx_queues_store_parse_pt parse,
-    ngx_queues_store_done_pt done, void *data)
+ngx_queues_store_log_prepare(const ngx_queues_function_t *function,
+    ngx_str_t *root, ngx_queues_store_done_pt done, void *data)
 {
-    ngx_queues_store_call_t  *call;
+    ngx_queues_store_call_t      *call;
+    ngx_queues_store_log_work_t  *work;
 
-    call = ngx_queues_store_call_create(root, parse, done, data);
+    call = ngx_queues_store_prepare(function, root, sizeof(*work), done, data);
     if (call == NULL) {
         return NULL;
     }
 
+    work = call->context;
     call->pool = ngx_create_pool(NGX_QUEUES_STORE_LOG_POOL, ngx_cycle->log);
-    if (call->pool == NULL) {
-        goto failed;
+
+    if (call->pool && ngx_queues_store_log_key_init() == NGX_OK) {
+        work->scratch = ngx_create_pool(NGX_QUEUES_STORE_LOG_SCRATCH,
+                                        ngx_cycle->log);
     }
 
-    call->log = ngx_pcalloc(call->pool, sizeof(ngx_queues_store_log_work_t));
-    if (call->log == NULL) {
-        goto failed;
+    if (work->scratch == NULL) {
+        ngx_queues_store_call_free(call);
+        return NULL;
     }
 
     return call;
-
-failed:
-
-    ngx_queues_store_call_free(call);
-
-    return NULL;
 }
 
 
 ngx_int_t
-ngx_queues_store_log_args_init(ngx_queues_store_log_args_t *args)
+ngx_queues_store_log_start(ngx_queues_store_call_t *call, const void *args,
+    ngx_int_t rc)
 {
-    ngx_memzero(args, sizeof(ngx_queues_store_log_args_t));
+    ngx_pool_t  *scratch;
 
-    args->pool = ngx_create_pool(NGX_QUEUES_STORE_LOG_POOL, ngx_cycle->log);
+    scratch = ((ngx_queues_store_log_work_t *) call->context)->scratch;
 
-    return args->pool ? ngx_queues_store_log_key_init() : NGX_ERROR;
-}
-
-
-ngx_int_t
-ngx_queues_store_log_args_alloc(ngx_queues_store_log_args_t *args)
-{
-    args->elts = ngx_palloc(args->pool, args->n * sizeof(ngx_str_t));
-    args->p = ngx_pnalloc(args->pool, args->size);
-
-    args->n = 0;
-
-    return args->elts && args->p ? NGX_OK : NGX_ERROR;
-}
-
-
-ngx_int_t
-ngx_queues_store_log_start(ngx_queues_store_call_t *call,
-    const char *function, ngx_queues_store_log_args_t *args,
-    ngx_uint_t messages, ngx_int_t rc)
-{
-    if (rc == NGX_OK && messages) {
-        rc = ngx_queues_store_call_coalesce(call, function, args->elts,
-                                            args->n, messages);
-
-    } else if (rc == NGX_OK) {
-        rc = ngx_queues_store_call_start(call, function, args->elts, args->n);
+    if (rc == NGX_OK) {
+        rc = ngx_queues_store_start(call, args);
 
     } else {
         ngx_queues_store_call_free(call);
     }
 
-    if (args->pool) {
-        ngx_destroy_pool(args->pool);
-    }
+    ngx_destroy_pool(scratch);
 
     return rc;
 }
@@ -188,24 +185,6 @@ uint64_t
 ngx_queues_store_log_hash(u_char *data, size_t len)
 {
     return ngx_queues_base_siphash(ngx_queues_store_log_key, data, len);
-}
-
-
-static ngx_int_t
-ngx_queues_store_log_key_init(void)
-{
-    if (!ngx_queues_store_log_keyed) {
-        if (ngx_queues_store_random(ngx_queues_store_log_key,
-                                    NGX_QUEUES_BASE_SIPHASH_KEY)
-            != NGX_OK)
-        {
-            return NGX_ERROR;
-        }
-
-        ngx_queues_store_log_keyed = 1;
-    }
-
-    return NGX_OK;
 }
 
 

@@ -14,7 +14,7 @@
 #define _NGX_QUEUES_STORE_LOG_H_INCLUDED_
 
 
-#include "../core/ngx_queues_store.h"
+#include "../core/ngx_queues_store_function.h"
 
 
 #define NGX_QUEUES_STORE_LOG_PUSHES    10000    /* messages of one call */
@@ -57,29 +57,43 @@ typedef struct {
 } ngx_queues_store_log_push_t;
 
 
-typedef enum {
-    NGX_QUEUES_STORE_LOG_FROM_DEFAULT = 0,     /* the group's start */
-    NGX_QUEUES_STORE_LOG_FROM_NOW,
-    NGX_QUEUES_STORE_LOG_FROM_TIME,
-    NGX_QUEUES_STORE_LOG_FROM_EARLIEST
-} ngx_queues_store_log_from_e;
+/* a log's name, and the ids that it gets if the call creates it */
+typedef struct {
+    ngx_str_t                       name;
+    ngx_str_t                       log_id;
+    ngx_str_t                       uuid;
+    u_char                          buf[NGX_QUEUES_BASE_SHORT_LEN
+                                        + NGX_QUEUES_BASE_UUID_LEN];
+} ngx_queues_log_identity_t;
+
+
+/* where new cursors start */
+#define NGX_QUEUES_STORE_LOG_FROM_DEFAULT   "a"  /* the group's start */
+#define NGX_QUEUES_STORE_LOG_FROM_NOW       "n"
+#define NGX_QUEUES_STORE_LOG_FROM_TIME      "t"
+#define NGX_QUEUES_STORE_LOG_FROM_EARLIEST  "e"
 
 
 typedef struct {
-    ngx_str_t                       queue;     /* NULL data: by labels */
-    ngx_str_t                       lane;      /* NULL data: any */
-    ngx_str_t                       space;     /* labels; empty: not given */
-    ngx_str_t                       task;
     ngx_str_t                       group;
-    ngx_uint_t                      batch;
-    ngx_uint_t                      lanes;
+    uint64_t                        batch;
+    uint64_t                        partitions;
     ngx_uint_t                      auto_ack;
-    int64_t                         seconds;   /* -1: the queue's */
-    ngx_queues_store_log_from_e     from;
-    uint64_t                        moment;    /* ms */
+    int64_t                         seconds;   /* -1: the log's lease time */
+    ngx_str_t                       mode;      /* where new cursors start */
+    int64_t                         from;      /* ms; -1: the mode has none */
     ngx_uint_t                      wait;
-    u_char                          lease[NGX_QUEUES_BASE_UUID_LEN];
-                                               /* the store makes it */
+    ngx_str_t                       lease;     /* the store makes it */
+} ngx_queues_log_claim_t;
+
+
+typedef struct {
+    ngx_queues_log_identity_t       log;       /* NULL name: by labels */
+    ngx_str_t                       partition_name;  /* NULL data: any */
+    ngx_str_t                       namespace; /* labels; empty: not given */
+    ngx_str_t                       task;
+    ngx_queues_log_claim_t          claim;
+    u_char                          buf[NGX_QUEUES_BASE_UUID_LEN];
 } ngx_queues_store_log_pop_t;
 
 
@@ -150,41 +164,54 @@ typedef enum {
 } ngx_queues_store_log_outcome_e;
 
 
-/* result->log */
-struct ngx_queues_store_log_s {
-    ngx_queues_store_log_message_t *messages;  /* pop */
+/* the reply of a pop */
+typedef struct {
+    ngx_queues_store_log_message_t *messages;
     ngx_uint_t                      nmessages;
     ngx_uint_t                      nlanes;
-    uint64_t                        queue;     /* pop: short id, 0: by labels */
+    uint64_t                        queue;     /* short id, 0: by labels */
+    int64_t                         next;      /* ms, -1: nothing is due */
+    uint64_t                        now;
+} ngx_queues_log_popped_t;
 
-    ngx_queues_store_log_outcome_e  outcome;   /* tx */
+
+/* the reply of a transaction; result->index is the ack that was rejected */
+typedef struct {
+    ngx_queues_store_log_outcome_e  outcome;
     ngx_str_t                       detail;    /* the lease, or the id that
-                                                  was pushed before; of a
-                                                  refused ack the result's
-                                                  index, and its verdict */
+                                                  was pushed before */
+} ngx_queues_log_committed_t;
 
-    uint64_t                        renewed;   /* extend */
-    uint64_t                        expires;   /* ms, 0: none */
-};
+
+typedef struct {
+    ngx_str_t                       lease;
+    uint64_t                        seconds;
+} ngx_queues_log_extension_t;
+
+
+typedef struct {
+    uint64_t                        renewed;   /* partitions */
+    uint64_t                        deadline;  /* ms, 0: none */
+} ngx_queues_log_extended_t;
 
 
 #pragma GCC visibility push(hidden)
 
 
+extern const ngx_queues_column_t  ngx_queues_log_identity_columns[];
+
+/* Generates the ids.  The struct must not move afterwards. */
+ngx_int_t ngx_queues_store_log_identify(ngx_queues_log_identity_t *log);
+
 /*
  * The items of push, ack and tx stay the caller's and must live until done,
  * which finds the results in them, also in those that were duplicates of
  * another one in the call; what else there is was copied.  A pop has its lease
- * at once.  result->next, result->now and the queue of result->place as of
- * receive.
+ * at once.
  */
 ngx_int_t ngx_queues_store_log_push(ngx_str_t *root,
     ngx_queues_store_log_push_t *push, ngx_queues_store_done_pt done,
     void *data);
-
-/* Succeeds if size more bytes fit under the maxmemory limit of Redis. */
-ngx_int_t ngx_queues_store_log_fits(ngx_str_t *root, size_t size,
-    ngx_queues_store_done_pt done, void *data);
 
 /* A pop whose deadline had passed before its reply came is undone here. */
 ngx_int_t ngx_queues_store_log_pop(ngx_str_t *root,
@@ -200,11 +227,17 @@ ngx_int_t ngx_queues_store_log_ack(ngx_str_t *root,
     ngx_queues_store_done_pt done, void *data);
 ngx_int_t ngx_queues_store_log_tx(ngx_str_t *root,
     ngx_queues_store_log_tx_t *tx, ngx_queues_store_done_pt done, void *data);
-ngx_int_t ngx_queues_store_log_extend(ngx_str_t *root, ngx_str_t *lease,
-    ngx_uint_t seconds, ngx_queues_store_done_pt done, void *data);
+
+ngx_queues_store_declare(ngx_queues_store_log_extend,
+    ngx_queues_log_extension_t);
+
+/* Succeeds if so many more bytes fit under the maxmemory limit of Redis. */
+ngx_queues_store_declare(ngx_queues_store_log_fits, uint64_t);
+
+ngx_queues_store_declare(ngx_queues_store_log_ping, void);
 
 /* Gives back what a pop took, as if it had not been; nobody waits for it. */
-void ngx_queues_store_log_undo(ngx_str_t *root, u_char *lease);
+void ngx_queues_store_log_undo(ngx_str_t *root, ngx_str_t *lease);
 
 
 #pragma GCC visibility pop

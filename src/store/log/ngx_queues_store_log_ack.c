@@ -2,128 +2,70 @@
 #include "ngx_queues_store_log_call.h"
 
 
-/* arguments, at most, of a set and of an item */
-#define NGX_QUEUES_STORE_LOG_SET_ARGS  7
-#define NGX_QUEUES_STORE_LOG_ACK_ARGS  3
+typedef struct {
+    uint64_t           index;    /* of the ack in its set */
+    ngx_str_t          text;
+} ngx_queues_log_ack_error_t;
 
 
-static ngx_int_t ngx_queues_store_log_ack_parse(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result);
-static ngx_uint_t ngx_queues_store_log_ack_set(
-    ngx_queues_store_log_work_t *work, ngx_queues_store_log_table_t *table,
-    ngx_uint_t i);
-static ngx_uint_t ngx_queues_store_log_ack_together(
-    ngx_queues_store_log_ack_t *a, ngx_queues_store_log_ack_t *b);
-static void ngx_queues_store_log_ack_set_args(
-    ngx_queues_store_log_ack_t *acks, ngx_queues_store_log_set_t *set,
-    ngx_queues_store_log_args_t *args);
-static ngx_int_t ngx_queues_store_log_ack_read_set(
-    ngx_queues_store_log_ack_t *acks, ngx_queues_store_log_set_t *set,
-    ngx_queues_redis_reply_t *elt);
-static ngx_int_t ngx_queues_store_log_ack_verdict(
-    ngx_queues_store_log_ack_t *ack, u_char letter);
+typedef struct {
+    ngx_str_t          group;
+    ngx_queues_list_t  sets;
+} ngx_queues_log_ack_args_t;
 
 
-ngx_int_t
-ngx_queues_store_log_ack(ngx_str_t *root, ngx_queues_store_log_ack_t *acks,
-    ngx_uint_t n, ngx_queues_store_done_pt done, void *data)
+static const ngx_queues_column_t  ngx_queues_log_ack_error_columns[] = {
+    ngx_queues_column(ngx_queues_log_ack_error_t, index, UINT),
+    ngx_queues_column(ngx_queues_log_ack_error_t, text, TEXT),
+    ngx_queues_null_column
+};
+
+
+static const ngx_queues_column_t  ngx_queues_log_ack_id_columns[] = {
+    ngx_queues_column_value(transaction_id, TEXT),
+    ngx_queues_null_column
+};
+
+
+const ngx_queues_column_t  ngx_queues_log_acks_columns[] = {
+    ngx_queues_column(ngx_queues_log_acks_t, log_id, SHORT_ID),
+    ngx_queues_column(ngx_queues_log_acks_t, partition, UINT),
+    ngx_queues_column(ngx_queues_log_acks_t, lease, TEXT),
+    ngx_queues_column(ngx_queues_log_acks_t, count, UINT),
+    ngx_queues_column(ngx_queues_log_acks_t, statuses, TEXT),
+    ngx_queues_column_rows(ngx_queues_log_acks_t, errors, LIST,
+                           ngx_queues_log_ack_error_t,
+                           ngx_queues_log_ack_error_columns),
+    ngx_queues_column_rows(ngx_queues_log_acks_t, transaction_ids, ROWS,
+                           ngx_str_t, ngx_queues_log_ack_id_columns),
+    ngx_queues_null_column
+};
+
+
+static const ngx_queues_column_t  ngx_queues_log_ack_set_columns[] = {
+    ngx_queues_column_struct(ngx_queues_log_ack_set_t, acks,
+                             ngx_queues_log_acks_columns),
+    ngx_queues_null_column
+};
+
+
+static const ngx_queues_column_t  ngx_queues_log_ack_args[] = {
+    ngx_queues_column(ngx_queues_log_ack_args_t, group, TEXT),
+    ngx_queues_column_rows(ngx_queues_log_ack_args_t, sets, LIST,
+                           ngx_queues_log_ack_set_t,
+                           ngx_queues_log_ack_set_columns),
+    ngx_queues_null_column
+};
+
+
+static ngx_uint_t
+ngx_queues_store_log_ack_together(ngx_queues_store_log_ack_t *a,
+    ngx_queues_store_log_ack_t *b)
 {
-    ngx_int_t                     rc;
-    ngx_queues_store_call_t      *call;
-    ngx_queues_store_log_args_t   args;
-
-    call = ngx_queues_store_log_create(root, ngx_queues_store_log_ack_parse,
-                                       done, data);
-    if (call == NULL) {
-        return NGX_ERROR;
-    }
-
-    rc = ngx_queues_store_log_args_init(&args);
-
-    if (rc == NGX_OK) {
-        rc = ngx_queues_store_log_ack_plan(call, acks, n, &args);
-    }
-
-    if (rc == NGX_OK) {
-        args.n += 2;
-        args.size += NGX_QUEUES_BASE_DECIMAL_MAX;
-        rc = ngx_queues_store_log_args_alloc(&args);
-    }
-
-    if (rc == NGX_OK) {
-        ngx_queues_store_log_arg(&args, &acks[0].group);
-        ngx_queues_store_log_number(&args, call->log->nsets);
-        ngx_queues_store_log_ack_args(call->log, 0, &args);
-    }
-
-    return ngx_queues_store_log_start(call, "log_ack", &args, n, rc);
-}
-
-
-static ngx_int_t
-ngx_queues_store_log_ack_parse(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
-{
-    if (reply->type != NGX_QUEUES_REDIS_ARRAY
-        || reply->nelts != call->log->nsets)
-    {
-        return NGX_ERROR;
-    }
-
-    return ngx_queues_store_log_ack_read(call->log, reply->elts);
-}
-
-
-ngx_int_t
-ngx_queues_store_log_ack_plan(ngx_queues_store_call_t *call,
-    ngx_queues_store_log_ack_t *acks, ngx_uint_t n,
-    ngx_queues_store_log_args_t *args)
-{
-    ngx_uint_t                     i, number;
-    ngx_queues_store_log_set_t    *set;
-    ngx_queues_store_log_work_t   *work;
-    ngx_queues_store_log_table_t   table;
-
-    work = call->log;
-
-    work->acks = acks;
-    work->sets = ngx_palloc(call->pool,
-                            n * sizeof(ngx_queues_store_log_set_t));
-
-    if (work->sets == NULL
-        || ngx_queues_store_log_table_init(&table, args->pool, n) != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    number = 0;
-
-    for (i = 0; i < n; i++) {
-
-        if (i == 0
-            || !ngx_queues_store_log_ack_together(&acks[i], &acks[i - 1]))
-        {
-            number = ngx_queues_store_log_ack_set(work, &table, i);
-        }
-
-        set = &work->sets[number];
-
-        if (set->n) {
-            acks[set->last].next = i;
-        }
-
-        ngx_queues_store_log_append(set, i);
-
-        args->n += acks[i].error.len ? NGX_QUEUES_STORE_LOG_ACK_ARGS : 1;
-        args->size += 1 + (acks[i].error.len ? NGX_QUEUES_BASE_DECIMAL_MAX
-                                             : 0);
-    }
-
-    args->n += work->nsets * NGX_QUEUES_STORE_LOG_SET_ARGS;
-    args->size += work->nsets * (NGX_QUEUES_BASE_SHORT_LEN
-                                 + 3 * NGX_QUEUES_BASE_DECIMAL_MAX);
-
-    return NGX_OK;
+    return a->place.lane == b->place.lane
+           && a->place.queue == b->place.queue
+           && ngx_queues_store_log_same(&a->lease, &b->lease)
+           && ngx_queues_store_log_same(&a->group, &b->group);
 }
 
 
@@ -165,92 +107,147 @@ ngx_queues_store_log_ack_set(ngx_queues_store_log_work_t *work,
 }
 
 
-static ngx_uint_t
-ngx_queues_store_log_ack_together(ngx_queues_store_log_ack_t *a,
-    ngx_queues_store_log_ack_t *b)
+static ngx_int_t
+ngx_queues_store_log_ack_plan(ngx_queues_store_call_t *call,
+    ngx_queues_store_log_ack_t *acks, ngx_uint_t n)
 {
-    return a->place.lane == b->place.lane
-           && a->place.queue == b->place.queue
-           && ngx_queues_store_log_same(&a->lease, &b->lease)
-           && ngx_queues_store_log_same(&a->group, &b->group);
-}
+    ngx_uint_t                     i, number;
+    ngx_queues_store_log_set_t    *set;
+    ngx_queues_store_log_work_t   *work;
+    ngx_queues_store_log_table_t   table;
 
+    work = call->context;
 
-void
-ngx_queues_store_log_ack_args(ngx_queues_store_log_work_t *work,
-    ngx_uint_t grouped, ngx_queues_store_log_args_t *args)
-{
-    ngx_uint_t  i;
+    work->acks = acks;
+    work->sets = ngx_palloc(call->pool,
+                            n * sizeof(ngx_queues_store_log_set_t));
 
-    for (i = 0; i < work->nsets; i++) {
-        if (grouped) {
-            ngx_queues_store_log_arg(args,
-                                     &work->acks[work->sets[i].first].group);
+    if (work->sets == NULL
+        || ngx_queues_store_log_table_init(&table, work->scratch, n) != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    number = 0;
+
+    for (i = 0; i < n; i++) {
+
+        if (i == 0
+            || !ngx_queues_store_log_ack_together(&acks[i], &acks[i - 1]))
+        {
+            number = ngx_queues_store_log_ack_set(work, &table, i);
         }
 
-        ngx_queues_store_log_ack_set_args(work->acks, &work->sets[i], args);
+        set = &work->sets[number];
+
+        if (set->n) {
+            acks[set->last].next = i;
+        }
+
+        ngx_queues_store_log_append(set, i);
     }
+
+    return NGX_OK;
 }
 
 
-/* Q l lease n statuses nerr (i error)... id... */
-
-static void
-ngx_queues_store_log_ack_set_args(ngx_queues_store_log_ack_t *acks,
-    ngx_queues_store_log_set_t *set, ngx_queues_store_log_args_t *args)
+static ngx_int_t
+ngx_queues_store_log_ack_row(ngx_queues_store_log_work_t *work,
+    ngx_queues_store_log_set_t *set, ngx_queues_log_ack_set_t *row)
 {
-    ngx_str_t                    statuses;
+    u_char                      *statuses;
+    ngx_str_t                   *ids;
     ngx_uint_t                   i, k, nerrors;
+    ngx_queues_log_ack_error_t  *errors;
     ngx_queues_store_log_ack_t  *ack;
 
-    ack = &acks[set->first];
-    nerrors = 0;
+    statuses = ngx_pnalloc(work->scratch, set->n);
+    ids = ngx_palloc(work->scratch, set->n * sizeof(*ids));
+    errors = ngx_palloc(work->scratch, set->n * sizeof(*errors));
 
-    args->p = ngx_queues_store_short_arg(&args->elts[args->n++], args->p,
-                                         ack->place.queue);
-    ngx_queues_store_log_number(args, ack->place.lane);
-    ngx_queues_store_log_arg(args, &ack->lease);
-    ngx_queues_store_log_number(args, set->n);
-
-    statuses.data = args->p;
-
-    for (i = set->first, k = 0; k < set->n; i = acks[i].next, k++) {
-        *args->p++ = (u_char) acks[i].status;
-        nerrors += (acks[i].error.len != 0);
+    if (statuses == NULL || ids == NULL || errors == NULL) {
+        return NGX_ERROR;
     }
 
-    statuses.len = args->p - statuses.data;
+    nerrors = 0;
 
-    ngx_queues_store_log_arg(args, &statuses);
-    ngx_queues_store_log_number(args, nerrors);
+    for (i = set->first, k = 0; k < set->n; i = ack->next, k++) {
+        ack = &work->acks[i];
 
-    for (i = set->first, k = 0; nerrors && k < set->n; i = acks[i].next, k++) {
-        if (acks[i].error.len) {
-            ngx_queues_store_log_number(args, k);
-            ngx_queues_store_log_arg(args, &acks[i].error);
+        statuses[k] = (u_char) ack->status;
+        ids[k] = ack->id;
+
+        if (ack->error.len) {
+            errors[nerrors++] = (ngx_queues_log_ack_error_t) { k, ack->error };
         }
     }
 
-    for (i = set->first, k = 0; k < set->n; i = acks[i].next, k++) {
-        ngx_queues_store_log_arg(args, &acks[i].id);
-    }
+    ack = &work->acks[set->first];
+
+    row->group = ack->group;
+    row->acks = (ngx_queues_log_acks_t) {
+        .log_id = ack->place.queue,
+        .partition = ack->place.lane,
+        .lease = ack->lease,
+        .count = set->n,
+        .statuses = { set->n, statuses },
+        .errors = { errors, nerrors },
+        .transaction_ids = { ids, set->n }
+    };
+
+    return NGX_OK;
 }
 
 
 ngx_int_t
-ngx_queues_store_log_ack_read(ngx_queues_store_log_work_t *work,
-    ngx_queues_redis_reply_t *elts)
+ngx_queues_store_log_ack_args(ngx_queues_store_call_t *call,
+    ngx_queues_store_log_ack_t *acks, ngx_uint_t n, ngx_queues_list_t *sets)
 {
-    ngx_uint_t  i;
+    ngx_queues_store_log_work_t *work = call->context;
+
+    ngx_uint_t                 i;
+    ngx_queues_log_ack_set_t  *rows;
+
+    if (ngx_queues_store_log_ack_plan(call, acks, n) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    rows = ngx_palloc(work->scratch, work->nsets * sizeof(*rows));
+    if (rows == NULL) {
+        return NGX_ERROR;
+    }
+
+    *sets = (ngx_queues_list_t) { rows, work->nsets };
 
     for (i = 0; i < work->nsets; i++) {
-        if (ngx_queues_store_log_ack_read_set(work->acks, &work->sets[i],
-                                              &elts[i])
+        if (ngx_queues_store_log_ack_row(work, &work->sets[i], &rows[i])
             != NGX_OK)
         {
             return NGX_ERROR;
         }
     }
+
+    return NGX_OK;
+}
+
+
+static ngx_int_t
+ngx_queues_store_log_ack_verdict(ngx_queues_store_log_ack_t *ack,
+    u_char letter)
+{
+    static const u_char  letters[] = {
+        NGX_QUEUES_STORE_LOG_ACKED, NGX_QUEUES_STORE_LOG_NOOP,
+        NGX_QUEUES_STORE_LOG_COMMITTED, NGX_QUEUES_STORE_LOG_UNRESOLVABLE,
+        NGX_QUEUES_STORE_LOG_BEYOND, NGX_QUEUES_STORE_LOG_NO_LEASE,
+        NGX_QUEUES_STORE_LOG_NO_CONSUMER, NGX_QUEUES_STORE_LOG_BURIED,
+        NGX_QUEUES_STORE_LOG_DROPPED, NGX_QUEUES_STORE_LOG_PENDING
+    };
+
+    if (memchr(letters, letter, sizeof(letters)) == NULL) {
+        return NGX_ERROR;
+    }
+
+    ack->verdict = (ngx_queues_store_log_verdict_e) letter;
 
     return NGX_OK;
 }
@@ -288,23 +285,20 @@ ngx_queues_store_log_ack_read_set(ngx_queues_store_log_ack_t *acks,
 }
 
 
-static ngx_int_t
-ngx_queues_store_log_ack_verdict(ngx_queues_store_log_ack_t *ack,
-    u_char letter)
+ngx_int_t
+ngx_queues_store_log_ack_read(ngx_queues_store_log_work_t *work,
+    ngx_queues_redis_reply_t *elts)
 {
-    static const u_char  letters[] = {
-        NGX_QUEUES_STORE_LOG_ACKED, NGX_QUEUES_STORE_LOG_NOOP,
-        NGX_QUEUES_STORE_LOG_COMMITTED, NGX_QUEUES_STORE_LOG_UNRESOLVABLE,
-        NGX_QUEUES_STORE_LOG_BEYOND, NGX_QUEUES_STORE_LOG_NO_LEASE,
-        NGX_QUEUES_STORE_LOG_NO_CONSUMER, NGX_QUEUES_STORE_LOG_BURIED,
-        NGX_QUEUES_STORE_LOG_DROPPED, NGX_QUEUES_STORE_LOG_PENDING
-    };
+    ngx_uint_t  i;
 
-    if (memchr(letters, letter, sizeof(letters)) == NULL) {
-        return NGX_ERROR;
+    for (i = 0; i < work->nsets; i++) {
+        if (ngx_queues_store_log_ack_read_set(work->acks, &work->sets[i],
+                                              &elts[i])
+            != NGX_OK)
+        {
+            return NGX_ERROR;
+        }
     }
-
-    ack->verdict = (ngx_queues_store_log_verdict_e) letter;
 
     return NGX_OK;
 }
@@ -348,4 +342,49 @@ ngx_queues_store_log_ack_refused(ngx_queues_store_log_work_t *work,
     }
 
     return NGX_ERROR;
+}
+
+
+static ngx_int_t
+ngx_queues_store_log_ack_parse(ngx_queues_store_call_t *call,
+    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
+{
+    ngx_queues_store_log_work_t *work = call->context;
+
+    if (reply->type != NGX_QUEUES_REDIS_ARRAY || reply->nelts != work->nsets) {
+        return NGX_ERROR;
+    }
+
+    return ngx_queues_store_log_ack_read(work, reply->elts);
+}
+
+
+static const ngx_queues_function_t  ngx_queues_store_log_ack_function = {
+    .name = "log_ack",
+    .flags = NGX_QUEUES_FUNCTION_COALESCED,
+    .args = ngx_queues_log_ack_args,
+    .parse = ngx_queues_store_log_ack_parse
+};
+
+
+ngx_int_t
+ngx_queues_store_log_ack(ngx_str_t *root, ngx_queues_store_log_ack_t *acks,
+    ngx_uint_t n, ngx_queues_store_done_pt done, void *data)
+{
+    ngx_int_t                   rc;
+    ngx_queues_store_call_t    *call;
+    ngx_queues_log_ack_args_t   args;
+
+    call = ngx_queues_store_log_prepare(&ngx_queues_store_log_ack_function,
+                                        root, done, data);
+    if (call == NULL) {
+        return NGX_ERROR;
+    }
+
+    call->messages = n;
+    args.group = acks[0].group;
+
+    rc = ngx_queues_store_log_ack_args(call, acks, n, &args.sets);
+
+    return ngx_queues_store_log_start(call, &args, rc);
 }

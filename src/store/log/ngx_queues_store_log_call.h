@@ -7,6 +7,7 @@
 #define _NGX_QUEUES_STORE_LOG_CALL_H_INCLUDED_
 
 
+#include "ngx_queues_store_log.h"
 #include "../core/ngx_queues_store_call.h"
 #include "../../base/message/ngx_queues_base_lane.h"
 
@@ -44,8 +45,10 @@ typedef struct {
 } ngx_queues_store_log_range_t;
 
 
-/* what the reply is read with */
-struct ngx_queues_store_log_work_s {
+/* the context of a push, ack or transaction: what the reply is read with */
+typedef struct {
+    ngx_pool_t                   *scratch;  /* until the call is started */
+
     ngx_queues_store_log_push_t   push;
     ngx_queues_store_log_set_t   *lanes;
     ngx_uint_t                    nlanes;
@@ -57,10 +60,7 @@ struct ngx_queues_store_log_work_s {
     ngx_queues_store_log_ack_t   *acks;
     ngx_queues_store_log_set_t   *sets;
     ngx_uint_t                    nsets;
-
-    ngx_uint_t                    batch;    /* pop */
-    u_char                        lease[NGX_QUEUES_BASE_UUID_LEN];
-};
+} ngx_queues_store_log_work_t;
 
 
 /*
@@ -88,14 +88,29 @@ typedef struct {
     (&(table)->slots[((slot) - (table)->slots + 1) & (table)->mask])
 
 
-/* arguments being made: first counted, at most so many, then written */
+/* the arguments of a push */
 typedef struct {
-    ngx_str_t                    *elts;
-    ngx_uint_t                    n;
-    u_char                       *p;
-    size_t                        size;     /* of the bytes of p */
-    ngx_pool_t                   *pool;     /* until the call is started */
-} ngx_queues_store_log_args_t;
+    ngx_queues_list_t             logs;
+    ngx_queues_list_t             partitions;
+} ngx_queues_log_push_args_t;
+
+
+/* the acks of one set, as arguments */
+typedef struct {
+    uint64_t                      log_id;
+    uint64_t                      partition;
+    ngx_str_t                     lease;
+    uint64_t                      count;
+    ngx_str_t                     statuses; /* a letter each */
+    ngx_queues_list_t             errors;
+    ngx_queues_list_t             transaction_ids;
+} ngx_queues_log_acks_t;
+
+
+typedef struct {
+    ngx_str_t                     group;    /* sent only by a transaction */
+    ngx_queues_log_acks_t         acks;
+} ngx_queues_log_ack_set_t;
 
 
 static ngx_inline ngx_uint_t
@@ -128,54 +143,40 @@ ngx_queues_store_log_append(ngx_queues_store_log_set_t *set, ngx_uint_t i)
 }
 
 
-static ngx_inline void
-ngx_queues_store_log_arg(ngx_queues_store_log_args_t *args, ngx_str_t *text)
-{
-    args->elts[args->n++] = *text;
-}
-
-
-static ngx_inline void
-ngx_queues_store_log_number(ngx_queues_store_log_args_t *args, ngx_uint_t n)
-{
-    args->p = ngx_queues_store_number_arg(&args->elts[args->n++], args->p, n);
-}
-
-
 #pragma GCC visibility push(hidden)
 
 
-/* A call with its pool and work. */
-ngx_queues_store_call_t *ngx_queues_store_log_create(ngx_str_t *root,
-    ngx_queues_store_parse_pt parse, ngx_queues_store_done_pt done,
-    void *data);
+extern const ngx_queues_column_t  ngx_queues_log_push_columns[];
+extern const ngx_queues_column_t  ngx_queues_log_acks_columns[];
 
-/* Between create and start: there are none yet, and room for those counted. */
-ngx_int_t ngx_queues_store_log_args_init(ngx_queues_store_log_args_t *args);
-ngx_int_t ngx_queues_store_log_args_alloc(ngx_queues_store_log_args_t *args);
 
-/*
- * Starts the call unless rc says that it cannot be; frees args either way.
- * If messages is not 0, the call may be coalesced with others.
- */
+/* A call with its pools and work. */
+ngx_queues_store_call_t *ngx_queues_store_log_prepare(
+    const ngx_queues_function_t *function, ngx_str_t *root,
+    ngx_queues_store_done_pt done, void *data);
+
+/* Starts the call if rc is NGX_OK, else frees it.  Frees the scratch pool. */
 ngx_int_t ngx_queues_store_log_start(ngx_queues_store_call_t *call,
-    const char *function, ngx_queues_store_log_args_t *args,
-    ngx_uint_t messages, ngx_int_t rc);
+    const void *args, ngx_int_t rc);
 
 ngx_int_t ngx_queues_store_log_table_init(ngx_queues_store_log_table_t *table,
     ngx_pool_t *pool, ngx_uint_t n);
 uint64_t ngx_queues_store_log_hash(u_char *data, size_t len);
 
 /*
- * Of a push, in three steps: sets are made and arguments counted, arguments
- * written, the reply's elements, one a partition, read.
+ * A push: its items are grouped into sets, which become the arguments.  The
+ * reply has an element per set.
  */
 ngx_int_t ngx_queues_store_log_push_plan(ngx_queues_store_call_t *call,
-    ngx_queues_store_log_push_t *push, ngx_queues_store_log_args_t *args);
-ngx_int_t ngx_queues_store_log_push_args(ngx_queues_store_log_work_t *work,
-    ngx_queues_store_log_args_t *args);
+    ngx_queues_store_log_push_t *push);
+ngx_int_t ngx_queues_store_log_push_args(ngx_queues_store_call_t *call,
+    ngx_queues_store_log_push_t *push, ngx_queues_log_push_args_t *args);
 ngx_int_t ngx_queues_store_log_push_read(ngx_queues_store_log_work_t *work,
     ngx_queues_redis_reply_t *elts);
+
+/* Its error handler: for SEAL, sets the result's index and limit. */
+ngx_int_t ngx_queues_store_log_push_error(ngx_queues_store_call_t *call,
+    ngx_str_t *text, ngx_queues_store_result_t *result);
 
 /* Looks at the ids of a set.  Returns its flags. */
 ngx_uint_t ngx_queues_store_log_range(ngx_queues_store_log_push_t *push,
@@ -183,12 +184,9 @@ ngx_uint_t ngx_queues_store_log_range(ngx_queues_store_log_push_t *push,
 u_char *ngx_queues_store_log_range_print(u_char *p, ngx_str_t *low,
     ngx_str_t *high);
 
-/* The same of acks; with the group of each set where grouped. */
-ngx_int_t ngx_queues_store_log_ack_plan(ngx_queues_store_call_t *call,
-    ngx_queues_store_log_ack_t *acks, ngx_uint_t n,
-    ngx_queues_store_log_args_t *args);
-void ngx_queues_store_log_ack_args(ngx_queues_store_log_work_t *work,
-    ngx_uint_t grouped, ngx_queues_store_log_args_t *args);
+/* The same for acks.  The rows are ngx_queues_log_ack_set_t. */
+ngx_int_t ngx_queues_store_log_ack_args(ngx_queues_store_call_t *call,
+    ngx_queues_store_log_ack_t *acks, ngx_uint_t n, ngx_queues_list_t *sets);
 ngx_int_t ngx_queues_store_log_ack_read(ngx_queues_store_log_work_t *work,
     ngx_queues_redis_reply_t *elts);
 
