@@ -4,7 +4,7 @@
  */
 
 #include "ngx_queues_api.h"
-#include "../../store/log/ngx_queues_store_logs.h"
+#include "../../store/log/ngx_queues_store_log.h"
 
 
 ngx_int_t
@@ -55,15 +55,11 @@ ngx_queues_api_no_content(void *data, ngx_queues_store_result_t *result)
 void
 ngx_queues_api_ping(ngx_queues_api_t *api, ngx_queues_api_reply_pt reply)
 {
-    ngx_queues_store_logs_t  call;
-
-    ngx_queues_store_logs_init(&call, NGX_QUEUES_STORE_LOGS_PING);
-
     api->reply = reply;
 
     ngx_queues_api_started(api,
-        ngx_queues_store_logs_start(&api->root, &call, ngx_queues_api_done_any,
-                                    api));
+        ngx_queues_store_log_ping(&api->root, NULL, ngx_queues_api_done_any,
+                                  api));
 }
 
 

@@ -407,9 +407,9 @@ ngx_queues_store_call_error(ngx_queues_store_call_t *call, ngx_str_t *text,
                 ngx_queues_store_call_too_big(call, &word, result);
             }
 
-            if (e->value == NGX_QUEUES_STORE_LOG_SEAL
-                && ngx_queues_store_log_seal(call, &word, result) != NGX_OK)
-            {
+            /* only a function with an error handler may return this one */
+
+            if (e->value == NGX_QUEUES_STORE_LOG_SEAL) {
                 break;
             }
 

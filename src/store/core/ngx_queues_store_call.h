@@ -10,7 +10,6 @@
 
 #include "ngx_queues_store_function.h"
 #include "../push/ngx_queues_store_push.h"
-#include "../log/ngx_queues_store_log.h"
 #include "../../base/text/ngx_queues_base_text.h"
 
 
@@ -27,9 +26,6 @@
 /* arguments of all that may claim, to begin with */
 #define NGX_QUEUES_STORE_CLAIM_ARGS  5
 
-
-/* of ngx_queues_store_log_call.h */
-typedef struct ngx_queues_store_log_work_s  ngx_queues_store_log_work_t;
 
 /* what is to be done after a call */
 typedef enum {
@@ -86,8 +82,7 @@ struct ngx_queues_store_call_s {
 
     ngx_uint_t                   nreceipts;   /* ack, visibility ... */
 
-    ngx_pool_t                  *pool;        /* of log; NULL: none */
-    ngx_queues_store_log_work_t *log;
+    ngx_pool_t                  *pool;        /* freed with the call, or NULL */
 
     const char                  *shape;       /* of the reply's rows */
 
@@ -196,13 +191,6 @@ ngx_int_t ngx_queues_store_claimed(ngx_queues_store_call_t *call,
 ngx_int_t ngx_queues_store_push_call(const char *function, ngx_str_t *args,
     ngx_uint_t nargs, ngx_queues_store_parse_pt parse,
     ngx_queues_store_done_pt done, void *data);
-
-/*
- * index and limit of a result that says that payloads are to be sealed or are
- * not to be: word is the number of a queue, as the call has numbered them.
- */
-ngx_int_t ngx_queues_store_log_seal(ngx_queues_store_call_t *call,
-    ngx_str_t *word, ngx_queues_store_result_t *result);
 
 /* Fills result from an error of Report.fail(); NGX_DECLINED for others. */
 ngx_int_t ngx_queues_store_failure(ngx_str_t *root, ngx_str_t *text,
