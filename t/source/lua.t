@@ -1,0 +1,204 @@
+#!/usr/bin/perl
+
+# The imports between the Lua modules. luacheck sees one file at a time, so it
+# cannot know which fields an imported table has.
+
+use strict;
+use warnings;
+
+use Test::More;
+
+use NgxQueues::Process 'slurp';
+
+chdir $NgxQueues::Process::top or die $!;
+
+my %may_import = (
+    lib         => 'lib',
+    log         => 'lib log',
+    queue       => 'lib queue fifo',
+    fifo        => 'lib queue fifo',
+    sqs         => 'lib queue fifo sqs',
+    push        => 'lib queue fifo push',
+    pubsub      => 'lib queue fifo push pubsub',
+    maintenance => 'lib queue fifo push pubsub sqs log maintenance',
+);
+
+my %library = map { s{^redis/|\.lua$}{}gr =~ tr{/}{.}r => slurp($_) }
+    'redis/functions.lua', glob 'redis/*/*.lua';
+
+my $string = qr/'(?:\\.|[^'\\\n])*'|"(?:\\.|[^"\\\n])*"/;
+
+sub without_comments { return $_[0] =~ s{($string)|--.*}{$1 // ''}ger }
+
+sub repeated {
+    my @names = @_;
+    my %count;
+
+    return grep { ++$count{$_} == 2 } @names;
+}
+
+# The fields of a table that are set by statements with the given indentation.
+
+sub fields_set {
+    my ($code, $table, $indent) = @_;
+
+    return map { /\b$table\.(\w+)/g }
+        $code =~ /^$indent(function $table\.\w+|$table\.[\w., ]+ =(?!=))/mg;
+}
+
+sub parse {
+    my ($text) = @_;
+
+    my $code = without_comments($text);
+    my ($self) = $code =~ /^local (\w+) = \.\.\.$/m or return;
+    my @imports;
+
+    while ($code =~ s/^local ([\w, ]+) = ((?:require\('[^']*'\)(?:, )?)+)$//m) {
+        my ($tables, $calls) = ($1, $2);
+        my @modules = $calls =~ /'([^']*)'/g;
+
+        push @imports, map { [$_, shift(@modules) // ''] } split /, /, $tables;
+    }
+
+    $code =~ s/$string/''/g;
+
+    return { self => $self, imports => \@imports, code => $code,
+             fields => { map { $_ => 1 } fields_set($code, $self, ' *') } };
+}
+
+sub module_problems {
+    my ($name, $modules) = @_;
+
+    my ($self, $code, $imports) = @{ $modules->{$name} }{qw/self code imports/};
+    my ($folder) = split /\./, $name;
+    my %allowed = map { $_ => 1 } split ' ', $may_import{$folder} // '';
+    my %tables = ($self => $name, map { @$_ } @$imports);
+    my @problems;
+
+    push @problems, 'its folder is in no layer' if !%allowed;
+    push @problems, 'require outside the imports' if $code =~ /\brequire\b/;
+    push @problems, map { "$_ is defined twice" } repeated(
+        $self, (map { $_->[0] } @$imports),
+        (map { "$self.$_" } fields_set($code, $self, ''),
+                            $code =~ /^ +function $self\.(\w+)/mg),
+        $code =~ /^local function (\w+)/mg);
+
+    for (@$imports) {
+        my ($table, $module) = @$_;
+
+        push @problems,
+              !$modules->{$module}              ? "no module $module"
+            : !$allowed{ $module =~ s/\..*//r } ? "upward import of $module"
+            : $code !~ /\b$table\b/             ? "unused import of $module"
+            : $modules->{$module}{self} ne $table
+                                                ? "$module imported as $table"
+            :                                     ();
+    }
+
+    while ($code =~ /(?<!\w)(?<![^.]\.)([A-Z][a-z]\w*)\.(\w+)/g) {
+        my ($table, $field) = ($1, $2);
+        my $module = $modules->{ $tables{$table} // '' };
+
+        push @problems, "$table is not imported" if !$tables{$table};
+        push @problems, "no field $table.$field"
+            if $module && !$module->{fields}{$field};
+    }
+
+    return map { "$name: $_" } @problems;
+}
+
+sub hook_problems {
+    my ($modules) = @_;
+    my %count = map { $_ => 0 } keys %{ $modules->{'queue.hooks'}{fields} };
+
+    $count{$_}++ for map { fields_set($modules->{$_}{code}, 'Hooks', '') }
+        grep { $_ ne 'queue.hooks' } keys %$modules;
+
+    return map { "hook $_ is set $count{$_} times" }
+        grep { $count{$_} != 1 } sort keys %count;
+}
+
+sub manifest_problems {
+    my ($text, $modules) = @_;
+
+    my (undef, @entries) = split /(?=\{ name = '\w+',\s+module =)/,
+                                 without_comments($text);
+    my (@names, @problems);
+
+    for (@entries) {
+        my ($name, $module) = /name = '(\w+)',\s+module = '([^']*)'/;
+        my $handler = /\bhandler = '(\w+)'/ ? $1 : $name;
+
+        push @names, $name;
+        push @problems, "$name has no handler $handler in $module"
+            if !($modules->{$module} && $modules->{$module}{fields}{$handler});
+    }
+
+    push @problems, 'an entry does not start with name and module'
+        if grep { /\bmodule =.*\bmodule =/s } @entries;
+
+    return @problems, map { "$_ is listed twice" } repeated(@names);
+}
+
+sub problems {
+    my (%texts) = @_;
+
+    my $manifest = delete $texts{functions};
+    my (%modules, @problems);
+
+    for my $name (sort keys %texts) {
+        my $module = parse($texts{$name});
+
+        $modules{$name} = $module if $module;
+        push @problems, "$name: no \"local Name = ...\"" if !$module;
+    }
+
+    return @problems,
+        (map { module_problems($_, \%modules) } sort keys %modules),
+        hook_problems(\%modules), manifest_problems($manifest, \%modules);
+}
+
+is(join("\n", problems(%library)), '', 'the library has no problem');
+
+# Each planted mistake: the module, a text, its replacement, and the problem.
+
+for (
+    ['queue.send', "require('queue.keys')", "require('queue.kyes')",
+     'queue.send: no module queue.kyes'],
+    ['queue.send', 'Keys.stocked(', 'Keys.stokced(',
+     'queue.send: no field Keys.stokced'],
+    ['queue.keys', 'function Keys.stocked(', 'local function stocked(',
+     'queue.send: no field Keys.stocked'],
+    ['queue.receive', 'Context.receive_mark =', 'Context.recieve_mark =',
+     'queue.receive: no field Context.recieve_mark'],
+    ['queue.send', 'Keys.stocked(', 'Kyes.stocked(',
+     'queue.send: Kyes is not imported'],
+    ['queue.send', "= ...\n", "= ...\nlocal Peek = require('queue.scan')\nPeek()",
+     'queue.send: queue.scan imported as Peek'],
+    ['queue.keys', 'function Keys.emptied(', 'function Keys.stocked(',
+     'queue.keys: Keys.stocked is defined twice'],
+    ['queue.keys', 'function Keys.emptied(', 'Keys.stocked = function(',
+     'queue.keys: Keys.stocked is defined twice'],
+    ['queue.send', "= ...\n", "= ...\nlocal Peek = require('queue.peek')\n",
+     'queue.send: unused import of queue.peek'],
+    ['queue.send', "= ...\n", "= ...\nlocal Pull = require('pubsub.pull')\n",
+     'queue.send: upward import of pubsub.pull'],
+    ['log.log', "= ...\n", "= ...\nlocal Keys = require('queue.keys')\n",
+     'log.log: upward import of queue.keys'],
+    ['queue.send', 'Keys.stocked(', "require('pubsub.pull').note_use(",
+     'queue.send: require outside the imports'],
+    ['push.subscription', 'Hooks.unsubscribe =', 'local _ =',
+     'hook unsubscribe is set 0 times'],
+    ['queue.peek', 'function Peek.peek(', 'function Peek.page(',
+     'peek has no handler peek in queue.peek'],
+    ['functions', "module = 'queue.peek'", "module = 'queue.peak'",
+     'peek has no handler peek in queue.peak'],
+) {
+    my ($name, $old, $new, $problem) = @$_;
+    my @found = problems(%library, $name => $library{$name} =~ s/\Q$old/$new/r);
+
+    ok(scalar(grep { $_ eq $problem } @found), "planted: $problem")
+        or diag explain \@found;
+}
+
+done_testing;
