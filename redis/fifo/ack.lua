@@ -2,12 +2,9 @@
 -- in queue/ack.lua, the stored records in fifo.lua.
 
 local FifoAck = ...
-local Fifo = require('fifo.fifo')
-local FifoReceipt = require('fifo.receipt')
-local Lib = require('lib.lib')
-local Batch = require('queue.batch')
-local Hooks = require('queue.hooks')
-local Key = require('queue.key')
+local Fifo, FifoReceipt = require('fifo.fifo'), require('fifo.receipt')
+local Lib, Batch = require('lib.lib'), require('queue.batch')
+local Hooks, Key = require('queue.hooks'), require('queue.key')
 local Receipt = require('queue.receipt')
 local append_pair, call_with = Lib.append_pair, Lib.call_with
 local new_list, call, find = Lib.new_list, redis.call, string.find

@@ -2,14 +2,10 @@
 -- delay, dead letters, retention.
 
 local FifoDue = ...
-local Fifo = require('fifo.fifo')
-local FifoSend = require('fifo.send')
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Dead = require('queue.dead')
-local Hooks = require('queue.hooks')
-local Reason = require('queue.reason')
-local Repair = require('queue.repair')
+local Fifo, FifoSend = require('fifo.fifo'), require('fifo.send')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Dead, Hooks = require('queue.dead'), require('queue.hooks')
+local Reason, Repair = require('queue.reason'), require('queue.repair')
 local History = require('queue.sqs_history')
 local call, match, sub = redis.call, string.match, string.sub
 local concat, table_insert = table.concat, table.insert
@@ -408,8 +404,8 @@ end
 -- nothing.
 function FifoDue.catch_up_fifo(p, now, limit)
     local c = Fifo.open_fifo(p, now)
-    local state = call('HMGET', p.hot, 'hx', 'n', 'repair')
-    local hx, cutoff = tonumber(state[1]), nil
+    local hx, held, repair = unpack(call('HMGET', p.hot, 'hx', 'n', 'repair'))
+    local cutoff
     local to = p.mrc > 0 and Dead.dead_letter_queue(p)
     local sizes = FifoDue.check_fifo(p)
 
@@ -418,9 +414,9 @@ function FifoDue.catch_up_fifo(p, now, limit)
     end
 
     local repairing = not p.is_y
-                      and Repair.repair_fifo(c, sizes, tonumber(state[2]), state[3])
+                      and Repair.repair_fifo(c, sizes, tonumber(held), repair)
 
-    if now >= hx and not FifoDue.sweep_fifo(c, limit) then
+    if now >= tonumber(hx) and not FifoDue.sweep_fifo(c, limit) then
         cutoff = now - p.ret
     end
 

@@ -23,12 +23,9 @@
 -- end of the visibility, or 0 where it is over.  g says "gid:h:t:d" then.
 
 local Fifo = ...
-local Lib = require('lib.lib')
-local Hooks = require('queue.hooks')
-local Keys = require('queue.keys')
-local Limits = require('queue.limits')
-local Repair = require('queue.repair')
-local Totals = require('queue.totals')
+local Lib, Hooks = require('lib.lib'), require('queue.hooks')
+local Keys, Limits = require('queue.keys'), require('queue.limits')
+local Repair, Totals = require('queue.repair'), require('queue.totals')
 local call, gmatch, match = redis.call, string.gmatch, string.match
 local concat, max, min = table.concat, math.max, math.min
 
@@ -235,9 +232,9 @@ end
 
 
 -- A batch in e is some lines: when it was received (ms) and how many messages it
--- has; the fields of u; then for each group "gid:a:z", with its first and its last
--- message, and after a blank its name.  Returns a list of groups with name, gid,
--- a, z; how many messages there are; and when they were received.
+-- has; the fields of u; then for each group "gid:a:z", with its first and its
+-- last message, and after a blank its name.  Returns a list of groups with
+-- name, gid, a, z; how many messages there are; and when they were received.
 function Fifo.groups_of(record)
     local moment, n, rest = match(record, '^(%d+) (%d+)\n[^\n]*\n(.*)$')
     local list = {}

@@ -2,12 +2,9 @@
 -- fields of u as ids.
 
 local FifoReceipt = ...
-local FifoDue = require('fifo.due')
-local Fifo = require('fifo.fifo')
-local Lib = require('lib.lib')
-local Batch = require('queue.batch')
-local Limits = require('queue.limits')
-local Receipt = require('queue.receipt')
+local FifoDue, Fifo = require('fifo.due'), require('fifo.fifo')
+local Lib, Batch = require('lib.lib'), require('queue.batch')
+local Limits, Receipt = require('queue.limits'), require('queue.receipt')
 local History = require('queue.sqs_history')
 local call, match, concat = redis.call, string.match, table.concat
 local table_insert, table_remove, min = table.insert, table.remove, math.min
@@ -179,7 +176,8 @@ function FifoReceipt.move_fifo(p, h, run, now, out)
         end
 
         local _, _, received = Fifo.groups_of(record)
-        local moment = min(now + Receipt.delay_of(p, g, 1), received + Limits.HOLD)
+        local moment = min(now + Receipt.delay_of(p, g, 1),
+                           received + Limits.HOLD)
 
         -- those who wait know of the later end
         if moment < tonumber(call('ZSCORE', p.b, g.token) or 0) then

@@ -9,20 +9,13 @@
 -- selection.returned lists the groups that have messages to redeliver.
 
 local FifoReceive = ...
-local FifoDue = require('fifo.due')
-local Fifo = require('fifo.fifo')
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Report = require('lib.report')
-local Batch = require('queue.batch')
-local Dead = require('queue.dead')
-local Hooks = require('queue.hooks')
-local Key = require('queue.key')
-local Keys = require('queue.keys')
-local Limits = require('queue.limits')
-local Receive = require('queue.receive')
-local Repair = require('queue.repair')
-local Reply = require('queue.reply')
+local FifoDue, Fifo = require('fifo.due'), require('fifo.fifo')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Report, Batch = require('lib.report'), require('queue.batch')
+local Dead, Hooks = require('queue.dead'), require('queue.hooks')
+local Key, Keys = require('queue.key'), require('queue.keys')
+local Limits, Receive = require('queue.limits'), require('queue.receive')
+local Repair, Reply = require('queue.repair'), require('queue.reply')
 local History = require('queue.sqs_history')
 local append_pair, call_with = Lib.append_pair, Lib.call_with
 local new_list, call, match = Lib.new_list, redis.call, string.match

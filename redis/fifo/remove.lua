@@ -4,10 +4,8 @@
 -- any other, a missing message is damage.
 
 local FifoRemove = ...
-local FifoDue = require('fifo.due')
-local Fifo = require('fifo.fifo')
-local Context = require('lib.context')
-local Lib = require('lib.lib')
+local FifoDue, Fifo = require('fifo.due'), require('fifo.fifo')
+local Context, Lib = require('lib.context'), require('lib.lib')
 local call = redis.call
 
 

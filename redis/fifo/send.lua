@@ -1,12 +1,9 @@
 -- Sending to FIFO queues.
 
 local FifoSend = ...
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Project = require('lib.project')
-local Report = require('lib.report')
-local Key = require('queue.key')
-local Keys = require('queue.keys')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Project, Report = require('lib.project'), require('lib.report')
+local Key, Keys = require('queue.key'), require('queue.keys')
 local Send = require('queue.send')
 local append_pair, call_with = Lib.append_pair, Lib.call_with
 local new_list, call, byte = Lib.new_list, redis.call, string.byte

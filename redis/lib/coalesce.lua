@@ -14,8 +14,7 @@
 -- request.merged is their number.  Each takes its part of the request's reply.
 
 local Coalesce = ...
-local Context = require('lib.context')
-local Lib = require('lib.lib')
+local Context, Lib = require('lib.context'), require('lib.lib')
 local Report = require('lib.report')
 local new_list, byte, find = Lib.new_list, string.byte, string.find
 local sub, table_insert = string.sub, table.insert

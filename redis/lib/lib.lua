@@ -41,6 +41,28 @@ function Lib.call_with(command, key, list)
 end
 
 
+-- Reads fields of a hash into a table by name; missing ones are false.
+function Lib.read_record(key, fields)
+    local values, record = call('HMGET', key, unpack(fields)), {}
+
+    for index = 1, #fields do
+        record[fields[index]] = values[index]
+    end
+
+    return record
+end
+
+
+-- Appends the values up to the first nil, and returns the list.
+function Lib.append(list, ...)
+    for _, value in ipairs({ ... }) do
+        list[#list + 1] = value
+    end
+
+    return list
+end
+
+
 -- Arguments of HSET and ZADD, kept from call to call, since growing tables
 -- costs time.  What was left in them is never read.
 Lib.hset, Lib.zadd = {}, {}

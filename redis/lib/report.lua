@@ -2,8 +2,7 @@
 -- reads both in ngx_queues_store_report.c.
 
 local Report = ...
-local Context = require('lib.context')
-local Lib = require('lib.lib')
+local Context, Lib = require('lib.context'), require('lib.lib')
 local format, sub, concat = string.format, string.sub, table.concat
 local table_insert = table.insert
 
@@ -36,10 +35,10 @@ end
 -- missing version passes: the caller handles lost records.
 function Report.check_version(version, kind, name)
     if version and version ~= Lib.SCHEMA then
-        Report.fail('VERSION', format('The %s "%s" has format version %s, but this '
-                                      .. 'build reads version %s. Upgrade '
-                                      .. 'ngx_queues on this node.',
-                                      kind, name or '', version, Lib.SCHEMA))
+        Report.fail('VERSION', format(
+            'The %s "%s" has format version %s, but this build reads version '
+            .. '%s. Upgrade ngx_queues on this node.',
+            kind, name or '', version, Lib.SCHEMA))
     end
 end
 

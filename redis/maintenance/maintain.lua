@@ -4,23 +4,15 @@
 -- One worker at a time looks after a project, by its lease.
 
 local Maintain = ...
-local FifoDue = require('fifo.due')
-local FifoSend = require('fifo.send')
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Project = require('lib.project')
-local Report = require('lib.report')
-local LogDue = require('log.due')
-local BringBack = require('pubsub.bring_back')
-local Forward = require('pubsub.forward')
-local Snapshot = require('pubsub.snapshot')
+local FifoDue, FifoSend = require('fifo.due'), require('fifo.send')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Project, Report = require('lib.project'), require('lib.report')
+local LogDue, BringBack = require('log.due'), require('pubsub.bring_back')
+local Forward, Snapshot = require('pubsub.forward'), require('pubsub.snapshot')
 local Health = require('push.health')
-local Subscription = require('push.subscription')
-local Count = require('queue.count')
-local Dead = require('queue.dead')
-local Keys = require('queue.keys')
-local Records = require('queue.records')
-local Move = require('sqs.move')
+local Subscription, Count = require('push.subscription'), require('queue.count')
+local Dead, Keys = require('queue.dead'), require('queue.keys')
+local Records, Move = require('queue.records'), require('sqs.move')
 local call, match, sub, floor = redis.call, string.match, string.sub, math.floor
 local max, min = math.max, math.min
 
@@ -123,8 +115,8 @@ end
 -- them from it.
 local function work(root, now, steps)
     local agenda = Project.agenda(root)
-    local list = call('ZRANGEBYSCORE', agenda, '-inf', Lib.text(now), 'LIMIT', '0',
-                      steps)
+    local list = call('ZRANGEBYSCORE', agenda, '-inf', Lib.text(now), 'LIMIT',
+                      '0', steps)
 
     for i, q in ipairs(list) do
         if i > 1 and Context.spent() then

@@ -3,16 +3,12 @@
 -- numbers these are near enough.
 
 local Metrics = ...
-local Fifo = require('fifo.fifo')
-local FifoRemove = require('fifo.remove')
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Report = require('lib.report')
-local Sub = require('pubsub.sub')
+local Fifo, FifoRemove = require('fifo.fifo'), require('fifo.remove')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Report, Sub = require('lib.report'), require('pubsub.sub')
 local Health = require('push.health')
 local PushRepair = require('push.subscription_repair')
-local Keys = require('queue.keys')
-local Totals = require('queue.totals')
+local Keys, Totals = require('queue.keys'), require('queue.totals')
 local call, try, match = redis.call, redis.pcall, string.match
 local concat, table_remove, floor = table.concat, table.remove, math.floor
 local max, min = math.max, math.min
@@ -89,7 +85,7 @@ end
 
 -- Appends the 11 elements that tell of a queue.
 local function tell(out, p, now)
-    local after, n = '(' .. Lib.text(now), #out
+    local after = '(' .. Lib.text(now)
     local totals, there, oldest = Totals.totals(p)
     local h = call('HMGET', p.hot, 'nb', 'nf')
     local in_flight = flying(p.b, h[1], after)
@@ -102,14 +98,11 @@ local function tell(out, p, now)
         in_flight = in_flight + call('ZCOUNT', p.f, after, '+inf')
     end
 
-    for i, value in ipairs({
-        p.name, p.fifo and 'fifo' or 'standard',
-        max(0, there - in_flight - delayed), in_flight, delayed,
-        oldest and max(0, floor((now - oldest) / 1000)) or -1,
-        unpack(totals)
-    }) do
-        out[n + i] = value
-    end
+    Lib.append(out, p.name, p.fifo and 'fifo' or 'standard',
+               max(0, there - in_flight - delayed), in_flight, delayed,
+               oldest and max(0, floor((now - oldest) / 1000)) or -1,
+               totals.sent, totals.acknowledged, totals.expired,
+               totals.dead_lettered, totals.dropped)
 end
 
 
@@ -119,7 +112,8 @@ local function append_metrics(row, plan, now)
 
     tell(row, plan, now)
     row[#row + 1] = subscription
-                    and min(1, (Health.push_health(plan.root, subscription))) or -1
+                    and min(1, (Health.push_health(plan.root, subscription)))
+                    or -1
 end
 
 
@@ -180,38 +174,36 @@ function Metrics.metrics_queues(root, args)
     local subs, now = root .. ':gk', Context.now()
     local lost = try('HMGET', Totals.losses(root), 'ex', 'dl', 'dropped')
     local all = call('ZCARD', Keys.listing(root)) + call('ZCARD', subs)
-    local out = { '', all, 0, 0, 0, 0 }
+    local is_empty = all == 0 and call('EXISTS', root .. ':gl', root .. ':gm',
+                                       root .. ':ln') == 0
+    local out = { '', all }
 
     for i = 1, 3 do
         out[i + 2] = tonumber(lost[i] or 0)
     end
 
-    if all == 0 and call('EXISTS', root .. ':gl', root .. ':gm',
-                         root .. ':ln') == 0
-    then
-        out[6] = 1
-    end
-
+    out[#out + 1] = is_empty and 1 or 0
     limit = max(0, min(limit, QUEUES))
 
-    for _, list in ipairs({ { 'q', Keys.listing(root), Keys.names(root) },
-                            { 's', subs, Sub.subs_by_name(root) } })
-    do
-        if limit > 0 and (not kind or kind == list[1] or kind == 'q') then
-            local from = kind == list[1] and '(' .. after or '-'
-            local names = call('ZRANGEBYLEX', list[2], from, '+', 'LIMIT',
+    for _, list in ipairs({
+        { kind = 'q', sorted = Keys.listing(root), ids = Keys.names(root) },
+        { kind = 's', sorted = subs, ids = Sub.subs_by_name(root) }
+    }) do
+        if limit > 0 and (not kind or kind == list.kind or kind == 'q') then
+            local from = kind == list.kind and '(' .. after or '-'
+            local names = call('ZRANGEBYLEX', list.sorted, from, '+', 'LIMIT',
                                '0', limit + 1)
             local more = table_remove(names, limit + 1)
-            local last = tell_all(out, root, list[3], names, now)
+            local last = tell_all(out, root, list.ids, names, now)
 
             if more or last ~= names[#names] then
-                out[1] = list[1] .. (last or '')
+                out[1] = list.kind .. (last or '')
                 break
             end
 
             limit = limit - #names
 
-            if limit == 0 and list[1] == 'q' and call('EXISTS', subs) == 1 then
+            if limit == 0 and list.kind == 'q' and call('EXISTS', subs) == 1 then
                 out[1] = 's'
             end
         end

@@ -7,13 +7,10 @@
 -- when a message last expired (seconds, 0: never).
 
 local Status = ...
-local Context = require('lib.context')
-local Report = require('lib.report')
+local Context, Report = require('lib.context'), require('lib.report')
 local Metrics = require('maintenance.metrics')
-local Catalog = require('pubsub.catalog')
-local Sub = require('pubsub.sub')
-local Subscription = require('push.subscription')
-local Keys = require('queue.keys')
+local Catalog, Sub = require('pubsub.catalog'), require('pubsub.sub')
+local Subscription, Keys = require('push.subscription'), require('queue.keys')
 local Records = require('queue.records')
 local call, min = redis.call, math.min
 

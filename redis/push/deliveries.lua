@@ -3,18 +3,13 @@
 -- each command.
 
 local Deliveries = ...
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Report = require('lib.report')
-local Delivery = require('push.delivery')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Report, Delivery = require('lib.report'), require('push.delivery')
 local Restricted = require('push.restricted')
 local Subscription = require('push.subscription')
-local AckStandard = require('queue.ack_standard')
-local Keys = require('queue.keys')
-local Receipt = require('queue.receipt')
-local Receive = require('queue.receive')
-local ReceiveNew = require('queue.receive_new')
-local Reply = require('queue.reply')
+local AckStandard, Keys = require('queue.ack_standard'), require('queue.keys')
+local Receipt, Receive = require('queue.receipt'), require('queue.receive')
+local ReceiveNew, Reply = require('queue.receive_new'), require('queue.reply')
 local append_pair, new_list, call = Lib.append_pair, Lib.new_list, redis.call
 local try, find, min = redis.pcall, string.find, math.min
 
@@ -169,8 +164,8 @@ local function claim_all(root, subscription, args, tokens, out, queue, state)
             return
         end
 
-        local reply = Delivery.pushed.claim(root, subscription, args,
-                                            tokens[index], now, {})
+        local reply = Delivery.claim(root, subscription, args,
+                                     tokens[index], now, {})
 
         if reply.err then
             return
@@ -203,8 +198,8 @@ local function close(root, subscription, args, tokens, acknowledged)
         return 0
     end
 
-    Delivery.pushed.note(root, subscription, '+', args[LIMIT], acknowledged, open,
-                         Context.now())
+    Delivery.note(root, subscription, '+', args[LIMIT], acknowledged, open,
+                  Context.now())
 
     return open
 end
@@ -231,7 +226,7 @@ function Deliveries.push_done(root, args)
 
     Context.subs = true
 
-    local now, subscription = Context.now(), Delivery.pushed.read(root, args[ID])
+    local now, subscription = Context.now(), Delivery.read(root, args[ID])
     local acknowledged, queue, state = acknowledge(root, args, tokens,
                                                    id_lists, now)
 
@@ -250,7 +245,7 @@ function Deliveries.push_done(root, args)
               state)
 
         if not out[2] then
-            out[2], out[3], out[4] = 2, Delivery.pushed.NONE, now
+            return { out[1], 2, Delivery.NONE, now }
         end
     end
 

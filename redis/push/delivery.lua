@@ -1,27 +1,18 @@
 -- Deliveries of subscriptions: the owner claims a batch, and settles it.
 
 local Delivery = ...
-local FifoDue = require('fifo.due')
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Project = require('lib.project')
+local FifoDue, Context = require('fifo.due'), require('lib.context')
+local Lib, Project = require('lib.lib'), require('lib.project')
 local Report = require('lib.report')
-local FirstAttempt = require('push.first_attempt')
-local Push = require('push.push')
+local FirstAttempt, Push = require('push.first_attempt'), require('push.push')
 local Restricted = require('push.restricted')
-local Subscription = require('push.subscription')
-local Ack = require('queue.ack')
-local Count = require('queue.count')
-local Dead = require('queue.dead')
-local Hooks = require('queue.hooks')
-local Keys = require('queue.keys')
-local Limits = require('queue.limits')
-local Message = require('queue.message')
-local Reason = require('queue.reason')
-local Receipt = require('queue.receipt')
-local Receive = require('queue.receive')
-local Records = require('queue.records')
-local Undo = require('queue.undo')
+local Subscription, Ack = require('push.subscription'), require('queue.ack')
+local Count, Dead = require('queue.count'), require('queue.dead')
+local Hooks, Keys = require('queue.hooks'), require('queue.keys')
+local Limits, Message = require('queue.limits'), require('queue.message')
+local Reason, Receipt = require('queue.reason'), require('queue.receipt')
+local Receive, Records = require('queue.receive'), require('queue.records')
+local Reply, Undo = require('queue.reply'), require('queue.undo')
 local call, try, gmatch = redis.call, redis.pcall, string.gmatch
 local match, sub, concat = string.match, string.sub, table.concat
 local floor, max, min = math.floor, math.max, math.min
@@ -32,7 +23,12 @@ Delivery.LONGEST = 600000   -- ms, likewise of one of Pub/Sub
 local AGAIN = 1000          -- ms until a failed one of a queue without visibility
                             -- timeout is visible
 
-local LOST, CHANGED, FULL, NONE = 1, 2, 3, 4
+-- Codes in the reply of push_claim.
+local LOST, CHANGED, FULL = 1, 2, 3
+Delivery.NONE = 4
+
+-- Positions in the arguments of push_claim, push_settle and push_done.
+local WORKER, FENCE, VERSION = 2, 3, 4
 
 
 -- For how many seconds messages of a delivery are hidden; and the moment at
@@ -48,20 +44,19 @@ end
 
 
 -- What a claim or the end of a delivery needs of a subscription, or nothing.
-local function read(root, k)
-    local s = call('HMGET', Keys.subscription(root, k), 'q', 'o', 'fn', 'ver', 'st',
-                   'to', 'bs', 'mc', 'fl', 'ls', 'nd', 'ne', 'nm', 'x',
-                   'v')
+function Delivery.read(root, k)
+    local q, o, fn, ver, st, to, bs, mc, fl, ls, nd, ne, nm, x, version = unpack(
+        call('HMGET', Keys.subscription(root, k), 'q', 'o', 'fn', 'ver', 'st',
+             'to', 'bs', 'mc', 'fl', 'ls', 'nd', 'ne', 'nm', 'x', 'v'))
 
-    if s[15] ~= Lib.SCHEMA then
-        Report.check_version(s[15], 'subscription', 'qsb_' .. k)
+    if version ~= Lib.SCHEMA then
+        Report.check_version(version, 'subscription', 'qsb_' .. k)
     end
 
-    if s[1] then
-        return { root = root, k = k, q = s[1], o = s[2], fn = s[3],
-                 ver = s[4], st = s[5], to = s[6], bs = s[7], mc = s[8],
-                       fl = s[9], ls = s[10],
-                 nd = s[11], ne = s[12], nm = s[13], x = s[14] }
+    if q then
+        return { root = root, k = k, q = q, o = o, fn = fn, ver = ver, st = st,
+                 to = to, bs = bs, mc = mc, fl = fl, ls = ls, nd = nd, ne = ne,
+                 nm = nm, x = x }
     end
 end
 
@@ -88,17 +83,17 @@ end
 
 
 -- Takes a batch for the owner of s.  Appends to out what push_claim answers.
-local function claim(root, s, args, token, now, out, new_only)
+function Delivery.claim(root, s, args, token, now, out, new_only)
     local n = #out
 
     out[n + 2] = now
 
-    if not s or s.o ~= args[2] or s.fn ~= args[3] or s.st == 'p' then
+    if not s or s.o ~= args[WORKER] or s.fn ~= args[FENCE] or s.st == 'p' then
         out[n + 1] = LOST
         return out
     end
 
-    if s.ver ~= args[4] then
+    if s.ver ~= args[VERSION] then
         out[n + 1] = CHANGED
         return Push.job(out, root, Subscription.read_subscription(root, s.k))
     end
@@ -143,7 +138,7 @@ local function claim(root, s, args, token, now, out, new_only)
         return got
     end
 
-    if got[6] then
+    if got[Reply.MESSAGES] then
         call('ZADD', key, Delivery.given_up(s, now), token)
     end
 
@@ -172,20 +167,21 @@ end
 -- than the delivery may take.
 -- Cost: as of receive.
 function Delivery.push_claim(root, args)
-    local k, token = args[1], args[5]
+    local k, _, _, _, token, new_only = unpack(args, 1, 6)
 
-    if #args ~= (args[6] == 'new' and 6 or 5) or not match(token, '^%d+$') then
+    if #args ~= (new_only == 'new' and 6 or 5) or not match(token, '^%d+$') then
         return Report.wrong('push_claim')
     end
 
-    return claim(root, read(root, k), args, token, Context.now(), {}, args[6])
+    return Delivery.claim(root, Delivery.read(root, k), args, token,
+                          Context.now(), {}, new_only)
 end
 
 
 -- What failed, of the arguments of push_settle from the 12th on, as a run of
 -- groups for Receipt.move_run(); nothing where they are wrong.
-local function failures(args)
-    local run, n = { q = args[7], gen = args[8] }, 0
+local function failures(delivery, args)
+    local run, n = { q = delivery.q, gen = delivery.gen }, 0
 
     for i = 12, #args, 3 do
         local ms, count = tonumber(args[i]), tonumber(args[i + 1])
@@ -197,8 +193,8 @@ local function failures(args)
             return
         end
 
-        run[#run + 1] = { token = args[6], ms = ms, count = count, at = n,
-                          text = args[i + 2], ids = ids, n = some }
+        run[#run + 1] = { token = delivery.token, ms = ms, count = count,
+                          at = n, text = args[i + 2], ids = ids, n = some }
         n = n + some
     end
 
@@ -238,7 +234,8 @@ local function put_off(root, p, run, failure, now)
     end
 
     if has_reason then
-        Reason.release_failure(p, run[1].token, (Receipt.ids_of(concat(dead, ' '))))
+        Reason.release_failure(p, run[1].token,
+                               (Receipt.ids_of(concat(dead, ' '))))
     end
 end
 
@@ -275,16 +272,17 @@ end
 
 -- Ends a delivery for its messages.  Returns how many were acknowledged, or an
 -- error.
-local function finish(root, args, run, now)
-    local ok, n, p = args[11], 0, nil
+local function finish(root, delivery, run, now)
+    local q, gen, token = delivery.q, delivery.gen, delivery.token
+    local ok, n, p = delivery.ok, 0, nil
 
-    if args[9] == 'u' then
-        Undo.undo(root, args[7], args[8], args[6], Receipt.ids_of(ok), now)
+    if delivery.outcome == 'u' then
+        Undo.undo(root, q, gen, token, Receipt.ids_of(ok), now)
         return 0
     end
 
     if run[1] then
-        p = Receipt.open(root, args[7], args[8], now)
+        p = Receipt.open(root, q, gen, now)
 
         if not p then
             return 0
@@ -294,7 +292,7 @@ local function finish(root, args, run, now)
     end
 
     if ok ~= '' then
-        n = Delivery.acked(root, { args[7], args[8], args[6], ok }, now)
+        n = Delivery.acked(root, { q, gen, token, ok }, now)
 
         if type(n) == 'table' then
             return n
@@ -302,7 +300,7 @@ local function finish(root, args, run, now)
     end
 
     if p then
-        put_off(root, p, run, sub(args[9], 2), now)
+        put_off(root, p, run, sub(delivery.outcome, 2), now)
     end
 
     return n
@@ -326,7 +324,7 @@ end
 
 
 -- Notes how deliveries of s ended that were open, count of them.
-local function note(root, s, outcome, window, acknowledged, count, now)
+function Delivery.note(root, s, outcome, window, acknowledged, count, now)
     local fields, n = { Keys.subscription(root, s.k) }, 1
 
     local function put(field, value)
@@ -375,10 +373,6 @@ local function note(root, s, outcome, window, acknowledged, count, now)
 end
 
 
--- For what ends several deliveries.
-Delivery.pushed = { read = read, claim = claim, note = note, NONE = NONE }
-
-
 -- push_settle: ends a delivery, and may claim the next batch.
 -- Keys: root.  Arguments: K worker fence ver newtoken (empty: no claim), then
 -- of the delivery: token Q G outcome window ok, and for what failed triples of
@@ -396,11 +390,14 @@ Delivery.pushed = { read = read, claim = claim, note = note, NONE = NONE }
 -- left of them is done all the same.
 -- Cost: as of ack, visibility and receive together.
 function Delivery.push_settle(root, args)
-    local k, token, outcome, window = args[1], args[6], args[9], args[10]
-    local failed = #args >= 11 and #args % 3 == 2 and failures(args)
+    local k, _, _, _, new_token, token, q, gen, outcome, window, ok =
+        unpack(args, 1, 11)
+    local delivery = { q = q, gen = gen, token = token, outcome = outcome,
+                       ok = ok }
+    local failed = #args >= 11 and #args % 3 == 2 and failures(delivery, args)
 
     if not failed or not match(window, '^%d*$')
-        or not match(args[5], '^%d*$')
+        or not match(new_token, '^%d*$')
         or not (outcome == 'u' or outcome == '+'
                 or match(outcome, '^[u+-][^ ]+ %d+ '))
     then
@@ -408,14 +405,14 @@ function Delivery.push_settle(root, args)
     end
 
     if match(outcome, '^u.') then
-        args[9], outcome = 'u', '-' .. sub(outcome, 2)
+        delivery.outcome, outcome = 'u', '-' .. sub(outcome, 2)
     end
 
     Context.subs = true
 
-    local now, s = Context.now(), read(root, k)
+    local now, s = Context.now(), Delivery.read(root, k)
     local key = Subscription.deliveries(root, k)
-    local done = finish(root, args, failed, now)
+    local done = finish(root, delivery, failed, now)
 
     if type(done) == 'table' then
         return done
@@ -425,21 +422,19 @@ function Delivery.push_settle(root, args)
     local open = s and try('ZREM', key, token) == 1
 
     if open then
-        note(root, s, outcome, window, done, 1, now)
+        Delivery.note(root, s, outcome, window, done, 1, now)
     end
 
-    local out = { open and 1 or 0 }
+    local was_open = open and 1 or 0
 
-    if args[5] ~= '' then
-        local fine, reply = pcall(claim, root, s, args, args[5], now,
-                                  { out[1] })
+    if new_token ~= '' then
+        local fine, reply = pcall(Delivery.claim, root, s, args, new_token, now,
+                                  { was_open })
 
         if fine and not reply.err then
             return reply
         end
     end
 
-    out[2], out[3] = NONE, now
-
-    return out
+    return { was_open, Delivery.NONE, now }
 end

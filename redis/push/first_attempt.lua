@@ -2,15 +2,11 @@
 -- which its endpoint rejects cannot keep the others waiting.
 
 local FirstAttempt = ...
-local FifoDue = require('fifo.due')
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Key = require('queue.key')
-local Keys = require('queue.keys')
-local Limits = require('queue.limits')
+local FifoDue, Context = require('fifo.due'), require('lib.context')
+local Lib, Key = require('lib.lib'), require('queue.key')
+local Keys, Limits = require('queue.keys'), require('queue.limits')
 local Receive = require('queue.receive')
-local ReceiveDue = require('queue.receive_due')
-local Reply = require('queue.reply')
+local ReceiveDue, Reply = require('queue.receive_due'), require('queue.reply')
 local call, sub, max = redis.call, string.sub, math.max
 
 local PAGE = 100                    -- ordering keys inspected per call

@@ -2,10 +2,8 @@
 -- in docs/internals/push.md.
 
 local Health = ...
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Report = require('lib.report')
-local Restricted = require('push.restricted')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Report, Restricted = require('lib.report'), require('push.restricted')
 local Subscription = require('push.subscription')
 local PushRepair = require('push.subscription_repair')
 local Keys = require('queue.keys')

@@ -7,12 +7,9 @@
 -- subscriptions of one whose lease ended are free for the others.
 
 local Push = ...
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Project = require('lib.project')
-local Report = require('lib.report')
-local Health = require('push.health')
-local Restricted = require('push.restricted')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Project, Report = require('lib.project'), require('lib.report')
+local Health, Restricted = require('push.health'), require('push.restricted')
 local Subscription = require('push.subscription')
 local PushRepair = require('push.subscription_repair')
 local Keys = require('queue.keys')
@@ -98,8 +95,8 @@ end
 -- there is none), how many members there are, their names in order; then pairs of
 -- the root of a project, the number of whose active subscriptions has changed
 -- since, and that number.  Where changes of before since are lost, all that there
--- are are told anew, and since is less than it was.  A member that is new, or whose
--- time is over, is told to all others by a hint.
+-- are are told anew, and since is less than it was.  A member that is new, or
+-- whose time is over, is told to all others by a hint.
 -- Cost: O(members * log members + limit + log projects).
 function Push.push_join(key, args)
     local worker, since = args[1], tonumber(args[2])
@@ -242,7 +239,7 @@ function Push.job(out, root, s)
     out[n + 9], out[n + 10], out[n + 11] = s.sec, tonumber(s.w), s.x or ''
     out[n + 12] = s.hd
     out[n + 13] = s.x and match(match(s.x, '^[^\n]*'), '[^/]*$')
-                  or Subscription.subscribed_queue(root, s)[2] or ''
+                  or Subscription.subscribed_queue(root, s).name or ''
 
     return out
 end
@@ -257,11 +254,12 @@ local function release(root, worker, limit, dead, keep_adopted)
     local read = {}
 
     for i = 1, #list do                     -- keys of a wrong type fail here
-        read[i] = call('HMGET', Keys.subscription(root, list[i]), 'o', 'st', 'v')
+        read[i] = Lib.read_record(Keys.subscription(root, list[i]),
+                                  { 'o', 'st', 'v' })
     end
 
     for i = 1, #list do
-        if read[i][1] == worker and read[i][3] == Lib.SCHEMA then
+        if read[i].o == worker and read[i].v == Lib.SCHEMA then
             local subscription = Subscription.read_subscription(root, list[i])
 
             call('HSET', Keys.subscription(root, list[i]), 'o', '')
@@ -272,7 +270,7 @@ local function release(root, worker, limit, dead, keep_adopted)
                 Restricted.guard_subscription(root, subscription)
             end
 
-            if read[i][2] ~= 'p' then
+            if read[i].st ~= 'p' then
                 call('SADD', Subscription.free(root), list[i])
             end
         end

@@ -2,14 +2,10 @@
 -- docs/internals/push.md.
 
 local Restricted = ...
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Project = require('lib.project')
-local Report = require('lib.report')
-local Health = require('push.health')
-local Push = require('push.push')
-local Subscription = require('push.subscription')
-local Keys = require('queue.keys')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Project, Report = require('lib.project'), require('lib.report')
+local Health, Push = require('push.health'), require('push.push')
+local Subscription, Keys = require('push.subscription'), require('queue.keys')
 local call, try, find = redis.call, redis.pcall, string.find
 local gmatch, match, concat = string.gmatch, string.match, table.concat
 local floor = math.floor
@@ -121,12 +117,14 @@ end
 
 -- Appends other workers' stalled subscriptions as jobs with fence 0.
 function Restricted.offer_stalled(root, worker, jobs)
-    for _, id in ipairs(call('SRANDMEMBER', Restricted.restricted(root), SAMPLE)) do
+    for _,
+    id in ipairs(call('SRANDMEMBER', Restricted.restricted(root), SAMPLE)) do
         local subscription = Restricted.stalled_subscription(root, id)
 
         if subscription and subscription.o ~= worker then
             subscription.fn = '0'
-            Push.job(jobs, root, Restricted.guard_subscription(root, subscription))
+            Push.job(jobs, root,
+                     Restricted.guard_subscription(root, subscription))
         end
     end
 end
@@ -147,7 +145,8 @@ function Restricted.adopt_stalled(root, worker, ids, jobs)
             call('HSET', Keys.subscription(root, id), 'o', worker,
                  'fn', subscription.fn, 'ad', worker)
             Project.hint(root, 's' .. id)
-            Push.job(jobs, root, Restricted.guard_subscription(root, subscription))
+            Push.job(jobs, root,
+                     Restricted.guard_subscription(root, subscription))
         end
     end
 end

@@ -2,18 +2,13 @@
 -- secret, delete.  A queue has one at most.  K is a subscription's id, like Q.
 
 local Subscription = ...
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Page = require('lib.page')
-local Project = require('lib.project')
-local Report = require('lib.report')
-local Health = require('push.health')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Page, Project = require('lib.page'), require('lib.project')
+local Report, Health = require('lib.report'), require('push.health')
 local Restricted = require('push.restricted')
 local PushRepair = require('push.subscription_repair')
-local Hooks = require('queue.hooks')
-local Keys = require('queue.keys')
-local Queue = require('queue.queue')
-local Records = require('queue.records')
+local Hooks, Keys = require('queue.hooks'), require('queue.keys')
+local Queue, Records = require('queue.queue'), require('queue.records')
 local call, try, gmatch = redis.call, redis.pcall, string.gmatch
 local match, sub, concat = string.match, string.sub, table.concat
 local floor, max, min = math.floor, math.max, math.min
@@ -29,22 +24,21 @@ function Subscription.deliveries(root, k)     return root .. ':pd:' .. k end
 local SECRETS = 4           -- of one subscription, at most
 local PREVIOUS = 86400      -- s for which the secret before is still in use
 
+local FIELDS = { 'id', 'q', 'url', 'to', 'bs', 'mc', 'st', 'ct', 'ut', 'fl', 'ls',
+                 'le', 'nd', 'ne', 'nm', 'sec', 'ver', 'o', 'fn', 'w', 'x', 'v',
+                 'hd', 'dc', 'us' }
+
 
 -- A subscription, or nothing.
 function Subscription.read_subscription(root, k)
-    local s = call('HMGET', Keys.subscription(root, k), 'id', 'q', 'url', 'to',
-                   'bs', 'mc', 'st', 'ct', 'ut', 'fl', 'ls', 'le', 'nd', 'ne',
-                   'nm', 'sec', 'ver', 'o', 'fn', 'w', 'x', 'v', 'hd', 'dc',
-                   'us')
+    local s = Lib.read_record(Keys.subscription(root, k), FIELDS)
 
-    Report.check_version(s[22], 'subscription', 'qsb_' .. k)
+    Report.check_version(s.v, 'subscription', 'qsb_' .. k)
 
-    if s[1] then
-        return { k = k, id = s[1], q = s[2], url = s[3], to = s[4], bs = s[5],
-                 mc = s[6], st = s[7], ct = s[8], ut = s[9], fl = s[10],
-                 ls = s[11], le = s[12], nd = s[13], ne = s[14], nm = s[15],
-                 sec = s[16], ver = s[17], o = s[18], fn = s[19], w = s[20],
-                 x = s[21], hd = s[23] or '', dc = s[24], us = s[25] }
+    if s.id then
+        s.k, s.hd = k, s.hd or ''
+
+        return s
     end
 end
 
@@ -68,20 +62,17 @@ local function nosub()
 end
 
 
--- The UUID and name of a subscription's queue, in a list.
+-- Returns a table with the id (the UUID) and name of a subscription's queue.
 function Subscription.subscribed_queue(root, s)
-    local q = call('HMGET', Keys.queue(root, s.q), 'id', 'name')
+    local queue = Lib.read_record(Keys.queue(root, s.q), { 'id', 'name' })
 
-    return q[1] and q or { unpack(Records.load_settings(root, s.q) or {}, 2, 3) }
+    return queue.id and queue or Records.load_settings(root, s.q) or {}
 end
 
 
--- Appends the 23 elements that tell of a subscription.
--- Elements: K id Q queue-id queue-name url to bs mc st ct ut health ls, the
--- last error's time, class, status and message, then nd ne nm hd, and 1 if it has
--- an owner.  Absent values are 0 or empty.  Health.push_health() describes health.
-local function tell(out, root, s)
-    local q = Subscription.subscribed_queue(root, s)
+-- Returns the health (see Health.push_health()), the time of the last success,
+-- and the last error's time, class, status and message.
+local function health_of(root, s)
     local health, failing_at, reason = Health.push_health(root, s)
     local at, class, status, message =
         match(s.le or '', '^(%d+) ([^ ]*) (%d+) (.*)$')
@@ -91,33 +82,38 @@ local function tell(out, root, s)
         status, message = 0, reason
     end
 
-    for _, value in ipairs({ s.k, s.id, s.q, q[1] or '', q[2] or '', s.url,
-                             tonumber(s.to), tonumber(s.bs), tonumber(s.mc),
-                             s.st, tonumber(s.ct), tonumber(s.ut),
-                             health, tonumber(s.ls),
-                             tonumber(at or 0), class or '',
-                             tonumber(status or 0), message or '',
-                             tonumber(s.nd), tonumber(s.ne), tonumber(s.nm),
-                             s.hd, s.o ~= '' and 1 or 0 })
-    do
-        out[#out + 1] = value
-    end
+    return health, tonumber(s.ls), tonumber(at or 0), class or '',
+           tonumber(status or 0), message or ''
+end
 
-    return out
+
+-- Appends the 23 elements that tell of a subscription.
+-- Elements: K id Q queue-id queue-name url to bs mc st ct ut, the six of
+-- health_of(), then nd ne nm hd, and 1 if it has an owner.  Absent values are 0
+-- or empty.
+local function tell(out, root, s)
+    local queue = Subscription.subscribed_queue(root, s)
+    local health, succeeded, at, class, status, message = health_of(root, s)
+
+    return Lib.append(out, s.k, s.id, s.q, queue.id or '', queue.name or '',
+                      s.url, tonumber(s.to), tonumber(s.bs), tonumber(s.mc),
+                      s.st, tonumber(s.ct), tonumber(s.ut), health, succeeded,
+                      at, class, status, message, tonumber(s.nd), tonumber(s.ne),
+                      tonumber(s.nm), s.hd, s.o ~= '' and 1 or 0)
 end
 
 
 -- Appends the 11 elements of a queue's push status: K (empty if it has no
--- subscription) url st ut owned health ls, and the last error's four.
+-- subscription) url st ut owned, and the six of health_of().
 function Subscription.append_push_status(out, root, queue_id)
-    local subscription = PushRepair.find_push(root, queue_id)
-    local all = subscription and tell({}, root, subscription)
+    local s = PushRepair.find_push(root, queue_id)
 
-    for _, value in ipairs(all and { all[1], all[6], all[10], all[12], all[23],
-                                     unpack(all, 13, 18) }
-                           or { '', '', '', 0, 0, 0, 0, 0, '', 0, '' })
-    do
-        out[#out + 1] = value
+    if s then
+        Subscription.subscribed_queue(root, s)  -- restores lost settings
+        Lib.append(out, s.k, s.url, s.st, tonumber(s.ut), s.o ~= '' and 1 or 0,
+                   health_of(root, s))
+    else
+        Lib.append(out, '', '', '', 0, 0, 0, 0, 0, '', 0, '')
     end
 end
 
@@ -153,7 +149,7 @@ end
 -- What a call was answered that had this key: its reply; or an error where
 -- the call was another one.
 local function answered(root, key, hash)
-    local parts, failed = Queue.answered(root, key, hash)
+    local parts, failed = Queue.stored_reply(root, key, hash)
 
     if not parts then
         return failed
@@ -167,9 +163,7 @@ local function answered(root, key, hash)
     end
 
     -- Legacy nodes replay the same record, so it has only their 21 elements.
-    out[24], out[25] = '', 0
-
-    return out
+    return Lib.append(out, '', 0)
 end
 
 
@@ -190,22 +184,21 @@ function Subscription.subscription_create(root, args)
         table.remove(args)
     end
 
-    local k, id, st, key = args[2], args[3], args[8], args[10]
+    local ref, k, id, url, to, bs, mc, st, sealed, key, hash = unpack(args, 1, 11)
 
     if (#args ~= 9 and #args ~= 11) or not match(k, '^[^:]+$') or #k ~= 12
-        or not (whole_number(args[5]) and whole_number(args[6])
-                and whole_number(args[7]))
+        or not (whole_number(to) and whole_number(bs) and whole_number(mc))
         or (st ~= 'a' and st ~= 'p')
     then
         return Report.wrong('subscription_create')
     end
 
-    local before = key and answered(root, key, args[11])
+    local before = key and answered(root, key, hash)
     if before then
         return before
     end
 
-    local p = Keys.find(root, args[1], Keys.read_plan)
+    local p = Keys.find(root, ref, Keys.read_plan)
 
     if not p then
         return Report.noqueue()
@@ -225,8 +218,8 @@ function Subscription.subscription_create(root, args)
     local now = Lib.text(floor(Context.now() / 1000))
 
     call('HSET', Keys.subscription(root, k), 'v', Lib.SCHEMA, 'id', id, 'q', p.q,
-         'url', args[4], 'to', args[5], 'bs', args[6], 'mc', args[7], 'st', st,
-         'sec', '0 ' .. args[9], 'ct', now, 'ut', now, 'ver', '1', 'o', '',
+         'url', url, 'to', to, 'bs', bs, 'mc', mc, 'st', st,
+         'sec', '0 ' .. sealed, 'ct', now, 'ut', now, 'ver', '1', 'o', '',
          'fn', '0', 'w', '0', 'fl', '0', 'ls', '0', 'le', '', 'nd', '0', 'ne',
          '0', 'nm', '0')
     call('HSET', Keys.subscriptions(root), p.q, k)
@@ -241,13 +234,12 @@ function Subscription.subscription_create(root, args)
         call('HSET', Keys.subscription(root, k), 'hd', headers)
     end
 
-    local out = answer(root, 0,
-                       Restricted.guard_subscription(root, Subscription.read_subscription(root, k)))
+    local created = Subscription.read_subscription(root, k)
+    local out = answer(root, 0, Restricted.guard_subscription(root, created))
 
     if key then
         call('SET', Keys.once(root, key),
-             args[11] .. '\n' .. concat(out, '\n', 3, 23) .. '\n', 'EX',
-             '86400')
+             hash .. '\n' .. concat(out, '\n', 3, 23) .. '\n', 'EX', '86400')
     end
 
     return out
@@ -323,8 +315,9 @@ local function change(root, s, fields)
     call('HSET', unpack(fields))
     Project.hint(root, 's' .. s.k)
 
-    return answer(root, 0,
-                  Restricted.guard_subscription(root, Subscription.read_subscription(root, s.k)))
+    local changed = Subscription.read_subscription(root, s.k)
+
+    return answer(root, 0, Restricted.guard_subscription(root, changed))
 end
 
 
@@ -425,7 +418,8 @@ end
 -- encrypted with the current key.  Reply: as of create.  Errors: NOSUB.
 -- Cost: O(1).
 function Subscription.subscription_rotate(root, args)
-    local s, sealed = find_subscription(root, args[1]), args[2]
+    local ref, sealed, old_headers, new_headers = unpack(args, 1, 4)
+    local s = find_subscription(root, ref)
 
     if not s then
         return nosub()
@@ -448,8 +442,8 @@ function Subscription.subscription_rotate(root, args)
         end
     end
 
-    if args[4] and s.hd == args[3] then
-        call('HSET', Keys.subscription(root, s.k), 'hd', args[4])
+    if new_headers and s.hd == old_headers then
+        call('HSET', Keys.subscription(root, s.k), 'hd', new_headers)
     end
 
     return change(root, s, { '', 'sec', concat(secrets, ' ') })
@@ -463,7 +457,8 @@ local function remove(root, s)
     call('HDEL', Keys.subscriptions(root), s.q)
     try('SREM', Restricted.restricted(root), s.k)
     call('ZREM', Subscription.creations(root), s.id .. s.k)
-    call('UNLINK', Keys.subscription(root, s.k), Subscription.deliveries(root, s.k))
+    call('UNLINK', Keys.subscription(root, s.k),
+         Subscription.deliveries(root, s.k))
     Project.hint(root, 's' .. s.k)
 end
 

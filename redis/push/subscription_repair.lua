@@ -3,10 +3,8 @@
 -- evidence of damage.  In a read-only function the writes fail harmlessly.
 
 local PushRepair = ...
-local Context = require('lib.context')
-local Report = require('lib.report')
-local Subscription = require('push.subscription')
-local Keys = require('queue.keys')
+local Context, Report = require('lib.context'), require('lib.report')
+local Subscription, Keys = require('push.subscription'), require('queue.keys')
 local call, try, sub, max = redis.call, redis.pcall, string.sub, math.max
 
 

@@ -5,14 +5,10 @@
 -- list that all receipts share.
 
 local Ack = ...
-local FifoAck = require('fifo.ack')
-local Coalesce = require('lib.coalesce')
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Report = require('lib.report')
-local AckStandard = require('queue.ack_standard')
-local Receipt = require('queue.receipt')
-local Receive = require('queue.receive')
+local FifoAck, Coalesce = require('fifo.ack'), require('lib.coalesce')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Report, AckStandard = require('lib.report'), require('queue.ack_standard')
+local Receipt, Receive = require('queue.receipt'), require('queue.receive')
 local new_list, find, rep = Lib.new_list, string.find, string.rep
 local concat, max = table.concat, math.max
 

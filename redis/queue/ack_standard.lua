@@ -10,12 +10,9 @@
 --     delayed      those of them that are in the delayed stream
 
 local AckStandard = ...
-local Lib = require('lib.lib')
-local Batch = require('queue.batch')
-local Key = require('queue.key')
-local Keys = require('queue.keys')
-local Limits = require('queue.limits')
-local Receipt = require('queue.receipt')
+local Lib, Batch = require('lib.lib'), require('queue.batch')
+local Key, Keys = require('queue.key'), require('queue.keys')
+local Limits, Receipt = require('queue.limits'), require('queue.receipt')
 local Receive = require('queue.receive')
 local append_pair, new_list, call = Lib.append_pair, Lib.new_list, redis.call
 local byte, find, match = string.byte, string.find, string.match

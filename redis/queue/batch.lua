@@ -4,8 +4,7 @@
 -- has the token with the end of their visibility.
 
 local Batch = ...
-local Lib = require('lib.lib')
-local Key = require('queue.key')
+local Lib, Key = require('lib.lib'), require('queue.key')
 local new_list, hset, zadd, call = Lib.new_list, Lib.hset, Lib.zadd, redis.call
 local try, gmatch, match = redis.pcall, string.gmatch, string.match
 

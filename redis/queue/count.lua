@@ -1,18 +1,12 @@
 -- How many messages a queue has.
 
 local Count = ...
-local FifoDue = require('fifo.due')
-local Fifo = require('fifo.fifo')
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Report = require('lib.report')
-local Batch = require('queue.batch')
-local Dead = require('queue.dead')
-local Keys = require('queue.keys')
-local Message = require('queue.message')
-local Queue = require('queue.queue')
-local Records = require('queue.records')
-local Totals = require('queue.totals')
+local FifoDue, Fifo = require('fifo.due'), require('fifo.fifo')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Report, Batch = require('lib.report'), require('queue.batch')
+local Dead, Keys = require('queue.dead'), require('queue.keys')
+local Message, Queue = require('queue.message'), require('queue.queue')
+local Records, Totals = require('queue.records'), require('queue.totals')
 local call, floor, max = redis.call, math.floor, math.max
 
 
@@ -31,11 +25,11 @@ end
 
 -- The same of a FIFO queue that was brought up to now.
 function Count.counts_fifo(p, now)
-    local h = call('HMGET', p.hot, 'n', 'nb', 'nf')
-    local flying = h[2] + h[3]
+    local held, batched, single = unpack(call('HMGET', p.hot, 'n', 'nb', 'nf'))
+    local flying = batched + single
     local delayed = call('ZCOUNT', p.y, '(' .. Lib.text(now), '+inf')
 
-    return max(0, h[1] - flying - delayed), flying, delayed
+    return max(0, held - flying - delayed), flying, delayed
 end
 
 
@@ -86,13 +80,42 @@ local function oldest_fifo(p, now, limit)
 end
 
 
+-- Brings a queue up to now, and returns its totals with visible, in_flight,
+-- delayed, oldest_age (seconds; -1: no message) and more (work may be left).
+function Count.of(queue, now)
+    local counts, more, oldest, _
+
+    Records.reindex_queue(queue, now)
+
+    if queue.fifo then
+        local cutoff, soon = FifoDue.catch_up_fifo(queue, now, 1000)
+        local unknown
+
+        oldest, unknown = oldest_fifo(queue, now, 100)
+        more = cutoff or unknown or (soon and soon <= now)
+        counts = Totals.totals(queue)
+    else
+        more = Count.catch_up(queue, now, 1000)
+        counts, _, oldest = Totals.totals(queue)
+    end
+
+    counts.visible, counts.in_flight, counts.delayed =
+        (queue.fifo and Count.counts_fifo or Count.counts)(queue, now)
+    counts.oldest_age = oldest and max(0, floor((now - oldest) / 1000)) or -1
+    counts.more = more
+
+    return counts
+end
+
+
 -- queue_count: the settings of a queue and how many messages it has.
 -- Keys: root.  Arguments: ref.  Reply: settings, more, visible, inFlight,
 -- delayed, oldestAgeSeconds (-1: no message), sources (how many queues have it
 -- as their dead-letter queue); then since it was made or purged sent,
--- acknowledged, expired, deadLettered.  At most 1,000 messages that outlived their
--- retention are removed first, about 1,000 whose batch ended taken out of it, and
--- as many moved to the dead-letter queue; more is 1 where some may be left.
+-- acknowledged, expired, deadLettered.  At most 1,000 messages that outlived
+-- their retention are removed first, about 1,000 whose batch ended taken out of
+-- it, and as many moved to the dead-letter queue; more is 1 where some may be
+-- left.
 -- Errors: NOQUEUE.
 -- Cost: O(log in flight + log delayed), and O(log) for each of those messages.
 function Count.queue_count(root, args)
@@ -102,31 +125,12 @@ function Count.queue_count(root, args)
         return Report.noqueue()
     end
 
-    local now, more = Context.now(), false
-    local totals, oldest, _
-    local counts = p.fifo and Count.counts_fifo or Count.counts
+    local counts = Count.of(p, Context.now())
 
-    Records.reindex_queue(p, now)
-
-    if p.fifo then
-        local cutoff, soon = FifoDue.catch_up_fifo(p, now, 1000)
-        local unknown
-
-        oldest, unknown = oldest_fifo(p, now, 100)
-        more = cutoff or unknown or (soon and soon <= now)
-        totals = Totals.totals(p)
-    else
-        more = Count.catch_up(p, now, 1000)
-        totals, _, oldest = Totals.totals(p)
-    end
-
-    local out = Queue.settings({}, root, p.q, s)
-
-    out[15] = more and 1 or 0
-    out[16], out[17], out[18] = counts(p, now)
-    out[19] = oldest and max(0, floor((now - oldest) / 1000)) or -1
-    out[20] = tonumber(call('HGET', Keys.sources(root), p.q) or 0)
-    out[21], out[22], out[23], out[24] = unpack(totals, 1, 4)
-
-    return out
+    return Lib.append(Queue.append_settings({}, root, p.q, s),
+                      counts.more and 1 or 0, counts.visible, counts.in_flight,
+                      counts.delayed, counts.oldest_age,
+                      tonumber(call('HGET', Keys.sources(root), p.q) or 0),
+                      counts.sent, counts.acknowledged, counts.expired,
+                      counts.dead_lettered)
 end

@@ -7,18 +7,12 @@
 -- there, and when it was moved (ms).
 
 local Dead = ...
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Report = require('lib.report')
-local Hooks = require('queue.hooks')
-local Keys = require('queue.keys')
-local Limits = require('queue.limits')
-local Message = require('queue.message')
-local Reason = require('queue.reason')
-local Receive = require('queue.receive')
-local Records = require('queue.records')
-local Send = require('queue.send')
-local History = require('queue.sqs_history')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Report, Hooks = require('lib.report'), require('queue.hooks')
+local Keys, Limits = require('queue.keys'), require('queue.limits')
+local Message, Reason = require('queue.message'), require('queue.reason')
+local Receive, Records = require('queue.receive'), require('queue.records')
+local Send, History = require('queue.send'), require('queue.sqs_history')
 local Totals = require('queue.totals')
 local call, match, concat = redis.call, string.match, table.concat
 

@@ -2,10 +2,8 @@
 -- reference finds a queue.
 
 local Keys = ...
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Memory = require('lib.memory')
-local Project = require('lib.project')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Memory, Project = require('lib.memory'), require('lib.project')
 local Records = require('queue.records')
 local call, try, byte = redis.call, redis.pcall, string.byte
 local gmatch, match, sub = string.gmatch, string.match, string.sub
@@ -145,11 +143,23 @@ end
 
 -- The field s, what a plan is made of: flags, 1 where somebody waits for a
 -- hint and 2 where the queue is on the agenda for its retention; the id, the
--- generation, the floor; then settings as Queue.read_settings() has them.
-function Keys.pack(flags, q, gen, low, s)
+-- generation, the floor; then some of the settings.  Older nodes parse it with a
+-- fixed pattern, so no setting can be added.
+function Keys.pack(flags, q, gen, low, settings)
+    if settings[1] then                     -- a list, from pubsub/sub.lua
+        local list = settings
+
+        settings = {}
+        settings.id, settings.name, settings.kind, settings.vt, settings.wait,
+        settings.ret, settings.delay, settings.max, settings.cbd, settings.dlq,
+        settings.mrc = unpack(list, 2)
+    end
+
     return concat({ flags, q, gen, low,
-                    (s[4] == 'fifo' and 'f' or 's') .. s[10], s[12], s[11],
-                    s[9], s[8], s[5], s[6], s[7], s[2], s[3] }, ':')
+                    (settings.kind == 'fifo' and 'f' or 's') .. settings.cbd,
+                    settings.mrc, settings.dlq, settings.max, settings.delay,
+                    settings.vt, settings.wait, settings.ret, settings.id,
+                    settings.name }, ':')
 end
 
 

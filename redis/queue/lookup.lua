@@ -3,22 +3,14 @@
 -- that the caller continues step by step.
 
 local Lookup = ...
-local FifoDue = require('fifo.due')
-local Fifo = require('fifo.fifo')
-local FifoRemove = require('fifo.remove')
-local FifoSend = require('fifo.send')
-local Lib = require('lib.lib')
-local Report = require('lib.report')
-local Batch = require('queue.batch')
-local Count = require('queue.count')
-local Dead = require('queue.dead')
-local Keys = require('queue.keys')
-local Message = require('queue.message')
-local MessageId = require('queue.message_id')
-local Receive = require('queue.receive')
-local Redrive = require('queue.redrive')
-local Scan = require('queue.scan')
-local Totals = require('queue.totals')
+local FifoDue, Fifo = require('fifo.due'), require('fifo.fifo')
+local FifoRemove, FifoSend = require('fifo.remove'), require('fifo.send')
+local Lib, Report = require('lib.lib'), require('lib.report')
+local Batch, Count = require('queue.batch'), require('queue.count')
+local Dead, Keys = require('queue.dead'), require('queue.keys')
+local Message, MessageId = require('queue.message'), require('queue.message_id')
+local Receive, Redrive = require('queue.receive'), require('queue.redrive')
+local Scan, Totals = require('queue.scan'), require('queue.totals')
 local call, find, match = redis.call, string.find, string.match
 local concat, max, min = table.concat, math.max, math.min
 
@@ -169,7 +161,8 @@ function fifo.isolate(scan, message)
     local plan = scan.plan
     local change = Fifo.open_fifo(plan, scan.now)
     local count, done = FifoDue.out_of_batches(change,
-                                    FifoRemove.read_group(plan, message.group.name),
+                                    FifoRemove.read_group(plan,
+                                                          message.group.name),
                                     UNPACK_LIMIT - scan.unpacked)
 
     Fifo.close_fifo(change)

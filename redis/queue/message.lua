@@ -1,12 +1,9 @@
 -- Removal of messages from standard queues, and their expiry.
 
 local Message = ...
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Project = require('lib.project')
-local Batch = require('queue.batch')
-local Limits = require('queue.limits')
-local Totals = require('queue.totals')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Project, Batch = require('lib.project'), require('queue.batch')
+local Limits, Totals = require('queue.limits'), require('queue.totals')
 local call, min = redis.call, math.min
 
 

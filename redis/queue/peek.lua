@@ -1,12 +1,9 @@
 -- Peek: pages of messages, without receiving them.
 
 local Peek = ...
-local Fifo = require('fifo.fifo')
-local FifoRemove = require('fifo.remove')
-local Lib = require('lib.lib')
-local Report = require('lib.report')
-local Keys = require('queue.keys')
-local Repair = require('queue.repair')
+local Fifo, FifoRemove = require('fifo.fifo'), require('fifo.remove')
+local Lib, Report = require('lib.lib'), require('lib.report')
+local Keys, Repair = require('queue.keys'), require('queue.repair')
 local Scan = require('queue.scan')
 local call, find, format = redis.call, string.find, string.format
 local gmatch, match, floor = string.gmatch, string.match, math.floor
@@ -226,11 +223,11 @@ end
 -- Whether this page alone has every visible message.
 local function has_all_visible(scan)
     local plan = scan.plan
-    local counts = call('HMGET', plan.hot, 'n', 'nb', 'nf')
+    local held, batched, single = unpack(call('HMGET', plan.hot, 'n', 'nb', 'nf'))
     local delayed = call('ZCOUNT', plan.y, '(' .. Lib.text(scan.now), '+inf')
 
-    return scan.unreceived + delayed + (counts[2] or 0) + (counts[3] or 0)
-           == tonumber(counts[1])
+    return scan.unreceived + delayed + (batched or 0) + (single or 0)
+           == tonumber(held)
 end
 
 

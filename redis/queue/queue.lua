@@ -1,32 +1,14 @@
 -- Queues: create, get, list, update, purge, delete.
 
 local Queue = ...
-local FifoSend = require('fifo.send')
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Page = require('lib.page')
-local Project = require('lib.project')
-local Report = require('lib.report')
-local Hooks = require('queue.hooks')
-local Keys = require('queue.keys')
-local Records = require('queue.records')
-local call, try, find = redis.call, redis.pcall, string.find
-local gmatch, sub, concat = string.gmatch, string.sub, table.concat
-local floor, max, min = math.floor, math.max, math.min
-
-
-function Queue.read_settings(key)
-    return call('HMGET', key, 'v', 'id', 'name', 'kind', 'vt', 'wait', 'ret',
-                'delay', 'max', 'cbd', 'dlq', 'mrc', 'ct', 'ut')
-end
-
-
--- Stores what Queue.read_settings() returns; command is call or try.
-function Queue.write_settings(command, key, s)
-    command('HSET', key, 'v', s[1], 'id', s[2], 'name', s[3], 'kind', s[4],
-            'vt', s[5], 'wait', s[6], 'ret', s[7], 'delay', s[8], 'max', s[9],
-            'cbd', s[10], 'dlq', s[11], 'mrc', s[12], 'ct', s[13], 'ut', s[14])
-end
+local FifoSend, Context = require('fifo.send'), require('lib.context')
+local Lib, Page = require('lib.lib'), require('lib.page')
+local Project, Report = require('lib.project'), require('lib.report')
+local Hooks, Keys = require('queue.hooks'), require('queue.keys')
+local Records, Settings = require('queue.records'), require('queue.settings')
+local append_pair, call, try = Lib.append_pair, redis.call, redis.pcall
+local find, gmatch, match = string.find, string.gmatch, string.match
+local sub, floor, max, min = string.sub, math.floor, math.max, math.min
 
 
 -- The plan and the settings of a queue, or nothing.
@@ -40,23 +22,14 @@ function Queue.find_settings(root, ref)
 end
 
 
--- Appends the 14 elements of a settings reply.  The dead-letter queue is told
--- by its UUID.
--- Elements: Q id name kind vt wait ret delay max cbd dlq mrc ct ut.
-function Queue.settings(out, root, q, s)
-    local n = #out
+-- Appends the "settings" of a reply: see queue/settings.lua.
+function Queue.append_settings(reply, root, queue_id, settings)
+    local dlq = settings.dlq
+    local dlq_uuid = dlq ~= '' and (call('HGET', Keys.queue(root, dlq), 'id')
+                                    or (Records.load_settings(root, dlq)
+                                        or {}).id)
 
-    out[n + 1], out[n + 2], out[n + 3], out[n + 4] = q, s[2], s[3], s[4]
-
-    for i = 5, 14 do
-        out[n + i] = tonumber(s[i]) or 0
-    end
-
-    out[n + 11] = s[11] ~= '' and (call('HGET', Keys.queue(root, s[11]), 'id')
-                                   or (Records.load_settings(root, s[11]) or {})[2])
-                  or ''
-
-    return out
+    return Settings.append(reply, queue_id, settings, dlq_uuid or '')
 end
 
 
@@ -112,43 +85,32 @@ local function dead_letters(root, ref, q, kind)
 end
 
 
--- What a call was answered that had this key, as strings; or nothing, and an
--- error where the call was another one.
-function Queue.answered(root, key, hash)
+-- Returns the lines of the reply stored under an idempotency key, an error if
+-- another request stored it, and the text after the last line.  Returns nothing
+-- if there is no such record.
+function Queue.stored_reply(root, key, hash)
     local text = key and call('GET', Keys.once(root, key))
 
     if not text then
         return
     end
 
-    local out = {}
+    local lines = {}
 
-    for part in gmatch(text, '([^\n]*)\n') do
-        out[#out + 1] = part
+    for line in gmatch(text, '([^\n]*)\n') do
+        lines[#lines + 1] = line
     end
 
-    if out[1] ~= hash then
+    if lines[1] ~= hash then
         return nil, Report.err('CONFLICT', 'another call had this key')
     end
 
-    return { unpack(out, 2) }
-end
-
-
--- The reply that a queue_create had, or an error.
-local function created(root, key, hash)
-    local out, failed = Queue.answered(root, key, hash)
-
-    for i = 5, out and #out or 0 do
-        out[i] = i ~= 11 and tonumber(out[i]) or out[i]
-    end
-
-    return out or failed
+    return { unpack(lines, 2) }, nil, match(text, '^.*\n(.*)$')
 end
 
 
 -- queue_create: makes a queue.
--- Keys: root.  Arguments: Q id name kind vt wait ret delay max cbd dlq mrc;
+-- Keys: root.  Arguments: Q and the settings of queue/settings.lua;
 -- dlq is a reference, or empty.  Two more where the call may come again: a
 -- key, and the hash of what is asked for.  Reply: settings, those of the first
 -- answer for 24 hours where the key and hash are the same.  Errors: EXISTS
@@ -156,23 +118,21 @@ end
 -- same, the hash not).
 -- Cost: O(log queues).
 function Queue.queue_create(root, args)
-    local q, name, kind, key = args[1], args[3], args[4], args[13]
+    local settings, count = Settings.from_arguments(args)
+    local q = args[1]
 
-    if (#args ~= 12 and #args ~= 14) or find(q .. args[2], ':', 1, true)
-        or (kind ~= 'standard' and kind ~= 'fifo')
+    if not settings or (#args ~= count and #args ~= count + 2)
+        or find(q .. settings.id, ':', 1, true)
+        or (settings.kind ~= 'standard' and settings.kind ~= 'fifo')
     then
         return Report.wrong('queue_create')
     end
 
-    for i = 5, 12 do
-        if i ~= 11 and not tonumber(args[i]) then
-            return Report.wrong('queue_create')
-        end
-    end
+    local name, key, hash = settings.name, args[count + 1], args[count + 2]
+    local lines, conflict, rest = Queue.stored_reply(root, key, hash)
 
-    local before = created(root, key, args[14])
-    if before then
-        return before
+    if lines or conflict then
+        return conflict or Settings.decode_reply(lines, rest)
     end
 
     local holder = Records.queue_id(root, name)
@@ -185,7 +145,7 @@ function Queue.queue_create(root, args)
         return Report.err('IDTAKEN', 'a queue with this id exists')
     end
 
-    local dlq, failed = dead_letters(root, args[11], q, kind)
+    local dlq, failed = dead_letters(root, settings.dlq, q, settings.kind)
     if failed then
         return failed
     end
@@ -194,22 +154,22 @@ function Queue.queue_create(root, args)
     call('HLEN', Keys.sources(root))
 
     local now = Lib.text(floor(Context.now() / 1000))
-    local s = { Lib.SCHEMA, args[2], name, kind, args[5], args[6], args[7],
-                args[8], args[9], args[10], dlq, args[12], now, now }
 
-    Queue.write_settings(call, Keys.queue(root, q), s)
-    Queue.reset(Keys.hot(root, q), Keys.pack('0', q, '1', '0-0', s))
+    settings.dlq, settings.ct, settings.ut = dlq, now, now
+
+    Settings.write(call, Keys.queue(root, q), settings)
+    Queue.reset(Keys.hot(root, q), Keys.pack('0', q, '1', '0-0', settings))
     call('HSET', Keys.names(root), name, q)
     try('HSET', Records.names_copy(root), name, q)
     Keys.forget_name(root, name)
     call('ZADD', Keys.listing(root), '0', name)
     Queue.refer(root, q, dlq, 1)
 
-    local out = Queue.settings({}, root, q, s)
+    local out = Queue.append_settings({}, root, q, settings)
 
     if key then
-        call('SET', Keys.once(root, key), args[14] .. '\n' .. concat(out, '\n')
-             .. '\n', 'EX', '86400')
+        call('SET', Keys.once(root, key),
+             hash .. '\n' .. Settings.encode_reply(out), 'EX', '86400')
     end
 
     return out
@@ -226,7 +186,7 @@ function Queue.queue_get(root, args)
         return Report.noqueue()
     end
 
-    return Queue.settings({}, root, p.q, s)
+    return Queue.append_settings({}, root, p.q, s)
 end
 
 
@@ -254,29 +214,23 @@ function Queue.queue_list(root, args)
         local settings = queue_id and Records.load_settings(root, queue_id)
 
         if settings then
-            return Queue.settings(out, root, queue_id, settings)
+            return Queue.append_settings(out, root, queue_id, settings)
         end
 
         Report.damage('queue "' .. name .. '" is listed but has no record')
     end
 
     return Page.index_page(Records.restore_listing(root) or Keys.listing(root),
-                           from,
-                           prefix == '' and '+' or '(' .. prefix .. '\255', limit,
-                           append)
+                           from, prefix == '' and '+' or '(' .. prefix .. '\255',
+                           limit, append)
 end
 
 
--- Where the fields of an update stand in what Queue.read_settings() returns.
-local PLACES = { vt = 5, wait = 6, ret = 7, delay = 8, max = 9, cbd = 10,
-                 dlq = 11, mrc = 12 }
-
-
 -- queue_update: changes settings.
--- Keys: root.  Arguments: ref, then pairs of a field (vt wait ret delay max
--- cbd dlq mrc) and its value; that of dlq is a reference, or empty.  Reply:
--- settings.  Errors: NOQUEUE, NODLQ, DLQKIND, DLQSELF, NOTFIFO (content-based
--- deduplication is for FIFO queues).
+-- Keys: root.  Arguments: ref, then pairs of a setting's name and its value;
+-- that of dlq is a reference, or empty.  Reply: settings.  Errors: NOQUEUE,
+-- NODLQ, DLQKIND, DLQSELF, NOTFIFO (content-based deduplication is for FIFO
+-- queues).
 -- Cost: O(fields).
 function Queue.queue_update(root, args)
     local p, s = Queue.find_settings(root, args[1])
@@ -291,21 +245,19 @@ function Queue.queue_update(root, args)
 
     local write, new = { Keys.queue(root, p.q) }, {}
 
-    for i = 1, 14 do
-        new[i] = s[i]
+    for name, value in pairs(s) do
+        new[name] = value
     end
 
     for i = 2, #args, 2 do
         local field, value, failed = args[i], args[i + 1], nil
 
-        if not PLACES[field]
-            or not (field == 'dlq' or tonumber(value))
-        then
+        if not Settings.can_update(field, value) then
             return Report.wrong('queue_update')
         end
 
         if field == 'dlq' then
-            value, failed = dead_letters(root, value, p.q, s[4])
+            value, failed = dead_letters(root, value, p.q, s.kind)
             if failed then
                 return failed
             end
@@ -315,15 +267,14 @@ function Queue.queue_update(root, args)
             return Report.err('NOTFIFO', 'only FIFO queues deduplicate')
         end
 
-        new[PLACES[field]] = value
+        new[field] = value
         write[i], write[i + 1] = field, value
     end
 
     local now = Context.now()
 
-    new[14] = Lib.text(floor(now / 1000))
-    write[#write + 1] = 'ut'
-    write[#write + 1] = new[14]
+    new.ut = Lib.text(floor(now / 1000))
+    append_pair(write, 'ut', new.ut)
 
     call('HLEN', Keys.sources(root))        -- keys of a wrong type fail here
     call('ZCARD', Project.agenda(root))
@@ -331,20 +282,20 @@ function Queue.queue_update(root, args)
     call('HSET', p.hot, 's', Keys.pack(sub(p.s, 1, 1), p.q, p.gen, p.low or '0-0',
                                        new))
 
-    if new[11] ~= s[11] then
-        Queue.refer(root, p.q, s[11], -1)
-        Queue.refer(root, p.q, new[11], 1)
+    if new.dlq ~= s.dlq then
+        Queue.refer(root, p.q, s.dlq, -1)
+        Queue.refer(root, p.q, new.dlq, 1)
     end
 
     -- a longer retention may make receivable what was given up before; a
     -- shorter one, and fewer receives, may end what was kept
-    if new[7] ~= s[7] or new[11] ~= s[11] or new[12] ~= s[12] then
+    if new.ret ~= s.ret or new.dlq ~= s.dlq or new.mrc ~= s.mrc then
         call('HSET', p.hot, 't', '0', 'hx', '0')
         Keys.due(p, now)
         Keys.wake(Keys.plan(root, call('HGET', p.hot, 's')))
     end
 
-    return Queue.settings({}, root, p.q, new)
+    return Queue.append_settings({}, root, p.q, new)
 end
 
 
@@ -393,7 +344,8 @@ function Queue.queue_purge(root, args)
         low = Queue.last(p.z, Queue.last(p.m, low))
     end
 
-    Queue.reset(p.hot, Keys.pack(sub(p.s, 1, 1), p.q, Lib.text(p.gen + 1), low, s))
+    Queue.reset(p.hot,
+                Keys.pack(sub(p.s, 1, 1), p.q, Lib.text(p.gen + 1), low, s))
     call('HSET', Keys.queue(root, p.q), 'gen', Lib.text(p.gen + 1))
     Queue.unlink(p)
 
@@ -425,14 +377,14 @@ function Queue.queue_delete(root, args)
     local subscription = Hooks.subscription_of(root, q)
 
     -- After the loss of the name index, another queue may have the name.
-    if (call('HGET', Keys.names(root), s[3]) or q) == q then
-        call('ZREM', Keys.listing(root), s[3])
-        call('HDEL', Keys.names(root), s[3])
-        try('HDEL', Records.names_copy(root), s[3])
+    if (call('HGET', Keys.names(root), s.name) or q) == q then
+        call('ZREM', Keys.listing(root), s.name)
+        call('HDEL', Keys.names(root), s.name)
+        try('HDEL', Records.names_copy(root), s.name)
     end
 
     call('ZREM', Project.agenda(root), q)
-    Queue.refer(root, q, s[11], -1)
+    Queue.refer(root, q, s.dlq, -1)
     Queue.unlink(p)
 
     if p.fifo then

@@ -2,14 +2,10 @@
 -- all others by their ids.
 
 local Receipt = ...
-local FifoReceipt = require('fifo.receipt')
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Report = require('lib.report')
-local Batch = require('queue.batch')
-local Keys = require('queue.keys')
-local Limits = require('queue.limits')
-local Receive = require('queue.receive')
+local FifoReceipt, Context = require('fifo.receipt'), require('lib.context')
+local Lib, Report = require('lib.lib'), require('lib.report')
+local Batch, Keys = require('queue.batch'), require('queue.keys')
+local Limits, Receive = require('queue.limits'), require('queue.receive')
 local Records = require('queue.records')
 local call, find, match, sub = redis.call, string.find, string.match, string.sub
 local concat, min = table.concat, math.min

@@ -8,16 +8,11 @@
 -- token.  Only such a claim has "served": how many of them its messages are for.
 
 local Receive = ...
-local FifoReceive = require('fifo.receive')
-local Coalesce = require('lib.coalesce')
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Report = require('lib.report')
-local Key = require('queue.key')
-local Keys = require('queue.keys')
-local ReceiveDue = require('queue.receive_due')
-local ReceiveNew = require('queue.receive_new')
-local Reply = require('queue.reply')
+local FifoReceive, Coalesce = require('fifo.receive'), require('lib.coalesce')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Report, Key = require('lib.report'), require('queue.key')
+local Keys, ReceiveDue = require('queue.keys'), require('queue.receive_due')
+local ReceiveNew, Reply = require('queue.receive_new'), require('queue.reply')
 local History = require('queue.sqs_history')
 local call, byte, match, sub = redis.call, string.byte, string.match, string.sub
 local floor, max, min = math.floor, math.max, math.min

@@ -2,20 +2,13 @@
 -- delayed messages, dead letters, the in-flight limit and the empty reply.
 
 local ReceiveDue = ...
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Report = require('lib.report')
-local Batch = require('queue.batch')
-local Dead = require('queue.dead')
-local Key = require('queue.key')
-local Keys = require('queue.keys')
-local Limits = require('queue.limits')
-local Message = require('queue.message')
-local Receive = require('queue.receive')
-local ReceiveNew = require('queue.receive_new')
-local Repair = require('queue.repair')
-local Reply = require('queue.reply')
-local Totals = require('queue.totals')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Report, Batch = require('lib.report'), require('queue.batch')
+local Dead, Key = require('queue.dead'), require('queue.key')
+local Keys, Limits = require('queue.keys'), require('queue.limits')
+local Message, Receive = require('queue.message'), require('queue.receive')
+local ReceiveNew, Repair = require('queue.receive_new'), require('queue.repair')
+local Reply, Totals = require('queue.reply'), require('queue.totals')
 local append_pair, call, match = Lib.append_pair, redis.call, string.match
 local concat, table_insert, min = table.concat, table.insert, math.min
 

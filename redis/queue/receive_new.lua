@@ -2,14 +2,10 @@
 -- described in receive.lua.
 
 local ReceiveNew = ...
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Batch = require('queue.batch')
-local Key = require('queue.key')
-local Keys = require('queue.keys')
-local Limits = require('queue.limits')
-local Receipt = require('queue.receipt')
-local Receive = require('queue.receive')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Batch, Key = require('queue.batch'), require('queue.key')
+local Keys, Limits = require('queue.keys'), require('queue.limits')
+local Receipt, Receive = require('queue.receipt'), require('queue.receive')
 local Reply = require('queue.reply')
 local append_pair, new_list, call = Lib.append_pair, Lib.new_list, redis.call
 local try, concat, floor, max = redis.pcall, table.concat, math.floor, math.max

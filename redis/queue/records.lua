@@ -4,13 +4,10 @@
 -- gets the right result and leaves the repair to a later call.
 
 local Records = ...
-local FifoSend = require('fifo.send')
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Project = require('lib.project')
-local Report = require('lib.report')
-local Keys = require('queue.keys')
-local Queue = require('queue.queue')
+local FifoSend, Context = require('fifo.send'), require('lib.context')
+local Lib, Project = require('lib.lib'), require('lib.project')
+local Report, Keys = require('lib.report'), require('queue.keys')
+local Queue, Settings = require('queue.queue'), require('queue.settings')
 local call, try, sub, floor = redis.call, redis.pcall, string.sub, math.floor
 
 local PURGES_PROBED = 1000
@@ -94,15 +91,15 @@ function Records.reindex_queue(plan, now)
 end
 
 
--- Returns a queue's settings as Queue.read_settings() does, or nothing.
+-- Returns a queue's settings as Settings.read() does, or nothing.
 function Records.load_settings(root, queue_id)
-    local settings = Queue.read_settings(Keys.queue(root, queue_id))
+    local settings = Settings.read(Keys.queue(root, queue_id))
 
-    if settings[1] == Lib.SCHEMA then
+    if settings.v == Lib.SCHEMA then
         return settings
     end
 
-    Report.check_version(settings[1], 'queue', settings[3])
+    Report.check_version(settings.v, 'queue', settings.name)
 
     local plan = Keys.own_plan(root, Keys.read_plan(Keys.hot(root, queue_id)))
 
@@ -115,14 +112,16 @@ function Records.load_settings(root, queue_id)
                                     + tonumber(sub(plan.id, 10, 13), 16))
                                    / 1000))
 
-    settings = { Lib.SCHEMA, plan.id, plan.name,
-                 plan.fifo and 'fifo' or 'standard', Lib.text(plan.vt),
-                 Lib.text(plan.wait), Lib.text(plan.ret / 1000), plan.delay,
-                 Lib.text(plan.limit), plan.cbd and '1' or '0', plan.dlq,
-                 Lib.text(plan.mrc), created, created }
+    settings = Settings.with_defaults({
+        id = plan.id, name = plan.name, kind = plan.fifo and 'fifo' or 'standard',
+        vt = Lib.text(plan.vt), wait = Lib.text(plan.wait),
+        ret = Lib.text(plan.ret / 1000), delay = plan.delay,
+        max = Lib.text(plan.limit), cbd = plan.cbd and '1' or '0',
+        dlq = plan.dlq, mrc = Lib.text(plan.mrc), ct = created, ut = created
+    })
 
     Report.damage('the settings hash of queue "' .. plan.name .. '" was lost')
-    Queue.write_settings(try, Keys.queue(root, queue_id), settings)
+    Settings.write(try, Keys.queue(root, queue_id), settings)
 
     return settings
 end

@@ -1,18 +1,12 @@
 -- Redrive: dead letters go back to where they came from, or to another queue.
 
 local Redrive = ...
-local FifoDue = require('fifo.due')
-local Fifo = require('fifo.fifo')
-local FifoRemove = require('fifo.remove')
-local FifoSend = require('fifo.send')
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Report = require('lib.report')
-local Count = require('queue.count')
-local Dead = require('queue.dead')
-local Keys = require('queue.keys')
-local Limits = require('queue.limits')
-local Records = require('queue.records')
+local FifoDue, Fifo = require('fifo.due'), require('fifo.fifo')
+local FifoRemove, FifoSend = require('fifo.remove'), require('fifo.send')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Report, Count = require('lib.report'), require('queue.count')
+local Dead, Keys = require('queue.dead'), require('queue.keys')
+local Limits, Records = require('queue.limits'), require('queue.records')
 local call, byte, match, sub = redis.call, string.byte, string.match, string.sub
 local table_remove, max, min = table.remove, math.max, math.min
 

@@ -2,12 +2,9 @@
 -- Repairs run in bounded steps and prefer a repeated delivery to a lost one.
 
 local Repair = ...
-local Fifo = require('fifo.fifo')
-local FifoRemove = require('fifo.remove')
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Report = require('lib.report')
-local Dead = require('queue.dead')
+local Fifo, FifoRemove = require('fifo.fifo'), require('fifo.remove')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Report, Dead = require('lib.report'), require('queue.dead')
 local Limits = require('queue.limits')
 local call, format, table_insert = redis.call, string.format, table.insert
 local floor = math.floor
@@ -164,7 +161,9 @@ local function repair_groups(change, cursor)
     local plan = change.p
 
     -- A group's record does not show whether it is in a batch.
-    if Fifo.explode_fifo_ended(change, '+inf', 2 * Lib.BATCH) >= 2 * Lib.BATCH then
+    if Fifo.explode_fifo_ended(change, '+inf',
+                               2 * Lib.BATCH) >= 2 * Lib.BATCH
+    then
         return cursor
     end
 

@@ -6,10 +6,8 @@
 -- a rank, so it stays valid while messages are added and removed.
 
 local Scan = ...
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Dead = require('queue.dead')
-local Limits = require('queue.limits')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Dead, Limits = require('queue.dead'), require('queue.limits')
 local Receive = require('queue.receive')
 local ReceiveNew = require('queue.receive_new')
 local append_pair, call, format = Lib.append_pair, redis.call, string.format

@@ -1,12 +1,9 @@
 -- Sending to standard queues.
 
 local Send = ...
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Report = require('lib.report')
-local Key = require('queue.key')
-local Keys = require('queue.keys')
-local Queue = require('queue.queue')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Report, Key = require('lib.report'), require('queue.key')
+local Keys, Queue = require('queue.keys'), require('queue.queue')
 local append_pair, call, concat = Lib.append_pair, redis.call, table.concat
 local max, min = math.max, math.min
 
@@ -177,7 +174,9 @@ local function send_handler(name, is_valid, check_delay, store)
         local queue = Keys.find(root, requests[1][1] or '', Keys.read_plan)
         local new_id = queue and not queue.fifo
                        and next_id(queue, queue[Key.messages])
-        local announced = false
+
+        -- A scheduled queue without waiting receivers needs no announcement.
+        local announced = queue and queue.due and not queue.waits
 
         -- Before the writes, so that it is not later than their ids.
         local now = queue and not queue.due and Context.now()

@@ -6,10 +6,8 @@
 -- first receive time, where it means that SQS has received the message before.
 
 local History = ...
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Keys = require('queue.keys')
-local Limits = require('queue.limits')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Keys, Limits = require('queue.keys'), require('queue.limits')
 local call_with, call, try = Lib.call_with, redis.call, redis.pcall
 local byte, find, concat = string.byte, string.find, table.concat
 

@@ -1,18 +1,17 @@
 -- What became of a queue's messages, since it was made or purged.
 --
 -- Nothing is counted where most messages go: what came in is told by the streams
--- of a standard queue themselves, and by the field in, which a send to a FIFO queue
--- writes with others; what is not there any more and went no other way was
--- acknowledged.  The other ways are fields of the hot hash, which are there once
--- something went that way: ex outlived its retention, dl became a dead letter,
--- dropped likewise with nowhere to go, rd was redriven or deleted by id.  xt is
--- when a message last expired (seconds); it counts only while there is an ex.
+-- of a standard queue themselves, and by the field in, which a send to a FIFO
+-- queue writes with others; what is not there any more and went no other way
+-- was acknowledged.  The other ways are fields of the hot hash, which are there
+-- once something went that way: ex outlived its retention, dl became a dead
+-- letter, dropped likewise with nowhere to go, rd was redriven or deleted by
+-- id.  xt is when a message last expired (seconds); it counts only while there
+-- is an ex.
 
 local Totals = ...
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Report = require('lib.report')
-local Dead = require('queue.dead')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Report, Dead = require('lib.report'), require('queue.dead')
 local call, try, floor, max = redis.call, redis.pcall, math.floor, math.max
 local min = math.min
 
@@ -75,29 +74,31 @@ local function stream(key)
 end
 
 
--- What came in, was acknowledged, and went the other three ways that are told;
--- how many messages are there, and of a standard queue when the first one was
--- sent, or nothing.
+-- Returns the counts sent, acknowledged, expired, dead_lettered and dropped; how
+-- many messages the queue holds; and when the first message of a standard queue
+-- was sent, or nothing.
 function Totals.totals(p)
-    local h = call('HMGET', p.hot, 'ex', 'dl', 'dropped', 'rd', 'in', 'n')
-    local came, there, oldest
-
-    for i = 1, 4 do
-        h[i] = tonumber(h[i] or 0)
-    end
+    local expired, dead_lettered, dropped, redriven, added, held = unpack(
+        call('HMGET', p.hot, 'ex', 'dl', 'dropped', 'rd', 'in', 'n'))
+    local totals = { expired = tonumber(expired or 0),
+                     dead_lettered = tonumber(dead_lettered or 0),
+                     dropped = tonumber(dropped or 0) }
+    local oldest
 
     if p.fifo then
-        came, there = tonumber(h[5] or h[6]), tonumber(h[6])
+        totals.sent, held = tonumber(added or held), tonumber(held)
     else
         local m, m_came, m_first = stream(p.m)
         local z, z_came, z_first = stream(p.z)
 
-        there, came = m + z, m_came and z_came and m_came + z_came or 0
+        totals.sent, held = m_came and z_came and m_came + z_came or 0, m + z
         oldest = m_first and z_first and min(m_first, z_first)
                  or m_first or z_first
     end
 
-    local acknowledged = came - there - h[1] - h[2] - h[3] - h[4]
+    totals.acknowledged = max(0, totals.sent - held - totals.expired
+                                 - totals.dead_lettered - totals.dropped
+                                 - tonumber(redriven or 0))
 
-    return { came, max(0, acknowledged), h[1], h[2], h[3] }, there, oldest
+    return totals, held, oldest
 end

@@ -1,12 +1,9 @@
 -- What a receive took and nobody got is given back.
 
 local Undo = ...
-local FifoReceipt = require('fifo.receipt')
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Report = require('lib.report')
-local Batch = require('queue.batch')
-local Keys = require('queue.keys')
+local FifoReceipt, Context = require('fifo.receipt'), require('lib.context')
+local Lib, Report = require('lib.lib'), require('lib.report')
+local Batch, Keys = require('queue.batch'), require('queue.keys')
 local Receipt = require('queue.receipt')
 local call, match = redis.call, string.match
 

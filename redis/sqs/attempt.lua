@@ -1,14 +1,11 @@
 -- ReceiveRequestAttemptId: a retried FIFO receive gets the same messages.
 
 local Attempt = ...
-local Fifo = require('fifo.fifo')
-local Coalesce = require('lib.coalesce')
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Report = require('lib.report')
-local Keys = require('queue.keys')
-local Receipt = require('queue.receipt')
-local Receive = require('queue.receive')
+local Fifo, Coalesce = require('fifo.fifo'), require('lib.coalesce')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Report, Keys = require('lib.report'), require('queue.keys')
+local Receipt, Receive = require('queue.receipt'), require('queue.receive')
+local Reply = require('queue.reply')
 local append_pair, call, gmatch = Lib.append_pair, redis.call, string.gmatch
 local match, concat, min = string.match, table.concat, math.min
 
@@ -65,8 +62,8 @@ local function replay(plan, token, ids, now)
             return
         end
 
-        reply[5] = reply[5] .. ' ' .. concat({ id, sequence, delivery.count,
-                                               delivery.first }, ':')
+        reply[Reply.WORDS] = reply[Reply.WORDS] .. ' '
+            .. concat({ id, sequence, delivery.count, delivery.first }, ':')
         append_pair(reply, group, message)
     end
 
@@ -110,7 +107,7 @@ function Attempt.sqs_receive(root, args)
         end
 
         token, started = args[5], Lib.text(now)
-        ids = plan.fifo and received_ids(reply[5]) or ''
+        ids = plan.fifo and received_ids(reply[Reply.WORDS]) or ''
     end
 
     local lifetime = min(timeout * 1000, started + MAX_AGE - now)

@@ -6,14 +6,10 @@
 -- name, rate, moved, total, start time (ms).
 
 local Move = ...
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Project = require('lib.project')
-local Report = require('lib.report')
-local Count = require('queue.count')
-local Keys = require('queue.keys')
-local Queue = require('queue.queue')
-local Redrive = require('queue.redrive')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Project, Report = require('lib.project'), require('lib.report')
+local Count, Keys = require('queue.count'), require('queue.keys')
+local Queue, Redrive = require('queue.queue'), require('queue.redrive')
 local call, match, table_insert = redis.call, string.match, table.insert
 local min = math.min
 
@@ -149,7 +145,7 @@ Move.sqs_move_start = task_handler('sqs_move_start', 4,
                              .. 'move task. Wait for it or cancel it.')
     end
 
-    local visible = Count.queue_count(root, { args[1] })[16]
+    local visible = Count.of(plan, Context.now()).visible
 
     if visible > 0 then
         schedule(plan)

@@ -2,8 +2,7 @@
 -- Policy, because cjson would round numbers and turn [] into {}.
 
 local Policy = ...
-local Report = require('lib.report')
-local Queue = require('queue.queue')
+local Report, Queue = require('lib.report'), require('queue.queue')
 local SqsQueue = require('sqs.queue')
 local call, find, gmatch = redis.call, string.find, string.gmatch
 local match, rep, sub = string.match, string.rep, string.sub

@@ -5,12 +5,9 @@
 -- is a count followed by that many pairs of name and value.
 
 local SqsQueue = ...
-local Lib = require('lib.lib')
-local Report = require('lib.report')
-local Count = require('queue.count')
-local Keys = require('queue.keys')
-local Queue = require('queue.queue')
-local Records = require('queue.records')
+local Lib, Report = require('lib.lib'), require('lib.report')
+local Count, Keys = require('queue.count'), require('queue.keys')
+local Queue, Records = require('queue.queue'), require('queue.records')
 local append_pair, call, format = Lib.append_pair, redis.call, string.format
 local match, sub = string.match, string.sub
 
@@ -145,7 +142,7 @@ local function with_metadata_read(wrapped)
         local target = plan.dlq ~= '' and Records.load_settings(root, plan.dlq)
         local reply = { #queue, unpack(queue) }
 
-        reply[#reply + 1] = target and target[3] or ''
+        reply[#reply + 1] = target and target.name or ''
 
         for _, prefix in ipairs({ ATTRIBUTE, TAG }) do
             local keys = names_with(prefix, fields)

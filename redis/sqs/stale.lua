@@ -1,18 +1,12 @@
 -- SQS's rules for receipt handles that ack or visibility found stale.
 
 local Stale = ...
-local Fifo = require('fifo.fifo')
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Report = require('lib.report')
-local Ack = require('queue.ack')
-local Dead = require('queue.dead')
-local Key = require('queue.key')
-local Keys = require('queue.keys')
-local Message = require('queue.message')
-local Receipt = require('queue.receipt')
-local History = require('queue.sqs_history')
-local Totals = require('queue.totals')
+local Fifo, Context = require('fifo.fifo'), require('lib.context')
+local Lib, Report = require('lib.lib'), require('lib.report')
+local Ack, Dead = require('queue.ack'), require('queue.dead')
+local Key, Keys = require('queue.key'), require('queue.keys')
+local Message, Receipt = require('queue.message'), require('queue.receipt')
+local History, Totals = require('queue.sqs_history'), require('queue.totals')
 local call, find, match = redis.call, string.find, string.match
 local concat = table.concat
 

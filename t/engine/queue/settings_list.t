@@ -1,0 +1,66 @@
+#!/usr/bin/perl
+
+# One more line in redis/queue/settings.lua adds an integer setting, and the
+# libraries with and without it work side by side.
+
+use strict;
+use warnings;
+
+use FindBin;
+use Test::More;
+
+use lib "$FindBin::Bin/../../lib";
+use NgxQueues::Functions;
+use NgxQueues::Redis;
+
+NgxQueues::Functions::start();
+
+my (undef, $text) = NgxQueues::Redis::library(folder());
+
+my $line = "{ name = 'extra', default = '7' },";
+
+ok($text =~ s/^(local Settings = .*?^local LIST = .*?)^\}$/$1$line }/ms,
+   'the line is added');
+is($r->call(qw/FUNCTION LOAD/, $text =~ s/$lib/newer/gr), 'newer', 'and loads');
+
+sub newer {
+    my ($name, @arguments) = @_;
+
+    return $r->call('FCALL', "newer_$name", 1, $root, @arguments);
+}
+
+my @settings = ('standard', 30, 1, 600, 2, 1024, 0, '', 0);
+my @old = ('q00000000001', uuid(1), 'old', @settings);
+my @new = ('q00000000002', uuid(2), 'new', @settings);
+
+my $old = f('queue_create', @old, 'key1', 'hash');
+my $new = newer('queue_create', @new, 42, 'key2', 'hash');
+my @known = @$new[0 .. $#$old];
+
+is_deeply($new, [@new, @$new[12, 13], 42], 'it is the last argument and column');
+is($r->call('HGET', "$root:q:$new[0]", 'extra'), 42, 'it is stored by name');
+is_deeply(newer('queue_get', 'nnew'), $new, 'it is read');
+like(newer('queue_create', @new, 'many'), qr/^QUEUES ARGUMENT /,
+     'it must be a number');
+
+is_deeply(newer('queue_create', @new, 42, 'key2', 'hash'), $new,
+          'a stored reply has it');
+is($r->call('GET', "$root:j:key2") =~ tr/\n//, 15,
+   'the record has the lines that released versions expect');
+is_deeply(f('queue_create', @new, 'key2', 'hash'), \@known,
+          'the older library replays that reply without it');
+is_deeply(f('queue_get', 'nnew'), \@known, 'and reads the queue');
+
+is_deeply(newer('queue_get', 'nold'), [@$old, 7],
+          'an older queue has the default');
+is_deeply(newer('queue_create', @old, 42, 'key1', 'hash'), [@$old, 7],
+          'so has an older stored reply');
+
+is(newer('queue_update', 'nold', extra => 9)->[-1], 9, 'it can be updated');
+f('queue_update', 'nold', vt => 5);
+is(newer('queue_get', 'nold')->[-1], 9, 'an older update keeps it');
+
+$r->call('DEL', "$root:q:$old[0]");
+is(newer('queue_get', 'nold')->[-1], 7, 'a rebuilt hash has the default');
+
+done_testing;
