@@ -46,7 +46,7 @@ fuzz_convert(ngx_queues_grpc_decoder_t *decoder)
 
     type = decoder->message->descriptor;
 
-    ngx_queues_json_init(&out, decoder->pool, 0);
+    ngx_queues_json_init(&out, NULL, 0);
     ngx_queues_grpc_to_json(&out, NULL, decoder->message, 0);
 
     fuzz_assert(ngx_queues_json_finish(&out, &json) == NGX_OK);
@@ -64,6 +64,7 @@ fuzz_convert(ngx_queues_grpc_decoder_t *decoder)
     fuzz_assert(ngx_queues_grpc_decode(decoder, &frame, type) == NGX_OK);
 
     free(frame.data);
+    free(json.data);
 }
 
 
