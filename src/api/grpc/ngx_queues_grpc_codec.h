@@ -24,7 +24,9 @@
 /* an upper bound for the conversion of so many bytes */
 #define ngx_queues_grpc_protobuf_size(json)  (2 * (json) + 64)
 
-#define ngx_queues_grpc_str(bytes)  ((ngx_str_t) { (bytes).len, (bytes).data })
+/* protobuf-c leaves the data of an empty field NULL */
+#define ngx_queues_grpc_str(bytes)                                            \
+    ((ngx_str_t) { (bytes).len, (bytes).len ? (bytes).data : (u_char *) "" })
 
 #define ngx_queues_grpc_at(message, offset)                                   \
     ((void *) ((u_char *) (message) + (offset)))

@@ -88,6 +88,10 @@ ngx_uint_t ngx_queues_api_pubsub_within(
 
 /* These return NGX_ERROR after an error response. */
 
+/* Checks only that it is an object without unknown or repeated members. */
+ngx_int_t ngx_queues_api_pubsub_check_names(ngx_queues_api_input_t *object,
+    const ngx_queues_api_field_t *fields);
+
 /* Counts the items of an array, which may be missing. */
 ngx_int_t ngx_queues_api_pubsub_count(ngx_queues_api_input_t *in,
     ngx_uint_t *n);

@@ -333,3 +333,18 @@ ngx_queues_api_pubsub_count(ngx_queues_api_input_t *in, ngx_uint_t *n)
 
     return NGX_OK;
 }
+
+
+ngx_int_t
+ngx_queues_api_pubsub_check_names(ngx_queues_api_input_t *object,
+    const ngx_queues_api_field_t *fields)
+{
+    ngx_uint_t              i;
+    ngx_queues_api_field_t  names[NGX_QUEUES_API_FIELDS_MAX + 1] = { 0 };
+
+    for (i = 0; fields[i].name.len; i++) {
+        names[i].name = fields[i].name;
+    }
+
+    return ngx_queues_api_read(object, names, NULL);
+}

@@ -248,7 +248,8 @@ ngx_queues_api_pubsub_read_patch(ngx_queues_api_t *api,
 
     /* unknown fields are reported before the mask, invalid values after it */
 
-    if (ngx_queues_api_check_names(&patch.resource, patch.resource.field->data)
+    if (ngx_queues_api_pubsub_check_names(&patch.resource,
+                                          patch.resource.field->data)
         != NGX_OK
         || ngx_queues_api_pubsub_read_mask(&patch.mask, paths, &call->mask)
            != NGX_OK)

@@ -22,7 +22,7 @@ ngx_queues_api_pubsub_read_wrapper(ngx_queues_api_input_t *in, void *member)
 
     *(ngx_queues_api_pubsub_wrapper_e *) member = NGX_QUEUES_API_PUBSUB_WRAPPED;
 
-    return ngx_queues_api_check_names(in, none);
+    return ngx_queues_api_pubsub_check_names(in, none);
 }
 
 
@@ -38,7 +38,7 @@ ngx_queues_api_pubsub_read_no_wrapper(ngx_queues_api_input_t *in, void *member)
         ngx_queues_api_null_field
     };
 
-    if (ngx_queues_api_check_names(in, fields) != NGX_OK) {
+    if (ngx_queues_api_pubsub_check_names(in, fields) != NGX_OK) {
         return NGX_ERROR;
     }
 
