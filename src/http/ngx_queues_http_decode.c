@@ -4,13 +4,9 @@
  */
 
 #include "ngx_queues_http.h"
+#include "../base/text/ngx_queues_base_text.h"
 #include "../conf/ngx_queues_conf.h"
 #include "../net/ngx_queues_net_inflate.h"
-
-
-#define ngx_queues_http_text_is(text, literal)                                \
-    ((text)->len == sizeof(literal) - 1                                       \
-     && ngx_strncasecmp((text)->data, (u_char *) (literal), (text)->len) == 0)
 
 
 static ngx_queues_http_encoding_e ngx_queues_http_encoding_add(
@@ -31,7 +27,7 @@ ngx_queues_http_encoding(ngx_http_request_t *r)
         header = part->elts;
 
         for (i = 0; i < part->nelts; i++) {
-            if (ngx_queues_http_text_is(&header[i].key, "Content-Encoding")) {
+            if (ngx_queues_text_is_nocase(&header[i].key, "Content-Encoding")) {
                 encoding = ngx_queues_http_encoding_add(encoding,
                                                         &header[i].value);
             }
@@ -49,9 +45,9 @@ ngx_queues_http_encoding_add(ngx_queues_http_encoding_e earlier,
     /* some clients put the charset of a plain body into this header */
 
     if (value->len == 0
-        || ngx_queues_http_text_is(value, "identity")
-        || ngx_queues_http_text_is(value, "utf-8")
-        || ngx_queues_http_text_is(value, "utf8"))
+        || ngx_queues_text_is_nocase(value, "identity")
+        || ngx_queues_text_is_nocase(value, "utf-8")
+        || ngx_queues_text_is_nocase(value, "utf8"))
     {
         return earlier;
     }
@@ -60,13 +56,13 @@ ngx_queues_http_encoding_add(ngx_queues_http_encoding_e earlier,
         return NGX_QUEUES_HTTP_UNSUPPORTED;
     }
 
-    if (ngx_queues_http_text_is(value, "gzip")
-        || ngx_queues_http_text_is(value, "x-gzip"))
+    if (ngx_queues_text_is_nocase(value, "gzip")
+        || ngx_queues_text_is_nocase(value, "x-gzip"))
     {
         return NGX_QUEUES_HTTP_GZIP;
     }
 
-    if (ngx_queues_http_text_is(value, "deflate")) {
+    if (ngx_queues_text_is_nocase(value, "deflate")) {
         return NGX_QUEUES_HTTP_DEFLATE;
     }
 
