@@ -8,8 +8,8 @@
 
 #include "../../src/store/push/ngx_queues_store_subscription.c"
 #include "../../src/store/push/ngx_queues_store_delivery.c"
-#include "../../src/store/push/ngx_queues_store_done.c"
 #include "../../src/store/queue/ngx_queues_store_message.c"
+#include "../../src/store/queue/ngx_queues_store_queue.c"
 
 
 #define FUZZ_CLAIMS     3     /* of one call */
@@ -30,22 +30,40 @@ fuzz_is_short(ngx_str_t *id)
 }
 
 
+/* an unsigned column may be decimal text */
+
+static uint64_t
+fuzz_unsigned(ngx_queues_redis_reply_t *elt)
+{
+    char      *text;
+    uint64_t   n;
+
+    if (elt->type == NGX_QUEUES_REDIS_INTEGER) {
+        return (uint64_t) elt->integer;
+    }
+
+    text = fuzz_string(&elt->str);
+    n = strtoull(text, NULL, 10);
+    free(text);
+
+    return n;
+}
+
+
 /* from an element on, to the end */
 
 static void
-fuzz_subscriptions(ngx_queues_store_result_t *result, ngx_uint_t from)
+fuzz_subscriptions(ngx_queues_store_subscription_t *s, ngx_uint_t n,
+    ngx_uint_t from)
 {
-    ngx_uint_t                        i;
-    ngx_queues_redis_reply_t         *elt;
-    ngx_queues_store_subscription_t  *s;
+    ngx_uint_t                 i;
+    ngx_queues_redis_reply_t  *elt;
 
-    fuzz_assert(fuzz_call.reply->nelts == from + 23 * result->nsubscriptions);
+    fuzz_assert(fuzz_call.reply->nelts == from + 23 * n);
 
     elt = fuzz_call.reply->elts + from;
 
-    for (i = 0; i < result->nsubscriptions; i++) {
-        s = &result->subscriptions[i];
-
+    for (i = 0; i < n; i++, s++) {
         fuzz_assert(fuzz_is_short(&s->id) && fuzz_is_short(&s->queue));
 
         fuzz_assert(fuzz_same(&s->id, &elt[0].str)
@@ -57,11 +75,12 @@ fuzz_subscriptions(ngx_queues_store_result_t *result, ngx_uint_t from)
                     && s->target.timeout == elt[6].integer
                     && s->target.batch == elt[7].integer
                     && s->target.concurrency == elt[8].integer
-                    && s->paused == (elt[9].str.data[0] == 'p')
+                    && s->paused == (elt[9].str.len
+                                     && elt[9].str.data[0] == 'p')
                     && s->created == elt[10].integer
                     && s->updated == elt[11].integer);
 
-        fuzz_assert(s->failing == (elt[12].integer != 0)
+        fuzz_assert(s->failing == (fuzz_unsigned(&elt[12]) != 0)
                     && s->last_success == elt[13].integer
                     && s->failed_at == elt[14].integer
                     && fuzz_same(&s->class, &elt[15].str)
@@ -77,19 +96,16 @@ fuzz_subscriptions(ngx_queues_store_result_t *result, ngx_uint_t from)
 
 
 static void
-fuzz_jobs(ngx_queues_store_result_t *result, ngx_uint_t from)
+fuzz_jobs(ngx_queues_store_job_t *job, ngx_uint_t n, ngx_uint_t from)
 {
     ngx_uint_t                 i;
     ngx_queues_redis_reply_t  *elt;
-    ngx_queues_store_job_t    *job;
 
-    fuzz_assert(fuzz_call.reply->nelts == from + 13 * result->njobs);
+    fuzz_assert(fuzz_call.reply->nelts == from + 13 * n);
 
     elt = fuzz_call.reply->elts + from;
 
-    for (i = 0; i < result->njobs; i++) {
-        job = &result->jobs[i];
-
+    for (i = 0; i < n; i++, job++) {
         fuzz_assert(fuzz_is_short(&job->id) && fuzz_is_short(&job->queue)
                     && job->target.timeout > 0 && job->target.batch > 0
                     && job->target.batch <= NGX_QUEUES_STORE_BATCH_MAX
@@ -97,14 +113,14 @@ fuzz_jobs(ngx_queues_store_result_t *result, ngx_uint_t from)
 
         fuzz_assert(fuzz_same(&job->id, &elt[0].str)
                     && fuzz_same(&job->queue, &elt[1].str)
-                    && job->fence == (uint64_t) elt[2].integer
-                    && job->version == (uint64_t) elt[3].integer
+                    && job->fencing_token == fuzz_unsigned(&elt[2])
+                    && job->version == fuzz_unsigned(&elt[3])
                     && fuzz_same(&job->target.url, &elt[4].str)
                     && job->target.timeout == elt[5].integer
                     && job->target.batch == elt[6].integer
                     && job->target.concurrency == elt[7].integer
                     && fuzz_same(&job->secrets, &elt[8].str)
-                    && job->window == (ngx_uint_t) elt[9].integer);
+                    && job->concurrency_limit == fuzz_unsigned(&elt[9]));
 
         elt += 13;
     }
@@ -112,116 +128,123 @@ fuzz_jobs(ngx_queues_store_result_t *result, ngx_uint_t from)
 
 
 static void
-fuzz_join(ngx_queues_store_result_t *result)
+fuzz_join(ngx_queues_store_joined_t *reply)
 {
+    ngx_str_t *workers = reply->workers.elts;
+    ngx_queues_store_push_project_t *projects = reply->projects.elts;
+
     ngx_uint_t                 i;
     ngx_queues_redis_reply_t  *elt;
 
     elt = fuzz_call.reply->elts;
 
-    fuzz_assert(result->since == (uint64_t) elt[0].integer
-                && result->more == (elt[1].integer != 0)
-                && result->next == elt[2].integer
-                && result->nworkers == (ngx_uint_t) elt[3].integer);
-    fuzz_assert(fuzz_call.reply->nelts == 4 + result->nworkers
-                                          + 2 * result->npushes);
+    fuzz_assert(reply->since == fuzz_unsigned(&elt[0])
+                && reply->more == (fuzz_unsigned(&elt[1]) != 0)
+                && reply->next_expiry == elt[2].integer
+                && reply->workers.nelts == fuzz_unsigned(&elt[3]));
+    fuzz_assert(fuzz_call.reply->nelts == 4 + reply->workers.nelts
+                                          + 2 * reply->projects.nelts);
     elt += 4;
 
-    for (i = 0; i < result->nworkers; i++) {
-        fuzz_assert(fuzz_same(&result->workers[i], &elt++->str));
+    for (i = 0; i < reply->workers.nelts; i++) {
+        fuzz_assert(fuzz_same(&workers[i], &elt++->str));
     }
 
-    for (i = 0; i < result->npushes; i++) {
-        fuzz_assert(fuzz_same(&result->pushes[i].root, &elt++->str));
-        fuzz_assert(result->pushes[i].active == elt++->integer);
+    for (i = 0; i < reply->projects.nelts; i++) {
+        fuzz_assert(fuzz_same(&projects[i].root, &elt++->str));
+        fuzz_assert(projects[i].active == fuzz_unsigned(elt++));
     }
 }
 
 
 static void
-fuzz_sync(ngx_queues_store_result_t *result)
+fuzz_sync(ngx_queues_store_synced_t *reply)
 {
+    ngx_str_t *released = reply->released.elts;
+
     ngx_uint_t                 i;
     ngx_queues_redis_reply_t  *elt;
 
     elt = fuzz_call.reply->elts;
 
-    fuzz_assert(result->active == elt[0].integer
-                && result->owned == elt[1].integer
-                && result->free == elt[2].integer
-                && result->renewed == (elt[3].integer != 0)
-                && result->next == elt[4].integer
-                && result->nreleased == (ngx_uint_t) elt[5].integer);
+    fuzz_assert(reply->active == elt[0].integer
+                && reply->owned == elt[1].integer
+                && reply->free == elt[2].integer
+                && reply->renewed == (fuzz_unsigned(&elt[3]) != 0)
+                && reply->next_expiry == elt[4].integer
+                && reply->released.nelts == fuzz_unsigned(&elt[5]));
 
-    for (i = 0; i < result->nreleased; i++) {
-        fuzz_assert(fuzz_same(&result->released[i], &elt[6 + i].str));
+    for (i = 0; i < reply->released.nelts; i++) {
+        fuzz_assert(fuzz_same(&released[i], &elt[6 + i].str));
     }
 
-    fuzz_jobs(result, 6 + result->nreleased);
+    fuzz_jobs(reply->taken.elts, reply->taken.nelts, 6 + reply->released.nelts);
 }
 
 
-/* what messages become in a delivery has the room that it says */
+/* every message can be written into a delivery */
 
 static void
-fuzz_json(ngx_queues_store_result_t *result)
+fuzz_json(ngx_queues_store_received_t *received)
 {
-    size_t       len;
-    u_char      *text, *p;
-    ngx_uint_t   i;
+    u_char                       id[36];
+    ngx_str_t                    text;
+    ngx_uint_t                   i;
+    ngx_queues_json_t            out;
+    ngx_queues_store_message_t  *m;
 
-    for (i = 0; i < result->nmessages; i++) {
-        len = ngx_queues_store_message_length(&result->messages[i]);
+    for (i = 0; i < received->nmessages; i++) {
+        m = &received->messages[i];
 
-        text = fuzz_alloc(36 + len);
+        fuzz_assert(ngx_queues_store_message_id(id, &m->origin.place,
+                                                &m->origin.spot)
+                    == id + 36);
 
-        p = ngx_queues_store_message_id(text,
-                                        &result->messages[i].origin.place,
-                                        &result->messages[i].origin.spot);
-        fuzz_assert(p == text + 36);
+        ngx_queues_json_init(&out, NULL, ngx_queues_store_message_hint(m));
+        ngx_queues_store_message_write(&out, m);
+        ngx_queues_store_message_write_count(&out, m);
 
-        p = ngx_queues_store_message_print(p, &result->messages[i]);
-        fuzz_assert(p > text + 36 && p <= text + 36 + len);
+        fuzz_assert(ngx_queues_json_finish(&out, &text) == NGX_OK
+                    && text.len > m->body.len);
 
-        p = ngx_queues_store_message_print_count(p, &result->messages[i]);
-        fuzz_assert(p > text + 36 && p <= text + 36 + len);
-
-        free(text);
+        free(text.data);
     }
 }
 
 
 static void
-fuzz_claim(ngx_queues_store_result_t *result, ngx_uint_t from)
+fuzz_claim(ngx_queues_store_claimed_t *claimed, ngx_uint_t from)
 {
-    ngx_queues_redis_reply_t  *elt;
+    ngx_queues_redis_reply_t   *elt;
+    ngx_queues_store_result_t   result = {
+        .reply = &claimed->received, .place = claimed->place
+    };
 
     elt = fuzz_call.reply->elts + from;
 
-    fuzz_assert(result->claim == (ngx_uint_t) elt[0].integer
-                && result->now == (uint64_t) elt[1].integer);
-    fuzz_assert(result->nmessages <= NGX_QUEUES_STORE_BATCH_MAX);
-    fuzz_assert(result->njobs == (result->claim == 2));
+    fuzz_assert(claimed->status == (uint64_t) elt[0].integer
+                && claimed->now == (uint64_t) elt[1].integer);
+    fuzz_assert(claimed->received.nmessages <= NGX_QUEUES_STORE_BATCH_MAX);
+    fuzz_assert((claimed->job.id.len != 0) == (claimed->status == 2));
 
-    switch (result->claim) {
+    switch (claimed->status) {
 
     case 0:
-        fuzz_assert(result->visibility == elt[2].integer);
-        fuzz_messages(result, from + 3);
-        fuzz_json(result);
+        fuzz_assert(claimed->visibility == elt[2].integer);
+        fuzz_messages(&result, from + 3);
+        fuzz_json(&claimed->received);
         break;
 
     case 2:
-        fuzz_jobs(result, from + 2);
+        fuzz_jobs(&claimed->job, 1, from + 2);
         break;
 
     case 3:
-        fuzz_assert(result->next == elt[2].integer);
+        fuzz_assert(claimed->received.next == elt[2].integer);
         break;
 
     default:
-        fuzz_assert(result->claim == 1
-                    || (result->claim == 4 && (from || result->nclaims)));
+        fuzz_assert(claimed->status == 1 || claimed->status == 4);
         break;
     }
 }
@@ -230,22 +253,22 @@ fuzz_claim(ngx_queues_store_result_t *result, ngx_uint_t from)
 /* of push_done: each as that of a claim, in its part of the reply */
 
 static void
-fuzz_claims(ngx_queues_store_result_t *result)
+fuzz_claims(ngx_queues_list_t *claims)
 {
     ngx_uint_t                 i, from;
     ngx_queues_redis_reply_t  *whole, part;
 
     whole = fuzz_call.reply;
 
-    fuzz_assert(result->nclaims >= 1 && result->nclaims <= FUZZ_CLAIMS);
+    fuzz_assert(claims->nelts >= 1 && claims->nelts <= FUZZ_CLAIMS);
 
-    for (i = 0, from = 1; i < result->nclaims; i++) {
+    for (i = 0, from = 1; i < claims->nelts; i++) {
         part = *whole;
         part.elts += from + 1;
         part.nelts = (ngx_uint_t) whole->elts[from].integer;
 
         fuzz_call.reply = &part;
-        fuzz_claim(i ? &result->others[i - 1] : result, 0);
+        fuzz_claim((ngx_queues_store_claimed_t *) claims->elts + i, 0);
         fuzz_call.reply = whole;
 
         from += 1 + part.nelts;
@@ -258,9 +281,17 @@ fuzz_claims(ngx_queues_store_result_t *result)
 static void
 fuzz_good(u_char operation, ngx_queues_store_result_t *result)
 {
-    ngx_queues_redis_reply_t  *elts;
+    ngx_queues_list_t *claims = result->reply;
+    ngx_queues_store_subscription_page_t *page = result->reply;
+    ngx_queues_store_subscription_changed_t *changed = result->reply;
 
-    elts = fuzz_call.reply->elts;
+    ngx_queues_redis_reply_t    *elts;
+    ngx_queues_store_claimed_t  *claimed;
+
+    /* a reply that is no array counts as one element */
+
+    elts = (fuzz_call.reply->type == NGX_QUEUES_REDIS_ARRAY)
+           ? fuzz_call.reply->elts : fuzz_call.reply;
 
     switch (operation) {
 
@@ -269,49 +300,56 @@ fuzz_good(u_char operation, ngx_queues_store_result_t *result)
     case 'p':
     case 'u':
     case 'r':
-        fuzz_assert(result->nsubscriptions == 1);
         fuzz_assert(result->active == elts[0].integer
-                    && result->repeated == (elts[1].integer != 0));
-        fuzz_subscriptions(result, 2);
+                    && changed->replayed == (fuzz_unsigned(&elts[1]) != 0));
+        fuzz_subscriptions(&changed->subscription, 1, 2);
         break;
 
     case 'g':
-        fuzz_assert(result->nsubscriptions == 1);
-        fuzz_subscriptions(result, 0);
+        fuzz_subscriptions(result->reply, 1, 0);
         break;
 
     case 'l':
-        fuzz_assert(result->more == (elts[0].integer != 0));
-        fuzz_subscriptions(result, 1);
+        fuzz_assert(page->more == (fuzz_unsigned(&elts[0]) != 0));
+
+        if (elts == fuzz_call.reply) {
+            fuzz_assert(page->subscriptions.nelts == 0);
+            break;
+        }
+
+        fuzz_subscriptions(page->subscriptions.elts, page->subscriptions.nelts,
+                           1);
         break;
 
     case 'd':
-        fuzz_assert(result->active == fuzz_call.reply->integer);
+        fuzz_assert(result->active == elts[0].integer);
         break;
 
     case 'j':
-        fuzz_join(result);
+        fuzz_join(result->reply);
         break;
 
     case 's':
-        fuzz_sync(result);
+        fuzz_sync(result->reply);
         break;
 
     case 'm':
-        fuzz_claim(result, 0);
-        break;
-
     case 'e':
-        fuzz_claim(result, 1);
+    case 'f':
+        claimed = claims->elts;
+
+        fuzz_assert(claims->nelts == 1);
+        fuzz_claim(claimed, operation != 'm');
+
+        /* a lone claim is always tried, and a missing one never is */
+
+        fuzz_assert(operation == 'e'
+                    || (claimed->status == NGX_QUEUES_STORE_CLAIM_NONE)
+                       == (operation == 'f'));
         break;
 
     case 'h':
-        fuzz_claims(result);
-        break;
-
-    case 'f':
-        fuzz_claim(result, 1);
-        fuzz_assert(result->claim == NGX_QUEUES_STORE_CLAIM_NONE);
+        fuzz_claims(claims);
         break;
     }
 
@@ -365,31 +403,31 @@ fuzz_settle(u_char *operation, ngx_queues_store_claim_t *claim)
         failed[i].ms = INT64_MAX - i / 2;
     }
 
-    settle.id = fuzz_id;
+    settle.claim = *claim;
+    settle.claim.tokens.count = (*operation == 'e');
     settle.place.queue = NGX_QUEUES_BASE_SHORT_MASK;
     settle.place.generation = INT64_MAX;
     settle.token = INT64_MAX;
-    settle.success = (*operation == 'f');
-    settle.class = fuzz_ref;
-    settle.status = INT64_MAX;
-    settle.message = fuzz_ref;
-    settle.window = INT64_MAX;
-    settle.ok = ok;
-    settle.nok = 5;
-    settle.failed = failed;
-    settle.nfailed = 5;
+    settle.outcome.success = (*operation == 'f');
+    settle.outcome.class = fuzz_ref;
+    settle.outcome.status = INT64_MAX;
+    settle.outcome.message = fuzz_ref;
+    settle.concurrency_limit = INT64_MAX;
+    settle.acknowledged = (ngx_queues_list_t) { ok, 5 };
+    settle.failed = (ngx_queues_list_t) { failed, 5 };
 
-    return ngx_queues_store_push_settle(&fuzz_root, &settle, claim,
-                                        fuzz_result, operation);
+    return ngx_queues_store_push_settle(&fuzz_root, &settle, fuzz_result,
+                                        operation);
 }
 
 
 static ngx_int_t
 fuzz_handled(u_char *operation, ngx_queues_store_claim_t *claim)
 {
-    ngx_uint_t                  i;
-    ngx_queues_base_spot_t      ok[NGX_QUEUES_STORE_BATCH_MAX];
-    ngx_queues_store_handled_t  handled;
+    ngx_uint_t                    i;
+    ngx_queues_base_spot_t        ok[NGX_QUEUES_STORE_BATCH_MAX];
+    ngx_queues_store_handled_t    handled;
+    ngx_queues_store_delivered_t  deliveries[NGX_QUEUES_STORE_DONE_MAX];
 
     for (i = 0; i < NGX_QUEUES_STORE_BATCH_MAX; i++) {
         ok[i].kind = NGX_QUEUES_BASE_SPOT_DELAYED;
@@ -397,68 +435,65 @@ fuzz_handled(u_char *operation, ngx_queues_store_claim_t *claim)
         ok[i].minor = UINT64_MAX;
     }
 
-    handled.id = fuzz_id;
+    handled.claim = *claim;
+    handled.claim.tokens.count = FUZZ_CLAIMS;
     handled.place.queue = NGX_QUEUES_BASE_SHORT_MASK;
     handled.place.generation = INT64_MAX;
-    handled.window = INT64_MAX;
-    handled.n = NGX_QUEUES_STORE_DONE_MAX;
+    handled.concurrency_limit = INT64_MAX;
+    handled.messages = NGX_QUEUES_STORE_DONE_MAX * NGX_QUEUES_STORE_BATCH_MAX;
+    handled.deliveries.elts = deliveries;
+    handled.deliveries.nelts = NGX_QUEUES_STORE_DONE_MAX;
 
     for (i = 0; i < NGX_QUEUES_STORE_DONE_MAX; i++) {
-        handled.deliveries[i].token = INT64_MAX;
-        handled.deliveries[i].ok = ok;
-        handled.deliveries[i].nok = NGX_QUEUES_STORE_BATCH_MAX;
+        deliveries[i].token = INT64_MAX;
+        deliveries[i].acknowledged.elts = ok;
+        deliveries[i].acknowledged.nelts = NGX_QUEUES_STORE_BATCH_MAX;
     }
 
-    return ngx_queues_store_push_done(&fuzz_root, &handled, claim, FUZZ_CLAIMS,
-                                      fuzz_result, operation);
+    return ngx_queues_store_push_done(&fuzz_root, &handled, fuzz_result,
+                                      operation);
 }
 
 
 static ngx_int_t
 fuzz_subscription(u_char *operation)
 {
-    ngx_queues_store_once_t          once;
-    ngx_queues_store_target_t        target;
-    ngx_queues_store_subscription_t  s;
+    ngx_queues_store_once_t                once;
+    ngx_queues_store_target_t              target = {
+        fuzz_ref, fuzz_ref, INT64_MAX, INT64_MAX, INT64_MAX
+    };
+    ngx_queues_store_subscribe_t           create = {
+        .queue_ref = fuzz_ref, .id = fuzz_id, .uuid = fuzz_ref,
+        .target = target, .secret = fuzz_ref,
+        .idempotency = (*operation == 'o') ? &once : NULL
+    };
+    ngx_queues_store_subscription_edit_t   edit = {
+        .ref = fuzz_ref, .target = target, .paused = 1, .secret = fuzz_ref
+    };
+    ngx_queues_store_subscription_query_t  query = { fuzz_ref, fuzz_ref, 100 };
 
     memset(&once, 0xfe, sizeof(once));
-    memset(&s, 0, sizeof(s));
-
-    target.url = fuzz_ref;
-    target.headers = fuzz_ref;
-    target.timeout = INT64_MAX;
-    target.batch = INT64_MAX;
-    target.concurrency = INT64_MAX;
-
-    s.id = fuzz_id;
-    s.uuid = fuzz_ref;
-    s.target = target;
 
     switch (*operation) {
 
     case 'c':
     case 'o':
-        return ngx_queues_store_subscription_create(&fuzz_root, &fuzz_ref, &s,
-                                             &fuzz_ref,
-                                             *operation == 'o' ? &once : NULL,
-                                             fuzz_result, operation);
+        return ngx_queues_store_subscription_create(&fuzz_root, &create,
+                                                    fuzz_result, operation);
     case 'g':
         return ngx_queues_store_subscription_get(&fuzz_root, &fuzz_ref,
                                                  fuzz_result, operation);
     case 'l':
-        return ngx_queues_store_subscription_list(&fuzz_root, &fuzz_ref,
-                                                  &fuzz_ref, 100, fuzz_result,
-                                                  operation);
+        return ngx_queues_store_subscription_list(&fuzz_root, &query,
+                                                  fuzz_result, operation);
     case 'u':
-        return ngx_queues_store_subscription_update(&fuzz_root, &fuzz_ref,
-                                                    &target, fuzz_result,
-                                                    operation);
+        return ngx_queues_store_subscription_update(&fuzz_root, &edit,
+                                                    fuzz_result, operation);
     case 'p':
-        return ngx_queues_store_subscription_pause(&fuzz_root, &fuzz_ref, 1,
+        return ngx_queues_store_subscription_state(&fuzz_root, &edit,
                                                    fuzz_result, operation);
     case 'r':
-        return ngx_queues_store_subscription_rotate(&fuzz_root, &fuzz_ref,
-                                                    &fuzz_ref, NULL,
+        return ngx_queues_store_subscription_rotate(&fuzz_root, &edit,
                                                     fuzz_result, operation);
     case 'd':
         return ngx_queues_store_subscription_delete(&fuzz_root, &fuzz_ref,
@@ -472,39 +507,36 @@ fuzz_subscription(u_char *operation)
 static ngx_int_t
 fuzz_start(u_char *operation)
 {
-    ngx_queues_store_claim_t  claim;
-
-    claim.id = fuzz_id;
-    claim.worker = fuzz_ref;
-    claim.fence = INT64_MAX;
-    claim.version = INT64_MAX;
-    claim.new_only = 1;
+    ngx_queues_store_join_t   join = { fuzz_ref, INT64_MAX, 100 };
+    ngx_queues_store_sync_t   sync = { .worker = fuzz_ref, .wanted = 100 };
+    ngx_queues_store_claim_t  claim = {
+        .id = fuzz_id, .worker = fuzz_ref, .fencing_token = INT64_MAX,
+        .version = INT64_MAX, .tokens.count = 1, .new_only = 1
+    };
 
     switch (*operation) {
 
     case 'j':
-        return ngx_queues_store_push_join(&fuzz_ref, INT64_MAX, 100,
+        return ngx_queues_store_push_join(ngx_queues_store_push_key(), &join,
                                           fuzz_result, operation);
     case 'q':
-        return ngx_queues_store_push_leave(&fuzz_ref, fuzz_result, operation);
-
+        return ngx_queues_store_push_leave(ngx_queues_store_push_key(),
+                                           &fuzz_ref, fuzz_result, operation);
     case 'n':
         return ngx_queues_store_push_note(&fuzz_root, INT64_MAX, fuzz_result,
                                           operation);
     case 's':
-        return ngx_queues_store_push_sync(&fuzz_root, &fuzz_ref, 100, NULL,
-                                          fuzz_result, operation);
+        return ngx_queues_store_push_sync(&fuzz_root, &sync, fuzz_result,
+                                          operation);
     case 'm':
         return ngx_queues_store_push_claim(&fuzz_root, &claim, fuzz_result,
                                            operation);
     case 'e':
+    case 'f':
         return fuzz_settle(operation, &claim);
 
     case 'h':
         return fuzz_handled(operation, &claim);
-
-    case 'f':
-        return fuzz_settle(operation, NULL);
 
     default:
         return fuzz_subscription(operation);

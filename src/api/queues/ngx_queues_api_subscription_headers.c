@@ -10,16 +10,6 @@
 #define NGX_QUEUES_API_HEADERS_MAX  16
 
 
-static ngx_int_t ngx_queues_api_header_append(ngx_queues_api_t *api,
-    ngx_str_t *lines, ngx_str_t *names, ngx_uint_t index,
-    ngx_queues_base_json_value_t *value);
-static ngx_uint_t ngx_queues_api_header_reserved(ngx_str_t *name,
-    ngx_str_t *prefix);
-static ngx_uint_t ngx_queues_api_header_same(ngx_str_t *one, ngx_str_t *two);
-static ngx_int_t ngx_queues_api_header_invalid(ngx_queues_api_t *api,
-    ngx_str_t *name, const char *rule);
-
-
 static ngx_str_t  ngx_queues_api_reserved_headers[] = {
     ngx_string("accept-encoding"),
     ngx_string("connection"),
@@ -43,116 +33,26 @@ static ngx_str_t  ngx_queues_api_reserved_headers[] = {
 };
 
 
-ngx_int_t
-ngx_queues_api_target_headers(ngx_queues_api_t *api,
-    ngx_queues_base_json_value_t *object, ngx_str_t *lines)
+/* FastCGI and uwsgi applications cannot tell "_" from "-" */
+
+static ngx_uint_t
+ngx_queues_api_header_same(ngx_str_t *one, ngx_str_t *two)
 {
-    ngx_str_t                     *wiped, key;
-    ngx_str_t                      names[NGX_QUEUES_API_HEADERS_MAX];
-    ngx_uint_t                     n;
-    ngx_queues_base_json_iter_t    it;
-    ngx_queues_base_json_value_t   value;
+    size_t  i;
 
-    if (object->type == NGX_QUEUES_BASE_JSON_NULL) {
-        return NGX_OK;
+    if (one->len != two->len) {
+        return 0;
     }
 
-    if (object->type != NGX_QUEUES_BASE_JSON_OBJECT) {
-        return ngx_queues_api_header_invalid(api, NULL, "must be an object");
-    }
-
-    /* the lines are shorter than their JSON */
-
-    lines->len = 0;
-    lines->data = ngx_pnalloc(api->op->request->pool, object->raw.len);
-
-    wiped = ngx_queues_http_secret(api->op->request);
-
-    if (lines->data == NULL || wiped == NULL) {
-        ngx_queues_api_no_memory(api);
-        return NGX_ERROR;
-    }
-
-    wiped->data = lines->data;
-    wiped->len = object->raw.len;
-
-    ngx_queues_base_json_open(&it, object);
-
-    for (n = 0; ngx_queues_base_json_next(&it, &key, &value) == NGX_OK; n++) {
-
-        if (n == NGX_QUEUES_API_HEADERS_MAX) {
-            return ngx_queues_api_header_invalid(api, NULL,
-                                               "must have at most 16 headers");
-        }
-
-        names[n].data = lines->data + lines->len;
-        names[n].len = ngx_queues_base_json_decode(names[n].data, &key)
-                       - names[n].data;
-
-        if (ngx_queues_api_header_append(api, lines, names, n, &value)
-            != NGX_OK)
+    for (i = 0; i < one->len; i++) {
+        if ((one->data[i] == '_' ? '-' : ngx_tolower(one->data[i]))
+            != (two->data[i] == '_' ? '-' : ngx_tolower(two->data[i])))
         {
-            return NGX_ERROR;
+            return 0;
         }
     }
 
-    if (lines->len > NGX_QUEUES_STORE_HEADERS_MAX) {
-        return ngx_queues_api_header_invalid(api, NULL,
-                              "must have at most 4,096 bytes as header lines");
-    }
-
-    return NGX_OK;
-}
-
-
-/* completes the line that starts with names[index] */
-
-static ngx_int_t
-ngx_queues_api_header_append(ngx_queues_api_t *api, ngx_str_t *lines,
-    ngx_str_t *names, ngx_uint_t index, ngx_queues_base_json_value_t *value)
-{
-    u_char      *p, *last;
-    ngx_str_t   *name;
-    ngx_uint_t   i;
-
-    name = &names[index];
-
-    if (ngx_queues_base_name_check(name, 128) != NGX_OK) {
-        return ngx_queues_api_header_invalid(api, NULL,
-                                       "must have names of 1 to 128 letters, "
-                                       "digits, hyphens and underscores");
-    }
-
-    if (ngx_queues_api_header_reserved(name, &api->qmcf->push.header_prefix)) {
-        return ngx_queues_api_header_invalid(api, name,
-                                "is reserved for the delivery; remove it");
-    }
-
-    for (i = 0; i < index; i++) {
-        if (ngx_queues_api_header_same(name, &names[i])) {
-            return ngx_queues_api_header_invalid(api, name,
-                                                 "must be given only once");
-        }
-    }
-
-    if (value->type != NGX_QUEUES_BASE_JSON_STRING || value->raw.len == 0) {
-        return ngx_queues_api_header_invalid(api, name,
-                                             "must be a non-empty string");
-    }
-
-    p = ngx_cpymem(name->data + name->len, ": ", 2);
-
-    for (last = ngx_queues_base_json_decode(p, &value->raw); p < last; p++) {
-        if (*p < ' ' || *p > '~') {
-            return ngx_queues_api_header_invalid(api, name,
-                                            "must have only printable ASCII "
-                                            "characters, and no line breaks");
-        }
-    }
-
-    lines->len = ngx_cpymem(last, CRLF, 2) - lines->data;
-
-    return NGX_OK;
+    return 1;
 }
 
 
@@ -183,40 +83,116 @@ ngx_queues_api_header_reserved(ngx_str_t *name, ngx_str_t *prefix)
 }
 
 
-/* FastCGI and uwsgi applications cannot tell "_" from "-" */
+/* completes the line that starts with names[index] */
 
-static ngx_uint_t
-ngx_queues_api_header_same(ngx_str_t *one, ngx_str_t *two)
+static ngx_int_t
+ngx_queues_api_header_append(ngx_queues_api_input_t *header, ngx_str_t *lines,
+    ngx_str_t *names, ngx_uint_t index)
 {
-    size_t  i;
+    u_char      *p, *last;
+    ngx_str_t   *name, *raw;
+    ngx_uint_t   i;
 
-    if (one->len != two->len) {
-        return 0;
+    name = &names[index];
+    raw = &header->value.raw;
+
+    if (ngx_queues_api_header_reserved(name,
+                                       &header->api->qmcf->push.header_prefix))
+    {
+        return ngx_queues_api_reject(header,
+                                     "is reserved for the delivery; remove it");
     }
 
-    for (i = 0; i < one->len; i++) {
-        if ((one->data[i] == '_' ? '-' : ngx_tolower(one->data[i]))
-            != (two->data[i] == '_' ? '-' : ngx_tolower(two->data[i])))
-        {
-            return 0;
+    for (i = 0; i < index; i++) {
+        if (ngx_queues_api_header_same(name, &names[i])) {
+            return ngx_queues_api_reject(header, "must be given only once");
         }
     }
 
-    return 1;
+    if (header->value.type != NGX_QUEUES_BASE_JSON_STRING || raw->len == 0) {
+        return ngx_queues_api_reject(header, "must be a non-empty string");
+    }
+
+    p = ngx_cpymem(name->data + name->len, ": ", 2);
+
+    for (last = ngx_queues_base_json_decode(p, raw); p < last; p++) {
+        if (*p < ' ' || *p > '~') {
+            return ngx_queues_api_reject(header,
+                                         "must have only printable ASCII "
+                                         "characters, and no line breaks");
+        }
+    }
+
+    lines->len = ngx_cpymem(last, CRLF, 2) - lines->data;
+
+    return NGX_OK;
 }
 
 
-static ngx_int_t
-ngx_queues_api_header_invalid(ngx_queues_api_t *api, ngx_str_t *name,
-    const char *rule)
+ngx_int_t
+ngx_queues_api_read_headers(ngx_queues_api_input_t *in, void *member)
 {
-    static ngx_str_t  field = ngx_string("target.headers");
-    static ngx_str_t  prefix = ngx_string("target.headers.");
+    ngx_str_t *lines = member;
 
-    ngx_queues_api_invalid(api, name ? &prefix : NULL, name ? name : &field,
-                           rule);
+    ngx_str_t                    *wiped, key;
+    ngx_str_t                     names[NGX_QUEUES_API_HEADERS_MAX];
+    ngx_uint_t                    n;
+    ngx_queues_api_field_t        field = { .read = NULL };
+    ngx_queues_api_input_t        header;
+    ngx_queues_base_json_iter_t   it;
 
-    return NGX_ERROR;
+    if (in->value.type != NGX_QUEUES_BASE_JSON_OBJECT) {
+        return ngx_queues_api_reject(in, "must be an object");
+    }
+
+    /* the lines are shorter than their JSON */
+
+    lines->len = 0;
+    lines->data = ngx_pnalloc(in->api->op->request->pool, in->value.raw.len);
+
+    wiped = ngx_queues_http_secret(in->api->op->request);
+
+    if (lines->data == NULL || wiped == NULL) {
+        ngx_queues_api_no_memory(in->api);
+        return NGX_ERROR;
+    }
+
+    wiped->data = lines->data;
+    wiped->len = in->value.raw.len;
+
+    ngx_queues_api_items(in, &it, &header);
+    header.field = &field;
+
+    for (n = 0;
+         ngx_queues_base_json_next(&it, &key, &header.value) == NGX_OK;
+         n++)
+    {
+        if (n == NGX_QUEUES_API_HEADERS_MAX) {
+            return ngx_queues_api_reject(in, "must have at most 16 headers");
+        }
+
+        names[n].data = lines->data + lines->len;
+        names[n].len = ngx_queues_base_json_decode(names[n].data, &key)
+                       - names[n].data;
+
+        if (ngx_queues_base_name_check(&names[n], 128) != NGX_OK) {
+            return ngx_queues_api_reject(in, "must have names of 1 to 128 "
+                                  "letters, digits, hyphens and underscores");
+        }
+
+        field.name = names[n];
+
+        if (ngx_queues_api_header_append(&header, lines, names, n) != NGX_OK) {
+            return NGX_ERROR;
+        }
+    }
+
+    if (lines->len > NGX_QUEUES_STORE_HEADERS_MAX) {
+        return ngx_queues_api_reject(in,
+                               "must have at most 4,096 bytes as header lines");
+    }
+
+    return NGX_OK;
 }
 
 

@@ -78,58 +78,58 @@ ngx_queues_api_secret_wipe(ngx_queues_api_secret_t *secret)
 }
 
 
+/* printed in place, so that no other copy exists */
+
+static void
+ngx_queues_api_secret_write(ngx_queues_json_t *out, const char *name,
+    ngx_queues_api_secret_t *secret, const char *padding)
+{
+    if (secret == NULL) {
+        ngx_queues_json_null(out, name);
+        return;
+    }
+
+    ngx_queues_json_open_string(out, name);
+
+    if (ngx_queues_json_reserve(out, NGX_QUEUES_BASE_SECRET_LEN)) {
+        out->pos = ngx_queues_base_secret_print(out->pos, secret->plain);
+    }
+
+    ngx_queues_json_append(out, padding, ngx_strlen(padding));
+    ngx_queues_json_close_string(out);
+}
+
+
 void
 ngx_queues_api_secret_answer(ngx_queues_api_t *api, ngx_uint_t status,
     ngx_queues_store_subscription_t *subscription,
     ngx_queues_api_secret_t *secret)
 {
-    u_char     *p, *start;
-    ngx_str_t  *text;
+    ngx_str_t          *wiped;
+    ngx_queues_json_t   out;
 
-    text = secret ? ngx_queues_http_secret(api->op->request) : NULL;
+    wiped = secret ? ngx_queues_http_secret(api->op->request) : NULL;
 
-    if (secret && text == NULL) {
+    if (secret && wiped == NULL) {
         ngx_queues_api_no_memory(api);
         return;
     }
 
-    start = ngx_queues_api_alloc(api,
-                             ngx_queues_api_subscription_length(subscription)
-                             + sizeof(",\"signingSecret\":\"\"")
-                             + sizeof(",\"standardWebhooksSecret\":\"=\"")
-                             + 2 * NGX_QUEUES_BASE_SECRET_LEN);
-    if (start == NULL) {
-        return;
+    ngx_queues_api_json(api, &out, 1024);
+    out.secret = 1;
+
+    ngx_queues_json_object(&out, NULL);
+    ngx_queues_api_subscription_write(&out, subscription);
+    ngx_queues_api_secret_write(&out, "signingSecret", secret, "");
+
+    /* most Standard Webhooks libraries require base64 with padding */
+
+    ngx_queues_api_secret_write(&out, "standardWebhooksSecret", secret, "=");
+    ngx_queues_json_end_object(&out);
+
+    if (wiped) {
+        (void) ngx_queues_json_finish(&out, wiped);
     }
 
-    p = ngx_queues_api_subscription_print(start, subscription);
-
-    /* two more members, over the closing brace */
-
-    p = ngx_sprintf(p - 1, ",\"signingSecret\":");
-
-    if (secret) {
-        *p++ = '"';
-
-        text->data = p;
-
-        p = ngx_queues_base_secret_print(p, secret->plain);
-
-        /* most Standard Webhooks libraries require base64 with padding */
-
-        p = ngx_sprintf(p, "\",\"standardWebhooksSecret\":\"");
-        p = ngx_queues_base_secret_print(p, secret->plain);
-
-        text->len = p - text->data;
-
-        *p++ = '=';
-        *p++ = '"';
-
-    } else {
-        p = ngx_sprintf(p, "null,\"standardWebhooksSecret\":null");
-    }
-
-    *p++ = '}';
-
-    ngx_queues_api_answer(api, status, start, p);
+    (void) ngx_queues_api_respond(api, status, &out);
 }

@@ -1,80 +1,252 @@
 
+/* The settings of a push subscription, in requests and responses. */
+
 #include "ngx_queues_api_subscriptions.h"
 
 
-/* the members of a subscription that a client may write */
-
-typedef enum {
-    NGX_QUEUES_API_SUBSCRIPTION_QUEUE = 0,
-    NGX_QUEUES_API_SUBSCRIPTION_STATE,
-    NGX_QUEUES_API_SUBSCRIPTION_TARGET,
-    NGX_QUEUES_API_SUBSCRIPTION_BATCH,
-    NGX_QUEUES_API_SUBSCRIPTION_CONCURRENCY,
-    NGX_QUEUES_API_SUBSCRIPTION_NMEMBERS
-} ngx_queues_api_subscription_member_e;
+#define ngx_queues_api_target_field(name, read, member, ...)                  \
+    ngx_queues_api_field(name, ngx_queues_api_read_##read,                    \
+                         ngx_queues_api_target_t, member, __VA_ARGS__)
 
 
-static ngx_int_t ngx_queues_api_subscription_read(ngx_queues_api_t *api,
-    ngx_queues_base_json_value_t *values, ngx_queues_api_target_t *target);
-static ngx_int_t ngx_queues_api_subscription_state(ngx_queues_api_t *api,
-    ngx_queues_base_json_value_t *value, ngx_uint_t *paused);
-
-
-static const ngx_str_t  ngx_queues_api_subscription_names[] = {
-    ngx_string("queueId"),
-    ngx_string("state"),
-    ngx_string("target"),
-    ngx_string("batchSize"),
-    ngx_string("maxConcurrency")
-};
-
-
-ngx_int_t
-ngx_queues_api_subscription_new(ngx_queues_api_t *api,
-    ngx_queues_api_target_t *target, ngx_uint_t *paused)
+static ngx_uint_t
+ngx_queues_api_input_is(ngx_queues_api_input_t *in, const char *word)
 {
-    const ngx_str_t               *names;
-    ngx_queues_base_json_value_t   body;
-    ngx_queues_base_json_value_t  values[NGX_QUEUES_API_SUBSCRIPTION_NMEMBERS];
+    ngx_str_t  text = { ngx_strlen(word), (u_char *) word };
 
-    names = ngx_queues_api_subscription_names;
+    return in->value.type == NGX_QUEUES_BASE_JSON_STRING
+           && ngx_queues_base_json_equal(&in->value.raw, &text);
+}
 
-    if (ngx_queues_api_body(api, 0, &body) != NGX_OK
-        || ngx_queues_api_members(api, &body, NULL, names,
-                                  NGX_QUEUES_API_SUBSCRIPTION_NMEMBERS,
-                                  values)
-           != NGX_OK
-        || ngx_queues_api_other(api,
-                                &values[NGX_QUEUES_API_SUBSCRIPTION_QUEUE],
-                                NULL,
-                                &names[NGX_QUEUES_API_SUBSCRIPTION_QUEUE],
-                                &api->queue, &api->ref)
-           != NGX_OK)
-    {
+
+static ngx_int_t
+ngx_queues_api_read_target_kind(ngx_queues_api_input_t *in, void *member)
+{
+    ngx_queues_api_target_kind_e *kind = member;
+
+    if (ngx_queues_api_input_is(in, "https")) {
+        *kind = NGX_QUEUES_API_KIND_HTTPS;
+
+    } else if (ngx_queues_api_input_is(in, "location")) {
+        *kind = NGX_QUEUES_API_KIND_LOCATION;
+
+    } else {
+        return ngx_queues_api_reject(in, "must be \"https\" or \"location\"");
+    }
+
+    return NGX_OK;
+}
+
+
+/* Decodes a string into a target's URL, after a prefix. */
+
+static ngx_int_t
+ngx_queues_api_target_url(ngx_queues_api_input_t *in, const char *prefix,
+    ngx_str_t *url)
+{
+    u_char  *p;
+
+    if (in->value.type != NGX_QUEUES_BASE_JSON_STRING) {
+        return ngx_queues_api_reject(in, "must be a string");
+    }
+
+    url->data = ngx_queues_api_alloc(in->api, ngx_strlen(prefix)
+                                              + in->value.raw.len + 1);
+    if (url->data == NULL) {
+        return NGX_ERROR;
+    }
+
+    p = ngx_cpymem(url->data, prefix, ngx_strlen(prefix));
+    url->len = ngx_queues_base_json_decode(p, &in->value.raw) - url->data;
+
+    return NGX_OK;
+}
+
+
+static ngx_int_t
+ngx_queues_api_target_endpoint(ngx_queues_api_input_t *in, ngx_str_t *url)
+{
+    u_char                      *buf;
+    const char                  *error;
+    ngx_queues_base_endpoint_t   endpoint;
+
+    if (ngx_queues_api_target_url(in, "", url) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    buf = ngx_queues_api_alloc(in->api, url->len + 8);
+    if (buf == NULL) {
+        return NGX_ERROR;
+    }
+
+    error = ngx_queues_base_endpoint_parse(url, &in->api->qmcf->push.rules, buf,
+                                           &endpoint);
+
+    return error ? ngx_queues_api_reject(in, "%s", error) : NGX_OK;
+}
+
+
+/*
+ * Reads "name" together with "url", because a conflict between them is reported
+ * before their values.  Without "kind", either one implies it.
+ */
+
+static ngx_int_t
+ngx_queues_api_read_target_address(ngx_queues_api_input_t *in, void *member)
+{
+    ngx_queues_api_target_t *target = in->target;
+
+    if (!ngx_queues_api_absent(&target->url)) {
+        if (target->kind == NGX_QUEUES_API_KIND_LOCATION) {
+            return ngx_queues_api_reject(&target->url,
+                                         "is only for the kind \"https\"");
+        }
+
+        target->kind = NGX_QUEUES_API_KIND_HTTPS;
+    }
+
+    if (ngx_queues_api_absent(in)) {
+        return ngx_queues_api_absent(&target->url)
+               ? NGX_OK : ngx_queues_api_target_endpoint(&target->url, member);
+    }
+
+    if (target->kind == NGX_QUEUES_API_KIND_HTTPS) {
+        return ngx_queues_api_reject(in, "is only for the kind \"location\", "
+                                         "which has no URL");
+    }
+
+    target->kind = NGX_QUEUES_API_KIND_LOCATION;
+
+    return ngx_queues_api_target_url(in, NGX_QUEUES_STORE_LOCATION, member);
+}
+
+
+static ngx_int_t
+ngx_queues_api_read_subscribed(ngx_queues_api_input_t *in, void *member)
+{
+    ngx_queues_api_t *api = in->api;
+
+    if (ngx_queues_api_read_queue(in, &api->queue, &api->ref) != NGX_OK) {
         return NGX_ERROR;
     }
 
     api->op->note->names[NGX_QUEUES_HTTP_NAMES - 1] = api->queue;
 
+    return NGX_OK;
+}
+
+
+static ngx_int_t
+ngx_queues_api_read_paused(ngx_queues_api_input_t *in, void *member)
+{
+    ngx_uint_t *paused = member;
+
+    *paused = ngx_queues_api_input_is(in, "paused");
+
+    return (*paused || ngx_queues_api_input_is(in, "active"))
+           ? NGX_OK
+           : ngx_queues_api_reject(in, "must be \"active\" or \"paused\"");
+}
+
+
+static ngx_int_t
+ngx_queues_api_read_immutable(ngx_queues_api_input_t *in, void *member)
+{
+    return ngx_queues_api_reject(in, "%s", in->field->data);
+}
+
+
+static const ngx_queues_api_field_t  ngx_queues_api_target_fields[] = {
+    ngx_queues_api_target_field("kind", target_kind, kind),
+    ngx_queues_api_target_field("url", later, url,
+                                .flags = NGX_QUEUES_API_ALWAYS),
+    ngx_queues_api_target_field("name", target_address, stored.url,
+                                .flags = NGX_QUEUES_API_ALWAYS),
+    ngx_queues_api_target_field("headers", headers, lines),
+    ngx_queues_api_target_field("timeoutSeconds", integer, stored.timeout,
+                                .min = 1, .max = NGX_QUEUES_API_TIMEOUT_MAX),
+    ngx_queues_api_null_field
+};
+
+/* "target" is listed first, but checked last */
+
+#define NGX_QUEUES_API_SUBSCRIPTION_SETTINGS                                  \
+    ngx_queues_api_target_field("target", later, object,                      \
+                                .flags = NGX_QUEUES_API_ALWAYS),              \
+    ngx_queues_api_target_field("batchSize", integer, stored.batch,           \
+                                .min = 1, .max = NGX_QUEUES_STORE_BATCH_MAX), \
+    ngx_queues_api_target_field("maxConcurrency", integer, stored.concurrency,\
+                                .min = 1, .max = NGX_QUEUES_API_CONCURRENCY_MAX)
+
+static const ngx_queues_api_field_t  ngx_queues_api_subscribe_fields[] = {
+    { ngx_string("queueId"), ngx_queues_api_read_subscribed,
+      .flags = NGX_QUEUES_API_ALWAYS },
+    ngx_queues_api_target_field("state", paused, paused),
+    NGX_QUEUES_API_SUBSCRIPTION_SETTINGS,
+    ngx_queues_api_null_field
+};
+
+static const ngx_queues_api_field_t  ngx_queues_api_subscription_changes[] = {
+    { ngx_string("queueId"), ngx_queues_api_read_immutable,
+      .data = "cannot be changed" },
+    { ngx_string("state"), ngx_queues_api_read_immutable,
+      .data = "cannot be updated; use pause or resume" },
+    NGX_QUEUES_API_SUBSCRIPTION_SETTINGS,
+    ngx_queues_api_null_field
+};
+
+
+/* for errors that are found after the body was read */
+
+static ngx_int_t
+ngx_queues_api_target_invalid(ngx_queues_api_t *api, const char *field,
+    const char *rule)
+{
+    ngx_str_t  path = { ngx_strlen(field), (u_char *) field };
+
+    ngx_queues_api_invalid_input(api, "field", &path, rule);
+
+    return NGX_ERROR;
+}
+
+
+static ngx_int_t
+ngx_queues_api_target_required(ngx_queues_api_t *api,
+    ngx_queues_api_target_t *target)
+{
+    if (target->stored.url.len) {
+        return NGX_OK;
+    }
+
+    return ngx_queues_api_target_invalid(api,
+                      target->kind == NGX_QUEUES_API_KIND_LOCATION
+                      ? "target.name" : "target.url", "is required");
+}
+
+
+ngx_int_t
+ngx_queues_api_subscription_new(ngx_queues_api_t *api,
+    ngx_queues_api_target_t *target)
+{
     target->stored.timeout = NGX_QUEUES_API_TIMEOUT;
     target->stored.batch = 10;
     target->stored.concurrency = NGX_QUEUES_API_CONCURRENCY;
 
-    if (ngx_queues_api_subscription_state(api,
-                                   &values[NGX_QUEUES_API_SUBSCRIPTION_STATE],
-                                   paused)
-        != NGX_OK
-        || ngx_queues_api_subscription_read(api, values, target) != NGX_OK)
+    if (ngx_queues_api_read_body(api, &ngx_queues_api_strict, 0,
+                                 ngx_queues_api_subscribe_fields, target)
+        != NGX_OK)
     {
         return NGX_ERROR;
     }
 
-    if (values[NGX_QUEUES_API_SUBSCRIPTION_TARGET].type
-        == NGX_QUEUES_BASE_JSON_NULL)
+    if (ngx_queues_api_absent(&target->object)) {
+        return ngx_queues_api_reject(&target->object, "is required");
+    }
+
+    if (ngx_queues_api_read(&target->object, ngx_queues_api_target_fields,
+                            target)
+        != NGX_OK)
     {
-        ngx_queues_api_invalid(api, NULL,
-                               &names[NGX_QUEUES_API_SUBSCRIPTION_TARGET],
-                               "is required");
         return NGX_ERROR;
     }
 
@@ -82,161 +254,143 @@ ngx_queues_api_subscription_new(ngx_queues_api_t *api,
 }
 
 
-void
-ngx_queues_api_subscription_refuse(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result)
-{
-    if (result->code == NGX_QUEUES_STORE_NO_QUEUE) {
-        ngx_queues_api_no_queue(api,
-         &ngx_queues_api_subscription_names[NGX_QUEUES_API_SUBSCRIPTION_QUEUE]);
-        return;
-    }
-
-    ngx_queues_api_store_error(api, result);
-}
-
-
 ngx_int_t
 ngx_queues_api_subscription_change(ngx_queues_api_t *api,
     ngx_queues_api_target_t *target)
 {
-    ngx_uint_t                     i;
-    ngx_queues_base_json_value_t   body;
-    ngx_queues_base_json_value_t  values[NGX_QUEUES_API_SUBSCRIPTION_NMEMBERS];
-
-    if (ngx_queues_api_body(api, 1, &body) != NGX_OK
-        || ngx_queues_api_members(api, &body, NULL,
-                                  ngx_queues_api_subscription_names,
-                                  NGX_QUEUES_API_SUBSCRIPTION_NMEMBERS,
-                                  values)
-           != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    for (i = NGX_QUEUES_API_SUBSCRIPTION_QUEUE;
-         i <= NGX_QUEUES_API_SUBSCRIPTION_STATE;
-         i++)
-    {
-        if (values[i].type != NGX_QUEUES_BASE_JSON_NULL) {
-            ngx_queues_api_invalid(api, NULL,
-                                   &ngx_queues_api_subscription_names[i],
-                                   i == NGX_QUEUES_API_SUBSCRIPTION_QUEUE
-                                   ? "cannot be changed"
-                                   : "cannot be updated; use pause or resume");
-            return NGX_ERROR;
-        }
-    }
-
     target->stored.timeout = -1;
     target->stored.batch = -1;
     target->stored.concurrency = -1;
 
-    return ngx_queues_api_subscription_read(api, values, target);
+    if (ngx_queues_api_read_body(api, &ngx_queues_api_strict, 1,
+                                 ngx_queues_api_subscription_changes, target)
+        != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    return ngx_queues_api_absent(&target->object)
+           ? NGX_OK : ngx_queues_api_read(&target->object,
+                                          ngx_queues_api_target_fields, target);
 }
 
 
-static ngx_int_t
-ngx_queues_api_subscription_read(ngx_queues_api_t *api,
-    ngx_queues_base_json_value_t *values, ngx_queues_api_target_t *target)
+/* one error for unknown and forbidden names hides other tenants' targets */
+
+ngx_int_t
+ngx_queues_api_target_allowed(ngx_queues_api_t *api,
+    ngx_queues_api_target_t *target, ngx_str_t *queue)
 {
-    const ngx_str_t  *names;
+    ngx_str_t  name;
 
-    names = ngx_queues_api_subscription_names;
+    if (!ngx_queues_store_target_name(&target->stored.url, &name)
+        || ngx_queues_store_target_location(&api->qmcf->push, &api->root, queue,
+                                            &name))
+    {
+        return NGX_OK;
+    }
 
-    if (ngx_queues_api_integer(api,
-                             &values[NGX_QUEUES_API_SUBSCRIPTION_BATCH], NULL,
-                             &names[NGX_QUEUES_API_SUBSCRIPTION_BATCH], 1,
-                             NGX_QUEUES_STORE_BATCH_MAX, &target->stored.batch)
-        != NGX_OK
-        || ngx_queues_api_integer(api,
-                       &values[NGX_QUEUES_API_SUBSCRIPTION_CONCURRENCY], NULL,
-                       &names[NGX_QUEUES_API_SUBSCRIPTION_CONCURRENCY], 1,
-                       NGX_QUEUES_API_CONCURRENCY_MAX,
-                       &target->stored.concurrency)
+    return ngx_queues_api_target_invalid(api, "target.name",
+                     "must name a queues_push_target that this queue may use");
+}
+
+
+ngx_int_t
+ngx_queues_api_target_update(ngx_queues_api_t *api,
+    ngx_queues_api_target_t *target, ngx_queues_store_subscription_t *current)
+{
+    ngx_str_t                     name;
+    ngx_queues_store_target_t     updated;
+    ngx_queues_api_target_kind_e  kind;
+
+    updated = current->target;
+
+    kind = ngx_queues_store_target_name(&updated.url, &name)
+           ? NGX_QUEUES_API_KIND_LOCATION : NGX_QUEUES_API_KIND_HTTPS;
+
+    if ((target->kind != NGX_QUEUES_API_KIND_UNSET && target->kind != kind
+         && ngx_queues_api_target_required(api, target) != NGX_OK)
+        || ngx_queues_api_target_allowed(api, target, &current->queue_name)
            != NGX_OK)
     {
         return NGX_ERROR;
     }
 
-    return ngx_queues_api_target_read(api,
-                          &values[NGX_QUEUES_API_SUBSCRIPTION_TARGET], target);
+    if (target->stored.url.len) {
+        updated.url = target->stored.url;
+    }
+
+    if (target->lines.data == NULL
+        && !ngx_queues_store_headers_match(&updated.headers, &updated.url))
+    {
+        return ngx_queues_api_target_invalid(api, "target.headers",
+                      "is required when the scheme, host, port or location "
+                      "changes: send the headers again, or {} to remove them");
+    }
+
+    if (ngx_queues_store_headers_encrypt(&api->qmcf->push, &api->root,
+                                         &current->id, &updated,
+                                         &target->lines, api->op->pool)
+        != NGX_OK)
+    {
+        ngx_queues_api_no_memory(api);
+        return NGX_ERROR;
+    }
+
+    target->stored.headers = updated.headers;
+
+    return NGX_OK;
 }
 
 
-static ngx_int_t
-ngx_queues_api_subscription_state(ngx_queues_api_t *api,
-    ngx_queues_base_json_value_t *value, ngx_uint_t *paused)
+static void
+ngx_queues_api_target_write(ngx_queues_json_t *out,
+    ngx_queues_store_target_t *target)
 {
-    ngx_uint_t  i;
+    ngx_str_t  name, names;
 
-    static ngx_str_t  states[] = {
-        ngx_string("active"),
-        ngx_string("paused")
-    };
+    ngx_queues_json_object(out, "target");
 
-    *paused = 0;
+    if (ngx_queues_store_target_name(&target->url, &name)) {
+        ngx_queues_json_cstring(out, "kind", "location");
+        ngx_queues_json_string(out, "name", &name);
 
-    if (value->type == NGX_QUEUES_BASE_JSON_NULL) {
-        return NGX_OK;
+    } else {
+        ngx_queues_json_cstring(out, "kind", "https");
+        ngx_queues_json_string(out, "url", &target->url);
     }
 
-    for (i = 0; i < 2 && value->type == NGX_QUEUES_BASE_JSON_STRING; i++) {
-        if (ngx_queues_base_json_equal(&value->raw, &states[i])) {
-            *paused = i;
-            return NGX_OK;
+    ngx_queues_json_int(out, "timeoutSeconds", target->timeout);
+
+    names = ngx_queues_store_headers_names(&target->headers);
+
+    if (names.len) {
+        ngx_queues_json_array(out, "headerNames");
+
+        while (ngx_queues_base_word(&names, ',', &name) == NGX_OK) {
+            ngx_queues_json_string(out, NULL, &name);
         }
+
+        ngx_queues_json_end_array(out);
     }
 
-    ngx_queues_api_invalid(api, NULL,
-         &ngx_queues_api_subscription_names[NGX_QUEUES_API_SUBSCRIPTION_STATE],
-         "must be \"active\" or \"paused\"");
-
-    return NGX_ERROR;
+    ngx_queues_json_end_object(out);
 }
 
 
-size_t
-ngx_queues_api_subscription_length(
-    ngx_queues_store_subscription_t *subscription)
+void
+ngx_queues_api_subscription_write(ngx_queues_json_t *out,
+    ngx_queues_store_subscription_t *s)
 {
-    /* the text below with its numbers and times: 700 bytes at most */
-
-    return 1024 + subscription->uuid.len + subscription->id.len
-           + subscription->queue_uuid.len + subscription->queue.len
-           + ngx_queues_api_target_length(&subscription->target)
-           + ngx_queues_api_status_length(subscription);
-}
-
-
-u_char *
-ngx_queues_api_subscription_print(u_char *p,
-    ngx_queues_store_subscription_t *subscription)
-{
-    ngx_queues_store_target_t  *target;
-
-    target = &subscription->target;
-
-    p = ngx_sprintf(p, "{\"subscriptionId\":\"%V\",\"subscription\":\"qsb_%V\","
-                    "\"queueId\":\"%V\",\"queue\":\"que_%V\","
-                    "\"target\":",
-                    &subscription->uuid, &subscription->id,
-                    &subscription->queue_uuid, &subscription->queue);
-
-    p = ngx_queues_api_target_print(p, target);
-
-    p = ngx_sprintf(p, ",\"batchSize\":%L,"
-                    "\"maxConcurrency\":%L,\"state\":\"%s\",\"status\":",
-                    target->batch, target->concurrency,
-                    subscription->paused ? "paused" : "active");
-
-    p = ngx_queues_api_status_print(p, subscription);
-
-    p = ngx_sprintf(p, ",\"createdAt\":\"");
-    p = ngx_queues_base_time_print(p, subscription->created);
-
-    p = ngx_sprintf(p, "\",\"updatedAt\":\"");
-    p = ngx_queues_base_time_print(p, subscription->updated);
-
-    return ngx_sprintf(p, "\"}");
+    ngx_queues_json_string(out, "subscriptionId", &s->uuid);
+    ngx_queues_json_format(out, "subscription", "qsb_%V", &s->id);
+    ngx_queues_json_string(out, "queueId", &s->queue_uuid);
+    ngx_queues_json_format(out, "queue", "que_%V", &s->queue);
+    ngx_queues_api_target_write(out, &s->target);
+    ngx_queues_json_int(out, "batchSize", s->target.batch);
+    ngx_queues_json_int(out, "maxConcurrency", s->target.concurrency);
+    ngx_queues_json_cstring(out, "state", s->paused ? "paused" : "active");
+    ngx_queues_api_status_write(out, "status", s);
+    ngx_queues_json_time(out, "createdAt", s->created);
+    ngx_queues_json_time(out, "updatedAt", s->updated);
 }

@@ -44,32 +44,30 @@ typedef struct {
     ngx_queues_store_target_t      stored;
     ngx_queues_api_target_kind_e   kind;
     ngx_str_t                      lines;   /* headers; no data: not given */
+    ngx_uint_t                     paused;
+
+    /* only while the body is read */
+    ngx_queues_api_input_t         object;
+    ngx_queues_api_input_t         url;
 } ngx_queues_api_target_t;
 
 
 #pragma GCC visibility push(hidden)
 
 
+/* Those with a result return NGX_ERROR after they have sent an error. */
+
 /*
- * Reads the body of a create call with its defaults; the queue that it names
- * becomes that of the request.  Or that of an update: settings that it does not
- * name become -1, an empty URL.  NGX_ERROR after they have answered.
+ * Read the body of a create, whose queue becomes the request's, or of an
+ * update, in which missing settings are -1 or empty.
  */
 ngx_int_t ngx_queues_api_subscription_new(ngx_queues_api_t *api,
-    ngx_queues_api_target_t *target, ngx_uint_t *paused);
+    ngx_queues_api_target_t *target);
 ngx_int_t ngx_queues_api_subscription_change(ngx_queues_api_t *api,
     ngx_queues_api_target_t *target);
 
-/* These return NGX_ERROR after they have sent an error response. */
-
-ngx_int_t ngx_queues_api_target_read(ngx_queues_api_t *api,
-    ngx_queues_base_json_value_t *value, ngx_queues_api_target_t *target);
-ngx_int_t ngx_queues_api_target_headers(ngx_queues_api_t *api,
-    ngx_queues_base_json_value_t *object, ngx_str_t *lines);
-
-/* Requires the URL or the name, whichever the kind needs. */
-ngx_int_t ngx_queues_api_target_required(ngx_queues_api_t *api,
-    ngx_queues_api_target_t *target);
+/* The field type of "target.headers": an ngx_str_t of header lines. */
+ngx_int_t ngx_queues_api_read_headers(ngx_queues_api_input_t *in, void *member);
 
 /* Checks that the queue may use the location, if the target names one. */
 ngx_int_t ngx_queues_api_target_allowed(ngx_queues_api_t *api,
@@ -83,20 +81,9 @@ ngx_int_t ngx_queues_api_target_update(ngx_queues_api_t *api,
 ngx_int_t ngx_queues_api_headers_conceal(ngx_queues_api_t *api,
     ngx_queues_store_once_t *once);
 
-/* The length excludes the fixed text. */
-size_t ngx_queues_api_target_length(ngx_queues_store_target_t *target);
-u_char *ngx_queues_api_target_print(u_char *p,
-    ngx_queues_store_target_t *target);
-
-/* Answers the outcome of a create that was not OK. */
-void ngx_queues_api_subscription_refuse(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result);
-
-/* Writes a subscription. */
-size_t ngx_queues_api_subscription_length(
-    ngx_queues_store_subscription_t *subscription);
-u_char *ngx_queues_api_subscription_print(u_char *p,
-    ngx_queues_store_subscription_t *subscription);
+/* Writes the members of a subscription's object. */
+void ngx_queues_api_subscription_write(ngx_queues_json_t *out,
+    ngx_queues_store_subscription_t *s);
 
 /*
  * Makes a secret for the subscription with that short id and seals it.

@@ -149,12 +149,15 @@ ngx_queues_push_obstacle(ngx_str_t *root, ngx_queues_store_job_t *owned)
 void
 ngx_queues_push_decline(ngx_queues_push_job_t *job)
 {
-    ngx_queues_store_claim_t  claim;
+    ngx_queues_store_decline_t  decline = {
+        .id = { NGX_QUEUES_PUSH_ID_LEN, job->id },
+        .fencing_token = job->fence,
+        .version = job->version,
+        .reason.len = ngx_strlen(job->config->obstacle),
+        .reason.data = (u_char *) job->config->obstacle
+    };
 
-    ngx_queues_push_job_claim(job, &claim);
-
-    (void) ngx_queues_store_push_decline(&job->project->root, &claim,
-                                         job->config->obstacle,
+    (void) ngx_queues_store_push_decline(&job->project->root, &decline,
                                          ngx_queues_push_ignore, NULL);
 
     /* the call may fail, or a failover may lose it */

@@ -16,7 +16,7 @@ static void ngx_queues_push_job_begin(ngx_queues_push_job_t *job);
 static void ngx_queues_push_job_done(void *data,
     ngx_queues_store_result_t *result);
 static void ngx_queues_push_job_result(ngx_queues_push_job_t *job,
-    ngx_queues_store_result_t *result, ngx_uint_t again);
+    ngx_queues_store_claimed_t *claimed, ngx_uint_t again);
 static void ngx_queues_push_job_idle(ngx_queues_push_job_t *job,
     int64_t next);
 
@@ -38,8 +38,9 @@ ngx_queues_push_job_claim(ngx_queues_push_job_t *job,
     claim->id.data = job->id;
     claim->id.len = NGX_QUEUES_PUSH_ID_LEN;
     claim->worker = ngx_queues_push_engine.worker;
-    claim->fence = job->fence;
-    claim->version = job->version;
+    claim->fencing_token = (int64_t) job->fence;
+    claim->version = (int64_t) job->version;
+    claim->tokens.count = 1;
     claim->new_only = job->new_first || job->holding;
 }
 
@@ -166,15 +167,21 @@ ngx_queues_push_job_done(void *data, ngx_queues_store_result_t *result)
     slot = !job->probing;
     job->probing = 0;
 
-    ngx_queues_push_job_claimed(job, result, slot);
+    ngx_queues_push_job_claimed(job, result, 0, slot);
 }
 
 
 void
 ngx_queues_push_job_claimed(ngx_queues_push_job_t *job,
-    ngx_queues_store_result_t *result, ngx_uint_t slot)
+    ngx_queues_store_result_t *result, ngx_uint_t index, ngx_uint_t slot)
 {
-    ngx_uint_t  again, level;
+    ngx_queues_list_t *claims = result->reply;
+
+    ngx_uint_t                   again, level;
+    ngx_queues_store_claimed_t  *claimed;
+
+    claimed = (result->code == NGX_QUEUES_STORE_OK)
+              ? (ngx_queues_store_claimed_t *) claims->elts + index : NULL;
 
     job->claims--;
 
@@ -194,8 +201,8 @@ ngx_queues_push_job_claimed(ngx_queues_push_job_t *job,
 
     if (job->dropped || ngx_queues_push_engine.draining) {
 
-        if (result->code == NGX_QUEUES_STORE_OK && result->nmessages) {
-            ngx_queues_push_give_back(job, result);
+        if (claimed && claimed->received.nmessages) {
+            ngx_queues_push_give_back(job, claimed);
         }
 
         ngx_queues_push_job_check(job);
@@ -205,7 +212,7 @@ ngx_queues_push_job_claimed(ngx_queues_push_job_t *job,
     switch (result->code) {
 
     case NGX_QUEUES_STORE_OK:
-        ngx_queues_push_job_result(job, result, again);
+        ngx_queues_push_job_result(job, claimed, again);
         return;
 
     case NGX_QUEUES_STORE_NO_QUEUE:
@@ -239,27 +246,28 @@ ngx_queues_push_job_claimed(ngx_queues_push_job_t *job,
 
 static void
 ngx_queues_push_job_result(ngx_queues_push_job_t *job,
-    ngx_queues_store_result_t *result, ngx_uint_t again)
+    ngx_queues_store_claimed_t *claimed, ngx_uint_t again)
 {
     int64_t  next;
 
-    if (result->claim != NGX_QUEUES_STORE_CLAIM_NONE
-        && result->nmessages == 0)
+    if (claimed->status != NGX_QUEUES_STORE_CLAIM_NONE
+        && claimed->received.nmessages == 0)
     {
         job->failures = 0;
     }
 
-    job->eager = (result->claim == NGX_QUEUES_STORE_CLAIMED
-                  && result->nmessages == job->config->batch);
+    job->eager = (claimed->status == NGX_QUEUES_STORE_CLAIMED
+                  && claimed->received.nmessages == job->config->batch);
 
-    switch (result->claim) {
+    switch (claimed->status) {
 
     case NGX_QUEUES_STORE_CLAIMED:
 
-        if (result->nmessages == 0) {
+        if (claimed->received.nmessages == 0) {
             job->new_first = 0;
 
-            ngx_queues_push_job_idle(job, job->holding ? -1 : result->next);
+            ngx_queues_push_job_idle(job, job->holding
+                                          ? -1 : claimed->received.next);
 
             if (again) {
                 ngx_queues_push_job_wake(job);
@@ -270,7 +278,7 @@ ngx_queues_push_job_result(ngx_queues_push_job_t *job,
 
         job->wanted = 1;
 
-        if (ngx_queues_push_deliver(job, result) != NGX_OK) {
+        if (ngx_queues_push_deliver(job, claimed) != NGX_OK) {
 
             /* no connection, or no memory: one at a time finds out when */
 
@@ -288,7 +296,7 @@ ngx_queues_push_job_result(ngx_queues_push_job_t *job,
         return;
 
     case NGX_QUEUES_STORE_CLAIM_CHANGED:
-        ngx_queues_push_job_change(job, &result->jobs[0]);
+        ngx_queues_push_job_change(job, &claimed->job);
 
         if (again) {
             ngx_queues_push_job_wake(job);
@@ -304,7 +312,7 @@ ngx_queues_push_job_result(ngx_queues_push_job_t *job,
         return;
 
     default: /* FULL */
-        next = ngx_min(result->next, NGX_QUEUES_PUSH_FULL);
+        next = ngx_min(claimed->received.next, NGX_QUEUES_PUSH_FULL);
 
         job->wanted = 0;
 

@@ -7,7 +7,7 @@
 
 
 static ngx_queues_push_delivery_t *ngx_queues_push_delivery_create(
-    ngx_queues_push_job_t *job, ngx_queues_store_result_t *result);
+    ngx_queues_push_job_t *job, ngx_queues_store_claimed_t *claimed);
 static void ngx_queues_push_delivery_denied(ngx_queues_push_delivery_t *d);
 static ngx_int_t ngx_queues_push_delivery_start(
     ngx_queues_push_delivery_t *d);
@@ -28,14 +28,14 @@ static void ngx_queues_push_delivery_log(ngx_queues_push_delivery_t *d);
 
 ngx_int_t
 ngx_queues_push_deliver(ngx_queues_push_job_t *job,
-    ngx_queues_store_result_t *result)
+    ngx_queues_store_claimed_t *claimed)
 {
     ngx_queues_push_delivery_t  *d;
 
-    d = ngx_queues_push_delivery_create(job, result);
+    d = ngx_queues_push_delivery_create(job, claimed);
 
     if (d == NULL) {
-        ngx_queues_push_give_back(job, result);
+        ngx_queues_push_give_back(job, claimed);
         return NGX_ERROR;
     }
 
@@ -66,7 +66,7 @@ ngx_queues_push_deliver(ngx_queues_push_job_t *job,
 
 static ngx_queues_push_delivery_t *
 ngx_queues_push_delivery_create(ngx_queues_push_job_t *job,
-    ngx_queues_store_result_t *result)
+    ngx_queues_store_claimed_t *claimed)
 {
     u_char                       uuid[NGX_QUEUES_BASE_UUID_SIZE];
     u_char                       random[NGX_QUEUES_BASE_UUID_RANDOM];
@@ -74,7 +74,7 @@ ngx_queues_push_delivery_create(ngx_queues_push_job_t *job,
     ngx_queues_push_delivery_t  *d;
     ngx_queues_store_message_t  *m;
 
-    if (result->nmessages > NGX_QUEUES_STORE_BATCH_MAX
+    if (claimed->received.nmessages > NGX_QUEUES_STORE_BATCH_MAX
         || ngx_queues_store_random(random, sizeof(random)) != NGX_OK)
     {
         return NULL;
@@ -87,13 +87,13 @@ ngx_queues_push_delivery_create(ngx_queues_push_job_t *job,
 
     ngx_memcpy(d->id, job->id, NGX_QUEUES_PUSH_ID_LEN);
 
-    d->place = result->place;
-    d->token = result->token;
-    d->now = result->now;
+    d->place = claimed->place;
+    d->token = claimed->token;
+    d->now = claimed->now;
     d->since = ngx_current_msec;
 
     d->until = ngx_current_msec
-               + ngx_max((ngx_msec_t) result->visibility * 1000,
+               + ngx_max((ngx_msec_t) claimed->visibility * 1000,
                          job->config->timeout + 30000);
 
     ngx_queues_base_uuid_make(uuid, d->now, random);
@@ -101,13 +101,13 @@ ngx_queues_push_delivery_create(ngx_queues_push_job_t *job,
 
     /* of a queue without visibility timeout: the store has the same */
 
-    d->longest = result->visibility ? (uint64_t) result->visibility * 1000
+    d->longest = claimed->visibility ? (uint64_t) claimed->visibility * 1000
                                     : 1000;
 
-    d->nmessages = result->nmessages;
+    d->nmessages = claimed->received.nmessages;
 
     for (i = 0; i < d->nmessages; i++) {
-        m = &result->messages[i];
+        m = &claimed->received.messages[i];
 
         d->messages[i].spot = m->spot;
         d->messages[i].count = m->count;
@@ -119,7 +119,16 @@ ngx_queues_push_delivery_create(ngx_queues_push_job_t *job,
     d->config = job->config;
     d->project = job->project;
 
-    if (d->config->format->request(d, result) != NGX_OK) {
+    /* the smallest pool, because the body is one allocation of its own size */
+
+    d->pool = ngx_create_pool(NGX_MIN_POOL_SIZE, ngx_cycle->log);
+    if (d->pool == NULL) {
+        ngx_free(d);
+        return NULL;
+    }
+
+    if (d->config->format->request(d, claimed) != NGX_OK) {
+        ngx_destroy_pool(d->pool);
         ngx_free(d);
         return NULL;
     }
@@ -314,9 +323,9 @@ ngx_queues_push_delivery_back(ngx_queues_push_delivery_t *d)
 static void
 ngx_queues_push_delivery_closed(ngx_queues_push_delivery_t *d)
 {
-    if (d->body.data) {
-        ngx_free(d->body.data);
-        d->body.data = NULL;
+    if (d->pool) {
+        ngx_destroy_pool(d->pool);
+        d->pool = NULL;
     }
 
     if (d->job) {
@@ -421,8 +430,8 @@ ngx_queues_push_delivery_free(ngx_queues_push_delivery_t *d)
         ngx_queues_push_line_run();
     }
 
-    if (d->body.data) {
-        ngx_free(d->body.data);
+    if (d->pool) {
+        ngx_destroy_pool(d->pool);
     }
 
     ngx_queue_remove(&d->all);

@@ -225,37 +225,36 @@ ngx_queues_push_done_precedes(ngx_queues_push_delivery_t *d,
 static ngx_int_t
 ngx_queues_push_done_call(ngx_queues_push_group_t *group)
 {
-    ngx_uint_t                   i, k, n;
-    ngx_queues_base_spot_t       spots[NGX_QUEUES_STORE_DONE_MESSAGES];
-    ngx_queues_store_claim_t     claim;
-    ngx_queues_push_delivery_t  *d;
-    ngx_queues_store_handled_t   handled;
-
-    d = group->deliveries[group->n - 1];
-
-    handled.id.data = d->id;
-    handled.id.len = NGX_QUEUES_PUSH_ID_LEN;
-    handled.place = d->place;
-    handled.window = group->window;
-    handled.n = group->n;
+    ngx_uint_t                     i, k, n;
+    ngx_queues_base_spot_t         spots[NGX_QUEUES_STORE_DONE_MAX
+                                         * NGX_QUEUES_STORE_BATCH_MAX];
+    ngx_queues_push_delivery_t    *d;
+    ngx_queues_store_handled_t     handled;
+    ngx_queues_store_delivered_t   deliveries[NGX_QUEUES_STORE_DONE_MAX];
 
     for (n = 0, i = 0; i < group->n; i++) {
         d = group->deliveries[i];
 
-        handled.deliveries[i].token = d->token;
-        handled.deliveries[i].ok = &spots[n];
-        handled.deliveries[i].nok = d->nmessages;
+        deliveries[i].token = d->token;
+        deliveries[i].acknowledged.elts = &spots[n];
+        deliveries[i].acknowledged.nelts = d->nmessages;
 
         for (k = 0; k < d->nmessages; k++) {
             spots[n++] = d->messages[k].spot;
         }
     }
 
-    ngx_queues_push_job_claim(group->job, &claim);
+    d = group->deliveries[0];
+
+    ngx_queues_push_job_claim(group->job, &handled.claim);
+
+    handled.claim.tokens.count = group->claims;
+    handled.concurrency_limit = (int64_t) group->window;
+    handled.place = d->place;
+    handled.messages = n;
+    handled.deliveries = (ngx_queues_list_t) { deliveries, group->n };
 
     return ngx_queues_store_push_done(&d->project->root, &handled,
-                                      group->claims ? &claim : NULL,
-                                      group->claims,
                                       ngx_queues_push_done_handler, group);
 }
 
@@ -302,7 +301,7 @@ ngx_queues_push_done_claimed(ngx_queues_push_group_t *group,
     n = group->claims;
 
     if (result->code == NGX_QUEUES_STORE_OK) {
-        n = result->nclaims;
+        n = ((ngx_queues_list_t *) result->reply)->nelts;
     }
 
     for (i = n; i < group->claims; i++) {
@@ -310,11 +309,6 @@ ngx_queues_push_done_claimed(ngx_queues_push_group_t *group,
     }
 
     for (i = 0; i < n; i++) {
-
-        /* of a failure all have the same */
-
-        ngx_queues_push_job_claimed(group->job,
-                                    i && result->code == NGX_QUEUES_STORE_OK
-                                    ? &result->others[i - 1] : result, 1);
+        ngx_queues_push_job_claimed(group->job, result, i, 1);
     }
 }

@@ -44,6 +44,9 @@
 
 #define NGX_QUEUES_PUSH_ADOPT_MAX    8         /* subscriptions per sync */
 
+/* a size hint: the JSON around a delivery's messages */
+#define NGX_QUEUES_PUSH_ENVELOPE     384
+
 /* ms: of calls that failed, doubled each time; a quarter more or less */
 #define NGX_QUEUES_PUSH_BACKOFF      200
 #define NGX_QUEUES_PUSH_BACKOFF_MAX  5000
@@ -228,6 +231,7 @@ struct ngx_queues_push_delivery_s {
 
     ngx_uint_t                    nmessages;
     ngx_queues_push_message_t     messages[NGX_QUEUES_STORE_BATCH_MAX];
+    ngx_pool_t                   *pool;        /* until the attempt ends */
     ngx_str_t                     body;        /* of the request */
     ngx_str_t                     head;        /* header lines, of a format
                                                   that makes them before */
@@ -269,10 +273,9 @@ struct ngx_queues_push_format_s {
         ngx_queues_store_job_t *owned, ngx_str_t *url, u_char *buf,
         ngx_str_t *text);
 
-    /* makes the body, in memory that is freed with it; NGX_ERROR: there is
-     * none */
+    /* builds the body in the delivery's pool; NGX_ERROR: out of memory */
     ngx_int_t (*request)(ngx_queues_push_delivery_t *delivery,
-        ngx_queues_store_result_t *result);
+        ngx_queues_store_claimed_t *claimed);
 
     /* of header lines, at most */
     size_t  (*lines_length)(ngx_queues_push_delivery_t *delivery);
@@ -497,9 +500,9 @@ void ngx_queues_push_job_spared(ngx_queues_push_job_t *job);
 void ngx_queues_push_job_claim(ngx_queues_push_job_t *job,
     ngx_queues_store_claim_t *claim);
 
-/* A claim has a result, which had a slot but for probes. */
+/* Handles a result's claim with this index.  Only a probe had no slot. */
 void ngx_queues_push_job_claimed(ngx_queues_push_job_t *job,
-    ngx_queues_store_result_t *result, ngx_uint_t slot);
+    ngx_queues_store_result_t *result, ngx_uint_t index, ngx_uint_t slot);
 
 /*
  * 1 if a further claim of the job may be under way: one at a time, and more
@@ -512,7 +515,7 @@ ngx_uint_t ngx_queues_push_job_ready(ngx_queues_push_job_t *job);
 
 /* Delivers the messages of a claim.  NGX_ERROR: it gave them back. */
 ngx_int_t ngx_queues_push_deliver(ngx_queues_push_job_t *job,
-    ngx_queues_store_result_t *result);
+    ngx_queues_store_claimed_t *claimed);
 
 /* Ends those of which nothing was sent, and gives their messages back. */
 void ngx_queues_push_deliveries_undo(ngx_queues_push_job_t *job);
@@ -543,7 +546,7 @@ void ngx_queues_push_settle_later(ngx_queues_push_delivery_t *d,
 
 /* Gives the messages of a claim back, as if they had not been received. */
 void ngx_queues_push_give_back(ngx_queues_push_job_t *job,
-    ngx_queues_store_result_t *result);
+    ngx_queues_store_claimed_t *claimed);
 
 
 /* done */
@@ -575,7 +578,7 @@ void ngx_queues_push_rest_cancel(ngx_queues_push_job_t *job);
 /* pubsub: the request of a delivery, as the format's request does */
 
 ngx_int_t ngx_queues_push_pubsub_request(ngx_queues_push_delivery_t *d,
-    ngx_queues_store_result_t *result);
+    ngx_queues_store_claimed_t *claimed);
 
 
 /* judge */

@@ -108,8 +108,9 @@ ngx_queues_push_job_take(ngx_queues_push_project_t *p,
         return NGX_ERROR;
     }
 
-    ngx_queues_push_job_window(job, owned->window ? owned->window
-                                                  : config->concurrency);
+    ngx_queues_push_job_window(job, owned->concurrency_limit
+                                    ? (ngx_uint_t) owned->concurrency_limit
+                                    : config->concurrency);
 
     ngx_queues_push_job_configure(job, config, owned);
     ngx_queues_push_job_wake(job);
@@ -130,7 +131,7 @@ ngx_queues_push_job_create(ngx_queues_push_project_t *p,
     }
 
     job->project = p;
-    job->fence = owned->fence;
+    job->fence = owned->fencing_token;
 
     ngx_memcpy(job->id, owned->id.data, NGX_QUEUES_PUSH_ID_LEN);
     ngx_memcpy(job->queue_id, owned->queue.data, NGX_QUEUES_PUSH_ID_LEN);

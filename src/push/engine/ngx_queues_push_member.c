@@ -36,8 +36,8 @@ static void ngx_queues_push_member_call(void);
 static void ngx_queues_push_member_at(ngx_msec_t ms);
 static void ngx_queues_push_member_done(void *data,
     ngx_queues_store_result_t *result);
-static void ngx_queues_push_member_next(ngx_queues_store_result_t *result);
-static ngx_int_t ngx_queues_push_member_set(ngx_queues_store_result_t *result);
+static void ngx_queues_push_member_next(ngx_queues_store_joined_t *reply);
+static ngx_int_t ngx_queues_push_member_set(ngx_queues_store_joined_t *reply);
 static int ngx_libc_cdecl ngx_queues_push_member_order(const void *one,
     const void *two);
 static uint64_t ngx_queues_push_member_hash(ngx_str_t *text);
@@ -143,6 +143,7 @@ ngx_queues_push_member_handler(ngx_event_t *ev)
 static void
 ngx_queues_push_member_call(void)
 {
+    ngx_queues_store_join_t     args;
     ngx_queues_push_members_t  *m;
 
     m = &ngx_queues_push_members;
@@ -164,9 +165,12 @@ ngx_queues_push_member_call(void)
 
     m->called = ngx_current_msec;
 
-    if (ngx_queues_store_push_join(&ngx_queues_push_engine.worker, m->since,
-                                   NGX_QUEUES_PUSH_PAGE,
-                                   ngx_queues_push_member_done, m)
+    args.worker = ngx_queues_push_engine.worker;
+    args.since = m->since;
+    args.limit = NGX_QUEUES_PUSH_PAGE;
+
+    if (ngx_queues_store_push_join(m->key, &args, ngx_queues_push_member_done,
+                                   m)
         != NGX_OK)
     {
         ngx_queues_push_member_at(NGX_QUEUES_PUSH_BACKOFF);
@@ -181,8 +185,11 @@ ngx_queues_push_member_call(void)
 static void
 ngx_queues_push_member_done(void *data, ngx_queues_store_result_t *result)
 {
-    ngx_uint_t                  i, more;
-    ngx_queues_push_members_t  *m;
+    ngx_queues_store_joined_t *reply = result->reply;
+
+    ngx_uint_t                        i;
+    ngx_queues_push_members_t        *m;
+    ngx_queues_store_push_project_t  *projects;
 
     m = &ngx_queues_push_members;
 
@@ -206,21 +213,21 @@ ngx_queues_push_member_done(void *data, ngx_queues_store_result_t *result)
     }
 
     m->failures = 0;
-    more = result->more;
+    projects = reply->projects.elts;
 
-    if (ngx_queues_push_member_set(result) != NGX_OK) {
+    if (ngx_queues_push_member_set(reply) != NGX_OK) {
         ngx_queues_push_member_at(NGX_QUEUES_PUSH_BACKOFF);
         return;
     }
 
-    if (m->switched || result->since < m->since) {
+    if (m->switched || reply->since < m->since) {
         m->switched = 0;
         ngx_queues_push_projects_lost();
     }
 
-    for (i = 0; i < result->npushes; i++) {
-        if (ngx_queues_push_project_told(&result->pushes[i].root,
-                                         result->pushes[i].active)
+    for (i = 0; i < reply->projects.nelts; i++) {
+        if (ngx_queues_push_project_told(&projects[i].root,
+                                         (int64_t) projects[i].active)
             != NGX_OK)
         {
             ngx_queues_push_member_at(NGX_QUEUES_PUSH_BACKOFF);
@@ -228,23 +235,23 @@ ngx_queues_push_member_done(void *data, ngx_queues_store_result_t *result)
         }
     }
 
-    m->since = result->since;
+    m->since = reply->since;
 
-    if (more) {
+    if (reply->more) {
         ngx_queues_push_member_at(1);
         return;
     }
 
     m->ready = 1;
 
-    ngx_queues_push_member_next(result);
+    ngx_queues_push_member_next(reply);
 }
 
 
 /* when the lease of one that has died ends, it is noticed at once */
 
 static void
-ngx_queues_push_member_next(ngx_queues_store_result_t *result)
+ngx_queues_push_member_next(ngx_queues_store_joined_t *reply)
 {
     ngx_msec_t  ms;
 
@@ -255,10 +262,10 @@ ngx_queues_push_member_next(ngx_queues_store_result_t *result)
 
     ms = NGX_QUEUES_PUSH_JOIN;
 
-    if (result->next >= 0
-        && result->next < (int64_t) ms - NGX_QUEUES_PUSH_JOIN_LATE)
+    if (reply->next_expiry >= 0
+        && reply->next_expiry < (int64_t) ms - NGX_QUEUES_PUSH_JOIN_LATE)
     {
-        ms = (ngx_msec_t) result->next + NGX_QUEUES_PUSH_JOIN_LATE;
+        ms = (ngx_msec_t) reply->next_expiry + NGX_QUEUES_PUSH_JOIN_LATE;
     }
 
     ngx_queues_push_member_at(ms);
@@ -266,15 +273,17 @@ ngx_queues_push_member_next(ngx_queues_store_result_t *result)
 
 
 static ngx_int_t
-ngx_queues_push_member_set(ngx_queues_store_result_t *result)
+ngx_queues_push_member_set(ngx_queues_store_joined_t *reply)
 {
+    ngx_str_t *workers = reply->workers.elts;
+
     uint64_t                   *hashes;
     ngx_uint_t                  i, joined;
     ngx_queues_push_members_t  *m;
 
     m = &ngx_queues_push_members;
 
-    hashes = ngx_alloc((result->nworkers + 1) * sizeof(uint64_t),
+    hashes = ngx_alloc((reply->workers.nelts + 1) * sizeof(uint64_t),
                        ngx_cycle->log);
     if (hashes == NULL) {
         return NGX_ERROR;
@@ -282,18 +291,18 @@ ngx_queues_push_member_set(ngx_queues_store_result_t *result)
 
     joined = 0;
 
-    for (i = 0; i < result->nworkers; i++) {
-        hashes[i] = ngx_queues_push_member_hash(&result->workers[i]);
+    for (i = 0; i < reply->workers.nelts; i++) {
+        hashes[i] = ngx_queues_push_member_hash(&workers[i]);
 
         if (hashes[i] == m->own) {
             joined = 1;
         }
     }
 
-    ngx_qsort(hashes, result->nworkers, sizeof(uint64_t),
+    ngx_qsort(hashes, reply->workers.nelts, sizeof(uint64_t),
               ngx_queues_push_member_order);
 
-    if (m->hashes && m->n == result->nworkers && m->joined == joined
+    if (m->hashes && m->n == reply->workers.nelts && m->joined == joined
         && ngx_memcmp(m->hashes, hashes, m->n * sizeof(uint64_t)) == 0)
     {
         ngx_free(hashes);
@@ -305,11 +314,11 @@ ngx_queues_push_member_set(ngx_queues_store_result_t *result)
     }
 
     m->hashes = hashes;
-    m->n = result->nworkers;
+    m->n = reply->workers.nelts;
     m->joined = joined;
 
     ngx_queues_push_engine.mixed =
-        ngx_queues_push_abilities_differ(result->workers, result->nworkers);
+        ngx_queues_push_abilities_differ(workers, reply->workers.nelts);
 
     ngx_queues_push_projects_share();
 
@@ -402,6 +411,7 @@ ngx_queues_push_member_leave(void)
 {
     /* where it fails, the lease ends by itself */
 
-    (void) ngx_queues_store_push_leave(&ngx_queues_push_engine.worker,
+    (void) ngx_queues_store_push_leave(ngx_queues_store_push_key(),
+                                       &ngx_queues_push_engine.worker,
                                        ngx_queues_push_ignore, NULL);
 }

@@ -7,28 +7,68 @@
                                           could not be settled */
 
 
-typedef struct {
-    ngx_queues_store_settle_t   settle;
-    ngx_queues_base_spot_t      ok[NGX_QUEUES_STORE_BATCH_MAX];
-    ngx_queues_store_failed_t   failed[NGX_QUEUES_STORE_BATCH_MAX];
-} ngx_queues_push_settle_t;
-
-
-static ngx_int_t ngx_queues_push_settle_call(ngx_queues_push_delivery_t *d,
-    ngx_queues_store_claim_t *claim);
-static void ngx_queues_push_settle_fill(ngx_queues_push_delivery_t *d,
-    ngx_queues_push_settle_t *s);
 static void ngx_queues_push_settle_done(void *data,
     ngx_queues_store_result_t *result);
 static void ngx_queues_push_settle_handler(ngx_event_t *ev);
+
+
+/* Also claims the next batch, if the delivery has a claimer. */
+
+static ngx_int_t
+ngx_queues_push_settle_call(ngx_queues_push_delivery_t *d)
+{
+    ngx_uint_t                  i;
+    ngx_queues_base_spot_t      spots[NGX_QUEUES_STORE_BATCH_MAX];
+    ngx_queues_store_failed_t   failed[NGX_QUEUES_STORE_BATCH_MAX];
+    ngx_queues_push_message_t  *m;
+    ngx_queues_store_settle_t   settle = {
+        .claim.id = { NGX_QUEUES_PUSH_ID_LEN, d->id },
+        .token = d->token,
+        .place = d->place,
+        .outcome.undo = d->undo,
+        .outcome.success = d->success,
+        .outcome.class = ngx_queues_stat_outcomes[d->class],
+        .outcome.status = d->status,
+        .outcome.message = d->message,
+        .concurrency_limit = d->undo ? -1 : (int64_t) d->window,
+        .acknowledged.elts = spots,
+        .failed.elts = failed
+    };
+
+    if (d->claimer) {
+        ngx_queues_push_job_claim(d->claimer, &settle.claim);
+    }
+
+    for (i = 0; i < d->nmessages; i++) {
+        m = &d->messages[i];
+
+        if (m->failed && !d->undo) {
+            failed[settle.failed.nelts++] =
+                (ngx_queues_store_failed_t) { m->spot, m->count, m->ms };
+
+        } else {
+            spots[settle.acknowledged.nelts++] = m->spot;
+        }
+    }
+
+    if (ngx_queues_store_push_settle(&d->project->root, &settle,
+                                     ngx_queues_push_settle_done, d)
+        != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    d->calling = 1;
+
+    return NGX_OK;
+}
 
 
 void
 ngx_queues_push_settle(ngx_queues_push_delivery_t *d,
     ngx_queues_push_job_t *job)
 {
-    ngx_uint_t                 i;
-    ngx_queues_store_claim_t   claim;
+    ngx_uint_t  i;
 
     d->timer.handler = ngx_queues_push_settle_handler;
     d->timer.data = d;
@@ -51,77 +91,15 @@ ngx_queues_push_settle(ngx_queues_push_delivery_t *d,
 
     if (job && ngx_queues_push_job_follow(job)) {
         d->claimer = job;
-
-        ngx_queues_push_job_claim(job, &claim);
     }
 
-    if (ngx_queues_push_settle_call(d, d->claimer ? &claim : NULL) != NGX_OK)
-    {
+    if (ngx_queues_push_settle_call(d) != NGX_OK) {
         if (d->claimer) {
             d->claimer = NULL;
             ngx_queues_push_job_unclaimed(job);
         }
 
         ngx_queues_push_settle_later(d, "no memory");
-    }
-}
-
-
-static ngx_int_t
-ngx_queues_push_settle_call(ngx_queues_push_delivery_t *d,
-    ngx_queues_store_claim_t *claim)
-{
-    ngx_queues_push_settle_t  s;
-
-    ngx_queues_push_settle_fill(d, &s);
-
-    if (ngx_queues_store_push_settle(&d->project->root, &s.settle, claim,
-                                     ngx_queues_push_settle_done, d)
-        != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    d->calling = 1;
-
-    return NGX_OK;
-}
-
-
-static void
-ngx_queues_push_settle_fill(ngx_queues_push_delivery_t *d,
-    ngx_queues_push_settle_t *s)
-{
-    ngx_uint_t                  i;
-    ngx_queues_store_failed_t  *failed;
-
-    ngx_memzero(s, sizeof(ngx_queues_push_settle_t));
-
-    s->settle.id.data = d->id;
-    s->settle.id.len = NGX_QUEUES_PUSH_ID_LEN;
-    s->settle.place = d->place;
-    s->settle.token = d->token;
-    s->settle.undo = d->undo;
-    s->settle.success = d->success;
-    s->settle.class = ngx_queues_stat_outcomes[d->class];
-    s->settle.status = d->status;
-    s->settle.message = d->message;
-    s->settle.window = d->window;
-    s->settle.ok = s->ok;
-    s->settle.failed = s->failed;
-
-    for (i = 0; i < d->nmessages; i++) {
-
-        if (!d->messages[i].failed || d->undo) {
-            s->ok[s->settle.nok++] = d->messages[i].spot;
-            continue;
-        }
-
-        failed = &s->failed[s->settle.nfailed++];
-
-        failed->spot = d->messages[i].spot;
-        failed->count = d->messages[i].count;
-        failed->ms = d->messages[i].ms;
     }
 }
 
@@ -138,7 +116,7 @@ ngx_queues_push_settle_done(void *data, ngx_queues_store_result_t *result)
     ngx_queues_push_settle_end(d, result);
 
     if (job) {
-        ngx_queues_push_job_claimed(job, result, 1);
+        ngx_queues_push_job_claimed(job, result, 0, 1);
     }
 }
 
@@ -228,7 +206,7 @@ ngx_queues_push_settle_handler(ngx_event_t *ev)
 {
     ngx_queues_push_delivery_t *d = ev->data;
 
-    if (ngx_queues_push_settle_call(d, NULL) != NGX_OK) {
+    if (ngx_queues_push_settle_call(d) != NGX_OK) {
         ngx_queues_push_settle_later(d, "no memory");
     }
 }
@@ -236,15 +214,10 @@ ngx_queues_push_settle_handler(ngx_event_t *ev)
 
 void
 ngx_queues_push_give_back(ngx_queues_push_job_t *job,
-    ngx_queues_store_result_t *result)
+    ngx_queues_store_claimed_t *claimed)
 {
-    ngx_str_t  id;
-
-    id.data = job->id;
-    id.len = NGX_QUEUES_PUSH_ID_LEN;
-
     /* where it fails they come back when they are visible again */
 
-    (void) ngx_queues_store_push_undo(&job->project->root, &id, result,
+    (void) ngx_queues_store_push_undo(&job->project->root, job->id, claimed,
                                       ngx_queues_push_ignore, NULL);
 }

@@ -35,11 +35,11 @@ static void ngx_queues_push_sync_done(void *data,
 static void ngx_queues_push_sync_failed(ngx_queues_push_project_t *p,
     const char *reason);
 static void ngx_queues_push_sync_owned(ngx_queues_push_project_t *p,
-    ngx_queues_store_result_t *result);
+    ngx_queues_store_synced_t *reply);
 static void ngx_queues_push_sync_count(ngx_queues_push_project_t *p,
-    ngx_queues_store_result_t *result);
+    ngx_queues_store_synced_t *reply);
 static void ngx_queues_push_sync_next(ngx_queues_push_project_t *p,
-    ngx_queues_store_result_t *result);
+    ngx_queues_store_synced_t *reply);
 static void ngx_queues_push_sync_drained(void);
 
 
@@ -184,8 +184,9 @@ ngx_queues_push_sync_active(void)
 static void
 ngx_queues_push_sync_call(ngx_queues_push_project_t *p)
 {
-    ngx_str_t   adopt;
-    ngx_uint_t  want, mixed;
+    ngx_str_t                adopt;
+    ngx_uint_t               want, mixed;
+    ngx_queues_store_sync_t  args = { .worker = ngx_queues_push_engine.worker };
 
     want = p->want;
     mixed = ngx_queues_push_engine.mixed;
@@ -208,9 +209,14 @@ ngx_queues_push_sync_call(ngx_queues_push_project_t *p)
 
     p->asked = want;
 
-    if (ngx_queues_store_push_sync(&p->root, &ngx_queues_push_engine.worker,
-                                   want, mixed ? &adopt : NULL,
-                                   ngx_queues_push_sync_done, p)
+    args.wanted = want;
+
+    if (mixed) {
+        args.adopt = adopt;
+    }
+
+    if (ngx_queues_store_push_sync(&p->root, &args, ngx_queues_push_sync_done,
+                                   p)
         != NGX_OK)
     {
         ngx_queues_push_sync_failed(p, "no memory");
@@ -228,6 +234,7 @@ static void
 ngx_queues_push_sync_done(void *data, ngx_queues_store_result_t *result)
 {
     ngx_queues_push_project_t *p = data;
+    ngx_queues_store_synced_t *reply = result->reply;
 
     p->calling = 0;
     ngx_queue_remove(&p->line);
@@ -247,14 +254,14 @@ ngx_queues_push_sync_done(void *data, ngx_queues_store_result_t *result)
 
     if (ngx_queues_push_engine.draining) {
 
-        if (result->owned) {
+        if (reply->owned) {
             ngx_queues_push_sync(p);
         }
 
     } else {
-        ngx_queues_push_sync_owned(p, result);
-        ngx_queues_push_sync_count(p, result);
-        ngx_queues_push_sync_next(p, result);
+        ngx_queues_push_sync_owned(p, reply);
+        ngx_queues_push_sync_count(p, reply);
+        ngx_queues_push_sync_next(p, reply);
     }
 
     ngx_queues_push_project_release(p);
@@ -295,12 +302,15 @@ ngx_queues_push_sync_failed(ngx_queues_push_project_t *p,
 
 static void
 ngx_queues_push_sync_owned(ngx_queues_push_project_t *p,
-    ngx_queues_store_result_t *result)
+    ngx_queues_store_synced_t *reply)
 {
+    ngx_str_t *released = reply->released.elts;
+    ngx_queues_store_job_t *taken = reply->taken.elts;
+
     ngx_uint_t              i;
     ngx_queues_push_job_t  *job;
 
-    if (!result->renewed) {
+    if (!reply->renewed) {
 
         /*
          * The lease had ended: others may have had them since, and do not
@@ -310,21 +320,21 @@ ngx_queues_push_sync_owned(ngx_queues_push_project_t *p,
         ngx_queues_push_jobs_drop(p, 1);
     }
 
-    for (i = 0; i < result->nreleased; i++) {
-        job = ngx_queues_push_job_find(p, &result->released[i]);
+    for (i = 0; i < reply->released.nelts; i++) {
+        job = ngx_queues_push_job_find(p, &released[i]);
 
         if (job) {
             ngx_queues_push_job_drop(job, 0);
         }
     }
 
-    for (i = 0; i < result->njobs; i++) {
-        if (result->jobs[i].fence == 0) {
-            ngx_queues_push_offered(p, &result->jobs[i]);
+    for (i = 0; i < reply->taken.nelts; i++) {
+        if (taken[i].fencing_token == 0) {
+            ngx_queues_push_offered(p, &taken[i]);
             continue;
         }
 
-        if (ngx_queues_push_job_take(p, &result->jobs[i]) != NGX_OK) {
+        if (ngx_queues_push_job_take(p, &taken[i]) != NGX_OK) {
             p->reset = 1;
             return;
         }
@@ -340,13 +350,13 @@ ngx_queues_push_sync_owned(ngx_queues_push_project_t *p,
 
 static void
 ngx_queues_push_sync_count(ngx_queues_push_project_t *p,
-    ngx_queues_store_result_t *result)
+    ngx_queues_store_synced_t *reply)
 {
     ngx_uint_t              owned;
     ngx_queue_t            *q;
     ngx_queues_push_job_t  *job;
 
-    owned = (ngx_uint_t) result->owned;
+    owned = (ngx_uint_t) reply->owned;
 
     if (p->reset) {
         p->reset = (owned != 0);
@@ -394,14 +404,16 @@ ngx_queues_push_sync_count(ngx_queues_push_project_t *p,
 
 static void
 ngx_queues_push_sync_next(ngx_queues_push_project_t *p,
-    ngx_queues_store_result_t *result)
+    ngx_queues_store_synced_t *reply)
 {
+    ngx_queues_store_job_t *taken = reply->taken.elts;
+
     ngx_uint_t  owned;
     ngx_msec_t  ms;
 
-    owned = (ngx_uint_t) result->owned;
+    owned = (ngx_uint_t) reply->owned;
 
-    p->active = result->active;
+    p->active = reply->active;
     p->want = ngx_queues_push_member_share(&p->root, p->active);
 
     if (p->active != p->noted) {
@@ -409,9 +421,9 @@ ngx_queues_push_sync_next(ngx_queues_push_project_t *p,
     }
 
     if (p->again
-        || (owned > p->want && (result->nreleased || p->want != p->asked))
-        || (owned < p->want && result->njobs && result->jobs[0].fence
-            && result->free))
+        || (owned > p->want && (reply->released.nelts || p->want != p->asked))
+        || (owned < p->want && reply->taken.nelts && taken[0].fencing_token
+            && reply->free))
     {
         ngx_queues_push_sync(p);
         return;
@@ -429,8 +441,8 @@ ngx_queues_push_sync_next(ngx_queues_push_project_t *p,
 
             ms = NGX_QUEUES_PUSH_RETRY;
 
-            if (result->next >= 0 && result->next < (int64_t) ms) {
-                ms = (ngx_msec_t) result->next + 1;
+            if (reply->next_expiry >= 0 && reply->next_expiry < (int64_t) ms) {
+                ms = (ngx_msec_t) reply->next_expiry + 1;
             }
         }
 

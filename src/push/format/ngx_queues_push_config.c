@@ -119,7 +119,7 @@ ngx_queues_push_config_target(ngx_queues_push_config_t *config, ngx_str_t *root,
 
         /* an offer, with fence 0, is repeated every few seconds */
 
-        if (owned->fence) {
+        if (owned->fencing_token) {
             ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
                           "cannot decrypt the headers of subscription \"%V\" "
                           "of \"%V\": set them again, or restore the old "

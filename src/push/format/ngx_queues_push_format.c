@@ -6,12 +6,6 @@
 #include <ngx_sha1.h>
 
 
-/* a body without its messages: 118 bytes */
-#define NGX_QUEUES_PUSH_BODY_FIXED     128
-
-/* a message's braces, commas and id: 55 bytes */
-#define NGX_QUEUES_PUSH_MESSAGE_FIXED  64
-
 /* the root of a project, "/" and a short id */
 #define NGX_QUEUES_PUSH_CONTEXT_MAX    512
 
@@ -31,12 +25,7 @@ static ngx_int_t ngx_queues_push_format_sealed(
     ngx_queues_push_config_t *config, ngx_str_t *context, ngx_str_t *until,
     ngx_str_t *sealed);
 static ngx_int_t ngx_queues_push_format_request(ngx_queues_push_delivery_t *d,
-    ngx_queues_store_result_t *result);
-static size_t ngx_queues_push_format_length(ngx_queues_store_result_t *result);
-static u_char *ngx_queues_push_format_print(u_char *p,
-    ngx_queues_push_delivery_t *d, ngx_queues_store_result_t *result);
-static u_char *ngx_queues_push_format_message(u_char *p, u_char *id,
-    ngx_queues_store_message_t *message);
+    ngx_queues_store_claimed_t *claimed);
 static size_t ngx_queues_push_format_lines_length(
     ngx_queues_push_delivery_t *d);
 static u_char *ngx_queues_push_format_lines(void *data, u_char *p);
@@ -124,7 +113,7 @@ ngx_queues_push_format_seals(ngx_queues_push_config_t *config,
 
         if (ngx_queues_push_format_sealed(config, &context, &until, &sealed)
             != NGX_OK
-            && owned->fence)
+            && owned->fencing_token)
         {
             ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
                           "cannot decrypt a signing secret of \"%V\": rotate "
@@ -170,88 +159,48 @@ ngx_queues_push_format_sealed(ngx_queues_push_config_t *config,
 
 static ngx_int_t
 ngx_queues_push_format_request(ngx_queues_push_delivery_t *d,
-    ngx_queues_store_result_t *result)
+    ngx_queues_store_claimed_t *claimed)
 {
-    d->body.data = ngx_alloc(ngx_queues_push_format_length(result),
-                             ngx_cycle->log);
-    if (d->body.data == NULL) {
-        return NGX_ERROR;
+    ngx_queues_store_message_t *messages = claimed->received.messages;
+
+    u_char             *p, *id, queue[sizeof("que_") + NGX_QUEUES_PUSH_ID_LEN];
+    size_t              hint;
+    ngx_uint_t          i;
+    ngx_queues_json_t   out;
+
+    hint = NGX_QUEUES_PUSH_ENVELOPE;
+
+    for (i = 0; i < d->nmessages; i++) {
+        hint += ngx_queues_store_message_hint(&messages[i])
+                + sizeof("{\"messageId\":\"\"},") + NGX_QUEUES_BASE_UUID_LEN;
     }
 
-    d->body.len = ngx_queues_push_format_print(d->body.data, d, result)
-                  - d->body.data;
-
-    return NGX_OK;
-}
-
-
-static size_t
-ngx_queues_push_format_length(ngx_queues_store_result_t *result)
-{
-    size_t      len;
-    ngx_uint_t  i;
-
-    len = NGX_QUEUES_PUSH_BODY_FIXED;
-
-    for (i = 0; i < result->nmessages; i++) {
-        len += NGX_QUEUES_PUSH_MESSAGE_FIXED
-               + ngx_queues_store_message_length(&result->messages[i]);
-    }
-
-    return len;
-}
-
-
-static u_char *
-ngx_queues_push_format_print(u_char *p, ngx_queues_push_delivery_t *d,
-    ngx_queues_store_result_t *result)
-{
-    ngx_uint_t  i;
-
-    p = ngx_queues_base_copy(p, "{\"subscription\":\"qsb_");
-    p = ngx_cpymem(p, d->id, NGX_QUEUES_PUSH_ID_LEN);
-
-    p = ngx_queues_base_copy(p, "\",\"queue\":\"que_");
+    p = ngx_queues_base_copy(queue, "que_");
     p = ngx_queues_base_short_print(p, d->place.queue);
 
-    p = ngx_queues_base_copy(p, "\",\"deliveryId\":\"");
-    p = ngx_cpymem(p, d->uuid, NGX_QUEUES_BASE_UUID_LEN);
+    ngx_queues_json_init(&out, d->pool, hint);
+    ngx_queues_json_object(&out, NULL);
+    ngx_queues_json_escaped(&out, "subscription", &d->config->name);
+    ngx_queues_json_printed(&out, "queue", queue, p);
+    ngx_queues_json_printed(&out, "deliveryId", d->uuid,
+                            d->uuid + NGX_QUEUES_BASE_UUID_LEN);
+    ngx_queues_json_array(&out, "messages");
 
-    p = ngx_queues_base_copy(p, "\",\"messages\":[");
+    for (i = 0; i < d->nmessages; i++) {
+        id = d->messages[i].id;
 
-    for (i = 0; i < result->nmessages; i++) {
-
-        if (i) {
-            *p++ = ',';
-        }
-
-        p = ngx_queues_push_format_message(p, d->messages[i].id,
-                                           &result->messages[i]);
+        ngx_queues_json_object(&out, NULL);
+        ngx_queues_json_printed(&out, "messageId", id,
+                                id + NGX_QUEUES_BASE_UUID_LEN);
+        ngx_queues_store_message_write(&out, &messages[i]);
+        ngx_queues_store_message_write_count(&out, &messages[i]);
+        ngx_queues_json_end_object(&out);
     }
 
-    *p++ = ']';
-    *p++ = '}';
+    ngx_queues_json_end_array(&out);
+    ngx_queues_json_end_object(&out);
 
-    return p;
-}
-
-
-static u_char *
-ngx_queues_push_format_message(u_char *p, u_char *id,
-    ngx_queues_store_message_t *message)
-{
-    p = ngx_queues_base_copy(p, "{\"messageId\":\"");
-    p = ngx_cpymem(p, id, NGX_QUEUES_BASE_UUID_LEN);
-
-    *p++ = '"';
-    *p++ = ',';
-    p = ngx_queues_store_message_print(p, message);
-    *p++ = ',';
-    p = ngx_queues_store_message_print_count(p, message);
-
-    *p++ = '}';
-
-    return p;
+    return ngx_queues_json_finish(&out, &d->body);
 }
 
 

@@ -56,7 +56,7 @@ ngx_queues_push_pubsub_configure(ngx_queues_push_config_t *config,
 
         /* of another version of the module: the messages wait for that */
 
-        if (owned->fence) {
+        if (owned->fencing_token) {
             ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
                           "push subscription \"%V\" of \"%V\" has unsupported "
                           "settings: upgrade this node", &config->name, root);

@@ -7,12 +7,10 @@
 #include "../engine/ngx_queues_push_engine.h"
 #include "../../auth/ngx_queues_auth_oidc.h"
 #include "../../base/json/ngx_queues_base_proto.h"
+#include "../../base/json/ngx_queues_base_writer.h"
 #include "../../base/message/ngx_queues_base_published.h"
 #include "../../store/pubsub/ngx_queues_store_pubsub.h"
 
-
-/* what is written beside the message's own, with the longest numbers: 280 */
-#define NGX_QUEUES_PUSH_PUBSUB_FIXED    512
 
 /* header lines but the token, the name and the attributes: 1,450 */
 #define NGX_QUEUES_PUSH_PUBSUB_LINES    2048
@@ -25,66 +23,6 @@ typedef struct {
     u_char                        time[NGX_QUEUES_BASE_PROTO_TIME_MAX];
     size_t                        ntime;
 } ngx_queues_push_published_t;
-
-
-static ngx_int_t ngx_queues_push_pubsub_token(ngx_queues_push_delivery_t *d,
-    ngx_str_t *token);
-static void ngx_queues_push_pubsub_read(ngx_queues_push_published_t *published,
-    ngx_queues_store_message_t *message);
-static u_char *ngx_queues_push_pubsub_wrapped(u_char *p,
-    ngx_queues_push_delivery_t *d, ngx_queues_push_published_t *published);
-static u_char *ngx_queues_push_pubsub_data(u_char *p, ngx_str_t *data);
-static u_char *ngx_queues_push_pubsub_head(u_char *p,
-    ngx_queues_push_delivery_t *d, ngx_queues_push_published_t *published,
-    ngx_str_t *token);
-static u_char *ngx_queues_push_pubsub_metadata(u_char *p,
-    ngx_queues_push_delivery_t *d, ngx_queues_push_published_t *published);
-
-
-ngx_int_t
-ngx_queues_push_pubsub_request(ngx_queues_push_delivery_t *d,
-    ngx_queues_store_result_t *result)
-{
-    u_char                       *p;
-    size_t                        size;
-    ngx_str_t                     token;
-    ngx_queues_push_config_t     *config;
-    ngx_queues_push_published_t   published;
-
-    if (result->nmessages != 1) {
-        return NGX_ERROR;
-    }
-
-    config = d->config;
-
-    if (ngx_queues_push_pubsub_token(d, &token) != NGX_OK) {
-        return NGX_OK;
-    }
-
-    ngx_queues_push_pubsub_read(&published, &result->messages[0]);
-
-    size = NGX_QUEUES_PUSH_PUBSUB_FIXED + NGX_QUEUES_PUSH_PUBSUB_LINES
-           + NGX_QUEUES_BASE_HEADERS_MAX + token.len
-           + 2 * config->name.len + result->messages[0].body.len;
-
-    p = ngx_alloc(size, ngx_cycle->log);
-    if (p == NULL) {
-        return NGX_ERROR;
-    }
-
-    d->body.data = p;
-
-    p = config->pubsub.wrapped
-        ? ngx_queues_push_pubsub_wrapped(p, d, &published)
-        : ngx_queues_push_pubsub_data(p, &published.m.data);
-
-    d->body.len = p - d->body.data;
-
-    d->head.data = p;
-    d->head.len = ngx_queues_push_pubsub_head(p, d, &published, &token) - p;
-
-    return NGX_OK;
-}
 
 
 /* NGX_ERROR: there is to be one, and is not */
@@ -145,73 +83,90 @@ ngx_queues_push_pubsub_read(ngx_queues_push_published_t *published,
 }
 
 
-static u_char *
-ngx_queues_push_pubsub_wrapped(u_char *p, ngx_queues_push_delivery_t *d,
-    ngx_queues_push_published_t *published)
+static void
+ngx_queues_push_pubsub_wrapped(ngx_queues_json_t *out,
+    ngx_queues_push_delivery_t *d, ngx_queues_push_published_t *published)
 {
+    ngx_str_t                     id = { published->nid, published->id };
+    ngx_str_t                     time = { published->ntime, published->time };
     ngx_queues_base_published_t  *m;
 
     m = &published->m;
 
-    *p++ = '{';
+    ngx_queues_json_object(out, NULL);
 
     if (d->config->pubsub.attempts) {
-        p = ngx_queues_base_copy(p, "\"deliveryAttempt\":");
-        p = ngx_queues_base_decimal_print(p, d->messages[0].count);
-        *p++ = ',';
+        ngx_queues_json_uint(out, "deliveryAttempt", d->messages[0].count);
     }
 
-    p = ngx_queues_base_copy(p, "\"message\":{");
+    ngx_queues_json_object(out, "message");
 
     if (m->attributes.len) {
-        p = ngx_queues_base_copy(p, "\"attributes\":");
-        p = ngx_cpymem(p, m->attributes.data, m->attributes.len);
-        *p++ = ',';
+        ngx_queues_json_raw(out, "attributes", &m->attributes);
     }
 
     if (m->data.len) {
-        p = ngx_queues_base_copy(p, "\"data\":\"");
-        p = ngx_cpymem(p, m->data.data, m->data.len);
-        p = ngx_queues_base_copy(p, "\",");
+        ngx_queues_json_escaped(out, "data", &m->data);
     }
 
-    p = ngx_queues_base_copy(p, "\"messageId\":\"");
-    p = ngx_cpymem(p, published->id, published->nid);
-    p = ngx_queues_base_copy(p, "\",\"message_id\":\"");
-    p = ngx_cpymem(p, published->id, published->nid);
+    ngx_queues_json_escaped(out, "messageId", &id);
+    ngx_queues_json_escaped(out, "message_id", &id);
 
     if (m->key.len) {
-        p = ngx_queues_base_copy(p, "\",\"orderingKey\":\"");
-        p = ngx_cpymem(p, m->key.data, m->key.len);
+        ngx_queues_json_escaped(out, "orderingKey", &m->key);
     }
 
-    p = ngx_queues_base_copy(p, "\",\"publishTime\":\"");
-    p = ngx_cpymem(p, published->time, published->ntime);
-    p = ngx_queues_base_copy(p, "\",\"publish_time\":\"");
-    p = ngx_cpymem(p, published->time, published->ntime);
+    ngx_queues_json_escaped(out, "publishTime", &time);
+    ngx_queues_json_escaped(out, "publish_time", &time);
+    ngx_queues_json_end_object(out);
 
-    p = ngx_queues_base_copy(p, "\"},\"subscription\":\"");
-    p = ngx_cpymem(p, d->config->name.data, d->config->name.len);
-
-    return ngx_queues_base_copy(p, "\"}");
+    ngx_queues_json_escaped(out, "subscription", &d->config->name);
+    ngx_queues_json_end_object(out);
 }
 
 
-/* the text is canonical, and what it stands for is not longer */
+/* the text is canonical base64, which is never shorter than its bytes */
+
+static void
+ngx_queues_push_pubsub_data(ngx_queues_json_t *out, ngx_str_t *data)
+{
+    ngx_str_t  bytes;
+
+    bytes.data = ngx_queues_json_reserve(out, data->len);
+
+    if (bytes.data && ngx_decode_base64(&bytes, data) == NGX_OK) {
+        out->pos += bytes.len;
+    }
+}
+
 
 static u_char *
-ngx_queues_push_pubsub_data(u_char *p, ngx_str_t *data)
+ngx_queues_push_pubsub_metadata(u_char *p, ngx_queues_push_delivery_t *d,
+    ngx_queues_push_published_t *published)
 {
-    ngx_str_t  text, bytes;
+    u_char  *key, *last;
 
-    text = *data;
-    bytes.data = p;
+    static const char  name[] = "x-goog-pubsub-ordering-key: ";
 
-    if (ngx_decode_base64(&bytes, &text) != NGX_OK) {
+    p = ngx_queues_base_copy(p, "x-goog-pubsub-subscription-name: ");
+    p = ngx_cpymem(p, d->config->name.data, d->config->name.len);
+    p = ngx_queues_base_copy(p, CRLF "x-goog-pubsub-message-id: ");
+    p = ngx_cpymem(p, published->id, published->nid);
+    p = ngx_queues_base_copy(p, CRLF "x-goog-pubsub-publish-time: ");
+    p = ngx_cpymem(p, published->time, published->ntime);
+    p = ngx_queues_base_copy(p, CRLF);
+
+    key = ngx_queues_base_copy(p, name);
+    last = ngx_queues_base_published_key(key, &published->m);
+
+    if (last == key) {
+
+        /* there is none, or none that may stand here */
+
         return p;
     }
 
-    return p + bytes.len;
+    return ngx_queues_base_copy(last, CRLF);
 }
 
 
@@ -257,31 +212,50 @@ ngx_queues_push_pubsub_head(u_char *p, ngx_queues_push_delivery_t *d,
 }
 
 
-static u_char *
-ngx_queues_push_pubsub_metadata(u_char *p, ngx_queues_push_delivery_t *d,
-    ngx_queues_push_published_t *published)
+ngx_int_t
+ngx_queues_push_pubsub_request(ngx_queues_push_delivery_t *d,
+    ngx_queues_store_claimed_t *claimed)
 {
-    u_char  *key, *last;
+    ngx_queues_store_message_t *message = claimed->received.messages;
 
-    static const char  name[] = "x-goog-pubsub-ordering-key: ";
+    u_char                       *p;
+    size_t                        head_max;
+    ngx_str_t                     token;
+    ngx_queues_json_t             out;
+    ngx_queues_push_published_t   published;
 
-    p = ngx_queues_base_copy(p, "x-goog-pubsub-subscription-name: ");
-    p = ngx_cpymem(p, d->config->name.data, d->config->name.len);
-    p = ngx_queues_base_copy(p, CRLF "x-goog-pubsub-message-id: ");
-    p = ngx_cpymem(p, published->id, published->nid);
-    p = ngx_queues_base_copy(p, CRLF "x-goog-pubsub-publish-time: ");
-    p = ngx_cpymem(p, published->time, published->ntime);
-    p = ngx_queues_base_copy(p, CRLF);
-
-    key = ngx_queues_base_copy(p, name);
-    last = ngx_queues_base_published_key(key, &published->m);
-
-    if (last == key) {
-
-        /* there is none, or none that may stand here */
-
-        return p;
+    if (claimed->received.nmessages != 1) {
+        return NGX_ERROR;
     }
 
-    return ngx_queues_base_copy(last, CRLF);
+    if (ngx_queues_push_pubsub_token(d, &token) != NGX_OK) {
+        return NGX_OK;
+    }
+
+    ngx_queues_push_pubsub_read(&published, message);
+
+    /* the header lines follow the body in one allocation */
+
+    head_max = NGX_QUEUES_PUSH_PUBSUB_LINES + NGX_QUEUES_BASE_HEADERS_MAX
+               + token.len + d->config->name.len;
+
+    ngx_queues_json_init(&out, d->pool, message->body.len + d->config->name.len
+                                        + NGX_QUEUES_PUSH_ENVELOPE + head_max);
+
+    if (d->config->pubsub.wrapped) {
+        ngx_queues_push_pubsub_wrapped(&out, d, &published);
+
+    } else {
+        ngx_queues_push_pubsub_data(&out, &published.m.data);
+    }
+
+    p = ngx_queues_json_reserve(&out, head_max);
+    if (p == NULL) {
+        return NGX_ERROR;
+    }
+
+    d->head.data = p;
+    d->head.len = ngx_queues_push_pubsub_head(p, d, &published, &token) - p;
+
+    return ngx_queues_json_finish(&out, &d->body);
 }

@@ -152,19 +152,20 @@ ngx_queues_push_unwrap_head(ngx_queues_push_delivery_t *d,
 
 static ngx_int_t
 ngx_queues_push_unwrap_request(ngx_queues_push_delivery_t *d,
-    ngx_queues_store_result_t *result)
+    ngx_queues_store_claimed_t *claimed)
 {
-    ngx_queues_store_result_t    surplus;
+    ngx_uint_t                   i;
+    ngx_queues_base_spot_t       surplus[NGX_QUEUES_STORE_BATCH_MAX];
     ngx_queues_store_message_t  *message;
 
-    message = &result->messages[0];
+    message = &claimed->received.messages[0];
 
-    d->body.data = ngx_alloc(message->body.len + message->attributes.len
-                             + ngx_queues_push_engine.conf->header_prefix.len
-                             + sizeof("-Message-Id: " CRLF)
-                             + NGX_QUEUES_BASE_UUID_LEN
-                             + sizeof(NGX_QUEUES_PUSH_UNWRAP_AGENT),
-                             ngx_cycle->log);
+    d->body.data = ngx_pnalloc(d->pool,
+                               message->body.len + message->attributes.len
+                               + ngx_queues_push_engine.conf->header_prefix.len
+                               + sizeof("-Message-Id: " CRLF)
+                               + NGX_QUEUES_BASE_UUID_LEN
+                               + sizeof(NGX_QUEUES_PUSH_UNWRAP_AGENT));
     if (d->body.data == NULL) {
         return NGX_ERROR;
     }
@@ -181,13 +182,14 @@ ngx_queues_push_unwrap_request(ngx_queues_push_delivery_t *d,
     /* the API can set a larger batch size */
 
     if (d->nmessages > 1) {
+
+        for (i = 1; i < d->nmessages; i++) {
+            surplus[i - 1] = d->messages[i].spot;
+        }
+
+        ngx_queues_store_undo(&d->project->root, &d->place, d->token, surplus,
+                              d->nmessages - 1);
         d->nmessages = 1;
-
-        surplus = *result;
-        surplus.messages++;
-        surplus.nmessages--;
-
-        ngx_queues_store_undo_all(&d->project->root, &surplus);
     }
 
     return NGX_OK;

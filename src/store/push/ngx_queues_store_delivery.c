@@ -1,361 +1,239 @@
 
 /*
- * Deliveries of push: a batch is claimed, and settled when its endpoint has
- * answered.  One call does both, so a busy subscription costs one a batch.
+ * A batch is claimed, and settled after the endpoint has responded.  One call
+ * does both, so a busy subscription needs at most one call per batch.
  */
 
-#include "../core/ngx_queues_store_call.h"
+#include "ngx_queues_store_push.h"
+#include "../queue/ngx_queues_store_queue_call.h"
 
 
-#define NGX_QUEUES_STORE_SETTLE_ARGS   (NGX_QUEUES_STORE_CLAIM_ARGS + 6)
-#define NGX_QUEUES_STORE_FAILED_ARGS   3     /* of messages that failed */
-
-/* elements of a reply before what came of it: code now */
-#define NGX_QUEUES_STORE_CLAIM_ELTS    2
+/* further tokens of a call are as unlikely to collide as its random first */
+#define ngx_queues_store_nth_token(first, n)                                  \
+    (((first) + (n)) & NGX_QUEUES_STORE_TOKEN_MASK)
 
 
-static u_char *ngx_queues_store_outcome(ngx_str_t *arg,
-    ngx_queues_store_settle_t *settle);
-static ngx_uint_t ngx_queues_store_failed_args(ngx_str_t *args, u_char *p,
-    ngx_queues_store_settle_t *settle);
-static ngx_int_t ngx_queues_store_claim_parse(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result);
-static ngx_int_t ngx_queues_store_settle_parse(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result);
-static ngx_int_t ngx_queues_store_claimed_messages(
-    ngx_queues_redis_reply_t *reply, ngx_uint_t from,
-    ngx_queues_store_result_t *result);
-static void ngx_queues_store_claim_late(ngx_queues_store_call_t *call,
-    ngx_queues_store_result_t *result);
+typedef struct {
+    ngx_uint_t  nclaims;
+    u_char      id[NGX_QUEUES_BASE_SHORT_LEN];
+} ngx_queues_store_claiming_t;
 
 
-ngx_int_t
-ngx_queues_store_push_claim(ngx_str_t *root, ngx_queues_store_claim_t *claim,
-    ngx_queues_store_done_pt done, void *data)
+typedef ngx_queues_store_tokens_t   ngx_queues_TOKENS_t;
+typedef ngx_uint_t                  ngx_queues_NEW_ONLY_t;
+typedef ngx_queues_store_outcome_t  ngx_queues_OUTCOME_t;
+typedef ngx_queues_list_t           ngx_queues_MESSAGE_IDS_t;
+typedef ngx_queues_list_t           ngx_queues_RETRIES_t;
+
+
+static void
+ngx_queues_store_tokens_encode(ngx_queues_encoder_t *encoder,
+    const ngx_queues_column_t *column, const void *member)
 {
-    u_char                    buf[3 * NGX_QUEUES_BASE_DECIMAL_MAX];
-    ngx_str_t                 args[NGX_QUEUES_STORE_CLAIM_ARGS + 1];
-    ngx_queues_store_call_t  *call;
+    const ngx_queues_store_tokens_t *tokens = member;
 
-    call = ngx_queues_store_delivery_create(root, &claim->id, claim, 1,
-                                            ngx_queues_store_claim_parse,
-                                            done, data);
-    if (call == NULL) {
-        return NGX_ERROR;
+    u_char      *p;
+    ngx_uint_t   i;
+
+    p = ngx_queues_encode_reserve(encoder, tokens->count
+                                           * (NGX_QUEUES_BASE_DECIMAL_MAX + 1));
+    if (p == NULL) {
+        return;
     }
 
-    (void) ngx_queues_store_claim_args(args, buf, &claim->id, claim,
-                                       call->token);
-
-    ngx_str_set(&args[NGX_QUEUES_STORE_CLAIM_ARGS], "new");
-
-    return ngx_queues_store_call_start(call, "push_claim", args,
-                                       NGX_QUEUES_STORE_CLAIM_ARGS
-                                       + (claim->new_only != 0));
-}
-
-
-ngx_int_t
-ngx_queues_store_push_settle(ngx_str_t *root,
-    ngx_queues_store_settle_t *settle, ngx_queues_store_claim_t *claim,
-    ngx_queues_store_done_pt done, void *data)
-{
-    u_char                   *p, *outcome;
-    u_char                    buf[6 * NGX_QUEUES_BASE_DECIMAL_MAX
-                                  + NGX_QUEUES_BASE_SHORT_LEN
-                                  + NGX_QUEUES_STORE_BATCH_MAX
-                                    * (NGX_QUEUES_STORE_SPOT_MAX + 1
-                                       + 2 * NGX_QUEUES_BASE_DECIMAL_MAX)];
-    ngx_int_t                 rc;
-    ngx_str_t                 args[NGX_QUEUES_STORE_SETTLE_ARGS
-                                   + NGX_QUEUES_STORE_BATCH_MAX
-                                     * NGX_QUEUES_STORE_FAILED_ARGS];
-    ngx_uint_t                n;
-    ngx_queues_store_call_t  *call;
-
-    /* a delivery is of one claim */
-
-    if (settle->nok + settle->nfailed > NGX_QUEUES_STORE_BATCH_MAX) {
-        return NGX_ERROR;
-    }
-
-    outcome = ngx_queues_store_outcome(&args[8], settle);
-    if (outcome == NULL) {
-        return NGX_ERROR;
-    }
-
-    call = ngx_queues_store_delivery_create(root, &settle->id, claim, 1,
-                                            ngx_queues_store_settle_parse,
-                                            done, data);
-    if (call == NULL) {
-        ngx_free(outcome);
-        return NGX_ERROR;
-    }
-
-    p = ngx_queues_store_claim_args(args, buf, &settle->id, claim,
-                                    call->token);
-    p = ngx_queues_store_number_arg(&args[5], p, settle->token);
-    p = ngx_queues_store_short_arg(&args[6], p, settle->place.queue);
-    p = ngx_queues_store_number_arg(&args[7], p, settle->place.generation);
-    p = ngx_queues_store_number_arg(&args[9], p,
-                                    settle->undo ? -1
-                                                 : (int64_t) settle->window);
-    p = ngx_queues_store_spots_arg(&args[10], p, settle->ok, settle->nok);
-
-    n = NGX_QUEUES_STORE_SETTLE_ARGS;
-    n += ngx_queues_store_failed_args(&args[n], p, settle);
-
-    rc = ngx_queues_store_call_start(call, "push_settle", args, n);
-
-    ngx_free(outcome);
-
-    return rc;
-}
-
-
-ngx_queues_store_call_t *
-ngx_queues_store_delivery_create(ngx_str_t *root, ngx_str_t *id,
-    ngx_queues_store_claim_t *claim, ngx_uint_t nclaims,
-    ngx_queues_store_parse_pt parse, ngx_queues_store_done_pt done,
-    void *data)
-{
-    uint64_t                  token;
-    ngx_queues_store_call_t  *call;
-
-    token = 0;
-
-    if (claim && ngx_queues_store_token(&token) != NGX_OK) {
-        return NULL;
-    }
-
-    call = ngx_queues_store_call_create(root, parse, done, data);
-    if (call == NULL) {
-        return NULL;
-    }
-
-    if (claim) {
-        call->claims = nclaims;
-        call->token = token;
-        call->late = ngx_queues_store_claim_late;
-
-        ngx_memcpy(call->id, id->data,
-                   ngx_min(id->len, NGX_QUEUES_BASE_SHORT_LEN));
-    }
-
-    return call;
-}
-
-
-u_char *
-ngx_queues_store_claim_args(ngx_str_t *args, u_char *p, ngx_str_t *id,
-    ngx_queues_store_claim_t *claim, uint64_t token)
-{
-    ngx_uint_t  i;
-
-    args[0] = *id;
-
-    if (claim == NULL) {
-        for (i = 1; i < NGX_QUEUES_STORE_CLAIM_ARGS; i++) {
-            ngx_str_set(&args[i], "");
+    for (i = 0; i < tokens->count; i++) {
+        if (i) {
+            *p++ = ' ';
         }
 
-        return p;
+        p = ngx_queues_base_decimal_print(p,
+                                  ngx_queues_store_nth_token(tokens->first, i));
     }
 
-    args[1] = claim->worker;
-    p = ngx_queues_store_number_arg(&args[2], p, (int64_t) claim->fence);
-    p = ngx_queues_store_number_arg(&args[3], p, (int64_t) claim->version);
-
-    return ngx_queues_store_number_arg(&args[4], p, (int64_t) token);
+    ngx_queues_encode_commit(encoder, p);
 }
 
 
-/* "u", "+" or "[u+-]CLASS STATUS MESSAGE", in memory that the caller frees */
-
-static u_char *
-ngx_queues_store_outcome(ngx_str_t *arg, ngx_queues_store_settle_t *settle)
+static void
+ngx_queues_store_new_only_encode(ngx_queues_encoder_t *encoder,
+    const ngx_queues_column_t *column, const void *member)
 {
-    u_char  *p, *start;
+    static ngx_str_t  word = ngx_string("new");
 
-    start = ngx_alloc(sizeof("-  ") - 1 + settle->class.len
-                      + NGX_QUEUES_BASE_DECIMAL_MAX + settle->message.len,
-                      ngx_cycle->log);
-    if (start == NULL) {
-        return NULL;
+    if (*(const ngx_uint_t *) member) {
+        ngx_queues_encode_text(encoder, &word);
     }
-
-    p = start;
-
-    if (settle->undo) {
-        *p++ = 'u';
-
-    } else {
-        *p++ = settle->success ? '+' : '-';
-    }
-
-    if (*start == '-' || settle->message.len) {
-        p = ngx_cpymem(p, settle->class.data, settle->class.len);
-        *p++ = ' ';
-        p = ngx_queues_base_decimal_print(p, settle->status);
-        *p++ = ' ';
-        p = ngx_cpymem(p, settle->message.data, settle->message.len);
-    }
-
-    arg->data = start;
-    arg->len = p - start;
-
-    return start;
 }
 
 
-u_char *
-ngx_queues_store_spots_arg(ngx_str_t *arg, u_char *p,
-    ngx_queues_base_spot_t *spots, ngx_uint_t n)
-{
-    ngx_str_t   id;
-    ngx_uint_t  i;
+/* "u", "+" or "[u+-]CLASS STATUS MESSAGE" */
 
-    arg->data = p;
+static void
+ngx_queues_store_outcome_encode(ngx_queues_encoder_t *encoder,
+    const ngx_queues_column_t *column, const void *member)
+{
+    const ngx_queues_store_outcome_t *outcome = member;
+
+    u_char  *p;
+
+    p = ngx_queues_encode_reserve(encoder, sizeof("-  ") + outcome->class.len
+                                           + NGX_QUEUES_BASE_DECIMAL_MAX
+                                           + outcome->message.len);
+    if (p == NULL) {
+        return;
+    }
+
+    *p++ = outcome->undo ? 'u' : outcome->success ? '+' : '-';
+
+    if (p[-1] == '-' || outcome->message.len) {
+        p = ngx_cpymem(p, outcome->class.data, outcome->class.len);
+        *p++ = ' ';
+        p = ngx_queues_base_decimal_print(p, outcome->status);
+        *p++ = ' ';
+        p = ngx_cpymem(p, outcome->message.data, outcome->message.len);
+    }
+
+    ngx_queues_encode_commit(encoder, p);
+}
+
+
+/* One argument of space-separated ids; the spots are "stride" bytes apart. */
+
+static void
+ngx_queues_store_join_spots(ngx_queues_encoder_t *encoder, void *spots,
+    ngx_uint_t n, size_t stride)
+{
+    u_char      *p;
+    ngx_str_t    id;
+    ngx_uint_t   i;
+
+    p = ngx_queues_encode_reserve(encoder, n * (NGX_QUEUES_STORE_SPOT_MAX + 1));
+    if (p == NULL) {
+        return;
+    }
 
     for (i = 0; i < n; i++) {
         if (i) {
             *p++ = ' ';
         }
 
-        p = ngx_queues_store_spot_arg(&id, p, &spots[i]);
+        p = ngx_queues_store_spot_arg(&id, p, spots);
+        spots = (u_char *) spots + stride;
     }
 
-    arg->len = p - arg->data;
-
-    return p;
+    ngx_queues_encode_commit(encoder, p);
 }
 
 
-/* ms count ids, of those that follow one another and have the same */
-
-static ngx_uint_t
-ngx_queues_store_failed_args(ngx_str_t *args, u_char *p,
-    ngx_queues_store_settle_t *settle)
+static void
+ngx_queues_store_message_ids_encode(ngx_queues_encoder_t *encoder,
+    const ngx_queues_column_t *column, const void *member)
 {
-    ngx_str_t                   id, *ids;
-    ngx_uint_t                  i, n;
-    ngx_queues_store_failed_t  *f;
+    const ngx_queues_list_t *spots = member;
 
-    if (settle->undo) {
-        return 0;
-    }
+    ngx_queues_store_join_spots(encoder, spots->elts, spots->nelts,
+                                sizeof(ngx_queues_base_spot_t));
+}
 
-    n = 0;
-    ids = NULL;
 
-    for (i = 0; i < settle->nfailed; i++) {
-        f = &settle->failed[i];
+/* ms, count and ids, for each run of messages that share the first two */
 
-        if (i && f[-1].ms == f->ms && f[-1].count == f->count) {
-            *p++ = ' ';
+static void
+ngx_queues_store_retries_encode(ngx_queues_encoder_t *encoder,
+    const ngx_queues_column_t *column, const void *member)
+{
+    const ngx_queues_list_t *list = member;
+    ngx_queues_store_failed_t *failed = list->elts;
 
-        } else {
-            p = ngx_queues_store_number_arg(&args[n++], p, (int64_t) f->ms);
-            p = ngx_queues_store_number_arg(&args[n++], p,
-                                            (int64_t) f->count);
-            ids = &args[n++];
-            ids->data = p;
+    ngx_uint_t  first, end;
+
+    for (first = 0; first < list->nelts; first = end) {
+        end = first + 1;
+
+        while (end < list->nelts && failed[end].ms == failed[first].ms
+               && failed[end].count == failed[first].count)
+        {
+            end++;
         }
 
-        p = ngx_queues_store_spot_arg(&id, p, &f->spot);
-        ids->len = p - ids->data;
+        ngx_queues_encode_int(encoder, (int64_t) failed[first].ms);
+        ngx_queues_encode_int(encoder, (int64_t) failed[first].count);
+        ngx_queues_store_join_spots(encoder, &failed[first].spot, end - first,
+                                    sizeof(ngx_queues_store_failed_t));
     }
-
-    return n;
 }
 
+
+/* Reads one claim: its status, the time, and what that status has. */
 
 static ngx_int_t
-ngx_queues_store_claim_parse(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
+ngx_queues_store_claimed_parse(ngx_queues_store_call_t *call,
+    ngx_queues_redis_reply_t *reply, ngx_queues_redis_reply_t *elts,
+    ngx_uint_t n, ngx_queues_list_t *claims)
 {
-    if (ngx_queues_store_claimed(call, reply, 0, result) != NGX_OK
-        || result->claim == NGX_QUEUES_STORE_CLAIM_NONE)
+    ngx_queues_store_claiming_t *context = call->context;
+
+    ngx_queues_decoder_t         decoder = { .pool = reply->pool };
+    ngx_queues_redis_reply_t     part;
+    ngx_queues_store_result_t    result = { .code = NGX_QUEUES_STORE_OK };
+    ngx_queues_store_claimed_t  *claimed;
+
+    claimed = (ngx_queues_store_claimed_t *) claims->elts + claims->nelts;
+    claimed->token = ngx_queues_store_nth_token(call->token, claims->nelts);
+
+    claims->nelts++;
+
+    if (n < 2
+        || ngx_queues_store_unsigned(&elts[0], &claimed->status) != NGX_OK
+        || ngx_queues_store_unsigned(&elts[1], &claimed->now) != NGX_OK
+        || (!context->nclaims
+            && claimed->status != NGX_QUEUES_STORE_CLAIM_NONE))
     {
         return NGX_ERROR;
     }
 
-    return NGX_OK;
-}
-
-
-/* settled, and what came of the claim */
-
-static ngx_int_t
-ngx_queues_store_settle_parse(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
-{
-    int64_t  settled;
-
-    if (ngx_queues_store_claimed(call, reply, 1, result) != NGX_OK) {
-        return NGX_ERROR;
-    }
-
-    /* one that was settled before is settled as well */
-
-    return ngx_queues_store_integer(&reply->elts[0], &settled);
-}
-
-
-/* code now, and what goes with the code */
-
-ngx_int_t
-ngx_queues_store_claimed(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_uint_t from,
-    ngx_queues_store_result_t *result)
-{
-    uint64_t                   code;
-    ngx_uint_t                 n;
-    ngx_queues_redis_reply_t  *elt;
-
-    if (reply->type != NGX_QUEUES_REDIS_ARRAY
-        || reply->nelts < from + NGX_QUEUES_STORE_CLAIM_ELTS)
-    {
-        return NGX_ERROR;
-    }
-
-    elt = reply->elts + from;
-
-    if (ngx_queues_store_unsigned(&elt[0], &code) != NGX_OK
-        || ngx_queues_store_unsigned(&elt[1], &result->now) != NGX_OK
-        || (!call->claims && code != NGX_QUEUES_STORE_CLAIM_NONE))
-    {
-        return NGX_ERROR;
-    }
-
-    result->claim = (ngx_uint_t) code;
-
-    from += NGX_QUEUES_STORE_CLAIM_ELTS;
-    elt += NGX_QUEUES_STORE_CLAIM_ELTS;
-    n = reply->nelts - from;
-
-    switch (code) {
+    switch (claimed->status) {
 
     case NGX_QUEUES_STORE_CLAIMED:
-        return ngx_queues_store_claimed_messages(reply, from, result);
 
-    case NGX_QUEUES_STORE_CLAIM_LOST:
-    case NGX_QUEUES_STORE_CLAIM_NONE:
-        return n == 0 ? NGX_OK : NGX_ERROR;
+        /* the queue's visibility timeout, then the reply of receive */
 
-    case NGX_QUEUES_STORE_CLAIM_CHANGED:
+        part = *reply;
+        part.elts = elts;
+        part.nelts = n;
 
-        if (ngx_queues_store_jobs_parse(reply, from, result) != NGX_OK
-            || result->njobs != 1)
+        result.reply = &claimed->received;
+
+        if (n == 2
+            || ngx_queues_store_integer(&elts[2], &claimed->visibility)
+               != NGX_OK
+            || ngx_queues_store_messages_parse(&part, 3, &result) != NGX_OK)
         {
             return NGX_ERROR;
         }
 
-        return NGX_OK;
+        claimed->place = result.place;
+
+        return (claimed->received.nmessages <= NGX_QUEUES_STORE_BATCH_MAX)
+               ? NGX_OK : NGX_ERROR;
+
+    case NGX_QUEUES_STORE_CLAIM_LOST:
+    case NGX_QUEUES_STORE_CLAIM_NONE:
+        return n == 2 ? NGX_OK : NGX_ERROR;
+
+    case NGX_QUEUES_STORE_CLAIM_CHANGED:
+        decoder.pos = elts + 2;
+        decoder.end = elts + n;
+
+        return (ngx_queues_decode(&decoder, ngx_queues_store_job_columns,
+                                  &claimed->job)
+                == NGX_OK
+                && decoder.pos == decoder.end) ? NGX_OK : NGX_ERROR;
 
     case NGX_QUEUES_STORE_CLAIM_FULL:
-        return n == 1 ? ngx_queues_store_integer(elt, &result->next)
-                      : NGX_ERROR;
+        return (n == 3)
+               ? ngx_queues_store_integer(&elts[2], &claimed->received.next)
+               : NGX_ERROR;
 
     default:
         return NGX_ERROR;
@@ -363,74 +241,289 @@ ngx_queues_store_claimed(ngx_queues_store_call_t *call,
 }
 
 
-/* the queue's visibility, then as receive answers */
+/* Sets result->reply to an empty list.  Every reply starts with a number. */
 
 static ngx_int_t
-ngx_queues_store_claimed_messages(ngx_queues_redis_reply_t *reply,
-    ngx_uint_t from, ngx_queues_store_result_t *result)
+ngx_queues_store_claims_create(ngx_queues_redis_reply_t *reply,
+    ngx_uint_t capacity, ngx_queues_store_result_t *result)
 {
-    if (from == reply->nelts
-        || ngx_queues_store_integer(&reply->elts[from], &result->visibility)
-           != NGX_OK
-        || ngx_queues_store_messages_parse(reply, from + 1, result) != NGX_OK
-        || result->nmessages > NGX_QUEUES_STORE_BATCH_MAX)
+    ngx_queues_list_t  *claims;
+
+    if (reply->type != NGX_QUEUES_REDIS_ARRAY || reply->nelts == 0
+        || reply->elts[0].type != NGX_QUEUES_REDIS_INTEGER)
     {
         return NGX_ERROR;
     }
 
+    claims = ngx_pcalloc(reply->pool, sizeof(ngx_queues_list_t)
+                         + capacity * sizeof(ngx_queues_store_claimed_t));
+    if (claims == NULL) {
+        return NGX_ERROR;
+    }
+
+    claims->elts = &claims[1];
+    result->reply = claims;
+
     return NGX_OK;
 }
+
+
+static ngx_int_t
+ngx_queues_store_claim_parse(ngx_queues_store_call_t *call,
+    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
+{
+    if (ngx_queues_store_claims_create(reply, 1, result) != NGX_OK
+        || reply->elts[0].integer == NGX_QUEUES_STORE_CLAIM_NONE)
+    {
+        return NGX_ERROR;
+    }
+
+    return ngx_queues_store_claimed_parse(call, reply, reply->elts,
+                                          reply->nelts, result->reply);
+}
+
+
+/* whether the delivery was still open, which does not matter; then a claim */
+
+static ngx_int_t
+ngx_queues_store_settle_parse(ngx_queues_store_call_t *call,
+    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
+{
+    if (ngx_queues_store_claims_create(reply, 1, result) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    return ngx_queues_store_claimed_parse(call, reply, reply->elts + 1,
+                                          reply->nelts - 1, result->reply);
+}
+
+
+/* how many were still open; then each claim, after its number of elements */
+
+static ngx_int_t
+ngx_queues_store_done_parse(ngx_queues_store_call_t *call,
+    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
+{
+    ngx_queues_store_claiming_t *context = call->context;
+
+    uint64_t            n;
+    ngx_uint_t          i;
+    ngx_queues_list_t  *claims;
+
+    if (ngx_queues_store_claims_create(reply, context->nclaims, result)
+        != NGX_OK
+        || reply->elts[0].integer < 0)
+    {
+        return NGX_ERROR;
+    }
+
+    claims = result->reply;
+
+    for (i = 1; i < reply->nelts; i += 1 + (ngx_uint_t) n) {
+
+        if (claims->nelts == context->nclaims
+            || ngx_queues_store_unsigned(&reply->elts[i], &n) != NGX_OK
+            || n > reply->nelts - i - 1
+            || ngx_queues_store_claimed_parse(call, reply, reply->elts + i + 1,
+                                              (ngx_uint_t) n, claims)
+               != NGX_OK)
+        {
+            return NGX_ERROR;
+        }
+    }
+
+    return (claims->nelts || context->nclaims == 0) ? NGX_OK : NGX_ERROR;
+}
+
+
+static const ngx_queues_codec_t
+    ngx_queues_codec_TOKENS = { ngx_queues_store_tokens_encode, NULL },
+    ngx_queues_codec_NEW_ONLY = { ngx_queues_store_new_only_encode, NULL },
+    ngx_queues_codec_OUTCOME = { ngx_queues_store_outcome_encode, NULL },
+    ngx_queues_codec_RETRIES = { ngx_queues_store_retries_encode, NULL },
+    ngx_queues_codec_MESSAGE_IDS = { ngx_queues_store_message_ids_encode,
+                                     NULL };
+
+
+static const ngx_queues_column_t  ngx_queues_store_push_claim_args[] = {
+    ngx_queues_column(ngx_queues_store_claim_t, id, TEXT),
+    ngx_queues_column(ngx_queues_store_claim_t, worker, TEXT),
+    ngx_queues_column(ngx_queues_store_claim_t, fencing_token, INT),
+    ngx_queues_column(ngx_queues_store_claim_t, version, INT),
+    ngx_queues_column(ngx_queues_store_claim_t, tokens, TOKENS),
+    ngx_queues_column(ngx_queues_store_claim_t, new_only, NEW_ONLY),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_function_t  ngx_queues_store_push_claim_function = {
+    .name = "push_claim",
+    .args = ngx_queues_store_push_claim_args,
+    .parse = ngx_queues_store_claim_parse
+};
+
+
+static const ngx_queues_column_t  ngx_queues_store_next_claim[] = {
+    ngx_queues_column(ngx_queues_store_claim_t, id, TEXT),
+    ngx_queues_column(ngx_queues_store_claim_t, worker, TEXT),
+    ngx_queues_column(ngx_queues_store_claim_t, fencing_token, INT),
+    ngx_queues_column(ngx_queues_store_claim_t, version, INT),
+    ngx_queues_column(ngx_queues_store_claim_t, tokens, TOKENS),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_settle_args[] = {
+    ngx_queues_column_struct(ngx_queues_store_settle_t, claim,
+                             ngx_queues_store_next_claim),
+    ngx_queues_column(ngx_queues_store_settle_t, token, UINT),
+    ngx_queues_column(ngx_queues_store_settle_t, place.queue, SHORT_ID),
+    ngx_queues_column(ngx_queues_store_settle_t, place.generation, UINT),
+    ngx_queues_column(ngx_queues_store_settle_t, outcome, OUTCOME),
+    ngx_queues_column(ngx_queues_store_settle_t, concurrency_limit, INT),
+    ngx_queues_column(ngx_queues_store_settle_t, acknowledged, MESSAGE_IDS),
+    ngx_queues_column(ngx_queues_store_settle_t, failed, RETRIES),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_function_t  ngx_queues_store_push_settle_function = {
+    .name = "push_settle",
+    .args = ngx_queues_store_settle_args,
+    .parse = ngx_queues_store_settle_parse
+};
+
+
+static const ngx_queues_column_t  ngx_queues_store_delivered_columns[] = {
+    ngx_queues_column(ngx_queues_store_delivered_t, token, UINT),
+    ngx_queues_column(ngx_queues_store_delivered_t, acknowledged, MESSAGE_IDS),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_done_args[] = {
+    ngx_queues_column_struct(ngx_queues_store_handled_t, claim,
+                             ngx_queues_store_next_claim),
+    ngx_queues_column(ngx_queues_store_handled_t, concurrency_limit, INT),
+    ngx_queues_column(ngx_queues_store_handled_t, place.queue, SHORT_ID),
+    ngx_queues_column(ngx_queues_store_handled_t, place.generation, UINT),
+    ngx_queues_column(ngx_queues_store_handled_t, messages, UINT),
+    ngx_queues_column_rows(ngx_queues_store_handled_t, deliveries, ROWS,
+                           ngx_queues_store_delivered_t,
+                           ngx_queues_store_delivered_columns),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_function_t  ngx_queues_store_push_done_function = {
+    .name = "push_done",
+    .args = ngx_queues_store_done_args,
+    .parse = ngx_queues_store_done_parse
+};
 
 
 static void
 ngx_queues_store_claim_late(ngx_queues_store_call_t *call,
     ngx_queues_store_result_t *result)
 {
-    ngx_str_t                   id;
-    ngx_uint_t                  i;
-    ngx_queues_store_result_t  *r;
+    ngx_queues_list_t *claims = result->reply;
+    ngx_queues_store_claimed_t *claimed = claims->elts;
+    ngx_queues_store_claiming_t *context = call->context;
 
-    id.data = call->id;
-    id.len = NGX_QUEUES_BASE_SHORT_LEN;
+    ngx_uint_t  i;
 
-    r = result;
-
-    for (i = 0; i == 0 || i < result->nclaims; i++) {
-
-        if (i) {
-            r = &result->others[i - 1];
-        }
-
-        if (r->nmessages) {
-            (void) ngx_queues_store_push_undo(&call->root, &id, r,
-                                              ngx_queues_store_undo_done,
-                                              NULL);
+    for (i = 0; i < claims->nelts; i++) {
+        if (claimed[i].received.nmessages) {
+            (void) ngx_queues_store_push_undo(&call->root, context->id,
+                                              &claimed[i],
+                                              ngx_queues_store_undo_done, NULL);
         }
     }
 }
 
 
+/* Completes the claim, which is the start of the arguments, and calls. */
+
+static ngx_int_t
+ngx_queues_store_claim_start(const ngx_queues_function_t *function,
+    ngx_str_t *root, ngx_queues_store_claim_t *claim,
+    ngx_queues_store_done_pt done, void *data)
+{
+    ngx_queues_store_call_t      *call;
+    ngx_queues_store_claiming_t  *context;
+
+    if (claim->tokens.count == 0) {
+        *claim = (ngx_queues_store_claim_t) {
+            .id = claim->id, .worker = ngx_string(""), .fencing_token = -1,
+            .version = -1
+        };
+
+    } else if (ngx_queues_store_token(&claim->tokens.first) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    call = ngx_queues_store_prepare(function, root, sizeof(*context), done,
+                                    data);
+    if (call == NULL) {
+        return NGX_ERROR;
+    }
+
+    if (claim->tokens.count) {
+        call->token = claim->tokens.first;
+        call->late = ngx_queues_store_claim_late;
+
+        context = call->context;
+        context->nclaims = claim->tokens.count;
+
+        ngx_memcpy(context->id, claim->id.data,
+                   ngx_min(claim->id.len, sizeof(context->id)));
+    }
+
+    return ngx_queues_store_start(call, claim);
+}
+
+
 ngx_int_t
-ngx_queues_store_push_undo(ngx_str_t *root, ngx_str_t *id,
-    ngx_queues_store_result_t *result, ngx_queues_store_done_pt done,
+ngx_queues_store_push_claim(ngx_str_t *root, ngx_queues_store_claim_t *claim,
+    ngx_queues_store_done_pt done, void *data)
+{
+    return ngx_queues_store_claim_start(&ngx_queues_store_push_claim_function,
+                                        root, claim, done, data);
+}
+
+
+ngx_int_t
+ngx_queues_store_push_settle(ngx_str_t *root, ngx_queues_store_settle_t *settle,
+    ngx_queues_store_done_pt done, void *data)
+{
+    return ngx_queues_store_claim_start(&ngx_queues_store_push_settle_function,
+                                        root, &settle->claim, done, data);
+}
+
+
+ngx_int_t
+ngx_queues_store_push_done(ngx_str_t *root, ngx_queues_store_handled_t *handled,
+    ngx_queues_store_done_pt done, void *data)
+{
+    return ngx_queues_store_claim_start(&ngx_queues_store_push_done_function,
+                                        root, &handled->claim, done, data);
+}
+
+
+ngx_int_t
+ngx_queues_store_push_undo(ngx_str_t *root, u_char *id,
+    ngx_queues_store_claimed_t *claimed, ngx_queues_store_done_pt done,
     void *data)
 {
     ngx_uint_t                 i;
     ngx_queues_base_spot_t     spots[NGX_QUEUES_STORE_BATCH_MAX];
-    ngx_queues_store_settle_t  settle;
+    ngx_queues_store_settle_t  settle = {
+        .claim.id = { NGX_QUEUES_BASE_SHORT_LEN, id },
+        .token = claimed->token,
+        .place = claimed->place,
+        .outcome.undo = 1,
+        .concurrency_limit = -1,
+        .acknowledged = { spots, claimed->received.nmessages }
+    };
 
-    ngx_memzero(&settle, sizeof(ngx_queues_store_settle_t));
-
-    settle.id = *id;
-    settle.place = result->place;
-    settle.token = result->token;
-    settle.undo = 1;
-    settle.ok = spots;
-    settle.nok = ngx_min(result->nmessages, NGX_QUEUES_STORE_BATCH_MAX);
-
-    for (i = 0; i < settle.nok; i++) {
-        spots[i] = result->messages[i].spot;
+    for (i = 0; i < claimed->received.nmessages; i++) {
+        spots[i] = claimed->received.messages[i].spot;
     }
 
-    return ngx_queues_store_push_settle(root, &settle, NULL, done, data);
+    return ngx_queues_store_push_settle(root, &settle, done, data);
 }

@@ -1,28 +1,17 @@
 
 /*
- * Who delivers: the workers of all nodes, and what each owns in a project.
+ * The column types of push, and the functions that decide who delivers: the
+ * workers of all nodes, and what each owns in a project.
  */
 
+#include "ngx_queues_store_push.h"
 #include "../core/ngx_queues_store_call.h"
 #include "../maintenance/ngx_queues_store_maintain.h"
 
 
-#define NGX_QUEUES_STORE_JOIN_ELTS   4     /* before the workers */
-#define NGX_QUEUES_STORE_SYNC_ELTS   6     /* before what is released */
-#define NGX_QUEUES_STORE_JOB_ELTS    13
-
-
-static ngx_int_t ngx_queues_store_join_parse(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result);
-static ngx_int_t ngx_queues_store_pushes_parse(
-    ngx_queues_redis_reply_t *reply, ngx_uint_t from,
-    ngx_queues_store_result_t *result);
-static ngx_int_t ngx_queues_store_sync_parse(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result);
-static ngx_int_t ngx_queues_store_strings(ngx_queues_redis_reply_t *reply,
-    ngx_uint_t from, ngx_uint_t n, ngx_str_t **strings);
-static ngx_int_t ngx_queues_store_job_elts(ngx_queues_redis_reply_t *elts,
-    ngx_queues_store_job_t *job);
+/* the engine computes with a job's numbers, so they are checked */
+typedef int64_t  ngx_queues_POSITIVE_t;
+typedef int64_t  ngx_queues_BATCH_SIZE_t;
 
 
 static ngx_queues_store_push_seen_pt  ngx_queues_store_push_handler;
@@ -44,302 +33,216 @@ ngx_queues_store_push_saw(ngx_str_t *root, int64_t active)
 }
 
 
-ngx_int_t
-ngx_queues_store_push_join(ngx_str_t *worker, uint64_t since,
-    ngx_uint_t limit, ngx_queues_store_done_pt done, void *data)
+static void
+ngx_queues_store_paused_encode(ngx_queues_encoder_t *encoder,
+    const ngx_queues_column_t *column, const void *member)
 {
-    u_char     *p;
-    u_char      buf[2 * NGX_QUEUES_BASE_DECIMAL_MAX];
-    ngx_str_t   args[3];
+    static ngx_str_t  active = ngx_string("a"), paused = ngx_string("p");
 
-    args[0] = *worker;
-    p = ngx_queues_store_number_arg(&args[1], buf, (int64_t) since);
-    (void) ngx_queues_store_number_arg(&args[2], p, limit);
-
-    return ngx_queues_store_push_call("push_join", args, 3,
-                                      ngx_queues_store_join_parse, done, data);
-}
-
-
-ngx_int_t
-ngx_queues_store_push_leave(ngx_str_t *worker, ngx_queues_store_done_pt done,
-    void *data)
-{
-    return ngx_queues_store_push_call("push_leave", worker, 1,
-                                      ngx_queues_store_integer_parse, done,
-                                      data);
-}
-
-
-ngx_int_t
-ngx_queues_store_push_call(const char *function, ngx_str_t *args,
-    ngx_uint_t nargs, ngx_queues_store_parse_pt parse,
-    ngx_queues_store_done_pt done, void *data)
-{
-    /* it is no project: nothing is due there */
-
-    return ngx_queues_store_call(function, ngx_queues_store_push_key(), args,
-                                 nargs, NGX_QUEUES_STORE_READS, parse, done,
-                                 data);
-}
-
-
-ngx_int_t
-ngx_queues_store_push_sync(ngx_str_t *root, ngx_str_t *worker,
-    ngx_uint_t want, ngx_str_t *adopt, ngx_queues_store_done_pt done,
-    void *data)
-{
-    u_char     buf[NGX_QUEUES_BASE_DECIMAL_MAX];
-    ngx_str_t  args[3];
-
-    args[0] = *worker;
-    (void) ngx_queues_store_number_arg(&args[1], buf, want);
-
-    if (adopt) {
-        args[2] = *adopt;
-    }
-
-    return ngx_queues_store_call("push_sync", root, args, adopt ? 3 : 2,
-                                 NGX_QUEUES_STORE_READS,
-                                 ngx_queues_store_sync_parse, done, data);
-}
-
-
-ngx_int_t
-ngx_queues_store_push_decline(ngx_str_t *root, ngx_queues_store_claim_t *claim,
-    const char *reason, ngx_queues_store_done_pt done, void *data)
-{
-    u_char     *p;
-    u_char      buf[2 * NGX_QUEUES_BASE_DECIMAL_MAX];
-    ngx_str_t   args[4];
-
-    args[0] = claim->id;
-    p = ngx_queues_store_number_arg(&args[1], buf, (int64_t) claim->fence);
-    (void) ngx_queues_store_number_arg(&args[2], p, (int64_t) claim->version);
-    args[3].data = (u_char *) reason;
-    args[3].len = ngx_strlen(reason);
-
-    return ngx_queues_store_call("push_decline", root, args, 4,
-                                 NGX_QUEUES_STORE_READS,
-                                 ngx_queues_store_integer_parse, done, data);
-}
-
-
-/* since more next nworkers, the workers, then pairs of root and active */
-
-static ngx_int_t
-ngx_queues_store_join_parse(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
-{
-    int64_t   more;
-    uint64_t  n;
-
-    if (reply->type != NGX_QUEUES_REDIS_ARRAY
-        || reply->nelts < NGX_QUEUES_STORE_JOIN_ELTS
-        || ngx_queues_store_unsigned(&reply->elts[0], &result->since) != NGX_OK
-        || ngx_queues_store_integer(&reply->elts[1], &more) != NGX_OK
-        || ngx_queues_store_integer(&reply->elts[2], &result->next) != NGX_OK
-        || ngx_queues_store_unsigned(&reply->elts[3], &n) != NGX_OK
-        || n > reply->nelts - NGX_QUEUES_STORE_JOIN_ELTS
-        || ngx_queues_store_strings(reply, NGX_QUEUES_STORE_JOIN_ELTS,
-                                    (ngx_uint_t) n, &result->workers)
-           != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    result->more = (more != 0);
-    result->nworkers = (ngx_uint_t) n;
-
-    return ngx_queues_store_pushes_parse(reply, NGX_QUEUES_STORE_JOIN_ELTS
-                                                + result->nworkers, result);
+    ngx_queues_encode_text(encoder,
+                           *(const ngx_uint_t *) member ? &paused : &active);
 }
 
 
 static ngx_int_t
-ngx_queues_store_pushes_parse(ngx_queues_redis_reply_t *reply,
-    ngx_uint_t from, ngx_queues_store_result_t *result)
+ngx_queues_store_paused_decode(ngx_queues_decoder_t *decoder,
+    const ngx_queues_column_t *column, void *member)
 {
-    ngx_uint_t                  i, n;
-    ngx_queues_redis_reply_t   *elt;
-    ngx_queues_store_pushes_t  *pushes;
+    ngx_str_t  state;
 
-    n = reply->nelts - from;
-
-    if (n % 2) {
+    if (ngx_queues_codec_TEXT.decode(decoder, column, &state) != NGX_OK) {
         return NGX_ERROR;
     }
 
-    n /= 2;
-
-    if (n == 0) {
-        return NGX_OK;
-    }
-
-    pushes = ngx_pcalloc(reply->pool, n * sizeof(ngx_queues_store_pushes_t));
-    if (pushes == NULL) {
-        return NGX_ERROR;
-    }
-
-    elt = reply->elts + from;
-
-    for (i = 0; i < n; i++) {
-        if (ngx_queues_store_string(elt++, &pushes[i].root) != NGX_OK
-            || ngx_queues_store_integer(elt++, &pushes[i].active) != NGX_OK
-            || pushes[i].active < 0)
-        {
-            return NGX_ERROR;
-        }
-    }
-
-    result->pushes = pushes;
-    result->npushes = n;
-
-    return NGX_OK;
-}
-
-
-/* active owned free renewed next nreleased, ids, then jobs */
-
-static ngx_int_t
-ngx_queues_store_sync_parse(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
-{
-    int64_t                    renewed;
-    uint64_t                   n;
-    ngx_queues_redis_reply_t  *elt;
-
-    elt = reply->elts;
-
-    if (reply->type != NGX_QUEUES_REDIS_ARRAY
-        || reply->nelts < NGX_QUEUES_STORE_SYNC_ELTS
-        || ngx_queues_store_integer(&elt[0], &result->active) != NGX_OK
-        || ngx_queues_store_integer(&elt[1], &result->owned) != NGX_OK
-        || ngx_queues_store_integer(&elt[2], &result->free) != NGX_OK
-        || ngx_queues_store_integer(&elt[3], &renewed) != NGX_OK
-        || ngx_queues_store_integer(&elt[4], &result->next) != NGX_OK
-        || ngx_queues_store_unsigned(&elt[5], &n) != NGX_OK
-        || n > reply->nelts - NGX_QUEUES_STORE_SYNC_ELTS
-        || ngx_queues_store_strings(reply, NGX_QUEUES_STORE_SYNC_ELTS,
-                                    (ngx_uint_t) n, &result->released)
-           != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    result->renewed = (renewed != 0);
-    result->nreleased = (ngx_uint_t) n;
-
-    return ngx_queues_store_jobs_parse(reply, NGX_QUEUES_STORE_SYNC_ELTS
-                                              + result->nreleased, result);
-}
-
-
-ngx_int_t
-ngx_queues_store_jobs_parse(ngx_queues_redis_reply_t *reply, ngx_uint_t from,
-    ngx_queues_store_result_t *result)
-{
-    ngx_uint_t                 i, n;
-    ngx_queues_redis_reply_t  *elt;
-
-    n = reply->nelts - from;
-
-    if (n % NGX_QUEUES_STORE_JOB_ELTS) {
-        return NGX_ERROR;
-    }
-
-    n /= NGX_QUEUES_STORE_JOB_ELTS;
-
-    if (n == 0) {
-        return NGX_OK;
-    }
-
-    result->jobs = ngx_pcalloc(reply->pool,
-                               n * sizeof(ngx_queues_store_job_t));
-    if (result->jobs == NULL) {
-        return NGX_ERROR;
-    }
-
-    elt = reply->elts + from;
-
-    for (i = 0; i < n; i++) {
-        if (ngx_queues_store_job_elts(elt, &result->jobs[i]) != NGX_OK) {
-            return NGX_ERROR;
-        }
-
-        elt += NGX_QUEUES_STORE_JOB_ELTS;
-    }
-
-    result->njobs = n;
-
-    return NGX_OK;
-}
-
-
-/*
- * K Q fence ver url to bs mc sec window x hd queue-name.  Whoever delivers
- * counts with these numbers, so they are looked at.
- */
-
-static ngx_int_t
-ngx_queues_store_job_elts(ngx_queues_redis_reply_t *elts,
-    ngx_queues_store_job_t *job)
-{
-    uint64_t                    window;
-    ngx_queues_store_target_t  *target;
-
-    target = &job->target;
-
-    if (ngx_queues_store_short(&elts[0], &job->id) != NGX_OK
-        || ngx_queues_store_short(&elts[1], &job->queue) != NGX_OK
-        || ngx_queues_store_unsigned(&elts[2], &job->fence) != NGX_OK
-        || ngx_queues_store_unsigned(&elts[3], &job->version) != NGX_OK
-        || ngx_queues_store_string(&elts[4], &target->url) != NGX_OK
-        || ngx_queues_store_integer(&elts[5], &target->timeout) != NGX_OK
-        || ngx_queues_store_integer(&elts[6], &target->batch) != NGX_OK
-        || ngx_queues_store_integer(&elts[7], &target->concurrency) != NGX_OK
-        || ngx_queues_store_string(&elts[8], &job->secrets) != NGX_OK
-        || ngx_queues_store_unsigned(&elts[9], &window) != NGX_OK
-        || ngx_queues_store_string(&elts[10], &job->format) != NGX_OK
-        || ngx_queues_store_string(&elts[11], &target->headers) != NGX_OK
-        || ngx_queues_store_string(&elts[12], &job->queue_name) != NGX_OK
-        || target->timeout < 1
-        || target->batch < 1
-        || target->batch > NGX_QUEUES_STORE_BATCH_MAX
-        || target->concurrency < 1)
-    {
-        return NGX_ERROR;
-    }
-
-    job->window = (ngx_uint_t) window;
+    *(ngx_uint_t *) member = (state.len && state.data[0] == 'p');
 
     return NGX_OK;
 }
 
 
 static ngx_int_t
-ngx_queues_store_strings(ngx_queues_redis_reply_t *reply, ngx_uint_t from,
-    ngx_uint_t n, ngx_str_t **strings)
+ngx_queues_store_failing_decode(ngx_queues_decoder_t *decoder,
+    const ngx_queues_column_t *column, void *member)
 {
-    ngx_str_t   *s;
-    ngx_uint_t   i;
+    uint64_t                          health;
+    ngx_queues_store_subscription_t  *s;
 
-    if (n == 0) {
-        return NGX_OK;
-    }
-
-    s = ngx_palloc(reply->pool, n * sizeof(ngx_str_t));
-    if (s == NULL) {
+    if (ngx_queues_codec_UINT.decode(decoder, column, &health) != NGX_OK) {
         return NGX_ERROR;
     }
 
-    for (i = 0; i < n; i++) {
-        if (ngx_queues_store_string(&reply->elts[from + i], &s[i]) != NGX_OK) {
-            return NGX_ERROR;
-        }
-    }
+    s = ngx_queue_data(member, ngx_queues_store_subscription_t, failing);
 
-    *strings = s;
+    s->failing = (health != 0);
+    s->unserved = (health == NGX_QUEUES_STORE_UNSERVED);
 
     return NGX_OK;
 }
+
+
+static ngx_int_t
+ngx_queues_store_push_id_decode(ngx_queues_decoder_t *decoder,
+    const ngx_queues_column_t *column, void *member)
+{
+    return (decoder->pos == decoder->end)
+           ? NGX_ERROR : ngx_queues_store_short(decoder->pos++, member);
+}
+
+
+static void
+ngx_queues_store_given_encode(ngx_queues_encoder_t *encoder,
+    const ngx_queues_column_t *column, const void *member)
+{
+    if (((const ngx_str_t *) member)->data) {
+        ngx_queues_encode_text(encoder, member);
+    }
+}
+
+
+static ngx_int_t
+ngx_queues_store_positive_decode(ngx_queues_decoder_t *decoder,
+    const ngx_queues_column_t *column, void *member)
+{
+    return (ngx_queues_codec_INT.decode(decoder, column, member) == NGX_OK
+            && *(int64_t *) member > 0) ? NGX_OK : NGX_ERROR;
+}
+
+
+static ngx_int_t
+ngx_queues_store_batch_size_decode(ngx_queues_decoder_t *decoder,
+    const ngx_queues_column_t *column, void *member)
+{
+    return (ngx_queues_store_positive_decode(decoder, column, member) == NGX_OK
+            && *(int64_t *) member <= NGX_QUEUES_STORE_BATCH_MAX)
+           ? NGX_OK : NGX_ERROR;
+}
+
+
+const ngx_queues_codec_t
+    ngx_queues_codec_IS_PAUSED = { ngx_queues_store_paused_encode,
+                                   ngx_queues_store_paused_decode },
+    ngx_queues_codec_IS_FAILING = { NULL, ngx_queues_store_failing_decode },
+    ngx_queues_codec_PUSH_ID = { NULL, ngx_queues_store_push_id_decode },
+    ngx_queues_codec_IF_GIVEN = { ngx_queues_store_given_encode, NULL };
+
+static const ngx_queues_codec_t
+    ngx_queues_codec_POSITIVE = { NULL, ngx_queues_store_positive_decode },
+    ngx_queues_codec_BATCH_SIZE = { NULL, ngx_queues_store_batch_size_decode };
+
+
+static const ngx_queues_column_t  ngx_queues_store_worker_column[] = {
+    ngx_queues_column_value(worker, TEXT),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_join_args[] = {
+    ngx_queues_column(ngx_queues_store_join_t, worker, TEXT),
+    ngx_queues_column(ngx_queues_store_join_t, since, UINT),
+    ngx_queues_column(ngx_queues_store_join_t, limit, UINT),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_push_project_columns[] = {
+    ngx_queues_column(ngx_queues_store_push_project_t, root, TEXT),
+    ngx_queues_column(ngx_queues_store_push_project_t, active, UINT),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_join_reply[] = {
+    ngx_queues_column(ngx_queues_store_joined_t, since, UINT),
+    ngx_queues_column(ngx_queues_store_joined_t, more, FLAG),
+    ngx_queues_column(ngx_queues_store_joined_t, next_expiry, INT),
+    ngx_queues_column_rows(ngx_queues_store_joined_t, workers, LIST, ngx_str_t,
+                           ngx_queues_store_worker_column),
+    ngx_queues_column_rows(ngx_queues_store_joined_t, projects, ROWS,
+                           ngx_queues_store_push_project_t,
+                           ngx_queues_store_push_project_columns),
+    ngx_queues_null_column
+};
+
+const ngx_queues_function_t  ngx_queues_store_push_join_function = {
+    .name = "push_join",
+    .flags = NGX_QUEUES_FUNCTION_READS,
+    .args = ngx_queues_store_join_args,
+    .reply = ngx_queues_store_join_reply,
+    .size = sizeof(ngx_queues_store_joined_t)
+};
+
+const ngx_queues_function_t  ngx_queues_store_push_leave_function = {
+    .name = "push_leave",
+    .flags = NGX_QUEUES_FUNCTION_READS,
+    .args = ngx_queues_store_worker_column
+};
+
+const ngx_queues_function_t  ngx_queues_store_push_note_function = {
+    .name = "push_note",
+    .flags = NGX_QUEUES_FUNCTION_READS,
+    .args = ngx_queues_store_push_project_columns
+};
+
+
+const ngx_queues_column_t  ngx_queues_store_job_columns[] = {
+    ngx_queues_column(ngx_queues_store_job_t, id, PUSH_ID),
+    ngx_queues_column(ngx_queues_store_job_t, queue, PUSH_ID),
+    ngx_queues_column(ngx_queues_store_job_t, fencing_token, UINT),
+    ngx_queues_column(ngx_queues_store_job_t, version, UINT),
+    ngx_queues_column(ngx_queues_store_job_t, target.url, TEXT),
+    ngx_queues_column(ngx_queues_store_job_t, target.timeout, POSITIVE),
+    ngx_queues_column(ngx_queues_store_job_t, target.batch, BATCH_SIZE),
+    ngx_queues_column(ngx_queues_store_job_t, target.concurrency, POSITIVE),
+    ngx_queues_column(ngx_queues_store_job_t, secrets, TEXT),
+    ngx_queues_column(ngx_queues_store_job_t, concurrency_limit, UINT),
+    ngx_queues_column(ngx_queues_store_job_t, format, TEXT),
+    ngx_queues_column(ngx_queues_store_job_t, target.headers, TEXT),
+    ngx_queues_column(ngx_queues_store_job_t, queue_name, TEXT),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_released_column[] = {
+    ngx_queues_column_value(id, TEXT),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_sync_args[] = {
+    ngx_queues_column(ngx_queues_store_sync_t, worker, TEXT),
+    ngx_queues_column(ngx_queues_store_sync_t, wanted, UINT),
+    ngx_queues_column(ngx_queues_store_sync_t, adopt, IF_GIVEN),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_sync_reply[] = {
+    ngx_queues_column(ngx_queues_store_synced_t, active, INT),
+    ngx_queues_column(ngx_queues_store_synced_t, owned, INT),
+    ngx_queues_column(ngx_queues_store_synced_t, free, INT),
+    ngx_queues_column(ngx_queues_store_synced_t, renewed, FLAG),
+    ngx_queues_column(ngx_queues_store_synced_t, next_expiry, INT),
+    ngx_queues_column_rows(ngx_queues_store_synced_t, released, LIST, ngx_str_t,
+                           ngx_queues_store_released_column),
+    ngx_queues_column_rows(ngx_queues_store_synced_t, taken, ROWS,
+                           ngx_queues_store_job_t,
+                           ngx_queues_store_job_columns),
+    ngx_queues_null_column
+};
+
+const ngx_queues_function_t  ngx_queues_store_push_sync_function = {
+    .name = "push_sync",
+    .flags = NGX_QUEUES_FUNCTION_READS,
+    .args = ngx_queues_store_sync_args,
+    .reply = ngx_queues_store_sync_reply,
+    .size = sizeof(ngx_queues_store_synced_t)
+};
+
+
+static const ngx_queues_column_t  ngx_queues_store_decline_args[] = {
+    ngx_queues_column(ngx_queues_store_decline_t, id, TEXT),
+    ngx_queues_column(ngx_queues_store_decline_t, fencing_token, UINT),
+    ngx_queues_column(ngx_queues_store_decline_t, version, UINT),
+    ngx_queues_column(ngx_queues_store_decline_t, reason, TEXT),
+    ngx_queues_null_column
+};
+
+const ngx_queues_function_t  ngx_queues_store_push_decline_function = {
+    .name = "push_decline",
+    .flags = NGX_QUEUES_FUNCTION_READS,
+    .args = ngx_queues_store_decline_args
+};

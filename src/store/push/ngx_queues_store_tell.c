@@ -5,6 +5,7 @@
  * answered.  Where it fails it is tried again, without anybody waiting.
  */
 
+#include "ngx_queues_store_push.h"
 #include "../core/ngx_queues_store_call.h"
 #include "../maintenance/ngx_queues_store_maintain.h"
 
@@ -86,15 +87,11 @@ static ngx_int_t
 ngx_queues_store_note_start(ngx_str_t *root, int64_t active,
     ngx_queues_store_done_pt done, void *data)
 {
-    u_char     buf[NGX_QUEUES_BASE_DECIMAL_MAX];
-    ngx_str_t  args[2];
+    ngx_queues_store_push_project_t  project = { *root, (uint64_t) active };
 
-    args[0] = *root;
-    (void) ngx_queues_store_number_arg(&args[1], buf, active);
-
-    return ngx_queues_store_push_call("push_note", args, 2,
-                                      ngx_queues_store_integer_parse, done,
-                                      data);
+    return ngx_queues_store_invoke(&ngx_queues_store_push_note_function,
+                                   ngx_queues_store_push_key(), &project, done,
+                                   data);
 }
 
 
