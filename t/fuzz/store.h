@@ -511,6 +511,8 @@ fuzz_fifo_word(char **p, uint64_t now, ngx_queues_redis_reply_t *elts,
 static ngx_inline void
 fuzz_messages(ngx_queues_store_result_t *result, ngx_uint_t from)
 {
+    ngx_queues_store_received_t *received = result->reply;
+
     char                        *text, *p;
     uint64_t                     now;
     ngx_uint_t                   fifo, n;
@@ -521,8 +523,8 @@ fuzz_messages(ngx_queues_store_result_t *result, ngx_uint_t from)
     last = fuzz_call.reply->elts + fuzz_call.reply->nelts;
 
     fuzz_assert(result->place.generation == (uint64_t) elt[1].integer
-                && result->wait == elt[2].integer
-                && result->next == elt[3].integer);
+                && received->wait == elt[2].integer
+                && received->next == elt[3].integer);
 
     text = fuzz_string(&elt[4].str);
     p = text;
@@ -532,7 +534,7 @@ fuzz_messages(ngx_queues_store_result_t *result, ngx_uint_t from)
 
     (void) fuzz_char(&p, ' ');
 
-    m = result->messages;
+    m = received->messages;
 
     for (elt += 5; elt < last; elt += n) {
         if (fifo) {
@@ -551,7 +553,7 @@ fuzz_messages(ngx_queues_store_result_t *result, ngx_uint_t from)
     /* all of the reply was used */
 
     fuzz_assert(*p == '\0');
-    fuzz_assert((ngx_uint_t) (m - result->messages) == result->nmessages);
+    fuzz_assert((ngx_uint_t) (m - received->messages) == received->nmessages);
 
     free(text);
 }

@@ -221,8 +221,10 @@ ngx_queues_api_declared_updated(void *data, ngx_queues_store_result_t *result)
 {
     ngx_queues_api_declared_t *declared = data;
 
-    ngx_int_t  rc;
-    ngx_str_t  first_page = ngx_string("");
+    ngx_int_t                              rc;
+    ngx_queues_store_subscription_query_t  query = {
+        .queue_ref = declared->address.ref, .after = ngx_string(""), .limit = 1
+    };
 
     declared->queue_applied = (result->code == NGX_QUEUES_STORE_OK);
 
@@ -231,8 +233,7 @@ ngx_queues_api_declared_updated(void *data, ngx_queues_store_result_t *result)
         return;
     }
 
-    rc = ngx_queues_store_subscription_list(&declared->address.root,
-                               &declared->address.ref, &first_page, 1,
+    rc = ngx_queues_store_subscription_list(&declared->address.root, &query,
                                ngx_queues_api_declared_subscription, declared);
 
     declared->busy = (rc == NGX_OK);
@@ -245,17 +246,19 @@ ngx_queues_api_declared_subscription(void *data,
 {
     ngx_queues_api_declared_t *declared = data;
 
-    u_char                            buf[1 + NGX_QUEUES_BASE_SHORT_LEN];
-    ngx_int_t                         rc;
-    ngx_str_t                         name, ref;
-    ngx_queues_store_subscription_t  *stored;
+    u_char                                 buf[1 + NGX_QUEUES_BASE_SHORT_LEN];
+    ngx_int_t                              rc;
+    ngx_str_t                              name;
+    ngx_queues_store_subscription_t       *stored;
+    ngx_queues_store_subscription_edit_t   edit;
+    ngx_queues_store_subscription_page_t  *page = result->reply;
 
     if (ngx_queues_stat_superseded(declared->qmcf)) {
         declared->busy = 0;
         return;
     }
 
-    if (result->code == NGX_QUEUES_STORE_OK && result->nsubscriptions == 0) {
+    if (result->code == NGX_QUEUES_STORE_OK && page->subscriptions.nelts == 0) {
         declared->push_applied = 0;
 
         rc = ngx_queues_api_declared_subscribe(declared);
@@ -268,7 +271,7 @@ ngx_queues_api_declared_subscription(void *data,
         return;
     }
 
-    stored = result->subscriptions;
+    stored = page->subscriptions.elts;
 
     if (!ngx_queues_store_target_name(&stored->target.url, &name)
         || !ngx_queues_store_headers_match(&stored->target.headers,
@@ -280,11 +283,11 @@ ngx_queues_api_declared_subscription(void *data,
         return;
     }
 
-    ref.data = buf;
-    ref.len = ngx_snprintf(buf, sizeof(buf), "q%V", &stored->id) - buf;
+    edit.ref.data = buf;
+    edit.ref.len = ngx_snprintf(buf, sizeof(buf), "q%V", &stored->id) - buf;
+    edit.target = declared->target;
 
-    rc = ngx_queues_store_subscription_update(&declared->address.root, &ref,
-                                        &declared->target,
+    rc = ngx_queues_store_subscription_update(&declared->address.root, &edit,
                                         ngx_queues_api_declared_done, declared);
 
     declared->busy = (rc == NGX_OK);
@@ -297,7 +300,8 @@ ngx_queues_api_declared_subscribe(ngx_queues_api_declared_t *declared)
     u_char                           id[NGX_QUEUES_BASE_SHORT_LEN];
     u_char                           uuid[NGX_QUEUES_BASE_UUID_LEN];
     ngx_queues_api_secret_t          secret;
-    ngx_queues_store_subscription_t  subscription = {
+    ngx_queues_store_subscribe_t     args = {
+        .queue_ref = declared->address.ref,
         .id = { sizeof(id), id },
         .uuid = { sizeof(uuid), uuid },
         .target.url = declared->target.url,
@@ -319,9 +323,10 @@ ngx_queues_api_declared_subscribe(ngx_queues_api_declared_t *declared)
 
     ngx_queues_api_secret_wipe(&secret);
 
-    return ngx_queues_store_subscription_create(&declared->address.root,
-                        &declared->address.ref, &subscription, &secret.sealed,
-                        NULL, ngx_queues_api_declared_done, declared);
+    args.secret = secret.sealed;
+
+    return ngx_queues_store_subscription_create(&declared->address.root, &args,
+                                        ngx_queues_api_declared_done, declared);
 }
 
 

@@ -1,6 +1,7 @@
 
 #include "ngx_queues_api_queues.h"
 #include "../../base/message/ngx_queues_base_queue_name.h"
+#include "../../store/push/ngx_queues_store_push.h"
 
 
 static void ngx_queues_api_other_named(ngx_queues_api_t *api,
@@ -273,7 +274,8 @@ ngx_queues_api_named_permits(ngx_queues_api_t *api,
         return NGX_DECLINED;
     }
 
-    name = result->nsubscriptions ? &result->subscriptions[0].queue_name
+    name = api->sub.len
+           ? &((ngx_queues_store_subscription_t *) result->reply)->queue_name
            : &((ngx_queues_store_queue_t *) result->reply)->name;
 
     return ngx_queues_api_permits(api, NULL, name) ? NGX_OK : NGX_DECLINED;

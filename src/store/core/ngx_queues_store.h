@@ -116,12 +116,6 @@ typedef struct ngx_queues_store_queue_s    ngx_queues_store_queue_t;
 typedef struct ngx_queues_store_sent_s     ngx_queues_store_sent_t;
 typedef struct ngx_queues_store_message_s  ngx_queues_store_message_t;
 
-/* of ngx_queues_store_push.h */
-typedef struct ngx_queues_store_subscription_s
-    ngx_queues_store_subscription_t;
-typedef struct ngx_queues_store_job_s     ngx_queues_store_job_t;
-typedef struct ngx_queues_store_pushes_s  ngx_queues_store_pushes_t;
-
 /* of ngx_queues_store_log.h */
 typedef struct ngx_queues_store_log_s     ngx_queues_store_log_t;
 
@@ -194,33 +188,9 @@ struct ngx_queues_store_result_s {
     ngx_uint_t                    ordered;    /* pull for a stream */
     u_char                       *outcomes;   /* sub_ack: a character per id */
 
-    /* the rest is of ngx_queues_store_push.h */
-
-    ngx_queues_store_subscription_t  *subscriptions;
-    ngx_uint_t                    nsubscriptions;
-    ngx_uint_t                    repeated;   /* create */
-
-    ngx_str_t                    *workers;    /* join: names, in order */
-    ngx_uint_t                    nworkers;
-    ngx_queues_store_pushes_t    *pushes;     /* join */
-    ngx_uint_t                    npushes;
-    uint64_t                      since;      /* join */
-
-    int64_t                       active;     /* sync; -1: as it was */
-    int64_t                       owned;
-    int64_t                       free;
-    ngx_uint_t                    renewed;
-    ngx_str_t                    *released;   /* sync: ids */
-    ngx_uint_t                    nreleased;
-    ngx_queues_store_job_t       *jobs;       /* sync: taken; claim: changed */
-    ngx_uint_t                    njobs;
-
-    ngx_uint_t                    claim;      /* claim, settle: one of
-                                                 ngx_queues_store_claim_e */
+    int64_t                       active;     /* subscriptions; -1: as before */
     uint64_t                      now;        /* ms, by Redis' clock */
     int64_t                       visibility; /* seconds, the queue's */
-    ngx_uint_t                    nclaims;    /* done: this one, if any, and */
-    ngx_queues_store_result_t    *others;     /* the rest of them */
 };
 
 

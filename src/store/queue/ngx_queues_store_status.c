@@ -4,7 +4,6 @@
 
 
 typedef int64_t     ngx_queues_COUNT_t;         /* never negative */
-typedef ngx_uint_t  ngx_queues_IS_PAUSED_t;     /* from the state's name */
 
 
 static ngx_int_t
@@ -15,48 +14,8 @@ ngx_queues_store_status_count(ngx_queues_decoder_t *decoder,
 }
 
 
-static ngx_int_t
-ngx_queues_store_status_paused(ngx_queues_decoder_t *decoder,
-    const ngx_queues_column_t *column, void *member)
-{
-    ngx_str_t  state;
-
-    if (ngx_queues_codec_TEXT.decode(decoder, column, &state) != NGX_OK) {
-        return NGX_ERROR;
-    }
-
-    *(ngx_uint_t *) member = (state.len && state.data[0] == 'p');
-
-    return NGX_OK;
-}
-
-
-static ngx_int_t
-ngx_queues_store_status_failing(ngx_queues_decoder_t *decoder,
-    const ngx_queues_column_t *column, void *member)
-{
-    uint64_t                          health;
-    ngx_queues_store_subscription_t  *push;
-
-    if (ngx_queues_codec_UINT.decode(decoder, column, &health) != NGX_OK) {
-        return NGX_ERROR;
-    }
-
-    push = ngx_queue_data(member, ngx_queues_store_subscription_t, failing);
-
-    push->failing = (health != 0);
-    push->unserved = (health == NGX_QUEUES_STORE_UNSERVED);
-
-    return NGX_OK;
-}
-
-
-typedef ngx_uint_t  ngx_queues_IS_FAILING_t;    /* also sets "unserved" */
-
 static const ngx_queues_codec_t
-    ngx_queues_codec_COUNT = { NULL, ngx_queues_store_status_count },
-    ngx_queues_codec_IS_PAUSED = { NULL, ngx_queues_store_status_paused },
-    ngx_queues_codec_IS_FAILING = { NULL, ngx_queues_store_status_failing };
+    ngx_queues_codec_COUNT = { NULL, ngx_queues_store_status_count };
 
 
 const ngx_queues_column_t  ngx_queues_store_status_columns[] = {
