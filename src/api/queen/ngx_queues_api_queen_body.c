@@ -73,9 +73,11 @@ ngx_queues_api_queen_query(ngx_queues_api_t *api,
     ngx_uint_t              i, n;
     ngx_queues_api_input_t  in = { .api = api, .target = target };
 
-    for (n = 0; fields[n].read; n++) {
+    n = 0;
+
+    do {
         names[n] = fields[n].name;
-    }
+    } while (fields[++n].read);
 
     rc = ngx_queues_api_query_read(api, names, n, values, &odd);
 

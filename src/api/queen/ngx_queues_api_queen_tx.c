@@ -349,9 +349,7 @@ ngx_queues_api_queen_tx_refused(ngx_queues_api_t *api,
     ngx_queues_store_log_ack_t *ack)
 {
     const char                  *text;
-    ngx_queues_api_queen_ack_t   item;
-
-    item.ack = ack;
+    ngx_queues_api_queen_ack_t   item = { .ack = ack };
 
     text = ngx_queues_api_queen_verdict(&item);
 
