@@ -124,24 +124,22 @@ ngx_queues_auth_oidc_file(ngx_conf_t *cf, ngx_queues_auth_oidc_t *oidc,
 
 /*
  * An issuer's last slash is a part of its name, and left out before a path
- * (OpenID Connect Discovery 1.0, 4).  Its characters need no escapes in JSON.
+ * (OpenID Connect Discovery 1.0, 4).
  */
 
 static ngx_int_t
 ngx_queues_auth_oidc_documents(ngx_conf_t *cf, ngx_queues_auth_oidc_t *oidc,
     ngx_str_t *issuer)
 {
-    u_char     *p;
-    size_t      len;
-    ngx_str_t   base;
+    ngx_str_t          base;
+    ngx_queues_json_t  out;
 
-    static char  format[] =
-        "{\"issuer\":\"%V\",\"jwks_uri\":\"%V/.well-known/jwks.json\","
+    static ngx_str_t  supported = ngx_string(
         "\"response_types_supported\":[\"id_token\"],"
         "\"subject_types_supported\":[\"public\"],"
         "\"id_token_signing_alg_values_supported\":[\"RS256\"],"
         "\"claims_supported\":[\"aud\",\"azp\",\"email\",\"email_verified\","
-        "\"exp\",\"iat\",\"iss\",\"sub\"]}";
+        "\"exp\",\"iat\",\"iss\",\"sub\"]");
 
     base = *issuer;
 
@@ -149,22 +147,21 @@ ngx_queues_auth_oidc_documents(ngx_conf_t *cf, ngx_queues_auth_oidc_t *oidc,
         base.len--;
     }
 
-    len = ngx_queues_base_oidc_jwks_length(oidc->keys);
+    ngx_queues_json_init(&out, cf->pool, 0);
+    ngx_queues_base_oidc_jwks(&out, oidc->keys);
 
-    p = ngx_pnalloc(cf->pool, len + sizeof(format) + 2 * issuer->len);
-    if (p == NULL) {
+    if (ngx_queues_json_finish(&out, &oidc->jwks) != NGX_OK) {
         return NGX_ERROR;
     }
 
-    oidc->jwks.data = p;
-    p = ngx_queues_base_oidc_jwks(p, oidc->keys);
-    oidc->jwks.len = p - oidc->jwks.data;
+    ngx_queues_json_init(&out, cf->pool, 0);
+    ngx_queues_json_object(&out, NULL);
+    ngx_queues_json_string(&out, "issuer", issuer);
+    ngx_queues_json_format(&out, "jwks_uri", "%V/.well-known/jwks.json", &base);
+    ngx_queues_json_raw(&out, NULL, &supported);
+    ngx_queues_json_end_object(&out);
 
-    oidc->configuration.data = p;
-    p = ngx_sprintf(p, format, issuer, &base);
-    oidc->configuration.len = p - oidc->configuration.data;
-
-    return NGX_OK;
+    return ngx_queues_json_finish(&out, &oidc->configuration);
 }
 
 
@@ -205,7 +202,7 @@ ngx_queues_auth_oidc_jwks(ngx_queues_conf_main_t *qmcf)
 
 ngx_int_t
 ngx_queues_auth_oidc_token(ngx_queues_conf_main_t *qmcf, ngx_str_t *email,
-    ngx_str_t *audience, time_t now, ngx_log_t *log, ngx_str_t *token)
+    ngx_str_t *audience, time_t now, ngx_pool_t *pool, ngx_str_t *token)
 {
     ngx_queues_auth_oidc_t *oidc = qmcf->oidc.tokens;
 
@@ -214,10 +211,11 @@ ngx_queues_auth_oidc_token(ngx_queues_conf_main_t *qmcf, ngx_str_t *email,
     }
 
     if (ngx_queues_base_oidc_cache_token(oidc->cache, email, audience, now,
-                                         token)
+                                         pool, token)
         != NGX_OK)
     {
-        ngx_log_error(NGX_LOG_ERR, log, 0, "could not sign an OIDC token");
+        ngx_log_error(NGX_LOG_ERR, pool->log, 0,
+                      "could not sign an OIDC token");
         return NGX_ERROR;
     }
 

@@ -33,7 +33,7 @@ ngx_uint_t ngx_queues_auth_oidc_ready(ngx_queues_conf_main_t *qmcf);
  * which is logged.
  */
 ngx_int_t ngx_queues_auth_oidc_token(ngx_queues_conf_main_t *qmcf,
-    ngx_str_t *email, ngx_str_t *audience, time_t now, ngx_log_t *log,
+    ngx_str_t *email, ngx_str_t *audience, time_t now, ngx_pool_t *pool,
     ngx_str_t *token);
 
 /* The texts of the two documents, which live as long as qmcf. */

@@ -49,29 +49,23 @@ unit_verified(ngx_str_t *token, EVP_PKEY *pkey)
 }
 
 
-/* in memory of exactly the room that was asked for */
-
 static ngx_str_t
 unit_token(ngx_queues_base_oidc_keys_t *keys, ngx_str_t issuer,
     ngx_str_t email, ngx_str_t audience, int64_t now)
 {
-    u_char                         *p, *end;
-    ngx_str_t                       token, text;
-    ngx_queues_base_oidc_claims_t   claims;
+    ngx_str_t                      token, text = ngx_null_string;
+    ngx_queues_base_oidc_claims_t  claims;
 
     claims.issuer = unit_copy(&issuer);
     claims.email = unit_copy(&email);
     claims.audience = unit_copy(&audience);
     claims.now = now;
 
-    p = malloc(ngx_queues_base_oidc_room(keys, &claims));
-    end = ngx_queues_base_oidc_token(p, keys, &claims);
+    (void) ngx_queues_base_oidc_token(keys, &claims, NULL, &text);
 
-    text.data = p;
-    text.len = end ? end - p : 0;
     token = unit_copy(&text);
 
-    free(p);
+    free(text.data);
     free(claims.issuer.data);
     free(claims.email.data);
     free(claims.audience.data);
@@ -208,6 +202,7 @@ unit_published(void)
     ngx_str_t                      set, token;
     ngx_uint_t                     number, ok;
     const char                    *error;
+    ngx_queues_json_t              out;
     ngx_queues_base_jwt_keys_t    *known;
     ngx_queues_base_oidc_keys_t   *keys;
     ngx_queues_base_jwt_rules_t    rules;
@@ -215,9 +210,9 @@ unit_published(void)
 
     keys = unit_keys(unit_rsa, unit_other);
 
-    set.len = ngx_queues_base_oidc_jwks_length(keys);
-    set.data = malloc(set.len);
-    ngx_queues_base_oidc_jwks(set.data, keys);
+    ngx_queues_json_init(&out, NULL, 0);
+    ngx_queues_base_oidc_jwks(&out, keys);
+    (void) ngx_queues_json_finish(&out, &set);
 
     known = ngx_queues_base_jwt_keys_create();
     ok = ngx_queues_base_jwt_keys_add(known, &set, &error, &number) == NGX_OK;

@@ -92,8 +92,7 @@ unit_files(void)
              unit_pem(unit_other, UNIT_PKCS8, 0), "is a duplicate", 1);
 
     for (i = keys->nkeys; i < NGX_QUEUES_BASE_OIDC_KEYS; i++) {
-        keys->keys[keys->nkeys].pkey = NULL;
-        keys->keys[keys->nkeys++].jwk.data = NULL;
+        keys->keys[keys->nkeys++].pkey = NULL;
     }
 
     unit_add("a ninth one", keys, unit_pem(unit_rsa, UNIT_PKCS8, 0),
@@ -200,7 +199,7 @@ static void
 unit_jwks(EVP_PKEY *first, EVP_PKEY *second, const char *what)
 {
     char                          expected[4096];
-    u_char                       *end;
+    ngx_queues_json_t             out;
     size_t                        n;
     ngx_str_t                     text;
     ngx_queues_base_oidc_keys_t  *keys;
@@ -217,11 +216,10 @@ unit_jwks(EVP_PKEY *first, EVP_PKEY *second, const char *what)
 
     n += sprintf(expected + n, "]}");
 
-    text.len = ngx_queues_base_oidc_jwks_length(keys);
-    text.data = malloc(text.len);
-    end = ngx_queues_base_oidc_jwks(text.data, keys);
+    ngx_queues_json_init(&out, NULL, 0);
+    ngx_queues_base_oidc_jwks(&out, keys);
 
-    unit_ok(end == text.data + text.len && text.len == n
+    unit_ok(ngx_queues_json_finish(&out, &text) == NGX_OK && text.len == n
             && memcmp(text.data, expected, n) == 0, what, NULL);
 
     free(text.data);

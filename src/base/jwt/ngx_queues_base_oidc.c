@@ -1,131 +1,10 @@
 
 #include "ngx_queues_base_oidc.h"
 #include "../text/ngx_queues_base_bytes.h"
-#include "../json/ngx_queues_base_json.h"
 #include "../text/ngx_queues_base_text.h"
 
 #include <openssl/err.h>
 #include <openssl/sha.h>
-
-
-/* bytes of the header, and of the claims beside their texts */
-#define NGX_QUEUES_BASE_OIDC_HEADER                                           \
-    (sizeof("{\"alg\":\"RS256\",\"kid\":\"\",\"typ\":\"JWT\"}") - 1           \
-     + NGX_QUEUES_BASE_OIDC_KID_LEN)
-#define NGX_QUEUES_BASE_OIDC_CLAIMS                                           \
-    (sizeof("{\"aud\":\"\",\"azp\":\"\",\"email\":\"\",\"sub\":\"\","         \
-            "\"email_verified\":true,\"exp\":,\"iat\":,\"iss\":\"\"}") - 1    \
-     + 2 * NGX_QUEUES_BASE_OIDC_SUB_LEN + 2 * NGX_QUEUES_BASE_DECIMAL_MAX)
-
-
-static size_t ngx_queues_base_oidc_claims_room(
-    ngx_queues_base_oidc_claims_t *claims);
-static u_char *ngx_queues_base_oidc_claims(u_char *p,
-    ngx_queues_base_oidc_claims_t *claims);
-static u_char *ngx_queues_base_oidc_put(u_char *p, const char *text);
-static u_char *ngx_queues_base_oidc_sign(u_char *p, EVP_PKEY *pkey,
-    ngx_str_t *text);
-
-
-/* the token, and after it room for what is encoded into it */
-
-size_t
-ngx_queues_base_oidc_room(ngx_queues_base_oidc_keys_t *keys,
-    ngx_queues_base_oidc_claims_t *claims)
-{
-    size_t  n, signature;
-
-    n = ngx_queues_base_oidc_claims_room(claims);
-    signature = (size_t) EVP_PKEY_get_size(keys->keys[0].pkey);
-
-    return ngx_queues_base_base64url_length(NGX_QUEUES_BASE_OIDC_HEADER)
-           + 1 + ngx_queues_base_base64url_length(n)
-           + 1 + ngx_queues_base_base64url_length(signature)
-           + ngx_max(ngx_max(n, NGX_QUEUES_BASE_OIDC_HEADER), signature);
-}
-
-
-static size_t
-ngx_queues_base_oidc_claims_room(ngx_queues_base_oidc_claims_t *claims)
-{
-    return NGX_QUEUES_BASE_OIDC_CLAIMS
-           + ngx_queues_base_json_escape_length(&claims->issuer)
-           + ngx_queues_base_json_escape_length(&claims->email)
-           + ngx_queues_base_json_escape_length(&claims->audience);
-}
-
-
-u_char *
-ngx_queues_base_oidc_token(u_char *p, ngx_queues_base_oidc_keys_t *keys,
-    ngx_queues_base_oidc_claims_t *claims)
-{
-    u_char                      *raw, *last, *end;
-    ngx_str_t                    text;
-    ngx_queues_base_oidc_key_t  *key;
-
-    key = &keys->keys[0];
-
-    text.data = p;
-    end = p + ngx_queues_base_oidc_room(keys, claims);
-
-    raw = end - NGX_QUEUES_BASE_OIDC_HEADER;
-    last = ngx_queues_base_oidc_put(raw, "{\"alg\":\"RS256\",\"kid\":\"");
-    last = ngx_cpymem(last, key->kid, NGX_QUEUES_BASE_OIDC_KID_LEN);
-    last = ngx_queues_base_oidc_put(last, "\",\"typ\":\"JWT\"}");
-
-    p = ngx_queues_base_base64url_print(p, raw, last - raw);
-    *p++ = '.';
-
-    raw = end - ngx_queues_base_oidc_claims_room(claims);
-    last = ngx_queues_base_oidc_claims(raw, claims);
-    if (last == NULL) {
-        return NULL;
-    }
-
-    p = ngx_queues_base_base64url_print(p, raw, last - raw);
-
-    text.len = p - text.data;
-    *p++ = '.';
-
-    raw = end - EVP_PKEY_get_size(key->pkey);
-    last = ngx_queues_base_oidc_sign(raw, key->pkey, &text);
-    if (last == NULL) {
-        return NULL;
-    }
-
-    return ngx_queues_base_base64url_print(p, raw, last - raw);
-}
-
-
-/* in the order in which Google writes them */
-
-static u_char *
-ngx_queues_base_oidc_claims(u_char *p, ngx_queues_base_oidc_claims_t *claims)
-{
-    u_char  subject[NGX_QUEUES_BASE_OIDC_SUB_LEN];
-
-    if (ngx_queues_base_oidc_subject(subject, &claims->email) == NULL) {
-        return NULL;
-    }
-
-    p = ngx_queues_base_oidc_put(p, "{\"aud\":\"");
-    p = ngx_queues_base_json_escape(p, &claims->audience);
-    p = ngx_queues_base_oidc_put(p, "\",\"azp\":\"");
-    p = ngx_cpymem(p, subject, NGX_QUEUES_BASE_OIDC_SUB_LEN);
-    p = ngx_queues_base_oidc_put(p, "\",\"email\":\"");
-    p = ngx_queues_base_json_escape(p, &claims->email);
-    p = ngx_queues_base_oidc_put(p, "\",\"sub\":\"");
-    p = ngx_cpymem(p, subject, NGX_QUEUES_BASE_OIDC_SUB_LEN);
-    p = ngx_queues_base_oidc_put(p, "\",\"email_verified\":true,\"exp\":");
-    p = ngx_queues_base_decimal_print(p, (uint64_t) claims->now
-                                         + NGX_QUEUES_BASE_OIDC_LIFETIME);
-    p = ngx_queues_base_oidc_put(p, ",\"iat\":");
-    p = ngx_queues_base_decimal_print(p, (uint64_t) claims->now);
-    p = ngx_queues_base_oidc_put(p, ",\"iss\":\"");
-    p = ngx_queues_base_json_escape(p, &claims->issuer);
-
-    return ngx_queues_base_oidc_put(p, "\"}");
-}
 
 
 /* as Google's, it begins with 1, so that it is a number of all its digits */
@@ -161,39 +40,116 @@ ngx_queues_base_oidc_subject(u_char *p, ngx_str_t *email)
 }
 
 
-static u_char *
-ngx_queues_base_oidc_put(u_char *p, const char *text)
+/* in the order in which Google writes them */
+
+static void
+ngx_queues_base_oidc_claims(ngx_queues_json_t *out,
+    ngx_queues_base_oidc_claims_t *claims, ngx_str_t *subject)
 {
-    return ngx_cpymem(p, text, ngx_strlen(text));
+    ngx_queues_json_object(out, NULL);
+    ngx_queues_json_string(out, "aud", &claims->audience);
+    ngx_queues_json_escaped(out, "azp", subject);
+    ngx_queues_json_string(out, "email", &claims->email);
+    ngx_queues_json_escaped(out, "sub", subject);
+    ngx_queues_json_bool(out, "email_verified", 1);
+    ngx_queues_json_uint(out, "exp", (uint64_t) claims->now
+                                     + NGX_QUEUES_BASE_OIDC_LIFETIME);
+    ngx_queues_json_uint(out, "iat", (uint64_t) claims->now);
+    ngx_queues_json_string(out, "iss", &claims->issuer);
+    ngx_queues_json_end_object(out);
 }
 
 
-static u_char *
-ngx_queues_base_oidc_sign(u_char *p, EVP_PKEY *pkey, ngx_str_t *text)
+/* Returns the signed token of two JSON texts, on the heap. */
+
+static ngx_int_t
+ngx_queues_base_oidc_sign(EVP_PKEY *pkey, ngx_str_t *header,
+    ngx_str_t *payload, ngx_str_t *token)
 {
+    u_char      *p, *start;
+    u_char       signature[NGX_QUEUES_BASE_OIDC_BITS_MAX / 8];
     size_t       len;
+    ngx_uint_t   ok;
     EVP_MD_CTX  *ctx;
 
-    len = (size_t) EVP_PKEY_get_size(pkey);
+    len = sizeof(signature);
+
+    start = malloc(ngx_queues_base_base64url_length(header->len) + 1
+                   + ngx_queues_base_base64url_length(payload->len) + 1
+                   + ngx_queues_base_base64url_length(len));
+    if (start == NULL) {
+        return NGX_ERROR;
+    }
+
+    p = ngx_queues_base_base64url_print(start, header->data, header->len);
+    *p++ = '.';
+    p = ngx_queues_base_base64url_print(p, payload->data, payload->len);
 
     ctx = EVP_MD_CTX_new();
 
-    /* the padding of an RSA key is PKCS #1 unless another is asked for */
+    /* the default padding of an RSA key is PKCS #1 */
 
-    if (ctx == NULL
-        || EVP_DigestSignInit(ctx, NULL, EVP_sha256(), NULL, pkey) != 1
-        || EVP_DigestSign(ctx, p, &len, text->data, text->len) != 1)
-    {
-        /* nginx would take what is left there for an error of its TLS */
-
-        ERR_clear_error();
-        p = NULL;
-
-    } else {
-        p += len;
-    }
+    ok = ctx
+         && EVP_DigestSignInit(ctx, NULL, EVP_sha256(), NULL, pkey) == 1
+         && EVP_DigestSign(ctx, signature, &len, start, p - start) == 1;
 
     EVP_MD_CTX_free(ctx);
 
-    return p;
+    if (!ok) {
+        /* nginx would report a leftover error as one of its TLS connections */
+
+        ERR_clear_error();
+        free(start);
+        return NGX_ERROR;
+    }
+
+    *p++ = '.';
+
+    token->data = start;
+    token->len = ngx_queues_base_base64url_print(p, signature, len) - start;
+
+    return NGX_OK;
+}
+
+
+ngx_int_t
+ngx_queues_base_oidc_token(ngx_queues_base_oidc_keys_t *keys,
+    ngx_queues_base_oidc_claims_t *claims, ngx_pool_t *pool, ngx_str_t *token)
+{
+    u_char             digits[NGX_QUEUES_BASE_OIDC_SUB_LEN];
+    ngx_int_t          rc;
+    ngx_str_t          header, payload;
+    ngx_str_t          subject = { sizeof(digits), digits };
+    ngx_str_t          kid = { sizeof(keys->keys[0].kid), keys->keys[0].kid };
+    ngx_queues_json_t  out;
+
+    if (ngx_queues_base_oidc_subject(digits, &claims->email) == NULL) {
+        return NGX_ERROR;
+    }
+
+    ngx_queues_json_init(&out, pool, 0);
+    ngx_queues_json_object(&out, NULL);
+    ngx_queues_json_cstring(&out, "alg", "RS256");
+    ngx_queues_json_escaped(&out, "kid", &kid);
+    ngx_queues_json_cstring(&out, "typ", "JWT");
+    ngx_queues_json_end_object(&out);
+
+    if (ngx_queues_json_finish(&out, &header) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    ngx_queues_json_init(&out, pool, 0);
+    ngx_queues_base_oidc_claims(&out, claims, &subject);
+
+    rc = ngx_queues_json_finish(&out, &payload);
+
+    if (rc == NGX_OK) {
+        rc = ngx_queues_base_oidc_sign(keys->keys[0].pkey, &header, &payload,
+                                       token);
+    }
+
+    (void) ngx_pfree(pool, header.data);
+    (void) ngx_pfree(pool, payload.data);
+
+    return rc;
 }

@@ -11,6 +11,9 @@
 #include <ngx_config.h>
 #include <ngx_core.h>
 
+#include "../json/ngx_queues_base_writer.h"
+#include "../text/ngx_queues_base_base64.h"
+
 #include <openssl/evp.h>
 
 
@@ -19,11 +22,24 @@
 #define NGX_QUEUES_BASE_OIDC_SUB_LEN    21
 #define NGX_QUEUES_BASE_OIDC_LIFETIME   3600      /* seconds, iat to exp */
 
+/* to sign with 4096 bits takes ten times as long as with 2048: some ms */
+#define NGX_QUEUES_BASE_OIDC_BITS_MAX   4096
+
+
+/* a public number of a key, in base64url */
+
+typedef struct {
+    size_t  len;
+    u_char  digits[ngx_queues_base_base64url_length(
+                                           NGX_QUEUES_BASE_OIDC_BITS_MAX / 8)];
+} ngx_queues_base_oidc_number_t;
+
 
 typedef struct {
     EVP_PKEY                          *pkey;
     u_char                             kid[NGX_QUEUES_BASE_OIDC_KID_LEN];
-    ngx_str_t                          jwk;       /* what is published */
+    ngx_queues_base_oidc_number_t      n;
+    ngx_queues_base_oidc_number_t      e;
 } ngx_queues_base_oidc_key_t;
 
 
@@ -61,9 +77,8 @@ void ngx_queues_base_oidc_keys_destroy(ngx_queues_base_oidc_keys_t *keys);
 ngx_int_t ngx_queues_base_oidc_keys_add(ngx_queues_base_oidc_keys_t *keys,
     ngx_str_t *text, const char **error, ngx_uint_t *number);
 
-/* The set of the public parts, {"keys":[...]}: its bytes, and its text. */
-size_t ngx_queues_base_oidc_jwks_length(ngx_queues_base_oidc_keys_t *keys);
-u_char *ngx_queues_base_oidc_jwks(u_char *p,
+/* Writes the JWKS of the public keys. */
+void ngx_queues_base_oidc_jwks(ngx_queues_json_t *out,
     ngx_queues_base_oidc_keys_t *keys);
 
 /*
@@ -73,14 +88,9 @@ u_char *ngx_queues_base_oidc_jwks(u_char *p,
  */
 u_char *ngx_queues_base_oidc_subject(u_char *p, ngx_str_t *email);
 
-/*
- * A signed token.  p has ngx_queues_base_oidc_room() bytes, which is more than
- * the token needs.  Returns the end, NULL where it could not be signed.
- */
-size_t ngx_queues_base_oidc_room(ngx_queues_base_oidc_keys_t *keys,
-    ngx_queues_base_oidc_claims_t *claims);
-u_char *ngx_queues_base_oidc_token(u_char *p,
-    ngx_queues_base_oidc_keys_t *keys, ngx_queues_base_oidc_claims_t *claims);
+/* Signs a token, whose data the caller frees.  The pool is for scratch use. */
+ngx_int_t ngx_queues_base_oidc_token(ngx_queues_base_oidc_keys_t *keys,
+    ngx_queues_base_oidc_claims_t *claims, ngx_pool_t *pool, ngx_str_t *token);
 
 
 #pragma GCC visibility pop

@@ -9,7 +9,7 @@
 #define NGX_QUEUES_BASE_OIDC_LISTS  1024
 
 
-/* one allocation with its texts */
+/* one allocation with its email and audience; the token is another */
 
 typedef struct {
     ngx_queue_t                    used;     /* the last used ones first */
@@ -43,7 +43,7 @@ static ngx_uint_t ngx_queues_base_oidc_good(
     ngx_queues_base_oidc_entry_t *entry, int64_t now);
 static ngx_queues_base_oidc_entry_t *ngx_queues_base_oidc_make(
     ngx_queues_base_oidc_cache_t *cache, ngx_str_t *email,
-    ngx_str_t *audience, int64_t now);
+    ngx_str_t *audience, int64_t now, ngx_pool_t *pool);
 static void ngx_queues_base_oidc_drop(ngx_queues_base_oidc_cache_t *cache,
     ngx_queues_base_oidc_entry_t *entry);
 static void ngx_queues_base_oidc_drop_last(
@@ -97,7 +97,8 @@ ngx_queues_base_oidc_cache_destroy(ngx_queues_base_oidc_cache_t *cache)
 
 ngx_int_t
 ngx_queues_base_oidc_cache_token(ngx_queues_base_oidc_cache_t *cache,
-    ngx_str_t *email, ngx_str_t *audience, int64_t now, ngx_str_t *token)
+    ngx_str_t *email, ngx_str_t *audience, int64_t now, ngx_pool_t *pool,
+    ngx_str_t *token)
 {
     ngx_queue_t                   *list;
     ngx_queues_base_oidc_entry_t  *entry, *fresh;
@@ -114,7 +115,7 @@ ngx_queues_base_oidc_cache_token(ngx_queues_base_oidc_cache_t *cache,
         return NGX_OK;
     }
 
-    fresh = ngx_queues_base_oidc_make(cache, email, audience, now);
+    fresh = ngx_queues_base_oidc_make(cache, email, audience, now, pool);
     if (fresh == NULL) {
         return NGX_ERROR;
     }
@@ -190,7 +191,7 @@ ngx_queues_base_oidc_good(ngx_queues_base_oidc_entry_t *entry, int64_t now)
 
 static ngx_queues_base_oidc_entry_t *
 ngx_queues_base_oidc_make(ngx_queues_base_oidc_cache_t *cache,
-    ngx_str_t *email, ngx_str_t *audience, int64_t now)
+    ngx_str_t *email, ngx_str_t *audience, int64_t now, ngx_pool_t *pool)
 {
     u_char                         *p;
     ngx_queues_base_oidc_entry_t   *entry;
@@ -202,8 +203,7 @@ ngx_queues_base_oidc_make(ngx_queues_base_oidc_cache_t *cache,
     claims.now = now;
 
     entry = malloc(sizeof(ngx_queues_base_oidc_entry_t)
-                   + email->len + audience->len
-                   + ngx_queues_base_oidc_room(cache->keys, &claims));
+                   + email->len + audience->len);
     if (entry == NULL) {
         return NULL;
     }
@@ -216,17 +216,14 @@ ngx_queues_base_oidc_make(ngx_queues_base_oidc_cache_t *cache,
 
     entry->audience.data = p;
     entry->audience.len = audience->len;
-    p = ngx_cpymem(p, audience->data, audience->len);
+    ngx_memcpy(p, audience->data, audience->len);
 
-    entry->token.data = p;
-
-    p = ngx_queues_base_oidc_token(p, cache->keys, &claims);
-    if (p == NULL) {
+    if (ngx_queues_base_oidc_token(cache->keys, &claims, pool, &entry->token)
+        != NGX_OK)
+    {
         free(entry);
         return NULL;
     }
-
-    entry->token.len = p - entry->token.data;
 
     return entry;
 }
@@ -240,6 +237,7 @@ ngx_queues_base_oidc_drop(ngx_queues_base_oidc_cache_t *cache,
     ngx_queue_remove(&entry->list);
     cache->ntokens--;
 
+    free(entry->token.data);
     free(entry);
 }
 

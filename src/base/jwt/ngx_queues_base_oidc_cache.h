@@ -35,11 +35,11 @@ void ngx_queues_base_oidc_cache_destroy(ngx_queues_base_oidc_cache_t *cache);
 
 /*
  * A token, which stays where it is until the next call.  NGX_ERROR where none
- * could be made.
+ * could be made.  The pool is for scratch use.
  */
 ngx_int_t ngx_queues_base_oidc_cache_token(
     ngx_queues_base_oidc_cache_t *cache, ngx_str_t *email,
-    ngx_str_t *audience, int64_t now, ngx_str_t *token);
+    ngx_str_t *audience, int64_t now, ngx_pool_t *pool, ngx_str_t *token);
 
 
 #pragma GCC visibility pop

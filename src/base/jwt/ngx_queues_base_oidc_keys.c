@@ -13,15 +13,7 @@
 
 #define NGX_QUEUES_BASE_OIDC_BITS_MIN  2048
 
-/* to sign with 4096 bits takes ten times as long as with 2048: some ms */
-#define NGX_QUEUES_BASE_OIDC_BITS_MAX  4096
-
 #define NGX_QUEUES_BASE_OIDC_NUMBER    (NGX_QUEUES_BASE_OIDC_BITS_MAX / 8)
-#define NGX_QUEUES_BASE_OIDC_DIGITS                                           \
-    ngx_queues_base_base64url_length(NGX_QUEUES_BASE_OIDC_NUMBER)
-
-/* two numbers, and what stands around them */
-#define NGX_QUEUES_BASE_OIDC_JWK       (2 * NGX_QUEUES_BASE_OIDC_DIGITS + 128)
 
 
 static ngx_int_t ngx_queues_base_oidc_pem(ngx_queues_base_oidc_keys_t *keys,
@@ -33,7 +25,7 @@ static const char *ngx_queues_base_oidc_set(ngx_queues_base_oidc_key_t *key);
 static ngx_uint_t ngx_queues_base_oidc_signs(EVP_PKEY *pkey);
 static ngx_int_t ngx_queues_base_oidc_jwk(ngx_queues_base_oidc_key_t *key);
 static ngx_int_t ngx_queues_base_oidc_number(EVP_PKEY *pkey,
-    const char *name, u_char *buf, ngx_str_t *text);
+    const char *name, ngx_queues_base_oidc_number_t *number);
 
 
 static const char  ngx_queues_base_oidc_no_memory[] =
@@ -58,7 +50,6 @@ ngx_queues_base_oidc_keys_destroy(ngx_queues_base_oidc_keys_t *keys)
 
     for (i = 0; i < keys->nkeys; i++) {
         EVP_PKEY_free(keys->keys[i].pkey);
-        free(keys->keys[i].jwk.data);
     }
 
     free(keys);
@@ -261,35 +252,40 @@ ngx_queues_base_oidc_signs(EVP_PKEY *pkey)
 }
 
 
-/* the kid is of the key alone (RFC 7638): it is the same on all nodes */
+/* the kid is the key's thumbprint (RFC 7638), so it is the same on all nodes */
 
 static ngx_int_t
 ngx_queues_base_oidc_jwk(ngx_queues_base_oidc_key_t *key)
 {
-    int         len;
-    char        text[NGX_QUEUES_BASE_OIDC_JWK];
-    u_char      hash[SHA256_DIGEST_LENGTH];
-    u_char      room[2][NGX_QUEUES_BASE_OIDC_DIGITS];
-    ngx_str_t   n, e;
-    ngx_uint_t  i;
+    u_char       hash[SHA256_DIGEST_LENGTH];
+    ngx_uint_t   i, ok;
+    EVP_MD_CTX  *ctx;
 
     static u_char  hex[] = "0123456789abcdef";
+    static char    start[] = "{\"e\":\"";
+    static char    middle[] = "\",\"kty\":\"RSA\",\"n\":\"";
+    static char    end[] = "\"}";
 
-    if (ngx_queues_base_oidc_number(key->pkey, OSSL_PKEY_PARAM_RSA_N, room[0],
-                                    &n)
-        != NGX_OK
-        || ngx_queues_base_oidc_number(key->pkey, OSSL_PKEY_PARAM_RSA_E,
-                                       room[1], &e)
-           != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
+    ctx = EVP_MD_CTX_new();
 
-    len = snprintf(text, sizeof(text),
-                   "{\"e\":\"%.*s\",\"kty\":\"RSA\",\"n\":\"%.*s\"}",
-                   (int) e.len, e.data, (int) n.len, n.data);
+    ok = ctx
+         && ngx_queues_base_oidc_number(key->pkey, OSSL_PKEY_PARAM_RSA_N,
+                                        &key->n)
+            == NGX_OK
+         && ngx_queues_base_oidc_number(key->pkey, OSSL_PKEY_PARAM_RSA_E,
+                                        &key->e)
+            == NGX_OK
+         && EVP_DigestInit_ex(ctx, EVP_sha256(), NULL) == 1
+         && EVP_DigestUpdate(ctx, start, sizeof(start) - 1) == 1
+         && EVP_DigestUpdate(ctx, key->e.digits, key->e.len) == 1
+         && EVP_DigestUpdate(ctx, middle, sizeof(middle) - 1) == 1
+         && EVP_DigestUpdate(ctx, key->n.digits, key->n.len) == 1
+         && EVP_DigestUpdate(ctx, end, sizeof(end) - 1) == 1
+         && EVP_DigestFinal_ex(ctx, hash, NULL) == 1;
 
-    if (EVP_Digest(text, len, hash, NULL, EVP_sha256(), NULL) != 1) {
+    EVP_MD_CTX_free(ctx);
+
+    if (!ok) {
         return NGX_ERROR;
     }
 
@@ -298,20 +294,6 @@ ngx_queues_base_oidc_jwk(ngx_queues_base_oidc_key_t *key)
         key->kid[2 * i + 1] = hex[hash[i] & 0x0f];
     }
 
-    len = snprintf(text, sizeof(text),
-                   "{\"kty\":\"RSA\",\"n\":\"%.*s\",\"e\":\"%.*s\","
-                   "\"kid\":\"%.*s\",\"use\":\"sig\",\"alg\":\"RS256\"}",
-                   (int) n.len, n.data, (int) e.len, e.data,
-                   NGX_QUEUES_BASE_OIDC_KID_LEN, key->kid);
-
-    key->jwk.data = malloc(len);
-    if (key->jwk.data == NULL) {
-        return NGX_ERROR;
-    }
-
-    key->jwk.len = len;
-    ngx_memcpy(key->jwk.data, text, len);
-
     return NGX_OK;
 }
 
@@ -319,8 +301,8 @@ ngx_queues_base_oidc_jwk(ngx_queues_base_oidc_key_t *key)
 /* base64url of a number of the key, big end first, without leading zeros */
 
 static ngx_int_t
-ngx_queues_base_oidc_number(EVP_PKEY *pkey, const char *name, u_char *buf,
-    ngx_str_t *text)
+ngx_queues_base_oidc_number(EVP_PKEY *pkey, const char *name,
+    ngx_queues_base_oidc_number_t *number)
 {
     int      len;
     u_char   bytes[NGX_QUEUES_BASE_OIDC_NUMBER];
@@ -342,49 +324,33 @@ ngx_queues_base_oidc_number(EVP_PKEY *pkey, const char *name, u_char *buf,
     BN_bn2bin(n, bytes);
     BN_free(n);
 
-    text->data = buf;
-    text->len = ngx_queues_base_base64url_print(buf, bytes, len) - buf;
+    number->len = ngx_queues_base_base64url_print(number->digits, bytes, len)
+                  - number->digits;
 
     return NGX_OK;
 }
 
 
-size_t
-ngx_queues_base_oidc_jwks_length(ngx_queues_base_oidc_keys_t *keys)
+void
+ngx_queues_base_oidc_jwks(ngx_queues_json_t *out,
+    ngx_queues_base_oidc_keys_t *keys)
 {
-    size_t      len;
-    ngx_uint_t  i;
+    ngx_queues_base_oidc_key_t  *k;
 
-    len = sizeof("{\"keys\":[]}") - 1 + (keys->nkeys ? keys->nkeys - 1 : 0);
+    ngx_queues_json_object(out, NULL);
+    ngx_queues_json_array(out, "keys");
 
-    for (i = 0; i < keys->nkeys; i++) {
-        len += keys->keys[i].jwk.len;
+    for (k = keys->keys; k < keys->keys + keys->nkeys; k++) {
+        ngx_queues_json_object(out, NULL);
+        ngx_queues_json_cstring(out, "kty", "RSA");
+        ngx_queues_json_printed(out, "n", k->n.digits, k->n.digits + k->n.len);
+        ngx_queues_json_printed(out, "e", k->e.digits, k->e.digits + k->e.len);
+        ngx_queues_json_printed(out, "kid", k->kid, k->kid + sizeof(k->kid));
+        ngx_queues_json_cstring(out, "use", "sig");
+        ngx_queues_json_cstring(out, "alg", "RS256");
+        ngx_queues_json_end_object(out);
     }
 
-    return len;
-}
-
-
-u_char *
-ngx_queues_base_oidc_jwks(u_char *p, ngx_queues_base_oidc_keys_t *keys)
-{
-    ngx_str_t   *jwk;
-    ngx_uint_t   i;
-
-    p = ngx_cpymem(p, "{\"keys\":[", sizeof("{\"keys\":[") - 1);
-
-    for (i = 0; i < keys->nkeys; i++) {
-        jwk = &keys->keys[i].jwk;
-
-        if (i) {
-            *p++ = ',';
-        }
-
-        p = ngx_cpymem(p, jwk->data, jwk->len);
-    }
-
-    *p++ = ']';
-    *p++ = '}';
-
-    return p;
+    ngx_queues_json_end_array(out);
+    ngx_queues_json_end_object(out);
 }

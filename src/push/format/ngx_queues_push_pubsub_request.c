@@ -43,7 +43,7 @@ ngx_queues_push_pubsub_token(ngx_queues_push_delivery_t *d, ngx_str_t *token)
 
     rc = ngx_queues_auth_oidc_token(ngx_queues_push_engine.qmcf,
                                     &pubsub->email, &pubsub->audience,
-                                    ngx_time(), ngx_cycle->log, token);
+                                    ngx_time(), d->pool, token);
 
     if (rc == NGX_OK) {
         return NGX_OK;
