@@ -223,9 +223,10 @@ ngx_queues_api_message_write(ngx_queues_json_t *out,
 {
     u_char  id[NGX_QUEUES_BASE_UUID_LEN];
 
-    ngx_queues_json_printed(out, "messageId", id,
-                        ngx_queues_store_message_id(id, &message->origin.place,
-                                                    &message->origin.spot));
+    (void) ngx_queues_store_message_id(id, &message->origin.place,
+                                       &message->origin.spot);
+
+    ngx_queues_json_printed(out, "messageId", id, id + sizeof(id));
 
     if (handle) {
         ngx_queues_json_escaped(out, "receiptHandle", handle);

@@ -155,9 +155,10 @@ ngx_queues_api_sent_write(ngx_queues_json_t *out, ngx_queues_store_sent_t *sent)
 {
     u_char  buf[NGX_QUEUES_BASE_UUID_LEN];
 
+    (void) ngx_queues_store_message_id(buf, &sent->place, &sent->spot);
+
     ngx_queues_json_object(out, NULL);
-    ngx_queues_json_printed(out, "messageId", buf,
-                   ngx_queues_store_message_id(buf, &sent->place, &sent->spot));
+    ngx_queues_json_printed(out, "messageId", buf, buf + sizeof(buf));
 
     if (sent->seq) {
         ngx_queues_json_printed(out, "seq", buf,

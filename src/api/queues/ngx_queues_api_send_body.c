@@ -12,11 +12,10 @@
 
 #define ngx_queues_api_send_field(name, member, ...)                          \
     ngx_queues_api_field(name, ngx_queues_api_read_later,                     \
-                         ngx_queues_api_send_input_t, member,                 \
-                         .flags = NGX_QUEUES_API_ALWAYS, __VA_ARGS__)
+                         ngx_queues_api_send_input_t, member, __VA_ARGS__)
 
 #define NGX_QUEUES_API_MESSAGE_FIELDS                                         \
-    ngx_queues_api_send_field("body", body),                                  \
+    ngx_queues_api_send_field("body", body, .flags = NGX_QUEUES_API_ALWAYS),  \
     ngx_queues_api_send_field("attributes", attributes),                      \
     ngx_queues_api_send_field("delaySeconds", delay,                          \
                               .max = NGX_QUEUES_API_DELAY_MAX),               \
@@ -24,7 +23,10 @@
     ngx_queues_api_send_field("deduplicationId", id)
 
 
-/* checked later, because "messages" decides whether the others are allowed */
+/*
+ * Checked later, because "messages" decides whether the others are allowed.  An
+ * input that stays zeroed is absent.
+ */
 typedef struct {
     ngx_queues_api_input_t  body;
     ngx_queues_api_input_t  attributes;
@@ -249,6 +251,8 @@ ngx_queues_api_read_batch_item(ngx_queues_api_input_t *item, void *messages)
 {
     ngx_queues_api_send_input_t  in;
 
+    ngx_memzero(&in, sizeof(in));
+
     if (ngx_queues_api_read(item, ngx_queues_api_message_fields, &in) != NGX_OK)
     {
         return NGX_ERROR;
@@ -304,6 +308,8 @@ ngx_queues_api_read_send(ngx_queues_api_t *api,
     ngx_queues_api_input_t       *single[] = {
         &in.body, &in.attributes, &in.delay, &in.group, &in.id
     };
+
+    ngx_memzero(&in, sizeof(in));
 
     if (ngx_queues_api_read_body(api, &ngx_queues_api_strict, 0,
                                  ngx_queues_api_send_fields, &in)
