@@ -4,10 +4,6 @@
 #include "../../store/push/ngx_queues_store_target.h"
 
 
-/* member names, two timestamps and a number */
-#define NGX_QUEUES_API_STATUS_FIXED     256
-
-
 void
 ngx_queues_api_subscription_diagnose(ngx_queues_api_t *api,
     ngx_queues_store_subscription_t *subscription)
@@ -54,68 +50,6 @@ ngx_queues_api_subscription_diagnose(ngx_queues_api_t *api,
                     "CA certificates. Install the package ca-certificates, or "
                     "add \"queues_push_trusted_certificate FILE;\".");
     }
-}
-
-
-size_t
-ngx_queues_api_status_length(ngx_queues_store_subscription_t *subscription)
-{
-    return NGX_QUEUES_API_STATUS_FIXED + subscription->class.len
-           + ngx_queues_base_json_escape_length(&subscription->message);
-}
-
-
-u_char *
-ngx_queues_api_status_print(u_char *p,
-    ngx_queues_store_subscription_t *subscription)
-{
-    p = ngx_sprintf(p, "{\"health\":\"%s\",\"lastError\":",
-                    subscription->failing ? "failing" : "healthy");
-
-    if (subscription->failed_at) {
-        p = ngx_sprintf(p, "{\"at\":\"");
-        p = ngx_queues_base_time_print(p, subscription->failed_at);
-        p = ngx_sprintf(p, "\",\"class\":\"%V\",", &subscription->class);
-
-        if (subscription->status) {
-            p = ngx_sprintf(p, "\"status\":%L,", subscription->status);
-        }
-
-        p = ngx_sprintf(p, "\"message\":\"");
-        p = ngx_queues_base_json_escape(p, &subscription->message);
-        p = ngx_sprintf(p, "\"}");
-
-    } else {
-        p = ngx_sprintf(p, "null");
-    }
-
-    p = ngx_sprintf(p, ",\"lastSuccessAt\":");
-
-    if (subscription->last_success) {
-        *p++ = '"';
-        p = ngx_queues_base_time_print(p, subscription->last_success);
-        *p++ = '"';
-
-    } else {
-        p = ngx_sprintf(p, "null");
-    }
-
-    *p++ = '}';
-
-    return p;
-}
-
-
-u_char *
-ngx_queues_api_last_expired_print(u_char *p, int64_t seconds)
-{
-    if (seconds) {
-        p = ngx_sprintf(p, ",\"lastExpiredAt\":\"");
-        p = ngx_queues_base_time_print(p, seconds);
-        *p++ = '"';
-    }
-
-    return p;
 }
 
 

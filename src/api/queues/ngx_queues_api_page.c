@@ -8,85 +8,9 @@
 #define NGX_QUEUES_API_PAGE          50
 
 
-static ngx_int_t ngx_queues_api_page_mark(ngx_queues_api_t *api,
-    const char *kind, ngx_queues_base_handle_t *handle);
-static u_char *ngx_queues_api_page_print(ngx_queues_api_t *api,
-    const char *kind, u_char *p, ngx_str_t *last);
-static ngx_int_t ngx_queues_api_page_token(ngx_queues_api_t *api,
-    const char *kind, ngx_str_t *value, ngx_str_t *after);
-
-
 static const ngx_str_t  ngx_queues_api_page_names[] = {
     NGX_QUEUES_API_PAGE_NAMES
 };
-
-
-ngx_int_t
-ngx_queues_api_page(ngx_queues_api_t *api, const char *kind,
-    ngx_str_t *values, ngx_uint_t *size, ngx_str_t *after)
-{
-    *size = NGX_QUEUES_API_PAGE;
-
-    if (ngx_queues_api_query_integer(api, &values[0],
-                                     &ngx_queues_api_page_names[0], 1,
-                                     NGX_QUEUES_API_PAGE_MAX, size)
-        != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    return ngx_queues_api_page_token(api, kind, &values[1], after);
-}
-
-
-u_char *
-ngx_queues_api_page_end(ngx_queues_api_t *api, const char *kind, u_char *p,
-    ngx_str_t *last)
-{
-    if (last == NULL) {
-        return ngx_sprintf(p, "],\"nextPageToken\":null}");
-    }
-
-    p = ngx_sprintf(p, "],\"nextPageToken\":\"");
-    p = ngx_queues_api_page_print(api, kind, p, last);
-
-    if (p == NULL) {
-        ngx_queues_api_error(api, NGX_QUEUES_API_INTERNAL, NULL,
-                             "Could not create a page token.");
-        return NULL;
-    }
-
-    *p++ = '"';
-    *p++ = '}';
-
-    return p;
-}
-
-
-/*
- * A token is what the last one of the page before is ordered by, so that it
- * holds while others come and go.  The principal may not know that one, so it
- * is sealed: as a handle of no queue, with the text in the project's place.  It
- * bears a mark of its project and list: elsewhere, where the principal makes
- * queues as it likes, their order would tell the text.
- */
-
-static u_char *
-ngx_queues_api_page_print(ngx_queues_api_t *api, const char *kind, u_char *p,
-    ngx_str_t *last)
-{
-    ngx_queues_base_handle_t  handle;
-
-    ngx_memzero(&handle, sizeof(ngx_queues_base_handle_t));
-
-    if (ngx_queues_api_page_mark(api, kind, &handle) != NGX_OK) {
-        return NULL;
-    }
-
-    handle.project = *last;
-
-    return ngx_queues_base_handle_print(api->qmcf->handle_keys[0], &handle, p);
-}
 
 
 static ngx_int_t
@@ -163,6 +87,24 @@ ngx_queues_api_page_token(ngx_queues_api_t *api, const char *kind,
                                  "response");
 
     return NGX_ERROR;
+}
+
+
+ngx_int_t
+ngx_queues_api_page(ngx_queues_api_t *api, const char *kind,
+    ngx_str_t *values, ngx_uint_t *size, ngx_str_t *after)
+{
+    *size = NGX_QUEUES_API_PAGE;
+
+    if (ngx_queues_api_query_integer(api, &values[0],
+                                     &ngx_queues_api_page_names[0], 1,
+                                     NGX_QUEUES_API_PAGE_MAX, size)
+        != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    return ngx_queues_api_page_token(api, kind, &values[1], after);
 }
 
 

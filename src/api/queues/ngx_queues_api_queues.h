@@ -23,9 +23,6 @@
 
 #define NGX_QUEUES_API_PAGE_MAX    100
 
-#define NGX_QUEUES_API_PAGE_END                                               \
-    (sizeof("],\"nextPageToken\":\"\"}") + NGX_QUEUES_BASE_HANDLE_TEXT_MAX)
-
 
 #pragma GCC visibility push(hidden)
 
@@ -45,14 +42,6 @@ ngx_uint_t ngx_queues_api_printable(ngx_str_t *text, size_t max);
 /* The resolve handler for a path with a queue or subscription id. */
 void ngx_queues_api_resolve(ngx_queues_api_t *api);
 
-/*
- * The permission on a queue looked up by its id, or on a subscription's:
- * NGX_OK, or NGX_DECLINED, also where there is none, so that nothing is told.
- * NGX_DONE after it has answered that the store is away.
- */
-ngx_int_t ngx_queues_api_named_permits(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result);
-
 
 /* How the store has a queue that is written as in a path. */
 ngx_int_t ngx_queues_api_ref(ngx_queues_api_t *api, ngx_str_t *queue,
@@ -61,14 +50,6 @@ ngx_int_t ngx_queues_api_ref(ngx_queues_api_t *api, ngx_str_t *queue,
 /* The same of a subscription; *sub is empty where none can be written so. */
 ngx_int_t ngx_queues_api_sub(ngx_queues_api_t *api, ngx_str_t *subscription,
     ngx_str_t *sub);
-
-/*
- * A queue that a body names as paths do: the text, where that is not NULL, and
- * how the store has it.  NGX_ERROR after it has answered.
- */
-ngx_int_t ngx_queues_api_other(ngx_queues_api_t *api,
-    ngx_queues_base_json_value_t *value, ngx_str_t *prefix,
-    const ngx_str_t *field, ngx_str_t *text, ngx_str_t *ref);
 
 /* Reads a queue's id or name: its text, and how the store refers to it. */
 ngx_int_t ngx_queues_api_read_queue(ngx_queues_api_input_t *in, ngx_str_t *text,
@@ -110,14 +91,6 @@ ngx_int_t ngx_queues_api_page(ngx_queues_api_t *api, const char *kind,
  */
 void ngx_queues_api_page_respond(ngx_queues_api_t *api, const char *kind,
     ngx_queues_json_t *out, ngx_str_t *last);
-
-/*
- * Writes the end of a page's answer, NGX_QUEUES_API_PAGE_END bytes at most, and
- * returns the end; last is NULL where no page follows.  NULL after it has
- * answered.
- */
-u_char *ngx_queues_api_page_end(ngx_queues_api_t *api, const char *kind,
-    u_char *p, ngx_str_t *last);
 
 
 /*

@@ -4,13 +4,6 @@
 #include "../../store/push/ngx_queues_store_push.h"
 
 
-static void ngx_queues_api_other_named(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result);
-static void ngx_queues_api_other_denied(ngx_queues_api_t *api);
-static void ngx_queues_api_named(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result);
-
-
 /*
  * A name cannot be told from an id by its form alone, so the store tries the
  * id first and then the text as a name.
@@ -119,52 +112,6 @@ ngx_queues_api_sub(ngx_queues_api_t *api, ngx_str_t *subscription,
 
 
 ngx_int_t
-ngx_queues_api_other(ngx_queues_api_t *api,
-    ngx_queues_base_json_value_t *value, ngx_str_t *prefix,
-    const ngx_str_t *field, ngx_str_t *text, ngx_str_t *ref)
-{
-    ngx_str_t   name;
-    ngx_uint_t  suffix;
-
-    if (value->type != NGX_QUEUES_BASE_JSON_STRING) {
-        goto invalid;
-    }
-
-    name.data = ngx_queues_api_alloc(api, value->raw.len + 1);
-    if (name.data == NULL) {
-        return NGX_ERROR;
-    }
-
-    name.len = ngx_queues_base_json_decode(name.data, &value->raw)
-               - name.data;
-
-    /* all ids have the letters of names */
-
-    if (ngx_queues_base_queue_name_check(&name, &suffix) != NGX_OK) {
-        goto invalid;
-    }
-
-    if (ngx_queues_api_ref(api, &name, ref) != NGX_OK) {
-        ngx_queues_api_no_memory(api);
-        return NGX_ERROR;
-    }
-
-    if (text) {
-        *text = name;
-    }
-
-    return NGX_OK;
-
-invalid:
-
-    ngx_queues_api_invalid(api, prefix, field,
-                           "must be the id or name of a queue");
-
-    return NGX_ERROR;
-}
-
-
-ngx_int_t
 ngx_queues_api_read_queue(ngx_queues_api_input_t *in, ngx_str_t *text,
     ngx_str_t *ref)
 {
@@ -207,6 +154,64 @@ ngx_queues_api_read_ref(ngx_queues_api_input_t *in, void *member)
 }
 
 
+static void
+ngx_queues_api_other_denied(ngx_queues_api_t *api)
+{
+    ngx_str_t  permission;
+
+    permission = api->route->permission;
+
+    ngx_queues_api_error(api, NGX_QUEUES_API_PERMISSION_DENIED, NULL,
+                         "The credential lacks the permission %V on a queue "
+                         "named in the request.", &permission);
+}
+
+
+/*
+ * Checks the permission on a queue that was looked up by id, or on the queue of
+ * a subscription.  One that does not exist is NGX_DECLINED too, which reveals
+ * nothing.  NGX_DONE after responding that Redis is unavailable.
+ */
+
+static ngx_int_t
+ngx_queues_api_named_permits(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result, ngx_uint_t subscription)
+{
+    ngx_str_t  *name;
+
+    if (result->code == NGX_QUEUES_STORE_UNAVAILABLE) {
+        ngx_queues_api_store_error(api, result);
+        return NGX_DONE;
+    }
+
+    if (result->code != NGX_QUEUES_STORE_OK) {
+        return NGX_DECLINED;
+    }
+
+    name = subscription
+           ? &((ngx_queues_store_subscription_t *) result->reply)->queue_name
+           : &((ngx_queues_store_queue_t *) result->reply)->name;
+
+    return ngx_queues_api_permits(api, NULL, name) ? NGX_OK : NGX_DECLINED;
+}
+
+
+static void
+ngx_queues_api_other_named(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    switch (ngx_queues_api_named_permits(api, result, 0)) {
+
+    case NGX_OK:
+        api->next(api);
+        break;
+
+    case NGX_DECLINED:
+        ngx_queues_api_other_denied(api);
+    }
+}
+
+
 void
 ngx_queues_api_with_other(ngx_queues_api_t *api, ngx_str_t *ref,
     ngx_queues_api_start_pt next)
@@ -244,54 +249,15 @@ ngx_queues_api_with_other(ngx_queues_api_t *api, ngx_str_t *ref,
 
 
 static void
-ngx_queues_api_other_named(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result)
+ngx_queues_api_named(ngx_queues_api_t *api, ngx_queues_store_result_t *result)
 {
-    switch (ngx_queues_api_named_permits(api, result)) {
+    ngx_int_t  rc;
 
-    case NGX_OK:
-        api->next(api);
-        break;
+    rc = ngx_queues_api_named_permits(api, result, api->sub.len != 0);
 
-    case NGX_DECLINED:
-        ngx_queues_api_other_denied(api);
+    if (rc != NGX_DONE) {
+        ngx_queues_api_resolved(api, rc == NGX_OK);
     }
-}
-
-
-ngx_int_t
-ngx_queues_api_named_permits(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result)
-{
-    ngx_str_t  *name;
-
-    if (result->code == NGX_QUEUES_STORE_UNAVAILABLE) {
-        ngx_queues_api_store_error(api, result);
-        return NGX_DONE;
-    }
-
-    if (result->code != NGX_QUEUES_STORE_OK) {
-        return NGX_DECLINED;
-    }
-
-    name = api->sub.len
-           ? &((ngx_queues_store_subscription_t *) result->reply)->queue_name
-           : &((ngx_queues_store_queue_t *) result->reply)->name;
-
-    return ngx_queues_api_permits(api, NULL, name) ? NGX_OK : NGX_DECLINED;
-}
-
-
-static void
-ngx_queues_api_other_denied(ngx_queues_api_t *api)
-{
-    ngx_str_t  permission;
-
-    permission = api->route->permission;
-
-    ngx_queues_api_error(api, NGX_QUEUES_API_PERMISSION_DENIED, NULL,
-                         "The credential lacks the permission %V on a queue "
-                         "named in the request.", &permission);
 }
 
 
@@ -309,17 +275,4 @@ ngx_queues_api_resolve(ngx_queues_api_t *api)
                                       ngx_queues_api_done_any, api);
 
     ngx_queues_api_started(api, rc);
-}
-
-
-static void
-ngx_queues_api_named(ngx_queues_api_t *api, ngx_queues_store_result_t *result)
-{
-    ngx_int_t  rc;
-
-    rc = ngx_queues_api_named_permits(api, result);
-
-    if (rc != NGX_DONE) {
-        ngx_queues_api_resolved(api, rc == NGX_OK);
-    }
 }

@@ -1,5 +1,5 @@
 
-/* Counts and push health: the rows of redis/lib/status.lua. */
+/* Counts and push health: the rows of redis/maintenance/status.lua. */
 
 #ifndef _NGX_QUEUES_STORE_STATUS_H_INCLUDED_
 #define _NGX_QUEUES_STORE_STATUS_H_INCLUDED_
@@ -7,11 +7,6 @@
 
 #include "../core/ngx_queues_store_function.h"
 #include "../push/ngx_queues_store_push.h"
-
-
-#define NGX_QUEUES_STORE_STATUS_SHAPE  "snnninnnnnn" "sssnnnnnsns" "n"
-#define NGX_QUEUES_STORE_STATUS_COLUMNS                                       \
-    (sizeof(NGX_QUEUES_STORE_STATUS_SHAPE) - 1)
 
 
 typedef struct {
@@ -40,9 +35,6 @@ extern const ngx_queues_column_t  ngx_queues_store_status_columns[];
  */
 ngx_queues_store_declare(ngx_queues_store_queue_status,
     ngx_queues_store_statuses_t);
-
-void ngx_queues_store_status_read(ngx_queues_store_value_t *row,
-    ngx_queues_store_status_t *status);
 
 
 #pragma GCC visibility pop
