@@ -55,16 +55,18 @@ void
 ngx_queues_store_message_write(ngx_queues_json_t *out,
     ngx_queues_store_message_t *message)
 {
-    static ngx_str_t  none = ngx_string("{}");
+    static const ngx_str_t  none = ngx_string("{}");
 
     ngx_queues_json_escaped(out, "body", &message->body);
 
     if (message->origin.source) {
         ngx_queues_store_dead_letter_write(out, message);
 
+    } else if (message->attributes.len) {
+        ngx_queues_json_raw(out, "attributes", &message->attributes);
+
     } else {
-        ngx_queues_json_raw(out, "attributes", message->attributes.len
-                                               ? &message->attributes : &none);
+        ngx_queues_json_raw(out, "attributes", &none);
     }
 
     ngx_queues_json_time(out, "sentAt", message->origin.spot.major / 1000);
