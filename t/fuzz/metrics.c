@@ -37,7 +37,7 @@ fuzz_projects(ngx_queues_store_known_t *known)
 /* an unsigned number may also come as decimal text */
 
 static uint64_t
-fuzz_number(ngx_queues_redis_reply_t *elt)
+fuzz_column(ngx_queues_redis_reply_t *elt)
 {
     uint64_t  n;
 
@@ -61,11 +61,11 @@ fuzz_metrics_queues(ngx_queues_store_scrape_t *metrics)
     elts = fuzz_call.reply->elts;
 
     fuzz_assert(fuzz_call.reply->nelts == 6 + 12 * metrics->queues.nelts);
-    fuzz_assert(metrics->queue_count == fuzz_number(&elts[1])
-                && metrics->totals.expired == fuzz_number(&elts[2])
-                && metrics->totals.dead_lettered == fuzz_number(&elts[3])
-                && metrics->totals.dropped == fuzz_number(&elts[4]));
-    fuzz_assert(fuzz_call.told == (fuzz_number(&elts[5]) != 0));
+    fuzz_assert(metrics->queue_count == fuzz_column(&elts[1])
+                && metrics->totals.expired == fuzz_column(&elts[2])
+                && metrics->totals.dead_lettered == fuzz_column(&elts[3])
+                && metrics->totals.dropped == fuzz_column(&elts[4]));
+    fuzz_assert(fuzz_call.told == (fuzz_column(&elts[5]) != 0));
 
     elts += 6;
 
@@ -78,11 +78,11 @@ fuzz_metrics_queues(ngx_queues_store_scrape_t *metrics)
                     && queue->counts.in_flight == elts[3].integer
                     && queue->counts.delayed == elts[4].integer
                     && queue->counts.oldest == elts[5].integer
-                    && queue->totals.sent == fuzz_number(&elts[6])
-                    && queue->totals.acknowledged == fuzz_number(&elts[7])
-                    && queue->totals.expired == fuzz_number(&elts[8])
-                    && queue->totals.dead_lettered == fuzz_number(&elts[9])
-                    && queue->totals.dropped == fuzz_number(&elts[10]));
+                    && queue->totals.sent == fuzz_column(&elts[6])
+                    && queue->totals.acknowledged == fuzz_column(&elts[7])
+                    && queue->totals.expired == fuzz_column(&elts[8])
+                    && queue->totals.dead_lettered == fuzz_column(&elts[9])
+                    && queue->totals.dropped == fuzz_column(&elts[10]));
 
         elts += 12;
     }
