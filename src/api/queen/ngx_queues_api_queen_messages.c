@@ -470,12 +470,6 @@ const ngx_queues_api_route_t  ngx_queues_api_queen_messages_routes[] = {
                              "queen.read.messages",
                              ngx_queues_api_queen_messages),
 
-    ngx_queues_api_null_route
-};
-
-
-const ngx_queues_api_route_t  ngx_queues_api_queen_message_routes[] = {
-
     NGX_QUEUES_API_QUEEN_GET("/api/v1/messages/{partitionId}/{transactionId}",
                              "QueenMessage", "queen.read.messages",
                              ngx_queues_api_queen_message),

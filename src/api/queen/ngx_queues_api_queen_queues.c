@@ -250,26 +250,6 @@ ngx_queues_api_queen_queue(ngx_queues_api_t *api)
 }
 
 
-const ngx_queues_api_route_t  ngx_queues_api_queen_queues_routes[] = {
-
-    NGX_QUEUES_API_QUEEN_GET("/api/v1/resources/queues", "QueenQueues",
-                             "queen.read.queues", ngx_queues_api_queen_queues),
-
-    NGX_QUEUES_API_QUEEN_GET("/api/v1/resources/queues/{queue}", "QueenQueue",
-                             "queen.read.queues", ngx_queues_api_queen_queue),
-
-    NGX_QUEUES_API_QUEEN_GET("/api/v1/status/queues", "QueenQueues",
-                             "queen.read.queues",
-                             ngx_queues_api_queen_queues),
-
-    NGX_QUEUES_API_QUEEN_GET("/api/v1/status/queues/{queue}", "QueenQueue",
-                             "queen.read.queues",
-                             ngx_queues_api_queen_queue),
-
-    ngx_queues_api_null_route
-};
-
-
 /* the other routes name it "consumerGroup", so that is an alias */
 
 static const ngx_queues_api_field_t  ngx_queues_api_queen_depth_query[] = {
@@ -349,7 +329,21 @@ ngx_queues_api_queen_depth(ngx_queues_api_t *api)
 }
 
 
-const ngx_queues_api_route_t  ngx_queues_api_queen_depth_routes[] = {
+const ngx_queues_api_route_t  ngx_queues_api_queen_queues_routes[] = {
+
+    NGX_QUEUES_API_QUEEN_GET("/api/v1/resources/queues", "QueenQueues",
+                             "queen.read.queues", ngx_queues_api_queen_queues),
+
+    NGX_QUEUES_API_QUEEN_GET("/api/v1/resources/queues/{queue}", "QueenQueue",
+                             "queen.read.queues", ngx_queues_api_queen_queue),
+
+    NGX_QUEUES_API_QUEEN_GET("/api/v1/status/queues", "QueenQueues",
+                             "queen.read.queues",
+                             ngx_queues_api_queen_queues),
+
+    NGX_QUEUES_API_QUEEN_GET("/api/v1/status/queues/{queue}", "QueenQueue",
+                             "queen.read.queues",
+                             ngx_queues_api_queen_queue),
 
     NGX_QUEUES_API_QUEEN_GET("/api/v1/resources/queues/{queue}/depth",
                              "QueenQueueDepth", "queen.read.queues",

@@ -3,8 +3,7 @@
 #include "../../base/crypto/ngx_queues_base_siphash.h"
 
 
-#define NGX_QUEUES_STORE_LOG_POOL     1024
-#define NGX_QUEUES_STORE_LOG_SCRATCH  4096
+#define NGX_QUEUES_STORE_LOG_POOL  1024
 
 
 /* names are chosen by others, who are not to choose what meets in a table */
@@ -129,7 +128,7 @@ ngx_queues_store_log_prepare(const ngx_queues_function_t *function,
     call->pool = ngx_create_pool(NGX_QUEUES_STORE_LOG_POOL, ngx_cycle->log);
 
     if (call->pool && ngx_queues_store_log_key_init() == NGX_OK) {
-        work->scratch = ngx_create_pool(NGX_QUEUES_STORE_LOG_SCRATCH,
+        work->scratch = ngx_create_pool(NGX_QUEUES_STORE_LOG_POOL,
                                         ngx_cycle->log);
     }
 

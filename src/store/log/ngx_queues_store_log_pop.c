@@ -229,6 +229,10 @@ ngx_queues_store_log_pop_parse(ngx_queues_store_call_t *call,
         return NGX_ERROR;
     }
 
+    if (log->nlanes == 1) {
+        return ngx_queues_store_log_pop_segments(log, &run);
+    }
+
     for (elt = reply->elts + NGX_QUEUES_STORE_LOG_POP_HEAD; elt < end; ) {
 
         if (ngx_queues_store_log_pop_run(&elt, end, &run) != NGX_OK
