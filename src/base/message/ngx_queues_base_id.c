@@ -32,24 +32,38 @@ ngx_queues_base_uuid_make(u_char *uuid, uint64_t ms, u_char *random)
 }
 
 
+#define NGX_QUEUES_BASE_HEX_ROW(h)                                            \
+    h "0" h "1" h "2" h "3" h "4" h "5" h "6" h "7"                           \
+    h "8" h "9" h "a" h "b" h "c" h "d" h "e" h "f"
+
+#define NGX_QUEUES_BASE_HEX_ROWS(a, b, c, d)                                  \
+    NGX_QUEUES_BASE_HEX_ROW(a) NGX_QUEUES_BASE_HEX_ROW(b)                     \
+    NGX_QUEUES_BASE_HEX_ROW(c) NGX_QUEUES_BASE_HEX_ROW(d)
+
+
+/* Prints two digits at a time, because a Queen pop prints five UUIDs. */
+
 u_char *
 ngx_queues_base_uuid_print(u_char *p, u_char *uuid)
 {
-    ngx_uint_t  i, group;
+    ngx_uint_t  i;
 
-    for (group = 0; group < 5; group++) {
-        if (group) {
-            *p++ = '-';
-        }
+    static const char  pairs[] = NGX_QUEUES_BASE_HEX_ROWS("0", "1", "2", "3")
+                                 NGX_QUEUES_BASE_HEX_ROWS("4", "5", "6", "7")
+                                 NGX_QUEUES_BASE_HEX_ROWS("8", "9", "a", "b")
+                                 NGX_QUEUES_BASE_HEX_ROWS("c", "d", "e", "f");
 
-        for (i = 0; i < ngx_queues_base_uuid_groups[group]; i += 2) {
-            *p++ = ngx_queues_base_uuid_digits[*uuid >> 4];
-            *p++ = ngx_queues_base_uuid_digits[*uuid & 0x0f];
-            uuid++;
-        }
+    static const u_char  positions[NGX_QUEUES_BASE_UUID_SIZE] = {
+        0, 2, 4, 6, 9, 11, 14, 16, 19, 21, 24, 26, 28, 30, 32, 34
+    };
+
+    for (i = 0; i < NGX_QUEUES_BASE_UUID_SIZE; i++) {
+        ngx_memcpy(p + positions[i], &pairs[2 * (size_t) uuid[i]], 2);
     }
 
-    return p;
+    p[8] = p[13] = p[18] = p[23] = '-';
+
+    return p + NGX_QUEUES_BASE_UUID_LEN;
 }
 
 
