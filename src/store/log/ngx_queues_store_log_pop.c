@@ -197,7 +197,7 @@ ngx_queues_store_log_pop_parse(ngx_queues_store_call_t *call,
     ngx_uint_t                   n;
     ngx_queues_log_popped_t     *log;
     ngx_queues_redis_reply_t    *elt, *end;
-    ngx_queues_store_log_run_t   run;
+    ngx_queues_store_log_run_t   run = { .segments = NULL };
 
     if (ngx_queues_store_log_pop_head(reply, result) != NGX_OK) {
         return NGX_ERROR;
