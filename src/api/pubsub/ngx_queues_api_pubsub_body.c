@@ -124,8 +124,22 @@ ngx_queues_api_pubsub_repeated(ngx_queues_api_input_t *in, ngx_str_t *key)
 }
 
 
+/* snake case and escapes only make a name longer */
+
+static ngx_uint_t
+ngx_queues_api_pubsub_match(ngx_str_t *key, ngx_str_t *name)
+{
+    if (key->len > name->len) {
+        return ngx_queues_base_field_equal(key, name);
+    }
+
+    return key->len == name->len
+           && ngx_memcmp(key->data, name->data, key->len) == 0;
+}
+
+
 const ngx_queues_api_policy_t  ngx_queues_api_pubsub_policy = {
-    .match = ngx_queues_base_field_equal,
+    .match = ngx_queues_api_pubsub_match,
     .malformed = ngx_queues_api_pubsub_malformed,
     .not_object = ngx_queues_api_pubsub_not_object,
     .unknown = ngx_queues_api_pubsub_unknown,

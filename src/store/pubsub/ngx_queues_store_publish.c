@@ -191,11 +191,9 @@ ngx_queues_store_publish_parse(ngx_queues_store_call_t *call,
 {
     ngx_str_t  text;
 
-    result->reply = ngx_pcalloc(reply->pool, sizeof(ngx_queues_base_spot_t));
+    result->reply = call->context;
 
-    if (result->reply == NULL
-        || ngx_queues_store_string(reply, &text) != NGX_OK)
-    {
+    if (ngx_queues_store_string(reply, &text) != NGX_OK) {
         return NGX_ERROR;
     }
 
@@ -207,15 +205,11 @@ static ngx_int_t
 ngx_queues_store_pull_parse(ngx_queues_store_call_t *call,
     ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
 {
-    ngx_queues_decoder_t        decoder = { 0 };
-    ngx_queues_store_pulled_t  *pulled;
+    ngx_queues_store_pulled_t *pulled = call->context;
 
-    pulled = ngx_pcalloc(reply->pool, sizeof(ngx_queues_store_pulled_t));
+    ngx_queues_decoder_t  decoder = { 0 };
 
-    if (pulled == NULL
-        || reply->type != NGX_QUEUES_REDIS_ARRAY
-        || reply->nelts == 0)
-    {
+    if (reply->type != NGX_QUEUES_REDIS_ARRAY || reply->nelts == 0) {
         return NGX_ERROR;
     }
 
@@ -374,7 +368,8 @@ ngx_queues_store_topic_publish(ngx_str_t *root,
     ngx_queues_store_call_t  *call;
 
     call = ngx_queues_store_prepare(&ngx_queues_store_topic_publish_function,
-                                    root, 0, done, data);
+                                    root, sizeof(ngx_queues_base_spot_t), done,
+                                    data);
     if (call == NULL) {
         return NGX_ERROR;
     }
@@ -416,7 +411,8 @@ ngx_queues_store_sub_pull(ngx_str_t *root, ngx_queues_store_pull_t *pull,
     }
 
     call = ngx_queues_store_prepare(&ngx_queues_store_sub_pull_function, root,
-                                    0, done, data);
+                                    sizeof(ngx_queues_store_pulled_t), done,
+                                    data);
     if (call == NULL) {
         return NGX_ERROR;
     }
