@@ -11,6 +11,7 @@ use Test::More;
 use lib "$FindBin::Bin/../../lib";
 use NgxQueues::Functions;
 use NgxQueues::Logs;
+use NgxQueues::Seed;
 use NgxQueues::Wait;
 
 NgxQueues::Functions::start();
@@ -183,7 +184,7 @@ is(ids(log_pop($name, group => 'other', batch => 2)), '251 252', 'goes on there'
 
 ($name, $got) = leased([ 1 .. 9 ], batch => 9);
 my ($last, $back) = (0, 0);
-srand 7;
+srand seed();
 for (1 .. 300) {
     my @ids = map { 1 + int rand 9 } 1 .. 1 + int rand 3;
     my $words = join '', map { (qw(c c c f r d))[rand 6] } @ids;

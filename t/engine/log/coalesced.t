@@ -13,6 +13,7 @@ use NgxQueues::Functions;
 use NgxQueues::LogCalls;
 use NgxQueues::LogCoalesced qw/pack_requests split_replies/;
 use NgxQueues::Logs;
+use NgxQueues::Seed;
 
 NgxQueues::Functions::start();
 
@@ -116,6 +117,6 @@ my $history = NgxQueues::LogCoalesced->new(
     NgxQueues::LogCalls->new($r, "$FindBin::Bin/../../../redis"));
 
 is($history->check($_), undef, "random history $_ matches the model")
-    for $ENV{NGX_QUEUES_SEED} || 1 .. $ENV{NGX_QUEUES_SEED} || 25;
+    for seed() .. seed() + 24;
 
 done_testing();

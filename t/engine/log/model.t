@@ -13,12 +13,11 @@ use Test::More;
 use lib "$FindBin::Bin/../../lib";
 use NgxQueues::Functions;
 use NgxQueues::Logs;
+use NgxQueues::Seed;
 
 NgxQueues::Functions::start();
 
-my $seed = $ENV{NGX_QUEUES_SEED} || 1 + int rand 1e6;
-END { diag("NGX_QUEUES_SEED=$seed") if $? || !Test::More->builder->is_passing }
-srand $seed;
+srand seed();
 
 my @queues = qw(a.x a.y b);
 my @groups = qw(one two three);

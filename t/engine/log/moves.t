@@ -14,15 +14,14 @@ use lib "$FindBin::Bin/../../lib";
 use NgxQueues::Check;
 use NgxQueues::Functions;
 use NgxQueues::Logs;
+use NgxQueues::Seed;
 
 NgxQueues::Functions::start();
 
 # a lease says of lanes that were moved all at once that they are leased
 $NgxQueues::CheckLog::moved = 1;
 
-my $seed = $ENV{NGX_QUEUES_SEED} || 1 + int rand 1e6;
-END { diag("NGX_QUEUES_SEED=$seed") if $? || !Test::More->builder->is_passing }
-srand $seed;
+srand seed();
 
 my @queues = qw(a.x a.y b);
 my @groups = qw(one two three);

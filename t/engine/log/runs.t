@@ -12,12 +12,11 @@ use Test::More;
 use lib "$FindBin::Bin/../../lib";
 use NgxQueues::Functions;
 use NgxQueues::Logs;
+use NgxQueues::Seed;
 
 NgxQueues::Functions::start();
 
-my $seed = $ENV{NGX_QUEUES_SEED} || 1 + int rand 1e6;
-END { diag("NGX_QUEUES_SEED=$seed") if $? || !Test::More->builder->is_passing }
-srand $seed;
+srand seed();
 
 sub of_window { lkey($_[0], log_q('q')) . ':' . log_hot('q', 'iw') }
 sub own { grep { !/^\d+:\d+$/ } @{ $r->call('HKEYS', of_window('li')) } }

@@ -7,7 +7,7 @@
 # that was not acknowledged is there. An ack takes effect only after the earlier messages
 # of its ordering key are gone, and a redelivery of one of those cancels it.
 #
-# TEST_SEED=n runs a history again, TEST_STEPS=n makes it longer.
+# TEST_STEPS=n makes the history longer.
 
 use strict;
 use warnings;
@@ -18,16 +18,15 @@ use Test::More;
 use lib "$FindBin::Bin/../../lib";
 use NgxQueues::Check;
 use NgxQueues::Functions;
+use NgxQueues::Seed;
 use NgxQueues::Topics;
 
 NgxQueues::Functions::start();
 
-my $seed = $ENV{TEST_SEED} // int rand 1e6;
 my $steps = $ENV{TEST_STEPS} // 1000;
 my ($n, %sub, %log, %snap, @bad) = (0);
 
-srand $seed;
-END { diag("TEST_SEED=$seed") if $? || !Test::More->builder->is_passing }
+srand seed();
 
 sub any { $_[rand @_] }
 sub now { my ($s, $us) = @{ $r->call('TIME') }; $s * 1000 + int($us / 1000) }

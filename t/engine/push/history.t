@@ -5,7 +5,7 @@
 # holds every few steps; none has more deliveries at once than it may, or one
 # while it is paused; and in the end each message was handled or is there.
 #
-# TEST_SEED=n runs a history again, TEST_STEPS=n makes it longer.
+# TEST_STEPS=n makes the history longer.
 
 use strict;
 use warnings;
@@ -16,17 +16,16 @@ use Test::More;
 use lib "$FindBin::Bin/../../lib";
 use NgxQueues::Check;
 use NgxQueues::Functions;
+use NgxQueues::Seed;
 
 NgxQueues::Functions::start();
 
-my $seed = $ENV{TEST_SEED} // int rand 1e6;
 my $steps = $ENV{TEST_STEPS} // 2500;
 my ($n, $serial, $token) = (0, 0, 1e6);
 my (%queue, %job, @open, %sent, %done, @workers);
 my %paused;
 
-srand $seed;
-END { diag("TEST_SEED=$seed") if $? || !Test::More->builder->is_passing }
+srand seed();
 
 sub any { $_[rand @_] }
 sub now { my ($s, $us) = @{ $r->call('TIME') }; $s * 1000 + int($us / 1000) }

@@ -2,7 +2,7 @@
 
 # Random coalesced sends, receives and acks, mixed with rejected requests,
 # releases and purges. The model applies the requests one after the other and
-# checks each reply. TEST_SEED repeats a run; TEST_STEPS lengthens it.
+# checks each reply. TEST_STEPS lengthens the run.
 
 use strict;
 use warnings;
@@ -14,13 +14,11 @@ use Test::More;
 use lib "$FindBin::Bin/../../lib";
 use NgxQueues::Check;
 use NgxQueues::Functions;
+use NgxQueues::Seed;
 
 NgxQueues::Functions::start();
 
-my $seed = $ENV{TEST_SEED} // int rand 1e6;
-
-END { diag("TEST_SEED=$seed") if $? || !Test::More->builder->is_passing }
-srand $seed;
+srand seed();
 
 my @queues = map {
     { id => create("q$_", kind => $_ % 2 ? 'fifo' : 'standard', vt => 3600,

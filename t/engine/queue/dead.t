@@ -12,6 +12,7 @@ use Time::HiRes qw(sleep time);
 use lib "$FindBin::Bin/../../lib";
 use NgxQueues::Elapsed;
 use NgxQueues::Functions;
+use NgxQueues::Seed;
 
 NgxQueues::Functions::start();
 
@@ -476,6 +477,8 @@ subtest 'FIFO groups' => sub {
 
 # Receives at once: one delivery each, one copy each.
 subtest 'receivers at once' => sub {
+    srand seed();
+
     for my $kind (0, 1) {
         $fifo = $kind;
         my $dead = queue("dead at once $kind");

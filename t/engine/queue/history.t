@@ -7,21 +7,24 @@ use warnings;
 
 use FindBin;
 use Test::More;
-use Time::HiRes qw(sleep time);
 
 use lib "$FindBin::Bin/../../lib";
 use NgxQueues::Check;
 use NgxQueues::Functions;
 use NgxQueues::Redis;
+use NgxQueues::Seed;
 
 NgxQueues::Functions::start();
 
 
-# Random calls against a model, many times over: TEST_SEED for the first one,
-# TEST_HISTORIES for how many.  Moments are moved by changing scores, retention
+# Random calls against a model, many times over: TEST_HISTORIES sets how many,
+# with consecutive seeds.  Moments are moved by changing scores, retention
 # is what was sent before a mark.
 
 my ($q, $gen, $mark, $bad);
+
+# Seconds of a delay or visibility timeout; more than all marks let pass.
+my $LONG = 40_000;
 my (%m, @old);                  # id → body, state, count, token; stale handles
 
 sub wrong { $bad //= "@_" }
@@ -52,12 +55,23 @@ sub handles {
 
 sub stale { push @old, map { [ $_, $m{$_}{token} || 7 ] } @_ }
 
+sub now { my ($s, $us) = @{ $r->call('TIME') }; return $s + $us / 1e6 }
+
+# Like soon(), but with a score that elapse() can move back.
+sub due_now {
+    my ($key, $member) = @_;
+
+    soon($q, $key, $member) or return;
+
+    return $r->call('ZADD', $key, 'XX', 'CH', int(1000 * now()), $member);
+}
+
 my %do;
 
 %do = (
     send => sub {
         my @b = map { 'b' . int rand 1e9 } 1 .. 1 + rand 6;
-        my $delay = rand() < 0.3 ? 900 : rand() < 0.5 ? 0 : '';
+        my $delay = rand() < 0.3 ? $LONG : rand() < 0.5 ? 0 : '';
         my @ids = put($q, $delay, @b);
 
         for (0 .. $#b) {
@@ -68,7 +82,7 @@ my %do;
 
     receive => sub {
         my $n = 1 + int rand 8;
-        my $vt = rand() < 0.2 ? 0 : 1000;
+        my $vt = rand() < 0.2 ? 0 : $LONG;
         my $visible = grep { $_->{state} eq 'visible' } values %m;
         my ($h, @got) = take($q, $n, $vt, 0);
         my $want = $n < $visible ? $n : $visible;
@@ -109,7 +123,7 @@ my %do;
 
     visibility => sub {
         my @ids = handles() or return;
-        my $vt = rand() < 0.5 ? 0 : 1000;
+        my $vt = rand() < 0.5 ? 0 : $LONG;
         my $got = visibility(map { ($q, $gen, $_, $m{$_}{token}, $vt) } @ids);
 
         $m{$_}{state} = $vt ? 'flying' : 'visible' for @ids;
@@ -140,7 +154,7 @@ my %do;
         my @ids = $record && $record =~ /\b\Q$id\E\b/
             ? (split / /, $record)[1 .. 99] : $id;
 
-        soon($q, @ids > 1 || ($record && $record =~ /\b\Q$id\E\b/)
+        due_now(@ids > 1 || ($record && $record =~ /\b\Q$id\E\b/)
             ? (key('b', $q, $gen), $m{$id}{token}) : (key('f', $q, $gen), $id))
             or wrong("$id is nowhere in flight");
         $m{$_}{state} = 'visible' for grep { defined } @ids;
@@ -149,7 +163,7 @@ my %do;
     arrive => sub {
         my $id = some(sub { $_[0]{state} eq 'delayed' }) // return;
 
-        soon($q, key('y', $q, $gen), $id) or wrong("$id is not delayed");
+        due_now(key('y', $q, $gen), $id) or wrong("$id is not delayed");
         $m{$id}{state} = 'visible';
     },
 
@@ -160,11 +174,13 @@ my %do;
         %m = ();
     },
 
+    # the mark is in the middle of a gap that no slow call can cross
     mark => sub {
         return if $mark;
-        sleep 0.1;
-        $mark = time;
-        sleep 0.5;
+        elapse(300);
+        %m = map { aged($_, 300) => $m{$_} } keys %m;
+        $_->[0] = aged($_->[0], 300) for @old;
+        $mark = now() - 150;
     },
 
     # retention is lowered: what was sent before the mark is too old
@@ -174,7 +190,7 @@ my %do;
         my @ids = grep { /(\d+)/ && $1 < $mark * 1000 } keys %m;
 
         # for each call anew: time goes by
-        my $since = sub { retention($q, time - $mark + 0.05) };
+        my $since = sub { retention($q, int(now() - $mark)) };
 
         stale(@ids);
         $since->();
@@ -235,7 +251,7 @@ sub history {
 }
 
 subtest 'history' => sub {
-    my $seed = $ENV{TEST_SEED} // (int(time) ^ $$) % 1e6;
+    my $seed = seed();
 
     ok(history($seed + $_, 700), 'seed ' . ($seed + $_))
         for 0 .. ($ENV{TEST_HISTORIES} // 4) - 1;

@@ -1,8 +1,8 @@
 #!/usr/bin/perl
 
 # The functions of redis/ against a small model of the contract, in random
-# histories of queues with dead-letter queues: MODEL_SEED for the first one,
-# MODEL_HISTORIES for how many.
+# histories of queues with dead-letter queues: MODEL_HISTORIES sets how many,
+# with consecutive seeds.
 
 use strict;
 use warnings;
@@ -15,6 +15,7 @@ use lib "$FindBin::Bin/../../lib";
 use NgxQueues::Check;
 use NgxQueues::Functions;
 use NgxQueues::Model;
+use NgxQueues::Seed;
 
 NgxQueues::Functions::start();
 
@@ -29,6 +30,10 @@ my ($fifo, $model, @log, @old, $body, %losses);
 # receive or show less than there is.
 
 my $large;
+
+# When the history began. Ages grow by real time as well as by the model's.
+
+my $began;
 
 sub pick { $_[int rand @_] }
 sub chance { rand() < $_[0] }
@@ -98,6 +103,7 @@ sub count {
 
     quiet();
 
+    my $counted = time;
     my $c = number($q);
     my $is = join ' ', @$c[15 .. 17];
     my $want = $model->counts($q);
@@ -111,26 +117,28 @@ sub count {
     my $age = defined $oldest ? $model->{now} - $oldest : -1;
 
     wrong("age of $q->{name}: $c->[18], want $age")
-        if $c->[18] < $age - 1 || $c->[18] > $age + 60 || ($age < 0 && $c->[18] >= 0);
+        if $c->[18] < $age - 1 || $c->[18] > $age + 1 + time - $began
+           || ($age < 0 && $c->[18] >= 0);
 
     my $totals = join ' ', @$c[20 .. 23];
 
     $want = $model->totals($q);
     wrong("totals of $q->{name}: $totals, want $want") if $totals ne $want;
-    measure($q, $c) if chance(0.3);
+    measure($q, $c, $counted) if chance(0.3);
 }
 
 # metrics tell the same, once that is so
 sub measure {
-    my ($q, $c) = @_;
+    my ($q, $c, $counted) = @_;
     my (undef, $n, undef, undef, undef, undef, @rows) = @{ f('metrics_queues', '', 50) };
     my %row = map { my @row = splice @rows, 0, 12; ($row[0] => \@row) } 1 .. $n;
     my $is = join ' ', @{ $row{ $q->{name} } }[2 .. 5, 6 .. 9];
     my $want = join ' ', @$c[15 .. 18], @$c[20 .. 23];
+    my $older = $row{ $q->{name} }[5] - $c->[18];
 
-    # a second may have begun
+    # the age has grown since the count
     $is = join ' ', @{ $row{ $q->{name} } }[2 .. 4], $c->[18], @{ $row{ $q->{name} } }[6 .. 9]
-        if $row{ $q->{name} }[5] == $c->[18] + 1;
+        if $older > 0 && $older < 1 + time - $counted;
     wrong("metrics of $q->{name}: $is, want $want") if $is ne $want;
 }
 
@@ -490,6 +498,7 @@ sub run {
     my ($seed, @steps) = @_;
 
     srand $seed;
+    $began = time;
     $large = $seed % 100 > 97;
     $r->call('FLUSHALL');
     ($model, $body) = (NgxQueues::Model->new, 0);
@@ -573,21 +582,21 @@ sub history {
         }
     }
 
-    fail("MODEL_SEED=$seed: $found[0]");
+    fail("NGX_QUEUES_SEED=$seed MODEL_HISTORIES=1: $found[0]");
     diag(join "\n", @found[1 .. $#found]);
 
     return 0;
 }
 
 
-my $seed = $ENV{MODEL_SEED} // (int(time) ^ $$ << 4) % 1e6;
-my $n = $ENV{MODEL_HISTORIES} // ($ENV{MODEL_SEED} ? 1 : 1000);
+my $seed = seed();
+my $n = $ENV{MODEL_HISTORIES} // 1000;
 my $failed = 0;
 
 for ($seed .. $seed + $n - 1) {
     history($_) or ++$failed > 2 && last;
 }
 
-ok(!$failed, "$n histories from MODEL_SEED=$seed");
+ok(!$failed, "$n histories from seed $seed");
 
 done_testing;
