@@ -82,7 +82,23 @@ sub check_list {
 
 my $whole = qr/\A(.*)\z/s;
 
-# LUA
+# Older nodes do not store the settings after the first five, so Lua needs their
+# defaults. These follow "ut".
+
+my $lua = 'redis/queue/settings.lua';
+my %extra = map { $_->{field} => 1 } @settings[5 .. $#settings];
+my %other = map { $_ => 1 } qw/id name kind cbd dlq mrc ct ut/;
+my $fields = check($lua, qr/^local LIST = [{](.*?)^[}]/ms, sub {
+    my ($setting) = @_;
+
+    return "{ name = '$setting->{field}'"
+           . ($extra{ $setting->{field} }
+              ? ", default = '$setting->{default}' }" : ' }');
+});
+my @fields = $fields =~ /name = '(\w+)'/g;
+
+check_list($lua, 'field', grep { !$other{$_} } @fields);
+is($fields[12], 'ut', "$lua has new settings after the stored ones");
 
 # queuectl's table also supplies the flags to look for in its documentation
 

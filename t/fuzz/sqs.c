@@ -13,20 +13,15 @@
 #define FUZZ_DEPTH  7
 
 
-ngx_int_t
-ngx_pfree(ngx_pool_t *pool, void *p)
-{
-    return NGX_DECLINED;
-}
-
+/* the output is on the heap: the writer may not see this file's pools */
 
 static void
-fuzz_xml(ngx_pool_t *pool, ngx_str_t *text)
+fuzz_xml(ngx_str_t *text)
 {
     u_char                c;
     size_t                i;
     ngx_str_t             xml, rest;
-    ngx_queues_sqs_out_t  out = { .json.pool = pool, .xml = 1 };
+    ngx_queues_sqs_out_t  out = { .xml = 1 };
 
     ngx_queues_sqs_put_string(&out, "a", text);
 
@@ -52,6 +47,8 @@ fuzz_xml(ngx_pool_t *pool, ngx_str_t *text)
                     || ngx_queues_sqs_starts_with(&rest, "&quot;")
                     || ngx_queues_sqs_starts_with(&rest, "&#xD;"));
     }
+
+    free(out.json.start);
 }
 
 
@@ -59,7 +56,7 @@ static void
 fuzz_text(ngx_pool_t *pool, ngx_str_t *text)
 {
     ngx_str_t                 json;
-    ngx_queues_sqs_out_t      out = { .json.pool = pool };
+    ngx_queues_sqs_out_t      out = { .xml = 0 };
     ngx_queues_sqs_param_t    root = { .count = 0 };
     ngx_queues_sqs_decoder_t  decoder = { .pool = pool };
 
@@ -67,7 +64,7 @@ fuzz_text(ngx_pool_t *pool, ngx_str_t *text)
         return;
     }
 
-    fuzz_xml(pool, text);
+    fuzz_xml(text);
 
     ngx_queues_json_object(&out.json, NULL);
     ngx_queues_sqs_put_string(&out, "Label", text);
@@ -77,6 +74,8 @@ fuzz_text(ngx_pool_t *pool, ngx_str_t *text)
     fuzz_assert(ngx_queues_sqs_decode_json(&decoder, &json, &root) == NGX_OK);
     fuzz_assert(root.count == 1);
     fuzz_assert(!fuzz_utf8_all(text) || fuzz_same(text, &root.children->value));
+
+    free(json.data);
 }
 
 

@@ -20,6 +20,8 @@
 static void
 fuzz_sent(ngx_queues_store_result_t *result)
 {
+    ngx_queues_store_send_reply_t *reply = result->reply;
+
     char                     *text, *p;
     uint64_t                  generation;
     ngx_uint_t                i;
@@ -33,10 +35,10 @@ fuzz_sent(ngx_queues_store_result_t *result)
     generation = fuzz_decimal(&p);
     fuzz_assert(result->place.generation == generation);
 
-    fuzz_assert(result->nsent == FUZZ_SENT);
+    fuzz_assert(reply->nsent == FUZZ_SENT);
 
     for (i = 0; i < FUZZ_SENT; i++) {
-        sent = &result->sent[i];
+        sent = &reply->sent[i];
 
         fuzz_assert(fuzz_char(&p, ' '));
         fuzz_spot(&p, &sent->spot);
@@ -68,17 +70,41 @@ fuzz_sent(ngx_queues_store_result_t *result)
 }
 
 
+/* the codec also reads an unsigned number from decimal text */
+
+static uint64_t
+fuzz_unsigned(ngx_queues_redis_reply_t *elt)
+{
+    char      *text, *p;
+    uint64_t   n;
+
+    if (elt->type == NGX_QUEUES_REDIS_INTEGER) {
+        fuzz_assert(elt->integer >= 0);
+        return (uint64_t) elt->integer;
+    }
+
+    p = text = fuzz_string(&elt->str);
+    n = fuzz_decimal(&p);
+
+    fuzz_assert(*p == '\0');
+    free(text);
+
+    return n;
+}
+
+
 /* of queues that start with these elements */
 
 static void
-fuzz_queues(ngx_queues_store_result_t *result, ngx_queues_redis_reply_t *elt)
+fuzz_queues(ngx_queues_store_queue_t *queues, ngx_uint_t n,
+    ngx_queues_redis_reply_t *elt)
 {
     ngx_uint_t                    i, k;
     ngx_queues_store_queue_t     *queue;
     ngx_queues_store_settings_t  *settings;
 
-    for (i = 0; i < result->nqueues; i++) {
-        queue = &result->queues[i];
+    for (i = 0; i < n; i++) {
+        queue = &queues[i];
         settings = &queue->settings;
 
         fuzz_assert(fuzz_same(&queue->id, &elt[0].str)
@@ -106,13 +132,17 @@ fuzz_queues(ngx_queues_store_result_t *result, ngx_queues_redis_reply_t *elt)
 static void
 fuzz_good(u_char operation, ngx_queues_store_result_t *result)
 {
+    ngx_queues_store_acked_t *acked = result->reply;
+    ngx_queues_store_counted_t *counted = result->reply;
+    ngx_queues_store_queue_page_t *page = result->reply;
+    ngx_queues_store_redriven_t *redriven = result->reply;
+
     ngx_uint_t                  i;
     ngx_queues_redis_reply_t   *elts;
     ngx_queues_store_counts_t  *counts;
     ngx_queues_store_totals_t  *totals;
 
     elts = fuzz_call.reply->elts;
-    counts = &result->counts;
 
     fuzz_assert(result->place.queue <= NGX_QUEUES_BASE_SHORT_MASK);
 
@@ -131,10 +161,10 @@ fuzz_good(u_char operation, ngx_queues_store_result_t *result)
 
     case 'a':
     case 'v':
-        fuzz_assert(result->nok == FUZZ_RECEIPTS);
+        fuzz_assert(acked->nok == FUZZ_RECEIPTS);
 
-        for (i = 0; i < result->nok; i++) {
-            fuzz_assert(result->ok[i]
+        for (i = 0; i < acked->nok; i++) {
+            fuzz_assert(acked->ok[i]
                         == (fuzz_call.reply->str.data[i] == '1'));
         }
 
@@ -145,36 +175,42 @@ fuzz_good(u_char operation, ngx_queues_store_result_t *result)
     case 'g':
     case 'u':
     case 'n':
-        fuzz_assert(result->nqueues == 1);
-        fuzz_queues(result, elts);
+        fuzz_queues(result->reply, 1, elts);
 
         if (operation == 'n') {
             elts += 14;
+            counts = &counted->counts;
 
-            fuzz_assert(result->more == (elts[0].integer != 0)
+            fuzz_assert(counted->more == (fuzz_unsigned(&elts[0]) != 0)
                         && counts->visible == elts[1].integer
                         && counts->in_flight == elts[2].integer
                         && counts->delayed == elts[3].integer
                         && counts->oldest == elts[4].integer
                         && counts->sources == elts[5].integer);
 
-            totals = &result->totals;
+            totals = &counted->totals;
 
-            fuzz_assert(totals->sent == (uint64_t) elts[6].integer
-                        && totals->acknowledged == (uint64_t) elts[7].integer
-                        && totals->expired == (uint64_t) elts[8].integer
-                        && totals->dead_lettered
-                           == (uint64_t) elts[9].integer
-                        && elts[6].integer >= 0 && elts[7].integer >= 0
-                        && elts[8].integer >= 0 && elts[9].integer >= 0);
+            fuzz_assert(totals->sent == fuzz_unsigned(&elts[6])
+                        && totals->acknowledged == fuzz_unsigned(&elts[7])
+                        && totals->expired == fuzz_unsigned(&elts[8])
+                        && totals->dead_lettered == fuzz_unsigned(&elts[9]));
         }
 
         break;
 
     case 'l':
-        fuzz_assert(fuzz_call.reply->nelts == 1 + 14 * result->nqueues);
-        fuzz_assert(result->more == (elts[0].integer != 0));
-        fuzz_queues(result, elts + 1);
+
+        /* the codec takes a reply that is no array as one element */
+
+        if (fuzz_call.reply->type != NGX_QUEUES_REDIS_ARRAY) {
+            fuzz_assert(page->queues.nelts == 0);
+            fuzz_assert(page->more == (fuzz_unsigned(fuzz_call.reply) != 0));
+            break;
+        }
+
+        fuzz_assert(fuzz_call.reply->nelts == 1 + 14 * page->queues.nelts);
+        fuzz_assert(page->more == (fuzz_unsigned(&elts[0]) != 0));
+        fuzz_queues(page->queues.elts, page->queues.nelts, elts + 1);
         break;
 
     case 'd':
@@ -184,9 +220,9 @@ fuzz_good(u_char operation, ngx_queues_store_result_t *result)
         break;
 
     case 'w':
-        fuzz_assert(result->moved == elts[0].integer
-                    && result->remaining == elts[1].integer
-                    && result->more == (elts[2].integer != 0));
+        fuzz_assert(redriven->moved == elts[0].integer
+                    && redriven->remaining == elts[1].integer
+                    && redriven->more == (fuzz_unsigned(&elts[2]) != 0));
         break;
     }
 }
@@ -300,12 +336,13 @@ fuzz_start(u_char *operation)
         return ngx_queues_store_queue_count(&fuzz_root, &fuzz_ref,
                                             fuzz_result, operation);
     case 'l':
-        return ngx_queues_store_queue_list(&fuzz_root, &fuzz_ref, &fuzz_ref,
-                                           10, fuzz_result, operation);
+        return ngx_queues_store_queue_list(&fuzz_root,
+                    &(ngx_queues_store_queue_list_t) { fuzz_ref, fuzz_ref, 10 },
+                    fuzz_result, operation);
     case 'u':
-        return ngx_queues_store_queue_update(&fuzz_root, &fuzz_ref,
-                                             &queue.settings, fuzz_result,
-                                             operation);
+        return ngx_queues_store_queue_update(&fuzz_root,
+                    &(ngx_queues_store_update_t) { fuzz_ref, queue.settings },
+                    fuzz_result, operation);
     case 'p':
         return ngx_queues_store_queue_purge(&fuzz_root, &fuzz_ref,
                                             fuzz_result, operation);
@@ -313,8 +350,9 @@ fuzz_start(u_char *operation)
         return ngx_queues_store_queue_delete(&fuzz_root, &fuzz_ref,
                                              fuzz_result, operation);
     case 'w':
-        return ngx_queues_store_queue_redrive(&fuzz_root, &fuzz_ref, &fuzz_ref,
-                                              100, fuzz_result, operation);
+        return ngx_queues_store_queue_redrive(&fuzz_root,
+                    &(ngx_queues_store_redrive_t) { fuzz_ref, fuzz_ref, 100 },
+                    fuzz_result, operation);
     case 's':
     case 'e':
     case 'f':

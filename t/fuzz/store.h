@@ -97,11 +97,10 @@ ngx_queues_store_maintain_pause(ngx_uint_t failures, ngx_msec_t max)
 /* there is no event loop, so each call is sent alone */
 
 ngx_int_t
-ngx_queues_store_call_coalesce(ngx_queues_store_call_t *call,
-    const char *function, ngx_str_t *args, ngx_uint_t nargs,
-    ngx_uint_t messages)
+ngx_queues_store_call_coalesce(ngx_queues_store_call_t *call, ngx_str_t *args,
+    ngx_uint_t nargs)
 {
-    return ngx_queues_store_call_start(call, function, args, nargs);
+    return ngx_queues_store_call_start(call, args, nargs);
 }
 
 

@@ -59,11 +59,6 @@ typedef enum {
 #define NGX_QUEUES_API_RECEIVE_BODY  4096
 
 
-/* ranges that several calls share, in seconds */
-#define NGX_QUEUES_API_VISIBILITY_MAX  43200
-#define NGX_QUEUES_API_WAIT_MAX        20
-#define NGX_QUEUES_API_DELAY_MAX       900
-
 #define NGX_QUEUES_API_QUEUE_NAME_MAX  80
 
 
@@ -421,34 +416,6 @@ ngx_uint_t ngx_queues_api_json_type(ngx_str_t *type);
  * route does.  Returns NGX_ERROR after an error response.
  */
 ngx_int_t ngx_queues_api_check_destructive(ngx_queues_api_t *api);
-
-
-/*
- * Reading of bodies.  All of these return NGX_OK, or NGX_ERROR after they have
- * answered the error.  prefix and field are JSON text for the error's "field".
- */
-
-/* The whole body as an object; an empty body is "{}" where empty is set. */
-ngx_int_t ngx_queues_api_body(ngx_queues_api_t *api, ngx_uint_t empty,
-    ngx_queues_base_json_value_t *value);
-
-/*
- * The members of an object by their names: n values, of which those that are
- * missing have type NULL, as null means the same.
- */
-ngx_int_t ngx_queues_api_members(ngx_queues_api_t *api,
-    ngx_queues_base_json_value_t *object, ngx_str_t *prefix,
-    const ngx_str_t *names, ngx_uint_t n,
-    ngx_queues_base_json_value_t *values);
-
-/* An integer from min to max; *n is untouched where it is missing. */
-ngx_int_t ngx_queues_api_integer(ngx_queues_api_t *api,
-    ngx_queues_base_json_value_t *value, ngx_str_t *prefix,
-    const ngx_str_t *name, int64_t min, int64_t max, int64_t *n);
-
-/* Answers 400 for a field. */
-void ngx_queues_api_invalid(ngx_queues_api_t *api, ngx_str_t *prefix,
-    const ngx_str_t *name, const char *what);
 
 
 /*

@@ -78,9 +78,8 @@ ngx_queues_api_claims_lost(ngx_queues_api_t *api)
 void
 ngx_queues_api_claims_cut(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result, ngx_uint_t max,
-    ngx_queues_store_result_t *part)
+    ngx_queues_store_received_t *rest)
 {
-    ngx_queues_api_wait_t *wait = api->data;
     ngx_queues_store_received_t *received = result->reply;
 
     ngx_uint_t                   n, same;
@@ -101,15 +100,9 @@ ngx_queues_api_claims_cut(ngx_queues_api_t *api,
 
     ngx_queues_store_undo_range(&api->root, result, n, same - n);
 
-    wait->rest = *received;
-    wait->rest.messages += same;
-    wait->rest.nmessages -= same;
+    *rest = *received;
+    rest->messages += same;
+    rest->nmessages -= same;
 
     received->nmessages = n;
-
-    *part = *result;
-    part->nmessages = n;
-
-    result->messages = wait->rest.messages;
-    result->nmessages = wait->rest.nmessages;
 }

@@ -55,8 +55,9 @@ ngx_queues_api_wait_due(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
     ngx_queues_api_wait_t *wait = api->data;
+    ngx_queues_store_received_t *received = result->reply;
 
-    return wait->next ? wait->next(result) : result->next;
+    return wait->calls->next ? wait->calls->next(result) : received->next;
 }
 
 
@@ -269,14 +270,17 @@ static ngx_uint_t
 ngx_queues_api_wait_pass(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
-    ngx_queues_api_t           *earlier;
-    ngx_queues_http_op_t       *op;
-    ngx_queues_api_wait_t      *wait;
-    ngx_queues_store_result_t   part;
+    ngx_uint_t                    max;
+    ngx_queues_api_t             *earlier;
+    ngx_queues_http_op_t         *op;
+    ngx_queues_api_wait_t        *wait;
+    ngx_queues_store_received_t   rest;
 
     wait = api->data;
 
-    if (wait->calls->cut == NULL || !ngx_queues_api_wait_found(wait, result)) {
+    if (wait->calls->share == NULL
+        || !ngx_queues_api_wait_found(wait, result))
+    {
         return 0;
     }
 
@@ -289,20 +293,23 @@ ngx_queues_api_wait_pass(ngx_queues_api_t *api,
 
         earlier = op->data;
 
-        if (wait->calls->cut(api, earlier, result, &part) != NGX_OK) {
+        max = wait->calls->share(api, earlier, result);
+        if (max == 0) {
             return 0;
         }
+
+        ngx_queues_api_claims_cut(api, result, max, &rest);
 
         ngx_queues_http_op_hold(op);
         ngx_queues_http_unpark(op);
 
-        if (!ngx_queues_api_wait_nobody(earlier, &part)) {
-            ngx_queues_api_wait_answer(earlier, &part);
+        if (!ngx_queues_api_wait_nobody(earlier, result)) {
+            ngx_queues_api_wait_answer(earlier, result);
         }
 
         ngx_queues_http_op_release(op);
 
-        *(ngx_queues_store_received_t *) result->reply = wait->rest;
+        *(ngx_queues_store_received_t *) result->reply = rest;
     }
 
     if (ngx_queues_api_wait_found(wait, result)) {

@@ -35,13 +35,12 @@ typedef struct {
                                         ngx_queues_store_result_t *result);
 
     /*
-     * Takes off what one who came earlier gets of a result, or refuses to:
-     * NGX_DECLINED.  NULL: nothing is passed on.
+     * How many messages of a result an earlier waiter may take; 0 for none.
+     * NULL: nothing is passed on.
      */
-    ngx_int_t                   (*cut)(ngx_queues_api_t *api,
-                                       ngx_queues_api_t *earlier,
-                                       ngx_queues_store_result_t *result,
-                                       ngx_queues_store_result_t *part);
+    ngx_uint_t                  (*share)(ngx_queues_api_t *api,
+                                         ngx_queues_api_t *earlier,
+                                         ngx_queues_store_result_t *result);
 
     /* NGX_ERROR after it has answered that it cannot */
     ngx_int_t                   (*answer)(ngx_queues_api_t *api,
@@ -61,6 +60,12 @@ typedef struct {
 
     /* one whose name has another queue now waits there: else it is gone */
     ngx_uint_t                    follows;
+
+    /*
+     * In how many ms a message is due, or -1.  NULL if the reply starts with
+     * ngx_queues_store_received_t.
+     */
+    int64_t                     (*next)(ngx_queues_store_result_t *result);
 } ngx_queues_api_waits_t;
 
 
@@ -80,13 +85,6 @@ struct ngx_queues_api_wait_s {
     ngx_msec_t                    limit;       /* until its token expires */
     ngx_uint_t                    taken;       /* and not yet written */
     ngx_queues_api_claims_t       claims;
-    ngx_queues_store_received_t   rest;        /* while a part is passed on */
-
-    /*
-     * For a reply that does not start with ngx_queues_store_received_t: in how
-     * many ms a message is due, or -1.  Set it before ngx_queues_api_wait().
-     */
-    int64_t                     (*next)(ngx_queues_store_result_t *result);
 
     /* its line: of a queue, 0: of the project */
     uint64_t                      id;
@@ -122,13 +120,12 @@ ngx_int_t ngx_queues_api_claims_keep(ngx_queues_api_t *api,
 void ngx_queues_api_claims_lost(ngx_queues_api_t *api);
 
 /*
- * Cuts the first messages off, max at most.  What would be left of a group of
- * a FIFO queue is given back: a group is with one receiver at a time.  The part
- * shares the result's reply, so the other messages are kept in wait->rest.
+ * Leaves at most max messages in the result, and moves the others to rest.  The
+ * remainder of a FIFO group is released: a group has one receiver at a time.
  */
 void ngx_queues_api_claims_cut(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result, ngx_uint_t max,
-    ngx_queues_store_result_t *part);
+    ngx_queues_store_received_t *rest);
 
 
 #pragma GCC visibility pop

@@ -102,6 +102,7 @@ ngx_queues_api_declared_queue(void *data, ngx_queues_store_result_t *result)
 
     ngx_int_t                   rc;
     ngx_queues_store_queue_t   *queue;
+    ngx_queues_store_update_t   update;
     ngx_queues_api_declared_t  *other;
 
     if (result->code == NGX_QUEUES_STORE_NO_QUEUE) {
@@ -153,8 +154,10 @@ ngx_queues_api_declared_queue(void *data, ngx_queues_store_result_t *result)
         return;
     }
 
-    rc = ngx_queues_store_queue_update(&declared->address.root,
-                                    &declared->address.ref, &declared->settings,
+    update.ref = declared->address.ref;
+    update.settings = declared->settings;
+
+    rc = ngx_queues_store_queue_update(&declared->address.root, &update,
                                     ngx_queues_api_declared_updated, declared);
 
     declared->busy = (rc == NGX_OK);

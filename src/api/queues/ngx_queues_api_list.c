@@ -187,10 +187,11 @@ ngx_queues_api_list_done(ngx_queues_api_t *api,
 void
 ngx_queues_api_list(ngx_queues_api_t *api)
 {
-    ngx_str_t               values[4], after;
-    ngx_str_t              *prefix = &values[0], *view = &values[1];
-    ngx_uint_t              size;
-    ngx_queues_api_list_t  *list;
+    ngx_str_t                       values[4], after;
+    ngx_str_t                      *prefix = &values[0], *view = &values[1];
+    ngx_uint_t                      size;
+    ngx_queues_api_list_t          *list;
+    ngx_queues_store_queue_list_t   args;
 
     static const ngx_str_t  names[] = {
         ngx_string("prefix"), ngx_string("view"), NGX_QUEUES_API_PAGE_NAMES
@@ -224,7 +225,9 @@ ngx_queues_api_list(ngx_queues_api_t *api)
     list->full = (view->data != NULL);
     api->reply = ngx_queues_api_list_done;
 
+    args = (ngx_queues_store_queue_list_t) { *prefix, after, size };
+
     ngx_queues_api_started(api,
-        ngx_queues_store_queue_list(&api->root, prefix, &after, size,
-                                    ngx_queues_api_done, api));
+        ngx_queues_store_queue_list(&api->root, &args, ngx_queues_api_done,
+                                    api));
 }

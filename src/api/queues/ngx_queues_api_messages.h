@@ -11,7 +11,7 @@
 #include "../../store/queue/ngx_queues_store_message.h"
 
 
-#define NGX_QUEUES_API_BODY_MAX        1048576   /* of any queue */
+#define NGX_QUEUES_API_BODY_MAX        NGX_QUEUES_STORE_MAX_BYTES_MAX
 #define NGX_QUEUES_API_ATTRIBUTES_MAX  10
 #define NGX_QUEUES_API_ATTRIBUTE_NAME  128
 #define NGX_QUEUES_API_ATTRIBUTE_VALUE 1024

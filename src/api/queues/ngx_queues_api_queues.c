@@ -168,10 +168,14 @@ ngx_queues_api_update_done(ngx_queues_api_t *api,
 static void
 ngx_queues_api_update_start(ngx_queues_api_t *api)
 {
+    ngx_queues_store_settings_t *settings = api->data;
+
+    ngx_queues_store_update_t  args = { api->ref, *settings };
+
     api->reply = ngx_queues_api_update_done;
 
     ngx_queues_api_started(api,
-        ngx_queues_store_queue_update(&api->root, &api->ref, api->data,
+        ngx_queues_store_queue_update(&api->root, &args,
                                       ngx_queues_api_queue_done, api));
 }
 
@@ -390,7 +394,8 @@ ngx_queues_api_queue_write(ngx_queues_json_t *out,
     ngx_queues_json_string(out, "kind", &queue->kind);
 
     for (i = 0; i < NGX_QUEUES_STORE_NSETTINGS; i++) {
-        ngx_queues_json_int(out, (char *) ngx_queues_store_settings[i].json.data,
+        ngx_queues_json_int(out,
+                            (char *) ngx_queues_store_settings[i].json.data,
                             settings->values[i]);
     }
 

@@ -319,7 +319,7 @@ ngx_queues_api_read_entry(ngx_queues_api_input_t *item, void *ctx)
         ngx_queues_api_field("visibilityTimeoutSeconds",
                              ngx_queues_api_read_required,
                              ngx_queues_api_entry_t, visibility,
-                             .max = NGX_QUEUES_API_VISIBILITY_MAX,
+                             .max = NGX_QUEUES_STORE_VISIBILITY_MAX,
                              .flags = NGX_QUEUES_API_ALWAYS),
         ngx_queues_api_null_field
     };

@@ -47,9 +47,9 @@ static const ngx_queues_api_field_t  ngx_queues_api_receive_fields[] = {
     ngx_queues_api_receive_field("maxMessages", max,
                                  1, NGX_QUEUES_STORE_BATCH_MAX),
     ngx_queues_api_receive_field("waitSeconds", wait,
-                                 0, NGX_QUEUES_API_WAIT_MAX),
+                                 0, NGX_QUEUES_STORE_WAIT_MAX),
     ngx_queues_api_receive_field("visibilityTimeoutSeconds", visibility,
-                                 0, NGX_QUEUES_API_VISIBILITY_MAX),
+                                 0, NGX_QUEUES_STORE_VISIBILITY_MAX),
     ngx_queues_api_null_field
 };
 
@@ -100,22 +100,15 @@ ngx_queues_api_receive_line(ngx_queues_api_t *api,
 
 /* to those who asked for the same visibility */
 
-static ngx_int_t
-ngx_queues_api_receive_cut(ngx_queues_api_t *api, ngx_queues_api_t *earlier,
-    ngx_queues_store_result_t *result, ngx_queues_store_result_t *part)
+static ngx_uint_t
+ngx_queues_api_receive_share(ngx_queues_api_t *api, ngx_queues_api_t *earlier,
+    ngx_queues_store_result_t *result)
 {
-    ngx_queues_api_receive_t  *one, *two;
+    ngx_queues_api_receive_t *one = earlier->data;
+    ngx_queues_api_receive_t *two = api->data;
 
-    one = earlier->data;
-    two = api->data;
-
-    if (one->receive.visibility != two->receive.visibility) {
-        return NGX_DECLINED;
-    }
-
-    ngx_queues_api_claims_cut(api, result, one->receive.max, part);
-
-    return NGX_OK;
+    return one->receive.visibility == two->receive.visibility
+           ? one->receive.max : 0;
 }
 
 
@@ -156,14 +149,15 @@ static const ngx_queues_api_waits_t  ngx_queues_api_receives = {
     ngx_queues_api_claims_queue,
     ngx_queues_api_receive_ms,
     ngx_queues_api_receive_line,
-    ngx_queues_api_receive_cut,
+    ngx_queues_api_receive_share,
     ngx_queues_api_receive_answer,
     ngx_queues_api_claims_undo,
     ngx_queues_api_claims_lost,
     ngx_queues_api_receive_empty,
     ngx_queues_api_store_error,
     0,
-    0
+    0,
+    NULL
 };
 
 

@@ -216,13 +216,13 @@ ngx_queues_api_redrive_done(ngx_queues_api_t *api,
 static void
 ngx_queues_api_redrive_step(ngx_queues_api_t *api)
 {
-    int64_t                    limit;
-    ngx_queues_api_redrive_t  *redrive;
+    ngx_queues_api_redrive_t *redrive = api->data;
 
-    redrive = api->data;
-
-    limit = ngx_min(NGX_QUEUES_API_REDRIVE_MAX - redrive->moved,
-                    NGX_QUEUES_API_REDRIVE_STEP);
+    ngx_queues_store_redrive_t  args = {
+        api->ref, redrive->lookup.destination,
+        ngx_min(NGX_QUEUES_API_REDRIVE_MAX - redrive->moved,
+                NGX_QUEUES_API_REDRIVE_STEP)
+    };
 
     api->reply = ngx_queues_api_redrive_done;
 
@@ -234,9 +234,7 @@ ngx_queues_api_redrive_step(ngx_queues_api_t *api)
     }
 
     ngx_queues_api_started(api,
-        ngx_queues_store_queue_redrive(&api->root, &api->ref,
-                                       &redrive->lookup.destination,
-                                       (ngx_uint_t) limit,
+        ngx_queues_store_queue_redrive(&api->root, &args,
                                        ngx_queues_api_done_any, api));
 }
 

@@ -293,7 +293,7 @@ ngx_queues_api_send_delays(ngx_queues_api_t *api,
 
     delay = -1;
 
-    ngx_queues_api_query_option(api, &name, 0, NGX_QUEUES_API_DELAY_MAX,
+    ngx_queues_api_query_option(api, &name, 0, NGX_QUEUES_STORE_DELAY_MAX,
                                 &delay);
 
     if (delay >= 0 && send->if_standard.field) {

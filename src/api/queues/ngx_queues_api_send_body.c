@@ -18,7 +18,7 @@
     ngx_queues_api_send_field("body", body, .flags = NGX_QUEUES_API_ALWAYS),  \
     ngx_queues_api_send_field("attributes", attributes),                      \
     ngx_queues_api_send_field("delaySeconds", delay,                          \
-                              .max = NGX_QUEUES_API_DELAY_MAX),               \
+                              .max = NGX_QUEUES_STORE_DELAY_MAX),             \
     ngx_queues_api_send_field("groupId", group),                              \
     ngx_queues_api_send_field("deduplicationId", id)
 

@@ -62,12 +62,10 @@ ngx_queues_sqs_put_tag(ngx_queues_sqs_out_t *out, const char *start,
 }
 
 
-void
-ngx_queues_sqs_put_string(ngx_queues_sqs_out_t *out, const char *name,
-    const ngx_str_t *value)
+static void
+ngx_queues_sqs_put_xml(ngx_queues_json_t *buf, ngx_str_t *text)
 {
-    size_t     i, copied;
-    ngx_str_t  text;
+    size_t  i, copied;
 
     /* an XML parser would turn a literal CR into LF */
 
@@ -79,30 +77,43 @@ ngx_queues_sqs_put_string(ngx_queues_sqs_out_t *out, const char *name,
         ['\r'] = ngx_string("&#xD;")
     };
 
-    text = *value;
-    (void) ngx_queues_sqs_sanitize(out, &text);
-
-    if (!out->xml) {
-        ngx_queues_json_string(&out->json, name, &text);
-        return;
-    }
-
-    ngx_queues_sqs_put_tag(out, "<", name);
-
-    for (i = 0, copied = 0; i < text.len; i++) {
-        if (text.data[i] <= '>' && entities[text.data[i]].len) {
-            ngx_queues_json_append(&out->json, text.data + copied, i - copied);
-            ngx_queues_json_append(&out->json, entities[text.data[i]].data,
-                                   entities[text.data[i]].len);
+    for (i = 0, copied = 0; i < text->len; i++) {
+        if (text->data[i] <= '>' && entities[text->data[i]].len) {
+            ngx_queues_json_append(buf, text->data + copied, i - copied);
+            ngx_queues_json_append(buf, entities[text->data[i]].data,
+                                   entities[text->data[i]].len);
             copied = i + 1;
         }
     }
 
-    if (copied < text.len) {
-        ngx_queues_json_append(&out->json, text.data + copied, i - copied);
+    if (copied < text->len) {
+        ngx_queues_json_append(buf, text->data + copied, i - copied);
+    }
+}
+
+
+void
+ngx_queues_sqs_put_string(ngx_queues_sqs_out_t *out, const char *name,
+    const ngx_str_t *value)
+{
+    ngx_str_t   text;
+    ngx_uint_t  replaced;
+
+    text = *value;
+    replaced = ngx_queues_sqs_sanitize(out, &text);
+
+    if (out->xml) {
+        ngx_queues_sqs_put_tag(out, "<", name);
+        ngx_queues_sqs_put_xml(&out->json, &text);
+        ngx_queues_sqs_put_tag(out, "</", name);
+
+    } else {
+        ngx_queues_json_string(&out->json, name, &text);
     }
 
-    ngx_queues_sqs_put_tag(out, "</", name);
+    if (replaced) {
+        (void) ngx_pfree(out->json.pool, text.data);
+    }
 }
 
 

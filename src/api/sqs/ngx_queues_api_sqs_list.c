@@ -72,12 +72,15 @@ ngx_queues_sqs_scan_from(ngx_queues_sqs_t *sqs, ngx_str_t *after)
     ngx_queues_api_t *api = sqs->api;
     ngx_queues_sqs_scan_t *scan = sqs->data;
 
+    ngx_queues_store_queue_list_t  args = {
+        scan->prefix, *after, NGX_QUEUES_SQS_SCAN_PAGE
+    };
+
     api->reply = ngx_queues_sqs_scan_page;
 
     ngx_queues_api_started(api,
-        ngx_queues_store_queue_list(&api->root, &scan->prefix, after,
-                                    NGX_QUEUES_SQS_SCAN_PAGE,
-                                    ngx_queues_api_done, api));
+        ngx_queues_store_queue_list(&api->root, &args, ngx_queues_api_done,
+                                    api));
 }
 
 
@@ -263,25 +266,26 @@ ngx_queues_sqs_detach_next(ngx_queues_api_t *api)
     ngx_queues_sqs_scan_t *scan = sqs->data;
     ngx_str_t *names = scan->names.elts;
 
-    ngx_str_t                    ref;
-    ngx_queues_store_settings_t  no_policy;
+    ngx_queues_store_update_t  update;
 
     if (scan->names.nelts == 0) {
         ngx_queues_sqs_delete_queue(api);
         return;
     }
 
-    if (ngx_queues_sqs_ref(sqs, &names[--scan->names.nelts], &ref) != NGX_OK) {
+    if (ngx_queues_sqs_ref(sqs, &names[--scan->names.nelts], &update.ref)
+        != NGX_OK)
+    {
         return;
     }
 
-    ngx_queues_store_settings_init(&no_policy);
-    no_policy.max_receives = 0;
+    ngx_queues_store_settings_init(&update.settings);
+    update.settings.max_receives = 0;
 
     api->reply = ngx_queues_sqs_detach_done;
 
     ngx_queues_api_started(api,
-        ngx_queues_store_queue_update(&api->root, &ref, &no_policy,
+        ngx_queues_store_queue_update(&api->root, &update,
                                       ngx_queues_api_done_any, api));
 }
 

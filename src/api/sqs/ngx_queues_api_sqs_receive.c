@@ -72,9 +72,9 @@ ngx_queues_sqs_is_repeatable(ngx_queues_api_t *api,
 }
 
 
-static ngx_int_t
-ngx_queues_sqs_receive_cut(ngx_queues_api_t *api, ngx_queues_api_t *earlier,
-    ngx_queues_store_result_t *result, ngx_queues_store_result_t *part)
+static ngx_uint_t
+ngx_queues_sqs_receive_share(ngx_queues_api_t *api, ngx_queues_api_t *earlier,
+    ngx_queues_store_result_t *result)
 {
     ngx_queues_store_receive_t  *wanted;
 
@@ -84,12 +84,10 @@ ngx_queues_sqs_receive_cut(ngx_queues_api_t *api, ngx_queues_api_t *earlier,
         || ngx_queues_sqs_is_repeatable(api, result)
         || ngx_queues_sqs_is_repeatable(earlier, result))
     {
-        return NGX_DECLINED;
+        return 0;
     }
 
-    ngx_queues_api_claims_cut(api, result, wanted->max, part);
-
-    return NGX_OK;
+    return wanted->max;
 }
 
 
@@ -281,7 +279,7 @@ static const ngx_queues_api_waits_t  ngx_queues_sqs_receives = {
     .found = ngx_queues_api_claims_found,
     .queue = ngx_queues_api_claims_queue,
     .ms = ngx_queues_sqs_receive_ms,
-    .cut = ngx_queues_sqs_receive_cut,
+    .share = ngx_queues_sqs_receive_share,
     .answer = ngx_queues_sqs_receive_answer,
     .undo = ngx_queues_sqs_receive_undo,
     .lost = ngx_queues_api_claims_lost,
@@ -333,7 +331,7 @@ ngx_queues_sqs_receive(ngx_queues_api_t *api)
     receive->options.max = (ngx_uint_t) max;
     sqs->data = receive;
 
-    /* a wait list of its own, because "cut" reads another waiter's options */
+    /* a wait list of its own, as "share" reads another waiter's options */
 
     ngx_str_set(&sqs->wait.part, "sqs");
 

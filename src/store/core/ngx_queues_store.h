@@ -1,8 +1,7 @@
 
 /*
- * The store: one operation a function of the library, with typed arguments
- * and results.  It knows the order of arguments and the shape of replies, and
- * nothing of HTTP.  docs/internals/queues.md is its reference.
+ * What the store's engines share: the outcome of a Redis function call.  The
+ * store knows nothing of HTTP.
  */
 
 #ifndef _NGX_QUEUES_STORE_H_INCLUDED_
@@ -77,58 +76,9 @@ typedef struct {
 
 
 typedef struct {
-    int64_t                   visible;
-    int64_t                   in_flight;
-    int64_t                   delayed;
-    int64_t                   oldest;    /* seconds, -1: no message */
-    int64_t                   sources;   /* queues that it is dead-letter of */
-} ngx_queues_store_counts_t;
-
-
-/*
- * What became of messages, as numbers that only grow: of a queue since it was
- * made or purged, of a project as long as it has anything.
- */
-typedef struct {
-    uint64_t                  sent;      /* of queues: what came in, moves too */
-    uint64_t                  acknowledged;      /* of queues */
-    uint64_t                  expired;
-    uint64_t                  dead_lettered;
-    uint64_t                  dropped;   /* Pub/Sub */
-} ngx_queues_store_totals_t;
-
-
-typedef struct {
     uint64_t                  queue;     /* short id */
     uint64_t                  generation;
 } ngx_queues_store_place_t;
-
-
-typedef enum {
-    NGX_QUEUES_STORE_PEEK_VISIBLE = 0,
-    NGX_QUEUES_STORE_PEEK_IN_FLIGHT,
-    NGX_QUEUES_STORE_PEEK_DELAYED
-} ngx_queues_store_peek_e;
-
-
-/* of ngx_queues_store_queue.h */
-typedef struct ngx_queues_store_queue_s    ngx_queues_store_queue_t;
-typedef struct ngx_queues_store_sent_s     ngx_queues_store_sent_t;
-typedef struct ngx_queues_store_message_s  ngx_queues_store_message_t;
-
-/* of ngx_queues_store_log.h */
-typedef struct ngx_queues_store_log_s     ngx_queues_store_log_t;
-
-/* of ngx_queues_store_metrics.h */
-typedef struct ngx_queues_store_metrics_s  ngx_queues_store_metrics_t;
-
-
-/* an element of a reply that is a table */
-typedef struct {
-    ngx_str_t                 text;
-    uint64_t                  number;
-    ngx_uint_t                none;      /* unsigned  none:1; */
-} ngx_queues_store_value_t;
 
 
 /*
@@ -148,26 +98,8 @@ struct ngx_queues_store_result_s {
                                                  memory */
     void                         *reply;      /* the function's own struct */
 
-    ngx_queues_store_queue_t     *queues;     /* create, get, update, list */
-    ngx_uint_t                    nqueues;
-    ngx_uint_t                    more;       /* count, list, redrive */
-    ngx_queues_store_counts_t     counts;     /* count */
-    ngx_queues_store_totals_t     totals;
-    ngx_queues_store_metrics_t   *metrics;
-
-    ngx_queues_store_sent_t      *sent;       /* send */
-    ngx_uint_t                    nsent;
-
-    ngx_queues_store_place_t      place;      /* send, receive, peek; of create,
-                                                 get, update the queue */
-    ngx_queues_store_message_t   *messages;
-    ngx_uint_t                    nmessages;
-    uint64_t                      token;
-    int64_t                       wait;       /* seconds, the one in force */
-    int64_t                       next;       /* ms, -1: nothing is due */
-
-    int64_t                       moved;      /* redrive */
-    int64_t                       remaining;
+    ngx_queues_store_place_t      place;      /* the queue of the call */
+    uint64_t                      token;      /* of the messages' lease */
 
     ngx_uint_t                    index;      /* too big: which one; log: an
                                                  item of the queue whose seal
@@ -175,22 +107,7 @@ struct ngx_queues_store_result_s {
     int64_t                       limit;      /* and what is allowed, of seal
                                                  what is wanted: 0, 1 */
 
-    u_char                       *ok;         /* ack, visibility */
-    ngx_uint_t                    nok;
-
-    ngx_queues_store_log_t       *log;        /* of the log engine */
-    ngx_queues_store_value_t     *values;     /* of tables */
-    ngx_uint_t                    nvalues;
-
-    ngx_queues_base_spot_t        spot;       /* publish: the first one's */
-    ngx_uint_t                    dead_letters;  /* pull: has the policy */
-    ngx_uint_t                    once;       /* pull, ack: exactly once */
-    ngx_uint_t                    ordered;    /* pull for a stream */
-    u_char                       *outcomes;   /* sub_ack: a character per id */
-
     int64_t                       active;     /* subscriptions; -1: as before */
-    uint64_t                      now;        /* ms, by Redis' clock */
-    int64_t                       visibility; /* seconds, the queue's */
 };
 
 

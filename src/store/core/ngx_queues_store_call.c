@@ -5,6 +5,10 @@
 #include <openssl/rand.h>
 
 
+#define ngx_queues_store_announces(call)                                      \
+    ((call)->function->flags & NGX_QUEUES_FUNCTION_ANNOUNCES)
+
+
 typedef struct {
     ngx_str_t                code;
     ngx_queues_store_code_e  value;
@@ -17,8 +21,6 @@ static void ngx_queues_store_call_note(ngx_queues_store_call_t *call,
     ngx_queues_redis_result_e rc);
 static void ngx_queues_store_call_error(ngx_queues_store_call_t *call,
     ngx_str_t *text, ngx_queues_store_result_t *result);
-static void ngx_queues_store_call_too_big(ngx_queues_store_call_t *call,
-    ngx_str_t *word, ngx_queues_store_result_t *result);
 
 
 /* the codes of docs/internals/architecture.md */
@@ -61,32 +63,6 @@ static ngx_queues_store_error_t  ngx_queues_store_errors[] = {
 
 
 ngx_queues_store_call_t *
-ngx_queues_store_call_create(ngx_str_t *root, ngx_queues_store_parse_pt parse,
-    ngx_queues_store_done_pt done, void *data)
-{
-    ngx_queues_store_call_t  *call;
-
-    call = ngx_alloc(sizeof(ngx_queues_store_call_t) + root->len,
-                     ngx_cycle->log);
-    if (call == NULL) {
-        return NULL;
-    }
-
-    ngx_memzero(call, sizeof(ngx_queues_store_call_t));
-
-    call->parse = parse;
-    call->done = done;
-    call->data = data;
-
-    call->root.len = root->len;
-    call->root.data = (u_char *) call + sizeof(ngx_queues_store_call_t);
-    ngx_memcpy(call->root.data, root->data, root->len);
-
-    return call;
-}
-
-
-ngx_queues_store_call_t *
 ngx_queues_store_prepare(const ngx_queues_function_t *function, ngx_str_t *root,
     size_t context, ngx_queues_store_done_pt done, void *data)
 {
@@ -108,10 +84,7 @@ ngx_queues_store_prepare(const ngx_queues_function_t *function, ngx_str_t *root,
     call->done = done;
     call->data = data;
 
-    call->reads = function->flags & NGX_QUEUES_FUNCTION_READS;
     call->durable = (function->flags & NGX_QUEUES_FUNCTION_DURABLE) != 0;
-    call->coalesce = function->flags & NGX_QUEUES_FUNCTION_COALESCED;
-    call->tells = function->flags & NGX_QUEUES_FUNCTION_ANNOUNCES;
 
     call->root.len = root->len;
     call->root.data = (u_char *) call + size;
@@ -172,9 +145,11 @@ ngx_queues_store_decode_raw(const ngx_queues_function_t *function,
 
 
 ngx_int_t
-ngx_queues_store_call_start(ngx_queues_store_call_t *call,
-    const char *function, ngx_str_t *args, ngx_uint_t nargs)
+ngx_queues_store_call_start(ngx_queues_store_call_t *call, ngx_str_t *args,
+    ngx_uint_t nargs)
 {
+    const char *function = call->function->name;
+
     ngx_int_t  rc;
 
     if (call->durable) {
@@ -202,25 +177,6 @@ ngx_queues_store_call_free(ngx_queues_store_call_t *call)
     }
 
     ngx_free(call);
-}
-
-
-ngx_int_t
-ngx_queues_store_call(const char *function, ngx_str_t *root, ngx_str_t *args,
-    ngx_uint_t nargs, ngx_queues_store_kind_e kind,
-    ngx_queues_store_parse_pt parse, ngx_queues_store_done_pt done, void *data)
-{
-    ngx_queues_store_call_t  *call;
-
-    call = ngx_queues_store_call_create(root, parse, done, data);
-    if (call == NULL) {
-        return NGX_ERROR;
-    }
-
-    call->reads = (kind == NGX_QUEUES_STORE_READS);
-    call->tells = (kind == NGX_QUEUES_STORE_TELLS);
-
-    return ngx_queues_store_call_start(call, function, args, nargs);
 }
 
 
@@ -265,7 +221,7 @@ ngx_queues_store_call_done(void *data, ngx_queues_redis_result_e rc,
             result.code = NGX_QUEUES_STORE_UNAVAILABLE;
             result.reason = "unexpected reply";
 
-        } else if (call->tells && result.active >= 0
+        } else if (ngx_queues_store_announces(call) && result.active >= 0
                    && ngx_queues_store_tell(&call->root, result.active, call,
                                             reply, &result)
                       == NGX_OK)
@@ -318,8 +274,9 @@ ngx_queues_store_call_late(ngx_queues_store_call_t *call,
 {
     ngx_queues_store_result_t  result;
 
-    if (rc == NGX_QUEUES_REDIS_OK && (call->late || call->tells)) {
-
+    if (rc == NGX_QUEUES_REDIS_OK
+        && (call->late || ngx_queues_store_announces(call)))
+    {
         ngx_memzero(&result, sizeof(ngx_queues_store_result_t));
 
         result.token = call->token;
@@ -354,7 +311,7 @@ static void
 ngx_queues_store_call_note(ngx_queues_store_call_t *call,
     ngx_queues_redis_result_e rc)
 {
-    if (call->reads) {
+    if (call->function->flags & NGX_QUEUES_FUNCTION_READS) {
         return;
     }
 
@@ -370,6 +327,7 @@ ngx_queues_store_call_error(ngx_queues_store_call_t *call, ngx_str_t *text,
 {
     u_char                    *p, *last;
     size_t                     len;
+    uint64_t                   limit;
     ngx_str_t                  word;
     ngx_queues_store_error_t  *e;
 
@@ -395,7 +353,7 @@ ngx_queues_store_call_error(ngx_queues_store_call_t *call, ngx_str_t *text,
         {
             result->code = e->value;
 
-            if (call->function && call->function->error) {
+            if (call->function->error) {
                 if (call->function->error(call, &word, result) != NGX_OK) {
                     break;
                 }
@@ -403,8 +361,10 @@ ngx_queues_store_call_error(ngx_queues_store_call_t *call, ngx_str_t *text,
                 return;
             }
 
-            if (e->value == NGX_QUEUES_STORE_TOO_BIG) {
-                ngx_queues_store_call_too_big(call, &word, result);
+            if (e->value == NGX_QUEUES_STORE_TOO_BIG
+                && ngx_queues_base_decimal_parse(&word, &limit) == NGX_OK)
+            {
+                result->limit = (int64_t) limit;
             }
 
             /* only a function with an error handler may return this one */
@@ -422,20 +382,6 @@ ngx_queues_store_call_error(ngx_queues_store_call_t *call, ngx_str_t *text,
 
     result->code = NGX_QUEUES_STORE_UNAVAILABLE;
     result->reason = "unknown error";
-}
-
-
-/* "LIMIT" */
-
-static void
-ngx_queues_store_call_too_big(ngx_queues_store_call_t *call, ngx_str_t *word,
-    ngx_queues_store_result_t *result)
-{
-    uint64_t  n;
-
-    if (ngx_queues_base_decimal_parse(word, &n) == NGX_OK) {
-        result->limit = (int64_t) n;
-    }
 }
 
 

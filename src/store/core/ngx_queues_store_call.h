@@ -9,30 +9,16 @@
 
 
 #include "ngx_queues_store_function.h"
-#include "../push/ngx_queues_store_push.h"
 #include "../../base/text/ngx_queues_base_text.h"
 
 
-/* "z" ms "-" seq, and the largest numbers of the arguments */
+/* "z" ms "-" seq */
 #define NGX_QUEUES_STORE_SPOT_MAX   (2 + 2 * NGX_QUEUES_BASE_DECIMAL_MAX)
-
-/* key and hash of a create that may come again, in hex */
-#define NGX_QUEUES_STORE_ONCE_MAX   (4 * NGX_QUEUES_STORE_HASH_SIZE)
 
 /* of tokens: bytes, and all their bits */
 #define NGX_QUEUES_STORE_TOKEN_SIZE  5
 #define NGX_QUEUES_STORE_TOKEN_MASK  (((uint64_t) 1 << 40) - 1)
 
-/* arguments of all that may claim, to begin with */
-#define NGX_QUEUES_STORE_CLAIM_ARGS  5
-
-
-/* what is to be done after a call */
-typedef enum {
-    NGX_QUEUES_STORE_WRITES = 0,         /* looks after what it made due */
-    NGX_QUEUES_STORE_READS,              /* nothing */
-    NGX_QUEUES_STORE_TELLS               /* tells of subscriptions as well */
-} ngx_queues_store_kind_e;
 
 /* what becomes of the last arguments of merged calls */
 typedef enum {
@@ -56,7 +42,6 @@ struct ngx_queues_store_call_s {
     void                        *context;
 
     /* a coalesced call: how many messages it can store, return or remove */
-    ngx_uint_t                   coalesce;
     ngx_uint_t                   messages;
 
     ngx_queues_redis_done_pt     raw;         /* replaces parse and done */
@@ -64,7 +49,7 @@ struct ngx_queues_store_call_s {
     ngx_queues_store_done_pt     done;
     void                        *data;
 
-    /* send: enough replicas have to have it */
+    /* waits for replicas; at first as in the descriptor */
     ngx_uint_t                   durable;     /* unsigned  durable:1; */
 
     /* receive, claims: what is needed to give late messages back */
@@ -72,21 +57,9 @@ struct ngx_queues_store_call_s {
     ngx_str_t                    root;
     uint64_t                     token;       /* further claims have those
                                                  that follow it */
-    u_char                       id[NGX_QUEUES_BASE_SHORT_LEN];
-
-    /* result->active is told to all workers before done is called */
-    ngx_uint_t                   tells;       /* unsigned  tells:1; */
-
-    ngx_uint_t                   claims;      /* settle, done: how many there
-                                                 are with it */
-
-    ngx_uint_t                   nreceipts;   /* ack, visibility ... */
 
     ngx_pool_t                  *pool;        /* freed with the call, or NULL */
 
-    const char                  *shape;       /* of the reply's rows */
-
-    ngx_uint_t                   reads;       /* unsigned  reads:1; */
     ngx_uint_t                   answered;    /* unsigned  answered:1; */
 
     /* the reply belongs to a batch of calls, which frees it */
@@ -104,41 +77,16 @@ struct ngx_queues_store_call_s {
 #pragma GCC visibility push(hidden)
 
 
-/* Allocates a call with a copy of root; NULL when out of memory. */
-ngx_queues_store_call_t *ngx_queues_store_call_create(ngx_str_t *root,
-    ngx_queues_store_parse_pt parse, ngx_queues_store_done_pt done,
-    void *data);
-
 /* Of one that was not started. */
 void ngx_queues_store_call_free(ngx_queues_store_call_t *call);
 
 /* Starts it, or frees it and returns NGX_ERROR. */
 ngx_int_t ngx_queues_store_call_start(ngx_queues_store_call_t *call,
-    const char *function, ngx_str_t *args, ngx_uint_t nargs);
+    ngx_str_t *args, ngx_uint_t nargs);
 
-/* Both, for a call of which nothing else is to be remembered. */
-ngx_int_t ngx_queues_store_call(const char *function, ngx_str_t *root,
-    ngx_str_t *args, ngx_uint_t nargs, ngx_queues_store_kind_e kind,
-    ngx_queues_store_parse_pt parse, ngx_queues_store_done_pt done,
-    void *data);
-
-/*
- * Like ngx_queues_store_call_start(), but concurrent calls share one command.
- * function is a string literal that functions.lua marks coalesced; messages is
- * how many the call can store, return or remove.  Not for calls with "tells".
- */
+/* The same, but concurrent calls share one command.  Not with ANNOUNCES. */
 ngx_int_t ngx_queues_store_call_coalesce(ngx_queues_store_call_t *call,
-    const char *function, ngx_str_t *args, ngx_uint_t nargs,
-    ngx_uint_t messages);
-
-/*
- * Like ngx_queues_store_call_start(), for a function that creates a resource.
- * If Redis is full, the result is still EXISTS if the read-only function "get"
- * finds the resource.  Its argument is the prefix followed by the name.
- */
-ngx_int_t ngx_queues_store_create_start(ngx_queues_store_call_t *call,
-    const char *function, ngx_str_t *args, ngx_uint_t nargs, const char *get,
-    const char *prefix, ngx_str_t *name);
+    ngx_str_t *args, ngx_uint_t nargs);
 
 /*
  * For background work that handles timeouts and errors itself: done is that of
@@ -168,30 +116,6 @@ ngx_int_t ngx_queues_store_tell(ngx_str_t *root, int64_t active,
     ngx_queues_store_call_t *call, ngx_queues_redis_reply_t *reply,
     ngx_queues_store_result_t *result);
 
-/* A call that may claim, with a token then; NULL when out of memory. */
-ngx_queues_store_call_t *ngx_queues_store_delivery_create(ngx_str_t *root,
-    ngx_str_t *id, ngx_queues_store_claim_t *claim, ngx_uint_t nclaims,
-    ngx_queues_store_parse_pt parse, ngx_queues_store_done_pt done,
-    void *data);
-
-/* Its arguments K worker fence ver token; without a claim K, and empty ones */
-u_char *ngx_queues_store_claim_args(ngx_str_t *args, u_char *p, ngx_str_t *id,
-    ngx_queues_store_claim_t *claim, uint64_t token);
-
-/* ids, separated by blanks */
-u_char *ngx_queues_store_spots_arg(ngx_str_t *arg, u_char *p,
-    ngx_queues_base_spot_t *spots, ngx_uint_t n);
-
-/* What a claim answers, from an element of the reply to its end. */
-ngx_int_t ngx_queues_store_claimed(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_uint_t from,
-    ngx_queues_store_result_t *result);
-
-/* Starts a call of NGX_QUEUES_STORE_PUSH_ROOT. */
-ngx_int_t ngx_queues_store_push_call(const char *function, ngx_str_t *args,
-    ngx_uint_t nargs, ngx_queues_store_parse_pt parse,
-    ngx_queues_store_done_pt done, void *data);
-
 /* Fills result from an error of Report.fail(); NGX_DECLINED for others. */
 ngx_int_t ngx_queues_store_failure(ngx_str_t *root, ngx_str_t *text,
     ngx_queues_store_result_t *result);
@@ -202,15 +126,9 @@ void ngx_queues_store_damage(ngx_str_t *root, ngx_queues_redis_reply_t *reply);
 /* A token of 40 random bits. */
 ngx_int_t ngx_queues_store_token(uint64_t *token);
 
-/* Arguments: the text is written to p, which has room; returns its end. */
-u_char *ngx_queues_store_number_arg(ngx_str_t *arg, u_char *p, int64_t n);
-u_char *ngx_queues_store_short_arg(ngx_str_t *arg, u_char *p, uint64_t id);
-u_char *ngx_queues_store_spot_arg(ngx_str_t *arg, u_char *p,
-    ngx_queues_base_spot_t *spot);
-
-/* Likewise, two: key and hash. */
-u_char *ngx_queues_store_once_args(ngx_str_t *args, u_char *p,
-    ngx_queues_store_once_t *once);
+/* Prints a message's id in at most NGX_QUEUES_STORE_SPOT_MAX bytes. */
+u_char *ngx_queues_store_spot_print(u_char *p,
+    const ngx_queues_base_spot_t *spot);
 
 /* Elements of a reply; NGX_ERROR if it is something else. */
 ngx_int_t ngx_queues_store_integer(ngx_queues_redis_reply_t *elt, int64_t *n);
@@ -238,38 +156,8 @@ ngx_int_t ngx_queues_store_place_words(ngx_str_t *text, u_char separator,
 /* "ms-seq", of a delayed one with a "z" before it */
 ngx_int_t ngx_queues_store_spot(ngx_str_t *word, ngx_queues_base_spot_t *spot);
 
-/* A reply that is an integer of which nothing is wanted. */
-ngx_int_t ngx_queues_store_integer_parse(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result);
-
-/*
- * Rows, which become the result's values, of the call's shape: s a text, n a
- * number, N a number or an empty text, i an integer of either sign.  What is in
- * brackets is there as often as the number before it says, and what follows "*"
- * as often as there are elements.
- */
-ngx_int_t ngx_queues_store_rows_parse(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result);
-
-/* A string of as many characters as the call has receipts, 1 for success. */
-ngx_int_t ngx_queues_store_ok(ngx_queues_store_call_t *call, ngx_pool_t *pool,
-    ngx_queues_redis_reply_t *elt, ngx_queues_store_result_t *result);
-
-/* Four elements: sent acknowledged expired deadLettered. */
-ngx_int_t ngx_queues_store_totals(ngx_queues_redis_reply_t *elts,
-    ngx_queues_store_totals_t *totals);
-
-/* What receive answers, from an element of the reply to its end. */
-ngx_int_t ngx_queues_store_messages_parse(ngx_queues_redis_reply_t *reply,
-    ngx_uint_t from, ngx_queues_store_result_t *result);
-
-/* The done of what gives messages back. */
-void ngx_queues_store_undo_done(void *data,
-    ngx_queues_store_result_t *result);
-
-/* Jobs, from an element of the reply to its end. */
-ngx_int_t ngx_queues_store_jobs_parse(ngx_queues_redis_reply_t *reply,
-    ngx_uint_t from, ngx_queues_store_result_t *result);
+/* The done of a call that releases messages: logs a failure. */
+void ngx_queues_store_undo_done(void *data, ngx_queues_store_result_t *result);
 
 
 #pragma GCC visibility pop

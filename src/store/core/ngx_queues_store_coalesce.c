@@ -41,17 +41,18 @@ static ngx_rbtree_t  ngx_queues_coalescers = {
 
 
 ngx_int_t
-ngx_queues_store_call_coalesce(ngx_queues_store_call_t *call,
-    const char *function, ngx_str_t *args, ngx_uint_t nargs,
-    ngx_uint_t messages)
+ngx_queues_store_call_coalesce(ngx_queues_store_call_t *call, ngx_str_t *args,
+    ngx_uint_t nargs)
 {
+    ngx_uint_t messages = call->messages;
+
     size_t                        bytes;
     ngx_int_t                     rc;
     ngx_uint_t                    i, alone;
     ngx_queues_coalescer_t       *coalescer;
     ngx_queues_coalesce_batch_t  *batch;
 
-    coalescer = ngx_queues_coalesce_find(call, function);
+    coalescer = ngx_queues_coalesce_find(call, call->function->name);
     if (coalescer == NULL) {
         ngx_queues_store_call_free(call);
         return NGX_ERROR;
@@ -84,7 +85,7 @@ ngx_queues_store_call_coalesce(ngx_queues_store_call_t *call,
     }
 
     if (alone) {
-        rc = ngx_queues_store_call_start(call, function, args, nargs);
+        rc = ngx_queues_store_call_start(call, args, nargs);
 
     } else {
         rc = ngx_queues_coalesce_add(coalescer, call, args, nargs, bytes);

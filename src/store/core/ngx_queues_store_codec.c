@@ -155,13 +155,11 @@ ngx_queues_store_start(ngx_queues_store_call_t *call, const void *args)
         ngx_queues_store_call_free(call);
         rc = NGX_ERROR;
 
-    } else if (call->coalesce) {
-        rc = ngx_queues_store_call_coalesce(call, function->name, encoder.args,
-                                            encoder.nargs, call->messages);
+    } else if (function->flags & NGX_QUEUES_FUNCTION_COALESCED) {
+        rc = ngx_queues_store_call_coalesce(call, encoder.args, encoder.nargs);
 
     } else {
-        rc = ngx_queues_store_call_start(call, function->name, encoder.args,
-                                         encoder.nargs);
+        rc = ngx_queues_store_call_start(call, encoder.args, encoder.nargs);
     }
 
     if (encoder.pool) {

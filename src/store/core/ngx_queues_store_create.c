@@ -9,127 +9,12 @@
 
 
 typedef struct {
-    ngx_queues_store_done_pt   done;
-    void                      *data;
-    const char                *get;
-    ngx_str_t                  root;
-    ngx_str_t                  ref;
+    ngx_queues_store_done_pt      done;
+    void                         *data;
+    const ngx_queues_function_t  *get;
+    ngx_str_t                     root;
+    ngx_str_t                     ref;
 } ngx_queues_store_create_t;
-
-
-static void ngx_queues_store_create_done(void *data,
-    ngx_queues_store_result_t *result);
-static ngx_int_t ngx_queues_store_create_parse(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result);
-static void ngx_queues_store_create_get_done(void *data,
-    ngx_queues_store_result_t *result);
-
-
-ngx_int_t
-ngx_queues_store_create_start(ngx_queues_store_call_t *call,
-    const char *function, ngx_str_t *args, ngx_uint_t nargs, const char *get,
-    const char *prefix, ngx_str_t *name)
-{
-    size_t                      len;
-    u_char                     *p;
-    ngx_queues_store_create_t  *create;
-
-    len = ngx_strlen(prefix) + name->len;
-
-    create = ngx_alloc(sizeof(ngx_queues_store_create_t) + call->root.len + len,
-                       ngx_cycle->log);
-    if (create == NULL) {
-        ngx_queues_store_call_free(call);
-        return NGX_ERROR;
-    }
-
-    create->done = call->done;
-    create->data = call->data;
-    create->get = get;
-
-    create->root.len = call->root.len;
-    create->root.data = (u_char *) &create[1];
-
-    create->ref.len = len;
-    create->ref.data = ngx_cpymem(create->root.data, call->root.data,
-                                  call->root.len);
-
-    p = ngx_cpymem(create->ref.data, prefix, len - name->len);
-    ngx_memcpy(p, name->data, name->len);
-
-    call->done = ngx_queues_store_create_done;
-    call->data = create;
-
-    if (ngx_queues_store_call_start(call, function, args, nargs) != NGX_OK) {
-        ngx_free(create);
-        return NGX_ERROR;
-    }
-
-    return NGX_OK;
-}
-
-
-ngx_int_t
-ngx_queues_store_invoke_create(const ngx_queues_function_t *function,
-    ngx_str_t *root, const void *args, const ngx_queues_function_t *get,
-    const char *prefix, const ngx_str_t *name, ngx_queues_store_done_pt done,
-    void *data)
-{
-    size_t                      len;
-    u_char                     *p;
-    ngx_queues_store_create_t  *create;
-
-    len = ngx_strlen(prefix) + name->len;
-
-    create = ngx_alloc(sizeof(ngx_queues_store_create_t) + root->len + len,
-                       ngx_cycle->log);
-    if (create == NULL) {
-        return NGX_ERROR;
-    }
-
-    create->done = done;
-    create->data = data;
-    create->get = get->name;
-
-    create->root.len = root->len;
-    create->root.data = (u_char *) &create[1];
-
-    create->ref.len = len;
-    create->ref.data = ngx_cpymem(create->root.data, root->data, root->len);
-
-    p = ngx_cpymem(create->ref.data, prefix, len - name->len);
-    ngx_memcpy(p, name->data, name->len);
-
-    if (ngx_queues_store_invoke(function, root, args,
-                                ngx_queues_store_create_done, create)
-        != NGX_OK)
-    {
-        ngx_free(create);
-        return NGX_ERROR;
-    }
-
-    return NGX_OK;
-}
-
-
-static void
-ngx_queues_store_create_done(void *data, ngx_queues_store_result_t *result)
-{
-    ngx_queues_store_create_t *create = data;
-
-    if (result->full
-        && ngx_queues_store_call(create->get, &create->root, &create->ref, 1,
-                                 NGX_QUEUES_STORE_READS,
-                                 ngx_queues_store_create_parse,
-                                 ngx_queues_store_create_get_done, create)
-           == NGX_OK)
-    {
-        return;
-    }
-
-    create->done(create->data, result);
-    ngx_free(create);
-}
 
 
 /* any reply but an error means that the resource exists */
@@ -156,4 +41,72 @@ ngx_queues_store_create_get_done(void *data, ngx_queues_store_result_t *result)
 
     create->done(create->data, result);
     ngx_free(create);
+}
+
+
+static void
+ngx_queues_store_create_done(void *data, ngx_queues_store_result_t *result)
+{
+    ngx_queues_store_create_t *create = data;
+
+    ngx_queues_store_call_t  *call;
+
+    if (result->full) {
+        call = ngx_queues_store_prepare(create->get, &create->root, 0,
+                                        ngx_queues_store_create_get_done,
+                                        create);
+        if (call) {
+            call->parse = ngx_queues_store_create_parse;
+
+            if (ngx_queues_store_start(call, &create->ref) == NGX_OK) {
+                return;
+            }
+        }
+    }
+
+    create->done(create->data, result);
+    ngx_free(create);
+}
+
+
+ngx_int_t
+ngx_queues_store_invoke_create(const ngx_queues_function_t *function,
+    ngx_str_t *root, const void *args, const ngx_queues_function_t *get,
+    const char *prefix, const ngx_str_t *name, ngx_queues_store_done_pt done,
+    void *data)
+{
+    size_t                      len;
+    u_char                     *p;
+    ngx_queues_store_create_t  *create;
+
+    len = ngx_strlen(prefix) + name->len;
+
+    create = ngx_alloc(sizeof(ngx_queues_store_create_t) + root->len + len,
+                       ngx_cycle->log);
+    if (create == NULL) {
+        return NGX_ERROR;
+    }
+
+    create->done = done;
+    create->data = data;
+    create->get = get;
+
+    create->root.len = root->len;
+    create->root.data = (u_char *) &create[1];
+
+    create->ref.len = len;
+    create->ref.data = ngx_cpymem(create->root.data, root->data, root->len);
+
+    p = ngx_cpymem(create->ref.data, prefix, len - name->len);
+    ngx_memcpy(p, name->data, name->len);
+
+    if (ngx_queues_store_invoke(function, root, args,
+                                ngx_queues_store_create_done, create)
+        != NGX_OK)
+    {
+        ngx_free(create);
+        return NGX_ERROR;
+    }
+
+    return NGX_OK;
 }

@@ -182,3 +182,15 @@ ngx_queues_store_damage_log(ngx_str_t *root, u_char *text, u_char *last)
                   "damaged data in Redis under %V: %*s",
                   root, (size_t) (last - text), text);
 }
+
+
+void
+ngx_queues_store_undo_done(void *data, ngx_queues_store_result_t *result)
+{
+    if (result->code == NGX_QUEUES_STORE_UNAVAILABLE) {
+        ngx_log_error(NGX_LOG_WARN, ngx_cycle->log, 0,
+                      "could not release undelivered messages (%s): they are "
+                      "redelivered after their visibility timeout",
+                      result->reason);
+    }
+}

@@ -3,66 +3,16 @@
 
 
 u_char *
-ngx_queues_store_number_arg(ngx_str_t *arg, u_char *p, int64_t n)
+ngx_queues_store_spot_print(u_char *p, const ngx_queues_base_spot_t *spot)
 {
-    arg->data = p;
-
-    if (n >= 0) {
-        p = ngx_queues_base_decimal_print(p, (uint64_t) n);
-    }
-
-    /* negative: an empty argument, "the queue's own" */
-
-    arg->len = p - arg->data;
-
-    return p;
-}
-
-
-u_char *
-ngx_queues_store_short_arg(ngx_str_t *arg, u_char *p, uint64_t id)
-{
-    arg->data = p;
-    p = ngx_queues_base_short_print(p, id);
-    arg->len = p - arg->data;
-
-    return p;
-}
-
-
-u_char *
-ngx_queues_store_spot_arg(ngx_str_t *arg, u_char *p,
-    ngx_queues_base_spot_t *spot)
-{
-    arg->data = p;
-
     if (spot->kind == NGX_QUEUES_BASE_SPOT_DELAYED) {
         *p++ = 'z';
     }
 
     p = ngx_queues_base_decimal_print(p, spot->major);
     *p++ = (spot->kind == NGX_QUEUES_BASE_SPOT_FIFO) ? ':' : '-';
-    p = ngx_queues_base_decimal_print(p, spot->minor);
 
-    arg->len = p - arg->data;
-
-    return p;
-}
-
-
-u_char *
-ngx_queues_store_once_args(ngx_str_t *args, u_char *p,
-    ngx_queues_store_once_t *once)
-{
-    args[0].data = p;
-    p = ngx_hex_dump(p, once->key, NGX_QUEUES_STORE_HASH_SIZE);
-    args[0].len = p - args[0].data;
-
-    args[1].data = p;
-    p = ngx_hex_dump(p, once->body, NGX_QUEUES_STORE_HASH_SIZE);
-    args[1].len = p - args[1].data;
-
-    return p;
+    return ngx_queues_base_decimal_print(p, spot->minor);
 }
 
 
@@ -117,16 +67,6 @@ ngx_queues_store_short(ngx_queues_redis_reply_t *elt, ngx_str_t *str)
     }
 
     return ngx_queues_base_short_parse(str, &id);
-}
-
-
-ngx_int_t
-ngx_queues_store_integer_parse(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
-{
-    int64_t  n;
-
-    return ngx_queues_store_integer(reply, &n);
 }
 
 

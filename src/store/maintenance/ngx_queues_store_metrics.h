@@ -8,7 +8,7 @@
 #define _NGX_QUEUES_STORE_METRICS_H_INCLUDED_
 
 
-#include "../core/ngx_queues_store_function.h"
+#include "../queue/ngx_queues_store_queue.h"
 #include "../global/ngx_queues_store_global.h"
 
 

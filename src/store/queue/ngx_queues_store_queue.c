@@ -159,68 +159,6 @@ ngx_queues_store_queue_parse_delete(ngx_queues_store_call_t *call,
 }
 
 
-/* also fills the result's former fields, while they have readers */
-
-static ngx_int_t
-ngx_queues_store_queue_parse(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
-{
-    ngx_queues_store_counted_t     *counted;
-    ngx_queues_store_redriven_t    *redriven;
-    ngx_queues_store_queue_page_t  *page;
-
-    if (ngx_queues_decode_reply(call, reply, result) != NGX_OK) {
-        return NGX_ERROR;
-    }
-
-    if (ngx_strcmp(call->function->name, "redrive") == 0) {
-        redriven = result->reply;
-        result->moved = redriven->moved;
-        result->remaining = redriven->remaining;
-        result->more = redriven->more;
-        return NGX_OK;
-    }
-
-    if (ngx_strcmp(call->function->name, "queue_list") == 0) {
-        page = result->reply;
-        result->queues = page->queues.elts;
-        result->nqueues = page->queues.nelts;
-        result->more = page->more;
-        return NGX_OK;
-    }
-
-    if (call->function->reply == ngx_queues_store_counted_columns) {
-        counted = result->reply;
-        result->more = counted->more;
-        result->counts = counted->counts;
-        result->totals = counted->totals;
-    }
-
-    result->queues = result->reply;
-    result->nqueues = 1;
-
-    return NGX_OK;
-}
-
-
-ngx_int_t
-ngx_queues_store_totals(ngx_queues_redis_reply_t *elts,
-    ngx_queues_store_totals_t *totals)
-{
-    if (ngx_queues_store_unsigned(&elts[0], &totals->sent) != NGX_OK
-        || ngx_queues_store_unsigned(&elts[1], &totals->acknowledged)
-           != NGX_OK
-        || ngx_queues_store_unsigned(&elts[2], &totals->expired) != NGX_OK
-        || ngx_queues_store_unsigned(&elts[3], &totals->dead_lettered)
-           != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    return NGX_OK;
-}
-
-
 const ngx_queues_codec_t  ngx_queues_codec_ONCE = {
     .encode = ngx_queues_once_encode
 };
@@ -234,7 +172,7 @@ static const ngx_queues_codec_t  ngx_queues_codec_QUEUE_ID = {
 };
 
 
-static const ngx_queues_column_t  ngx_queues_store_queue_ref_columns[] = {
+const ngx_queues_column_t  ngx_queues_store_queue_ref_columns[] = {
     ngx_queues_column_value(ref, TEXT),
     ngx_queues_null_column
 };
@@ -343,7 +281,6 @@ static const ngx_queues_column_t  ngx_queues_store_redriven_columns[] = {
 static const ngx_queues_function_t  ngx_queues_store_queue_create_function = {
     .name = "queue_create",
     .args = ngx_queues_store_queue_create_columns,
-    .parse = ngx_queues_store_queue_parse,
     .reply = ngx_queues_store_queue_columns,
     .size = sizeof(ngx_queues_store_queue_t)
 };
@@ -352,7 +289,6 @@ const ngx_queues_function_t  ngx_queues_store_queue_get_function = {
     .name = "queue_get",
     .flags = NGX_QUEUES_FUNCTION_READS,
     .args = ngx_queues_store_queue_ref_columns,
-    .parse = ngx_queues_store_queue_parse,
     .reply = ngx_queues_store_queue_columns,
     .size = sizeof(ngx_queues_store_queue_t)
 };
@@ -361,24 +297,21 @@ const ngx_queues_function_t  ngx_queues_store_queue_count_function = {
     .name = "queue_count",
     .flags = NGX_QUEUES_FUNCTION_READS,
     .args = ngx_queues_store_queue_ref_columns,
-    .parse = ngx_queues_store_queue_parse,
     .reply = ngx_queues_store_counted_columns,
     .size = sizeof(ngx_queues_store_counted_t)
 };
 
-static const ngx_queues_function_t  ngx_queues_store_queue_list_function = {
+const ngx_queues_function_t  ngx_queues_store_queue_list_function = {
     .name = "queue_list",
     .flags = NGX_QUEUES_FUNCTION_READS,
     .args = ngx_queues_store_queue_list_columns,
-    .parse = ngx_queues_store_queue_parse,
     .reply = ngx_queues_store_queue_page_columns,
     .size = sizeof(ngx_queues_store_queue_page_t)
 };
 
-static const ngx_queues_function_t  ngx_queues_store_queue_update_function = {
+const ngx_queues_function_t  ngx_queues_store_queue_update_function = {
     .name = "queue_update",
     .args = ngx_queues_store_update_columns,
-    .parse = ngx_queues_store_queue_parse,
     .reply = ngx_queues_store_queue_columns,
     .size = sizeof(ngx_queues_store_queue_t)
 };
@@ -395,10 +328,9 @@ const ngx_queues_function_t  ngx_queues_store_queue_delete_function = {
     .parse = ngx_queues_store_queue_parse_delete
 };
 
-static const ngx_queues_function_t  ngx_queues_store_queue_redrive_function = {
+const ngx_queues_function_t  ngx_queues_store_queue_redrive_function = {
     .name = "redrive",
     .args = ngx_queues_store_redrive_columns,
-    .parse = ngx_queues_store_queue_parse,
     .reply = ngx_queues_store_redriven_columns,
     .size = sizeof(ngx_queues_store_redriven_t)
 };
@@ -421,40 +353,4 @@ ngx_queues_store_queue_create(ngx_str_t *root, ngx_queues_store_queue_t *queue,
                               &ngx_queues_store_queue_create_function, root,
                               &args, &ngx_queues_store_queue_get_function, "n",
                               &queue->name, done, data);
-}
-
-
-ngx_int_t
-ngx_queues_store_queue_list(ngx_str_t *root, ngx_str_t *prefix,
-    ngx_str_t *after, ngx_uint_t limit, ngx_queues_store_done_pt done,
-    void *data)
-{
-    ngx_queues_store_queue_list_t  args = { *prefix, *after, limit };
-
-    return ngx_queues_store_invoke(&ngx_queues_store_queue_list_function, root,
-                                   &args, done, data);
-}
-
-
-ngx_int_t
-ngx_queues_store_queue_update(ngx_str_t *root, ngx_str_t *ref,
-    ngx_queues_store_settings_t *settings, ngx_queues_store_done_pt done,
-    void *data)
-{
-    ngx_queues_store_update_t  args = { *ref, *settings };
-
-    return ngx_queues_store_invoke(&ngx_queues_store_queue_update_function,
-                                   root, &args, done, data);
-}
-
-
-ngx_int_t
-ngx_queues_store_queue_redrive(ngx_str_t *root, ngx_str_t *ref,
-    ngx_str_t *destination, ngx_uint_t limit, ngx_queues_store_done_pt done,
-    void *data)
-{
-    ngx_queues_store_redrive_t  args = { *ref, *destination, limit };
-
-    return ngx_queues_store_invoke(&ngx_queues_store_queue_redrive_function,
-                                   root, &args, done, data);
 }

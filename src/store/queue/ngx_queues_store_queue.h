@@ -17,7 +17,7 @@
 
 
 /* the reply of create, get and update, which also set result->place.queue */
-struct ngx_queues_store_queue_s {
+typedef struct {
     ngx_str_t                    id;         /* 12 characters */
     ngx_str_t                    uuid;
     ngx_str_t                    name;
@@ -25,7 +25,29 @@ struct ngx_queues_store_queue_s {
     ngx_queues_store_settings_t  settings;
     int64_t                      created;    /* seconds */
     int64_t                      updated;
-};
+} ngx_queues_store_queue_t;
+
+
+typedef struct {
+    int64_t                   visible;
+    int64_t                   in_flight;
+    int64_t                   delayed;
+    int64_t                   oldest;    /* seconds, -1: no message */
+    int64_t                   sources;   /* queues that it is dead-letter of */
+} ngx_queues_store_counts_t;
+
+
+/*
+ * What became of messages, as numbers that only grow: of a queue since it was
+ * made or purged, of a project as long as it has anything.
+ */
+typedef struct {
+    uint64_t                  sent;      /* of queues, including moves */
+    uint64_t                  acknowledged;      /* of queues */
+    uint64_t                  expired;
+    uint64_t                  dead_lettered;
+    uint64_t                  dropped;   /* Pub/Sub */
+} ngx_queues_store_totals_t;
 
 
 /*
@@ -56,15 +78,15 @@ typedef struct {
 } ngx_queues_store_send_t;
 
 
-struct ngx_queues_store_sent_s {
+typedef struct {
     ngx_queues_store_place_t  place;     /* a duplicate's: of the first one */
     ngx_queues_base_spot_t    spot;
     uint64_t                  seq;       /* in its group; 0: no FIFO queue */
     ngx_uint_t                duplicate; /* unsigned  duplicate:1; */
-};
+} ngx_queues_store_sent_t;
 
 
-struct ngx_queues_store_message_s {
+typedef struct {
     ngx_queues_base_spot_t     spot;     /* where it is, for its receipts */
     ngx_queues_store_origin_t  origin;
     ngx_str_t                  group;    /* FIFO only */
@@ -73,7 +95,7 @@ struct ngx_queues_store_message_s {
     ngx_str_t                  attributes;
     uint64_t                   count;
     uint64_t                   first;    /* ms, 0: never received */
-};
+} ngx_queues_store_message_t;
 
 
 typedef struct {
@@ -177,19 +199,16 @@ ngx_queues_store_declare(ngx_queues_store_queue_count, ngx_str_t);
 ngx_queues_store_declare(ngx_queues_store_queue_purge, ngx_str_t);
 ngx_queues_store_declare(ngx_queues_store_queue_delete, ngx_str_t);
 
-ngx_int_t ngx_queues_store_queue_list(ngx_str_t *root, ngx_str_t *prefix,
-    ngx_str_t *after, ngx_uint_t limit, ngx_queues_store_done_pt done,
-    void *data);
+ngx_queues_store_declare(ngx_queues_store_queue_list,
+                         ngx_queues_store_queue_list_t);
 
 /* Changes the settings that are not -1; dead_letter goes with max_receives. */
-ngx_int_t ngx_queues_store_queue_update(ngx_str_t *root, ngx_str_t *ref,
-    ngx_queues_store_settings_t *settings, ngx_queues_store_done_pt done,
-    void *data);
+ngx_queues_store_declare(ngx_queues_store_queue_update,
+                         ngx_queues_store_update_t);
 
 /* One bounded step of moving messages out of a dead-letter queue. */
-ngx_int_t ngx_queues_store_queue_redrive(ngx_str_t *root, ngx_str_t *ref,
-    ngx_str_t *destination, ngx_uint_t limit, ngx_queues_store_done_pt done,
-    void *data);
+ngx_queues_store_declare(ngx_queues_store_queue_redrive,
+                         ngx_queues_store_redrive_t);
 
 ngx_int_t ngx_queues_store_send(ngx_str_t *root, ngx_str_t *ref,
     ngx_queues_store_send_t *messages, ngx_uint_t n,
@@ -221,10 +240,6 @@ void ngx_queues_store_undo(ngx_str_t *root, ngx_queues_store_place_t *place,
 /* The same for n messages of a receive, from the one at index "from" on. */
 void ngx_queues_store_undo_range(ngx_str_t *root,
     ngx_queues_store_result_t *result, ngx_uint_t from, ngx_uint_t n);
-
-/* The same for result->messages; it goes when that field does. */
-void ngx_queues_store_undo_all(ngx_str_t *root,
-    ngx_queues_store_result_t *result);
 
 
 #pragma GCC visibility pop

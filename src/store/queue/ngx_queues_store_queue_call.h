@@ -33,7 +33,8 @@ extern const ngx_queues_codec_t  ngx_queues_codec_SPOT, ngx_queues_codec_ONCE;
 extern const ngx_queues_column_t  ngx_queues_store_new_queue_columns[],
     ngx_queues_store_update_columns[], ngx_queues_store_queue_columns[],
     ngx_queues_store_counted_columns[], ngx_queues_store_totals_columns[],
-    ngx_queues_store_send_fifo_columns[], ngx_queues_store_receive_columns[];
+    ngx_queues_store_send_fifo_columns[], ngx_queues_store_receive_columns[],
+    ngx_queues_store_queue_ref_columns[];
 
 
 /* A send through this function, with the parser and error handler for it. */

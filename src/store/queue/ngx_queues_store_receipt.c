@@ -25,13 +25,12 @@ static void
 ngx_queues_spot_encode(ngx_queues_encoder_t *encoder,
     const ngx_queues_column_t *column, const void *member)
 {
-    u_char     *p;
-    ngx_str_t   id;
+    u_char  *p;
 
     p = ngx_queues_encode_reserve(encoder, NGX_QUEUES_STORE_SPOT_MAX);
 
     if (p) {
-        p = ngx_queues_store_spot_arg(&id, p, (ngx_queues_SPOT_t *) member);
+        p = ngx_queues_store_spot_print(p, member);
         ngx_queues_encode_commit(encoder, p);
     }
 }
@@ -45,7 +44,6 @@ ngx_queues_receipt_ids_encode(ngx_queues_encoder_t *encoder,
     ngx_queues_store_receipt_t *receipts = ids->elts;
 
     u_char      *p;
-    ngx_str_t    id;
     ngx_uint_t   i;
 
     p = ngx_queues_encode_reserve(encoder,
@@ -55,7 +53,7 @@ ngx_queues_receipt_ids_encode(ngx_queues_encoder_t *encoder,
     }
 
     for (i = 0; i < ids->nelts; i++) {
-        p = ngx_queues_store_spot_arg(&id, p, &receipts[i].spot);
+        p = ngx_queues_store_spot_print(p, &receipts[i].spot);
         *p++ = ' ';
     }
 
@@ -88,27 +86,6 @@ ngx_queues_store_acked_parse(ngx_queues_redis_reply_t *elt, ngx_uint_t n,
 }
 
 
-/* for callers that still read result->ok */
-
-ngx_int_t
-ngx_queues_store_ok(ngx_queues_store_call_t *call, ngx_pool_t *pool,
-    ngx_queues_redis_reply_t *elt, ngx_queues_store_result_t *result)
-{
-    ngx_queues_store_acked_t  acked;
-
-    if (ngx_queues_store_acked_parse(elt, call->nreceipts, pool, &acked)
-        != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    result->ok = acked.ok;
-    result->nok = acked.nok;
-
-    return NGX_OK;
-}
-
-
 /* the call's context is the reply, and already has the number of receipts */
 
 static ngx_int_t
@@ -133,16 +110,7 @@ ngx_queues_store_receipts_parse(ngx_queues_store_call_t *call,
 
     result->reply = acked;
 
-    if (ngx_queues_store_acked_parse(&own, acked->nok, reply->pool, acked)
-        != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    result->ok = acked->ok;
-    result->nok = acked->nok;
-
-    return NGX_OK;
+    return ngx_queues_store_acked_parse(&own, acked->nok, reply->pool, acked);
 }
 
 
@@ -334,28 +302,4 @@ ngx_queues_store_undo_range(ngx_str_t *root, ngx_queues_store_result_t *result,
     ngx_queues_store_undo(root, &result->place, result->token, spots, n);
 
     ngx_free(spots);
-}
-
-
-void
-ngx_queues_store_undo_all(ngx_str_t *root, ngx_queues_store_result_t *result)
-{
-    ngx_queues_store_result_t    copy = *result;
-    ngx_queues_store_received_t  received = { .messages = result->messages };
-
-    copy.reply = &received;
-
-    ngx_queues_store_undo_range(root, &copy, 0, result->nmessages);
-}
-
-
-void
-ngx_queues_store_undo_done(void *data, ngx_queues_store_result_t *result)
-{
-    if (result->code == NGX_QUEUES_STORE_UNAVAILABLE) {
-        ngx_log_error(NGX_LOG_WARN, ngx_cycle->log, 0,
-                      "could not release undelivered messages (%s): they are "
-                      "redelivered after their visibility timeout",
-                      result->reason);
-    }
 }

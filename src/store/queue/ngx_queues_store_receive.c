@@ -282,7 +282,6 @@ ngx_queues_store_messages_parse(ngx_queues_redis_reply_t *reply,
     ngx_uint_t from, ngx_queues_store_result_t *result)
 {
     uint64_t                      now;
-    ngx_int_t                     rc;
     ngx_str_t                     text, word;
     ngx_uint_t                    fifo, n;
     ngx_queues_redis_reply_t     *elt;
@@ -335,15 +334,9 @@ ngx_queues_store_messages_parse(ngx_queues_redis_reply_t *reply,
 
     elt += NGX_QUEUES_STORE_HEAD_ELTS;
 
-    rc = fifo ? ngx_queues_store_fifo_parse(reply, elt, &text, now, result)
-              : ngx_queues_store_standard_parse(reply, elt, &text, now, result);
-
-    result->messages = received->messages;
-    result->nmessages = received->nmessages;
-    result->wait = received->wait;
-    result->next = received->next;
-
-    return rc;
+    return fifo ? ngx_queues_store_fifo_parse(reply, elt, &text, now, result)
+                : ngx_queues_store_standard_parse(reply, elt, &text, now,
+                                                  result);
 }
 
 
@@ -393,8 +386,6 @@ ngx_queues_store_receive_parse(ngx_queues_store_call_t *call,
 
     *result = shared->result;
     result->reply = own;
-    result->messages = own->messages;
-    result->nmessages = 1;
 
     return NGX_OK;
 }

@@ -97,8 +97,6 @@ ngx_queues_store_send_parse(ngx_queues_store_call_t *call,
     send->nsent = lengths->n;
 
     result->reply = send;
-    result->sent = send->sent;
-    result->nsent = send->nsent;
 
     for (i = 0; i < send->nsent; i++) {
         send->sent[i].place = result->place;

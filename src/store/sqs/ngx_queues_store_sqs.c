@@ -27,11 +27,6 @@ ngx_queues_store_sqs_parse_receive(ngx_queues_store_call_t *call,
 }
 
 
-static const ngx_queues_column_t  ngx_queues_store_sqs_ref_columns[] = {
-    ngx_queues_column_value(ref, TEXT),
-    ngx_queues_null_column
-};
-
 static const ngx_queues_column_t  ngx_queues_store_sqs_pair_columns[] = {
     ngx_queues_column(ngx_keyval_t, key, TEXT),
     ngx_queues_column(ngx_keyval_t, value, TEXT),
@@ -166,7 +161,7 @@ const ngx_queues_function_t  ngx_queues_store_sqs_update_function = {
 const ngx_queues_function_t  ngx_queues_store_sqs_get_function = {
     .name = "sqs_get",
     .flags = NGX_QUEUES_FUNCTION_READS,
-    .args = ngx_queues_store_sqs_ref_columns,
+    .args = ngx_queues_store_queue_ref_columns,
     .reply = ngx_queues_store_sqs_queue_columns,
     .size = sizeof(ngx_queues_store_sqs_queue_t)
 };
@@ -174,7 +169,7 @@ const ngx_queues_function_t  ngx_queues_store_sqs_get_function = {
 const ngx_queues_function_t  ngx_queues_store_sqs_count_function = {
     .name = "sqs_count",
     .flags = NGX_QUEUES_FUNCTION_READS,
-    .args = ngx_queues_store_sqs_ref_columns,
+    .args = ngx_queues_store_queue_ref_columns,
     .reply = ngx_queues_store_sqs_counted_columns,
     .size = sizeof(ngx_queues_store_sqs_queue_t)
 };
@@ -200,7 +195,7 @@ const ngx_queues_function_t  ngx_queues_store_sqs_permission_function = {
 
 const ngx_queues_function_t  ngx_queues_store_sqs_purge_function = {
     .name = "sqs_purge",
-    .args = ngx_queues_store_sqs_ref_columns
+    .args = ngx_queues_store_queue_ref_columns
 };
 
 static const ngx_queues_function_t  ngx_queues_store_send_fifo_sqs_function = {
@@ -240,7 +235,7 @@ const ngx_queues_function_t  ngx_queues_store_sqs_move_cancel_function = {
 
 const ngx_queues_function_t  ngx_queues_store_sqs_move_list_function = {
     .name = "sqs_move_list",
-    .args = ngx_queues_store_sqs_ref_columns,
+    .args = ngx_queues_store_queue_ref_columns,
     .reply = ngx_queues_store_tasks_columns,
     .size = sizeof(ngx_queues_store_tasks_t)
 };
