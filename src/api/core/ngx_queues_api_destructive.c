@@ -217,8 +217,9 @@ ngx_queues_api_check_form(ngx_queues_api_t *api, ngx_str_t form,
         } else if (ngx_queues_api_option_like(fields, &name, &field)
                    && ngx_queues_api_option_index(applied, &field) < 0)
         {
-            ngx_queues_api_invalid(api, NULL, &field, "must be in the JSON "
-                                   "body, not in the query string");
+            ngx_queues_api_invalid_input(api, "field", &field,
+                                         "must be in the JSON body, not in the "
+                                         "query string");
             return NGX_ERROR;
 
         } else if (ngx_queues_api_narrows(api, applied, &name, &value)) {

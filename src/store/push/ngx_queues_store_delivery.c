@@ -104,7 +104,6 @@ ngx_queues_store_join_spots(ngx_queues_encoder_t *encoder, void *spots,
     ngx_uint_t n, size_t stride)
 {
     u_char      *p;
-    ngx_str_t    id;
     ngx_uint_t   i;
 
     p = ngx_queues_encode_reserve(encoder, n * (NGX_QUEUES_STORE_SPOT_MAX + 1));
@@ -117,7 +116,7 @@ ngx_queues_store_join_spots(ngx_queues_encoder_t *encoder, void *spots,
             *p++ = ' ';
         }
 
-        p = ngx_queues_store_spot_arg(&id, p, spots);
+        p = ngx_queues_store_spot_print(p, spots);
         spots = (u_char *) spots + stride;
     }
 
