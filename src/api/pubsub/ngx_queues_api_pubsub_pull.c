@@ -59,17 +59,11 @@ ngx_queues_api_pull_ms(ngx_queues_api_t *api,
 }
 
 
-static ngx_int_t
-ngx_queues_api_pull_cut(ngx_queues_api_t *api, ngx_queues_api_t *earlier,
-    ngx_queues_store_result_t *result, ngx_queues_store_result_t *part)
+static ngx_uint_t
+ngx_queues_api_pull_share(ngx_queues_api_t *api, ngx_queues_api_t *earlier,
+    ngx_queues_store_result_t *result)
 {
-    ngx_queues_api_pull_t  *one;
-
-    one = earlier->data;
-
-    ngx_queues_api_claims_cut(api, result, (ngx_uint_t) one->pull.max, part);
-
-    return NGX_OK;
+    return (ngx_uint_t) ((ngx_queues_api_pull_t *) earlier->data)->pull.max;
 }
 
 
@@ -117,14 +111,15 @@ static const ngx_queues_api_waits_t  ngx_queues_api_pulls = {
     ngx_queues_api_claims_queue,
     ngx_queues_api_pull_ms,
     NULL,
-    ngx_queues_api_pull_cut,
+    ngx_queues_api_pull_share,
     ngx_queues_api_pull_answer,
     ngx_queues_api_claims_undo,
     ngx_queues_api_claims_lost,
     ngx_queues_api_pull_empty,
     ngx_queues_api_pull_error,
     0,
-    0
+    0,
+    NULL
 };
 
 

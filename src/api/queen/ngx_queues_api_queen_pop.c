@@ -502,7 +502,8 @@ static const ngx_queues_api_waits_t  ngx_queues_api_queen_pops = {
     ngx_queues_api_queen_pop_empty,
     ngx_queues_api_store_error,
     NGX_QUEUES_API_QUEEN_LOOKS,
-    1
+    1,
+    ngx_queues_api_queen_pop_next
 };
 
 
@@ -516,8 +517,6 @@ ngx_queues_api_queen_pop(ngx_queues_api_t *api)
         ngx_queues_api_no_memory(api);
         return;
     }
-
-    ctx->wait.next = ngx_queues_api_queen_pop_next;
 
     if (ngx_queues_api_queen_pop_parse(api, ctx) == NGX_OK) {
         ngx_queues_api_wait(api, &ctx->wait, &ngx_queues_api_queen_pops);

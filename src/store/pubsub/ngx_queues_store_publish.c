@@ -79,7 +79,6 @@ ngx_queues_store_groups_encode(ngx_queues_encoder_t *encoder,
     const ngx_queues_list_t *list = member;
 
     u_char                      *p;
-    ngx_str_t                    id;
     ngx_queues_store_receipt_t  *receipt, *next, *end;
 
     receipt = list->elts;
@@ -107,7 +106,7 @@ ngx_queues_store_groups_encode(ngx_queues_encoder_t *encoder,
         }
 
         for ( /* void */ ; receipt < next; receipt++) {
-            p = ngx_queues_store_spot_arg(&id, p, &receipt->spot);
+            p = ngx_queues_store_spot_print(p, &receipt->spot);
             *p++ = ' ';
         }
 
