@@ -225,7 +225,7 @@ fuzz_claim(ngx_queues_store_claimed_t *claimed, ngx_uint_t from)
     fuzz_assert(claimed->status == (uint64_t) elt[0].integer
                 && claimed->now == (uint64_t) elt[1].integer);
     fuzz_assert(claimed->received.nmessages <= NGX_QUEUES_STORE_BATCH_MAX);
-    fuzz_assert((claimed->job.id.len != 0) == (claimed->status == 2));
+    fuzz_assert((claimed->job != NULL) == (claimed->status == 2));
 
     switch (claimed->status) {
 
@@ -236,7 +236,7 @@ fuzz_claim(ngx_queues_store_claimed_t *claimed, ngx_uint_t from)
         break;
 
     case 2:
-        fuzz_jobs(&claimed->job, 1, from + 2);
+        fuzz_jobs(claimed->job, 1, from + 2);
         break;
 
     case 3:

@@ -296,7 +296,7 @@ ngx_queues_push_job_result(ngx_queues_push_job_t *job,
         return;
 
     case NGX_QUEUES_STORE_CLAIM_CHANGED:
-        ngx_queues_push_job_change(job, &claimed->job);
+        ngx_queues_push_job_change(job, claimed->job);
 
         if (again) {
             ngx_queues_push_job_wake(job);

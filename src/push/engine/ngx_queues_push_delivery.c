@@ -5,6 +5,9 @@
 /* bounded, so that one success during an outage does not end the backoff */
 #define NGX_QUEUES_PUSH_TOLERANCE  3
 
+/* a delivery and a small request share one allocation */
+#define NGX_QUEUES_PUSH_POOL_SIZE  6144
+
 
 static ngx_queues_push_delivery_t *ngx_queues_push_delivery_create(
     ngx_queues_push_job_t *job, ngx_queues_store_claimed_t *claimed);
@@ -71,6 +74,7 @@ ngx_queues_push_delivery_create(ngx_queues_push_job_t *job,
     u_char                       uuid[NGX_QUEUES_BASE_UUID_SIZE];
     u_char                       random[NGX_QUEUES_BASE_UUID_RANDOM];
     ngx_uint_t                   i;
+    ngx_pool_t                  *pool;
     ngx_queues_push_delivery_t  *d;
     ngx_queues_store_message_t  *m;
 
@@ -80,10 +84,18 @@ ngx_queues_push_delivery_create(ngx_queues_push_job_t *job,
         return NULL;
     }
 
-    d = ngx_calloc(sizeof(ngx_queues_push_delivery_t), ngx_cycle->log);
-    if (d == NULL) {
+    pool = ngx_create_pool(NGX_QUEUES_PUSH_POOL_SIZE, ngx_cycle->log);
+    if (pool == NULL) {
         return NULL;
     }
+
+    d = ngx_pcalloc(pool, sizeof(ngx_queues_push_delivery_t));
+    if (d == NULL) {
+        ngx_destroy_pool(pool);
+        return NULL;
+    }
+
+    d->pool = pool;
 
     ngx_memcpy(d->id, job->id, NGX_QUEUES_PUSH_ID_LEN);
 
@@ -119,17 +131,8 @@ ngx_queues_push_delivery_create(ngx_queues_push_job_t *job,
     d->config = job->config;
     d->project = job->project;
 
-    /* the smallest pool, because the body is one allocation of its own size */
-
-    d->pool = ngx_create_pool(NGX_MIN_POOL_SIZE, ngx_cycle->log);
-    if (d->pool == NULL) {
-        ngx_free(d);
-        return NULL;
-    }
-
     if (d->config->format->request(d, claimed) != NGX_OK) {
-        ngx_destroy_pool(d->pool);
-        ngx_free(d);
+        ngx_destroy_pool(pool);
         return NULL;
     }
 
@@ -323,9 +326,9 @@ ngx_queues_push_delivery_back(ngx_queues_push_delivery_t *d)
 static void
 ngx_queues_push_delivery_closed(ngx_queues_push_delivery_t *d)
 {
-    if (d->pool) {
-        ngx_destroy_pool(d->pool);
-        d->pool = NULL;
+    if (d->body.data) {
+        (void) ngx_pfree(d->pool, d->body.data);
+        d->body.data = NULL;
     }
 
     if (d->job) {
@@ -430,16 +433,12 @@ ngx_queues_push_delivery_free(ngx_queues_push_delivery_t *d)
         ngx_queues_push_line_run();
     }
 
-    if (d->pool) {
-        ngx_destroy_pool(d->pool);
-    }
-
     ngx_queue_remove(&d->all);
 
     ngx_queues_push_config_release(d->config);
     ngx_queues_push_project_release(d->project);
 
-    ngx_free(d);
+    ngx_destroy_pool(d->pool);
 }
 
 

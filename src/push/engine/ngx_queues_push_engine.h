@@ -231,7 +231,7 @@ struct ngx_queues_push_delivery_s {
 
     ngx_uint_t                    nmessages;
     ngx_queues_push_message_t     messages[NGX_QUEUES_STORE_BATCH_MAX];
-    ngx_pool_t                   *pool;        /* until the attempt ends */
+    ngx_pool_t                   *pool;        /* holds the delivery itself */
     ngx_str_t                     body;        /* of the request */
     ngx_str_t                     head;        /* header lines, of a format
                                                   that makes them before */

@@ -236,8 +236,11 @@ ngx_queues_push_pubsub_request(ngx_queues_push_delivery_t *d,
 
     /* the header lines follow the body in one allocation */
 
-    head_max = NGX_QUEUES_PUSH_PUBSUB_LINES + NGX_QUEUES_BASE_HEADERS_MAX
-               + token.len + d->config->name.len;
+    head_max = NGX_QUEUES_PUSH_PUBSUB_LINES + token.len;
+
+    if (d->config->pubsub.metadata) {
+        head_max += NGX_QUEUES_BASE_HEADERS_MAX + d->config->name.len;
+    }
 
     ngx_queues_json_init(&out, d->pool, message->body.len + d->config->name.len
                                         + NGX_QUEUES_PUSH_ENVELOPE + head_max);

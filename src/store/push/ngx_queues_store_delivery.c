@@ -13,9 +13,12 @@
     (((first) + (n)) & NGX_QUEUES_STORE_TOKEN_MASK)
 
 
+/* the reply is kept here, because the pool of a Redis reply has little space */
 typedef struct {
-    ngx_uint_t  nclaims;
-    u_char      id[NGX_QUEUES_BASE_SHORT_LEN];
+    ngx_uint_t                  nclaims;
+    u_char                      id[NGX_QUEUES_BASE_SHORT_LEN];
+    ngx_queues_list_t           reply;
+    ngx_queues_store_claimed_t  claimed[];
 } ngx_queues_store_claiming_t;
 
 
@@ -168,19 +171,18 @@ ngx_queues_store_retries_encode(ngx_queues_encoder_t *encoder,
 static ngx_int_t
 ngx_queues_store_claimed_parse(ngx_queues_store_call_t *call,
     ngx_queues_redis_reply_t *reply, ngx_queues_redis_reply_t *elts,
-    ngx_uint_t n, ngx_queues_list_t *claims)
+    ngx_uint_t n, ngx_queues_store_result_t *result)
 {
     ngx_queues_store_claiming_t *context = call->context;
 
-    ngx_queues_decoder_t         decoder = { .pool = reply->pool };
+    ngx_queues_decoder_t         decoder;
     ngx_queues_redis_reply_t     part;
-    ngx_queues_store_result_t    result = { .code = NGX_QUEUES_STORE_OK };
     ngx_queues_store_claimed_t  *claimed;
 
-    claimed = (ngx_queues_store_claimed_t *) claims->elts + claims->nelts;
-    claimed->token = ngx_queues_store_nth_token(call->token, claims->nelts);
-
-    claims->nelts++;
+    claimed = &context->claimed[context->reply.nelts];
+    claimed->token = ngx_queues_store_nth_token(call->token,
+                                                context->reply.nelts);
+    context->reply.nelts++;
 
     if (n < 2
         || ngx_queues_store_unsigned(&elts[0], &claimed->status) != NGX_OK
@@ -201,17 +203,18 @@ ngx_queues_store_claimed_parse(ngx_queues_store_call_t *call,
         part.elts = elts;
         part.nelts = n;
 
-        result.reply = &claimed->received;
+        result->reply = &claimed->received;
 
         if (n == 2
             || ngx_queues_store_integer(&elts[2], &claimed->visibility)
                != NGX_OK
-            || ngx_queues_store_messages_parse(&part, 3, &result) != NGX_OK)
+            || ngx_queues_store_messages_parse(&part, 3, result) != NGX_OK)
         {
             return NGX_ERROR;
         }
 
-        claimed->place = result.place;
+        result->reply = &context->reply;
+        claimed->place = result->place;
 
         return (claimed->received.nmessages <= NGX_QUEUES_STORE_BATCH_MAX)
                ? NGX_OK : NGX_ERROR;
@@ -221,12 +224,16 @@ ngx_queues_store_claimed_parse(ngx_queues_store_call_t *call,
         return n == 2 ? NGX_OK : NGX_ERROR;
 
     case NGX_QUEUES_STORE_CLAIM_CHANGED:
-        decoder.pos = elts + 2;
-        decoder.end = elts + n;
+        decoder = (ngx_queues_decoder_t) {
+            elts + 2, elts + n, reply->pool, result
+        };
 
-        return (ngx_queues_decode(&decoder, ngx_queues_store_job_columns,
-                                  &claimed->job)
-                == NGX_OK
+        claimed->job = ngx_pcalloc(reply->pool, sizeof(ngx_queues_store_job_t));
+
+        return (claimed->job
+                && ngx_queues_decode(&decoder, ngx_queues_store_job_columns,
+                                     claimed->job)
+                   == NGX_OK
                 && decoder.pos == decoder.end) ? NGX_OK : NGX_ERROR;
 
     case NGX_QUEUES_STORE_CLAIM_FULL:
@@ -243,27 +250,17 @@ ngx_queues_store_claimed_parse(ngx_queues_store_call_t *call,
 /* Sets result->reply to an empty list.  Every reply starts with a number. */
 
 static ngx_int_t
-ngx_queues_store_claims_create(ngx_queues_redis_reply_t *reply,
-    ngx_uint_t capacity, ngx_queues_store_result_t *result)
+ngx_queues_store_claims_begin(ngx_queues_store_call_t *call,
+    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
 {
-    ngx_queues_list_t  *claims;
+    ngx_queues_store_claiming_t *context = call->context;
 
-    if (reply->type != NGX_QUEUES_REDIS_ARRAY || reply->nelts == 0
-        || reply->elts[0].type != NGX_QUEUES_REDIS_INTEGER)
-    {
-        return NGX_ERROR;
-    }
+    context->reply.elts = context->claimed;
+    result->reply = &context->reply;
 
-    claims = ngx_pcalloc(reply->pool, sizeof(ngx_queues_list_t)
-                         + capacity * sizeof(ngx_queues_store_claimed_t));
-    if (claims == NULL) {
-        return NGX_ERROR;
-    }
-
-    claims->elts = &claims[1];
-    result->reply = claims;
-
-    return NGX_OK;
+    return (reply->type == NGX_QUEUES_REDIS_ARRAY && reply->nelts
+            && reply->elts[0].type == NGX_QUEUES_REDIS_INTEGER)
+           ? NGX_OK : NGX_ERROR;
 }
 
 
@@ -271,14 +268,14 @@ static ngx_int_t
 ngx_queues_store_claim_parse(ngx_queues_store_call_t *call,
     ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
 {
-    if (ngx_queues_store_claims_create(reply, 1, result) != NGX_OK
+    if (ngx_queues_store_claims_begin(call, reply, result) != NGX_OK
         || reply->elts[0].integer == NGX_QUEUES_STORE_CLAIM_NONE)
     {
         return NGX_ERROR;
     }
 
     return ngx_queues_store_claimed_parse(call, reply, reply->elts,
-                                          reply->nelts, result->reply);
+                                          reply->nelts, result);
 }
 
 
@@ -288,12 +285,12 @@ static ngx_int_t
 ngx_queues_store_settle_parse(ngx_queues_store_call_t *call,
     ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
 {
-    if (ngx_queues_store_claims_create(reply, 1, result) != NGX_OK) {
+    if (ngx_queues_store_claims_begin(call, reply, result) != NGX_OK) {
         return NGX_ERROR;
     }
 
     return ngx_queues_store_claimed_parse(call, reply, reply->elts + 1,
-                                          reply->nelts - 1, result->reply);
+                                          reply->nelts - 1, result);
 }
 
 
@@ -309,14 +306,13 @@ ngx_queues_store_done_parse(ngx_queues_store_call_t *call,
     ngx_uint_t          i;
     ngx_queues_list_t  *claims;
 
-    if (ngx_queues_store_claims_create(reply, context->nclaims, result)
-        != NGX_OK
+    if (ngx_queues_store_claims_begin(call, reply, result) != NGX_OK
         || reply->elts[0].integer < 0)
     {
         return NGX_ERROR;
     }
 
-    claims = result->reply;
+    claims = &context->reply;
 
     for (i = 1; i < reply->nelts; i += 1 + (ngx_uint_t) n) {
 
@@ -324,7 +320,7 @@ ngx_queues_store_done_parse(ngx_queues_store_call_t *call,
             || ngx_queues_store_unsigned(&reply->elts[i], &n) != NGX_OK
             || n > reply->nelts - i - 1
             || ngx_queues_store_claimed_parse(call, reply, reply->elts + i + 1,
-                                              (ngx_uint_t) n, claims)
+                                              (ngx_uint_t) n, result)
                != NGX_OK)
         {
             return NGX_ERROR;
@@ -443,6 +439,7 @@ ngx_queues_store_claim_start(const ngx_queues_function_t *function,
     ngx_str_t *root, ngx_queues_store_claim_t *claim,
     ngx_queues_store_done_pt done, void *data)
 {
+    size_t                        size;
     ngx_queues_store_call_t      *call;
     ngx_queues_store_claiming_t  *context;
 
@@ -456,8 +453,10 @@ ngx_queues_store_claim_start(const ngx_queues_function_t *function,
         return NGX_ERROR;
     }
 
-    call = ngx_queues_store_prepare(function, root, sizeof(*context), done,
-                                    data);
+    size = sizeof(*context)
+           + ngx_max(claim->tokens.count, 1) * sizeof(context->claimed[0]);
+
+    call = ngx_queues_store_prepare(function, root, size, done, data);
     if (call == NULL) {
         return NGX_ERROR;
     }

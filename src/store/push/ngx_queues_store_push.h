@@ -215,7 +215,7 @@ typedef struct {
     int64_t                      visibility; /* seconds, the queue's */
     ngx_queues_store_place_t     place;
     ngx_queues_store_received_t  received;
-    ngx_queues_store_job_t       job;
+    ngx_queues_store_job_t      *job;
 } ngx_queues_store_claimed_t;
 
 
