@@ -234,6 +234,14 @@ function SubCall.sub_update(root, args)
 
     check(root, old, old.flags .. f.flags)
 
+    -- The reply reads these keys, so a wrong type must fail before any write.
+    local push = url ~= '' and Subscription.subscription_of(root, old.q)
+
+    if push then
+        call('ZCARD', Subscription.leases(root))
+        call('ZCARD', Subscription.deliveries(root, push.k))
+    end
+
     if url ~= '' and not p.is_p and call('EXISTS', Keys.subscription(root, k)) == 1
     then
         return Report.err('IDTAKEN', 'a subscription with this id exists')

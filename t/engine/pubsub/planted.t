@@ -178,16 +178,8 @@ for my $what (sort keys %both) {
         $r->call($r->call('UNLINK', $key) ? ('RENAME', 'away', $key) : ('DEL', 'away'));
         next if state() eq $before;
 
-        if ("$reply" =~ /WRONGTYPE/ && $what ne 'publish') {
-            my $problem = "$key: $reply, and it has changed something";
-
-            if ($what eq 'another endpoint' && $key =~ /:(?:pw|pd:\w+)\z/) {
-                local $TODO = 'sub_update reads the push health after its writes';
-                fail($problem);
-            } else {
-                push @bad, $problem;
-            }
-        }
+        push @bad, "$key: $reply, and it has changed something"
+            if "$reply" =~ /WRONGTYPE/ && $what ne 'publish';
 
         # what could not be looked after is looked after later
         $r->call('ZADD', "$root:t", 'XX', 1, $_)
