@@ -3,6 +3,7 @@
 #include <ngx_core.h>
 
 #include "ngx_queues_redis_command.h"
+#include "../base/text/ngx_queues_base_text.h"
 #include "../net/ngx_queues_net_buffer.h"
 
 
@@ -81,17 +82,8 @@ ngx_queues_redis_command_args(u_char *p, ngx_str_t *args, ngx_uint_t nargs)
 static u_char *
 ngx_queues_redis_command_number(u_char *p, u_char type, size_t n)
 {
-    u_char  *d, digits[NGX_SIZE_T_LEN];
-
-    d = digits + NGX_SIZE_T_LEN;
-
-    do {
-        *--d = (u_char) ('0' + n % 10);
-        n /= 10;
-    } while (n);
-
     *p++ = type;
-    p = ngx_cpymem(p, d, digits + NGX_SIZE_T_LEN - d);
+    p = ngx_queues_base_decimal_print(p, n);
     *p++ = CR;
     *p++ = LF;
 

@@ -88,6 +88,14 @@ ngx_queues_base_json_equal(ngx_str_t *raw_a, ngx_str_t *raw_b)
     u_char    *a, *b, *a_last, *b_last;
     uint32_t   a_char, b_char;
 
+    /* most different names already differ in an unescaped first byte */
+
+    if (raw_a->len && raw_b->len && raw_a->data[0] != raw_b->data[0]
+        && raw_a->data[0] != '\\' && raw_b->data[0] != '\\')
+    {
+        return 0;
+    }
+
     if (raw_a->len == raw_b->len
         && (raw_a->len == 0
             || ngx_memcmp(raw_a->data, raw_b->data, raw_a->len) == 0))

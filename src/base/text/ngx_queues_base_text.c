@@ -3,8 +3,7 @@
 
 
 static ngx_int_t ngx_queues_base_hex_digit(u_char c);
-static u_char *ngx_queues_base_digits_print(u_char *p, ngx_uint_t n,
-    ngx_uint_t width);
+static u_char *ngx_queues_base_two_digits(u_char *p, uint32_t n);
 
 
 ngx_int_t
@@ -120,6 +119,15 @@ ngx_queues_base_decimal_print(u_char *p, uint64_t n)
     u_char  *digit, digits[NGX_QUEUES_BASE_DECIMAL_MAX];
     size_t   len;
 
+    if (n < 10) {
+        *p++ = (u_char) ('0' + n);
+        return p;
+    }
+
+    if (n < 100) {
+        return ngx_queues_base_two_digits(p, (uint32_t) n);
+    }
+
     digit = digits + NGX_QUEUES_BASE_DECIMAL_MAX;
 
     do {
@@ -167,17 +175,18 @@ ngx_queues_base_time_print(u_char *p, int64_t seconds)
         year++;
     }
 
-    p = ngx_queues_base_digits_print(p, year, 4);
+    p = ngx_queues_base_two_digits(p, year / 100);
+    p = ngx_queues_base_two_digits(p, year % 100);
     *p++ = '-';
-    p = ngx_queues_base_digits_print(p, month, 2);
+    p = ngx_queues_base_two_digits(p, month);
     *p++ = '-';
-    p = ngx_queues_base_digits_print(p, day, 2);
+    p = ngx_queues_base_two_digits(p, day);
     *p++ = 'T';
-    p = ngx_queues_base_digits_print(p, clock / 3600, 2);
+    p = ngx_queues_base_two_digits(p, clock / 3600);
     *p++ = ':';
-    p = ngx_queues_base_digits_print(p, clock / 60 % 60, 2);
+    p = ngx_queues_base_two_digits(p, clock / 60 % 60);
     *p++ = ':';
-    p = ngx_queues_base_digits_print(p, clock % 60, 2);
+    p = ngx_queues_base_two_digits(p, clock % 60);
     *p++ = 'Z';
 
     return p;
@@ -185,14 +194,14 @@ ngx_queues_base_time_print(u_char *p, int64_t seconds)
 
 
 static u_char *
-ngx_queues_base_digits_print(u_char *p, ngx_uint_t n, ngx_uint_t width)
+ngx_queues_base_two_digits(u_char *p, uint32_t n)
 {
-    ngx_uint_t  i;
+    uint32_t  tens;
 
-    for (i = width; i > 0; i--) {
-        p[i - 1] = (u_char) ('0' + n % 10);
-        n /= 10;
-    }
+    tens = n * 103 >> 10;                   /* n / 10, for n below 100 */
 
-    return p + width;
+    *p++ = (u_char) ('0' + tens);
+    *p++ = (u_char) ('0' + n - 10 * tens);
+
+    return p;
 }
