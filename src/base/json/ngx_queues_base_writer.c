@@ -71,38 +71,6 @@ ngx_queues_json_grow(ngx_queues_json_t *out, size_t size)
 }
 
 
-/* Writes the comma and the name, and returns space for a value of that size. */
-
-static ngx_inline u_char *
-ngx_queues_json_member(ngx_queues_json_t *out, const char *name, size_t size)
-{
-    u_char  *p;
-    size_t   len;
-
-    len = name ? ngx_strlen(name) : 0;
-
-    p = ngx_queues_json_reserve(out, len + size + sizeof(",\"\":") - 1);
-    if (p == NULL) {
-        return NULL;
-    }
-
-    /* no value ends in one of these */
-
-    if (p != out->start && p[-1] != '{' && p[-1] != '[' && p[-1] != ':') {
-        *p++ = ',';
-    }
-
-    if (name) {
-        *p++ = '"';
-        p = ngx_cpymem(p, name, len);
-        *p++ = '"';
-        *p++ = ':';
-    }
-
-    return p;
-}
-
-
 static void
 ngx_queues_json_open(ngx_queues_json_t *out, const char *name, u_char first)
 {
@@ -293,38 +261,6 @@ ngx_queues_json_format(ngx_queues_json_t *out, const char *name,
 
 
 void
-ngx_queues_json_escaped(ngx_queues_json_t *out, const char *name,
-    const ngx_str_t *value)
-{
-    u_char  *p;
-
-    p = ngx_queues_json_member(out, name, value->len + 2);
-    if (p == NULL) {
-        return;
-    }
-
-    *p++ = '"';
-
-    if (value->len) {
-        p = ngx_cpymem(p, value->data, value->len);
-    }
-
-    *p = '"';
-    out->pos = p + 1;
-}
-
-
-void
-ngx_queues_json_printed(ngx_queues_json_t *out, const char *name,
-    const u_char *start, const u_char *end)
-{
-    ngx_str_t  text = { end - start, (u_char *) start };
-
-    ngx_queues_json_escaped(out, name, &text);
-}
-
-
-void
 ngx_queues_json_int(ngx_queues_json_t *out, const char *name, int64_t n)
 {
     u_char  *p;
@@ -367,10 +303,16 @@ ngx_queues_json_null(ngx_queues_json_t *out, const char *name)
 void
 ngx_queues_json_time(ngx_queues_json_t *out, const char *name, int64_t seconds)
 {
-    u_char  buf[NGX_QUEUES_BASE_TIME_LEN];
+    u_char  *p;
 
-    ngx_queues_json_printed(out, name, buf,
-                            ngx_queues_base_time_print(buf, seconds));
+    p = ngx_queues_json_member(out, name, NGX_QUEUES_BASE_TIME_LEN + 2);
+
+    if (p) {
+        *p = '"';
+        p = ngx_queues_base_time_print(p + 1, seconds);
+        *p = '"';
+        out->pos = p + 1;
+    }
 }
 
 

@@ -54,12 +54,6 @@ void ngx_queues_json_cstring(ngx_queues_json_t *out, const char *name,
 void ngx_queues_json_format(ngx_queues_json_t *out, const char *name,
     const char *format, ...);
 
-/* Strings whose content is already escaped, or cannot need it. */
-void ngx_queues_json_escaped(ngx_queues_json_t *out, const char *name,
-    const ngx_str_t *value);
-void ngx_queues_json_printed(ngx_queues_json_t *out, const char *name,
-    const u_char *start, const u_char *end);
-
 void ngx_queues_json_int(ngx_queues_json_t *out, const char *name, int64_t n);
 void ngx_queues_json_uint(ngx_queues_json_t *out, const char *name, uint64_t n);
 void ngx_queues_json_bool(ngx_queues_json_t *out, const char *name,
@@ -100,6 +94,75 @@ ngx_queues_json_reserve(ngx_queues_json_t *out, size_t size)
 {
     return (size < (size_t) (out->end - out->pos))
            ? out->pos : ngx_queues_json_grow(out, size);
+}
+
+
+/* Writes the comma and the name, and returns space for a value of that size. */
+
+static ngx_inline u_char *
+ngx_queues_json_member(ngx_queues_json_t *out, const char *name, size_t size)
+{
+    u_char  *p;
+    size_t   len;
+
+    len = name ? ngx_strlen(name) : 0;
+
+    p = ngx_queues_json_reserve(out, len + size + sizeof(",\"\":") - 1);
+    if (p == NULL) {
+        return NULL;
+    }
+
+    /* no value ends in one of these */
+
+    if (p != out->start && p[-1] != '{' && p[-1] != '[' && p[-1] != ':') {
+        *p++ = ',';
+    }
+
+    if (name) {
+        *p++ = '"';
+        p = ngx_cpymem(p, name, len);
+        *p++ = '"';
+        *p++ = ':';
+    }
+
+    return p;
+}
+
+
+/*
+ * Strings whose content is already escaped, or cannot need it.  Messages are
+ * mostly these, so they are inline: a literal name then needs no strlen().
+ */
+
+static ngx_inline void
+ngx_queues_json_escaped(ngx_queues_json_t *out, const char *name,
+    const ngx_str_t *value)
+{
+    u_char  *p;
+
+    p = ngx_queues_json_member(out, name, value->len + 2);
+    if (p == NULL) {
+        return;
+    }
+
+    *p++ = '"';
+
+    if (value->len) {
+        p = ngx_cpymem(p, value->data, value->len);
+    }
+
+    *p = '"';
+    out->pos = p + 1;
+}
+
+
+static ngx_inline void
+ngx_queues_json_printed(ngx_queues_json_t *out, const char *name,
+    const u_char *start, const u_char *end)
+{
+    ngx_str_t  text = { end - start, (u_char *) start };
+
+    ngx_queues_json_escaped(out, name, &text);
 }
 
 
