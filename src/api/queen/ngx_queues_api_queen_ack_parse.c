@@ -103,8 +103,9 @@ ngx_queues_api_queen_read_error(ngx_queues_api_input_t *in, void *member)
         return ngx_queues_api_queen_read_id(in, member);
     }
 
-    p = ngx_queues_api_alloc(in->api, in->value.raw.len);
+    p = ngx_pnalloc(in->api->op->pool, in->value.raw.len);
     if (p == NULL) {
+        ngx_queues_api_no_memory(in->api);
         return NGX_ERROR;
     }
 
