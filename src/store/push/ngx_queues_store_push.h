@@ -18,7 +18,7 @@
 
 #define NGX_QUEUES_STORE_LAST_ERROR     200    /* characters of a message */
 
-/* a health code of L.push_health() */
+/* a health code of Health.push_health() */
 #define NGX_QUEUES_STORE_UNSERVED       2
 
 #define NGX_QUEUES_STORE_NO_LOCATION                                          \
