@@ -52,7 +52,7 @@ end
 -- Publishes its results last: after a failure, the next call starts afresh.
 local function start()
     local modules, found = run_modules(), {}
-    local Coalesce = modules['lib.coalesce']
+    local Arguments, Coalesce = modules['lib.arguments'], modules['lib.coalesce']
 
     for _, entry in ipairs(functions) do
         local name = entry.name
@@ -64,6 +64,10 @@ local function start()
             found[name .. '_many'] = Coalesce.many_requests(
                 name, handler, entry.coalesced == 'by resource')
         else
+            if entry.args and not entry.own_checks then
+                handler = Arguments.checked(entry, functions.records, handler)
+            end
+
             found[name] = entry.global and with_global_key(handler) or handler
         end
     end

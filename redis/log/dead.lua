@@ -251,29 +251,19 @@ end
 
 
 -- log_dead: dead letters, the newest first.
--- Keys: root.  Arguments: name (empty: of all queues, 100,000 at most),
--- group (empty: of all), offset, limit (to 1,000).
--- Reply: how many there are; then for each row: number Q queue l lane group
--- offset ms failed retries sealed id producer error payload, fewer rows than
--- asked for where they have some 4 MiB.
+-- An empty name means all queues (100,000 rows at most), an empty group all
+-- groups.  A page ends after 1,000 rows or about 4 MiB.
 -- Cost: O(limit + log rows).
 function LogDead.log_dead(root, args)
-    local c, offset, limit = Log.call(root), tonumber(args[3]),
-                             tonumber(args[4])
+    local c, offset, limit = Log.call(root), args.offset, min(args.limit, PAGE)
 
-    if #args ~= 4 or not (offset and limit) or offset < 0 or limit < 1 then
-        return Report.wrong('log_dead')
+    if args.name == '' then
+        return tell_all(c, args.group, offset, limit)
     end
 
-    limit = min(limit, PAGE)
+    local t = Log.open(c, args.name)
 
-    if args[1] == '' then
-        return tell_all(c, args[2], offset, limit)
-    end
-
-    local t = Log.open(c, args[1])
-
-    return t and tell_queue(t, args[2], offset, limit) or { 0 }
+    return t and tell_queue(t, args.group, offset, limit) or { 0 }
 end
 
 
@@ -300,21 +290,16 @@ end
 
 
 -- log_purge_dead: removes the dead letters of a queue.
--- Keys: root.  Arguments: name, group (empty: of all).  Reply: how many were
--- removed; 1 where there are more of the group: 1,000 of them are in a call.
+-- An empty group means all groups.  For one group, a call removes up to 1,000.
 -- Cost: O(1), or O(rows * log).
 function LogDead.log_purge_dead(root, args)
-    local t = #args == 2 and Log.open(Log.call(root), args[1])
+    local t = Log.open(Log.call(root), args.name)
 
-    if #args ~= 2 then
-        return Report.wrong('log_purge_dead')
-    end
-
-    if t and args[2] == '' then
+    if t and args.group == '' then
         return { LogDead.purge_dead(t), 0 }
     end
 
-    local key = t and set_of(t, args[2])
+    local key = t and set_of(t, args.group)
 
     if not key then
         return { 0, 0 }
@@ -336,16 +321,11 @@ end
 
 
 -- log_delete_dead: removes the dead letters of a message.
--- Keys: root.  Arguments: Q l id.  Reply: how many.
 -- Cost: O(rows * log).
 function LogDead.log_delete_dead(root, args)
-    local t = #args == 3 and Log.by_id(Log.call(root), args[1])
-
-    if #args ~= 3 then
-        return Report.wrong('log_delete_dead')
-    end
-
-    local numbers = t and LogDead.rows_of(t, args[2], args[3]) or {}
+    local t = Log.by_id(Log.call(root), args.log_id)
+    local numbers = t and LogDead.rows_of(t, args.partition,
+                                          args.transaction_id) or {}
     local rows = LogDead.dead_rows(t, { unpack(numbers, 1, PAGE) }, 0)
 
     LogDead.drop_rows(t, rows)
@@ -378,24 +358,20 @@ end
 
 -- log_retry_dead: pushes the newest dead letter of a message anew, to the end
 -- of its lane, and removes it.
--- Keys: root.  Arguments: Q l id, and another id.  Reply: Q l ms offset; of
--- what was pushed before with that other id where it was.  Errors:
--- NOMESSAGE.
+-- If new_transaction_id was pushed before, the reply describes that message.
+-- Errors: NOMESSAGE.
 -- Cost: O(log).
 function LogDead.log_retry_dead(root, args)
     local c = Log.call(root)
-    local t = #args == 4 and Log.by_id(c, args[1])
-
-    if #args ~= 4 then
-        return Report.wrong('log_retry_dead')
-    end
+    local t = Log.by_id(c, args.log_id)
 
     if t then
         Log.numbers(t)
         LogRepair.repair(t)
     end
 
-    local numbers = t and LogDead.rows_of(t, args[2], args[3]) or {}
+    local numbers = t and LogDead.rows_of(t, args.partition,
+                                          args.transaction_id) or {}
     local row = numbers[1] and LogDead.dead_rows(t, { numbers[#numbers] }, 0)[1]
 
     if not row then
@@ -404,7 +380,7 @@ function LogDead.log_retry_dead(root, args)
 
     check(t.p, { row })
 
-    local word, failed = push_again(c, t, row, args[4])
+    local word, failed = push_again(c, t, row, args.new_transaction_id)
 
     if not word then
         return failed

@@ -135,24 +135,18 @@ end
 
 
 -- log_depth: the unconsumed messages of a queue.
--- Keys: root.  Arguments: name, group (empty: per partition, the slowest).
--- Reply: pending, processing, partitions with pending messages, partitions
--- with messages that are not leased, 1 if these are estimates; then name,
--- pending and processing of each inspected partition, sorted by name.
--- Errors: NOQUEUE.
+-- An empty group means the slowest of each partition.  partitions_ready counts
+-- those with unleased messages.  The rows are the inspected partitions, sorted
+-- by name.  Errors: NOQUEUE.
 -- Cost: O(CURSORS); without a group also O(groups).
 function Depth.log_depth(root, args)
-    if #args ~= 2 then
-        return Report.wrong('log_depth')
-    end
-
-    local log = Log.by_name(Log.call(root), args[1])
+    local log = Log.by_name(Log.call(root), args.name)
 
     if not log then
         return Report.noqueue()
     end
 
-    local groups = groups_of(log, args[2])
+    local groups = groups_of(log, args.group)
     local worst = slowest(log, groups)
     local selected, skipped = select_partitions(log, worst)
     local sampled = groups[2] and #groups * log.lanes > CURSORS
@@ -174,14 +168,13 @@ function Depth.log_depth(root, args)
         return one.name < other.name
     end)
 
-    local reply = { 0, 0, 0, 0, (sampled or skipped > 0) and 1 or 0 }
+    local backlogs, estimated = {}, (sampled or skipped > 0) and 1 or 0
     local pending, processing, lagging, ready = 0, 0, 0, 0
 
     for _, row in ipairs(sorted) do
-        local leased, size = min(row.processing, row.pending), #reply
+        local leased = min(row.processing, row.pending)
 
-        reply[size + 1], reply[size + 2] = row.name, row.pending
-        reply[size + 3] = leased
+        Lib.append(backlogs, row.name, row.pending, leased)
         pending, processing = pending + row.pending, processing + leased
         lagging = lagging + min(1, row.pending)
         ready = ready + min(1, row.pending - leased)
@@ -194,8 +187,6 @@ function Depth.log_depth(root, args)
                                                log.lanes - #sorted)
     end
 
-    reply[1], reply[2] = pending, processing
-    reply[3], reply[4] = lagging + skipped, ready + skipped
-
-    return reply
+    return { pending, processing, lagging + skipped, ready + skipped, estimated,
+             unpack(backlogs) }
 end

@@ -107,14 +107,12 @@ end
 -- log_find: log_pop over the queues of a namespace, a task, or both, in
 -- turn: 50 of them are looked at in a call, from where the last call for the
 -- same group stopped.  The group is registered on these.
--- Keys: root.  Arguments: namespace, task (empty: none; one is needed),
--- group, then as of log_pop from batch on.
--- Reply: as of log_pop; the first element is empty.  Where nothing was found
--- and there are more queues to look at in this round, the second one is 0.
--- A hint is published as message d.
+-- It needs a namespace or a task.  The reply is that of log_pop, with an empty
+-- first element; the second is 0 if nothing was found and this round has more
+-- queues.  Its wake-up notification is d.
 -- Cost: as of 50 log_pop.
 function Find.log_find(root, args)
-    local space, task, group = args[1], args[2], args[3]
+    local space, task, group = unpack(args, 1, 3)
     local c = #args == 11 and Pop.read_pop(Log.call(root), args, 4)
 
     if not c or space .. task == '' or not Pop.is_lease(c.lease) then

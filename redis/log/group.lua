@@ -2,7 +2,6 @@
 
 local Group = ...
 local Lib = require('lib.lib')
-local Report = require('lib.report')
 local Lane = require('log.lane')
 local Log = require('log.log')
 local LogQueue = require('log.queue')
@@ -219,23 +218,14 @@ end
 
 
 -- log_groups: the groups of a project, on each queue, or those of one queue.
--- Keys: root.  Arguments: after (group and queue of the last row of before,
--- separated by a line feed; or empty), limit (to 100), and a queue, or none.
--- Reply: more (0, 1); then for each group queue Q mode from ct cursors lanes
--- lag oldest consumed: lanes that have something for it, lag in messages,
--- oldest the moment of the first message that it has not consumed (empty:
--- none), consumed that of its last commit.  20 lanes are looked at: where
--- there are more, lanes may have something, and lag is as of log_lag().
+-- after is the group and queue of the last row, separated by a line feed.  At
+-- most 100 rows.  oldest is the timestamp of the first unconsumed message,
+-- consumed that of the last commit.  Beyond 20 partitions, lagging_partitions
+-- is an upper bound and lag comes from Group.lag().
 -- Cost: O(limit * log); of one queue O(its groups) besides.
 function Group.log_groups(root, args)
-    local c, limit = Log.call(root), tonumber(args[2])
+    local c, limit, name = Log.call(root), min(args.limit, PAGE), args.names[1]
     local out, b, n = { 0 }, { bytes = 0 }, 0
-
-    if #args < 2 or #args > 3 or not limit or limit < 1 then
-        return Report.wrong('log_groups')
-    end
-
-    limit = min(limit, PAGE)
 
     local function tell(t, g)
         if n == limit then
@@ -247,16 +237,16 @@ function Group.log_groups(root, args)
         n = n + 1
     end
 
-    if not args[3] then
-        each(c, args[1], tell)
+    if not name then
+        each(c, args.after, tell)
         return out
     end
 
-    local t = Log.by_name(c, args[3])
+    local t = Log.by_name(c, name)
 
     -- names may have line feeds themselves
     if t then
-        each_of(t, args[1] ~= '' and sub(args[1], 1, -#args[3] - 2) or nil,
+        each_of(t, args.after ~= '' and sub(args.after, 1, -#name - 2) or nil,
                 limit + 1, tell)
     end
 
@@ -283,22 +273,15 @@ end
 
 -- log_group: a group on its queues, the first 100 of them, with lanes that it
 -- has a cursor on, 1,000 in all.
--- Keys: root.  Arguments: group.
--- Reply: for each queue as of log_groups; then how many lanes, and for each l
--- name committed head next lease expiry (empty: none) consumed oldest.
 -- Cost: O(queues + lanes).
 function Group.log_group(root, args)
     local c, out, b, left = Log.call(root), {}, { bytes = 0 }, LANES
 
-    if #args ~= 1 then
-        return Report.wrong('log_group')
-    end
-
-    for _, name in ipairs(Group.after(Log.of_group(root, args[1]), '',
+    for _, name in ipairs(Group.after(Log.of_group(root, args.group), '',
                                       PAGE))
     do
         local t = Log.listed(c, name)
-        local g = t and Lane.group_named(t, args[1])
+        local g = t and Lane.group_named(t, args.group)
 
         if g then
             local ls = {}
@@ -333,18 +316,11 @@ end
 -- log_lagging: lanes with a message that is older than so many seconds and not
 -- consumed by some group, the oldest one first; 1,000 lanes are looked at, 100
 -- of a group on a queue.
--- Keys: root.  Arguments: seconds, limit (to 1,000).
--- Reply: for each group queue Q l lane lease (empty: none) lag oldest consumed
--- head.
+-- min_lag is in seconds.  At most 1,000 rows.
 -- Cost: O(1000).
 function Group.log_lagging(root, args)
-    local c, seconds, limit = Log.call(root), tonumber(args[1]),
-                              tonumber(args[2])
+    local c, seconds, limit = Log.call(root), args.min_lag, args.limit
     local b, left, list, out = { bytes = 0 }, LANES, {}, {}
-
-    if #args ~= 2 or not (seconds and limit) then
-        return Report.wrong('log_lagging')
-    end
 
     each(c, '', function(t, g)
         left = left - 1

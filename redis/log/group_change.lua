@@ -9,7 +9,7 @@ local LogQueue = require('log.queue')
 local Settle = require('log.settle')
 local Start = require('log.start')
 local Wake = require('log.wake')
-local call, find, concat = redis.call, string.find, table.concat
+local call, concat = redis.call, table.concat
 
 local QUEUES = 1000         -- queues of a call
 
@@ -30,23 +30,17 @@ end
 
 -- log_subscription: where a group begins on lanes on which it has no cursor
 -- yet, on all its queues.
--- Keys: root.  Arguments: group, from (ms).  Reply: how many records were
--- changed.
+-- from is in ms.  Returns the number of changed records.
 -- Cost: O(queues of the group).
 function GroupChange.log_subscription(root, args)
-    local c, from, n = Log.call(root), tonumber(args[2]), 0
-
-    if #args ~= 2 or not from or from < 0 then
-        return Report.wrong('log_subscription')
-    end
-
-    local names = Group.after(Log.of_group(root, args[1]), '', Log.GROUPS)
+    local c, from, n = Log.call(root), args.from, 0
+    local names = Group.after(Log.of_group(root, args.group), '', Log.GROUPS)
 
     preload(c, names)
 
     for _, name in ipairs(names) do
         local t = Log.by_name(c, name)
-        local g = t and Lane.group_named(t, args[1])
+        local g = t and Lane.group_named(t, args.group)
 
         if g then
             Start.set_start(t, g, from)
@@ -121,34 +115,35 @@ end
 
 -- log_seek: a group goes on from another place: the first message of a moment
 -- or later, or the end.  Its leases are over.
--- Keys: root.  Arguments: group, name, lane (empty: all), to (ms, or "end").
--- Reply: how many lanes.  Errors: NOQUEUE, NOLANE, GROUPS.
+-- to is in ms, or "end".  An empty partition_name means all.  Returns the
+-- number of partitions.  Errors: NOQUEUE, NOLANE, GROUPS.
 -- Cost: O(log lanes).
 function GroupChange.log_seek(root, args)
-    local c, to = Log.call(root), tonumber(args[4])
+    local c, to = Log.call(root), tonumber(args.to)
 
-    if #args ~= 4 or not (args[4] == 'end' or (to and to >= 0)) then
+    if not (args.to == 'end' or (to and to >= 0)) then
         return Report.wrong('log_seek')
     end
 
-    local t = Log.open(c, args[2])
+    local t = Log.open(c, args.name)
 
     if not t then
         return Report.noqueue()
     end
 
-    local l = args[3] ~= '' and call('HGET', t.p.lanes, args[3])
+    local l = args.partition_name ~= ''
+              and call('HGET', t.p.lanes, args.partition_name)
 
-    if args[3] ~= '' and not l then
+    if args.partition_name ~= '' and not l then
         return Report.err('NOLANE', 'no such partition')
     end
 
-    local g = Lane.group_named(t, args[1])
+    local g = Lane.group_named(t, args.group)
 
     if not g then
         local failed
 
-        g, failed = Lane.register(t, args[1], 'a')
+        g, failed = Lane.register(t, args.group, 'a')
         if not g then
             return failed
         end
@@ -180,50 +175,44 @@ end
 
 
 -- log_forget: removes the cursors of a group, on one queue or all.
--- Keys: root.  Arguments: group, name, metadata (1: its records too; 0: it
--- begins anew where it began), all (1: on all its queues, 1,000 in a call).
--- Reply: how many cursors, how many records; 1 where there are more queues.
+-- With metadata, it also removes the group's records; otherwise the group
+-- restarts where it began.  With all_logs, it covers up to 1,000 queues per
+-- call.
 -- Cost: O(queues of the group).
 function GroupChange.log_forget(root, args)
-    local c, out, names = Log.call(root), { 0, 0, 0 }, { args[2] }
+    local c, names, cursors, records = Log.call(root), { args.name }, 0, 0
+    local metadata, all_logs = args.metadata == '1', args.all_logs == '1'
 
-    if #args ~= 4 or not find(args[3] .. args[4], '^[01][01]$') then
-        return Report.wrong('log_forget')
-    end
-
-    if args[4] == '1' then
-        names = Group.after(Log.of_group(root, args[1]), '',
-                            args[3] == '1' and QUEUES or Log.GROUPS)
+    if all_logs then
+        names = Group.after(Log.of_group(root, args.group), '',
+                            metadata and QUEUES or Log.GROUPS)
     end
 
     preload(c, names)
 
     for i = 1, #names do
         local t = Log.by_name(c, names[i])
-        local g = t and Lane.group_named(t, args[1])
+        local g = t and Lane.group_named(t, args.group)
 
         if g then
             call('ZCARD', LogQueue.groups(root))
             call('HLEN', t.p.former)    -- keys of a wrong type fail here
-            out[1] = out[1] + forget_cursors(g)
+            cursors = cursors + forget_cursors(g)
 
-            if args[3] == '1' then
+            if metadata then
                 forget_group(t, g)
-                out[2] = out[2] + 1
+                records = records + 1
             else
                 write_group(t, g)
             end
 
             Wake.wake(t)
 
-        elseif args[3] == '1' then
-            LogQueue.leave(root, args[1], names[i])  -- its record may be lost
+        elseif metadata then
+            LogQueue.leave(root, args.group, names[i])  -- its record may be lost
         end
     end
 
-    if args[4] == '1' and args[3] == '1' then
-        out[3] = call('EXISTS', Log.of_group(root, args[1]))
-    end
-
-    return out
+    return { cursors, records, all_logs and metadata
+             and call('EXISTS', Log.of_group(root, args.group)) or 0 }
 end

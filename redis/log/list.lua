@@ -9,8 +9,7 @@ local Lane = require('log.lane')
 local Log = require('log.log')
 local LogQueue = require('log.queue')
 local Recover = require('log.recover')
-local call, find, table_insert = redis.call, string.find, table.insert
-local table_remove, min = table.remove, math.min
+local call, table_remove, min = redis.call, table.remove, math.min
 
 local PAGE = 100            -- queues of a call
 local LANES = 1000          -- lanes of a call
@@ -27,47 +26,36 @@ local function mode_lag(t)
 end
 
 
--- What a queue is: UUID ns task ct n pushed lanes groups dead.
-local function tell_queue(out, t)
-    local p, n = t.p, #out
-    local s = call('HMGET', Log.settings(p.root, p.q), 'id', 'ns', 'task',
-                   'ct')
+-- Appends the columns that log_get and log_queues share.
+local function append_log(out, t, with_options)
+    local p = t.p
+    local s = Lib.read_record(Log.settings(p.root, p.q),
+        { 'id', 'ns', 'task', 'ct', with_options and 'opt' })
 
     Log.numbers(t)
+    Lib.append(out, p.q, s.id or '', s.ns or '', s.task or '', s.ct or 0)
 
-    for i, value in ipairs({ s[1] or '', s[2] or '', s[3] or '', s[4] or 0,
-                             t.n, t.pushed, t.lanes, call('HLEN', p.groups),
-                             call('ZCARD', p.rows) }) do
-        out[n + i] = value
+    if with_options then
+        out[#out + 1] = s.opt or ''
     end
+
+    return Lib.append(out, t.n, t.pushed, t.lanes, call('HLEN', p.groups),
+                      call('ZCARD', p.rows))
 end
 
 
 -- log_get: a queue.
--- Keys: root.  Arguments: name.  Reply: Q UUID ns task ct opt n pushed lanes
--- groups dead last s lag: messages n now, pushed ever; last the moment of the
--- last push; lag of the queue mode (empty: nobody has used it).  Errors:
--- NOQUEUE.
+-- pushed counts all messages ever.  lag is that of the queue mode, or empty if
+-- it was never used.  Errors: NOQUEUE.
 -- Cost: O(1).
 function LogList.log_get(root, args)
-    local t = #args == 1 and Log.by_name(Log.call(root), args[1])
-
-    if #args ~= 1 then
-        return Report.wrong('log_get')
-    end
+    local t = Log.by_name(Log.call(root), args.name)
 
     if not t then
         return Report.noqueue()
     end
 
-    local out = { t.p.q }
-
-    tell_queue(out, t)
-    table_insert(out, 6, call('HGET', Log.settings(root, t.p.q), 'opt')
-                         or '')
-    out[12], out[13], out[14] = t.last, t.p.s, mode_lag(t)
-
-    return out
+    return Lib.append(append_log({}, t, true), t.last, t.p.s, mode_lag(t))
 end
 
 
@@ -86,21 +74,12 @@ end
 
 
 -- log_lanes: lanes of a queue, in the order in which they came.
--- Keys: root.  Arguments: name, offset, limit (to 1,000).
--- Reply: Q, now, how many there are; then for each l name created head next
--- last first committed expiry: moments of the last and first message (first
--- empty: none is there), what the queue mode has committed (empty: nothing
--- yet) and when its lease ends (empty: none).  Errors: NOQUEUE.
+-- At most 1,000.  newest and oldest are message timestamps.  committed and
+-- lease_deadline are those of the queue mode.  Errors: NOQUEUE.
 -- Cost: O(limit).
 function LogList.log_lanes(root, args)
-    local c, offset, limit = Log.call(root), tonumber(args[2]),
-                             tonumber(args[3])
-
-    if #args ~= 3 or not (offset and limit) or offset < 0 or limit < 1 then
-        return Report.wrong('log_lanes')
-    end
-
-    local t = Log.by_name(c, args[1])
+    local c, offset, limit = Log.call(root), args.offset, args.limit
+    local t = Log.by_name(c, args.name)
 
     if not t then
         return Report.noqueue()
@@ -137,31 +116,20 @@ end
 
 
 -- log_queues: the queues of a project, in order of their names.
--- Keys: root.  Arguments: after (a name; empty: from the start), limit (to
--- 100), perhaps how many to pass over.  Reply: more (0, 1); then for each name
--- Q UUID ns task ct n pushed lanes groups dead lag, as of log_get.
+-- At most 100, as in log_get.
 -- Cost: O(offset + limit + log).
 function LogList.log_queues(root, args)
-    local c, limit, offset = Log.call(root), tonumber(args[2]),
-                             tonumber(args[3] or 0)
-
-    if #args < 2 or #args > 3 or not (limit and offset) or limit < 1
-        or offset < 0
-    then
-        return Report.wrong('log_queues')
-    end
-
-    limit = min(limit, PAGE)
-
-    local names = Recover.names_after(root, args[1], limit + 1, offset)
+    local c, limit = Log.call(root), min(args.limit, PAGE)
+    local names = Recover.names_after(root, args.after, limit + 1,
+                                      args.offset or 0)
     local out = { names[limit + 1] and 1 or 0 }
 
     for i = 1, min(limit, #names) do
         local t = Log.listed(c, names[i])
 
         if t then
-            out[#out + 1], out[#out + 2] = names[i], t.p.q
-            tell_queue(out, t)
+            out[#out + 1] = names[i]
+            append_log(out, t)
             out[#out + 1] = mode_lag(t)
         end
     end
@@ -194,24 +162,14 @@ end
 
 
 -- log_labels: the namespaces or tasks of a project, in order.
--- Keys: root.  Arguments: N or T, after (empty: from the start), limit (to
--- 100).  Reply: more (0, 1); then for each label queues lanes messages
--- pending: what the queue mode has not consumed.  The last three are of 1,000
--- queues of the call, at most.
+-- label N selects namespaces, T tasks; at most 100.  pending is the lag of the
+-- queue mode.  The sums cover at most 1,000 queues per call.
 -- Cost: O(limit + 1000).
 function LogList.log_labels(root, args)
-    local c, limit, left = Log.call(root), tonumber(args[3]), SUM
-    local of = args[1] == 'N' and Log.of_space or Log.of_task
-
-    if #args ~= 3 or not find(args[1], '^[NT]$') or not limit or limit < 1
-    then
-        return Report.wrong('log_labels')
-    end
-
-    limit = min(limit, PAGE)
-
-    local labels = Group.after(args[1] == 'N' and LogQueue.spaces(root)
-                               or LogQueue.tasks(root), args[2], limit + 1)
+    local c, limit, left = Log.call(root), min(args.limit, PAGE), SUM
+    local of = args.label == 'N' and Log.of_space or Log.of_task
+    local labels = Group.after(args.label == 'N' and LogQueue.spaces(root)
+                               or LogQueue.tasks(root), args.after, limit + 1)
     local out = { labels[limit + 1] and 1 or 0 }
 
     for i = 1, min(limit, #labels) do
@@ -229,19 +187,12 @@ end
 
 
 -- log_overview: sums over the queues of a project, 1,000 in a call.
--- Keys: root.  Arguments: after (as it was answered; empty: from the start).
--- Reply: next (empty: that was all), queues, lanes, messages, pushed ever,
--- dead letters, pending, registered groups; namespaces and tasks of the
--- project.
+-- next continues the sums, and is empty at the end.  namespaces and tasks count
+-- the whole project.
 -- Cost: O(1000).
 function LogList.log_overview(root, args)
     local c = Log.call(root)
-
-    if #args ~= 1 then
-        return Report.wrong('log_overview')
-    end
-
-    local names = Recover.names_after(root, args[1], SUM + 1)
+    local names = Recover.names_after(root, args.after, SUM + 1)
     local more = table_remove(names, SUM + 1)
     local s = sum(c, names)
 
@@ -252,16 +203,12 @@ end
 
 
 -- log_switch: the switches of maintenance.
--- Keys: root.  Arguments: push, pop or nothing, and 1 or 0 or nothing.
--- Reply: what push and pop are then.
+-- With empty arguments, it only reads them.
 -- Cost: O(1).
 function LogList.log_switch(root, args)
-    local key, kind, value = Log.switches(root), args[1], args[2]
+    local key, kind, value = Log.switches(root), args.kind, args.enabled
 
-    if #args ~= 2 or not ((kind == '' and value == '')
-                          or ((kind == 'push' or kind == 'pop')
-                              and find(value, '^[01]$')))
-    then
+    if (kind == '') ~= (value == '') then
         return Report.wrong('log_switch')
     end
 
@@ -278,7 +225,7 @@ end
 
 
 -- log_ping: a round trip.
--- Keys: root.  Reply: now (ms).
+-- Returns the time in ms.
 function LogList.log_ping()
     return Context.now()
 end

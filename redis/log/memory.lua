@@ -57,16 +57,10 @@ end
 
 
 -- log_fits: checks that a write fits before the module sends it.
--- Keys: root.  Arguments: bytes.  Reply: 1.  Errors: FULL, LIMIT.
+-- Errors: FULL, LIMIT.
 -- Cost: O(1).
 function LogMemory.log_fits(_, args)
-    local bytes = #args == 1 and tonumber(args[1])
-
-    if not bytes then
-        return Report.wrong('log_fits')
-    end
-
-    LogMemory.require_memory(bytes, 0)
+    LogMemory.require_memory(args.bytes, 0)
 
     return 1
 end

@@ -237,7 +237,7 @@ end
 
 -- log_push: appends messages to lanes; all or nothing.  Queues and lanes
 -- that are not there are made.
--- Keys: root.  Arguments: how many queues, for each of them name, Q and UUID
+-- Arguments: how many queues, for each of them name, Q and UUID
 -- (the last two are used where it is to be made); how many groups, for each
 -- of them: number of the queue (from 1), lane, how many messages, flags (1:
 -- they are sealed; 2: their ids were made for this call, none can be known;

@@ -3,21 +3,18 @@
 local LogQueue = ...
 local Lib = require('lib.lib')
 local Project = require('lib.project')
-local Report = require('lib.report')
 local Ids = require('log.ids')
 local Lane = require('log.lane')
 local Log = require('log.log')
 local Recover = require('log.recover')
 local Wake = require('log.wake')
-local call, try, find = redis.call, redis.pcall, string.find
+local call, try = redis.call, redis.pcall
 local match, sub, max, min = string.match, string.sub, math.max, math.min
 
 function LogQueue.spaces(root) return root .. ':lNS' end
 function LogQueue.tasks(root)  return root .. ':lTS' end
 function LogQueue.groups(root) return root .. ':lGS' end
 
-local ORDER = { 'lease', 'retry', 'delay', 'window', 'ret', 'cret',
-                'maxwait', 'dlq', 'enc', 'dedup', 'minpop' }
 local ORPHANS = 1000        -- lost groups that a delete cleans up
 local RETRY_DELAY = '"retryDelay":([^,}]+)'
 local REPORTED_DELAY = 1000 -- retryDelay of a queue that was never configured
@@ -72,20 +69,14 @@ function LogQueue.check_labels(root, space, task)
 end
 
 
--- The settings that configure has, or nothing.
+-- The arguments of log_configure, under the names of the stored settings.
 local function read_settings(args)
-    local s = { ns = args[4], task = args[5], opt = args[6] }
-
-    for i = 1, #ORDER do
-        s[ORDER[i]] = args[6 + i]
-
-        if not find(args[6 + i], '^%d+$') then
-            return
-        end
-    end
-
-    return find(s.dlq .. s.enc .. (args[18] or 0), '^[01][01]%d+$') and s
-           or nil
+    return { ns = args.namespace, task = args.task, opt = args.options,
+             lease = args.lease, retry = args.retry_limit, delay = args.delay,
+             window = args.window, ret = args.retention,
+             cret = args.completed_retention, maxwait = args.max_wait,
+             dlq = args.dead_letters, enc = args.encrypted,
+             dedup = args.dedup_window, minpop = args.min_pop_wait }
 end
 
 
@@ -115,15 +106,15 @@ end
 local function replace(t, s)
     local p, root = t.p, t.p.root
     local key = Log.settings(root, p.q)
-    local old = call('HMGET', key, 'id', 'ns', 'task')
-    local moved = old[2] ~= s.ns or old[3] ~= s.task
+    local old = Lib.read_record(key, { 'id', 'ns', 'task' })
+    local moved = old.ns ~= s.ns or old.task ~= s.task
 
     LogQueue.check_labels(root, s.ns, s.task)
-    LogQueue.check_labels(root, old[2] or '', old[3] or '')
+    LogQueue.check_labels(root, old.ns or '', old.task or '')
     call('HSET', key, 'ns', s.ns, 'task', s.task, 'opt', s.opt)
 
     if moved then
-        unlabel(root, p.name, old[2] or '', old[3] or '')
+        unlabel(root, p.name, old.ns or '', old.task or '')
         Log.label(root, p.name, s.ns, s.task)
     end
 
@@ -142,31 +133,22 @@ local function replace(t, s)
         Project.hint(root, 'd')
     end
 
-    return old[1]
+    return old.id
 end
 
 
 -- log_configure: makes a queue, or replaces its settings and labels.
--- Keys: root.  Arguments: name Q UUID (the last two for a new queue), ns
--- task opt lease retry delay window ret cret maxwait dlq enc dedup minpop;
--- optionally an explicit retry delay (ms), and 1 if the request listed every
--- option.
--- Reply: Q and UUID that it has; with a retry delay also the stored opt.
+-- log_id and uuid are for a new queue.  retry_delay is in ms; the reply has the
+-- options only if it is given.  complete: the request listed every option.
 -- Errors: IDTAKEN.
 -- Cost: O(log queues).
 function LogQueue.log_configure(root, args)
-    local c, delay = Log.call(root), args[18]
-    local s = (#args == 17 or #args == 19) and read_settings(args)
-
-    if not s then
-        return Report.wrong('log_configure')
-    end
-
-    local t, failed = Log.open(c, args[1])
+    local c, s, delay = Log.call(root), read_settings(args), args.retry_delay
+    local t, failed = Log.open(c, args.name)
 
     -- a client that reads the options and writes them back has set no delay
     if delay and delay ~= '0'
-        and not (t and args[19] == '1' and repeats_unused_delay(t, s.opt))
+        and not (t and args.complete and repeats_unused_delay(t, s.opt))
     then
         s.opt = sub(s.opt, 1, -2) .. ',"effectiveRetryDelay":' .. delay .. '}'
     end
@@ -175,9 +157,9 @@ function LogQueue.log_configure(root, args)
         return { t.p.q, replace(t, s), delay and s.opt }
     end
 
-    t, failed = Log.create_queue(c, args[1], args[2], args[3], s)
+    t, failed = Log.create_queue(c, args.name, args.log_id, args.uuid, s)
 
-    return failed or { t.p.q, args[3], delay and s.opt }
+    return failed or { t.p.q, args.uuid, delay and s.opt }
 end
 
 
@@ -215,20 +197,15 @@ end
 
 
 -- log_delete: removes a queue with all that it has.
--- Keys: root.  Arguments: name.  Reply: 1, or 0 where there is none.
 -- Cost: O(log queues), and O(log) for each of its groups.
 function LogQueue.log_delete(root, args)
     local c = Log.call(root)
-    local t = #args == 1 and Log.by_name(c, args[1])
-
-    if #args ~= 1 then
-        return Report.wrong('log_delete')
-    end
+    local t = Log.by_name(c, args.name)
 
     if not t then
         -- lost keys can leave a name behind
-        return max(call('ZREM', Log.listing(root), args[1]),
-                   call('HDEL', Log.names(root), args[1]))
+        return max(call('ZREM', Log.listing(root), args.name),
+                   call('HDEL', Log.names(root), args.name))
     end
 
     local p, list = t.p, keys_of(t)

@@ -117,22 +117,13 @@ end
 
 -- log_message: a message by its id, as far as it is known: while its window
 -- of ids is there, or it has dead letters.
--- Keys: root.  Arguments: Q l id.
--- Reply: stored (0: only a dead letter is left) offset ms producer sealed
--- payload id trace queue lane ns task s; how many dead letters (100 at most),
--- and each as of log_dead, the oldest first; how many groups (100 at most),
--- and of each name committed (empty: no cursor) lease expiry (empty: none)
--- consumed.  Errors: NOMESSAGE.
+-- stored is 0 if only a dead letter is left.  Lists at most 100 dead letters,
+-- the oldest first, and 100 consumers.  Errors: NOMESSAGE.
 -- Cost: O(log lanes + groups).
 -- A dead letter's payload is left empty if it exceeds 4 MiB.
 function LogRead.log_message(root, args)
-    local t = #args == 3 and Log.by_id(Log.call(root), args[1])
-
-    if #args ~= 3 then
-        return Report.wrong('log_message')
-    end
-
-    local l, id = args[2], args[3]
+    local t = Log.by_id(Log.call(root), args.log_id)
+    local l, id = args.partition, args.transaction_id
     local text = t and call('HGET', t.p.records, l)
 
     if not text then
@@ -382,31 +373,17 @@ end
 -- the first 50 queues with the labels, of each the 100 lanes that were noted
 -- last, of these the ones with the newest messages, 1,000 messages or 4 MiB
 -- in all.
--- Keys: root.  Arguments: name lane ns task (empty: any), from to (ms, both
--- included), offset, limit (to 200).
--- Reply: for each message Q queue l lane offset ms producer sealed id trace
--- payload ns task dead (1: it has dead letters) mode (1: the queue mode is
--- registered) committed (its cursor's; empty: none) expiry (of its lease on
--- the message; empty: none) groups (others that are registered) passed (how
--- many of these have consumed it).
+-- Empty filters match everything.  from and to are in ms, inclusive; limit is
+-- at most 200.  committed and lease_deadline are those of the queue mode.
+-- groups counts the other groups, and passed those that consumed the message.
 -- Cost: O(1000).
 function LogRead.log_messages(root, args)
-    local c, n = Log.call(root), {}
-
-    for i = 5, 8 do
-        n[i] = tonumber(args[i])
-    end
-
-    if #args ~= 8 or not (n[5] and n[6] and n[7] and n[8]) then
-        return Report.wrong('log_messages')
-    end
-
-    local from, to, offset, limit = max(0, n[5]), n[6], max(0, n[7]),
-                                    max(1, min(200, n[8]))
+    local c, from, to = Log.call(root), max(0, args.from), args.to
+    local offset, limit = max(0, args.offset), max(1, min(200, args.limit))
     local b, out = { left = PAGE, bytes = 0, list = {} }, {}
-    local queues = queues_of(c, args[1], args[3], args[4])
+    local queues = queues_of(c, args.name, args.namespace, args.task)
 
-    for _, lane in ipairs(lanes_of(queues, args[2], from)) do
+    for _, lane in ipairs(lanes_of(queues, args.partition_name, from)) do
         if b.left <= 0 or b.bytes >= Lib.BYTES then
             break
         end

@@ -150,7 +150,7 @@ end
 
 -- log_pop: leases the next messages of lanes for a group, or commits them at
 -- once.  The queue is made, and the group registered, where they are not.
--- Keys: root.  Arguments: name Q UUID (the last two for a new queue), lane
+-- Arguments: name Q UUID (the last two for a new queue), lane
 -- (empty: any), group, batch (messages, at most), partitions (lanes, at
 -- most), auto (1: commit), seconds (of the lease; empty: the queue's), mode
 -- and from (where new cursors start, see start.lua: a, unspecified; e,

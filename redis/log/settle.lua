@@ -217,7 +217,7 @@ end
 
 -- log_ack: acknowledges messages of lanes.  Those of one lane and lease are
 -- decided together, each group for itself.
--- Keys: root.  Arguments: group (of consumers), how many groups of acks; for
+-- Arguments: group (of consumers), how many groups of acks; for
 -- each of them Q, l, lease (empty: the present holder's), n, statuses (n
 -- letters: c completed, f failed, r retry, d dlq), how many errors, for each
 -- of these the number of its item (from 0) and the text; then n ids.

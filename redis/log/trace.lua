@@ -18,7 +18,6 @@ local OF_MESSAGE = 1000     -- traces of a message
 local OF_NAME = 10000       -- of a name
 local NAMES = 10000         -- names of a project
 local OF_QUEUE = 100000     -- traces of a queue
-local MOST = 100            -- names of a trace
 local PAGE = 1000           -- rows of a call
 local TRACE = '^(%d+):(%d+):(%d+):(%d+):(%d+):(%d+):(%d+)\n()'
 
@@ -158,34 +157,28 @@ end
 
 
 -- log_trace: notes something of a message, which need not be there.
--- Keys: root.  Arguments: Q l id group type data, the trace's id, then names,
--- 100 at most.  Reply: 1.  Errors: NOMESSAGE (no such queue or lane).
+-- Errors: NOMESSAGE (no such queue or lane).
 -- Cost: O(names * log).
 function Trace.log_trace(root, args)
-    local n = #args
-    local t = n >= 7 and n <= 7 + MOST
-              and Log.by_id(Log.call(root), args[1])
+    local t = Log.by_id(Log.call(root), args.log_id)
 
-    if n < 7 or n > 7 + MOST then
-        return Report.wrong('log_trace')
-    end
-
-    if not t or call('HEXISTS', t.p.records, args[2]) == 0 then
+    if not t or call('HEXISTS', t.p.records, args.partition) == 0 then
         return Report.err('NOMESSAGE', 'no such partition')
     end
 
     local names, seen = {}, {}
 
-    for i = 8, n do
-        if args[i] ~= '' and not seen[args[i]] then
-            seen[args[i]], names[#names + 1] = true, args[i]
+    for _, name in ipairs(args.names) do
+        if name ~= '' and not seen[name] then
+            seen[name], names[#names + 1] = true, name
         end
     end
 
     check(t, names)
 
     local last = tonumber(call('HGET', t.p.hot, 'tr') or 0) + 1
-    local one = { number = Lib.text(last), l = args[2], txn = args[3] }
+    local one = { number = Lib.text(last), l = args.partition,
+                  txn = args.transaction_id }
     local list = numbers_of(t, one.l, one.txn)
 
     if #list >= OF_MESSAGE then
@@ -198,9 +191,9 @@ function Trace.log_trace(root, args)
     call('HSET', t.p.hot, 'tr', one.number)
     write_numbers(t, one.l, one.txn, list)
     call('HSET', t.p.traces, one.number,
-         concat({ concat({ one.l, t.c.text, #args[7], #one.txn, #args[4],
-                           #args[5], #args[6] }, ':') .. '\n',
-                  args[7], one.txn, args[4], args[5], args[6],
+         concat({ concat({ one.l, t.c.text, #args.id, #one.txn, #args.group,
+                           #args.type, #args.data }, ':') .. '\n',
+                  args.id, one.txn, args.group, args.type, args.data,
                   concat(names, '\n') }))
 
     for i = 1, #names do
@@ -220,18 +213,13 @@ end
 
 
 -- log_traces: the traces of a message, the oldest first, up to 4 MiB.
--- Keys: root.  Arguments: Q l id.  Reply: for each id type data group ms, how
--- many names, and these.
 -- Cost: O(traces).
 function Trace.log_traces(root, args)
-    local t = #args == 3 and Log.by_id(Log.call(root), args[1])
+    local t = Log.by_id(Log.call(root), args.log_id)
+    local numbers = t and numbers_of(t, args.partition, args.transaction_id)
     local out, bytes = {}, 0
 
-    if #args ~= 3 then
-        return Report.wrong('log_traces')
-    end
-
-    for _, number in ipairs(t and numbers_of(t, args[2], args[3]) or {}) do
+    for _, number in ipairs(numbers or {}) do
         local text = bytes < Lib.BYTES and call('HGET', t.p.traces, number)
 
         if text then
@@ -264,20 +252,12 @@ end
 
 -- log_traces_named: the traces that have a name, the newest first, up to
 -- 4 MiB.  Those of queues that are no more are dropped.
--- Keys: root.  Arguments: name, limit (to 1,000), offset.
--- Reply: how many there are; then for each as of log_traces, and id Q l queue
--- lane sealed payload (empty: it is not known any more) of its message.
+-- At most 1,000.  payload is empty if the message is gone.
 -- Cost: O(limit * log).
 function Trace.log_traces_named(root, args)
-    local c, limit, offset = Log.call(root), tonumber(args[2]),
-                             tonumber(args[3])
+    local c, limit, offset = Log.call(root), args.limit, args.offset
     local out, bytes, gone = { 0 }, 0, {}
-
-    if #args ~= 3 or not (limit and offset) or limit < 1 or offset < 0 then
-        return Report.wrong('log_traces_named')
-    end
-
-    local key = Trace.traces_of(root, args[1])
+    local key = Trace.traces_of(root, args.name)
 
     for _, member in ipairs(call('ZRANGE', key, Lib.text(offset),
                                  Lib.text(offset + min(limit, PAGE) - 1), 'REV'))
@@ -299,7 +279,7 @@ function Trace.log_traces_named(root, args)
     end
 
     if gone[1] then
-        unname(root, args[1], gone)
+        unname(root, args.name, gone)
     end
 
     out[1] = call('ZCARD', key)
@@ -310,17 +290,10 @@ end
 
 -- log_trace_names: the names that traces have, the one that was used last
 -- first.
--- Keys: root.  Arguments: limit (to 1,000), offset.  Reply: how many there
--- are; then for each name, how many traces, of how many messages, ms of the
--- last one.
+-- At most 1,000.
 -- Cost: O(limit + log).
 function Trace.log_trace_names(root, args)
-    local limit, offset = tonumber(args[1]), tonumber(args[2])
-
-    if #args ~= 2 or not (limit and offset) or limit < 1 or offset < 0 then
-        return Report.wrong('log_trace_names')
-    end
-
+    local limit, offset = args.limit, args.offset
     local key = Trace.trace_names(root)
     local list = call('ZRANGE', key, Lib.text(offset),
                       Lib.text(offset + min(limit, PAGE) - 1), 'REV',

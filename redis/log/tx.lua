@@ -104,7 +104,7 @@ end
 
 
 -- log_tx: pushes and acknowledges, all of it or nothing.
--- Keys: root.  Arguments: how many leases, the leases; then as of log_push;
+-- Arguments: how many leases, the leases; then as of log_push;
 -- then how many groups of acks, each as of log_ack with the group (of
 -- consumers) before it.
 -- Reply: "ok", then as of log_push, then as of log_ack; or "failed" and why:
@@ -173,16 +173,10 @@ end
 
 -- log_extend: prolongs a lease on all lanes that it still holds; never
 -- shortens it, and never brings one back that is over.
--- Keys: root.  Arguments: lease, seconds.  Reply: on how many lanes, and the
--- first moment at which it ends on one (ms), 0: none.
+-- renewed counts partitions.  deadline is the earliest (ms), or 0.
 -- Cost: O(lanes of the lease * log lanes).
 function Tx.log_extend(root, args)
-    local lease, seconds = args[1], tonumber(args[2])
-
-    if not (lease and seconds) then
-        return Report.wrong('log_extend')
-    end
-
+    local lease, seconds = args.lease, args.seconds
     local c, renewed, first, longest = Log.call(root), 0, nil, 0
     local till = c.now + max(0, min(seconds, Log.SECONDS)) * 1000
 
@@ -221,14 +215,10 @@ end
 
 -- log_undo: gives back what a pop took and nobody got, as if it had not
 -- been.
--- Keys: root.  Arguments: lease.  Reply: how many lanes were given back.
+-- Returns the number of partitions.
 -- Cost: O(lanes of the lease * log lanes).
 function Tx.log_undo(root, args)
-    local lease, c, n = args[1], Log.call(root), 0
-
-    if not lease then
-        return Report.wrong('log_undo')
-    end
+    local lease, c, n = args.lease, Log.call(root), 0
 
     held(c, lease, function(t, key, ready, ls, texts)
         local cursors, moments = {}, {}

@@ -157,13 +157,7 @@ end
 
 -- Serves a list function.  append(reply, root, id) adds one resource, or returns
 -- nothing if its record is lost.
-function Catalog.list(root, args, function_name, kind, append)
-    local limit = tonumber(args[2])
-
-    if not limit then
-        return Report.wrong(function_name)
-    end
-
+function Catalog.list(root, args, kind, append)
     local cache = {}
 
     local function append_named(reply, name)
@@ -171,7 +165,8 @@ function Catalog.list(root, args, function_name, kind, append)
                or Report.damage(Catalog.lost_record(kind, name))
     end
 
-    return Catalog.name_page(root, kind, nil, args[1], limit, append_named)
+    return Catalog.name_page(root, kind, nil, args.after, args.limit,
+                             append_named)
 end
 
 

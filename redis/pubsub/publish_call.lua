@@ -28,7 +28,7 @@ end
 
 -- topic_publish: appends messages to all subscriptions of a topic whose filters
 -- they pass, all or none.
--- Keys: root.  Arguments: name, then per message its body and meta: empty, or
+-- Arguments: name, then per message its body and meta: empty, or
 -- AT:LEN:KEY: where the text of its attributes' object begins in the body, from
 -- 1 (0: it has none), the bytes of it, and the ordering key.  An optional last
 -- argument "MESSAGES BYTES" sets the fan-out limits.  Reply: the id of the first

@@ -161,7 +161,7 @@ end
 
 
 -- sub_pull: takes messages of a subscription.
--- Keys: root.  Arguments: name max wait (seconds) token [bytes [a stream's ack
+-- Arguments: name max wait (seconds) token [bytes [a stream's ack
 -- deadline]].  Reply: flags (for a stream also o: ordered), then as of receive.
 -- Errors: NOSUB, ISPUSH, DETACHED.
 -- Cost: as of receive; of bodies it takes up to 8 MiB, and one message.
@@ -348,7 +348,7 @@ end
 
 
 -- sub_ack: removes messages that were handled.
--- Keys: root.  Arguments: name, and for each group of messages Q G token ids, as
+-- Arguments: name, and for each group of messages Q G token ids, as
 -- of ack.  Reply: flags, and a string with a character for each: 1, 0 where
 -- the delivery is over, or u (ordering.lua).  Errors: NOSUB, FOREIGN (a Q
 -- is another one's; nothing was done).
@@ -364,7 +364,7 @@ Pull.sub_ack = Coalesce.each_request(ack)
 
 -- sub_modify: deliveries last seconds from now; 0 ends them for good.  A
 -- message is visible again after the backoff of the retry policy.
--- Keys: root.  Arguments: name seconds, and groups as of sub_ack.  Reply,
+-- Arguments: name seconds, and groups as of sub_ack.  Reply,
 -- errors: as of sub_ack.
 -- Cost: as of visibility.
 function Pull.sub_modify(root, args)

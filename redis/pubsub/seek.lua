@@ -26,12 +26,13 @@ local END = '-18446744073709551615'
 -- nothing where it has none for it.  Its own r is of what was published since it
 -- was created.
 local function log_from(root, f, now)
-    local h = call('HMGET', Topic.topic(root, f.t), 'ret', 'log', 'since', 'last')
-    local tret = tonumber(h[1] or 0)
+    local h = Lib.read_record(Topic.topic(root, f.t),
+                              { 'ret', 'log', 'since', 'last' })
+    local tret = tonumber(h.ret or 0)
     local own = find(f.flags, 'r', 1, true) and tonumber(f.ret) or 0
 
-    if not h[2] or h[2] == '0' or tret + own == 0 then
-        return nil, h[4]
+    if not h.log or h.log == '0' or tret + own == 0 then
+        return nil, h.last
     end
 
     local from = now - max(tret, own) * 1000 + 1
@@ -40,7 +41,7 @@ local function log_from(root, f, now)
         from = max(from, tonumber(f.ct))
     end
 
-    return max(from, tonumber(h[3])), h[4]
+    return max(from, tonumber(h.since)), h.last
 end
 
 
@@ -178,20 +179,20 @@ end
 -- a moment, or in a snapshot.  Deliveries that are not over yet are over.  A
 -- moment that is to come is as good as now: what is published later is not
 -- there yet to be taken for handled.
--- Keys: root.  Arguments: name, "t" and a moment (ms), or "s" and a snapshot's
--- name.  Reply: 1.  Errors: NOSUB, NOSNAP, OTHERTOPIC (the snapshot is of
--- another topic, or of an ordered subscription and this is not one), DETACHED,
--- TOOMANY (of seeks that are not through).
+-- target is a timestamp (ms) for kind t, or a snapshot's name for kind s.
+-- Errors: NOSUB, NOSNAP, OTHERTOPIC (the snapshot is of another topic, or of an
+-- ordered subscription and this is not one), DETACHED, TOOMANY (of seeks that
+-- are not through).
 -- Cost: O(1), and of 100 messages; the rest is brought back in steps.
 function Seek.sub_seek(root, args)
-    local f, p = Sub.find_sub(root, args[1])
-    local kind, to, ms, n, h = args[2], args[3], tonumber(args[3]), nil, nil
+    local f, p = Sub.find_sub(root, args.name)
+    local kind, ms, n, h = args.kind, tonumber(args.target), nil, nil
 
     if not f then
         return Sub.nosub()
     end
 
-    if #args ~= 3 or not (kind == 's' or kind == 't' and ms) then
+    if kind == 't' and not ms then
         return Report.wrong('sub_seek')
     end
 
@@ -200,7 +201,7 @@ function Seek.sub_seek(root, args)
     end
 
     if kind == 's' then
-        n, h = Snapshot.find_snap(root, to)
+        n, h = Snapshot.find_snap(root, args.target)
 
         if not n then
             return Snapshot.nosnap()

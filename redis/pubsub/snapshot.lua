@@ -34,11 +34,7 @@ end
 
 
 local function read(root, n)
-    local h, values = {}, call('HMGET', BringBack.snap(root, n), unpack(FIELDS))
-
-    for i, field in ipairs(FIELDS) do
-        h[field] = values[i]
-    end
+    local h = Lib.read_record(BringBack.snap(root, n), FIELDS)
 
     Report.check_version(h.v, 'snapshot', h.name)
 
@@ -110,18 +106,13 @@ end
 
 
 -- snap_create: keeps what a subscription has not acknowledged.
--- Keys: root.  Arguments: N name sub cfg, and optionally the message limit for
--- an ordered subscription.  Reply: SNAP: N ver name topic expire (ms) cfg.  If
--- ver is 0, the copy is unfinished: repeat the call.  Errors: EXISTS, IDTAKEN,
--- NOSUB, DETACHED, TOOOLD (it would live for less than an hour), TOOBIG limit,
--- FULL, LIMIT, SEEKING (a seek is unfinished), TOOMANY (the topic has 1,000).
+-- max_ordered limits the messages of an ordered subscription.  If version is 0,
+-- the copy is unfinished: repeat the call.  Errors: EXISTS, IDTAKEN, NOSUB,
+-- DETACHED, TOOOLD (it would live for less than an hour), TOOBIG limit, FULL,
+-- LIMIT, SEEKING (a seek is unfinished), TOOMANY (the topic has 1,000).
 -- Cost: one step of SnapshotCopy.copy_backlog(); O(messages) if they are ordered.
 function Snapshot.snap_create(root, args)
-    local n, name, cfg = args[1], args[2], args[4]
-
-    if #args ~= (tonumber(args[5]) and 5 or 4) or not Topic.is_id(n) then
-        return Report.wrong('snap_create')
-    end
+    local n, name, cfg = args.id, args.name, args.config
 
     if Catalog.resource_id(root, 'snapshot', name) then
         return Report.err('EXISTS', 'a snapshot of this name exists')
@@ -133,7 +124,7 @@ function Snapshot.snap_create(root, args)
         return Report.err('IDTAKEN', 'a snapshot with this id exists')
     end
 
-    local f, p = Sub.find_sub(root, args[3])
+    local f, p = Sub.find_sub(root, args.subscription)
 
     if not f then
         return Sub.nosub()
@@ -176,7 +167,7 @@ function Snapshot.snap_create(root, args)
     end
 
     local complete, failed = SnapshotCopy.copy_backlog(p, n, f.t, now,
-                                                       tonumber(args[5]))
+                                                       args.max_ordered)
 
     if not complete then
         return failed or { n, 0, name, '', 0, cfg }
@@ -201,17 +192,16 @@ end
 
 
 -- snap_get: a snapshot.
--- Keys: root.  Arguments: name.  Reply: SNAP.  Errors: NOSNAP.
+-- Errors: NOSNAP.
 -- Cost: O(1).
 function Snapshot.snap_get(root, args)
-    local n, h = Snapshot.find_snap(root, args[1])
+    local n, h = Snapshot.find_snap(root, args.name)
 
     return n and tell({}, root, n, h) or Snapshot.nosnap()
 end
 
 
 -- snap_list: snapshots in the order of their names.
--- Keys: root.  Arguments: after limit.  Reply: more, then SNAP for each.
 -- Cost: O(log snapshots + limit).
 function Snapshot.snap_list(root, args)
     local function append(reply, _, id)
@@ -220,31 +210,27 @@ function Snapshot.snap_list(root, args)
         return record and tell(reply, root, id, record)
     end
 
-    return Catalog.list(root, args, 'snap_list', 'snapshot', append)
+    return Catalog.list(root, args, 'snapshot', append)
 end
 
 
 -- snap_update: replaces what is told of a snapshot, where it is still of that
 -- version.
--- Keys: root.  Arguments: name ver cfg.  Reply: SNAP.  Errors: NOSNAP, CHANGED.
+-- Errors: NOSNAP, CHANGED.
 -- Cost: O(1).
 function Snapshot.snap_update(root, args)
-    local n, h = Snapshot.find_snap(root, args[1])
+    local n, h = Snapshot.find_snap(root, args.name)
 
     if not n then
         return Snapshot.nosnap()
     end
 
-    if #args ~= 3 then
-        return Report.wrong('snap_update')
-    end
-
-    if h.ver ~= args[2] then
+    if h.ver ~= args.version then
         return Report.err('CHANGED', 'the snapshot is of another version')
     end
 
     call('HLEN', Topic.topic(root, h.t))  -- a key of a wrong type fails here
-    call('HSET', BringBack.snap(root, n), 'cfg', args[3], 'ver',
+    call('HSET', BringBack.snap(root, n), 'cfg', args.config, 'ver',
          Lib.text(h.ver + 1))
 
     return tell({}, root, n, read(root, n))
@@ -265,17 +251,17 @@ end
 
 -- snap_delete: removes a snapshot.  What a seek brings back of it comes back all
 -- the same.
--- Keys: root.  Arguments: name.  Reply: 1.  Errors: NOSNAP.
+-- Errors: NOSNAP.
 -- Cost: O(log snapshots); memory is freed in the background.
 function Snapshot.snap_delete(root, args)
-    local n = Catalog.resource_id(root, 'snapshot', args[1])
+    local n = Catalog.resource_id(root, 'snapshot', args.name)
 
     if not n then
         return Snapshot.nosnap()
     end
 
     remove(root, n, read(root, n)
-                    or { name = args[1], t = Catalog.topic_feeding(root, n) })
+                    or { name = args.name, t = Catalog.topic_feeding(root, n) })
 
     return 1
 end

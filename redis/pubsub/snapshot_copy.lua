@@ -36,13 +36,13 @@ end
 
 
 local function read_draft(plan, id, backlog)
-    local fields = call('HMGET', BringBack.snap(plan.root, id), 'source', 'cursor',
-                        'bytes', 'backlog')
+    local draft = Lib.read_record(BringBack.snap(plan.root, id),
+                                  { 'source', 'cursor', 'bytes', 'backlog' })
 
-    if fields[1] == plan.m
+    if draft.source == plan.m
         and call('EXISTS', BringBack.snap_stream(plan.root, id)) == 1
     then
-        return fields[2], tonumber(fields[3]), tonumber(fields[4])
+        return draft.cursor, tonumber(draft.bytes), tonumber(draft.backlog)
     end
 
     -- The first step, or a seek has replaced the backlog.

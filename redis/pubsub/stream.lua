@@ -93,27 +93,26 @@ end
 
 -- sub_leases: checks leases and empties a stream's mailbox.  The next
 -- report wakes the stream.
--- Keys: root.  Arguments: name tag owner deadline (seconds), and groups as
--- for sub_ack.  Reply: the mailbox's state (0 kept, 1 created, 2 owned by
--- another stream); the number of groups; for each a string with 1 for a
--- leased message, else 0, and the ms until its first lease expires (at most
--- the deadline); then token and count of each report.
--- Errors: as for sub_pull.  Cost: O(messages + reports).
+-- deadline is in seconds; receipts are as for sub_ack.  mailbox: 0 kept, 1
+-- created, 2 owned by another stream.  leased has a 1 or 0 per message.
+-- expires_in is the ms until the group's first lease expires, at most the
+-- deadline.  Errors: as for sub_pull.  Cost: O(messages + reports).
 
 function Stream.sub_leases(root, args)
-    local deadline = tonumber(args[4])
+    local name, tag, owner, seconds, has_groups = unpack(args, 1, 5)
+    local deadline = tonumber(seconds)
 
     if not deadline or #args % 4 ~= 0 then
         return Report.wrong('sub_leases')
     end
 
-    local plan, failure = Pull.open_pull(root, args[1])
+    local plan, failure = Pull.open_pull(root, name)
 
     if not plan then
         return failure
     end
 
-    local reply, now = { KEPT, #args / 4 - 1 }, args[5] and Context.now()
+    local reply, now = { KEPT, #args / 4 - 1 }, has_groups and Context.now()
 
     for at = 5, #args, 4 do
         local ids, count = Receipt.ids_of(args[at + 3])
@@ -131,7 +130,7 @@ function Stream.sub_leases(root, args)
         append_pair(reply, concat(leased), first)
     end
 
-    reply[1] = drain(mailbox(plan, args[2]), args[3], args[4], reply)
+    reply[1] = drain(mailbox(plan, tag), owner, seconds, reply)
 
     return reply
 end

@@ -24,20 +24,16 @@ local function listing(root)   return root .. ':gk' end
 local MOST = 1000               -- subscriptions of a topic
 
 
--- Settings as create and update have them from the i-th argument on: vt ret
--- mrc dlq min max, and behind these the flags.  Or nothing.
-local function settings(args, i)
-    local f = { vt = Topic.seconds(args[i]), ret = Topic.seconds(args[i + 1]),
-                mrc = Topic.seconds(args[i + 2]), dlq = args[i + 3],
-                min = args[i + 4], max = args[i + 5], flags = args[i + 6] }
+-- SUB_SETTINGS under the names of the record's fields, or nothing if invalid.
+local function settings(args)
+    local f = { vt = Lib.text(args.ack_deadline), ret = Lib.text(args.retention),
+                mrc = Lib.text(args.max_attempts), dlq = args.dead_letter,
+                min = args.min_backoff, max = args.max_backoff,
+                flags = args.flags }
 
-    if f.vt and f.ret and f.mrc and match(f.min .. f.max, '^%d*$')
-        and (f.min == '') == (f.max == '') and match(f.flags, '^[oer]*$')
-        and not find(f.dlq, ':', 1, true)
-    then
-        f.vt, f.ret, f.mrc = Lib.text(f.vt), Lib.text(f.ret), Lib.text(f.mrc)
-        return f
-    end
+    return match(f.min .. f.max, '^%d*$') and (f.min == '') == (f.max == '')
+           and match(f.flags, '^[oer]*$') and not find(f.dlq, ':', 1, true)
+           and f
 end
 
 
@@ -101,21 +97,19 @@ end
 
 
 -- sub_create: makes a subscription of a topic.
--- Keys: root.  Arguments: Q name topic cfg vt ret mrc dlq min max flags filter
--- ttl K url x: the record fields in docs/internals/pubsub.md.  An empty url
--- means pull delivery.  Reply: active (how many push subscriptions
--- of the project are, -1: as before), then SUB: Q ver name topic cfg detached
--- tret push.  Errors: EXISTS, IDTAKEN (Q or K is in use), NOTOPIC, NODLTOPIC,
+-- docs/internals/pubsub.md describes the settings.  An empty url means pull
+-- delivery.  active counts the project's active push subscriptions, or is -1 if
+-- unchanged.  Errors: EXISTS, IDTAKEN (Q or K is in use), NOTOPIC, NODLTOPIC,
 -- TOOMANY (the topic has 1,000).
 -- Cost: O(log subscriptions), and O(subscriptions of the topic) for what it
 -- keeps.
--- In SUB, topic is empty if it was deleted, and tret is its retention.
+-- In SUB, topic is empty if it was deleted.
 function SubCall.sub_create(root, args)
-    local q, name, f = args[1], args[2], #args == 16 and settings(args, 5)
-    local ttl, k = Topic.seconds(args[13]), args[14]
+    local q, name, f = args.id, args.name, settings(args)
+    local filter, ttl, k = args.filter, args.ttl, args.push_id
 
-    if not (f and ttl and Topic.is_id(q) and Topic.is_id(k))
-        or not pcall(function() Filter.matches(Filter.program(args[12]), {}) end)
+    if not f
+        or not pcall(function() Filter.matches(Filter.program(filter), {}) end)
     then
         return Report.wrong('sub_create')
     end
@@ -130,7 +124,7 @@ function SubCall.sub_create(root, args)
         return Report.err('IDTAKEN', 'a subscription with this id exists')
     end
 
-    local t = Topic.find_topic(root, args[3])
+    local t = Topic.find_topic(root, args.topic)
 
     if not t then
         return Topic.notopic()
@@ -149,17 +143,17 @@ function SubCall.sub_create(root, args)
         return Report.err('TOOMANY', 'the topic has 1,000 subscriptions')
     end
 
-    f.q, f.name, f.t, f.filter, f.det = q, name, t, args[12], '0'
+    f.q, f.name, f.t, f.filter, f.det = q, name, t, filter, '0'
     check(root, f, f.flags)
 
     local now = Context.now()
 
     call('HSET', Sub.sub(root, q), 'v', Lib.SCHEMA, 'name', name, 't', t, 'cfg',
-         args[4], 'vt', f.vt, 'ret', f.ret, 'mrc', f.mrc, 'dlq', f.dlq, 'min',
-         f.min, 'max', f.max, 'flags', f.flags, 'filter', args[12], 'ttl',
+         args.config, 'vt', f.vt, 'ret', f.ret, 'mrc', f.mrc, 'dlq', f.dlq,
+         'min', f.min, 'max', f.max, 'flags', f.flags, 'filter', filter, 'ttl',
          Lib.text(ttl), 'det', '0', 'ver', '1', 'ct', Lib.text(now), 'src', '')
 
-    local active = set_push(root, f, k, args[15], args[16])
+    local active = set_push(root, f, k, args.url, args.push_options)
 
     Queue.reset(Keys.hot(root, q), Sub.packed_sub(root, f, nil, {}))
     call('HSET', Keys.hot(root, q), 'use', Lib.text(now))
@@ -179,17 +173,16 @@ end
 
 
 -- sub_get: a subscription.
--- Keys: root.  Arguments: name.  Reply: SUB.  Errors: NOSUB.
+-- Errors: NOSUB.
 -- Cost: O(1).
 function SubCall.sub_get(root, args)
-    local f = Sub.find_sub_record(root, args[1])
+    local f = Sub.find_sub_record(root, args.name)
 
     return f and Sub.tell_sub({}, root, f) or Sub.nosub()
 end
 
 
 -- sub_list: subscriptions in the order of their names.
--- Keys: root.  Arguments: after limit.  Reply: more, then SUB for each.
 -- Cost: O(log subscriptions + limit).
 function SubCall.sub_list(root, args)
     local function append(reply, _, id)
@@ -198,30 +191,29 @@ function SubCall.sub_list(root, args)
         return record and Sub.tell_sub(reply, root, record)
     end
 
-    return Catalog.list(root, args, 'sub_list', 'subscription', append)
+    return Catalog.list(root, args, 'subscription', append)
 end
 
 
 -- sub_update: replaces what a subscription has, where it is still of that
 -- version.
--- Keys: root.  Arguments: name ver cfg vt ret mrc dlq min max flags ttl K url
--- x.  Reply: as of sub_create.  Errors: NOSUB, CHANGED, NODLTOPIC, IDTAKEN (K).
+-- Errors: NOSUB, CHANGED, NODLTOPIC, IDTAKEN (K).
 -- Cost: as of sub_create.
 function SubCall.sub_update(root, args)
-    local old, p = Sub.find_sub(root, args[1])
+    local old, p = Sub.find_sub(root, args.name)
 
     if not old then
         return Sub.nosub()
     end
 
-    local f, ttl = #args == 14 and settings(args, 4), Topic.seconds(args[11])
-    local k, url = args[12], args[13]
+    local f, ttl = settings(args), args.ttl
+    local k, url = args.push_id, args.url
 
-    if not (f and ttl and Topic.is_id(k)) then
+    if not f then
         return Report.wrong('sub_update')
     end
 
-    if old.ver ~= args[2] then
+    if old.ver ~= args.version then
         return Report.err('CHANGED', 'the subscription is of another version')
     end
 
@@ -251,11 +243,11 @@ function SubCall.sub_update(root, args)
 
     f.q, f.det = old.q, old.det
     f.flags = string.gsub(f.flags, 'o', '') .. (p.fifo and 'o' or '')
-    call('HSET', Sub.sub(root, f.q), 'cfg', args[3], 'vt', f.vt, 'ret', f.ret,
-         'mrc', f.mrc, 'dlq', f.dlq, 'min', f.min, 'max', f.max, 'flags',
-         f.flags, 'ttl', Lib.text(ttl), 'ver', Lib.text(old.ver + 1))
+    call('HSET', Sub.sub(root, f.q), 'cfg', args.config, 'vt', f.vt,
+         'ret', f.ret, 'mrc', f.mrc, 'dlq', f.dlq, 'min', f.min, 'max', f.max,
+         'flags', f.flags, 'ttl', Lib.text(ttl), 'ver', Lib.text(old.ver + 1))
 
-    local active = set_push(root, f, k, url, args[14])
+    local active = set_push(root, f, k, url, args.push_options)
     local plan = Sub.repack(root, f.q, { pull = url == '' })
 
     if active >= 0 then
@@ -324,10 +316,10 @@ end
 
 
 -- sub_delete: removes a subscription, and tells those who wait on it.
--- Keys: root.  Arguments: name.  Reply: active.  Errors: NOSUB.
+-- Errors: NOSUB.
 -- Cost: O(log subscriptions); memory is freed in the background.
 function SubCall.sub_delete(root, args)
-    local id = Catalog.resource_id(root, 'subscription', args[1])
+    local id = Catalog.resource_id(root, 'subscription', args.name)
 
     if not id then
         return Sub.nosub()
@@ -336,7 +328,7 @@ function SubCall.sub_delete(root, args)
     -- Restoring the descriptor changes the record, so it comes first.
     local plan = Sub.sub_plan(root, id)
     local record = Sub.read_sub(root, id)
-                   or { q = id, name = args[1], flags = 'r', src = '',
+                   or { q = id, name = args.name, flags = 'r', src = '',
                         t = Catalog.topic_feeding(root, id) }
 
     return SubCall.remove_sub(root, record, plan)
@@ -344,10 +336,10 @@ end
 
 
 -- sub_detach: a subscription loses its messages and its topic.
--- Keys: root.  Arguments: name.  Reply: active, SUB.  Errors: NOSUB.
+-- Errors: NOSUB.
 -- Cost: as of sub_delete.
 function SubCall.sub_detach(root, args)
-    local f, p = Sub.find_sub(root, args[1])
+    local f, p = Sub.find_sub(root, args.name)
 
     if not f then
         return Sub.nosub()

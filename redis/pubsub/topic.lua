@@ -14,7 +14,7 @@ local Catalog = require('pubsub.catalog')
 local Sub = require('pubsub.sub')
 local Keys = require('queue.keys')
 local call, try, find = redis.call, redis.pcall, string.find
-local match, max = string.match, math.max
+local max = math.max
 
 function Topic.topics(root)        return root .. ':gt' end
 function Topic.topic(root, t)      return root .. ':gt:' .. t end
@@ -25,38 +25,23 @@ function Topic.topic_log(root, t)  return root .. ':gg:' .. t end
 local function listing(root)   return root .. ':gl' end
 
 
-Topic.ID = '^[^:%s]+$'          -- T, Q, N, K: and 12 characters
-
-
-function Topic.is_id(text)
-    return text and #text == 12 and match(text, Topic.ID)
-end
-
-
--- Seconds, as an argument has them: nothing and less than none are 0.
-function Topic.seconds(text)
-    return text == '' and 0 or text and match(text, '^%-?%d+$')
-           and max(0, tonumber(text)) or nil
-end
-
-
 function Topic.notopic()
     return Report.err('NOTOPIC', 'no such topic')
 end
 
 
--- Returns name, cfg, ret and ver of a topic's record, or nothing.
+-- Returns a topic's record, or nothing.
 local function read(root, id)
-    local fields = call('HMGET', Topic.topic(root, id), 'name', 'cfg', 'ret',
-                        'ver', 'v')
+    local record = Lib.read_record(Topic.topic(root, id),
+                                   { 'name', 'cfg', 'ret', 'ver', 'v' })
 
-    Report.check_version(fields[5], 'topic', fields[1])
+    Report.check_version(record.v, 'topic', record.name)
 
-    return fields[1] and fields or nil
+    return record.name and record or nil
 end
 
 
--- The id of a topic, and of its record name, cfg, ret, ver; or nothing.
+-- Returns a topic's id and record, or nothing.
 local function find_topic(root, name)
     local t = Catalog.resource_id(root, 'topic', name)
 
@@ -69,14 +54,8 @@ end
 Topic.find_topic = find_topic
 
 
--- Appends the four elements that tell of a topic.
-local function tell(out, t, h)
-    local n = #out
-
-    out[n + 1], out[n + 2] = t, tonumber(h[4])
-    out[n + 3], out[n + 4] = h[1], h[2]
-
-    return out
+local function append_topic(out, id, record)
+    return Lib.append(out, id, tonumber(record.ver), record.name, record.cfg)
 end
 
 
@@ -97,13 +76,13 @@ end
 -- subscriptions wants that.  Begins a log of it, or ends it.
 function Topic.relog(root, t)
     local key = Topic.topic(root, t)
-    local h = call('HMGET', key, 'name', 'ret', 'log', 'last')
+    local h = Lib.read_record(key, { 'name', 'ret', 'log', 'last' })
 
-    if not h[1] then
+    if not h.name then
         return
     end
 
-    local keep, now = tonumber(h[2]), Context.now()
+    local keep, now = tonumber(h.ret), Context.now()
 
     for _, q in ipairs(Sub.fan_queues(root, t)) do
         local f = call('HMGET', Sub.sub(root, q), 'flags', 'ret')
@@ -115,21 +94,21 @@ function Topic.relog(root, t)
 
     keep = keep * 1000
 
-    if keep > 0 and h[3] == '0' then
+    if keep > 0 and h.log == '0' then
         -- after all that was published before: what follows in the same ms
         -- gets the next one
-        local ms = Lib.parts(h[4])
-        local last = ms < now and h[4] or Lib.text(ms) .. '-999999'
+        local ms = Lib.parts(h.last)
+        local last = ms < now and h.last or Lib.text(ms) .. '-999999'
 
         call('HSET', key, 'log', Lib.text(keep), 'since',
              Lib.text(max(now, ms + 1)), 'last', last)
-    elseif Lib.text(keep) ~= h[3] then
+    elseif Lib.text(keep) ~= h.log then
         call('HSET', key, 'log', Lib.text(keep))
     end
 
     if keep > 0 then
         try('ZADD', Project.agenda(root), 'LT', Lib.text(now + keep), 'g:' .. t)
-    elseif h[3] ~= '0' then
+    elseif h.log ~= '0' then
         try('ZREM', Project.agenda(root), 'g:' .. t)
         BringBack.drop_source(root, 'gg:' .. t)
     end
@@ -137,15 +116,10 @@ end
 
 
 -- topic_create: makes a topic.
--- Keys: root.  Arguments: T name cfg ret (seconds, empty: none).  Reply:
--- TOPIC: T ver name cfg.  Errors: EXISTS (the name), IDTAKEN (T is in use).
+-- Errors: EXISTS (the name), IDTAKEN (T is in use).
 -- Cost: O(log topics).
 function Topic.topic_create(root, args)
-    local t, name, ret = args[1], args[2], Topic.seconds(args[4])
-
-    if #args ~= 4 or not Topic.is_id(t) or not ret then
-        return Report.wrong('topic_create')
-    end
+    local t, name, ret = args.id, args.name, args.retention
 
     if Catalog.resource_id(root, 'topic', name) then
         return Report.err('EXISTS', 'a topic of this name exists')
@@ -160,23 +134,23 @@ function Topic.topic_create(root, args)
     Catalog.repair_listing(root, 'topic')  -- keys of a wrong type fail here
     Topic.can_relog(root, t)
     call('HSET', Topic.topic(root, t), 'v', Lib.SCHEMA, 'name', name, 'cfg',
-         args[3], 'ret', Lib.text(ret), 'last', '0-0', 'fan', '', 'ver', '1',
-         'ct', Lib.text(Context.now()), 'log', '0', 'fn', '0')
+         args.config, 'ret', Lib.text(ret), 'last', '0-0', 'fan', '',
+         'ver', '1', 'ct', Lib.text(Context.now()), 'log', '0', 'fn', '0')
     call('HSET', Topic.topics(root), name, t)
     call('ZADD', listing(root), '0', name)
     Topic.relog(root, t)
 
-    return { t, 1, name, args[3] }
+    return { t, 1, name, args.config }
 end
 
 
 -- topic_get: a topic.
--- Keys: root.  Arguments: name.  Reply: TOPIC.  Errors: NOTOPIC.
+-- Errors: NOTOPIC.
 -- Cost: O(1).
 function Topic.topic_get(root, args)
-    local t, h = find_topic(root, args[1])
+    local t, h = find_topic(root, args.name)
 
-    return t and tell({}, t, h) or Topic.notopic()
+    return t and append_topic({}, t, h) or Topic.notopic()
 end
 
 
@@ -197,58 +171,53 @@ end
 
 
 -- topic_update: replaces what a topic has, where it is still of that version.
--- Keys: root.  Arguments: name ver cfg ret.  Reply: TOPIC.  Errors: NOTOPIC,
--- CHANGED.
+-- Errors: NOTOPIC, CHANGED.
 -- Cost: O(1), and O(subscriptions) where it keeps messages longer or shorter.
 function Topic.topic_update(root, args)
-    local t, h = find_topic(root, args[1])
-    local ret = Topic.seconds(args[4])
+    local t, h = find_topic(root, args.name)
+    local ret = args.retention
 
     if not t then
         return Topic.notopic()
     end
 
-    if #args ~= 4 or not ret then
-        return Report.wrong('topic_update')
-    end
-
-    if h[4] ~= args[2] then
+    if h.ver ~= args.version then
         return Report.err('CHANGED', 'the topic is of another version')
     end
 
-    local queues = Lib.text(ret) ~= h[3] and Sub.fan_queues(root, t) or {}
+    local queues = Lib.text(ret) ~= h.ret and Sub.fan_queues(root, t) or {}
 
     Topic.can_relog(root, t)
-    h[2], h[4] = args[3], Lib.text(h[4] + 1)
-    call('HSET', Topic.topic(root, t), 'cfg', h[2], 'ret', Lib.text(ret), 'ver',
-         h[4])
+    h.cfg, h.ver = args.config, Lib.text(h.ver + 1)
+    call('HSET', Topic.topic(root, t), 'cfg', h.cfg, 'ret', Lib.text(ret),
+         'ver', h.ver)
 
     keep_anew(root, queues)
 
-    if queues[1] or Lib.text(ret) ~= h[3] then
+    if queues[1] or Lib.text(ret) ~= h.ret then
         Topic.relog(root, t)
     end
 
-    return tell({}, t, h)
+    return append_topic({}, t, h)
 end
 
 
 -- topic_delete: removes a topic.  Its subscriptions keep what they have.
--- Keys: root.  Arguments: name.  Reply: 1.  Errors: NOTOPIC.
+-- Errors: NOTOPIC.
 -- Cost: O(log topics + subscriptions of it); memory is freed in the background.
 function Topic.topic_delete(root, args)
-    local t = Catalog.resource_id(root, 'topic', args[1])
+    local t = Catalog.resource_id(root, 'topic', args.name)
 
     if not t then
         return Topic.notopic()
     end
 
     local h = read(root, t)
-    local queues = h and h[3] ~= '0' and Sub.fan_queues(root, t) or {}
+    local queues = h and h.ret ~= '0' and Sub.fan_queues(root, t) or {}
 
     Topic.can_relog(root, t)            -- keys of a wrong type fail here
-    call('ZREM', listing(root), args[1])
-    call('HDEL', Topic.topics(root), args[1])
+    call('ZREM', listing(root), args.name)
+    call('HDEL', Topic.topics(root), args.name)
     call('UNLINK', Topic.topic(root, t), Topic.topic_subs(root, t),
          Topic.topic_snaps(root, t))
     call('ZREM', Project.agenda(root), 'g:' .. t)
@@ -260,17 +229,15 @@ end
 
 
 -- topic_list: topics in the order of their names.
--- Keys: root.  Arguments: after limit; after is a name, or empty.  Reply: more
--- (1: there are further ones), then TOPIC for each.
 -- Cost: O(log topics + limit).
 function Topic.topic_list(root, args)
     local function append(reply, _, id)
         local fields = read(root, id)
 
-        return fields and tell(reply, id, fields)
+        return fields and append_topic(reply, id, fields)
     end
 
-    return Catalog.list(root, args, 'topic_list', 'topic', append)
+    return Catalog.list(root, args, 'topic', append)
 end
 
 
@@ -281,27 +248,19 @@ local function append_name(reply, name)
 end
 
 
-local function names_of(function_name, kind)
+local function names_of(kind)
     return function(root, args)
-        local t, limit = find_topic(root, args[1]), tonumber(args[3])
+        local t = find_topic(root, args.topic)
 
-        if not t then
-            return Topic.notopic()
-        end
-
-        if not limit then
-            return Report.wrong(function_name)
-        end
-
-        return Catalog.name_page(root, kind, t, args[2], limit, append_name)
+        return t and Catalog.name_page(root, kind, t, args.after, args.limit,
+                                       append_name) or Topic.notopic()
     end
 end
 
 
 -- topic_subs, topic_snaps: names of a topic's subscriptions that are not
 -- detached, and of its snapshots, in their order.
--- Keys: root.  Arguments: name after limit.  Reply: more, then names.  Errors:
--- NOTOPIC.
+-- Errors: NOTOPIC.
 -- Cost: O(log + limit).
-Topic.handle_topic_subs = names_of('topic_subs', 'subscription')
-Topic.handle_topic_snaps = names_of('topic_snaps', 'snapshot')
+Topic.handle_topic_subs = names_of('subscription')
+Topic.handle_topic_snaps = names_of('snapshot')
