@@ -1,0 +1,154 @@
+package NgxQueues::Manifest;
+
+# Reads redis/functions.lua, and checks real replies against it.
+#
+# A column is { name, type, optional } or { name, counted, columns }.
+
+use strict;
+use warnings;
+
+use Cwd ();
+use Test::More;
+
+my $literal = qr/'([^']*)'|\[\[(.*?)\]\]/s;
+my $folder = Cwd::abs_path(__FILE__ =~ s{[^/]*$}{../../../redis}r);
+
+sub source {
+    my ($name) = @_;
+
+    open my $file, '<', "$folder/$name.lua" or die "$name.lua: $!\n";
+    my $text = do { local $/ = undef; <$file> };
+    close $file;
+
+    return $text;
+}
+
+sub columns {
+    my ($tokens) = @_;
+    my @columns;
+
+    while (defined(my $token = shift @$tokens)) {
+        last if $token =~ /^\}/;
+        next if $token eq '...';
+
+        push @columns,
+              $token =~ /^(#?)(\w+)\{\z/
+            ? { counted => "$1", name => "$2", columns => columns($tokens) }
+            : $token =~ /^(\w+)(?::([^?]+))?(\?)?\z/
+            ? { name => $1, type => $2 // 'text', optional => $3 }
+            : die "functions.lua: invalid column \"$token\"\n";
+    }
+
+    return \@columns;
+}
+
+sub extra_settings {
+    return join ' ', map { "$_:int" }
+        source('queue/settings') =~ /^ +\{ name = '(\w+)',[^}]*\bdefault =/mg;
+}
+
+# Returns the entries of a manifest's text, by name.
+
+sub parse {
+    my ($text) = @_;
+
+    my ($head, @entries) = split /(?=\{ name = '\w+',\s+module =)/,
+                                 $text =~ s/^ *--.*//mgr;
+    my %records = (EXTRA_SETTINGS => extra_settings());
+    my %functions;
+
+    $records{$1} = $2 // $3 while $head =~ /^ +([A-Z_]+) = $literal/mg;
+
+    for my $entry (@entries) {
+        my %field;
+
+        $field{$1} = $2 // $3 // $4 while $entry =~ /(\w+) = (?:$literal|(\w+))/g;
+
+        for my $part (qw/args reply/) {
+            my $columns = $field{$part} // '';
+
+            1 while $columns =~ s{\b(?!PACKED)([A-Z][A-Z_]+)\b}
+                                 {$records{$1} // die "no record $1\n"}e;
+
+            $field{$part} = columns([ split ' ', $columns ]);
+        }
+
+        $functions{ $field{name} } = \%field;
+    }
+
+    return \%functions;
+}
+
+my %VALUE = (
+    text          => qr/^/,
+    short_id      => qr/^.{12}\z/,
+    uint          => qr/^\d+\z/,
+    optional_uint => qr/^\d*\z/,
+    int           => qr/^-?\d+\z/,
+    flag          => qr/^[01]\z/,
+);
+
+# Removes the columns' values from the list.  Returns the first problem.
+
+sub consume {
+    my ($columns, $values) = @_;
+
+    for my $column (@$columns) {
+        my ($name, $row) = @$column{qw/name columns/};
+
+        if ($name eq 'PACKED') {
+            @$values = ();
+
+        } elsif ($row) {
+            my $count = $column->{counted} ? shift(@$values) // '' : undef;
+
+            return "$name has no count" if defined $count && $count !~ /^\d+\z/;
+
+            while (defined $count ? $count-- : @$values) {
+                my $problem = consume($row, $values);
+                return $problem if $problem;
+            }
+
+        } elsif (@$values || !$column->{optional}) {
+            my $value = shift @$values;
+
+            return "$name is missing" if !defined $value || ref $value;
+            return "$name is not $column->{type}: \"$value\""
+                if $value !~ ($VALUE{ $column->{type} } // $VALUE{text});
+        }
+    }
+
+    return '';
+}
+
+sub reply_problem {
+    my ($function, $reply) = @_;
+
+    my @values = ref $reply ? @$reply : $reply;
+    my $columns = @{ $function->{reply} } ? $function->{reply}
+                : [ { name => 'the reply', type => 'int' } ];
+
+    return consume($columns, \@values) || (@values ? 'surplus elements' : '');
+}
+
+my ($manifest, %reported);
+
+# Fails the running test if a reply does not have its function's columns.
+# Returns the reply.
+
+sub checked {
+    my ($name, $reply) = @_;
+
+    $manifest //= parse(source('functions'));
+
+    return $reply if !$manifest->{$name} || (ref $reply && ref $reply ne 'ARRAY');
+
+    my $problem = reply_problem($manifest->{$name}, $reply);
+
+    fail("the reply of $name fits functions.lua: $problem")
+        if $problem && !$reported{$name}++;
+
+    return $reply;
+}
+
+1;
