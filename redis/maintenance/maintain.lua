@@ -166,20 +166,13 @@ end
 
 
 -- maintain: a step of what is due in a project.
--- Keys: root.  Arguments: holder (a name of the worker that calls), steps (how
--- many queues to look after, at most).  Reply: mine, next, active.  mine is 1
--- where the worker has the lease; next in how many ms it is to come again: 0 at
--- once, as more is due, -1: nothing will be.  mine is 0 where another one has it,
--- who will come in time; next in how many ms its lease ends.  active is how many
--- subscriptions of the project are active.
+-- holder names the calling worker; steps limits the queues.  If leased is 1,
+-- next is the ms until more is due, or -1 for never.  Otherwise another worker
+-- holds the lease for next ms.  active counts the project's active
+-- subscriptions.
 -- Cost: O(steps * 100 * log).
 function Maintain.maintain(root, args)
-    local holder, steps = args[1], tonumber(args[2])
-
-    if not (holder and steps) then
-        return Report.wrong('maintain')
-    end
-
+    local holder, steps = args.holder, args.steps
     local lease, now = Project.lease(root), Context.now()
     local active = call('SCARD', Subscription.active(root))
     local owner, at = match(call('GET', lease) or '', '^(.*) (%d+)$')
@@ -219,21 +212,16 @@ end
 local NEAR = 500            -- ms: a moment that near has come
 
 -- project_note: when projects are to be looked after.
--- Keys: the registry.  Arguments: pairs of root and ms from now, -1 where
--- nothing is to come; 200 at most, no root twice.  Reply: how many were
--- changed.  Also where memory is full, as what is received then is due all the
--- same: it is one entry for each project that has messages.
+-- delay is in ms, or -1 if nothing is pending.  No root may appear twice.
+-- Returns the number of changes.  It runs on a full Redis too, at one entry per
+-- project.
 -- Cost: O(n log).
 function Maintain.project_note(key, args)
-    if #args == 0 or #args > 400 or #args % 2 > 0 then
-        return Report.wrong('project_note')
-    end
-
     local roots, times = {}, {}
 
-    for i = 1, #args, 2 do
-        roots[#roots + 1] = args[i]
-        times[#times + 1] = tonumber(match(args[i + 1], '^%-?%d+$'))
+    for _, project in ipairs(args.projects) do
+        roots[#roots + 1] = project.root
+        times[#times + 1] = tonumber(match(project.delay, '^%-?%d+$'))
     end
 
     if #times < #roots then
@@ -271,26 +259,19 @@ end
 
 -- project_due: the projects whose moment has come, or comes soon, the earliest
 -- first.
--- Keys: the registry.  Arguments: ahead (ms, may be negative), limit, cursor
--- (empty at first).  Reply: the next cursor (empty at the end), then pairs of
--- root and ms left (negative: it is late).  The cursor is a moment, and where
--- not all of that moment were told, how many were: what is told once is in
--- nobody's way, whether its moment changes then or not.
+-- ahead is in ms, and may be negative.  left is in ms, and negative if overdue.
+-- cursor is empty at the start and at the end.  It holds a due time and the
+-- number of its projects already returned, so a returned project never blocks
+-- the others.
 -- Cost: O(limit + log).
 function Maintain.project_due(key, args)
-    local ahead, limit = tonumber(args[1]), tonumber(args[2])
-
-    if not (ahead and limit and args[3]) or limit < 1 then
-        return Report.wrong('project_due')
-    end
+    local ahead, limit = args.ahead, min(args.limit, 1000)
 
     if call('EXISTS', key) == 0 then
         return { '' }
     end
 
-    limit = min(limit, 1000)
-
-    local from, skip = match(args[3], '^(.+) (%d+)$')
+    local from, skip = match(args.cursor, '^(.+) (%d+)$')
     local now = Context.now()
 
     -- one more than is told, as the cursor depends on it

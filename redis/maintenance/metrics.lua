@@ -16,7 +16,6 @@ local max, min = math.max, math.min
 local QUEUES = 50               -- of one page
 local HEADS = 10                -- groups whose age is looked up
 local PROJECTS = 100            -- of one page
-local NOTES = 200               -- projects of one call
 local EMPTY = 900000            -- ms that a project has nothing until it is
                                 -- forgotten
 
@@ -153,21 +152,18 @@ end
 
 -- metrics_queues: what became of a project's messages, and some of its queues: in
 -- the order of their names, then subscriptions of Pub/Sub.
--- Keys: root.  Arguments: cursor (empty at first), limit (up to 50; 0: none).
--- Reply: the next cursor (empty at the end), how many queues there are, expired,
--- deadLettered, dropped (of the project), nothing (1: it has no queue,
--- subscription, topic, snapshot or log), then for each queue name, kind, visible,
--- inFlight, delayed, oldestAgeSeconds (-1: no message), sent, acknowledged,
--- expired, deadLettered, dropped, and whether its push subscription is failing
--- (-1: it has none).
+-- cursor is empty at the start and at the end; limit is 0 to 50.  empty: the
+-- project has no queue, subscription, topic, snapshot or log.  oldest is in
+-- seconds, or -1 without messages.  push_failing is -1 without a push
+-- subscription.
 -- Cost: about 10 commands, 25 us, a queue (FIFO up to 45 more while ages of its
 -- groups are set right), whatever it has; two bodies of each stream are read, so
 -- a page ends after 2 MiB.
 function Metrics.metrics_queues(root, args)
-    local kind, after = match(args[1] or '', '^([qs])(.*)$')
-    local limit = tonumber(args[2])
+    local kind, after = match(args.cursor, '^([qs])(.*)$')
+    local limit = args.limit
 
-    if not limit or (args[1] ~= '' and not kind) then
+    if args.cursor ~= '' and not kind then
         return Report.wrong('metrics_queues')
     end
 
@@ -218,7 +214,7 @@ Metrics.append_counts = tell
 
 -- metrics_forget: forgets what became of a project's messages, where it has
 -- nothing.
--- Keys: root.  Reply: 1, or 0 where it has something.
+-- Reply: 1, or 0 where it has something.
 -- Cost: O(1).
 function Metrics.metrics_forget(root)
     if call('EXISTS', Keys.listing(root), root .. ':gk', root .. ':gl',
@@ -241,15 +237,10 @@ end
 
 
 -- known_note: that projects are used.
--- Keys: ngxq:known.  Arguments: roots, 200 at most.  Reply: how many were not
--- known.
--- Also where memory is full, as it is one entry a project.
+-- Returns how many were new.  It runs on a full Redis too, at one entry per
+-- project.
 -- Cost: O(n log projects).
 function Metrics.known_note(key, args)
-    if #args == 0 or #args > NOTES then
-        return Report.wrong('known_note')
-    end
-
     local add = { key }
 
     for i = 1, #args do
@@ -267,20 +258,12 @@ end
 
 
 -- known_list: projects, in the order of their roots.
--- Keys: ngxq:known.  Arguments: cursor (empty at first), limit (up to 100).
--- Reply: the next cursor (empty at the end), then roots.
+-- cursor is empty at the start and at the end.  At most 100.
 -- Cost: O(log projects + limit).
 function Metrics.known_list(key, args)
-    local limit = tonumber(args[2])
-
-    if not limit then
-        return Report.wrong('known_list')
-    end
-
-    limit = max(1, min(limit, PROJECTS))
-
-    local roots = call('ZRANGEBYLEX', key, args[1] == '' and '-'
-                       or '(' .. args[1], '+', 'LIMIT', '0', limit + 1)
+    local limit = max(1, min(args.limit, PROJECTS))
+    local roots = call('ZRANGEBYLEX', key, args.cursor == '' and '-'
+                       or '(' .. args.cursor, '+', 'LIMIT', '0', limit + 1)
     local more = table_remove(roots, limit + 1)
 
     return { more and roots[limit] or '', unpack(roots) }
@@ -290,15 +273,9 @@ end
 -- known_forget: a project had nothing when it was looked at.  It is forgotten
 -- where that was so a quarter of an hour ago too and nobody has used it since:
 -- those who use it note that anew every 5 minutes.
--- Keys: ngxq:known.  Arguments: root.  Reply: 1 where it is forgotten, or 0.
 -- Cost: O(log projects).
 function Metrics.known_forget(key, args)
-    local root, now = args[1], Context.now()
-
-    if #args ~= 1 then
-        return Report.wrong('known_forget')
-    end
-
+    local root, now = args.root, Context.now()
     local since = call('ZSCORE', empty(key), root)
 
     call('ZCARD', key)                  -- a key of a wrong type fails here

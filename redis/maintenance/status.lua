@@ -51,8 +51,8 @@ end
 
 
 -- queue_status: status rows of queues.
--- Keys: root.  Arguments: up to 100 Q.  Reply: rows for the first queues, at
--- least one.  The name is empty if a queue is deleted or damaged.
+-- Returns rows for the first queues: at least one, at most 100.  The name is
+-- empty if a queue is deleted or damaged.
 function Status.queue_status(root, args)
     local reply = {}
 
@@ -75,22 +75,18 @@ end
 
 
 -- sub_count: the status row of a Pub/Sub subscription.
--- Keys: root.  Arguments: name.  Errors: NOSUB.
+-- Errors: NOSUB.
 function Status.sub_count(root, args)
-    local record, plan = Sub.find_sub(root, args[1])
+    local record, plan = Sub.find_sub(root, args.name)
 
     return record and status_row(plan, record.name) or Sub.nosub()
 end
 
 
 -- sub_count_list: status rows of Pub/Sub subscriptions, sorted by name.
--- Keys: root.  Arguments: after limit.  Reply: more, then up to 100 rows.
+-- At most 100.
 function Status.sub_count_list(root, args)
-    local limit, cache, cut_short = tonumber(args[2]), {}, false
-
-    if not limit then
-        return Report.wrong('sub_count_list')
-    end
+    local limit, cache, cut_short = args.limit, {}, false
 
     local function append(reply, name)
         if reply[2] and Context.spent() then
@@ -108,7 +104,7 @@ function Status.sub_count_list(root, args)
         return plan
     end
 
-    local reply = Catalog.name_page(root, 'subscription', nil, args[1],
+    local reply = Catalog.name_page(root, 'subscription', nil, args.after,
                                     min(limit, MAX_ROWS), append)
 
     reply[1] = cut_short and 1 or reply[1]

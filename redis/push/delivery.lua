@@ -154,7 +154,7 @@ end
 
 
 -- push_claim: takes a batch of a subscription's messages for its owner.
--- Keys: root.  Arguments: K worker fence ver token, and optionally "new" to skip
+-- Arguments: K worker fence ver token, and optionally "new" to skip
 -- the retries of a Pub/Sub subscription.  Reply: a code, now (ms), and where the
 -- code is
 -- 0    the queue's visibility timeout (seconds), and what receive answers: where
@@ -374,7 +374,7 @@ end
 
 
 -- push_settle: ends a delivery, and may claim the next batch.
--- Keys: root.  Arguments: K worker fence ver newtoken (empty: no claim), then
+-- Arguments: K worker fence ver newtoken (empty: no claim), then
 -- of the delivery: token Q G outcome window ok, and for what failed triples of
 -- ms (till it is visible again), count (how often it was received) and
 -- ids.  ok: the ids of what was handled, separated by blanks; or

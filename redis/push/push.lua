@@ -89,25 +89,17 @@ end
 
 
 -- push_join: a worker is a member, for 6 s from now.
--- Keys: the place of all members.  Arguments: worker since limit; since: as it
--- was answered before, 0 at first.  Reply: since, more (1: there are further
--- changes), next (in how many ms the first lease of another member ends, -1:
--- there is none), how many members there are, their names in order; then pairs of
--- the root of a project, the number of whose active subscriptions has changed
--- since, and that number.  Where changes of before since are lost, all that there
--- are are told anew, and since is less than it was.  A member that is new, or
--- whose time is over, is told to all others by a hint.
+-- The key is that of all members.  since comes from the previous reply, 0 at
+-- first.  next_expiry is the ms until another member's lease ends, or -1.
+-- projects are those whose number of active subscriptions has changed.  If
+-- changes were lost, all are listed again and since decreases.  New and expired
+-- members are announced to the others.
 -- Cost: O(members * log members + limit + log projects).
 function Push.push_join(key, args)
-    local worker, since = args[1], tonumber(args[2])
-    local limit = tonumber(args[3])
-
-    if not (worker and since and limit) or worker == '' then
-        return Report.wrong('push_join')
-    end
+    local worker, since = args.worker, args.since
+    local limit = max(1, min(args.limit, Lib.BATCH))
 
     check(key)
-    limit = max(1, min(limit, Lib.BATCH))
 
     local now = Context.now()
 
@@ -159,17 +151,12 @@ end
 
 
 -- push_leave: a worker is no member any more, which is told to all others.
--- Keys: the place of all members.  Arguments: worker.  Reply: 1.
 -- Cost: O(log members).
 function Push.push_leave(key, args)
-    if not args[1] then
-        return Report.wrong('push_leave')
-    end
-
     local ended = call('ZREMRANGEBYSCORE', members(key), '-inf',
                        Lib.text(Context.now()))
 
-    if call('ZREM', members(key), args[1]) + ended > 0 then
+    if call('ZREM', members(key), args.worker) + ended > 0 then
         Project.hint(key, 'm')
     end
 
@@ -389,26 +376,19 @@ end
 
 -- push_sync: a worker brings what it owns to want, up to 100 at a time, and is
 -- its owner for 6 s from now.
--- Keys: root.  Arguments: worker want.  Reply: active, owned, free (how many
--- subscriptions of the project are so now); renewed, 0 where its lease was
--- lost and with it all that it owned; next: in how many ms the first lease of
--- another worker ends, -1: there is none; how many it has given away and
--- which, and then, 13 elements each, what it has taken.  First frees up to 100
--- of workers whose leases ended, and where nothing is left to take, of those that
--- are nobody's as keys are lost.
--- want 0 releases everything: beyond 100, the lease is set to 0 so that other
--- workers free the rest.
--- If the workers differ in what they can deliver, a third argument has the ids
--- of stalled subscriptions to adopt, possibly none.  Adopted ones are kept even
--- beyond want, and the reply ends with further offers: jobs with fence 0.
+-- active, owned and free count the project's subscriptions.  renewed is 0 if
+-- the worker lost its lease, and with it all that it owned.  next_expiry is the
+-- ms until another worker's lease ends, or -1.  The call first frees up to 100
+-- subscriptions of expired workers and, if none is free, those that lost keys
+-- left without an owner.  wanted 0 releases everything: beyond 100, the lease
+-- is set to 0 so that other workers free the rest.  If the workers differ in
+-- what they can deliver, adopt has the ids of stalled subscriptions, possibly
+-- none.  Adopted ones are kept even beyond wanted, and the reply ends with
+-- further offers, whose fencing_token is 0.
 -- Cost: O(want + log workers), at most that of some hundred subscriptions; and
 -- O(workers) where there is nothing to take.
 function Push.push_sync(root, args)
-    local worker, want, adopt = args[1], tonumber(args[2]), args[3]
-
-    if not (worker and want) or worker == '' then
-        return Report.wrong('push_sync')
-    end
+    local worker, want, adopt = args.worker, args.wanted, args.adopt
 
     local now, key, mine = Context.now(), Subscription.leases(root),
                            Subscription.owned(root, worker)

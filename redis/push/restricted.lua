@@ -3,7 +3,7 @@
 
 local Restricted = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
-local Project, Report = require('lib.project'), require('lib.report')
+local Project = require('lib.project')
 local Health, Push = require('push.health'), require('push.push')
 local Subscription, Keys = require('push.subscription'), require('queue.keys')
 local call, try, find = redis.call, redis.pcall, string.find
@@ -171,15 +171,10 @@ end
 
 
 -- push_decline: the owner reports that it cannot deliver a subscription.
--- Keys: root.  Arguments: K fence ver reason.  Reply: 1, or 0 if the owner
--- or the settings have changed.
+-- Returns 1, or 0 if the owner or the settings have changed.
 -- Cost: O(1).
 function Restricted.push_decline(root, args)
-    if #args ~= 4 then
-        return Report.wrong('push_decline')
-    end
-
-    local id, fence, version, reason = unpack(args)
+    local id, fence, version = args.id, args.fencing_token, args.version
     local subscription = Subscription.read_subscription(root, id)
 
     if not subscription or subscription.fn ~= fence
@@ -191,8 +186,8 @@ function Restricted.push_decline(root, args)
     call('SADD', Restricted.restricted(root), id)
     Health.mark_unserved(root, subscription, Context.now())
     call('HSET', Keys.subscription(root, id), 'dc',
-         concat({ fence, version, Lib.text(floor(Context.now() / 1000)), reason },
-                ' '))
+         concat({ fence, version, Lib.text(floor(Context.now() / 1000)),
+                  args.reason }, ' '))
 
     return 1
 end

@@ -168,13 +168,12 @@ end
 
 
 -- subscription_create: makes the subscription of a queue.
--- Keys: root.  Arguments: ref K id url to bs mc st sealed (st: a active, p
--- paused; sealed: the secret).  Two more where the call may come again: a key,
--- and the hash of what is asked for.  Reply: active (how many subscriptions of
--- the project are), repeated (1: the first answer of 24 hours, where key and
--- hash are the same), then what tells of the subscription.  Errors: NOQUEUE,
--- SUBEXISTS (the queue has one), IDTAKEN (K is in use), CONFLICT.
--- The arguments may end with "hd" and the encrypted headers.
+-- paused: a active, p paused.  secret is encrypted.  idempotency is absent, or
+-- a key and the request's hash; a repeat within 24 hours gets the first reply,
+-- with replayed 1.  headers is absent, or "hd" and the encrypted headers.
+-- active counts the project's active subscriptions.  Errors: NOQUEUE, SUBEXISTS
+-- (the queue has one), IDTAKEN (K is in use), CONFLICT. The arguments may end
+-- with "hd" and the encrypted headers.
 -- Cost: O(log subscriptions).
 function Subscription.subscription_create(root, args)
     local headers
@@ -247,31 +246,23 @@ end
 
 
 -- subscription_get: what there is to tell of a subscription.
--- Keys: root.  Arguments: sub ("q" and K, or "u", K and its UUID).  Reply: what
--- tells of it.  Errors: NOSUB.
+-- ref is "q" and K, or "u", K and its UUID.  Errors: NOSUB.
 -- Cost: O(1).
 function Subscription.subscription_get(root, args)
-    local s = find_subscription(root, args[1])
+    local s = find_subscription(root, args.ref)
 
     return s and tell({}, root, s) or nosub()
 end
 
 
 -- subscription_list: subscriptions in the order of their creation.
--- Keys: root.  Arguments: ref after limit; ref empty: of all queues; after: K
--- and the UUID of the last one of the page before, or empty.  Reply: more (1:
--- there are further ones), then what tells of each.  Errors: NOQUEUE.
+-- An empty queue_ref means all queues.  after is K and the UUID of the last row
+-- of the previous page, or empty.  Errors: NOQUEUE.
 -- Cost: O(log subscriptions + limit).
 function Subscription.subscription_list(root, args)
-    local ref, after, limit = args[1], args[2], tonumber(args[3])
+    local ref, limit = args.queue_ref, max(1, min(args.limit, Lib.BATCH))
+    local after = sub(args.after, 13) .. sub(args.after, 1, 12)
     local list
-
-    if not limit then
-        return Report.wrong('subscription_list')
-    end
-
-    limit = max(1, min(limit, Lib.BATCH))
-    after = sub(after, 13) .. sub(after, 1, 12)
 
     if ref ~= '' then
         local p = Keys.find(root, ref, Keys.read_plan)
@@ -326,8 +317,7 @@ Subscription.change_subscription = change
 
 -- subscription_update: changes settings, also where memory is full: deliveries
 -- make room there.  Where all is as it was, that is no change.
--- Keys: root.  Arguments: sub, then pairs of a field (url hd to bs mc) and its
--- value.  Reply: as of create.  Errors: NOSUB.
+-- target is pairs of a field (url hd to bs mc) and its value.  Errors: NOSUB.
 -- Cost: O(fields).
 function Subscription.subscription_update(root, args)
     local s = find_subscription(root, args[1])
@@ -382,7 +372,7 @@ end
 
 -- subscription_state: pauses or resumes.  No claim succeeds once it is
 -- paused.  Also where memory is full.
--- Keys: root.  Arguments: sub, a or p.  Reply: as of create.  Errors: NOSUB.
+-- Errors: NOSUB.
 -- Cost: O(1).
 function Subscription.subscription_state(root, args)
     local s, st = find_subscription(root, args[1]), args[2]
@@ -414,8 +404,8 @@ end
 
 -- subscription_rotate: a new secret.  For 24 hours the one before is in use as
 -- well.
--- Keys: root.  Arguments: sub sealed, and optionally hd as it was read and hd
--- encrypted with the current key.  Reply: as of create.  Errors: NOSUB.
+-- old_headers is hd as it was read; new_headers is hd encrypted with the
+-- current key.  Errors: NOSUB.
 -- Cost: O(1).
 function Subscription.subscription_rotate(root, args)
     local ref, sealed, old_headers, new_headers = unpack(args, 1, 4)
@@ -482,10 +472,10 @@ end
 
 
 -- subscription_delete: removes a subscription.
--- Keys: root.  Arguments: sub.  Reply: active.  Errors: NOSUB.
+-- Errors: NOSUB.
 -- Cost: O(log subscriptions).
 function Subscription.subscription_delete(root, args)
-    local s = find_subscription(root, args[1])
+    local s = find_subscription(root, args.ref)
 
     if not s then
         return nosub()

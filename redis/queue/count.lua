@@ -109,14 +109,10 @@ end
 
 
 -- queue_count: the settings of a queue and how many messages it has.
--- Keys: root.  Arguments: ref.  Reply: settings, more, visible, inFlight,
--- delayed, oldestAgeSeconds (-1: no message), sources (how many queues have it
--- as their dead-letter queue); then since it was made or purged sent,
--- acknowledged, expired, deadLettered.  At most 1,000 messages that outlived
--- their retention are removed first, about 1,000 whose batch ended taken out of
--- it, and as many moved to the dead-letter queue; more is 1 where some may be
--- left.
--- Errors: NOQUEUE.
+-- oldest is in seconds, or -1 without messages.  sources counts the queues that
+-- have it as their dead-letter queue.  Totals count from its creation or purge.
+-- The call first expires, unbatches and dead-letters about 1,000 messages each;
+-- more is 1 if some may be left.  Errors: NOQUEUE.
 -- Cost: O(log in flight + log delayed), and O(log) for each of those messages.
 function Count.queue_count(root, args)
     local p, s = Queue.find_settings(root, args[1])

@@ -14,7 +14,6 @@ local Scan, Totals = require('queue.scan'), require('queue.totals')
 local call, find, match = redis.call, string.find, string.match
 local concat, max, min = table.concat, math.max, math.min
 
-local MAX_IDS = 100
 local UNPACK_LIMIT = 500            -- batched messages unpacked per step
 
 -- Outcomes, as in ngx_queues_store_lookup.h.
@@ -242,28 +241,24 @@ end
 
 
 -- message_get, message_delete, message_redrive: a step of a search by id.
--- Keys: root.  Arguments: ref, destination (as for redrive), cursor (empty
--- at first), then up to 100 distinct lowercase UUIDs.  Reply: cursor, one
--- outcome character per id, more (1: call again with the cursor and the
--- pending ids), the number of visible messages, then a receive reply with
--- the messages of message_get.  Errors: as for redrive.
+-- destination is as for redrive; ids are distinct lowercase UUIDs.  outcomes
+-- has one character per id.  If more is 1, call again with the cursor and the
+-- pending ids.  remaining counts the visible messages.  The packed part is a
+-- receive reply with the messages of message_get.  Errors: as for redrive.
 -- Cost: one scan step, and O(log) for each message found or unpacked.
-local function search_handler(name, act)
+local function search_handler(act)
     return function(root, args)
-        local plan = Keys.find(root, args[1] or '', Keys.read_plan)
+        local plan = Keys.find(root, args.ref, Keys.read_plan)
 
         if not plan then
             return Report.noqueue()
         end
 
-        if #args < 4 or #args > 3 + MAX_IDS then
-            return Report.wrong(name)
-        end
-
-        local destination, failure = Redrive.redrive_destination(plan, args[2])
+        local destination, failure
+            = Redrive.redrive_destination(plan, args.destination)
         local route = Redrive.redrive_router(plan, destination)
 
-        return failure or step(plan, args[3], { unpack(args, 4) },
+        return failure or step(plan, args.cursor, args.ids,
                                function(kind, scan, message, state)
             return act(kind, scan, message, state, route)
         end)
@@ -277,7 +272,7 @@ local function on_get(kind, scan, message, state)
     return state
 end
 
-Lookup.message_get = search_handler('message_get', on_get)
+Lookup.message_get = search_handler(on_get)
 
 
 local function on_delete(kind, scan, message)
@@ -286,7 +281,7 @@ local function on_delete(kind, scan, message)
     return DONE
 end
 
-Lookup.message_delete = search_handler('message_delete', on_delete)
+Lookup.message_delete = search_handler(on_delete)
 
 
 local function on_redrive(kind, scan, message, state, route)
@@ -305,4 +300,4 @@ local function on_redrive(kind, scan, message, state, route)
     return DONE
 end
 
-Lookup.message_redrive = search_handler('message_redrive', on_redrive)
+Lookup.message_redrive = search_handler(on_redrive)

@@ -257,10 +257,10 @@ end
 
 
 -- peek: a page of the messages in one state.
--- Keys: root.  Arguments: ref, state (v visible, f in flight, d delayed),
--- limit (up to 100), cursor (empty at first).  Reply: the next cursor (empty
--- at the end), then a receive reply with count and first in every word, 0
--- if never received.  Errors: NOQUEUE; LIMIT (invalid cursor).
+-- state: v visible, f in flight, d delayed.  limit is at most 100.  cursor is
+-- empty at the start and at the end.  The packed part is a receive reply with
+-- count and first in every word, 0 if never received.  Errors: NOQUEUE; LIMIT
+-- (invalid cursor).
 -- Cost: one scan step.
 function Peek.peek(root, args)
     local plan = Keys.find(root, args[1] or '', Keys.read_plan)

@@ -110,12 +110,10 @@ end
 
 
 -- queue_create: makes a queue.
--- Keys: root.  Arguments: Q and the settings of queue/settings.lua;
--- dlq is a reference, or empty.  Two more where the call may come again: a
--- key, and the hash of what is asked for.  Reply: settings, those of the first
--- answer for 24 hours where the key and hash are the same.  Errors: EXISTS
--- (the name), IDTAKEN (Q is in use), NODLQ, DLQKIND, CONFLICT (the key is the
--- same, the hash not).
+-- dead_letter is a reference, or empty.  once is absent, or a key and the
+-- request's hash; a repeat within 24 hours gets the first reply.  Errors:
+-- EXISTS (the name), IDTAKEN (Q is in use), NODLQ, DLQKIND, CONFLICT (the key
+-- is the same, the hash not).
 -- Cost: O(log queues).
 function Queue.queue_create(root, args)
     local settings, count = Settings.from_arguments(args)
@@ -177,7 +175,7 @@ end
 
 
 -- queue_get: the settings of a queue.
--- Keys: root.  Arguments: ref.  Reply: settings.  Errors: NOQUEUE.
+-- Errors: NOQUEUE.
 -- Cost: O(1).
 function Queue.queue_get(root, args)
     local p, s = Queue.find_settings(root, args[1])
@@ -191,19 +189,11 @@ end
 
 
 -- queue_list: queues in order of their names.
--- Keys: root.  Arguments: prefix after limit; after is the last name of the
--- page before, or empty.  Reply: more (1: there are further ones), then
--- settings of each.
+-- after is the last name of the previous page, or empty.
 -- Cost: O(log queues + limit).
 function Queue.queue_list(root, args)
-    local prefix, after, limit = args[1], args[2], tonumber(args[3])
-
-    if not limit then
-        return Report.wrong('queue_list')
-    end
-
-    limit = max(1, min(limit, Lib.BATCH))
-
+    local prefix, after = args.prefix, args.after
+    local limit = max(1, min(args.limit, Lib.BATCH))
     local from = '[' .. prefix
     if after ~= '' and not Lib.before(after, prefix) then
         from = '(' .. after
@@ -227,10 +217,9 @@ end
 
 
 -- queue_update: changes settings.
--- Keys: root.  Arguments: ref, then pairs of a setting's name and its value;
--- that of dlq is a reference, or empty.  Reply: settings.  Errors: NOQUEUE,
--- NODLQ, DLQKIND, DLQSELF, NOTFIFO (content-based deduplication is for FIFO
--- queues).
+-- settings is pairs of a field and its value; dlq is a reference, or empty.
+-- Errors: NOQUEUE, NODLQ, DLQKIND, DLQSELF, NOTFIFO (content-based
+-- deduplication is for FIFO queues).
 -- Cost: O(fields).
 function Queue.queue_update(root, args)
     local p, s = Queue.find_settings(root, args[1])
@@ -329,7 +318,7 @@ end
 
 
 -- queue_purge: drops all messages, in flight ones too.
--- Keys: root.  Arguments: ref.  Reply: 1.  Errors: NOQUEUE.
+-- Errors: NOQUEUE.
 -- Cost: O(1); the memory is freed in the background.
 function Queue.queue_purge(root, args)
     local p, s = Queue.find_settings(root, args[1])
@@ -354,7 +343,7 @@ end
 
 
 -- queue_delete: removes a queue with all it has, and tells its waiters.
--- Keys: root.  Arguments: ref.  Reply: 1; where it had a subscription, 1 and how
+-- Arguments: ref.  Reply: 1; where it had a subscription, 1 and how
 -- many subscriptions of the project are active now.  Errors: NOQUEUE; INUSE (it
 -- is another one's dead-letter queue).
 -- Cost: O(log queues); the memory is freed in the background.

@@ -323,8 +323,7 @@ end
 
 -- visibility: moves the end of deliveries to vt seconds from now, but at most
 -- 12 hours from the receive; 0 makes a message visible at once.
--- Keys: root.  Arguments: for each group of messages Q G token vt ids.  Reply:
--- as of ack.
+-- The reply is that of ack.
 -- Cost: O(n * log in flight), with one read of each queue named.
 function Receipt.visibility(root, args)
     local list, total = parse(args, 5)

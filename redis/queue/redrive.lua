@@ -312,33 +312,27 @@ end
 
 -- redrive: moves visible messages of a dead-letter queue back to the queues that
 -- they came from, where they are new, or to another queue.
--- Keys: root.  Arguments: ref, dest (a reference, or empty), limit (up to 100).
--- Reply: moved, remaining (how many visible messages the queue has), more (1:
--- call again to go on).  What came from no queue, or from one that is gone,
--- stays; on a FIFO queue with what follows it in its group.  Errors: NOQUEUE;
--- NODEST, DESTKIND (a queue of another kind), DESTSELF.
+-- destination is a reference, or empty; limit is at most 100.  remaining counts
+-- the visible messages.  Messages without a source queue stay, in a FIFO queue
+-- with the rest of their group.  Errors: NOQUEUE; NODEST, DESTKIND (a queue of
+-- another kind), DESTSELF.
 -- Cost: O(log in flight) for each of at most 1,000 messages; it stops after
 -- 2 MiB.
 function Redrive.redrive(root, args)
-    local p = Keys.find(root, args[1] or '', Keys.read_plan)
-    local limit = tonumber(args[3])
+    local p = Keys.find(root, args.ref, Keys.read_plan)
 
     if not p then
         return Report.noqueue()
     end
 
-    if not limit then
-        return Report.wrong('redrive')
-    end
-
-    local dest, failure = Redrive.redrive_destination(p, args[2])
+    local dest, failure = Redrive.redrive_destination(p, args.destination)
 
     if failure then
         return failure
     end
 
     local now = Context.now()
-    local moved, more = Redrive.redrive_step(p, dest, limit, now)
+    local moved, more = Redrive.redrive_step(p, dest, args.limit, now)
 
     return { moved, ((p.fifo and Count.counts_fifo or Count.counts)(p, now)),
              more and 1 or 0 }

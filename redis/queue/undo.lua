@@ -2,7 +2,7 @@
 
 local Undo = ...
 local FifoReceipt, Context = require('fifo.receipt'), require('lib.context')
-local Lib, Report = require('lib.lib'), require('lib.report')
+local Lib = require('lib.lib')
 local Batch, Keys = require('queue.batch'), require('queue.keys')
 local Receipt = require('queue.receipt')
 local call, match = redis.call, string.match
@@ -59,18 +59,11 @@ end
 
 -- undo: gives back what a receive took and nobody got: visible at once, and
 -- as if it had not been received.
--- Keys: root.  Arguments: Q G token, then ids.  Reply: how many were given
--- back: those still held with this token.
+-- Returns how many were still held with this token.
 -- Cost: O(n * log in flight).
 function Undo.handle_undo(root, args)
-    local token = args[3]
-
-    if not token then
-        return Report.wrong('undo')
-    end
-
     Context.subs = true
 
-    return Undo.undo(root, args[1], args[2], token, { unpack(args, 4) },
+    return Undo.undo(root, args.queue, args.generation, args.token, args.ids,
                      Context.now())
 end

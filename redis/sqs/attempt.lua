@@ -75,8 +75,8 @@ local receive = Coalesce.one_request(Receive.receive_sqs)
 
 
 -- sqs_receive: receive with an attempt id, which standard queues ignore.
--- Keys: root.  Arguments: ref max vt wait token attempt.  Reply: the token
--- that holds the messages, then the reply of receive.  Errors: NOQUEUE.
+-- Returns the token that holds the messages, then the reply of receive.
+-- Errors: NOQUEUE.
 -- Cost: that of receive.
 function Attempt.sqs_receive(root, args)
     local plan = Keys.find(root, args[1] or '', Keys.read_plan)

@@ -10,7 +10,7 @@ local Context, Lib = require('lib.context'), require('lib.lib')
 local Project, Report = require('lib.project'), require('lib.report')
 local Count, Keys = require('queue.count'), require('queue.keys')
 local Queue, Redrive = require('queue.queue'), require('queue.redrive')
-local call, match, table_insert = redis.call, string.match, table.insert
+local call, table_insert = redis.call, table.insert
 local min = math.min
 
 Move.PREFIX = 'm:'
@@ -103,13 +103,9 @@ function Move.run_task(root, queue_id, now)
 end
 
 
-local function task_handler(name, argument_count, handler)
+local function task_handler(handler)
     return function(root, args)
-        if #args ~= argument_count then
-            return Report.wrong(name)
-        end
-
-        local plan = Queue.find_settings(root, args[1])
+        local plan = Queue.find_settings(root, args.ref)
 
         if not plan then
             return Report.noqueue()
@@ -121,19 +117,15 @@ end
 
 
 -- sqs_move_start: starts moving the messages that are visible now.
--- Keys: root.  Arguments: ref, destination (a ref, or empty), rate (per
--- second, 0: unlimited), id.  Reply: tasks, only the new one.  Errors:
--- those of redrive; LIMIT.
+-- destination is a reference, or empty.  rate is per second; 0 is unlimited.
+-- Returns only the new task.  Errors: those of redrive; LIMIT.
 -- Cost: that of queue_count.
-Move.sqs_move_start = task_handler('sqs_move_start', 4,
-                                   function(plan, args, tasks, running)
-    local root, rate = plan.root, tonumber(match(args[3], '^%d+$'))
-    local destination, failure = Redrive.redrive_destination(plan, args[2])
+Move.sqs_move_start = task_handler(function(plan, args, tasks, running)
+    local root, rate = plan.root, tonumber(args.rate)
+    local destination, failure
+        = Redrive.redrive_destination(plan, args.destination)
 
-    if not rate then
-        return Report.wrong('sqs_move_start')
-
-    elseif call('HEXISTS', Keys.sources(root), plan.q) == 0 then
+    if call('HEXISTS', Keys.sources(root), plan.q) == 0 then
         Report.fail('LIMIT', 'The source queue must be a dead-letter queue, but '
                              .. 'no RedrivePolicy names ' .. plan.name .. '.')
 
@@ -152,7 +144,7 @@ Move.sqs_move_start = task_handler('sqs_move_start', 4,
     end
 
     table_insert(tasks, 1, {
-        id = args[4], status = visible > 0 and 'RUNNING' or 'COMPLETED',
+        id = args.id, status = visible > 0 and 'RUNNING' or 'COMPLETED',
         destination = destination and 'q' .. destination.q or '',
         destination_name = destination and destination.name or '',
         rate = rate, moved = 0, total = visible, started = Context.now(),
@@ -165,12 +157,10 @@ end)
 
 
 -- sqs_move_cancel: stops a task; moved messages stay moved.
--- Keys: root.  Arguments: ref, id.  Reply: tasks, only the cancelled one;
--- none if it is not running.  Errors: NOQUEUE.
+-- Returns only that task, or none if it is not running.  Errors: NOQUEUE.
 -- Cost: O(log queues).
-Move.sqs_move_cancel = task_handler('sqs_move_cancel', 2,
-                                   function(plan, args, tasks, running)
-    if not running or running.id ~= args[2] then
+Move.sqs_move_cancel = task_handler(function(plan, args, tasks, running)
+    if not running or running.id ~= args.id then
         return describe({})
     end
 
@@ -184,10 +174,9 @@ end)
 
 -- sqs_move_list: the last tasks.  Reschedules a running one, which a node
 -- without move tasks drops from the schedule.
--- Keys: root.  Arguments: ref.  Reply: tasks.  Errors: NOQUEUE.
+-- Errors: NOQUEUE.
 -- Cost: O(log queues).
-Move.sqs_move_list = task_handler('sqs_move_list', 1,
-                                   function(plan, _, tasks, running)
+Move.sqs_move_list = task_handler(function(plan, _, tasks, running)
     if running then
         schedule(plan)
     end

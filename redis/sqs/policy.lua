@@ -73,14 +73,10 @@ end
 
 
 -- sqs_permission: adds a statement to the policy, or removes one.
--- Keys: root.  Arguments: ref, label, statement (empty: remove), the Id of
--- a new policy.  Reply: settings.  Errors: NOQUEUE, LIMIT.
+-- An empty statement removes the label.  policy_id is the Id of a new policy.
+-- Errors: NOQUEUE, LIMIT.
 -- Cost: O(policy size).
 function Policy.sqs_permission(root, args)
-    if #args ~= 4 then
-        return Report.wrong('sqs_permission')
-    end
-
     local ref, label, statement, policy_id = unpack(args)
     local plan = Queue.find_settings(root, ref)
 

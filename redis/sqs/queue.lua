@@ -83,8 +83,7 @@ end
 
 -- sqs_create, sqs_update, sqs_tag: queue_create, queue_update and queue_get
 -- that also store metadata, all or none.  An empty attribute is removed.
--- Keys: root.  Arguments: metadata, then those of the wrapped function.
--- Reply and errors: those of the wrapped function; LIMIT (too many tags).
+-- Errors are those of the wrapped function, and LIMIT (too many tags).
 -- Cost: O(tags log tags) more.
 local function with_metadata_write(name, wrapped)
     return function(root, args)
@@ -125,9 +124,7 @@ SqsQueue.sqs_tag = with_metadata_write('sqs_tag', Queue.queue_get)
 
 
 -- sqs_get, sqs_count: queue_get and queue_count with metadata.
--- Keys: root.  Arguments: ref.  Reply: the length and the elements of the
--- wrapped function's reply, the dead-letter queue's name or '', metadata.
--- Errors: NOQUEUE.
+-- length counts the columns of the wrapped function's reply.  Errors: NOQUEUE.
 -- Cost: O(tags log tags) more.
 local function with_metadata_read(wrapped)
     return function(root, args)
@@ -163,7 +160,7 @@ SqsQueue.sqs_count = with_metadata_read(Count.queue_count)
 
 
 -- sqs_untag: removes tags; they need not exist.
--- Keys: root.  Arguments: ref, tag keys.  Reply: 1.  Errors: NOQUEUE.
+-- Errors: NOQUEUE.
 -- Cost: O(keys).
 function SqsQueue.sqs_untag(root, args)
     local plan = Queue.find_settings(root, args[1])
@@ -181,7 +178,7 @@ end
 
 
 -- sqs_purge: queue_purge that also drops the deduplication windows.
--- Keys: root.  Arguments: ref.  Reply: 1.  Errors: NOQUEUE.
+-- Errors: NOQUEUE.
 -- Cost: O(1).
 function SqsQueue.sqs_purge(root, args)
     local plan = Queue.find_settings(root, args[1])

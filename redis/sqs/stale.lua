@@ -108,7 +108,7 @@ end
 
 -- sqs_stale: on a standard queue, applies earlier handles to the latest SQS
 -- delivery or deletes the dead letter.  On a FIFO queue, changes nothing.
--- Keys: root.  Arguments: ref, the Q of the receipts, then per receipt: G,
+-- Arguments: ref, the Q of the receipts, then per receipt: G,
 -- token, id, and the visibility timeout (seconds; empty: delete).
 -- Reply: one character per receipt: 0 no effect, 1 applied, 2 ref names
 -- another queue, 3 a FIFO delete came too late.  Errors: NOQUEUE.

@@ -13,6 +13,7 @@ use Test::More;
 use Time::HiRes qw(sleep);
 
 use NgxQueues::Check;
+use NgxQueues::Manifest;
 use NgxQueues::Redis;
 
 our @EXPORT = qw($r $lib $root f members hints uuid create put take token ack visibility
@@ -77,7 +78,8 @@ sub start {
 sub f {
     my $name = shift;
 
-    return $r->call('FCALL', "${lib}_$name", 1, $root, @_);
+    return NgxQueues::Manifest::checked($name,
+        $r->call('FCALL', "${lib}_$name", 1, $root, @_));
 }
 
 # likewise of those that are about no project: push_join, push_leave, push_note
@@ -85,7 +87,8 @@ sub f {
 sub members {
     my $name = shift;
 
-    return $r->call('FCALL', "${lib}_$name", 1, $members, @_);
+    return NgxQueues::Manifest::checked($name,
+        $r->call('FCALL', "${lib}_$name", 1, $members, @_));
 }
 
 # what was published since the last look

@@ -13,6 +13,7 @@ use Digest::SHA 'sha1';
 
 use NgxQueues::Check;
 use NgxQueues::LogRecords;
+use NgxQueues::Manifest;
 use NgxQueues::Redis;
 
 my $serial = 0;
@@ -78,7 +79,7 @@ sub f {
 
     die "$name: $reply\n" if ref $reply && ref $reply ne 'ARRAY';
 
-    return $reply;
+    return NgxQueues::Manifest::checked($name, $reply);
 }
 
 sub candidate {
