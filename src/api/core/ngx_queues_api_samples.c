@@ -185,28 +185,47 @@ void
 ngx_queues_api_samples_answer(ngx_queues_api_t *api,
     ngx_queues_api_samples_t *samples, ngx_uint_t n, const char *type)
 {
-    ngx_str_t          text;
-    ngx_uint_t         i;
-    ngx_queues_json_t  out;
+    off_t         size;
+    ngx_buf_t    *b;
+    ngx_str_t     text;
+    ngx_pool_t   *pool;
+    ngx_chain_t  *out, *cl;
 
-    ngx_queues_api_json(api, &out, 0);
+    pool = api->op->request->pool;
+    out = NULL;
+    size = 0;
 
-    for (i = 0; i < n; i++) {
-        if (ngx_queues_json_finish(&samples[i].out, &text) != NGX_OK) {
+    /* a scrape can have 10 MB, so the families are chained and not copied */
+
+    while (n--) {
+        b = ngx_calloc_buf(pool);
+        cl = ngx_alloc_chain_link(pool);
+
+        if (b == NULL || cl == NULL
+            || ngx_queues_json_finish(&samples[n].out, &text) != NGX_OK)
+        {
             ngx_queues_api_no_memory(api);
             return;
         }
 
-        ngx_queues_json_append(&out, text.data, text.len);
-    }
+        if (text.len == 0) {
+            continue;
+        }
 
-    if (ngx_queues_json_finish(&out, &text) != NGX_OK) {
-        ngx_queues_api_no_memory(api);
-        return;
+        b->pos = text.data;
+        b->last = text.data + text.len;
+        b->memory = 1;
+        b->last_buf = (out == NULL);
+
+        cl->buf = b;
+        cl->next = out;
+
+        out = cl;
+        size += text.len;
     }
 
     api->op->type.data = (u_char *) type;
     api->op->type.len = ngx_strlen(type);
 
-    ngx_queues_http_answer(api->op, NGX_HTTP_OK, &text);
+    ngx_queues_http_answer_chain(api->op, NGX_HTTP_OK, out, size);
 }
