@@ -191,13 +191,18 @@ install-cli:
 
 queuectl: $(QUEUECTL)
 
-$(QUEUECTL): $(CLI_SOURCES:src/%.c=$(BUILD)/cli/%.o)
+# one translation unit per folder, as in the module
+
+CLI_FOLDERS := $(sort $(dir $(CLI_SOURCES)))
+
+$(QUEUECTL): $(CLI_FOLDERS:src/%/=$(BUILD)/cli/%.o)
 	@echo 'Linking queuectl'
 	$(CC) $(LD_OPT) $^ $(CLI_LIBS) -o $@.new && mv $@.new $@
 
-$(BUILD)/cli/%.o: src/%.c $(CLI_HEADERS) | install-cli
+$(BUILD)/cli/%.o: $(CLI_SOURCES) $(CLI_HEADERS) | install-cli
 	@mkdir -p $(@D)
-	$(CC) $(CC_OPT) $(CLI_CC_OPT) -c $< -o $@
+	printf '#include "%s"\n' $(sort $(filter src/$*/%,$(CLI_SOURCES))) \
+	    | $(CC) $(CC_OPT) $(CLI_CC_OPT) -c -x c - -o $@
 
 
 install-run:

@@ -162,7 +162,7 @@ is($cycle, undef, 'the files of api/core have no call cycle');
 
 my (%seen, @merged);
 
-for my $file (grep { /\.c\z/ } @sources) {
+for my $file (glob 'src/*/*.c src/*/*/*.c') {
     my %names = map { $_ => 1 }
         slurp($file) =~ /^static [^(;={]*?(\w+)(?:\[[^]]*\])*\s*[;=]/mg;
 
