@@ -16,7 +16,7 @@ my @targets = grep { $_ ne 'main' } map { basename($_, '.c') }
     sort glob "$dir/*.c";
 
 plan(skip_all => no_headers()) if no_headers();
-plan(tests => 2 + @targets);
+plan(tests => 3 + @targets);
 
 my %target = map { $_ => 1 } @targets;
 my @strays = grep { !$target{basename($_) =~ s/\.dict$//r} }
@@ -35,15 +35,23 @@ my @good = compile_all(map {
      "$dir/$_.c", '-o', temp_path("fuzz_$_.o")]
 } @targets);
 
-my %compiled;
+my (%compiled, @overriding);
 
 for my $i (0 .. $#targets) {
     my $name = $targets[$i];
+    my $object = temp_path("fuzz_$name.o");
+
+    push @overriding, $name
+        if $good[$i] && `nm $object` =~ / T ngx_(?:pnalloc|pfree)$/m;
 
     $compiled{$name} = $good[$i]
         && system('objcopy', "--keep-global-symbol=fuzz_run_$name",
-                  temp_path("fuzz_$name.o")) == 0;
+                  $object) == 0;
 }
+
+# "make fuzz" hides no symbols, so there src/base would call these instead.
+
+is("@overriding", '', 'no target overrides t/lib/pool.c');
 
 my @all = grep { $compiled{$_} } @targets;
 my $program = temp_path('fuzz');

@@ -89,8 +89,12 @@ fuzz_pool_alloc(ngx_pool_t *pool, void *alloc)
 }
 
 
-void *
-ngx_pnalloc(ngx_pool_t *pool, size_t size)
+/* not exported: src/base must allocate from t/lib/pool.c in every build */
+
+#define ngx_pnalloc  fuzz_pnalloc
+
+static void *
+fuzz_pnalloc(ngx_pool_t *pool, size_t size)
 {
     return fuzz_short() ? NULL : fuzz_pool_alloc(pool, fuzz_alloc(size));
 }
