@@ -2,7 +2,6 @@
 /* Pub/Sub: the functions that manage topics, subscriptions and snapshots. */
 
 #include "ngx_queues_store_pubsub.h"
-#include "../../base/text/ngx_queues_base_text.h"
 #include "../queue/ngx_queues_store_status.h"
 
 
@@ -276,22 +275,6 @@ const ngx_queues_function_t  ngx_queues_store_sub_seek_function = {
 
 /* snapshots */
 
-static ngx_int_t
-ngx_queues_store_snap_error(ngx_queues_store_call_t *call, ngx_str_t *text,
-    ngx_queues_store_result_t *result)
-{
-    uint64_t  limit;
-
-    if (result->code == NGX_QUEUES_STORE_TOO_BIG
-        && ngx_queues_base_decimal_parse(text, &limit) == NGX_OK)
-    {
-        result->limit = (int64_t) limit;
-    }
-
-    return NGX_OK;
-}
-
-
 static const ngx_queues_column_t  ngx_queues_pubsub_snap_row[] = {
     ngx_queues_column(ngx_queues_store_snap_t, id, TEXT),
     ngx_queues_column(ngx_queues_store_snap_t, version, UINT),
@@ -329,8 +312,7 @@ const ngx_queues_function_t  ngx_queues_store_snap_create_function = {
     .name = "snap_create",
     .args = ngx_queues_pubsub_snap_create_args,
     .reply = ngx_queues_pubsub_snap_row,
-    .size = sizeof(ngx_queues_store_snap_t),
-    .error = ngx_queues_store_snap_error
+    .size = sizeof(ngx_queues_store_snap_t)
 };
 
 const ngx_queues_function_t  ngx_queues_store_snap_get_function = {
