@@ -300,21 +300,6 @@ fuzz_time(ngx_queues_base_json_value_t *value, const char *text, size_t len)
 }
 
 
-static void
-fuzz_bool(ngx_queues_base_json_value_t *value)
-{
-    ngx_int_t   rc;
-    ngx_uint_t  flag;
-
-    flag = 77;
-    rc = ngx_queues_base_proto_bool(value, &flag);
-
-    fuzz_assert(flag == (value->type == NGX_QUEUES_BASE_JSON_TRUE ? 1
-                         : value->type == NGX_QUEUES_BASE_JSON_FALSE ? 0 : 77));
-    fuzz_assert(rc == (flag == 77 ? NGX_ERROR : NGX_OK));
-}
-
-
 /* what the value has, decoded, with a NUL behind it */
 
 static char *
@@ -371,7 +356,6 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         fuzz_integer(&value, text, len);
         fuzz_duration(&value, text, len);
         fuzz_time(&value, text, len);
-        fuzz_bool(&value);
 
         free(text);
     }

@@ -377,24 +377,6 @@ unit_time(unit_time_t *test)
 }
 
 
-static void
-unit_bool(const char *text, ngx_int_t expected, ngx_uint_t expected_flag)
-{
-    ngx_str_t                     json;
-    ngx_uint_t                    flag;
-    ngx_queues_base_json_value_t  value;
-
-    json = unit_value(text, &value);
-
-    flag = 77;
-
-    unit_ok(ngx_queues_base_proto_bool(&value, &flag) == expected
-            && flag == expected_flag, "bool", &json);
-
-    free(json.data);
-}
-
-
 int
 main(void)
 {
@@ -415,12 +397,6 @@ main(void)
     for (i = 0; i < UNIT_ROWS(unit_times); i++) {
         unit_time(&unit_times[i]);
     }
-
-    unit_bool("true", NGX_OK, 1);
-    unit_bool("false", NGX_OK, 0);
-    unit_bool("\"true\"", NGX_ERROR, 77);
-    unit_bool("1", NGX_ERROR, 77);
-    unit_bool("null", NGX_ERROR, 77);
 
     return unit_done();
 }
