@@ -100,22 +100,6 @@ ngx_queues_base_proto_integer(ngx_queues_base_json_value_t *value, int64_t min,
 
 
 ngx_int_t
-ngx_queues_base_proto_bool(ngx_queues_base_json_value_t *value,
-    ngx_uint_t *flag)
-{
-    if (value->type != NGX_QUEUES_BASE_JSON_TRUE
-        && value->type != NGX_QUEUES_BASE_JSON_FALSE)
-    {
-        return NGX_ERROR;
-    }
-
-    *flag = (value->type == NGX_QUEUES_BASE_JSON_TRUE);
-
-    return NGX_OK;
-}
-
-
-ngx_int_t
 ngx_queues_base_proto_open(ngx_queues_base_proto_in_t *in,
     ngx_queues_base_json_value_t *value, u_char *buf)
 {

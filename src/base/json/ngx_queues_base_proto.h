@@ -52,10 +52,6 @@ ngx_int_t ngx_queues_base_proto_text(ngx_queues_base_json_value_t *value,
 ngx_int_t ngx_queues_base_proto_integer(ngx_queues_base_json_value_t *value,
     int64_t min, int64_t max, int64_t *n);
 
-/* true or false, 1 or 0; NGX_ERROR for all else, strings too. */
-ngx_int_t ngx_queues_base_proto_bool(ngx_queues_base_json_value_t *value,
-    ngx_uint_t *flag);
-
 /*
  * A string "-1.5s": digits, perhaps a point and 1 to 9 more, at most
  * NGX_QUEUES_BASE_PROTO_SECONDS; NGX_ERROR for all else.
