@@ -290,7 +290,7 @@ ngx_queues_api_read_batch(ngx_queues_api_input_t *in,
     }
 
     if (item.index) {
-        return item.index;
+        return (ngx_int_t) item.index;
     }
 
 invalid:
