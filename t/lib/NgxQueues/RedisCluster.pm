@@ -89,6 +89,11 @@ sub new_shard {
             qw/--cluster-preferred-endpoint-type hostname/
             if $self->{hostnames};
 
+        if (my $network = $self->network) {
+            push @{ $node->{config} }, qw/--cluster-announce-ip 127.0.0.1/;
+            $network->relay($bus_port);
+        }
+
         $node->{id} = sha1_hex($node->dir);
         $node->{bus_port} = $bus_port;
 

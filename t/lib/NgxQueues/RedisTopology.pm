@@ -21,10 +21,13 @@ package NgxQueues::RedisTopology;
 #                    name or address that the node announces
 #     hostnames      1: nodes announce "localhost". In a cluster it can be a
 #                    format such as 'node%d.test', for NgxQueues::Dns.
+#     relayed        1: $redis->network is an NgxQueues::Network, which makes
+#                    partitions
 
 use strict;
 use warnings;
 
+use NgxQueues::Network;
 use NgxQueues::Process qw/gone temp_dir spurt/;
 use NgxQueues::RedisServer;
 use NgxQueues::Wait;
@@ -35,6 +38,7 @@ sub new {
     my $self = bless { down_after => 60_000, %options, nodes => [],
                        dir => temp_dir() }, $class;
 
+    $self->{network} = NgxQueues::Network->new if $self->{relayed};
     $self->create;
 
     return $self;
@@ -60,6 +64,7 @@ sub selected {
     die "unknown REDIS=$name. Allowed: standalone, cluster, sentinel\n";
 }
 
+sub network { $_[0]{network} }
 sub nodes { @{ $_[0]{nodes} } }
 sub running { grep { $_->running } $_[0]->nodes }
 
@@ -73,11 +78,19 @@ sub new_server {
     my $host = !$format ? '127.0.0.1'
                : $format eq '1' ? 'localhost' : $format =~ s/%d/$number/r;
 
-    return NgxQueues::RedisServer->new(
+    my $server = NgxQueues::RedisServer->new(
         %options, start => 0, host => $host,
         $self->{tls} ? (tls => $self->{tls}->files($host)) : (port => 1),
         config => [ $self->{tls} ? qw/--tls-replication yes/ : (),
                     @{ $options{config} || [] } ]);
+
+    if (my $network = $self->network) {
+        push @{ $server->{config} },
+            '--bind' => $NgxQueues::Network::SERVER_ADDRESS;
+        $network->relay($server->client_port);
+    }
+
+    return $server;
 }
 
 sub new_node {
