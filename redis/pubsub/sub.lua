@@ -151,10 +151,11 @@ function Sub.packed_sub(root, f, p, new)
 
     return Keys.pack(p and sub(call('HGET', p.hot, 's'), 1, 1) or '0', f.q,
                      new.gen or p and p.gen or '1', '0-0', {
-        '', id, 'gcp.sub.' .. f.name,
-        find(f.flags, 'o', 1, true) and 'fifo' or 'standard', f.vt, '0',
-        Lib.text(max(tonumber(f.ret), tonumber(topic or 0))), '0',
-        Lib.text(new.limit or p and p.limit or SIZE), '0', f.dlq, f.mrc
+        id = id, name = 'gcp.sub.' .. f.name,
+        kind = find(f.flags, 'o', 1, true) and 'fifo' or 'standard',
+        vt = f.vt, wait = '0', delay = '0', cbd = '0', dlq = f.dlq, mrc = f.mrc,
+        ret = Lib.text(max(tonumber(f.ret), tonumber(topic or 0))),
+        max = Lib.text(new.limit or p and p.limit or SIZE)
     })
 end
 

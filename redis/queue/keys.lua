@@ -146,15 +146,6 @@ end
 -- generation, the floor; then some of the settings.  Older nodes parse it with a
 -- fixed pattern, so no setting can be added.
 function Keys.pack(flags, q, gen, low, settings)
-    if settings[1] then                     -- a list, from pubsub/sub.lua
-        local list = settings
-
-        settings = {}
-        settings.id, settings.name, settings.kind, settings.vt, settings.wait,
-        settings.ret, settings.delay, settings.max, settings.cbd, settings.dlq,
-        settings.mrc = unpack(list, 2)
-    end
-
     return concat({ flags, q, gen, low,
                     (settings.kind == 'fifo' and 'f' or 's') .. settings.cbd,
                     settings.mrc, settings.dlq, settings.max, settings.delay,
