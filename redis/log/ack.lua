@@ -1,16 +1,11 @@
 -- Logs: acks.  An ack commits a cursor; what failed holds it back.
 
 local LogAck = ...
-local Context = require('lib.context')
-local Convert = require('log.convert')
-local LogDead = require('log.dead')
-local Ids = require('log.ids')
-local Lane = require('log.lane')
-local Lease = require('log.lease')
-local Log = require('log.log')
-local LogMemory = require('log.memory')
-local LogQueue = require('log.queue')
-local Recover = require('log.recover')
+local Context, Convert = require('lib.context'), require('log.convert')
+local LogDead, Ids = require('log.dead'), require('log.ids')
+local Lane, Lease = require('log.lane'), require('log.lease')
+local Log, LogMemory = require('log.log'), require('log.memory')
+local LogQueue, Recover = require('log.queue'), require('log.recover')
 local call, find, gmatch = redis.call, string.find, string.gmatch
 local rep, sub, concat, max = string.rep, string.sub, table.concat, math.max
 

@@ -1,12 +1,9 @@
 -- Logs: what a push appends to a lane.
 
 local Append = ...
-local Lib = require('lib.lib')
-local Convert = require('log.convert')
-local Ids = require('log.ids')
-local Lane = require('log.lane')
-local Log = require('log.log')
-local LogMemory = require('log.memory')
+local Lib, Convert = require('lib.lib'), require('log.convert')
+local Ids, Lane = require('log.ids'), require('log.lane')
+local Log, LogMemory = require('log.log'), require('log.memory')
 local Runs = require('log.runs')
 local new_list, find, format = Lib.new_list, string.find, string.format
 local gmatch, sub, concat = string.gmatch, string.sub, table.concat

@@ -1,10 +1,8 @@
 -- Logs: what a pop gives of a lane.
 
 local Collect = ...
-local Lib = require('lib.lib')
-local Convert = require('log.convert')
-local Lane = require('log.lane')
-local Log = require('log.log')
+local Lib, Convert = require('lib.lib'), require('log.convert')
+local Lane, Log = require('log.lane'), require('log.log')
 local find, match, sub = string.find, string.match, string.sub
 local concat, max, min = table.concat, math.max, math.min
 

@@ -2,8 +2,7 @@
 -- their reads and writes.
 
 local Combine = ...
-local Coalesce = require('lib.coalesce')
-local Context = require('lib.context')
+local Coalesce, Context = require('lib.coalesce'), require('lib.context')
 local Log = require('log.log')
 
 

@@ -1,12 +1,9 @@
 -- Logs: dead letters.
 
 local LogDead = ...
-local Lib = require('lib.lib')
-local Report = require('lib.report')
-local Ids = require('log.ids')
-local Lane = require('log.lane')
-local Log = require('log.log')
-local LogPush = require('log.push')
+local Lib, Report = require('lib.lib'), require('lib.report')
+local Ids, Lane = require('log.ids'), require('log.lane')
+local Log, LogPush = require('log.log'), require('log.push')
 local LogRepair = require('log.repair')
 local call, gmatch, match = redis.call, string.gmatch, string.match
 local sub, concat, min = string.sub, table.concat, math.min

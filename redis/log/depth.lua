@@ -1,10 +1,8 @@
 -- Logs: the backlog of a queue, measured with a bounded amount of work.
 
 local Depth = ...
-local Lib = require('lib.lib')
-local Report = require('lib.report')
-local Group = require('log.group')
-local Lane = require('log.lane')
+local Lib, Report = require('lib.lib'), require('lib.report')
+local Group, Lane = require('log.group'), require('log.lane')
 local Log = require('log.log')
 local call, max, min = redis.call, math.max, math.min
 

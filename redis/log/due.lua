@@ -2,12 +2,9 @@
 -- segments, from the heads of lanes; windows of ids leave when they are over.
 
 local LogDue = ...
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Gap = require('log.gap')
-local Lane = require('log.lane')
-local Log = require('log.log')
-local LogRepair = require('log.repair')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Gap, Lane = require('log.gap'), require('log.lane')
+local Log, LogRepair = require('log.log'), require('log.repair')
 local call, format, match = redis.call, string.format, string.match
 local concat, floor, max, min = table.concat, math.floor, math.max, math.min
 

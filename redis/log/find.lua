@@ -1,12 +1,9 @@
 -- Logs: pops over the queues of a namespace or task.
 
 local Find = ...
-local Lib = require('lib.lib')
-local Report = require('lib.report')
-local Lease = require('log.lease')
-local Log = require('log.log')
-local Pop = require('log.pop')
-local Wake = require('log.wake')
+local Lib, Report = require('lib.lib'), require('lib.report')
+local Lease, Log = require('log.lease'), require('log.log')
+local Pop, Wake = require('log.pop'), require('log.wake')
 local call, match, concat = redis.call, string.match, table.concat
 local max, min = math.max, math.min
 

@@ -1,10 +1,8 @@
 -- Logs: gaps, where Redis has lost segments of a lane.
 
 local Gap = ...
-local Context = require('lib.context')
-local Report = require('lib.report')
-local Lane = require('log.lane')
-local Log = require('log.log')
+local Context, Report = require('lib.context'), require('lib.report')
+local Lane, Log = require('log.lane'), require('log.log')
 local call, format, floor, max = redis.call, string.format, math.floor, math.max
 local min = math.min
 

@@ -1,10 +1,8 @@
 -- Logs: consumer group listings and lag.
 
 local Group = ...
-local Lib = require('lib.lib')
-local Lane = require('log.lane')
-local Log = require('log.log')
-local LogQueue = require('log.queue')
+local Lib, Lane = require('lib.lib'), require('log.lane')
+local Log, LogQueue = require('log.log'), require('log.queue')
 local call, match, sub, max = redis.call, string.match, string.sub, math.max
 local min = math.min
 

@@ -1,14 +1,10 @@
 -- Logs: moving the offsets of a consumer group, and deleting a group.
 
 local GroupChange = ...
-local Report = require('lib.report')
-local Group = require('log.group')
-local Lane = require('log.lane')
-local Log = require('log.log')
-local LogQueue = require('log.queue')
-local Settle = require('log.settle')
-local Start = require('log.start')
-local Wake = require('log.wake')
+local Report, Group = require('lib.report'), require('log.group')
+local Lane, Log = require('log.lane'), require('log.log')
+local LogQueue, Settle = require('log.queue'), require('log.settle')
+local Start, Wake = require('log.start'), require('log.wake')
 local call, concat = redis.call, table.concat
 
 local QUEUES = 1000         -- queues of a call

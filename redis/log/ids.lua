@@ -4,10 +4,8 @@
 -- one value, and a list of them says which one is where, if that is worth it.
 
 local Ids = ...
-local Lib = require('lib.lib')
-local Append = require('log.append')
-local Convert = require('log.convert')
-local Log = require('log.log')
+local Lib, Append = require('lib.lib'), require('log.append')
+local Convert, Log = require('log.convert'), require('log.log')
 local Runs = require('log.runs')
 local new_list, call, find = Lib.new_list, redis.call, string.find
 local format, match, rep = string.format, string.match, string.rep

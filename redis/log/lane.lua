@@ -1,14 +1,10 @@
 -- Logs: records of lanes, groups and cursors, and segments.
 
 local Lane = ...
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Report = require('lib.report')
-local Convert = require('log.convert')
-local Gap = require('log.gap')
-local Log = require('log.log')
-local LogQueue = require('log.queue')
-local Recover = require('log.recover')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Report, Convert = require('lib.report'), require('log.convert')
+local Gap, Log = require('log.gap'), require('log.log')
+local LogQueue, Recover = require('log.queue'), require('log.recover')
 local RepairGroup = require('log.repair_group')
 local new_list, call, find = Lib.new_list, redis.call, string.find
 local format, gmatch, match = string.format, string.gmatch, string.match

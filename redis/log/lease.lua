@@ -1,10 +1,8 @@
 -- Logs: hands the messages that a scan found to their pop.
 
 local Lease = ...
-local Lib = require('lib.lib')
-local Collect = require('log.collect')
-local Convert = require('log.convert')
-local Lane = require('log.lane')
+local Lib, Collect = require('lib.lib'), require('log.collect')
+local Convert, Lane = require('log.convert'), require('log.lane')
 local Log = require('log.log')
 local append_pair, call, concat = Lib.append_pair, redis.call, table.concat
 local max, min = math.max, math.min

@@ -1,14 +1,10 @@
 -- Logs: what there is.
 
 local LogList = ...
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Report = require('lib.report')
-local Group = require('log.group')
-local Lane = require('log.lane')
-local Log = require('log.log')
-local LogQueue = require('log.queue')
-local Recover = require('log.recover')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Report, Group = require('lib.report'), require('log.group')
+local Lane, Log = require('log.lane'), require('log.log')
+local LogQueue, Recover = require('log.queue'), require('log.recover')
 local call, table_remove, min = redis.call, table.remove, math.min
 
 local PAGE = 100            -- queues of a call

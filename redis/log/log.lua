@@ -8,14 +8,10 @@
 -- { nil } is an empty list with room for one element: growing a table is slow.
 
 local Log = ...
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Project = require('lib.project')
-local Report = require('lib.report')
-local Convert = require('log.convert')
-local LogMemory = require('log.memory')
-local LogQueue = require('log.queue')
-local Recover = require('log.recover')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Project, Report = require('lib.project'), require('lib.report')
+local Convert, LogMemory = require('log.convert'), require('log.memory')
+local LogQueue, Recover = require('log.queue'), require('log.recover')
 local LogRepair = require('log.repair')
 local call, find, match, rep = redis.call, string.find, string.match, string.rep
 local concat, max, min = table.concat, math.max, math.min

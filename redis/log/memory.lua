@@ -1,8 +1,7 @@
 -- Logs: keeps large writes under maxmemory.
 
 local LogMemory = ...
-local Memory = require('lib.memory')
-local Report = require('lib.report')
+local Memory, Report = require('lib.memory'), require('lib.report')
 local format = string.format
 
 -- Smaller writes skip the check, so a full Redis still takes small dead

@@ -2,17 +2,12 @@
 -- collect.lua, c is the scan that Pop.read_pop() returns.
 
 local Pop = ...
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Convert = require('log.convert')
-local LogDue = require('log.due')
-local Gap = require('log.gap')
-local Lane = require('log.lane')
-local Lease = require('log.lease')
-local Log = require('log.log')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Convert, LogDue = require('log.convert'), require('log.due')
+local Gap, Lane = require('log.gap'), require('log.lane')
+local Lease, Log = require('log.lease'), require('log.log')
 local LogRepair = require('log.repair')
-local RepairGroup = require('log.repair_group')
-local Start = require('log.start')
+local RepairGroup, Start = require('log.repair_group'), require('log.start')
 local append_pair, new_list, call = Lib.append_pair, Lib.new_list, redis.call
 local find, table_remove, floor = string.find, table.remove, math.floor
 local max, min = math.max, math.min

@@ -1,18 +1,12 @@
 -- Logs: pushes.
 
 local LogPush = ...
-local Lib = require('lib.lib')
-local Append = require('log.append')
-local Combine = require('log.combine')
-local Convert = require('log.convert')
-local LogDue = require('log.due')
-local Ids = require('log.ids')
-local Lane = require('log.lane')
-local Log = require('log.log')
-local LogMemory = require('log.memory')
-local PushArgs = require('log.push_args')
-local LogQueue = require('log.queue')
-local Wake = require('log.wake')
+local Lib, Append = require('lib.lib'), require('log.append')
+local Combine, Convert = require('log.combine'), require('log.convert')
+local LogDue, Ids = require('log.due'), require('log.ids')
+local Lane, Log = require('log.lane'), require('log.log')
+local LogMemory, PushArgs = require('log.memory'), require('log.push_args')
+local LogQueue, Wake = require('log.queue'), require('log.wake')
 local new_list, hset, call = Lib.new_list, Lib.hset, redis.call
 
 

@@ -1,10 +1,8 @@
 -- Logs: reads the arguments of a push; push.lua describes them.
 
 local PushArgs = ...
-local Report = require('lib.report')
-local Convert = require('log.convert')
-local Ids = require('log.ids')
-local Log = require('log.log')
+local Report, Convert = require('lib.report'), require('log.convert')
+local Ids, Log = require('log.ids'), require('log.log')
 local Runs = require('log.runs')
 local byte, find, match = string.byte, string.find, string.match
 local sub = string.sub

@@ -1,15 +1,12 @@
 -- Logs: what a queue is, and its end.
 
 local LogQueue = ...
-local Lib = require('lib.lib')
-local Project = require('lib.project')
-local Ids = require('log.ids')
-local Lane = require('log.lane')
-local Log = require('log.log')
-local Recover = require('log.recover')
+local Lib, Project = require('lib.lib'), require('lib.project')
+local Ids, Lane = require('log.ids'), require('log.lane')
+local Log, Recover = require('log.log'), require('log.recover')
 local Wake = require('log.wake')
-local call, try = redis.call, redis.pcall
-local match, sub, max, min = string.match, string.sub, math.max, math.min
+local call, try, match, sub = redis.call, redis.pcall, string.match, string.sub
+local max, min = math.max, math.min
 
 function LogQueue.spaces(root) return root .. ':lNS' end
 function LogQueue.tasks(root)  return root .. ':lTS' end

@@ -1,14 +1,10 @@
 -- Logs: messages that are looked at.
 
 local LogRead = ...
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Report = require('lib.report')
-local LogDead = require('log.dead')
-local Gap = require('log.gap')
-local Ids = require('log.ids')
-local Lane = require('log.lane')
-local Log = require('log.log')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Report, LogDead = require('lib.report'), require('log.dead')
+local Gap, Ids = require('log.gap'), require('log.ids')
+local Lane, Log = require('log.lane'), require('log.log')
 local call, format, sub = redis.call, string.format, string.sub
 local table_remove, max, min = table.remove, math.max, math.min
 

@@ -2,12 +2,9 @@
 -- here writes, so read-only functions can use it; redis/log/repair.lua writes.
 
 local Recover = ...
-local Lib = require('lib.lib')
-local Project = require('lib.project')
-local Report = require('lib.report')
-local Group = require('log.group')
-local Lane = require('log.lane')
-local Log = require('log.log')
+local Lib, Project = require('lib.lib'), require('lib.project')
+local Report, Group = require('lib.report'), require('log.group')
+local Lane, Log = require('log.lane'), require('log.log')
 local LogQueue = require('log.queue')
 local call, format, match = redis.call, string.format, string.match
 local floor, max, min = math.floor, math.max, math.min

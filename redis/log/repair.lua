@@ -5,14 +5,10 @@
 -- may have recreated a lost key with only part of its content.
 
 local LogRepair = ...
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Project = require('lib.project')
-local LogDead = require('log.dead')
-local Lane = require('log.lane')
-local Log = require('log.log')
-local LogQueue = require('log.queue')
-local Recover = require('log.recover')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Project, LogDead = require('lib.project'), require('log.dead')
+local Lane, Log = require('log.lane'), require('log.log')
+local LogQueue, Recover = require('log.queue'), require('log.recover')
 local Wake = require('log.wake')
 local call, try, find = redis.call, redis.pcall, string.find
 local format, max = string.format, math.max

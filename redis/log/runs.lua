@@ -4,8 +4,7 @@
 -- id is known is seen by the one that it would be in.
 
 local Runs = ...
-local Convert = require('log.convert')
-local Ids = require('log.ids')
+local Convert, Ids = require('log.convert'), require('log.ids')
 local Log = require('log.log')
 local call, byte, match, sub = redis.call, string.byte, string.match, string.sub
 

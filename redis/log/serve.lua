@@ -2,12 +2,9 @@
 -- take one partition each share a scan.
 
 local Serve = ...
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Report = require('lib.report')
-local Lease = require('log.lease')
-local Log = require('log.log')
-local Pop = require('log.pop')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Report, Lease = require('lib.report'), require('log.lease')
+local Log, Pop = require('log.log'), require('log.pop')
 local Wake = require('log.wake')
 local new_list = Lib.new_list
 

@@ -1,14 +1,10 @@
 -- Logs: what acks decided is written.
 
 local Settle = ...
-local Lib = require('lib.lib')
-local Report = require('lib.report')
-local LogAck = require('log.ack')
-local Combine = require('log.combine')
-local Convert = require('log.convert')
-local LogDead = require('log.dead')
-local Lane = require('log.lane')
-local Log = require('log.log')
+local Lib, Report = require('lib.lib'), require('lib.report')
+local LogAck, Combine = require('log.ack'), require('log.combine')
+local Convert, LogDead = require('log.convert'), require('log.dead')
+local Lane, Log = require('log.lane'), require('log.log')
 local Wake = require('log.wake')
 local append_pair, new_list, call = Lib.append_pair, Lib.new_list, redis.call
 local try, gmatch, concat = redis.pcall, string.gmatch, table.concat

@@ -6,8 +6,7 @@
 -- that it creates.
 
 local Start = ...
-local Lib = require('lib.lib')
-local Lane = require('log.lane')
+local Lib, Lane = require('lib.lib'), require('log.lane')
 local Wake = require('log.wake')
 local call, match = redis.call, string.match
 

@@ -1,10 +1,8 @@
 -- Logs: traces, what consumers note of messages.
 
 local Trace = ...
-local Lib = require('lib.lib')
-local Report = require('lib.report')
-local LogDead = require('log.dead')
-local Log = require('log.log')
+local Lib, Report = require('lib.lib'), require('lib.report')
+local LogDead, Log = require('log.dead'), require('log.log')
 local LogRead = require('log.read')
 local call, gmatch, match = redis.call, string.gmatch, string.match
 local sub, concat, table_remove = string.sub, table.concat, table.remove

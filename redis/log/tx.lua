@@ -1,14 +1,10 @@
 -- Logs: leases, and pushes and acks that are done together or not at all.
 
 local Tx = ...
-local Lib = require('lib.lib')
-local Report = require('lib.report')
-local LogAck = require('log.ack')
-local Append = require('log.append')
-local Lane = require('log.lane')
-local Log = require('log.log')
-local LogPush = require('log.push')
-local Settle = require('log.settle')
+local Lib, Report = require('lib.lib'), require('lib.report')
+local LogAck, Append = require('log.ack'), require('log.append')
+local Lane, Log = require('log.lane'), require('log.log')
+local LogPush, Settle = require('log.push'), require('log.settle')
 local Wake = require('log.wake')
 local call, try, gmatch = redis.call, redis.pcall, string.gmatch
 local concat, max, min = table.concat, math.max, math.min

@@ -1,8 +1,7 @@
 -- Logs: wake-up notifications for waiting pops.
 
 local Wake = ...
-local Project = require('lib.project')
-local Log = require('log.log')
+local Project, Log = require('lib.project'), require('log.log')
 local call, sub, floor = redis.call, string.sub, math.floor
 
 Wake.WAITS_BY_NAME, Wake.WAITS_BY_LABEL = 1, 2

@@ -16,20 +16,13 @@
 -- gx:N, with N:0 of a FIFO one.  In gy is how many lines read from it.
 
 local BringBack = ...
-local Fifo = require('fifo.fifo')
-local FifoSend = require('fifo.send')
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Memory = require('lib.memory')
-local Project = require('lib.project')
-local Report = require('lib.report')
-local Catalog = require('pubsub.catalog')
-local Filter = require('pubsub.filter')
-local Publish = require('pubsub.publish')
-local Sub = require('pubsub.sub')
-local Topic = require('pubsub.topic')
-local Keys = require('queue.keys')
-local Limits = require('queue.limits')
+local Fifo, FifoSend = require('fifo.fifo'), require('fifo.send')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Memory, Project = require('lib.memory'), require('lib.project')
+local Report, Catalog = require('lib.report'), require('pubsub.catalog')
+local Filter, Publish = require('pubsub.filter'), require('pubsub.publish')
+local Sub, Topic = require('pubsub.sub'), require('pubsub.topic')
+local Keys, Limits = require('queue.keys'), require('queue.limits')
 local Receive = require('queue.receive')
 local call, try, format = redis.call, redis.pcall, string.format
 local gmatch, match, sub = string.gmatch, string.match, string.sub

@@ -5,10 +5,8 @@
 -- are written with try(), so read-only functions use them without storing them.
 
 local Catalog = ...
-local Lib = require('lib.lib')
-local Page = require('lib.page')
-local Report = require('lib.report')
-local Topic = require('pubsub.topic')
+local Lib, Page = require('lib.lib'), require('lib.page')
+local Report, Topic = require('lib.report'), require('pubsub.topic')
 local call, try, find = redis.call, redis.pcall, string.find
 local format, gmatch, max = string.format, string.gmatch, math.max
 local min = math.min

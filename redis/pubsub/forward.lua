@@ -2,20 +2,13 @@
 -- messages, or dropped; and subscriptions that nobody uses.
 
 local Forward = ...
-local Fifo = require('fifo.fifo')
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Memory = require('lib.memory')
-local Project = require('lib.project')
-local Report = require('lib.report')
-local Catalog = require('pubsub.catalog')
-local Publish = require('pubsub.publish')
-local Sub = require('pubsub.sub')
-local SubCall = require('pubsub.sub_call')
-local Topic = require('pubsub.topic')
-local Hooks = require('queue.hooks')
-local Keys = require('queue.keys')
-local Message = require('queue.message')
+local Fifo, Context = require('fifo.fifo'), require('lib.context')
+local Lib, Memory = require('lib.lib'), require('lib.memory')
+local Project, Report = require('lib.project'), require('lib.report')
+local Catalog, Publish = require('pubsub.catalog'), require('pubsub.publish')
+local Sub, SubCall = require('pubsub.sub'), require('pubsub.sub_call')
+local Topic, Hooks = require('pubsub.topic'), require('queue.hooks')
+local Keys, Message = require('queue.keys'), require('queue.message')
 local Totals = require('queue.totals')
 local call, try, format = redis.call, redis.pcall, string.format
 local match, sub, concat = string.match, string.sub, table.concat

@@ -7,10 +7,8 @@
 -- is accepted: it is removed at the front of its key, once it has no lease.
 
 local Ordering = ...
-local FifoDue = require('fifo.due')
-local Lib = require('lib.lib')
-local Hooks = require('queue.hooks')
-local Key = require('queue.key')
+local FifoDue, Lib = require('fifo.due'), require('lib.lib')
+local Hooks, Key = require('queue.hooks'), require('queue.key')
 local call = redis.call
 
 

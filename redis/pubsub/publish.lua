@@ -6,17 +6,12 @@
 -- topic's log, is the same: "ms-n", by the topic's clock that never goes back.
 
 local Publish = ...
-local FifoSend = require('fifo.send')
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Report = require('lib.report')
+local FifoSend, Context = require('fifo.send'), require('lib.context')
+local Lib, Report = require('lib.lib'), require('lib.report')
 local BringBack = require('pubsub.bring_back')
-local Catalog = require('pubsub.catalog')
-local Filter = require('pubsub.filter')
-local Restore = require('pubsub.restore')
-local Sub = require('pubsub.sub')
-local Topic = require('pubsub.topic')
-local Keys = require('queue.keys')
+local Catalog, Filter = require('pubsub.catalog'), require('pubsub.filter')
+local Restore, Sub = require('pubsub.restore'), require('pubsub.sub')
+local Topic, Keys = require('pubsub.topic'), require('queue.keys')
 local call, try, byte, find = redis.call, redis.pcall, string.byte, string.find
 local gmatch, match, sub = string.gmatch, string.match, string.sub
 local max = math.max

@@ -1,14 +1,10 @@
 -- Pub/Sub: the publish function and its limits.
 
 local PublishCall = ...
-local Coalesce = require('lib.coalesce')
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Memory = require('lib.memory')
-local Report = require('lib.report')
-local Catalog = require('pubsub.catalog')
-local Publish = require('pubsub.publish')
-local Topic = require('pubsub.topic')
+local Coalesce, Context = require('lib.coalesce'), require('lib.context')
+local Lib, Memory = require('lib.lib'), require('lib.memory')
+local Report, Catalog = require('lib.report'), require('pubsub.catalog')
+local Publish, Topic = require('pubsub.publish'), require('pubsub.topic')
 local find, format, match = string.find, string.format, string.match
 local floor = math.floor
 

@@ -1,24 +1,15 @@
 -- Pub/Sub: pull, and what ends a delivery or moves its end.
 
 local Pull = ...
-local Fifo = require('fifo.fifo')
-local Coalesce = require('lib.coalesce')
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Report = require('lib.report')
-local BringBack = require('pubsub.bring_back')
-local Catalog = require('pubsub.catalog')
-local Restore = require('pubsub.restore')
-local Stream = require('pubsub.stream')
-local Sub = require('pubsub.sub')
-local Ack = require('queue.ack')
-local Count = require('queue.count')
-local Dead = require('queue.dead')
-local Hooks = require('queue.hooks')
-local Key = require('queue.key')
-local Keys = require('queue.keys')
-local Limits = require('queue.limits')
-local Receipt = require('queue.receipt')
+local Fifo, Coalesce = require('fifo.fifo'), require('lib.coalesce')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Report, BringBack = require('lib.report'), require('pubsub.bring_back')
+local Catalog, Restore = require('pubsub.catalog'), require('pubsub.restore')
+local Stream, Sub = require('pubsub.stream'), require('pubsub.sub')
+local Ack, Count = require('queue.ack'), require('queue.count')
+local Dead, Hooks = require('queue.dead'), require('queue.hooks')
+local Key, Keys = require('queue.key'), require('queue.keys')
+local Limits, Receipt = require('queue.limits'), require('queue.receipt')
 local Receive = require('queue.receive')
 local call, gmatch, match = redis.call, string.gmatch, string.match
 local sub, concat, table_insert = string.sub, table.concat, table.insert

@@ -2,16 +2,11 @@
 -- in the maintenance schedule.
 
 local Restore = ...
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Project = require('lib.project')
-local Report = require('lib.report')
-local BringBack = require('pubsub.bring_back')
-local Seek = require('pubsub.seek')
-local Sub = require('pubsub.sub')
-local Hooks = require('queue.hooks')
-local Keys = require('queue.keys')
-local Queue = require('queue.queue')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Project, Report = require('lib.project'), require('lib.report')
+local BringBack, Seek = require('pubsub.bring_back'), require('pubsub.seek')
+local Sub, Hooks = require('pubsub.sub'), require('queue.hooks')
+local Keys, Queue = require('queue.keys'), require('queue.queue')
 local call, try, format = redis.call, redis.pcall, string.format
 local match = string.match
 

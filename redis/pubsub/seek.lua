@@ -1,19 +1,13 @@
 -- Pub/Sub: seek.
 
 local Seek = ...
-local FifoDue = require('fifo.due')
-local FifoSend = require('fifo.send')
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Project = require('lib.project')
-local Report = require('lib.report')
+local FifoDue, FifoSend = require('fifo.due'), require('fifo.send')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Project, Report = require('lib.project'), require('lib.report')
 local BringBack = require('pubsub.bring_back')
-local Catalog = require('pubsub.catalog')
-local Pull = require('pubsub.pull')
-local Snapshot = require('pubsub.snapshot')
-local Sub = require('pubsub.sub')
-local Topic = require('pubsub.topic')
-local Keys = require('queue.keys')
+local Catalog, Pull = require('pubsub.catalog'), require('pubsub.pull')
+local Snapshot, Sub = require('pubsub.snapshot'), require('pubsub.sub')
+local Topic, Keys = require('pubsub.topic'), require('queue.keys')
 local Message = require('queue.message')
 local call, find, match = redis.call, string.find, string.match
 local concat, floor, max, min = table.concat, math.floor, math.max, math.min

@@ -3,15 +3,11 @@
 -- queue, in u, g, d and x of N:0.  What is published later comes to gx:N as well.
 
 local Snapshot = ...
-local FifoDue = require('fifo.due')
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Project = require('lib.project')
-local Report = require('lib.report')
-local BringBack = require('pubsub.bring_back')
+local FifoDue, Context = require('fifo.due'), require('lib.context')
+local Lib, Project = require('lib.lib'), require('lib.project')
+local Report, BringBack = require('lib.report'), require('pubsub.bring_back')
 local Catalog = require('pubsub.catalog')
-local SnapshotCopy = require('pubsub.snapshot_copy')
-local Sub = require('pubsub.sub')
+local SnapshotCopy, Sub = require('pubsub.snapshot_copy'), require('pubsub.sub')
 local Topic = require('pubsub.topic')
 local call, gmatch, concat = redis.call, string.gmatch, table.concat
 local max = math.max

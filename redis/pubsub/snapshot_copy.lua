@@ -6,12 +6,9 @@
 -- snapshot to the topic's fan-out list, so no message is missed.
 
 local SnapshotCopy = ...
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Memory = require('lib.memory')
-local Project = require('lib.project')
-local Report = require('lib.report')
-local BringBack = require('pubsub.bring_back')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Memory, Project = require('lib.memory'), require('lib.project')
+local Report, BringBack = require('lib.report'), require('pubsub.bring_back')
 local ReceiveNew = require('queue.receive_new')
 local call, try, format = redis.call, redis.pcall, string.format
 local gmatch, concat, max, min = string.gmatch, table.concat, math.max, math.min

@@ -9,12 +9,9 @@
 -- changed leases the number of messages that one call acked or nacked.
 
 local Stream = ...
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Project = require('lib.project')
-local Report = require('lib.report')
-local Pull = require('pubsub.pull')
-local Receipt = require('queue.receipt')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Project, Report = require('lib.project'), require('lib.report')
+local Pull, Receipt = require('pubsub.pull'), require('queue.receipt')
 local append_pair, call, try = Lib.append_pair, redis.call, redis.pcall
 local concat, floor, min = table.concat, math.floor, math.min
 

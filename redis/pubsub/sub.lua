@@ -3,14 +3,10 @@
 -- and has no root:q:Q.  Its generations are those of queues.
 
 local Sub = ...
-local Lib = require('lib.lib')
-local Project = require('lib.project')
-local Report = require('lib.report')
-local Catalog = require('pubsub.catalog')
-local Restore = require('pubsub.restore')
-local Topic = require('pubsub.topic')
-local Keys = require('queue.keys')
-local Queue = require('queue.queue')
+local Lib, Project = require('lib.lib'), require('lib.project')
+local Report, Catalog = require('lib.report'), require('pubsub.catalog')
+local Restore, Topic = require('pubsub.restore'), require('pubsub.topic')
+local Keys, Queue = require('queue.keys'), require('queue.queue')
 local call, find, sub = redis.call, string.find, string.sub
 local concat, max = table.concat, math.max
 

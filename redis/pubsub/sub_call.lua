@@ -1,20 +1,13 @@
 -- Pub/Sub: subscriptions as resources: create, get, list, update, delete, detach.
 
 local SubCall = ...
-local FifoSend = require('fifo.send')
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Project = require('lib.project')
-local Report = require('lib.report')
-local BringBack = require('pubsub.bring_back')
-local Catalog = require('pubsub.catalog')
-local Filter = require('pubsub.filter')
-local Forward = require('pubsub.forward')
-local Sub = require('pubsub.sub')
-local Topic = require('pubsub.topic')
-local Restricted = require('push.restricted')
-local Subscription = require('push.subscription')
-local Keys = require('queue.keys')
+local FifoSend, Context = require('fifo.send'), require('lib.context')
+local Lib, Project = require('lib.lib'), require('lib.project')
+local Report, BringBack = require('lib.report'), require('pubsub.bring_back')
+local Catalog, Filter = require('pubsub.catalog'), require('pubsub.filter')
+local Forward, Sub = require('pubsub.forward'), require('pubsub.sub')
+local Topic, Restricted = require('pubsub.topic'), require('push.restricted')
+local Subscription, Keys = require('push.subscription'), require('queue.keys')
 local Queue = require('queue.queue')
 local call, find, match = redis.call, string.find, string.match
 local floor = math.floor

@@ -5,16 +5,12 @@
 -- topic's id, like Q, N a snapshot's.
 
 local Topic = ...
-local Context = require('lib.context')
-local Lib = require('lib.lib')
-local Project = require('lib.project')
-local Report = require('lib.report')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Project, Report = require('lib.project'), require('lib.report')
 local BringBack = require('pubsub.bring_back')
-local Catalog = require('pubsub.catalog')
-local Sub = require('pubsub.sub')
+local Catalog, Sub = require('pubsub.catalog'), require('pubsub.sub')
 local Keys = require('queue.keys')
-local call, try, find = redis.call, redis.pcall, string.find
-local max = math.max
+local call, try, find, max = redis.call, redis.pcall, string.find, math.max
 
 function Topic.topics(root)        return root .. ':gt' end
 function Topic.topic(root, t)      return root .. ':gt:' .. t end
