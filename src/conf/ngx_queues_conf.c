@@ -165,7 +165,7 @@ ngx_queues_conf_set_replicas(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
     ngx_queues_conf_main_t *qmcf = conf;
 
     ngx_int_t   n, timeout;
-    ngx_str_t  *value;
+    ngx_str_t  *value, time;
 
     if (qmcf->redis.replicas) {
         return "is duplicate";
@@ -173,7 +173,9 @@ ngx_queues_conf_set_replicas(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 
     value = cf->args->elts;
 
-    n = ngx_atoi(value[1].data, value[1].len);
+    qmcf->redis.replicas_all = (ngx_strcmp(value[1].data, "all") == 0);
+
+    n = qmcf->redis.replicas_all ? 1 : ngx_atoi(value[1].data, value[1].len);
     timeout = ngx_parse_time(&value[2], 0);
 
     /* to WAIT, a timeout of 0 is none */
@@ -184,13 +186,37 @@ ngx_queues_conf_set_replicas(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
         ngx_conf_log_error(NGX_LOG_EMERG, cf, 0,
                            "invalid \"queues_redis_replicas %V %V\": specify a "
                            "replica count from 1 to %d and a timeout, such as "
-                           "\"1 500ms\"",
+                           "\"1 500ms\", or \"all 500ms\" for every replica",
                            &value[1], &value[2], NGX_QUEUES_CONF_REPLICAS);
         return NGX_CONF_ERROR;
     }
 
     qmcf->redis.replicas = n;
     qmcf->redis.replicas_timeout = timeout;
+
+    if (cf->args->nelts == 3) {
+        return NGX_CONF_OK;
+    }
+
+    timeout = NGX_ERROR;
+
+    if (ngx_strncmp(value[3].data, "node_timeout=", 13) == 0) {
+        time.data = value[3].data + 13;
+        time.len = value[3].len - 13;
+
+        timeout = ngx_parse_time(&time, 0);
+    }
+
+    if (timeout == NGX_ERROR || timeout == 0) {
+        ngx_conf_log_error(NGX_LOG_EMERG, cf, 0,
+                           "invalid parameter \"%V\" in "
+                           "\"queues_redis_replicas\": specify the cluster's "
+                           "cluster-node-timeout, such as \"node_timeout=15s\"",
+                           &value[3]);
+        return NGX_CONF_ERROR;
+    }
+
+    qmcf->redis.node_timeout = timeout;
 
     return NGX_CONF_OK;
 }

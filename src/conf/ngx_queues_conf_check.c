@@ -6,6 +6,7 @@
 
 
 #define NGX_QUEUES_CONF_HASH_LEN       8      /* bytes, twice as many digits */
+#define NGX_QUEUES_CONF_NODE_TIMEOUT   15000  /* ms, as in Redis */
 
 
 static ngx_int_t ngx_queues_conf_required(ngx_conf_t *cf,
@@ -101,6 +102,19 @@ ngx_queues_conf_times(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
                       "long for the command timeout of %Mms: use at most half "
                       "of that, or raise \"queues_redis_timeout\"",
                       qmcf->redis.replicas_timeout, qmcf->redis.timeout);
+        return NGX_ERROR;
+    }
+
+    if (qmcf->redis.node_timeout == 0) {
+        qmcf->redis.node_timeout = NGX_QUEUES_CONF_NODE_TIMEOUT;
+
+    } else if (!qmcf->redis.replicas_all
+               || qmcf->redis.mode != NGX_QUEUES_CONF_CLUSTER)
+    {
+        ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
+                      "\"node_timeout\" applies only to "
+                      "\"queues_redis_replicas all\" with "
+                      "\"queues_redis_mode cluster\": remove it");
         return NGX_ERROR;
     }
 

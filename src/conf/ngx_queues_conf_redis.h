@@ -57,6 +57,8 @@ typedef struct {
 
     ngx_uint_t        replicas;         /* that must have a send; 0: off */
     ngx_msec_t        replicas_timeout;
+    ngx_uint_t        replicas_all;     /* replicas is 1, the minimum */
+    ngx_msec_t        node_timeout;     /* the cluster's cluster-node-timeout */
 
     ngx_ssl_t        *ssl;              /* NULL: plain */
     ngx_str_t         tls_name;         /* verified, and sent as SNI; empty:

@@ -91,7 +91,13 @@ our @wrong = (
     ['queues_redis_replicas 1 1s; queues_redis_replicas 1 1s;', 'is duplicate'],
     (map { ["queues_redis_replicas $_;", 'invalid "queues_redis_replicas '
             . "$_\": specify a replica count from 1 to 10 and a timeout" ] }
-        '0 1s', '11 1s', 'x 1s', '-1 1s', '1 0', '1 soon', '1 -1s'),
+        '0 1s', '11 1s', 'x 1s', '-1 1s', '1 0', '1 soon', '1 -1s',
+        'all 0', 'majority 1s'),
+    (map { ["queues_redis_replicas all 1s $_;", "invalid parameter \"$_\""] }
+        qw/15s node_timeout= node_timeout=0 node_timeout=soon/),
+    (map { ["$base $_ node_timeout=5s;", '"node_timeout" applies only to'] }
+        'queues_redis_replicas all 1s',
+        'queues_redis_mode cluster; queues_redis_replicas 1 1s'),
     ["$base queues_redis_replicas 1 6s;",
      '6000ms is too long for the command timeout of 5000ms: use at most half'],
     ["$base queues_redis_replicas 1 2s; queues_redis_timeout 1s;",
