@@ -106,7 +106,7 @@ static ngx_command_t  ngx_queues_commands[] = {
       NULL },
 
     { ngx_string("queues_redis_replicas"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE2,
+      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE23,
       ngx_queues_conf_set_replicas,
       NGX_HTTP_MAIN_CONF_OFFSET,
       0,
