@@ -29,6 +29,18 @@ paths:
         4XX: {$ref: '#/components/responses/Error'}
         default: {$ref: '#/components/responses/Error'}
 
+  /v1/organizations/-/diagnostics:
+    get:
+      operationId: GetDiagnostics
+      summary: Check the Redis setup for risks
+      x-permission: queues.diagnostics
+      responses:
+        '200':
+          description: OK, also while Redis is unavailable
+          content: {application/json: {schema: {$ref: '#/components/schemas/Diagnostics'}}}
+        4XX: {$ref: '#/components/responses/Error'}
+        default: {$ref: '#/components/responses/Error'}
+
   /v1/organizations/{org}/projects/{project}/queues:
     parameters:
       - $ref: '#/components/parameters/org'
@@ -478,6 +490,22 @@ components:
             required: [organization, project]
             properties: {organization: {type: string}, project: {type: string}}
         nextPageToken: {$ref: '#/components/schemas/NextPageToken'}
+
+    Diagnostics:
+      type: object
+      required: [findings]
+      properties:
+        findings:
+          type: array
+          items:
+            type: object
+            required: [check, level, shard, message, fix]
+            properties:
+              check: {type: string}
+              level: {type: string, enum: [error, warn, note, unknown]}
+              shard: {type: [string, 'null'], description: "The primary's address, or null for the whole setup"}
+              message: {type: string}
+              fix: {type: string}
 
     QueueSettings:
       type: object

@@ -53,6 +53,7 @@ static ngx_str_t  ngx_queues_auth_permissions[] = {
     ngx_string("queen.use.transaction"),
     ngx_string("queues.create"),
     ngx_string("queues.delete"),
+    ngx_string("queues.diagnostics"),
     ngx_string("queues.get"),
     ngx_string("queues.list"),
     ngx_string("queues.messages.delete"),
@@ -167,6 +168,7 @@ ngx_queues_auth_lint_key(ngx_queues_auth_place_t *place,
     ngx_uint_t  sqs;
 
     static ngx_str_t  metrics = ngx_string("queues.metrics.read");
+    static ngx_str_t  diagnostics = ngx_string("queues.diagnostics");
     static ngx_str_t  all_projects = ngx_string("*/*");
 
     sqs = (key->secret.len != 0);
@@ -181,11 +183,13 @@ ngx_queues_auth_lint_key(ngx_queues_auth_place_t *place,
 
     rest = key->grant.permissions;
 
-    if (ngx_memn2cmp(rest.data, metrics.data, rest.len, metrics.len) == 0
+    if ((ngx_memn2cmp(rest.data, metrics.data, rest.len, metrics.len) == 0
+         || ngx_memn2cmp(rest.data, diagnostics.data, rest.len, diagnostics.len)
+            == 0)
         && !ngx_queues_base_glob_list(&key->grant.resources, &all_projects))
     {
-        ngx_queues_auth_lint_warn(place, "queues.metrics.read covers all "
-                                  "projects; grant it on the resource *");
+        ngx_queues_auth_lint_warn(place, "%V covers all projects; grant it on "
+                                  "the resource *", &rest);
     }
 
     while (ngx_queues_base_word(&rest, ',', &glob) == NGX_OK) {

@@ -5,6 +5,7 @@
  */
 
 #include "ngx_queues_conf.h"
+#include "ngx_queues_conf_findings.h"
 #include "ngx_queues_conf_tls.h"
 #include "../base/crypto/ngx_queues_base_wipe.h"
 
@@ -112,12 +113,15 @@ ngx_queues_conf_check_redis(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
     if (ngx_queues_conf_redis_merge_url(cf, qmcf) != NGX_OK
         || ngx_queues_conf_redis_password(cf, qmcf) != NGX_OK
         || ngx_queues_conf_redis_tls_options(cf, qmcf) != NGX_OK
-        || ngx_queues_conf_redis_tls(cf, qmcf) != NGX_OK)
+        || ngx_queues_conf_redis_tls(cf, qmcf) != NGX_OK
+        || ngx_queues_conf_check_seeds(cf, &qmcf->redis) != NGX_OK)
     {
         return NGX_ERROR;
     }
 
-    return ngx_queues_conf_check_seeds(cf, &qmcf->redis);
+    ngx_queues_conf_log_findings(cf, &qmcf->redis);
+
+    return NGX_OK;
 }
 
 

@@ -1,28 +1,29 @@
 
-#include <ngx_config.h>
-#include <ngx_core.h>
-#include <ngx_event.h>
+/* An inspection is INFO followed by TIME.  One runs per shard at a time. */
 
 #include "ngx_queues_redis_shard.h"
 #include "ngx_queues_redis_error.h"
-#include "ngx_queues_redis_text.h"
 
 
-/* The interval doubles: changes are most likely soon after a deployment. */
-#define NGX_QUEUES_REDIS_INSPECT_MIN  2000
-#define NGX_QUEUES_REDIS_INSPECT_MAX  60000
+/* ms; a Redis clock that is wrong for a few seconds can expire messages */
+#define NGX_QUEUES_REDIS_INSPECT_FIRST     2000
+#define NGX_QUEUES_REDIS_INSPECT_INTERVAL  5000
+
+#define NGX_QUEUES_REDIS_CLEANUP_MAX       55000
 
 
-static void ngx_queues_redis_inspect_report(ngx_queues_redis_link_t *l,
-    ngx_int_t known, ngx_int_t evicts);
-static void ngx_queues_redis_inspect_mode(void *data,
-    ngx_queues_redis_result_e rc, ngx_queues_redis_reply_t *reply);
 static void ngx_queues_redis_inspect_handler(ngx_event_t *ev);
-static void ngx_queues_redis_inspect_done(void *data,
+static void ngx_queues_redis_inspect_run(ngx_queues_redis_link_t *l,
+    ngx_uint_t info);
+static void ngx_queues_redis_inspect_info(void *data,
     ngx_queues_redis_result_e rc, ngx_queues_redis_reply_t *reply);
-static void ngx_queues_redis_inspect_policy(ngx_queues_redis_link_t *l,
-    ngx_str_t *info);
-static ngx_uint_t ngx_queues_redis_inspect_has_headroom(ngx_str_t *info);
+static void ngx_queues_redis_inspect_time(void *data,
+    ngx_queues_redis_result_e rc, ngx_queues_redis_reply_t *reply);
+static void ngx_queues_redis_inspect_cleanup(ngx_queues_redis_link_t *l);
+
+
+/* the latest ticket; an inspection serves those taken before its start */
+static ngx_uint_t  ngx_queues_redis_inspect_tickets = 1;
 
 
 void
@@ -32,7 +33,16 @@ ngx_queues_redis_inspect_start(ngx_queues_redis_link_t *l)
 
     inspect = &l->shard->inspect;
 
-    inspect->interval = NGX_QUEUES_REDIS_INSPECT_MIN;
+    /* this may be another server than before, so its findings are new */
+
+    inspect->failed &= ~NGX_QUEUES_REDIS_INSPECTED;
+    inspect->unknown = NGX_QUEUES_REDIS_INSPECTED;
+
+    inspect->delayed_fsyncs = NGX_ERROR;
+    inspect->offset = 0;
+    inspect->offset_at = ngx_current_msec;
+    inspect->due_offset = 0;
+    inspect->cleanup_age = NGX_QUEUES_REDIS_INSPECT_FIRST;
 
     inspect->timer.handler = ngx_queues_redis_inspect_handler;
     inspect->timer.data = l;
@@ -41,61 +51,61 @@ ngx_queues_redis_inspect_start(ngx_queues_redis_link_t *l)
 
     l->no_cleanup = 0;
 
-    ngx_queues_redis_inspect_handler(&inspect->timer);
+    ngx_add_timer(&inspect->timer, NGX_QUEUES_REDIS_INSPECT_FIRST);
+
+    ngx_queues_redis_inspect_run(l, 1);
 }
 
 
 void
 ngx_queues_redis_inspect_stop(ngx_queues_redis_link_t *l)
 {
-    if (l->shard->inspect.timer.timer_set) {
-        ngx_del_timer(&l->shard->inspect.timer);
-    }
-
-    ngx_queues_redis_inspect_report(l, 0, 0);
-}
-
-
-static void
-ngx_queues_redis_inspect_report(ngx_queues_redis_link_t *l, ngx_int_t known,
-    ngx_int_t evicts)
-{
     ngx_queues_redis_inspect_t  *inspect;
 
     inspect = &l->shard->inspect;
 
-    ngx_queues_stat_gauge(NGX_QUEUES_STAT_POLICY_KNOWN, known - inspect->known);
-    ngx_queues_stat_gauge(NGX_QUEUES_STAT_POLICY_EVICTS,
-                          evicts - inspect->evicts);
+    if (inspect->timer.timer_set) {
+        ngx_del_timer(&inspect->timer);
+    }
 
-    inspect->known = known;
-    inspect->evicts = evicts;
+    inspect->running = 0;
+    inspect->responded = 0;
 }
 
 
-/* A cluster with one shard sends no MOVED that would reveal the wrong mode. */
-
-static void
-ngx_queues_redis_inspect_mode(void *data, ngx_queues_redis_result_e rc,
-    ngx_queues_redis_reply_t *reply)
+ngx_uint_t
+ngx_queues_redis_inspect_ticket(void)
 {
-    ngx_queues_redis_link_t *l = data;
+    return ++ngx_queues_redis_inspect_tickets;
+}
 
-    ngx_str_t  enabled;
 
-    if (reply == NULL) {
-        return;
+ngx_int_t
+ngx_queues_redis_inspect_poll(ngx_uint_t ticket)
+{
+    ngx_int_t                  rc;
+    ngx_queues_redis_shard_t  *shard;
+
+    rc = ngx_queues_redis_inspect_map_incomplete() ? NGX_AGAIN : NGX_OK;
+
+    for (shard = ngx_queues_redis_inspect_next(NULL);
+         shard;
+         shard = ngx_queues_redis_inspect_next(shard))
+    {
+        if (shard->inspect.responded >= ticket) {
+            continue;
+        }
+
+        if (!shard->commands.link->failed) {
+            ngx_queues_redis_inspect_run(shard->commands.link, 1);
+            rc = NGX_AGAIN;
+
+        } else if (rc == NGX_OK) {
+            rc = NGX_DECLINED;
+        }
     }
 
-    enabled = ngx_queues_redis_text_field(&reply->str, "cluster_enabled:", CR);
-
-    if (ngx_queues_redis_text_is(&enabled, "1")) {
-        ngx_log_error(NGX_LOG_WARN, &l->log, 0,
-                      "Redis is a cluster node; set "
-                      "\"queues_redis_mode cluster\"");
-    }
-
-    ngx_queues_redis_reply_free(reply);
+    return rc;
 }
 
 
@@ -104,66 +114,87 @@ ngx_queues_redis_inspect_handler(ngx_event_t *ev)
 {
     ngx_queues_redis_link_t *l = ev->data;
 
-    ngx_queues_redis_inspect_t  *inspect;
+    uint32_t  denied;
 
-    /* managed services often block CONFIG GET */
+    ngx_add_timer(ev, NGX_QUEUES_REDIS_INSPECT_INTERVAL);
 
-    static ngx_str_t  args[] = { ngx_string("INFO"), ngx_string("memory") };
+    /* repeating a denied command would fill the ACL log */
 
-    inspect = &l->shard->inspect;
+    denied = l->shard->inspect.failed
+             & ngx_queues_check_bit(NGX_QUEUES_CHECK_NO_INFO);
 
-    ngx_add_timer(ev, inspect->interval);
-
-    inspect->interval = ngx_min(inspect->interval * 2,
-                                NGX_QUEUES_REDIS_INSPECT_MAX);
-
-    (void) ngx_queues_redis_link_query(l, args, 2,
-                                       ngx_queues_redis_inspect_done);
+    ngx_queues_redis_inspect_run(l, !denied);
 }
 
 
 static void
-ngx_queues_redis_inspect_done(void *data, ngx_queues_redis_result_e rc,
+ngx_queues_redis_inspect_run(ngx_queues_redis_link_t *l, ngx_uint_t info)
+{
+    ngx_queues_redis_inspect_t  *inspect;
+
+    /* managed services often block CONFIG GET */
+
+    static ngx_str_t  info_args[] = {
+        ngx_string("INFO"), ngx_string("memory"), ngx_string("persistence"),
+        ngx_string("stats"), ngx_string("replication"), ngx_string("cluster")
+    };
+
+    static ngx_str_t  time_args[] = { ngx_string("TIME") };
+
+    inspect = &l->shard->inspect;
+
+    if (inspect->running) {
+        return;
+    }
+
+    if (info
+        && ngx_queues_redis_link_query(l, info_args,
+                                       sizeof(info_args) / sizeof(ngx_str_t),
+                                       ngx_queues_redis_inspect_info)
+           != NGX_OK)
+    {
+        return;
+    }
+
+    if (ngx_queues_redis_link_query(l, time_args, 1,
+                                    ngx_queues_redis_inspect_time)
+        == NGX_OK)
+    {
+        inspect->running = info ? ngx_queues_redis_inspect_tickets
+                                : ngx_max(inspect->responded, 1);
+        inspect->started = ngx_time();
+    }
+}
+
+
+static void
+ngx_queues_redis_inspect_info(void *data, ngx_queues_redis_result_e rc,
     ngx_queues_redis_reply_t *reply)
 {
     ngx_queues_redis_link_t *l = data;
 
-    static ngx_str_t  args[] = { ngx_string("INFO"), ngx_string("cluster") };
+    ngx_queues_redis_inspect_t  *inspect;
 
     if (reply == NULL) {
         return;
     }
 
+    inspect = &l->shard->inspect;
+
+    inspect->unknown |= NGX_QUEUES_REDIS_INSPECTED
+                        & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_CLOCK);
+
+    ngx_queues_redis_risks_slots(l->shard);
+
     if (reply->type == NGX_QUEUES_REDIS_STRING) {
-
-        if (!l->shard->inspect.known && ngx_queues_redis_mode_is(STANDALONE)) {
-            (void) ngx_queues_redis_link_query(l, args, 2,
-                                               ngx_queues_redis_inspect_mode);
-        }
-
-        ngx_queues_redis_inspect_policy(l, &reply->str);
-
-        /*
-         * After a restart of Redis, other nodes need time to reconnect.  A node
-         * that returns later loads its library again, which needs free memory.
-         */
-
-        if (ngx_current_msec - l->since >= NGX_QUEUES_REDIS_INSPECT_MIN
-            && ngx_queues_redis_inspect_has_headroom(&reply->str))
-        {
-            ngx_queues_redis_cleanup_start(l);
-        }
+        ngx_queues_redis_finding_set(l->shard, NGX_QUEUES_CHECK_NO_INFO, 0, "");
+        ngx_queues_redis_risks_info(l->shard, &reply->str);
+        ngx_queues_redis_inspect_cleanup(l);
 
     } else if (rc != NGX_QUEUES_REDIS_OK
                && ngx_queues_redis_error_unavailable(&reply->str))
     {
-        ngx_log_error(NGX_LOG_WARN, &l->log, 0,
-                      "INFO is unavailable, so large writes can exceed "
-                      "maxmemory, maxmemory-policy is not checked and unused "
-                      "function libraries are not removed; allow INFO and "
-                      "reload nginx");
-
-        ngx_queues_redis_inspect_stop(l);
+        ngx_queues_redis_finding_set(l->shard, NGX_QUEUES_CHECK_NO_INFO, 1, "");
     }
 
     ngx_queues_redis_reply_free(reply);
@@ -171,42 +202,57 @@ ngx_queues_redis_inspect_done(void *data, ngx_queues_redis_result_e rc,
 
 
 static void
-ngx_queues_redis_inspect_policy(ngx_queues_redis_link_t *l, ngx_str_t *info)
+ngx_queues_redis_inspect_time(void *data, ngx_queues_redis_result_e rc,
+    ngx_queues_redis_reply_t *reply)
 {
-    ngx_str_t  policy;
-    ngx_int_t  evicts;
+    ngx_queues_redis_link_t *l = data;
 
-    policy = ngx_queues_redis_text_field(info, "\nmaxmemory_policy:", CR);
-    evicts = policy.len && !ngx_queues_redis_text_is(&policy, "noeviction");
+    ngx_queues_redis_inspect_t  *inspect;
 
-    if (evicts && !l->shard->inspect.evicts) {
-        ngx_log_error(NGX_LOG_WARN, &l->log, 0,
-                      "maxmemory-policy is \"%V\": a full Redis will evict "
-                      "keys, which loses or duplicates messages; set "
-                      "maxmemory-policy to \"noeviction\"", &policy);
+    if (reply == NULL) {
+        return;
     }
 
-    ngx_queues_redis_inspect_report(l, policy.len != 0, evicts);
+    inspect = &l->shard->inspect;
+
+    inspect->responded = inspect->running;
+    inspect->running = 0;
+    inspect->busy = (rc == NGX_QUEUES_REDIS_BUSY);
+    inspect->unknown |= ngx_queues_check_bit(NGX_QUEUES_CHECK_CLOCK);
+
+    if (reply->type == NGX_QUEUES_REDIS_ARRAY && reply->nelts) {
+        ngx_queues_redis_risks_time(l->shard, &reply->elts[0].str);
+    }
+
+    ngx_queues_redis_reply_free(reply);
 }
 
 
-/* whether at least a tenth of maxmemory is free */
+/*
+ * After a restart of Redis, other nodes need time to reconnect.  A node that
+ * returns later loads its library again, so a tenth of maxmemory must be free.
+ * The interval doubles: libraries are most likely unused after a deployment.
+ */
 
-static ngx_uint_t
-ngx_queues_redis_inspect_has_headroom(ngx_str_t *info)
+static void
+ngx_queues_redis_inspect_cleanup(ngx_queues_redis_link_t *l)
 {
-    off_t      used, limit;
-    ngx_str_t  value;
+    off_t                        max;
+    ngx_msec_t                   age;
+    ngx_queues_redis_inspect_t  *inspect;
 
-    value = ngx_queues_redis_text_field(info, "\nused_memory:", CR);
-    used = ngx_atoof(value.data, value.len);
+    inspect = &l->shard->inspect;
+    age = ngx_current_msec - l->since;
+    max = inspect->max_memory;
 
-    value = ngx_queues_redis_text_field(info, "\nmaxmemory:", CR);
-    limit = ngx_atoof(value.data, value.len);
-
-    if (used == NGX_ERROR || limit == NGX_ERROR) {
-        return 0;
+    if (age < inspect->cleanup_age
+        || !ngx_queues_redis_memory_known(inspect)
+        || (max && inspect->used_memory > max - max / 10))
+    {
+        return;
     }
 
-    return limit == 0 || used <= limit - limit / 10;
+    inspect->cleanup_age = age + ngx_min(age, NGX_QUEUES_REDIS_CLEANUP_MAX);
+
+    ngx_queues_redis_cleanup_start(l);
 }

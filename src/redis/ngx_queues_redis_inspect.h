@@ -9,13 +9,48 @@
 
 
 #include "ngx_queues_redis_link.h"
+#include "ngx_queues_redis_findings.h"
+
+
+#define NGX_QUEUES_REDIS_EVIDENCE_MAX  128
+
+/* the checks that inspections set; the others outlive a connection */
+#define NGX_QUEUES_REDIS_INSPECTED                                            \
+    ((ngx_queues_check_bit(NGX_QUEUES_CHECK_NOT_CHECKED) - 1)                 \
+     & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_UNAVAILABLE)                    \
+     & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_NO_REPLICA_WAIT)                \
+     & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_FENCING_OFF))
+
+#define ngx_queues_redis_memory_known(inspect)                                \
+    !((inspect)->unknown & ngx_queues_check_bit(NGX_QUEUES_CHECK_MEMORY_HIGH))
 
 
 typedef struct {
     ngx_event_t                timer;
-    ngx_msec_t                 interval;
-    ngx_int_t                  known;       /* maxmemory-policy was read */
-    ngx_int_t                  evicts;
+    time_t                     started;
+
+    /* tickets of the current and the last finished inspection; 0: none */
+    ngx_uint_t                 running;
+    ngx_uint_t                 responded;
+    ngx_uint_t                 busy;        /* its reply was BUSY */
+
+    uint32_t                   failed;      /* sets of checks */
+    uint32_t                   unknown;     /* overrides failed */
+    u_char                     evidence[NGX_QUEUES_NCHECKS]
+                                       [NGX_QUEUES_REDIS_EVIDENCE_MAX];
+
+    off_t                      used_memory;
+    off_t                      max_memory;
+
+    off_t                      delayed_fsyncs;
+    ngx_msec_t                 delayed_at;  /* when that counter last rose */
+
+    /* the last two samples of the primary's replication offset */
+    off_t                      due_offset;
+    off_t                      offset;
+    ngx_msec_t                 offset_at;
+
+    ngx_msec_t                 cleanup_age; /* of the connection, when due */
 } ngx_queues_redis_inspect_t;
 
 
@@ -37,6 +72,25 @@ typedef struct {
 /* Called when the connection becomes ready, and when it is lost. */
 void ngx_queues_redis_inspect_start(ngx_queues_redis_link_t *l);
 void ngx_queues_redis_inspect_stop(ngx_queues_redis_link_t *l);
+
+/*
+ * _findings.c: raises the shard's finding if the check has failed, and clears
+ * it otherwise.  A new finding is logged.  The format, which may be empty,
+ * gives the evidence that precedes the check's message.
+ */
+void ngx_queues_redis_finding_set(ngx_queues_redis_shard_t *shard,
+    ngx_queues_check_e check, ngx_uint_t failed, const char *fmt, ...);
+
+ngx_queues_redis_shard_t *ngx_queues_redis_inspect_next(
+    ngx_queues_redis_shard_t *shard);
+ngx_uint_t ngx_queues_redis_inspect_map_incomplete(void);
+
+/* _risks.c: the checks of INFO, of TIME and of the slot map */
+void ngx_queues_redis_risks_info(ngx_queues_redis_shard_t *shard,
+    ngx_str_t *info);
+void ngx_queues_redis_risks_time(ngx_queues_redis_shard_t *shard,
+    ngx_str_t *seconds);
+void ngx_queues_redis_risks_slots(ngx_queues_redis_shard_t *shard);
 
 /* Removes a function library of another version if no node uses it. */
 void ngx_queues_redis_cleanup_start(ngx_queues_redis_link_t *l);

@@ -42,8 +42,6 @@ typedef enum {
     NGX_QUEUES_STAT_LINK_SENDS,
     NGX_QUEUES_STAT_LINK_HINTS,
     NGX_QUEUES_STAT_LINK_DISCOVERY,
-    NGX_QUEUES_STAT_POLICY_KNOWN,        /* shards with a known policy */
-    NGX_QUEUES_STAT_POLICY_EVICTS,       /* those without "noeviction" */
     NGX_QUEUES_STAT_NGAUGES
 } ngx_queues_stat_gauge_e;
 

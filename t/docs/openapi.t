@@ -100,7 +100,7 @@ for my $kind (qw/standard fifo/) {
     call(GET => $_) for $subscription, "$project/subscriptions?queue=$kind",
         "$project/queues?prefix=$kind&pageSize=1", "$project/queues?view=full",
         "$dead/messages?pageToken=$page->{nextPageToken}", "$dead/messages/$id",
-        '/v1/organizations/-/projects';
+        '/v1/organizations/-/projects', '/v1/organizations/-/diagnostics';
     call(DELETE => "$dead/messages/$id") for 1, 2;
     call(POST => "$dead/redrive", $_) for { messageIds => [$id] }, {};
     call(POST => "$queue/purge");

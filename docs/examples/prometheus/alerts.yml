@@ -50,6 +50,33 @@ groups:
           summary: "The Redis of {{ $labels.instance }} may evict keys"
           description: "A full Redis will lose or duplicate messages. Set maxmemory-policy to noeviction."
 
+      - alert: QueuesRedisDiskFailing
+        expr: queues_redis_risk{check="disk_error"} == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: "The Redis of {{ $labels.instance }} cannot write to its disk"
+          description: "Redis may reject writes, and a crash loses messages. Check the disk and the Redis log."
+
+      # Every other check, except the notes and those with a rule of their own.
+      - alert: QueuesRedisRisk
+        expr: queues_redis_risk{check!~"disk_error|eviction|partial_wait|min_replicas"} == 1
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The Redis of {{ $labels.instance }} fails the check {{ $labels.check }}"
+          description: "Run 'queuectl doctor' for the fix, or accept the risk with queues_redis_accept."
+
+      - alert: QueuesRedisMemoryFull
+        expr: max by (shard) (queues_redis_memory_used_bytes / (queues_redis_memory_max_bytes > 0)) > 0.95
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Redis {{ $labels.shard }} uses {{ $value | humanizePercentage }} of maxmemory"
+          description: "A full Redis rejects all sends. Drain or purge queues, or raise maxmemory."
+
       - alert: QueuesRedisDataDamaged
         expr: increase(queues_redis_damage_total[10m]) > 0
         labels:

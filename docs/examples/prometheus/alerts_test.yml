@@ -143,6 +143,50 @@ tests:
               summary: Workers of a lack a connection to Redis (hints)
               description: Without the commands or sends connection, requests get 503. Without the hints connection, long polls see new messages late.
 
+  - name: Redis checks fail
+    interval: 1m
+    input_series:
+      - series: queues_redis_risk{instance="a", check="disk_error"}
+        values: 1x5
+      - series: queues_redis_risk{instance="a", check="no_aof"}
+        values: 1x5
+      - series: queues_redis_risk{instance="a", check="partial_wait"}
+        values: 1x5
+      - series: queues_redis_risk{instance="a", check="clock"}
+        values: 0x5
+      - series: queues_redis_memory_used_bytes{instance="a", shard="full:6379"}
+        values: 97x5
+      - series: queues_redis_memory_max_bytes{instance="a", shard="full:6379"}
+        values: 100x5
+      - series: queues_redis_memory_used_bytes{instance="a", shard="unlimited:6379"}
+        values: 97x5
+      - series: queues_redis_memory_max_bytes{instance="a", shard="unlimited:6379"}
+        values: 0x5
+    alert_rule_test:
+      - alertname: QueuesRedisDiskFailing
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: a, check: disk_error }
+            exp_annotations:
+              summary: The Redis of a cannot write to its disk
+              description: Redis may reject writes, and a crash loses messages. Check the disk and the Redis log.
+      - alertname: QueuesRedisRisk
+        eval_time: 1m
+      - alertname: QueuesRedisRisk
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a, check: no_aof }
+            exp_annotations:
+              summary: The Redis of a fails the check no_aof
+              description: Run 'queuectl doctor' for the fix, or accept the risk with queues_redis_accept.
+      - alertname: QueuesRedisMemoryFull
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { severity: critical, shard: "full:6379" }
+            exp_annotations:
+              summary: Redis full:6379 uses 97% of maxmemory
+              description: A full Redis rejects all sends. Drain or purge queues, or raise maxmemory.
+
   - name: Redis is slow
     interval: 1m
     input_series:

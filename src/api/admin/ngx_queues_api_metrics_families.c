@@ -94,6 +94,17 @@ const ngx_queues_api_family_t
         { ngx_string("queues_redis_eviction_enabled"), ngx_string("gauge"),
           ngx_string("1 if the maxmemory-policy of Redis is not noeviction. "
                      "Absent if the policy is unknown.") },
+    [NGX_QUEUES_API_REDIS_RISK] =
+        { ngx_string("queues_redis_risk"), ngx_string("gauge"),
+          ngx_string("1 if the check of the Redis setup fails. Absent if its "
+                     "result is unknown or the risk is accepted.") },
+    [NGX_QUEUES_API_REDIS_MEMORY_USED] =
+        { ngx_string("queues_redis_memory_used_bytes"), ngx_string("gauge"),
+          ngx_string("The used_memory of the shard's primary.") },
+    [NGX_QUEUES_API_REDIS_MEMORY_MAX] =
+        { ngx_string("queues_redis_memory_max_bytes"), ngx_string("gauge"),
+          ngx_string("The maxmemory of the shard's primary; 0 means no "
+                     "limit.") },
     [NGX_QUEUES_API_REDIS_DAMAGE] =
         { ngx_string("queues_redis_damage_total"), ngx_string("counter"),
           ngx_string("Redis calls that skipped or repaired damaged data.") },

@@ -6,6 +6,7 @@
 
 #include "ngx_queues_api_metrics.h"
 #include "../../base/ngx_queues_base_version.h"
+#include "../../redis/ngx_queues_redis_findings.h"
 #include "../../redis/ngx_queues_redis_status.h"
 
 
@@ -34,6 +35,10 @@ static void ngx_queues_api_node_redis(ngx_queues_api_t *api,
     ngx_queues_api_samples_t *s);
 static void ngx_queues_api_node_shard(void *data, ngx_str_t *shard,
     const ngx_str_t *kind, ngx_uint_t ready);
+static void ngx_queues_api_node_risks(ngx_queues_api_t *api,
+    ngx_queues_api_samples_t *s);
+static void ngx_queues_api_node_memory(void *data, ngx_str_t *shard, off_t used,
+    off_t max);
 static void ngx_queues_api_node_zone(ngx_queues_api_t *api,
     ngx_queues_api_samples_t *s);
 
@@ -67,6 +72,7 @@ ngx_queues_api_metrics_node(ngx_queues_api_t *api,
     ngx_queues_api_node_messages(c, samples);
     ngx_queues_api_node_push(c, gauges, samples);
     ngx_queues_api_node_redis(api, c, gauges, samples);
+    ngx_queues_api_node_risks(api, samples);
     ngx_queues_api_node_zone(api, samples);
 }
 
@@ -273,11 +279,6 @@ ngx_queues_api_node_redis(ngx_queues_api_t *api,
                           c->retried);
     ngx_queues_api_sample(&s[NGX_QUEUES_API_REDIS_DAMAGE], NULL, NULL, 0,
                           c->damage);
-
-    if (gauges[NGX_QUEUES_STAT_POLICY_KNOWN]) {
-        ngx_queues_api_sample(&s[NGX_QUEUES_API_REDIS_EVICTION], NULL, NULL, 0,
-                              gauges[NGX_QUEUES_STAT_POLICY_EVICTS] != 0);
-    }
 }
 
 
@@ -294,6 +295,56 @@ ngx_queues_api_node_shard(void *data, ngx_str_t *shard, const ngx_str_t *kind,
     labels[1].value = *kind;
 
     ngx_queues_api_sample(data, NULL, labels, 2, ready);
+}
+
+
+static void
+ngx_queues_api_node_risks(ngx_queues_api_t *api, ngx_queues_api_samples_t *s)
+{
+    ngx_int_t               risk;
+    ngx_uint_t              check;
+    ngx_queues_api_label_t  label;
+
+    label.name = "check";
+
+    for (check = 0; check < NGX_QUEUES_NCHECKS; check++) {
+        risk = ngx_queues_redis_risk(check);
+
+        if (risk == NGX_DECLINED) {
+            continue;
+        }
+
+        if (check == NGX_QUEUES_CHECK_EVICTION) {
+            ngx_queues_api_sample(&s[NGX_QUEUES_API_REDIS_EVICTION], NULL, NULL,
+                                  0, risk);
+        }
+
+        if (!ngx_queues_check_accepted(&api->qmcf->redis, check)) {
+            label.value = ngx_queues_checks[check].name;
+
+            ngx_queues_api_sample(&s[NGX_QUEUES_API_REDIS_RISK], NULL, &label,
+                                  1, risk);
+        }
+    }
+
+    ngx_queues_redis_visit_memory(ngx_queues_api_node_memory, s);
+}
+
+
+static void
+ngx_queues_api_node_memory(void *data, ngx_str_t *shard, off_t used, off_t max)
+{
+    ngx_queues_api_samples_t *s = data;
+
+    ngx_queues_api_label_t  label;
+
+    label.name = "shard";
+    label.value = *shard;
+
+    ngx_queues_api_sample(&s[NGX_QUEUES_API_REDIS_MEMORY_USED], NULL, &label, 1,
+                          used);
+    ngx_queues_api_sample(&s[NGX_QUEUES_API_REDIS_MEMORY_MAX], NULL, &label, 1,
+                          max);
 }
 
 

@@ -367,6 +367,15 @@ const ngx_queues_api_route_t  ngx_queues_api_queues_routes[] = {
       0,
       ngx_queues_api_projects },
 
+    { NGX_HTTP_GET,
+      ngx_string("/v1/organizations/-/diagnostics"),
+      ngx_string("GetDiagnostics"),
+      NGX_QUEUES_CONF_CONTROL,
+      ngx_string("queues.diagnostics"),
+      NGX_QUEUES_API_NO_BODY,
+      0,
+      ngx_queues_api_diagnostics },
+
     ngx_queues_api_null_route
 };
 

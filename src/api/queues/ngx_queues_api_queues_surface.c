@@ -107,6 +107,19 @@ ngx_queues_api_queues_names(ngx_queues_api_t *api, ngx_queues_conf_loc_t *qlcf)
     ngx_str_t               *names;
     ngx_queues_http_note_t  *note;
 
+    if (api->route->start == ngx_queues_api_diagnostics) {
+
+        /* as for metrics, the credential must cover all projects */
+
+        ngx_str_set(&api->project, "*");
+        ngx_str_set(&api->queue, "*");
+        ngx_str_set(&api->ref, "n*");
+
+        api->limits = NULL;
+
+        return NGX_OK;
+    }
+
     note = api->op->note;
     names = note->names;
 

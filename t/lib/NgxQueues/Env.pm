@@ -42,6 +42,7 @@ use warnings;
 
 use Digest::SHA 'sha256_hex';
 
+use NgxQueues::Findings ();
 use NgxQueues::Process qw/free_port temp_dir spurt sanitizer_env
                           sanitizer_reports/;
 use NgxQueues::RedisTopology;
@@ -105,7 +106,8 @@ sub import {
 
         # a machine that runs many tests may be slow to connect
 
-        $env{REDIS} = $redis->directives . 'queues_redis_connect_timeout 10s;';
+        $env{REDIS} = $redis->directives . 'queues_redis_connect_timeout 10s;'
+                      . NgxQueues::Findings::accept_directive();
         $queues .= " $env{REDIS}";
     }
 

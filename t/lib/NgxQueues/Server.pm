@@ -27,6 +27,7 @@ package NgxQueues::Server;
 #                      the TLS listener
 #     connections      worker_connections: 4096
 #     module           the path of another build of the module
+#     accept           the risks in queues_redis_accept: those of a test Redis
 #     log_level        info
 #     start            0: do not start yet
 #
@@ -41,6 +42,7 @@ use IO::Socket::INET;
 use Test::More ();
 
 use NgxQueues::Client;
+use NgxQueues::Findings ();
 use NgxQueues::Process qw/spawn gone reap free_port temp_dir spurt slurp
                           children sanitizer_env sanitizer_reports/;
 use NgxQueues::RedisTopology;
@@ -149,6 +151,11 @@ sub configure {
         $queues = "queues_secret_file $self->{secret_file};\n"
                   . "queues_api_keys $self->{keys_file};\n";
         $queues .= $self->{redis}->directives if $self->{redis};
+
+        # released modules lack the directive
+
+        $queues .= NgxQueues::Findings::accept_directive($self->{accept})
+            if $module ? $module eq ($ENV{NGX_QUEUES_MODULE} // '') : 1;
 
         # a machine that runs many tests may be slow to connect
 

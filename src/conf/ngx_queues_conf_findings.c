@@ -1,0 +1,217 @@
+
+#include "ngx_queues_conf.h"
+#include "ngx_queues_conf_findings.h"
+
+
+/* t/redis/findings.t compares this table with the docs and the alert rules */
+
+const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
+
+    [NGX_QUEUES_CHECK_UNAVAILABLE] = {
+        ngx_string("unavailable"), NGX_QUEUES_LEVEL_ERROR,
+        "Redis is unavailable, so requests for its projects get 503",
+        "look for the cause in the error logs of nginx and Redis" },
+
+    [NGX_QUEUES_CHECK_DISK_ERROR] = {
+        ngx_string("disk_error"), NGX_QUEUES_LEVEL_ERROR,
+        "Redis cannot write to its disk, so it may reject writes, and a "
+        "crash loses messages",
+        "free disk space or repair the disk; the Redis log names the cause" },
+
+    [NGX_QUEUES_CHECK_SLOW_DISK] = {
+        ngx_string("slow_disk"), NGX_QUEUES_LEVEL_ERROR,
+        "the disk does not keep up, so a machine crash can lose more than "
+        "the last second of sends",
+        "move the AOF to a faster disk, or reduce other I/O" },
+
+    [NGX_QUEUES_CHECK_NO_AOF] = {
+        ngx_string("no_aof"), NGX_QUEUES_LEVEL_WARN,
+        "a Redis crash loses all messages since the last snapshot",
+        "run \"CONFIG SET appendonly yes\", then \"CONFIG REWRITE\"; do not "
+        "just edit redis.conf and restart, because Redis then starts empty" },
+
+    [NGX_QUEUES_CHECK_NO_MAXMEMORY] = {
+        ngx_string("no_maxmemory"), NGX_QUEUES_LEVEL_WARN,
+        "a backlog can exhaust the machine's memory, and large writes are "
+        "not checked",
+        "run \"CONFIG SET maxmemory SIZE\" with about half of the RAM, then "
+        "\"CONFIG REWRITE\"" },
+
+    [NGX_QUEUES_CHECK_MEMORY_HIGH] = {
+        ngx_string("memory_high"), NGX_QUEUES_LEVEL_WARN,
+        "a full Redis rejects the sends of all its projects",
+        "drain or purge queues, or raise maxmemory" },
+
+    [NGX_QUEUES_CHECK_EVICTION] = {
+        ngx_string("eviction"), NGX_QUEUES_LEVEL_WARN,
+        "a full Redis will evict keys, which loses or duplicates messages",
+        "set maxmemory-policy to \"noeviction\"" },
+
+    [NGX_QUEUES_CHECK_EVICTED_KEYS] = {
+        ngx_string("evicted_keys"), NGX_QUEUES_LEVEL_WARN,
+        "messages may have been lost or duplicated",
+        "stop the eviction, check your queues, then run \"CONFIG "
+        "RESETSTAT\" to clear this finding" },
+
+    [NGX_QUEUES_CHECK_NO_REPLICA_WAIT] = {
+        ngx_string("no_replica_wait"), NGX_QUEUES_LEVEL_WARN,
+        "\"queues_redis_replicas\" is not set, so a failover loses the "
+        "sends that were not yet replicated",
+        "add \"queues_redis_replicas all 500ms;\" and run two replicas per "
+        "primary" },
+
+    [NGX_QUEUES_CHECK_FEW_REPLICAS] = {
+        ngx_string("few_replicas"), NGX_QUEUES_LEVEL_WARN,
+        "no replica is spare, so sends get 503 while one is down",
+        "restart the missing replica, or add one" },
+
+    [NGX_QUEUES_CHECK_REPLICA_LAG] = {
+        ngx_string("replica_lag"), NGX_QUEUES_LEVEL_WARN,
+        "a failover to it loses messages, and sends that wait for it get "
+        "503",
+        "check the replica's log, load and network" },
+
+    [NGX_QUEUES_CHECK_FENCING_OFF] = {
+        ngx_string("fencing_off"), NGX_QUEUES_LEVEL_WARN,
+        "fencing is off, so during a network partition this node can keep "
+        "using a replaced primary",
+        "allow the command in the ACL, and reload nginx" },
+
+    [NGX_QUEUES_CHECK_CLOCK] = {
+        ngx_string("clock"), NGX_QUEUES_LEVEL_WARN,
+        "messages can expire early or stay delayed, and endpoints can "
+        "reject webhook signatures",
+        "synchronize the clocks of both machines with NTP" },
+
+    [NGX_QUEUES_CHECK_GLOBAL_KEYS] = {
+        ngx_string("global_keys"), NGX_QUEUES_LEVEL_WARN,
+        "slots 297 and 9570 are on one shard, so its outage also affects "
+        "the metrics and webhooks of other shards",
+        "move one of the two slots to another shard" },
+
+    [NGX_QUEUES_CHECK_WRONG_MODE] = {
+        ngx_string("wrong_mode"), NGX_QUEUES_LEVEL_WARN,
+        "Redis is a cluster node",
+        "set \"queues_redis_mode cluster\"" },
+
+    [NGX_QUEUES_CHECK_NO_INFO] = {
+        ngx_string("no_info"), NGX_QUEUES_LEVEL_WARN,
+        "INFO is unavailable, so large writes can exceed maxmemory, Redis "
+        "settings are not checked and unused function libraries are not "
+        "removed",
+        "allow INFO and reload nginx" },
+
+    [NGX_QUEUES_CHECK_PARTIAL_WAIT] = {
+        ngx_string("partial_wait"), NGX_QUEUES_LEVEL_NOTE,
+        "a replica that is isolated with the primary can confirm sends that "
+        "a failover then loses",
+        "use \"queues_redis_replicas all TIMEOUT\"" },
+
+    [NGX_QUEUES_CHECK_MIN_REPLICAS] = {
+        ngx_string("min_replicas"), NGX_QUEUES_LEVEL_NOTE,
+        "min-replicas-to-write is set, so receives and acks also fail while "
+        "replicas are down",
+        "set it to 0 and use \"queues_redis_replicas\", which stops only "
+        "sends" },
+
+    [NGX_QUEUES_CHECK_NOT_CHECKED] = {
+        ngx_string("not_checked"), NGX_QUEUES_LEVEL_UNKNOWN,
+        "Redis did not provide the data for these checks",
+        "make sure that Redis responds to INFO and TIME, or check the "
+        "settings yourself" },
+
+    [NGX_QUEUES_CHECK_APPENDFSYNC] = {
+        ngx_string("appendfsync"), NGX_QUEUES_LEVEL_UNKNOWN,
+        "the module cannot read appendfsync; unless it is \"always\", a "
+        "machine crash loses the latest sends",
+        "check \"CONFIG GET appendfsync\" on each Redis server" },
+
+    [NGX_QUEUES_CHECK_REPLICA_PERSISTENCE] = {
+        ngx_string("replica_persistence"), NGX_QUEUES_LEVEL_UNKNOWN,
+        "the module cannot read the replicas' settings, which apply after a "
+        "failover",
+        "check appendonly, maxmemory and maxmemory-policy on each replica" },
+
+    [NGX_QUEUES_CHECK_SENTINEL_QUORUM] = {
+        ngx_string("sentinel_quorum"), NGX_QUEUES_LEVEL_UNKNOWN,
+        "the module does not check whether the sentinels can authorize a "
+        "failover",
+        "run \"SENTINEL CKQUORUM NAME\" on a sentinel" },
+
+    [NGX_QUEUES_CHECK_CLUSTER_COVERAGE] = {
+        ngx_string("cluster_coverage"), NGX_QUEUES_LEVEL_UNKNOWN,
+        "the module cannot read cluster-require-full-coverage; unless it is "
+        "\"no\", one failed shard stops all shards",
+        "check \"CONFIG GET cluster-require-full-coverage\" on each node" }
+};
+
+
+static ngx_int_t
+ngx_queues_conf_accept(ngx_conf_t *cf, ngx_queues_conf_redis_t *redis,
+    ngx_str_t *name)
+{
+    u_char           *p, names[NGX_MAX_CONF_ERRSTR];
+    ngx_uint_t        check;
+    const ngx_str_t  *known;
+
+    p = names;
+
+    /* an outage is not a risk that can be accepted */
+
+    for (check = NGX_QUEUES_CHECK_UNAVAILABLE + 1;
+         check < NGX_QUEUES_NCHECKS;
+         check++)
+    {
+        known = &ngx_queues_checks[check].name;
+
+        if (ngx_memn2cmp(name->data, known->data, name->len, known->len) == 0) {
+            redis->accepted |= ngx_queues_check_bit(check);
+            return NGX_OK;
+        }
+
+        p = ngx_slprintf(p, names + sizeof(names), "%s%V",
+                         p == names ? "" : ", ", known);
+    }
+
+    ngx_conf_log_error(NGX_LOG_EMERG, cf, 0,
+                       "invalid risk \"%V\" in \"queues_redis_accept\": write "
+                       "one of %*s", name, (size_t) (p - names), names);
+
+    return NGX_ERROR;
+}
+
+
+char *
+ngx_queues_conf_set_redis_accept(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
+{
+    ngx_queues_conf_main_t *qmcf = conf;
+
+    ngx_str_t   *value;
+    ngx_uint_t   i;
+
+    value = cf->args->elts;
+
+    for (i = 1; i < cf->args->nelts; i++) {
+        if (ngx_queues_conf_accept(cf, &qmcf->redis, &value[i]) != NGX_OK) {
+            return NGX_CONF_ERROR;
+        }
+    }
+
+    return NGX_CONF_OK;
+}
+
+
+void
+ngx_queues_conf_log_findings(ngx_conf_t *cf, ngx_queues_conf_redis_t *redis)
+{
+    const ngx_queues_check_t  *check;
+
+    if (ngx_queues_conf_lacks_replica_wait(redis)
+        && !ngx_queues_check_accepted(redis, NGX_QUEUES_CHECK_NO_REPLICA_WAIT))
+    {
+        check = &ngx_queues_checks[NGX_QUEUES_CHECK_NO_REPLICA_WAIT];
+
+        ngx_log_error(NGX_LOG_WARN, cf->log, 0, "%s; %s (check \"%V\")",
+                      check->message, check->fix, &check->name);
+    }
+}

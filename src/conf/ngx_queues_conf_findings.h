@@ -1,0 +1,88 @@
+
+/*
+ * The checks of the Redis setup, and queues_redis_accept.  A finding is a check
+ * that has failed; src/redis runs the checks and keeps the findings.
+ */
+
+#ifndef _NGX_QUEUES_CONF_FINDINGS_H_INCLUDED_
+#define _NGX_QUEUES_CONF_FINDINGS_H_INCLUDED_
+
+
+#include "ngx_queues_conf_redis.h"
+
+
+/* in the order in which findings are reported */
+typedef enum {
+    NGX_QUEUES_CHECK_UNAVAILABLE = 0,
+    NGX_QUEUES_CHECK_DISK_ERROR,
+    NGX_QUEUES_CHECK_SLOW_DISK,
+
+    NGX_QUEUES_CHECK_NO_AOF,
+    NGX_QUEUES_CHECK_NO_MAXMEMORY,
+    NGX_QUEUES_CHECK_MEMORY_HIGH,
+    NGX_QUEUES_CHECK_EVICTION,
+    NGX_QUEUES_CHECK_EVICTED_KEYS,
+    NGX_QUEUES_CHECK_NO_REPLICA_WAIT,
+    NGX_QUEUES_CHECK_FEW_REPLICAS,
+    NGX_QUEUES_CHECK_REPLICA_LAG,
+    NGX_QUEUES_CHECK_FENCING_OFF,
+    NGX_QUEUES_CHECK_CLOCK,
+    NGX_QUEUES_CHECK_GLOBAL_KEYS,
+    NGX_QUEUES_CHECK_WRONG_MODE,
+    NGX_QUEUES_CHECK_NO_INFO,
+
+    NGX_QUEUES_CHECK_PARTIAL_WAIT,
+    NGX_QUEUES_CHECK_MIN_REPLICAS,
+
+    NGX_QUEUES_CHECK_NOT_CHECKED,
+    NGX_QUEUES_CHECK_APPENDFSYNC,
+    NGX_QUEUES_CHECK_REPLICA_PERSISTENCE,
+    NGX_QUEUES_CHECK_SENTINEL_QUORUM,
+    NGX_QUEUES_CHECK_CLUSTER_COVERAGE,
+
+    NGX_QUEUES_NCHECKS
+} ngx_queues_check_e;
+
+
+typedef enum {
+    NGX_QUEUES_LEVEL_ERROR = 0,
+    NGX_QUEUES_LEVEL_WARN,
+    NGX_QUEUES_LEVEL_NOTE,
+    NGX_QUEUES_LEVEL_UNKNOWN        /* the module cannot see the setting */
+} ngx_queues_check_level_e;
+
+
+typedef struct {
+    ngx_str_t                  name;
+    ngx_queues_check_level_e   level;
+    const char                *message;     /* follows a finding's evidence */
+    const char                *fix;
+} ngx_queues_check_t;
+
+
+/* for sets of checks, which are uint32_t */
+#define ngx_queues_check_bit(check)  ((uint32_t) 1 << (check))
+
+#define ngx_queues_check_accepted(redis, check)                               \
+    ((redis)->accepted & ngx_queues_check_bit(check))
+
+/* the one check that needs only the configuration */
+#define ngx_queues_conf_lacks_replica_wait(redis)                             \
+    ((redis)->mode != NGX_QUEUES_CONF_STANDALONE && (redis)->replicas == 0)
+
+
+#pragma GCC visibility push(hidden)
+
+extern const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS];
+
+char *ngx_queues_conf_set_redis_accept(ngx_conf_t *cf, ngx_command_t *cmd,
+    void *conf);
+
+/* Logs the findings that "nginx -t" can know. */
+void ngx_queues_conf_log_findings(ngx_conf_t *cf,
+    ngx_queues_conf_redis_t *redis);
+
+#pragma GCC visibility pop
+
+
+#endif /* _NGX_QUEUES_CONF_FINDINGS_H_INCLUDED_ */

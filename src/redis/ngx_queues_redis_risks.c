@@ -1,0 +1,318 @@
+
+/*
+ * The checks, as functions of the replies to INFO and TIME.  A check whose
+ * field is missing, as on some managed services, is not set and stays unknown.
+ */
+
+#include "ngx_queues_redis_shard.h"
+#include "ngx_queues_redis_text.h"
+
+
+#define NGX_QUEUES_REDIS_MEMORY_HIGH     80         /* percent of maxmemory */
+#define NGX_QUEUES_REDIS_MAX_SKEW        60         /* seconds */
+#define NGX_QUEUES_REDIS_MAX_LAG         5          /* seconds */
+#define NGX_QUEUES_REDIS_SLOW_DISK_HOLD  300000     /* ms */
+
+/* the slots of the global keys that stand in for each other */
+#define NGX_QUEUES_REDIS_PUSH_SLOT       297
+#define NGX_QUEUES_REDIS_KNOWN_SLOT      9570
+
+
+/* NGX_ERROR if the field is missing. */
+
+static off_t
+ngx_queues_redis_risks_number(ngx_str_t *text, const char *label,
+    u_char terminator)
+{
+    ngx_str_t  value;
+
+    value = ngx_queues_redis_text_field(text, label, terminator);
+
+    return ngx_atoof(value.data, value.len);
+}
+
+
+static void
+ngx_queues_redis_risks_memory(ngx_queues_redis_shard_t *shard, ngx_str_t *info)
+{
+    off_t      used, max, percent, evicted;
+    ngx_str_t  policy;
+
+    used = ngx_queues_redis_risks_number(info, "\nused_memory:", CR);
+    max = ngx_queues_redis_risks_number(info, "\nmaxmemory:", CR);
+
+    if (used != NGX_ERROR && max != NGX_ERROR) {
+        shard->inspect.used_memory = used;
+        shard->inspect.max_memory = max;
+
+        percent = used / (max / 100 + 1);
+
+        ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_NO_MAXMEMORY,
+                                     max == 0, "maxmemory is 0");
+
+        ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_MEMORY_HIGH,
+                               max && percent >= NGX_QUEUES_REDIS_MEMORY_HIGH,
+                               "used_memory is %O%% of maxmemory", percent);
+    }
+
+    policy = ngx_queues_redis_text_field(info, "\nmaxmemory_policy:", CR);
+
+    if (policy.len) {
+        ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_EVICTION,
+                             !ngx_queues_redis_text_is(&policy, "noeviction"),
+                             "maxmemory-policy is \"%V\"", &policy);
+    }
+
+    evicted = ngx_queues_redis_risks_number(info, "\nevicted_keys:", CR);
+
+    if (evicted != NGX_ERROR) {
+        ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_EVICTED_KEYS,
+                                     evicted > 0, "evicted_keys is %O",
+                                     evicted);
+    }
+}
+
+
+static void
+ngx_queues_redis_risks_disk(ngx_queues_redis_shard_t *shard, ngx_str_t *info)
+{
+    ngx_str_t     status;
+    ngx_uint_t    known;
+    const char  **label;
+
+    static const char  *labels[] = {
+        "aof_last_write_status:",
+        "aof_last_bgrewrite_status:",
+        "rdb_last_bgsave_status:",
+        NULL
+    };
+
+    known = 1;
+
+    for (label = labels; *label; label++) {
+        status = ngx_queues_redis_text_field(info, *label, CR);
+
+        if (status.len == 0) {
+            known = 0;
+
+        } else if (!ngx_queues_redis_text_is(&status, "ok")) {
+            ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_DISK_ERROR, 1,
+                                         "INFO shows %s%V", *label, &status);
+            return;
+        }
+    }
+
+    if (known) {
+        ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_DISK_ERROR, 0, "");
+    }
+}
+
+
+static void
+ngx_queues_redis_risks_aof(ngx_queues_redis_shard_t *shard, ngx_str_t *info)
+{
+    off_t                        enabled, changes, delayed;
+    ngx_uint_t                   slow;
+    ngx_queues_redis_inspect_t  *inspect;
+
+    inspect = &shard->inspect;
+    enabled = ngx_queues_redis_risks_number(info, "\naof_enabled:", CR);
+
+    if (enabled == NGX_ERROR) {
+        return;
+    }
+
+    changes = ngx_queues_redis_risks_number(info,
+                                          "\nrdb_changes_since_last_save:", CR);
+
+    ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_NO_AOF, !enabled,
+                                 changes > 0
+                                 ? "appendonly is off (unsaved changes: %O)"
+                                 : "appendonly is off", changes);
+
+    delayed = ngx_queues_redis_risks_number(info, "\naof_delayed_fsync:", CR);
+
+    if (enabled && delayed == NGX_ERROR) {
+        return;
+    }
+
+    /* the counter covers the server's life, so only a rise means anything */
+
+    if (inspect->delayed_fsyncs != NGX_ERROR
+        && delayed > inspect->delayed_fsyncs)
+    {
+        inspect->delayed_at = ngx_current_msec;
+        slow = 1;
+
+    } else {
+        slow = delayed > 0
+               && (inspect->failed
+                   & ngx_queues_check_bit(NGX_QUEUES_CHECK_SLOW_DISK))
+               && ngx_current_msec - inspect->delayed_at
+                  < NGX_QUEUES_REDIS_SLOW_DISK_HOLD;
+    }
+
+    inspect->delayed_fsyncs = delayed;
+
+    ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_SLOW_DISK, slow,
+                                 "aof_delayed_fsync rose in the last 5 "
+                                 "minutes");
+}
+
+
+/* Returns the offset that a replica without lag has reached by now. */
+
+static off_t
+ngx_queues_redis_risks_due_offset(ngx_queues_redis_inspect_t *inspect,
+    ngx_str_t *info)
+{
+    if (ngx_current_msec - inspect->offset_at
+        >= NGX_QUEUES_REDIS_MAX_LAG * 1000)
+    {
+        inspect->due_offset = inspect->offset;
+        inspect->offset_at = ngx_current_msec;
+        inspect->offset = ngx_queues_redis_risks_number(info,
+                                                   "\nmaster_repl_offset:", CR);
+    }
+
+    return inspect->due_offset;
+}
+
+
+/* Checks the replicas for lag, and returns how many are online. */
+
+static ngx_uint_t
+ngx_queues_redis_risks_lag(ngx_queues_redis_shard_t *shard, ngx_str_t *info)
+{
+    off_t       due;
+    u_char      label[sizeof("\nslave:") + NGX_INT_T_LEN];
+    ngx_str_t   line, state, lagging, ip, port;
+    ngx_uint_t  i, online;
+
+    due = ngx_queues_redis_risks_due_offset(&shard->inspect, info);
+    online = 0;
+
+    ngx_str_set(&lagging, "");
+
+    for (i = 0; /* void */ ; i++) {
+        ngx_sprintf(label, "\nslave%ui:%Z", i);
+
+        line = ngx_queues_redis_text_field(info, (char *) label, CR);
+
+        if (line.len == 0) {
+            break;
+        }
+
+        state = ngx_queues_redis_text_field(&line, ",state=", ',');
+
+        if (!ngx_queues_redis_text_is(&state, "online")) {
+            lagging = line;
+            continue;
+        }
+
+        online++;
+
+        if (ngx_queues_redis_risks_number(&line, ",offset=", ',') < due
+            || ngx_queues_redis_risks_number(&line, ",lag=", ',')
+               > NGX_QUEUES_REDIS_MAX_LAG)
+        {
+            lagging = line;
+        }
+    }
+
+    ip = ngx_queues_redis_text_field(&lagging, "ip=", ',');
+    port = ngx_queues_redis_text_field(&lagging, ",port=", ',');
+
+    ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_REPLICA_LAG,
+                                 lagging.len, "replica %V:%V is behind",
+                                 &ip, &port);
+
+    return online;
+}
+
+
+static void
+ngx_queues_redis_risks_replicas(ngx_queues_redis_shard_t *shard,
+    ngx_str_t *info)
+{
+    ngx_uint_t                online;
+    ngx_queues_conf_redis_t  *conf;
+
+    if (ngx_queues_redis_risks_number(info, "\nconnected_slaves:", CR)
+        == NGX_ERROR)
+    {
+        return;
+    }
+
+    conf = ngx_queues_redis_map.conf;
+    online = ngx_queues_redis_risks_lag(shard, info);
+
+    ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_FEW_REPLICAS,
+                                 conf->replicas && online <= conf->replicas,
+                                 "the replica count is %ui, and sends need %ui",
+                                 online, conf->replicas);
+
+    ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_PARTIAL_WAIT,
+                                 conf->replicas && online > conf->replicas,
+                                 "sends wait for %ui of %ui replicas",
+                                 conf->replicas, online);
+
+    ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_MIN_REPLICAS,
+          ngx_queues_redis_risks_number(info, "\nmin_slaves_good_slaves:", CR)
+          != NGX_ERROR, "");
+}
+
+
+void
+ngx_queues_redis_risks_info(ngx_queues_redis_shard_t *shard, ngx_str_t *info)
+{
+    ngx_queues_redis_risks_memory(shard, info);
+    ngx_queues_redis_risks_disk(shard, info);
+    ngx_queues_redis_risks_aof(shard, info);
+    ngx_queues_redis_risks_replicas(shard, info);
+
+    /* a cluster with one shard sends no MOVED that would reveal the mistake */
+
+    ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_WRONG_MODE,
+        ngx_queues_redis_mode_is(STANDALONE)
+        && ngx_queues_redis_risks_number(info, "\ncluster_enabled:", CR) == 1,
+        "");
+}
+
+
+void
+ngx_queues_redis_risks_time(ngx_queues_redis_shard_t *shard, ngx_str_t *seconds)
+{
+    time_t  redis, ahead, behind;
+
+    redis = ngx_atotm(seconds->data, seconds->len);
+
+    if (redis == NGX_ERROR) {
+        return;
+    }
+
+    /* Redis read its clock between the request and the reply */
+
+    ahead = redis - ngx_time();
+    behind = ngx_min(shard->inspect.started, ngx_time()) - redis;
+
+    ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_CLOCK,
+                           ngx_max(ahead, behind) > NGX_QUEUES_REDIS_MAX_SKEW,
+                           "the Redis clock is %T s %s this node's clock",
+                           ngx_max(ahead, behind),
+                           ahead > 0 ? "ahead of" : "behind");
+}
+
+
+void
+ngx_queues_redis_risks_slots(ngx_queues_redis_shard_t *shard)
+{
+    /* with a single shard, no other projects could be affected */
+
+    ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_GLOBAL_KEYS,
+        ngx_queues_redis_mode_is(CLUSTER)
+        && shard->nslots < NGX_QUEUES_REDIS_SLOTS
+        && ngx_queues_redis_owner(NGX_QUEUES_REDIS_PUSH_SLOT) == shard
+        && ngx_queues_redis_owner(NGX_QUEUES_REDIS_KNOWN_SLOT) == shard,
+        "");
+}
