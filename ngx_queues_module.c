@@ -6,6 +6,7 @@
  */
 
 #include "src/conf/ngx_queues_conf.h"
+#include "src/conf/ngx_queues_conf_findings.h"
 #include "src/auth/ngx_queues_auth.h"
 #include "src/auth/ngx_queues_auth_oidc.h"
 #include "src/stat/ngx_queues_stat_metrics.h"
@@ -108,6 +109,13 @@ static ngx_command_t  ngx_queues_commands[] = {
     { ngx_string("queues_redis_replicas"),
       NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE23,
       ngx_queues_conf_set_replicas,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      0,
+      NULL },
+
+    { ngx_string("queues_redis_accept"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_1MORE,
+      ngx_queues_conf_set_redis_accept,
       NGX_HTTP_MAIN_CONF_OFFSET,
       0,
       NULL },

@@ -60,6 +60,8 @@ typedef struct {
     ngx_uint_t        replicas_all;     /* replicas is 1, the minimum */
     ngx_msec_t        node_timeout;     /* the cluster's cluster-node-timeout */
 
+    uint32_t          accepted;         /* checks in queues_redis_accept */
+
     ngx_ssl_t        *ssl;              /* NULL: plain */
     ngx_str_t         tls_name;         /* verified, and sent as SNI; empty:
                                            the host of each node */

@@ -274,6 +274,7 @@ my %value = (
     queues_sqs_api => 'o/p', queues_queue => 'o/p/q', queues_enqueue => 'o/p/q',
     queues_queen_api => 'acme/shop', queues_pubsub_api => 'acme',
     queues_pubsub_max_delivery_attempts => '5',
+    queues_redis_accept => 'no_aof',
 );
 
 spurt("$dir/keys", '');
