@@ -117,8 +117,9 @@ end
 
 -- Appends other workers' stalled subscriptions as jobs with fence 0.
 function Restricted.offer_stalled(root, worker, jobs)
-    for _,
-    id in ipairs(call('SRANDMEMBER', Restricted.restricted(root), SAMPLE)) do
+    local sample = call('SRANDMEMBER', Restricted.restricted(root), SAMPLE)
+
+    for _, id in ipairs(sample) do
         local subscription = Restricted.stalled_subscription(root, id)
 
         if subscription and subscription.o ~= worker then
@@ -156,9 +157,9 @@ end
 function Restricted.unadopted(root, worker, limit)
     local ids = {}
 
-    for _,
-    id in ipairs(call('SRANDMEMBER', Subscription.owned(root, worker), SAMPLE))
-    do
+    local owned = Subscription.owned(root, worker)
+
+    for _, id in ipairs(call('SRANDMEMBER', owned, SAMPLE)) do
         if #ids < limit
             and call('HGET', Keys.subscription(root, id), 'ad') ~= worker
         then

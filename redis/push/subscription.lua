@@ -172,8 +172,7 @@ end
 -- a key and the request's hash; a repeat within 24 hours gets the first reply,
 -- with replayed 1.  headers is absent, or "hd" and the encrypted headers.
 -- active counts the project's active subscriptions.  Errors: NOQUEUE, SUBEXISTS
--- (the queue has one), IDTAKEN (K is in use), CONFLICT. The arguments may end
--- with "hd" and the encrypted headers.
+-- (the queue has one), IDTAKEN (K is in use), CONFLICT.
 -- Cost: O(log subscriptions).
 function Subscription.subscription_create(root, args)
     local headers

@@ -18,8 +18,8 @@ local function reindex(root, id, listed)
         try('SREM', Subscription.free(root), id)
         try('UNLINK', Subscription.deliveries(root, id))
 
-        for _,
-        worker in ipairs(call('ZRANGE', Subscription.leases(root), '0', '-1'))
+        for _, worker in ipairs(
+            call('ZRANGE', Subscription.leases(root), '0', '-1'))
         do
             try('SREM', Subscription.owned(root, worker), id)
         end
@@ -62,8 +62,9 @@ function PushRepair.repair_subscriptions(root)
         end
     end
 
-    for _,
-    member in ipairs(call('ZRANGE', Subscription.creations(root), '0', '-1')) do
+    for _, member in ipairs(
+        call('ZRANGE', Subscription.creations(root), '0', '-1'))
+    do
         if not exists(sub(member, 37)) then
             try('ZREM', Subscription.creations(root), member)
         end

@@ -193,7 +193,7 @@ my %titles = (visibility => 'Visibility timeout', wait => 'Long poll',
 check('docs/limits.md', qr/^[|] \[Queues\](.*?)^[|] \[SQS\]/ms, sub {
     my ($setting) = @_;
     my ($number, undef, $unit) = scale($setting, 'max');
-    my $limit = grouped($number) . " $unit";
+    my $limit = grouped($number) . ' ' . ($number == 1 ? $unit =~ s/s$//r : $unit);
     my $title = $titles{ $setting->{column} };
 
     return $title ? "| $title | $limit |" : "| $limit (`$setting->{json}`";

@@ -191,7 +191,7 @@ for (
      'log_extend: reply: C has extended, Lua has renewed'],
     [c => 'log_extended_t, renewed, UINT', 'log_extended_t, renewed, TEXT',
      'log_extend: reply: renewed is TEXT in C, uint in Lua'],
-    [c => '_EXTRA_SETTINGS\(row\)\n', qq{_EXTRA_SETTINGS(row) row(X, x, "x")\n},
+    [c => 'define NGX_QUEUES_EXTRA_SETTINGS(?:.*\\\\\n)*.*\K', ' row(X, x, "x")',
      'queue_get: reply: C has x, Lua has nothing'],
     [lua => 'renewed:uint deadline:uint', 'deadline:uint renewed:uint',
      'log_extend: reply: C has renewed, Lua has deadline'],
@@ -226,6 +226,29 @@ for (
     ok(scalar(grep { $_ eq $problem } @found), "planted: $problem")
         or diag explain \@found;
 }
+
+# A misspelled args.NAME would read nil.  A module without functions serves
+# those of its folder.
+
+my @functions = values %{ NgxQueues::Manifest::parse($sources{lua}) };
+
+sub undeclared_arguments {
+    my ($module, $code) = @_;
+
+    my $folder = $module =~ s/\..*//r;
+    my @own = grep { $_->{module} eq $module } @functions;
+    my %declared = map { $_->{name} => 1 } map { @{ $_->{args} } }
+        @own ? @own : grep { $_->{module} =~ /^$folder\./ } @functions;
+
+    return map { "$module: args.$_" } grep { !$declared{$_} }
+        $code =~ s/--.*//gr =~ /\bargs\.(\w+)/g;
+}
+
+is(join("\n", map { undeclared_arguments(join('.', m{(\w+)/(\w+)\.lua}), slurp($_)) }
+              glob "$NgxQueues::Process::top/redis/*/*.lua"),
+   '', 'modules read only the arguments that their functions declare');
+is_deeply([ undeclared_arguments('log.depth', 'f(args.group, args.gruop)') ],
+          ['log.depth: args.gruop'], 'planted: a misspelled argument');
 
 # The check of real replies in t/engine.
 

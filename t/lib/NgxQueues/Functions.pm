@@ -103,6 +103,8 @@ sub hints {
 }
 
 my $serial = 0;
+my @EXTRA_DEFAULTS =
+    NgxQueues::Manifest::source('queue/settings') =~ /\bdefault = '(\d+)'/g;
 
 sub serial { $serial }
 sub uuid { sprintf '01890000-0000-7000-8000-%012d', $_[0] }
@@ -117,7 +119,7 @@ sub create {
     my $reply = f('queue_create', $q, uuid($n), $name, $o{kind} // 'standard',
                   $o{vt} // 30, $o{wait} // 0, $o{ret} // 345600,
                   $o{delay} // 0, $o{max} // 262144, $o{cbd} // 0,
-                  $o{dlq} ? "q$o{dlq}" : '', $o{mrc} // 0);
+                  $o{dlq} ? "q$o{dlq}" : '', $o{mrc} // 0, @EXTRA_DEFAULTS);
 
     return ref $reply eq 'ARRAY' ? $q : $reply;
 }
