@@ -87,8 +87,8 @@ ngx_queues_redis_cluster_check(ngx_queues_redis_link_t *l, ngx_uint_t degraded)
 static void
 ngx_queues_redis_cluster_ready(ngx_queues_redis_link_t *l)
 {
-    ngx_queues_redis_discovery_query(ngx_queues_redis_cluster_slots, 2,
-                                     ngx_queues_redis_cluster_done);
+    (void) ngx_queues_redis_discovery_query(l, ngx_queues_redis_cluster_slots,
+                                            2, ngx_queues_redis_cluster_done);
 }
 
 
@@ -212,6 +212,14 @@ ngx_queues_redis_cluster_range(ngx_queues_redis_link_t *l,
             rc = ngx_queues_redis_cluster_assign(range->elts[0].integer,
                                                  range->elts[1].integer,
                                                  &endpoint);
+
+            /* an isolated node still lists the replicas that it has lost */
+
+            if (rc == NGX_OK) {
+                ngx_queues_redis_replicas_announce(
+                               ngx_queues_redis_owner(range->elts[0].integer),
+                               range->nelts - 3);
+            }
         }
     }
 

@@ -22,8 +22,6 @@ typedef struct {
 static void ngx_queues_redis_discovery_check_handler(ngx_event_t *ev);
 static void ngx_queues_redis_discovery_skip_slow(ngx_queues_redis_link_t *l);
 static void ngx_queues_redis_discovery_ready(ngx_queues_redis_link_t *l);
-static void ngx_queues_redis_discovery_reply(ngx_queues_redis_link_t *l,
-    ngx_queues_redis_reply_t *reply);
 static void ngx_queues_redis_discovery_lost(ngx_queues_redis_link_t *l,
     ngx_queue_t *sent, ngx_queue_t *unsent);
 static void ngx_queues_redis_discovery_next(ngx_queues_redis_link_t *l);
@@ -207,22 +205,21 @@ ngx_queues_redis_discovery_ready(ngx_queues_redis_link_t *l)
 }
 
 
-void
-ngx_queues_redis_discovery_query(ngx_str_t *args, ngx_uint_t nargs,
-    ngx_queues_redis_done_pt done)
+ngx_int_t
+ngx_queues_redis_discovery_query(ngx_queues_redis_link_t *l, ngx_str_t *args,
+    ngx_uint_t nargs, ngx_queues_redis_done_pt done)
 {
-    ngx_queues_redis_link_t  *l;
-
-    l = ngx_queues_redis_discovery.link;
-
-    if (ngx_queues_redis_link_usable(l) && !l->limit.timer_set) {
-        ngx_add_timer(&l->limit, l->conf->connect_timeout);
-        (void) ngx_queues_redis_link_query(l, args, nargs, done);
+    if (!ngx_queues_redis_link_usable(l) || l->limit.timer_set) {
+        return NGX_DECLINED;
     }
+
+    ngx_add_timer(&l->limit, l->conf->connect_timeout);
+
+    return ngx_queues_redis_link_query(l, args, nargs, done);
 }
 
 
-static void
+void
 ngx_queues_redis_discovery_reply(ngx_queues_redis_link_t *l,
     ngx_queues_redis_reply_t *reply)
 {

@@ -42,9 +42,14 @@ void ngx_queues_redis_discovery_learn(ngx_array_t *endpoints);
 /* Connects, unless the connection is in use. */
 void ngx_queues_redis_discovery_resume(ngx_queues_redis_link_t *l);
 
-/* Does nothing while the previous query awaits its reply. */
-void ngx_queues_redis_discovery_query(ngx_str_t *args, ngx_uint_t nargs,
-    ngx_queues_redis_done_pt done);
+/*
+ * A query with a time limit, for a connection whose role has the reply handler
+ * below.  NGX_DECLINED while the previous query awaits its reply.
+ */
+ngx_int_t ngx_queues_redis_discovery_query(ngx_queues_redis_link_t *l,
+    ngx_str_t *args, ngx_uint_t nargs, ngx_queues_redis_done_pt done);
+void ngx_queues_redis_discovery_reply(ngx_queues_redis_link_t *l,
+    ngx_queues_redis_reply_t *reply);
 
 /* Logs why the reply is of no use, and moves on to the next node. */
 void ngx_queues_redis_discovery_reject(ngx_queues_redis_link_t *l,
@@ -61,6 +66,9 @@ void ngx_queues_redis_cluster_moved(ngx_queues_redis_link_t *l,
 
 /* _sentinel.c */
 ngx_int_t ngx_queues_redis_sentinel_init(ngx_queues_conf_redis_t *conf);
+/* Queries "SENTINEL subcommand NAME". */
+ngx_int_t ngx_queues_redis_sentinel_ask(ngx_queues_redis_link_t *l,
+    const char *subcommand, ngx_queues_redis_done_pt done);
 
 #pragma GCC visibility pop
 

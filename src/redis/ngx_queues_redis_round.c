@@ -3,7 +3,7 @@
 #include <ngx_core.h>
 #include <ngx_event.h>
 
-#include "ngx_queues_redis_calls.h"
+#include "ngx_queues_redis_shard.h"
 
 
 /*
@@ -76,10 +76,12 @@ ngx_queues_redis_round_close_handler(ngx_event_t *ev)
     l = calls->link;
     conf = l->conf;
 
+    l->shard->replicas.awaited = l->shard->replicas.wanted;
+
     ngx_str_set(&args[0], "WAIT");
 
     args[1].data = n;
-    args[1].len = ngx_sprintf(n, "%ui", conf->replicas) - n;
+    args[1].len = ngx_sprintf(n, "%ui", l->shard->replicas.awaited) - n;
 
     args[2].data = timeout;
     args[2].len = ngx_sprintf(timeout, "%M", conf->replicas_timeout)
@@ -175,8 +177,7 @@ ngx_queues_redis_round_done(void *data, ngx_queues_redis_result_e rc,
     }
 
     if (rc == NGX_QUEUES_REDIS_OK
-        && (reply->type != NGX_QUEUES_REDIS_INTEGER
-            || reply->integer < (int64_t) l->conf->replicas))
+        && !ngx_queues_redis_replicas_suffice(l->shard, reply))
     {
         rc = NGX_QUEUES_REDIS_REPLICAS;
     }

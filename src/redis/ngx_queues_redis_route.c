@@ -205,13 +205,19 @@ ngx_queues_redis_route(ngx_queues_redis_command_t *cmd)
         calls = cmd->durable ? &shard->sends : &shard->commands;
         cmd->calls = calls;
 
-        if (calls->link->state == NGX_QUEUES_REDIS_LINK_READY) {
+        if (shard->fence.state != NGX_QUEUES_REDIS_FENCE_OPEN
+            || (shard->fence.starting && cmd->durable))
+        {
+            if (ngx_queues_redis_fence_hold(shard, cmd) == NGX_OK) {
+                return;
+            }
+
+        } else if (calls->link->state == NGX_QUEUES_REDIS_LINK_READY) {
             ngx_queues_redis_calls_send(calls, cmd);
             return;
-        }
 
-        if (calls->link->state != NGX_QUEUES_REDIS_LINK_IDLE
-            || ngx_queues_redis_hold_on(calls))
+        } else if (calls->link->state != NGX_QUEUES_REDIS_LINK_IDLE
+                   || ngx_queues_redis_hold_on(calls))
         {
             ngx_queue_insert_tail(&calls->waiting, &cmd->queue);
             return;

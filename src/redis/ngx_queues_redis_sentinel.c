@@ -66,6 +66,10 @@ ngx_queues_redis_sentinel_init(ngx_queues_conf_redis_t *conf)
     own->password_verbatim = conf->sentinel_password_verbatim;
     own->database = 0;
 
+    if (ngx_queues_redis_witness_init(own) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
     return ngx_queues_redis_discovery_init(own,
                                            &ngx_queues_redis_sentinel_source);
 }
@@ -99,13 +103,23 @@ ngx_queues_redis_sentinel_check(ngx_queues_redis_link_t *l, ngx_uint_t degraded)
 static void
 ngx_queues_redis_sentinel_query(ngx_queues_redis_link_t *l)
 {
+    (void) ngx_queues_redis_sentinel_ask(l, "GET-MASTER-ADDR-BY-NAME",
+                                         ngx_queues_redis_sentinel_done);
+}
+
+
+ngx_int_t
+ngx_queues_redis_sentinel_ask(ngx_queues_redis_link_t *l,
+    const char *subcommand, ngx_queues_redis_done_pt done)
+{
     ngx_str_t  args[3];
 
     ngx_str_set(&args[0], "SENTINEL");
-    ngx_str_set(&args[1], "GET-MASTER-ADDR-BY-NAME");
+    args[1].data = (u_char *) subcommand;
+    args[1].len = ngx_strlen(subcommand);
     args[2] = l->conf->sentinel_name;
 
-    ngx_queues_redis_discovery_query(args, 3, ngx_queues_redis_sentinel_done);
+    return ngx_queues_redis_discovery_query(l, args, 3, done);
 }
 
 
@@ -122,8 +136,13 @@ ngx_queues_redis_sentinel_done(void *data, ngx_queues_redis_result_e rc,
 
     if (error) {
         ngx_queues_redis_discovery_reject(l, reply, error);
+        ngx_queues_redis_reply_free(reply);
+        return;
+    }
 
-    } else if (ngx_queues_redis_sentinel.events == NULL) {
+    ngx_queues_redis_witness_survey(l);
+
+    if (ngx_queues_redis_sentinel.events == NULL) {
         events = ngx_queues_redis_link_create(l->conf, l->node,
                                               &ngx_queues_redis_sentinel_role);
         if (events) {
@@ -233,5 +252,5 @@ ngx_queues_redis_sentinel_event(ngx_queues_redis_link_t *l,
     ngx_queues_redis_reply_t *reply)
 {
     ngx_queues_redis_reply_free(reply);
-    ngx_queues_redis_sentinel_query(l);
+    ngx_queues_redis_sentinel_query(l->leader);
 }

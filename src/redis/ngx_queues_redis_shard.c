@@ -103,6 +103,8 @@ ngx_queues_redis_shard_open(ngx_str_t *host, in_port_t port)
 
     ngx_queue_insert_tail(&ngx_queues_redis_map.shards, &shard->queue);
 
+    ngx_queues_redis_fence_open(shard);
+
     shard->pool = pool;
     shard->node = ngx_queues_redis_node_create(pool, conf, host, port);
 
@@ -130,6 +132,7 @@ ngx_queues_redis_shard_close(ngx_queues_redis_shard_t *shard)
         ngx_queues_redis_link_destroy(shard->hints);
     }
 
+    ngx_queues_redis_fence_close(shard);
     ngx_queues_redis_calls_close(&shard->sends);
     ngx_queues_redis_calls_close(&shard->commands);
 
@@ -154,6 +157,7 @@ ngx_queues_redis_shard_failing(ngx_queues_redis_shard_t *shard)
     l = shard->commands.link;
 
     return l->failed || l->drop || shard->down
+           || shard->fence.state == NGX_QUEUES_REDIS_FENCE_CLOSED
            || l->silence >= NGX_QUEUES_REDIS_SILENT_FAILING;
 }
 

@@ -10,6 +10,7 @@
 
 
 #include "ngx_queues_redis_calls.h"
+#include "ngx_queues_redis_fence.h"
 #include "ngx_queues_redis_inspect.h"
 
 
@@ -25,6 +26,9 @@ struct ngx_queues_redis_shard_s {
     ngx_queues_redis_calls_t      commands;
     ngx_queues_redis_calls_t      sends;      /* WAIT blocks its connection */
     ngx_queues_redis_link_t      *hints;
+
+    ngx_queues_redis_fence_t      fence;
+    ngx_queues_redis_replicas_t   replicas;
 
     ngx_queues_redis_inspect_t    inspect;
     ngx_queues_redis_cleanup_t    cleanup;

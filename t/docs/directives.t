@@ -103,6 +103,7 @@ is(join(' ', arguments('a', 'a B [c | d] [e]')), '1 3', 'both');
 my %takes = (
     NGX_CONF_NOARGS => '0 0', NGX_CONF_FLAG => '1 1', NGX_CONF_ANY => '0 inf',
     NGX_CONF_1MORE => '1 inf', NGX_CONF_2MORE => '2 inf',
+    NGX_CONF_TAKE23 => '2 3',
     map { ("NGX_CONF_TAKE$_" => "$_ $_") } 1 .. 7
 );
 
