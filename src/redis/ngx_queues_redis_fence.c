@@ -341,16 +341,21 @@ ngx_queues_redis_fence_check_off(ngx_queues_redis_shard_t *shard)
     const char  *off;
 
     if (shard->fence.no_info) {
-        off = "INFO is denied";
+        off = "Redis denies INFO (+info)";
 
     } else if (ngx_queues_redis_witness_denied()) {
-        off = "SENTINEL MASTER is denied";
+        off = "a sentinel denies SENTINEL MASTER (+sentinel|master)";
 
     } else if (ngx_queues_redis_witness_too_few()) {
         off = "queues_redis lists fewer than half of the sentinels";
 
     } else {
         off = NULL;
+    }
+
+    if (!ngx_queues_redis_mode_is(STANDALONE)) {
+        ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_FENCING_OFF,
+                                     off != NULL, "%s", off ? off : "");
     }
 
     shard->fence.off = off;
