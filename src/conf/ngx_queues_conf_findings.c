@@ -75,7 +75,8 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         ngx_string("fencing_off"), NGX_QUEUES_LEVEL_WARN,
         "fencing is off, so during a network partition this node can keep "
         "using a replaced primary",
-        "allow the command in the ACL, and reload nginx" },
+        "allow the command in the ACL, or list every sentinel in "
+        "queues_redis, and reload nginx" },
 
     [NGX_QUEUES_CHECK_CLOCK] = {
         ngx_string("clock"), NGX_QUEUES_LEVEL_WARN,

@@ -174,6 +174,7 @@ ngx_queues_redis_calls_ready(ngx_queues_redis_link_t *l)
     calls = l->data;
 
     if (calls == &l->shard->commands) {
+        ngx_queues_redis_fence_connected(l->shard);
         ngx_queues_redis_wake_follow(l);
         ngx_queues_redis_inspect_start(l);
     }
