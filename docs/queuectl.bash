@@ -102,6 +102,7 @@ _queuectl_flags() {
         'logs maintenance')             ;;
         'keys create')                  echo --permissions --resources \
                                              --secret-file --sqs ;;
+        'doctor')                       ;;
         'tail')                         echo --interval --once ;;
         'config set')                   ;;
         'config unset')                 ;;
@@ -243,7 +244,7 @@ _queuectl() {
             '')
                 value='queues send receive drain peek ack change-visibility
                        subscriptions tail logs topics subs snapshots keys config
-                       messages help' ;;
+                       messages doctor help' ;;
             'messages ')
                 value='search export get retry delete' ;;
             'queues ')

@@ -79,7 +79,7 @@ queuectl_help_list(const char *group, FILE *out)
         { queuectl_queues_commands, "Queues API" },
         { queuectl_topics_commands, "Pub/Sub API" },
         { queuectl_logs_commands, "Queen API" },
-        { queuectl_keys_commands, "Keys and settings" },
+        { queuectl_doctor_commands, "Diagnostics, keys and settings" },
     };
 
     for (i = 0; queuectl_commands[i]; i++) {

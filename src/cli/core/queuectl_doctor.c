@@ -1,0 +1,144 @@
+
+/* queuectl doctor: prints the server's findings about its setup. */
+
+#include "queuectl_http.h"
+#include "../text/queuectl_json.h"
+#include "../text/queuectl_out.h"
+
+#include <string.h>
+
+
+static queuectl_exit_e queuectl_doctor(queuectl_t *q);
+
+
+const queuectl_command_t  queuectl_doctor_commands[] = {
+    { NULL, "doctor", "", 0, 0, QUEUECTL_ENDPOINT|QUEUECTL_KEY,
+      "Check the server for settings that can lose messages",
+      "Prints each finding with its fix. Exits with 1 if a finding has the "
+      "level\n"
+      "\"error\" or \"warn\". A \"note\" is advice, and \"unknown\" marks a "
+      "setting that the\n"
+      "server cannot read. Needs the permission queues.diagnostics, but no "
+      "project.\n",
+      NULL, queuectl_doctor },
+    { NULL, NULL, NULL, 0, 0, 0, NULL, NULL, NULL, NULL }
+};
+
+
+static void
+queuectl_doctor_print_field(queuectl_span_t finding, const char *name,
+    const char *before, const char *after)
+{
+    queuectl_buf_t  text = { 0 }, safe = { 0 };
+
+    if (queuectl_json_member_text(finding, name, &text) && text.len) {
+        queuectl_buf_safe(&safe, queuectl_buf_span(&text), 0);
+        printf("%s%s%s", before, safe.data, after);
+    }
+
+    queuectl_buf_free(&text);
+    queuectl_buf_free(&safe);
+}
+
+
+static void
+queuectl_doctor_print(queuectl_t *q, queuectl_span_t finding)
+{
+    queuectl_doctor_print_field(finding, "level", q->colour ? "\033[1m" : "",
+                                q->colour ? ":\033[0m" : ":");
+    queuectl_doctor_print_field(finding, "check", " ", "");
+    queuectl_doctor_print_field(finding, "shard", " (", ")");
+    putchar('\n');
+    queuectl_doctor_print_field(finding, "message", "  ", "\n");
+    queuectl_doctor_print_field(finding, "fix", "  Fix: ", "\n");
+    putchar('\n');
+}
+
+
+/* A level that this version does not know must not pass as healthy. */
+
+static int
+queuectl_doctor_is_problem(queuectl_span_t finding)
+{
+    int             harmless;
+    queuectl_buf_t  level = { 0 };
+
+    harmless = queuectl_json_member_text(finding, "level", &level)
+               && level.len
+               && (strcmp(level.data, "note") == 0
+                   || strcmp(level.data, "unknown") == 0);
+
+    queuectl_buf_free(&level);
+
+    return !harmless;
+}
+
+
+static queuectl_exit_e
+queuectl_doctor_report(queuectl_t *q, queuectl_span_t response)
+{
+    size_t           problems = 0;
+    queuectl_span_t  findings, finding = { 0 };
+
+    if (!queuectl_json_member(response, "findings", &findings)
+        || findings.data[0] != '[')
+    {
+        queuectl_error("the response has no \"findings\" list");
+        return QUEUECTL_FAILED;
+    }
+
+    while (queuectl_json_next(findings, &finding)) {
+        problems += queuectl_doctor_is_problem(finding);
+
+        if (q->json) {
+            queuectl_out_json(finding);
+
+        } else {
+            queuectl_doctor_print(q, finding);
+        }
+    }
+
+    if (!q->json && problems) {
+        printf("%zu problem%s found.\n", problems, problems == 1 ? "" : "s");
+
+    } else if (!q->json) {
+        puts("No problems found.");
+    }
+
+    return problems ? QUEUECTL_FAILED : QUEUECTL_OK;
+}
+
+
+static queuectl_exit_e
+queuectl_doctor(queuectl_t *q)
+{
+    queuectl_exit_e     rc;
+    queuectl_answer_t   response;
+    queuectl_request_t  request = {
+        .method = "GET", .path = "/v1/organizations/-/diagnostics"
+    };
+
+    if (queuectl_http_send(q, &request, &response) == QUEUECTL_OK) {
+        rc = queuectl_doctor_report(q, response.json);
+
+    } else if (response.status == 404) {
+        queuectl_error("%s has no diagnostics (404).\n"
+                       "Upgrade the server if it is older than queuectl, and "
+                       "check that the endpoint's location has queues_api.",
+                       q->endpoint);
+        rc = QUEUECTL_NOT_FOUND;
+
+    } else {
+        rc = queuectl_http_failed(q, &response);
+
+        if (response.status == 403) {
+            queuectl_error("To create a key for this command: queuectl keys "
+                           "create doctor --permissions queues.diagnostics "
+                           "--resources '*'");
+        }
+    }
+
+    queuectl_http_free(&response);
+
+    return rc;
+}

@@ -1,0 +1,88 @@
+#!/usr/bin/perl
+
+# queuectl doctor: its output and exit codes.
+
+use strict;
+use warnings;
+
+use Digest::SHA 'sha256_hex';
+use Test::More;
+
+use NgxQueues::Cli;
+use NgxQueues::Process 'free_port';
+use NgxQueues::RedisServer;
+use NgxQueues::Server;
+
+my $route = '/v1/organizations/-/diagnostics';
+
+# responses that this version of the module never sends
+
+my %foreign = (
+    object => '{"findings": {}}',
+    future => '{"findings": [{"level": "fatal", "check": "c", "shard": null,'
+              . ' "message": "a\u001b[2J\\\\nb", "fix": "f"}]}',
+);
+
+my $redis = NgxQueues::RedisServer->new;
+my $server = NgxQueues::Server->new(redis => $redis,
+    keys => [sha256_hex('qk_doctor') . ' doctor queues.diagnostics *',
+             sha256_hex('qk_tenant') . ' tenant * o/p/*'],
+    server => join '', map { "location /$_/ { return 200 '$foreign{$_}'; }" }
+                           keys %foreign);
+my $cli = NgxQueues::Cli->new(server => $server,
+    env => { QUEUES_PROJECT => undef, QUEUES_KEY => 'qk_doctor' });
+
+sub doctor_with {
+    my (%env) = @_;
+
+    my $result = $cli->run({ env => \%env }, 'doctor');
+
+    return "$result->{status} $result->{out}$result->{err}";
+}
+
+$server->client->get('/v1/organizations/o/projects/p/queues');
+
+my $findings = $server->client->get($route)->{json}{findings};
+my $result = $cli->run('doctor');
+
+is(join(' ', map { $_->{level} } @$findings), 'warn warn unknown', 'an unsafe Redis');
+is("$result->{status} $result->{err}", '1 ', 'gives exit code 1');
+is($result->{out}, join('', map {
+    "$_->{level}: $_->{check}" . ($_->{shard} ? " ($_->{shard})" : '')
+    . "\n  $_->{message}\n  Fix: $_->{fix}\n\n"
+} @$findings) . "2 problems found.\n", 'each finding is printed with its fix');
+
+$result = $cli->run(qw/doctor --json/);
+is($result->{status}, 1, '--json has the same exit code');
+is_deeply($result->{json}, $findings, 'and prints one finding per line');
+
+$redis->command(qw/CONFIG SET maxmemory 1gb/);
+like(doctor_with(), qr/\A1 warn: no_aof .*^1 problem found\.\n\z/ms, 'after one fix');
+
+$redis->command(qw/CONFIG SET appendonly yes/);
+like(doctor_with(), qr/\A0 unknown: appendfsync.*^No problems found\.\n\z/ms,
+     'an unknown setting is printed, but does not fail');
+
+$redis->command(qw/CONFIG SET min-replicas-to-write 1/);
+like(doctor_with(), qr/\A0 note: min_replicas/, 'nor does a note');
+$redis->command(qw/CONFIG SET min-replicas-to-write 0/);
+
+like(doctor_with(QUEUES_KEY => 'qk_tenant'),
+     qr/\A4 .*permission_denied.*--permissions queues\.diagnostics --resources '\*'/s,
+     "a project's key: how to get the right one");
+like(doctor_with(QUEUES_KEY => 'qk_wrong'), qr/\A4 .*rejected the key/s, 'a wrong key');
+like(doctor_with(QUEUES_URL => 'http://127.0.0.1:' . free_port()),
+     qr/\A5 .*that the server is running/s, 'an unreachable server');
+like(doctor_with(QUEUES_URL => $server->url . '/wrong'),
+     qr/\A3 .*has no diagnostics.*queues_api/s, 'a wrong path');
+like(doctor_with(QUEUES_URL => $server->url . '/object'), qr/\A1 .*no "findings" list/,
+     'an invalid response is not a clean result');
+like(doctor_with(QUEUES_URL => $server->url . '/future'),
+     qr/\A1 fatal: c\n  a[^\e\n]+b\n  Fix: f\n/,
+     'an unknown level fails, and control characters are escaped');
+
+$redis->shutdown;
+like(doctor_with(), qr/\A1 error: unavailable/, 'Redis is down');
+
+$server->finish;
+done_testing;
