@@ -172,8 +172,23 @@ page('Configure', 0);
 is(said('stat -c "%U %a" /etc/nginx/queues.* ~/queues.key'),
    join("\n", ('root 600') x 3), 'who can read the secrets');
 have('new', 1, 'it has been reloaded');
-page('Configure', 1);
-like(page('Configure', 2), qr/^hello$/m, 'a message goes through');
+like(page('Configure', 1), qr/^hello$/m, 'a message goes through');
+
+is($root->run(lines('Configure', 2)) >> 8, 1, "doctor rejects Debian's redis.conf");
+
+my $advice = $root->out;
+
+is(join(' ', $advice =~ /^(?:warn|error): (\w+)/mg), 'no_aof no_maxmemory',
+   'for the reasons that the page gives');
+like($advice, qr/"\Q$_\E/i, "the page follows its advice: $_")
+    for map { /^redis-cli (config [a-z ]*[a-z])/ } lines('Configure', 3);
+like(page('Configure', 3), qr/^No problems found\.\n\z/m, 'doctor accepts the result');
+
+sh('queuectl send first durable');
+sh('service redis-server restart');
+like(sh('until queuectl doctor; do sleep 0.2; done'), qr/^No problems found/m,
+     'also after a restart of Redis');
+is(sh('queuectl receive first --ack --raw'), "durable\n", 'which keeps messages');
 
 # the README's example, as printed: a webhook waits for the application
 

@@ -6,9 +6,10 @@
 use strict;
 use warnings;
 
+use Digest::MD5 'md5_hex';
 use Test::More;
 
-use NgxQueues::Docs 'blocks';
+use NgxQueues::Docs qw/blocks block/;
 use NgxQueues::Docs::Guides;
 use NgxQueues::Process qw/slurp spurt/;
 use NgxQueues::Server;
@@ -17,8 +18,18 @@ my $top = $NgxQueues::Process::top;
 my $guides = NgxQueues::Docs::Guides->new;
 my $shell = $guides->shell;
 my $folder = $shell->etc . 'conf.d';
+my $redis_conf = $shell->dir . '/redis.conf';
+
+# Debian's redis.conf if it is readable and unchanged, otherwise Redis's defaults
+
+my $stock = slurp('/etc/redis/redis.conf');
+my $checksum = md5_hex($stock);
+
+spurt($redis_conf, `dpkg-query -s redis-server 2>&1` =~ /$checksum/ ? $stock : '');
+
 my $server = NgxQueues::Server->new(queues => 0, locations => '', start => 0,
-                                    http => "include $folder/*.conf;");
+    redis => { file => $redis_conf, config => ['--pidfile', "$redis_conf.pid"] },
+    http => "include $folder/*.conf;");
 
 mkdir $folder or die "$folder: $!\n";
 symlink $guides->dir, $shell->dir . '/home/guides' or die "symlink: $!\n";
@@ -34,6 +45,28 @@ for my $file (glob "$folder/*.conf") {
 }
 
 $server->start;
+
+# The installation ends with "queuectl doctor". Apply the fixes that it prints.
+
+$guides->follow(grep { $_->{text} =~ /^queuectl config/ } blocks('docs/install.md'));
+
+my $doctor = 'unset QUEUES_URL QUEUES_KEY; '
+             . block('docs/install.md', qr/\Aqueuectl doctor$/);
+my ($before) = $shell->run($doctor);
+
+ok(!$before->{ok}, "doctor rejects Debian's redis.conf");
+is(join(' ', $before->{out} =~ /^(?:warn|error): (\w+)/mg), 'no_aof no_maxmemory',
+   'for the reasons that the page gives') or diag($before->{out});
+
+$server->redis->command(split / /, s/SIZE/1gb/r)
+    for $before->{out} =~ /"(CONFIG (?:SET [^"]+|REWRITE))"/g;
+
+my ($after) = $shell->run($doctor);
+
+ok($after->{ok}, 'its fixes satisfy it') or diag($after->{out});
+like(slurp($redis_conf), qr/^$_$/m, "and are saved: $_")
+    for 'appendonly yes', 'maxmemory 1gb';
+
 $guides->follow_all(folder => $folder, master => $server->pid);
 
 # t/docs/guides_sqs.t also runs the slower programs, such as the Celery worker
