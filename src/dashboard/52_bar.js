@@ -70,6 +70,7 @@ function kindLinks() {
 
 function bar() {
   at("leave").hidden = session === null
+  resetDiagnostics(session)
   kindLinks()
   at("what").replaceChildren(...(session === null ? [] : [
     h("span", {}, `${session.organization} / ${session.project}`),

@@ -1,13 +1,14 @@
 // The dashboard in a real Chromium: the stories of t/client/dashboard, four at a time but
 // for the last one, which takes the store away. Environment: URL, CHROMIUM, MODULES,
 // KEY (may all), LIMITED (may little), READER (may look at logs alone),
-// ENDPOINT_CERTIFICATE, ENDPOINT_KEY, REDIS_PID, SHOTS (a folder for pictures, to be looked at; may be missing), ONLY (names
+// ENDPOINT_CERTIFICATE, ENDPOINT_KEY, REDIS_PID, REDIS_SOCKET, SHOTS (a folder for pictures, to be looked at; may be missing), ONLY (names
 // of stories, with commas; all where it is missing).
 // Lines "ok - what" and "not ok - what" tell how it went.
 
 import { createRequire } from "node:module"
 
 import { Browser } from "./dashboard/browser.mjs"
+import { diagnostics } from "./dashboard/diagnostics.mjs"
 import { readable } from "./dashboard/readable.mjs"
 import { reading } from "./dashboard/hostile.mjs"
 import { keyboard } from "./dashboard/keyboard.mjs"
@@ -34,6 +35,8 @@ try {
   await Promise.all(Array.from({ length: 4 }, async () => {
     while (wanted.length) await browser.play(...wanted.shift())
   }))
+  // This changes Redis settings, so it runs alone.
+  if (!only || only.includes("diagnostics")) await browser.play("diagnostics", diagnostics)
   if (!only || only.includes("away")) await browser.play("away", away)
 } finally {
   await browser.stop()

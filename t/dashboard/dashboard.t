@@ -17,7 +17,9 @@ use NgxQueues::Wait;
 my $limited = 'qk_limited';
 my $reader = 'qk_reader';           # of logs
 my $p = NgxQueues::Push->new(workers => 2,
+    redis => { config => [qw/--maxmemory 1gb/] },
     http => 'queues_redis_timeout 1s; client_max_body_size 16m;'
+            . ' queues_redis_accept no_aof no_replica_wait global_keys;'
             . ' queues_oidc_issuer https://queues.example.com; queues_oidc_key '
             . NgxQueues::Jwt->rsa->private . ';',
     keys => [sha256_hex($limited)
@@ -46,6 +48,7 @@ my $node = spawn({ out => "$dir/out", env => {
     MODULES => "$NgxQueues::Process::top/build/client",
     ENDPOINT_CERTIFICATE => $files->{certificate}, ENDPOINT_KEY => $files->{key},
     REDIS_PID => join(' ', map { $_->pid } $s->redis->primaries),
+    REDIS_SOCKET => ($s->redis->primaries)[0]->socket,
     HOME => $dir, TMPDIR => $dir,
 } }, 'node', "$NgxQueues::Process::top/t/client/dashboard.mjs");
 
