@@ -24,7 +24,7 @@ my %foreign = (
 );
 
 my $redis = NgxQueues::RedisServer->new;
-my $server = NgxQueues::Server->new(redis => $redis,
+my $server = NgxQueues::Server->new(redis => $redis, accept => '',
     keys => [sha256_hex('qk_doctor') . ' doctor queues.diagnostics *',
              sha256_hex('qk_tenant') . ' tenant * o/p/*'],
     server => join '', map { "location /$_/ { return 200 '$foreign{$_}'; }" }

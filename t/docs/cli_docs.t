@@ -17,9 +17,7 @@ use NgxQueues::Server;
 $NgxQueues::CheckLog::moved = 1;         # by a seek, while they have leases
 
 my $top = $NgxQueues::Process::top;
-my $s = NgxQueues::Server->new(
-    redis => { aof => 1, config => [qw/--maxmemory 1gb/] },
-    locations => 'location / { queues_api; }'
+my $s = NgxQueues::Server->new(locations => 'location / { queues_api; }'
     . ' location /v1/projects/ { queues_pubsub_api acme; }'
     . ' location /api/v1/ { queues_queen_api acme/shop; }');
 my $c = NgxQueues::Cli->new(server => $s, env => {
