@@ -73,8 +73,13 @@ ngx_queues_redis_replicas_observe(ngx_queues_redis_shard_t *shard,
 
     if (!replicas->observed) {
         replicas->dropped = ngx_current_msec;
-        ngx_queues_redis_replicas_raise(shard, online);
         replicas->peak = ngx_max(replicas->peak, online);
+
+        /* a silent replica counts, unless others have said which ones do */
+
+        if (!replicas->was_announced) {
+            ngx_queues_redis_replicas_raise(shard, current + online - attached);
+        }
 
     } else if (attached < replicas->attached || current < replicas->current) {
         replicas->dropped = ngx_current_msec;
@@ -254,7 +259,7 @@ ngx_queues_redis_replicas_delay(ngx_queues_redis_replicas_t *replicas)
     timeout = ngx_queues_redis_map.conf->node_timeout;
     unnoticed = timeout / 2;
 
-    if (replicas->online == replicas->current) {
+    if (replicas->online == replicas->attached) {
         unnoticed = ngx_min(unnoticed, NGX_QUEUES_REDIS_BUS_MARGIN);
     }
 

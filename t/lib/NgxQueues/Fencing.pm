@@ -7,13 +7,13 @@ use warnings;
 
 use Exporter 'import';
 use Test::More;
+use Time::HiRes qw/time sleep/;
 
-use NgxQueues::Queue;
 use NgxQueues::Server;
 use NgxQueues::Shards qw/admin_locations send_status/;
 use NgxQueues::Wait;
 
-our @EXPORT_OK = qw/node health fenced sends awaited/;
+our @EXPORT_OK = qw/node health fenced sends keeps_sending awaited/;
 
 sub node {
     my ($redis, $http, %options) = @_;
@@ -40,20 +40,40 @@ sub sends {
     return ok(wait_for(sub { send_status($queue) == 201 }, 60), $name);
 }
 
+# Every send succeeds for longer than it takes to fence a primary.
+
+sub keeps_sending {
+    my ($queue, $name) = @_;
+
+    local $Test::Builder::Level = $Test::Builder::Level + 1;
+
+    my $end = time + 9;
+    my %statuses;
+
+    while (time < $end) {
+        $statuses{ send_status($queue) }++;
+        sleep 0.2;
+    }
+
+    return is(join(' ', sort keys %statuses), 201, $name);
+}
+
 # The number of replicas that a send waits for.
 
 sub awaited {
     my ($queue, $primary) = @_;
 
-    $primary->command(qw/CONFIG SET slowlog-log-slower-than 0
-                         slowlog-max-len 10000/);
-    $primary->command(qw/SLOWLOG RESET/);
+    my $monitor = $primary->client;
+
+    $monitor->call('MONITOR');
     send_status($queue);
+    $primary->command(qw/ECHO sent/);
 
-    my ($wait) = grep { $_->[0] eq 'WAIT' }
-        map { $_->[3] } @{ $primary->command(qw/SLOWLOG GET -1/) };
+    my $line = '';
 
-    return $wait ? $wait->[1] : 0;
+    $line = $monitor->get while $line !~ /"(?:WAIT|ECHO)"/;
+
+    return $line =~ /"WAIT" "(\d+)"/ ? $1 : 0;
 }
 
 1;
