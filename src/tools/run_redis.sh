@@ -3,8 +3,8 @@
 # The Redis servers of src/tools/run, which defines $dir and die.
 #
 # REDIS=standalone   one server on a Unix socket
-# REDIS=cluster      three primaries and three replicas on six ports from
-#                    REDIS_PORT (default: 7000); the next six are the cluster bus
+# REDIS=cluster      three primaries with two replicas each on nine ports from
+#                    REDIS_PORT (default: 7000); the next nine are the cluster bus
 # REDIS=sentinel     a primary, two replicas and three sentinels on six ports
 #
 # Each topology keeps its own data. Other local users can reach the ports, so
@@ -16,20 +16,26 @@ redis_pids=()
 # Checks the settings and sets redis_directives.
 
 redis_configure() {
-    local count port saved
+    local count port saved servers
 
     case $REDIS in
     standalone)
         redis_directives="queues_redis       unix:$dir/redis.sock;"
         return ;;
-    cluster)  count=12 ;;
-    sentinel) count=6 ;;
+    cluster)  servers=9 count=18 ;;
+    sentinel) servers=6 count=6 ;;
     *) die "Unknown REDIS=$REDIS. Allowed: standalone, cluster, sentinel" ;;
     esac
 
     data=$dir/$REDIS
     saved=$(cat "$data/port" 2>/dev/null || true)
     first=${REDIS_PORT:-${saved:-7000}}
+
+    # An existing cluster with one replica per primary keeps its six servers.
+
+    if [[ $REDIS = cluster && $saved && ! -d $data/$((saved + 6)) ]]; then
+        servers=6 count=12
+    fi
 
     [[ $first =~ ^[1-9][0-9]{0,4}$ && $((first + count)) -le 65536 ]] \
         || die "REDIS_PORT=$first is not a port from 1 to $((65536 - count))"
@@ -47,7 +53,7 @@ redis_configure() {
     # Without a saved port the first start did not finish, and nginx never ran.
 
     if [ -z "$saved" ]; then
-        for ((port = first; port < first + 6; port++)); do
+        for ((port = first; port < first + servers; port++)); do
             rm -f "$data/$port"/{redis,nodes}.conf
         done
     fi
@@ -56,15 +62,21 @@ redis_configure() {
     [ -s "$data/password" ] || openssl rand -hex 24 >"$data/password"
     password=$(<"$data/password")
 
-    mapfile -t ports < <(seq "$first" $((first + 5)))
+    mapfile -t ports < <(seq "$first" $((first + servers - 1)))
     addresses=("${ports[@]/#/127.0.0.1:}")
 
     if [ "$REDIS" = cluster ]; then
         redis_directives="queues_redis_mode  cluster;
     queues_redis       ${addresses[*]};"
+
+        # With one replica, sends would stop after a failover.
+
+        ((servers == 6)) || redis_directives+="
+    queues_redis_replicas all 500ms node_timeout=3s;"
     else
         redis_directives="queues_redis_mode  sentinel=queues;
     queues_redis       ${addresses[*]:3};
+    queues_redis_replicas all 500ms;
     queues_redis_sentinel_password_file $data/password;"
     fi
 
@@ -135,12 +147,12 @@ cluster_start() {
 
     for port in "${ports[@]}"; do
         data_node_start "$port" 'cluster-enabled yes' \
-            "cluster-port $((port + 6))" 'cluster-node-timeout 3000' \
+            "cluster-port $((port + ${#ports[@]}))" 'cluster-node-timeout 3000' \
             'cluster-require-full-coverage no'
     done
 
     if [ ! -e "$data/port" ]; then
-        redis_call --cluster create "${addresses[@]}" --cluster-replicas 1 \
+        redis_call --cluster create "${addresses[@]}" --cluster-replicas 2 \
             --cluster-yes >"$data/create.log" 2>&1 \
             || die "Cannot create the cluster, see $data/create.log"
     fi
@@ -199,7 +211,7 @@ redis_describe() {
     esac
 
     cat <<END
-Redis ($REDIS) is on ports $first to ${ports[5]}. To try a failover, find a primary
+Redis ($REDIS) is on ports $first to ${ports[-1]}. To try a failover, find a primary
 and shut it down:
 
   export REDISCLI_AUTH=\$(cat $data/password)

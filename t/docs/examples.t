@@ -250,7 +250,8 @@ subtest 'two-hosts' => sub {
 subtest 'several-nodes' => sub {
     my $e = NgxQueues::Example->new('several-nodes');
 
-    my ($redis, $replica) = map { $e->port(6379, $_) } qw/redis replica/;
+    my ($redis, $replica, $second) =
+        map { $e->port(6379, $_) } qw/redis replica second/;
     my $ca = "$e->{dir}/etc/redis/tls/internal-ca.pem";
 
     $e->{replace} = {
@@ -258,6 +259,8 @@ subtest 'several-nodes' => sub {
         'bind 10.0.0.20' => 'bind 127.0.0.1', 'tls-port 6379' => "tls-port $redis",
         '10.0.0.20 6379' => "127.0.0.1 $redis",
         '10.0.0.10' => '127.0.0.1', '-h 10.0.0.21' => "-h 127.0.0.1 -p $replica",
+        '-h 10.0.0.22' => "-h 127.0.0.1 -p $second",
+        '10.0.0.21 6379' => "127.0.0.1 $replica",
         map { ("10.0.0.1$_:8080" => '127.0.0.1:' . $e->port(8080, "node$_")) }
             1, 2
     };
@@ -276,14 +279,19 @@ subtest 'several-nodes' => sub {
                '--pass', $e->set('ADMIN'), '-p');
 
     $e->redis('redis.conf', ping => [@ask, $redis]);
-    $e->redis('redis.conf', name => 'replica', ping => [@ask, $replica],
-              change => sub {
-        $_[0] =~ s/^# (replicaof )/$1/mr =~ s/^tls-port .*/tls-port $replica/mr
-    });
+
+    for my $name (qw/replica second/) {
+        my $port = $e->port(6379, $name);
+
+        $e->redis('redis.conf', name => $name, ping => [@ask, $port],
+                  change => sub {
+            $_[0] =~ s/^# (replicaof )/$1/mr =~ s/^tls-port .*/tls-port $port/mr
+        });
+    }
 
     wait_for {
-        $e->redis_cli('redis', 'INFO', 'replication') =~ /state=online/
-    } 20 or die 'no replica';
+        $e->redis_cli('redis', 'INFO', 'replication') =~ /(state=online.*){2}/s
+    } 30 or die 'no replicas';
 
     $e->nginx('node.conf', name => "node$_") for 1, 2;
     $e->nginx('balancer.conf');
@@ -389,6 +397,9 @@ subtest 'several-nodes' => sub {
          'the replica is promoted');
     like($e->redis_cli('replica', 'KEYS', 'ngxq:*'), qr/acme\/shop/,
          'and has the messages');
+    ok((wait_for {
+        $e->redis_cli('replica', 'INFO', 'replication') =~ /state=online/
+    } 30), 'the other replica follows it');
     $e->finish;
 };
 

@@ -7,6 +7,7 @@ use strict;
 use warnings;
 
 use IO::Socket::INET;
+use List::Util 'uniq';
 use Test::More;
 
 use NgxQueues::Client;
@@ -17,7 +18,8 @@ use NgxQueues::Wait;
 
 my $dir = temp_dir();
 my $port = free_port(12);
-my $redis_port = free_port(12);
+my $redis_port = free_port(18);
+my %servers = (cluster => 9, sentinel => 6);
 
 # Returns the process and its output once it serves or has failed.
 
@@ -38,8 +40,10 @@ sub run {
 }
 
 sub listening {
+    my ($topology) = @_;
+
     return scalar grep { IO::Socket::INET->new("127.0.0.1:$_") }
-        $redis_port .. $redis_port + 5;
+        $redis_port .. $redis_port + $servers{$topology} - 1;
 }
 
 sub serving {
@@ -62,6 +66,9 @@ for my $topology (qw/cluster sentinel/) {
 
     $_->send('before') for @queues;
 
+    like(slurp("$dir/nginx.conf"), qr/queues_redis_replicas all /,
+         "$topology: sends wait for all replicas");
+
     like(NgxQueues::Redis->new("127.0.0.1:$_")->call('PING'), qr/^NOAUTH/,
          "$topology: a password is required") for $redis_port, $redis_port + 5;
     like((run(PORT => free_port(12)))[1], qr/^Another run uses/,
@@ -69,18 +76,26 @@ for my $topology (qw/cluster sentinel/) {
 
     is(reap(spawn({}, 'sh', '-ec', $out =~ /^( +export REDISCLI.*)/ms), 30), 0,
        "$topology: the printed commands work");
-    is(listening(), 5, "$topology: they shut a server down");
+    is(listening($topology), $servers{$topology} - 1,
+       "$topology: they shut a server down");
     ok(serving(@queues), "$topology: a replica takes over");
 
-    $_->send('after') for grep { serving($_) } @queues;
+    # Until the old primary stops counting as a replica, a send returns 503
+    # and may be stored nevertheless.
+
+    for my $queue (@queues) {
+        wait_for {
+            $queue->post('/messages', { body => 'after' })->{status} == 201
+        } 60;
+    }
 
     ok(stop($pid, 'INT', 30), "$topology: Ctrl-C ends the run");
-    is(listening(), 0, "$topology: and all servers");
+    is(listening($topology), 0, "$topology: and all servers");
 
     ($pid) = run(REDIS => $topology, REDIS_PORT => '');
     serving(@queues);
 
-    is_deeply([ map { $_->{body} } map { $_->drain } @queues ],
+    is_deeply([ map { uniq map { $_->{body} } $_->drain } @queues ],
               [ (qw/before after/) x @queues ],
               "$topology: the next run has all messages");
 
