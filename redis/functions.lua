@@ -8,6 +8,8 @@
 -- coalesced   The handler takes a list of requests and checks them itself.
 --             NAME_many is registered too: see lib/coalesce.lua.  BY_RESOURCE
 --             splits the list by the requests' first argument.
+-- fallback    It reads, and writes only to tidy up.  NAME_read is registered
+--             too, for a Redis that rejects writes: see Context.read_only().
 -- global      Its key is outside all projects.
 -- own_checks  The handler checks its arguments and reads them by position.
 -- args        The columns of the arguments.  Default: none.
@@ -116,7 +118,7 @@ return {
     { name = 'queue_delete', module = 'queue.queue', flags = ALLOW_OOM,
       args = 'REF', reply = 'PACKED' },
     { name = 'queue_count', module = 'queue.count', flags = ALLOW_OOM,
-      args = 'REF', reply = 'QUEUE COUNTS' },
+      args = 'REF', reply = 'QUEUE COUNTS', fallback = true },
     { name = 'send', module = 'queue.send', flags = WRITES,
       coalesced = BY_RESOURCE, args = 'ref longest:uint messages{ body }',
       reply = 'PACKED' },
@@ -152,7 +154,7 @@ return {
       own_checks = true, args = 'ref state:v|f|d limit:uint cursor',
       reply = 'cursor PACKED' },
     { name = 'message_get', module = 'queue.lookup', flags = ALLOW_OOM,
-      args = 'LOOKUP', reply = 'FOUND' },
+      args = 'LOOKUP', reply = 'FOUND', fallback = true },
     { name = 'message_delete', module = 'queue.lookup', flags = ALLOW_OOM,
       args = 'LOOKUP', reply = 'FOUND' },
     { name = 'message_redrive', module = 'queue.lookup', flags = WRITES,
@@ -227,7 +229,8 @@ return {
     { name = 'sqs_get', module = 'sqs.queue', flags = NO_WRITES, args = 'REF',
       reply = 'length:uint QUEUE dead_letter_name METADATA' },
     { name = 'sqs_count', module = 'sqs.queue', flags = ALLOW_OOM, args = 'REF',
-      reply = 'length:uint QUEUE COUNTS dead_letter_name METADATA' },
+      reply = 'length:uint QUEUE COUNTS dead_letter_name METADATA',
+      fallback = true },
     { name = 'sqs_untag', module = 'sqs.queue', flags = ALLOW_OOM,
       own_checks = true, args = 'ref keys{ key }' },
     { name = 'sqs_purge', module = 'sqs.queue', flags = ALLOW_OOM,
@@ -246,7 +249,7 @@ return {
     { name = 'sqs_move_cancel', module = 'sqs.move', flags = ALLOW_OOM,
       args = 'ref id', reply = 'TASKS' },
     { name = 'sqs_move_list', module = 'sqs.move', flags = ALLOW_OOM,
-      args = 'ref', reply = 'TASKS' },
+      args = 'ref', reply = 'TASKS', fallback = true },
 
     { name = 'topic_create', module = 'pubsub.topic', flags = WRITES,
       args = 'id:new_id name config retention:seconds', reply = 'TOPIC' },
@@ -344,7 +347,7 @@ return {
       args = 'name', reply = 'existed:flag' },
     { name = 'log_dead', module = 'log.dead', flags = ALLOW_OOM,
       args = 'name group offset:uint>=0 limit:uint>=1',
-      reply = 'total:uint dead_letters{ DEAD_LETTER }' },
+      reply = 'total:uint dead_letters{ DEAD_LETTER }', fallback = true },
     { name = 'log_purge_dead', module = 'log.dead', flags = ALLOW_OOM,
       args = 'name group', reply = 'deleted:uint more:flag' },
     { name = 'log_delete_dead', module = 'log.dead', flags = ALLOW_OOM,
@@ -411,7 +414,8 @@ return {
                 dead_letters:uint pending:uint groups:uint namespaces:uint
                 tasks:uint]] },
     { name = 'log_switch', module = 'log.list', flags = ALLOW_OOM,
-      args = 'kind:|push|pop enabled:|0|1', reply = 'push:flag pop:flag' },
+      args = 'kind:|push|pop enabled:|0|1', reply = 'push:flag pop:flag',
+      fallback = true },
     { name = 'log_ping', module = 'log.list', flags = NO_WRITES },
     { name = 'log_depth', module = 'log.depth', flags = NO_WRITES,
       args = 'name group',
@@ -425,7 +429,8 @@ return {
     { name = 'log_traces_named', module = 'log.trace', flags = ALLOW_OOM,
       args = 'name limit:uint>=1 offset:uint>=0',
       reply = [[total:uint traces{ TRACE transaction_id log_id:short_id
-                partition:uint name partition_name encrypted:flag payload }]] },
+                partition:uint name partition_name encrypted:flag payload }]],
+      fallback = true },
     { name = 'log_trace_names', module = 'log.trace', flags = NO_WRITES,
       args = 'limit:uint>=1 offset:uint>=0',
       reply = [[total:uint names{ name traces:uint messages:uint
@@ -445,7 +450,7 @@ return {
                 dropped:uint empty:flag queues{ name kind visible:int
                 in_flight:int delayed:int oldest:int sent:uint acknowledged:uint
                 expired:uint dead_lettered:uint dropped:uint
-                push_failing:int }]] },
+                push_failing:int }]], fallback = true },
     { name = 'metrics_forget', module = 'maintenance.metrics',
       flags = ALLOW_OOM },
     { name = 'known_note', module = 'maintenance.metrics', flags = ALLOW_OOM,
@@ -456,9 +461,9 @@ return {
     { name = 'known_forget', module = 'maintenance.metrics', flags = ALLOW_OOM,
       global = true, args = 'root', reply = 'forgotten:flag' },
     { name = 'queue_status', module = 'maintenance.status', flags = ALLOW_OOM,
-      args = 'queues{ id }', reply = 'queues{ STATUS }' },
+      args = 'queues{ id }', reply = 'queues{ STATUS }', fallback = true },
     { name = 'sub_count', module = 'maintenance.status', flags = ALLOW_OOM,
-      args = 'NAME', reply = 'STATUS' },
+      args = 'NAME', reply = 'STATUS', fallback = true },
     { name = 'sub_count_list', module = 'maintenance.status', flags = ALLOW_OOM,
-      args = 'PAGE', reply = 'more:flag rows{ STATUS }' },
+      args = 'PAGE', reply = 'more:flag rows{ STATUS }', fallback = true },
 }

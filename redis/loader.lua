@@ -69,6 +69,10 @@ local function start()
             end
 
             found[name] = entry.global and with_global_key(handler) or handler
+
+            if entry.fallback then
+                found[name .. '_read'] = modules['lib.context'].read_only(handler)
+            end
         end
     end
 
@@ -115,5 +119,9 @@ for index = 1, #functions do
 
     if entry.coalesced then
         register(entry.name .. '_many', entry.flags)
+    end
+
+    if entry.fallback then
+        register(entry.name .. '_read', { 'no-writes' })
     end
 end

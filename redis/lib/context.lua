@@ -9,6 +9,8 @@ Context.WORK = 2097152  -- bytes of due work in one call: see spend()
 -- The byte limit of a receive from a Pub/Sub subscription, which sets it first.
 Context.pull_bytes = Lib.PULL
 
+Context.is_read_only = false        -- see read_only()
+
 
 -- Runs at the start of every call.
 function Context.reset()
@@ -18,6 +20,31 @@ function Context.reset()
     Context.damaged = false     -- see lib/report.lua
     Context.repaired = false    -- the call has already tried a repair
     Context.receive_mark = ''   -- see queue/sqs_history.lua
+end
+
+
+-- Wraps a handler for a Redis that rejects writes.  The handler must skip its
+-- writes while Context.is_read_only is set.  Errors: its own, and MUSTWRITE.
+function Context.read_only(handler)
+    return function(root, args)
+        Context.is_read_only = true
+
+        local succeeded, reply = pcall(handler, root, args)
+
+        Context.is_read_only = false
+
+        if succeeded then
+            return reply
+        end
+
+        local text = type(reply) == 'table' and reply.err or reply
+
+        if string.find(text, 'not allowed from read-only', 1, true) then
+            return redis.error_reply('QUEUES MUSTWRITE Redis rejects writes')
+        end
+
+        error({ err = text })
+    end
 end
 
 

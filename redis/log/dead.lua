@@ -1,6 +1,7 @@
 -- Logs: dead letters.
 
 local LogDead = ...
+local Context = require('lib.context')
 local Lib, Report = require('lib.lib'), require('lib.report')
 local Ids, Lane = require('log.ids'), require('log.lane')
 local Log, LogPush = require('log.log'), require('log.push')
@@ -205,6 +206,10 @@ local function tell_some(c, out, key, offset, limit, bytes)
         else
             gone[#gone + 1] = member
         end
+    end
+
+    if Context.is_read_only then
+        return 0, bytes
     end
 
     Log.many('ZREM', key, gone, #gone)

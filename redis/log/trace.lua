@@ -1,6 +1,7 @@
 -- Logs: traces, what consumers note of messages.
 
 local Trace = ...
+local Context = require('lib.context')
 local Lib, Report = require('lib.lib'), require('lib.report')
 local LogDead, Log = require('log.dead'), require('log.log')
 local LogRead = require('log.read')
@@ -276,7 +277,7 @@ function Trace.log_traces_named(root, args)
         end
     end
 
-    if gone[1] then
+    if gone[1] and not Context.is_read_only then
         unname(root, args.name, gone)
     end
 

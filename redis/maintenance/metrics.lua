@@ -3,105 +3,30 @@
 -- numbers these are near enough.
 
 local Metrics = ...
-local Fifo, FifoRemove = require('fifo.fifo'), require('fifo.remove')
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Sub = require('lib.report'), require('pubsub.sub')
 local Health = require('push.health')
 local PushRepair = require('push.subscription_repair')
+local Estimate = require('queue.estimate')
 local Keys, Totals = require('queue.keys'), require('queue.totals')
 local call, try, match = redis.call, redis.pcall, string.match
-local concat, table_remove, floor = table.concat, table.remove, math.floor
+local concat, table_remove = table.concat, table.remove
 local max, min = math.max, math.min
 
 local QUEUES = 50               -- of one page
-local HEADS = 10                -- groups whose age is looked up
 local PROJECTS = 100            -- of one page
 local EMPTY = 900000            -- ms that a project has nothing until it is
                                 -- forgotten
 
 
--- How many of n messages are in flight that are in batches, or groups, the ends
--- of which are in a key: all or none where all or none have ended, else a part
--- of them by how many have.
-local function flying(key, n, after)
-    n = tonumber(n)
-
-    if n == 0 then
-        return 0
-    end
-
-    local live, all = call('ZCOUNT', key, after, '+inf'), call('ZCARD', key)
-
-    return all > 0 and floor(n * live / all + 0.5) or 0
-end
-
-
--- When the first message of a group was sent, or nothing.
-local function sent_of(p, name)
-    local g = FifoRemove.read_group(p, name)
-    local d = g and g.received and call('HGET', p.d, g.gid)
-
-    if g and not d then
-        FifoRemove.skip_gap(p, g)
-    end
-
-    local seq = d and match(d, '\n(%d+),') or g and Lib.text(g.h)
-    local value = seq and call('HGET', p.u, g.gid .. ':' .. seq)
-
-    Context.spend((value and #value or 0) + (d and #d or 0))
-
-    return value and Fifo.head(value)
-end
-
-
--- When the oldest message of a FIFO queue was sent, or nothing.  What x says of a
--- group may be of long ago: it is set right for some groups a call, and the
--- oldest of these is told where none was right.
-local function oldest_fifo(p)
-    local oldest
-
-    for i = 1, HEADS do
-        local name, score = unpack(call('ZRANGE', p.x, '0', '0',
-                                        'WITHSCORES'))
-        local sent = name and sent_of(p, name)
-
-        if not sent or (i > 1 and Context.spent()) then
-            return oldest
-        end
-
-        oldest = min(oldest or sent, sent)
-
-        if sent <= tonumber(score) then
-            return oldest
-        end
-
-        call('ZADD', p.x, 'XX', Lib.text(sent), name)
-    end
-
-    return oldest
-end
-
-
 -- Appends the 11 elements that tell of a queue.
 local function tell(out, p, now)
-    local after = '(' .. Lib.text(now)
-    local totals, there, oldest = Totals.totals(p)
-    local h = call('HMGET', p.hot, 'nb', 'nf')
-    local in_flight = flying(p.b, h[1], after)
-    local delayed = call('ZCOUNT', p.y, after, '+inf')
+    local counts = Estimate.counts(p, now)
 
-    if p.fifo then
-        in_flight = in_flight + flying(p.f, h[2], after)
-        oldest = oldest_fifo(p)
-    else
-        in_flight = in_flight + call('ZCOUNT', p.f, after, '+inf')
-    end
-
-    Lib.append(out, p.name, p.fifo and 'fifo' or 'standard',
-               max(0, there - in_flight - delayed), in_flight, delayed,
-               oldest and max(0, floor((now - oldest) / 1000)) or -1,
-               totals.sent, totals.acknowledged, totals.expired,
-               totals.dead_lettered, totals.dropped)
+    Lib.append(out, p.name, p.fifo and 'fifo' or 'standard', counts.visible,
+               counts.in_flight, counts.delayed, counts.oldest_age, counts.sent,
+               counts.acknowledged, counts.expired, counts.dead_lettered,
+               counts.dropped)
 end
 
 

@@ -5,6 +5,7 @@ local FifoDue, Fifo = require('fifo.due'), require('fifo.fifo')
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Batch = require('lib.report'), require('queue.batch')
 local Dead, Keys = require('queue.dead'), require('queue.keys')
+local Estimate = require('queue.estimate')
 local Message, Queue = require('queue.message'), require('queue.queue')
 local Records, Totals = require('queue.records'), require('queue.totals')
 local call, floor, max = redis.call, math.floor, math.max
@@ -83,6 +84,10 @@ end
 -- Brings a queue up to now, and returns its totals with visible, in_flight,
 -- delayed, oldest_age (seconds; -1: no message) and more (work may be left).
 function Count.of(queue, now)
+    if Context.is_read_only then
+        return Estimate.counts(queue, now)
+    end
+
     local counts, more, oldest, _
 
     Records.reindex_queue(queue, now)

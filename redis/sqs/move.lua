@@ -177,7 +177,7 @@ end)
 -- Errors: NOQUEUE.
 -- Cost: O(log queues).
 Move.sqs_move_list = task_handler(function(plan, _, tasks, running)
-    if running then
+    if running and not Context.is_read_only then
         schedule(plan)
     end
 

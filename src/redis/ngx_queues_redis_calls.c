@@ -5,6 +5,7 @@
 
 #include "ngx_queues_redis_shard.h"
 #include "ngx_queues_redis_error.h"
+#include "ngx_queues_redis_text.h"
 #include "ngx_queues_redis_wake.h"
 
 
@@ -14,6 +15,10 @@ static void ngx_queues_redis_calls_reply(ngx_queues_redis_link_t *l,
 static ngx_queues_redis_result_e ngx_queues_redis_calls_error(
     ngx_queues_redis_calls_t *calls, ngx_queues_redis_command_t *cmd,
     ngx_queues_redis_result_e rc, ngx_str_t *str);
+static void ngx_queues_redis_calls_role_done(void *data,
+    ngx_queues_redis_result_e rc, ngx_queues_redis_reply_t *reply);
+static void ngx_queues_redis_calls_leave(ngx_queues_redis_link_t *l,
+    ngx_queues_redis_result_e rc);
 static void ngx_queues_redis_calls_log(ngx_queues_redis_calls_t *calls,
     ngx_queues_redis_result_e rc, ngx_str_t *str);
 static void ngx_queues_redis_calls_lost(ngx_queues_redis_link_t *l,
@@ -265,10 +270,7 @@ ngx_queues_redis_calls_error(ngx_queues_redis_calls_t *calls,
     ngx_queues_redis_command_t *cmd, ngx_queues_redis_result_e rc,
     ngx_str_t *str)
 {
-    const char                *reason;
-    ngx_queues_redis_shard_t  *shard;
-
-    shard = calls->link->shard;
+    static ngx_str_t  role = ngx_string("ROLE");
 
     /* a redirect that came too late to follow is no configuration error */
 
@@ -276,15 +278,16 @@ ngx_queues_redis_calls_error(ngx_queues_redis_calls_t *calls,
         return NGX_QUEUES_REDIS_TRYAGAIN;
     }
 
-    if (ngx_queues_redis_error_moved_on(rc) && calls->link->drop == NULL) {
+    if (ngx_queues_redis_error_moved_on(rc)) {
+        ngx_queues_redis_calls_leave(calls->link, rc);
 
-        /* the primary, if there is one, is perhaps at another address */
+    } else if (ngx_queues_redis_hides_role(rc)
+               && calls->role_checked != ngx_time())
+    {
+        calls->role_checked = ngx_time();
 
-        reason = ngx_queues_redis_result_text(rc);
-
-        ngx_queues_redis_hold_start(&shard->commands, reason);
-        ngx_queues_redis_hold_start(&shard->sends, reason);
-        ngx_queues_redis_wake_drop(shard->hints, reason);
+        (void) ngx_queues_redis_link_query(calls->link, &role, 1,
+                                           ngx_queues_redis_calls_role_done);
     }
 
     /* a WAIT behind what a replica has refused is an error there */
@@ -294,6 +297,44 @@ ngx_queues_redis_calls_error(ngx_queues_redis_calls_t *calls,
     }
 
     return rc;
+}
+
+
+static void
+ngx_queues_redis_calls_role_done(void *data, ngx_queues_redis_result_e rc,
+    ngx_queues_redis_reply_t *reply)
+{
+    if (reply == NULL) {
+        return;
+    }
+
+    if (reply->nelts
+        && !ngx_queues_redis_text_is(&reply->elts[0].str, "master"))
+    {
+        ngx_queues_redis_calls_leave(data, NGX_QUEUES_REDIS_READONLY);
+    }
+
+    ngx_queues_redis_reply_free(reply);
+}
+
+
+/* the primary, if there is one, is perhaps at another address */
+
+static void
+ngx_queues_redis_calls_leave(ngx_queues_redis_link_t *l,
+    ngx_queues_redis_result_e rc)
+{
+    const char  *reason;
+
+    if (l->drop) {
+        return;
+    }
+
+    reason = ngx_queues_redis_result_text(rc);
+
+    ngx_queues_redis_hold_start(&l->shard->commands, reason);
+    ngx_queues_redis_hold_start(&l->shard->sends, reason);
+    ngx_queues_redis_wake_drop(l->shard->hints, reason);
 }
 
 
@@ -311,6 +352,7 @@ ngx_queues_redis_calls_log(ngx_queues_redis_calls_t *calls,
         level = NGX_LOG_ALERT;
         break;
 
+    case NGX_QUEUES_REDIS_MISCONF:
     case NGX_QUEUES_REDIS_NOAUTH:
     case NGX_QUEUES_REDIS_NOPERM:
     case NGX_QUEUES_REDIS_MOVED:

@@ -41,6 +41,7 @@ struct ngx_queues_redis_calls_s {
                                                for the next round */
 
     time_t                       logged;
+    time_t                       role_checked;
 
     ngx_queues_redis_library_t   library;
     ngx_queues_redis_round_t     round;

@@ -16,6 +16,8 @@
 
 
 static void ngx_queues_redis_handshake_next(ngx_queues_redis_link_t *l);
+static void ngx_queues_redis_handshake_advance(ngx_queues_redis_link_t *l,
+    ngx_queues_redis_reply_t *reply);
 static ngx_uint_t ngx_queues_redis_handshake_needed(
     ngx_queues_redis_link_t *l);
 static ngx_queues_redis_command_t *ngx_queues_redis_handshake_command(
@@ -43,6 +45,7 @@ ngx_queues_redis_handshake_start(ngx_queues_redis_link_t *l)
 {
     l->step = NGX_QUEUES_REDIS_HANDSHAKE_AUTH;
     l->verbatim = 0;
+    l->rejection = NGX_QUEUES_REDIS_OK;
 
     ngx_queues_redis_handshake_next(l);
 }
@@ -98,19 +101,49 @@ ngx_queues_redis_handshake_reply(ngx_queues_redis_link_t *l,
         ngx_queues_redis_handshake_failed(l, &reply->str);
 
     } else if (l->step == NGX_QUEUES_REDIS_HANDSHAKE_ROLE
+               && reply->type != NGX_QUEUES_REDIS_ERROR
                && (reply->nelts == 0
                    || !ngx_queues_redis_text_is(&reply->elts[0].str, "master")))
     {
-        ngx_queues_redis_link_drop(l, "the sentinel names a replica");
+        if (l->rejection) {
+            l->moved = 1;
+            ngx_queues_redis_link_drop(l,
+                       ngx_queues_redis_result_text(NGX_QUEUES_REDIS_READONLY));
+
+        } else {
+            ngx_queues_redis_link_drop(l, "the sentinel names a replica");
+        }
 
     } else {
-        l->step = (l->step == NGX_QUEUES_REDIS_HANDSHAKE_PROBE)
-                  ? NGX_QUEUES_REDIS_HANDSHAKE_DONE : l->step + 1;
-
+        ngx_queues_redis_handshake_advance(l, reply);
         ngx_queues_redis_handshake_next(l);
     }
 
     ngx_queues_redis_reply_free(reply);
+}
+
+
+static void
+ngx_queues_redis_handshake_advance(ngx_queues_redis_link_t *l,
+    ngx_queues_redis_reply_t *reply)
+{
+    ngx_queues_redis_result_e  rc;
+
+    if (l->step < NGX_QUEUES_REDIS_HANDSHAKE_PROBE && !l->rejection) {
+        l->step++;
+        return;
+    }
+
+    rc = (reply->type == NGX_QUEUES_REDIS_ERROR)
+         ? ngx_queues_redis_error_parse(&reply->str) : NGX_QUEUES_REDIS_OK;
+
+    if (!l->rejection && ngx_queues_redis_hides_role(rc)) {
+        l->rejection = rc;
+        l->step = NGX_QUEUES_REDIS_HANDSHAKE_ROLE;
+
+    } else {
+        l->step = NGX_QUEUES_REDIS_HANDSHAKE_DONE;
+    }
 }
 
 
@@ -189,7 +222,8 @@ ngx_queues_redis_handshake_needed(ngx_queues_redis_link_t *l)
         return l->conf->database != 0;
 
     case NGX_QUEUES_REDIS_HANDSHAKE_ROLE:
-        return l->role->functions && l->conf->mode == NGX_QUEUES_CONF_SENTINEL;
+        return l->role->functions
+               && (l->conf->mode == NGX_QUEUES_CONF_SENTINEL || l->rejection);
 
     case NGX_QUEUES_REDIS_HANDSHAKE_PROBE:
     case NGX_QUEUES_REDIS_HANDSHAKE_LOAD:
@@ -334,7 +368,16 @@ ngx_queues_redis_handshake_tolerated(ngx_queues_redis_link_t *l,
     if (l->step == NGX_QUEUES_REDIS_HANDSHAKE_SETNAME
         || l->step == NGX_QUEUES_REDIS_HANDSHAKE_PING)
     {
-        return ngx_queues_redis_error_unavailable(text);
+        return ngx_queues_redis_error_unavailable(text)
+               || ngx_queues_redis_error_parse(text)
+                  == NGX_QUEUES_REDIS_MISCONF;
+    }
+
+    /* ROLE is optional when full: a replica then reveals itself at a receive */
+
+    if (l->step == NGX_QUEUES_REDIS_HANDSHAKE_ROLE) {
+        return l->rejection == NGX_QUEUES_REDIS_OOM
+               && ngx_queues_redis_error_unavailable(text);
     }
 
     if (l->step != NGX_QUEUES_REDIS_HANDSHAKE_PROBE

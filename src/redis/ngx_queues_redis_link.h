@@ -97,6 +97,8 @@ struct ngx_queues_redis_link_s {
 
     ngx_queues_redis_link_state_e     state;
     ngx_queues_redis_handshake_e      step;
+    ngx_queues_redis_result_e         rejection;    /* of FUNCTION LOAD, if it
+                                                       hid the role */
 
     ngx_queues_redis_peers_t          peers;
     ngx_queues_redis_reader_t        *reader;
@@ -143,6 +145,10 @@ struct ngx_queues_redis_link_s {
 
 #define ngx_queues_redis_link_usable(l)                                       \
     ((l)->state == NGX_QUEUES_REDIS_LINK_READY && (l)->drop == NULL)
+
+/* A replica gives these errors too: Redis checks them before READONLY. */
+#define ngx_queues_redis_hides_role(rc)                                       \
+    ((rc) == NGX_QUEUES_REDIS_MISCONF || (rc) == NGX_QUEUES_REDIS_OOM)
 
 
 #pragma GCC visibility push(hidden)

@@ -48,6 +48,8 @@ static void ngx_queues_redis_wake_remap_handler(ngx_event_t *ev);
 static void ngx_queues_redis_wake_ready(ngx_queues_redis_link_t *l);
 static void ngx_queues_redis_wake_reply(ngx_queues_redis_link_t *l,
     ngx_queues_redis_reply_t *reply);
+static void ngx_queues_redis_wake_error(ngx_queues_redis_link_t *l,
+    ngx_str_t *text);
 static void ngx_queues_redis_wake_refused(ngx_queues_redis_link_t *l);
 static void ngx_queues_redis_wake_push(ngx_queues_redis_link_t *l,
     ngx_queues_redis_reply_t *reply);
@@ -348,8 +350,6 @@ static void
 ngx_queues_redis_wake_reply(ngx_queues_redis_link_t *l,
     ngx_queues_redis_reply_t *reply)
 {
-    ngx_queues_redis_result_e  rc;
-
     switch (reply->type) {
 
     case NGX_QUEUES_REDIS_ARRAY:
@@ -360,32 +360,8 @@ ngx_queues_redis_wake_reply(ngx_queues_redis_link_t *l,
 
         /* a rejected PING also proves that the connection is alive */
 
-        if (ngx_queues_redis_error_of_ping(&reply->str)) {
-            break;
-        }
-
-        /* joining was refused: the next one who waits asks again */
-
-        ngx_queues_redis_wake_refused(l);
-
-        if (ngx_queues_redis_mode_is(CLUSTER)) {
-            rc = ngx_queues_redis_error_parse(&reply->str);
-
-            if (rc == NGX_QUEUES_REDIS_MOVED) {
-                ngx_queues_redis_cluster_moved(l, &reply->str);
-                ngx_queues_redis_wake_remap();
-                break;
-            }
-
-            l->shard->unsubscribed = 1;
-        }
-
-        if (ngx_queues_redis_wake.logged != ngx_time()) {
-            ngx_queues_redis_wake.logged = ngx_time();
-
-            ngx_log_error(NGX_LOG_ERR, &l->log, 0,
-                          "could not subscribe to wake-up notifications: "
-                          "\"%V\"", &reply->str);
+        if (!ngx_queues_redis_error_of_ping(&reply->str)) {
+            ngx_queues_redis_wake_error(l, &reply->str);
         }
 
         break;
@@ -401,7 +377,50 @@ ngx_queues_redis_wake_reply(ngx_queues_redis_link_t *l,
 }
 
 
-/* the error does not say which channel it is for */
+static void
+ngx_queues_redis_wake_error(ngx_queues_redis_link_t *l, ngx_str_t *text)
+{
+    ngx_queues_redis_result_e  rc;
+
+    rc = ngx_queues_redis_error_parse(text);
+
+    /* MISCONF rejects PING, but never SSUBSCRIBE */
+
+    if (rc != NGX_QUEUES_REDIS_MISCONF) {
+        ngx_queues_redis_wake_refused(l);
+
+        if (ngx_queues_redis_mode_is(CLUSTER)) {
+
+            if (rc == NGX_QUEUES_REDIS_MOVED) {
+                ngx_queues_redis_cluster_moved(l, text);
+                ngx_queues_redis_wake_remap();
+                return;
+            }
+
+            l->shard->unsubscribed = 1;
+        }
+    }
+
+    if (ngx_queues_redis_wake.logged == ngx_time()) {
+        return;
+    }
+
+    ngx_queues_redis_wake.logged = ngx_time();
+
+    if (rc == NGX_QUEUES_REDIS_MISCONF || rc == NGX_QUEUES_REDIS_BUSY
+        || ngx_queues_redis_error_moved_on(rc))
+    {
+        ngx_log_error(NGX_LOG_ERR, &l->log, 0, "%s: \"%V\"",
+                      ngx_queues_redis_result_text(rc), text);
+        return;
+    }
+
+    ngx_log_error(NGX_LOG_ERR, &l->log, 0,
+                  "could not subscribe to wake-up notifications: \"%V\"", text);
+}
+
+
+/* The error names no channel.  The next long poll subscribes again. */
 
 static void
 ngx_queues_redis_wake_refused(ngx_queues_redis_link_t *l)

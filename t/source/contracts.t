@@ -149,6 +149,8 @@ sub flag_problems {
 
     push @problems, 'coalesced on one side only'
         if $has{COALESCED} xor $lua->{coalesced};
+    push @problems, 'a fallback on one side only'
+        if $has{FALLBACK} xor $lua->{fallback};
     push @problems, 'NO_WRITES without READS'
         if $read_only && !$has{READS} && !$lua->{global};
     push @problems, 'READS with WRITES'
@@ -213,6 +215,7 @@ for (
     [lua => "'REF', reply = 'PACKED'", "'REF'",
      'queue_delete: reply: a parser without columns needs PACKED'],
     [lua => 'coalesced = BY_RESOURCE,', '', 'send: coalesced on one side only'],
+    [lua => 'fallback = true', '', 'queue_count: a fallback on one side only'],
     [lua => 'flags = WRITES', 'flags = NO_WRITES',
      'queue_create: NO_WRITES without READS'],
     [lua => 'flags = NO_WRITES', 'flags = WRITES',

@@ -15,6 +15,10 @@ typedef struct {
 } ngx_queues_store_error_t;
 
 
+static ngx_int_t ngx_queues_store_call_keep(ngx_queues_store_call_t *call,
+    ngx_str_t *args, ngx_uint_t nargs);
+static ngx_int_t ngx_queues_store_call_fallback(ngx_queues_store_call_t *call,
+    ngx_queues_redis_result_e rc);
 static void ngx_queues_store_call_late(ngx_queues_store_call_t *call,
     ngx_queues_redis_result_e rc, ngx_queues_redis_reply_t *reply);
 static void ngx_queues_store_call_note(ngx_queues_store_call_t *call,
@@ -152,7 +156,12 @@ ngx_queues_store_call_start(ngx_queues_store_call_t *call, ngx_str_t *args,
 
     ngx_int_t  rc;
 
-    if (call->durable) {
+    if ((call->function->flags & NGX_QUEUES_FUNCTION_FALLBACK)
+        && ngx_queues_store_call_keep(call, args, nargs) != NGX_OK)
+    {
+        rc = NGX_ERROR;
+
+    } else if (call->durable) {
         rc = ngx_queues_redis_call_durable(function, &call->root, args, nargs,
                                            ngx_queues_store_call_done, call);
 
@@ -169,11 +178,78 @@ ngx_queues_store_call_start(ngx_queues_store_call_t *call, ngx_str_t *args,
 }
 
 
+static ngx_int_t
+ngx_queues_store_call_keep(ngx_queues_store_call_t *call, ngx_str_t *args,
+    ngx_uint_t nargs)
+{
+    u_char      *p;
+    size_t       size;
+    ngx_str_t   *copy;
+    ngx_uint_t   i;
+
+    size = sizeof(ngx_queues_list_t) + nargs * sizeof(ngx_str_t);
+
+    for (i = 0; i < nargs; i++) {
+        size += args[i].len;
+    }
+
+    call->args = ngx_alloc(size, ngx_cycle->log);
+    if (call->args == NULL) {
+        return NGX_ERROR;
+    }
+
+    copy = (ngx_str_t *) &call->args[1];
+    p = (u_char *) &copy[nargs];
+
+    call->args->elts = copy;
+    call->args->nelts = nargs;
+
+    for (i = 0; i < nargs; i++) {
+        copy[i] = (ngx_str_t) { args[i].len, p };
+
+        if (args[i].len) {
+            p = ngx_cpymem(p, args[i].data, args[i].len);
+        }
+    }
+
+    return NGX_OK;
+}
+
+
+/* NGX_OK if Redis rejects writes, and the call continues as FUNCTION_read. */
+
+static ngx_int_t
+ngx_queues_store_call_fallback(ngx_queues_store_call_t *call,
+    ngx_queues_redis_result_e rc)
+{
+    u_char  name[64];
+
+    if (call->rejection || call->answered
+        || (rc != NGX_QUEUES_REDIS_MISCONF
+            && rc != NGX_QUEUES_REDIS_NOREPLICAS))
+    {
+        return NGX_DECLINED;
+    }
+
+    call->rejection = rc;
+
+    *ngx_snprintf(name, sizeof(name) - 1, "%s_read", call->function->name) = 0;
+
+    return ngx_queues_redis_call((char *) name, &call->root, call->args->elts,
+                                 call->args->nelts, ngx_queues_store_call_done,
+                                 call);
+}
+
+
 void
 ngx_queues_store_call_free(ngx_queues_store_call_t *call)
 {
     if (call->pool) {
         ngx_destroy_pool(call->pool);
+    }
+
+    if (call->args) {
+        ngx_free(call->args);
     }
 
     ngx_free(call);
@@ -200,7 +276,19 @@ ngx_queues_store_call_done(void *data, ngx_queues_redis_result_e rc,
         return;
     }
 
+    if (call->args && ngx_queues_store_call_fallback(call, rc) == NGX_OK) {
+        return;
+    }
+
     ngx_queues_store_damage(&call->root, reply);
+
+    if (call->rejection && rc == NGX_QUEUES_REDIS_APP
+        && ngx_strnstr(reply->str.data, "MUSTWRITE ", reply->str.len)
+           == reply->str.data)
+    {
+        rc = call->rejection;
+    }
+
     ngx_queues_store_call_note(call, rc);
 
     if (call->answered) {

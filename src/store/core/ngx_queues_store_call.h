@@ -60,6 +60,10 @@ struct ngx_queues_store_call_s {
 
     ngx_pool_t                  *pool;        /* freed with the call, or NULL */
 
+    /* a function with a fallback: a copy of its arguments, and why it ran */
+    ngx_queues_list_t           *args;
+    ngx_queues_redis_result_e    rejection;
+
     ngx_uint_t                   answered;    /* unsigned  answered:1; */
 
     /* the reply belongs to a batch of calls, which frees it */

@@ -94,6 +94,8 @@ typedef ngx_queues_list_t  ngx_queues_ROWS_t;   /* rows, up to the end */
 #define NGX_QUEUES_FUNCTION_COALESCED  0x04  /* has a FUNCTION_many form */
 #define NGX_QUEUES_FUNCTION_ANNOUNCES  0x08  /* all workers get result->active
                                                 before done is called */
+#define NGX_QUEUES_FUNCTION_FALLBACK   0x80  /* has a FUNCTION_read form, for a
+                                                Redis that rejects writes */
 
 typedef struct ngx_queues_function_s  ngx_queues_function_t;
 

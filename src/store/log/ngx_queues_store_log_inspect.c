@@ -44,7 +44,7 @@ static const ngx_queues_column_t  ngx_queues_log_dead_letters_columns[] = {
 
 const ngx_queues_function_t  ngx_queues_store_log_dead_function = {
     .name = "log_dead",
-    .flags = NGX_QUEUES_FUNCTION_READS,
+    .flags = NGX_QUEUES_FUNCTION_READS|NGX_QUEUES_FUNCTION_FALLBACK,
     .args = ngx_queues_log_dead_args,
     .reply = ngx_queues_log_dead_letters_columns,
     .size = sizeof(ngx_queues_log_dead_letters_t)
@@ -312,7 +312,7 @@ static const ngx_queues_column_t  ngx_queues_log_matches_columns[] = {
 
 const ngx_queues_function_t  ngx_queues_store_log_traces_named_function = {
     .name = "log_traces_named",
-    .flags = NGX_QUEUES_FUNCTION_READS,
+    .flags = NGX_QUEUES_FUNCTION_READS|NGX_QUEUES_FUNCTION_FALLBACK,
     .args = ngx_queues_log_traces_named_args,
     .reply = ngx_queues_log_matches_columns,
     .size = sizeof(ngx_queues_log_matches_t)

@@ -300,6 +300,7 @@ static const ngx_queues_column_t  ngx_queues_log_paused_columns[] = {
 
 const ngx_queues_function_t  ngx_queues_store_log_switch_function = {
     .name = "log_switch",
+    .flags = NGX_QUEUES_FUNCTION_FALLBACK,
     .args = ngx_queues_log_switch_args,
     .reply = ngx_queues_log_paused_columns,
     .size = sizeof(ngx_queues_log_paused_t)

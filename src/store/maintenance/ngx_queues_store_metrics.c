@@ -173,7 +173,7 @@ static const ngx_queues_column_t  ngx_queues_store_scrape_reply[] = {
 
 const ngx_queues_function_t  ngx_queues_store_metrics_queues_function = {
     .name = "metrics_queues",
-    .flags = NGX_QUEUES_FUNCTION_READS,
+    .flags = NGX_QUEUES_FUNCTION_READS|NGX_QUEUES_FUNCTION_FALLBACK,
     .args = ngx_queues_store_page_args,
     .reply = ngx_queues_store_scrape_reply,
     .size = sizeof(ngx_queues_store_scrape_t),

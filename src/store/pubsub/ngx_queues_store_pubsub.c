@@ -253,7 +253,7 @@ const ngx_queues_function_t  ngx_queues_store_sub_list_function = {
 
 const ngx_queues_function_t  ngx_queues_store_sub_count_function = {
     .name = "sub_count",
-    .flags = NGX_QUEUES_FUNCTION_READS,
+    .flags = NGX_QUEUES_FUNCTION_READS|NGX_QUEUES_FUNCTION_FALLBACK,
     .args = ngx_queues_pubsub_name,
     .reply = ngx_queues_store_status_columns,
     .size = sizeof(ngx_queues_store_status_t)
@@ -261,7 +261,7 @@ const ngx_queues_function_t  ngx_queues_store_sub_count_function = {
 
 const ngx_queues_function_t  ngx_queues_store_sub_count_list_function = {
     .name = "sub_count_list",
-    .flags = NGX_QUEUES_FUNCTION_READS,
+    .flags = NGX_QUEUES_FUNCTION_READS|NGX_QUEUES_FUNCTION_FALLBACK,
     .args = ngx_queues_pubsub_list_args,
     .reply = ngx_queues_pubsub_status_page,
     .size = sizeof(ngx_queues_pubsub_page_t)

@@ -94,6 +94,7 @@ static const ngx_queues_column_t  ngx_queues_store_lookup_reply[] = {
 
 const ngx_queues_function_t  ngx_queues_store_message_get_function = {
     .name = "message_get",
+    .flags = NGX_QUEUES_FUNCTION_FALLBACK,
     .args = ngx_queues_store_lookup_args,
     .reply = ngx_queues_store_lookup_reply,
     .parse = ngx_queues_store_scan_parse

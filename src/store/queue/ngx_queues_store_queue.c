@@ -295,7 +295,7 @@ const ngx_queues_function_t  ngx_queues_store_queue_get_function = {
 
 const ngx_queues_function_t  ngx_queues_store_queue_count_function = {
     .name = "queue_count",
-    .flags = NGX_QUEUES_FUNCTION_READS,
+    .flags = NGX_QUEUES_FUNCTION_READS|NGX_QUEUES_FUNCTION_FALLBACK,
     .args = ngx_queues_store_queue_ref_columns,
     .reply = ngx_queues_store_counted_columns,
     .size = sizeof(ngx_queues_store_counted_t)

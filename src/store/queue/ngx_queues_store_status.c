@@ -77,7 +77,7 @@ ngx_queues_store_status_parse(ngx_queues_store_call_t *call,
 
 const ngx_queues_function_t  ngx_queues_store_queue_status_function = {
     .name = "queue_status",
-    .flags = NGX_QUEUES_FUNCTION_READS,
+    .flags = NGX_QUEUES_FUNCTION_READS|NGX_QUEUES_FUNCTION_FALLBACK,
     .args = ngx_queues_store_status_args,
     .reply = ngx_queues_store_status_reply,
     .size = sizeof(ngx_queues_store_statuses_t),

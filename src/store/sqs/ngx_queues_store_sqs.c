@@ -168,7 +168,7 @@ const ngx_queues_function_t  ngx_queues_store_sqs_get_function = {
 
 const ngx_queues_function_t  ngx_queues_store_sqs_count_function = {
     .name = "sqs_count",
-    .flags = NGX_QUEUES_FUNCTION_READS,
+    .flags = NGX_QUEUES_FUNCTION_READS|NGX_QUEUES_FUNCTION_FALLBACK,
     .args = ngx_queues_store_queue_ref_columns,
     .reply = ngx_queues_store_sqs_counted_columns,
     .size = sizeof(ngx_queues_store_sqs_queue_t)
@@ -235,6 +235,7 @@ const ngx_queues_function_t  ngx_queues_store_sqs_move_cancel_function = {
 
 const ngx_queues_function_t  ngx_queues_store_sqs_move_list_function = {
     .name = "sqs_move_list",
+    .flags = NGX_QUEUES_FUNCTION_FALLBACK,
     .args = ngx_queues_store_queue_ref_columns,
     .reply = ngx_queues_store_tasks_columns,
     .size = sizeof(ngx_queues_store_tasks_t)

@@ -32,6 +32,8 @@ subtest 'library' => sub {
                     @{ $one{functions} };
     is(delete $flags{"${_}_many"}, $flags{$_}, "flags of ${_}_many")
         for sort map { /^(.*)_many$/ } keys %flags;
+    is(delete $flags{$_}, 'no-writes', "flags of $_")
+        for sort grep { /_read$/ } keys %flags;
     is_deeply(\%flags, {
         queue_create => '', queue_get => 'no-writes',
         queue_count => 'allow-oom', queue_list => 'no-writes',
