@@ -1,20 +1,24 @@
 -- Get, delete and redrive messages by id.  An index would slow every ack and
--- miss what older nodes store, so FIFO and moved messages are found by a scan
--- that the caller continues step by step.
+-- miss what older nodes store.  An id gives the message's place in the queue
+-- that it was sent to.  Moved messages are found by a scan that the caller
+-- continues step by step.
 
 local Lookup = ...
 local FifoDue, Fifo = require('fifo.due'), require('fifo.fifo')
 local FifoRemove, FifoSend = require('fifo.remove'), require('fifo.send')
+local Context = require('lib.context')
 local Lib, Report = require('lib.lib'), require('lib.report')
 local Batch, Count = require('queue.batch'), require('queue.count')
 local Dead, Keys = require('queue.dead'), require('queue.keys')
 local Message, MessageId = require('queue.message'), require('queue.message_id')
+local Moved = require('queue.moved')
 local Receive, Redrive = require('queue.receive'), require('queue.redrive')
 local Scan, Totals = require('queue.scan'), require('queue.totals')
 local call, find, match = redis.call, string.find, string.match
-local concat, max, min = table.concat, math.max, math.min
+local concat, floor, max = table.concat, math.floor, math.max
 
 local UNPACK_LIMIT = 500            -- batched messages unpacked per step
+local BATCH_LIMIT = 400             -- batches read per read-only step
 
 -- Outcomes, as in ngx_queues_store_lookup.h.
 local PENDING, DONE, EXPIRED, NO_SOURCE = '?', '+', 'x', 's'
@@ -45,20 +49,16 @@ local function consider_entry(scan, entry, id)
 end
 
 
-function standard.search(scan, uuids)
-    local plan, earliest = scan.plan, math.huge
+function standard.search(scan, own_ids, moved_since)
+    local plan = scan.plan
 
-    for _, uuid in ipairs(uuids) do
-        local id = MessageId.original_id(uuid)
+    for _, id in ipairs(own_ids) do
         local entry = scan.from.phase == 0 and scan.bytes < Lib.BYTES
-                      and MessageId.message_uuid(Dead.origin(plan, id)) == uuid
                       and Scan.scan_entry(scan, id)
 
         if entry then
             consider_entry(scan, entry, id)
         end
-
-        earliest = min(earliest, Lib.sent(id))
     end
 
     if scan.found[1] then
@@ -66,11 +66,50 @@ function standard.search(scan, uuids)
         return
     end
 
+    if not moved_since then
+        return
+    end
+
+    local unmoved, has_moved = Moved.unmoved_prefix(plan, scan.from.phase == 0)
+
+    if not has_moved then
+        scan.cursor = has_moved == nil and '' or nil
+        return
+    end
+
     -- A message is moved after it was sent, unless the clock went back.
-    local boundary = Scan.last_id_at(earliest - 1)
+    local boundary = Scan.last_id_at(moved_since - 1)
+
+    if Lib.sent(unmoved) >= moved_since then
+        boundary = unmoved
+    end
 
     Scan.scan_stream(scan, boundary, '+', consider_entry)
-    Scan.scan_stream(scan, '0-0', boundary, consider_entry)
+    Scan.scan_stream(scan, unmoved, boundary, consider_entry)
+end
+
+
+-- Replaces unpacking while Redis rejects writes: reads batches until
+-- holds(record).  Returns the message's state, or nothing if that needs
+-- another step.  Batches cannot change meanwhile, so a rank is a cursor.
+local function find_batch(scan, message, holds)
+    local plan, first = scan.plan, scan.batches_read
+    local page = call('ZRANGE', plan.b, first, first + BATCH_LIMIT - 1,
+                      'WITHSCORES')
+
+    for index = 1, #page, 2 do
+        local record = call('HGET', plan.e, page[index])
+
+        if record and holds(record) then
+            message.count, message.first = '1', match(record, '^%d+')
+
+            return tonumber(page[index + 1]) > scan.now and IN_FLIGHT or VISIBLE
+        end
+    end
+
+    scan.batches_read = first + BATCH_LIMIT
+
+    return #page < 2 * BATCH_LIMIT and VISIBLE or nil
 end
 
 
@@ -85,6 +124,12 @@ function standard.isolate(scan, message)
     while received and call('HEXISTS', plan.d, id) == 0
           and call('ZCARD', plan.b) > 0
     do
+        if Context.is_read_only then
+            return find_batch(scan, message, function(record)
+                return find(record .. ' ', ' ' .. id .. ' ', 1, true)
+            end)
+        end
+
         if scan.unpacked >= UNPACK_LIMIT then
             return
         end
@@ -124,6 +169,15 @@ function standard.move(scan, message, destination)
 end
 
 
+local function consider_value(scan, group, sequence, value)
+    local _, _, due, _, origin = Fifo.head(value)
+
+    consider(scan, origin ~= '' and origin or nil,
+             { id = match(value, '^[^:]*'), value = value, due = due,
+               group = group, sequence = sequence })
+end
+
+
 local function search_group(scan, name, _, resume)
     local group = FifoRemove.read_group(scan.plan, name)
 
@@ -139,24 +193,98 @@ local function search_group(scan, name, _, resume)
         local value = Scan.scan_value(scan, group, sequence)
 
         if value then
-            local _, _, due, _, origin = Fifo.head(value)
-
-            consider(scan, origin ~= '' and origin or nil,
-                     { id = match(value, '^[^:]*'), value = value, due = due,
-                       group = group, sequence = sequence })
+            consider_value(scan, group, sequence, value)
         end
     end
 end
 
 
--- x has every group, and its scores only rise, so the scan misses none.
-function fifo.search(scan)
-    FifoDue.check_fifo(scan.plan)
-    Scan.scan_index(scan, scan.plan.x, '-inf', '+inf', search_group)
+-- Compares FIFO ids, or values, which start with theirs.  Serials wrap around.
+local function precedes(left, right)
+    local time, serial = match(left, '^(%d+)%-(%d+)')
+    local other_time, other_serial = match(right, '^(%d+)%-(%d+)')
+
+    if time ~= other_time then
+        return tonumber(time) < tonumber(other_time)
+    end
+
+    return (serial - other_serial) % 2 ^ 32 >= 2 ^ 31
 end
 
 
-function fifo.isolate(scan, message)
+-- Reads a group's messages from scan.first_id to scan.last_id.  The first one
+-- is in [low, high], which the cursor keeps.  After a probe into a gap, the
+-- next reads low, so that the range always shrinks.
+local function bisect_group(scan, name, high, low)
+    local group = FifoRemove.read_group(scan.plan, name)
+
+    if not group then
+        return
+    end
+
+    -- Most groups end before a recent message, so the last one comes first.
+    local probe = high == 0 and group.t
+
+    low = max(FifoDue.first_of(scan.plan, group), low)
+    high = high == 0 and group.t + 1 or high
+
+    while low <= group.t do
+        if probe ~= low and Scan.scan_stops(scan, high, low) then
+            return
+        end
+
+        local sequence = probe or max(low, floor((low + high - 1) / 2))
+        local value = Scan.scan_value(scan, group, sequence)
+
+        probe = nil
+
+        if value and precedes(value, scan.first_id) then
+            low = sequence + 1
+
+        elseif sequence > low then
+            high, probe = value and sequence or high, not value and low
+
+        elseif value and precedes(scan.last_id, value) then
+            return
+
+        else
+            if value then
+                consider_value(scan, group, sequence, value)
+                high = low
+            end
+
+            low = low + 1
+        end
+    end
+end
+
+
+-- x has every group, and its scores only rise, so the scan misses none.  They
+-- never pass the send time of a message that is still in the group.
+function fifo.search(scan, own_ids, moved_since)
+    FifoDue.check_fifo(scan.plan)
+
+    for _, id in ipairs(own_ids) do
+        if not find(id, '^z') then
+            local first, last = scan.first_id or id, scan.last_id or id
+
+            scan.first_id = precedes(id, first) and id or first
+            scan.last_id = precedes(last, id) and id or last
+        end
+    end
+
+    Scan.scan_index(scan, scan.plan.x, '-inf',
+                    scan.last_id and match(scan.last_id, '^%d+') or '-inf',
+                    bisect_group)
+
+    if moved_since then
+        Scan.scan_index(scan, scan.plan.x, '-inf', '+inf', search_group)
+    end
+end
+
+
+-- Takes a message's group out of its batch.  Returns whether that is done.
+local function unpack_group(scan, message)
     local plan = scan.plan
     local change = Fifo.open_fifo(plan, scan.now)
     local count, done = FifoDue.out_of_batches(change,
@@ -167,8 +295,28 @@ function fifo.isolate(scan, message)
     Fifo.close_fifo(change)
     scan.unpacked = scan.unpacked + count
 
-    if not done then
-        return
+    return done
+end
+
+
+function fifo.isolate(scan, message)
+    local plan, group = scan.plan, message.group
+
+    if not Context.is_read_only then
+        if not unpack_group(scan, message) then
+            return
+        end
+
+    elseif not (group.received or call('ZSCORE', plan.o, group.name)
+                or (message.due or 0) > scan.now)
+    then
+        return find_batch(scan, message, function(record)
+            for _, range in ipairs((Fifo.groups_of(record))) do
+                if range.gid == group.gid then
+                    return message.sequence <= range.z
+                end
+            end
+        end)
     end
 
     for _, entry in ipairs((Fifo.received(plan, message.group.gid))) do
@@ -203,7 +351,11 @@ end
 
 
 -- One step; act(kind, scan, message, state) returns a message's outcome.
-local function step(plan, cursor, uuids, act)
+local function step(plan, full_cursor, uuids, act)
+    local batches_read, cursor = match(full_cursor, '^(%d+)#(.*)$')
+
+    cursor = cursor or full_cursor
+
     local scan = Scan.open_scan(plan, 'i', cursor, #uuids)
     local kind, outcomes = plan.fifo and fifo or standard, {}
 
@@ -213,20 +365,21 @@ local function step(plan, cursor, uuids, act)
 
     scan.original_ids, scan.indexes = {}, {}
     scan.found, scan.unpacked = {}, 0
+    scan.batches_read = tonumber(batches_read or 0)
 
     for index, uuid in ipairs(uuids) do
         scan.original_ids[MessageId.original_id(uuid)] = true
         scan.indexes[uuid], outcomes[index] = index, PENDING
     end
 
-    kind.search(scan, uuids)
+    kind.search(scan, Moved.classify(plan, uuids))
 
     for _, message in ipairs(scan.found) do
         local state = Lib.sent(message.id) <= scan.cutoff and EXPIRED
                       or kind.isolate(scan, message)
 
         if not state then
-            scan.cursor = cursor
+            scan.cursor = Lib.text(scan.batches_read) .. '#' .. cursor
             break
         end
 
@@ -277,6 +430,7 @@ Lookup.message_get = search_handler(on_get)
 
 local function on_delete(kind, scan, message)
     kind.delete(scan, message)
+    Moved.count_deletion(scan.plan)
 
     return DONE
 end

@@ -170,6 +170,9 @@ function Records.restore_state(root, queue_id)
 
     call('UNLINK', plan.b, plan.e)
 
+    -- The totals are lost, so a redrive cannot be ruled out: see moved.lua.
+    call('HSET', plan.hot, 'di', plan.gen .. ' -1')
+
     if plan.fifo then
         -- The clock is far above any group number in use.
         call('HSET', plan.hot, 'gid', Lib.text(now), 'repair', '0',

@@ -327,7 +327,7 @@ ngx_queues_api_metrics_done(ngx_queues_api_t *api,
     } else if (m->page(api, result->reply) != NGX_OK) {
         ngx_queues_api_no_memory(api);
 
-    } else {
+    } else if (!ngx_queues_api_abandoned(api)) {
         ngx_queues_api_metrics_next(api);
     }
 }

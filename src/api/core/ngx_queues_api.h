@@ -251,6 +251,7 @@ struct ngx_queues_api_s {
     uint64_t                      counted;     /* where a token was taken */
     const char                   *over;        /* the limit: what has none */
     ngx_uint_t                    repeats;     /* of a call, by the route */
+    ngx_uint_t                    steps;       /* of a loop over store calls */
 
     ngx_uint_t                    number;      /* of the route in its surface */
     uint64_t                      since;       /* us, when the request came */
@@ -490,6 +491,12 @@ void ngx_queues_api_no_content(void *data, ngx_queues_store_result_t *result);
  * that failed.  The done handler releases.
  */
 void ngx_queues_api_started(ngx_queues_api_t *api, ngx_int_t rc);
+
+/*
+ * For a loop over store calls, before its next one.  Returns 1, and ends the
+ * request, if the client has disconnected.
+ */
+ngx_uint_t ngx_queues_api_abandoned(ngx_queues_api_t *api);
 
 
 #pragma GCC visibility pop

@@ -7,6 +7,10 @@
 #include "../../store/log/ngx_queues_store_log.h"
 
 
+/* A half-closed connection looks closed, so short loops are not checked. */
+#define NGX_QUEUES_API_UNCHECKED_STEPS  4
+
+
 ngx_int_t
 ngx_queues_api_new_id(ngx_queues_api_t *api, u_char *id, u_char *uuid)
 {
@@ -30,6 +34,25 @@ ngx_queues_api_started(ngx_queues_api_t *api, ngx_int_t rc)
     if (api->op->request) {
         ngx_queues_api_no_memory(api);
     }
+}
+
+
+ngx_uint_t
+ngx_queues_api_abandoned(ngx_queues_api_t *api)
+{
+    if (api->op->request == NULL) {
+        return 1;
+    }
+
+    if (++api->steps <= NGX_QUEUES_API_UNCHECKED_STEPS
+        || !ngx_queues_http_client_gone(api->op))
+    {
+        return 0;
+    }
+
+    ngx_queues_http_abandon(api->op);
+
+    return 1;
 }
 
 

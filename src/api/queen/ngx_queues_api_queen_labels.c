@@ -104,8 +104,12 @@ ngx_queues_api_queen_overview_page(ngx_queues_api_t *api,
     sum->groups += page->groups;
 
     if (page->next.len) {
-        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_overview, &filter,
-                                    ngx_queues_api_queen_overview_page);
+        if (!ngx_queues_api_abandoned(api)) {
+            ngx_queues_api_queen_invoke(api, ngx_queues_store_log_overview,
+                                        &filter,
+                                        ngx_queues_api_queen_overview_page);
+        }
+
         return;
     }
 

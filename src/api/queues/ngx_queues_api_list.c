@@ -100,6 +100,10 @@ ngx_queues_api_list_step(ngx_queues_api_t *api)
         return;
     }
 
+    if (ngx_queues_api_abandoned(api)) {
+        return;
+    }
+
     args.queues.elts = &list->ids[list->ndone];
     args.queues.nelts = list->nqueues - list->ndone;
 

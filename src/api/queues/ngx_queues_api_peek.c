@@ -2,7 +2,7 @@
 /* Access to messages without a receive: peek, and get and delete by id. */
 
 #include "ngx_queues_api_messages.h"
-#include "../../store/queue/ngx_queues_store_lookup.h"
+#include "ngx_queues_api_search.h"
 
 
 #define NGX_QUEUES_API_PEEK      10
@@ -148,26 +148,23 @@ ngx_queues_api_lookup_missing(ngx_queues_api_t *api)
 
 
 static void
-ngx_queues_api_lookup_step(ngx_queues_api_t *api)
-{
-    ngx_queues_api_started(api,
-        ngx_queues_store_lookup(&api->root, &api->ref, api->data,
-                                ngx_queues_api_done, api));
-}
-
-
-static void
 ngx_queues_api_lookup_done(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
-    ngx_queues_store_lookup_t *lookup = api->data;
+    ngx_queues_api_search_t *search = api->data;
+    ngx_queues_store_lookup_t *lookup = &search->lookup;
     ngx_queues_store_scan_t *scan = result->reply;
 
     ngx_queues_json_t            out;
     ngx_queues_store_message_t  *message;
 
+    if (result->code != NGX_QUEUES_STORE_OK) {
+        ngx_queues_api_store_error(api, result);
+        return;
+    }
+
     if (ngx_queues_store_lookup_advance(lookup, scan) == NGX_AGAIN) {
-        ngx_queues_api_lookup_step(api);
+        ngx_queues_api_search_step(api, search);
         return;
     }
 
@@ -201,13 +198,15 @@ void
 ngx_queues_api_lookup(ngx_queues_api_t *api)
 {
     ngx_str_t                   id;
+    ngx_queues_api_search_t    *search;
     ngx_queues_store_lookup_t  *lookup;
 
-    lookup = ngx_queues_api_context(api, sizeof(ngx_queues_store_lookup_t));
-    if (lookup == NULL) {
+    search = ngx_queues_api_context(api, sizeof(ngx_queues_api_search_t));
+    if (search == NULL) {
         return;
     }
 
+    lookup = &search->lookup;
     lookup->function = (api->route->method == NGX_HTTP_DELETE)
                        ? &ngx_queues_store_message_delete_function
                        : &ngx_queues_store_message_get_function;
@@ -221,5 +220,5 @@ ngx_queues_api_lookup(ngx_queues_api_t *api)
 
     api->reply = ngx_queues_api_lookup_done;
 
-    ngx_queues_api_lookup_step(api);
+    ngx_queues_api_search_step(api, search);
 }

@@ -1,6 +1,5 @@
 
-#include "ngx_queues_api_queues.h"
-#include "../../store/queue/ngx_queues_store_lookup.h"
+#include "ngx_queues_api_search.h"
 
 
 #define NGX_QUEUES_API_REDRIVE_MAX   1000   /* messages of a request */
@@ -8,7 +7,7 @@
 
 
 typedef struct {
-    ngx_queues_store_lookup_t  lookup;     /* without ids: all messages */
+    ngx_queues_api_search_t    search;     /* without ids: all messages */
     int64_t                    moved;
 } ngx_queues_api_redrive_t;
 
@@ -154,8 +153,8 @@ ngx_queues_api_redrive_respond(ngx_queues_api_t *api, int64_t remaining)
     ngx_queues_json_int(&out, "moved", redrive->moved);
     ngx_queues_json_int(&out, "remaining", remaining);
 
-    if (redrive->lookup.nids) {
-        ngx_queues_api_redrive_failures(&out, &redrive->lookup);
+    if (redrive->search.lookup.nids) {
+        ngx_queues_api_redrive_failures(&out, &redrive->search.lookup);
     }
 
     ngx_queues_json_end_object(&out);
@@ -182,7 +181,7 @@ ngx_queues_api_redrive_done(ngx_queues_api_t *api,
         return;
     }
 
-    if (redrive->lookup.nids) {
+    if (redrive->search.lookup.nids) {
         scan = result->reply;
 
         for (i = 0; i < scan->outcomes.len; i++) {
@@ -191,7 +190,7 @@ ngx_queues_api_redrive_done(ngx_queues_api_t *api,
         }
 
         remaining = scan->remaining;
-        more = (ngx_queues_store_lookup_advance(&redrive->lookup, scan)
+        more = (ngx_queues_store_lookup_advance(&redrive->search.lookup, scan)
                 == NGX_AGAIN);
 
     } else {
@@ -219,17 +218,15 @@ ngx_queues_api_redrive_step(ngx_queues_api_t *api)
     ngx_queues_api_redrive_t *redrive = api->data;
 
     ngx_queues_store_redrive_t  args = {
-        api->ref, redrive->lookup.destination,
+        api->ref, redrive->search.lookup.destination,
         ngx_min(NGX_QUEUES_API_REDRIVE_MAX - redrive->moved,
                 NGX_QUEUES_API_REDRIVE_STEP)
     };
 
     api->reply = ngx_queues_api_redrive_done;
 
-    if (redrive->lookup.nids) {
-        ngx_queues_api_started(api,
-            ngx_queues_store_lookup(&api->root, &api->ref, &redrive->lookup,
-                                    ngx_queues_api_done_any, api));
+    if (redrive->search.lookup.nids) {
+        ngx_queues_api_search_step(api, &redrive->search);
         return;
     }
 
@@ -262,15 +259,16 @@ ngx_queues_api_redrive(ngx_queues_api_t *api)
     if (redrive == NULL
         || ngx_queues_api_read_body(api, &ngx_queues_api_strict, 1, fields, &in)
            != NGX_OK
-        || ngx_queues_api_redrive_ids(&in.ids, &redrive->lookup) != NGX_OK
+        || ngx_queues_api_redrive_ids(&in.ids, &redrive->search.lookup)
+           != NGX_OK
         || (!ngx_queues_api_absent(&in.destination)
             && ngx_queues_api_read_ref(&in.destination,
-                                       &redrive->lookup.destination)
+                                       &redrive->search.lookup.destination)
                != NGX_OK))
     {
         return;
     }
 
-    ngx_queues_api_with_other(api, &redrive->lookup.destination,
+    ngx_queues_api_with_other(api, &redrive->search.lookup.destination,
                               ngx_queues_api_redrive_step);
 }

@@ -119,11 +119,11 @@ ngx_queues_sqs_scan_page(ngx_queues_api_t *api,
         }
     }
 
-    if (queue && page->more && !scan->more) {
-        ngx_queues_sqs_scan_from(sqs, &queue->name);
-
-    } else {
+    if (queue == NULL || !page->more || scan->more) {
         scan->done(api);
+
+    } else if (!ngx_queues_api_abandoned(api)) {
+        ngx_queues_sqs_scan_from(sqs, &queue->name);
     }
 }
 

@@ -189,7 +189,10 @@ ngx_queues_sqs_get_done(ngx_queues_api_t *api,
     /* counts are final once all expired messages have been removed */
 
     if (stored->counted.more) {
-        ngx_queues_sqs_get_attributes(api);
+        if (!ngx_queues_api_abandoned(api)) {
+            ngx_queues_sqs_get_attributes(api);
+        }
+
         return;
     }
 

@@ -1,0 +1,124 @@
+-- Rules out moved messages, so that a lookup by id need not scan for them.
+-- Older nodes move messages without marking the destination, so this uses only
+-- what every version writes: the source's totals, and the entries themselves.
+--
+-- The state fields "di" and "um" are "G value".  Older nodes keep them at a
+-- purge, so they count only in generation G.
+
+local Moved = ...
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Dead, Keys = require('queue.dead'), require('queue.keys')
+local Limits, MessageId = require('queue.limits'), require('queue.message_id')
+local call, find, match = redis.call, string.find, string.match
+local min = math.min
+
+local UUID_V7 = '^%x+%-%x+%-7%x+%-[89ab]'
+
+
+local function of_generation(plan, field)
+    return match(field or '', '^' .. plan.gen .. ' (.*)$')
+end
+
+
+-- Returns how many messages were redriven out of a queue, and dead-lettered.
+local function departures(plan)
+    local removed, deleted, dead = unpack(call('HMGET', plan.hot, 'rd', 'di',
+                                               'dl'))
+
+    return (removed or 0) - (of_generation(plan, deleted) or 0),
+           tonumber(dead or 0)
+end
+
+
+-- Counts a deletion by id, which the total rd does not tell from a redrive.
+function Moved.count_deletion(plan)
+    local deleted = of_generation(plan, call('HGET', plan.hot, 'di')) or 0
+
+    call('HSET', plan.hot, 'di', plan.gen .. ' ' .. Lib.text(deleted + 1))
+end
+
+
+-- Whether a message sent to this queue at this time may have left and returned.
+local function may_have_returned(plan, sent)
+    local redriven, dead = departures(plan)
+
+    if redriven ~= 0 or dead == 0 then
+        return redriven ~= 0
+    end
+
+    -- It can only have gone to today's dead-letter queue, unless the settings
+    -- changed since.  A purge there has reset the totals.
+    local updated = call('HGET', plan.settings, 'ut')
+    local packed = plan.dlq ~= '' and updated and (updated + 1) * 1000 <= sent
+                   and Keys.read_plan(Keys.hot(plan.root, plan.dlq))
+    local target = packed and Keys.plan(plan.root, packed)
+
+    if not target or target.gen ~= '1' then
+        return true
+    end
+
+    redriven, dead = departures(target)
+
+    return redriven ~= 0 or dead > 0
+end
+
+
+-- Returns the ids of the messages that were sent to this queue, and the first
+-- send time of the messages that may have been moved here, or nothing.
+function Moved.classify(plan, uuids)
+    local own_ids, moved_since = {}, nil
+
+    for _, uuid in ipairs(uuids) do
+        local id = MessageId.original_id(uuid)
+        local sent = Lib.sent(id)
+        local is_own = MessageId.message_uuid(Dead.origin(plan, id)) == uuid
+
+        own_ids[#own_ids + 1] = is_own and id or nil
+
+        if find(uuid, UUID_V7) and (not is_own or may_have_returned(plan, sent))
+        then
+            moved_since = min(moved_since or sent, sent)
+        end
+    end
+
+    return own_ids, moved_since
+end
+
+
+-- Returns the id up to which a standard queue holds no moved message, and
+-- whether one may follow; nil means that another call must read on.  If extend
+-- is set, it reads further entries and stores the id, so that all lookups
+-- together read each entry once.
+function Moved.unmoved_prefix(plan, extend)
+    local stored = of_generation(plan, call('HGET', plan.hot, 'um')) or '0-0'
+    local last, has_moved = stored, nil
+
+    if not extend or Context.is_read_only then
+        return last, true
+    end
+
+    while has_moved == nil and not Context.spent() do
+        local entries = call('XRANGE', plan.m, '(' .. last, '+', 'COUNT',
+                             Limits.few(plan))
+
+        if not entries[1] then
+            has_moved = false
+        end
+
+        for _, entry in ipairs(entries) do
+            if Dead.entry_field(entry, 'o') then
+                has_moved = true
+                break
+            end
+
+            Context.spend(Dead.entry_size(entry))
+            last = entry[1]
+        end
+    end
+
+    if last ~= stored then
+        call('HSET', plan.hot, 'um', plan.gen .. ' ' .. last)
+    end
+
+    return last, has_moved
+end
