@@ -133,7 +133,10 @@ ngx_queues_api_get_done(ngx_queues_api_t *api,
         ngx_queues_api_store_error(api, result);
 
     } else if (counted->more) {
-        ngx_queues_api_get(api);
+
+        if (!ngx_queues_api_abandoned(api)) {
+            ngx_queues_api_get(api);
+        }
 
     } else {
         ngx_queues_api_answer_queue(api, NGX_HTTP_OK, &counted->queue, counted);
