@@ -2,7 +2,7 @@ package NgxQueues::Network;
 
 # Network partitions on loopback, without privileges. Servers listen on
 # 127.0.0.2, and a relay has their ports on 127.0.0.1. It finds the process
-# behind each connection in /proc, so clients need no configuration.
+# behind each connection, so clients need no configuration.
 #
 #     my $redis = NgxQueues::RedisSentinel->new(replicas => 2, relayed => 1);
 #     my $network = $redis->network;
@@ -25,10 +25,10 @@ use warnings;
 
 use IO::Socket::INET;
 use List::Util 'any';
-use Socket qw/IPPROTO_TCP TCP_NODELAY/;
+use Socket qw/AF_INET INADDR_LOOPBACK IPPROTO_TCP SOCK_DGRAM TCP_NODELAY/;
 
 use NgxQueues::Helper;
-use NgxQueues::Process qw/children slurp/;
+use NgxQueues::Process 'slurp';
 
 our $SERVER_ADDRESS = '127.0.0.2';
 
@@ -57,7 +57,6 @@ sub describe {
     my (@members) = @_;
 
     return {
-        masters => [ map { $_->pid } grep { $_->can('worker_pids') } @members ],
         pids => [ map { $_->pid } @members ],
         ports => { map { $_ => 1 } grep { defined }
                    map { @$_{qw/port tls_port bus_port/} } @members },
@@ -226,12 +225,10 @@ sub apply_cuts {
     my (@connections) = @_;
 
     if (@cuts && @connections) {
-        my %inodes = socket_inodes();
-
         $_->{sockets} = sockets_of($_) for map { @$_ } @cuts;
 
         for my $connection (@connections) {
-            my $inode = $inodes{ sprintf '%04X %04X', @$connection{qw/from to/} };
+            my $inode = client_inode(@$connection{qw/from to/});
 
             # Without an inode, the client has left and its side is unknown.
 
@@ -254,19 +251,32 @@ sub crosses {
     return $from && $other->{ports}{$port} || $to && $other->{sockets}{$inode};
 }
 
-# "local port, remote port" => inode, for connections to 127.0.0.1
+# Asks the kernel as in sock_diag(7). /proc/net/tcp takes long to read, and skips
+# rows while connections come and go.
 
-sub socket_inodes {
-    my @rows = grep { / 0100007F:\w+ 0[18] / } split /\n/, slurp('/proc/net/tcp');
+sub client_inode {
+    my ($from, $to) = @_;
 
-    return map { /:(\w{4}) \w+:(\w{4}) (?:\S+ +){6}(\d+)/ ? ("$1 $2", $3) : () }
-        @rows;
+    my ($AF_NETLINK, $NETLINK_SOCK_DIAG, $BY_FAMILY, $REQUEST) = (16, 4, 20, 1);
+
+    socket my $kernel, $AF_NETLINK, SOCK_DGRAM, $NETLINK_SOCK_DIAG
+        or die "sock_diag: $!\n";
+
+    my $request = pack 'C C x2 l n n a16 a16 x4 l l', AF_INET, IPPROTO_TCP, -1,
+        $from, $to, (INADDR_LOOPBACK) x 2, -1, -1;
+
+    syswrite $kernel,
+        pack('L S S x8', 16 + length $request, $BY_FAMILY, $REQUEST) . $request;
+    sysread $kernel, my $reply, 4096 or die "sock_diag: $!\n";
+
+    return unpack('x4 S', $reply) == $BY_FAMILY && unpack 'x84 L', $reply;
 }
 
 sub sockets_of {
     my ($side) = @_;
 
-    my @pids = (@{ $side->{pids} }, map { children($_) } @{ $side->{masters} });
+    my @pids = map { ($_, split ' ', slurp("/proc/$_/task/$_/children")) }
+        @{ $side->{pids} };
 
     return { map { (readlink($_) // '') =~ /^socket:\[(\d+)/ ? ($1 => 1) : () }
              map { glob "/proc/$_/fd/*" } @pids };
