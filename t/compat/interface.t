@@ -28,7 +28,7 @@ sub still_there {
 
 sub source {
     my ($top) = @_;
-    my $text = slurp("$top/ngx_queues_module.c") . slurp("$top/Makefile");
+    my $text = slurp("$top/ngx_queues_module.c");
 
     find(sub { $text .= slurp($_) if /\.[ch]\z/ }, "$top/src");
 
@@ -39,12 +39,15 @@ my @sources = map { source($_) } release_dir(), $NgxQueues::Process::top;
 my %declarations = (
     'directives and variables' => qr/\{ ngx_string\("(queues_\w+)"\)/,
     'error codes' => qr/\{ ([45]\d\d, ngx_string\("\w+"\))/,
-    'make targets' => qr/^([a-z][a-z-]*):(?: |$)/m,
 );
 
 for my $what (sort keys %declarations) {
     still_there($what, map { [/$declarations{$what}/g] } @sources);
 }
+
+still_there('make targets',
+            map { [ slurp("$_/Makefile") =~ /^([a-z][a-z-]*):(?: |$)/mg ] }
+                release_dir(), $NgxQueues::Process::top);
 
 # Each route, for a resource that does not exist, with a body that is not valid
 

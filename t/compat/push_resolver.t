@@ -50,8 +50,11 @@ ok(wait_for(sub { !grep { $_->status->{health} ne 'failing' } @hooks }, 30),
 $release->start;
 ok(all_delivered(), 'it returns those subscriptions to the release');
 
-$current->quit;
+# The release exits first. Otherwise it could take the location's subscription,
+# which it would leave unowned until the next current node starts.
+
 $release->quit;
+$current->quit;
 $current->finish;
 $site->finish;
 

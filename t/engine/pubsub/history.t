@@ -58,7 +58,9 @@ sub add {
 sub options {
     my ($s) = @_;
 
-    return { vt => 60, flags => ($s->{ordered} ? 'o' : '') . ($s->{once} ? 'e' : ''),
+    # Leases end only through end_leases(), however long the history takes.
+
+    return { vt => 3600, flags => ($s->{ordered} ? 'o' : '') . ($s->{once} ? 'e' : ''),
              $s->{dies} ? (dlq => 'dead', mrc => $s->{dies}) : (),
              $s->{backoff} ? (min => 1000, max => 8000) : (min => '', max => '') };
 }
