@@ -16,7 +16,8 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         ngx_string("disk_error"), NGX_QUEUES_LEVEL_ERROR,
         "Redis cannot write to its disk, so it may reject writes, and a "
         "crash loses messages",
-        "free disk space or repair the disk; the Redis log names the cause" },
+        "free disk space or repair the disk (see the Redis log), then repeat "
+        "a failed \"BGSAVE\" or \"BGREWRITEAOF\"" },
 
     [NGX_QUEUES_CHECK_SLOW_DISK] = {
         ngx_string("slow_disk"), NGX_QUEUES_LEVEL_ERROR,

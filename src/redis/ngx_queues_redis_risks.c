@@ -253,7 +253,8 @@ ngx_queues_redis_risks_replicas(ngx_queues_redis_shard_t *shard,
                                  online, conf->replicas);
 
     ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_PARTIAL_WAIT,
-                                 conf->replicas && online > conf->replicas,
+                                 conf->replicas && !conf->replicas_all
+                                 && online > conf->replicas,
                                  "sends wait for %ui of %ui replicas",
                                  conf->replicas, online);
 

@@ -102,12 +102,16 @@ ngx_queues_api_diagnostics_poll(ngx_event_t *ev)
 void
 ngx_queues_api_diagnostics(ngx_queues_api_t *api)
 {
-    ngx_str_t                      none = ngx_null_string;
     ngx_queues_api_diagnostics_t  *wait;
 
-    wait = ngx_queues_api_context(api, sizeof(ngx_queues_api_diagnostics_t));
+    if (api->op->request->args.len) {
+        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
+                             "This operation takes no query parameters.");
+        return;
+    }
 
-    if (wait == NULL || ngx_queues_api_query(api, &none, 0, &none) != NGX_OK) {
+    wait = ngx_queues_api_context(api, sizeof(ngx_queues_api_diagnostics_t));
+    if (wait == NULL) {
         return;
     }
 
