@@ -51,7 +51,7 @@ CLUSTER_TESTS := $(call tests,admin/metrics admin/totals queues/fifo \
     sqs/queues dashboard/dashboard)
 
 TOPOLOGY_TESTS := $(call tests,redis/cluster* redis/sentinel redis/modes \
-    soak/cluster soak/reshard)
+    redis/findings* soak/cluster soak/reshard)
 
 # These gain nothing from an nginx with sanitizers: they run no nginx, have
 # sanitizers of their own, or test other programs.

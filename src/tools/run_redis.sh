@@ -84,8 +84,14 @@ redis_configure() {
     queues_redis_password_file $data/password;"
 }
 
+# Sets maxmemory to half of the RAM, so that a backlog cannot exhaust it.
+
 redis_spawn() {
-    setsid "${REDIS_SERVER:-redis-server}" "$@" &
+    local ram
+
+    read -r _ ram _ </proc/meminfo
+
+    setsid "${REDIS_SERVER:-redis-server}" "$@" --maxmemory "$((ram / 2))kb" &
     redis_pids+=($!)
 }
 
