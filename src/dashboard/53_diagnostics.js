@@ -30,7 +30,7 @@ function showDiagnostics(findings) {
   const banner = /** @type {HTMLElement} */ (at("diagnostics"))
   const [details, summary, list] = banner.querySelectorAll("details, summary, ul")
   banner.hidden = problems.length === 0
-  details.className = problems.some(({ level }) => level === "error") ? "note bad" : "note warn"
+  details.className = problems.some(({ level }) => level === "error") ? "bad" : ""
   summary.textContent = `The server's setup has ${plural(problems.length, "problem")}`
   list.replaceChildren(...problems.map(diagnosticItem))
 }
