@@ -22,7 +22,7 @@
 #define NGX_QUEUES_REDIS_HEARING       2000
 
 /* how long a new shard holds sends that a dead replica would fail */
-#define NGX_QUEUES_REDIS_START_HOLD    3000
+#define NGX_QUEUES_REDIS_START_HOLD    4000
 
 #define NGX_QUEUES_REDIS_SLOW_POLL     500
 #define NGX_QUEUES_REDIS_FAST_POLL     200

@@ -46,7 +46,7 @@ typedef struct {
     /* the primary's view; each count is a subset of the one before */
     ngx_uint_t                 online;
     ngx_uint_t                 attached;    /* heard from recently */
-    ngx_uint_t                 current;     /* caught up */
+    ngx_uint_t                 loaded;      /* past their first copy */
 
     ngx_uint_t                 peak;        /* of attached */
     ngx_uint_t                 announced;   /* by sentinels or the slot map */

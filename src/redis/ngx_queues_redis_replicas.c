@@ -13,7 +13,7 @@
 /* Replicas report once a second, and INFO truncates the lag to seconds. */
 #define NGX_QUEUES_REDIS_SILENT_LAG     3       /* s */
 
-/* A replica is behind if it lacks what is one to two of these intervals old. */
+/* A replica has caught up if it has what is one to two of these old. */
 #define NGX_QUEUES_REDIS_OFFSET_SAMPLE  1500    /* ms */
 
 /* A partition does not cut all connections at the same instant. */
@@ -35,8 +35,9 @@ void
 ngx_queues_redis_replicas_observe(ngx_queues_redis_shard_t *shard,
     ngx_str_t *info, ngx_msec_t asked)
 {
+    off_t                         offset;
     ngx_str_t                     rest, line, state;
-    ngx_uint_t                    online, attached, current;
+    ngx_uint_t                    online, attached, loaded, current;
     ngx_queues_redis_replicas_t  *replicas;
 
     replicas = &shard->replicas;
@@ -45,6 +46,7 @@ ngx_queues_redis_replicas_observe(ngx_queues_redis_shard_t *shard,
 
     online = 0;
     attached = 0;
+    loaded = 0;
     current = 0;
 
     /* slave0:ip=10.0.0.2,port=6379,state=online,offset=1400,lag=0 */
@@ -64,11 +66,14 @@ ngx_queues_redis_replicas_observe(ngx_queues_redis_shard_t *shard,
             continue;
         }
 
+        attached++;
+
         /* one that loads its first copy is online too, at offset 0 */
 
-        attached++;
-        current += (ngx_queues_redis_replicas_number(&line, ",offset=", ',')
-                    >= replicas->older_offset);
+        offset = ngx_queues_redis_replicas_number(&line, ",offset=", ',');
+
+        loaded += (offset >= ngx_min(replicas->older_offset, 1));
+        current += (offset >= replicas->older_offset);
     }
 
     if (!replicas->observed) {
@@ -78,22 +83,26 @@ ngx_queues_redis_replicas_observe(ngx_queues_redis_shard_t *shard,
         /* a silent replica counts, unless others have said which ones do */
 
         if (!replicas->was_announced) {
-            ngx_queues_redis_replicas_raise(shard, current + online - attached);
+            ngx_queues_redis_replicas_raise(shard, loaded + online - attached);
         }
 
-    } else if (attached < replicas->attached || current < replicas->current) {
+    } else if (attached < replicas->attached || loaded < replicas->loaded) {
         replicas->dropped = ngx_current_msec;
+
+        /* one that was still catching up can be promoted too */
+
+        ngx_queues_redis_replicas_raise(shard, replicas->loaded);
 
         /* silence shows only after it has lasted that long */
 
-        if (online >= replicas->online) {
+        if (attached < replicas->attached && online >= replicas->online) {
             replicas->dropped -= NGX_QUEUES_REDIS_CUT_MARGIN;
         }
     }
 
     replicas->online = online;
     replicas->attached = attached;
-    replicas->current = current;
+    replicas->loaded = loaded;
     replicas->peak = ngx_max(replicas->peak, attached);
     replicas->observed = 1;
     replicas->observed_at = asked;
@@ -199,7 +208,7 @@ ngx_uint_t
 ngx_queues_redis_replicas_short(ngx_queues_redis_shard_t *shard)
 {
     return ngx_queues_redis_map.conf->replicas_all
-           && shard->replicas.wanted > ngx_max(shard->replicas.current, 1);
+           && shard->replicas.wanted > ngx_max(shard->replicas.loaded, 1);
 }
 
 
@@ -232,10 +241,10 @@ ngx_queues_redis_replicas_release(ngx_queues_redis_shard_t *shard)
         ngx_log_error(NGX_LOG_WARN, ngx_cycle->log, 0,
                       "sends no longer wait for a failed replica of Redis "
                       "primary %V: %ui of %ui are in sync",
-                      &shard->node->address, replicas->current,
+                      &shard->node->address, replicas->loaded,
                       replicas->wanted);
 
-        replicas->wanted = ngx_max(replicas->current, 1);
+        replicas->wanted = ngx_max(replicas->loaded, 1);
     }
 }
 
@@ -253,7 +262,12 @@ ngx_queues_redis_replicas_delay(ngx_queues_redis_replicas_t *replicas)
     ngx_msec_t  timeout, unnoticed;
 
     if (!ngx_queues_redis_mode_is(CLUSTER)) {
-        return NGX_QUEUES_REDIS_CUT_MARGIN;
+
+        /* offset 0 may only mean that the first report is yet to come */
+
+        return replicas->loaded < replicas->attached
+               ? NGX_QUEUES_REDIS_CUT_MARGIN + NGX_QUEUES_REDIS_OFFSET_SAMPLE
+               : NGX_QUEUES_REDIS_CUT_MARGIN;
     }
 
     timeout = ngx_queues_redis_map.conf->node_timeout;
