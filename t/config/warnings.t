@@ -108,7 +108,7 @@ for my $file (['keys', "$hash app * *"], ['sqs', 'ID s3cret app * *']) {
 
 sub permissions {
     my %found = map { $_ => 1 }
-        map { slurp($_) =~ /"((?:queues|queen|pubsub)\.[\w.]+)"/g } @_;
+        map { slurp($_) =~ /"((?:queues|queen|pubsub)\.(?!googleapis)[\w.]+)"/g } @_;
 
     return [sort keys %found];
 }
