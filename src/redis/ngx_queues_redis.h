@@ -116,6 +116,12 @@ ngx_int_t ngx_queues_redis_call_since(const char *function, ngx_str_t *key,
 
 void ngx_queues_redis_reply_free(ngx_queues_redis_reply_t *reply);
 
+/*
+ * The done of a durable call adds the number of messages that it confirms to
+ * clients.  If Redis later loses them, that is reported: see _loss.c.
+ */
+extern ngx_uint_t  ngx_queues_redis_accepted;
+
 /* A short text of the outcome for the error log. */
 const char *ngx_queues_redis_result_text(ngx_queues_redis_result_e rc);
 

@@ -13,7 +13,9 @@
 #include "ngx_queues_redis.h"
 
 
-typedef struct ngx_queues_redis_calls_s  ngx_queues_redis_calls_t;
+typedef struct ngx_queues_redis_calls_s    ngx_queues_redis_calls_t;
+typedef struct ngx_queues_redis_mark_s     ngx_queues_redis_mark_t;
+typedef struct ngx_queues_redis_reading_s  ngx_queues_redis_reading_t;
 
 struct ngx_queues_redis_command_s {
     ngx_queue_t                 queue;      /* place on the link */
@@ -27,6 +29,9 @@ struct ngx_queues_redis_command_s {
     uint64_t                    since;      /* us, of a call */
 
     ngx_queues_redis_reply_t   *reply;      /* held for that of WAIT */
+
+    ngx_queues_redis_mark_t    *mark;       /* counts its messages */
+    ngx_queues_redis_reading_t *reading;    /* the increment behind it */
 
     u_char                     *pos;        /* not yet handed to the socket */
     u_char                     *last;
@@ -42,6 +47,7 @@ struct ngx_queues_redis_command_s {
     unsigned                    silent:1;   /* no reply comes in order */
     unsigned                    durable:1;  /* OK only after WAIT's */
     unsigned                    call:1;     /* of a function */
+    unsigned                    send:1;     /* stores messages */
     unsigned                    again:1;    /* was refused once by what was no
                                                primary */
 };

@@ -14,6 +14,7 @@ static void ngx_queues_stat_turn_handler(ngx_event_t *ev);
 static ngx_queues_stat_worker_t  ngx_queues_stat_nobody;
 
 ngx_queues_stat_counters_t  *ngx_queues_stat_counters;
+ngx_queues_stat_marks_t     *ngx_queues_stat_marks;
 ngx_queues_stat_worker_t    *ngx_queues_stat_worker = &ngx_queues_stat_nobody;
 
 
@@ -67,6 +68,7 @@ ngx_queues_stat_begin(ngx_queues_conf_main_t *qmcf)
 
     ngx_queues_stat_counters = (ngx_queues_stat_counters_t *)
         (z->copies + (ngx_worker % z->ncopies) * z->copy_size);
+    ngx_queues_stat_marks = &z->marks;
 
     /* the pool's mutex is freed by nginx where its holder dies */
 

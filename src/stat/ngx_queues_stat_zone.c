@@ -68,6 +68,12 @@ ngx_queues_stat_init_zone(ngx_shm_zone_t *zone, void *data)
     }
 
     z->since = ngx_time();
+    z->marks.mutex = &shpool->mutex;
+
+    if (RAND_bytes((u_char *) &z->marks.node, sizeof(uint64_t)) != 1) {
+        ngx_log_error(NGX_LOG_EMERG, zone->shm.log, 0, "RAND_bytes() failed");
+        return NGX_ERROR;
+    }
 
     qmcf->zone = z;
 

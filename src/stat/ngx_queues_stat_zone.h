@@ -7,6 +7,7 @@
 #define _NGX_QUEUES_STAT_ZONE_H_INCLUDED_
 
 
+#include "ngx_queues_stat_marks.h"
 #include "ngx_queues_stat_metrics.h"
 #include "../base/crypto/ngx_queues_base_siphash.h"
 
@@ -61,6 +62,8 @@ typedef struct {
 
     ngx_queues_stat_worker_t     *workers;
     ngx_uint_t                    nworkers;
+
+    ngx_queues_stat_marks_t       marks;
 } ngx_queues_stat_zone_t;
 
 

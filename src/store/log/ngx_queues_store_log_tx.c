@@ -157,6 +157,7 @@ ngx_queues_store_log_tx(ngx_str_t *root, ngx_queues_store_log_tx_t *tx,
     }
 
     call->durable = (tx->push.nitems != 0);
+    call->messages = tx->push.nitems;
     args.leases = (ngx_queues_list_t) { tx->leases, tx->nleases };
 
     rc = ngx_queues_store_log_push_args(call, &tx->push, &args.push);

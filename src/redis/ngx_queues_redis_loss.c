@@ -1,0 +1,276 @@
+
+/*
+ * Loss detection.  A node has a mark on each shard: a counter of its messages.
+ * An increment follows a send in the same write, so that Redis persists and
+ * replicates the two together.  Once that send is confirmed, the new value is
+ * "known", and any lower reading means that the send is gone.
+ *
+ * No increment travels alone, because its loss would prove nothing.  This file
+ * decides when to read a mark, and _reading.c compares.
+ */
+
+#include "ngx_queues_redis_reading.h"
+#include "ngx_queues_redis_shard.h"
+#include "../base/text/ngx_queues_base_text.h"
+
+
+/* Any of these earns an increment, which costs a tenth of a lone send. */
+#define NGX_QUEUES_LOSS_PAUSE     5           /* ms without a send */
+#define NGX_QUEUES_LOSS_CALLS     16
+#define NGX_QUEUES_LOSS_MESSAGES  256
+
+#define NGX_QUEUES_LOSS_CHECK     2000        /* ms */
+
+
+typedef struct {
+    ngx_queues_redis_mark_t   marks[NGX_QUEUES_STAT_MARKS];
+    ngx_event_t               timer;
+} ngx_queues_loss_t;
+
+
+static ngx_queues_redis_mark_t *ngx_queues_loss_mark(ngx_uint_t index);
+static ngx_queues_redis_mark_t *ngx_queues_loss_find(
+    ngx_queues_redis_shard_t *shard, ngx_uint_t slot);
+static void ngx_queues_loss_increment(ngx_queues_redis_link_t *l,
+    ngx_queues_redis_command_t *send);
+static void ngx_queues_loss_check_handler(ngx_event_t *ev);
+
+
+ngx_uint_t  ngx_queues_redis_accepted;
+
+static ngx_queues_loss_t  ngx_queues_loss;
+
+
+void
+ngx_queues_redis_loss_init(ngx_queues_conf_redis_t *conf)
+{
+    ngx_event_t  *timer;
+
+    ngx_queues_redis_reading_init(conf);
+
+    if (ngx_worker == 0) {
+        timer = &ngx_queues_loss.timer;
+
+        timer->handler = ngx_queues_loss_check_handler;
+        timer->data = &ngx_queues_loss;
+        timer->log = ngx_cycle->log;
+        timer->cancelable = 1;
+
+        ngx_add_timer(timer, NGX_QUEUES_LOSS_CHECK);
+    }
+}
+
+
+void
+ngx_queues_redis_loss_send(ngx_queues_redis_link_t *l,
+    ngx_queues_redis_command_t *cmd)
+{
+    ngx_msec_t                pause;
+    ngx_queues_redis_loss_t  *loss;
+    ngx_queues_redis_mark_t  *mark;
+
+    /* a call that is sent again has left its increment behind */
+
+    if (cmd->reading) {
+        ngx_queues_redis_reading_release(cmd->reading, NULL);
+        cmd->reading = NULL;
+    }
+
+    loss = &l->shard->loss;
+    mark = loss->mark;
+
+    if (mark == NULL || ngx_queues_redis_owner(mark->slot) != l->shard) {
+        mark = ngx_queues_loss_find(l->shard, cmd->slot);
+        loss->mark = mark;
+        loss->calls = NGX_QUEUES_LOSS_CALLS;
+    }
+
+    cmd->mark = mark;
+
+    pause = ngx_current_msec - loss->last;
+    loss->last = ngx_current_msec;
+
+    if (mark
+        && (++loss->calls >= NGX_QUEUES_LOSS_CALLS
+            || pause >= NGX_QUEUES_LOSS_PAUSE
+            || mark->shared->accepted
+               >= mark->shared->counted + NGX_QUEUES_LOSS_MESSAGES))
+    {
+        loss->calls = 0;
+        ngx_queues_loss_increment(l, cmd);
+        return;
+    }
+
+    ngx_queues_redis_link_send(l, cmd);
+}
+
+
+void
+ngx_queues_redis_loss_answered(ngx_queues_redis_mark_t *mark,
+    ngx_queues_redis_reading_t *reading)
+{
+    ngx_uint_t                 accepted;
+    ngx_queues_redis_shard_t  *shard;
+
+    accepted = ngx_queues_redis_accepted;
+    ngx_queues_redis_accepted = 0;
+
+    if (mark == NULL) {
+        return;
+    }
+
+    (void) ngx_atomic_fetch_add(&mark->shared->accepted, accepted);
+
+    if (reading == NULL) {
+        return;
+    }
+
+    shard = ngx_queues_redis_owner(mark->slot);
+
+    if (accepted) {
+        reading->confirmed = 1;
+        ngx_queues_redis_reading_raise(reading);
+
+    } else if (shard) {
+        /* this increment proves nothing, so the next send gets one */
+        shard->loss.calls = NGX_QUEUES_LOSS_CALLS;
+    }
+
+    ngx_queues_redis_reading_release(reading, NULL);
+}
+
+
+static ngx_queues_redis_mark_t *
+ngx_queues_loss_mark(ngx_uint_t index)
+{
+    ngx_queues_redis_mark_t  *mark;
+
+    mark = &ngx_queues_loss.marks[index];
+
+    if (mark->shared == NULL) {
+        mark->shared = &ngx_queues_stat_marks->elts[index];
+
+        mark->key.data = mark->text;
+        mark->key.len = ngx_sprintf(mark->text, "ngxq:node:%016xL:{%uD}:mark",
+                                    ngx_queues_stat_marks->node,
+                                    mark->shared->tag)
+                        - mark->text;
+
+        mark->slot = ngx_queues_redis_map_slot(&mark->key);
+    }
+
+    return mark;
+}
+
+
+/*
+ * Returns the shard's mark.  A new one is put in the slot of a project that
+ * sends, and migrates with it.
+ */
+
+static ngx_queues_redis_mark_t *
+ngx_queues_loss_find(ngx_queues_redis_shard_t *shard, ngx_uint_t slot)
+{
+    u_char                    digits[NGX_QUEUES_BASE_DECIMAL_MAX];
+    uint32_t                  tag;
+    ngx_str_t                 text;
+    ngx_uint_t                i;
+    ngx_queues_stat_marks_t  *marks;
+
+    if (ngx_queues_redis_owner(slot) != shard) {
+        return NULL;
+    }
+
+    marks = ngx_queues_stat_marks;
+
+    ngx_shmtx_lock(marks->mutex);
+
+    for (i = 0; i < marks->nelts; i++) {
+        if (ngx_queues_redis_owner(ngx_queues_loss_mark(i)->slot) == shard) {
+            break;
+        }
+    }
+
+    if (i == marks->nelts && i < NGX_QUEUES_STAT_MARKS) {
+        text.data = digits;
+
+        /* the numbers below 110,000 reach every slot */
+
+        for (tag = 0; /* void */ ; tag++) {
+            text.len = ngx_queues_base_decimal_print(digits, tag) - digits;
+
+            if (ngx_queues_redis_map_slot(&text) == slot) {
+                break;
+            }
+        }
+
+        marks->elts[i].tag = tag;
+        (void) ngx_atomic_fetch_add(&marks->nelts, 1);
+    }
+
+    ngx_shmtx_unlock(marks->mutex);
+
+    return i < NGX_QUEUES_STAT_MARKS ? ngx_queues_loss_mark(i) : NULL;
+}
+
+
+static void
+ngx_queues_loss_increment(ngx_queues_redis_link_t *l,
+    ngx_queues_redis_command_t *send)
+{
+    ngx_queues_redis_reading_t  *reading;
+
+    reading = ngx_queues_redis_reading_create(send->mark, l, 1);
+
+    if (reading == NULL) {
+        ngx_queues_redis_link_send(l, send);
+        return;
+    }
+
+    send->reading = reading;
+    reading->flush = send->flush;
+
+    /* ngx_queues_redis_link_send() could write it without the increment */
+
+    ngx_queue_insert_tail(&l->unsent, &send->queue);
+    ngx_post_event(&l->flush, &ngx_posted_events);
+
+    (void) ngx_queues_redis_reading_start(reading);
+}
+
+
+static void
+ngx_queues_loss_check_handler(ngx_event_t *ev)
+{
+    ngx_uint_t                   i;
+    ngx_queues_redis_mark_t     *mark;
+    ngx_queues_redis_shard_t    *shard;
+    ngx_queues_redis_reading_t  *reading;
+
+    if (ngx_exiting) {
+        return;
+    }
+
+    ngx_add_timer(ev, NGX_QUEUES_LOSS_CHECK);
+
+    for (i = 0; i < ngx_queues_stat_marks->nelts; i++) {
+        mark = ngx_queues_loss_mark(i);
+        shard = ngx_queues_redis_owner(mark->slot);
+
+        if (mark->shared->known == 0 || mark->checking || shard == NULL
+            || !ngx_queues_redis_link_usable(shard->commands.link))
+        {
+            continue;
+        }
+
+        reading = ngx_queues_redis_reading_create(mark, shard->commands.link,
+                                                  0);
+        if (reading == NULL) {
+            return;
+        }
+
+        mark->checking = (ngx_queues_redis_reading_start(reading) == NGX_OK);
+
+        ngx_queues_redis_reading_release(reading, NULL);
+    }
+}

@@ -1,0 +1,52 @@
+
+/*
+ * What this node remembers of its loss detection marks, see
+ * src/redis/ngx_queues_redis_loss.c.  All workers share it, across reloads.
+ */
+
+#ifndef _NGX_QUEUES_STAT_MARKS_H_INCLUDED_
+#define _NGX_QUEUES_STAT_MARKS_H_INCLUDED_
+
+
+#include <ngx_config.h>
+#include <ngx_core.h>
+
+
+#define NGX_QUEUES_STAT_MARKS  256      /* about one per shard */
+
+
+typedef struct {
+    ngx_atomic_t            accepted;   /* messages; needs no lock */
+    ngx_atomic_uint_t       counted;    /* accepted, at the last increment */
+    ngx_atomic_uint_t       covered;    /* accepted, when known was raised */
+    int64_t                 known;      /* Redis must have at least this */
+
+    uint32_t                tag;        /* the key's hash tag */
+    uint32_t                resets;     /* of known, after a loss */
+
+    /* hashes of where known comes from */
+    uint32_t                source;     /* the configured Redis */
+    uint32_t                server;     /* the primary's address */
+    ngx_msec_t              since;      /* when that became the primary */
+
+    ngx_msec_t              renewed;    /* when the key's TTL was set */
+    time_t                  expires;    /* by Redis's clock */
+} ngx_queues_stat_mark_t;
+
+
+typedef struct {
+    ngx_shmtx_t            *mutex;
+    uint64_t                node;       /* random, for the keys */
+    ngx_atomic_t            nelts;
+    ngx_queues_stat_mark_t  elts[NGX_QUEUES_STAT_MARKS];
+} ngx_queues_stat_marks_t;
+
+
+#pragma GCC visibility push(hidden)
+
+extern ngx_queues_stat_marks_t  *ngx_queues_stat_marks;
+
+#pragma GCC visibility pop
+
+
+#endif /* _NGX_QUEUES_STAT_MARKS_H_INCLUDED_ */

@@ -1,0 +1,144 @@
+#!/usr/bin/perl
+
+# Reports of data loss with Sentinel and Cluster, under the documented ACL.
+
+use strict;
+use warnings;
+
+use IO::Socket::INET;
+use Test::More;
+
+use NgxQueues::Loss qw/marks pause send_singly/;
+use NgxQueues::Queue;
+use NgxQueues::RedisCluster;
+use NgxQueues::RedisSentinel;
+use NgxQueues::RedisServer;
+use NgxQueues::Server;
+use NgxQueues::Shards qw/documented_acl queue_on send_status/;
+use NgxQueues::Wait;
+
+my @topology = (replicas => 1, password => 'sesame', acl => documented_acl());
+
+# The replica can no longer log in to its primary.
+
+sub cut_off {
+    my ($replica) = @_;
+
+    $replica->command(qw/CONFIG SET masterauth wrong/);
+    $replica->command(qw/CLIENT KILL TYPE master/);
+
+    return;
+}
+
+subtest 'a worker that is still on the former primary' => sub {
+    my $old = NgxQueues::RedisServer->new(port => 1);
+    my $new = NgxQueues::RedisServer->new(port => 1, replica_of => $old);
+    my $server = NgxQueues::Server->new(NgxQueues::Loss::server_options(),
+                                        redis => $old);
+    my $loss = NgxQueues::Loss->new($server);
+    my $queue = NgxQueues::Queue->new($server);
+    my $body = '{"body":"x"}';
+
+    send_singly($queue, 5);
+    wait_for { $new->offset >= $old->offset };
+    $new->follow(undef);
+
+    # An unfinished request keeps the old worker. Its queue does not exist.
+
+    my $socket = IO::Socket::INET->new('127.0.0.1:' . $server->port)
+        or die "connect: $!\n";
+
+    print {$socket} join "\r\n",
+        'POST ' . $queue->path('-none/messages') . ' HTTP/1.1', 'Host: test',
+        'Authorization: Bearer ' . $server->key, 'Expect: 100-continue',
+        'Content-Length: ' . length $body, '', '';
+    readline $socket for 1, 2;
+
+    $server->configure(redis => $new);
+    $server->reload;
+    $loss->silent($queue, 'a switch to the promoted replica');
+
+    my $before = $old->command(HGET => marks($old), 'n');
+
+    print {$socket} $body;
+    like(scalar readline $socket, qr/ 404 /, 'the old worker responds');
+    wait_for { $old->command(HGET => marks($old), 'n') > $before };
+    $loss->silent($queue, 'its lower reading');
+
+    $server->finish;
+};
+
+subtest 'Sentinel' => sub {
+    my $redis = NgxQueues::RedisSentinel->new(@topology);
+    my $server = NgxQueues::Server->new(NgxQueues::Loss::server_options(),
+                                        redis => $redis, workers => 2);
+    my $loss = NgxQueues::Loss->new($server);
+    my $queue = NgxQueues::Queue->new($server);
+
+    send_singly($queue, 30);
+    $redis->synced;
+    $redis->primary->kill;
+    $redis->fail_over;
+    $redis->start;
+    $loss->silent($queue, 'a failover to a current replica');
+
+    $redis->synced;
+    cut_off($redis->replicas_of($redis->primary));
+    send_singly($queue, 30);
+    $redis->primary->kill;
+    $redis->fail_over;
+    $loss->reported(30, 30, 'a failover to a lagging replica');
+
+    $server->finish;
+};
+
+subtest 'Cluster' => sub {
+    my $redis = NgxQueues::RedisCluster->new(@topology);
+    my $server = NgxQueues::Server->new(NgxQueues::Loss::server_options(),
+                                        redis => $redis);
+    my $loss = NgxQueues::Loss->new($server);
+    my ($source, $target) = $redis->primaries;
+    my ($moving, $staying, $elsewhere) = map { queue_on($server, $_) }
+        $source, $source, $target;
+
+    send_singly($_, 20) for $moving, $staying, $elsewhere;
+    is(join(' ', map { scalar marks($_) } $source, $target), '1 1',
+       'a shard has one mark');
+
+    my $finish = $redis->begin_move($moving->root, $target);
+
+    $loss->silent($staying, 'a migration in progress');
+    $finish->();
+    $loss->silent($_, 'resharding') for $staying, $moving, $elsewhere;
+    is(join(' ', map { scalar marks($_) } $source, $target), '1 2',
+       'the mark has moved with its project, and was replaced');
+
+    $redis->synced;
+    $target = $redis->fail_over($target);
+    $loss->silent($_, 'a manual failover') for $moving, $elsewhere;
+
+    $redis->synced;
+    cut_off($redis->replicas_of($source));
+    send_singly($_, 30) for $staying, $elsewhere;
+    $source->kill;
+    $redis->fail_over($source);
+    $loss->reported(30, 30, 'a failover to a lagging replica');
+
+    $server->configure(http => 'queues_redis_replicas 1 500ms;');
+    $server->reload(drained => 20);
+    $loss->silent($elsewhere, 'waiting for replicas');
+
+    cut_off($redis->replicas_of($target));
+    pause();
+    is(send_status($elsewhere), 503, 'a send that no replica has fails');
+    $target->kill;
+    $redis->fail_over($target);
+    $server->configure(http => '');
+    $server->reload(drained => 20);
+    $loss->silent($elsewhere, 'the loss of that send');
+
+    $server->finish;
+    is_deeply([ $redis->check ], [], 'Redis is consistent');
+};
+
+done_testing;
