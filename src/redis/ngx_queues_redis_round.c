@@ -58,7 +58,7 @@ ngx_queues_redis_round_send(ngx_queues_redis_calls_t *calls,
 
     ngx_post_event(&calls->round.close, &ngx_posted_events);
 
-    ngx_queues_redis_link_send(calls->link, cmd);
+    ngx_queues_redis_loss_send(calls->link, cmd);
 }
 
 

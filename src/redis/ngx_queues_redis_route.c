@@ -14,7 +14,7 @@ typedef struct {
 
 static ngx_queues_redis_command_t *ngx_queues_redis_route_create(
     const char *function, ngx_str_t *key, ngx_str_t *args, ngx_uint_t nargs,
-    ngx_uint_t durable);
+    ngx_uint_t send);
 static ngx_int_t ngx_queues_redis_route_start(ngx_queues_redis_command_t *cmd,
     ngx_msec_t started, ngx_queues_redis_done_pt done, void *data);
 static void ngx_queues_redis_route_reject_handler(ngx_event_t *ev);
@@ -114,19 +114,19 @@ ngx_queues_redis_call_since(const char *function, ngx_str_t *key,
 
 static ngx_queues_redis_command_t *
 ngx_queues_redis_route_create(const char *function, ngx_str_t *key,
-    ngx_str_t *args, ngx_uint_t nargs, ngx_uint_t durable)
+    ngx_str_t *args, ngx_uint_t nargs, ngx_uint_t send)
 {
     u_char                      *p, name[NGX_QUEUES_REDIS_NAME_MAX];
     size_t                       len;
     ngx_str_t                    head[5], *library;
-    ngx_uint_t                   nhead;
+    ngx_uint_t                   nhead, durable;
     ngx_queues_redis_command_t  *cmd;
 
     if (!ngx_queues_redis_map.running) {
         return NULL;
     }
 
-    durable = durable && ngx_queues_redis_map.conf->replicas;
+    durable = send && ngx_queues_redis_map.conf->replicas;
     library = &ngx_queues_redis_map.conf->library_name;
     len = ngx_strlen(function);
 
@@ -160,6 +160,7 @@ ngx_queues_redis_route_create(const char *function, ngx_str_t *key,
     }
 
     cmd->call = 1;
+    cmd->send = send;
     cmd->durable = durable;
     cmd->slot = (uint16_t) ngx_queues_redis_map_slot(key);
 

@@ -12,6 +12,7 @@
 #include "ngx_queues_redis_calls.h"
 #include "ngx_queues_redis_fence.h"
 #include "ngx_queues_redis_inspect.h"
+#include "ngx_queues_redis_loss.h"
 
 
 #define NGX_QUEUES_REDIS_SLOTS  16384
@@ -32,6 +33,7 @@ struct ngx_queues_redis_shard_s {
 
     ngx_queues_redis_inspect_t    inspect;
     ngx_queues_redis_cleanup_t    cleanup;
+    ngx_queues_redis_loss_t       loss;
 
     /* in checks, see ngx_queues_redis_shards_check() */
     ngx_uint_t                    unused;     /* since it last had a slot */
