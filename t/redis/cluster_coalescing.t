@@ -60,8 +60,17 @@ subtest 'receives during a failover' => sub {
     my $responses = in_old_worker(
         ([ $queue->path('/messages/receive'), { maxMessages => 1 } ]) x @sends);
 
-    $cluster->fail_over($target);
+    # fail_over would wait for the paused node to copy the new primary's writes.
+
+    my ($replica) = $cluster->replicas_of($target);
+
+    wait_for {
+        $target->command(qw/CLUSTER NODES/) =~ /^$replica->{id} \S+ slave /m
+    } 60;
+    $replica->command(qw/CLUSTER FAILOVER/);
+    wait_for { $replica->is_primary && !$target->is_primary };
     $target->command(qw/CLIENT UNPAUSE/);
+    $cluster->settle;
 
     my @responses = $responses->();
 

@@ -42,7 +42,7 @@ subtest 'a partition' => sub {
 };
 
 subtest 'a dead replica' => sub {
-    wait_for { $queue->get('')->{status} == 200 && awaited($queue, $primary) == 2 };
+    wait_for { awaited($queue, $primary) == 2 };
     $cluster->synced;
 
     my $fences = fenced($server);

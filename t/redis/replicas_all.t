@@ -37,6 +37,12 @@ subtest 'standalone' => sub {
     $replicas[0]->cont;
     ok(wait_for(sub { awaited($queue, $primary) == 2 }), 'it counts again');
 
+    $replicas[0]->command(qw/CLIENT PAUSE 60000 WRITE/);
+    is(join(' ', map { send_status($queue) } 1 .. 6), join(' ', (503) x 6),
+       'one that is only behind keeps counting');
+    $replicas[0]->command(qw/CLIENT UNPAUSE/);
+    sends($queue, 'and sends resume when it has caught up');
+
     # 200 keys at 0.1 s each keep the next replica loading its first copy.
 
     $primary->command(MSET => map { ("key$_" => 'x' x 2000) } 1 .. 200);
