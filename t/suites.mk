@@ -28,6 +28,7 @@ SLOW_TESTS := $(call tests,soak/* redis/registry queues/maintenance \
     engine/queue/maintain engine/push/push engine/push/delivery \
     engine/log/pop engine/log/list engine/pubsub/seek pubsub/memory \
     enqueue/outage docs/run_topologies redis/slow_link push/unserved \
+    redis/fencing* redis/cluster_fencing redis/replicas_all \
     pubsub/push_rejected)
 
 QUICK_TESTS := $(filter-out $(TOOL_TESTS) $(SLOW_TESTS),$(ALL_TESTS))
@@ -51,6 +52,7 @@ CLUSTER_TESTS := $(call tests,admin/metrics admin/totals queues/fifo \
     sqs/queues dashboard/dashboard)
 
 TOPOLOGY_TESTS := $(call tests,redis/cluster* redis/sentinel redis/modes \
+    redis/fencing redis/replicas_all \
     redis/findings* soak/cluster soak/reshard)
 
 # These gain nothing from an nginx with sanitizers: they run no nginx, have
