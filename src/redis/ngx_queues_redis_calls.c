@@ -121,10 +121,13 @@ ngx_queues_redis_calls_send(ngx_queues_redis_calls_t *calls,
 {
     if (cmd->durable) {
         ngx_queues_redis_round_send(calls, cmd);
-        return;
-    }
 
-    ngx_queues_redis_link_send(calls->link, cmd);
+    } else if (cmd->send) {
+        ngx_queues_redis_loss_send(calls->link, cmd);
+
+    } else {
+        ngx_queues_redis_link_send(calls->link, cmd);
+    }
 }
 
 
@@ -134,11 +137,18 @@ void
 ngx_queues_redis_calls_answer(ngx_queues_redis_command_t *cmd,
     ngx_queues_redis_result_e rc, ngx_queues_redis_reply_t *reply)
 {
-    void                      *data;
-    ngx_queues_redis_done_pt   done;
+    void                        *data;
+    ngx_uint_t                   send;
+    ngx_queues_redis_mark_t     *mark;
+    ngx_queues_redis_done_pt     done;
+    ngx_queues_redis_reading_t  *reading;
 
     done = cmd->done;
     data = cmd->data;
+
+    send = cmd->send;
+    mark = cmd->mark;
+    reading = cmd->reading;
 
     if (cmd->probe) {
         ngx_queues_redis_redirect_end(cmd->slot);
@@ -165,6 +175,10 @@ ngx_queues_redis_calls_answer(ngx_queues_redis_command_t *cmd,
 
     } else if (reply) {
         ngx_queues_redis_reply_free(reply);
+    }
+
+    if (send) {
+        ngx_queues_redis_loss_answered(mark, reading);
     }
 }
 

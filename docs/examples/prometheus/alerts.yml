@@ -85,6 +85,14 @@ groups:
           summary: "{{ $labels.instance }} found damaged data in Redis"
           description: "Keys were evicted, deleted or overwritten, and messages may be lost. See the error log."
 
+      - alert: QueuesRedisDataLoss
+        expr: increase(queues_redis_data_loss_total[1h]) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "Redis lost messages that {{ $labels.instance }} had accepted"
+          description: "Search the error log for 'data loss', and have the producers resend."
+
       - alert: QueuesRedisOverdue
         expr: increase(queues_redis_commands_overdue_total[5m]) > 0
         labels:

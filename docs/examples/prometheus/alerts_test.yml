@@ -87,6 +87,24 @@ tests:
       - alertname: QueuesRedisDataDamaged
         eval_time: 20m
 
+  - name: Redis loses data once
+    interval: 1m
+    input_series:
+      - series: queues_redis_data_loss_total{job="queues", instance="a"}
+        values: 0 0 1x70
+    alert_rule_test:
+      - alertname: QueuesRedisDataLoss
+        eval_time: 1m
+      - alertname: QueuesRedisDataLoss
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: queues, instance: a }
+            exp_annotations:
+              summary: "Redis lost messages that a had accepted"
+              description: "Search the error log for 'data loss', and have the producers resend."
+      - alertname: QueuesRedisDataLoss
+        eval_time: 70m
+
   - name: a node is down, and the other one has no Redis
     interval: 1m
     input_series:

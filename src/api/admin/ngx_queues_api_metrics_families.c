@@ -108,6 +108,10 @@ const ngx_queues_api_family_t
     [NGX_QUEUES_API_REDIS_DAMAGE] =
         { ngx_string("queues_redis_damage_total"), ngx_string("counter"),
           ngx_string("Redis calls that skipped or repaired damaged data.") },
+    [NGX_QUEUES_API_REDIS_DATA_LOSS] =
+        { ngx_string("queues_redis_data_loss_total"), ngx_string("counter"),
+          ngx_string("Times that Redis lost messages that this node had "
+                     "accepted.") },
     [NGX_QUEUES_API_ZONE] =
         { ngx_string("queues_zone_bytes"), ngx_string("gauge"),
           ngx_string("Used and free bytes of queues_zone.") },

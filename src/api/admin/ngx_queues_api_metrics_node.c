@@ -279,6 +279,8 @@ ngx_queues_api_node_redis(ngx_queues_api_t *api,
                           c->retried);
     ngx_queues_api_sample(&s[NGX_QUEUES_API_REDIS_DAMAGE], NULL, NULL, 0,
                           c->damage);
+    ngx_queues_api_sample(&s[NGX_QUEUES_API_REDIS_DATA_LOSS], NULL, NULL, 0,
+                          c->data_loss);
 }
 
 

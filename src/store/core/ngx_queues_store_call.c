@@ -302,6 +302,10 @@ ngx_queues_store_call_done(void *data, ngx_queues_redis_result_e rc,
 
     if (rc == NGX_QUEUES_REDIS_OK) {
 
+        if (call->durable) {
+            ngx_queues_redis_accepted += ngx_max(call->messages, 1);
+        }
+
         if (call->parse(call, reply, &result) != NGX_OK) {
             ngx_log_error(NGX_LOG_ALERT, ngx_cycle->log, 0,
                           "unexpected reply from a Redis function");
