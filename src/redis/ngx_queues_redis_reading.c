@@ -105,6 +105,10 @@ ngx_queues_redis_reading_create(ngx_queues_redis_mark_t *mark,
         reading->increment = (reading->accepted > shared->counted)
                              ? reading->accepted - shared->counted + 1 : 1;
         shared->counted = reading->accepted + 1;
+
+        if (reading->reconfigured) {
+            shared->elsewhere += reading->increment;
+        }
     }
 
     ngx_shmtx_unlock(ngx_queues_stat_marks->mutex);
@@ -215,7 +219,9 @@ ngx_queues_loss_read_done(void *data, ngx_queues_redis_result_e rc,
         (void) ngx_queues_loss_query(reading, &info, 1,
                                      ngx_queues_loss_info_done);
 
-    } else if (reading->found > 0 && reading->reconfigured) {
+    } else if (reading->reconfigured && reading->expected
+               && reading->found >= reading->expected)
+    {
         /* the same data at a new address */
         reading->mark->shared->source = ngx_queues_loss_source;
     }
@@ -230,6 +236,7 @@ ngx_queues_loss_read_done(void *data, ngx_queues_redis_result_e rc,
 void
 ngx_queues_redis_reading_raise(ngx_queues_redis_reading_t *reading)
 {
+    ngx_uint_t               current;
     ngx_queues_stat_mark_t  *shared;
 
     if (!reading->confirmed || reading->found < 0) {
@@ -240,12 +247,16 @@ ngx_queues_redis_reading_raise(ngx_queues_redis_reading_t *reading)
 
     ngx_shmtx_lock(ngx_queues_stat_marks->mutex);
 
+    current = (shared->server == 0
+               || (ngx_msec_int_t) (reading->since - shared->since) >= 0);
+
+    /* after a reload, an old worker's Redis may be unrelated to the new one */
+
     if (reading->resets == shared->resets
-        && reading->found + reading->increment > shared->known)
+        && reading->found + reading->increment > shared->known
+        && (current || shared->source == ngx_queues_loss_source))
     {
-        if (shared->known == 0
-            || (ngx_msec_int_t) (reading->since - shared->since) >= 0)
-        {
+        if (current || shared->known == 0) {
             shared->source = ngx_queues_loss_source;
             shared->server = reading->server;
             shared->since = reading->since;
@@ -307,16 +318,22 @@ done:
 }
 
 
-/* whether the mark's key can be missing although no data is */
+/*
+ * Whether the mark's key was missing although no data is.  Other workers may
+ * have created it again, so the reading need not be 0.
+ */
 
 static ngx_uint_t
 ngx_queues_loss_harmless(ngx_queues_redis_reading_t *reading, ngx_str_t *info)
 {
-    time_t     expires;
-    ngx_str_t  evicted, time;
+    time_t                   expires;
+    ngx_str_t                evicted, time;
+    ngx_queues_stat_mark_t  *shared;
 
-    if (reading->found) {
-        return 0;
+    shared = reading->mark->shared;
+
+    if (reading->reconfigured && reading->found <= shared->elsewhere) {
+        return 1;
     }
 
     evicted = ngx_queues_redis_text_field(info, "\nevicted_keys:", CR);
@@ -324,10 +341,9 @@ ngx_queues_loss_harmless(ngx_queues_redis_reading_t *reading, ngx_str_t *info)
 
     /* with a margin, as a failover may have lost the last renewal */
 
-    expires = reading->mark->shared->expires;
+    expires = shared->expires;
 
-    return reading->reconfigured
-           || ngx_atoof(evicted.data, evicted.len) > 0
+    return ngx_atoof(evicted.data, evicted.len) > 0
            || (expires && ngx_atoof(time.data, time.len) / 1000000
                           > expires - NGX_QUEUES_LOSS_TTL / 2);
 }
@@ -359,6 +375,7 @@ ngx_queues_loss_reset(ngx_queues_redis_reading_t *reading)
     shared->server = reading->server;
     shared->since = reading->since;
 
+    shared->elsewhere = 0;
     shared->expires = 0;
 
     ngx_shmtx_unlock(ngx_queues_stat_marks->mutex);

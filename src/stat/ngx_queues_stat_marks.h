@@ -29,6 +29,8 @@ typedef struct {
     uint32_t                server;     /* the primary's address */
     ngx_msec_t              since;      /* when that became the primary */
 
+    int64_t                 elsewhere;  /* increments sent to another source */
+
     ngx_msec_t              renewed;    /* when the key's TTL was set */
     time_t                  expires;    /* by Redis's clock */
 } ngx_queues_stat_mark_t;

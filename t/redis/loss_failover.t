@@ -5,7 +5,6 @@
 use strict;
 use warnings;
 
-use IO::Socket::INET;
 use Test::More;
 
 use NgxQueues::Loss qw/marks pause send_singly/;
@@ -37,22 +36,12 @@ subtest 'a worker that is still on the former primary' => sub {
                                         redis => $old);
     my $loss = NgxQueues::Loss->new($server);
     my $queue = NgxQueues::Queue->new($server);
-    my $body = '{"body":"x"}';
 
     send_singly($queue, 5);
     wait_for { $new->offset >= $old->offset };
     $new->follow(undef);
 
-    # An unfinished request keeps the old worker. Its queue does not exist.
-
-    my $socket = IO::Socket::INET->new('127.0.0.1:' . $server->port)
-        or die "connect: $!\n";
-
-    print {$socket} join "\r\n",
-        'POST ' . $queue->path('-none/messages') . ' HTTP/1.1', 'Host: test',
-        'Authorization: Bearer ' . $server->key, 'Expect: 100-continue',
-        'Content-Length: ' . length $body, '', '';
-    readline $socket for 1, 2;
+    my $finish = $loss->unfinished_send($queue->path('-none/messages'));
 
     $server->configure(redis => $new);
     $server->reload;
@@ -60,10 +49,13 @@ subtest 'a worker that is still on the former primary' => sub {
 
     my $before = $old->command(HGET => marks($old), 'n');
 
-    print {$socket} $body;
-    like(scalar readline $socket, qr/ 404 /, 'the old worker responds');
+    is($finish->(), 404, 'the old worker rejects its send');
     wait_for { $old->command(HGET => marks($old), 'n') > $before };
     $loss->silent($queue, 'its lower reading');
+
+    $server->configure(redis => $old);
+    $server->reload;
+    $loss->reported(1, 6, 'a switch to a Redis with an older state');
 
     $server->finish;
 };

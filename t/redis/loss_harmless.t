@@ -91,13 +91,17 @@ is(scalar marks($redis), 2, 'another node has its own mark');
 $other->finish;
 $loss->silent($queue, 'another node');
 
+my $finish = $loss->unfinished_send($queue->path('/messages'));
+
 $server->configure(http => 'queues_redis_database 1;');
-$server->reload(drained => 20);
+$server->reload;
 $queue = NgxQueues::Queue->new($server);
 $loss->silent($queue, 'a reload that selects another database');
+is($finish->(), 201, 'an old worker sends to the former one');
+$loss->silent($queue, 'its higher count');
 
 $redis->command('FLUSHALL');
-$loss->reported(1, 4, 'a loss after all this');
+$loss->reported(6, 6, 'a loss after all this');
 
 $server->finish;
 

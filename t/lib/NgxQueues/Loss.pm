@@ -12,6 +12,7 @@ use strict;
 use warnings;
 
 use Exporter 'import';
+use IO::Socket::INET;
 use Test::More;
 use Time::HiRes 'sleep';
 
@@ -56,6 +57,28 @@ sub new {
     my ($class, $server) = @_;
 
     return bless { server => $server, seen => 0 }, $class;
+}
+
+# Starts a send that keeps its worker across a reload. The function that it
+# returns finishes the request and returns its status.
+
+sub unfinished_send {
+    my ($self, $path) = @_;
+
+    my $body = '{"body":"x"}';
+    my $socket = IO::Socket::INET->new('127.0.0.1:' . $self->{server}->port)
+        or die "connect: $!\n";
+
+    print {$socket} join "\r\n", "POST $path HTTP/1.1", 'Host: test',
+        'Authorization: Bearer ' . $self->{server}->key, 'Expect: 100-continue',
+        'Content-Length: ' . length $body, '', '';
+    readline $socket for 1, 2;
+
+    return sub {
+        print {$socket} $body;
+
+        return (split ' ', readline $socket)[1];
+    };
 }
 
 sub estimates {
