@@ -7,4 +7,5 @@ use warnings;
 
 use FindBin;
 
-exec $^X, "$FindBin::Bin/topology", '--short', 'cluster' or die "exec: $!\n";
+exec $^X, "$FindBin::Bin/topology", qw/--short cluster lagging partition/
+    or die "exec: $!\n";

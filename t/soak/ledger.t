@@ -21,6 +21,7 @@ sub ledger {
         my ($event, $time, $status, @items) = split;
 
         +{ event => $event, begin => $time, end => $time, status => $status,
+           stale => $event eq 'failover' && $status eq 'stale' ? 2 : 0,
            queue => 'q', at => 'test', items => \@items };
     } 'send 1 201 a:0::g b:0::g', @lines);
 }
@@ -35,6 +36,11 @@ for my $case (
     [ 'unsigned', 'push 2 200 a:0:1 b:0:1' ],
     [ 'delivered after its ack', $both, 'ack 3 200 a', 'recv 5 200 a:0:1' ],
     [ '', $both, 'ack 3 200 a', 'failover 4 - q', 'recv 5 200 a:0:1' ],
+    [ 'delivered after its ack',
+      $both, 'failover 3 - q', 'ack 4 200 a', 'recv 7 200 a:0:1' ],
+    [ '', $both, 'failover 3 stale q', 'ack 4 200 a', 'recv 7 200 a:0:1' ],
+    [ 'delivered after its ack',
+      $both, 'failover 3 stale q', 'ack 6 200 a', 'recv 7 200 a:0:1' ],
     [ '', $both, 'failover 4 - q', 'send 5 503 c' ],
     [ 'failed', $both, 'failover 4 - q', 'send 5 500 c' ],
     [ 'failed', $both, 'failover 4 - q', 'send 7 503 c' ],

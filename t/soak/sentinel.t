@@ -7,4 +7,5 @@ use warnings;
 
 use FindBin;
 
-exec $^X, "$FindBin::Bin/topology", '--short', 'sentinel' or die "exec: $!\n";
+exec $^X, "$FindBin::Bin/topology",
+    qw/--short sentinel lagging partition forced/ or die "exec: $!\n";

@@ -13,7 +13,21 @@ use NgxQueues::Wait;
 
 use Soak::Journal 'now';
 
-our @EXPORT = qw/cut_replication allow_replication promotion restore/;
+our @EXPORT = qw/replicas_directive cut_replication allow_replication isolate
+                 promotion restore/;
+
+# $replicas is "all", a number, or 0 for no directive.
+
+sub replicas_directive {
+    my ($redis, $replicas, $timeout) = @_;
+
+    return '' if !$replicas;
+
+    $timeout .= " node_timeout=$redis->{down_after}ms"
+        if $replicas eq 'all' && $redis->mode eq 'cluster';
+
+    return "queues_redis_replicas $replicas $timeout;";
+}
 
 # On loopback a replica never lags, so a kill alone would lose nothing. A wrong
 # password keeps these replicas from reconnecting.
@@ -30,6 +44,15 @@ sub cut_replication {
 }
 
 sub allow_replication { $_->command(qw/CONFIG SET masterauth/, '') for @_ }
+
+# Cuts the members off, with the last sentinel: the topology asks the first.
+
+sub isolate {
+    my ($redis, @members) = @_;
+
+    $redis->network->isolate(@members,
+        $redis->can('sentinels') ? ($redis->sentinels)[-1] : ());
+}
 
 # Waits for a promotion. Returns the last time at which it had not happened.
 

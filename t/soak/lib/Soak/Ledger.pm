@@ -3,8 +3,9 @@ package Soak::Ledger;
 # Checks the journals of Soak::Clients and Soak::Sink. Soak::Judge does not fit
 # a failover, which may undo receives and acknowledgements.
 #
-# A "failover" record spans the time from the primary's death to the promotion.
-# Its items are the queues on that shard.
+# A "failover" record spans the time from a fault until Redis can serve again.
+# Its items are the affected queues. With "stale", the old primary may serve for
+# that many more seconds, and the acknowledgements that it takes are undone.
 
 use strict;
 use warnings;
@@ -69,6 +70,14 @@ sub failing_over {
         @{ $self->{failover} };
 }
 
+sub may_be_undone {
+    my ($self, $ack, $until) = @_;
+
+    return any { $_ eq $ack->{queue} } map { @{ $_->{items} } } grep {
+        $_->{begin} <= $until && $ack->{begin} <= $_->{end} + ($_->{stale} // 0)
+    } @{ $self->{failover} };
+}
+
 # Requests may return 503 until $grace seconds after a promotion.
 
 sub problems {
@@ -104,7 +113,7 @@ sub problems {
         for my $key (@{ $ack->{items} }) {
             $report->('delivered after its ack', $_, $key) for grep {
                 $_->{begin} > $ack->{end}
-                && !$self->failing_over(@$ack{qw/queue begin/}, $_->{end})
+                && !$self->may_be_undone($ack, $_->{end})
             } map { $_->{record} } $self->deliveries($key);
         }
     }
