@@ -371,7 +371,9 @@ soak: install-test $(MODULE)
 	@export TEST_NGINX_BINARY='$(NGINX_BINARY)' NGX_QUEUES_MODULE='$(MODULE)' \
 	        NGX_QUEUES_SEED=$${NGX_QUEUES_SEED:-random}; \
 	    t/soak/run && t/soak/push && t/soak/topology cluster \
-	    && t/soak/topology reshard && t/soak/topology sentinel
+	    && t/soak/topology reshard && t/soak/topology sentinel \
+	    && REDIS_SERVER=$$(t/tools/newer_redis '$(BUILD)') && export REDIS_SERVER \
+	    && t/soak/topology cluster && t/soak/topology sentinel
 
 bench: install-test $(MODULE) release-build
 	@$(MISSING) bench
