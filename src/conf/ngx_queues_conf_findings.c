@@ -64,7 +64,8 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
     [NGX_QUEUES_CHECK_FEW_REPLICAS] = {
         ngx_string("few_replicas"), NGX_QUEUES_LEVEL_WARN,
         "no replica is spare, so sends get 503 while one is down",
-        "restart the missing replica, or add one" },
+        "restart the missing replica, or add one; if \"all\" counts one that "
+        "is gone for good, run SENTINEL RESET and reload nginx" },
 
     [NGX_QUEUES_CHECK_REPLICA_LAG] = {
         ngx_string("replica_lag"), NGX_QUEUES_LEVEL_WARN,
@@ -75,9 +76,17 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
     [NGX_QUEUES_CHECK_FENCING_OFF] = {
         ngx_string("fencing_off"), NGX_QUEUES_LEVEL_WARN,
         "fencing is off, so during a network partition this node can keep "
-        "using a replaced primary",
+        "using a replaced primary, and \"queues_redis_replicas all\" stops "
+        "sends while any known replica is down",
         "allow the command in the ACL, or list every sentinel in "
         "queues_redis, and reload nginx" },
+
+    [NGX_QUEUES_CHECK_UNLISTED_SENTINELS] = {
+        ngx_string("unlisted_sentinels"), NGX_QUEUES_LEVEL_WARN,
+        "the loss of a replica and one listed sentinel can fence a healthy "
+        "primary",
+        "list every sentinel in queues_redis, or run SENTINEL RESET if the "
+        "others were removed" },
 
     [NGX_QUEUES_CHECK_CLOCK] = {
         ngx_string("clock"), NGX_QUEUES_LEVEL_WARN,

@@ -281,6 +281,14 @@ ngx_queues_redis_fence_update(ngx_queues_redis_shard_t *shard)
 
     fence = &shard->fence;
 
+    /* a worker that was stalled has had no chance to ask the witnesses */
+
+    if (ngx_current_msec - fence->updated > NGX_QUEUES_REDIS_HEARING) {
+        fence->doubted = ngx_current_msec;
+    }
+
+    fence->updated = ngx_current_msec;
+
     ngx_queues_redis_fence_check_off(shard);
 
     if (!ngx_queues_redis_fence_informed(shard)) {
@@ -338,7 +346,11 @@ ngx_queues_redis_fence_needs_sentinels(ngx_queues_redis_shard_t *shard)
 static void
 ngx_queues_redis_fence_check_off(ngx_queues_redis_shard_t *shard)
 {
+    ngx_uint_t   listed, unlisted;
     const char  *off;
+
+    listed = ngx_queues_redis_map.conf->nseeds;
+    unlisted = ngx_queues_redis_witness_unlisted();
 
     if (shard->fence.no_info) {
         off = "Redis denies INFO (+info)";
@@ -346,7 +358,7 @@ ngx_queues_redis_fence_check_off(ngx_queues_redis_shard_t *shard)
     } else if (ngx_queues_redis_witness_denied()) {
         off = "a sentinel denies SENTINEL MASTER (+sentinel|master)";
 
-    } else if (ngx_queues_redis_witness_too_few()) {
+    } else if (unlisted > listed) {
         off = "queues_redis lists fewer than half of the sentinels";
 
     } else {
@@ -356,6 +368,11 @@ ngx_queues_redis_fence_check_off(ngx_queues_redis_shard_t *shard)
     if (!ngx_queues_redis_mode_is(STANDALONE)) {
         ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_FENCING_OFF,
                                      off != NULL, "%s", off ? off : "");
+
+        ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_UNLISTED_SENTINELS,
+                                     unlisted && !off,
+                                     "queues_redis lists %ui of %ui sentinels",
+                                     listed, listed + unlisted);
     }
 
     shard->fence.off = off;

@@ -24,7 +24,8 @@ typedef struct {
     ngx_event_t                timer;
 
     ngx_msec_t                 lease;       /* when the evidence expires */
-    ngx_msec_t                 doubted;     /* when a replica went missing */
+    ngx_msec_t                 doubted;     /* when the hearing began */
+    ngx_msec_t                 updated;
     ngx_msec_t                 started;     /* when the counts became known */
     ngx_msec_t                 asked;       /* when the last query was sent */
 
@@ -61,6 +62,7 @@ typedef struct {
 
     unsigned                   observed:1;  /* on the present connection */
     unsigned                   was_announced:1;
+    unsigned                   went_silent:1;   /* one that still counts */
 } ngx_queues_redis_replicas_t;
 
 
@@ -115,8 +117,8 @@ void ngx_queues_redis_witness_survey(ngx_queues_redis_link_t *l);
 ngx_uint_t ngx_queues_redis_witness_failing_over(void);
 /* Whether a sentinel denies SENTINEL MASTER. */
 ngx_uint_t ngx_queues_redis_witness_denied(void);
-/* Whether queues_redis lists too few sentinels for a confirmation. */
-ngx_uint_t ngx_queues_redis_witness_too_few(void);
+/* The number of known sentinels that queues_redis does not list. */
+ngx_uint_t ngx_queues_redis_witness_unlisted(void);
 
 #pragma GCC visibility pop
 

@@ -100,6 +100,7 @@ ngx_queues_redis_replicas_observe(ngx_queues_redis_shard_t *shard,
         }
     }
 
+    replicas->went_silent |= (online > attached);
     replicas->online = online;
     replicas->attached = attached;
     replicas->loaded = loaded;
@@ -223,6 +224,7 @@ ngx_queues_redis_replicas_release(ngx_queues_redis_shard_t *shard)
     if (replicas->peak == replicas->attached
         && !ngx_queues_redis_replicas_short(shard))
     {
+        replicas->went_silent = 0;
         return;
     }
 
@@ -273,7 +275,7 @@ ngx_queues_redis_replicas_delay(ngx_queues_redis_replicas_t *replicas)
     timeout = ngx_queues_redis_map.conf->node_timeout;
     unnoticed = timeout / 2;
 
-    if (replicas->online == replicas->attached) {
+    if (!replicas->went_silent) {
         unnoticed = ngx_min(unnoticed, NGX_QUEUES_REDIS_BUS_MARGIN);
     }
 

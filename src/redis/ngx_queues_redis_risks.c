@@ -235,7 +235,7 @@ static void
 ngx_queues_redis_risks_replicas(ngx_queues_redis_shard_t *shard,
     ngx_str_t *info)
 {
-    ngx_uint_t                online;
+    ngx_uint_t                online, needed;
     ngx_queues_conf_redis_t  *conf;
 
     if (ngx_queues_redis_risks_number(info, "\nconnected_slaves:", CR)
@@ -247,10 +247,14 @@ ngx_queues_redis_risks_replicas(ngx_queues_redis_shard_t *shard,
     conf = ngx_queues_redis_map.conf;
     online = ngx_queues_redis_risks_lag(shard, info);
 
+    /* without fencing, "all" cannot stop counting a replica */
+
+    needed = shard->fence.off ? shard->replicas.wanted : conf->replicas;
+
     ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_FEW_REPLICAS,
-                                 conf->replicas && online <= conf->replicas,
+                                 needed && online <= needed,
                                  "the replica count is %ui, and sends need %ui",
-                                 online, conf->replicas);
+                                 online, needed);
 
     ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_PARTIAL_WAIT,
                                  conf->replicas && !conf->replicas_all

@@ -203,10 +203,9 @@ ngx_queues_redis_witness_denied(void)
 
 
 ngx_uint_t
-ngx_queues_redis_witness_too_few(void)
+ngx_queues_redis_witness_unlisted(void)
 {
-    return 2 * ngx_queues_redis_witnesses.nelts
-           < ngx_queues_redis_witnesses.total;
+    return ngx_queues_redis_witnesses.total - ngx_queues_redis_witnesses.nelts;
 }
 
 
@@ -365,12 +364,11 @@ ngx_queues_redis_witness_master_done(void *data, ngx_queues_redis_result_e rc,
             ngx_queues_redis_witness_testify(w, reply);
         }
 
-    } else if (ngx_queues_redis_error_parse(&reply->str)
-               == NGX_QUEUES_REDIS_NOPERM
-               || l != w->link)
+    } else if (ngx_queues_redis_error_unavailable(&reply->str)
+               && ngx_strnstr(reply->str.data, "No such master",
+                              reply->str.len)
+                  == NULL)
     {
-        /* the discovery sentinel knows the name, so no other error is left */
-
         w->denied = 1;
         w->denied_at = ngx_current_msec;
     }
@@ -384,11 +382,13 @@ static void
 ngx_queues_redis_witness_testify(ngx_queues_redis_witness_t *w,
     ngx_queues_redis_reply_t *reply)
 {
-    ngx_int_t   age;
-    ngx_str_t  *flags;
+    ngx_int_t    age;
+    ngx_str_t   *flags;
+    ngx_uint_t   leads;
 
     flags = ngx_queues_redis_witness_field(reply, "flags");
     age = ngx_queues_redis_witness_number(reply, "last-ok-ping-reply");
+    leads = (ngx_strnstr(flags->data, "failover", flags->len) != NULL);
 
     w->epoch = ngx_queues_redis_witness_number(reply, "config-epoch");
     w->disagrees = !w->agrees;
@@ -403,7 +403,7 @@ ngx_queues_redis_witness_testify(ngx_queues_redis_witness_t *w,
          * one until it has reconfigured all replicas.
          */
 
-        w->supports = w->agrees;
+        w->supports = w->agrees && leads;
         w->seen = w->asked;
         return;
     }
@@ -411,7 +411,7 @@ ngx_queues_redis_witness_testify(ngx_queues_redis_witness_t *w,
     w->supports = w->agrees && age >= 0
                   && ngx_queues_redis_text_is(flags, "master");
     w->seen = w->asked - age;
-    w->failing_over = ngx_strnstr(flags->data, "failover", flags->len) != NULL;
+    w->failing_over = leads;
 }
 
 

@@ -84,14 +84,18 @@ subtest 'without INFO' => sub {
     $primary->command(qw/ACL SETUSER queues +info/);
 };
 
-subtest 'with one of three sentinels listed' => sub {
-    my $server = do {
-        local $redis->{monitors} = [ $sentinels[0] ];
-        node($redis, $login);
-    };
+subtest 'with unlisted sentinels' => sub {
+    my ($one, $two) = map {
+        local $redis->{monitors} = [ @sentinels[ 0 .. $_ ] ];
+        node($redis, $all, accept => '');
+    } 0, 1;
 
-    reports($server, qr/lists fewer than half/);
-    $server->finish;
+    reports($one, qr/lists fewer than half/);
+    ok(wait_for(sub { $one->error_log =~ /sends need 2.*"few_replicas"/ }),
+       'and that sends need every replica');
+    ok(wait_for(sub { $two->error_log =~ /2 of 3 .*"unlisted_sentinels"/ }),
+       'with two of three, the third is reported');
+    $_->finish for $one, $two;
 };
 
 subtest 'with the documented permissions' => sub {

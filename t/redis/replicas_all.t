@@ -86,7 +86,12 @@ subtest 'Sentinel' => sub {
     $server->reload(drained => 30);
     keeps_sending($queue,
                   'a dead replica fails no send of a new worker');
-    is(fenced($server), 1, 'and fences nothing');
+
+    kill STOP => $server->worker_pids;
+    sleep 6;    # longer than the lease
+    kill CONT => $server->worker_pids;
+    sends($queue, 'nor does it stop a worker that was stalled');
+    is(fenced($server), 1, 'nothing more is fenced');
 
     $sentinels[2]->start;
     $redis->start;
