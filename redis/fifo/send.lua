@@ -26,7 +26,7 @@ end
 local function turn_over(p, letter, field, old, new)
     call('UNLINK', window_key(p, letter, old - 1))
 
-    if new > old + 1 then
+    if new > old + 1 or new < old then
         call('UNLINK', window_key(p, letter, old))
     end
 
@@ -84,32 +84,40 @@ end
 
 -- The same of what a send finds by reading: for those who have written before.
 function FifoSend.can_append_late(p, now)
-    local days = call('HMGET', p.hot, 'last', 'cw')
-    local ms = tonumber(match(days[1] or '0', '^%d+'))
+    local day = call('HGET', p.hot, 'cw')
 
     FifoSend.can_append(p)
     call('HLEN', p.g)
-    call('HLEN', window_key(p, 'c', floor(max(now, ms) / Lib.DAY)))
+    call('HLEN', window_key(p, 'c', floor(now / Lib.DAY)))
 
-    if days[2] then
-        call('HLEN', window_key(p, 'c', days[2]))
+    if day then
+        call('HLEN', window_key(p, 'c', day))
     end
 end
 
 
+-- Only ids and the send times in them never go back: sent is their time.  The
+-- stored window or day outlasts a small step of the clock, but not a large one,
+-- or its hash would grow until the clock caught up.
 local function read_state(queue)
     local newest, group_id, window_number, day, delays_end, next_due, stored,
           added, scope = unpack(call('HMGET', queue.hot, 'last', 'gid', 'dw',
                                      'cw', 'cur', 't', 'n', 'in', 'ds'))
     local time, serial = Lib.parts(newest or '0-0')
-    local now = max(Context.now(), time)
+    local now = Context.now()
+    local now_text = Lib.text(now)
+    local window, today = floor(now / FifoSend.WINDOW), floor(now / Lib.DAY)
+
+    window_number, day = tonumber(window_number), tonumber(day)
 
     return {
-        now = now, now_text = Lib.text(now), newest = newest or '0-0',
+        now = now, now_text = now_text, newest = newest or '0-0',
+        sent = time > now and Lib.text(time) or now_text,
         serial = serial, group_id = tonumber(group_id) or 0,
-        stored_window = tonumber(window_number), stored_day = tonumber(day),
-        window = max(floor(now / FifoSend.WINDOW), window_number or 0),
-        day = floor(now / Lib.DAY), delays_end = tonumber(delays_end) or 0,
+        stored_window = window_number, stored_day = day,
+        window = window_number == window + 1 and window_number or window,
+        day = day == today + 1 and day or today,
+        delays_end = tonumber(delays_end) or 0,
         next_due = tonumber(next_due), stored = tonumber(stored),
         added = tonumber(added or stored), is_scoped = scope
     }
@@ -255,7 +263,7 @@ local function number_messages(queue, state, messages, groups, first_send)
         local group, due, due_text = groups[message.group], nil, ''
         local sequence = Lib.text(group.tail + 1)
         local field = group.prefix .. sequence
-        local id = message.id or state.now_text .. '-'
+        local id = message.id or state.sent .. '-'
                                  .. Lib.text((state.serial + index) % 2 ^ 32)
 
         if message.delay and message.delay > 0 then
@@ -268,7 +276,7 @@ local function number_messages(queue, state, messages, groups, first_send)
         if group.is_new then
             group.due = group.due or due
             group.sent = group.sent or message.id and Lib.text(message.ms)
-                         or state.now_text
+                         or state.sent
         end
 
         if message.id and Lib.after(id, state.newest) then
@@ -300,8 +308,7 @@ local function number_messages(queue, state, messages, groups, first_send)
     end
 
     if not queue.sub then
-        state.newest = state.now_text .. '-'
-                       .. Lib.text(state.serial + #messages)
+        state.newest = state.sent .. '-' .. Lib.text(state.serial + #messages)
     end
 
     return values, delays, records

@@ -3,14 +3,13 @@
 local Collect = ...
 local Lib, Convert = require('lib.lib'), require('log.convert')
 local Lane, Log = require('log.lane'), require('log.log')
+local Clock, LogClock = require('lib.clock'), require('log.clock')
 local find, match, sub = string.find, string.match, string.sub
 local concat, max, min = table.concat, math.max, math.min
 
 local layout_of = Convert.layout
 local ids = {}              -- of each taken segment; reused
 
-local LOOK = 10000          -- ms after which a lane that is held back is
-                            -- looked at again at the latest
 local SMALL = 2048          -- bytes of a segment that is given whole, though few
                             -- of its messages are: cutting it costs more
 
@@ -25,7 +24,7 @@ local function held(c, p, lane, cur, ms)
     end
 
     -- the settings may change in between
-    return till > c.now and min(till, c.now + LOOK) or nil
+    return till > c.now and min(till, c.now + LogClock.RECHECK) or nil
 end
 
 
@@ -43,7 +42,7 @@ end
 -- Returns their number, the first one's offset, and the last, seg, lastseg
 -- and ids of the lease.  Otherwise returns nothing, the time until which the
 -- messages are held back, and the offset of a gap before them.
-function Collect.collect(scan, log, partition, cursor, reply, base)
+function Collect.collect(scan, log, group, partition, cursor, reply, base)
     local plan, text, ending = log.p, partition.segment, partition.next
     local at, first = cursor.seg, cursor.committed + 1
     local taken, size, wanted, leasing = 0, 1, scan.need, not scan.auto
@@ -74,6 +73,12 @@ function Collect.collect(scan, log, partition, cursor, reply, base)
         if at + size > first then
             if plan.timed then
                 local timestamp = match(text, '^%d+') + 0
+
+                if Clock.is_ahead(timestamp, scan.now) then
+                    timestamp = LogClock.first_seen(group, partition, at,
+                                                    scan.now, taken == 0)
+                end
+
                 local till = taken == 0
                     and held(scan, plan, partition, cursor, timestamp)
                 if till then

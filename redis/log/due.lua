@@ -5,6 +5,7 @@ local LogDue = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Gap, Lane = require('log.gap'), require('log.lane')
 local Log, LogRepair = require('log.log'), require('log.repair')
+local Report = require('lib.report')
 local call, format, match = redis.call, string.format, string.match
 local concat, floor, max, min = table.concat, math.floor, math.max, math.min
 
@@ -12,6 +13,9 @@ local STEP = 100            -- segments, or lanes, of one call
 local CURSORS = 2000        -- cursors that it reads
 local PAUSE = 5000          -- ms between rounds over what may be consumed
 local REST = 10             -- and how often the time that the last one took
+local LONGEST_PAUSE = 600000    -- ms, even if the clock jumped during a round
+
+local EXPIRED = 'has messages that expired unconsumed'
 
 
 -- The moment at which retention first concerns a message.
@@ -42,6 +46,7 @@ function LogDue.skip_old(t, g, lane, cur)
         return false
     end
 
+    Report.notice(p, EXPIRED)
     Lane.pass(g, cur, at - 1)
     cur.seg, lane.segment = at, nil
 
@@ -90,7 +95,7 @@ local function old_ones(t, lane, limit, offset, b)
 end
 
 
--- Removes them.  Returns whether there were any.
+-- Removes them.  Returns whether there were any, and the time of the last one.
 local function cut(t, lane, limit, offset, b)
     local p, old = t.p, old_ones(t, lane, limit, offset, b)
 
@@ -113,7 +118,7 @@ local function cut(t, lane, limit, offset, b)
              lane.l)
     end
 
-    return true
+    return true, old.ms
 end
 
 
@@ -125,42 +130,6 @@ local function read_lanes(t, ls)
     end
 
     return list
-end
-
-
--- Removes what is older than the queue keeps messages.  Returns whether
--- there is more to do, else when there will be, if ever.
-local function expire(t, b)
-    local p, limit = t.p, t.c.now - t.p.age
-    local ls = call('ZRANGEBYSCORE', p.oldest, '-inf', Lib.text(limit),
-                    'LIMIT', '0', Lib.text(STEP))
-    local lanes = ls[1] and read_lanes(t, ls)
-
-    for i = 1, #ls do
-        if b.left == 0 or Context.spent() then
-            return true
-        end
-
-        -- none was removed: what retention knew of the lane was too early
-        if not lanes[i] then
-            call('ZREM', p.oldest, ls[i])
-        elseif not cut(t, lanes[i], limit, lanes[i].next, b) then
-            local ms = Lane.head(call('HGET', p.segments, ls[i] .. ':'
-                                      .. lanes[i].head) or '')
-
-            call('ZADD', p.oldest, ms or t.c.text, ls[i])
-        end
-    end
-
-    if #ls == STEP then
-        return true
-    end
-
-    local head = call('ZRANGE', p.oldest, '0', '0', 'WITHSCORES')[2]
-
-    if head then
-        return head + p.age <= t.c.now, head + p.age
-    end
 end
 
 
@@ -192,13 +161,71 @@ local function passed_by_all(t, groups, ls)
 end
 
 
+local function lanes_per_step(group_count)
+    return max(1, min(STEP, floor(CURSORS / max(1, group_count))))
+end
+
+
+-- Removes what is older than the queue keeps messages.  Returns whether
+-- there is more to do, else when there will be, if ever.
+local function expire(t, b)
+    local p, limit = t.p, t.c.now - t.p.age
+    local count = lanes_per_step(call('HLEN', p.groups))
+    local ls = call('ZRANGEBYSCORE', p.oldest, '-inf', Lib.text(limit),
+                    'LIMIT', '0', Lib.text(count))
+    local lanes = ls[1] and read_lanes(t, ls)
+    local groups = ls[1] and Lane.groups_of(t) or {}
+    local low, keep = passed_by_all(t, groups, ls)
+
+    for i = 1, #ls do
+        if b.left == 0 or Context.spent() then
+            return true
+        end
+
+        local removed, last
+
+        Context.work = Context.work + #groups * 100
+
+        if lanes[i] then
+            removed, last = cut(t, lanes[i], limit, lanes[i].next, b)
+        end
+
+        if last and (not groups[1] or keep[i] and keep[i] <= last
+                     or low[i] and low[i] + 1 < lanes[i].head)
+        then
+            Report.notice(p, EXPIRED)
+        end
+
+        -- none was removed: what retention knew of the lane was too early
+        if not lanes[i] then
+            call('ZREM', p.oldest, ls[i])
+        elseif not removed then
+            local ms = Lane.head(call('HGET', p.segments, ls[i] .. ':'
+                                      .. lanes[i].head) or '')
+
+            call('ZADD', p.oldest, ms or t.c.text, ls[i])
+        end
+    end
+
+    if #ls == count then
+        return true
+    end
+
+    local head = call('ZRANGE', p.oldest, '0', '0', 'WITHSCORES')[2]
+
+    if head then
+        return head + p.age <= t.c.now, head + p.age
+    end
+end
+
+
 -- Looks at some lanes of a round over those that have something old enough:
 -- from is the moment of the last one of before, skip how many lanes of that
 -- moment were seen.  Returns from, skip, and whether the round is over.
 local function go_round(t, b, from, skip)
     local p, limit = t.p, t.c.now - t.p.cret
     local groups = Lane.groups_of(t)
-    local count = max(1, min(STEP, floor(CURSORS / max(1, #groups))))
+    local count = lanes_per_step(#groups)
     local list = groups[1]
                  and call('ZRANGEBYSCORE', p.oldest, from, Lib.text(limit),
                           'WITHSCORES', 'LIMIT', skip, Lib.text(count))
@@ -253,7 +280,7 @@ local function remove_consumed(t, b)
     local start, from, skip = match(call('HGET', p.hot, 'rr') or '',
                                     '^(%d*):([^:]*):?(%d*)$')
 
-    if start == '' and due then
+    if start == '' and due and tonumber(from) <= now + LONGEST_PAUSE then
         due = max(due, tonumber(from))
     end
 
@@ -274,7 +301,7 @@ local function remove_consumed(t, b)
         return true
     end
 
-    due = now + max(PAUSE, (now - start) * REST)
+    due = now + max(PAUSE, min((now - start) * REST, LONGEST_PAUSE))
     call('HSET', p.hot, 'rr', ':' .. Lib.text(due))
 
     return false, due

@@ -87,11 +87,11 @@ end
 
 
 -- Goes on to another window of ids where the one that there is was long
--- enough.
+-- enough, or began so far in the future that the clock must have gone back.
 local function turn_window(t)
     local now, span, w = t.c.now, t.p.span, t.iw
 
-    if w > 0 and now < t.is + span then
+    if w > 0 and now < t.is + span and now > t.is - span then
         return
     end
 

@@ -64,7 +64,7 @@ function Lease.give(scan, log, group, pending, partition, cursor)
     local base, first = #reply + 2, cursor.committed + 1
     local served = scan.served + 1
     local segments, start, final, seg, lastseg, ids
-        = collect(scan, log, partition, cursor, reply, base)
+        = collect(scan, log, group, partition, cursor, reply, base)
 
     if not segments then
         return nil, start, final

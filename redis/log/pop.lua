@@ -6,6 +6,7 @@ local Context, Lib = require('lib.context'), require('lib.lib')
 local Convert, LogDue = require('log.convert'), require('log.due')
 local Gap, Lane = require('log.gap'), require('log.lane')
 local Lease, Log = require('log.lease'), require('log.log')
+local LogClock = require('log.clock')
 local LogRepair = require('log.repair')
 local RepairGroup, Start = require('log.repair_group'), require('log.start')
 local append_pair, new_list, call = Lib.append_pair, Lib.new_list, redis.call
@@ -388,7 +389,7 @@ function Pop.take(c, t, g, name)
     local size = c.leases and c.lanes * 2 or 2
     local w = { cursors = new_list(size), due = new_list(size), gone = {},
                 tried = {}, deadline = false }
-    local before = c.served
+    local before, is_checking = c.served, false
 
     if name then
         local l = call('HGET', t.p.lanes, name)
@@ -400,6 +401,7 @@ function Pop.take(c, t, g, name)
             try_lanes(c, t, g, w, { l })
         end
     else
+        is_checking = LogClock.check_ready(g, c.now)
         gather(c, t, g, w)
     end
 
@@ -413,7 +415,7 @@ function Pop.take(c, t, g, name)
         return w.till and max(1, w.till - c.now) or -1
     end
 
-    local wait = c.tries >= c.most and 0 or soonest(c, g)
+    local wait = (is_checking or c.tries >= c.most) and 0 or soonest(c, g)
 
     if wait == -1 and RepairGroup.ready_lost(t, g) then
         g.seen, c.tries = 0, 0

@@ -242,6 +242,7 @@ function LogRepair.repair(log)
     if not log.recovered
         and (#log.c.list > PER_CALL
              or (cached and now < cached.expires
+                 and now >= cached.expires - 2 * INTERVAL   -- clock went back
                  and call('EXISTS', unpack(cached.keys)) == cached.count))
     then
         return true

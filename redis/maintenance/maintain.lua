@@ -9,7 +9,7 @@ local Context, Lib = require('lib.context'), require('lib.lib')
 local Project, Report = require('lib.project'), require('lib.report')
 local LogDue, BringBack = require('log.due'), require('pubsub.bring_back')
 local Forward, Snapshot = require('pubsub.forward'), require('pubsub.snapshot')
-local Health = require('push.health')
+local Clock, Health = require('lib.clock'), require('push.health')
 local Subscription, Count = require('push.subscription'), require('queue.count')
 local Dead, Keys = require('queue.dead'), require('queue.keys')
 local Records, Move = require('queue.records'), require('sqs.move')
@@ -64,7 +64,10 @@ local function tend_fifo(p, now, limit)
         return later
     end
 
-    if cutoff or (soon and soon <= now) then
+    -- Groups that became ready before the clock went back would starve.
+    if Clock.lower_scores(p.o, now + Clock.TOLERANCE, now)
+        or cutoff or (soon and soon <= now)
+    then
         return now
     end
 
@@ -104,6 +107,11 @@ local function look_after(root, q, now)
         end
 
         p = plan
+    end
+
+    -- After the clock went back, new messages can expire before hx.
+    if p and Clock.is_ahead(call('HGET', p.hot, 'hx') - p.ret, now) then
+        call('HSET', p.hot, 't', '0', 'hx', '0')
     end
 
     return p and (p.fifo and tend_fifo or tend)(p, now, 100)
@@ -176,10 +184,19 @@ function Maintain.maintain(root, args)
     local lease, now = Project.lease(root), Context.now()
     local active = call('SCARD', Subscription.active(root))
     local owner, at = match(call('GET', lease) or '', '^(.*) (%d+)$')
+    local name, taken = match(owner or '', '^(.*)@(%d+)$')
+
+    -- The schedule was made before the clock went back.  Running early is safe,
+    -- and computes each due time again.
+    if taken and Clock.is_ahead(tonumber(taken), now) then
+        Clock.lower_scores(Project.agenda(root), now, now)
+        owner = nil
+    end
+
     local check_at = active > 0 and check_subscriptions(root, now) or nil
     local head = next_due(root, check_at)
 
-    if owner and owner ~= holder and head and tonumber(at) <= head + 500 then
+    if owner and name ~= holder and head and tonumber(at) <= head + 500 then
         return { 0, max(1, call('PTTL', lease)), active }
     end
 
@@ -196,7 +213,8 @@ function Maintain.maintain(root, args)
 
     local soon = max(0, head - now)
 
-    call('SET', lease, holder .. ' ' .. Lib.text(now + soon), 'PX',
+    call('SET', lease,
+         holder .. '@' .. Lib.text(now) .. ' ' .. Lib.text(now + soon), 'PX',
          Lib.text(soon + GRACE))
 
     return { 1, soon, active }
@@ -210,6 +228,15 @@ end
 -- after the project then, or, should it be no more, someone else does.
 
 local NEAR = 500            -- ms: a moment that near has come
+
+
+-- Returns the time of the registry's last update, and the key that stores it.
+local function last_update(key)
+    local time_key = 'ngxq:{' .. key .. '}:t'
+
+    return tonumber(call('GET', time_key)) or 0, time_key
+end
+
 
 -- project_note: when projects are to be looked after.
 -- delay is in ms, or -1 if nothing is pending.  No root may appear twice.
@@ -228,7 +255,12 @@ function Maintain.project_note(key, args)
         return Report.wrong('project_note')
     end
 
-    local now = Context.now()
+    local now, updated, time_key = Context.now(), last_update(key)
+
+    if Clock.is_ahead(updated, now) then    -- as in maintain
+        Clock.lower_scores(key, now, now)
+    end
+
     local old = call('ZMSCORE', key, unpack(roots))
     local set, gone = { key }, { key }
 
@@ -253,6 +285,12 @@ function Maintain.project_note(key, args)
         call('ZREM', unpack(gone))
     end
 
+    if call('EXISTS', key) == 1 then
+        call('SET', time_key, Lib.text(now))
+    else
+        call('UNLINK', time_key)
+    end
+
     return floor(#set / 2) + #gone - 1
 end
 
@@ -272,7 +310,9 @@ function Maintain.project_due(key, args)
     end
 
     local from, skip = match(args.cursor, '^(.+) (%d+)$')
-    local now = Context.now()
+
+    -- If the clock went back, due times count from the last update.
+    local now = max(Context.now(), (last_update(key)))
 
     -- one more than is told, as the cursor depends on it
 

@@ -256,7 +256,7 @@ local to = { keys = {}, lists = {}, plans = {} }
 
 -- Where a list goes: how many streams, and FIFO queues.  Keys of a wrong type
 -- that cannot be undone fail here.
-local function targets(root, fan, list, ms, size)
+local function targets(root, fan, list, size)
     local n, queues, keys, lists, plans = 0, {}, to.keys, to.lists, to.plans
 
     for i = 1, #fan do
@@ -274,7 +274,7 @@ local function targets(root, fan, list, ms, size)
                 end
 
                 if p and p.fifo and not p.is_y then
-                    FifoSend.can_append_late(p, ms)
+                    FifoSend.can_append_late(p, Context.now())
                     queues[#queues + 1] = { p, some }
 
                 else
@@ -344,7 +344,7 @@ end
 function Publish.publish(root, topic, list)
     local now = Context.now()
     local first, last, ms = number(list, topic.last, now)
-    local n, queues = targets(root, topic.fan, list, ms, longest(list))
+    local n, queues = targets(root, topic.fan, list, longest(list))
 
     if topic.log then
         n = n + 1

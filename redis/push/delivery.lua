@@ -3,7 +3,7 @@
 local Delivery = ...
 local FifoDue, Context = require('fifo.due'), require('lib.context')
 local Lib, Project = require('lib.lib'), require('lib.project')
-local Report = require('lib.report')
+local Clock, Report = require('lib.clock'), require('lib.report')
 local FirstAttempt, Push = require('push.first_attempt'), require('push.push')
 local Restricted = require('push.restricted')
 local Subscription, Ack = require('push.subscription'), require('queue.ack')
@@ -75,6 +75,10 @@ local function full(key, s, now)
     if Restricted.count_deliveries(key, s) < most then
         return false
     end
+
+    -- No timeout ends that late, so these were opened before the clock went back.
+    Clock.lower_scores(key, now + Delivery.LONGEST + GIVEN_UP * 1000,
+                       Delivery.given_up(s, now), '(' .. Restricted.NEVER)
 
     local first = call('ZRANGE', key, '0', '0', 'WITHSCORES')[2]
 

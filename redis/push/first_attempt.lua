@@ -5,7 +5,7 @@ local FirstAttempt = ...
 local FifoDue, Context = require('fifo.due'), require('lib.context')
 local Lib, Key = require('lib.lib'), require('queue.key')
 local Keys, Limits = require('queue.keys'), require('queue.limits')
-local Receive = require('queue.receive')
+local Clock, Receive = require('lib.clock'), require('queue.receive')
 local ReceiveDue, Reply = require('queue.receive_due'), require('queue.reply')
 local call, sub, max = redis.call, string.sub, math.max
 
@@ -15,11 +15,17 @@ local PAGE = 100                    -- ordering keys inspected per call
 -- Moves the first ready group without redeliveries to the front.  Returns
 -- whether there is one, or nil if the search must continue in another call.
 -- Groups become ready with the current time as their score, so the search
--- resumes at the score in the record's field nc.
-local function promote_new_group(queue, record_key)
+-- resumes at the score in the record's field nc, unless the clock went back.
+local function promote_new_group(queue, record_key, now)
     local ready = queue[Key.ready_groups]
     local from = call('HGET', record_key, 'nc') or '0'
-    local page = call('ZRANGEBYSCORE', ready, from, '+inf', 'WITHSCORES',
+
+    if Clock.is_ahead(from - 1, now) then
+        from = '0'
+    end
+
+    local page = call('ZRANGEBYSCORE', ready, from,
+                      Lib.text(now + Clock.TOLERANCE), 'WITHSCORES',
                       'LIMIT', '0', PAGE)
 
     for index = 1, #page, 2 do
@@ -53,7 +59,7 @@ local function receive_ordered(queue, fields, claim, visibility, now,
         queue = Keys.plan(queue.root, descriptor)
     end
 
-    local is_found = promote_new_group(queue, record_key)
+    local is_found = promote_new_group(queue, record_key, now)
 
     if is_found then
         return Receive.receive(queue, fields, claim.max, claim.token, visibility,

@@ -4,7 +4,7 @@
 local Health = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Restricted = require('lib.report'), require('push.restricted')
-local Subscription = require('push.subscription')
+local Push, Subscription = require('push.push'), require('push.subscription')
 local PushRepair = require('push.subscription_repair')
 local Keys = require('queue.keys')
 local call, try, match = redis.call, redis.pcall, string.match
@@ -33,7 +33,7 @@ local function recorded_since(subscription)
     local fence, version, time = match(subscription.us or '',
                                        '^(%d+) (%d+) (%d+)$')
 
-    if version == subscription.ver then
+    if version == subscription.ver and tonumber(time) <= Context.now() then
         return tonumber(time), fence == subscription.fn
     end
 end
@@ -61,7 +61,8 @@ local function interruption(root, subscription, now)
     local declined_at, reason = Restricted.declined(subscription)
 
     if declined_at then
-        return Health.mark_unserved(root, subscription, declined_at * 1000),
+        return Health.mark_unserved(root, subscription,
+                                    min(declined_at * 1000, now)),
                reason, FAILING
     end
 
@@ -77,6 +78,11 @@ local function interruption(root, subscription, now)
 
     if lease <= now then
         return lease, NODE_GONE, FAILING
+    end
+
+    -- Nobody has renewed it since the clock went back.
+    if Push.is_lease_ahead(lease, now) then
+        return now - TAKEOVER, NODE_GONE, FAILING
     end
 
     -- A legacy owner releases and retakes it every few seconds.
@@ -103,7 +109,9 @@ function Health.push_health(root, subscription)
         return health
     end
 
-    local failing_at = max(since, (subscription.ut + 1) * 1000) + TAKEOVER
+    local updated = subscription.ut * 1000
+    local failing_at = max(since, updated <= now and updated + 1000 or 0)
+                       + TAKEOVER
 
     if now < failing_at then
         return health, failing_at
@@ -147,6 +155,8 @@ end
 -- again, or nothing if no message and no subscription is waiting.
 function Health.watch_subscriptions(root, now, has_messages)
     local check_at = has_messages and now + RECHECK or nil
+
+    Push.shorten_leases(Subscription.leases(root), now)
 
     for _, id in ipairs(suspects(root, now)) do
         local subscription = PushRepair.usable_subscription(root, id)

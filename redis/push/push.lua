@@ -7,6 +7,7 @@
 -- subscriptions of one whose lease ended are free for the others.
 
 local Push = ...
+local Clock = require('lib.clock')
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Project, Report = require('lib.project'), require('lib.report')
 local Health, Restricted = require('push.health'), require('push.restricted')
@@ -25,6 +26,19 @@ local function members(key)     return key .. ':m' end
 local function changes(key)     return key .. ':p' end
 local function numbers(key)     return key .. ':n' end
 local function idle(key)        return key .. ':x' end
+
+
+-- Whether a lease deadline was stored before the clock went back.
+function Push.is_lease_ahead(deadline, now)
+    return Clock.is_ahead(deadline - LEASE, now)
+end
+
+
+-- Shortens such leases to their normal length.  Live workers renew theirs in
+-- time, and the others expire.
+function Push.shorten_leases(key, now)
+    Clock.lower_scores(key, now + LEASE + Clock.TOLERANCE, now + LEASE)
+end
 
 
 -- Keys of a wrong type fail here.
@@ -102,6 +116,8 @@ function Push.push_join(key, args)
     check(key)
 
     local now = Context.now()
+
+    Push.shorten_leases(members(key), now)
 
     local ended = call('ZREMRANGEBYSCORE', members(key), '-inf', Lib.text(now))
     local new = Push.enroll_member(key, worker, now)
@@ -410,6 +426,7 @@ function Push.push_sync(root, args)
         active = call('SCARD', Subscription.active(root))
     end
 
+    Push.shorten_leases(key, now)
     bring_back(root, now, worker)
 
     if not renewed and owned > 0 then

@@ -20,6 +20,8 @@ local PLACEHOLDERS = 100            -- the highest max concurrency
 local NEVER = '9000000000000000'    -- their score
 local SAMPLE = 100
 
+Restricted.NEVER = NEVER
+
 
 -- Whether a legacy worker would deliver it wrongly, or fail every attempt.
 local function excludes_legacy(subscription)

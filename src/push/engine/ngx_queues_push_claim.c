@@ -9,7 +9,7 @@
 /* all in ms */
 #define NGX_QUEUES_PUSH_FULL  1000        /* longest, until others' end */
 #define NGX_QUEUES_PUSH_LOOK  1000        /* while no hints come */
-#define NGX_QUEUES_PUSH_FAR   86400000    /* a timer's longest */
+#define NGX_QUEUES_PUSH_FAR   60000       /* Redis's clock may jump meanwhile */
 
 
 static void ngx_queues_push_job_begin(ngx_queues_push_job_t *job);

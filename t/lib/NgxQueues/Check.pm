@@ -27,8 +27,9 @@ sub check {
     # the registry of projects is a key of none, as is what is known of them
 
     my $known = qr/known(?::23829)?/;
+    my $registry = qr/projects|\{ngxq:projects\}:t/;
 
-    for my $key (grep { !/^ngxq:(?:projects|$known|\{ngxq:$known\}:x)\z/ }
+    for my $key (grep { !/^ngxq:(?:$registry|$known|\{ngxq:$known\}:x)\z/ }
                  _scan($redis, 'ngxq:*'))
     {
         my ($root) = $key =~ /^(ngxq:\{[^}]*\})/;
@@ -257,8 +258,8 @@ sub _agenda {
         $latest{retention} = $c->{oldest} + $ret * 1000 + 100;
 
         # the count was taken between these two readings of the clock
-        my ($least, $age) = map { int(($_ - $c->{oldest}) / 1000) }
-                            @$c{qw(began now)};
+        my ($least, $age) = map { $_ > 0 ? int($_ / 1000) : 0 }
+                            map { $_ - $c->{oldest} } @$c{qw(began now)};
         push @p, "the oldest message is of $age s, told as $c->{count}[18]"
             if $c->{count}
                && ($age < $c->{count}[18] || $least > $c->{count}[18] + 1);

@@ -1,0 +1,70 @@
+
+/*
+ * Preloaded into a test's Redis: shifts its wall clock by the number of
+ * seconds in the file $CLOCK_OFFSET_FILE, a native 32-bit integer.  It uses no
+ * dlsym(), which would deadlock in Redis's allocator at startup.
+ */
+
+#include <fcntl.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <sys/syscall.h>
+#include <sys/time.h>
+#include <time.h>
+#include <unistd.h>
+
+
+static volatile int32_t  *offset;
+
+
+__attribute__((constructor)) static void
+map_offset(void)
+{
+    void        *mapped;
+    const char  *path;
+
+    path = getenv("CLOCK_OFFSET_FILE");
+    if (path == NULL) {
+        abort();
+    }
+
+    mapped = mmap(NULL, sizeof(int32_t), PROT_READ, MAP_SHARED,
+                  open(path, O_RDONLY), 0);
+    if (mapped == MAP_FAILED) {
+        abort();
+    }
+
+    offset = mapped;
+}
+
+
+int
+clock_gettime(clockid_t id, struct timespec *now)
+{
+    if (syscall(SYS_clock_gettime, id, now) != 0) {
+        return -1;
+    }
+
+    if (offset && id == CLOCK_REALTIME) {
+        now->tv_sec += *offset;
+    }
+
+    return 0;
+}
+
+
+int
+gettimeofday(struct timeval *now, void *zone)
+{
+    struct timespec  precise;
+
+    if (clock_gettime(CLOCK_REALTIME, &precise) != 0) {
+        return -1;
+    }
+
+    now->tv_sec = precise.tv_sec;
+    now->tv_usec = precise.tv_nsec / 1000;
+
+    return 0;
+}
