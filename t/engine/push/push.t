@@ -61,6 +61,10 @@ sub sync_ {
 
 sub lapse { $r->call('ZADD', "$root:pw", 'XX', 1, $_) for @_ }
 
+# on a slow machine, a consistency check outlasts a lease
+
+sub renew { $r->call('ZADD', "$root:pw", 'XX', now() + 6000, @_) }
+
 
 # in so many ms, of which a slow machine leaves a half at least
 
@@ -256,6 +260,7 @@ subtest 'own, pause, resume' => sub {
         for 'x', '';
     sound('all is well');
 
+    renew('w1');
     $s = sync_('w2', 2);
     is_deeply([ @{ $s->{jobs}{$a} }[2, 3] ], [ 2, 3 ],
               'a new fence and version');
@@ -305,30 +310,31 @@ subtest 'workers that die' => sub {
     my $s = sync_('w3', 20);
     is($s->{numbers}, '230 20 180 0', 'a hundred are freed at once');
     is($s->{next}, 1, 'and more will be');
-
-    # on a slow machine, the checks below outlast a lease
-    $r->call('ZINCRBY', "$root:pw", 600000, 'w3');
     sound('all is well');
 
+    renew('w3');
     $s = sync_('w1', 10);
     is($s->{numbers}, '230 10 200 0', 'who comes later has lost all');
     is(scalar keys %{ $s->{jobs} }, 10, 'and takes anew');
     sound('all is well');
 
     # more than a call frees
-    sync_('w1', 230) for 1 .. 3;
+    for (1 .. 3) { renew('w3'); sync_('w1', 230) }
     is(set('po:w1') =~ tr/k//, 210, 'it has what it may');
+    renew('w3');
     $r->call('ZADD', "$root:pw", 0, 'w1');
     $s = sync_('w1', 210);
     is($s->{numbers}, '230 0 100 0', 'nothing is its own before all is free');
     is($s->{next}, 1, 'it is to come again');
     sound('all is well');
+    renew('w3');
     sync_('w1', 210);
     $s = sync_('w1', 210);
     is($s->{numbers}, '230 100 110 0', 'then it begins anew');
     sound('all is well');
 
     # one that leaves with many
+    renew('w3');
     sync_('w1', 210);
     $s = sync_('w1', 0);
     is($s->{numbers}, '230 100 110 1', 'a hundred are given away');
