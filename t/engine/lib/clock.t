@@ -198,16 +198,17 @@ scenario 'the registry' => sub {
 };
 
 scenario 'ready partitions' => sub {
-
-    # more than one page of leases, which end before the partition became ready
-
-    log_push('l', "leased$_", "id$_") for 1 .. 250;
-    log_pop('l', batch => 250, partitions => 250);
     log_push('l', 'p', 1, 2);
-    $clock->set($month + 1000);
-    log_pop('l', lane => 'p', batch => 1, auto => 1);
-
+    log_pop('l', batch => 1, auto => 1);
     $clock->set(0);
+
+    # more than one page of leases, which come first in the ready set
+
+    for my $lane (1 .. 210) {
+        log_push('l', $lane, "id$lane");
+        log_pop('l', lane => $lane, seconds => 3600);
+    }
+
     log_push('l', 'p', 3);
     is(log_pop('l')->{next}, 0, 'a long check asks for another call');
     is(ids(log_pop('l')), '2 3', 'the partition is delivered');
