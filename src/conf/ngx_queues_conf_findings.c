@@ -65,7 +65,8 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         ngx_string("few_replicas"), NGX_QUEUES_LEVEL_WARN,
         "no replica is spare, so sends get 503 while one is down",
         "restart the missing replica, or add one; if \"all\" counts one that "
-        "is gone for good, run SENTINEL RESET and reload nginx" },
+        "is gone for good, reload nginx (with Sentinel, after SENTINEL "
+        "RESET)" },
 
     [NGX_QUEUES_CHECK_REPLICA_LAG] = {
         ngx_string("replica_lag"), NGX_QUEUES_LEVEL_WARN,

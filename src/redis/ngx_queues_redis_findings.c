@@ -200,6 +200,12 @@ ngx_queues_redis_finding_of_shard(ngx_queues_redis_shard_t *shard,
     switch (check) {
 
     case NGX_QUEUES_CHECK_UNAVAILABLE:
+
+        if (shard->fence.state == NGX_QUEUES_REDIS_FENCE_CLOSED) {
+            return (u_char *) "the primary is fenced, as it may have been "
+                              "replaced";
+        }
+
         return current && !inspect->busy && ngx_queues_redis_shard_ready(shard)
                ? NULL : (u_char *) "";
 

@@ -235,11 +235,17 @@ static void
 ngx_queues_redis_risks_replicas(ngx_queues_redis_shard_t *shard,
     ngx_str_t *info)
 {
+    ngx_str_t                 role;
     ngx_uint_t                online, needed;
     ngx_queues_conf_redis_t  *conf;
 
-    if (ngx_queues_redis_risks_number(info, "\nconnected_slaves:", CR)
-        == NGX_ERROR)
+    /* a primary that was just demoted has no replicas, which is no risk */
+
+    role = ngx_queues_redis_text_field(info, "\nrole:", CR);
+
+    if (ngx_queues_redis_text_is(&role, "slave")
+        || ngx_queues_redis_risks_number(info, "\nconnected_slaves:", CR)
+           == NGX_ERROR)
     {
         return;
     }

@@ -8,6 +8,7 @@ use warnings;
 use Test::More;
 
 use NgxQueues::Fencing qw/node health fenced sends keeps_sending/;
+use NgxQueues::Findings 'findings';
 use NgxQueues::Push;
 use NgxQueues::Queue;
 use NgxQueues::RedisSentinel;
@@ -56,6 +57,8 @@ subtest 'a partition that heals' => sub {
     is($probe->post('/messages/receive', {})->{status}, 503, 'a receive too');
     is(health($server), 503, 'and the health check');
     is(scalar $subscription->requests, 0, 'no delivery starts');
+    like((findings($server, 'unavailable'))[0]{message}, qr/is fenced/,
+         'the diagnostics name the cause');
 
     $network->heal;
     sends($probe, 'sends resume');

@@ -246,6 +246,10 @@ subtest 'replies that a healthy server does not give' => sub {
     like(message($node, 'not_checked'), qr/^slow_disk, no_aof:/,
          'a missing field makes its checks unknown');
 
+    spurt("$dir/edit", "role:master\nrole:slave\r");
+    like(message($node, 'not_checked'), qr/few_replicas/,
+         'the replicas of a demoted primary are not counted');
+
     spurt("$dir/edit", "aof_delayed_fsync:\\d\naof_delayed_fsync:9");
     is(problems($node), 'slow_disk', "aof_delayed_fsync rose: request $_")
         for 1, 2;
