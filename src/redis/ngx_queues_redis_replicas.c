@@ -80,10 +80,13 @@ ngx_queues_redis_replicas_observe(ngx_queues_redis_shard_t *shard,
         replicas->dropped = ngx_current_msec;
         replicas->peak = ngx_max(replicas->peak, online);
 
-        /* a silent replica counts, unless others have said which ones do */
+        /*
+         * Unless others have said which replicas count, all do: a silent one,
+         * and one at offset 0, which may only be yet to report.
+         */
 
         if (!replicas->was_announced) {
-            ngx_queues_redis_replicas_raise(shard, loaded + online - attached);
+            ngx_queues_redis_replicas_raise(shard, online);
         }
 
     } else if (attached < replicas->attached || loaded < replicas->loaded) {
@@ -196,6 +199,12 @@ ngx_queues_redis_replicas_suffice(ngx_queues_redis_shard_t *shard,
     }
 
     count = (ngx_uint_t) reply->integer;
+
+    /* an earlier INFO is no evidence against a replica that has just replied */
+
+    if (count > shard->replicas.wanted) {
+        shard->replicas.dropped = ngx_current_msec;
+    }
 
     ngx_queues_redis_replicas_raise(shard, count);
 
