@@ -234,7 +234,7 @@ local NEAR = 500            -- ms: a moment that near has come
 local function last_update(key)
     local time_key = 'ngxq:{' .. key .. '}:t'
 
-    return tonumber(call('GET', time_key)) or 0, time_key
+    return tonumber(call('HGET', time_key, 'at')) or 0, time_key
 end
 
 
@@ -285,8 +285,8 @@ function Maintain.project_note(key, args)
         call('ZREM', unpack(gone))
     end
 
-    if call('EXISTS', key) == 1 then
-        call('SET', time_key, Lib.text(now))
+    if call('ZCARD', key) > 0 then
+        call('HSET', time_key, 'at', Lib.text(now))
     else
         call('UNLINK', time_key)
     end
