@@ -277,7 +277,7 @@ ngx_queues_redis_risk(ngx_queues_check_e check)
     ngx_queues_redis_shard_t  *shard;
 
     if (check == NGX_QUEUES_CHECK_NO_REPLICA_WAIT) {
-        return ngx_queues_redis_finding_of_setup(check);
+        return (ngx_int_t) ngx_queues_redis_finding_of_setup(check);
     }
 
     /* outages have their own metrics */

@@ -103,7 +103,7 @@ ngx_queues_redis_reading_create(ngx_queues_redis_mark_t *mark,
 
     if (send) {
         reading->increment = (reading->accepted > shared->counted)
-                             ? reading->accepted - shared->counted + 1 : 1;
+                      ? (int64_t) (reading->accepted - shared->counted) + 1 : 1;
         shared->counted = reading->accepted + 1;
 
         if (reading->reconfigured) {
@@ -303,7 +303,7 @@ ngx_queues_loss_info_done(void *data, ngx_queues_redis_result_e rc,
     lost = reading->expected - reading->found;
 
     if (reading->accepted > reading->covered) {
-        lost += reading->accepted - reading->covered;
+        lost += (int64_t) (reading->accepted - reading->covered);
     }
 
     ngx_queues_stat_add(data_loss, 1);

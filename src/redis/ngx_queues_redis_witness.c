@@ -77,10 +77,10 @@ static ngx_queues_redis_witnesses_t  ngx_queues_redis_witnesses;
 
 
 #define ngx_queues_redis_each_witness(w)                                      \
-    for (w = ngx_queues_redis_witnesses.elts;                                 \
-         w && w < ngx_queues_redis_witnesses.elts                             \
-                  + ngx_queues_redis_witnesses.nelts;                         \
-         w++)
+    for ((w) = ngx_queues_redis_witnesses.elts;                               \
+         (w) && (w) < ngx_queues_redis_witnesses.elts                         \
+                      + ngx_queues_redis_witnesses.nelts;                     \
+         (w)++)
 
 #define ngx_queues_redis_witness_of(l)                                        \
     (&ngx_queues_redis_witnesses.elts[(l)->node - (l)->conf->seeds])

@@ -120,6 +120,9 @@ fuzz_see(ngx_str_t *text)
  * come of it, and has no link for what gives messages back.
  */
 
+ngx_uint_t  ngx_queues_redis_accepted;
+
+
 ngx_int_t
 ngx_queues_redis_call(const char *function, ngx_str_t *key, ngx_str_t *args,
     ngx_uint_t nargs, ngx_queues_redis_done_pt done, void *data)

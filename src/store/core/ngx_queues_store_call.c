@@ -223,6 +223,7 @@ ngx_queues_store_call_fallback(ngx_queues_store_call_t *call,
     ngx_queues_redis_result_e rc)
 {
     u_char  name[64];
+    size_t  len;
 
     if (call->rejection || call->answered
         || (rc != NGX_QUEUES_REDIS_MISCONF
@@ -233,7 +234,11 @@ ngx_queues_store_call_fallback(ngx_queues_store_call_t *call,
 
     call->rejection = rc;
 
-    *ngx_snprintf(name, sizeof(name) - 1, "%s_read", call->function->name) = 0;
+    len = ngx_min(ngx_strlen(call->function->name),
+                  sizeof(name) - sizeof("_read"));
+
+    ngx_memcpy(name, call->function->name, len);
+    ngx_memcpy(name + len, "_read", sizeof("_read"));
 
     return ngx_queues_redis_call((char *) name, &call->root, call->args->elts,
                                  call->args->nelts, ngx_queues_store_call_done,
@@ -283,8 +288,9 @@ ngx_queues_store_call_done(void *data, ngx_queues_redis_result_e rc,
     ngx_queues_store_damage(&call->root, reply);
 
     if (call->rejection && rc == NGX_QUEUES_REDIS_APP
-        && ngx_strnstr(reply->str.data, "MUSTWRITE ", reply->str.len)
-           == reply->str.data)
+        && reply->str.len >= sizeof("MUSTWRITE ") - 1
+        && ngx_strncmp(reply->str.data, "MUSTWRITE ", sizeof("MUSTWRITE ") - 1)
+           == 0)
     {
         rc = call->rejection;
     }
