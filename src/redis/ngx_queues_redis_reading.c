@@ -106,7 +106,7 @@ ngx_queues_redis_reading_create(ngx_queues_redis_mark_t *mark,
                       ? (int64_t) (reading->accepted - shared->counted) + 1 : 1;
         shared->counted = reading->accepted + 1;
 
-        if (reading->reconfigured) {
+        if (reading->reconfigured && shared->known) {
             shared->elsewhere += reading->increment;
         }
     }
@@ -189,7 +189,11 @@ ngx_queues_loss_read_done(void *data, ngx_queues_redis_result_e rc,
 {
     ngx_queues_redis_reading_t *reading = data;
 
+    ngx_queues_stat_mark_t  *shared;
+
     static ngx_str_t  info = ngx_string("INFO");
+
+    shared = reading->mark->shared;
 
     if (reading->increment == 0) {
         reading->mark->checking = 0;
@@ -223,7 +227,13 @@ ngx_queues_loss_read_done(void *data, ngx_queues_redis_result_e rc,
                && reading->found >= reading->expected)
     {
         /* the same data at a new address */
-        reading->mark->shared->source = ngx_queues_loss_source;
+        shared->source = ngx_queues_loss_source;
+
+        /* its increments must not excuse a low reading after another switch */
+
+        if (reading->found + reading->increment > shared->elsewhere) {
+            shared->elsewhere = 0;
+        }
     }
 
     ngx_queues_redis_reading_raise(reading);

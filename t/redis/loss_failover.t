@@ -55,7 +55,9 @@ subtest 'a worker that is still on the former primary' => sub {
 
     $server->configure(redis => $old);
     $server->reload;
-    $loss->reported(1, 6, 'a switch to a Redis with an older state');
+
+    # Six sends are lost, and up to four of the first five had no increment yet.
+    $loss->reported(1, 10, 'a switch to a Redis with an older state');
 
     $server->finish;
 };
