@@ -25,8 +25,6 @@
 
 static void ngx_queues_redis_replicas_sample(
     ngx_queues_redis_replicas_t *replicas, ngx_str_t *info);
-static off_t ngx_queues_redis_replicas_number(ngx_str_t *text,
-    const char *label, u_char terminator);
 static ngx_msec_t ngx_queues_redis_replicas_delay(
     ngx_queues_redis_replicas_t *replicas);
 
@@ -60,7 +58,7 @@ ngx_queues_redis_replicas_observe(ngx_queues_redis_shard_t *shard,
 
         online++;
 
-        if (ngx_queues_redis_replicas_number(&line, ",lag=", CR)
+        if (ngx_queues_redis_text_number(&line, ",lag=", CR)
             >= NGX_QUEUES_REDIS_SILENT_LAG)
         {
             continue;
@@ -70,7 +68,7 @@ ngx_queues_redis_replicas_observe(ngx_queues_redis_shard_t *shard,
 
         /* one that loads its first copy is online too, at offset 0 */
 
-        offset = ngx_queues_redis_replicas_number(&line, ",offset=", ',');
+        offset = ngx_queues_redis_text_number(&line, ",offset=", ',');
 
         loaded += (offset >= ngx_min(replicas->older_offset, 1));
         current += (offset >= replicas->older_offset);
@@ -121,8 +119,8 @@ ngx_queues_redis_replicas_sample(ngx_queues_redis_replicas_t *replicas,
 {
     off_t  offset;
 
-    offset = ngx_queues_redis_replicas_number(info, "\nmaster_repl_offset:",
-                                              CR);
+    offset = ngx_queues_redis_text_number(info, "\nmaster_repl_offset:",
+                                          CR);
 
     if (!replicas->observed) {
         replicas->older_offset = ngx_min(offset, 1);
@@ -138,26 +136,6 @@ ngx_queues_redis_replicas_sample(ngx_queues_redis_replicas_t *replicas,
 
     replicas->newer_offset = offset;
     replicas->sampled = ngx_current_msec;
-}
-
-
-/* Returns -1 if the field is missing. */
-
-static off_t
-ngx_queues_redis_replicas_number(ngx_str_t *text, const char *label,
-    u_char terminator)
-{
-    u_char     *comma;
-    ngx_str_t   value;
-
-    value = ngx_queues_redis_text_field(text, label, terminator);
-
-    /* newer servers append fields */
-
-    comma = ngx_strlchr(value.data, value.data + value.len, ',');
-
-    return ngx_atoof(value.data, comma ? (size_t) (comma - value.data)
-                                       : value.len);
 }
 
 

@@ -18,28 +18,14 @@
 #define NGX_QUEUES_REDIS_KNOWN_SLOT      9570
 
 
-/* NGX_ERROR if the field is missing. */
-
-static off_t
-ngx_queues_redis_risks_number(ngx_str_t *text, const char *label,
-    u_char terminator)
-{
-    ngx_str_t  value;
-
-    value = ngx_queues_redis_text_field(text, label, terminator);
-
-    return ngx_atoof(value.data, value.len);
-}
-
-
 static void
 ngx_queues_redis_risks_memory(ngx_queues_redis_shard_t *shard, ngx_str_t *info)
 {
     off_t      used, max, percent, evicted;
     ngx_str_t  policy;
 
-    used = ngx_queues_redis_risks_number(info, "\nused_memory:", CR);
-    max = ngx_queues_redis_risks_number(info, "\nmaxmemory:", CR);
+    used = ngx_queues_redis_text_number(info, "\nused_memory:", CR);
+    max = ngx_queues_redis_text_number(info, "\nmaxmemory:", CR);
 
     if (used != NGX_ERROR && max != NGX_ERROR) {
         shard->inspect.used_memory = used;
@@ -63,7 +49,7 @@ ngx_queues_redis_risks_memory(ngx_queues_redis_shard_t *shard, ngx_str_t *info)
                              "maxmemory-policy is \"%V\"", &policy);
     }
 
-    evicted = ngx_queues_redis_risks_number(info, "\nevicted_keys:", CR);
+    evicted = ngx_queues_redis_text_number(info, "\nevicted_keys:", CR);
 
     if (evicted != NGX_ERROR) {
         ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_EVICTED_KEYS,
@@ -116,13 +102,13 @@ ngx_queues_redis_risks_aof(ngx_queues_redis_shard_t *shard, ngx_str_t *info)
     ngx_queues_redis_inspect_t  *inspect;
 
     inspect = &shard->inspect;
-    enabled = ngx_queues_redis_risks_number(info, "\naof_enabled:", CR);
+    enabled = ngx_queues_redis_text_number(info, "\naof_enabled:", CR);
 
     if (enabled == NGX_ERROR) {
         return;
     }
 
-    changes = ngx_queues_redis_risks_number(info,
+    changes = ngx_queues_redis_text_number(info,
                                           "\nrdb_changes_since_last_save:", CR);
 
     ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_NO_AOF, !enabled,
@@ -130,7 +116,7 @@ ngx_queues_redis_risks_aof(ngx_queues_redis_shard_t *shard, ngx_str_t *info)
                                  ? "appendonly is off (unsaved changes: %O)"
                                  : "appendonly is off", changes);
 
-    delayed = ngx_queues_redis_risks_number(info, "\naof_delayed_fsync:", CR);
+    delayed = ngx_queues_redis_text_number(info, "\naof_delayed_fsync:", CR);
 
     if (enabled && delayed == NGX_ERROR) {
         return;
@@ -171,7 +157,7 @@ ngx_queues_redis_risks_due_offset(ngx_queues_redis_inspect_t *inspect,
     {
         inspect->due_offset = inspect->offset;
         inspect->offset_at = ngx_current_msec;
-        inspect->offset = ngx_queues_redis_risks_number(info,
+        inspect->offset = ngx_queues_redis_text_number(info,
                                                    "\nmaster_repl_offset:", CR);
     }
 
@@ -212,8 +198,8 @@ ngx_queues_redis_risks_lag(ngx_queues_redis_shard_t *shard, ngx_str_t *info)
 
         online++;
 
-        if (ngx_queues_redis_risks_number(&line, ",offset=", ',') < due
-            || ngx_queues_redis_risks_number(&line, ",lag=", ',')
+        if (ngx_queues_redis_text_number(&line, ",offset=", ',') < due
+            || ngx_queues_redis_text_number(&line, ",lag=", ',')
                > NGX_QUEUES_REDIS_MAX_LAG)
         {
             lagging = line;
@@ -244,7 +230,7 @@ ngx_queues_redis_risks_replicas(ngx_queues_redis_shard_t *shard,
     role = ngx_queues_redis_text_field(info, "\nrole:", CR);
 
     if (ngx_queues_redis_text_is(&role, "slave")
-        || ngx_queues_redis_risks_number(info, "\nconnected_slaves:", CR)
+        || ngx_queues_redis_text_number(info, "\nconnected_slaves:", CR)
            == NGX_ERROR)
     {
         return;
@@ -269,7 +255,7 @@ ngx_queues_redis_risks_replicas(ngx_queues_redis_shard_t *shard,
                                  conf->replicas, online);
 
     ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_MIN_REPLICAS,
-          ngx_queues_redis_risks_number(info, "\nmin_slaves_good_slaves:", CR)
+          ngx_queues_redis_text_number(info, "\nmin_slaves_good_slaves:", CR)
           != NGX_ERROR, "");
 }
 
@@ -286,7 +272,7 @@ ngx_queues_redis_risks_info(ngx_queues_redis_shard_t *shard, ngx_str_t *info)
 
     ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_WRONG_MODE,
         ngx_queues_redis_mode_is(STANDALONE)
-        && ngx_queues_redis_risks_number(info, "\ncluster_enabled:", CR) == 1,
+        && ngx_queues_redis_text_number(info, "\ncluster_enabled:", CR) == 1,
         "");
 }
 

@@ -57,4 +57,24 @@ ngx_queues_redis_text_equal(ngx_str_t *one, ngx_str_t *two)
 }
 
 
+/* A field as a number; NGX_ERROR if it is missing. */
+
+static ngx_inline off_t
+ngx_queues_redis_text_number(ngx_str_t *text, const char *label,
+    u_char terminator)
+{
+    u_char     *comma;
+    ngx_str_t   value;
+
+    value = ngx_queues_redis_text_field(text, label, terminator);
+
+    /* newer servers append fields */
+
+    comma = ngx_strlchr(value.data, value.data + value.len, ',');
+
+    return ngx_atoof(value.data, comma ? (size_t) (comma - value.data)
+                                       : value.len);
+}
+
+
 #endif /* _NGX_QUEUES_REDIS_TEXT_H_INCLUDED_ */
