@@ -13,12 +13,14 @@ local Clock, Health = require('lib.clock'), require('push.health')
 local Subscription, Count = require('push.subscription'), require('queue.count')
 local Dead, Keys = require('queue.dead'), require('queue.keys')
 local Records, Move = require('queue.records'), require('sqs.move')
+local Usage = require('maintenance.usage')
 local call, match, sub, floor = redis.call, string.match, string.sub, math.floor
 local max, min = math.max, math.min
 
 -- ms for which a lease outlasts the moment at which its holder wants to come.
 local GRACE = 2000
 local PAUSE = 10000         -- ms until a queue is tried again that failed
+local MEASURE_PAUSE = 10    -- ms between the steps of a measurement
 
 
 -- Brings a queue up to now, about limit messages.  Returns when to come again,
@@ -152,10 +154,15 @@ end
 
 
 -- When the project next needs maintenance (ms), or nothing.  The check of push
--- subscriptions is not on the agenda, from which older nodes would remove it.
-local function next_due(root, check_at)
+-- subscriptions and the measurement of memory are not on the agenda, from which
+-- older nodes would remove them.
+local function next_due(root, check_at, is_measuring)
     local head = tonumber(call('ZRANGE', Project.agenda(root), '0', '0',
                                'WITHSCORES')[2])
+
+    if is_measuring then
+        check_at = min(check_at or math.huge, Context.now() + MEASURE_PAUSE)
+    end
 
     return head and check_at and min(head, check_at) or head or check_at
 end
@@ -194,16 +201,22 @@ function Maintain.maintain(root, args)
     end
 
     local check_at = active > 0 and check_subscriptions(root, now) or nil
-    local head = next_due(root, check_at)
+    local is_measuring = Usage.is_pending(root)
+    local head = next_due(root, check_at, is_measuring)
 
     if owner and name ~= holder and head and tonumber(at) <= head + 500 then
         return { 0, max(1, call('PTTL', lease)), active }
     end
 
+    if is_measuring and Usage.step(root, now) then
+        is_measuring = false
+        head = next_due(root, check_at)
+    end
+
     if head and head <= now then
         work(root, now, max(1, min(steps, 100)))
         active = call('SCARD', Subscription.active(root))
-        head = next_due(root, check_at)
+        head = next_due(root, check_at, is_measuring)
     end
 
     if not head then

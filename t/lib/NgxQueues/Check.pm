@@ -61,7 +61,7 @@ sub _project {
     my %agenda = @{ $r->call('ZRANGE', "$root:t", 0, -1, 'WITHSCORES') };
     my (@p, %known, %named, %has);
 
-    $known{"$root:$_"} = 1 for qw(n n2 l r t a m);
+    $known{"$root:$_"} = 1 for qw(n n2 l r t a m u);
     $known{$_} = 1 for grep { /^\Q$root\E:(?:j:[0-9a-f]+|dr:\w+:\d+)\z/
                               && $r->call('TTL', $_) >= 0 } @$keys;
 

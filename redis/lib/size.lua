@@ -1,0 +1,237 @@
+-- The approximate memory of keys, at a bounded cost per key.
+--
+-- A meter adds up keys: bytes is their memory, and cost the Redis time that
+-- measuring them took, estimated in microseconds.  Keys that are missing, empty
+-- or of another type count as 0.
+
+local Size = ...
+local Context, Lib = require('lib.context'), require('lib.lib')
+local try, abs, floor = redis.pcall, math.abs, math.floor
+local max, min = math.max, math.min
+
+local COMMAND_COST = 2
+local REUSE_COST = 200          -- costlier results are reused,
+local REUSE_MS_PER_COST = 1     -- so that a key takes 0.1% of Redis's time
+local REMEMBERED_KEYS = 1000
+
+-- Long streams: see follow_stream().
+local SEGMENTS = 64
+local SAMPLE_READS, SAMPLE_BYTES = 100, 1048576
+local ROUNDING = 1.1            -- average of the allocator's size classes
+
+-- Without MEMORY USAGE
+local PROBED_ELEMENTS = 10
+local ELEMENT_OVERHEAD = 64
+
+
+local function text_bytes(value)
+    local bytes = type(value) == 'string' and #value or 0
+
+    for _, element in ipairs(type(value) == 'table' and value or {}) do
+        bytes = bytes + text_bytes(element)
+    end
+
+    return bytes
+end
+
+
+local function probe_stream(key)
+    local entries = try('XRANGE', key, '-', '+', 'COUNT', PROBED_ELEMENTS)
+
+    return entries, #entries
+end
+
+
+local function probe_hash(key)
+    local fields = try('HSCAN', key, '0', 'COUNT', PROBED_ELEMENTS)[2] or {}
+
+    return fields, #fields / 2
+end
+
+
+local function probe_sorted_set(key)
+    local members = try('ZRANGE', key, '0', PROBED_ELEMENTS - 1)
+
+    return members, #members
+end
+
+
+-- The types of keys.  Redis extrapolates from the first samples, so keys that
+-- hold messages need many.  A stream's sample is a node: one large message, or
+-- up to node_bytes of small ones.
+Size.STREAM = { length = 'XLEN', samples = 60000, sample_cost = 0.12,
+                node_bytes = 4096, probe = probe_stream }
+Size.MESSAGE_HASH = { length = 'HLEN', samples = 10000, sample_cost = 0.4,
+                      probe = probe_hash }
+Size.HASH = { length = 'HLEN', samples = 100, sample_cost = 0.4,
+              probe = probe_hash }
+Size.SORTED_SET = { length = 'ZCARD', samples = 20, sample_cost = 0.4,
+                    probe = probe_sorted_set }
+
+
+local remembered, remembered_count = {}, 0      -- key → its last result
+
+
+-- Returns the bytes of a key with that many elements, and the cost.
+local function sample_key(key, key_type, length)
+    local bytes = try('MEMORY', 'USAGE', key, 'SAMPLES',
+                      Lib.text(key_type.samples))
+
+    if type(bytes) ~= 'number' then
+        local elements, count = key_type.probe(key)
+        local probed = text_bytes(elements)
+
+        return length * (probed / max(count, 1) + ELEMENT_OVERHEAD),
+               count + probed / 1000
+    end
+
+    return bytes, key_type.sample_cost
+                  * min(length, key_type.samples,
+                        bytes / (key_type.node_bytes or 1))
+end
+
+
+-- Returns XINFO by field, if the stream has more nodes than Redis would sample.
+local function long_stream_info(key, length)
+    local fields = length > Size.STREAM.samples and try('XINFO', 'STREAM', key)
+    local info = {}
+
+    for index = 1, fields and #fields or 0, 2 do
+        info[fields[index]] = fields[index + 1]
+    end
+
+    return (info['radix-tree-keys'] or 0) > Size.STREAM.samples and info or nil
+end
+
+
+-- Returns the mean bytes of the first entries after an id, and the cost.
+local function sample_entries(key, id)
+    local count, bytes = 0, 0
+
+    for _ = 1, SAMPLE_READS do
+        local entries = try('XRANGE', key, '(' .. id, '+', 'COUNT', '4')
+
+        count, bytes = count + #entries, bytes + text_bytes(entries)
+
+        if #entries < 4 or bytes >= SAMPLE_BYTES then
+            break
+        end
+
+        id = entries[4][1]
+    end
+
+    return ROUNDING * bytes / max(count, 1), 3 * count + bytes / 1000
+end
+
+
+-- Redis samples the start of a stream, and would miss that later messages are
+-- larger.  A long stream is therefore modelled as segments, newest first: each
+-- measurement samples the entries added since the last one, and assumes that the
+-- oldest were removed.  Returns the bytes, the cost and the new history.
+local function follow_stream(key, length, info, history)
+    local added = history and info['entries-added'] - history.added or length
+    local segments, cost = history and history.segments, 0
+
+    if added < 0 or added >= length / 2 then
+        local bytes
+
+        bytes, cost = sample_key(key, Size.STREAM, length)
+        segments = { { count = length, mean = bytes / length } }
+
+    elseif added > 0 then
+        local mean
+
+        mean, cost = sample_entries(key, history.last_id)
+
+        if segments[1].count > length / SEGMENTS then
+            table.insert(segments, 1, { count = 0, mean = 0 })
+        end
+
+        local newest = segments[1]
+
+        newest.mean = (newest.count * newest.mean + added * mean)
+                      / (newest.count + added)
+        newest.count = newest.count + added
+    end
+
+    local kept, left, bytes = {}, length, 0
+
+    for _, segment in ipairs(segments) do
+        segment.count = min(segment.count, left)
+        left, bytes = left - segment.count, bytes + segment.count * segment.mean
+        kept[#kept + 1] = segment.count > 0 and segment or nil
+    end
+
+    return bytes, cost, { segments = kept, added = info['entries-added'],
+                          last_id = info['last-generated-id'] }
+end
+
+
+local function measure(key, key_type, length, earlier)
+    local info = key_type == Size.STREAM and long_stream_info(key, length)
+    local bytes, cost, history
+
+    if info then
+        bytes, cost, history = follow_stream(key, length, info,
+                                             earlier and earlier.history)
+    else
+        bytes, cost = sample_key(key, key_type, length)
+    end
+
+    if cost < REUSE_COST and not history then
+        remembered[key] = nil
+        return bytes, cost
+    end
+
+    if not earlier then
+        if remembered_count >= REMEMBERED_KEYS then
+            remembered, remembered_count = {}, 0
+        end
+
+        remembered_count = remembered_count + 1
+    end
+
+    remembered[key] = { bytes = bytes, length = length, history = history,
+                        time = Context.now(),
+                        lifetime = cost * REUSE_MS_PER_COST }
+
+    return bytes, cost
+end
+
+
+-- If is_strict, a result is reused only while the key has the same length.
+-- Otherwise it is scaled, which misses a recent change of the message size.
+function Size.meter(is_strict)
+    return { bytes = 0, cost = 0, is_strict = is_strict }
+end
+
+
+function Size.add(meter, key_type, key)
+    local length, earlier = try(key_type.length, key), remembered[key]
+
+    meter.cost = meter.cost + COMMAND_COST
+
+    if type(length) ~= 'number' or length == 0 then
+        return
+    end
+
+    if earlier and abs(Context.now() - earlier.time) < earlier.lifetime
+        and (earlier.length == length or not meter.is_strict)
+    then
+        meter.bytes = meter.bytes + floor(earlier.bytes * length / earlier.length)
+        return
+    end
+
+    local bytes, cost = measure(key, key_type, length, earlier)
+
+    meter.bytes = meter.bytes + floor(bytes)
+    meter.cost = meter.cost + COMMAND_COST + cost
+end
+
+
+-- Adds the keys "root:TAG" + suffix, for a table of TAG → type.
+function Size.add_all(meter, types, root, suffix)
+    for tag, key_type in pairs(types) do
+        Size.add(meter, key_type, root .. ':' .. tag .. suffix)
+    end
+end

@@ -1,0 +1,240 @@
+-- Measures a project's memory.  A pass walks the listings of its resources in
+-- bounded steps, and stores its result in the hash root:u:
+--
+-- bytes, at   The result of the last pass, and when it ended (ms)
+-- took        How long it took (ms); 0 for a single step
+-- largest     Its largest resources, as JSON: [[kind, name, bytes], ...]
+-- base        The value of the field added when it began: see lib/quota.lua
+-- pass        The state of the pass in progress, as JSON
+-- wanted      Set by admission to request a pass
+
+local Usage = ...
+local Lib, Size = require('lib.lib'), require('lib.size')
+local Log, Keys = require('log.log'), require('queue.keys')
+local QueueSize = require('queue.size')
+local call, try, match = redis.call, redis.pcall, string.match
+local STREAM, MESSAGE_HASH = Size.STREAM, Size.MESSAGE_HASH
+local HASH, SORTED_SET = Size.HASH, Size.SORTED_SET
+
+local STEP_COST = 3000          -- microseconds: see lib/size.lua
+local RESOURCE_COST = 10
+local PAGE = 50                 -- names
+local LARGEST = 10              -- resources
+local SAMPLED_GROUPS = 20       -- of a log
+local IDLE_FACTOR = 30          -- scrapes wait this many times a pass's duration,
+local MAX_IDLE = 300000         -- but no more ms than this
+
+local PROJECT_KEYS = {
+    n = HASH, n2 = HASH, l = SORTED_SET, t = SORTED_SET, p = HASH,
+    v = SORTED_SET, gt = HASH, gl = SORTED_SET, gs = HASH, gk = SORTED_SET,
+    gn = HASH, gm = SORTED_SET, ln = HASH, ll = SORTED_SET, lKA = SORTED_SET,
+    lw = SORTED_SET, lGS = SORTED_SET
+}
+local QUEUE_RECORDS = { q = HASH, h = HASH }
+local SUBSCRIPTION_RECORDS = { gq = HASH, h = HASH }
+local TOPIC_KEYS = { gt = HASH, gg = STREAM, gz = SORTED_SET, gw = SORTED_SET }
+local SNAPSHOT_KEYS = { gn = HASH, gx = STREAM }
+local ORDERED_SNAPSHOT_KEYS = { u = MESSAGE_HASH, g = HASH, d = HASH,
+                                x = SORTED_SET }
+local LOG_KEYS = {
+    lq = HASH, lh = HASH, lp = HASH, ld = HASH, lm = MESSAGE_HASH,
+    la = SORTED_SET, lt = SORTED_SET, lo = SORTED_SET, lg = HASH, lf = HASH,
+    lk = MESSAGE_HASH, lK = SORTED_SET, lX = HASH, lv = MESSAGE_HASH, lu = HASH
+}
+local LOG_WINDOW_KEYS = { li = HASH, lj = SORTED_SET }
+local LOG_GROUP_KEYS = { lc = HASH, lr = SORTED_SET, lK = SORTED_SET }
+
+
+local function usage_key(root) return root .. ':u' end
+
+
+-- Avoids Keys.plan(), which would fill its cache with idle queues.
+local function add_queue(meter, root, id, is_subscription)
+    local hot = Keys.hot(root, id)
+    local generation, kind = match(Keys.read_plan(hot),
+                                   '^%d:[^:]*:(%d+):[^:]*:([sf])')
+
+    Size.add_all(meter, is_subscription and SUBSCRIPTION_RECORDS or QUEUE_RECORDS,
+                 root, ':' .. id)
+    QueueSize.add_queue(meter, { root = root, q = id, gen = generation, hot = hot,
+                                 fifo = kind == 'f', sub = is_subscription })
+
+    local push_id = call('HGET', Keys.subscriptions(root), id)
+
+    if push_id then
+        Size.add(meter, HASH, Keys.subscription(root, push_id))
+    end
+end
+
+
+local function add_subscription(meter, root, id)
+    add_queue(meter, root, id, true)
+end
+
+
+local function add_topic(meter, root, id)
+    Size.add_all(meter, TOPIC_KEYS, root, ':' .. id)
+end
+
+
+local function add_snapshot(meter, root, id)
+    Size.add_all(meter, SNAPSHOT_KEYS, root, ':' .. id)
+    Size.add_all(meter, ORDERED_SNAPSHOT_KEYS, root, ':' .. id .. ':0')
+end
+
+
+local function add_log(meter, root, id)
+    local suffix, log = ':' .. id, { p = { hot = Log.hot(root, id) } }
+
+    Size.add_all(meter, LOG_KEYS, root, suffix)
+    Log.numbers(log)
+
+    for window = math.max(1, log.iw - 1), log.iw do
+        Size.add_all(meter, LOG_WINDOW_KEYS, root,
+                     suffix .. ':' .. Lib.text(window))
+    end
+
+    local groups_key, before = root .. ':lg' .. suffix, meter.bytes
+    local groups = call('HSCAN', groups_key, '0', 'COUNT', SAMPLED_GROUPS)[2]
+    local sampled = math.min(#groups / 2, SAMPLED_GROUPS)
+
+    for index = 1, sampled do
+        Size.add_all(meter, LOG_GROUP_KEYS, root,
+                     suffix .. ':' .. match(groups[2 * index], '^%d+'))
+    end
+
+    if sampled > 0 then
+        meter.bytes = before + math.floor((meter.bytes - before)
+                                          * call('HLEN', groups_key) / sampled)
+    end
+end
+
+
+local KINDS = {
+    { name = 'queue', listing = ':l', index = ':n', add = add_queue },
+    { name = 'subscription', listing = ':gk', index = ':gs',
+      add = add_subscription },
+    { name = 'topic', listing = ':gl', index = ':gt', add = add_topic },
+    { name = 'snapshot', listing = ':gm', index = ':gn', add = add_snapshot },
+    { name = 'log', listing = ':ll', index = ':ln', add = add_log }
+}
+
+
+local function decode(text)
+    local is_valid, value = pcall(cjson.decode, text)
+
+    return is_valid and type(value) == 'table' and value or nil
+end
+
+
+local function rank(largest, kind, name, bytes)
+    local position = #largest + 1
+
+    while position > 1 and largest[position - 1][3] < bytes do
+        position = position - 1
+    end
+
+    if position <= LARGEST then
+        table.insert(largest, position, { kind, name, bytes })
+        largest[LARGEST + 1] = nil
+    end
+end
+
+
+-- Continues with the resources of one kind.  Returns whether all are measured.
+local function measure_kind(root, kind, pass, meter)
+    repeat
+        local names = try('ZRANGEBYLEX', root .. kind.listing, pass.from, '+',
+                          'LIMIT', '0', PAGE)
+
+        for _, name in ipairs(names) do
+            if meter.cost >= STEP_COST then
+                return false
+            end
+
+            local before = meter.bytes
+
+            -- A damaged resource counts as far as it can be read.
+            pcall(kind.add, meter, root, try('HGET', root .. kind.index, name))
+            rank(pass.largest, kind.name, name, meter.bytes - before)
+            meter.cost, pass.from = meter.cost + RESOURCE_COST, '(' .. name
+        end
+    until #names < PAGE
+
+    return true
+end
+
+
+local function step(root, now)
+    local key, meter = usage_key(root), Size.meter(true)
+    local stored, added = unpack(call('HMGET', key, 'pass', 'added'))
+    local pass = decode(stored) or { kind = 1, from = '-', bytes = 0, began = now,
+                                     base = added or '0', largest = {} }
+
+    meter.bytes = pass.bytes
+
+    while KINDS[pass.kind] do
+        if not measure_kind(root, KINDS[pass.kind], pass, meter) then
+            pass.bytes = meter.bytes
+            call('HSET', key, 'pass', cjson.encode(pass))
+
+            return false
+        end
+
+        pass.kind, pass.from = pass.kind + 1, '-'
+    end
+
+    if not pass.largest[1] then
+        call('UNLINK', key)
+        return true
+    end
+
+    Size.add_all(meter, PROJECT_KEYS, root, '')
+    call('HSET', key, 'bytes', Lib.text(meter.bytes), 'at', Lib.text(now),
+         'took', Lib.text(math.max(0, now - pass.began)), 'base', pass.base,
+         'largest', cjson.encode(pass.largest))
+    call('HDEL', key, 'pass', 'wanted')
+
+    return true
+end
+
+
+-- Runs one step, of a new pass if none is in progress.  Returns whether the
+-- pass ended.  Raises no error, and changes no key but root:u.
+-- Cost: about 3 ms, and the last resource: see lib/size.lua.
+function Usage.step(root, now)
+    local succeeded, has_ended = pcall(step, root, now)
+
+    if not succeeded then                   -- root:u is damaged
+        try('UNLINK', usage_key(root))
+    end
+
+    return succeeded and has_ended
+end
+
+
+-- Whether a pass is requested or in progress.
+function Usage.is_pending(root)
+    local fields = try('HMGET', usage_key(root), 'pass', 'wanted')
+
+    return (fields[1] or fields[2]) and true or false
+end
+
+
+-- Runs a step for a scrape, unless the last pass was costly and is recent.
+function Usage.refresh(root, now)
+    local fields = try('HMGET', usage_key(root), 'at', 'took')
+    local ended, took = tonumber(fields[1]) or 0, tonumber(fields[2]) or 0
+
+    if math.abs(now - ended) >= math.min(took * IDLE_FACTOR, MAX_IDLE) then
+        Usage.step(root, now)
+    end
+end
+
+
+-- Returns the bytes and the largest resources of the last pass, or nothing.
+function Usage.last_result(root)
+    local fields = try('HMGET', usage_key(root), 'bytes', 'largest')
+
+    return tonumber(fields[1]), decode(fields[2])
+end

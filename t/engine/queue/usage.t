@@ -1,0 +1,234 @@
+#!/usr/bin/perl
+
+# The measurement of a project's memory agrees with what Redis allocated, for
+# every kind of resource and for mixed message sizes, and runs in bounded steps.
+
+use strict;
+use warnings;
+
+use FindBin;
+use JSON::PP qw(decode_json);
+use Test::More;
+
+use lib "$FindBin::Bin/../../lib";
+use NgxQueues::Functions;
+use NgxQueues::Logs;
+use NgxQueues::Process qw/slurp/;
+use NgxQueues::Topics;
+
+NgxQueues::Functions::start();
+
+my ($small, $large) = ('s' x 200, 'L' x 200_000);
+
+sub fresh { $r->call('FLUSHALL') }
+sub field { $r->call('HGET', "$root:u", $_[0]) }
+sub largest { map { "$_->[0] $_->[1]" } @{ decode_json(field('largest')) } }
+
+# Runs a pass, and returns its number of steps.
+sub pass_steps {
+    my $steps = 0;
+
+    $r->call('HSET', "$root:u", 'wanted', 1);
+
+    while (field('wanted')) {
+        f('maintain', 'worker', 20);
+        die "the pass does not end\n" if ++$steps > 1000;
+    }
+
+    return $steps;
+}
+
+sub measured { pass_steps(); field('bytes') }
+
+# Every element of every key
+sub actual {
+    my $bytes = 0;
+
+    $bytes += $r->call('MEMORY', 'USAGE', $_, 'SAMPLES', 0)
+        for @{ $r->call('KEYS', "$root:*") };
+
+    return $bytes;
+}
+
+sub is_near {
+    my ($got, $expected, $tolerance, $name) = @_;
+
+    ok(abs($got - $expected) <= $tolerance * $expected, $name)
+        or diag("got $got, expected $expected");
+}
+
+sub is_measured { is_near(measured(), actual(), $_[1] // 0.05, $_[0]) }
+
+sub allocated {
+    my %info = $r->call('INFO', 'memory') =~ /^(\w+):(\d+)/mg;
+
+    return $info{used_memory} - $info{mem_clients_normal};
+}
+
+sub put_small { put($_[0], '', ($small) x 1000) for 1 .. $_[1] / 1000 }
+sub put_large { put($_[0], '', $large) for 1 .. $_[1] }
+
+subtest 'standard queues with mixed sizes' => sub {
+    fresh();
+
+    my ($queue, $before) = (create('growing'), allocated());
+
+    put_small($queue, 5000);
+    put_large($queue, 100);
+    is_measured('small, then large');
+    is_near(field('bytes'), allocated() - $before, 0.1, 'as used_memory grew');
+
+    $queue = create('shrinking');
+    put_large($queue, 50);
+    put_small($queue, 5000);
+    put($queue, 60, ($large) x 10);
+    take($queue, 100);
+    is_measured('large, then small; delayed and in flight');
+    is_deeply([ largest() ], [ 'queue growing', 'queue shrinking' ], 'by size');
+
+    f('queue_purge', $_) for qw(ngrowing nshrinking);
+    cmp_ok(measured(), '<', 10_000, 'a purge frees it');
+    f('queue_delete', $_) for qw(ngrowing nshrinking);
+    pass_steps();
+    is($r->call('EXISTS', "$root:u"), 0, 'an empty project keeps no record');
+};
+
+subtest 'FIFO queues' => sub {
+    fresh();
+
+    my $queue = create('fifo', kind => 'fifo');
+
+    put_fifo($queue, "group-$_", ($small) x 100) for 1 .. 50;
+    put_fifo($queue, 'large', $large) for 1 .. 50;
+    is_measured('mixed sizes');
+
+    f('queue_purge', 'nfifo');
+    cmp_ok(actual(), '>', 300_000, 'deduplication records survive a purge');
+    is_measured('and are counted', 0.1);
+};
+
+subtest 'Pub/Sub' => sub {
+    fresh();
+    topic('retained', ret => 3600);
+    publish('retained', $large) for 1 .. 10;
+    is_measured('a topic');
+
+    subscribe('plain', 'retained');
+    subscribe('ordered', 'retained', flags => 'o');
+    publish('retained', [ $large, key => "k$_" ]) for 1 .. 5;
+    is_measured('subscriptions');
+
+    f('snap_create', 'n0000000000' . length, "of-$_", $_, '') for qw(plain ordered);
+    is_measured('snapshots');
+    is_deeply([ sort(largest()) ],
+              [ 'snapshot of-ordered', 'snapshot of-plain', 'subscription ordered',
+                'subscription plain', 'topic retained' ], 'each has its kind');
+};
+
+subtest 'logs' => sub {
+    fresh();
+
+    for my $partition (1 .. 100) {
+        log_push('events', "p$partition", map { "$partition-$_-id" } 1 .. 50);
+    }
+
+    is_measured('segments and the index of ids', 0.1);
+
+    log_pop('events', group => "g$_", partitions => 100, batch => 1000, auto => 1)
+        for 1 .. 60;
+    is_measured('more groups than are sampled', 0.1);
+
+    log_push('events', 'large', $_ . 'L' x 50_000) for 1 .. 20;
+    log_ack(log_pop('events', lane => 'large', batch => 20), 'd' x 20);
+    cmp_ok($r->call('HLEN', lkey('lk', log_q('events'))), '>', 0, 'dead letters');
+    is_measured('are counted', 0.1);
+};
+
+subtest 'a stream with more nodes than Redis samples' => sub {
+    fresh();
+    $r->call(qw/CONFIG SET stream-node-max-entries 1/);
+
+    my $queue = create('long');
+    my $key = "$root:m:$queue:1";
+
+    put_small($queue, 80_000);
+    is_measured('small messages');
+
+    put_large($queue, 150);
+    is_measured('large ones at its end', 0.1);
+
+    $r->call('XTRIM', $key, 'MAXLEN', 65_000);
+    is_measured('after the oldest are gone', 0.1);
+    $r->call(qw/CONFIG SET stream-node-max-entries 100/);
+};
+
+subtest 'steps' => sub {
+    fresh();
+    put(create("q$_"), '', $small) for 1 .. 20;
+    is(pass_steps(), 1, 'a small project takes one step');
+    put(create("q$_"), '', $small x ($_ == 777 ? 100 : 1)) for 21 .. 1000;
+
+    $r->call('HSET', "$root:u", 'added', 5, 'wanted', 1);
+    $r->call(qw/CONFIG RESETSTAT/);
+    cmp_ok(f('maintain', 'worker', 20)->[1], '<', 100, 'the next step is soon');
+
+    my ($calls) = $r->call(qw/INFO commandstats/) =~ /memory\|usage:calls=(\d+)/;
+
+    cmp_ok($calls, '<', 500, 'a step measures only some queues');
+    $r->call('HINCRBY', "$root:u", 'added', 7);
+    is_measured('all steps together');
+    is(field('base'), 5, 'sends during the pass are not written off');
+    is(scalar(largest()), 10, 'ten resources are named');
+    is((largest())[0], 'queue q777', 'the largest first');
+    cmp_ok(f('maintain', 'worker', 20)->[1], '>', 1000, 'then maintenance rests');
+    unlike($r->call(qw/INFO commandstats/), qr/cmdstat_scan/, 'without SCAN');
+};
+
+subtest 'a full Redis, and damage' => sub {
+    fresh();
+    put_large(create('big'), 20);
+
+    my $damaged = create('damaged');
+
+    $r->call('HSET', "$root:u", 'wanted', 1);
+    $r->call(qw/CONFIG SET maxmemory 1/);
+    f('maintain', 'worker', 20);
+    $r->call(qw/CONFIG SET maxmemory 0/);
+    is_near(field('bytes'), actual(), 0.05, 'a full Redis is measured');
+
+    $r->call('SET', $_, 'x') for "$root:h:$damaged", "$root:gl";
+    is_measured('keys of a wrong type hide nothing else');
+
+    $r->call('HSET', "$root:u", 'pass', '{"kind":1}');
+    f('maintain', 'worker', 20);
+    is_measured('a damaged pass restarts');
+};
+
+subtest 'the documented ACL' => sub {
+    my ($acl) = slurp("$FindBin::Bin/../../../docs/security.md")
+        =~ /^ACL (SETUSER queues .*?)^```/ms;
+    my $admin = $r;
+    my $user = NgxQueues::Redis->new(address());
+
+    $admin->call('ACL', split ' ', $acl);
+    is($user->call('AUTH', 'queues', $acl =~ / >(\S+)/), 'OK', 'its user');
+
+    fresh();
+    put_large(create('standard'), 20);
+    put_fifo(create('fifo', kind => 'fifo'), 'g', ($large) x 20);
+    log_push('events', 'p', 1 .. 100);
+
+    for my $case ([ '+', 0.05 ], [ '-', 0.2 ]) {
+        $admin->call(qw/ACL SETUSER queues/, "$case->[0]memory|usage");
+        $r = $user;
+
+        my $bytes = measured();
+
+        $r = $admin;
+        is_near($bytes, actual(), $case->[1], "$case->[0]memory|usage");
+        is(scalar @{ $r->call(qw/ACL LOG/) }, 0, 'no command is denied')
+            if $case->[0] eq '+';
+    }
+};
+
+done_testing();
