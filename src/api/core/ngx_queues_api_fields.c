@@ -2,11 +2,6 @@
 #include "ngx_queues_api_fields.h"
 
 
-/* the body itself is no part of a path */
-#define ngx_queues_api_as_parent(in)                                          \
-    ((in)->field || (in)->parent ? (in) : NULL)
-
-
 ngx_int_t
 ngx_queues_api_parse_body(ngx_queues_api_t *api,
     const ngx_queues_api_policy_t *policy, ngx_uint_t optional,

@@ -80,6 +80,13 @@ struct ngx_queues_api_input_s {
 };
 
 
+#define ngx_queues_api_is_body(in)                                            \
+    ((in)->field == NULL && (in)->parent == NULL)
+
+/* the body itself is no part of a path */
+#define ngx_queues_api_as_parent(in)  (ngx_queues_api_is_body(in) ? NULL : (in))
+
+
 #pragma GCC visibility push(hidden)
 
 

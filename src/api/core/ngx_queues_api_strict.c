@@ -15,7 +15,7 @@ ngx_queues_api_strict_malformed(ngx_queues_api_t *api, const char *reason)
 static void
 ngx_queues_api_strict_not_object(ngx_queues_api_input_t *in)
 {
-    if (in->field || in->parent) {
+    if (!ngx_queues_api_is_body(in)) {
         (void) ngx_queues_api_reject(in, "must be an object");
         return;
     }
@@ -48,7 +48,7 @@ ngx_queues_api_strict_unknown(ngx_queues_api_input_t *object, ngx_str_t *key,
         return;
     }
 
-    in.parent = (object->field || object->parent) ? object : NULL;
+    in.parent = ngx_queues_api_as_parent(object);
 
     if (ngx_queues_api_path(&in, &path) == NGX_OK) {
         ngx_queues_api_error(in.api, NGX_QUEUES_API_INVALID_ARGUMENT, &path,

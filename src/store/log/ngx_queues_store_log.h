@@ -171,7 +171,6 @@ typedef struct {
     ngx_uint_t                      nlanes;
     uint64_t                        queue;     /* short id, 0: by labels */
     int64_t                         next;      /* ms, -1: nothing is due */
-    uint64_t                        now;
 } ngx_queues_log_popped_t;
 
 

@@ -175,7 +175,6 @@ ngx_queues_store_log_pop_head(ngx_queues_redis_reply_t *reply,
         || reply->nelts < NGX_QUEUES_STORE_LOG_POP_HEAD
         || ngx_queues_store_string(&reply->elts[0], &id) != NGX_OK
         || ngx_queues_store_integer(&reply->elts[1], &log->next) != NGX_OK
-        || ngx_queues_store_unsigned(&reply->elts[2], &log->now) != NGX_OK
         || (id.len && ngx_queues_base_short_parse(&id, &log->queue) != NGX_OK))
     {
         return NGX_ERROR;
