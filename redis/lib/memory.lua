@@ -71,8 +71,8 @@ function Memory.require_memory(bytes, advice, by_copy)
     end
 
     if bytes > free then
-        Report.fail('FULL', format('The request needs %.0f bytes, but only %.0f '
-            .. 'more fit under the Redis maxmemory limit of %.0f bytes. %s',
-            bytes, free, limit, advice))
+        Report.fail('FULL', format('Redis is full. The request needs %.0f '
+            .. 'bytes, but only %.0f more fit under the Redis maxmemory limit '
+            .. 'of %.0f bytes. %s', bytes, free, limit, advice))
     end
 end

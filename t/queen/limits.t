@@ -165,7 +165,7 @@ subtest 'maxmemory' => sub {
     for my $megabytes (3 .. 30) {
         leave_free($megabytes * $MIB);
         $error = $queen->post('ack/batch', { acknowledgments => \@acks })->{body};
-        last if $error !~ /"The request needs/;
+        last if $error !~ /"Redis is full. The request needs/;
     }
 
     like($error, qr/after 1 items were applied.*maxmemory/, 'a later step can fail');

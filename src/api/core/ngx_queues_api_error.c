@@ -8,6 +8,8 @@ typedef struct {
 } ngx_queues_api_method_t;
 
 
+static ngx_queues_api_error_e ngx_queues_api_detailed_error(
+    ngx_queues_store_code_e code);
 static ngx_int_t ngx_queues_api_error_headers(ngx_queues_api_t *api,
     ngx_queues_api_error_e error);
 static ngx_int_t ngx_queues_api_allow(ngx_queues_api_t *api);
@@ -41,6 +43,8 @@ const ngx_queues_api_code_t  ngx_queues_api_codes[NGX_QUEUES_API_NERRORS] = {
     [NGX_QUEUES_API_UNSUPPORTED_MEDIA_TYPE] =
         { 415, ngx_string("unsupported_media_type") },
     [NGX_QUEUES_API_RATE_LIMITED] = { 429, ngx_string("rate_limited") },
+    [NGX_QUEUES_API_QUEUE_FULL] = { 429, ngx_string("queue_full") },
+    [NGX_QUEUES_API_PROJECT_LIMIT] = { 429, ngx_string("project_limit") },
     [NGX_QUEUES_API_INTERNAL] = { 500, ngx_string("internal") },
     [NGX_QUEUES_API_UNAVAILABLE] = { 503, ngx_string("unavailable") }
 };
@@ -111,9 +115,7 @@ ngx_queues_api_store_error(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
     if (result->detail.len) {
-        ngx_queues_api_error(api, result->code == NGX_QUEUES_STORE_LIMIT
-                                  ? NGX_QUEUES_API_INVALID_ARGUMENT
-                                  : NGX_QUEUES_API_UNAVAILABLE,
+        ngx_queues_api_error(api, ngx_queues_api_detailed_error(result->code),
                              NULL, "%V", &result->detail);
         return;
     }
@@ -163,12 +165,34 @@ ngx_queues_api_store_error(ngx_queues_api_t *api,
                       "Redis request failed: %s", result->reason);
 
         ngx_queues_api_error(api, NGX_QUEUES_API_UNAVAILABLE, NULL,
-                             "Redis is unavailable. Retry the request.");
+                             "Redis is %s. Retry the request.",
+                             result->full ? "full: it has reached maxmemory"
+                                          : "unavailable");
         return;
 
     default: /* what their callers have to answer */
         ngx_queues_api_error(api, NGX_QUEUES_API_INTERNAL, NULL,
                              "Internal error: unexpected result from Redis.");
+    }
+}
+
+
+static ngx_queues_api_error_e
+ngx_queues_api_detailed_error(ngx_queues_store_code_e code)
+{
+    switch (code) {
+
+    case NGX_QUEUES_STORE_LIMIT:
+        return NGX_QUEUES_API_INVALID_ARGUMENT;
+
+    case NGX_QUEUES_STORE_QUEUE_FULL:
+        return NGX_QUEUES_API_QUEUE_FULL;
+
+    case NGX_QUEUES_STORE_PROJECT_LIMIT:
+        return NGX_QUEUES_API_PROJECT_LIMIT;
+
+    default:
+        return NGX_QUEUES_API_UNAVAILABLE;
     }
 }
 
@@ -231,6 +255,8 @@ ngx_queues_api_error_headers(ngx_queues_api_t *api,
         return ngx_queues_api_allow(api);
 
     case NGX_QUEUES_API_RATE_LIMITED:
+    case NGX_QUEUES_API_QUEUE_FULL:
+    case NGX_QUEUES_API_PROJECT_LIMIT:
     case NGX_QUEUES_API_UNAVAILABLE:
         return ngx_queues_api_retry_after(r, ngx_max(api->retry_after, 1));
 

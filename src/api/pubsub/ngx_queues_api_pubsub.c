@@ -64,6 +64,7 @@ static const ngx_queues_api_code_t
     [NGX_QUEUES_API_UNSUPPORTED_MEDIA_TYPE] =
         { 400, ngx_string("INVALID_ARGUMENT") },
     [NGX_QUEUES_API_RATE_LIMITED] = { 429, ngx_string("RESOURCE_EXHAUSTED") },
+    [NGX_QUEUES_API_PROJECT_LIMIT] = { 429, ngx_string("RESOURCE_EXHAUSTED") },
     [NGX_QUEUES_API_INTERNAL] = { 500, ngx_string("INTERNAL") },
     [NGX_QUEUES_API_UNAVAILABLE] = { 503, ngx_string("UNAVAILABLE") },
     [NGX_QUEUES_API_FAILED_PRECONDITION] =

@@ -215,8 +215,11 @@ ngx_queues_api_queen_step_error(ngx_queues_api_t *api,
 
     cause = result->detail;
 
-    if (cause.len == 0) {
-        ngx_str_set(&cause, "Redis is unavailable or full.");
+    if (cause.len == 0 && result->full) {
+        ngx_str_set(&cause, "Redis is full: it has reached maxmemory.");
+
+    } else if (cause.len == 0) {
+        ngx_str_set(&cause, "Redis is unavailable.");
     }
 
     ngx_log_error(NGX_LOG_ERR, api->op->request->connection->log, 0,

@@ -35,6 +35,8 @@ const ngx_queues_api_code_t  ngx_queues_sqs_codes[NGX_QUEUES_SQS_NERRORS] = {
     ngx_queues_sqs_code(API_METHOD_NOT_ALLOWED, 405, "InvalidAction"),
     ngx_queues_sqs_code(API_QUEUE_EXISTS, 400, "QueueAlreadyExists"),
     ngx_queues_sqs_code(API_RATE_LIMITED, 403, "RequestThrottled"),
+    ngx_queues_sqs_code(API_QUEUE_FULL, 403, "RequestThrottled"),
+    ngx_queues_sqs_code(API_PROJECT_LIMIT, 403, "RequestThrottled"),
     ngx_queues_sqs_code(API_INTERNAL, 500, "InternalFailure"),
     ngx_queues_sqs_code(API_UNAVAILABLE, 503, "ServiceUnavailable"),
 

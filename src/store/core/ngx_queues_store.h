@@ -28,6 +28,8 @@ typedef enum {
     NGX_QUEUES_STORE_IN_USE,
     NGX_QUEUES_STORE_TOO_BIG,
     NGX_QUEUES_STORE_LIMIT,              /* detail names the limit */
+    NGX_QUEUES_STORE_QUEUE_FULL,         /* detail explains these two */
+    NGX_QUEUES_STORE_PROJECT_LIMIT,
 
     NGX_QUEUES_STORE_IS_FIFO,            /* send, without groups */
     NGX_QUEUES_STORE_NOT_FIFO,           /* send with groups, update */
@@ -96,6 +98,8 @@ struct ngx_queues_store_result_s {
                                                  answer in time */
     ngx_uint_t                    full;       /* unavailable: Redis is out of
                                                  memory */
+    ngx_uint_t                    reserve;    /* unavailable: what is left of
+                                                 it is for other senders */
     void                         *reply;      /* the function's own struct */
 
     ngx_queues_store_place_t      place;      /* the queue of the call */

@@ -37,6 +37,7 @@ ngx_queues_store_create_get_done(void *data, ngx_queues_store_result_t *result)
     if (result->code != NGX_QUEUES_STORE_EXISTS) {
         result->code = NGX_QUEUES_STORE_UNAVAILABLE;
         result->reason = ngx_queues_redis_result_text(NGX_QUEUES_REDIS_OOM);
+        result->full = 1;
     }
 
     create->done(create->data, result);

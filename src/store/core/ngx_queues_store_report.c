@@ -13,6 +13,8 @@ typedef struct {
     ngx_queues_store_code_e   code;
     const char               *reason;
     time_t                    logged;
+    unsigned                  full:1;
+    unsigned                  reserve:1;
 } ngx_queues_store_failure_t;
 
 
@@ -23,13 +25,20 @@ static void ngx_queues_store_notices_log(ngx_str_t *root, ngx_str_t *text);
 
 static ngx_queues_store_failure_t  ngx_queues_store_failures[] = {
     { ngx_string("VERSION "), NGX_QUEUES_STORE_UNAVAILABLE,
-      "unknown format version", 0 },
+      .reason = "unknown format version" },
     { ngx_string("DAMAGED "), NGX_QUEUES_STORE_UNAVAILABLE,
-      "damaged data", 0 },
+      .reason = "damaged data" },
     { ngx_string("FULL "), NGX_QUEUES_STORE_UNAVAILABLE,
-      "Redis is out of memory", 0 },
-    { ngx_string("LIMIT "), NGX_QUEUES_STORE_LIMIT, "limit exceeded", 0 },
-    { ngx_null_string, NGX_QUEUES_STORE_OK, NULL, 0 }
+      .reason = "Redis is out of memory", .full = 1 },
+    { ngx_string("RESERVE "), NGX_QUEUES_STORE_UNAVAILABLE,
+      .reason = "Redis is nearly out of memory", .reserve = 1 },
+    { ngx_string("QUEUEFULL "), NGX_QUEUES_STORE_QUEUE_FULL,
+      .reason = "the queue is full" },
+    { ngx_string("PROJECTLIMIT "), NGX_QUEUES_STORE_PROJECT_LIMIT,
+      .reason = "the project has reached its limit" },
+    { ngx_string("LIMIT "), NGX_QUEUES_STORE_LIMIT,
+      .reason = "limit exceeded" },
+    { .reason = NULL }
 };
 
 
@@ -63,6 +72,8 @@ ngx_queues_store_failure(ngx_str_t *root, ngx_str_t *text,
 
     result->code = failure->code;
     result->reason = failure->reason;
+    result->full = failure->full;
+    result->reserve = failure->reserve;
     result->detail.data = start;
     result->detail.len = (suffix ? suffix : last) - start;
 
