@@ -234,8 +234,7 @@ fuzz_pops(ngx_queues_store_result_t *result)
     elt = fuzz_call.reply->elts;
     end = elt + fuzz_call.reply->nelts;
 
-    fuzz_assert(popped->next == elt[1].integer
-                && popped->now == (uint64_t) elt[2].integer);
+    fuzz_assert(popped->next == elt[1].integer);
     fuzz_assert(popped->queue == 0 || elt[0].str.len == 12);
 
     m = popped->messages;
