@@ -154,7 +154,8 @@ local function claim_all(root, subscription, args, tokens, out, queue, state)
             queue, state = read_standard(root, subscription.q)
         end
 
-        if queue and not queue.sub then     -- Pub/Sub needs Hooks.receive_sub()
+        -- Only Delivery.claim() handles Pub/Sub and the rate limit.
+        if queue and not queue.sub and not subscription.rl then
             served = claim_new(subscription, queue, state, tokens, now, out)
         end
     end

@@ -5,7 +5,7 @@ local FifoDue, Context = require('fifo.due'), require('lib.context')
 local Lib, Project = require('lib.lib'), require('lib.project')
 local Clock, Report = require('lib.clock'), require('lib.report')
 local FirstAttempt, Push = require('push.first_attempt'), require('push.push')
-local Restricted = require('push.restricted')
+local Policy, Restricted = require('push.policy'), require('push.restricted')
 local Subscription, Ack = require('push.subscription'), require('queue.ack')
 local Count, Dead = require('queue.count'), require('queue.dead')
 local Hooks, Keys = require('queue.hooks'), require('queue.keys')
@@ -24,7 +24,7 @@ local AGAIN = 1000          -- ms until a failed one of a queue without visibili
                             -- timeout is visible
 
 -- Codes in the reply of push_claim.
-local LOST, CHANGED, FULL = 1, 2, 3
+local LOST, CHANGED, FULL, LIMITED = 1, 2, 3, 5
 Delivery.NONE = 4
 
 -- Positions in the arguments of push_claim, push_settle and push_done.
@@ -44,20 +44,31 @@ end
 
 
 -- What a claim or the end of a delivery needs of a subscription, or nothing.
+-- rp and rl are nil unless it has a retry policy or a rate limit.
 function Delivery.read(root, k)
-    local q, o, fn, ver, st, to, bs, mc, fl, ls, nd, ne, nm, x, version = unpack(
-        call('HMGET', Keys.subscription(root, k), 'q', 'o', 'fn', 'ver', 'st',
-             'to', 'bs', 'mc', 'fl', 'ls', 'nd', 'ne', 'nm', 'x', 'v'))
+    local q, o, fn, ver, st, to, bs, mc, fl, ls, nd, ne, nm, x, version, rp, rl =
+        unpack(call('HMGET', Keys.subscription(root, k), 'q', 'o', 'fn', 'ver',
+                    'st', 'to', 'bs', 'mc', 'fl', 'ls', 'nd', 'ne', 'nm', 'x',
+                    'v', 'rp', 'rl'))
 
     if version ~= Lib.SCHEMA then
         Report.check_version(version, 'subscription', 'qsb_' .. k)
     end
 
-    if q then
-        return { root = root, k = k, q = q, o = o, fn = fn, ver = ver, st = st,
-                 to = to, bs = bs, mc = mc, fl = fl, ls = ls, nd = nd, ne = ne,
-                 nm = nm, x = x }
+    if not q then
+        return
     end
+
+    local s = { root = root, k = k, q = q, o = o, fn = fn, ver = ver, st = st,
+                to = to, bs = bs, mc = mc, fl = fl, ls = ls, nd = nd, ne = ne,
+                nm = nm, x = x }
+
+    -- Set apart, because a larger table would slow down every delivery.
+    if rp or rl then
+        s.rp, s.rl = rp ~= '' and rp or nil, rl ~= '' and rl or nil
+    end
+
+    return s
 end
 
 
@@ -110,6 +121,13 @@ function Delivery.claim(root, s, args, token, now, out, new_only)
         return out
     end
 
+    local wait = s.rl and Policy.rate_wait(root, s, now) or 0
+
+    if wait > 0 then
+        out[n + 1], out[n + 3] = LIMITED, wait
+        return out
+    end
+
     local text, h = Records.read_state(root, s.q, Receive.read_receive)
 
     if not text and Hooks.restore_sub(root, s.q) then
@@ -144,6 +162,10 @@ function Delivery.claim(root, s, args, token, now, out, new_only)
 
     if got[Reply.MESSAGES] then
         call('ZADD', key, Delivery.given_up(s, now), token)
+
+        if s.rl then
+            Policy.count_request(root, s)
+        end
     end
 
     out[n + 1], out[n + 3] = 0, p.vt
@@ -164,9 +186,10 @@ end
 -- 0    the queue's visibility timeout (seconds), and what receive answers: where
 --      there are no messages, the queue's next change publishes a hint
 -- 1    the worker is not the owner, or the subscription is paused or deleted
--- 2    settings have changed, and these are they: 13 elements, as of push_sync
+-- 2    settings have changed, and these are they: 14 elements, as of push_sync
 -- 3    as many deliveries are open as may be: in how many ms the first one counts
 --      as given up; or 1 if the search for a new message is incomplete
+-- 5    the rate limit is reached: in how many ms it allows a request
 -- Messages are hidden for the queue's visibility timeout, at least for 30 s more
 -- than the delivery may take.
 -- Cost: as of receive.

@@ -230,9 +230,9 @@ function Push.push_note(key, args)
 end
 
 
--- What the owner of a subscription needs, 13 elements appended.
--- Elements: K Q fn ver url to bs mc sec w x (empty except for Pub/Sub) hd, and
--- the name of the queue or Pub/Sub subscription.
+-- What the owner of a subscription needs, 14 elements appended.
+-- Elements: K Q fn ver url to bs mc sec w x (empty except for Pub/Sub) hd, the
+-- name of the queue or Pub/Sub subscription, and rp.
 function Push.job(out, root, s)
     local n = #out
 
@@ -243,6 +243,7 @@ function Push.job(out, root, s)
     out[n + 12] = s.hd
     out[n + 13] = s.x and match(match(s.x, '^[^\n]*'), '[^/]*$')
                   or Subscription.subscribed_queue(root, s).name or ''
+    out[n + 14] = s.rp
 
     return out
 end

@@ -5,7 +5,7 @@ local Subscription = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Page, Project = require('lib.page'), require('lib.project')
 local Report, Health = require('lib.report'), require('push.health')
-local Restricted = require('push.restricted')
+local Policy, Restricted = require('push.policy'), require('push.restricted')
 local PushRepair = require('push.subscription_repair')
 local Hooks, Keys = require('queue.hooks'), require('queue.keys')
 local Queue, Records = require('queue.queue'), require('queue.records')
@@ -26,7 +26,10 @@ local PREVIOUS = 86400      -- s for which the secret before is still in use
 
 local FIELDS = { 'id', 'q', 'url', 'to', 'bs', 'mc', 'st', 'ct', 'ut', 'fl', 'ls',
                  'le', 'nd', 'ne', 'nm', 'sec', 'ver', 'o', 'fn', 'w', 'x', 'v',
-                 'hd', 'dc', 'us' }
+                 'hd', 'dc', 'us', 'rp', 'rl', 'rt', 'na' }
+
+-- Settings that may be absent or empty: headers, retry policy and rate limit.
+local OPTIONAL = { hd = true, rp = true, rl = true }
 
 
 -- A subscription, or nothing.
@@ -36,7 +39,7 @@ function Subscription.read_subscription(root, k)
     Report.check_version(s.v, 'subscription', 'qsb_' .. k)
 
     if s.id then
-        s.k, s.hd = k, s.hd or ''
+        s.k, s.hd, s.rp, s.rl = k, s.hd or '', s.rp or '', s.rl or ''
 
         return s
     end
@@ -87,10 +90,10 @@ local function health_of(root, s)
 end
 
 
--- Appends the 23 elements that tell of a subscription.
+-- Appends the 27 elements that tell of a subscription.
 -- Elements: K id Q queue-id queue-name url to bs mc st ct ut, the six of
--- health_of(), then nd ne nm hd, and 1 if it has an owner.  Absent values are 0
--- or empty.
+-- health_of(), then nd ne nm hd, 1 if it has an owner, rp, rl, the time of the
+-- next attempt and a warning.  Absent values are 0 or empty.
 local function tell(out, root, s)
     local queue = Subscription.subscribed_queue(root, s)
     local health, succeeded, at, class, status, message = health_of(root, s)
@@ -99,7 +102,8 @@ local function tell(out, root, s)
                       s.url, tonumber(s.to), tonumber(s.bs), tonumber(s.mc),
                       s.st, tonumber(s.ct), tonumber(s.ut), health, succeeded,
                       at, class, status, message, tonumber(s.nd), tonumber(s.ne),
-                      tonumber(s.nm), s.hd, s.o ~= '' and 1 or 0)
+                      tonumber(s.nm), s.hd, s.o ~= '' and 1 or 0, s.rp, s.rl,
+                      Policy.next_attempt(s), Policy.retention_warning(root, s))
 end
 
 
@@ -146,6 +150,16 @@ local function whole_number(text)
 end
 
 
+local function is_valid_setting(field, value)
+    if field == 'to' or field == 'bs' or field == 'mc' then
+        return whole_number(value)
+    end
+
+    return field == 'url' or field == 'hd'
+           or OPTIONAL[field] and Policy.is_valid(field, value)
+end
+
+
 -- What a call was answered that had this key: its reply; or an error where
 -- the call was another one.
 local function answered(root, key, hash)
@@ -163,23 +177,30 @@ local function answered(root, key, hash)
     end
 
     -- Legacy nodes replay the same record, so it has only their 21 elements.
-    return Lib.append(out, '', 0)
+    return Lib.append(out, '', 0, '', '', 0, '')
 end
 
 
 -- subscription_create: makes the subscription of a queue.
 -- paused: a active, p paused.  secret is encrypted.  idempotency is absent, or
 -- a key and the request's hash; a repeat within 24 hours gets the first reply,
--- with replayed 1.  headers is absent, or "hd" and the encrypted headers.
+-- with replayed 1.  target is pairs of a field (hd rp rl) and its value.
 -- active counts the project's active subscriptions.  Errors: NOQUEUE, SUBEXISTS
 -- (the queue has one), IDTAKEN (K is in use), CONFLICT.
 -- Cost: O(log subscriptions).
 function Subscription.subscription_create(root, args)
-    local headers
+    local options = {}
 
-    if args[#args - 1] == 'hd' then
-        headers = table.remove(args)
-        table.remove(args)
+    while OPTIONAL[args[#args - 1]] do
+        local value, field = table.remove(args), table.remove(args)
+
+        if not is_valid_setting(field, value) then
+            return Report.wrong('subscription_create')
+        end
+
+        if value ~= '' then
+            Lib.append(options, field, value)
+        end
     end
 
     local ref, k, id, url, to, bs, mc, st, sealed, key, hash = unpack(args, 1, 11)
@@ -219,17 +240,13 @@ function Subscription.subscription_create(root, args)
          'url', url, 'to', to, 'bs', bs, 'mc', mc, 'st', st,
          'sec', '0 ' .. sealed, 'ct', now, 'ut', now, 'ver', '1', 'o', '',
          'fn', '0', 'w', '0', 'fl', '0', 'ls', '0', 'le', '', 'nd', '0', 'ne',
-         '0', 'nm', '0')
+         '0', 'nm', '0', unpack(options))
     call('HSET', Keys.subscriptions(root), p.q, k)
     call('ZADD', Subscription.creations(root), '0', id .. k)
 
     if st == 'a' then
         call('SADD', Subscription.active(root), k)
         call('SADD', Subscription.free(root), k)
-    end
-
-    if headers then
-        call('HSET', Keys.subscription(root, k), 'hd', headers)
     end
 
     local created = Subscription.read_subscription(root, k)
@@ -316,7 +333,8 @@ Subscription.change_subscription = change
 
 -- subscription_update: changes settings, also where memory is full: deliveries
 -- make room there.  Where all is as it was, that is no change.
--- target is pairs of a field (url hd to bs mc) and its value.  Errors: NOSUB.
+-- target is pairs of a field (url hd rp rl to bs mc) and its value.
+-- Errors: NOSUB.
 -- Cost: O(fields).
 function Subscription.subscription_update(root, args)
     local s = find_subscription(root, args[1])
@@ -334,10 +352,7 @@ function Subscription.subscription_update(root, args)
     for i = 2, #args, 2 do
         local field, value = args[i], args[i + 1]
 
-        if field ~= 'url' and field ~= 'hd'
-            and not ((field == 'to' or field == 'bs' or field == 'mc')
-                     and whole_number(value))
-        then
+        if not is_valid_setting(field, value) then
             return Report.wrong('subscription_update')
         end
 

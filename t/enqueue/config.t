@@ -25,9 +25,22 @@ sub check {
 my ($valid, $output) = check('queues_queue o/p/q fifo content_deduplication=on
     visibility_timeout=12h receive_wait=20s retention=14d delay=0
     max_message_size=1m dead_letter=dead.fifo max_receives=1000 push=app
-    push_timeout=1m batch_size=1 max_concurrency=100;', '');
+    push_timeout=1m batch_size=1 max_concurrency=100 push_rate=1000000/7d
+    retry=1s,2,3,4,5,6,7,8,9,10,11,12,13,14,15,16,17,18,24h,1m;', '');
 
 ok($valid, 'all parameters at their limits') or diag $output;
+
+for (['retry=1h,2h retention=3h', 10800], ['retry=1h,2h retention=10801'],
+     ['retry=1m,1d max_receives=6 dead_letter=dead', 345660],
+     ['retry=1m,1d max_receives=5 dead_letter=dead'],
+     ['retry=1s,1d retention=1m max_receives=2 dead_letter=dead'])
+{
+    my ($parameters, $seconds) = @$_;
+
+    ($valid, $output) = check("queues_queue o/p/q push=app $parameters;", '');
+    is_deeply([!!$valid, $output =~ /retries of queue "o.p.q" take (\d+) /],
+              [1, $seconds // ()], "retention warning: $parameters");
+}
 
 for my $api ('queues_enqueue o/p/q;', 'queues_api;') {
     my $proxy = 'proxy_pass http://127.0.0.1:1;';
@@ -63,6 +76,19 @@ queues_queue o/x/q max_receives=3 dead_letter=dead;      same project and kind
 queues_queue o/p/q max_receives=3 dead_letter=dead.fifo; same project and kind
 queues_queue o/p/other push=app;                         matches this queue
 queues_queue o/p/q max_concurrency=2;                    need "push="
+queues_queue o/p/q retry=1s;                             need "push="
+queues_queue o/p/q push_rate=off;                        need "push="
+queues_queue o/p/q push=app retry=1s retry=2s;           once each
+queues_queue o/p/q push=app retry=0;                     delays of 1s to 24h
+queues_queue o/p/q push=app retry=1s,,2s;                delays of 1s to 24h
+queues_queue o/p/q push=app retry=1s,25h;                delays of 1s to 24h
+queues_queue o/p/q push=app retry=1500ms;                delays of 1s to 24h
+queues_queue o/p/q push=app retry=1,1,1,1,1,1,1,1,1,1,1,1,1,1,1,1,1,1,1,1,1; 1 to 20 delays
+queues_queue o/p/q push=app push_rate=100;               requests per period
+queues_queue o/p/q push=app push_rate=0/s;               requests per period
+queues_queue o/p/q push=app push_rate=/s;                requests per period
+queues_queue o/p/q push=app push_rate=1/x;               requests per period
+queues_queue o/p/q push=app push_rate=1/8d;              requests per period
 queues_queue o/p/q push=app batch_size=2;                one message per request
 queues_enqueue o/p/$arg_queue;                           ORGANIZATION/PROJECT/QUEUE
 queues_enqueue o/p/q headers=A;                          allowed: header=

@@ -59,7 +59,7 @@ fuzz_subscriptions(ngx_queues_store_subscription_t *s, ngx_uint_t n,
     ngx_uint_t                 i;
     ngx_queues_redis_reply_t  *elt;
 
-    fuzz_assert(fuzz_call.reply->nelts == from + 23 * n);
+    fuzz_assert(fuzz_call.reply->nelts == from + 27 * n);
 
     elt = fuzz_call.reply->elts + from;
 
@@ -90,7 +90,7 @@ fuzz_subscriptions(ngx_queues_store_subscription_t *s, ngx_uint_t n,
                     && s->failures == elt[19].integer
                     && s->messages == elt[20].integer);
 
-        elt += 23;
+        elt += 27;
     }
 }
 
@@ -101,7 +101,7 @@ fuzz_jobs(ngx_queues_store_job_t *job, ngx_uint_t n, ngx_uint_t from)
     ngx_uint_t                 i;
     ngx_queues_redis_reply_t  *elt;
 
-    fuzz_assert(fuzz_call.reply->nelts == from + 13 * n);
+    fuzz_assert(fuzz_call.reply->nelts == from + 14 * n);
 
     elt = fuzz_call.reply->elts + from;
 
@@ -122,7 +122,7 @@ fuzz_jobs(ngx_queues_store_job_t *job, ngx_uint_t n, ngx_uint_t from)
                     && fuzz_same(&job->secrets, &elt[8].str)
                     && job->concurrency_limit == fuzz_unsigned(&elt[9]));
 
-        elt += 13;
+        elt += 14;
     }
 }
 
@@ -240,6 +240,7 @@ fuzz_claim(ngx_queues_store_claimed_t *claimed, ngx_uint_t from)
         break;
 
     case 3:
+    case 5:
         fuzz_assert(claimed->received.next == elt[2].integer);
         break;
 
@@ -460,7 +461,7 @@ fuzz_subscription(u_char *operation)
 {
     ngx_queues_store_once_t                once;
     ngx_queues_store_target_t              target = {
-        fuzz_ref, fuzz_ref, INT64_MAX, INT64_MAX, INT64_MAX
+        fuzz_ref, fuzz_ref, INT64_MAX, INT64_MAX, INT64_MAX, fuzz_ref, fuzz_ref
     };
     ngx_queues_store_subscribe_t           create = {
         .queue_ref = fuzz_ref, .id = fuzz_id, .uuid = fuzz_ref,

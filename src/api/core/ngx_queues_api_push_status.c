@@ -84,5 +84,9 @@ ngx_queues_api_status_write(ngx_queues_json_t *out, const char *name,
         ngx_queues_json_null(out, "lastSuccessAt");
     }
 
+    if (subscription->next_attempt) {
+        ngx_queues_json_time(out, "nextAttemptAt", subscription->next_attempt);
+    }
+
     ngx_queues_json_end_object(out);
 }

@@ -313,7 +313,9 @@ ngx_queues_api_declared_subscribe(ngx_queues_api_declared_t *declared)
         .target.batch = ngx_queues_api_or_default(
             declared->target.batch, NGX_QUEUES_STORE_BATCH_MAX),
         .target.concurrency = ngx_queues_api_or_default(
-            declared->target.concurrency, NGX_QUEUES_API_CONCURRENCY)
+            declared->target.concurrency, NGX_QUEUES_API_CONCURRENCY),
+        .target.retry = declared->target.retry,
+        .target.rate = declared->target.rate
     };
 
     if (ngx_queues_store_new_id(id, uuid) != NGX_OK

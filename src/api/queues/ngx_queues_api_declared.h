@@ -56,6 +56,16 @@ ngx_uint_t ngx_queues_api_parameter(ngx_str_t *arg, const char *name,
 ngx_int_t ngx_queues_api_parameter_error(ngx_conf_t *cf, ngx_str_t *arg,
     const char *rule);
 
+/* Convert the value of "retry=" or "push_rate=" to its stored form. */
+ngx_int_t ngx_queues_api_declare_retry(ngx_conf_t *cf, ngx_str_t *arg,
+    ngx_str_t value, ngx_str_t *stored);
+ngx_int_t ngx_queues_api_declare_rate(ngx_conf_t *cf, ngx_str_t *arg,
+    ngx_str_t value, ngx_str_t *stored);
+
+/* Warns if messages expire before their last retry. */
+void ngx_queues_api_declared_check_retry(ngx_conf_t *cf,
+    ngx_queues_api_declared_t *declared);
+
 char *ngx_queues_api_declare(ngx_conf_t *cf, ngx_command_t *cmd, void *conf);
 ngx_int_t ngx_queues_api_declared_check(ngx_conf_t *cf,
     ngx_queues_conf_main_t *qmcf);

@@ -140,7 +140,7 @@ ngx_queues_api_declare_number(ngx_conf_t *cf,
                    "allowed, once each: fifo, content_deduplication=on|off, "
                    NGX_QUEUES_SETTINGS(ngx_queues_api_declared_name)
                    "dead_letter=, max_receives=, push=, push_timeout=, "
-                   "batch_size=, max_concurrency=");
+                   "batch_size=, max_concurrency=, retry=, push_rate=");
     }
 
     if (ngx_strcmp(number->unit, "seconds") == 0) {
@@ -166,13 +166,59 @@ ngx_queues_api_declare_number(ngx_conf_t *cf,
 }
 
 
+static ngx_int_t
+ngx_queues_api_declare_parameter(ngx_conf_t *cf,
+    ngx_queues_api_declared_t *declared, ngx_str_t *arg)
+{
+    ngx_str_t                   value;
+    ngx_queues_store_target_t  *target;
+
+    target = &declared->target;
+
+    if (ngx_strcmp(arg->data, "fifo") == 0) {
+        declared->fifo = 1;
+
+    } else if (ngx_strcmp(arg->data, "content_deduplication=on") == 0) {
+        declared->settings.by_content = 1;
+
+    } else if (ngx_strcmp(arg->data, "content_deduplication=off") == 0) {
+        declared->settings.by_content = 0;
+
+    } else if (ngx_queues_api_parameter(arg, "dead_letter", &value)
+               && declared->dead_letter_name.len == 0)
+    {
+        declared->dead_letter_name = value;
+
+    } else if (ngx_queues_api_parameter(arg, "push", &value)
+               && declared->push.len == 0)
+    {
+        declared->push = value;
+
+    } else if (ngx_queues_api_parameter(arg, "retry", &value)
+               && target->retry.data == NULL)
+    {
+        return ngx_queues_api_declare_retry(cf, arg, value, &target->retry);
+
+    } else if (ngx_queues_api_parameter(arg, "push_rate", &value)
+               && target->rate.data == NULL)
+    {
+        return ngx_queues_api_declare_rate(cf, arg, value, &target->rate);
+
+    } else {
+        return ngx_queues_api_declare_number(cf, declared, arg);
+    }
+
+    return NGX_OK;
+}
+
+
 char *
 ngx_queues_api_declare(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 {
     ngx_queues_conf_main_t *qmcf = conf;
 
     int64_t                         delay, retention;
-    ngx_str_t                      *args, value;
+    ngx_str_t                      *args;
     ngx_uint_t                      i;
     ngx_queues_api_declared_t      *declared;
     const ngx_queues_api_number_t  *number;
@@ -201,32 +247,13 @@ ngx_queues_api_declare(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
     declared->fifo = (ngx_strstr(args[1].data, ".fifo") != NULL);
 
     for (i = 2; i < cf->args->nelts; i++) {
-
-        if (ngx_strcmp(args[i].data, "fifo") == 0) {
-            declared->fifo = 1;
-
-        } else if (ngx_strcmp(args[i].data, "content_deduplication=on") == 0) {
-            declared->settings.by_content = 1;
-
-        } else if (ngx_strcmp(args[i].data, "content_deduplication=off") == 0) {
-            declared->settings.by_content = 0;
-
-        } else if (ngx_queues_api_parameter(&args[i], "dead_letter", &value)
-                   && declared->dead_letter_name.len == 0)
-        {
-            declared->dead_letter_name = value;
-
-        } else if (ngx_queues_api_parameter(&args[i], "push", &value)
-                   && declared->push.len == 0)
-        {
-            declared->push = value;
-
-        } else if (ngx_queues_api_declare_number(cf, declared, &args[i])
-                   != NGX_OK)
+        if (ngx_queues_api_declare_parameter(cf, declared, &args[i]) != NGX_OK)
         {
             return NGX_CONF_ERROR;
         }
     }
+
+    ngx_queues_api_declared_check_retry(cf, declared);
 
     delay = declared->settings.delay;
     retention = declared->settings.retention;
@@ -314,10 +341,11 @@ ngx_queues_api_declared_link(ngx_queues_api_declared_t *declared)
 
     if (declared->push.len == 0) {
         return target->timeout < 0 && target->batch < 0
-               && target->concurrency < 0
+               && target->concurrency < 0 && target->retry.data == NULL
+               && target->rate.data == NULL
                ? NULL
-               : "\"push_timeout=\", \"batch_size=\" and \"max_concurrency=\" "
-                 "need \"push=\"";
+               : "\"push_timeout=\", \"batch_size=\", \"max_concurrency=\", "
+                 "\"retry=\" and \"push_rate=\" need \"push=\"";
     }
 
     location = ngx_queues_conf_push_target(&declared->qmcf->push,

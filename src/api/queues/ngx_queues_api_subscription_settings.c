@@ -176,7 +176,11 @@ static const ngx_queues_api_field_t  ngx_queues_api_target_fields[] = {
     ngx_queues_api_target_field("batchSize", integer, stored.batch,           \
                                 .min = 1, .max = NGX_QUEUES_STORE_BATCH_MAX), \
     ngx_queues_api_target_field("maxConcurrency", integer, stored.concurrency,\
-                                .min = 1, .max = NGX_QUEUES_API_CONCURRENCY_MAX)
+                             .min = 1, .max = NGX_QUEUES_API_CONCURRENCY_MAX),\
+    ngx_queues_api_target_field("retryPolicy", retry_policy, stored.retry,    \
+                                .flags = NGX_QUEUES_API_ALWAYS),              \
+    ngx_queues_api_target_field("rateLimit", rate_limit, stored.rate,         \
+                                .flags = NGX_QUEUES_API_ALWAYS)
 
 static const ngx_queues_api_field_t  ngx_queues_api_subscribe_fields[] = {
     { ngx_string("queueId"), ngx_queues_api_read_subscribed,
@@ -389,8 +393,13 @@ ngx_queues_api_subscription_write(ngx_queues_json_t *out,
     ngx_queues_api_target_write(out, &s->target);
     ngx_queues_json_int(out, "batchSize", s->target.batch);
     ngx_queues_json_int(out, "maxConcurrency", s->target.concurrency);
+    ngx_queues_api_policies_write(out, &s->target);
     ngx_queues_json_cstring(out, "state", s->paused ? "paused" : "active");
     ngx_queues_api_status_write(out, "status", s);
     ngx_queues_json_time(out, "createdAt", s->created);
     ngx_queues_json_time(out, "updatedAt", s->updated);
+
+    if (s->warning.len) {
+        ngx_queues_json_string(out, "warning", &s->warning);
+    }
 }

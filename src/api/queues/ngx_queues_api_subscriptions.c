@@ -58,9 +58,9 @@ ngx_queues_api_subscribe_done(void *data, ngx_queues_store_result_t *result)
 
         if (result->code == NGX_QUEUES_STORE_OK) {
 
-            /* a replayed result lacks the header names */
+            /* a replayed result lacks the optional settings */
 
-            reply->subscription.target.headers = subscribe->args.target.headers;
+            reply->subscription.target = subscribe->args.target;
 
             ngx_queues_api_secret_answer(api, NGX_HTTP_CREATED,
                                    &reply->subscription,

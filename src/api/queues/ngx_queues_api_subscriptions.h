@@ -69,6 +69,19 @@ ngx_int_t ngx_queues_api_subscription_change(ngx_queues_api_t *api,
 /* The field type of "target.headers": an ngx_str_t of header lines. */
 ngx_int_t ngx_queues_api_read_headers(ngx_queues_api_input_t *in, void *member);
 
+/*
+ * The field types of "retryPolicy" and "rateLimit", with NGX_QUEUES_API_ALWAYS:
+ * an ngx_str_t of the stored form.  It is empty for null.
+ */
+ngx_int_t ngx_queues_api_read_retry_policy(ngx_queues_api_input_t *in,
+    void *member);
+ngx_int_t ngx_queues_api_read_rate_limit(ngx_queues_api_input_t *in,
+    void *member);
+
+/* Writes each of these two, if the subscription has it. */
+void ngx_queues_api_policies_write(ngx_queues_json_t *out,
+    ngx_queues_store_target_t *target);
+
 /* Checks that the queue may use the location, if the target names one. */
 ngx_int_t ngx_queues_api_target_allowed(ngx_queues_api_t *api,
     ngx_queues_api_target_t *target, ngx_str_t *queue);

@@ -298,6 +298,17 @@ ngx_queues_push_job_result(ngx_queues_push_job_t *job,
     case NGX_QUEUES_STORE_CLAIM_CHANGED:
         ngx_queues_push_job_change(job, claimed->job);
 
+        /* the timer may wait for a rate limit that no longer applies */
+
+        if (again || (job->timer.timer_set && !job->broken)) {
+            ngx_queues_push_job_wake(job);
+        }
+
+        break;
+
+    case NGX_QUEUES_STORE_CLAIM_LIMITED:
+        ngx_queues_push_job_idle(job, ngx_max(claimed->received.next, 1));
+
         if (again) {
             ngx_queues_push_job_wake(job);
         }

@@ -98,6 +98,13 @@ ngx_queues_push_config_target(ngx_queues_push_config_t *config, ngx_str_t *root,
                              "\"queues_secret_file\".";
     }
 
+    if (ngx_queues_store_retry_parse(&owned->target.retry, &config->retry)
+        != NGX_OK)
+    {
+        config->obstacle = "This version cannot read the stored retry policy. "
+                           "Set \"retryPolicy\" again.";
+    }
+
     if (config->obstacle) {
         config->ready = 0;
         return;

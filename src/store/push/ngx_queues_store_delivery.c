@@ -237,6 +237,7 @@ ngx_queues_store_claimed_parse(ngx_queues_store_call_t *call,
                 && decoder.pos == decoder.end) ? NGX_OK : NGX_ERROR;
 
     case NGX_QUEUES_STORE_CLAIM_FULL:
+    case NGX_QUEUES_STORE_CLAIM_LIMITED:
         return (n == 3)
                ? ngx_queues_store_integer(&elts[2], &claimed->received.next)
                : NGX_ERROR;

@@ -8,6 +8,7 @@
 #define _NGX_QUEUES_STORE_PUSH_H_INCLUDED_
 
 
+#include "ngx_queues_store_policy.h"
 #include "../queue/ngx_queues_store_message.h"
 #include "../queue/ngx_queues_store_queue.h"
 
@@ -30,13 +31,15 @@
 
 
 /* settings as create and update have them; what an update leaves is -1, or an
- * empty url, or headers without data */
+ * empty url, or another text without data */
 typedef struct {
     ngx_str_t                 url;           /* or "location:NAME" */
     ngx_str_t                 headers;       /* encrypted; empty: none */
     int64_t                   timeout;       /* seconds */
     int64_t                   batch;
     int64_t                   concurrency;
+    ngx_str_t                 retry;         /* ngx_queues_store_policy.h */
+    ngx_str_t                 rate;
 } ngx_queues_store_target_t;
 
 
@@ -59,6 +62,8 @@ typedef struct {
     ngx_str_t                 class;
     int64_t                   status;        /* 0: it did not answer */
     ngx_str_t                 message;
+    int64_t                   next_attempt;  /* seconds, 0: nothing delays it */
+    ngx_str_t                 warning;       /* about the settings, or empty */
 
     int64_t                   deliveries;    /* since it was created */
     int64_t                   failures;
@@ -203,8 +208,10 @@ typedef enum {
     NGX_QUEUES_STORE_CLAIM_CHANGED,          /* job has the new settings */
     NGX_QUEUES_STORE_CLAIM_FULL,             /* at the concurrency limit: retry
                                                 in next ms */
-    NGX_QUEUES_STORE_CLAIM_NONE              /* a settle succeeded, but its
+    NGX_QUEUES_STORE_CLAIM_NONE,             /* a settle succeeded, but its
                                                 claim was missing or failed */
+    NGX_QUEUES_STORE_CLAIM_LIMITED           /* at the rate limit: retry in
+                                                next ms */
 } ngx_queues_store_claim_e;
 
 

@@ -5,7 +5,7 @@
 #include "../queue/ngx_queues_store_queue_call.h"
 
 
-typedef ngx_str_t                  ngx_queues_HEADERS_t;
+typedef ngx_queues_store_target_t  ngx_queues_TARGET_OPTIONS_t;
 typedef ngx_queues_store_target_t  ngx_queues_TARGET_CHANGES_t;
 
 
@@ -15,8 +15,10 @@ ngx_queues_store_text_pair(ngx_queues_encoder_t *encoder, const char *field,
 {
     ngx_str_t  name = { ngx_strlen(field), (u_char *) field };
 
-    ngx_queues_encode_text(encoder, &name);
-    ngx_queues_encode_text(encoder, value);
+    if (value->data) {
+        ngx_queues_encode_text(encoder, &name);
+        ngx_queues_encode_text(encoder, value);
+    }
 }
 
 
@@ -33,17 +35,21 @@ ngx_queues_store_number_pair(ngx_queues_encoder_t *encoder, const char *field,
 }
 
 
+/* the stored name and the value of each optional setting that is given */
+
 static void
-ngx_queues_store_headers_encode(ngx_queues_encoder_t *encoder,
+ngx_queues_store_options_encode(ngx_queues_encoder_t *encoder,
     const ngx_queues_column_t *column, const void *member)
 {
-    if (((const ngx_str_t *) member)->len) {
-        ngx_queues_store_text_pair(encoder, "hd", member);
-    }
+    const ngx_queues_store_target_t *target = member;
+
+    ngx_queues_store_text_pair(encoder, "hd", &target->headers);
+    ngx_queues_store_text_pair(encoder, "rp", &target->retry);
+    ngx_queues_store_text_pair(encoder, "rl", &target->rate);
 }
 
 
-/* the stored name and the value of each setting that is given */
+/* the same for all settings */
 
 static void
 ngx_queues_store_changes_encode(ngx_queues_encoder_t *encoder,
@@ -55,9 +61,7 @@ ngx_queues_store_changes_encode(ngx_queues_encoder_t *encoder,
         ngx_queues_store_text_pair(encoder, "url", &target->url);
     }
 
-    if (target->headers.data) {
-        ngx_queues_store_text_pair(encoder, "hd", &target->headers);
-    }
+    ngx_queues_store_options_encode(encoder, column, member);
 
     ngx_queues_store_number_pair(encoder, "to", target->timeout);
     ngx_queues_store_number_pair(encoder, "bs", target->batch);
@@ -66,7 +70,7 @@ ngx_queues_store_changes_encode(ngx_queues_encoder_t *encoder,
 
 
 static const ngx_queues_codec_t
-    ngx_queues_codec_HEADERS = { ngx_queues_store_headers_encode, NULL },
+    ngx_queues_codec_TARGET_OPTIONS = { ngx_queues_store_options_encode, NULL },
     ngx_queues_codec_TARGET_CHANGES = { ngx_queues_store_changes_encode, NULL };
 
 
@@ -100,6 +104,10 @@ static const ngx_queues_column_t  ngx_queues_store_subscription_columns[] = {
     ngx_queues_column(ngx_queues_store_subscription_t, messages, INT),
     ngx_queues_column(ngx_queues_store_subscription_t, target.headers, TEXT),
     ngx_queues_column(ngx_queues_store_subscription_t, owned, FLAG),
+    ngx_queues_column(ngx_queues_store_subscription_t, target.retry, TEXT),
+    ngx_queues_column(ngx_queues_store_subscription_t, target.rate, TEXT),
+    ngx_queues_column(ngx_queues_store_subscription_t, next_attempt, INT),
+    ngx_queues_column(ngx_queues_store_subscription_t, warning, TEXT),
     ngx_queues_null_column
 };
 
@@ -127,7 +135,7 @@ static const ngx_queues_column_t  ngx_queues_store_subscribe_args[] = {
     ngx_queues_column(ngx_queues_store_subscribe_t, paused, IS_PAUSED),
     ngx_queues_column(ngx_queues_store_subscribe_t, secret, TEXT),
     ngx_queues_column(ngx_queues_store_subscribe_t, idempotency, ONCE),
-    ngx_queues_column(ngx_queues_store_subscribe_t, target.headers, HEADERS),
+    ngx_queues_column(ngx_queues_store_subscribe_t, target, TARGET_OPTIONS),
     ngx_queues_null_column
 };
 

@@ -88,6 +88,53 @@ sub done {
 }
 
 
+subtest 'rate limit' => sub {
+    my ($q, $k) = pushed(bs => 1);
+    my $key = "$root:s:$k";
+    my $limit = sub { f('subscription_update', "q$k", 'rl', @_) };
+    my $elapse = sub { $r->call('HINCRBY', $key, 'rt', -1_000_000 * $_[0]) };
+
+    like($limit->($_), qr/^QUEUES ARGUMENT /, "not $_") for '1', '0,1,1', '1,1,x';
+    $limit->('1,1000,3');
+    is(batches(claim($k)), '', 'an empty claim');
+    is(of($k, 'rt'), undef, '... takes no token');
+    put($q, '', 1 .. 20);
+
+    my $first = claim($k);
+    my (undef, @next) = done($k, [$first], claims => 5, ver => 2);
+
+    is(batches($first, @next), '1|2|3|code 5', 'a burst, also through push_done');
+    is($next[2]{now} + $next[2]{rest}[0], $first->{now} + 1_000_000,
+       'the next token comes one interval after the first request');
+    is(counts($q), '17 2 0', 'the other messages stay visible');
+
+    $elapse->(1500);
+    is(batches(map { claim($k) } 1, 2), '4|code 5', 'one token per interval');
+    $elapse->(100_000);
+    is(batches(map { claim($k) } 1 .. 4), '5|6|7|code 5',
+       'a long pause earns only one burst');
+
+    f('subscription_state', "q$k", $_) for qw(p a);
+    f('push_sync', 'w', 1000);
+    is(batches(claim($k)), 'code 5', 'a new owner gets no new burst');
+
+    $elapse->(-1_000_000);
+
+    my $late = claim($k);
+
+    is($late->{rest}[0], 1_000_000, 'after the clock went back: one interval');
+    is(of($k, 'rt'), ($late->{now} + 3_000_000) * 1000, '... which is stored');
+
+    $limit->('1,10,1');
+    is(claim($k)->{rest}[0], 10_000, 'a higher limit shortens the wait');
+    $r->call('HSET', $key, 'rl', 'x');
+    like(f('push_claim', $k, 'w', of($k, 'fn'), of($k, 'ver'), 1),
+         qr/^QUEUES DAMAGED The rate limit/, 'a malformed limit is not ignored');
+    $limit->('');
+    is(batches(map { claim($k) } 1, 2), '8|9', 'without the limit');
+};
+
+
 subtest 'several' => sub {
     my ($q, $k) = pushed();
 

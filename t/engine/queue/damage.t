@@ -108,8 +108,8 @@ sub check_reads {
     is("@$list[3, 17, 31]", 'dead main other', 'all queues are listed');
     is("@{ must('queue_list', '', 'dead', 1) }[0, 3]", '1 main', 'by page');
     is(scalar @{ must('subscription_list', '', '', 10) },
-       $lost =~ /:s:/ ? 24 : 47, 'the remaining subscriptions are listed');
-    is(scalar @{ must('subscription_list', '', '', 1) }, 24, 'by page');
+       $lost =~ /:s:/ ? 28 : 55, 'the remaining subscriptions are listed');
+    is(scalar @{ must('subscription_list', '', '', 1) }, 28, 'by page');
     must('peek', 'nmain', $_, 100) for qw(v f d);
 
     return;

@@ -1,0 +1,110 @@
+-- A subscription's retry policy (field rp) and rate limit (rl), in the forms of
+-- ngx_queues_store_policy.h.  See "Rate limit" in docs/internals/push.md.
+
+local Policy = ...
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Keys, Report = require('queue.keys'), require('lib.report')
+local call, format, gmatch = redis.call, string.format, string.gmatch
+local match, ceil, max, min = string.match, math.ceil, math.max, math.min
+
+-- Microseconds.  A claim that is later than this does not make up for it.
+local CATCH_UP = 10000
+
+
+-- Returns the microseconds per request and per burst, or nothing if the limit
+-- is malformed.
+local function parse_rate(text)
+    local requests, period, burst =
+        match(text, '^([1-9]%d*),([1-9]%d*),([1-9]%d*)$')
+
+    if requests then
+        local interval = ceil(period * 1000000 / requests)
+
+        return interval, interval * burst
+    end
+end
+
+
+-- Whether a text may be stored in rp or rl.
+function Policy.is_valid(field, text)
+    return text == ''
+           or field == 'rp' and match(text, '^%d[%d,]* ?[%d,]*$')
+           or field == 'rl' and parse_rate(text)
+end
+
+
+-- Returns in how many ms the rate limit allows a request, or 0.  The bucket is
+-- the time (microseconds) at which it will be full, rt.
+function Policy.rate_wait(root, subscription, now)
+    local interval, capacity = parse_rate(subscription.rl)
+
+    if not interval then
+        Report.fail('DAMAGED', 'The rate limit of subscription qsb_'
+                    .. subscription.k .. ' is malformed. Set it again.')
+    end
+
+    local key, micros = Keys.subscription(root, subscription.k), now * 1000
+    local full_at = tonumber(call('HGET', key, 'rt')) or 0
+
+    -- The limit was raised, or the clock went back.
+    if full_at > micros + capacity then
+        full_at = micros + capacity
+        call('HSET', key, 'rt', Lib.text(full_at))
+    end
+
+    subscription.next_full_at = interval
+        + (micros - full_at > CATCH_UP and micros or full_at)
+
+    return max(0, ceil((full_at - capacity + interval - micros) / 1000))
+end
+
+
+-- Counts a request that Policy.rate_wait() has just allowed.
+function Policy.count_request(root, subscription)
+    call('HSET', Keys.subscription(root, subscription.k), 'rt',
+         Lib.text(subscription.next_full_at))
+end
+
+
+-- Returns when (seconds) the backoff after a failure (na) and the rate limit
+-- allow the next attempt, or 0 if neither delays it.
+function Policy.next_attempt(subscription)
+    local now, interval, capacity = Context.now(), parse_rate(subscription.rl)
+    local due = subscription.fl == '1' and tonumber(subscription.na) or 0
+
+    if interval then
+        local full_at = min(tonumber(subscription.rt) or 0, now * 1000 + capacity)
+
+        due = max(due, (full_at - capacity + interval) / 1000)
+    end
+
+    return due > now and subscription.st ~= 'p' and ceil(due / 1000) or 0
+end
+
+
+-- Returns a warning if messages expire before their last retry, or else an
+-- empty string.  Without a dead-letter queue, each delay counts once.
+function Policy.retention_warning(root, subscription)
+    local packed = subscription.rp ~= ''
+                   and Keys.read_plan(Keys.hot(root, subscription.q))
+
+    if not packed then
+        return ''
+    end
+
+    local queue, span, last = Keys.plan(root, packed), 0, 0
+    local retries = queue.mrc - 1       -- negative: unlimited
+
+    for delay in gmatch(match(subscription.rp, '^[^ ]*'), '%d+') do
+        if retries ~= 0 then
+            span, last, retries = span + delay, delay, retries - 1
+        end
+    end
+
+    span = span + max(retries, 0) * last
+
+    return span * 1000 < queue.ret and '' or format(
+        'The retries take %d seconds, but messages expire after %d. Raise the '
+        .. "queue's retention, or shorten the retry schedule.", span,
+        queue.ret / 1000)
+end

@@ -1,0 +1,124 @@
+
+/* Parses and checks "retry=" and "push_rate=" of queues_queue. */
+
+#include "ngx_queues_api_declared.h"
+
+
+ngx_int_t
+ngx_queues_api_declare_retry(ngx_conf_t *cf, ngx_str_t *arg, ngx_str_t value,
+    ngx_str_t *stored)
+{
+    ngx_int_t                 seconds;
+    ngx_str_t                 delay;
+    ngx_queues_store_retry_t  retry = { .ndelays = 0 };
+
+    if (ngx_queues_text_is(&value, "off")) {
+        value.len = 0;
+    }
+
+    while (ngx_queues_base_word(&value, ',', &delay) == NGX_OK) {
+        seconds = ngx_parse_time(&delay, 1);
+
+        if (seconds < 1 || seconds > NGX_QUEUES_STORE_RETRY_DELAY_MAX
+            || retry.ndelays == NGX_QUEUES_STORE_DELAYS_MAX)
+        {
+            return ngx_queues_api_parameter_error(cf, arg,
+                             "specify \"off\", or 1 to 20 delays of 1s to 24h, "
+                             "as in \"5s,1m,2h\"");
+        }
+
+        retry.delays[retry.ndelays++] = (uint32_t) seconds;
+    }
+
+    return ngx_queues_store_retry_print(cf->pool, &retry, stored);
+}
+
+
+/* a time, or only its unit, as in "100/m" */
+
+static ngx_int_t
+ngx_queues_api_rate_period(ngx_str_t *text)
+{
+    u_char     one[2] = "1";
+    ngx_str_t  period = { sizeof(one), one };
+
+    if (text->len != 1 || text->data[0] <= '9') {
+        return ngx_parse_time(text, 1);
+    }
+
+    one[1] = text->data[0];
+
+    return ngx_parse_time(&period, 1);
+}
+
+
+ngx_int_t
+ngx_queues_api_declare_rate(ngx_conf_t *cf, ngx_str_t *arg, ngx_str_t value,
+    ngx_str_t *stored)
+{
+    ngx_str_t                requests;
+    ngx_queues_store_rate_t  rate = { .burst = 1 };
+
+    if (!ngx_queues_text_is(&value, "off")) {
+        (void) ngx_queues_base_word(&value, '/', &requests);
+
+        /* "10r/s", as in limit_req_zone */
+
+        if (requests.len && requests.data[requests.len - 1] == 'r') {
+            requests.len--;
+        }
+
+        rate.requests = ngx_atoi(requests.data, requests.len);
+        rate.period = ngx_queues_api_rate_period(&value);
+
+        if (rate.requests < 1
+            || rate.requests > NGX_QUEUES_STORE_RATE_REQUESTS_MAX
+            || rate.period < 1
+            || rate.period > NGX_QUEUES_STORE_RATE_PERIOD_MAX)
+        {
+            return ngx_queues_api_parameter_error(cf, arg,
+                          "specify \"off\", or 1 to 1000000 requests per "
+                          "period of 1s to 7d, as in \"100/m\" or \"5/10s\"");
+        }
+    }
+
+    return ngx_queues_store_rate_print(cf->pool, &rate, stored);
+}
+
+
+/* The same rule as Policy.retention_warning(), for "nginx -t". */
+
+void
+ngx_queues_api_declared_check_retry(ngx_conf_t *cf,
+    ngx_queues_api_declared_t *declared)
+{
+    int64_t                      span;
+    ngx_uint_t                   i, retries;
+    ngx_queues_store_retry_t     retry;
+    ngx_queues_store_settings_t  settings;
+
+    (void) ngx_queues_store_retry_parse(&declared->target.retry, &retry);
+
+    if (retry.ndelays == 0) {
+        return;
+    }
+
+    settings = declared->settings;
+    retries = (settings.max_receives > 0)
+              ? (ngx_uint_t) settings.max_receives - 1 : retry.ndelays;
+
+    for (span = 0, i = 0; i < retries; i++) {
+        span += retry.delays[ngx_min(i, retry.ndelays - 1)];
+    }
+
+    ngx_queues_store_settings_complete(&settings, 0);
+
+    if (span >= settings.retention) {
+        ngx_conf_log_error(NGX_LOG_WARN, cf, 0,
+                           "the retries of queue \"%V\" take %L seconds, but "
+                           "its messages expire after %L: raise "
+                           "\"retention=\", or shorten \"retry=\" or "
+                           "\"max_receives=\"",
+                           &declared->address.path, span, settings.retention);
+    }
+}

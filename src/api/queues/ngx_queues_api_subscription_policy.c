@@ -1,0 +1,190 @@
+
+/* A subscription's "retryPolicy" and "rateLimit", in requests and responses. */
+
+#include "ngx_queues_api_subscriptions.h"
+
+
+/* Reads an array of integers in the field's range. */
+
+static ngx_int_t
+ngx_queues_api_read_numbers(ngx_queues_api_input_t *in, uint32_t *numbers,
+    ngx_uint_t fewest, ngx_uint_t most, ngx_uint_t *count)
+{
+    int64_t                      n;
+    ngx_queues_api_input_t       item;
+    ngx_queues_base_json_iter_t  it;
+
+    if (in->value.type != NGX_QUEUES_BASE_JSON_ARRAY
+        || (*count = ngx_queues_api_count_items(in)) < fewest || *count > most)
+    {
+        return ngx_queues_api_reject(in, "must be an array of %ui to %ui "
+                                         "integers", fewest, most);
+    }
+
+    ngx_queues_api_items(in, &it, &item);
+
+    while (ngx_queues_api_next_item(&it, &item) == NGX_OK) {
+
+        if (ngx_queues_base_json_integer(&item.value, &n) != NGX_OK
+            || n < in->field->min || n > in->field->max)
+        {
+            return ngx_queues_api_reject(&item,
+                                         "must be an integer from %L to %L",
+                                         in->field->min, in->field->max);
+        }
+
+        numbers[item.index] = (uint32_t) n;
+    }
+
+    return NGX_OK;
+}
+
+
+static ngx_int_t
+ngx_queues_api_read_delays(ngx_queues_api_input_t *in, void *member)
+{
+    ngx_queues_store_retry_t *retry = member;
+
+    return ngx_queues_api_read_numbers(in, retry->delays, 1,
+                                       NGX_QUEUES_STORE_DELAYS_MAX,
+                                       &retry->ndelays);
+}
+
+
+static ngx_int_t
+ngx_queues_api_read_pause_on(ngx_queues_api_input_t *in, void *member)
+{
+    ngx_queues_store_retry_t *retry = member;
+
+    return ngx_queues_api_read_numbers(in, retry->pause_on, 0,
+                                       NGX_QUEUES_STORE_PAUSES_MAX,
+                                       &retry->npauses);
+}
+
+
+static const ngx_queues_api_field_t  ngx_queues_api_retry_fields[] = {
+    { ngx_string("delaysSeconds"), ngx_queues_api_read_delays,
+      .min = 1, .max = NGX_QUEUES_STORE_RETRY_DELAY_MAX,
+      .flags = NGX_QUEUES_API_ALWAYS },
+    { ngx_string("pauseOn"), ngx_queues_api_read_pause_on,
+      .min = NGX_QUEUES_STORE_PAUSE_STATUS_MIN,
+      .max = NGX_QUEUES_STORE_PAUSE_STATUS_MAX },
+    ngx_queues_api_null_field
+};
+
+static const ngx_queues_api_field_t  ngx_queues_api_rate_fields[] = {
+    ngx_queues_api_field("requests", ngx_queues_api_read_integer,
+                         ngx_queues_store_rate_t, requests,
+                         .min = 1, .max = NGX_QUEUES_STORE_RATE_REQUESTS_MAX,
+                         .flags = NGX_QUEUES_API_ALWAYS),
+    ngx_queues_api_field("periodSeconds", ngx_queues_api_read_integer,
+                         ngx_queues_store_rate_t, period,
+                         .min = 1, .max = NGX_QUEUES_STORE_RATE_PERIOD_MAX),
+    ngx_queues_api_field("burst", ngx_queues_api_read_integer,
+                         ngx_queues_store_rate_t, burst,
+                         .min = 1, .max = NGX_QUEUES_STORE_RATE_BURST_MAX),
+    ngx_queues_api_null_field
+};
+
+
+ngx_int_t
+ngx_queues_api_read_retry_policy(ngx_queues_api_input_t *in, void *member)
+{
+    ngx_queues_store_retry_t  retry = { .ndelays = 0 };
+
+    if (in->value.raw.data == NULL) {
+        return NGX_OK;
+    }
+
+    if (!ngx_queues_api_absent(in)
+        && ngx_queues_api_read(in, ngx_queues_api_retry_fields, &retry)
+           != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    if (ngx_queues_store_retry_print(in->api->op->pool, &retry, member)
+        != NGX_OK)
+    {
+        ngx_queues_api_no_memory(in->api);
+        return NGX_ERROR;
+    }
+
+    return NGX_OK;
+}
+
+
+ngx_int_t
+ngx_queues_api_read_rate_limit(ngx_queues_api_input_t *in, void *member)
+{
+    ngx_queues_store_rate_t  rate = { .period = 1, .burst = 1 };
+
+    if (in->value.raw.data == NULL) {
+        return NGX_OK;
+    }
+
+    if (!ngx_queues_api_absent(in)
+        && ngx_queues_api_read(in, ngx_queues_api_rate_fields, &rate) != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    if (ngx_queues_store_rate_print(in->api->op->pool, &rate, member) != NGX_OK)
+    {
+        ngx_queues_api_no_memory(in->api);
+        return NGX_ERROR;
+    }
+
+    return NGX_OK;
+}
+
+
+static void
+ngx_queues_api_numbers_write(ngx_queues_json_t *out, const char *name,
+    uint32_t *numbers, ngx_uint_t count)
+{
+    ngx_uint_t  i;
+
+    ngx_queues_json_array(out, name);
+
+    for (i = 0; i < count; i++) {
+        ngx_queues_json_uint(out, NULL, numbers[i]);
+    }
+
+    ngx_queues_json_end_array(out);
+}
+
+
+void
+ngx_queues_api_policies_write(ngx_queues_json_t *out,
+    ngx_queues_store_target_t *target)
+{
+    ngx_queues_store_rate_t   rate;
+    ngx_queues_store_retry_t  retry;
+
+    /* a malformed setting stops the deliveries, which report it */
+
+    (void) ngx_queues_store_retry_parse(&target->retry, &retry);
+    (void) ngx_queues_store_rate_parse(&target->rate, &rate);
+
+    if (retry.ndelays) {
+        ngx_queues_json_object(out, "retryPolicy");
+        ngx_queues_api_numbers_write(out, "delaysSeconds", retry.delays,
+                                     retry.ndelays);
+
+        if (retry.npauses) {
+            ngx_queues_api_numbers_write(out, "pauseOn", retry.pause_on,
+                                         retry.npauses);
+        }
+
+        ngx_queues_json_end_object(out);
+    }
+
+    if (rate.requests) {
+        ngx_queues_json_object(out, "rateLimit");
+        ngx_queues_json_int(out, "requests", rate.requests);
+        ngx_queues_json_int(out, "periodSeconds", rate.period);
+        ngx_queues_json_int(out, "burst", rate.burst);
+        ngx_queues_json_end_object(out);
+    }
+}

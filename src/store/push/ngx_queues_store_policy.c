@@ -1,0 +1,141 @@
+
+#include "ngx_queues_store_policy.h"
+#include "../../base/text/ngx_queues_base_text.h"
+
+
+/* Parses up to "limit" comma-separated numbers from 1 to max. */
+
+static ngx_int_t
+ngx_queues_store_policy_parse(ngx_str_t text, uint32_t max, uint32_t *numbers,
+    ngx_uint_t limit, ngx_uint_t *count)
+{
+    uint64_t   n;
+    ngx_str_t  word;
+
+    for (*count = 0; ngx_queues_base_word(&text, ',', &word) == NGX_OK;
+         (*count)++)
+    {
+        if (*count == limit
+            || ngx_queues_base_decimal_parse(&word, &n) != NGX_OK
+            || n == 0 || n > max)
+        {
+            return NGX_ERROR;
+        }
+
+        numbers[*count] = (uint32_t) n;
+    }
+
+    return NGX_OK;
+}
+
+
+static u_char *
+ngx_queues_store_policy_print(u_char *p, const uint32_t *numbers,
+    ngx_uint_t count)
+{
+    ngx_uint_t  i;
+
+    for (i = 0; i < count; i++) {
+        p = ngx_sprintf(p, i ? ",%uD" : "%uD", numbers[i]);
+    }
+
+    return p;
+}
+
+
+ngx_int_t
+ngx_queues_store_retry_parse(const ngx_str_t *text,
+    ngx_queues_store_retry_t *retry)
+{
+    ngx_str_t  delays, statuses;
+
+    statuses = *text;
+
+    if (ngx_queues_base_word(&statuses, ' ', &delays) == NGX_OK
+        && delays.len
+        && ngx_queues_store_policy_parse(delays,
+                               NGX_QUEUES_STORE_RETRY_DELAY_MAX, retry->delays,
+                               NGX_QUEUES_STORE_DELAYS_MAX, &retry->ndelays)
+           == NGX_OK
+        && ngx_queues_store_policy_parse(statuses,
+                            NGX_QUEUES_STORE_PAUSE_STATUS_MAX, retry->pause_on,
+                            NGX_QUEUES_STORE_PAUSES_MAX, &retry->npauses)
+           == NGX_OK)
+    {
+        return NGX_OK;
+    }
+
+    ngx_memzero(retry, sizeof(ngx_queues_store_retry_t));
+
+    return text->len ? NGX_ERROR : NGX_OK;
+}
+
+
+ngx_int_t
+ngx_queues_store_retry_print(ngx_pool_t *pool,
+    const ngx_queues_store_retry_t *retry, ngx_str_t *text)
+{
+    u_char  *p;
+
+    text->data = ngx_pnalloc(pool, 1 + (retry->ndelays + retry->npauses)
+                                       * (NGX_INT32_LEN + 1));
+    if (text->data == NULL) {
+        return NGX_ERROR;
+    }
+
+    p = ngx_queues_store_policy_print(text->data, retry->delays,
+                                      retry->ndelays);
+
+    if (retry->npauses) {
+        *p++ = ' ';
+        p = ngx_queues_store_policy_print(p, retry->pause_on, retry->npauses);
+    }
+
+    text->len = p - text->data;
+
+    return NGX_OK;
+}
+
+
+ngx_int_t
+ngx_queues_store_rate_parse(const ngx_str_t *text,
+    ngx_queues_store_rate_t *rate)
+{
+    uint32_t    numbers[3];
+    ngx_uint_t  count;
+
+    if (ngx_queues_store_policy_parse(*text, NGX_QUEUES_STORE_RATE_REQUESTS_MAX,
+                                      numbers, 3, &count)
+        == NGX_OK
+        && count == 3)
+    {
+        *rate = (ngx_queues_store_rate_t) { numbers[0], numbers[1],
+                                            numbers[2] };
+        return NGX_OK;
+    }
+
+    ngx_memzero(rate, sizeof(ngx_queues_store_rate_t));
+
+    return text->len ? NGX_ERROR : NGX_OK;
+}
+
+
+ngx_int_t
+ngx_queues_store_rate_print(ngx_pool_t *pool,
+    const ngx_queues_store_rate_t *rate, ngx_str_t *text)
+{
+    text->len = 0;
+    text->data = ngx_pnalloc(pool, 3 * (NGX_INT64_LEN + 1));
+
+    if (text->data == NULL) {
+        return NGX_ERROR;
+    }
+
+    if (rate->requests) {
+        text->len = ngx_sprintf(text->data, "%L,%L,%L", rate->requests,
+                                rate->period, rate->burst)
+                    - text->data;
+    }
+
+    return NGX_OK;
+}

@@ -1,0 +1,62 @@
+
+/*
+ * The stored forms of a subscription's retry policy, "DELAY,DELAY
+ * STATUS,STATUS", and of its rate limit, "REQUESTS,PERIOD,BURST".  An empty
+ * text means none.
+ */
+
+#ifndef _NGX_QUEUES_STORE_POLICY_H_INCLUDED_
+#define _NGX_QUEUES_STORE_POLICY_H_INCLUDED_
+
+
+#include <ngx_config.h>
+#include <ngx_core.h>
+
+
+#define NGX_QUEUES_STORE_DELAYS_MAX         20
+#define NGX_QUEUES_STORE_RETRY_DELAY_MAX    86400      /* seconds */
+#define NGX_QUEUES_STORE_PAUSES_MAX         10
+#define NGX_QUEUES_STORE_PAUSE_STATUS_MIN   300
+#define NGX_QUEUES_STORE_PAUSE_STATUS_MAX   599
+
+/* with these, Lua's numbers hold a full burst exactly, in microseconds */
+#define NGX_QUEUES_STORE_RATE_REQUESTS_MAX  1000000
+#define NGX_QUEUES_STORE_RATE_PERIOD_MAX    604800     /* seconds */
+#define NGX_QUEUES_STORE_RATE_BURST_MAX     10000
+
+
+typedef struct {
+    ngx_uint_t  ndelays;                               /* 0: no policy */
+    uint32_t    delays[NGX_QUEUES_STORE_DELAYS_MAX];   /* seconds */
+    ngx_uint_t  npauses;
+    uint32_t    pause_on[NGX_QUEUES_STORE_PAUSES_MAX]; /* HTTP statuses */
+} ngx_queues_store_retry_t;
+
+
+typedef struct {
+    int64_t     requests;                              /* 0: no limit */
+    int64_t     period;                                /* seconds */
+    int64_t     burst;
+} ngx_queues_store_rate_t;
+
+
+#pragma GCC visibility push(hidden)
+
+
+/* A malformed text gives NGX_ERROR and the result of an empty text. */
+ngx_int_t ngx_queues_store_retry_parse(const ngx_str_t *text,
+    ngx_queues_store_retry_t *retry);
+ngx_int_t ngx_queues_store_rate_parse(const ngx_str_t *text,
+    ngx_queues_store_rate_t *rate);
+
+/* NGX_ERROR: out of memory.  An empty result still has data. */
+ngx_int_t ngx_queues_store_retry_print(ngx_pool_t *pool,
+    const ngx_queues_store_retry_t *retry, ngx_str_t *text);
+ngx_int_t ngx_queues_store_rate_print(ngx_pool_t *pool,
+    const ngx_queues_store_rate_t *rate, ngx_str_t *text);
+
+
+#pragma GCC visibility pop
+
+
+#endif /* _NGX_QUEUES_STORE_POLICY_H_INCLUDED_ */
