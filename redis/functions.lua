@@ -73,7 +73,8 @@ local records = {
     SUBSCRIPTION = [[id:short_id uuid queue:short_id queue_uuid queue_name url
         timeout:int batch:int concurrency:int paused:a|p created:int updated:int
         failing:is_failing last_success:int failed_at:int class status:int
-        message deliveries:int failures:int messages:int headers owned:flag]],
+        message deliveries:int failures:int messages:int headers owned:flag
+        retry rate next_attempt:int warning]],
     NEXT_CLAIM = 'id worker fencing_token:int version:int tokens:tokens',
     TOPIC = 'id version:uint name config',
     SUB = [[id version:uint name topic config detached:flag topic_retention:uint
@@ -168,7 +169,7 @@ return {
     { name = 'subscription_create', module = 'push.subscription',
       flags = WRITES, own_checks = true,
       args = [[queue_ref id uuid url timeout:int batch:int concurrency:int
-               paused:a|p secret idempotency:once headers:headers]],
+               paused:a|p secret idempotency:once target:target_options]],
       reply = 'CHANGED' },
     { name = 'subscription_get', module = 'push.subscription',
       flags = NO_WRITES, args = 'REF', reply = 'SUBSCRIPTION' },
@@ -202,7 +203,7 @@ return {
                 #released{ id } taken{ id:short_id queue:short_id
                 fencing_token:uint version:uint url timeout:uint batch:uint
                 concurrency:uint secrets concurrency_limit:uint format headers
-                queue_name }]] },
+                queue_name retry }]] },
     { name = 'push_claim', module = 'push.delivery', flags = ALLOW_OOM,
       own_checks = true, args = 'NEXT_CLAIM new_only:new_only',
       reply = 'PACKED' },

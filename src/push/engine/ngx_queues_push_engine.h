@@ -127,6 +127,7 @@ struct ngx_queues_push_config_s {
     ngx_uint_t                    batch;
     ngx_uint_t                    concurrency;
     ngx_msec_t                    timeout;
+    ngx_queues_store_retry_t      retry;
 
     const char                   *obstacle;    /* NULL: this node delivers */
     const char                   *wrong;       /* with the URL, NULL: nothing */
