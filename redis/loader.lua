@@ -5,7 +5,7 @@
 
 local prefix, functions, sources = ...
 
-local handlers, Context, Report     -- set once all modules have run
+local handlers, Context, Quota, Report  -- set once all modules have run
 
 
 -- Runs every module, so that all hooks are in place.  Returns them by name.
@@ -77,7 +77,22 @@ local function start()
     end
 
     Context, Report = modules['lib.context'], modules['lib.report']
-    handlers = found
+    Quota, handlers = modules['lib.quota'], found
+end
+
+
+-- The keys after the first are options, and never exist.
+local function apply_options(keys)
+    -- The root again marks a durable call in a cluster.  WAIT covers only what
+    -- precedes the connection's last write, and a duplicate writes nothing by
+    -- itself.
+    if keys[2] == keys[1] then
+        redis.call('SET', keys[1] .. ':mark', '1', 'PX', '1000')
+    end
+
+    if keys[#keys] ~= keys[1] then
+        Context.limit = Quota.declared(keys[#keys])
+    end
 end
 
 
@@ -97,11 +112,8 @@ local function register(name, flags)
                                   name .. ' needs the key of a project')
             end
 
-            -- A second key marks a durable call in a cluster.  WAIT covers only
-            -- what precedes the connection's last write, and a duplicate
-            -- writes nothing by itself.
             if keys[2] then
-                redis.call('SET', keys[1] .. ':mark', '1', 'PX', '1000')
+                apply_options(keys)
             end
 
             local reply = handlers[name](keys[1], args)

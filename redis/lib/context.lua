@@ -19,6 +19,7 @@ function Context.reset()
     Context.subs = false        -- the call may use Pub/Sub subscriptions
     Context.damaged = false     -- see lib/report.lua
     Context.repaired = false    -- the call has already tried a repair
+    Context.limit = false       -- see lib/quota.lua
     Context.receive_mark = ''   -- see queue/sqs_history.lua
 end
 

@@ -13,6 +13,7 @@ local Project, Report = require('lib.project'), require('lib.report')
 local Convert, LogMemory = require('log.convert'), require('log.memory')
 local LogQueue, Recover = require('log.queue'), require('log.recover')
 local LogRepair = require('log.repair')
+local Quota = require('lib.quota')
 local call, find, match, rep = redis.call, string.find, string.match, string.rep
 local concat, max, min = table.concat, math.max, math.min
 
@@ -349,6 +350,13 @@ end
 
 
 function Log.create_queue(c, name, q, uuid, s)
+    local rejection = Context.limit
+                      and Quota.admit_resources(c.root, 1, #name + #s.opt)
+
+    if rejection then
+        return nil, rejection
+    end
+
     local t, failed = Log.new_queue(c, name, q, uuid, s)
 
     if t then

@@ -7,7 +7,10 @@ local LogDue, Ids = require('log.due'), require('log.ids')
 local Lane, Log = require('log.lane'), require('log.log')
 local LogMemory, PushArgs = require('log.memory'), require('log.push_args')
 local LogQueue, Wake = require('log.queue'), require('log.wake')
+local Context, Quota = require('lib.context'), require('lib.quota')
 local new_list, hset, call = Lib.new_list, Lib.hset, redis.call
+
+local MESSAGE_OVERHEAD = 200    -- bytes, in the id index and the segment hash
 
 
 -- Gives each append its partition, and numbers the new ones.
@@ -68,6 +71,25 @@ local function check(t, first)
     if w.times then
         call('ZCARD', p.times)
     end
+end
+
+
+-- Quota.admit() for the planned pushes.  Duplicates always pass.
+function LogPush.admit(context)
+    local messages, new_logs = 0, 0
+
+    for _, log in ipairs(context.list) do
+        messages = messages + log.stored
+        new_logs = new_logs + (log.new and 1 or 0)
+    end
+
+    local bytes = context.planned + messages * MESSAGE_OVERHEAD
+
+    if new_logs > 0 then
+        return Quota.admit_resources(context.root, new_logs, bytes)
+    end
+
+    return messages > 0 and Quota.admit(context.root, bytes)
 end
 
 
@@ -138,6 +160,12 @@ local function plan_requests(context, requests)
     end
 
     decide(context, replies)
+
+    local rejection = Context.limit and LogPush.admit(context)
+
+    if rejection then
+        return nil, rejection
+    end
 
     return replies
 end
@@ -242,7 +270,8 @@ end
 -- A lane is in one group, and ids in a group differ.  Reply: for each group
 -- "Q:l:ms:start", and " i:offset:ms" for each message that was pushed before
 -- (i from 0); the others have offsets from start on, in order, and ms.
--- Errors: SEAL i (number of a queue), IDTAKEN (a new queue's Q), FULL.
+-- Errors: SEAL i (number of a queue), IDTAKEN (a new queue's Q), FULL,
+-- PROJECTLIMIT.
 -- Cost: O(n), or O(n * log runs) where ids are among others that rose, and
 -- O(log lanes) for each lane.
 LogPush.log_push = Combine.combined(plan_requests, LogPush.write_push)

@@ -53,6 +53,14 @@ local function scan_once(context, pops, first)
 
     local log, group = open_group(scan, request)
 
+    -- A log that the project's limit does not allow is empty.  But a group that
+    -- wants only new messages must learn that it has not been registered.
+    if not log and scan.mode ~= 'n'
+        and string.find(group.err, 'QUEUES PROJECTLIMIT', 1, true)
+    then
+        return nil, { '', PAUSED_RETRY, context.now }
+    end
+
     if not log then
         return nil, group
     end
@@ -157,7 +165,7 @@ end
 -- was found, -1: never, 0: at once, as more is to be looked at; now (ms);
 -- then for each lane "Q:l:first:last:start:n", its name, and n segments:
 -- offsets first to last are given, start is that of the first segment.
--- Errors: IDTAKEN, GROUPS (the queue has as many as it may).
+-- Errors: IDTAKEN, GROUPS (the queue has as many as it may), PROJECTLIMIT.
 -- Cost: O(lanes * log(all lanes) + messages).
 function Serve.log_pop(root, requests)
     local classes, context = classify(requests), Log.call(root)

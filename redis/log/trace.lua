@@ -5,6 +5,7 @@ local Context = require('lib.context')
 local Lib, Report = require('lib.lib'), require('lib.report')
 local LogDead, Log = require('log.dead'), require('log.log')
 local LogRead = require('log.read')
+local Quota = require('lib.quota')
 local call, gmatch, match = redis.call, string.gmatch, string.match
 local sub, concat, table_remove = string.sub, table.concat, table.remove
 local min = math.min
@@ -18,6 +19,7 @@ local OF_NAME = 10000       -- of a name
 local NAMES = 10000         -- names of a project
 local OF_QUEUE = 100000     -- traces of a queue
 local PAGE = 1000           -- rows of a call
+local ENTRY_OVERHEAD = 400  -- bytes of a trace, and of each of its names
 local TRACE = '^(%d+):(%d+):(%d+):(%d+):(%d+):(%d+):(%d+)\n()'
 
 
@@ -156,7 +158,7 @@ end
 
 
 -- log_trace: notes something of a message, which need not be there.
--- Errors: NOMESSAGE (no such queue or lane).
+-- Errors: NOMESSAGE (no such queue or lane), PROJECTLIMIT.
 -- Cost: O(names * log).
 function Trace.log_trace(root, args)
     local t = Log.by_id(Log.call(root), args.log_id)
@@ -174,6 +176,14 @@ function Trace.log_trace(root, args)
     end
 
     check(t, names)
+
+    local rejection = Context.limit and Quota.admit(root, #args.data
+        + (#names + 1) * (ENTRY_OVERHEAD + 2 * #args.transaction_id)
+        + 4 * #concat(names) + #args.group + #args.type)
+
+    if rejection then
+        return rejection
+    end
 
     local last = tonumber(call('HGET', t.p.hot, 'tr') or 0) + 1
     local one = { number = Lib.text(last), l = args.partition,

@@ -5,7 +5,7 @@ local Lib, Report = require('lib.lib'), require('lib.report')
 local LogAck, Append = require('log.ack'), require('log.append')
 local Lane, Log = require('log.lane'), require('log.log')
 local LogPush, Settle = require('log.push'), require('log.settle')
-local Wake = require('log.wake')
+local Context, Wake = require('lib.context'), require('log.wake')
 local call, try, gmatch = redis.call, redis.pcall, string.gmatch
 local concat, max, min = table.concat, math.max, math.min
 
@@ -148,6 +148,12 @@ function Tx.log_tx(root, args)
     local word = refused(list)
     if word then
         return { 'failed', 'ACK', word }
+    end
+
+    local rejection = Context.limit and LogPush.admit(c)
+
+    if rejection then
+        return rejection
     end
 
     LogPush.write_push(c)

@@ -24,6 +24,7 @@ local Filter, Publish = require('pubsub.filter'), require('pubsub.publish')
 local Sub, Topic = require('pubsub.sub'), require('pubsub.topic')
 local Keys, Limits = require('queue.keys'), require('queue.limits')
 local Receive = require('queue.receive')
+local Quota = require('lib.quota')
 local call, try, format = redis.call, redis.pcall, string.format
 local gmatch, match, sub = string.gmatch, string.match, string.sub
 local concat, table_remove, max = table.concat, table.remove, math.max
@@ -334,6 +335,11 @@ local function add(c)
         return p
     end
 
+    if Context.limit then
+        Quota.charge(p.root, Publish.stored_bytes(list))
+        Quota.expire_credit()
+    end
+
     if p.fifo then
         for i = 1, #list do
             list[i].group, list[i].attributes = Publish.group_of(list[i]), ''
@@ -360,8 +366,8 @@ local function add(c)
 end
 
 
--- Replaying a log or snapshot copies it.  If memory is short, the replay
--- stays only a little ahead of the consumers.
+-- Replaying a log or snapshot copies it.  If memory is short, or the project is
+-- at its limit, the replay stays only a little ahead of the consumers.
 local function must_pause(plan, line)
     if not (line and shared(line)) then
         return false
@@ -369,6 +375,10 @@ local function must_pause(plan, line)
 
     local backlog = plan.fifo and call('HLEN', plan.u)
                     or call('XLEN', plan.m)
+
+    if Context.limit and backlog > 0 and Quota.admit(plan.root, 0) then
+        return true
+    end
 
     return backlog * plan.limit >= Lib.BYTES
            and Memory.free_memory(Memory.STEPS_SHARE) < Context.WORK

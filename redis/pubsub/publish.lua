@@ -198,6 +198,8 @@ local function stored_bytes(list)
     return bytes
 end
 
+Publish.stored_bytes = stored_bytes
+
 
 -- Returns how many bytes publishing the list would store, after filters.
 function Publish.fanout_bytes(root, topic, list)

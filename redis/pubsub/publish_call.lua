@@ -5,6 +5,7 @@ local Coalesce, Context = require('lib.coalesce'), require('lib.context')
 local Lib, Memory = require('lib.lib'), require('lib.memory')
 local Report, Catalog = require('lib.report'), require('pubsub.catalog')
 local Publish, Topic = require('pubsub.publish'), require('pubsub.topic')
+local Quota = require('lib.quota')
 local find, format, match = string.find, string.format, string.match
 local floor = math.floor
 
@@ -28,7 +29,8 @@ end
 -- AT:LEN:KEY: where the text of its attributes' object begins in the body, from
 -- 1 (0: it has none), the bytes of it, and the ordering key.  An optional last
 -- argument "MESSAGES BYTES" sets the fan-out limits.  Reply: the id of the first
--- one, ms-n; those of the others follow by n.  Errors: NOTOPIC, LIMIT, FULL.
+-- one, ms-n; those of the others follow by n.  Errors: NOTOPIC, LIMIT, FULL,
+-- PROJECTLIMIT.
 -- Cost: O(messages * subscriptions).
 local function publish(root, args)
     local t = Catalog.resource_id(root, 'topic', args[1])
@@ -70,6 +72,13 @@ local function publish(root, args)
         Memory.require_memory(Publish.fanout_bytes(root, topic, list),
                               'Each subscription stores its own copy. Publish '
                               .. 'less per request or raise the limit.')
+    end
+
+    local stored = Context.limit and Publish.fanout_bytes(root, topic, list)
+    local rejection = stored and stored > 0 and Quota.admit(root, stored)
+
+    if rejection then
+        return rejection
     end
 
     Context.work = Context.work + bound  -- bounds a coalesced call

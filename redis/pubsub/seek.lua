@@ -9,6 +9,7 @@ local Catalog, Pull = require('pubsub.catalog'), require('pubsub.pull')
 local Snapshot, Sub = require('pubsub.snapshot'), require('pubsub.sub')
 local Topic, Keys = require('pubsub.topic'), require('queue.keys')
 local Message = require('queue.message')
+local Quota = require('lib.quota')
 local call, find, match = redis.call, string.find, string.match
 local concat, floor, max, min = table.concat, math.floor, math.max, math.min
 
@@ -153,6 +154,14 @@ local function of_snapshot(root, f, n, kind, old)
 end
 
 
+-- Whether a seek to a time (ms) copies messages from the topic's log.
+local function replays_log(root, record, time, now)
+    local first, last = log_from(root, record, now)
+
+    return first and time <= now and Lib.sent(last) >= max(first, time)
+end
+
+
 -- Keys of a wrong type fail here.
 local function check(root, f, p)
     call('HLEN', BringBack.uses(root))
@@ -176,7 +185,7 @@ end
 -- target is a timestamp (ms) for kind t, or a snapshot's name for kind s.
 -- Errors: NOSUB, NOSNAP, OTHERTOPIC (the snapshot is of another topic, or of an
 -- ordered subscription and this is not one), DETACHED, TOOMANY (of seeks that
--- are not through).
+-- are not through), PROJECTLIMIT.
 -- Cost: O(1), and of 100 messages; the rest is brought back in steps.
 function Seek.sub_seek(root, args)
     local f, p = Sub.find_sub(root, args.name)
@@ -212,6 +221,15 @@ function Seek.sub_seek(root, args)
 
     if #old >= LINES and kind == 't' then
         return Report.err('TOOMANY', 'earlier seeks are not done yet')
+    end
+
+    -- A seek that only drops messages always works.
+    local rejection = Context.limit
+                      and (kind == 's' or replays_log(root, f, ms, now))
+                      and Quota.admit(root, 0)
+
+    if rejection then
+        return rejection
     end
 
     Pull.note_use(p.hot, now)

@@ -9,6 +9,7 @@ local Report, BringBack = require('lib.report'), require('pubsub.bring_back')
 local Catalog = require('pubsub.catalog')
 local SnapshotCopy, Sub = require('pubsub.snapshot_copy'), require('pubsub.sub')
 local Topic = require('pubsub.topic')
+local Quota = require('lib.quota')
 local call, gmatch, concat = redis.call, string.gmatch, table.concat
 local max = math.max
 
@@ -105,7 +106,8 @@ end
 -- max_ordered limits the messages of an ordered subscription.  If version is 0,
 -- the copy is unfinished: repeat the call.  Errors: EXISTS, IDTAKEN, NOSUB,
 -- DETACHED, TOOOLD (it would live for less than an hour), TOOBIG limit, FULL,
--- LIMIT, SEEKING (a seek is unfinished), TOOMANY (the topic has 1,000).
+-- LIMIT, SEEKING (a seek is unfinished), TOOMANY (the topic has 1,000),
+-- PROJECTLIMIT.
 -- Cost: one step of SnapshotCopy.copy_backlog(); O(messages) if they are ordered.
 function Snapshot.snap_create(root, args)
     local n, name, cfg = args.id, args.name, args.config
@@ -136,6 +138,13 @@ function Snapshot.snap_create(root, args)
 
     if call('ZCARD', Topic.topic_snaps(root, f.t)) >= MOST then
         return Report.err('TOOMANY', 'the topic has 1,000 snapshots')
+    end
+
+    local rejection = Context.limit and Quota.admit_resources(root, 1, #cfg)
+
+    if rejection then
+        SnapshotCopy.discard_draft(root, n)
+        return rejection
     end
 
     local now, steps, work = Context.now(), 0, 0

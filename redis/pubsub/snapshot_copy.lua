@@ -10,6 +10,7 @@ local Context, Lib = require('lib.context'), require('lib.lib')
 local Memory, Project = require('lib.memory'), require('lib.project')
 local Report, BringBack = require('lib.report'), require('pubsub.bring_back')
 local ReceiveNew = require('queue.receive_new')
+local Quota = require('lib.quota')
 local call, try, format = redis.call, redis.pcall, string.format
 local gmatch, concat, max, min = string.gmatch, table.concat, math.max, math.min
 
@@ -30,6 +31,8 @@ local function discard_draft(root, id)
     call('UNLINK', BringBack.snap(root, id), BringBack.snap_stream(root, id))
     call('ZREM', Project.agenda(root), 'n:' .. id)
 end
+
+SnapshotCopy.discard_draft = discard_draft
 
 
 local function read_draft(plan, id, backlog)
@@ -83,6 +86,8 @@ local function copy_step(plan, id, topic_id, now)
     end
 
     local failed = check_step(backlog, bytes, copied + bytes)
+                   or Context.limit
+                      and Quota.admit(root, bytes + #entries * FIELD_OVERHEAD)
 
     if failed then
         discard_draft(root, id)
@@ -153,6 +158,12 @@ local function copy_ordered(plan, id, limit)
     if bytes > Memory.SMALL_WRITE then
         Memory.require_memory(bytes, 'Acknowledge messages or raise the limit.',
                               true)
+    end
+
+    local rejection = Context.limit and Quota.admit(plan.root, bytes)
+
+    if rejection then
+        return false, rejection
     end
 
     discard_draft(plan.root, id)

@@ -9,6 +9,7 @@ local Forward, Sub = require('pubsub.forward'), require('pubsub.sub')
 local Topic, Restricted = require('pubsub.topic'), require('push.restricted')
 local Subscription, Keys = require('push.subscription'), require('queue.keys')
 local Queue = require('queue.queue')
+local Quota = require('lib.quota')
 local call, find, match = redis.call, string.find, string.match
 local floor = math.floor
 
@@ -93,7 +94,7 @@ end
 -- docs/internals/pubsub.md describes the settings.  An empty url means pull
 -- delivery.  active counts the project's active push subscriptions, or is -1 if
 -- unchanged.  Errors: EXISTS, IDTAKEN (Q or K is in use), NOTOPIC, NODLTOPIC,
--- TOOMANY (the topic has 1,000).
+-- TOOMANY (the topic has 1,000), PROJECTLIMIT.
 -- Cost: O(log subscriptions), and O(subscriptions of the topic) for what it
 -- keeps.
 -- In SUB, topic is empty if it was deleted.
@@ -124,6 +125,8 @@ function SubCall.sub_create(root, args)
     end
 
     local failed = no_topic_of(root, f.dlq)
+                   or Context.limit
+                      and Quota.admit_resources(root, 1, #args.config)
 
     if failed then
         return failed

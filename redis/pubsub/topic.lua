@@ -10,6 +10,7 @@ local Project, Report = require('lib.project'), require('lib.report')
 local BringBack = require('pubsub.bring_back')
 local Catalog, Sub = require('pubsub.catalog'), require('pubsub.sub')
 local Keys = require('queue.keys')
+local Quota = require('lib.quota')
 local call, try, find, max = redis.call, redis.pcall, string.find, math.max
 
 function Topic.topics(root)        return root .. ':gt' end
@@ -112,7 +113,7 @@ end
 
 
 -- topic_create: makes a topic.
--- Errors: EXISTS (the name), IDTAKEN (T is in use).
+-- Errors: EXISTS (the name), IDTAKEN (T is in use), PROJECTLIMIT.
 -- Cost: O(log topics).
 function Topic.topic_create(root, args)
     local t, name, ret = args.id, args.name, args.retention
@@ -125,6 +126,13 @@ function Topic.topic_create(root, args)
             Topic.topic_snaps(root, t), Topic.topic_log(root, t)) > 0
     then
         return Report.err('IDTAKEN', 'a topic with this id exists')
+    end
+
+    local rejection = Context.limit
+                      and Quota.admit_resources(root, 1, #args.config)
+
+    if rejection then
+        return rejection
     end
 
     Catalog.repair_listing(root, 'topic')  -- keys of a wrong type fail here

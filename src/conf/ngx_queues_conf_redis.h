@@ -12,6 +12,8 @@
 #include <ngx_core.h>
 #include <ngx_event.h>
 
+#include "ngx_queues_conf_project_limit.h"
+
 
 typedef enum {
     NGX_QUEUES_CONF_MODE_UNSET = 0,
@@ -61,6 +63,8 @@ typedef struct {
     ngx_msec_t        node_timeout;     /* the cluster's cluster-node-timeout */
 
     uint32_t          accepted;         /* checks in queues_redis_accept */
+
+    ngx_array_t       project_limits;   /* which every call declares */
 
     ngx_ssl_t        *ssl;              /* NULL: plain */
     ngx_str_t         tls_name;         /* verified, and sent as SNI; empty:

@@ -116,11 +116,14 @@ static ngx_queues_redis_command_t *
 ngx_queues_redis_route_create(const char *function, ngx_str_t *key,
     ngx_str_t *args, ngx_uint_t nargs, ngx_uint_t send)
 {
-    u_char                      *p, name[NGX_QUEUES_REDIS_NAME_MAX];
-    size_t                       len;
-    ngx_str_t                    head[5], *library;
-    ngx_uint_t                   nhead, durable;
-    ngx_queues_redis_command_t  *cmd;
+    u_char                           *p, name[NGX_QUEUES_REDIS_NAME_MAX];
+    u_char                            buf[NGX_QUEUES_CONF_ROOT_MAX
+                                          + NGX_QUEUES_CONF_LIMIT_SUFFIX_MAX];
+    size_t                            len;
+    ngx_str_t                         head[6], *library;
+    ngx_uint_t                        nhead, durable;
+    ngx_queues_redis_command_t       *cmd;
+    ngx_queues_conf_project_limit_t  *limit;
 
     if (!ngx_queues_redis_map.running) {
         return NULL;
@@ -143,16 +146,28 @@ ngx_queues_redis_route_create(const char *function, ngx_str_t *key,
     ngx_str_set(&head[0], "FCALL");
     head[1].data = name;
     head[1].len = p - name;
-    ngx_str_set(&head[2], "1");
     head[3] = *key;
     nhead = 4;
 
     /* a second key makes the function write the mark: see _round.c */
 
     if (durable && ngx_queues_redis_mode_is(CLUSTER)) {
-        ngx_str_set(&head[2], "2");
         head[nhead++] = *key;
     }
+
+    /* the last key declares the project's limit: see redis/lib/quota.lua */
+
+    limit = ngx_queues_redis_map.conf->project_limits.nelts
+            ? ngx_queues_conf_project_limit(key) : NULL;
+
+    if (limit) {
+        p = ngx_cpymem(buf, key->data, key->len);
+        p = ngx_cpymem(p, limit->suffix.data, limit->suffix.len);
+
+        head[nhead++] = (ngx_str_t) { p - buf, buf };
+    }
+
+    head[2] = (ngx_str_t) { 1, (u_char *) &"123"[nhead - 4] };
 
     cmd = ngx_queues_redis_command_create(head, nhead, args, nargs);
     if (cmd == NULL) {

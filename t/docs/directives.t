@@ -275,7 +275,7 @@ my %value = (
     queues_sqs_api => 'o/p', queues_queue => 'o/p/q', queues_enqueue => 'o/p/q',
     queues_queen_api => 'acme/shop', queues_pubsub_api => 'acme',
     queues_pubsub_max_delivery_attempts => '5',
-    queues_redis_accept => 'no_aof',
+    queues_redis_accept => 'no_aof', queues_project_limit => '* memory=1g',
 );
 
 spurt("$dir/keys", '');

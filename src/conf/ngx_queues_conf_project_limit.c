@@ -1,0 +1,221 @@
+
+/* Parses queues_project_limit, and finds the limit of a project. */
+
+#include "ngx_queues_conf.h"
+#include "../base/text/ngx_queues_base_glob.h"
+
+
+/* 1 for a name of an organization or project, in which "*" may occur */
+
+static ngx_uint_t
+ngx_queues_conf_is_name_pattern(u_char *p, u_char *last)
+{
+    size_t  letters;
+
+    if (p == last) {
+        return 0;
+    }
+
+    for (letters = 0; p < last; p++) {
+        if (*p != '*' && *p != '_' && *p != '-' && (*p < '0' || *p > '9')
+            && ((*p | 0x20) < 'a' || (*p | 0x20) > 'z'))
+        {
+            return 0;
+        }
+
+        letters += (*p != '*');
+    }
+
+    return letters <= NGX_QUEUES_CONF_NAME_MAX;
+}
+
+
+static ngx_int_t
+ngx_queues_conf_limit_pattern(ngx_queues_conf_project_limit_t *limit)
+{
+    size_t   stars;
+    u_char  *p, *start, *last, *slash;
+
+    start = limit->pattern.data;
+    last = start + limit->pattern.len;
+    slash = ngx_strlchr(start, last, '/');
+
+    if (slash == NULL
+        || !ngx_queues_conf_is_name_pattern(start, slash)
+        || !ngx_queues_conf_is_name_pattern(slash + 1, last))
+    {
+        return NGX_ERROR;
+    }
+
+    for (stars = 0, p = start; p < last; p++) {
+        stars += (*p == '*');
+    }
+
+    limit->rank = 2 * (limit->pattern.len - stars) + (stars == 0);
+
+    return NGX_OK;
+}
+
+
+static ngx_int_t
+ngx_queues_conf_limit_parameter(ngx_queues_conf_project_limit_t *limit,
+    ngx_str_t *value)
+{
+    ngx_str_t  text;
+
+    if (value->len <= 7) {
+        return NGX_ERROR;
+    }
+
+    text.data = value->data + 7;
+    text.len = value->len - 7;
+
+    if (ngx_strncmp(value->data, "memory=", 7) == 0 && limit->memory == 0) {
+        limit->memory = ngx_parse_offset(&text);
+
+        return limit->memory > 0 ? NGX_OK : NGX_ERROR;
+    }
+
+    if (ngx_strncmp(value->data, "queues=", 7) == 0 && limit->queues == 0) {
+        limit->queues = ngx_atoi(text.data, text.len);
+
+        return limit->queues > 0 ? NGX_OK : NGX_ERROR;
+    }
+
+    return NGX_ERROR;
+}
+
+
+static ngx_int_t
+ngx_queues_conf_limit_parse(ngx_conf_t *cf,
+    ngx_queues_conf_project_limit_t *limit)
+{
+    ngx_str_t   *value;
+    ngx_uint_t   i;
+
+    value = cf->args->elts;
+    limit->pattern = value[1];
+
+    if (ngx_strcmp(value[1].data, "*") == 0) {
+        ngx_str_set(&limit->pattern, "*/*");
+    }
+
+    if (ngx_queues_conf_limit_pattern(limit) != NGX_OK) {
+        ngx_conf_log_error(NGX_LOG_EMERG, cf, 0,
+                           "invalid pattern \"%V\" of "
+                           "\"queues_project_limit\": write "
+                           "\"ORGANIZATION/PROJECT\", each of 1 to %d letters, "
+                           "digits, \"_\", \"-\" or the wildcard \"*\"",
+                           &value[1], NGX_QUEUES_CONF_NAME_MAX);
+        return NGX_ERROR;
+    }
+
+    if (cf->args->nelts == 3 && ngx_strcmp(value[2].data, "off") == 0) {
+        return NGX_OK;
+    }
+
+    for (i = 2; i < cf->args->nelts; i++) {
+        if (ngx_queues_conf_limit_parameter(limit, &value[i]) != NGX_OK) {
+            ngx_conf_log_error(NGX_LOG_EMERG, cf, 0,
+                               "invalid or repeated \"%V\" in "
+                               "\"queues_project_limit\": write "
+                               "\"memory=SIZE\" or \"queues=N\" with values "
+                               "above 0, such as \"memory=256m\", or only "
+                               "\"off\"", &value[i]);
+            return NGX_ERROR;
+        }
+    }
+
+    limit->suffix.data = ngx_pnalloc(cf->pool,
+                                     NGX_QUEUES_CONF_LIMIT_SUFFIX_MAX);
+    if (limit->suffix.data == NULL) {
+        return NGX_ERROR;
+    }
+
+    limit->suffix.len = ngx_sprintf(limit->suffix.data, ":limit:%O:%i",
+                                    limit->memory, limit->queues)
+                        - limit->suffix.data;
+
+    return NGX_OK;
+}
+
+
+char *
+ngx_queues_conf_set_project_limit(ngx_conf_t *cf, ngx_command_t *cmd,
+    void *conf)
+{
+    ngx_queues_conf_main_t *qmcf = conf;
+
+    ngx_uint_t                        i;
+    ngx_array_t                      *list;
+    ngx_queues_conf_project_limit_t   limit, *limits;
+
+    ngx_memzero(&limit, sizeof(limit));
+
+    if (ngx_queues_conf_limit_parse(cf, &limit) != NGX_OK) {
+        return NGX_CONF_ERROR;
+    }
+
+    list = &qmcf->redis.project_limits;
+
+    if ((list->elts == NULL
+         && ngx_array_init(list, cf->pool, 4, sizeof(limit)) != NGX_OK)
+        || ngx_array_push(list) == NULL)
+    {
+        return NGX_CONF_ERROR;
+    }
+
+    limits = list->elts;
+
+    /* sorted by rank, then in the order of the configuration */
+
+    for (i = list->nelts - 1; i && limits[i - 1].rank < limit.rank; i--) {
+        limits[i] = limits[i - 1];
+    }
+
+    limits[i] = limit;
+
+    while (i--) {
+        if (ngx_strcmp(limits[i].pattern.data, limit.pattern.data) == 0) {
+            ngx_conf_log_error(NGX_LOG_EMERG, cf, 0,
+                               "duplicate \"queues_project_limit %V\": put "
+                               "both limits in one directive", &limit.pattern);
+            return NGX_CONF_ERROR;
+        }
+    }
+
+    return NGX_CONF_OK;
+}
+
+
+ngx_queues_conf_project_limit_t *
+ngx_queues_conf_project_limit(const ngx_str_t *root)
+{
+    ngx_str_t                         name;
+    ngx_uint_t                        i;
+    ngx_queues_conf_main_t           *qmcf;
+    ngx_queues_conf_project_limit_t  *limits;
+
+    qmcf = ngx_http_cycle_get_module_main_conf(ngx_cycle, ngx_queues_module);
+
+    if (qmcf == NULL || root->len < sizeof("ngxq:{}")
+        || root->len > NGX_QUEUES_CONF_ROOT_MAX)
+    {
+        return NULL;
+    }
+
+    /* global keys have no slash, and so match no pattern */
+
+    name.data = root->data + sizeof("ngxq:{") - 1;
+    name.len = root->len - (sizeof("ngxq:{}") - 1);
+
+    limits = qmcf->redis.project_limits.elts;
+
+    for (i = 0; i < qmcf->redis.project_limits.nelts; i++) {
+        if (ngx_queues_base_glob_match(&limits[i].pattern, &name)) {
+            return limits[i].suffix.len ? &limits[i] : NULL;
+        }
+    }
+
+    return NULL;
+}
