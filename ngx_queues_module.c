@@ -344,6 +344,13 @@ static ngx_command_t  ngx_queues_commands[] = {
       offsetof(ngx_queues_conf_main_t, pubsub_max_ordered_snapshot),
       NULL },
 
+    { ngx_string("queues_project_limit"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE23,
+      ngx_queues_conf_set_project_limit,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      0,
+      NULL },
+
     { ngx_string("queues_auth"),
       NGX_HTTP_MAIN_CONF|NGX_HTTP_SRV_CONF|NGX_HTTP_LOC_CONF|NGX_CONF_FLAG,
       ngx_conf_set_flag_slot,
