@@ -101,7 +101,7 @@ class MessageList {
         isBinary(message) && h("span", {}, "binary data, shown as base64"),
         message.groupId !== undefined && h("span", {}, "group ", h("bdi", {}, message.groupId), ` · ${message.seq}`)),
       source && failureNote(attributes, this.sourceLink(source)),
-      attributeList(Object.fromEntries(Object.entries(attributes).filter(([name]) => !name.startsWith("ezgh.deadLetter")))),
+      attributeList(Object.fromEntries(Object.entries(attributes).filter(([name]) => !name.startsWith("ezgh.deadLetter")).map(maskAttribute))),
       text, tools)
     return { message, node, checkbox }
   }

@@ -16,6 +16,7 @@ use NgxQueues::Wait;
 my $site = NgxQueues::Push->new(server => <<'END');
 location /v1/projects/ { queues_pubsub_api o; }
 location = /in { queues_enqueue o/p/binary; }
+location = /whole { queues_auth off; queues_enqueue o/p/whole request header=Cookie; }
 location @broken { queues_push_target broken *; return 500 "no database"; }
 END
 my $server = $site->server;
@@ -70,6 +71,24 @@ subtest 'one order among 10,000 dead letters' => sub {
     $cli->ok(qw/messages retry failed/, sort keys %ids);
     is($orders->counts, '250 0 0', 'peek and retry take more than 100');
     $cli->ok(qw/queues purge --yes/, $_) for qw/orders failed/;
+};
+
+subtest 'credentials of an enqueued request' => sub {
+    NgxQueues::Queue->new($server, name => 'whole');
+
+    my @hidden = qw/Authorization Cookie X-Gitlab-Token X-Api-Key X-Hook-Secret/;
+
+    $server->client->post('/whole?a=1&Token=s3cret&key&api_key=s3cret', 'a',
+        headers => { 'Idempotency-Key' => 'k1', map { $_ => 's3cret' } @hidden });
+
+    my $table = output(qw/peek whole/);
+
+    unlike($table, qr/s3cret/, 'the table hides them');
+    like($table, qr/\Q$_\E$/m, $_) for 'ezgh.header.cookie=(hidden)',
+        'ezgh.header.idempotency-key=k1',
+        'ezgh.uri=/whole?a=1&Token=(hidden)&key&api_key=(hidden)';
+    is(scalar(() = output(qw/peek whole --json/) =~ /s3cret/g), 7, '--json does not');
+    $cli->ok(qw/queues delete --yes whole/);
 };
 
 subtest 'search in enqueued binary bodies' => sub {

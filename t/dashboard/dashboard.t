@@ -29,7 +29,7 @@ my $p = NgxQueues::Push->new(workers => 2,
               . ' location /api/v1/ { queues_queen_api o/logs; }'
               . ' location /v1/projects/ { queues_pubsub_api o; }'
               . ' location /sqs/ { queues_sqs_api o/sqs; queues_auth off; }'
-              . ' location = /in { queues_enqueue o/binary/inbox; }'
+              . ' location = /in { queues_enqueue o/binary/inbox request; }'
               . ' location @jobs { queues_push_target jobs *; return 204; }'
               . ' location = /page { queues_dashboard /proxied; }'
               . ' location /proxied/ { rewrite ^/proxied(/.*) $1 last; }');

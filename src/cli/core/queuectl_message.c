@@ -56,7 +56,7 @@ void
 queuectl_message_attributes(queuectl_t *q, queuectl_span_t message,
     const char *skip)
 {
-    queuectl_buf_t   text;
+    queuectl_buf_t   text, key = { 0 }, plain = { 0 };
     queuectl_span_t  attributes, name, value;
 
     if (!queuectl_json_member(message, "attributes", &attributes)) {
@@ -67,19 +67,27 @@ queuectl_message_attributes(queuectl_t *q, queuectl_span_t message,
     name.data = NULL;
 
     while (queuectl_json_next_member(attributes, &name, &value)) {
-        queuectl_buf_clear(&text);
-        queuectl_json_text(name, &text);
+        queuectl_buf_clear(&key);
+        queuectl_buf_text(&key, "");
+        queuectl_json_text(name, &key);
 
-        if (skip && strncmp(text.data, skip, strlen(skip)) == 0) {
+        if (skip && strncmp(key.data, skip, strlen(skip)) == 0) {
             continue;
         }
 
+        queuectl_buf_clear(&plain);
+        queuectl_json_text(value, &plain);
+
+        queuectl_buf_clear(&text);
+        queuectl_buf_add(&text, key.data, key.len);
         queuectl_buf_text(&text, "=");
-        queuectl_json_text(value, &text);
+        queuectl_mask(&text, key.data, queuectl_buf_span(&plain));
         queuectl_message_field(q, "Attribute", queuectl_buf_span(&text));
     }
 
     queuectl_buf_free(&text);
+    queuectl_buf_free(&key);
+    queuectl_buf_free(&plain);
 }
 
 

@@ -27,6 +27,11 @@ void queuectl_message_field(queuectl_t *q, const char *label,
 void queuectl_message_lines(queuectl_t *q, const char *label,
     queuectl_span_t text);
 
+/* adds an attribute's value, a C string, without the credentials in it */
+
+void queuectl_mask(queuectl_buf_t *out, const char *name,
+    queuectl_span_t value);
+
 /* the attributes of a message, a line each, except names with prefix "skip" */
 
 void queuectl_message_attributes(queuectl_t *q, queuectl_span_t message,

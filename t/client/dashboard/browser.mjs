@@ -129,9 +129,9 @@ class Stage {
     return this.ask(method, `/v1/projects/${encodeURIComponent(this.project)}${path}`, body)
   }
 
-  async ask(method, path, body) {
+  async ask(method, path, body, headers = {}) {
     const response = await fetch(url + path, {
-      method, headers: { Authorization: `Bearer ${key}`, "Content-Type": "application/json" },
+      method, headers: { Authorization: `Bearer ${key}`, "Content-Type": "application/json", ...headers },
       body: body === undefined || typeof body === "string" ? body : JSON.stringify(body),
     })
     const text = await response.text()

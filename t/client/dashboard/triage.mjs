@@ -133,12 +133,13 @@ export async function selection(t) {
 
 export async function binary(t) {
   await t.api("POST", "/queues", { name: "inbox" })
-  for (const order of ["A-77", "A-78"]) await t.ask("POST", "/in", `\0${order}`)
+  for (const order of ["A-77", "A-78"]) await t.ask("POST", "/in?a=1&token=s3cret", `\0${order}`, { "X-Gitlab-Token": "s3cret" })
   const page = await t.inside("#/queues/inbox")
   await search(page, "a-77")
   await page.getByText("Searched 2 of 2 messages: 1 match.").waitFor()
   const text = await page.locator(".message").textContent()
   t.ok(text.includes("shown as base64") && text.includes(btoa("\0A-77")), "the search decodes an enqueued binary body", text)
+  t.ok(text.includes("x-gitlab-token(hidden)") && text.includes("/in?a=1&token=(hidden)") && !text.includes("s3cret"), "credentials are hidden", text)
 }
 
 export async function attention(t) {
