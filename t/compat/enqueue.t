@@ -25,7 +25,7 @@ queues_queue acme/shop/pulled;
 END
     server => app_target($app) . <<'END');
 location = /inbox  { queues_enqueue acme/shop/inbox; }
-location = /pulled { queues_enqueue acme/shop/pulled; }
+location = /pulled { queues_enqueue acme/shop/pulled request; }
 END
 
 for my $path ('/inbox', '/pulled') {
@@ -44,9 +44,9 @@ my $received = $release->post(project . '/queues/pulled/messages/receive',
 is_deeply([ map { ($_->{body}, $_->{attributes}{'ezgh.bodyEncoding'}) }
                 @$received ],
           ['', undef, '/w==', 'base64'], 'the release receives the requests');
-is($release->post($messages, { body => 'a',
-       attributes => { 'ezgh.header.x-role' => 'admin' } })->{status},
-   400, 'it cannot be used to forge a header');
+is($received->[0]{attributes}{'ezgh.uri'}, '/pulled', '... with their URI');
+is($release->post($messages, { body => 'a', attributes => { $_ => '/a' } })->{status},
+   400, "it cannot be used to forge $_") for qw/ezgh.header.x-role ezgh.uri/;
 
 $site->finish;
 

@@ -99,11 +99,12 @@ my $id = $client->post('/in', $compressed, headers => { %kept, 'X-Other' => 1 })
 my $request = delivered();
 
 delete @{ $request->{headers} }{
-    qw/host connection content-length accept-encoding/ };
+    qw/host connection content-length accept-encoding ezgh-sent-at/ };
 is($request->{body}, $compressed, 'a compressed body is not decoded');
 is_deeply($request->{headers},
-          { 'ezgh-message-id' => $id, map { lc, $kept{$_} } keys %kept },
-          'exactly the kept headers and the message id');
+          { 'ezgh-message-id' => $id, 'ezgh-receive-count' => 1,
+            map { lc, $kept{$_} } keys %kept },
+          "exactly the kept headers and the module's");
 
 $client->post('/in', undef, raw => join "\r\n", 'POST /in HTTP/1.1', 'Host: a',
               (map { ("Cookie: $_", "Webhook-Signature: $_") } 1, 2), '', '');

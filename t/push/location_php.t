@@ -54,6 +54,13 @@ foreach (json_decode($body)->messages as $message) {
 echo json_encode(['failed' => $failed]);
 EOF
 
+spurt("$dir/server.php", <<'EOF');
+<?php
+unset($_SERVER['REQUEST_TIME'], $_SERVER['REQUEST_TIME_FLOAT']);
+file_put_contents(__DIR__ . '/seen', json_encode([$_SERVER, $_GET, $_POST]) . "\n",
+                  FILE_APPEND);
+EOF
+
 my $pid = spawn({ death => 'TERM' },
                 $fpm, qw/-F -R -n -d display_errors=0 -y/, "$dir/fpm.conf");
 
@@ -67,8 +74,21 @@ my $pass = <<"EOF";
     fastcgi_param CONTENT_LENGTH \$content_length;
 EOF
 
-my $p = NgxQueues::Push->new(
-    server => targets(php => $pass, framed => "fastcgi_keep_conn on; $pass"));
+my $p = NgxQueues::Push->new(tls => 1, http => 'queues_queue o/p/inbox push=inbox;',
+    server => targets(php => $pass, framed => "fastcgi_keep_conn on; $pass")
+              . <<"EOF");
+location /hooks {
+    if (\$http_cookie) { rewrite ^ /index.php last; }
+    queues_auth off;
+    queues_enqueue o/p/inbox request;
+}
+location = /_inbox { queues_push_target inbox * unwrap; rewrite ^ /index.php last; }
+location = /index.php {
+    include /etc/nginx/fastcgi_params;
+    fastcgi_param SCRIPT_FILENAME $dir/server.php;
+    fastcgi_pass unix:$dir/fpm.sock;
+}
+EOF
 my $s = subscribe($p, 'php');
 
 $s->send('x' x 200_000, 'retry');
@@ -91,6 +111,22 @@ my $killed = subscribe($p, 'framed');
 
 $killed->send('killed');
 is(outcome($killed), 'connection', 'so does a crash during the response');
+
+# With a cookie, the request bypasses the queue.
+
+my $sender = $p->server->client(tls => 1, key => undef);
+
+$sender->post('/hooks/a?order=7', 'From=%2B1', headers => { Cookie => $_,
+    'Content-Type' => 'application/x-www-form-urlencoded', 'X-Event' => 'a' })
+    for 'a=1', undef;
+wait_for { slurp("$dir/seen") =~ /\n.*\n/ } 30;
+
+my ($direct, $queued) = map { decode_json($_) } split /\n/, slurp("$dir/seen");
+
+delete $direct->[0]{HTTP_COOKIE};
+delete @{ $queued->[0] }{ grep { /^HTTP_(?:EZGH|ACCEPT_ENC)/ } keys %{ $queued->[0] } };
+is($queued->[0]{HTTPS}, 'on', 'an enqueued request keeps its scheme');
+is_deeply($queued, $direct, 'PHP sees the same request as without the queue');
 
 $p->finish;
 NgxQueues::Process::stop($pid, 'TERM', 10);

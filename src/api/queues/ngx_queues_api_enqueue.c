@@ -284,18 +284,34 @@ static void
 ngx_queues_api_enqueue_sent(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
+    ngx_queues_api_enqueuing_t *ctx = api->data;
     ngx_queues_store_send_reply_t *reply = result->reply;
 
+    ngx_str_t          body;
     ngx_queues_json_t  out;
 
     ngx_queues_api_limit_learn(api, result->place.queue);
 
-    ngx_queues_api_json(api, &out, 0);
-    ngx_queues_api_sent_write(&out, reply->sent);
-
     api->op->note->messages = 1;
 
-    (void) ngx_queues_api_respond(api, NGX_HTTP_ACCEPTED, &out);
+    if (ctx->conf->body == NULL) {
+        ngx_queues_api_json(api, &out, 0);
+        ngx_queues_api_sent_write(&out, reply->sent);
+
+        (void) ngx_queues_api_respond(api, ctx->conf->status, &out);
+        return;
+    }
+
+    if (ngx_http_complex_value(api->op->request, ctx->conf->body, &body)
+        != NGX_OK)
+    {
+        ngx_queues_api_no_memory(api);
+        return;
+    }
+
+    api->op->type = ctx->conf->type;
+
+    ngx_queues_http_answer(api->op, ctx->conf->status, &body);
 }
 
 

@@ -10,6 +10,10 @@
 #include "../../base/message/ngx_queues_base_request.h"
 
 
+#define ngx_queues_api_same_name(a, b)                                        \
+    ((a)->len == (b)->len && ngx_memcmp((a)->data, (b)->data, (a)->len) == 0)
+
+
 typedef struct {
     ngx_str_t                   name;
     ngx_http_complex_value_t   *value;
@@ -26,10 +30,18 @@ struct ngx_queues_api_enqueue_s {
     ngx_queues_api_declared_t  *declared;       /* NULL: created by the API */
 
     ngx_array_t                 headers;        /* ngx_str_t, in lowercase */
+    ngx_str_t                   hidden;         /* a header that is never kept,
+                                                   in lowercase */
+    ngx_flag_t                  request;        /* keeps the whole request */
     ngx_http_complex_value_t   *group;
     ngx_http_complex_value_t   *deduplication;
     ngx_queues_api_variable_t   attributes[NGX_QUEUES_API_ATTRIBUTES_MAX];
     ngx_uint_t                  nattributes;
+
+    /* the response to a stored request */
+    ngx_uint_t                  status;
+    ngx_str_t                   type;
+    ngx_http_complex_value_t   *body;           /* NULL: the message's id */
 };
 
 
@@ -41,9 +53,23 @@ char *ngx_queues_api_enqueue_parse(ngx_conf_t *cf, ngx_command_t *cmd,
 ngx_int_t ngx_queues_api_enqueue_check(ngx_conf_t *cf,
     ngx_queues_conf_main_t *qmcf);
 
+/* Both take a lowercase header name. */
+ngx_uint_t ngx_queues_api_has_name(ngx_array_t *names, ngx_str_t *name);
+ngx_uint_t ngx_queues_api_connection_header(ngx_str_t *name);
+
 /* NGX_DONE after an error response; NGX_ERROR when out of memory. */
 ngx_int_t ngx_queues_api_enqueue_message(ngx_queues_api_t *api,
     ngx_queues_api_enqueue_t *conf, ngx_queues_store_send_t *message);
+
+/*
+ * Writes the attributes of "request" that precede the headers, and initializes
+ * "names" with the headers to keep.  Returns like the function above.
+ */
+ngx_int_t ngx_queues_api_enqueue_request(ngx_queues_api_t *api,
+    ngx_queues_api_enqueue_t *conf, ngx_array_t *names, ngx_queues_json_t *out);
+
+/* Appends any bytes to a JSON string, one character for each. */
+void ngx_queues_api_enqueue_latin1(ngx_queues_json_t *out, ngx_str_t *value);
 
 
 #pragma GCC visibility pop

@@ -6,24 +6,40 @@
 
 /* these describe a connection, and a delivery has its own */
 
-static const char  *ngx_queues_api_connection_headers[] = {
-    "accept-encoding", "connection", "content-length", "expect", "host",
-    "keep-alive", "proxy", "proxy-connection", "te", "trailer",
-    "transfer-encoding", "upgrade", NULL
+static const ngx_str_t  ngx_queues_api_connection_headers[] = {
+    ngx_string("accept-encoding"), ngx_string("connection"),
+    ngx_string("content-length"), ngx_string("expect"), ngx_string("host"),
+    ngx_string("keep-alive"), ngx_string("proxy"),
+    ngx_string("proxy-connection"), ngx_string("te"), ngx_string("trailer"),
+    ngx_string("transfer-encoding"), ngx_string("upgrade"), ngx_null_string
 };
 
 
-static ngx_uint_t
-ngx_queues_api_enqueue_keeps(ngx_queues_api_enqueue_t *enqueue,
-    const void *name)
+ngx_uint_t
+ngx_queues_api_connection_header(ngx_str_t *name)
+{
+    const ngx_str_t  *header;
+
+    for (header = ngx_queues_api_connection_headers; header->len; header++) {
+        if (ngx_queues_api_same_name(header, name)) {
+            return 1;
+        }
+    }
+
+    return 0;
+}
+
+
+ngx_uint_t
+ngx_queues_api_has_name(ngx_array_t *names, ngx_str_t *name)
 {
     ngx_str_t   *kept;
     ngx_uint_t   i;
 
-    kept = enqueue->headers.elts;
+    kept = names->elts;
 
-    for (i = 0; i < enqueue->headers.nelts; i++) {
-        if (ngx_strcmp(kept[i].data, name) == 0) {
+    for (i = 0; i < names->nelts; i++) {
+        if (ngx_queues_api_same_name(&kept[i], name)) {
             return 1;
         }
     }
@@ -36,8 +52,7 @@ static ngx_int_t
 ngx_queues_api_enqueue_header(ngx_conf_t *cf,
     ngx_queues_api_enqueue_t *enqueue, ngx_str_t *name)
 {
-    ngx_str_t    *kept;
-    const char  **reserved;
+    ngx_str_t  *kept;
 
     if (ngx_queues_base_name_check(name, NGX_QUEUES_BASE_HEADER_NAME_MAX)
         != NGX_OK)
@@ -49,14 +64,12 @@ ngx_queues_api_enqueue_header(ngx_conf_t *cf,
 
     ngx_strlow(name->data, name->data, name->len);
 
-    for (reserved = ngx_queues_api_connection_headers; *reserved; reserved++) {
-        if (ngx_strcmp(name->data, *reserved) == 0) {
-            return ngx_queues_api_parameter_error(cf, name,
+    if (ngx_queues_api_connection_header(name)) {
+        return ngx_queues_api_parameter_error(cf, name,
                         "this header is reserved for the delivery; remove it");
-        }
     }
 
-    if (ngx_queues_api_enqueue_keeps(enqueue, name->data)) {
+    if (ngx_queues_api_has_name(&enqueue->headers, name)) {
         return NGX_OK;
     }
 
@@ -123,11 +136,107 @@ ngx_queues_api_enqueue_attribute(ngx_conf_t *cf,
 }
 
 
+/* NGX_DECLINED: the argument is not about the response, or is repeated */
+
+static ngx_int_t
+ngx_queues_api_enqueue_response(ngx_conf_t *cf,
+    ngx_queues_api_enqueue_t *enqueue, ngx_str_t *arg)
+{
+    ngx_int_t  status;
+    ngx_str_t  value;
+
+    if (ngx_queues_api_parameter(arg, "status", &value) && !enqueue->status) {
+        status = ngx_atoi(value.data, value.len);
+
+        if (status < NGX_HTTP_OK || status > NGX_HTTP_NO_CONTENT) {
+            return ngx_queues_api_parameter_error(cf, arg,
+                                                  "specify 200 to 204");
+        }
+
+        enqueue->status = status;
+
+        return NGX_OK;
+    }
+
+    if (ngx_queues_api_parameter(arg, "type", &value) && !enqueue->type.len) {
+        if (!ngx_queues_api_printable(&value, value.len)
+            || ngx_strchr(value.data, '/') == NULL
+            || ngx_strchr(value.data, '$'))
+        {
+            return ngx_queues_api_parameter_error(cf, arg,
+                        "specify a media type without variables, such as "
+                        "text/xml");
+        }
+
+        enqueue->type = value;
+
+        return NGX_OK;
+    }
+
+    /* the body may be empty */
+
+    if (ngx_strncmp(arg->data, "body=", 5) == 0 && !enqueue->body) {
+        value.len = arg->len - 5;
+        value.data = arg->data + 5;
+
+        return ngx_queues_api_enqueue_compile(cf, &value, &enqueue->body);
+    }
+
+    return NGX_DECLINED;
+}
+
+
+/* sets the defaults; returns NGX_CONF_OK or the broken rule */
+
+static char *
+ngx_queues_api_enqueue_response_check(ngx_queues_api_enqueue_t *enqueue)
+{
+    ngx_uint_t  has_body;
+
+    static ngx_http_complex_value_t  empty = { .value = ngx_string("") };
+
+    has_body = enqueue->body && enqueue->body->value.len;
+
+    if (enqueue->type.len && !has_body) {
+        return "has \"type=\" but no response body; add \"body=TEXT\"";
+    }
+
+    if (enqueue->status == NGX_HTTP_NO_CONTENT) {
+        if (has_body) {
+            return "cannot send \"body=\" with \"status=204\"; remove one";
+        }
+
+        enqueue->body = &empty;
+    }
+
+    if (enqueue->status == 0) {
+        enqueue->status = NGX_HTTP_ACCEPTED;
+    }
+
+    if (enqueue->type.len == 0) {
+        ngx_str_set(&enqueue->type, "text/plain");
+    }
+
+    return NGX_CONF_OK;
+}
+
+
 static ngx_int_t
 ngx_queues_api_enqueue_argument(ngx_conf_t *cf,
     ngx_queues_api_enqueue_t *enqueue, ngx_str_t *arg)
 {
+    ngx_int_t  rc;
     ngx_str_t  value;
+
+    if (ngx_queues_text_is(arg, "request") && !enqueue->request) {
+        enqueue->request = 1;
+        return NGX_OK;
+    }
+
+    rc = ngx_queues_api_enqueue_response(cf, enqueue, arg);
+    if (rc != NGX_DECLINED) {
+        return rc;
+    }
 
     if (ngx_queues_api_parameter(arg, "header", &value)) {
         return ngx_queues_api_enqueue_header(cf, enqueue, &value);
@@ -150,7 +259,8 @@ ngx_queues_api_enqueue_argument(ngx_conf_t *cf,
 
     return ngx_queues_api_parameter_error(cf, arg,
                                    "allowed: header=, attribute=, and once "
-                                   "each group_id= and deduplication_id=");
+                                   "each request, status=, type=, body=, "
+                                   "group_id= and deduplication_id=");
 }
 
 
@@ -196,7 +306,7 @@ ngx_queues_api_enqueue_parse(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
     enqueue->next = qmcf->enqueues;
     qmcf->enqueues = enqueue;
 
-    return NGX_CONF_OK;
+    return ngx_queues_api_enqueue_response_check(enqueue);
 }
 
 
@@ -231,6 +341,8 @@ ngx_queues_api_enqueue_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
     ngx_queues_api_enqueue_t   *enqueue;
     ngx_queues_api_declared_t  *declared;
 
+    static ngx_str_t  authorization = ngx_string("authorization");
+
     for (enqueue = qmcf->enqueues; enqueue; enqueue = enqueue->next) {
         declared = ngx_queues_api_declared_find(qmcf, &enqueue->address.root,
                                                 &enqueue->address.names[2]);
@@ -238,6 +350,9 @@ ngx_queues_api_enqueue_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
 
         if (declared == NULL) {
             ngx_queues_api_enqueue_undeclared(cf, qmcf, &enqueue->address);
+
+        } else if (enqueue->request && declared->settings.max_bytes < 0) {
+            declared->settings.max_bytes = NGX_QUEUES_STORE_MAX_BYTES_MAX;
         }
 
         if (enqueue->deduplication && !enqueue->group) {
@@ -248,7 +363,7 @@ ngx_queues_api_enqueue_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
                                   : "\"group_id=\" needs a queue with \"fifo\"";
 
         } else if (enqueue->qlcf->auth
-                   && ngx_queues_api_enqueue_keeps(enqueue, "authorization"))
+                   && ngx_queues_api_has_name(&enqueue->headers, &authorization))
         {
             rule = "\"header=Authorization\" would store API keys; remove it "
                    "or add \"queues_auth off;\"";

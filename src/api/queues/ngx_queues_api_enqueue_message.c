@@ -75,7 +75,7 @@ ngx_queues_api_enqueue_body(ngx_queues_http_op_t *op, ngx_str_t *stored)
 
 /* a header value may have any bytes, so it is read as Latin-1 */
 
-static void
+void
 ngx_queues_api_enqueue_latin1(ngx_queues_json_t *out, ngx_str_t *value)
 {
     u_char  *p, *plain, *last, escape[] = "\\u00XX";
@@ -151,7 +151,7 @@ ngx_queues_api_enqueue_keep(ngx_http_request_t *r, ngx_str_t *name,
 
 static ngx_int_t
 ngx_queues_api_enqueue_headers(ngx_http_request_t *r, ngx_array_t *kept,
-    ngx_queues_json_t *out)
+    ngx_str_t *hidden, ngx_queues_json_t *out)
 {
     ngx_str_t          *names, *spelling, members;
     ngx_uint_t          i, n;
@@ -162,6 +162,10 @@ ngx_queues_api_enqueue_headers(ngx_http_request_t *r, ngx_array_t *kept,
     ngx_queues_json_init(&headers, r->pool, 0);
 
     for (i = 0, n = 0; i < kept->nelts; i++) {
+        if (ngx_queues_api_same_name(&names[i], hidden)) {
+            continue;
+        }
+
         spelling = ngx_queues_api_enqueue_keep(r, &names[i], &headers);
 
         if (spelling == NULL
@@ -201,8 +205,10 @@ ngx_queues_api_enqueue_attributes(ngx_queues_api_t *api,
 {
     ngx_http_request_t *r = api->op->request;
 
+    ngx_int_t          rc;
     ngx_str_t          value;
     ngx_uint_t         i;
+    ngx_array_t        names;
     ngx_queues_json_t  out;
 
     ngx_queues_json_init(&out, r->pool, 0);
@@ -238,7 +244,18 @@ ngx_queues_api_enqueue_attributes(ngx_queues_api_t *api,
         }
     }
 
-    if (ngx_queues_api_enqueue_headers(r, &conf->headers, &out) != NGX_OK) {
+    names = conf->headers;
+
+    if (conf->request) {
+        rc = ngx_queues_api_enqueue_request(api, conf, &names, &out);
+        if (rc != NGX_OK) {
+            return rc;
+        }
+    }
+
+    if (ngx_queues_api_enqueue_headers(r, &names, &conf->hidden, &out)
+        != NGX_OK)
+    {
         return NGX_ERROR;
     }
 

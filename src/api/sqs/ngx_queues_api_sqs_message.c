@@ -380,6 +380,7 @@ ngx_queues_sqs_unpack_attributes(ngx_queues_sqs_t *sqs, ngx_str_t *stored,
         if (text.len
             && (!ngx_queues_sqs_starts_with(&name, NGX_QUEUES_SQS_RESERVED)
                 || ngx_queues_sqs_starts_with(&name, NGX_QUEUES_BASE_HEADER)
+                || ngx_queues_base_request_find(&name)
                 || ngx_queues_text_is(&name, NGX_QUEUES_BASE_ENCODING)))
         {
             item = ngx_array_push(&items);

@@ -4,10 +4,29 @@
 #include "../engine/ngx_queues_push_engine.h"
 #include "../../base/json/ngx_queues_base_json.h"
 #include "../../base/message/ngx_queues_base_request.h"
-#include "../../base/url/ngx_queues_base_path.h"
 
 
 #define NGX_QUEUES_PUSH_UNWRAP_AGENT  "User-Agent: ngx_queues" CRLF
+
+/* the module's own lines, without their three prefixes */
+#define NGX_QUEUES_PUSH_UNWRAP_OWN_LEN                                        \
+    (sizeof("-Message-Id: " CRLF "-Receive-Count: " CRLF "-Sent-At: " CRLF    \
+            NGX_QUEUES_PUSH_UNWRAP_AGENT)                                     \
+     + NGX_QUEUES_BASE_UUID_LEN + NGX_QUEUES_BASE_DECIMAL_MAX                 \
+     + NGX_QUEUES_BASE_TIME_LEN)
+
+
+/* the state while a message's attributes become header lines */
+typedef struct {
+    ngx_queues_push_delivery_t  *delivery;
+    ngx_str_t                    own;          /* the module's lines */
+    u_char                      *pos;
+    u_char                      *end;
+    ngx_str_t                    spellings;    /* ezgh.headerNames */
+    ngx_str_t                    repeats;      /* ezgh.headerLines */
+    unsigned                     base64:1;
+    unsigned                     has_agent:1;
+} ngx_queues_push_unwrap_t;
 
 
 static void
@@ -39,42 +58,20 @@ ngx_queues_push_unwrap_spelling(ngx_str_t *name, ngx_str_t *spellings)
 }
 
 
-/*
- * Writes a line, shorter than the attribute, if that is a valid kept header
- * and neither the module's own header nor a custom header replaces it.
- */
+/* Writes a value's original bytes.  NULL if they would break a line. */
 
 static u_char *
-ngx_queues_push_unwrap_header(ngx_queues_push_delivery_t *d, u_char *line,
-    ngx_str_t *key, ngx_str_t *raw, ngx_str_t *spellings)
+ngx_queues_push_unwrap_value(u_char *p, ngx_str_t *raw)
 {
-    size_t      prefix;
-    u_char     *p, *src, *last, byte;
-    ngx_str_t   name;
+    u_char  *src, *last, byte;
 
-    prefix = sizeof(NGX_QUEUES_BASE_HEADER) - 1;
-
-    if (key->len <= prefix
-        || ngx_memcmp(key->data, NGX_QUEUES_BASE_HEADER, prefix) != 0)
-    {
-        return line;
-    }
-
-    name.data = key->data + prefix;
-    name.len = key->len - prefix;
-
-    if (ngx_queues_base_name_check(&name, NGX_QUEUES_BASE_HEADER_NAME_MAX)
-        != NGX_OK
-        || ngx_queues_push_has_header(&d->head, &name)
-        || ngx_queues_push_has_header(&d->config->headers, &name))
-    {
-        return line;
-    }
-
-    ngx_queues_push_unwrap_spelling(&name, spellings);
-
-    p = ngx_sprintf(line, "%V: ", &name);
     last = ngx_queues_base_json_decode(p, raw);
+
+    /* enqueue escapes each byte that is not printable ASCII */
+
+    if ((size_t) (last - p) == raw->len) {
+        return last;
+    }
 
     for (src = p; src < last; *p++ = byte) {
         byte = *src++;
@@ -86,67 +83,244 @@ ngx_queues_push_unwrap_header(ngx_queues_push_delivery_t *d, u_char *line,
         }
 
         if (byte == CR || byte == LF || byte == '\0') {
-            return line;
+            return NULL;
         }
     }
+
+    return p;
+}
+
+
+/* Writes a repeated header as its lines.  NGX_DECLINED if it had only one. */
+
+static ngx_int_t
+ngx_queues_push_unwrap_split(ngx_queues_push_unwrap_t *u, ngx_str_t *name,
+    ngx_str_t *joined)
+{
+    size_t     n;
+    ngx_str_t  rest, entry, spelling, value = ngx_null_string;
+
+    rest = u->repeats;
+
+    while (ngx_queues_base_word(&rest, ',', &entry) == NGX_OK) {
+
+        if (ngx_queues_base_word(&entry, ':', &spelling) != NGX_OK
+            || spelling.len != name->len
+            || ngx_strncasecmp(spelling.data, name->data, name->len) != 0)
+        {
+            continue;
+        }
+
+        /* the lines overwrite the joined value */
+
+        if (value.data == NULL) {
+            value.len = joined->len;
+            value.data = ngx_pstrdup(u->delivery->pool, joined);
+
+            if (value.data == NULL) {
+                return NGX_ERROR;
+            }
+        }
+
+        n = ngx_min((size_t) ngx_atosz(entry.data, entry.len), value.len);
+
+        u->pos = ngx_slprintf(u->pos, u->end, "%V: %*s" CRLF, &spelling, n,
+                              value.data);
+
+        n = ngx_min(n + 2, value.len);
+        value.data += n;
+        value.len -= n;
+    }
+
+    return value.data ? NGX_OK : NGX_DECLINED;
+}
+
+
+/*
+ * Writes a valid kept header, unless the module's own header or a custom header
+ * replaces it.
+ */
+
+static ngx_int_t
+ngx_queues_push_unwrap_header(ngx_queues_push_unwrap_t *u, ngx_str_t *name,
+    ngx_str_t *raw)
+{
+    u_char     *p;
+    ngx_int_t   rc;
+    ngx_str_t   value;
+
+    if (!ngx_queues_base_is_header_name(name)
+        || name->len + raw->len + sizeof(": " CRLF) > (size_t) (u->end - u->pos)
+        || (ngx_tolower(name->data[0]) == ngx_tolower(u->own.data[0])
+            && ngx_queues_push_has_header(&u->own, name))
+        || ngx_queues_push_has_header(&u->delivery->config->headers, name))
+    {
+        return NGX_OK;
+    }
+
+    u->has_agent |= ngx_queues_text_is(name, "user-agent");
+
+    ngx_queues_push_unwrap_spelling(name, &u->spellings);
+
+    p = ngx_cpymem(u->pos, name->data, name->len);
+    value.data = ngx_queues_base_copy(p, ": ");
+
+    p = ngx_queues_push_unwrap_value(value.data, raw);
+    if (p == NULL) {
+        return NGX_OK;
+    }
+
+    value.len = p - value.data;
+
+    if (u->repeats.len) {
+        rc = ngx_queues_push_unwrap_split(u, name, &value);
+        if (rc != NGX_DECLINED) {
+            return rc;
+        }
+    }
+
+    u->pos = ngx_queues_base_copy(p, CRLF);
+
+    return NGX_OK;
+}
+
+
+static ngx_int_t
+ngx_queues_push_unwrap_part(ngx_queues_push_delivery_t *d,
+    const ngx_queues_base_request_part_t *part, ngx_str_t *raw)
+{
+    u_char     *end;
+    ngx_str_t  *value;
+
+    if (d->original == NULL) {
+        d->original = ngx_pcalloc(d->pool, sizeof(ngx_queues_base_request_t));
+        if (d->original == NULL) {
+            return NGX_ERROR;
+        }
+    }
+
+    value = ngx_queues_base_request_value(d->original, part);
+
+    value->data = ngx_pnalloc(d->pool, raw->len);
+    if (value->data == NULL) {
+        return NGX_ERROR;
+    }
+
+    end = ngx_queues_push_unwrap_value(value->data, raw);
+    value->len = end ? end - value->data : 0;
+
+    return NGX_OK;
+}
+
+
+static ngx_int_t
+ngx_queues_push_unwrap_attribute(ngx_queues_push_unwrap_t *u, ngx_str_t *key,
+    ngx_str_t *raw)
+{
+    size_t                                 prefix;
+    const ngx_queues_base_request_part_t  *part;
+
+    prefix = sizeof(NGX_QUEUES_BASE_HEADER) - 1;
+
+    if (key->len > prefix
+        && ngx_memcmp(key->data, NGX_QUEUES_BASE_HEADER, prefix) == 0)
+    {
+        key->data += prefix;
+        key->len -= prefix;
+
+        return ngx_queues_push_unwrap_header(u, key, raw);
+    }
+
+    if (ngx_queues_text_is(key, NGX_QUEUES_BASE_HEADER_NAMES)) {
+        u->spellings = *raw;
+
+    } else if (ngx_queues_text_is(key, NGX_QUEUES_BASE_HEADER_LINES)) {
+        u->repeats = *raw;
+
+    } else if (ngx_queues_text_is(key, NGX_QUEUES_BASE_ENCODING)) {
+        u->base64 = 1;
+
+    } else {
+        part = ngx_queues_base_request_find(key);
+
+        if (part) {
+            return ngx_queues_push_unwrap_part(u->delivery, part, raw);
+        }
+    }
+
+    return NGX_OK;
+}
+
+
+static u_char *
+ngx_queues_push_unwrap_own(ngx_queues_push_delivery_t *d,
+    ngx_queues_store_message_t *message, u_char *p)
+{
+    ngx_str_t *prefix = &ngx_queues_push_engine.conf->header_prefix;
+
+    p = ngx_cpymem(p, prefix->data, prefix->len);
+    p = ngx_queues_base_copy(p, "-Message-Id: ");
+    p = ngx_cpymem(p, d->messages[0].id, NGX_QUEUES_BASE_UUID_LEN);
+    p = ngx_queues_base_copy(p, CRLF);
+
+    p = ngx_cpymem(p, prefix->data, prefix->len);
+    p = ngx_queues_base_copy(p, "-Receive-Count: ");
+    p = ngx_queues_base_decimal_print(p, message->count);
+    p = ngx_queues_base_copy(p, CRLF);
+
+    p = ngx_cpymem(p, prefix->data, prefix->len);
+    p = ngx_queues_base_copy(p, "-Sent-At: ");
+    p = ngx_queues_base_time_print(p, message->origin.spot.major / 1000);
 
     return ngx_queues_base_copy(p, CRLF);
 }
 
 
-/* fills d->head, and returns 1 if the body is marked as base64 */
+/* fills d->head and d->original */
 
-static ngx_uint_t
-ngx_queues_push_unwrap_head(ngx_queues_push_delivery_t *d,
-    ngx_str_t *attributes)
+static ngx_int_t
+ngx_queues_push_unwrap_head(ngx_queues_push_unwrap_t *u,
+    ngx_queues_store_message_t *message)
 {
-    u_char                        *p;
-    ngx_str_t                      key, spellings;
-    ngx_uint_t                     base64, has_agent;
+    ngx_queues_push_delivery_t *d = u->delivery;
+
+    ngx_str_t                      key;
     const char                    *error;
     ngx_queues_base_json_iter_t    it;
     ngx_queues_base_json_value_t   value;
 
-    static ngx_str_t  encoding = ngx_string(NGX_QUEUES_BASE_ENCODING);
-    static ngx_str_t  names = ngx_string(NGX_QUEUES_BASE_HEADER_NAMES);
-    static ngx_str_t  agent = ngx_string(NGX_QUEUES_BASE_HEADER "user-agent");
+    u->own.data = d->head.data;
+    u->pos = ngx_queues_push_unwrap_own(d, message, u->own.data);
+    u->own.len = u->pos - u->own.data;
 
-    base64 = 0;
-    has_agent = 0;
-    ngx_str_null(&spellings);
+    /* no header's lines are longer than its attributes */
 
-    p = ngx_sprintf(d->head.data, "%V-Message-Id: %*s" CRLF,
-                    &ngx_queues_push_engine.conf->header_prefix,
-                    (size_t) NGX_QUEUES_BASE_UUID_LEN, d->messages[0].id);
+    u->end = u->pos + message->attributes.len;
 
-    d->head.len = p - d->head.data;
-
-    if (attributes->len
-        && ngx_queues_base_json_parse(attributes, &value, &error) == NGX_OK
+    if (message->attributes.len
+        && ngx_queues_base_json_parse(&message->attributes, &value, &error)
+           == NGX_OK
         && value.type == NGX_QUEUES_BASE_JSON_OBJECT)
     {
         ngx_queues_base_json_open(&it, &value);
 
         while (ngx_queues_base_json_next(&it, &key, &value) == NGX_OK) {
-            base64 |= ngx_queues_base_json_equal(&key, &encoding);
-            has_agent |= ngx_queues_base_json_equal(&key, &agent);
-
-            if (ngx_queues_base_json_equal(&key, &names)) {
-                spellings = value.raw;
+            if (value.type == NGX_QUEUES_BASE_JSON_STRING
+                && ngx_queues_push_unwrap_attribute(u, &key, &value.raw)
+                   != NGX_OK)
+            {
+                return NGX_ERROR;
             }
-
-            p = ngx_queues_push_unwrap_header(d, p, &key, &value.raw,
-                                              &spellings);
         }
     }
 
-    if (!has_agent) {
-        p = ngx_queues_base_copy(p, NGX_QUEUES_PUSH_UNWRAP_AGENT);
+    if (!u->has_agent && d->original == NULL) {
+        u->pos = ngx_queues_base_copy(u->pos, NGX_QUEUES_PUSH_UNWRAP_AGENT);
     }
 
-    d->head.len = p - d->head.data;
+    d->head.len = u->pos - d->head.data;
 
-    return base64;
+    return NGX_OK;
 }
 
 
@@ -156,23 +330,26 @@ ngx_queues_push_unwrap_request(ngx_queues_push_delivery_t *d,
 {
     ngx_uint_t                   i;
     ngx_queues_base_spot_t       surplus[NGX_QUEUES_STORE_BATCH_MAX];
+    ngx_queues_push_unwrap_t     unwrap = { .delivery = d };
     ngx_queues_store_message_t  *message;
 
     message = &claimed->received.messages[0];
 
     d->body.data = ngx_pnalloc(d->pool,
-                               message->body.len + message->attributes.len
-                               + ngx_queues_push_engine.conf->header_prefix.len
-                               + sizeof("-Message-Id: " CRLF)
-                               + NGX_QUEUES_BASE_UUID_LEN
-                               + sizeof(NGX_QUEUES_PUSH_UNWRAP_AGENT));
+                           message->body.len + message->attributes.len
+                           + 3 * ngx_queues_push_engine.conf->header_prefix.len
+                           + NGX_QUEUES_PUSH_UNWRAP_OWN_LEN);
     if (d->body.data == NULL) {
         return NGX_ERROR;
     }
 
     d->head.data = d->body.data + message->body.len;
 
-    if (!ngx_queues_push_unwrap_head(d, &message->attributes)
+    if (ngx_queues_push_unwrap_head(&unwrap, message) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    if (!unwrap.base64
         || ngx_decode_base64(&d->body, &message->body) != NGX_OK)
     {
         d->body.len = ngx_queues_base_json_decode(d->body.data, &message->body)

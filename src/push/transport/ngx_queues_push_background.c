@@ -109,7 +109,9 @@ ngx_queues_push_background_create(ngx_queues_push_attempt_t *a)
     bg->post.handler = ngx_queues_push_background_finalized;
     bg->post.data = a;
 
-    if (ngx_http_subrequest(r, &r->uri, NULL, &sr, &bg->post, 0) != NGX_OK) {
+    if (ngx_http_subrequest(r, &r->uri, &r->args, &sr, &bg->post, 0)
+        != NGX_OK)
+    {
         return NGX_ERROR;
     }
 
@@ -121,6 +123,7 @@ ngx_queues_push_background_create(ngx_queues_push_attempt_t *a)
 
     sr->method = r->method;
     sr->method_name = r->method_name;
+    sr->valid_unparsed_uri = r->valid_unparsed_uri;
     sr->header_in = r->header_in;
     sr->request_length = r->request_length;
     sr->write_event_handler = target ? ngx_queues_push_location_start
@@ -146,7 +149,7 @@ ngx_queues_push_background_connection(ngx_queues_push_attempt_t *a)
     bg->address.sin_family = AF_INET;
     bg->address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
 
-    /* CGI and WSGI require a $server_port, and $scheme is always "http" */
+    /* CGI and WSGI require a $server_port; $scheme is "http" by default */
 
     bg->address.sin_port = htons(80);
 

@@ -210,6 +210,11 @@ ngx_uint_t ngx_queues_push_location_unreached(ngx_queues_push_attempt_t *a);
 void ngx_queues_push_location_finalized(ngx_queues_push_attempt_t *a,
     ngx_int_t rc);
 
+/* _replay.c.  host becomes the value of the Host header, if one was kept. */
+ngx_int_t ngx_queues_push_replay_init(ngx_conf_t *cf);
+ngx_int_t ngx_queues_push_replay(ngx_http_request_t *r,
+    ngx_queues_base_request_t *original, ngx_str_t *host);
+
 /* _target.c: starts the upstream once all addresses of a URL are checked */
 void ngx_queues_push_target_start(ngx_http_request_t *r);
 void ngx_queues_push_target_cancel(ngx_queues_push_attempt_t *a);
