@@ -98,6 +98,13 @@ queues_enqueue o/p/q header=Authorization;               would store API keys
 queues_enqueue o/p/q attribute=ezgh.header.a:b;          no "ezgh." prefix
 queues_enqueue o/p/q attribute=a;                        NAME:VALUE
 queues_enqueue o/p/q attribute=a:1 attribute=a:2;        different names
+queues_enqueue o/p/q request header=Authorization;       would store API keys
+queues_enqueue o/p/q request request;                    once each
+queues_enqueue o/p/q status=200 status=201;              once each
+queues_enqueue o/p/q status=302;                         200 to 204
+queues_enqueue o/p/q status=204 body=a;                  remove one
+queues_enqueue o/p/q type=text/xml;                      no response body
+queues_enqueue o/p/q type=xml body=a;                    such as text/xml
 queues_enqueue o/p/q deduplication_id=1;                 needs a FIFO queue
 queues_enqueue o/p/dead group_id=1;                      needs a queue with "fifo"
 queues_enqueue o/p/dead.fifo;                            needs "group_id="

@@ -195,6 +195,7 @@ ngx_queues_push_delivery_start(ngx_queues_push_delivery_t *d)
     request.nmessages = d->nmessages;
     request.timeout = d->config->timeout;
     request.body = d->body;
+    request.original = d->original;
     request.lines = d->config->format->lines;
     request.lines_max = d->config->format->lines_length(d);
     request.begun = ngx_queues_push_delivery_begun;

@@ -236,6 +236,7 @@ struct ngx_queues_push_delivery_s {
     ngx_str_t                     body;        /* of the request */
     ngx_str_t                     head;        /* header lines, of a format
                                                   that makes them before */
+    ngx_queues_base_request_t    *original;    /* to replay, or NULL */
     const char                   *denied;      /* why no request could be */
     ngx_uint_t                    round;       /* of the job */
 

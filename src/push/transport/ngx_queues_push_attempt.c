@@ -132,7 +132,7 @@ ngx_queues_push_attempt_request(ngx_queues_push_attempt_t *a, ngx_str_t *host)
     ngx_http_request_t         *r;
     ngx_queues_push_request_t  *request;
 
-    static const char  line[] = "POST %V HTTP/1.1" CRLF;
+    static const char  line[] = "%V %V HTTP/1.1" CRLF;
     static const char  fields[] = "Host: %V" CRLF
                                   "Accept-Encoding: identity" CRLF
                                   "Content-Length: %uz" CRLF;
@@ -140,10 +140,11 @@ ngx_queues_push_attempt_request(ngx_queues_push_attempt_t *a, ngx_str_t *host)
     r = a->background.request;
     request = &a->request;
 
-    uri = request->target ? &r->uri : &request->endpoint->uri;
+    uri = request->target ? &r->unparsed_uri : &request->endpoint->uri;
 
-    len = sizeof(line) + uri->len + sizeof(fields) + host->len + NGX_SIZE_T_LEN
-          + request->headers.len + request->lines_max + sizeof(CRLF);
+    len = sizeof(line) + r->method_name.len + uri->len + sizeof(fields)
+          + host->len + NGX_SIZE_T_LEN + request->headers.len
+          + request->lines_max + sizeof(CRLF);
 
     p = ngx_pnalloc(r->pool, len);
     if (p == NULL) {
@@ -153,7 +154,7 @@ ngx_queues_push_attempt_request(ngx_queues_push_attempt_t *a, ngx_str_t *host)
     head = &a->bufs[0];
     head->pos = p;
 
-    own.data = ngx_sprintf(p, line, uri);
+    own.data = ngx_sprintf(p, line, &r->method_name, uri);
 
     p = ngx_sprintf(own.data, fields, host, request->body.len);
 

@@ -1,6 +1,6 @@
 
 /*
- * One delivery attempt: a POST subrequest to a URL or a location.  It ends by
+ * One delivery attempt: a subrequest to a URL or a location.  It ends by
  * calling done, unless it is aborted.  For src/push only.
  */
 
@@ -12,6 +12,7 @@
 #include <ngx_core.h>
 #include <ngx_event.h>
 
+#include "../../base/message/ngx_queues_base_request.h"
 #include "../../base/url/ngx_queues_base_endpoint.h"
 #include "../../conf/ngx_queues_conf_push.h"
 #include "../../stat/ngx_queues_stat_metrics.h"
@@ -59,6 +60,7 @@ typedef struct {
     ngx_msec_t                    timeout;     /* from the start to the end of
                                                   the answer */
     ngx_str_t                     body;
+    ngx_queues_base_request_t    *original;    /* for a location, or NULL */
     ngx_queues_push_lines_pt      lines;
     size_t                        lines_max;
     void                        (*begun)(void *data);
