@@ -121,6 +121,12 @@ ngx_queues_conf_merge_loc(ngx_conf_t *cf, void *parent, void *child)
     ngx_queues_conf_loc_t *prev = parent;
     ngx_queues_conf_loc_t *conf = child;
 
+    /* "verify=" replaces the credential, unless its location asks for both */
+
+    if (conf->auth == 1) {
+        conf->keyless = 0;
+    }
+
     ngx_conf_merge_value(conf->auth, prev->auth, 1);
     ngx_conf_merge_ptr_value(conf->limits, prev->limits, NULL);
 

@@ -129,6 +129,7 @@ ngx_queues_conf_merge_api(ngx_conf_t *cf, ngx_queues_conf_loc_t *prev,
         conf->metrics = prev->metrics;
         conf->dashboard = prev->dashboard;
         conf->enqueue = prev->enqueue;
+        conf->keyless = prev->keyless;
     }
 
     ngx_queues_conf_merge_fallback(cf, prev, conf);
@@ -172,7 +173,7 @@ ngx_queues_conf_merge_api(ngx_conf_t *cf, ngx_queues_conf_loc_t *prev,
         if (conf->auth && conf->api->sigv4) {
             qmcf->sqs_auth = 1;
 
-        } else if (conf->auth && !conf->api->open) {
+        } else if (conf->auth && !conf->api->open && !conf->keyless) {
             qmcf->auth = 1;
         }
 

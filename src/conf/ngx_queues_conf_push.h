@@ -12,6 +12,7 @@
 #include <ngx_event.h>
 #include <ngx_http.h>
 
+#include "ngx_queues_conf_signature.h"
 #include "../base/url/ngx_queues_base_endpoint.h"
 #include "../base/crypto/ngx_queues_base_seal.h"
 
@@ -59,6 +60,8 @@ typedef struct {
 
     ngx_queues_base_seal_key_t  **seal_keys;  /* the first one seals, */
     ngx_uint_t                    nseal_keys; /* all of them open */
+
+    ngx_queues_conf_signing_t     signing;
 } ngx_queues_conf_push_t;
 
 

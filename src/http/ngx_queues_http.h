@@ -186,6 +186,10 @@ ngx_int_t ngx_queues_http_read_body(ngx_queues_http_op_t *op,
 ngx_int_t ngx_queues_http_no_body(ngx_queues_http_op_t *op,
     ngx_queues_http_op_pt handler);
 
+/* The size of a body that nginx has read, and a copy of it in that space. */
+off_t ngx_queues_http_body_size(ngx_http_request_t *r);
+ngx_int_t ngx_queues_http_body_copy(ngx_http_request_t *r, u_char *p);
+
 /* Calls op->handler. */
 void ngx_queues_http_op_run(ngx_queues_http_op_t *op);
 

@@ -196,18 +196,11 @@ ngx_queues_http_body_run(ngx_queues_http_op_t *op, size_t allowance)
 static ngx_int_t
 ngx_queues_http_body_load(ngx_queues_http_op_t *op, size_t allowance)
 {
-    off_t                        size;
-    ngx_int_t                    rc;
-    ngx_chain_t                 *cl;
-    ngx_http_request_body_t     *rb;
-    ngx_queues_http_encoding_e   encoding;
+    off_t                       size;
+    ngx_int_t                   rc;
+    ngx_queues_http_encoding_e  encoding;
 
-    rb = op->request->request_body;
-    size = 0;
-
-    for (cl = rb ? rb->bufs : NULL; cl; cl = cl->next) {
-        size += ngx_buf_size(cl->buf);
-    }
+    size = ngx_queues_http_body_size(op->request);
 
     if (size == 0) {
         return NGX_OK;
@@ -351,12 +344,9 @@ ngx_queues_http_drop_body(ngx_queues_http_op_t *op)
 static ngx_int_t
 ngx_queues_http_body_collect(ngx_queues_http_op_t *op, size_t size)
 {
-    u_char              *p;
-    ssize_t              n;
-    ngx_buf_t           *b;
     ngx_str_t           *body;
     ngx_pool_t          *pool;
-    ngx_chain_t         *cl, *bufs;
+    ngx_chain_t         *bufs;
     ngx_http_request_t  *r;
 
     r = op->request;
@@ -372,14 +362,42 @@ ngx_queues_http_body_collect(ngx_queues_http_op_t *op, size_t size)
     pool = (size > NGX_QUEUES_HTTP_SMALL_BODY) ? ngx_queues_http_scratch(op)
                                                : r->pool;
 
-    p = pool ? ngx_pnalloc(pool, size) : NULL;
-    if (p == NULL) {
+    body->data = pool ? ngx_pnalloc(pool, size) : NULL;
+    if (body->data == NULL) {
         return NGX_ERROR;
     }
 
-    body->data = p;
+    body->len = size;
 
-    for (cl = bufs; cl; cl = cl->next) {
+    return ngx_queues_http_body_copy(r, body->data);
+}
+
+
+off_t
+ngx_queues_http_body_size(ngx_http_request_t *r)
+{
+    off_t         size;
+    ngx_chain_t  *cl;
+
+    size = 0;
+
+    for (cl = r->request_body ? r->request_body->bufs : NULL; cl; cl = cl->next)
+    {
+        size += ngx_buf_size(cl->buf);
+    }
+
+    return size;
+}
+
+
+ngx_int_t
+ngx_queues_http_body_copy(ngx_http_request_t *r, u_char *p)
+{
+    ssize_t       n;
+    ngx_buf_t    *b;
+    ngx_chain_t  *cl;
+
+    for (cl = r->request_body->bufs; cl; cl = cl->next) {
         b = cl->buf;
 
         if (ngx_buf_in_memory(b)) {
@@ -403,8 +421,6 @@ ngx_queues_http_body_collect(ngx_queues_http_op_t *op, size_t size)
 
         p += n;
     }
-
-    body->len = p - body->data;
 
     return NGX_OK;
 }

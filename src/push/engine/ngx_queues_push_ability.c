@@ -8,6 +8,20 @@
 #include "ngx_queues_push_ability.h"
 
 
+#define NGX_QUEUES_PUSH_STALLS  64
+
+
+/*
+ * An offer does not show the obstacles of its messages.  A worker remembers its
+ * latest stalls, so that unable workers do not keep adopting from each other.
+ */
+
+static struct {
+    u_char    id[NGX_QUEUES_PUSH_ID_LEN];
+    uint64_t  version;
+} ngx_queues_push_stalls[NGX_QUEUES_PUSH_STALLS];
+
+
 /* The tag of an empty text identifies a key without revealing it. */
 
 static void
@@ -36,11 +50,12 @@ ngx_queues_push_ability_add_keys(uint32_t *crc, ngx_queues_conf_push_t *conf)
 u_char *
 ngx_queues_push_ability_print(u_char *p)
 {
-    u_char                     flags[2];
-    uint32_t                   crc;
-    ngx_uint_t                 i, k;
-    ngx_queues_conf_push_t    *conf;
-    ngx_queues_conf_target_t  *targets;
+    u_char                        flags[2];
+    uint32_t                      crc;
+    ngx_uint_t                    i, k;
+    ngx_queues_conf_push_t       *conf;
+    ngx_queues_conf_target_t     *targets;
+    ngx_queues_conf_signature_t  *s;
 
     conf = ngx_queues_push_engine.conf;
     targets = conf->targets.elts;
@@ -65,6 +80,10 @@ ngx_queues_push_ability_print(u_char *p)
             ngx_crc32_update(&crc, targets[i].globs[k].data,
                              targets[i].globs[k].len + 1);
         }
+    }
+
+    for (s = conf->signing.signatures; s; s = s->next) {
+        ngx_crc32_update(&crc, s->name.data, s->name.len + 1);
     }
 
     return ngx_sprintf(p, "+%08xD", crc);
@@ -147,6 +166,27 @@ ngx_queues_push_obstacle(ngx_str_t *root, ngx_queues_store_job_t *owned)
 
 
 void
+ngx_queues_push_job_stall(ngx_queues_push_job_t *job)
+{
+    static ngx_uint_t  n;
+
+    ngx_memcpy(ngx_queues_push_stalls[n].id, job->id, NGX_QUEUES_PUSH_ID_LEN);
+    ngx_queues_push_stalls[n].version = job->version;
+
+    n = (n + 1) % NGX_QUEUES_PUSH_STALLS;
+
+    ngx_log_error(NGX_LOG_WARN, ngx_cycle->log, 0,
+                  "this node cannot deliver subscription \"%V\" of \"%V\": %s",
+                  &job->config->name, &job->config->queue,
+                  job->config->obstacle);
+
+    job->broken = 1;
+
+    ngx_queues_push_decline(job);
+}
+
+
+void
 ngx_queues_push_decline(ngx_queues_push_job_t *job)
 {
     ngx_queues_store_decline_t  decline = {
@@ -170,10 +210,21 @@ void
 ngx_queues_push_offered(ngx_queues_push_project_t *p,
     ngx_queues_store_job_t *offer)
 {
+    ngx_uint_t                 i;
     ngx_queues_push_config_t  *config;
 
     if (p->adopt_len == sizeof(p->adopt)) {
         return;
+    }
+
+    for (i = 0; i < NGX_QUEUES_PUSH_STALLS; i++) {
+        if (ngx_queues_push_stalls[i].version == offer->version
+            && ngx_memcmp(ngx_queues_push_stalls[i].id, offer->id.data,
+                          NGX_QUEUES_PUSH_ID_LEN)
+               == 0)
+        {
+            return;
+        }
     }
 
     config = ngx_queues_push_config_create(&p->root, offer);

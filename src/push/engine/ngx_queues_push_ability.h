@@ -23,6 +23,9 @@ ngx_uint_t ngx_queues_push_abilities_differ(ngx_str_t *workers, ngx_uint_t n);
 const char *ngx_queues_push_obstacle(ngx_str_t *root,
     ngx_queues_store_job_t *owned);
 
+/* Logs a job's new obstacle, ends its claims and declines it. */
+void ngx_queues_push_job_stall(ngx_queues_push_job_t *job);
+
 /* Reports a job's obstacle, and sets its timer to repeat that. */
 void ngx_queues_push_decline(ngx_queues_push_job_t *job);
 

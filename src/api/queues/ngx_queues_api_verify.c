@@ -1,0 +1,468 @@
+
+/* Verifies a provider's signature on arrival, and responds to handshakes. */
+
+#include "ngx_queues_api_verify.h"
+#include "../core/ngx_queues_api_request.h"
+#include "../core/ngx_queues_api_site.h"
+#include "../../stat/ngx_queues_stat_metrics.h"
+
+
+/* the largest body that is verified for a fallback location */
+#define NGX_QUEUES_API_VERIFY_MAX  (32 * 1024 * 1024)
+
+
+#define ngx_queues_api_verify_conf(r)                                         \
+    ((ngx_queues_api_enqueue_t *)                                             \
+     ((ngx_queues_conf_loc_t *)                                               \
+      ngx_http_get_module_loc_conf(r, ngx_queues_module))->enqueue)
+
+#define ngx_queues_api_verify_is(conf, flag)                                  \
+    ((conf)->signature->signer.scheme.flags & (flag))
+
+
+static void
+ngx_queues_api_verify_reject(ngx_queues_api_t *api,
+    ngx_queues_api_enqueue_t *conf, ngx_queues_base_verdict_e verdict)
+{
+    ngx_queues_conf_signature_t *signature = conf->signature;
+
+    ngx_log_t          log;
+    ngx_connection_t  *c;
+
+    static const char  *causes[NGX_QUEUES_BASE_NREJECTIONS] = {
+        [NGX_QUEUES_BASE_UNSIGNED] = "a signature header is missing",
+        [NGX_QUEUES_BASE_STALE] = "the signed timestamp is outside the "
+                                  "tolerance",
+        [NGX_QUEUES_BASE_INVALID] = "the signature or token matches no secret"
+    };
+
+    ngx_queues_stat_add(unverified[verdict], 1);
+
+    if (ngx_abs(ngx_time() - signature->logged[verdict])
+        >= NGX_QUEUES_CONF_SIGNATURE_LOG)
+    {
+        signature->logged[verdict] = ngx_time();
+
+        /* without the request line, which may have a token */
+
+        c = api->op->request->connection;
+        log = *c->log;
+        log.handler = NULL;
+
+        ngx_log_error(NGX_LOG_WARN, &log, 0,
+                      "\"queues_signature %V\" rejected a request from %V for "
+                      "\"%V\": %s", &signature->name, &c->addr_text,
+                      &conf->address.path, causes[verdict]);
+    }
+
+    ngx_queues_api_error(api, NGX_QUEUES_API_UNAUTHENTICATED, NULL,
+                         "The request failed \"%s\" verification: %s.",
+                         signature->signer.scheme.name, causes[verdict]);
+}
+
+
+static ngx_int_t
+ngx_queues_api_verify_header(void *data, const ngx_str_t *name,
+    ngx_str_t *value)
+{
+    ngx_http_request_t *r = data;
+
+    ngx_uint_t        i, found;
+    ngx_list_part_t  *part;
+    ngx_table_elt_t  *header;
+
+    found = 0;
+
+    for (part = &r->headers_in.headers.part; part; part = part->next) {
+        for (i = 0, header = part->elts; i < part->nelts; i++, header++) {
+
+            if (header->key.len == name->len
+                && ngx_memcmp(header->lowcase_key, name->data, name->len) == 0)
+            {
+                *value = header->value;
+                found++;
+            }
+        }
+    }
+
+    return found > 1 ? NGX_ERROR : NGX_OK;
+}
+
+
+/* checks all that does not depend on the body */
+
+static ngx_queues_base_verdict_e
+ngx_queues_api_verify_read(ngx_http_request_t *r,
+    ngx_queues_api_enqueue_t *conf, ngx_queues_base_signed_t *request)
+{
+    ngx_queues_base_signer_t *signer = &conf->signature->signer;
+
+    uint64_t                   now;
+    ngx_queues_base_verdict_e  verdict;
+
+    verdict = ngx_queues_base_scheme_read(&signer->scheme,
+                                          ngx_queues_api_verify_header, r,
+                                          request);
+    if (verdict != NGX_QUEUES_BASE_VALID) {
+        return verdict;
+    }
+
+    if (ngx_queues_api_verify_is(conf, NGX_QUEUES_BASE_SCHEME_TOKEN)) {
+        return ngx_queues_base_scheme_verify(signer, request);
+    }
+
+    /* the start, so that a slow upload does not make a request stale */
+
+    now = r->main->start_sec;
+
+    if (ngx_queues_api_verify_is(conf, NGX_QUEUES_BASE_SCHEME_TIMESTAMP)
+        && ngx_max(now, request->seconds) - ngx_min(now, request->seconds)
+           > (uint64_t) conf->signature->tolerance)
+    {
+        return NGX_QUEUES_BASE_STALE;
+    }
+
+    return NGX_QUEUES_BASE_VALID;
+}
+
+
+static void
+ngx_queues_api_verify_refuse(ngx_queues_http_op_t *op)
+{
+    ngx_queues_api_enqueue_t *conf = ngx_queues_api_verify_conf(op->request);
+
+    ngx_queues_base_signed_t  request;
+
+    ngx_queues_api_verify_reject(op->data, conf,
+                      ngx_queues_api_verify_read(op->request, conf, &request));
+}
+
+
+static void
+ngx_queues_api_verify_meta(ngx_queues_http_op_t *op)
+{
+    ngx_queues_api_t *api = op->data;
+    ngx_queues_api_enqueue_t *conf = ngx_queues_api_verify_conf(op->request);
+
+    u_char                   *buf;
+    ngx_str_t                 name, value, challenge;
+    ngx_uint_t                subscribes, knows_token;
+    ngx_queues_base_query_t   query;
+
+    buf = ngx_queues_api_alloc(api, op->request->args.len);
+    if (buf == NULL) {
+        return;
+    }
+
+    subscribes = 0;
+    knows_token = 0;
+    ngx_str_null(&challenge);
+
+    ngx_queues_base_query_open(&query, &op->request->args, 0, buf);
+
+    while (ngx_queues_base_query_next(&query, &name, &value) == NGX_OK) {
+
+        if (ngx_queues_text_is(&name, "hub.mode")) {
+            subscribes = ngx_queues_text_is(&value, "subscribe");
+
+        } else if (ngx_queues_text_is(&name, "hub.challenge")) {
+            challenge = value;
+
+        } else if (ngx_queues_text_is(&name, "hub.verify_token")) {
+            knows_token = ngx_queues_base_secret_equal(&value,
+                                              &conf->signature->verify_token);
+        }
+    }
+
+    if (!knows_token) {
+        ngx_queues_api_verify_reject(api, conf, NGX_QUEUES_BASE_INVALID);
+
+    } else if (!subscribes || challenge.len == 0) {
+        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
+                             "A handshake needs the query parameters "
+                             "\"hub.mode=subscribe\" and \"hub.challenge\".");
+
+    } else {
+        ngx_str_set(&op->type, "text/plain");
+        ngx_queues_http_answer(op, NGX_HTTP_OK, &challenge);
+    }
+}
+
+
+ngx_int_t
+ngx_queues_api_verify_head(ngx_queues_api_t *api,
+    ngx_queues_api_enqueue_t *conf)
+{
+    ngx_http_request_t *r = api->op->request;
+
+    ngx_str_t                 name;
+    ngx_queues_base_signed_t  request;
+
+    if (r->method == NGX_HTTP_GET && conf->signature->verify_token.len) {
+        return ngx_queues_http_no_body(api->op, ngx_queues_api_verify_meta);
+    }
+
+    /* the caller rejects another method, unless a fallback location takes it */
+
+    if (((r->method & api->allow)
+         || ngx_queues_api_fallback(r, NGX_HTTP_NOT_ALLOWED, &name))
+        && ngx_queues_api_verify_read(r, conf, &request)
+           != NGX_QUEUES_BASE_VALID)
+    {
+        return ngx_queues_http_no_body(api->op, ngx_queues_api_verify_refuse);
+    }
+
+    return NGX_DECLINED;
+}
+
+
+/* NGX_OK after responding to "url_verification", as Slack's own library does */
+
+static ngx_int_t
+ngx_queues_api_verify_slack(ngx_queues_api_t *api)
+{
+    ngx_str_t                     *body, key, challenge;
+    ngx_uint_t                     handshake;
+    const char                    *error;
+    ngx_queues_json_t              out;
+    ngx_queues_base_json_iter_t    it;
+    ngx_queues_base_json_value_t   value;
+
+    static const char  type[] = "url_verification";
+
+    body = &api->op->body;
+
+    if (body->len == 0
+        || memmem(body->data, body->len, type, sizeof(type) - 1) == NULL
+        || ngx_queues_base_json_parse(body, &value, &error) != NGX_OK
+        || value.type != NGX_QUEUES_BASE_JSON_OBJECT)
+    {
+        return NGX_DECLINED;
+    }
+
+    handshake = 0;
+    ngx_str_null(&challenge);
+
+    ngx_queues_base_json_open(&it, &value);
+
+    while (ngx_queues_base_json_next(&it, &key, &value) == NGX_OK) {
+
+        if (value.type != NGX_QUEUES_BASE_JSON_STRING) {
+            continue;
+        }
+
+        if (ngx_queues_text_is(&key, "type")) {
+            handshake = ngx_queues_text_is(&value.raw, type);
+
+        } else if (ngx_queues_text_is(&key, "challenge")) {
+            challenge = value.raw;
+        }
+    }
+
+    if (!handshake || challenge.data == NULL) {
+        return NGX_DECLINED;
+    }
+
+    ngx_queues_api_json(api, &out, 0);
+    ngx_queues_json_object(&out, NULL);
+    ngx_queues_json_escaped(&out, "challenge", &challenge);
+    ngx_queues_json_end_object(&out);
+
+    (void) ngx_queues_api_respond(api, NGX_HTTP_OK, &out);
+
+    return NGX_OK;
+}
+
+
+/*
+ * A body that was not loaded cannot be queued, but a fallback location may take
+ * it.  It is then in memory only while it is verified.
+ */
+
+static ngx_queues_base_verdict_e
+ngx_queues_api_verify_unloaded(ngx_queues_api_t *api,
+    ngx_queues_base_signer_t *signer, ngx_queues_base_signed_t *request)
+{
+    ngx_http_request_t *r = api->op->request;
+
+    off_t                      size;
+    ngx_str_t                  name;
+    ngx_uint_t                 status;
+    ngx_queues_base_verdict_e  verdict;
+
+    size = ngx_queues_http_body_size(r);
+
+    status = (api->op->body_status == NGX_QUEUES_HTTP_BODY_TOO_LARGE)
+             ? NGX_HTTP_REQUEST_ENTITY_TOO_LARGE : NGX_HTTP_SERVICE_UNAVAILABLE;
+
+    if (size > NGX_QUEUES_API_VERIFY_MAX
+        || ((r->method & api->allow)
+            && ngx_queues_api_fallback(r, status, &name) == NULL))
+    {
+        return NGX_QUEUES_BASE_UNCHECKED;
+    }
+
+    request->body.len = (size_t) size;
+    request->body.data = ngx_alloc(request->body.len, r->connection->log);
+
+    verdict = (request->body.data
+               && ngx_queues_http_body_copy(r, request->body.data) == NGX_OK)
+              ? ngx_queues_base_scheme_verify(signer, request)
+              : NGX_QUEUES_BASE_UNCHECKED;
+
+    ngx_free(request->body.data);
+
+    return verdict;
+}
+
+
+static ngx_int_t
+ngx_queues_api_verify_body(ngx_queues_api_t *api,
+    ngx_queues_api_enqueue_t *conf)
+{
+    ngx_queues_http_op_t *op = api->op;
+    ngx_http_request_t *r = op->request;
+    ngx_queues_base_signer_t *signer = &conf->signature->signer;
+
+    ngx_queues_base_signed_t   request;
+    ngx_queues_base_verdict_e  verdict;
+
+    verdict = ngx_queues_api_verify_read(r, conf, &request);
+
+    if (verdict == NGX_QUEUES_BASE_VALID
+        && !ngx_queues_api_verify_is(conf, NGX_QUEUES_BASE_SCHEME_TOKEN))
+    {
+        request.body = op->body;
+        request.uri = r->main->unparsed_uri;
+        request.host = r->headers_in.host ? r->headers_in.host->value
+                                          : r->headers_in.server;
+
+        verdict = (op->body_status == NGX_QUEUES_HTTP_BODY_OK)
+                  ? ngx_queues_base_scheme_verify(signer, &request)
+                  : ngx_queues_api_verify_unloaded(api, signer, &request);
+    }
+
+    if (verdict == NGX_QUEUES_BASE_UNCHECKED) {
+
+        /* no fallback location gets an unverified request */
+
+        api->respond = NULL;
+
+        if (op->body_status == NGX_QUEUES_HTTP_BODY_OK) {
+            ngx_queues_api_no_memory(api);
+
+        } else {
+            (void) ngx_queues_api_request_check(api);
+        }
+
+        return NGX_DONE;
+    }
+
+    if (verdict != NGX_QUEUES_BASE_VALID) {
+        ngx_queues_api_verify_reject(api, conf, verdict);
+        return NGX_DONE;
+    }
+
+    if (ngx_queues_api_verify_is(conf, NGX_QUEUES_BASE_SCHEME_SLACK)
+        && ngx_queues_api_verify_slack(api) == NGX_OK)
+    {
+        return NGX_DONE;
+    }
+
+    if (ngx_queues_api_limit(api) != NGX_OK) {
+        ngx_queues_api_refuse(op);
+        return NGX_DONE;
+    }
+
+    return NGX_OK;
+}
+
+
+ngx_int_t
+ngx_queues_api_verify(ngx_queues_api_t *api)
+{
+    ngx_queues_api_enqueue_t  *conf;
+
+    conf = ngx_queues_api_verify_conf(api->op->request);
+
+    return conf->signature ? ngx_queues_api_verify_body(api, conf) : NGX_OK;
+}
+
+
+/* NGX_DECLINED if a variable would put the request's token into the message */
+
+static ngx_int_t
+ngx_queues_api_verify_variables(ngx_http_request_t *r,
+    ngx_queues_api_enqueue_t *conf, ngx_queues_store_send_t *message)
+{
+    ngx_str_t   token, values[NGX_QUEUES_API_ATTRIBUTES_MAX + 2];
+    ngx_uint_t  i, n;
+
+    ngx_str_null(&token);
+    (void) ngx_queues_api_verify_header(r, &conf->hidden, &token);
+
+    for (n = 0; n < conf->nattributes; n++) {
+        if (ngx_http_complex_value(r, conf->attributes[n].value, &values[n])
+            != NGX_OK)
+        {
+            return NGX_ERROR;
+        }
+    }
+
+    values[n++] = message->group;
+    values[n++] = message->id;
+
+    for (i = 0; i < n; i++) {
+        if (values[i].len && token.len
+            && memmem(values[i].data, values[i].len, token.data, token.len))
+        {
+            return NGX_DECLINED;
+        }
+    }
+
+    return NGX_OK;
+}
+
+
+ngx_int_t
+ngx_queues_api_verify_mark(ngx_queues_api_t *api,
+    ngx_queues_api_enqueue_t *conf, ngx_queues_store_send_t *message)
+{
+    ngx_http_request_t *r = api->op->request;
+
+    u_char     *start, *end;
+    ngx_int_t   rc;
+
+    rc = conf->hidden.len ? ngx_queues_api_verify_variables(r, conf, message)
+                          : NGX_OK;
+
+    if (rc == NGX_DECLINED) {
+        ngx_log_error(NGX_LOG_ERR, r->connection->log, 0,
+                      "cannot enqueue to \"%V\": %s", &conf->address.path,
+                      "a variable would store the token; remove it from "
+                      "\"attribute=\", \"group_id=\" or \"deduplication_id=\"");
+
+        ngx_queues_api_error(api, NGX_QUEUES_API_UNAVAILABLE, NULL,
+                             "The queue is not ready; see nginx's error log. "
+                             "Retry the request.");
+        return NGX_DONE;
+    }
+
+    start = ngx_pnalloc(r->pool, NGX_QUEUES_BASE_PROOF_OVERHEAD
+                                 + conf->verify.len + message->attributes.len);
+    if (start == NULL || rc != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    end = ngx_queues_base_proof_write(start, api->qmcf->push.signing.keys,
+                                      &conf->address.path, &conf->verify,
+                                      &message->attributes, &message->body);
+    if (end == NULL) {
+        return NGX_ERROR;
+    }
+
+    message->attributes.data = start;
+    message->attributes.len = end - start;
+
+    return NGX_OK;
+}

@@ -1,0 +1,88 @@
+
+#include "ngx_queues_base_mac.h"
+
+#include <openssl/crypto.h>
+#include <openssl/evp.h>
+#include <openssl/params.h>
+
+
+const char *const  ngx_queues_base_digests[NGX_QUEUES_BASE_NDIGESTS] = {
+    [NGX_QUEUES_BASE_SHA256] = "sha256",
+    [NGX_QUEUES_BASE_SHA1] = "sha1",
+    [NGX_QUEUES_BASE_SHA512] = "sha512"
+};
+
+
+/* Contexts are kept, because looking an algorithm up costs more than a MAC. */
+
+static EVP_MAC_CTX *
+ngx_queues_base_mac_context(ngx_queues_base_digest_e digest)
+{
+    EVP_MAC      *hmac;
+    OSSL_PARAM    params[2];
+    EVP_MAC_CTX  *ctx;
+
+    static EVP_MAC_CTX  *contexts[NGX_QUEUES_BASE_NDIGESTS];
+
+    if (contexts[digest]) {
+        return contexts[digest];
+    }
+
+    hmac = EVP_MAC_fetch(NULL, "HMAC", NULL);
+    ctx = hmac ? EVP_MAC_CTX_new(hmac) : NULL;
+
+    EVP_MAC_free(hmac);
+
+    params[0] = OSSL_PARAM_construct_utf8_string("digest",
+                                   (char *) ngx_queues_base_digests[digest], 0);
+    params[1] = OSSL_PARAM_construct_end();
+
+    if (ctx == NULL || EVP_MAC_CTX_set_params(ctx, params) != 1) {
+        EVP_MAC_CTX_free(ctx);
+        return NULL;
+    }
+
+    contexts[digest] = ctx;
+
+    return ctx;
+}
+
+
+ngx_int_t
+ngx_queues_base_mac(ngx_queues_base_digest_e digest, const ngx_str_t *key,
+    const ngx_str_t *parts, ngx_uint_t n, ngx_queues_base_mac_t *mac)
+{
+    ngx_uint_t    i;
+    EVP_MAC_CTX  *ctx;
+
+    ctx = ngx_queues_base_mac_context(digest);
+
+    if (ctx == NULL || EVP_MAC_init(ctx, key->data, key->len, NULL) != 1) {
+        return NGX_ERROR;
+    }
+
+    for (i = 0; i < n; i++) {
+        if (parts[i].len
+            && EVP_MAC_update(ctx, parts[i].data, parts[i].len) != 1)
+        {
+            return NGX_ERROR;
+        }
+    }
+
+    return EVP_MAC_final(ctx, mac->data, &mac->len, sizeof(mac->data)) == 1
+           ? NGX_OK : NGX_ERROR;
+}
+
+
+ngx_uint_t
+ngx_queues_base_secret_equal(const ngx_str_t *given, const ngx_str_t *secret)
+{
+    ngx_uint_t  same_length;
+
+    same_length = (given->len == secret->len);
+
+    return same_length
+           & (CRYPTO_memcmp(given->data, (same_length ? secret : given)->data,
+                            given->len)
+              == 0);
+}

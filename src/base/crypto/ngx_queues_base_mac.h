@@ -1,0 +1,48 @@
+
+/* HMAC of a text in several parts, for keys that the configuration holds. */
+
+#ifndef _NGX_QUEUES_BASE_MAC_H_INCLUDED_
+#define _NGX_QUEUES_BASE_MAC_H_INCLUDED_
+
+
+#include <ngx_config.h>
+#include <ngx_core.h>
+
+
+#define NGX_QUEUES_BASE_MAC_MAX  64
+
+
+typedef enum {
+    NGX_QUEUES_BASE_SHA256 = 0,
+    NGX_QUEUES_BASE_SHA1,
+    NGX_QUEUES_BASE_SHA512,
+    NGX_QUEUES_BASE_NDIGESTS
+} ngx_queues_base_digest_e;
+
+
+typedef struct {
+    size_t  len;
+    u_char  data[NGX_QUEUES_BASE_MAC_MAX];
+} ngx_queues_base_mac_t;
+
+
+#pragma GCC visibility push(hidden)
+
+
+extern const char *const  ngx_queues_base_digests[NGX_QUEUES_BASE_NDIGESTS];
+
+
+/* NGX_ERROR if OpenSSL fails.  A copy of the last key stays in memory. */
+ngx_int_t ngx_queues_base_mac(ngx_queues_base_digest_e digest,
+    const ngx_str_t *key, const ngx_str_t *parts, ngx_uint_t n,
+    ngx_queues_base_mac_t *mac);
+
+/* 1 if they are equal.  The time depends only on the length of "given". */
+ngx_uint_t ngx_queues_base_secret_equal(const ngx_str_t *given,
+    const ngx_str_t *secret);
+
+
+#pragma GCC visibility pop
+
+
+#endif /* _NGX_QUEUES_BASE_MAC_H_INCLUDED_ */

@@ -1,0 +1,220 @@
+
+/*
+ * Twilio signs the URL and the sorted fields of a form.  For any other body,
+ * the URL has a parameter with the body's hash.
+ */
+
+#include "ngx_queues_base_scheme.h"
+#include "../text/ngx_queues_base_text.h"
+#include "../url/ngx_queues_base_path.h"
+
+#include <openssl/evp.h>
+
+
+/* bounds the sorting that an unauthenticated request causes */
+#define NGX_QUEUES_BASE_TWILIO_FIELDS  1000
+
+
+typedef struct {
+    ngx_str_t  name;
+    ngx_str_t  value;
+} ngx_queues_base_twilio_field_t;
+
+
+static int
+ngx_queues_base_twilio_order(const ngx_str_t *a, const ngx_str_t *b)
+{
+    int  rc;
+
+    rc = ngx_memcmp(a->data, b->data, ngx_min(a->len, b->len));
+
+    return rc ? rc : (a->len > b->len) - (a->len < b->len);
+}
+
+
+static int ngx_libc_cdecl
+ngx_queues_base_twilio_order_fields(const void *one, const void *two)
+{
+    const ngx_queues_base_twilio_field_t *a = one, *b = two;
+
+    int  rc;
+
+    rc = ngx_queues_base_twilio_order(&a->name, &b->name);
+
+    return rc ? rc : ngx_queues_base_twilio_order(&a->value, &b->value);
+}
+
+
+/* text->data has twice the body's length; NGX_ERROR: the body is no form */
+
+static ngx_int_t
+ngx_queues_base_twilio_form(ngx_str_t *body, ngx_str_t *text)
+{
+    u_char                          *p;
+    ngx_int_t                        rc;
+    ngx_uint_t                       i, n;
+    ngx_queues_base_query_t          form;
+    ngx_queues_base_twilio_field_t   fields[NGX_QUEUES_BASE_TWILIO_FIELDS + 1];
+
+    ngx_queues_base_query_open(&form, body, 1, text->data + body->len);
+
+    for (n = 0; /* void */ ; n++) {
+        rc = ngx_queues_base_query_next(&form, &fields[n].name,
+                                        &fields[n].value);
+        if (rc == NGX_DONE) {
+            break;
+        }
+
+        if (rc != NGX_OK || n == NGX_QUEUES_BASE_TWILIO_FIELDS) {
+            return NGX_ERROR;
+        }
+    }
+
+    ngx_qsort(fields, n, sizeof(fields[0]),
+              ngx_queues_base_twilio_order_fields);
+
+    for (p = text->data, i = 0; i < n; i++) {
+
+        /* a repeated value is signed once */
+
+        if (i == 0
+            || ngx_queues_base_twilio_order_fields(&fields[i - 1], &fields[i]))
+        {
+            p = ngx_cpymem(p, fields[i].name.data, fields[i].name.len);
+            p = ngx_cpymem(p, fields[i].value.data, fields[i].value.len);
+        }
+    }
+
+    text->len = p - text->data;
+
+    return NGX_OK;
+}
+
+
+/*
+ * A load balancer may have ended TLS, and Twilio signs some URLs with their
+ * port and some without.  All four forms are therefore tried.
+ */
+
+static ngx_queues_base_verdict_e
+ngx_queues_base_twilio_urls(ngx_queues_base_signer_t *signer,
+    ngx_queues_base_signed_t *request, ngx_str_t *form)
+{
+    u_char                     *p;
+    ngx_str_t                   parts[5], host, port;
+    ngx_uint_t                  i;
+    ngx_queues_base_verdict_e   verdict;
+
+    static const ngx_str_t  schemes[] = { ngx_string("https://"),
+                                          ngx_string("http://") };
+    static const ngx_str_t  ports[] = { ngx_string(":443"), ngx_string(":80") };
+
+    parts[3] = request->uri;
+    parts[4] = *form;
+
+    if (signer->origin.len) {
+        parts[2] = signer->origin;
+
+        return ngx_queues_base_scheme_compare(signer, request, &parts[2], 3);
+    }
+
+    host = request->host;
+    ngx_str_null(&port);
+
+    for (i = host.len; i > 0 && host.data[i - 1] != ']'; i--) {
+        p = &host.data[i - 1];
+
+        if (*p == ':') {
+            port.data = p;
+            port.len = host.data + host.len - p;
+            host.len -= port.len;
+            break;
+        }
+    }
+
+    verdict = NGX_QUEUES_BASE_INVALID;
+
+    for (i = 0; i < 4 && verdict == NGX_QUEUES_BASE_INVALID; i++) {
+        parts[0] = schemes[i / 2];
+        parts[1] = host;
+        parts[2] = port.len ? port : ports[i / 2];
+
+        if (i % 2 == 0) {
+            parts[2].len = 0;
+        }
+
+        verdict = ngx_queues_base_scheme_compare(signer, request, parts, 5);
+    }
+
+    return verdict;
+}
+
+
+/* NGX_OK with the value of "bodySHA256", or NGX_DECLINED */
+
+static ngx_int_t
+ngx_queues_base_twilio_hash(ngx_str_t query, ngx_str_t *hash)
+{
+    ngx_str_t  name;
+
+    (void) ngx_queues_base_word(&query, '?', &name);
+
+    while (ngx_queues_base_word(&query, '&', hash) == NGX_OK) {
+        if (ngx_queues_base_word(hash, '=', &name) == NGX_OK
+            && ngx_queues_text_is(&name, "bodySHA256"))
+        {
+            return NGX_OK;
+        }
+    }
+
+    return NGX_DECLINED;
+}
+
+
+ngx_queues_base_verdict_e
+ngx_queues_base_twilio_verify(ngx_queues_base_signer_t *signer,
+    ngx_queues_base_signed_t *request)
+{
+    u_char                     given[32], actual[32];
+    ngx_str_t                  hash, form, *body;
+    ngx_queues_base_verdict_e  verdict;
+
+    body = &request->body;
+    ngx_str_null(&form);
+
+    if (ngx_queues_base_twilio_hash(request->uri, &hash) == NGX_OK) {
+
+        if (EVP_Digest(body->data, body->len, actual, NULL, EVP_sha256(), NULL)
+            != 1)
+        {
+            return NGX_QUEUES_BASE_UNCHECKED;
+        }
+
+        if (hash.len != 2 * sizeof(given)
+            || ngx_queues_base_hex_parse(&hash, given) != NGX_OK
+            || ngx_memcmp(given, actual, sizeof(given)) != 0)
+        {
+            return NGX_QUEUES_BASE_INVALID;
+        }
+
+    } else if (body->len) {
+
+        /* whatever its Content-Type, so that no body goes unsigned */
+
+        form.data = malloc(2 * body->len);
+        if (form.data == NULL) {
+            return NGX_QUEUES_BASE_UNCHECKED;
+        }
+
+        if (ngx_queues_base_twilio_form(body, &form) != NGX_OK) {
+            free(form.data);
+            return NGX_QUEUES_BASE_INVALID;
+        }
+    }
+
+    verdict = ngx_queues_base_twilio_urls(signer, request, &form);
+
+    free(form.data);
+
+    return verdict;
+}

@@ -1,0 +1,335 @@
+
+#include "ngx_queues_push_resign.h"
+#include "../engine/ngx_queues_push_ability.h"
+
+
+#define ngx_queues_push_same_text(a, b)                                       \
+    (ngx_memn2cmp((a)->data, (b)->data, (a)->len, (b)->len) == 0)
+
+
+/* finds a value in "Name: value" lines */
+
+static ngx_int_t
+ngx_queues_push_resign_header(void *data, const ngx_str_t *name,
+    ngx_str_t *value)
+{
+    ngx_str_t   rest, line;
+    ngx_uint_t  found;
+
+    rest = *(ngx_str_t *) data;
+    found = 0;
+
+    while (ngx_queues_base_word(&rest, LF, &line) == NGX_OK) {
+        if (line.len >= name->len + 3
+            && line.data[name->len] == ':'
+            && ngx_strncasecmp(line.data, name->data, name->len) == 0)
+        {
+            value->data = line.data + name->len + 2;
+            value->len = line.len - name->len - 3;
+            found++;
+        }
+    }
+
+    return found > 1 ? NGX_ERROR : NGX_OK;
+}
+
+
+/* Replaces a header's value, and keeps its place and the sender's spelling. */
+
+static ngx_int_t
+ngx_queues_push_resign_replace(ngx_queues_push_delivery_t *d,
+    const ngx_str_t *name, ngx_str_t *value)
+{
+    u_char     *head, *p, *rest;
+    ngx_str_t   old;
+
+    ngx_str_null(&old);
+    (void) ngx_queues_push_resign_header(&d->head, name, &old);
+
+    if (old.data == NULL) {
+        return NGX_OK;
+    }
+
+    if (old.len == value->len) {
+        ngx_memmove(old.data, value->data, value->len);
+        return NGX_OK;
+    }
+
+    head = ngx_pnalloc(d->pool, d->head.len + value->len);
+    if (head == NULL) {
+        return NGX_ERROR;
+    }
+
+    rest = old.data + old.len;
+
+    p = ngx_cpymem(head, d->head.data, old.data - d->head.data);
+    p = ngx_cpymem(p, value->data, value->len);
+    p = ngx_cpymem(p, rest, d->head.data + d->head.len - rest);
+
+    d->head.data = head;
+    d->head.len = p - head;
+
+    return NGX_OK;
+}
+
+
+static ngx_int_t
+ngx_queues_push_resign_token(ngx_queues_push_delivery_t *d,
+    ngx_queues_conf_signature_t *signature)
+{
+    u_char  *head;
+
+    /* the subscription's own header replaces a kept one */
+
+    if (ngx_queues_push_has_header(&d->config->headers, &signature->header)) {
+        return NGX_OK;
+    }
+
+    d->credential = signature->signer.secrets[0];
+
+    head = ngx_pnalloc(d->pool, d->head.len + signature->header.len
+                                + d->credential.len + sizeof(": " CRLF));
+    if (head == NULL) {
+        return NGX_ERROR;
+    }
+
+    d->head.len = ngx_sprintf(head, "%V%V: %V" CRLF, &d->head,
+                              &signature->header, &d->credential)
+                  - head;
+    d->head.data = head;
+
+    return NGX_OK;
+}
+
+
+/* Signs under each set of header names that has the id that was verified. */
+
+static ngx_int_t
+ngx_queues_push_resign_mac(ngx_queues_push_delivery_t *d,
+    ngx_queues_base_signer_t *signer)
+{
+    u_char                          *buf;
+    ngx_str_t                        id;
+    ngx_uint_t                       i;
+    ngx_queues_base_signed_t         request;
+    const ngx_queues_base_scheme_t  *scheme;
+
+    buf = ngx_pnalloc(d->pool, 2 * NGX_QUEUES_BASE_SCHEME_VALUE);
+    if (buf == NULL) {
+        return NGX_ERROR;
+    }
+
+    ngx_str_null(&id);
+
+    for (scheme = &signer->scheme;
+         ngx_queues_base_scheme_read(scheme, ngx_queues_push_resign_header,
+                                     &d->head, &request)
+         == NGX_QUEUES_BASE_VALID;
+         scheme = request.scheme->alias)
+    {
+        if (id.len
+            && !ngx_queues_push_same_text(&id,
+                                   &request.values[NGX_QUEUES_BASE_ID_HEADER]))
+        {
+            break;
+        }
+
+        id = request.values[NGX_QUEUES_BASE_ID_HEADER];
+        request.body = d->body;
+
+        if (ngx_queues_base_scheme_sign(signer, &request, ngx_time(), buf)
+            != NGX_OK)
+        {
+            return NGX_ERROR;
+        }
+
+        /* a signature that was left as it is, is in the message anyway */
+
+        if (request.values[NGX_QUEUES_BASE_SIGNATURE_HEADER].data == buf) {
+            d->credential = request.values[NGX_QUEUES_BASE_SIGNATURE_HEADER];
+        }
+
+        for (i = 0; i <= NGX_QUEUES_BASE_TIMESTAMP_HEADER; i++) {
+            if (request.scheme->headers[i].len
+                && ngx_queues_push_resign_replace(d,
+                                                  &request.scheme->headers[i],
+                                                  &request.values[i])
+                   != NGX_OK)
+            {
+                return NGX_ERROR;
+            }
+        }
+    }
+
+    return NGX_OK;
+}
+
+
+/* The message is still delivered, as it is stored. */
+
+static ngx_int_t
+ngx_queues_push_resign_skip(ngx_queues_push_delivery_t *d, const char *reason)
+{
+    static time_t  logged;
+
+    if (ngx_abs(ngx_time() - logged) >= NGX_QUEUES_CONF_SIGNATURE_LOG) {
+        logged = ngx_time();
+
+        ngx_log_error(NGX_LOG_WARN, ngx_cycle->log, 0,
+                      "message %*s of \"%V\" gets no fresh signature or token "
+                      "for target \"%V\": %s",
+                      (size_t) NGX_QUEUES_BASE_UUID_LEN, d->messages[0].id,
+                      &d->config->queue, &d->config->target->name, reason);
+    }
+
+    return NGX_OK;
+}
+
+
+/* Only a message shows this obstacle.  It lasts as long as the settings. */
+
+static ngx_int_t
+ngx_queues_push_resign_decline(ngx_queues_push_delivery_t *d,
+    ngx_str_t *name, const char *format)
+{
+    ngx_str_t               id = { NGX_QUEUES_PUSH_ID_LEN, d->id };
+    ngx_queues_push_job_t  *job;
+
+    job = ngx_queues_push_job_find(d->project, &id);
+
+    if (job && job->config->obstacle == NULL) {
+        *ngx_snprintf(job->config->lack, sizeof(job->config->lack) - 1, format,
+                      name) = '\0';
+
+        job->config->obstacle = (const char *) job->config->lack;
+        job->config->ready = 0;
+
+        ngx_queues_push_job_stall(job);
+    }
+
+    return NGX_ERROR;
+}
+
+
+static ngx_queues_conf_recipient_t *
+ngx_queues_push_resign_recipient(ngx_queues_conf_recipient_t *recipient,
+    ngx_queues_push_config_t *config)
+{
+    while (recipient
+           && (recipient->target != config->target
+               || !ngx_queues_push_same_text(&recipient->queue,
+                                             &config->queue)))
+    {
+        recipient = recipient->next;
+    }
+
+    return recipient;
+}
+
+
+ngx_int_t
+ngx_queues_push_resign(ngx_queues_push_delivery_t *d,
+    ngx_queues_store_message_t *message)
+{
+    ngx_queues_conf_signing_t *signing = &ngx_queues_push_engine.conf->signing;
+
+    ngx_int_t                     rc;
+    ngx_queues_base_proof_t       proof;
+    ngx_queues_base_proof_key_t  *key, *last;
+    ngx_queues_conf_recipient_t  *to;
+    ngx_queues_conf_signature_t  *signature;
+
+    if (ngx_queues_base_proof_read(&message->attributes, &proof) != NGX_OK) {
+        return NGX_OK;
+    }
+
+    to = ngx_queues_push_resign_recipient(signing->recipients, d->config);
+
+    if (to == NULL) {
+        return ngx_queues_push_resign_skip(d, "the target must be the queue's "
+                       "\"push=\", or else name the queue without \"*\"");
+    }
+
+    key = signing->keys;
+    last = key + signing->nkeys;
+
+    while (key < last && ngx_memcmp(key->id, proof.bytes, sizeof(key->id))) {
+        key++;
+    }
+
+    /* a lost secret must not stop the queue, if no other node can have it */
+
+    if (key == last) {
+        return ngx_queues_push_engine.mixed
+               ? ngx_queues_push_resign_decline(d, NULL,
+                       "A message was verified with a secret that is not in "
+                       "this node's \"queues_secret_file\". Add it, and "
+                       "reload.")
+               : ngx_queues_push_resign_skip(d, "the secret that it was "
+                       "verified with is not in \"queues_secret_file\"");
+    }
+
+    do {
+        rc = ngx_queues_base_proof_check(&proof, key, &to->arrival,
+                                         &message->body);
+        to = ngx_queues_push_resign_recipient(to->next, d->config);
+
+    } while (rc == NGX_DECLINED && to);
+
+    if (rc != NGX_OK) {
+        return rc == NGX_ERROR
+               ? NGX_ERROR
+               : ngx_queues_push_resign_skip(d, "it was verified for another "
+                                             "queue, or was changed in Redis");
+    }
+
+    signature = ngx_queues_conf_signature(signing, &proof.name);
+
+    if (signature == NULL) {
+        return ngx_queues_push_resign_decline(d, &proof.name,
+                       "A message needs \"queues_signature %V\", which this "
+                       "node lacks. Add it, and reload.");
+    }
+
+    if (signature->signer.scheme.flags & NGX_QUEUES_BASE_SCHEME_TOKEN) {
+        return ngx_queues_push_resign_token(d, signature);
+    }
+
+    /* Twilio's signature never expires, and covers a URL that is not stored */
+
+    return (signature->signer.scheme.flags & NGX_QUEUES_BASE_SCHEME_URL)
+           ? NGX_OK : ngx_queues_push_resign_mac(d, &signature->signer);
+}
+
+
+/* the longest run of letters and digits survives any escaping of the whole */
+
+void
+ngx_queues_push_resign_mask(ngx_queues_push_delivery_t *d, ngx_str_t *response)
+{
+    u_char     *p, *last;
+    size_t      i, run;
+    ngx_str_t   secrets[2] = { d->credential, d->credential };
+
+    secrets[1].len = 0;
+
+    for (i = 0, run = 0; i < d->credential.len; i++) {
+        run = isalnum(d->credential.data[i]) ? run + 1 : 0;
+
+        if (run > secrets[1].len) {
+            secrets[1].data = d->credential.data + i + 1 - run;
+            secrets[1].len = run;
+        }
+    }
+
+    last = response->data + response->len;
+
+    for (i = 0; i < 2 && secrets[i].len && response->len; i++) {
+        for (p = response->data;
+             (p = memmem(p, last - p, secrets[i].data, secrets[i].len));
+             p += secrets[i].len)
+        {
+            ngx_memset(p, '*', secrets[i].len);
+        }
+    }
+}

@@ -1,0 +1,77 @@
+#!/usr/bin/perl
+
+# nginx -t checks queues_signature and verify=.
+
+use strict;
+use warnings;
+
+use Test::More;
+
+use NgxQueues::Process 'spurt';
+use NgxQueues::Server;
+
+my $server = NgxQueues::Server->new(redis => { start => 0 }, start => 0);
+my $dir = $server->dir;
+
+spurt("$dir/good", "whsec_c2VjcmV0\n");
+spurt("$dir/text", "not base64!\n");
+spurt("$dir/empty", "# comment\n\n");
+spurt("$dir/control", "a\x01b\n");
+spurt("$dir/nine", "a\n" x 9);
+
+sub check {
+    my ($signature, $parameters) = @_;
+
+    $server->configure(queues => 0, http => $server->redis->directives
+        . "queues_secret_file $dir/secret; queues_signature $signature;"
+          =~ s/file=/file=$dir\//gr,
+        locations => "location / { queues_enqueue o/p/q $parameters; }");
+
+    my ($valid, $output) = $server->test_configuration;
+
+    return $valid ? 'accepted' : $output;
+}
+
+my $github = 's github secret_file=good';
+
+is(check($github, 'verify=s header=Authorization'), 'accepted',
+   'verify= needs no API keys');
+like(check($github, 'verify=s; queues_auth on'), qr/queues_api_keys/,
+     '... unless its location asks for them');
+like(check($github, 'verify=t'), qr/"verify=t" must name/, 'an unknown name');
+like(check($github, 'verify=s verify=s'), qr/invalid "verify=s"/, 'two names');
+
+while (my $case = <DATA>) {
+    my ($signature, $error) = $case =~ /(.*);\s+(.*)/;
+
+    like(check($signature, 'verify=s'), qr/\Q$error/, $signature);
+}
+
+done_testing;
+
+__DATA__
+s.t github secret_file=good;                          1 to 64 letters
+s meta secret_file=good; queues_signature s meta;     unique name
+s paypal secret_file=good;                            the schemes are
+s github;                                             needs "secret_file="
+s github secret_file=absent;                          No such file
+s github secret_file=empty;                           has no secret
+s github secret_file=nine;                            at most 8
+s github secret_file=good secret_file=good;           once each
+s github secret_file=good tolerance=1m;               "github" allows, once each: secret_file=
+s github secret_file=good verify_token_file=good;     invalid "verify_token_file=
+s stripe secret_file=good tolerance=0;                at least 1s
+s stripe secret_file=good tolerance=soon;             at least 1s
+s standard secret_file=text;                          in base64
+s meta secret_file=good verify_token_file=nine;       only one token
+s twilio secret_file=good url=example.com;            what precedes
+s twilio secret_file=good url=https://example.com/;   what precedes
+s twilio secret_file=good url=https://$host;          what precedes
+s token secret_file=good;                             needs "header="
+s token secret_file=control header=A;                 control characters
+s token secret_file=good header=Host;                 reserved
+s token secret_file=good header=A prefix=B;           invalid "prefix=B"
+s hmac secret_file=good header=A:;                    header name
+s hmac secret_file=good header=A algorithm=md5;       sha1, sha256 or sha512
+s hmac secret_file=good header=A encoding=raw;        hex or base64
+s hmac secret_file=good header=A "prefix=\n";         printable
