@@ -14,7 +14,7 @@
 #include "src/store/core/ngx_queues_store.h"
 #include "src/http/ngx_queues_http.h"
 #include "src/api/core/ngx_queues_api_operations.h"
-#include "src/api/queues/ngx_queues_api_enqueue.h"
+#include "src/api/queues/ngx_queues_api_verify.h"
 #include "src/push/engine/ngx_queues_push.h"
 
 
@@ -435,6 +435,13 @@ static ngx_command_t  ngx_queues_commands[] = {
       0,
       NULL },
 
+    { ngx_string("queues_signature"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_2MORE,
+      ngx_queues_api_signature_parse,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      0,
+      NULL },
+
     { ngx_string("queues_enqueue"),
       NGX_HTTP_LOC_CONF|NGX_CONF_1MORE,
       ngx_queues_conf_set_api,
@@ -509,6 +516,7 @@ ngx_queues_postconfiguration(ngx_conf_t *cf)
 
     if (ngx_queues_conf_check(cf, qmcf) != NGX_OK
         || ngx_queues_api_declared_check(cf, qmcf) != NGX_OK
+        || ngx_queues_api_verify_check(cf, qmcf) != NGX_OK
         || ngx_queues_api_enqueue_check(cf, qmcf) != NGX_OK
         || ngx_queues_api_operations(cf, qmcf) != NGX_OK
         || ngx_queues_stat_add_zone(cf, qmcf) != NGX_OK

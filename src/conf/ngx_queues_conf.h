@@ -169,6 +169,7 @@ typedef struct {
     ngx_queues_conf_metrics_t      *metrics;
     ngx_queues_conf_dashboard_t    *dashboard;
     void                           *enqueue;       /* of src/api/queues */
+    ngx_flag_t                      keyless;       /* verify= replaces auth */
     const ngx_queues_conf_api_t    *serves[NGX_QUEUES_CONF_APIS_MAX + 1];
                                                    /* what locations of this
                                                       server have of APIs */

@@ -103,6 +103,7 @@ typedef struct {
     ngx_atomic_t                  held;
     ngx_atomic_t                  damage;
     ngx_atomic_t                  data_loss;
+    ngx_atomic_t                  unverified[NGX_QUEUES_BASE_NREJECTIONS];
 
     ngx_queues_stat_histogram_t   delivery;
     ngx_queues_stat_histogram_t   command;

@@ -36,6 +36,9 @@ const ngx_queues_api_family_t
         { ngx_string("queues_messages_acknowledged_total"),
           ngx_string("counter"),
           ngx_string("Messages acknowledged by consumers or endpoints.") },
+    [NGX_QUEUES_API_SIGNATURE_FAILURES] =
+        { ngx_string("queues_signature_failures_total"), ngx_string("counter"),
+          ngx_string("Requests that verify= rejected, by reason.") },
     [NGX_QUEUES_API_DELIVERIES] =
         { ngx_string("queues_deliveries_total"), ngx_string("counter"),
           ngx_string("Push delivery attempts, by outcome.") },

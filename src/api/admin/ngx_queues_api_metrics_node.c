@@ -28,6 +28,8 @@ static void ngx_queues_api_node_statuses(ngx_queues_stat_operation_t *o,
     ngx_queues_api_label_t *labels, ngx_queues_api_samples_t *s);
 static void ngx_queues_api_node_messages(ngx_queues_stat_counters_t *c,
     ngx_queues_api_samples_t *s);
+static void ngx_queues_api_node_signatures(ngx_queues_stat_counters_t *c,
+    ngx_queues_api_samples_t *s);
 static void ngx_queues_api_node_push(ngx_queues_stat_counters_t *c,
     int64_t *gauges, ngx_queues_api_samples_t *s);
 static void ngx_queues_api_node_redis(ngx_queues_api_t *api,
@@ -70,6 +72,7 @@ ngx_queues_api_metrics_node(ngx_queues_api_t *api,
 
     ngx_queues_api_node_requests(c, samples);
     ngx_queues_api_node_messages(c, samples);
+    ngx_queues_api_node_signatures(c, samples);
     ngx_queues_api_node_push(c, gauges, samples);
     ngx_queues_api_node_redis(api, c, gauges, samples);
     ngx_queues_api_node_risks(api, samples);
@@ -185,6 +188,25 @@ ngx_queues_api_node_messages(ngx_queues_stat_counters_t *c,
                 ngx_queues_api_sample(&s[families[i]], NULL, &label, 1, n);
             }
         }
+    }
+}
+
+
+static void
+ngx_queues_api_node_signatures(ngx_queues_stat_counters_t *c,
+    ngx_queues_api_samples_t *s)
+{
+    ngx_uint_t  i;
+
+    static ngx_queues_api_label_t  reasons[NGX_QUEUES_BASE_NREJECTIONS] = {
+        [NGX_QUEUES_BASE_UNSIGNED] = { "reason", ngx_string("missing") },
+        [NGX_QUEUES_BASE_STALE] = { "reason", ngx_string("stale") },
+        [NGX_QUEUES_BASE_INVALID] = { "reason", ngx_string("invalid") }
+    };
+
+    for (i = 0; i < NGX_QUEUES_BASE_NREJECTIONS; i++) {
+        ngx_queues_api_sample(&s[NGX_QUEUES_API_SIGNATURE_FAILURES], NULL,
+                              &reasons[i], 1, c->unverified[i]);
     }
 }
 

@@ -1,7 +1,7 @@
 
 /* The handler of queues_enqueue. */
 
-#include "ngx_queues_api_enqueue.h"
+#include "ngx_queues_api_verify.h"
 #include "../core/ngx_queues_api_request.h"
 #include "../core/ngx_queues_api_site.h"
 
@@ -22,6 +22,7 @@ typedef struct {
 static ngx_int_t ngx_queues_api_enqueue_dispatch(ngx_queues_api_t *api);
 static ngx_int_t ngx_queues_api_enqueue_reject(ngx_queues_api_t *api,
     ngx_queues_api_error_e error);
+static void ngx_queues_api_enqueue_pass_on(ngx_queues_http_op_t *op);
 static void ngx_queues_api_enqueue_start(ngx_queues_http_op_t *op);
 static void ngx_queues_api_enqueue_detach(ngx_queues_http_op_t *op);
 static void ngx_queues_api_enqueue_send(ngx_queues_api_t *api);
@@ -79,12 +80,14 @@ ngx_queues_api_enqueue_dispatch(ngx_queues_api_t *api)
     ngx_queues_http_op_t      *op;
     ngx_queues_conf_loc_t     *qlcf;
     ngx_queues_api_address_t  *address;
+    ngx_queues_api_enqueue_t  *conf;
 
     op = api->op;
     r = op->request;
 
     qlcf = ngx_http_get_module_loc_conf(r, ngx_queues_module);
-    address = &((ngx_queues_api_enqueue_t *) qlcf->enqueue)->address;
+    conf = qlcf->enqueue;
+    address = &conf->address;
 
     api->route = ngx_queues_api_enqueue_routes;
     api->root = address->root;
@@ -107,6 +110,12 @@ ngx_queues_api_enqueue_dispatch(ngx_queues_api_t *api)
         api->respond = ngx_queues_api_enqueue_respond;
     }
 
+    rc = conf->signature ? ngx_queues_api_verify_head(api, conf) : NGX_DECLINED;
+
+    if (rc != NGX_DECLINED) {
+        return rc;
+    }
+
     /* a request for a fallback location must pass the checks below first */
 
     if (!(r->method & api->allow)
@@ -121,13 +130,17 @@ ngx_queues_api_enqueue_dispatch(ngx_queues_api_t *api)
         return NGX_HTTP_INTERNAL_SERVER_ERROR;
     }
 
-    rc = ngx_queues_api_authorize(api, qlcf);
+    rc = qlcf->keyless ? NGX_OK : ngx_queues_api_authorize(api, qlcf);
 
     if (rc == NGX_ERROR) {
         return NGX_HTTP_INTERNAL_SERVER_ERROR;
     }
 
-    if (rc != NGX_OK || ngx_queues_api_limit(api) != NGX_OK) {
+    /* with a signature, the limits apply once it is verified */
+
+    if (rc != NGX_OK
+        || (!conf->signature && ngx_queues_api_limit(api) != NGX_OK))
+    {
         return ngx_queues_http_no_body(op, ngx_queues_api_refuse);
     }
 
@@ -162,10 +175,20 @@ ngx_queues_api_enqueue_reject(ngx_queues_api_t *api,
     if (ngx_queues_api_fallback(api->op->request,
                                 ngx_queues_api_codes[error].status, &name))
     {
-        return ngx_queues_http_read_body(api->op, ngx_queues_api_refuse);
+        return ngx_queues_http_read_body(api->op,
+                                         ngx_queues_api_enqueue_pass_on);
     }
 
     return ngx_queues_http_no_body(api->op, ngx_queues_api_refuse);
+}
+
+
+static void
+ngx_queues_api_enqueue_pass_on(ngx_queues_http_op_t *op)
+{
+    if (ngx_queues_api_verify(op->data) == NGX_OK) {
+        ngx_queues_api_refuse(op);
+    }
 }
 
 
@@ -177,6 +200,10 @@ ngx_queues_api_enqueue_start(ngx_queues_http_op_t *op)
     ngx_int_t                    rc;
     ngx_queues_conf_loc_t       *qlcf;
     ngx_queues_api_enqueuing_t  *ctx;
+
+    if (ngx_queues_api_verify(api) != NGX_OK) {
+        return;
+    }
 
     if (op->body_status != NGX_QUEUES_HTTP_BODY_OK) {
         (void) ngx_queues_api_request_check(api);
@@ -192,6 +219,10 @@ ngx_queues_api_enqueue_start(ngx_queues_http_op_t *op)
     ctx->conf = qlcf->enqueue;
 
     rc = ngx_queues_api_enqueue_message(api, ctx->conf, &ctx->message);
+
+    if (rc == NGX_OK && ctx->conf->signature) {
+        rc = ngx_queues_api_verify_mark(api, ctx->conf, &ctx->message);
+    }
 
     if (rc == NGX_OK) {
         ngx_queues_api_enqueue_send(api);

@@ -29,6 +29,9 @@ struct ngx_queues_api_enqueue_s {
     ngx_queues_api_address_t    address;
     ngx_queues_api_declared_t  *declared;       /* NULL: created by the API */
 
+    ngx_str_t                   verify;         /* the signature's name */
+    ngx_queues_conf_signature_t  *signature;
+
     ngx_array_t                 headers;        /* ngx_str_t, in lowercase */
     ngx_str_t                   hidden;         /* a header that is never kept,
                                                    in lowercase */

@@ -238,6 +238,12 @@ ngx_queues_api_enqueue_argument(ngx_conf_t *cf,
         return rc;
     }
 
+    if (ngx_queues_api_parameter(arg, "verify", &value) && !enqueue->verify.len)
+    {
+        enqueue->verify = value;
+        return NGX_OK;
+    }
+
     if (ngx_queues_api_parameter(arg, "header", &value)) {
         return ngx_queues_api_enqueue_header(cf, enqueue, &value);
     }
@@ -260,7 +266,7 @@ ngx_queues_api_enqueue_argument(ngx_conf_t *cf,
     return ngx_queues_api_parameter_error(cf, arg,
                                    "allowed: header=, attribute=, and once "
                                    "each request, status=, type=, body=, "
-                                   "group_id= and deduplication_id=");
+                                   "verify=, group_id= and deduplication_id=");
 }
 
 
@@ -302,6 +308,7 @@ ngx_queues_api_enqueue_parse(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 
     enqueue->qlcf = conf;
     enqueue->qlcf->enqueue = enqueue;
+    enqueue->qlcf->keyless = (enqueue->verify.len > 0);
 
     enqueue->next = qmcf->enqueues;
     qmcf->enqueues = enqueue;
@@ -362,7 +369,7 @@ ngx_queues_api_enqueue_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
             rule = declared->fifo ? "a FIFO queue needs \"group_id=\""
                                   : "\"group_id=\" needs a queue with \"fifo\"";
 
-        } else if (enqueue->qlcf->auth
+        } else if (enqueue->qlcf->auth && !enqueue->qlcf->keyless
                    && ngx_queues_api_has_name(&enqueue->headers, &authorization))
         {
             rule = "\"header=Authorization\" would store API keys; remove it "

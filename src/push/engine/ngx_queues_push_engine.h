@@ -130,6 +130,7 @@ struct ngx_queues_push_config_s {
     ngx_queues_store_retry_t      retry;
 
     const char                   *obstacle;    /* NULL: this node delivers */
+    u_char                        lack[160];   /* one that a message showed */
     const char                   *wrong;       /* with the URL, NULL: nothing */
     ngx_queues_base_endpoint_t    endpoint;
     ngx_queues_conf_target_t     *target;      /* NULL: use the endpoint */
@@ -237,6 +238,7 @@ struct ngx_queues_push_delivery_s {
     ngx_str_t                     head;        /* header lines, of a format
                                                   that makes them before */
     ngx_queues_base_request_t    *original;    /* to replay, or NULL */
+    ngx_str_t                     credential;  /* a provider's, added to head */
     const char                   *denied;      /* why no request could be */
     ngx_uint_t                    round;       /* of the job */
 

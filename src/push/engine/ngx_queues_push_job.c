@@ -290,12 +290,7 @@ ngx_queues_push_job_configure(ngx_queues_push_job_t *job,
     job->broken = !config->ready;
 
     if (config->obstacle) {
-        ngx_log_error(NGX_LOG_WARN, ngx_cycle->log, 0,
-                      "this node cannot deliver subscription \"%V\" of "
-                      "\"%V\": %s",
-                      &config->name, &config->queue, config->obstacle);
-
-        ngx_queues_push_decline(job);
+        ngx_queues_push_job_stall(job);
     }
 
     /* what has failed with other settings says nothing of these */

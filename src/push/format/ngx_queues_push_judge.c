@@ -1,5 +1,5 @@
 
-#include "../engine/ngx_queues_push_engine.h"
+#include "ngx_queues_push_resign.h"
 #include "../../base/text/ngx_queues_base_utf8.h"
 #include "../../base/url/ngx_queues_base_retry.h"
 
@@ -142,6 +142,8 @@ ngx_queues_push_judge_text(ngx_queues_push_delivery_t *d,
     ngx_queues_base_json_value_t   list;
 
     ngx_str_null(&ids);
+
+    ngx_queues_push_resign_mask(d, &answer->body);
 
     /* the ids in "failed" would leave no room for the endpoint's explanation */
 

@@ -1,7 +1,7 @@
 
 /* Targets with "unwrap": a message becomes the request that was enqueued. */
 
-#include "../engine/ngx_queues_push_engine.h"
+#include "ngx_queues_push_resign.h"
 #include "../../base/json/ngx_queues_base_json.h"
 #include "../../base/message/ngx_queues_base_request.h"
 
@@ -354,6 +354,10 @@ ngx_queues_push_unwrap_request(ngx_queues_push_delivery_t *d,
     {
         d->body.len = ngx_queues_base_json_decode(d->body.data, &message->body)
                       - d->body.data;
+    }
+
+    if (ngx_queues_push_resign(d, message) != NGX_OK) {
+        return NGX_ERROR;
     }
 
     /* the API can set a larger batch size */
