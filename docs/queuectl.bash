@@ -4,7 +4,7 @@
 
 _queuectl_flags() {
     local queue='--visibility-timeout --receive-wait --retention --delay
-                 --max-message-bytes --content-based-deduplication
+                 --max-message-bytes --max-backlog --content-based-deduplication
                  --dead-letter-queue --max-receive-count'
     local sub='--ack-deadline --retention --retain-acked --expiration
                --no-expiration --exactly-once --dead-letter-topic
@@ -139,7 +139,7 @@ _queuectl_value() {
         --visibility-timeout|-t|--receive-wait|--wait|-w|--retention|--delay|-d|\
         --max-message-bytes|--max-receive-count|--prefix|--attribute|--group|-g|\
         --deduplication-id|--start-line|--max|--url|-u|--delivery-timeout|\
-        --location|\
+        --location|--max-backlog|\
         --batch-size|--max-concurrency|--permissions|--resources|--interval|-i|\
         --label|--ordering-key|--ack-deadline|--expiration|--max-backoff|\
         --max-delivery-attempts|--min-backoff|--filter|--push-endpoint|\

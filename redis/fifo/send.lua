@@ -4,6 +4,7 @@ local FifoSend = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Project, Report = require('lib.project'), require('lib.report')
 local Key, Keys = require('queue.key'), require('queue.keys')
+local Quota, Admission = require('lib.quota'), require('queue.admission')
 local Send = require('queue.send')
 local append_pair, call_with = Lib.append_pair, Lib.call_with
 local new_list, call, byte = Lib.new_list, redis.call, string.byte
@@ -11,6 +12,8 @@ local find, match, sub = string.find, string.match, string.sub
 local concat, floor, max, min = table.concat, math.floor, math.max, math.min
 
 FifoSend.WINDOW = 300000    -- ms in which a message is known again
+
+local MESSAGE_OVERHEAD = 200    -- bytes that a project is charged per argument
 
 -- What was sent in a window is known by the hash i of that window, and which
 -- sequence number a group had last by the hash c of that day.  Each is looked
@@ -101,8 +104,9 @@ end
 -- or its hash would grow until the clock caught up.
 local function read_state(queue)
     local newest, group_id, window_number, day, delays_end, next_due, stored,
-          added, scope = unpack(call('HMGET', queue.hot, 'last', 'gid', 'dw',
-                                     'cw', 'cur', 't', 'n', 'in', 'ds'))
+          added, scope, max_backlog =
+        unpack(call('HMGET', queue.hot, 'last', 'gid', 'dw', 'cw', 'cur', 't',
+                    'n', 'in', 'ds', 'mx'))
     local time, serial = Lib.parts(newest or '0-0')
     local now = Context.now()
     local now_text = Lib.text(now)
@@ -119,7 +123,8 @@ local function read_state(queue)
         day = day == today + 1 and day or today,
         delays_end = tonumber(delays_end) or 0,
         next_due = tonumber(next_due), stored = tonumber(stored),
-        added = tonumber(added or stored), is_scoped = scope
+        added = tonumber(added or stored), is_scoped = scope,
+        max_backlog = max_backlog
     }
 end
 
@@ -420,11 +425,19 @@ end
 -- (ms), id and ms (from another queue), and a deduplication key, for all or
 -- none.  With messages.has_aliases, some have a second key, alias.
 -- messages.checked: the caller has called FifoSend.can_append_late().
-function FifoSend.append(queue, messages)
+-- admit(queue, state, count), if given, can return an error for the messages
+-- that are not duplicates.  Then none is stored, and that is the second result.
+function FifoSend.append(queue, messages, admit)
     local state, words = read_state(queue), new_list(#messages)
     local fresh, first_send = deduplicate(queue, state, messages)
 
     if fresh[1] then
+        local problem = admit and admit(queue, state, #fresh)
+
+        if problem then
+            return nil, problem
+        end
+
         store(queue, state, fresh, first_send, messages.checked)
     end
 
@@ -484,21 +497,21 @@ local function alias_hash_ids(messages)
 end
 
 
--- send_fifo: appends messages to their groups, all or none.
--- Arguments: ref, the longest decoded body length, then per message: group,
--- deduplication key ("d" and an id, or "h" and the body's hash), body,
--- attributes (empty: none).
--- Reply: "Q G" and a word per message: "id:seq", or, for a duplicate within
--- 5 minutes, the first message's "id:seq:generation".
--- Errors: NOQUEUE, NOTFIFO, TOOBIG limit, NODEDUP ("h" without content-based
--- deduplication), LIMIT (the delay is not shorter than the retention).
--- Cost: O(n), and O(log groups) per group that was empty.
-local function send(root, requests, via_sqs)
-    local queue = Keys.find(root, requests[1][1] or '', Keys.read_plan)
-    local messages, delay = new_list(#requests), queue and queue.delay * 1000
+local function check_backlog(queue, state, count)
+    local room = state.max_backlog and state.max_backlog - state.stored
 
-    for _, request in ipairs(requests) do
-        request.reply = rejection(queue, request)
+    return room and count > room
+           and Admission.queue_full(queue, state.max_backlog, room, count)
+end
+
+
+-- Appends the messages of the requests that have no reply, and sets their
+-- replies.  If admit rejects them, changes nothing and returns its error.
+local function append_requests(queue, requests, admit, via_sqs)
+    local messages, delay = new_list(#requests), queue.delay * 1000
+
+    for number = 1, #requests do
+        local request = requests[number]
 
         for index = 3, request.reply and 0 or #request, 4 do
             messages[#messages + 1] = {
@@ -509,13 +522,16 @@ local function send(root, requests, via_sqs)
         end
     end
 
-    if via_sqs and queue and queue.cbd then
+    if via_sqs and queue.cbd then
         alias_hash_ids(messages)
     end
 
-    local words, last = messages[1] and FifoSend.append(queue, messages), 0
+    local words, problem = FifoSend.append(queue, messages, admit)
+    local last = 0
 
-    for _, request in ipairs(requests) do
+    for number = 1, words and #requests or 0 do
+        local request = requests[number]
+
         if not request.reply then
             local first = last + 1
 
@@ -523,12 +539,61 @@ local function send(root, requests, via_sqs)
             request.reply = queue.head .. concat(words, ' ', first, last)
         end
     end
+
+    return problem
+end
+
+
+-- send_fifo: appends messages to their groups, all or none.
+-- Arguments: ref, the longest decoded body length, then per message: group,
+-- deduplication key ("d" and an id, or "h" and the body's hash), body,
+-- attributes (empty: none).
+-- Reply: "Q G" and a word per message: "id:seq", or, for a duplicate within
+-- 5 minutes, the first message's "id:seq:generation".
+-- Errors: NOQUEUE, NOTFIFO, TOOBIG limit, NODEDUP ("h" without content-based
+-- deduplication), LIMIT (the delay is not shorter than the retention), and,
+-- unless all messages are duplicates, QUEUEFULL and PROJECTLIMIT.
+-- Cost: O(n), and O(log groups) per group that was empty.
+local function send(root, requests, refusal, via_sqs)
+    local queue = Keys.find(root, requests[1][1] or '', Keys.read_plan)
+    local valid = 0
+
+    for number = 1, #requests do
+        local request = requests[number]
+
+        request.reply = rejection(queue, request)
+        valid = request.reply and valid or valid + 1
+    end
+
+    if valid == 0 then
+        return
+    end
+
+    refusal = refusal or Context.limit
+              and Quota.admit_requests(root, requests, MESSAGE_OVERHEAD)
+
+    local admit = refusal and function() return refusal end or check_backlog
+    local problem = append_requests(queue, requests, admit, via_sqs)
+
+    -- Some requests may still fit, or have only duplicates.
+    for number = 1, problem and #requests or 0 do
+        local request = requests[number]
+
+        if not request.reply then
+            request.reply = valid == 1 and problem
+                            or append_requests(queue, { request }, admit, via_sqs)
+                            or request.reply
+        end
+    end
 end
 
 FifoSend.send_fifo = send
 
+-- enqueue_fifo: send_fifo for queues_enqueue.  Errors: also RESERVE.
+FifoSend.enqueue_fifo = Admission.with_reserve(send)
+
 
 -- send_fifo_sqs: send_fifo in which explicit ids match generated ones.
 function FifoSend.send_fifo_sqs(root, requests)
-    send(root, requests, true)
+    send(root, requests, false, true)
 end

@@ -199,6 +199,19 @@ function Coalesce.divide(requests, index, count)
 end
 
 
+-- Keeps the first count of the requests that were merged as further arguments,
+-- and gives the others the error.
+function Coalesce.fail_after(request, count, problem)
+    request.rest = { reply = problem, merged = request.merged - count }
+
+    for _ = count + 1, request.merged do
+        request[#request] = nil
+    end
+
+    request.merged = count
+end
+
+
 -- Returns what serve(root, request) returns, or the error that it raises.
 function Coalesce.reply_of(serve, root, request)
     local succeeded, reply = pcall(serve, root, request)

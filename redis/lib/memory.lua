@@ -9,11 +9,13 @@ local floor, max, min = math.floor, math.max, math.min
 local ROUNDING = 1.25           -- worst case of the allocator's size classes
 local PEAK_SHARE = 1.125        -- of maxmemory, with temporary buffers
 
--- Work that grows Redis in steps stops at this share of maxmemory, which
--- leaves room for other clients.
+-- queues_enqueue, and work that grows Redis in steps, stop at this share of
+-- maxmemory, which leaves room for other clients.
 Memory.STEPS_SHARE = 0.9
 
 Memory.SMALL_WRITE = 1048576    -- bytes that are not worth an INFO
+
+local SMALL_SETTINGS = 2048     -- bytes of settings that even a full Redis takes
 
 
 local function field(info, name)
@@ -74,5 +76,23 @@ function Memory.require_memory(bytes, advice, by_copy)
         Report.fail('FULL', format('Redis is full. The request needs %.0f '
             .. 'bytes, but only %.0f more fit under the Redis maxmemory limit '
             .. 'of %.0f bytes. %s', bytes, free, limit, advice))
+    end
+end
+
+
+-- Redis's own check, for the part of an allow-oom function that adds data.
+function Memory.require_not_full()
+    if Memory.free_memory(1, true) == 0 then
+        Report.fail('FULL', 'Redis is full: it has reached maxmemory. Retry the '
+                            .. 'request.')
+    end
+end
+
+
+-- Updates run on a full Redis, since a shorter retention frees memory.  There,
+-- this aborts one that replaces the text old with a longer, large one.
+function Memory.require_settings(old, new)
+    if #new > max(#(old or ''), SMALL_SETTINGS) then
+        Memory.require_not_full()
     end
 end

@@ -4,7 +4,7 @@ local LogQueue = ...
 local Lib, Project = require('lib.lib'), require('lib.project')
 local Ids, Lane = require('log.ids'), require('log.lane')
 local Log, Recover = require('log.log'), require('log.recover')
-local Wake = require('log.wake')
+local Memory, Wake = require('lib.memory'), require('log.wake')
 local call, try, match, sub = redis.call, redis.pcall, string.match, string.sub
 local max, min = math.max, math.min
 
@@ -137,7 +137,7 @@ end
 -- log_configure: makes a queue, or replaces its settings and labels.
 -- log_id and uuid are for a new queue.  retry_delay is in ms; the reply has the
 -- options only if it is given.  complete: the request listed every option.
--- Errors: IDTAKEN.
+-- Errors: IDTAKEN, FULL.
 -- Cost: O(log queues).
 function LogQueue.log_configure(root, args)
     local c, s, delay = Log.call(root), read_settings(args), args.retry_delay
@@ -151,8 +151,12 @@ function LogQueue.log_configure(root, args)
     end
 
     if t then
+        Memory.require_settings(stored_options(t.p), s.opt)
+
         return { t.p.q, replace(t, s), delay and s.opt }
     end
+
+    Memory.require_not_full()
 
     t, failed = Log.create_queue(c, args.name, args.log_id, args.uuid, s)
 

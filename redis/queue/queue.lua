@@ -4,6 +4,7 @@ local Queue = ...
 local FifoSend, Context = require('fifo.send'), require('lib.context')
 local Lib, Page = require('lib.lib'), require('lib.page')
 local Project, Report = require('lib.project'), require('lib.report')
+local Quota, Admission = require('lib.quota'), require('queue.admission')
 local Hooks, Keys = require('queue.hooks'), require('queue.keys')
 local Records, Settings = require('queue.records'), require('queue.settings')
 local append_pair, call, try = Lib.append_pair, redis.call, redis.pcall
@@ -113,7 +114,7 @@ end
 -- dead_letter is a reference, or empty.  once is absent, or a key and the
 -- request's hash; a repeat within 24 hours gets the first reply.  Errors:
 -- EXISTS (the name), IDTAKEN (Q is in use), NODLQ, DLQKIND, CONFLICT (the key
--- is the same, the hash not).
+-- is the same, the hash not), PROJECTLIMIT.
 -- Cost: O(log queues).
 function Queue.queue_create(root, args)
     local settings, count = Settings.from_arguments(args)
@@ -144,6 +145,9 @@ function Queue.queue_create(root, args)
     end
 
     local dlq, failed = dead_letters(root, settings.dlq, q, settings.kind)
+
+    failed = failed or Context.limit and Quota.admit_resources(root, 1)
+
     if failed then
         return failed
     end
@@ -157,6 +161,7 @@ function Queue.queue_create(root, args)
 
     Settings.write(call, Keys.queue(root, q), settings)
     Queue.reset(Keys.hot(root, q), Keys.pack('0', q, '1', '0-0', settings))
+    Admission.apply_max_backlog(Keys.hot(root, q), settings)
     call('HSET', Keys.names(root), name, q)
     try('HSET', Records.names_copy(root), name, q)
     Keys.forget_name(root, name)
@@ -270,6 +275,7 @@ function Queue.queue_update(root, args)
     call('HSET', unpack(write))
     call('HSET', p.hot, 's', Keys.pack(sub(p.s, 1, 1), p.q, p.gen, p.low or '0-0',
                                        new))
+    Admission.apply_max_backlog(p.hot, new)
 
     if new.dlq ~= s.dlq then
         Queue.refer(root, p.q, s.dlq, -1)

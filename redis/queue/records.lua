@@ -8,6 +8,7 @@ local FifoSend, Context = require('fifo.send'), require('lib.context')
 local Lib, Project = require('lib.lib'), require('lib.project')
 local Report, Keys = require('lib.report'), require('queue.keys')
 local Queue, Settings = require('queue.queue'), require('queue.settings')
+local Admission = require('queue.admission')
 local call, try, sub, floor = redis.call, redis.pcall, string.sub, math.floor
 
 local PURGES_PROBED = 1000
@@ -117,7 +118,8 @@ function Records.load_settings(root, queue_id)
         vt = Lib.text(plan.vt), wait = Lib.text(plan.wait),
         ret = Lib.text(plan.ret / 1000), delay = plan.delay,
         max = Lib.text(plan.limit), cbd = plan.cbd and '1' or '0',
-        dlq = plan.dlq, mrc = Lib.text(plan.mrc), ct = created, ut = created
+        dlq = plan.dlq, mrc = Lib.text(plan.mrc), ct = created, ut = created,
+        mx = call('HGET', plan.hot, 'mx')
     })
 
     Report.damage('the settings hash of queue "' .. plan.name .. '" was lost')
@@ -169,6 +171,7 @@ function Records.restore_state(root, queue_id)
     end
 
     call('UNLINK', plan.b, plan.e)
+    Admission.apply_max_backlog(plan.hot, settings)
 
     -- The totals are lost, so a redrive cannot be ruled out: see moved.lua.
     call('HSET', plan.hot, 'di', plan.gen .. ' -1')

@@ -4,8 +4,11 @@ local Send = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Key = require('lib.report'), require('queue.key')
 local Keys, Queue = require('queue.keys'), require('queue.queue')
+local Quota, Admission = require('lib.quota'), require('queue.admission')
 local append_pair, call, concat = Lib.append_pair, redis.call, table.concat
 local max, min = math.max, math.min
+
+local MESSAGE_OVERHEAD = 128    -- bytes that a project is charged per argument
 
 
 -- Returns the id argument of XADD.  Ids stay above the floor of a purge,
@@ -94,8 +97,11 @@ local function store_each(queue, request, new_id)
 end
 
 
--- Stores the bodies from request[first] on, and returns their ids.
-local function store_bodies(queue, request, new_id, first, attributes)
+-- Stores the bodies after the header, and returns their ids.  A third argument
+-- of the header is their attributes.
+local function store_bodies(queue, request, new_id, header)
+    local first, attributes = header + 1, header == 3 and request[3] or ''
+
     if queue.delay ~= '0' then
         local expanded = { request[1], request[2] }
 
@@ -129,7 +135,7 @@ local function has_triples(request)
         end
     end
 
-    return request[3] and #request % 3 == 2
+    return #request % 3 == 2
 end
 
 
@@ -169,11 +175,29 @@ local function check_each_delay(queue, request)
 end
 
 
-local function send_handler(name, is_valid, check_delay, store)
-    return function(root, requests)
-        local queue = Keys.find(root, requests[1][1] or '', Keys.read_plan)
+-- Returns a state hash's descriptor and maxBacklog.
+local function read_state(key)
+    local fields = call('HMGET', key, 's', 'mx')
+
+    return fields[1], fields[2]
+end
+
+
+-- A request has header arguments, then width arguments per message.  The
+-- handler's optional refusal is the error for requests that are otherwise valid.
+local function send_handler(name, header, width, check_delay, store)
+    return function(root, requests, refusal)
+        local queue, max_backlog = Keys.find(root, requests[1][1] or '',
+                                             read_state)
         local new_id = queue and not queue.fifo
                        and next_id(queue, queue[Key.messages])
+        local room = new_id and max_backlog
+                     and max_backlog - call('XLEN', queue[Key.messages])
+                         - call('XLEN', queue[Key.delayed])
+
+        if Context.limit and new_id and not refusal and (room or 1) > 0 then
+            refusal = Quota.admit_requests(root, requests, MESSAGE_OVERHEAD)
+        end
 
         -- A scheduled queue without waiting receivers needs no announcement.
         local announced = queue and queue.due and not queue.waits
@@ -183,7 +207,7 @@ local function send_handler(name, is_valid, check_delay, store)
 
         for index = 1, #requests do
             local request = requests[index]
-            local longest = tonumber(request[2])
+            local longest = request[2] == '0' and 0 or tonumber(request[2])
 
             if not queue then
                 request.reply = Report.noqueue()
@@ -192,18 +216,27 @@ local function send_handler(name, is_valid, check_delay, store)
                 request.reply = Report.err('ISFIFO', 'the messages of a FIFO '
                                                      .. 'queue need a group')
 
-            elseif not (longest and is_valid(request)) then
+            elseif not (longest and request[header + 1]
+                        and (width == 1 or has_triples(request)))
+            then
                 request.reply = Report.wrong(name)
 
             elseif longest > queue.limit then
                 request.reply = Send.too_big(queue)
 
             else
-                request.reply = check_delay(queue, request)
+                request.reply = check_delay(queue, request) or refusal
+            end
+
+            if room and not request.reply then
+                request.reply, room = Admission.take_room(
+                    queue, max_backlog, room, request,
+                    (#request - header) / width)
             end
 
             if not request.reply then
-                request.reply = queue.head .. store(queue, request, new_id)
+                request.reply = queue.head .. store(queue, request, new_id,
+                                                    header)
 
                 -- Not after the loop, which a later request may abort.
                 if not announced then
@@ -221,23 +254,18 @@ end
 -- attributes.
 -- Arguments: ref, the longest decoded body length, then the bodies.
 -- Reply: "Q G id id ...".  Errors: NOQUEUE, ISFIFO, TOOBIG limit, LIMIT
--- (a delay is not shorter than the retention).
+-- (a delay is not shorter than the retention), QUEUEFULL, PROJECTLIMIT.
 -- Cost: O(n), and O(log delayed) per delayed message.
-Send.send = send_handler('send', function(request)
-    return request[3]
-end, check_default_delay, function(queue, request, new_id)
-    return store_bodies(queue, request, new_id, 3, '')
-end)
+Send.send = send_handler('send', 2, 1, check_default_delay, store_bodies)
 
 -- send_with: like send, with the attributes of all messages before the
 -- bodies.
-Send.send_with = send_handler('send_with', function(request)
-    return request[4]
-end, check_default_delay, function(queue, request, new_id)
-    return store_bodies(queue, request, new_id, 4, request[3])
-end)
+Send.send_with = send_handler('send_with', 3, 1, check_default_delay,
+                              store_bodies)
+
+-- enqueue: send_with for queues_enqueue.  Errors: also RESERVE.
+Send.enqueue = Admission.with_reserve(Send.send_with)
 
 -- send_each: like send, with three arguments per message: delay in seconds
 -- (empty: the queue's), body, attributes (empty: none).
-Send.send_each = send_handler('send_each', has_triples, check_each_delay,
-                              store_each)
+Send.send_each = send_handler('send_each', 2, 3, check_each_delay, store_each)

@@ -27,6 +27,7 @@ local LIST = {
     { name = 'mrc' },                   -- maximum receive count
     { name = 'ct', automatic = true },  -- creation time, s
     { name = 'ut', automatic = true },  -- update time, s
+    { name = 'mx', default = '0' },     -- maximum backlog; 0: no limit
 }
 
 -- Older nodes replay every line of a stored reply, and expect this many.

@@ -6,6 +6,7 @@
 
 local SqsQueue = ...
 local Lib, Report = require('lib.lib'), require('lib.report')
+local Memory = require('lib.memory')
 local Count, Keys = require('queue.count'), require('queue.keys')
 local Queue, Records = require('queue.queue'), require('queue.records')
 local append_pair, call, format = Lib.append_pair, redis.call, string.format
@@ -93,8 +94,14 @@ local function with_metadata_write(name, wrapped)
             return Report.wrong(name)
         end
 
-        check_tag_count(wrapped ~= Queue.queue_create
-                        and Queue.find_settings(root, rest[1]), fields)
+        local plan = wrapped ~= Queue.queue_create
+                     and Queue.find_settings(root, rest[1])
+
+        check_tag_count(plan, fields)
+
+        for field, value in pairs(plan and fields or {}) do
+            Memory.require_settings(call('HGET', plan.settings, field), value)
+        end
 
         local reply = wrapped(root, rest)
 

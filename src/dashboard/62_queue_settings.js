@@ -7,6 +7,7 @@ const SETTINGS = [
   ["retentionSeconds", "Retention", "seconds", "345600", "How long a message is kept: 60 to 1,209,600."],
   ["delaySeconds", "Delay", "seconds", "0", "How long a new message is hidden: 0 to 900."],
   ["maxMessageBytes", "Max message size", "bytes", "262144", "1,024 to 1,048,576."],
+  ["maxBacklog", "Max backlog", "messages", "0", "Sends are rejected at this many stored messages; 0 means no limit: 0 to 1,000,000,000."],
 ]
 
 // the fields of a form; queue is null for a new one

@@ -120,9 +120,10 @@ fuzz_queues(ngx_queues_store_queue_t *queues, ngx_uint_t n,
                     && fuzz_same(&settings->dead_letter, &elt[10].str)
                     && settings->max_receives == elt[11].integer
                     && queue->created == elt[12].integer
-                    && queue->updated == elt[13].integer);
+                    && queue->updated == elt[13].integer
+                    && settings->max_backlog == elt[14].integer);
 
-        elt += 14;
+        elt += 15;
     }
 
     fuzz_assert(elt <= fuzz_call.reply->elts + fuzz_call.reply->nelts);
@@ -178,7 +179,7 @@ fuzz_good(u_char operation, ngx_queues_store_result_t *result)
         fuzz_queues(result->reply, 1, elts);
 
         if (operation == 'n') {
-            elts += 14;
+            elts += 15;
             counts = &counted->counts;
 
             fuzz_assert(counted->more == (fuzz_unsigned(&elts[0]) != 0)
@@ -208,7 +209,7 @@ fuzz_good(u_char operation, ngx_queues_store_result_t *result)
             break;
         }
 
-        fuzz_assert(fuzz_call.reply->nelts == 1 + 14 * page->queues.nelts);
+        fuzz_assert(fuzz_call.reply->nelts == 1 + 15 * page->queues.nelts);
         fuzz_assert(page->more == (fuzz_unsigned(&elts[0]) != 0));
         fuzz_queues(page->queues.elts, page->queues.nelts, elts + 1);
         break;

@@ -454,6 +454,15 @@ ngx_queues_sqs_current_value(ngx_queues_sqs_t *sqs,
         return ngx_queues_sqs_arn(sqs, &queue->name, buf);
 
     case NGX_QUEUES_SQS_KIND_SETTING:
+
+        /* AWS has no such attribute, so only a limit is reported */
+
+        if (row->index == NGX_QUEUES_STORE_MAX_BACKLOG
+            && queue->settings.max_backlog == 0)
+        {
+            return (ngx_str_t) ngx_null_string;
+        }
+
         p = ngx_sprintf(buf, "%L", queue->settings.values[row->index]);
         break;
 

@@ -28,7 +28,10 @@
         "Delivery delay, 0-15m (default: 0)")                                 \
     row("maxMessageBytes", "Max message size",                                \
         "max-message-bytes", 0, QUEUECTL_BYTES, "SIZE",                       \
-        "Maximum body size, 1k-1m (default: 256k)")
+        "Maximum body size, 1k-1m (default: 256k)")                           \
+    row("maxBacklog", "Max backlog",                                          \
+        "max-backlog", 0, QUEUECTL_NUMBER, "N",                               \
+        "Message limit, or 0 for none, 0-1000000000 (default: 0)")
 
 
 /* a call of one queue, or with a name of NULL of all; body of NULL: none */

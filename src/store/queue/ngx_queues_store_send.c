@@ -262,6 +262,22 @@ static const ngx_queues_function_t  ngx_queues_store_send_fifo_function = {
     .error = ngx_queues_store_send_error
 };
 
+static const ngx_queues_function_t  ngx_queues_store_enqueue_function = {
+    .name = "enqueue",
+    .flags = NGX_QUEUES_FUNCTION_DURABLE|NGX_QUEUES_FUNCTION_COALESCED,
+    .args = ngx_queues_store_send_with_columns,
+    .parse = ngx_queues_store_send_parse,
+    .error = ngx_queues_store_send_error
+};
+
+static const ngx_queues_function_t  ngx_queues_store_enqueue_fifo_function = {
+    .name = "enqueue_fifo",
+    .flags = NGX_QUEUES_FUNCTION_DURABLE|NGX_QUEUES_FUNCTION_COALESCED,
+    .args = ngx_queues_store_send_fifo_columns,
+    .parse = ngx_queues_store_send_parse,
+    .error = ngx_queues_store_send_error
+};
+
 
 ngx_int_t
 ngx_queues_store_send_as(const ngx_queues_function_t *function, ngx_str_t *root,
@@ -292,7 +308,8 @@ ngx_queues_store_send_as(const ngx_queues_function_t *function, ngx_str_t *root,
     }
 
     if (n == 1 && (function == &ngx_queues_store_send_function
-                   || function == &ngx_queues_store_send_with_function))
+                   || function == &ngx_queues_store_send_with_function
+                   || function == &ngx_queues_store_enqueue_function))
     {
         call->merge = NGX_QUEUES_STORE_MERGE_ARGS;
 
@@ -337,4 +354,16 @@ ngx_queues_store_send_fifo(ngx_str_t *root, ngx_str_t *ref,
 {
     return ngx_queues_store_send_as(&ngx_queues_store_send_fifo_function, root,
                                     ref, messages, n, done, data);
+}
+
+
+ngx_int_t
+ngx_queues_store_enqueue(ngx_str_t *root, ngx_str_t *ref,
+    ngx_queues_store_send_t *message, ngx_uint_t fifo,
+    ngx_queues_store_done_pt done, void *data)
+{
+    return ngx_queues_store_send_as(fifo
+                                    ? &ngx_queues_store_enqueue_fifo_function
+                                    : &ngx_queues_store_enqueue_function,
+                                    root, ref, message, 1, done, data);
 }

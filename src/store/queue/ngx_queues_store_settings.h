@@ -40,11 +40,14 @@
         "bytes", 1024, 1048576, 262144, 1048576)
 
 /*
- * Append new settings here.  They are stored only in the settings hash, and
- * follow the fixed columns of a queue in arguments and replies.
+ * Append new settings here.  They are stored in the settings hash, and follow
+ * the fixed columns of a queue in arguments and replies.
  */
 
-#define NGX_QUEUES_EXTRA_SETTINGS(row)
+#define NGX_QUEUES_EXTRA_SETTINGS(row)                                        \
+    row(MAX_BACKLOG, max_backlog, "mx",                                       \
+        "maxBacklog", "MaxBacklog", "max_backlog",                            \
+        "messages", 0, 1000000000, 0, 0)
 
 #define NGX_QUEUES_SETTINGS(row)                                              \
     NGX_QUEUES_PACKED_SETTINGS(row) NGX_QUEUES_EXTRA_SETTINGS(row)

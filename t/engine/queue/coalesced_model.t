@@ -1,8 +1,8 @@
 #!/usr/bin/perl
 
 # Random coalesced sends, receives and acks, mixed with rejected requests,
-# releases and purges. The model applies the requests one after the other and
-# checks each reply. TEST_STEPS lengthens the run.
+# releases, purges and changes of maxBacklog. The model applies the requests one
+# after the other and checks each reply. TEST_STEPS lengthens the run.
 
 use strict;
 use warnings;
@@ -129,6 +129,18 @@ sub store {
     push @{ $queue->{messages} }, { %$message, sent => $word, count => 0 };
 }
 
+sub exceeds_backlog {
+    my ($queue, @messages) = @_;
+
+    my %seen;
+    my $new = grep {
+        !$queue->{fifo} || !($queue->{first_send}{ $_->{key} } || $seen{ $_->{key} }++)
+    } @messages;
+
+    return $new && $queue->{max_backlog}
+           && @{ $queue->{messages} } + $new > $queue->{max_backlog};
+}
+
 sub send_request {
     my ($queue, $function) = @_;
 
@@ -151,6 +163,12 @@ sub send_request {
 
     return [sub {
         my ($reply, $shared) = @_;
+
+        if (exceeds_backlog($queue, @messages)) {
+            $covered{"full $function"}++;
+            return same($reply =~ s/^QUEUES (\w+).*/$1/r, 'QUEUEFULL', 'error');
+        }
+
         my ($id, $generation, @words) = split / /, $reply;
 
         same("$id $generation", "$queue->{id} $queue->{generation}", 'send');
@@ -302,6 +320,10 @@ sub step {
             map { ack_request($_) } map { ($_) x pick((1) x 15, 2) }
                 splice @receipts, 0, @targets);
 
+    } elsif ($choice < 0.94) {
+        $queue->{max_backlog} = pick(0, @{ $queue->{messages} } + int rand 20);
+        f('queue_update', "q$queue->{id}", mx => $queue->{max_backlog});
+
     } elsif ($choice < 0.99) {
         release();
 
@@ -333,6 +355,7 @@ ok(eval {
 
 ok($covered{$_}, "covered: $_")
     for 'duplicate', 'empty', 'redelivery', 'stale',
+        (map { "full $_" } qw/send send_with send_each send_fifo/),
         map { "shared $_" } qw/send send_with receive ack/;
 
 my $whole = create('whole', vt => 3600);

@@ -260,7 +260,7 @@ subtest 'projects' => sub {
 
 subtest 'creation twice' => sub {
     my ($key, $hash, $other) = map { $_ x 64 } 'a', 'b', 'c';
-    my @o = ('standard', 30, 0, 3600, 0, 1024, 0, '', 0);
+    my @o = ('standard', 30, 0, 3600, 0, 1024, 0, '', 0, 0);
     my $first = f('queue_create', 'aaaaaaaaaaaa', uuid(900), 'twice', @o, $key,
                   $hash);
     is(scalar @$first, 14, 'created');

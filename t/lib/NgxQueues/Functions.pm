@@ -75,11 +75,20 @@ sub start {
     $sub->call('SSUBSCRIBE', "$root:w");
 }
 
+my @EXTRA_DEFAULTS =
+    NgxQueues::Manifest::source('queue/settings') =~ /\bdefault = '(\d+)'/g;
+
+# queue_count's extra settings are removed, so its counts always start at 14.
+
 sub f {
     my $name = shift;
-
-    return NgxQueues::Manifest::checked($name,
+    my $reply = NgxQueues::Manifest::checked($name,
         $r->call('FCALL', "${lib}_$name", 1, $root, @_));
+
+    splice @$reply, 14, scalar @EXTRA_DEFAULTS
+        if $name eq 'queue_count' && ref $reply eq 'ARRAY';
+
+    return $reply;
 }
 
 # likewise of those that are about no project: push_join, push_leave, push_note
@@ -103,8 +112,6 @@ sub hints {
 }
 
 my $serial = 0;
-my @EXTRA_DEFAULTS =
-    NgxQueues::Manifest::source('queue/settings') =~ /\bdefault = '(\d+)'/g;
 
 sub serial { $serial }
 sub uuid { sprintf '01890000-0000-7000-8000-%012d', $_[0] }

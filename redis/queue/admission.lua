@@ -1,0 +1,105 @@
+-- Limits on new messages: a queue's maxBacklog, and the share of Redis's memory
+-- that queues_enqueue may fill.  Moves between queues are exempt from both.
+
+local Admission = ...
+local Coalesce, Context = require('lib.coalesce'), require('lib.context')
+local Memory, Report = require('lib.memory'), require('lib.report')
+local call, format = redis.call, string.format
+local abs, max, min = math.abs, math.max, math.min
+
+local READING_LIFETIME = 10     -- ms for which a reading of free memory is used
+local COLLECT_PAUSE = 1000      -- ms between garbage collections
+local ARGUMENT_OVERHEAD = 128   -- bytes
+
+local credit, read_at, collected_at = 0, 0, 0
+
+
+-- Copies maxBacklog to the state hash, where a send reads it.  The field is
+-- absent if there is no limit.
+function Admission.apply_max_backlog(state_key, settings)
+    if tonumber(settings.mx) > 0 then
+        call('HSET', state_key, 'mx', settings.mx)
+    else
+        call('HDEL', state_key, 'mx')
+    end
+end
+
+
+-- The error for count messages that exceed the room in a queue.
+function Admission.queue_full(queue, max_backlog, room, count)
+    return Report.err('QUEUEFULL', format('Queue "%s" is full: its maxBacklog '
+        .. 'of %s leaves room for %d more messages, and the request has %d. %s',
+        queue.name, max_backlog, max(room, 0), count,
+        count > tonumber(max_backlog) and 'Send smaller batches.'
+        or 'Retry when some have been acknowledged.'))
+end
+
+
+-- Returns the error of a request with count messages that do not fit, and the
+-- room that remains.  Of merged requests, only those that do not fit fail.
+function Admission.take_room(queue, max_backlog, room, request, count)
+    if count <= room then
+        return false, room - count
+    end
+
+    local full = Admission.queue_full(queue, max_backlog,
+                                      request.merged and 0 or room,
+                                      request.merged and 1 or count)
+
+    if not request.merged or room <= 0 then
+        return full, room
+    end
+
+    Coalesce.fail_after(request, room, full)
+
+    return false, 0
+end
+
+
+local function read_credit(bytes, now)
+    local free = Memory.free_memory(Memory.STEPS_SHARE)
+
+    -- Newer servers count Lua's garbage as used memory.
+    if bytes > free and abs(now - collected_at) >= COLLECT_PAUSE then
+        collectgarbage()
+        free, collected_at = Memory.free_memory(Memory.STEPS_SHARE), now
+    end
+
+    credit, read_at = min(free, bytes + Memory.SMALL_WRITE), now
+end
+
+
+-- Returns an error if the requests would use the memory that is reserved for
+-- other senders.  INFO costs more than a send, so calls share a reading.
+local function check_reserve(requests)
+    local bytes, now = 0, Context.now()
+
+    for number = 1, #requests do
+        local request = requests[number]
+
+        for index = 3, #request do
+            bytes = bytes + #request[index] + ARGUMENT_OVERHEAD
+        end
+    end
+
+    if bytes > credit or abs(now - read_at) >= READING_LIFETIME then
+        read_credit(bytes, now)
+    end
+
+    if bytes > credit then
+        return Report.err('RESERVE', format('Redis is full: queues_enqueue '
+            .. 'stops at %.0f%% of maxmemory. Retry the request.',
+            Memory.STEPS_SHARE * 100))
+    end
+
+    credit = credit - bytes
+end
+
+
+-- Wraps send(root, requests, refusal), which gives that error to each request
+-- that would store a message.
+function Admission.with_reserve(send)
+    return function(root, requests)
+        send(root, requests, check_reserve(requests))
+    end
+end
