@@ -112,7 +112,7 @@ return {
       args = 'REF', reply = 'QUEUE' },
     { name = 'queue_list', module = 'queue.queue', flags = NO_WRITES,
       args = 'prefix PAGE', reply = 'more:flag queues{ QUEUE }' },
-    { name = 'queue_update', module = 'queue.queue', flags = WRITES,
+    { name = 'queue_update', module = 'queue.queue', flags = ALLOW_OOM,
       own_checks = true, args = 'ref settings:changes', reply = 'QUEUE' },
     { name = 'queue_purge', module = 'queue.queue', flags = ALLOW_OOM,
       args = 'REF' },
@@ -124,6 +124,9 @@ return {
       coalesced = BY_RESOURCE, args = 'ref longest:uint messages{ body }',
       reply = 'PACKED' },
     { name = 'send_with', module = 'queue.send', flags = WRITES,
+      coalesced = BY_RESOURCE,
+      args = 'ref longest:uint attributes messages{ body }', reply = 'PACKED' },
+    { name = 'enqueue', module = 'queue.send', flags = WRITES,
       coalesced = BY_RESOURCE,
       args = 'ref longest:uint attributes messages{ body }', reply = 'PACKED' },
     { name = 'send_each', module = 'queue.send', flags = WRITES,
@@ -162,6 +165,8 @@ return {
       args = 'LOOKUP', reply = 'FOUND' },
 
     { name = 'send_fifo', module = 'fifo.send', flags = WRITES,
+      coalesced = BY_RESOURCE, args = 'SEND_FIFO', reply = 'PACKED' },
+    { name = 'enqueue_fifo', module = 'fifo.send', flags = WRITES,
       coalesced = BY_RESOURCE, args = 'SEND_FIFO', reply = 'PACKED' },
     { name = 'send_fifo_sqs', module = 'fifo.send', flags = WRITES,
       coalesced = BY_RESOURCE, args = 'SEND_FIFO', reply = 'PACKED' },
@@ -222,7 +227,7 @@ return {
 
     { name = 'sqs_create', module = 'sqs.queue', flags = WRITES,
       own_checks = true, args = 'METADATA NEW_QUEUE', reply = 'QUEUE' },
-    { name = 'sqs_update', module = 'sqs.queue', flags = WRITES,
+    { name = 'sqs_update', module = 'sqs.queue', flags = ALLOW_OOM,
       own_checks = true, args = 'METADATA ref settings:changes',
       reply = 'QUEUE' },
     { name = 'sqs_tag', module = 'sqs.queue', flags = WRITES, own_checks = true,
@@ -256,7 +261,7 @@ return {
       args = 'id:new_id name config retention:seconds', reply = 'TOPIC' },
     { name = 'topic_get', module = 'pubsub.topic', flags = NO_WRITES,
       args = 'NAME', reply = 'TOPIC' },
-    { name = 'topic_update', module = 'pubsub.topic', flags = WRITES,
+    { name = 'topic_update', module = 'pubsub.topic', flags = ALLOW_OOM,
       args = 'name version:serial config retention:seconds', reply = 'TOPIC' },
     { name = 'topic_delete', module = 'pubsub.topic', flags = ALLOW_OOM,
       args = 'NAME' },
@@ -276,7 +281,7 @@ return {
       args = 'NAME', reply = 'SUB' },
     { name = 'sub_list', module = 'pubsub.sub_call', flags = NO_WRITES,
       args = 'PAGE', reply = 'more:flag rows{ SUB }' },
-    { name = 'sub_update', module = 'pubsub.sub_call', flags = WRITES,
+    { name = 'sub_update', module = 'pubsub.sub_call', flags = ALLOW_OOM,
       args = [[name version:serial config SUB_SETTINGS ttl:seconds
                push_id:new_id url push_options]],
       reply = 'active:int SUB' },
@@ -337,7 +342,7 @@ return {
       args = 'lease ...' },
     { name = 'log_find', module = 'log.find', flags = ALLOW_OOM,
       own_checks = true, args = 'namespace task LOG_CLAIM', reply = 'PACKED' },
-    { name = 'log_configure', module = 'log.queue', flags = WRITES,
+    { name = 'log_configure', module = 'log.queue', flags = ALLOW_OOM,
       args = [[name log_id uuid namespace task options lease:digits
                retry_limit:digits delay:digits window:digits retention:digits
                completed_retention:digits max_wait:digits dead_letters:0|1

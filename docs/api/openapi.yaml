@@ -475,7 +475,8 @@ components:
           type: string
           enum: [invalid_json, invalid_argument, unauthenticated, permission_denied, queue_not_found, subscription_not_found,
                  message_not_found, not_found, method_not_allowed, queue_exists, subscription_exists, queue_in_use,
-                 idempotency_conflict, request_too_large, unsupported_media_type, rate_limited, internal, unavailable]
+                 idempotency_conflict, request_too_large, unsupported_media_type, rate_limited, queue_full,
+                 project_limit, internal, unavailable]
         message: {type: string}
         field: {type: string, description: The path of the field that caused the error}
 
@@ -515,6 +516,7 @@ components:
         retentionSeconds: {type: integer, minimum: 60, maximum: 1209600}
         delaySeconds: {type: integer, minimum: 0, maximum: 900, description: Less than retentionSeconds}
         maxMessageBytes: {type: integer, minimum: 1024, maximum: 1048576}
+        maxBacklog: {type: integer, minimum: 0, maximum: 1000000000, description: 'Stored messages at which sends get 429 queue_full. 0: no limit'}
         contentBasedDeduplication: {type: boolean}
         redrivePolicy:
           type: [object, 'null']
@@ -536,7 +538,7 @@ components:
       type: object
       description: Get adds counts and totals. List with view=full also adds subscription.
       required: [queueId, queue, name, kind, visibilityTimeoutSeconds, receiveWaitSeconds, retentionSeconds, delaySeconds,
-                 maxMessageBytes, contentBasedDeduplication, redrivePolicy, createdAt, updatedAt]
+                 maxMessageBytes, maxBacklog, contentBasedDeduplication, redrivePolicy, createdAt, updatedAt]
       properties:
         queueId: {$ref: '#/components/schemas/Uuid'}
         queue: {$ref: '#/components/schemas/QueueShortId'}

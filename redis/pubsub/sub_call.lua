@@ -9,7 +9,7 @@ local Forward, Sub = require('pubsub.forward'), require('pubsub.sub')
 local Topic, Restricted = require('pubsub.topic'), require('push.restricted')
 local Subscription, Keys = require('push.subscription'), require('queue.keys')
 local Queue = require('queue.queue')
-local Quota = require('lib.quota')
+local Memory, Quota = require('lib.memory'), require('lib.quota')
 local call, find, match = redis.call, string.find, string.match
 local floor = math.floor
 
@@ -221,6 +221,7 @@ function SubCall.sub_update(root, args)
     end
 
     check(root, old, old.flags .. f.flags)
+    Memory.require_settings(old.cfg, args.config)
 
     -- The reply reads these keys, so a wrong type must fail before any write.
     local push = url ~= '' and Subscription.subscription_of(root, old.q)

@@ -10,7 +10,7 @@ local Project, Report = require('lib.project'), require('lib.report')
 local BringBack = require('pubsub.bring_back')
 local Catalog, Sub = require('pubsub.catalog'), require('pubsub.sub')
 local Keys = require('queue.keys')
-local Quota = require('lib.quota')
+local Memory, Quota = require('lib.memory'), require('lib.quota')
 local call, try, find, max = redis.call, redis.pcall, string.find, math.max
 
 function Topic.topics(root)        return root .. ':gt' end
@@ -104,7 +104,9 @@ function Topic.relog(root, t)
     end
 
     if keep > 0 then
-        try('ZADD', Project.agenda(root), 'LT', Lib.text(now + keep), 'g:' .. t)
+        -- a shorter retention may have expired messages already
+        try('ZADD', Project.agenda(root), 'LT',
+            Lib.text(keep < tonumber(h.log) and now or now + keep), 'g:' .. t)
     elseif h.log ~= '0' then
         try('ZREM', Project.agenda(root), 'g:' .. t)
         BringBack.drop_source(root, 'gg:' .. t)
@@ -188,6 +190,8 @@ function Topic.topic_update(root, args)
     if h.ver ~= args.version then
         return Report.err('CHANGED', 'the topic is of another version')
     end
+
+    Memory.require_settings(h.cfg, args.config)
 
     local queues = Lib.text(ret) ~= h.ret and Sub.fan_queues(root, t) or {}
 

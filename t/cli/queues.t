@@ -24,7 +24,8 @@ my $r = $c->ok(qw/queues create orders --visibility-timeout 2m --retention 7d
 like($r->{out}, qr/^Name \s+ orders \n Ids \s+ que_\w{12},\ [0-9a-f-]{36} \n
                    Kind \s+ standard \n Visibility\ timeout \s+ 2m \n
                    Receive\ wait \s+ 5s \n Retention \s+ 7d \n Delay \s+ 1m \n
-                   Max\ message\ size \s+ 65536\ bytes \n Created \s+ \S+Z \n
+                   Max\ message\ size \s+ 65536\ bytes \n
+                   Max\ backlog \s+ no\ limit \n Created \s+ \S+Z \n
                    Updated \s+ \S+Z \n\z/x, 'create: for people');
 is($r->{err}, '', 'with nothing else said');
 

@@ -32,6 +32,8 @@ static void ngx_queues_api_enqueue_sent(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result);
 static void ngx_queues_api_enqueue_failed(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result);
+static void ngx_queues_api_enqueue_at_limit(ngx_queues_api_t *api,
+    const char *reason);
 static ngx_int_t ngx_queues_api_enqueue_wait(ngx_queues_api_t *api);
 static void ngx_queues_api_enqueue_resume(ngx_event_t *ev);
 static void ngx_queues_api_enqueue_respond(ngx_queues_api_t *api,
@@ -289,9 +291,9 @@ ngx_queues_api_enqueue_send(ngx_queues_api_t *api)
     }
 
     ngx_queues_api_started(api,
-        (ctx->conf->group ? ngx_queues_store_send_fifo : ngx_queues_store_send)
-        (&api->root, &api->ref, &ctx->message, 1, ngx_queues_api_enqueue_done,
-         api));
+        ngx_queues_store_enqueue(&api->root, &api->ref, &ctx->message,
+                                 ctx->conf->group != NULL,
+                                 ngx_queues_api_enqueue_done, api));
 }
 
 
@@ -395,6 +397,11 @@ ngx_queues_api_enqueue_failed(ngx_queues_api_t *api,
                   : "it does not exist; declare it with \"queues_queue\"";
         break;
 
+    case NGX_QUEUES_STORE_QUEUE_FULL:
+    case NGX_QUEUES_STORE_PROJECT_LIMIT:
+        ngx_queues_api_enqueue_at_limit(api, result->reason);
+        return;
+
     case NGX_QUEUES_STORE_LIMIT:
         problem = "its delay is not shorter than its retention";
         break;
@@ -414,7 +421,8 @@ ngx_queues_api_enqueue_failed(ngx_queues_api_t *api,
             return;
         }
 
-        problem = "Redis did not confirm it";
+        problem = (result->full || result->reserve)
+                  ? "Redis is full" : "Redis did not confirm it";
     }
 
     if (api->op->request == NULL) {
@@ -434,6 +442,24 @@ ngx_queues_api_enqueue_failed(ngx_queues_api_t *api,
     ngx_queues_api_error(api, NGX_QUEUES_API_UNAVAILABLE, NULL,
                          "The queue is not ready; see nginx's error log. "
                          "Retry the request.");
+}
+
+
+/* not all senders retry a 429, and the limit's details are not for them */
+
+static void
+ngx_queues_api_enqueue_at_limit(ngx_queues_api_t *api, const char *reason)
+{
+    ngx_queues_api_enqueuing_t *ctx = api->data;
+
+    if (api->op->request) {
+        ngx_queues_api_error(api, NGX_QUEUES_API_UNAVAILABLE, NULL,
+                             "The request was not stored, because %s. "
+                             "Retry it later.", reason);
+
+    } else if (ctx->detached) {
+        ngx_queues_api_enqueue_lost(api, reason);
+    }
 }
 
 

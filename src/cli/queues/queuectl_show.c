@@ -59,6 +59,9 @@ queuectl_queue_show(queuectl_t *q, queuectl_span_t span)
         if (settings[i].kind == QUEUECTL_SECONDS) {
             queuectl_table_seconds(&t, value);
 
+        } else if (settings[i].kind == QUEUECTL_NUMBER && value == 0) {
+            queuectl_table_add(&t, "no limit");
+
         } else {
             queuectl_table_print_cell(&t, "%lld%s", value,
                             settings[i].kind == QUEUECTL_BYTES ? " bytes" : "");

@@ -217,6 +217,11 @@ ngx_int_t ngx_queues_store_send_fifo(ngx_str_t *root, ngx_str_t *ref,
     ngx_queues_store_send_t *messages, ngx_uint_t n,
     ngx_queues_store_done_pt done, void *data);
 
+/* A send that stops at 90% of maxmemory.  It uses the queue's delay. */
+ngx_int_t ngx_queues_store_enqueue(ngx_str_t *root, ngx_str_t *ref,
+    ngx_queues_store_send_t *message, ngx_uint_t fifo,
+    ngx_queues_store_done_pt done, void *data);
+
 /* Messages that arrive after the call has timed out are released. */
 ngx_int_t ngx_queues_store_receive(ngx_str_t *root, ngx_str_t *ref,
     ngx_queues_store_receive_t *receive, ngx_queues_store_done_pt done,

@@ -37,9 +37,9 @@ subtest 'library' => sub {
     is_deeply(\%flags, {
         queue_create => '', queue_get => 'no-writes',
         queue_count => 'allow-oom', queue_list => 'no-writes',
-        queue_update => '', queue_purge => 'allow-oom',
+        queue_update => 'allow-oom', queue_purge => 'allow-oom',
         queue_delete => 'allow-oom', send => '', send_each => '',
-        send_with => '', send_fifo => '',
+        send_with => '', send_fifo => '', enqueue => '', enqueue_fifo => '',
         receive => 'allow-oom', ack => 'allow-oom',
         visibility => 'allow-oom', undo => 'allow-oom',
         peek => 'no-writes', redrive => '', maintain => 'allow-oom',
@@ -58,13 +58,13 @@ subtest 'library' => sub {
         push_settle => 'allow-oom', push_done => 'allow-oom',
         push_decline => 'allow-oom',
         sqs_get => 'no-writes',
-        (map { ("sqs_$_" => '') } qw(create update tag permission move_start)),
-        (map { ("sqs_$_" => 'allow-oom') } qw(count untag purge receive
+        (map { ("sqs_$_" => '') } qw(create tag permission move_start)),
+        (map { ("sqs_$_" => 'allow-oom') } qw(count update untag purge receive
             move_cancel move_list stale)),
         receive_sqs => 'allow-oom', send_fifo_sqs => '',
         log_push => '', log_tx => '', log_depth => 'no-writes',
-        topic_create => '', topic_update => '', topic_publish => '',
-        sub_create => '', sub_update => '', sub_seek => '',
+        topic_create => '', topic_update => 'allow-oom', topic_publish => '',
+        sub_create => '', sub_update => 'allow-oom', sub_seek => '',
         snap_create => '', snap_update => '',
         (map { ("topic_$_" => 'no-writes') } qw(get list subs snaps)),
         (map { ("sub_$_" => 'no-writes', "snap_$_" => 'no-writes') } qw(get list)),
@@ -74,7 +74,7 @@ subtest 'library' => sub {
         log_pop => 'allow-oom', log_find => 'allow-oom',
         log_ack => 'allow-oom', log_extend => 'allow-oom',
         log_undo => 'allow-oom',
-        log_configure => '', log_retry_dead => '', log_trace => '',
+        log_configure => 'allow-oom', log_retry_dead => '', log_trace => '',
         (map { ("log_$_" => 'allow-oom') } qw(delete seek forget subscription
             dead purge_dead delete_dead switch traces_named)),
         (map { ("log_$_" => 'no-writes') } qw(get lanes queues labels groups group
@@ -85,18 +85,18 @@ subtest 'library' => sub {
 
 subtest 'create, get, update' => sub {
     my $s = f('queue_create', 'aaaaaaaaaaaa', uuid(0), 'jobs', 'standard', 30,
-              5, 345600, 7, 262144, 0, '', 0);
+              5, 345600, 7, 262144, 0, '', 0, 0);
     my $now = time;
-    is(scalar @$s, 14, 'elements');
+    is(scalar @$s, 15, 'elements');
     is_deeply([ @$s[0 .. 11] ],
               [ 'aaaaaaaaaaaa', uuid(0), 'jobs', 'standard', 30, 5, 345600, 7,
                 262144, 0, '', 0 ], 'settings');
     ok(abs($s->[12] - $now) < 3 + elapsed_ms() / 1000
        && $s->[13] == $s->[12], 'times');
 
-    like(f('queue_create', 'bbbbbbbbbbbb', uuid(0), 'jobs', 'standard', (9) x 6, '', 0),
+    like(f('queue_create', 'bbbbbbbbbbbb', uuid(0), 'jobs', 'standard', (9) x 6, '', 0, 0),
          qr/^QUEUES EXISTS /, 'name taken');
-    like(f('queue_create', 'aaaaaaaaaaaa', uuid(0), 'other', 'standard', (9) x 6, '', 0),
+    like(f('queue_create', 'aaaaaaaaaaaa', uuid(0), 'other', 'standard', (9) x 6, '', 0, 0),
          qr/^QUEUES IDTAKEN /, 'id taken');
     like(f('queue_create', 'aaaaaaaaaaaa'), qr/^QUEUES ARGUMENT /, 'too few');
 
@@ -125,7 +125,7 @@ subtest 'create, get, update' => sub {
         for [ 'name', 'x' ], [ 'gen', 5 ], [ 'vt' ], [ 'vt', 9, 'kind', 'x' ],
             [ 'vt', 'x' ], [ 'max', '' ];
     is(f('queue_get', 'njobs')->[4], 1, 'a refused update changes nothing');
-    is(scalar @{ f('queue_update', 'njobs') }, 14, 'nothing to update');
+    is(scalar @{ f('queue_update', 'njobs') }, 15, 'nothing to update');
 
     waits('aaaaaaaaaaaa');
     f('queue_update', 'njobs', 'vt', 3);
@@ -145,8 +145,8 @@ subtest 'list' => sub {
     do {
         my $l = f('queue_list', 'l', $after, 4);
         my $more = shift @$l;
-        is(@$l % 14, 0, 'whole settings');
-        push @got, map { $l->[ $_ * 14 + 2 ] } 0 .. @$l / 14 - 1;
+        is(@$l % 15, 0, 'whole settings');
+        push @got, map { $l->[ $_ * 15 + 2 ] } 0 .. @$l / 15 - 1;
         $after = $more ? $got[-1] : undef;
     } while defined $after;
 
@@ -275,7 +275,7 @@ subtest 'rights' => sub {
     $admin->(\&retention, $q, 0);
     sleep 0.01;
     is(counts($q), '0 0 0', 'sweep');
-    is(scalar @{ f('queue_list', '', '', 100) } % 14, 1, 'list');
+    is(scalar @{ f('queue_list', '', '', 100) } % 15, 1, 'list');
     is(f('queue_update', "q$q", 'dlq', "q$d", 'ret', 60)->[10],
        uuid(serial()), 'update');
     is(f('queue_purge', "q$q"), 1, 'purge');
@@ -315,7 +315,7 @@ subtest 'rights' => sub {
         is(f('queue_delete', "q$_"), 1, 'delete') for $q, $d;
     }
 
-    my @new = ('standard', 30, 0, 3600, 0, 1024, 0, '', 0, 'a' x 64, 'b' x 64);
+    my @new = ('standard', 30, 0, 3600, 0, 1024, 0, '', 0, 0, 'a' x 64, 'b' x 64);
     is(f('queue_create', 'rrrrrrrrrrrr', uuid(800), 'once', @new)->[2], 'once',
        'create, once');
     is(f('queue_create', 'ssssssssssss', uuid(801), 'once', @new)->[0],

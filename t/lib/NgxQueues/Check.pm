@@ -89,6 +89,9 @@ sub _project {
         push @p, "$root: $q lacks $_" for grep { !defined $hot{$_} }
             qw(s cur t nb nf hx n);
 
+        push @p, "$root: $q: the hashes differ in mx"
+            if ($h{mx} // 0) != ($hot{mx} // 0);
+
         my $fifo = ($h{kind} // '') eq 'fifo';
         my ($flags, $gen) =
             ($hot{s} // '') =~ /^([0-3]):\Q$q\E:([1-9]\d*):\d+-\d+:/;
