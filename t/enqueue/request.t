@@ -45,6 +45,7 @@ set_real_ip_from 127.0.0.7;
 location /hooks   { queues_auth off; queues_enqueue acme/shop/inbox request; }
 location /private { queues_enqueue acme/shop/pulled request; }
 location /open    { queues_auth off; queues_enqueue acme/shop/pulled request; }
+location /asked   { queues_auth off; queues_enqueue acme/shop/pulled request header=Authorization; }
 location /cookies { queues_enqueue acme/shop/pulled request header=Cookie; }
 location /ordered { queues_enqueue acme/shop/ordered request group_id=all; }
 location /routed  { queues_enqueue acme/shop/routed request; }
@@ -185,11 +186,13 @@ is("$request->{uri} $request->{headers}{'x-uri'}", '/routed/a?b /_front',
 $admin->post('/fixed/a?b', 'a');
 is(delivered()->{uri}, '/one?b', 'a proxy_pass with a URI gets the query');
 
-# Retries and redrives
+# Retries and redrives, through a dead-letter queue with the default size limit
+
+my $largest = join('', map { chr } 0 .. 255) x 4096;
 
 $app->on('*', { status => 400 }, { status => 400 }, {});
 
-my $id = $sender->put('/hooks?again', 'a', headers => {
+my $id = $sender->put('/hooks?again', $largest, headers => {
     'EZGH-Receive-Count' => 9, 'ezgh-sent-at' => 'never' })->{json}{messageId};
 my $dead = wait_for {
     $admin->get(project . '/queues/failed/messages')->{json}{messages}[0];
@@ -203,12 +206,13 @@ is_deeply([ map { join ' ', @$_{qw/method uri/}, $_->{head} =~ /^EZGH-.*: (.*)\r
                 @attempts ],
           [ map { "PUT /hooks?again $id $_ $dead->{sentAt}" } 1, 2, 1 ],
           'each attempt has the request, its count and the time of the send');
+ok($attempts[2]{body} eq $largest, 'and the body');
 
 # Credentials
 
 my %secrets = (Cookie => 'a=1', 'Proxy-Authorization' => 'Basic dTpw');
 
-for my $path ('/private', '/open') {
+for my $path ('/private', '/open', '/asked') {
     $admin->post($path, 'a', headers => \%secrets);
     is_deeply([ grep { /^ezgh\.header\./ } keys %{ pulled() } ],
               ['ezgh.header.content-type'],
@@ -246,7 +250,6 @@ like(sqs(ReceiveMessage => 'pulled', MessageAttributeNames => ['All'])->{body},
 
 # Limits
 
-my $largest = join('', map { chr } 0 .. 255) x 4096;
 my %long = map { ("X-$_" => 'a' x 7000) } 1 .. 4;
 
 is($sender->post('/hooks', $largest, headers => \%long)->{status}, 202,

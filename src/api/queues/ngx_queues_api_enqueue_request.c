@@ -55,9 +55,7 @@ ngx_queues_api_request_selects(ngx_queues_api_t *api,
                                                              : NGX_DECLINED;
     }
 
-    if (!ngx_queues_text_is(name, "authorization")
-        || ngx_queues_api_has_name(&conf->headers, name))
-    {
+    if (!ngx_queues_text_is(name, "authorization")) {
         return NGX_OK;
     }
 
