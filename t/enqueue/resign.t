@@ -204,6 +204,14 @@ is_fresh(delivered(), 'stripe', 'a mirrored request');
 
 # Unverified messages
 
+$provider->post('/token', 'a', headers => { 'X-Token' => "${old}x" })
+    for 1 .. 50;
+
+my $warnings = () = $server->error_log
+    =~ /\[warn\].*"queues_signature token" rejected a request from 127.0.0.1/g;
+
+ok($warnings > 0 && $warnings < 10, 'a burst of rejections logs few lines');
+
 $client->post('/unverified', 'forged',
               headers => { $schemes{stripe}->($old, 'forged', $hour_ago) });
 like(delivered()->{headers}{'stripe-signature'}, qr/^t=$hour_ago,/,

@@ -45,6 +45,7 @@ add_block_preprocessor(sub {
     my ($block) = @_;
 
     $block->set_value(http_config => join "\n", '$TEST_NGINX_QUEUES',
+        'queues_push off;',
         'queues_queue o/p/q; queues_queue o/p/empty; queues_queue o/p/kept;',
         map { "queues_signature $_ $signatures{$_};" =~ s/DIR/\$TEST_NGINX_DIR/gr }
             sort keys %signatures);
@@ -315,8 +316,6 @@ $::sha1
 [401, 401, 401, 202, 429, 200]
 --- response_body_like eval
 [('.') x 5, 'queues_signature_failures_total\{reason="invalid"\} 3\n']
---- error_log
-"queues_signature sha1" rejected a request from 127.0.0.1 for "o/p/q": the signature
 
 
 

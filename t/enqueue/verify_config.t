@@ -51,7 +51,7 @@ done_testing;
 
 __DATA__
 s.t github secret_file=good;                          1 to 64 letters
-s meta secret_file=good; queues_signature s meta;     unique name
+s meta secret_file=good; queues_signature s meta;     is duplicate
 s paypal secret_file=good;                            the schemes are
 s github;                                             needs "secret_file="
 s github secret_file=absent;                          No such file

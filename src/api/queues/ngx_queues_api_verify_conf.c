@@ -334,13 +334,15 @@ ngx_queues_api_signature_parse(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
     signing = &qmcf->push.signing;
 
     if (ngx_queues_base_name_check(&args[1], NGX_QUEUES_CONF_SIGNATURE_NAME_MAX)
-        != NGX_OK
-        || ngx_queues_conf_signature(signing, &args[1]))
+        != NGX_OK)
     {
         (void) ngx_queues_api_parameter_error(cf, &args[1],
-                        "use a unique name of 1 to 64 letters, digits, \"_\" "
-                        "or \"-\"");
+                        "a name has 1 to 64 letters, digits, \"_\" or \"-\"");
         return NGX_CONF_ERROR;
+    }
+
+    if (ngx_queues_conf_signature(signing, &args[1])) {
+        return "is duplicate: give each signature its own name";
     }
 
     scheme = ngx_queues_base_scheme_find(&args[2]);
