@@ -177,7 +177,7 @@ function FifoReceipt.move_fifo(p, h, run, now, out)
 
         local _, _, received = Fifo.groups_of(record)
         local moment = min(now + Receipt.delay_of(p, g, 1),
-                           received + Limits.HOLD)
+                           received + (g.hold or Limits.HOLD))
 
         -- those who wait know of the later end
         if moment < tonumber(call('ZSCORE', p.b, g.token) or 0) then
@@ -202,7 +202,7 @@ function FifoReceipt.move_fifo(p, h, run, now, out)
 
     change_singles(c, singles, out, nil, function(e, single)
         local moment = min(now + Receipt.delay_of(p, single.group, e.count),
-                           e.last + Limits.HOLD)
+                           e.last + (single.group.hold or Limits.HOLD))
 
         c.ready = c.ready or moment < e.moment
         e.moment = moment

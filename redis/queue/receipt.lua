@@ -207,7 +207,7 @@ local function move_singles(p, singles, groups, cutoff, now, out, seen)
             local count, last = match(states[i], '^[^:]*:(%d+):%d+:(%d+)$')
             local moment = min(now + Receipt.delay_of(p, groups[i],
                                                       tonumber(count)),
-                               last + Limits.HOLD)
+                               last + (groups[i].hold or Limits.HOLD))
 
             -- Backdating the receive makes Limits.HOLD block any later extension.
             if groups[i].final then
@@ -246,6 +246,7 @@ end
 
 
 -- Moves the ends of a run of groups, each to its ms from now; marks in out.
+-- A group's hold replaces Limits.HOLD.
 function Receipt.move_run(root, run, now, out)
     local p, h, cutoff = open(root, run.q, run.gen, now)
 
@@ -279,7 +280,7 @@ function Receipt.move_run(root, run, now, out)
 
         if record then
             local moment = min(now + Receipt.delay_of(p, g, 1),
-                               split(record) + Limits.HOLD)
+                               split(record) + (g.hold or Limits.HOLD))
 
             if p.waits
                 and moment < tonumber(call('ZSCORE', p.b, g.token) or 0)

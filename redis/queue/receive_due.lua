@@ -41,6 +41,8 @@ local function read_due_times(queue)
     return due
 end
 
+ReceiveDue.read_due_times = read_due_times
+
 
 -- Removes expired messages and splits batches that timed out.  Returns the
 -- new state, in which next_due is the next expiry.  Sets receive.cutoff if
@@ -128,8 +130,9 @@ end
 -- Returns their ids.
 local function select_due(queue, receive, source)
     local extra = (receive.cutoff or queue.mrc > 0) and STEP or 0
-    local ids = call('ZRANGEBYSCORE', queue[source], '-inf',
-                     receive.now_text, 'LIMIT', '0', receive.wanted + extra)
+    local ids = receive.only and (receive.only[source] or {})
+                or call('ZRANGEBYSCORE', queue[source], '-inf',
+                        receive.now_text, 'LIMIT', '0', receive.wanted + extra)
     local deliveries = source == Key.deadlines and ids[1]
                        and call('HMGET', queue[Key.deliveries], unpack(ids))
     local selected = {}
@@ -261,6 +264,8 @@ local function retry_time(queue, receive, due, is_full)
 end
 
 
+-- claim.new_only skips timed-out messages.  claim.only restricts the due
+-- messages to lists of ids under Key.deadlines and Key.delays.
 function ReceiveDue.receive_due(queue, state, claim, visibility, now)
     local reply, stored_due = Reply.new(queue, claim), state.next_due
     local now_text = Lib.text(now)
@@ -271,6 +276,8 @@ function ReceiveDue.receive_due(queue, state, claim, visibility, now)
         deliveries = {}, deadlines = {}, gone = {}, dead_letters = {},
         dead_letter_queue = queue.mrc > 0 and Dead.dead_letter_queue(queue)
     }
+
+    receive.only = claim.only
 
     if now >= stored_due then
         state = catch_up(queue, receive)

@@ -13,7 +13,7 @@
 #include <time.h>
 
 
-#define FUZZ_MOST      43200
+#define FUZZ_MOST      86400
 #define FUZZ_9999      253402300799
 
 

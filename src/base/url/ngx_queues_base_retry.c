@@ -6,7 +6,7 @@
 
 #define NGX_QUEUES_BASE_RETRY_DOUBLINGS  16       /* the next one is over the
                                                      maximum */
-#define NGX_QUEUES_BASE_RETRY_SECONDS    (NGX_QUEUES_BASE_BACKOFF_MAX / 1000)
+#define NGX_QUEUES_BASE_RETRY_SECONDS    86400
 /* no answer that is read whole is deeper: 64 KiB of brackets */
 #define NGX_QUEUES_BASE_RETRY_DEPTH      65536
 
@@ -51,7 +51,7 @@ static const char  *ngx_queues_base_retry_months[] = {
 uint64_t
 ngx_queues_base_backoff(uint64_t count, uint64_t max, uint32_t random)
 {
-    uint64_t  ms, least, most;
+    uint64_t  ms;
 
     max = ngx_min(max, NGX_QUEUES_BASE_BACKOFF_MAX);
     ms = max;
@@ -59,6 +59,15 @@ ngx_queues_base_backoff(uint64_t count, uint64_t max, uint32_t random)
     if (count <= NGX_QUEUES_BASE_RETRY_DOUBLINGS) {
         ms = ngx_min(max, 1000ULL << (count ? count - 1 : 0));
     }
+
+    return ngx_queues_base_jitter(ms, max, random);
+}
+
+
+uint64_t
+ngx_queues_base_jitter(uint64_t ms, uint64_t max, uint32_t random)
+{
+    uint64_t  least, most;
 
     least = ms - ms / 5;
     most = ngx_min(ms + ms / 5, max);

@@ -29,10 +29,13 @@
 uint64_t ngx_queues_base_backoff(uint64_t count, uint64_t max,
     uint32_t random);
 
+/* ms (below 2^32) plus or minus up to 20 %, and at most max, which is >= ms. */
+uint64_t ngx_queues_base_jitter(uint64_t ms, uint64_t max, uint32_t random);
+
 /*
  * The value of a Retry-After header: seconds, or an HTTP date (RFC 9110, 5.6.7,
  * all three forms) against now, seconds since 1970; a date that is past is 0.
- * Blanks around it are fine.  NGX_OK with *seconds, at most 43200; NGX_DECLINED
+ * Blanks around it are fine.  NGX_OK with *seconds, at most 86400; NGX_DECLINED
  * for anything else.
  */
 ngx_int_t ngx_queues_base_retry_after(ngx_str_t *value, int64_t now,

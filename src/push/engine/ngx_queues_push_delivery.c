@@ -74,6 +74,7 @@ ngx_queues_push_delivery_create(ngx_queues_push_job_t *job,
     u_char                       uuid[NGX_QUEUES_BASE_UUID_SIZE];
     u_char                       random[NGX_QUEUES_BASE_UUID_RANDOM];
     ngx_uint_t                   i;
+    ngx_msec_t                   hidden;
     ngx_pool_t                  *pool;
     ngx_queues_push_delivery_t  *d;
     ngx_queues_store_message_t  *m;
@@ -104,9 +105,9 @@ ngx_queues_push_delivery_create(ngx_queues_push_job_t *job,
     d->now = claimed->now;
     d->since = ngx_current_msec;
 
-    d->until = ngx_current_msec
-               + ngx_max((ngx_msec_t) claimed->visibility * 1000,
-                         job->config->timeout + 30000);
+    hidden = job->config->retry.ndelays ? 0 : claimed->visibility * 1000;
+
+    d->until = ngx_current_msec + ngx_max(hidden, job->config->timeout + 30000);
 
     ngx_queues_base_uuid_make(uuid, d->now, random);
     (void) ngx_queues_base_uuid_print(d->uuid, uuid);
@@ -123,6 +124,7 @@ ngx_queues_push_delivery_create(ngx_queues_push_job_t *job,
 
         d->messages[i].spot = m->spot;
         d->messages[i].count = m->count;
+        d->first = ngx_max(d->first, (m->count > 1 ? m->first : UINT64_MAX));
 
         (void) ngx_queues_store_message_id(d->messages[i].id,
                                            &m->origin.place, &m->origin.spot);
@@ -167,6 +169,7 @@ ngx_queues_push_delivery_denied(ngx_queues_push_delivery_t *d)
 
         answer.class = NGX_QUEUES_STAT_REFUSED;
         answer.reason = (const char *) text;
+        answer.unreached = 1;
 
     } else {
         answer.class = NGX_QUEUES_STAT_TOKEN;
@@ -360,7 +363,10 @@ static void
 ngx_queues_push_delivery_learn(ngx_queues_push_job_t *job,
     ngx_queues_push_delivery_t *d)
 {
-    if (d->throttled) {
+    if (job->breaker.open) {
+        ngx_queues_push_job_window(job, 1);
+
+    } else if (d->throttled) {
         ngx_queues_push_job_window(job, ngx_max(job->window / 2, 1));
 
     } else if (d->success && job->window < job->config->concurrency) {

@@ -14,7 +14,7 @@
  *     done      it is settled with others, all messages being handled,
  *     settle    or else by itself
  *     judge     what an answer means
- *     rest      the pause after a failure, where an API has it
+ *     rest      the backoff after a failure, and the circuit breaker
  *     format    what an API says of requests and answers
  *     pubsub    another one, and its requests
  *
@@ -27,6 +27,7 @@
 
 
 #include "ngx_queues_push.h"
+#include "ngx_queues_push_backoff.h"
 #include "../transport/ngx_queues_push_attempt.h"
 #include "../../base/message/ngx_queues_base_id.h"
 #include "../../base/crypto/ngx_queues_base_sign.h"
@@ -62,9 +63,7 @@ typedef enum {
 
 
 typedef struct ngx_queues_push_project_s   ngx_queues_push_project_t;
-typedef struct ngx_queues_push_job_s       ngx_queues_push_job_t;
 typedef struct ngx_queues_push_message_s   ngx_queues_push_message_t;
-typedef struct ngx_queues_push_delivery_s  ngx_queues_push_delivery_t;
 typedef struct ngx_queues_push_config_s    ngx_queues_push_config_t;
 typedef struct ngx_queues_push_format_s    ngx_queues_push_format_t;
 
@@ -178,6 +177,7 @@ struct ngx_queues_push_job_s {
     ngx_msec_t                    pause;       /* the last for new messages */
     ngx_uint_t                    tolerance;   /* retries that may yet be
                                                   rejected without a backoff */
+    ngx_queues_push_breaker_t     breaker;
 
     u_char                        id[NGX_QUEUES_PUSH_ID_LEN];
     u_char                        queue_id[NGX_QUEUES_PUSH_ID_LEN];
@@ -230,6 +230,7 @@ struct ngx_queues_push_delivery_s {
                                                   anyway */
 
     uint64_t                      longest;     /* ms until a retry */
+    uint64_t                      first;       /* ms: latest first receive */
 
     ngx_uint_t                    nmessages;
     ngx_queues_push_message_t     messages[NGX_QUEUES_STORE_BATCH_MAX];
@@ -246,6 +247,8 @@ struct ngx_queues_push_delivery_s {
     ngx_queues_stat_outcome_e     class;
     ngx_uint_t                    status;
     ngx_str_t                     message;
+    int64_t                       retry_after; /* ms, 0: none */
+    ngx_msec_t                    backoff;     /* until the next attempt */
     ngx_uint_t                    window;
     ngx_event_t                   timer;       /* of the next try to settle */
     ngx_event_t                   gather;      /* posted after a success */
@@ -563,20 +566,6 @@ void ngx_queues_push_done_add(ngx_queues_push_delivery_t *d,
 /* It waits no longer; settles all that does. */
 void ngx_queues_push_done_leave(ngx_queues_push_delivery_t *d);
 void ngx_queues_push_done_flush(ngx_queues_push_job_t *job);
-
-
-/* rest */
-
-void ngx_queues_push_rest_init(ngx_queues_push_job_t *job);
-
-/* A delivery of the job has failed, or went well. */
-void ngx_queues_push_job_rest(ngx_queues_push_job_t *job,
-    ngx_queues_push_delivery_t *d);
-ngx_uint_t ngx_queues_push_unavailable(ngx_queues_push_delivery_t *d);
-void ngx_queues_push_job_rested(ngx_queues_push_job_t *job);
-
-/* The job goes. */
-void ngx_queues_push_rest_cancel(ngx_queues_push_job_t *job);
 
 
 /* pubsub: the request of a delivery, as the format's request does */

@@ -297,6 +297,8 @@ ngx_queues_push_job_configure(ngx_queues_push_job_t *job,
 
     job->tolerance = 0;
 
+    ngx_memzero(&job->breaker, sizeof(ngx_queues_push_breaker_t));
+
     ngx_queues_push_job_rested(job);
 }
 

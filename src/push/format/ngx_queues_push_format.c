@@ -9,9 +9,6 @@
 /* the root of a project, "/" and a short id */
 #define NGX_QUEUES_PUSH_CONTEXT_MAX    512
 
-/* ms: "at once" is a little later, so that nobody is hammered */
-#define NGX_QUEUES_PUSH_AT_ONCE        100
-
 #define NGX_QUEUES_PUSH_FIELDS                                                \
     "User-Agent: ngx_queues" CRLF "Content-Type: application/json" CRLF
 
@@ -41,8 +38,6 @@ static ngx_uint_t ngx_queues_push_format_throttled(
     ngx_queues_push_delivery_t *d);
 static uint64_t ngx_queues_push_format_delay(ngx_queues_push_delivery_t *d,
     ngx_queues_push_message_t *message, ngx_queues_push_answer_t *answer);
-static int64_t ngx_queues_push_format_after(ngx_queues_push_delivery_t *d,
-    ngx_queues_push_answer_t *answer);
 static uint32_t ngx_queues_push_format_random(void);
 
 
@@ -383,40 +378,26 @@ static uint64_t
 ngx_queues_push_format_delay(ngx_queues_push_delivery_t *d,
     ngx_queues_push_message_t *message, ngx_queues_push_answer_t *answer)
 {
-    int64_t  after;
+    uint64_t                   ms;
+    ngx_queues_store_retry_t  *retry;
 
-    after = ngx_queues_push_format_after(d, answer);
-
-    return (after >= 0) ? (uint64_t) after
-                        : ngx_queues_base_backoff(message->count, d->longest,
-                                             ngx_queues_push_format_random());
-}
-
-
-/* ms, -1: the endpoint does not say */
-
-static int64_t
-ngx_queues_push_format_after(ngx_queues_push_delivery_t *d,
-    ngx_queues_push_answer_t *answer)
-{
-    int64_t  now, seconds;
-
-    if (answer->class != NGX_QUEUES_STAT_HTTP
-        || !d->throttled
-        || answer->retry_after.len == 0)
-    {
-        return -1;
+    if (d->retry_after) {
+        return (uint64_t) d->retry_after;
     }
 
-    now = (int64_t) ((d->now + (ngx_current_msec - d->since)) / 1000);
+    retry = &d->config->retry;
 
-    if (ngx_queues_base_retry_after(&answer->retry_after, now, &seconds)
-        != NGX_OK)
-    {
-        return -1;
+    if (retry->ndelays == 0) {
+        return ngx_queues_base_backoff(message->count, d->longest,
+                                       ngx_queues_push_format_random());
     }
 
-    return ngx_max(seconds * 1000, NGX_QUEUES_PUSH_AT_ONCE);
+    /* the last delay repeats */
+
+    ms = retry->delays[ngx_min(message->count - 1, retry->ndelays - 1)] * 1000;
+
+    return ngx_queues_base_jitter(ms, UINT64_MAX,
+                                  ngx_queues_push_format_random());
 }
 
 

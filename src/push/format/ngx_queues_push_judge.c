@@ -4,6 +4,13 @@
 #include "../../base/url/ngx_queues_base_retry.h"
 
 
+/* ms: "Retry-After: 0" must not cause a busy loop */
+#define NGX_QUEUES_PUSH_RETRY_AFTER_MIN  100
+
+
+static int64_t ngx_queues_push_judge_retry_after(ngx_queues_push_delivery_t *d,
+    ngx_queues_push_answer_t *answer);
+static void ngx_queues_push_judge_pause(ngx_queues_push_delivery_t *d);
 static ngx_uint_t ngx_queues_push_judge_messages(ngx_queues_push_delivery_t *d,
     ngx_queues_push_answer_t *answer);
 static ngx_queues_push_message_t *ngx_queues_push_judge_first(
@@ -29,29 +36,27 @@ ngx_queues_push_judge(ngx_queues_push_delivery_t *d,
     }
 
     /*
-     * nginx's own limits must not use up a message's receives.  With unwrap,
-     * neither must the application's downtime.
+     * nginx's own limits must not use up a message's receives.  With unwrap or
+     * an open circuit breaker, neither must the application's downtime.
      */
 
     d->undo = answer->held
               || (answer->unreached
-                  && d->config->format == &ngx_queues_push_format_unwrap);
+                  && (d->config->format == &ngx_queues_push_format_unwrap
+                      || (d->job && d->job->breaker.open)));
 
     d->throttled = d->undo || d->config->format->throttled(d);
 
-    if (d->job && (d->config->format->rests || d->undo)) {
+    if (answer->retry_after.len) {
+        d->retry_after = ngx_queues_push_judge_retry_after(d, answer);
+    }
 
-        /* a message that failed rests as long as all of them */
+    if (d->job) {
+        ngx_queues_push_job_rest(d->job, d);
 
-        if (d->success) {
-            ngx_queues_push_job_rested(d->job);
-
-        } else {
-            ngx_queues_push_job_rest(d->job, d);
+        if (!d->success) {
+            ngx_queues_push_judge_pause(d);
         }
-
-    } else if (d->job && d->job->rests) {
-        ngx_queues_push_job_rested(d->job);
     }
 
     if (d->success) {
@@ -70,6 +75,69 @@ ngx_queues_push_judge(ngx_queues_push_delivery_t *d,
         ngx_queues_push_judge_text(d, answer);
         d->success = (nfailed < d->nmessages);
     }
+}
+
+
+/* Returns ms, or 0 if the response requests no delay. */
+
+static int64_t
+ngx_queues_push_judge_retry_after(ngx_queues_push_delivery_t *d,
+    ngx_queues_push_answer_t *answer)
+{
+    int64_t  now, seconds;
+
+    if (d->status != NGX_HTTP_TOO_MANY_REQUESTS
+        && d->status != NGX_HTTP_SERVICE_UNAVAILABLE)
+    {
+        return 0;
+    }
+
+    now = (int64_t) ((d->now + (ngx_current_msec - d->since)) / 1000);
+
+    if (ngx_queues_base_retry_after(&answer->retry_after, now, &seconds)
+        != NGX_OK)
+    {
+        return 0;
+    }
+
+    return ngx_max(seconds * 1000, NGX_QUEUES_PUSH_RETRY_AFTER_MIN);
+}
+
+
+/* Applies pauseOn.  If the call fails, the next such response repeats it. */
+
+static void
+ngx_queues_push_judge_pause(ngx_queues_push_delivery_t *d)
+{
+    u_char                                ref[1 + NGX_QUEUES_PUSH_ID_LEN];
+    ngx_uint_t                            i;
+    ngx_queues_store_retry_t             *retry;
+    ngx_queues_store_subscription_edit_t  edit = {
+        .ref = { sizeof(ref), ref }, .paused = 1
+    };
+
+    retry = &d->config->retry;
+
+    for (i = 0; i < retry->npauses && retry->pause_on[i] != d->status; i++) {
+        /* void */
+    }
+
+    /* a response under former settings says nothing of the current target */
+
+    if (i == retry->npauses || d->undo || d->config != d->job->config) {
+        return;
+    }
+
+    ref[0] = 'q';
+    ngx_memcpy(ref + 1, d->id, NGX_QUEUES_PUSH_ID_LEN);
+
+    ngx_log_error(NGX_LOG_WARN, ngx_cycle->log, 0,
+                  "pausing subscription \"%V\" of \"%V\": its endpoint "
+                  "returned %ui, which is in \"pauseOn\"",
+                  &d->config->name, &d->config->queue, d->status);
+
+    (void) ngx_queues_store_subscription_state(&d->project->root, &edit,
+                                               ngx_queues_push_ignore, NULL);
 }
 
 

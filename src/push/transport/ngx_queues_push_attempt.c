@@ -312,7 +312,8 @@ ngx_queues_push_attempt_fail(ngx_queues_push_attempt_t *a,
     a->answer.class = class;
     a->answer.reason = reason;
     a->answer.held = ngx_queues_push_location_held(a);
-    a->answer.unreached = ngx_queues_push_location_unreached(a);
+    a->answer.unreached = a->request.target
+                          ? ngx_queues_push_location_unreached(a) : !a->sent;
 
     ngx_queues_push_attempt_end(a);
 }

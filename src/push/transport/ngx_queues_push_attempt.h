@@ -32,7 +32,7 @@ typedef struct {
                                                   exactly one */
     const char                   *reason;      /* where it was no answer, for
                                                   a person */
-    ngx_uint_t                    unreached;   /* a location's upstream got no
+    ngx_uint_t                    unreached;   /* the application got no
                                                   byte of the request */
     ngx_uint_t                    held;        /* a limit of nginx stopped it
                                                   before the upstream */

@@ -18,6 +18,7 @@ package NgxQueues::Endpoint;
 # empty body. A behaviour:
 #
 #     status, reason    200, what is usual
+#     reject            a regular expression: 500 if the request's body matches
 #     headers           [Name => value, …]
 #     body              bytes; 204 and 304 have none
 #     failed            { body => [regular expressions], index => [0, …],

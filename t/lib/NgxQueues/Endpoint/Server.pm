@@ -292,7 +292,10 @@ sub advance {
 
         push @news, $r;
 
-        $c->{steps} = NgxQueues::Endpoint::Answer::steps($r, $c->{behaviour});
+        my $reject = $c->{behaviour}{reject};
+
+        $c->{steps} = NgxQueues::Endpoint::Answer::steps($r,
+            $reject && $r->{body} =~ $reject ? { status => 500 } : $c->{behaviour});
         steps($c);
     }
 }

@@ -1,0 +1,220 @@
+-- Claims of a subscription whose circuit breaker is open.  Each takes one
+-- message, chosen so that a run of bad messages does not look like an outage.
+-- See "Circuit breaker" in docs/internals/push.md.
+
+local Probe = ...
+local FifoDue, Fifo = require('fifo.due'), require('fifo.fifo')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Count, Key = require('queue.count'), require('queue.key')
+local Keys, Limits = require('queue.keys'), require('queue.limits')
+local Receive = require('queue.receive')
+local ReceiveDue, Reply = require('queue.receive_due'), require('queue.reply')
+local append_pair, call, match = Lib.append_pair, redis.call, string.match
+local floor, min, table_insert = math.floor, math.min, table.insert
+
+local SMALL = 150           -- stored messages up to which a queue is swept
+local QUIET = 2000          -- ms without a send before it is
+local SCAN = 200            -- messages or groups inspected per claim
+local SKIP = 100            -- messages skipped per claim
+local SKIPPED_MAX = 10000   -- tracked messages at which skipping stops
+
+Probe.SWEEP_RECHECK = 1000  -- ms
+
+
+-- Returns one of the names with the fewest receives, unless that is above the
+-- limit.  The random token picks the newest half of the time, else any.
+local function least_received(names, counts, limit, token)
+    local best = {}
+
+    for index, name in ipairs(names) do
+        if counts[index] < limit then
+            best, limit = {}, counts[index]
+        end
+
+        if counts[index] == limit then
+            table_insert(best, name)
+        end
+    end
+
+    return best[1] and best[token % 2 == 0 and #best
+                            or floor(token / 2) % #best + 1]
+end
+
+
+-- Moves the cursor over new messages, which stay visible as if they had been
+-- received and released.  Returns the id of the last, or nothing.
+local function skip_ahead(queue, state, now)
+    if call('ZCARD', queue[Key.deadlines]) >= SKIPPED_MAX then
+        return
+    end
+
+    local released, page_size = '-:0:0:' .. Lib.text(now), Limits.few(queue)
+    local deliveries, deadlines, cursor, count = {}, {}, state.cursor, 0
+
+    repeat
+        local page = call('XRANGE', queue[Key.messages], '(' .. cursor, '+',
+                          'COUNT', page_size)
+
+        for _, entry in ipairs(page) do
+            cursor, count = entry[1], count + 1
+            append_pair(deliveries, cursor, released)
+            append_pair(deadlines, Lib.text(min(Lib.sent(cursor), now)), cursor)
+            Context.spend(#entry[2][2] + #(entry[2][4] or ''))
+        end
+    until #page < page_size or count >= SKIP or Context.spent()
+
+    if count == 0 then
+        return
+    end
+
+    call('HSET', queue[Key.deliveries], unpack(deliveries))
+    call('ZADD', queue[Key.deadlines], unpack(deadlines))
+    call('HSET', queue.hot, 'cur', cursor, 'nf', state.single + count)
+    Keys.ends(queue, state.next_due, tonumber(deadlines[1]))
+
+    return cursor
+end
+
+
+-- Returns claim.only for a standard queue, or nothing.
+local function pick_message(queue, state, limit, token, now)
+    local id = skip_ahead(queue, state, now)
+
+    if id then
+        return { [Key.deadlines] = { id } }
+    end
+
+    local delayed = call('ZRANGE', queue[Key.delays], Lib.text(now), '-inf',
+                         'BYSCORE', 'REV', 'LIMIT', '0', '1')
+
+    if delayed[1] then
+        return { [Key.delays] = delayed }
+    end
+
+    local ids = call('ZRANGEBYSCORE', queue[Key.deadlines], '-inf',
+                     Lib.text(now), 'LIMIT', '0', SCAN)
+    local counts = ids[1] and call('HMGET', queue[Key.deliveries], unpack(ids))
+
+    for index = 1, #ids do
+        counts[index] = tonumber(match(counts[index] or '', ':(%d+):')) or 0
+    end
+
+    id = least_received(ids, counts, limit, token)
+
+    return id and { [Key.deadlines] = { id } }
+end
+
+
+-- Moves a ready group of a FIFO queue to the front.  Returns its name.
+local function pick_group(queue, limit, token)
+    local ready, counts = queue[Key.ready_groups], {}
+    local names = call('ZRANGE', ready, '0', SCAN / 2 - 1)
+
+    for _, name in ipairs(call('ZRANGE', ready, -SCAN / 2, '-1')) do
+        table_insert(names, name)
+    end
+
+    local records = names[1] and call('HMGET', queue[Key.groups], unpack(names))
+
+    for index, name in ipairs(names) do
+        local group = records[index] and Fifo.group(name, records[index])
+        local first = group and group.received
+                      and Fifo.received(queue, group.gid)[1]
+
+        counts[index] = first and first.count or 0
+    end
+
+    local name = least_received(names, counts, limit, token)
+
+    if name then
+        call('ZADD', ready, '0', name)
+    end
+
+    return name
+end
+
+
+local function is_small_and_quiet(queue, now)
+    if queue.fifo then
+        local stored, last = unpack(call('HMGET', queue.hot, 'n', 'last'))
+        local age = now - match(last or '0', '^%d+')
+
+        return tonumber(stored) <= SMALL and (age >= QUIET or age < 0)
+    end
+
+    local stream = queue[Key.messages]
+
+    return call('XLEN', stream) + call('XLEN', queue[Key.delayed]) <= SMALL
+           and not call('XRANGE', stream, Lib.text(now - QUIET), Lib.text(now),
+                        'COUNT', '1')[1]
+end
+
+
+-- Receives one message.  selection is "probe" for any message, "new" for an
+-- untried one, or "sweep" for an untried one of a small and quiet queue.
+-- Returns the reply of a receive, or nothing if a sweep takes no message.
+function Probe.receive_probe(subscription, queue, selection, token, visibility,
+                             now)
+    if selection == 'sweep' and not is_small_and_quiet(queue, now) then
+        return
+    end
+
+    -- A first attempt in a batch may have failed because of another message.
+    local limit = selection == 'probe' and math.huge
+                  or subscription.bs == '1' and 0 or 1
+    local claim = { max = 1, token = token, wait = 1 }
+    local _, fields = Receive.read_receive(queue.hot)
+    local picked
+
+    if queue.fifo then
+        if now >= tonumber(fields[3]) then
+            FifoDue.catch_up_fifo(queue, now, Limits.PACK)
+        end
+
+        picked = pick_group(queue, limit, tonumber(token))
+    else
+        picked = pick_message(queue, Receive.state(fields), limit,
+                              tonumber(token), now)
+    end
+
+    if not picked and selection == 'sweep' then
+        return
+    end
+
+    local descriptor
+
+    descriptor, fields = Receive.read_receive(queue.hot)
+    queue = Keys.plan(queue.root, descriptor)
+
+    if not picked and selection == 'new' then
+        local reply = Reply.new(queue, claim)
+
+        reply[Reply.WORDS] = (queue.fifo and 'f' or '') .. Lib.text(now)
+
+        return Reply.empty(queue, reply, nil, now)
+    end
+
+    if queue.fifo then
+        return Receive.receive(queue, fields, 1, token, visibility, 1, now)
+    end
+
+    claim.only = picked
+
+    return ReceiveDue.receive_due(queue, Receive.state(fields), claim,
+                                  visibility, now)
+end
+
+
+-- When (ms) a queue next has a message to deliver, or nothing.
+function Probe.next_due(queue, now)
+    if queue.fifo then
+        return call('ZCARD', queue[Key.ready_groups]) > 0 and now
+               or FifoDue.next_end(queue)
+    end
+
+    if Count.counts(queue, now) > 0 then
+        return now
+    end
+
+    return ReceiveDue.read_due_times(queue).first
+end

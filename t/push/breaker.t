@@ -1,0 +1,197 @@
+#!/usr/bin/perl
+
+# The circuit breaker: an outage costs few requests and attempts, and bad
+# messages do not look like one. All cases run side by side.
+
+use strict;
+use warnings;
+
+use Test::More;
+
+use NgxQueues::Endpoint;
+use NgxQueues::Location qw/subscribe/;
+use NgxQueues::Push;
+use NgxQueues::Queue;
+use NgxQueues::Wait;
+
+my $app = NgxQueues::Endpoint->new(plain => 1);
+my $site = NgxQueues::Push->new(server => join '', map {
+    "location = /u$_ { internal; queues_push_target u$_ * unwrap;
+                       proxy_pass http://127.0.0.1:${\ $app->port}; }\n"
+} 1 .. 20);
+my $serial = 0;
+
+# Starts a subscription on a backlog. In a FIFO queue, each message has a group.
+
+sub start {
+    my (%case) = @_;
+
+    my $fifo = $case{kind} && $case{kind} eq 'fifo';
+    my @kind = $fifo ? (kind => 'fifo', contentBasedDeduplication => \1) : ();
+    my $dead = NgxQueues::Queue->new($site->server, @kind);
+    my $queue = NgxQueues::Queue->new($site->server, @kind, redrivePolicy => {
+        deadLetterQueueId => $dead->is('queueId'),
+        maxReceiveCount => $case{receives} // 50 });
+    my @options = (queue => $queue, batchSize => $case{batch} // 1,
+                   state => 'paused', %{ $case{settings} // {} });
+    my $hook = $case{delays}
+        ? $site->subscribe(@options,
+                           retryPolicy => { delaysSeconds => $case{delays} })
+        : subscribe($site, 'u' . ++$serial, endpoint => $app, @options);
+
+    @$hook{qw/dead fifo/} = ($dead, $fifo);
+    $hook->on(@{ $case{on} // [{ reject => 'bad-' }] });
+    enqueue($hook, @{ $case{bodies} });
+    $hook->resume;
+
+    return $hook;
+}
+
+sub enqueue {
+    my ($hook, @bodies) = @_;
+
+    @bodies = map { { body => $_, groupId => $_ } } @bodies if $hook->{fifo};
+    $hook->send(splice @bodies, 0, 10) while @bodies;
+
+    return;
+}
+
+sub bad { return map { "bad-$_" } $_[0] .. $_[1] }
+sub good { return map { "good-$_" } $_[0] .. $_[1] }
+sub count { return scalar(() = $_[0]->requests) }
+
+sub stored {
+    my ($visible, $in_flight) = split ' ', $_[0]->counts;
+
+    return $visible + $in_flight;
+}
+
+# The mean seconds between the requests with these indexes.
+
+sub interval {
+    my ($hook, $from, $to) = @_;
+
+    my @requests = $hook->requests;
+
+    return ($requests[$to]{time} - $requests[$from]{time}) / ($to - $from);
+}
+
+my %places = (
+    before => [ good(1, 3), bad(1, 100) ],
+    between => [ bad(1, 50), 'good-1', bad(51, 100) ],
+    after => [ bad(1, 100), 'good-1' ],
+    scattered => [ map { (bad(10 * $_ + 1, 10 * $_ + 10), "good-$_") } 0 .. 9 ],
+    'ahead of a backlog' => [ bad(1, 100), good(1, 200) ],
+);
+my (%mixed, %outages);
+
+for my $kind (qw/standard fifo/) {
+    $mixed{"unwrap, $kind, $_"} = start(kind => $kind, bodies => $places{$_})
+        for keys %places;
+    $mixed{"signed, $kind, between"} =
+        start(kind => $kind, delays => [3600], bodies => $places{between});
+    $mixed{"batches, $kind, between"} =
+        start(kind => $kind, delays => [5], batch => 10,
+              bodies => $places{between});
+}
+
+my $refused = $site->another_endpoint;
+
+$refused->down;
+
+my $down = start(delays => [1], receives => 7, bodies => ['good-1'],
+                 on => [{}], settings => { endpoint => $refused });
+my $rejected = start(delays => [3600], bodies => [ bad(1, 200) ],
+                     on => [{ status => 404 }]);
+my $plain = $site->subscribe(batchSize => 1);
+
+$plain->on({ status => 500 });
+enqueue($plain, bad(1, 200));
+
+for my $kind (qw/standard fifo/) {
+    my @case = (kind => $kind, receives => 2, bodies => [ good(1, 1000) ],
+                on => [{ status => 500 }]);
+
+    $outages{"unwrap, $kind"} = start(@case);
+    $outages{"signed, $kind"} = start(@case, delays => [1]);
+}
+
+# An outage with a backlog, while new messages arrive
+
+my $arrivals = 0;
+
+sub probes {
+    my @times = map { $_->{time} } $_[0]->requests;
+
+    return scalar grep { $times[$_] - $times[$_ - 1] > 0.9 } 1 .. $#times;
+}
+
+wait_for {
+    my $number = 1000 + ++$arrivals;
+
+    enqueue($_, "good-$number") for $arrivals <= 100 ? values %outages : ();
+    !grep { probes($_) < 3 } values %outages;
+} 120;
+
+for my $name (sort keys %outages) {
+    my $hook = $outages{$name};
+
+    cmp_ok(count($hook), '<=', 20, "$name: an outage gets few requests");
+    cmp_ok(interval($hook, count($hook) - 2, count($hook) - 1), '>', 1.9,
+           "$name: the probe interval grows");
+    is($hook->{dead}->counts, '0 0 0', "$name: no dead letters");
+    ok((wait_for { $hook->status->{nextAttemptAt} }), "$name: nextAttemptAt");
+    $hook->on({});
+}
+
+ok($outages{$_}->done(180), "$_: delivery resumes") for sort keys %outages;
+
+ok((wait_for { count($rejected) >= 200 } 60), '404 does not open the breaker');
+cmp_ok(interval($rejected, 0, 199), '<', 0.2, '... nor slow deliveries down');
+ok((wait_for { count($plain) >= 600 } 60), 'without a policy, 500 does not either');
+$plain->delete;
+
+# At one probe interval per bad message, these would take 12 minutes or more.
+
+for my $name (sort keys %mixed) {
+    my $hook = $mixed{$name};
+
+    ok((wait_for { stored($hook) == 100 } 180), "$name: good messages pass")
+        or diag($hook->counts);
+}
+
+for my $name (grep { /between/ } sort keys %mixed) {
+    enqueue($mixed{$name}, 'good-late');
+}
+
+for my $name (grep { /between/ } sort keys %mixed) {
+    ok((wait_for { stored($mixed{$name}) == 100 } 180),
+       "$name: so does a later one");
+}
+
+$_->pause for values %mixed;
+
+# Five refused connections count, and the probes after them do not.
+
+wait_for { $down->queue->redis->call('HGET', $down->queue->root . ':s:'
+               . substr($down->is('subscription'), 4), 'ne') >= 8 } 60;
+$refused->up;
+is(($down->wait(1))[0]{json}{messages}[0]{receiveCount}, 6,
+   'a probe that cannot connect uses no attempt');
+
+# After a success, known bad messages follow their schedule to the end.
+
+my $known = start(delays => [1], receives => 4, bodies => [ bad(1, 20) ]);
+
+wait_for {
+    my %tried = map { $_->{body} => 1 } $known->messages;
+
+    keys %tried == 20;
+} 60;
+enqueue($known, 'good-1');
+ok((wait_for { $known->{dead}->counts eq '20 0 0' } 60),
+   'known bad messages do not reopen the breaker');
+
+$site->finish;
+
+done_testing;
