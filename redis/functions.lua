@@ -210,13 +210,13 @@ return {
                 concurrency:uint secrets concurrency_limit:uint format headers
                 queue_name retry }]] },
     { name = 'push_claim', module = 'push.delivery', flags = ALLOW_OOM,
-      own_checks = true, args = 'NEXT_CLAIM new_only:new_only',
+      own_checks = true, args = 'NEXT_CLAIM selection:selection',
       reply = 'PACKED' },
     { name = 'push_settle', module = 'push.delivery', flags = ALLOW_OOM,
       own_checks = true,
       args = [[NEXT_CLAIM token:uint queue:short_id generation:uint
                outcome:outcome concurrency_limit:int acknowledged:message_ids
-               failed:retries]],
+               failed:retries backoff:backoff]],
       reply = 'PACKED' },
     { name = 'push_done', module = 'push.deliveries', flags = ALLOW_OOM,
       own_checks = true,

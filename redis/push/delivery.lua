@@ -6,6 +6,7 @@ local Lib, Project = require('lib.lib'), require('lib.project')
 local Clock, Report = require('lib.clock'), require('lib.report')
 local FirstAttempt, Push = require('push.first_attempt'), require('push.push')
 local Policy, Restricted = require('push.policy'), require('push.restricted')
+local Probe = require('push.probe')
 local Subscription, Ack = require('push.subscription'), require('queue.ack')
 local Count, Dead = require('queue.count'), require('queue.dead')
 local Hooks, Keys = require('queue.hooks'), require('queue.keys')
@@ -20,6 +21,7 @@ local floor, max, min = math.floor, math.max, math.min
 local GIVEN_UP = 10         -- s past its timeout that a delivery counts as open
 local HIDDEN = 30           -- s past it for which messages stay hidden, at least
 Delivery.LONGEST = 600000   -- ms, likewise of one of Pub/Sub
+local POLICY_LONGEST = 108000000    -- ms: a day with jitter, and a margin
 local AGAIN = 1000          -- ms until a failed one of a queue without visibility
                             -- timeout is visible
 
@@ -30,11 +32,13 @@ Delivery.NONE = 4
 -- Positions in the arguments of push_claim, push_settle and push_done.
 local WORKER, FENCE, VERSION = 2, 3, 4
 
+local SELECTIONS = { new = true, probe = true, sweep = true }
+
 
 -- For how many seconds messages of a delivery are hidden; and the moment at
 -- which it counts as given up.
 function Delivery.hidden(p, s)
-    return max(p.vt, s.to + HIDDEN)
+    return max(s.rp and 0 or p.vt, s.to + HIDDEN)
 end
 
 
@@ -98,7 +102,7 @@ end
 
 
 -- Takes a batch for the owner of s.  Appends to out what push_claim answers.
-function Delivery.claim(root, s, args, token, now, out, new_only)
+function Delivery.claim(root, s, args, token, now, out, selection)
     local n = #out
 
     out[n + 2] = now
@@ -145,14 +149,16 @@ function Delivery.claim(root, s, args, token, now, out, new_only)
     local receive = p.sub and Hooks.receive_sub or Receive.receive
     local got
 
-    if new_only and p.sub and not p.is_y then
+    if selection and not p.sub then
+        got = Probe.receive_probe(s, p, selection, token, vt, now)
+    elseif selection and not p.is_y then
         got = FirstAttempt.receive_first_attempt(s, p, h, token, vt, now)
     else
         got = receive(p, h, tonumber(s.bs), token, vt, 1, now)
     end
 
     if not got then
-        out[n + 1], out[n + 3] = FULL, 1
+        out[n + 1], out[n + 3] = FULL, p.sub and 1 or Probe.SWEEP_RECHECK
         return out
     end
 
@@ -180,28 +186,31 @@ end
 
 
 -- push_claim: takes a batch of a subscription's messages for its owner.
--- Arguments: K worker fence ver token, and optionally "new" to skip
--- the retries of a Pub/Sub subscription.  Reply: a code, now (ms), and where the
+-- Arguments: K worker fence ver token, and optionally a selection: "new" skips
+-- the retries of a Pub/Sub subscription; for others, see Probe.receive_probe().
+-- Reply: a code, now (ms), and where the
 -- code is
 -- 0    the queue's visibility timeout (seconds), and what receive answers: where
 --      there are no messages, the queue's next change publishes a hint
 -- 1    the worker is not the owner, or the subscription is paused or deleted
 -- 2    settings have changed, and these are they: 14 elements, as of push_sync
 -- 3    as many deliveries are open as may be: in how many ms the first one counts
---      as given up; or 1 if the search for a new message is incomplete
+--      as given up; or 1 if the search for a new message is incomplete; or
+--      when to repeat a sweep that took nothing
 -- 5    the rate limit is reached: in how many ms it allows a request
 -- Messages are hidden for the queue's visibility timeout, at least for 30 s more
--- than the delivery may take.
+-- than the delivery may take.  With a retry policy, only the latter applies.
 -- Cost: as of receive.
 function Delivery.push_claim(root, args)
-    local k, _, _, _, token, new_only = unpack(args, 1, 6)
+    local k, _, _, _, token, selection = unpack(args, 1, 6)
 
-    if #args ~= (new_only == 'new' and 6 or 5) or not match(token, '^%d+$') then
+    if #args ~= (SELECTIONS[selection] and 6 or 5) or not match(token, '^%d+$')
+    then
         return Report.wrong('push_claim')
     end
 
     return Delivery.claim(root, Delivery.read(root, k), args, token,
-                          Context.now(), {}, new_only)
+                          Context.now(), {}, selection)
 end
 
 
@@ -230,11 +239,12 @@ end
 
 
 -- Messages that failed are visible again later, but no later than the queue
--- has it, of Pub/Sub's no later than the longest backoff; those that were
--- received as often as it allows at once, as these move to its dead-letter
+-- has it, or than Pub/Sub or a retry policy (run.longest) allows; those that
+-- were received as often as it allows at once, as these move to its dead-letter
 -- queue.
 local function put_off(root, p, run, failure, now)
-    local most = p.sub and Delivery.LONGEST or p.vt > 0 and p.vt * 1000 or AGAIN
+    local most = run.longest or p.sub and Delivery.LONGEST
+                 or p.vt > 0 and p.vt * 1000 or AGAIN
     local dead, to = {}, p.mrc > 0 and Dead.dead_letter_queue(p)
 
     for i = 1, #run do
@@ -243,7 +253,7 @@ local function put_off(root, p, run, failure, now)
         if to and g.count >= p.mrc then
             g.ms, dead[#dead + 1] = 0, g.text
         else
-            g.ms = min(g.ms, most)
+            g.ms, g.hold = min(g.ms, most), run.longest
         end
     end
 
@@ -400,6 +410,16 @@ function Delivery.note(root, s, outcome, window, acknowledged, count, now)
 end
 
 
+-- Stores when a failing subscription makes its next attempt; 0: it has none.
+local function record_next_attempt(root, subscription, backoff, now)
+    local descriptor = Keys.read_plan(Keys.hot(root, subscription.q))
+    local due = descriptor and Probe.next_due(Keys.plan(root, descriptor), now)
+
+    call('HSET', Keys.subscription(root, subscription.k), 'na',
+         Lib.text(due and max(due, now + backoff) or 0))
+end
+
+
 -- push_settle: ends a delivery, and may claim the next batch.
 -- Arguments: K worker fence ver newtoken (empty: no claim), then
 -- of the delivery: token Q G outcome window ok, and for what failed triples of
@@ -410,7 +430,8 @@ end
 -- separated by blanks.  If only some messages failed, these follow the "+".
 -- After a "u", they record a failure that does not count as a receive.
 -- window: from now on so many deliveries at once, 0: as
--- many as may be; or empty.
+-- many as may be; or empty.  An optional last argument is "b" and the
+-- subscription's backoff (ms), from which its next attempt is recorded.
 -- Reply: 1 where the delivery was open, else 0; then what push_claim answers,
 -- or 4 and now where none was asked for, or it failed. Who settles need not be
 -- the owner any more.  Where the subscription or the queue is gone, what is
@@ -421,6 +442,12 @@ function Delivery.push_settle(root, args)
         unpack(args, 1, 11)
     local delivery = { q = q, gen = gen, token = token, outcome = outcome,
                        ok = ok }
+    local backoff = #args % 3 == 0 and match(args[#args] or '', '^b(%d+)$')
+
+    if backoff then
+        args[#args] = nil
+    end
+
     local failed = #args >= 11 and #args % 3 == 2 and failures(delivery, args)
 
     if not failed or not match(window, '^%d*$')
@@ -439,6 +466,9 @@ function Delivery.push_settle(root, args)
 
     local now, s = Context.now(), Delivery.read(root, k)
     local key = Subscription.deliveries(root, k)
+
+    failed.longest = s and s.rp and POLICY_LONGEST or nil
+
     local done = finish(root, delivery, failed, now)
 
     if type(done) == 'table' then
@@ -450,6 +480,10 @@ function Delivery.push_settle(root, args)
 
     if open then
         Delivery.note(root, s, outcome, window, done, 1, now)
+    end
+
+    if open and backoff then
+        record_next_attempt(root, s, backoff, now)
     end
 
     local was_open = open and 1 or 0

@@ -512,7 +512,8 @@ fuzz_start(u_char *operation)
     ngx_queues_store_sync_t   sync = { .worker = fuzz_ref, .wanted = 100 };
     ngx_queues_store_claim_t  claim = {
         .id = fuzz_id, .worker = fuzz_ref, .fencing_token = INT64_MAX,
-        .version = INT64_MAX, .tokens.count = 1, .new_only = 1
+        .version = INT64_MAX, .tokens.count = 1,
+        .selection = NGX_QUEUES_STORE_SELECT_NEW
     };
 
     switch (*operation) {

@@ -41,7 +41,7 @@ ngx_queues_push_job_claim(ngx_queues_push_job_t *job,
     claim->fencing_token = (int64_t) job->fence;
     claim->version = (int64_t) job->version;
     claim->tokens.count = 1;
-    claim->new_only = job->new_first || job->holding;
+    claim->selection = ngx_queues_push_job_selection(job);
 }
 
 
@@ -72,9 +72,9 @@ ngx_queues_push_job_begin(ngx_queues_push_job_t *job)
 ngx_uint_t
 ngx_queues_push_job_follow(ngx_queues_push_job_t *job)
 {
-    /* only a separate claim can skip retries */
+    /* only a separate claim can select its messages */
 
-    if (job->new_first || job->holding) {
+    if (ngx_queues_push_job_selection(job) != NGX_QUEUES_STORE_SELECT_ANY) {
         ngx_queues_push_job_line(job);
         return 0;
     }

@@ -23,7 +23,8 @@ typedef struct {
 
 
 typedef ngx_queues_store_tokens_t   ngx_queues_TOKENS_t;
-typedef ngx_uint_t                  ngx_queues_NEW_ONLY_t;
+typedef ngx_queues_store_selection_e  ngx_queues_SELECTION_t;
+typedef ngx_msec_t                 *ngx_queues_BACKOFF_t;
 typedef ngx_queues_store_outcome_t  ngx_queues_OUTCOME_t;
 typedef ngx_queues_list_t           ngx_queues_MESSAGE_IDS_t;
 typedef ngx_queues_list_t           ngx_queues_RETRIES_t;
@@ -58,13 +59,41 @@ ngx_queues_store_tokens_encode(ngx_queues_encoder_t *encoder,
 
 
 static void
-ngx_queues_store_new_only_encode(ngx_queues_encoder_t *encoder,
+ngx_queues_store_selection_encode(ngx_queues_encoder_t *encoder,
     const ngx_queues_column_t *column, const void *member)
 {
-    static ngx_str_t  word = ngx_string("new");
+    const ngx_queues_SELECTION_t *selection = member;
 
-    if (*(const ngx_uint_t *) member) {
-        ngx_queues_encode_text(encoder, &word);
+    static ngx_str_t  words[] = {
+        [NGX_QUEUES_STORE_SELECT_NEW] = ngx_string("new"),
+        [NGX_QUEUES_STORE_SELECT_PROBE] = ngx_string("probe"),
+        [NGX_QUEUES_STORE_SELECT_SWEEP] = ngx_string("sweep")
+    };
+
+    if (*selection != NGX_QUEUES_STORE_SELECT_ANY) {
+        ngx_queues_encode_text(encoder, &words[*selection]);
+    }
+}
+
+
+static void
+ngx_queues_store_backoff_encode(ngx_queues_encoder_t *encoder,
+    const ngx_queues_column_t *column, const void *member)
+{
+    const ngx_queues_BACKOFF_t *backoff = member;
+
+    u_char  *p;
+
+    if (*backoff == NULL) {
+        return;
+    }
+
+    p = ngx_queues_encode_reserve(encoder, 1 + NGX_QUEUES_BASE_DECIMAL_MAX);
+
+    if (p) {
+        *p++ = 'b';
+        ngx_queues_encode_commit(encoder,
+                                 ngx_queues_base_decimal_print(p, **backoff));
     }
 }
 
@@ -334,7 +363,8 @@ ngx_queues_store_done_parse(ngx_queues_store_call_t *call,
 
 static const ngx_queues_codec_t
     ngx_queues_codec_TOKENS = { ngx_queues_store_tokens_encode, NULL },
-    ngx_queues_codec_NEW_ONLY = { ngx_queues_store_new_only_encode, NULL },
+    ngx_queues_codec_SELECTION = { ngx_queues_store_selection_encode, NULL },
+    ngx_queues_codec_BACKOFF = { ngx_queues_store_backoff_encode, NULL },
     ngx_queues_codec_OUTCOME = { ngx_queues_store_outcome_encode, NULL },
     ngx_queues_codec_RETRIES = { ngx_queues_store_retries_encode, NULL },
     ngx_queues_codec_MESSAGE_IDS = { ngx_queues_store_message_ids_encode,
@@ -347,7 +377,7 @@ static const ngx_queues_column_t  ngx_queues_store_push_claim_args[] = {
     ngx_queues_column(ngx_queues_store_claim_t, fencing_token, INT),
     ngx_queues_column(ngx_queues_store_claim_t, version, INT),
     ngx_queues_column(ngx_queues_store_claim_t, tokens, TOKENS),
-    ngx_queues_column(ngx_queues_store_claim_t, new_only, NEW_ONLY),
+    ngx_queues_column(ngx_queues_store_claim_t, selection, SELECTION),
     ngx_queues_null_column
 };
 
@@ -377,6 +407,7 @@ static const ngx_queues_column_t  ngx_queues_store_settle_args[] = {
     ngx_queues_column(ngx_queues_store_settle_t, concurrency_limit, INT),
     ngx_queues_column(ngx_queues_store_settle_t, acknowledged, MESSAGE_IDS),
     ngx_queues_column(ngx_queues_store_settle_t, failed, RETRIES),
+    ngx_queues_column(ngx_queues_store_settle_t, backoff, BACKOFF),
     ngx_queues_null_column
 };
 

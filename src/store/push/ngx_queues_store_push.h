@@ -191,6 +191,15 @@ typedef struct {
 } ngx_queues_store_tokens_t;
 
 
+/* see push_claim */
+typedef enum {
+    NGX_QUEUES_STORE_SELECT_ANY = 0,
+    NGX_QUEUES_STORE_SELECT_NEW,
+    NGX_QUEUES_STORE_SELECT_PROBE,
+    NGX_QUEUES_STORE_SELECT_SWEEP
+} ngx_queues_store_selection_e;
+
+
 /* starts the arguments of settle and done too; with no tokens, set only id */
 typedef struct {
     ngx_str_t                  id;           /* of the subscription */
@@ -198,7 +207,7 @@ typedef struct {
     int64_t                    fencing_token;
     int64_t                    version;
     ngx_queues_store_tokens_t  tokens;
-    ngx_uint_t                 new_only;     /* push_claim: skip retries */
+    ngx_queues_store_selection_e  selection; /* push_claim only */
 } ngx_queues_store_claim_t;
 
 
@@ -250,6 +259,7 @@ typedef struct {
     int64_t                    concurrency_limit;   /* -1: unchanged */
     ngx_queues_list_t          acknowledged; /* spots; for undo, all of them */
     ngx_queues_list_t          failed;
+    ngx_msec_t                *backoff;      /* for nextAttemptAt, or NULL */
 } ngx_queues_store_settle_t;
 
 

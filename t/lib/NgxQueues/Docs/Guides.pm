@@ -178,12 +178,13 @@ until grep -qs orderId run/hooks.sqlite \
 done
 END
 
-    my ($delivered, $paused, $resumed) = ($self->follow(@blocks))[-4 .. -2];
+    my ($delivered, $policy, $paused, $resumed) = ($self->follow(@blocks))[-5 .. -2];
 
     like(slurp("$run/request.txt"), qr/^EZGH-Signature: t=.*"messages":\[\{/msi,
          'three commands deliver a signed batch to print_request.py');
     is($delivered->{status}{health}, 'healthy', 'the webhook is delivered');
     like(slurp("$run/hooks.sqlite"), qr/\{"orderId": 1\}/, 'and stored');
+    is($policy->{retryPolicy}{pauseOn}[0], 410, 'the retry policy is set');
     is("$paused->{state} $resumed->{state}", 'paused active', 'pause and resume');
 
     return;
