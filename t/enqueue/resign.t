@@ -284,7 +284,7 @@ change(POST => "$inbox/resume", {});
 is(scalar(grep { $_->{headers}{'x-token'} } delivered(6)), 1,
    'of a message and its changed copies, only the message gets the token');
 
-# Nodes that lack the signature, and differ from each other
+# Two nodes that lack the signature; one also lacks the queue's declaration
 
 change(POST => "$inbox/pause", {});
 arrive('/stripe', 'stripe', 'waits');
@@ -292,7 +292,8 @@ $server->quit;
 
 my @limited = map {
     NgxQueues::Server->new(node_of => $server, workers => 2, server => $targets,
-        http => "$queues queues_signature $_ stripe secret_file=$file;");
+        http => (/one/ ? $queues : '')
+                . "queues_signature $_ stripe secret_file=$file;");
 } qw/one two/;
 
 $client = $limited[0]->client;
@@ -302,6 +303,12 @@ ok(wait_for(sub {
     ($client->get($inbox)->{json}{status}{lastError}{message} // '')
         =~ /needs "queues_signature stripe"/;
 }, 30), 'the status names the missing signature');
+
+for my $node (@limited) {
+    ok(wait_for(sub { $node->error_log =~ /this node cannot deliver/ }, 30),
+       'the node has declined');
+}
+
 is(scalar $app->requests, 0, 'nothing was delivered');
 
 $server->start;

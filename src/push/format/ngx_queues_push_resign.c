@@ -243,13 +243,6 @@ ngx_queues_push_resign(ngx_queues_push_delivery_t *d,
         return NGX_OK;
     }
 
-    to = ngx_queues_push_resign_recipient(signing->recipients, d->config);
-
-    if (to == NULL) {
-        return ngx_queues_push_resign_skip(d, "the target must be the queue's "
-                       "\"push=\", or else name the queue without \"*\"");
-    }
-
     key = signing->keys;
     last = key + signing->nkeys;
 
@@ -269,10 +262,21 @@ ngx_queues_push_resign(ngx_queues_push_delivery_t *d,
                        "verified with is not in \"queues_secret_file\"");
     }
 
+    signature = ngx_queues_conf_signature(signing, &proof.name);
+    to = ngx_queues_push_resign_recipient(signing->recipients, d->config);
+
+    /* a node that lacks the signature may lack the queue's declaration too */
+
+    if (to == NULL && signature) {
+        return ngx_queues_push_resign_skip(d, "the target must be the queue's "
+                       "\"push=\", or else name the queue without \"*\"");
+    }
+
     do {
-        rc = ngx_queues_base_proof_check(&proof, key, &to->arrival,
+        rc = ngx_queues_base_proof_check(&proof, key,
+                                         to ? &to->arrival : &d->config->queue,
                                          &message->body);
-        to = ngx_queues_push_resign_recipient(to->next, d->config);
+        to = to ? ngx_queues_push_resign_recipient(to->next, d->config) : NULL;
 
     } while (rc == NGX_DECLINED && to);
 
@@ -282,8 +286,6 @@ ngx_queues_push_resign(ngx_queues_push_delivery_t *d,
                : ngx_queues_push_resign_skip(d, "it was verified for another "
                                              "queue, or was changed in Redis");
     }
-
-    signature = ngx_queues_conf_signature(signing, &proof.name);
 
     if (signature == NULL) {
         return ngx_queues_push_resign_decline(d, &proof.name,
