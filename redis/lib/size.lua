@@ -57,12 +57,14 @@ end
 
 
 -- The types of keys.  Redis extrapolates from the first samples, so keys that
--- hold messages need many.  A stream's sample is a node: one large message, or
--- up to node_bytes of small ones.
+-- hold messages, or lists of ids, need many.  A stream's sample is a node: one
+-- large message, or up to node_bytes of small ones.
 Size.STREAM = { length = 'XLEN', samples = 60000, sample_cost = 0.12,
                 node_bytes = 4096, probe = probe_stream }
 Size.MESSAGE_HASH = { length = 'HLEN', samples = 10000, sample_cost = 0.4,
                       probe = probe_hash }
+Size.INDEX_HASH = { length = 'HLEN', samples = 2000, sample_cost = 0.4,
+                    probe = probe_hash }
 Size.HASH = { length = 'HLEN', samples = 100, sample_cost = 0.4,
               probe = probe_hash }
 Size.SORTED_SET = { length = 'ZCARD', samples = 20, sample_cost = 0.4,

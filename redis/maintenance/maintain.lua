@@ -13,7 +13,7 @@ local Clock, Health = require('lib.clock'), require('push.health')
 local Subscription, Count = require('push.subscription'), require('queue.count')
 local Dead, Keys = require('queue.dead'), require('queue.keys')
 local Records, Move = require('queue.records'), require('sqs.move')
-local Usage = require('maintenance.usage')
+local Quota, Usage = require('lib.quota'), require('maintenance.usage')
 local call, match, sub, floor = redis.call, string.match, string.sub, math.floor
 local max, min = math.max, math.min
 
@@ -192,6 +192,10 @@ function Maintain.maintain(root, args)
     local active = call('SCARD', Subscription.active(root))
     local owner, at = match(call('GET', lease) or '', '^(.*) (%d+)$')
     local name, taken = match(owner or '', '^(.*)@(%d+)$')
+
+    if Context.limit then
+        Quota.expire_credit()
+    end
 
     -- The schedule was made before the clock went back.  Running early is safe,
     -- and computes each due time again.

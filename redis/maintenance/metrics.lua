@@ -9,6 +9,7 @@ local Health = require('push.health')
 local PushRepair = require('push.subscription_repair')
 local Estimate = require('queue.estimate')
 local Keys, Totals = require('queue.keys'), require('queue.totals')
+local Usage = require('maintenance.usage')
 local call, try, match = redis.call, redis.pcall, string.match
 local concat, table_remove = table.concat, table.remove
 local max, min = math.max, math.min
@@ -75,12 +76,25 @@ local function tell_all(out, root, ids, names, now)
 end
 
 
+-- Appends the last measurement of a project's memory.
+local function append_usage(out, root)
+    local bytes, largest = Usage.last_result(root)
+
+    Lib.append(out, bytes, Usage.is_pending(root) and 1 or 0, #largest)
+
+    for _, resource in ipairs(largest) do
+        Lib.append(out, unpack(resource, 1, 3))
+    end
+end
+
+
 -- metrics_queues: what became of a project's messages, and some of its queues: in
 -- the order of their names, then subscriptions of Pub/Sub.
 -- cursor is empty at the start and at the end; limit is 0 to 50.  empty: the
 -- project has no queue, subscription, topic, snapshot or log.  oldest is in
 -- seconds, or -1 without messages.  push_failing is -1 without a push
--- subscription.
+-- subscription.  The first page runs a step of usage.lua: bytes and largest are
+-- from its last pass (-1: none), and measuring is 1 if maintenance must go on.
 -- Cost: about 10 commands, 25 us, a queue (FIFO up to 45 more while ages of its
 -- groups are set right), whatever it has; two bodies of each stream are read, so
 -- a page ends after 2 MiB.
@@ -105,6 +119,12 @@ function Metrics.metrics_queues(root, args)
 
     out[#out + 1] = is_empty and 1 or 0
     limit = max(0, min(limit, QUEUES))
+
+    if args.cursor == '' and not Context.is_read_only then
+        Usage.refresh(root, now)
+    end
+
+    append_usage(out, root)
 
     for _, list in ipairs({
         { kind = 'q', sorted = Keys.listing(root), ids = Keys.names(root) },

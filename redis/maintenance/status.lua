@@ -1,22 +1,22 @@
 -- Counts and push health of many queues or Pub/Sub subscriptions in one call.
--- They cost as much as a metrics scrape, and are as exact.
+-- The counts cost as much as a metrics scrape, and are as exact.
 --
 -- A status row: name, visible, inFlight, delayed, oldest age (seconds, -1 if
 -- empty), sent, acknowledged, expired, deadLettered, dropped, the number of
--- dead-letter sources, the elements of Subscription.append_push_status(), and
--- when a message last expired (seconds, 0: never).
+-- dead-letter sources, the elements of Subscription.append_push_status(), when
+-- a message last expired (seconds, 0: never), and the approximate bytes.
 
 local Status = ...
 local Context, Report = require('lib.context'), require('lib.report')
 local Metrics = require('maintenance.metrics')
 local Catalog, Sub = require('pubsub.catalog'), require('pubsub.sub')
 local Subscription, Keys = require('push.subscription'), require('queue.keys')
-local Records = require('queue.records')
+local Records, QueueSize = require('queue.records'), require('queue.size')
 local call, min = redis.call, math.min
 
 local MAX_ROWS = 100
 local UNREADABLE = { '', 0, 0, 0, 0, 0, 0, 0, 0, 0, 0,
-                     '', '', '', 0, 0, 0, 0, 0, '', 0, '', 0 }
+                     '', '', '', 0, 0, 0, 0, 0, '', 0, '', 0, 0 }
 
 
 local function status_row(plan, name)
@@ -30,6 +30,7 @@ local function status_row(plan, name)
     local expired = call('HMGET', plan.hot, 'ex', 'xt')
 
     row[#row + 1] = tonumber(expired[1] and expired[2] or 0)
+    row[#row + 1] = QueueSize.queue_bytes(plan)
 
     return row
 end

@@ -1,17 +1,17 @@
 -- Measures a project's memory.  A pass walks the listings of its resources in
--- bounded steps, and stores its result in the hash root:u:
+-- bounded steps, and stores its result in the hash root:u.  Admission or a
+-- scrape runs the first step, and maintenance the others.
 --
 -- bytes, at   The result of the last pass, and when it ended (ms)
 -- took        How long it took (ms); 0 for a single step
 -- largest     Its largest resources, as JSON: [[kind, name, bytes], ...]
 -- base        The value of the field added when it began: see lib/quota.lua
 -- pass        The state of the pass in progress, as JSON
--- wanted      Set by admission to request a pass
 
 local Usage = ...
 local Lib, Size = require('lib.lib'), require('lib.size')
 local Log, Keys = require('log.log'), require('queue.keys')
-local QueueSize = require('queue.size')
+local Quota, QueueSize = require('lib.quota'), require('queue.size')
 local call, try, match = redis.call, redis.pcall, string.match
 local STREAM, MESSAGE_HASH = Size.STREAM, Size.MESSAGE_HASH
 local HASH, SORTED_SET = Size.HASH, Size.SORTED_SET
@@ -41,7 +41,7 @@ local LOG_KEYS = {
     la = SORTED_SET, lt = SORTED_SET, lo = SORTED_SET, lg = HASH, lf = HASH,
     lk = MESSAGE_HASH, lK = SORTED_SET, lX = HASH, lv = MESSAGE_HASH, lu = HASH
 }
-local LOG_WINDOW_KEYS = { li = HASH, lj = SORTED_SET }
+local LOG_WINDOW_KEYS = { li = Size.INDEX_HASH, lj = SORTED_SET }
 local LOG_GROUP_KEYS = { lc = HASH, lr = SORTED_SET, lK = SORTED_SET }
 
 
@@ -193,7 +193,7 @@ local function step(root, now)
     call('HSET', key, 'bytes', Lib.text(meter.bytes), 'at', Lib.text(now),
          'took', Lib.text(math.max(0, now - pass.began)), 'base', pass.base,
          'largest', cjson.encode(pass.largest))
-    call('HDEL', key, 'pass', 'wanted')
+    call('HDEL', key, 'pass')
 
     return true
 end
@@ -213,11 +213,12 @@ function Usage.step(root, now)
 end
 
 
--- Whether a pass is requested or in progress.
-function Usage.is_pending(root)
-    local fields = try('HMGET', usage_key(root), 'pass', 'wanted')
+Quota.measure = Usage.step
 
-    return (fields[1] or fields[2]) and true or false
+
+-- Whether a pass is in progress.
+function Usage.is_pending(root)
+    return try('HEXISTS', usage_key(root), 'pass') == 1
 end
 
 
@@ -232,9 +233,9 @@ function Usage.refresh(root, now)
 end
 
 
--- Returns the bytes and the largest resources of the last pass, or nothing.
+-- Returns the bytes and the largest resources of the last pass; -1 without one.
 function Usage.last_result(root)
     local fields = try('HMGET', usage_key(root), 'bytes', 'largest')
 
-    return tonumber(fields[1]), decode(fields[2])
+    return tonumber(fields[1]) or -1, decode(fields[2]) or {}
 end

@@ -5,7 +5,7 @@ local FifoDue, Fifo = require('fifo.due'), require('fifo.fifo')
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Batch = require('lib.report'), require('queue.batch')
 local Dead, Keys = require('queue.dead'), require('queue.keys')
-local Estimate = require('queue.estimate')
+local Estimate, QueueSize = require('queue.estimate'), require('queue.size')
 local Message, Queue = require('queue.message'), require('queue.queue')
 local Records, Totals = require('queue.records'), require('queue.totals')
 local call, floor, max = redis.call, math.floor, math.max
@@ -116,6 +116,7 @@ end
 -- queue_count: the settings of a queue and how many messages it has.
 -- oldest is in seconds, or -1 without messages.  sources counts the queues that
 -- have it as their dead-letter queue.  Totals count from its creation or purge.
+-- bytes is its approximate memory: see lib/size.lua, also for the cost.
 -- The call first expires, unbatches and dead-letters about 1,000 messages each;
 -- more is 1 if some may be left.  Errors: NOQUEUE.
 -- Cost: O(log in flight + log delayed), and O(log) for each of those messages.
@@ -133,5 +134,5 @@ function Count.queue_count(root, args)
                       counts.delayed, counts.oldest_age,
                       tonumber(call('HGET', Keys.sources(root), p.q) or 0),
                       counts.sent, counts.acknowledged, counts.expired,
-                      counts.dead_lettered)
+                      counts.dead_lettered, QueueSize.queue_bytes(p))
 end

@@ -66,11 +66,14 @@ function tableOf(caption, heads, rows) {
 
 const cellOf = (label, text = "…", kind = "n") => h("td", { class: kind, role: "cell", "data-label": label }, text)
 
-// A row of counts, with the age of the oldest message and a chart of the rates. kinds:
-// the label and the name of each count; look() asks for a sample.
+const countsHeads = (kinds) => [["Name"], ...kinds.map(([label]) => [label, "n"]),
+  ["Oldest message", "n"], ["Memory", "n"], [`Rates, ${MINUTES} min`]]
+
+// A row of counts, with the age of the oldest message, the memory and a chart of the rates.
+// kinds: the label and the name of each count; look() asks for a sample.
 
 function countsRow(title, kinds, look) {
-  const cells = [...kinds.map(([label]) => cellOf(label)), cellOf("Oldest message")]
+  const cells = [...kinds.map(([label]) => cellOf(label)), cellOf("Oldest message"), cellOf("Memory")]
   const chart = h("td", { class: "rates", role: "cell" })
   const row = h("tr", { role: "row" }, h("th", { scope: "row", role: "rowheader" }, title), cells, chart)
 
@@ -80,6 +83,7 @@ function countsRow(title, kinds, look) {
     const age = counts.oldestMessageAgeSeconds
     kinds.forEach(([, name], i) => putNumber(cells[i], counts[name]))
     putNumber(cells[kinds.length], age, kinds.some(([, name]) => counts[name]) ? duration(age) : "–")
+    putNumber(cells[kinds.length + 1], counts.approximateBytes, bytes(counts.approximateBytes))
     chart.replaceChildren(spark(remember(sample)))
   }, (error) => {
     if (error.passing) return

@@ -27,8 +27,7 @@ async function listPage() {
 function showQueues(list) {
   const walk = walkOf(QUEUE_LIST)
   return fillList(QUEUE_LIST, list, () => someQueuesOf(walk), ({ queues, nextPageToken: next }) => [
-    queues.length ? tableOf("Queues with current counts and recent rates",
-      [["Name"], ...QUEUE_COUNTS.map(([label]) => [label, "n"]), ["Oldest message", "n"], [`Rates, ${MINUTES} min`]], queues.map(queueRow))
+    queues.length ? tableOf("Queues with current counts and recent rates", countsHeads(QUEUE_COUNTS), queues.map(queueRow))
       : emptyList(QUEUE_LIST, next),
     ...pager(walk, next, () => showQueues(list)),
   ])

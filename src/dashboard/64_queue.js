@@ -47,12 +47,15 @@ async function queuePage(id) {
   watch(overview, async () => see(await get(queueAt(queue.queue))), toldIn(overview, "queue"))
 }
 
+const memoryTile = (counts) => tile("Memory", bytes(counts.approximateBytes), "Approximate memory in Redis")
+
 function tiles(queue) {
   const { visible, inFlight, delayed, oldestMessageAgeSeconds: age } = queue.counts
   const t = queue.totals
   return [
-    h("dl", { class: "tiles" }, tile("Visible", count(visible)), tile("In flight", count(inFlight)),
-      tile("Delayed", count(delayed)), tile("Oldest message age", visible + inFlight + delayed ? duration(age) : "–", `${count(age)} seconds`)),
+    h("dl", { class: "tiles fifths" }, tile("Visible", count(visible)), tile("In flight", count(inFlight)),
+      tile("Delayed", count(delayed)), tile("Oldest message age", visible + inFlight + delayed ? duration(age) : "–", `${count(age)} seconds`),
+      memoryTile(queue.counts)),
     t && h("p", { class: "totals" }, `Since creation or last purge: ${count(t.sent)} sent, ${count(t.acknowledged)} acknowledged, `
       + `${count(t.expired)} expired, ${count(t.deadLettered)} dead-lettered`),
   ].filter(Boolean)

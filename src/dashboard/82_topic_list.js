@@ -17,7 +17,7 @@ const TOPICS = {
 }
 
 const SUB_COUNTS = [["Visible", "visible"], ["In flight", "inFlight"]]
-const SUB_HEADS = [["Name"], ...SUB_COUNTS.map(([label]) => [label, "n"]), ["Oldest message", "n"], [`Rates, ${MINUTES} min`]]
+const SUB_HEADS = countsHeads(SUB_COUNTS)
 
 const SUBS = {
   title: "Subscriptions", at: "#/subs", one: "subscription", many: "subscriptions", search: "Search by name", notFound: noneHas,

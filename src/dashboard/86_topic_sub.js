@@ -60,8 +60,8 @@ function subHead(page, crumb) {
 function subTiles({ counts, totals: t }) {
   const { visible, inFlight, oldestMessageAgeSeconds: age } = counts
   return [
-    h("dl", { class: "tiles thirds" }, tile("Visible", count(visible)), tile("In flight", count(inFlight), "Awaiting acknowledgement or retry"),
-      tile("Oldest message age", visible + inFlight ? duration(age) : "–", `${count(age)} seconds`)),
+    h("dl", { class: "tiles" }, tile("Visible", count(visible)), tile("In flight", count(inFlight), "Awaiting acknowledgement or retry"),
+      tile("Oldest message age", visible + inFlight ? duration(age) : "–", `${count(age)} seconds`), memoryTile(counts)),
     h("p", { class: "totals" }, `Since creation or last seek: ${count(t.sent)} published, ${count(t.acknowledged)} acknowledged, ${count(t.expired)} expired, `
       + `${count(t.deadLettered)} dead-lettered, ${count(t.dropped)} dropped`),
   ]

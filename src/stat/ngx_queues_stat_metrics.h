@@ -32,6 +32,16 @@ typedef enum {
 } ngx_queues_stat_move_e;
 
 
+/* why there was no space for a write */
+typedef enum {
+    NGX_QUEUES_STAT_QUEUE_FULL = 0,
+    NGX_QUEUES_STAT_PROJECT_LIMIT,
+    NGX_QUEUES_STAT_RESERVE,
+    NGX_QUEUES_STAT_REDIS_FULL,
+    NGX_QUEUES_STAT_NREJECTIONS
+} ngx_queues_stat_rejection_e;
+
+
 typedef enum {
     NGX_QUEUES_STAT_PARKED = 0,
     NGX_QUEUES_STAT_DELIVERIES,          /* attempts */
@@ -104,6 +114,7 @@ typedef struct {
     ngx_atomic_t                  damage;
     ngx_atomic_t                  data_loss;
     ngx_atomic_t                  unverified[NGX_QUEUES_BASE_NREJECTIONS];
+    ngx_atomic_t                  rejected[NGX_QUEUES_STAT_NREJECTIONS];
 
     ngx_queues_stat_histogram_t   delivery;
     ngx_queues_stat_histogram_t   command;

@@ -26,7 +26,8 @@ my %keys = ('qk_all' => 'queues.metrics.read */*',
             'qk_other' => 'queues.messages.* *');
 
 my $p = NgxQueues::Push->new(workers => 2,
-    http => 'queues_zone queues 1m; queues_redis_timeout 2s;',
+    http => 'queues_zone queues 1m; queues_redis_timeout 2s;'
+            . ' queues_project_limit * memory=1g;',
     keys => [map { sha256_hex($_) . " $_ $keys{$_}" } sort keys %keys],
     locations => <<'END');
 location / { queues_api; client_max_body_size 16k; }

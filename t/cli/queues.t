@@ -92,8 +92,8 @@ like($r->{err}, qr/invalid_argument in delaySeconds, 400/, 'with the field');
 $c->ok(qw/send pay x --group g/);
 $r = $c->ok(qw/queues list --counts/);
 is($r->{lines}[0] =~ s/  +/, /gr, 'NAME, KIND, STATUS, VISIBILITY, RETENTION, DELAY, '
-   . 'DEAD LETTERS, CREATED, VISIBLE, IN FLIGHT, DELAYED', 'list: counts');
-like($r->{lines}[-1], qr/^pay +fifo +.* 1 +0 +0$/, 'of each');
+   . 'DEAD LETTERS, CREATED, MEMORY, VISIBLE, IN FLIGHT, DELAYED', 'list: counts');
+like($r->{lines}[-1], qr/^pay +fifo +.* (?:[1-9]\d+ B|\d\.\d KiB) +1 +0 +0$/, 'of each');
 is($c->ok(qw/queues list --counts --prefix pay --json/)->{json}[0]{counts}{visible},
    1, 'list: counts in JSON');
 is($c->run(qw/queues list --counts --names/)->{status}, 2,
@@ -171,7 +171,7 @@ is($r->{out}, join('', map { "$_\n" } @names), 'list: names');
 
 $r = $c->ok(qw/queues list/);
 is($r->{lines}[0] =~ s/  +/, /gr, 'NAME, KIND, STATUS, VISIBILITY, RETENTION, DELAY, '
-   . 'DEAD LETTERS, CREATED', 'list: a table');
+   . 'DEAD LETTERS, CREATED, MEMORY', 'list: a table');
 is(@{ $r->{lines} }, 1 + 4 + 250, 'of all');
 
 my $at = index $r->{lines}[0], 'KIND';

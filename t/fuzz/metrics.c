@@ -60,14 +60,17 @@ fuzz_metrics_queues(ngx_queues_store_scrape_t *metrics)
 
     elts = fuzz_call.reply->elts;
 
-    fuzz_assert(fuzz_call.reply->nelts == 6 + 12 * metrics->queues.nelts);
+    fuzz_assert(fuzz_call.reply->nelts == 9 + 3 * metrics->largest.nelts
+                                          + 12 * metrics->queues.nelts);
     fuzz_assert(metrics->queue_count == fuzz_column(&elts[1])
                 && metrics->totals.expired == fuzz_column(&elts[2])
                 && metrics->totals.dead_lettered == fuzz_column(&elts[3])
                 && metrics->totals.dropped == fuzz_column(&elts[4]));
     fuzz_assert(fuzz_call.told == (fuzz_column(&elts[5]) != 0));
 
-    elts += 6;
+    fuzz_assert(metrics->bytes == elts[6].integer);
+
+    elts += 9 + 3 * metrics->largest.nelts;
 
     for (i = 0; i < metrics->queues.nelts; i++) {
         queue = (ngx_queues_store_metrics_queue_t *) metrics->queues.elts + i;

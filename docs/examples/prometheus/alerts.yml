@@ -68,6 +68,7 @@ groups:
           summary: "The Redis of {{ $labels.instance }} fails the check {{ $labels.check }}"
           description: "Run 'queuectl doctor' for the fix, or accept the risk with queues_redis_accept."
 
+      # QueuesRedisRisk warns earlier: the check memory_high fails at 80%.
       - alert: QueuesRedisMemoryFull
         expr: max by (shard) (queues_redis_memory_used_bytes / (queues_redis_memory_max_bytes > 0)) > 0.95
         for: 1m
@@ -76,6 +77,14 @@ groups:
         annotations:
           summary: "Redis {{ $labels.shard }} uses {{ $value | humanizePercentage }} of maxmemory"
           description: "A full Redis rejects all sends. Drain or purge queues, or raise maxmemory."
+
+      - alert: QueuesSendsRejected
+        expr: sum by (reason) (increase(queues_sends_rejected_total[5m])) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "Sends are rejected for lack of space ({{ $labels.reason }})"
+          description: "Find the largest queues in queues_resource_bytes. Drain or purge them, or raise the limit."
 
       - alert: QueuesRedisDataDamaged
         expr: increase(queues_redis_damage_total[10m]) > 0
@@ -127,7 +136,7 @@ groups:
         labels:
           severity: info
         annotations:
-          summary: "{{ $labels.operation }} keeps exceeding its rate limit"
+          summary: "{{ $labels.operation }} keeps getting 429 from a rate, backlog or project limit"
 
       - alert: QueuesLeftOut
         expr: max(queues_queues_left_out) > 0 or min(queues_projects_complete) == 0
@@ -163,6 +172,17 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.organization }}/{{ $labels.project }} {{ $labels.queue }}: {{ $value | humanize }} messages are waiting and the backlog is growing"
+
+      - alert: QueuesProjectMemoryHigh
+        expr: >
+          max by (organization, project) (
+            queues_project_bytes / queues_project_limit_bytes) > 0.8
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.organization }}/{{ $labels.project }} uses {{ $value | humanizePercentage }} of its memory limit"
+          description: "At the limit, its sends are rejected. Find its largest queues in queues_resource_bytes."
 
       - alert: QueuesDeadLetters
         expr: >

@@ -268,7 +268,7 @@ tests:
               severity: info
               operation: ReceiveMessages
             exp_annotations:
-              summary: ReceiveMessages keeps exceeding its rate limit
+              summary: ReceiveMessages keeps getting 429 from a rate, backlog or project limit
 
   - name: there are more queues than are told of
     interval: 1m
@@ -433,3 +433,43 @@ tests:
             exp_annotations:
               summary: a cannot reach Redis shard r2:6379
               description: The projects on this shard get 503.
+
+  - name: a project nears its memory limit
+    interval: 1m
+    input_series:
+      - series: queues_project_bytes{job="queues", instance="a", organization="o", project="p"}
+        values: 700 700 900x8
+      - series: queues_project_limit_bytes{job="queues", instance="a", organization="o", project="p"}
+        values: 1000x10
+      - series: queues_project_bytes{job="queues", instance="a", organization="o", project="unlimited"}
+        values: 5000x10
+    alert_rule_test:
+      - alertname: QueuesProjectMemoryHigh
+        eval_time: 3m
+      - alertname: QueuesProjectMemoryHigh
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: warning, organization: o, project: p }
+            exp_annotations:
+              summary: o/p uses 90% of its memory limit
+              description: "At the limit, its sends are rejected. Find its largest queues in queues_resource_bytes."
+
+  - name: a full queue rejects one send
+    interval: 1m
+    input_series:
+      - series: queues_sends_rejected_total{job="queues", instance="a", reason="queue_full"}
+        values: 0 0 0 1x10
+      - series: queues_sends_rejected_total{job="queues", instance="a", reason="redis_full"}
+        values: 0x13
+    alert_rule_test:
+      - alertname: QueuesSendsRejected
+        eval_time: 2m
+      - alertname: QueuesSendsRejected
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: { severity: critical, reason: queue_full }
+            exp_annotations:
+              summary: Sends are rejected for lack of space (queue_full)
+              description: "Find the largest queues in queues_resource_bytes. Drain or purge them, or raise the limit."
+      - alertname: QueuesSendsRejected
+        eval_time: 12m

@@ -35,6 +35,7 @@ typedef struct {
     uint64_t                   told;         /* queues of it */
 
     unsigned                   incomplete:1;
+    unsigned                   name_resources:1;
 
     ngx_queues_api_samples_t   samples[NGX_QUEUES_API_NFAMILIES];
 } ngx_queues_api_metrics_t;
@@ -189,11 +190,18 @@ ngx_queues_api_metrics_queues(ngx_queues_api_t *api, void *reply)
     ngx_queues_api_metrics_t *m = api->data;
     ngx_queues_store_scrape_t *page = reply;
     ngx_queues_store_metrics_queue_t *queues = page->queues.elts;
+    ngx_queues_store_resource_size_t *largest = page->largest.elts;
 
     ngx_uint_t  i;
 
     if (m->cursor.len == 0) {
-        ngx_queues_api_metrics_project(m->samples, m->labels[m->root], page);
+        ngx_queues_api_metrics_project(m->samples, m->labels[m->root],
+                                       &m->roots[m->root], page);
+
+        for (i = 0; i < page->largest.nelts && m->name_resources; i++) {
+            ngx_queues_api_metrics_resource(m->samples, m->labels[m->root],
+                                            &largest[i]);
+        }
     }
 
     for (i = 0; i < page->queues.nelts && m->queues; i++) {
@@ -411,6 +419,7 @@ ngx_queues_api_metrics(ngx_queues_api_t *api)
     api->data = m;
 
     m->queues = qlcf->metrics->queues;
+    m->name_resources = m->queues > 0;
     m->since = ngx_current_msec;
 
     for (i = 0; i < NGX_QUEUES_API_NFAMILIES; i++) {

@@ -24,6 +24,7 @@ typedef enum {
     NGX_QUEUES_API_RECEIVED,
     NGX_QUEUES_API_ACKNOWLEDGED,
     NGX_QUEUES_API_SIGNATURE_FAILURES,
+    NGX_QUEUES_API_REJECTED,
     NGX_QUEUES_API_DELIVERIES,
     NGX_QUEUES_API_DELIVERY_SECONDS,
     NGX_QUEUES_API_IN_FLIGHT,
@@ -52,6 +53,9 @@ typedef enum {
     NGX_QUEUES_API_COMPLETE = NGX_QUEUES_API_STORE_FIRST,
     NGX_QUEUES_API_LEFT_OUT,
     NGX_QUEUES_API_PROJECT_QUEUES,
+    NGX_QUEUES_API_PROJECT_BYTES,
+    NGX_QUEUES_API_PROJECT_LIMIT_BYTES,
+    NGX_QUEUES_API_RESOURCE_BYTES,
     NGX_QUEUES_API_EXPIRED,
     NGX_QUEUES_API_DEAD_LETTERED,
     NGX_QUEUES_API_DROPPED,
@@ -78,7 +82,10 @@ extern const ngx_queues_api_family_t
 
 /* _store.c: what the store tells of a project, and of a queue */
 void ngx_queues_api_metrics_project(ngx_queues_api_samples_t *samples,
-    ngx_queues_api_names_t names, ngx_queues_store_scrape_t *page);
+    ngx_queues_api_names_t names, ngx_str_t *root,
+    ngx_queues_store_scrape_t *page);
+void ngx_queues_api_metrics_resource(ngx_queues_api_samples_t *samples,
+    ngx_queues_api_names_t names, ngx_queues_store_resource_size_t *resource);
 void ngx_queues_api_metrics_queue(ngx_queues_api_samples_t *samples,
     ngx_queues_api_names_t names, ngx_queues_store_metrics_queue_t *queue);
 

@@ -39,6 +39,10 @@ const ngx_queues_api_family_t
     [NGX_QUEUES_API_SIGNATURE_FAILURES] =
         { ngx_string("queues_signature_failures_total"), ngx_string("counter"),
           ngx_string("Requests that verify= rejected, by reason.") },
+    [NGX_QUEUES_API_REJECTED] =
+        { ngx_string("queues_sends_rejected_total"), ngx_string("counter"),
+          ngx_string("Sends and other writes that were rejected for lack of "
+                     "space, by reason.") },
     [NGX_QUEUES_API_DELIVERIES] =
         { ngx_string("queues_deliveries_total"), ngx_string("counter"),
           ngx_string("Push delivery attempts, by outcome.") },
@@ -129,6 +133,16 @@ const ngx_queues_api_family_t
     [NGX_QUEUES_API_PROJECT_QUEUES] =
         { ngx_string("queues_project_queues"), ngx_string("gauge"),
           ngx_string("Queues and Pub/Sub subscriptions in the project.") },
+    [NGX_QUEUES_API_PROJECT_BYTES] =
+        { ngx_string("queues_project_bytes"), ngx_string("gauge"),
+          ngx_string("Approximate Redis memory of the project.") },
+    [NGX_QUEUES_API_PROJECT_LIMIT_BYTES] =
+        { ngx_string("queues_project_limit_bytes"), ngx_string("gauge"),
+          ngx_string("The project's memory limit. Absent without one.") },
+    [NGX_QUEUES_API_RESOURCE_BYTES] =
+        { ngx_string("queues_resource_bytes"), ngx_string("gauge"),
+          ngx_string("Approximate Redis memory of each of the project's 10 "
+                     "largest resources.") },
     [NGX_QUEUES_API_EXPIRED] =
         { ngx_string("queues_messages_expired_total"), ngx_string("counter"),
           ngx_string("Messages deleted when their retention or their Pub/Sub "

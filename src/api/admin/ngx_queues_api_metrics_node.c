@@ -30,6 +30,8 @@ static void ngx_queues_api_node_messages(ngx_queues_stat_counters_t *c,
     ngx_queues_api_samples_t *s);
 static void ngx_queues_api_node_signatures(ngx_queues_stat_counters_t *c,
     ngx_queues_api_samples_t *s);
+static void ngx_queues_api_node_rejections(ngx_queues_stat_counters_t *c,
+    ngx_queues_api_samples_t *s);
 static void ngx_queues_api_node_push(ngx_queues_stat_counters_t *c,
     int64_t *gauges, ngx_queues_api_samples_t *s);
 static void ngx_queues_api_node_redis(ngx_queues_api_t *api,
@@ -73,6 +75,7 @@ ngx_queues_api_metrics_node(ngx_queues_api_t *api,
     ngx_queues_api_node_requests(c, samples);
     ngx_queues_api_node_messages(c, samples);
     ngx_queues_api_node_signatures(c, samples);
+    ngx_queues_api_node_rejections(c, samples);
     ngx_queues_api_node_push(c, gauges, samples);
     ngx_queues_api_node_redis(api, c, gauges, samples);
     ngx_queues_api_node_risks(api, samples);
@@ -188,6 +191,29 @@ ngx_queues_api_node_messages(ngx_queues_stat_counters_t *c,
                 ngx_queues_api_sample(&s[families[i]], NULL, &label, 1, n);
             }
         }
+    }
+}
+
+
+/* includes zeros, so that increase() sees the first rejection */
+
+static void
+ngx_queues_api_node_rejections(ngx_queues_stat_counters_t *c,
+    ngx_queues_api_samples_t *s)
+{
+    ngx_uint_t  i;
+
+    static ngx_queues_api_label_t  reasons[NGX_QUEUES_STAT_NREJECTIONS] = {
+        [NGX_QUEUES_STAT_QUEUE_FULL] = { "reason", ngx_string("queue_full") },
+        [NGX_QUEUES_STAT_PROJECT_LIMIT] =
+            { "reason", ngx_string("project_limit") },
+        [NGX_QUEUES_STAT_RESERVE] = { "reason", ngx_string("reserve") },
+        [NGX_QUEUES_STAT_REDIS_FULL] = { "reason", ngx_string("redis_full") }
+    };
+
+    for (i = 0; i < NGX_QUEUES_STAT_NREJECTIONS; i++) {
+        ngx_queues_api_sample(&s[NGX_QUEUES_API_REJECTED], NULL, &reasons[i], 1,
+                              c->rejected[i]);
     }
 }
 

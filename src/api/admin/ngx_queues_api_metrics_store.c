@@ -1,11 +1,15 @@
 
 #include "ngx_queues_api_metrics.h"
+#include "../../conf/ngx_queues_conf_project_limit.h"
 
 
 void
 ngx_queues_api_metrics_project(ngx_queues_api_samples_t *samples,
-    ngx_queues_api_names_t names, ngx_queues_store_scrape_t *page)
+    ngx_queues_api_names_t names, ngx_str_t *root,
+    ngx_queues_store_scrape_t *page)
 {
+    ngx_queues_conf_project_limit_t  *limit;
+
     ngx_queues_api_sample(&samples[NGX_QUEUES_API_PROJECT_QUEUES], NULL,
                           names, 2, page->queue_count);
     ngx_queues_api_sample(&samples[NGX_QUEUES_API_EXPIRED], NULL, names, 2,
@@ -14,6 +18,37 @@ ngx_queues_api_metrics_project(ngx_queues_api_samples_t *samples,
                           names, 2, page->totals.dead_lettered);
     ngx_queues_api_sample(&samples[NGX_QUEUES_API_DROPPED], NULL, names, 2,
                           page->totals.dropped);
+
+    if (page->bytes >= 0) {
+        ngx_queues_api_sample(&samples[NGX_QUEUES_API_PROJECT_BYTES], NULL,
+                              names, 2, page->bytes);
+    }
+
+    limit = ngx_queues_conf_project_limit(root);
+
+    if (limit && limit->memory) {
+        ngx_queues_api_sample(&samples[NGX_QUEUES_API_PROJECT_LIMIT_BYTES],
+                              NULL, names, 2, limit->memory);
+    }
+}
+
+
+void
+ngx_queues_api_metrics_resource(ngx_queues_api_samples_t *samples,
+    ngx_queues_api_names_t names, ngx_queues_store_resource_size_t *resource)
+{
+    ngx_queues_api_label_t  labels[4];
+
+    ngx_memcpy(labels, names, sizeof(ngx_queues_api_names_t));
+
+    labels[2].name = "kind";
+    labels[2].value = resource->kind;
+
+    labels[3].name = "name";
+    labels[3].value = resource->name;
+
+    ngx_queues_api_sample(&samples[NGX_QUEUES_API_RESOURCE_BYTES], NULL, labels,
+                          4, resource->bytes);
 }
 
 

@@ -1,5 +1,6 @@
 
 #include "ngx_queues_api_samples.h"
+#include "../../base/text/ngx_queues_base_utf8.h"
 
 
 /* of a histogram, and the bound */
@@ -30,7 +31,10 @@ ngx_queues_api_sample_append(ngx_queues_api_samples_t *s, const char *before,
 static u_char *
 ngx_queues_api_sample_escape(u_char *p, ngx_str_t *text)
 {
-    size_t  i;
+    size_t      i;
+    ngx_uint_t  is_utf8;
+
+    is_utf8 = ngx_queues_base_utf8_check(text) == NGX_OK;
 
     for (i = 0; i < text->len; i++) {
 
@@ -49,12 +53,9 @@ ngx_queues_api_sample_escape(u_char *p, ngx_str_t *text)
 
         default:
 
-            /*
-             * No name has others.  What is planted in Redis may be no UTF-8, for
-             * which Prometheus would refuse the whole scrape.
-             */
+            /* Prometheus rejects a whole scrape that is not UTF-8 */
 
-            *p++ = (text->data[i] < 0x80) ? text->data[i] : '?';
+            *p++ = (is_utf8 || text->data[i] < 0x80) ? text->data[i] : '?';
         }
     }
 

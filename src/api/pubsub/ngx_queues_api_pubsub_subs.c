@@ -58,6 +58,7 @@ ngx_queues_api_pubsub_write_counts(ngx_queues_json_t *out,
     ngx_queues_json_int(out, "delayed", status->counts.delayed);
     ngx_queues_json_int(out, "oldestMessageAgeSeconds",
                         ngx_max(status->counts.oldest, 0));
+    ngx_queues_json_uint(out, "approximateBytes", status->counts.bytes);
     ngx_queues_json_end_object(out);
 
     ngx_queues_json_object(out, "totals");

@@ -34,7 +34,8 @@ queuectl_queues_list(queuectl_t *q)
 
     static const char *const  headings[] = {
         "NAME", "KIND", "STATUS", ">VISIBILITY", ">RETENTION", ">DELAY",
-        "DEAD LETTERS", "CREATED", ">VISIBLE", ">IN FLIGHT", ">DELAYED"
+        "DEAD LETTERS", "CREATED", ">MEMORY", ">VISIBLE", ">IN FLIGHT",
+        ">DELAYED"
     };
 
     counts = queuectl_given(q, "counts");
@@ -43,7 +44,7 @@ queuectl_queues_list(queuectl_t *q)
         return queuectl_usage(q, "--counts and --names cannot be combined");
     }
 
-    queuectl_table_init(&table, headings, counts ? 11 : 8);
+    queuectl_table_init(&table, headings, counts ? 12 : 9);
 
     pages.full = !q->json && !queuectl_given(q, "names");
 
@@ -156,6 +157,7 @@ queuectl_queue_row(queuectl_t *q, queuectl_span_t item,
         ? queuectl_queue_name(q, queuectl_shown(policy, "deadLetterQueueId"))
         : "-");
     queuectl_table_add(table, queuectl_shown(queue, "createdAt"));
+    queuectl_table_memory(table, counts);
 
     for (i = 0; i < 3 && queuectl_given(q, "counts"); i++) {
         queuectl_table_print_cell(table, "%lld",

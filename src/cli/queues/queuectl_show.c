@@ -143,6 +143,9 @@ queuectl_show_counts(queuectl_table_t *t, const cJSON *counts)
     queuectl_table_add(t, "Oldest message age");
     queuectl_table_seconds(t,
                      queuectl_shown_number(counts, "oldestMessageAgeSeconds"));
+
+    queuectl_table_add(t, "Memory");
+    queuectl_table_memory(t, counts);
 }
 
 

@@ -64,6 +64,10 @@ void queuectl_table_print_cell(queuectl_table_t *t, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 void queuectl_table_seconds(queuectl_table_t *t, long long seconds);
 
+/* a queue's approximate memory, as "1.5 MiB"; "-" if the server omits it */
+
+void queuectl_table_memory(queuectl_table_t *t, const cJSON *counts);
+
 /* prints it, and frees it; or frees it alone */
 
 void queuectl_table_end(queuectl_t *q, queuectl_table_t *t);

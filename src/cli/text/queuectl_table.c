@@ -69,6 +69,32 @@ queuectl_table_seconds(queuectl_table_t *t, long long seconds)
 }
 
 
+void
+queuectl_table_memory(queuectl_table_t *t, const cJSON *counts)
+{
+    double        size;
+    size_t        unit;
+    const cJSON  *bytes;
+
+    static const char *const  units[] = { "B", "KiB", "MiB", "GiB", NULL };
+
+    bytes = cJSON_GetObjectItemCaseSensitive(counts, "approximateBytes");
+
+    if (!cJSON_IsNumber(bytes)) {
+        queuectl_table_add(t, "-");
+        return;
+    }
+
+    size = bytes->valuedouble;
+
+    for (unit = 0; size >= 1024 && units[unit + 1]; unit++) {
+        size /= 1024;
+    }
+
+    queuectl_table_print_cell(t, "%.*f %s", unit ? 1 : 0, size, units[unit]);
+}
+
+
 static void
 queuectl_table_line(queuectl_t *q, queuectl_table_t *t,
     const char *const *cells, const size_t *widths, int heading)

@@ -124,6 +124,9 @@ ngx_int_t ngx_queues_store_tell(ngx_str_t *root, int64_t active,
 ngx_int_t ngx_queues_store_failure(ngx_str_t *root, ngx_str_t *text,
     ngx_queues_store_result_t *result);
 
+/* Counts a call that failed for lack of space, by its reason. */
+void ngx_queues_store_count_rejection(ngx_queues_store_result_t *result);
+
 /* Logs, counts and removes what Report.damage() added; reply may be NULL. */
 void ngx_queues_store_damage(ngx_str_t *root, ngx_queues_redis_reply_t *reply);
 

@@ -118,6 +118,8 @@ static ngx_int_t
 ngx_queues_store_scrape_parse(ngx_queues_store_call_t *call,
     ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
 {
+    ngx_queues_store_scrape_t  *page;
+
     static ngx_str_t  known = ngx_string(NGX_QUEUES_STORE_KNOWN);
     static ngx_str_t  standby = ngx_string(NGX_QUEUES_STORE_KNOWN_STANDBY);
 
@@ -125,7 +127,13 @@ ngx_queues_store_scrape_parse(ngx_queues_store_call_t *call,
         return NGX_ERROR;
     }
 
-    if (!((ngx_queues_store_scrape_t *) result->reply)->empty) {
+    page = result->reply;
+
+    if (page->measuring) {
+        ngx_queues_store_maintain_note(&call->root);
+    }
+
+    if (!page->empty) {
         ngx_queues_store_known_scraped(&call->root);
         return NGX_OK;
     }
@@ -158,6 +166,13 @@ static const ngx_queues_column_t  ngx_queues_store_scrape_queue[] = {
     ngx_queues_null_column
 };
 
+static const ngx_queues_column_t  ngx_queues_store_scrape_resource[] = {
+    ngx_queues_column(ngx_queues_store_resource_size_t, kind, TEXT),
+    ngx_queues_column(ngx_queues_store_resource_size_t, name, TEXT),
+    ngx_queues_column(ngx_queues_store_resource_size_t, bytes, UINT),
+    ngx_queues_null_column
+};
+
 static const ngx_queues_column_t  ngx_queues_store_scrape_reply[] = {
     ngx_queues_column(ngx_queues_store_scrape_t, cursor, TEXT),
     ngx_queues_column(ngx_queues_store_scrape_t, queue_count, UINT),
@@ -165,6 +180,11 @@ static const ngx_queues_column_t  ngx_queues_store_scrape_reply[] = {
     ngx_queues_column(ngx_queues_store_scrape_t, totals.dead_lettered, UINT),
     ngx_queues_column(ngx_queues_store_scrape_t, totals.dropped, UINT),
     ngx_queues_column(ngx_queues_store_scrape_t, empty, FLAG),
+    ngx_queues_column(ngx_queues_store_scrape_t, bytes, INT),
+    ngx_queues_column(ngx_queues_store_scrape_t, measuring, FLAG),
+    ngx_queues_column_rows(ngx_queues_store_scrape_t, largest, LIST,
+                           ngx_queues_store_resource_size_t,
+                           ngx_queues_store_scrape_resource),
     ngx_queues_column_rows(ngx_queues_store_scrape_t, queues, ROWS,
                            ngx_queues_store_metrics_queue_t,
                            ngx_queues_store_scrape_queue),

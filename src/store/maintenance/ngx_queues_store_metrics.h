@@ -39,10 +39,20 @@ typedef struct {
 
 
 typedef struct {
+    ngx_str_t                  kind;          /* "queue", "log" and so on */
+    ngx_str_t                  name;
+    uint64_t                   bytes;
+} ngx_queues_store_resource_size_t;
+
+
+typedef struct {
     ngx_str_t                  cursor;
     uint64_t                   queue_count;   /* with Pub/Sub subscriptions */
     ngx_queues_store_totals_t  totals;        /* of the project */
     ngx_uint_t                 empty;         /* it has no resource at all */
+    int64_t                    bytes;         /* -1: not measured */
+    ngx_uint_t                 measuring;     /* maintenance has to go on */
+    ngx_queues_list_t          largest;       /* resource sizes */
     ngx_queues_list_t          queues;
 } ngx_queues_store_scrape_t;
 

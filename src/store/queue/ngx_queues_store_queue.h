@@ -34,6 +34,7 @@ typedef struct {
     int64_t                   delayed;
     int64_t                   oldest;    /* seconds, -1: no message */
     int64_t                   sources;   /* queues that it is dead-letter of */
+    uint64_t                  bytes;     /* approximate memory in Redis */
 } ngx_queues_store_counts_t;
 
 

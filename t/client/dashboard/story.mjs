@@ -89,6 +89,7 @@ export async function story(t) {
   await dead.click()
   await heading("orders-dead").waitFor()
   await t.until(page, page.locator(".tiles dd").first().getByText("1", { exact: true }))
+  t.ok(/^[1-9][\d.,]* (bytes|KiB)$/.test(await page.locator(".tiles div", { hasText: "Memory" }).locator("dd").textContent()), "its memory is shown")
   await page.locator("section", { hasText: "Messages" }).getByRole("button", { name: "Refresh" }).last().click()
   await page.getByText("Failed in orders after").waitFor()
   t.is(await page.locator("pre.text").textContent(), '{"order": 12345678901234567890}', "the dead letter is as it was sent")

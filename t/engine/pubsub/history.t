@@ -201,7 +201,7 @@ sub count {
 
     my @all = @{ f('metrics_queues', '', 50) };
 
-    splice @all, 0, 6;
+    splice @all, 0, 9 + 3 * $all[8];
 
     while (my @row = splice @all, 0, 12) {
         my $name = $row[0] =~ s/^gcp\.sub\.//r;

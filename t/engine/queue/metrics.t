@@ -32,9 +32,11 @@ sub page {
 
     die "metrics_queues: $reply\n" unless ref $reply eq 'ARRAY';
 
-    my ($next, $all, $ex, $dl, $dropped, $nothing, @rest) = @$reply;
+    my ($next, $all, $ex, $dl, $dropped, $nothing, undef, undef, $largest, @rest) = @$reply;
     my %page = (next => $next, all => $all, losses => "$ex $dl $dropped",
                 nothing => $nothing, names => []);
+
+    splice @rest, 0, 3 * $largest;
 
     while (my @row = splice @rest, 0, 12) {
         push @{ $page{names} }, $row[0];

@@ -130,7 +130,8 @@ sub count {
 # metrics tell the same, once that is so
 sub measure {
     my ($q, $c, $counted) = @_;
-    my (undef, $n, undef, undef, undef, undef, @rows) = @{ f('metrics_queues', '', 50) };
+    my $page = f('metrics_queues', '', 50);
+    my ($n, @rows) = @$page[1, 9 + 3 * $page->[8] .. $#$page];
     my %row = map { my @row = splice @rows, 0, 12; ($row[0] => \@row) } 1 .. $n;
     my $is = join ' ', @{ $row{ $q->{name} } }[2 .. 5, 6 .. 9];
     my $want = join ' ', @$c[15 .. 18], @$c[20 .. 23];

@@ -26,11 +26,14 @@ sub largest { map { "$_->[0] $_->[1]" } @{ decode_json(field('largest')) } }
 
 # Runs a pass, and returns its number of steps.
 sub pass_steps {
-    my $steps = 0;
+    my $steps = 1;
 
-    $r->call('HSET', "$root:u", 'wanted', 1);
+    if (!field('pass')) {
+        $r->call('HDEL', "$root:u", 'took');
+        f('metrics_queues', '', 0);
+    }
 
-    while (field('wanted')) {
+    while (field('pass')) {
         f('maintain', 'worker', 20);
         die "the pass does not end\n" if ++$steps > 1000;
     }
@@ -168,7 +171,8 @@ subtest 'steps' => sub {
     is(pass_steps(), 1, 'a small project takes one step');
     put(create("q$_"), '', $small x ($_ == 777 ? 100 : 1)) for 21 .. 1000;
 
-    $r->call('HSET', "$root:u", 'added', 5, 'wanted', 1);
+    $r->call('HSET', "$root:u", 'added', 5);
+    is(f('metrics_queues', '', 0)->[7], 1, 'a scrape leaves a large one to maintenance');
     $r->call(qw/CONFIG RESETSTAT/);
     cmp_ok(f('maintain', 'worker', 20)->[1], '<', 100, 'the next step is soon');
 
@@ -181,6 +185,8 @@ subtest 'steps' => sub {
     is(scalar(largest()), 10, 'ten resources are named');
     is((largest())[0], 'queue q777', 'the largest first');
     cmp_ok(f('maintain', 'worker', 20)->[1], '>', 1000, 'then maintenance rests');
+    $r->call('HSET', "$root:u", 'took', 10_000);
+    is(f('metrics_queues', '', 0)->[7], 0, 'and a scrape does not repeat a costly pass');
     unlike($r->call(qw/INFO commandstats/), qr/cmdstat_scan/, 'without SCAN');
 };
 
@@ -190,9 +196,8 @@ subtest 'a full Redis, and damage' => sub {
 
     my $damaged = create('damaged');
 
-    $r->call('HSET', "$root:u", 'wanted', 1);
     $r->call(qw/CONFIG SET maxmemory 1/);
-    f('maintain', 'worker', 20);
+    pass_steps();
     $r->call(qw/CONFIG SET maxmemory 0/);
     is_near(field('bytes'), actual(), 0.05, 'a full Redis is measured');
 
