@@ -58,12 +58,12 @@ local records = {
               max_receives:int created:int updated:int EXTRA_SETTINGS]],
     COUNTS = [[more:flag visible:int in_flight:int delayed:int oldest:int
                sources:int sent:uint acknowledged:uint expired:uint
-               dead_lettered:uint]],
+               dead_lettered:uint bytes:uint]],
     STATUS = [[name visible:uint in_flight:uint delayed:uint oldest:int
                sent:uint acknowledged:uint expired:uint dead_lettered:uint
                dropped:uint sources:uint id url paused:a|p updated:uint
                owned:flag failing:is_failing last_success:uint failed_at:uint
-               class status:uint message last_expired:uint]],
+               class status:uint message last_expired:uint bytes:uint]],
     RECEIVE = 'ref max:uint visibility:int wait:int token:uint',
     SEND_FIFO = [[ref longest:uint messages{ group deduplication:deduplication
         body attributes }]],
@@ -453,7 +453,8 @@ return {
     { name = 'metrics_queues', module = 'maintenance.metrics',
       flags = ALLOW_OOM, args = 'cursor limit:uint ...',
       reply = [[cursor queue_count:uint expired:uint dead_lettered:uint
-                dropped:uint empty:flag queues{ name kind visible:int
+                dropped:uint empty:flag bytes:int measuring:flag #largest{ kind
+                name bytes:uint } queues{ name kind visible:int
                 in_flight:int delayed:int oldest:int sent:uint acknowledged:uint
                 expired:uint dead_lettered:uint dropped:uint
                 push_failing:int }]], fallback = true },

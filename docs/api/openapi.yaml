@@ -548,13 +548,14 @@ components:
         updatedAt: {$ref: '#/components/schemas/Timestamp'}
         counts:
           type: object
-          required: [visible, inFlight, delayed, deadLetterSource, oldestMessageAgeSeconds]
+          required: [visible, inFlight, delayed, deadLetterSource, oldestMessageAgeSeconds, approximateBytes]
           properties:
             visible: {$ref: '#/components/schemas/Count'}
             inFlight: {$ref: '#/components/schemas/Count'}
             delayed: {$ref: '#/components/schemas/Count'}
             deadLetterSource: {$ref: '#/components/schemas/Count'}
             oldestMessageAgeSeconds: {$ref: '#/components/schemas/Count'}
+            approximateBytes: {$ref: '#/components/schemas/Count'}
         totals:
           type: object
           required: [sent, acknowledged, expired, deadLettered]

@@ -329,11 +329,13 @@ ngx_queues_store_call_done(void *data, ngx_queues_redis_result_e rc,
 
     } else if (rc == NGX_QUEUES_REDIS_APP) {
         ngx_queues_store_call_error(call, &reply->str, &result);
+        ngx_queues_store_count_rejection(&result);
 
     } else {
         result.code = NGX_QUEUES_STORE_UNAVAILABLE;
         result.reason = ngx_queues_redis_result_text(rc);
         result.full = (rc == NGX_QUEUES_REDIS_OOM);
+        ngx_queues_store_count_rejection(&result);
     }
 
     if (rc == NGX_QUEUES_REDIS_TIMEOUT) {

@@ -205,3 +205,21 @@ ngx_queues_store_undo_done(void *data, ngx_queues_store_result_t *result)
                       result->reason);
     }
 }
+
+
+void
+ngx_queues_store_count_rejection(ngx_queues_store_result_t *result)
+{
+    if (result->code == NGX_QUEUES_STORE_QUEUE_FULL) {
+        ngx_queues_stat_add(rejected[NGX_QUEUES_STAT_QUEUE_FULL], 1);
+
+    } else if (result->code == NGX_QUEUES_STORE_PROJECT_LIMIT) {
+        ngx_queues_stat_add(rejected[NGX_QUEUES_STAT_PROJECT_LIMIT], 1);
+
+    } else if (result->reserve) {
+        ngx_queues_stat_add(rejected[NGX_QUEUES_STAT_RESERVE], 1);
+
+    } else if (result->full) {
+        ngx_queues_stat_add(rejected[NGX_QUEUES_STAT_REDIS_FULL], 1);
+    }
+}
