@@ -238,5 +238,29 @@ for my $text ('', "hush\n") {
 unlike($c->ok(qw/subscriptions update --no-headers/, $id)->{out}, qr/Header/,
        '--no-headers');
 
+$r = $c->ok(qw/subscriptions update/, $id, '--retry', '5,5m,1d,1d,1d,1d',
+            '--pause-on', '404,410', qw(--rate 1/d));
+like($r->{out}, qr/^Retry\ delays\ +5s,\ 5m,\ 1d,\ 1d,\ 1d,\ 1d\n
+                   Pause\ on\ +404,\ 410\nWarning\ +The\ retries\ take\ .*\n
+                   Rate\ limit\ +1\ per\ 1d,\ burst\ 1$/mx,
+     'a retry policy and a rate limit');
+$c->ok(qw/send jobs token/);
+ok((wait_for { $c->ok(qw/subscriptions get/, $id)->{out} =~ /^Next attempt +2/m }),
+   'the next attempt');
+like($c->ok(qw(subscriptions update --retry off --rate 5/10s --burst 3), $id)->{out},
+     qr/^Max concurrency.*\nRate limit +5 per 10s, burst 3$/m, '--retry off');
+
+for ('--retry 5s,', '--retry 1x', '--pause-on 410', '--retry 1 --pause-on gone',
+     '--rate 5', '--rate 5/', '--rate x/s', '--rate off --burst 2')
+{
+    my ($flag) = /.*(--\S+)/;
+
+    $r = $c->run(qw/subscriptions update/, $id, split);
+    like("$r->{status} $r->{err}", qr/^2 .*$flag (?:takes|needs)/, "usage: $_");
+}
+
+unlike($c->ok(qw/subscriptions update --rate off/, $id)->{out}, qr/Rate/,
+       '--rate off');
+
 $p->finish;
 done_testing;

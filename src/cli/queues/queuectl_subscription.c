@@ -120,6 +120,7 @@ queuectl_subscription_show(queuectl_t *q, queuectl_span_t span, int secret)
             queuectl_shown_number(subscription, numbers[i].member));
     }
 
+    queuectl_table_policies(&t, subscription);
     queuectl_table_add(&t, "State");
     queuectl_table_add(&t, queuectl_shown(subscription, "state"));
     queuectl_table_health(&t, cJSON_GetObjectItem(subscription, "status"));

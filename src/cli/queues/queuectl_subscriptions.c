@@ -37,7 +37,15 @@ static queuectl_exit_e queuectl_subscriptions_secret(queuectl_t *q,
     { "batch-size", 0, QUEUECTL_NUMBER, "N",                                  \
       "Maximum messages per delivery, 1-10 (default: 10)" },                  \
     { "max-concurrency", 0, QUEUECTL_NUMBER, "N",                             \
-      "Maximum concurrent deliveries, 1-100 (default: 10)" }
+      "Maximum concurrent deliveries, 1-100 (default: 10)" },                 \
+    { "retry", 0, QUEUECTL_TEXT, "DELAYS",                                    \
+      "Retry schedule such as 5s,5m,2h, or off (default: off)" },             \
+    { "pause-on", 0, QUEUECTL_TEXT, "STATUSES",                               \
+      "With --retry: pause after these HTTP statuses, such as 410" },         \
+    { "rate", 0, QUEUECTL_TEXT, "N/TIME",                                     \
+      "Request rate limit such as 100/m, or off (default: off)" },            \
+    { "burst", 0, QUEUECTL_NUMBER, "N",                                       \
+      "With --rate: largest burst, 1-10000 (default: 1)" }
 
 #define QUEUECTL_SUBSCRIPTIONS_FILE                                           \
     { "secret-file", 0, QUEUECTL_TEXT, "FILE",                                \
@@ -89,7 +97,8 @@ const queuectl_command_t  queuectl_subscriptions_commands[] = {
       "Change a subscription's settings",
       "Unspecified settings keep their current values. If the subscription\n"
       "has headers, a new host or location needs --headers-file or "
-      "--no-headers.\n",
+      "--no-headers.\n"
+      "--retry also resets --pause-on, and --rate resets --burst.\n",
       queuectl_subscriptions_update_flags, queuectl_subscriptions_update },
 
     { "subscriptions", "pause", "SUBSCRIPTION", 1, 1, QUEUECTL_API,
@@ -130,6 +139,10 @@ queuectl_subscriptions_settings(queuectl_t *q, queuectl_buf_t *body)
     static const queuectl_fields_t  top = { NULL, NULL, limits };
 
     rc = queuectl_subscription_target(q, body);
+
+    if (rc == QUEUECTL_OK) {
+        rc = queuectl_subscription_policies(q, body);
+    }
 
     return rc ? rc : queuectl_fields(q, &top, body, NULL);
 }

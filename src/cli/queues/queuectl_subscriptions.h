@@ -6,6 +6,7 @@
 
 
 #include "../core/queuectl.h"
+#include "../text/queuectl_out.h"
 #include "../text/queuectl_text.h"
 
 
@@ -20,6 +21,12 @@ queuectl_exit_e queuectl_subscriptions_list(queuectl_t *q);
 
 queuectl_exit_e queuectl_subscription_target(queuectl_t *q,
     queuectl_buf_t *body);
+
+/* the same for "retryPolicy" and "rateLimit", and their rows */
+
+queuectl_exit_e queuectl_subscription_policies(queuectl_t *q,
+    queuectl_buf_t *body);
+void queuectl_table_policies(queuectl_table_t *t, const cJSON *subscription);
 
 
 #endif /* QUEUECTL_SUBSCRIPTIONS_H_INCLUDED_ */

@@ -22,6 +22,11 @@ queuectl_table_health(queuectl_table_t *t, const cJSON *status)
     queuectl_table_add(t, "Last success");
     queuectl_table_add(t, queuectl_shown(status, "lastSuccessAt"));
 
+    if (cJSON_HasObjectItem(status, "nextAttemptAt")) {
+        queuectl_table_add(t, "Next attempt");
+        queuectl_table_add(t, queuectl_shown(status, "nextAttemptAt"));
+    }
+
     if (cJSON_IsObject(error)) {
         queuectl_table_add(t, "Last error");
         queuectl_table_print_cell(t, "%s, %s: %s", queuectl_shown(error, "at"),

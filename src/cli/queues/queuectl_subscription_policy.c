@@ -1,0 +1,228 @@
+
+/* A subscription's retry policy and rate limit, from flags and as rows. */
+
+#include "../core/queuectl_http.h"
+#include "queuectl_subscriptions.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
+
+
+/* Adds a flag's comma-separated values as an array; 0 if one is malformed. */
+
+static int
+queuectl_policy_array(queuectl_buf_t *body, const char *member,
+    queuectl_kind_e kind, const char *list)
+{
+    int         valid;
+    char       *item;
+    size_t      len;
+    long long   number;
+
+    queuectl_buf_print(body, "\"%s\":[", member);
+
+    for ( ;; ) {
+        len = strcspn(list, ",");
+        item = queuectl_copy(list, len);
+        valid = queuectl_quantity(kind, item, &number);
+        free(item);
+
+        if (!valid) {
+            return 0;
+        }
+
+        queuectl_buf_print(body, "%lld%c", number, list[len] ? ',' : ']');
+
+        if (list[len] == '\0') {
+            return 1;
+        }
+
+        list += len + 1;
+    }
+}
+
+
+static queuectl_exit_e
+queuectl_policy_retry(queuectl_t *q, queuectl_buf_t *body, const char *delays)
+{
+    const char  *statuses;
+
+    statuses = queuectl_text(q, "pause-on");
+
+    queuectl_buf_text(body, "{");
+
+    if (!queuectl_policy_array(body, "delaysSeconds", QUEUECTL_SECONDS, delays))
+    {
+        return queuectl_usage(q, "--retry takes delays such as 5s,1m,2h, or "
+                                 "off");
+    }
+
+    if (statuses) {
+        queuectl_buf_text(body, ",");
+
+        if (!queuectl_policy_array(body, "pauseOn", QUEUECTL_NUMBER, statuses))
+        {
+            return queuectl_usage(q, "--pause-on takes HTTP statuses such as "
+                                     "404,410");
+        }
+    }
+
+    queuectl_buf_text(body, "}");
+
+    return QUEUECTL_OK;
+}
+
+
+static queuectl_exit_e
+queuectl_policy_rate(queuectl_t *q, queuectl_buf_t *body, const char *rate)
+{
+    int              valid;
+    char            *count;
+    long long        requests, seconds;
+    const char      *period;
+    queuectl_buf_t   time = { 0 };
+
+    count = queuectl_copy(rate, strcspn(rate, "/"));
+    period = strchr(rate, '/');
+    valid = period && queuectl_quantity(QUEUECTL_NUMBER, count, &requests);
+
+    if (valid) {
+        queuectl_buf_print(&time, "%s%s",
+                           isalpha((unsigned char) period[1]) ? "1" : "",
+                           period + 1);
+
+        valid = time.len
+                && queuectl_quantity(QUEUECTL_SECONDS, time.data, &seconds);
+    }
+
+    free(count);
+    queuectl_buf_free(&time);
+
+    if (!valid) {
+        return queuectl_usage(q, "--rate takes requests per period, such as "
+                                 "100/m or 5/10s, or off");
+    }
+
+    queuectl_buf_print(body, "{\"requests\":%lld,\"periodSeconds\":%lld",
+                       requests, seconds);
+
+    if (queuectl_given(q, "burst")) {
+        queuectl_buf_member_number(body, "burst",
+                                   queuectl_number(q, "burst", 1));
+    }
+
+    queuectl_buf_text(body, "}");
+
+    return QUEUECTL_OK;
+}
+
+
+queuectl_exit_e
+queuectl_subscription_policies(queuectl_t *q, queuectl_buf_t *body)
+{
+    int               off;
+    size_t            i;
+    const char       *value;
+    queuectl_exit_e   rc;
+
+    static const struct {
+        const char       *flag;
+        const char       *option;
+        const char       *member;
+        queuectl_exit_e (*add)(queuectl_t *q, queuectl_buf_t *body,
+                               const char *value);
+    } policies[] = {
+        { "retry", "pause-on", "retryPolicy", queuectl_policy_retry },
+        { "rate", "burst", "rateLimit", queuectl_policy_rate }
+    };
+
+    rc = QUEUECTL_OK;
+
+    for (i = 0; !rc && i < sizeof(policies) / sizeof(policies[0]); i++) {
+        value = queuectl_text(q, policies[i].flag);
+        off = (value == NULL || strcmp(value, "off") == 0);
+
+        if (off && queuectl_given(q, policies[i].option)) {
+            return queuectl_usage(q, "--%s needs --%s with a value other than "
+                                     "off", policies[i].option,
+                                  policies[i].flag);
+        }
+
+        if (value == NULL) {
+            continue;
+        }
+
+        queuectl_buf_member(body, policies[i].member);
+
+        if (off) {
+            queuectl_buf_text(body, "null");
+
+        } else {
+            rc = policies[i].add(q, body, value);
+        }
+    }
+
+    return rc;
+}
+
+
+static void
+queuectl_policy_row(queuectl_table_t *t, const char *label, const cJSON *array,
+    queuectl_kind_e kind)
+{
+    const cJSON     *item;
+    queuectl_buf_t   text = { 0 };
+
+    cJSON_ArrayForEach(item, array) {
+        queuectl_buf_text(&text, text.len ? ", " : "");
+
+        if (kind == QUEUECTL_SECONDS) {
+            queuectl_buf_seconds(&text, item->valueint);
+
+        } else {
+            queuectl_buf_print(&text, "%d", item->valueint);
+        }
+    }
+
+    if (text.len) {
+        queuectl_table_add(t, label);
+        queuectl_table_add(t, text.data);
+    }
+
+    queuectl_buf_free(&text);
+}
+
+
+void
+queuectl_table_policies(queuectl_table_t *t, const cJSON *subscription)
+{
+    const cJSON     *retry, *rate;
+    queuectl_buf_t   period = { 0 };
+
+    retry = cJSON_GetObjectItem(subscription, "retryPolicy");
+    rate = cJSON_GetObjectItem(subscription, "rateLimit");
+
+    queuectl_policy_row(t, "Retry delays",
+                        cJSON_GetObjectItem(retry, "delaysSeconds"),
+                        QUEUECTL_SECONDS);
+    queuectl_policy_row(t, "Pause on", cJSON_GetObjectItem(retry, "pauseOn"),
+                        QUEUECTL_NUMBER);
+
+    if (cJSON_HasObjectItem(subscription, "warning")) {
+        queuectl_table_add(t, "Warning");
+        queuectl_table_add(t, queuectl_shown(subscription, "warning"));
+    }
+
+    if (cJSON_IsObject(rate)) {
+        queuectl_buf_seconds(&period,
+                             queuectl_shown_number(rate, "periodSeconds"));
+
+        queuectl_table_add(t, "Rate limit");
+        queuectl_table_print_cell(t, "%lld per %s, burst %lld",
+                                  queuectl_shown_number(rate, "requests"),
+                                  period.data,
+                                  queuectl_shown_number(rate, "burst"));
+        queuectl_buf_free(&period);
+    }
+}
