@@ -33,7 +33,7 @@ function askIn({ title, inside, action, kind = "first", submit, cancel = "Cancel
 
   function showWrong(error) {
     const fields = [...dialog.querySelectorAll(".field")].map((f) => f.field)
-    const named = error.field?.replace(/^messages\[0\]\.?/, "")
+    const named = error.field?.replace(/^messages\[0\]\.?/, "").replace(/\[\d+\]$/, "")
     const field = named && (fields.find((f) => f.name === named)
                             ?? fields.find((f) => f.name === named.split(/[.[]/)[0]))
     if (field && !field.hidden()) {

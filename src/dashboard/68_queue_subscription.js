@@ -61,13 +61,16 @@ function subscriptionCard(page) {
 function described(s) {
   return [
     lastErrorNote(s.status),
+    s.warning && note(s.warning, "warn"),
     pairs(
       [s.target.kind === "location" ? "Location" : "Endpoint", h("span", { class: "mono" }, s.target.name ?? s.target.url)],
       ["Headers", s.target.headerNames?.join(", ") ?? "none"],
       ["Last success", moment(s.status.lastSuccessAt)],
+      s.status.nextAttemptAt && ["Next attempt", moment(s.status.nextAttemptAt)],
       ["Timeout", duration(s.target.timeoutSeconds)],
       ["Batch size", `up to ${count(s.batchSize)}`],
       ["Max concurrency", count(s.maxConcurrency)],
+      ...policyRows(s),
       ["ID", h("code", {}, s.subscription)]),
   ]
 }
@@ -106,19 +109,20 @@ function subscriptionFields(s) {
   const open = field("maxConcurrency", "Max concurrency", {
     type: "number", value: String(s?.maxConcurrency ?? 10), hint: "Maximum concurrent deliveries: 1 to 100.",
   })
+  const policies = policyFields(s ?? {})
   const paused = !s && field("state", "Start paused", {
     type: "checkbox", wide: true, hint: "Lets you configure the signing secret on the endpoint before deliveries start.",
   })
   return {
     node: h("div", { class: "fields" }, kind.node, url.node, name.node, keep?.node, headers.node,
-      timeout.node, batch.node, open.node, paused && paused.node),
+      timeout.node, batch.node, open.node, policies.nodes, paused && paused.node),
     values: () => ({
       target: {
         ...(kind.text === "location" ? { name: name.text } : { url: url.text }),
         ...(!headers.node.hidden && { headers: headers.pairs() ?? (keep && {}) }),
         timeoutSeconds: timeout.number,
       },
-      batchSize: batch.number, maxConcurrency: open.number,
+      batchSize: batch.number, maxConcurrency: open.number, ...policies.values(),
       ...(paused && paused.input.checked && { state: "paused" }),
     }),
   }

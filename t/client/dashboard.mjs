@@ -15,6 +15,7 @@ import { keyboard } from "./dashboard/keyboard.mjs"
 import { late } from "./dashboard/late.mjs"
 import { logs, logsReadable } from "./dashboard/logs.mjs"
 import { moves } from "./dashboard/moves.mjs"
+import { policies } from "./dashboard/policies.mjs"
 import { pushes } from "./dashboard/pushes.mjs"
 import { kinds, names, prefix, rights } from "./dashboard/rights.mjs"
 import { sampling } from "./dashboard/sampling.mjs"
@@ -30,7 +31,7 @@ const browser = new Browser(require("playwright-core").chromium, require("axe-co
 await browser.start()
 try {
   const only = process.env.ONLY?.split(",")
-  const all = Object.entries({ story, reading, keyboard, moves, rights, prefix, kinds, names, late, logs, logsReadable, topics, topicsReadable, pushes, targets, sampling, sqs, readable, triage, selection, binary, attention, expired })
+  const all = Object.entries({ story, reading, keyboard, moves, rights, prefix, kinds, names, late, logs, logsReadable, topics, topicsReadable, pushes, targets, policies, sampling, sqs, readable, triage, selection, binary, attention, expired })
   const wanted = all.filter(([name]) => !only || only.includes(name))
   await Promise.all(Array.from({ length: 4 }, async () => {
     while (wanted.length) await browser.play(...wanted.shift())

@@ -1,0 +1,78 @@
+
+// A subscription's retry policy and rate limit, as rows and as form fields.
+
+/**
+ * @typedef {{ delaysSeconds: number[], pauseOn?: number[] }} RetryPolicy
+ * @typedef {{ requests: number, periodSeconds: number, burst: number }} RateLimit
+ * @typedef {{ retryPolicy?: RetryPolicy, rateLimit?: RateLimit }} Policies
+ */
+
+/** @type {Record<string, number>} */
+const DELAY_UNITS = { d: 86400, h: 3600, m: 60, s: 1 }
+
+/**
+ * Unlike duration(), this is exact, so that a form can read it back.
+ * @param {number} seconds
+ */
+function delayText(seconds) {
+  const [unit, size] = Object.entries(DELAY_UNITS).find(([, n]) => seconds % n === 0) ?? ["s", 1]
+  return `${seconds / size}${unit}`
+}
+
+/** @param {Policies} subscription */
+const policyRows = ({ retryPolicy, rateLimit }) => [
+  ["Retry delays", retryPolicy?.delaysSeconds.map(delayText).join(", ") ?? "default"],
+  retryPolicy?.pauseOn && ["Pause on", retryPolicy.pauseOn.join(", ")],
+  ["Rate limit", rateLimit
+    ? `${plural(rateLimit.requests, "request")} per ${duration(rateLimit.periodSeconds)}, burst ${count(rateLimit.burst)}` : "none"],
+]
+
+/**
+ * Reads a list of numbers, with units if the pattern has a second group.
+ * @param {string} text
+ * @param {RegExp} pattern
+ * @param {string} name
+ * @param {string} rule
+ */
+const numberList = (text, pattern, name, rule) => text.split(/[\s,]+/).filter(Boolean).map((item) => {
+  const parts = pattern.exec(item)
+  if (!parts) throw new Refused(400, "invalid_argument", rule, { field: name })
+  return Number(parts[1]) * DELAY_UNITS[parts[2] || "s"]
+})
+
+/** @param {Policies} stored */
+function policyFields({ retryPolicy, rateLimit }) {
+  const delays = field("retryPolicy.delaysSeconds", "Retry delays", {
+    value: retryPolicy?.delaysSeconds.map(delayText).join(", ") ?? "",
+    hint: "Up to 20 delays of 1s to 24h, such as 5s, 5m, 2h. The last one repeats. Leave empty for the default backoff.",
+  })
+  const statuses = field("retryPolicy.pauseOn", "Pause on", {
+    value: retryPolicy?.pauseOn?.join(", ") ?? "", hint: "HTTP statuses that pause the subscription, such as 410. Needs retry delays.",
+  })
+  const requests = field("rateLimit.requests", "Rate limit", {
+    type: "number", wide: true, value: String(rateLimit?.requests ?? ""), hint: "Requests per period, including retries. Leave empty for no limit.",
+  })
+  const period = field("rateLimit.periodSeconds", "Rate period", {
+    type: "number", unit: "seconds", value: String(rateLimit?.periodSeconds ?? 1), hint: "1 second to 7 days.",
+  })
+  const burst = field("rateLimit.burst", "Burst", {
+    type: "number", value: String(rateLimit?.burst ?? 1), hint: "Requests that may start together: 1 to 10,000.",
+  })
+  const showRelevant = () => { period.node.hidden = burst.node.hidden = requests.text === "" }
+  requests.input.addEventListener("input", showRelevant)
+  showRelevant()
+
+  const readRetryPolicy = () => ({
+    delaysSeconds: numberList(delays.text, /^(\d{1,9})([smhd]?)$/, "retryPolicy.delaysSeconds", "Enter delays such as 5s, 5m, 2h."),
+    pauseOn: numberList(statuses.text, /^(\d{3})$/, "retryPolicy.pauseOn", "Enter HTTP statuses such as 404, 410."),
+  })
+
+  // null removes a stored setting. Otherwise the field is omitted, because older nodes reject it.
+  return {
+    nodes: [delays.node, statuses.node, requests.node, period.node, burst.node],
+    values: () => ({
+      retryPolicy: delays.text || statuses.text ? readRetryPolicy() : retryPolicy && null,
+      rateLimit: requests.text ? { requests: requests.number, periodSeconds: period.number, burst: burst.number } : rateLimit && null,
+    }),
+  }
+}

@@ -1,0 +1,50 @@
+// A subscription's retry policy and rate limit: set, shown, kept and removed.
+
+import { dialog, inDialog, rejection, within } from "./browser.mjs"
+
+export async function policies(t) {
+  await t.api("POST", "/queues", { name: "paced", retentionSeconds: 3600 })
+  await t.api("POST", "/subscriptions", { queueId: "paced", target: { name: "jobs" } })
+  const page = await t.inside("#/queues/paced")
+  const card = within(page, "Subscription")
+  const input = (label) => dialog(page).getByLabel(label, { exact: true })
+  const edit = () => card.getByRole("button", { name: "Edit…" }).click()
+  const save = async () => {
+    await inDialog(page, "Save").click()
+    await dialog(page).waitFor({ state: "detached" })
+    const { retryPolicy, rateLimit } = (await t.api("GET", "/subscriptions")).subscriptions[0]
+    return [retryPolicy?.delaysSeconds, retryPolicy?.pauseOn, rateLimit && Object.values(rateLimit)].map((value) => value ?? null)
+  }
+
+  await edit()
+  await input("Retry delays").fill("5s, soon")
+  await inDialog(page, "Save").click()
+  await dialog(page).getByText("Enter delays such as").waitFor()
+  await input("Retry delays").fill("5, 90s 2h")
+  await input("Pause on").fill("410, 200")
+  await dialog(page).getByText(await rejection(page, () => inDialog(page, "Save").click())).waitFor()
+  t.is(await input("Pause on").getAttribute("aria-invalid"), "true", "an error about a list item is shown at its field")
+  await input("Pause on").fill("410")
+  await input("Rate limit").fill("1")
+  await input("Rate period (seconds)").fill("86400")
+  const wanted = [[5, 90, 7200], [410], [1, 86400, 1]]
+  t.is(await save(), wanted, "both settings are stored")
+
+  await t.api("POST", "/queues/paced/messages", { body: "takes the token" })
+  for (const text of ["5s, 90s, 2h", "1 request per 1 d, burst 1", "The retries take 7295 seconds", "Next attempt"]) {
+    await card.getByText(text).waitFor()
+  }
+
+  for (const [view, width] of [["phone", 390], ["desktop", 1280]]) {
+    await page.setViewportSize({ width, height: 1000 })
+    await t.check(page, view, "card")
+    await edit()
+    await input("Burst").scrollIntoViewIfNeeded()
+    await t.check(page, view, "form")
+    t.is(await save(), wanted, `${view}: an unchanged form keeps them`)
+  }
+
+  await edit()
+  for (const label of ["Retry delays", "Pause on", "Rate limit"]) await input(label).fill("")
+  t.is(await save(), [null, null, null], "empty fields remove them")
+}
