@@ -92,7 +92,10 @@ for my $kind (qw/standard fifo/) {
 
     wait_for { call(GET => $dead)->{counts}{visible} >= 2 };
     call(POST => "$subscription/$_") for qw/resume pause rotate-secret/;
-    call(PATCH => $subscription, { batchSize => 2 });
+    call(PATCH => $subscription, { batchSize => 2,
+        retryPolicy => { delaysSeconds => [(86400) x 5], pauseOn => [410] },
+        rateLimit => { requests => 5, periodSeconds => 60, burst => 2 } });
+    call(PATCH => $subscription, { rateLimit => undef });
 
     my $page = call(GET => "$dead/messages?limit=1&state=visible");
     my $id = $page->{messages}[0]{messageId};

@@ -68,9 +68,9 @@ sub still_limited {
 still_limited('a pause', sub { $s->pause; $s->resume });
 still_limited('a reload', sub { $p->server->reload(drained => 20) });
 
-my $other = $p->node;
+my $other;
 
-still_limited('another node took over', sub { $p->server->quit });
+still_limited('another node took over', sub { $other = $p->node; $p->server->quit });
 $p->server->start;
 
 wait_for { $failing->counts eq '1 0 0' } 30;
