@@ -70,6 +70,11 @@ function confirmIn(options) {
 
 // { node, name, input, … } of a label, an input, a hint and the place of its error
 
+/**
+ * @param {string} name
+ * @param {string} label
+ * @param {Record<string, any>} [settings]
+ */
 function field(name, label, { hint, type = "text", value = "", unit, wide, options, list, ...rest } = {}) {
   const id = newId("field")
   const wrong = h("p", { class: "error", id: `${id}-error`, hidden: true })
