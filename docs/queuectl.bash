@@ -11,7 +11,8 @@ _queuectl_flags() {
                --max-delivery-attempts --min-backoff --max-backoff --label'
     local push='--oidc-account --oidc-audience --no-wrapper --write-metadata'
     local subscription='--url --location --headers-file --delivery-timeout
-                        --batch-size --max-concurrency'
+                        --batch-size --max-concurrency --retry --pause-on
+                        --rate --burst'
 
     case $1 in
         'queues create')                echo --fifo $queue ;;
@@ -140,6 +141,7 @@ _queuectl_value() {
         --max-message-bytes|--max-receive-count|--prefix|--attribute|--group|-g|\
         --deduplication-id|--start-line|--max|--url|-u|--delivery-timeout|\
         --location|--max-backlog|\
+        --retry|--pause-on|--rate|--burst|\
         --batch-size|--max-concurrency|--permissions|--resources|--interval|-i|\
         --label|--ordering-key|--ack-deadline|--expiration|--max-backoff|\
         --max-delivery-attempts|--min-backoff|--filter|--push-endpoint|\

@@ -727,6 +727,21 @@ components:
             headerNames: {type: array, readOnly: true, items: {type: string}}
         batchSize: {type: integer, minimum: 1, maximum: 10}
         maxConcurrency: {type: integer, minimum: 1, maximum: 100}
+        retryPolicy:
+          type: [object, 'null']
+          description: An update replaces the whole policy; null removes it
+          required: [delaysSeconds]
+          properties:
+            delaysSeconds: {type: array, minItems: 1, maxItems: 20, description: The last delay repeats, items: {type: integer, minimum: 1, maximum: 86400}}
+            pauseOn: {type: array, maxItems: 10, description: HTTP statuses that pause the subscription, items: {type: integer, minimum: 300, maximum: 599}}
+        rateLimit:
+          type: [object, 'null']
+          description: An update replaces the whole limit; null removes it
+          required: [requests]
+          properties:
+            requests: {type: integer, minimum: 1, maximum: 1000000}
+            periodSeconds: {type: integer, minimum: 1, maximum: 604800, description: 'Default: 1'}
+            burst: {type: integer, minimum: 1, maximum: 10000, description: 'Default: 1'}
 
     NewSubscription:
       allOf: [{$ref: '#/components/schemas/SubscriptionSettings'}]
@@ -749,6 +764,7 @@ components:
         status: {$ref: '#/components/schemas/SubscriptionStatus'}
         createdAt: {$ref: '#/components/schemas/Timestamp'}
         updatedAt: {$ref: '#/components/schemas/Timestamp'}
+        warning: {type: string, description: Present if messages would expire before their last retry}
         signingSecret: {type: [string, 'null'], description: Only from create and rotate-secret; null for a repeated Idempotency-Key}
         standardWebhooksSecret: {type: [string, 'null'], description: 'signingSecret with base64 padding, for Standard Webhooks libraries'}
 
@@ -766,6 +782,7 @@ components:
             status: {type: integer}
             message: {type: string, maxLength: 200}
         lastSuccessAt: {type: [string, 'null'], format: date-time}
+        nextAttemptAt: {type: string, format: date-time, description: 'Present while the rate limit, retry policy or circuit breaker delays the next request; not in queue lists'}
 
     SubscriptionPage:
       type: object
