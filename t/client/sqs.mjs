@@ -153,3 +153,18 @@ await sqs.purgeQueue({ QueueUrl })
 await sqs.deleteQueue({ QueueUrl })
 await assert.rejects(attributes(QueueUrl), sdk.QueueDoesNotExist)
 sqs.destroy()
+
+// With its default settings, the SDK retries a send to a full queue.
+
+const bounded = await sqs.createQueue({ QueueName: "bounded", Attributes: { MaxBacklog: "1" } })
+const toBounded = { QueueUrl: bounded.QueueUrl, MessageBody: "x" }
+
+await sqs.sendMessage(toBounded)
+await assert.rejects(sqs.sendMessage(toBounded),
+  (error) => error.name === "RequestThrottled" && error.$metadata.attempts === 3)
+
+sqs.middlewareStack.add((next) => (args) => next(args).catch(async (error) => {
+  await sqs.purgeQueue({ QueueUrl: bounded.QueueUrl })
+  throw error
+}), { step: "deserialize", priority: "high" })
+assert.equal((await sqs.sendMessage(toBounded)).$metadata.attempts, 2)

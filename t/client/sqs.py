@@ -105,3 +105,18 @@ assert code == "InvalidParameterValue"
 sqs.purge_queue(**queue)
 sqs.delete_queue(**queue)
 fails(errors.QueueDoesNotExist, sqs.send_message, **queue, MessageBody="x")
+
+bounded = sqs.create_queue(QueueName="boto-bounded",
+                           Attributes={"MaxBacklog": "1"})["QueueUrl"]
+sqs.send_message(QueueUrl=bounded, MessageBody="x")
+
+
+def make_room(response, **_):
+    if response[0].status_code != 200:
+        sqs.purge_queue(QueueUrl=bounded)
+
+
+# With its default settings, boto3 retries a send to a full queue.
+sqs.meta.events.register_first("needs-retry.sqs.SendMessage", make_room)
+sent = sqs.send_message(QueueUrl=bounded, MessageBody="y")
+assert sent["ResponseMetadata"]["RetryAttempts"] == 1

@@ -89,6 +89,7 @@ ok(wait_for(sub { is_empty($_) }, 30), "all messages of $_ were deleted")
 
 stop($celery, 'TERM', 20);
 ok(stop($run, 'INT', 20), 'the server stops');
-unlike(slurp("$dir/run/error.log"), qr/\[(?:error|crit|alert)\]/, 'no errors');
+unlike(slurp("$dir/run/error.log") =~ s/^.*Queue "[\w-]*bounded" is full.*//mgr,
+       qr/\[(?:error|crit|alert)\]/, 'no errors but the two full queues');
 
 done_testing;

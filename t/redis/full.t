@@ -18,7 +18,7 @@ use NgxQueues::Wait;
 my %options = NgxQueues::Sqs::server_options();
 my $server = NgxQueues::Server->new(%options, http => <<"END", server => <<'END');
 $options{http}
-queues_queue o/p/inbox;
+queues_queue o/p/inbox retention=1h;
 queues_queue o/p/ordered fifo;
 END
 location /v1/projects/ { queues_pubsub_api o; }
@@ -78,6 +78,11 @@ $pubsub->topic('topic', messageRetentionDuration => '86400s');
 $pubsub->sub('sub', 'topic');
 $queen->configure('log', leaseTime => 5);
 
+my $dead = NgxQueues::Queue->new($server);
+
+NgxQueues::Queue->new($server, redrivePolicy =>
+    { deadLetterQueueId => $dead->name, maxReceiveCount => 1 });
+
 $redis->call(qw/CONFIG SET maxmemory 1/);
 
 subtest 'errors' => sub {
@@ -111,6 +116,15 @@ subtest 'updates' => sub {
        '600s', "a $_->[0]") for [topic => 'topic'], [subscription => 'sub'];
     is($queen->post('configure', { queue => 'log', options =>
            { retentionEnabled => \1, retentionSeconds => 60 } })->{status}, 200, 'a log');
+
+    ok(!$sqs->error(DeleteQueue => QueueUrl => $dead->name),
+       'SQS detaches and deletes a dead-letter queue');
+
+    $client->request(PATCH => "$queue->{queues}/inbox", { retentionSeconds => 7200 });
+    $server->reload;
+    ok((wait_for {
+        $client->get("$queue->{queues}/inbox")->{json}{retentionSeconds} == 3600
+    }), 'queues_queue');
 
     my %labels = map { ("key$_" => 'x' x 60) } 1 .. 60;
 

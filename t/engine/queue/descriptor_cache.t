@@ -6,6 +6,7 @@ use strict;
 use warnings;
 
 use FindBin;
+use List::Util 'sum0';
 use Test::More;
 
 use lib "$FindBin::Bin/../../lib";
@@ -15,14 +16,14 @@ NgxQueues::Functions::start();
 
 my @names = map { "queue$_" } 1 .. 1200;
 
-# Returns how many hash fields were read.
+# Returns how many commands read a hash.
 
 sub send_to_all {
     $r->call(qw/CONFIG RESETSTAT/);
     $r->put('FCALL', "${lib}_send", 1, $root, "n$_", 1, 'x') for @names;
     $r->get for @names;
 
-    return ($r->call(qw/INFO commandstats/) =~ /cmdstat_hget:calls=(\d+)/)[0];
+    return sum0($r->call(qw/INFO commandstats/) =~ /cmdstat_hm?get:calls=(\d+)/g);
 }
 
 create($_) for @names;
