@@ -65,9 +65,10 @@ local function check_step(backlog, step_bytes, copied)
     local free, limit = Memory.free_memory(Memory.STEPS_SHARE)
 
     if step_bytes > free and copied > Context.WORK then
-        return Report.err('FULL', format('The snapshot does not fit in %.0f%% '
-            .. 'of the Redis maxmemory limit of %.0f bytes. Acknowledge '
-            .. 'messages or raise maxmemory.', Memory.STEPS_SHARE * 100, limit))
+        return Report.err('FULL', format('Redis is full. The snapshot does not '
+            .. 'fit in %.0f%% of the Redis maxmemory limit of %.0f bytes. '
+            .. 'Acknowledge messages or raise maxmemory.',
+            Memory.STEPS_SHARE * 100, limit))
     end
 end
 
