@@ -16,7 +16,7 @@ local abs, floor, min = math.abs, math.floor, math.min
 
 -- shares of the memory limit
 local NEAR = 0.8                -- from here on, admission measures the project
-local UNMEASURED = 0.05         -- admitted between two such measurements
+local UNMEASURED = 0.02         -- admitted between two such measurements
 local CEILING = 1.1             -- rejects without waiting for a measurement
 local CREDIT = 1 / 256          -- charged in advance, to save Redis commands
 

@@ -205,6 +205,7 @@ ngx_queues_api_queen_error(ngx_queues_json_t *out, ngx_queues_api_t *api,
         break;
 
     case NGX_QUEUES_API_RATE_LIMITED:
+    case NGX_QUEUES_API_PROJECT_LIMIT:
         code = told->code;
         break;
 

@@ -331,6 +331,12 @@ ngx_queues_store_call_done(void *data, ngx_queues_redis_result_e rc,
         ngx_queues_store_call_error(call, &reply->str, &result);
         ngx_queues_store_count_rejection(&result);
 
+        /* admission may have begun a measurement, which maintenance finishes */
+
+        if (result.code == NGX_QUEUES_STORE_PROJECT_LIMIT) {
+            ngx_queues_store_maintain_note(&call->root);
+        }
+
     } else {
         result.code = NGX_QUEUES_STORE_UNAVAILABLE;
         result.reason = ngx_queues_redis_result_text(rc);
