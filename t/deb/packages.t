@@ -199,7 +199,7 @@ unlike(sh('nginx -t && service nginx reload'), qr/\[warn\]/, 'no warning');
 have('new', 1, 'it has been reloaded with the example');
 
 is(sh(q{seq 70000 | tee event | curl -sS -o /dev/null -w '%{http_code}' \\
-        --data-binary @- http://127.0.0.1:8000/webhooks}), 202, 'a webhook of 400 KB');
+        --data-binary @- http://127.0.0.1:8000/webhooks}), 200, 'a webhook of 400 KB');
 
 sh(<<'END');
 perl -MIO::Socket::INET -e '

@@ -9,8 +9,10 @@ use warnings;
 use Digest::SHA 'sha256';
 use Test::More;
 
+use NgxQueues::Client;
+use NgxQueues::Docs 'block';
 use NgxQueues::Enqueue qw/queue subscription/;
-use NgxQueues::Process 'slurp';
+use NgxQueues::Process qw/free_port slurp/;
 use NgxQueues::Server;
 use NgxQueues::Wait;
 
@@ -25,12 +27,12 @@ my $app = NgxQueues::Server->new(redis => 0, queues => 0, start => 0,
 location = /webhooks { mirror /done; empty_gif; error_page 405 = /done; }
 location = /done { return 204; access_log %%DIR%%/bodies bodies; }
 END
-my ($queues, $locations) =
-    slurp('README.md') =~ /^(queues_queue .*?)^server \{\s*listen [^;]+;(.*?)^\}/ms
-    or die "the README has no example\n";
-my $server = NgxQueues::Server->new(workers => 2, server => $locations,
-    http => $queues . 'upstream app { server 127.0.0.1:' . $app->port . '; }');
-my ($admin, $sender) = ($server->client, $server->client(key => undef));
+my %port = (3000 => $app->port, 8000 => free_port());
+my $server = NgxQueues::Server->new(workers => 2,
+    http => block('README.md', qr/queues_push_target/)
+            =~ s/:(3000|8000)\b/:$port{$1}/gr =~ s/max_receives=\K\d+/2/r);
+my $admin = $server->client;
+my $sender = NgxQueues::Client->new(port => $port{8000});
 my %accepted;
 
 sub webhook {
@@ -45,7 +47,7 @@ sub webhook {
 $sender->post('/webhooks', 'early', headers => { 'Content-Type' => 'a/b' });
 $accepted{'a/b early'} = 1;
 
-ok((wait_for { 6 < (() = $server->error_log =~ /connect\(\) failed/g) }),
+ok(wait_for(sub { 3 < (() = $server->error_log =~ /connect\(\) failed/g) }, 60),
    'a message is attempted more often than max_receives');
 is(subscription($admin, 'inbox')->{status}{lastError}{class}, 'connection',
    'the status shows the outage');
@@ -70,7 +72,7 @@ for my $round (1 .. 2 * $REQUESTS / $PIPELINE) {
     for my $status (map { m{HTTP/1\.1 (\d+)} } readline $connection->{fh}) {
         my $webhook = shift @batch;
 
-        $accepted{"@$webhook"} = 1 if $status == 202;
+        $accepted{"@$webhook"} = 1 if $status == 200;
     }
 
     push @pending, @batch;

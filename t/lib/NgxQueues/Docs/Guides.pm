@@ -129,11 +129,11 @@ sub readme {
     is($receive->{messages}[0]{body}, 'Hello, world', 'received');
     is_deeply($ack->{results}, [{ ok => JSON::PP::true }], 'and acknowledged');
 
-    my $event = 'e' x 400_000;
+    my $event = 'e' x 2**20;
 
-    $self->configure(block('README.md', qr/queues_enqueue/));
-    is($self->client(8000)->post('/webhooks', $event)->{status}, 202,
-       "the README's example accepts 400 KB");
+    $self->configure(block('README.md', qr/queues_push_target/));
+    is($self->client(8000)->post('/webhooks', $event)->{status}, 200,
+       "the README's example accepts 1 MiB");
 
     my ($printed) = $self->{shell}->run(
         $self->with_ports('python3 docs/guides/queues/print_request.py 3000'));
@@ -193,21 +193,19 @@ END
 sub enqueue {
     my ($self) = @_;
 
-    my ($main, $handshake, $fallback, $fifo, $mirror) =
-        map { block($ENQUEUE, $_) } qr/unwrap/, qr/= GET/, qr/error_page/,
-                                    qr/group_id/, qr/mirror/;
+    my $main = block('README.md', qr/queues_push_target/);
+    my ($fifo, $mirror) = map { block($ENQUEUE, $_) } qr/group_id/, qr/mirror/;
 
     $self->configure($main . $fifo . $mirror);
     $self->follow(blocks($ENQUEUE));
 
     my $app = NgxQueues::Endpoint->new(plain => 1);
-    my $location = qr/location = \/webhooks \{.*?\}/s;
     my $key = slurp($self->dir . '/run/key') =~ s/\n//r;
 
     local $self->{ports}{3000} = $app->port;
     $app->on('*', { status => 200, body => 'direct' });
 
-    $self->configure($main =~ s/$location/$handshake/r . $fifo . $mirror);
+    $self->configure($main . $fifo . $mirror);
     is($self->client(8000)->get('/webhooks?hub.challenge=1')->{body}, 'direct',
        'the handshake');
     is($self->client(8001, key => $key)->post('/events', 'a',
@@ -219,11 +217,6 @@ sub enqueue {
             ->get('/v1/organizations/acme/projects/shop/queues/audit')
             ->{json}{counts}{visible}
     }), 'stores a copy');
-
-    $self->configure($main =~ s/$location/$fallback/r);
-    is($self->client(8000)->post('/webhooks', 'e' x 2_000_000)->{body}, 'direct',
-       'the fallback');
-    is(length(($app->wait(3))[-1]{body}), 2_000_000, 'with the body');
 
     return;
 }

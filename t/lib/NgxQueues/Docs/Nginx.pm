@@ -64,9 +64,12 @@ sub whole {
     my %top = map { $_ => 1 } outermost($text);
 
     if (!$top{http} && !$top{events}) {
+        my $signatures = '';
+
+        $signatures .= $1 while $text =~ s/^(queues_signature\s[^;]*;)//m;
         $text = "server {\nlisten 8080;\n$text\n}"
             if $top{location} && !$top{server};
-        $text = "http {\n$text\n}";
+        $text = "http {\n$signatures\n$text\n}";
     }
 
     my $dir = $self->{dir};
@@ -99,7 +102,7 @@ sub check {
     my %ports;
 
     $text = $self->whole($text);
-    $text =~ s{(\s)/(etc|var|run|usr/share/nginx)/}{$1$dir/$2/}g;
+    $text =~ s{([\s=])/(etc|var|run|usr/share/nginx)/}{$1$dir/$2/}g;
     $text =~ s{^(\s*listen\s+)(?:[\w.*\[\]:]+:)?(\d+)\b}
               {$1 . '127.0.0.1:' . ($ports{$2} //= free_port())}mge;
 
@@ -110,6 +113,11 @@ sub check {
 
         make_path(dirname($2));
         spurt($2, $content) if !-e $2 && $2 !~ /\*/;
+    }
+
+    for my $file ($text =~ /\b(?:secret|verify_token)_file=([^;\s]+)/g) {
+        make_path(dirname($file));
+        spurt($file, 'whsec_' . sha256_hex('signature') . "\n", 0600);
     }
 
     spurt($conf, $text);
