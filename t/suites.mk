@@ -15,7 +15,8 @@ TOOL_TESTS := $(call tests,dashboard/dashboard docs/guides_* docs/docs \
     docs/openapi pubsub/grpc_* compat/grpc \
     admin/prometheus pubsub/*client pubsub/push_oidc push/clients \
     push/location_modules \
-    push/location_php queen/client sqs/*client queues/consumer_loop)
+    push/location_php queen/client sqs/*client queues/consumer_loop \
+    enqueue/*client)
 
 # These take long: soaks, model runs, C programs to compile, exhaustive fault
 # injection, large backlogs, and waits for leases and backoffs to expire.
