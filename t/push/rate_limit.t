@@ -1,7 +1,7 @@
 #!/usr/bin/perl
 
-# The delivery rate limit: it survives reloads and new owners, counts retries,
-# and uses no attempts.  t/engine/push/done.t tests its arithmetic.
+# The delivery rate limit: it survives reloads and new owners, counts retries
+# and probes, and uses no attempts.  t/engine/push/done.t tests its arithmetic.
 
 use strict;
 use warnings;
@@ -37,6 +37,16 @@ my $failing = $p->subscribe(batchSize => 1, rateLimit => { %daily, burst => 2 })
 $failing->on({ status => 500 });
 $failing->send('bad');
 $failing->wait(2);
+
+# Five failures open the circuit breaker, which leaves one token for a probe.
+
+my $probed = $p->subscribe(batchSize => 1, maxConcurrency => 1,
+                           retryPolicy => { delaysSeconds => [1] },
+                           rateLimit => { %daily, burst => 6 });
+
+$probed->on({ status => 500 });
+$probed->send('a' .. 'j');
+$probed->wait(6);
 
 my $s = $p->subscribe(batchSize => 2, rateLimit => { %daily, burst => 3 },
                       state => 'paused');
@@ -75,12 +85,17 @@ $p->server->start;
 
 wait_for { $failing->counts eq '1 0 0' } 30;
 is(scalar $failing->requests, 2, 'a retry takes a token');
+wait_for { $probed->counts eq '10 0 0' } 30;
+is(scalar $probed->requests, 6, 'so does a probe');
+$probed->on({});
+$probed->update(rateLimit => undef);
+ok($probed->done(30), 'deliveries resume after the last probe waited');
 
 $s->update(rateLimit => { requests => 5 });
 ok($s->done(20), 'a higher limit ends the wait');
 $failing->on({});
 $failing->update(rateLimit => undef);
-ok($failing->done(20), 'so does its removal');
+ok($failing->done(20), '... and so does its removal');
 is(($failing->messages)[-1]{receiveCount}, 3, '... with the next attempt');
 
 $other->finish;
