@@ -14,6 +14,10 @@ local REUSE_COST = 200          -- costlier results are reused,
 local REUSE_MS_PER_COST = 1     -- so that a key takes 0.1% of Redis's time
 local REMEMBERED_KEYS = 1000
 
+-- MEMORY USAGE omits the rounding of hash table entries.  Shorter keys may have
+-- a compact encoding without them.
+local ENTRY_ROUNDING, COMPACT_LENGTH = 8, 128
+
 -- Long streams: see follow_stream().
 local SEGMENTS = 64
 local SAMPLE_READS, SAMPLE_BYTES = 100, 1048576
@@ -85,6 +89,10 @@ local function sample_key(key, key_type, length)
 
         return length * (probed / max(count, 1) + ELEMENT_OVERHEAD),
                count + probed / 1000
+    end
+
+    if key_type ~= Size.STREAM and length > COMPACT_LENGTH then
+        bytes = bytes + ENTRY_ROUNDING * length
     end
 
     return bytes, key_type.sample_cost

@@ -20,7 +20,7 @@ NgxQueues::Functions::start();
 
 my ($small, $large) = ('s' x 200, 'L' x 200_000);
 
-sub fresh { $r->call('FLUSHALL') }
+sub fresh { $r->call('FLUSHALL', 'SYNC') }
 sub field { $r->call('HGET', "$root:u", $_[0]) }
 sub largest { map { "$_->[0] $_->[1]" } @{ decode_json(field('largest')) } }
 
@@ -43,12 +43,17 @@ sub pass_steps {
 
 sub measured { pass_steps(); field('bytes') }
 
-# Every element of every key
+# Every element of every key, and the rounding of hash table entries
 sub actual {
     my $bytes = 0;
 
-    $bytes += $r->call('MEMORY', 'USAGE', $_, 'SAMPLES', 0)
-        for @{ $r->call('KEYS', "$root:*") };
+    for my $key (@{ $r->call('KEYS', "$root:*") }) {
+        my $length = { hashtable => 'HLEN', skiplist => 'ZCARD' }
+            ->{ $r->call('OBJECT', 'ENCODING', $key) };
+
+        $bytes += $r->call('MEMORY', 'USAGE', $key, 'SAMPLES', 0);
+        $bytes += 8 * $r->call($length, $key) if $length;
+    }
 
     return $bytes;
 }
@@ -68,18 +73,26 @@ sub allocated {
     return $info{used_memory} - $info{mem_clients_normal};
 }
 
+# Deletes all keys, and compares the measurement with the memory that this frees.
+sub is_freed {
+    my ($name) = @_;
+    my ($bytes, $before) = (measured(), allocated());
+
+    fresh();
+    is_near($bytes, $before - allocated(), 0.05, $name);
+}
+
 sub put_small { put($_[0], '', ($small) x 1000) for 1 .. $_[1] / 1000 }
 sub put_large { put($_[0], '', $large) for 1 .. $_[1] }
 
 subtest 'standard queues with mixed sizes' => sub {
     fresh();
 
-    my ($queue, $before) = (create('growing'), allocated());
+    my $queue = create('growing');
 
     put_small($queue, 5000);
     put_large($queue, 100);
     is_measured('small, then large');
-    is_near(field('bytes'), allocated() - $before, 0.1, 'as used_memory grew');
 
     $queue = create('shrinking');
     put_large($queue, 50);
@@ -108,6 +121,20 @@ subtest 'FIFO queues' => sub {
     f('queue_purge', 'nfifo');
     cmp_ok(actual(), '>', 300_000, 'deduplication records survive a purge');
     is_measured('and are counted', 0.1);
+};
+
+subtest 'used_memory' => sub {
+    fresh();
+
+    my $queue = create('mixed');
+
+    put_small($queue, 5000);
+    put_large($queue, 20);
+    is_freed('a standard queue');
+
+    $queue = create('tiny', kind => 'fifo');
+    put_fifo($queue, "group-$_", ('x') x 100) for 1 .. 100;
+    is_freed('tiny FIFO messages');
 };
 
 subtest 'Pub/Sub' => sub {
