@@ -1,7 +1,7 @@
 package PushCost;
 
-# What deliveries cost a worker: CPU compared with the released module, and
-# memory over a long run.
+# What deliveries cost a worker: CPU compared with the released module or
+# another build, and memory over a long run.
 
 use strict;
 use warnings;
@@ -42,11 +42,44 @@ sub deliver {
     return $spent->{nginx};
 }
 
-sub against_release {
-    my $release = $ENV{RELEASE_MODULE}
-        or return note('pushcpu was skipped: RELEASE_MODULE is not set.');
-    my $port = endpoint()->{port};
+# Alternates between another module and this build, and reports their ratio.
+
+sub compare {
+    my ($what, $other, $queue, $id, $batch) = @_;
+
     my $deliveries = 3000;
+    my (@old, @new);
+
+    for (1 .. rounds) {
+        for my $side ([$other->{module}, \@old], [$ENV{MODULE}, \@new]) {
+            restart($side->[0]);
+            deliver($queue, $id, 100 * $batch);
+            push @{ $side->[1] }, deliver($queue, $id, $deliveries * $batch)
+                                  * 1e6 / $deliveries;
+        }
+    }
+
+    my $ratio = median(map { $new[$_] / $old[$_] } 0 .. $#new);
+
+    row("nginx CPU per delivery, $what", values => [[
+        sprintf('%.2fx the %s (%.1f us, %.1f us)', $ratio, $other->{name},
+                median(@new), median(@old)),
+        $ratio <= $other->{target}, "<= $other->{target}"]]);
+    call(DELETE => "/$id", undef, 204);
+
+    return;
+}
+
+sub against_release {
+    my $baseline = $ENV{BENCH_BASELINE_MODULE};
+    my $other = $baseline
+        ? { name => 'baseline', module => $baseline, target => 1.03 }
+        : { name => 'release', module => $ENV{RELEASE_MODULE}, target => 1.2 };
+
+    return note('pushcpu was skipped: RELEASE_MODULE is not set.')
+        if !$other->{module};
+
+    my $port = endpoint()->{port};
 
     begin([$port]);
 
@@ -54,40 +87,46 @@ sub against_release {
         my $queue = queue("cost$batch");
         my ($id) = subscribe($queue, 'https://' . HOST . ":$port/",
                              state => 'paused', batchSize => $batch);
-        my (@old, @new);
 
-        for (1 .. rounds) {
-            for my $side ([$release, \@old], [$ENV{MODULE}, \@new]) {
-                restart($side->[0]);
-                deliver($queue, $id, 100 * $batch);
-                push @{ $side->[1] }, deliver($queue, $id, $deliveries * $batch)
-                                      * 1e6 / $deliveries;
-            }
-        }
-
-        my $ratio = median(map { $new[$_] / $old[$_] } 0 .. $#new);
-
-        row("nginx CPU per delivery, batch size $batch", values => [[
-            sprintf('%.2fx the release (%.1f us, %.1f us)', $ratio,
-                    median(@new), median(@old)), $ratio <= 1.2, '<= 1.2']]);
-        call(DELETE => "/$id", undef, 204);
+        compare("batch size $batch", $other, $queue, $id, $batch);
     }
+
+    # the release has no location targets
+
+    return if !$baseline;
+
+    begin_with_sink($port, 'unwrap');
+
+    my $queue = queue('cost-unwrap');
+    my $id = call(POST => '', { queueId => $queue, state => 'paused',
+        target => { kind => 'location', name => 'sink' }, batchSize => 1 }, 201)
+        ->{subscription};
+
+    return compare('unwrap', $other, $queue, $id, 1);
+}
+
+# Configures the location target "sink".
+
+sub begin_with_sink {
+    my ($port, $parameters) = @_;
+
+    return begin([$port], http => <<"    EOF", locations => <<"    EOF");
+        upstream sink { server 127.0.0.1:$port; keepalive 64; }
+    EOF
+        location \@sink {
+            queues_push_target sink * $parameters;
+            proxy_pass https://sink;
+            proxy_http_version 1.1;
+            proxy_set_header Connection "";
+        }
+    EOF
 }
 
 sub memory {
     my $port = endpoint()->{port};
     my $total = $ENV{BENCH_DELIVERIES} || 100_000;
 
-    begin([$port], http => <<"    EOF", locations => <<'    EOF');
-        upstream sink { server 127.0.0.1:$port; keepalive 64; }
-    EOF
-        location @sink {
-            queues_push_target sink *;
-            proxy_pass https://sink;
-            proxy_http_version 1.1;
-            proxy_set_header Connection "";
-        }
-    EOF
+    begin_with_sink($port, '');
 
     for my $target ({ kind => 'https', url => 'https://' . HOST . ":$port/" },
                     { kind => 'location', name => 'sink' })
