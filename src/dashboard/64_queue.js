@@ -82,7 +82,7 @@ function settingsCard(page, done) {
   if (q.counts.deadLetterSource) sourceLinks(q, sources)
   return card("Settings", { head: button("Edit settings", () => editQueue(page.queue, page.deadLetterName, done), "plain") },
     pairs(
-      ...SETTINGS.map(([id, label, unit]) => [label, ({ seconds: duration, bytes }[unit] ?? count)(q[id])]),
+      ...SETTINGS.map(([id, label, unit]) => [label, id === "maxBacklog" && !q[id] ? "unlimited" : ({ seconds: duration, bytes }[unit] ?? count)(q[id])]),
       q.kind === "fifo" && ["Content-based deduplication", q.contentBasedDeduplication ? "on" : "off"],
       ["Dead letters", ...(q.redrivePolicy
         ? ["to ", dead, ` after ${plural(q.redrivePolicy.maxReceiveCount, "receive")}`]

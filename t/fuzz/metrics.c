@@ -70,6 +70,11 @@ fuzz_metrics_queues(ngx_queues_store_scrape_t *metrics)
 
     fuzz_assert(metrics->bytes == elts[6].integer);
 
+    /* only an unfinished measurement makes something due */
+
+    fuzz_assert(fuzz_call.notes == (fuzz_column(&elts[7]) != 0));
+    fuzz_call.notes = 0;
+
     elts += 9 + 3 * metrics->largest.nelts;
 
     for (i = 0; i < metrics->queues.nelts; i++) {
@@ -152,8 +157,6 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     if (rc == NGX_OK) {
         (void) fuzz_answer(&bytes, late);
-
-        /* reading makes nothing due */
 
         fuzz_assert(fuzz_call.results == 1);
         fuzz_assert(fuzz_call.notes == 0);

@@ -543,6 +543,7 @@ sub run {
         wrong("@p") if @p;
         lost($model->queue($_)) for qw(a d e);
         f('queue_delete', "n$_") for qw(a d e);
+        f('metrics_queues', '', 0);     # removes the last measurement of memory
         my @keys = grep { $_ !~ /:[am]\z/ } @{ $r->call('KEYS', "$root:*") };
         wrong("deleted, and there are @keys") if @keys;
 
