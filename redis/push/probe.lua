@@ -10,15 +10,32 @@ local Keys, Limits = require('queue.keys'), require('queue.limits')
 local Receive = require('queue.receive')
 local ReceiveDue, Reply = require('queue.receive_due'), require('queue.reply')
 local append_pair, call, match = Lib.append_pair, redis.call, string.match
-local floor, min, table_insert = math.floor, math.min, table.insert
+local floor, max, min = math.floor, math.max, math.min
+local table_insert = table.insert
 
 local SMALL = 150           -- stored messages up to which a queue is swept
 local QUIET = 2000          -- ms without a send before it is
-local SCAN = 200            -- messages or groups inspected per claim
+local SCAN = 100            -- messages or groups inspected at either end
 local SKIP = 100            -- messages skipped per claim
 local SKIPPED_MAX = 10000   -- tracked messages at which skipping stops
 
 Probe.SWEEP_RECHECK = 1000  -- ms
+
+
+-- Of the first count members of a sorted set, returns those near either end.
+local function both_ends(key, count)
+    local members = count > 0 and call('ZRANGE', key, '0', min(count, SCAN) - 1)
+
+    if count > SCAN then
+        for _, member in ipairs(call('ZRANGE', key, max(SCAN, count - SCAN),
+                                     count - 1))
+        do
+            table_insert(members, member)
+        end
+    end
+
+    return members or {}
+end
 
 
 -- Returns one of the names with the fewest receives, unless that is above the
@@ -91,8 +108,8 @@ local function pick_message(queue, state, limit, token, now)
         return { [Key.delays] = delayed }
     end
 
-    local ids = call('ZRANGEBYSCORE', queue[Key.deadlines], '-inf',
-                     Lib.text(now), 'LIMIT', '0', SCAN)
+    local key = queue[Key.deadlines]
+    local ids = both_ends(key, call('ZCOUNT', key, '-inf', Lib.text(now)))
     local counts = ids[1] and call('HMGET', queue[Key.deliveries], unpack(ids))
 
     for index = 1, #ids do
@@ -108,12 +125,7 @@ end
 -- Moves a ready group of a FIFO queue to the front.  Returns its name.
 local function pick_group(queue, limit, token)
     local ready, counts = queue[Key.ready_groups], {}
-    local names = call('ZRANGE', ready, '0', SCAN / 2 - 1)
-
-    for _, name in ipairs(call('ZRANGE', ready, -SCAN / 2, '-1')) do
-        table_insert(names, name)
-    end
-
+    local names = both_ends(ready, call('ZCARD', ready))
     local records = names[1] and call('HMGET', queue[Key.groups], unpack(names))
 
     for index, name in ipairs(names) do

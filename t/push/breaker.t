@@ -95,6 +95,9 @@ for my $kind (qw/standard fifo/) {
               bodies => $places{between});
 }
 
+$mixed{'unwrap, delayed messages'} = start(bodies =>
+    [ map { { body => $_, delaySeconds => 1 } } bad(1, 100), good(1, 200) ]);
+
 my $refused = $site->another_endpoint;
 
 $refused->down;
