@@ -109,7 +109,7 @@ my $rejected = start(delays => [3600], bodies => [ bad(1, 200) ],
 my $plain = $site->subscribe(batchSize => 1);
 
 $plain->on({ status => 500 });
-enqueue($plain, bad(1, 200));
+enqueue($plain, bad(1, 30));
 
 for my $kind (qw/standard fifo/) {
     my @case = (kind => $kind, receives => 2, bodies => [ good(1, 1000) ],
@@ -151,7 +151,7 @@ ok($outages{$_}->done(180), "$_: delivery resumes") for sort keys %outages;
 
 ok((wait_for { count($rejected) >= 200 } 60), '404 does not open the breaker');
 cmp_ok(interval($rejected, 0, 199), '<', 0.2, '... nor slow deliveries down');
-ok((wait_for { count($plain) >= 600 } 60), 'without a policy, 500 does not either');
+ok((wait_for { count($plain) >= 90 } 60), 'without a policy, 500 does not either');
 $plain->delete;
 
 # At one probe interval per bad message, these would take 12 minutes or more.

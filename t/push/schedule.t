@@ -140,6 +140,18 @@ my @requests = $asked->wait(2);
 cmp_ok($requests[1]{time} - $requests[0]{time}, '>', 3.9,
        'Retry-After also holds back other messages');
 
+my $maintenance = start('standard', { delaysSeconds => [3600] });
+
+$maintenance->on({ status => 503, headers => ['Retry-After' => 1] });
+enqueue($maintenance, 'a');
+waits($maintenance, 2, 2880, 4320, 'Retry-After shortens only the first delay');
+
+my $later = start('standard', { delaysSeconds => [1] });
+
+$later->on({ status => 500 }, { status => 429, headers => ['Retry-After' => 600] });
+enqueue($later, 'a');
+waits($later, 2, 600, 600, '... and lengthens later ones');
+
 my $gone = start('standard', { delaysSeconds => [1], pauseOn => [404, 410] });
 
 $gone->on({ status => 400 }, { status => 410 }, {});

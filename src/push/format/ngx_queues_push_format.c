@@ -381,11 +381,11 @@ ngx_queues_push_format_delay(ngx_queues_push_delivery_t *d,
     uint64_t                   ms;
     ngx_queues_store_retry_t  *retry;
 
-    if (d->retry_after) {
+    retry = &d->config->retry;
+
+    if (d->retry_after && (retry->ndelays == 0 || message->count == 1)) {
         return (uint64_t) d->retry_after;
     }
-
-    retry = &d->config->retry;
 
     if (retry->ndelays == 0) {
         return ngx_queues_base_backoff(message->count, d->longest,
@@ -395,9 +395,12 @@ ngx_queues_push_format_delay(ngx_queues_push_delivery_t *d,
     /* the last delay repeats */
 
     ms = retry->delays[ngx_min(message->count - 1, retry->ndelays - 1)] * 1000;
+    ms = ngx_queues_base_jitter(ms, UINT64_MAX,
+                                ngx_queues_push_format_random());
 
-    return ngx_queues_base_jitter(ms, UINT64_MAX,
-                                  ngx_queues_push_format_random());
+    /* a maintenance page's short Retry-After must not use up the attempts */
+
+    return ngx_max(ms, (uint64_t) d->retry_after);
 }
 
 
