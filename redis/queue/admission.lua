@@ -7,7 +7,7 @@ local Memory, Report = require('lib.memory'), require('lib.report')
 local call, format = redis.call, string.format
 local abs, max, min = math.abs, math.max, math.min
 
-local READING_LIFETIME = 10     -- ms for which a reading of free memory is used
+local READING_LIFETIME = 100    -- ms for which a reading of free memory is used
 local COLLECT_PAUSE = 1000      -- ms between garbage collections
 local ARGUMENT_OVERHEAD = 128   -- bytes
 
@@ -87,6 +87,8 @@ local function check_reserve(requests)
     end
 
     if bytes > credit then
+        credit = 0
+
         return Report.err('RESERVE', format('Redis is full: queues_enqueue '
             .. 'stops at %.0f%% of maxmemory. Retry the request.',
             Memory.STEPS_SHARE * 100))

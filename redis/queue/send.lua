@@ -156,7 +156,7 @@ end
 
 
 local function check_default_delay(queue)
-    return queue.delay ~= '0' and Send.outlasts_retention(queue, queue.delay)
+    return Send.outlasts_retention(queue, queue.delay)
 end
 
 
@@ -190,7 +190,8 @@ local function send_handler(name, header, width, check_delay, store)
         local queue, max_backlog = Keys.find(root, requests[1][1] or '',
                                              read_state)
         local new_id = queue and not queue.fifo
-                       and next_id(queue, queue[Key.messages])
+                       and (queue.low and next_id(queue, queue[Key.messages])
+                            or '*')
         local room = new_id and max_backlog
                      and max_backlog - call('XLEN', queue[Key.messages])
                          - call('XLEN', queue[Key.delayed])
@@ -225,7 +226,8 @@ local function send_handler(name, header, width, check_delay, store)
                 request.reply = Send.too_big(queue)
 
             else
-                request.reply = check_delay(queue, request) or refusal
+                request.reply = (width > 1 or queue.delay ~= '0')
+                                and check_delay(queue, request) or refusal
             end
 
             if room and not request.reply then

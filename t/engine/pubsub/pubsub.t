@@ -228,4 +228,12 @@ subtest 'detach' => sub {
 };
 
 
+subtest 'a shorter retention of a topic' => sub {
+    f('topic_create', 't-kept------', 'kept', '', 86_400);
+    f('topic_update', 'kept', 1, '', 3600);
+    cmp_ok($r->call('ZSCORE', "$root:t", 'g:t-kept------'), '<=', 1000 * (time + 60),
+           'is applied without delay');
+};
+
+
 done_testing;

@@ -263,7 +263,7 @@ subtest 'creation twice' => sub {
     my @o = ('standard', 30, 0, 3600, 0, 1024, 0, '', 0, 0);
     my $first = f('queue_create', 'aaaaaaaaaaaa', uuid(900), 'twice', @o, $key,
                   $hash);
-    is(scalar @$first, 14, 'created');
+    is(scalar @$first, 15, 'created');
     is_deeply(f('queue_create', 'bbbbbbbbbbbb', uuid(901), 'twice', @o, $key,
                 $hash), $first, 'the same again: the same answer');
     is(f('queue_get', 'qaaaaaaaaaaaa')->[2], 'twice', 'one queue');
