@@ -128,8 +128,10 @@ function Quota.admit(root, bytes)
             measured + recent, cost, limit.memory))
     end
 
-    limit.credit = min(limit.memory * CREDIT, MAX_CREDIT)
-    Quota.charge(root, bytes + limit.credit / ROUNDING)
+    local credit = min(limit.memory * CREDIT, MAX_CREDIT)
+
+    Quota.charge(root, bytes + (credit - limit.credit) / ROUNDING)
+    limit.credit = credit
 
     return false
 end

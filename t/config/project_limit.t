@@ -1,5 +1,8 @@
 # queues_project_limit: invalid directives, and which pattern applies.
 
+use strict;
+use warnings;
+
 use NgxQueues::Env;
 use Test::Nginx::Socket;
 
