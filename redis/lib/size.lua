@@ -17,6 +17,7 @@ local REMEMBERED_KEYS = 1000
 -- MEMORY USAGE omits the rounding of hash table entries.  Shorter keys may have
 -- a compact encoding without them.
 local ENTRY_ROUNDING, COMPACT_LENGTH = 8, 128
+local NEARLY_FULL, SLOT_BYTES = 0.96, 8     -- of a hash table
 
 -- Long streams: see follow_stream().
 local SEGMENTS = 64
@@ -78,6 +79,15 @@ Size.SORTED_SET = { length = 'ZCARD', samples = 20, sample_cost = 0.4,
 local remembered, remembered_count = {}, 0      -- key → its last result
 
 
+-- A full hash table allocates one of twice its size.  A FIFO queue's six tables
+-- do so together, which adds up to a fifth, so count that slightly in advance.
+local function next_table_bytes(length)
+    local slots = 2 ^ math.ceil(math.log(length - 0.5) / math.log(2))
+
+    return length > NEARLY_FULL * slots and 2 * slots * SLOT_BYTES or 0
+end
+
+
 -- Returns the bytes of a key with that many elements, and the cost.
 local function sample_key(key, key_type, length)
     local bytes = try('MEMORY', 'USAGE', key, 'SAMPLES',
@@ -92,7 +102,7 @@ local function sample_key(key, key_type, length)
     end
 
     if key_type ~= Size.STREAM and length > COMPACT_LENGTH then
-        bytes = bytes + ENTRY_ROUNDING * length
+        bytes = bytes + ENTRY_ROUNDING * length + next_table_bytes(length)
     end
 
     return bytes, key_type.sample_cost

@@ -21,6 +21,7 @@ local RESOURCE_COST = 10
 local PAGE = 50                 -- names
 local LARGEST = 10              -- resources
 local SAMPLED_GROUPS = 20       -- of a log
+local SAMPLED_TRACE_NAMES = 20
 local IDLE_FACTOR = 30          -- scrapes wait this many times a pass's duration,
 local MAX_IDLE = 300000         -- but no more ms than this
 
@@ -42,6 +43,7 @@ local LOG_KEYS = {
     lk = MESSAGE_HASH, lK = SORTED_SET, lX = HASH, lv = MESSAGE_HASH, lu = HASH
 }
 local LOG_WINDOW_KEYS = { li = Size.INDEX_HASH, lj = SORTED_SET }
+local TRACE_NAME_KEYS = { lw = SORTED_SET, lW = HASH }
 local LOG_GROUP_KEYS = { lc = HASH, lr = SORTED_SET, lK = SORTED_SET }
 
 
@@ -107,6 +109,23 @@ local function add_log(meter, root, id)
         meter.bytes = before + math.floor((meter.bytes - before)
                                           * call('HLEN', groups_key) / sampled)
     end
+end
+
+
+local function add_trace_names(meter, root)
+    local key, before = root .. ':lw', meter.bytes
+    local count = tonumber(try('ZCARD', key)) or 0
+    local sampled = math.min(count, SAMPLED_TRACE_NAMES)
+
+    for index = 1, sampled do
+        local position = Lib.text(math.floor((index - 0.5) * count / sampled))
+
+        Size.add_all(meter, TRACE_NAME_KEYS, root,
+                     ':' .. call('ZRANGE', key, position, position)[1])
+    end
+
+    meter.bytes = before + math.floor((meter.bytes - before) * count
+                                      / math.max(sampled, 1))
 end
 
 
@@ -190,6 +209,7 @@ local function step(root, now)
     end
 
     Size.add_all(meter, PROJECT_KEYS, root, '')
+    add_trace_names(meter, root)
     call('HSET', key, 'bytes', Lib.text(meter.bytes), 'at', Lib.text(now),
          'took', Lib.text(math.max(0, now - pass.began)), 'base', pass.base,
          'largest', cjson.encode(pass.largest))
