@@ -212,6 +212,10 @@ my $warnings = () = $server->error_log
 
 ok($warnings > 0 && $warnings < 10, 'a burst of rejections logs few lines');
 
+$provider->post('/mirrored', 'unsigned') for 1 .. 20;
+is(scalar(() = $server->error_log =~ /mirrored request was not enqueued/g), 0,
+   'mirrored requests add no line of their own');
+
 $client->post('/unverified', 'forged',
               headers => { $schemes{stripe}->($old, 'forged', $hour_ago) });
 like(delivered()->{headers}{'stripe-signature'}, qr/^t=$hour_ago,/,

@@ -65,7 +65,16 @@ location = /limited { queues_enqueue o/p/q verify=sha1;
 location = /fallback { queues_enqueue o/p/q verify=shopify;
                        client_max_body_size 2m;
                        error_page 405 413 = @direct; }
+location = /myapp/large { queues_enqueue o/p/q verify=myapp;
+                          client_max_body_size 2m; error_page 413 = @direct; }
 location @direct { return 200 direct; }
+location = /open { queues_auth off; queues_enqueue o/p/empty request; }
+location = /listed { queues_auth off; queues_enqueue o/p/empty header=X-Token; }
+location = /open/q { queues_auth off; queues_enqueue o/p/q request; }
+location = /bare { queues_auth off; queues_enqueue o/p/q; }
+location = /spill { queues_enqueue o/p/absent verify=token;
+                    error_page 503 = @spill; }
+location @spill { queues_auth off; queues_enqueue o/p/empty request; }
 END
         map { "location /$_ { queues_enqueue o/p/q verify=$_; }" }
             sort keys %signatures);
@@ -277,14 +286,15 @@ my $body = '{"challenge":"a\"b","type":"url_verification"}';
 
 
 
-=== TEST 13: a variable cannot store the token
---- request
-POST /leak
---- more_headers
-X-Token: whsec_two
---- error_code: 503
+=== TEST 13: neither a variable nor another location stores the token
+--- request eval
+[map { "POST /$_" } qw(leak open listed spill bare open/q)]
+--- more_headers eval
+[('X-Token: whsec_two') x 5, 'X-Token: other']
+--- error_code eval
+[503, 503, 503, 503, 202, 202]
 --- error_log
-a variable would store the token
+would store the token of "queues_signature token"
 
 
 
@@ -326,3 +336,12 @@ $::sha1
 [::shopify($::large), ::shopify(''), ::shopify('x'), ::shopify(''), 'X: 1']
 --- error_code eval
 [200, 401, 200, 401, 401]
+
+
+
+=== TEST 18: Twilio's many forms of a signed text are not hashed for a fallback
+--- request eval
+"POST /myapp/large\na=$::large"
+--- more_headers eval
+::twilio('a', "https://a/myapp/largea$::large")
+--- error_code: 413

@@ -22,6 +22,7 @@ typedef struct {
 static ngx_int_t ngx_queues_api_enqueue_dispatch(ngx_queues_api_t *api);
 static ngx_int_t ngx_queues_api_enqueue_reject(ngx_queues_api_t *api,
     ngx_queues_api_error_e error);
+static ngx_int_t ngx_queues_api_enqueue_admit(ngx_queues_api_t *api);
 static void ngx_queues_api_enqueue_pass_on(ngx_queues_http_op_t *op);
 static void ngx_queues_api_enqueue_start(ngx_queues_http_op_t *op);
 static void ngx_queues_api_enqueue_detach(ngx_queues_http_op_t *op);
@@ -108,7 +109,7 @@ ngx_queues_api_enqueue_dispatch(ngx_queues_api_t *api)
     op->raw_body = 1;
     op->body_max = api->route->max;
 
-    if (qlcf->fallback) {
+    if (qlcf->fallback && !conf->signature) {
         api->respond = ngx_queues_api_enqueue_respond;
     }
 
@@ -185,10 +186,33 @@ ngx_queues_api_enqueue_reject(ngx_queues_api_t *api,
 }
 
 
+/* With "verify=", no error leads to a fallback location before this. */
+
+static ngx_int_t
+ngx_queues_api_enqueue_admit(ngx_queues_api_t *api)
+{
+    ngx_queues_conf_loc_t     *qlcf;
+    ngx_queues_api_enqueue_t  *conf;
+
+    qlcf = ngx_http_get_module_loc_conf(api->op->request, ngx_queues_module);
+    conf = qlcf->enqueue;
+
+    if (conf->signature && ngx_queues_api_verify(api, conf) != NGX_OK) {
+        return NGX_DONE;
+    }
+
+    if (qlcf->fallback) {
+        api->respond = ngx_queues_api_enqueue_respond;
+    }
+
+    return NGX_OK;
+}
+
+
 static void
 ngx_queues_api_enqueue_pass_on(ngx_queues_http_op_t *op)
 {
-    if (ngx_queues_api_verify(op->data) == NGX_OK) {
+    if (ngx_queues_api_enqueue_admit(op->data) == NGX_OK) {
         ngx_queues_api_refuse(op);
     }
 }
@@ -203,7 +227,7 @@ ngx_queues_api_enqueue_start(ngx_queues_http_op_t *op)
     ngx_queues_conf_loc_t       *qlcf;
     ngx_queues_api_enqueuing_t  *ctx;
 
-    if (ngx_queues_api_verify(api) != NGX_OK) {
+    if (ngx_queues_api_enqueue_admit(api) != NGX_OK) {
         return;
     }
 
@@ -222,7 +246,7 @@ ngx_queues_api_enqueue_start(ngx_queues_http_op_t *op)
 
     rc = ngx_queues_api_enqueue_message(api, ctx->conf, &ctx->message);
 
-    if (rc == NGX_OK && ctx->conf->signature) {
+    if (rc == NGX_OK) {
         rc = ngx_queues_api_verify_mark(api, ctx->conf, &ctx->message);
     }
 
@@ -572,8 +596,15 @@ static void
 ngx_queues_api_enqueue_error(ngx_queues_json_t *out, ngx_queues_api_t *api,
     ngx_queues_api_told_t *told)
 {
+    ngx_queues_conf_loc_t  *qlcf;
+
+    qlcf = ngx_http_get_module_loc_conf(told->request, ngx_queues_module);
+
+    /* a rejected signature has its own line, which is rate limited */
+
     if (told->request != told->request->main
-        && told->error != NGX_QUEUES_API_METHOD_NOT_ALLOWED)
+        && told->error != NGX_QUEUES_API_METHOD_NOT_ALLOWED
+        && !(told->error == NGX_QUEUES_API_UNAUTHENTICATED && qlcf->keyless))
     {
         ngx_log_error(NGX_LOG_ERR, told->request->connection->log, 0,
                       "mirrored request was not enqueued: %V", &told->message);

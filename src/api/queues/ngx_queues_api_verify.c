@@ -285,7 +285,7 @@ ngx_queues_api_verify_unloaded(ngx_queues_api_t *api,
 {
     ngx_http_request_t *r = api->op->request;
 
-    off_t                      size;
+    off_t                      size, max;
     ngx_str_t                  name;
     ngx_uint_t                 status;
     ngx_queues_base_verdict_e  verdict;
@@ -295,7 +295,12 @@ ngx_queues_api_verify_unloaded(ngx_queues_api_t *api,
     status = (api->op->body_status == NGX_QUEUES_HTTP_BODY_TOO_LARGE)
              ? NGX_HTTP_REQUEST_ENTITY_TOO_LARGE : NGX_HTTP_SERVICE_UNAVAILABLE;
 
-    if (size > NGX_QUEUES_API_VERIFY_MAX
+    /* Twilio's text is decoded, then hashed up to four times for each secret */
+
+    max = (signer->scheme.flags & NGX_QUEUES_BASE_SCHEME_URL)
+          ? NGX_QUEUES_API_BODY_MAX : NGX_QUEUES_API_VERIFY_MAX;
+
+    if (size > max
         || ((r->method & api->allow)
             && ngx_queues_api_fallback(r, status, &name) == NULL))
     {
@@ -316,9 +321,8 @@ ngx_queues_api_verify_unloaded(ngx_queues_api_t *api,
 }
 
 
-static ngx_int_t
-ngx_queues_api_verify_body(ngx_queues_api_t *api,
-    ngx_queues_api_enqueue_t *conf)
+ngx_int_t
+ngx_queues_api_verify(ngx_queues_api_t *api, ngx_queues_api_enqueue_t *conf)
 {
     ngx_queues_http_op_t *op = api->op;
     ngx_http_request_t *r = op->request;
@@ -343,10 +347,6 @@ ngx_queues_api_verify_body(ngx_queues_api_t *api,
     }
 
     if (verdict == NGX_QUEUES_BASE_UNCHECKED) {
-
-        /* no fallback location gets an unverified request */
-
-        api->respond = NULL;
 
         if (op->body_status == NGX_QUEUES_HTTP_BODY_OK) {
             ngx_queues_api_no_memory(api);
@@ -378,28 +378,37 @@ ngx_queues_api_verify_body(ngx_queues_api_t *api,
 }
 
 
-ngx_int_t
-ngx_queues_api_verify(ngx_queues_api_t *api)
-{
-    ngx_queues_api_enqueue_t  *conf;
-
-    conf = ngx_queues_api_verify_conf(api->op->request);
-
-    return conf->signature ? ngx_queues_api_verify_body(api, conf) : NGX_OK;
-}
-
-
-/* NGX_DECLINED if a variable would put the request's token into the message */
+/* NGX_DECLINED if the message would have this signature's token */
 
 static ngx_int_t
-ngx_queues_api_verify_variables(ngx_http_request_t *r,
-    ngx_queues_api_enqueue_t *conf, ngx_queues_store_send_t *message)
+ngx_queues_api_verify_token(ngx_http_request_t *r,
+    ngx_queues_api_enqueue_t *conf, ngx_queues_base_signer_t *signer,
+    ngx_queues_store_send_t *message)
 {
-    ngx_str_t   token, values[NGX_QUEUES_API_ATTRIBUTES_MAX + 2];
-    ngx_uint_t  i, n;
+    ngx_str_t                 *token, *header;
+    ngx_str_t                  values[NGX_QUEUES_API_ATTRIBUTES_MAX + 2];
+    ngx_uint_t                 i, n;
+    ngx_queues_base_signed_t   request;
 
-    ngx_str_null(&token);
-    (void) ngx_queues_api_verify_header(r, &conf->hidden, &token);
+    if (ngx_queues_base_scheme_read(&signer->scheme,
+                                    ngx_queues_api_verify_header, r, &request)
+        != NGX_QUEUES_BASE_VALID
+        || ngx_queues_base_scheme_verify(signer, &request)
+           != NGX_QUEUES_BASE_VALID)
+    {
+        return NGX_OK;
+    }
+
+    header = &signer->scheme.headers[NGX_QUEUES_BASE_SIGNATURE_HEADER];
+    token = &request.values[NGX_QUEUES_BASE_SIGNATURE_HEADER];
+
+    /* omitting it would make the message undeliverable: it has no proof */
+
+    if (conf->signature == NULL
+        && (conf->request || ngx_queues_api_has_name(&conf->headers, header)))
+    {
+        return NGX_DECLINED;
+    }
 
     for (n = 0; n < conf->nattributes; n++) {
         if (ngx_http_complex_value(r, conf->attributes[n].value, &values[n])
@@ -413,10 +422,53 @@ ngx_queues_api_verify_variables(ngx_http_request_t *r,
     values[n++] = message->id;
 
     for (i = 0; i < n; i++) {
-        if (values[i].len && token.len
-            && memmem(values[i].data, values[i].len, token.data, token.len))
+        if (values[i].len
+            && memmem(values[i].data, values[i].len, token->data, token->len))
         {
             return NGX_DECLINED;
+        }
+    }
+
+    return NGX_OK;
+}
+
+
+/* A location without "verify=" also sees tokens, as a mirror or a fallback. */
+
+static ngx_int_t
+ngx_queues_api_verify_tokens(ngx_queues_api_t *api,
+    ngx_queues_api_enqueue_t *conf, ngx_queues_store_send_t *message)
+{
+    ngx_http_request_t *r = api->op->request;
+
+    ngx_int_t                     rc;
+    ngx_queues_conf_signature_t  *s;
+
+    for (s = api->qmcf->push.signing.signatures; s; s = s->next) {
+
+        if (!(s->signer.scheme.flags & NGX_QUEUES_BASE_SCHEME_TOKEN)
+            || (conf->signature && conf->signature != s))
+        {
+            continue;
+        }
+
+        rc = ngx_queues_api_verify_token(r, conf, &s->signer, message);
+
+        if (rc == NGX_ERROR) {
+            return NGX_ERROR;
+        }
+
+        if (rc == NGX_DECLINED) {
+            ngx_log_error(NGX_LOG_ERR, r->connection->log, 0,
+                          "cannot enqueue to \"%V\": the location would store "
+                          "the token of \"queues_signature %V\"; give it "
+                          "\"verify=%V\", and no variable with the token",
+                          &conf->address.path, &s->name, &s->name);
+
+            ngx_queues_api_error(api, NGX_QUEUES_API_UNAVAILABLE, NULL,
+                                 "The queue is not ready; see nginx's error "
+                                 "log. Retry the request.");
+            return NGX_DONE;
         }
     }
 
@@ -433,24 +485,15 @@ ngx_queues_api_verify_mark(ngx_queues_api_t *api,
     u_char     *start, *end;
     ngx_int_t   rc;
 
-    rc = conf->hidden.len ? ngx_queues_api_verify_variables(r, conf, message)
-                          : NGX_OK;
+    rc = ngx_queues_api_verify_tokens(api, conf, message);
 
-    if (rc == NGX_DECLINED) {
-        ngx_log_error(NGX_LOG_ERR, r->connection->log, 0,
-                      "cannot enqueue to \"%V\": %s", &conf->address.path,
-                      "a variable would store the token; remove it from "
-                      "\"attribute=\", \"group_id=\" or \"deduplication_id=\"");
-
-        ngx_queues_api_error(api, NGX_QUEUES_API_UNAVAILABLE, NULL,
-                             "The queue is not ready; see nginx's error log. "
-                             "Retry the request.");
-        return NGX_DONE;
+    if (rc != NGX_OK || conf->signature == NULL) {
+        return rc;
     }
 
     start = ngx_pnalloc(r->pool, NGX_QUEUES_BASE_PROOF_OVERHEAD
                                  + conf->verify.len + message->attributes.len);
-    if (start == NULL || rc != NGX_OK) {
+    if (start == NULL) {
         return NGX_ERROR;
     }
 

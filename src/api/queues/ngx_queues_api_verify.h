@@ -26,12 +26,16 @@ ngx_int_t ngx_queues_api_verify_head(ngx_queues_api_t *api,
     ngx_queues_api_enqueue_t *conf);
 
 /*
- * With "verify=", verifies a request whose body was read, then applies the rate
- * limits.  NGX_DONE after a response: an error, or Slack's handshake.
+ * Verifies a request whose body was read, then applies the rate limits.
+ * NGX_DONE after a response: an error, or Slack's handshake.
  */
-ngx_int_t ngx_queues_api_verify(ngx_queues_api_t *api);
+ngx_int_t ngx_queues_api_verify(ngx_queues_api_t *api,
+    ngx_queues_api_enqueue_t *conf);
 
-/* Adds the proof.  Returns like ngx_queues_api_enqueue_message(). */
+/*
+ * Rejects a message that has a token, and adds the proof for "verify=".
+ * Returns like ngx_queues_api_enqueue_message().
+ */
 ngx_int_t ngx_queues_api_verify_mark(ngx_queues_api_t *api,
     ngx_queues_api_enqueue_t *conf, ngx_queues_store_send_t *message);
 
