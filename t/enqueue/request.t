@@ -11,11 +11,13 @@ use Test::More;
 
 use NgxQueues::Endpoint;
 use NgxQueues::Enqueue qw/project queue/;
+use NgxQueues::Jwt;
 use NgxQueues::Server;
 use NgxQueues::Wait;
 
 my $app = NgxQueues::Endpoint->new(plain => 1);
 my $upstream = 'upstream app { server 127.0.0.1:' . $app->port . '; }';
+my $issuer = NgxQueues::Jwt->secret;
 my $pass = <<'END';
 proxy_pass http://app;
 proxy_http_version 1.1;
@@ -27,6 +29,7 @@ END
 
 my $server = NgxQueues::Server->new(tls => 1, http2 => 1, http => <<"END",
 $upstream
+queues_jwt_key ${\ $issuer->public };
 queues_queue acme/shop/inbox push=app dead_letter=failed max_receives=2;
 queues_queue acme/shop/ordered fifo push=app;
 queues_queue acme/shop/routed push=routed;
@@ -211,16 +214,26 @@ ok($attempts[2]{body} eq $largest, 'and the body');
 # Credentials
 
 my %secrets = (Cookie => 'a=1', 'Proxy-Authorization' => 'Basic dTpw');
+my $claims = NgxQueues::Jwt::claims(roles => ['*@*']);
+my $jwt = $issuer->token($claims);
 
 for my $path ('/private', '/open', '/asked') {
+    $sender->post($path, 'a', headers => { Authorization => "Bearer $jwt" });
+    is_deeply([ grep { /^ezgh\.header\./ } keys %{ pulled() } ],
+              ['ezgh.header.content-type'], "$path stores no JWT");
+
     $admin->post($path, 'a', headers => \%secrets);
     is_deeply([ grep { /^ezgh\.header\./ } keys %{ pulled() } ],
               ['ezgh.header.content-type'],
               "$path stores no API key or cookie");
 }
 
-$sender->post('/open', 'a', headers => { Authorization => 'Bearer other' });
-is(pulled()->{'ezgh.header.authorization'}, 'Bearer other', "the application's token");
+for my $token ('other', NgxQueues::Jwt->secret->token($claims)) {
+    $sender->post('/open', 'a', headers => { Authorization => "Bearer $token" });
+    is(pulled()->{'ezgh.header.authorization'}, "Bearer $token",
+       "the application's token");
+}
+
 $admin->post('/cookies', 'a', headers => \%secrets);
 is(pulled()->{'ezgh.header.cookie'}, 'a=1', 'header=Cookie');
 
