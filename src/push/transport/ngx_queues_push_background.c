@@ -121,6 +121,11 @@ ngx_queues_push_background_create(ngx_queues_push_attempt_t *a)
         sr->headers_in.headers.last = &sr->headers_in.headers.part;
     }
 
+#if (nginx_version >= 1029003 && nginx_version < 1029008)
+    /* later versions pass $request_port to a subrequest themselves */
+    sr->port = r->port;
+#endif
+
     sr->method = r->method;
     sr->method_name = r->method_name;
     sr->valid_unparsed_uri = r->valid_unparsed_uri;
