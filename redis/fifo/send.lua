@@ -13,7 +13,7 @@ local concat, floor, max, min = table.concat, math.floor, math.max, math.min
 
 FifoSend.WINDOW = 300000    -- ms in which a message is known again
 
-local MESSAGE_OVERHEAD = 200    -- bytes that a project is charged per argument
+local MESSAGE_OVERHEAD = 800    -- bytes that a project is charged per message
 
 -- What was sent in a window is known by the hash i of that window, and which
 -- sequence number a group had last by the hash c of that day.  Each is looked
@@ -425,14 +425,14 @@ end
 -- (ms), id and ms (from another queue), and a deduplication key, for all or
 -- none.  With messages.has_aliases, some have a second key, alias.
 -- messages.checked: the caller has called FifoSend.can_append_late().
--- admit(queue, state, count), if given, can return an error for the messages
+-- admit(queue, state, fresh), if given, can return an error for the messages
 -- that are not duplicates.  Then none is stored, and that is the second result.
 function FifoSend.append(queue, messages, admit)
     local state, words = read_state(queue), new_list(#messages)
     local fresh, first_send = deduplicate(queue, state, messages)
 
     if fresh[1] then
-        local problem = admit and admit(queue, state, #fresh)
+        local problem = admit and admit(queue, state, fresh)
 
         if problem then
             return nil, problem
@@ -497,11 +497,28 @@ local function alias_hash_ids(messages)
 end
 
 
-local function check_backlog(queue, state, count)
+-- Returns an error if the queue or its project has no room for the messages.
+local function check_limits(queue, state, messages)
     local room = state.max_backlog and state.max_backlog - state.stored
 
-    return room and count > room
-           and Admission.queue_full(queue, state.max_backlog, room, count)
+    if room and #messages > room then
+        return Admission.queue_full(queue, state.max_backlog, room, #messages)
+    end
+
+    if not Context.limit then
+        return false
+    end
+
+    local bytes = #messages * MESSAGE_OVERHEAD
+
+    for index = 1, #messages do
+        local message = messages[index]
+
+        bytes = bytes + #message.body + #message.attributes + #message.group
+                + #message.key
+    end
+
+    return Quota.admit(queue.root, bytes)
 end
 
 
@@ -569,10 +586,7 @@ local function send(root, requests, refusal, via_sqs)
         return
     end
 
-    refusal = refusal or Context.limit
-              and Quota.admit_requests(root, requests, MESSAGE_OVERHEAD)
-
-    local admit = refusal and function() return refusal end or check_backlog
+    local admit = refusal and function() return refusal end or check_limits
     local problem = append_requests(queue, requests, admit, via_sqs)
 
     -- Some requests may still fit, or have only duplicates.

@@ -12,20 +12,26 @@ local Quota = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Report = require('lib.report')
 local call, try, format = redis.call, redis.pcall, string.format
-local abs, floor, min = math.abs, math.floor, math.min
+local abs, floor, max, min = math.abs, math.floor, math.max, math.min
 
 -- shares of the memory limit
-local NEAR = 0.8                -- from here on, admission measures the project
-local UNMEASURED = 0.02         -- admitted between two such measurements
+local TARGET = 1.04             -- a pass starts halfway to this
 local CEILING = 1.1             -- rejects without waiting for a measurement
 local CREDIT = 1 / 256          -- charged in advance, to save Redis commands
 
 local MAX_CREDIT = 262144       -- bytes
 local ROUNDING = 1.25           -- worst case of the allocator's size classes
 local RESOURCE_BYTES = 2048     -- an empty queue, topic, subscription or log
-local STEP_PAUSE = 50           -- ms between other steps of measurement
-local MAX_AGE = 10000           -- ms; an older measurement is renewed
 local MAX_CACHED = 10000        -- limits
+
+-- How often admission measures.  A factor multiplies the last pass's cost.
+local PASS_FACTOR = 10          -- between passes, on average,
+local PASS_BURST = 8            -- after this many
+local IDLE_FACTOR = 30          -- between passes without growth, which also
+local FULL_PAUSE = 50           -- wait this many ms in a full project,
+local IDLE_PAUSE = 10000        -- and this many in another
+local STEP_PAUSE = 10           -- ms between steps while nothing is admitted
+local MAX_COST = 10000          -- ms
 
 -- The sorted sets of queues, logs, topics, subscriptions and snapshots.
 local LISTINGS = { ':l', ':ll', ':gl', ':gk', ':gm' }
@@ -33,8 +39,8 @@ local LISTINGS = { ':l', ':ll', ':gl', ':gk', ':gm' }
 local cached, cached_count = {}, 0
 
 
--- Runs one step of a project's measurement, and returns whether that is
--- complete.  Maintenance sets this hook, and finishes what admission begins.
+-- Runs one step of a project's measurement.  Maintenance sets this hook, and
+-- finishes what admission begins.
 Quota.measure = false
 
 
@@ -54,39 +60,69 @@ function Quota.declared(key)
 
     limit = { memory = memory ~= '0' and tonumber(memory) or nil,
               queues = queues ~= '0' and tonumber(queues) or nil,
-              credit = 0, stepped_at = 0, is_measuring = false }
+              credit = 0, stepped_at = 0, passes = PASS_BURST, counted_at = 0 }
     cached[key], cached_count = limit, cached_count + 1
 
     return limit
 end
 
 
--- Returns the measured bytes, those admitted since, and the measurement's time.
+-- Returns the measured bytes, those admitted since, and the fields at, cost and
+-- pass: see maintenance/usage.lua.  A damaged hash reads as empty.
 local function read_usage(root)
-    local fields = call('HMGET', root .. ':u', 'bytes', 'added', 'base', 'at')
+    local fields = try('HMGET', root .. ':u', 'bytes', 'added', 'base', 'at',
+                       'cost', 'pass')
 
     return tonumber(fields[1]) or 0,
-           math.max(0, (tonumber(fields[2]) or 0) - (tonumber(fields[3]) or 0)),
-           tonumber(fields[4]) or 0
+           max(0, (tonumber(fields[2]) or 0) - (tonumber(fields[3]) or 0)),
+           tonumber(fields[4]) or 0, min(tonumber(fields[5]) or 0, MAX_COST),
+           fields[6]
 end
 
 
--- Like read_usage(), but first measures if that could change the decision.
--- Maintenance alone would be too slow for a flood.
-local function current_usage(root, limit, cost)
-    local measured, recent, measured_at = read_usage(root)
-    local now = Context.now()
-    local is_near = measured + recent + cost > limit.memory * NEAR
-    local has_grown = is_near and recent > 0 and not limit.is_measuring
-                      and recent + cost > limit.memory * UNMEASURED
-    local is_due = (is_near or abs(now - measured_at) > MAX_AGE)
-                   and abs(now - limit.stepped_at) >= STEP_PAUSE
+-- A token bucket that bounds the share of Redis's time for one project's passes.
+local function take_pass(limit, pass_cost, now)
+    local earned = pass_cost > 0
+                   and abs(now - limit.counted_at) / (pass_cost * PASS_FACTOR)
+                   or PASS_BURST
 
-    if not (Quota.measure and (has_grown or is_due)) then
+    limit.passes, limit.counted_at = min(limit.passes + earned, PASS_BURST), now
+
+    if limit.passes < 1 then
+        return false
+    end
+
+    limit.passes = limit.passes - 1
+
+    return true
+end
+
+
+-- Returns the measured bytes and those admitted since, after a step of
+-- measurement if one is due.  Maintenance alone would be too slow for a flood.
+local function current_usage(root, limit, cost)
+    local measured, recent, measured_at, pass_cost, pass = read_usage(root)
+    local now = Context.now()
+    local is_due
+
+    if pass then
+        is_due = abs(now - limit.stepped_at) >= STEP_PAUSE
+    else
+        local is_full = measured >= limit.memory
+        local is_near = measured + 2 * (recent + cost) > limit.memory * TARGET
+        local pause = (is_full or is_near) and FULL_PAUSE or IDLE_PAUSE
+
+        is_due = (is_near and recent > 0 and not is_full
+                  or abs(now - measured_at) >= max(pause, pass_cost * IDLE_FACTOR))
+                 and take_pass(limit, pass_cost, now)
+    end
+
+    if not is_due then
         return measured, recent
     end
 
-    limit.stepped_at, limit.is_measuring = now, not Quota.measure(root, now)
+    Quota.measure(root, now)
+    limit.stepped_at = now
 
     return read_usage(root)
 end
@@ -94,9 +130,21 @@ end
 
 -- Adds bytes that are stored regardless of the limit to the estimate.
 function Quota.charge(root, bytes)
-    if Context.limit.memory then
-        call('HINCRBY', root .. ':u', 'added', Lib.text(floor(bytes * ROUNDING)))
+    local key, limit = root .. ':u', Context.limit
+
+    if not limit.memory then
+        return
     end
+
+    local amount = Lib.text(floor(bytes * ROUNDING))
+
+    if type(try('HINCRBY', key, 'added', amount)) ~= 'number' then  -- damaged
+        call('UNLINK', key)
+        call('HINCRBY', key, 'added', amount)
+    end
+
+    -- A pass must keep up with growth, which counts twice while it runs.
+    limit.stepped_at = 0
 end
 
 

@@ -4,6 +4,7 @@
 --
 -- bytes, at   The result of the last pass, and when it ended (ms)
 -- took        How long it took (ms); 0 for a single step
+-- cost        The Redis time of its steps (ms), as lib/size.lua estimates it
 -- largest     Its largest resources, as JSON: [[kind, name, bytes], ...]
 -- base        The value of the field added when it began: see lib/quota.lua
 -- pass        The state of the pass in progress, as JSON
@@ -187,14 +188,15 @@ end
 local function step(root, now)
     local key, meter = usage_key(root), Size.meter(true)
     local stored, added = unpack(call('HMGET', key, 'pass', 'added'))
-    local pass = decode(stored) or { kind = 1, from = '-', bytes = 0, began = now,
-                                     base = added or '0', largest = {} }
+    local pass = decode(stored) or { kind = 1, from = '-', bytes = 0, cost = 0,
+                                     began = now, base = added or '0',
+                                     largest = {} }
 
     meter.bytes = pass.bytes
 
     while KINDS[pass.kind] do
         if not measure_kind(root, KINDS[pass.kind], pass, meter) then
-            pass.bytes = meter.bytes
+            pass.bytes, pass.cost = meter.bytes, pass.cost + meter.cost
             call('HSET', key, 'pass', cjson.encode(pass))
 
             return false
@@ -212,6 +214,7 @@ local function step(root, now)
     add_trace_names(meter, root)
     call('HSET', key, 'bytes', Lib.text(meter.bytes), 'at', Lib.text(now),
          'took', Lib.text(math.max(0, now - pass.began)), 'base', pass.base,
+         'cost', string.format('%.3f', (pass.cost + meter.cost) / 1000),
          'largest', cjson.encode(pass.largest))
     call('HDEL', key, 'pass')
 

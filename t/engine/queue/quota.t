@@ -1,0 +1,127 @@
+#!/usr/bin/perl
+
+# Admission under a project's memory limit: it measures a large project early
+# enough for a burst, but only for a bounded share of the time.
+
+use strict;
+use warnings;
+
+use FindBin;
+use List::Util qw(first);
+use Test::More;
+
+use lib "$FindBin::Bin/../../lib";
+use NgxQueues::Functions;
+use NgxQueues::Wait;
+
+NgxQueues::Functions::start();
+
+my ($limit, $queues, $size) = (32 << 20, 1500, 100_000);
+my $body = '"' . 'x' x $size . '"';
+my $serial = 0;
+
+sub field { $r->call('HGET', "$root:u", $_[0]) }
+sub now { my $time = $r->call('TIME'); $time->[0] * 1000 + $time->[1] / 1000 }
+
+sub limited {
+    my $name = shift;
+
+    return $r->call('FCALL', "${lib}_$name", 2, $root, "$root:limit:$limit:0", @_);
+}
+
+sub accepts { !ref limited('send', "n$_[0]", $size, $body) }
+sub fill { (first { !accepts($_[0]) } 0 .. 1000) * $size }
+
+# With a limit that admission has not seen, and no measurement
+sub restart {
+    $limit++;
+    $r->call('DEL', "$root:u");
+    f('queue_purge', "n$_") for qw(a z);
+}
+
+sub finish_pass { f('maintain', 'worker', 20) while field('pass') }
+
+create($_) for 'a', 'z', map { "q$_" } 3 .. $queues;
+
+subtest 'a burst gets the whole limit' => sub {
+    for my $sends_before_maintenance (0, 160) {
+        restart();
+        accepts('z') for 1 .. $sends_before_maintenance;
+        finish_pass();
+
+        my $share = (fill('z') + $sends_before_maintenance * $size) / $limit;
+
+        ok($share > 0.7 && $share < 1.1, "$share of the limit");
+    }
+};
+
+subtest 'rejected sends do not keep Redis measuring' => sub {
+    wait_for { accepts('z'); finish_pass(); field('bytes') >= $limit };
+    f('queue_purge', 'nz');
+    $r->call('HSET', "$root:u", cost => 10_000, at => int(now() - 60_000));
+
+    my $until = now() + 100;
+
+    accepts('z') while now() < $until;
+    is(field('pass'), undef, 'a costly pass is not repeated soon');
+
+    $r->call('HSET', "$root:u", at => int(now() + 86_400_000));
+    ok((wait_for { accepts('z') }), 'but at once if the clock went back');
+};
+
+subtest 'consumed traffic near the limit' => sub {
+    restart();
+    put('q00000000001', '', 'x' x $size) for 1 .. 220;
+    f('metrics_queues', '', 0);
+    finish_pass();
+
+    my ($began, %passes) = now();
+
+    for (1 .. 600) {
+        $r->call('HSET', "$root:u", cost => 1000);
+        accepts('z');
+        f('queue_purge', 'nz');
+        f('maintain', 'worker', 20) if $_ % 2;
+        $passes{ field('at') } = 1;
+    }
+
+    my $allowed = 10 + (now() - $began) / 10_000;
+
+    cmp_ok(scalar keys %passes, '>', 1, 'is measured');
+    cmp_ok(scalar keys %passes, '<=', $allowed, 'for a tenth of the time, after a burst');
+};
+
+$r->call('FLUSHALL');
+create($_) for qw(a z);
+
+subtest 'a damaged record does not stop sends' => sub {
+    for my $damage ([ SET => 'x' ], [ HSET => added => 'x', at => int(now()) ],
+                    [ HSET => bytes => 'inf', at => 'x' ])
+    {
+        my ($command, @arguments) = @$damage;
+
+        restart();
+        $r->call($command, "$root:u", @arguments);
+        ok(accepts('a'), "$command $arguments[0]");
+        cmp_ok(fill('a'), '<', 1.1 * $limit, 'the limit still holds');
+    }
+};
+
+subtest 'FIFO messages that are not stored are not charged' => sub {
+    my $queue = create('fifo', kind => 'fifo');
+    my $send = sub { limited('send_fifo', 'nfifo', $size, 'g', "d$_[0]", $body, '') };
+
+    restart();
+    $send->('first');
+
+    my $added = field('added');
+
+    $send->('first') for 1 .. 10;
+    is(field('added'), $added, 'duplicates');
+
+    $r->call('HSET', "$root:h:$queue", mx => 1);
+    $send->(++$serial) for 1 .. 10;
+    is(field('added'), $added, 'beyond maxBacklog');
+};
+
+done_testing();
