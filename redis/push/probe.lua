@@ -58,14 +58,11 @@ local function least_received(names, counts, limit, token)
 end
 
 
--- Moves the cursor over new messages, which stay visible as if they had been
--- received and released.  Returns the id of the last, or nothing.
-local function skip_ahead(queue, state, now)
-    if call('ZCARD', queue[Key.deadlines]) >= SKIPPED_MAX then
-        return
-    end
-
-    local released, page_size = '-:0:0:' .. Lib.text(now), Limits.few(queue)
+-- Moves the cursor over about limit new messages, which stay visible as if they
+-- had been received and released.  Returns the id of the last, or nothing.
+local function skip_ahead(queue, state, limit, now)
+    local released = '-:0:0:' .. Lib.text(now)
+    local page_size = min(Limits.few(queue), limit)
     local deliveries, deadlines, cursor, count = {}, {}, state.cursor, 0
 
     repeat
@@ -78,7 +75,7 @@ local function skip_ahead(queue, state, now)
             append_pair(deadlines, Lib.text(min(Lib.sent(cursor), now)), cursor)
             Context.spend(#entry[2][2] + #(entry[2][4] or ''))
         end
-    until #page < page_size or count >= SKIP or Context.spent()
+    until #page < page_size or count >= limit or Context.spent()
 
     if count == 0 then
         return
@@ -95,7 +92,9 @@ end
 
 -- Returns claim.only for a standard queue, or nothing.
 local function pick_message(queue, state, limit, token, now)
-    local id = skip_ahead(queue, state, now)
+    local key = queue[Key.deadlines]
+    local may_skip = call('ZCARD', key) < SKIPPED_MAX
+    local id = may_skip and skip_ahead(queue, state, SKIP, now)
 
     if id then
         return { [Key.deadlines] = { id } }
@@ -108,7 +107,6 @@ local function pick_message(queue, state, limit, token, now)
         return { [Key.delays] = delayed }
     end
 
-    local key = queue[Key.deadlines]
     local ids = both_ends(key, call('ZCOUNT', key, '-inf', Lib.text(now)))
     local counts = ids[1] and call('HMGET', queue[Key.deliveries], unpack(ids))
 
@@ -116,7 +114,12 @@ local function pick_message(queue, state, limit, token, now)
         counts[index] = tonumber(match(counts[index] or '', ':(%d+):')) or 0
     end
 
-    id = least_received(ids, counts, limit, token)
+    -- Retries must not keep the next new message waiting.
+    if not may_skip and not least_received(ids, counts, 0, token) then
+        id = skip_ahead(queue, state, 1, now)
+    end
+
+    id = id or least_received(ids, counts, limit, token)
 
     return id and { [Key.deadlines] = { id } }
 end

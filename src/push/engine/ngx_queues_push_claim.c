@@ -353,6 +353,12 @@ ngx_queues_push_job_idle(ngx_queues_push_job_t *job, int64_t next)
         }
     }
 
+    /* only the timer ends a pause, which a concurrent claim may have begun */
+
+    if (job->paused) {
+        return;
+    }
+
     if (next < 0) {
 
         if (job->timer.timer_set) {

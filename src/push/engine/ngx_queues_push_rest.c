@@ -72,7 +72,15 @@ ngx_queues_push_job_rest(ngx_queues_push_job_t *job,
     ngx_msec_t  deadline;
     ngx_uint_t  has_breaker;
 
-    has_breaker = ngx_queues_push_has_breaker(d->config);
+    has_breaker = ngx_queues_push_has_breaker(job->config);
+
+    /* a response under former settings neither opens nor closes a breaker */
+
+    if (d->config != job->config
+        && (has_breaker || ngx_queues_push_has_breaker(d->config)))
+    {
+        return;
+    }
 
     if (d->success) {
 
@@ -218,11 +226,9 @@ static ngx_uint_t
 ngx_queues_push_breaker_trips(ngx_queues_push_breaker_t *breaker,
     ngx_queues_push_delivery_t *d)
 {
-    if (d->retry_after) {
-        return 1;
-    }
-
-    if (d->status && d->status < NGX_HTTP_INTERNAL_SERVER_ERROR) {
+    if (d->status && d->status < NGX_HTTP_INTERNAL_SERVER_ERROR
+        && !d->retry_after)
+    {
         breaker->failures = 0;
         return 0;
     }
@@ -233,8 +239,9 @@ ngx_queues_push_breaker_trips(ngx_queues_push_breaker_t *breaker,
         return 0;
     }
 
-    return ++breaker->failures
-           >= NGX_QUEUES_PUSH_THRESHOLD + breaker->allowance;
+    return d->retry_after
+           || ++breaker->failures
+              >= NGX_QUEUES_PUSH_THRESHOLD + breaker->allowance;
 }
 
 
