@@ -8,7 +8,7 @@ use warnings;
 
 use Test::More;
 
-use NgxQueues::Enqueue qw/subscription/;
+use NgxQueues::Enqueue qw/project subscription/;
 use NgxQueues::Push;
 use NgxQueues::Wait;
 
@@ -104,6 +104,27 @@ for (['retry=5s,1m,2h push_rate=100/m', [5, 60, 7200], 100, 60],
     wait_at_most { eq_hash($declared->(), $wanted) } 20;
     is_deeply($declared->(), $wanted, $parameters);
 }
+
+# nginx.conf cannot express pauseOn or burst, so it leaves them alone.
+
+my $admin = $p->server->client;
+
+$admin->patch(project . '/subscriptions/'
+              . subscription($admin, 'inbox')->{subscription}, \%both);
+$p->server->configure(http => $p->directives
+    . 'queues_queue acme/shop/inbox push=app retry=7s push_rate=9/s;');
+$p->server->reload;
+
+my $reloaded = wait_for {
+    my $is = settings(subscription($p->server->client, 'inbox'));
+
+    $is->{rateLimit}{requests} == 9 && $is;
+};
+
+is_deeply($reloaded,
+          { retryPolicy => { delaysSeconds => [7], pauseOn => [410, 404] },
+            rateLimit => { requests => 9, periodSeconds => 1, burst => 2 } },
+          'a reload keeps pauseOn and burst');
 
 $p->finish;
 done_testing;

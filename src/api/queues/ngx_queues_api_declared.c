@@ -252,6 +252,7 @@ ngx_queues_api_declared_subscription(void *data,
     u_char                                 buf[1 + NGX_QUEUES_BASE_SHORT_LEN];
     ngx_int_t                              rc;
     ngx_str_t                              name;
+    ngx_pool_t                            *pool;
     ngx_queues_store_subscription_t       *stored;
     ngx_queues_store_subscription_edit_t   edit;
     ngx_queues_store_subscription_page_t  *page = result->reply;
@@ -290,8 +291,20 @@ ngx_queues_api_declared_subscription(void *data,
     edit.ref.len = ngx_snprintf(buf, sizeof(buf), "q%V", &stored->id) - buf;
     edit.target = declared->target;
 
-    rc = ngx_queues_store_subscription_update(&declared->address.root, &edit,
-                                        ngx_queues_api_declared_done, declared);
+    pool = ngx_create_pool(NGX_DEFAULT_POOL_SIZE, ngx_cycle->log);
+    if (pool == NULL) {
+        declared->busy = 0;
+        return;
+    }
+
+    rc = ngx_queues_api_declared_merge_policies(pool, &edit.target,
+                                                &stored->target);
+    if (rc == NGX_OK) {
+        rc = ngx_queues_store_subscription_update(&declared->address.root,
+                                 &edit, ngx_queues_api_declared_done, declared);
+    }
+
+    ngx_destroy_pool(pool);
 
     declared->busy = (rc == NGX_OK);
 }

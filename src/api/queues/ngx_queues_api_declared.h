@@ -62,6 +62,10 @@ ngx_int_t ngx_queues_api_declare_retry(ngx_conf_t *cf, ngx_str_t *arg,
 ngx_int_t ngx_queues_api_declare_rate(ngx_conf_t *cf, ngx_str_t *arg,
     ngx_str_t value, ngx_str_t *stored);
 
+/* Adds the stored pauseOn and burst, which queues_queue cannot express. */
+ngx_int_t ngx_queues_api_declared_merge_policies(ngx_pool_t *pool,
+    ngx_queues_store_target_t *target, ngx_queues_store_target_t *stored);
+
 /* Warns if messages expire before their last retry. */
 void ngx_queues_api_declared_check_retry(ngx_conf_t *cf,
     ngx_queues_api_declared_t *declared);

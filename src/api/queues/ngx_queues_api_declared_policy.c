@@ -86,6 +86,41 @@ ngx_queues_api_declare_rate(ngx_conf_t *cf, ngx_str_t *arg, ngx_str_t value,
 }
 
 
+ngx_int_t
+ngx_queues_api_declared_merge_policies(ngx_pool_t *pool,
+    ngx_queues_store_target_t *target, ngx_queues_store_target_t *stored)
+{
+    ngx_queues_store_rate_t   rate, stored_rate;
+    ngx_queues_store_retry_t  retry, stored_retry;
+
+    (void) ngx_queues_store_retry_parse(&target->retry, &retry);
+    (void) ngx_queues_store_retry_parse(&stored->retry, &stored_retry);
+
+    if (retry.ndelays) {
+        retry.npauses = stored_retry.npauses;
+        ngx_memcpy(retry.pause_on, stored_retry.pause_on,
+                   retry.npauses * sizeof(uint32_t));
+
+        if (ngx_queues_store_retry_print(pool, &retry, &target->retry)
+            != NGX_OK)
+        {
+            return NGX_ERROR;
+        }
+    }
+
+    (void) ngx_queues_store_rate_parse(&target->rate, &rate);
+    (void) ngx_queues_store_rate_parse(&stored->rate, &stored_rate);
+
+    if (rate.requests == 0 || stored_rate.requests == 0) {
+        return NGX_OK;
+    }
+
+    rate.burst = stored_rate.burst;
+
+    return ngx_queues_store_rate_print(pool, &rate, &target->rate);
+}
+
+
 /* The same rule as Policy.retention_warning(), for "nginx -t". */
 
 void
