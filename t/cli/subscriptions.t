@@ -247,11 +247,12 @@ like($r->{out}, qr/^Retry\ delays\ +5s,\ 5m,\ 1d,\ 1d,\ 1d,\ 1d\n
 $c->ok(qw/send jobs token/);
 ok((wait_for { $c->ok(qw/subscriptions get/, $id)->{out} =~ /^Next attempt +2/m }),
    'the next attempt');
-like($c->ok(qw(subscriptions update --retry off --rate 5/10s --burst 3), $id)->{out},
+like($c->ok(qw(subscriptions update --retry off --rate 5r/10s --burst 3), $id)->{out},
      qr/^Max concurrency.*\nRate limit +5 per 10s, burst 3$/m, '--retry off');
 
 for ('--retry 5s,', '--retry 1x', '--pause-on 410', '--retry 1 --pause-on gone',
-     '--rate 5', '--rate 5/', '--rate x/s', '--rate off --burst 2')
+     '--rate 5', '--rate 5/', '--rate x/s', '--rate off --burst 2',
+     '--retry 2d', '--retry 1 --pause-on 200')
 {
     my ($flag) = /.*(--\S+)/;
 

@@ -9,11 +9,11 @@
 #include <string.h>
 
 
-/* Adds a flag's comma-separated values as an array; 0 if one is malformed. */
+/* Adds a flag's comma-separated values as an array; 0 if one is invalid. */
 
 static int
 queuectl_policy_array(queuectl_buf_t *body, const char *member,
-    queuectl_kind_e kind, const char *list)
+    queuectl_kind_e kind, const char *list, long long min, long long max)
 {
     int         valid;
     char       *item;
@@ -28,7 +28,7 @@ queuectl_policy_array(queuectl_buf_t *body, const char *member,
         valid = queuectl_quantity(kind, item, &number);
         free(item);
 
-        if (!valid) {
+        if (!valid || number < min || number > max) {
             return 0;
         }
 
@@ -52,19 +52,21 @@ queuectl_policy_retry(queuectl_t *q, queuectl_buf_t *body, const char *delays)
 
     queuectl_buf_text(body, "{");
 
-    if (!queuectl_policy_array(body, "delaysSeconds", QUEUECTL_SECONDS, delays))
+    if (!queuectl_policy_array(body, "delaysSeconds", QUEUECTL_SECONDS, delays,
+                               1, 86400))
     {
-        return queuectl_usage(q, "--retry takes delays such as 5s,1m,2h, or "
-                                 "off");
+        return queuectl_usage(q, "--retry takes delays of 1s to 24h, such as "
+                                 "5s,1m,2h, or off");
     }
 
     if (statuses) {
         queuectl_buf_text(body, ",");
 
-        if (!queuectl_policy_array(body, "pauseOn", QUEUECTL_NUMBER, statuses))
+        if (!queuectl_policy_array(body, "pauseOn", QUEUECTL_NUMBER, statuses,
+                                   300, 599))
         {
-            return queuectl_usage(q, "--pause-on takes HTTP statuses such as "
-                                     "404,410");
+            return queuectl_usage(q, "--pause-on takes HTTP statuses from 300 "
+                                     "to 599, such as 404,410");
         }
     }
 
@@ -83,7 +85,11 @@ queuectl_policy_rate(queuectl_t *q, queuectl_buf_t *body, const char *rate)
     const char      *period;
     queuectl_buf_t   time = { 0 };
 
-    count = queuectl_copy(rate, strcspn(rate, "/"));
+    /* "10r/s" is also valid, as in nginx.conf */
+
+    period = strstr(rate, "r/");
+    count = queuectl_copy(rate, period ? (size_t) (period - rate)
+                                       : strcspn(rate, "/"));
     period = strchr(rate, '/');
     valid = period && queuectl_quantity(QUEUECTL_NUMBER, count, &requests);
 
