@@ -4,7 +4,7 @@
 local Memory = ...
 local Report = require('lib.report')
 local try, format, match = redis.pcall, string.format, string.match
-local floor, max, min = math.floor, math.max, math.min
+local find, floor, max, min = string.find, math.floor, math.max, math.min
 
 local ROUNDING = 1.25           -- worst case of the allocator's size classes
 local PEAK_SHARE = 1.125        -- of maxmemory, with temporary buffers
@@ -18,8 +18,11 @@ Memory.SMALL_WRITE = 1048576    -- bytes that are not worth an INFO
 local SMALL_SETTINGS = 2048     -- bytes of settings that even a full Redis takes
 
 
+-- A plain search is many times faster than a search for a pattern.
 local function field(info, name)
-    return tonumber(match(info, '\n' .. name .. ':(%d+)'))
+    local _, colon = find(info, '\n' .. name .. ':', 1, true)
+
+    return colon and tonumber(match(info, '^%d+', colon + 1))
 end
 
 

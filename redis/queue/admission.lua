@@ -8,10 +8,12 @@ local call, format = redis.call, string.format
 local abs, max, min = math.abs, math.max, math.min
 
 local READING_LIFETIME = 100    -- ms for which a reading of free memory is used
+local BURST = 16                -- calls per reading that make a burst
 local COLLECT_PAUSE = 1000      -- ms between garbage collections
 local ARGUMENT_OVERHEAD = 128   -- bytes
 
 local credit, read_at, collected_at = 0, 0, 0
+local calls = 0                 -- since the last reading
 
 
 -- Copies maxBacklog to the state hash, where a send reads it.  The field is
@@ -56,8 +58,8 @@ function Admission.take_room(queue, max_backlog, room, request, count)
 end
 
 
-local function read_credit(bytes, now)
-    local free = Memory.free_memory(Memory.STEPS_SHARE)
+local function read_credit(bytes)
+    local free, now = Memory.free_memory(Memory.STEPS_SHARE), Context.now()
 
     -- Newer servers count Lua's garbage as used memory.
     if bytes > free and abs(now - collected_at) >= COLLECT_PAUSE then
@@ -65,14 +67,14 @@ local function read_credit(bytes, now)
         free, collected_at = Memory.free_memory(Memory.STEPS_SHARE), now
     end
 
-    credit, read_at = min(free, bytes + Memory.SMALL_WRITE), now
+    credit, read_at, calls = min(free, bytes + Memory.SMALL_WRITE), now, 0
 end
 
 
 -- Returns an error if the requests would use the memory that is reserved for
 -- other senders.  INFO costs more than a send, so calls share a reading.
 local function check_reserve(requests)
-    local bytes, now = 0, Context.now()
+    local bytes = 0
 
     for number = 1, #requests do
         local request = requests[number]
@@ -82,8 +84,14 @@ local function check_reserve(requests)
         end
     end
 
-    if bytes > credit or abs(now - read_at) >= READING_LIFETIME then
-        read_credit(bytes, now)
+    calls = calls + 1
+
+    -- TIME is not cheap either, so a burst reads it only now and then.
+    if bytes > credit
+        or ((calls < BURST or calls % BURST == 0)
+            and abs(Context.now() - read_at) >= READING_LIFETIME)
+    then
+        read_credit(bytes)
     end
 
     if bytes > credit then

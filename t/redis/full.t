@@ -7,6 +7,7 @@ use strict;
 use warnings;
 
 use Test::More;
+use Time::HiRes qw/sleep/;
 
 use NgxQueues::Pubsub;
 use NgxQueues::Queen;
@@ -69,6 +70,17 @@ subtest 'the reserve' => sub {
     full($client->post('/hook', 'x'), 'a small request');
     full($client->post('/ordered?id=2', 'x'), 'a FIFO request');
     ok($client->post('/ordered?id=1', 'x')->{json}{duplicate}, 'a duplicate succeeds');
+
+    for my $case ([1, 1, 'few requests'], [40, 16, 'a burst']) {
+        my ($before, $after, $name) = @$case;
+
+        $redis->call(qw/CONFIG SET maxmemory 0/);
+        $client->post('/hook', 'x') for 1 .. $before;
+        $redis->call(qw/CONFIG SET maxmemory/, $LIMIT);
+        sleep 0.15;             # a reading of free memory lasts 100 ms
+        $response = $client->post('/hook', 'x') for 1 .. $after;
+        like($response->{body}, qr/90% of maxmemory/, "a reading expires after $name");
+    }
 
     $client->post("$queue->{queues}/inbox/purge");
     ok((wait_for { $client->post('/hook', 'x')->{status} == 202 }), 'it resumes');
