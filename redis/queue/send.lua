@@ -196,10 +196,6 @@ local function send_handler(name, header, width, check_delay, store)
                      and max_backlog - call('XLEN', queue[Key.messages])
                          - call('XLEN', queue[Key.delayed])
 
-        if Context.limit and new_id and not refusal and (room or 1) > 0 then
-            refusal = Quota.admit_requests(root, requests, MESSAGE_OVERHEAD)
-        end
-
         -- A scheduled queue without waiting receivers needs no announcement.
         local announced = queue and queue.due and not queue.waits
 
@@ -228,6 +224,16 @@ local function send_handler(name, header, width, check_delay, store)
             else
                 request.reply = (width > 1 or queue.delay ~= '0')
                                 and check_delay(queue, request) or refusal
+            end
+
+            if Context.limit and not request.reply and (room or 1) > 0 then
+                local bytes = 0
+
+                for position = 3, #request do
+                    bytes = bytes + #request[position] + MESSAGE_OVERHEAD
+                end
+
+                request.reply = Quota.admit(root, bytes)
             end
 
             if room and not request.reply then

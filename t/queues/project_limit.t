@@ -106,6 +106,15 @@ $pubsub->publish('topic', 'a', 'b');
 $pubsub->put('snapshots', 'snap', { subscription => $pubsub->name(
     'subscriptions', 'sub') });
 
+subtest 'an oversized message is not charged' => sub {
+    my $small = queue(project => 'acme/small', maxMessageBytes => 1024);
+    my @added = ('HGET', $small->root . ':u', 'added');
+    my $before = $small->redis->call(@added);
+
+    like(try_send($small, body => $large)->{body}, qr/1024/, 'it is rejected');
+    is($small->redis->call(@added), $before, 'the estimate stays');
+};
+
 subtest 'a full project rejects new messages and resources' => sub {
     my $count = fill($bulk);
 
