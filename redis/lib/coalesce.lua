@@ -126,8 +126,12 @@ end
 
 -- Returns the function NAME, which takes one request.
 function Coalesce.one_request(run)
+    local requests = {}                 -- reused, which saves an allocation
+
     return function(root, request)
-        run(root, { request })
+        requests[1] = request
+        run(root, requests)
+        requests[1] = false
 
         return request.reply
     end
