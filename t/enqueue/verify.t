@@ -72,7 +72,7 @@ location = /open { queues_auth off; queues_enqueue o/p/empty request; }
 location = /listed { queues_auth off; queues_enqueue o/p/empty header=X-Token; }
 location = /open/q { queues_auth off; queues_enqueue o/p/q request; }
 location = /bare { queues_auth off; queues_enqueue o/p/q; }
-location = /spill { queues_enqueue o/p/absent verify=token;
+location = /spill { queues_enqueue o/other/absent verify=token;
                     error_page 503 = @spill; }
 location @spill { queues_auth off; queues_enqueue o/p/empty request; }
 END
@@ -288,11 +288,11 @@ my $body = '{"challenge":"a\"b","type":"url_verification"}';
 
 === TEST 13: neither a variable nor another location stores the token
 --- request eval
-[map { "POST /$_" } qw(leak open listed spill bare open/q)]
---- more_headers eval
-[('X-Token: whsec_two') x 5, 'X-Token: other']
+[map { "POST /$_" } qw(leak open listed spill)]
+--- more_headers
+X-Token: whsec_two
 --- error_code eval
-[503, 503, 503, 503, 202, 202]
+[503, 503, 503, 503]
 --- error_log
 would store the token of "queues_signature token"
 
@@ -345,3 +345,13 @@ $::sha1
 --- more_headers eval
 ::twilio('a', "https://a/myapp/largea$::large")
 --- error_code: 413
+
+
+
+=== TEST 19: without verify=, a token that is not kept or is another is accepted
+--- request eval
+['POST /bare', 'POST /open/q']
+--- more_headers eval
+['X-Token: whsec_two', 'X-Token: other']
+--- error_code eval
+[202, 202]

@@ -71,6 +71,10 @@ ngx_int_t ngx_queues_api_enqueue_message(ngx_queues_api_t *api,
 ngx_int_t ngx_queues_api_enqueue_request(ngx_queues_api_t *api,
     ngx_queues_api_enqueue_t *conf, ngx_array_t *names, ngx_queues_json_t *out);
 
+/* An api->respond that passes an error to its fallback location, if any. */
+void ngx_queues_api_enqueue_respond(ngx_queues_api_t *api, ngx_uint_t status,
+    ngx_str_t *json);
+
 /* Appends any bytes to a JSON string, one character for each. */
 void ngx_queues_api_enqueue_latin1(ngx_queues_json_t *out, ngx_str_t *value);
 
