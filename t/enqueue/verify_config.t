@@ -41,6 +41,18 @@ like(check($github, 'verify=s; queues_auth on'), qr/queues_api_keys/,
 like(check($github, 'verify=t'), qr/"verify=t" must name/, 'an unknown name');
 like(check($github, 'verify=s verify=s'), qr/invalid "verify=s"/, 'two names');
 
+for my $unwrap ('', 'unwrap') {
+    $server->configure(queues => 1, http => 'queues_queue o/p/q push=app;',
+        locations => "location / { queues_enqueue o/p/q request; }
+                      location = /_app { internal; return 204;
+                                         queues_push_target app o/p/q $unwrap; }");
+
+    my ($valid, $output) = $server->test_configuration;
+
+    ok($valid && ($output =~ /add "unwrap"/ xor $unwrap),
+       '"request" warns only of a target without "unwrap"') or diag $output;
+}
+
 while (my $case = <DATA>) {
     my ($signature, $error) = $case =~ /(.*);\s+(.*)/;
 

@@ -341,6 +341,29 @@ ngx_queues_api_enqueue_undeclared(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf,
 }
 
 
+static void
+ngx_queues_api_enqueue_check_target(ngx_conf_t *cf,
+    ngx_queues_conf_main_t *qmcf, ngx_queues_api_declared_t *queue)
+{
+    ngx_uint_t                 i;
+    ngx_queues_conf_target_t  *targets;
+
+    targets = qmcf->push.targets.elts;
+
+    for (i = 0; i < qmcf->push.targets.nelts; i++) {
+        if (ngx_queues_api_same_name(&targets[i].name, &queue->push)
+            && !targets[i].unwrap)
+        {
+            ngx_log_error(NGX_LOG_WARN, cf->log, 0,
+                          "\"queues_enqueue %V\" has \"request\", but target "
+                          "\"%V\" gets JSON batches: add \"unwrap\" to it to "
+                          "replay the requests",
+                          &queue->address.path, &queue->push);
+        }
+    }
+}
+
+
 ngx_int_t
 ngx_queues_api_enqueue_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
 {
@@ -358,8 +381,12 @@ ngx_queues_api_enqueue_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
         if (declared == NULL) {
             ngx_queues_api_enqueue_undeclared(cf, qmcf, &enqueue->address);
 
-        } else if (enqueue->request && declared->settings.max_bytes < 0) {
-            declared->settings.max_bytes = NGX_QUEUES_STORE_MAX_BYTES_MAX;
+        } else if (enqueue->request) {
+            ngx_queues_api_enqueue_check_target(cf, qmcf, declared);
+
+            if (declared->settings.max_bytes < 0) {
+                declared->settings.max_bytes = NGX_QUEUES_STORE_MAX_BYTES_MAX;
+            }
         }
 
         if (enqueue->deduplication && !enqueue->group) {
