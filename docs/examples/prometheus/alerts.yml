@@ -86,6 +86,15 @@ groups:
           summary: "Sends are rejected for lack of space ({{ $labels.reason }})"
           description: "Find the largest queues in queues_resource_bytes. Drain or purge them, or raise the limit."
 
+      # Scanners send no signature, so "missing" is left out.
+      - alert: QueuesSignaturesRejected
+        expr: sum by (reason) (increase(queues_signature_failures_total{reason!="missing"}[10m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "Webhooks are rejected for their signature ({{ $labels.reason }})"
+          description: "If the provider sent them, check the secret file and the clock. Some providers do not retry."
+
       - alert: QueuesRedisDataDamaged
         expr: increase(queues_redis_damage_total[10m]) > 0
         labels:

@@ -473,3 +473,23 @@ tests:
               description: "Find the largest queues in queues_resource_bytes. Drain or purge them, or raise the limit."
       - alertname: QueuesSendsRejected
         eval_time: 12m
+
+  - name: a wrong signature alerts, and a missing one does not
+    interval: 1m
+    input_series:
+      - series: queues_signature_failures_total{job="queues", instance="a", reason="invalid"}
+        values: 0 0 0 1x13
+      - series: queues_signature_failures_total{job="queues", instance="a", reason="missing"}
+        values: 0+5x16
+    alert_rule_test:
+      - alertname: QueuesSignaturesRejected
+        eval_time: 2m
+      - alertname: QueuesSignaturesRejected
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: { severity: warning, reason: invalid }
+            exp_annotations:
+              summary: Webhooks are rejected for their signature (invalid)
+              description: "If the provider sent them, check the secret file and the clock. Some providers do not retry."
+      - alertname: QueuesSignaturesRejected
+        eval_time: 15m
