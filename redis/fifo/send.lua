@@ -4,7 +4,7 @@ local FifoSend = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Project, Report = require('lib.project'), require('lib.report')
 local Key, Keys = require('queue.key'), require('queue.keys')
-local Quota, Admission = require('lib.quota'), require('queue.admission')
+local Admission, FifoLimits = require('queue.admission'), require('fifo.limits')
 local Send = require('queue.send')
 local append_pair, call_with = Lib.append_pair, Lib.call_with
 local new_list, call, byte = Lib.new_list, redis.call, string.byte
@@ -12,8 +12,6 @@ local find, match, sub = string.find, string.match, string.sub
 local concat, floor, max, min = table.concat, math.floor, math.max, math.min
 
 FifoSend.WINDOW = 300000    -- ms in which a message is known again
-
-local MESSAGE_OVERHEAD = 800    -- bytes that a project is charged per message
 
 -- What was sent in a window is known by the hash i of that window, and which
 -- sequence number a group had last by the hash c of that day.  Each is looked
@@ -497,31 +495,6 @@ local function alias_hash_ids(messages)
 end
 
 
--- Returns an error if the queue or its project has no room for the messages.
-local function check_limits(queue, state, messages)
-    local room = state.max_backlog and state.max_backlog - state.stored
-
-    if room and #messages > room then
-        return Admission.queue_full(queue, state.max_backlog, room, #messages)
-    end
-
-    if not Context.limit then
-        return false
-    end
-
-    local bytes = #messages * MESSAGE_OVERHEAD
-
-    for index = 1, #messages do
-        local message = messages[index]
-
-        bytes = bytes + #message.body + #message.attributes + #message.group
-                + #message.key
-    end
-
-    return Quota.admit(queue.root, bytes)
-end
-
-
 -- Appends the messages of the requests that have no reply, and sets their
 -- replies.  If admit rejects them, changes nothing and returns its error.
 local function append_requests(queue, requests, admit, via_sqs)
@@ -586,7 +559,7 @@ local function send(root, requests, refusal, via_sqs)
         return
     end
 
-    local admit = refusal and function() return refusal end or check_limits
+    local admit = refusal and function() return refusal end or FifoLimits.check
     local problem = append_requests(queue, requests, admit, via_sqs)
 
     -- Some requests may still fit, or have only duplicates.
