@@ -183,6 +183,17 @@ subtest 'SQS and queuectl' => sub {
         for $sqs, $sqs->as(protocol => 'query');
     $sqs->call(SetQueueAttributes => @queue, Attributes => { MaxBacklog => '2' });
     ok($sqs->call(@send)->{MessageId}, 'SQS raises it');
+
+    $cli->ok(qw/queues create small --max-backlog 3/);
+    unlike($cli->ok(qw/queues list --prefix small/)->{out}, qr/full/, 'not yet full');
+
+    my $sent = $cli->run({ stdin => join '', map { "$_\n" } 1 .. 10 },
+                         qw/send small --lines --retries 1/);
+
+    like($sent->{err}, qr/3 messages sent; resume with --start-line 4/,
+         'queuectl divides a batch that does not fit');
+    like($sent->{err}, qr/retrying in 1 s: Queue "small" is full/, 'and says why it waits');
+    like($cli->ok(qw/queues list --prefix small/)->{out}, qr/standard +full/, 'its status');
 };
 
 $server->finish;

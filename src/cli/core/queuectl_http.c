@@ -225,6 +225,43 @@ queuectl_http_perform(queuectl_t *q, queuectl_request_t *r,
 }
 
 
+int
+queuectl_http_queue_full(queuectl_answer_t *a)
+{
+    queuectl_span_t  code;
+
+    static const char  full[] = "\"queue_full\"";
+
+    return a->status == 429 && queuectl_json_member(a->json, "error", &code)
+           && code.len == sizeof(full) - 1
+           && memcmp(code.data, full, code.len) == 0;
+}
+
+
+static void
+queuectl_http_note_retry(queuectl_t *q, queuectl_answer_t *a, long seconds)
+{
+    queuectl_buf_t   cause = { 0 };
+    queuectl_span_t  error;
+
+    /* Pub/Sub nests its errors */
+
+    if (!queuectl_json_member_text(a->json, "message", &cause)
+        && queuectl_json_member(a->json, "error", &error))
+    {
+        queuectl_json_member_text(error, "message", &cause);
+    }
+
+    queuectl_note(q, "%s; retrying in %ld s%s%s",
+                  a->status == 429 ? "too many requests (429)"
+                  : a->status ? "the server is not available (503)"
+                  : "cannot connect to the server", seconds,
+                  cause.len ? ": " : "", cause.len ? cause.data : "");
+
+    queuectl_buf_free(&cause);
+}
+
+
 /* in how many ms it is worth another try; 0: it is not */
 
 static long
@@ -239,7 +276,9 @@ queuectl_http_again(queuectl_t *q, queuectl_request_t *r, queuectl_answer_t *a,
         most = q->retries;
     }
 
-    if (tries >= most || r->no_retry) {
+    if (tries >= most || r->no_retry
+        || (r->divisible && queuectl_http_queue_full(a)))
+    {
         return 0;
     }
 
@@ -258,10 +297,7 @@ queuectl_http_again(queuectl_t *q, queuectl_request_t *r, queuectl_answer_t *a,
         return 0;
     }
 
-    queuectl_note(q, "%s; retrying in %ld s",
-                  a->status == 429 ? "too many requests (429)"
-                  : a->status ? "the server is not available (503)"
-                  : "cannot connect to the server", seconds);
+    queuectl_http_note_retry(q, a, seconds);
 
     return seconds * 1000;
 }
@@ -287,6 +323,13 @@ queuectl_http_send(queuectl_t *q, queuectl_request_t *r, queuectl_answer_t *a)
         queuectl_buf_clear(&a->body);
         queuectl_http_perform(q, r, a, headers);
 
+        body = queuectl_buf_span(&a->body);
+        memset(&a->json, 0, sizeof(queuectl_span_t));
+
+        if (a->code == CURLE_OK && queuectl_json_check(body) == 0) {
+            a->json = queuectl_json_value(body);
+        }
+
         if (queuectl_interrupts() && !r->finish) {
             break;
         }
@@ -299,12 +342,6 @@ queuectl_http_send(queuectl_t *q, queuectl_request_t *r, queuectl_answer_t *a)
     }
 
     curl_slist_free_all(headers);
-
-    body = queuectl_buf_span(&a->body);
-
-    if (a->code == CURLE_OK && queuectl_json_check(body) == 0) {
-        a->json = queuectl_json_value(body);
-    }
 
     if (a->code == CURLE_OK && a->status >= 200 && a->status < 300
         && (a->json.len || body.len == 0))

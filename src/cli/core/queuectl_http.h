@@ -20,6 +20,7 @@ typedef struct {
     unsigned          patient:1;        /* part of long work: many retries */
     unsigned          finish:1;         /* Ctrl-C does not end it */
     unsigned          no_retry:1;
+    unsigned          divisible:1;      /* not retried if the queue is full */
 } queuectl_request_t;
 
 
@@ -43,6 +44,10 @@ typedef struct {
 
 queuectl_exit_e queuectl_http_send(queuectl_t *q, queuectl_request_t *r,
     queuectl_answer_t *a);
+
+/* whether a send was rejected by the queue's maxBacklog */
+
+int queuectl_http_queue_full(queuectl_answer_t *a);
 
 /* both at once */
 

@@ -228,6 +228,7 @@ queuectl_load_send(queuectl_t *q, queuectl_load_t *l)
 
         queuectl_load_write(l, n, &body);
         r.body = queuectl_buf_span(&body);
+        r.divisible = n > 1;
 
         rc = queuectl_http_send(q, &r, &a);
 
@@ -250,8 +251,10 @@ queuectl_load_send(queuectl_t *q, queuectl_load_t *l)
             l->most = most = n / 2;
             rc = QUEUECTL_OK;
 
-        } else if (a.status == 400 && n > 1 && l->sending->blind
-                   && queuectl_load_blamed(n, &a) == n)
+        } else if (n > 1
+                   && (queuectl_http_queue_full(&a)
+                       || (a.status == 400 && l->sending->blind
+                           && queuectl_load_blamed(n, &a) == n)))
         {
             most = n / 2;
             rc = QUEUECTL_OK;

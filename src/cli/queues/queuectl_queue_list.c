@@ -171,7 +171,7 @@ queuectl_queue_row(queuectl_t *q, queuectl_span_t item,
 static void
 queuectl_queue_status(queuectl_table_t *table, const cJSON *queue)
 {
-    long long        visible, age;
+    long long        visible, age, max_backlog;
     const cJSON     *counts, *subscription;
     queuectl_buf_t   text = { 0 };
 
@@ -185,6 +185,15 @@ queuectl_queue_status(queuectl_table_t *table, const cJSON *queue)
 
     } else if (cJSON_IsObject(subscription)) {
         queuectl_buf_health(&text, cJSON_GetObjectItem(subscription, "status"));
+    }
+
+    max_backlog = queuectl_shown_number(queue, "maxBacklog");
+
+    if (max_backlog > 0
+        && visible + queuectl_shown_number(counts, "inFlight")
+           + queuectl_shown_number(counts, "delayed") >= max_backlog)
+    {
+        queuectl_buf_text(&text, text.len ? ", full" : "full");
     }
 
     if (visible > 0 && queuectl_shown_number(counts, "deadLetterSource") > 0) {
