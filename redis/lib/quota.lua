@@ -171,9 +171,10 @@ function Quota.admit(root, bytes)
 
         return Report.err('PROJECTLIMIT', format('The project uses about %.0f '
             .. 'bytes and the request needs %.0f more, but its memory limit is '
-            .. '%.0f bytes (queues_project_limit). Consume or delete messages, '
-            .. 'or ask the operator to raise the limit.',
-            measured + recent, cost, limit.memory))
+            .. '%.0f bytes (queues_project_limit). %s, or ask the operator to '
+            .. 'raise the limit.', measured + recent, cost, limit.memory,
+            cost > limit.memory * CEILING and 'Send less per request'
+            or 'Consume or delete messages'))
     end
 
     local credit = min(limit.memory * CREDIT, MAX_CREDIT)

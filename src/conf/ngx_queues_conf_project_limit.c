@@ -5,6 +5,9 @@
 #include "../base/text/ngx_queues_base_glob.h"
 
 
+#define NGX_QUEUES_CONF_SMALL_LIMIT  65536      /* bytes */
+
+
 /* 1 for a name of an organization or project, in which "*" may occur */
 
 static ngx_uint_t
@@ -126,6 +129,13 @@ ngx_queues_conf_limit_parse(ngx_conf_t *cf,
         }
     }
 
+    if (limit->memory && limit->memory < NGX_QUEUES_CONF_SMALL_LIMIT) {
+        ngx_conf_log_error(NGX_LOG_WARN, cf, 0,
+                           "\"queues_project_limit %V\" allows only %O bytes; "
+                           "add a unit, as in \"memory=256m\"",
+                           &value[1], limit->memory);
+    }
+
     limit->suffix.data = ngx_pnalloc(cf->pool,
                                      NGX_QUEUES_CONF_LIMIT_SUFFIX_MAX);
     if (limit->suffix.data == NULL) {
@@ -191,16 +201,23 @@ ngx_queues_conf_set_project_limit(ngx_conf_t *cf, ngx_command_t *cmd,
 ngx_queues_conf_project_limit_t *
 ngx_queues_conf_project_limit(const ngx_str_t *root)
 {
-    ngx_str_t                         name;
-    ngx_uint_t                        i;
-    ngx_queues_conf_main_t           *qmcf;
-    ngx_queues_conf_project_limit_t  *limits;
+    ngx_queues_conf_main_t  *qmcf;
 
     qmcf = ngx_http_cycle_get_module_main_conf(ngx_cycle, ngx_queues_module);
 
-    if (qmcf == NULL || root->len < sizeof("ngxq:{}")
-        || root->len > NGX_QUEUES_CONF_ROOT_MAX)
-    {
+    return qmcf ? ngx_queues_conf_match_limit(&qmcf->redis.project_limits, root)
+                : NULL;
+}
+
+
+ngx_queues_conf_project_limit_t *
+ngx_queues_conf_match_limit(const ngx_array_t *list, const ngx_str_t *root)
+{
+    ngx_str_t                         name;
+    ngx_uint_t                        i;
+    ngx_queues_conf_project_limit_t  *limits;
+
+    if (root->len < sizeof("ngxq:{}") || root->len > NGX_QUEUES_CONF_ROOT_MAX) {
         return NULL;
     }
 
@@ -209,9 +226,9 @@ ngx_queues_conf_project_limit(const ngx_str_t *root)
     name.data = root->data + sizeof("ngxq:{") - 1;
     name.len = root->len - (sizeof("ngxq:{}") - 1);
 
-    limits = qmcf->redis.project_limits.elts;
+    limits = list->elts;
 
-    for (i = 0; i < qmcf->redis.project_limits.nelts; i++) {
+    for (i = 0; i < list->nelts; i++) {
         if (ngx_queues_base_glob_match(&limits[i].pattern, &name)) {
             return limits[i].suffix.len ? &limits[i] : NULL;
         }

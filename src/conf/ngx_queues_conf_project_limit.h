@@ -35,6 +35,10 @@ char *ngx_queues_conf_set_project_limit(ngx_conf_t *cf, ngx_command_t *cmd,
 ngx_queues_conf_project_limit_t *ngx_queues_conf_project_limit(
     const ngx_str_t *root);
 
+/* The same, in the limits of a configuration that is still loading. */
+ngx_queues_conf_project_limit_t *ngx_queues_conf_match_limit(
+    const ngx_array_t *list, const ngx_str_t *root);
+
 #pragma GCC visibility pop
 
 

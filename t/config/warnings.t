@@ -53,6 +53,14 @@ warns('push off alone', { http => "$queue queues_push off;" });
 warns('a target alone', { http => '', locations => target($proxy) },
       'the module starts only with');
 
+warns('a memory limit without a unit',
+      { http => "$queue queues_project_limit o/p memory=256;" },
+      '"queues_project_limit o/p" allows only 256 bytes');
+warns('more declared queues than the limit',
+      { http => join ' ', 'queues_project_limit o/* queues=1;',
+                map { "queues_queue o/$_;" } qw(p/a p/b p/c fits/a) },
+      'declares more queues than "queues_project_limit o/* queues=1" allows');
+
 warns("a target with '$_'", { locations => target($_) }, 'has no handler')
     for '', 'internal; proxy_http_version 1.1;';
 warns("a target with '$_'", { locations => target($_) }, 'its own location')

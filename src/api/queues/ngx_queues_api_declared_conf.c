@@ -369,6 +369,39 @@ ngx_queues_api_declared_link(ngx_queues_api_declared_t *declared)
 }
 
 
+/* Warns once for a project that declares more queues than it may have. */
+
+static void
+ngx_queues_api_declared_check_limit(ngx_conf_t *cf,
+    ngx_queues_api_declared_t *declared)
+{
+    ngx_int_t                         others;
+    ngx_str_t                        *root;
+    ngx_queues_api_declared_t        *other;
+    ngx_queues_conf_project_limit_t  *limit;
+
+    root = &declared->address.root;
+    limit = ngx_queues_conf_match_limit(&declared->qmcf->redis.project_limits,
+                                        root);
+    if (limit == NULL || limit->queues == 0) {
+        return;
+    }
+
+    for (others = 0, other = declared->next; other; other = other->next) {
+        others += ngx_memn2cmp(other->address.root.data, root->data,
+                               other->address.root.len, root->len) == 0;
+    }
+
+    if (others == limit->queues) {
+        ngx_log_error(NGX_LOG_WARN, cf->log, 0,
+                      "the project of \"queues_queue %V\" declares more queues "
+                      "than \"queues_project_limit %V queues=%i\" allows; "
+                      "raise the limit",
+                      &declared->address.path, &limit->pattern, limit->queues);
+    }
+}
+
+
 ngx_int_t
 ngx_queues_api_declared_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
 {
@@ -384,6 +417,8 @@ ngx_queues_api_declared_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
                           &declared->address.path, rule);
             return NGX_ERROR;
         }
+
+        ngx_queues_api_declared_check_limit(cf, declared);
 
         if (declared->push.len && !qmcf->push.on) {
             ngx_log_error(NGX_LOG_WARN, cf->log, 0,

@@ -124,4 +124,8 @@ subtest 'FIFO messages that are not stored are not charged' => sub {
     is(field('added'), $added, 'beyond maxBacklog');
 };
 
+like(${ $r->call('FCALL', "${lib}_send", 2, $root, "$root:limit:50000:0", 'na',
+                 $size, $body) },
+     qr/Send less per request/, 'a request that can never fit is told so');
+
 done_testing();
