@@ -60,7 +60,8 @@ function Quota.declared(key)
 
     limit = { memory = memory ~= '0' and tonumber(memory) or nil,
               queues = queues ~= '0' and tonumber(queues) or nil,
-              credit = 0, stepped_at = 0, passes = PASS_BURST, counted_at = 0 }
+              credit = 0, stepped_at = 0, step_pause = STEP_PAUSE,
+              passes = PASS_BURST, counted_at = 0 }
     cached[key], cached_count = limit, cached_count + 1
 
     return limit
@@ -106,7 +107,7 @@ local function current_usage(root, limit, cost)
     local is_due
 
     if pass then
-        is_due = abs(now - limit.stepped_at) >= STEP_PAUSE
+        is_due = abs(now - limit.stepped_at) >= limit.step_pause
     else
         local is_full = measured >= limit.memory
         local is_near = measured + 2 * (recent + cost) > limit.memory * TARGET
@@ -122,7 +123,7 @@ local function current_usage(root, limit, cost)
     end
 
     Quota.measure(root, now)
-    limit.stepped_at = now
+    limit.stepped_at, limit.step_pause = now, STEP_PAUSE
 
     return read_usage(root)
 end
@@ -144,7 +145,8 @@ function Quota.charge(root, bytes)
     end
 
     -- A pass must keep up with growth, which counts twice while it runs.
-    limit.stepped_at = 0
+    -- The clock stands still during a call, so that runs only one step.
+    limit.step_pause = 1
 end
 
 
@@ -189,23 +191,6 @@ end
 -- Makes the next admission read the estimate again.
 function Quota.expire_credit()
     Context.limit.credit = 0
-end
-
-
--- Quota.admit() for send requests.  Each argument after the first two counts
--- its length and the overhead.
-function Quota.admit_requests(root, requests, overhead)
-    local bytes = 0
-
-    for number = 1, #requests do
-        local request = requests[number]
-
-        for index = 3, #request do
-            bytes = bytes + #request[index] + overhead
-        end
-    end
-
-    return Quota.admit(root, bytes)
 end
 
 

@@ -91,6 +91,16 @@ subtest 'consumed traffic near the limit' => sub {
     cmp_ok(scalar keys %passes, '<=', $allowed, 'for a tenth of the time, after a burst');
 };
 
+subtest 'a coalesced call runs one step' => sub {
+    restart();
+    $r->call(qw/CONFIG RESETSTAT/);
+    limited('send_many', "\3" x 20, ('nz', $size, $body) x 20);
+
+    my ($calls) = $r->call(qw/INFO commandstats/) =~ /memory\|usage:calls=(\d+)/;
+
+    ok($calls > 0 && $calls < 500, "$calls keys are measured");
+};
+
 $r->call('FLUSHALL');
 create($_) for qw(a z);
 
