@@ -31,8 +31,8 @@ ngx_queues_api_verify_reject(ngx_queues_api_t *api,
 
     static const char  *causes[NGX_QUEUES_BASE_NREJECTIONS] = {
         [NGX_QUEUES_BASE_UNSIGNED] = "a signature header is missing",
-        [NGX_QUEUES_BASE_STALE] = "the signed timestamp is outside the "
-                                  "tolerance",
+        [NGX_QUEUES_BASE_STALE] =
+            "the signed timestamp is outside the tolerance",
         [NGX_QUEUES_BASE_INVALID] = "the signature or token matches no secret"
     };
 

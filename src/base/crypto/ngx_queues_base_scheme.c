@@ -109,7 +109,8 @@ static ngx_uint_t
 ngx_queues_base_scheme_strip(ngx_str_t *text, const ngx_str_t *prefix)
 {
     if (text->len < prefix->len
-        || (prefix->len && ngx_memcmp(text->data, prefix->data, prefix->len)))
+        || (prefix->len
+            && ngx_memcmp(text->data, prefix->data, prefix->len) != 0))
     {
         return 0;
     }

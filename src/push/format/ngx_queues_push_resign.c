@@ -246,7 +246,8 @@ ngx_queues_push_resign(ngx_queues_push_delivery_t *d,
     key = signing->keys;
     last = key + signing->nkeys;
 
-    while (key < last && ngx_memcmp(key->id, proof.bytes, sizeof(key->id))) {
+    while (key < last && ngx_memcmp(key->id, proof.bytes, sizeof(key->id)) != 0)
+    {
         key++;
     }
 

@@ -270,7 +270,8 @@ ngx_queues_push_unwrap_own(ngx_queues_push_delivery_t *d,
 
     p = ngx_cpymem(p, prefix->data, prefix->len);
     p = ngx_queues_base_copy(p, "-Sent-At: ");
-    p = ngx_queues_base_time_print(p, message->origin.spot.major / 1000);
+    p = ngx_queues_base_time_print(p,
+                               (int64_t) (message->origin.spot.major / 1000));
 
     return ngx_queues_base_copy(p, CRLF);
 }
