@@ -218,3 +218,10 @@ export async function submitRejected(page, button) {
   const message = await rejection(page, () => inDialog(page, button).click())
   await dialog(page).getByText(message).waitFor()
 }
+
+export async function eventually(condition) {
+  for (const end = Date.now() + 120000; !await condition();) {
+    if (Date.now() > end) throw new Error(`timed out: ${condition}`)
+    await new Promise((done) => { setTimeout(done, 100) })
+  }
+}

@@ -2,7 +2,7 @@
 // redrives dead letters, by the dashboard alone.
 
 import { createHmac } from "node:crypto"
-import { dialog, inDialog, submitRejected } from "./browser.mjs"
+import { dialog, eventually, inDialog, submitRejected } from "./browser.mjs"
 
 export async function story(t) {
   const endpoint = await t.endpoint()
@@ -125,6 +125,8 @@ export async function story(t) {
   await page.locator("pre.text", { hasText: "while it is paused" }).waitFor()
   t.is(endpoint.got.length, before, "paused: nothing is delivered")
   await page.getByRole("button", { name: "Resume" }).click()
+  await eventually(() => endpoint.got.length > before)
+  await page.locator(".tiles").first().scrollIntoViewIfNeeded()    // only what is on the screen is refreshed
   await t.until(page, page.locator(".tiles dd").first().getByText("0", { exact: true }))
   await page.getByRole("button", { name: "Edit…" }).click()
   await dialog(page).getByLabel("Batch size").fill("11")

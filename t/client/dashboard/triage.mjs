@@ -1,16 +1,9 @@
 // Finding failed messages, reading their reasons, and retrying or deleting them.
 
-import { dialog, inDialog, within } from "./browser.mjs"
+import { dialog, eventually, inDialog, within } from "./browser.mjs"
 
 const press = (scope, name) => scope.getByRole("button", { name, exact: true }).click()
 const visible = async (t, queue) => (await t.api("GET", `/queues/${queue}`)).counts.visible
-
-async function eventually(condition) {
-  for (const end = Date.now() + 120000; !await condition();) {
-    if (Date.now() > end) throw new Error(`timed out: ${condition}`)
-    await new Promise((done) => { setTimeout(done, 100) })
-  }
-}
 
 async function search(page, text) {
   await page.getByLabel("Search messages").fill(text)
