@@ -334,6 +334,15 @@ const ngx_queues_api_route_t  ngx_queues_api_queues_routes[] = {
       NGX_QUEUES_API_SMALL_BODY,
       ngx_queues_api_redrive },
 
+    { NGX_HTTP_POST,
+      ngx_string(NGX_QUEUES_API_QUEUE "/{queue}/messages/delete"),
+      ngx_string("DeleteMessages"),
+      NGX_QUEUES_CONF_CONTROL|NGX_QUEUES_API_BULK,
+      ngx_string("queues.messages.delete"),
+      NGX_QUEUES_API_BODY,
+      NGX_QUEUES_API_SMALL_BODY,
+      ngx_queues_api_delete_messages },
+
     { NGX_HTTP_GET,
       ngx_string(NGX_QUEUES_API_QUEUE "/{queue}/messages"),
       ngx_string("PeekMessages"),

@@ -1,4 +1,6 @@
 
+/* Redrive, and deletion of several messages: both remove them from a queue. */
+
 #include "ngx_queues_api_search.h"
 
 
@@ -9,6 +11,7 @@
 typedef struct {
     ngx_queues_api_search_t    search;     /* without ids: all messages */
     int64_t                    moved;
+    const char                *count_field;
 } ngx_queues_api_redrive_t;
 
 
@@ -30,17 +33,10 @@ ngx_queues_api_redrive_ids(ngx_queues_api_input_t *in,
     ngx_queues_api_input_t       item;
     ngx_queues_base_json_iter_t  it;
 
-    /* null is invalid: a client's empty list must not move every message */
-
-    if (in->value.raw.data == NULL) {
-        return NGX_OK;
-    }
-
     if (in->value.type != NGX_QUEUES_BASE_JSON_ARRAY) {
         goto invalid;
     }
 
-    lookup->function = &ngx_queues_store_message_redrive_function;
     ngx_queues_api_items(in, &it, &item);
 
     while (ngx_queues_api_next_item(&it, &item) == NGX_OK) {
@@ -150,7 +146,7 @@ ngx_queues_api_redrive_respond(ngx_queues_api_t *api, int64_t remaining)
 
     ngx_queues_api_json(api, &out, 0);
     ngx_queues_json_object(&out, NULL);
-    ngx_queues_json_int(&out, "moved", redrive->moved);
+    ngx_queues_json_int(&out, redrive->count_field, redrive->moved);
     ngx_queues_json_int(&out, "remaining", remaining);
 
     if (redrive->search.lookup.nids) {
@@ -256,11 +252,14 @@ ngx_queues_api_redrive(ngx_queues_api_t *api)
 
     redrive = ngx_queues_api_context(api, sizeof(ngx_queues_api_redrive_t));
 
+    /* null ids are invalid: an empty list must not move every message */
+
     if (redrive == NULL
         || ngx_queues_api_read_body(api, &ngx_queues_api_strict, 1, fields, &in)
            != NGX_OK
-        || ngx_queues_api_redrive_ids(&in.ids, &redrive->search.lookup)
-           != NGX_OK
+        || (in.ids.value.raw.data != NULL
+            && ngx_queues_api_redrive_ids(&in.ids, &redrive->search.lookup)
+               != NGX_OK)
         || (!ngx_queues_api_absent(&in.destination)
             && ngx_queues_api_read_ref(&in.destination,
                                        &redrive->search.lookup.destination)
@@ -269,6 +268,43 @@ ngx_queues_api_redrive(ngx_queues_api_t *api)
         return;
     }
 
+    redrive->count_field = "moved";
+    redrive->search.lookup.function =
+                                    &ngx_queues_store_message_redrive_function;
+
     ngx_queues_api_with_other(api, &redrive->search.lookup.destination,
                               ngx_queues_api_redrive_step);
+}
+
+
+/* One search finds all ids; a request per id would scan the queue for each. */
+
+void
+ngx_queues_api_delete_messages(ngx_queues_api_t *api)
+{
+    ngx_queues_api_redrive_t        *removal;
+    ngx_queues_api_redrive_input_t   in;
+
+    static const ngx_queues_api_field_t  fields[] = {
+        ngx_queues_api_field("messageIds", ngx_queues_api_read_later,
+                             ngx_queues_api_redrive_input_t, ids,
+                             .flags = NGX_QUEUES_API_ALWAYS),
+        ngx_queues_api_null_field
+    };
+
+    removal = ngx_queues_api_context(api, sizeof(ngx_queues_api_redrive_t));
+
+    if (removal == NULL
+        || ngx_queues_api_read_body(api, &ngx_queues_api_strict, 1, fields, &in)
+           != NGX_OK
+        || ngx_queues_api_redrive_ids(&in.ids, &removal->search.lookup)
+           != NGX_OK)
+    {
+        return;
+    }
+
+    removal->count_field = "deleted";
+    removal->search.lookup.function = &ngx_queues_store_message_delete_function;
+
+    ngx_queues_api_redrive_step(api);
 }

@@ -1,0 +1,45 @@
+#!/usr/bin/perl
+
+# DeleteMessages: deletes up to 100 messages by id.
+
+use strict;
+use warnings;
+
+use Test::More;
+
+use NgxQueues::Messages qw/queue_pair send_all peek_all bodies dead_letter_all/;
+use NgxQueues::Server;
+
+my $server = NgxQueues::Server->new;
+my $unknown = '01900000-0000-7000-8000-000000000000';
+
+for my $kind (qw/standard fifo/) {
+    my ($queue, $dead) = queue_pair($server, $kind);
+    my @ids = send_all($queue, map { "m$_" } 0 .. 5);
+
+    dead_letter_all($queue);
+    push @ids, send_all($dead, 'direct');
+    $dead->receive(maxMessages => 1);
+
+    for my $body ({}, map({ +{ messageIds => $_ } } undef, [], [$ids[0], 'x'],
+                          [($ids[0]) x 101]),
+                  { messageIds => \@ids, destinationQueueId => $queue->name })
+    {
+        is($dead->post('/messages/delete', $body)->{status}, 400, "$kind: invalid body");
+    }
+
+    is($dead->post('/messages/delete?dryRun=true', { messageIds => \@ids })->{status},
+       400, 'a dry run is rejected');
+    is($dead->counts, '6 1 0', 'rejected requests delete nothing');
+
+    is_deeply($dead->post('/messages/delete',
+                          { messageIds => [@ids[6, 4, 0, 2, 4], $unknown] })->{json},
+              { deleted => 4, remaining => 3,
+                failed => [{ messageId => $unknown, error => 'message_not_found' }] },
+              'moved, direct and in-flight messages are deleted, each once');
+    is(bodies(peek_all($dead)), 'm1 m3 m5', 'the others stay');
+    is($queue->counts, '0 0 0', 'nothing is redriven');
+}
+
+$server->finish;
+done_testing;
