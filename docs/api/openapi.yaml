@@ -206,6 +206,25 @@ paths:
         4XX: {$ref: '#/components/responses/Error'}
         default: {$ref: '#/components/responses/Error'}
 
+  /v1/organizations/{org}/projects/{project}/queues/{queue}/messages/delete:
+    parameters:
+      - $ref: '#/components/parameters/org'
+      - $ref: '#/components/parameters/project'
+      - $ref: '#/components/parameters/queue'
+    post:
+      operationId: DeleteMessages
+      summary: Delete up to 100 messages by id
+      x-permission: queues.messages.delete
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/DeleteMessagesRequest'}}}
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/DeleteMessagesResult'}}}
+        4XX: {$ref: '#/components/responses/Error'}
+        default: {$ref: '#/components/responses/Error'}
+
   /v1/organizations/{org}/projects/{project}/queues/{queue}/messages/{messageId}:
     parameters:
       - $ref: '#/components/parameters/org'
@@ -709,6 +728,27 @@ components:
             properties:
               messageId: {$ref: '#/components/schemas/Uuid'}
               error: {type: string, enum: [message_not_found, message_not_visible, no_source_queue]}
+
+    DeleteMessagesRequest:
+      type: object
+      required: [messageIds]
+      properties:
+        messageIds: {type: array, minItems: 1, maxItems: 100, items: {$ref: '#/components/schemas/Uuid'}}
+
+    DeleteMessagesResult:
+      type: object
+      required: [deleted, remaining, failed]
+      properties:
+        deleted: {$ref: '#/components/schemas/Count'}
+        remaining: {$ref: '#/components/schemas/Count'}
+        failed:
+          type: array
+          items:
+            type: object
+            required: [messageId, error]
+            properties:
+              messageId: {$ref: '#/components/schemas/Uuid'}
+              error: {type: string, enum: [message_not_found]}
 
     SubscriptionState: {type: string, enum: [active, paused]}
 

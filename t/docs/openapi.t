@@ -106,6 +106,7 @@ for my $kind (qw/standard fifo/) {
         '/v1/organizations/-/projects', '/v1/organizations/-/diagnostics';
     call(DELETE => "$dead/messages/$id") for 1, 2;
     call(POST => "$dead/redrive", $_) for { messageIds => [$id] }, {};
+    call(POST => "$dead/messages/delete", { messageIds => [$id] });
     call(POST => "$queue/purge");
     call(DELETE => $_) for $dead, ($subscription, $queue) x 2;
 }
