@@ -18,8 +18,22 @@
 #define NGX_QUEUES_API_ID_MAX          128
 
 
+typedef enum {
+    NGX_QUEUES_API_RECEIPT_WAITING = 0,
+    NGX_QUEUES_API_RECEIPT_OK,
+    NGX_QUEUES_API_RECEIPT_STALE,
+    NGX_QUEUES_API_RECEIPT_INVALID
+} ngx_queues_api_receipt_e;
+
+
 #pragma GCC visibility push(hidden)
 
+
+/* the JSON of each ngx_queues_api_receipt_e */
+extern ngx_str_t  ngx_queues_api_receipt_texts[];
+
+void ngx_queues_api_receipt_of(ngx_queues_store_receipt_t *receipt,
+    ngx_queues_base_handle_t *handle);
 
 /* The rule that an attribute, as JSON text, breaks; or NULL. */
 const char *ngx_queues_api_attribute_error(ngx_str_t *name,

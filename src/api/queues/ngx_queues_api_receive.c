@@ -1,5 +1,5 @@
 
-#include "ngx_queues_api_messages.h"
+#include "ngx_queues_api_receive_ack.h"
 #include "../core/ngx_queues_api_wait.h"
 
 
@@ -12,6 +12,7 @@
 typedef struct {
     ngx_queues_api_wait_t        wait;
     ngx_queues_store_receive_t   receive;
+    ngx_queues_api_acks_t       *acks;      /* NULL: the request has no "ack" */
 } ngx_queues_api_receive_t;
 
 
@@ -19,6 +20,7 @@ typedef struct {
     int64_t                      max;
     int64_t                      wait;
     int64_t                      visibility;
+    ngx_queues_api_acks_t       *acks;
 } ngx_queues_api_receive_options_t;
 
 
@@ -50,6 +52,8 @@ static const ngx_queues_api_field_t  ngx_queues_api_receive_fields[] = {
                                  0, NGX_QUEUES_STORE_WAIT_MAX),
     ngx_queues_api_receive_field("visibilityTimeoutSeconds", visibility,
                                  0, NGX_QUEUES_STORE_VISIBILITY_MAX),
+    { ngx_string("ack"), ngx_queues_api_acks_read,
+      .offset = offsetof(ngx_queues_api_receive_options_t, acks) },
     ngx_queues_api_null_field
 };
 
@@ -57,9 +61,19 @@ static const ngx_queues_api_field_t  ngx_queues_api_receive_fields[] = {
 static void
 ngx_queues_api_receive_done(void *data, ngx_queues_store_result_t *result)
 {
-    ngx_queues_api_limit_learn(data, result->place.queue);
+    ngx_queues_api_t *api = data;
+    ngx_queues_api_receive_t *ctx = api->data;
 
-    ngx_queues_api_waited(data, result);
+    ngx_queues_api_limit_learn(api, result->place.queue);
+
+    /* later tries only receive */
+
+    if (ctx->receive.after_ack) {
+        ctx->receive.after_ack = 0;
+        ngx_queues_api_acks_finish(ctx->acks, result);
+    }
+
+    ngx_queues_api_waited(api, result);
 }
 
 
@@ -116,6 +130,8 @@ static ngx_int_t
 ngx_queues_api_receive_answer(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
+    ngx_queues_api_receive_t *ctx = api->data;
+
     ngx_queues_json_t  out;
 
     if (ngx_queues_api_claims_keep(api, result) != NGX_OK
@@ -124,6 +140,10 @@ ngx_queues_api_receive_answer(ngx_queues_api_t *api,
            != NGX_OK)
     {
         return NGX_ERROR;
+    }
+
+    if (ctx->acks) {
+        ngx_queues_api_acks_write(ctx->acks, &out);
     }
 
     ngx_queues_json_end_object(&out);
@@ -135,11 +155,28 @@ ngx_queues_api_receive_answer(ngx_queues_api_t *api,
 static void
 ngx_queues_api_receive_empty(ngx_queues_api_t *api)
 {
+    ngx_queues_api_receive_t *ctx = api->data;
+
+    ngx_queues_json_t  out;
+
     static u_char  empty[] = "{\"messages\":[]}";
 
     api->op->note->messages = 0;
 
-    ngx_queues_api_answer(api, NGX_HTTP_OK, empty, empty + sizeof(empty) - 1);
+    if (ctx->acks == NULL) {
+        ngx_queues_api_answer(api, NGX_HTTP_OK, empty,
+                              empty + sizeof(empty) - 1);
+        return;
+    }
+
+    ngx_queues_api_json(api, &out, 0);
+    ngx_queues_json_object(&out, NULL);
+    ngx_queues_json_array(&out, "messages");
+    ngx_queues_json_end_array(&out);
+    ngx_queues_api_acks_write(ctx->acks, &out);
+    ngx_queues_json_end_object(&out);
+
+    (void) ngx_queues_api_respond(api, NGX_HTTP_OK, &out);
 }
 
 
@@ -165,7 +202,7 @@ static void
 ngx_queues_api_receive(ngx_queues_api_t *api)
 {
     ngx_queues_api_receive_t          *ctx;
-    ngx_queues_api_receive_options_t   options = { 1, -1, -1 };
+    ngx_queues_api_receive_options_t   options = { 1, -1, -1, NULL };
 
     if (ngx_queues_api_read_body(api, &ngx_queues_api_strict, 1,
                                  ngx_queues_api_receive_fields, &options)
@@ -182,6 +219,14 @@ ngx_queues_api_receive(ngx_queues_api_t *api)
     ctx->receive.max = options.max;
     ctx->receive.wait = options.wait;
     ctx->receive.visibility = options.visibility;
+    ctx->acks = options.acks;
+
+    if (ctx->acks
+        && ngx_queues_api_acks_start(ctx->acks, &ctx->receive) != NGX_OK)
+    {
+        ngx_queues_api_no_memory(api);
+        return;
+    }
 
     ngx_queues_api_wait(api, &ctx->wait, &ngx_queues_api_receives);
 }

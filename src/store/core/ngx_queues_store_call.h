@@ -75,6 +75,14 @@ struct ngx_queues_store_call_s {
      */
     ngx_queues_store_merge_e     merge;
     ngx_queues_store_shared_t   *shared;
+
+    /*
+     * Two coalesced calls can form a pair, which runs in order in one batch of
+     * the first one's function.  The first sets "leads", and counts the
+     * messages of both.  The second, started right after it, sets "follows".
+     */
+    ngx_uint_t                   leads;       /* unsigned  leads:1; */
+    const ngx_queues_function_t *follows;
 };
 
 

@@ -52,7 +52,9 @@ ngx_queues_store_call_coalesce(ngx_queues_store_call_t *call, ngx_str_t *args,
     ngx_queues_coalescer_t       *coalescer;
     ngx_queues_coalesce_batch_t  *batch;
 
-    coalescer = ngx_queues_coalesce_find(call, call->function->name);
+    coalescer = ngx_queues_coalesce_find(call, call->follows
+                                               ? call->follows->name
+                                               : call->function->name);
     if (coalescer == NULL) {
         ngx_queues_store_call_free(call);
         return NGX_ERROR;
@@ -183,7 +185,7 @@ ngx_queues_coalesce_flush_handler(ngx_event_t *ev)
      * batch that is still growing polls for them once more, without blocking.
      */
 
-    if ((batch->ncalls > 1 || ev->timer_set)
+    if ((batch->ncalls - batch->nleading > 1 || ev->timer_set)
         && batch->ncalls > batch->polled
         && batch->messages < NGX_QUEUES_COALESCE_SMALL
         && ngx_current_msec - batch->started < NGX_QUEUES_COALESCE_HOLD

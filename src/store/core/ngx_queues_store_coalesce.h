@@ -8,7 +8,7 @@
 #include "ngx_queues_store_call.h"
 
 
-/* limits of a batch */
+/* limits of a batch; the number of calls is even, so that pairs fit */
 #define NGX_QUEUES_COALESCE_CALLS      64
 #define NGX_QUEUES_COALESCE_MESSAGES   128
 #define NGX_QUEUES_COALESCE_BYTES      65536
@@ -44,6 +44,7 @@ struct ngx_queues_coalesce_batch_s {
     ngx_uint_t                    nargs;
     ngx_uint_t                    messages;
     ngx_uint_t                    ncalls;
+    ngx_uint_t                    nleading;     /* the first entries */
     ngx_uint_t                    polled;       /* ncalls at the last poll */
     ngx_queues_coalesce_entry_t  *entries[NGX_QUEUES_COALESCE_CALLS];
 };

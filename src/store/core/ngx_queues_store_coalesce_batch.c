@@ -120,35 +120,51 @@ ngx_queues_coalesce_add(ngx_queues_coalescer_t *coalescer,
 /*
  * Adds an entry at the end, or merges it with the last one for its queue, which
  * is the first argument.  Long polls rely on the order within a queue.
+ *
+ * Entries that lead a pair stay ahead of all others.  Their own order does not
+ * matter, so each merges with any that fits.
  */
 
 static void
 ngx_queues_coalesce_insert(ngx_queues_coalesce_batch_t *batch,
     ngx_queues_coalesce_entry_t *entry)
 {
-    ngx_uint_t                     at;
+    ngx_uint_t                     at, first, end, n;
     ngx_queues_coalesce_entry_t  **entries;
 
     entries = batch->entries;
-    at = entry->call->merge ? batch->ncalls : 0;
 
-    while (at && !ngx_queues_coalesce_same_args(entries[at - 1], entry, 1)) {
+    if (entry->call->leads) {
+        first = 0;
+        end = batch->nleading++;
+        n = entry->nargs - 1;
+
+    } else {
+        first = batch->nleading;
+        end = batch->ncalls;
+        n = 1;
+    }
+
+    at = entry->call->merge ? end : first;
+
+    while (at > first
+           && !ngx_queues_coalesce_same_args(entries[at - 1], entry, n))
+    {
         at--;
     }
 
-    if (at
-        && entries[at - 1]->call->merge
-        && entries[at - 1]->nargs == entry->nargs
-        && ngx_queues_coalesce_same_args(entries[at - 1], entry,
-                                         entry->nargs - 1))
-    {
-        entry->merged = 1;
+    entry->merged = (at > first
+                     && entries[at - 1]->call->merge
+                     && entries[at - 1]->nargs == entry->nargs
+                     && ngx_queues_coalesce_same_args(entries[at - 1], entry,
+                                                      entry->nargs - 1));
+    if (!entry->merged) {
+        at = end;
+    }
 
+    if (at < batch->ncalls) {
         ngx_memmove(&entries[at + 1], &entries[at],
                     (batch->ncalls - at) * sizeof(void *));
-
-    } else {
-        at = batch->ncalls;
     }
 
     entries[at] = entry;
@@ -156,15 +172,19 @@ ngx_queues_coalesce_insert(ngx_queues_coalesce_batch_t *batch,
 }
 
 
+/* Compares the first n arguments.  The later ones differ more often. */
+
 static ngx_uint_t
 ngx_queues_coalesce_same_args(ngx_queues_coalesce_entry_t *one,
     ngx_queues_coalesce_entry_t *other, ngx_uint_t n)
 {
-    ngx_uint_t  i;
+    if (one->nargs < n) {
+        return 0;
+    }
 
-    for (i = 0; i < n; i++) {
-        if (ngx_memn2cmp(one->args[i].data, other->args[i].data,
-                         one->args[i].len, other->args[i].len)
+    while (n--) {
+        if (ngx_memn2cmp(one->args[n].data, other->args[n].data,
+                         one->args[n].len, other->args[n].len)
             != 0)
         {
             return 0;
@@ -192,7 +212,7 @@ ngx_queues_coalesce_send(ngx_queues_coalesce_batch_t *batch,
     if (batch->ncalls == 1) {
         entry = batch->entries[0];
 
-        return ngx_queues_coalesce_call(batch, batch->coalescer->function,
+        return ngx_queues_coalesce_call(batch, entry->call->function->name,
                                         entry->args, entry->nargs, done, batch);
     }
 
@@ -305,7 +325,7 @@ ngx_queues_coalesce_dispatch(ngx_queues_coalesce_batch_t *batch,
         call->shares_reply = 0;
 
         if (call->answered
-            || ngx_queues_coalesce_call(batch, batch->coalescer->function,
+            || ngx_queues_coalesce_call(batch, call->function->name,
                                         entry->args, entry->nargs,
                                         ngx_queues_store_call_done, call)
                != NGX_OK)

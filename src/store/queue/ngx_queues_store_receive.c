@@ -465,7 +465,13 @@ ngx_queues_store_receive_as(const ngx_queues_function_t *function,
     } else {
         call->token = args.token;
         call->late = ngx_queues_store_receive_late;
-        call->messages = receive->max;
+
+        if (receive->after_ack) {
+            call->follows = &ngx_queues_store_ack_receive_function;
+
+        } else {
+            call->messages = receive->max;
+        }
 
         if (receive->max == 1) {
             call->merge = NGX_QUEUES_STORE_MERGE_WORDS;

@@ -1,0 +1,55 @@
+-- Acknowledging and receiving in one call.
+
+local AckReceive = ...
+local Report, Ack = require('lib.report'), require('queue.ack')
+local Keys, Receive = require('queue.keys'), require('queue.receive')
+local table_remove = table.remove
+
+local QUEUE_ID_LENGTH = 12
+local NO_GENERATION = '0'
+
+
+-- Turns a request into one of ack.  Its receipts of other queues become stale.
+local function confine(request, queue)
+    table_remove(request, 1)
+
+    for index = 1, #request, 4 do
+        if request[index] ~= queue.q then
+            request[index], request[index + 1] = queue.q, NO_GENERATION
+        end
+    end
+
+    return request
+end
+
+
+-- ack_receive: ack, for the receipts of one queue.  In ack_receive_many,
+-- requests of receive follow these requests, and run after all of them.
+-- Arguments: ref, then those of ack.
+-- Reply: that of ack, or of receive.
+-- Errors: NOQUEUE.  Cost: that of both.
+function AckReceive.ack_receive(root, requests)
+    local queue, fields = Keys.find(root, requests[1][1] or '',
+                                    Receive.read_receive)
+    local acks = { nil }
+
+    if not queue then
+        error(Report.noqueue())
+    end
+
+    -- The second argument of a receive is a short number.
+    for index = 1, #requests do
+        if #(requests[index][2] or '') ~= QUEUE_ID_LENGTH then
+            break
+        end
+
+        acks[index] = confine(requests[index], queue)
+    end
+
+    local is_current = not acks[1] or Ack.handle_ack(root, acks, queue, fields)
+
+    if #acks < #requests then
+        Receive.handle_receive(root, { unpack(requests, #acks + 1) },
+                               is_current and queue, is_current and fields)
+    end
+end
