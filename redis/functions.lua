@@ -148,6 +148,11 @@ return {
       args = [[leases{ queue:short_id generation:uint token:uint
                ids:receipt_ids }]],
       reply = 'PACKED' },
+    { name = 'ack_receive', module = 'queue.ack_receive', flags = ALLOW_OOM,
+      coalesced = BY_RESOURCE,
+      args = [[ref leases{ queue:short_id generation:uint token:uint
+               ids:receipt_ids }]],
+      reply = 'PACKED' },
     { name = 'undo', module = 'queue.undo', handler = 'handle_undo',
       flags = ALLOW_OOM,
       args = 'queue:short_id generation:serial token:serial ids{ id }' },

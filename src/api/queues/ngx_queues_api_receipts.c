@@ -2,14 +2,6 @@
 #include "ngx_queues_api_messages.h"
 
 
-typedef enum {
-    NGX_QUEUES_API_RECEIPT_WAITING = 0,
-    NGX_QUEUES_API_RECEIPT_OK,
-    NGX_QUEUES_API_RECEIPT_STALE,
-    NGX_QUEUES_API_RECEIPT_INVALID
-} ngx_queues_api_receipt_e;
-
-
 typedef struct ngx_queues_api_receipts_s  ngx_queues_api_receipts_t;
 
 typedef ngx_int_t (*ngx_queues_api_receipts_pt)(ngx_str_t *root,
@@ -95,6 +87,17 @@ ngx_queues_api_receipt_group(ngx_queues_api_t *api,
 }
 
 
+void
+ngx_queues_api_receipt_of(ngx_queues_store_receipt_t *receipt,
+    ngx_queues_base_handle_t *handle)
+{
+    receipt->place.queue = handle->queue;
+    receipt->place.generation = handle->generation;
+    receipt->spot = handle->spot;
+    receipt->token = handle->token;
+}
+
+
 static ngx_int_t
 ngx_queues_api_receipt_add(ngx_queues_api_t *api,
     ngx_queues_api_receipts_t *ctx, ngx_str_t *raw, int64_t visibility)
@@ -121,10 +124,7 @@ ngx_queues_api_receipt_add(ngx_queues_api_t *api,
 
     receipt = &group->receipts[group->n];
 
-    receipt->place.queue = handle.queue;
-    receipt->place.generation = handle.generation;
-    receipt->spot = handle.spot;
-    receipt->token = handle.token;
+    ngx_queues_api_receipt_of(receipt, &handle);
     receipt->visibility = visibility;
 
     group->index[group->n++] = index;
@@ -149,7 +149,7 @@ ngx_queues_api_read_acks(ngx_queues_api_input_t *in, void *ctx)
 }
 
 
-static ngx_str_t  ngx_queues_api_receipt_texts[] = {
+ngx_str_t  ngx_queues_api_receipt_texts[] = {
     ngx_string("{\"error\":\"receipt_handle_stale\"}"),
     ngx_string("{\"ok\":true}"),
     ngx_string("{\"error\":\"receipt_handle_stale\"}"),

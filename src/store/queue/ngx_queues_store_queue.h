@@ -111,6 +111,7 @@ typedef struct {
     int64_t                   visibility;     /* -1: the queue's */
     int64_t                   wait;           /* -1: the queue's */
     ngx_uint_t                max;
+    ngx_uint_t                after_ack;      /* see store_ack_first() */
 } ngx_queues_store_receive_t;
 
 
@@ -227,6 +228,15 @@ ngx_int_t ngx_queues_store_enqueue(ngx_str_t *root, ngx_str_t *ref,
 ngx_int_t ngx_queues_store_receive(ngx_str_t *root, ngx_str_t *ref,
     ngx_queues_store_receive_t *receive, ngx_queues_store_done_pt done,
     void *data);
+
+/*
+ * An ack that shares its Redis call with a receive of up to max messages, and
+ * ends first.  Start that receive next, with after_ack set.  Receipts of other
+ * queues than ref are not valid.
+ */
+ngx_int_t ngx_queues_store_ack_first(ngx_str_t *root, ngx_str_t *ref,
+    ngx_queues_store_receipt_t *receipts, ngx_uint_t n, ngx_uint_t max,
+    ngx_queues_store_done_pt done, void *data);
 
 /* The receipts are all of one project. */
 ngx_int_t ngx_queues_store_ack(ngx_str_t *root,

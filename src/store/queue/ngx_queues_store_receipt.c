@@ -18,6 +18,7 @@ typedef struct {
 
 typedef struct {
     ngx_queues_list_t  leases;
+    ngx_str_t          ref;                 /* of ack_receive */
 } ngx_queues_store_leases_t;
 
 
@@ -138,6 +139,14 @@ static const ngx_queues_column_t  ngx_queues_store_ack_columns[] = {
     ngx_queues_null_column
 };
 
+static const ngx_queues_column_t  ngx_queues_store_ack_receive_columns[] = {
+    ngx_queues_column(ngx_queues_store_leases_t, ref, TEXT),
+    ngx_queues_column_rows(ngx_queues_store_leases_t, leases, ROWS,
+                           ngx_queues_store_lease_t,
+                           ngx_queues_store_ack_lease_columns),
+    ngx_queues_null_column
+};
+
 static const ngx_queues_column_t  ngx_queues_store_new_lease_columns[] = {
     ngx_queues_column(ngx_queues_store_lease_t, queue, SHORT_ID),
     ngx_queues_column(ngx_queues_store_lease_t, generation, UINT),
@@ -177,6 +186,13 @@ static const ngx_queues_function_t  ngx_queues_store_ack_function = {
     .parse = ngx_queues_store_receipts_parse
 };
 
+const ngx_queues_function_t  ngx_queues_store_ack_receive_function = {
+    .name = "ack_receive",
+    .flags = NGX_QUEUES_FUNCTION_COALESCED,
+    .args = ngx_queues_store_ack_receive_columns,
+    .parse = ngx_queues_store_receipts_parse
+};
+
 static const ngx_queues_function_t  ngx_queues_store_visibility_function = {
     .name = "visibility",
     .args = ngx_queues_store_visibility_columns,
@@ -191,18 +207,15 @@ static const ngx_queues_function_t  ngx_queues_store_undo_function = {
 
 /* Consecutive receipts of one receive share their arguments. */
 
-static ngx_int_t
-ngx_queues_store_receipts(const ngx_queues_function_t *function,
-    ngx_str_t *root, ngx_queues_store_receipt_t *receipts, ngx_uint_t n,
-    ngx_queues_store_done_pt done, void *data)
+static void
+ngx_queues_store_leases(ngx_queues_list_t *list,
+    ngx_queues_store_receipt_t *receipts, ngx_uint_t n, ngx_uint_t ack)
 {
-    ngx_uint_t                   ack;
-    ngx_queues_store_call_t     *call;
-    ngx_queues_store_lease_t    *last, leases[NGX_QUEUES_STORE_BATCH_MAX];
-    ngx_queues_store_leases_t    args = { { leases, 0 } };
+    ngx_queues_store_lease_t *leases = list->elts;
+
+    ngx_queues_store_lease_t    *last;
     ngx_queues_store_receipt_t  *receipt;
 
-    ack = (function == &ngx_queues_store_ack_function);
     last = NULL;
 
     for (receipt = receipts; receipt < receipts + n; receipt++) {
@@ -217,13 +230,29 @@ ngx_queues_store_receipts(const ngx_queues_function_t *function,
             continue;
         }
 
-        last = &leases[args.leases.nelts++];
+        last = &leases[list->nelts++];
 
         *last = (ngx_queues_store_lease_t) {
             receipt->place.queue, receipt->place.generation, receipt->token,
             receipt->visibility, { receipt, 1 }
         };
     }
+}
+
+
+static ngx_int_t
+ngx_queues_store_receipts(const ngx_queues_function_t *function,
+    ngx_str_t *root, ngx_queues_store_receipt_t *receipts, ngx_uint_t n,
+    ngx_queues_store_done_pt done, void *data)
+{
+    ngx_uint_t                  ack;
+    ngx_queues_store_call_t    *call;
+    ngx_queues_store_lease_t    leases[NGX_QUEUES_STORE_BATCH_MAX];
+    ngx_queues_store_leases_t   args = { .leases = { leases, 0 } };
+
+    ack = (function == &ngx_queues_store_ack_function);
+
+    ngx_queues_store_leases(&args.leases, receipts, n, ack);
 
     call = ngx_queues_store_prepare(function, root,
                                     sizeof(ngx_queues_store_acked_t), done,
@@ -251,6 +280,36 @@ ngx_queues_store_ack(ngx_str_t *root, ngx_queues_store_receipt_t *receipts,
 {
     return ngx_queues_store_receipts(&ngx_queues_store_ack_function, root,
                                      receipts, n, done, data);
+}
+
+
+ngx_int_t
+ngx_queues_store_ack_first(ngx_str_t *root, ngx_str_t *ref,
+    ngx_queues_store_receipt_t *receipts, ngx_uint_t n, ngx_uint_t max,
+    ngx_queues_store_done_pt done, void *data)
+{
+    ngx_queues_store_call_t    *call;
+    ngx_queues_store_lease_t    leases[NGX_QUEUES_STORE_BATCH_MAX];
+    ngx_queues_store_leases_t   args = { .leases = { leases, 0 }, .ref = *ref };
+
+    ngx_queues_store_leases(&args.leases, receipts, n, 1);
+
+    call = ngx_queues_store_prepare(&ngx_queues_store_ack_receive_function,
+                                    root, sizeof(ngx_queues_store_acked_t),
+                                    done, data);
+    if (call == NULL) {
+        return NGX_ERROR;
+    }
+
+    ((ngx_queues_store_acked_t *) call->context)->nok = n;
+    call->messages = ngx_max(n, max);
+    call->leads = 1;
+
+    if (args.leases.nelts == 1) {
+        call->merge = NGX_QUEUES_STORE_MERGE_WORDS;
+    }
+
+    return ngx_queues_store_start(call, &args);
 }
 
 

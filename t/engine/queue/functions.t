@@ -40,7 +40,7 @@ subtest 'library' => sub {
         queue_update => 'allow-oom', queue_purge => 'allow-oom',
         queue_delete => 'allow-oom', send => '', send_each => '',
         send_with => '', send_fifo => '', enqueue => '', enqueue_fifo => '',
-        receive => 'allow-oom', ack => 'allow-oom',
+        receive => 'allow-oom', ack => 'allow-oom', ack_receive => 'allow-oom',
         visibility => 'allow-oom', undo => 'allow-oom',
         peek => 'no-writes', redrive => '', maintain => 'allow-oom',
         project_note => 'allow-oom', project_due => 'no-writes',
