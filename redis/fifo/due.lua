@@ -75,11 +75,7 @@ end
 -- Makes a group's new first entry due if it is a dead letter that waited for
 -- the messages before it.
 function FifoDue.release_dead_letter(change, entry)
-    local max_receives = change.p.mrc
-
-    if entry and entry.moment == 0 and max_receives > 0
-        and entry.count >= max_receives
-    then
+    if entry and entry.moment == 0 and Reason.is_dead_letter(change.p, entry) then
         entry.moment, change.nf = change.now, change.nf + 1
     end
 end
@@ -116,7 +112,9 @@ local function end_group(c, name)
         end
 
         -- To keep the order, a dead letter waits for the messages before it.
-        if to and e.moment == 0 and e.count >= p.mrc and not stay[1] then
+        if to and e.moment == 0 and not stay[1]
+            and Reason.is_dead_letter(p, e)
+        then
             dead[#dead + 1] = e
         else
             stay[#stay + 1] = e

@@ -5,7 +5,7 @@ local FifoReceipt = ...
 local FifoDue, Fifo = require('fifo.due'), require('fifo.fifo')
 local Lib, Batch = require('lib.lib'), require('queue.batch')
 local Limits, Receipt = require('queue.limits'), require('queue.receipt')
-local History = require('queue.sqs_history')
+local Reason, History = require('queue.reason'), require('queue.sqs_history')
 local call, match, concat = redis.call, string.match, table.concat
 local table_insert, table_remove, min = table.insert, table.remove, math.min
 
@@ -73,7 +73,9 @@ local function change_singles(c, singles, out, turn, change)
                 local held
 
                 for _, single in ipairs(by[e.seq] or {}) do
-                    if single.token == e.token then
+                    if single.token == e.token
+                        or Reason.follows(e.token, single.token)
+                    then
                         held = held or single
                     end
                 end
@@ -91,7 +93,7 @@ local function change_singles(c, singles, out, turn, change)
                         gone[#gone + 1] = gid .. ':' .. Lib.text(e.seq)
 
                         if e.count > 1 and History.is_marked(e.first) then
-                            History.record_deletion(p, gone[#gone], e.token)
+                            History.record_deletion(p, gone[#gone], held.token)
                         end
                     end
                 else
@@ -171,7 +173,7 @@ function FifoReceipt.move_fifo(p, h, run, now, out)
     check(p, run)
 
     local singles = singles_of(c, run, expiry(c), function(g, record)
-        if g.ms == 0 or seen[g.ids[1]] then
+        if g.ms == 0 or g.reason or seen[g.ids[1]] then
             return false
         end
 
@@ -209,6 +211,10 @@ function FifoReceipt.move_fifo(p, h, run, now, out)
 
         if single.group.final then          -- see move_singles()
             e.last = moment - Limits.HOLD
+        end
+
+        if single.group.reason or single.group.is_fatal then
+            e.token = Reason.reported(e.token, single.group)
         end
 
         return true

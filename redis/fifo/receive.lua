@@ -16,7 +16,7 @@ local Dead, Hooks = require('queue.dead'), require('queue.hooks')
 local Key, Keys = require('queue.key'), require('queue.keys')
 local Limits, Receive = require('queue.limits'), require('queue.receive')
 local Repair, Reply = require('queue.repair'), require('queue.reply')
-local History = require('queue.sqs_history')
+local Reason, History = require('queue.reason'), require('queue.sqs_history')
 local append_pair, call_with = Lib.append_pair, Lib.call_with
 local new_list, call, match = Lib.new_list, redis.call, string.match
 local concat, table_insert, max = table.concat, table.insert, math.max
@@ -54,7 +54,7 @@ end
 -- How many messages a group can redeliver before a waiting dead letter.
 local function count_returned(queue, entries)
     for index = 2, #entries do
-        if queue.mrc > 0 and entries[index].count >= queue.mrc then
+        if Reason.is_dead_letter(queue, entries[index]) then
             return index - 1
         end
     end
@@ -252,7 +252,7 @@ local function redeliver(change, group, selection, deadline, reply, words)
         local sequence = Lib.text(entry.seq)
         local id = group.gid .. ':' .. sequence
         local value = call('HGET', queue[Key.fifo_messages], id)
-        local is_dead = has_dead_letters and entry.count >= queue.mrc
+        local is_dead = has_dead_letters and Reason.is_dead_letter(queue, entry)
 
         if index == 1 and (is_new or not value) then
             Repair.repair_group(change, group)

@@ -1,5 +1,11 @@
 -- Why a message was dead-lettered.  The reason is the last member of the
 -- message's attributes, the only place where older nodes accept more data.
+--
+-- Until then, a worker's reason is part of the token field of the delivery's
+-- record, so whatever deletes or replaces the record removes it too:
+--
+--     TOKEN!text   the worker reported a failure, and still holds the message
+--     !text        the worker dead-lettered it, and its handle is stale
 
 local Reason = ...
 local Keys = require('queue.keys')
@@ -10,7 +16,13 @@ local concat, floor = table.concat, math.floor
 local MEMBER = '"ezgh.deadLetterReason":"'
 local TIMED_OUT = 'visibility_timeout: The visibility timeout expired '
                   .. 'before the message was acknowledged.'
+local UNKNOWN = 'worker: No reason was recorded.'
+local MARK = 33                     -- "!"
 local KEEP = 86400                  -- seconds
+
+-- Delivery records use these separators.  Escaped text has no control bytes.
+local PACKED = { [':'] = '\1', [','] = '\2', [';'] = '\3' }
+local UNPACKED = { ['\1'] = ':', ['\2'] = ',', ['\3'] = ';' }
 
 
 local function failure_key(plan, token)
@@ -18,16 +30,50 @@ local function failure_key(plan, token)
 end
 
 
--- Turns "CLASS STATUS MESSAGE" into the content of a JSON string that has
--- no quote character.
-local function describe(failure)
-    local class, status, message = match(failure, '^(%S+) (%d+) (.*)$')
-    local text = class .. (status == '0' and '' or ' ' .. status) .. ': '
-                 .. message
-
+-- Returns the content of a JSON string that has no quote character.
+local function escape(text)
     return (text:gsub('[%z\1-\31"\\]', function(character)
         return format('\\u%04x', byte(character))
     end))
+end
+
+
+-- The reason for a push failure, "CLASS STATUS MESSAGE".
+local function describe(failure)
+    local class, status, message = match(failure, '^(%S+) (%d+) (.*)$')
+
+    return escape(class .. (status == '0' and '' or ' ' .. status) .. ': '
+                  .. message)
+end
+
+
+-- A worker's reason as it is stored.  Lone surrogates become U+FFFD.
+function Reason.pack(text)
+    local valid = text:gsub('\237[\160-\191].', '\239\191\189')
+
+    return (escape(valid):gsub('[:,;]', PACKED))
+end
+
+
+-- Whether a token field, or a record that starts with one, has this token and
+-- a reason.
+function Reason.follows(field, token)
+    return byte(field, #token + 1) == MARK and sub(field, 1, #token) == token
+end
+
+
+-- The token field after a worker's report.  Without a new reason, an earlier
+-- one of the same delivery stays.
+function Reason.reported(field, lease)
+    return (lease.is_fatal and '' or lease.token) .. '!'
+           .. (lease.reason or match(field, '!(.*)') or Reason.pack(UNKNOWN))
+end
+
+
+-- Whether a FIFO entry must be dead-lettered instead of redelivered.
+function Reason.is_dead_letter(queue, entry)
+    return queue.mrc > 0
+           and (entry.count >= queue.mrc or byte(entry.token or '') == MARK)
 end
 
 
@@ -57,8 +103,14 @@ local function read_string(...)
 end
 
 
--- The reason for a message last received with this token at this time (ms).
+-- The reason for a message with this token field and last receive time (ms).
 function Reason.dead_letter_reason(plan, token, received)
+    local reported = match(token, '!(.*)')
+
+    if reported then
+        return (reported:gsub('[\1-\3]', UNPACKED))
+    end
+
     local reason = read_string('GET', failure_key(plan, token))
 
     if reason then

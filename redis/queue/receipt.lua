@@ -6,7 +6,7 @@ local FifoReceipt, Context = require('fifo.receipt'), require('lib.context')
 local Lib, Report = require('lib.lib'), require('lib.report')
 local Batch, Keys = require('queue.batch'), require('queue.keys')
 local Limits, Receive = require('queue.limits'), require('queue.receive')
-local Records = require('queue.records')
+local Reason, Records = require('queue.reason'), require('queue.records')
 local call, find, match, sub = redis.call, string.find, string.match, string.sub
 local concat, min = table.concat, math.min
 
@@ -36,7 +36,7 @@ end
 
 
 -- The handles of a call come in groups of the same queue, generation and token
--- (and vt), width arguments each, the last one the ids.  Returns a list of runs,
+-- (vt, reason), width arguments each, the last the ids.  Returns a list of runs,
 -- each of which has the groups of one queue and generation in their order, or
 -- nothing where the arguments are wrong; and how many handles there are.
 local function parse(args, width)
@@ -66,7 +66,8 @@ local function parse(args, width)
         end
 
         run[#run + 1] = { token = args[i + 2], vt = args[i + 3], at = total,
-                          text = text, ids = ids, n = n }
+                          text = text, ids = ids, n = n,
+                          reason = width > 5 and args[i + 4] or nil }
         total = total + n
     end
 
@@ -171,7 +172,8 @@ local function held(p, singles, cutoff)
         local token = singles[i * 3 - 1]
 
         if states[i]
-            and (sub(states[i], 1, #token + 1) ~= token .. ':'
+            and ((sub(states[i], 1, #token + 1) ~= token .. ':'
+                  and not Reason.follows(states[i], token))
                  or (cutoff and Lib.sent(ids[i]) <= cutoff))
         then
             states[i] = false
@@ -214,6 +216,14 @@ local function move_singles(p, singles, groups, cutoff, now, out, seen)
                 call('ZCARD', p.f)          -- a key of a wrong type fails here
                 call('HSET', p.d, ids[i],
                      match(states[i], '^.*:') .. Lib.text(moment - Limits.HOLD))
+            end
+
+            if groups[i].reason or groups[i].is_fatal then
+                local field, history = match(states[i], '^([^:]*)(.*)')
+
+                call('ZCARD', p.f)
+                call('HSET', p.d, ids[i],
+                     Reason.reported(field, groups[i]) .. history)
             end
 
             moves[k + 1], moves[k + 2] = Lib.text(moment), ids[i]
@@ -271,7 +281,7 @@ function Receipt.move_run(root, run, now, out)
         end
 
         if record
-            and (g.final or mentioned(g, seen)
+            and (g.final or g.reason or g.is_fatal or mentioned(g, seen)
                  or not whole(record, g.text, cutoff))
         then
             Batch.explode(p, g.token, record)

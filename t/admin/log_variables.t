@@ -119,6 +119,8 @@ logs('200|AcknowledgeMessages|-|-|0|-', $none, POST => '/v1/receipts/ack',
 logs('200|ChangeMessageVisibility|-|-|1|-', $none,
      POST => '/v1/receipts/visibility', { entries => [
         { receiptHandle => $h[2], visibilityTimeoutSeconds => 0 }] });
+logs('200|DeadLetterMessages|-|-|0|-', $none,
+     POST => '/v1/receipts/dead-letter', { entries => [{ receiptHandle => $h[2] }] });
 logs('400|AcknowledgeMessages|-|-|-|invalid_argument', $none,
      POST => '/v1/receipts/ack', {});
 logs('204|Preflight|-|-|-|-', $none, OPTIONS => '/v1/receipts/ack');

@@ -62,6 +62,8 @@ limited(ack($bad, 'x'), "turn $_") for 1 .. 8;
 limited(ack($bad, $m[1]{receiptHandle}), 'a good one');
 limited($bad->post('/v1/receipts/visibility', { entries => [] }),
         'visibility');
+limited($bad->post('/v1/receipts/dead-letter', { entries => [] }),
+        'dead-letter');
 is(ack(from('127.0.0.3'), $m[1]{receiptHandle})->{body},
    '{"results":[{"ok":true}]}', 'another address; nothing was done before');
 is($bad->options('/v1/receipts/ack')->{status}, 204, 'a preflight');

@@ -217,6 +217,9 @@ is(statuses(map { $c->post('/v1/receipts/visibility', { entries => [
        { receiptHandle => $m->{receiptHandle},
          visibilityTimeoutSeconds => 60 }] }) } 1 .. 10),
    join(' ', (200) x 10), 'visibility changes');
+is(statuses($c->post('/v1/receipts/dead-letter',
+                     { entries => [{ %$m{receiptHandle} }] })),
+   200, 'a dead-letter request is not limited either');
 is($q->ack($m), 'ok', 'and is acknowledged');
 
 # organizations: any call under them, in any project

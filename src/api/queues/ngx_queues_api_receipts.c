@@ -2,6 +2,10 @@
 #include "ngx_queues_api_messages.h"
 
 
+#define NGX_QUEUES_API_REASON_MAX     1024
+#define NGX_QUEUES_API_REASON_PREFIX  "worker: "
+
+
 typedef struct ngx_queues_api_receipts_s  ngx_queues_api_receipts_t;
 
 typedef ngx_int_t (*ngx_queues_api_receipts_pt)(ngx_str_t *root,
@@ -37,6 +41,7 @@ struct ngx_queues_api_receipts_s {
 typedef struct {
     ngx_str_t                      handle;
     int64_t                        visibility;
+    ngx_str_t                      reason;
 } ngx_queues_api_entry_t;
 
 
@@ -100,7 +105,7 @@ ngx_queues_api_receipt_of(ngx_queues_store_receipt_t *receipt,
 
 static ngx_int_t
 ngx_queues_api_receipt_add(ngx_queues_api_t *api,
-    ngx_queues_api_receipts_t *ctx, ngx_str_t *raw, int64_t visibility)
+    ngx_queues_api_receipts_t *ctx, ngx_queues_api_entry_t *entry)
 {
     u_char                       buf[NGX_QUEUES_BASE_HANDLE_MAX];
     ngx_uint_t                   index;
@@ -110,7 +115,9 @@ ngx_queues_api_receipt_add(ngx_queues_api_t *api,
 
     index = ctx->n++;
 
-    if (ngx_queues_api_handle_open(api, raw, &handle, buf) != NGX_OK) {
+    if (ngx_queues_api_handle_open(api, &entry->handle, &handle, buf)
+        != NGX_OK)
+    {
         ctx->results[index] = NGX_QUEUES_API_RECEIPT_INVALID;
         ctx->ninvalid++;
         return NGX_OK;
@@ -125,7 +132,8 @@ ngx_queues_api_receipt_add(ngx_queues_api_t *api,
     receipt = &group->receipts[group->n];
 
     ngx_queues_api_receipt_of(receipt, &handle);
-    receipt->visibility = visibility;
+    receipt->visibility = entry->visibility;
+    receipt->reason = entry->reason;
 
     group->index[group->n++] = index;
 
@@ -136,7 +144,9 @@ ngx_queues_api_receipt_add(ngx_queues_api_t *api,
 static ngx_int_t
 ngx_queues_api_read_ack(ngx_queues_api_input_t *item, void *ctx)
 {
-    return ngx_queues_api_receipt_add(item->api, ctx, &item->value.raw, 0);
+    ngx_queues_api_entry_t  entry = { .handle = item->value.raw };
+
+    return ngx_queues_api_receipt_add(item->api, ctx, &entry);
 }
 
 
@@ -153,7 +163,8 @@ ngx_str_t  ngx_queues_api_receipt_texts[] = {
     ngx_string("{\"error\":\"receipt_handle_stale\"}"),
     ngx_string("{\"ok\":true}"),
     ngx_string("{\"error\":\"receipt_handle_stale\"}"),
-    ngx_string("{\"error\":\"receipt_handle_invalid\"}")
+    ngx_string("{\"error\":\"receipt_handle_invalid\"}"),
+    ngx_string("{\"error\":\"no_dead_letter_queue\"}")
 };
 
 
@@ -205,6 +216,12 @@ ngx_queues_api_receipts_done(void *data, ngx_queues_store_result_t *result)
     ngx_queues_api_t           *api;
     ngx_queues_api_receipts_t  *ctx;
 
+    static const ngx_queues_api_receipt_e  outcomes[] = {
+        NGX_QUEUES_API_RECEIPT_STALE,
+        NGX_QUEUES_API_RECEIPT_OK,
+        NGX_QUEUES_API_RECEIPT_NO_DEAD_LETTER_QUEUE
+    };
+
     api = group->api;
     ctx = api->data;
 
@@ -218,9 +235,7 @@ ngx_queues_api_receipts_done(void *data, ngx_queues_store_result_t *result)
 
     } else {
         for (i = 0; i < group->n; i++) {
-            ctx->results[group->index[i]] = acked->ok[i]
-                                            ? NGX_QUEUES_API_RECEIPT_OK
-                                            : NGX_QUEUES_API_RECEIPT_STALE;
+            ctx->results[group->index[i]] = outcomes[acked->ok[i]];
         }
     }
 
@@ -274,11 +289,15 @@ ngx_queues_api_receipts(ngx_queues_api_t *api,
 
     ctx = ngx_queues_api_context(api, sizeof(ngx_queues_api_receipts_t));
 
-    if (ctx
-        && ngx_queues_api_read_body(api, &ngx_queues_api_strict, 0, fields, ctx)
-           == NGX_OK)
+    if (ctx == NULL) {
+        return;
+    }
+
+    ctx->call = call;
+
+    if (ngx_queues_api_read_body(api, &ngx_queues_api_strict, 0, fields, ctx)
+        == NGX_OK)
     {
-        ctx->call = call;
         ngx_queues_api_receipts_start(api, ctx);
     }
 }
@@ -308,30 +327,64 @@ ngx_queues_api_read_handle(ngx_queues_api_input_t *in, void *member)
 
 
 static ngx_int_t
-ngx_queues_api_read_entry(ngx_queues_api_input_t *item, void *ctx)
+ngx_queues_api_read_reason(ngx_queues_api_input_t *in, void *member)
 {
-    ngx_queues_api_entry_t  entry;
+    ngx_str_t *reason = member;
 
-    static const ngx_queues_api_field_t  fields[] = {
-        ngx_queues_api_field("receiptHandle", ngx_queues_api_read_handle,
-                             ngx_queues_api_entry_t, handle,
-                             .flags = NGX_QUEUES_API_ALWAYS),
-        ngx_queues_api_field("visibilityTimeoutSeconds",
-                             ngx_queues_api_read_required,
-                             ngx_queues_api_entry_t, visibility,
-                             .max = NGX_QUEUES_STORE_VISIBILITY_MAX,
-                             .flags = NGX_QUEUES_API_ALWAYS),
-        ngx_queues_api_null_field
-    };
+    u_char  *p;
+    size_t   len;
 
-    if (ngx_queues_api_read(item, fields, &entry) != NGX_OK) {
+    if (in->value.type != NGX_QUEUES_BASE_JSON_STRING) {
+        return ngx_queues_api_reject(in, "must be a string");
+    }
+
+    len = ngx_queues_base_json_decoded_length(&in->value.raw);
+
+    if (len > NGX_QUEUES_API_REASON_MAX) {
+        return ngx_queues_api_reject(in, "must be at most %d bytes, not %uz",
+                                     NGX_QUEUES_API_REASON_MAX, len);
+    }
+
+    reason->len = sizeof(NGX_QUEUES_API_REASON_PREFIX) - 1 + len;
+    reason->data = ngx_pnalloc(in->api->op->pool, reason->len);
+
+    if (reason->data == NULL) {
+        ngx_queues_api_no_memory(in->api);
         return NGX_ERROR;
     }
 
-    return ngx_queues_api_receipt_add(item->api, ctx, &entry.handle,
-                                      entry.visibility);
+    p = ngx_queues_base_copy(reason->data, NGX_QUEUES_API_REASON_PREFIX);
+    (void) ngx_queues_base_json_decode(p, &in->value.raw);
+
+    return NGX_OK;
 }
 
+
+static ngx_int_t
+ngx_queues_api_read_entry(ngx_queues_api_input_t *item, void *data)
+{
+    ngx_queues_api_receipts_t *ctx = data;
+
+    /* only a visibility entry replaces this value */
+    ngx_queues_api_entry_t  entry = {
+        .visibility = NGX_QUEUES_STORE_DEAD_LETTER
+    };
+
+    if (ngx_queues_api_read(item, item->parent->field->data, &entry)
+        != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    if (entry.reason.len) {
+        ctx->call = ngx_queues_store_report_failure;
+    }
+
+    return ngx_queues_api_receipt_add(item->api, ctx, &entry);
+}
+
+
+/* The field's data is the table of an entry's fields. */
 
 static ngx_int_t
 ngx_queues_api_read_entries(ngx_queues_api_input_t *in, void *ctx)
@@ -345,13 +398,49 @@ ngx_queues_api_read_entries(ngx_queues_api_input_t *in, void *ctx)
 static void
 ngx_queues_api_visibility(ngx_queues_api_t *api)
 {
+    static const ngx_queues_api_field_t  entry[] = {
+        ngx_queues_api_field("receiptHandle", ngx_queues_api_read_handle,
+                             ngx_queues_api_entry_t, handle,
+                             .flags = NGX_QUEUES_API_ALWAYS),
+        ngx_queues_api_field("visibilityTimeoutSeconds",
+                             ngx_queues_api_read_required,
+                             ngx_queues_api_entry_t, visibility,
+                             .max = NGX_QUEUES_STORE_VISIBILITY_MAX,
+                             .flags = NGX_QUEUES_API_ALWAYS),
+        ngx_queues_api_field("reason", ngx_queues_api_read_reason,
+                             ngx_queues_api_entry_t, reason),
+        ngx_queues_api_null_field
+    };
+
     static const ngx_queues_api_field_t  fields[] = {
         { ngx_string("entries"), ngx_queues_api_read_entries,
-          .flags = NGX_QUEUES_API_ALWAYS },
+          .flags = NGX_QUEUES_API_ALWAYS, .data = entry },
         ngx_queues_api_null_field
     };
 
     ngx_queues_api_receipts(api, fields, ngx_queues_store_visibility);
+}
+
+
+static void
+ngx_queues_api_dead_letter(ngx_queues_api_t *api)
+{
+    static const ngx_queues_api_field_t  entry[] = {
+        ngx_queues_api_field("receiptHandle", ngx_queues_api_read_handle,
+                             ngx_queues_api_entry_t, handle,
+                             .flags = NGX_QUEUES_API_ALWAYS),
+        ngx_queues_api_field("reason", ngx_queues_api_read_reason,
+                             ngx_queues_api_entry_t, reason),
+        ngx_queues_api_null_field
+    };
+
+    static const ngx_queues_api_field_t  fields[] = {
+        { ngx_string("entries"), ngx_queues_api_read_entries,
+          .flags = NGX_QUEUES_API_ALWAYS, .data = entry },
+        ngx_queues_api_null_field
+    };
+
+    ngx_queues_api_receipts(api, fields, ngx_queues_store_report_failure);
 }
 
 
@@ -387,6 +476,15 @@ const ngx_queues_api_route_t  ngx_queues_api_receipts_routes[] = {
       NGX_QUEUES_API_SMALL_BODY,
       ngx_queues_api_visibility },
 
+    { NGX_HTTP_POST,
+      ngx_string("/v1/receipts/dead-letter"),
+      ngx_string("DeadLetterMessages"),
+      NGX_QUEUES_CONF_RECEIPTS|NGX_QUEUES_API_CORS,
+      ngx_null_string,
+      NGX_QUEUES_API_ANY_BODY,
+      NGX_QUEUES_API_SMALL_BODY,
+      ngx_queues_api_dead_letter },
+
     { NGX_HTTP_OPTIONS,
       ngx_string("/v1/receipts/ack"),
       ngx_string("Preflight"),
@@ -398,6 +496,15 @@ const ngx_queues_api_route_t  ngx_queues_api_receipts_routes[] = {
 
     { NGX_HTTP_OPTIONS,
       ngx_string("/v1/receipts/visibility"),
+      ngx_string("Preflight"),
+      NGX_QUEUES_CONF_RECEIPTS|NGX_QUEUES_API_CORS,
+      ngx_null_string,
+      NGX_QUEUES_API_NO_BODY,
+      0,
+      ngx_queues_api_preflight },
+
+    { NGX_HTTP_OPTIONS,
+      ngx_string("/v1/receipts/dead-letter"),
       ngx_string("Preflight"),
       NGX_QUEUES_CONF_RECEIPTS|NGX_QUEUES_API_CORS,
       ngx_null_string,

@@ -1,5 +1,5 @@
 
-/* Calls on received messages: ack, visibility and undo. */
+/* Calls on received messages: ack, visibility, failures and undo. */
 
 #include "ngx_queues_store_queue_call.h"
 
@@ -115,6 +115,28 @@ ngx_queues_store_receipts_parse(ngx_queues_store_call_t *call,
 }
 
 
+static ngx_int_t
+ngx_queues_store_failures_parse(ngx_queues_store_call_t *call,
+    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
+{
+    ngx_queues_store_acked_t *acked = call->context;
+
+    ngx_uint_t  i;
+
+    if (ngx_queues_store_receipts_parse(call, reply, result) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    for (i = 0; i < acked->nok; i++) {
+        if (reply->str.data[i] == '2') {
+            acked->ok[i] = NGX_QUEUES_STORE_NO_DEAD_LETTER_QUEUE;
+        }
+    }
+
+    return NGX_OK;
+}
+
+
 const ngx_queues_codec_t  ngx_queues_codec_SPOT = {
     .encode = ngx_queues_spot_encode
 };
@@ -163,6 +185,23 @@ static const ngx_queues_column_t  ngx_queues_store_visibility_columns[] = {
     ngx_queues_null_column
 };
 
+static const ngx_queues_column_t  ngx_queues_store_failure_columns[] = {
+    ngx_queues_column(ngx_queues_store_receipt_t, place.queue, SHORT_ID),
+    ngx_queues_column(ngx_queues_store_receipt_t, place.generation, UINT),
+    ngx_queues_column(ngx_queues_store_receipt_t, token, UINT),
+    ngx_queues_column(ngx_queues_store_receipt_t, visibility, INT),
+    ngx_queues_column(ngx_queues_store_receipt_t, reason, TEXT),
+    ngx_queues_column(ngx_queues_store_receipt_t, spot, SPOT),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_failures_columns[] = {
+    ngx_queues_column_rows(ngx_queues_store_leases_t, leases, ROWS,
+                           ngx_queues_store_receipt_t,
+                           ngx_queues_store_failure_columns),
+    ngx_queues_null_column
+};
+
 static const ngx_queues_column_t  ngx_queues_store_undo_id_columns[] = {
     ngx_queues_column_value(id, SPOT),
     ngx_queues_null_column
@@ -197,6 +236,12 @@ static const ngx_queues_function_t  ngx_queues_store_visibility_function = {
     .name = "visibility",
     .args = ngx_queues_store_visibility_columns,
     .parse = ngx_queues_store_receipts_parse
+};
+
+static const ngx_queues_function_t  ngx_queues_store_failure_function = {
+    .name = "report_failure",
+    .args = ngx_queues_store_failures_columns,
+    .parse = ngx_queues_store_failures_parse
 };
 
 static const ngx_queues_function_t  ngx_queues_store_undo_function = {
@@ -320,6 +365,28 @@ ngx_queues_store_visibility(ngx_str_t *root,
 {
     return ngx_queues_store_receipts(&ngx_queues_store_visibility_function,
                                      root, receipts, n, done, data);
+}
+
+
+ngx_int_t
+ngx_queues_store_report_failure(ngx_str_t *root,
+    ngx_queues_store_receipt_t *receipts, ngx_uint_t n,
+    ngx_queues_store_done_pt done, void *data)
+{
+    ngx_queues_store_call_t    *call;
+    ngx_queues_store_leases_t   args = { .leases = { receipts, n } };
+
+    call = ngx_queues_store_prepare(&ngx_queues_store_failure_function, root,
+                                    sizeof(ngx_queues_store_acked_t), done,
+                                    data);
+    if (call == NULL) {
+        return NGX_ERROR;
+    }
+
+    ((ngx_queues_store_acked_t *) call->context)->nok = n;
+    call->messages = n;
+
+    return ngx_queues_store_start(call, &args);
 }
 
 

@@ -7,6 +7,8 @@ package NgxQueues::Queue;
 #     my @m = $q->receive(maxMessages => 10);
 #     $q->ack(@m);                         'ok ok': a word for each, in order
 #     $q->visibility(0, @m);               the same
+#     $q->fail(0, 'reason', @m);           visibility with a reason
+#     $q->dead_letter('reason', @m);
 #     $q->counts;                          'visible inFlight delayed'
 #     my $h = $q->park(waitSeconds => 20); a receive on its way
 #
@@ -133,6 +135,22 @@ sub visibility {
             receiptHandle => handle_of($_),
             visibilityTimeoutSeconds => $seconds,
         } } @messages] }));
+}
+
+sub fail {
+    my ($self, $seconds, $reason, @messages) = @_;
+
+    return words($self->{client}->post('/v1/receipts/visibility',
+        { entries => [map { +{ receiptHandle => handle_of($_), reason => $reason,
+                               visibilityTimeoutSeconds => $seconds } } @messages] }));
+}
+
+sub dead_letter {
+    my ($self, $reason, @messages) = @_;
+
+    return words($self->{client}->post('/v1/receipts/dead-letter',
+        { entries => [map { +{ receiptHandle => handle_of($_), reason => $reason } }
+                      @messages] }));
 }
 
 sub counts {

@@ -1,0 +1,109 @@
+-- Failures that workers report with a receipt handle.
+
+local Failure = ...
+local FifoSend, Context = require('fifo.send'), require('lib.context')
+local Memory, Quota = require('lib.memory'), require('lib.quota')
+local Report, Dead = require('lib.report'), require('queue.dead')
+local Reason, Receipt = require('queue.reason'), require('queue.receipt')
+
+local STALE, DONE, NO_DEAD_LETTER_QUEUE = '0', '1', '2'
+
+
+local function has_room(root, bytes)
+    return Memory.free_memory(1, true) > 0
+           and not (Context.limit and Quota.admit(root, bytes))
+end
+
+
+-- Completes the leases for Receipt.move_run().  Returns the bytes of their
+-- reasons, or nothing if an argument is wrong.
+local function prepare(runs)
+    local bytes = 0
+
+    for _, run in ipairs(runs) do
+        for _, lease in ipairs(run) do
+            local seconds = tonumber(lease.vt)
+
+            if not seconds and lease.vt ~= '' then
+                return
+            end
+
+            lease.ms, lease.is_fatal = (seconds or 0) * 1000, not seconds
+            lease.reason = lease.reason ~= '' and Reason.pack(lease.reason)
+            bytes = bytes + lease.n * #(lease.reason or '')
+            run.is_fatal = run.is_fatal or lease.is_fatal
+        end
+    end
+
+    return bytes
+end
+
+
+local function each_handle(run, visit)
+    for _, lease in ipairs(run) do
+        for index, id in ipairs(lease.ids) do
+            visit(lease, id, lease.at + index)
+        end
+    end
+end
+
+
+local function dead_letter(root, run, now, results)
+    local queue = Receipt.open(root, run.q, run.gen, now)
+    local target = queue and queue.mrc > 0 and Dead.dead_letter_queue(queue)
+
+    if not target then
+        each_handle(run, function(_, _, position)
+            results[position] = queue and NO_DEAD_LETTER_QUEUE or STALE
+        end)
+
+    elseif queue.fifo then              -- the message may wait for its group
+        FifoSend.can_append_late(target, now)
+        Receipt.move_run(root, run, now, results)
+
+    else
+        Dead.can_move(queue, target)
+        Receipt.move_run(root, run, now, results)
+
+        each_handle(run, function(lease, id, position)
+            if lease.is_fatal and results[position] == DONE then
+                Dead.bury(queue, target, { id }, now)
+            end
+        end)
+    end
+end
+
+
+-- report_failure: visibility, with a reason (or '') for each lease.  An empty
+-- visibility, which all leases or none must have, dead-letters the messages.
+-- A full Redis or project drops the reasons.
+-- Reply: that of ack, with 2 if the queue has no dead-letter queue.
+-- Cost: that of visibility, and the size of the moved messages.
+function Failure.report_failure(root, args)
+    local runs, total = Receipt.groups_of_call(args, 6)
+    local bytes = runs and prepare(runs)
+
+    if not bytes then
+        return Report.wrong('report_failure')
+    end
+
+    Receipt.check_runs(root, runs)
+
+    local results, now = {}, Context.now()
+    local keeps_reasons = bytes == 0 or has_room(root, bytes)
+
+    for _, run in ipairs(runs) do
+        each_handle(run, function(lease, _, position)
+            results[position] = STALE
+            lease.reason = keeps_reasons and lease.reason
+        end)
+
+        if run.is_fatal then
+            dead_letter(root, run, now, results)
+        else
+            Receipt.move_run(root, run, now, results)
+        end
+    end
+
+    return table.concat(results, '', 1, total)
+end

@@ -1,0 +1,68 @@
+# Requests to /v1/receipts/dead-letter, and the validation of reasons.
+# failure_reasons.t uses real handles.
+
+use NgxQueues::Env;
+use Test::Nginx::Socket 'no_plan';
+
+no_shuffle();
+no_root_location();
+add_block_preprocessor(\&NgxQueues::Env::defaults);
+
+sub both_routes {
+    my ($reason) = @_;
+    my $entry = qq/{"entries":[{"receiptHandle":"x","reason":$reason/;
+
+    return ["POST /v1/receipts/dead-letter\n$entry}]}",
+            qq/POST \/v1\/receipts\/visibility\n$entry,"visibilityTimeoutSeconds":0}]}/];
+}
+
+run_tests();
+
+__DATA__
+
+=== no credential is needed, and any origin may read the response
+--- request
+POST /v1/receipts/dead-letter
+{"entries":[{"receiptHandle":"x"}]}
+--- more_headers
+--- response_headers
+Access-Control-Allow-Origin: *
+--- response_body: {"results":[{"error":"receipt_handle_invalid"}]}
+
+=== preflight
+--- request
+OPTIONS /v1/receipts/dead-letter
+--- error_code: 204
+--- response_headers
+Access-Control-Allow-Origin: *
+
+=== the limit counts decoded bytes
+--- request eval: main::both_routes('"' . '\u00e9' x 512 . '"')
+--- error_code eval: [200, 200]
+
+=== a longer reason
+--- request eval: main::both_routes('"x' . '\u00e9' x 512 . '"')
+--- error_code eval: [400, 400]
+--- response_body_like eval: [('reason.* must be at most 1024 bytes, not 1025') x 2]
+
+=== a reason that is not a string
+--- request eval: main::both_routes('7')
+--- error_code eval: [400, 400]
+--- response_body_like eval: [('reason.* must be a string') x 2]
+
+=== a reason that is not UTF-8
+--- request eval: main::both_routes(qq/"\xff"/)
+--- error_code eval: [400, 400]
+
+=== a dead letter has no timeout
+--- request
+POST /v1/receipts/dead-letter
+{"entries":[{"receiptHandle":"x","visibilityTimeoutSeconds":0}]}
+--- error_code: 400
+--- response_body_like: visibilityTimeoutSeconds
+
+=== no entries
+--- request
+POST /v1/receipts/dead-letter
+{"entries":[]}
+--- error_code: 400
