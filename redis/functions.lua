@@ -143,6 +143,11 @@ return {
       args = [[leases{ queue:short_id generation:uint token:uint visibility:int
                ids:receipt_ids }]],
       reply = 'PACKED' },
+    { name = 'report_failure', module = 'queue.failure', flags = ALLOW_OOM,
+      own_checks = true,
+      args = [[leases{ queue:short_id generation:uint token:uint visibility:int
+               reason spot }]],
+      reply = 'PACKED' },
     { name = 'ack', module = 'queue.ack', handler = 'handle_ack',
       flags = ALLOW_OOM, coalesced = BY_RESOURCE,
       args = [[leases{ queue:short_id generation:uint token:uint

@@ -299,6 +299,30 @@ paths:
         4XX: {$ref: '#/components/responses/Error'}
         default: {$ref: '#/components/responses/Error'}
 
+  /v1/receipts/dead-letter:
+    post:
+      operationId: DeadLetterMessages
+      summary: Move received messages to the dead-letter queue
+      security: []
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/DeadLetterRequest'}}}
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/ReceiptResults'}}}
+        4XX: {$ref: '#/components/responses/Error'}
+        default: {$ref: '#/components/responses/Error'}
+    options:
+      operationId: PreflightDeadLetter
+      summary: CORS preflight
+      security: []
+      responses:
+        '204':
+          description: No content
+        4XX: {$ref: '#/components/responses/Error'}
+        default: {$ref: '#/components/responses/Error'}
+
   /v1/organizations/{org}/projects/{project}/subscriptions:
     parameters:
       - $ref: '#/components/parameters/org'
@@ -693,6 +717,27 @@ components:
             properties:
               receiptHandle: {type: string}
               visibilityTimeoutSeconds: {$ref: '#/components/schemas/VisibilityTimeout'}
+              reason: {$ref: '#/components/schemas/FailureReason'}
+
+    DeadLetterRequest:
+      type: object
+      required: [entries]
+      properties:
+        entries:
+          type: array
+          minItems: 1
+          maxItems: 10
+          items:
+            type: object
+            required: [receiptHandle]
+            properties:
+              receiptHandle: {type: string}
+              reason: {$ref: '#/components/schemas/FailureReason'}
+
+    FailureReason:
+      type: string
+      maxLength: 1024
+      description: Why the delivery failed, at most 1,024 bytes. A dead letter has it in ezgh.deadLetterReason.
 
     ReceiptResults:
       type: object
@@ -705,7 +750,7 @@ components:
             description: Either ok or error
             properties:
               ok: {type: boolean}
-              error: {type: string, enum: [receipt_handle_stale, receipt_handle_invalid]}
+              error: {type: string, enum: [receipt_handle_stale, receipt_handle_invalid, no_dead_letter_queue]}
 
     RedriveRequest:
       type: object

@@ -13,7 +13,7 @@ local AckStandard = ...
 local Lib, Batch = require('lib.lib'), require('queue.batch')
 local Key, Keys = require('queue.key'), require('queue.keys')
 local Limits, Receipt = require('queue.limits'), require('queue.receipt')
-local Receive = require('queue.receive')
+local Reason, Receive = require('queue.reason'), require('queue.receive')
 local append_pair, new_list, call = Lib.append_pair, Lib.new_list, redis.call
 local byte, find, match = string.byte, string.find, string.match
 local sub, concat, table_insert = string.sub, table.concat, table.insert
@@ -164,7 +164,8 @@ local function find_singles(queue, removal, receipts, cutoff, results)
         local id = ids[index]
 
         if deliveries[index] and not seen[id]
-            and find(deliveries[index], tokens[index] .. ':', 1, true) == 1
+            and (find(deliveries[index], tokens[index] .. ':', 1, true) == 1
+                 or Reason.follows(deliveries[index], tokens[index]))
             and not is_expired(id, cutoff)
         then
             local _, entry_id = Receive.locate(queue, id)

@@ -83,8 +83,11 @@ for my $kind (qw/standard fifo/) {
                  ->{messages}[0]{receiptHandle};
 
     call(POST => '/v1/receipts/visibility', { entries => [
-        { receiptHandle => $handle, visibilityTimeoutSeconds => 60 }] });
+        { receiptHandle => $handle, visibilityTimeoutSeconds => 60,
+          reason => 'slow' }] });
     call(POST => '/v1/receipts/ack', { receiptHandles => [$handle, $handle, 'x'] });
+    call(POST => '/v1/receipts/dead-letter', { entries => [
+        { receiptHandle => $handle, reason => 'invalid order' }] });
 
     my $subscription = "$project/subscriptions/"
         . call(POST => "$project/subscriptions", { queueId => $kind, target => {
@@ -116,7 +119,7 @@ call(POST => "$project/queues", { name => 'options' });
 call(POST => "$project/queues/options/messages?delaySeconds=1", { body => 'a' });
 call(POST => "$project/queues/options/messages/receive?maxMessages=2&waitSeconds=0"
              . '&visibilityTimeoutSeconds=5', {});
-call(OPTIONS => "/v1/receipts/$_") for qw/ack visibility/;
+call(OPTIONS => "/v1/receipts/$_") for qw/ack visibility dead-letter/;
 $recording{deliveries} = [map { +{ %$_{qw/headers json/} } } $hook->wait(2)];
 
 is(problems(), '', 'the document matches the server');

@@ -104,6 +104,7 @@ typedef struct {
     ngx_queues_base_spot_t    spot;
     uint64_t                  token;
     int64_t                   visibility;
+    ngx_str_t                 reason;     /* for report_failure only */
 } ngx_queues_store_receipt_t;
 
 
@@ -243,6 +244,17 @@ ngx_int_t ngx_queues_store_ack(ngx_str_t *root,
     ngx_queues_store_receipt_t *receipts, ngx_uint_t n,
     ngx_queues_store_done_pt done, void *data);
 ngx_int_t ngx_queues_store_visibility(ngx_str_t *root,
+    ngx_queues_store_receipt_t *receipts, ngx_uint_t n,
+    ngx_queues_store_done_pt done, void *data);
+
+/* as a visibility: move the message to the dead-letter queue */
+#define NGX_QUEUES_STORE_DEAD_LETTER           (-1)
+
+/* in the reply's "ok" */
+#define NGX_QUEUES_STORE_NO_DEAD_LETTER_QUEUE  2
+
+/* Changes the visibility, and records the reasons that are not empty. */
+ngx_int_t ngx_queues_store_report_failure(ngx_str_t *root,
     ngx_queues_store_receipt_t *receipts, ngx_uint_t n,
     ngx_queues_store_done_pt done, void *data);
 

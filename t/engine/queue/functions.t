@@ -42,6 +42,7 @@ subtest 'library' => sub {
         send_with => '', send_fifo => '', enqueue => '', enqueue_fifo => '',
         receive => 'allow-oom', ack => 'allow-oom', ack_receive => 'allow-oom',
         visibility => 'allow-oom', undo => 'allow-oom',
+        report_failure => 'allow-oom',
         peek => 'no-writes', redrive => '', maintain => 'allow-oom',
         project_note => 'allow-oom', project_due => 'no-writes',
         known_note => 'allow-oom', known_list => 'no-writes',
