@@ -136,6 +136,9 @@ subtest 'a new secret' => sub {
 subtest 'tls-http2' => sub {
     my $e = NgxQueues::Example->new('tls-http2');
 
+    # A busy machine cannot outpace the example's rate.
+
+    $e->{replace}{'queue=200/s'} = 'queue=1/s';
     $e->certificate('etc/nginx/tls/fullchain.pem', 'etc/nginx/tls/privkey.pem',
                     'queues.example.com');
     $e->sh('Set up');
@@ -184,16 +187,12 @@ subtest 'tls-http2' => sub {
 
     is($e->curl("$url/dashboard/")->{status}, 403, 'the page is for within');
 
-    # the bucket of a queue has 400 tokens, and gets 200 in a second
+    my $many = $e->curl(@key, '-Z', '--parallel-max', 40, '-w',
+                        "%{http_code}\n", "$url$P/queues/wait?[1-600]")->{said};
 
-    my $many;
-
-    ok((wait_for {
-        $many = $e->curl(@key, '-Z', '--parallel-max', 40, '-w',
-            "%{http_code}\n", "$url$P/queues/wait?[1-600]")->{said};
-        $many =~ /^429$/m
-    } 30), 'a queue that is called too often is limited');
-    like($many, qr/^200$/m, 'some calls were in time');
+    like($many, qr/^429$/m, 'a queue that is called too often is limited');
+    cmp_ok(scalar(() = $many =~ /^200$/mg), '>=', 390,
+           'its burst of 400 passes, less the requests above');
     $e->finish;
 };
 
