@@ -47,6 +47,10 @@ ngx_queues_api_json_type(ngx_str_t *type)
     p = type->data;
     last = p + type->len;
 
+    if (type->len == json.len && ngx_memcmp(p, json.data, json.len) == 0) {
+        return 1;
+    }
+
     if (type->len < json.len
         || ngx_strncasecmp(p, json.data, json.len) != 0)
     {

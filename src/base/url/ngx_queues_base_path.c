@@ -4,6 +4,10 @@
 #include "../text/ngx_queues_base_utf8.h"
 
 
+/* printable ASCII above '%' and '+', which needs no decoding and no checks */
+#define ngx_queues_base_path_plain(c)  ((c) > '+' && (c) < 0x7f)
+
+
 static ssize_t ngx_queues_base_path_verb(u_char *p, u_char *last);
 static ngx_int_t ngx_queues_base_path_match_segment(
     ngx_queues_base_path_t *path, ngx_uint_t i, u_char *p, u_char *last,
@@ -17,7 +21,9 @@ ngx_int_t
 ngx_queues_base_path_split(ngx_str_t *raw, ngx_uint_t controls, u_char *buf,
     ngx_queues_base_path_t *path)
 {
-    u_char  *p, *end, *last;
+    u_char     *p, *end, *last;
+    size_t      len;
+    ngx_str_t  *segment;
 
     path->nsegments = 0;
     path->verb = -1;
@@ -33,17 +39,36 @@ ngx_queues_base_path_split(ngx_str_t *raw, ngx_uint_t controls, u_char *buf,
 
     while (p < last) {
         p++;
-        end = ngx_queues_base_path_find(p, last, '/');
 
         if (path->nsegments == NGX_QUEUES_BASE_PATH_SEGMENTS) {
             return NGX_DECLINED;
         }
 
-        if (ngx_queues_base_path_decode(p, end, 0, controls, &buf,
-                                        &path->segments[path->nsegments])
-            != NGX_OK)
+        segment = &path->segments[path->nsegments];
+
+        for (len = 0;
+             p + len < last && p[len] != '/'
+             && ngx_queues_base_path_plain(p[len]);
+             len++)
         {
-            return NGX_ERROR;
+            buf[len] = p[len];
+        }
+
+        end = p + len;
+
+        if (end == last || *end == '/') {
+            segment->data = buf;
+            segment->len = len;
+            buf += len;
+
+        } else {
+            end = ngx_queues_base_path_find(end, last, '/');
+
+            if (ngx_queues_base_path_decode(p, end, 0, controls, &buf, segment)
+                != NGX_OK)
+            {
+                return NGX_ERROR;
+            }
         }
 
         path->nsegments++;
@@ -92,10 +117,21 @@ ngx_queues_base_path_match(ngx_queues_base_path_t *path, ngx_str_t *template,
 {
     u_char      *p, *end, *last;
     ngx_int_t    rc;
+    ngx_str_t   *tail;
     ngx_uint_t   i;
 
     p = template->data;
     last = p + template->len;
+
+    /* templates share long prefixes, so the last byte is compared first */
+
+    if (p < last && last[-1] != '}' && path->nsegments) {
+        tail = &path->segments[path->nsegments - 1];
+
+        if (tail->len == 0 || tail->data[tail->len - 1] != last[-1]) {
+            return NGX_DECLINED;
+        }
+    }
 
     for (i = 0; p < last; i++) {
         p++;
@@ -264,9 +300,7 @@ ngx_queues_base_path_decode(u_char *p, u_char *last, ngx_uint_t query,
 
     dst = *buf;
 
-    /* most text is printable ASCII above '%' and '+', and needs no checks */
-
-    while (p < last && *p > '+' && *p < 0x7f) {
+    while (p < last && ngx_queues_base_path_plain(*p)) {
         *dst++ = *p++;
     }
 
