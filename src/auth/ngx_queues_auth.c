@@ -1,21 +1,19 @@
 
+/* for SHA256_CTX: unlike an EVP_MD_CTX, it starts without an allocation */
+#define OPENSSL_SUPPRESS_DEPRECATED
+
 #include "ngx_queues_auth.h"
 #include "ngx_queues_auth_jwt.h"
 #include "ngx_queues_auth_keys.h"
 #include "ngx_queues_auth_sigv4.h"
 #include "../base/jwt/ngx_queues_base_jwt.h"
 
-#include <openssl/evp.h>
+#include <openssl/sha.h>
 
 
 typedef struct {
     ngx_queues_auth_keys_t        *keys;     /* or NULL, as the next */
     ngx_queues_auth_jwt_t         *jwt;
-
-    /* SHA-256 at its start: to look the algorithm up each time costs more
-       than to hash */
-    EVP_MD_CTX                    *start;
-    EVP_MD_CTX                    *md;
 } ngx_queues_auth_known_t;
 
 
@@ -25,7 +23,6 @@ typedef struct {
 } ngx_queues_auth_word_t;
 
 
-static void ngx_queues_auth_cleanup(void *data);
 static ngx_int_t ngx_queues_auth_token(ngx_http_request_t *r,
     ngx_uint_t loose, ngx_str_t *token);
 static ngx_uint_t ngx_queues_auth_is_jwt(ngx_str_t *token);
@@ -44,7 +41,6 @@ static const ngx_queues_auth_word_t  ngx_queues_auth_words[] = {
 ngx_int_t
 ngx_queues_auth_load(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
 {
-    ngx_pool_cleanup_t       *cln;
     ngx_queues_auth_known_t  *known;
 
     if (ngx_queues_auth_sigv4_load(cf, qmcf) != NGX_OK) {
@@ -57,24 +53,6 @@ ngx_queues_auth_load(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
 
     known = ngx_pcalloc(cf->pool, sizeof(ngx_queues_auth_known_t));
     if (known == NULL) {
-        return NGX_ERROR;
-    }
-
-    cln = ngx_pool_cleanup_add(cf->pool, 0);
-    if (cln == NULL) {
-        return NGX_ERROR;
-    }
-
-    cln->handler = ngx_queues_auth_cleanup;
-    cln->data = known;
-
-    known->start = EVP_MD_CTX_new();
-    known->md = EVP_MD_CTX_new();
-
-    if (known->start == NULL
-        || known->md == NULL
-        || EVP_DigestInit_ex(known->start, EVP_sha256(), NULL) != 1)
-    {
         return NGX_ERROR;
     }
 
@@ -101,23 +79,14 @@ ngx_queues_auth_load(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
 }
 
 
-static void
-ngx_queues_auth_cleanup(void *data)
-{
-    ngx_queues_auth_known_t *known = data;
-
-    EVP_MD_CTX_free(known->start);
-    EVP_MD_CTX_free(known->md);
-}
-
-
 ngx_int_t
 ngx_queues_auth_bearer(ngx_queues_conf_main_t *qmcf, ngx_http_request_t *r,
     ngx_pool_t *pool, ngx_uint_t loose,
     ngx_queues_auth_principal_t **principal, const char **refused)
 {
-    u_char                    hash[EVP_MAX_MD_SIZE];
+    u_char                    hash[SHA256_DIGEST_LENGTH];
     ngx_str_t                 token, id;
+    SHA256_CTX                sha256;
     ngx_queues_auth_key_t    *key;
     ngx_queues_auth_known_t  *known;
 
@@ -127,9 +96,9 @@ ngx_queues_auth_bearer(ngx_queues_conf_main_t *qmcf, ngx_http_request_t *r,
         return NGX_DECLINED;
     }
 
-    if (EVP_MD_CTX_copy_ex(known->md, known->start) != 1
-        || EVP_DigestUpdate(known->md, token.data, token.len) != 1
-        || EVP_DigestFinal_ex(known->md, hash, NULL) != 1)
+    if (SHA256_Init(&sha256) != 1
+        || SHA256_Update(&sha256, token.data, token.len) != 1
+        || SHA256_Final(hash, &sha256) != 1)
     {
         return NGX_ERROR;
     }

@@ -25,6 +25,11 @@ ngx_queues_base_glob_match(ngx_str_t *glob, ngx_str_t *text)
         if (g < g_last && *g == '*') {
             star = ++g;
             mark = t;
+
+            if (star == g_last) {
+                return 1;
+            }
+
             continue;
         }
 
