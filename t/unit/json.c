@@ -367,7 +367,7 @@ unit_text_table(void)
 }
 
 
-/* every byte at every place of a string, the skipper takes 8 at a time */
+/* every byte at every place of a string, which is scanned in blocks of 16 */
 
 static void
 unit_bytes(void)
@@ -381,7 +381,7 @@ unit_bytes(void)
 
     bad = 0;
 
-    for (len = 1; len < 27; len++) {
+    for (len = 1; len < 43; len++) {
         text.len = len + 2;
         text.data = malloc(text.len);
 

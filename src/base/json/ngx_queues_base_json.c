@@ -3,10 +3,6 @@
 #include "../text/ngx_queues_base_utf8.h"
 
 
-#define NGX_QUEUES_BASE_JSON_ONES   0x0101010101010101ULL
-#define NGX_QUEUES_BASE_JSON_HIGHS  0x8080808080808080ULL
-
-
 typedef enum {
     NGX_QUEUES_BASE_JSON_WANT_VALUE = 0,
     NGX_QUEUES_BASE_JSON_WANT_FIRST,    /* a value or the end of the array */
@@ -49,7 +45,6 @@ static ngx_int_t ngx_queues_base_json_scan_literal(
 static ngx_int_t ngx_queues_base_json_fail(ngx_queues_base_json_scan_t *s,
     const char *error);
 static u_char *ngx_queues_base_json_digits(u_char *p, u_char *last);
-static u_char *ngx_queues_base_json_plain(u_char *p, u_char *last);
 static u_char *ngx_queues_base_json_blanks(u_char *p, u_char *last);
 
 
@@ -297,7 +292,7 @@ ngx_queues_base_json_scan_string(ngx_queues_base_json_scan_t *s)
     s->pos++;
 
     for ( ;; ) {
-        s->pos = ngx_queues_base_json_plain(s->pos, s->last);
+        s->pos += ngx_queues_base_json_clean(s->pos, s->last);
 
         if (s->pos == s->last) {
             return ngx_queues_base_json_fail(s, "a string is not terminated");
@@ -470,44 +465,6 @@ static u_char *
 ngx_queues_base_json_digits(u_char *p, u_char *last)
 {
     while (p < last && *p >= '0' && *p <= '9') {
-        p++;
-    }
-
-    return p;
-}
-
-
-/*
- * Skips what stands for itself in a string: ASCII from 0x20 but '"' and '\'.
- * Eight bytes at a time: a byte's high bit gets set if it is not ASCII, below
- * 0x20 or one of the two.  A borrow spoils only bytes above one that is set
- * already, and any one is enough to stop here.
- */
-
-static u_char *
-ngx_queues_base_json_plain(u_char *p, u_char *last)
-{
-    uint64_t  w, quote, escape;
-
-    while (last - p >= 8) {
-        ngx_memcpy(&w, p, 8);
-
-        quote = w ^ (NGX_QUEUES_BASE_JSON_ONES * '"');
-        escape = w ^ (NGX_QUEUES_BASE_JSON_ONES * '\\');
-
-        w = (w | (w - NGX_QUEUES_BASE_JSON_ONES * 0x20)
-             | (quote - NGX_QUEUES_BASE_JSON_ONES)
-             | (escape - NGX_QUEUES_BASE_JSON_ONES))
-            & NGX_QUEUES_BASE_JSON_HIGHS;
-
-        if (w) {
-            break;
-        }
-
-        p += 8;
-    }
-
-    while (p < last && *p >= 0x20 && *p < 0x80 && *p != '"' && *p != '\\') {
         p++;
     }
 

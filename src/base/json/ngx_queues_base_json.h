@@ -126,6 +126,9 @@ u_char *ngx_queues_base_json_decode(u_char *p, ngx_str_t *raw);
  */
 ngx_uint_t ngx_queues_base_json_equal(ngx_str_t *raw_a, ngx_str_t *raw_b);
 
+/* The length of the leading ASCII that needs no escape. */
+size_t ngx_queues_base_json_clean(u_char *start, u_char *last);
+
 /* Bytes that ngx_queues_base_json_escape() writes for the text. */
 size_t ngx_queues_base_json_escape_length(ngx_str_t *text);
 

@@ -11,14 +11,17 @@
 #define NGX_QUEUES_BASE_JSON_ESCAPE_MAX  6
 
 
+/* gcc and clang compile operators on this type to SSE2 or NEON */
+typedef signed char  ngx_queues_base_json_block_t
+    __attribute__((vector_size(16)));
+
+
 static u_char *ngx_queues_base_json_read_char(u_char *p, u_char *last,
     uint32_t *c);
 static u_char *ngx_queues_base_json_read_escape(u_char *p, u_char *last,
     uint32_t *c);
 static uint32_t ngx_queues_base_json_read_hex(u_char *p);
 static u_char *ngx_queues_base_json_write_escape(u_char *p, uint32_t c);
-static ngx_inline size_t ngx_queues_base_json_clean(u_char *start,
-    u_char *last);
 static size_t ngx_queues_base_json_escape_char(u_char *p, u_char **text,
     u_char *last);
 
@@ -179,28 +182,26 @@ ngx_queues_base_json_escape(u_char *p, ngx_str_t *text)
 }
 
 
-/* the length of the leading ASCII that needs no escape */
-
-static ngx_inline size_t
+size_t
 ngx_queues_base_json_clean(u_char *start, u_char *last)
 {
-    u_char    *p;
-    uint64_t   word;
+    u_char                        *p;
+    uint64_t                       found[2];
+    ngx_queues_base_json_block_t   block;
 
-    static const uint64_t  ones = 0x0101010101010101ULL;
+    for (p = start; last - p >= (ssize_t) sizeof(block); p += sizeof(block)) {
+        ngx_memcpy(&block, p, sizeof(block));
 
-    for (p = start; last - p >= 8; p += 8) {
-        ngx_memcpy(&word, p, 8);
+        /* bytes above ASCII are negative */
 
-        /* a byte that is not plain sets its high bit in one of the terms */
+        block = (block < 0x20) | (block == '"') | (block == '\\');
 
-        word = (word | (word - ones * 0x20) | ((word ^ ones * '"') - ones)
-                | ((word ^ ones * '\\') - ones))
-               & ones * 0x80;
+        ngx_memcpy(found, &block, sizeof(block));
 
-        if (word) {
+        if (found[0] | found[1]) {
 #if (NGX_HAVE_LITTLE_ENDIAN)
-            return p - start + __builtin_ctzll(word) / 8;
+            return p - start + (found[0] ? __builtin_ctzll(found[0]) / 8
+                                         : __builtin_ctzll(found[1]) / 8 + 8);
 #else
             break;
 #endif
