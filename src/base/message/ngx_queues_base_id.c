@@ -154,9 +154,19 @@ ngx_queues_base_short_print(u_char *p, uint64_t id)
 ngx_int_t
 ngx_queues_base_short_parse(ngx_str_t *text, uint64_t *id)
 {
-    uint64_t       sum;
-    ngx_uint_t     i;
-    const u_char  *digit;
+    uint64_t    sum;
+    ngx_uint_t  i, digit;
+
+    /* any other character gets 0, and so differs from its value's digit */
+
+    static const u_char  values[256] = {
+        ['0'] = 0, 1, 2, 3, 4, 5, 6, 7, 8, 9,
+        ['a'] = 10, 11, 12, 13, 14, 15, 16, 17,
+        ['j'] = 18, 19,
+        ['m'] = 20, 21,
+        ['p'] = 22, 23, 24, 25, 26,
+        ['v'] = 27, 28, 29, 30, 31
+    };
 
     if (text->len != NGX_QUEUES_BASE_SHORT_LEN) {
         return NGX_ERROR;
@@ -165,13 +175,13 @@ ngx_queues_base_short_parse(ngx_str_t *text, uint64_t *id)
     sum = 0;
 
     for (i = 0; i < NGX_QUEUES_BASE_SHORT_LEN; i++) {
-        digit = memchr(ngx_queues_base_short_digits, text->data[i], 32);
+        digit = values[text->data[i]];
 
-        if (digit == NULL) {
+        if (ngx_queues_base_short_digits[digit] != text->data[i]) {
             return NGX_ERROR;
         }
 
-        sum = sum << 5 | (uint64_t) (digit - ngx_queues_base_short_digits);
+        sum = sum << 5 | digit;
     }
 
     *id = sum;
