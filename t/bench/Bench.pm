@@ -66,10 +66,11 @@ sub start {
 # nginx with a build of the module, and its own Redis
 
 sub instance {
-    my ($module) = @_;
+    my ($module, @redis_options) = @_;
 
     return NgxQueues::Server->new(
-        redis => { aof => 1, config => ['--auto-aof-rewrite-percentage', 0] },
+        redis => { aof => 1, config => ['--auto-aof-rewrite-percentage', 0,
+                                        @redis_options] },
         module => $module, connections => 16384, log_level => 'warn',
         main => 'worker_rlimit_nofile 20000;', http => 'queues_push off;',
         server => 'access_log off; keepalive_requests 1000000000;',

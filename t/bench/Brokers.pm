@@ -1,8 +1,9 @@
 package Brokers;
 
-# The brokers that Compare.pm measures. Each is a hash of a name and two
-# functions, produce and consume, which take a batch size and options for the
-# load generator, and return its figures.
+# The brokers that Compare.pm measures. Each is a hash of a name and the
+# functions produce, consume and work (an ack and the next receive together),
+# which take a batch size and options for the load generator, and return its
+# figures.
 
 use strict;
 use warnings;
@@ -10,7 +11,7 @@ use warnings;
 use IO::Socket::INET;
 use JSON::PP 'encode_json';
 
-use NgxQueues::Process qw/spawn free_port temp_dir slurp/;
+use NgxQueues::Process qw/spawn free_port temp_dir slurp spurt/;
 use NgxQueues::Wait;
 
 use Bench;
@@ -18,16 +19,16 @@ use Bench;
 my $BODY = Bench::BODY;
 my $SIZE = length $BODY;
 
-my (%instances, %peers, @pids);
+my (%instances, @pids);
 
 # nginx and Redis on one core, for the module in an environment variable
 
 sub build_of {
-    my ($variable) = @_;
+    my ($variable, @redis_options) = @_;
 
-    return $instances{$variable} ||= do {
+    return $instances{"$variable @redis_options"} ||= do {
         my $instance = Bench::instance(
-            $ENV{$variable} // die "$variable is not set\n");
+            $ENV{$variable} // die("$variable is not set\n"), @redis_options);
 
         Bench::pin($instance->worker_pids, $instance->redis->pid);
         $instance;
@@ -42,7 +43,7 @@ sub stop {
     }
 
     NgxQueues::Process::stop($_, 'TERM', 5) for splice @pids;
-    %instances = %peers = ();
+    %instances = ();
 }
 
 # Options: message (additional fields), spread (the number of queues or groups
@@ -52,7 +53,7 @@ sub ngx_queues {
     my ($name, $instance, $queue, %options) = @_;
 
     my %fields = %{ $options{message} || {} };
-    my %position = (produce => 0, consume => 0);
+    my %position = map { $_ => 0 } qw/produce consume work/;
 
     my $run = sub {
         my ($mode, $path, $body, $batch, %load) = @_;
@@ -74,70 +75,114 @@ sub ngx_queues {
             $run->('produce', 'messages',
                    $_[0] == 1 ? one(%fields) : ten(%fields), @_);
         },
-        consume => sub {
-            $run->('consume', 'messages/receive', { maxMessages => 0 + $_[0] },
-                   @_);
-        },
+        map {
+            my $mode = $_;
+
+            $mode => sub {
+                $run->($mode, 'messages/receive', { maxMessages => 0 + $_[0] },
+                       @_);
+            };
+        } qw/consume work/
     };
 }
 
-sub nats {
-    return $peers{nats} if $peers{nats};
+# The peers take the options sync (fsync before each confirmation) and spread
+# (the number of queues).
 
-    my $port = free_port();
-    my $pid = daemon($port, 'nats-server', '-a', '127.0.0.1', '-p', $port,
-                     '-js', '-sd', temp_dir());
+sub nats {
+    my ($program, %options) = @_;
+
+    my ($port, $dir) = (free_port(), temp_dir());
+    my $sync = $options{sync} ? ', sync_interval: always' : '';
+
+    spurt("$dir/conf", qq(jetstream { store_dir: "$dir"$sync }\n));
+
+    my $pid = daemon($port, $program, '-a', '127.0.0.1', '-p', $port,
+                     '-c', "$dir/conf");
     my $publish = sub {
         "PUB $_[0] inbox.\@\@\@\@ " . length($_[1]) . "\r\n$_[1]\r\n";
     };
-    my $broker = peer('NATS JetStream', 'nats', $port, $pid,
-        produce => sub { $publish->('q', $BODY) x $_[0] },
-        consume => sub { $publish->('$JS.API.CONSUMER.MSG.NEXT.q.c', $_[0]) });
+    my $queue = $options{spread} ? 'q%%%%' : 'q';
+    my %load = (p => 'nats', port => $port, cpu => "peer:$pid",
+                g => $options{spread} // 1);
+
+    # "k" is the number of places in the request that name the queue
 
     for my $call (
-        ['STREAM.CREATE.q', { name => 'q', subjects => ['q'],
-                              retention => 'workqueue', storage => 'file' }],
-        ['CONSUMER.DURABLE.CREATE.q.c', { stream_name => 'q', config => {
-            durable_name => 'c', ack_policy => 'explicit' } }])
+        ["STREAM.CREATE.$queue", 3, {
+            name => $queue, subjects => [$queue], retention => 'workqueue',
+            storage => 'file' }],
+        ["CONSUMER.DURABLE.CREATE.$queue.c", 2, {
+            stream_name => $queue,
+            config => { durable_name => 'c', ack_policy => 'explicit' } }])
     {
-        $broker->{produce}->(1, c => 1, n => 1, r => Bench::file(
-            $publish->("\$JS.API.$call->[0]", encode_json($call->[1]))));
+        my ($subject, $places, $body) = @$call;
+
+        load('produce', %load, c => 8, n => $load{g}, k => $places,
+             r => Bench::file($publish->("\$JS.API.$subject",
+                                         encode_json($body))));
     }
 
-    return $peers{nats} = $broker;
+    return peer('NATS ' . version($program), \%load,
+        produce => sub { $publish->($queue, $BODY) x $_[0] },
+        consume => sub {
+            $publish->("\$JS.API.CONSUMER.MSG.NEXT.$queue.c", $_[0]);
+        });
 }
 
 sub beanstalkd {
-    return $peers{beanstalkd} if $peers{beanstalkd};
+    my (%options) = @_;
 
     my $port = free_port();
     my $pid = daemon($port, 'beanstalkd', '-l', '127.0.0.1', '-p', $port,
-                     '-b', temp_dir(), '-f', 1000);
+                     '-b', temp_dir(), '-f', $options{sync} ? 0 : 1000);
+    my $name = 'beanstalkd ' . version('beanstalkd');
+    my $put = "put 0 0 600 $SIZE\r\n$BODY\r\n";
+    my %load = (p => 'beanstalk', port => $port, cpu => "peer:$pid",
+                g => $options{spread} // 1);
 
-    return $peers{beanstalkd} = peer('beanstalkd', 'beanstalk', $port, $pid,
-        produce => sub { "put 0 0 600 $SIZE\r\n$BODY\r\n" x $_[0] },
-        consume => sub { "reserve\r\n" x $_[0] });
+    return peer($name, \%load, produce => sub { $put x $_[0] },
+                consume => sub { "reserve\r\n" x $_[0] })
+        if !$options{spread};
+
+    return peer($name, \%load,
+        produce => sub { "use q%%%%\r\n$put", e => 1 },
+        consume => sub {
+            "watch q%%%%\r\nreserve\r\nignore q%%%%\r\n", e => 2, k => 2;
+        });
 }
 
-sub versions {
+sub version {
+    my ($program) = @_;
+
     local $ENV{PATH} = "$ENV{PATH}:/usr/sbin";
 
-    return map { `$_ -v` =~ /(\d[\d.]+)/ ? "$_ $1" : $_ }
-           qw/nats-server beanstalkd/;
+    return (`\Q$program\E -v` // '') =~ /(\d[\d.]+)/ ? $1
+           : die "$program does not run\n";
 }
 
+# A request function returns the text for a batch, and further load options.
+
 sub peer {
-    my ($name, $protocol, $port, $pid, %request) = @_;
+    my ($name, $common, %request) = @_;
 
     my %broker = (name => $name);
 
+    $request{work} = $request{consume};
+
     for my $mode (keys %request) {
+        my $position = 0;
+
         $broker{$mode} = sub {
             my ($batch, %load) = @_;
 
-            return load($mode, p => $protocol, port => $port, b => $batch,
-                        cpu => "peer:$pid",
-                        r => Bench::file($request{$mode}->($batch)), %load);
+            my ($text, %more) = $request{$mode}->($batch);
+            my $first = $position * ($more{k} // 1);
+
+            $position += $load{n};
+
+            return load($mode, %$common, b => $batch, i => $first,
+                        r => Bench::file($text), %more, %load);
         };
     }
 

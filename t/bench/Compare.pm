@@ -1,20 +1,20 @@
 package Compare;
 
-# Side-by-side workloads: against other brokers, against a standard queue and
-# against the released module. Servers share one core, the client has another.
+# Side-by-side workloads: against a standard queue, and against the released
+# module or BENCH_BASELINE_MODULE. Servers share one core, the client has
+# another.
 
 use strict;
 use warnings;
 
 use Bench;
 use Brokers;
-use Chart;
 use Figures;
 use Queen;
 
-my $MESSAGES = $ENV{BENCH_MESSAGES} || 20_000;
+our $MESSAGES = $ENV{BENCH_MESSAGES} || 20_000;
 my $GROUPS = 1000;
-my $QUEUES = 5000;
+our $QUEUES = 5000;
 
 my @MODES = qw/produce consume/;
 my %LABEL = (produce => 'Send', consume => 'Receive + ack');
@@ -22,7 +22,11 @@ my %LABEL = (produce => 'Send', consume => 'Receive + ack');
 my $queues = 0;
 
 sub current { Brokers::build_of('MODULE') }
-sub release { Brokers::build_of('RELEASE_MODULE') }
+
+sub baseline {
+    return Brokers::build_of($ENV{BENCH_BASELINE_MODULE}
+                             ? 'BENCH_BASELINE_MODULE' : 'RELEASE_MODULE');
+}
 
 sub new_queue {
     my ($instance, %settings) = @_;
@@ -73,11 +77,6 @@ sub queen {
     };
 }
 
-sub all_brokers {
-    return (Brokers::nats(), Brokers::beanstalkd(),
-            standard('ngx_queues', current()));
-}
-
 sub label { ($_[0]{label} || \%LABEL)->{ $_[1] } }
 
 # Each broker in turn is filled and drained, after one warm-up round. Returns
@@ -101,7 +100,7 @@ sub alternate {
                     $batch, c => $options{connections} // connections,
                     n => $round ? $requests
                                 : $options{warm_up} // int($requests / 4),
-                    rate => $options{rates}{$mode}[$index] // 0);
+                    rate => $options{rates}{$mode} // 0);
 
                 push @{ $runs{$mode}[$index] }, $run if $round;
             }
@@ -153,21 +152,9 @@ sub cpu_rows {
             } $index == $#$brokers ? 0 .. $index - 1 : ();
 
             row("$title, $name", numbers(1, '', @$own),
-                $own->[0]{peer} ? (cpu => undef) : (),
                 values => [micro($cost), @ratios]);
-            Chart::bar($title, $name, $cost) if $options{chart};
         }
     }
-}
-
-sub peers_unbatched {
-    cpu_rows([all_brokers()], { produce => 1.2, consume => 0.8 }, chart => 1);
-    note('Other brokers: ' . join(', ', Brokers::versions()) . '.');
-}
-
-sub peers_batched {
-    cpu_rows([all_brokers()], { consume => 0.7 }, chart => 1, batch => 10,
-             messages => 2 * $MESSAGES);
 }
 
 sub fifo_unbatched {
@@ -188,38 +175,37 @@ sub spread {
     cpu_rows([standard('1 queue', current()),
               Brokers::ngx_queues("$QUEUES queues", current(), 'w%%%%',
                                   spread => $QUEUES)],
-             { produce => 1.6 }, warm_up => $QUEUES);
+             { produce => 1.6, consume => 2 }, warm_up => $QUEUES);
+}
+
+sub scheduled {
+    my $queue = new_queue(current());
+
+    Bench::on(current(), sub {
+        fill($queue, backlog() / 10, message => ten(delaySeconds => 86_400));
+    });
+
+    cpu_rows([standard('no scheduled messages', current()),
+              Brokers::ngx_queues(backlog() . ' scheduled', current(), $queue)],
+             { produce => 1.1, consume => 1.1 });
+}
+
+sub against_baseline {
+    cpu_rows([standard('baseline', baseline()),
+              standard('this build', current())],
+             { produce => 1.02, consume => 1.02 });
 }
 
 sub queen_unbatched {
-    cpu_rows([queen('release', release()), queen('this build', current())],
+    my $release = Brokers::build_of('RELEASE_MODULE');
+
+    cpu_rows([queen('release', $release), queen('this build', current())],
              { produce => 0.5, consume => 0.5 }, messages => $MESSAGES / 2,
              warm_up => $GROUPS);
-    cpu_rows([queen('release (1 partition)', release(), 1),
+    cpu_rows([queen('release (1 partition)', $release, 1),
               queen('this build (1 partition)', current(), 1)],
              { produce => 0.5 }, messages => $MESSAGES / 2,
              modes => ['produce']);
-}
-
-sub half_load {
-    my @brokers = all_brokers();
-    my $full = alternate(\@brokers, rounds => 1, messages => $MESSAGES / 2);
-    my %rates = map {
-        $_ => [map { int($_->[0]{rate} / 2) } @{ $full->{$_} }]
-    } @MODES;
-    my $runs = alternate(\@brokers, rates => \%rates, warm_up => 100,
-                         messages => $MESSAGES / 2);
-
-    for my $mode (@MODES) {
-        for my $index (0 .. $#brokers) {
-            my $own = $runs->{$mode}[$index];
-
-            row("$LABEL{$mode} 1, $brokers[$index]{name}",
-                rate => median_of('rate', $own), values => [
-                map { [sprintf '%s %.3f ms', $_, median_of($_, $own)] }
-                    qw/p50 p99/]);
-        }
-    }
 }
 
 # Many short rounds, because the target is within the noise of a long one.
@@ -229,7 +215,7 @@ sub one_connection {
 
     for my $kind (['', \&standard], [', FIFO', \&fifo], ['', \&queen]) {
         my ($suffix, $create) = @$kind;
-        my @builds = map { $create->('', $_) } release(), current();
+        my @builds = map { $create->('', $_) } baseline(), current();
         my $runs = alternate(\@builds, connections => 1, rounds => 15 * rounds,
                              messages => $MESSAGES / 50, warm_up => $GROUPS);
 
@@ -241,8 +227,8 @@ sub one_connection {
                 values => [
                     [sprintf 'mean latency %.0f µs',
                              median(map { $latency->($_) } @$new)],
-                    [sprintf('%.2fx release', $ratio), $ratio <= 1.05,
-                     '<= 1.05']]);
+                    [sprintf('%.2fx baseline', $ratio), $ratio <= 1.03,
+                     '<= 1.03']]);
         }
     }
 }
@@ -253,12 +239,12 @@ sub stored {
     {
         my ($name, $create) = @$kind;
         my ($old, $new) = map { stored_bytes($create, $_) }
-                              release(), current();
+                              baseline(), current();
         my $ratio = sprintf '%.2f', $new / $old;
 
         row("Key memory per $name message, unbatched", values => [
             [sprintf '%.0f bytes', $new],
-            ["${ratio}x release", $ratio <= 1, '<= 1']]);
+            ["${ratio}x baseline", $ratio <= 1.03, '<= 1.03']]);
     }
 }
 

@@ -8,7 +8,7 @@ use warnings;
 use Exporter 'import';
 
 our @EXPORT = qw/median cpu_of cpu ratio numbers micro share section row note
-                 report/;
+                 report markdown/;
 
 my @COLUMNS = ('Workload', 'Rate/s', 'nginx µs', 'Redis µs', 'Client CPU',
                'Result', 'Target');
@@ -105,7 +105,7 @@ sub note { push @notes, @_ }
 
 sub section { push @sections, { title => $_[0], rows => [] } }
 
-# The results as Markdown, for docs/benchmarks.md.
+# The results as Markdown.
 
 sub report {
     my @targets = grep { defined $_->[1] } map { @{ $_->{values} || [] } }
@@ -123,12 +123,19 @@ sub table {
     my @rows = map { [cells($_)] } @{ $section->{rows} };
     my @used = grep { my $column = $_; grep { length $_->[$column] } @rows }
                     0 .. $#COLUMNS;
-    my $text = join '', map { '| ' . join(' | ', @$_[@used]) . " |\n" }
-        \@COLUMNS, ['---', ('---:') x 4, '---', '---'], @rows;
+
+    return "### $section->{title}\n\n" . markdown(map { [@$_[@used]] }
+        \@COLUMNS, ['---', ('---:') x 4, '---', '---'], @rows);
+}
+
+sub markdown {
+    my (@rows) = @_;
+
+    my $text = join '', map { '| ' . join(' | ', @$_) . " |\n" } @rows;
 
     1 while $text =~ s/(\d)(\d{3})\b/$1,$2/;       # thousands separators
 
-    return "### $section->{title}\n\n$text";
+    return $text;
 }
 
 sub cells {

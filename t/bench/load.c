@@ -11,8 +11,9 @@
  *              receives, or for s seconds
  *     drain    n receives, and when all are in, the acknowledgements
  *     produce  n sends of b messages, optionally at a fixed rate per second;
- *              HTTP, or p=nats or p=beanstalk
+ *              HTTP, or p=nats or p=beanstalk with e extra replies
  *     consume  the same for receives, each followed by its ack
+ *     work     like consume, but each ack is written with the next receive
  *     queen    n pops of the Queen API, r, and an acknowledgement of what each
  *              got, with the head a, unless there is none
  *     pubsub   n pulls of the Pub/Sub API, r, and an acknowledgement of what
@@ -66,6 +67,7 @@ static load_mode_t  load_modes[] = {
     { "drain", load_drain },
     { "produce", load_produce },
     { "consume", load_consume },
+    { "work", load_work },
     { "queen", load_queen },
     { "pubsub", load_pubsub },
     { "replay", load_replay },
@@ -141,6 +143,9 @@ load_option(char *arg)
 
     } else if (strcmp(arg, "b") == 0) {
         o->batch = strtoul(value, NULL, 10);
+
+    } else if (strcmp(arg, "e") == 0) {
+        o->extra = strtoul(value, NULL, 10);
 
     } else if (strcmp(arg, "rate") == 0) {
         o->rate = strtoull(value, NULL, 10);

@@ -25,6 +25,8 @@ struct load_conn_s {
     unsigned         index;
     unsigned         busy;       /* a request is under way */
     unsigned         acking;
+    unsigned         receiving;
+    unsigned         replies;    /* that a peer's response consists of */
     uint64_t         started;    /* ns */
 
     load_answer_pt   answer;
@@ -41,7 +43,7 @@ struct load_conn_s {
 typedef struct {
     void        (*greet)(load_conn_t *c);     /* optional */
     int         (*parse)(load_conn_t *c);     /* 1: the response is complete */
-    void        (*ack)(load_conn_t *c);
+    void        (*ack)(load_conn_t *c);       /* with a receive, if receiving */
     unsigned    (*acked)(load_conn_t *c);     /* NULL if parse checks acks */
 } load_protocol_t;
 
@@ -80,6 +82,7 @@ typedef struct {
     uint64_t       requests;
     uint64_t       rate;         /* per second; 0: unlimited */
     unsigned       batch;
+    unsigned       extra;        /* replies to a request, beyond the batch */
 
     uint64_t       first;        /* of running numbers */
     uint64_t       groups;
@@ -127,6 +130,7 @@ void load_conn_finish(void);
 void load_request_marks(load_request_t *request);
 void load_request_send(load_conn_t *c, load_request_t *request,
     unsigned index);
+char *load_request_write(char *buf, load_request_t *request, unsigned index);
 void load_request_body(load_conn_t *c, load_request_t *head, const char *body,
     size_t len);
 
@@ -138,6 +142,7 @@ void load_blast(void);
 
 void load_produce(void);
 void load_consume(void);
+void load_work(void);
 
 /* load_cycle.c */
 

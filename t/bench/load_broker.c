@@ -17,9 +17,21 @@ static void load_broker_release(load_conn_t *c);
 
 
 static load_conn_t  **load_idle;
-static unsigned       load_nidle, load_consuming;
+static unsigned       load_nidle, load_consuming, load_combining;
 static uint64_t      *load_latencies;
 static uint64_t       load_begin, load_started, load_finished;
+
+
+void
+load_work(void)
+{
+    if (load_options.rate) {
+        load_fail("work has no fixed rate");
+    }
+
+    load_combining = 1;
+    load_consume();
+}
 
 
 void
@@ -98,6 +110,8 @@ load_broker_start(void)
         c->answer = load_broker_response;
         c->started = due;
         c->acking = 0;
+        c->receiving = load_consuming;
+        c->replies = o->batch + o->extra;
 
         load_request_send(c, &o->request, c->index);
     }
@@ -107,23 +121,31 @@ load_broker_start(void)
 static void
 load_broker_response(load_conn_t *c)
 {
-    const load_protocol_t  *protocol;
+    uint64_t         now;
+    load_options_t  *o;
 
-    protocol = load_options.protocol;
+    o = &load_options;
 
-    if (load_consuming && !c->acking) {
-        c->acking = 1;
-        protocol->ack(c);
-        return;
-    }
-
-    if (c->acking && protocol->acked
-        && protocol->acked(c) != load_options.batch)
-    {
+    if (c->acking && o->protocol->acked && o->protocol->acked(c) != o->batch) {
         load_fail("some messages were not received and acknowledged");
     }
 
-    load_latencies[load_finished++] = load_now() - c->started;
+    if (c->acking || !c->receiving) {
+        now = load_now();
+        load_latencies[load_finished++] = now - c->started;
+        c->started = now;
+    }
+
+    if (c->receiving) {
+        c->acking = 1;
+        c->receiving = load_combining && load_started < o->requests;
+        c->replies = o->batch + (c->receiving ? o->batch + o->extra : 0);
+
+        load_started += c->receiving;
+
+        o->protocol->ack(c);
+        return;
+    }
 
     load_broker_release(c);
     load_broker_start();

@@ -301,14 +301,28 @@ load_open(load_answer_pt answer)
 static void
 load_http_ack(load_conn_t *c)
 {
-    char    body[LOAD_BATCH * LOAD_HANDLE];
-    size_t  len;
+    char            body[LOAD_BATCH * LOAD_HANDLE], combined[sizeof(body) + 32];
+    size_t          len;
+    load_request_t  head;
 
     if (load_handles(c, body, &len) == 0) {
         load_fail("a receive returned no messages");
     }
 
-    load_request_body(c, &load_options.second, body, len);
+    if (!c->receiving) {
+        load_request_body(c, &load_options.second, body, len);
+        return;
+    }
+
+    head.data = load_options.request.data;
+    head.len = (char *) memmem(head.data, load_options.request.len,
+                               "Content-Length", 14)
+               - head.data;
+
+    len = sprintf(combined, "{\"maxMessages\":%u,\"ack\"%s",
+                  load_options.batch, strchr(body, ':'));
+
+    load_request_body(c, &head, combined, len);
 }
 
 

@@ -18,6 +18,7 @@ static int load_nats_parse(load_conn_t *c);
 static void load_nats_ack(load_conn_t *c);
 static int load_beanstalk_parse(load_conn_t *c);
 static void load_beanstalk_ack(load_conn_t *c);
+static void load_peer_send(load_conn_t *c, char *acks, char *end);
 static char *load_frame_end(load_conn_t *c, char *frame);
 
 
@@ -78,7 +79,7 @@ load_nats_parse(load_conn_t *c)
         c->have -= end - p;
     }
 
-    return replies == load_options.batch;
+    return replies && replies == c->replies;
 }
 
 
@@ -95,14 +96,14 @@ load_nats_ack(load_conn_t *c)
 
         subject = memmem(p, end - p, "$JS.ACK.", 8);
         if (subject == NULL) {
-            load_fail(p);
+            continue;
         }
 
         out += sprintf(out, "PUB %.*s inbox.%04u 0\r\n\r\n",
                        (int) strcspn(subject, " "), subject, c->index);
     }
 
-    load_conn_send(c, text, out - text);
+    load_peer_send(c, text, out);
 }
 
 
@@ -117,7 +118,8 @@ load_beanstalk_parse(load_conn_t *c)
     for (p = c->buf; (end = load_frame_end(c, p)) != NULL; p = end) {
 
         if (!load_starts(p, "INSERTED ") && !load_starts(p, "RESERVED ")
-            && !load_starts(p, "DELETED"))
+            && !load_starts(p, "DELETED") && !load_starts(p, "USING ")
+            && !load_starts(p, "WATCHING "))
         {
             load_fail(p);
         }
@@ -125,7 +127,7 @@ load_beanstalk_parse(load_conn_t *c)
         replies++;
     }
 
-    return replies == load_options.batch;
+    return replies == c->replies;
 }
 
 
@@ -137,11 +139,27 @@ load_beanstalk_ack(load_conn_t *c)
     out = text;
 
     for (p = c->buf; (end = load_frame_end(c, p)) != NULL; p = end) {
+
+        if (!load_starts(p, "RESERVED ")) {
+            continue;
+        }
+
         id = p + sizeof("RESERVED ") - 1;
         out += sprintf(out, "delete %.*s\r\n", (int) strcspn(id, " "), id);
     }
 
-    load_conn_send(c, text, out - text);
+    load_peer_send(c, text, out);
+}
+
+
+static void
+load_peer_send(load_conn_t *c, char *acks, char *end)
+{
+    if (c->receiving) {
+        end = load_request_write(end, &load_options.request, c->index);
+    }
+
+    load_conn_send(c, acks, end - acks);
 }
 
 

@@ -54,16 +54,25 @@ load_request_marks(load_request_t *request)
 void
 load_request_send(load_conn_t *c, load_request_t *request, unsigned index)
 {
-    char             buf[LOAD_BUFFER];
-    unsigned         i;
-    uint64_t         number;
-    load_mark_t     *mark;
-    load_options_t  *o;
+    char  buf[LOAD_BUFFER];
 
     if (request->nmarks == 0) {
         load_conn_send(c, request->data, request->len);
         return;
     }
+
+    load_request_write(buf, request, index);
+    load_conn_send(c, buf, request->len);
+}
+
+
+char *
+load_request_write(char *buf, load_request_t *request, unsigned index)
+{
+    unsigned         i;
+    uint64_t         number;
+    load_mark_t     *mark;
+    load_options_t  *o;
 
     o = &load_options;
 
@@ -89,7 +98,7 @@ load_request_send(load_conn_t *c, load_request_t *request, unsigned index)
         load_request_print(buf + mark->at, mark->len, number);
     }
 
-    load_conn_send(c, buf, request->len);
+    return buf + request->len;
 }
 
 

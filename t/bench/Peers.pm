@@ -1,0 +1,197 @@
+package Peers;
+
+# ngx_queues beside NATS JetStream and beanstalkd: the table and the chart of
+# docs/benchmarks.md. Ratios are quotients of the printed medians, so that
+# readers can check them.
+
+use strict;
+use warnings;
+use version;
+
+use List::Util qw/min sum uniq/;
+
+use Bench;
+use Brokers;
+use Chart;
+use Compare;
+use Figures;
+
+my $OURS = 'ngx_queues';
+my @MODES = qw/produce consume work/;
+my %LABEL = (produce => 'Send %d', consume => 'Receive %d, then ack',
+             work => 'Ack and receive %d');
+
+# { workload, columns => { broker => text } }, in the order of the table
+
+my (@table, @columns);
+
+
+# The last is the one in the table.
+
+sub nats_programs { return ('nats-server', $ENV{BENCH_NATS} // ()) }
+
+sub ours {
+    my (%options) = @_;
+
+    my $instance = Brokers::build_of(
+        'MODULE', $options{sync} ? ('--appendfsync', 'always') : ());
+
+    return Compare::standard($OURS, $instance) if !$options{spread};
+
+    Bench::on($instance, sub { queues($options{spread}) });
+
+    return Brokers::ngx_queues($OURS, $instance, 'w%%%%', %options);
+}
+
+sub brokers {
+    my (%options) = @_;
+
+    my $nats = (nats_programs())[-1];
+    my $can_sync = version->parse('v' . Brokers::version($nats)) >= v2.10;
+
+    note('NATS syncs every write only from 2.10 on; set BENCH_NATS.')
+        if $options{sync} && !$can_sync;
+
+    return (ours(%options),
+            $options{sync} && !$can_sync ? () : Brokers::nats($nats, %options),
+            Brokers::beanstalkd(%options));
+}
+
+sub publish {
+    my ($workload, $brokers, @texts) = @_;
+
+    @columns = uniq @columns, map { $_->{name} } @$brokers;
+
+    push @table, { workload => $workload, columns => {
+        map { $brokers->[$_]{name} => $texts[$_] } 0 .. $#$brokers } };
+
+    return;
+}
+
+# Returns the median CPU per message as { mode => { broker => µs } }. Brokers in
+# the option "unlisted" stay out of the table.
+
+sub compare {
+    my ($brokers, %options) = @_;
+
+    my @all = (@$brokers, @{ $options{unlisted} // [] });
+    my $runs = Compare::alternate(\@all, %options);
+    my %costs;
+
+    Brokers::stop();
+
+    for my $mode (grep { $runs->{$_} } @MODES) {
+        my $workload = sprintf($LABEL{$mode}, $options{batch} // 1)
+                       . ($options{suffix} // '');
+        my @texts;
+
+        for my $index (0 .. $#all) {
+            my ($name, $own) = ($all[$index]{name}, $runs->{$mode}[$index]);
+            my $cost = sprintf '%.1f',
+                $index ? median(map { Compare::cost($_) } @$own)
+                       : sum(cpu(1, '', @$own));
+
+            $costs{$mode}{$name} = $cost;
+            push @texts, sprintf '%s (%.0f)', $cost,
+                         sprintf '%.2e', Compare::median_of('rate', $own);
+
+            row("$workload, $name", numbers(1, '', @$own),
+                $index ? (cpu => undef) : (), values => [micro($cost)]);
+            Chart::bar($workload, $name, $cost)
+                if !$options{suffix} && $index < @$brokers;
+        }
+
+        publish($workload, $brokers, @texts);
+    }
+
+    return \%costs;
+}
+
+# The targets are set against Debian's builds, used with two round trips.
+
+sub with_targets {
+    my ($targets, %options) = @_;
+
+    my $nats = 'NATS ' . Brokers::version('nats-server');
+    my %peer = (nats => $nats,
+                beanstalkd => 'beanstalkd ' . Brokers::version('beanstalkd'));
+    my @brokers = brokers();
+    my $costs = compare(
+        \@brokers, %options, rounds => 2 * rounds,
+        modes => [qw/produce consume produce work/],
+        unlisted => [$brokers[1]{name} eq $nats
+                     ? () : Brokers::nats('nats-server')]);
+
+    for my $target (@$targets) {
+        my ($mode, $name, $limit) = @$target;
+        my $base = $costs->{ $mode eq 'work' ? 'consume' : $mode };
+
+        row('Target: ' . sprintf($LABEL{$mode}, $options{batch} // 1),
+            values => [share($costs->{$mode}{$OURS} / $base->{ $peer{$name} },
+                             $peer{$name}, $limit)]);
+    }
+
+    return;
+}
+
+sub unbatched {
+    return with_targets([[produce => nats => 1.2], [work => nats => 0.5],
+                         [work => beanstalkd => 1.1]]);
+}
+
+sub batched {
+    return with_targets([[work => nats => 0.6]], batch => 10,
+                        messages => 2 * $Compare::MESSAGES);
+}
+
+sub many_queues {
+    my $queues = $Compare::QUEUES;
+
+    return compare([brokers(spread => $queues)], suffix => ", $queues queues",
+                   messages => 2 * $queues, warm_up => $queues);
+}
+
+sub synced {
+    return compare([brokers(sync => 1)], suffix => ', fsync always',
+                   modes => [qw/produce work/],
+                   messages => $Compare::MESSAGES / 10);
+}
+
+# All brokers get the same load: half of what the slowest one can do.
+
+sub latency {
+    my @brokers = brokers();
+    my %options = (messages => $Compare::MESSAGES / 2);
+    my $full = Compare::alternate(\@brokers, %options, rounds => 1);
+    my %rates = map {
+        $_ => 0 + sprintf '%.1e', min(map { $_->[0]{rate} } @{ $full->{$_} }) / 2
+    } keys %$full;
+    my $runs = Compare::alternate(\@brokers, %options, rates => \%rates,
+                                  warm_up => 100);
+
+    Brokers::stop();
+
+    for my $mode (grep { $runs->{$_} } @MODES) {
+        publish(sprintf("$LABEL{$mode}, at %d/s: p50, p99", 1, $rates{$mode}),
+                \@brokers, map {
+            sprintf '%.2f, %.2f ms', Compare::median_of('p50', $_),
+                    Compare::median_of('p99', $_)
+        } @{ $runs->{$mode} });
+    }
+
+    return;
+}
+
+sub summary {
+    return if !@table;
+
+    my @rows = map {
+        [$_->{workload}, map { $_ // '' } @{ $_->{columns} }{@columns}]
+    } @table;
+
+    return note("Server CPU per message in µs (messages per second):\n\n"
+                . markdown(['Workload', @columns], ['---', ('---:') x @columns],
+                           @rows));
+}
+
+1;
