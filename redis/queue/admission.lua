@@ -58,6 +58,18 @@ function Admission.take_room(queue, max_backlog, room, request, count)
 end
 
 
+-- Estimates the memory that the messages of a send request take.
+function Admission.bytes(request)
+    local bytes = 0
+
+    for index = 3, #request do
+        bytes = bytes + #request[index] + ARGUMENT_OVERHEAD
+    end
+
+    return bytes
+end
+
+
 local function read_credit(bytes)
     local free, now = Memory.free_memory(Memory.STEPS_SHARE), Context.now()
 
@@ -77,11 +89,7 @@ local function check_reserve(requests)
     local bytes = 0
 
     for number = 1, #requests do
-        local request = requests[number]
-
-        for index = 3, #request do
-            bytes = bytes + #request[index] + ARGUMENT_OVERHEAD
-        end
+        bytes = bytes + Admission.bytes(requests[number])
     end
 
     calls = calls + 1

@@ -8,8 +8,6 @@ local Quota, Admission = require('lib.quota'), require('queue.admission')
 local append_pair, call, concat = Lib.append_pair, redis.call, table.concat
 local max, min = math.max, math.min
 
-local MESSAGE_OVERHEAD = 128    -- bytes that a project is charged per argument
-
 
 -- Returns the id argument of XADD.  Ids stay above the floor of a purge,
 -- even if the clock went back.
@@ -227,13 +225,7 @@ local function send_handler(name, header, width, check_delay, store)
             end
 
             if Context.limit and not request.reply and (room or 1) > 0 then
-                local bytes = 0
-
-                for position = 3, #request do
-                    bytes = bytes + #request[position] + MESSAGE_OVERHEAD
-                end
-
-                request.reply = Quota.admit(root, bytes)
+                request.reply = Quota.admit(root, Admission.bytes(request))
             end
 
             if room and not request.reply then

@@ -136,6 +136,6 @@ subtest 'FIFO messages that are not stored are not charged' => sub {
 
 like(${ $r->call('FCALL', "${lib}_send", 2, $root, "$root:limit:50000:0", 'na',
                  $size, $body) },
-     qr/Send less per request/, 'a request that can never fit is told so');
+     qr/Send less per request/, 'a request that can never fit gets that error');
 
 done_testing();
