@@ -104,6 +104,21 @@ do
 end
 
 
+-- Returns a Lib.text() that remembers its last result, for a time that the
+-- requests of a coalesced call have in common.
+function Lib.cached_text()
+    local last, text
+
+    return function(number)
+        if number ~= last then
+            last, text = number, Lib.text(number)
+        end
+
+        return text
+    end
+end
+
+
 -- The two numbers of a stream id or message id: when it was sent (ms), and
 -- the count within that ms.
 function Lib.parts(id)

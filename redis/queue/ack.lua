@@ -10,7 +10,7 @@ local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, AckStandard = require('lib.report'), require('queue.ack_standard')
 local Receipt, Receive = require('queue.receipt'), require('queue.receive')
 local new_list, find, rep = Lib.new_list, string.find, string.rep
-local concat, max = table.concat, math.max
+local concat = table.concat
 
 
 -- Returns how many ids text has, or nothing if it is malformed.
@@ -45,14 +45,21 @@ local function add_receipt(receipts, args, index, results)
 end
 
 
--- The last three arguments are the results of Receipt.open().
+-- The last three arguments are the results of Receipt.open().  Returns whether
+-- queue and fields are outdated afterwards.
 local function ack_queue(receipts, now, results, queue, fields, cutoff)
     if queue and queue.fifo then
         FifoAck.ack(queue, fields, receipts, now, results)
 
+        return true
+
     elseif queue then
-        AckStandard.ack(queue, Receive.state(fields), receipts, cutoff,
-                        results)
+        local state = Receive.state(fields)
+        local woke = AckStandard.ack(queue, state, receipts, cutoff, results)
+
+        fields[4] = Lib.text(state.batched)
+
+        return woke
     end
 end
 
@@ -107,11 +114,14 @@ local function ack_batches(queue, fields, requests)
         count_of[token], total = count, total + count
     end
 
-    if not AckStandard.ack_batches(queue, Receive.state(fields), tokens,
-                                   id_lists, total, true)
+    local state = Receive.state(fields)
+
+    if not AckStandard.ack_batches(queue, state, tokens, id_lists, total, true)
     then
         return false
     end
+
+    fields[4] = Lib.text(state.batched)
 
     for index = 1, #requests do
         requests[index].reply = rep('1', count_of[tokens[index]])
@@ -121,9 +131,21 @@ local function ack_batches(queue, fields, requests)
 end
 
 
+-- Receipt.open() for a request, without a read if queue and fields are known.
+local function open(root, request, now, queue, fields)
+    if not queue then
+        return Receipt.open(root, request[1], request[2], now)
+
+    elseif queue.gen == request[2] then
+        return queue, fields, now >= fields[3] + 0 and now - queue.ret or nil
+    end
+end
+
+
 -- Acknowledges together the requests from first on that have one receipt
--- each, of the same generation.  Returns how many they are.
-local function ack_together(root, requests, first)
+-- each, of the same generation.  Returns how many they are, and whether the
+-- optional known_queue and known_fields are outdated afterwards.
+local function ack_together(root, requests, first, known_queue, known_fields)
     local request = requests[first]
 
     if #request ~= 4 then
@@ -131,13 +153,22 @@ local function ack_together(root, requests, first)
     end
 
     local generation, now = request[2], Context.now()
-    local queue, fields, cutoff = Receipt.open(root, request[1], generation, now)
-    local has_several = find(request[4], ' ', 1, true)
+    local queue, fields, cutoff = open(root, request, now, known_queue,
+                                       known_fields)
+    local has_several, is_outdated = find(request[4], ' ', 1, true), false
 
-    if has_several and first == 1 and queue and not (queue.fifo or cutoff)
-        and ack_batches(queue, fields, requests)
-    then
-        return #requests
+    if first == 1 and queue and not (queue.fifo or cutoff) then
+        if has_several then
+            if ack_batches(queue, fields, requests) then
+                return #requests, false
+            end
+
+        elseif not requests[2] and fields[4] == '0' and request[4] ~= '' then
+            request.reply, is_outdated = AckStandard.ack_single(
+                queue, request[3], request[4])
+
+            return 1, is_outdated
+        end
     end
 
     local results = new_list(#requests * (has_several and 10 or 1))
@@ -150,7 +181,7 @@ local function ack_together(root, requests, first)
     end
 
     if receipts[1] then
-        ack_queue(receipts, now, results, queue, fields, cutoff)
+        is_outdated = ack_queue(receipts, now, results, queue, fields, cutoff)
     end
 
     for index = 1, #receipts do
@@ -161,7 +192,7 @@ local function ack_together(root, requests, first)
             or concat(results, '', at + 1, at + count)
     end
 
-    return #receipts
+    return #receipts, is_outdated
 end
 
 
@@ -171,18 +202,24 @@ end
 -- Reply: one character per id: 1, or 0 if the delivery is over, which
 -- includes the second mention of an id.
 -- Cost: O(n * log in flight).
-function Ack.handle_ack(root, requests)
+-- If all receipts name one queue, a caller can pass the results of Keys.find()
+-- with Receive.read_receive().  Returns whether they are still up to date.
+function Ack.handle_ack(root, requests, queue, fields)
     local index = 1
 
     while requests[index] do
-        local count = ack_together(root, requests, index)
+        local count, is_outdated = ack_together(root, requests, index, queue,
+                                                fields)
 
         -- It may name other queues, whose errors are its own.
         if count == 0 then
             requests[index].reply = Coalesce.reply_of(Ack.ack, root,
                                                       requests[index])
+            count, is_outdated = 1, true
         end
 
-        index = index + max(count, 1)
+        index, queue = index + count, not is_outdated and queue
     end
+
+    return queue and true
 end

@@ -29,6 +29,13 @@ local function is_expired(id, cutoff)
 end
 
 
+-- delivery is a record, or false.
+local function has_token(delivery, token)
+    return delivery and (find(delivery, token .. ':', 1, true) == 1
+                         or Reason.follows(delivery, token))
+end
+
+
 -- If the receipts name consecutive messages of a batch in order, returns
 -- the record without them.
 local function cut_range(removal, record, receipts, cutoff, results)
@@ -163,9 +170,7 @@ local function find_singles(queue, removal, receipts, cutoff, results)
     for index = 1, #ids do
         local id = ids[index]
 
-        if deliveries[index] and not seen[id]
-            and (find(deliveries[index], tokens[index] .. ':', 1, true) == 1
-                 or Reason.follows(deliveries[index], tokens[index]))
+        if has_token(deliveries[index], tokens[index]) and not seen[id]
             and not is_expired(id, cutoff)
         then
             local _, entry_id = Receive.locate(queue, id)
@@ -283,7 +288,8 @@ local function remove(queue, removal)
 end
 
 
--- Messages sent at cutoff or earlier have expired.
+-- Updates state.  Messages sent at cutoff or earlier have expired.  Returns
+-- whether it woke waiting receivers, which changes the queue's descriptor.
 function AckStandard.ack(queue, state, receipts, cutoff, results)
     local removal = { entries = { nil }, batched = 0, singles = false,
                       delayed = false, ranges = false }
@@ -302,10 +308,42 @@ function AckStandard.ack(queue, state, receipts, cutoff, results)
     end
 
     remove(queue, removal)
+    state.batched = state.batched - removal.batched
 
     if was_full then
         Keys.wake(queue)
     end
+
+    return was_full
+end
+
+
+-- AckStandard.ack() for one message that has not expired, of a queue without
+-- batches.  Returns its result, and whether it woke waiting receivers.
+function AckStandard.ack_single(queue, token, id)
+    local deliveries, deadlines = queue[Key.deliveries], queue[Key.deadlines]
+
+    if not has_token(call('HGET', deliveries, id), token) then
+        return '0', false
+    end
+
+    local in_flight = call('ZCARD', deadlines)      -- a wrong type fails here
+    local was_full = queue.waits and in_flight >= Limits.CAP
+
+    call('XDEL', Receive.locate(queue, id))
+
+    if in_flight == 1 then
+        call('UNLINK', deadlines, deliveries)
+    else
+        call('ZREM', deadlines, id)
+        call('HDEL', deliveries, id)
+    end
+
+    if was_full then
+        Keys.wake(queue)
+    end
+
+    return '1', was_full
 end
 
 

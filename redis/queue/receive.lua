@@ -15,7 +15,7 @@ local Keys, ReceiveDue = require('queue.keys'), require('queue.receive_due')
 local ReceiveNew, Reply = require('queue.receive_new'), require('queue.reply')
 local History = require('queue.sqs_history')
 local call, byte, match, sub = redis.call, string.byte, string.match, string.sub
-local floor, max, min = math.floor, math.max, math.min
+local floor, min = math.floor, math.min
 
 local MAX_PAGE = 32
 
@@ -62,6 +62,11 @@ function Receive.page_size(queue)
 end
 
 
+local function within_limits(count)
+    return count < 1 and 1 or count > Lib.BATCH and Lib.BATCH or count
+end
+
+
 -- Serves the first claim and as many more as can share its work.  Returns
 -- their replies.
 local function serve(queue, fields, claims, now)
@@ -80,6 +85,8 @@ local function serve(queue, fields, claims, now)
         claim.max = 1
     end
 
+    claim.no_new = replies == false
+
     return { ReceiveDue.receive_due(queue, state, claim, claims.visibility,
                                     now) }
 end
@@ -87,20 +94,41 @@ end
 
 -- One receive.  fields are those of Receive.read_receive().
 function Receive.receive(queue, fields, count, token, visibility, wait, now)
-    count = max(1, min(count, Lib.BATCH))
+    count = within_limits(count)
 
-    return serve(queue, fields,
-                 { total = count, visibility = visibility,
-                   { max = count, token = token, wait = wait } }, now)[1]
+    if queue.fifo then
+        return serve(queue, fields,
+                     { total = count, visibility = visibility,
+                       { max = count, token = token, wait = wait } }, now)[1]
+    end
+
+    local reply = ReceiveNew.receive_alone(queue, fields, count, token,
+                                           visibility, wait, now)
+
+    return reply or ReceiveDue.receive_due(
+        queue, Receive.state(fields),
+        { max = count, token = token, wait = wait, no_new = reply == false },
+        visibility, now)
+end
+
+
+-- Returns a request's max, wait and visibility timeout; nothing if it is
+-- malformed.
+local function parse_request(queue, request)
+    local count = request[2] == '1' and 1 or tonumber(request[2])
+    local visibility = request[3] == '' and queue.vt or tonumber(request[3])
+    local wait = request[4] == '' and queue.wait or tonumber(request[4])
+
+    if count and visibility and wait and request[5] then
+        return within_limits(count), wait, visibility
+    end
 end
 
 
 local function parse_claim(queue, request)
-    local count = request[2] == '1' and 1
-                  or tonumber(request[2]) and max(1, min(request[2], Lib.BATCH))
-    local wait = request[4] == '' and queue.wait or tonumber(request[4])
+    local count, wait = parse_request(queue, request)
 
-    if not (count and wait and request[5]) then
+    if not count then
         return
     end
 
@@ -183,10 +211,23 @@ end
 -- or in-flight capacity becomes available; otherwise it is -1.  After an
 -- empty reply with wait > 0, the next change publishes a notification.
 -- Errors: NOQUEUE.  Cost: O(max * log in flight).
-local function receive(root, requests)
-    local queue, fields = Keys.find(root, requests[1][1] or '',
-                                    Receive.read_receive)
-    local served = 0
+-- A caller that has the results of Keys.find() can pass them.
+local function receive(root, requests, queue, fields)
+    local request, served = requests[1], 0
+
+    if not queue then
+        queue, fields = Keys.find(root, request[1] or '', Receive.read_receive)
+    end
+
+    if queue and not (requests[2] or request.merged) then
+        local count, wait, visibility = parse_request(queue, request)
+
+        request.reply = count and Receive.receive(queue, fields, count,
+                                                  request[5], visibility, wait,
+                                                  Context.now())
+                        or Report.wrong('receive')
+        return
+    end
 
     while true do
         local claims = queue and next_claims(queue, requests, served + 1)

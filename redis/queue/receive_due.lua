@@ -199,7 +199,7 @@ local function take(queue, state, receive, due)
         undelayed = select_due(queue, receive, Key.delays)
     end
 
-    if receive.wanted > 0 then
+    if receive.wanted > 0 and not receive.no_new then
         entries = read_new(queue, state, receive)
     end
 
@@ -265,7 +265,8 @@ end
 
 
 -- claim.new_only skips timed-out messages.  claim.only restricts the due
--- messages to lists of ids under Key.deadlines and Key.delays.
+-- messages to lists of ids under Key.deadlines and Key.delays.  claim.no_new:
+-- the caller has just found that there are no new messages.
 function ReceiveDue.receive_due(queue, state, claim, visibility, now)
     local reply, stored_due = Reply.new(queue, claim), state.next_due
     local now_text = Lib.text(now)
@@ -277,7 +278,7 @@ function ReceiveDue.receive_due(queue, state, claim, visibility, now)
         dead_letter_queue = queue.mrc > 0 and Dead.dead_letter_queue(queue)
     }
 
-    receive.only = claim.only
+    receive.only, receive.no_new = claim.only, claim.no_new
 
     if now >= stored_due then
         state = catch_up(queue, receive)
@@ -301,7 +302,7 @@ function ReceiveDue.receive_due(queue, state, claim, visibility, now)
         end
 
         call('HSET', queue.hot, 't', Lib.text(next_due), 'cur', state.cursor,
-             'nb', state.batched, 'nf', state.single)
+             'nb', Lib.text(state.batched), 'nf', Lib.text(state.single))
 
         return reply
     end
@@ -312,6 +313,7 @@ function ReceiveDue.receive_due(queue, state, claim, visibility, now)
         local _, fields = Receive.read_receive(queue.hot)
 
         Context.repaired = true         -- one attempt per call
+        claim.no_new = false
 
         return ReceiveDue.receive_due(queue, Receive.state(fields), claim,
                                       visibility, now)

@@ -10,6 +10,7 @@ local Reply = require('queue.reply')
 local append_pair, new_list, call = Lib.append_pair, Lib.new_list, redis.call
 local try, concat, floor, max = redis.pcall, table.concat, math.floor, math.max
 local min = math.min
+local text_of_now, text_of_deadline = Lib.cached_text(), Lib.cached_text()
 
 
 -- Appends an entry's body, attributes and origin to a reply.  Returns the
@@ -89,7 +90,25 @@ function ReceiveNew.deliver(reply, entries, first, last)
 end
 
 
--- Tracks messages individually.  The lists are arguments of HSET and ZADD.
+local function first_delivery(token, now_text)
+    return token .. ':1:' .. now_text .. ':' .. now_text
+end
+
+
+-- Tracks one message individually.
+local function write_single(queue, id, delivery, deadline_text)
+    call('HSET', queue[Key.deliveries], id, delivery)
+
+    local added = try('ZADD', queue[Key.deadlines], deadline_text, id)
+
+    if type(added) == 'table' then      -- a key of a wrong type
+        call('HDEL', queue[Key.deliveries], id)
+        error(added)
+    end
+end
+
+
+-- The same for several messages.  The lists are arguments of HSET and ZADD.
 local function write_singles(queue, deliveries, deadlines)
     call('HSET', queue[Key.deliveries], unpack(deliveries))
 
@@ -134,8 +153,7 @@ function ReceiveNew.lease(queue, state, leases, now_text, deadline_text)
             append_pair(batches, lease.token, now_text .. ' ' .. lease.ids)
             state.batched = state.batched + lease.count
         else
-            local delivery = lease.token .. ':1:' .. now_text .. ':'
-                             .. now_text
+            local delivery = first_delivery(lease.token, now_text)
 
             deliveries = deliveries or { nil, nil }
             deadlines = deadlines or { nil, nil }
@@ -226,23 +244,9 @@ local function save_cursor(queue, state, cursor, deadline)
 end
 
 
--- Serves claims in order while there are new messages, and returns their
--- replies.  Returns nothing if there are none, if something is due or if
--- the in-flight limit is near.
-function ReceiveNew.receive_new(queue, state, claims, now)
-    if now >= state.next_due
-        or state.batched + state.single + claims.total > Limits.CAP
-    then
-        return
-    end
-
-    local entries = read_new(queue, state.cursor, claims)
-
-    if not entries[1] then
-        return
-    end
-
-    local now_text, taken = Lib.text(now), 0
+-- Divides the entries among the claims, in order.  Returns their replies.
+local function serve_claims(queue, state, claims, entries, now)
+    local now_text, taken = text_of_now(now), 0
     local replies, leases = new_list(#claims), { nil, nil, nil, nil }
     local deadline = now + claims.visibility * 1000 + Receive.backoff(queue, 1)
 
@@ -265,8 +269,70 @@ function ReceiveNew.receive_new(queue, state, claims, now)
                                 ids = ids }
     until count < claim.max or taken == #entries or Context.spent()
 
-    ReceiveNew.lease(queue, state, leases, now_text, Lib.text(deadline))
+    ReceiveNew.lease(queue, state, leases, now_text, text_of_deadline(deadline))
     save_cursor(queue, state, entries[taken][1], deadline)
 
     return replies
+end
+
+
+-- Serves claims in order while there are new messages, and returns their
+-- replies.  Returns false if there are none, and nil if something is due or
+-- the in-flight limit is near.
+function ReceiveNew.receive_new(queue, state, claims, now)
+    if now >= state.next_due
+        or state.batched + state.single + claims.total > Limits.CAP
+    then
+        return nil
+    end
+
+    local entries = read_new(queue, state.cursor, claims)
+
+    return entries[1] ~= nil and serve_claims(queue, state, claims, entries, now)
+end
+
+
+-- ReceiveNew.receive_new() for one request, with the arguments and the reply of
+-- Receive.receive().  A single message, the usual result if the load is spread
+-- over many queues, needs none of the lists.
+function ReceiveNew.receive_alone(queue, fields, count, token, visibility, wait,
+                                  now)
+    local next_due, single = fields[3] + 0, fields[5] + 0
+
+    if now >= next_due or fields[4] + single + count > Limits.CAP then
+        return nil
+    end
+
+    local entries = ReceiveNew.entries(queue, '(' .. fields[2], count,
+                                       Context.pull_bytes)
+
+    if not entries[1] then
+        return false
+    end
+
+    if entries[2] then
+        local claims = { visibility = visibility,
+                         { max = count, token = token, wait = wait } }
+
+        return serve_claims(queue, Receive.state(fields), claims, entries,
+                            now)[1]
+    end
+
+    local id, message, now_text = entries[1][1], entries[1][2], text_of_now(now)
+    local deadline = now + visibility * 1000 + Receive.backoff(queue, 1)
+    local reply = { queue.q, queue.number, wait, -1, '', nil }
+
+    reply[Reply.WORDS] = now_text .. ' ' .. id .. ReceiveNew.tell(reply, message)
+    Context.work = Context.work + #message[2] + #(message[4] or '')
+
+    write_single(queue, id,
+                 first_delivery(token, Context.receive_mark .. now_text),
+                 text_of_deadline(deadline))
+    call('HSET', queue.hot, 'cur', id, 'nf', Lib.text(single + 1))
+
+    if deadline < next_due then
+        Keys.ends(queue, next_due, deadline)
+    end
+
+    return reply
 end
