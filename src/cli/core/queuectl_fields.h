@@ -54,5 +54,10 @@ void queuectl_fields_mask(queuectl_buf_t *mask, const char *object,
 queuectl_exit_e queuectl_fields_pairs(queuectl_t *q, const char *flag,
     const char *member, queuectl_buf_t *object);
 
+/* adds the flag's timestamp, or the time at its age, in ISO 8601 and UTC */
+
+queuectl_exit_e queuectl_fields_time(queuectl_t *q, const char *flag,
+    queuectl_buf_t *moment);
+
 
 #endif /* QUEUECTL_FIELDS_H_INCLUDED_ */

@@ -40,11 +40,6 @@ void queuectl_logs_path(queuectl_buf_t *path, ...)
 queuectl_exit_e queuectl_logs_do(queuectl_t *q, const char *method,
     queuectl_buf_t *path, queuectl_buf_t *body);
 
-/* what a flag says, a moment in ISO 8601 or how long ago that is */
-
-queuectl_exit_e queuectl_logs_time(queuectl_t *q, const char *flag,
-    queuectl_buf_t *moment);
-
 /* a member as a flag has it, or else as another object does; or none */
 
 queuectl_exit_e queuectl_logs_member(queuectl_t *q, const char *flag,

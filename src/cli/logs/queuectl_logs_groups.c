@@ -1,6 +1,7 @@
 
 /* Consumer groups: where they are, and where they go on. */
 
+#include "../core/queuectl_fields.h"
 #include "queuectl_logs.h"
 #include "../text/queuectl_json.h"
 
@@ -222,7 +223,7 @@ queuectl_logs_seek_body(queuectl_t *q, queuectl_buf_t *body)
         queuectl_buf_text(&time, QUEUECTL_LOGS_BEGINNING);
 
     } else {
-        rc = queuectl_logs_time(q, "to", &time);
+        rc = queuectl_fields_time(q, "to", &time);
     }
 
     if (rc == QUEUECTL_OK) {

@@ -1,6 +1,7 @@
 
 /* What is in a log, without a pop. */
 
+#include "../core/queuectl_fields.h"
 #include "queuectl_logs.h"
 #include "../text/queuectl_json.h"
 
@@ -74,7 +75,7 @@ queuectl_logs_messages_page(queuectl_t *q, const char *kind, long long limit,
     memset(a, 0, sizeof(queuectl_answer_t));
     memset(&time, 0, sizeof(queuectl_buf_t));
 
-    rc = queuectl_text(q, "from") ? queuectl_logs_time(q, "from", &time)
+    rc = queuectl_text(q, "from") ? queuectl_fields_time(q, "from", &time)
          : QUEUECTL_OK;
 
     if (rc != QUEUECTL_OK) {

@@ -1,6 +1,7 @@
 
 /* logs pop: messages are printed, then perhaps acknowledged. */
 
+#include "../core/queuectl_fields.h"
 #include "queuectl_logs.h"
 #include "../text/queuectl_json.h"
 #include "queuectl_logs_ack.h"
@@ -179,7 +180,7 @@ queuectl_logs_pop_from(queuectl_t *q, queuectl_buf_t *path)
     }
 
     memset(&time, 0, sizeof(queuectl_buf_t));
-    rc = queuectl_logs_time(q, "from", &time);
+    rc = queuectl_fields_time(q, "from", &time);
 
     if (rc == QUEUECTL_OK) {
         queuectl_path_query(path, "subscriptionFrom", time.data);

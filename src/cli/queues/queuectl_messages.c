@@ -3,7 +3,7 @@
 
 #include "../text/queuectl_json.h"
 #include "../text/queuectl_out.h"
-#include "queuectl_queues.h"
+#include "queuectl_triage.h"
 
 #include <ctype.h>
 #include <string.h>
@@ -14,10 +14,21 @@
 #define QUEUECTL_MESSAGES_FILTERS                                             \
     { "attribute", 'a', QUEUECTL_TEXT, "NAME=VALUE",                          \
       "Require this exact attribute (repeatable)" },                          \
+    { "reason", 0, QUEUECTL_TEXT, "REASON",                                   \
+      "Require this whole reason, or its id from messages reasons" },         \
+    { "since", 0, QUEUECTL_TEXT, "TIME",                                      \
+      "Failed at or after this UTC timestamp or age, such as 2h" },           \
+    { "until", 0, QUEUECTL_TEXT, "TIME",                                      \
+      "Failed before this UTC timestamp or age" },                            \
     { "state", 's', QUEUECTL_TEXT, "STATE",                                   \
       "Message state: visible, inFlight or delayed (default: all)" },         \
     { "max", 'n', QUEUECTL_NUMBER, "N",                                       \
       "Maximum number of messages (default: all)" }
+
+#define QUEUECTL_MESSAGES_SELECTION                                           \
+    { "match", 0, QUEUECTL_TEXT, "TEXT",                                      \
+      "Require this text, as in messages search" },                           \
+    QUEUECTL_MESSAGES_FILTERS
 
 
 static queuectl_exit_e queuectl_messages_get(queuectl_t *q);
@@ -34,13 +45,14 @@ static queuectl_exit_e queuectl_messages_call(queuectl_t *q,
 
 static const queuectl_flag_t  queuectl_messages_search_flags[] = {
     QUEUECTL_MESSAGES_FILTERS,
+    { "newest", 0, QUEUECTL_SWITCH, NULL, "List the latest failures first" },
     { "ids", 0, QUEUECTL_SWITCH, NULL, "Print only message ids, one per line" },
     { "raw", 'r', QUEUECTL_SWITCH, NULL,
       "Print only bodies, each followed by a newline" },
     { NULL, 0, 0, NULL, NULL }
 };
 
-static const queuectl_flag_t  queuectl_messages_export_flags[] = {
+static const queuectl_flag_t  queuectl_messages_filter_flags[] = {
     QUEUECTL_MESSAGES_FILTERS,
     { NULL, 0, 0, NULL, NULL }
 };
@@ -52,23 +64,39 @@ static const queuectl_flag_t  queuectl_messages_get_flags[] = {
 };
 
 static const queuectl_flag_t  queuectl_messages_retry_flags[] = {
+    QUEUECTL_MESSAGES_SELECTION,
     { "destination", 0, QUEUECTL_TEXT, "QUEUE",
       "Move messages to this queue instead of their source queues" },
+    { NULL, 0, 0, NULL, NULL }
+};
+
+static const queuectl_flag_t  queuectl_messages_delete_flags[] = {
+    QUEUECTL_MESSAGES_SELECTION,
+    QUEUECTL_FLAG_YES,
     { NULL, 0, 0, NULL, NULL }
 };
 
 
 const queuectl_command_t  queuectl_messages_commands[] = {
     { "messages", "search", "QUEUE [TEXT]", 1, 2, QUEUECTL_API,
-      "Find messages by text or attribute",
+      "Find messages by text, attribute, reason or time",
       "Scans the queue without receiving messages. TEXT matches part of the\n"
-      "body, group, failure reason or an attribute value, ignoring ASCII\n"
-      "case. It also matches a whole message id or attribute, as NAME=VALUE.\n"
-      "Numbers alone skip reasons: search for 'http 503', not 503.\n\n"
+      "body, group, failure reason or an attribute value, ignoring ASCII case\n"
+      "and JSON or form escapes. It also matches a whole message id or\n"
+      "attribute, as NAME=VALUE. If a message never failed, its time is when\n"
+      "it was sent.\n\n"
       "  queuectl messages search orders-dead A-1042\n"
       "  queuectl messages search orders-dead --attribute customer=42\n"
-      "  queuectl messages search orders-dead 'http 503' --ids\n",
+      "  queuectl messages search orders-dead --since 2h --newest --max 20\n",
       queuectl_messages_search_flags, queuectl_search },
+
+    { "messages", "reasons", "QUEUE [TEXT]", 1, 2, QUEUECTL_API,
+      "Count dead letters by failure reason",
+      "Reasons that differ only in ids, numbers or addresses form one group,\n"
+      "with * in their place. Status and error codes are kept. Pass a group's\n"
+      "id or reason to --reason. TEXT filters as in messages search.\n\n"
+      "  queuectl messages reasons orders-dead --since 1d\n",
+      queuectl_messages_filter_flags, queuectl_reasons },
 
     { "messages", "export", "QUEUE [TEXT]", 1, 2, QUEUECTL_API,
       "Print messages as JSON Lines without receiving them",
@@ -78,22 +106,27 @@ const queuectl_command_t  queuectl_messages_commands[] = {
       "be missed or exported twice.\n\n"
       "  queuectl messages export orders-dead > dead.jsonl\n"
       "  queuectl send orders --jsonl --file dead.jsonl\n",
-      queuectl_messages_export_flags, queuectl_export },
+      queuectl_messages_filter_flags, queuectl_export },
 
     { "messages", "get", "QUEUE ID", 2, 2, QUEUECTL_API,
       "Show a message, its state and why it failed", NULL,
       queuectl_messages_get_flags, queuectl_messages_get },
 
-    { "messages", "retry", "QUEUE ID...", 2, -1, QUEUECTL_API,
-      "Move specific dead letters back to their source queues",
-      "QUEUE is the dead-letter queue. To retry all of its messages, use\n"
-      "queuectl queues redrive.\n",
+    { "messages", "retry", "QUEUE [ID...]", 1, -1, QUEUECTL_API,
+      "Move selected dead letters back to their source queues",
+      "QUEUE is the dead-letter queue. Select messages by id or with filters.\n"
+      "Messages that fail again during the run stay in QUEUE. To retry all\n"
+      "messages, use queuectl queues redrive.\n\n"
+      "  queuectl messages retry orders-dead --reason 'worker: timeout'\n"
+      "  queuectl messages retry orders-dead --match A-1042 --since 2h\n",
       queuectl_messages_retry_flags, queuectl_messages_retry },
 
-    { "messages", "delete", "QUEUE ID...", 2, -1, QUEUECTL_API,
-      "Delete specific messages",
-      "Asks for confirmation unless you pass --yes.\n",
-      queuectl_yes_flags, queuectl_messages_delete },
+    { "messages", "delete", "QUEUE [ID...]", 1, -1, QUEUECTL_API,
+      "Delete selected messages",
+      "Select messages by id or with filters. Shows their number and asks for\n"
+      "confirmation unless you pass --yes.\n\n"
+      "  queuectl messages delete orders-dead --until 2d\n",
+      queuectl_messages_delete_flags, queuectl_messages_delete },
 
     { NULL, NULL, NULL, 0, 0, 0, NULL, NULL, NULL, NULL }
 };
@@ -123,6 +156,10 @@ queuectl_messages_delete(queuectl_t *q)
     queuectl_buf_t     code = { 0 };
     queuectl_exit_e    rc, rejected;
     queuectl_answer_t  a;
+
+    if (q->narguments == 1 && queuectl_filter_given(q)) {
+        return queuectl_bulk_delete(q);
+    }
 
     rejected = QUEUECTL_OK;
 
@@ -162,6 +199,10 @@ queuectl_messages_retry(queuectl_t *q)
     int              i;
     long long        moved;
     queuectl_exit_e  rc, rejected;
+
+    if (q->narguments == 1 && queuectl_filter_given(q)) {
+        return queuectl_bulk_retry(q);
+    }
 
     moved = 0;
     rejected = QUEUECTL_OK;
@@ -279,6 +320,18 @@ queuectl_messages_check_ids(queuectl_t *q)
     const char  *id;
 
     static const char  form[] = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
+
+    if (q->narguments == 1) {
+        return queuectl_usage(q, "no messages selected; specify ids, --match, "
+                                 "--attribute, --reason, --since or --until");
+    }
+
+    if (queuectl_filter_given(q) || queuectl_given(q, "state")
+        || queuectl_given(q, "max"))
+    {
+        return queuectl_usage(q, "ids cannot be combined with filters; to "
+                                 "select by text, use --match TEXT");
+    }
 
     for (i = 1; i < q->narguments; i++) {
         id = q->arguments[i];

@@ -1,12 +1,12 @@
 
 /* Peek, search and export: page through messages without receiving them. */
 
-#include "../core/queuectl_fields.h"
 #include "../text/queuectl_json.h"
 #include "../text/queuectl_out.h"
-#include "queuectl_queues.h"
+#include "queuectl_triage.h"
 
 #include <limits.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -15,17 +15,27 @@
 
 
 typedef struct {
-    const char           *text;         /* NULL matches any message */
-    queuectl_buf_t        filter;       /* {"attributes": {...}} */
+    queuectl_filter_t     filter;
     long long             max;
     long long             scanned;
     long long             matched;
     int                   bulk;
     queuectl_progress_t   progress;
     queuectl_exit_e     (*print)(queuectl_t *q, queuectl_span_t message);
+
+    /* without "print", matches are collected */
+
+    queuectl_matches_t   *matches;
+    queuectl_detail_pt    detail;
+    long long             newest;       /* if not 0, keeps only this many */
 } queuectl_scan_t;
 
 
+static queuectl_exit_e queuectl_scan_newest(queuectl_t *q,
+    queuectl_scan_t *scan);
+static queuectl_exit_e queuectl_scan_collect(queuectl_scan_t *scan,
+    queuectl_span_t message);
+static void queuectl_scan_sort(queuectl_scan_t *scan);
 static queuectl_exit_e queuectl_scan_queue(queuectl_t *q,
     queuectl_scan_t *scan);
 static queuectl_exit_e queuectl_scan_state(queuectl_t *q,
@@ -60,6 +70,7 @@ queuectl_peek(queuectl_t *q)
 
     if (rc == QUEUECTL_OK && scan.matched == 0) {
         queuectl_note(q, "no messages");
+        queuectl_dead_letters_note(q, q->arguments[0]);
     }
 
     return rc;
@@ -71,9 +82,12 @@ queuectl_search(queuectl_t *q)
 {
     queuectl_scan_t  scan = { .print = queuectl_message_print };
 
-    if (q->narguments == 1 && !queuectl_given(q, "attribute")) {
-        return queuectl_usage(q, "nothing to search for; specify TEXT or "
-                                 "--attribute NAME=VALUE");
+    if (q->narguments == 1 && !queuectl_filter_given(q)
+        && !queuectl_given(q, "newest"))
+    {
+        return queuectl_usage(q, "nothing to search for; specify TEXT, "
+                                 "--attribute, --reason, --since, --until or "
+                                 "--newest");
     }
 
     if (queuectl_given(q, "ids")) {
@@ -85,7 +99,8 @@ queuectl_search(queuectl_t *q)
         scan.print = queuectl_scan_print_id;
     }
 
-    return queuectl_scan_queue(q, &scan);
+    return queuectl_given(q, "newest") ? queuectl_scan_newest(q, &scan)
+                                       : queuectl_scan_queue(q, &scan);
 }
 
 
@@ -95,6 +110,171 @@ queuectl_export(queuectl_t *q)
     queuectl_scan_t  scan = { .print = queuectl_scan_print_line };
 
     return queuectl_scan_queue(q, &scan);
+}
+
+
+queuectl_exit_e
+queuectl_scan_matches(queuectl_t *q, queuectl_detail_pt detail,
+    queuectl_matches_t *matches)
+{
+    queuectl_scan_t  scan = { .matches = matches, .detail = detail };
+
+    return queuectl_scan_queue(q, &scan);
+}
+
+
+void
+queuectl_matches_free(queuectl_matches_t *matches)
+{
+    while (matches->n) {
+        free(matches->items[--matches->n].detail);
+    }
+
+    free(matches->items);
+}
+
+
+static void
+queuectl_scan_copy(queuectl_span_t message, queuectl_buf_t *detail)
+{
+    queuectl_buf_add(detail, message.data, message.len);
+}
+
+
+static queuectl_exit_e
+queuectl_scan_newest(queuectl_t *q, queuectl_scan_t *scan)
+{
+    char                *message;
+    size_t               i;
+    queuectl_exit_e      rc;
+    queuectl_matches_t   matches = { 0 };
+
+    queuectl_scan_t  collect = {
+        .matches = &matches, .detail = queuectl_scan_copy,
+        .newest = queuectl_number(q, "max", LLONG_MAX)
+    };
+
+    rc = queuectl_scan_queue(q, &collect);
+
+    for (i = 0; rc == QUEUECTL_OK && i < matches.n; i++) {
+        message = matches.items[i].detail;
+        rc = scan->print(q, (queuectl_span_t) { message, strlen(message) });
+    }
+
+    queuectl_matches_free(&matches);
+
+    return rc;
+}
+
+
+static queuectl_exit_e
+queuectl_scan_collect(queuectl_scan_t *scan, queuectl_span_t message)
+{
+    queuectl_buf_t       text = { 0 }, detail = { 0 };
+    queuectl_match_t     match = { .position = (size_t) scan->scanned };
+    queuectl_matches_t  *matches;
+
+    queuectl_json_member_text(message, "messageId", &text);
+
+    if (text.len != sizeof(match.id) - 1) {
+        queuectl_error("the response has a message without a valid id");
+        queuectl_buf_free(&text);
+        return QUEUECTL_FAILED;
+    }
+
+    memcpy(match.id, text.data, text.len);
+    queuectl_buf_clear(&text);
+
+    match.is_dead_letter = queuectl_message_time(message, &text);
+    snprintf(match.time, sizeof(match.time), "%s", text.len ? text.data : "");
+    queuectl_buf_free(&text);
+
+    if (scan->detail) {
+        scan->detail(message, &detail);
+        match.detail = queuectl_copy(detail.data, detail.len);
+        queuectl_buf_free(&detail);
+    }
+
+    matches = scan->matches;
+
+    if (matches->n == matches->size) {
+        queuectl_scan_sort(scan);       /* frees what --newest will not print */
+
+        matches->size = 2 * matches->n + QUEUECTL_SCAN_PAGE;
+        matches->items = queuectl_grow(matches->items, matches->size,
+                                       sizeof(queuectl_match_t));
+    }
+
+    matches->items[matches->n++] = match;
+
+    return QUEUECTL_OK;
+}
+
+
+static int
+queuectl_scan_by_position(const void *one, const void *two)
+{
+    const queuectl_match_t  *a = one, *b = two;
+
+    return (a->position > b->position) - (a->position < b->position);
+}
+
+
+static int
+queuectl_scan_by_id(const void *one, const void *two)
+{
+    const queuectl_match_t  *a = one, *b = two;
+
+    int  order = strcmp(a->id, b->id);
+
+    return order ? order : queuectl_scan_by_position(a, b);
+}
+
+
+static int
+queuectl_scan_by_newest(const void *one, const void *two)
+{
+    const queuectl_match_t  *a = one, *b = two;
+
+    int  order = strcmp(b->time, a->time);
+
+    return order ? order : queuectl_scan_by_position(b, a);
+}
+
+
+/* also removes repeats, since a busy queue can list a message twice */
+
+static void
+queuectl_scan_sort(queuectl_scan_t *scan)
+{
+    size_t             i, n;
+    queuectl_match_t  *items;
+
+    items = scan->matches->items;
+
+    if (scan->matches->n == 0) {
+        return;
+    }
+
+    qsort(items, scan->matches->n, sizeof(*items), queuectl_scan_by_id);
+
+    for (i = n = 1; i < scan->matches->n; i++) {
+        if (strcmp(items[i].id, items[n - 1].id) == 0) {
+            free(items[i].detail);
+
+        } else {
+            items[n++] = items[i];
+        }
+    }
+
+    qsort(items, n, sizeof(*items),
+          scan->newest ? queuectl_scan_by_newest : queuectl_scan_by_position);
+
+    while (scan->newest && n > (size_t) scan->newest) {
+        free(items[--n].detail);
+    }
+
+    scan->matches->n = n;
 }
 
 
@@ -109,19 +289,9 @@ queuectl_scan_queue(queuectl_t *q, queuectl_scan_t *scan)
     states = chosen[0] ? chosen : queuectl_scan_states;
 
     scan->bulk = 1;
-    scan->max = queuectl_number(q, "max", LLONG_MAX);
-    scan->text = q->narguments > 1 ? q->arguments[1] : NULL;
+    scan->max = scan->newest ? LLONG_MAX : queuectl_number(q, "max", LLONG_MAX);
 
-    /* an unset shell variable must not select every message for deletion */
-
-    if (scan->text && scan->text[0] == '\0') {
-        return queuectl_usage(q, "TEXT must not be empty");
-    }
-
-    queuectl_buf_text(&scan->filter, "{");
-    rc = queuectl_fields_pairs(q, "attribute", "attributes", &scan->filter);
-    queuectl_buf_text(&scan->filter, "}");
-
+    rc = queuectl_filter_read(q, &scan->filter);
     rc = rc ? rc : queuectl_receive_form(q);
     queuectl_progress_init(q, &scan->progress, "messages scanned", 0);
 
@@ -134,13 +304,27 @@ queuectl_scan_queue(queuectl_t *q, queuectl_scan_t *scan)
     }
 
     queuectl_progress_end(&scan->progress);
-    queuectl_buf_free(&scan->filter);
+    queuectl_filter_free(&scan->filter);
+
+    if (scan->matches) {
+        queuectl_scan_sort(scan);
+    }
 
     if (rc == QUEUECTL_OK || scan->scanned) {
         queuectl_note(q, "%lld scanned, %lld %s%s", scan->scanned,
                       scan->matched, scan->print == queuectl_scan_print_line
                                      ? "exported" : "found",
                       rc ? " (incomplete)" : "");
+    }
+
+    if (rc == QUEUECTL_OK && scan->matched == 0) {
+        if (scan->scanned && queuectl_given(q, "reason")) {
+            queuectl_note(q, "--reason takes a whole reason or its id; list "
+                             "them with: queuectl messages reasons %s",
+                          q->arguments[0]);
+        }
+
+        queuectl_dead_letters_note(q, q->arguments[0]);
     }
 
     return rc;
@@ -196,29 +380,27 @@ static queuectl_exit_e
 queuectl_scan_page(queuectl_t *q, queuectl_scan_t *scan, queuectl_span_t page)
 {
     queuectl_exit_e  rc;
-    queuectl_span_t  messages, message = { 0 }, attributes = { 0 };
+    queuectl_span_t  messages, message = { 0 };
 
     if (!queuectl_json_member(page, "messages", &messages)) {
         queuectl_error("the response has no \"messages\" field");
         return QUEUECTL_FAILED;
     }
 
-    queuectl_json_member(queuectl_buf_span(&scan->filter), "attributes",
-                         &attributes);
-
     while (scan->matched < scan->max && queuectl_json_next(messages, &message))
     {
         scan->scanned++;
 
-        if (!queuectl_message_matches(message, scan->text, attributes)) {
+        if (!queuectl_message_matches(message, &scan->filter)) {
             continue;
         }
 
-        if (scan->progress.shown && isatty(STDOUT_FILENO)) {
+        if (scan->print && scan->progress.shown && isatty(STDOUT_FILENO)) {
             fputs("\r\033[K", stderr);          /* erases the progress bar */
         }
 
-        rc = scan->print(q, message);
+        rc = scan->print ? scan->print(q, message)
+                         : queuectl_scan_collect(scan, message);
 
         if (rc != QUEUECTL_OK) {
             return rc;

@@ -15,6 +15,8 @@
 static void queuectl_show_optional(queuectl_t *q, queuectl_table_t *t,
     const cJSON *queue);
 static void queuectl_show_counts(queuectl_table_t *t, const cJSON *counts);
+static void queuectl_show_dead_letters(queuectl_t *q, queuectl_table_t *t,
+    queuectl_span_t span, const cJSON *queue);
 static void queuectl_show_totals(queuectl_table_t *t, const cJSON *totals);
 static void queuectl_message_history(queuectl_t *q, queuectl_span_t message);
 static queuectl_exit_e queuectl_message_raw(queuectl_span_t message);
@@ -79,6 +81,7 @@ queuectl_queue_show(queuectl_t *q, queuectl_span_t span)
 
     if (cJSON_IsObject(item)) {
         queuectl_show_counts(&t, item);
+        queuectl_show_dead_letters(q, &t, span, queue);
     }
 
     item = cJSON_GetObjectItemCaseSensitive(queue, "totals");
@@ -146,6 +149,35 @@ queuectl_show_counts(queuectl_table_t *t, const cJSON *counts)
 
     queuectl_table_add(t, "Memory");
     queuectl_table_memory(t, counts);
+}
+
+
+/* those in the queue itself, and those in its dead-letter queue */
+
+static void
+queuectl_show_dead_letters(queuectl_t *q, queuectl_table_t *t,
+    queuectl_span_t span, const cJSON *queue)
+{
+    const cJSON     *counts;
+    queuectl_buf_t   text = { 0 };
+
+    counts = cJSON_GetObjectItemCaseSensitive(queue, "counts");
+
+    if (queuectl_shown_number(counts, "deadLetterSource") > 0
+        && queuectl_shown_number(counts, "visible") > 0)
+    {
+        queuectl_table_add(t, "Oldest expires in");
+        queuectl_table_seconds(t,
+                  queuectl_shown_number(queue, "retentionSeconds")
+                  - queuectl_shown_number(counts, "oldestMessageAgeSeconds"));
+    }
+
+    if (queuectl_dead_letters_summary(q, span, &text)) {
+        queuectl_table_add(t, "Failed messages");
+        queuectl_table_add(t, text.data);
+    }
+
+    queuectl_buf_free(&text);
 }
 
 

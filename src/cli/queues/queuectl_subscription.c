@@ -141,6 +141,13 @@ queuectl_subscription_show(queuectl_t *q, queuectl_span_t span, int secret)
     }
 
     queuectl_table_end(q, &t);
+
+    if (cJSON_IsObject(cJSON_GetObjectItem(
+                     cJSON_GetObjectItem(subscription, "status"), "lastError")))
+    {
+        queuectl_dead_letters_note(q, queuectl_shown(subscription, "queue"));
+    }
+
     cJSON_Delete(subscription);
 }
 

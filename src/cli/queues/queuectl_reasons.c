@@ -1,0 +1,329 @@
+
+/*
+ * Groups dead letters by reason. The dashboard computes the same keys, and
+ * t/data/triage.json tests both.
+ */
+
+#include "../text/queuectl_json.h"
+#include "../text/queuectl_out.h"
+#include "queuectl_triage.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+
+typedef struct {
+    const char  *key;
+    const char  *first;
+    const char  *last;
+    const char  *first_dead_letter;     /* NULL if all were sent directly */
+    long long    count;
+} queuectl_reason_t;
+
+
+static int
+queuectl_reason_introduces_code(queuectl_span_t word)
+{
+    size_t  i;
+
+    static const char *const  words[] = {
+        "http", "status", "statuscode", "code", "error", "errno", "returned"
+    };
+
+    for (i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+        if (word.len == strlen(words[i])
+            && strncasecmp(word.data, words[i], word.len) == 0)
+        {
+            return 1;
+        }
+    }
+
+    return 0;
+}
+
+
+/* Ids, numbers and addresses vary, but "http 503" and "s3" name a cause. */
+
+static int
+queuectl_reason_varies(queuectl_span_t word, queuectl_span_t previous)
+{
+    size_t         i, digits, letters, hex;
+    unsigned char  c;
+
+    digits = letters = hex = 0;
+
+    for (i = 0; i < word.len; i++) {
+        c = (unsigned char) word.data[i];
+        digits += isdigit(c) != 0;
+        letters += isalpha(c) != 0;
+        hex += isxdigit(c) != 0;
+    }
+
+    if (digits == word.len) {
+        return digits > 5 || !queuectl_reason_introduces_code(previous);
+    }
+
+    if (word.len <= 6 && letters == word.len - 1
+        && isdigit((unsigned char) word.data[letters]))
+    {
+        return 0;
+    }
+
+    return digits || (hex == word.len && hex >= 8)
+           || memchr(word.data, '@', word.len);
+}
+
+
+void
+queuectl_reason_key(queuectl_span_t reason, queuectl_buf_t *key)
+{
+    int                   space;
+    size_t                i, end;
+    queuectl_span_t       word, previous = { 0 };
+    const unsigned char  *text;
+
+    text = (const unsigned char *) reason.data;
+    space = 0;
+
+    queuectl_buf_text(key, "");
+
+    for (i = 0; i < reason.len; i = end) {
+        end = i + 1;
+
+        if (text[i] <= ' ' || text[i] == 0x7f) {
+            space = key->len != 0;
+            continue;
+        }
+
+        queuectl_buf_text(key, space ? " " : "");
+        space = 0;
+
+        if (!isalnum(text[i])) {
+            queuectl_buf_add(key, text + i, 1);
+            continue;
+        }
+
+        while (end < reason.len
+               && (isalnum(text[end])
+                   || (text[end] && strchr("-_.@", text[end])
+                       && end + 1 < reason.len && isalnum(text[end + 1]))))
+        {
+            end++;
+        }
+
+        word = (queuectl_span_t) { reason.data + i, end - i };
+
+        if (queuectl_reason_varies(word, previous)) {
+            queuectl_buf_text(key, "*");
+
+        } else {
+            queuectl_buf_add(key, word.data, word.len);
+        }
+
+        previous = word;
+    }
+}
+
+
+void
+queuectl_message_reason_key(queuectl_span_t message, queuectl_buf_t *key)
+{
+    queuectl_buf_t   reason = { 0 };
+    queuectl_span_t  attributes = { 0 };
+
+    queuectl_json_member(message, "attributes", &attributes);
+    queuectl_json_member_text(attributes, "ezgh.deadLetterReason", &reason);
+    queuectl_reason_key(queuectl_buf_span(&reason), key);
+    queuectl_buf_free(&reason);
+}
+
+
+/* 48 bits of FNV-1a: a key can be too long to type */
+
+void
+queuectl_reason_id(const char *key, char id[QUEUECTL_REASON_ID_SIZE])
+{
+    unsigned long long  hash;
+
+    for (hash = 0xcbf29ce484222325; *key; key++) {
+        hash = (hash ^ (unsigned char) *key) * 0x100000001b3;
+    }
+
+    snprintf(id, QUEUECTL_REASON_ID_SIZE, "%012llx",
+             (hash ^ hash >> 48) & 0xffffffffffff);
+}
+
+
+static int
+queuectl_reasons_by_key(const void *one, const void *two)
+{
+    const queuectl_match_t  *a = one, *b = two;
+
+    int  order = strcmp(a->detail, b->detail);
+
+    return order ? order : strcmp(a->time, b->time);
+}
+
+
+static int
+queuectl_reasons_by_count(const void *one, const void *two)
+{
+    const queuectl_reason_t  *a = one, *b = two;
+
+    return a->count == b->count ? strcmp(a->key, b->key)
+           : a->count > b->count ? -1 : 1;
+}
+
+
+/* returns the number of groups */
+
+static size_t
+queuectl_reasons_group(queuectl_matches_t *matches, queuectl_reason_t *groups)
+{
+    size_t              i, n;
+    queuectl_match_t   *match;
+    queuectl_reason_t  *group;
+
+    qsort(matches->items, matches->n, sizeof(*match), queuectl_reasons_by_key);
+
+    for (i = n = 0; i < matches->n; i++) {
+        match = &matches->items[i];
+
+        if (n == 0 || strcmp(groups[n - 1].key, match->detail) != 0) {
+            groups[n++] = (queuectl_reason_t) { .key = match->detail,
+                                                .first = match->time };
+        }
+
+        group = &groups[n - 1];
+        group->last = match->time;
+        group->count++;
+
+        if (match->is_dead_letter && group->first_dead_letter == NULL) {
+            group->first_dead_letter = match->time;
+        }
+    }
+
+    qsort(groups, n, sizeof(*groups), queuectl_reasons_by_count);
+
+    return n;
+}
+
+
+/* in seconds; 0 if the key may not read the queue */
+
+static long long
+queuectl_reasons_retention(queuectl_t *q)
+{
+    long long          seconds;
+    queuectl_buf_t     path = { 0 };
+    queuectl_answer_t  a;
+
+    queuectl_path(q, &path, "queues", q->arguments[0], "");
+
+    if (queuectl_try_get(q, path.data, &a) != QUEUECTL_OK
+        || !queuectl_json_member_number(a.json, "retentionSeconds", &seconds))
+    {
+        seconds = 0;
+    }
+
+    queuectl_http_free(&a);
+    queuectl_buf_free(&path);
+
+    return seconds;
+}
+
+
+static void
+queuectl_reasons_print(queuectl_t *q, queuectl_reason_t *group,
+    long long retention, queuectl_table_t *table)
+{
+    char            id[QUEUECTL_REASON_ID_SIZE];
+    char            expiry[QUEUECTL_TIME_SIZE] = "";
+    time_t          expires;
+    struct tm       tm = { 0 };
+    queuectl_buf_t  json = { 0 };
+
+    static const char  format[] = "%Y-%m-%dT%H:%M:%SZ";
+
+    queuectl_reason_id(group->key, id);
+
+    if (retention && group->first_dead_letter
+        && strptime(group->first_dead_letter, format, &tm))
+    {
+        expires = timegm(&tm) + retention;
+
+        if (!gmtime_r(&expires, &tm)
+            || !strftime(expiry, sizeof(expiry), format, &tm))
+        {
+            expiry[0] = '\0';
+        }
+    }
+
+    if (!q->json) {
+        queuectl_table_add(table, id);
+        queuectl_table_print_cell(table, "%lld", group->count);
+        queuectl_table_add(table, group->first);
+        queuectl_table_add(table, group->last);
+        queuectl_table_add(table, expiry[0] ? expiry : "-");
+        queuectl_table_add(table, group->key[0] ? group->key : "(no reason)");
+        return;
+    }
+
+    queuectl_buf_text(&json, "{");
+    queuectl_buf_member_text(&json, "id", id);
+    queuectl_buf_member_text(&json, "reason", group->key);
+    queuectl_buf_member_number(&json, "count", group->count);
+    queuectl_buf_member_text(&json, "firstAt", group->first);
+    queuectl_buf_member_text(&json, "lastAt", group->last);
+
+    if (expiry[0]) {
+        queuectl_buf_member_text(&json, "firstExpiresAt", expiry);
+    }
+
+    queuectl_buf_text(&json, "}");
+    queuectl_out_json(queuectl_buf_span(&json));
+    queuectl_buf_free(&json);
+}
+
+
+queuectl_exit_e
+queuectl_reasons(queuectl_t *q)
+{
+    size_t               i, n;
+    long long            retention;
+    queuectl_exit_e      rc;
+    queuectl_table_t     table;
+    queuectl_reason_t   *groups;
+    queuectl_matches_t   matches = { 0 };
+
+    static const char *const  headings[] = {
+        "ID", ">COUNT", "FIRST", "LAST", "FIRST EXPIRES", "REASON"
+    };
+
+    rc = queuectl_scan_matches(q, queuectl_message_reason_key, &matches);
+
+    if (rc == QUEUECTL_OK && matches.n) {
+        groups = queuectl_grow(NULL, matches.n, sizeof(*groups));
+        n = queuectl_reasons_group(&matches, groups);
+        retention = queuectl_reasons_retention(q);
+
+        queuectl_table_init(&table, headings,
+                            sizeof(headings) / sizeof(headings[0]));
+
+        for (i = 0; i < n; i++) {
+            queuectl_reasons_print(q, &groups[i], retention, &table);
+        }
+
+        if (!q->json) {
+            queuectl_table_end(q, &table);
+        }
+
+        free(groups);
+    }
+
+    queuectl_matches_free(&matches);
+
+    return rc;
+}

@@ -1,0 +1,90 @@
+
+/* Selection of messages by text, reason and time, and actions on them. */
+
+#ifndef QUEUECTL_TRIAGE_H_INCLUDED_
+#define QUEUECTL_TRIAGE_H_INCLUDED_
+
+
+#include "queuectl_queues.h"
+
+
+#define QUEUECTL_ID_SIZE         sizeof("01900000-0000-7000-8000-000000000000")
+#define QUEUECTL_TIME_SIZE       sizeof("2026-08-01T12:00:00Z")
+#define QUEUECTL_REASON_ID_SIZE  sizeof("0123456789ab")
+
+
+typedef struct {
+    const char        *text;            /* NULL matches any message */
+    queuectl_buf_t     attributes;      /* {"attributes": {...}} */
+    queuectl_buf_t     reason;          /* a group's key */
+    const char        *reason_id;       /* NULL without --reason */
+    queuectl_buf_t     since;
+    queuectl_buf_t     until;
+} queuectl_filter_t;
+
+
+typedef struct {
+    char               id[QUEUECTL_ID_SIZE];
+    char               time[QUEUECTL_TIME_SIZE];
+    int                is_dead_letter;
+    size_t             position;        /* in the scan */
+    char              *detail;          /* may be NULL */
+} queuectl_match_t;
+
+
+typedef struct {
+    queuectl_match_t  *items;
+    size_t             n;
+    size_t             size;
+} queuectl_matches_t;
+
+
+/* writes what to keep of a message as its match's detail */
+typedef void (*queuectl_detail_pt)(queuectl_span_t message,
+    queuectl_buf_t *detail);
+
+
+/* queuectl_match.c */
+
+int queuectl_filter_given(queuectl_t *q);
+
+/* the caller frees the filter, also after an error */
+queuectl_exit_e queuectl_filter_read(queuectl_t *q, queuectl_filter_t *filter);
+void queuectl_filter_free(queuectl_filter_t *filter);
+
+int queuectl_message_matches(queuectl_span_t message,
+    queuectl_filter_t *filter);
+
+/* when it was dead-lettered (returns 1), or else when it was sent */
+int queuectl_message_time(queuectl_span_t message, queuectl_buf_t *time);
+
+
+/* queuectl_unescape.c: ignores ASCII case, and JSON and form escapes */
+
+int queuectl_text_contains(queuectl_buf_t *text, const char *needle);
+
+
+/* queuectl_scan.c: each match once, in scan order; "detail" may be NULL */
+
+queuectl_exit_e queuectl_scan_matches(queuectl_t *q, queuectl_detail_pt detail,
+    queuectl_matches_t *matches);
+void queuectl_matches_free(queuectl_matches_t *matches);
+
+
+/* queuectl_reasons.c */
+
+queuectl_exit_e queuectl_reasons(queuectl_t *q);
+
+/* a reason without its ids and numbers, which identifies its group */
+void queuectl_reason_key(queuectl_span_t reason, queuectl_buf_t *key);
+void queuectl_message_reason_key(queuectl_span_t message, queuectl_buf_t *key);
+void queuectl_reason_id(const char *key, char id[QUEUECTL_REASON_ID_SIZE]);
+
+
+/* queuectl_bulk.c: acts on the messages that the filter flags select */
+
+queuectl_exit_e queuectl_bulk_retry(queuectl_t *q);
+queuectl_exit_e queuectl_bulk_delete(queuectl_t *q);
+
+
+#endif /* QUEUECTL_TRIAGE_H_INCLUDED_ */
