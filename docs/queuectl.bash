@@ -3,6 +3,7 @@
 # Names of queues, topics and so on come from the server, where it answers in time.
 
 _queuectl_flags() {
+    local filters='--attribute --reason --since --until --state --max'
     local queue='--visibility-timeout --receive-wait --retention --delay
                  --max-message-bytes --max-backlog --content-based-deduplication
                  --dead-letter-queue --max-receive-count'
@@ -29,12 +30,12 @@ _queuectl_flags() {
                                              --ack --raw ;;
         'drain')                        echo --max --raw ;;
         'peek')                         echo --max --state --raw ;;
-        'messages search')              echo --attribute --state --max --ids \
-                                             --raw ;;
-        'messages export')              echo --attribute --state --max ;;
+        'messages search')              echo $filters --newest --ids --raw ;;
+        'messages reasons')             echo $filters ;;
+        'messages export')              echo $filters ;;
         'messages get')                 echo --raw ;;
-        'messages retry')               echo --destination ;;
-        'messages delete')              echo --yes ;;
+        'messages retry')               echo $filters --match --destination ;;
+        'messages delete')              echo $filters --match --yes ;;
         'ack')                          ;;
         'change-visibility')            echo --visibility-timeout ;;
         'subscriptions create')         echo $subscription --paused --secret-file ;;
@@ -141,6 +142,7 @@ _queuectl_value() {
         --max-message-bytes|--max-receive-count|--prefix|--attribute|--group|-g|\
         --deduplication-id|--start-line|--max|--url|-u|--delivery-timeout|\
         --location|--max-backlog|\
+        --match|--reason|--since|--until|\
         --retry|--pause-on|--rate|--burst|\
         --batch-size|--max-concurrency|--permissions|--resources|--interval|-i|\
         --label|--ordering-key|--ack-deadline|--expiration|--max-backoff|\
@@ -248,7 +250,7 @@ _queuectl() {
                        subscriptions tail logs topics subs snapshots keys config
                        messages doctor help' ;;
             'messages ')
-                value='search export get retry delete' ;;
+                value='search reasons export get retry delete' ;;
             'queues ')
                 value='create list get update delete purge redrive' ;;
             'subscriptions ')

@@ -62,9 +62,12 @@ long long queuectl_queue_count(queuectl_t *q, const char *state);
 /* returns the id if the queue was deleted or the key may not read it */
 const char *queuectl_queue_name(queuectl_t *q, const char *id);
 
-/* "text" may be NULL; "required" is a JSON object of attributes, or empty */
-int queuectl_message_matches(queuectl_span_t message, const char *text,
-    queuectl_span_t required);
+/* queuectl_dead_letters.c: for the queue with this name or id */
+void queuectl_dead_letters_note(queuectl_t *q, const char *name);
+
+/* adds the count and expiry in a queue's dead-letter queue; 0 if it has none */
+int queuectl_dead_letters_summary(queuectl_t *q, queuectl_span_t queue,
+    queuectl_buf_t *text);
 
 /* queuectl_line.c: a line of JSON, as "receive --json" prints it */
 
