@@ -224,6 +224,37 @@ $e->release('ack');
 $r = $c->end($h);
 is("$r->{signal} $r->{out}$r->{err}", "2 b\n", 'for the acknowledgement');
 
+# a receive acknowledges the previous messages
+
+my @two = qw/receive q --raw --ack --max 2/;
+my $first = '{"messages":[{"receiptHandle":"a","body":"b"}]}';
+my $second = '{"messages":[{"receiptHandle":"c","body":"d"}],"ackResults":[%s]}';
+
+sub acks_of {
+    return join ' ', map { $_->{body} =~ /("(?:ack|receiptHandles)":\[.*?\])/ }
+        $e->wait($_[0]);
+}
+
+$e->forget;
+$e->on('/v1/receipts/ack', { body => '{"results":[{"ok":true}]}' });
+$e->on('*', { body => $first }, { body => sprintf $second, '{"ok":true}' });
+$r = $c->run({ env => \%env }, @two);
+is("$r->{status} $r->{out}$r->{err}", "0 b\nd\n", 'two batches');
+is(acks_of(3), '"ack":["a"] "receiptHandles":["c"]', 'take three requests');
+
+$e->forget;
+$e->on('*', { body => $first },
+       { body => sprintf $second, '{"error":"receipt_handle_stale"}' });
+$r = $c->run({ env => \%env }, @two);
+is("$r->{status} $r->{out}", "1 b\nd\n", 'a stale handle in a receive: 1');
+like($r->{err}, qr/1 message may be redelivered: stale/, 'is reported');
+is(acks_of(3), '"ack":["a"] "receiptHandles":["c"]', 'the next is acknowledged');
+
+$e->on('*', { body => $first }, { status => 500 });
+$r = $c->run({ env => \%env }, @two);
+is("$r->{status} $r->{out}", "5 b\n", 'a failed receive with acks: 5');
+like($r->{err}, qr/500.*not acknowledged/s, 'is reported');
+
 # an acknowledgement that is done does not hide what else was wrong
 
 $e->on('/v1/receipts/ack', { body => '{"results":[{"ok":true}]}' });

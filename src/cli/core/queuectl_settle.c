@@ -99,6 +99,16 @@ queuectl_settle(queuectl_t *q, const queuectl_settling_t *how, void *data,
 }
 
 
+queuectl_exit_e
+queuectl_settle_check(queuectl_t *q, const queuectl_settling_t *how, void *data,
+    size_t n, queuectl_span_t answer)
+{
+    queuectl_settle_t  s = { .how = how, .data = data };
+
+    return queuectl_settle_results(q, &s, 0, n, answer);
+}
+
+
 static queuectl_exit_e
 queuectl_settle_results(queuectl_t *q, queuectl_settle_t *s, size_t from,
     size_t n, queuectl_span_t answer)

@@ -45,6 +45,12 @@ typedef struct {
 queuectl_exit_e queuectl_settle(queuectl_t *q, const queuectl_settling_t *s,
     void *data, size_t n, int shown);
 
+/* Reports the failures among n results that came with another response. */
+
+queuectl_exit_e queuectl_settle_check(queuectl_t *q,
+    const queuectl_settling_t *how, void *data, size_t n,
+    queuectl_span_t answer);
+
 /*
  * What was printed has been settled so: what its command ends with, where the
  * printing has ended with rc.

@@ -23,6 +23,8 @@ typedef struct {
     long long             wait;         /* -1: the queue's own */
     int                   ack;
     int                   patient;
+    int                   separate;     /* acks need their own requests */
+    queuectl_receipts_t   printed;      /* to be acknowledged next */
     queuectl_progress_t   progress;
 } queuectl_receive_t;
 
@@ -33,6 +35,10 @@ static queuectl_exit_e queuectl_receive_all(queuectl_t *q,
     queuectl_receive_t *re);
 static queuectl_exit_e queuectl_receive_call(queuectl_t *q,
     queuectl_receive_t *re, int *n);
+static queuectl_exit_e queuectl_receive_send(queuectl_t *q,
+    queuectl_receive_t *re, queuectl_answer_t *a);
+static queuectl_exit_e queuectl_receive_ack(queuectl_t *q,
+    queuectl_receive_t *re, queuectl_exit_e rc);
 static queuectl_exit_e queuectl_receive_messages(queuectl_t *q,
     queuectl_receive_t *re, queuectl_span_t answer, int *n);
 
@@ -221,6 +227,8 @@ queuectl_receive_all(queuectl_t *q, queuectl_receive_t *re)
     long long        waited;
     queuectl_exit_e  rc;
 
+    re->printed.seconds = -1;
+
     do {
         waited = re->wait > QUEUECTL_RECEIVE_WAIT ? QUEUECTL_RECEIVE_WAIT
                  : re->wait;
@@ -229,30 +237,97 @@ queuectl_receive_all(queuectl_t *q, queuectl_receive_t *re)
         re->got += n;
         queuectl_progress(&re->progress, re->got, re->got);
 
-        if (queuectl_interrupts()) {
-            return rc ? rc : QUEUECTL_INTERRUPTED;
+        if (re->separate) {
+            rc = queuectl_receive_ack(q, re, rc);
         }
 
         /* only for the first message it waits, a call after the other */
 
         re->wait = n || waited < 0 ? 0 : re->wait - waited;
 
-    } while (rc == QUEUECTL_OK && re->got < re->most && (n || re->wait > 0));
+    } while (rc == QUEUECTL_OK && !queuectl_interrupts() && re->got < re->most
+             && (n || re->wait > 0));
+
+    rc = queuectl_receive_ack(q, re, rc);
+
+    return rc == QUEUECTL_OK && queuectl_interrupts() ? QUEUECTL_INTERRUPTED
+                                                      : rc;
+}
+
+
+/* Acknowledges printed messages in their own request; rc: the status so far. */
+
+static queuectl_exit_e
+queuectl_receive_ack(queuectl_t *q, queuectl_receive_t *re, queuectl_exit_e rc)
+{
+    if (re->printed.n) {
+        rc = queuectl_settle_printed(rc,
+                                     queuectl_receipts_send(q, &re->printed));
+        queuectl_receipts_free(&re->printed);
+    }
+
+    return rc;
+}
+
+
+/* Acknowledges the previous messages, and receives and prints the next. */
+
+static queuectl_exit_e
+queuectl_receive_call(queuectl_t *q, queuectl_receive_t *re, int *n)
+{
+    queuectl_exit_e    rc, acked;
+    queuectl_answer_t  a;
+
+    *n = 0;
+    rc = queuectl_receive_send(q, re, &a);
+
+    /* older servers reject "ack"; a rejected request acknowledges nothing */
+
+    if (re->printed.n && a.status >= 400 && a.status < 500) {
+        queuectl_http_free(&a);
+        re->separate = 1;
+
+        rc = queuectl_receive_ack(q, re, QUEUECTL_OK);
+
+        if (rc != QUEUECTL_OK || queuectl_interrupts()) {
+            return rc;
+        }
+
+        rc = queuectl_receive_send(q, re, &a);
+    }
+
+    if (rc != QUEUECTL_OK) {
+        rc = queuectl_http_failed(q, &a);
+
+        if (re->printed.n) {
+            rc = queuectl_settle_printed(rc, rc);
+            queuectl_receipts_free(&re->printed);
+        }
+
+    } else {
+        acked = queuectl_receipts_check(q, &re->printed, a.json);
+        queuectl_receipts_free(&re->printed);
+
+        rc = queuectl_receive_messages(q, re, a.json, n);
+        rc = rc ? rc : acked;
+    }
+
+    queuectl_http_free(&a);
 
     return rc;
 }
 
 
 static queuectl_exit_e
-queuectl_receive_call(queuectl_t *q, queuectl_receive_t *re, int *n)
+queuectl_receive_send(queuectl_t *q, queuectl_receive_t *re,
+    queuectl_answer_t *a)
 {
+    size_t               i;
     long long            left, wait;
     queuectl_buf_t       body;
     queuectl_exit_e      rc;
-    queuectl_answer_t    a;
     queuectl_request_t   r;
 
-    *n = 0;
     left = re->most - re->got;
     wait = re->wait > QUEUECTL_RECEIVE_WAIT ? QUEUECTL_RECEIVE_WAIT : re->wait;
 
@@ -271,22 +346,26 @@ queuectl_receive_call(queuectl_t *q, queuectl_receive_t *re, int *n)
                              queuectl_number(q, "visibility-timeout", 0));
     }
 
-    queuectl_buf_text(&body, "}");
+    for (i = 0; i < re->printed.n; i++) {
+        queuectl_buf_text(&body, i ? "," : ",\"ack\":[");
+        queuectl_buf_text(&body, re->printed.handles[i]);
+    }
+
+    queuectl_buf_text(&body, re->printed.n ? "]}" : "}");
 
     memset(&r, 0, sizeof(queuectl_request_t));
     r.method = "POST";
     r.path = re->path.data;
     r.body = queuectl_buf_span(&body);
     r.wait = wait < 0 ? QUEUECTL_RECEIVE_WAIT : wait;
-    r.patient = re->patient;
+    r.patient = re->patient || re->printed.n;
 
-    rc = queuectl_http_call(q, &r, &a);
+    /* Ctrl-C must not cause a redelivery of printed messages */
 
-    if (rc == QUEUECTL_OK) {
-        rc = queuectl_receive_messages(q, re, a.json, n);
-    }
+    r.finish = (re->printed.n != 0);
 
-    queuectl_http_free(&a);
+    rc = queuectl_http_send(q, &r, a);
+
     queuectl_buf_free(&body);
 
     return rc;
@@ -297,12 +376,8 @@ static queuectl_exit_e
 queuectl_receive_messages(queuectl_t *q, queuectl_receive_t *re,
     queuectl_span_t answer, int *n)
 {
-    queuectl_exit_e      rc;
-    queuectl_span_t      messages, message, handle;
-    queuectl_receipts_t  rs;
-
-    memset(&rs, 0, sizeof(queuectl_receipts_t));
-    rs.seconds = -1;
+    queuectl_exit_e  rc;
+    queuectl_span_t  messages, message, handle;
 
     rc = QUEUECTL_OK;
     message.data = NULL;
@@ -325,7 +400,7 @@ queuectl_receive_messages(queuectl_t *q, queuectl_receive_t *re,
         rc = queuectl_message_print(q, message);
 
         if (rc == QUEUECTL_OK) {
-            queuectl_receipts_add(&rs, handle);
+            queuectl_receipts_add(&re->printed, handle);
             (*n)++;
         }
     }
@@ -333,13 +408,13 @@ queuectl_receive_messages(queuectl_t *q, queuectl_receive_t *re,
     /* what could not be written is not acknowledged: it comes again */
 
     if (queuectl_out_flush() != QUEUECTL_OK) {
-        rc = QUEUECTL_FAILED;
-
-    } else if (re->ack && rs.n) {
-        rc = queuectl_settle_printed(rc, queuectl_receipts_send(q, &rs));
+        queuectl_receipts_free(&re->printed);
+        return QUEUECTL_FAILED;
     }
 
-    queuectl_receipts_free(&rs);
+    if (!re->ack) {
+        queuectl_receipts_free(&re->printed);
+    }
 
     return rc;
 }
