@@ -24,7 +24,8 @@ my @clients = (map({ $s->client } 1 .. 4), $node->client);
 
 my %live;                   # id => { body, lo, hi, count, handle, delayed, n }
 my @old;                    # handles that are over
-my ($n, $queues) = (0, 0);
+my %foreign;                # those of them that are from deleted queues
+my ($n, $queues, $invalid) = (0, 0, 0);
 my ($q, @history, $begin, $end);
 
 sub pick { $_[int rand @_] }
@@ -61,6 +62,7 @@ sub call {
 sub new_queue {
     push @old, map { $_->{handle} // () } values %live;
     %live = ();
+    %foreign = map { $_ => 1 } @old;
 
     $q = NgxQueues::Queue->new($s, name => "history" . $queues++ % 2,
                                visibilityTimeoutSeconds => pick(0, 1, 60));
@@ -100,10 +102,20 @@ my %step = (
         my $vt = pick(undef, 0, 1, 1, 60);
         my $wait = rand() < 0.03 ? 1 : 0;
 
-        my $got = call(POST => $q->path('/messages/receive'), {
+        my @acks = rand() < 0.4 ? pick_handles() : ();
+
+        # stay below the limit on invalid handles
+
+        @acks = grep { !$foreign{$_} || $invalid++ < 50 } @acks;
+
+        my $response = call(POST => $q->path('/messages/receive'), {
             maxMessages => $max, waitSeconds => $wait,
+            @acks ? (ack => \@acks) : (),
             defined $vt ? (visibilityTimeoutSeconds => $vt) : ()
-        })->{messages};
+        });
+        my $got = $response->{messages};
+
+        check_acks(\@acks, $response->{ackResults} // []);
 
         $vt //= $q->is('visibilityTimeoutSeconds');
 
@@ -182,16 +194,48 @@ my %step = (
     },
 );
 
+sub valid_handles {
+    return map { $live{$_}{handle} ? ($live{$_}{handle} => $_) : () } keys %live;
+}
+
+sub pick_handles {
+    my %valid = valid_handles();
+
+    return grep { defined } map {
+        rand() < 0.8 ? pick(sort keys %valid) : pick(@old)
+    } 1 .. pick(1, 2, 10);
+}
+
+sub words {
+    return join ' ', map { $_->{ok} ? 'ok' : $_->{error} =~ s/.*_//r } @_;
+}
+
+# The acks of a receive take effect before it receives.
+
+sub check_acks {
+    my ($handles, $results) = @_;
+
+    my %valid = valid_handles();
+    my @expected;
+
+    for my $handle (@$handles) {
+        my $id = delete $valid{$handle};
+
+        push @expected, $id ? 'ok' : $foreign{$handle} ? 'invalid' : 'stale';
+        push @old, delete($live{$id})->{handle} if $id;
+    }
+
+    wrong('ackResults: ' . words(@$results) . ", not @expected")
+        if words(@$results) ne "@expected";
+}
+
 # handles of any age, what each does, and what is to be answered
 
 sub receipts {
     my ($path, $entry, $apply) = @_;
 
-    my %valid = map { $live{$_}{handle} ? ($live{$_}{handle} => $_) : () }
-        keys %live;
-    my @handles = grep { defined } map {
-        rand() < 0.8 ? pick(sort keys %valid) : pick(@old)
-    } 1 .. pick(1, 2, 10);
+    my %valid = valid_handles();
+    my @handles = pick_handles();
 
     return if !@handles;
 
@@ -209,8 +253,7 @@ sub receipts {
 
     my $results = call(POST => "/v1/receipts/$path",
         { ($path eq 'ack' ? 'receiptHandles' : 'entries') => \@entries });
-    my $is = join ' ', map { $_->{ok} ? 'ok' : $_->{error} =~ s/.*_//r }
-        @{ $results->{results} };
+    my $is = words(@{ $results->{results} });
 
     wrong("$path: $is, not @expected") if $is ne "@expected";
 

@@ -42,6 +42,7 @@ sub same {
 sub run {
     my ($function, @requests) = @_;
 
+    my %acks = map { $_->[0] => 1 } grep { is_ack(@$_[1 .. $#$_]) } @requests;
     my @checks = map { shift @$_ } @requests;
     my $flat = f("${function}_many", merge($function, @requests));
     my ($reply, $shared);
@@ -54,7 +55,7 @@ sub run {
 
         } else {
             same($shared->{left} // 0, 0, 'messages left in a reply');
-            $reply = $function eq 'receive' && !ref $head
+            $reply = $function =~ /receive/ && !ref $head && !$acks{$check}
                      ? [splice @$flat, 0, $head] : $head;
             $shared = { taken => 0 };
         }
@@ -66,10 +67,15 @@ sub run {
     same("@$flat", '', 'extra replies');
 }
 
+# Whether a request of ack_receive is an ack, which has a queue id after the ref.
+
+sub is_ack { return length($_[1] // '') == 12 }
+
 sub can_merge {
     my ($function, @args) = @_;
 
-    return $args[1] eq '1' if $function eq 'receive';
+    return @args == 5 if $function eq 'ack_receive' && is_ack(@args);
+    return $args[1] eq '1' if $function =~ /receive/;
     return @args == 4 && $args[3] !~ /  / if $function eq 'ack';
     return @args == ({ send => 3, send_with => 4 }->{$function} // 0);
 }
@@ -277,6 +283,27 @@ sub ack_request {
            rand() < 0.1 ? @ids : "@ids"];
 }
 
+# The same in ack_receive on $target, for which other queues' receipts are stale.
+
+sub ack_first_request {
+    my ($target, $receipt) = @_;
+
+    my ($check, @args) = @{ ack_request($receipt) };
+    my $stale = '0' x (@$receipt - 3);
+
+    return [$check, "q$target->{id}", @args] if $receipt->[0] == $target;
+
+    push @receipts, $receipt;
+
+    return [sub {
+        my ($reply, $shared) = @_;
+
+        $covered{'other queue'}++;
+        same(substr($reply, $shared->{taken}, length $stale), $stale, 'other queue');
+        $shared->{left} = length($reply) - ($shared->{taken} += length $stale);
+    }, "q$target->{id}", @args];
+}
+
 sub release {
     my ($queue, $generation, $token, @ids) = @{ pick(@receipts) // return };
 
@@ -303,6 +330,12 @@ sub step {
                                       : pick(qw/send send_with send_each/);
 
         run($function, map { send_request($_, $function) } @targets);
+
+    } elsif ($choice < 0.4) {
+        my @acks = map { ack_first_request(rand() < 0.9 ? $_->[0] : $queue, $_) }
+                       splice @receipts, 0, @targets;
+
+        run('ack_receive', @acks, map { receive_request($_) } @targets);
 
     } elsif ($choice < 0.6) {
         run('receive', map { receive_request($_) } @targets);
@@ -354,9 +387,9 @@ ok(eval {
 }, 'every reply agrees with the model') or diag($@);
 
 ok($covered{$_}, "covered: $_")
-    for 'duplicate', 'empty', 'redelivery', 'stale',
+    for 'duplicate', 'empty', 'redelivery', 'stale', 'other queue',
         (map { "full $_" } qw/send send_with send_each send_fifo/),
-        map { "shared $_" } qw/send send_with receive ack/;
+        map { "shared $_" } qw/send send_with receive ack ack_receive/;
 
 my $whole = create('whole', vt => 3600);
 

@@ -137,25 +137,48 @@ sub consume {
     $step->($client) until -e $client->{stop};
 }
 
-sub receive_and_ack {
-    my ($client) = @_;
+sub acknowledged {
+    my ($results, @messages) = @_;
 
-    my @messages;
+    return map { shift(@$results)->{ok} ? $_->{key} : () } @messages;
+}
 
-    request($client,
-        recv => "$client->{path}/$client->{flow}{name}/messages/receive",
-        { maxMessages => 10, waitSeconds => 1 }, sub {
-            @messages = @{ Soak::Body::messages(shift) };
+# Acknowledges the messages in @acks, and returns the next ones.
+
+sub receive {
+    my ($client, @acks) = @_;
+
+    my ($queue, $begin, @messages) = ($client->{flow}{name}, now);
+
+    request($client, recv => "$client->{path}/$queue/messages/receive",
+        { maxMessages => 10, waitSeconds => 1,
+          @acks ? (ack => [ map { $_->{handle} } @acks ]) : () }, sub {
+            my ($text) = @_;
+
+            $client->{journal}->write(ack => $begin, now,
+                { queue => $queue, status => 200 },
+                acknowledged(decode_json($1), @acks))
+                if $text =~ s/,"ackResults":(\[[^\]]*\])\}\z/}/;
+
+            @messages = @{ Soak::Body::messages($text) };
             return map { "$_->{key}:0:$_->{exact}" } @messages;
         });
 
-    return if !@messages;
+    return @messages;
+}
+
+# Acknowledges one batch in a receive, and the next in its own request.
+
+sub receive_and_ack {
+    my ($client) = @_;
+
+    my @messages = receive($client) or return;
+
+    @messages = receive($client, @messages) or return;
 
     request($client, ack => '/v1/receipts/ack',
-        { receiptHandles => [ map { $_->{handle} } @messages ] }, sub {
-            my @results = @{ decode_json(shift)->{results} };
-            return map { shift(@results)->{ok} ? $_->{key} : () } @messages;
-        });
+        { receiptHandles => [ map { $_->{handle} } @messages ] },
+        sub { acknowledged(decode_json(shift)->{results}, @messages) });
 }
 
 sub pop_and_ack {

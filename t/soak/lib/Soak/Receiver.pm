@@ -52,13 +52,15 @@ sub run {
     }
 }
 
+# The request also acknowledges the messages in @acks.
+
 sub receive {
-    my ($self, $queue, $draining) = @_;
+    my ($self, $queue, $draining, @acks) = @_;
 
     my $o = $self->{o};
     my %body = (
         max => 1 + int rand 10,
-        wait => $draining ? int rand 2
+        wait => $draining || @acks ? int rand 2
                 : (0, 1, 1, 2, 2, 3, 5, 5, 8, 20)[rand 10],
         vt => vt($o, $queue),
     );
@@ -66,16 +68,29 @@ sub receive {
     my $begin = now;
     my $h = $self->{http}->start("$o->{path}/$queue/messages/receive",
         qq({"maxMessages":$body{max},"waitSeconds":$body{wait},)
+        . (@acks ? '"ack":' . handles(@acks) . ',' : '')
         . qq("visibilityTimeoutSeconds":$body{vt}}),
         timeout => $body{wait} + 10);
 
-    if (ref $h && !$self->{calm} && rand() < 0.04) {
+    if (ref $h && !@acks && !$self->{calm} && rand() < 0.04) {
         return $self->leave($h, $begin, $queue, \%body);
     }
 
     my ($status, $answer) = ref $h ? $self->{http}->end($h) : ($h, '');
 
+    if (@acks) {
+        my $results = $answer =~ s/,("ackResults":\[[^\]]*\])\}\z/}/ ? $1 : '';
+
+        $self->changed(ack => {}, $begin, $status, $results,
+                       @acks)
+            or $self->ack(@acks);
+    }
+
     $self->received($begin, $queue, \%body, $status, $answer);
+}
+
+sub handles {
+    return '[' . join(',', map { qq("$_->{handle}") } @_) . ']';
 }
 
 sub vt {
@@ -116,7 +131,7 @@ sub received {
 
     my @good = $self->fail($queue, @$messages);
 
-    $self->handle($body->{vt}, @good) if @good;
+    $self->handle($queue, $body->{vt}, @good) if @good;
 }
 
 # What fails is released, or forgotten; returns the others.
@@ -184,7 +199,7 @@ sub leave {
 }
 
 sub handle {
-    my ($self, $vt, @messages) = @_;
+    my ($self, $queue, $vt, @messages) = @_;
 
     my $x = $self->{calm} ? 1 : rand;
 
@@ -212,6 +227,9 @@ sub handle {
     } elsif ($x < 0.13) {                       # twice
         $self->ack(@messages);
         $self->ack(@messages);
+
+    } elsif (rand() < 0.4) {                    # with the next receive
+        $self->receive($queue, 0, @messages);
 
     } else {
         $self->ack(@messages);
@@ -241,9 +259,7 @@ sub ack {
 
     for (1 .. 8) {
         $self->change(ack => {}, '/v1/receipts/ack',
-            '{"receiptHandles":['
-            . join(',', map { qq("$_->{handle}") } @messages) . ']}',
-            @messages)
+            '{"receiptHandles":' . handles(@messages) . '}', @messages)
             and return;
 
         sleep 0.2;
@@ -265,8 +281,14 @@ sub change {
 
     my $begin = now;
     my ($status, $answer) = $self->{http}->post($path, $text);
-    my $end = now;
 
+    return $self->changed($event, $fields, $begin, $status, $answer, @messages);
+}
+
+sub changed {
+    my ($self, $event, $fields, $begin, $status, $answer, @messages) = @_;
+
+    my $end = now;
     my @results = $status eq '200'
         ? map { $_ eq '"ok":true' ? 'ok' : /_([a-z]+)"$/ ? $1 : '?' }
           $answer =~ /\{("ok":true|"error":"\w+")\}/g
