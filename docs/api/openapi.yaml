@@ -685,6 +685,7 @@ components:
         maxMessages: {type: integer, minimum: 1, maximum: 10, description: 'Default: 1'}
         waitSeconds: {type: integer, minimum: 0, maximum: 20}
         visibilityTimeoutSeconds: {$ref: '#/components/schemas/VisibilityTimeout'}
+        ack: {type: array, maxItems: 10, items: {type: string}, description: Receipt handles of this queue to acknowledge first}
 
     ReceiveResult:
       type: object
@@ -696,6 +697,7 @@ components:
             allOf: [{$ref: '#/components/schemas/Message'}]
             required: [receiptHandle]
             properties: {receiptHandle: {type: string}}
+        ackResults: {type: array, items: {$ref: '#/components/schemas/ReceiptResult'}}
 
     AckRequest:
       type: object
@@ -743,14 +745,14 @@ components:
       type: object
       required: [results]
       properties:
-        results:
-          type: array
-          items:
-            type: object
-            description: Either ok or error
-            properties:
-              ok: {type: boolean}
-              error: {type: string, enum: [receipt_handle_stale, receipt_handle_invalid, no_dead_letter_queue]}
+        results: {type: array, items: {$ref: '#/components/schemas/ReceiptResult'}}
+
+    ReceiptResult:
+      type: object
+      description: Either ok or error
+      properties:
+        ok: {type: boolean}
+        error: {type: string, enum: [receipt_handle_stale, receipt_handle_invalid, no_dead_letter_queue]}
 
     RedriveRequest:
       type: object

@@ -88,6 +88,7 @@ for my $kind (qw/standard fifo/) {
     call(POST => '/v1/receipts/ack', { receiptHandles => [$handle, $handle, 'x'] });
     call(POST => '/v1/receipts/dead-letter', { entries => [
         { receiptHandle => $handle, reason => 'invalid order' }] });
+    call(POST => "$dead/messages/receive", { ack => [$handle, 'x'] });
 
     my $subscription = "$project/subscriptions/"
         . call(POST => "$project/subscriptions", { queueId => $kind, target => {

@@ -89,5 +89,10 @@ queuectl_exit_e queuectl_message_print(queuectl_t *q, queuectl_span_t message);
 
 queuectl_exit_e queuectl_receipts_send(queuectl_t *q, queuectl_receipts_t *rs);
 
+/* the same, if a receive has acknowledged them and gave this response */
+
+queuectl_exit_e queuectl_receipts_check(queuectl_t *q, queuectl_receipts_t *rs,
+    queuectl_span_t answer);
+
 
 #endif /* QUEUECTL_QUEUES_H_INCLUDED_ */

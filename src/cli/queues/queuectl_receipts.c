@@ -112,6 +112,18 @@ queuectl_receipts_send(queuectl_t *q, queuectl_receipts_t *rs)
 }
 
 
+queuectl_exit_e
+queuectl_receipts_check(queuectl_t *q, queuectl_receipts_t *rs,
+    queuectl_span_t answer)
+{
+    static const queuectl_settling_t  how = {
+        .member = "ackResults", .result = queuectl_receipts_result
+    };
+
+    return queuectl_settle_check(q, &how, rs, rs->n, answer);
+}
+
+
 static size_t
 queuectl_receipts_write(void *data, size_t from, size_t most,
     queuectl_buf_t *body)
