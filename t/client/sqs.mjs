@@ -1,5 +1,6 @@
 // All 23 actions through AWS's SDK for JavaScript, which verifies body digests,
-// retries and slow jobs in sqs-consumer, and a FIFO dead letter that is sent back.
+// retries, slow jobs, heartbeats and shutdown in sqs-consumer, and a FIFO dead letter
+// that is sent back.
 
 import assert from "node:assert/strict"
 import { once } from "node:events"
@@ -111,6 +112,31 @@ for (const finish of finishRun.slice()) {
 
 assert.equal(finishRun.length, 2)
 workers.forEach(stop)
+
+// Heartbeats keep a job beyond its visibility timeout, and stop() waits for it.
+
+const long = { QueueUrl: (await sqs.createQueue({ QueueName: "long" })).QueueUrl }
+let finishJob
+const patient = Consumer.create({
+  sqs,
+  queueUrl: long.QueueUrl,
+  visibilityTimeout: 3,
+  heartbeatInterval: 0.25,
+  pollingCompleteWaitTimeMs: 60000,
+  handleMessage: (job) => new Promise((resolve) => (finishJob = () => resolve(job))),
+})
+const events = []
+
+for (const name of ["message_processed", "stopped"]) patient.on(name, () => events.push(name))
+await sqs.sendMessage({ ...long, MessageBody: "job" })
+patient.start()
+while (!finishJob) await sleep(50)
+patient.stop()
+assert.equal((await sqs.receiveMessage({ ...long, WaitTimeSeconds: 4 })).Messages?.[0], undefined)
+finishJob()
+while (!events.includes("stopped")) await sleep(50)
+assert.deepEqual(events, ["message_processed", "stopped"])
+assert.equal((await attributes(long.QueueUrl)).ApproximateNumberOfMessagesNotVisible, "0")
 
 // Tools that move dead letters send a copy with the ids that they received.
 

@@ -14,6 +14,7 @@ use IO::Socket::INET;
 use Test::More;
 
 use NgxQueues::Client;
+use NgxQueues::Messages qw/peek_all reason/;
 use NgxQueues::Process qw/slurp gone reap free_port/;
 use NgxQueues::Programs qw/done is_done busy/;
 use NgxQueues::Push;
@@ -22,8 +23,20 @@ use NgxQueues::Wait;
 
 my @languages = @NgxQueues::Programs::languages;
 my ($half, $proxy) = (free_port(), busy(free_port()));
+
+# proxies that reject separate acks, or every receive after the first
+my %obstacle = (
+    'no-ack' => 'location /v1/receipts/ack { return 403; }',
+    map { $_ => 'location ~ /receive$ { limit_req zone=once; limit_req_log_level info;'
+                . " limit_req_status $_; proxy_pass http://127.0.0.1:%%PORT%%; }" } 429, 403);
+my %port = map { $_ => free_port() } keys %obstacle;
+my $obstacles = 'limit_req_zone $uri zone=once:64k rate=1r/m;' . join '', map {
+    "server { listen 127.0.0.1:$port{$_}; $obstacle{$_}"
+    . ' location / { proxy_pass http://127.0.0.1:%%PORT%%; } }'
+} keys %obstacle;
+
 my $p = NgxQueues::Push->new(workers => 2, redis => { aof => 1 },
-    http => $proxy->{directives} . "server { listen 127.0.0.1:$half;"
+    http => $proxy->{directives} . $obstacles . "server { listen 127.0.0.1:$half;"
             . ' location / { proxy_pass http://127.0.0.1:%%PORT%%; }'
             . ' location /v1/receipts/visibility { return 403; } }');
 my $s = $p->server;
@@ -95,6 +108,8 @@ for my $language (@languages) {
     is_done("$dir/$language", 45);
     ok(wait_for(sub { $dead{$language}->counts eq '1 0 0' }, 15),
        "$language: what cannot be read is a dead letter");
+    like(reason(peek_all($dead{$language})),
+         qr/^worker: (?:SyntaxError|JSONDecodeError|invalid character)/, 'with its reason');
     is($queue{$language}->counts, '0 0 0', 'and nothing is left');
 
     my %ids = map { $_ => 1 } done("$dir/$language");
@@ -204,6 +219,26 @@ for my $language (@languages) {
     } qw/visible inFlight/ } $queue{$language}, $dead{$language};
 
     is((grep { $_->{body} eq '{}' } @left), 0, 'is acknowledged');
+}
+
+# acks travel with the next receive, and separately if that receive fails
+
+for my $language (@languages) {
+    for my $name (sort keys %obstacle) {
+        my $queue = NgxQueues::Queue->new($s, name => "$language-$name");
+
+        $queue->send('{}', '{}');
+
+        my $run = $programs->start('worker', $language,
+            { QUEUES_URL => "http://127.0.0.1:$port{$name}", VISIBILITY => 600,
+              DONE => "$dir/$language-$name" }, $queue->name);
+
+        ok(wait_for(sub { $queue->counts eq '0 0 0' }, 15),
+           "$language: acknowledged behind the proxy $name")
+            or diag($programs->out($run));
+        kill KILL => $run->{pid} if !gone($run->{pid});
+        reap($run->{pid}, 10);
+    }
 }
 
 # who is told when to ask again: in seconds, or by a date, which is not waited for

@@ -47,16 +47,20 @@ func number(name string, otherwise int) int {
 // What is busy or away (429, 503, no connection) is asked again, later each time,
 // but not before it says (Retry-After, where that is seconds; a minute at most),
 // until the context ends.
-func post(ctx context.Context, timeout time.Duration, path string, body, answer interface{}) error {
-	text, err := json.Marshal(body)
-	if err != nil {
-		return err
-	}
+func post(ctx context.Context, timeout time.Duration, path string, body, answer interface{},
+	beforeRetry func()) error {
 	for attempt := 0; ; attempt++ {
+		text, err := json.Marshal(body)
+		if err != nil {
+			return err
+		}
 		pause := math.Min(0.2*math.Pow(2, float64(attempt)), 10) * (0.5 + rand.Float64()/2)
 		again, after, err := once(ctx, timeout, path, text, answer)
 		if err == nil || !again {
 			return err
+		}
+		if beforeRetry != nil {
+			beforeRetry()
 		}
 		select {
 		case <-time.After(time.Duration(math.Max(pause, after) * float64(time.Second))):
@@ -91,14 +95,18 @@ func once(ctx context.Context, timeout time.Duration, path string, text []byte,
 		math.Min(float64(seconds), 60), fmt.Errorf("%s: %s", path, response.Status)
 }
 
-func setVisibility(handles []string, seconds int) error {
+func setVisibility(handles []string, seconds int, reason string) error {
 	entries := []object{}
 	for _, handle := range handles {
-		entries = append(entries, object{"receiptHandle": handle, "visibilityTimeoutSeconds": seconds})
+		entry := object{"receiptHandle": handle, "visibilityTimeoutSeconds": seconds}
+		if reason != "" {
+			entry["reason"] = reason
+		}
+		entries = append(entries, entry)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
-	return post(ctx, 10*time.Second, "/v1/receipts/visibility", object{"entries": entries}, &object{})
+	return post(ctx, 10*time.Second, "/v1/receipts/visibility", object{"entries": entries}, &object{}, nil)
 }
 
 // Delivery is at least once, so an order whose id is known is done. Here a line of
@@ -175,29 +183,28 @@ func (u *unfinished) extend(ended chan struct{}) {
 		if len(handles) == 0 {
 			continue
 		}
-		if err := setVisibility(handles, visibility); err != nil {
+		if err := setVisibility(handles, visibility, ""); err != nil {
 			log.Print(err)
 		}
 	}
 }
 
-// What is not acknowledged comes again.
-func acknowledge(handled []string) {
+var handled = []string{} // receipt handles for the next receive to acknowledge
+
+// Acknowledges without a receive: after one has failed, and before exiting. That
+// receive may have applied the acks, so stale handles are expected.
+func acknowledge() {
 	if len(handled) == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	var answer struct{ Results []struct{ Error string } }
-	err := post(ctx, 10*time.Second, "/v1/receipts/ack", object{"receiptHandles": handled}, &answer)
+	err := post(ctx, 10*time.Second, "/v1/receipts/ack", object{"receiptHandles": handled}, &object{}, nil)
 	if err != nil {
 		log.Print(err)
+		return
 	}
-	for _, result := range answer.Results {
-		if result.Error != "" {
-			log.Print(result.Error)
-		}
-	}
+	handled = handled[:0]
 }
 
 func handleAll(stop context.Context, l *ledger, messages []message) error {
@@ -209,19 +216,19 @@ func handleAll(stop context.Context, l *ledger, messages []message) error {
 	go open.extend(ended)
 	defer close(ended)
 
-	handled := []string{}
-	// also where a release failed
-	defer func() { acknowledge(handled) }()
 	failed := map[string]bool{} // groups of a FIFO queue, which wait behind what failed
 	for _, m := range messages {
-		pause := 0
-		if stop.Err() == nil && !failed[m.GroupID] {
+		pause, reason := 0, "" // the reason of the last attempt is in the dead letter
+		if failed[m.GroupID] {
+			reason = "An earlier message of the group failed."
+		} else if stop.Err() == nil {
 			err := l.handle(m)
 			if err == nil {
 				handled = append(handled, m.ReceiptHandle)
 				continue
 			}
 			log.Print(m.MessageID, " ", err)
+			reason = fmt.Sprintf("%.256s", err) // at most 1,024 bytes
 			pause = visibility
 			if m.ReceiveCount < 10 && 1<<m.ReceiveCount < pause {
 				pause = 1 << m.ReceiveCount
@@ -229,7 +236,7 @@ func handleAll(stop context.Context, l *ledger, messages []message) error {
 			failed[m.GroupID] = m.GroupID != ""
 		}
 		open.drop(m.ReceiptHandle)
-		if err := setVisibility([]string{m.ReceiptHandle}, pause); err != nil {
+		if err := setVisibility([]string{m.ReceiptHandle}, pause, reason); err != nil {
 			return err
 		}
 	}
@@ -248,15 +255,29 @@ func main() {
 	l := open(name)
 
 	for stop.Err() == nil {
-		var answer struct{ Messages []message }
+		var answer struct {
+			Messages   []message
+			AckResults []struct{ Error string }
+		}
 		err := post(stop, 30*time.Second, path, object{
-			"maxMessages": maxMessages, "waitSeconds": 20,
-			"visibilityTimeoutSeconds": visibility}, &answer)
-		if stop.Err() == nil && err != nil {
-			log.Fatal(err)
+			"ack": &handled, "maxMessages": maxMessages, "waitSeconds": 20,
+			"visibilityTimeoutSeconds": visibility}, &answer, acknowledge)
+		if err != nil {
+			acknowledge()
+			if stop.Err() == nil {
+				log.Fatal(err)
+			}
+			return
+		}
+		handled = handled[:0]
+		for _, result := range answer.AckResults {
+			if result.Error != "" {
+				log.Print(result.Error) // it may be redelivered
+			}
 		}
 		if err := handleAll(stop, l, answer.Messages); err != nil {
 			log.Print(err) // what was not released comes again, later
 		}
 	}
+	acknowledge()
 }

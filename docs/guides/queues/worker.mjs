@@ -19,7 +19,7 @@ for (const signal of ["SIGTERM", "SIGINT"]) process.on(signal, () => stop.abort(
 // What is busy or away (429, 503, no connection) is asked again, later each time,
 // but not before it says (Retry-After, where that is seconds; a minute at most);
 // three times more when it is to stop.
-async function post(path, body, timeout = 10, signals = []) {
+async function post(path, body, timeout = 10, signals = [], beforeRetry = async () => {}) {
   for (let attempt = 0; ; attempt++) {
     let pause = Math.min(0.2 * 2 ** attempt, 10) * (0.5 + Math.random() / 2)
     let status
@@ -43,13 +43,14 @@ async function post(path, body, timeout = 10, signals = []) {
     if (stop.signal.aborted && (signals.length > 0 || attempt >= 3)) {
       throw new Error(`${path}: stopped`)
     }
+    await beforeRetry()
     await sleep(pause * 1000)
   }
 }
 
-const setVisibility = (receiptHandles, visibilityTimeoutSeconds) =>
+const setVisibility = (receiptHandles, visibilityTimeoutSeconds, reason) =>
   post("/v1/receipts/visibility", {
-    entries: receiptHandles.map((receiptHandle) => ({ receiptHandle, visibilityTimeoutSeconds })),
+    entries: receiptHandles.map((receiptHandle) => ({ receiptHandle, visibilityTimeoutSeconds, reason })),
   })
 
 // Delivery is at least once, so an order whose id is known is done. Here a line of
@@ -66,50 +67,64 @@ async function handle(message) {
   done.add(id)
 }
 
+const handled = [] // receipt handles for the next receive to acknowledge
+
 async function handleAll(messages) {
   const open = new Set(messages.map((message) => message.receiptHandle))
   // Work may take longer than the visibility timeout: it is extended meanwhile.
   const timer = setInterval(
     () => setVisibility([...open], visibility).catch(console.error), (visibility / 3) * 1000)
-  const handled = []
   const failed = new Set() // groups of a FIFO queue, which wait behind what failed
   try {
     for (const { receiptHandle, groupId, receiveCount, ...message } of messages) {
       let pause = 0
-      try {
-        if (stop.signal.aborted || failed.has(groupId)) throw new Error("not now")
-        await handle(message)
-        handled.push(receiptHandle)
-        continue
-      } catch (error) {
-        if (error.message !== "not now") {
+      let reason // shown in the dead letter, if this was the last attempt
+      if (failed.has(groupId)) {
+        reason = "An earlier message of the group failed."
+      } else if (!stop.signal.aborted) {
+        try {
+          await handle(message)
+          handled.push(receiptHandle)
+          continue
+        } catch (error) {
           console.error(message.messageId, error.message)
+          reason = String(error).slice(0, 256) // at most 1,024 bytes
           pause = Math.min(2 ** receiveCount, visibility)
           if (groupId !== undefined) failed.add(groupId)
         }
       }
       open.delete(receiptHandle)
-      await setVisibility([receiptHandle], pause) // it comes again then
+      await setVisibility([receiptHandle], pause, reason) // it comes again then
     }
   } finally {
     clearInterval(timer)
-    await acknowledge(handled) // also where a release failed
   }
 }
 
-async function acknowledge(handled) {
+// Acknowledges without a receive: after one has failed, and before exiting. That
+// receive may have applied the acks, so stale handles are expected.
+async function acknowledge() {
   if (handled.length === 0) return
-  const { results } = await post("/v1/receipts/ack", { receiptHandles: handled })
-  for (const { error } of results) if (error) console.error(error) // it comes again
+  await post("/v1/receipts/ack", { receiptHandles: handled })
+  handled.length = 0
 }
 
-while (!stop.signal.aborted) {
-  const limits = { maxMessages, waitSeconds: 20, visibilityTimeoutSeconds: visibility }
-  let messages = []
+async function receive() {
+  const request = { ack: handled, maxMessages, waitSeconds: 20, visibilityTimeoutSeconds: visibility }
   try {
-    ({ messages } = await post(`${queue}/messages/receive`, limits, 30, [stop.signal]))
+    const { messages, ackResults } =
+      await post(`${queue}/messages/receive`, request, 30, [stop.signal], acknowledge)
+    handled.length = 0
+    for (const { error } of ackResults) if (error) console.error(error) // it may be redelivered
+    return messages
   } catch (error) {
     if (!stop.signal.aborted) throw error
+    return []
   }
-  if (messages.length > 0) await handleAll(messages)
+}
+
+try {
+  while (!stop.signal.aborted) await handleAll(await receive())
+} finally {
+  await acknowledge()
 }

@@ -4,6 +4,7 @@
 #   QUEUES_URL=http://127.0.0.1:8080 QUEUES_KEY=qk_... QUEUES_PROJECT=acme/shop \
 #   python3 worker.py orders
 
+import contextlib
 import http.client
 import json
 import os
@@ -44,12 +45,12 @@ signal.signal(signal.SIGINT, stop)
 # What is busy or away (429, 503, no connection) is asked again, later each time,
 # but not before it says (Retry-After, where that is seconds; a minute at most);
 # three times more when it is to stop.
-def post(path, body, timeout=10):
-    request = urllib.request.Request(
-        URL + path, json.dumps(body).encode(),
-        {"Authorization": f"Bearer {KEY}", "Content-Type": "application/json"})
+def post(path, body, timeout=10, before_retry=lambda: None):
     attempt = 0
     while True:
+        request = urllib.request.Request(
+            URL + path, json.dumps(body).encode(),
+            {"Authorization": f"Bearer {KEY}", "Content-Type": "application/json"})
         pause = min(0.2 * 2 ** attempt, 10) * random.uniform(0.5, 1)
         try:
             with urllib.request.urlopen(request, timeout=timeout) as response:
@@ -64,13 +65,15 @@ def post(path, body, timeout=10):
             pass                                   # no answer, or a part of one
         if stopping and attempt >= 3:
             raise Stop
+        before_retry()
         time.sleep(pause)
         attempt += 1
 
 
-def set_visibility(handles, seconds):
+def set_visibility(handles, seconds, reason=None):
     post("/v1/receipts/visibility", {"entries": [
-        {"receiptHandle": handle, "visibilityTimeoutSeconds": seconds} for handle in handles]})
+        {"receiptHandle": handle, "visibilityTimeoutSeconds": seconds, "reason": reason}
+        for handle in handles]})
 
 
 # Delivery is at least once, so an order whose id is known is done. The work and the
@@ -97,11 +100,15 @@ def extend(unfinished, ended):
             print(error, file=sys.stderr)
 
 
-def acknowledge(handled):
+handled = []                            # receipt handles for the next receive to acknowledge
+
+
+# Acknowledges without a receive: after one has failed, and before exiting. That
+# receive may have applied the acks, so stale handles are expected.
+def acknowledge():
     if handled:
-        for result in post("/v1/receipts/ack", {"receiptHandles": handled})["results"]:
-            if "error" in result:
-                print(result["error"], file=sys.stderr)                # it comes again
+        post("/v1/receipts/ack", {"receiptHandles": handled})
+        handled.clear()
 
 
 def handle_all(messages):
@@ -109,25 +116,27 @@ def handle_all(messages):
     ended = threading.Event()
     extender = threading.Thread(target=extend, args=(unfinished, ended), daemon=True)
     extender.start()
-    handled, failed = [], set()         # groups of a FIFO queue wait behind what failed
+    failed = set()                      # groups of a FIFO queue wait behind what failed
     try:
         for message in messages:
-            pause = 0
-            if not stopping and message.get("groupId") not in failed:
+            pause, reason = 0, None     # the reason of the last attempt is in the dead letter
+            if message.get("groupId") in failed:
+                reason = "An earlier message of the group failed."
+            elif not stopping:
                 try:
                     handle(message)
                     handled.append(message["receiptHandle"])
                     continue
                 except Exception as error:
                     print(message["messageId"], error, file=sys.stderr)
+                    reason = f"{type(error).__name__}: {error}"[:256]  # at most 1,024 bytes
                     pause = min(2 ** message["receiveCount"], VISIBILITY)
                     failed.update([message["groupId"]] if "groupId" in message else [])
             del unfinished[message["receiptHandle"]]
-            set_visibility([message["receiptHandle"]], pause)      # it comes again then
+            set_visibility([message["receiptHandle"]], pause, reason)  # it comes again then
     finally:
         ended.set()
         extender.join()
-        acknowledge(handled)                                   # also where a release failed
 
 
 try:
@@ -136,10 +145,18 @@ try:
         if stopping:
             break
         received = post(f"{QUEUE}/messages/receive", {
-            "maxMessages": MAX_MESSAGES, "waitSeconds": 20,
-            "visibilityTimeoutSeconds": VISIBILITY}, 30)
+            "ack": handled, "maxMessages": MAX_MESSAGES, "waitSeconds": 20,
+            "visibilityTimeoutSeconds": VISIBILITY}, 30, acknowledge)
         polling = False
+        handled.clear()
+        for result in received["ackResults"]:
+            if "error" in result:
+                print(result["error"], file=sys.stderr)            # it may be redelivered
         if received["messages"]:
             handle_all(received["messages"])
 except Stop:
     pass
+finally:
+    polling = False
+    with contextlib.suppress(Stop):
+        acknowledge()
