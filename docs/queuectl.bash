@@ -37,7 +37,8 @@ _queuectl_flags() {
         'messages retry')               echo $filters --match --destination ;;
         'messages delete')              echo $filters --match --yes ;;
         'ack')                          ;;
-        'change-visibility')            echo --visibility-timeout ;;
+        'change-visibility')            echo --visibility-timeout --reason ;;
+        'dead-letter')                  echo --reason ;;
         'subscriptions create')         echo $subscription --paused --secret-file ;;
         'subscriptions list')           echo --queue ;;
         'subscriptions get')            ;;
@@ -248,7 +249,7 @@ _queuectl() {
             '')
                 value='queues send receive drain peek ack change-visibility
                        subscriptions tail logs topics subs snapshots keys config
-                       messages doctor help' ;;
+                       messages dead-letter doctor help' ;;
             'messages ')
                 value='search reasons export get retry delete' ;;
             'queues ')

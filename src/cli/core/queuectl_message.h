@@ -45,6 +45,8 @@ typedef struct {
     size_t       n;
     size_t       size;
     long long    seconds;               /* from now; -1: acknowledge */
+    const char  *path;                  /* of a route that takes entries */
+    const char  *entry;                 /* an entry's JSON up to its handle */
     int          shown;                 /* results go to stdout */
 } queuectl_receipts_t;
 

@@ -1,5 +1,5 @@
 
-/* Handles: acknowledge, extend, release; ten a call. */
+/* Handles: acknowledge, extend, release, dead-letter; ten a call. */
 
 #include "../text/queuectl_json.h"
 #include "queuectl_queues.h"
@@ -11,9 +11,16 @@
 
 #define QUEUECTL_RECEIPTS_CALL  10
 
+#define QUEUECTL_REASON_FLAG                                                  \
+    { "reason", 0, QUEUECTL_TEXT, "TEXT",                                     \
+      "Why the job failed, shown in the dead letter; up to 1024 bytes" }
+
 
 static queuectl_exit_e queuectl_receipts_ack(queuectl_t *q);
 static queuectl_exit_e queuectl_receipts_visibility(queuectl_t *q);
+static queuectl_exit_e queuectl_receipts_dead_letter(queuectl_t *q);
+static queuectl_exit_e queuectl_receipts_entries(queuectl_t *q,
+    const char *path);
 static queuectl_exit_e queuectl_receipts_all(queuectl_t *q,
     queuectl_receipts_t *rs);
 static size_t queuectl_receipts_write(void *data, size_t from, size_t most,
@@ -25,6 +32,12 @@ static void queuectl_receipts_result(void *data, size_t i,
 static const queuectl_flag_t  queuectl_receipts_visibility_flags[] = {
     { "visibility-timeout", 't', QUEUECTL_SECONDS, "TIME",
       "New timeout from now, 0-12h; 0 releases the message (required)" },
+    QUEUECTL_REASON_FLAG,
+    { NULL, 0, 0, NULL, NULL }
+};
+
+static const queuectl_flag_t  queuectl_receipts_dead_letter_flags[] = {
+    QUEUECTL_REASON_FLAG,
     { NULL, 0, 0, NULL, NULL }
 };
 
@@ -46,6 +59,11 @@ const queuectl_command_t  queuectl_receipts_commands[] = {
       "  queuectl change-visibility AQAAAH8... --visibility-timeout 0\n",
       queuectl_receipts_visibility_flags, queuectl_receipts_visibility },
 
+    { NULL, "dead-letter", "HANDLE...", 1, -1, QUEUECTL_ENDPOINT,
+      "Move in-flight messages to the dead-letter queue",
+      "  queuectl dead-letter AQAAAH8... --reason 'unknown customer'\n",
+      queuectl_receipts_dead_letter_flags, queuectl_receipts_dead_letter },
+
     { NULL, NULL, NULL, 0, 0, 0, NULL, NULL, NULL, NULL }
 };
 
@@ -65,16 +83,53 @@ queuectl_receipts_ack(queuectl_t *q)
 static queuectl_exit_e
 queuectl_receipts_visibility(queuectl_t *q)
 {
-    queuectl_receipts_t  rs;
-
     if (!queuectl_given(q, "visibility-timeout")) {
         return queuectl_usage(q, "--visibility-timeout TIME is required");
     }
 
-    memset(&rs, 0, sizeof(queuectl_receipts_t));
-    rs.seconds = queuectl_number(q, "visibility-timeout", 0);
+    return queuectl_receipts_entries(q, "/v1/receipts/visibility");
+}
 
-    return queuectl_receipts_all(q, &rs);
+
+static queuectl_exit_e
+queuectl_receipts_dead_letter(queuectl_t *q)
+{
+    return queuectl_receipts_entries(q, "/v1/receipts/dead-letter");
+}
+
+
+/* Sends an entry per handle, with the fields that the flags give. */
+
+static queuectl_exit_e
+queuectl_receipts_entries(queuectl_t *q, const char *path)
+{
+    long long             seconds;
+    const char           *reason;
+    queuectl_buf_t        entry = { 0 };
+    queuectl_exit_e       rc;
+    queuectl_receipts_t   rs = { .path = path };
+
+    seconds = queuectl_number(q, "visibility-timeout", -1);
+    reason = queuectl_text(q, "reason");
+
+    queuectl_buf_text(&entry, "{");
+
+    if (seconds >= 0) {
+        queuectl_buf_member_number(&entry, "visibilityTimeoutSeconds", seconds);
+    }
+
+    if (reason && queuectl_buf_member_text(&entry, "reason", reason) == -1) {
+        rc = queuectl_usage(q, "--reason must be valid UTF-8");
+
+    } else {
+        queuectl_buf_member(&entry, "receiptHandle");
+        rs.entry = entry.data;
+        rc = queuectl_receipts_all(q, &rs);
+    }
+
+    queuectl_buf_free(&entry);
+
+    return rc;
 }
 
 
@@ -101,7 +156,7 @@ queuectl_receipts_send(queuectl_t *q, queuectl_receipts_t *rs)
 {
     queuectl_settling_t  s;
 
-    s.path = rs->seconds < 0 ? "/v1/receipts/ack" : "/v1/receipts/visibility";
+    s.path = rs->entry ? rs->path : "/v1/receipts/ack";
     s.member = "results";
     s.heading = "HANDLE";
     s.public = 1;
@@ -132,8 +187,8 @@ queuectl_receipts_write(void *data, size_t from, size_t most,
 
     size_t  i;
 
-    queuectl_buf_text(body, rs->seconds < 0 ? "{\"receiptHandles\":["
-                                            : "{\"entries\":[");
+    queuectl_buf_text(body, rs->entry ? "{\"entries\":["
+                                      : "{\"receiptHandles\":[");
 
     if (most > QUEUECTL_RECEIPTS_CALL) {
         most = QUEUECTL_RECEIPTS_CALL;
@@ -144,13 +199,11 @@ queuectl_receipts_write(void *data, size_t from, size_t most,
             queuectl_buf_text(body, ",");
         }
 
-        if (rs->seconds < 0) {
-            queuectl_buf_text(body, rs->handles[i]);
+        if (rs->entry) {
+            queuectl_buf_print(body, "%s%s}", rs->entry, rs->handles[i]);
 
         } else {
-            queuectl_buf_print(body, "{\"receiptHandle\":%s,"
-                               "\"visibilityTimeoutSeconds\":%lld}",
-                               rs->handles[i], rs->seconds);
+            queuectl_buf_text(body, rs->handles[i]);
         }
     }
 
