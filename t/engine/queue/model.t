@@ -228,7 +228,8 @@ my %do = (
                                  : take($q->{q}, $n, $vt, 0);
 
         @got = map { { id => $_->[0], body => $_->[1] =~ tr/"//dr,
-                       count => $_->[3], first => $_->[4] } } @got unless $fifo;
+                       attributes => $_->[2], count => $_->[3],
+                       first => $_->[4] } } @got unless $fifo;
         note_('  got', map { "$_->{id}=$_->{body}" } @got);
 
         my @ready = $fifo ? $model->ready($q, 'to receive')
@@ -256,6 +257,9 @@ my %do = (
             $model->take($m, $vt, token());
             wrong("$got->{body} is received $got->{count} times")
                 if $got->{count} != $m->{count};
+            wrong("$got->{body} has the attributes $got->{attributes}")
+                if ($got->{attributes} =~ /Reason":"(visibility_timeout|[^"]*)/
+                    ? $1 : '') ne ($m->{cause} // '');
             $m->{first} = $got->{first} if $m->{count} == 1;
             wrong("$got->{body} was received first at $got->{first},"
                   . " not $m->{first}") if $got->{first} != $m->{first};
@@ -337,11 +341,43 @@ my %do = (
         touch($q) if $moved;
     },
 
+    # an empty timeout dead-letters
+    fail => sub {
+        my ($q) = @_;
+
+        quiet();
+
+        my @m = held($q) or return;
+        my $vt = pick('', '', 0, 0, 450);
+        my @reasons = map { 'worker: a,b;' . int rand 1000 } @m;
+
+        note_("fail $q->{name} '$vt'", map { "$_->{id}/$_->{token}" } @m);
+
+        my $got = f('report_failure', map {
+            ($q->{q}, $q->{gen}, $m[$_]{token}, $vt, $reasons[$_], $m[$_]{id})
+        } 0 .. $#m);
+        my $outcome = $vt eq '' && !$q->{dlq} ? '2' : '1';
+
+        wrong("report_failure: $got") if $got ne $outcome x @m;
+        return if $outcome eq '2';
+
+        for my $m (@m) {
+            $m->{reason} = shift @reasons;
+            $model->extend($m, $vt || 0);
+            next if $vt ne '';
+
+            over($m);
+            @$m{qw(token fatal)} = ('', 1);
+        }
+
+        quiet();
+    },
+
     undo => sub {
         my ($q) = @_;
         my @m = held($q) or return;
 
-        @m = grep { $_->{token} eq $m[0]{token}
+        @m = grep { $_->{token} eq $m[0]{token} && !$_->{reason}
                     && $model->state($q, $_) ne 'dead' } @m or return;
         note_("undo $q->{name}", map { "$_->{id}/$_->{token}" } @m);
         over(map { +{ %$_ } } @m);
@@ -430,7 +466,8 @@ my %do = (
 
         # a message that was received often enough before is not decided
         return if $to && grep {
-            $_->{count} >= $mrc + ($model->state($q, $_) eq 'flying' ? 1 : 0)
+            $_->{fatal}
+            || $_->{count} >= $mrc + ($model->state($q, $_) eq 'flying' ? 1 : 0)
         } @{ $q->{list} };
 
         note_("update $q->{name} dlq '$dlq' mrc $mrc");
@@ -490,7 +527,7 @@ sub behind {
 
 my %often = (send => 24, receive => 26, ack => 12, visibility => 8, undo => 6,
              stale => 3, pass => 14, purge => 0.4, redrive => 5, update => 2,
-             maintain => 3, count => 4, peek => 5);
+             fail => 8, maintain => 3, count => 4, peek => 5);
 my @kinds = map { ($_) x ($often{$_} * 10) } sort keys %often;
 
 

@@ -6,7 +6,9 @@ package NgxQueues::Model;
 #
 # A message is known by its body.  sent, due, ends, last: moments; count,
 # token; group and seq on FIFO queues; source: the queue it was dead-lettered
-# from; first: when it was first received, as Redis says it.
+# from; first: when it was first received, as Redis says it; reason: what a
+# worker reported of this delivery; fatal: a worker dead-lettered it; cause: its
+# reason as a dead letter.
 
 use strict;
 use warnings;
@@ -52,6 +54,13 @@ sub totals {
 }
 
 
+sub is_exhausted {
+    my ($q, $m) = @_;
+
+    return $q->{dlq} && ($m->{fatal} || $m->{count} >= $q->{mrc});
+}
+
+
 # what state a message is in: delayed, flying, visible, dead (it has to go)
 sub state {
     my ($self, $q, $m) = @_;
@@ -59,13 +68,13 @@ sub state {
 
     return 'flying' if defined $m->{ends} && $m->{ends} > $now;
     return 'delayed' if !$m->{taken} && $m->{due} > $now;
-    return 'visible' unless $q->{dlq} && $m->{count} >= $q->{mrc};
+    return 'visible' unless is_exhausted($q, $m);
 
     # a FIFO dead letter waits for the earlier messages of its group
     for my $other ($q->{fifo} ? @{ $q->{list} } : ()) {
         last if $other == $m;
         return 'visible' if $other->{group} eq $m->{group}
-            && ($other->{count} < $q->{mrc} || ($other->{ends} // 0) > $now);
+            && (!is_exhausted($q, $other) || ($other->{ends} // 0) > $now);
     }
 
     return 'dead';
@@ -120,7 +129,8 @@ sub move {
 
     push @{ $self->{gone} }, $m if $m->{token} ne '';
     $self->remove($q, $m, $more{source} ? 'dead' : 'moved');
-    $self->store($to, body => $m->{body}, group => $m->{group}, %more);
+    $self->store($to, body => $m->{body}, group => $m->{group}, %more,
+                 cause => $more{source} && ($m->{reason} // 'visibility_timeout'));
 }
 
 # it went that way: acknowledged, or as above
@@ -166,8 +176,7 @@ sub ready {
         for my $m (@$group) {
             my $state = $self->state($q, $m);
             last if $state eq 'delayed';
-            last if $to_receive && @next && $q->{dlq}
-                    && $m->{count} >= $q->{mrc};
+            last if $to_receive && @next && is_exhausted($q, $m);
             push @next, $m if $state eq 'visible';
         }
 
@@ -182,6 +191,7 @@ sub take {
     my ($self, $m, $vt, $token) = @_;
 
     @$m{qw(taken token last)} = (1, $token, $self->{now});
+    delete @$m{qw(reason fatal)};
     $m->{count}++;
     $m->{ends} = $self->{now} + $vt;
 }
