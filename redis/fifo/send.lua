@@ -472,7 +472,13 @@ local function rejection(queue, request)
     end
 
     for index = 4, #request, 4 do
-        if not queue.cbd and byte(request[index]) == 104 then       -- h
+        local key, kind = request[index], byte(request[index])
+
+        if kind == 107 then                                         -- k
+            request[index] = queue.cbd and 'h' .. sub(key, 2, 65)
+                             or 'k' .. sub(key, 66)
+
+        elseif kind == 104 and not queue.cbd then                   -- h
             return Report.err('NODEDUP', 'a message needs a deduplication id')
         end
     end
@@ -536,8 +542,8 @@ end
 
 -- send_fifo: appends messages to their groups, all or none.
 -- Arguments: ref, the longest decoded body length, then per message: group,
--- deduplication key ("d" and an id, or "h" and the body's hash), body,
--- attributes (empty: none).
+-- deduplication key ("d" and an id; "h" and the body's hash; or "k", that hash
+-- and the digest of an Idempotency-Key), body, attributes (empty: none).
 -- Reply: "Q G" and a word per message: "id:seq", or, for a duplicate within
 -- 5 minutes, the first message's "id:seq:generation".
 -- Errors: NOQUEUE, NOTFIFO, TOOBIG limit, NODEDUP ("h" without content-based

@@ -14,6 +14,7 @@ local Subscription, Count = require('push.subscription'), require('queue.count')
 local Dead, Keys = require('queue.dead'), require('queue.keys')
 local Records, Move = require('queue.records'), require('sqs.move')
 local Quota, Usage = require('lib.quota'), require('maintenance.usage')
+local Deduplication = require('queue.deduplication')
 local call, match, sub, floor = redis.call, string.match, string.sub, math.floor
 local max, min = math.max, math.min
 
@@ -80,12 +81,14 @@ end
 
 
 -- Members of the agenda that are no queues, by how they begin: logs; of Pub/Sub
--- subscriptions that expire, logs of topics, and snapshots; SQS move tasks.
+-- subscriptions that expire, logs of topics, and snapshots; SQS move tasks;
+-- deduplication records.
 local OTHERS = {
     ['l:'] = LogDue.due,
     ['x:'] = Forward.expire_sub,
     ['g:'] = BringBack.trim_log,
     ['n:'] = Snapshot.expire_snap,
+    [Deduplication.PREFIX] = Deduplication.expire,
     [Move.PREFIX] = Move.run_task
 }
 

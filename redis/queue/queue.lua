@@ -7,6 +7,7 @@ local Project, Report = require('lib.project'), require('lib.report')
 local Quota, Admission = require('lib.quota'), require('queue.admission')
 local Hooks, Keys = require('queue.hooks'), require('queue.keys')
 local Records, Settings = require('queue.records'), require('queue.settings')
+local Deduplication = require('queue.deduplication')
 local append_pair, call, try = Lib.append_pair, redis.call, redis.pcall
 local find, gmatch, match = string.find, string.gmatch, string.match
 local sub, floor, max, min = string.sub, math.floor, math.max, math.min
@@ -114,7 +115,8 @@ end
 -- dead_letter is a reference, or empty.  once is absent, or a key and the
 -- request's hash; a repeat within 24 hours gets the first reply.  Errors:
 -- EXISTS (the name), IDTAKEN (Q is in use), NODLQ, DLQKIND, CONFLICT (the key
--- is the same, the hash not), PROJECTLIMIT.
+-- is the same, the hash not), PROJECTLIMIT, and ISFIFO and NOTFIFO as in
+-- queue_update.
 -- Cost: O(log queues).
 function Queue.queue_create(root, args)
     local settings, count = Settings.from_arguments(args)
@@ -125,6 +127,12 @@ function Queue.queue_create(root, args)
         or (settings.kind ~= 'standard' and settings.kind ~= 'fifo')
     then
         return Report.wrong('queue_create')
+    end
+
+    local invalid = Deduplication.check_settings(settings)
+
+    if invalid then
+        return invalid
     end
 
     local name, key, hash = settings.name, args[count + 1], args[count + 2]
@@ -223,8 +231,8 @@ end
 
 -- queue_update: changes settings.
 -- settings is pairs of a field and its value; dlq is a reference, or empty.
--- Errors: NOQUEUE, NODLQ, DLQKIND, DLQSELF, NOTFIFO (content-based
--- deduplication is for FIFO queues).
+-- Errors: NOQUEUE, NODLQ, DLQKIND, DLQSELF, ISFIFO (a deduplication window in a
+-- FIFO queue), NOTFIFO (content-based deduplication without a window).
 -- Cost: O(fields).
 function Queue.queue_update(root, args)
     local p, s = Queue.find_settings(root, args[1])
@@ -257,12 +265,15 @@ function Queue.queue_update(root, args)
             end
         end
 
-        if field == 'cbd' and value == '1' and not p.fifo then
-            return Report.err('NOTFIFO', 'only FIFO queues deduplicate')
-        end
-
         new[field] = value
         write[i], write[i + 1] = field, value
+    end
+
+    local invalid = (new.cbd ~= s.cbd or new.dd ~= s.dd)
+                    and Deduplication.check_settings(new)
+
+    if invalid then
+        return invalid
     end
 
     local now = Context.now()
@@ -276,6 +287,10 @@ function Queue.queue_update(root, args)
     call('HSET', p.hot, 's', Keys.pack(sub(p.s, 1, 1), p.q, p.gen, p.low or '0-0',
                                        new))
     Admission.apply_max_backlog(p.hot, new)
+
+    if new.dd ~= s.dd then
+        Deduplication.window_changed(p)
+    end
 
     if new.dlq ~= s.dlq then
         Queue.refer(root, p.q, s.dlq, -1)
@@ -384,6 +399,8 @@ function Queue.queue_delete(root, args)
 
     if p.fifo then
         FifoSend.forget(p)
+    else
+        Deduplication.forget(p)
     end
 
     call('UNLINK', Keys.queue(root, q), p.hot)

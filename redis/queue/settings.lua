@@ -28,6 +28,7 @@ local LIST = {
     { name = 'ct', automatic = true },  -- creation time, s
     { name = 'ut', automatic = true },  -- update time, s
     { name = 'mx', default = '0' },     -- maximum backlog; 0: no limit
+    { name = 'dd', default = '0' },     -- deduplication window, s
 }
 
 -- Older nodes replay every line of a stored reply, and expect this many.

@@ -3,7 +3,7 @@
 
 local QueueSize = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
-local Size = require('lib.size')
+local Size, Deduplication = require('lib.size'), require('queue.deduplication')
 local STREAM, MESSAGE_HASH = Size.STREAM, Size.MESSAGE_HASH
 local HASH, SORTED_SET = Size.HASH, Size.SORTED_SET
 
@@ -31,6 +31,10 @@ function QueueSize.add_queue(meter, queue)
                  queue.sub and generation or id)
 
     if not queue.fifo then
+        for _, key in ipairs({ Deduplication.hashes(root, queue.q) }) do
+            Size.add(meter, HASH, key)
+        end
+
         return
     end
 

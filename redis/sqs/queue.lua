@@ -9,6 +9,7 @@ local Lib, Report = require('lib.lib'), require('lib.report')
 local Memory = require('lib.memory')
 local Count, Keys = require('queue.count'), require('queue.keys')
 local Queue, Records = require('queue.queue'), require('queue.records')
+local Deduplication = require('queue.deduplication')
 local append_pair, call, format = Lib.append_pair, redis.call, string.format
 local match, sub = string.match, string.sub
 
@@ -196,6 +197,9 @@ function SqsQueue.sqs_purge(root, args)
         local prefix = root .. ':i:' .. plan.q .. ':'
 
         call('UNLINK', prefix .. current, prefix .. Lib.text(current - 1))
+
+    elseif reply == 1 then
+        Deduplication.forget(plan)
     end
 
     return reply

@@ -8,6 +8,7 @@ const SETTINGS = [
   ["delaySeconds", "Delay", "seconds", "0", "How long a new message is hidden: 0 to 900."],
   ["maxMessageBytes", "Max message size", "bytes", "262144", "1,024 to 1,048,576."],
   ["maxBacklog", "Max backlog", "messages", "0", "Sends are rejected at this many stored messages; 0 means no limit: 0 to 1,000,000,000."],
+  ["deduplicationWindowSeconds", "Deduplication window", "seconds", "0", "How long a repeated deduplication ID is dropped; 0 turns it off: 0 to 86,400."],
 ]
 
 // the fields of a form; queue is null for a new one
@@ -28,7 +29,7 @@ async function queueFields(queue, deadLetterName = "") {
     field(id, label, { type: "number", unit, hint, value: String(queue ? queue[id] : usual) }))
   const dedup = field("contentBasedDeduplication", "Content-based deduplication", {
     type: "checkbox", value: queue?.contentBasedDeduplication ?? false, wide: true,
-    hint: "Messages without a deduplication ID are deduplicated by body for 5 minutes.",
+    hint: "Messages without a deduplication ID are deduplicated by body, within the window (FIFO: 5 minutes).",
   })
   const dead = field("redrivePolicy.deadLetterQueueId", "Dead-letter queue", {
     list: names, value: deadLetterName, hint: "Optional. The name of an existing queue of the same kind.",
@@ -38,8 +39,14 @@ async function queueFields(queue, deadLetterName = "") {
   })
 
   const fifo = () => (queue ? queue.kind : kind.input.value) === "fifo"
-  const turn = () => { dedup.node.hidden = !fifo() }
+  const windowField = numbers[SETTINGS.findIndex(([id]) => id === "deduplicationWindowSeconds")]
+  const deduplicates = () => fifo() || Number(windowField.input.value) > 0
+  const turn = () => {
+    windowField.node.hidden = fifo()
+    dedup.node.hidden = !deduplicates()
+  }
   if (kind) kind.input.addEventListener("change", turn)
+  windowField.input.addEventListener("input", turn)
   turn()
 
   return {
@@ -49,7 +56,8 @@ async function queueFields(queue, deadLetterName = "") {
     values() {
       const values = queue ? {} : { name: name.text, kind: kind.input.value }
       SETTINGS.forEach(([id], i) => { values[id] = numbers[i].number })
-      if (fifo()) values.contentBasedDeduplication = dedup.input.checked
+      if (fifo()) delete values.deduplicationWindowSeconds
+      values.contentBasedDeduplication = deduplicates() && dedup.input.checked
       if (dead.text) values.redrivePolicy = { deadLetterQueueId: dead.text, maxReceiveCount: receives.number }
       else if (queue) values.redrivePolicy = null
       return values

@@ -70,6 +70,7 @@ queues_queue o/p/q delay=1 delay=2;                      once each
 queues_queue o/p/q delay=500ms;                          0 to 900 seconds
 queues_queue o/p/q max_message_size=2m;                  1024 to 1048576 bytes
 queues_queue o/p/q content_deduplication=on;             needs "fifo"
+queues_queue o/p/q fifo deduplication_window=1h;         always deduplicates
 queues_queue o/p/q max_receives=3;                       together
 queues_queue o/p/q max_receives=3 dead_letter=q;         name of another
 queues_queue o/x/q max_receives=3 dead_letter=dead;      same project and kind
@@ -105,7 +106,7 @@ queues_enqueue o/p/q status=302;                         200 to 204
 queues_enqueue o/p/q status=204 body=a;                  remove one
 queues_enqueue o/p/q type=text/xml;                      no response body
 queues_enqueue o/p/q type=xml body=a;                    such as text/xml
-queues_enqueue o/p/q deduplication_id=1;                 needs a FIFO queue
+queues_enqueue o/p/dead deduplication_id=1;              needs a FIFO queue
 queues_enqueue o/p/dead group_id=1;                      needs a queue with "fifo"
 queues_enqueue o/p/dead.fifo;                            needs "group_id="
 queues_enqueue o/p/q; queues_api;                        same location

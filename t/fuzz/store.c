@@ -121,9 +121,10 @@ fuzz_queues(ngx_queues_store_queue_t *queues, ngx_uint_t n,
                     && settings->max_receives == elt[11].integer
                     && queue->created == elt[12].integer
                     && queue->updated == elt[13].integer
-                    && settings->max_backlog == elt[14].integer);
+                    && settings->max_backlog == elt[14].integer
+                    && settings->deduplication_window == elt[15].integer);
 
-        elt += 15;
+        elt += 16;
     }
 
     fuzz_assert(elt <= fuzz_call.reply->elts + fuzz_call.reply->nelts);
@@ -179,7 +180,7 @@ fuzz_good(u_char operation, ngx_queues_store_result_t *result)
         fuzz_queues(result->reply, 1, elts);
 
         if (operation == 'n') {
-            elts += 15;
+            elts += 16;
             counts = &counted->counts;
 
             fuzz_assert(counted->more == (fuzz_unsigned(&elts[0]) != 0)
@@ -209,7 +210,7 @@ fuzz_good(u_char operation, ngx_queues_store_result_t *result)
             break;
         }
 
-        fuzz_assert(fuzz_call.reply->nelts == 1 + 15 * page->queues.nelts);
+        fuzz_assert(fuzz_call.reply->nelts == 1 + 16 * page->queues.nelts);
         fuzz_assert(page->more == (fuzz_unsigned(&elts[0]) != 0));
         fuzz_queues(page->queues.elts, page->queues.nelts, elts + 1);
         break;

@@ -107,7 +107,8 @@ our @ranges = (
     } bad($range[1]), $range[0] ? ($range[0] - 1, 0, '-0') : () }
         ['visibilityTimeoutSeconds', 0, 43200], ['receiveWaitSeconds', 0, 20],
         ['retentionSeconds', 60, 1209600], ['delaySeconds', 0, 900],
-        ['maxMessageBytes', 1024, 1048576], ['maxBacklog', 0, 1000000000]),
+        ['maxMessageBytes', 1024, 1048576], ['maxBacklog', 0, 1000000000],
+        ['deduplicationWindowSeconds', 0, 86400]),
     (map { my ($name, $max) = @$_; map {
         ["$receive\{\"$name\":$_}", $name]
     } bad($max), $name =~ /max/ ? ('0', '-0') : () }

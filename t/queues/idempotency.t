@@ -151,10 +151,17 @@ my $r = NgxQueues::Client::h2(port => $s->h2_port, key => $s->key,
 
 is("$r->{status} $r->{body}", "201 $first->{body}", 'by HTTP/2');
 
+# t/queues/deduplication.t has more on sends
+
+is(join(' ', map {
+    $_->post("$queues/c/messages", { body => 'x' }, headers => { 'Idempotency-Key' => 'k' })
+      ->{json}{messages}[0]{duplicate} ? 'duplicate' : 'new'
+} $c, $s->client(key => $other_key), $c), 'new new duplicate', 'sends, by principal');
+is($c->post("$queues/c/messages", { body => 'x' },
+            headers => { 'Idempotency-Key' => '' })->{status}, 201, 'an empty key');
+
 # calls that make nothing do not look at it
 
-is($c->post("$queues/c/messages", { body => 'x' },
-            headers => { 'Idempotency-Key' => '' })->{status}, 201, 'a send');
 is($c->get("$queues/c", headers => { 'Idempotency-Key' => ['a', 'b'] })
        ->{status}, 200, 'a get');
 

@@ -31,7 +31,7 @@ sub queue {
     my $reply = function($q{root}, 'queue_create', $q{id},
         sprintf('01890000-0000-7000-8000-%012d', $n), $q{name}, 'standard', 60,
         0, $o{ret} // 345600, 0, 262144, 0, $o{dlq} ? "q$o{dlq}{id}" : '',
-        $o{dlq} ? $o{mrc} // 1 : 0, 0);
+        $o{dlq} ? $o{mrc} // 1 : 0, 0, 0);
 
     die "queue_create: $reply\n" if ref $reply ne 'ARRAY';
 

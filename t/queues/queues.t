@@ -20,14 +20,16 @@ sub queue {
 
     my %default = (visibilityTimeoutSeconds => 30, receiveWaitSeconds => 0,
                    retentionSeconds => 345600, delaySeconds => 0,
-                   maxMessageBytes => 262144, maxBacklog => 0);
+                   maxMessageBytes => 262144, maxBacklog => 0,
+                   deduplicationWindowSeconds => 0);
     my $counts = delete $is{counts};
 
     return '^\{"queueId":"' . $uuid . '","queue":"que_[0-9a-hjkmnp-tv-z]{12}",'
         . "\"name\":\"$name\",\"kind\":\"standard\","
         . join(',', map { "\"$_\":" . ($is{$_} // $default{$_}) }
                qw/visibilityTimeoutSeconds receiveWaitSeconds retentionSeconds
-                  delaySeconds maxMessageBytes maxBacklog/)
+                  delaySeconds maxMessageBytes maxBacklog
+                  deduplicationWindowSeconds/)
         . ',"contentBasedDeduplication":false,"redrivePolicy":null,'
         . "\"createdAt\":\"$time\",\"updatedAt\":\"$time\""
         . (defined $counts ? ",\"counts\":\\{$counts}" : '')
@@ -40,7 +42,8 @@ our $nothing = '"sent":0,"acknowledged":0,"expired":0,"deadLettered":0';
 
 our %all = (visibilityTimeoutSeconds => 43200, receiveWaitSeconds => 20,
            retentionSeconds => 1209600, delaySeconds => 900,
-           maxMessageBytes => 1048576, maxBacklog => 1000000000);
+           maxMessageBytes => 1048576, maxBacklog => 1000000000,
+           deduplicationWindowSeconds => 86400);
 our $all = join ',', map { "\"$_\":$all{$_}" } sort keys %all;
 our $least = '"visibilityTimeoutSeconds":0,"receiveWaitSeconds":0,'
              . '"retentionSeconds":60,"delaySeconds":0,"maxMessageBytes":1024';

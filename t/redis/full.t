@@ -21,10 +21,12 @@ my $server = NgxQueues::Server->new(%options, http => <<"END", server => <<'END'
 $options{http}
 queues_queue o/p/inbox retention=1h;
 queues_queue o/p/ordered fifo;
+queues_queue o/p/unique deduplication_window=1h;
 END
 location /v1/projects/ { queues_pubsub_api o; }
 location /api/ { queues_queen_api o/p; queues_auth off; }
 location = /hook { queues_auth off; queues_enqueue o/p/inbox; }
+location = /unique { queues_auth off; queues_enqueue o/p/unique deduplication_id=$arg_id; }
 location = /ordered {
     queues_auth off;
     queues_enqueue o/p/ordered group_id=g deduplication_id=$arg_id;
@@ -51,6 +53,7 @@ subtest 'the reserve' => sub {
     my $response;
 
     is($client->post('/ordered?id=1', $body)->{status}, 202, 'a FIFO request');
+    is($client->post('/unique?id=1', 'x')->{status}, 202, 'a request with an id');
     $redis->call(qw/CONFIG SET maxmemory/, $LIMIT);
 
     for (1 .. 200) {
@@ -70,6 +73,8 @@ subtest 'the reserve' => sub {
     full($client->post('/hook', 'x'), 'a small request');
     full($client->post('/ordered?id=2', 'x'), 'a FIFO request');
     ok($client->post('/ordered?id=1', 'x')->{json}{duplicate}, 'a duplicate succeeds');
+    full($client->post('/unique?id=2', 'x'), 'a request with an id');
+    ok($client->post('/unique?id=1', 'x')->{json}{duplicate}, 'and its duplicate');
 
     for my $case ([1, 1, 'few requests'], [40, 16, 'a burst']) {
         my ($before, $after, $name) = @$case;

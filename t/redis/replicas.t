@@ -190,11 +190,15 @@ like($s->error_log, qr/Redis request failed: stored, but too few/,
 # connection's own writes
 
 my $again = { body => 'x', groupId => 'g', deduplicationId => 'd' };
+my @keyed = ($q->path('/messages'), { body => 'x' }, headers => { 'Idempotency-Key' => 'k' });
 
 unavailable($c->post($fifo->path('/messages'), $again), 'of a group');
+unavailable($c->post(@keyed), 'with an Idempotency-Key');
 $primary->client->call(qw/CLIENT KILL TYPE normal/);
 ok(wait_for { $primary->client->call(qw/CLIENT LIST/) =~ /ngx_queues-sends/ },
    'another connection');
+
+unavailable($c->post(@keyed), 'the key again');
 
 for my $name ('sent again', 'and again') {
     $begin = time;
@@ -206,6 +210,7 @@ $replica->cont;
 stores('continued');
 is($c->post($fifo->path('/messages'), $again)->{json}{messages}[0]{duplicate},
    1, 'sent again: a duplicate, which the replica has');
+is($c->post(@keyed)->{json}{messages}[0]{duplicate}, 1, 'so is the key');
 
 # the replica dies, and comes back
 

@@ -312,8 +312,15 @@ ngx_queues_api_declared_link(ngx_queues_api_declared_t *declared)
     ngx_queues_store_target_t  *target;
     ngx_queues_api_declared_t  *other;
 
-    if (declared->settings.by_content == 1 && !declared->fifo) {
-        return "\"content_deduplication=on\" needs \"fifo\"";
+    if (declared->settings.deduplication_window > 0) {
+        if (declared->fifo) {
+            return "a FIFO queue always deduplicates for 5 minutes; remove "
+                   "\"deduplication_window=\"";
+        }
+
+    } else if (declared->settings.by_content == 1 && !declared->fifo) {
+        return "\"content_deduplication=on\" needs \"fifo\" or "
+               "\"deduplication_window=\"";
     }
 
     if ((declared->dead_letter_name.len > 0)

@@ -394,6 +394,12 @@ ngx_queues_api_enqueue_failed(ngx_queues_api_t *api,
 
     case NGX_QUEUES_STORE_NO_DEDUPLICATION:
 
+        if (ctx->conf->group == NULL) {
+            problem = "it has no deduplication window; set one, or remove "
+                      "\"deduplication_id=\"";
+            break;
+        }
+
         /* without an id or content deduplication, no request is a duplicate */
 
         if (ngx_queues_store_new_id(NULL, ctx->unique_id) != NGX_OK) {

@@ -389,8 +389,11 @@ ngx_queues_api_enqueue_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
             }
         }
 
-        if (enqueue->deduplication && !enqueue->group) {
-            rule = "\"deduplication_id=\" needs a FIFO queue and \"group_id=\"";
+        if (enqueue->deduplication && declared && !declared->fifo
+            && declared->settings.deduplication_window <= 0)
+        {
+            rule = "\"deduplication_id=\" needs a FIFO queue, or a queue with "
+                   "\"deduplication_window=\"";
 
         } else if (declared && declared->fifo != (enqueue->group != NULL)) {
             rule = declared->fifo ? "a FIFO queue needs \"group_id=\""

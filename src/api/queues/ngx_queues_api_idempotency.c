@@ -1,10 +1,14 @@
 
 #include "ngx_queues_api_queues.h"
+#include "../core/ngx_queues_api_site.h"
 
 #include <openssl/evp.h>
 
 
-#define NGX_QUEUES_API_KEY_MAX  255
+#define NGX_QUEUES_API_KEY_MAX     255
+
+/* bytes of the digest in a token, which adds the message's index */
+#define NGX_QUEUES_API_TOKEN_HASH  18
 
 
 static ngx_str_t  ngx_queues_api_idempotency_key =
@@ -65,7 +69,7 @@ ngx_queues_api_idempotency_find(ngx_queues_api_t *api, ngx_str_t *value)
 
 static ngx_int_t
 ngx_queues_api_idempotency_hash(ngx_queues_api_t *api, const char *call,
-    ngx_str_t *value, u_char *hash)
+    ngx_str_t *value, ngx_str_t *body, u_char *hash)
 {
     ngx_int_t    rc;
     ngx_str_t    name;
@@ -90,6 +94,9 @@ ngx_queues_api_idempotency_hash(ngx_queues_api_t *api, const char *call,
         && EVP_DigestUpdate(ctx, call, ngx_strlen(call)) == 1
         && EVP_DigestUpdate(ctx, "", 1) == 1
         && EVP_DigestUpdate(ctx, value->data, value->len) == 1
+        && (body == NULL
+            || (EVP_DigestUpdate(ctx, "", 1) == 1
+                && EVP_DigestUpdate(ctx, body->data, body->len) == 1))
         && EVP_DigestFinal_ex(ctx, hash, NULL) == 1)
     {
         rc = NGX_OK;
@@ -131,7 +138,7 @@ ngx_queues_api_idempotency(ngx_queues_api_t *api, const char *call,
 
     body = &api->op->body;
 
-    if (ngx_queues_api_idempotency_hash(api, call, &value, (*once)->key)
+    if (ngx_queues_api_idempotency_hash(api, call, &value, NULL, (*once)->key)
         != NGX_OK
         || EVP_Digest(body->data, body->len, (*once)->body, NULL, EVP_sha256(),
                       NULL)
@@ -147,4 +154,53 @@ failed:
     ngx_queues_api_no_memory(api);
 
     return NGX_ERROR;
+}
+
+
+/*
+ * The body is part of a token, so a reused key loses no message.  Any key is
+ * accepted, because an error would stop clients that add one to all requests.
+ */
+
+ngx_int_t
+ngx_queues_api_idempotency_tokens(ngx_queues_api_t *api,
+    ngx_queues_store_send_t *messages, ngx_uint_t n)
+{
+    u_char            hash[NGX_QUEUES_STORE_HASH_SIZE];
+    ngx_str_t        *token, digest;
+    ngx_uint_t        i;
+    ngx_table_elt_t  *header;
+
+    header = ngx_queues_api_last_header(&api->op->request->headers_in.headers,
+                                        &ngx_queues_api_idempotency_key);
+
+    if (header == NULL || header->value.len == 0) {
+        return NGX_OK;
+    }
+
+    if (ngx_queues_api_idempotency_hash(api, "send", &header->value,
+                                        &api->op->body, hash)
+        != NGX_OK)
+    {
+        ngx_queues_api_no_memory(api);
+        return NGX_ERROR;
+    }
+
+    digest = (ngx_str_t) { NGX_QUEUES_API_TOKEN_HASH, hash };
+
+    for (i = 0; i < n; i++) {
+        token = &messages[i].token;
+
+        token->data = ngx_queues_api_alloc(api,
+                        ngx_base64_encoded_length(digest.len) + NGX_INT_T_LEN);
+        if (token->data == NULL) {
+            return NGX_ERROR;
+        }
+
+        ngx_encode_base64(token, &digest);
+        token->len = ngx_sprintf(token->data + token->len, "%ui", i)
+                     - token->data;
+    }
+
+    return NGX_OK;
 }

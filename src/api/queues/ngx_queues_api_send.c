@@ -20,7 +20,7 @@ typedef struct {
                                                delay; n unless all have one */
     ngx_queues_api_fault_t    if_standard;
     ngx_queues_api_fault_t    if_fifo;
-    ngx_queues_api_fault_t    if_ids_required;
+    ngx_queues_api_fault_t    if_no_deduplication;
 } ngx_queues_api_send_t;
 
 
@@ -47,12 +47,15 @@ ngx_queues_api_send_faults(ngx_queues_api_send_t *send, ngx_uint_t i,
                                   "is required in a FIFO queue");
     }
 
-    if (message->id.len) {
-        ngx_queues_api_send_fault(&send->if_standard, i, "deduplicationId",
-                                  "is allowed only for FIFO queues");
+    if (message->id.len && message->group.len == 0) {
+        ngx_queues_api_send_fault(&send->if_no_deduplication, i,
+                                  "deduplicationId",
+                                  "is allowed only for FIFO queues and queues "
+                                  "with deduplicationWindowSeconds");
 
-    } else {
-        ngx_queues_api_send_fault(&send->if_ids_required, i, "deduplicationId",
+    } else if (message->id.len == 0 && message->group.len) {
+        ngx_queues_api_send_fault(&send->if_no_deduplication, i,
+                                  "deduplicationId",
                                   "is required unless the queue has "
                                   "contentBasedDeduplication");
     }
@@ -132,7 +135,7 @@ ngx_queues_api_send_error(ngx_queues_api_t *api,
         break;
 
     case NGX_QUEUES_STORE_NO_DEDUPLICATION:
-        fault = &send->if_ids_required;
+        fault = &send->if_no_deduplication;
         break;
 
     default:
@@ -210,11 +213,25 @@ static void
 ngx_queues_api_send_mixed(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
+    ngx_queues_api_send_t *send = api->data;
     ngx_queues_store_queue_t *queue = result->reply;
 
-    ngx_queues_api_send_error(api, result, queue->kind.data[0] == 'f'
-                                           ? NGX_QUEUES_STORE_IS_FIFO
-                                           : NGX_QUEUES_STORE_NOT_FIFO);
+    ngx_queues_store_code_e  code;
+
+    if (queue->kind.data[0] == 'f') {
+        code = NGX_QUEUES_STORE_IS_FIFO;
+
+    } else if (queue->settings.deduplication_window == 0
+               && send->if_no_deduplication.field
+               && send->if_no_deduplication.index < send->if_standard.index)
+    {
+        code = NGX_QUEUES_STORE_NO_DEDUPLICATION;
+
+    } else {
+        code = NGX_QUEUES_STORE_NOT_FIFO;
+    }
+
+    ngx_queues_api_send_error(api, result, code);
 }
 
 
@@ -224,20 +241,22 @@ static ngx_int_t
 ngx_queues_api_send_hash(ngx_queues_store_send_t *message)
 {
     int      ok;
+    size_t   length;
     u_char  *decoded;
 
     decoded = NULL;
+    length = message->body.len;
 
-    if (message->length != message->body.len) {
-        decoded = ngx_alloc(message->length, ngx_cycle->log);
+    if (message->length != length) {
+        decoded = ngx_alloc(length, ngx_cycle->log);
         if (decoded == NULL) {
             return NGX_ERROR;
         }
 
-        (void) ngx_queues_base_json_decode(decoded, &message->body);
+        length = ngx_queues_base_json_decode(decoded, &message->body) - decoded;
     }
 
-    ok = EVP_Digest(decoded ? decoded : message->body.data, message->length,
+    ok = EVP_Digest(decoded ? decoded : message->body.data, length,
                     message->hash, NULL, EVP_sha256(), NULL);
 
     ngx_free(decoded);
@@ -330,7 +349,10 @@ ngx_queues_api_send(ngx_queues_api_t *api)
     }
 
     n = ngx_queues_api_read_send(api, messages, &send->batch);
-    if (n == NGX_ERROR) {
+
+    if (n == NGX_ERROR
+        || ngx_queues_api_idempotency_tokens(api, messages, n) != NGX_OK)
+    {
         return;
     }
 

@@ -159,16 +159,6 @@ ngx_queues_api_settings_read(ngx_queues_api_t *api,
 }
 
 
-static void
-ngx_queues_api_settings_not_fifo(ngx_queues_api_t *api)
-{
-    static ngx_str_t  name = ngx_string("contentBasedDeduplication");
-
-    ngx_queues_api_invalid_input(api, "field", &name,
-                                 "is allowed only for FIFO queues");
-}
-
-
 ngx_int_t
 ngx_queues_api_settings_new(ngx_queues_api_t *api,
     ngx_queues_store_queue_t *queue)
@@ -182,11 +172,6 @@ ngx_queues_api_settings_new(ngx_queues_api_t *api,
     }
 
     ngx_queues_store_settings_complete(&queue->settings, 0);
-
-    if (queue->settings.by_content && !identity.fifo) {
-        ngx_queues_api_settings_not_fifo(api);
-        return NGX_ERROR;
-    }
 
     return ngx_queues_api_settings_delay(api, &queue->settings, NULL);
 }
@@ -247,10 +232,21 @@ void
 ngx_queues_api_settings_error(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
+    static ngx_str_t  by_content = ngx_string("contentBasedDeduplication");
+    static ngx_str_t  window = ngx_string("deduplicationWindowSeconds");
+
     switch (result->code) {
 
     case NGX_QUEUES_STORE_NOT_FIFO:
-        ngx_queues_api_settings_not_fifo(api);
+        ngx_queues_api_invalid_input(api, "field", &by_content,
+                                     "is allowed only for FIFO queues and "
+                                     "queues with deduplicationWindowSeconds");
+        return;
+
+    case NGX_QUEUES_STORE_IS_FIFO:
+        ngx_queues_api_invalid_input(api, "field", &window,
+                                     "must be 0 for a FIFO queue, whose window "
+                                     "is always 5 minutes");
         return;
 
     case NGX_QUEUES_STORE_NO_DEAD_LETTER:

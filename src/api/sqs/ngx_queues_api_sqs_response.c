@@ -363,6 +363,19 @@ ngx_queues_sqs_store_error(ngx_queues_api_t *api,
                                "\"%V\".", other, &api->queue);
         break;
 
+    case NGX_QUEUES_STORE_IS_FIFO:
+        ngx_queues_sqs_fail(api->data, NGX_QUEUES_SQS_INVALID_ATTRIBUTE_VALUE,
+                            "DeduplicationWindowSeconds must be 0 for a FIFO "
+                            "queue, whose window is always 5 minutes.");
+        break;
+
+    case NGX_QUEUES_STORE_NOT_FIFO:
+        ngx_queues_sqs_fail(api->data, NGX_QUEUES_SQS_INVALID_ATTRIBUTE_VALUE,
+                            "DeduplicationWindowSeconds cannot be 0 while the "
+                            "queue has contentBasedDeduplication. Turn that "
+                            "off with the Queues API.");
+        break;
+
     case NGX_QUEUES_STORE_NO_DEDUPLICATION:
         ngx_queues_sqs_invalid(api->data, "MessageDeduplicationId is required "
                                "unless the queue has "

@@ -23,6 +23,7 @@ typedef struct {
 typedef struct {
     ngx_uint_t                    fifo;
     ngx_uint_t                    confirmed;     /* fifo is not a guess */
+    ngx_uint_t                    no_window;     /* so ids are rejected */
     ngx_uint_t                    nsent;         /* 0: looks up the queue */
     ngx_queues_sqs_outgoing_t     messages[];    /* one for each entry */
 } ngx_queues_sqs_send_t;
@@ -245,7 +246,7 @@ ngx_queues_sqs_check_type(ngx_queues_sqs_t *sqs)
 
         if (sqs->entries[i].error
             || (send->fifo ? stored->group.len && stored->delay <= 0
-                           : stored->id.len == 0))
+                           : stored->id.len == 0 || !send->no_window))
         {
             continue;
         }
@@ -268,7 +269,8 @@ ngx_queues_sqs_check_type(ngx_queues_sqs_t *sqs)
                                ? "DelaySeconds cannot be set per message in a "
                                  "FIFO queue. Set it on the queue."
                                : "MessageDeduplicationId is allowed only in "
-                                 "FIFO queues.");
+                                 "FIFO queues and queues with "
+                                 "DeduplicationWindowSeconds.");
         sqs->entry = NULL;
     }
 
@@ -353,6 +355,11 @@ ngx_queues_sqs_send_done(ngx_queues_api_t *api,
                || result->code == NGX_QUEUES_STORE_NOT_FIFO)
     {
         send->fifo = (result->code == NGX_QUEUES_STORE_IS_FIFO);
+
+    } else if (result->code == NGX_QUEUES_STORE_NO_DEDUPLICATION
+               && !send->fifo)
+    {
+        send->no_window = 1;
 
     } else if (result->code == NGX_QUEUES_STORE_TOO_BIG) {
         ngx_queues_sqs_fail_larger(sqs, (size_t) result->limit);

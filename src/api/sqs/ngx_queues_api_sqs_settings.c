@@ -455,10 +455,10 @@ ngx_queues_sqs_current_value(ngx_queues_sqs_t *sqs,
 
     case NGX_QUEUES_SQS_KIND_SETTING:
 
-        /* AWS has no such attribute, so only a limit is reported */
+        /* AWS lacks these attributes, so they are reported only if set */
 
-        if (row->index == NGX_QUEUES_STORE_MAX_BACKLOG
-            && queue->settings.max_backlog == 0)
+        if (row->index >= NGX_QUEUES_STORE_MAX_BACKLOG
+            && queue->settings.values[row->index] == 0)
         {
             return (ngx_str_t) ngx_null_string;
         }

@@ -28,7 +28,7 @@ static queuectl_exit_e queuectl_queues_policy(queuectl_t *q,
 #define QUEUECTL_QUEUES_FLAGS                                                 \
     QUEUECTL_QUEUE_SETTINGS(queuectl_setting_flag)                            \
     { "content-based-deduplication", 0, QUEUECTL_TEXT, "on|off",              \
-      "FIFO only: drop identical bodies for 5 minutes" },                     \
+      "Drop identical bodies; needs FIFO or a window" },                      \
     { "dead-letter-queue", 0, QUEUECTL_TEXT, "QUEUE",                         \
       "Destination for messages that keep failing" },                         \
     { "max-receive-count", 0, QUEUECTL_NUMBER, "N",                           \

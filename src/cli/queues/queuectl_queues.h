@@ -31,7 +31,10 @@
         "Maximum body size, 1k-1m (default: 256k)")                           \
     row("maxBacklog", "Max backlog",                                          \
         "max-backlog", 0, QUEUECTL_NUMBER, "N",                               \
-        "Message limit, or 0 for none, 0-1000000000 (default: 0)")
+        "Message limit, or 0 for none, 0-1000000000 (default: 0)")            \
+    row("deduplicationWindowSeconds", "Deduplication window",                 \
+        "deduplication-window", 0, QUEUECTL_SECONDS, "TIME",                  \
+        "Standard only: drop repeated ids, 0-1d (default: 0)")
 
 
 /* a call of one queue, or with a name of NULL of all; body of NULL: none */

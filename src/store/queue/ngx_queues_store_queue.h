@@ -70,12 +70,14 @@ typedef struct {
     size_t                    length;    /* of the body once decoded */
     ngx_str_t                 body;      /* raw JSON text */
     ngx_str_t                 attributes;
+    ngx_str_t                 id;        /* of deduplication, or empty */
+    ngx_str_t                 token;     /* from an Idempotency-Key, or empty;
+                                            the id has priority */
 
     /* send_fifo */
     ngx_str_t                 group;
-    ngx_str_t                 id;        /* of deduplication; empty: by */
     u_char                    hash[NGX_QUEUES_STORE_HASH_SIZE];
-                                         /* that of the decoded body */
+                                         /* of the decoded body, if no id */
 } ngx_queues_store_send_t;
 
 

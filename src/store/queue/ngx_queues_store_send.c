@@ -2,8 +2,9 @@
 #include "ngx_queues_store_queue_call.h"
 
 
-/* "d" and a message's deduplication id, or else "h" and its hash in hex */
+/* a message's deduplication key, for send_fifo and for send_unique */
 typedef ngx_queues_store_send_t  ngx_queues_DEDUPLICATION_t;
+typedef ngx_queues_store_send_t  ngx_queues_DEDUPLICATION_KEY_t;
 
 typedef struct {
     ngx_str_t          ref;
@@ -19,7 +20,7 @@ typedef struct {
 } ngx_queues_store_lengths_t;
 
 
-/* "id"; of a FIFO queue "id:seq", of a duplicate "id:seq:G" */
+/* "id"; of a FIFO queue "id:seq", of a duplicate "id:seq:G" or "id:0:G" */
 
 static ngx_int_t
 ngx_queues_store_sent_word(ngx_str_t *word, ngx_queues_store_sent_t *sent)
@@ -140,16 +141,14 @@ ngx_queues_store_send_error(ngx_queues_store_call_t *call, ngx_str_t *text,
 }
 
 
-static void
-ngx_queues_deduplication_encode(ngx_queues_encoder_t *encoder,
-    const ngx_queues_column_t *column, const void *member)
+static ngx_inline void
+ngx_queues_store_key_encode(ngx_queues_encoder_t *encoder,
+    const ngx_queues_store_send_t *message, size_t hash_size)
 {
-    const ngx_queues_DEDUPLICATION_t *message = member;
-
     u_char  *p;
 
-    p = ngx_queues_encode_reserve(encoder, 1 + message->id.len
-                                           + 2 * NGX_QUEUES_STORE_HASH_SIZE);
+    p = ngx_queues_encode_reserve(encoder, 1 + message->id.len + 2 * hash_size
+                                           + message->token.len);
     if (p == NULL) {
         return;
     }
@@ -158,17 +157,42 @@ ngx_queues_deduplication_encode(ngx_queues_encoder_t *encoder,
         *p++ = 'd';
         p = ngx_cpymem(p, message->id.data, message->id.len);
 
-    } else {
+    } else if (message->token.len) {
+        *p++ = 'k';
+        p = ngx_hex_dump(p, (u_char *) message->hash, hash_size);
+        p = ngx_cpymem(p, message->token.data, message->token.len);
+
+    } else if (hash_size) {
         *p++ = 'h';
-        p = ngx_hex_dump(p, (u_char *) message->hash, sizeof(message->hash));
+        p = ngx_hex_dump(p, (u_char *) message->hash, hash_size);
     }
 
     ngx_queues_encode_commit(encoder, p);
 }
 
 
+static void
+ngx_queues_deduplication_encode(ngx_queues_encoder_t *encoder,
+    const ngx_queues_column_t *column, const void *member)
+{
+    ngx_queues_store_key_encode(encoder, member, NGX_QUEUES_STORE_HASH_SIZE);
+}
+
+
+static void
+ngx_queues_deduplication_key_encode(ngx_queues_encoder_t *encoder,
+    const ngx_queues_column_t *column, const void *member)
+{
+    ngx_queues_store_key_encode(encoder, member, 0);
+}
+
+
 static const ngx_queues_codec_t  ngx_queues_codec_DEDUPLICATION = {
     .encode = ngx_queues_deduplication_encode
+};
+
+static const ngx_queues_codec_t  ngx_queues_codec_DEDUPLICATION_KEY = {
+    .encode = ngx_queues_deduplication_key_encode
 };
 
 
@@ -178,6 +202,14 @@ static const ngx_queues_column_t  ngx_queues_store_body_columns[] = {
 };
 
 static const ngx_queues_column_t  ngx_queues_store_each_message_columns[] = {
+    ngx_queues_column(ngx_queues_store_send_t, delay, INT),
+    ngx_queues_column(ngx_queues_store_send_t, body, TEXT),
+    ngx_queues_column(ngx_queues_store_send_t, attributes, TEXT),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_keyed_message_columns[] = {
+    ngx_queues_column_value(key, DEDUPLICATION_KEY),
     ngx_queues_column(ngx_queues_store_send_t, delay, INT),
     ngx_queues_column(ngx_queues_store_send_t, body, TEXT),
     ngx_queues_column(ngx_queues_store_send_t, attributes, TEXT),
@@ -220,6 +252,15 @@ static const ngx_queues_column_t  ngx_queues_store_send_each_columns[] = {
     ngx_queues_null_column
 };
 
+static const ngx_queues_column_t  ngx_queues_store_send_unique_columns[] = {
+    ngx_queues_column(ngx_queues_store_send_args_t, ref, TEXT),
+    ngx_queues_column(ngx_queues_store_send_args_t, longest, UINT),
+    ngx_queues_column_rows(ngx_queues_store_send_args_t, messages, ROWS,
+                           ngx_queues_store_send_t,
+                           ngx_queues_store_keyed_message_columns),
+    ngx_queues_null_column
+};
+
 const ngx_queues_column_t  ngx_queues_store_send_fifo_columns[] = {
     ngx_queues_column(ngx_queues_store_send_args_t, ref, TEXT),
     ngx_queues_column(ngx_queues_store_send_args_t, longest, UINT),
@@ -254,6 +295,14 @@ static const ngx_queues_function_t  ngx_queues_store_send_each_function = {
     .error = ngx_queues_store_send_error
 };
 
+static const ngx_queues_function_t  ngx_queues_store_send_unique_function = {
+    .name = "send_unique",
+    .flags = NGX_QUEUES_FUNCTION_DURABLE|NGX_QUEUES_FUNCTION_COALESCED,
+    .args = ngx_queues_store_send_unique_columns,
+    .parse = ngx_queues_store_send_parse,
+    .error = ngx_queues_store_send_error
+};
+
 static const ngx_queues_function_t  ngx_queues_store_send_fifo_function = {
     .name = "send_fifo",
     .flags = NGX_QUEUES_FUNCTION_DURABLE|NGX_QUEUES_FUNCTION_COALESCED,
@@ -266,6 +315,14 @@ static const ngx_queues_function_t  ngx_queues_store_enqueue_function = {
     .name = "enqueue",
     .flags = NGX_QUEUES_FUNCTION_DURABLE|NGX_QUEUES_FUNCTION_COALESCED,
     .args = ngx_queues_store_send_with_columns,
+    .parse = ngx_queues_store_send_parse,
+    .error = ngx_queues_store_send_error
+};
+
+static const ngx_queues_function_t  ngx_queues_store_enqueue_unique_function = {
+    .name = "enqueue_unique",
+    .flags = NGX_QUEUES_FUNCTION_DURABLE|NGX_QUEUES_FUNCTION_COALESCED,
+    .args = ngx_queues_store_send_unique_columns,
     .parse = ngx_queues_store_send_parse,
     .error = ngx_queues_store_send_error
 };
@@ -335,6 +392,11 @@ ngx_queues_store_send(ngx_str_t *root, ngx_str_t *ref,
     function = &ngx_queues_store_send_function;
 
     for (i = 0; i < n; i++) {
+        if (messages[i].id.len || messages[i].token.len) {
+            function = &ngx_queues_store_send_unique_function;
+            break;
+        }
+
         if (messages[i].delay >= 0 || messages[i].attributes.len) {
             function = (n == 1 && messages->delay < 0)
                        ? &ngx_queues_store_send_with_function
@@ -362,8 +424,18 @@ ngx_queues_store_enqueue(ngx_str_t *root, ngx_str_t *ref,
     ngx_queues_store_send_t *message, ngx_uint_t fifo,
     ngx_queues_store_done_pt done, void *data)
 {
-    return ngx_queues_store_send_as(fifo
-                                    ? &ngx_queues_store_enqueue_fifo_function
-                                    : &ngx_queues_store_enqueue_function,
-                                    root, ref, message, 1, done, data);
+    const ngx_queues_function_t  *function;
+
+    if (fifo) {
+        function = &ngx_queues_store_enqueue_fifo_function;
+
+    } else if (message->id.len || message->delay >= 0) {
+        function = &ngx_queues_store_enqueue_unique_function;
+
+    } else {
+        function = &ngx_queues_store_enqueue_function;
+    }
+
+    return ngx_queues_store_send_as(function, root, ref, message, 1, done,
+                                    data);
 }

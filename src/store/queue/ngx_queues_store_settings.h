@@ -47,7 +47,10 @@
 #define NGX_QUEUES_EXTRA_SETTINGS(row)                                        \
     row(MAX_BACKLOG, max_backlog, "mx",                                       \
         "maxBacklog", "MaxBacklog", "max_backlog",                            \
-        "messages", 0, 1000000000, 0, 0)
+        "messages", 0, 1000000000, 0, 0)                                      \
+    row(DEDUPLICATION_WINDOW, deduplication_window, "dd",                     \
+        "deduplicationWindowSeconds", "DeduplicationWindowSeconds",           \
+        "deduplication_window", "seconds", 0, 86400, 0, 0)
 
 #define NGX_QUEUES_SETTINGS(row)                                              \
     NGX_QUEUES_PACKED_SETTINGS(row) NGX_QUEUES_EXTRA_SETTINGS(row)

@@ -377,7 +377,7 @@ subtest 'references' => sub {
                      ne $q[$_ - 1] } (1 .. 1200) x 2), 0, 'many');
     my $s = $r->call('HGET', "ngxq:{acme/shop}:h:$c", 's');
     f('queue_create', $c, uuid(serial() - 1200), 'ref', 'standard',
-      (split /:/, $s)[9 .. 11, 8, 7], 0, '', 0, 0);
+      (split /:/, $s)[9 .. 11, 8, 7], 0, '', 0, 0, 0);
     f('queue_purge', 'nref');
     like(f('send', 'nref', 1, 'x'), qr/^$c 2 /, 'in the one project');
     is($r->call('XLEN', "ngxq:{acme/other}:m:$c:2"), 1, 'stored there');

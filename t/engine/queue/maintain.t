@@ -260,10 +260,10 @@ subtest 'projects' => sub {
 
 subtest 'creation twice' => sub {
     my ($key, $hash, $other) = map { $_ x 64 } 'a', 'b', 'c';
-    my @o = ('standard', 30, 0, 3600, 0, 1024, 0, '', 0, 0);
+    my @o = ('standard', 30, 0, 3600, 0, 1024, 0, '', 0, 0, 0);
     my $first = f('queue_create', 'aaaaaaaaaaaa', uuid(900), 'twice', @o, $key,
                   $hash);
-    is(scalar @$first, 15, 'created');
+    is(scalar @$first, 16, 'created');
     is_deeply(f('queue_create', 'bbbbbbbbbbbb', uuid(901), 'twice', @o, $key,
                 $hash), $first, 'the same again: the same answer');
     is(f('queue_get', 'qaaaaaaaaaaaa')->[2], 'twice', 'one queue');

@@ -29,7 +29,7 @@ sub newer {
     return $r->call('FCALL', "newer_$name", 1, $root, @arguments);
 }
 
-my @settings = ('standard', 30, 1, 600, 2, 1024, 0, '', 0, 5);
+my @settings = ('standard', 30, 1, 600, 2, 1024, 0, '', 0, 5, 6);
 my @old = ('q00000000001', uuid(1), 'old', @settings);
 my @new = ('q00000000002', uuid(2), 'new', @settings);
 
@@ -37,7 +37,7 @@ my $old = f('queue_create', @old, 'key1', 'hash');
 my $new = newer('queue_create', @new, 42, 'key2', 'hash');
 my @known = @$new[0 .. $#$old];
 
-is_deeply($new, [@new[0 .. 11], @$new[12, 13], 5, 42],
+is_deeply($new, [@new[0 .. 11], @$new[12, 13], 5, 6, 42],
           'it is the last argument and column');
 is($r->call('HGET', "$root:q:$new[0]", 'extra'), 42, 'it is stored by name');
 is_deeply(newer('queue_get', 'nnew'), $new, 'it is read');

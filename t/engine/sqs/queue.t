@@ -32,7 +32,7 @@ sub describe {
 subtest 'create and update are atomic' => sub {
     my $dead = create('dead');
     my @queue = ('a' x 12, uuid(0), 'jobs', 'standard', 30, 0, 600, 0, 1024, 0,
-                 "q$dead", 3, 0);
+                 "q$dead", 3, 0, 0);
     my %tags = (name => '', Name => "a\nb", "\xc3\xa9" => 'x');
 
     like(f('sqs_create', metadata({}, { map { $_ => 1 } 1 .. 51 }), @queue),
@@ -55,7 +55,7 @@ subtest 'create and update are atomic' => sub {
     my $counted = describe('jobs', 'sqs_count');
 
     is_deeply($counted->{attributes}, { Other => 1 }, 'an empty value clears');
-    is("@{ $counted->{settings} }[4, 16]", '7 1', 'settings and counts');
+    is("@{ $counted->{settings} }[4, 17]", '7 1', 'settings and counts');
     like(f('sqs_update', 5, 'njobs'), qr/ARGUMENT/, 'truncated metadata');
 };
 

@@ -62,7 +62,7 @@ sub _project {
     my (@p, %known, %named, %has);
 
     $known{"$root:$_"} = 1 for qw(n n2 l r t a m u);
-    $known{$_} = 1 for grep { /^\Q$root\E:(?:j:[0-9a-f]+|dr:\w+:\d+)\z/
+    $known{$_} = 1 for grep { /^\Q$root\E:(?:j:[0-9a-f]+|dr:\w+:\d+|w:\w+:[01])\z/
                               && $r->call('TTL', $_) >= 0 } @$keys;
 
     for my $name (sort keys %l) {
@@ -116,7 +116,7 @@ sub _project {
     my %push = @{ $r->call('HGETALL', "$root:p") };
 
     push @p, @wrong, NgxQueues::CheckSqs::project($r, $root, $keys, \%known);
-    $has{$_} = 1 for grep { /^m:/ } keys %agenda;   # may outlast their queue
+    $has{$_} = 1 for grep { /^[mw]:/ } keys %agenda;    # may outlast their queue
     $has{"g:$_"} = 1 for grep { $topics->{$_}{log} } keys %$topics;
     $has{"n:$_"} = 1 for keys %$snaps;
     $has{"x:$_"} = 1 for grep { $subs->{$_}{ttl} } keys %$subs;
