@@ -5,7 +5,8 @@
 _queuectl_flags() {
     local filters='--attribute --reason --since --until --state --max'
     local queue='--visibility-timeout --receive-wait --retention --delay
-                 --max-message-bytes --max-backlog --content-based-deduplication
+                 --max-message-bytes --max-backlog --deduplication-window
+                 --content-based-deduplication
                  --dead-letter-queue --max-receive-count'
     local sub='--ack-deadline --retention --retain-acked --expiration
                --no-expiration --exactly-once --dead-letter-topic
@@ -142,7 +143,7 @@ _queuectl_value() {
         --visibility-timeout|-t|--receive-wait|--wait|-w|--retention|--delay|-d|\
         --max-message-bytes|--max-receive-count|--prefix|--attribute|--group|-g|\
         --deduplication-id|--start-line|--max|--url|-u|--delivery-timeout|\
-        --location|--max-backlog|\
+        --location|--max-backlog|--deduplication-window|\
         --match|--reason|--since|--until|\
         --retry|--pause-on|--rate|--burst|\
         --batch-size|--max-concurrency|--permissions|--resources|--interval|-i|\

@@ -67,6 +67,8 @@ local records = {
     RECEIVE = 'ref max:uint visibility:int wait:int token:uint',
     SEND_FIFO = [[ref longest:uint messages{ group deduplication:deduplication
         body attributes }]],
+    SEND_UNIQUE = [[ref longest:uint messages{ key:deduplication_key delay:int
+        body attributes }]],
     METADATA = '#attributes{ key value } #tags{ key value }',
     TASKS = [[#tasks{ id status destination rate:uint moved:uint total:uint
               started:uint }]],
@@ -133,6 +135,10 @@ return {
       coalesced = BY_RESOURCE,
       args = 'ref longest:uint messages{ delay:int body attributes }',
       reply = 'PACKED' },
+    { name = 'send_unique', module = 'queue.deduplication', flags = WRITES,
+      coalesced = BY_RESOURCE, args = 'SEND_UNIQUE', reply = 'PACKED' },
+    { name = 'enqueue_unique', module = 'queue.deduplication', flags = WRITES,
+      coalesced = BY_RESOURCE, args = 'SEND_UNIQUE', reply = 'PACKED' },
     { name = 'receive', module = 'queue.receive', handler = 'handle_receive',
       flags = ALLOW_OOM, coalesced = BY_RESOURCE, args = 'RECEIVE',
       reply = 'PACKED' },

@@ -158,6 +158,7 @@ paths:
       summary: Send one message, or up to 10 atomically
       x-permission: queues.messages.send
       parameters:
+        - $ref: '#/components/parameters/idempotencyKey'
         - {name: delaySeconds, in: query, description: For messages without their own delay. Standard queues only., schema: {type: integer, minimum: 0, maximum: 900}}
       requestBody:
         required: true
@@ -560,6 +561,7 @@ components:
         delaySeconds: {type: integer, minimum: 0, maximum: 900, description: Less than retentionSeconds}
         maxMessageBytes: {type: integer, minimum: 1024, maximum: 1048576}
         maxBacklog: {type: integer, minimum: 0, maximum: 1000000000, description: 'Stored messages at which sends get 429 queue_full. 0: no limit'}
+        deduplicationWindowSeconds: {type: integer, minimum: 0, maximum: 86400, description: 'How long a standard queue drops duplicates. 0: no window'}
         contentBasedDeduplication: {type: boolean}
         redrivePolicy:
           type: [object, 'null']
@@ -581,7 +583,8 @@ components:
       type: object
       description: Get adds counts and totals. List with view=full also adds subscription.
       required: [queueId, queue, name, kind, visibilityTimeoutSeconds, receiveWaitSeconds, retentionSeconds, delaySeconds,
-                 maxMessageBytes, maxBacklog, contentBasedDeduplication, redrivePolicy, createdAt, updatedAt]
+                 maxMessageBytes, maxBacklog, deduplicationWindowSeconds, contentBasedDeduplication,
+                 redrivePolicy, createdAt, updatedAt]
       properties:
         queueId: {$ref: '#/components/schemas/Uuid'}
         queue: {$ref: '#/components/schemas/QueueShortId'}
@@ -631,7 +634,7 @@ components:
         attributes: {type: object, maxProperties: 10, additionalProperties: {type: string, maxLength: 1024}}
         delaySeconds: {type: integer, minimum: 0, maximum: 900, description: Less than the queue's retentionSeconds. Standard queues only.}
         groupId: {type: string, minLength: 1, maxLength: 128, description: Required in FIFO queues}
-        deduplicationId: {type: string, minLength: 1, maxLength: 128, description: FIFO queues only}
+        deduplicationId: {type: string, minLength: 1, maxLength: 128, description: Needs a FIFO queue or deduplicationWindowSeconds}
 
     SendRequest:
       oneOf:

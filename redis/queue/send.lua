@@ -5,6 +5,7 @@ local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Key = require('lib.report'), require('queue.key')
 local Keys, Queue = require('queue.keys'), require('queue.queue')
 local Quota, Admission = require('lib.quota'), require('queue.admission')
+local Deduplication = require('queue.deduplication')
 local append_pair, call, concat = Lib.append_pair, redis.call, table.concat
 local max, min = math.max, math.min
 
@@ -184,9 +185,15 @@ end
 -- A request has header arguments, then width arguments per message.  The
 -- handler's optional refusal is the error for requests that are otherwise valid.
 local function send_handler(name, header, width, check_delay, store)
-    return function(root, requests, refusal)
+    return function(root, requests, refusal, is_deduplicated)
         local queue, max_backlog = Keys.find(root, requests[1][1] or '',
                                              read_state)
+
+        if queue and queue.cbd and not (queue.fifo or is_deduplicated) then
+            return Deduplication.by_content(queue, requests, refusal, header,
+                                            width)
+        end
+
         local new_id = queue and not queue.fifo
                        and (queue.low and next_id(queue, queue[Key.messages])
                             or '*')

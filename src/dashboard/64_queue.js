@@ -82,8 +82,8 @@ function settingsCard(page, done) {
   if (q.counts.deadLetterSource) sourceLinks(q, sources)
   return card("Settings", { head: button("Edit settings", () => editQueue(page.queue, page.deadLetterName, done), "plain") },
     pairs(
-      ...SETTINGS.map(([id, label, unit]) => [label, id === "maxBacklog" && !q[id] ? "unlimited" : ({ seconds: duration, bytes }[unit] ?? count)(q[id])]),
-      q.kind === "fifo" && ["Content-based deduplication", q.contentBasedDeduplication ? "on" : "off"],
+      ...SETTINGS.map(([id, label, unit]) => (id !== "deduplicationWindowSeconds" || q[id] > 0) && [label, id === "maxBacklog" && !q[id] ? "unlimited" : ({ seconds: duration, bytes }[unit] ?? count)(q[id])]),
+      (q.kind === "fifo" || q.deduplicationWindowSeconds > 0) && ["Content-based deduplication", q.contentBasedDeduplication ? "on" : "off"],
       ["Dead letters", ...(q.redrivePolicy
         ? ["to ", dead, ` after ${plural(q.redrivePolicy.maxReceiveCount, "receive")}`]
         : ["off (messages are retried until they expire)"])],

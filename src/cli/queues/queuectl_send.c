@@ -31,7 +31,7 @@ static const queuectl_flag_t  queuectl_send_flags[] = {
       "Delivery delay, 0-15m (default: the queue's setting)" },
     { "group", 'g', QUEUECTL_TEXT, "GROUP", "FIFO only: message group" },
     { "deduplication-id", 0, QUEUECTL_TEXT, "ID",
-      "FIFO only: drop messages with the same id for 5 minutes" },
+      "Drop repeats of this id; needs FIFO or a window" },
     QUEUECTL_LOAD_FLAGS,
     { NULL, 0, 0, NULL, NULL }
 };

@@ -56,6 +56,12 @@ queuectl_queue_show(queuectl_t *q, queuectl_span_t span)
     for (i = 0; i < sizeof(settings) / sizeof(settings[0]); i++) {
         value = queuectl_shown_number(queue, settings[i].member);
 
+        if (value <= 0
+            && strcmp(settings[i].member, "deduplicationWindowSeconds") == 0)
+        {
+            continue;
+        }
+
         queuectl_table_add(&t, settings[i].label);
 
         if (settings[i].kind == QUEUECTL_SECONDS) {

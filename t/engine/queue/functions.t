@@ -39,6 +39,7 @@ subtest 'library' => sub {
         queue_count => 'allow-oom', queue_list => 'no-writes',
         queue_update => 'allow-oom', queue_purge => 'allow-oom',
         queue_delete => 'allow-oom', send => '', send_each => '',
+        send_unique => '', enqueue_unique => '',
         send_with => '', send_fifo => '', enqueue => '', enqueue_fifo => '',
         receive => 'allow-oom', ack => 'allow-oom', ack_receive => 'allow-oom',
         visibility => 'allow-oom', undo => 'allow-oom',
@@ -86,18 +87,18 @@ subtest 'library' => sub {
 
 subtest 'create, get, update' => sub {
     my $s = f('queue_create', 'aaaaaaaaaaaa', uuid(0), 'jobs', 'standard', 30,
-              5, 345600, 7, 262144, 0, '', 0, 0);
+              5, 345600, 7, 262144, 0, '', 0, 0, 0);
     my $now = time;
-    is(scalar @$s, 15, 'elements');
+    is(scalar @$s, 16, 'elements');
     is_deeply([ @$s[0 .. 11] ],
               [ 'aaaaaaaaaaaa', uuid(0), 'jobs', 'standard', 30, 5, 345600, 7,
                 262144, 0, '', 0 ], 'settings');
     ok(abs($s->[12] - $now) < 3 + elapsed_ms() / 1000
        && $s->[13] == $s->[12], 'times');
 
-    like(f('queue_create', 'bbbbbbbbbbbb', uuid(0), 'jobs', 'standard', (9) x 6, '', 0, 0),
+    like(f('queue_create', 'bbbbbbbbbbbb', uuid(0), 'jobs', 'standard', (9) x 6, '', 0, 0, 0),
          qr/^QUEUES EXISTS /, 'name taken');
-    like(f('queue_create', 'aaaaaaaaaaaa', uuid(0), 'other', 'standard', (9) x 6, '', 0, 0),
+    like(f('queue_create', 'aaaaaaaaaaaa', uuid(0), 'other', 'standard', (9) x 6, '', 0, 0, 0),
          qr/^QUEUES IDTAKEN /, 'id taken');
     like(f('queue_create', 'aaaaaaaaaaaa'), qr/^QUEUES ARGUMENT /, 'too few');
 
@@ -126,7 +127,7 @@ subtest 'create, get, update' => sub {
         for [ 'name', 'x' ], [ 'gen', 5 ], [ 'vt' ], [ 'vt', 9, 'kind', 'x' ],
             [ 'vt', 'x' ], [ 'max', '' ];
     is(f('queue_get', 'njobs')->[4], 1, 'a refused update changes nothing');
-    is(scalar @{ f('queue_update', 'njobs') }, 15, 'nothing to update');
+    is(scalar @{ f('queue_update', 'njobs') }, 16, 'nothing to update');
 
     waits('aaaaaaaaaaaa');
     f('queue_update', 'njobs', 'vt', 3);
@@ -146,8 +147,8 @@ subtest 'list' => sub {
     do {
         my $l = f('queue_list', 'l', $after, 4);
         my $more = shift @$l;
-        is(@$l % 15, 0, 'whole settings');
-        push @got, map { $l->[ $_ * 15 + 2 ] } 0 .. @$l / 15 - 1;
+        is(@$l % 16, 0, 'whole settings');
+        push @got, map { $l->[ $_ * 16 + 2 ] } 0 .. @$l / 16 - 1;
         $after = $more ? $got[-1] : undef;
     } while defined $after;
 
@@ -276,7 +277,7 @@ subtest 'rights' => sub {
     $admin->(\&retention, $q, 0);
     sleep 0.01;
     is(counts($q), '0 0 0', 'sweep');
-    is(scalar @{ f('queue_list', '', '', 100) } % 15, 1, 'list');
+    is(scalar @{ f('queue_list', '', '', 100) } % 16, 1, 'list');
     is(f('queue_update', "q$q", 'dlq', "q$d", 'ret', 60)->[10],
        uuid(serial()), 'update');
     is(f('queue_purge', "q$q"), 1, 'purge');
@@ -316,7 +317,7 @@ subtest 'rights' => sub {
         is(f('queue_delete', "q$_"), 1, 'delete') for $q, $d;
     }
 
-    my @new = ('standard', 30, 0, 3600, 0, 1024, 0, '', 0, 0, 'a' x 64, 'b' x 64);
+    my @new = ('standard', 30, 0, 3600, 0, 1024, 0, '', 0, 0, 0, 'a' x 64, 'b' x 64);
     is(f('queue_create', 'rrrrrrrrrrrr', uuid(800), 'once', @new)->[2], 'once',
        'create, once');
     is(f('queue_create', 'ssssssssssss', uuid(801), 'once', @new)->[0],
