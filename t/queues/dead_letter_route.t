@@ -1,6 +1,9 @@
 # Requests to /v1/receipts/dead-letter, and the validation of reasons.
 # failure_reasons.t uses real handles.
 
+use strict;
+use warnings;
+
 use NgxQueues::Env;
 use Test::Nginx::Socket 'no_plan';
 

@@ -106,6 +106,9 @@ my %do = (
     'release' => sub { f('visibility', map { @$_[0 .. 2], 0, $_->[3] }
                          [ handles('batch') ], [ handles('single', 0) ],
                          [ handles('dies') ]) },
+    'dead-letter' => sub { f('report_failure',
+                             map { (@$_[0 .. 2], '', 'worker: x', $_->[3]) }
+                             [ handles('batch', 0) ], [ handles('single', 0) ]) },
     'undo' => sub { f('undo', $q, 1, $held{batch}[0], ids('batch')) },
     'undo of a part' => sub { f('undo', $q, 1, $held{batch}[0],
                                 (ids('batch'))[1]) },
