@@ -7,6 +7,7 @@
  * @typedef {{ visible: number, oldestMessageAgeSeconds: number, deadLetterSource?: number }} Counts
  * @typedef {{ state: string, status: PushStatus }} SubscriptionSummary
  * @typedef {{ counts?: Counts, totals?: { expired: number }, lastExpiredAt?: string, delaySeconds?: number,
+ *   retentionSeconds?: number, redrivePolicy?: { deadLetterQueueId: string },
  *   pushStatus?: PushStatus, subscription?: SubscriptionSummary | null }} Monitored
  * @typedef {{ rank: number, label: string, tone: string, detail: string }} Problem
  */
@@ -41,11 +42,15 @@ function lastErrorNote({ health, lastError }) {
 const deliveryCard = (status) => card("Push delivery", { head: healthBadge(status) },
   lastErrorNote(status), pairs(["Last success", moment(status.lastSuccessAt)]))
 
+/** @param {Monitored} queue */
+const oldestExpiry = ({ retentionSeconds = 0, counts }) =>
+  `The oldest expires in ${duration(Math.max(0, retentionSeconds - (counts?.oldestMessageAgeSeconds ?? 0)))}.`
+
 /**
  * @param {Monitored} resource
  * @returns {Problem[]}
  */
-function problemsOf({ counts, totals, lastExpiredAt, subscription, pushStatus = subscription?.status, delaySeconds = 0 }) {
+function problemsOf({ counts, totals, lastExpiredAt, subscription, pushStatus = subscription?.status, delaySeconds = 0, retentionSeconds }) {
   const problems = []
   if (pushStatus?.health === "failing") {
     problems.push({ rank: 0, label: "Failing", tone: "bad", detail: pushStatus.lastError?.message ?? "" })
@@ -58,7 +63,8 @@ function problemsOf({ counts, totals, lastExpiredAt, subscription, pushStatus = 
   if (!counts?.visible) return problems
 
   const age = counts.oldestMessageAgeSeconds
-  const detail = `${plural(counts.visible, "message")} waiting. The oldest is ${duration(age)} old.`
+  const oldest = counts.deadLetterSource ? oldestExpiry({ retentionSeconds, counts }) : `The oldest is ${duration(age)} old.`
+  const detail = `${plural(counts.visible, "message")} waiting. ${oldest}`
   if (counts.deadLetterSource) problems.push({ rank: 1, label: "Dead letters", tone: "warn", detail })
   else if (age > OLD_BACKLOG_SECONDS + delaySeconds) problems.push({ rank: 2, label: "Old backlog", tone: "warn", detail })
   return problems

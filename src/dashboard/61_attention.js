@@ -46,7 +46,10 @@ function findingsTable() {
       (resource.queue ? queueLink(resource) : [subLink(idOf(resource.name)), badge("Pub/Sub", "")]),
     put(/** @type {Finding} */ finding, /** @type {HTMLElement[]} */ [problem, details]) {
       problem.replaceChildren(badge(finding.label, finding.tone))
-      details.replaceChildren(...errorText(finding.detail))
+      const deadLetterQueue = finding.label === "Failing" && finding.resource.redrivePolicy?.deadLetterQueueId
+      if (details.contains(document.activeElement)) return
+      details.replaceChildren(...errorText(finding.detail),
+        deadLetterQueue ? h("a", { class: "excerpt", href: messagesHref(deadLetterQueue, {}) }, "Open dead letters") : "")
     },
   })
 }

@@ -1,72 +1,177 @@
 
-// Dialogs that retry or delete specific messages.
+// Dialogs that retry or delete any number of messages by id.
+
+/**
+ * @typedef {{ messageId: string, error: string }} Failure
+ * @typedef {object} Selection
+ * @property {Queue} queue
+ * @property {string[]} ids in the queue's order, which keeps FIFO groups in order
+ * @property {HTMLElement} [criteria] says how the messages were chosen
+ * @property {(ids: string[]) => void} onRemoved
+ */
+
+const IDS_PER_REQUEST = 100
 
 /** @type {Record<string, string>} */
 const NOT_MOVED = {
-  message_not_found: "no longer in this queue.",
   message_not_visible: "in flight or delayed. Try again later.",
   no_source_queue: "no source queue. Enter a destination.",
 }
 
+// Sends ids in batches and accounts for each one. After a stop or a failure, run() continues with those that are left.
+
+class BulkRun {
+  succeeded = 0
+  missing = 0
+  uncertain = 0
+  /** @type {Map<string, number>} by error code */
+  failures = new Map()
+  stopped = false
+
+  /**
+   * @param {string[]} ids
+   * @param {string} verb a past participle
+   * @param {(ids: string[]) => Promise<Failure[]>} send
+   */
+  constructor(ids, verb, send) {
+    this.left = new Set(ids)
+    this.untried = ids.length
+    this.verb = verb
+    this.send = send
+  }
+
+  /** @param {() => void} onProgress */
+  async run(onProgress) {
+    const ids = [...this.left]
+    Object.assign(this, { stopped: false, uncertain: 0, untried: ids.length, failures: new Map() })
+    for (let start = 0; start < ids.length && !this.stopped; start += IDS_PER_REQUEST) {
+      onProgress()
+      await this.runBatch(ids.slice(start, start + IDS_PER_REQUEST))
+    }
+  }
+
+  /** @param {string[]} batch */
+  async runBatch(batch) {
+    /** @type {Failure[]} */
+    const failed = await withPatience(() => this.send(batch), () => this.stopped).catch((error) => {
+      if (error.partial || (error.passing && error.status !== 429)) this.uncertain = batch.length
+      this.untried -= this.uncertain
+      throw error
+    })
+    const errors = new Map(failed.map(({ messageId, error }) => [messageId, error]))
+    this.untried -= batch.length
+    for (const id of batch) {
+      const error = errors.get(id)
+      if (!error) this.succeeded++
+      else if (error === "message_not_found") this.missing++
+      else this.failures.set(error, (this.failures.get(error) ?? 0) + 1)
+      if (!error || error === "message_not_found") this.left.delete(id)
+    }
+  }
+
+  get summary() {
+    return [
+      `${plural(this.succeeded, "message")} ${this.verb}.`,
+      this.missing && `${count(this.missing)} no longer in this queue.`,
+      ...[...this.failures].map(([code, number]) => `${count(number)} not ${this.verb}: ${NOT_MOVED[code] ?? code}`),
+      this.uncertain && `${count(this.uncertain)} may have been ${this.verb}: the request failed.`,
+      this.untried && `${count(this.untried)} left.`,
+    ].filter(Boolean).join(" ")
+  }
+}
+
 /**
- * @param {Queue} queue
- * @param {Message[]} messages
- * @param {(ids: string[]) => void} onRemoved
+ * @param {Selection} selection
+ * @param {BulkRun} bulk
+ * @param {{ title: string, action: string, kind: string, inside: HTMLElement[], cancel?: string }} options
  */
-function retryMessages(queue, messages, onRemoved) {
-  const options = { type: "text", hint: "Leave empty to return each message to its source queue." }
-  const destination = field("destinationQueueId", "Destination", options)
-  let pending = messages.map((message) => message.messageId)
+function confirmBulk({ ids, criteria, onRemoved }, bulk, options) {
+  const bar = h("progress", { "aria-label": "Progress", max: ids.length, value: 0 })
+  const status = h("p", { role: "status", class: "number" })
+  const progress = h("div", { class: "stack", hidden: true }, bar, status)
+  const stop = Object.assign(button("Stop", () => { bulk.stopped = true }, ""), { hidden: true })
 
-  const { problem, back } = confirmIn({
-    title: `Retry ${plural(pending.length, "message")}?`, action: "Retry", kind: "first",
-    inside: [h("p", {}, "A retried message keeps its ID, body and attributes. Its receive count restarts."), destination.node],
+  function showProgress() {
+    bar.value = ids.length - bulk.untried - bulk.uncertain
+    status.textContent = bulk.summary
+  }
+
+  /** @param {boolean} running */
+  function setRunning(running) {
+    progress.hidden = false
+    stop.hidden = !running
+    Object.assign(back, { hidden: running, textContent: "Close" })
+    status.setAttribute("aria-busy", String(running))
+    ;(running ? stop : back).focus()
+  }
+
+  const { dialog, back } = confirmIn({
+    ...options, inside: [criteria, ...options.inside, progress],
     async submit() {
-      /** @type {{ moved: number, failed: { messageId: string, error: string }[] }} */
-      const { moved, failed } = await post(`${queueAt(queue.queue)}/redrive`,
-        { messageIds: pending, destinationQueueId: destination.text || undefined }, { has: "failed" })
-      const left = failed.filter(({ error }) => error !== "message_not_found").map(({ messageId }) => messageId)
-      const summary = [`${plural(moved, "message")} moved.`, ...[...new Set(failed.map(({ error }) => error))].map((code) =>
-        `${failed.filter(({ error }) => error === code).length} not moved: ${NOT_MOVED[code] ?? code}`)].join(" ")
-
-      onRemoved(pending.filter((id) => !left.includes(id)))
-      pending = left
-      if (left.length === 0) return say(summary)
-      problem.replaceChildren(note(summary))
-      back.textContent = "Close"
-      return false
+      setRunning(true)
+      try {
+        await bulk.run(showProgress)
+      } finally {
+        setRunning(false)
+        showProgress()
+        onRemoved(ids.filter((id) => !bulk.left.has(id)))
+        if (bulk.left.size === 0 || !dialog.open) say(bulk.summary)
+      }
+      return bulk.left.size === 0
     },
+  })
+  back.after(stop)
+  dialog.addEventListener("close", () => { bulk.stopped = true })
+}
+
+/** @param {Selection} selection */
+function retryMessages(selection) {
+  const { queue, ids } = selection
+  const destination = field("destinationQueueId", "Destination", { hint: "Leave empty to return each message to its source queue." })
+  const send = async (/** @type {string[]} */ messageIds) => (await post(`${queueAt(queue.queue)}/redrive`,
+    { messageIds, destinationQueueId: destination.text || undefined }, { has: "failed" })).failed
+
+  confirmBulk(selection, new BulkRun(ids, "moved", send), {
+    title: `Retry ${plural(ids.length, "message")}?`, action: "Retry", kind: "first",
+    inside: [h("p", {}, "A retried message keeps its ID, body and attributes. Its receive count restarts."), destination.node],
   })
 }
 
 /**
- * @param {Queue} queue
- * @param {Message[]} messages
- * @param {(ids: string[]) => void} onRemoved
+ * @param {string} queueId
+ * @param {string[]} messageIds
+ * @returns {Promise<Failure[]>}
  */
-function deleteMessages(queue, messages, onRemoved) {
-  const progress = h("progress", { "aria-label": "Delete progress", max: messages.length, value: 0, hidden: true })
-  let handled = 0
-  let missing = 0
+async function deleteBatch(queueId, messageIds) {
+  try {
+    return (await post(`${queueAt(queueId)}/messages/delete`, { messageIds }, { has: "failed" })).failed
+  } catch (error) {
+    if (/** @type {{ status?: number }} */ (error).status !== 405) throw error
+  }
 
-  const { dialog } = confirmIn({
-    title: `Delete ${plural(messages.length, "message")} from ${queue.name}?`, action: "Delete",
-    inside: [h("p", {}, "This cannot be undone."), progress],
-    async submit() {
-      progress.hidden = false
-      try {
-        while (handled < messages.length && dialog.open) {
-          const path = `${queueAt(queue.queue)}/messages/${encodeURIComponent(messages[handled].messageId)}`
-          missing += await withPatience(() => call("DELETE", path, undefined), () => !dialog.open).then(() => 0, (error) => {
-            if (error.code !== "message_not_found") throw error
-            return 1
-          })
-          progress.value = ++handled
-        }
-      } finally {
-        onRemoved(messages.slice(0, handled).map((message) => message.messageId))
-      }
-      say(`${plural(handled - missing, "message")} deleted.${missing ? ` ${count(missing)} no longer in this queue.` : ""}`)
-    },
+  // An older node deletes one message per request.
+  const failed = []
+  for (const [index, messageId] of messageIds.entries()) {
+    const error = await call("DELETE", queueMessageAt(queueId, messageId), undefined).then(() => null, (refused) => refused)
+    if (error?.code === "message_not_found") failed.push({ messageId, error: error.code })
+    else if (error) throw Object.assign(error, { partial: index > 0 })
+  }
+  return failed
+}
+
+/**
+ * @param {Selection} selection
+ * @param {boolean} [scheduled]
+ */
+function deleteMessages(selection, scheduled = false) {
+  const { queue, ids } = selection
+  const bulk = new BulkRun(ids, "deleted", (batch) => deleteBatch(queue.queue, batch))
+
+  confirmBulk(selection, bulk, scheduled ? {
+    title: "Cancel the scheduled message?", action: "Cancel delivery", cancel: "Keep", kind: "first danger",
+    inside: [h("p", {}, "This deletes the message and cannot be undone. If it has become due, a consumer may already have received it.")],
+  } : {
+    title: `Delete ${plural(ids.length, "message")} from ${queue.name}?`, action: "Delete", kind: "first danger",
+    inside: [h("p", {}, "This cannot be undone.")],
   })
 }

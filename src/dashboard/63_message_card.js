@@ -1,7 +1,5 @@
 
-// The Messages card of a queue: state, search, progress and paging.
-
-const STATES = [["visible", "Visible"], ["inFlight", "In flight"], ["delayed", "Delayed"]]
+// The Messages card of a queue: search, progress, paging and actions on all matches.
 
 /** @type {Record<string, string>} */
 const NO_MESSAGES = {
@@ -10,50 +8,81 @@ const NO_MESSAGES = {
   delayed: "No delayed messages.",
 }
 
+// Once its page is full, a scan reads this much before it asks to continue.
+const UNASKED_MESSAGES = 20000
+const UNASKED_CHARACTERS = 64 * 2 ** 20
+
 class MessagesCard {
   offset = 0
   /** @type {symbol | null} identifies the read in progress; replacing it cancels that read */
   reading = null
+  /** @type {Match[]} as of the last draw() */
+  matches = []
 
-  /** @param {QueuePage} page */
-  constructor(page) {
-    const load = () => this.load()
-    const name = newId("state")
-    const onsubmit = (/** @type {Event} */ event) => {
-      event.preventDefault()
-      load()
-    }
-
+  /**
+   * @param {QueuePage} page
+   * @param {Filter} filter
+   */
+  constructor(page, filter) {
     this.page = page
-    this.scan = new MessageScan(page.queue.queue, "visible", "")
+    this.filter = filter
+    this.scan = new MessageScan(page.queue.queue, filter)
+    this.form = new FilterForm(filter, (change) => this.apply(change))
+    this.reasons = new ReasonTable(this)
     this.list = new MessageList(page, (ids) => this.removed(ids))
-    this.limit = h("select", { "aria-label": "Number of messages", onchange: load },
+    this.limit = h("select", { "aria-label": "Number of messages", onchange: () => this.apply({}) },
       [10, 25, 100].map((size) => h("option", { value: size }, `${size} per page`)))
-    this.state = h("div", { class: "switch", role: "radiogroup", "aria-label": "State" }, STATES.map(([value, text]) =>
-      h("label", {}, h("input", { type: "radio", name, value, checked: value === "visible", onchange: load }), text)))
-    this.search = h("input", {
-      type: "search", "aria-label": "Search messages", placeholder: "Text, message ID or attribute=value", spellcheck: "false",
-      oninput: () => { if (this.search.value === "" && this.scan.text) load() },
-    })
     this.summary = h("span", { class: "muted small number", "aria-live": "polite", tabindex: "-1" })
     this.progress = h("progress", { "aria-label": "Search progress" })
-    this.toggle = button("Stop", () => (this.reading ? this.stop() : this.read()), "link")
+    this.toggle = button("Stop", () => (this.reading ? this.stop() : this.read(true)), "link")
+    this.retryAll = button("Retry all matches…", () => retryMessages(this.selection()), "plain")
+    this.deleteAll = button("Delete all matches…", () => deleteMessages(this.selection()), "danger plain")
+    this.actions = h("span", { class: "row end" }, this.retryAll, this.deleteAll)
+    this.reasonText = h("span", {})
+    this.reason = h("p", { class: "note chosen" }, this.reasonText, button("Show all reasons", () => this.apply({ reason: "" }), "link"))
     this.notice = h("div", {})
     this.previous = button("Previous", () => this.turn(-1), "")
     this.next = button("Next", () => this.turn(1), "")
     this.pager = h("nav", { class: "pages", "aria-label": "Pages" }, this.previous, this.next)
-    this.node = card("Messages", { head: [this.state, this.limit, button("Refresh", load, "plain")] },
-      h("form", { class: "finder", role: "search", onsubmit }, this.search, h("button", { type: "submit" }, "Search")),
-      h("div", { class: "row scan" }, this.summary, this.progress, this.toggle), this.notice, this.list.node, this.pager)
+
+    const head = filter.message ? [h("a", { href: messagesHref(page.queue.queue, {}) }, "Show all messages")] : [this.form.state, this.limit]
+    this.node = card(filter.message ? "Message" : "Messages", { class: filter.message && "single", head: [head, button("Refresh", () => this.load(), "plain")] },
+      !filter.message && this.form.node, this.reason, h("div", { class: "row scan" }, this.summary, this.progress, this.toggle, this.actions),
+      this.notice, this.list.node, this.pager)
   }
 
   get pageSize() { return Number(this.limit.value) }
 
+  get filtered() { return Boolean(this.filter.search || this.filter.reason || this.filter.since || this.filter.until) }
+
+  // The API lists in queue order and has no filters, so these need every message.
+  get needsAll() {
+    return Boolean(this.filtered || this.filter.order || this.page.queue.counts.deadLetterSource || this.scan.hasDeadLetters)
+  }
+
   load() {
-    this.scan = new MessageScan(this.page.queue.queue, this.state.querySelector(":checked").value, this.search.value.trim())
+    this.scan = new MessageScan(this.page.queue.queue, this.filter)
     this.offset = 0
     this.page.refreshCounts()
     this.read()
+  }
+
+  /** @param {Partial<Filter>} change */
+  apply(change) {
+    this.filter = { ...this.filter, ...change }
+    this.offset = 0
+    history.replaceState(null, "", messagesHref(this.page.queue.queue, this.filter))
+    if (change.state || change.search || this.filter.search !== this.scan.text) this.load()
+    else this.read()
+  }
+
+  /**
+   * @param {string} reason
+   * @returns {Selection}
+   */
+  selection(reason = this.filter.reason) {
+    const ids = [...this.scan.found.values()].filter(timeFilter(this.filter)).filter(hasReason(reason)).map((match) => match.id)
+    return { queue: this.page.queue, ids, criteria: filterCriteria({ ...this.filter, reason }), onRemoved: (gone) => this.removed(gone) }
   }
 
   /** @param {number} direction */
@@ -65,7 +94,7 @@ class MessagesCard {
 
   /** @param {string[]} ids */
   removed(ids) {
-    for (const id of ids) this.scan.found.delete(id)
+    for (const id of ids) this.scan.scanned -= Number(this.scan.found.delete(id))
     this.page.refreshCounts()
     this.read()
   }
@@ -75,42 +104,85 @@ class MessagesCard {
     this.draw()
   }
 
-  async read() {
+  /** @param {boolean} toEnd */
+  async read(toEnd = false) {
+    const { scan } = this
     const reading = this.reading = Symbol("read")
     const cancelled = () => this.reading !== reading || !this.node.isConnected
+    const missing = () => this.offset + this.pageSize - this.matches.length
+    const affordable = () => toEnd || (scan.scanned < UNASKED_MESSAGES && scan.characters < UNASKED_CHARACTERS)
+    let nextDraw = 0
+    let failure = ""
+
     this.draw()
-    const failure = await this.scan.advance(this.offset + this.pageSize, cancelled, () => this.draw()).catch(inWords)
+    try {
+      while (!scan.done && (missing() > 0 || (this.needsAll && affordable()))) {
+        await scan.readPage(this.needsAll ? SEARCH_PAGE : Math.min(missing(), SEARCH_PAGE), cancelled)
+        if (cancelled()) return
+        const start = performance.now()
+        if (this.needsAll && start < nextDraw) continue
+        this.draw()
+        // Drawing takes longer the more was found, and must not slow the scan.
+        nextDraw = start + Math.max(500, 20 * (performance.now() - start))
+      }
+    } catch (error) {
+      failure = inWords(error)
+    }
     if (cancelled()) return
     this.stop()
     if (failure) this.notice.replaceChildren(note(failure))
   }
 
   draw() {
-    const { found, done, text, scanned, state, truncated } = this.scan
-    while (done && this.offset > 0 && this.offset >= found.size) this.offset -= this.pageSize
+    const { scan: { found, done, state }, filter } = this
+    const inTime = [...found.values()].filter(timeFilter(filter))
+    const matches = this.matches = inTime.filter(hasReason(filter.reason))
+    if (filter.order) matches.reverse().sort((a, b) => b.time - a.time)
+    while (done && this.offset > 0 && this.offset >= matches.length) this.offset -= this.pageSize
     const end = this.offset + this.pageSize
-    const messages = [...found.values()].slice(this.offset, end)
-    const total = done && !truncated ? scanned : Math.max(this.page.queue.counts[state], scanned)
-    const unfinished = !done && found.size < end
+    const shown = filter.order && this.reading && !done ? [] : matches.slice(this.offset, end)
 
-    this.list.show(messages)
+    this.reasons.show(inTime)
+    this.list.show(shown, state)
+    this.drawProgress(shown.length)
+    this.reason.hidden = !filter.reason
+    this.reasonText.replaceChildren("Reason: ", ...visibleText(filter.reason))
+    this.actions.hidden = !this.filtered || !done || matches.length === 0
+    this.retryAll.hidden = !matches.some((match) => match.reason !== undefined)
+    this.previous.disabled = this.offset === 0
+    this.next.disabled = done ? matches.length <= end : matches.length < end
+    this.pager.hidden = this.previous.disabled && this.next.disabled
+    this.notice.replaceChildren(done && matches.length === 0 ? h("div", { class: "empty" }, this.emptyState()) : "")
+  }
+
+  /** @param {number} shown */
+  drawProgress(shown) {
+    const { scan: { done, scanned, state, truncated }, matches: { length }, filtered, filter } = this
+    const total = done && !truncated ? scanned : Math.max(this.page.queue.counts[state], scanned)
+    const unfinished = !done && this.needsAll && !filter.message
+
     this.summary.setAttribute("aria-busy", String(this.reading !== null))
-    this.summary.textContent = [
-      text && `Searched ${count(scanned)} of ${plural(total, "message")}: ${plural(found.size, "match", "matches")}.`,
-      messages.length > 0 && (!text || messages.length < found.size) && `Showing ${count(this.offset + 1)}–${count(this.offset + messages.length)}.`,
+    this.summary.textContent = filter.message ? (shown ? `State: ${Object.fromEntries(STATES)[state]}.` : "") : [
+      filtered && `Searched ${count(scanned)} of ${plural(total, "message")}: ${plural(length, "match", "matches")}.`,
+      !filtered && unfinished && `Read ${count(scanned)} of ${plural(total, "message")}.`,
+      shown > 0 && (!filtered || shown < length) && `Showing ${count(this.offset + 1)}–${count(this.offset + shown)}.`,
+      shown > 0 && unfinished && filter.order && "Newer messages may be among the rest.",
       truncated && "This server version lists only the first page.",
     ].filter(Boolean).join(" ")
-    Object.assign(this.progress, { hidden: !text || !unfinished, max: total || 1, value: scanned })
-    Object.assign(this.toggle, { hidden: !text || !unfinished, textContent: this.reading ? "Stop" : "Continue" })
-    this.previous.disabled = this.offset === 0
-    this.next.disabled = unfinished || (done && found.size <= end)
-    this.pager.hidden = this.previous.disabled && this.next.disabled
-    this.notice.replaceChildren(done && found.size === 0 ? this.emptyState() : "")
+    Object.assign(this.progress, { hidden: !unfinished, max: total || 1, value: scanned })
+    Object.assign(this.toggle, { hidden: !unfinished, textContent: this.reading ? "Stop" : "Continue" })
   }
 
   emptyState() {
-    const { text, state } = this.scan
-    return h("div", { class: "empty" }, h("p", {}, text ? `No message in this state matches “${text}”.` : NO_MESSAGES[state]),
-      !text && state === "visible" && button("Send a test message", () => sendMessage(this.page), ""))
+    const { state, search, message } = this.filter
+    const deadLetterQueue = this.page.queue.redrivePolicy?.deadLetterQueueId
+    if (!message && !this.filtered) {
+      return [h("p", {}, NO_MESSAGES[state]), state === "visible" && button("Send a test message", () => sendMessage(this.page), "")]
+    }
+    return [
+      h("p", {}, message ? `Message ${message} is not in this queue. It may have been acknowledged, moved or deleted, or it has expired.`
+        : "No message in this state matches the filter."),
+      deadLetterQueue && (search || message) && h("p", {}, h("a", { href: messagesHref(deadLetterQueue, { search, message }) }, "Look for it in the dead letters")),
+    ]
   }
 }

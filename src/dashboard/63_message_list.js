@@ -2,27 +2,42 @@
 // A list of messages that can be selected, retried and deleted.
 
 /**
- * @typedef {{ queue: string, name: string, counts: Record<string, number> }} Queue
+ * @typedef {{ queue: string, name: string, retentionSeconds: number, counts: Record<string, number>,
+ *   redrivePolicy?: { deadLetterQueueId: string } }} Queue
  * @typedef {{ queue: Queue, refreshCounts: () => void }} QueuePage
  */
-
-/** @param {Message} message */
-const sourceOf = (message) => message.attributes?.["ezgh.deadLetterSourceQueue"]
 
 /**
  * @param {Record<string, string>} attributes
  * @param {HTMLElement} source
+ * @param {Queue} queue
  */
-function failureNote(attributes, source) {
+function failureNote(attributes, source, queue) {
+  const failed = Date.parse(attributes["ezgh.deadLetteredAt"])
   const [, kind, text] = /^(?:(\w+(?: \d+)?): )?(.*)$/s.exec(attributes[REASON_ATTRIBUTE] ?? "No reason was recorded.") ?? []
   return h("div", { class: "note bad failure" },
     h("p", {}, kind && [badge(kind, "bad"), " "], errorText(text ?? "")),
     h("p", { class: "muted small" }, "Failed in ", source, ` after ${plural(Number(attributes["ezgh.deadLetterReceiveCount"]), "attempt")} · `,
-      moment(attributes["ezgh.deadLetteredAt"])))
+      momentAt(failed), " · expires ", momentAt(failed + queue.retentionSeconds * 1000)))
+}
+
+/**
+ * @param {Message} message
+ * @param {string} state
+ */
+function messageFacts(message, state) {
+  const { receiveCount, deliverAt, groupId } = message
+  return [
+    h("span", {}, "sent ", moment(message.sentAt)),
+    deliverAt && h("span", { class: state === "delayed" && "badge" }, "scheduled for ", moment(deliverAt)),
+    receiveCount ? h("span", {}, `received ${plural(receiveCount, "time")}`) : !sourceOf(message) && h("span", {}, "never received"),
+    isBinary(message) && h("span", {}, "binary data, shown as base64"),
+    groupId !== undefined && h("span", {}, "group ", h("bdi", {}, groupId), ` · ${message.seq}`),
+  ]
 }
 
 class MessageList {
-  /** @type {Map<string, { message: Message, node: HTMLElement, checkbox: HTMLInputElement }>} */
+  /** @type {Map<string, { match: Match, node: HTMLElement, checkbox: HTMLInputElement }>} */
   rows = new Map()
   /** @type {Map<string, Promise<Node | string>>} */
   sourceLinks = new Map()
@@ -32,12 +47,12 @@ class MessageList {
    * @param {(ids: string[]) => void} onRemoved
    */
   constructor(page, onRemoved) {
-    this.retry = (/** @type {Message[]} */ messages) => retryMessages(page.queue, messages, onRemoved)
-    this.remove = (/** @type {Message[]} */ messages) => deleteMessages(page.queue, messages, onRemoved)
+    this.page = page
+    this.choose = (/** @type {string[]} */ ids) => ({ queue: page.queue, ids, onRemoved })
     this.all = h("input", { type: "checkbox", onchange: () => this.selectAll() })
     this.tally = h("span", { class: "muted small" })
-    this.retryButton = button("Retry selected", () => this.retry(this.selected()), "first plain")
-    this.deleteButton = button("Delete selected", () => this.remove(this.selected()), "danger plain")
+    this.retryButton = button("Retry selected", () => retryMessages(this.choose(this.selected())), "first plain")
+    this.deleteButton = button("Delete selected", () => deleteMessages(this.choose(this.selected())), "danger plain")
     this.items = h("ol", {})
     this.node = h("div", { hidden: true },
       h("div", { class: "selection row" }, h("label", { class: "row" }, this.all, "Select page"), this.tally,
@@ -46,7 +61,8 @@ class MessageList {
   }
 
   selected() {
-    return [...this.rows.values()].filter((row) => row.checkbox.checked).map((row) => row.message)
+    return [...this.rows.values()].filter((row) => row.checkbox.checked).map((row) => row.match)
+      .sort((a, b) => a.position - b.position).map((match) => match.id)
   }
 
   selectAll() {
@@ -64,15 +80,18 @@ class MessageList {
 
   /**
    * Rows that stay are not redrawn, so they keep their selection and focus.
-   * @param {Message[]} messages
+   * @param {Match[]} matches
+   * @param {string} state
    */
-  show(messages) {
+  show(matches, state) {
     const previous = this.rows
-    this.rows = new Map(messages.map((message) => [message.messageId, previous.get(message.messageId) ?? this.row(message)]))
+    this.rows = new Map(matches.map((match) => [match.id, previous.get(match.id) ?? this.row(match, state)]))
     for (const [id, { node }] of previous) if (!this.rows.has(id)) node.remove()
-    for (const [id, { node }] of this.rows) if (!previous.has(id)) this.items.append(node)
-    this.node.hidden = messages.length === 0
-    this.retryButton.hidden = !messages.some(sourceOf)
+    for (const [index, { node }] of [...this.rows.values()].entries()) {
+      if (this.items.children[index] !== node) this.items.insertBefore(node, this.items.children[index] ?? null)
+    }
+    this.node.hidden = matches.length === 0
+    this.retryButton.hidden = matches.every((match) => match.reason === undefined)
     this.showSelection()
   }
 
@@ -86,23 +105,42 @@ class MessageList {
     return node
   }
 
-  /** @param {Message} message */
-  row(message) {
-    const { messageId, receiveCount, attributes = {} } = message
-    const source = sourceOf(message)
+  /**
+   * @param {Match} match
+   * @param {string} state
+   */
+  row(match, state) {
+    const { queue } = this.page.queue
     const checkbox = h("input", { type: "checkbox", onchange: () => this.showSelection() })
-    const [text, tools] = body(message.body)
-    tools.append(h("span", { class: "row end" }, source && button("Retry", () => this.retry([message]), "plain"),
-      button("Delete", () => this.remove([message]), "danger plain")))
+    const header = h("header", {}, h("label", {}, checkbox, h("code", {}, match.id)))
+    const node = h("li", { class: "message" }, header)
+    const describe = (/** @type {Message} */ message) => {
+      fill(header, {}, messageFacts(message, state))
+      fill(node, {}, this.details(message, state))
+    }
 
-    const node = h("li", { class: "message" },
-      h("header", {}, h("label", {}, checkbox, h("code", {}, messageId)), h("span", {}, "sent ", moment(message.sentAt)),
-        receiveCount ? h("span", {}, `received ${plural(receiveCount, "time")}`) : !source && h("span", {}, "never received"),
-        isBinary(message) && h("span", {}, "binary data, shown as base64"),
-        message.groupId !== undefined && h("span", {}, "group ", h("bdi", {}, message.groupId), ` · ${message.seq}`)),
-      source && failureNote(attributes, this.sourceLink(source)),
-      attributeList(Object.fromEntries(Object.entries(attributes).filter(([name]) => !name.startsWith("ezgh.deadLetter")).map(maskAttribute))),
-      text, tools)
-    return { message, node, checkbox }
+    if (match.message) describe(match.message)
+    else get(queueMessageAt(queue, match.id), { has: "messageId" }).then(describe, (error) => node.append(note(inWords(error))))
+    return { match, node, checkbox }
+  }
+
+  /**
+   * @param {Message} message
+   * @param {string} state
+   */
+  details(message, state) {
+    const { queue } = this.page
+    const source = sourceOf(message)
+    const chosen = this.choose([message.messageId])
+    const scheduled = state === "delayed"
+    const [text, tools] = body(message.body)
+    tools.append(h("span", { class: "row end" },
+      h("a", { class: "small", href: messagesHref(queue.queue, { message: message.messageId }) }, "Link"),
+      source ? button("Retry", () => retryMessages(chosen), "plain") : "",
+      button(scheduled ? "Cancel delivery" : "Delete", () => deleteMessages(chosen, scheduled), "danger plain")))
+
+    const attributes = Object.entries(message.attributes ?? {}).filter(([name]) => !source || !name.startsWith("ezgh.deadLetter"))
+    return [source && failureNote(message.attributes ?? {}, this.sourceLink(source), queue),
+      attributeList(Object.fromEntries(attributes.map(maskAttribute))), text, tools]
   }
 }

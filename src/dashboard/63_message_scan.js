@@ -10,77 +10,83 @@
  * @property {Record<string, string>} [attributes]
  * @property {string} [groupId]
  * @property {string} [seq]
+ * @property {string} [deliverAt]
  */
 
-const REASON_ATTRIBUTE = "ezgh.deadLetterReason"
+/**
+ * @typedef {object} Match
+ * @property {string} id
+ * @property {number} position in the queue's order
+ * @property {number} time in milliseconds
+ * @property {string} [reason] the group of a dead letter
+ * @property {Message} [message] absent once the scan holds KEPT_CHARACTERS
+ */
+
 const SEARCH_PAGE = 100
+const KEPT_CHARACTERS = 16 * 2 ** 20
 
-/** @param {Message} message */
-const isBinary = (message) => message.attributes?.["ezgh.bodyEncoding"] === "base64"
-
-/**
- * Binary bodies often contain text, such as an order number.
- * @param {Message} message
- */
-const searchableBody = (message) => isBinary(message)
-  ? new TextDecoder().decode(Uint8Array.from(atob(message.body), (byte) => byte.charCodeAt(0))) : message.body
-
-/**
- * Generated ids and timestamps match only whole: their parts would match most short numbers.
- * So would a reason, which can quote the ids of a whole batch.
- * @param {Message} message
- * @param {string} text
- */
-function messageMatches(message, text) {
-  const needle = text.toLowerCase()
-  const contains = (value = "") => value.toLowerCase().includes(needle)
-  const idLike = /^[\da-f-]+$/.test(needle)
-  return message.messageId === needle || contains(searchableBody(message)) || contains(message.groupId)
-    || Object.entries(message.attributes ?? {}).some(([name, value]) =>
-      `${name}=${value}` === text || ((name === REASON_ATTRIBUTE ? !idLike : !name.startsWith("ezgh.deadLetter")) && contains(value)))
-}
+/** @type {(queueId: string, id: string) => string} */
+const queueMessageAt = (queueId, id) => `${queueAt(queueId)}/messages/${encodeURIComponent(id)}`
 
 class MessageScan {
-  /** @type {Map<string, Message>} by id, because a busy queue can list a message twice */
+  /** @type {Map<string, Match>} by id, because a busy queue can list a message twice */
   found = new Map()
   scanned = 0
+  position = 0
+  characters = 0
+  kept = 0
+  hasDeadLetters = false
   token = ""
   done = false
   truncated = false
 
   /**
    * @param {string} queueId
-   * @param {string} state
-   * @param {string} text empty to keep every message
+   * @param {Filter} filter
    */
-  constructor(queueId, state, text) {
+  constructor(queueId, { state, search, message }) {
     this.queueId = queueId
     this.state = state
-    this.text = text
+    this.text = search
+    this.messageId = message
   }
 
   /**
-   * Reads until `wanted` messages are found, the queue ends or `cancelled()` is true.
-   * @param {number} wanted
+   * @param {number} limit
    * @param {() => boolean} cancelled
-   * @param {() => void} onPage
    */
-  async advance(wanted, cancelled, onPage) {
-    while (!this.done && this.found.size < wanted && !cancelled()) {
-      const limit = this.text ? SEARCH_PAGE : Math.min(wanted - this.found.size, SEARCH_PAGE)
-      const query = new URLSearchParams({ limit: String(limit), state: this.state, ...(this.token && { pageToken: this.token }) })
-      const read = () => get(`${queueAt(this.queueId)}/messages?${query}`, { has: "messages" })
-      const page = await (this.token ? withPatience(read, cancelled) : read())
-      if (cancelled()) return
+  async readPage(limit, cancelled) {
+    const query = new URLSearchParams({ limit: String(limit), state: this.state, ...(this.token && { pageToken: this.token }) })
+    const read = () => get(`${queueAt(this.queueId)}/messages?${query}`, { has: "messages" })
+    const page = await (this.messageId ? this.readOne() : this.token ? withPatience(read, cancelled) : read())
+    if (cancelled()) return
 
-      for (const message of page.messages) {
-        if (!this.text || messageMatches(message, this.text)) this.found.set(message.messageId, message)
-      }
-      this.scanned += page.messages.length
-      this.token = page.nextPageToken
-      this.done = !this.token
-      this.truncated = !("nextPageToken" in page)
-      onPage()
-    }
+    for (const message of page.messages) this.add(message)
+    this.token = page.nextPageToken
+    this.done = !this.token
+    this.truncated = !("nextPageToken" in page)
+  }
+
+  async readOne() {
+    const message = await get(queueMessageAt(this.queueId, this.messageId), { has: "messageId" }).catch((error) => {
+      if (error.code !== "message_not_found") throw error
+    })
+    this.state = message?.state ?? this.state
+    return { messages: message ? [message] : [], nextPageToken: null }
+  }
+
+  /** @param {Message} message */
+  add(message) {
+    const size = Object.values(message.attributes ?? {}).reduce((sum, value) => sum + value.length, message.body.length)
+    const reason = reasonGroup(message)
+    this.scanned++
+    this.characters += size
+    this.hasDeadLetters ||= reason !== undefined
+    if (this.text && !messageMatches(message, this.text)) return
+
+    this.kept += size
+    this.found.set(message.messageId, {
+      id: message.messageId, position: ++this.position, time: messageTime(message), reason, ...(this.kept <= KEPT_CHARACTERS && { message }),
+    })
   }
 }

@@ -3,13 +3,16 @@
 
 async function queuePage(id) {
   const crumb = crumbOf("#/", "Queues")
-  const queue = await opened("Queue", crumb, () => get(queueAt(id), { has: "queueId" }), () => queuePage(id))
+  const read = async () => ({ filter: filterInUrl(), queue: await get(queueAt(id), { has: "queueId" }) })
+  const { queue, filter } = await opened("Queue", crumb, read, () => queuePage(id)) ?? {}
   if (!queue) return
 
   const page = { queue, deadLetterName: "" }
-  const messages = new MessagesCard(page)
+  const messages = new MessagesCard(page, filter)
   const subscription = subscriptionCard(page)
   const settings = h("div", {})
+  const deadLetters = deadLetterNote(page)
+  const chartsLast = queue.counts.deadLetterSource > 0 || location.hash.includes("?")
   const overview = h("section", { class: "card", "aria-label": "Counts" })
   const charts = h("section", { class: "charts", "aria-label": `Last ${MINUTES} minutes` })
 
@@ -28,9 +31,9 @@ async function queuePage(id) {
       h("div", { class: "row", role: "group", "aria-label": "Actions" },
         button("Send message", () => sendMessage(page), "first"), button("Redrive…", () => redrive(page)),
         button("Purge…", () => purge(page), "danger"), button("Delete…", () => deleteQueue(page.queue), "danger"))),
-    h("div", { class: "stack" }, overview, !queue.counts.deadLetterSource && charts,
+    h("div", { class: "stack" }, overview, deadLetters.node, !chartsLast && charts, messages.reasons.node,
       h("div", { class: "halves" }, messages.node, h("div", { class: "stack" }, subscription, settings)),
-      queue.counts.deadLetterSource > 0 && charts))
+      chartsLast && charts))
 
   const see = (now) => {
     overview.replaceChildren(...tiles(now))
@@ -40,11 +43,33 @@ async function queuePage(id) {
       changed(now)
     }
     page.queue = now
+    deadLetters.update()
   }
   see(queue)
   changed(queue)
   messages.load()
   watch(overview, async () => see(await get(queueAt(queue.queue))), toldIn(overview, "queue"))
+}
+
+/**
+ * Links to a queue's dead letters while there are any.
+ * @param {QueuePage} page
+ */
+function deadLetterNote(page) {
+  const text = h("span", {})
+  const link = h("a", {}, "Open dead letters")
+  const node = h("p", { class: "note warn dead-letters", hidden: true }, text, " ", link)
+
+  async function update() {
+    const id = page.queue.redrivePolicy?.deadLetterQueueId
+    const target = id && await get(queueAt(id), { has: "counts" }).catch(() => null)
+    node.hidden = !target?.counts.visible
+    if (node.hidden) return
+    text.textContent = `The dead-letter queue ${target.name} has ${plural(target.counts.visible, "message")}`
+      + `${target.counts.deadLetterSource > 1 ? ", including any from other queues" : ""}. ${oldestExpiry(target)}`
+    link.setAttribute("href", messagesHref(target.queue, {}))
+  }
+  return { node, update }
 }
 
 const memoryTile = (counts) => tile("Memory", bytes(counts.approximateBytes), "Approximate memory in Redis")
@@ -54,8 +79,10 @@ function tiles(queue) {
   const t = queue.totals
   return [
     h("dl", { class: "tiles fifths" }, tile("Visible", count(visible)), tile("In flight", count(inFlight)),
-      tile("Delayed", count(delayed)), tile("Oldest message age", visible + inFlight + delayed ? duration(age) : "–", `${count(age)} seconds`),
+      tile("Delayed", count(delayed)), tile("Oldest message age", age || visible + inFlight ? duration(age) : "–", `${count(age)} seconds`),
       memoryTile(queue.counts)),
+    queue.counts.deadLetterSource > 0 && visible > 0 && h("p", { class: "totals expiry" },
+      `Dead letters are deleted ${duration(queue.retentionSeconds)} after they arrive. ${oldestExpiry(queue)}`),
     t && h("p", { class: "totals" }, `Since creation or last purge: ${count(t.sent)} sent, ${count(t.acknowledged)} acknowledged, `
       + `${count(t.expired)} expired, ${count(t.deadLettered)} dead-lettered`),
   ].filter(Boolean)
@@ -69,15 +96,8 @@ function settingsCard(page, done) {
   if (q.redrivePolicy) {
     page.deadLetterName = q.redrivePolicy.deadLetterQueueId
     const link = h("a", { href: `#/queues/${page.deadLetterName}` }, page.deadLetterName)
-    const waiting = h("span", {})
-    dead.append(link, waiting)
-    const look = async () => {
-      const queue = await get(queueAt(q.redrivePolicy.deadLetterQueueId))
-      page.deadLetterName = link.textContent = queue.name
-      waiting.textContent = ` (${count(queue.counts.visible)} visible)`
-    }
-    look().catch(() => {})                 // the name is needed before it is seen
-    watch(dead, look)
+    dead.append(link)
+    get(queueAt(page.deadLetterName)).then(({ name }) => { page.deadLetterName = link.textContent = name }, () => {})
   }
   if (q.counts.deadLetterSource) sourceLinks(q, sources)
   return card("Settings", { head: button("Edit settings", () => editQueue(page.queue, page.deadLetterName, done), "plain") },

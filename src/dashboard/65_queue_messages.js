@@ -7,16 +7,20 @@ function sendMessage(page) {
   const text = field("body", "Body", { type: "textarea", hint: `Text, up to ${bytes(queue.maxMessageBytes)}.` })
   const attributes = pairsField("attributes", "Attribute", "Up to 10. Consumers receive them with the body.")
   const group = fifo && field("groupId", "Group ID", { hint: "Messages in a group are received in order." })
-  const dedup = (fifo || queue.deduplicationWindowSeconds > 0) && field("deduplicationId", "Deduplication ID", {
-    hint: queue.contentBasedDeduplication ? "Leave empty to deduplicate by body." : `Further messages with this ID are discarded for ${fifo ? "5 minutes" : duration(queue.deduplicationWindowSeconds)}.`,
+  const dedupWindow = fifo ? 300 : queue.deduplicationWindowSeconds
+  const dedup = dedupWindow > 0 && field("deduplicationId", "Deduplication ID", {
+    hint: queue.contentBasedDeduplication ? "Leave empty to deduplicate by body." : `Further messages with this ID are discarded for ${duration(dedupWindow)}.`,
   })
   const delay = !fifo && field("delaySeconds", "Delay", {
-    type: "number", unit: "seconds", hint: `0 to 900. Default: the queue's delay (${duration(queue.delaySeconds)}).`,
+    type: "number", unit: "seconds", hint: `Less than the retention. Default: the queue's delay (${duration(queue.delaySeconds)}).`,
+  })
+  const due = !fifo && field("deliverAt", "Deliver at", {
+    type: "datetime-local", step: 1, hint: `Local time, instead of a delay. Within the retention (${duration(queue.retentionSeconds)}).`,
   })
 
   askIn({
     title: `Send a message to ${queue.name}`, action: "Send",
-    inside: [text.node, h("div", { class: "fields" }, group && group.node, dedup && dedup.node, delay && delay.node), attributes.node],
+    inside: [text.node, h("div", { class: "fields" }, group && group.node, dedup && dedup.node, delay && delay.node, due && due.node), attributes.node],
     async submit() {
       const message = { body: text.input.value, attributes: attributes.pairs() }
       if (dedup && dedup.text) message.deduplicationId = dedup.text
@@ -24,9 +28,15 @@ function sendMessage(page) {
         if (group.text) message.groupId = group.text
       } else {
         message.delaySeconds = delay.number
+        message.deliverAt = timestampIn(due.input) || undefined
+        if (!message.deliverAt && (due.text || due.input.validity.badInput)) {
+          throw new Refused(400, "invalid_argument", "Enter a complete date and time.", { field: "deliverAt" })
+        }
       }
       const [stored] = (await post(`${queueAt(queue.queue)}/messages`, message)).messages
-      say(stored.duplicate ? `The message is a duplicate of ${stored.messageId} and was not stored again.` : `Message ${stored.messageId} stored.`)
+      const waits = message.delaySeconds > 0 || Date.parse(message.deliverAt) > Date.now()
+      say(stored.duplicate ? `The message is a duplicate of ${stored.messageId} and was not stored again.`
+        : `Message ${stored.messageId} stored.${waits ? " It is listed under Delayed until it is due." : ""}`)
       page.again()
     },
   })

@@ -22,7 +22,7 @@ function show(title, ...nodes) {
 // pages but the first one; what stands in brackets is their name
 
 const PAGES = [
-  [/^#\/queues\/([^/]+)$/, queuePage],
+  [/^#\/queues\/([^/?]+)(?:\?.*)?$/, queuePage],
   [/^#\/logs$/, logsPage],
   [/^#\/logs\/([^/]+)$/, logPage],
   [/^#\/topics$/, topicsPage],

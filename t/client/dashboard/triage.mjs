@@ -2,19 +2,27 @@
 
 import { dialog, eventually, inDialog, within } from "./browser.mjs"
 
-const press = (scope, name) => scope.getByRole("button", { name, exact: true }).click()
-const visible = async (t, queue) => (await t.api("GET", `/queues/${queue}`)).counts.visible
+export const press = (scope, name) => scope.getByRole("button", { name, exact: true }).click()
+export const visible = async (t, queue) => (await t.api("GET", `/queues/${queue}`)).counts.visible
 
-async function search(page, text) {
+export async function search(page, text) {
   await page.getByLabel("Search messages").fill(text)
   await press(page, "Search")
 }
 
-// Every delivery returns 200 and lists its messages as failed.
+// Every delivery returns 200 and lists its messages as failed, for one of three causes. Two causes quote a number that varies.
+
+const CAUSES = [(n) => `customer ${n} not found`, () => "card declined", (n) => `timed out after ${n} ms`]
 
 async function failOrders(t, total, kind) {
   const endpoint = await t.endpoint()
-  endpoint.body = (request) => JSON.stringify({ error: "unknown <b>SKU</b>", failed: JSON.parse(request).messages.map((m) => m.messageId) })
+  endpoint.failed = CAUSES.map(() => [])
+  endpoint.body = (request) => {
+    const { messages } = JSON.parse(request)
+    const { length } = endpoint.got
+    endpoint.failed[length % 3].push(...messages.map((m) => m.body))
+    return JSON.stringify({ error: `<b>shop</b> ${CAUSES[length % 3](length)}`, failed: messages.map((m) => m.messageId) })
+  }
   await t.api("POST", "/queues", { name: "orders-dead", kind })
   await t.api("POST", "/queues", { name: "orders", kind, redrivePolicy: { deadLetterQueueId: "orders-dead", maxReceiveCount: 1 } })
   const orders = Array.from({ length: total }, (_, i) => ({
@@ -33,7 +41,7 @@ async function failOrders(t, total, kind) {
 
 const delivered = (endpoint) => endpoint.got.flatMap(({ text }) => JSON.parse(text).messages.map((m) => m.body))
 
-async function checkViews(t, page, what) {
+export async function checkViews(t, page, what) {
   for (const [view, colorScheme, width] of [["phone", "dark", 360], ["light", "light", 1280]]) {
     await page.emulateMedia({ colorScheme })
     await page.setViewportSize({ width, height: 900 })
@@ -44,6 +52,7 @@ async function checkViews(t, page, what) {
 export async function triage(t) {
   const endpoint = await failOrders(t, 10000, "standard")
   const page = await t.open()
+  page.setDefaultTimeout(240000)            // a scan makes 100 requests
   await t.visit(page)
   await page.getByLabel("API key").fill(process.env.KEY)
   await page.getByRole("button", { name: "o / triage" }).waitFor()
@@ -51,33 +60,52 @@ export async function triage(t) {
   await press(page, "o / triage")
 
   const problems = within(page, "Needs attention")
-  await problems.getByRole("row", { name: /orders Failing .*unknown <b>SKU/ }).waitFor()
+  await problems.getByRole("row", { name: /orders Failing .*<b>shop/ }).waitFor()
   await problems.getByRole("row", { name: /orders-dead Dead letters 10,000 messages/ }).waitFor()
   await page.getByRole("rowheader", { name: /orders ?Failing/ }).waitFor()
   await problems.getByRole("link", { name: "orders-dead" }).click()
-  await page.getByText("Showing 1–10.").waitFor()
+  await page.getByText("Showing 1–10.", { exact: true }).waitFor()
+  const reasons = within(page, "Failure reasons")
+  const sizes = async () => (await reasons.locator("[data-label=Messages]").allTextContents()).map((text) => Number(text.replace(",", "")))
+  t.is(await sizes(), endpoint.failed.map(({ length }) => length).sort((a, b) => b - a), "three causes make three groups")
 
+  const [wanted, ...others] = endpoint.failed
+  const left = others.flat().length
+  await press(reasons.getByRole("row", { name: /customer \* not found/ }), "Retry all…")
+  await dialog(page).getByRole("heading", { name: `Retry ${wanted.length.toLocaleString("en")} messages?` }).waitFor()
+  await inDialog(page, "Retry").click()
+  await dialog(page).waitFor({ state: "detached" })
+  await eventually(() => delivered(endpoint).length >= wanted.length)
+  t.is(delivered(endpoint).sort(), wanted.sort(), "of 10,000 dead letters, exactly those of one cause are retried")
+  t.is([await visible(t, "orders-dead"), (await sizes()).length], [left, 2], "the other causes stay")
+  endpoint.got.length = 0
+
+  const total = left.toLocaleString("en")
+  const order = others[0].at(-1)
   const held = []
+  await within(page, "Counts").scrollIntoViewIfNeeded()
+  await within(page, "Counts").getByText(total, { exact: true }).waitFor()
   await page.route(/pageToken/, (route) => held.push(route), { times: 1 })
-  await search(page, "a-9876")
-  await page.getByText("Searched 100 of 10,000 messages: 0 matches.").waitFor()
-  t.is(await page.getByLabel("Search progress").evaluate((bar) => bar.position), 0.01, "the search shows its progress")
+  await search(page, `${JSON.parse(order).order.toLowerCase()}"`)
+  await page.getByText(`Searched 100 of ${total} messages: 0 matches.`).waitFor()
+  t.is(await page.getByLabel("Search progress").evaluate((bar) => bar.position), 100 / left, "the search shows its progress")
   await press(page, "Stop")
   await t.shot(page, "stopped")
   await eventually(() => held.length)
   await held[0].continue()
   await press(page, "Continue")
-  await page.getByText("Searched 10,000 of 10,000 messages: 1 match.").waitFor()
+  await page.getByText(`Searched ${total} of ${total} messages: 1 match.`).waitFor()
 
   await page.getByText("Failed in orders after 1 attempt").waitFor()
   const text = await page.locator(".message").textContent()
-  t.ok(/http 200 .*unknown <b>SKU<\/b>/.test(text) && !/que_|never received/.test(text), "the reason is shown as text", text)
+  t.ok(/http 200 .*<b>shop<\/b>/.test(text) && !/que_|never received/.test(text), "the reason is shown as text", text)
   await checkViews(t, page, "found")
   await press(page, "Retry")
   await inDialog(page, "Retry").click()
   await eventually(() => endpoint.got.length)
-  t.is(delivered(endpoint), ['{"order":"A-9876","total":"49.90"}'], "only that order is delivered")
-  await within(page, "Counts").getByText("9,999", { exact: true }).waitFor()
+  t.is(delivered(endpoint), [order], "only that order is delivered")
+  await within(page, "Counts").scrollIntoViewIfNeeded()
+  await within(page, "Counts").getByText((left - 1).toLocaleString("en"), { exact: true }).waitFor()
   await t.api("POST", "/queues/orders-dead/purge", {})
 }
 

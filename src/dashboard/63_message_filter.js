@@ -1,0 +1,102 @@
+
+// The filter of the Messages card: its form, and its place in the URL.
+
+const NO_FILTER = { state: "visible", search: "", reason: "", since: "", until: "", order: "", message: "" }
+const STATES = [["visible", "Visible"], ["inFlight", "In flight"], ["delayed", "Delayed"]]
+
+/** @typedef {typeof NO_FILTER} Filter */
+
+/**
+ * @param {string} queueId
+ * @param {Partial<Filter>} filter
+ */
+function messagesHref(queueId, filter) {
+  const changed = Object.entries(filter).filter(([name, value]) => value !== NO_FILTER[/** @type {keyof Filter} */ (name)])
+  const query = String(new URLSearchParams(changed))
+  return `#/queues/${encodeURIComponent(queueId)}${query && `?${query}`}`
+}
+
+/**
+ * Ignoring a part of a link would select more messages than its author did, so this throws instead.
+ * @returns {Filter}
+ */
+function filterInUrl() {
+  /** @type {Record<string, (value: string) => boolean>} */
+  const rules = {
+    state: (value) => STATES.some(([state]) => state === value), order: (value) => value === "newest", since: isTimestamp, until: isTimestamp,
+  }
+  const given = [...new URLSearchParams(location.hash.replace(/^[^?]*/, ""))]
+  for (const [name, value] of given) {
+    if (!Object.hasOwn(NO_FILTER, name) || rules[name]?.(value) === false) {
+      throw new Refused(400, "invalid_argument", `This link has an invalid filter: ${name}=${value}. Remove it from the address.`)
+    }
+  }
+  return { ...NO_FILTER, ...Object.fromEntries(given) }
+}
+
+/** @param {string} text */
+const isTimestamp = (text) => /^\d{4}-\d\d-\d\dT/.test(text) && !Number.isNaN(Date.parse(text))
+
+/**
+ * @param {HTMLInputElement} input of the type datetime-local
+ * @returns {string} in UTC, or empty
+ */
+const timestampIn = (input) => (isTimestamp(input.value) ? new Date(input.value).toISOString().replace(".000", "") : "")
+
+/** @param {string} timestamp */
+function localTime(timestamp) {
+  const date = new Date(timestamp)
+  return timestamp && new Date(date.getTime() - date.getTimezoneOffset() * 60000).toISOString().slice(0, 19)
+}
+
+/**
+ * @param {Filter} filter
+ * @returns {(match: Match) => boolean}
+ */
+function timeFilter({ since, until }) {
+  const [start, end] = [since ? Date.parse(since) : -Infinity, until ? Date.parse(until) : Infinity]
+  return ({ time }) => time >= start && time < end
+}
+
+/** @type {(reason: string) => (match: Match) => boolean} */
+const hasReason = (reason) => (match) => !reason || match.reason === reason
+
+/** @param {Filter} filter */
+const filterCriteria = ({ state, search, reason, since, until }) => pairs(
+  reason && ["Reason", visibleText(reason)], search && ["Search", visibleText(search)],
+  since && ["Since", moment(since)], until && ["Before", moment(until)], ["State", Object.fromEntries(STATES)[state]])
+
+class FilterForm {
+  /**
+   * @param {Filter} filter
+   * @param {(change: Partial<Filter>) => void} apply
+   */
+  constructor(filter, apply) {
+    const name = newId("state")
+    const onsubmit = (/** @type {Event} */ event) => {
+      event.preventDefault()
+      apply({ search: this.search.value.trim(), since: timestampIn(this.since), until: timestampIn(this.until) })
+    }
+    const timeInput = (/** @type {"since" | "until"} */ bound) => h("input", {
+      type: "datetime-local", step: 1, max: "9999-12-31T23:59:59", value: localTime(filter[bound]),
+      onchange: () => apply({ [bound]: timestampIn(this[bound]) }),
+    })
+
+    this.state = h("div", { class: "switch", role: "radiogroup", "aria-label": "State" }, STATES.map(([value, text]) =>
+      h("label", {}, h("input", { type: "radio", name, value, checked: value === filter.state, onchange: () => apply({ state: value }) }), text)))
+    this.search = h("input", {
+      type: "search", "aria-label": "Search messages", placeholder: "Text, message ID or attribute=value", spellcheck: "false",
+      value: filter.search, oninput: () => { if (this.search.value === "") apply({ search: "" }) },
+    })
+    this.since = timeInput("since")
+    this.until = timeInput("until")
+    const order = h("select", { onchange: () => apply({ order: order.value }) },
+      h("option", { value: "" }, "Queue order"), h("option", { value: "newest", selected: filter.order === "newest" }, "Newest first"))
+
+    this.node = h("form", { role: "search", onsubmit },
+      h("div", { class: "finder" }, this.search, h("button", { type: "submit" }, "Search")),
+      h("details", { class: "filters", open: Boolean(filter.since || filter.until || filter.order) }, h("summary", {}, "Time and order"),
+        h("div", {}, h("label", {}, "Since", this.since), h("label", {}, "Before", this.until), h("label", {}, "Order", order)),
+        h("p", { class: "under" }, "Local time at which a message was sent, or a dead letter failed.")))
+  }
+}

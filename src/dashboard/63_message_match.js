@@ -1,0 +1,81 @@
+
+// How messages are searched and grouped. queuectl has the same rules, and both are tested with t/data/triage.json.
+
+const REASON_ATTRIBUTE = "ezgh.deadLetterReason"
+const JSON_LEVELS = 3
+
+/** @param {Message} message */
+const sourceOf = (message) => message.attributes?.["ezgh.deadLetterSourceQueue"]
+
+/** @param {Message} message */
+const isBinary = (message) => message.attributes?.["ezgh.bodyEncoding"] === "base64"
+
+/** @param {Message} message */
+const messageTime = (message) => Date.parse(message.attributes?.["ezgh.deadLetteredAt"] ?? message.sentAt)
+
+/**
+ * Replaces ids, addresses and numbers with "*", but keeps status codes and names such as "s3".
+ * @param {string} reason
+ */
+function reasonKey(reason) {
+  let previous = ""
+  return reason.replace(/[^!-~\x80-\uffff]+/g, " ").replace(/^ | $/g, "").replace(/[A-Za-z0-9]+(?:[-_.@][A-Za-z0-9]+)*/g, (word) => {
+    const isCode = /^\d{1,5}$/.test(word) && /^(http|status|statuscode|code|error|errno|returned)$/i.test(previous)
+    const varies = /[\d@]|^[a-f]{8,}$/i.test(word) && !/^[a-z]{1,5}\d$/i.test(word)
+    previous = word
+    return varies && !isCode ? "*" : word
+  })
+}
+
+/**
+ * @param {Message} message
+ * @returns {string | undefined} undefined unless it is a dead letter
+ */
+function reasonGroup(message) {
+  const reason = message.attributes?.[REASON_ATTRIBUTE]
+  return reason || sourceOf(message) ? reasonKey(reason ?? "") || "(no reason)" : undefined
+}
+
+/**
+ * Binary bodies often contain text, such as an order number.
+ * @param {Message} message
+ */
+const searchableBody = (message) => isBinary(message)
+  ? new TextDecoder().decode(Uint8Array.from(atob(message.body), (byte) => byte.charCodeAt(0))) : message.body
+
+/** @param {string} text need not be valid JSON */
+const unescapeJson = (text) => text.replace(/(?:\\["\\/bfnrt]|\\u[\da-fA-F]{4}){1,1000}/g, (escapes) => JSON.parse(`"${escapes}"`))
+
+/** @param {string} text */
+const unescapeForm = (text) => (text.includes("=") ? text.replaceAll("+", " ") : text).replace(/(?:%[\da-f]{2})+/gi, (escapes) =>
+  new TextDecoder().decode(Uint8Array.from(escapes.slice(1).split("%"), (hex) => parseInt(hex, 16))))
+
+/**
+ * Searches the text as it is, and with its JSON and form escapes decoded in any order.
+ * @param {string} text
+ * @param {string} needle in lower case
+ * @returns {boolean}
+ */
+function containsDecoded(text, needle, levels = JSON_LEVELS, form = true) {
+  if (text.toLowerCase().includes(needle)) return true
+  const json = levels > 0 ? unescapeJson(text) : text
+  if (json !== text && containsDecoded(json, needle, levels - 1, form)) return true
+  const decoded = form ? unescapeForm(text) : text
+  return decoded !== text && containsDecoded(decoded, needle, levels, false)
+}
+
+/**
+ * Generated ids and timestamps match only whole: their parts would match most short numbers.
+ * Ids in a reason never match, because it can quote those of a whole batch.
+ * @param {Message} message
+ * @param {string} text
+ */
+function messageMatches(message, text) {
+  const needle = text.toLowerCase()
+  const contains = (value = "") => containsDecoded(value, needle)
+  const reason = message.attributes?.[REASON_ATTRIBUTE] ?? ""
+  return message.messageId === needle || contains(searchableBody(message)) || contains(message.groupId)
+    || contains(/^[\da-f-]+$/.test(needle) ? reason.replace(/[\da-f]{8}-[\da-f-]*/gi, " ") : reason)
+    || Object.entries(message.attributes ?? {}).some(([name, value]) =>
+      `${name}=${value}` === text || (!name.startsWith("ezgh.deadLetter") && contains(value)))
+}
