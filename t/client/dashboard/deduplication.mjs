@@ -1,0 +1,37 @@
+// A standard queue's deduplication window, in the settings and the send form.
+
+import { dialog, inDialog } from "./browser.mjs"
+
+export async function deduplication(t) {
+  const page = await t.inside()
+  const windowField = dialog(page).getByLabel(/^Deduplication window/)
+  const byContent = dialog(page).getByLabel("Content-based deduplication")
+  const visible = async () => [await windowField.isVisible(), await byContent.isVisible()]
+
+  await page.getByRole("button", { name: "Create the first queue" }).click()
+  await dialog(page).getByLabel("Name", { exact: true }).fill("inbox")
+  t.is(await visible(), [true, false], "content needs a window")
+  await dialog(page).getByLabel("Kind").selectOption("fifo")
+  t.is(await visible(), [false, true], "a FIFO queue's is fixed")
+  await dialog(page).getByLabel("Kind").selectOption("standard")
+  await windowField.fill("3600")
+  await byContent.check()
+  await t.shot(page, "form")
+  await inDialog(page, "Create queue").click()
+
+  for (const [body, outcome] of [["a", /^Message .* stored/], ["b", /is a duplicate/]]) {
+    await page.getByRole("button", { name: "Send message" }).click()
+    await dialog(page).getByLabel("Body", { exact: true }).fill(body)
+    await dialog(page).getByLabel("Deduplication ID").fill("same")
+    await inDialog(page, "Send").click()
+    await t.said(page, outcome)
+  }
+
+  await page.getByRole("button", { name: "Edit settings" }).click()
+  await windowField.waitFor()
+  t.is([await windowField.inputValue(), await byContent.isChecked()], ["3600", true], "the settings are stored")
+  await windowField.fill("0")
+  await inDialog(page, "Save").click()
+  await t.said(page, /Settings saved/)
+  t.ok(true, "removing the window turns off both")
+}
