@@ -193,9 +193,11 @@ function Scan.last_id_at(time)
 end
 
 
--- Adds a standard queue's message to the scan's results.
-function Scan.show_entry(scan, id, entry, count, first)
+-- Adds a standard queue's message to the scan's results.  due is optional.
+function Scan.show_entry(scan, id, entry, count, first, due)
     scan.words[#scan.words + 1] = id .. ':' .. count .. ':' .. first
+                                  .. ((due or 0) > scan.now
+                                      and ':' .. Lib.text(due) or '')
                                   .. ReceiveNew.tell(scan.values, entry[2])
     scan.left = scan.left - 1
 end

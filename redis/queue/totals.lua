@@ -12,6 +12,7 @@
 local Totals = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Dead = require('lib.report'), require('queue.dead')
+local Schedule = require('queue.schedule')
 local call, try, floor, max = redis.call, redis.pcall, math.floor, math.max
 local min = math.min
 
@@ -75,11 +76,12 @@ end
 
 
 -- Returns the counts sent, acknowledged, expired, dead_lettered and dropped; how
--- many messages the queue holds; and when the first message of a standard queue
--- was sent, or nothing.
+-- many messages the queue holds; and the time from which the age of a standard
+-- queue's oldest message counts, or nothing.
 function Totals.totals(p)
-    local expired, dead_lettered, dropped, redriven, added, held = unpack(
-        call('HMGET', p.hot, 'ex', 'dl', 'dropped', 'rd', 'in', 'n'))
+    local expired, dead_lettered, dropped, redriven, added, held, scheduled
+        = unpack(call('HMGET', p.hot, 'ex', 'dl', 'dropped', 'rd', 'in', 'n',
+                      'sc'))
     local totals = { expired = tonumber(expired or 0),
                      dead_lettered = tonumber(dead_lettered or 0),
                      dropped = tonumber(dropped or 0) }
@@ -92,6 +94,7 @@ function Totals.totals(p)
         local z, z_came, z_first = stream(p.z)
 
         totals.sent, held = m_came and z_came and m_came + z_came or 0, m + z
+        z_first = z_first and Schedule.waiting_since(p, scheduled, z, z_first)
         oldest = m_first and z_first and min(m_first, z_first)
                  or m_first or z_first
     end

@@ -48,6 +48,8 @@ subtest 'a delay in the query' => sub {
     is($queue->counts, '1 0 2', 'to the messages without their own');
     $queue->post("/messages?delaySeconds=$_", { body => 'd' }) for 9999, 'soon', '';
     is($queue->counts, '3 0 3', 'an invalid one does not fail the send');
+    like($queue->post('/messages?delaySeconds=9999999', { body => 'e' })->{body},
+         qr/delay is 1209600 seconds.*retentionSeconds/, 'one beyond the retention does');
 
     my $fifo = NgxQueues::Queue->new($server, kind => 'fifo');
 

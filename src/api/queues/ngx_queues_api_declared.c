@@ -366,6 +366,11 @@ ngx_queues_api_declared_done(void *data, ngx_queues_store_result_t *result)
                                      "the existing dead-letter queue is of "
                                      "another kind; choose another name");
 
+    } else if (result->code == NGX_QUEUES_STORE_LIMIT) {
+        ngx_queues_api_declared_fail(declared,
+                                     "scheduled messages need a longer "
+                                     "\"retention=\"; raise it or delete them");
+
     } else if (result->code == NGX_QUEUES_STORE_PROJECT_LIMIT
                || (result->code == NGX_QUEUES_STORE_UNAVAILABLE
                    && !ngx_exiting && !ngx_terminate

@@ -7,6 +7,7 @@
 
 #include "ngx_queues_api_declared.h"
 #include "ngx_queues_api_messages.h"
+#include "ngx_queues_api_schedule.h"
 #include "../../base/message/ngx_queues_base_request.h"
 
 
@@ -36,6 +37,7 @@ struct ngx_queues_api_enqueue_s {
     ngx_str_t                   hidden;         /* a header that is never kept,
                                                    in lowercase */
     ngx_flag_t                  request;        /* keeps the whole request */
+    ngx_http_complex_value_t   *delay;
     ngx_http_complex_value_t   *group;
     ngx_http_complex_value_t   *deduplication;
     ngx_queues_api_variable_t   attributes[NGX_QUEUES_API_ATTRIBUTES_MAX];

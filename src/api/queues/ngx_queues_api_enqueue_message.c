@@ -298,6 +298,28 @@ ngx_queues_api_enqueue_id(ngx_queues_api_t *api, const char *name,
 }
 
 
+static ngx_int_t
+ngx_queues_api_enqueue_delay(ngx_queues_api_t *api,
+    ngx_http_complex_value_t *value, int64_t *delay)
+{
+    ngx_str_t  text;
+
+    if (ngx_http_complex_value(api->op->request, value, &text) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    if (text.len && ngx_queues_api_parse_delay(&text, delay) != NGX_OK) {
+        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
+                             "The request's delay must be a time of at most 14 "
+                             "days, such as 90 or 2h, or an RFC 3339 "
+                             "timestamp.");
+        return NGX_DONE;
+    }
+
+    return NGX_OK;
+}
+
+
 ngx_int_t
 ngx_queues_api_enqueue_message(ngx_queues_api_t *api,
     ngx_queues_api_enqueue_t *conf, ngx_queues_store_send_t *message)
@@ -313,6 +335,10 @@ ngx_queues_api_enqueue_message(ngx_queues_api_t *api,
     if (rc == NGX_OK) {
         rc = ngx_queues_api_enqueue_id(api, "deduplication",
                                        conf->deduplication, 0, &message->id);
+    }
+
+    if (rc == NGX_OK && conf->delay) {
+        rc = ngx_queues_api_enqueue_delay(api, conf->delay, &message->delay);
     }
 
     if (rc != NGX_OK) {

@@ -1,0 +1,172 @@
+-- Scheduled messages: those with a deliverAt, or a delay above 15 minutes.  They
+-- are stored like other delayed messages, and have three more rules: they are
+-- due a minute before they expire, a retention update cannot change that, and
+-- their age does not include the wait.
+--
+-- A delay is in seconds.  From ABSOLUTE on, it is a Unix time in ms.  A
+-- message's lead is the number of seconds from its send to its due time.
+--
+-- The state field sc is "LAST_SENT LONGEST_LEAD SHORT_DUE", over the scheduled
+-- messages since the delayed stream was empty.  SHORT_DUE is the last due time
+-- of those whose lead does not tell them from other delayed messages.
+
+local Schedule = ...
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Report, Key = require('lib.report'), require('queue.key')
+local call, format, match = redis.call, string.format, string.match
+local ceil, floor, max, min = math.ceil, math.floor, math.max, math.min
+
+local ABSOLUTE = 1e12
+local MARGIN = 60           -- seconds that remain for delivery
+local SHORT_DELAY = 900     -- seconds
+local SAMPLE = 50           -- received messages read from each end of an index
+
+
+local function parse(state)
+    local last_sent, lead, short_due = match(state or '0 0 0',
+                                             '^(%d+) (%d+) (%d+)')
+
+    return tonumber(last_sent), tonumber(lead), tonumber(short_due)
+end
+
+
+function Schedule.due_time(delay)
+    return delay >= ABSOLUTE and delay or Context.now() + delay * 1000
+end
+
+
+function Schedule.later(delay, other)
+    return Schedule.due_time(other) > Schedule.due_time(delay) and other or delay
+end
+
+
+local function lead_of(due)
+    return ceil((due - Context.now()) / 1000)
+end
+
+
+function Schedule.has_passed(delay)
+    return delay >= ABSOLUTE and delay <= Context.now()
+end
+
+
+-- Returns an error if a scheduled message would be due too late.
+function Schedule.check_delay(queue, delay)
+    local lead = lead_of(Schedule.due_time(delay))
+
+    return lead > 0 and (lead + MARGIN) * 1000 > queue.ret
+           and Report.err('LIMIT', format('%s. A scheduled message must be due '
+               .. 'at least %d seconds before it expires, so it needs a '
+               .. "retentionSeconds of %.0f, but the queue's is %d.",
+               format(delay >= ABSOLUTE and 'deliverAt is %.0f seconds from now'
+                      or 'The delay is %.0f seconds', lead),
+               MARGIN, lead + MARGIN, queue.ret / 1000))
+end
+
+
+-- Records the scheduled messages of a send, by their due times and the last
+-- one's id.  is_first says that the delayed stream was empty before.
+function Schedule.record(queue, due_times, last_id, is_first)
+    local _, longest, short_due = parse(not is_first
+                                        and call('HGET', queue.hot, 'sc'))
+
+    for _, due in ipairs(due_times) do
+        local lead = lead_of(due)
+
+        longest = max(longest, lead)
+
+        -- The lead that is later computed from an id can be a second less.
+        if lead <= SHORT_DELAY + 1 then
+            short_due = max(short_due, due)
+        end
+    end
+
+    call('HSET', queue.hot, 'sc', format('%.0f %.0f %.0f', Lib.sent(last_id),
+                                         longest, short_due))
+end
+
+
+-- The earliest first receive in a sample of the received delayed messages.
+local function first_received(queue)
+    local ids, earliest = {}, math.huge
+
+    for _, range in ipairs({ { 0, SAMPLE - 1 }, { -SAMPLE, -1 } }) do
+        for _, id in ipairs(call('ZRANGE', queue[Key.deadlines],
+                                 unpack(range))) do
+            ids[#ids + 1] = match(id, '^z.*')
+        end
+    end
+
+    for _, delivery in ipairs(ids[1] and call('HMGET', queue[Key.deliveries],
+                                              unpack(ids)) or {}) do
+        local first = match(delivery or '', '^[^:]*:%d+:([1-9]%d*):')
+
+        -- A receive that was undone leaves no time.
+        earliest = min(earliest, tonumber(first) or Context.now())
+    end
+
+    return earliest
+end
+
+
+-- The time from which the age of the delayed stream counts, or nothing.  state
+-- is the field sc; the stream has length entries, from first_sent on.  A receive
+-- forgets the due time, so the first receive takes its place.
+function Schedule.waiting_since(queue, state, length, first_sent)
+    if parse(state) < first_sent then
+        return first_sent
+    end
+
+    local delays = queue[Key.delays]
+    local since = tonumber(call('ZRANGE', delays, '0', '0', 'WITHSCORES')[2])
+                  or math.huge
+
+    if call('ZCARD', delays) < length then
+        since = min(since, first_received(queue))
+    end
+
+    return since <= Context.now() and since or nil
+end
+
+
+-- The longest lead among unreceived scheduled messages.  It may be too low if
+-- it is at most allowed, and too high if more than Lib.BATCH may exceed that.
+local function longest_lead(queue, allowed)
+    local _, bound, short_due = parse(call('HGET', queue.hot, 'sc'))
+    local head = bound > allowed
+                 and call('XRANGE', queue[Key.delayed], '-', '+', 'COUNT', '1')[1]
+
+    if not head then
+        return 0
+    end
+
+    local longest = 0
+    local late = call('ZRANGE', queue[Key.delays], '+inf',
+                      Lib.text(Lib.sent(head[1]) + allowed * 1000), 'BYSCORE',
+                      'REV', 'LIMIT', '0', Lib.BATCH + 1, 'WITHSCORES')
+
+    for index = 1, #late, 2 do
+        local due = tonumber(late[index + 1])
+        local lead = floor((due - Lib.sent(late[index])) / 1000 + 0.5)
+
+        if lead > SHORT_DELAY or due <= short_due then
+            longest = max(longest, lead)
+        end
+    end
+
+    return #late > 2 * Lib.BATCH and bound or longest
+end
+
+
+-- Returns an error if scheduled messages need more than this retention
+-- (seconds).  Cost: O(log delayed + Lib.BATCH).
+function Schedule.check_retention(queue, retention)
+    local needed = retention * 1000 < queue.ret
+                   and longest_lead(queue, retention - MARGIN) + MARGIN
+
+    return needed and needed > max(retention, MARGIN)
+           and Report.err('LIMIT', format('The retention cannot be lowered to %d '
+               .. 'seconds: scheduled messages need a retentionSeconds of %d. '
+               .. 'Wait until they are received, or delete them.', retention,
+               needed))
+end
