@@ -55,6 +55,7 @@ static ngx_str_t  ngx_queues_auth_permissions[] = {
     ngx_string("queues.delete"),
     ngx_string("queues.diagnostics"),
     ngx_string("queues.get"),
+    ngx_string("queues.import"),
     ngx_string("queues.list"),
     ngx_string("queues.messages.delete"),
     ngx_string("queues.messages.peek"),

@@ -1,7 +1,8 @@
 
 /* Reads the body of a send: one message, or a batch in "messages". */
 
-#include "ngx_queues_api_messages.h"
+#include "ngx_queues_api_import.h"
+#include "ngx_queues_api_schedule.h"
 
 
 /* as JSON text: ten of the largest, fully escaped, and some whitespace */
@@ -18,7 +19,8 @@
     ngx_queues_api_send_field("body", body, .flags = NGX_QUEUES_API_ALWAYS),  \
     ngx_queues_api_send_field("attributes", attributes),                      \
     ngx_queues_api_send_field("delaySeconds", delay,                          \
-                              .max = NGX_QUEUES_STORE_DELAY_MAX),             \
+                              .max = NGX_QUEUES_API_DELAY_MAX),               \
+    ngx_queues_api_send_field("deliverAt", deliver_at),                       \
     ngx_queues_api_send_field("groupId", group),                              \
     ngx_queues_api_send_field("deduplicationId", id)
 
@@ -31,6 +33,7 @@ typedef struct {
     ngx_queues_api_input_t  body;
     ngx_queues_api_input_t  attributes;
     ngx_queues_api_input_t  delay;
+    ngx_queues_api_input_t  deliver_at;
     ngx_queues_api_input_t  group;
     ngx_queues_api_input_t  id;
     ngx_queues_api_input_t  messages;
@@ -191,9 +194,11 @@ ngx_queues_api_printable(ngx_str_t *text, size_t max)
 
 /* An id is decoded, so that its escapes make no difference. */
 
-static ngx_int_t
-ngx_queues_api_read_fifo_id(ngx_queues_api_input_t *in, ngx_str_t *id)
+ngx_int_t
+ngx_queues_api_read_fifo_id(ngx_queues_api_input_t *in, void *member)
 {
+    ngx_str_t *id = member;
+
     size_t  len;
 
     if (ngx_queues_api_absent(in)) {
@@ -236,6 +241,9 @@ ngx_queues_api_read_message(ngx_queues_api_send_input_t *in,
            != NGX_OK
         || (!ngx_queues_api_absent(&in->delay)
             && ngx_queues_api_read_integer(&in->delay, &message->delay)
+               != NGX_OK)
+        || (!ngx_queues_api_absent(&in->deliver_at)
+            && ngx_queues_api_read_deliver_at(&in->deliver_at, &message->delay)
                != NGX_OK)
         || ngx_queues_api_read_fifo_id(&in->group, &message->group) != NGX_OK)
     {
@@ -306,8 +314,13 @@ ngx_queues_api_read_send(ngx_queues_api_t *api,
     ngx_uint_t                    i;
     ngx_queues_api_send_input_t   in;
     ngx_queues_api_input_t       *single[] = {
-        &in.body, &in.attributes, &in.delay, &in.group, &in.id
+        &in.body, &in.attributes, &in.delay, &in.deliver_at, &in.group, &in.id
     };
+
+    if (api->route == ngx_queues_api_import_routes) {
+        *batch = 1;
+        return ngx_queues_api_read_import(api, messages);
+    }
 
     ngx_memzero(&in, sizeof(in));
 

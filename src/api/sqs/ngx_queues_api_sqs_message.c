@@ -1,14 +1,11 @@
 
 #include "ngx_queues_api_sqs_message.h"
 #include "../../base/message/ngx_queues_base_request.h"
+#include "../../base/text/ngx_queues_base_number.h"
 #include "../../base/text/ngx_queues_base_utf8.h"
 
 
 #define NGX_QUEUES_SQS_NAME_MAX       256        /* of types too */
-
-#define NGX_QUEUES_SQS_NUMBER_DIGITS  38
-#define NGX_QUEUES_SQS_EXPONENT_MIN   (-128)
-#define NGX_QUEUES_SQS_EXPONENT_MAX   126
 
 #define NGX_QUEUES_SQS_RESERVED       "ezgh."
 #define NGX_QUEUES_SQS_TYPE_OF        "ezgh.type."
@@ -74,65 +71,6 @@ ngx_queues_sqs_check_name(ngx_str_t *name)
     }
 
     return NULL;
-}
-
-
-static ngx_uint_t
-ngx_queues_sqs_is_number(ngx_str_t *text)
-{
-    u_char     *p, *last, leading;
-    ngx_int_t   digits, point, first, significant, exponent, sign;
-
-    p = text->data;
-    last = p + text->len;
-    p += (*p == '+' || *p == '-');
-
-    digits = first = significant = exponent = 0;
-    leading = 0;
-
-    for (point = -1; p < last && (*p | 0x20) != 'e'; p++) {
-
-        if (*p == '.' && point < 0) {
-            point = digits;
-            continue;
-        }
-
-        if (*p < '0' || *p > '9') {
-            return 0;
-        }
-
-        digits++;
-
-        if (*p != '0') {
-            first = first ? first : digits;
-            leading = leading ? leading : *p;
-            significant = digits - first + 1;
-        }
-    }
-
-    if (p < last) {
-        p++;
-        sign = (p < last && *p == '-') ? -1 : 1;
-        p += (p < last && (*p == '+' || *p == '-'));
-
-        exponent = ngx_atoi(p, last - p);
-        if (exponent == NGX_ERROR || exponent > NGX_QUEUES_SQS_MESSAGE_MAX) {
-            return 0;
-        }
-
-        exponent *= sign;
-    }
-
-    if (significant == 0) {
-        return digits > 0;
-    }
-
-    exponent += (point < 0 ? digits : point) - first;
-
-    return significant <= NGX_QUEUES_SQS_NUMBER_DIGITS
-           && exponent >= NGX_QUEUES_SQS_EXPONENT_MIN
-           && exponent + (significant > 1 || leading > '1')
-              <= NGX_QUEUES_SQS_EXPONENT_MAX;
 }
 
 
@@ -203,7 +141,7 @@ ngx_queues_sqs_read_value(ngx_queues_sqs_t *sqs, ngx_queues_sqs_param_t *param,
         return "has a character that XML forbids; use the Binary type";
     }
 
-    if (base.data[0] == 'N' && !ngx_queues_sqs_is_number(string)) {
+    if (base.data[0] == 'N' && !ngx_queues_base_is_number(string)) {
         return "must be a decimal number of at most 38 digits, with a "
                "magnitude from 1e-128 to 1e126";
     }

@@ -1,7 +1,7 @@
 
 /*
- * An HTTP request as a message.  No API lets a sender set an "ezgh." attribute,
- * so these can only come from queues_enqueue.
+ * An HTTP request as a message.  No send can set an "ezgh." attribute, so these
+ * come from queues_enqueue, or from an import that has checked them.
  */
 
 #ifndef _NGX_QUEUES_BASE_REQUEST_H_INCLUDED_

@@ -64,7 +64,9 @@ queuectl_input(queuectl_t *q, const queuectl_sending_t *s)
         }
     }
 
-    if (queuectl_given(q, "lines") || queuectl_given(q, "jsonl")) {
+    if (s->always_jsonl || queuectl_given(q, "lines")
+        || queuectl_given(q, "jsonl"))
+    {
         rc = queuectl_load(q, s, f);
 
     } else {
@@ -87,7 +89,8 @@ queuectl_input_flags(queuectl_t *q, const queuectl_sending_t *s)
 
     static const char *const  many[] = { "start-line", "keep-going", NULL };
 
-    lines = queuectl_given(q, "lines") || queuectl_given(q, "jsonl");
+    lines = s->always_jsonl || queuectl_given(q, "lines")
+            || queuectl_given(q, "jsonl");
 
     if (q->narguments == 2 && (lines || queuectl_given(q, "file"))) {
         return queuectl_usage(q, "a body argument and %s cannot be combined",
@@ -123,7 +126,7 @@ queuectl_input_flags(queuectl_t *q, const queuectl_sending_t *s)
 int
 queuectl_input_is_json(queuectl_t *q, const queuectl_sending_t *s)
 {
-    return queuectl_given(q, "jsonl")
+    return s->always_jsonl || queuectl_given(q, "jsonl")
            || (s->json && !queuectl_given(q, "text"));
 }
 

@@ -27,6 +27,7 @@ typedef struct {
     unsigned            bare:1;         /* one alone is a body, as it is */
     unsigned            blind:1;        /* a refusal may not say of which */
     unsigned            json:1;         /* bodies are JSON, unless --text */
+    unsigned            always_jsonl:1; /* as if --jsonl were given */
 
     void              (*path)(queuectl_t *q, queuectl_buf_t *path);
 

@@ -30,6 +30,7 @@ queuectl_send_line(queuectl_span_t line, queuectl_buf_t *object)
 
     static const char *const  members[] = { "delaySeconds", "groupId",
                                             "deduplicationId", NULL };
+    static const char *const  due[] = { "deliverAt", NULL };
 
     if (!queuectl_line_is_object(line)) {
         return QUEUECTL_FAILED;
@@ -46,6 +47,14 @@ queuectl_send_line(queuectl_span_t line, queuectl_buf_t *object)
     queuectl_buf_add(object, span.data, span.len);
 
     queuectl_line_members(value, members, object);
+
+    /* an export has the due time of every delayed message, also with FIFO */
+
+    if (!queuectl_json_member(value, "seq", &span)
+        && !queuectl_json_member(value, "delaySeconds", &span))
+    {
+        queuectl_line_members(value, due, object);
+    }
 
     if (queuectl_json_member(value, "attributes", &span)) {
         queuectl_buf_member(object, "attributes");
@@ -125,8 +134,8 @@ queuectl_send_line_warn(void)
 
     if (names->len) {
         queuectl_error("warning: reserved attributes were dropped: %s%s. To "
-                       "keep them, move messages with queuectl queues redrive "
-                       "--destination QUEUE.", names->data,
+                       "keep them, use queuectl messages import or queuectl "
+                       "queues redrive --destination QUEUE.", names->data,
                        names->len > QUEUECTL_LINE_DROPPED_BYTES
                        ? " and possibly more" : "");
     }

@@ -6,11 +6,16 @@
 #include "../core/queuectl_fields.h"
 #include "../text/queuectl_json.h"
 #include "../text/queuectl_out.h"
+#include "../text/queuectl_reader.h"
 
 #include <string.h>
 
 
 static queuectl_exit_e queuectl_send(queuectl_t *q);
+static queuectl_exit_e queuectl_import(queuectl_t *q);
+static void queuectl_import_path(queuectl_t *q, queuectl_buf_t *path);
+static queuectl_exit_e queuectl_import_object(queuectl_t *q,
+    queuectl_span_t text, long long line, queuectl_buf_t *object);
 static void queuectl_send_path(queuectl_t *q, queuectl_buf_t *path);
 static queuectl_exit_e queuectl_send_object(queuectl_t *q,
     queuectl_span_t body, long long line, queuectl_buf_t *object);
@@ -28,10 +33,19 @@ static const queuectl_flag_t  queuectl_send_flags[] = {
     { "attribute", 'a', QUEUECTL_TEXT, "NAME=VALUE",
       "Message attribute (repeatable)" },
     { "delay", 'd', QUEUECTL_SECONDS, "TIME",
-      "Delivery delay, 0-15m (default: the queue's setting)" },
+      "Delivery delay, below the retention (default: the queue's)" },
+    { "deliver-at", 0, QUEUECTL_TEXT, "TIMESTAMP",
+      "Delivery time, such as 2027-01-05T09:00:00Z" },
     { "group", 'g', QUEUECTL_TEXT, "GROUP", "FIFO only: message group" },
     { "deduplication-id", 0, QUEUECTL_TEXT, "ID",
       "Drop repeats of this id; needs FIFO or a window" },
+    QUEUECTL_LOAD_FLAGS,
+    { NULL, 0, 0, NULL, NULL }
+};
+
+static const queuectl_flag_t  queuectl_import_flags[] = {
+    { "file", 'f', QUEUECTL_TEXT, "FILE",
+      "Read input from this file (\"-\" for stdin)" },
     QUEUECTL_LOAD_FLAGS,
     { NULL, 0, 0, NULL, NULL }
 };
@@ -51,6 +65,14 @@ const queuectl_command_t  queuectl_send_commands[] = {
       "p-1\n",
       queuectl_send_flags, queuectl_send },
 
+    { "messages", "import", "QUEUE", 1, 1, QUEUECTL_API,
+      "Restore messages from the output of messages export",
+      "Keeps binary bodies, headers, FIFO groups and due times. Messages get\n"
+      "new ids and are not marked as verified. It needs the permission\n"
+      "queues.import.\n\n"
+      "  queuectl messages import orders --file dead.jsonl\n",
+      queuectl_import_flags, queuectl_import },
+
     { NULL, NULL, NULL, 0, 0, 0, NULL, NULL, NULL, NULL }
 };
 
@@ -61,8 +83,9 @@ queuectl_send(queuectl_t *q)
     queuectl_exit_e  rc;
 
     static const char *const  single[] = { "deduplication-id", NULL };
-    static const char *const  jsonl[] = { "attribute", "delay", "group",
-                                          "lines", "deduplication-id", NULL };
+    static const char *const  jsonl[] = { "attribute", "delay", "deliver-at",
+                                          "group", "lines", "deduplication-id",
+                                          NULL };
 
     static const queuectl_sending_t  sending = {
         .single = single,
@@ -77,10 +100,60 @@ queuectl_send(queuectl_t *q)
         .print = queuectl_send_print
     };
 
+    if (queuectl_given(q, "delay") && queuectl_given(q, "deliver-at")) {
+        return queuectl_usage(q, "--delay and --deliver-at cannot be combined");
+    }
+
     rc = queuectl_input(q, &sending);
     queuectl_send_line_warn();
 
     return rc;
+}
+
+
+static queuectl_exit_e
+queuectl_import(queuectl_t *q)
+{
+    static const char *const  none[] = { NULL };
+
+    static const queuectl_sending_t  sending = {
+        .single = none,
+        .jsonl = none,
+        .before = "{\"messages\":[",
+        .always_jsonl = 1,
+        .batch = 10,
+        .stored = "messages",
+        .path = queuectl_import_path,
+        .object = queuectl_import_object,
+        .duplicate = queuectl_send_duplicate,
+        .print = queuectl_send_print
+    };
+
+    return queuectl_input(q, &sending);
+}
+
+
+static void
+queuectl_import_path(queuectl_t *q, queuectl_buf_t *path)
+{
+    queuectl_path(q, path, "queues", q->arguments[0], "/messages/import");
+}
+
+
+static queuectl_exit_e
+queuectl_import_object(queuectl_t *q, queuectl_span_t text, long long line,
+    queuectl_buf_t *object)
+{
+    (void) q;
+    (void) line;
+
+    if (!queuectl_line_is_object(text)) {
+        return QUEUECTL_FAILED;
+    }
+
+    queuectl_buf_add(object, text.data, text.len);
+
+    return QUEUECTL_OK;
 }
 
 
@@ -100,6 +173,7 @@ queuectl_send_object(queuectl_t *q, queuectl_span_t body, long long line,
 
     static const queuectl_field_t  options[] = {
         { "delay", "delaySeconds", QUEUECTL_FIELD_NUMBER },
+        { "deliver-at", "deliverAt", QUEUECTL_FIELD_TEXT },
         { "group", "groupId", QUEUECTL_FIELD_TEXT },
         { "deduplication-id", "deduplicationId", QUEUECTL_FIELD_TEXT },
         { NULL, NULL, 0 }

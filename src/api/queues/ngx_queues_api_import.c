@@ -1,0 +1,205 @@
+
+/* Reads the body of an import: messages in the form in which peek shows them. */
+
+#include "ngx_queues_api_import.h"
+#include "ngx_queues_api_schedule.h"
+#include "../../base/text/ngx_queues_base_base64.h"
+
+
+#define ngx_queues_api_import_field(name, read, member, ...)                  \
+    ngx_queues_api_field(name, read, ngx_queues_api_imported_t, member,       \
+                         __VA_ARGS__)
+
+
+typedef struct {
+    ngx_queues_store_send_t  message;
+    ngx_str_t                exported_id;
+    ngx_queues_api_input_t   body;
+    ngx_queues_api_input_t   attributes;
+    ngx_queues_api_input_t   deliver_at;
+} ngx_queues_api_imported_t;
+
+
+const ngx_queues_api_route_t  ngx_queues_api_import_routes[] = {
+
+    { NGX_HTTP_POST,
+      ngx_string("/v1/organizations/{org}/projects/{project}/queues/{queue}"
+                 "/messages/import"),
+      ngx_string("ImportMessages"),
+      NGX_QUEUES_CONF_LIVE|NGX_QUEUES_API_SENDS,
+      ngx_string("queues.import"),
+      NGX_QUEUES_API_BODY,
+      0,
+      ngx_queues_api_send },
+
+    ngx_queues_api_null_route
+};
+
+
+static const ngx_queues_api_field_t  ngx_queues_api_imported_fields[] = {
+    ngx_queues_api_import_field("body", ngx_queues_api_read_later, body,
+                                .flags = NGX_QUEUES_API_ALWAYS),
+    ngx_queues_api_import_field("attributes", ngx_queues_api_read_later,
+                                attributes),
+    ngx_queues_api_import_field("deliverAt", ngx_queues_api_read_later,
+                                deliver_at),
+    ngx_queues_api_import_field("groupId", ngx_queues_api_read_fifo_id,
+                                message.group),
+    ngx_queues_api_import_field("deduplicationId", ngx_queues_api_read_fifo_id,
+                                message.id),
+    ngx_queues_api_import_field("messageId", ngx_queues_api_read_fifo_id,
+                                exported_id),
+
+    /* the history of the exported message */
+    { .name = ngx_string("sentAt") },
+    { .name = ngx_string("firstReceivedAt") },
+    { .name = ngx_string("receiveCount") },
+    { .name = ngx_string("receiptHandle") },
+    { .name = ngx_string("seq") },
+    { .name = ngx_string("state") },
+
+    ngx_queues_api_null_field
+};
+
+
+ngx_int_t
+ngx_queues_api_import_decode(ngx_queues_api_t *api, ngx_str_t *raw,
+    ngx_str_t *text)
+{
+    u_char      *p;
+    ngx_pool_t  *pool;
+
+    pool = ngx_queues_http_scratch(api->op);
+    p = pool ? ngx_pnalloc(pool, raw->len + 1) : NULL;
+
+    if (p == NULL) {
+        ngx_queues_api_no_memory(api);
+        return NGX_ERROR;
+    }
+
+    *text = (ngx_str_t) { ngx_queues_base_json_decode(p, raw) - p, p };
+    p[text->len] = '\0';
+
+    return NGX_OK;
+}
+
+
+/* Unlike that of a send, an enqueued body can be empty. */
+
+static ngx_int_t
+ngx_queues_api_import_body(ngx_queues_api_input_t *in, ngx_uint_t base64,
+    ngx_queues_store_send_t *message)
+{
+    size_t  size;
+
+    if (in->value.type != NGX_QUEUES_BASE_JSON_STRING) {
+        return ngx_queues_api_reject(in, "must be a string");
+    }
+
+    message->body = in->value.raw;
+    size = ngx_queues_base_json_decoded_length(&message->body);
+
+    if (base64) {
+        if (size != message->body.len
+            && ngx_queues_api_import_decode(in->api, &in->value.raw,
+                                            &message->body)
+               != NGX_OK)
+        {
+            return NGX_ERROR;
+        }
+
+        if (ngx_queues_base_base64_check(&message->body, &size) != NGX_OK) {
+            return ngx_queues_api_reject(in, "must be standard, padded base64, "
+                                         "as \"ezgh.bodyEncoding\" says");
+        }
+    }
+
+    message->length += size;
+
+    return NGX_OK;
+}
+
+
+static ngx_int_t
+ngx_queues_api_import_item(ngx_queues_api_input_t *item, void *messages)
+{
+    ngx_str_t                  *token;
+    ngx_uint_t                  base64;
+    ngx_queues_store_send_t    *message;
+    ngx_queues_api_imported_t   in = { .message.delay = -1 };
+
+    message = &in.message;
+    base64 = 0;
+
+    if (ngx_queues_api_read(item, ngx_queues_api_imported_fields, &in) != NGX_OK
+        || (!ngx_queues_api_absent(&in.attributes)
+            && ngx_queues_api_import_attributes(&in.attributes, message, &base64)
+               != NGX_OK)
+        || ngx_queues_api_import_body(&in.body, base64, message) != NGX_OK
+        || (!ngx_queues_api_absent(&in.deliver_at)
+            && ngx_queues_api_read_deliver_at(&in.deliver_at, &message->delay)
+               != NGX_OK))
+    {
+        return NGX_ERROR;
+    }
+
+    if (message->group.len) {
+
+        /* a FIFO queue applies its own delay */
+
+        message->delay = -1;
+
+        /* content-based deduplication would drop messages with equal bodies */
+
+        if (message->id.len == 0) {
+            message->id = in.exported_id;
+        }
+
+        if (message->id.len == 0) {
+            return ngx_queues_api_reject(item, "has a \"groupId\", so it needs a "
+                                         "\"messageId\" or \"deduplicationId\"");
+        }
+
+    } else if (in.exported_id.len) {
+
+        /* likewise: redis/queue/deduplication.lua prefers this to content */
+
+        token = &message->token;
+        token->len = sizeof("import:") - 1 + in.exported_id.len;
+        token->data = ngx_queues_api_alloc(item->api, token->len);
+
+        if (token->data == NULL) {
+            return NGX_ERROR;
+        }
+
+        (void) ngx_sprintf(token->data, "import:%V", &in.exported_id);
+    }
+
+    ((ngx_queues_store_send_t *) messages)[item->index] = *message;
+
+    return NGX_OK;
+}
+
+
+ngx_int_t
+ngx_queues_api_read_import(ngx_queues_api_t *api,
+    ngx_queues_store_send_t *messages)
+{
+    ngx_queues_api_input_t  array;
+
+    static const ngx_queues_api_field_t  fields[] = {
+        { ngx_string("messages"), ngx_queues_api_read_later,
+          .flags = NGX_QUEUES_API_ALWAYS },
+        ngx_queues_api_null_field
+    };
+
+    if (ngx_queues_api_read_body(api, &ngx_queues_api_strict, 0, fields, &array)
+        != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    return ngx_queues_api_read_batch(&array, NGX_QUEUES_BASE_JSON_OBJECT,
+                                     "message objects",
+                                     ngx_queues_api_import_item, messages);
+}

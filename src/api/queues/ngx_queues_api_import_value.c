@@ -1,0 +1,225 @@
+
+/*
+ * The values that queues_enqueue and the SQS API can give "ezgh." attributes.
+ * A delivery with "unwrap" trusts them, so an import accepts no others.
+ */
+
+#include "ngx_queues_api_enqueue.h"
+#include "ngx_queues_api_import.h"
+#include "../../base/text/ngx_queues_base_utf8.h"
+
+
+#define NGX_QUEUES_API_IMPORT_REASON_MAX  2048
+
+
+typedef struct {
+    ngx_str_t     name;
+    ngx_uint_t  (*valid)(ngx_http_request_t *r, ngx_str_t *value);
+    const char   *rule;
+} ngx_queues_api_import_rule_t;
+
+
+/* in UTF-8, a character above U+00FF starts with a byte above 0xc3 */
+
+static ngx_uint_t
+ngx_queues_api_import_is_line(ngx_str_t *value, const char *forbidden)
+{
+    size_t  i;
+
+    for (i = 0; i < value->len; i++) {
+        if (value->data[i] > 0xc3 || ngx_strchr(forbidden, value->data[i])) {
+            return 0;
+        }
+    }
+
+    return 1;
+}
+
+
+static ngx_uint_t
+ngx_queues_api_import_is_method(ngx_http_request_t *r, ngx_str_t *value)
+{
+    return ngx_queues_text_is(value, "POST") || ngx_queues_text_is(value, "PUT")
+           || ngx_queues_text_is(value, "PATCH");
+}
+
+
+/* nginx's own parser decides; it reads the NUL after the value */
+
+static ngx_uint_t
+ngx_queues_api_import_is_uri(ngx_http_request_t *r, ngx_str_t *value)
+{
+    ngx_http_core_srv_conf_t  *cscf;
+    ngx_http_request_t         parsed = {
+        .connection = r->connection,
+        .uri_start = value->data,
+        .uri_end = value->data + value->len
+    };
+
+    cscf = ngx_http_get_module_srv_conf(r, ngx_http_core_module);
+
+    if (value->len == 0 || !ngx_queues_api_import_is_line(value, "")
+        || ngx_http_parse_uri(&parsed) != NGX_OK)
+    {
+        return 0;
+    }
+
+    parsed.uri.data = ngx_pnalloc(r->pool, value->len + 1);
+
+    return parsed.uri.data
+           && ngx_http_parse_complex_uri(&parsed, cscf->merge_slashes) == NGX_OK;
+}
+
+
+static ngx_uint_t
+ngx_queues_api_import_is_host(ngx_http_request_t *r, ngx_str_t *value)
+{
+    size_t  i;
+
+    for (i = 0; i < value->len; i++) {
+        if (value->data[i] <= ' ') {
+            return 0;
+        }
+    }
+
+    return ngx_queues_api_import_is_line(value, "/\x7f")
+           && ngx_strstr(value->data, "..") == NULL
+           && ngx_queues_base_host_length(value) > 0;
+}
+
+
+static ngx_uint_t
+ngx_queues_api_import_is_scheme(ngx_http_request_t *r, ngx_str_t *value)
+{
+    return ngx_queues_text_is(value, "http")
+           || ngx_queues_text_is(value, "https");
+}
+
+
+static ngx_uint_t
+ngx_queues_api_import_is_port(ngx_http_request_t *r, ngx_str_t *value)
+{
+    ngx_int_t  port;
+
+    port = ngx_atoi(value->data, value->len);
+
+    return port >= 1 && port <= 65535 && value->data[0] != '0';
+}
+
+
+static ngx_uint_t
+ngx_queues_api_import_is_address(ngx_http_request_t *r, ngx_str_t *value)
+{
+    ngx_addr_t  address;
+
+    return ngx_queues_text_is(value, "unix:")
+           || ngx_parse_addr(r->pool, &address, value->data, value->len)
+              == NGX_OK;
+}
+
+
+static ngx_uint_t
+ngx_queues_api_import_is_encoding(ngx_http_request_t *r, ngx_str_t *value)
+{
+    return ngx_queues_text_is(value, "base64");
+}
+
+
+static ngx_uint_t
+ngx_queues_api_import_is_id(ngx_http_request_t *r, ngx_str_t *value)
+{
+    return ngx_queues_api_printable(value, NGX_QUEUES_API_ID_MAX);
+}
+
+
+static ngx_uint_t
+ngx_queues_api_import_is_trace(ngx_http_request_t *r, ngx_str_t *value)
+{
+    return value->len && value->len <= NGX_QUEUES_API_ATTRIBUTE_VALUE
+           && ngx_queues_base_utf8_xml_length(value) == value->len;
+}
+
+
+static ngx_uint_t
+ngx_queues_api_import_is_reason(ngx_http_request_t *r, ngx_str_t *value)
+{
+    return value->len <= NGX_QUEUES_API_IMPORT_REASON_MAX;
+}
+
+
+static const ngx_queues_api_import_rule_t  ngx_queues_api_import_rules[] = {
+    { ngx_string("ezgh.method"), ngx_queues_api_import_is_method,
+      "must be POST, PUT or PATCH" },
+    { ngx_string("ezgh.uri"), ngx_queues_api_import_is_uri,
+      "must be a path and query that nginx accepts in a request" },
+    { ngx_string("ezgh.host"), ngx_queues_api_import_is_host,
+      "must be a host name, with an optional port" },
+    { ngx_string("ezgh.scheme"), ngx_queues_api_import_is_scheme,
+      "must be http or https" },
+    { ngx_string("ezgh.serverPort"), ngx_queues_api_import_is_port,
+      "must be a port from 1 to 65535" },
+    { ngx_string("ezgh.remotePort"), ngx_queues_api_import_is_port,
+      "must be a port from 1 to 65535" },
+    { ngx_string("ezgh.remoteAddr"), ngx_queues_api_import_is_address,
+      "must be an IP address or \"unix:\"" },
+    { ngx_string(NGX_QUEUES_BASE_ENCODING), ngx_queues_api_import_is_encoding,
+      "must be base64" },
+    { ngx_string(NGX_QUEUES_BASE_DEDUPLICATION), ngx_queues_api_import_is_id,
+      "must be 1 to 128 printable ASCII characters" },
+    { ngx_string("ezgh.groupId"), ngx_queues_api_import_is_id,
+      "must be 1 to 128 printable ASCII characters" },
+    { ngx_string("ezgh.traceHeader"), ngx_queues_api_import_is_trace,
+      "must be 1 to 1024 bytes of text" },
+    { ngx_string("ezgh.deadLetterReason"), ngx_queues_api_import_is_reason,
+      "must be at most 2048 bytes" },
+    { .valid = NULL }
+};
+
+
+static const char *
+ngx_queues_api_import_header_error(ngx_str_t *name, ngx_str_t *value)
+{
+    size_t  i;
+
+    for (i = 0; i < name->len; i++) {
+        if (name->data[i] != ngx_tolower(name->data[i])) {
+            break;
+        }
+    }
+
+    if (i < name->len || !ngx_queues_base_is_header_name(name)) {
+        return "must end in a lowercase header name";
+    }
+
+    if (ngx_queues_api_connection_header(name)) {
+        return "is a header that is reserved for the delivery";
+    }
+
+    return ngx_queues_api_import_is_line(value, CRLF)
+           ? NULL : "must be Latin-1 text without CR, LF or NUL";
+}
+
+
+const char *
+ngx_queues_api_import_value_error(ngx_http_request_t *r, ngx_str_t *name,
+    ngx_str_t *value)
+{
+    ngx_str_t                            header;
+    const ngx_queues_api_import_rule_t  *rule;
+
+    static const size_t  prefix = sizeof(NGX_QUEUES_BASE_HEADER) - 1;
+
+    if (ngx_strncmp(name->data, NGX_QUEUES_BASE_HEADER, prefix) == 0) {
+        header = (ngx_str_t) { name->len - prefix, name->data + prefix };
+
+        return ngx_queues_api_import_header_error(&header, value);
+    }
+
+    for (rule = ngx_queues_api_import_rules; rule->valid; rule++) {
+        if (ngx_queues_api_same_name(name, &rule->name)) {
+            return rule->valid(r, value) ? NULL : rule->rule;
+        }
+    }
+
+    return "is not a known \"ezgh.\" attribute";
+}
