@@ -25,8 +25,10 @@ _queuectl_flags() {
         'queues purge')                 echo --yes ;;
         'queues redrive')               echo --destination ;;
         'send')                         echo --file --lines --jsonl --attribute \
-                                             --delay --group --deduplication-id \
-                                             --start-line --keep-going ;;
+                                             --delay --deliver-at --group \
+                                             --deduplication-id --start-line \
+                                             --keep-going ;;
+        'messages import')              echo --file --start-line --keep-going ;;
         'receive')                      echo --max --wait --visibility-timeout \
                                              --ack --raw ;;
         'drain')                        echo --max --raw ;;
@@ -144,7 +146,7 @@ _queuectl_value() {
         --max-message-bytes|--max-receive-count|--prefix|--attribute|--group|-g|\
         --deduplication-id|--start-line|--max|--url|-u|--delivery-timeout|\
         --location|--max-backlog|--deduplication-window|\
-        --match|--reason|--since|--until|\
+        --match|--reason|--since|--until|--deliver-at|\
         --retry|--pause-on|--rate|--burst|\
         --batch-size|--max-concurrency|--permissions|--resources|--interval|-i|\
         --label|--ordering-key|--ack-deadline|--expiration|--max-backoff|\
@@ -252,7 +254,7 @@ _queuectl() {
                        subscriptions tail logs topics subs snapshots keys config
                        messages dead-letter doctor help' ;;
             'messages ')
-                value='search reasons export get retry delete' ;;
+                value='search reasons export import get retry delete' ;;
             'queues ')
                 value='create list get update delete purge redrive' ;;
             'subscriptions ')

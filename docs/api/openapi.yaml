@@ -159,7 +159,7 @@ paths:
       x-permission: queues.messages.send
       parameters:
         - $ref: '#/components/parameters/idempotencyKey'
-        - {name: delaySeconds, in: query, description: For messages without their own delay. Standard queues only., schema: {type: integer, minimum: 0, maximum: 900}}
+        - {name: delaySeconds, in: query, description: For messages without their own delay. Standard queues only., schema: {type: integer, minimum: 0, maximum: 1209600}}
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: '#/components/schemas/SendRequest'}}}
@@ -181,6 +181,25 @@ paths:
         '200':
           description: OK
           content: {application/json: {schema: {$ref: '#/components/schemas/MessagePage'}}}
+        4XX: {$ref: '#/components/responses/Error'}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/organizations/{org}/projects/{project}/queues/{queue}/messages/import:
+    parameters:
+      - $ref: '#/components/parameters/org'
+      - $ref: '#/components/parameters/project'
+      - $ref: '#/components/parameters/queue'
+    post:
+      operationId: ImportMessages
+      summary: Restore up to 10 exported messages atomically
+      x-permission: queues.import
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/ImportRequest'}}}
+      responses:
+        '201':
+          description: Created
+          content: {application/json: {schema: {$ref: '#/components/schemas/SendResult'}}}
         4XX: {$ref: '#/components/responses/Error'}
         default: {$ref: '#/components/responses/Error'}
 
@@ -632,7 +651,8 @@ components:
       properties:
         body: {type: string, minLength: 1}
         attributes: {type: object, maxProperties: 10, additionalProperties: {type: string, maxLength: 1024}}
-        delaySeconds: {type: integer, minimum: 0, maximum: 900, description: Less than the queue's retentionSeconds. Standard queues only.}
+        delaySeconds: {type: integer, minimum: 0, maximum: 1209600, description: "Less than the queue's retentionSeconds; above 900, by at least 60. Standard queues only."}
+        deliverAt: {type: string, format: date-time, description: Instead of delaySeconds. At least 60 seconds before the message expires. Standard queues only.}
         groupId: {type: string, minLength: 1, maxLength: 128, description: Required in FIFO queues}
         deduplicationId: {type: string, minLength: 1, maxLength: 128, description: Needs a FIFO queue or deduplicationWindowSeconds}
 
@@ -643,6 +663,26 @@ components:
           required: [messages]
           properties:
             messages: {type: array, minItems: 1, maxItems: 10, items: {$ref: '#/components/schemas/NewMessage'}}
+
+    ImportRequest:
+      type: object
+      required: [messages]
+      properties:
+        messages:
+          type: array
+          minItems: 1
+          maxItems: 10
+          items:
+            type: object
+            description: A message as peek returns it. Its sentAt, firstReceivedAt, receiveCount, receiptHandle, seq and state are ignored.
+            required: [body]
+            properties:
+              body: {type: string}
+              attributes: {type: object, description: May have ezgh.* attributes, additionalProperties: {type: string}}
+              deliverAt: {type: string, format: date-time, description: Ignored in FIFO queues}
+              groupId: {type: string, minLength: 1, maxLength: 128}
+              deduplicationId: {type: string, minLength: 1, maxLength: 128}
+              messageId: {type: string, description: The default deduplicationId in a FIFO queue}
 
     SendResult:
       type: object
@@ -669,6 +709,7 @@ components:
           description: Dead letters gain ezgh.deadLetterReason, ezgh.deadLetterSourceQueue, ezgh.deadLetterReceiveCount and ezgh.deadLetteredAt.
           additionalProperties: {type: string}
         sentAt: {$ref: '#/components/schemas/Timestamp'}
+        deliverAt: {type: string, format: date-time, description: Only while the message is delayed}
         firstReceivedAt: {type: [string, 'null'], format: date-time, description: Absent in webhooks}
         receiveCount: {$ref: '#/components/schemas/Count'}
         groupId: {type: string, description: FIFO queues only}

@@ -21,6 +21,7 @@ local STARTED, WRITTEN = 's', 'w'       -- fields of each hash: times in ms
 local DEFAULT_WINDOW = 300000           -- ms, if the queue has none
 local RECORD_BYTES = 100                -- charged to the project, plus the key
 local EXPLICIT = byte('d')
+local IMPORTED = 'kimport:'     -- and a message id, which replaces the content
 
 -- Redis may block while it frees an expired key, so maintenance unlinks the
 -- hashes.  The expiry is for older nodes, and outlasts two of the longest windows.
@@ -113,7 +114,10 @@ local function message_keys(queue, request, has_window)
     for index = 3, #request, 4 do
         local key = request[index]
 
-        if byte(key) ~= EXPLICIT then
+        if sub(key, 1, #IMPORTED) == IMPORTED then
+            key = queue.cbd and key or ''
+
+        elseif byte(key) ~= EXPLICIT then
             key = queue.cbd and content_key(request[index + 2]) or key
 
         elseif not has_window then

@@ -140,6 +140,8 @@ function standard.isolate(scan, message)
     message.count, message.first = match(call('HGET', plan.d, id) or '',
                                          '^[^:]*:(%d+):(%d+):')
 
+    message.due = due
+
     return (due or 0) > scan.now and DELAYED
            or tonumber(call('ZSCORE', plan.f, id) or 0) > scan.now
               and IN_FLIGHT
@@ -149,7 +151,7 @@ end
 
 function standard.show(scan, message)
     Scan.show_entry(scan, message.id, message.entry, message.count or '0',
-                    message.first or '0')
+                    message.first or '0', message.due)
 end
 
 

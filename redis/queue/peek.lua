@@ -14,7 +14,8 @@ local function show(scan, id, count, first)
     local entry = Lib.sent(id) > scan.cutoff and Scan.scan_entry(scan, id)
 
     if entry then
-        Scan.show_entry(scan, id, entry, count or '0', first or '0')
+        Scan.show_entry(scan, id, entry, count or '0', first or '0',
+                        scan.label == 'd' and scan.score)
     end
 end
 
@@ -259,8 +260,8 @@ end
 -- peek: a page of the messages in one state.
 -- state: v visible, f in flight, d delayed.  limit is at most 100.  cursor is
 -- empty at the start and at the end.  The packed part is a receive reply with
--- count and first in every word, 0 if never received.  Errors: NOQUEUE; LIMIT
--- (invalid cursor).
+-- count and first in every word, 0 if never received, and then the due time of a
+-- standard queue's delayed message.  Errors: NOQUEUE; LIMIT (invalid cursor).
 -- Cost: one scan step.
 function Peek.peek(root, args)
     local plan = Keys.find(root, args[1] or '', Keys.read_plan)

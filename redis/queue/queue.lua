@@ -8,6 +8,7 @@ local Quota, Admission = require('lib.quota'), require('queue.admission')
 local Hooks, Keys = require('queue.hooks'), require('queue.keys')
 local Records, Settings = require('queue.records'), require('queue.settings')
 local Deduplication = require('queue.deduplication')
+local Schedule = require('queue.schedule')
 local append_pair, call, try = Lib.append_pair, redis.call, redis.pcall
 local find, gmatch, match = string.find, string.gmatch, string.match
 local sub, floor, max, min = string.sub, math.floor, math.max, math.min
@@ -232,7 +233,8 @@ end
 -- queue_update: changes settings.
 -- settings is pairs of a field and its value; dlq is a reference, or empty.
 -- Errors: NOQUEUE, NODLQ, DLQKIND, DLQSELF, ISFIFO (a deduplication window in a
--- FIFO queue), NOTFIFO (content-based deduplication without a window).
+-- FIFO queue), NOTFIFO (content-based deduplication without a window), LIMIT
+-- (scheduled messages need a longer retention).
 -- Cost: O(fields).
 function Queue.queue_update(root, args)
     local p, s = Queue.find_settings(root, args[1])
@@ -260,9 +262,12 @@ function Queue.queue_update(root, args)
 
         if field == 'dlq' then
             value, failed = dead_letters(root, value, p.q, s.kind)
-            if failed then
-                return failed
-            end
+        elseif field == 'ret' then
+            failed = Schedule.check_retention(p, tonumber(value))
+        end
+
+        if failed then
+            return failed
         end
 
         new[field] = value

@@ -6,8 +6,11 @@ local Report, Key = require('lib.report'), require('queue.key')
 local Keys, Queue = require('queue.keys'), require('queue.queue')
 local Quota, Admission = require('lib.quota'), require('queue.admission')
 local Deduplication = require('queue.deduplication')
+local Schedule = require('queue.schedule')
 local append_pair, call, concat = Lib.append_pair, redis.call, table.concat
 local max, min = math.max, math.min
+
+local SHORT_DELAY = 900         -- seconds; see queue/schedule.lua
 
 
 -- Returns the id argument of XADD.  Ids stay above the floor of a purge,
@@ -58,15 +61,18 @@ end
 local function store_each(queue, request, new_id)
     local stream, delayed_stream = queue[Key.messages], queue[Key.delayed]
     local ids, delays, delayed_id, first_due = {}, nil, nil, nil
+    local is_first, scheduled, last_scheduled
 
     for index = 3, #request, 3 do
         if request[index] == '' then
             request[index] = queue.delay
+        elseif #request[index] > 3 and Schedule.has_passed(request[index] + 0) then
+            request[index] = '0'
         end
 
         if request[index] ~= '0' and not delays then
             call('XLEN', stream)        -- keys of a wrong type fail here
-            call('XLEN', delayed_stream)
+            is_first = call('XLEN', delayed_stream) == 0
             call('ZCARD', queue[Key.delays])
             delays, delayed_id = {}, next_id(queue, delayed_stream)
         end
@@ -82,6 +88,12 @@ local function store_each(queue, request, new_id)
 
             ids[#ids + 1] = 'z' .. add(delayed_stream, delayed_id, body,
                                        attributes)
+
+            if delay + 0 > SHORT_DELAY then
+                due, scheduled = Schedule.due_time(delay + 0), scheduled or {}
+                scheduled[#scheduled + 1], last_scheduled = due, ids[#ids]
+            end
+
             append_pair(delays, Lib.text(due), ids[#ids])
             first_due = min(first_due or due, due)
         end
@@ -90,6 +102,10 @@ local function store_each(queue, request, new_id)
     if delays then
         call('ZADD', queue[Key.delays], unpack(delays))
         Keys.ends(queue, call('HGET', queue.hot, 't'), first_due)
+    end
+
+    if scheduled then
+        Schedule.record(queue, scheduled, last_scheduled, is_first)
     end
 
     return concat(ids, ' ')
@@ -160,17 +176,24 @@ end
 
 
 local function check_each_delay(queue, request)
-    local longest = 0
+    local longest, latest = 0, nil
 
     for index = 3, #request, 3 do
         local delay = request[index] == '' and queue.delay or request[index]
 
         if delay ~= '0' then
-            longest = max(longest, tonumber(delay))
+            delay = tonumber(delay)
+
+            if delay <= SHORT_DELAY then
+                longest = max(longest, delay)
+            else
+                latest = Schedule.later(latest or delay, delay)
+            end
         end
     end
 
-    return longest > 0 and Send.outlasts_retention(queue, longest)
+    return latest and Schedule.check_delay(queue, latest)
+           or longest > 0 and Send.outlasts_retention(queue, longest)
 end
 
 
@@ -273,6 +296,6 @@ Send.send_with = send_handler('send_with', 3, 1, check_default_delay,
 -- enqueue: send_with for queues_enqueue.  Errors: also RESERVE.
 Send.enqueue = Admission.with_reserve(Send.send_with)
 
--- send_each: like send, with three arguments per message: delay in seconds
--- (empty: the queue's), body, attributes (empty: none).
+-- send_each: like send, with three arguments per message: delay (empty: the
+-- queue's; see queue/schedule.lua), body, attributes (empty: none).
 Send.send_each = send_handler('send_each', 2, 3, check_each_delay, store_each)

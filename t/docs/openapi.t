@@ -118,6 +118,11 @@ for my $kind (qw/standard fifo/) {
 call(POST => "$project/queues", { name => 'x' x 75 . '.fifo', kind => 'fifo' });
 call(POST => "$project/queues", { name => 'options' });
 call(POST => "$project/queues/options/messages?delaySeconds=1", { body => 'a' });
+call(POST => "$project/queues/options/messages/import", { messages => [
+    { body => 'AA==', attributes => { 'ezgh.bodyEncoding' => 'base64' } }] });
+call(POST => "$project/queues/options/messages", $_)
+    for { body => 'a', deliverAt => '2020-01-01T00:00:00Z' }, { body => 'a', delaySeconds => 86400 };
+call(GET => "$project/queues/options/messages?state=delayed");
 call(POST => "$project/queues/options/messages/receive?maxMessages=2&waitSeconds=0"
              . '&visibilityTimeoutSeconds=5', {});
 call(OPTIONS => "/v1/receipts/$_") for qw/ack visibility dead-letter/;

@@ -15,7 +15,8 @@ sub check {
     my ($http, $location) = @_;
 
     $server->configure(http => "$http queues_queue o/p/dead;
-                                queues_queue o/p/dead.fifo;",
+                                queues_queue o/p/dead.fifo;
+                                queues_queue o/p/brief retention=3659;",
         locations => "location /app { queues_push_target app o/p/q unwrap; }
                       location / { $location }");
 
@@ -92,6 +93,9 @@ queues_queue o/p/q push=app push_rate=1/x;               requests per period
 queues_queue o/p/q push=app push_rate=1/8d;              requests per period
 queues_queue o/p/q push=app batch_size=2;                one message per request
 queues_enqueue o/p/$arg_queue;                           ORGANIZATION/PROJECT/QUEUE
+queues_enqueue o/p/q delay=15d;                          a time of 0 to 14d
+queues_enqueue o/p/brief delay=1h;                       too long for the queue
+queues_enqueue o/p/q delay=1 group_id=g;                 no delays per message
 queues_enqueue o/p/q headers=A;                          allowed: header=
 queues_enqueue o/p/q header=A,B;                         repeat "header="
 queues_enqueue o/p/q header=Content-Length;              reserved

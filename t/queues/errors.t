@@ -115,7 +115,7 @@ our @ranges = (
         ['maxMessages', 10], ['waitSeconds', 20],
         ['visibilityTimeoutSeconds', 43200]),
     (map { ["$send\{\"body\":\"a\",\"delaySeconds\":$_}", 'delaySeconds'] }
-        bad(900)),
+        bad(1209600)),
     (map { ["POST /v1/receipts/visibility\n{\"entries\":[{" . h($_) . '}]}',
             'entries\[0\].visibilityTimeoutSeconds'] } bad(43200)),
 );

@@ -370,6 +370,37 @@ ngx_queues_api_enqueue_sent(ngx_queues_api_t *api,
 }
 
 
+/* why the location does not fit its queue, or NULL */
+
+static const char *
+ngx_queues_api_enqueue_mismatch(ngx_queues_api_enqueuing_t *ctx,
+    ngx_queues_store_code_e code)
+{
+    switch (code) {
+
+    case NGX_QUEUES_STORE_LIMIT:
+
+        if (ctx->message.delay < 0) {
+            return "its delay is not shorter than its retention";
+        }
+
+        /* a delay from variables is the sender's, who gets 400 */
+
+        return (ctx->conf->delay->lengths && !ctx->detached)
+               ? NULL : "its retention is too short for \"delay=\"";
+
+    case NGX_QUEUES_STORE_IS_FIFO:
+        return "it is a FIFO queue; add \"group_id=\"";
+
+    case NGX_QUEUES_STORE_NOT_FIFO:
+        return "it is not a FIFO queue; remove \"group_id=\"";
+
+    default:
+        return NULL;
+    }
+}
+
+
 static void
 ngx_queues_api_enqueue_failed(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
@@ -430,19 +461,12 @@ ngx_queues_api_enqueue_failed(ngx_queues_api_t *api,
         ngx_queues_api_enqueue_at_limit(api, result->reason);
         return;
 
-    case NGX_QUEUES_STORE_LIMIT:
-        problem = "its delay is not shorter than its retention";
-        break;
-
-    case NGX_QUEUES_STORE_IS_FIFO:
-        problem = "it is a FIFO queue; add \"group_id=\"";
-        break;
-
-    case NGX_QUEUES_STORE_NOT_FIFO:
-        problem = "it is not a FIFO queue; remove \"group_id=\"";
-        break;
-
     default:
+        problem = ngx_queues_api_enqueue_mismatch(ctx, result->code);
+
+        if (problem) {
+            break;
+        }
 
         if (api->op->request) {
             ngx_queues_api_store_error(api, result);

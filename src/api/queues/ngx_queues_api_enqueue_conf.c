@@ -222,6 +222,24 @@ ngx_queues_api_enqueue_response_check(ngx_queues_api_enqueue_t *enqueue)
 
 
 static ngx_int_t
+ngx_queues_api_enqueue_compile_delay(ngx_conf_t *cf,
+    ngx_queues_api_enqueue_t *enqueue, ngx_str_t *text)
+{
+    int64_t  delay;
+
+    if (ngx_http_script_variables_count(text) == 0
+        && ngx_queues_api_parse_delay(text, &delay) != NGX_OK)
+    {
+        return ngx_queues_api_parameter_error(cf, text,
+                        "\"delay=\" takes a time of 0 to 14d, an RFC 3339 "
+                        "timestamp or a variable");
+    }
+
+    return ngx_queues_api_enqueue_compile(cf, text, &enqueue->delay);
+}
+
+
+static ngx_int_t
 ngx_queues_api_enqueue_argument(ngx_conf_t *cf,
     ngx_queues_api_enqueue_t *enqueue, ngx_str_t *arg)
 {
@@ -252,6 +270,10 @@ ngx_queues_api_enqueue_argument(ngx_conf_t *cf,
         return ngx_queues_api_enqueue_attribute(cf, enqueue, &value);
     }
 
+    if (ngx_queues_api_parameter(arg, "delay", &value) && !enqueue->delay) {
+        return ngx_queues_api_enqueue_compile_delay(cf, enqueue, &value);
+    }
+
     if (ngx_queues_api_parameter(arg, "group_id", &value) && !enqueue->group) {
         return ngx_queues_api_enqueue_compile(cf, &value, &enqueue->group);
     }
@@ -266,7 +288,8 @@ ngx_queues_api_enqueue_argument(ngx_conf_t *cf,
     return ngx_queues_api_parameter_error(cf, arg,
                                    "allowed: header=, attribute=, and once "
                                    "each request, status=, type=, body=, "
-                                   "verify=, group_id= and deduplication_id=");
+                                   "verify=, delay=, group_id= and "
+                                   "deduplication_id=");
 }
 
 
@@ -364,6 +387,22 @@ ngx_queues_api_enqueue_check_target(ngx_conf_t *cf,
 }
 
 
+/* whether a constant "delay=" is too long for a declared "retention=" */
+
+static ngx_uint_t
+ngx_queues_api_enqueue_too_late(ngx_queues_api_enqueue_t *enqueue)
+{
+    int64_t  delay;
+
+    return enqueue->delay && enqueue->delay->lengths == NULL
+           && enqueue->declared && enqueue->declared->settings.retention > 0
+           && ngx_queues_api_parse_delay(&enqueue->delay->value, &delay)
+              == NGX_OK
+           && ngx_queues_api_retention_needed(delay)
+              > enqueue->declared->settings.retention;
+}
+
+
 ngx_int_t
 ngx_queues_api_enqueue_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
 {
@@ -398,6 +437,13 @@ ngx_queues_api_enqueue_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
         } else if (declared && declared->fifo != (enqueue->group != NULL)) {
             rule = declared->fifo ? "a FIFO queue needs \"group_id=\""
                                   : "\"group_id=\" needs a queue with \"fifo\"";
+
+        } else if (enqueue->delay && enqueue->group) {
+            rule = "a FIFO queue has no delays per message; move \"delay=\" to "
+                   "\"queues_queue\"";
+
+        } else if (ngx_queues_api_enqueue_too_late(enqueue)) {
+            rule = "\"delay=\" is too long for the queue's \"retention=\"";
 
         } else if (enqueue->qlcf->auth && !enqueue->qlcf->keyless
                    && ngx_queues_api_has_name(&enqueue->headers, &authorization))

@@ -3,7 +3,7 @@
  * What of the Queues API is not a route.
  */
 
-#include "ngx_queues_api_queues.h"
+#include "ngx_queues_api_import.h"
 
 
 typedef struct {
@@ -31,6 +31,7 @@ static ngx_queues_conf_group_t  ngx_queues_conf_groups[] = {
 static const ngx_queues_api_route_t *const  ngx_queues_api_queues_tables[] = {
     ngx_queues_api_messages_routes,
     ngx_queues_api_receipts_routes,
+    ngx_queues_api_import_routes,
     ngx_queues_api_queues_routes,
     ngx_queues_api_subscriptions_routes,
     NULL

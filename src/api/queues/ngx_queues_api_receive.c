@@ -273,6 +273,10 @@ ngx_queues_api_message_write(ngx_queues_json_t *out,
 
     ngx_queues_store_message_write(out, message);
 
+    if (message->due) {
+        ngx_queues_json_time(out, "deliverAt", message->due / 1000);
+    }
+
     if (message->first) {
         ngx_queues_json_time(out, "firstReceivedAt", message->first / 1000);
 

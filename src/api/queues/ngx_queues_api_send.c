@@ -1,5 +1,6 @@
 
 #include "ngx_queues_api_messages.h"
+#include "ngx_queues_api_schedule.h"
 
 #include <openssl/evp.h>
 
@@ -16,8 +17,7 @@ typedef struct {
 typedef struct {
     ngx_uint_t                batch;
     ngx_uint_t                n;
-    ngx_uint_t                longest;      /* the message with the longest
-                                               delay; n unless all have one */
+    ngx_queues_api_fault_t    if_too_late;  /* the longest delay */
     ngx_queues_api_fault_t    if_standard;
     ngx_queues_api_fault_t    if_fifo;
     ngx_queues_api_fault_t    if_no_deduplication;
@@ -61,7 +61,8 @@ ngx_queues_api_send_faults(ngx_queues_api_send_t *send, ngx_uint_t i,
     }
 
     if (message->delay >= 0) {
-        ngx_queues_api_send_fault(&send->if_fifo, i, "delaySeconds",
+        ngx_queues_api_send_fault(&send->if_fifo, i,
+                                  ngx_queues_api_delay_field(message->delay),
                                   "cannot be set per message in a FIFO queue");
     }
 }
@@ -116,11 +117,14 @@ ngx_queues_api_send_error(ngx_queues_api_t *api,
 
     case NGX_QUEUES_STORE_LIMIT:
 
-        if (ngx_queues_api_send_path(api, send->longest, "delaySeconds", &path)
-            == NGX_OK)
+        fault = &send->if_too_late;
+
+        if (fault->field == NULL
+            || ngx_queues_api_send_path(api, fault->index, fault->field, &path)
+               == NGX_OK)
         {
             ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT,
-                                 send->longest < send->n ? &path : NULL,
+                                 fault->field ? &path : NULL,
                                  "%V", &result->detail);
         }
 
@@ -305,14 +309,14 @@ ngx_queues_api_send_delays(ngx_queues_api_t *api,
 {
     ngx_queues_api_send_t *send = api->data;
 
-    int64_t     delay;
+    int64_t     delay, needed, longest, implied;
     ngx_uint_t  i;
 
     static const ngx_str_t  name = ngx_string("delaySeconds");
 
     delay = -1;
 
-    ngx_queues_api_query_option(api, &name, 0, NGX_QUEUES_STORE_DELAY_MAX,
+    ngx_queues_api_query_option(api, &name, 0, NGX_QUEUES_API_DELAY_MAX,
                                 &delay);
 
     if (delay >= 0 && send->if_standard.field) {
@@ -321,17 +325,33 @@ ngx_queues_api_send_delays(ngx_queues_api_t *api,
         delay = -1;
     }
 
+    longest = 0;
+    implied = 0;
+
     for (i = 0; i < send->n; i++) {
 
         if (messages[i].delay < 0) {
             messages[i].delay = delay;
-            send->longest = send->n;
-
-        } else if (send->longest < send->n
-                   && messages[i].delay > messages[send->longest].delay)
-        {
-            send->longest = i;
+            implied = ngx_max(delay, NGX_QUEUES_STORE_DELAY_MAX);
+            continue;
         }
+
+        needed = ngx_queues_api_retention_needed(messages[i].delay);
+
+        if (needed > longest) {
+            longest = needed;
+            send->if_too_late.index = i;
+            send->if_too_late.field
+                = ngx_queues_api_delay_field(messages[i].delay);
+        }
+    }
+
+    /* the query's delay or the queue's may be the cause instead */
+
+    if (longest && implied
+        && longest <= ngx_queues_api_retention_needed(implied))
+    {
+        send->if_too_late.field = NULL;
     }
 }
 

@@ -234,8 +234,14 @@ ngx_queues_api_settings_error(ngx_queues_api_t *api,
 {
     static ngx_str_t  by_content = ngx_string("contentBasedDeduplication");
     static ngx_str_t  window = ngx_string("deduplicationWindowSeconds");
+    static ngx_str_t  retention = ngx_string("retentionSeconds");
 
     switch (result->code) {
+
+    case NGX_QUEUES_STORE_LIMIT:
+        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, &retention,
+                             "%V", &result->detail);
+        return;
 
     case NGX_QUEUES_STORE_NOT_FIFO:
         ngx_queues_api_invalid_input(api, "field", &by_content,

@@ -100,12 +100,11 @@ const queuectl_command_t  queuectl_messages_commands[] = {
 
     { "messages", "export", "QUEUE [TEXT]", 1, 2, QUEUECTL_API,
       "Print messages as JSON Lines without receiving them",
-      "TEXT filters as in messages search. send --jsonl restores bodies,\n"
-      "attributes and FIFO groups, but not enqueued requests: redrive those.\n"
+      "TEXT filters as in messages search. messages import reads the output.\n"
       "If consumers are active or messages are unacknowledged, a message can\n"
       "be missed or exported twice.\n\n"
       "  queuectl messages export orders-dead > dead.jsonl\n"
-      "  queuectl send orders --jsonl --file dead.jsonl\n",
+      "  queuectl messages import orders --file dead.jsonl\n",
       queuectl_messages_filter_flags, queuectl_export },
 
     { "messages", "get", "QUEUE ID", 2, 2, QUEUECTL_API,

@@ -219,6 +219,7 @@ queuectl_message_print(queuectl_t *q, queuectl_span_t message)
         { "messageId", "Message" },
         { "state", "State" },
         { "sentAt", "Sent" },
+        { "deliverAt", "Due" },
         { "groupId", "Group" },
         { "seq", "Sequence" },
         { "receiptHandle", "Handle" },

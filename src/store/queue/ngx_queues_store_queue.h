@@ -66,7 +66,8 @@ typedef struct {
 
 
 typedef struct {
-    int64_t                   delay;     /* -1: the queue's */
+    int64_t                   delay;     /* -1: the queue's; or a due time:
+                                            see redis/queue/schedule.lua */
     size_t                    length;    /* of the body once decoded */
     ngx_str_t                 body;      /* raw JSON text */
     ngx_str_t                 attributes;
@@ -98,6 +99,7 @@ typedef struct {
     ngx_str_t                  attributes;
     uint64_t                   count;
     uint64_t                   first;    /* ms, 0: never received */
+    uint64_t                   due;      /* ms, 0: not delayed */
 } ngx_queues_store_message_t;
 
 

@@ -51,8 +51,8 @@ ngx_queues_store_origin(ngx_str_t *text, ngx_queues_store_origin_t *origin)
 
 
 /*
- * "id" or "id:count:first", then "a" where there are attributes, then "o"
- * where the message was moved.
+ * "id", "id:count:first" or "id:count:first:due", then "a" where there are
+ * attributes, then "o" where the message was moved.
  */
 
 static ngx_int_t
@@ -79,11 +79,13 @@ ngx_queues_store_message_word(ngx_str_t *word, ngx_queues_store_message_t *m,
         return NGX_OK;
     }
 
-    if (ngx_queues_store_number(&text, ':', &m->count) != NGX_OK) {
+    if (ngx_queues_store_number(&text, ':', &m->count) != NGX_OK
+        || ngx_queues_store_number(&text, ':', &m->first) != NGX_OK)
+    {
         return NGX_ERROR;
     }
 
-    return ngx_queues_base_decimal_parse(&text, &m->first);
+    return text.len ? ngx_queues_base_decimal_parse(&text, &m->due) : NGX_OK;
 }
 
 
@@ -175,10 +177,7 @@ ngx_queues_store_fifo_word(ngx_str_t *word, ngx_queues_store_run_t *run)
 }
 
 
-/*
- * "ms-n:due:length:origin:", the body and the attributes.  When it is due is
- * of no interest here.
- */
+/* "ms-n:due:length:origin:", the body and the attributes */
 
 static ngx_int_t
 ngx_queues_store_fifo_value(ngx_str_t *value, ngx_queues_store_message_t *m)
@@ -193,6 +192,7 @@ ngx_queues_store_fifo_value(ngx_str_t *value, ngx_queues_store_message_t *m)
         || ngx_queues_base_word(&text, ':', &due) != NGX_OK
         || ngx_queues_store_number(&text, ':', &length) != NGX_OK
         || ngx_queues_base_word(&text, ':', &origin) != NGX_OK
+        || (due.len && ngx_queues_base_decimal_parse(&due, &m->due) != NGX_OK)
         || length > text.len)
     {
         return NGX_ERROR;
@@ -260,6 +260,10 @@ ngx_queues_store_fifo_parse(ngx_queues_redis_reply_t *reply,
                 || ngx_queues_store_fifo_value(&value, m) != NGX_OK)
             {
                 return NGX_ERROR;
+            }
+
+            if (m->due <= now) {
+                m->due = 0;
             }
 
             m++;

@@ -263,6 +263,9 @@ sub _agenda {
         # the count was taken between these two readings of the clock
         my ($least, $age) = map { $_ > 0 ? int($_ / 1000) : 0 }
                             map { $_ - $c->{oldest} } @$c{qw(began now)};
+
+        # scheduled messages count from a later time, or not at all
+        $least = -1 if $h->{sc} && $h->{sc} =~ s/ .*//r >= $c->{oldest};
         push @p, "the oldest message is of $age s, told as $c->{count}[18]"
             if $c->{count}
                && ($age < $c->{count}[18] || $least > $c->{count}[18] + 1);
