@@ -84,8 +84,19 @@ function standard.search(scan, own_ids, moved_since)
         boundary = unmoved
     end
 
-    Scan.scan_stream(scan, boundary, '+', consider_entry)
+    local last = '+'
+
+    if scan.start then
+        last = Lib.after(scan.start, boundary) and scan.start or boundary
+        Scan.scan_stream(scan, last, '+', consider_entry)
+    end
+
+    Scan.scan_stream(scan, boundary, last, consider_entry)
     Scan.scan_stream(scan, unmoved, boundary, consider_entry)
+
+    if scan.start and scan.found[1] then
+        Moved.set_last_found(plan, scan.found[#scan.found].id)
+    end
 end
 
 
@@ -353,10 +364,17 @@ end
 
 
 -- One step; act(kind, scan, message, state) returns a message's outcome.
+-- The cursor is "[start@][batches read#]scan cursor".  It keeps the start,
+-- because other searches change the stored one.
 local function step(plan, full_cursor, uuids, act)
-    local batches_read, cursor = match(full_cursor, '^(%d+)#(.*)$')
+    local start, rest = match(full_cursor, '^(%d+%-%d+)@(.*)$')
+    local batches_read, cursor = match(rest or full_cursor, '^(%d+)#(.*)$')
 
-    cursor = cursor or full_cursor
+    cursor = cursor or rest or full_cursor
+
+    if full_cursor == '' and uuids[2] and not plan.fifo then
+        start = Moved.last_found(plan)
+    end
 
     local scan = Scan.open_scan(plan, 'i', cursor, #uuids)
     local kind, outcomes = plan.fifo and fifo or standard, {}
@@ -366,7 +384,7 @@ local function step(plan, full_cursor, uuids, act)
     end
 
     scan.original_ids, scan.indexes = {}, {}
-    scan.found, scan.unpacked = {}, 0
+    scan.found, scan.unpacked, scan.start = {}, 0, start
     scan.batches_read = tonumber(batches_read or 0)
 
     for index, uuid in ipairs(uuids) do
@@ -387,6 +405,10 @@ local function step(plan, full_cursor, uuids, act)
 
         outcomes[message.index] = state == EXPIRED and state
                                   or act(kind, scan, message, state)
+    end
+
+    if start and scan.cursor then
+        scan.cursor = start .. '@' .. scan.cursor
     end
 
     return { scan.cursor or '', concat(outcomes), scan.cursor and 1 or 0,

@@ -2,7 +2,7 @@
 -- Older nodes move messages without marking the destination, so this uses only
 -- what every version writes: the source's totals, and the entries themselves.
 --
--- The state fields "di" and "um" are "G value".  Older nodes keep them at a
+-- The state fields "di", "lf" and "um" are "G value".  Older nodes keep them at a
 -- purge, so they count only in generation G.
 
 local Moved = ...
@@ -10,7 +10,7 @@ local Context, Lib = require('lib.context'), require('lib.lib')
 local Dead, Keys = require('queue.dead'), require('queue.keys')
 local Limits, MessageId = require('queue.limits'), require('queue.message_id')
 local call, find, match = redis.call, string.find, string.match
-local min = math.min
+local min, sub = math.min, string.sub
 
 local UUID_V7 = '^%x+%-%x+%-7%x+%-[89ab]'
 
@@ -68,10 +68,14 @@ end
 function Moved.classify(plan, uuids)
     local own_ids, moved_since = {}, nil
 
+    -- Computing a UUID is slow, and its end depends only on the queue.
+    local own_end = sub(MessageId.message_uuid(Dead.origin(plan, '0-0')), -8)
+
     for _, uuid in ipairs(uuids) do
         local id = MessageId.original_id(uuid)
         local sent = Lib.sent(id)
-        local is_own = MessageId.message_uuid(Dead.origin(plan, id)) == uuid
+        local is_own = sub(uuid, -8) == own_end
+                       and MessageId.message_uuid(Dead.origin(plan, id)) == uuid
 
         own_ids[#own_ids + 1] = is_own and id or nil
 
@@ -82,6 +86,18 @@ function Moved.classify(plan, uuids)
     end
 
     return own_ids, moved_since
+end
+
+
+-- The stream id at which the last search for several moved messages ended.
+-- Clients act on the pages of a peek in order, so the next search starts there.
+function Moved.last_found(plan)
+    return of_generation(plan, call('HGET', plan.hot, 'lf')) or '0-0'
+end
+
+
+function Moved.set_last_found(plan, id)
+    call('HSET', plan.hot, 'lf', plan.gen .. ' ' .. id)
 end
 
 

@@ -73,6 +73,21 @@ subtest "the release's redrive stops at a gap" => sub {
     is(bodies(consume_all($source)), 'a0 a2 a3', 'a redrive by id resumes it');
 };
 
+subtest 'the release tolerates the stored end of a search' => sub {
+    my ($source, $dead) = queue_pair($release, 'standard', client => $site->client);
+
+    for my $round (qw/before after/) {
+        my @ids = send_all($source, qw/a0 a1 a2/);
+
+        dead_letter_all($source);
+        is($dead->post('/messages/delete', { messageIds => [@ids[1, 2]] })->{json}{deleted},
+           2, "delete $round its purge");
+        is(bodies($dead->receive(at => $release->client, maxMessages => 10)), 'a0',
+           'it delivers the rest');
+        $dead->post('/purge', {}, at => $release->client);
+    }
+};
+
 $current->finish;
 $site->finish;
 

@@ -41,5 +41,31 @@ for my $kind (qw/standard fifo/) {
     is($queue->counts, '0 0 0', 'nothing is redriven');
 }
 
+# Requests that follow the order of a peek do not read skipped messages again.
+
+my ($queue, $dead) = queue_pair($server, 'standard');
+
+send_all($queue, map { "m$_" } 1 .. 1000);
+dead_letter_all($queue);
+
+my @ids = map { $_->{messageId} } peek_all($dead);
+
+sub delete_at {
+    my (@indexes) = @_;
+    my $reads = sub { ($dead->redis->call(qw/INFO commandstats/) =~ /xrange:calls=(\d+)/)[0] };
+    my $before = $reads->();
+
+    is($dead->post('/messages/delete', { messageIds => [@ids[@indexes]] })->{json}{deleted},
+       scalar @indexes, "deleted @indexes");
+
+    return $reads->() - $before;
+}
+
+my $first = delete_at(900, 901);
+
+cmp_ok(delete_at(903, 905), '<', $first / 4, 'the next search starts where the last ended');
+delete_at(0, 450, 899, 902, 904, 906, 999);
+is($dead->counts, '989 0 0', 'and still finds earlier messages');
+
 $server->finish;
 done_testing;
