@@ -209,7 +209,7 @@ queuectl_bulk_retry(queuectl_t *q)
     queuectl_bulk_t  bulk = { .path = "/redrive", .verb = "moved" };
 
     rc = queuectl_redrive_body(q, &bulk.fields);
-    rc = rc ? rc : queuectl_scan_matches(q, NULL, &bulk.matches);
+    rc = rc ? rc : queuectl_scan_matches(q, &bulk.matches);
 
     return queuectl_bulk_run(q, &bulk, rc);
 }
@@ -222,7 +222,7 @@ queuectl_bulk_delete(queuectl_t *q)
     queuectl_bulk_t  bulk = { .path = "/messages/delete", .verb = "deleted" };
 
     queuectl_buf_text(&bulk.fields, "{");
-    rc = queuectl_scan_matches(q, NULL, &bulk.matches);
+    rc = queuectl_scan_matches(q, &bulk.matches);
 
     if (rc == QUEUECTL_OK && bulk.matches.n) {
         rc = queuectl_confirm(q, "Delete %zu %s from queue %s in %s?",

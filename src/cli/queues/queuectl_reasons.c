@@ -296,13 +296,13 @@ queuectl_reasons(queuectl_t *q)
     queuectl_exit_e      rc;
     queuectl_table_t     table;
     queuectl_reason_t   *groups;
-    queuectl_matches_t   matches = { 0 };
+    queuectl_matches_t   matches = { .detail = queuectl_message_reason_key };
 
     static const char *const  headings[] = {
         "ID", ">COUNT", "FIRST", "LAST", "FIRST EXPIRES", "REASON"
     };
 
-    rc = queuectl_scan_matches(q, queuectl_message_reason_key, &matches);
+    rc = queuectl_scan_matches(q, &matches);
 
     if (rc == QUEUECTL_OK && matches.n) {
         groups = queuectl_grow(NULL, matches.n, sizeof(*groups));

@@ -6,7 +6,6 @@
 #include "queuectl_triage.h"
 
 #include <limits.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -22,20 +21,12 @@ typedef struct {
     int                   bulk;
     queuectl_progress_t   progress;
     queuectl_exit_e     (*print)(queuectl_t *q, queuectl_span_t message);
-
-    /* without "print", matches are collected */
-
-    queuectl_matches_t   *matches;
-    queuectl_detail_pt    detail;
-    long long             newest;       /* if not 0, keeps only this many */
+    queuectl_matches_t   *matches;      /* collects them if print is NULL */
 } queuectl_scan_t;
 
 
 static queuectl_exit_e queuectl_scan_newest(queuectl_t *q,
     queuectl_scan_t *scan);
-static queuectl_exit_e queuectl_scan_collect(queuectl_scan_t *scan,
-    queuectl_span_t message);
-static void queuectl_scan_sort(queuectl_scan_t *scan);
 static queuectl_exit_e queuectl_scan_queue(queuectl_t *q,
     queuectl_scan_t *scan);
 static queuectl_exit_e queuectl_scan_state(queuectl_t *q,
@@ -114,23 +105,11 @@ queuectl_export(queuectl_t *q)
 
 
 queuectl_exit_e
-queuectl_scan_matches(queuectl_t *q, queuectl_detail_pt detail,
-    queuectl_matches_t *matches)
+queuectl_scan_matches(queuectl_t *q, queuectl_matches_t *matches)
 {
-    queuectl_scan_t  scan = { .matches = matches, .detail = detail };
+    queuectl_scan_t  scan = { .matches = matches };
 
     return queuectl_scan_queue(q, &scan);
-}
-
-
-void
-queuectl_matches_free(queuectl_matches_t *matches)
-{
-    while (matches->n) {
-        free(matches->items[--matches->n].detail);
-    }
-
-    free(matches->items);
 }
 
 
@@ -147,14 +126,10 @@ queuectl_scan_newest(queuectl_t *q, queuectl_scan_t *scan)
     char                *message;
     size_t               i;
     queuectl_exit_e      rc;
-    queuectl_matches_t   matches = { 0 };
+    queuectl_matches_t   matches = { .detail = queuectl_scan_copy };
 
-    queuectl_scan_t  collect = {
-        .matches = &matches, .detail = queuectl_scan_copy,
-        .newest = queuectl_number(q, "max", LLONG_MAX)
-    };
-
-    rc = queuectl_scan_queue(q, &collect);
+    matches.newest = queuectl_number(q, "max", LLONG_MAX);
+    rc = queuectl_scan_matches(q, &matches);
 
     for (i = 0; rc == QUEUECTL_OK && i < matches.n; i++) {
         message = matches.items[i].detail;
@@ -164,117 +139,6 @@ queuectl_scan_newest(queuectl_t *q, queuectl_scan_t *scan)
     queuectl_matches_free(&matches);
 
     return rc;
-}
-
-
-static queuectl_exit_e
-queuectl_scan_collect(queuectl_scan_t *scan, queuectl_span_t message)
-{
-    queuectl_buf_t       text = { 0 }, detail = { 0 };
-    queuectl_match_t     match = { .position = (size_t) scan->scanned };
-    queuectl_matches_t  *matches;
-
-    queuectl_json_member_text(message, "messageId", &text);
-
-    if (text.len != sizeof(match.id) - 1) {
-        queuectl_error("the response has a message without a valid id");
-        queuectl_buf_free(&text);
-        return QUEUECTL_FAILED;
-    }
-
-    memcpy(match.id, text.data, text.len);
-    queuectl_buf_clear(&text);
-
-    match.is_dead_letter = queuectl_message_time(message, &text);
-    snprintf(match.time, sizeof(match.time), "%s", text.len ? text.data : "");
-    queuectl_buf_free(&text);
-
-    if (scan->detail) {
-        scan->detail(message, &detail);
-        match.detail = queuectl_copy(detail.data, detail.len);
-        queuectl_buf_free(&detail);
-    }
-
-    matches = scan->matches;
-
-    if (matches->n == matches->size) {
-        queuectl_scan_sort(scan);       /* frees what --newest will not print */
-
-        matches->size = 2 * matches->n + QUEUECTL_SCAN_PAGE;
-        matches->items = queuectl_grow(matches->items, matches->size,
-                                       sizeof(queuectl_match_t));
-    }
-
-    matches->items[matches->n++] = match;
-
-    return QUEUECTL_OK;
-}
-
-
-static int
-queuectl_scan_by_position(const void *one, const void *two)
-{
-    const queuectl_match_t  *a = one, *b = two;
-
-    return (a->position > b->position) - (a->position < b->position);
-}
-
-
-static int
-queuectl_scan_by_id(const void *one, const void *two)
-{
-    const queuectl_match_t  *a = one, *b = two;
-
-    int  order = strcmp(a->id, b->id);
-
-    return order ? order : queuectl_scan_by_position(a, b);
-}
-
-
-static int
-queuectl_scan_by_newest(const void *one, const void *two)
-{
-    const queuectl_match_t  *a = one, *b = two;
-
-    int  order = strcmp(b->time, a->time);
-
-    return order ? order : queuectl_scan_by_position(b, a);
-}
-
-
-/* also removes repeats, since a busy queue can list a message twice */
-
-static void
-queuectl_scan_sort(queuectl_scan_t *scan)
-{
-    size_t             i, n;
-    queuectl_match_t  *items;
-
-    items = scan->matches->items;
-
-    if (scan->matches->n == 0) {
-        return;
-    }
-
-    qsort(items, scan->matches->n, sizeof(*items), queuectl_scan_by_id);
-
-    for (i = n = 1; i < scan->matches->n; i++) {
-        if (strcmp(items[i].id, items[n - 1].id) == 0) {
-            free(items[i].detail);
-
-        } else {
-            items[n++] = items[i];
-        }
-    }
-
-    qsort(items, n, sizeof(*items),
-          scan->newest ? queuectl_scan_by_newest : queuectl_scan_by_position);
-
-    while (scan->newest && n > (size_t) scan->newest) {
-        free(items[--n].detail);
-    }
-
-    scan->matches->n = n;
 }
 
 
@@ -289,7 +153,8 @@ queuectl_scan_queue(queuectl_t *q, queuectl_scan_t *scan)
     states = chosen[0] ? chosen : queuectl_scan_states;
 
     scan->bulk = 1;
-    scan->max = scan->newest ? LLONG_MAX : queuectl_number(q, "max", LLONG_MAX);
+    scan->max = scan->matches && scan->matches->newest
+                ? LLONG_MAX : queuectl_number(q, "max", LLONG_MAX);
 
     rc = queuectl_filter_read(q, &scan->filter);
     rc = rc ? rc : queuectl_receive_form(q);
@@ -307,7 +172,7 @@ queuectl_scan_queue(queuectl_t *q, queuectl_scan_t *scan)
     queuectl_filter_free(&scan->filter);
 
     if (scan->matches) {
-        queuectl_scan_sort(scan);
+        queuectl_matches_sort(scan->matches);
     }
 
     if (rc == QUEUECTL_OK || scan->scanned) {
@@ -400,7 +265,7 @@ queuectl_scan_page(queuectl_t *q, queuectl_scan_t *scan, queuectl_span_t page)
         }
 
         rc = scan->print ? scan->print(q, message)
-                         : queuectl_scan_collect(scan, message);
+                         : queuectl_matches_add(scan->matches, message);
 
         if (rc != QUEUECTL_OK) {
             return rc;

@@ -36,12 +36,12 @@ typedef struct {
     queuectl_match_t  *items;
     size_t             n;
     size_t             size;
+    size_t             added;
+    long long          newest;          /* if not 0, keeps only this many */
+
+    /* if not NULL, writes what to keep of a message */
+    void             (*detail)(queuectl_span_t message, queuectl_buf_t *out);
 } queuectl_matches_t;
-
-
-/* writes what to keep of a message as its match's detail */
-typedef void (*queuectl_detail_pt)(queuectl_span_t message,
-    queuectl_buf_t *detail);
 
 
 /* queuectl_match.c */
@@ -64,10 +64,20 @@ int queuectl_message_time(queuectl_span_t message, queuectl_buf_t *time);
 int queuectl_text_contains(queuectl_buf_t *text, const char *needle);
 
 
-/* queuectl_scan.c: each match once, in scan order; "detail" may be NULL */
+/* queuectl_scan.c: collects and sorts the matches of the filter flags */
 
-queuectl_exit_e queuectl_scan_matches(queuectl_t *q, queuectl_detail_pt detail,
+queuectl_exit_e queuectl_scan_matches(queuectl_t *q,
     queuectl_matches_t *matches);
+
+
+/* queuectl_matches.c */
+
+queuectl_exit_e queuectl_matches_add(queuectl_matches_t *matches,
+    queuectl_span_t message);
+
+/* in scan order or newest first, without the repeats that a busy queue lists */
+void queuectl_matches_sort(queuectl_matches_t *matches);
+
 void queuectl_matches_free(queuectl_matches_t *matches);
 
 
