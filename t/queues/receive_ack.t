@@ -1,6 +1,9 @@
 # The field "ack" of a receive: its forms and errors. Flows with real handles
 # are in receive_ack_flows.t.
 
+use strict;
+use warnings;
+
 use NgxQueues::Env;
 use Test::Nginx::Socket;
 

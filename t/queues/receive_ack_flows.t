@@ -241,6 +241,28 @@ subtest 'a late reply' => sub {
     $node->quit;
 };
 
+subtest 'an ack that fails while the receive works' => sub {
+    my $queue = queue();
+    my $node = node($queue, '');
+
+    $queue->send(qw/a b c d/);
+
+    my @held = map { $queue->receive } 1, 2;
+    my $deadlines = $queue->key =~ s/:h:/:f:/r . ':1';
+
+    $redis->command(RENAME => $deadlines, 'saved');
+    $redis->command(SET => $deadlines, 'wrong type');
+
+    my $calls = NgxQueues::Calls->new($redis);
+
+    is($node->client->post(@{ request($queue, \@held, maxMessages => 2) })->{status},
+       503, 'the request fails');
+    ok((wait_for { $calls->seen('undo') } 30), 'its messages are released');
+    $redis->command(RENAME => 'saved', $deadlines);
+    is($queue->ack(@held), 'ok ok', 'the acks can be repeated');
+    $node->quit;
+};
+
 subtest 'the limit on invalid handles' => sub {
     my ($queue, $other) = (queue(), queue());
 
