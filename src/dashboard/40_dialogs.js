@@ -93,7 +93,7 @@ function field(name, label, { hint, type = "text", value = "", unit, wide, optio
   const echo = unit && h("span", { "aria-hidden": "true" })
   const words = () => {
     const n = input.value.trim()
-    echo.textContent = !/^\d+$/.test(n) ? "" : unit === "bytes" ? bytes(Number(n)) : duration(Number(n))
+    echo.textContent = !/^\d+$/.test(n) ? "" : unit === "bytes" ? bytes(Number(n)) : unit === "seconds" ? duration(Number(n)) : ""
   }
   if (unit) {
     input.addEventListener("input", words)

@@ -7,6 +7,7 @@ use warnings;
 
 use Digest::SHA 'hmac_sha256_hex';
 use File::Temp;
+use POSIX 'strftime';
 use Test::More;
 
 use NgxQueues::Burst;
@@ -34,6 +35,7 @@ END
     server => <<'END');
 location = /hook { queues_enqueue o/p/inbox verify=github deduplication_id=$http_x_id; }
 location = /bodies { queues_auth off; queues_enqueue o/p/bodies; }
+location = /later { queues_auth off; queues_enqueue o/p/bodies delay=600; }
 location = /late { queues_auth off; queues_enqueue o/other/late deduplication_id=1; }
 END
 my $client = $server->client;
@@ -112,6 +114,21 @@ scenario ids => sub {
     is(send_ids($queue, 'e') . ' ' . $queue->counts, '=8 1 0 1', 'is applied once');
     $client->delete($queue->path);
     is(stored($queue), 0, 'deleted with the queue');
+};
+
+scenario deliverAt => sub {
+    my $queue = queue(retentionSeconds => 7200);
+    my ($soon, $late) = map { strftime('%Y-%m-%dT%H:%M:%SZ', gmtime time + $_) } 3600, 9000;
+    my $send = sub { return describe($queue->post('/messages', { body => 'x', @_ })) };
+
+    is($send->(deliverAt => $late, deduplicationId => 'a'), 400, 'beyond the retention');
+    is(join(' ', map { $send->(deliverAt => $soon, deduplicationId => 'a') } 1, 2),
+       '1 =1', 'with an id');
+    is(join(' ', map { send_key($queue, 'k', qq({"body":"x","deliverAt":"$soon"})) } 1, 2),
+       '2 =2', 'with an Idempotency-Key');
+    update($queue, contentBasedDeduplication => \1);
+    is(join(' ', map { $send->(deliverAt => $soon) } 1, 2), '3 =3', 'by content');
+    is($queue->counts, '0 0 3', 'each is scheduled once');
 };
 
 scenario 'the window' => sub {
@@ -268,13 +285,15 @@ scenario queues_enqueue => sub {
        "a sender's Idempotency-Key is for the application");
     is(join(' ', map { describe($client->post('/bodies', $_)) } "\xff", "\xfe", "\xff"),
        '5 6 =5', 'by content');
+    is(join(' ', map { describe($client->post('/later', $_)) } "\xff", 'y', 'y'),
+       '=5 7 =7', 'with a delay');
 
     my $late = queue(project => 'o/other', name => 'late', deduplicationWindowSeconds => 0);
 
     is(describe($client->post('/late', 'x')), 503, 'a queue without a window');
     like($server->error_log, qr/it has no deduplication window/, 'is logged');
     update($late, deduplicationWindowSeconds => 60);
-    is(describe($client->post('/late', 'x')), '7', 'until it has one');
+    is(describe($client->post('/late', 'x')), '8', 'until it has one');
 };
 
 scenario 'SQS and queuectl' => sub {
