@@ -146,7 +146,7 @@ async function deleteBatch(queueId, messageIds) {
   try {
     return (await post(`${queueAt(queueId)}/messages/delete`, { messageIds }, { has: "failed" })).failed
   } catch (error) {
-    if (/** @type {{ status?: number }} */ (error).status !== 405) throw error
+    if (/** @type {{ status?: number }} */ (error).status !== 404) throw error
   }
 
   // An older node deletes one message per request.

@@ -131,7 +131,7 @@ export async function bulk(t) {
   t.is((await peekAll(t, "jobs-dead")).map(({ body }) => body), ['{"name":"M\\u00fcller"}'], "and no other message")
 
   // A node from before the batch delete.
-  await page.route(/messages\/delete$/, (route) => route.fulfill({ status: 405, json: { error: "method_not_allowed", message: "No." } }))
+  await page.route(/messages\/delete$/, (route) => route.fulfill({ status: 404, json: { error: "not_found", message: "No." } }))
   await page.goto(link)
   await page.getByText("State: Visible.").waitFor()
   await press(page, "Delete")
