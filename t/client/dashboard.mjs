@@ -8,7 +8,7 @@
 import { createRequire } from "node:module"
 
 import { Browser } from "./dashboard/browser.mjs"
-import { bulk, large, vectors, workers } from "./dashboard/bulk.mjs"
+import { bulk, large, scheduled, vectors, workers } from "./dashboard/bulk.mjs"
 import { deduplication } from "./dashboard/deduplication.mjs"
 import { diagnostics } from "./dashboard/diagnostics.mjs"
 import { readable } from "./dashboard/readable.mjs"
@@ -33,7 +33,7 @@ const browser = new Browser(require("playwright-core").chromium, require("axe-co
 await browser.start()
 try {
   const only = process.env.ONLY?.split(",")
-  const all = Object.entries({ story, reading, keyboard, moves, rights, prefix, kinds, names, late, logs, logsReadable, topics, topicsReadable, pushes, targets, policies, sampling, sqs, deduplication, readable, triage, selection, binary, attention, expired, vectors, bulk, workers, large })
+  const all = Object.entries({ story, reading, keyboard, moves, rights, prefix, kinds, names, late, logs, logsReadable, topics, topicsReadable, pushes, targets, policies, sampling, sqs, deduplication, readable, triage, selection, binary, attention, expired, vectors, bulk, workers, large, scheduled })
   const wanted = all.filter(([name]) => !only || only.includes(name))
   await Promise.all(Array.from({ length: 4 }, async () => {
     while (wanted.length) await browser.play(...wanted.shift())
