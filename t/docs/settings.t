@@ -188,7 +188,8 @@ check('docs/directives.md', qr/^### queues_queue$(.*?)^### /ms, sub {
 # a setting that has no row by one of these titles must be named in its row
 
 my %titles = (visibility => 'Visibility timeout', wait => 'Long poll',
-              retention => 'Retention', delay => 'Delay');
+              retention => 'Retention',
+              delay => 'Delay of a queue, or of an SQS message');
 
 check('docs/limits.md', qr/^[|] \[Queues\](.*?)^[|] \[SQS\]/ms, sub {
     my ($setting) = @_;
