@@ -250,9 +250,20 @@ is("$r->{status} $r->{out}", "1 b\nd\n", 'a stale handle in a receive: 1');
 like($r->{err}, qr/1 message may be redelivered: stale/, 'is reported');
 is(acks_of(3), '"ack":["a"] "receiptHandles":["c"]', 'the next is acknowledged');
 
+for my $status (429, 503, 500) {
+    $e->forget;
+    $e->on('*', { body => $first }, { status => $status },
+           { body => sprintf $second, '' });
+    $r = $c->run({ env => \%env }, @two);
+    is("$r->{status} $r->{out}", "0 b\nd\n", "a receive with acks gets $status");
+    is(acks_of(5), '"ack":["a"] "receiptHandles":["a"] "receiptHandles":["c"]',
+       'the acks do not wait for its retry');
+}
+
+$e->on('/v1/receipts/ack', { status => 500 });
 $e->on('*', { body => $first }, { status => 500 });
 $r = $c->run({ env => \%env }, @two);
-is("$r->{status} $r->{out}", "5 b\n", 'a failed receive with acks: 5');
+is("$r->{status} $r->{out}", "5 b\n", 'the separate ack fails too: 5');
 like($r->{err}, qr/500.*not acknowledged/s, 'is reported');
 
 # an acknowledgement that is done does not hide what else was wrong

@@ -281,9 +281,9 @@ queuectl_receive_call(queuectl_t *q, queuectl_receive_t *re, int *n)
     *n = 0;
     rc = queuectl_receive_send(q, re, &a);
 
-    /* older servers reject "ack"; a rejected request acknowledges nothing */
+    /* older servers reject "ack", and a rate limit must not delay the acks */
 
-    if (re->printed.n && a.status >= 400 && a.status < 500) {
+    if (rc != QUEUECTL_OK && re->printed.n) {
         queuectl_http_free(&a);
         re->separate = 1;
 
@@ -298,11 +298,6 @@ queuectl_receive_call(queuectl_t *q, queuectl_receive_t *re, int *n)
 
     if (rc != QUEUECTL_OK) {
         rc = queuectl_http_failed(q, &a);
-
-        if (re->printed.n) {
-            rc = queuectl_settle_printed(rc, rc);
-            queuectl_receipts_free(&re->printed);
-        }
 
     } else {
         acked = queuectl_receipts_check(q, &re->printed, a.json);
@@ -358,7 +353,8 @@ queuectl_receive_send(queuectl_t *q, queuectl_receive_t *re,
     r.path = re->path.data;
     r.body = queuectl_buf_span(&body);
     r.wait = wait < 0 ? QUEUECTL_RECEIVE_WAIT : wait;
-    r.patient = re->patient || re->printed.n;
+    r.patient = re->patient;
+    r.no_retry = (re->printed.n != 0);
 
     /* Ctrl-C must not cause a redelivery of printed messages */
 
