@@ -190,6 +190,25 @@ subtest 'a FIFO dead letter waits for its group' => sub {
     is(bodies($queue->receive(maxMessages => 10)), 'a3', 'and the group continues');
 };
 
+subtest 'an ack in a receive' => sub {
+    for my $kind (qw/standard fifo/) {
+        my ($queue, $dead, @held) = received($kind, 5, qw/a1 a2/);
+
+        send_all($queue, 'a3');
+        $queue->fail(600, 'slow', $held[0]);
+        $queue->dead_letter('bad', $held[1]);
+
+        my $response = $queue->post('/messages/receive', {
+            ack => [map { $_->{receiptHandle} } @held] })->{json};
+
+        is(join(' ', map { $_->{error} // 'ok' } @{ $response->{ackResults} }),
+           'ok receipt_handle_stale',
+           "$kind: works with a reason, but not on a dead letter");
+        is(bodies(@{ $response->{messages} }), 'a3', 'the queue continues');
+        is($dead->counts, '1 0 0', 'after the dead letter has moved');
+    }
+};
+
 subtest 'a dead letter wakes long polls on both queues' => sub {
     my ($queue, $dead, $held) = received('fifo', 5, 'a1');
 

@@ -241,6 +241,24 @@ subtest 'a late reply' => sub {
     $node->quit;
 };
 
+subtest 'a worker that is exiting' => sub {
+    my $queue = queue(kind => 'fifo');
+    my $node = node($queue, '');
+
+    send_all($queue, qw/a1 a2/);
+
+    my $connection = $node->client->connect;
+    my ($head, $body) = $node->client->compose(
+        POST => @{ request($queue, [$queue->receive]) }, { expect => 1 });
+
+    $connection->write($head);
+    $connection->wait_interim;
+    $node->reload;
+    $connection->write($body);
+    is(outcome($connection->response), 'ok / a2', 'makes both calls, in order');
+    $node->quit;
+};
+
 subtest 'an ack that fails while the receive works' => sub {
     my $queue = queue();
     my $node = node($queue, '');
