@@ -29,7 +29,7 @@ end
 
 local plans = {}                    -- the field s of a hot hash → its plan
 local known = {}                    -- root → reference → plan
-local admit
+local admit, forget_plan
 
 do
     local SMALL, FULL = 1000, 20000         -- entries of both caches together
@@ -58,6 +58,12 @@ do
         entries = entries + 1
 
         return entries <= capacity
+    end
+
+    function forget_plan(s)
+        if plans[s] then
+            plans[s], entries = nil, entries - 1
+        end
     end
 end
 
@@ -307,7 +313,7 @@ function Keys.stocked(p, now)
 
     if type(Keys.due(p, moment)) == 'number' then
         set_flag(p, 2, true)
-        plans[p.s] = nil                    -- unused until the queue is idle
+        forget_plan(p.s)                    -- unused until the queue is idle
     end
 end
 
