@@ -47,16 +47,20 @@ ReceiveDue.read_due_times = read_due_times
 -- Removes expired messages and splits batches that timed out.  Returns the
 -- new state, in which next_due is the next expiry.  Sets receive.cutoff if
 -- expired messages remain.
-local function catch_up(queue, receive)
-    local expiry, batched = unpack(call('HMGET', queue.hot, 'hx', 'nb'))
+local function catch_up(queue, state, receive)
+    local expiry = tonumber(call('HGET', queue.hot, 'hx'))
 
-    if receive.now >= tonumber(expiry)
-        and not Message.sweep(queue, receive.now, STEP)
-    then
+    if receive.now < expiry and state.batched == 0 then
+        state.next_due = expiry
+
+        return state
+    end
+
+    if receive.now >= expiry and not Message.sweep(queue, receive.now, STEP) then
         receive.cutoff = receive.now - queue.ret
     end
 
-    if batched ~= '0' then
+    if state.batched ~= 0 then
         Batch.explode_ended(queue, receive.now_text, receive.wanted)
     end
 
@@ -281,7 +285,7 @@ function ReceiveDue.receive_due(queue, state, claim, visibility, now)
     receive.only, receive.no_new = claim.only, claim.no_new
 
     if now >= stored_due then
-        state = catch_up(queue, receive)
+        state = catch_up(queue, state, receive)
     end
 
     local due = read_due_times(queue)
@@ -290,8 +294,12 @@ function ReceiveDue.receive_due(queue, state, claim, visibility, now)
     take(queue, state, receive, due)
     reply[Reply.WORDS] = concat(receive.words, ' ')
 
-    if receive.words[2] or receive.gone[1] or receive.dead_letters[1] then
+    if receive.deliveries[1] or receive.gone[1] or receive.dead_letters[1] then
         due = read_due_times(queue)
+
+    elseif receive.words[2] then        -- only new messages
+        due.first = earlier(due.first,
+                            receive.deadline + Receive.backoff(queue, 1))
     end
 
     local next_due = earlier(state.next_due, due.first)
