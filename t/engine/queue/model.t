@@ -113,12 +113,11 @@ sub count {
         if $c->[19] != grep { ($_->{dlq} // 0) == $q }
                        values %{ $model->{queues} };
 
-    my ($oldest) = sort { $a <=> $b } map { $_->{sent} } @{ $q->{list} };
-    my $age = defined $oldest ? $model->{now} - $oldest : -1;
+    my ($least, $age) = $model->age($q);
 
-    wrong("age of $q->{name}: $c->[18], want $age")
-        if $c->[18] < $age - 1 || $c->[18] > $age + 1 + time - $began
-           || ($age < 0 && $c->[18] >= 0);
+    wrong("age of $q->{name}: $c->[18], want $least to $age")
+        if $c->[18] < $least - 1 || $c->[18] > $age + 1 + time - $began
+           || ($age < 0 && $c->[18] >= 0) || ($least >= 0 && $c->[18] < 0);
 
     my $totals = join ' ', @$c[20 .. 23];
 
@@ -157,13 +156,22 @@ my %do = (
         quiet() if $q->{name} ne 'a';
 
         if (!$fifo) {
-            my $delay = pick('', '', 0, 450);
+            my $delay = pick('', '', '', 0, 0, 450, 450, 1350, pick(3750, 43350));
             my @b = map { 'm' . ++$body } 1 .. ($large ? pick(60, 150, 300)
                                                        : pick(1, 1, 2, 3, 10));
 
             note_("send $q->{name} delay '$delay': @b");
+
+            if ($delay && $delay + 60 > $q->{ret}) {
+                my $reply = f('send_each', "q$q->{q}", 1, $delay, '"late"', '');
+
+                wrong("a delay beyond the retention: $reply") if $reply !~ /^QUEUES LIMIT/;
+                return;
+            }
+
             put($q->{q}, $delay, @b);
             $delay = $q->{delay} if $delay eq '';
+            $q->{had_scheduled} = 1 if $delay > 900;
             $model->store($q, body => $_, due => $delay ? $model->{now} + $delay
                                                         : 0) for @b;
             return;

@@ -174,7 +174,7 @@ sub _standard {
 
     for my $what (@what) {
         my ($id, $count, $first, $a) =
-            $what =~ /^(z?\d+-\d+)(?::(\d+):(\d+))?(a?o?)$/
+            $what =~ /^(z?\d+-\d+)(?::(\d+):(\d+)(?::\d+)?)?(a?o?)$/
             or die "received: $what\n";
 
         push @m, [ $id, shift @rest, $a =~ /a/ ? shift @rest : '',
@@ -508,6 +508,13 @@ for i = 2, #names, 2 do
             redis.call('HSET', hot, field, value:find('-', 2, true)
                                            and aged(value) or back(value))
         end
+    end
+
+    local sent, lead, due = (redis.call('HGET', hot, 'sc') or '')
+                            :match('(%d+) (%d+) (%d+)')
+
+    if sent then
+        redis.call('HSET', hot, 'sc', back(sent) .. ' ' .. lead .. ' ' .. back(due))
     end
 
     redis.call('HSET', hot, 's', (s:gsub('^(%d:[^:]*:%d+:)[^:]*', function(a)

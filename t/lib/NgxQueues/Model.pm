@@ -94,6 +94,33 @@ sub counts {
 }
 
 
+# The bounds of the oldest message's age; -1: none.  While a queue has scheduled
+# messages, a delayed one counts from its due time or its first receive.  That is
+# sampled among many in flight, and may go on after the last scheduled one left.
+sub age {
+    my ($self, $q) = @_;
+    my ($least, $most, $now) = (-1, -1, $self->{now});
+    my $has_scheduled = grep { $_->{due} - $_->{sent} > 900 } @{ $q->{list} };
+    my $is_sampled = (grep { $_->{taken} } @{ $q->{list} }) > 100;
+
+    for my $m (@{ $q->{list} }) {
+        my ($low, $high) = ($now - $m->{sent}) x 2;
+
+        if ($m->{due} && $q->{had_scheduled}) {
+            $low = !$m->{taken} ? $now - $m->{due}
+                 : $is_sampled  ? -1
+                 : $m->{count}  ? $now - $m->{first_taken} : 0;
+            $high = $low if $has_scheduled && !($m->{taken} && $is_sampled);
+        }
+
+        $least = $low if $low > $least;
+        $most = $high if $high > $most;
+    }
+
+    return ($least, $most);
+}
+
+
 sub store {
     my ($self, $q, %m) = @_;
 
@@ -192,7 +219,7 @@ sub take {
 
     @$m{qw(taken token last)} = (1, $token, $self->{now});
     delete @$m{qw(reason fatal)};
-    $m->{count}++;
+    $m->{first_taken} = $self->{now} if !$m->{count}++;
     $m->{ends} = $self->{now} + $vt;
 }
 
