@@ -21,7 +21,10 @@ local STARTED, WRITTEN = 's', 'w'       -- fields of each hash: times in ms
 local DEFAULT_WINDOW = 300000           -- ms, if the queue has none
 local RECORD_BYTES = 100                -- charged to the project, plus the key
 local EXPLICIT = byte('d')
-local IMPORTED = 'kimport:'     -- and a message id, which replaces the content
+local BINARY = '"ezgh.bodyEncoding":"base64"'
+
+-- An exported message id, which replaces the content, and any Idempotency-Key.
+local IMPORTED = '^(kimport:[^\n]*)\n?(.*)'
 
 -- Redis may block while it frees an expired key, so maintenance unlinks the
 -- hashes.  The expiry is for older nodes, and outlasts two of the longest windows.
@@ -94,15 +97,22 @@ end
 
 
 -- Escapes make no difference.  The hash is computed here, because nginx does not
--- know which queues need it.
-local function content_key(body)
+-- know which queues need it.  A body that stays encoded has another prefix, so
+-- that it differs from the text of its encoding.
+local function content_key(body, attributes)
+    local prefix = find(attributes, BINARY, 1, true) and 'hb' or 'h'
+
     if find(body, '\\', 1, true) then
         local is_valid, decoded = pcall(cjson.decode, '"' .. body .. '"')
 
-        body = is_valid and decoded or body
+        if is_valid then
+            body = decoded
+        else
+            prefix = 'hj'       -- half of a surrogate pair
+        end
     end
 
-    return 'h' .. redis.sha1hex(body)
+    return prefix .. redis.sha1hex(body)
 end
 
 
@@ -113,12 +123,14 @@ local function message_keys(queue, request, has_window)
 
     for index = 3, #request, 4 do
         local key = request[index]
+        local imported, digest = match(key, IMPORTED)
 
-        if sub(key, 1, #IMPORTED) == IMPORTED then
-            key = queue.cbd and key or ''
+        if imported then
+            key = queue.cbd and imported or digest ~= '' and 'k' .. digest or ''
 
         elseif byte(key) ~= EXPLICIT then
-            key = queue.cbd and content_key(request[index + 2]) or key
+            key = queue.cbd
+                  and content_key(request[index + 2], request[index + 3]) or key
 
         elseif not has_window then
             Report.fail('NODEDUP', 'the queue has no deduplication window')

@@ -3,8 +3,9 @@
 -- due a minute before they expire, a retention update cannot change that, and
 -- their age does not include the wait.
 --
--- A delay is in seconds.  From ABSOLUTE on, it is a Unix time in ms.  A
--- message's lead is the number of seconds from its send to its due time.
+-- A delay is in seconds.  From ABSOLUTE on, it is a Unix time in ms.  One from a
+-- query string has OPTIONAL added.  A message's lead is the number of seconds
+-- from its send to its due time.
 --
 -- The state field sc is "LAST_SENT LONGEST_LEAD SHORT_DUE", over the scheduled
 -- messages since the delayed stream was empty.  SHORT_DUE is the last due time
@@ -16,7 +17,7 @@ local Report, Key = require('lib.report'), require('queue.key')
 local call, format, match = redis.call, string.format, string.match
 local ceil, floor, max, min = math.ceil, math.floor, math.max, math.min
 
-local ABSOLUTE = 1e12
+local OPTIONAL, ABSOLUTE = 1e11, 1e12
 local MARGIN = 60           -- seconds that remain for delivery
 local SHORT_DELAY = 900     -- seconds
 local SAMPLE = 50           -- received messages read from each end of an index
@@ -61,6 +62,26 @@ function Schedule.check_delay(queue, delay)
                format(delay >= ABSOLUTE and 'deliverAt is %.0f seconds from now'
                       or 'The delay is %.0f seconds', lead),
                MARGIN, lead + MARGIN, queue.ret / 1000))
+end
+
+
+-- Returns the delay argument to apply.  An optional delay that is too long for
+-- the retention is replaced by the queue's.
+function Schedule.resolve(queue, argument)
+    local delay = tonumber(argument) - OPTIONAL
+
+    if delay < 0 or delay + OPTIONAL >= ABSOLUTE then
+        return argument
+    end
+
+    if (delay + (delay > SHORT_DELAY and MARGIN or 1)) * 1000 <= queue.ret then
+        return Lib.text(delay)
+    end
+
+    Report.notice(queue, 'ignores "delaySeconds" in a query string',
+                  Lib.text(delay) .. ' seconds is too long for its retention')
+
+    return ''
 end
 
 
@@ -132,11 +153,11 @@ end
 -- The longest lead among unreceived scheduled messages.  It may be too low if
 -- it is at most allowed, and too high if more than Lib.BATCH may exceed that.
 local function longest_lead(queue, allowed)
-    local _, bound, short_due = parse(call('HGET', queue.hot, 'sc'))
+    local last_sent, bound, short_due = parse(call('HGET', queue.hot, 'sc'))
     local head = bound > allowed
                  and call('XRANGE', queue[Key.delayed], '-', '+', 'COUNT', '1')[1]
 
-    if not head then
+    if not head or last_sent < Lib.sent(head[1]) then
         return 0
     end
 

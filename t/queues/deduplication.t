@@ -126,9 +126,12 @@ scenario deliverAt => sub {
        '1 =1', 'with an id');
     is(join(' ', map { send_key($queue, 'k', qq({"body":"x","deliverAt":"$soon"})) } 1, 2),
        '2 =2', 'with an Idempotency-Key');
+    is(join(' ', map { describe($queue->post("/messages?delaySeconds=$_", { body => 'x' },
+                                             headers => { 'Idempotency-Key' => 'k' })) }
+                 600, 3600, 600), '3 4 =3', 'a key that is reused with another delay');
     update($queue, contentBasedDeduplication => \1);
-    is(join(' ', map { $send->(deliverAt => $soon) } 1, 2), '3 =3', 'by content');
-    is($queue->counts, '0 0 3', 'each is scheduled once');
+    is(join(' ', map { $send->(deliverAt => $soon) } 1, 2), '5 =5', 'by content');
+    is($queue->counts, '0 0 5', 'each is scheduled once');
 };
 
 scenario 'the window' => sub {
@@ -223,6 +226,16 @@ scenario 'content' => sub {
        '429 =1 =N N N N', 'merged sends succeed or fail alone');
     ok((grep { $_->{name} eq 'send_many' } $calls->seen), 'in a shared call');
     is($queue->counts, '7 0 0', 'the queue is full');
+};
+
+scenario 'an encoded body differs from the text of its encoding' => sub {
+    my $queue = queue(contentBasedDeduplication => \1);
+
+    is(describe($queue->post('/messages',
+                             q({"messages":[{"body":"\ud800"},{"body":"\u005cud800"}]}))),
+       '1 2', 'a lone surrogate');
+    is(join(' ', map { describe($client->post('/bodies', $_)) } "\xfd", '/Q=='),
+       '3 4', 'base64');
 };
 
 for my $kind (qw/standard fifo/) {

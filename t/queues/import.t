@@ -135,6 +135,26 @@ subtest 'FIFO groups, due times and SQS attributes' => sub {
     is(scalar keys %{ (round_trip($queue->name))[0]{attributes} }, 7, 'with their types');
 };
 
+subtest 'half of a surrogate pair stays an escape' => sub {
+    my $queue = queue();
+    my $attributes = '{"a":"\ud83dx\udc00","ezgh.deadLetterReason":"\udfff"}';
+
+    $queue->post('/messages/import', qq({"messages":[{"body":"a","attributes":$attributes}]}));
+    like($queue->get('/messages')->{body}, qr/"attributes":\Q$attributes\E/, 'not invalid UTF-8');
+};
+
+subtest 'an Idempotency-Key' => sub {
+    for my $by_content (\0, \1) {
+        my $queue = queue(contentBasedDeduplication => $by_content,
+                          deduplicationWindowSeconds => 60);
+
+        $queue->post('/messages/import',
+                     { messages => [map { { body => 'same', messageId => $_ } } 'a', 'b'] },
+                     headers => { 'Idempotency-Key' => 'k' }) for 1, 2;
+        is($queue->counts, '2 0 0', 'drops the retry, and keeps equal bodies');
+    }
+};
+
 subtest 'a dead letter keeps its reason until it moves again' => sub {
     my $dead = queue();
     my $queue = queue(redrivePolicy => { deadLetterQueueId => $dead->name, maxReceiveCount => 5 });

@@ -48,8 +48,10 @@ subtest 'a delay in the query' => sub {
     is($queue->counts, '1 0 2', 'to the messages without their own');
     $queue->post("/messages?delaySeconds=$_", { body => 'd' }) for 9999, 'soon', '';
     is($queue->counts, '3 0 3', 'an invalid one does not fail the send');
-    like($queue->post('/messages?delaySeconds=9999999', { body => 'e' })->{body},
-         qr/delay is 1209600 seconds.*retentionSeconds/, 'one beyond the retention does');
+    $queue->post("/messages?delaySeconds=$_", { body => 'e' }) for 345540, 345541, 9999999;
+    is($queue->counts, '5 0 4', 'nor one beyond the retention, which is ignored');
+    ok(wait_for(sub { $server->error_log =~ /ignores "delaySeconds".*345541 seconds/ }),
+       'and logged');
 
     my $fifo = NgxQueues::Queue->new($server, kind => 'fifo');
 
@@ -81,12 +83,12 @@ subtest 'the delay of a message' => sub {
     rejected($queue->post('/messages', { messages =>
                  [map { +{ body => 'a', delaySeconds => $_ } } 0, 70, 65] }),
              70, 60, 'messages[1].delaySeconds', 'in a batch');
-    rejected($queue->post('/messages?delaySeconds=65', { body => 'a' }),
-             65, 60, '-', 'in the query');
     rejected($client->get('/sqs?Action=SendMessage&MessageBody=a&DelaySeconds=65'
                           . '&QueueUrl=' . $queue->name), 65, 60, '-', 'in SQS');
     $queue->send({ body => 'a', delaySeconds => 59 });
     is($queue->counts, '0 0 1', 'only a shorter one is stored');
+    $queue->post("/messages?delaySeconds=$_", { body => 'a' }) for 59, 60;
+    is($queue->counts, '1 0 2', 'in the query, only a shorter one is applied');
 };
 
 subtest 'the delay of a queue' => sub {
@@ -131,6 +133,7 @@ subtest 'a queue that already has such a delay' => sub {
     is($client->post('/in', 'a')->{status}, 202, 'and the corrected queue works');
 };
 
-$server->finish(allow => [qr/was not applied as given/, qr/not shorter than its retention/]);
+$server->finish(allow => [qr/was not applied as given/, qr/not shorter than its retention/,
+                          qr/ignores "delaySeconds"/]);
 
 done_testing;

@@ -204,6 +204,31 @@ subtest 'the retention cannot expire scheduled messages' => sub {
     is(lower($queue, 7260), 200, 'which can still be lowered');
     $queue->post('/purge');
     is(lower($queue, 60), 200, 'after a purge');
+
+    $queue = queue();
+    ($far) = $queue->send({ body => 'a', delaySeconds => $DAY });
+    advance(1);
+    $queue->send(map { { body => 'b', delaySeconds => 900 } } 1 .. 1010);
+    $client->delete($queue->path("/messages/$far"));
+    is(lower($queue, 950), 200, 'many short delays after the last scheduled message');
+};
+
+subtest 'with deduplication, maxBacklog, dead letters and a redrive' => sub {
+    my $dead = queue(deduplicationWindowSeconds => $DAY, contentBasedDeduplication => \1);
+    my $queue = queue(deduplicationWindowSeconds => $DAY, contentBasedDeduplication => \1,
+        maxBacklog => 2, redrivePolicy => { deadLetterQueueId => $dead->name, maxReceiveCount => 1 });
+    my @ids = $queue->send(map { { body => 'a', deduplicationId => $_, deliverAt => from_now(7200) } }
+                           qw/x y x/);
+
+    is(send_one($queue, deduplicationId => 'z', delaySeconds => 7200) =~ s/ .*//r, 429,
+       'scheduled messages fill the backlog');
+    advance(7210);
+    is(scalar(my @received = $queue->drain), 2, 'each id is received once');
+    advance(60);
+    is($queue->counts . ', ' . $dead->counts, '0 0 0, 2 0 0', 'equal dead letters are kept');
+    $dead->post('/redrive', {});
+    is(join(' ', sort map { $_->{messageId} } $queue->drain), join(' ', sort @ids[0, 1]),
+       'and redriven within the window');
 };
 
 subtest 'queues_enqueue and queues_queue' => sub {
@@ -252,6 +277,7 @@ subtest 'queuectl' => sub {
               '--jsonl keeps the due times');
 };
 
-$server->finish(allow => [qr/too short for "delay="/, qr/scheduled messages need/, qr/clock/]);
+$server->finish(allow => [qr/too short for "delay="/, qr/scheduled messages need/, qr/clock/,
+                          qr/is full/, qr/dead-lettering/]);
 
 done_testing;

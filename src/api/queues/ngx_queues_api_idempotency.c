@@ -158,15 +158,17 @@ failed:
 
 
 /*
- * The body is part of a token, so a reused key loses no message.  Any key is
- * accepted, because an error would stop clients that add one to all requests.
+ * The body and the query's delay are part of a token, so a reused key loses no
+ * message.  Any key is accepted, because an error would stop clients that add
+ * one to all requests.  An import's own token is kept, as a first line.
  */
 
 ngx_int_t
 ngx_queues_api_idempotency_tokens(ngx_queues_api_t *api,
     ngx_queues_store_send_t *messages, ngx_uint_t n)
 {
-    u_char            hash[NGX_QUEUES_STORE_HASH_SIZE];
+    u_char            hash[NGX_QUEUES_STORE_HASH_SIZE], *start, *p;
+    u_char            buf[ngx_base64_encoded_length(NGX_QUEUES_API_TOKEN_HASH)];
     ngx_str_t        *token, digest;
     ngx_uint_t        i;
     ngx_table_elt_t  *header;
@@ -186,20 +188,26 @@ ngx_queues_api_idempotency_tokens(ngx_queues_api_t *api,
         return NGX_ERROR;
     }
 
-    digest = (ngx_str_t) { NGX_QUEUES_API_TOKEN_HASH, hash };
+    digest.data = buf;
+    ngx_encode_base64(&digest, &(ngx_str_t) { NGX_QUEUES_API_TOKEN_HASH, hash });
 
     for (i = 0; i < n; i++) {
         token = &messages[i].token;
 
-        token->data = ngx_queues_api_alloc(api,
-                        ngx_base64_encoded_length(digest.len) + NGX_INT_T_LEN);
-        if (token->data == NULL) {
+        start = ngx_queues_api_alloc(api, token->len + digest.len + 2
+                                          + NGX_INT_T_LEN + NGX_INT64_LEN);
+        if (start == NULL) {
             return NGX_ERROR;
         }
 
-        ngx_encode_base64(token, &digest);
-        token->len = ngx_sprintf(token->data + token->len, "%ui", i)
-                     - token->data;
+        p = token->len ? ngx_sprintf(start, "%V\n", token) : start;
+        p = ngx_sprintf(p, "%V%ui", &digest, i);
+
+        if (messages[i].delay >= 0) {
+            p = ngx_sprintf(p, ":%L", messages[i].delay);
+        }
+
+        *token = (ngx_str_t) { p - start, start };
     }
 
     return NGX_OK;

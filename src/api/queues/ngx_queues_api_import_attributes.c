@@ -338,19 +338,28 @@ ngx_queues_api_member_set_type(ngx_queues_api_members_t *all,
 }
 
 
-/* Redis finds the end of a reason by its first quote, so none may be inside. */
+/*
+ * Redis finds the end of a reason by its first quote, so none may be inside.
+ * Half of a surrogate pair has no UTF-8, so it becomes an escape again.
+ */
 
 static void
-ngx_queues_api_member_write_reason(ngx_queues_json_t *out, ngx_str_t *value)
+ngx_queues_api_member_write_text(ngx_queues_json_t *out, ngx_str_t *value)
 {
-    ngx_str_t  byte = { 1, value->data };
+    u_char  *p, *end, escape[sizeof("\\ud800")];
 
-    for ( /* void */ ; byte.data < value->data + value->len; byte.data++) {
-        if (*byte.data < 0x80) {
-            ngx_queues_api_enqueue_latin1(out, &byte);
+    for (p = value->data; p < value->data + value->len; p++) {
+        if (*p < 0x80) {
+            ngx_queues_api_enqueue_latin1(out, &(ngx_str_t) { 1, p });
+
+        } else if (p[0] == 0xed && p[1] >= 0xa0) {
+            end = ngx_sprintf(escape, "\\ud%03xd",
+                              (p[1] & 0x3f) << 6 | (p[2] & 0x3f));
+            ngx_queues_json_append(out, escape, end - escape);
+            p += 2;
 
         } else {
-            ngx_queues_json_append(out, byte.data, 1);
+            ngx_queues_json_append(out, p, 1);
         }
     }
 }
@@ -370,12 +379,8 @@ ngx_queues_api_member_write(ngx_queues_json_t *out,
         ngx_queues_api_enqueue_latin1(out, &member->value);
         break;
 
-    case NGX_QUEUES_API_MEMBER_REASON:
-        ngx_queues_api_member_write_reason(out, &member->value);
-        break;
-
     default:
-        ngx_queues_json_append_text(out, &member->value);
+        ngx_queues_api_member_write_text(out, &member->value);
     }
 
     ngx_queues_json_close_string(out);

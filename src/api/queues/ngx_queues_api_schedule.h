@@ -1,7 +1,8 @@
 
 /*
  * A message's delay is in seconds.  From NGX_QUEUES_API_ABSOLUTE on, it is a
- * Unix time in ms, which Redis compares with its own clock.
+ * Unix time in ms, which Redis compares with its own clock.  If it has
+ * NGX_QUEUES_API_OPTIONAL added, Redis ignores it if the retention is too short.
  */
 
 #ifndef _NGX_QUEUES_API_SCHEDULE_H_INCLUDED_
@@ -11,6 +12,7 @@
 #include "ngx_queues_api_queues.h"
 
 
+#define NGX_QUEUES_API_OPTIONAL   INT64_C(100000000000)
 #define NGX_QUEUES_API_ABSOLUTE   INT64_C(1000000000000)
 #define NGX_QUEUES_API_DELAY_MAX  NGX_QUEUES_STORE_RETENTION_MAX
 

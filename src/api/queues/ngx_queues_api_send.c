@@ -301,7 +301,7 @@ ngx_queues_api_send_fifo(ngx_queues_api_t *api,
 }
 
 
-/* the query's delay applies to the messages that have none */
+/* the query's delay applies to the messages that have none, and never fails */
 
 static void
 ngx_queues_api_send_delays(ngx_queues_api_t *api,
@@ -309,8 +309,8 @@ ngx_queues_api_send_delays(ngx_queues_api_t *api,
 {
     ngx_queues_api_send_t *send = api->data;
 
-    int64_t     delay, needed, longest, implied;
-    ngx_uint_t  i;
+    int64_t     delay, needed, longest;
+    ngx_uint_t  i, implied;
 
     static const ngx_str_t  name = ngx_string("delaySeconds");
 
@@ -331,8 +331,9 @@ ngx_queues_api_send_delays(ngx_queues_api_t *api,
     for (i = 0; i < send->n; i++) {
 
         if (messages[i].delay < 0) {
-            messages[i].delay = delay;
-            implied = ngx_max(delay, NGX_QUEUES_STORE_DELAY_MAX);
+            messages[i].delay = delay > 0 ? NGX_QUEUES_API_OPTIONAL + delay
+                                          : delay;
+            implied = 1;
             continue;
         }
 
@@ -346,11 +347,9 @@ ngx_queues_api_send_delays(ngx_queues_api_t *api,
         }
     }
 
-    /* the query's delay or the queue's may be the cause instead */
+    /* the queue's delay may be the cause instead */
 
-    if (longest && implied
-        && longest <= ngx_queues_api_retention_needed(implied))
-    {
+    if (implied && longest <= NGX_QUEUES_STORE_DELAY_MAX + 1) {
         send->if_too_late.field = NULL;
     }
 }
@@ -370,9 +369,7 @@ ngx_queues_api_send(ngx_queues_api_t *api)
 
     n = ngx_queues_api_read_send(api, messages, &send->batch);
 
-    if (n == NGX_ERROR
-        || ngx_queues_api_idempotency_tokens(api, messages, n) != NGX_OK)
-    {
+    if (n == NGX_ERROR) {
         return;
     }
 
@@ -381,6 +378,10 @@ ngx_queues_api_send(ngx_queues_api_t *api)
     }
 
     ngx_queues_api_send_delays(api, messages);
+
+    if (ngx_queues_api_idempotency_tokens(api, messages, n) != NGX_OK) {
+        return;
+    }
 
     api->reply = ngx_queues_api_send_done;
 
