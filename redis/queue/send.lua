@@ -179,6 +179,10 @@ local function check_each_delay(queue, request)
     local longest, latest = 0, nil
 
     for index = 3, #request, 3 do
+        if #request[index] > 3 then
+            request[index] = Schedule.resolve(queue, request[index])
+        end
+
         local delay = request[index] == '' and queue.delay or request[index]
 
         if delay ~= '0' then
