@@ -308,7 +308,7 @@ fuzz_start(u_char *operation)
     ngx_uint_t                  i;
     ngx_queues_store_once_t     once;
     ngx_queues_store_queue_t    queue;
-    ngx_queues_store_receive_t  receive = { -1, 20, 10 };
+    ngx_queues_store_receive_t  receive = { -1, 20, 10, 0 };
 
     memset(&once, 0xfe, sizeof(once));
     memset(&queue, 0, sizeof(queue));
