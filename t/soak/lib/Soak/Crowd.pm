@@ -19,6 +19,7 @@ sub run {
 
     my $self = bless {
         o => $o, name => $name, later => [], calm => 1, pause => 0.001,
+        acks_alone => 1,        # another long poll would delay the crowd's
         journal => Soak::Journal->new($o->{journals}, $name),
         http => Soak::Http->new(%$o),
     }, 'Soak::Receiver';
@@ -35,8 +36,11 @@ sub run {
         push @parked, park($self, \%does)
             while !$ends && @parked < $does{size};
 
+        # A response may have arrived while this process handled others.
+
+        my $client = $self->{http}->client;
         my ($over) = grep { $_->{late} < now } @parked;
-        my $h = $over || $self->{http}->client->wait_any(\@parked, 0.2)
+        my $h = $client->wait_any($over ? [$over] : \@parked, 0.2) || $over
             or next;
 
         @parked = grep { $_ != $h } @parked;

@@ -228,7 +228,7 @@ sub handle {
         $self->ack(@messages);
         $self->ack(@messages);
 
-    } elsif (rand() < 0.4) {                    # with the next receive
+    } elsif (!$self->{acks_alone} && rand() < 0.4) {
         $self->receive($queue, 0, @messages);
 
     } else {
