@@ -12,7 +12,8 @@ function misnamed(organization, project) {
 }
 
 function loginPage(message) {
-  const before = session ?? {}
+  const linked = urlParameters().get("project")?.split("/") ?? []
+  const before = session ?? { organization: linked[0], project: linked[1] }
   const key = field("key", "API key or token", {
     type: "password", autocomplete: "off", hint: "Stored in this tab until you log out. Leave empty if authentication is off.",
   })

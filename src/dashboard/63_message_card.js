@@ -12,6 +12,8 @@ const NO_MESSAGES = {
 const UNASKED_MESSAGES = 20000
 const UNASKED_CHARACTERS = 64 * 2 ** 20
 
+const STALE_SCAN_MS = 60000
+
 class MessagesCard {
   offset = 0
   /** @type {symbol | null} identifies the read in progress; replacing it cancels that read */
@@ -35,8 +37,8 @@ class MessagesCard {
     this.summary = h("span", { class: "muted small number", "aria-live": "polite", tabindex: "-1" })
     this.progress = h("progress", { "aria-label": "Search progress" })
     this.toggle = button("Stop", () => (this.reading ? this.stop() : this.read(true)), "link")
-    this.retryAll = button("Retry all matches…", () => retryMessages(this.selection()), "plain")
-    this.deleteAll = button("Delete all matches…", () => deleteMessages(this.selection()), "danger plain")
+    this.retryAll = button("Retry all matches…", () => this.actOnAll(retryMessages), "plain")
+    this.deleteAll = button("Delete all matches…", () => this.actOnAll(deleteMessages), "danger plain")
     this.actions = h("span", { class: "row end" }, this.retryAll, this.deleteAll)
     this.reasonText = h("span", {})
     this.reason = h("p", { class: "note chosen" }, this.reasonText, button("Show all reasons", () => this.apply({ reason: "" }), "link"))
@@ -60,11 +62,11 @@ class MessagesCard {
     return Boolean(this.filtered || this.filter.order || this.page.queue.counts.deadLetterSource || this.scan.hasDeadLetters)
   }
 
-  load() {
+  load(toEnd = false) {
     this.scan = new MessageScan(this.page.queue.queue, this.filter)
     this.offset = 0
     this.page.refreshCounts()
-    this.read()
+    return this.read(toEnd)
   }
 
   /** @param {Partial<Filter>} change */
@@ -77,12 +79,18 @@ class MessagesCard {
   }
 
   /**
+   * Repeats an old scan first: a message keeps its id if it is retried and fails for another reason.
+   * @param {(selection: Selection) => void} confirm
    * @param {string} reason
-   * @returns {Selection}
    */
-  selection(reason = this.filter.reason) {
-    const ids = [...this.scan.found.values()].filter(timeFilter(this.filter)).filter(hasReason(reason)).map((match) => match.id)
-    return { queue: this.page.queue, ids, criteria: filterCriteria({ ...this.filter, reason }), onRemoved: (gone) => this.removed(gone) }
+  async actOnAll(confirm, reason = this.filter.reason) {
+    const { filter } = this
+    if (Date.now() - this.scan.startedAt > STALE_SCAN_MS) await this.load(true)
+    if (filter !== this.filter || !this.scan.done || !this.node.isConnected) return
+
+    const ids = [...this.scan.found.values()].filter(timeFilter(filter)).filter(hasReason(reason)).map((match) => match.id)
+    if (ids.length === 0) say("These messages are no longer in the queue.")
+    else confirm({ queue: this.page.queue, ids, criteria: filterCriteria({ ...filter, reason }), onRemoved: (gone) => this.removed(gone) })
   }
 
   /** @param {number} direction */

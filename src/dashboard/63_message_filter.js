@@ -12,9 +12,12 @@ const STATES = [["visible", "Visible"], ["inFlight", "In flight"], ["delayed", "
  */
 function messagesHref(queueId, filter) {
   const changed = Object.entries(filter).filter(([name, value]) => value !== NO_FILTER[/** @type {keyof Filter} */ (name)])
-  const query = String(new URLSearchParams(changed))
-  return `#/queues/${encodeURIComponent(queueId)}${query && `?${query}`}`
+  const query = new URLSearchParams([...changed, ["project", currentProject()]])
+  return `#/queues/${encodeURIComponent(queueId)}${changed.length ? `?${query}` : ""}`
 }
+
+const currentProject = () => `${session.organization}/${session.project}`
+const urlParameters = () => new URLSearchParams(location.hash.replace(/^[^?]*/, ""))
 
 /**
  * Ignoring a part of a link would select more messages than its author did, so this throws instead.
@@ -25,9 +28,14 @@ function filterInUrl() {
   const rules = {
     state: (value) => STATES.some(([state]) => state === value), order: (value) => value === "newest", since: isTimestamp, until: isTimestamp,
   }
-  const given = [...new URLSearchParams(location.hash.replace(/^[^?]*/, ""))]
+  const given = urlParameters()
+  const project = given.get("project") ?? currentProject()
+  if (project !== currentProject()) {
+    throw new Refused(400, "invalid_argument", `This link is for the project ${project}. Log out, then log in to that project.`)
+  }
+  given.delete("project")
   for (const [name, value] of given) {
-    if (!Object.hasOwn(NO_FILTER, name) || rules[name]?.(value) === false) {
+    if (!Object.hasOwn(NO_FILTER, name) || given.get(name) !== value || rules[name]?.(value) === false) {
       throw new Refused(400, "invalid_argument", `This link has an invalid filter: ${name}=${value}. Remove it from the address.`)
     }
   }

@@ -14,16 +14,18 @@ const isBinary = (message) => message.attributes?.["ezgh.bodyEncoding"] === "bas
 const messageTime = (message) => Date.parse(message.attributes?.["ezgh.deadLetteredAt"] ?? message.sentAt)
 
 /**
- * Replaces ids, addresses and numbers with "*", but keeps status codes and names such as "s3".
+ * Replaces ids, addresses and numbers with "*", but keeps status codes, error names and names such as "s3".
  * @param {string} reason
  */
 function reasonKey(reason) {
   let previous = ""
-  return reason.replace(/[^!-~\x80-\uffff]+/g, " ").replace(/^ | $/g, "").replace(/[A-Za-z0-9]+(?:[-_.@][A-Za-z0-9]+)*/g, (word) => {
-    const isCode = /^\d{1,5}$/.test(word) && /^(http|status|statuscode|code|error|errno|returned)$/i.test(previous)
-    const varies = /[\d@]|^[a-f]{8,}$/i.test(word) && !/^[a-z]{1,5}\d$/i.test(word)
-    previous = word
-    return varies && !isCode ? "*" : word
+  return reason.replace(/[^!-~\x80-\uffff]+/g, " ").replace(/^ | $/g, "").replace(/[A-Za-z0-9]+(?:[-_.@][A-Za-z0-9]+)*/g, (word, at, text) => {
+    const isCode = (/^\d{1,5}$/.test(word) && /(http|status|error|errno|returned|responded)$/i.test(previous))
+      || (word.length <= 10 && /^\D*(\d\D*){1,5}$/.test(word) && /(code|sqlstate)$/i.test(previous))
+    const varies = /\d|^[a-f]{8,}$/i.test(word) && !/^[a-z]{1,5}\d$|error|exception|^err_/i.test(word)
+    // A status code follows the version in "HTTP/1.1 503".
+    if (text.substring(at - 5, at).toLowerCase() !== "http/") previous = word
+    return word.includes("@") || (varies && !isCode) ? "*" : word
   })
 }
 
@@ -66,7 +68,7 @@ function containsDecoded(text, needle, levels = JSON_LEVELS, form = true) {
 
 /**
  * Generated ids and timestamps match only whole: their parts would match most short numbers.
- * Ids in a reason never match, because it can quote those of a whole batch.
+ * Unless a worker gave it, a reason can quote the ids of a whole batch, so ids and numbers alone skip it.
  * @param {Message} message
  * @param {string} text
  */
@@ -75,7 +77,7 @@ function messageMatches(message, text) {
   const contains = (value = "") => containsDecoded(value, needle)
   const reason = message.attributes?.[REASON_ATTRIBUTE] ?? ""
   return message.messageId === needle || contains(searchableBody(message)) || contains(message.groupId)
-    || contains(/^[\da-f-]+$/.test(needle) ? reason.replace(/[\da-f]{8}-[\da-f-]*/gi, " ") : reason)
+    || ((reason.startsWith("worker: ") || /[^\da-f-]/.test(needle)) && contains(reason))
     || Object.entries(message.attributes ?? {}).some(([name, value]) =>
       `${name}=${value}` === text || (!name.startsWith("ezgh.deadLetter") && contains(value)))
 }

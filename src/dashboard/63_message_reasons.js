@@ -56,8 +56,8 @@ class ReasonTable {
     firstCell.replaceChildren(momentAt(first))
     lastCell.replaceChildren(momentAt(last))
     if (!actions.firstChild) {
-      actions.append(button("Retry all…", () => retryMessages(owner.selection(reason)), "plain"),
-        button("Delete all…", () => deleteMessages(owner.selection(reason)), "danger plain"))
+      actions.append(button("Retry all…", () => owner.actOnAll(retryMessages, reason), "plain"),
+        button("Delete all…", () => owner.actOnAll(deleteMessages, reason), "danger plain"))
     }
     for (const action of actions.querySelectorAll("button")) action.disabled = !owner.scan.done
     actions.parentElement?.querySelector("th button")?.setAttribute("aria-pressed", String(owner.filter.reason === reason))

@@ -31,6 +31,7 @@ const queueMessageAt = (queueId, id) => `${queueAt(queueId)}/messages/${encodeUR
 class MessageScan {
   /** @type {Map<string, Match>} by id, because a busy queue can list a message twice */
   found = new Map()
+  startedAt = Date.now()
   scanned = 0
   position = 0
   characters = 0

@@ -153,6 +153,7 @@ send_all($dead, 'm4');
 is(triage(@$_)->{status}, 2, "usage: @$_") for map { (['retry', $name, @$_],
                                                       ['delete', '-y', $name, @$_]) }
     [], [qw/--max 1/], ['--match', ''], ['--reason', ' '], [qw/--since yesterday/],
+    [qw/--since 1760000000/], [qw/--until 2026/],
     [qw/--reason a --reason b/], [$ids[1], qw/--since 1h/], [$ids[1], qw/--max 1/];
 
 like(triage('retry', $name, qw/--reason timeout/)->{err}, qr/0 found.*whole reason/s,

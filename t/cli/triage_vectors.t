@@ -94,6 +94,9 @@ for my $case (['--newest', 1, 4, 3, 2, 5], ['--newest --max 2', 1, 4],
     is_deeply(search(qw/-s visible/, split / /, $flags), [map { id($_) } @numbers], $flags);
 }
 
+is_deeply(search(qw/-s visible --reason/, 'slow 22'), [id(2)],
+          "one message's reason does not select its group");
+
 serve(map { dead_letter($_, 'x', $_ == 7 ? '13' : '10') } 1 .. 500);
 is_deeply(search(qw/--newest --max 2 -s visible/), [id(7), id(500)], 'the newest of many');
 

@@ -9,9 +9,6 @@
 #include <string.h>
 
 
-#define QUEUECTL_MATCH_HEX  "0123456789abcdefABCDEF"
-
-
 static int queuectl_match_attributes(queuectl_span_t message,
     queuectl_filter_t *filter);
 static int queuectl_match_group(queuectl_span_t message,
@@ -37,6 +34,23 @@ queuectl_filter_given(queuectl_t *q)
 }
 
 
+/* As an age in seconds, a Unix time or a year would select nearly anything. */
+
+static queuectl_exit_e
+queuectl_filter_time(queuectl_t *q, const char *flag, queuectl_buf_t *time)
+{
+    const char  *text = queuectl_text(q, flag);
+
+    if (text && text[0] && text[strspn(text, "0123456789")] == '\0') {
+        return queuectl_usage(q, "--%s %s: expected a timestamp such as "
+                                 "2026-08-01T12:00:00Z or an age with a unit, "
+                                 "such as 90s", flag, text);
+    }
+
+    return text ? queuectl_fields_time(q, flag, time) : QUEUECTL_OK;
+}
+
+
 queuectl_exit_e
 queuectl_filter_read(queuectl_t *q, queuectl_filter_t *filter)
 {
@@ -46,7 +60,7 @@ queuectl_filter_read(queuectl_t *q, queuectl_filter_t *filter)
 
     filter->text = q->narguments > 1 ? q->arguments[1]
                                      : queuectl_text(q, "match");
-    filter->reason_id = queuectl_text(q, "reason");
+    filter->reason = queuectl_text(q, "reason");
 
     /* an unset shell variable must not select every message for deletion */
 
@@ -64,14 +78,8 @@ queuectl_filter_read(queuectl_t *q, queuectl_filter_t *filter)
         }
     }
 
-    if (filter->reason_id) {
-        queuectl_reason_key((queuectl_span_t) { filter->reason_id,
-                                                strlen(filter->reason_id) },
-                            &filter->reason);
-
-        if (filter->reason.len == 0) {
-            return queuectl_usage(q, "--reason must not be empty");
-        }
+    if (filter->reason && filter->reason[strspn(filter->reason, " ")] == '\0') {
+        return queuectl_usage(q, "--reason must not be empty");
     }
 
     queuectl_buf_text(&filter->attributes, "{");
@@ -79,13 +87,8 @@ queuectl_filter_read(queuectl_t *q, queuectl_filter_t *filter)
                                &filter->attributes);
     queuectl_buf_text(&filter->attributes, "}");
 
-    if (rc == QUEUECTL_OK && queuectl_given(q, "since")) {
-        rc = queuectl_fields_time(q, "since", &filter->since);
-    }
-
-    if (rc == QUEUECTL_OK && queuectl_given(q, "until")) {
-        rc = queuectl_fields_time(q, "until", &filter->until);
-    }
+    rc = rc ? rc : queuectl_filter_time(q, "since", &filter->since);
+    rc = rc ? rc : queuectl_filter_time(q, "until", &filter->until);
 
     return rc;
 }
@@ -95,7 +98,6 @@ void
 queuectl_filter_free(queuectl_filter_t *filter)
 {
     queuectl_buf_free(&filter->attributes);
-    queuectl_buf_free(&filter->reason);
     queuectl_buf_free(&filter->since);
     queuectl_buf_free(&filter->until);
 }
@@ -104,7 +106,7 @@ queuectl_filter_free(queuectl_filter_t *filter)
 int
 queuectl_message_matches(queuectl_span_t message, queuectl_filter_t *filter)
 {
-    return (filter->reason_id == NULL || queuectl_match_group(message, filter))
+    return (filter->reason == NULL || queuectl_match_group(message, filter))
            && (filter->since.len + filter->until.len == 0
                || queuectl_match_time(message, filter))
            && queuectl_match_attributes(message, filter)
@@ -154,18 +156,24 @@ queuectl_match_time(queuectl_span_t message, queuectl_filter_t *filter)
 }
 
 
+/* "order 17 not found" must not select the group "order * not found". */
+
 static int
 queuectl_match_group(queuectl_span_t message, queuectl_filter_t *filter)
 {
-    int             equal;
-    char            id[QUEUECTL_REASON_ID_SIZE];
-    queuectl_buf_t  key = { 0 };
+    int              equal;
+    char             id[QUEUECTL_REASON_ID_SIZE];
+    queuectl_buf_t   key = { 0 };
+    queuectl_span_t  attributes = { 0 };
 
+    queuectl_json_member(message, "attributes", &attributes);
     queuectl_message_reason_key(message, &key);
     queuectl_reason_id(key.data, id);
 
-    equal = strcmp(id, filter->reason_id) == 0
-            || strcmp(key.data, filter->reason.data) == 0;
+    equal = strcmp(id, filter->reason) == 0
+            || strcmp(key.data, filter->reason) == 0
+            || queuectl_match_equals(attributes, "ezgh.deadLetterReason",
+                                     filter->reason);
 
     queuectl_buf_free(&key);
 
@@ -234,32 +242,16 @@ queuectl_match_text(queuectl_span_t message, const char *text)
 }
 
 
-/* A reason can quote the ids of a whole batch, the last one truncated. */
+/* Unless a worker gave it, a reason can quote the ids of a whole batch. */
 
 static int
 queuectl_match_reason(queuectl_span_t string, const char *text)
 {
-    int             found;
-    char           *p;
-    size_t          i;
-    queuectl_buf_t  reason = { 0 };
+    static const char  worker[] = "\"worker: ";
 
-    queuectl_json_text(string, &reason);
-
-    if (text[strspn(text, QUEUECTL_MATCH_HEX "-")] == '\0') {
-        for (i = 0; i + 8 < reason.len; i++) {
-            p = reason.data + i;
-
-            if (p[8] == '-' && strspn(p, QUEUECTL_MATCH_HEX) == 8) {
-                memset(p, ' ', strspn(p, QUEUECTL_MATCH_HEX "-"));
-            }
-        }
-    }
-
-    found = queuectl_text_contains(&reason, text);
-    queuectl_buf_free(&reason);
-
-    return found;
+    return (text[strspn(text, "0123456789abcdefABCDEF-")] != '\0'
+            || strncmp(string.data, worker, sizeof(worker) - 1) == 0)
+           && queuectl_match_contains(string, text);
 }
 
 

@@ -24,23 +24,59 @@ typedef struct {
 
 
 static int
-queuectl_reason_introduces_code(queuectl_span_t word)
+queuectl_reason_ends_with(queuectl_span_t word, const char *suffix)
+{
+    size_t  len = strlen(suffix);
+
+    return word.len >= len
+           && strncasecmp(word.data + word.len - len, suffix, len) == 0;
+}
+
+
+/* the "503" of "status_code=503", or the "E11000" of "code E11000" */
+
+static int
+queuectl_reason_is_code(queuectl_span_t word, size_t digits,
+    queuectl_span_t previous)
 {
     size_t  i;
 
     static const char *const  words[] = {
-        "http", "status", "statuscode", "code", "error", "errno", "returned"
+        "http", "status", "error", "errno", "returned", "responded"
     };
 
+    if (digits == 0 || digits > 5 || word.len > 10) {
+        return 0;
+    }
+
     for (i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
-        if (word.len == strlen(words[i])
-            && strncasecmp(word.data, words[i], word.len) == 0)
+        if (digits == word.len && queuectl_reason_ends_with(previous, words[i]))
         {
             return 1;
         }
     }
 
-    return 0;
+    return queuectl_reason_ends_with(previous, "code")
+           || queuectl_reason_ends_with(previous, "sqlstate");
+}
+
+
+/* such as "psycopg2.errors.UniqueViolation" or "ERR_HTTP2_GOAWAY_SESSION" */
+
+static int
+queuectl_reason_names_error(queuectl_span_t word)
+{
+    size_t  len;
+
+    for (len = word.len; word.len; word.len--) {
+        if (queuectl_reason_ends_with(word, "error")
+            || queuectl_reason_ends_with(word, "exception"))
+        {
+            return 1;
+        }
+    }
+
+    return len > 4 && strncasecmp(word.data, "err_", 4) == 0;
 }
 
 
@@ -61,22 +97,27 @@ queuectl_reason_varies(queuectl_span_t word, queuectl_span_t previous)
         hex += isxdigit(c) != 0;
     }
 
-    if (digits == word.len) {
-        return digits > 5 || !queuectl_reason_introduces_code(previous);
+    if (memchr(word.data, '@', word.len)) {
+        return 1;
     }
 
-    if (word.len <= 6 && letters == word.len - 1
+    if (queuectl_reason_is_code(word, digits, previous)
+        || queuectl_reason_names_error(word))
+    {
+        return 0;
+    }
+
+    if (letters && word.len <= 6 && letters == word.len - 1
         && isdigit((unsigned char) word.data[letters]))
     {
         return 0;
     }
 
-    return digits || (hex == word.len && hex >= 8)
-           || memchr(word.data, '@', word.len);
+    return digits || (hex == word.len && hex >= 8);
 }
 
 
-void
+static void
 queuectl_reason_key(queuectl_span_t reason, queuectl_buf_t *key)
 {
     int                   space;
@@ -122,7 +163,11 @@ queuectl_reason_key(queuectl_span_t reason, queuectl_buf_t *key)
             queuectl_buf_add(key, word.data, word.len);
         }
 
-        previous = word;
+        /* a status code follows the version in "HTTP/1.1 503" */
+
+        if (i < 5 || strncasecmp(reason.data + i - 5, "http/", 5) != 0) {
+            previous = word;
+        }
     }
 }
 

@@ -16,8 +16,7 @@
 typedef struct {
     const char        *text;            /* NULL matches any message */
     queuectl_buf_t     attributes;      /* {"attributes": {...}} */
-    queuectl_buf_t     reason;          /* a group's key */
-    const char        *reason_id;       /* NULL without --reason */
+    const char        *reason;          /* NULL without --reason */
     queuectl_buf_t     since;
     queuectl_buf_t     until;
 } queuectl_filter_t;
@@ -86,7 +85,6 @@ void queuectl_matches_free(queuectl_matches_t *matches);
 queuectl_exit_e queuectl_reasons(queuectl_t *q);
 
 /* a reason without its ids and numbers, which identifies its group */
-void queuectl_reason_key(queuectl_span_t reason, queuectl_buf_t *key);
 void queuectl_message_reason_key(queuectl_span_t message, queuectl_buf_t *key);
 void queuectl_reason_id(const char *key, char id[QUEUECTL_REASON_ID_SIZE]);
 

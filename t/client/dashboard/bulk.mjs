@@ -86,6 +86,7 @@ async function findAndShare(t, page, boundary) {
 
   await press(page, "Log out")
   await page.reload()
+  t.is([await page.getByLabel("Organization").inputValue(), await page.getByLabel("Project").inputValue()], ["o", t.project], "a link names its project")
   await t.login(page)
   await page.getByText("Searched 370 of 370 messages: 249 matches.").waitFor()
   await page.getByText("Reason: http 500").waitFor()
@@ -124,6 +125,10 @@ export async function bulk(t) {
 
   await t.visit(page, "#/queues/jobs-dead?since=yesterday")
   await page.getByText("This link has an invalid filter: since=yesterday.").waitFor()
+  await t.visit(page, "#/queues/jobs-dead?search=a&search=b")
+  await page.getByText("This link has an invalid filter: search=b.").waitFor()
+  await t.visit(page, "#/queues/jobs-dead?search=old&project=o/other")
+  await page.getByText("This link is for the project o/other.").waitFor()
   await t.visit(page, "#/queues/jobs-dead")
   await press(page.getByRole("row", { name: /no database/ }), "Delete all…")
   await inDialog(page, "Delete").click()
@@ -158,6 +163,18 @@ export async function workers(t) {
   await page.getByText("Searched 7 of 7 messages: 2 matches.").waitFor()
   t.is(await page.locator("main b").count(), 0, "a worker's reason is text")
   await checkViews(t, page, "reasons")
+
+  // While the page stays open, one of the two is retried and fails for another reason.
+  await t.api("POST", "/queues/prints-dead/redrive", { messageIds: [(await peekAll(t, "prints-dead"))[0].messageId] })
+  const [{ receiptHandle }] = (await t.api("POST", "/queues/prints/messages/receive", {})).messages
+  await t.ask("POST", "/v1/receipts/dead-letter", { entries: [{ receiptHandle, reason: "no paper" }] })
+  await page.evaluate(() => {
+    const { now } = Date
+    Date.now = () => now() + 120_000
+  })
+  await press(page, "Delete all matches…")
+  await inDialog(page, "Delete").click()
+  t.is(await t.said(page, /deleted/), "1 message deleted.", "an old scan is repeated before an action")
 }
 
 export async function large(t) {
