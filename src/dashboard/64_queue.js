@@ -124,7 +124,7 @@ async function sourceLinks(queue, box, pages = 5) {
       box.append(`${sources.length ? ", and " : ""}${plural(n - sources.length, "queue")} ${more ? "not loaded yet" : "that you do not have permission to list"} `)
       if (more) box.append(button("Load more", () => sourceLinks(queue, box, pages * 4), "link"))
     }
-  } catch {
-    box.replaceChildren(`${plural(n, "queue")} that you do not have permission to list`)
+  } catch (error) {
+    box.replaceChildren(`${plural(n, "queue")} that ${error.status === 403 ? "you do not have permission to list" : "could not be loaded"}`)
   }
 }
