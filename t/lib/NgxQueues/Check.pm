@@ -466,8 +466,13 @@ sub _library {
 
     die "no library is loaded\n" unless ref $list eq 'ARRAY' && @$list;
 
-    my %one = @{ $list->[0] };
-    return $one{library_name};
+    # a node that still runs may remove the libraries that no node uses
+
+    my $clients = $r->call('CLIENT', 'LIST');
+    my @names = map { +{ @$_ }->{library_name} } @$list;
+    my @used = grep { index($clients, "\@$_") >= 0 } @names;
+
+    return $used[0] // $names[0];
 }
 
 
