@@ -48,10 +48,18 @@ ngx_queues_base_is_number(ngx_str_t *text)
         sign = (p < last && *p == '-') ? -1 : 1;
         p += (p < last && (*p == '+' || *p == '-'));
 
-        exponent = ngx_atoi(p, last - p);
-        if (exponent == NGX_ERROR || exponent > NGX_QUEUES_BASE_EXPONENT_TEXT) {
-            return 0;
-        }
+        do {
+            if (p == last || *p < '0' || *p > '9') {
+                return 0;
+            }
+
+            exponent = exponent * 10 + (*p++ - '0');
+
+            if (exponent > NGX_QUEUES_BASE_EXPONENT_TEXT) {
+                return 0;
+            }
+
+        } while (p < last);
 
         exponent *= sign;
     }
