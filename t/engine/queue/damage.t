@@ -105,7 +105,7 @@ sub check_reads {
     my ($lost) = @_;
     my $list = must('queue_list', '', '', 10);
 
-    is("@$list[3, 18, 33]", 'dead main other', 'all queues are listed');
+    is("@$list[3, 19, 35]", 'dead main other', 'all queues are listed');
     is("@{ must('queue_list', '', 'dead', 1) }[0, 3]", '1 main', 'by page');
     is(scalar @{ must('subscription_list', '', '', 10) },
        $lost =~ /:s:/ ? 28 : 55, 'the remaining subscriptions are listed');
