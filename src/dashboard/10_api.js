@@ -20,6 +20,7 @@ const QUEEN = {                           // so is the project
 }
 
 let session = null                        // { key, organization, project }
+const currentProject = () => `${session.organization}/${session.project}`
 
 class Refused extends Error {
   constructor(status, code, message, more = {}) {

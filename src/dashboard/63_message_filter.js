@@ -16,7 +16,6 @@ function messagesHref(queueId, filter) {
   return `#/queues/${encodeURIComponent(queueId)}${changed.length ? `?${query}` : ""}`
 }
 
-const currentProject = () => `${session.organization}/${session.project}`
 const urlParameters = () => new URLSearchParams(location.hash.replace(/^[^?]*/, ""))
 
 /**
