@@ -1,0 +1,36 @@
+#!/usr/bin/perl
+
+# The README's performance table follows from the rows of docs/benchmarks.md.
+
+use strict;
+use warnings;
+
+use Test::More;
+
+use NgxQueues::Process 'slurp';
+
+sub rows {
+    my ($page) = @_;
+
+    return map { [split / *\| */] }
+           slurp("$NgxQueues::Process::top/$page") =~ /^\| (.*) \|$/mg;
+}
+
+my $measured = qr/^([\d.,]+) \(([\d,]+)\)$/;
+my %published = map { $_->[0] => $_ }
+                grep { ($_->[1] // '') =~ $measured } rows('docs/benchmarks.md');
+my @headlines = grep { @$_ == 4 && $_->[1] =~ /^[\d,]+$/ } rows('README.md');
+
+cmp_ok(scalar @headlines, '>=', 3, 'the README has figures');
+
+for my $headline (@headlines) {
+    my ($workload, @figures) = @$headline;
+    my (undef, @cells) = @{ $published{$workload} // [] };
+    my ($ours, @peers) = map { [/$measured/] } @cells;
+
+    is_deeply(\@figures,
+              [$ours->[1], map { sprintf '%.2f', $ours->[0] / $_->[0] } @peers],
+              "$workload: the rate, and CPU relative to each other broker");
+}
+
+done_testing;
