@@ -120,7 +120,7 @@ let finishJob
 const patient = Consumer.create({
   sqs,
   queueUrl: long.QueueUrl,
-  visibilityTimeout: 3,
+  visibilityTimeout: 6,
   heartbeatInterval: 0.25,
   pollingCompleteWaitTimeMs: 60000,
   handleMessage: (job) => new Promise((resolve) => (finishJob = () => resolve(job))),
@@ -132,7 +132,10 @@ await sqs.sendMessage({ ...long, MessageBody: "job" })
 patient.start()
 while (!finishJob) await sleep(50)
 patient.stop()
-assert.equal((await sqs.receiveMessage({ ...long, WaitTimeSeconds: 4 })).Messages?.[0], undefined)
+assert.equal((await sqs.receiveMessage({ ...long, WaitTimeSeconds: 7 })).Messages?.[0], undefined)
+
+// From here on, a heartbeat can arrive after the delete.
+patient.on("error", ({ message }) => assert.match(message, /^Error changing visibility timeout: .*Message does not exist/))
 finishJob()
 while (!events.includes("stopped")) await sleep(50)
 assert.deepEqual(events, ["message_processed", "stopped"])
