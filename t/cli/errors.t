@@ -19,8 +19,7 @@ use NgxQueues::Tls;
 use NgxQueues::Wait;
 
 my $get = 'qk_get-0123456789abcdefghijklmnopqrst';
-my $s = NgxQueues::Server->new(tls => 1, http => 'queues_redis_timeout 500ms;',
-                               keys => [
+my $s = NgxQueues::Server->new(tls => 1, keys => [
     sha256_hex($get) . ' reader queues.get,queues.list *'
 ]);
 my $c = NgxQueues::Cli->new(server => $s);

@@ -15,7 +15,7 @@ use NgxQueues::Pubsub;
 use NgxQueues::Server;
 use NgxQueues::Wait;
 
-my $s = NgxQueues::Pubsub::server(auth => 1, http => 'queues_redis_timeout 500ms;');
+my $s = NgxQueues::Pubsub::server(auth => 1);
 my $p = NgxQueues::Pubsub->new($s);
 my $c = NgxQueues::Cli->new(server => $s, project => 'acme/shop');
 my $dir = $c->dir;

@@ -14,7 +14,7 @@ use NgxQueues::Push;
 use NgxQueues::Queue;
 use NgxQueues::Wait;
 
-my $p = NgxQueues::Push->new(http => 'queues_redis_timeout 500ms;',
+my $p = NgxQueues::Push->new(
     server => 'location @jobs { queues_push_target jobs *; return 204; }');
 my $s = $p->server;
 my $c = NgxQueues::Cli->new(server => $s);

@@ -13,8 +13,8 @@ use NgxQueues::Jwt;
 use NgxQueues::Pubsub;
 use NgxQueues::Server;
 
-my $s = NgxQueues::Pubsub::server(auth => 1, http => 'queues_redis_timeout 500ms;'
-    . 'queues_oidc_issuer https://queues.example.com; queues_oidc_key '
+my $s = NgxQueues::Pubsub::server(auth => 1, http =>
+    'queues_oidc_issuer https://queues.example.com; queues_oidc_key '
     . NgxQueues::Jwt->rsa->private . ';');
 my $p = NgxQueues::Pubsub->new($s);
 my $c = NgxQueues::Cli->new(server => $s, project => 'acme/shop');
