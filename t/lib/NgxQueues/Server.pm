@@ -82,9 +82,26 @@ sub new {
 
     $self->files($node);
     $self->configure;
-    $self->start if !defined $self->{start} || $self->{start};
+
+    if ($self->{start} // 1) {
+        $self->start;
+        $self->wait_for_library if $self->{redis_is_ours}
+            && ($self->{http} // '') =~ /queues_redis_timeout/;
+    }
 
     return $self;
+}
+
+# On a busy machine, loading the function library can outlast a short timeout.
+
+sub wait_for_library {
+    my ($self) = @_;
+
+    for my $primary ($self->redis->primaries) {
+        wait_at_most { $primary->cli('FUNCTION', 'LIST') =~ /ngxq_/ } 20;
+    }
+
+    return;
 }
 
 sub key { $_[0]{key} }
