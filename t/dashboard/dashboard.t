@@ -19,7 +19,7 @@ my $reader = 'qk_reader';           # of logs
 my $p = NgxQueues::Push->new(workers => 2,
     redis => { config => [qw/--maxmemory 1gb/] },
     accept => 'no_aof no_replica_wait few_replicas replica_lag global_keys',
-    http => 'queues_redis_timeout 1s; client_max_body_size 16m;'
+    http => 'client_max_body_size 16m;'
             . ' queues_oidc_issuer https://queues.example.com; queues_oidc_key '
             . NgxQueues::Jwt->rsa->private . ';',
     keys => [sha256_hex($limited)
