@@ -3,7 +3,7 @@
 -- A message's key is "d" and its deduplication id, "h" and the hash of its
 -- body, or "k" and the digest of an Idempotency-Key.  Two hashes map keys to
 -- "id:0:generation time".  New keys go to the one that started later.  Once
--- that is a window old, the other has expired whole and starts anew.
+-- that is a window old, the other has fully expired and is reused.
 
 local Deduplication = ...
 local Coalesce, Context = require('lib.coalesce'), require('lib.context')

@@ -144,7 +144,7 @@ scenario 'the window' => sub {
     is(send_ids($queue, qw/a b/), '3 =2', 'a duplicate does not extend it');
     is(send_ids($queue, qw/a b/) . ' ' . stored($queue), '=3 =2 2', 'in two hashes');
     age($queue, 601);
-    is(send_ids($queue, 'c'), '4', 'the first hash starts anew');
+    is(send_ids($queue, 'c'), '4', 'the first hash is reused');
     ok(!$redis->call(HEXISTS => (hashes($queue))[0], 'db'), 'without its records');
     age($queue, 300);
     update($queue, deduplicationWindowSeconds => 86_400);
