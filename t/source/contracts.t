@@ -32,22 +32,37 @@ my %TYPES = (
     (map { $_ => 'short_id' } qw/QUEUE_ID PUSH_ID/),
 );
 
-# Embedded structs are flattened, as they are in a call.
+# A name, with its arguments if it is a macro.
+
+my $term = qr/[\w.]+(\((?:[^()]++|(?-1))*\))?/;
+
+sub terms {
+    my ($text) = @_;
+    my @terms;
+
+    push @terms, $1 while $text =~ /($term)/g;
+
+    return @terms;
+}
+
+# A table is a name or a list in place.  Embedded structs are flattened, as they
+# are in a call.
 
 sub c_columns {
     my ($code, $table) = @_;
 
     return if !$table;
 
-    my ($body) = $code =~ /\b$table\[\]\s*=\s*\{(.*?)\};/s
-        or die "no columns $table\n";
+    my ($body) = $table =~ /^ngx_queues_columns\((.*)\)\z/s;
+
+    ($body) = $code =~ /\b\Q$table\E\[\]\s*=\s*\{(.*?)\};/s if !$body;
+    die "no columns $table\n" if !$body;
+
     my @columns;
 
-    for my $item ($body =~ /\w+(?:\([^)]*\))?/g) {
-        my ($macro, @args) = $item =~ /[\w.]+/g;
-
-        s/.*\.// for @args;
-        $macro =~ s/^ngx_queues_//;
+    for my $item (terms($body)) {
+        my ($macro, $args) = $item =~ /^(?:ngx_queues_)?(\w+)(.*)/s;
+        my @args = map { s/^[\w.]*\.//r } terms($args);
 
         push @columns,
               $macro eq 'column'        ? { name => $args[1], type => $args[2] }
@@ -56,7 +71,7 @@ sub c_columns {
             : $macro eq 'column_struct' ? c_columns($code, $args[2])
             : $macro eq 'column_rows'   ? {
                   name => $args[1], counted => $args[2] eq 'LIST' ? '#' : '',
-                  columns => [ c_columns($code, $args[4]) ] }
+                  columns => [ c_columns($code, $args[3]) ] }
             : $macro eq 'NGX_QUEUES_EXTRA_SETTINGS' ? extra_settings($code)
             : $macro eq 'null_column'   ? ()
             :                             die "$table: unknown column $item\n";
@@ -81,7 +96,8 @@ sub descriptors {
     for my $body ($code =~ /ngx_queues_function_t\s+\w+\s*=\s*\{(.*?)\};/gs) {
         my %field = $body =~ /\.(\w+)\s*=\s*"?([\w|\s]*\w)/g;
 
-        $field{$_} = [ c_columns($code, $field{$_}) ] for qw/args reply/;
+        $field{$_} = [ c_columns($code, ($body =~ /\.$_\s*=\s*($term)/)[0]) ]
+            for qw/args reply/;
         push @descriptors, \%field;
     }
 

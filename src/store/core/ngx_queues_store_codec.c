@@ -202,7 +202,7 @@ ngx_queues_decode_reply(ngx_queues_store_call_t *call,
         decoder.end = reply->nelts ? reply->elts + reply->nelts : reply->elts;
     }
 
-    result->reply = ngx_pcalloc(reply->pool, call->function->size);
+    result->reply = ngx_pcalloc(reply->pool, call->function->reply->size);
 
     if (result->reply == NULL
         || ngx_queues_decode(&decoder, call->function->reply, result->reply)
@@ -379,7 +379,7 @@ ngx_queues_rows_encode(ngx_queues_encoder_t *encoder,
 
     for (i = 0; i < list->nelts; i++) {
         ngx_queues_encode(encoder, column->columns,
-                          (u_char *) list->elts + i * column->size);
+                          (u_char *) list->elts + i * column->columns->size);
     }
 }
 
@@ -390,7 +390,7 @@ static ngx_int_t
 ngx_queues_decode_list(ngx_queues_decoder_t *decoder,
     const ngx_queues_column_t *column, ngx_queues_list_t *list, uint64_t max)
 {
-    size_t                      width;
+    size_t                      width, size;
     const ngx_queues_column_t  *c;
 
     for (width = 0, c = column->columns; c->codec; c++) {
@@ -398,8 +398,9 @@ ngx_queues_decode_list(ngx_queues_decoder_t *decoder,
     }
 
     max = ngx_min(max, (decoder->end - decoder->pos) / ngx_max(width, 1));
+    size = column->columns->size;
 
-    list->elts = ngx_pcalloc(decoder->pool, (size_t) max * column->size);
+    list->elts = ngx_pcalloc(decoder->pool, (size_t) max * size);
     if (list->elts == NULL) {
         return NGX_ERROR;
     }
@@ -409,8 +410,7 @@ ngx_queues_decode_list(ngx_queues_decoder_t *decoder,
          list->nelts++)
     {
         if (ngx_queues_decode(decoder, column->columns,
-                              (u_char *) list->elts
-                              + list->nelts * column->size)
+                              (u_char *) list->elts + list->nelts * size)
             != NGX_OK)
         {
             return NGX_ERROR;

@@ -35,7 +35,7 @@ struct ngx_queues_column_s {
     const ngx_queues_codec_t    *codec;
     size_t                       offset;
     const ngx_queues_column_t   *columns;    /* of a nested struct, or a row */
-    size_t                       size;       /* of a row */
+    size_t                       size;       /* of the struct that has it */
 };
 
 typedef struct {
@@ -58,6 +58,9 @@ typedef ngx_uint_t         ngx_queues_FLAG_t;
 typedef uint64_t           ngx_queues_SHORT_ID_t;       /* 12 characters */
 typedef ngx_queues_list_t  ngx_queues_LIST_t;   /* a count, then the rows */
 typedef ngx_queues_list_t  ngx_queues_ROWS_t;   /* rows, up to the end */
+typedef int64_t            ngx_queues_ACTIVE_t; /* of a reply: the number of
+                                                   active push subscriptions,
+                                                   for result->active */
 
 /* the offset of a member; the build fails if it has another type */
 #define ngx_queues_member(type, member, member_type)                          \
@@ -66,27 +69,31 @@ typedef ngx_queues_list_t  ngx_queues_ROWS_t;   /* rows, up to the end */
                __typeof__(((type *) 0)->member), member_type) ? 1 : -1]))
 
 #define ngx_queues_column(type, member, KIND)                                 \
-    { &ngx_queues_codec_##KIND,                                               \
-      ngx_queues_member(type, member, ngx_queues_##KIND##_t), NULL, 0 }
+    ngx_queues_column_rows(type, member, KIND, NULL)
 
-/* a LIST or ROWS of structs of row_type */
-#define ngx_queues_column_rows(type, member, KIND, row_type, columns)         \
+/* a LIST or ROWS of the structs that these columns describe */
+#define ngx_queues_column_rows(type, member, KIND, columns)                   \
     { &ngx_queues_codec_##KIND,                                               \
       ngx_queues_member(type, member, ngx_queues_##KIND##_t), columns,        \
-      sizeof(row_type) }
+      sizeof(type) }
 
 /* an embedded struct, whose columns follow in place */
 #define ngx_queues_column_struct(type, member, columns)                       \
-    { &ngx_queues_codec_STRUCT, offsetof(type, member), columns, 0 }
+    { &ngx_queues_codec_STRUCT, offsetof(type, member), columns, sizeof(type) }
 
 /* the only column, of a value that is in no struct */
 #define ngx_queues_column_value(name, KIND)                                   \
-    { &ngx_queues_codec_##KIND, 0, NULL, 0 }
+    { &ngx_queues_codec_##KIND, 0, NULL, sizeof(ngx_queues_##KIND##_t) }
 
-/* in a reply: the number of active push subscriptions, for result->active */
-#define ngx_queues_column_active  ngx_queues_column_value(active, ACTIVE)
+/* ACTIVE in a reply that is a struct */
+#define ngx_queues_column_active(type)                                        \
+    { &ngx_queues_codec_ACTIVE, 0, NULL, sizeof(type) }
 
 #define ngx_queues_null_column    { NULL, 0, NULL, 0 }
+
+/* a list of columns that has one use, and so needs no name */
+#define ngx_queues_columns(...)                                               \
+    (const ngx_queues_column_t []) { __VA_ARGS__, ngx_queues_null_column }
 
 
 #define NGX_QUEUES_FUNCTION_READS      0x01  /* makes no maintenance due */
@@ -108,9 +115,8 @@ struct ngx_queues_function_s {
     ngx_uint_t                   flags;
     const ngx_queues_column_t   *args;       /* NULL: none */
 
-    /* result->reply is a struct of this size; NULL: an unused integer */
+    /* result->reply is the struct of these columns; NULL: an unused integer */
     const ngx_queues_column_t   *reply;
-    size_t                       size;
 
     /* replaces the codec for a packed reply, and sets result->reply */
     ngx_queues_store_parse_pt    parse;

@@ -20,38 +20,21 @@ const ngx_queues_column_t  ngx_queues_log_identity_columns[] = {
 };
 
 
-static const ngx_queues_column_t  ngx_queues_log_extend_args[] = {
-    ngx_queues_column(ngx_queues_log_extension_t, lease, TEXT),
-    ngx_queues_column(ngx_queues_log_extension_t, seconds, UINT),
-    ngx_queues_null_column
-};
-
-
-static const ngx_queues_column_t  ngx_queues_log_extended_columns[] = {
-    ngx_queues_column(ngx_queues_log_extended_t, renewed, UINT),
-    ngx_queues_column(ngx_queues_log_extended_t, deadline, UINT),
-    ngx_queues_null_column
-};
-
-
 const ngx_queues_function_t  ngx_queues_store_log_extend_function = {
     .name = "log_extend",
-    .args = ngx_queues_log_extend_args,
-    .reply = ngx_queues_log_extended_columns,
-    .size = sizeof(ngx_queues_log_extended_t)
-};
-
-
-static const ngx_queues_column_t  ngx_queues_log_fits_args[] = {
-    ngx_queues_column_value(bytes, UINT),
-    ngx_queues_null_column
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_extension_t, lease, TEXT),
+        ngx_queues_column(ngx_queues_log_extension_t, seconds, UINT)),
+    .reply = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_extended_t, renewed, UINT),
+        ngx_queues_column(ngx_queues_log_extended_t, deadline, UINT))
 };
 
 
 const ngx_queues_function_t  ngx_queues_store_log_fits_function = {
     .name = "log_fits",
     .flags = NGX_QUEUES_FUNCTION_READS,
-    .args = ngx_queues_log_fits_args
+    .args = ngx_queues_columns(ngx_queues_column_value(bytes, UINT))
 };
 
 
@@ -61,15 +44,9 @@ const ngx_queues_function_t  ngx_queues_store_log_ping_function = {
 };
 
 
-static const ngx_queues_column_t  ngx_queues_log_undo_args[] = {
-    ngx_queues_column_value(lease, TEXT),
-    ngx_queues_null_column
-};
-
-
 static const ngx_queues_function_t  ngx_queues_store_log_undo_function = {
     .name = "log_undo",
-    .args = ngx_queues_log_undo_args
+    .args = ngx_queues_columns(ngx_queues_column_value(lease, TEXT))
 };
 
 

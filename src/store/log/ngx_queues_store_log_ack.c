@@ -14,19 +14,6 @@ typedef struct {
 } ngx_queues_log_ack_args_t;
 
 
-static const ngx_queues_column_t  ngx_queues_log_ack_error_columns[] = {
-    ngx_queues_column(ngx_queues_log_ack_error_t, index, UINT),
-    ngx_queues_column(ngx_queues_log_ack_error_t, text, TEXT),
-    ngx_queues_null_column
-};
-
-
-static const ngx_queues_column_t  ngx_queues_log_ack_id_columns[] = {
-    ngx_queues_column_value(transaction_id, TEXT),
-    ngx_queues_null_column
-};
-
-
 const ngx_queues_column_t  ngx_queues_log_acks_columns[] = {
     ngx_queues_column(ngx_queues_log_acks_t, log_id, SHORT_ID),
     ngx_queues_column(ngx_queues_log_acks_t, partition, UINT),
@@ -34,10 +21,11 @@ const ngx_queues_column_t  ngx_queues_log_acks_columns[] = {
     ngx_queues_column(ngx_queues_log_acks_t, count, UINT),
     ngx_queues_column(ngx_queues_log_acks_t, statuses, TEXT),
     ngx_queues_column_rows(ngx_queues_log_acks_t, errors, LIST,
-                           ngx_queues_log_ack_error_t,
-                           ngx_queues_log_ack_error_columns),
+        ngx_queues_columns(
+            ngx_queues_column(ngx_queues_log_ack_error_t, index, UINT),
+            ngx_queues_column(ngx_queues_log_ack_error_t, text, TEXT))),
     ngx_queues_column_rows(ngx_queues_log_acks_t, transaction_ids, ROWS,
-                           ngx_str_t, ngx_queues_log_ack_id_columns),
+        ngx_queues_columns(ngx_queues_column_value(transaction_id, TEXT))),
     ngx_queues_null_column
 };
 
@@ -45,15 +33,6 @@ const ngx_queues_column_t  ngx_queues_log_acks_columns[] = {
 static const ngx_queues_column_t  ngx_queues_log_ack_set_columns[] = {
     ngx_queues_column_struct(ngx_queues_log_ack_set_t, acks,
                              ngx_queues_log_acks_columns),
-    ngx_queues_null_column
-};
-
-
-static const ngx_queues_column_t  ngx_queues_log_ack_args[] = {
-    ngx_queues_column(ngx_queues_log_ack_args_t, group, TEXT),
-    ngx_queues_column_rows(ngx_queues_log_ack_args_t, sets, LIST,
-                           ngx_queues_log_ack_set_t,
-                           ngx_queues_log_ack_set_columns),
     ngx_queues_null_column
 };
 
@@ -362,7 +341,10 @@ ngx_queues_store_log_ack_parse(ngx_queues_store_call_t *call,
 static const ngx_queues_function_t  ngx_queues_store_log_ack_function = {
     .name = "log_ack",
     .flags = NGX_QUEUES_FUNCTION_COALESCED,
-    .args = ngx_queues_log_ack_args,
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_ack_args_t, group, TEXT),
+        ngx_queues_column_rows(ngx_queues_log_ack_args_t, sets, LIST,
+                               ngx_queues_log_ack_set_columns)),
     .parse = ngx_queues_store_log_ack_parse
 };
 

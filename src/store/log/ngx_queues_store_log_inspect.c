@@ -4,15 +4,6 @@
 #include "ngx_queues_store_log_inspect.h"
 
 
-static const ngx_queues_column_t  ngx_queues_log_dead_args[] = {
-    ngx_queues_column(ngx_queues_log_filter_t, name, TEXT),
-    ngx_queues_column(ngx_queues_log_filter_t, group, TEXT),
-    ngx_queues_column(ngx_queues_log_filter_t, offset, UINT),
-    ngx_queues_column(ngx_queues_log_filter_t, limit, UINT),
-    ngx_queues_null_column
-};
-
-
 static const ngx_queues_column_t  ngx_queues_log_dead_letter_columns[] = {
     ngx_queues_column(ngx_queues_log_dead_letter_t, row, UINT),
     ngx_queues_column(ngx_queues_log_dead_letter_t, log_id, SHORT_ID),
@@ -33,43 +24,29 @@ static const ngx_queues_column_t  ngx_queues_log_dead_letter_columns[] = {
 };
 
 
-static const ngx_queues_column_t  ngx_queues_log_dead_letters_columns[] = {
-    ngx_queues_column(ngx_queues_log_dead_letters_t, total, UINT),
-    ngx_queues_column_rows(ngx_queues_log_dead_letters_t, dead_letters, ROWS,
-                           ngx_queues_log_dead_letter_t,
-                           ngx_queues_log_dead_letter_columns),
-    ngx_queues_null_column
-};
-
-
 const ngx_queues_function_t  ngx_queues_store_log_dead_function = {
     .name = "log_dead",
     .flags = NGX_QUEUES_FUNCTION_READS|NGX_QUEUES_FUNCTION_FALLBACK,
-    .args = ngx_queues_log_dead_args,
-    .reply = ngx_queues_log_dead_letters_columns,
-    .size = sizeof(ngx_queues_log_dead_letters_t)
-};
-
-
-static const ngx_queues_column_t  ngx_queues_log_purge_dead_args[] = {
-    ngx_queues_column(ngx_queues_log_filter_t, name, TEXT),
-    ngx_queues_column(ngx_queues_log_filter_t, group, TEXT),
-    ngx_queues_null_column
-};
-
-
-static const ngx_queues_column_t  ngx_queues_log_purged_columns[] = {
-    ngx_queues_column(ngx_queues_log_purged_t, deleted, UINT),
-    ngx_queues_column(ngx_queues_log_purged_t, more, FLAG),
-    ngx_queues_null_column
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_filter_t, name, TEXT),
+        ngx_queues_column(ngx_queues_log_filter_t, group, TEXT),
+        ngx_queues_column(ngx_queues_log_filter_t, offset, UINT),
+        ngx_queues_column(ngx_queues_log_filter_t, limit, UINT)),
+    .reply = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_dead_letters_t, total, UINT),
+        ngx_queues_column_rows(ngx_queues_log_dead_letters_t, dead_letters,
+                               ROWS, ngx_queues_log_dead_letter_columns))
 };
 
 
 const ngx_queues_function_t  ngx_queues_store_log_purge_dead_function = {
     .name = "log_purge_dead",
-    .args = ngx_queues_log_purge_dead_args,
-    .reply = ngx_queues_log_purged_columns,
-    .size = sizeof(ngx_queues_log_purged_t)
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_filter_t, name, TEXT),
+        ngx_queues_column(ngx_queues_log_filter_t, group, TEXT)),
+    .reply = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_purged_t, deleted, UINT),
+        ngx_queues_column(ngx_queues_log_purged_t, more, FLAG))
 };
 
 
@@ -81,43 +58,26 @@ static const ngx_queues_column_t  ngx_queues_log_message_ref_columns[] = {
 };
 
 
-static const ngx_queues_column_t  ngx_queues_log_deleted_columns[] = {
-    ngx_queues_column_value(deleted, UINT),
-    ngx_queues_null_column
-};
-
-
 const ngx_queues_function_t  ngx_queues_store_log_delete_dead_function = {
     .name = "log_delete_dead",
     .args = ngx_queues_log_message_ref_columns,
-    .reply = ngx_queues_log_deleted_columns,
-    .size = sizeof(uint64_t)
-};
-
-
-static const ngx_queues_column_t  ngx_queues_log_retry_dead_args[] = {
-    ngx_queues_column(ngx_queues_log_message_ref_t, log_id, SHORT_ID),
-    ngx_queues_column(ngx_queues_log_message_ref_t, partition, UINT),
-    ngx_queues_column(ngx_queues_log_message_ref_t, transaction_id, TEXT),
-    ngx_queues_column(ngx_queues_log_message_ref_t, new_transaction_id, TEXT),
-    ngx_queues_null_column
-};
-
-
-static const ngx_queues_column_t  ngx_queues_log_retried_columns[] = {
-    ngx_queues_column(ngx_queues_log_retried_t, log_id, SHORT_ID),
-    ngx_queues_column(ngx_queues_log_retried_t, partition, UINT),
-    ngx_queues_column(ngx_queues_log_retried_t, created, UINT),
-    ngx_queues_column(ngx_queues_log_retried_t, offset, UINT),
-    ngx_queues_null_column
+    .reply = ngx_queues_columns(ngx_queues_column_value(deleted, UINT))
 };
 
 
 const ngx_queues_function_t  ngx_queues_store_log_retry_dead_function = {
     .name = "log_retry_dead",
-    .args = ngx_queues_log_retry_dead_args,
-    .reply = ngx_queues_log_retried_columns,
-    .size = sizeof(ngx_queues_log_retried_t)
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_message_ref_t, log_id, SHORT_ID),
+        ngx_queues_column(ngx_queues_log_message_ref_t, partition, UINT),
+        ngx_queues_column(ngx_queues_log_message_ref_t, transaction_id, TEXT),
+        ngx_queues_column(ngx_queues_log_message_ref_t, new_transaction_id,
+                          TEXT)),
+    .reply = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_retried_t, log_id, SHORT_ID),
+        ngx_queues_column(ngx_queues_log_retried_t, partition, UINT),
+        ngx_queues_column(ngx_queues_log_retried_t, created, UINT),
+        ngx_queues_column(ngx_queues_log_retried_t, offset, UINT))
 };
 
 
@@ -131,49 +91,28 @@ static const ngx_queues_column_t  ngx_queues_log_consumer_columns[] = {
 };
 
 
-static const ngx_queues_column_t  ngx_queues_log_detail_columns[] = {
-    ngx_queues_column(ngx_queues_log_detail_t, stored, FLAG),
-    ngx_queues_column(ngx_queues_log_detail_t, offset, UINT),
-    ngx_queues_column(ngx_queues_log_detail_t, created, UINT),
-    ngx_queues_column(ngx_queues_log_detail_t, producer, TEXT),
-    ngx_queues_column(ngx_queues_log_detail_t, encrypted, FLAG),
-    ngx_queues_column(ngx_queues_log_detail_t, payload, TEXT),
-    ngx_queues_column(ngx_queues_log_detail_t, transaction_id, TEXT),
-    ngx_queues_column(ngx_queues_log_detail_t, trace_id, TEXT),
-    ngx_queues_column(ngx_queues_log_detail_t, name, TEXT),
-    ngx_queues_column(ngx_queues_log_detail_t, partition_name, TEXT),
-    ngx_queues_column(ngx_queues_log_detail_t, namespace, TEXT),
-    ngx_queues_column(ngx_queues_log_detail_t, task, TEXT),
-    ngx_queues_column(ngx_queues_log_detail_t, settings, TEXT),
-    ngx_queues_column_rows(ngx_queues_log_detail_t, dead_letters, LIST,
-                           ngx_queues_log_dead_letter_t,
-                           ngx_queues_log_dead_letter_columns),
-    ngx_queues_column_rows(ngx_queues_log_detail_t, consumers, LIST,
-                           ngx_queues_log_consumer_t,
-                           ngx_queues_log_consumer_columns),
-    ngx_queues_null_column
-};
-
-
 const ngx_queues_function_t  ngx_queues_store_log_message_function = {
     .name = "log_message",
     .flags = NGX_QUEUES_FUNCTION_READS,
     .args = ngx_queues_log_message_ref_columns,
-    .reply = ngx_queues_log_detail_columns,
-    .size = sizeof(ngx_queues_log_detail_t)
-};
-
-
-static const ngx_queues_column_t  ngx_queues_log_messages_args[] = {
-    ngx_queues_column(ngx_queues_log_filter_t, name, TEXT),
-    ngx_queues_column(ngx_queues_log_filter_t, partition_name, TEXT),
-    ngx_queues_column(ngx_queues_log_filter_t, namespace, TEXT),
-    ngx_queues_column(ngx_queues_log_filter_t, task, TEXT),
-    ngx_queues_column(ngx_queues_log_filter_t, from, UINT),
-    ngx_queues_column(ngx_queues_log_filter_t, to, UINT),
-    ngx_queues_column(ngx_queues_log_filter_t, offset, UINT),
-    ngx_queues_column(ngx_queues_log_filter_t, limit, UINT),
-    ngx_queues_null_column
+    .reply = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_detail_t, stored, FLAG),
+        ngx_queues_column(ngx_queues_log_detail_t, offset, UINT),
+        ngx_queues_column(ngx_queues_log_detail_t, created, UINT),
+        ngx_queues_column(ngx_queues_log_detail_t, producer, TEXT),
+        ngx_queues_column(ngx_queues_log_detail_t, encrypted, FLAG),
+        ngx_queues_column(ngx_queues_log_detail_t, payload, TEXT),
+        ngx_queues_column(ngx_queues_log_detail_t, transaction_id, TEXT),
+        ngx_queues_column(ngx_queues_log_detail_t, trace_id, TEXT),
+        ngx_queues_column(ngx_queues_log_detail_t, name, TEXT),
+        ngx_queues_column(ngx_queues_log_detail_t, partition_name, TEXT),
+        ngx_queues_column(ngx_queues_log_detail_t, namespace, TEXT),
+        ngx_queues_column(ngx_queues_log_detail_t, task, TEXT),
+        ngx_queues_column(ngx_queues_log_detail_t, settings, TEXT),
+        ngx_queues_column_rows(ngx_queues_log_detail_t, dead_letters, LIST,
+                               ngx_queues_log_dead_letter_columns),
+        ngx_queues_column_rows(ngx_queues_log_detail_t, consumers, LIST,
+                               ngx_queues_log_consumer_columns))
 };
 
 
@@ -208,20 +147,21 @@ static const ngx_queues_column_t  ngx_queues_log_entry_columns[] = {
 };
 
 
-static const ngx_queues_column_t  ngx_queues_log_entries_columns[] = {
-    ngx_queues_column_rows(ngx_queues_log_entries_t, messages, ROWS,
-                           ngx_queues_log_entry_t,
-                           ngx_queues_log_entry_columns),
-    ngx_queues_null_column
-};
-
-
 const ngx_queues_function_t  ngx_queues_store_log_messages_function = {
     .name = "log_messages",
     .flags = NGX_QUEUES_FUNCTION_READS,
-    .args = ngx_queues_log_messages_args,
-    .reply = ngx_queues_log_entries_columns,
-    .size = sizeof(ngx_queues_log_entries_t)
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_filter_t, name, TEXT),
+        ngx_queues_column(ngx_queues_log_filter_t, partition_name, TEXT),
+        ngx_queues_column(ngx_queues_log_filter_t, namespace, TEXT),
+        ngx_queues_column(ngx_queues_log_filter_t, task, TEXT),
+        ngx_queues_column(ngx_queues_log_filter_t, from, UINT),
+        ngx_queues_column(ngx_queues_log_filter_t, to, UINT),
+        ngx_queues_column(ngx_queues_log_filter_t, offset, UINT),
+        ngx_queues_column(ngx_queues_log_filter_t, limit, UINT)),
+    .reply = ngx_queues_columns(
+        ngx_queues_column_rows(ngx_queues_log_entries_t, messages, ROWS,
+                               ngx_queues_log_entry_columns))
 };
 
 
@@ -231,22 +171,17 @@ static const ngx_queues_column_t  ngx_queues_log_trace_name_columns[] = {
 };
 
 
-static const ngx_queues_column_t  ngx_queues_log_trace_args[] = {
-    ngx_queues_column_struct(ngx_queues_log_new_trace_t, message,
-                             ngx_queues_log_message_ref_columns),
-    ngx_queues_column(ngx_queues_log_new_trace_t, group, TEXT),
-    ngx_queues_column(ngx_queues_log_new_trace_t, type, TEXT),
-    ngx_queues_column(ngx_queues_log_new_trace_t, data, TEXT),
-    ngx_queues_column(ngx_queues_log_new_trace_t, id, TEXT),
-    ngx_queues_column_rows(ngx_queues_log_new_trace_t, names, ROWS, ngx_str_t,
-                           ngx_queues_log_trace_name_columns),
-    ngx_queues_null_column
-};
-
-
 const ngx_queues_function_t  ngx_queues_store_log_trace_function = {
     .name = "log_trace",
-    .args = ngx_queues_log_trace_args
+    .args = ngx_queues_columns(
+        ngx_queues_column_struct(ngx_queues_log_new_trace_t, message,
+                                 ngx_queues_log_message_ref_columns),
+        ngx_queues_column(ngx_queues_log_new_trace_t, group, TEXT),
+        ngx_queues_column(ngx_queues_log_new_trace_t, type, TEXT),
+        ngx_queues_column(ngx_queues_log_new_trace_t, data, TEXT),
+        ngx_queues_column(ngx_queues_log_new_trace_t, id, TEXT),
+        ngx_queues_column_rows(ngx_queues_log_new_trace_t, names, ROWS,
+                               ngx_queues_log_trace_name_columns))
 };
 
 
@@ -256,16 +191,8 @@ static const ngx_queues_column_t  ngx_queues_log_trace_columns[] = {
     ngx_queues_column(ngx_queues_log_trace_t, data, TEXT),
     ngx_queues_column(ngx_queues_log_trace_t, group, TEXT),
     ngx_queues_column(ngx_queues_log_trace_t, created, UINT),
-    ngx_queues_column_rows(ngx_queues_log_trace_t, names, LIST, ngx_str_t,
+    ngx_queues_column_rows(ngx_queues_log_trace_t, names, LIST,
                            ngx_queues_log_trace_name_columns),
-    ngx_queues_null_column
-};
-
-
-static const ngx_queues_column_t  ngx_queues_log_traces_columns[] = {
-    ngx_queues_column_rows(ngx_queues_log_traces_t, traces, ROWS,
-                           ngx_queues_log_trace_t,
-                           ngx_queues_log_trace_columns),
     ngx_queues_null_column
 };
 
@@ -274,16 +201,9 @@ const ngx_queues_function_t  ngx_queues_store_log_traces_function = {
     .name = "log_traces",
     .flags = NGX_QUEUES_FUNCTION_READS,
     .args = ngx_queues_log_message_ref_columns,
-    .reply = ngx_queues_log_traces_columns,
-    .size = sizeof(ngx_queues_log_traces_t)
-};
-
-
-static const ngx_queues_column_t  ngx_queues_log_traces_named_args[] = {
-    ngx_queues_column(ngx_queues_log_filter_t, name, TEXT),
-    ngx_queues_column(ngx_queues_log_filter_t, limit, UINT),
-    ngx_queues_column(ngx_queues_log_filter_t, offset, UINT),
-    ngx_queues_null_column
+    .reply = ngx_queues_columns(
+        ngx_queues_column_rows(ngx_queues_log_traces_t, traces, ROWS,
+                               ngx_queues_log_trace_columns))
 };
 
 
@@ -301,52 +221,32 @@ static const ngx_queues_column_t  ngx_queues_log_match_columns[] = {
 };
 
 
-static const ngx_queues_column_t  ngx_queues_log_matches_columns[] = {
-    ngx_queues_column(ngx_queues_log_matches_t, total, UINT),
-    ngx_queues_column_rows(ngx_queues_log_matches_t, traces, ROWS,
-                           ngx_queues_log_match_t,
-                           ngx_queues_log_match_columns),
-    ngx_queues_null_column
-};
-
-
 const ngx_queues_function_t  ngx_queues_store_log_traces_named_function = {
     .name = "log_traces_named",
     .flags = NGX_QUEUES_FUNCTION_READS|NGX_QUEUES_FUNCTION_FALLBACK,
-    .args = ngx_queues_log_traces_named_args,
-    .reply = ngx_queues_log_matches_columns,
-    .size = sizeof(ngx_queues_log_matches_t)
-};
-
-
-static const ngx_queues_column_t  ngx_queues_log_trace_names_args[] = {
-    ngx_queues_column(ngx_queues_log_filter_t, limit, UINT),
-    ngx_queues_column(ngx_queues_log_filter_t, offset, UINT),
-    ngx_queues_null_column
-};
-
-
-static const ngx_queues_column_t  ngx_queues_log_tag_columns[] = {
-    ngx_queues_column(ngx_queues_log_tag_t, name, TEXT),
-    ngx_queues_column(ngx_queues_log_tag_t, traces, UINT),
-    ngx_queues_column(ngx_queues_log_tag_t, messages, UINT),
-    ngx_queues_column(ngx_queues_log_tag_t, last_used, UINT),
-    ngx_queues_null_column
-};
-
-
-static const ngx_queues_column_t  ngx_queues_log_tags_columns[] = {
-    ngx_queues_column(ngx_queues_log_tags_t, total, UINT),
-    ngx_queues_column_rows(ngx_queues_log_tags_t, names, ROWS,
-                           ngx_queues_log_tag_t, ngx_queues_log_tag_columns),
-    ngx_queues_null_column
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_filter_t, name, TEXT),
+        ngx_queues_column(ngx_queues_log_filter_t, limit, UINT),
+        ngx_queues_column(ngx_queues_log_filter_t, offset, UINT)),
+    .reply = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_matches_t, total, UINT),
+        ngx_queues_column_rows(ngx_queues_log_matches_t, traces, ROWS,
+                               ngx_queues_log_match_columns))
 };
 
 
 const ngx_queues_function_t  ngx_queues_store_log_trace_names_function = {
     .name = "log_trace_names",
     .flags = NGX_QUEUES_FUNCTION_READS,
-    .args = ngx_queues_log_trace_names_args,
-    .reply = ngx_queues_log_tags_columns,
-    .size = sizeof(ngx_queues_log_tags_t)
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_filter_t, limit, UINT),
+        ngx_queues_column(ngx_queues_log_filter_t, offset, UINT)),
+    .reply = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_tags_t, total, UINT),
+        ngx_queues_column_rows(ngx_queues_log_tags_t, names, ROWS,
+            ngx_queues_columns(
+                ngx_queues_column(ngx_queues_log_tag_t, name, TEXT),
+                ngx_queues_column(ngx_queues_log_tag_t, traces, UINT),
+                ngx_queues_column(ngx_queues_log_tag_t, messages, UINT),
+                ngx_queues_column(ngx_queues_log_tag_t, last_used, UINT))))
 };

@@ -4,42 +4,31 @@
 #include "ngx_queues_store_log_manage.h"
 
 
-static const ngx_queues_column_t  ngx_queues_log_configure_args[] = {
-    ngx_queues_column_struct(ngx_queues_log_settings_t, log,
-                             ngx_queues_log_identity_columns),
-    ngx_queues_column(ngx_queues_log_settings_t, namespace, TEXT),
-    ngx_queues_column(ngx_queues_log_settings_t, task, TEXT),
-    ngx_queues_column(ngx_queues_log_settings_t, options, TEXT),
-    ngx_queues_column(ngx_queues_log_settings_t, lease, INT),
-    ngx_queues_column(ngx_queues_log_settings_t, retry_limit, INT),
-    ngx_queues_column(ngx_queues_log_settings_t, delay, INT),
-    ngx_queues_column(ngx_queues_log_settings_t, window, INT),
-    ngx_queues_column(ngx_queues_log_settings_t, retention, INT),
-    ngx_queues_column(ngx_queues_log_settings_t, completed_retention, INT),
-    ngx_queues_column(ngx_queues_log_settings_t, max_wait, INT),
-    ngx_queues_column(ngx_queues_log_settings_t, dead_letters, FLAG),
-    ngx_queues_column(ngx_queues_log_settings_t, encrypted, FLAG),
-    ngx_queues_column(ngx_queues_log_settings_t, dedup_window, INT),
-    ngx_queues_column(ngx_queues_log_settings_t, min_pop_wait, INT),
-    ngx_queues_column(ngx_queues_log_settings_t, retry_delay, INT),
-    ngx_queues_column(ngx_queues_log_settings_t, complete, FLAG),
-    ngx_queues_null_column
-};
-
-
-static const ngx_queues_column_t  ngx_queues_log_configured_columns[] = {
-    ngx_queues_column(ngx_queues_log_configured_t, log_id, TEXT),
-    ngx_queues_column(ngx_queues_log_configured_t, uuid, TEXT),
-    ngx_queues_column(ngx_queues_log_configured_t, options, TEXT),
-    ngx_queues_null_column
-};
-
-
 const ngx_queues_function_t  ngx_queues_store_log_configure_function = {
     .name = "log_configure",
-    .args = ngx_queues_log_configure_args,
-    .reply = ngx_queues_log_configured_columns,
-    .size = sizeof(ngx_queues_log_configured_t)
+    .args = ngx_queues_columns(
+        ngx_queues_column_struct(ngx_queues_log_settings_t, log,
+                                 ngx_queues_log_identity_columns),
+        ngx_queues_column(ngx_queues_log_settings_t, namespace, TEXT),
+        ngx_queues_column(ngx_queues_log_settings_t, task, TEXT),
+        ngx_queues_column(ngx_queues_log_settings_t, options, TEXT),
+        ngx_queues_column(ngx_queues_log_settings_t, lease, INT),
+        ngx_queues_column(ngx_queues_log_settings_t, retry_limit, INT),
+        ngx_queues_column(ngx_queues_log_settings_t, delay, INT),
+        ngx_queues_column(ngx_queues_log_settings_t, window, INT),
+        ngx_queues_column(ngx_queues_log_settings_t, retention, INT),
+        ngx_queues_column(ngx_queues_log_settings_t, completed_retention, INT),
+        ngx_queues_column(ngx_queues_log_settings_t, max_wait, INT),
+        ngx_queues_column(ngx_queues_log_settings_t, dead_letters, FLAG),
+        ngx_queues_column(ngx_queues_log_settings_t, encrypted, FLAG),
+        ngx_queues_column(ngx_queues_log_settings_t, dedup_window, INT),
+        ngx_queues_column(ngx_queues_log_settings_t, min_pop_wait, INT),
+        ngx_queues_column(ngx_queues_log_settings_t, retry_delay, INT),
+        ngx_queues_column(ngx_queues_log_settings_t, complete, FLAG)),
+    .reply = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_configured_t, log_id, TEXT),
+        ngx_queues_column(ngx_queues_log_configured_t, uuid, TEXT),
+        ngx_queues_column(ngx_queues_log_configured_t, options, TEXT))
 };
 
 
@@ -49,17 +38,10 @@ static const ngx_queues_column_t  ngx_queues_log_by_name[] = {
 };
 
 
-static const ngx_queues_column_t  ngx_queues_log_existed_columns[] = {
-    ngx_queues_column_value(existed, FLAG),
-    ngx_queues_null_column
-};
-
-
 const ngx_queues_function_t  ngx_queues_store_log_delete_function = {
     .name = "log_delete",
     .args = ngx_queues_log_by_name,
-    .reply = ngx_queues_log_existed_columns,
-    .size = sizeof(ngx_uint_t)
+    .reply = ngx_queues_columns(ngx_queues_column_value(existed, FLAG))
 };
 
 
@@ -73,36 +55,22 @@ static const ngx_queues_column_t  ngx_queues_log_counts_columns[] = {
 };
 
 
-static const ngx_queues_column_t  ngx_queues_log_info_columns[] = {
-    ngx_queues_column(ngx_queues_log_info_t, log_id, TEXT),
-    ngx_queues_column(ngx_queues_log_info_t, uuid, TEXT),
-    ngx_queues_column(ngx_queues_log_info_t, namespace, TEXT),
-    ngx_queues_column(ngx_queues_log_info_t, task, TEXT),
-    ngx_queues_column(ngx_queues_log_info_t, created, UINT),
-    ngx_queues_column(ngx_queues_log_info_t, options, TEXT),
-    ngx_queues_column_struct(ngx_queues_log_info_t, counts,
-                             ngx_queues_log_counts_columns),
-    ngx_queues_column(ngx_queues_log_info_t, last_push, UINT),
-    ngx_queues_column(ngx_queues_log_info_t, settings, TEXT),
-    ngx_queues_column(ngx_queues_log_info_t, lag, OPTIONAL_UINT),
-    ngx_queues_null_column
-};
-
-
 const ngx_queues_function_t  ngx_queues_store_log_get_function = {
     .name = "log_get",
     .flags = NGX_QUEUES_FUNCTION_READS,
     .args = ngx_queues_log_by_name,
-    .reply = ngx_queues_log_info_columns,
-    .size = sizeof(ngx_queues_log_info_t)
-};
-
-
-static const ngx_queues_column_t  ngx_queues_log_queues_args[] = {
-    ngx_queues_column(ngx_queues_log_filter_t, after, TEXT),
-    ngx_queues_column(ngx_queues_log_filter_t, limit, UINT),
-    ngx_queues_column(ngx_queues_log_filter_t, offset, UINT),
-    ngx_queues_null_column
+    .reply = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_info_t, log_id, TEXT),
+        ngx_queues_column(ngx_queues_log_info_t, uuid, TEXT),
+        ngx_queues_column(ngx_queues_log_info_t, namespace, TEXT),
+        ngx_queues_column(ngx_queues_log_info_t, task, TEXT),
+        ngx_queues_column(ngx_queues_log_info_t, created, UINT),
+        ngx_queues_column(ngx_queues_log_info_t, options, TEXT),
+        ngx_queues_column_struct(ngx_queues_log_info_t, counts,
+                                 ngx_queues_log_counts_columns),
+        ngx_queues_column(ngx_queues_log_info_t, last_push, UINT),
+        ngx_queues_column(ngx_queues_log_info_t, settings, TEXT),
+        ngx_queues_column(ngx_queues_log_info_t, lag, OPTIONAL_UINT))
 };
 
 
@@ -120,29 +88,17 @@ static const ngx_queues_column_t  ngx_queues_log_summary_columns[] = {
 };
 
 
-static const ngx_queues_column_t  ngx_queues_log_summaries_columns[] = {
-    ngx_queues_column(ngx_queues_log_summaries_t, more, FLAG),
-    ngx_queues_column_rows(ngx_queues_log_summaries_t, logs, ROWS,
-                           ngx_queues_log_summary_t,
-                           ngx_queues_log_summary_columns),
-    ngx_queues_null_column
-};
-
-
 const ngx_queues_function_t  ngx_queues_store_log_queues_function = {
     .name = "log_queues",
     .flags = NGX_QUEUES_FUNCTION_READS,
-    .args = ngx_queues_log_queues_args,
-    .reply = ngx_queues_log_summaries_columns,
-    .size = sizeof(ngx_queues_log_summaries_t)
-};
-
-
-static const ngx_queues_column_t  ngx_queues_log_lanes_args[] = {
-    ngx_queues_column(ngx_queues_log_filter_t, name, TEXT),
-    ngx_queues_column(ngx_queues_log_filter_t, offset, UINT),
-    ngx_queues_column(ngx_queues_log_filter_t, limit, UINT),
-    ngx_queues_null_column
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_filter_t, after, TEXT),
+        ngx_queues_column(ngx_queues_log_filter_t, limit, UINT),
+        ngx_queues_column(ngx_queues_log_filter_t, offset, UINT)),
+    .reply = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_summaries_t, more, FLAG),
+        ngx_queues_column_rows(ngx_queues_log_summaries_t, logs, ROWS,
+                               ngx_queues_log_summary_columns))
 };
 
 
@@ -161,164 +117,89 @@ static const ngx_queues_column_t  ngx_queues_log_partition_columns[] = {
 };
 
 
-static const ngx_queues_column_t  ngx_queues_log_partitions_columns[] = {
-    ngx_queues_column(ngx_queues_log_partitions_t, log_id, SHORT_ID),
-    ngx_queues_column(ngx_queues_log_partitions_t, now, UINT),
-    ngx_queues_column(ngx_queues_log_partitions_t, total, UINT),
-    ngx_queues_column_rows(ngx_queues_log_partitions_t, partitions, ROWS,
-                           ngx_queues_log_partition_t,
-                           ngx_queues_log_partition_columns),
-    ngx_queues_null_column
-};
-
-
 const ngx_queues_function_t  ngx_queues_store_log_lanes_function = {
     .name = "log_lanes",
     .flags = NGX_QUEUES_FUNCTION_READS,
-    .args = ngx_queues_log_lanes_args,
-    .reply = ngx_queues_log_partitions_columns,
-    .size = sizeof(ngx_queues_log_partitions_t)
-};
-
-
-static const ngx_queues_column_t  ngx_queues_log_depth_args[] = {
-    ngx_queues_column(ngx_queues_log_filter_t, name, TEXT),
-    ngx_queues_column(ngx_queues_log_filter_t, group, TEXT),
-    ngx_queues_null_column
-};
-
-
-static const ngx_queues_column_t  ngx_queues_log_backlog_columns[] = {
-    ngx_queues_column(ngx_queues_log_backlog_t, name, TEXT),
-    ngx_queues_column(ngx_queues_log_backlog_t, pending, UINT),
-    ngx_queues_column(ngx_queues_log_backlog_t, processing, UINT),
-    ngx_queues_null_column
-};
-
-
-static const ngx_queues_column_t  ngx_queues_log_depth_columns[] = {
-    ngx_queues_column(ngx_queues_log_depth_t, pending, UINT),
-    ngx_queues_column(ngx_queues_log_depth_t, processing, UINT),
-    ngx_queues_column(ngx_queues_log_depth_t, partitions_pending, UINT),
-    ngx_queues_column(ngx_queues_log_depth_t, partitions_ready, UINT),
-    ngx_queues_column(ngx_queues_log_depth_t, estimated, FLAG),
-    ngx_queues_column_rows(ngx_queues_log_depth_t, partitions, ROWS,
-                           ngx_queues_log_backlog_t,
-                           ngx_queues_log_backlog_columns),
-    ngx_queues_null_column
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_filter_t, name, TEXT),
+        ngx_queues_column(ngx_queues_log_filter_t, offset, UINT),
+        ngx_queues_column(ngx_queues_log_filter_t, limit, UINT)),
+    .reply = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_partitions_t, log_id, SHORT_ID),
+        ngx_queues_column(ngx_queues_log_partitions_t, now, UINT),
+        ngx_queues_column(ngx_queues_log_partitions_t, total, UINT),
+        ngx_queues_column_rows(ngx_queues_log_partitions_t, partitions, ROWS,
+                               ngx_queues_log_partition_columns))
 };
 
 
 const ngx_queues_function_t  ngx_queues_store_log_depth_function = {
     .name = "log_depth",
     .flags = NGX_QUEUES_FUNCTION_READS,
-    .args = ngx_queues_log_depth_args,
-    .reply = ngx_queues_log_depth_columns,
-    .size = sizeof(ngx_queues_log_depth_t)
-};
-
-
-static const ngx_queues_column_t  ngx_queues_log_labels_args[] = {
-    ngx_queues_column(ngx_queues_log_filter_t, label, TEXT),
-    ngx_queues_column(ngx_queues_log_filter_t, after, TEXT),
-    ngx_queues_column(ngx_queues_log_filter_t, limit, UINT),
-    ngx_queues_null_column
-};
-
-
-static const ngx_queues_column_t  ngx_queues_log_label_columns[] = {
-    ngx_queues_column(ngx_queues_log_label_t, name, TEXT),
-    ngx_queues_column(ngx_queues_log_label_t, logs, UINT),
-    ngx_queues_column(ngx_queues_log_label_t, partitions, UINT),
-    ngx_queues_column(ngx_queues_log_label_t, messages, UINT),
-    ngx_queues_column(ngx_queues_log_label_t, pending, UINT),
-    ngx_queues_null_column
-};
-
-
-static const ngx_queues_column_t  ngx_queues_log_labels_columns[] = {
-    ngx_queues_column(ngx_queues_log_labels_t, more, FLAG),
-    ngx_queues_column_rows(ngx_queues_log_labels_t, labels, ROWS,
-                           ngx_queues_log_label_t,
-                           ngx_queues_log_label_columns),
-    ngx_queues_null_column
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_filter_t, name, TEXT),
+        ngx_queues_column(ngx_queues_log_filter_t, group, TEXT)),
+    .reply = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_depth_t, pending, UINT),
+        ngx_queues_column(ngx_queues_log_depth_t, processing, UINT),
+        ngx_queues_column(ngx_queues_log_depth_t, partitions_pending, UINT),
+        ngx_queues_column(ngx_queues_log_depth_t, partitions_ready, UINT),
+        ngx_queues_column(ngx_queues_log_depth_t, estimated, FLAG),
+        ngx_queues_column_rows(ngx_queues_log_depth_t, partitions, ROWS,
+            ngx_queues_columns(
+                ngx_queues_column(ngx_queues_log_backlog_t, name, TEXT),
+                ngx_queues_column(ngx_queues_log_backlog_t, pending, UINT),
+                ngx_queues_column(ngx_queues_log_backlog_t, processing, UINT))))
 };
 
 
 const ngx_queues_function_t  ngx_queues_store_log_labels_function = {
     .name = "log_labels",
     .flags = NGX_QUEUES_FUNCTION_READS,
-    .args = ngx_queues_log_labels_args,
-    .reply = ngx_queues_log_labels_columns,
-    .size = sizeof(ngx_queues_log_labels_t)
-};
-
-
-static const ngx_queues_column_t  ngx_queues_log_overview_args[] = {
-    ngx_queues_column(ngx_queues_log_filter_t, after, TEXT),
-    ngx_queues_null_column
-};
-
-
-static const ngx_queues_column_t  ngx_queues_log_overview_columns[] = {
-    ngx_queues_column(ngx_queues_log_overview_t, next, TEXT),
-    ngx_queues_column(ngx_queues_log_overview_t, logs, UINT),
-    ngx_queues_column(ngx_queues_log_overview_t, partitions, UINT),
-    ngx_queues_column(ngx_queues_log_overview_t, messages, UINT),
-    ngx_queues_column(ngx_queues_log_overview_t, pushed, UINT),
-    ngx_queues_column(ngx_queues_log_overview_t, dead_letters, UINT),
-    ngx_queues_column(ngx_queues_log_overview_t, pending, UINT),
-    ngx_queues_column(ngx_queues_log_overview_t, groups, UINT),
-    ngx_queues_column(ngx_queues_log_overview_t, namespaces, UINT),
-    ngx_queues_column(ngx_queues_log_overview_t, tasks, UINT),
-    ngx_queues_null_column
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_filter_t, label, TEXT),
+        ngx_queues_column(ngx_queues_log_filter_t, after, TEXT),
+        ngx_queues_column(ngx_queues_log_filter_t, limit, UINT)),
+    .reply = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_labels_t, more, FLAG),
+        ngx_queues_column_rows(ngx_queues_log_labels_t, labels, ROWS,
+            ngx_queues_columns(
+                ngx_queues_column(ngx_queues_log_label_t, name, TEXT),
+                ngx_queues_column(ngx_queues_log_label_t, logs, UINT),
+                ngx_queues_column(ngx_queues_log_label_t, partitions, UINT),
+                ngx_queues_column(ngx_queues_log_label_t, messages, UINT),
+                ngx_queues_column(ngx_queues_log_label_t, pending, UINT))))
 };
 
 
 const ngx_queues_function_t  ngx_queues_store_log_overview_function = {
     .name = "log_overview",
     .flags = NGX_QUEUES_FUNCTION_READS,
-    .args = ngx_queues_log_overview_args,
-    .reply = ngx_queues_log_overview_columns,
-    .size = sizeof(ngx_queues_log_overview_t)
-};
-
-
-static const ngx_queues_column_t  ngx_queues_log_switch_args[] = {
-    ngx_queues_column(ngx_queues_log_switch_t, kind, TEXT),
-    ngx_queues_column(ngx_queues_log_switch_t, enabled, TEXT),
-    ngx_queues_null_column
-};
-
-
-static const ngx_queues_column_t  ngx_queues_log_paused_columns[] = {
-    ngx_queues_column(ngx_queues_log_paused_t, push, FLAG),
-    ngx_queues_column(ngx_queues_log_paused_t, pop, FLAG),
-    ngx_queues_null_column
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_filter_t, after, TEXT)),
+    .reply = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_overview_t, next, TEXT),
+        ngx_queues_column(ngx_queues_log_overview_t, logs, UINT),
+        ngx_queues_column(ngx_queues_log_overview_t, partitions, UINT),
+        ngx_queues_column(ngx_queues_log_overview_t, messages, UINT),
+        ngx_queues_column(ngx_queues_log_overview_t, pushed, UINT),
+        ngx_queues_column(ngx_queues_log_overview_t, dead_letters, UINT),
+        ngx_queues_column(ngx_queues_log_overview_t, pending, UINT),
+        ngx_queues_column(ngx_queues_log_overview_t, groups, UINT),
+        ngx_queues_column(ngx_queues_log_overview_t, namespaces, UINT),
+        ngx_queues_column(ngx_queues_log_overview_t, tasks, UINT))
 };
 
 
 const ngx_queues_function_t  ngx_queues_store_log_switch_function = {
     .name = "log_switch",
     .flags = NGX_QUEUES_FUNCTION_FALLBACK,
-    .args = ngx_queues_log_switch_args,
-    .reply = ngx_queues_log_paused_columns,
-    .size = sizeof(ngx_queues_log_paused_t)
-};
-
-
-static const ngx_queues_column_t  ngx_queues_log_name_columns[] = {
-    ngx_queues_column_value(name, TEXT),
-    ngx_queues_null_column
-};
-
-
-static const ngx_queues_column_t  ngx_queues_log_groups_args[] = {
-    ngx_queues_column(ngx_queues_log_group_filter_t, after, TEXT),
-    ngx_queues_column(ngx_queues_log_group_filter_t, limit, UINT),
-    ngx_queues_column_rows(ngx_queues_log_group_filter_t, names, ROWS,
-                           ngx_str_t, ngx_queues_log_name_columns),
-    ngx_queues_null_column
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_switch_t, kind, TEXT),
+        ngx_queues_column(ngx_queues_log_switch_t, enabled, TEXT)),
+    .reply = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_paused_t, push, FLAG),
+        ngx_queues_column(ngx_queues_log_paused_t, pop, FLAG))
 };
 
 
@@ -338,27 +219,18 @@ static const ngx_queues_column_t  ngx_queues_log_group_columns[] = {
 };
 
 
-static const ngx_queues_column_t  ngx_queues_log_groups_columns[] = {
-    ngx_queues_column(ngx_queues_log_groups_t, more, FLAG),
-    ngx_queues_column_rows(ngx_queues_log_groups_t, groups, ROWS,
-                           ngx_queues_log_group_t,
-                           ngx_queues_log_group_columns),
-    ngx_queues_null_column
-};
-
-
 const ngx_queues_function_t  ngx_queues_store_log_groups_function = {
     .name = "log_groups",
     .flags = NGX_QUEUES_FUNCTION_READS,
-    .args = ngx_queues_log_groups_args,
-    .reply = ngx_queues_log_groups_columns,
-    .size = sizeof(ngx_queues_log_groups_t)
-};
-
-
-static const ngx_queues_column_t  ngx_queues_log_by_group[] = {
-    ngx_queues_column_value(group, TEXT),
-    ngx_queues_null_column
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_group_filter_t, after, TEXT),
+        ngx_queues_column(ngx_queues_log_group_filter_t, limit, UINT),
+        ngx_queues_column_rows(ngx_queues_log_group_filter_t, names, ROWS,
+            ngx_queues_columns(ngx_queues_column_value(name, TEXT)))),
+    .reply = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_groups_t, more, FLAG),
+        ngx_queues_column_rows(ngx_queues_log_groups_t, groups, ROWS,
+                               ngx_queues_log_group_columns))
 };
 
 
@@ -380,16 +252,7 @@ static const ngx_queues_column_t  ngx_queues_log_progress_columns[] = {
     ngx_queues_column_struct(ngx_queues_log_progress_t, summary,
                              ngx_queues_log_group_columns),
     ngx_queues_column_rows(ngx_queues_log_progress_t, cursors, LIST,
-                           ngx_queues_log_cursor_t,
                            ngx_queues_log_cursor_columns),
-    ngx_queues_null_column
-};
-
-
-static const ngx_queues_column_t  ngx_queues_log_group_logs_columns[] = {
-    ngx_queues_column_rows(ngx_queues_log_group_logs_t, logs, ROWS,
-                           ngx_queues_log_progress_t,
-                           ngx_queues_log_progress_columns),
     ngx_queues_null_column
 };
 
@@ -397,16 +260,10 @@ static const ngx_queues_column_t  ngx_queues_log_group_logs_columns[] = {
 const ngx_queues_function_t  ngx_queues_store_log_group_function = {
     .name = "log_group",
     .flags = NGX_QUEUES_FUNCTION_READS,
-    .args = ngx_queues_log_by_group,
-    .reply = ngx_queues_log_group_logs_columns,
-    .size = sizeof(ngx_queues_log_group_logs_t)
-};
-
-
-static const ngx_queues_column_t  ngx_queues_log_lagging_args[] = {
-    ngx_queues_column(ngx_queues_log_filter_t, min_lag, UINT),
-    ngx_queues_column(ngx_queues_log_filter_t, limit, UINT),
-    ngx_queues_null_column
+    .args = ngx_queues_columns(ngx_queues_column_value(group, TEXT)),
+    .reply = ngx_queues_columns(
+        ngx_queues_column_rows(ngx_queues_log_group_logs_t, logs, ROWS,
+                               ngx_queues_log_progress_columns))
 };
 
 
@@ -425,19 +282,15 @@ static const ngx_queues_column_t  ngx_queues_log_lag_columns[] = {
 };
 
 
-static const ngx_queues_column_t  ngx_queues_log_lags_columns[] = {
-    ngx_queues_column_rows(ngx_queues_log_lags_t, partitions, ROWS,
-                           ngx_queues_log_lag_t, ngx_queues_log_lag_columns),
-    ngx_queues_null_column
-};
-
-
 const ngx_queues_function_t  ngx_queues_store_log_lagging_function = {
     .name = "log_lagging",
     .flags = NGX_QUEUES_FUNCTION_READS,
-    .args = ngx_queues_log_lagging_args,
-    .reply = ngx_queues_log_lags_columns,
-    .size = sizeof(ngx_queues_log_lags_t)
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_filter_t, min_lag, UINT),
+        ngx_queues_column(ngx_queues_log_filter_t, limit, UINT)),
+    .reply = ngx_queues_columns(
+        ngx_queues_column_rows(ngx_queues_log_lags_t, partitions, ROWS,
+                               ngx_queues_log_lag_columns))
 };
 
 
@@ -447,58 +300,35 @@ static const ngx_queues_column_t  ngx_queues_log_updated_columns[] = {
 };
 
 
-static const ngx_queues_column_t  ngx_queues_log_subscription_args[] = {
-    ngx_queues_column(ngx_queues_log_group_change_t, group, TEXT),
-    ngx_queues_column(ngx_queues_log_group_change_t, from, UINT),
-    ngx_queues_null_column
-};
-
-
 const ngx_queues_function_t  ngx_queues_store_log_subscription_function = {
     .name = "log_subscription",
-    .args = ngx_queues_log_subscription_args,
-    .reply = ngx_queues_log_updated_columns,
-    .size = sizeof(uint64_t)
-};
-
-
-static const ngx_queues_column_t  ngx_queues_log_seek_args[] = {
-    ngx_queues_column(ngx_queues_log_group_change_t, group, TEXT),
-    ngx_queues_column(ngx_queues_log_group_change_t, name, TEXT),
-    ngx_queues_column(ngx_queues_log_group_change_t, partition_name, TEXT),
-    ngx_queues_column(ngx_queues_log_group_change_t, to, TEXT),
-    ngx_queues_null_column
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_group_change_t, group, TEXT),
+        ngx_queues_column(ngx_queues_log_group_change_t, from, UINT)),
+    .reply = ngx_queues_log_updated_columns
 };
 
 
 const ngx_queues_function_t  ngx_queues_store_log_seek_function = {
     .name = "log_seek",
-    .args = ngx_queues_log_seek_args,
-    .reply = ngx_queues_log_updated_columns,
-    .size = sizeof(uint64_t)
-};
-
-
-static const ngx_queues_column_t  ngx_queues_log_forget_args[] = {
-    ngx_queues_column(ngx_queues_log_group_change_t, group, TEXT),
-    ngx_queues_column(ngx_queues_log_group_change_t, name, TEXT),
-    ngx_queues_column(ngx_queues_log_group_change_t, metadata, FLAG),
-    ngx_queues_column(ngx_queues_log_group_change_t, all_logs, FLAG),
-    ngx_queues_null_column
-};
-
-
-static const ngx_queues_column_t  ngx_queues_log_forgotten_columns[] = {
-    ngx_queues_column(ngx_queues_log_forgotten_t, cursors, UINT),
-    ngx_queues_column(ngx_queues_log_forgotten_t, records, UINT),
-    ngx_queues_column(ngx_queues_log_forgotten_t, more, FLAG),
-    ngx_queues_null_column
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_group_change_t, group, TEXT),
+        ngx_queues_column(ngx_queues_log_group_change_t, name, TEXT),
+        ngx_queues_column(ngx_queues_log_group_change_t, partition_name, TEXT),
+        ngx_queues_column(ngx_queues_log_group_change_t, to, TEXT)),
+    .reply = ngx_queues_log_updated_columns
 };
 
 
 const ngx_queues_function_t  ngx_queues_store_log_forget_function = {
     .name = "log_forget",
-    .args = ngx_queues_log_forget_args,
-    .reply = ngx_queues_log_forgotten_columns,
-    .size = sizeof(ngx_queues_log_forgotten_t)
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_group_change_t, group, TEXT),
+        ngx_queues_column(ngx_queues_log_group_change_t, name, TEXT),
+        ngx_queues_column(ngx_queues_log_group_change_t, metadata, FLAG),
+        ngx_queues_column(ngx_queues_log_group_change_t, all_logs, FLAG)),
+    .reply = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_forgotten_t, cursors, UINT),
+        ngx_queues_column(ngx_queues_log_forgotten_t, records, UINT),
+        ngx_queues_column(ngx_queues_log_forgotten_t, more, FLAG))
 };

@@ -33,25 +33,6 @@ static const ngx_queues_column_t  ngx_queues_log_claim_columns[] = {
 };
 
 
-static const ngx_queues_column_t  ngx_queues_log_pop_args[] = {
-    ngx_queues_column_struct(ngx_queues_store_log_pop_t, log,
-                             ngx_queues_log_identity_columns),
-    ngx_queues_column(ngx_queues_store_log_pop_t, partition_name, TEXT),
-    ngx_queues_column_struct(ngx_queues_store_log_pop_t, claim,
-                             ngx_queues_log_claim_columns),
-    ngx_queues_null_column
-};
-
-
-static const ngx_queues_column_t  ngx_queues_log_find_args[] = {
-    ngx_queues_column(ngx_queues_store_log_pop_t, namespace, TEXT),
-    ngx_queues_column(ngx_queues_store_log_pop_t, task, TEXT),
-    ngx_queues_column_struct(ngx_queues_store_log_pop_t, claim,
-                             ngx_queues_log_claim_columns),
-    ngx_queues_null_column
-};
-
-
 static ngx_int_t
 ngx_queues_store_log_pop_segment(ngx_queues_log_popped_t *log, ngx_str_t *text,
     ngx_queues_store_log_run_t *run)
@@ -248,14 +229,23 @@ ngx_queues_store_log_pop_parse(ngx_queues_store_call_t *call,
 static const ngx_queues_function_t  ngx_queues_store_log_pop_function = {
     .name = "log_pop",
     .flags = NGX_QUEUES_FUNCTION_COALESCED,
-    .args = ngx_queues_log_pop_args,
+    .args = ngx_queues_columns(
+        ngx_queues_column_struct(ngx_queues_store_log_pop_t, log,
+                                 ngx_queues_log_identity_columns),
+        ngx_queues_column(ngx_queues_store_log_pop_t, partition_name, TEXT),
+        ngx_queues_column_struct(ngx_queues_store_log_pop_t, claim,
+                                 ngx_queues_log_claim_columns)),
     .parse = ngx_queues_store_log_pop_parse
 };
 
 
 static const ngx_queues_function_t  ngx_queues_store_log_find_function = {
     .name = "log_find",
-    .args = ngx_queues_log_find_args,
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_log_pop_t, namespace, TEXT),
+        ngx_queues_column(ngx_queues_store_log_pop_t, task, TEXT),
+        ngx_queues_column_struct(ngx_queues_store_log_pop_t, claim,
+                                 ngx_queues_log_claim_columns)),
     .parse = ngx_queues_store_log_pop_parse
 };
 

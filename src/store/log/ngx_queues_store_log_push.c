@@ -34,32 +34,24 @@ typedef struct {
 } ngx_queues_log_append_t;
 
 
-static const ngx_queues_column_t  ngx_queues_log_segment_columns[] = {
-    ngx_queues_column(ngx_queues_log_segment_t, hashes, TEXT),
-    ngx_queues_column(ngx_queues_log_segment_t, text, TEXT),
-    ngx_queues_column(ngx_queues_log_segment_t, payload, TEXT),
-    ngx_queues_null_column
-};
-
-
 static const ngx_queues_column_t  ngx_queues_log_append_columns[] = {
     ngx_queues_column(ngx_queues_log_append_t, log, UINT),
     ngx_queues_column(ngx_queues_log_append_t, partition_name, TEXT),
     ngx_queues_column(ngx_queues_log_append_t, count, UINT),
     ngx_queues_column(ngx_queues_log_append_t, flags, TEXT),
     ngx_queues_column_rows(ngx_queues_log_append_t, segments, ROWS,
-                           ngx_queues_log_segment_t,
-                           ngx_queues_log_segment_columns),
+        ngx_queues_columns(
+            ngx_queues_column(ngx_queues_log_segment_t, hashes, TEXT),
+            ngx_queues_column(ngx_queues_log_segment_t, text, TEXT),
+            ngx_queues_column(ngx_queues_log_segment_t, payload, TEXT))),
     ngx_queues_null_column
 };
 
 
 const ngx_queues_column_t  ngx_queues_log_push_columns[] = {
     ngx_queues_column_rows(ngx_queues_log_push_args_t, logs, LIST,
-                           ngx_queues_log_identity_t,
                            ngx_queues_log_identity_columns),
     ngx_queues_column_rows(ngx_queues_log_push_args_t, partitions, LIST,
-                           ngx_queues_log_append_t,
                            ngx_queues_log_append_columns),
     ngx_queues_null_column
 };

@@ -23,28 +23,10 @@ static ngx_queues_store_log_reason_t  ngx_queues_store_log_reasons[] = {
 };
 
 
-static const ngx_queues_column_t  ngx_queues_log_tx_lease_columns[] = {
-    ngx_queues_column_value(lease, TEXT),
-    ngx_queues_null_column
-};
-
-
 static const ngx_queues_column_t  ngx_queues_log_tx_set_columns[] = {
     ngx_queues_column(ngx_queues_log_ack_set_t, group, TEXT),
     ngx_queues_column_struct(ngx_queues_log_ack_set_t, acks,
                              ngx_queues_log_acks_columns),
-    ngx_queues_null_column
-};
-
-
-static const ngx_queues_column_t  ngx_queues_log_tx_args[] = {
-    ngx_queues_column_rows(ngx_queues_log_tx_args_t, leases, LIST, ngx_str_t,
-                           ngx_queues_log_tx_lease_columns),
-    ngx_queues_column_struct(ngx_queues_log_tx_args_t, push,
-                             ngx_queues_log_push_columns),
-    ngx_queues_column_rows(ngx_queues_log_tx_args_t, sets, LIST,
-                           ngx_queues_log_ack_set_t,
-                           ngx_queues_log_tx_set_columns),
     ngx_queues_null_column
 };
 
@@ -136,7 +118,13 @@ ngx_queues_store_log_tx_parse(ngx_queues_store_call_t *call,
 
 static const ngx_queues_function_t  ngx_queues_store_log_tx_function = {
     .name = "log_tx",
-    .args = ngx_queues_log_tx_args,
+    .args = ngx_queues_columns(
+        ngx_queues_column_rows(ngx_queues_log_tx_args_t, leases, LIST,
+            ngx_queues_columns(ngx_queues_column_value(lease, TEXT))),
+        ngx_queues_column_struct(ngx_queues_log_tx_args_t, push,
+                                 ngx_queues_log_push_columns),
+        ngx_queues_column_rows(ngx_queues_log_tx_args_t, sets, LIST,
+                               ngx_queues_log_tx_set_columns)),
     .parse = ngx_queues_store_log_tx_parse,
     .error = ngx_queues_store_log_push_error
 };

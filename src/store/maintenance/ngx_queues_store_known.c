@@ -16,21 +16,12 @@ static ngx_queues_store_batch_t  ngx_queues_store_knowing;
 static ngx_queues_store_batch_t  ngx_queues_store_known_standby;
 
 
-static const ngx_queues_column_t  ngx_queues_store_known_columns[] = {
-    ngx_queues_column(ngx_queues_store_batch_row_t, root, TEXT),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_store_known_args[] = {
-    ngx_queues_column_rows(ngx_queues_store_batch_args_t, projects, ROWS,
-                           ngx_queues_store_batch_row_t,
-                           ngx_queues_store_known_columns),
-    ngx_queues_null_column
-};
-
 static const ngx_queues_function_t  ngx_queues_store_known_note_function = {
     .name = "known_note",
-    .args = ngx_queues_store_known_args
+    .args = ngx_queues_columns(
+        ngx_queues_column_rows(ngx_queues_store_batch_args_t, projects, ROWS,
+            ngx_queues_columns(
+                ngx_queues_column(ngx_queues_store_batch_row_t, root, TEXT))))
 };
 
 

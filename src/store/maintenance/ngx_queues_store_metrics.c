@@ -35,32 +35,21 @@ static const ngx_queues_column_t  ngx_queues_store_root_column[] = {
     ngx_queues_null_column
 };
 
-static const ngx_queues_column_t  ngx_queues_store_known_reply[] = {
-    ngx_queues_column(ngx_queues_store_known_t, cursor, TEXT),
-    ngx_queues_column_rows(ngx_queues_store_known_t, roots, ROWS,
-                           ngx_str_t, ngx_queues_store_root_column),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_store_forget_reply[] = {
-    ngx_queues_column_value(forgotten, FLAG),
-    ngx_queues_null_column
-};
-
 const ngx_queues_function_t  ngx_queues_store_known_list_function = {
     .name = "known_list",
     .flags = NGX_QUEUES_FUNCTION_READS,
     .args = ngx_queues_store_page_args,
-    .reply = ngx_queues_store_known_reply,
-    .size = sizeof(ngx_queues_store_known_t)
+    .reply = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_known_t, cursor, TEXT),
+        ngx_queues_column_rows(ngx_queues_store_known_t, roots, ROWS,
+                               ngx_queues_store_root_column))
 };
 
 static const ngx_queues_function_t  ngx_queues_store_known_forget_function = {
     .name = "known_forget",
     .flags = NGX_QUEUES_FUNCTION_READS,
     .args = ngx_queues_store_root_column,
-    .reply = ngx_queues_store_forget_reply,
-    .size = sizeof(ngx_uint_t)
+    .reply = ngx_queues_columns(ngx_queues_column_value(forgotten, FLAG))
 };
 
 static const ngx_queues_function_t  ngx_queues_store_metrics_forget_function = {
@@ -156,11 +145,11 @@ static const ngx_queues_column_t  ngx_queues_store_scrape_queue[] = {
     ngx_queues_column(ngx_queues_store_metrics_queue_t, counts.delayed, INT),
     ngx_queues_column(ngx_queues_store_metrics_queue_t, counts.oldest, INT),
     ngx_queues_column(ngx_queues_store_metrics_queue_t, totals.sent, UINT),
-    ngx_queues_column(ngx_queues_store_metrics_queue_t,
-                      totals.acknowledged, UINT),
+    ngx_queues_column(ngx_queues_store_metrics_queue_t, totals.acknowledged,
+                      UINT),
     ngx_queues_column(ngx_queues_store_metrics_queue_t, totals.expired, UINT),
-    ngx_queues_column(ngx_queues_store_metrics_queue_t,
-                      totals.dead_lettered, UINT),
+    ngx_queues_column(ngx_queues_store_metrics_queue_t, totals.dead_lettered,
+                      UINT),
     ngx_queues_column(ngx_queues_store_metrics_queue_t, totals.dropped, UINT),
     ngx_queues_column(ngx_queues_store_metrics_queue_t, push_failing, INT),
     ngx_queues_null_column
@@ -173,29 +162,23 @@ static const ngx_queues_column_t  ngx_queues_store_scrape_resource[] = {
     ngx_queues_null_column
 };
 
-static const ngx_queues_column_t  ngx_queues_store_scrape_reply[] = {
-    ngx_queues_column(ngx_queues_store_scrape_t, cursor, TEXT),
-    ngx_queues_column(ngx_queues_store_scrape_t, queue_count, UINT),
-    ngx_queues_column(ngx_queues_store_scrape_t, totals.expired, UINT),
-    ngx_queues_column(ngx_queues_store_scrape_t, totals.dead_lettered, UINT),
-    ngx_queues_column(ngx_queues_store_scrape_t, totals.dropped, UINT),
-    ngx_queues_column(ngx_queues_store_scrape_t, empty, FLAG),
-    ngx_queues_column(ngx_queues_store_scrape_t, bytes, INT),
-    ngx_queues_column(ngx_queues_store_scrape_t, measuring, FLAG),
-    ngx_queues_column_rows(ngx_queues_store_scrape_t, largest, LIST,
-                           ngx_queues_store_resource_size_t,
-                           ngx_queues_store_scrape_resource),
-    ngx_queues_column_rows(ngx_queues_store_scrape_t, queues, ROWS,
-                           ngx_queues_store_metrics_queue_t,
-                           ngx_queues_store_scrape_queue),
-    ngx_queues_null_column
-};
-
 const ngx_queues_function_t  ngx_queues_store_metrics_queues_function = {
     .name = "metrics_queues",
     .flags = NGX_QUEUES_FUNCTION_READS|NGX_QUEUES_FUNCTION_FALLBACK,
     .args = ngx_queues_store_page_args,
-    .reply = ngx_queues_store_scrape_reply,
-    .size = sizeof(ngx_queues_store_scrape_t),
+    .reply = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_scrape_t, cursor, TEXT),
+        ngx_queues_column(ngx_queues_store_scrape_t, queue_count, UINT),
+        ngx_queues_column(ngx_queues_store_scrape_t, totals.expired, UINT),
+        ngx_queues_column(ngx_queues_store_scrape_t, totals.dead_lettered,
+                          UINT),
+        ngx_queues_column(ngx_queues_store_scrape_t, totals.dropped, UINT),
+        ngx_queues_column(ngx_queues_store_scrape_t, empty, FLAG),
+        ngx_queues_column(ngx_queues_store_scrape_t, bytes, INT),
+        ngx_queues_column(ngx_queues_store_scrape_t, measuring, FLAG),
+        ngx_queues_column_rows(ngx_queues_store_scrape_t, largest, LIST,
+                               ngx_queues_store_scrape_resource),
+        ngx_queues_column_rows(ngx_queues_store_scrape_t, queues, ROWS,
+                               ngx_queues_store_scrape_queue)),
     .parse = ngx_queues_store_scrape_parse
 };

@@ -14,22 +14,13 @@
 static ngx_queues_store_batch_t  ngx_queues_store_note;
 
 
-static const ngx_queues_column_t  ngx_queues_store_note_columns[] = {
-    ngx_queues_column(ngx_queues_store_batch_row_t, root, TEXT),
-    ngx_queues_column(ngx_queues_store_batch_row_t, delay, TEXT),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_store_note_args[] = {
-    ngx_queues_column_rows(ngx_queues_store_batch_args_t, projects, ROWS,
-                           ngx_queues_store_batch_row_t,
-                           ngx_queues_store_note_columns),
-    ngx_queues_null_column
-};
-
 static const ngx_queues_function_t  ngx_queues_store_project_note_function = {
     .name = "project_note",
-    .args = ngx_queues_store_note_args
+    .args = ngx_queues_columns(
+        ngx_queues_column_rows(ngx_queues_store_batch_args_t, projects, ROWS,
+            ngx_queues_columns(
+                ngx_queues_column(ngx_queues_store_batch_row_t, root, TEXT),
+                ngx_queues_column(ngx_queues_store_batch_row_t, delay, TEXT))))
 };
 
 

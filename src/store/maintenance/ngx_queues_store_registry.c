@@ -64,32 +64,18 @@ typedef struct {
 } ngx_queues_store_due_t;
 
 
-static const ngx_queues_column_t  ngx_queues_store_due_args[] = {
-    ngx_queues_column(ngx_queues_store_due_args_t, ahead, UINT),
-    ngx_queues_column(ngx_queues_store_due_args_t, limit, UINT),
-    ngx_queues_column(ngx_queues_store_due_args_t, cursor, TEXT),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_store_due_project[] = {
-    ngx_queues_column(ngx_queues_store_due_project_t, root, TEXT),
-    ngx_queues_column(ngx_queues_store_due_project_t, left, INT),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_store_due_reply[] = {
-    ngx_queues_column(ngx_queues_store_due_t, cursor, TEXT),
-    ngx_queues_column_rows(ngx_queues_store_due_t, projects, ROWS,
-                           ngx_queues_store_due_project_t,
-                           ngx_queues_store_due_project),
-    ngx_queues_null_column
-};
-
 static const ngx_queues_function_t  ngx_queues_store_project_due_function = {
     .name = "project_due",
-    .args = ngx_queues_store_due_args,
-    .reply = ngx_queues_store_due_reply,
-    .size = sizeof(ngx_queues_store_due_t)
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_due_args_t, ahead, UINT),
+        ngx_queues_column(ngx_queues_store_due_args_t, limit, UINT),
+        ngx_queues_column(ngx_queues_store_due_args_t, cursor, TEXT)),
+    .reply = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_due_t, cursor, TEXT),
+        ngx_queues_column_rows(ngx_queues_store_due_t, projects, ROWS,
+            ngx_queues_columns(
+                ngx_queues_column(ngx_queues_store_due_project_t, root, TEXT),
+                ngx_queues_column(ngx_queues_store_due_project_t, left, INT))))
 };
 
 

@@ -53,24 +53,15 @@ typedef struct {
 } ngx_queues_store_maintained_t;
 
 
-static const ngx_queues_column_t  ngx_queues_store_maintain_args[] = {
-    ngx_queues_column(ngx_queues_store_maintain_args_t, holder, TEXT),
-    ngx_queues_column(ngx_queues_store_maintain_args_t, steps, UINT),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_store_maintain_reply[] = {
-    ngx_queues_column(ngx_queues_store_maintained_t, leased, FLAG),
-    ngx_queues_column(ngx_queues_store_maintained_t, next, INT),
-    ngx_queues_column(ngx_queues_store_maintained_t, active, INT),
-    ngx_queues_null_column
-};
-
 static const ngx_queues_function_t  ngx_queues_store_maintain_function = {
     .name = "maintain",
-    .args = ngx_queues_store_maintain_args,
-    .reply = ngx_queues_store_maintain_reply,
-    .size = sizeof(ngx_queues_store_maintained_t)
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_maintain_args_t, holder, TEXT),
+        ngx_queues_column(ngx_queues_store_maintain_args_t, steps, UINT)),
+    .reply = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_maintained_t, leased, FLAG),
+        ngx_queues_column(ngx_queues_store_maintained_t, next, INT),
+        ngx_queues_column(ngx_queues_store_maintained_t, active, INT))
 };
 
 

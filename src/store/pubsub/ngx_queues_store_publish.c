@@ -249,47 +249,6 @@ static const ngx_queues_column_t  ngx_queues_pubsub_message_row[] = {
     ngx_queues_null_column
 };
 
-static const ngx_queues_column_t  ngx_queues_pubsub_publish_args[] = {
-    ngx_queues_column(ngx_queues_store_publish_t, name, TEXT),
-    ngx_queues_column_rows(ngx_queues_store_publish_t, messages, ROWS,
-                           ngx_queues_store_published_t,
-                           ngx_queues_pubsub_message_row),
-    ngx_queues_column(ngx_queues_store_publish_t, max_fanout, FANOUT),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_pubsub_pull_args[] = {
-    ngx_queues_column(ngx_queues_store_pull_t, name, TEXT),
-    ngx_queues_column(ngx_queues_store_pull_t, max, INT),
-    ngx_queues_column(ngx_queues_store_pull_t, wait, INT),
-    ngx_queues_column(ngx_queues_store_pull_t, token, UINT),
-    ngx_queues_column(ngx_queues_store_pull_t, bytes, UNLESS_ZERO),
-    ngx_queues_column(ngx_queues_store_pull_t, deadline, UNLESS_ZERO),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_pubsub_ack_args[] = {
-    ngx_queues_column(ngx_queues_store_sub_receipts_t, name, TEXT),
-    ngx_queues_column(ngx_queues_store_sub_receipts_t, receipts, PULL_GROUPS),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_pubsub_modify_args[] = {
-    ngx_queues_column(ngx_queues_store_sub_receipts_t, name, TEXT),
-    ngx_queues_column(ngx_queues_store_sub_receipts_t, deadline, INT),
-    ngx_queues_column(ngx_queues_store_sub_receipts_t, receipts, PULL_GROUPS),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_pubsub_leases_args[] = {
-    ngx_queues_column(ngx_queues_store_sub_receipts_t, name, TEXT),
-    ngx_queues_column(ngx_queues_store_sub_receipts_t, tag, UINT),
-    ngx_queues_column(ngx_queues_store_sub_receipts_t, owner, UINT),
-    ngx_queues_column(ngx_queues_store_sub_receipts_t, deadline, INT),
-    ngx_queues_column(ngx_queues_store_sub_receipts_t, receipts, PULL_GROUPS),
-    ngx_queues_null_column
-};
-
 static const ngx_queues_column_t  ngx_queues_pubsub_settled[] = {
     ngx_queues_column(ngx_queues_store_sub_settled_t, flags, SUB_FLAGS),
     ngx_queues_column(ngx_queues_store_sub_settled_t, outcomes, TEXT),
@@ -308,54 +267,68 @@ static const ngx_queues_column_t  ngx_queues_pubsub_lease_report[] = {
     ngx_queues_null_column
 };
 
-static const ngx_queues_column_t  ngx_queues_pubsub_leases[] = {
-    ngx_queues_column(ngx_queues_store_leases_t, mailbox, UINT),
-    ngx_queues_column_rows(ngx_queues_store_leases_t, groups, LIST,
-                           ngx_queues_store_lease_group_t,
-                           ngx_queues_pubsub_lease_group),
-    ngx_queues_column_rows(ngx_queues_store_leases_t, reports, ROWS,
-                           ngx_queues_store_lease_report_t,
-                           ngx_queues_pubsub_lease_report),
-    ngx_queues_null_column
-};
-
 static const ngx_queues_function_t  ngx_queues_store_topic_publish_function = {
     .name = "topic_publish",
     .flags = NGX_QUEUES_FUNCTION_DURABLE|NGX_QUEUES_FUNCTION_COALESCED,
-    .args = ngx_queues_pubsub_publish_args,
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_publish_t, name, TEXT),
+        ngx_queues_column_rows(ngx_queues_store_publish_t, messages, ROWS,
+                               ngx_queues_pubsub_message_row),
+        ngx_queues_column(ngx_queues_store_publish_t, max_fanout, FANOUT)),
     .parse = ngx_queues_store_publish_parse
 };
 
 static const ngx_queues_function_t  ngx_queues_store_sub_pull_function = {
     .name = "sub_pull",
     .flags = NGX_QUEUES_FUNCTION_COALESCED,
-    .args = ngx_queues_pubsub_pull_args,
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_pull_t, name, TEXT),
+        ngx_queues_column(ngx_queues_store_pull_t, max, INT),
+        ngx_queues_column(ngx_queues_store_pull_t, wait, INT),
+        ngx_queues_column(ngx_queues_store_pull_t, token, UINT),
+        ngx_queues_column(ngx_queues_store_pull_t, bytes, UNLESS_ZERO),
+        ngx_queues_column(ngx_queues_store_pull_t, deadline, UNLESS_ZERO)),
     .parse = ngx_queues_store_pull_parse
 };
 
 static const ngx_queues_function_t  ngx_queues_store_sub_ack_function = {
     .name = "sub_ack",
     .flags = NGX_QUEUES_FUNCTION_COALESCED,
-    .args = ngx_queues_pubsub_ack_args,
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_sub_receipts_t, name, TEXT),
+        ngx_queues_column(ngx_queues_store_sub_receipts_t, receipts,
+                          PULL_GROUPS)),
     .reply = ngx_queues_pubsub_settled,
-    .size = sizeof(ngx_queues_store_sub_settled_t),
     .parse = ngx_queues_store_settled_parse
 };
 
 static const ngx_queues_function_t  ngx_queues_store_sub_modify_function = {
     .name = "sub_modify",
-    .args = ngx_queues_pubsub_modify_args,
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_sub_receipts_t, name, TEXT),
+        ngx_queues_column(ngx_queues_store_sub_receipts_t, deadline, INT),
+        ngx_queues_column(ngx_queues_store_sub_receipts_t, receipts,
+                          PULL_GROUPS)),
     .reply = ngx_queues_pubsub_settled,
-    .size = sizeof(ngx_queues_store_sub_settled_t),
     .parse = ngx_queues_store_settled_parse
 };
 
 const ngx_queues_function_t  ngx_queues_store_sub_leases_function = {
     .name = "sub_leases",
     .flags = NGX_QUEUES_FUNCTION_READS,
-    .args = ngx_queues_pubsub_leases_args,
-    .reply = ngx_queues_pubsub_leases,
-    .size = sizeof(ngx_queues_store_leases_t)
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_sub_receipts_t, name, TEXT),
+        ngx_queues_column(ngx_queues_store_sub_receipts_t, tag, UINT),
+        ngx_queues_column(ngx_queues_store_sub_receipts_t, owner, UINT),
+        ngx_queues_column(ngx_queues_store_sub_receipts_t, deadline, INT),
+        ngx_queues_column(ngx_queues_store_sub_receipts_t, receipts,
+                          PULL_GROUPS)),
+    .reply = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_leases_t, mailbox, UINT),
+        ngx_queues_column_rows(ngx_queues_store_leases_t, groups, LIST,
+                               ngx_queues_pubsub_lease_group),
+        ngx_queues_column_rows(ngx_queues_store_leases_t, reports, ROWS,
+                               ngx_queues_pubsub_lease_report))
 };
 
 

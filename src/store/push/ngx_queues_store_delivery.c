@@ -371,19 +371,15 @@ static const ngx_queues_codec_t
                                      NULL };
 
 
-static const ngx_queues_column_t  ngx_queues_store_push_claim_args[] = {
-    ngx_queues_column(ngx_queues_store_claim_t, id, TEXT),
-    ngx_queues_column(ngx_queues_store_claim_t, worker, TEXT),
-    ngx_queues_column(ngx_queues_store_claim_t, fencing_token, INT),
-    ngx_queues_column(ngx_queues_store_claim_t, version, INT),
-    ngx_queues_column(ngx_queues_store_claim_t, tokens, TOKENS),
-    ngx_queues_column(ngx_queues_store_claim_t, selection, SELECTION),
-    ngx_queues_null_column
-};
-
 static const ngx_queues_function_t  ngx_queues_store_push_claim_function = {
     .name = "push_claim",
-    .args = ngx_queues_store_push_claim_args,
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_claim_t, id, TEXT),
+        ngx_queues_column(ngx_queues_store_claim_t, worker, TEXT),
+        ngx_queues_column(ngx_queues_store_claim_t, fencing_token, INT),
+        ngx_queues_column(ngx_queues_store_claim_t, version, INT),
+        ngx_queues_column(ngx_queues_store_claim_t, tokens, TOKENS),
+        ngx_queues_column(ngx_queues_store_claim_t, selection, SELECTION)),
     .parse = ngx_queues_store_claim_parse
 };
 
@@ -397,23 +393,19 @@ static const ngx_queues_column_t  ngx_queues_store_next_claim[] = {
     ngx_queues_null_column
 };
 
-static const ngx_queues_column_t  ngx_queues_store_settle_args[] = {
-    ngx_queues_column_struct(ngx_queues_store_settle_t, claim,
-                             ngx_queues_store_next_claim),
-    ngx_queues_column(ngx_queues_store_settle_t, token, UINT),
-    ngx_queues_column(ngx_queues_store_settle_t, place.queue, SHORT_ID),
-    ngx_queues_column(ngx_queues_store_settle_t, place.generation, UINT),
-    ngx_queues_column(ngx_queues_store_settle_t, outcome, OUTCOME),
-    ngx_queues_column(ngx_queues_store_settle_t, concurrency_limit, INT),
-    ngx_queues_column(ngx_queues_store_settle_t, acknowledged, MESSAGE_IDS),
-    ngx_queues_column(ngx_queues_store_settle_t, failed, RETRIES),
-    ngx_queues_column(ngx_queues_store_settle_t, backoff, BACKOFF),
-    ngx_queues_null_column
-};
-
 static const ngx_queues_function_t  ngx_queues_store_push_settle_function = {
     .name = "push_settle",
-    .args = ngx_queues_store_settle_args,
+    .args = ngx_queues_columns(
+        ngx_queues_column_struct(ngx_queues_store_settle_t, claim,
+                                 ngx_queues_store_next_claim),
+        ngx_queues_column(ngx_queues_store_settle_t, token, UINT),
+        ngx_queues_column(ngx_queues_store_settle_t, place.queue, SHORT_ID),
+        ngx_queues_column(ngx_queues_store_settle_t, place.generation, UINT),
+        ngx_queues_column(ngx_queues_store_settle_t, outcome, OUTCOME),
+        ngx_queues_column(ngx_queues_store_settle_t, concurrency_limit, INT),
+        ngx_queues_column(ngx_queues_store_settle_t, acknowledged, MESSAGE_IDS),
+        ngx_queues_column(ngx_queues_store_settle_t, failed, RETRIES),
+        ngx_queues_column(ngx_queues_store_settle_t, backoff, BACKOFF)),
     .parse = ngx_queues_store_settle_parse
 };
 
@@ -424,22 +416,17 @@ static const ngx_queues_column_t  ngx_queues_store_delivered_columns[] = {
     ngx_queues_null_column
 };
 
-static const ngx_queues_column_t  ngx_queues_store_done_args[] = {
-    ngx_queues_column_struct(ngx_queues_store_handled_t, claim,
-                             ngx_queues_store_next_claim),
-    ngx_queues_column(ngx_queues_store_handled_t, concurrency_limit, INT),
-    ngx_queues_column(ngx_queues_store_handled_t, place.queue, SHORT_ID),
-    ngx_queues_column(ngx_queues_store_handled_t, place.generation, UINT),
-    ngx_queues_column(ngx_queues_store_handled_t, messages, UINT),
-    ngx_queues_column_rows(ngx_queues_store_handled_t, deliveries, ROWS,
-                           ngx_queues_store_delivered_t,
-                           ngx_queues_store_delivered_columns),
-    ngx_queues_null_column
-};
-
 static const ngx_queues_function_t  ngx_queues_store_push_done_function = {
     .name = "push_done",
-    .args = ngx_queues_store_done_args,
+    .args = ngx_queues_columns(
+        ngx_queues_column_struct(ngx_queues_store_handled_t, claim,
+                                 ngx_queues_store_next_claim),
+        ngx_queues_column(ngx_queues_store_handled_t, concurrency_limit, INT),
+        ngx_queues_column(ngx_queues_store_handled_t, place.queue, SHORT_ID),
+        ngx_queues_column(ngx_queues_store_handled_t, place.generation, UINT),
+        ngx_queues_column(ngx_queues_store_handled_t, messages, UINT),
+        ngx_queues_column_rows(ngx_queues_store_handled_t, deliveries, ROWS,
+                               ngx_queues_store_delivered_columns)),
     .parse = ngx_queues_store_done_parse
 };
 

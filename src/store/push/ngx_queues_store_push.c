@@ -135,37 +135,27 @@ static const ngx_queues_column_t  ngx_queues_store_worker_column[] = {
     ngx_queues_null_column
 };
 
-static const ngx_queues_column_t  ngx_queues_store_join_args[] = {
-    ngx_queues_column(ngx_queues_store_join_t, worker, TEXT),
-    ngx_queues_column(ngx_queues_store_join_t, since, UINT),
-    ngx_queues_column(ngx_queues_store_join_t, limit, UINT),
-    ngx_queues_null_column
-};
-
 static const ngx_queues_column_t  ngx_queues_store_push_project_columns[] = {
     ngx_queues_column(ngx_queues_store_push_project_t, root, TEXT),
     ngx_queues_column(ngx_queues_store_push_project_t, active, UINT),
     ngx_queues_null_column
 };
 
-static const ngx_queues_column_t  ngx_queues_store_join_reply[] = {
-    ngx_queues_column(ngx_queues_store_joined_t, since, UINT),
-    ngx_queues_column(ngx_queues_store_joined_t, more, FLAG),
-    ngx_queues_column(ngx_queues_store_joined_t, next_expiry, INT),
-    ngx_queues_column_rows(ngx_queues_store_joined_t, workers, LIST, ngx_str_t,
-                           ngx_queues_store_worker_column),
-    ngx_queues_column_rows(ngx_queues_store_joined_t, projects, ROWS,
-                           ngx_queues_store_push_project_t,
-                           ngx_queues_store_push_project_columns),
-    ngx_queues_null_column
-};
-
 const ngx_queues_function_t  ngx_queues_store_push_join_function = {
     .name = "push_join",
     .flags = NGX_QUEUES_FUNCTION_READS,
-    .args = ngx_queues_store_join_args,
-    .reply = ngx_queues_store_join_reply,
-    .size = sizeof(ngx_queues_store_joined_t)
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_join_t, worker, TEXT),
+        ngx_queues_column(ngx_queues_store_join_t, since, UINT),
+        ngx_queues_column(ngx_queues_store_join_t, limit, UINT)),
+    .reply = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_joined_t, since, UINT),
+        ngx_queues_column(ngx_queues_store_joined_t, more, FLAG),
+        ngx_queues_column(ngx_queues_store_joined_t, next_expiry, INT),
+        ngx_queues_column_rows(ngx_queues_store_joined_t, workers, LIST,
+                               ngx_queues_store_worker_column),
+        ngx_queues_column_rows(ngx_queues_store_joined_t, projects, ROWS,
+                               ngx_queues_store_push_project_columns))
 };
 
 const ngx_queues_function_t  ngx_queues_store_push_leave_function = {
@@ -199,51 +189,32 @@ const ngx_queues_column_t  ngx_queues_store_job_columns[] = {
     ngx_queues_null_column
 };
 
-static const ngx_queues_column_t  ngx_queues_store_released_column[] = {
-    ngx_queues_column_value(id, TEXT),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_store_sync_args[] = {
-    ngx_queues_column(ngx_queues_store_sync_t, worker, TEXT),
-    ngx_queues_column(ngx_queues_store_sync_t, wanted, UINT),
-    ngx_queues_column(ngx_queues_store_sync_t, adopt, IF_GIVEN),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_store_sync_reply[] = {
-    ngx_queues_column(ngx_queues_store_synced_t, active, INT),
-    ngx_queues_column(ngx_queues_store_synced_t, owned, INT),
-    ngx_queues_column(ngx_queues_store_synced_t, free, INT),
-    ngx_queues_column(ngx_queues_store_synced_t, renewed, FLAG),
-    ngx_queues_column(ngx_queues_store_synced_t, next_expiry, INT),
-    ngx_queues_column_rows(ngx_queues_store_synced_t, released, LIST, ngx_str_t,
-                           ngx_queues_store_released_column),
-    ngx_queues_column_rows(ngx_queues_store_synced_t, taken, ROWS,
-                           ngx_queues_store_job_t,
-                           ngx_queues_store_job_columns),
-    ngx_queues_null_column
-};
-
 const ngx_queues_function_t  ngx_queues_store_push_sync_function = {
     .name = "push_sync",
     .flags = NGX_QUEUES_FUNCTION_READS,
-    .args = ngx_queues_store_sync_args,
-    .reply = ngx_queues_store_sync_reply,
-    .size = sizeof(ngx_queues_store_synced_t)
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_sync_t, worker, TEXT),
+        ngx_queues_column(ngx_queues_store_sync_t, wanted, UINT),
+        ngx_queues_column(ngx_queues_store_sync_t, adopt, IF_GIVEN)),
+    .reply = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_synced_t, active, INT),
+        ngx_queues_column(ngx_queues_store_synced_t, owned, INT),
+        ngx_queues_column(ngx_queues_store_synced_t, free, INT),
+        ngx_queues_column(ngx_queues_store_synced_t, renewed, FLAG),
+        ngx_queues_column(ngx_queues_store_synced_t, next_expiry, INT),
+        ngx_queues_column_rows(ngx_queues_store_synced_t, released, LIST,
+            ngx_queues_columns(ngx_queues_column_value(id, TEXT))),
+        ngx_queues_column_rows(ngx_queues_store_synced_t, taken, ROWS,
+                               ngx_queues_store_job_columns))
 };
 
-
-static const ngx_queues_column_t  ngx_queues_store_decline_args[] = {
-    ngx_queues_column(ngx_queues_store_decline_t, id, TEXT),
-    ngx_queues_column(ngx_queues_store_decline_t, fencing_token, UINT),
-    ngx_queues_column(ngx_queues_store_decline_t, version, UINT),
-    ngx_queues_column(ngx_queues_store_decline_t, reason, TEXT),
-    ngx_queues_null_column
-};
 
 const ngx_queues_function_t  ngx_queues_store_push_decline_function = {
     .name = "push_decline",
     .flags = NGX_QUEUES_FUNCTION_READS,
-    .args = ngx_queues_store_decline_args
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_decline_t, id, TEXT),
+        ngx_queues_column(ngx_queues_store_decline_t, fencing_token, UINT),
+        ngx_queues_column(ngx_queues_store_decline_t, version, UINT),
+        ngx_queues_column(ngx_queues_store_decline_t, reason, TEXT))
 };

@@ -112,7 +112,7 @@ static const ngx_queues_column_t  ngx_queues_store_subscription_columns[] = {
 };
 
 static const ngx_queues_column_t  ngx_queues_store_changed_reply[] = {
-    ngx_queues_column_active,
+    ngx_queues_column_active(ngx_queues_store_subscription_changed_t),
     ngx_queues_column(ngx_queues_store_subscription_changed_t, replayed, FLAG),
     ngx_queues_column_struct(ngx_queues_store_subscription_changed_t,
                              subscription,
@@ -126,25 +126,21 @@ static const ngx_queues_column_t  ngx_queues_store_subscription_ref[] = {
 };
 
 
-static const ngx_queues_column_t  ngx_queues_store_subscribe_args[] = {
-    ngx_queues_column(ngx_queues_store_subscribe_t, queue_ref, TEXT),
-    ngx_queues_column(ngx_queues_store_subscribe_t, id, TEXT),
-    ngx_queues_column(ngx_queues_store_subscribe_t, uuid, TEXT),
-    ngx_queues_column_struct(ngx_queues_store_subscribe_t, target,
-                             ngx_queues_store_target_columns),
-    ngx_queues_column(ngx_queues_store_subscribe_t, paused, IS_PAUSED),
-    ngx_queues_column(ngx_queues_store_subscribe_t, secret, TEXT),
-    ngx_queues_column(ngx_queues_store_subscribe_t, idempotency, ONCE),
-    ngx_queues_column(ngx_queues_store_subscribe_t, target, TARGET_OPTIONS),
-    ngx_queues_null_column
-};
-
 const ngx_queues_function_t  ngx_queues_store_subscription_create_function = {
     .name = "subscription_create",
     .flags = NGX_QUEUES_FUNCTION_ANNOUNCES,
-    .args = ngx_queues_store_subscribe_args,
-    .reply = ngx_queues_store_changed_reply,
-    .size = sizeof(ngx_queues_store_subscription_changed_t)
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_subscribe_t, queue_ref, TEXT),
+        ngx_queues_column(ngx_queues_store_subscribe_t, id, TEXT),
+        ngx_queues_column(ngx_queues_store_subscribe_t, uuid, TEXT),
+        ngx_queues_column_struct(ngx_queues_store_subscribe_t, target,
+                                 ngx_queues_store_target_columns),
+        ngx_queues_column(ngx_queues_store_subscribe_t, paused, IS_PAUSED),
+        ngx_queues_column(ngx_queues_store_subscribe_t, secret, TEXT),
+        ngx_queues_column(ngx_queues_store_subscribe_t, idempotency, ONCE),
+        ngx_queues_column(ngx_queues_store_subscribe_t, target,
+                          TARGET_OPTIONS)),
+    .reply = ngx_queues_store_changed_reply
 };
 
 
@@ -152,91 +148,63 @@ const ngx_queues_function_t  ngx_queues_store_subscription_get_function = {
     .name = "subscription_get",
     .flags = NGX_QUEUES_FUNCTION_READS,
     .args = ngx_queues_store_subscription_ref,
-    .reply = ngx_queues_store_subscription_columns,
-    .size = sizeof(ngx_queues_store_subscription_t)
+    .reply = ngx_queues_store_subscription_columns
 };
 
-
-static const ngx_queues_column_t  ngx_queues_store_subscription_list_args[] = {
-    ngx_queues_column(ngx_queues_store_subscription_query_t, queue_ref, TEXT),
-    ngx_queues_column(ngx_queues_store_subscription_query_t, after, TEXT),
-    ngx_queues_column(ngx_queues_store_subscription_query_t, limit, UINT),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_store_subscription_page[] = {
-    ngx_queues_column(ngx_queues_store_subscription_page_t, more, FLAG),
-    ngx_queues_column_rows(ngx_queues_store_subscription_page_t, subscriptions,
-                           ROWS, ngx_queues_store_subscription_t,
-                           ngx_queues_store_subscription_columns),
-    ngx_queues_null_column
-};
 
 const ngx_queues_function_t  ngx_queues_store_subscription_list_function = {
     .name = "subscription_list",
     .flags = NGX_QUEUES_FUNCTION_READS,
-    .args = ngx_queues_store_subscription_list_args,
-    .reply = ngx_queues_store_subscription_page,
-    .size = sizeof(ngx_queues_store_subscription_page_t)
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_subscription_query_t, queue_ref,
+                          TEXT),
+        ngx_queues_column(ngx_queues_store_subscription_query_t, after, TEXT),
+        ngx_queues_column(ngx_queues_store_subscription_query_t, limit, UINT)),
+    .reply = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_subscription_page_t, more, FLAG),
+        ngx_queues_column_rows(ngx_queues_store_subscription_page_t,
+                               subscriptions, ROWS,
+                               ngx_queues_store_subscription_columns))
 };
 
-
-static const ngx_queues_column_t  ngx_queues_store_target_update_args[] = {
-    ngx_queues_column(ngx_queues_store_subscription_edit_t, ref, TEXT),
-    ngx_queues_column(ngx_queues_store_subscription_edit_t, target,
-                      TARGET_CHANGES),
-    ngx_queues_null_column
-};
 
 const ngx_queues_function_t  ngx_queues_store_subscription_update_function = {
     .name = "subscription_update",
-    .args = ngx_queues_store_target_update_args,
-    .reply = ngx_queues_store_changed_reply,
-    .size = sizeof(ngx_queues_store_subscription_changed_t)
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_subscription_edit_t, ref, TEXT),
+        ngx_queues_column(ngx_queues_store_subscription_edit_t, target,
+                          TARGET_CHANGES)),
+    .reply = ngx_queues_store_changed_reply
 };
 
-
-static const ngx_queues_column_t  ngx_queues_store_state_args[] = {
-    ngx_queues_column(ngx_queues_store_subscription_edit_t, ref, TEXT),
-    ngx_queues_column(ngx_queues_store_subscription_edit_t, paused, IS_PAUSED),
-    ngx_queues_null_column
-};
 
 const ngx_queues_function_t  ngx_queues_store_subscription_state_function = {
     .name = "subscription_state",
     .flags = NGX_QUEUES_FUNCTION_ANNOUNCES,
-    .args = ngx_queues_store_state_args,
-    .reply = ngx_queues_store_changed_reply,
-    .size = sizeof(ngx_queues_store_subscription_changed_t)
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_subscription_edit_t, ref, TEXT),
+        ngx_queues_column(ngx_queues_store_subscription_edit_t, paused,
+                          IS_PAUSED)),
+    .reply = ngx_queues_store_changed_reply
 };
 
-
-static const ngx_queues_column_t  ngx_queues_store_rotate_args[] = {
-    ngx_queues_column(ngx_queues_store_subscription_edit_t, ref, TEXT),
-    ngx_queues_column(ngx_queues_store_subscription_edit_t, secret, TEXT),
-    ngx_queues_column(ngx_queues_store_subscription_edit_t, old_headers,
-                      IF_GIVEN),
-    ngx_queues_column(ngx_queues_store_subscription_edit_t, new_headers,
-                      IF_GIVEN),
-    ngx_queues_null_column
-};
 
 const ngx_queues_function_t  ngx_queues_store_subscription_rotate_function = {
     .name = "subscription_rotate",
-    .args = ngx_queues_store_rotate_args,
-    .reply = ngx_queues_store_changed_reply,
-    .size = sizeof(ngx_queues_store_subscription_changed_t)
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_subscription_edit_t, ref, TEXT),
+        ngx_queues_column(ngx_queues_store_subscription_edit_t, secret, TEXT),
+        ngx_queues_column(ngx_queues_store_subscription_edit_t, old_headers,
+                          IF_GIVEN),
+        ngx_queues_column(ngx_queues_store_subscription_edit_t, new_headers,
+                          IF_GIVEN)),
+    .reply = ngx_queues_store_changed_reply
 };
 
-
-static const ngx_queues_column_t  ngx_queues_store_unsubscribed_reply[] = {
-    ngx_queues_column_active,
-    ngx_queues_null_column
-};
 
 const ngx_queues_function_t  ngx_queues_store_subscription_delete_function = {
     .name = "subscription_delete",
     .flags = NGX_QUEUES_FUNCTION_ANNOUNCES,
     .args = ngx_queues_store_subscription_ref,
-    .reply = ngx_queues_store_unsubscribed_reply
+    .reply = ngx_queues_columns(ngx_queues_column_value(active, ACTIVE))
 };

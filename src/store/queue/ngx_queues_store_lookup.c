@@ -48,39 +48,26 @@ ngx_queues_store_scan_parse(ngx_queues_store_call_t *call,
 }
 
 
-static const ngx_queues_column_t  ngx_queues_store_peek_args[] = {
-    ngx_queues_column(ngx_queues_store_peek_t, ref, TEXT),
-    ngx_queues_column(ngx_queues_store_peek_t, state, TEXT),
-    ngx_queues_column(ngx_queues_store_peek_t, limit, UINT),
-    ngx_queues_column(ngx_queues_store_peek_t, cursor, TEXT),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_store_peek_reply[] = {
-    ngx_queues_column(ngx_queues_store_scan_t, cursor, TEXT),
-    ngx_queues_null_column
-};
-
 const ngx_queues_function_t  ngx_queues_store_peek_function = {
     .name = "peek",
     .flags = NGX_QUEUES_FUNCTION_READS,
-    .args = ngx_queues_store_peek_args,
-    .reply = ngx_queues_store_peek_reply,
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_peek_t, ref, TEXT),
+        ngx_queues_column(ngx_queues_store_peek_t, state, TEXT),
+        ngx_queues_column(ngx_queues_store_peek_t, limit, UINT),
+        ngx_queues_column(ngx_queues_store_peek_t, cursor, TEXT)),
+    .reply = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_scan_t, cursor, TEXT)),
     .parse = ngx_queues_store_scan_parse
 };
 
-
-static const ngx_queues_column_t  ngx_queues_store_lookup_id[] = {
-    ngx_queues_column_value(id, TEXT),
-    ngx_queues_null_column
-};
 
 static const ngx_queues_column_t  ngx_queues_store_lookup_args[] = {
     ngx_queues_column(ngx_queues_store_lookup_args_t, ref, TEXT),
     ngx_queues_column(ngx_queues_store_lookup_args_t, destination, TEXT),
     ngx_queues_column(ngx_queues_store_lookup_args_t, cursor, TEXT),
-    ngx_queues_column_rows(ngx_queues_store_lookup_args_t, ids, ROWS, ngx_str_t,
-                           ngx_queues_store_lookup_id),
+    ngx_queues_column_rows(ngx_queues_store_lookup_args_t, ids, ROWS,
+        ngx_queues_columns(ngx_queues_column_value(id, TEXT))),
     ngx_queues_null_column
 };
 

@@ -213,13 +213,6 @@ const ngx_queues_column_t  ngx_queues_store_queue_columns[] = {
     ngx_queues_null_column
 };
 
-static const ngx_queues_column_t  ngx_queues_store_queue_create_columns[] = {
-    ngx_queues_column_struct(ngx_queues_store_queue_create_t, queue,
-                             ngx_queues_store_new_queue_columns),
-    ngx_queues_column(ngx_queues_store_queue_create_t, once, ONCE),
-    ngx_queues_null_column
-};
-
 const ngx_queues_column_t  ngx_queues_store_update_columns[] = {
     ngx_queues_column(ngx_queues_store_update_t, ref, TEXT),
     ngx_queues_column(ngx_queues_store_update_t, settings, CHANGES),
@@ -249,72 +242,47 @@ const ngx_queues_column_t  ngx_queues_store_counted_columns[] = {
     ngx_queues_null_column
 };
 
-static const ngx_queues_column_t  ngx_queues_store_queue_list_columns[] = {
-    ngx_queues_column(ngx_queues_store_queue_list_t, prefix, TEXT),
-    ngx_queues_column(ngx_queues_store_queue_list_t, after, TEXT),
-    ngx_queues_column(ngx_queues_store_queue_list_t, limit, UINT),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_store_queue_page_columns[] = {
-    ngx_queues_column(ngx_queues_store_queue_page_t, more, FLAG),
-    ngx_queues_column_rows(ngx_queues_store_queue_page_t, queues, ROWS,
-                           ngx_queues_store_queue_t,
-                           ngx_queues_store_queue_columns),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_store_redrive_columns[] = {
-    ngx_queues_column(ngx_queues_store_redrive_t, ref, TEXT),
-    ngx_queues_column(ngx_queues_store_redrive_t, destination, TEXT),
-    ngx_queues_column(ngx_queues_store_redrive_t, limit, UINT),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_store_redriven_columns[] = {
-    ngx_queues_column(ngx_queues_store_redriven_t, moved, INT),
-    ngx_queues_column(ngx_queues_store_redriven_t, remaining, INT),
-    ngx_queues_column(ngx_queues_store_redriven_t, more, FLAG),
-    ngx_queues_null_column
-};
-
 
 static const ngx_queues_function_t  ngx_queues_store_queue_create_function = {
     .name = "queue_create",
-    .args = ngx_queues_store_queue_create_columns,
-    .reply = ngx_queues_store_queue_columns,
-    .size = sizeof(ngx_queues_store_queue_t)
+    .args = ngx_queues_columns(
+        ngx_queues_column_struct(ngx_queues_store_queue_create_t, queue,
+                                 ngx_queues_store_new_queue_columns),
+        ngx_queues_column(ngx_queues_store_queue_create_t, once, ONCE)),
+    .reply = ngx_queues_store_queue_columns
 };
 
 const ngx_queues_function_t  ngx_queues_store_queue_get_function = {
     .name = "queue_get",
     .flags = NGX_QUEUES_FUNCTION_READS,
     .args = ngx_queues_store_queue_ref_columns,
-    .reply = ngx_queues_store_queue_columns,
-    .size = sizeof(ngx_queues_store_queue_t)
+    .reply = ngx_queues_store_queue_columns
 };
 
 const ngx_queues_function_t  ngx_queues_store_queue_count_function = {
     .name = "queue_count",
     .flags = NGX_QUEUES_FUNCTION_READS|NGX_QUEUES_FUNCTION_FALLBACK,
     .args = ngx_queues_store_queue_ref_columns,
-    .reply = ngx_queues_store_counted_columns,
-    .size = sizeof(ngx_queues_store_counted_t)
+    .reply = ngx_queues_store_counted_columns
 };
 
 const ngx_queues_function_t  ngx_queues_store_queue_list_function = {
     .name = "queue_list",
     .flags = NGX_QUEUES_FUNCTION_READS,
-    .args = ngx_queues_store_queue_list_columns,
-    .reply = ngx_queues_store_queue_page_columns,
-    .size = sizeof(ngx_queues_store_queue_page_t)
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_queue_list_t, prefix, TEXT),
+        ngx_queues_column(ngx_queues_store_queue_list_t, after, TEXT),
+        ngx_queues_column(ngx_queues_store_queue_list_t, limit, UINT)),
+    .reply = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_queue_page_t, more, FLAG),
+        ngx_queues_column_rows(ngx_queues_store_queue_page_t, queues, ROWS,
+                               ngx_queues_store_queue_columns))
 };
 
 const ngx_queues_function_t  ngx_queues_store_queue_update_function = {
     .name = "queue_update",
     .args = ngx_queues_store_update_columns,
-    .reply = ngx_queues_store_queue_columns,
-    .size = sizeof(ngx_queues_store_queue_t)
+    .reply = ngx_queues_store_queue_columns
 };
 
 const ngx_queues_function_t  ngx_queues_store_queue_purge_function = {
@@ -331,9 +299,14 @@ const ngx_queues_function_t  ngx_queues_store_queue_delete_function = {
 
 const ngx_queues_function_t  ngx_queues_store_queue_redrive_function = {
     .name = "redrive",
-    .args = ngx_queues_store_redrive_columns,
-    .reply = ngx_queues_store_redriven_columns,
-    .size = sizeof(ngx_queues_store_redriven_t)
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_redrive_t, ref, TEXT),
+        ngx_queues_column(ngx_queues_store_redrive_t, destination, TEXT),
+        ngx_queues_column(ngx_queues_store_redrive_t, limit, UINT)),
+    .reply = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_redriven_t, moved, INT),
+        ngx_queues_column(ngx_queues_store_redriven_t, remaining, INT),
+        ngx_queues_column(ngx_queues_store_redriven_t, more, FLAG))
 };
 
 

@@ -154,34 +154,12 @@ static const ngx_queues_column_t  ngx_queues_store_ack_lease_columns[] = {
     ngx_queues_null_column
 };
 
-static const ngx_queues_column_t  ngx_queues_store_ack_columns[] = {
-    ngx_queues_column_rows(ngx_queues_store_leases_t, leases, ROWS,
-                           ngx_queues_store_lease_t,
-                           ngx_queues_store_ack_lease_columns),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_store_ack_receive_columns[] = {
-    ngx_queues_column(ngx_queues_store_leases_t, ref, TEXT),
-    ngx_queues_column_rows(ngx_queues_store_leases_t, leases, ROWS,
-                           ngx_queues_store_lease_t,
-                           ngx_queues_store_ack_lease_columns),
-    ngx_queues_null_column
-};
-
 static const ngx_queues_column_t  ngx_queues_store_new_lease_columns[] = {
     ngx_queues_column(ngx_queues_store_lease_t, queue, SHORT_ID),
     ngx_queues_column(ngx_queues_store_lease_t, generation, UINT),
     ngx_queues_column(ngx_queues_store_lease_t, token, UINT),
     ngx_queues_column(ngx_queues_store_lease_t, visibility, INT),
     ngx_queues_column(ngx_queues_store_lease_t, ids, RECEIPT_IDS),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_store_visibility_columns[] = {
-    ngx_queues_column_rows(ngx_queues_store_leases_t, leases, ROWS,
-                           ngx_queues_store_lease_t,
-                           ngx_queues_store_new_lease_columns),
     ngx_queues_null_column
 };
 
@@ -195,58 +173,50 @@ static const ngx_queues_column_t  ngx_queues_store_failure_columns[] = {
     ngx_queues_null_column
 };
 
-static const ngx_queues_column_t  ngx_queues_store_failures_columns[] = {
-    ngx_queues_column_rows(ngx_queues_store_leases_t, leases, ROWS,
-                           ngx_queues_store_receipt_t,
-                           ngx_queues_store_failure_columns),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_store_undo_id_columns[] = {
-    ngx_queues_column_value(id, SPOT),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_store_undo_columns[] = {
-    ngx_queues_column(ngx_queues_store_lease_t, queue, SHORT_ID),
-    ngx_queues_column(ngx_queues_store_lease_t, generation, UINT),
-    ngx_queues_column(ngx_queues_store_lease_t, token, UINT),
-    ngx_queues_column_rows(ngx_queues_store_lease_t, ids, ROWS,
-                           ngx_queues_base_spot_t,
-                           ngx_queues_store_undo_id_columns),
-    ngx_queues_null_column
-};
-
 
 static const ngx_queues_function_t  ngx_queues_store_ack_function = {
     .name = "ack",
     .flags = NGX_QUEUES_FUNCTION_COALESCED,
-    .args = ngx_queues_store_ack_columns,
+    .args = ngx_queues_columns(
+        ngx_queues_column_rows(ngx_queues_store_leases_t, leases, ROWS,
+                               ngx_queues_store_ack_lease_columns)),
     .parse = ngx_queues_store_receipts_parse
 };
 
 const ngx_queues_function_t  ngx_queues_store_ack_receive_function = {
     .name = "ack_receive",
     .flags = NGX_QUEUES_FUNCTION_COALESCED,
-    .args = ngx_queues_store_ack_receive_columns,
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_leases_t, ref, TEXT),
+        ngx_queues_column_rows(ngx_queues_store_leases_t, leases, ROWS,
+                               ngx_queues_store_ack_lease_columns)),
     .parse = ngx_queues_store_receipts_parse
 };
 
 static const ngx_queues_function_t  ngx_queues_store_visibility_function = {
     .name = "visibility",
-    .args = ngx_queues_store_visibility_columns,
+    .args = ngx_queues_columns(
+        ngx_queues_column_rows(ngx_queues_store_leases_t, leases, ROWS,
+                               ngx_queues_store_new_lease_columns)),
     .parse = ngx_queues_store_receipts_parse
 };
 
 static const ngx_queues_function_t  ngx_queues_store_failure_function = {
     .name = "report_failure",
-    .args = ngx_queues_store_failures_columns,
+    .args = ngx_queues_columns(
+        ngx_queues_column_rows(ngx_queues_store_leases_t, leases, ROWS,
+                               ngx_queues_store_failure_columns)),
     .parse = ngx_queues_store_failures_parse
 };
 
 static const ngx_queues_function_t  ngx_queues_store_undo_function = {
     .name = "undo",
-    .args = ngx_queues_store_undo_columns
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_lease_t, queue, SHORT_ID),
+        ngx_queues_column(ngx_queues_store_lease_t, generation, UINT),
+        ngx_queues_column(ngx_queues_store_lease_t, token, UINT),
+        ngx_queues_column_rows(ngx_queues_store_lease_t, ids, ROWS,
+            ngx_queues_columns(ngx_queues_column_value(id, SPOT))))
 };
 
 

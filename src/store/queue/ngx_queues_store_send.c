@@ -201,54 +201,12 @@ static const ngx_queues_column_t  ngx_queues_store_body_columns[] = {
     ngx_queues_null_column
 };
 
-static const ngx_queues_column_t  ngx_queues_store_each_message_columns[] = {
-    ngx_queues_column(ngx_queues_store_send_t, delay, INT),
-    ngx_queues_column(ngx_queues_store_send_t, body, TEXT),
-    ngx_queues_column(ngx_queues_store_send_t, attributes, TEXT),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_store_keyed_message_columns[] = {
-    ngx_queues_column_value(key, DEDUPLICATION_KEY),
-    ngx_queues_column(ngx_queues_store_send_t, delay, INT),
-    ngx_queues_column(ngx_queues_store_send_t, body, TEXT),
-    ngx_queues_column(ngx_queues_store_send_t, attributes, TEXT),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_store_fifo_message_columns[] = {
-    ngx_queues_column(ngx_queues_store_send_t, group, TEXT),
-    ngx_queues_column_value(deduplication, DEDUPLICATION),
-    ngx_queues_column(ngx_queues_store_send_t, body, TEXT),
-    ngx_queues_column(ngx_queues_store_send_t, attributes, TEXT),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_store_send_columns[] = {
-    ngx_queues_column(ngx_queues_store_send_args_t, ref, TEXT),
-    ngx_queues_column(ngx_queues_store_send_args_t, longest, UINT),
-    ngx_queues_column_rows(ngx_queues_store_send_args_t, messages, ROWS,
-                           ngx_queues_store_send_t,
-                           ngx_queues_store_body_columns),
-    ngx_queues_null_column
-};
-
 static const ngx_queues_column_t  ngx_queues_store_send_with_columns[] = {
     ngx_queues_column(ngx_queues_store_send_args_t, ref, TEXT),
     ngx_queues_column(ngx_queues_store_send_args_t, longest, UINT),
     ngx_queues_column(ngx_queues_store_send_args_t, attributes, TEXT),
     ngx_queues_column_rows(ngx_queues_store_send_args_t, messages, ROWS,
-                           ngx_queues_store_send_t,
                            ngx_queues_store_body_columns),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_store_send_each_columns[] = {
-    ngx_queues_column(ngx_queues_store_send_args_t, ref, TEXT),
-    ngx_queues_column(ngx_queues_store_send_args_t, longest, UINT),
-    ngx_queues_column_rows(ngx_queues_store_send_args_t, messages, ROWS,
-                           ngx_queues_store_send_t,
-                           ngx_queues_store_each_message_columns),
     ngx_queues_null_column
 };
 
@@ -256,8 +214,11 @@ static const ngx_queues_column_t  ngx_queues_store_send_unique_columns[] = {
     ngx_queues_column(ngx_queues_store_send_args_t, ref, TEXT),
     ngx_queues_column(ngx_queues_store_send_args_t, longest, UINT),
     ngx_queues_column_rows(ngx_queues_store_send_args_t, messages, ROWS,
-                           ngx_queues_store_send_t,
-                           ngx_queues_store_keyed_message_columns),
+        ngx_queues_columns(
+            ngx_queues_column_value(key, DEDUPLICATION_KEY),
+            ngx_queues_column(ngx_queues_store_send_t, delay, INT),
+            ngx_queues_column(ngx_queues_store_send_t, body, TEXT),
+            ngx_queues_column(ngx_queues_store_send_t, attributes, TEXT))),
     ngx_queues_null_column
 };
 
@@ -265,8 +226,11 @@ const ngx_queues_column_t  ngx_queues_store_send_fifo_columns[] = {
     ngx_queues_column(ngx_queues_store_send_args_t, ref, TEXT),
     ngx_queues_column(ngx_queues_store_send_args_t, longest, UINT),
     ngx_queues_column_rows(ngx_queues_store_send_args_t, messages, ROWS,
-                           ngx_queues_store_send_t,
-                           ngx_queues_store_fifo_message_columns),
+        ngx_queues_columns(
+            ngx_queues_column(ngx_queues_store_send_t, group, TEXT),
+            ngx_queues_column_value(deduplication, DEDUPLICATION),
+            ngx_queues_column(ngx_queues_store_send_t, body, TEXT),
+            ngx_queues_column(ngx_queues_store_send_t, attributes, TEXT))),
     ngx_queues_null_column
 };
 
@@ -274,7 +238,11 @@ const ngx_queues_column_t  ngx_queues_store_send_fifo_columns[] = {
 static const ngx_queues_function_t  ngx_queues_store_send_function = {
     .name = "send",
     .flags = NGX_QUEUES_FUNCTION_DURABLE|NGX_QUEUES_FUNCTION_COALESCED,
-    .args = ngx_queues_store_send_columns,
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_send_args_t, ref, TEXT),
+        ngx_queues_column(ngx_queues_store_send_args_t, longest, UINT),
+        ngx_queues_column_rows(ngx_queues_store_send_args_t, messages, ROWS,
+                               ngx_queues_store_body_columns)),
     .parse = ngx_queues_store_send_parse,
     .error = ngx_queues_store_send_error
 };
@@ -290,7 +258,14 @@ static const ngx_queues_function_t  ngx_queues_store_send_with_function = {
 static const ngx_queues_function_t  ngx_queues_store_send_each_function = {
     .name = "send_each",
     .flags = NGX_QUEUES_FUNCTION_DURABLE|NGX_QUEUES_FUNCTION_COALESCED,
-    .args = ngx_queues_store_send_each_columns,
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_send_args_t, ref, TEXT),
+        ngx_queues_column(ngx_queues_store_send_args_t, longest, UINT),
+        ngx_queues_column_rows(ngx_queues_store_send_args_t, messages, ROWS,
+            ngx_queues_columns(
+                ngx_queues_column(ngx_queues_store_send_t, delay, INT),
+                ngx_queues_column(ngx_queues_store_send_t, body, TEXT),
+                ngx_queues_column(ngx_queues_store_send_t, attributes, TEXT)))),
     .parse = ngx_queues_store_send_parse,
     .error = ngx_queues_store_send_error
 };

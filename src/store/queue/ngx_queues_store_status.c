@@ -46,24 +46,6 @@ const ngx_queues_column_t  ngx_queues_store_status_columns[] = {
     ngx_queues_null_column
 };
 
-static const ngx_queues_column_t  ngx_queues_store_status_id[] = {
-    ngx_queues_column_value(id, TEXT),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_store_status_args[] = {
-    ngx_queues_column_rows(ngx_queues_store_statuses_t, queues, ROWS, ngx_str_t,
-                           ngx_queues_store_status_id),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_store_status_reply[] = {
-    ngx_queues_column_rows(ngx_queues_store_statuses_t, queues, ROWS,
-                           ngx_queues_store_status_t,
-                           ngx_queues_store_status_columns),
-    ngx_queues_null_column
-};
-
 
 /* a reply without rows would make the caller ask forever */
 
@@ -79,8 +61,11 @@ ngx_queues_store_status_parse(ngx_queues_store_call_t *call,
 const ngx_queues_function_t  ngx_queues_store_queue_status_function = {
     .name = "queue_status",
     .flags = NGX_QUEUES_FUNCTION_READS|NGX_QUEUES_FUNCTION_FALLBACK,
-    .args = ngx_queues_store_status_args,
-    .reply = ngx_queues_store_status_reply,
-    .size = sizeof(ngx_queues_store_statuses_t),
+    .args = ngx_queues_columns(
+        ngx_queues_column_rows(ngx_queues_store_statuses_t, queues, ROWS,
+            ngx_queues_columns(ngx_queues_column_value(id, TEXT)))),
+    .reply = ngx_queues_columns(
+        ngx_queues_column_rows(ngx_queues_store_statuses_t, queues, ROWS,
+                               ngx_queues_store_status_columns)),
     .parse = ngx_queues_store_status_parse
 };

@@ -35,93 +35,9 @@ static const ngx_queues_column_t  ngx_queues_store_sqs_pair_columns[] = {
 
 static const ngx_queues_column_t  ngx_queues_store_metadata_columns[] = {
     ngx_queues_column_rows(ngx_queues_store_metadata_t, attributes, LIST,
-                           ngx_keyval_t, ngx_queues_store_sqs_pair_columns),
+                           ngx_queues_store_sqs_pair_columns),
     ngx_queues_column_rows(ngx_queues_store_metadata_t, tags, LIST,
-                           ngx_keyval_t, ngx_queues_store_sqs_pair_columns),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_store_sqs_create_columns[] = {
-    ngx_queues_column_struct(ngx_queues_store_sqs_create_t, metadata,
-                             ngx_queues_store_metadata_columns),
-    ngx_queues_column_struct(ngx_queues_store_sqs_create_t, queue,
-                             ngx_queues_store_new_queue_columns),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_store_sqs_update_columns[] = {
-    ngx_queues_column_struct(ngx_queues_store_sqs_update_t, metadata,
-                             ngx_queues_store_metadata_columns),
-    ngx_queues_column_struct(ngx_queues_store_sqs_update_t, update,
-                             ngx_queues_store_update_columns),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_store_sqs_queue_columns[] = {
-    ngx_queues_column(ngx_queues_store_sqs_queue_t, length, UINT),
-    ngx_queues_column_struct(ngx_queues_store_sqs_queue_t, counted.queue,
-                             ngx_queues_store_queue_columns),
-    ngx_queues_column(ngx_queues_store_sqs_queue_t, dead_letter_name, TEXT),
-    ngx_queues_column_struct(ngx_queues_store_sqs_queue_t, metadata,
-                             ngx_queues_store_metadata_columns),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_store_sqs_counted_columns[] = {
-    ngx_queues_column(ngx_queues_store_sqs_queue_t, length, UINT),
-    ngx_queues_column_struct(ngx_queues_store_sqs_queue_t, counted,
-                             ngx_queues_store_counted_columns),
-    ngx_queues_column(ngx_queues_store_sqs_queue_t, dead_letter_name, TEXT),
-    ngx_queues_column_struct(ngx_queues_store_sqs_queue_t, metadata,
-                             ngx_queues_store_metadata_columns),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_store_sqs_tag_columns[] = {
-    ngx_queues_column_struct(ngx_queues_store_sqs_tag_t, metadata,
-                             ngx_queues_store_metadata_columns),
-    ngx_queues_column(ngx_queues_store_sqs_tag_t, ref, TEXT),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_store_sqs_key_columns[] = {
-    ngx_queues_column_value(key, TEXT),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_store_sqs_untag_columns[] = {
-    ngx_queues_column(ngx_queues_store_sqs_untag_t, ref, TEXT),
-    ngx_queues_column_rows(ngx_queues_store_sqs_untag_t, keys, ROWS,
-                           ngx_str_t, ngx_queues_store_sqs_key_columns),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_store_sqs_permission_columns[] = {
-    ngx_queues_column(ngx_queues_store_sqs_permission_t, ref, TEXT),
-    ngx_queues_column(ngx_queues_store_sqs_permission_t, label, TEXT),
-    ngx_queues_column(ngx_queues_store_sqs_permission_t, statement, TEXT),
-    ngx_queues_column(ngx_queues_store_sqs_permission_t, policy_id, TEXT),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_store_sqs_receive_columns[] = {
-    ngx_queues_column_struct(ngx_queues_store_receive_args_t, ref,
-                             ngx_queues_store_receive_columns),
-    ngx_queues_column(ngx_queues_store_receive_args_t, attempt, TEXT),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_store_move_start_columns[] = {
-    ngx_queues_column(ngx_queues_store_sqs_move_t, ref, TEXT),
-    ngx_queues_column(ngx_queues_store_sqs_move_t, destination, TEXT),
-    ngx_queues_column(ngx_queues_store_sqs_move_t, rate, INT),
-    ngx_queues_column(ngx_queues_store_sqs_move_t, id, TEXT),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_store_move_cancel_columns[] = {
-    ngx_queues_column(ngx_queues_store_sqs_move_t, ref, TEXT),
-    ngx_queues_column(ngx_queues_store_sqs_move_t, id, TEXT),
+                           ngx_queues_store_sqs_pair_columns),
     ngx_queues_null_column
 };
 
@@ -138,7 +54,6 @@ static const ngx_queues_column_t  ngx_queues_store_task_columns[] = {
 
 static const ngx_queues_column_t  ngx_queues_store_tasks_columns[] = {
     ngx_queues_column_rows(ngx_queues_store_tasks_t, tasks, LIST,
-                           ngx_queues_store_task_t,
                            ngx_queues_store_task_columns),
     ngx_queues_null_column
 };
@@ -146,51 +61,75 @@ static const ngx_queues_column_t  ngx_queues_store_tasks_columns[] = {
 
 static const ngx_queues_function_t  ngx_queues_store_sqs_create_function = {
     .name = "sqs_create",
-    .args = ngx_queues_store_sqs_create_columns,
-    .reply = ngx_queues_store_queue_columns,
-    .size = sizeof(ngx_queues_store_queue_t)
+    .args = ngx_queues_columns(
+        ngx_queues_column_struct(ngx_queues_store_sqs_create_t, metadata,
+                                 ngx_queues_store_metadata_columns),
+        ngx_queues_column_struct(ngx_queues_store_sqs_create_t, queue,
+                                 ngx_queues_store_new_queue_columns)),
+    .reply = ngx_queues_store_queue_columns
 };
 
 const ngx_queues_function_t  ngx_queues_store_sqs_update_function = {
     .name = "sqs_update",
-    .args = ngx_queues_store_sqs_update_columns,
-    .reply = ngx_queues_store_queue_columns,
-    .size = sizeof(ngx_queues_store_queue_t)
+    .args = ngx_queues_columns(
+        ngx_queues_column_struct(ngx_queues_store_sqs_update_t, metadata,
+                                 ngx_queues_store_metadata_columns),
+        ngx_queues_column_struct(ngx_queues_store_sqs_update_t, update,
+                                 ngx_queues_store_update_columns)),
+    .reply = ngx_queues_store_queue_columns
 };
 
 const ngx_queues_function_t  ngx_queues_store_sqs_get_function = {
     .name = "sqs_get",
     .flags = NGX_QUEUES_FUNCTION_READS,
     .args = ngx_queues_store_queue_ref_columns,
-    .reply = ngx_queues_store_sqs_queue_columns,
-    .size = sizeof(ngx_queues_store_sqs_queue_t)
+    .reply = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_sqs_queue_t, length, UINT),
+        ngx_queues_column_struct(ngx_queues_store_sqs_queue_t, counted.queue,
+                                 ngx_queues_store_queue_columns),
+        ngx_queues_column(ngx_queues_store_sqs_queue_t, dead_letter_name, TEXT),
+        ngx_queues_column_struct(ngx_queues_store_sqs_queue_t, metadata,
+                                 ngx_queues_store_metadata_columns))
 };
 
 const ngx_queues_function_t  ngx_queues_store_sqs_count_function = {
     .name = "sqs_count",
     .flags = NGX_QUEUES_FUNCTION_READS|NGX_QUEUES_FUNCTION_FALLBACK,
     .args = ngx_queues_store_queue_ref_columns,
-    .reply = ngx_queues_store_sqs_counted_columns,
-    .size = sizeof(ngx_queues_store_sqs_queue_t)
+    .reply = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_sqs_queue_t, length, UINT),
+        ngx_queues_column_struct(ngx_queues_store_sqs_queue_t, counted,
+                                 ngx_queues_store_counted_columns),
+        ngx_queues_column(ngx_queues_store_sqs_queue_t, dead_letter_name, TEXT),
+        ngx_queues_column_struct(ngx_queues_store_sqs_queue_t, metadata,
+                                 ngx_queues_store_metadata_columns))
 };
 
 const ngx_queues_function_t  ngx_queues_store_sqs_tag_function = {
     .name = "sqs_tag",
-    .args = ngx_queues_store_sqs_tag_columns,
-    .reply = ngx_queues_store_queue_columns,
-    .size = sizeof(ngx_queues_store_queue_t)
+    .args = ngx_queues_columns(
+        ngx_queues_column_struct(ngx_queues_store_sqs_tag_t, metadata,
+                                 ngx_queues_store_metadata_columns),
+        ngx_queues_column(ngx_queues_store_sqs_tag_t, ref, TEXT)),
+    .reply = ngx_queues_store_queue_columns
 };
 
 const ngx_queues_function_t  ngx_queues_store_sqs_untag_function = {
     .name = "sqs_untag",
-    .args = ngx_queues_store_sqs_untag_columns
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_sqs_untag_t, ref, TEXT),
+        ngx_queues_column_rows(ngx_queues_store_sqs_untag_t, keys, ROWS,
+            ngx_queues_columns(ngx_queues_column_value(key, TEXT))))
 };
 
 const ngx_queues_function_t  ngx_queues_store_sqs_permission_function = {
     .name = "sqs_permission",
-    .args = ngx_queues_store_sqs_permission_columns,
-    .reply = ngx_queues_store_queue_columns,
-    .size = sizeof(ngx_queues_store_queue_t)
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_sqs_permission_t, ref, TEXT),
+        ngx_queues_column(ngx_queues_store_sqs_permission_t, label, TEXT),
+        ngx_queues_column(ngx_queues_store_sqs_permission_t, statement, TEXT),
+        ngx_queues_column(ngx_queues_store_sqs_permission_t, policy_id, TEXT)),
+    .reply = ngx_queues_store_queue_columns
 };
 
 const ngx_queues_function_t  ngx_queues_store_sqs_purge_function = {
@@ -215,30 +154,36 @@ static const ngx_queues_function_t  ngx_queues_store_receive_sqs_function = {
 
 static const ngx_queues_function_t  ngx_queues_store_sqs_receive_function = {
     .name = "sqs_receive",
-    .args = ngx_queues_store_sqs_receive_columns,
+    .args = ngx_queues_columns(
+        ngx_queues_column_struct(ngx_queues_store_receive_args_t, ref,
+                                 ngx_queues_store_receive_columns),
+        ngx_queues_column(ngx_queues_store_receive_args_t, attempt, TEXT)),
     .parse = ngx_queues_store_sqs_parse_receive
 };
 
 const ngx_queues_function_t  ngx_queues_store_sqs_move_start_function = {
     .name = "sqs_move_start",
-    .args = ngx_queues_store_move_start_columns,
-    .reply = ngx_queues_store_tasks_columns,
-    .size = sizeof(ngx_queues_store_tasks_t)
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_sqs_move_t, ref, TEXT),
+        ngx_queues_column(ngx_queues_store_sqs_move_t, destination, TEXT),
+        ngx_queues_column(ngx_queues_store_sqs_move_t, rate, INT),
+        ngx_queues_column(ngx_queues_store_sqs_move_t, id, TEXT)),
+    .reply = ngx_queues_store_tasks_columns
 };
 
 const ngx_queues_function_t  ngx_queues_store_sqs_move_cancel_function = {
     .name = "sqs_move_cancel",
-    .args = ngx_queues_store_move_cancel_columns,
-    .reply = ngx_queues_store_tasks_columns,
-    .size = sizeof(ngx_queues_store_tasks_t)
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_sqs_move_t, ref, TEXT),
+        ngx_queues_column(ngx_queues_store_sqs_move_t, id, TEXT)),
+    .reply = ngx_queues_store_tasks_columns
 };
 
 const ngx_queues_function_t  ngx_queues_store_sqs_move_list_function = {
     .name = "sqs_move_list",
     .flags = NGX_QUEUES_FUNCTION_FALLBACK,
     .args = ngx_queues_store_queue_ref_columns,
-    .reply = ngx_queues_store_tasks_columns,
-    .size = sizeof(ngx_queues_store_tasks_t)
+    .reply = ngx_queues_store_tasks_columns
 };
 
 

@@ -154,18 +154,13 @@ static const ngx_queues_column_t  ngx_queues_store_stale_receipt_columns[] = {
     ngx_queues_null_column
 };
 
-static const ngx_queues_column_t  ngx_queues_store_sqs_stale_columns[] = {
-    ngx_queues_column(ngx_queues_store_sqs_stale_t, ref, TEXT),
-    ngx_queues_column(ngx_queues_store_sqs_stale_t, queue, SHORT_ID),
-    ngx_queues_column_rows(ngx_queues_store_sqs_stale_t, receipts, ROWS,
-                           ngx_queues_store_receipt_t,
-                           ngx_queues_store_stale_receipt_columns),
-    ngx_queues_null_column
-};
-
 static const ngx_queues_function_t  ngx_queues_store_sqs_stale_function = {
     .name = "sqs_stale",
-    .args = ngx_queues_store_sqs_stale_columns,
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_sqs_stale_t, ref, TEXT),
+        ngx_queues_column(ngx_queues_store_sqs_stale_t, queue, SHORT_ID),
+        ngx_queues_column_rows(ngx_queues_store_sqs_stale_t, receipts, ROWS,
+                               ngx_queues_store_stale_receipt_columns)),
     .parse = ngx_queues_store_sqs_parse_stale
 };
 
