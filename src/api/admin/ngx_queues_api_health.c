@@ -24,11 +24,7 @@ static const ngx_queues_api_route_t  ngx_queues_api_health_routes[] = {
     { NGX_HTTP_GET,
       ngx_string("/-"),
       ngx_string("Health"),
-      0,
-      ngx_null_string,
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_health },
+      .start = ngx_queues_api_health },
 
     ngx_queues_api_null_route
 };

@@ -255,9 +255,7 @@ ngx_queues_api_metrics_next(ngx_queues_api_t *api)
 
         m->page = ngx_queues_api_metrics_queues;
 
-        api->reply = ngx_queues_api_metrics_done;
-
-        ngx_queues_api_started(api,
+        ngx_queues_api_await(api, ngx_queues_api_metrics_done,
             ngx_queues_store_metrics_queues(&m->roots[m->root], &args,
                                             ngx_queues_api_done_any, api));
         return;
@@ -358,9 +356,7 @@ ngx_queues_api_metrics_list_projects(ngx_queues_api_t *api)
         return;
     }
 
-    api->reply = ngx_queues_api_metrics_done;
-
-    ngx_queues_api_started(api,
+    ngx_queues_api_await(api, ngx_queues_api_metrics_done,
         ngx_queues_store_known_list(ngx_queues_store_known_key(), &args,
                                     ngx_queues_api_done_any, api));
 }
@@ -450,9 +446,7 @@ static const ngx_queues_api_route_t  ngx_queues_api_metrics_routes[] = {
       ngx_string("Metrics"),
       0,
       ngx_string("queues.metrics.read"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_metrics },
+      .start = ngx_queues_api_metrics },
 
     ngx_queues_api_null_route
 };

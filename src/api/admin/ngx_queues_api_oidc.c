@@ -23,20 +23,12 @@ static const ngx_queues_api_route_t  ngx_queues_api_oidc_routes[] = {
     { NGX_HTTP_GET,
       ngx_string("/.well-known/jwks.json"),
       ngx_string("OidcKeys"),
-      0,
-      ngx_null_string,
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_oidc_jwks },
+      .start = ngx_queues_api_oidc_jwks },
 
     { NGX_HTTP_GET,
       ngx_string("/.well-known/openid-configuration"),
       ngx_string("OidcConfiguration"),
-      0,
-      ngx_null_string,
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_oidc_configuration },
+      .start = ngx_queues_api_oidc_configuration },
 
     ngx_queues_api_null_route
 };

@@ -177,7 +177,7 @@ typedef struct {
 
     const ngx_queues_api_code_t  *codes;       /* by the error's number */
 
-    /* the names in the path, and the project: as ngx_queues_api_find() */
+    /* finds the path's names and project, as ngx_queues_api_find(); or NULL */
     ngx_int_t                   (*names)(ngx_queues_api_t *api,
                                          ngx_queues_conf_loc_t *qlcf);
 
@@ -373,12 +373,18 @@ ngx_int_t ngx_queues_api_handle_open(ngx_queues_api_t *api, ngx_str_t *raw,
 /*
  * Answers an error.  field is the one to blame, JSON text without quotes, or
  * NULL; the message is a format of ngx_sprintf() whose result is escaped.
+ * Returns NGX_ERROR, as do the other errors that have a result.
  */
-void ngx_queues_api_error(ngx_queues_api_t *api, ngx_queues_api_error_e error,
-    ngx_str_t *field, const char *fmt, ...);
+ngx_int_t ngx_queues_api_error(ngx_queues_api_t *api,
+    ngx_queues_api_error_e error, const ngx_str_t *field, const char *fmt, ...);
+
+/* Responds with 400, without a field. */
+#define ngx_queues_api_invalid(api, ...)                                      \
+    ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,          \
+                         __VA_ARGS__)
 
 /* Responds with 400 for a "field", "query parameter" or "header". */
-void ngx_queues_api_invalid_input(ngx_queues_api_t *api, const char *kind,
+ngx_int_t ngx_queues_api_invalid_input(ngx_queues_api_t *api, const char *kind,
     const ngx_str_t *name, const char *what);
 
 /* Lists names for an error; buf has NGX_QUEUES_API_MESSAGE_MAX bytes. */
@@ -401,7 +407,7 @@ void ngx_queues_api_no_queue(ngx_queues_api_t *api, const ngx_str_t *name);
 void ngx_queues_api_no_subscription(ngx_queues_api_t *api);
 
 /* Answers 503 for a worker that is out of memory. */
-void ngx_queues_api_no_memory(ngx_queues_api_t *api);
+ngx_int_t ngx_queues_api_no_memory(ngx_queues_api_t *api);
 
 /* Headers that let a page of any origin call the receipt routes. */
 ngx_int_t ngx_queues_api_cors(ngx_http_request_t *r);
@@ -459,6 +465,13 @@ void ngx_queues_api_query_warn(ngx_queues_api_t *api, const ngx_str_t *name,
 /* Allocates and zeroes api->data; NULL after an error response. */
 void *ngx_queues_api_context(ngx_queues_api_t *api, size_t size);
 
+/* Zeroed memory in the operation's pool; NULL after an error response. */
+void *ngx_queues_api_pcalloc(ngx_queues_api_t *api, size_t size);
+
+/* Adds a constant response header; NGX_ERROR after an error response. */
+ngx_int_t ngx_queues_api_add_header(ngx_queues_api_t *api, const char *name,
+    const char *value);
+
 /* Room for an answer in the request's pool; NULL after it has answered. */
 u_char *ngx_queues_api_alloc(ngx_queues_api_t *api, size_t size);
 
@@ -469,6 +482,17 @@ u_char *ngx_queues_api_alloc(ngx_queues_api_t *api, size_t size);
 /* Sends it.  NGX_ERROR if it ran out of memory: the client then gets 503. */
 ngx_int_t ngx_queues_api_respond(ngx_queues_api_t *api, ngx_uint_t status,
     ngx_queues_json_t *out);
+
+/* The same two, which also open and close the response's object. */
+void ngx_queues_api_begin(ngx_queues_api_t *api, ngx_queues_json_t *out,
+    size_t hint);
+ngx_int_t ngx_queues_api_end(ngx_queues_api_t *api, ngx_uint_t status,
+    ngx_queues_json_t *out);
+
+/* The text of any JSON writer; NGX_ERROR after an error response. */
+#define ngx_queues_api_finish(api, out, text)                                 \
+    (ngx_queues_json_finish(out, text) == NGX_OK                              \
+     ? NGX_OK : ngx_queues_api_no_memory(api))
 
 /* Answers with the JSON that was written from start to end. */
 void ngx_queues_api_answer(ngx_queues_api_t *api, ngx_uint_t status,
@@ -485,14 +509,24 @@ void ngx_queues_api_ping(ngx_queues_api_t *api, ngx_queues_api_reply_pt reply);
 void ngx_queues_api_done(void *data, ngx_queues_store_result_t *result);
 void ngx_queues_api_done_any(void *data, ngx_queues_store_result_t *result);
 
-/* The done of a store call after which there is nothing to tell: 204. */
-void ngx_queues_api_no_content(void *data, ngx_queues_store_result_t *result);
-
 /*
  * Holds the operation for a store call that was started with rc; answers where
  * that failed.  The done handler releases.
  */
 void ngx_queues_api_started(ngx_queues_api_t *api, ngx_int_t rc);
+
+/* The same, and sets api->reply for the done handlers above. */
+void ngx_queues_api_await(ngx_queues_api_t *api, ngx_queues_api_reply_pt reply,
+    ngx_int_t rc);
+
+/* Call a store function on the project, with each of those done handlers. */
+#define ngx_queues_api_invoke(api, function, args, reply)                     \
+    ngx_queues_api_await(api, reply,                                          \
+        function(&(api)->root, args, ngx_queues_api_done, api))
+
+#define ngx_queues_api_invoke_any(api, function, args, reply)                 \
+    ngx_queues_api_await(api, reply,                                          \
+        function(&(api)->root, args, ngx_queues_api_done_any, api))
 
 /*
  * For a loop over store calls, before its next one.  Returns 1, and ends the

@@ -15,8 +15,7 @@ ngx_int_t
 ngx_queues_api_new_id(ngx_queues_api_t *api, u_char *id, u_char *uuid)
 {
     if (ngx_queues_store_new_id(id, uuid) != NGX_OK) {
-        ngx_queues_api_no_memory(api);
-        return NGX_ERROR;
+        return ngx_queues_api_no_memory(api);
     }
 
     return NGX_OK;
@@ -57,32 +56,18 @@ ngx_queues_api_abandoned(ngx_queues_api_t *api)
 
 
 void
-ngx_queues_api_no_content(void *data, ngx_queues_store_result_t *result)
+ngx_queues_api_await(ngx_queues_api_t *api, ngx_queues_api_reply_pt reply,
+    ngx_int_t rc)
 {
-    ngx_queues_api_t *api = data;
-
-    if (api->op->request) {
-
-        if (result->code == NGX_QUEUES_STORE_OK) {
-            ngx_queues_api_answer(api, NGX_HTTP_NO_CONTENT, NULL, NULL);
-
-        } else {
-            ngx_queues_api_store_error(api, result);
-        }
-    }
-
-    ngx_queues_http_op_release(api->op);
+    api->reply = reply;
+    ngx_queues_api_started(api, rc);
 }
 
 
 void
 ngx_queues_api_ping(ngx_queues_api_t *api, ngx_queues_api_reply_pt reply)
 {
-    api->reply = reply;
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_log_ping(&api->root, NULL, ngx_queues_api_done_any,
-                                  api));
+    ngx_queues_api_invoke_any(api, ngx_queues_store_log_ping, NULL, reply);
 }
 
 
@@ -114,19 +99,41 @@ ngx_queues_api_done_any(void *data, ngx_queues_store_result_t *result)
 
 
 void *
+ngx_queues_api_pcalloc(ngx_queues_api_t *api, size_t size)
+{
+    void  *p;
+
+    p = ngx_pcalloc(api->op->pool, size);
+    if (p == NULL) {
+        ngx_queues_api_no_memory(api);
+    }
+
+    return p;
+}
+
+
+void *
 ngx_queues_api_context(ngx_queues_api_t *api, size_t size)
 {
     void  *context;
 
-    context = ngx_pcalloc(api->op->pool, size);
-    if (context == NULL) {
-        ngx_queues_api_no_memory(api);
-        return NULL;
+    context = ngx_queues_api_pcalloc(api, size);
+    if (context) {
+        api->data = context;
     }
 
-    api->data = context;
-
     return context;
+}
+
+
+ngx_int_t
+ngx_queues_api_add_header(ngx_queues_api_t *api, const char *name,
+    const char *value)
+{
+    ngx_str_t  text = { ngx_strlen(value), (u_char *) value };
+
+    return ngx_queues_http_add_header(api->op->request, name, &text) == NGX_OK
+           ? NGX_OK : ngx_queues_api_no_memory(api);
 }
 
 
@@ -135,11 +142,28 @@ ngx_queues_api_respond(ngx_queues_api_t *api, ngx_uint_t status,
     ngx_queues_json_t *out)
 {
     if (out->failed) {
-        ngx_queues_api_no_memory(api);
-        return NGX_ERROR;
+        return ngx_queues_api_no_memory(api);
     }
 
     ngx_queues_api_answer(api, status, out->start, out->pos);
 
     return NGX_OK;
+}
+
+
+void
+ngx_queues_api_begin(ngx_queues_api_t *api, ngx_queues_json_t *out, size_t hint)
+{
+    ngx_queues_api_json(api, out, hint);
+    ngx_queues_json_object(out, NULL);
+}
+
+
+ngx_int_t
+ngx_queues_api_end(ngx_queues_api_t *api, ngx_uint_t status,
+    ngx_queues_json_t *out)
+{
+    ngx_queues_json_end_object(out);
+
+    return ngx_queues_api_respond(api, status, out);
 }

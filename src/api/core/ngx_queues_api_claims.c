@@ -45,8 +45,7 @@ ngx_queues_api_claims_keep(ngx_queues_api_t *api,
     claims->spots = ngx_palloc(api->op->pool, received->nmessages
                                               * sizeof(ngx_queues_base_spot_t));
     if (claims->spots == NULL) {
-        ngx_queues_api_no_memory(api);
-        return NGX_ERROR;
+        return ngx_queues_api_no_memory(api);
     }
 
     for (i = 0; i < received->nmessages; i++) {

@@ -164,11 +164,9 @@ ngx_queues_api_check_content(ngx_queues_api_t *api,
 
 unexpected:
 
-    ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
-                         "This operation takes no body, so nothing was "
-                         "changed. Send no body, or {}.");
-
-    return NGX_ERROR;
+    return ngx_queues_api_invalid(api,
+                                 "This operation takes no body, so nothing was "
+                                 "changed. Send no body, or {}.");
 }
 
 
@@ -207,9 +205,8 @@ ngx_queues_api_check_form(ngx_queues_api_t *api, ngx_str_t form,
         if (index != NGX_DECLINED) {
 
             if (seen & ((ngx_uint_t) 1 << index)) {
-                ngx_queues_api_invalid_input(api, kind, &name,
-                                             "must appear only once");
-                return NGX_ERROR;
+                return ngx_queues_api_invalid_input(api, kind, &name,
+                                                    "must appear only once");
             }
 
             seen |= (ngx_uint_t) 1 << index;
@@ -217,10 +214,9 @@ ngx_queues_api_check_form(ngx_queues_api_t *api, ngx_str_t form,
         } else if (ngx_queues_api_option_like(fields, &name, &field)
                    && ngx_queues_api_option_index(applied, &field) < 0)
         {
-            ngx_queues_api_invalid_input(api, "field", &field,
+            return ngx_queues_api_invalid_input(api, "field", &field,
                                          "must be in the JSON body, not in the "
                                          "query string");
-            return NGX_ERROR;
 
         } else if (ngx_queues_api_narrows(api, applied, &name, &value)) {
             return ngx_queues_api_not_applied(api, kind, &name);
@@ -228,11 +224,10 @@ ngx_queues_api_check_form(ngx_queues_api_t *api, ngx_str_t form,
     }
 
     if (malformed) {
-        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
-                             "A %s could not be decoded, so nothing was "
-                             "changed. Send valid JSON, and percent-encoded "
-                             "UTF-8 in the query string.", kind);
-        return NGX_ERROR;
+        return ngx_queues_api_invalid(api,
+                                "A %s could not be decoded, so nothing was "
+                                "changed. Send valid JSON, and percent-encoded "
+                                "UTF-8 in the query string.", kind);
     }
 
     return NGX_OK;
@@ -414,10 +409,8 @@ ngx_queues_api_not_applied(ngx_queues_api_t *api, const char *kind,
     shown.data = name->data;
     shown.len = i;
 
-    ngx_queues_api_invalid_input(api, kind, &shown,
+    return ngx_queues_api_invalid_input(api, kind, &shown,
                                  "is not supported by this operation, so "
                                  "nothing was changed. Without it, the "
                                  "operation is unconditional");
-
-    return NGX_ERROR;
 }

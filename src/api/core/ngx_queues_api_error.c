@@ -62,9 +62,9 @@ static const ngx_queues_api_method_t  ngx_queues_api_methods[] = {
 };
 
 
-void
+ngx_int_t
 ngx_queues_api_error(ngx_queues_api_t *api, ngx_queues_api_error_e error,
-    ngx_str_t *field, const char *fmt, ...)
+    const ngx_str_t *field, const char *fmt, ...)
 {
     u_char                       *p;
     u_char                        buf[NGX_QUEUES_API_MESSAGE_MAX];
@@ -86,7 +86,7 @@ ngx_queues_api_error(ngx_queues_api_t *api, ngx_queues_api_error_e error,
     told.error = error;
     told.status = code->status;
     told.code = code->code;
-    told.field = field;
+    told.field = (ngx_str_t *) field;
     told.request = api->op->request;
 
     ngx_log_debug3(NGX_LOG_DEBUG_HTTP, api->op->request->connection->log, 0,
@@ -95,7 +95,7 @@ ngx_queues_api_error(ngx_queues_api_t *api, ngx_queues_api_error_e error,
 
     if (ngx_queues_api_error_headers(api, error) != NGX_OK) {
         ngx_queues_http_finalize(api->op, NGX_HTTP_INTERNAL_SERVER_ERROR);
-        return;
+        return NGX_ERROR;
     }
 
     ngx_queues_api_json(api, &out, 0);
@@ -103,10 +103,12 @@ ngx_queues_api_error(ngx_queues_api_t *api, ngx_queues_api_error_e error,
 
     if (out.failed) {
         ngx_queues_http_finalize(api->op, NGX_HTTP_INTERNAL_SERVER_ERROR);
-        return;
+        return NGX_ERROR;
     }
 
     ngx_queues_api_answer(api, code->status, out.start, out.pos);
+
+    return NGX_ERROR;
 }
 
 
@@ -149,9 +151,8 @@ ngx_queues_api_store_error(ngx_queues_api_t *api,
         return;
 
     case NGX_QUEUES_STORE_TOO_MANY_GROUPS:
-        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
-                             "the queue has reached the limit of 10,000 "
-                             "consumer groups; delete unused groups");
+        ngx_queues_api_invalid(api, "the queue has reached the limit of 10,000 "
+                               "consumer groups; delete unused groups");
         return;
 
     case NGX_QUEUES_STORE_CONFLICT:
@@ -200,14 +201,7 @@ ngx_queues_api_detailed_error(ngx_queues_store_code_e code)
 void
 ngx_queues_api_no_queue(ngx_queues_api_t *api, const ngx_str_t *name)
 {
-    ngx_str_t  field;
-
-    if (name) {
-        field = *name;
-    }
-
-    ngx_queues_api_error(api, NGX_QUEUES_API_QUEUE_NOT_FOUND,
-                         name ? &field : NULL,
+    ngx_queues_api_error(api, NGX_QUEUES_API_QUEUE_NOT_FOUND, name,
                          "Queue \"%V\" does not exist in this project.",
                          &api->queue);
 }
@@ -222,11 +216,11 @@ ngx_queues_api_no_subscription(ngx_queues_api_t *api)
 }
 
 
-void
+ngx_int_t
 ngx_queues_api_no_memory(ngx_queues_api_t *api)
 {
-    ngx_queues_api_error(api, NGX_QUEUES_API_UNAVAILABLE, NULL,
-                         "The server is out of memory. Retry the request.");
+    return ngx_queues_api_error(api, NGX_QUEUES_API_UNAVAILABLE, NULL,
+                            "The server is out of memory. Retry the request.");
 }
 
 
@@ -326,16 +320,12 @@ ngx_queues_api_default_error(ngx_queues_json_t *out, ngx_queues_api_t *api,
 }
 
 
-void
+ngx_int_t
 ngx_queues_api_invalid_input(ngx_queues_api_t *api, const char *kind,
     const ngx_str_t *name, const char *what)
 {
-    ngx_str_t  field;
-
-    field = *name;
-
-    ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, &field,
-                         "The %s \"%V\" %s.", kind, &field, what);
+    return ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, name,
+                                "The %s \"%V\" %s.", kind, name, what);
 }
 
 

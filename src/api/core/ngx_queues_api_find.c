@@ -75,7 +75,7 @@ ngx_queues_api_find(ngx_queues_api_t *api, ngx_queues_conf_loc_t *qlcf)
 
     api->op->note->operation = &api->route->name;
 
-    return api->surface->names(api, qlcf);
+    return api->surface->names ? api->surface->names(api, qlcf) : NGX_OK;
 }
 
 

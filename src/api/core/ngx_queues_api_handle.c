@@ -20,11 +20,9 @@ ngx_queues_api_handle_limit(ngx_queues_api_t *api)
         return NGX_OK;
     }
 
-    ngx_queues_api_error(api, NGX_QUEUES_API_RATE_LIMITED, NULL,
+    return ngx_queues_api_error(api, NGX_QUEUES_API_RATE_LIMITED, NULL,
                          "Too many invalid receipt handles from this address. "
                          "Retry after the Retry-After delay.");
-
-    return NGX_ERROR;
 }
 
 

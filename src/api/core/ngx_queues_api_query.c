@@ -66,10 +66,9 @@ ngx_queues_api_query(ngx_queues_api_t *api, const ngx_str_t *names,
     }
 
     if (rc != NGX_OK) {
-        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
-                             "The query string must be percent-encoded UTF-8 "
-                             "without control characters.");
-        return NGX_ERROR;
+        return ngx_queues_api_invalid(api,
+                               "The query string must be percent-encoded UTF-8 "
+                               "without control characters.");
     }
 
     return NGX_OK;
@@ -96,11 +95,9 @@ ngx_queues_api_query_integer(ngx_queues_api_t *api, ngx_str_t *value,
 
     field = *name;
 
-    ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, &field,
+    return ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, &field,
                          "The query parameter \"%V\" must be an integer from "
                          "%ui to %ui.", &field, min, max);
-
-    return NGX_ERROR;
 }
 
 
@@ -170,18 +167,18 @@ ngx_queues_api_query_reject(ngx_queues_api_t *api, const ngx_str_t *names,
     allowed = ngx_queues_api_join(buf, names, n);
 
     if (ngx_queues_api_query_find(names, n, name) < n) {
-        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
-                             "Duplicate query parameter \"%V\". Allowed once "
-                             "each: %V.", name, &allowed);
+        ngx_queues_api_invalid(api,
+                               "Duplicate query parameter \"%V\". Allowed once "
+                               "each: %V.", name, &allowed);
 
     } else if (name->len > NGX_QUEUES_API_FIELD_MAX) {
-        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
-                             "Unknown query parameter with a name of %uz "
-                             "bytes. Allowed: %V.", name->len, &allowed);
+        ngx_queues_api_invalid(api,
+                               "Unknown query parameter with a name of %uz "
+                               "bytes. Allowed: %V.", name->len, &allowed);
 
     } else {
-        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
-                             "Unknown query parameter \"%V\". Allowed: %V.",
-                             name, &allowed);
+        ngx_queues_api_invalid(api,
+                               "Unknown query parameter \"%V\". Allowed: %V.",
+                               name, &allowed);
     }
 }

@@ -41,11 +41,10 @@ ngx_queues_api_request_check(ngx_queues_api_t *api)
         break;
 
     case NGX_QUEUES_HTTP_BODY_DAMAGED:
-        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
-                             "The body is damaged or does not match its "
-                             "Content-Encoding header. Send the complete "
-                             "compressed data, or plain JSON without the "
-                             "header.");
+        ngx_queues_api_invalid(api, "The body is damaged or does not match its "
+                               "Content-Encoding header. Send the complete "
+                               "compressed data, or plain JSON without the "
+                               "header.");
         break;
 
     case NGX_QUEUES_HTTP_BODY_BUSY:
@@ -94,11 +93,9 @@ ngx_queues_api_request_charset(ngx_queues_api_t *api)
         return NGX_OK;
     }
 
-    ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_JSON, NULL,
+    return ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_JSON, NULL,
                          "Invalid JSON payload received: the body %s. Send "
                          "UTF-8 without a byte order mark.", cause);
-
-    return NGX_ERROR;
 }
 
 

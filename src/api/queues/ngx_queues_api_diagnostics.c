@@ -56,17 +56,15 @@ ngx_queues_api_diagnostics_respond(ngx_queues_api_t *api, ngx_uint_t ticket)
 {
     ngx_queues_json_t  out;
 
-    ngx_queues_api_json(api, &out, 0);
-    ngx_queues_json_object(&out, NULL);
+    ngx_queues_api_begin(api, &out, 0);
     ngx_queues_json_array(&out, "findings");
 
     ngx_queues_redis_visit_findings(ticket, ngx_queues_api_diagnostics_write,
                                     &out);
 
     ngx_queues_json_end_array(&out);
-    ngx_queues_json_end_object(&out);
 
-    (void) ngx_queues_api_respond(api, NGX_HTTP_OK, &out);
+    (void) ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }
 
 
@@ -105,8 +103,8 @@ ngx_queues_api_diagnostics(ngx_queues_api_t *api)
     ngx_queues_api_diagnostics_t  *wait;
 
     if (api->op->request->args.len) {
-        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
-                             "This operation takes no query parameters.");
+        ngx_queues_api_invalid(api,
+                               "This operation takes no query parameters.");
         return;
     }
 

@@ -288,9 +288,9 @@ ngx_queues_api_enqueue_id(ngx_queues_api_t *api, const char *name,
     if ((id->len || min)
         && !ngx_queues_api_printable(id, NGX_QUEUES_API_ID_MAX))
     {
-        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
-                             "The request's %s id must be 1 to 128 printable "
-                             "ASCII characters.", name);
+        ngx_queues_api_invalid(api,
+                               "The request's %s id must be 1 to 128 printable "
+                               "ASCII characters.", name);
         return NGX_DONE;
     }
 
@@ -309,7 +309,7 @@ ngx_queues_api_enqueue_delay(ngx_queues_api_t *api,
     }
 
     if (text.len && ngx_queues_api_parse_delay(&text, delay) != NGX_OK) {
-        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
+        ngx_queues_api_invalid(api,
                              "The request's delay must be a time of at most 14 "
                              "days, such as 90 or 2h, or an RFC 3339 "
                              "timestamp.");

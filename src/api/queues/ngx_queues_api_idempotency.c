@@ -124,11 +124,10 @@ ngx_queues_api_idempotency(ngx_queues_api_t *api, const char *call,
     }
 
     if (rc != NGX_OK) {
-        ngx_queues_api_invalid_input(api, "header",
-                                     &ngx_queues_api_idempotency_key,
-                                     "must be sent once, with 1 to 255 "
-                                     "printable ASCII characters");
-        return NGX_ERROR;
+        return ngx_queues_api_invalid_input(api, "header",
+                                            &ngx_queues_api_idempotency_key,
+                                            "must be sent once, with 1 to 255 "
+                                            "printable ASCII characters");
     }
 
     *once = ngx_palloc(api->op->pool, sizeof(ngx_queues_store_once_t));
@@ -151,9 +150,7 @@ ngx_queues_api_idempotency(ngx_queues_api_t *api, const char *call,
 
 failed:
 
-    ngx_queues_api_no_memory(api);
-
-    return NGX_ERROR;
+    return ngx_queues_api_no_memory(api);
 }
 
 
@@ -184,8 +181,7 @@ ngx_queues_api_idempotency_tokens(ngx_queues_api_t *api,
                                         &api->op->body, hash)
         != NGX_OK)
     {
-        ngx_queues_api_no_memory(api);
-        return NGX_ERROR;
+        return ngx_queues_api_no_memory(api);
     }
 
     digest.data = buf;

@@ -29,8 +29,7 @@ const ngx_queues_api_route_t  ngx_queues_api_import_routes[] = {
       NGX_QUEUES_CONF_LIVE|NGX_QUEUES_API_SENDS,
       ngx_string("queues.import"),
       NGX_QUEUES_API_BODY,
-      0,
-      ngx_queues_api_send },
+      .start = ngx_queues_api_send },
 
     ngx_queues_api_null_route
 };
@@ -73,8 +72,7 @@ ngx_queues_api_import_decode(ngx_queues_api_t *api, ngx_str_t *raw,
     p = pool ? ngx_pnalloc(pool, raw->len + 1) : NULL;
 
     if (p == NULL) {
-        ngx_queues_api_no_memory(api);
-        return NGX_ERROR;
+        return ngx_queues_api_no_memory(api);
     }
 
     *text = (ngx_str_t) { ngx_queues_base_json_decode(p, raw) - p, p };

@@ -501,8 +501,7 @@ ngx_queues_api_import_attributes(ngx_queues_api_input_t *in,
     ngx_queues_json_end_object(&out);
 
     if (ngx_queues_json_finish(&out, &message->attributes) != NGX_OK) {
-        ngx_queues_api_no_memory(in->api);
-        return NGX_ERROR;
+        return ngx_queues_api_no_memory(in->api);
     }
 
     if (ngx_queues_text_is(&message->attributes, "{}")) {

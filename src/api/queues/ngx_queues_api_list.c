@@ -107,11 +107,8 @@ ngx_queues_api_list_step(ngx_queues_api_t *api)
     args.queues.elts = &list->ids[list->ndone];
     args.queues.nelts = list->nqueues - list->ndone;
 
-    api->reply = ngx_queues_api_list_statuses;
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_queue_status(&api->root, &args, ngx_queues_api_done,
-                                      api));
+    ngx_queues_api_invoke(api, ngx_queues_store_queue_status, &args,
+                          ngx_queues_api_list_statuses);
 }
 
 
@@ -161,8 +158,7 @@ ngx_queues_api_list_done(ngx_queues_api_t *api,
 
     n = ngx_min(page->queues.nelts, NGX_QUEUES_API_PAGE_MAX);
 
-    ngx_queues_api_json(api, &list->out, n * 512);
-    ngx_queues_json_object(&list->out, NULL);
+    ngx_queues_api_begin(api, &list->out, n * 512);
     ngx_queues_json_array(&list->out, "queues");
 
     for (i = 0; i < n; i++) {

@@ -64,8 +64,7 @@ ngx_queues_api_page_token(ngx_queues_api_t *api, const char *kind,
     }
 
     if (ngx_queues_api_page_mark(api, kind, &mark) != NGX_OK) {
-        ngx_queues_api_no_memory(api);
-        return NGX_ERROR;
+        return ngx_queues_api_no_memory(api);
     }
 
     for (i = 0; i < api->qmcf->nhandle_keys; i++) {
@@ -81,12 +80,10 @@ ngx_queues_api_page_token(ngx_queues_api_t *api, const char *kind,
         }
     }
 
-    ngx_queues_api_invalid_input(api, "query parameter",
+    return ngx_queues_api_invalid_input(api, "query parameter",
                                  &ngx_queues_api_page_names[1],
                                  "must be the nextPageToken of a previous "
                                  "response");
-
-    return NGX_ERROR;
 }
 
 
@@ -145,7 +142,5 @@ ngx_queues_api_page_respond(ngx_queues_api_t *api, const char *kind,
         ngx_queues_json_null(out, "nextPageToken");
     }
 
-    ngx_queues_json_end_object(out);
-
-    (void) ngx_queues_api_respond(api, NGX_HTTP_OK, out);
+    (void) ngx_queues_api_end(api, NGX_HTTP_OK, out);
 }

@@ -64,9 +64,7 @@ ngx_queues_api_peek_done(ngx_queues_api_t *api,
         ngx_queues_json_null(&out, "nextPageToken");
     }
 
-    ngx_queues_json_end_object(&out);
-
-    (void) ngx_queues_api_respond(api, NGX_HTTP_OK, &out);
+    (void) ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }
 
 
@@ -125,9 +123,7 @@ ngx_queues_api_peek(ngx_queues_api_t *api)
         return;
     }
 
-    api->reply = ngx_queues_api_peek_done;
-
-    ngx_queues_api_started(api,
+    ngx_queues_api_await(api, ngx_queues_api_peek_done,
         ngx_queues_store_peek(&api->root, &peek, ngx_queues_api_queue_done,
                               api));
 }
@@ -181,16 +177,14 @@ ngx_queues_api_lookup_done(ngx_queues_api_t *api,
 
     message = scan->received.messages;
 
-    ngx_queues_api_json(api, &out, ngx_queues_store_message_hint(message));
-    ngx_queues_json_object(&out, NULL);
+    ngx_queues_api_begin(api, &out, ngx_queues_store_message_hint(message));
     ngx_queues_api_message_write(&out, message, NULL);
     ngx_queues_json_cstring(&out, "state",
                             ngx_queues_api_state_name(lookup->outcomes[0]));
-    ngx_queues_json_end_object(&out);
 
     api->op->note->messages = 1;
 
-    (void) ngx_queues_api_respond(api, NGX_HTTP_OK, &out);
+    (void) ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }
 
 

@@ -137,8 +137,7 @@ ngx_queues_api_projects_respond(ngx_queues_api_t *api, ngx_str_t *last)
     ngx_uint_t         i;
     ngx_queues_json_t  out;
 
-    ngx_queues_api_json(api, &out, 0);
-    ngx_queues_json_object(&out, NULL);
+    ngx_queues_api_begin(api, &out, 0);
     ngx_queues_json_array(&out, "projects");
 
     for (i = projects->first; i < projects->names.nelts; i++) {
@@ -265,9 +264,7 @@ ngx_queues_api_projects(ngx_queues_api_t *api)
         return;
     }
 
-    api->reply = ngx_queues_api_projects_done;
-
-    ngx_queues_api_started(api,
+    ngx_queues_api_await(api, ngx_queues_api_projects_done,
         ngx_queues_store_known_list(ngx_queues_store_known_key(),
                                 &(ngx_queues_store_page_args_t) { after, size },
                                 ngx_queues_api_done, api));

@@ -27,17 +27,14 @@ ngx_queues_api_answer_queue(ngx_queues_api_t *api, ngx_uint_t status,
 {
     ngx_queues_json_t  out;
 
-    ngx_queues_api_json(api, &out, 512);
-    ngx_queues_json_object(&out, NULL);
+    ngx_queues_api_begin(api, &out, 512);
     ngx_queues_api_queue_write(&out, queue);
 
     if (counted) {
         ngx_queues_api_counts_write(&out, &counted->counts, &counted->totals);
     }
 
-    ngx_queues_json_end_object(&out);
-
-    (void) ngx_queues_api_respond(api, status, &out);
+    (void) ngx_queues_api_end(api, status, &out);
 }
 
 
@@ -81,9 +78,7 @@ ngx_queues_api_create_try(ngx_queues_api_t *api)
 
     create->tries++;
 
-    api->reply = ngx_queues_api_create_done;
-
-    ngx_queues_api_started(api,
+    ngx_queues_api_await(api, ngx_queues_api_create_done,
         ngx_queues_store_queue_create(&api->root, &create->queue,
                                       create->once,
                                       ngx_queues_api_done_any, api));
@@ -147,9 +142,7 @@ ngx_queues_api_get_done(ngx_queues_api_t *api,
 static void
 ngx_queues_api_get(ngx_queues_api_t *api)
 {
-    api->reply = ngx_queues_api_get_done;
-
-    ngx_queues_api_started(api,
+    ngx_queues_api_await(api, ngx_queues_api_get_done,
         ngx_queues_store_queue_count(&api->root, &api->ref,
                                      ngx_queues_api_queue_done, api));
 }
@@ -175,9 +168,7 @@ ngx_queues_api_update_start(ngx_queues_api_t *api)
 
     ngx_queues_store_update_t  args = { api->ref, *settings };
 
-    api->reply = ngx_queues_api_update_done;
-
-    ngx_queues_api_started(api,
+    ngx_queues_api_await(api, ngx_queues_api_update_done,
         ngx_queues_store_queue_update(&api->root, &args,
                                       ngx_queues_api_queue_done, api));
 }
@@ -211,11 +202,8 @@ ngx_queues_api_update_read(ngx_queues_api_t *api)
         return;
     }
 
-    api->reply = ngx_queues_api_update_check;
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_queue_get(&api->root, &api->ref, ngx_queues_api_done,
-                                   api));
+    ngx_queues_api_invoke(api, ngx_queues_store_queue_get, &api->ref,
+                          ngx_queues_api_update_check);
 }
 
 
@@ -238,12 +226,19 @@ ngx_queues_api_update(ngx_queues_api_t *api)
 }
 
 
+void
+ngx_queues_api_no_content(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    ngx_queues_api_answer(api, NGX_HTTP_NO_CONTENT, NULL, NULL);
+}
+
+
 static void
 ngx_queues_api_delete(ngx_queues_api_t *api)
 {
-    ngx_queues_api_started(api,
-        ngx_queues_store_queue_delete(&api->root, &api->ref,
-                                      ngx_queues_api_no_content, api));
+    ngx_queues_api_invoke(api, ngx_queues_store_queue_delete, &api->ref,
+                          ngx_queues_api_no_content);
 }
 
 
@@ -261,11 +256,8 @@ ngx_queues_api_purge_done(ngx_queues_api_t *api,
 static void
 ngx_queues_api_purge(ngx_queues_api_t *api)
 {
-    api->reply = ngx_queues_api_purge_done;
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_queue_purge(&api->root, &api->ref,
-                                     ngx_queues_api_done, api));
+    ngx_queues_api_invoke(api, ngx_queues_store_queue_purge, &api->ref,
+                          ngx_queues_api_purge_done);
 }
 
 
@@ -278,25 +270,21 @@ const ngx_queues_api_route_t  ngx_queues_api_queues_routes[] = {
       ngx_string("queues.create"),
       NGX_QUEUES_API_BODY,
       NGX_QUEUES_API_SMALL_BODY,
-      ngx_queues_api_create },
+      .start = ngx_queues_api_create },
 
     { NGX_HTTP_GET,
       ngx_string(NGX_QUEUES_API_QUEUE),
       ngx_string("ListQueues"),
       NGX_QUEUES_CONF_CONTROL,
       ngx_string("queues.list"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_list },
+      .start = ngx_queues_api_list },
 
     { NGX_HTTP_GET,
       ngx_string(NGX_QUEUES_API_QUEUE "/{queue}"),
       ngx_string("GetQueue"),
       NGX_QUEUES_CONF_CONTROL,
       ngx_string("queues.get"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_get },
+      .start = ngx_queues_api_get },
 
     { NGX_HTTP_PATCH,
       ngx_string(NGX_QUEUES_API_QUEUE "/{queue}"),
@@ -305,25 +293,21 @@ const ngx_queues_api_route_t  ngx_queues_api_queues_routes[] = {
       ngx_string("queues.update"),
       NGX_QUEUES_API_BODY,
       NGX_QUEUES_API_SMALL_BODY,
-      ngx_queues_api_update },
+      .start = ngx_queues_api_update },
 
     { NGX_HTTP_DELETE,
       ngx_string(NGX_QUEUES_API_QUEUE "/{queue}"),
       ngx_string("DeleteQueue"),
       NGX_QUEUES_CONF_CONTROL|NGX_QUEUES_API_BULK,
       ngx_string("queues.delete"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_delete },
+      .start = ngx_queues_api_delete },
 
     { NGX_HTTP_POST,
       ngx_string(NGX_QUEUES_API_QUEUE "/{queue}/purge"),
       ngx_string("PurgeQueue"),
       NGX_QUEUES_CONF_CONTROL|NGX_QUEUES_API_BULK,
       ngx_string("queues.purge"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_purge },
+      .start = ngx_queues_api_purge },
 
     { NGX_HTTP_POST,
       ngx_string(NGX_QUEUES_API_QUEUE "/{queue}/redrive"),
@@ -332,7 +316,7 @@ const ngx_queues_api_route_t  ngx_queues_api_queues_routes[] = {
       ngx_string("queues.redrive"),
       NGX_QUEUES_API_BODY,
       NGX_QUEUES_API_SMALL_BODY,
-      ngx_queues_api_redrive },
+      .start = ngx_queues_api_redrive },
 
     { NGX_HTTP_POST,
       ngx_string(NGX_QUEUES_API_QUEUE "/{queue}/messages/delete"),
@@ -341,52 +325,41 @@ const ngx_queues_api_route_t  ngx_queues_api_queues_routes[] = {
       ngx_string("queues.messages.delete"),
       NGX_QUEUES_API_BODY,
       NGX_QUEUES_API_SMALL_BODY,
-      ngx_queues_api_delete_messages },
+      .start = ngx_queues_api_delete_messages },
 
     { NGX_HTTP_GET,
       ngx_string(NGX_QUEUES_API_QUEUE "/{queue}/messages"),
       ngx_string("PeekMessages"),
       NGX_QUEUES_CONF_CONTROL,
       ngx_string("queues.messages.peek"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_peek },
+      .start = ngx_queues_api_peek },
 
     { NGX_HTTP_GET,
       ngx_string(NGX_QUEUES_API_QUEUE "/{queue}/messages/{messageId}"),
       ngx_string("GetMessage"),
       NGX_QUEUES_CONF_CONTROL|NGX_QUEUES_API_UUID_LAST,
       ngx_string("queues.messages.peek"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_lookup },
+      .start = ngx_queues_api_lookup },
 
     { NGX_HTTP_DELETE,
       ngx_string(NGX_QUEUES_API_QUEUE "/{queue}/messages/{messageId}"),
       ngx_string("DeleteMessage"),
       NGX_QUEUES_CONF_CONTROL|NGX_QUEUES_API_UUID_LAST,
       ngx_string("queues.messages.delete"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_lookup },
+      .start = ngx_queues_api_lookup },
 
     { NGX_HTTP_GET,
       ngx_string("/v1/organizations/-/projects"),
       ngx_string("ListProjects"),
       NGX_QUEUES_CONF_CONTROL,
-      ngx_null_string,
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_projects },
+      .start = ngx_queues_api_projects },
 
     { NGX_HTTP_GET,
       ngx_string("/v1/organizations/-/diagnostics"),
       ngx_string("GetDiagnostics"),
       NGX_QUEUES_CONF_CONTROL,
       ngx_string("queues.diagnostics"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_diagnostics },
+      .start = ngx_queues_api_diagnostics },
 
     ngx_queues_api_null_route
 };

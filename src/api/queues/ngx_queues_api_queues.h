@@ -36,6 +36,10 @@ extern const ngx_queues_api_route_t  ngx_queues_api_subscriptions_routes[];
 /* Like ngx_queues_api_done_any(); also gives the queue's id to the limits. */
 void ngx_queues_api_queue_done(void *data, ngx_queues_store_result_t *result);
 
+/* The reply handler of a call that returns nothing: 204. */
+void ngx_queues_api_no_content(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result);
+
 /* 1 for 1 to max printable ASCII characters. */
 ngx_uint_t ngx_queues_api_printable(ngx_str_t *text, size_t max);
 

@@ -125,8 +125,7 @@ ngx_queues_api_receipt_add(ngx_queues_api_t *api,
 
     group = ngx_queues_api_receipt_group(api, ctx, &handle.project);
     if (group == NULL) {
-        ngx_queues_api_no_memory(api);
-        return NGX_ERROR;
+        return ngx_queues_api_no_memory(api);
     }
 
     receipt = &group->receipts[group->n];
@@ -187,8 +186,7 @@ ngx_queues_api_receipts_answer(ngx_queues_api_t *api,
         return;
     }
 
-    ngx_queues_api_json(api, &out, 0);
-    ngx_queues_json_object(&out, NULL);
+    ngx_queues_api_begin(api, &out, 0);
     ngx_queues_json_array(&out, "results");
 
     for (i = 0, nok = 0; i < ctx->n; i++) {
@@ -198,11 +196,10 @@ ngx_queues_api_receipts_answer(ngx_queues_api_t *api,
     }
 
     ngx_queues_json_end_array(&out);
-    ngx_queues_json_end_object(&out);
 
     api->op->note->messages = nok;
 
-    (void) ngx_queues_api_respond(api, NGX_HTTP_OK, &out);
+    (void) ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }
 
 
@@ -349,8 +346,7 @@ ngx_queues_api_read_reason(ngx_queues_api_input_t *in, void *member)
     reason->data = ngx_pnalloc(in->api->op->pool, reason->len);
 
     if (reason->data == NULL) {
-        ngx_queues_api_no_memory(in->api);
-        return NGX_ERROR;
+        return ngx_queues_api_no_memory(in->api);
     }
 
     p = ngx_queues_base_copy(reason->data, NGX_QUEUES_API_REASON_PREFIX);
@@ -465,7 +461,7 @@ const ngx_queues_api_route_t  ngx_queues_api_receipts_routes[] = {
       ngx_null_string,
       NGX_QUEUES_API_ANY_BODY,
       NGX_QUEUES_API_SMALL_BODY,
-      ngx_queues_api_ack },
+      .start = ngx_queues_api_ack },
 
     { NGX_HTTP_POST,
       ngx_string("/v1/receipts/visibility"),
@@ -474,7 +470,7 @@ const ngx_queues_api_route_t  ngx_queues_api_receipts_routes[] = {
       ngx_null_string,
       NGX_QUEUES_API_ANY_BODY,
       NGX_QUEUES_API_SMALL_BODY,
-      ngx_queues_api_visibility },
+      .start = ngx_queues_api_visibility },
 
     { NGX_HTTP_POST,
       ngx_string("/v1/receipts/dead-letter"),
@@ -483,34 +479,25 @@ const ngx_queues_api_route_t  ngx_queues_api_receipts_routes[] = {
       ngx_null_string,
       NGX_QUEUES_API_ANY_BODY,
       NGX_QUEUES_API_SMALL_BODY,
-      ngx_queues_api_dead_letter },
+      .start = ngx_queues_api_dead_letter },
 
     { NGX_HTTP_OPTIONS,
       ngx_string("/v1/receipts/ack"),
       ngx_string("Preflight"),
       NGX_QUEUES_CONF_RECEIPTS|NGX_QUEUES_API_CORS,
-      ngx_null_string,
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_preflight },
+      .start = ngx_queues_api_preflight },
 
     { NGX_HTTP_OPTIONS,
       ngx_string("/v1/receipts/visibility"),
       ngx_string("Preflight"),
       NGX_QUEUES_CONF_RECEIPTS|NGX_QUEUES_API_CORS,
-      ngx_null_string,
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_preflight },
+      .start = ngx_queues_api_preflight },
 
     { NGX_HTTP_OPTIONS,
       ngx_string("/v1/receipts/dead-letter"),
       ngx_string("Preflight"),
       NGX_QUEUES_CONF_RECEIPTS|NGX_QUEUES_API_CORS,
-      ngx_null_string,
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_preflight },
+      .start = ngx_queues_api_preflight },
 
     ngx_queues_api_null_route
 };

@@ -146,9 +146,7 @@ ngx_queues_api_receive_answer(ngx_queues_api_t *api,
         ngx_queues_api_acks_write(ctx->acks, &out);
     }
 
-    ngx_queues_json_end_object(&out);
-
-    return ngx_queues_api_respond(api, NGX_HTTP_OK, &out);
+    return ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }
 
 
@@ -169,14 +167,12 @@ ngx_queues_api_receive_empty(ngx_queues_api_t *api)
         return;
     }
 
-    ngx_queues_api_json(api, &out, 0);
-    ngx_queues_json_object(&out, NULL);
+    ngx_queues_api_begin(api, &out, 0);
     ngx_queues_json_array(&out, "messages");
     ngx_queues_json_end_array(&out);
     ngx_queues_api_acks_write(ctx->acks, &out);
-    ngx_queues_json_end_object(&out);
 
-    (void) ngx_queues_api_respond(api, NGX_HTTP_OK, &out);
+    (void) ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }
 
 
@@ -241,7 +237,7 @@ const ngx_queues_api_route_t  ngx_queues_api_messages_routes[] = {
       ngx_string("queues.messages.receive"),
       NGX_QUEUES_API_BODY,
       NGX_QUEUES_API_RECEIVE_BODY,
-      ngx_queues_api_receive },
+      .start = ngx_queues_api_receive },
 
     { NGX_HTTP_POST,
       ngx_string(NGX_QUEUES_API_MESSAGES),
@@ -249,8 +245,7 @@ const ngx_queues_api_route_t  ngx_queues_api_messages_routes[] = {
       NGX_QUEUES_CONF_LIVE|NGX_QUEUES_API_SENDS,
       ngx_string("queues.messages.send"),
       NGX_QUEUES_API_BODY,
-      0,
-      ngx_queues_api_send },
+      .start = ngx_queues_api_send },
 
     ngx_queues_api_null_route
 };
@@ -317,8 +312,7 @@ ngx_queues_api_messages_write(ngx_queues_api_t *api, ngx_queues_json_t *out,
     handle.generation = result->place.generation;
     handle.token = result->token;
 
-    ngx_queues_api_json(api, out, hint);
-    ngx_queues_json_object(out, NULL);
+    ngx_queues_api_begin(api, out, hint);
     ngx_queues_json_array(out, "messages");
 
     for (i = 0; i < n; i++) {
@@ -328,9 +322,8 @@ ngx_queues_api_messages_write(ngx_queues_api_t *api, ngx_queues_json_t *out,
 
             end = ngx_queues_base_handle_print(key, &handle, buf);
             if (end == NULL) {
-                ngx_queues_api_error(api, NGX_QUEUES_API_INTERNAL, NULL,
+                return ngx_queues_api_error(api, NGX_QUEUES_API_INTERNAL, NULL,
                                      "Could not create a receipt handle.");
-                return NGX_ERROR;
             }
 
             text.len = end - buf;

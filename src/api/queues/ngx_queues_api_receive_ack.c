@@ -53,8 +53,7 @@ ngx_queues_api_acks_read(ngx_queues_api_input_t *in, void *member)
 
     acks = ngx_pcalloc(in->api->op->pool, sizeof(ngx_queues_api_acks_t));
     if (acks == NULL) {
-        ngx_queues_api_no_memory(in->api);
-        return NGX_ERROR;
+        return ngx_queues_api_no_memory(in->api);
     }
 
     acks->api = in->api;

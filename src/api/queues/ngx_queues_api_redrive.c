@@ -144,8 +144,7 @@ ngx_queues_api_redrive_respond(ngx_queues_api_t *api, int64_t remaining)
 
     ngx_queues_json_t  out;
 
-    ngx_queues_api_json(api, &out, 0);
-    ngx_queues_json_object(&out, NULL);
+    ngx_queues_api_begin(api, &out, 0);
     ngx_queues_json_int(&out, redrive->count_field, redrive->moved);
     ngx_queues_json_int(&out, "remaining", remaining);
 
@@ -153,11 +152,9 @@ ngx_queues_api_redrive_respond(ngx_queues_api_t *api, int64_t remaining)
         ngx_queues_api_redrive_failures(&out, &redrive->search.lookup);
     }
 
-    ngx_queues_json_end_object(&out);
-
     api->op->note->messages = redrive->moved;
 
-    (void) ngx_queues_api_respond(api, NGX_HTTP_OK, &out);
+    (void) ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }
 
 

@@ -137,8 +137,7 @@ ngx_queues_api_read_queue(ngx_queues_api_input_t *in, ngx_str_t *text,
     }
 
     if (ngx_queues_api_ref(in->api, text, ref) != NGX_OK) {
-        ngx_queues_api_no_memory(in->api);
-        return NGX_ERROR;
+        return ngx_queues_api_no_memory(in->api);
     }
 
     return NGX_OK;
@@ -240,11 +239,8 @@ ngx_queues_api_with_other(ngx_queues_api_t *api, ngx_str_t *ref,
 
     api->next = next;
 
-    api->reply = ngx_queues_api_other_named;
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_queue_get(&api->root, ref,
-                                   ngx_queues_api_done_any, api));
+    ngx_queues_api_invoke_any(api, ngx_queues_store_queue_get, ref,
+                              ngx_queues_api_other_named);
 }
 
 

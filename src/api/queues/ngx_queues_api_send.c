@@ -194,8 +194,7 @@ ngx_queues_api_send_done(ngx_queues_api_t *api,
         return;
     }
 
-    ngx_queues_api_json(api, &out, reply->nsent * 56);
-    ngx_queues_json_object(&out, NULL);
+    ngx_queues_api_begin(api, &out, reply->nsent * 56);
     ngx_queues_json_array(&out, "messages");
 
     for (i = 0; i < reply->nsent; i++) {
@@ -203,11 +202,10 @@ ngx_queues_api_send_done(ngx_queues_api_t *api,
     }
 
     ngx_queues_json_end_array(&out);
-    ngx_queues_json_end_object(&out);
 
     api->op->note->messages = reply->nsent;
 
-    (void) ngx_queues_api_respond(api, NGX_HTTP_CREATED, &out);
+    (void) ngx_queues_api_end(api, NGX_HTTP_CREATED, &out);
 }
 
 
@@ -278,11 +276,8 @@ ngx_queues_api_send_fifo(ngx_queues_api_t *api,
     ngx_uint_t  i;
 
     if (send->if_fifo.field) {
-        api->reply = ngx_queues_api_send_mixed;
-
-        ngx_queues_api_started(api,
-            ngx_queues_store_queue_get(&api->root, &api->ref,
-                                       ngx_queues_api_done, api));
+        ngx_queues_api_invoke(api, ngx_queues_store_queue_get, &api->ref,
+                              ngx_queues_api_send_mixed);
         return;
     }
 

@@ -212,8 +212,7 @@ ngx_queues_api_read_fifo_id(ngx_queues_api_input_t *in, void *member)
         if (len != id->len && len <= NGX_QUEUES_API_ID_MAX) {
             id->data = ngx_pnalloc(in->api->op->pool, len);
             if (id->data == NULL) {
-                ngx_queues_api_no_memory(in->api);
-                return NGX_ERROR;
+                return ngx_queues_api_no_memory(in->api);
             }
 
             id->len = ngx_queues_base_json_decode(id->data, &in->value.raw)

@@ -148,9 +148,8 @@ ngx_queues_api_settings_read(ngx_queues_api_t *api,
     }
 
     if (identity->fifo_suffix && !identity->fifo) {
-        ngx_queues_api_invalid_input(api, "field", &name,
+        return ngx_queues_api_invalid_input(api, "field", &name,
                         "may end in \".fifo\" only if the kind is \"fifo\"");
-        return NGX_ERROR;
     }
 
     ngx_queues_store_settings_init(settings);
@@ -219,12 +218,10 @@ ngx_queues_api_settings_delay(ngx_queues_api_t *api,
 
     field = ngx_queues_store_settings[changed].json;
 
-    ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, &field,
+    return ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, &field,
                          "The delaySeconds of %L must be less than the "
                          "retentionSeconds of %L, or messages would expire "
                          "before they are delivered.", delay, retention);
-
-    return NGX_ERROR;
 }
 
 

@@ -153,8 +153,7 @@ ngx_queues_api_read_headers(ngx_queues_api_input_t *in, void *member)
     wiped = ngx_queues_http_secret(in->api->op->request);
 
     if (lines->data == NULL || wiped == NULL) {
-        ngx_queues_api_no_memory(in->api);
-        return NGX_ERROR;
+        return ngx_queues_api_no_memory(in->api);
     }
 
     wiped->data = lines->data;
@@ -215,8 +214,7 @@ ngx_queues_api_headers_conceal(ngx_queues_api_t *api,
                                     &api->root, nonce, &hash, hash.data, tag, 1)
         != NGX_OK)
     {
-        ngx_queues_api_no_memory(api);
-        return NGX_ERROR;
+        return ngx_queues_api_no_memory(api);
     }
 
     return NGX_OK;

@@ -24,8 +24,7 @@ ngx_queues_api_subscription_page(ngx_queues_api_t *api,
 
     n = page->subscriptions.nelts;
 
-    ngx_queues_api_json(api, &out, 512 * n);
-    ngx_queues_json_object(&out, NULL);
+    ngx_queues_api_begin(api, &out, 512 * n);
     ngx_queues_json_array(&out, "subscriptions");
 
     for (i = 0; i < n; i++) {
@@ -71,11 +70,8 @@ ngx_queues_api_subscription_list_start(ngx_queues_api_t *api)
     ngx_queues_store_subscription_query_t *query = api->data;
 
     query->queue_ref = api->ref;
-    api->reply = ngx_queues_api_subscription_list_done;
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_subscription_list(&api->root, query,
-                                           ngx_queues_api_done_any, api));
+    ngx_queues_api_invoke_any(api, ngx_queues_store_subscription_list, query,
+                              ngx_queues_api_subscription_list_done);
 }
 
 
@@ -92,8 +88,7 @@ ngx_queues_api_subscription_list_queue(ngx_queues_api_t *api, ngx_str_t *value)
     api->op->note->names[NGX_QUEUES_HTTP_NAMES - 1] = *value;
 
     if (ngx_queues_api_ref(api, &api->queue, &api->ref) != NGX_OK) {
-        ngx_queues_api_no_memory(api);
-        return NGX_ERROR;
+        return ngx_queues_api_no_memory(api);
     }
 
     return NGX_OK;

@@ -106,8 +106,7 @@ ngx_queues_api_read_retry_policy(ngx_queues_api_input_t *in, void *member)
     if (ngx_queues_store_retry_print(in->api->op->pool, &retry, member)
         != NGX_OK)
     {
-        ngx_queues_api_no_memory(in->api);
-        return NGX_ERROR;
+        return ngx_queues_api_no_memory(in->api);
     }
 
     return NGX_OK;
@@ -131,8 +130,7 @@ ngx_queues_api_read_rate_limit(ngx_queues_api_input_t *in, void *member)
 
     if (ngx_queues_store_rate_print(in->api->op->pool, &rate, member) != NGX_OK)
     {
-        ngx_queues_api_no_memory(in->api);
-        return NGX_ERROR;
+        return ngx_queues_api_no_memory(in->api);
     }
 
     return NGX_OK;

@@ -63,8 +63,7 @@ ngx_queues_api_secret_make(ngx_queues_api_t *api, u_char *id,
     if (ngx_queues_api_secret_generate(&api->qmcf->push, &api->root, id, secret)
         != NGX_OK)
     {
-        ngx_queues_api_no_memory(api);
-        return NGX_ERROR;
+        return ngx_queues_api_no_memory(api);
     }
 
     return NGX_OK;

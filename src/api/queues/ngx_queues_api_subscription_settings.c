@@ -208,9 +208,7 @@ ngx_queues_api_target_invalid(ngx_queues_api_t *api, const char *field,
 {
     ngx_str_t  path = { ngx_strlen(field), (u_char *) field };
 
-    ngx_queues_api_invalid_input(api, "field", &path, rule);
-
-    return NGX_ERROR;
+    return ngx_queues_api_invalid_input(api, "field", &path, rule);
 }
 
 
@@ -337,8 +335,7 @@ ngx_queues_api_target_update(ngx_queues_api_t *api,
                                          &target->lines, api->op->pool)
         != NGX_OK)
     {
-        ngx_queues_api_no_memory(api);
-        return NGX_ERROR;
+        return ngx_queues_api_no_memory(api);
     }
 
     target->stored.headers = updated.headers;

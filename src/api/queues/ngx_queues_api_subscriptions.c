@@ -141,11 +141,8 @@ ngx_queues_api_subscribe_check(ngx_queues_api_t *api,
 static void
 ngx_queues_api_subscribe_lookup(ngx_queues_api_t *api)
 {
-    api->reply = ngx_queues_api_subscribe_check;
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_queue_get(&api->root, &api->ref,
-                                   ngx_queues_api_done_any, api));
+    ngx_queues_api_invoke_any(api, ngx_queues_store_queue_get, &api->ref,
+                              ngx_queues_api_subscribe_check);
 }
 
 
@@ -224,23 +221,18 @@ ngx_queues_api_subscription_done(ngx_queues_api_t *api,
     ngx_queues_api_subscription_note(api, result->reply);
     ngx_queues_api_subscription_diagnose(api, result->reply);
 
-    ngx_queues_api_json(api, &out, 512);
-    ngx_queues_json_object(&out, NULL);
+    ngx_queues_api_begin(api, &out, 512);
     ngx_queues_api_subscription_write(&out, result->reply);
-    ngx_queues_json_end_object(&out);
 
-    (void) ngx_queues_api_respond(api, NGX_HTTP_OK, &out);
+    (void) ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }
 
 
 static void
 ngx_queues_api_subscription_get(ngx_queues_api_t *api)
 {
-    api->reply = ngx_queues_api_subscription_done;
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_subscription_get(&api->root, &api->sub,
-                                          ngx_queues_api_done, api));
+    ngx_queues_api_invoke(api, ngx_queues_store_subscription_get, &api->sub,
+                          ngx_queues_api_subscription_done);
 }
 
 
@@ -257,11 +249,8 @@ ngx_queues_api_subscription_save(ngx_queues_api_t *api,
     }
 
     edit.target = target->stored;
-    api->reply = ngx_queues_api_subscription_done;
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_subscription_update(&api->root, &edit,
-                                             ngx_queues_api_done, api));
+    ngx_queues_api_invoke(api, ngx_queues_store_subscription_update, &edit,
+                          ngx_queues_api_subscription_done);
 }
 
 
@@ -278,11 +267,8 @@ ngx_queues_api_subscription_update(ngx_queues_api_t *api)
         return;
     }
 
-    api->reply = ngx_queues_api_subscription_save;
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_subscription_get(&api->root, &api->sub,
-                                          ngx_queues_api_done, api));
+    ngx_queues_api_invoke(api, ngx_queues_store_subscription_get, &api->sub,
+                          ngx_queues_api_subscription_save);
 }
 
 
@@ -298,11 +284,8 @@ ngx_queues_api_subscription_set_paused(ngx_queues_api_t *api,
         return;
     }
 
-    api->reply = ngx_queues_api_subscription_done;
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_subscription_state(&api->root, &edit,
-                                            ngx_queues_api_done, api));
+    ngx_queues_api_invoke(api, ngx_queues_store_subscription_state, &edit,
+                          ngx_queues_api_subscription_done);
 }
 
 
@@ -323,10 +306,8 @@ ngx_queues_api_subscription_resume(ngx_queues_api_t *api)
 static void
 ngx_queues_api_subscription_delete(ngx_queues_api_t *api)
 {
-    ngx_queues_api_started(api,
-        ngx_queues_store_subscription_delete(&api->root, &api->sub,
-                                             ngx_queues_api_no_content,
-                                             api));
+    ngx_queues_api_invoke(api, ngx_queues_store_subscription_delete, &api->sub,
+                          ngx_queues_api_no_content);
 }
 
 
@@ -441,11 +422,8 @@ ngx_queues_api_rotate(ngx_queues_api_t *api)
         return;
     }
 
-    api->reply = ngx_queues_api_rotate_write;
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_subscription_get(&api->root, &api->sub,
-                                          ngx_queues_api_done, api));
+    ngx_queues_api_invoke(api, ngx_queues_store_subscription_get, &api->sub,
+                          ngx_queues_api_rotate_write);
 }
 
 
@@ -458,25 +436,21 @@ const ngx_queues_api_route_t  ngx_queues_api_subscriptions_routes[] = {
       ngx_string("queues.subscriptions.create"),
       NGX_QUEUES_API_BODY,
       NGX_QUEUES_API_SMALL_BODY,
-      ngx_queues_api_subscribe },
+      .start = ngx_queues_api_subscribe },
 
     { NGX_HTTP_GET,
       ngx_string(NGX_QUEUES_API_SUBSCRIPTION),
       ngx_string("ListSubscriptions"),
       NGX_QUEUES_CONF_CONTROL,
       ngx_string("queues.subscriptions.list"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_subscriptions_list },
+      .start = ngx_queues_api_subscriptions_list },
 
     { NGX_HTTP_GET,
       ngx_string(NGX_QUEUES_API_SUBSCRIPTION "/{subscription}"),
       ngx_string("GetSubscription"),
       NGX_QUEUES_CONF_CONTROL,
       ngx_string("queues.subscriptions.get"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_subscription_get },
+      .start = ngx_queues_api_subscription_get },
 
     { NGX_HTTP_PATCH,
       ngx_string(NGX_QUEUES_API_SUBSCRIPTION "/{subscription}"),
@@ -485,16 +459,14 @@ const ngx_queues_api_route_t  ngx_queues_api_subscriptions_routes[] = {
       ngx_string("queues.subscriptions.update"),
       NGX_QUEUES_API_BODY,
       NGX_QUEUES_API_SMALL_BODY,
-      ngx_queues_api_subscription_update },
+      .start = ngx_queues_api_subscription_update },
 
     { NGX_HTTP_DELETE,
       ngx_string(NGX_QUEUES_API_SUBSCRIPTION "/{subscription}"),
       ngx_string("DeleteSubscription"),
       NGX_QUEUES_CONF_CONTROL,
       ngx_string("queues.subscriptions.delete"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_subscription_delete },
+      .start = ngx_queues_api_subscription_delete },
 
     { NGX_HTTP_POST,
       ngx_string(NGX_QUEUES_API_SUBSCRIPTION "/{subscription}/pause"),
@@ -503,7 +475,7 @@ const ngx_queues_api_route_t  ngx_queues_api_subscriptions_routes[] = {
       ngx_string("queues.subscriptions.pause"),
       NGX_QUEUES_API_BODY,
       NGX_QUEUES_API_SMALL_BODY,
-      ngx_queues_api_subscription_pause },
+      .start = ngx_queues_api_subscription_pause },
 
     { NGX_HTTP_POST,
       ngx_string(NGX_QUEUES_API_SUBSCRIPTION "/{subscription}/resume"),
@@ -512,7 +484,7 @@ const ngx_queues_api_route_t  ngx_queues_api_subscriptions_routes[] = {
       ngx_string("queues.subscriptions.pause"),
       NGX_QUEUES_API_BODY,
       NGX_QUEUES_API_SMALL_BODY,
-      ngx_queues_api_subscription_resume },
+      .start = ngx_queues_api_subscription_resume },
 
     { NGX_HTTP_POST,
       ngx_string(NGX_QUEUES_API_SUBSCRIPTION "/{subscription}/rotate-secret"),
@@ -521,7 +493,7 @@ const ngx_queues_api_route_t  ngx_queues_api_subscriptions_routes[] = {
       ngx_string("queues.subscriptions.update"),
       NGX_QUEUES_API_BODY,
       NGX_QUEUES_API_SMALL_BODY,
-      ngx_queues_api_rotate },
+      .start = ngx_queues_api_rotate },
 
     ngx_queues_api_null_route
 };

@@ -178,9 +178,8 @@ ngx_queues_api_verify_meta(ngx_queues_http_op_t *op)
         ngx_queues_api_verify_reject(api, conf, NGX_QUEUES_BASE_INVALID);
 
     } else if (!subscribes || challenge.len == 0) {
-        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
-                             "A handshake needs the query parameters "
-                             "\"hub.mode=subscribe\" and \"hub.challenge\".");
+        ngx_queues_api_invalid(api, "A handshake needs the query parameters "
+                               "\"hub.mode=subscribe\" and \"hub.challenge\".");
 
     } else {
         ngx_str_set(&op->type, "text/plain");
@@ -263,12 +262,10 @@ ngx_queues_api_verify_slack(ngx_queues_api_t *api)
         return NGX_DECLINED;
     }
 
-    ngx_queues_api_json(api, &out, 0);
-    ngx_queues_json_object(&out, NULL);
+    ngx_queues_api_begin(api, &out, 0);
     ngx_queues_json_escaped(&out, "challenge", &challenge);
-    ngx_queues_json_end_object(&out);
 
-    (void) ngx_queues_api_respond(api, NGX_HTTP_OK, &out);
+    (void) ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 
     return NGX_OK;
 }
