@@ -3,15 +3,11 @@
  * What of the Pub/Sub API is not a route: its names and its errors.
  */
 
-#include "ngx_queues_api_pubsub_resource.h"
+#include "ngx_queues_api_pubsub.h"
 
 #if (NGX_QUEUES_GRPC)
 #include "ngx_queues_api_pubsub_grpc.h"
 #endif
-
-
-/* what Google takes of a publish */
-#define NGX_QUEUES_CONF_PUBSUB_BODY   10485760
 
 
 static ngx_int_t ngx_queues_api_pubsub_names(ngx_queues_api_t *api,
@@ -21,15 +17,7 @@ static void ngx_queues_api_pubsub_error(ngx_queues_json_t *out,
 
 
 static const ngx_queues_api_route_t *const  ngx_queues_api_pubsub_tables[] = {
-    ngx_queues_api_pubsub_publish_routes,
-    ngx_queues_api_pubsub_pull_routes,
-    ngx_queues_api_pubsub_ack_routes,
-    ngx_queues_api_pubsub_topics_routes,
-    ngx_queues_api_pubsub_subs_routes,
-    ngx_queues_api_pubsub_config_routes,
-    ngx_queues_api_pubsub_seek_routes,
-    ngx_queues_api_pubsub_snaps_routes,
-    ngx_queues_api_pubsub_none_routes,
+    ngx_queues_api_pubsub_routes,
     NULL
 };
 
@@ -77,7 +65,7 @@ static const ngx_queues_api_code_t
 
 const ngx_queues_api_surface_t  ngx_queues_api_pubsub_surface = {
     .conf.parse = ngx_queues_conf_set_organization,
-    .conf.body_size = NGX_QUEUES_CONF_PUBSUB_BODY,
+    .conf.body_size = NGX_QUEUES_API_PUBSUB_BODY,
     .conf.control = 1,
     .label = ngx_string("pubsub"),
     .prefix = ngx_string("/v1/projects/"),
@@ -93,15 +81,6 @@ const ngx_queues_api_surface_t  ngx_queues_api_pubsub_surface = {
     .charset = ngx_string("UTF-8"),
     .verbs = 1,
     .method_override = 1
-};
-
-
-/* in the order of ngx_queues_base_resource_e; captures have their singular */
-
-static const ngx_str_t  ngx_queues_api_pubsub_kinds[] = {
-    ngx_string("topics"),
-    ngx_string("subscriptions"),
-    ngx_string("snapshots")
 };
 
 
@@ -246,9 +225,7 @@ void
 ngx_queues_api_pubsub_error_info(ngx_queues_api_t *api, ngx_queues_json_t *out,
     const char *reason)
 {
-    ngx_queues_api_json(api, out, 0);
-
-    ngx_queues_json_object(out, NULL);
+    ngx_queues_api_begin(api, out, 0);
     ngx_queues_json_cstring(out, "@type",
                             "type.googleapis.com/google.rpc.ErrorInfo");
     ngx_queues_json_cstring(out, "reason", reason);
@@ -257,27 +234,13 @@ ngx_queues_api_pubsub_error_info(ngx_queues_api_t *api, ngx_queues_json_t *out,
 }
 
 
-ngx_int_t
-ngx_queues_api_pubsub_finish(ngx_queues_api_t *api, ngx_queues_json_t *out,
-    ngx_str_t *text)
-{
-    if (ngx_queues_json_finish(out, text) != NGX_OK) {
-        ngx_queues_api_no_memory(api);
-        return NGX_ERROR;
-    }
-
-    return NGX_OK;
-}
-
-
 void
 ngx_queues_api_pubsub_write_name(ngx_queues_json_t *out, const char *name,
-    ngx_queues_api_t *api, ngx_queues_base_resource_e kind, ngx_str_t *id)
+    ngx_queues_api_t *api, const char *plural, ngx_str_t *id)
 {
     ngx_queues_json_format(out, name,
-                           id->len ? "projects/%V/%V/%V" : "_deleted-topic_",
-                           &api->op->note->names[1],
-                           &ngx_queues_api_pubsub_kinds[kind], id);
+                           id->len ? "projects/%V/%s/%V" : "_deleted-topic_",
+                           &api->op->note->names[1], plural, id);
 }
 
 
@@ -311,23 +274,4 @@ ngx_queues_api_pubsub_empty(ngx_queues_api_t *api)
     static u_char  empty[] = "{}";
 
     ngx_queues_api_answer(api, NGX_HTTP_OK, empty, empty + sizeof(empty) - 1);
-}
-
-
-void
-ngx_queues_api_pubsub_done(void *data, ngx_queues_store_result_t *result)
-{
-    ngx_queues_api_t *api = data;
-
-    if (api->op->request) {
-
-        if (result->code == NGX_QUEUES_STORE_OK) {
-            ngx_queues_api_pubsub_empty(api);
-
-        } else {
-            ngx_queues_api_pubsub_store_error(api, result);
-        }
-    }
-
-    ngx_queues_http_op_release(api->op);
 }

@@ -47,15 +47,7 @@ typedef struct {
 #pragma GCC visibility push(hidden)
 
 
-extern const ngx_queues_api_route_t  ngx_queues_api_pubsub_publish_routes[];
-extern const ngx_queues_api_route_t  ngx_queues_api_pubsub_pull_routes[];
-extern const ngx_queues_api_route_t  ngx_queues_api_pubsub_ack_routes[];
-extern const ngx_queues_api_route_t  ngx_queues_api_pubsub_topics_routes[];
-extern const ngx_queues_api_route_t  ngx_queues_api_pubsub_subs_routes[];
-extern const ngx_queues_api_route_t  ngx_queues_api_pubsub_config_routes[];
-extern const ngx_queues_api_route_t  ngx_queues_api_pubsub_seek_routes[];
-extern const ngx_queues_api_route_t  ngx_queues_api_pubsub_snaps_routes[];
-extern const ngx_queues_api_route_t  ngx_queues_api_pubsub_none_routes[];
+extern const ngx_queues_api_route_t  ngx_queues_api_pubsub_routes[];
 
 
 /* proto3's JSON mapping: names have two spellings, and null means missing. */
@@ -104,10 +96,6 @@ ngx_int_t ngx_queues_api_pubsub_violation(ngx_queues_api_t *api,
 ngx_int_t ngx_queues_api_pubsub_bad_request(ngx_queues_api_t *api,
     const ngx_str_t *field, const char *rule, ngx_str_t *details);
 
-/* Ends JSON that is not a response. */
-ngx_int_t ngx_queues_api_pubsub_finish(ngx_queues_api_t *api,
-    ngx_queues_json_t *out, ngx_str_t *text);
-
 
 /* Opens an ErrorInfo and its "metadata"; the caller closes both. */
 void ngx_queues_api_pubsub_error_info(ngx_queues_api_t *api,
@@ -122,7 +110,7 @@ void ngx_queues_api_pubsub_store_error(ngx_queues_api_t *api,
 
 /* Writes "projects/P/topics/T".  An empty id is that of a deleted topic. */
 void ngx_queues_api_pubsub_write_name(ngx_queues_json_t *out, const char *name,
-    ngx_queues_api_t *api, ngx_queues_base_resource_e kind, ngx_str_t *id);
+    ngx_queues_api_t *api, const char *plural, ngx_str_t *id);
 
 /* Writes a Timestamp, and a Duration if it is given. */
 void ngx_queues_api_pubsub_write_time(ngx_queues_json_t *out, const char *name,
@@ -132,10 +120,6 @@ void ngx_queues_api_pubsub_write_duration(ngx_queues_json_t *out,
 
 /* Answers 200 with {}. */
 void ngx_queues_api_pubsub_empty(ngx_queues_api_t *api);
-
-/* The done of a store call after which there is nothing to tell. */
-void ngx_queues_api_pubsub_done(void *data,
-    ngx_queues_store_result_t *result);
 
 
 #pragma GCC visibility pop

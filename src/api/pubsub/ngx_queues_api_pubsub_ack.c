@@ -16,12 +16,6 @@ typedef struct {
 } ngx_queues_api_ack_part_t;
 
 
-static void ngx_queues_api_ack(ngx_queues_api_t *api);
-static void ngx_queues_api_modify(ngx_queues_api_t *api);
-static void ngx_queues_api_ack_start(ngx_queues_api_t *api,
-    ngx_uint_t modifies);
-static void ngx_queues_api_ack_call(ngx_queues_api_t *api,
-    ngx_queues_api_ack_t *ctx);
 static ngx_int_t ngx_queues_api_ack_call_part(ngx_queues_api_t *api,
     ngx_queues_api_ack_t *ctx, ngx_uint_t first);
 static void ngx_queues_api_ack_done(void *data,
@@ -30,67 +24,7 @@ static void ngx_queues_api_ack_answer(ngx_queues_api_t *api,
     ngx_queues_api_ack_t *ctx);
 static void ngx_queues_api_ack_looked(void *data,
     ngx_queues_store_result_t *result);
-static void ngx_queues_api_ack_foreign(ngx_queues_api_ack_t *ctx,
-    ngx_queues_store_result_t *result);
 static void ngx_queues_api_ack_invalid(ngx_queues_api_t *api, ngx_str_t *id);
-
-
-#define NGX_QUEUES_API_ACK_ROUTE(verb, name, flags, start)                    \
-    { NGX_HTTP_POST,                                                          \
-      ngx_string("/v1/projects/{project}/subscriptions/{subscription}:" verb), \
-      ngx_string(name),                                                       \
-      flags,                                                                  \
-      ngx_string("pubsub.consume"),                                           \
-      NGX_QUEUES_API_ANY_BODY,                                                \
-      NGX_QUEUES_API_ACK_BODY,                                                \
-      start }
-
-
-const ngx_queues_api_route_t  ngx_queues_api_pubsub_ack_routes[] = {
-    NGX_QUEUES_API_ACK_ROUTE("acknowledge", "PubsubAcknowledge",
-                             NGX_QUEUES_API_ACKNOWLEDGES,
-                             ngx_queues_api_ack),
-    NGX_QUEUES_API_ACK_ROUTE("modifyAckDeadline", "PubsubModifyAckDeadline", 0,
-                             ngx_queues_api_modify),
-    ngx_queues_api_null_route
-};
-
-
-static void
-ngx_queues_api_ack(ngx_queues_api_t *api)
-{
-    ngx_queues_api_ack_start(api, 0);
-}
-
-
-static void
-ngx_queues_api_modify(ngx_queues_api_t *api)
-{
-    ngx_queues_api_ack_start(api, 1);
-}
-
-
-static void
-ngx_queues_api_ack_start(ngx_queues_api_t *api, ngx_uint_t modifies)
-{
-    ngx_queues_api_ack_t  *ctx;
-
-    ctx = ngx_queues_api_ack_begin(api, api->op->pool);
-    if (ctx == NULL) {
-        return;
-    }
-
-    ctx->seconds = modifies ? 0 : -1;
-
-    if (ngx_queues_api_pubsub_body(api,
-                                 modifies ? ngx_queues_api_pubsub_modify_fields
-                                          : ngx_queues_api_pubsub_ack_fields,
-                                 ctx)
-        == NGX_OK)
-    {
-        ngx_queues_api_ack_store(api, ctx);
-    }
-}
 
 
 ngx_queues_api_ack_t *
@@ -116,14 +50,79 @@ ngx_queues_api_ack_begin(ngx_queues_api_t *api, ngx_pool_t *pool)
 }
 
 
+/* all are of one queue */
+
+static int
+ngx_queues_api_ack_compare(const void *one, const void *two)
+{
+    const ngx_queues_store_receipt_t  *a, *b;
+
+    a = &((const ngx_queues_api_ack_id_t *) one)->receipt;
+    b = &((const ngx_queues_api_ack_id_t *) two)->receipt;
+
+    if (a->place.generation != b->place.generation) {
+        return a->place.generation < b->place.generation ? -1 : 1;
+    }
+
+    if (a->token != b->token) {
+        return a->token < b->token ? -1 : 1;
+    }
+
+    if (a->spot.kind != b->spot.kind) {
+        return a->spot.kind < b->spot.kind ? -1 : 1;
+    }
+
+    if (a->spot.major != b->spot.major) {
+        return a->spot.major < b->spot.major ? -1 : 1;
+    }
+
+    if (a->spot.minor != b->spot.minor) {
+        return a->spot.minor < b->spot.minor ? -1 : 1;
+    }
+
+    return 0;
+}
+
+
+/* puts the ids of one pull together, each of them once, into the receipts */
+
+static void
+ngx_queues_api_ack_sort(ngx_queues_api_ack_t *ctx)
+{
+    ngx_uint_t                i, n;
+    ngx_queues_api_ack_id_t  *ids;
+
+    ids = ctx->ids;
+
+    qsort(ids, ctx->n, sizeof(ngx_queues_api_ack_id_t),
+          ngx_queues_api_ack_compare);
+
+    n = 1;
+
+    for (i = 1; i < ctx->n; i++) {
+        if (ngx_queues_api_ack_compare(&ids[n - 1], &ids[i]) != 0) {
+            ids[n++] = ids[i];
+        }
+    }
+
+    ctx->n = n;
+
+    for (i = 0; i < n; i++) {
+        ctx->receipts[i] = ids[i].receipt;
+    }
+}
+
+
 void
 ngx_queues_api_ack_store(ngx_queues_api_t *api, ngx_queues_api_ack_t *ctx)
 {
+    ngx_uint_t  i;
+
     ngx_queues_api_handle_count(api, ctx->ninvalid);
 
     if (ctx->invalid.data || ctx->mixed) {
 
-        /* a subscription that there is not is told first */
+        /* a missing subscription is reported first */
 
         ngx_queues_api_started(api,
             ngx_queues_store_sub_get(&api->root, &api->queue,
@@ -132,20 +131,12 @@ ngx_queues_api_ack_store(ngx_queues_api_t *api, ngx_queues_api_ack_t *ctx)
     }
 
     ngx_queues_api_ack_sort(ctx);
-    ngx_queues_api_ack_call(api, ctx);
-}
-
-
-static void
-ngx_queues_api_ack_call(ngx_queues_api_t *api, ngx_queues_api_ack_t *ctx)
-{
-    ngx_uint_t  i;
 
     for (i = 0; i < ctx->n; i += NGX_QUEUES_STORE_PUBSUB_MAX) {
 
         if (ngx_queues_api_ack_call_part(api, ctx, i) != NGX_OK) {
-            ctx->code = NGX_QUEUES_STORE_UNAVAILABLE;
-            ctx->reason = "out of memory";
+            ctx->failed.code = NGX_QUEUES_STORE_UNAVAILABLE;
+            ctx->failed.reason = "out of memory";
             break;
         }
 
@@ -191,6 +182,7 @@ ngx_queues_api_ack_done(void *data, ngx_queues_store_result_t *result)
     ngx_queues_api_ack_part_t      *part = data;
     ngx_queues_store_sub_settled_t *settled = result->reply;
 
+    ngx_str_t                *detail;
     ngx_uint_t                i;
     ngx_queues_api_t         *api;
     ngx_queues_api_ack_t     *ctx;
@@ -201,12 +193,13 @@ ngx_queues_api_ack_done(void *data, ngx_queues_store_result_t *result)
     ids = &ctx->ids[part->first];
 
     if (result->code != NGX_QUEUES_STORE_OK) {
-        ctx->code = result->code;
-        ctx->reason = result->reason;
+        ctx->failed.code = result->code;
+        ctx->failed.reason = result->reason;
 
         if (result->detail.len) {
-            ctx->detail.data = ngx_pstrdup(ctx->pool, &result->detail);
-            ctx->detail.len = ctx->detail.data ? result->detail.len : 0;
+            detail = &ctx->failed.detail;
+            detail->data = ngx_pstrdup(ctx->pool, &result->detail);
+            detail->len = detail->data ? result->detail.len : 0;
         }
 
     } else {
@@ -240,37 +233,46 @@ ngx_queues_api_ack_done(void *data, ngx_queues_store_result_t *result)
 static void
 ngx_queues_api_ack_answer(ngx_queues_api_t *api, ngx_queues_api_ack_t *ctx)
 {
-    ngx_queues_store_result_t  failed;
-
     api->op->note->messages = ctx->nok;
 
-    if (ctx->code == NGX_QUEUES_STORE_FOREIGN) {
+    if (ctx->failed.code == NGX_QUEUES_STORE_FOREIGN) {
         ngx_queues_api_ack_invalid(api, &ctx->ids[0].id);
-        return;
-    }
 
-    if (ctx->code != NGX_QUEUES_STORE_OK) {
-        ngx_memzero(&failed, sizeof(ngx_queues_store_result_t));
+    } else if (ctx->failed.code != NGX_QUEUES_STORE_OK) {
+        ngx_queues_api_pubsub_store_error(api, &ctx->failed);
 
-        failed.code = ctx->code;
-        failed.reason = ctx->reason;
-        failed.detail = ctx->detail;
-
-        ngx_queues_api_pubsub_store_error(api, &failed);
-        return;
-    }
-
-    if (ctx->settled) {
+    } else if (ctx->settled) {
         ctx->settled(api, ctx);
-        return;
-    }
 
-    if (ctx->nrefused) {
+    } else if (ctx->nrefused) {
         ngx_queues_api_ack_failures(api, ctx);
-        return;
+
+    } else {
+        ngx_queues_api_pubsub_empty(api);
+    }
+}
+
+
+/* the first id that cannot be of this subscription */
+
+static ngx_str_t *
+ngx_queues_api_ack_foreign(ngx_queues_api_ack_t *ctx,
+    ngx_queues_store_sub_t *sub)
+{
+    u_char      id[NGX_QUEUES_BASE_SHORT_LEN];
+    ngx_uint_t  i;
+
+    for (i = 0; ctx->invalid.data == NULL && i < ctx->n; i++) {
+        (void) ngx_queues_base_short_print(id, ctx->ids[i].receipt.place.queue);
+
+        if (sub->id.len != sizeof(id)
+            || ngx_memcmp(id, sub->id.data, sizeof(id)) != 0)
+        {
+            return &ctx->ids[i].id;
+        }
     }
 
-    ngx_queues_api_pubsub_empty(api);
+    return &ctx->invalid;
 }
 
 
@@ -278,51 +280,19 @@ static void
 ngx_queues_api_ack_looked(void *data, ngx_queues_store_result_t *result)
 {
     ngx_queues_api_ack_t *ctx = data;
+    ngx_queues_api_t *api = ctx->api;
 
-    ngx_queues_http_op_t  *op;
-
-    op = ctx->api->op;
-
-    if (op->request && !op->answered) {
+    if (api->op->request && !api->op->answered) {
         if (result->code == NGX_QUEUES_STORE_OK) {
-            ngx_queues_api_ack_foreign(ctx, result);
+            ngx_queues_api_ack_invalid(api,
+                               ngx_queues_api_ack_foreign(ctx, result->reply));
 
         } else {
-            ngx_queues_api_pubsub_store_error(ctx->api, result);
+            ngx_queues_api_pubsub_store_error(api, result);
         }
     }
 
-    ngx_queues_http_op_release(op);
-}
-
-
-/* ids that cannot be of this subscription: the first of them is told */
-
-static void
-ngx_queues_api_ack_foreign(ngx_queues_api_ack_t *ctx,
-    ngx_queues_store_result_t *result)
-{
-    ngx_queues_store_sub_t *sub = result->reply;
-
-    u_char       queue[NGX_QUEUES_BASE_SHORT_LEN];
-    ngx_str_t   *id;
-    ngx_uint_t   i;
-
-    id = &ctx->invalid;
-
-    for (i = 0; id->data == NULL && i < ctx->n; i++) {
-
-        (void) ngx_queues_base_short_print(queue,
-                                           ctx->ids[i].receipt.place.queue);
-
-        if (sub->id.len != sizeof(queue)
-            || ngx_memcmp(queue, sub->id.data, sizeof(queue)) != 0)
-        {
-            id = &ctx->ids[i].id;
-        }
-    }
-
-    ngx_queues_api_ack_invalid(ctx->api, id);
+    ngx_queues_http_op_release(api->op);
 }
 
 
@@ -339,7 +309,6 @@ ngx_queues_api_ack_invalid(ngx_queues_api_t *api, ngx_str_t *id)
         text.len = ngx_queues_base_json_decode(buf, id) - buf;
     }
 
-    ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
-                         "You have passed an invalid ack ID to the service "
-                         "(ack_id=%V).", &text);
+    ngx_queues_api_invalid(api, "You have passed an invalid ack ID to the "
+                           "service (ack_id=%V).", &text);
 }

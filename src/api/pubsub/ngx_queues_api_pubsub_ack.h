@@ -57,9 +57,7 @@ struct ngx_queues_api_ack_s {
     ngx_uint_t                   nunordered;  /* among those */
     size_t                       list_max;    /* protobuf bytes; 0: no limit */
     ngx_uint_t                   once;        /* exactly-once delivery */
-    ngx_queues_store_code_e      code;        /* one of them failed */
-    const char                  *reason;
-    ngx_str_t                    detail;
+    ngx_queues_store_result_t    failed;      /* the error of one of them */
 };
 
 
@@ -81,16 +79,12 @@ void ngx_queues_api_ack_id(ngx_queues_api_t *api, ngx_queues_api_ack_t *ctx,
     ngx_str_t *id);
 void ngx_queues_api_ack_store(ngx_queues_api_t *api, ngx_queues_api_ack_t *ctx);
 
-/* The bodies of acknowledge and modifyAckDeadline, read into the context. */
-extern const ngx_queues_api_field_t  ngx_queues_api_pubsub_ack_fields[];
-extern const ngx_queues_api_field_t  ngx_queues_api_pubsub_modify_fields[];
+/* The REST routes acknowledge and modifyAckDeadline. */
+void ngx_queues_api_ack(ngx_queues_api_t *api);
 
 /* Responds with the ids that exactly-once delivery has not confirmed. */
 void ngx_queues_api_ack_failures(ngx_queues_api_t *api,
     ngx_queues_api_ack_t *ctx);
-
-/* Puts ids of one pull together, each of them once, into the receipts. */
-void ngx_queues_api_ack_sort(ngx_queues_api_ack_t *ctx);
 
 
 #pragma GCC visibility pop

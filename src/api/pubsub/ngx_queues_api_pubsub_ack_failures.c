@@ -93,7 +93,7 @@ ngx_queues_api_ack_failures(ngx_queues_api_t *api, ngx_queues_api_ack_t *ctx)
     ngx_queues_json_end_object(&out);
     ngx_queues_json_end_object(&out);
 
-    if (ngx_queues_api_pubsub_finish(api, &out, &details) == NGX_OK) {
+    if (ngx_queues_api_finish(api, &out, &details) == NGX_OK) {
         ngx_queues_api_error(api, NGX_QUEUES_API_FAILED_PRECONDITION, &details,
                              "%s", message);
     }

@@ -46,8 +46,7 @@ ngx_queues_api_ack_reserve(ngx_queues_api_ack_t *ctx, ngx_uint_t n, size_t size)
                                n * sizeof(ngx_queues_store_receipt_t));
 
     if (ctx->ids == NULL || ctx->receipts == NULL) {
-        ngx_queues_api_no_memory(ctx->api);
-        return NGX_ERROR;
+        return ngx_queues_api_no_memory(ctx->api);
     }
 
     return NGX_OK;
@@ -137,13 +136,9 @@ ngx_queues_api_ack_read_ids(ngx_queues_api_input_t *in, void *ctx)
 }
 
 
-const ngx_queues_api_field_t  ngx_queues_api_pubsub_ack_fields[] = {
-    { ngx_string("ackIds"), .read = ngx_queues_api_ack_read_ids,
-      .flags = NGX_QUEUES_API_ALWAYS },
-    ngx_queues_api_null_field
-};
+/* an ack has only the last of these */
 
-const ngx_queues_api_field_t  ngx_queues_api_pubsub_modify_fields[] = {
+static const ngx_queues_api_field_t  ngx_queues_api_modify_fields[] = {
     { ngx_string("ackDeadlineSeconds"),
       .read = ngx_queues_api_ack_read_deadline },
     { ngx_string("ackIds"), .read = ngx_queues_api_ack_read_ids,
@@ -152,62 +147,24 @@ const ngx_queues_api_field_t  ngx_queues_api_pubsub_modify_fields[] = {
 };
 
 
-/* all are of one queue */
-
-static int
-ngx_queues_api_ack_compare(const void *one, const void *two)
-{
-    const ngx_queues_store_receipt_t  *a, *b;
-
-    a = &((const ngx_queues_api_ack_id_t *) one)->receipt;
-    b = &((const ngx_queues_api_ack_id_t *) two)->receipt;
-
-    if (a->place.generation != b->place.generation) {
-        return a->place.generation < b->place.generation ? -1 : 1;
-    }
-
-    if (a->token != b->token) {
-        return a->token < b->token ? -1 : 1;
-    }
-
-    if (a->spot.kind != b->spot.kind) {
-        return a->spot.kind < b->spot.kind ? -1 : 1;
-    }
-
-    if (a->spot.major != b->spot.major) {
-        return a->spot.major < b->spot.major ? -1 : 1;
-    }
-
-    if (a->spot.minor != b->spot.minor) {
-        return a->spot.minor < b->spot.minor ? -1 : 1;
-    }
-
-    return 0;
-}
-
-
 void
-ngx_queues_api_ack_sort(ngx_queues_api_ack_t *ctx)
+ngx_queues_api_ack(ngx_queues_api_t *api)
 {
-    ngx_uint_t                i, n;
-    ngx_queues_api_ack_id_t  *ids;
+    ngx_uint_t             acks;
+    ngx_queues_api_ack_t  *ctx;
 
-    ids = ctx->ids;
-
-    qsort(ids, ctx->n, sizeof(ngx_queues_api_ack_id_t),
-          ngx_queues_api_ack_compare);
-
-    n = 1;
-
-    for (i = 1; i < ctx->n; i++) {
-        if (ngx_queues_api_ack_compare(&ids[n - 1], &ids[i]) != 0) {
-            ids[n++] = ids[i];
-        }
+    ctx = ngx_queues_api_ack_begin(api, api->op->pool);
+    if (ctx == NULL) {
+        return;
     }
 
-    ctx->n = n;
+    acks = (api->route->flags & NGX_QUEUES_API_ACKNOWLEDGES) != 0;
+    ctx->seconds = acks ? -1 : 0;
 
-    for (i = 0; i < n; i++) {
-        ctx->receipts[i] = ids[i].receipt;
+    if (ngx_queues_api_pubsub_body(api, &ngx_queues_api_modify_fields[acks],
+                                   ctx)
+        == NGX_OK)
+    {
+        ngx_queues_api_ack_store(api, ctx);
     }
 }

@@ -13,9 +13,7 @@ ngx_queues_api_pubsub_bad_request(ngx_queues_api_t *api, const ngx_str_t *field,
 {
     ngx_queues_json_t  out;
 
-    ngx_queues_api_json(api, &out, 0);
-
-    ngx_queues_json_object(&out, NULL);
+    ngx_queues_api_begin(api, &out, 0);
     ngx_queues_json_cstring(&out, "@type",
                             "type.googleapis.com/google.rpc.BadRequest");
     ngx_queues_json_array(&out, "fieldViolations");
@@ -26,7 +24,7 @@ ngx_queues_api_pubsub_bad_request(ngx_queues_api_t *api, const ngx_str_t *field,
     ngx_queues_json_end_array(&out);
     ngx_queues_json_end_object(&out);
 
-    return ngx_queues_api_pubsub_finish(api, &out, details);
+    return ngx_queues_api_finish(api, &out, details);
 }
 
 
@@ -98,9 +96,9 @@ ngx_queues_api_pubsub_unknown(ngx_queues_api_input_t *object, ngx_str_t *key,
     ngx_str_t  name, path;
 
     if (key->len > sizeof(buf)) {
-        ngx_queues_api_error(object->api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
-                             "Invalid JSON payload received. Unknown name of "
-                             "%uz bytes: Cannot find field.", key->len);
+        ngx_queues_api_invalid(object->api, "Invalid JSON payload received. "
+                               "Unknown name of %uz bytes: Cannot find field.",
+                               key->len);
         return;
     }
 
@@ -273,8 +271,7 @@ ngx_queues_api_pubsub_read_labels(ngx_queues_api_input_t *in, void *member)
         return NGX_ERROR;
     }
 
-    ngx_queues_api_json(in->api, &out, in->value.raw.len);
-    ngx_queues_json_object(&out, NULL);
+    ngx_queues_api_begin(in->api, &out, in->value.raw.len);
 
     ngx_queues_base_json_open(&it, &in->value);
 
@@ -302,7 +299,7 @@ ngx_queues_api_pubsub_read_labels(ngx_queues_api_input_t *in, void *member)
 
     ngx_queues_json_end_object(&out);
 
-    return n ? ngx_queues_api_pubsub_finish(in->api, &out, member) : NGX_OK;
+    return n ? ngx_queues_api_finish(in->api, &out, member) : NGX_OK;
 }
 
 

@@ -129,22 +129,21 @@ ngx_queues_pubsub_grpc_method(ngx_str_t path)
 static void
 ngx_queues_pubsub_grpc_route(ngx_queues_api_t *api, const char *method)
 {
-    ngx_str_t                             name;
-    const ngx_queues_api_route_t         *route;
-    const ngx_queues_api_route_t *const  *table;
+    ngx_str_t                      name;
+    const ngx_queues_api_route_t  *route;
 
-    for (table = api->surface->tables; *table; table++) {
-        for (route = *table; route->method; route++, api->number++) {
-            name = route->name;
+    for (route = ngx_queues_api_pubsub_routes; route->method; route++) {
+        name = route->name;
 
-            if (ngx_queues_pubsub_grpc_skip(&name, NGX_QUEUES_PUBSUB_GRPC_ROUTE)
-                && ngx_queues_text_is(&name, method))
-            {
-                api->route = route;
-                api->op->note->operation = &route->name;
-                return;
-            }
+        if (ngx_queues_pubsub_grpc_skip(&name, NGX_QUEUES_PUBSUB_GRPC_ROUTE)
+            && ngx_queues_text_is(&name, method))
+        {
+            api->route = route;
+            api->op->note->operation = &route->name;
+            return;
         }
+
+        api->number++;
     }
 }
 
@@ -199,9 +198,9 @@ ngx_queues_pubsub_grpc_admit(ngx_queues_api_t *api)
     name.data = name.len ? ngx_pstrdup(r->pool, &name) : (u_char *) "";
 
     if (name.data && ngx_queues_pubsub_grpc_capture(api, name) != NGX_OK) {
-        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
-                             "Invalid resource name given (name=%V).", &name);
-        return NGX_ERROR;
+        return ngx_queues_api_invalid(api,
+                                      "Invalid resource name given (name=%V).",
+                                      &name);
     }
 
     rc = name.data ? api->surface->names(api, qlcf) : NGX_ERROR;
@@ -336,7 +335,7 @@ ngx_queues_pubsub_grpc_admin(ngx_queues_api_t *api)
     ngx_queues_json_init(&out, decoder->pool, decoder->size);
     ngx_queues_grpc_to_json(&out, NULL, decoder->message, first);
 
-    if (ngx_queues_api_pubsub_finish(api, &out, &api->op->body) == NGX_OK) {
+    if (ngx_queues_api_finish(api, &out, &api->op->body) == NGX_OK) {
         api->route->start(api);
     }
 }

@@ -9,7 +9,7 @@
 
 
 #include "ngx_queues_api_pubsub_ack.h"
-#include "ngx_queues_api_pubsub_pull.h"
+#include "ngx_queues_api_pubsub_message.h"
 #include "../grpc/ngx_queues_grpc.h"
 
 

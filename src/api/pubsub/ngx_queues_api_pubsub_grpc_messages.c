@@ -4,7 +4,6 @@
  */
 
 #include "ngx_queues_api_pubsub_grpc.h"
-#include "ngx_queues_api_pubsub_message.h"
 #include "../../base/message/ngx_queues_base_published.h"
 #include "../../base/text/ngx_queues_base_base64.h"
 
@@ -83,7 +82,7 @@ ngx_queues_pubsub_grpc_values(ngx_queues_api_publish_t *ctx,
     ngx_queues_json_append_text(out,
                                 &ngx_queues_grpc_str(message->ordering_key));
 
-    if (ngx_queues_api_pubsub_finish(ctx->data.api, out, &text) != NGX_OK) {
+    if (ngx_queues_api_finish(ctx->data.api, out, &text) != NGX_OK) {
         return NGX_ERROR;
     }
 
@@ -448,7 +447,7 @@ ngx_queues_pubsub_grpc_settle(ngx_queues_api_t *api, ProtobufCBinaryData *ids,
             ngx_queues_json_init(&out, ctx->pool, 0);
             ngx_queues_json_append_text(&out, &id);
 
-            if (ngx_queues_api_pubsub_finish(api, &out, &id) != NGX_OK) {
+            if (ngx_queues_api_finish(api, &out, &id) != NGX_OK) {
                 return;
             }
         }

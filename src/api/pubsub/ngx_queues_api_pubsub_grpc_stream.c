@@ -174,9 +174,8 @@ ngx_queues_pubsub_stream_accept(ngx_queues_api_t *api,
     rule = ngx_queues_pubsub_stream_invalid(request, first);
 
     if (rule) {
-        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
-                             "Invalid StreamingPull request: %s.", rule);
-        return NGX_ERROR;
+        return ngx_queues_api_invalid(api, "Invalid StreamingPull request: %s.",
+                                      rule);
     }
 
     if (request->stream_ack_deadline_seconds) {
@@ -197,8 +196,7 @@ ngx_queues_pubsub_stream_accept(ngx_queues_api_t *api,
                                         request->max_outstanding_bytes)
             != NGX_OK)
         {
-            ngx_queues_api_no_memory(api);
-            return NGX_ERROR;
+            return ngx_queues_api_no_memory(api);
         }
 
     } else if (stream->request == NULL) {

@@ -310,8 +310,7 @@ ngx_queues_pubsub_stream_deliver(ngx_queues_api_t *api,
     }
 
     if (ngx_queues_pubsub_flow_add(&stream->flow, result, sizes) != NGX_OK) {
-        ngx_queues_api_no_memory(api);
-        return NGX_ERROR;
+        return ngx_queues_api_no_memory(api);
     }
 
     output->buf.last = p;

@@ -1,6 +1,6 @@
 
 /*
- * What Publish has in common over REST and gRPC.
+ * What Publish and Pull have in common over REST and gRPC.
  */
 
 #ifndef _NGX_QUEUES_API_PUBSUB_MESSAGE_H_INCLUDED_
@@ -8,6 +8,7 @@
 
 
 #include "ngx_queues_api_pubsub.h"
+#include "../core/ngx_queues_api_wait.h"
 
 
 typedef struct {
@@ -24,7 +25,17 @@ typedef struct {
 } ngx_queues_api_publish_t;
 
 
+/* Responds with the messages; NGX_ERROR after an error response. */
+typedef ngx_int_t (*ngx_queues_api_pull_write_pt)(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result);
+
+
 #pragma GCC visibility push(hidden)
+
+
+/* The REST routes. */
+void ngx_queues_api_publish(ngx_queues_api_t *api);
+void ngx_queues_api_pull(ngx_queues_api_t *api);
 
 
 /* The request, for one ngx_queues_api_input_t, and a message, for the above. */
@@ -47,6 +58,15 @@ ngx_int_t ngx_queues_api_publish_message(ngx_queues_api_publish_t *ctx);
 
 void ngx_queues_api_publish_store(ngx_queues_api_t *api,
     ngx_queues_api_publish_t *ctx, ngx_queues_api_reply_pt reply);
+
+
+/* Pulls up to max messages and about "bytes", waiting for at most "ms". */
+void ngx_queues_api_pull_start(ngx_queues_api_t *api, int64_t max, size_t bytes,
+    ngx_msec_t ms, ngx_queues_api_pull_write_pt write);
+
+/* Writes the ack id of a message; NULL after an error response. */
+u_char *ngx_queues_api_pull_ack_id(u_char *p, ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result, ngx_queues_store_message_t *m);
 
 
 #pragma GCC visibility pop

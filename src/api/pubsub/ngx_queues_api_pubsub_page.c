@@ -10,15 +10,6 @@
 
 
 /* of the query, which has fields in both spellings, too */
-typedef enum {
-    NGX_QUEUES_API_PUBSUB_SIZE = 0,
-    NGX_QUEUES_API_PUBSUB_SIZE_SNAKE,
-    NGX_QUEUES_API_PUBSUB_TOKEN,
-    NGX_QUEUES_API_PUBSUB_TOKEN_SNAKE,
-    NGX_QUEUES_API_PUBSUB_NPARAMS
-} ngx_queues_api_pubsub_param_e;
-
-
 static const ngx_str_t  ngx_queues_api_pubsub_params[] = {
     ngx_string("pageSize"),
     ngx_string("page_size"),
@@ -27,34 +18,14 @@ static const ngx_str_t  ngx_queues_api_pubsub_params[] = {
 };
 
 
-static ngx_int_t
-ngx_queues_api_pubsub_page_size(ngx_queues_api_t *api, ngx_str_t *value,
-    uint64_t *size)
-{
-    *size = 0;
-
-    if (value->len && ngx_queues_base_decimal_parse(value, size) != NGX_OK) {
-        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
-                             "You have passed an invalid argument to the "
-                             "service (argument=page_size): it must be a "
-                             "non-negative integer.");
-        return NGX_ERROR;
-    }
-
-    *size = *size ? ngx_min(*size, NGX_QUEUES_API_PUBSUB_PAGE_MAX)
-                  : NGX_QUEUES_API_PUBSUB_PAGE;
-
-    return NGX_OK;
-}
-
-
 /* binds a token to its list and project */
 
 static ngx_int_t
-ngx_queues_api_pubsub_page_context(ngx_queues_api_t *api,
-    const ngx_queues_api_pubsub_kind_t *kind, ngx_str_t *context)
+ngx_queues_api_pubsub_page_context(ngx_queues_api_t *api, ngx_str_t *context)
 {
-    context->len = sizeof("pubsub   ") - 1 + ngx_strlen(kind->plural)
+    const char *plural = ngx_queues_api_pubsub_kind(api)->plural;
+
+    context->len = sizeof("pubsub   ") - 1 + ngx_strlen(plural)
                    + api->project.len + api->queue.len;
 
     context->data = ngx_queues_api_alloc(api, context->len);
@@ -62,7 +33,7 @@ ngx_queues_api_pubsub_page_context(ngx_queues_api_t *api,
         return NGX_ERROR;
     }
 
-    ngx_sprintf(context->data, "pubsub %s %V %V", kind->plural, &api->project,
+    ngx_sprintf(context->data, "pubsub %s %V %V", plural, &api->project,
                 &api->queue);
 
     return NGX_OK;
@@ -76,16 +47,13 @@ ngx_queues_api_pubsub_page_context(ngx_queues_api_t *api,
  */
 
 static ngx_int_t
-ngx_queues_api_pubsub_page_after(ngx_queues_api_t *api,
-    const ngx_queues_api_pubsub_kind_t *kind, ngx_str_t *value,
+ngx_queues_api_pubsub_page_after(ngx_queues_api_t *api, ngx_str_t *value,
     ngx_str_t *after)
 {
     size_t                   len;
     ngx_str_t                context;
     ngx_uint_t               i;
     ngx_queues_conf_push_t  *keys;
-
-    ngx_str_null(after);
 
     if (value->len == 0) {
         return NGX_OK;
@@ -103,11 +71,10 @@ ngx_queues_api_pubsub_page_after(ngx_queues_api_t *api,
     after->len = len - NGX_QUEUES_BASE_SEAL_OVERHEAD;
 
     after->data = ngx_queues_api_alloc(api, after->len);
-    if (after->data == NULL) {
-        return NGX_ERROR;
-    }
 
-    if (ngx_queues_api_pubsub_page_context(api, kind, &context) != NGX_OK) {
+    if (after->data == NULL
+        || ngx_queues_api_pubsub_page_context(api, &context) != NGX_OK)
+    {
         return NGX_ERROR;
     }
 
@@ -124,23 +91,21 @@ ngx_queues_api_pubsub_page_after(ngx_queues_api_t *api,
 
 invalid:
 
-    ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
-                         "You have passed an invalid argument to the service "
-                         "(argument=page_token): it must be the nextPageToken "
-                         "of a previous response.");
-
-    return NGX_ERROR;
+    return ngx_queues_api_invalid(api, "You have passed an invalid argument to "
+                                  "the service (argument=page_token): it must "
+                                  "be the nextPageToken of a previous "
+                                  "response.");
 }
 
 
 static ngx_int_t
 ngx_queues_api_pubsub_write_token(ngx_queues_json_t *out, ngx_queues_api_t *api,
-    const ngx_queues_api_pubsub_kind_t *kind, ngx_str_t *last)
+    ngx_str_t *last)
 {
     u_char     *p;
     ngx_str_t   context;
 
-    if (ngx_queues_api_pubsub_page_context(api, kind, &context) != NGX_OK) {
+    if (ngx_queues_api_pubsub_page_context(api, &context) != NGX_OK) {
         return NGX_ERROR;
     }
 
@@ -148,15 +113,13 @@ ngx_queues_api_pubsub_write_token(ngx_queues_json_t *out, ngx_queues_api_t *api,
 
     p = ngx_queues_json_reserve(out, ngx_queues_base_seal_length(last->len));
     if (p == NULL) {
-        ngx_queues_api_no_memory(api);
-        return NGX_ERROR;
+        return ngx_queues_api_no_memory(api);
     }
 
     p = ngx_queues_base_seal(api->qmcf->push.seal_keys[0], &context, last, p);
     if (p == NULL) {
-        ngx_queues_api_error(api, NGX_QUEUES_API_INTERNAL, NULL,
-                             "Could not create a page token.");
-        return NGX_ERROR;
+        return ngx_queues_api_error(api, NGX_QUEUES_API_INTERNAL, NULL,
+                                    "Could not create a page token.");
     }
 
     out->pos = p;
@@ -183,11 +146,10 @@ ngx_queues_api_pubsub_listed(ngx_queues_api_t *api,
     ngx_queues_json_t                    out;
     const ngx_queues_api_pubsub_kind_t  *kind;
 
-    kind = ((ngx_queues_api_pubsub_call_t *) api->data)->kind;
+    kind = ngx_queues_api_pubsub_kind(api);
     name = NULL;
 
-    ngx_queues_api_json(api, &out, 0);
-    ngx_queues_json_object(&out, NULL);
+    ngx_queues_api_begin(api, &out, 0);
 
     for (i = 0, n = 0; i < page->rows.nelts; i++) {
         row = (u_char *) page->rows.elts + i * kind->row_size;
@@ -209,52 +171,50 @@ ngx_queues_api_pubsub_listed(ngx_queues_api_t *api,
     }
 
     if (page->more && name
-        && ngx_queues_api_pubsub_write_token(&out, api, kind, name) != NGX_OK)
+        && ngx_queues_api_pubsub_write_token(&out, api, name) != NGX_OK)
     {
         return;
     }
 
-    ngx_queues_json_end_object(&out);
-
-    (void) ngx_queues_api_respond(api, NGX_HTTP_OK, &out);
+    (void) ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }
 
 
 void
-ngx_queues_api_pubsub_list(ngx_queues_api_t *api,
-    const ngx_queues_api_pubsub_kind_t *kind)
+ngx_queues_api_pubsub_list(ngx_queues_api_t *api)
 {
-    ngx_str_t                      values[NGX_QUEUES_API_PUBSUB_NPARAMS];
-    ngx_str_t                      odd, *size, *token;
+    ngx_str_t                      odd, values[4], *size, *token;
     ngx_queues_pubsub_list_args_t  args = { .topic = api->queue };
 
     /* other parameters and a malformed query are ignored */
 
-    if (ngx_queues_api_query_read(api, ngx_queues_api_pubsub_params,
-                                  NGX_QUEUES_API_PUBSUB_NPARAMS, values, &odd)
+    if (ngx_queues_api_query_read(api, ngx_queues_api_pubsub_params, 4, values,
+                                  &odd)
         == NGX_ERROR)
     {
         return;
     }
 
-    size = &values[NGX_QUEUES_API_PUBSUB_SIZE];
-    size += (size->len == 0);
+    size = values[0].len ? &values[0] : &values[1];
+    token = values[2].len ? &values[2] : &values[3];
 
-    token = &values[NGX_QUEUES_API_PUBSUB_TOKEN];
-    token += (token->len == 0);
-
-    if (!ngx_queues_api_pubsub_call(api, kind,
-                                    sizeof(ngx_queues_api_pubsub_call_t))
-        || ngx_queues_api_pubsub_page_size(api, size, &args.limit) != NGX_OK
-        || ngx_queues_api_pubsub_page_after(api, kind, token, &args.after)
-           != NGX_OK)
+    if (size->len && ngx_queues_base_decimal_parse(size, &args.limit) != NGX_OK)
     {
+        ngx_queues_api_invalid(api, "You have passed an invalid argument to "
+                               "the service (argument=page_size): it must be a "
+                               "non-negative integer.");
         return;
     }
 
-    api->reply = ngx_queues_api_pubsub_listed;
+    args.limit = args.limit
+                 ? ngx_min(args.limit, NGX_QUEUES_API_PUBSUB_PAGE_MAX)
+                 : NGX_QUEUES_API_PUBSUB_PAGE;
 
-    ngx_queues_api_started(api,
-        ngx_queues_store_invoke(kind->list, &api->root, &args,
-                                ngx_queues_api_done, api));
+    if (ngx_queues_api_pubsub_page_after(api, token, &args.after) != NGX_OK) {
+        return;
+    }
+
+    ngx_queues_api_await(api, ngx_queues_api_pubsub_listed,
+        ngx_queues_store_invoke(ngx_queues_api_pubsub_kind(api)->list,
+                                &api->root, &args, ngx_queues_api_done, api));
 }

@@ -59,7 +59,7 @@ ngx_queues_api_publish_store(ngx_queues_api_t *api,
         return;
     }
 
-    if (ngx_queues_api_pubsub_finish(api, &ctx->out, &text) != NGX_OK) {
+    if (ngx_queues_api_finish(api, &ctx->out, &text) != NGX_OK) {
         return;
     }
 
@@ -71,8 +71,6 @@ ngx_queues_api_publish_store(ngx_queues_api_t *api,
         m->layout.key.data = p - (sizeof("\"},") - 1) - m->layout.key.len;
     }
 
-    api->reply = reply;
-
     rc = ngx_queues_store_topic_publish(&api->root, &args, ngx_queues_api_done,
                                         api);
 
@@ -80,7 +78,7 @@ ngx_queues_api_publish_store(ngx_queues_api_t *api,
 
     (void) ngx_pfree(api->op->pool, text.data);
 
-    ngx_queues_api_started(api, rc);
+    ngx_queues_api_await(api, reply, rc);
 }
 
 
@@ -94,9 +92,7 @@ ngx_queues_api_publish_reply(ngx_queues_api_t *api,
     ngx_uint_t         i;
     ngx_queues_json_t  out;
 
-    ngx_queues_api_json(api, &out, ctx->n * sizeof(id));
-
-    ngx_queues_json_object(&out, NULL);
+    ngx_queues_api_begin(api, &out, ctx->n * sizeof(id));
     ngx_queues_json_array(&out, "messageIds");
 
     for (i = 0; i < ctx->n; i++) {
@@ -105,15 +101,14 @@ ngx_queues_api_publish_reply(ngx_queues_api_t *api,
     }
 
     ngx_queues_json_end_array(&out);
-    ngx_queues_json_end_object(&out);
 
     api->op->note->messages = ctx->n;
 
-    (void) ngx_queues_api_respond(api, NGX_HTTP_OK, &out);
+    (void) ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }
 
 
-static void
+void
 ngx_queues_api_publish(ngx_queues_api_t *api)
 {
     ngx_uint_t                    n;
@@ -150,18 +145,3 @@ ngx_queues_api_publish(ngx_queues_api_t *api)
 
     ngx_queues_api_publish_store(api, ctx, ngx_queues_api_publish_reply);
 }
-
-
-const ngx_queues_api_route_t  ngx_queues_api_pubsub_publish_routes[] = {
-
-    { NGX_HTTP_POST,
-      ngx_string("/v1/projects/{project}/topics/{topic}:publish"),
-      ngx_string("PubsubPublish"),
-      NGX_QUEUES_API_SENDS,
-      ngx_string("pubsub.publish"),
-      NGX_QUEUES_API_BODY,
-      NGX_QUEUES_API_PUBSUB_BODY,
-      ngx_queues_api_publish },
-
-    ngx_queues_api_null_route
-};

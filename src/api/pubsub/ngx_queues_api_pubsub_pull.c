@@ -1,6 +1,5 @@
 
-#include "ngx_queues_api_pubsub_ack.h"
-#include "ngx_queues_api_pubsub_pull.h"
+#include "ngx_queues_api_pubsub_message.h"
 
 
 /* ms: some clients give a request up after 60 s, or 30 */
@@ -106,20 +105,16 @@ ngx_queues_api_pull_error(ngx_queues_api_t *api,
 
 
 static const ngx_queues_api_waits_t  ngx_queues_api_pulls = {
-    ngx_queues_api_pull_try,
-    ngx_queues_api_claims_found,
-    ngx_queues_api_claims_queue,
-    ngx_queues_api_pull_ms,
-    NULL,
-    ngx_queues_api_pull_share,
-    ngx_queues_api_pull_answer,
-    ngx_queues_api_claims_undo,
-    ngx_queues_api_claims_lost,
-    ngx_queues_api_pull_empty,
-    ngx_queues_api_pull_error,
-    0,
-    0,
-    NULL
+    .try = ngx_queues_api_pull_try,
+    .found = ngx_queues_api_claims_found,
+    .queue = ngx_queues_api_claims_queue,
+    .ms = ngx_queues_api_pull_ms,
+    .share = ngx_queues_api_pull_share,
+    .answer = ngx_queues_api_pull_answer,
+    .undo = ngx_queues_api_claims_undo,
+    .lost = ngx_queues_api_claims_lost,
+    .empty = ngx_queues_api_pull_empty,
+    .error = ngx_queues_api_pull_error
 };
 
 
@@ -130,10 +125,9 @@ ngx_queues_api_pull_start(ngx_queues_api_t *api, int64_t max, size_t bytes,
     ngx_queues_api_pull_t  *ctx;
 
     if (max <= 0) {
-        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
-                             "You have passed an invalid argument to the "
-                             "service (argument=max_messages): it must be at "
-                             "least 1.");
+        ngx_queues_api_invalid(api, "You have passed an invalid argument to "
+                               "the service (argument=max_messages): it must "
+                               "be at least 1.");
         return;
     }
 
@@ -240,9 +234,7 @@ ngx_queues_api_pull_write(ngx_queues_api_t *api,
                 + ngx_queues_base_handle_length(m->spot.kind, api->project.len);
     }
 
-    ngx_queues_api_json(api, &out, hint);
-
-    ngx_queues_json_object(&out, NULL);
+    ngx_queues_api_begin(api, &out, hint);
     ngx_queues_json_array(&out, "receivedMessages");
 
     for (m = received->messages; m < end; m++) {
@@ -252,15 +244,14 @@ ngx_queues_api_pull_write(ngx_queues_api_t *api,
     }
 
     ngx_queues_json_end_array(&out);
-    ngx_queues_json_end_object(&out);
 
     api->op->note->messages = out.failed ? 0 : received->nmessages;
 
-    return ngx_queues_api_respond(api, NGX_HTTP_OK, &out);
+    return ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }
 
 
-static void
+void
 ngx_queues_api_pull(ngx_queues_api_t *api)
 {
     ngx_queues_api_pull_request_t  request = { 0 };
@@ -273,29 +264,3 @@ ngx_queues_api_pull(ngx_queues_api_t *api)
                                   ngx_queues_api_pull_write);
     }
 }
-
-
-const ngx_queues_api_route_t  ngx_queues_api_pubsub_pull_routes[] = {
-
-    { NGX_HTTP_POST,
-      ngx_string("/v1/projects/{project}/subscriptions/{subscription}:pull"),
-      ngx_string("PubsubPull"),
-      NGX_QUEUES_API_RECEIVES,
-      ngx_string("pubsub.consume"),
-      NGX_QUEUES_API_BODY,
-      NGX_QUEUES_API_RECEIVE_BODY,
-      ngx_queues_api_pull },
-
-    /* gRPC only: no location has these parts, so no path leads here */
-
-    { NGX_HTTP_POST,
-      ngx_string("/v1/projects/{project}/subscriptions/{subscription}"),
-      ngx_string("PubsubStreamingPull"),
-      NGX_QUEUES_API_RECEIVES|NGX_QUEUES_API_PARTS,
-      ngx_string("pubsub.consume"),
-      NGX_QUEUES_API_BODY,
-      NGX_QUEUES_API_ACK_BODY,
-      NULL },
-
-    ngx_queues_api_null_route
-};

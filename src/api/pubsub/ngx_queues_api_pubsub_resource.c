@@ -8,12 +8,16 @@
 #define NGX_QUEUES_API_PUBSUB_TRIES  10
 
 
+typedef struct {
+    ngx_queues_api_input_t  resource;
+    ngx_queues_api_input_t  mask;
+} ngx_queues_api_pubsub_patch_t;
+
+
 void
 ngx_queues_api_pubsub_resource(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
-    ngx_queues_api_pubsub_call_t *call = api->data;
-
     ngx_queues_json_t  out;
 
     if (result->code != NGX_QUEUES_STORE_OK) {
@@ -22,53 +26,53 @@ ngx_queues_api_pubsub_resource(ngx_queues_api_t *api,
     }
 
     ngx_queues_api_json(api, &out, 0);
-    call->kind->write(&out, api, result->reply);
+    ngx_queues_api_pubsub_kind(api)->write(&out, api, result->reply);
 
     (void) ngx_queues_api_respond(api, NGX_HTTP_OK, &out);
 }
 
 
-void *
+/* calls a Redis function with the name in the path */
+
+static void
 ngx_queues_api_pubsub_call(ngx_queues_api_t *api,
-    const ngx_queues_api_pubsub_kind_t *kind, size_t size)
+    const ngx_queues_function_t *function, ngx_queues_api_reply_pt reply)
 {
-    ngx_queues_api_pubsub_call_t  *call;
-
-    call = ngx_queues_api_context(api, size);
-
-    if (call) {
-        call->kind = kind;
-        api->reply = ngx_queues_api_pubsub_resource;
-    }
-
-    return call;
+    ngx_queues_api_await(api, reply,
+        ngx_queues_store_invoke(function, &api->root, &api->queue,
+                                ngx_queues_api_done, api));
 }
 
 
 void
-ngx_queues_api_pubsub_get(ngx_queues_api_t *api,
-    const ngx_queues_api_pubsub_kind_t *kind)
+ngx_queues_api_pubsub_get(ngx_queues_api_t *api)
 {
-    if (ngx_queues_api_pubsub_call(api, kind,
-                                   sizeof(ngx_queues_api_pubsub_call_t)))
-    {
-        ngx_queues_api_started(api,
-            ngx_queues_store_invoke(kind->get, &api->root, &api->queue,
-                                    ngx_queues_api_done, api));
-    }
+    ngx_queues_api_pubsub_call(api, ngx_queues_api_pubsub_kind(api)->get,
+                               ngx_queues_api_pubsub_resource);
+}
+
+
+static void
+ngx_queues_api_pubsub_removed(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    ngx_queues_api_pubsub_empty(api);
+}
+
+
+void
+ngx_queues_api_pubsub_remove(ngx_queues_api_t *api)
+{
+    ngx_queues_api_pubsub_call(api, api->route->data,
+                               ngx_queues_api_pubsub_removed);
 }
 
 
 void
 ngx_queues_api_pubsub_update(ngx_queues_api_t *api)
 {
-    ngx_queues_api_pubsub_call_t *call = api->data;
-
-    api->reply = call->apply;
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_invoke(call->kind->get, &api->root, &api->queue,
-                                ngx_queues_api_done, api));
+    ngx_queues_api_pubsub_call(api, ngx_queues_api_pubsub_kind(api)->get,
+                               ngx_queues_api_pubsub_kind(api)->apply);
 }
 
 
@@ -96,14 +100,9 @@ ngx_queues_api_pubsub_new_id(ngx_queues_api_t *api, ngx_str_t *id)
     u_char  uuid[NGX_QUEUES_BASE_UUID_LEN];
 
     id->len = NGX_QUEUES_BASE_SHORT_LEN;
+    id->data = ngx_queues_api_pcalloc(api, id->len);
 
-    id->data = ngx_pnalloc(api->op->pool, id->len);
-    if (id->data == NULL) {
-        ngx_queues_api_no_memory(api);
-        return NGX_ERROR;
-    }
-
-    return ngx_queues_api_new_id(api, id->data, uuid);
+    return id->data ? ngx_queues_api_new_id(api, id->data, uuid) : NGX_ERROR;
 }
 
 
@@ -114,11 +113,9 @@ ngx_queues_api_pubsub_mask_parse(ngx_queues_api_t *api, ngx_str_t *text,
     ngx_str_t  path;
 
     if (ngx_queues_base_mask_parse(text, fields, bits, &path) != NGX_OK) {
-        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
-                             "Invalid update_mask provided in the request: the "
-                             "field \"%V\" is unknown or cannot be updated.",
-                             &path);
-        return NGX_ERROR;
+        return ngx_queues_api_invalid(api, "Invalid update_mask provided in "
+                                      "the request: the field \"%V\" is "
+                                      "unknown or cannot be updated.", &path);
     }
 
     return NGX_OK;
@@ -208,10 +205,9 @@ ngx_queues_api_pubsub_read_mask(ngx_queues_api_input_t *in,
     }
 
     if (text.len == 0) {
-        ngx_queues_api_error(in->api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
-                             "The update_mask in the request must be set, and "
-                             "must contain a non-empty paths list.");
-        return NGX_ERROR;
+        return ngx_queues_api_invalid(in->api, "The update_mask in the request "
+                                      "must be set, and must contain a "
+                                      "non-empty paths list.");
     }
 
     if (ngx_queues_api_pubsub_mask_parse(in->api, &text, paths, mask)
@@ -231,14 +227,21 @@ ngx_queues_api_pubsub_read_mask(ngx_queues_api_input_t *in,
 
 ngx_int_t
 ngx_queues_api_pubsub_read_patch(ngx_queues_api_t *api,
-    const ngx_queues_api_field_t *fields, ngx_queues_base_field_t *paths,
-    void *resource)
+    const char *name, const ngx_queues_api_field_t *fields, void *resource,
+    ngx_queues_base_field_t *paths, uint64_t *mask)
 {
-    ngx_queues_api_pubsub_call_t *call = api->data;
-
     ngx_queues_api_pubsub_patch_t  patch;
 
-    if (ngx_queues_api_pubsub_body(api, fields, &patch) != NGX_OK) {
+    const ngx_queues_api_field_t  members[] = {
+        { { ngx_strlen(name), (u_char *) name }, ngx_queues_api_read_later,
+          .flags = NGX_QUEUES_API_ALWAYS },
+        ngx_queues_api_field("updateMask", ngx_queues_api_read_later,
+                             ngx_queues_api_pubsub_patch_t, mask,
+                             .flags = NGX_QUEUES_API_ALWAYS),
+        ngx_queues_api_null_field
+    };
+
+    if (ngx_queues_api_pubsub_body(api, members, &patch) != NGX_OK) {
         return NGX_ERROR;
     }
 
@@ -248,16 +251,13 @@ ngx_queues_api_pubsub_read_patch(ngx_queues_api_t *api,
 
     /* unknown fields are reported before the mask, invalid values after it */
 
-    if (ngx_queues_api_pubsub_check_names(&patch.resource,
-                                          patch.resource.field->data)
-        != NGX_OK
-        || ngx_queues_api_pubsub_read_mask(&patch.mask, paths, &call->mask)
-           != NGX_OK)
+    if (ngx_queues_api_pubsub_check_names(&patch.resource, fields) != NGX_OK
+        || ngx_queues_api_pubsub_read_mask(&patch.mask, paths, mask) != NGX_OK)
     {
         return NGX_ERROR;
     }
 
-    return ngx_queues_api_read_object(&patch.resource, resource);
+    return ngx_queues_api_read(&patch.resource, fields, resource);
 }
 
 
@@ -272,12 +272,11 @@ ngx_queues_api_pubsub_read_config(ngx_queues_api_t *api, ngx_str_t *config,
         .api = api, .policy = &ngx_queues_api_pubsub_policy
     };
 
-    ngx_queues_api_json(api, &out, config->len);
-    ngx_queues_json_object(&out, NULL);
+    ngx_queues_api_begin(api, &out, config->len);
     ngx_queues_json_raw(&out, NULL, config);
     ngx_queues_json_end_object(&out);
 
-    if (ngx_queues_api_pubsub_finish(api, &out, &text) != NGX_OK) {
+    if (ngx_queues_api_finish(api, &out, &text) != NGX_OK) {
         return NGX_ERROR;
     }
 
@@ -305,20 +304,18 @@ ngx_queues_api_pubsub_id_of(ngx_queues_api_t *api, ngx_str_t *name,
     project = &api->op->note->names[1];
 
     if (ngx_queues_base_resource_parse(name, kind, &resource) != NGX_OK) {
-        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
-                             "Invalid resource name given (name=%V).", name);
-        return NGX_ERROR;
+        return ngx_queues_api_invalid(api,
+                                      "Invalid resource name given (name=%V).",
+                                      name);
     }
 
     if (resource.project.len != project->len
         || ngx_memcmp(resource.project.data, project->data, project->len) != 0)
     {
-        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
-                             "The resource must be in project \"%V\": "
-                             "cross-project references are not supported "
-                             "(name=%V).",
-                             project, name);
-        return NGX_ERROR;
+        return ngx_queues_api_invalid(api, "The resource must be in project "
+                                      "\"%V\": cross-project references are "
+                                      "not supported (name=%V).", project,
+                                      name);
     }
 
     *id = resource.id;
@@ -331,18 +328,13 @@ ngx_int_t
 ngx_queues_api_pubsub_may(ngx_queues_api_t *api, const char *permission,
     ngx_str_t *id)
 {
-    ngx_str_t  text;
-
-    text.data = (u_char *) permission;
-    text.len = ngx_strlen(permission);
+    ngx_str_t  text = { ngx_strlen(permission), (u_char *) permission };
 
     if (ngx_queues_api_permits(api, &text, id)) {
         return NGX_OK;
     }
 
-    ngx_queues_api_error(api, NGX_QUEUES_API_PERMISSION_DENIED, NULL,
-                         "The credential lacks the permission %V on \"%V\".",
-                         &text, id);
-
-    return NGX_ERROR;
+    return ngx_queues_api_error(api, NGX_QUEUES_API_PERMISSION_DENIED, NULL,
+                                "The credential lacks the permission %V on "
+                                "\"%V\".", &text, id);
 }

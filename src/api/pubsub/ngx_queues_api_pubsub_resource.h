@@ -23,7 +23,11 @@
     ((time)->value.seconds + ((time)->value.ns > 0))
 
 
-/* how to get, list and write a kind of resource; a row is the store's struct */
+#define ngx_queues_api_pubsub_kind(api)                                       \
+    ((const ngx_queues_api_pubsub_kind_t *) (api)->route->data)
+
+
+/* a kind of resource, as the data of its routes; a row is the store's struct */
 typedef struct {
     const char                          *plural;
     const ngx_queues_function_t         *get;
@@ -32,49 +36,40 @@ typedef struct {
     size_t                               name_offset;
     void                               (*write)(ngx_queues_json_t *out,
                                              ngx_queues_api_t *api, void *row);
-} ngx_queues_api_pubsub_kind_t;
-
-
-/* the start of api->data */
-typedef struct {
-    const ngx_queues_api_pubsub_kind_t  *kind;
 
     /* updates only: gets the current resource, and starts the store call */
     ngx_queues_api_reply_pt              apply;
-    uint64_t                             mask;
-} ngx_queues_api_pubsub_call_t;
-
-
-/* the body of an update: {"topic": {...}, "updateMask": "..."} */
-typedef struct {
-    ngx_queues_api_input_t               resource;
-    ngx_queues_api_input_t               mask;
-} ngx_queues_api_pubsub_patch_t;
-
-#define ngx_queues_api_pubsub_patch_fields(name, fields)                      \
-    ngx_queues_api_field(name, ngx_queues_api_read_later,                     \
-                         ngx_queues_api_pubsub_patch_t, resource,             \
-                         .flags = NGX_QUEUES_API_ALWAYS, .data = fields),     \
-    ngx_queues_api_field("updateMask", ngx_queues_api_read_later,             \
-                         ngx_queues_api_pubsub_patch_t, mask,                 \
-                         .flags = NGX_QUEUES_API_ALWAYS)
+} ngx_queues_api_pubsub_kind_t;
 
 
 #pragma GCC visibility push(hidden)
 
 
+extern const ngx_queues_api_pubsub_kind_t  ngx_queues_api_topics,
+    ngx_queues_api_topic_subs, ngx_queues_api_topic_snaps, ngx_queues_api_snaps,
+    ngx_queues_api_pubsub_subs, ngx_queues_api_pubsub_counts;
+
+
+void ngx_queues_api_topic_create(ngx_queues_api_t *api);
+void ngx_queues_api_topic_update(ngx_queues_api_t *api);
+void ngx_queues_api_snap_create(ngx_queues_api_t *api);
+void ngx_queues_api_snap_update(ngx_queues_api_t *api);
+void ngx_queues_api_pubsub_seek(ngx_queues_api_t *api);
+
+
 /* Respond with the resource in the path, and with a page of a list. */
-void ngx_queues_api_pubsub_get(ngx_queues_api_t *api,
-    const ngx_queues_api_pubsub_kind_t *kind);
-void ngx_queues_api_pubsub_list(ngx_queues_api_t *api,
-    const ngx_queues_api_pubsub_kind_t *kind);
+void ngx_queues_api_pubsub_get(ngx_queues_api_t *api);
+void ngx_queues_api_pubsub_list(ngx_queues_api_t *api);
+
+/* Deletes or detaches the resource: the route's data is the Redis function. */
+void ngx_queues_api_pubsub_remove(ngx_queues_api_t *api);
 
 /* Responds with the result's resource, or with its error. */
 void ngx_queues_api_pubsub_resource(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result);
 
 /*
- * The first reads the resource in the path for call->apply.  The second takes
+ * The first reads the resource in the path for kind->apply.  The second takes
  * the update's result, and starts again after a conflict.
  */
 void ngx_queues_api_pubsub_update(ngx_queues_api_t *api);
@@ -84,20 +79,16 @@ void ngx_queues_api_pubsub_updated(ngx_queues_api_t *api,
 
 /* The rest return NULL or NGX_ERROR after an error response. */
 
-/* Creates api->data, of "size" bytes.  Sets api->reply to send the resource. */
-void *ngx_queues_api_pubsub_call(ngx_queues_api_t *api,
-    const ngx_queues_api_pubsub_kind_t *kind, size_t size);
-
 /* A new resource's short id. */
 ngx_int_t ngx_queues_api_pubsub_new_id(ngx_queues_api_t *api, ngx_str_t *id);
 
 /*
- * Reads an update, by a table of ngx_queues_api_pubsub_patch_fields(), into
- * the resource and call->mask.  The mask may also be in the query.
+ * Reads {"NAME": {...}, "updateMask": "..."} into the resource and the mask.
+ * The mask may also be in the query.
  */
 ngx_int_t ngx_queues_api_pubsub_read_patch(ngx_queues_api_t *api,
-    const ngx_queues_api_field_t *fields, ngx_queues_base_field_t *paths,
-    void *resource);
+    const char *name, const ngx_queues_api_field_t *fields, void *resource,
+    ngx_queues_base_field_t *paths, uint64_t *mask);
 
 /* Reads the fields that Redis stores. */
 ngx_int_t ngx_queues_api_pubsub_read_config(ngx_queues_api_t *api,

@@ -55,10 +55,10 @@ ngx_queues_api_seek_reply(ngx_queues_api_t *api,
         break;
 
     case NGX_QUEUES_STORE_OTHER_TOPIC:
-        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
-                             "The snapshot and the subscription must belong to "
-                             "the same topic. A snapshot of an ordered "
-                             "subscription also needs an ordered one.");
+        ngx_queues_api_invalid(api, "The snapshot and the subscription must "
+                               "belong to the same topic. A snapshot of an "
+                               "ordered subscription also needs an ordered "
+                               "one.");
         break;
 
     default:
@@ -67,7 +67,7 @@ ngx_queues_api_seek_reply(ngx_queues_api_t *api,
 }
 
 
-static void
+void
 ngx_queues_api_pubsub_seek(ngx_queues_api_t *api)
 {
     u_char                    ms[NGX_INT64_LEN];
@@ -88,8 +88,8 @@ ngx_queues_api_pubsub_seek(ngx_queues_api_t *api)
     }
 
     if ((seek->time < 0) == (seek->snapshot.len == 0)) {
-        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
-                             "Specify exactly one of time and snapshot.");
+        ngx_queues_api_invalid(api,
+                               "Specify exactly one of time and snapshot.");
         return;
     }
 
@@ -114,24 +114,6 @@ ngx_queues_api_pubsub_seek(ngx_queues_api_t *api)
         args.target = seek->snapshot_id;
     }
 
-    api->reply = ngx_queues_api_seek_reply;
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_sub_seek(&api->root, &args, ngx_queues_api_done_any,
-                                  api));
+    ngx_queues_api_invoke_any(api, ngx_queues_store_sub_seek, &args,
+                              ngx_queues_api_seek_reply);
 }
-
-
-const ngx_queues_api_route_t  ngx_queues_api_pubsub_seek_routes[] = {
-
-    { NGX_HTTP_POST,
-      ngx_string("/v1/projects/{project}/subscriptions/{subscription}:seek"),
-      ngx_string("PubsubSeek"),
-      NGX_QUEUES_API_BULK,
-      ngx_string("pubsub.subscriptions.seek"),
-      NGX_QUEUES_API_BODY,
-      NGX_QUEUES_API_SMALL_BODY,
-      ngx_queues_api_pubsub_seek },
-
-    ngx_queues_api_null_route
-};

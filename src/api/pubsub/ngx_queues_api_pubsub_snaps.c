@@ -5,7 +5,6 @@
 
 
 typedef struct {
-    ngx_queues_api_pubsub_call_t  call;
     ngx_str_t                     subscription;
     ngx_str_t                     labels;
     ngx_queues_store_snap_t       stored;
@@ -35,11 +34,6 @@ static const ngx_queues_api_field_t  ngx_queues_api_snap_fields[] = {
     ngx_queues_api_null_field
 };
 
-static const ngx_queues_api_field_t  ngx_queues_api_snap_patch_fields[] = {
-    ngx_queues_api_pubsub_patch_fields("snapshot", ngx_queues_api_snap_fields),
-    ngx_queues_api_null_field
-};
-
 /* a snapshot's config has only labels, so every update replaces all of it */
 
 static ngx_queues_base_field_t  ngx_queues_api_snap_paths[] = {
@@ -55,26 +49,13 @@ ngx_queues_api_snap_write(ngx_queues_json_t *out, ngx_queues_api_t *api,
     ngx_queues_store_snap_t *snap = row;
 
     ngx_queues_json_object(out, NULL);
-    ngx_queues_api_pubsub_write_name(out, "name", api,
-                                     NGX_QUEUES_BASE_RESOURCE_SNAPSHOT,
+    ngx_queues_api_pubsub_write_name(out, "name", api, "snapshots",
                                      &snap->name);
-    ngx_queues_api_pubsub_write_name(out, "topic", api,
-                                     NGX_QUEUES_BASE_RESOURCE_TOPIC,
-                                     &snap->topic);
+    ngx_queues_api_pubsub_write_name(out, "topic", api, "topics", &snap->topic);
     ngx_queues_api_pubsub_write_time(out, "expireTime", snap->expires);
     ngx_queues_json_raw(out, NULL, &snap->config);
     ngx_queues_json_end_object(out);
 }
-
-
-static const ngx_queues_api_pubsub_kind_t  ngx_queues_api_snaps = {
-    .plural = "snapshots",
-    .get = &ngx_queues_store_snap_get_function,
-    .list = &ngx_queues_store_snap_list_function,
-    .row_size = sizeof(ngx_queues_store_snap_t),
-    .name_offset = offsetof(ngx_queues_store_snap_t, name),
-    .write = ngx_queues_api_snap_write
-};
 
 
 static ngx_int_t
@@ -90,7 +71,7 @@ ngx_queues_api_snap_encode(ngx_queues_api_t *api, ngx_queues_api_snap_t *snap)
         ngx_queues_json_raw(&out, "labels", &snap->labels);
     }
 
-    return ngx_queues_api_pubsub_finish(api, &out, &snap->stored.config);
+    return ngx_queues_api_finish(api, &out, &snap->stored.config);
 }
 
 
@@ -105,9 +86,8 @@ ngx_queues_api_snap_created(ngx_queues_api_t *api,
 
         /* a large backlog is copied in steps */
 
-        ngx_queues_api_started(api,
-            ngx_queues_store_snap_create(&api->root, &snap->stored,
-                                         ngx_queues_api_done_any, api));
+        ngx_queues_api_invoke_any(api, ngx_queues_store_snap_create,
+                                  &snap->stored, ngx_queues_api_snap_created);
         return;
     }
 
@@ -146,14 +126,14 @@ ngx_queues_api_snap_created(ngx_queues_api_t *api,
 }
 
 
-static void
+void
 ngx_queues_api_snap_create(ngx_queues_api_t *api)
 {
     ngx_str_t              *source;
     ngx_queues_api_snap_t  *snap;
 
-    snap = ngx_queues_api_pubsub_call(api, &ngx_queues_api_snaps,
-                                      sizeof(ngx_queues_api_snap_t));
+    snap = ngx_queues_api_context(api, sizeof(ngx_queues_api_snap_t));
+
     if (snap == NULL
         || ngx_queues_api_pubsub_body(api, ngx_queues_api_snap_create_fields,
                                       snap)
@@ -183,11 +163,9 @@ ngx_queues_api_snap_create(ngx_queues_api_t *api)
     }
 
     snap->stored.max_ordered = api->qmcf->pubsub_max_ordered_snapshot;
-    api->reply = ngx_queues_api_snap_created;
 
-    ngx_queues_api_started(api,
-        ngx_queues_store_snap_create(&api->root, &snap->stored,
-                                     ngx_queues_api_done_any, api));
+    ngx_queues_api_invoke_any(api, ngx_queues_store_snap_create, &snap->stored,
+                              ngx_queues_api_snap_created);
 }
 
 
@@ -199,106 +177,38 @@ ngx_queues_api_snap_apply(ngx_queues_api_t *api,
     ngx_queues_store_snap_t *current = result->reply;
 
     snap->stored.version = current->version;
-    api->reply = ngx_queues_api_pubsub_updated;
 
-    ngx_queues_api_started(api,
-        ngx_queues_store_snap_update(&api->root, &snap->stored,
-                                     ngx_queues_api_done_any, api));
+    ngx_queues_api_invoke_any(api, ngx_queues_store_snap_update, &snap->stored,
+                              ngx_queues_api_pubsub_updated);
 }
 
 
-static void
+void
 ngx_queues_api_snap_update(ngx_queues_api_t *api)
 {
+    uint64_t                mask;
     ngx_queues_api_snap_t  *snap;
 
-    snap = ngx_queues_api_pubsub_call(api, &ngx_queues_api_snaps,
-                                      sizeof(ngx_queues_api_snap_t));
-    if (snap == NULL
-        || ngx_queues_api_pubsub_read_patch(api,
-                                            ngx_queues_api_snap_patch_fields,
-                                            ngx_queues_api_snap_paths, snap)
-           != NGX_OK
-        || ngx_queues_api_snap_encode(api, snap) != NGX_OK)
+    snap = ngx_queues_api_context(api, sizeof(ngx_queues_api_snap_t));
+
+    if (snap
+        && ngx_queues_api_pubsub_read_patch(api, "snapshot",
+                                            ngx_queues_api_snap_fields, snap,
+                                            ngx_queues_api_snap_paths, &mask)
+           == NGX_OK
+        && ngx_queues_api_snap_encode(api, snap) == NGX_OK)
     {
-        return;
+        ngx_queues_api_pubsub_update(api);
     }
-
-    snap->call.apply = ngx_queues_api_snap_apply;
-
-    ngx_queues_api_pubsub_update(api);
 }
 
 
-static void
-ngx_queues_api_snap_get(ngx_queues_api_t *api)
-{
-    ngx_queues_api_pubsub_get(api, &ngx_queues_api_snaps);
-}
-
-
-static void
-ngx_queues_api_snap_list(ngx_queues_api_t *api)
-{
-    ngx_queues_api_pubsub_list(api, &ngx_queues_api_snaps);
-}
-
-
-static void
-ngx_queues_api_snap_delete(ngx_queues_api_t *api)
-{
-    ngx_queues_api_started(api,
-        ngx_queues_store_snap_delete(&api->root, &api->queue,
-                                     ngx_queues_api_pubsub_done, api));
-}
-
-
-const ngx_queues_api_route_t  ngx_queues_api_pubsub_snaps_routes[] = {
-
-    { NGX_HTTP_GET,
-      ngx_string("/v1/projects/{project}/snapshots/{snapshot}"),
-      ngx_string("PubsubGetSnapshot"),
-      0,
-      ngx_string("pubsub.snapshots.get"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_snap_get },
-
-    { NGX_HTTP_PUT,
-      ngx_string("/v1/projects/{project}/snapshots/{snapshot}"),
-      ngx_string("PubsubCreateSnapshot"),
-      0,
-      ngx_string("pubsub.snapshots.create"),
-      NGX_QUEUES_API_BODY,
-      NGX_QUEUES_API_SMALL_BODY,
-      ngx_queues_api_snap_create },
-
-    { NGX_HTTP_PATCH,
-      ngx_string("/v1/projects/{project}/snapshots/{snapshot}"),
-      ngx_string("PubsubUpdateSnapshot"),
-      0,
-      ngx_string("pubsub.snapshots.update"),
-      NGX_QUEUES_API_BODY,
-      NGX_QUEUES_API_SMALL_BODY,
-      ngx_queues_api_snap_update },
-
-    { NGX_HTTP_DELETE,
-      ngx_string("/v1/projects/{project}/snapshots/{snapshot}"),
-      ngx_string("PubsubDeleteSnapshot"),
-      0,
-      ngx_string("pubsub.snapshots.delete"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_snap_delete },
-
-    { NGX_HTTP_GET,
-      ngx_string("/v1/projects/{project}/snapshots"),
-      ngx_string("PubsubListSnapshots"),
-      0,
-      ngx_string("pubsub.snapshots.list"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_snap_list },
-
-    ngx_queues_api_null_route
+const ngx_queues_api_pubsub_kind_t  ngx_queues_api_snaps = {
+    .plural = "snapshots",
+    .get = &ngx_queues_store_snap_get_function,
+    .list = &ngx_queues_store_snap_list_function,
+    .row_size = sizeof(ngx_queues_store_snap_t),
+    .name_offset = offsetof(ngx_queues_store_snap_t, name),
+    .write = ngx_queues_api_snap_write,
+    .apply = ngx_queues_api_snap_apply
 };

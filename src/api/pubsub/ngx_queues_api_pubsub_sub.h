@@ -72,7 +72,7 @@ typedef struct {
 
 /* api->data of a create or an update */
 typedef struct {
-    ngx_queues_api_pubsub_call_t      call;
+    uint64_t                          mask;
     ngx_queues_api_pubsub_sub_t       sub;       /* from the request */
     ngx_queues_store_sub_t            stored;
     ngx_uint_t                        push_only; /* modifyPushConfig */
@@ -86,7 +86,12 @@ typedef struct {
 extern const ngx_queues_api_field_t  ngx_queues_api_pubsub_sub_fields[];
 extern const ngx_queues_api_field_t  ngx_queues_api_pubsub_modify_push_fields[];
 
-extern const ngx_queues_api_pubsub_kind_t  ngx_queues_api_pubsub_subs;
+
+void ngx_queues_api_pubsub_sub_create(ngx_queues_api_t *api);
+void ngx_queues_api_pubsub_sub_patch(ngx_queues_api_t *api);
+void ngx_queues_api_pubsub_push_modify(ngx_queues_api_t *api);
+void ngx_queues_api_pubsub_sub_apply(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result);
 
 
 /* All of these return NGX_OK, or NGX_ERROR after they have answered. */

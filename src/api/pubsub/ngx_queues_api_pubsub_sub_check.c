@@ -24,15 +24,13 @@
 #define NGX_QUEUES_API_PUBSUB_AUDIENCE_MAX    2048
 
 
-static ngx_int_t
-ngx_queues_api_pubsub_compare(ngx_queues_base_proto_duration_t *a,
-    ngx_queues_base_proto_duration_t *b)
+static ngx_uint_t
+ngx_queues_api_pubsub_exceeds(ngx_queues_api_pubsub_time_t *a,
+    ngx_queues_api_pubsub_time_t *b)
 {
-    if (a->seconds != b->seconds) {
-        return a->seconds < b->seconds ? -1 : 1;
-    }
-
-    return (a->ns > b->ns) - (a->ns < b->ns);
+    return a->value.seconds > b->value.seconds
+           || (a->value.seconds == b->value.seconds
+               && a->value.ns > b->value.ns);
 }
 
 
@@ -55,11 +53,7 @@ ngx_queues_api_pubsub_sub_defaults(ngx_queues_api_pubsub_sub_t *sub)
         sub->retention.given = 1;
         sub->retention.value.seconds = NGX_QUEUES_API_PUBSUB_RETENTION;
 
-        if (ttl->given
-            && ngx_queues_api_pubsub_compare(&sub->retention.value,
-                                             &ttl->value)
-               > 0)
-        {
+        if (ttl->given && ngx_queues_api_pubsub_exceeds(&sub->retention, ttl)) {
             sub->retention.value = ttl->value;
         }
     }
@@ -80,11 +74,13 @@ ngx_queues_api_pubsub_sub_defaults(ngx_queues_api_pubsub_sub_t *sub)
 }
 
 
-static ngx_int_t
-ngx_queues_api_pubsub_check_times(ngx_queues_api_t *api,
+ngx_int_t
+ngx_queues_api_pubsub_sub_check(ngx_queues_api_t *api,
     ngx_queues_api_pubsub_sub_t *sub)
 {
     ngx_queues_api_pubsub_time_t *ttl = &sub->expiration.ttl;
+
+    ngx_queues_api_pubsub_sub_defaults(sub);
 
     if (sub->deadline < NGX_QUEUES_API_PUBSUB_DEADLINE
         || sub->deadline > NGX_QUEUES_API_PUBSUB_DEADLINE_MAX)
@@ -110,26 +106,12 @@ ngx_queues_api_pubsub_check_times(ngx_queues_api_t *api,
                                                "must be from 600s to 2678400s");
     }
 
-    if (ttl->given
-        && ngx_queues_api_pubsub_compare(&sub->retention.value,
-                                         &ttl->value)
-           > 0)
-    {
+    if (ttl->given && ngx_queues_api_pubsub_exceeds(&sub->retention, ttl)) {
         return ngx_queues_api_pubsub_violation(api,
             "messageRetentionDuration", "must not exceed expirationPolicy.ttl");
     }
 
-    return NGX_OK;
-}
-
-
-static ngx_int_t
-ngx_queues_api_pubsub_check_retry(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_sub_t *sub)
-{
-    if (!sub->retry.given) {
-        return NGX_OK;
-    }
+    /* without a retry policy, both backoffs are 0 */
 
     if (!ngx_queues_api_pubsub_within(&sub->retry.min.value, 0,
                                       NGX_QUEUES_API_PUBSUB_BACKOFF_MOST))
@@ -145,53 +127,22 @@ ngx_queues_api_pubsub_check_retry(ngx_queues_api_t *api,
             "retryPolicy.maximumBackoff", "must be from 0s to 600s");
     }
 
-    if (ngx_queues_api_pubsub_compare(&sub->retry.min.value,
-                                      &sub->retry.max.value)
-        > 0)
-    {
+    if (ngx_queues_api_pubsub_exceeds(&sub->retry.min, &sub->retry.max)) {
         return ngx_queues_api_pubsub_violation(api,
             "retryPolicy.minimumBackoff", "must not exceed maximumBackoff");
     }
 
-    return NGX_OK;
-}
-
-
-static ngx_int_t
-ngx_queues_api_pubsub_check_dead(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_sub_t *sub)
-{
-    if (sub->dead.topic.len == 0 && sub->dead.attempts == 0) {
-        return NGX_OK;
-    }
-
-    if (sub->dead.topic.len == 0) {
+    if (sub->dead.topic.len == 0 && sub->dead.attempts) {
         return ngx_queues_api_pubsub_violation(api,
             "deadLetterPolicy.deadLetterTopic", "is required");
     }
 
-    if (sub->dead.attempts < NGX_QUEUES_API_PUBSUB_ATTEMPTS
-        || sub->dead.attempts > NGX_QUEUES_API_PUBSUB_ATTEMPTS_MAX)
+    if (sub->dead.topic.len
+        && (sub->dead.attempts < NGX_QUEUES_API_PUBSUB_ATTEMPTS
+            || sub->dead.attempts > NGX_QUEUES_API_PUBSUB_ATTEMPTS_MAX))
     {
         return ngx_queues_api_pubsub_violation(api,
             "deadLetterPolicy.maxDeliveryAttempts", "must be from 5 to 100");
-    }
-
-    return NGX_OK;
-}
-
-
-ngx_int_t
-ngx_queues_api_pubsub_sub_check(ngx_queues_api_t *api,
-    ngx_queues_api_pubsub_sub_t *sub)
-{
-    ngx_queues_api_pubsub_sub_defaults(sub);
-
-    if (ngx_queues_api_pubsub_check_times(api, sub) != NGX_OK
-        || ngx_queues_api_pubsub_check_retry(api, sub) != NGX_OK
-        || ngx_queues_api_pubsub_check_dead(api, sub) != NGX_OK)
-    {
-        return NGX_ERROR;
     }
 
     if (sub->once && sub->push.endpoint.len) {
@@ -249,11 +200,10 @@ ngx_queues_api_pubsub_check_oidc(ngx_queues_api_t *api,
     }
 
     if (!ngx_queues_auth_oidc_ready(api->qmcf)) {
-        ngx_queues_api_error(api, NGX_QUEUES_API_FAILED_PRECONDITION,
-                             &no_key,
-                             "This server has no key for OIDC tokens: "
-                             "\"queues_oidc_key\" is not configured.");
-        return NGX_ERROR;
+        return ngx_queues_api_error(api, NGX_QUEUES_API_FAILED_PRECONDITION,
+                                    &no_key, "This server has no key for OIDC "
+                                    "tokens: \"queues_oidc_key\" is not "
+                                    "configured.");
     }
 
     return NGX_OK;

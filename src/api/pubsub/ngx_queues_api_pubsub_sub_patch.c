@@ -101,13 +101,6 @@ static const struct {
 };
 
 
-static const ngx_queues_api_field_t  ngx_queues_api_sub_patch_fields[] = {
-    ngx_queues_api_pubsub_patch_fields("subscription",
-                                       ngx_queues_api_pubsub_sub_fields),
-    ngx_queues_api_null_field
-};
-
-
 /* a field that is in the mask but not in the request returns to its default */
 
 static void
@@ -150,8 +143,8 @@ ngx_queues_api_sub_updated(ngx_queues_api_t *api,
 }
 
 
-static void
-ngx_queues_api_sub_apply(ngx_queues_api_t *api,
+void
+ngx_queues_api_pubsub_sub_apply(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
     ngx_queues_store_sub_t           *current = result->reply;
@@ -168,7 +161,7 @@ ngx_queues_api_sub_apply(ngx_queues_api_t *api,
         return;
     }
 
-    mask = update->call.mask;
+    mask = update->mask;
 
     ngx_queues_api_sub_merge(&sub, &update->sub, mask);
 
@@ -192,46 +185,39 @@ ngx_queues_api_sub_apply(ngx_queues_api_t *api,
     }
 
     update->stored.version = current->version;
-    api->reply = ngx_queues_api_sub_updated;
 
-    ngx_queues_api_started(api,
-        ngx_queues_store_sub_update(&api->root, &update->stored,
-                                    ngx_queues_api_done_any, api));
+    ngx_queues_api_invoke_any(api, ngx_queues_store_sub_update, &update->stored,
+                              ngx_queues_api_sub_updated);
 }
 
 
-static void
+void
 ngx_queues_api_pubsub_sub_patch(ngx_queues_api_t *api)
 {
     ngx_queues_api_pubsub_sub_call_t  *update;
 
-    update = ngx_queues_api_pubsub_call(api, &ngx_queues_api_pubsub_subs,
-                                      sizeof(ngx_queues_api_pubsub_sub_call_t));
-    if (update == NULL
-        || ngx_queues_api_pubsub_read_patch(api,
-                                            ngx_queues_api_sub_patch_fields,
-                                            ngx_queues_api_sub_paths,
-                                            &update->sub)
-           != NGX_OK)
+    update = ngx_queues_api_context(api, sizeof(*update));
+
+    if (update
+        && ngx_queues_api_pubsub_read_patch(api, "subscription",
+                                 ngx_queues_api_pubsub_sub_fields, &update->sub,
+                                 ngx_queues_api_sub_paths, &update->mask)
+           == NGX_OK)
     {
-        return;
+        ngx_queues_api_pubsub_update(api);
     }
-
-    update->call.apply = ngx_queues_api_sub_apply;
-
-    ngx_queues_api_pubsub_update(api);
 }
 
 
 /* an empty or missing pushConfig switches to pull */
 
-static void
+void
 ngx_queues_api_pubsub_push_modify(ngx_queues_api_t *api)
 {
     ngx_queues_api_pubsub_sub_call_t  *update;
 
-    update = ngx_queues_api_pubsub_call(api, &ngx_queues_api_pubsub_subs,
-                                      sizeof(ngx_queues_api_pubsub_sub_call_t));
+    update = ngx_queues_api_context(api, sizeof(*update));
+
     if (update == NULL
         || ngx_queues_api_pubsub_body(api,
                                       ngx_queues_api_pubsub_modify_push_fields,
@@ -241,34 +227,8 @@ ngx_queues_api_pubsub_push_modify(ngx_queues_api_t *api)
         return;
     }
 
-    update->call.apply = ngx_queues_api_sub_apply;
-    update->call.mask = NGX_QUEUES_MASK_PUSH;
+    update->mask = NGX_QUEUES_MASK_PUSH;
     update->push_only = 1;
 
     ngx_queues_api_pubsub_update(api);
 }
-
-
-const ngx_queues_api_route_t  ngx_queues_api_pubsub_config_routes[] = {
-
-    { NGX_HTTP_PATCH,
-      ngx_string("/v1/projects/{project}/subscriptions/{subscription}"),
-      ngx_string("PubsubUpdateSubscription"),
-      0,
-      ngx_string("pubsub.subscriptions.update"),
-      NGX_QUEUES_API_BODY,
-      NGX_QUEUES_API_SMALL_BODY,
-      ngx_queues_api_pubsub_sub_patch },
-
-    { NGX_HTTP_POST,
-      ngx_string("/v1/projects/{project}/subscriptions/{subscription}"
-                 ":modifyPushConfig"),
-      ngx_string("PubsubModifyPushConfig"),
-      0,
-      ngx_string("pubsub.subscriptions.update"),
-      NGX_QUEUES_API_BODY,
-      NGX_QUEUES_API_SMALL_BODY,
-      ngx_queues_api_pubsub_push_modify },
-
-    ngx_queues_api_null_route
-};

@@ -38,7 +38,7 @@ ngx_queues_api_pubsub_compile_filter(ngx_queues_api_t *api, ngx_str_t *filter,
     ngx_queues_json_end_object(&out);
     ngx_queues_json_end_object(&out);
 
-    if (ngx_queues_api_pubsub_finish(api, &out, &details) == NGX_OK) {
+    if (ngx_queues_api_finish(api, &out, &details) == NGX_OK) {
         ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, &details,
                              "The filter expression is invalid: syntax error: "
                              "%s (line %ui, column %ui, token \"%V\").",
@@ -239,7 +239,7 @@ ngx_queues_api_pubsub_sub_encode(ngx_queues_api_t *api,
 
     if (ngx_queues_api_pubsub_compile_filter(api, &sub->filter, &stored->filter)
         != NGX_OK
-        || ngx_queues_api_pubsub_finish(api, &out, &stored->config) != NGX_OK
+        || ngx_queues_api_finish(api, &out, &stored->config) != NGX_OK
         || ngx_queues_api_pubsub_push_options(api, sub, stored) != NGX_OK)
     {
         return NGX_ERROR;

@@ -13,12 +13,9 @@ ngx_queues_api_pubsub_write_sub(ngx_queues_json_t *out, ngx_queues_api_t *api,
     ngx_queues_store_sub_t *sub = row;
 
     ngx_queues_json_object(out, NULL);
-    ngx_queues_api_pubsub_write_name(out, "name", api,
-                                     NGX_QUEUES_BASE_RESOURCE_SUBSCRIPTION,
+    ngx_queues_api_pubsub_write_name(out, "name", api, "subscriptions",
                                      &sub->name);
-    ngx_queues_api_pubsub_write_name(out, "topic", api,
-                                     NGX_QUEUES_BASE_RESOURCE_TOPIC,
-                                     &sub->topic);
+    ngx_queues_api_pubsub_write_name(out, "topic", api, "topics", &sub->topic);
     ngx_queues_json_raw(out, NULL, &sub->config);
 
     if (sub->detached) {
@@ -47,8 +44,7 @@ ngx_queues_api_pubsub_write_counts(ngx_queues_json_t *out,
     ngx_queues_json_object(out, NULL);
 
     if (api->queue.len == 0) {
-        ngx_queues_api_pubsub_write_name(out, "name", api,
-                                         NGX_QUEUES_BASE_RESOURCE_SUBSCRIPTION,
+        ngx_queues_api_pubsub_write_name(out, "name", api, "subscriptions",
                                          &status->name);
     }
 
@@ -87,10 +83,11 @@ const ngx_queues_api_pubsub_kind_t  ngx_queues_api_pubsub_subs = {
     .list = &ngx_queues_store_sub_list_function,
     .row_size = sizeof(ngx_queues_store_sub_t),
     .name_offset = offsetof(ngx_queues_store_sub_t, name),
-    .write = ngx_queues_api_pubsub_write_sub
+    .write = ngx_queues_api_pubsub_write_sub,
+    .apply = ngx_queues_api_pubsub_sub_apply
 };
 
-static const ngx_queues_api_pubsub_kind_t  ngx_queues_api_pubsub_counts = {
+const ngx_queues_api_pubsub_kind_t  ngx_queues_api_pubsub_counts = {
     .plural = "subscriptions",
     .get = &ngx_queues_store_sub_count_function,
     .list = &ngx_queues_store_sub_count_list_function,
@@ -140,7 +137,7 @@ ngx_queues_api_pubsub_sub_created(ngx_queues_api_t *api,
 }
 
 
-static void
+void
 ngx_queues_api_pubsub_sub_create(ngx_queues_api_t *api)
 {
     ngx_str_t                          topic;
@@ -148,8 +145,7 @@ ngx_queues_api_pubsub_sub_create(ngx_queues_api_t *api)
     ngx_queues_api_pubsub_sub_t       *sub;
     ngx_queues_api_pubsub_sub_call_t  *create;
 
-    create = ngx_queues_api_pubsub_call(api, &ngx_queues_api_pubsub_subs,
-                                      sizeof(ngx_queues_api_pubsub_sub_call_t));
+    create = ngx_queues_api_context(api, sizeof(*create));
     if (create == NULL) {
         return;
     }
@@ -188,131 +184,10 @@ ngx_queues_api_pubsub_sub_create(ngx_queues_api_t *api)
     stored->topic = topic;
     stored->flags.ordered = sub->ordered;
 
-    api->reply = ngx_queues_api_pubsub_sub_created;
-
-    ngx_queues_api_started(api,
+    ngx_queues_api_await(api, ngx_queues_api_pubsub_sub_created,
         ngx_queues_store_invoke_create(&ngx_queues_store_sub_create_function,
                                        &api->root, stored,
                                        &ngx_queues_store_sub_get_function, "",
                                        &api->queue, ngx_queues_api_done_any,
                                        api));
 }
-
-
-static void
-ngx_queues_api_pubsub_sub_get(ngx_queues_api_t *api)
-{
-    ngx_queues_api_pubsub_get(api, &ngx_queues_api_pubsub_subs);
-}
-
-
-static void
-ngx_queues_api_pubsub_sub_list(ngx_queues_api_t *api)
-{
-    ngx_queues_api_pubsub_list(api, &ngx_queues_api_pubsub_subs);
-}
-
-
-static void
-ngx_queues_api_pubsub_sub_count(ngx_queues_api_t *api)
-{
-    ngx_queues_api_pubsub_get(api, &ngx_queues_api_pubsub_counts);
-}
-
-
-static void
-ngx_queues_api_pubsub_counts_list(ngx_queues_api_t *api)
-{
-    ngx_queues_api_pubsub_list(api, &ngx_queues_api_pubsub_counts);
-}
-
-
-static void
-ngx_queues_api_pubsub_sub_delete(ngx_queues_api_t *api)
-{
-    ngx_queues_api_started(api,
-        ngx_queues_store_sub_delete(&api->root, &api->queue,
-                                    ngx_queues_api_pubsub_done, api));
-}
-
-
-/* what comes as its body is nothing to go by: Google's client sends "" */
-
-static void
-ngx_queues_api_pubsub_sub_detach(ngx_queues_api_t *api)
-{
-    ngx_queues_api_started(api,
-        ngx_queues_store_sub_detach(&api->root, &api->queue,
-                                    ngx_queues_api_pubsub_done, api));
-}
-
-
-const ngx_queues_api_route_t  ngx_queues_api_pubsub_subs_routes[] = {
-
-    { NGX_HTTP_GET,
-      ngx_string("/v1/projects/{project}/subscriptions/{subscription}"),
-      ngx_string("PubsubGetSubscription"),
-      0,
-      ngx_string("pubsub.subscriptions.get"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_pubsub_sub_get },
-
-    /* of this server alone */
-
-    { NGX_HTTP_GET,
-      ngx_string("/v1/projects/{project}/subscriptions/{subscription}:counts"),
-      ngx_string("PubsubCountSubscription"),
-      0,
-      ngx_string("pubsub.subscriptions.get"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_pubsub_sub_count },
-
-    { NGX_HTTP_GET,
-      ngx_string("/v1/projects/{project}/subscriptions:counts"),
-      ngx_string("PubsubCountSubscriptions"),
-      0,
-      ngx_string("pubsub.subscriptions.get"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_pubsub_counts_list },
-
-    { NGX_HTTP_PUT,
-      ngx_string("/v1/projects/{project}/subscriptions/{subscription}"),
-      ngx_string("PubsubCreateSubscription"),
-      0,
-      ngx_string("pubsub.subscriptions.create"),
-      NGX_QUEUES_API_BODY,
-      NGX_QUEUES_API_SMALL_BODY,
-      ngx_queues_api_pubsub_sub_create },
-
-    { NGX_HTTP_DELETE,
-      ngx_string("/v1/projects/{project}/subscriptions/{subscription}"),
-      ngx_string("PubsubDeleteSubscription"),
-      0,
-      ngx_string("pubsub.subscriptions.delete"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_pubsub_sub_delete },
-
-    { NGX_HTTP_GET,
-      ngx_string("/v1/projects/{project}/subscriptions"),
-      ngx_string("PubsubListSubscriptions"),
-      0,
-      ngx_string("pubsub.subscriptions.list"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_pubsub_sub_list },
-
-    { NGX_HTTP_POST,
-      ngx_string("/v1/projects/{project}/subscriptions/{subscription}:detach"),
-      ngx_string("PubsubDetachSubscription"),
-      NGX_QUEUES_API_DESTROYS,
-      ngx_string("pubsub.subscriptions.detach"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_pubsub_sub_detach },
-
-    ngx_queues_api_null_route
-};

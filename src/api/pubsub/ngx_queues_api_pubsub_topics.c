@@ -19,7 +19,7 @@ typedef struct {
 } ngx_queues_api_topic_t;
 
 typedef struct {
-    ngx_queues_api_pubsub_call_t   call;
+    uint64_t                       mask;
     ngx_queues_api_topic_t         patch;
 } ngx_queues_api_topic_update_t;
 
@@ -47,11 +47,6 @@ static const ngx_queues_api_field_t  ngx_queues_api_topic_fields[] = {
     ngx_queues_api_null_field
 };
 
-static const ngx_queues_api_field_t  ngx_queues_api_topic_patch_fields[] = {
-    ngx_queues_api_pubsub_patch_fields("topic", ngx_queues_api_topic_fields),
-    ngx_queues_api_null_field
-};
-
 static ngx_queues_base_field_t  ngx_queues_api_topic_paths[] = {
     { ngx_string("labels"), NGX_QUEUES_API_TOPIC_LABELS, 1 },
     { ngx_string("messageRetentionDuration"),
@@ -76,23 +71,11 @@ ngx_queues_api_topic_write(ngx_queues_json_t *out, ngx_queues_api_t *api,
     ngx_queues_store_topic_t *topic = row;
 
     ngx_queues_json_object(out, NULL);
-    ngx_queues_api_pubsub_write_name(out, "name", api,
-                                     NGX_QUEUES_BASE_RESOURCE_TOPIC,
-                                     &topic->name);
+    ngx_queues_api_pubsub_write_name(out, "name", api, "topics", &topic->name);
     ngx_queues_json_raw(out, NULL, &topic->config);
     ngx_queues_json_cstring(out, "state", "ACTIVE");
     ngx_queues_json_end_object(out);
 }
-
-
-static const ngx_queues_api_pubsub_kind_t  ngx_queues_api_topics = {
-    .plural = "topics",
-    .get = &ngx_queues_store_topic_get_function,
-    .list = &ngx_queues_store_topic_list_function,
-    .row_size = sizeof(ngx_queues_store_topic_t),
-    .name_offset = offsetof(ngx_queues_store_topic_t, name),
-    .write = ngx_queues_api_topic_write
-};
 
 
 static ngx_int_t
@@ -113,11 +96,11 @@ ngx_queues_api_topic_encode(ngx_queues_api_t *api,
     ngx_queues_api_pubsub_write_duration(&out, "messageRetentionDuration",
                                          &topic->retention);
 
-    return ngx_queues_api_pubsub_finish(api, &out, &stored->config);
+    return ngx_queues_api_finish(api, &out, &stored->config);
 }
 
 
-static void
+void
 ngx_queues_api_topic_create(ngx_queues_api_t *api)
 {
     ngx_queues_api_topic_t    topic = { 0 };
@@ -126,14 +109,12 @@ ngx_queues_api_topic_create(ngx_queues_api_t *api)
     if (ngx_queues_api_pubsub_body(api, ngx_queues_api_topic_fields, &topic)
         != NGX_OK
         || ngx_queues_api_topic_encode(api, &topic, &stored) != NGX_OK
-        || ngx_queues_api_pubsub_new_id(api, &stored.id) != NGX_OK
-        || !ngx_queues_api_pubsub_call(api, &ngx_queues_api_topics,
-                                       sizeof(ngx_queues_api_pubsub_call_t)))
+        || ngx_queues_api_pubsub_new_id(api, &stored.id) != NGX_OK)
     {
         return;
     }
 
-    ngx_queues_api_started(api,
+    ngx_queues_api_await(api, ngx_queues_api_pubsub_resource,
         ngx_queues_store_invoke_create(&ngx_queues_store_topic_create_function,
                                        &api->root, &stored,
                                        &ngx_queues_store_topic_get_function, "",
@@ -157,11 +138,11 @@ ngx_queues_api_topic_apply(ngx_queues_api_t *api,
         return;
     }
 
-    if (update->call.mask & NGX_QUEUES_API_TOPIC_LABELS) {
+    if (update->mask & NGX_QUEUES_API_TOPIC_LABELS) {
         topic.labels = update->patch.labels;
     }
 
-    if (update->call.mask & NGX_QUEUES_API_TOPIC_RETENTION) {
+    if (update->mask & NGX_QUEUES_API_TOPIC_RETENTION) {
         topic.retention = update->patch.retention;
     }
 
@@ -169,26 +150,22 @@ ngx_queues_api_topic_apply(ngx_queues_api_t *api,
         return;
     }
 
-    api->reply = ngx_queues_api_pubsub_updated;
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_topic_update(&api->root, stored,
-                                      ngx_queues_api_done_any, api));
+    ngx_queues_api_invoke_any(api, ngx_queues_store_topic_update, stored,
+                              ngx_queues_api_pubsub_updated);
 }
 
 
-static void
+void
 ngx_queues_api_topic_update(ngx_queues_api_t *api)
 {
     ngx_queues_api_topic_update_t  *update;
 
-    update = ngx_queues_api_pubsub_call(api, &ngx_queues_api_topics,
-                                        sizeof(ngx_queues_api_topic_update_t));
+    update = ngx_queues_api_context(api, sizeof(ngx_queues_api_topic_update_t));
+
     if (update == NULL
-        || ngx_queues_api_pubsub_read_patch(api,
-                                            ngx_queues_api_topic_patch_fields,
-                                            ngx_queues_api_topic_paths,
-                                            &update->patch)
+        || ngx_queues_api_pubsub_read_patch(api, "topic",
+                                    ngx_queues_api_topic_fields, &update->patch,
+                                    ngx_queues_api_topic_paths, &update->mask)
            != NGX_OK)
     {
         return;
@@ -196,7 +173,7 @@ ngx_queues_api_topic_update(ngx_queues_api_t *api)
 
     /* a create discards these two, but an update must not claim to set them */
 
-    if ((update->call.mask & NGX_QUEUES_API_TOPIC_STORAGE)
+    if ((update->mask & NGX_QUEUES_API_TOPIC_STORAGE)
         && !ngx_queues_api_pubsub_unset(&update->patch.storage))
     {
         ngx_queues_api_pubsub_violation(api, "topic.messageStoragePolicy",
@@ -204,7 +181,7 @@ ngx_queues_api_topic_update(ngx_queues_api_t *api)
         return;
     }
 
-    if ((update->call.mask & NGX_QUEUES_API_TOPIC_KMS_KEY)
+    if ((update->mask & NGX_QUEUES_API_TOPIC_KMS_KEY)
         && update->patch.kms_key.len)
     {
         ngx_queues_api_pubsub_violation(api, "topic.kmsKeyName",
@@ -212,145 +189,41 @@ ngx_queues_api_topic_update(ngx_queues_api_t *api)
         return;
     }
 
-    update->call.apply = ngx_queues_api_topic_apply;
-
     ngx_queues_api_pubsub_update(api);
 }
 
 
-static void
-ngx_queues_api_topic_get(ngx_queues_api_t *api)
-{
-    ngx_queues_api_pubsub_get(api, &ngx_queues_api_topics);
-}
-
+/* a row is the name of a subscription or snapshot */
 
 static void
-ngx_queues_api_topic_list(ngx_queues_api_t *api)
-{
-    ngx_queues_api_pubsub_list(api, &ngx_queues_api_topics);
-}
-
-
-static void
-ngx_queues_api_topic_write_sub(ngx_queues_json_t *out, ngx_queues_api_t *api,
+ngx_queues_api_topic_write_child(ngx_queues_json_t *out, ngx_queues_api_t *api,
     void *row)
 {
     ngx_queues_api_pubsub_write_name(out, NULL, api,
-                                    NGX_QUEUES_BASE_RESOURCE_SUBSCRIPTION, row);
+                                  ngx_queues_api_pubsub_kind(api)->plural, row);
 }
 
 
-static void
-ngx_queues_api_topic_subs(ngx_queues_api_t *api)
-{
-    static const ngx_queues_api_pubsub_kind_t  names = {
-        .plural = "subscriptions",
-        .list = &ngx_queues_store_topic_subs_function,
-        .row_size = sizeof(ngx_str_t),
-        .write = ngx_queues_api_topic_write_sub
-    };
+const ngx_queues_api_pubsub_kind_t  ngx_queues_api_topics = {
+    .plural = "topics",
+    .get = &ngx_queues_store_topic_get_function,
+    .list = &ngx_queues_store_topic_list_function,
+    .row_size = sizeof(ngx_queues_store_topic_t),
+    .name_offset = offsetof(ngx_queues_store_topic_t, name),
+    .write = ngx_queues_api_topic_write,
+    .apply = ngx_queues_api_topic_apply
+};
 
-    ngx_queues_api_pubsub_list(api, &names);
-}
+const ngx_queues_api_pubsub_kind_t  ngx_queues_api_topic_subs = {
+    .plural = "subscriptions",
+    .list = &ngx_queues_store_topic_subs_function,
+    .row_size = sizeof(ngx_str_t),
+    .write = ngx_queues_api_topic_write_child
+};
 
-
-static void
-ngx_queues_api_topic_write_snap(ngx_queues_json_t *out, ngx_queues_api_t *api,
-    void *row)
-{
-    ngx_queues_api_pubsub_write_name(out, NULL, api,
-                                     NGX_QUEUES_BASE_RESOURCE_SNAPSHOT, row);
-}
-
-
-static void
-ngx_queues_api_topic_snaps(ngx_queues_api_t *api)
-{
-    static const ngx_queues_api_pubsub_kind_t  names = {
-        .plural = "snapshots",
-        .list = &ngx_queues_store_topic_snaps_function,
-        .row_size = sizeof(ngx_str_t),
-        .write = ngx_queues_api_topic_write_snap
-    };
-
-    ngx_queues_api_pubsub_list(api, &names);
-}
-
-
-static void
-ngx_queues_api_topic_delete(ngx_queues_api_t *api)
-{
-    ngx_queues_api_started(api,
-        ngx_queues_store_topic_delete(&api->root, &api->queue,
-                                      ngx_queues_api_pubsub_done, api));
-}
-
-
-const ngx_queues_api_route_t  ngx_queues_api_pubsub_topics_routes[] = {
-
-    { NGX_HTTP_GET,
-      ngx_string("/v1/projects/{project}/topics/{topic}"),
-      ngx_string("PubsubGetTopic"),
-      0,
-      ngx_string("pubsub.topics.get"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_topic_get },
-
-    { NGX_HTTP_PUT,
-      ngx_string("/v1/projects/{project}/topics/{topic}"),
-      ngx_string("PubsubCreateTopic"),
-      0,
-      ngx_string("pubsub.topics.create"),
-      NGX_QUEUES_API_BODY,
-      NGX_QUEUES_API_SMALL_BODY,
-      ngx_queues_api_topic_create },
-
-    { NGX_HTTP_PATCH,
-      ngx_string("/v1/projects/{project}/topics/{topic}"),
-      ngx_string("PubsubUpdateTopic"),
-      0,
-      ngx_string("pubsub.topics.update"),
-      NGX_QUEUES_API_BODY,
-      NGX_QUEUES_API_SMALL_BODY,
-      ngx_queues_api_topic_update },
-
-    { NGX_HTTP_DELETE,
-      ngx_string("/v1/projects/{project}/topics/{topic}"),
-      ngx_string("PubsubDeleteTopic"),
-      0,
-      ngx_string("pubsub.topics.delete"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_topic_delete },
-
-    { NGX_HTTP_GET,
-      ngx_string("/v1/projects/{project}/topics"),
-      ngx_string("PubsubListTopics"),
-      0,
-      ngx_string("pubsub.topics.list"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_topic_list },
-
-    { NGX_HTTP_GET,
-      ngx_string("/v1/projects/{project}/topics/{topic}/subscriptions"),
-      ngx_string("PubsubListTopicSubscriptions"),
-      0,
-      ngx_string("pubsub.topics.get"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_topic_subs },
-
-    { NGX_HTTP_GET,
-      ngx_string("/v1/projects/{project}/topics/{topic}/snapshots"),
-      ngx_string("PubsubListTopicSnapshots"),
-      0,
-      ngx_string("pubsub.topics.get"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_topic_snaps },
-
-    ngx_queues_api_null_route
+const ngx_queues_api_pubsub_kind_t  ngx_queues_api_topic_snaps = {
+    .plural = "snapshots",
+    .list = &ngx_queues_store_topic_snaps_function,
+    .row_size = sizeof(ngx_str_t),
+    .write = ngx_queues_api_topic_write_child
 };
