@@ -6,26 +6,21 @@
 #include "ngx_queues_api_queen.h"
 
 
-typedef struct {
-    const char   *reason;     /* how it begins */
-    ngx_str_t     text;
-} ngx_queues_api_queen_refusal_t;
-
-
 static ngx_int_t ngx_queues_api_queen_names(ngx_queues_api_t *api,
     ngx_queues_conf_loc_t *qlcf);
 static ngx_int_t ngx_queues_api_queen_shown(ngx_queues_api_t *api,
     ngx_str_t *name);
 static void ngx_queues_api_queen_error(ngx_queues_json_t *out,
     ngx_queues_api_t *api, ngx_queues_api_told_t *told);
-static void ngx_queues_api_queen_refused(ngx_queues_api_t *api,
-    ngx_str_t *text);
 
 
 /* what Queen says of a token that src/base has refused; of all others the last
    one */
 
-static const ngx_queues_api_queen_refusal_t  ngx_queues_api_queen_refusals[] = {
+static const struct {
+    const char  *reason;     /* how it begins */
+    ngx_str_t    text;
+} ngx_queues_api_queen_refusals[] = {
     { "has expired", ngx_string("Token has expired") },
     { "is not valid yet", ngx_string("Token not yet valid") },
     { "was issued in the future", ngx_string("Token issued in the future") },
@@ -43,22 +38,7 @@ static const ngx_queues_api_queen_refusal_t  ngx_queues_api_queen_refusals[] = {
 
 
 static const ngx_queues_api_route_t *const  ngx_queues_api_queen_tables[] = {
-    ngx_queues_api_queen_push_routes,
-    ngx_queues_api_queen_pop_routes,
-    ngx_queues_api_queen_ack_routes,
-    ngx_queues_api_queen_tx_routes,
-    ngx_queues_api_queen_lease_routes,
-    ngx_queues_api_queen_health_routes,
-    ngx_queues_api_queen_configure_routes,
-    ngx_queues_api_queen_dead_routes,
-    ngx_queues_api_queen_groups_routes,
-    ngx_queues_api_queen_seek_routes,
-    ngx_queues_api_queen_queues_routes,
-    ngx_queues_api_queen_labels_routes,
-    ngx_queues_api_queen_messages_routes,
-    ngx_queues_api_queen_traces_routes,
-    ngx_queues_api_queen_maintenance_routes,
-    ngx_queues_api_queen_metrics_routes,
+    ngx_queues_api_queen_routes,
     NULL
 };
 
@@ -135,47 +115,33 @@ ngx_queues_api_queen_names(ngx_queues_api_t *api, ngx_queues_conf_loc_t *qlcf)
 static ngx_int_t
 ngx_queues_api_queen_shown(ngx_queues_api_t *api, ngx_str_t *name)
 {
-    u_char      *p;
-    ngx_str_t    text;
-    ngx_uint_t   i, n, deletes;
+    u_char             *p;
+    ngx_uint_t          i, controls;
+    ngx_queues_json_t   out;
 
-    n = 0;
-    deletes = 0;
-
-    for (i = 0; i < name->len; i++) {
-        n += (name->data[i] < 0x20);
-        deletes += (name->data[i] == 0x7f);
+    for (i = 0, controls = 0; i < name->len; i++) {
+        controls |= (name->data[i] < 0x20 || name->data[i] == 0x7f);
     }
 
-    if (n + deletes == 0) {
+    if (!controls) {
         return NGX_OK;
     }
 
-    text = api->queue;
+    ngx_queues_api_json(api, &out, api->queue.len);
 
-    p = ngx_pnalloc(api->op->request->pool,
-                    text.len + deletes * (sizeof("\\u007f") - 1));
-    if (p == NULL) {
-        return NGX_ERROR;
-    }
-
-    name->data = p;
-
-    for (i = 0; i < text.len; i++) {
+    for (p = api->queue.data; p < api->queue.data + api->queue.len; p++) {
 
         /* JSON need not escape it */
 
-        if (text.data[i] == 0x7f) {
-            p = ngx_cpymem(p, "\\u007f", sizeof("\\u007f") - 1);
-            continue;
-        }
+        if (*p == 0x7f) {
+            ngx_queues_json_append(&out, "\\u007f", sizeof("\\u007f") - 1);
 
-        *p++ = text.data[i];
+        } else {
+            ngx_queues_json_append(&out, p, 1);
+        }
     }
 
-    name->len = p - name->data;
-
-    return NGX_OK;
+    return ngx_queues_json_finish(&out, name);
 }
 
 
@@ -183,7 +149,9 @@ static void
 ngx_queues_api_queen_error(ngx_queues_json_t *out, ngx_queues_api_t *api,
     ngx_queues_api_told_t *told)
 {
-    ngx_str_t  text, code;
+    ngx_str_t    text, code;
+    ngx_uint_t   i;
+    const char  *reason;
 
     text = told->message;
     ngx_str_null(&code);
@@ -196,7 +164,17 @@ ngx_queues_api_queen_error(ngx_queues_json_t *out, ngx_queues_api_t *api,
         break;
 
     case NGX_QUEUES_API_UNAUTHENTICATED:
-        ngx_queues_api_queen_refused(api, &text);
+        ngx_str_set(&text, "Authentication required");
+
+        for (i = 0; api && api->refused; i++) {
+            reason = ngx_queues_api_queen_refusals[i].reason;
+
+            if (ngx_strncmp(api->refused, reason, ngx_strlen(reason)) == 0) {
+                text = ngx_queues_api_queen_refusals[i].text;
+                break;
+            }
+        }
+
         break;
 
     case NGX_QUEUES_API_PERMISSION_DENIED:
@@ -221,24 +199,4 @@ ngx_queues_api_queen_error(ngx_queues_json_t *out, ngx_queues_api_t *api,
     }
 
     ngx_queues_json_end_object(out);
-}
-
-
-static void
-ngx_queues_api_queen_refused(ngx_queues_api_t *api, ngx_str_t *text)
-{
-    const ngx_queues_api_queen_refusal_t  *r;
-
-    if (api == NULL || api->refused == NULL) {
-        ngx_str_set(text, "Authentication required");
-        return;
-    }
-
-    r = ngx_queues_api_queen_refusals;
-
-    while (ngx_strncmp(api->refused, r->reason, ngx_strlen(r->reason)) != 0) {
-        r++;
-    }
-
-    *text = r->text;
 }

@@ -45,48 +45,45 @@ typedef struct {
     ((batch)->ack_steps == NULL || (batch)->ack_steps[i] == (batch)->step)
 
 
-/* Calls a Redis function.  The handler gets the result if it succeeds. */
-#define ngx_queues_api_queen_invoke(api, function, args, handler)             \
-    ((api)->reply = handler,                                                  \
-     ngx_queues_api_started(api, function(&(api)->root, args,                 \
-                                          ngx_queues_api_done, api)))
-
-
-/* Routes.  Every DELETE of this API counts as a bulk operation. */
-
-#define NGX_QUEUES_API_QUEEN_GET(path, name, permission, start)               \
-    { NGX_HTTP_GET, ngx_string(path), ngx_string(name), 0,                    \
-      ngx_string(permission), NGX_QUEUES_API_NO_BODY, 0, start }
-
-#define NGX_QUEUES_API_QUEEN_POST(path, name, permission, flags, max, start)  \
-    { NGX_HTTP_POST, ngx_string(path), ngx_string(name), flags,               \
-      ngx_string(permission), NGX_QUEUES_API_ANY_BODY, max, start }
-
-#define NGX_QUEUES_API_QUEEN_DELETE(path, name, permission, start)            \
-    { NGX_HTTP_DELETE, ngx_string(path), ngx_string(name),                    \
-      NGX_QUEUES_API_BULK, ngx_string(permission), NGX_QUEUES_API_NO_BODY, 0, \
-      start }
-
-
 #pragma GCC visibility push(hidden)
 
 
-extern const ngx_queues_api_route_t  ngx_queues_api_queen_push_routes[];
-extern const ngx_queues_api_route_t  ngx_queues_api_queen_pop_routes[];
-extern const ngx_queues_api_route_t  ngx_queues_api_queen_ack_routes[];
-extern const ngx_queues_api_route_t  ngx_queues_api_queen_tx_routes[];
-extern const ngx_queues_api_route_t  ngx_queues_api_queen_lease_routes[];
-extern const ngx_queues_api_route_t  ngx_queues_api_queen_health_routes[];
-extern const ngx_queues_api_route_t  ngx_queues_api_queen_configure_routes[];
-extern const ngx_queues_api_route_t  ngx_queues_api_queen_dead_routes[];
-extern const ngx_queues_api_route_t  ngx_queues_api_queen_groups_routes[];
-extern const ngx_queues_api_route_t  ngx_queues_api_queen_seek_routes[];
-extern const ngx_queues_api_route_t  ngx_queues_api_queen_queues_routes[];
-extern const ngx_queues_api_route_t  ngx_queues_api_queen_labels_routes[];
-extern const ngx_queues_api_route_t  ngx_queues_api_queen_messages_routes[];
-extern const ngx_queues_api_route_t  ngx_queues_api_queen_traces_routes[];
-extern const ngx_queues_api_route_t  ngx_queues_api_queen_maintenance_routes[];
-extern const ngx_queues_api_route_t  ngx_queues_api_queen_metrics_routes[];
+extern const ngx_queues_api_route_t  ngx_queues_api_queen_routes[];
+
+/* Their handlers. */
+void ngx_queues_api_queen_push(ngx_queues_api_t *api);
+void ngx_queues_api_queen_pop(ngx_queues_api_t *api);
+void ngx_queues_api_queen_ack(ngx_queues_api_t *api);
+void ngx_queues_api_queen_ack_batch(ngx_queues_api_t *api);
+void ngx_queues_api_queen_tx(ngx_queues_api_t *api);
+void ngx_queues_api_queen_extend(ngx_queues_api_t *api);
+void ngx_queues_api_queen_health(ngx_queues_api_t *api);
+void ngx_queues_api_queen_configure(ngx_queues_api_t *api);
+void ngx_queues_api_queen_delete(ngx_queues_api_t *api);
+void ngx_queues_api_queen_dead(ngx_queues_api_t *api);
+void ngx_queues_api_queen_purge(ngx_queues_api_t *api);
+void ngx_queues_api_queen_groups(ngx_queues_api_t *api);
+void ngx_queues_api_queen_lagging(ngx_queues_api_t *api);
+void ngx_queues_api_queen_one_group(ngx_queues_api_t *api);
+void ngx_queues_api_queen_subscription(ngx_queues_api_t *api);
+void ngx_queues_api_queen_seek(ngx_queues_api_t *api);
+void ngx_queues_api_queen_forget(ngx_queues_api_t *api);
+void ngx_queues_api_queen_queues(ngx_queues_api_t *api);
+void ngx_queues_api_queen_queue(ngx_queues_api_t *api);
+void ngx_queues_api_queen_depth(ngx_queues_api_t *api);
+void ngx_queues_api_queen_labels(ngx_queues_api_t *api);
+void ngx_queues_api_queen_overview(ngx_queues_api_t *api);
+void ngx_queues_api_queen_messages(ngx_queues_api_t *api);
+void ngx_queues_api_queen_message(ngx_queues_api_t *api);
+void ngx_queues_api_queen_message_delete(ngx_queues_api_t *api);
+void ngx_queues_api_queen_message_retry(ngx_queues_api_t *api);
+void ngx_queues_api_queen_trace(ngx_queues_api_t *api);
+void ngx_queues_api_queen_trace_names(ngx_queues_api_t *api);
+void ngx_queues_api_queen_traces_named(ngx_queues_api_t *api);
+void ngx_queues_api_queen_traces(ngx_queues_api_t *api);
+void ngx_queues_api_queen_switch(ngx_queues_api_t *api);
+void ngx_queues_api_queen_metrics(ngx_queues_api_t *api);
+void ngx_queues_api_queen_prometheus(ngx_queues_api_t *api);
 
 
 /* the group of those who name none */
@@ -143,9 +140,9 @@ ngx_int_t ngx_queues_api_queen_read_unsupported(ngx_queues_api_input_t *in,
 /* Checks an array against the field's max.  Returns its size, or NGX_ERROR. */
 ngx_int_t ngx_queues_api_queen_count(ngx_queues_api_input_t *array);
 
-/* Responds with 400 and returns NGX_ERROR. */
-ngx_int_t ngx_queues_api_queen_invalid(ngx_queues_api_t *api,
-    const char *message);
+/* Calls a reader for each item of an array, with the same member. */
+ngx_int_t ngx_queues_api_queen_each(ngx_queues_api_input_t *array,
+    ngx_queues_api_read_pt read, void *member);
 
 /* The canonical form of a JSON string's content; it may be raw itself. */
 ngx_int_t ngx_queues_api_queen_canonical(ngx_queues_api_t *api, ngx_str_t *raw,
@@ -215,11 +212,12 @@ ngx_int_t ngx_queues_api_queen_seal(ngx_queues_api_t *api,
     ngx_queues_store_log_push_t *push);
 
 /*
- * The same as the store has asked for it: then the call comes again.  NGX_ERROR
- * after it has answered.
+ * Responds to a failed push or transaction.  If Redis asks for other payloads
+ * to be encrypted, does that and calls retry.
  */
-ngx_int_t ngx_queues_api_queen_reseal(ngx_queues_api_t *api,
-    ngx_queues_store_log_push_t *push, ngx_queues_store_result_t *result);
+void ngx_queues_api_queen_write_failed(ngx_queues_api_t *api,
+    ngx_queues_store_log_push_t *push, ngx_queues_store_result_t *result,
+    ngx_queues_api_start_pt retry);
 
 /*
  * Opens a sealed payload; one that no key opens stays what it is.  NGX_ERROR
@@ -228,11 +226,6 @@ ngx_int_t ngx_queues_api_queen_reseal(ngx_queues_api_t *api,
 ngx_int_t ngx_queues_api_queen_unseal(ngx_queues_api_t *api,
     ngx_str_t *payload);
 
-
-/* Starts a response that is an object; closes and sends it. */
-void ngx_queues_api_queen_begin(ngx_queues_api_t *api, ngx_queues_json_t *out);
-ngx_int_t ngx_queues_api_queen_end(ngx_queues_api_t *api, ngx_uint_t status,
-    ngx_queues_json_t *out);
 
 /* A canonical string, or null if it is empty. */
 void ngx_queues_api_queen_put_optional(ngx_queues_json_t *out, const char *name,

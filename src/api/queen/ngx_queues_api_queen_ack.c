@@ -153,9 +153,7 @@ ngx_queues_api_queen_ack_step(ngx_queues_api_t *api)
         }
     }
 
-    api->reply = ngx_queues_api_queen_ack_done;
-
-    ngx_queues_api_started(api,
+    ngx_queues_api_await(api, ngx_queues_api_queen_ack_done,
         ngx_queues_store_log_ack(&api->root, ctx->sent, n,
                                  ngx_queues_api_done_any, api));
 }
@@ -191,8 +189,7 @@ ngx_queues_api_queen_ack_alloc(ngx_queues_api_t *api, ngx_uint_t n)
     ctx->acks = ngx_palloc(api->op->pool, (n + 1) * sizeof(*ctx->acks));
 
     if (ctx->items == NULL || ctx->acks == NULL) {
-        ngx_queues_api_no_memory(api);
-        return NGX_ERROR;
+        return ngx_queues_api_no_memory(api);
     }
 
     return NGX_OK;
@@ -200,9 +197,9 @@ ngx_queues_api_queen_ack_alloc(ngx_queues_api_t *api, ngx_uint_t n)
 
 
 static ngx_int_t
-ngx_queues_api_queen_ack_add(ngx_queues_api_input_t *in)
+ngx_queues_api_queen_ack_add(ngx_queues_api_input_t *in, void *member)
 {
-    ngx_queues_api_queen_acks_t *ctx = in->api->data;
+    ngx_queues_api_queen_acks_t *ctx = member;
 
     ngx_queues_api_queen_ack_t  *item;
 
@@ -227,9 +224,7 @@ ngx_queues_api_queen_ack_add(ngx_queues_api_input_t *in)
 static ngx_int_t
 ngx_queues_api_queen_read_acks(ngx_queues_api_input_t *in, void *member)
 {
-    ngx_int_t                    n;
-    ngx_queues_api_input_t       item;
-    ngx_queues_base_json_iter_t  it;
+    ngx_int_t  n;
 
     n = ngx_queues_api_queen_count(in);
 
@@ -238,15 +233,8 @@ ngx_queues_api_queen_read_acks(ngx_queues_api_input_t *in, void *member)
         return NGX_ERROR;
     }
 
-    ngx_queues_api_items(in, &it, &item);
-
-    while (ngx_queues_api_next_item(&it, &item) == NGX_OK) {
-        if (ngx_queues_api_queen_ack_add(&item) != NGX_OK) {
-            return NGX_ERROR;
-        }
-    }
-
-    return NGX_OK;
+    return ngx_queues_api_queen_each(in, ngx_queues_api_queen_ack_add,
+                                     in->target);
 }
 
 
@@ -270,7 +258,7 @@ static const ngx_queues_api_field_t  ngx_queues_api_queen_batch_fields[] = {
 };
 
 
-static void
+void
 ngx_queues_api_queen_ack(ngx_queues_api_t *api)
 {
     ngx_queues_api_input_t  body;
@@ -283,14 +271,14 @@ ngx_queues_api_queen_ack(ngx_queues_api_t *api)
                                api->data)
            == NGX_OK
         && ngx_queues_api_queen_ack_alloc(api, 1) == NGX_OK
-        && ngx_queues_api_queen_ack_add(&body) == NGX_OK)
+        && ngx_queues_api_queen_ack_add(&body, api->data) == NGX_OK)
     {
         ngx_queues_api_queen_ack_start(api);
     }
 }
 
 
-static void
+void
 ngx_queues_api_queen_ack_batch(ngx_queues_api_t *api)
 {
     if (ngx_queues_api_context(api, sizeof(ngx_queues_api_queen_acks_t))
@@ -301,17 +289,3 @@ ngx_queues_api_queen_ack_batch(ngx_queues_api_t *api)
         ngx_queues_api_queen_ack_start(api);
     }
 }
-
-
-const ngx_queues_api_route_t  ngx_queues_api_queen_ack_routes[] = {
-
-    NGX_QUEUES_API_QUEEN_POST("/api/v1/ack", "QueenAcknowledge",
-                              "queen.use.ack", NGX_QUEUES_API_ACKNOWLEDGES, 0,
-                              ngx_queues_api_queen_ack),
-
-    NGX_QUEUES_API_QUEEN_POST("/api/v1/ack/batch", "QueenAcknowledgeBatch",
-                              "queen.use.ack", NGX_QUEUES_API_ACKNOWLEDGES, 0,
-                              ngx_queues_api_queen_ack_batch),
-
-    ngx_queues_api_null_route
-};

@@ -17,15 +17,9 @@ typedef struct {
 } ngx_queues_api_queen_ack_input_t;
 
 
-typedef struct {
-    ngx_str_t                      name;
-    ngx_queues_store_log_status_e  status;
-} ngx_queues_api_queen_status_t;
-
-
 /* all other words mean that it failed */
 
-static const ngx_queues_api_queen_status_t  ngx_queues_api_queen_statuses[] = {
+static const ngx_conf_enum_t  ngx_queues_api_queen_statuses[] = {
     { ngx_string("completed"), NGX_QUEUES_STORE_LOG_COMPLETED },
     { ngx_string("success"), NGX_QUEUES_STORE_LOG_COMPLETED },
     { ngx_string("acked"), NGX_QUEUES_STORE_LOG_COMPLETED },
@@ -71,7 +65,7 @@ ngx_queues_api_queen_read_lease(ngx_queues_api_input_t *in, void *member)
 static ngx_int_t
 ngx_queues_api_queen_read_status(ngx_queues_api_input_t *in, void *member)
 {
-    const ngx_queues_api_queen_status_t  *s;
+    const ngx_conf_enum_t  *s;
 
     for (s = ngx_queues_api_queen_statuses; s->name.len; s++) {
         if (in->value.type == NGX_QUEUES_BASE_JSON_STRING
@@ -82,7 +76,7 @@ ngx_queues_api_queen_read_status(ngx_queues_api_input_t *in, void *member)
         }
     }
 
-    *(ngx_queues_store_log_status_e *) member = s->status;
+    *(ngx_queues_store_log_status_e *) member = s->value;
 
     return NGX_OK;
 }
@@ -105,8 +99,7 @@ ngx_queues_api_queen_read_error(ngx_queues_api_input_t *in, void *member)
 
     p = ngx_pnalloc(in->api->op->pool, in->value.raw.len);
     if (p == NULL) {
-        ngx_queues_api_no_memory(in->api);
-        return NGX_ERROR;
+        return ngx_queues_api_no_memory(in->api);
     }
 
     decoded.data = p;
@@ -123,12 +116,7 @@ ngx_queues_api_queen_read_error(ngx_queues_api_input_t *in, void *member)
     ngx_queues_json_init(&out, in->api->op->pool, 0);
     ngx_queues_json_append_text(&out, &decoded);
 
-    if (ngx_queues_json_finish(&out, member) != NGX_OK) {
-        ngx_queues_api_no_memory(in->api);
-        return NGX_ERROR;
-    }
-
-    return NGX_OK;
+    return ngx_queues_api_finish(in->api, &out, member);
 }
 
 

@@ -72,9 +72,9 @@ ngx_queues_api_queen_admit(ngx_queues_api_t *api, ngx_queues_store_log_tx_t *tx,
 
     api->next = commit;
 
-    ngx_queues_api_queen_invoke(api, ngx_queues_store_log_fits,
-                                &(uint64_t) { size + largest },
-                                ngx_queues_api_queen_admit_done);
+    ngx_queues_api_invoke(api, ngx_queues_store_log_fits,
+                          &(uint64_t) { size + largest },
+                          ngx_queues_api_queen_admit_done);
 }
 
 
@@ -123,8 +123,7 @@ ngx_queues_api_queen_split_acks(ngx_queues_api_t *api,
     batch->ack_steps = ngx_palloc(api->op->pool, n * sizeof(ngx_uint_t));
 
     if (sorted == NULL || batch->ack_steps == NULL) {
-        ngx_queues_api_no_memory(api);
-        return NGX_ERROR;
+        return ngx_queues_api_no_memory(api);
     }
 
     for (i = 0; i < n; i++) {
@@ -227,9 +226,8 @@ ngx_queues_api_queen_step_error(ngx_queues_api_t *api,
                   result->reason ? result->reason : "rejected");
 
     ngx_queues_api_error(api, NGX_QUEUES_API_UNAVAILABLE, NULL,
-                         "The batch failed after %ui items were applied; "
-                         "send it again. %V",
-                         applied, &cause);
+                         "The batch failed after %ui items were applied; send "
+                         "it again. %V", applied, &cause);
 }
 
 
@@ -263,21 +261,18 @@ ngx_queues_api_queen_check_limits(ngx_queues_api_t *api, const char *subject,
     ngx_uint_t count, size_t size)
 {
     if (!ngx_queues_api_queen_within_limits(api, count, 0)) {
-        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
-                             "%s has %ui items, but "
-                             "queues_queen_max_atomic_items is %i; "
-                             "send fewer per request", subject, count,
-                             api->qmcf->queen_max_atomic_items);
-        return NGX_ERROR;
+        return ngx_queues_api_invalid(api, "%s has %ui items, but "
+                                      "queues_queen_max_atomic_items is %i; "
+                                      "send fewer per request", subject, count,
+                                      api->qmcf->queen_max_atomic_items);
     }
 
     if (!ngx_queues_api_queen_within_limits(api, 0, size)) {
-        ngx_queues_api_error(api, NGX_QUEUES_API_REQUEST_TOO_LARGE, NULL,
-                             "%s has %uz bytes, but "
-                             "queues_queen_max_atomic_size is %uz; "
-                             "send less per request", subject, size,
-                             api->qmcf->queen_max_atomic_size);
-        return NGX_ERROR;
+        return ngx_queues_api_error(api, NGX_QUEUES_API_REQUEST_TOO_LARGE, NULL,
+                                    "%s has %uz bytes, but "
+                                    "queues_queen_max_atomic_size is %uz; send "
+                                    "less per request", subject, size,
+                                    api->qmcf->queen_max_atomic_size);
     }
 
     return NGX_OK;

@@ -18,8 +18,7 @@ static void
 ngx_queues_api_queen_not_object(ngx_queues_api_input_t *in)
 {
     if (in->parent) {
-        (void) ngx_queues_api_queen_invalid(in->api,
-                                            "an item must be an object");
+        ngx_queues_api_invalid(in->api, "an item must be an object");
 
     } else {
         ngx_queues_api_strict.not_object(in);
@@ -55,15 +54,6 @@ const ngx_queues_api_policy_t  ngx_queues_api_queen_policy = {
 
 
 ngx_int_t
-ngx_queues_api_queen_invalid(ngx_queues_api_t *api, const char *message)
-{
-    ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL, "%s",
-                         message);
-    return NGX_ERROR;
-}
-
-
-ngx_int_t
 ngx_queues_api_queen_query(ngx_queues_api_t *api,
     const ngx_queues_api_field_t *fields, void *target)
 {
@@ -82,8 +72,8 @@ ngx_queues_api_queen_query(ngx_queues_api_t *api,
     rc = ngx_queues_api_query_read(api, names, n, values, &odd);
 
     if (rc == NGX_DECLINED) {
-        return ngx_queues_api_queen_invalid(api, "the query string must be "
-                                            "percent-encoded UTF-8");
+        return ngx_queues_api_invalid(api, "the query string must be "
+                                      "percent-encoded UTF-8");
     }
 
     in.policy = &ngx_queues_api_queen_policy;
@@ -236,10 +226,8 @@ ngx_queues_api_queen_read_group(ngx_queues_api_input_t *in, void *member)
 ngx_int_t
 ngx_queues_api_queen_read_unsupported(ngx_queues_api_input_t *in, void *member)
 {
-    ngx_queues_api_error(in->api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
-                         "\"%V\" is not supported; remove it. Nothing was "
-                         "changed.", &in->field->name);
-    return NGX_ERROR;
+    return ngx_queues_api_invalid(in->api, "\"%V\" is not supported; remove "
+                                  "it. Nothing was changed.", &in->field->name);
 }
 
 
@@ -264,6 +252,25 @@ ngx_queues_api_queen_count(ngx_queues_api_input_t *array)
 
 
 ngx_int_t
+ngx_queues_api_queen_each(ngx_queues_api_input_t *array,
+    ngx_queues_api_read_pt read, void *member)
+{
+    ngx_queues_api_input_t       item;
+    ngx_queues_base_json_iter_t  it;
+
+    ngx_queues_api_items(array, &it, &item);
+
+    while (ngx_queues_api_next_item(&it, &item) == NGX_OK) {
+        if (read(&item, member) != NGX_OK) {
+            return NGX_ERROR;
+        }
+    }
+
+    return NGX_OK;
+}
+
+
+ngx_int_t
 ngx_queues_api_queen_canonical(ngx_queues_api_t *api, ngx_str_t *raw,
     ngx_str_t *text)
 {
@@ -277,8 +284,7 @@ ngx_queues_api_queen_canonical(ngx_queues_api_t *api, ngx_str_t *raw,
 
     text->data = ngx_pnalloc(api->op->pool, raw->len);
     if (text->data == NULL) {
-        ngx_queues_api_no_memory(api);
-        return NGX_ERROR;
+        return ngx_queues_api_no_memory(api);
     }
 
     text->len = ngx_queues_base_json_canonical(text->data, raw) - text->data;
@@ -301,16 +307,13 @@ ngx_queues_api_queen_escape(ngx_queues_api_t *api, const char *what,
     text->len = ngx_queues_base_json_escape_length(&decoded);
 
     if (text->len > NGX_QUEUES_API_QUEEN_NAME_MAX) {
-        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
-                             "%s is longer than %d bytes", what,
-                             NGX_QUEUES_API_QUEEN_NAME_MAX);
-        return NGX_ERROR;
+        return ngx_queues_api_invalid(api, "%s is longer than %d bytes", what,
+                                      NGX_QUEUES_API_QUEEN_NAME_MAX);
     }
 
     text->data = ngx_pnalloc(api->op->pool, text->len);
     if (text->data == NULL) {
-        ngx_queues_api_no_memory(api);
-        return NGX_ERROR;
+        return ngx_queues_api_no_memory(api);
     }
 
     ngx_queues_base_json_escape(text->data, &decoded);
@@ -338,8 +341,7 @@ ngx_queues_api_queen_uuid(ngx_queues_api_t *api, ngx_str_t *text)
 
     text->data = ngx_pnalloc(api->op->pool, text->len);
     if (text->data == NULL) {
-        ngx_queues_api_no_memory(api);
-        return NGX_ERROR;
+        return ngx_queues_api_no_memory(api);
     }
 
     if (ngx_queues_api_new_id(api, id, text->data) != NGX_OK) {

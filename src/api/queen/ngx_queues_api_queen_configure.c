@@ -197,9 +197,9 @@ ngx_queues_api_queen_check_supported(ngx_queues_api_queen_configure_t *ctx)
         && (in->value.type != NGX_QUEUES_BASE_JSON_STRING
             || !ngx_queues_base_json_equal(&in->value.raw, &replace)))
     {
-        return ngx_queues_api_queen_invalid(in->api,
-                      "\"mode\" must be \"replace\"; send every option that "
-                      "the queue should keep. Nothing was changed.");
+        return ngx_queues_api_invalid(in->api, "\"mode\" must be \"replace\"; "
+                                      "send every option that the queue should "
+                                      "keep. Nothing was changed.");
     }
 
     for (i = 0; i < sizeof(ctx->unsupported) / sizeof(*in); i++) {
@@ -283,7 +283,7 @@ ngx_queues_api_queen_apply_options(ngx_queues_api_t *api,
 
     ctx->settings.complete = 1;
 
-    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_api_begin(api, &out, 0);
 
     for (in = options; in < options + NGX_QUEUES_API_QUEEN_NOPTIONS; in++) {
 
@@ -303,12 +303,7 @@ ngx_queues_api_queen_apply_options(ngx_queues_api_t *api,
 
     ngx_queues_json_end_object(&out);
 
-    if (ngx_queues_json_finish(&out, &ctx->settings.options) != NGX_OK) {
-        ngx_queues_api_no_memory(api);
-        return NGX_ERROR;
-    }
-
-    return NGX_OK;
+    return ngx_queues_api_finish(api, &out, &ctx->settings.options);
 }
 
 
@@ -333,7 +328,7 @@ ngx_queues_api_queen_configure_read(ngx_queues_api_t *api,
     /* the empty name is one, too */
 
     if (settings->log.name.data == NULL) {
-        return ngx_queues_api_queen_invalid(api, "queue is required");
+        return ngx_queues_api_invalid(api, "queue is required");
     }
 
     nested = ngx_queues_api_absent(&ctx->options) ? body : ctx->options;
@@ -371,7 +366,7 @@ ngx_queues_api_queen_configure_respond(ngx_queues_api_t *api,
 
     ngx_queues_json_t  out;
 
-    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_api_begin(api, &out, 0);
     ngx_queues_json_bool(&out, "configured", 1);
     ngx_queues_json_escaped(&out, "queueId", &reply->uuid);
     ngx_queues_json_null(&out, "partitionId");
@@ -379,11 +374,11 @@ ngx_queues_api_queen_configure_respond(ngx_queues_api_t *api,
     ngx_queues_json_escaped(&out, "namespace", &ctx->settings.namespace);
     ngx_queues_json_escaped(&out, "task", &ctx->settings.task);
     ngx_queues_json_raw(&out, "options", &reply->options);
-    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
+    ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }
 
 
-static void
+void
 ngx_queues_api_queen_configure(ngx_queues_api_t *api)
 {
     ngx_queues_log_settings_t         *settings;
@@ -419,8 +414,8 @@ ngx_queues_api_queen_configure(ngx_queues_api_t *api)
 
     settings->dead_letters |= ctx->after_max_retries;
 
-    ngx_queues_api_queen_invoke(api, ngx_queues_store_log_configure, settings,
-                                ngx_queues_api_queen_configure_respond);
+    ngx_queues_api_invoke(api, ngx_queues_store_log_configure, settings,
+                          ngx_queues_api_queen_configure_respond);
 }
 
 
@@ -432,32 +427,17 @@ ngx_queues_api_queen_delete_respond(ngx_queues_api_t *api,
 
     ngx_queues_json_t  out;
 
-    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_api_begin(api, &out, 0);
     ngx_queues_json_bool(&out, "deleted", *existed);
     ngx_queues_json_escaped(&out, "queue", &api->queue);
     ngx_queues_json_bool(&out, "existed", *existed);
-    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
+    ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }
 
 
-static void
+void
 ngx_queues_api_queen_delete(ngx_queues_api_t *api)
 {
-    ngx_queues_api_queen_invoke(api, ngx_queues_store_log_delete, &api->queue,
-                                ngx_queues_api_queen_delete_respond);
+    ngx_queues_api_invoke(api, ngx_queues_store_log_delete, &api->queue,
+                          ngx_queues_api_queen_delete_respond);
 }
-
-
-const ngx_queues_api_route_t  ngx_queues_api_queen_configure_routes[] = {
-
-    NGX_QUEUES_API_QUEEN_POST("/api/v1/configure", "QueenConfigure",
-                              "queen.use.configure", 0,
-                              NGX_QUEUES_API_SMALL_BODY,
-                              ngx_queues_api_queen_configure),
-
-    NGX_QUEUES_API_QUEEN_DELETE("/api/v1/resources/queues/{queue}",
-                                "QueenDeleteQueue", "queen.admin.deleteQueue",
-                                ngx_queues_api_queen_delete),
-
-    ngx_queues_api_null_route
-};

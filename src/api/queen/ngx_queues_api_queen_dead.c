@@ -91,7 +91,7 @@ ngx_queues_api_queen_dead_respond(ngx_queues_api_t *api,
     ngx_uint_t         i;
     ngx_queues_json_t  out;
 
-    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_api_begin(api, &out, 0);
     ngx_queues_json_array(&out, "messages");
 
     for (i = 0; i < reply->dead_letters.nelts; i++, row++) {
@@ -107,18 +107,18 @@ ngx_queues_api_queen_dead_respond(ngx_queues_api_t *api,
     ngx_queues_json_end_array(&out);
     ngx_queues_api_queen_put_page(&out, &ctx->filter);
     ngx_queues_json_uint(&out, "total", reply->total);
-    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
+    ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }
 
 
-static void
+void
 ngx_queues_api_queen_dead(ngx_queues_api_t *api)
 {
     ngx_queues_log_filter_t *filter = ngx_queues_api_queen_dead_read(api);
 
     if (filter) {
-        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_dead, filter,
-                                    ngx_queues_api_queen_dead_respond);
+        ngx_queues_api_invoke(api, ngx_queues_store_log_dead, filter,
+                              ngx_queues_api_queen_dead_respond);
     }
 }
 
@@ -137,45 +137,31 @@ ngx_queues_api_queen_purged(ngx_queues_api_t *api,
     ctx->deleted += reply->deleted;
 
     if (reply->more) {
-        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_purge_dead,
-                                    &ctx->filter, ngx_queues_api_queen_purged);
+        ngx_queues_api_invoke(api, ngx_queues_store_log_purge_dead,
+                              &ctx->filter, ngx_queues_api_queen_purged);
         return;
     }
 
-    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_api_begin(api, &out, 0);
     ngx_queues_json_bool(&out, "success", 1);
     ngx_queues_json_uint(&out, "deleted", ctx->deleted);
     ngx_queues_json_escaped(&out, "queue", &ctx->filter.name);
     ngx_queues_api_queen_put_optional(&out, "consumerGroup",
                                       &ctx->filter.group);
-    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
+    ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }
 
 
-static void
+void
 ngx_queues_api_queen_purge(ngx_queues_api_t *api)
 {
     ngx_queues_log_filter_t *filter = ngx_queues_api_queen_dead_read(api);
 
     if (filter && filter->name.len == 0) {
-        (void) ngx_queues_api_queen_invalid(api, "queue is required");
+        ngx_queues_api_invalid(api, "queue is required");
 
     } else if (filter) {
-        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_purge_dead,
-                                    filter, ngx_queues_api_queen_purged);
+        ngx_queues_api_invoke(api, ngx_queues_store_log_purge_dead, filter,
+                              ngx_queues_api_queen_purged);
     }
 }
-
-
-const ngx_queues_api_route_t  ngx_queues_api_queen_dead_routes[] = {
-
-    NGX_QUEUES_API_QUEEN_GET("/api/v1/dlq", "QueenDeadLetters",
-                             "queen.read.deadLetters",
-                             ngx_queues_api_queen_dead),
-
-    NGX_QUEUES_API_QUEEN_DELETE("/api/v1/dlq", "QueenPurgeDeadLetters",
-                                "queen.admin.purgeDeadLetters",
-                                ngx_queues_api_queen_purge),
-
-    ngx_queues_api_null_route
-};

@@ -11,9 +11,8 @@ ngx_queues_api_queen_any(ngx_queues_api_t *api)
         return NGX_OK;
     }
 
-    ngx_queues_api_error(api, NGX_QUEUES_API_PERMISSION_DENIED, NULL, "");
-
-    return NGX_ERROR;
+    return ngx_queues_api_error(api, NGX_QUEUES_API_PERMISSION_DENIED, NULL,
+                                "");
 }
 
 
@@ -76,9 +75,8 @@ ngx_queues_api_queen_partition(ngx_queues_api_t *api, ngx_str_t *text,
     if (ngx_queues_base_lane_parse(text, &message->log_id, &message->partition)
         != NGX_OK)
     {
-        ngx_queues_api_error(api, NGX_QUEUES_API_MESSAGE_NOT_FOUND, NULL,
-                             "Message not found");
-        return NGX_ERROR;
+        return ngx_queues_api_error(api, NGX_QUEUES_API_MESSAGE_NOT_FOUND, NULL,
+                                    "Message not found");
     }
 
     return NGX_OK;
@@ -145,24 +143,6 @@ ngx_queues_api_queen_failed(ngx_queues_api_t *api,
     default:
         ngx_queues_api_store_error(api, result);
     }
-}
-
-
-void
-ngx_queues_api_queen_begin(ngx_queues_api_t *api, ngx_queues_json_t *out)
-{
-    ngx_queues_api_json(api, out, 0);
-    ngx_queues_json_object(out, NULL);
-}
-
-
-ngx_int_t
-ngx_queues_api_queen_end(ngx_queues_api_t *api, ngx_uint_t status,
-    ngx_queues_json_t *out)
-{
-    ngx_queues_json_end_object(out);
-
-    return ngx_queues_api_respond(api, status, out);
 }
 
 

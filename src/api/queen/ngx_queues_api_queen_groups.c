@@ -110,15 +110,15 @@ ngx_queues_api_queen_groups_respond(ngx_queues_api_t *api,
 }
 
 
-static void
+void
 ngx_queues_api_queen_groups(ngx_queues_api_t *api)
 {
     u_char                          buf[2 * NGX_QUEUES_API_QUEEN_NAME_MAX + 1];
     ngx_str_t                      *queue;
     ngx_queues_log_group_filter_t   args;
-    ngx_queues_api_queen_groups_t   query = { .limit = 0 };
-
-    query.limit = NGX_QUEUES_API_QUEEN_GROUPS_MAX;
+    ngx_queues_api_queen_groups_t   query = {
+        .limit = NGX_QUEUES_API_QUEEN_GROUPS_MAX
+    };
 
     if (ngx_queues_api_queen_query(api, ngx_queues_api_queen_groups_query,
                                    &query)
@@ -146,8 +146,8 @@ ngx_queues_api_queen_groups(ngx_queues_api_t *api)
                                       &query.after, queue) - buf;
     }
 
-    ngx_queues_api_queen_invoke(api, ngx_queues_store_log_groups, &args,
-                                ngx_queues_api_queen_groups_respond);
+    ngx_queues_api_invoke(api, ngx_queues_store_log_groups, &args,
+                          ngx_queues_api_queen_groups_respond);
 }
 
 
@@ -202,7 +202,7 @@ ngx_queues_api_queen_lagging_respond(ngx_queues_api_t *api,
 }
 
 
-static void
+void
 ngx_queues_api_queen_lagging(ngx_queues_api_t *api)
 {
     ngx_queues_log_filter_t  filter = {
@@ -215,8 +215,8 @@ ngx_queues_api_queen_lagging(ngx_queues_api_t *api)
                                       &filter)
            == NGX_OK)
     {
-        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_lagging, &filter,
-                                    ngx_queues_api_queen_lagging_respond);
+        ngx_queues_api_invoke(api, ngx_queues_store_log_lagging, &filter,
+                              ngx_queues_api_queen_lagging_respond);
     }
 }
 
@@ -264,7 +264,7 @@ ngx_queues_api_queen_group_respond(ngx_queues_api_t *api,
     ngx_uint_t         i;
     ngx_queues_json_t  out;
 
-    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_api_begin(api, &out, 0);
 
     for (i = 0; i < reply->logs.nelts; i++, row++) {
 
@@ -278,11 +278,11 @@ ngx_queues_api_queen_group_respond(ngx_queues_api_t *api,
         ngx_queues_json_end_object(&out);
     }
 
-    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
+    ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }
 
 
-static void
+void
 ngx_queues_api_queen_one_group(ngx_queues_api_t *api)
 {
     ngx_str_t  group;
@@ -290,25 +290,7 @@ ngx_queues_api_queen_one_group(ngx_queues_api_t *api)
     if (ngx_queues_api_queen_any(api) == NGX_OK
         && ngx_queues_api_queen_capture(api, "group", &group) == NGX_OK)
     {
-        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_group, &group,
-                                    ngx_queues_api_queen_group_respond);
+        ngx_queues_api_invoke(api, ngx_queues_store_log_group, &group,
+                              ngx_queues_api_queen_group_respond);
     }
 }
-
-
-const ngx_queues_api_route_t  ngx_queues_api_queen_groups_routes[] = {
-
-    NGX_QUEUES_API_QUEEN_GET("/api/v1/consumer-groups", "QueenGroups",
-                             "queen.read.groups", ngx_queues_api_queen_groups),
-
-    /* before the one whose group may be any */
-
-    NGX_QUEUES_API_QUEEN_GET("/api/v1/consumer-groups/lagging", "QueenLagging",
-                             "queen.read.groups", ngx_queues_api_queen_lagging),
-
-    NGX_QUEUES_API_QUEEN_GET("/api/v1/consumer-groups/{group}", "QueenGroup",
-                             "queen.read.groups",
-                             ngx_queues_api_queen_one_group),
-
-    ngx_queues_api_null_route
-};

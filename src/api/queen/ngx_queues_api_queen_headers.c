@@ -46,12 +46,7 @@ ngx_queues_api_queen_read_headers(ngx_queues_api_input_t *in, void *member)
     ngx_queues_json_raw(&out, NULL, payload);
     ngx_queues_json_raw(&out, "headers", &in->value.raw);
 
-    if (ngx_queues_json_finish(&out, payload) != NGX_OK) {
-        ngx_queues_api_no_memory(in->api);
-        return NGX_ERROR;
-    }
-
-    return NGX_OK;
+    return ngx_queues_api_finish(in->api, &out, payload);
 
 invalid:
 

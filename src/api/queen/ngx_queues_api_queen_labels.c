@@ -11,16 +11,15 @@ static void
 ngx_queues_api_queen_labels_respond(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
-    ngx_str_t *kind = api->data;
     ngx_queues_log_labels_t *reply = result->reply;
     ngx_queues_log_label_t *row = reply->labels.elts;
 
     ngx_uint_t         i, tasks;
     ngx_queues_json_t  out;
 
-    tasks = ngx_queues_text_is(kind, "T");
+    tasks = (ngx_strcmp(api->route->data, "T") == 0);
 
-    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_api_begin(api, &out, 0);
     ngx_queues_json_array(&out, tasks ? "tasks" : "namespaces");
 
     for (i = 0; i < reply->labels.nelts; i++, row++) {
@@ -44,43 +43,27 @@ ngx_queues_api_queen_labels_respond(ngx_queues_api_t *api,
         ngx_queues_json_null(&out, "next");
     }
 
-    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
+    ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }
 
 
-static void
-ngx_queues_api_queen_labels(ngx_queues_api_t *api, ngx_str_t *kind)
-{
-    ngx_queues_log_filter_t  filter = { .label = *kind };
+/* The route's data is "N" for namespaces, or "T" for tasks. */
 
-    api->data = kind;
+void
+ngx_queues_api_queen_labels(ngx_queues_api_t *api)
+{
+    ngx_queues_log_filter_t  filter = {
+        .label = { 1, (u_char *) api->route->data }
+    };
 
     if (ngx_queues_api_queen_any(api) == NGX_OK
         && ngx_queues_api_queen_page(api, NGX_QUEUES_API_QUEEN_LABELS_MAX,
                                      NGX_QUEUES_API_QUEEN_LABELS_MAX, &filter)
            == NGX_OK)
     {
-        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_labels, &filter,
-                                    ngx_queues_api_queen_labels_respond);
+        ngx_queues_api_invoke(api, ngx_queues_store_log_labels, &filter,
+                              ngx_queues_api_queen_labels_respond);
     }
-}
-
-
-static void
-ngx_queues_api_queen_namespaces(ngx_queues_api_t *api)
-{
-    static ngx_str_t  kind = ngx_string("N");
-
-    ngx_queues_api_queen_labels(api, &kind);
-}
-
-
-static void
-ngx_queues_api_queen_tasks(ngx_queues_api_t *api)
-{
-    static ngx_str_t  kind = ngx_string("T");
-
-    ngx_queues_api_queen_labels(api, &kind);
 }
 
 
@@ -105,15 +88,14 @@ ngx_queues_api_queen_overview_page(ngx_queues_api_t *api,
 
     if (page->next.len) {
         if (!ngx_queues_api_abandoned(api)) {
-            ngx_queues_api_queen_invoke(api, ngx_queues_store_log_overview,
-                                        &filter,
-                                        ngx_queues_api_queen_overview_page);
+            ngx_queues_api_invoke(api, ngx_queues_store_log_overview, &filter,
+                                  ngx_queues_api_queen_overview_page);
         }
 
         return;
     }
 
-    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_api_begin(api, &out, 0);
     ngx_queues_json_uint(&out, "queues", sum->logs);
     ngx_queues_json_uint(&out, "partitions", sum->partitions);
     ngx_queues_json_uint(&out, "namespaces", page->namespaces);
@@ -136,11 +118,11 @@ ngx_queues_api_queen_overview_page(ngx_queues_api_t *api,
     ngx_queues_api_queen_put_time(&out, "timestamp",
                                   ngx_queues_api_queen_now());
     ngx_queues_json_uint(&out, "statsAge", 0);
-    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
+    ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }
 
 
-static void
+void
 ngx_queues_api_queen_overview(ngx_queues_api_t *api)
 {
     ngx_queues_log_filter_t  filter = { .after = ngx_null_string };
@@ -148,28 +130,7 @@ ngx_queues_api_queen_overview(ngx_queues_api_t *api)
     if (ngx_queues_api_context(api, sizeof(ngx_queues_log_overview_t))
         && ngx_queues_api_queen_any(api) == NGX_OK)
     {
-        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_overview, &filter,
-                                    ngx_queues_api_queen_overview_page);
+        ngx_queues_api_invoke(api, ngx_queues_store_log_overview, &filter,
+                              ngx_queues_api_queen_overview_page);
     }
 }
-
-
-const ngx_queues_api_route_t  ngx_queues_api_queen_labels_routes[] = {
-
-    NGX_QUEUES_API_QUEEN_GET("/api/v1/resources/namespaces", "QueenNamespaces",
-                             "queen.read.overview",
-                             ngx_queues_api_queen_namespaces),
-
-    NGX_QUEUES_API_QUEEN_GET("/api/v1/resources/tasks", "QueenTasks",
-                             "queen.read.overview", ngx_queues_api_queen_tasks),
-
-    NGX_QUEUES_API_QUEEN_GET("/api/v1/resources/overview", "QueenOverview",
-                             "queen.read.overview",
-                             ngx_queues_api_queen_overview),
-
-    NGX_QUEUES_API_QUEEN_GET("/api/v1/status", "QueenOverview",
-                             "queen.read.overview",
-                             ngx_queues_api_queen_overview),
-
-    ngx_queues_api_null_route
-};

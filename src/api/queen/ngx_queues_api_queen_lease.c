@@ -47,18 +47,18 @@ ngx_queues_api_queen_extend_respond(ngx_queues_api_t *api,
 
     ngx_queues_json_t  out;
 
-    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_api_begin(api, &out, 0);
     ngx_queues_json_uint(&out, "renewed", reply->renewed);
     ngx_queues_api_queen_put_time(&out, "expiresAt", reply->deadline);
     ngx_queues_json_escaped(&out, "leaseId", &extension->lease);
     ngx_queues_json_bool(&out, "success", reply->renewed != 0);
     ngx_queues_api_queen_put_time(&out, "newExpiresAt", reply->deadline);
     ngx_queues_api_queen_put_time(&out, "lease_expires_at", reply->deadline);
-    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
+    ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }
 
 
-static void
+void
 ngx_queues_api_queen_extend(ngx_queues_api_t *api)
 {
     const char                  *error;
@@ -90,16 +90,6 @@ ngx_queues_api_queen_extend(ngx_queues_api_t *api)
                                    args);
     }
 
-    ngx_queues_api_queen_invoke(api, ngx_queues_store_log_extend, args,
-                                ngx_queues_api_queen_extend_respond);
+    ngx_queues_api_invoke(api, ngx_queues_store_log_extend, args,
+                          ngx_queues_api_queen_extend_respond);
 }
-
-
-const ngx_queues_api_route_t  ngx_queues_api_queen_lease_routes[] = {
-
-    NGX_QUEUES_API_QUEEN_POST("/api/v1/lease/{leaseId}/extend",
-                              "QueenExtendLease", "queen.use.extend", 0, 0,
-                              ngx_queues_api_queen_extend),
-
-    ngx_queues_api_null_route
-};

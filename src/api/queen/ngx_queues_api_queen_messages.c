@@ -24,8 +24,8 @@ ngx_queues_api_queen_read_bound(ngx_queues_api_input_t *in, void *member)
         return NGX_OK;
     }
 
-    return ngx_queues_api_queen_invalid(in->api, "from and to must be "
-                                  "timestamps such as 2026-10-13T17:02:40Z");
+    return ngx_queues_api_invalid(in->api, "from and to must be timestamps "
+                                  "such as 2026-10-13T17:02:40Z");
 }
 
 
@@ -179,7 +179,7 @@ ngx_queues_api_queen_messages_respond(ngx_queues_api_t *api,
     ngx_queues_json_t        out;
     ngx_queues_log_state_t   all = { .groups = 0 };
 
-    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_api_begin(api, &out, 0);
     ngx_queues_json_array(&out, "messages");
 
     for (i = 0; i < reply->messages.nelts; i++, row++) {
@@ -203,11 +203,11 @@ ngx_queues_api_queen_messages_respond(ngx_queues_api_t *api,
 
     ngx_queues_json_end_array(&out);
     ngx_queues_api_queen_put_mode(&out, &all);
-    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
+    ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }
 
 
-static void
+void
 ngx_queues_api_queen_messages(ngx_queues_api_t *api)
 {
     ngx_queues_api_queen_messages_t  *ctx;
@@ -231,9 +231,8 @@ ngx_queues_api_queen_messages(ngx_queues_api_t *api)
                                       ctx)
            == NGX_OK)
     {
-        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_messages,
-                                    &ctx->filter,
-                                    ngx_queues_api_queen_messages_respond);
+        ngx_queues_api_invoke(api, ngx_queues_store_log_messages, &ctx->filter,
+                              ngx_queues_api_queen_messages_respond);
     }
 }
 
@@ -335,7 +334,7 @@ ngx_queues_api_queen_message_respond(ngx_queues_api_t *api,
         return;
     }
 
-    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_api_begin(api, &out, 0);
     ngx_queues_api_queen_put_message(&out, "id", &place, m->offset, m->created);
     ngx_queues_json_escaped(&out, "transactionId", &ref->transaction_id);
     ngx_queues_api_queen_put_partition(&out, "partitionId", ref->log_id,
@@ -368,17 +367,16 @@ ngx_queues_api_queen_message_respond(ngx_queues_api_t *api,
     ngx_queues_api_queen_put_config(&out, m->settings);
     ngx_queues_api_queen_put_consumers(&out, m);
     ngx_queues_api_queen_put_mode(&out, &state);
-    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
+    ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }
 
 
-static void
+void
 ngx_queues_api_queen_message(ngx_queues_api_t *api)
 {
     if (ngx_queues_api_queen_message_ref(api)) {
-        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_message,
-                                    api->data,
-                                    ngx_queues_api_queen_message_respond);
+        ngx_queues_api_invoke(api, ngx_queues_store_log_message, api->data,
+                              ngx_queues_api_queen_message_respond);
     }
 }
 
@@ -389,7 +387,7 @@ ngx_queues_api_queen_begin_success(ngx_queues_api_t *api,
 {
     ngx_queues_log_message_ref_t *ref = api->data;
 
-    ngx_queues_api_queen_begin(api, out);
+    ngx_queues_api_begin(api, out, 0);
     ngx_queues_json_bool(out, "success", 1);
     ngx_queues_api_queen_put_partition(out, "partitionId", ref->log_id,
                                        ref->partition);
@@ -413,17 +411,16 @@ ngx_queues_api_queen_message_deleted(ngx_queues_api_t *api,
 
     ngx_queues_api_queen_begin_success(api, &out);
     ngx_queues_json_cstring(&out, "message", "Dead letter deleted");
-    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
+    ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }
 
 
-static void
+void
 ngx_queues_api_queen_message_delete(ngx_queues_api_t *api)
 {
     if (ngx_queues_api_queen_message_ref(api)) {
-        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_delete_dead,
-                                    api->data,
-                                    ngx_queues_api_queen_message_deleted);
+        ngx_queues_api_invoke(api, ngx_queues_store_log_delete_dead, api->data,
+                              ngx_queues_api_queen_message_deleted);
     }
 }
 
@@ -446,11 +443,11 @@ ngx_queues_api_queen_message_retried(ngx_queues_api_t *api,
     ngx_queues_api_queen_put_message(&out, "messageId", &place, reply->offset,
                                      reply->created);
     ngx_queues_json_cstring(&out, "message", "Message pushed again");
-    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
+    ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }
 
 
-static void
+void
 ngx_queues_api_queen_message_retry(ngx_queues_api_t *api)
 {
     ngx_queues_log_message_ref_t *ref = ngx_queues_api_queen_message_ref(api);
@@ -458,34 +455,7 @@ ngx_queues_api_queen_message_retry(ngx_queues_api_t *api)
     if (ref
         && ngx_queues_api_queen_uuid(api, &ref->new_transaction_id) == NGX_OK)
     {
-        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_retry_dead, ref,
-                                    ngx_queues_api_queen_message_retried);
+        ngx_queues_api_invoke(api, ngx_queues_store_log_retry_dead, ref,
+                              ngx_queues_api_queen_message_retried);
     }
 }
-
-
-const ngx_queues_api_route_t  ngx_queues_api_queen_messages_routes[] = {
-
-    NGX_QUEUES_API_QUEEN_GET("/api/v1/messages", "QueenMessages",
-                             "queen.read.messages",
-                             ngx_queues_api_queen_messages),
-
-    NGX_QUEUES_API_QUEEN_GET("/api/v1/messages/{partitionId}/{transactionId}",
-                             "QueenMessage", "queen.read.messages",
-                             ngx_queues_api_queen_message),
-
-    NGX_QUEUES_API_QUEEN_DELETE(
-        "/api/v1/messages/{partitionId}/{transactionId}", "QueenDeleteMessage",
-        "queen.use.deleteMessage", ngx_queues_api_queen_message_delete),
-
-    { NGX_HTTP_POST,
-      ngx_string("/api/v1/messages/{partitionId}/{transactionId}/retry"),
-      ngx_string("QueenRetryMessage"),
-      NGX_QUEUES_API_BULK,
-      ngx_string("queen.use.retryMessage"),
-      NGX_QUEUES_API_NO_BODY,
-      0,
-      ngx_queues_api_queen_message_retry },
-
-    ngx_queues_api_null_route
-};

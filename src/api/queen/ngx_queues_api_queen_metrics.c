@@ -138,8 +138,7 @@ ngx_queues_api_queen_counted(ngx_queues_api_t *api,
 
     c = ngx_queues_stat_sum(api->qmcf, api->op->request->pool);
     if (c == NULL) {
-        ngx_queues_api_no_memory(api);
-        return NGX_ERROR;
+        return ngx_queues_api_no_memory(api);
     }
 
     ngx_memzero(counts, sizeof(ngx_queues_api_queen_counts_t));
@@ -188,7 +187,7 @@ ngx_queues_api_queen_metrics_done(ngx_queues_api_t *api,
     ngx_memzero(&usage, sizeof(usage));
     (void) getrusage(RUSAGE_SELF, &usage);
 
-    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_api_begin(api, &out, 0);
     ngx_queues_json_uint(&out, "uptime", uptime);
 
     ngx_queues_json_object(&out, "requests");
@@ -222,11 +221,11 @@ ngx_queues_api_queen_metrics_done(ngx_queues_api_t *api,
                          + (uint64_t) usage.ru_stime.tv_sec * 1000000);
     ngx_queues_json_end_object(&out);
 
-    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
+    ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }
 
 
-static void
+void
 ngx_queues_api_queen_metrics(ngx_queues_api_t *api)
 {
     ngx_queues_api_ping(api, ngx_queues_api_queen_metrics_done);
@@ -283,23 +282,11 @@ ngx_queues_api_queen_prometheus_answer(ngx_queues_api_t *api,
 }
 
 
-static void
+void
 ngx_queues_api_queen_prometheus(ngx_queues_api_t *api)
 {
     ngx_queues_api_ping(api, ngx_queues_api_queen_prometheus_answer);
 }
-
-
-const ngx_queues_api_route_t  ngx_queues_api_queen_metrics_routes[] = {
-
-    NGX_QUEUES_API_QUEEN_GET("/metrics", "QueenMetrics", "",
-                             ngx_queues_api_queen_metrics),
-
-    NGX_QUEUES_API_QUEEN_GET("/metrics/prometheus", "QueenMetrics", "",
-                             ngx_queues_api_queen_prometheus),
-
-    ngx_queues_api_null_route
-};
 
 
 static void
@@ -320,17 +307,8 @@ ngx_queues_api_queen_health_done(ngx_queues_api_t *api,
 }
 
 
-static void
+void
 ngx_queues_api_queen_health(ngx_queues_api_t *api)
 {
     ngx_queues_api_ping(api, ngx_queues_api_queen_health_done);
 }
-
-
-const ngx_queues_api_route_t  ngx_queues_api_queen_health_routes[] = {
-
-    NGX_QUEUES_API_QUEEN_GET("/health", "QueenHealth", "",
-                             ngx_queues_api_queen_health),
-
-    ngx_queues_api_null_route
-};

@@ -58,10 +58,8 @@ ngx_queues_api_queen_read_source(ngx_queues_api_input_t *in, void *member)
     ngx_queues_store_log_pop_t *pop = member;
 
     if (api->queue.len > NGX_QUEUES_API_QUEEN_NAME_MAX) {
-        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
-                             "queue is longer than %d bytes",
-                             NGX_QUEUES_API_QUEEN_NAME_MAX);
-        return NGX_ERROR;
+        return ngx_queues_api_invalid(api, "queue is longer than %d bytes",
+                                      NGX_QUEUES_API_QUEEN_NAME_MAX);
     }
 
     if (api->queue.len) {
@@ -75,8 +73,7 @@ ngx_queues_api_queen_read_source(ngx_queues_api_input_t *in, void *member)
     pop->task = in->value.raw;
 
     if (pop->namespace.len == 0 && pop->task.len == 0) {
-        return ngx_queues_api_queen_invalid(api, "namespace or task is "
-                                            "required");
+        return ngx_queues_api_invalid(api, "namespace or task is required");
     }
 
     /* queues of any name may have these labels */
@@ -220,45 +217,6 @@ static const ngx_queues_api_field_t  ngx_queues_api_queen_pop_query[] = {
                          ngx_queues_api_queen_pop_t, pop.claim.group),
     ngx_queues_api_null_field
 };
-
-
-static ngx_int_t
-ngx_queues_api_queen_pop_parse(ngx_queues_api_t *api,
-    ngx_queues_api_queen_pop_t *ctx)
-{
-    ngx_queues_log_claim_t *claim = &ctx->pop.claim;
-
-    ctx->timeout = NGX_QUEUES_API_QUEEN_TIMEOUT;
-
-    claim->batch = 1;
-    claim->partitions = 1;
-    claim->from = -1;
-    ngx_str_set(&claim->mode, NGX_QUEUES_STORE_LOG_FROM_DEFAULT);
-
-    if (ngx_queues_api_queen_query(api, ngx_queues_api_queen_pop_query, ctx)
-        != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    ctx->timeout = claim->wait ? ctx->timeout : 0;
-    claim->wait = (ctx->timeout != 0);
-    claim->seconds = claim->seconds ? claim->seconds : -1;
-
-    if (ctx->pop.partition_name.len) {
-        claim->partitions = 1;
-    }
-
-    if (claim->group.len == 0
-        || ngx_queues_text_is(&claim->group, NGX_QUEUES_API_QUEEN_NO_GROUP))
-    {
-        ngx_str_set(&claim->group, NGX_QUEUES_API_QUEEN_NO_GROUP);
-        ngx_str_set(&claim->mode, NGX_QUEUES_STORE_LOG_FROM_DEFAULT);
-        claim->from = -1;
-    }
-
-    return NGX_OK;
-}
 
 
 static ngx_int_t
@@ -432,8 +390,7 @@ ngx_queues_api_queen_pop_respond(ngx_queues_api_t *api,
         lease.len = 0;
     }
 
-    ngx_queues_api_json(api, &out, hint);
-    ngx_queues_json_object(&out, NULL);
+    ngx_queues_api_begin(api, &out, hint);
     ngx_queues_json_bool(&out, "success", 1);
     ngx_queues_json_escaped(&out, "queue", &ctx->pop.log.name);
     ngx_queues_json_escaped(&out, "partition", &m->lane);
@@ -451,7 +408,7 @@ ngx_queues_api_queen_pop_respond(ngx_queues_api_t *api,
         api->op->note->messages = popped->nmessages;
     }
 
-    return ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
+    return ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }
 
 
@@ -490,55 +447,63 @@ ngx_queues_api_queen_pop_empty(ngx_queues_api_t *api)
 
 
 static const ngx_queues_api_waits_t  ngx_queues_api_queen_pops = {
-    ngx_queues_api_queen_pop_try,
-    ngx_queues_api_queen_pop_found,
-    ngx_queues_api_queen_pop_queue,
-    ngx_queues_api_queen_pop_ms,
-    ngx_queues_api_queen_pop_line,
-    NULL,
-    ngx_queues_api_queen_pop_respond,
-    ngx_queues_api_queen_pop_undo,
-    ngx_queues_api_queen_pop_lost,
-    ngx_queues_api_queen_pop_empty,
-    ngx_queues_api_store_error,
-    NGX_QUEUES_API_QUEEN_LOOKS,
-    1,
-    ngx_queues_api_queen_pop_next
+    .try = ngx_queues_api_queen_pop_try,
+    .found = ngx_queues_api_queen_pop_found,
+    .queue = ngx_queues_api_queen_pop_queue,
+    .ms = ngx_queues_api_queen_pop_ms,
+    .line = ngx_queues_api_queen_pop_line,
+    .answer = ngx_queues_api_queen_pop_respond,
+    .undo = ngx_queues_api_queen_pop_undo,
+    .lost = ngx_queues_api_queen_pop_lost,
+    .empty = ngx_queues_api_queen_pop_empty,
+    .error = ngx_queues_api_store_error,
+    .looks = NGX_QUEUES_API_QUEEN_LOOKS,
+    .follows = 1,
+    .next = ngx_queues_api_queen_pop_next
 };
 
 
-static void
+void
 ngx_queues_api_queen_pop(ngx_queues_api_t *api)
 {
+    ngx_queues_log_claim_t      *claim;
     ngx_queues_api_queen_pop_t  *ctx;
 
-    ctx = ngx_pcalloc(api->op->pool, sizeof(ngx_queues_api_queen_pop_t));
+    ctx = ngx_queues_api_context(api, sizeof(ngx_queues_api_queen_pop_t));
     if (ctx == NULL) {
-        ngx_queues_api_no_memory(api);
         return;
     }
 
-    if (ngx_queues_api_queen_pop_parse(api, ctx) == NGX_OK) {
-        ngx_queues_api_wait(api, &ctx->wait, &ngx_queues_api_queen_pops);
+    claim = &ctx->pop.claim;
+
+    ctx->timeout = NGX_QUEUES_API_QUEEN_TIMEOUT;
+
+    claim->batch = 1;
+    claim->partitions = 1;
+    claim->from = -1;
+    ngx_str_set(&claim->mode, NGX_QUEUES_STORE_LOG_FROM_DEFAULT);
+
+    if (ngx_queues_api_queen_query(api, ngx_queues_api_queen_pop_query, ctx)
+        != NGX_OK)
+    {
+        return;
     }
+
+    ctx->timeout = claim->wait ? ctx->timeout : 0;
+    claim->wait = (ctx->timeout != 0);
+    claim->seconds = claim->seconds ? claim->seconds : -1;
+
+    if (ctx->pop.partition_name.len) {
+        claim->partitions = 1;
+    }
+
+    if (claim->group.len == 0
+        || ngx_queues_text_is(&claim->group, NGX_QUEUES_API_QUEEN_NO_GROUP))
+    {
+        ngx_str_set(&claim->group, NGX_QUEUES_API_QUEEN_NO_GROUP);
+        ngx_str_set(&claim->mode, NGX_QUEUES_STORE_LOG_FROM_DEFAULT);
+        claim->from = -1;
+    }
+
+    ngx_queues_api_wait(api, &ctx->wait, &ngx_queues_api_queen_pops);
 }
-
-
-#define NGX_QUEUES_API_QUEEN_POP(path, name)                                  \
-    { NGX_HTTP_GET|NGX_QUEUES_API_NO_HEAD,                                    \
-      ngx_string("/api/v1/pop" path),                                         \
-      ngx_string(name),                                                       \
-      NGX_QUEUES_API_RECEIVES,                                                \
-      ngx_string("queen.use.pop"),                                            \
-      NGX_QUEUES_API_NO_BODY,                                                 \
-      0,                                                                      \
-      ngx_queues_api_queen_pop }
-
-
-const ngx_queues_api_route_t  ngx_queues_api_queen_pop_routes[] = {
-    NGX_QUEUES_API_QUEEN_POP("/queue/{queue}", "QueenPop"),
-    NGX_QUEUES_API_QUEEN_POP("/queue/{queue}/partition/{partition}",
-                             "QueenPopPartition"),
-    NGX_QUEUES_API_QUEEN_POP("", "QueenPopLabels"),
-    ngx_queues_api_null_route
-};

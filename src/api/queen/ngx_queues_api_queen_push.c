@@ -68,13 +68,12 @@ ngx_queues_api_queen_item(ngx_queues_api_input_t *in,
     /* the empty name is one, too */
 
     if (item->queue.data == NULL) {
-        return ngx_queues_api_queen_invalid(in->api, "queue is required");
+        return ngx_queues_api_invalid(in->api, "queue is required");
     }
 
     if (!ngx_queues_api_permits(in->api, &permission, &item->queue)) {
-        ngx_queues_api_error(in->api, NGX_QUEUES_API_PERMISSION_DENIED, NULL,
-                             "");
-        return NGX_ERROR;
+        return ngx_queues_api_error(in->api, NGX_QUEUES_API_PERMISSION_DENIED,
+                                    NULL, "");
     }
 
     if (item->id.len) {
@@ -107,8 +106,7 @@ ngx_queues_api_queen_read_items(ngx_queues_api_input_t *in, void *member)
                        NGX_QUEUES_API_QUEEN_PUSH_ITEMS, sizeof(*item))
         != NGX_OK)
     {
-        ngx_queues_api_no_memory(in->api);
-        return NGX_ERROR;
+        return ngx_queues_api_no_memory(in->api);
     }
 
     ngx_queues_api_items(in, &it, &element);
@@ -122,8 +120,7 @@ ngx_queues_api_queen_read_items(ngx_queues_api_input_t *in, void *member)
 
         item = ngx_array_push(&items);
         if (item == NULL) {
-            ngx_queues_api_no_memory(in->api);
-            return NGX_ERROR;
+            return ngx_queues_api_no_memory(in->api);
         }
 
         ngx_memzero(item, sizeof(ngx_queues_store_log_item_t));
@@ -207,16 +204,9 @@ ngx_queues_api_queen_push_done(ngx_queues_api_t *api,
     if (result->code == NGX_QUEUES_STORE_OK) {
         ngx_queues_api_queen_push_respond(api, api->data);
 
-    } else if (result->code == NGX_QUEUES_STORE_LOG_SEAL) {
-
-        if (ngx_queues_api_queen_reseal(api, api->data, result)
-            == NGX_OK)
-        {
-            ngx_queues_api_queen_push_start(api);
-        }
-
     } else {
-        ngx_queues_api_store_error(api, result);
+        ngx_queues_api_queen_write_failed(api, api->data, result,
+                                          ngx_queues_api_queen_push_start);
     }
 }
 
@@ -224,15 +214,12 @@ ngx_queues_api_queen_push_done(ngx_queues_api_t *api,
 static void
 ngx_queues_api_queen_push_start(ngx_queues_api_t *api)
 {
-    api->reply = ngx_queues_api_queen_push_done;
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_log_push(&api->root, api->data,
-                                  ngx_queues_api_done_any, api));
+    ngx_queues_api_invoke_any(api, ngx_queues_store_log_push, api->data,
+                              ngx_queues_api_queen_push_done);
 }
 
 
-static void
+void
 ngx_queues_api_queen_push(ngx_queues_api_t *api)
 {
     ngx_queues_store_log_push_t  *push;
@@ -257,13 +244,3 @@ ngx_queues_api_queen_push(ngx_queues_api_t *api)
                                &(ngx_queues_store_log_tx_t) { .push = *push },
                                ngx_queues_api_queen_push_start);
 }
-
-
-const ngx_queues_api_route_t  ngx_queues_api_queen_push_routes[] = {
-
-    NGX_QUEUES_API_QUEEN_POST("/api/v1/push", "QueenPush", "queen.push",
-                              NGX_QUEUES_API_SENDS, 0,
-                              ngx_queues_api_queen_push),
-
-    ngx_queues_api_null_route
-};

@@ -97,7 +97,7 @@ ngx_queues_api_queen_queues_respond(ngx_queues_api_t *api,
     ngx_uint_t         i;
     ngx_queues_json_t  out;
 
-    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_api_begin(api, &out, 0);
     ngx_queues_json_array(&out, "queues");
 
     for (i = 0; i < reply->logs.nelts; i++) {
@@ -121,11 +121,11 @@ ngx_queues_api_queen_queues_respond(ngx_queues_api_t *api,
         ngx_queues_json_null(&out, "next");
     }
 
-    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
+    ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }
 
 
-static void
+void
 ngx_queues_api_queen_queues(ngx_queues_api_t *api)
 {
     ngx_queues_log_filter_t  *filter;
@@ -133,8 +133,8 @@ ngx_queues_api_queen_queues(ngx_queues_api_t *api)
     filter = ngx_queues_api_queen_queues_read(api,
                                               NGX_QUEUES_API_QUEEN_QUEUES_MAX);
     if (filter) {
-        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_queues, filter,
-                                    ngx_queues_api_queen_queues_respond);
+        ngx_queues_api_invoke(api, ngx_queues_store_log_queues, filter,
+                              ngx_queues_api_queen_queues_respond);
     }
 }
 
@@ -193,7 +193,7 @@ ngx_queues_api_queen_queue_respond(ngx_queues_api_t *api,
     ngx_queues_json_end_object(out);
 
     ngx_queues_api_queen_put_page(out, &ctx->filter);
-    ngx_queues_api_queen_end(api, NGX_HTTP_OK, out);
+    ngx_queues_api_end(api, NGX_HTTP_OK, out);
 }
 
 
@@ -212,7 +212,7 @@ ngx_queues_api_queen_queue_found(ngx_queues_api_t *api,
     ctx->counts = log->counts;
     ctx->pending = ngx_queues_api_queen_pending(log);
 
-    ngx_queues_api_queen_begin(api, out);
+    ngx_queues_api_begin(api, out, 0);
 
     if (ctx->status) {
         ngx_queues_json_object(out, "queue");
@@ -235,17 +235,17 @@ ngx_queues_api_queen_queue_found(ngx_queues_api_t *api,
         ngx_queues_json_end_object(out);
     }
 
-    ngx_queues_api_queen_invoke(api, ngx_queues_store_log_lanes, &ctx->filter,
-                                ngx_queues_api_queen_queue_respond);
+    ngx_queues_api_invoke(api, ngx_queues_store_log_lanes, &ctx->filter,
+                          ngx_queues_api_queen_queue_respond);
 }
 
 
-static void
+void
 ngx_queues_api_queen_queue(ngx_queues_api_t *api)
 {
     if (ngx_queues_api_queen_queues_read(api, NGX_QUEUES_API_QUEEN_LANES_MAX)) {
-        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_get, &api->queue,
-                                    ngx_queues_api_queen_queue_found);
+        ngx_queues_api_invoke(api, ngx_queues_store_log_get, &api->queue,
+                              ngx_queues_api_queen_queue_found);
     }
 }
 
@@ -283,7 +283,7 @@ ngx_queues_api_queen_depth_respond(ngx_queues_api_t *api,
     ngx_uint_t         i;
     ngx_queues_json_t  out;
 
-    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_api_begin(api, &out, 0);
     ngx_queues_json_escaped(&out, "queue", &filter->name);
     ngx_queues_api_queen_put_optional(&out, "group", &filter->group);
     ngx_queues_api_queen_put_backlog(&out, depth->pending, depth->processing);
@@ -304,13 +304,13 @@ ngx_queues_api_queen_depth_respond(ngx_queues_api_t *api,
     }
 
     ngx_queues_json_end_array(&out);
-    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
+    ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }
 
 
 /* The backlog of a queue, for autoscalers. */
 
-static void
+void
 ngx_queues_api_queen_depth(ngx_queues_api_t *api)
 {
     ngx_queues_log_filter_t  *filter;
@@ -323,31 +323,7 @@ ngx_queues_api_queen_depth(ngx_queues_api_t *api)
            == NGX_OK)
     {
         filter->name = api->queue;
-        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_depth, filter,
-                                    ngx_queues_api_queen_depth_respond);
+        ngx_queues_api_invoke(api, ngx_queues_store_log_depth, filter,
+                              ngx_queues_api_queen_depth_respond);
     }
 }
-
-
-const ngx_queues_api_route_t  ngx_queues_api_queen_queues_routes[] = {
-
-    NGX_QUEUES_API_QUEEN_GET("/api/v1/resources/queues", "QueenQueues",
-                             "queen.read.queues", ngx_queues_api_queen_queues),
-
-    NGX_QUEUES_API_QUEEN_GET("/api/v1/resources/queues/{queue}", "QueenQueue",
-                             "queen.read.queues", ngx_queues_api_queen_queue),
-
-    NGX_QUEUES_API_QUEEN_GET("/api/v1/status/queues", "QueenQueues",
-                             "queen.read.queues",
-                             ngx_queues_api_queen_queues),
-
-    NGX_QUEUES_API_QUEEN_GET("/api/v1/status/queues/{queue}", "QueenQueue",
-                             "queen.read.queues",
-                             ngx_queues_api_queen_queue),
-
-    NGX_QUEUES_API_QUEEN_GET("/api/v1/resources/queues/{queue}/depth",
-                             "QueenQueueDepth", "queen.read.queues",
-                             ngx_queues_api_queen_depth),
-
-    ngx_queues_api_null_route
-};

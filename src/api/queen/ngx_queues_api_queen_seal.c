@@ -48,7 +48,6 @@ ngx_queues_api_queen_seal(ngx_queues_api_t *api,
             == hash
             && ngx_queues_api_queen_seal_item(api, item) != NGX_OK)
         {
-            ngx_queues_api_no_memory(api);
             return NGX_ERROR;
         }
     }
@@ -57,14 +56,20 @@ ngx_queues_api_queen_seal(ngx_queues_api_t *api,
 }
 
 
-ngx_int_t
-ngx_queues_api_queen_reseal(ngx_queues_api_t *api,
-    ngx_queues_store_log_push_t *push, ngx_queues_store_result_t *result)
+void
+ngx_queues_api_queen_write_failed(ngx_queues_api_t *api,
+    ngx_queues_store_log_push_t *push, ngx_queues_store_result_t *result,
+    ngx_queues_api_start_pt retry)
 {
     ngx_str_t                    *queue;
     uint32_t                      hash, *slot;
     ngx_uint_t                    i;
     ngx_queues_store_log_item_t  *item;
+
+    if (result->code != NGX_QUEUES_STORE_LOG_SEAL) {
+        ngx_queues_api_store_error(api, result);
+        return;
+    }
 
     queue = &push->items[result->index].queue;
 
@@ -79,7 +84,7 @@ ngx_queues_api_queen_reseal(ngx_queues_api_t *api,
         ngx_queues_api_error(api, NGX_QUEUES_API_UNAVAILABLE, NULL,
                              "Too many queues changed their encryption "
                              "setting. Retry the request.");
-        return NGX_ERROR;
+        return;
     }
 
     for (i = 0; i < push->nitems; i++) {
@@ -92,23 +97,17 @@ ngx_queues_api_queen_reseal(ngx_queues_api_t *api,
             continue;
         }
 
-        if (result->limit) {
-            if (ngx_queues_api_queen_seal_item(api, item) != NGX_OK) {
-                ngx_queues_api_no_memory(api);
-                return NGX_ERROR;
-            }
-
-            continue;
+        if ((result->limit ? ngx_queues_api_queen_seal_item(api, item)
+                           : ngx_queues_api_queen_unseal(api, &item->payload))
+            != NGX_OK)
+        {
+            return;
         }
 
-        if (ngx_queues_api_queen_unseal(api, &item->payload) != NGX_OK) {
-            return NGX_ERROR;
-        }
-
-        item->sealed = 0;
+        item->sealed = (result->limit != 0);
     }
 
-    return NGX_OK;
+    retry(api);
 }
 
 
@@ -124,8 +123,7 @@ ngx_queues_api_queen_unseal(ngx_queues_api_t *api, ngx_str_t *payload)
 
     plain.data = scratch ? ngx_pnalloc(scratch, payload->len + 1) : NULL;
     if (plain.data == NULL) {
-        ngx_queues_api_no_memory(api);
-        return NGX_ERROR;
+        return ngx_queues_api_no_memory(api);
     }
 
     conf = &api->qmcf->push;
@@ -160,13 +158,13 @@ ngx_queues_api_queen_seal_item(ngx_queues_api_t *api,
     p = ngx_pnalloc(api->op->pool,
                     ngx_queues_base_envelope_length(item->payload.len));
     if (p == NULL) {
-        return NGX_ERROR;
+        return ngx_queues_api_no_memory(api);
     }
 
     last = ngx_queues_base_envelope_seal(api->qmcf->push.seal_keys[0],
                                          &api->root, &item->payload, p);
     if (last == NULL) {
-        return NGX_ERROR;
+        return ngx_queues_api_no_memory(api);
     }
 
     item->payload.data = p;

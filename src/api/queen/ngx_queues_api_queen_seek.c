@@ -102,7 +102,7 @@ ngx_queues_api_queen_begin_change(ngx_queues_api_t *api, ngx_queues_json_t *out)
 {
     ngx_queues_api_queen_seek_t *ctx = api->data;
 
-    ngx_queues_api_queen_begin(api, out);
+    ngx_queues_api_begin(api, out, 0);
     ngx_queues_json_bool(out, "success", 1);
     ngx_queues_json_escaped(out, "consumerGroup", &ctx->change.group);
 
@@ -123,11 +123,11 @@ ngx_queues_api_queen_subscription_respond(ngx_queues_api_t *api,
     ngx_queues_api_queen_begin_change(api, &out);
     ngx_queues_api_queen_put_time(&out, "newTimestamp", ctx->change.from);
     ngx_queues_json_uint(&out, "rowsUpdated", *(uint64_t *) result->reply);
-    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
+    ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }
 
 
-static void
+void
 ngx_queues_api_queen_subscription(ngx_queues_api_t *api)
 {
     ngx_queues_api_queen_seek_t *ctx = ngx_queues_api_queen_seek_create(api);
@@ -137,9 +137,9 @@ ngx_queues_api_queen_subscription(ngx_queues_api_t *api)
                                      ctx)
            == NGX_OK)
     {
-        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_subscription,
-                                    &ctx->change,
-                                    ngx_queues_api_queen_subscription_respond);
+        ngx_queues_api_invoke(api, ngx_queues_store_log_subscription,
+                              &ctx->change,
+                              ngx_queues_api_queen_subscription_respond);
     }
 }
 
@@ -162,8 +162,8 @@ ngx_queues_api_queen_seek_read(ngx_queues_api_t *api,
 
     if (!ngx_queues_api_absent(&ctx->timestamp)) {
         if (ctx->to_end) {
-            return ngx_queues_api_queen_invalid(api, "specify either toEnd or "
-                                                "timestamp, not both");
+            return ngx_queues_api_invalid(api, "specify either toEnd or "
+                                          "timestamp, not both");
         }
 
         return ngx_queues_api_queen_read_time(&ctx->timestamp,
@@ -186,8 +186,7 @@ ngx_queues_api_queen_seek_read(ngx_queues_api_t *api,
     }
 
     if (!ctx->to_end) {
-        return ngx_queues_api_queen_invalid(api, "toEnd or timestamp is "
-                                            "required");
+        return ngx_queues_api_invalid(api, "toEnd or timestamp is required");
     }
 
     return NGX_OK;
@@ -217,11 +216,11 @@ ngx_queues_api_queen_seek_respond(ngx_queues_api_t *api,
         ngx_queues_json_uint(&out, "partitionsUpdated", *updated);
     }
 
-    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
+    ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }
 
 
-static void
+void
 ngx_queues_api_queen_seek(ngx_queues_api_t *api)
 {
     u_char                          buf[NGX_QUEUES_BASE_DECIMAL_MAX];
@@ -242,8 +241,8 @@ ngx_queues_api_queen_seek(ngx_queues_api_t *api)
         args.to.len = ngx_queues_base_decimal_print(buf, args.from) - buf;
     }
 
-    ngx_queues_api_queen_invoke(api, ngx_queues_store_log_seek, &args,
-                                ngx_queues_api_queen_seek_respond);
+    ngx_queues_api_invoke(api, ngx_queues_store_log_seek, &args,
+                          ngx_queues_api_queen_seek_respond);
 }
 
 
@@ -262,20 +261,19 @@ ngx_queues_api_queen_forgotten(ngx_queues_api_t *api,
     ctx->deleted.records += reply->records;
 
     if (reply->more) {
-        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_forget,
-                                    &ctx->change,
-                                    ngx_queues_api_queen_forgotten);
+        ngx_queues_api_invoke(api, ngx_queues_store_log_forget, &ctx->change,
+                              ngx_queues_api_queen_forgotten);
         return;
     }
 
     ngx_queues_api_queen_begin_change(api, &out);
     ngx_queues_json_uint(&out, "deletedPartitions", ctx->deleted.cursors);
     ngx_queues_json_bool(&out, "metadataDeleted", ctx->deleted.records != 0);
-    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
+    ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }
 
 
-static void
+void
 ngx_queues_api_queen_forget(ngx_queues_api_t *api)
 {
     ngx_queues_api_queen_seek_t *ctx = ngx_queues_api_queen_seek_create(api);
@@ -290,38 +288,7 @@ ngx_queues_api_queen_forget(ngx_queues_api_t *api)
     if (ngx_queues_api_queen_query(api, ngx_queues_api_queen_forget_query, ctx)
         == NGX_OK)
     {
-        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_forget,
-                                    &ctx->change,
-                                    ngx_queues_api_queen_forgotten);
+        ngx_queues_api_invoke(api, ngx_queues_store_log_forget, &ctx->change,
+                              ngx_queues_api_queen_forgotten);
     }
 }
-
-
-const ngx_queues_api_route_t  ngx_queues_api_queen_seek_routes[] = {
-
-    NGX_QUEUES_API_QUEEN_POST("/api/v1/consumer-groups/{group}/subscription",
-                              "QueenSubscription", "queen.use.subscription",
-                              NGX_QUEUES_API_BULK, NGX_QUEUES_API_SMALL_BODY,
-                              ngx_queues_api_queen_subscription),
-
-    NGX_QUEUES_API_QUEEN_POST(
-        "/api/v1/consumer-groups/{group}/queues/{queue}/seek", "QueenSeek",
-        "queen.use.seek", NGX_QUEUES_API_BULK, NGX_QUEUES_API_SMALL_BODY,
-        ngx_queues_api_queen_seek),
-
-    NGX_QUEUES_API_QUEEN_POST(
-        "/api/v1/consumer-groups/{group}/queues/{queue}"
-        "/partitions/{partition}/seek", "QueenSeek", "queen.use.seek",
-        NGX_QUEUES_API_BULK, NGX_QUEUES_API_SMALL_BODY,
-        ngx_queues_api_queen_seek),
-
-    NGX_QUEUES_API_QUEEN_DELETE("/api/v1/consumer-groups/{group}",
-                                "QueenDeleteGroup", "queen.admin.deleteGroup",
-                                ngx_queues_api_queen_forget),
-
-    NGX_QUEUES_API_QUEEN_DELETE(
-        "/api/v1/consumer-groups/{group}/queues/{queue}", "QueenDeleteGroup",
-        "queen.admin.deleteGroup", ngx_queues_api_queen_forget),
-
-    ngx_queues_api_null_route
-};

@@ -28,8 +28,8 @@ ngx_queues_api_queen_read_event(ngx_queues_api_input_t *in, void *member)
         || ctx->partition_id.len == 0
         || in->value.raw.data == NULL)
     {
-        return ngx_queues_api_queen_invalid(in->api, "transactionId, "
-                                         "partitionId and data are required");
+        return ngx_queues_api_invalid(in->api, "transactionId, partitionId and "
+                                      "data are required");
     }
 
     (void) ngx_queues_api_queen_read_json(in, member);
@@ -42,9 +42,9 @@ ngx_queues_api_queen_read_event(ngx_queues_api_input_t *in, void *member)
 /* Empty names are skipped. */
 
 static ngx_int_t
-ngx_queues_api_queen_add_name(ngx_queues_api_input_t *in,
-    ngx_queues_list_t *names)
+ngx_queues_api_queen_add_name(ngx_queues_api_input_t *in, void *member)
 {
+    ngx_queues_list_t *names = member;
     ngx_str_t *name = (ngx_str_t *) names->elts + names->nelts;
 
     if (ngx_queues_api_queen_read_string(in, name) != NGX_OK) {
@@ -62,9 +62,6 @@ ngx_queues_api_queen_add_name(ngx_queues_api_input_t *in,
 static ngx_int_t
 ngx_queues_api_queen_read_names(ngx_queues_api_input_t *in, void *member)
 {
-    ngx_queues_api_input_t       item;
-    ngx_queues_base_json_iter_t  it;
-
     if (in->value.type != NGX_QUEUES_BASE_JSON_ARRAY) {
         return ngx_queues_api_queen_add_name(in, member);
     }
@@ -73,15 +70,7 @@ ngx_queues_api_queen_read_names(ngx_queues_api_input_t *in, void *member)
         return NGX_ERROR;
     }
 
-    ngx_queues_api_items(in, &it, &item);
-
-    while (ngx_queues_api_next_item(&it, &item) == NGX_OK) {
-        if (ngx_queues_api_queen_add_name(&item, member) != NGX_OK) {
-            return NGX_ERROR;
-        }
-    }
-
-    return NGX_OK;
+    return ngx_queues_api_queen_each(in, ngx_queues_api_queen_add_name, member);
 }
 
 
@@ -113,14 +102,14 @@ ngx_queues_api_queen_trace_respond(ngx_queues_api_t *api,
 
     ngx_queues_json_t  out;
 
-    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_api_begin(api, &out, 0);
     ngx_queues_json_bool(&out, "success", 1);
     ngx_queues_json_escaped(&out, "traceId", &ctx->trace.id);
-    ngx_queues_api_queen_end(api, NGX_HTTP_CREATED, &out);
+    ngx_queues_api_end(api, NGX_HTTP_CREATED, &out);
 }
 
 
-static void
+void
 ngx_queues_api_queen_trace(ngx_queues_api_t *api)
 {
     ngx_queues_api_queen_trace_t  *ctx;
@@ -139,9 +128,8 @@ ngx_queues_api_queen_trace(ngx_queues_api_t *api)
            == NGX_OK
         && ngx_queues_api_queen_uuid(api, &ctx->trace.id) == NGX_OK)
     {
-        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_trace,
-                                    &ctx->trace,
-                                    ngx_queues_api_queen_trace_respond);
+        ngx_queues_api_invoke(api, ngx_queues_store_log_trace, &ctx->trace,
+                              ngx_queues_api_queen_trace_respond);
     }
 }
 
@@ -183,7 +171,7 @@ ngx_queues_api_queen_traces_respond(ngx_queues_api_t *api,
     ngx_uint_t         i;
     ngx_queues_json_t  out;
 
-    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_api_begin(api, &out, 0);
     ngx_queues_json_array(&out, "traces");
 
     for (i = 0; i < reply->traces.nelts; i++) {
@@ -192,16 +180,16 @@ ngx_queues_api_queen_traces_respond(ngx_queues_api_t *api,
     }
 
     ngx_queues_json_end_array(&out);
-    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
+    ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }
 
 
-static void
+void
 ngx_queues_api_queen_traces(ngx_queues_api_t *api)
 {
     if (ngx_queues_api_queen_message_ref(api)) {
-        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_traces, api->data,
-                                    ngx_queues_api_queen_traces_respond);
+        ngx_queues_api_invoke(api, ngx_queues_store_log_traces, api->data,
+                              ngx_queues_api_queen_traces_respond);
     }
 }
 
@@ -239,7 +227,7 @@ ngx_queues_api_queen_matches_respond(ngx_queues_api_t *api,
     ngx_uint_t         i;
     ngx_queues_json_t  out;
 
-    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_api_begin(api, &out, 0);
     ngx_queues_json_array(&out, "traces");
 
     for (i = 0; i < reply->traces.nelts; i++, row++) {
@@ -268,19 +256,18 @@ ngx_queues_api_queen_matches_respond(ngx_queues_api_t *api,
     ngx_queues_json_end_array(&out);
     ngx_queues_json_uint(&out, "total", reply->total);
     ngx_queues_api_queen_put_page(&out, api->data);
-    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
+    ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }
 
 
-static void
+void
 ngx_queues_api_queen_traces_named(ngx_queues_api_t *api)
 {
     if (ngx_queues_api_queen_traces_page(api,
                                          NGX_QUEUES_API_QUEEN_TRACES_LIMIT))
     {
-        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_traces_named,
-                                    api->data,
-                                    ngx_queues_api_queen_matches_respond);
+        ngx_queues_api_invoke(api, ngx_queues_store_log_traces_named, api->data,
+                              ngx_queues_api_queen_matches_respond);
     }
 }
 
@@ -295,7 +282,7 @@ ngx_queues_api_queen_trace_names_respond(ngx_queues_api_t *api,
     ngx_uint_t         i;
     ngx_queues_json_t  out;
 
-    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_api_begin(api, &out, 0);
     ngx_queues_json_array(&out, "trace_names");
 
     for (i = 0; i < reply->names.nelts; i++, row++) {
@@ -310,41 +297,16 @@ ngx_queues_api_queen_trace_names_respond(ngx_queues_api_t *api,
     ngx_queues_json_end_array(&out);
     ngx_queues_json_uint(&out, "total", reply->total);
     ngx_queues_api_queen_put_page(&out, api->data);
-    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
+    ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }
 
 
-static void
+void
 ngx_queues_api_queen_trace_names(ngx_queues_api_t *api)
 {
     if (ngx_queues_api_queen_traces_page(api, NGX_QUEUES_API_QUEEN_NAMES_LIMIT))
     {
-        ngx_queues_api_queen_invoke(api, ngx_queues_store_log_trace_names,
-                                    api->data,
-                                    ngx_queues_api_queen_trace_names_respond);
+        ngx_queues_api_invoke(api, ngx_queues_store_log_trace_names, api->data,
+                              ngx_queues_api_queen_trace_names_respond);
     }
 }
-
-
-const ngx_queues_api_route_t  ngx_queues_api_queen_traces_routes[] = {
-
-    NGX_QUEUES_API_QUEEN_POST("/api/v1/traces", "QueenTrace", "queen.use.trace",
-                              0, NGX_QUEUES_API_SMALL_BODY,
-                              ngx_queues_api_queen_trace),
-
-    NGX_QUEUES_API_QUEEN_GET("/api/v1/traces/names", "QueenTraceNames",
-                             "queen.read.traces",
-                             ngx_queues_api_queen_trace_names),
-
-    /* before the one whose partition may be any */
-
-    NGX_QUEUES_API_QUEEN_GET("/api/v1/traces/by-name/{name}",
-                             "QueenTracesByName", "queen.read.traces",
-                             ngx_queues_api_queen_traces_named),
-
-    NGX_QUEUES_API_QUEEN_GET("/api/v1/traces/{partitionId}/{transactionId}",
-                             "QueenTraces", "queen.read.traces",
-                             ngx_queues_api_queen_traces),
-
-    ngx_queues_api_null_route
-};

@@ -41,10 +41,9 @@ ngx_queues_api_queen_read_empty(ngx_queues_api_input_t *in, void *member)
         return NGX_OK;
     }
 
-    ngx_queues_api_error(in->api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
-                         "\"%V\" is not supported in a transaction; "
-                         "remove it. Nothing was committed.", &in->field->name);
-    return NGX_ERROR;
+    return ngx_queues_api_invalid(in->api, "\"%V\" is not supported in a "
+                                  "transaction; remove it. Nothing was "
+                                  "committed.", &in->field->name);
 }
 
 
@@ -81,9 +80,8 @@ ngx_queues_api_queen_read_leases(ngx_queues_api_input_t *in, void *member)
         return NGX_ERROR;
     }
 
-    tx->leases = ngx_pcalloc(in->api->op->pool, (n + 1) * sizeof(ngx_str_t));
+    tx->leases = ngx_queues_api_pcalloc(in->api, (n + 1) * sizeof(ngx_str_t));
     if (tx->leases == NULL) {
-        ngx_queues_api_no_memory(in->api);
         return NGX_ERROR;
     }
 
@@ -143,9 +141,10 @@ static const ngx_queues_api_field_t  ngx_queues_api_queen_step_fields[] = {
 /* Until ctx->steps is allocated, the following functions only count. */
 
 static ngx_int_t
-ngx_queues_api_queen_tx_item(ngx_queues_api_input_t *in,
-    ngx_queues_api_queen_tx_t *ctx)
+ngx_queues_api_queen_tx_item(ngx_queues_api_input_t *in, void *member)
 {
+    ngx_queues_api_queen_tx_t *ctx = member;
+
     ngx_queues_store_log_item_t  *item;
 
     if (ctx->steps == NULL) {
@@ -166,9 +165,6 @@ static ngx_int_t
 ngx_queues_api_queen_tx_push(ngx_queues_api_input_t *in,
     ngx_queues_api_queen_operation_t *operation, ngx_queues_api_queen_tx_t *ctx)
 {
-    ngx_queues_api_input_t       item;
-    ngx_queues_base_json_iter_t  it;
-
     if (ngx_queues_api_absent(&operation->items)) {
         return ngx_queues_api_queen_tx_item(in, ctx);
     }
@@ -182,15 +178,8 @@ ngx_queues_api_queen_tx_push(ngx_queues_api_input_t *in,
         return NGX_ERROR;
     }
 
-    ngx_queues_api_items(&operation->items, &it, &item);
-
-    while (ngx_queues_api_next_item(&it, &item) == NGX_OK) {
-        if (ngx_queues_api_queen_tx_item(&item, ctx) != NGX_OK) {
-            return NGX_ERROR;
-        }
-    }
-
-    return NGX_OK;
+    return ngx_queues_api_queen_each(&operation->items,
+                                     ngx_queues_api_queen_tx_item, ctx);
 }
 
 
@@ -225,14 +214,11 @@ ngx_queues_api_queen_tx_ack(ngx_queues_api_input_t *in,
 
 
 static ngx_int_t
-ngx_queues_api_queen_tx_operation(ngx_queues_api_input_t *in,
-    ngx_queues_api_queen_tx_t *ctx)
+ngx_queues_api_queen_tx_operation(ngx_queues_api_input_t *in, void *ctx)
 {
-    ngx_queues_api_queen_operation_t  operation;
+    ngx_queues_api_queen_operation_t  operation = { 0 };
 
     static ngx_str_t  push = ngx_string("push"), ack = ngx_string("ack");
-
-    ngx_memzero(&operation, sizeof(operation));
 
     if (in->value.type == NGX_QUEUES_BASE_JSON_OBJECT
         && ngx_queues_api_read(in, ngx_queues_api_queen_step_fields, &operation)
@@ -252,26 +238,8 @@ ngx_queues_api_queen_tx_operation(ngx_queues_api_input_t *in,
         }
     }
 
-    return ngx_queues_api_queen_invalid(in->api, "the type of an operation "
-                                        "must be push or ack");
-}
-
-
-static ngx_int_t
-ngx_queues_api_queen_tx_walk(ngx_queues_api_queen_tx_t *ctx)
-{
-    ngx_queues_api_input_t       item;
-    ngx_queues_base_json_iter_t  it;
-
-    ngx_queues_api_items(&ctx->operations, &it, &item);
-
-    while (ngx_queues_api_next_item(&it, &item) == NGX_OK) {
-        if (ngx_queues_api_queen_tx_operation(&item, ctx) != NGX_OK) {
-            return NGX_ERROR;
-        }
-    }
-
-    return NGX_OK;
+    return ngx_queues_api_invalid(in->api, "the type of an operation must be "
+                                  "push or ack");
 }
 
 
@@ -288,11 +256,9 @@ ngx_queues_api_queen_tx_alloc(ngx_queues_api_t *api,
     if (tx->push.nitems > NGX_QUEUES_STORE_LOG_PUSHES
         || tx->nacks > NGX_QUEUES_STORE_LOG_ACKS)
     {
-        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
-                             "operations has more than %d items or %d acks",
-                             NGX_QUEUES_STORE_LOG_PUSHES,
-                             NGX_QUEUES_STORE_LOG_ACKS);
-        return NGX_ERROR;
+        return ngx_queues_api_invalid(api, "operations has more than %d items "
+                                      "or %d acks", NGX_QUEUES_STORE_LOG_PUSHES,
+                                      NGX_QUEUES_STORE_LOG_ACKS);
     }
 
     ctx->steps = ngx_pcalloc(pool, (tx->push.nitems + tx->nacks + 1)
@@ -303,8 +269,7 @@ ngx_queues_api_queen_tx_alloc(ngx_queues_api_t *api,
                                  * sizeof(ngx_queues_store_log_ack_t));
 
     if (ctx->steps == NULL || tx->push.items == NULL || tx->acks == NULL) {
-        ngx_queues_api_no_memory(api);
-        return NGX_ERROR;
+        return ngx_queues_api_no_memory(api);
     }
 
     tx->push.nitems = 0;
@@ -322,7 +287,7 @@ ngx_queues_api_queen_tx_failed(ngx_queues_api_t *api, const char *reason,
 
     ngx_queues_json_t  out;
 
-    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_api_begin(api, &out, 0);
     ngx_queues_json_escaped(&out, "transactionId", &ctx->id);
     ngx_queues_json_bool(&out, "success", 0);
 
@@ -338,23 +303,7 @@ ngx_queues_api_queen_tx_failed(ngx_queues_api_t *api, const char *reason,
 
     ngx_queues_json_cstring(&out, "reason", reason);
     ngx_queues_api_queen_put_constant(&out, "\"results\":[]");
-    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
-}
-
-
-/* what an ack by itself is told, and which one it is */
-
-static void
-ngx_queues_api_queen_tx_refused(ngx_queues_api_t *api,
-    ngx_queues_store_log_ack_t *ack)
-{
-    const char                  *text;
-    ngx_queues_api_queen_ack_t   item = { .ack = ack };
-
-    text = ngx_queues_api_queen_verdict(&item);
-
-    ngx_queues_api_queen_tx_failed(api, "ack_rejected",
-                                   text ? text : "ack rejected", &ack->id);
+    ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }
 
 
@@ -398,7 +347,7 @@ ngx_queues_api_queen_tx_respond(ngx_queues_api_t *api)
     ngx_uint_t         i, slot;
     ngx_queues_json_t  out;
 
-    ngx_queues_api_queen_begin(api, &out);
+    ngx_queues_api_begin(api, &out, 0);
     ngx_queues_json_escaped(&out, "transactionId", &ctx->id);
     ngx_queues_json_bool(&out, "success", 1);
     ngx_queues_json_array(&out, "results");
@@ -418,7 +367,7 @@ ngx_queues_api_queen_tx_respond(ngx_queues_api_t *api)
     ngx_queues_stat_add(transacted[NGX_QUEUES_STAT_ACKNOWLEDGED][slot],
                         ctx->tx.nacks);
 
-    ngx_queues_api_queen_end(api, NGX_HTTP_OK, &out);
+    ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }
 
 
@@ -429,44 +378,46 @@ static void
 ngx_queues_api_queen_tx_done(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
-    ngx_queues_log_committed_t  *log;
-    ngx_queues_api_queen_tx_t   *ctx;
+    ngx_queues_log_committed_t *log = result->reply;
+    ngx_queues_api_queen_tx_t *ctx = api->data;
 
-    log = result->reply;
-    ctx = api->data;
+    const char                  *text;
+    ngx_queues_api_queen_ack_t   item;
 
-    if (result->code == NGX_QUEUES_STORE_LOG_SEAL) {
+    if (result->code != NGX_QUEUES_STORE_OK) {
+        ngx_queues_api_queen_write_failed(api, &ctx->tx.push, result,
+                                          ngx_queues_api_queen_tx_start);
+        return;
+    }
 
-        if (ngx_queues_api_queen_reseal(api, &ctx->tx.push, result) == NGX_OK) {
-            ngx_queues_api_queen_tx_start(api);
-        }
+    switch (log->outcome) {
 
-    } else if (result->code != NGX_QUEUES_STORE_OK) {
-        ngx_queues_api_store_error(api, result);
+    case NGX_QUEUES_STORE_LOG_DONE:
+        ngx_queues_api_queen_tx_respond(api);
+        break;
 
-    } else {
+    case NGX_QUEUES_STORE_LOG_LEASE_OVER:
+        ngx_queues_api_queen_tx_failed(api, "lease_expired",
+                                       "invalid or expired lease",
+                                       &log->detail);
+        break;
 
-        switch (log->outcome) {
+    case NGX_QUEUES_STORE_LOG_DUPLICATE:
+        ngx_queues_api_queen_tx_failed(api, "duplicate",
+                                       "QDUP: duplicate transactionId",
+                                       &log->detail);
+        break;
 
-        case NGX_QUEUES_STORE_LOG_DONE:
-            ngx_queues_api_queen_tx_respond(api);
-            break;
+    case NGX_QUEUES_STORE_LOG_ACK_REFUSED:
 
-        case NGX_QUEUES_STORE_LOG_LEASE_OVER:
-            ngx_queues_api_queen_tx_failed(api, "lease_expired",
-                                           "invalid or expired lease",
-                                           &log->detail);
-            break;
+        /* the error that the ack would get by itself, and its id */
 
-        case NGX_QUEUES_STORE_LOG_DUPLICATE:
-            ngx_queues_api_queen_tx_failed(api, "duplicate",
-                                           "QDUP: duplicate transactionId",
-                                           &log->detail);
-            break;
+        item.ack = &ctx->tx.acks[result->index];
+        text = ngx_queues_api_queen_verdict(&item);
 
-        case NGX_QUEUES_STORE_LOG_ACK_REFUSED:
-            ngx_queues_api_queen_tx_refused(api, &ctx->tx.acks[result->index]);
-        }
+        ngx_queues_api_queen_tx_failed(api, "ack_rejected",
+                                       text ? text : "ack rejected",
+                                       &item.ack->id);
     }
 }
 
@@ -476,15 +427,12 @@ ngx_queues_api_queen_tx_start(ngx_queues_api_t *api)
 {
     ngx_queues_api_queen_tx_t *ctx = api->data;
 
-    api->reply = ngx_queues_api_queen_tx_done;
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_log_tx(&api->root, &ctx->tx,
-                                ngx_queues_api_done_any, api));
+    ngx_queues_api_invoke_any(api, ngx_queues_store_log_tx, &ctx->tx,
+                              ngx_queues_api_queen_tx_done);
 }
 
 
-static void
+void
 ngx_queues_api_queen_tx(ngx_queues_api_t *api)
 {
     ngx_queues_api_queen_tx_t  *ctx;
@@ -499,9 +447,13 @@ ngx_queues_api_queen_tx(ngx_queues_api_t *api)
     if (ngx_queues_api_queen_uuid(api, &ctx->id) != NGX_OK
         || ngx_queues_api_queen_body(api, ngx_queues_api_queen_tx_fields, ctx)
            != NGX_OK
-        || ngx_queues_api_queen_tx_walk(ctx) != NGX_OK
+        || ngx_queues_api_queen_each(&ctx->operations,
+                                     ngx_queues_api_queen_tx_operation, ctx)
+           != NGX_OK
         || ngx_queues_api_queen_tx_alloc(api, ctx) != NGX_OK
-        || ngx_queues_api_queen_tx_walk(ctx) != NGX_OK
+        || ngx_queues_api_queen_each(&ctx->operations,
+                                     ngx_queues_api_queen_tx_operation, ctx)
+           != NGX_OK
         || ngx_queues_api_queen_producer(api, &ctx->tx.push.producer)
            != NGX_OK)
     {
@@ -521,13 +473,3 @@ ngx_queues_api_queen_tx(ngx_queues_api_t *api)
 
     ngx_queues_api_queen_admit(api, &ctx->tx, ngx_queues_api_queen_tx_start);
 }
-
-
-const ngx_queues_api_route_t  ngx_queues_api_queen_tx_routes[] = {
-
-    NGX_QUEUES_API_QUEEN_POST("/api/v1/transaction", "QueenTransaction",
-                              "queen.use.transaction", 0, 0,
-                              ngx_queues_api_queen_tx),
-
-    ngx_queues_api_null_route
-};
