@@ -247,10 +247,8 @@ ngx_queues_grpc_stream_read(ngx_queues_grpc_stream_t *stream)
     stream->starved = (rc != NGX_OK && (stream->received || !stream->started));
 
     if (rc == NGX_DONE && stream->starved) {
-        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,
-                             "The stream was closed before a complete request "
-                             "arrived.");
-        return NGX_ERROR;
+        return ngx_queues_api_invalid(api, "The stream was closed before a "
+                                      "complete request arrived.");
     }
 
     if (rc != NGX_OK) {
@@ -325,8 +323,7 @@ ngx_queues_grpc_stream_read_frame(ngx_queues_grpc_stream_t *stream)
 
         stream->frame.data = ngx_alloc(size, ngx_cycle->log);
         if (stream->frame.data == NULL) {
-            ngx_queues_api_no_memory(api);
-            return NGX_ERROR;
+            return ngx_queues_api_no_memory(api);
         }
 
         ngx_memcpy(stream->frame.data, stream->prefix, NGX_QUEUES_GRPC_PREFIX);

@@ -191,7 +191,6 @@ ngx_queues_sqs_dispatch(ngx_queues_api_t *api)
     sqs->store_unenforced = qlcf->parts & NGX_QUEUES_SQS_STORE_UNENFORCED;
 
     api->data = sqs;
-    api->reply = ngx_queues_sqs_respond_empty;
     api->allow = NGX_HTTP_POST | (sqs->target ? 0 : NGX_HTTP_GET);
     api->scope = NGX_QUEUES_BASE_GLOB_SOME;
 
@@ -323,8 +322,7 @@ ngx_queues_sqs_authenticate(ngx_queues_sqs_t *sqs)
     if (ngx_queues_http_note_principal(api->op, &api->principal->name)
         != NGX_OK)
     {
-        ngx_queues_api_no_memory(api);
-        return NGX_ERROR;
+        return ngx_queues_api_no_memory(api);
     }
 
     return NGX_OK;

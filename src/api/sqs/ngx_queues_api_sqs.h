@@ -135,7 +135,7 @@ ngx_str_t ngx_queues_sqs_content_type(ngx_uint_t xml);
 void ngx_queues_sqs_open_result(ngx_queues_sqs_t *sqs);
 ngx_int_t ngx_queues_sqs_respond(ngx_queues_sqs_t *sqs);
 
-/* The default api->reply: success without a result. */
+/* Responds with success, without a result. */
 void ngx_queues_sqs_respond_empty(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result);
 

@@ -58,8 +58,7 @@ ngx_queues_sqs_keep(ngx_queues_sqs_t *sqs, ngx_str_t *copy, ngx_str_t *text)
     }
 
     if (copy == NULL || copy->data == NULL) {
-        ngx_queues_api_no_memory(sqs->api);
-        return NGX_ERROR;
+        return ngx_queues_api_no_memory(sqs->api);
     }
 
     return NGX_OK;
@@ -76,11 +75,8 @@ ngx_queues_sqs_scan_from(ngx_queues_sqs_t *sqs, ngx_str_t *after)
         scan->prefix, *after, NGX_QUEUES_SQS_SCAN_PAGE
     };
 
-    api->reply = ngx_queues_sqs_scan_page;
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_queue_list(&api->root, &args, ngx_queues_api_done,
-                                    api));
+    ngx_queues_api_invoke(api, ngx_queues_store_queue_list, &args,
+                          ngx_queues_sqs_scan_page);
 }
 
 
@@ -145,11 +141,8 @@ ngx_queues_sqs_found_target(ngx_queues_api_t *api,
 static void
 ngx_queues_sqs_scan_sources(ngx_queues_api_t *api)
 {
-    api->reply = ngx_queues_sqs_found_target;
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_queue_get(&api->root, &api->ref, ngx_queues_api_done,
-                                   api));
+    ngx_queues_api_invoke(api, ngx_queues_store_queue_get, &api->ref,
+                          ngx_queues_sqs_found_target);
 }
 
 
@@ -282,11 +275,8 @@ ngx_queues_sqs_detach_next(ngx_queues_api_t *api)
     ngx_queues_store_settings_init(&update.settings);
     update.settings.max_receives = 0;
 
-    api->reply = ngx_queues_sqs_detach_done;
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_queue_update(&api->root, &update,
-                                      ngx_queues_api_done_any, api));
+    ngx_queues_api_invoke_any(api, ngx_queues_store_queue_update, &update,
+                              ngx_queues_sqs_detach_done);
 }
 
 
@@ -337,9 +327,6 @@ ngx_queues_sqs_delete_done(ngx_queues_api_t *api,
 void
 ngx_queues_sqs_delete_queue(ngx_queues_api_t *api)
 {
-    api->reply = ngx_queues_sqs_delete_done;
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_queue_delete(&api->root, &api->ref,
-                                      ngx_queues_api_done_any, api));
+    ngx_queues_api_invoke_any(api, ngx_queues_store_queue_delete, &api->ref,
+                              ngx_queues_sqs_delete_done);
 }

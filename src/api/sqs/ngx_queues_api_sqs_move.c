@@ -74,16 +74,10 @@ ngx_queues_sqs_start_move(ngx_queues_api_t *api)
         return;
     }
 
-    api->reply = ngx_queues_sqs_respond_task;
-
-    if (ngx_queues_store_new_id(NULL, id) != NGX_OK) {
-        ngx_queues_api_no_memory(api);
-        return;
+    if (ngx_queues_api_new_id(api, NULL, id) == NGX_OK) {
+        ngx_queues_api_invoke(api, ngx_queues_store_sqs_move_start, &move,
+                              ngx_queues_sqs_respond_task);
     }
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_sqs_move_start(&api->root, &move, ngx_queues_api_done,
-                                        api));
 }
 
 
@@ -105,11 +99,8 @@ ngx_queues_sqs_cancel_move(ngx_queues_api_t *api)
 
     move.id.len = NGX_QUEUES_BASE_UUID_LEN;
 
-    api->reply = ngx_queues_sqs_respond_task;
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_sqs_move_cancel(&api->root, &move, ngx_queues_api_done,
-                                         api));
+    ngx_queues_api_invoke(api, ngx_queues_store_sqs_move_cancel, &move,
+                          ngx_queues_sqs_respond_task);
 }
 
 
@@ -192,9 +183,6 @@ ngx_queues_sqs_respond_tasks(ngx_queues_api_t *api,
 void
 ngx_queues_sqs_list_moves(ngx_queues_api_t *api)
 {
-    api->reply = ngx_queues_sqs_respond_tasks;
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_sqs_move_list(&api->root, &api->ref,
-                                       ngx_queues_api_done, api));
+    ngx_queues_api_invoke(api, ngx_queues_store_sqs_move_list, &api->ref,
+                          ngx_queues_sqs_respond_tasks);
 }

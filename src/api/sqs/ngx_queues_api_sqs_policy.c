@@ -127,8 +127,7 @@ ngx_queues_sqs_add_permission(ngx_queues_api_t *api)
     ngx_queues_json_string(&json, "Resource", &arn);
     ngx_queues_json_end_object(&json);
 
-    if (ngx_queues_json_finish(&json, &args.statement) != NGX_OK) {
-        ngx_queues_api_no_memory(api);
+    if (ngx_queues_api_finish(api, &json, &args.statement) != NGX_OK) {
         return;
     }
 
@@ -137,9 +136,8 @@ ngx_queues_sqs_add_permission(ngx_queues_api_t *api)
     args.policy_id.len = ngx_sprintf(id, "%V" NGX_QUEUES_SQS_POLICY_ID, &arn)
                          - id;
 
-    ngx_queues_api_started(api,
-        ngx_queues_store_sqs_permission(&api->root, &args, ngx_queues_api_done,
-                                        api));
+    ngx_queues_api_invoke(api, ngx_queues_store_sqs_permission, &args,
+                          ngx_queues_sqs_respond_empty);
 }
 
 
@@ -156,7 +154,6 @@ ngx_queues_sqs_remove_permission(ngx_queues_api_t *api)
 
     args.label = *label;
 
-    ngx_queues_api_started(api,
-        ngx_queues_store_sqs_permission(&api->root, &args, ngx_queues_api_done,
-                                        api));
+    ngx_queues_api_invoke(api, ngx_queues_store_sqs_permission, &args,
+                          ngx_queues_sqs_respond_empty);
 }

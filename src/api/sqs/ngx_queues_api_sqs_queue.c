@@ -82,11 +82,8 @@ ngx_queues_sqs_create_done(ngx_queues_api_t *api,
         break;
 
     case NGX_QUEUES_STORE_EXISTS:
-        api->reply = ngx_queues_sqs_compare_existing;
-
-        ngx_queues_api_started(api,
-            ngx_queues_store_sqs_get(&api->root, &api->ref,
-                                     ngx_queues_api_done_any, api));
+        ngx_queues_api_invoke_any(api, ngx_queues_store_sqs_get, &api->ref,
+                                  ngx_queues_sqs_compare_existing);
         break;
 
     default:
@@ -115,9 +112,7 @@ ngx_queues_sqs_create_try(ngx_queues_sqs_t *sqs)
     queue.id = (ngx_str_t) { sizeof(id), id };
     queue.uuid = (ngx_str_t) { sizeof(uuid), uuid };
 
-    api->reply = ngx_queues_sqs_create_done;
-
-    ngx_queues_api_started(api,
+    ngx_queues_api_await(api, ngx_queues_sqs_create_done,
         ngx_queues_store_sqs_create(&api->root, &queue, &settings->metadata,
                                     ngx_queues_api_done_any, api));
 }
@@ -168,11 +163,8 @@ ngx_queues_sqs_create_queue(ngx_queues_api_t *api)
 void
 ngx_queues_sqs_get_url(ngx_queues_api_t *api)
 {
-    api->reply = ngx_queues_sqs_respond_url;
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_queue_get(&api->root, &api->ref, ngx_queues_api_done,
-                                   api));
+    ngx_queues_api_invoke(api, ngx_queues_store_queue_get, &api->ref,
+                          ngx_queues_sqs_respond_url);
 }
 
 
@@ -217,11 +209,9 @@ ngx_queues_sqs_get_attributes(ngx_queues_api_t *api)
         return;
     }
 
-    api->reply = ngx_queues_sqs_get_done;
-
-    ngx_queues_api_started(api,
-        (counts ? ngx_queues_store_sqs_count : ngx_queues_store_sqs_get)
-        (&api->root, &api->ref, ngx_queues_api_done, api));
+    ngx_queues_api_invoke(api, (counts ? ngx_queues_store_sqs_count
+                                       : ngx_queues_store_sqs_get),
+                          &api->ref, ngx_queues_sqs_get_done);
 }
 
 
@@ -247,11 +237,8 @@ ngx_queues_sqs_update(ngx_queues_api_t *api, ngx_queues_store_result_t *result)
         return;
     }
 
-    api->reply = ngx_queues_sqs_respond_empty;
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_sqs_update(&api->root, &args, ngx_queues_api_done,
-                                    api));
+    ngx_queues_api_invoke(api, ngx_queues_store_sqs_update, &args,
+                          ngx_queues_sqs_respond_empty);
 }
 
 
@@ -268,18 +255,14 @@ ngx_queues_sqs_set_attributes(ngx_queues_api_t *api)
         return;
     }
 
-    api->reply = ngx_queues_sqs_update;
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_queue_get(&api->root, &api->ref, ngx_queues_api_done,
-                                   api));
+    ngx_queues_api_invoke(api, ngx_queues_store_queue_get, &api->ref,
+                          ngx_queues_sqs_update);
 }
 
 
 void
 ngx_queues_sqs_purge_queue(ngx_queues_api_t *api)
 {
-    ngx_queues_api_started(api,
-        ngx_queues_store_sqs_purge(&api->root, &api->ref, ngx_queues_api_done,
-                                   api));
+    ngx_queues_api_invoke(api, ngx_queues_store_sqs_purge, &api->ref,
+                          ngx_queues_sqs_respond_empty);
 }

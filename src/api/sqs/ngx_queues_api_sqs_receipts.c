@@ -9,6 +9,9 @@
 #define ngx_queues_sqs_deletes(api)                                           \
     ((api)->route->flags & NGX_QUEUES_API_ACKNOWLEDGES)
 
+#define ngx_queues_sqs_handle_text(entry)                                     \
+    ngx_queues_sqs_value((entry)->params, NGX_QUEUES_SQS_RECEIPT_HANDLE)
+
 /* clients match AWS's wording */
 
 #define NGX_QUEUES_SQS_HANDLE_REASON                                          \
@@ -80,13 +83,6 @@ ngx_queues_sqs_read_receipt(ngx_queues_sqs_t *sqs,
 }
 
 
-static ngx_str_t *
-ngx_queues_sqs_handle_text(ngx_queues_sqs_param_t *params)
-{
-    return &ngx_queues_sqs_param(params, NGX_QUEUES_SQS_RECEIPT_HANDLE)->value;
-}
-
-
 /* two timeouts for one handle are ambiguous; deleting twice is not */
 
 static ngx_int_t
@@ -102,8 +98,8 @@ ngx_queues_sqs_check_repeated(ngx_queues_sqs_t *sqs)
 
         if (!sqs->entries[i].error
             && ngx_queues_sqs_equal(
-                             ngx_queues_sqs_handle_text(sqs->entries[i].params),
-                             ngx_queues_sqs_handle_text(sqs->entry->params)))
+                                  ngx_queues_sqs_handle_text(&sqs->entries[i]),
+                                  ngx_queues_sqs_handle_text(sqs->entry)))
         {
             return ngx_queues_sqs_invalid(sqs, "ReceiptHandle is repeated in "
                                           "the batch. Pass each handle once.");
@@ -117,7 +113,7 @@ ngx_queues_sqs_check_repeated(ngx_queues_sqs_t *sqs)
 static void
 ngx_queues_sqs_receipt_failed(ngx_queues_sqs_t *sqs, ngx_uint_t outcome)
 {
-    ngx_str_t *handle = ngx_queues_sqs_handle_text(sqs->entry->params);
+    ngx_str_t *handle = ngx_queues_sqs_handle_text(sqs->entry);
 
     if (outcome == NGX_QUEUES_STORE_RECEIPT_FOREIGN) {
         (void) ngx_queues_sqs_invalid_handle(sqs);
@@ -199,9 +195,8 @@ ngx_queues_sqs_receipts(ngx_queues_api_t *api)
     }
 
     sqs->entry = NULL;
-    api->reply = ngx_queues_sqs_receipts_done;
 
-    ngx_queues_api_started(api,
+    ngx_queues_api_await(api, ngx_queues_sqs_receipts_done,
         (ngx_queues_sqs_deletes(api) ? ngx_queues_store_sqs_ack
                                      : ngx_queues_store_sqs_visibility)
         (&api->root, &api->ref, receipts, n, ngx_queues_api_done, api));

@@ -257,8 +257,7 @@ ngx_queues_sqs_receive_answer(ngx_queues_api_t *api,
     if (sqs->pool == NULL
         || (look_up && ngx_queues_sqs_keep_result(sqs, result) != NGX_OK))
     {
-        ngx_queues_api_no_memory(api);
-        return NGX_ERROR;
+        return ngx_queues_api_no_memory(api);
     }
 
     api->op->note->messages = (ngx_int_t) received->nmessages;
@@ -299,9 +298,8 @@ ngx_queues_sqs_receive(ngx_queues_api_t *api)
 
     /* in the operation's pool: it is needed after the client has gone */
 
-    receive = ngx_pcalloc(api->op->pool, sizeof(ngx_queues_sqs_receive_t));
+    receive = ngx_queues_api_pcalloc(api, sizeof(ngx_queues_sqs_receive_t));
     if (receive == NULL) {
-        ngx_queues_api_no_memory(api);
         return;
     }
 

@@ -216,9 +216,8 @@ ngx_queues_sqs_fail(ngx_queues_sqs_t *sqs, ngx_uint_t error, const char *fmt,
     va_end(args);
 
     if (sqs->entry == NULL) {
-        ngx_queues_api_error(sqs->api, (ngx_queues_api_error_e) error, NULL,
-                             "%V", &message);
-        return NGX_ERROR;
+        return ngx_queues_api_error(sqs->api, (ngx_queues_api_error_e) error,
+                                    NULL, "%V", &message);
     }
 
     message.data = ngx_pstrdup(sqs->pool, &message);

@@ -399,7 +399,6 @@ ngx_queues_sqs_send_try(ngx_queues_sqs_t *sqs)
     }
 
     send->nsent = n;
-    api->reply = ngx_queues_sqs_send_done;
 
     if (sqs->out.json.failed) {
         rc = NGX_ERROR;
@@ -418,5 +417,5 @@ ngx_queues_sqs_send_try(ngx_queues_sqs_t *sqs)
         return;
     }
 
-    ngx_queues_api_started(api, rc);
+    ngx_queues_api_await(api, ngx_queues_sqs_send_done, rc);
 }

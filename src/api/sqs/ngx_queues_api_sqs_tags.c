@@ -69,9 +69,8 @@ ngx_queues_sqs_tag(ngx_queues_api_t *api)
     if (ngx_queues_sqs_required(sqs, &sqs->params, NGX_QUEUES_SQS_TAGS)
         && ngx_queues_sqs_read_tags(sqs, &args.metadata) == NGX_OK)
     {
-        ngx_queues_api_started(api,
-            ngx_queues_store_sqs_tag(&api->root, &args, ngx_queues_api_done,
-                                     api));
+        ngx_queues_api_invoke(api, ngx_queues_store_sqs_tag, &args,
+                              ngx_queues_sqs_respond_empty);
     }
 }
 
@@ -102,9 +101,8 @@ ngx_queues_sqs_untag(ngx_queues_api_t *api)
 
     args.keys.nelts = n;
 
-    ngx_queues_api_started(api,
-        ngx_queues_store_sqs_untag(&api->root, &args, ngx_queues_api_done,
-                                   api));
+    ngx_queues_api_invoke(api, ngx_queues_store_sqs_untag, &args,
+                          ngx_queues_sqs_respond_empty);
 }
 
 
@@ -133,9 +131,6 @@ ngx_queues_sqs_respond_tags(ngx_queues_api_t *api,
 void
 ngx_queues_sqs_list_tags(ngx_queues_api_t *api)
 {
-    api->reply = ngx_queues_sqs_respond_tags;
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_sqs_get(&api->root, &api->ref, ngx_queues_api_done,
-                                 api));
+    ngx_queues_api_invoke(api, ngx_queues_store_sqs_get, &api->ref,
+                          ngx_queues_sqs_respond_tags);
 }
