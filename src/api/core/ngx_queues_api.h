@@ -89,6 +89,7 @@ typedef struct {
     size_t                        max;         /* bytes of a body, 0: nginx'
                                                   own limit */
     ngx_queues_api_start_pt       start;
+    const void                   *data;        /* for start's own use */
 } ngx_queues_api_route_t;
 
 
