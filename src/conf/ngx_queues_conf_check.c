@@ -131,7 +131,11 @@ ngx_queues_conf_http_resolver(ngx_conf_t *cf, ngx_msec_t *timeout)
 
     /* where there is none, nginx itself makes one without name servers */
 
+#if (NGX_QUEUES_HAVE_RESOLVER_LIST)
+    if (clcf->resolver == NULL || clcf->resolver->connections == NULL) {
+#else
     if (clcf->resolver == NULL || clcf->resolver->connections.nelts == 0) {
+#endif
         return NULL;
     }
 

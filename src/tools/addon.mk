@@ -18,5 +18,5 @@ $(OBJS)/addon/ngx_queues/conf.o: \
 # progress: one dot per unit
 
 ifneq ($(V),1)
-CC := @printf .; $(CC)
+override CC := @printf .; $(CC)
 endif

@@ -113,7 +113,11 @@ ngx_queues_api_verify_read(ngx_http_request_t *r,
 
     /* the start, so that a slow upload does not make a request stale */
 
+#if (NGX_QUEUES_HAVE_START_SEC)
     now = r->main->start_sec;
+#else
+    now = ngx_time() - (ngx_current_msec - r->main->start_time) / 1000;
+#endif
 
     if (ngx_queues_api_verify_is(conf, NGX_QUEUES_BASE_SCHEME_TIMESTAMP)
         && ngx_max(now, request->seconds) - ngx_min(now, request->seconds)

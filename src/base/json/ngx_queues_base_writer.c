@@ -38,6 +38,7 @@ ngx_queues_json_grow(ngx_queues_json_t *out, size_t size)
 
     len = out->pos - out->start;
     start = NULL;
+    capacity = 0;
 
     if (len < NGX_MAX_SIZE_T_VALUE / 4 && size < NGX_MAX_SIZE_T_VALUE / 4) {
         capacity = ngx_max(2 * len + size, out->hint) + NGX_QUEUES_JSON_SPARE;

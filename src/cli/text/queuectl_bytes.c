@@ -7,6 +7,7 @@
 #include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/types.h>
 
 
 /* a multiple of 3, so that only the last block is padded */

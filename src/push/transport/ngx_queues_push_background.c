@@ -121,8 +121,8 @@ ngx_queues_push_background_create(ngx_queues_push_attempt_t *a)
         sr->headers_in.headers.last = &sr->headers_in.headers.part;
     }
 
-#if (nginx_version >= 1029003 && nginx_version < 1029008)
-    /* later versions pass $request_port to a subrequest themselves */
+#if (NGX_QUEUES_HAVE_REQUEST_PORT)
+    /* before 1.29.8, nginx does not pass $request_port to a subrequest */
     sr->port = r->port;
 #endif
 

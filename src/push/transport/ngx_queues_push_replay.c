@@ -108,7 +108,7 @@ ngx_queues_push_replay_host(ngx_http_request_t *r, ngx_str_t *host)
 
     ngx_strlow(server->data, host->data, server->len);
 
-#if (nginx_version >= 1029003)
+#if (NGX_QUEUES_HAVE_REQUEST_PORT)
     {
     u_char     *last, *colon;
     ngx_int_t   port;

@@ -208,7 +208,7 @@ ngx_queues_push_response_chunked(ngx_queues_push_response_t *response,
 
     for ( ;; ) {
 
-#if (nginx_version >= 1027002)
+#if (NGX_QUEUES_HAVE_KEEP_TRAILERS)
         rc = ngx_http_parse_chunked(response->r, b, chunked, 0);
 #else
         rc = ngx_http_parse_chunked(response->r, b, chunked);

@@ -99,6 +99,7 @@ ngx_queues_store_headers_part(ngx_str_t *headers,
     ngx_uint_t  i;
 
     rest = *headers;
+    ngx_str_null(&part);
 
     for (i = 0; i <= index; i++) {
         if (ngx_queues_base_word(&rest, ' ', &part) != NGX_OK) {
