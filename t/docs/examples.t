@@ -54,6 +54,7 @@ subtest 'one-server' => sub {
 
     like($said, qr/"status": ?"ok"/, 'it is well');
     like($said, qr/"body": ?"hello"/, 'and gives what was sent');
+    like($said, qr{<QueueUrl>[^<]*/orders</QueueUrl>}, 'SQS lists the queue');
 
     my $url = 'http://127.0.0.1:8080';
     my @key = bearer($e->set('KEY'));
@@ -66,6 +67,8 @@ subtest 'one-server' => sub {
     like($e->curl("$url/dashboard/")->{body}, qr/<html/, 'a page for people');
     is($e->curl("$url$P/queues", bearer('none'))->{status}, 401,
        'not without a key');
+    is($e->curl('http://127.0.0.1:9324/?Action=ListQueues')->{status}, 403,
+       'SQS needs a signature');
     is($e->curl("$url/healthz", @key)->{status}, 404,
        'health is not for clients');
     like($e->curl('http://127.0.0.1:8081/metrics')->{body},
