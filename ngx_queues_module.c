@@ -87,10 +87,10 @@ static ngx_command_t  ngx_queues_commands[] = {
 
     { ngx_string("queues_redis_database"),
       NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_queues_conf_set_database,
+      ngx_queues_conf_set_number,
       NGX_HTTP_MAIN_CONF_OFFSET,
-      0,
-      NULL },
+      offsetof(ngx_queues_conf_main_t, redis.database),
+      &ngx_queues_conf_databases },
 
     { ngx_string("queues_redis_connect_timeout"),
       NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
@@ -283,10 +283,10 @@ static ngx_command_t  ngx_queues_commands[] = {
 
     { ngx_string("queues_push_max_deliveries"),
       NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_queues_conf_set_push_max,
+      ngx_queues_conf_set_number,
       NGX_HTTP_MAIN_CONF_OFFSET,
-      0,
-      NULL },
+      offsetof(ngx_queues_conf_main_t, push.max),
+      &ngx_queues_conf_deliveries },
 
     { ngx_string("queues_push_header_prefix"),
       NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
@@ -388,10 +388,10 @@ static ngx_command_t  ngx_queues_commands[] = {
 
     { ngx_string("queues_pubsub_max_delivery_attempts"),
       NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_queues_conf_set_max_attempts,
+      ngx_queues_conf_set_number,
       NGX_HTTP_MAIN_CONF_OFFSET,
-      0,
-      NULL },
+      offsetof(ngx_queues_conf_main_t, max_attempts),
+      &ngx_queues_conf_attempts },
 
     { ngx_string("queues_sqs_api"),
       NGX_HTTP_LOC_CONF|NGX_CONF_TAKE1|NGX_CONF_TAKE2,

@@ -32,21 +32,13 @@ ngx_queues_conf_create_main(ngx_conf_t *cf)
     ngx_queues_conf_create_limits(qmcf);
 
     qmcf->jwt.key_files = ngx_array_create(cf->pool, 1, sizeof(ngx_str_t));
-    if (qmcf->jwt.key_files == NULL) {
-        return NULL;
-    }
-
     qmcf->oidc.key_files = ngx_array_create(cf->pool, 1, sizeof(ngx_str_t));
-    if (qmcf->oidc.key_files == NULL) {
-        return NULL;
-    }
-
-    if (ngx_queues_conf_create_push(cf, &qmcf->push) != NGX_OK) {
-        return NULL;
-    }
-
     cln = ngx_pool_cleanup_add(cf->pool, 0);
-    if (cln == NULL) {
+
+    if (qmcf->jwt.key_files == NULL || qmcf->oidc.key_files == NULL
+        || cln == NULL
+        || ngx_queues_conf_create_push(cf, &qmcf->push) != NGX_OK)
+    {
         return NULL;
     }
 
@@ -68,11 +60,14 @@ ngx_queues_conf_cleanup(void *data)
         ngx_ssl_cleanup_ctx(qmcf->redis.ssl);
     }
 
-    for (i = 0; i < qmcf->nhandle_keys; i++) {
-        ngx_queues_base_handle_key_destroy(qmcf->handle_keys[i]);
+    if (qmcf->push.ssl) {
+        ngx_ssl_cleanup_ctx(qmcf->push.ssl);
     }
 
-    ngx_queues_conf_cleanup_push(&qmcf->push);
+    for (i = 0; i < qmcf->nhandle_keys; i++) {
+        ngx_queues_base_handle_key_destroy(qmcf->handle_keys[i]);
+        ngx_queues_base_seal_key_destroy(qmcf->push.seal_keys[i]);
+    }
 }
 
 
@@ -137,35 +132,6 @@ ngx_queues_conf_merge_loc(ngx_conf_t *cf, void *parent, void *child)
 
 
 char *
-ngx_queues_conf_set_database(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
-{
-    ngx_queues_conf_main_t *qmcf = conf;
-
-    ngx_int_t   n;
-    ngx_str_t  *value;
-
-    if (qmcf->redis.database != NGX_CONF_UNSET_UINT) {
-        return "is duplicate";
-    }
-
-    value = cf->args->elts;
-
-    n = ngx_atoi(value[1].data, value[1].len);
-    if (n == NGX_ERROR) {
-        ngx_conf_log_error(NGX_LOG_EMERG, cf, 0,
-                           "\"queues_redis_database %V\" is not a number: "
-                           "specify a database index, such as \"0\"",
-                           &value[1]);
-        return NGX_CONF_ERROR;
-    }
-
-    qmcf->redis.database = n;
-
-    return NGX_CONF_OK;
-}
-
-
-char *
 ngx_queues_conf_set_replicas(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 {
     ngx_queues_conf_main_t *qmcf = conf;
@@ -189,12 +155,11 @@ ngx_queues_conf_set_replicas(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
     if (n < 1 || n > NGX_QUEUES_CONF_REPLICAS
         || timeout == NGX_ERROR || timeout == 0)
     {
-        ngx_conf_log_error(NGX_LOG_EMERG, cf, 0,
+        return ngx_queues_conf_invalid(cf,
                            "invalid \"queues_redis_replicas %V %V\": specify a "
                            "replica count from 1 to %d and a timeout, such as "
                            "\"1 500ms\", or \"all 500ms\" for every replica",
                            &value[1], &value[2], NGX_QUEUES_CONF_REPLICAS);
-        return NGX_CONF_ERROR;
     }
 
     qmcf->redis.replicas = n;
@@ -204,22 +169,15 @@ ngx_queues_conf_set_replicas(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
         return NGX_CONF_OK;
     }
 
-    timeout = NGX_ERROR;
-
-    if (ngx_strncmp(value[3].data, "node_timeout=", 13) == 0) {
-        time.data = value[3].data + 13;
-        time.len = value[3].len - 13;
-
-        timeout = ngx_parse_time(&time, 0);
-    }
+    timeout = ngx_queues_conf_parameter(&value[3], "node_timeout", &time)
+              ? ngx_parse_time(&time, 0) : NGX_ERROR;
 
     if (timeout == NGX_ERROR || timeout == 0) {
-        ngx_conf_log_error(NGX_LOG_EMERG, cf, 0,
+        return ngx_queues_conf_invalid(cf,
                            "invalid parameter \"%V\" in "
                            "\"queues_redis_replicas\": specify the cluster's "
                            "cluster-node-timeout, such as \"node_timeout=15s\"",
                            &value[3]);
-        return NGX_CONF_ERROR;
     }
 
     qmcf->redis.node_timeout = timeout;
@@ -245,11 +203,10 @@ ngx_queues_conf_set_zone(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
     size = ngx_parse_size(&value[2]);
 
     if (value[1].len == 0 || size < NGX_QUEUES_CONF_ZONE_MIN) {
-        ngx_conf_log_error(NGX_LOG_EMERG, cf, 0,
+        return ngx_queues_conf_invalid(cf,
                            "invalid \"queues_zone %V %V\": write a name and a "
                            "size of at least 1m, such as \"queues 8m\"",
                            &value[1], &value[2]);
-        return NGX_CONF_ERROR;
     }
 
     qmcf->zone_name = value[1];

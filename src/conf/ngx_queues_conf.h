@@ -12,17 +12,25 @@
 #include <ngx_core.h>
 #include <ngx_http.h>
 
-#include "ngx_queues_conf_file.h"
 #include "ngx_queues_conf_redis.h"
 #include "ngx_queues_conf_push.h"
 #include "ngx_queues_conf_url.h"
 #include "../base/crypto/ngx_queues_base_handle.h"
+#include "../base/text/ngx_queues_base_text.h"
+#include "../base/url/ngx_queues_base_path.h"
 
 
 #define NGX_QUEUES_CONF_APIS_MAX   12
 #define NGX_QUEUES_CONF_WAITS      8       /* operations that wait, at most */
 
 #define NGX_QUEUES_CONF_NAME_MAX   64      /* of organizations and projects */
+#define NGX_QUEUES_CONF_FILE_MAX   65536
+
+#define ngx_queues_conf_is_name(name)                                         \
+    (ngx_queues_base_name_check(name, NGX_QUEUES_CONF_NAME_MAX) == NGX_OK)
+
+#define ngx_queues_same_name(a, b)                                            \
+    ((a)->len == (b)->len && ngx_memcmp((a)->data, (b)->data, (a)->len) == 0)
 
 /* the statuses of failed authentication and of rate limits */
 #define ngx_queues_conf_is_denial(status)                                     \
@@ -182,11 +190,51 @@ typedef struct {
 } ngx_queues_conf_loc_t;
 
 
+/* the "post" of ngx_queues_conf_set_number() */
+typedef struct {
+    ngx_int_t                       min;
+    ngx_int_t                       max;
+    const char                     *error;         /* formats the argument and
+                                                      max */
+} ngx_queues_conf_range_t;
+
+
 /* the module record in the root: needed for every look-up of a conf */
 extern ngx_module_t  ngx_queues_module;
 
 
 #pragma GCC visibility push(hidden)
+
+extern ngx_queues_conf_range_t  ngx_queues_conf_databases;
+extern ngx_queues_conf_range_t  ngx_queues_conf_deliveries;
+extern ngx_queues_conf_range_t  ngx_queues_conf_attempts;
+
+/* Log an [emerg] and fail: while a directive is parsed, and afterwards. */
+char *ngx_queues_conf_invalid(ngx_conf_t *cf, const char *fmt, ...);
+ngx_int_t ngx_queues_conf_error(ngx_conf_t *cf, const char *fmt, ...);
+
+/* ngx_sprintf() into the pool.  NGX_ERROR when out of memory. */
+ngx_int_t ngx_queues_format(ngx_pool_t *pool, ngx_str_t *out, const char *fmt,
+    ...);
+
+/* 1 if the argument starts with the prefix. */
+ngx_uint_t ngx_queues_conf_after(ngx_str_t *arg, const char *prefix,
+    ngx_str_t *rest);
+
+/* 1 if the argument is "name=value" with a value that is not empty. */
+ngx_uint_t ngx_queues_conf_parameter(ngx_str_t *arg, const char *name,
+    ngx_str_t *value);
+
+/* 1 if the text is "ORGANIZATION/PROJECT" with two valid names. */
+ngx_uint_t ngx_queues_conf_split_project(ngx_str_t text,
+    ngx_str_t *organization, ngx_str_t *project);
+
+/* An array of ngx_str_t as a set. */
+ngx_uint_t ngx_queues_names_have(ngx_array_t *names, ngx_str_t *name);
+ngx_int_t ngx_queues_names_add(ngx_array_t *names, ngx_str_t *name);
+
+/* Erases the secret when the configuration is freed. */
+ngx_int_t ngx_queues_conf_wipe_later(ngx_conf_t *cf, ngx_str_t *secret);
 
 void *ngx_queues_conf_create_main(ngx_conf_t *cf);
 char *ngx_queues_conf_init_main(ngx_conf_t *cf, void *conf);
@@ -199,7 +247,7 @@ char *ngx_queues_conf_init_limits(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf);
 /* Setters of directives that are more than one stock slot. */
 char *ngx_queues_conf_set_redis(ngx_conf_t *cf, ngx_command_t *cmd,
     void *conf);
-char *ngx_queues_conf_set_database(ngx_conf_t *cf, ngx_command_t *cmd,
+char *ngx_queues_conf_set_number(ngx_conf_t *cf, ngx_command_t *cmd,
     void *conf);
 char *ngx_queues_conf_set_replicas(ngx_conf_t *cf, ngx_command_t *cmd,
     void *conf);
@@ -213,11 +261,7 @@ char *ngx_queues_conf_set_push_host(ngx_conf_t *cf, ngx_command_t *cmd,
     void *conf);
 char *ngx_queues_conf_set_push_port(ngx_conf_t *cf, ngx_command_t *cmd,
     void *conf);
-char *ngx_queues_conf_set_push_max(ngx_conf_t *cf, ngx_command_t *cmd,
-    void *conf);
 char *ngx_queues_conf_set_push_prefix(ngx_conf_t *cf, ngx_command_t *cmd,
-    void *conf);
-char *ngx_queues_conf_set_max_attempts(ngx_conf_t *cf, ngx_command_t *cmd,
     void *conf);
 
 /* The setter of every API directive; its "post" is a ngx_queues_conf_api_t. */
@@ -267,7 +311,6 @@ ngx_int_t ngx_queues_conf_create_push(ngx_conf_t *cf,
 void ngx_queues_conf_init_push(ngx_queues_conf_push_t *push);
 ngx_int_t ngx_queues_conf_check_push(ngx_conf_t *cf,
     ngx_queues_conf_main_t *qmcf);
-void ngx_queues_conf_cleanup_push(ngx_queues_conf_push_t *push);
 
 /* The resolver of http {} and its timeout; NULL where there is none. */
 ngx_resolver_t *ngx_queues_conf_http_resolver(ngx_conf_t *cf,
@@ -276,6 +319,42 @@ ngx_resolver_t *ngx_queues_conf_http_resolver(ngx_conf_t *cf,
 /* Derives the handle and encryption keys from queues_secret_file. */
 ngx_int_t ngx_queues_conf_load_secrets(ngx_conf_t *cf,
     ngx_queues_conf_main_t *qmcf);
+
+/*
+ * Reads a text file of at most max bytes into cf->pool.  UTF-16 is decoded,
+ * and each line loses its byte order mark and surrounding white space.  Blank
+ * lines stay, empty, so that line numbers hold.  NGX_ERROR after an [emerg]
+ * that names the directive.
+ */
+ngx_int_t ngx_queues_conf_read_file(ngx_conf_t *cf, const char *directive,
+    ngx_str_t *file, size_t max, ngx_str_t *text);
+
+/*
+ * The same, but also returns the unchanged bytes, because white space can be
+ * part of a secret.  The caller wipes both.
+ */
+ngx_int_t ngx_queues_conf_read_secret(ngx_conf_t *cf, const char *directive,
+    ngx_str_t *file, size_t max, ngx_str_t *text, ngx_str_t *raw);
+
+/* For formats such as PEM, in which OpenSSL rejects blank lines. */
+void ngx_queues_conf_drop_blank_lines(ngx_str_t *text);
+
+/* Takes the next line off text, without its end; NGX_DONE at the end. */
+ngx_int_t ngx_queues_conf_next_line(ngx_str_t *text, ngx_str_t *line);
+
+/* A client TLS context, to be freed with ngx_ssl_cleanup_ctx(); or NULL. */
+ngx_ssl_t *ngx_queues_conf_tls_create(ngx_conf_t *cf);
+
+/*
+ * Trusts the CAs in file, or the system's CA bundle if the name is empty.
+ * Returns NGX_DECLINED, and logs nothing, if that bundle is missing or empty.
+ */
+ngx_int_t ngx_queues_conf_tls_trust(ngx_conf_t *cf, ngx_ssl_t *ssl,
+    const char *directive, ngx_str_t *file);
+
+/* Loads queues_redis_certificate and queues_redis_certificate_key. */
+ngx_int_t ngx_queues_conf_tls_identity(ngx_conf_t *cf, ngx_ssl_t *ssl,
+    ngx_str_t *certificate, ngx_str_t *key);
 
 #pragma GCC visibility pop
 

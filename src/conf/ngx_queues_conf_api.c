@@ -4,15 +4,9 @@
  */
 
 #include "ngx_queues_conf.h"
-#include "../base/url/ngx_queues_base_path.h"
-#include "../base/text/ngx_queues_base_text.h"
 
 
-static ngx_uint_t ngx_queues_conf_has_handler(ngx_http_core_loc_conf_t *clcf,
-    ngx_queues_conf_loc_t *prev);
 static void ngx_queues_conf_merge_fallback(ngx_conf_t *cf,
-    ngx_queues_conf_loc_t *prev, ngx_queues_conf_loc_t *conf);
-static void ngx_queues_conf_merge_body(ngx_conf_t *cf,
     ngx_queues_conf_loc_t *prev, ngx_queues_conf_loc_t *conf);
 
 
@@ -38,11 +32,9 @@ ngx_queues_conf_set_api(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
         return "is duplicate";
     }
 
-    ngx_conf_log_error(NGX_LOG_EMERG, cf, 0,
+    return ngx_queues_conf_invalid(cf,
                        "\"%s\" and \"%s\" are in the same location: give each "
                        "API its own location", qlcf->directive, name);
-
-    return NGX_CONF_ERROR;
 }
 
 
@@ -51,27 +43,19 @@ ngx_queues_conf_set_project(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 {
     ngx_queues_conf_loc_t *qlcf = conf;
 
-    ngx_str_t  *value, rest;
+    ngx_str_t  *value;
 
     value = cf->args->elts;
-    rest = value[1];
 
-    if (ngx_queues_base_word(&rest, '/', &qlcf->organization) != NGX_OK
-        || ngx_queues_base_name_check(&qlcf->organization,
-                                      NGX_QUEUES_CONF_NAME_MAX)
-           != NGX_OK
-        || ngx_queues_base_name_check(&rest, NGX_QUEUES_CONF_NAME_MAX)
-           != NGX_OK)
+    if (!ngx_queues_conf_split_project(value[1], &qlcf->organization,
+                                       &qlcf->project))
     {
-        ngx_conf_log_error(NGX_LOG_EMERG, cf, 0,
+        return ngx_queues_conf_invalid(cf,
                            "invalid \"%V %V\": write "
                            "\"ORGANIZATION/PROJECT\", each of 1 to %d "
                            "letters, digits, \"_\" or \"-\"",
                            &cmd->name, &value[1], NGX_QUEUES_CONF_NAME_MAX);
-        return NGX_CONF_ERROR;
     }
-
-    qlcf->project = rest;
 
     return NGX_CONF_OK;
 }
@@ -86,15 +70,12 @@ ngx_queues_conf_set_organization(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 
     value = cf->args->elts;
 
-    if (ngx_queues_base_name_check(&value[1], NGX_QUEUES_CONF_NAME_MAX)
-        != NGX_OK)
-    {
-        ngx_conf_log_error(NGX_LOG_EMERG, cf, 0,
+    if (!ngx_queues_conf_is_name(&value[1])) {
+        return ngx_queues_conf_invalid(cf,
                            "invalid \"%V %V\": write an "
                            "organization of 1 to %d letters, digits, \"_\" or "
                            "\"-\"; the project comes from the request path",
                            &cmd->name, &value[1], NGX_QUEUES_CONF_NAME_MAX);
-        return NGX_CONF_ERROR;
     }
 
     qlcf->organization = value[1];
@@ -115,11 +96,15 @@ ngx_queues_conf_merge_api(ngx_conf_t *cf, ngx_queues_conf_loc_t *prev,
 
     clcf = ngx_http_conf_get_module_loc_conf(cf, ngx_http_core_module);
 
-    /* "if" and "limit_except" make locations without a name of their own */
+    /*
+     * "if" and "limit_except" make locations without a name of their own.
+     * limit_except inherits a proxy_pass, even one that the API has overridden.
+     */
 
     if (clcf->noname
         && conf->api == NULL
-        && !ngx_queues_conf_has_handler(clcf, prev))
+        && (clcf->handler == NULL
+            || (clcf->lmt_excpt && clcf->handler == prev->overridden)))
     {
         conf->api = prev->api;
         conf->parts = prev->parts;
@@ -133,9 +118,24 @@ ngx_queues_conf_merge_api(ngx_conf_t *cf, ngx_queues_conf_loc_t *prev,
     }
 
     ngx_queues_conf_merge_fallback(cf, prev, conf);
-    ngx_queues_conf_merge_body(cf, prev, conf);
+
+    conf->body_max = clcf->client_max_body_size;
 
     if (conf->api) {
+
+        /*
+         * nginx's default of 1m would reject what clients may well send.  By
+         * now nginx has merged its own directives: a location that has the
+         * value of the enclosing block has none of its own.
+         */
+
+        if (conf->body_max == prev->body_max
+            && conf->body_max
+            && conf->body_max < conf->api->body_size)
+        {
+            clcf->client_max_body_size = conf->api->body_size;
+        }
+
         qmcf = ngx_http_conf_get_module_main_conf(cf, ngx_queues_module);
 
         if (clcf->handler) {
@@ -184,17 +184,6 @@ ngx_queues_conf_merge_api(ngx_conf_t *cf, ngx_queues_conf_loc_t *prev,
 }
 
 
-/* limit_except inherits a proxy_pass, even one that the API has overridden */
-
-static ngx_uint_t
-ngx_queues_conf_has_handler(ngx_http_core_loc_conf_t *clcf,
-    ngx_queues_conf_loc_t *prev)
-{
-    return clcf->handler
-           && !(clcf->lmt_excpt && clcf->handler == prev->overridden);
-}
-
-
 static void
 ngx_queues_conf_merge_fallback(ngx_conf_t *cf, ngx_queues_conf_loc_t *prev,
     ngx_queues_conf_loc_t *conf)
@@ -231,31 +220,5 @@ ngx_queues_conf_merge_fallback(ngx_conf_t *cf, ngx_queues_conf_loc_t *prev,
                           "request that fails authentication or a rate limit",
                           page[i].status, &page[i].value.value, &clcf->name);
         }
-    }
-}
-
-
-/*
- * nginx' default is 1m, with which it would refuse what clients may well send.
- * By now nginx has merged its own directives: a location that has the value of
- * what is around it has none of its own.
- */
-
-static void
-ngx_queues_conf_merge_body(ngx_conf_t *cf, ngx_queues_conf_loc_t *prev,
-    ngx_queues_conf_loc_t *conf)
-{
-    ngx_http_core_loc_conf_t  *clcf;
-
-    clcf = ngx_http_conf_get_module_loc_conf(cf, ngx_http_core_module);
-
-    conf->body_max = clcf->client_max_body_size;
-
-    if (conf->api
-        && conf->body_max == prev->body_max
-        && conf->body_max
-        && conf->body_max < conf->api->body_size)
-    {
-        clcf->client_max_body_size = conf->api->body_size;
     }
 }

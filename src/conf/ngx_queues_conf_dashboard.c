@@ -5,6 +5,7 @@
  */
 
 #include "ngx_queues_conf.h"
+#include "../base/json/ngx_queues_base_writer.h"
 
 #include <openssl/evp.h>
 #include <openssl/sha.h>
@@ -60,20 +61,17 @@ ngx_queues_conf_set_dashboard(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
     }
 
     if (ngx_queues_conf_dashboard_prefix(&prefix) != NGX_OK) {
-        ngx_conf_log_error(NGX_LOG_EMERG, cf, 0,
+        return ngx_queues_conf_invalid(cf,
                            "invalid \"queues_dashboard %V\": specify the path "
                            "prefix before \"/v1/\" in API URLs, such as "
                            "\"/queues\", or omit the parameter",
                            &prefix);
-        return NGX_CONF_ERROR;
     }
 
     d = ngx_pcalloc(cf->pool, sizeof(ngx_queues_conf_dashboard_t));
-    if (d == NULL) {
-        return NGX_CONF_ERROR;
-    }
 
-    if (ngx_queues_conf_dashboard_page(cf, &prefix, &d->page) != NGX_OK
+    if (d == NULL
+        || ngx_queues_conf_dashboard_page(cf, &prefix, &d->page) != NGX_OK
         || ngx_queues_conf_dashboard_policy(cf, &d->policy) != NGX_OK)
     {
         return NGX_CONF_ERROR;
@@ -84,14 +82,12 @@ ngx_queues_conf_set_dashboard(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 
     /* half of it tells one page from another */
 
-    d->etag.data = ngx_pnalloc(cf->pool, NGX_QUEUES_CONF_SHA256_TEXT);
-    if (d->etag.data == NULL) {
+    if (ngx_queues_format(cf->pool, &d->etag, "\"%*s\"",
+                          (size_t) NGX_QUEUES_CONF_SHA256_TEXT / 2, hash)
+        != NGX_OK)
+    {
         return NGX_CONF_ERROR;
     }
-
-    d->etag.len = ngx_sprintf(d->etag.data, "\"%*s\"",
-                              (size_t) NGX_QUEUES_CONF_SHA256_TEXT / 2, hash)
-                  - d->etag.data;
 
     qlcf->dashboard = d;
 
@@ -105,36 +101,19 @@ static ngx_int_t
 ngx_queues_conf_dashboard_prefix(ngx_str_t *prefix)
 {
     u_char      c;
-    ngx_uint_t  slash;
     ngx_uint_t  i;
-
-    slash = 0;
 
     for (i = 0; i < prefix->len; i++) {
         c = prefix->data[i];
 
-        if (c == '/') {
-
-            if (slash) {
-                return NGX_ERROR;
-            }
-
-            slash = 1;
-            continue;
-        }
-
-        if (i == 0
-            || !((c >= '0' && c <= '9') || ((c | 0x20) >= 'a'
-                                            && (c | 0x20) <= 'z')
-                 || c == '-' || c == '_' || c == '.' || c == '~'))
+        if (c == '/' ? i + 1 == prefix->len || prefix->data[i + 1] == '/'
+                     : i == 0 || !(isalnum(c) || memchr("-_.~", c, 4)))
         {
             return NGX_ERROR;
         }
-
-        slash = 0;
     }
 
-    return slash ? NGX_ERROR : NGX_OK;
+    return NGX_OK;
 }
 
 
@@ -142,10 +121,10 @@ static ngx_int_t
 ngx_queues_conf_dashboard_page(ngx_conf_t *cf, ngx_str_t *prefix,
     ngx_str_t *page)
 {
-    u_char      *p;
-    size_t       len;
-    ngx_str_t    rest;
-    ngx_uint_t   i;
+    u_char             *p;
+    ngx_str_t           rest;
+    ngx_uint_t          i;
+    ngx_queues_json_t   out;
 
     /* in the order in which the page has them */
 
@@ -161,14 +140,9 @@ ngx_queues_conf_dashboard_page(ngx_conf_t *cf, ngx_str_t *prefix,
           ngx_queues_conf_dashboard_end },
     };
 
-    len = ngx_queues_conf_dashboard_end - ngx_queues_conf_dashboard_html
-          + prefix->len;
-
-    page->len = 0;
-    page->data = ngx_pnalloc(cf->pool, len);
-    if (page->data == NULL) {
-        return NGX_ERROR;
-    }
+    ngx_queues_json_init(&out, cf->pool,
+                         ngx_queues_conf_dashboard_end
+                         - ngx_queues_conf_dashboard_html + prefix->len);
 
     rest.data = (u_char *) ngx_queues_conf_dashboard_html;
     rest.len = ngx_queues_conf_dashboard_css - ngx_queues_conf_dashboard_html;
@@ -183,22 +157,18 @@ ngx_queues_conf_dashboard_page(ngx_conf_t *cf, ngx_str_t *prefix,
             return NGX_ERROR;
         }
 
-        ngx_memcpy(page->data + page->len, rest.data, p - rest.data);
-        page->len += p - rest.data;
-
-        len = parts[i].end - parts[i].start;
-        ngx_memcpy(page->data + page->len, parts[i].start, len);
-        page->len += len;
+        ngx_queues_json_append(&out, rest.data, p - rest.data);
+        ngx_queues_json_append(&out, parts[i].start,
+                               parts[i].end - parts[i].start);
 
         p += ngx_strlen(parts[i].mark);
         rest.len -= p - rest.data;
         rest.data = p;
     }
 
-    ngx_memcpy(page->data + page->len, rest.data, rest.len);
-    page->len += rest.len;
+    ngx_queues_json_append(&out, rest.data, rest.len);
 
-    return NGX_OK;
+    return ngx_queues_json_finish(&out, page);
 }
 
 
@@ -219,16 +189,7 @@ ngx_queues_conf_dashboard_policy(ngx_conf_t *cf, ngx_str_t *policy)
     ngx_queues_conf_dashboard_hash(ngx_queues_conf_dashboard_js,
                                    ngx_queues_conf_dashboard_end, script);
 
-    policy->data = ngx_pnalloc(cf->pool, sizeof(format)
-                                         + 2 * NGX_QUEUES_CONF_SHA256_TEXT);
-    if (policy->data == NULL) {
-        return NGX_ERROR;
-    }
-
-    policy->len = ngx_sprintf(policy->data, format, style, script)
-                  - policy->data;
-
-    return NGX_OK;
+    return ngx_queues_format(cf->pool, policy, format, style, script);
 }
 
 

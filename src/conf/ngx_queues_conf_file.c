@@ -262,10 +262,7 @@ ngx_queues_conf_file_bytes(ngx_conf_t *cf, const char *directive,
         goto failed;
     }
 
-    ngx_memzero(&f, sizeof(ngx_file_t));
-    f.fd = fd;
-    f.name = *file;
-    f.log = cf->log;
+    f = (ngx_file_t) { .fd = fd, .name = *file, .log = cf->log };
 
     n = ngx_read_file(&f, text->data, size, 0);
 
@@ -311,24 +308,9 @@ ngx_queues_conf_drop_blank_lines(ngx_str_t *text)
 ngx_int_t
 ngx_queues_conf_next_line(ngx_str_t *text, ngx_str_t *line)
 {
-    u_char  *p, *last;
-
-    if (text->len == 0) {
+    if (ngx_queues_base_word(text, LF, line) != NGX_OK) {
         return NGX_DONE;
     }
-
-    last = text->data + text->len;
-
-    p = ngx_strlchr(text->data, last, LF);
-    if (p == NULL) {
-        p = last;
-    }
-
-    line->data = text->data;
-    line->len = p - text->data;
-
-    text->data = (p == last) ? last : p + 1;
-    text->len = last - text->data;
 
     if (line->len && line->data[line->len - 1] == CR) {
         line->len--;

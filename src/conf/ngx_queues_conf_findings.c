@@ -158,7 +158,7 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
 };
 
 
-static ngx_int_t
+static char *
 ngx_queues_conf_accept(ngx_conf_t *cf, ngx_queues_conf_redis_t *redis,
     ngx_str_t *name)
 {
@@ -176,20 +176,18 @@ ngx_queues_conf_accept(ngx_conf_t *cf, ngx_queues_conf_redis_t *redis,
     {
         known = &ngx_queues_checks[check].name;
 
-        if (ngx_memn2cmp(name->data, known->data, name->len, known->len) == 0) {
+        if (ngx_queues_same_name(name, known)) {
             redis->accepted |= ngx_queues_check_bit(check);
-            return NGX_OK;
+            return NGX_CONF_OK;
         }
 
         p = ngx_slprintf(p, names + sizeof(names), "%s%V",
                          p == names ? "" : ", ", known);
     }
 
-    ngx_conf_log_error(NGX_LOG_EMERG, cf, 0,
+    return ngx_queues_conf_invalid(cf,
                        "invalid risk \"%V\" in \"queues_redis_accept\": write "
                        "one of %*s", name, (size_t) (p - names), names);
-
-    return NGX_ERROR;
 }
 
 
@@ -204,7 +202,8 @@ ngx_queues_conf_set_redis_accept(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
     value = cf->args->elts;
 
     for (i = 1; i < cf->args->nelts; i++) {
-        if (ngx_queues_conf_accept(cf, &qmcf->redis, &value[i]) != NGX_OK) {
+        if (ngx_queues_conf_accept(cf, &qmcf->redis, &value[i]) != NGX_CONF_OK)
+        {
             return NGX_CONF_ERROR;
         }
     }

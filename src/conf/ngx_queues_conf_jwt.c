@@ -20,15 +20,12 @@ ngx_queues_conf_check_jwt(ngx_conf_t *cf, ngx_queues_conf_jwt_t *jwt)
         return ngx_queues_conf_needs_key(cf, jwt);
     }
 
-    if (jwt->leeway == NGX_CONF_UNSET) {
-        jwt->leeway = NGX_QUEUES_CONF_LEEWAY;
-    }
+    ngx_conf_init_value(jwt->leeway, NGX_QUEUES_CONF_LEEWAY);
 
     if (jwt->leeway > NGX_QUEUES_CONF_LEEWAY_MAX) {
-        ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
+        return ngx_queues_conf_error(cf,
                       "\"queues_jwt_leeway\" is too long: specify at most "
                       "\"1h\"");
-        return NGX_ERROR;
     }
 
     if (jwt->roles_claim.data == NULL) {
@@ -55,27 +52,18 @@ ngx_queues_conf_needs_key(ngx_conf_t *cf, ngx_queues_conf_jwt_t *jwt)
 {
     const char  *directive;
 
-    if (jwt->issuer.data) {
-        directive = "queues_jwt_issuer";
+    directive = jwt->issuer.data ? "queues_jwt_issuer"
+                : jwt->audience.data ? "queues_jwt_audience"
+                : jwt->leeway != NGX_CONF_UNSET ? "queues_jwt_leeway"
+                : jwt->roles_claim.data ? "queues_jwt_roles_claim" : NULL;
 
-    } else if (jwt->audience.data) {
-        directive = "queues_jwt_audience";
-
-    } else if (jwt->leeway != NGX_CONF_UNSET) {
-        directive = "queues_jwt_leeway";
-
-    } else if (jwt->roles_claim.data) {
-        directive = "queues_jwt_roles_claim";
-
-    } else {
+    if (directive == NULL) {
         return NGX_OK;
     }
 
-    ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
+    return ngx_queues_conf_error(cf,
                   "\"%s\" needs a verification key: add \"queues_jwt_key "
                   "FILE;\" to \"http\"", directive);
-
-    return NGX_ERROR;
 }
 
 
@@ -85,19 +73,17 @@ static ngx_int_t
 ngx_queues_conf_jwt_text(ngx_conf_t *cf, const char *directive,
     ngx_str_t *text)
 {
-    u_char     *p;
-    ngx_str_t   raw;
+    u_char  *p;
 
     if (text->data == NULL) {
         return NGX_OK;
     }
 
     if (text->len == 0) {
-        ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
+        return ngx_queues_conf_error(cf,
                       "\"%s\" is empty: specify a value or remove the "
                       "directive",
                       directive);
-        return NGX_ERROR;
     }
 
     p = ngx_pnalloc(cf->pool, ngx_queues_base_json_escape_length(text));
@@ -105,10 +91,7 @@ ngx_queues_conf_jwt_text(ngx_conf_t *cf, const char *directive,
         return NGX_ERROR;
     }
 
-    raw.data = p;
-    raw.len = ngx_queues_base_json_escape(p, text) - p;
-
-    *text = raw;
+    *text = (ngx_str_t) { ngx_queues_base_json_escape(p, text) - p, p };
 
     return NGX_OK;
 }

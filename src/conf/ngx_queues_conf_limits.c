@@ -13,9 +13,55 @@
 #define NGX_QUEUES_CONF_FANOUT_SIZE   (1024 * 1024 * 1024)
 #define NGX_QUEUES_CONF_SNAPSHOT      100000
 
+#define NGX_QUEUES_CONF_DELIVERIES    10000
+#define NGX_QUEUES_CONF_ATTEMPTS      1000000
+
 
 static ngx_uint_t ngx_queues_conf_in_range(ngx_conf_t *cf,
     const char *directive, ngx_uint_t value, ngx_uint_t max);
+
+
+ngx_queues_conf_range_t  ngx_queues_conf_databases = {
+    0, NGX_MAX_INT_T_VALUE,
+    "\"queues_redis_database %V\" is not a number: specify a database index, "
+    "such as \"0\""
+};
+
+ngx_queues_conf_range_t  ngx_queues_conf_deliveries = {
+    1, NGX_QUEUES_CONF_DELIVERIES,
+    "invalid \"queues_push_max_deliveries %V\": write a number from 1 to %i"
+};
+
+ngx_queues_conf_range_t  ngx_queues_conf_attempts = {
+    0, NGX_QUEUES_CONF_ATTEMPTS,
+    "invalid \"queues_pubsub_max_delivery_attempts %V\": specify a number up "
+    "to %i, or 0 for no limit"
+};
+
+
+char *
+ngx_queues_conf_set_number(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
+{
+    ngx_queues_conf_range_t *range = cmd->post;
+
+    ngx_int_t  *number;
+    ngx_str_t  *value;
+
+    number = (ngx_int_t *) ((char *) conf + cmd->offset);
+
+    if (*number != NGX_CONF_UNSET) {
+        return "is duplicate";
+    }
+
+    value = cf->args->elts;
+    *number = ngx_atoi(value[1].data, value[1].len);
+
+    if (*number < range->min || *number > range->max) {
+        return ngx_queues_conf_invalid(cf, range->error, &value[1], range->max);
+    }
+
+    return NGX_CONF_OK;
+}
 
 
 void

@@ -66,20 +66,13 @@ ngx_queues_conf_limit_parameter(ngx_queues_conf_project_limit_t *limit,
 {
     ngx_str_t  text;
 
-    if (value->len <= 7) {
-        return NGX_ERROR;
-    }
-
-    text.data = value->data + 7;
-    text.len = value->len - 7;
-
-    if (ngx_strncmp(value->data, "memory=", 7) == 0 && limit->memory == 0) {
+    if (ngx_queues_conf_parameter(value, "memory", &text) && !limit->memory) {
         limit->memory = ngx_parse_offset(&text);
 
         return limit->memory > 0 ? NGX_OK : NGX_ERROR;
     }
 
-    if (ngx_strncmp(value->data, "queues=", 7) == 0 && limit->queues == 0) {
+    if (ngx_queues_conf_parameter(value, "queues", &text) && !limit->queues) {
         limit->queues = ngx_atoi(text.data, text.len);
 
         return limit->queues > 0 ? NGX_OK : NGX_ERROR;
@@ -89,7 +82,7 @@ ngx_queues_conf_limit_parameter(ngx_queues_conf_project_limit_t *limit,
 }
 
 
-static ngx_int_t
+static char *
 ngx_queues_conf_limit_parse(ngx_conf_t *cf,
     ngx_queues_conf_project_limit_t *limit)
 {
@@ -104,28 +97,26 @@ ngx_queues_conf_limit_parse(ngx_conf_t *cf,
     }
 
     if (ngx_queues_conf_limit_pattern(limit) != NGX_OK) {
-        ngx_conf_log_error(NGX_LOG_EMERG, cf, 0,
+        return ngx_queues_conf_invalid(cf,
                            "invalid pattern \"%V\" of "
                            "\"queues_project_limit\": write "
                            "\"ORGANIZATION/PROJECT\", each of 1 to %d letters, "
                            "digits, \"_\", \"-\" or the wildcard \"*\"",
                            &value[1], NGX_QUEUES_CONF_NAME_MAX);
-        return NGX_ERROR;
     }
 
     if (cf->args->nelts == 3 && ngx_strcmp(value[2].data, "off") == 0) {
-        return NGX_OK;
+        return NGX_CONF_OK;
     }
 
     for (i = 2; i < cf->args->nelts; i++) {
         if (ngx_queues_conf_limit_parameter(limit, &value[i]) != NGX_OK) {
-            ngx_conf_log_error(NGX_LOG_EMERG, cf, 0,
+            return ngx_queues_conf_invalid(cf,
                                "invalid or repeated \"%V\" in "
                                "\"queues_project_limit\": write "
                                "\"memory=SIZE\" or \"queues=N\" with values "
                                "above 0, such as \"memory=256m\", or only "
                                "\"off\"", &value[i]);
-            return NGX_ERROR;
         }
     }
 
@@ -136,17 +127,9 @@ ngx_queues_conf_limit_parse(ngx_conf_t *cf,
                            &value[1], limit->memory);
     }
 
-    limit->suffix.data = ngx_pnalloc(cf->pool,
-                                     NGX_QUEUES_CONF_LIMIT_SUFFIX_MAX);
-    if (limit->suffix.data == NULL) {
-        return NGX_ERROR;
-    }
-
-    limit->suffix.len = ngx_sprintf(limit->suffix.data, ":limit:%O:%i",
-                                    limit->memory, limit->queues)
-                        - limit->suffix.data;
-
-    return NGX_OK;
+    return ngx_queues_format(cf->pool, &limit->suffix, ":limit:%O:%i",
+                             limit->memory, limit->queues)
+           == NGX_OK ? NGX_CONF_OK : NGX_CONF_ERROR;
 }
 
 
@@ -158,11 +141,9 @@ ngx_queues_conf_set_project_limit(ngx_conf_t *cf, ngx_command_t *cmd,
 
     ngx_uint_t                        i;
     ngx_array_t                      *list;
-    ngx_queues_conf_project_limit_t   limit, *limits;
+    ngx_queues_conf_project_limit_t   limit = { .rank = 0 }, *limits;
 
-    ngx_memzero(&limit, sizeof(limit));
-
-    if (ngx_queues_conf_limit_parse(cf, &limit) != NGX_OK) {
+    if (ngx_queues_conf_limit_parse(cf, &limit) != NGX_CONF_OK) {
         return NGX_CONF_ERROR;
     }
 
@@ -187,10 +168,9 @@ ngx_queues_conf_set_project_limit(ngx_conf_t *cf, ngx_command_t *cmd,
 
     while (i--) {
         if (ngx_strcmp(limits[i].pattern.data, limit.pattern.data) == 0) {
-            ngx_conf_log_error(NGX_LOG_EMERG, cf, 0,
+            return ngx_queues_conf_invalid(cf,
                                "duplicate \"queues_project_limit %V\": put "
                                "both limits in one directive", &limit.pattern);
-            return NGX_CONF_ERROR;
         }
     }
 

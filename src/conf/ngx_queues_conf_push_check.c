@@ -1,6 +1,5 @@
 
 #include "ngx_queues_conf.h"
-#include "ngx_queues_conf_tls.h"
 
 
 /* holds a request, its subrequest and the upstream in one allocation */

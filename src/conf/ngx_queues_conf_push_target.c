@@ -7,7 +7,7 @@
 #include "../base/text/ngx_queues_base_glob.h"
 
 
-static ngx_int_t ngx_queues_conf_target_check(ngx_conf_t *cf,
+static char *ngx_queues_conf_target_check(ngx_conf_t *cf,
     ngx_queues_conf_push_t *push);
 static const char *ngx_queues_conf_target_problem(ngx_conf_t *cf,
     ngx_queues_conf_main_t *qmcf, void **loc_conf);
@@ -42,7 +42,7 @@ ngx_queues_conf_set_push_target(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
              && ngx_strcmp(value[cf->args->nelts - 1].data, "unwrap") == 0;
     cf->args->nelts -= unwrap;
 
-    if (ngx_queues_conf_target_check(cf, &qmcf->push) != NGX_OK) {
+    if (ngx_queues_conf_target_check(cf, &qmcf->push) != NGX_CONF_OK) {
         return NGX_CONF_ERROR;
     }
 
@@ -73,35 +73,29 @@ ngx_queues_conf_set_push_target(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 }
 
 
-static ngx_int_t
+static char *
 ngx_queues_conf_target_check(ngx_conf_t *cf, ngx_queues_conf_push_t *push)
 {
     char        *slash;
     ngx_str_t   *value;
     ngx_uint_t   i;
 
-    static const char  allowed[] = "abcdefghijklmnopqrstuvwxyz"
-                                   "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-";
-
     value = cf->args->elts;
 
-    if (value[1].len == 0
-        || value[1].len > NGX_QUEUES_CONF_TARGET_NAME_MAX
-        || strspn((char *) value[1].data, allowed) != value[1].len)
+    if (ngx_queues_base_name_check(&value[1], NGX_QUEUES_CONF_TARGET_NAME_MAX)
+        != NGX_OK)
     {
-        ngx_conf_log_error(NGX_LOG_EMERG, cf, 0,
+        return ngx_queues_conf_invalid(cf,
                            "invalid name \"%V\" in \"queues_push_target\": use "
                            "1 to %d letters, digits, hyphens and underscores",
                            &value[1], NGX_QUEUES_CONF_TARGET_NAME_MAX);
-        return NGX_ERROR;
     }
 
     if (ngx_queues_conf_target_find(push, &value[1])) {
-        ngx_conf_log_error(NGX_LOG_EMERG, cf, 0,
+        return ngx_queues_conf_invalid(cf,
                            "duplicate name \"%V\" in \"queues_push_target\": "
                            "names must be unique across all servers",
                            &value[1]);
-        return NGX_ERROR;
     }
 
     for (i = 2; i < cf->args->nelts; i++) {
@@ -111,17 +105,16 @@ ngx_queues_conf_target_check(ngx_conf_t *cf, ngx_queues_conf_push_t *push)
             || (ngx_strchr(value[i].data, '*') == NULL
                 && (slash == NULL || ngx_strchr(slash + 1, '/') == NULL)))
         {
-            ngx_conf_log_error(NGX_LOG_EMERG, cf, 0,
+            return ngx_queues_conf_invalid(cf,
                                "invalid pattern \"%V\" in "
                                "\"queues_push_target\": write "
                                "ORGANIZATION/PROJECT/QUEUE, with \"*\" for any "
                                "text and spaces between patterns; \"unwrap\" "
                                "comes after them", &value[i]);
-            return NGX_ERROR;
         }
     }
 
-    return NGX_OK;
+    return NGX_CONF_OK;
 }
 
 
@@ -250,9 +243,7 @@ ngx_queues_conf_target_find(ngx_queues_conf_push_t *push, ngx_str_t *name)
     targets = push->targets.elts;
 
     for (i = 0; i < push->targets.nelts; i++) {
-        if (targets[i].name.len == name->len
-            && ngx_memcmp(targets[i].name.data, name->data, name->len) == 0)
-        {
+        if (ngx_queues_same_name(&targets[i].name, name)) {
             return &targets[i];
         }
     }

@@ -6,8 +6,6 @@
 
 #include "ngx_queues_conf.h"
 #include "ngx_queues_conf_findings.h"
-#include "ngx_queues_conf_tls.h"
-#include "../base/crypto/ngx_queues_base_wipe.h"
 
 
 static ngx_uint_t ngx_queues_conf_redis_differs(ngx_queues_conf_url_t *url,
@@ -25,9 +23,6 @@ static ngx_int_t ngx_queues_conf_redis_tls_options(ngx_conf_t *cf,
     ngx_queues_conf_main_t *qmcf);
 static ngx_int_t ngx_queues_conf_redis_tls(ngx_conf_t *cf,
     ngx_queues_conf_main_t *qmcf);
-static ngx_int_t ngx_queues_conf_redis_wipe_later(ngx_conf_t *cf,
-    ngx_str_t *secret);
-static void ngx_queues_conf_redis_wipe(void *data);
 
 
 char *
@@ -55,18 +50,17 @@ ngx_queues_conf_set_redis(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 
     for (i = 1; i < cf->args->nelts; i++) {
 
-        if (ngx_queues_conf_redis_wipe_later(cf, &value[i]) != NGX_OK) {
+        if (ngx_queues_conf_wipe_later(cf, &value[i]) != NGX_OK) {
             return NGX_CONF_ERROR;
         }
 
         error = ngx_queues_conf_parse_url(cf, value[i], &url);
 
         if (error) {
-            ngx_conf_log_error(NGX_LOG_EMERG, cf, 0,
+            return ngx_queues_conf_invalid(cf,
                                "\"queues_redis\": %s; write \"unix:PATH\" or "
                                "\"HOST:PORT\" or \"redis[s]://[USER:PASSWORD@]"
                                "HOST[:PORT][/DATABASE]\"", error);
-            return NGX_CONF_ERROR;
         }
 
         if (i == 1) {
@@ -101,9 +95,7 @@ ngx_queues_conf_redis_differs(ngx_queues_conf_url_t *url,
 static ngx_uint_t
 ngx_queues_conf_redis_overrides(ngx_str_t *value, ngx_str_t *first)
 {
-    return value->len
-           && (value->len != first->len
-               || ngx_memcmp(value->data, first->data, value->len) != 0);
+    return value->len && !ngx_queues_same_name(value, first);
 }
 
 
@@ -113,7 +105,8 @@ ngx_queues_conf_check_redis(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
     if (ngx_queues_conf_redis_merge_url(cf, qmcf) != NGX_OK
         || ngx_queues_conf_redis_password(cf, qmcf) != NGX_OK
         || ngx_queues_conf_redis_tls_options(cf, qmcf) != NGX_OK
-        || ngx_queues_conf_redis_tls(cf, qmcf) != NGX_OK
+        || (qmcf->redis_tls == 1
+            && ngx_queues_conf_redis_tls(cf, qmcf) != NGX_OK)
         || ngx_queues_conf_check_seeds(cf, &qmcf->redis) != NGX_OK)
     {
         return NGX_ERROR;
@@ -146,10 +139,9 @@ ngx_queues_conf_redis_merge_url(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
     directive = ngx_queues_conf_redis_conflict(qmcf);
 
     if (directive) {
-        ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
+        return ngx_queues_conf_error(cf,
                       "\"%s\" conflicts with the URL in \"queues_redis\": "
                       "remove the setting from one of them", directive);
-        return NGX_ERROR;
     }
 
     qmcf->redis.password = url->password;
@@ -177,15 +169,12 @@ ngx_queues_conf_redis_merge_url(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
 static const char *
 ngx_queues_conf_redis_conflict(ngx_queues_conf_main_t *qmcf)
 {
-    ngx_str_t              *user;
     ngx_queues_conf_url_t  *url;
 
     url = &qmcf->redis_url;
-    user = &qmcf->redis.user;
 
-    if (url->user.len && user->len
-        && ngx_memn2cmp(url->user.data, user->data, url->user.len, user->len)
-           != 0)
+    if (qmcf->redis.user.len
+        && ngx_queues_conf_redis_overrides(&url->user, &qmcf->redis.user))
     {
         return "queues_redis_user";
     }
@@ -225,12 +214,11 @@ ngx_queues_conf_redis_password(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
     }
 
     if (redis->user.len && redis->password.len == 0) {
-        ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
+        return ngx_queues_conf_error(cf,
                       "the user in \"%s\" has no password: add "
                       "\"queues_redis_password_file FILE;\"",
                       qmcf->redis_url.user.len ? "queues_redis"
                                                : "queues_redis_user");
-        return NGX_ERROR;
     }
 
     return ngx_queues_conf_redis_read(cf, "queues_redis_sentinel_password_file",
@@ -253,8 +241,8 @@ ngx_queues_conf_redis_read(ngx_conf_t *cf, char *directive, ngx_str_t *file,
     if (ngx_queues_conf_read_secret(cf, directive, file,
                                     NGX_QUEUES_CONF_FILE_MAX, &text, &raw)
         != NGX_OK
-        || ngx_queues_conf_redis_wipe_later(cf, &text) != NGX_OK
-        || ngx_queues_conf_redis_wipe_later(cf, &raw) != NGX_OK)
+        || ngx_queues_conf_wipe_later(cf, &text) != NGX_OK
+        || ngx_queues_conf_wipe_later(cf, &raw) != NGX_OK)
     {
         return NGX_ERROR;
     }
@@ -262,10 +250,9 @@ ngx_queues_conf_redis_read(ngx_conf_t *cf, char *directive, ngx_str_t *file,
     ngx_queues_conf_drop_blank_lines(&text);
 
     if (ngx_queues_conf_next_line(&text, password) != NGX_OK) {
-        ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
+        return ngx_queues_conf_error(cf,
                       "\"%s %V\" is empty: its first line must be the password",
                       directive, file);
-        return NGX_ERROR;
     }
 
     if (ngx_queues_conf_next_line(&raw, &line) == NGX_OK
@@ -289,11 +276,10 @@ ngx_queues_conf_redis_tls_options(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
     {
         /* the operator expects TLS, but the password would be sent in clear */
 
-        ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
+        return ngx_queues_conf_error(cf,
                       "Redis certificates and \"queues_redis_tls_name\" have "
                       "no effect without TLS: add \"queues_redis_tls on;\", or "
                       "\"off\" to ignore them");
-        return NGX_ERROR;
     }
 
     if (qmcf->redis_tls != 1) {
@@ -301,29 +287,26 @@ ngx_queues_conf_redis_tls_options(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
     }
 
     if (qmcf->redis_url.server.host.len == 0) {
-        ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
+        return ngx_queues_conf_error(cf,
                       "\"queues_redis_tls on\" does not work with a Unix "
                       "socket: use \"queues_redis HOST:PORT\" or disable TLS");
-        return NGX_ERROR;
     }
 
     if (qmcf->redis.tls_name.data
         && !ngx_queues_conf_valid_host(&qmcf->redis.tls_name))
     {
-        ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
+        return ngx_queues_conf_error(cf,
                       "\"queues_redis_tls_name\" must be a host name or an IP "
                       "address, without a port, wildcard or brackets");
-        return NGX_ERROR;
     }
 
     if ((qmcf->redis_certificate.len == 0)
         != (qmcf->redis_certificate_key.len == 0))
     {
-        ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
+        return ngx_queues_conf_error(cf,
                       "\"queues_redis_certificate\" and "
                       "\"queues_redis_certificate_key\" must be set together: "
                       "add the missing directive");
-        return NGX_ERROR;
     }
 
     return NGX_OK;
@@ -335,10 +318,6 @@ ngx_queues_conf_redis_tls(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
 {
     ngx_int_t                 rc;
     ngx_queues_conf_redis_t  *redis;
-
-    if (qmcf->redis_tls != 1) {
-        return NGX_OK;
-    }
 
     redis = &qmcf->redis;
 
@@ -361,41 +340,12 @@ ngx_queues_conf_redis_tls(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
                                    &qmcf->redis_trusted_certificate);
 
     if (rc == NGX_DECLINED) {
-        ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
+        return ngx_queues_conf_error(cf,
                       "cannot verify the Redis certificate: the system CA "
                       "bundle is missing or empty; install the package "
                       "ca-certificates, or add "
                       "\"queues_redis_trusted_certificate FILE;\"");
-        return NGX_ERROR;
     }
 
     return rc;
-}
-
-
-/* Erases the secret when the configuration is freed. */
-
-static ngx_int_t
-ngx_queues_conf_redis_wipe_later(ngx_conf_t *cf, ngx_str_t *secret)
-{
-    ngx_pool_cleanup_t  *cln;
-
-    cln = ngx_pool_cleanup_add(cf->pool, sizeof(ngx_str_t));
-    if (cln == NULL) {
-        return NGX_ERROR;
-    }
-
-    *(ngx_str_t *) cln->data = *secret;
-    cln->handler = ngx_queues_conf_redis_wipe;
-
-    return NGX_OK;
-}
-
-
-static void
-ngx_queues_conf_redis_wipe(void *data)
-{
-    ngx_str_t *secret = data;
-
-    ngx_queues_base_wipe(secret->data, secret->len);
 }

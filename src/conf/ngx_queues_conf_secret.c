@@ -133,28 +133,25 @@ ngx_queues_conf_secret_regular(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf,
                 continue;
             }
 
-            ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
+            return ngx_queues_conf_error(cf,
                           "line %ui of \"queues_secret_file %V\" is shorter "
                           "than %d bytes: generate a secret with \"openssl "
                           "rand -base64 48\"", i + 1,
                           &qmcf->secret_file, NGX_QUEUES_CONF_SECRET_MIN);
-            return NGX_ERROR;
         }
 
         if (qmcf->nhandle_keys == NGX_QUEUES_CONF_SECRET_MAX) {
-            ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
+            return ngx_queues_conf_error(cf,
                           "\"queues_secret_file %V\" has more than %d secrets: "
                           "remove the oldest from the end of the file",
                           &qmcf->secret_file, NGX_QUEUES_CONF_SECRET_MAX);
-            return NGX_ERROR;
         }
 
         if (ngx_queues_conf_secret_add(cf, qmcf, secret) != NGX_OK) {
             return NGX_ERROR;
         }
 
-        line[i].used = (ngx_memn2cmp(secret->data, line[i].raw.data,
-                                     secret->len, line[i].raw.len) == 0);
+        line[i].used = ngx_queues_same_name(secret, &line[i].raw);
     }
 
     return NGX_OK;
@@ -195,13 +192,11 @@ ngx_queues_conf_secret_fallback(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf,
         return ngx_queues_conf_secret_add(cf, qmcf, &line[i].raw);
     }
 
-    ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
+    return ngx_queues_conf_error(cf,
                   "\"queues_secret_file %V\" is empty: generate a secret with "
                   "\"openssl rand -base64 48 >> FILE\" (a line that begins "
                   "with \"#\" is a comment)",
                   &qmcf->secret_file);
-
-    return NGX_ERROR;
 }
 
 
@@ -301,10 +296,9 @@ ngx_queues_conf_secret_add(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf,
         ngx_queues_base_handle_key_destroy(key);
         ngx_queues_base_seal_key_destroy(seal_key);
 
-        ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
+        return ngx_queues_conf_error(cf,
                       "could not derive a key from \"queues_secret_file %V\"",
                       &qmcf->secret_file);
-        return NGX_ERROR;
     }
 
     qmcf->handle_keys[qmcf->nhandle_keys++] = key;

@@ -18,13 +18,11 @@ ngx_queues_conf_set_redis_mode(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 {
     ngx_queues_conf_main_t *qmcf = conf;
 
-    size_t                    len;
     ngx_str_t                *value;
     ngx_queues_conf_redis_t  *redis;
 
     redis = &qmcf->redis;
     value = cf->args->elts;
-    len = sizeof("sentinel=") - 1;
 
     if (redis->mode != NGX_QUEUES_CONF_MODE_UNSET) {
         return "is duplicate";
@@ -36,20 +34,17 @@ ngx_queues_conf_set_redis_mode(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
     } else if (ngx_strcmp(value[1].data, "cluster") == 0) {
         redis->mode = NGX_QUEUES_CONF_CLUSTER;
 
-    } else if (value[1].len > len
-               && ngx_strncmp(value[1].data, "sentinel=", len) == 0)
+    } else if (ngx_queues_conf_parameter(&value[1], "sentinel",
+                                         &redis->sentinel_name))
     {
         redis->mode = NGX_QUEUES_CONF_SENTINEL;
-        redis->sentinel_name.data = value[1].data + len;
-        redis->sentinel_name.len = value[1].len - len;
 
     } else {
-        ngx_conf_log_error(NGX_LOG_EMERG, cf, 0,
+        return ngx_queues_conf_invalid(cf,
                            "invalid \"queues_redis_mode %V\": write "
                            "\"standalone\", \"cluster\" or \"sentinel=NAME\", "
                            "with the name from \"sentinel monitor\"",
                            &value[1]);
-        return NGX_CONF_ERROR;
     }
 
     return NGX_CONF_OK;
@@ -69,8 +64,7 @@ ngx_queues_conf_check_seeds(ngx_conf_t *cf, ngx_queues_conf_redis_t *redis)
     error = ngx_queues_conf_mode_error(redis);
 
     if (error) {
-        ngx_log_error(NGX_LOG_EMERG, cf->log, 0, "%s", error);
-        return NGX_ERROR;
+        return ngx_queues_conf_error(cf, "%s", error);
     }
 
     redis->resolver = ngx_queues_conf_http_resolver(cf,
@@ -176,11 +170,10 @@ ngx_queues_conf_resolve_seed(ngx_conf_t *cf, ngx_queues_conf_redis_t *redis,
     }
 
     if (redis->resolver == NULL) {
-        ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
+        return ngx_queues_conf_error(cf,
                       "host not found in \"queues_redis %V\": correct the "
                       "name, or add \"resolver ADDRESS;\" to \"http\" so that "
                       "nginx can start before the name resolves", &server->url);
-        return NGX_ERROR;
     }
 
     ngx_log_error(NGX_LOG_WARN, cf->log, 0,

@@ -1,6 +1,5 @@
 
-#include "ngx_queues_conf_tls.h"
-#include "ngx_queues_conf_file.h"
+#include "ngx_queues_conf.h"
 #include "../base/crypto/ngx_queues_base_wipe.h"
 
 

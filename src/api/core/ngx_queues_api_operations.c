@@ -72,10 +72,9 @@ ngx_queues_api_operations(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
                                             cmd->post)
                != NGX_OK)
         {
-            ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
+            return ngx_queues_conf_error(cf,
                           "too many API operations for the metrics table; "
                           "report this bug");
-            return NGX_ERROR;
         }
     }
 

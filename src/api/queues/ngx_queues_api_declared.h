@@ -48,10 +48,6 @@ struct ngx_queues_api_declared_s {
 ngx_int_t ngx_queues_api_address(ngx_conf_t *cf,
     ngx_queues_api_address_t *address);
 
-/* 1 if the argument is "name=value" with a value that is not empty. */
-ngx_uint_t ngx_queues_api_parameter(ngx_str_t *arg, const char *name,
-    ngx_str_t *value);
-
 /* Logs the rule that an argument broke, and returns NGX_ERROR. */
 ngx_int_t ngx_queues_api_parameter_error(ngx_conf_t *cf, ngx_str_t *arg,
     const char *rule);

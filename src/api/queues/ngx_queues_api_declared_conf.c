@@ -45,18 +45,6 @@ static const ngx_queues_api_number_t  ngx_queues_api_numbers[] = {
 };
 
 
-ngx_uint_t
-ngx_queues_api_parameter(ngx_str_t *arg, const char *name, ngx_str_t *value)
-{
-    ngx_str_t  key;
-
-    *value = *arg;
-
-    return ngx_queues_base_word(value, '=', &key) == NGX_OK
-           && value->len && ngx_queues_text_is(&key, name);
-}
-
-
 ngx_int_t
 ngx_queues_api_parameter_error(ngx_conf_t *cf, ngx_str_t *arg, const char *rule)
 {
@@ -67,27 +55,10 @@ ngx_queues_api_parameter_error(ngx_conf_t *cf, ngx_str_t *arg, const char *rule)
 }
 
 
-/* the format has one %V */
-
-static ngx_int_t
-ngx_queues_api_format(ngx_conf_t *cf, ngx_str_t *out, const char *format,
-    ngx_str_t *text)
-{
-    out->data = ngx_pnalloc(cf->pool, ngx_strlen(format) + text->len);
-    if (out->data == NULL) {
-        return NGX_ERROR;
-    }
-
-    out->len = ngx_sprintf(out->data, format, text) - out->data;
-
-    return NGX_OK;
-}
-
-
 ngx_int_t
 ngx_queues_api_address(ngx_conf_t *cf, ngx_queues_api_address_t *address)
 {
-    ngx_str_t   *names, project;
+    ngx_str_t   *names;
     ngx_uint_t   suffix;
 
     address->path = ((ngx_str_t *) cf->args->elts)[1];
@@ -97,10 +68,8 @@ ngx_queues_api_address(ngx_conf_t *cf, ngx_queues_api_address_t *address)
 
     if (ngx_queues_base_word(&names[2], '/', &names[0]) != NGX_OK
         || ngx_queues_base_word(&names[2], '/', &names[1]) != NGX_OK
-        || ngx_queues_base_name_check(&names[0], NGX_QUEUES_CONF_NAME_MAX)
-           != NGX_OK
-        || ngx_queues_base_name_check(&names[1], NGX_QUEUES_CONF_NAME_MAX)
-           != NGX_OK
+        || !ngx_queues_conf_is_name(&names[0])
+        || !ngx_queues_conf_is_name(&names[1])
         || ngx_queues_base_queue_name_check(&names[2], &suffix) != NGX_OK)
     {
         return ngx_queues_api_parameter_error(cf, &address->path,
@@ -108,15 +77,14 @@ ngx_queues_api_address(ngx_conf_t *cf, ngx_queues_api_address_t *address)
                           "64 and 80 letters, digits, \"_\" or \"-\"");
     }
 
-    project.data = address->path.data;
-    project.len = names[0].len + 1 + names[1].len;
-
-    if (ngx_queues_api_format(cf, &address->ref, "n%V", &names[2]) != NGX_OK) {
+    if (ngx_queues_format(cf->pool, &address->ref, "n%V", &names[2]) != NGX_OK)
+    {
         return NGX_ERROR;
     }
 
-    return ngx_queues_api_format(cf, &address->root,
-                                 NGX_QUEUES_STORE_ROOT_PREFIX "%V}", &project);
+    return ngx_queues_format(cf->pool, &address->root,
+                             NGX_QUEUES_STORE_ROOT_PREFIX "%V/%V}",
+                             &names[0], &names[1]);
 }
 
 
@@ -130,7 +98,7 @@ ngx_queues_api_declare_number(ngx_conf_t *cf,
     const ngx_queues_api_number_t  *number;
 
     for (number = ngx_queues_api_numbers; number->name; number++) {
-        if (ngx_queues_api_parameter(arg, number->name, &value)) {
+        if (ngx_queues_conf_parameter(arg, number->name, &value)) {
             break;
         }
     }
@@ -184,22 +152,22 @@ ngx_queues_api_declare_parameter(ngx_conf_t *cf,
     } else if (ngx_strcmp(arg->data, "content_deduplication=off") == 0) {
         declared->settings.by_content = 0;
 
-    } else if (ngx_queues_api_parameter(arg, "dead_letter", &value)
+    } else if (ngx_queues_conf_parameter(arg, "dead_letter", &value)
                && declared->dead_letter_name.len == 0)
     {
         declared->dead_letter_name = value;
 
-    } else if (ngx_queues_api_parameter(arg, "push", &value)
+    } else if (ngx_queues_conf_parameter(arg, "push", &value)
                && declared->push.len == 0)
     {
         declared->push = value;
 
-    } else if (ngx_queues_api_parameter(arg, "retry", &value)
+    } else if (ngx_queues_conf_parameter(arg, "retry", &value)
                && target->retry.data == NULL)
     {
         return ngx_queues_api_declare_retry(cf, arg, value, &target->retry);
 
-    } else if (ngx_queues_api_parameter(arg, "push_rate", &value)
+    } else if (ngx_queues_conf_parameter(arg, "push_rate", &value)
                && target->rate.data == NULL)
     {
         return ngx_queues_api_declare_rate(cf, arg, value, &target->rate);
@@ -272,9 +240,8 @@ ngx_queues_api_declare(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
     qmcf->declared = declared;
     qmcf->used = "queues_queue";
 
-    return ngx_queues_api_format(cf, &declared->target.url,
-                                 NGX_QUEUES_STORE_LOCATION "%V",
-                                 &declared->push)
+    return ngx_queues_format(cf->pool, &declared->target.url,
+                             NGX_QUEUES_STORE_LOCATION "%V", &declared->push)
            == NGX_OK ? NGX_CONF_OK : NGX_CONF_ERROR;
 }
 
@@ -283,17 +250,11 @@ ngx_queues_api_declared_t *
 ngx_queues_api_declared_find(ngx_queues_conf_main_t *qmcf, ngx_str_t *root,
     ngx_str_t *name)
 {
-    ngx_str_t                  *own_root, *own_name;
     ngx_queues_api_declared_t  *declared;
 
     for (declared = qmcf->declared; declared; declared = declared->next) {
-        own_root = &declared->address.root;
-        own_name = &declared->address.names[2];
-
-        if (own_root->len == root->len
-            && own_name->len == name->len
-            && ngx_memcmp(own_root->data, root->data, root->len) == 0
-            && ngx_memcmp(own_name->data, name->data, name->len) == 0)
+        if (ngx_queues_same_name(&declared->address.root, root)
+            && ngx_queues_same_name(&declared->address.names[2], name))
         {
             break;
         }
@@ -395,8 +356,7 @@ ngx_queues_api_declared_check_limit(ngx_conf_t *cf,
     }
 
     for (others = 0, other = declared->next; other; other = other->next) {
-        others += ngx_memn2cmp(other->address.root.data, root->data,
-                               other->address.root.len, root->len) == 0;
+        others += ngx_queues_same_name(&other->address.root, root);
     }
 
     if (others == limit->queues) {
@@ -419,10 +379,9 @@ ngx_queues_api_declared_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
         rule = ngx_queues_api_declared_link(declared);
 
         if (rule) {
-            ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
+            return ngx_queues_conf_error(cf,
                           "invalid \"queues_queue %V\": %s",
                           &declared->address.path, rule);
-            return NGX_ERROR;
         }
 
         ngx_queues_api_declared_check_limit(cf, declared);

@@ -11,10 +11,6 @@
 #include "../../base/message/ngx_queues_base_request.h"
 
 
-#define ngx_queues_api_same_name(a, b)                                        \
-    ((a)->len == (b)->len && ngx_memcmp((a)->data, (b)->data, (a)->len) == 0)
-
-
 typedef struct {
     ngx_str_t                   name;
     ngx_http_complex_value_t   *value;
@@ -58,8 +54,7 @@ char *ngx_queues_api_enqueue_parse(ngx_conf_t *cf, ngx_command_t *cmd,
 ngx_int_t ngx_queues_api_enqueue_check(ngx_conf_t *cf,
     ngx_queues_conf_main_t *qmcf);
 
-/* Both take a lowercase header name. */
-ngx_uint_t ngx_queues_api_has_name(ngx_array_t *names, ngx_str_t *name);
+/* Takes a lowercase header name. */
 ngx_uint_t ngx_queues_api_connection_header(ngx_str_t *name);
 
 /* NGX_DONE after an error response; NGX_ERROR when out of memory. */

@@ -21,25 +21,7 @@ ngx_queues_api_connection_header(ngx_str_t *name)
     const ngx_str_t  *header;
 
     for (header = ngx_queues_api_connection_headers; header->len; header++) {
-        if (ngx_queues_api_same_name(header, name)) {
-            return 1;
-        }
-    }
-
-    return 0;
-}
-
-
-ngx_uint_t
-ngx_queues_api_has_name(ngx_array_t *names, ngx_str_t *name)
-{
-    ngx_str_t   *kept;
-    ngx_uint_t   i;
-
-    kept = names->elts;
-
-    for (i = 0; i < names->nelts; i++) {
-        if (ngx_queues_api_same_name(&kept[i], name)) {
+        if (ngx_queues_same_name(header, name)) {
             return 1;
         }
     }
@@ -52,8 +34,6 @@ static ngx_int_t
 ngx_queues_api_enqueue_header(ngx_conf_t *cf,
     ngx_queues_api_enqueue_t *enqueue, ngx_str_t *name)
 {
-    ngx_str_t  *kept;
-
     if (ngx_queues_base_name_check(name, NGX_QUEUES_BASE_HEADER_NAME_MAX)
         != NGX_OK)
     {
@@ -69,18 +49,7 @@ ngx_queues_api_enqueue_header(ngx_conf_t *cf,
                         "this header is reserved for the delivery; remove it");
     }
 
-    if (ngx_queues_api_has_name(&enqueue->headers, name)) {
-        return NGX_OK;
-    }
-
-    kept = ngx_array_push(&enqueue->headers);
-    if (kept == NULL) {
-        return NGX_ERROR;
-    }
-
-    *kept = *name;
-
-    return NGX_OK;
+    return ngx_queues_names_add(&enqueue->headers, name);
 }
 
 
@@ -145,7 +114,7 @@ ngx_queues_api_enqueue_response(ngx_conf_t *cf,
     ngx_int_t  status;
     ngx_str_t  value;
 
-    if (ngx_queues_api_parameter(arg, "status", &value) && !enqueue->status) {
+    if (ngx_queues_conf_parameter(arg, "status", &value) && !enqueue->status) {
         status = ngx_atoi(value.data, value.len);
 
         if (status < NGX_HTTP_OK || status > NGX_HTTP_NO_CONTENT) {
@@ -158,7 +127,7 @@ ngx_queues_api_enqueue_response(ngx_conf_t *cf,
         return NGX_OK;
     }
 
-    if (ngx_queues_api_parameter(arg, "type", &value) && !enqueue->type.len) {
+    if (ngx_queues_conf_parameter(arg, "type", &value) && !enqueue->type.len) {
         if (!ngx_queues_api_printable(&value, value.len)
             || ngx_strchr(value.data, '/') == NULL
             || ngx_strchr(value.data, '$'))
@@ -175,10 +144,7 @@ ngx_queues_api_enqueue_response(ngx_conf_t *cf,
 
     /* the body may be empty */
 
-    if (ngx_strncmp(arg->data, "body=", 5) == 0 && !enqueue->body) {
-        value.len = arg->len - 5;
-        value.data = arg->data + 5;
-
+    if (ngx_queues_conf_after(arg, "body=", &value) && !enqueue->body) {
         return ngx_queues_api_enqueue_compile(cf, &value, &enqueue->body);
     }
 
@@ -256,29 +222,30 @@ ngx_queues_api_enqueue_argument(ngx_conf_t *cf,
         return rc;
     }
 
-    if (ngx_queues_api_parameter(arg, "verify", &value) && !enqueue->verify.len)
+    if (ngx_queues_conf_parameter(arg, "verify", &value)
+        && !enqueue->verify.len)
     {
         enqueue->verify = value;
         return NGX_OK;
     }
 
-    if (ngx_queues_api_parameter(arg, "header", &value)) {
+    if (ngx_queues_conf_parameter(arg, "header", &value)) {
         return ngx_queues_api_enqueue_header(cf, enqueue, &value);
     }
 
-    if (ngx_queues_api_parameter(arg, "attribute", &value)) {
+    if (ngx_queues_conf_parameter(arg, "attribute", &value)) {
         return ngx_queues_api_enqueue_attribute(cf, enqueue, &value);
     }
 
-    if (ngx_queues_api_parameter(arg, "delay", &value) && !enqueue->delay) {
+    if (ngx_queues_conf_parameter(arg, "delay", &value) && !enqueue->delay) {
         return ngx_queues_api_enqueue_compile_delay(cf, enqueue, &value);
     }
 
-    if (ngx_queues_api_parameter(arg, "group_id", &value) && !enqueue->group) {
+    if (ngx_queues_conf_parameter(arg, "group_id", &value) && !enqueue->group) {
         return ngx_queues_api_enqueue_compile(cf, &value, &enqueue->group);
     }
 
-    if (ngx_queues_api_parameter(arg, "deduplication_id", &value)
+    if (ngx_queues_conf_parameter(arg, "deduplication_id", &value)
         && !enqueue->deduplication)
     {
         return ngx_queues_api_enqueue_compile(cf, &value,
@@ -306,13 +273,9 @@ ngx_queues_api_enqueue_parse(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
     if (enqueue == NULL
         || ngx_queues_api_address(cf, &enqueue->address) != NGX_OK
         || ngx_array_init(&enqueue->headers, cf->pool, 4, sizeof(ngx_str_t))
-           != NGX_OK)
+           != NGX_OK
+        || (kept = ngx_array_push_n(&enqueue->headers, 2)) == NULL)
     {
-        return NGX_CONF_ERROR;
-    }
-
-    kept = ngx_array_push_n(&enqueue->headers, 2);
-    if (kept == NULL) {
         return NGX_CONF_ERROR;
     }
 
@@ -349,10 +312,7 @@ ngx_queues_api_enqueue_undeclared(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf,
     ngx_queues_api_declared_t  *other;
 
     for (other = qmcf->declared; other; other = other->next) {
-        if (ngx_memn2cmp(other->address.root.data, address->root.data,
-                         other->address.root.len, address->root.len)
-            == 0)
-        {
+        if (ngx_queues_same_name(&other->address.root, &address->root)) {
             ngx_log_error(NGX_LOG_WARN, cf->log, 0,
                           "\"queues_enqueue %V\" names none of the project's "
                           "declared queues: correct the name, or add "
@@ -374,7 +334,7 @@ ngx_queues_api_enqueue_check_target(ngx_conf_t *cf,
     targets = qmcf->push.targets.elts;
 
     for (i = 0; i < qmcf->push.targets.nelts; i++) {
-        if (ngx_queues_api_same_name(&targets[i].name, &queue->push)
+        if (ngx_queues_same_name(&targets[i].name, &queue->push)
             && !targets[i].unwrap)
         {
             ngx_log_error(NGX_LOG_WARN, cf->log, 0,
@@ -446,7 +406,7 @@ ngx_queues_api_enqueue_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
             rule = "\"delay=\" is too long for the queue's \"retention=\"";
 
         } else if (enqueue->qlcf->auth && !enqueue->qlcf->keyless
-                   && ngx_queues_api_has_name(&enqueue->headers, &authorization))
+                   && ngx_queues_names_have(&enqueue->headers, &authorization))
         {
             rule = "\"header=Authorization\" would store API keys; remove it "
                    "or add \"queues_auth off;\"";
@@ -455,10 +415,9 @@ ngx_queues_api_enqueue_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
             continue;
         }
 
-        ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
+        return ngx_queues_conf_error(cf,
                       "invalid \"queues_enqueue %V\": %s",
                       &enqueue->address.path, rule);
-        return NGX_ERROR;
     }
 
     return NGX_OK;

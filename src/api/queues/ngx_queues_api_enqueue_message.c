@@ -162,7 +162,7 @@ ngx_queues_api_enqueue_headers(ngx_http_request_t *r, ngx_array_t *kept,
     ngx_queues_json_init(&headers, r->pool, 0);
 
     for (i = 0, n = 0; i < kept->nelts; i++) {
-        if (ngx_queues_api_same_name(&names[i], hidden)) {
+        if (ngx_queues_same_name(&names[i], hidden)) {
             continue;
         }
 

@@ -41,7 +41,7 @@ ngx_queues_api_request_selects(ngx_queues_api_t *api,
 {
     ngx_int_t  rc;
 
-    if (ngx_queues_api_same_name(name, &conf->hidden)
+    if (ngx_queues_same_name(name, &conf->hidden)
         || ngx_queues_api_connection_header(name))
     {
         return NGX_DECLINED;
@@ -51,7 +51,7 @@ ngx_queues_api_request_selects(ngx_queues_api_t *api,
         || ngx_queues_text_is(name, "proxy-authorization")
         || ngx_queues_text_is(name, "http2-settings"))
     {
-        return ngx_queues_api_has_name(&conf->headers, name) ? NGX_OK
+        return ngx_queues_names_have(&conf->headers, name) ? NGX_OK
                                                              : NGX_DECLINED;
     }
 
@@ -182,7 +182,7 @@ ngx_queues_api_request_names(ngx_table_elt_t **lines, ngx_uint_t n,
             ngx_queues_json_append_text(out, &lines[i]->key);
             ngx_queues_json_append(out, length, end - length);
 
-            if (ngx_queues_api_has_name(names, &name)) {
+            if (ngx_queues_names_have(names, &name)) {
                 continue;
             }
         }

@@ -78,7 +78,7 @@ ngx_queues_api_member_kind(ngx_str_t *name)
     }
 
     for (dropped = ngx_queues_api_import_dropped; dropped->len; dropped++) {
-        if (ngx_queues_api_same_name(name, dropped)) {
+        if (ngx_queues_same_name(name, dropped)) {
             return NGX_QUEUES_API_MEMBER_DROPPED;
         }
     }
@@ -168,7 +168,7 @@ ngx_queues_api_member_error(ngx_http_request_t *r,
     ngx_queues_api_member_t  *other;
 
     for (other = all->members; other < member; other++) {
-        if (ngx_queues_api_same_name(&other->name, &member->name)) {
+        if (ngx_queues_same_name(&other->name, &member->name)) {
             return "must be given only once";
         }
     }
@@ -231,7 +231,7 @@ ngx_queues_api_member_find(ngx_queues_api_members_t *all,
             && (prefix ? ngx_queues_base_is_header_name(name)
                          && ngx_strncasecmp(member->name.data + prefix,
                                             name->data, name->len) == 0
-                       : ngx_queues_api_same_name(&member->name, name)))
+                       : ngx_queues_same_name(&member->name, name)))
         {
             return member;
         }

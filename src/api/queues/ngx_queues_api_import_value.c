@@ -216,7 +216,7 @@ ngx_queues_api_import_value_error(ngx_http_request_t *r, ngx_str_t *name,
     }
 
     for (rule = ngx_queues_api_import_rules; rule->valid; rule++) {
-        if (ngx_queues_api_same_name(name, &rule->name)) {
+        if (ngx_queues_same_name(name, &rule->name)) {
             return rule->valid(r, value) ? NULL : rule->rule;
         }
     }

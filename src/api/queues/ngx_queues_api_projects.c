@@ -53,33 +53,6 @@ ngx_queues_api_projects_authenticate(ngx_queues_api_t *api)
 }
 
 
-static ngx_int_t
-ngx_queues_api_projects_add(ngx_array_t *list, ngx_str_t *text)
-{
-    ngx_str_t   *element;
-    ngx_uint_t   i;
-
-    element = list->elts;
-
-    for (i = 0; i < list->nelts; i++) {
-        if (ngx_memn2cmp(element[i].data, text->data, element[i].len, text->len)
-            == 0)
-        {
-            return NGX_OK;
-        }
-    }
-
-    element = ngx_array_push(list);
-    if (element == NULL) {
-        return NGX_ERROR;
-    }
-
-    *element = *text;
-
-    return NGX_OK;
-}
-
-
 /* Sorts the credential's resources into project names and globs. */
 
 static ngx_int_t
@@ -116,7 +89,7 @@ ngx_queues_api_projects_grants(ngx_queues_api_t *api)
                 list = &projects->names;
             }
 
-            if (ngx_queues_api_projects_add(list, &glob) != NGX_OK) {
+            if (ngx_queues_names_add(list, &glob) != NGX_OK) {
                 return NGX_ERROR;
             }
         }
@@ -143,12 +116,7 @@ ngx_queues_api_projects_respond(ngx_queues_api_t *api, ngx_str_t *last)
     for (i = projects->first; i < projects->names.nelts; i++) {
         name = ((ngx_str_t *) projects->names.elts)[i];
 
-        if (ngx_queues_base_word(&name, '/', &org) == NGX_OK
-            && ngx_queues_base_name_check(&org, NGX_QUEUES_CONF_NAME_MAX)
-               == NGX_OK
-            && ngx_queues_base_name_check(&name, NGX_QUEUES_CONF_NAME_MAX)
-               == NGX_OK)
-        {
+        if (ngx_queues_conf_split_project(name, &org, &name)) {
             ngx_queues_json_object(&out, NULL);
             ngx_queues_json_string(&out, "organization", &org);
             ngx_queues_json_string(&out, "project", &name);
@@ -209,7 +177,7 @@ ngx_queues_api_projects_done(ngx_queues_api_t *api,
         if (ngx_queues_store_root_name(root, &name) == NGX_OK
             && (api->principal == NULL
                 || ngx_queues_api_projects_match(&projects->globs, &name))
-            && ngx_queues_api_projects_add(&projects->names, &name) != NGX_OK)
+            && ngx_queues_names_add(&projects->names, &name) != NGX_OK)
         {
             ngx_queues_api_no_memory(api);
             return;

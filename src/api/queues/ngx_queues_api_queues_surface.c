@@ -80,11 +80,10 @@ ngx_queues_api_queues_parts(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
         }
 
         if (g->name == NULL) {
-            ngx_conf_log_error(NGX_LOG_EMERG, cf, 0,
+            return ngx_queues_conf_invalid(cf,
                                "invalid part \"%V\" in \"queues_api\": write "
                                "\"all\", \"control\", \"live\" or "
                                "\"receipts\"", &value[i]);
-            return NGX_CONF_ERROR;
         }
 
         qlcf->parts |= g->group;
@@ -133,10 +132,8 @@ ngx_queues_api_queues_names(ngx_queues_api_t *api, ngx_queues_conf_loc_t *qlcf)
         return NGX_OK;
     }
 
-    if (ngx_queues_base_name_check(&names[0], NGX_QUEUES_CONF_NAME_MAX)
-        != NGX_OK
-        || ngx_queues_base_name_check(&names[1], NGX_QUEUES_CONF_NAME_MAX)
-           != NGX_OK)
+    if (!ngx_queues_conf_is_name(&names[0])
+        || !ngx_queues_conf_is_name(&names[1]))
     {
         return NGX_DECLINED;
     }

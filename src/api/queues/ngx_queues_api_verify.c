@@ -406,7 +406,7 @@ ngx_queues_api_verify_token(ngx_http_request_t *r,
     /* omitting it would make the message undeliverable: it has no proof */
 
     if (conf->signature == NULL
-        && (conf->request || ngx_queues_api_has_name(&conf->headers, header)))
+        && (conf->request || ngx_queues_names_have(&conf->headers, header)))
     {
         return NGX_DECLINED;
     }

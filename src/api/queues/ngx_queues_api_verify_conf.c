@@ -2,7 +2,6 @@
 /* Parses queues_signature, and connects it to locations and targets. */
 
 #include "ngx_queues_api_verify.h"
-#include "../../base/crypto/ngx_queues_base_wipe.h"
 
 
 #define NGX_QUEUES_API_TOLERANCE  300           /* seconds */
@@ -19,53 +18,22 @@ typedef struct {
 } ngx_queues_api_signature_parameter_t;
 
 
-static void
-ngx_queues_api_signature_wipe(void *data)
-{
-    ngx_str_t *secret = data;
-
-    ngx_queues_base_wipe(secret->data, secret->len);
-}
-
-
-/* returns memory that is wiped with the configuration; its owner fills it */
-
-static ngx_str_t *
-ngx_queues_api_signature_secret(ngx_conf_t *cf)
-{
-    ngx_pool_cleanup_t  *cln;
-
-    cln = ngx_pool_cleanup_add(cf->pool, sizeof(ngx_str_t));
-    if (cln == NULL) {
-        return NULL;
-    }
-
-    ngx_memzero(cln->data, sizeof(ngx_str_t));
-    cln->handler = ngx_queues_api_signature_wipe;
-
-    return cln->data;
-}
-
-
 /* reads up to max lines, without comments; returns like a parameter's "set" */
 
 static const char *
 ngx_queues_api_signature_lines(ngx_conf_t *cf, ngx_str_t *file,
     ngx_str_t *lines, ngx_uint_t max, ngx_uint_t *n)
 {
-    ngx_str_t  *text, rest, line;
+    ngx_str_t  rest, line;
 
-    text = ngx_queues_api_signature_secret(cf);
-
-    if (text == NULL
-        || ngx_queues_conf_read_file(cf, "queues_signature", file,
-                                     NGX_QUEUES_CONF_FILE_MAX, &rest)
-           != NGX_OK)
+    if (ngx_queues_conf_read_file(cf, "queues_signature", file,
+                                  NGX_QUEUES_CONF_FILE_MAX, &rest)
+        != NGX_OK
+        || ngx_queues_conf_wipe_later(cf, &rest) != NGX_OK)
     {
         return NGX_CONF_ERROR;
     }
 
-    *text = rest;
     *n = 0;
 
     while (ngx_queues_conf_next_line(&rest, &line) == NGX_OK) {
@@ -219,14 +187,8 @@ static const char *
 ngx_queues_api_signature_prefix(ngx_conf_t *cf,
     ngx_queues_conf_signature_t *signature, ngx_str_t *value)
 {
-    size_t  i;
-
-    for (i = 0; i < value->len; i++) {
-        if (i == NGX_QUEUES_BASE_SCHEME_PREFIX
-            || value->data[i] < ' ' || value->data[i] > '~')
-        {
-            return "specify at most 64 printable ASCII characters";
-        }
+    if (!ngx_queues_api_printable(value, NGX_QUEUES_BASE_SCHEME_PREFIX)) {
+        return "specify at most 64 printable ASCII characters";
     }
 
     signature->signer.scheme.prefix = *value;
@@ -285,7 +247,7 @@ ngx_queues_api_signature_arguments(ngx_conf_t *cf,
         p = ngx_sprintf(p, " %s=", parameter->name);
 
         for (i = 3; i < n; i++) {
-            if (ngx_queues_api_parameter(&args[i], parameter->name, &value)) {
+            if (ngx_queues_conf_parameter(&args[i], parameter->name, &value)) {
                 break;
             }
         }
@@ -375,18 +337,17 @@ static ngx_int_t
 ngx_queues_api_verify_link(ngx_conf_t *cf, ngx_queues_conf_signing_t *signing,
     ngx_queues_api_enqueue_t *enqueue)
 {
-    ngx_str_t                        name, *kept;
+    ngx_str_t                        name;
     ngx_uint_t                       i;
     const ngx_queues_base_scheme_t  *scheme;
 
     enqueue->signature = ngx_queues_conf_signature(signing, &enqueue->verify);
 
     if (enqueue->signature == NULL) {
-        ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
+        return ngx_queues_conf_error(cf,
                       "invalid \"queues_enqueue %V\": \"verify=%V\" must name "
                       "a \"queues_signature\"", &enqueue->address.path,
                       &enqueue->verify);
-        return NGX_ERROR;
     }
 
     scheme = &enqueue->signature->signer.scheme;
@@ -400,18 +361,11 @@ ngx_queues_api_verify_link(ngx_conf_t *cf, ngx_queues_conf_signing_t *signing,
         for (i = 0; i < NGX_QUEUES_BASE_SCHEME_HEADERS; i++) {
             name = scheme->headers[i];
 
-            if (name.len == 0
-                || ngx_queues_api_has_name(&enqueue->headers, &name))
+            if (name.len
+                && ngx_queues_names_add(&enqueue->headers, &name) != NGX_OK)
             {
-                continue;
-            }
-
-            kept = ngx_array_push(&enqueue->headers);
-            if (kept == NULL) {
                 return NGX_ERROR;
             }
-
-            *kept = name;
         }
     }
 
@@ -458,14 +412,14 @@ ngx_queues_api_verify_recipients(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf,
     for (queue = qmcf->declared; queue; queue = queue->next) {
         path = &queue->address.path;
 
-        if (!ngx_queues_api_same_name(&queue->push, &target->name)) {
+        if (!ngx_queues_same_name(&queue->push, &target->name)) {
             continue;
         }
 
         if (ngx_queues_api_verify_recipient(cf, qmcf, target, path, path)
             != NGX_OK
             || (queue->dead_letter
-                && ngx_queues_api_same_name(&queue->dead_letter->push,
+                && ngx_queues_same_name(&queue->dead_letter->push,
                                             &target->name)
                 && ngx_queues_api_verify_recipient(cf, qmcf, target,
                                       &queue->dead_letter->address.path, path)
@@ -482,7 +436,7 @@ ngx_queues_api_verify_recipients(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf,
 
         for (queue = qmcf->declared; queue; queue = queue->next) {
             if (queue->push.len
-                && ngx_queues_api_same_name(&queue->address.path, path))
+                && ngx_queues_same_name(&queue->address.path, path))
             {
                 break;
             }
@@ -503,30 +457,25 @@ ngx_queues_api_verify_recipients(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf,
 static ngx_int_t
 ngx_queues_api_verify_keys(ngx_conf_t *cf, ngx_queues_conf_push_t *push)
 {
-    size_t      size;
-    ngx_str_t  *keys;
+    ngx_str_t   keys;
     ngx_uint_t  i;
 
-    size = push->nseal_keys * sizeof(ngx_queues_base_proof_key_t);
+    keys.len = push->nseal_keys * sizeof(ngx_queues_base_proof_key_t);
+    keys.data = ngx_palloc(cf->pool, keys.len);
 
-    keys = ngx_queues_api_signature_secret(cf);
-    push->signing.keys = ngx_palloc(cf->pool, size);
-
-    if (keys == NULL || push->signing.keys == NULL) {
+    if (keys.data == NULL || ngx_queues_conf_wipe_later(cf, &keys) != NGX_OK) {
         return NGX_ERROR;
     }
 
-    keys->data = (u_char *) push->signing.keys;
-    keys->len = size;
+    push->signing.keys = (ngx_queues_base_proof_key_t *) keys.data;
 
     for (i = 0; i < push->nseal_keys; i++) {
         if (ngx_queues_base_proof_key(push->seal_keys[i],
                                       &push->signing.keys[i])
             != NGX_OK)
         {
-            ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
+            return ngx_queues_conf_error(cf,
                           "could not derive a key for \"queues_signature\"");
-            return NGX_ERROR;
         }
     }
 
