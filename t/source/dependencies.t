@@ -8,7 +8,7 @@ use warnings;
 
 use Test::More;
 
-use NgxQueues::Process 'temp_dir';
+use NgxQueues::Process qw/spurt temp_dir/;
 
 my $top = $NgxQueues::Process::top;
 my $nginx = $ENV{NGINX_DEV} || '/usr/share/nginx/src';
@@ -67,5 +67,31 @@ isnt($?, 0, 'missing dependencies stop the build');
 like($report, qr/^  .*\Q$_\E/m, "$_ is listed")
     for qw/hiredis OpenSSL zlib PCRE2 NGINX_DEV redis-server/;
 unlike($report, qr/curl/, 'an installed program is not listed');
+
+# With apt-get, but without root or sudo, the script names the packages.
+
+sub requested {
+    my ($installed, $environment) = @_;
+
+    my %programs = ('apt-get' => 'exit 1', id => 'echo 1000',
+        'dpkg-query' => "case \$4 in $installed) printf installed; esac");
+
+    for (keys %programs) {
+        spurt("$bin/$_", "#!/bin/sh\n$programs{$_}\n");
+        chmod 0755, "$bin/$_";
+    }
+
+    return scalar
+        `env -i PATH=$bin $environment $top/src/tools/install build run 2>&1`;
+}
+
+like(requested('nginx|nginx-common', 'NGINX_DEV=/usr/share/nginx/src'),
+     qr/apt-get install .* nginx-dev /, "Debian's nginx needs nginx-dev");
+like(requested('nginx', ''), qr/not Debian's.*NGINX_DEV=DIR/,
+     "nginx.org's package needs its source");
+like(requested('nginx', 'NGINX_DEV=/opt/source'),
+     qr/apt-get install (?!.*nginx)/, 'and then no nginx-dev');
+like(requested('none', 'NGINX_DEV=/opt/source NGINX_BINARY=/opt/angie'),
+     qr/apt-get install (?!.*nginx)/, 'another binary needs no nginx package');
 
 done_testing;
