@@ -94,6 +94,7 @@ PROVE     = PERL5OPT='$(TEST_LIBS) -MNgxQueues::Warnings' \
 .PHONY: all help queuectl run test valkey sanitize fuzz soak bench install clean
 .PHONY: deb deb-ready deb-test distro-test release-build upgrade-test install-deb
 .PHONY: cluster-test install-build install-cli install-run install-test install-fuzz
+.PHONY: portability-test image-ready image-test
 .PHONY: test-all lint compile-commands install-tools install-queuectl FORCE
 
 # the command line is built with the module where its libraries are there
@@ -122,6 +123,8 @@ help:
 	@echo 'make upgrade-test      Test compatibility with the released versions'
 	@echo 'make deb-test          Install, use and remove the packages in a clean Debian'
 	@echo 'make distro-test       Try "make run" in a clean Debian (DEBIAN=trixie)'
+	@echo 'make image-test        Build the container image with buildah and use it'
+	@echo 'make portability-test  Compile with clang and against musl'
 	@echo 'make fuzz              Fuzz the parsers (FUZZ=NAMES, FUZZ_TIME=60 seconds each)'
 	@echo 'make soak              Run traffic while Redis and workers are killed'
 	@echo 'make bench             Run the benchmarks'
@@ -237,6 +240,12 @@ lint: $(BUILD)/objs/Makefile install-cli
 	@$(MISSING) lint
 	t/tools/lint
 	t/tools/compile_alone
+
+portability-test: install-cli
+	@$(MISSING) portability
+	@$(MAKE) --no-print-directory all queuectl BUILD=$(BUILD)/clang \
+	    CC=clang CC_OPT=-O0
+	t/tools/compile_musl $(BUILD)/clang $(CLI_CC_OPT)
 
 compile-commands: $(BUILD)/objs/Makefile
 	t/tools/compile_commands
@@ -420,17 +429,32 @@ deb-test: deb-ready
 	@$(PROVE) t/deb/packages.t
 
 
-
-# "make run" and one message in a clean Debian with only git and make;
+# "make run" and one message in a minimal Debian;
 # DISTRO_TARGET=test also runs that make target there.
 
 DEBIAN ?= trixie
 
 $(DEB)/$(DEBIAN).tar: t/tools/deb_root | install-deb
-	@t/tools/deb_root '$@' git,make '$(DEBIAN)'
+	@t/tools/deb_root '$@' apt '$(DEBIAN)'
 
 distro-test: $(DEB)/$(DEBIAN).tar install-test
 	@DISTRO_ROOT='$<' $(PROVE) t/deb/source.t
+
+
+# The container image, built on the same minimal Debian.
+
+IMAGE := $(BUILD)/image-$(DEBIAN).tar
+
+$(IMAGE): $(DEB)/$(DEBIAN).tar $(DEB_SOURCES) t/tools/image
+	@$(MISSING) image
+	@echo 'Building the image'
+	@t/tools/image build '$<' '$@'
+
+image-ready: $(IMAGE)
+
+image-test: $(IMAGE) install-test
+	@$(MISSING) image
+	@t/tools/image test '$<' $(PROVE) t/deb/image.t
 
 clean:
 	rm -rf $(BUILD)

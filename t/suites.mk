@@ -3,7 +3,7 @@
 
 tests = $(wildcard $(patsubst %,t/%.t,$(1)))
 
-# t/deb needs root: see "make deb-test" and "make distro-test"
+# t/deb needs root: see "make deb-test", "make distro-test" and "make image-test"
 
 ALL_TESTS := $(filter-out t/deb/%,$(call tests,*/* */*/*))
 

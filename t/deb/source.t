@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# A first run in a clean Debian that has only git and make: clone the current
+# A first run in a minimal Debian: install git and make, clone the current
 # commit, "make run", then send, receive and acknowledge a message.
 # "make distro-test" creates the root and runs this file.
 
@@ -22,6 +22,8 @@ system('git', '-C', $NgxQueues::Process::top, qw/bundle create -q/, $bundle,
 $root->copy($bundle);
 
 is($root->run(<<"END", 1200), 0, 'make run starts') or BAIL_OUT($root->out);
+{ apt-get update && apt-get install -y --no-install-recommends git make; } \\
+    >apt.log 2>&1 || { tail apt.log; exit 1; }
 git clone -q source.bundle ngx_queues && cd ngx_queues || exit
 make run PORT=$port >../run.log 2>&1 &
 while kill -0 \$! && ! grep -q 'API key' ../run.log; do sleep 1; done

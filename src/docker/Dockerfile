@@ -1,0 +1,44 @@
+# nginx with the module and queuectl. See docs/docker.md.
+#
+#     docker build -f src/docker/Dockerfile -t ngx_queues .
+
+# Debian 12 or 13
+ARG BASE=debian:trixie-slim
+
+FROM $BASE AS build
+
+WORKDIR /source
+
+# before the sources, so that this layer survives a change to them
+COPY src/tools/install src/tools/
+RUN src/tools/install build cli deb
+
+COPY . .
+RUN DEB_BUILD_OPTIONS=noautodbgsym make deb
+
+FROM $BASE
+
+COPY --from=build /source/build/deb/*.deb /tmp/
+
+RUN apt-get update \
+    && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
+       nginx ca-certificates curl /tmp/*.deb \
+    && rm -rf /tmp/*.deb /var/lib/apt/lists/* \
+    && install -d -o www-data -g www-data -m 700 /var/lib/ngx_queues
+
+COPY --chmod=644 src/docker/nginx.conf /etc/nginx/nginx.conf
+COPY --chmod=755 src/docker/entrypoint /usr/local/bin/queues-entrypoint
+
+ENV QUEUES_URL=http://127.0.0.1:8080 QUEUES_PROJECT=acme/shop
+
+# www-data, as a number so that Kubernetes can verify runAsNonRoot
+USER 33:33
+
+EXPOSE 8080 9324
+STOPSIGNAL SIGQUIT
+
+HEALTHCHECK --interval=10s --timeout=6s --start-period=10s \
+    CMD ["curl", "-fsS", "--noproxy", "*", "http://127.0.0.1:8080/healthz"]
+
+ENTRYPOINT ["queues-entrypoint"]
+CMD ["nginx", "-g", "daemon off;"]

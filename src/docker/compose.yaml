@@ -1,0 +1,57 @@
+# A broker and its Redis. See docs/docker.md.
+#
+#     docker compose -f src/docker/compose.yaml up
+
+name: ngx_queues
+
+services:
+  # Creates a random secret and an API key on the first start, and prints the key.
+  setup:
+    build: &image
+      context: ../..
+      dockerfile: src/docker/Dockerfile
+    command: [setup, /var/lib/ngx_queues]
+    environment:
+      QUEUES_URL: http://127.0.0.1:${PORT:-8080}
+    volumes:
+      - secrets:/var/lib/ngx_queues
+
+  queues:
+    build: *image
+    environment:
+      QUEUES_REDIS: redis:6379
+      QUEUES_SECRET_FILE: /var/lib/ngx_queues/secret
+      QUEUES_API_KEYS_FILE: /var/lib/ngx_queues/keys
+      QUEUES_KEY_FILE: /var/lib/ngx_queues/key     # for queuectl
+    ports:
+      - 127.0.0.1:${PORT:-8080}:8080
+    volumes:
+      - secrets:/var/lib/ngx_queues:ro
+    read_only: true
+    tmpfs: /tmp
+    restart: unless-stopped
+    stop_grace_period: 70s      # deliveries in progress finish first
+    depends_on:
+      setup: { condition: service_completed_successfully }
+      redis: { condition: service_healthy }
+
+  # docs/operations.md explains the settings. Only the other services can connect.
+  redis:
+    image: redis:8
+    command: >
+      redis-server --appendonly yes --appendfsync everysec --save ""
+      --maxmemory ${REDIS_MAXMEMORY:-1gb} --maxmemory-policy noeviction
+      --auto-aof-rewrite-min-size 256mb --lazyfree-lazy-expire yes
+      --lazyfree-lazy-server-del yes --lazyfree-lazy-user-del yes
+    volumes:
+      - messages:/data
+    restart: unless-stopped
+    stop_grace_period: 60s
+    healthcheck:
+      test: redis-cli ping | grep -q PONG
+      interval: 2s
+      start_period: 5m          # loading a large append-only file
+
+volumes:
+  secrets:
+  messages:
