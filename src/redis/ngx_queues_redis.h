@@ -14,6 +14,7 @@
 #include <ngx_event.h>
 
 #include "../conf/ngx_queues_conf_redis.h"
+#include "../net/ngx_queues_net_event.h"
 
 
 typedef enum {
@@ -61,6 +62,7 @@ typedef struct ngx_queues_redis_command_s  ngx_queues_redis_command_t;
 
 struct ngx_queues_redis_reply_s {
     ngx_queues_redis_type_e     type;
+    unsigned                    kept;       /* further references */
     int64_t                     integer;
     ngx_str_t                   str;        /* string, status, error */
     ngx_queues_redis_reply_t   *elts;       /* array: nelts of them */
@@ -74,8 +76,8 @@ struct ngx_queues_redis_reply_s {
  * the command has returned.  Where the outcome is TIMEOUT it is called a
  * second and last time when the late reply comes (OK, APP ...) or the link is
  * lost (LOST): that is the moment to undo what nobody waits for and to free
- * data.  The reply is NULL for all but OK and APP; it belongs to the callee,
- * who must ngx_queues_redis_reply_free() it.
+ * data.  The reply is NULL for all but OK and APP; it is freed when done
+ * returns, unless done keeps it.
  */
 typedef void (*ngx_queues_redis_done_pt)(void *data,
     ngx_queues_redis_result_e rc, ngx_queues_redis_reply_t *reply);
@@ -92,27 +94,19 @@ typedef void (*ngx_queues_redis_done_pt)(void *data,
  * attempts it is answered DOWN.  In a failover it waits in the pause as well,
  * and what the old primary refused is sent once more, to the new one.  The key
  * selects the shard and must never exist: see _redirect.c.
+ *
+ * A durable call stores what must not be lost: with queues_redis_replicas it is
+ * OK only when that many replicas have it, within the same deadline.
+ *
+ * For a batch, "since" is when its collection started; otherwise it is NULL.
+ * The deadline counts from then, and the command is written immediately.
  */
 ngx_int_t ngx_queues_redis_call(const char *function, ngx_str_t *key,
-    ngx_str_t *args, ngx_uint_t nargs, ngx_queues_redis_done_pt done,
-    void *data);
-
-/*
- * The same for a call that stores what must not be lost: with
- * queues_redis_replicas it is OK only when that many replicas have it, within
- * the same deadline.  Errors of the function come as ever.
- */
-ngx_int_t ngx_queues_redis_call_durable(const char *function, ngx_str_t *key,
-    ngx_str_t *args, ngx_uint_t nargs, ngx_queues_redis_done_pt done,
-    void *data);
-
-/*
- * Either of the two, for a batch that was collected since started.  The
- * deadline counts from then, and the command is written immediately.
- */
-ngx_int_t ngx_queues_redis_call_since(const char *function, ngx_str_t *key,
-    ngx_str_t *args, ngx_uint_t nargs, ngx_uint_t durable, ngx_msec_t started,
+    ngx_str_t *args, ngx_uint_t nargs, ngx_uint_t durable, ngx_msec_t *since,
     ngx_queues_redis_done_pt done, void *data);
+
+/* A handler that needs its reply later keeps it, and frees it afterwards. */
+#define ngx_queues_redis_reply_keep(reply)  (reply)->kept++
 
 void ngx_queues_redis_reply_free(ngx_queues_redis_reply_t *reply);
 

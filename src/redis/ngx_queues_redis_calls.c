@@ -1,12 +1,7 @@
 
-#include <ngx_config.h>
-#include <ngx_core.h>
-#include <ngx_event.h>
-
 #include "ngx_queues_redis_shard.h"
 #include "ngx_queues_redis_error.h"
 #include "ngx_queues_redis_text.h"
-#include "ngx_queues_redis_wake.h"
 
 
 static void ngx_queues_redis_calls_ready(ngx_queues_redis_link_t *l);
@@ -68,9 +63,9 @@ ngx_queues_redis_calls_open(ngx_queues_redis_shard_t *shard,
     calls->link = l;
 
     ngx_queue_init(&calls->waiting);
+    ngx_queue_init(&calls->hold.again);
 
     ngx_queues_redis_round_init(calls);
-    ngx_queues_redis_hold_init(calls);
 
     ngx_queues_redis_link_start(l);
 
@@ -162,8 +157,7 @@ ngx_queues_redis_calls_answer(ngx_queues_redis_command_t *cmd,
                                     ngx_queues_stat_now() - cmd->since);
         }
 
-        if (reply && rc != NGX_QUEUES_REDIS_OK && rc != NGX_QUEUES_REDIS_APP) {
-            ngx_queues_redis_reply_free(reply);
+        if (rc != NGX_QUEUES_REDIS_OK && rc != NGX_QUEUES_REDIS_APP) {
             reply = NULL;
         }
     }
@@ -172,9 +166,6 @@ ngx_queues_redis_calls_answer(ngx_queues_redis_command_t *cmd,
 
     if (done) {
         done(data, rc, reply);
-
-    } else if (reply) {
-        ngx_queues_redis_reply_free(reply);
     }
 
     if (send) {
@@ -183,10 +174,19 @@ ngx_queues_redis_calls_answer(ngx_queues_redis_command_t *cmd,
 }
 
 
+void
+ngx_queues_redis_calls_fail(ngx_queue_t *commands, ngx_queues_redis_result_e rc)
+{
+    while (!ngx_queue_empty(commands)) {
+        ngx_queues_redis_calls_answer(ngx_queues_redis_command_shift(commands),
+                                      rc, NULL);
+    }
+}
+
+
 static void
 ngx_queues_redis_calls_ready(ngx_queues_redis_link_t *l)
 {
-    ngx_queue_t                 *q;
     ngx_queues_redis_calls_t    *calls;
     ngx_queues_redis_command_t  *cmd;
 
@@ -203,10 +203,7 @@ ngx_queues_redis_calls_ready(ngx_queues_redis_link_t *l)
     ngx_queues_redis_hold_ready(calls);
 
     while (!ngx_queue_empty(&calls->waiting)) {
-        q = ngx_queue_head(&calls->waiting);
-        ngx_queue_remove(q);
-
-        cmd = ngx_queue_data(q, ngx_queues_redis_command_t, queue);
+        cmd = ngx_queues_redis_command_shift(&calls->waiting);
 
         ngx_queues_redis_calls_send(calls, cmd);
     }
@@ -217,23 +214,16 @@ static void
 ngx_queues_redis_calls_reply(ngx_queues_redis_link_t *l,
     ngx_queues_redis_reply_t *reply)
 {
-    ngx_queue_t                 *q;
     ngx_queues_redis_calls_t    *calls;
     ngx_queues_redis_result_e    rc;
     ngx_queues_redis_command_t  *cmd;
 
     calls = l->data;
 
-    if (ngx_queue_empty(&l->sent)) {
-        ngx_queues_redis_reply_free(reply);
-        ngx_queues_redis_link_drop(l, "unsolicited reply");
+    cmd = ngx_queues_redis_link_replied(l);
+    if (cmd == NULL) {
         return;
     }
-
-    q = ngx_queue_head(&l->sent);
-    ngx_queue_remove(q);
-
-    cmd = ngx_queue_data(q, ngx_queues_redis_command_t, queue);
 
     rc = NGX_QUEUES_REDIS_OK;
 
@@ -242,18 +232,17 @@ ngx_queues_redis_calls_reply(ngx_queues_redis_link_t *l,
         if (cmd->timed && ngx_queues_redis_error_no_function(&reply->str)) {
 
             if (ngx_queues_redis_library_missing(calls, cmd) == NGX_OK) {
-                ngx_queues_redis_reply_free(reply);
                 return;
             }
 
-            rc = ngx_queues_redis_library_result(cmd);
+            rc = cmd->resent ? cmd->calls->library.rc
+                             : NGX_QUEUES_REDIS_TRYAGAIN;
             ngx_queues_redis_calls_log(calls, rc, &reply->str);
 
         } else {
             rc = ngx_queues_redis_error_parse(&reply->str);
 
             if (ngx_queues_redis_redirect(cmd, rc, &reply->str) == NGX_OK) {
-                ngx_queues_redis_reply_free(reply);
                 return;
             }
 
@@ -261,7 +250,6 @@ ngx_queues_redis_calls_reply(ngx_queues_redis_link_t *l,
         }
 
         if (ngx_queues_redis_hold_refused(calls, cmd, rc) == NGX_OK) {
-            ngx_queues_redis_reply_free(reply);
             return;
         }
 
@@ -271,7 +259,10 @@ ngx_queues_redis_calls_reply(ngx_queues_redis_link_t *l,
             ngx_queues_redis_redirect_end(cmd->slot);
         }
 
-        ngx_queues_redis_round_hold(calls, cmd, reply);
+        ngx_queues_redis_reply_keep(reply);
+        cmd->reply = reply;
+
+        ngx_queue_insert_tail(&calls->round.held, &cmd->queue);
         return;
     }
 
@@ -318,17 +309,11 @@ static void
 ngx_queues_redis_calls_role_done(void *data, ngx_queues_redis_result_e rc,
     ngx_queues_redis_reply_t *reply)
 {
-    if (reply == NULL) {
-        return;
-    }
-
-    if (reply->nelts
-        && !ngx_queues_redis_text_is(&reply->elts[0].str, "master"))
+    if (reply && reply->nelts
+        && !ngx_queues_text_is(&reply->elts[0].str, "master"))
     {
         ngx_queues_redis_calls_leave(data, NGX_QUEUES_REDIS_READONLY);
     }
-
-    ngx_queues_redis_reply_free(reply);
 }
 
 
@@ -395,7 +380,6 @@ static void
 ngx_queues_redis_calls_lost(ngx_queues_redis_link_t *l, ngx_queue_t *sent,
     ngx_queue_t *unsent)
 {
-    ngx_queue_t                 *q;
     ngx_queues_redis_result_e    rc;
     ngx_queues_redis_calls_t    *calls;
     ngx_queues_redis_command_t  *cmd;
@@ -412,22 +396,11 @@ ngx_queues_redis_calls_lost(ngx_queues_redis_link_t *l, ngx_queue_t *sent,
     ngx_queues_redis_calls_reroute(calls);
     ngx_queues_redis_route_moved(l->shard, unsent);
 
-    while (!ngx_queue_empty(sent)) {
-        q = ngx_queue_head(sent);
-        ngx_queue_remove(q);
-
-        cmd = ngx_queue_data(q, ngx_queues_redis_command_t, queue);
-
-        ngx_queues_redis_calls_answer(cmd, NGX_QUEUES_REDIS_LOST, NULL);
-    }
-
+    ngx_queues_redis_calls_fail(sent, NGX_QUEUES_REDIS_LOST);
     ngx_queues_redis_round_lost(calls);
 
     while (!ngx_queue_empty(unsent)) {
-        q = ngx_queue_head(unsent);
-        ngx_queue_remove(q);
-
-        cmd = ngx_queue_data(q, ngx_queues_redis_command_t, queue);
+        cmd = ngx_queues_redis_command_shift(unsent);
 
         /* who was told TIMEOUT waits for the reply or for LOST */
 

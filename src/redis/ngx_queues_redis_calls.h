@@ -8,9 +8,6 @@
 #define _NGX_QUEUES_REDIS_CALLS_H_INCLUDED_
 
 
-#include <ngx_config.h>
-#include <ngx_core.h>
-
 #include "ngx_queues_redis_link.h"
 
 
@@ -63,9 +60,13 @@ void ngx_queues_redis_calls_reroute(ngx_queues_redis_calls_t *calls);
 void ngx_queues_redis_calls_send(ngx_queues_redis_calls_t *calls,
     ngx_queues_redis_command_t *cmd);
 
-/* the last of a command: it is freed, the reply becomes the caller's */
+/* the last of a command: it is freed, but not the reply */
 void ngx_queues_redis_calls_answer(ngx_queues_redis_command_t *cmd,
     ngx_queues_redis_result_e rc, ngx_queues_redis_reply_t *reply);
+
+/* the same for all commands of a queue, which have no reply */
+void ngx_queues_redis_calls_fail(ngx_queue_t *commands,
+    ngx_queues_redis_result_e rc);
 
 /* _deadline.c */
 void ngx_queues_redis_deadline_init(ngx_msec_t timeout);
@@ -77,20 +78,14 @@ void ngx_queues_redis_deadline_remove(ngx_queues_redis_command_t *cmd);
 /* _library.c: NGX_OK when the command is sent again, after the library */
 ngx_int_t ngx_queues_redis_library_missing(ngx_queues_redis_calls_t *calls,
     ngx_queues_redis_command_t *cmd);
-/* what to answer where it is not, or did not help */
-ngx_queues_redis_result_e ngx_queues_redis_library_result(
-    ngx_queues_redis_command_t *cmd);
 
 /* _round.c: sends that are answered when replicas have them */
 void ngx_queues_redis_round_init(ngx_queues_redis_calls_t *calls);
 void ngx_queues_redis_round_send(ngx_queues_redis_calls_t *calls,
     ngx_queues_redis_command_t *cmd);
-void ngx_queues_redis_round_hold(ngx_queues_redis_calls_t *calls,
-    ngx_queues_redis_command_t *cmd, ngx_queues_redis_reply_t *reply);
 void ngx_queues_redis_round_lost(ngx_queues_redis_calls_t *calls);
 
 /* _hold.c: calls that outlast a failover */
-void ngx_queues_redis_hold_init(ngx_queues_redis_calls_t *calls);
 void ngx_queues_redis_hold_start(ngx_queues_redis_calls_t *calls,
     const char *reason);
 ngx_uint_t ngx_queues_redis_hold_on(ngx_queues_redis_calls_t *calls);

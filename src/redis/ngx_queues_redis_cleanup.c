@@ -7,9 +7,6 @@
  * calls functions ends with "@" and the name of its library.
  */
 
-#include <ngx_config.h>
-#include <ngx_core.h>
-
 #include "ngx_queues_redis_shard.h"
 #include "ngx_queues_redis_error.h"
 #include "ngx_queues_redis_text.h"
@@ -80,14 +77,9 @@ ngx_queues_redis_cleanup_libraries(void *data, ngx_queues_redis_result_e rc,
         ngx_string("normal")
     };
 
-    if (reply == NULL) {
-        return;
-    }
+    /* a slow Redis may not have finished the previous pass */
 
-    /* a slow Redis has not finished the previous pass */
-
-    if (l->shard->cleanup.libraries) {
-        ngx_queues_redis_reply_free(reply);
+    if (reply == NULL || l->shard->cleanup.libraries) {
         return;
     }
 
@@ -96,6 +88,7 @@ ngx_queues_redis_cleanup_libraries(void *data, ngx_queues_redis_result_e rc,
         return;
     }
 
+    ngx_queues_redis_reply_keep(reply);
     l->shard->cleanup.libraries = reply;
 
     /* CLIENT LIST can be long: request it only if there is a candidate */
@@ -129,7 +122,6 @@ ngx_queues_redis_cleanup_clients(void *data, ngx_queues_redis_result_e rc,
                                         ngx_queues_redis_cleanup_deleted)
             == NGX_OK)
         {
-            ngx_queues_redis_reply_free(reply);
             return;
         }
     }
@@ -165,7 +157,7 @@ ngx_queues_redis_cleanup_deleted(void *data, ngx_queues_redis_result_e rc,
 }
 
 
-/* Ends the pass and frees its last reply, which may be NULL. */
+/* Ends the pass, given its last reply, which may be NULL. */
 
 static void
 ngx_queues_redis_cleanup_finish(ngx_queues_redis_link_t *l,
@@ -176,15 +168,11 @@ ngx_queues_redis_cleanup_finish(ngx_queues_redis_link_t *l,
         l->shard->cleanup.libraries = NULL;
     }
 
-    if (reply == NULL) {
-        return;
-    }
-
     /* "not found" means that another node removed the library first */
 
-    if (reply->type == NGX_QUEUES_REDIS_ERROR
+    if (reply && reply->type == NGX_QUEUES_REDIS_ERROR
         && ngx_queues_redis_error_unavailable(&reply->str)
-        && !ngx_queues_redis_text_is(&reply->str, "ERR Library not found"))
+        && !ngx_queues_text_is(&reply->str, "ERR Library not found"))
     {
         l->no_cleanup = 1;
 
@@ -193,8 +181,6 @@ ngx_queues_redis_cleanup_finish(ngx_queues_redis_link_t *l,
                       "FUNCTION LIST, FUNCTION DELETE and CLIENT LIST and "
                       "reload nginx");
     }
-
-    ngx_queues_redis_reply_free(reply);
 }
 
 
@@ -339,7 +325,7 @@ ngx_queues_redis_cleanup_may_use(ngx_queues_redis_link_t *l, ngx_str_t *client,
         /* nodes of the first release do not name their library */
 
         return ngx_queues_redis_text_equal(&suffix, library)
-               || ngx_queues_redis_text_is(&name, "ngx_queues-commands");
+               || ngx_queues_text_is(&name, "ngx_queues-commands");
     }
 
     /* our Redis user may set names, so its unnamed clients are not nodes */
@@ -347,13 +333,13 @@ ngx_queues_redis_cleanup_may_use(ngx_queues_redis_link_t *l, ngx_str_t *client,
     user = ngx_queues_redis_text_field(client, " user=", ' ');
 
     if (l->conf->user.len ? ngx_queues_redis_text_equal(&user, &l->conf->user)
-                          : ngx_queues_redis_text_is(&user, "default"))
+                          : ngx_queues_text_is(&user, "default"))
     {
         return 0;
     }
 
     command = ngx_queues_redis_text_field(client, " cmd=", ' ');
 
-    return ngx_queues_redis_text_is(&command, "fcall")
-           || ngx_queues_redis_text_is(&command, "ping");
+    return ngx_queues_text_is(&command, "fcall")
+           || ngx_queues_text_is(&command, "ping");
 }

@@ -31,7 +31,7 @@ static ngx_int_t ngx_queues_redis_cluster_assign(int64_t first, int64_t last,
     ngx_queues_redis_endpoint_t *primary);
 
 
-static const ngx_queues_redis_source_t  ngx_queues_redis_cluster_source = {
+const ngx_queues_redis_source_t  ngx_queues_redis_cluster_source = {
     ngx_queues_redis_cluster_check,
     ngx_queues_redis_cluster_ready,
     NULL
@@ -42,14 +42,6 @@ static ngx_str_t  ngx_queues_redis_cluster_slots[] = {
 };
 
 static ngx_queues_redis_cluster_t  ngx_queues_redis_cluster;
-
-
-ngx_int_t
-ngx_queues_redis_cluster_init(ngx_queues_conf_redis_t *conf)
-{
-    return ngx_queues_redis_discovery_init(conf,
-                                           &ngx_queues_redis_cluster_source);
-}
 
 
 static void
@@ -113,8 +105,6 @@ ngx_queues_redis_cluster_done(void *data, ngx_queues_redis_result_e rc,
         l->stopped = 1;
         ngx_queues_redis_link_leave(l);
     }
-
-    ngx_queues_redis_reply_free(reply);
 }
 
 

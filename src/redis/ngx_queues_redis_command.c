@@ -1,7 +1,4 @@
 
-#include <ngx_config.h>
-#include <ngx_core.h>
-
 #include "ngx_queues_redis_command.h"
 #include "../base/text/ngx_queues_base_text.h"
 #include "../net/ngx_queues_net_buffer.h"
@@ -110,6 +107,24 @@ ngx_queues_redis_command_shift(ngx_queue_t *queue)
     ngx_queue_remove(q);
 
     return ngx_queue_data(q, ngx_queues_redis_command_t, queue);
+}
+
+
+void
+ngx_queues_redis_command_move(ngx_queue_t *to, ngx_queue_t *from)
+{
+    if (!ngx_queue_empty(from)) {
+        ngx_queue_add(to, from);
+        ngx_queue_init(from);
+    }
+}
+
+
+void
+ngx_queues_redis_command_take(ngx_queue_t *to, ngx_queue_t *from)
+{
+    ngx_queue_init(to);
+    ngx_queues_redis_command_move(to, from);
 }
 
 

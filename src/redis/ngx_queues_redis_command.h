@@ -7,9 +7,6 @@
 #define _NGX_QUEUES_REDIS_COMMAND_H_INCLUDED_
 
 
-#include <ngx_config.h>
-#include <ngx_core.h>
-
 #include "ngx_queues_redis.h"
 
 
@@ -66,6 +63,10 @@ void ngx_queues_redis_command_free(ngx_queues_redis_command_t *cmd);
 
 /* Removes and returns the first command of a queue that is not empty. */
 ngx_queues_redis_command_t *ngx_queues_redis_command_shift(ngx_queue_t *queue);
+
+/* These move all commands: to the end of a queue, and into a new queue. */
+void ngx_queues_redis_command_move(ngx_queue_t *to, ngx_queue_t *from);
+void ngx_queues_redis_command_take(ngx_queue_t *to, ngx_queue_t *from);
 
 /* Prepares a command that was not executed for another server. */
 void ngx_queues_redis_command_rewind(ngx_queues_redis_command_t *cmd);

@@ -1,9 +1,4 @@
 
-#include <ngx_config.h>
-#include <ngx_core.h>
-#include <ngx_event.h>
-#include <ngx_event_connect.h>
-
 #include "ngx_queues_redis_link.h"
 #include "../net/ngx_queues_net.h"
 

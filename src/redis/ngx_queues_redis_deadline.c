@@ -1,8 +1,4 @@
 
-#include <ngx_config.h>
-#include <ngx_core.h>
-#include <ngx_event.h>
-
 #include "ngx_queues_redis_calls.h"
 
 
@@ -50,9 +46,7 @@ ngx_queues_redis_deadline_init(ngx_msec_t timeout)
 void
 ngx_queues_redis_deadline_exit(void)
 {
-    if (ngx_queues_redis_deadline.event.timer_set) {
-        ngx_del_timer(&ngx_queues_redis_deadline.event);
-    }
+    ngx_queues_net_event_cancel(&ngx_queues_redis_deadline.event);
 }
 
 
@@ -158,9 +152,7 @@ ngx_queues_redis_deadline_handler(ngx_event_t *ev)
 
     /* what ran here may have started calls, and with them the timer */
 
-    if (ev->timer_set) {
-        ngx_del_timer(ev);
-    }
+    ngx_queues_net_event_cancel(ev);
 
     next = ngx_queues_redis_deadline_left(&deadline->due, 0);
     left = ngx_queues_redis_deadline_left(&deadline->overdue, grace);

@@ -65,10 +65,9 @@ ngx_queues_redis_discovery_init(ngx_queues_conf_redis_t *conf,
         return NGX_ERROR;
     }
 
-    discovery->check.data = discovery->link;
-    discovery->check.log = ngx_cycle->log;
-    discovery->check.handler = ngx_queues_redis_discovery_check_handler;
-    discovery->check.cancelable = 1;
+    ngx_queues_net_event_init(&discovery->check,
+                              ngx_queues_redis_discovery_check_handler,
+                              discovery->link, ngx_cycle->log);
 
     ngx_add_timer(&discovery->check, NGX_QUEUES_REDIS_CHECK_INTERVAL);
 
@@ -91,7 +90,6 @@ ngx_queues_redis_discovery_exit(void)
 
     ngx_del_timer(&discovery->check);
 
-    ngx_queues_redis_link_stop(discovery->link);
     ngx_queues_redis_link_destroy(discovery->link);
     ngx_queues_redis_discovery_learn(NULL);
     ngx_destroy_pool(discovery->pool);
@@ -223,18 +221,14 @@ void
 ngx_queues_redis_discovery_reply(ngx_queues_redis_link_t *l,
     ngx_queues_redis_reply_t *reply)
 {
-    if (ngx_queue_empty(&l->sent)) {
-        ngx_queues_redis_reply_free(reply);
-        ngx_queues_redis_link_drop(l, "unsolicited reply");
-        return;
-    }
+    ngx_queues_redis_command_t  *cmd;
 
-    if (l->limit.timer_set) {
-        ngx_del_timer(&l->limit);
-    }
+    cmd = ngx_queues_redis_link_replied(l);
 
-    ngx_queues_redis_calls_answer(ngx_queues_redis_command_shift(&l->sent),
-                                  NGX_QUEUES_REDIS_OK, reply);
+    if (cmd) {
+        ngx_queues_net_event_cancel(&l->limit);
+        ngx_queues_redis_calls_answer(cmd, NGX_QUEUES_REDIS_OK, reply);
+    }
 }
 
 

@@ -60,7 +60,7 @@ ngx_int_t ngx_queues_redis_discovery_endpoint(ngx_queues_redis_link_t *l,
     ngx_str_t *host, int64_t port, ngx_queues_redis_endpoint_t *endpoint);
 
 /* _cluster.c */
-ngx_int_t ngx_queues_redis_cluster_init(ngx_queues_conf_redis_t *conf);
+extern const ngx_queues_redis_source_t  ngx_queues_redis_cluster_source;
 void ngx_queues_redis_cluster_moved(ngx_queues_redis_link_t *l,
     ngx_str_t *error);
 

@@ -1,7 +1,4 @@
 
-#include <ngx_config.h>
-#include <ngx_core.h>
-
 #include "ngx_queues_redis_error.h"
 
 
@@ -12,6 +9,8 @@ typedef struct {
 
 
 static ngx_uint_t ngx_queues_redis_error_has(ngx_str_t *str, const char *text);
+static ngx_uint_t ngx_queues_redis_error_starts(ngx_str_t *str,
+    const char *text);
 
 
 static ngx_queues_redis_error_t  ngx_queues_redis_errors[] = {
@@ -145,10 +144,7 @@ ngx_queues_redis_error_moved_on(ngx_queues_redis_result_e rc)
 ngx_uint_t
 ngx_queues_redis_error_no_function(ngx_str_t *str)
 {
-    static ngx_str_t  text = ngx_string("ERR Function not found");
-
-    return str->len >= text.len
-           && ngx_memcmp(str->data, text.data, text.len) == 0;
+    return ngx_queues_redis_error_starts(str, "ERR Function not found");
 }
 
 
@@ -157,10 +153,7 @@ ngx_queues_redis_error_no_function(ngx_str_t *str)
 ngx_uint_t
 ngx_queues_redis_error_loaded(ngx_str_t *str)
 {
-    static ngx_str_t  text = ngx_string("ERR Library ");
-
-    return str->len >= text.len
-           && ngx_memcmp(str->data, text.data, text.len) == 0
+    return ngx_queues_redis_error_starts(str, "ERR Library ")
            && ngx_queues_redis_error_has(str, "already exists");
 }
 
@@ -168,10 +161,7 @@ ngx_queues_redis_error_loaded(ngx_str_t *str)
 ngx_uint_t
 ngx_queues_redis_error_unknown(ngx_str_t *str)
 {
-    static ngx_str_t  text = ngx_string("ERR unknown command");
-
-    return str->len >= text.len
-           && ngx_memcmp(str->data, text.data, text.len) == 0;
+    return ngx_queues_redis_error_starts(str, "ERR unknown command");
 }
 
 
@@ -183,7 +173,7 @@ ngx_queues_redis_error_unknown(ngx_str_t *str)
 ngx_uint_t
 ngx_queues_redis_error_unavailable(ngx_str_t *str)
 {
-    if (str->len >= 4 && ngx_memcmp(str->data, "ERR ", 4) == 0) {
+    if (ngx_queues_redis_error_starts(str, "ERR ")) {
         return !ngx_queues_redis_error_has(str, "max number of clients");
     }
 
@@ -204,4 +194,12 @@ ngx_queues_redis_error_has(ngx_str_t *str, const char *text)
     return ngx_strlcasestrn(str->data, str->data + str->len, (u_char *) text,
                             ngx_strlen(text) - 1)
            != NULL;
+}
+
+
+static ngx_uint_t
+ngx_queues_redis_error_starts(ngx_str_t *str, const char *text)
+{
+    return str->len >= ngx_strlen(text)
+           && ngx_memcmp(str->data, text, ngx_strlen(text)) == 0;
 }

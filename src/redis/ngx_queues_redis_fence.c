@@ -68,10 +68,9 @@ ngx_queues_redis_fence_open(ngx_queues_redis_shard_t *shard)
     fence->starting = conf->replicas_all;
     fence->lease = ngx_current_msec;
 
-    fence->timer.data = shard;
-    fence->timer.log = ngx_cycle->log;
-    fence->timer.handler = ngx_queues_redis_fence_timer_handler;
-    fence->timer.cancelable = 1;
+    ngx_queues_net_event_init(&fence->timer,
+                              ngx_queues_redis_fence_timer_handler, shard,
+                              ngx_cycle->log);
 
     ngx_add_timer(&fence->timer, NGX_QUEUES_REDIS_FAST_POLL);
 }
@@ -80,22 +79,12 @@ ngx_queues_redis_fence_open(ngx_queues_redis_shard_t *shard)
 void
 ngx_queues_redis_fence_close(ngx_queues_redis_shard_t *shard)
 {
-    ngx_queue_t  *held;
-
-    if (shard->fence.timer.timer_set) {
-        ngx_del_timer(&shard->fence.timer);
-    }
+    ngx_queues_net_event_cancel(&shard->fence.timer);
 
     ngx_queues_redis_witness_stop();
 
-    held = &shard->fence.held;
-
-    ngx_queues_redis_route_moved(shard, held);
-
-    while (!ngx_queue_empty(held)) {
-        ngx_queues_redis_calls_answer(ngx_queues_redis_command_shift(held),
-                                      NGX_QUEUES_REDIS_DOWN, NULL);
-    }
+    ngx_queues_redis_route_moved(shard, &shard->fence.held);
+    ngx_queues_redis_calls_fail(&shard->fence.held, NGX_QUEUES_REDIS_DOWN);
 }
 
 
@@ -215,7 +204,7 @@ ngx_queues_redis_fence_info_done(void *data, ngx_queues_redis_result_e rc,
     if (reply->type == NGX_QUEUES_REDIS_STRING) {
         role = ngx_queues_redis_text_field(&reply->str, "\nrole:", CR);
 
-        if (!ngx_queues_redis_text_is(&role, "slave")) {
+        if (!ngx_queues_text_is(&role, "slave")) {
             ngx_queues_redis_replicas_observe(l->shard, &reply->str,
                                               fence->asked);
 
@@ -234,7 +223,6 @@ ngx_queues_redis_fence_info_done(void *data, ngx_queues_redis_result_e rc,
         fence->busy = 1;
     }
 
-    ngx_queues_redis_reply_free(reply);
     ngx_queues_redis_fence_update(l->shard);
 
     if (fence->state == NGX_QUEUES_REDIS_FENCE_PENDING
@@ -268,7 +256,6 @@ ngx_queues_redis_fence_role_done(void *data, ngx_queues_redis_result_e rc,
                               ngx_queues_redis_error_unavailable(&reply->str);
     }
 
-    ngx_queues_redis_reply_free(reply);
     ngx_queues_redis_fence_update(l->shard);
 }
 
@@ -304,13 +291,8 @@ ngx_queues_redis_fence_update(ngx_queues_redis_shard_t *shard)
     fence->starting = fence->starting
                       && ngx_queues_redis_fence_holds_sends(shard);
 
-    if (!ngx_queue_empty(&fence->held)) {
-        ngx_queue_init(&held);
-        ngx_queue_add(&held, &fence->held);
-        ngx_queue_init(&fence->held);
-
-        ngx_queues_redis_route_all(&held);
-    }
+    ngx_queues_redis_command_take(&held, &fence->held);
+    ngx_queues_redis_route_all(&held);
 }
 
 

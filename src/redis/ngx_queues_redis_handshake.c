@@ -1,8 +1,4 @@
 
-#include <ngx_config.h>
-#include <ngx_core.h>
-#include <ngx_event.h>
-
 #include "ngx_queues_redis_link.h"
 #include "ngx_queues_redis_error.h"
 #include "ngx_queues_redis_text.h"
@@ -22,10 +18,6 @@ static ngx_uint_t ngx_queues_redis_handshake_needed(
     ngx_queues_redis_link_t *l);
 static ngx_queues_redis_command_t *ngx_queues_redis_handshake_command(
     ngx_queues_redis_link_t *l);
-static ngx_queues_redis_command_t *ngx_queues_redis_handshake_auth(
-    ngx_queues_conf_redis_t *conf, ngx_uint_t verbatim);
-static ngx_queues_redis_command_t *ngx_queues_redis_handshake_probe(
-    ngx_queues_conf_redis_t *conf);
 static ngx_uint_t ngx_queues_redis_handshake_missing(ngx_str_t *text);
 static ngx_uint_t ngx_queues_redis_handshake_tolerated(
     ngx_queues_redis_link_t *l, ngx_str_t *text);
@@ -55,24 +47,13 @@ void
 ngx_queues_redis_handshake_reply(ngx_queues_redis_link_t *l,
     ngx_queues_redis_reply_t *reply)
 {
-    ngx_queue_t                 *q;
     ngx_queues_redis_command_t  *cmd;
 
-    if (l->drop) {
-        ngx_queues_redis_reply_free(reply);
+    cmd = l->drop ? NULL : ngx_queues_redis_link_replied(l);
+    if (cmd == NULL) {
         return;
     }
 
-    if (ngx_queue_empty(&l->sent)) {
-        ngx_queues_redis_reply_free(reply);
-        ngx_queues_redis_link_drop(l, "unsolicited reply");
-        return;
-    }
-
-    q = ngx_queue_head(&l->sent);
-    ngx_queue_remove(q);
-
-    cmd = ngx_queue_data(q, ngx_queues_redis_command_t, queue);
     ngx_queues_redis_command_free(cmd);
 
     if (l->step == NGX_QUEUES_REDIS_HANDSHAKE_SETNAME) {
@@ -103,7 +84,7 @@ ngx_queues_redis_handshake_reply(ngx_queues_redis_link_t *l,
     } else if (l->step == NGX_QUEUES_REDIS_HANDSHAKE_ROLE
                && reply->type != NGX_QUEUES_REDIS_ERROR
                && (reply->nelts == 0
-                   || !ngx_queues_redis_text_is(&reply->elts[0].str, "master")))
+                   || !ngx_queues_text_is(&reply->elts[0].str, "master")))
     {
         if (l->rejection) {
             l->moved = 1;
@@ -118,8 +99,6 @@ ngx_queues_redis_handshake_reply(ngx_queues_redis_link_t *l,
         ngx_queues_redis_handshake_advance(l, reply);
         ngx_queues_redis_handshake_next(l);
     }
-
-    ngx_queues_redis_reply_free(reply);
 }
 
 
@@ -238,93 +217,72 @@ ngx_queues_redis_handshake_needed(ngx_queues_redis_link_t *l)
 static ngx_queues_redis_command_t *
 ngx_queues_redis_handshake_command(ngx_queues_redis_link_t *l)
 {
-    u_char     digits[NGX_INT_T_LEN], name[NGX_QUEUES_REDIS_NAME_MAX];
-    ngx_str_t  args[3];
+    u_char                    buf[NGX_QUEUES_REDIS_NAME_MAX], *last;
+    ngx_str_t                 args[3];
+    ngx_uint_t                n;
+    ngx_queues_conf_redis_t  *conf;
+
+    conf = l->conf;
+    n = 1;
 
     switch (l->step) {
 
     case NGX_QUEUES_REDIS_HANDSHAKE_AUTH:
-        return ngx_queues_redis_handshake_auth(l->conf, l->verbatim);
+        ngx_str_set(&args[0], "AUTH");
+
+        if (conf->user.len) {
+            args[n++] = conf->user;
+        }
+
+        args[n++] = l->verbatim ? conf->password_verbatim : conf->password;
+        break;
 
     case NGX_QUEUES_REDIS_HANDSHAKE_SELECT:
         ngx_str_set(&args[0], "SELECT");
-        args[1].data = digits;
-        args[1].len = ngx_sprintf(digits, "%ui", l->conf->database) - digits;
-        return ngx_queues_redis_command_create(args, 2, NULL, 0);
+        last = ngx_sprintf(buf, "%ui", conf->database);
+        args[n++] = (ngx_str_t) { last - buf, buf };
+        break;
 
     case NGX_QUEUES_REDIS_HANDSHAKE_SETNAME:
         ngx_str_set(&args[0], "CLIENT");
         ngx_str_set(&args[1], "SETNAME");
-        args[2] = l->role->client;
 
         /* keeps other nodes from removing the library: see _cleanup.c */
 
-        if (l->role->functions) {
-            args[2].data = name;
-            args[2].len = ngx_snprintf(name, sizeof(name), "%V@%V",
-                                       &l->role->client, &l->conf->library_name)
-                          - name;
-        }
-
-        return ngx_queues_redis_command_create(args, 3, NULL, 0);
+        last = ngx_snprintf(buf, sizeof(buf),
+                            l->role->functions ? "%V@%V" : "%V",
+                            &l->role->client, &conf->library_name);
+        args[2] = (ngx_str_t) { last - buf, buf };
+        n = 3;
+        break;
 
     case NGX_QUEUES_REDIS_HANDSHAKE_ROLE:
         ngx_str_set(&args[0], "ROLE");
-        return ngx_queues_redis_command_create(args, 1, NULL, 0);
+        break;
 
     case NGX_QUEUES_REDIS_HANDSHAKE_PROBE:
-        return ngx_queues_redis_handshake_probe(l->conf);
+
+        /*
+         * Loads the library's name with a body that does not compile.  Redis
+         * checks the name first, so the error tells whether the library exists.
+         * Unlike FUNCTION LIST, this needs no further permission, and a replica
+         * rejects it.
+         */
+
+        last = ngx_snprintf(buf, sizeof(buf), "#!lua name=%V\n?",
+                            &conf->library_name);
+        args[0] = (ngx_str_t) { last - buf, buf };
+
+        return ngx_queues_redis_handshake_load(&args[0]);
 
     case NGX_QUEUES_REDIS_HANDSHAKE_LOAD:
-        return ngx_queues_redis_handshake_load(l->conf);
+        return ngx_queues_redis_handshake_load(&conf->library);
 
     default: /* NGX_QUEUES_REDIS_HANDSHAKE_PING */
         ngx_str_set(&args[0], "PING");
-        return ngx_queues_redis_command_create(args, 1, NULL, 0);
     }
-}
-
-
-static ngx_queues_redis_command_t *
-ngx_queues_redis_handshake_auth(ngx_queues_conf_redis_t *conf,
-    ngx_uint_t verbatim)
-{
-    ngx_uint_t  n;
-    ngx_str_t   args[3];
-
-    ngx_str_set(&args[0], "AUTH");
-    n = 1;
-
-    if (conf->user.len) {
-        args[n++] = conf->user;
-    }
-
-    args[n++] = verbatim ? conf->password_verbatim : conf->password;
 
     return ngx_queues_redis_command_create(args, n, NULL, 0);
-}
-
-
-/*
- * Loads the library's name with a body that does not compile.  Redis checks the
- * name first, so the error tells whether the library exists.  Unlike FUNCTION
- * LIST, this needs no further permission, and a replica rejects it.
- */
-
-static ngx_queues_redis_command_t *
-ngx_queues_redis_handshake_probe(ngx_queues_conf_redis_t *conf)
-{
-    u_char     text[NGX_QUEUES_REDIS_NAME_MAX];
-    ngx_str_t  args[3];
-
-    ngx_str_set(&args[0], "FUNCTION");
-    ngx_str_set(&args[1], "LOAD");
-    args[2].data = text;
-    args[2].len = ngx_snprintf(text, sizeof(text), "#!lua name=%V\n?",
-                               &conf->library_name)
-                  - text;
-
-    return ngx_queues_redis_command_create(args, 3, NULL, 0);
 }
 
 
@@ -344,15 +302,11 @@ ngx_queues_redis_handshake_missing(ngx_str_t *text)
 
 
 ngx_queues_redis_command_t *
-ngx_queues_redis_handshake_load(ngx_queues_conf_redis_t *conf)
+ngx_queues_redis_handshake_load(ngx_str_t *library)
 {
-    ngx_str_t  args[3];
+    static ngx_str_t  head[] = { ngx_string("FUNCTION"), ngx_string("LOAD") };
 
-    ngx_str_set(&args[0], "FUNCTION");
-    ngx_str_set(&args[1], "LOAD");
-    args[2] = conf->library;
-
-    return ngx_queues_redis_command_create(args, 3, NULL, 0);
+    return ngx_queues_redis_command_create(head, 2, library, 1);
 }
 
 
@@ -365,6 +319,8 @@ static ngx_uint_t
 ngx_queues_redis_handshake_tolerated(ngx_queues_redis_link_t *l,
     ngx_str_t *text)
 {
+    ngx_queues_redis_result_e  rc;
+
     if (l->step == NGX_QUEUES_REDIS_HANDSHAKE_SETNAME
         || l->step == NGX_QUEUES_REDIS_HANDSHAKE_PING)
     {
@@ -390,16 +346,9 @@ ngx_queues_redis_handshake_tolerated(ngx_queues_redis_link_t *l,
         return 1;
     }
 
-    switch (ngx_queues_redis_error_parse(text)) {
+    rc = ngx_queues_redis_error_parse(text);
 
-    case NGX_QUEUES_REDIS_OOM:
-    case NGX_QUEUES_REDIS_MISCONF:
-    case NGX_QUEUES_REDIS_NOREPLICAS:
-        return 1;
-
-    default:
-        return 0;
-    }
+    return ngx_queues_redis_hides_role(rc) || rc == NGX_QUEUES_REDIS_NOREPLICAS;
 }
 
 

@@ -1,9 +1,6 @@
 
-#include <ngx_config.h>
-#include <ngx_core.h>
-#include <ngx_event.h>
-
 #include "ngx_queues_redis_calls.h"
+#include "ngx_queues_redis_error.h"
 
 
 /*
@@ -13,16 +10,6 @@
  * between two attempts that there is none; each within its own deadline, and
  * nobody for longer than one timeout: then Redis is away, as ever.
  */
-
-
-static void ngx_queues_redis_hold_append(ngx_queue_t *to, ngx_queue_t *from);
-
-
-void
-ngx_queues_redis_hold_init(ngx_queues_redis_calls_t *calls)
-{
-    ngx_queue_init(&calls->hold.again);
-}
 
 
 void
@@ -40,16 +27,23 @@ ngx_queues_redis_hold_start(ngx_queues_redis_calls_t *calls,
     calls->hold.on = 1;
     calls->hold.until = ngx_current_msec + l->conf->timeout;
 
-    if (l->state == NGX_QUEUES_REDIS_LINK_READY && l->drop == NULL) {
+    if (ngx_queues_redis_link_usable(l)) {
         l->peers.turn++;
         l->moved = 1;
 
         /*
          * The others of the pipeline are refused just as soon, while those
-         * whose replies are not read could not go again.
+         * whose replies are not read could not go again.  So the link is
+         * dropped after the last reply: see _feed() in _io.c.
          */
 
-        ngx_queues_redis_link_drain(l, reason);
+        if (ngx_queue_empty(&l->sent)) {
+            ngx_queues_redis_link_drop(l, reason);
+
+        } else {
+            l->drop = reason;
+            ngx_add_timer(&l->limit, l->conf->connect_timeout);
+        }
     }
 }
 
@@ -57,13 +51,9 @@ ngx_queues_redis_hold_start(ngx_queues_redis_calls_t *calls,
 ngx_uint_t
 ngx_queues_redis_hold_on(ngx_queues_redis_calls_t *calls)
 {
-    ngx_queues_redis_hold_t  *hold;
-
-    hold = &calls->hold;
-
-    return hold->on
+    return calls->hold.on
            && calls->link && !calls->link->stopped
-           && (ngx_msec_int_t) (hold->until - ngx_current_msec) > 0;
+           && (ngx_msec_int_t) (calls->hold.until - ngx_current_msec) > 0;
 }
 
 
@@ -77,15 +67,11 @@ ngx_queues_redis_hold_refused(ngx_queues_redis_calls_t *calls,
         return NGX_DECLINED;
     }
 
-    switch (rc) {
+    /* TRYAGAIN: no function is there either */
 
-    case NGX_QUEUES_REDIS_READONLY:
-    case NGX_QUEUES_REDIS_MASTERDOWN:
-    case NGX_QUEUES_REDIS_LOADING:
-    case NGX_QUEUES_REDIS_TRYAGAIN:     /* no function is there either */
-        break;
-
-    default:
+    if (!ngx_queues_redis_error_moved_on(rc)
+        && rc != NGX_QUEUES_REDIS_TRYAGAIN)
+    {
         return NGX_DECLINED;
     }
 
@@ -104,29 +90,25 @@ void
 ngx_queues_redis_hold_lost(ngx_queues_redis_calls_t *calls,
     ngx_queue_t *unsent)
 {
-    ngx_queue_t                 *q, all, *again;
+    ngx_queue_t                  all, *again;
     ngx_queues_redis_command_t  *cmd;
 
     again = &calls->hold.again;
 
     if (!ngx_queues_redis_hold_on(calls)) {
-        ngx_queues_redis_hold_append(again, unsent);
-        ngx_queues_redis_hold_append(again, &calls->waiting);
-        ngx_queues_redis_hold_append(unsent, again);
+        ngx_queues_redis_command_move(again, unsent);
+        ngx_queues_redis_command_move(again, &calls->waiting);
+        ngx_queues_redis_command_move(unsent, again);
         return;
     }
 
-    ngx_queue_init(&all);
-    ngx_queues_redis_hold_append(&all, unsent);
+    ngx_queues_redis_command_take(&all, unsent);
 
     while (!ngx_queue_empty(&all)) {
-        q = ngx_queue_head(&all);
-        ngx_queue_remove(q);
-
-        cmd = ngx_queue_data(q, ngx_queues_redis_command_t, queue);
+        cmd = ngx_queues_redis_command_shift(&all);
 
         if (!cmd->call || cmd->abandoned) {
-            ngx_queue_insert_tail(unsent, q);
+            ngx_queue_insert_tail(unsent, &cmd->queue);
             continue;
         }
 
@@ -134,7 +116,7 @@ ngx_queues_redis_hold_lost(ngx_queues_redis_calls_t *calls,
 
         cmd->pos = ngx_queues_redis_command_start(cmd);
 
-        ngx_queue_insert_tail(again, q);
+        ngx_queue_insert_tail(again, &cmd->queue);
     }
 }
 
@@ -142,31 +124,17 @@ ngx_queues_redis_hold_lost(ngx_queues_redis_calls_t *calls,
 void
 ngx_queues_redis_hold_ready(ngx_queues_redis_calls_t *calls)
 {
-    ngx_queue_t                 *q;
     ngx_queues_redis_command_t  *cmd;
 
     calls->hold.on = 0;
 
     while (!ngx_queue_empty(&calls->hold.again)) {
-        q = ngx_queue_head(&calls->hold.again);
-        ngx_queue_remove(q);
-
-        cmd = ngx_queue_data(q, ngx_queues_redis_command_t, queue);
+        cmd = ngx_queues_redis_command_shift(&calls->hold.again);
 
         if (cmd->again) {
             ngx_queues_stat_add(retried, 1);
         }
 
         ngx_queues_redis_calls_send(calls, cmd);
-    }
-}
-
-
-static void
-ngx_queues_redis_hold_append(ngx_queue_t *to, ngx_queue_t *from)
-{
-    if (!ngx_queue_empty(from)) {
-        ngx_queue_add(to, from);
-        ngx_queue_init(from);
     }
 }

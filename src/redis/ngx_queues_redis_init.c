@@ -1,9 +1,5 @@
 
-#include <ngx_config.h>
-#include <ngx_core.h>
-
 #include "ngx_queues_redis_discovery.h"
-#include "ngx_queues_redis_wake.h"
 
 
 ngx_int_t
@@ -22,7 +18,8 @@ ngx_queues_redis_init(ngx_cycle_t *cycle, ngx_queues_conf_redis_t *conf,
     ngx_queues_redis_wake_init(wake);
 
     if (conf->mode == NGX_QUEUES_CONF_CLUSTER) {
-        return ngx_queues_redis_cluster_init(conf);
+        return ngx_queues_redis_discovery_init(conf,
+                                              &ngx_queues_redis_cluster_source);
     }
 
     if (conf->mode == NGX_QUEUES_CONF_SENTINEL) {

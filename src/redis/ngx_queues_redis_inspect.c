@@ -44,10 +44,8 @@ ngx_queues_redis_inspect_start(ngx_queues_redis_link_t *l)
     inspect->due_offset = 0;
     inspect->cleanup_age = NGX_QUEUES_REDIS_INSPECT_FIRST;
 
-    inspect->timer.handler = ngx_queues_redis_inspect_handler;
-    inspect->timer.data = l;
-    inspect->timer.log = &l->log;
-    inspect->timer.cancelable = 1;
+    ngx_queues_net_event_init(&inspect->timer, ngx_queues_redis_inspect_handler,
+                              l, &l->log);
 
     l->no_cleanup = 0;
 
@@ -64,9 +62,7 @@ ngx_queues_redis_inspect_stop(ngx_queues_redis_link_t *l)
 
     inspect = &l->shard->inspect;
 
-    if (inspect->timer.timer_set) {
-        ngx_del_timer(&inspect->timer);
-    }
+    ngx_queues_net_event_cancel(&inspect->timer);
 
     inspect->running = 0;
     inspect->responded = 0;
@@ -196,8 +192,6 @@ ngx_queues_redis_inspect_info(void *data, ngx_queues_redis_result_e rc,
     {
         ngx_queues_redis_finding_set(l->shard, NGX_QUEUES_CHECK_NO_INFO, 1, "");
     }
-
-    ngx_queues_redis_reply_free(reply);
 }
 
 
@@ -223,8 +217,6 @@ ngx_queues_redis_inspect_time(void *data, ngx_queues_redis_result_e rc,
     if (reply->type == NGX_QUEUES_REDIS_ARRAY && reply->nelts) {
         ngx_queues_redis_risks_time(l->shard, &reply->elts[0].str);
     }
-
-    ngx_queues_redis_reply_free(reply);
 }
 
 

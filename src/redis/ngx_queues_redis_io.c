@@ -1,12 +1,6 @@
 
-#include <ngx_config.h>
-#include <ngx_core.h>
-#include <ngx_event.h>
-
 #include "ngx_queues_redis_link.h"
 
-
-#define NGX_QUEUES_REDIS_READ_SIZE   65536
 
 /* the reader moves what is left of its buffer: keep that short */
 #define NGX_QUEUES_REDIS_FEED_SIZE   16384
@@ -27,8 +21,6 @@ static ngx_chain_t *ngx_queues_redis_link_chain(ngx_queues_redis_link_t *l);
 static void ngx_queues_redis_link_written(ngx_queues_redis_link_t *l);
 static ngx_int_t ngx_queues_redis_link_feed(ngx_queues_redis_link_t *l,
     size_t len);
-static void ngx_queues_redis_link_reply(ngx_queues_redis_link_t *l,
-    ngx_queues_redis_reply_t *reply);
 
 
 /* the commands of one turn of the event loop leave in a few writes */
@@ -81,6 +73,41 @@ ngx_queues_redis_link_query(ngx_queues_redis_link_t *l, ngx_str_t *args,
 }
 
 
+/* Sends a command whose reply is a message like others, as for a subscriber. */
+
+ngx_int_t
+ngx_queues_redis_link_post(ngx_queues_redis_link_t *l, ngx_str_t *args,
+    ngx_uint_t nargs)
+{
+    ngx_queues_redis_command_t  *cmd;
+
+    cmd = ngx_queues_redis_command_create(args, nargs, NULL, 0);
+    if (cmd == NULL) {
+        return NGX_ERROR;
+    }
+
+    cmd->silent = 1;
+
+    ngx_queues_redis_link_send(l, cmd);
+
+    return NGX_OK;
+}
+
+
+/* Takes the command that a reply belongs to.  NULL drops the connection. */
+
+ngx_queues_redis_command_t *
+ngx_queues_redis_link_replied(ngx_queues_redis_link_t *l)
+{
+    if (ngx_queue_empty(&l->sent)) {
+        ngx_queues_redis_link_drop(l, "unsolicited reply");
+        return NULL;
+    }
+
+    return ngx_queues_redis_command_shift(&l->sent);
+}
+
+
 void
 ngx_queues_redis_link_flush_handler(ngx_event_t *ev)
 {
@@ -99,15 +126,10 @@ ngx_queues_redis_link_flush_handler(ngx_event_t *ev)
 void
 ngx_queues_redis_link_write_handler(ngx_event_t *wev)
 {
-    ngx_connection_t         *c;
-    ngx_queues_redis_link_t  *l;
+    ngx_connection_t *c = wev->data;
+    ngx_queues_redis_link_t *l = c->data;
 
-    c = wev->data;
-    l = c->data;
-
-    if (l->drop == NULL) {
-        ngx_queues_redis_link_write(l);
-    }
+    ngx_queues_redis_link_flush_handler(&l->flush);
 }
 
 
@@ -247,7 +269,7 @@ ngx_queues_redis_link_read_handler(ngx_event_t *rev)
 
     for (total = 0; total < NGX_QUEUES_REDIS_TURN_SIZE; total += n) {
 
-        n = c->recv(c, l->buffer, NGX_QUEUES_REDIS_READ_SIZE);
+        n = c->recv(c, l->buffer, NGX_QUEUES_REDIS_BUFFER);
 
         if (n == NGX_AGAIN) {
             goto wait;
@@ -319,27 +341,20 @@ ngx_queues_redis_link_feed(ngx_queues_redis_link_t *l, size_t len)
                 break;
             }
 
-            ngx_queues_redis_link_reply(l, reply);
+            if (l->state == NGX_QUEUES_REDIS_LINK_READY) {
+                l->role->reply(l, reply);
+
+                if (l->drop && ngx_queue_empty(&l->sent)) {
+                    ngx_queues_redis_link_drop(l, l->drop);
+                }
+
+            } else {
+                ngx_queues_redis_handshake_reply(l, reply);
+            }
+
+            ngx_queues_redis_reply_free(reply);
         }
     }
 
     return NGX_OK;
-}
-
-
-static void
-ngx_queues_redis_link_reply(ngx_queues_redis_link_t *l,
-    ngx_queues_redis_reply_t *reply)
-{
-    if (l->state == NGX_QUEUES_REDIS_LINK_READY) {
-        l->role->reply(l, reply);
-
-        if (l->drop && ngx_queue_empty(&l->sent)) {
-            ngx_queues_redis_link_drop(l, l->drop);
-        }
-
-        return;
-    }
-
-    ngx_queues_redis_handshake_reply(l, reply);
 }

@@ -1,8 +1,4 @@
 
-#include <ngx_config.h>
-#include <ngx_core.h>
-#include <ngx_event.h>
-
 #include "ngx_queues_redis_calls.h"
 #include "ngx_queues_redis_error.h"
 
@@ -34,7 +30,7 @@ ngx_queues_redis_library_missing(ngx_queues_redis_calls_t *calls,
 
     if (!calls->library.loading) {
 
-        load = ngx_queues_redis_handshake_load(l->conf);
+        load = ngx_queues_redis_handshake_load(&l->conf->library);
         if (load == NULL) {
             return NGX_ERROR;
         }
@@ -102,15 +98,6 @@ ngx_queues_redis_library_done(void *data, ngx_queues_redis_result_e rc,
         ngx_queues_redis_library_log(l, NGX_LOG_ERR,
                                      ngx_queues_redis_result_text(rc));
     }
-
-    ngx_queues_redis_reply_free(reply);
-}
-
-
-ngx_queues_redis_result_e
-ngx_queues_redis_library_result(ngx_queues_redis_command_t *cmd)
-{
-    return cmd->resent ? cmd->calls->library.rc : NGX_QUEUES_REDIS_TRYAGAIN;
 }
 
 

@@ -1,14 +1,8 @@
 
-#include <ngx_config.h>
-#include <ngx_core.h>
-#include <ngx_event.h>
-#include <ngx_event_connect.h>
-
 #include "ngx_queues_redis_link.h"
 #include "../net/ngx_queues_net.h"
 
 
-#define NGX_QUEUES_REDIS_BUFFER_SIZE  65536
 #define NGX_QUEUES_REDIS_MIN_DELAY    20
 #define NGX_QUEUES_REDIS_MAX_DELAY    500
 
@@ -18,15 +12,20 @@
 /* seconds between two lines in the log about the same failure */
 #define NGX_QUEUES_REDIS_LOG_PERIOD   10
 
+/*
+ * A connection that a firewall has forgotten looks like an idle one.  After
+ * this time without a byte from Redis it is tried, so that it is not the next
+ * user who finds out.
+ */
+#define NGX_QUEUES_REDIS_IDLE         10000
 
-static void ngx_queues_redis_link_init_event(ngx_queues_redis_link_t *l,
-    ngx_event_t *ev, ngx_event_handler_pt handler);
+
 static u_char *ngx_queues_redis_link_log(ngx_log_t *log, u_char *buf,
     size_t len);
 static void ngx_queues_redis_link_retry_handler(ngx_event_t *ev);
 static void ngx_queues_redis_link_limit_handler(ngx_event_t *ev);
+static void ngx_queues_redis_link_alive_handler(ngx_event_t *ev);
 static void ngx_queues_redis_link_drop_handler(ngx_event_t *ev);
-static void ngx_queues_redis_link_attempt(ngx_queues_redis_link_t *l);
 static void ngx_queues_redis_link_report(ngx_queues_redis_link_t *l,
     ngx_err_t err, const char *reason);
 static void ngx_queues_redis_link_close(ngx_queues_redis_link_t *l);
@@ -49,7 +48,7 @@ ngx_queues_redis_link_create(ngx_queues_conf_redis_t *conf,
         return NULL;
     }
 
-    l->buffer = ngx_alloc(NGX_QUEUES_REDIS_BUFFER_SIZE, ngx_cycle->log);
+    l->buffer = ngx_alloc(NGX_QUEUES_REDIS_BUFFER, ngx_cycle->log);
     if (l->buffer == NULL) {
         ngx_free(l);
         return NULL;
@@ -76,32 +75,18 @@ ngx_queues_redis_link_create(ngx_queues_conf_redis_t *conf,
         l->chain[i].buf = &l->bufs[i];
     }
 
-    ngx_queues_redis_link_init_event(l, &l->retry,
-                                     ngx_queues_redis_link_retry_handler);
-    ngx_queues_redis_link_init_event(l, &l->limit,
-                                     ngx_queues_redis_link_limit_handler);
-    ngx_queues_redis_link_init_event(l, &l->alive,
-                                     ngx_queues_redis_alive_handler);
-    ngx_queues_redis_link_init_event(l, &l->flush,
-                                     ngx_queues_redis_link_flush_handler);
-    ngx_queues_redis_link_init_event(l, &l->dropping,
-                                     ngx_queues_redis_link_drop_handler);
+    ngx_queues_net_event_init(&l->retry, ngx_queues_redis_link_retry_handler, l,
+                              &l->log);
+    ngx_queues_net_event_init(&l->limit, ngx_queues_redis_link_limit_handler, l,
+                              &l->log);
+    ngx_queues_net_event_init(&l->alive, ngx_queues_redis_link_alive_handler, l,
+                              &l->log);
+    ngx_queues_net_event_init(&l->flush, ngx_queues_redis_link_flush_handler, l,
+                              &l->log);
+    ngx_queues_net_event_init(&l->dropping, ngx_queues_redis_link_drop_handler,
+                              l, &l->log);
 
     return l;
-}
-
-
-static void
-ngx_queues_redis_link_init_event(ngx_queues_redis_link_t *l, ngx_event_t *ev,
-    ngx_event_handler_pt handler)
-{
-    ev->data = l;
-    ev->handler = handler;
-    ev->log = &l->log;
-
-    /* none of them may keep a worker from leaving */
-
-    ev->cancelable = 1;
 }
 
 
@@ -118,28 +103,20 @@ ngx_queues_redis_link_log(ngx_log_t *log, u_char *buf, size_t len)
 
 
 void
-ngx_queues_redis_link_start(ngx_queues_redis_link_t *l)
-{
-    ngx_queues_redis_link_attempt(l);
-}
-
-
-void
 ngx_queues_redis_link_stop(ngx_queues_redis_link_t *l)
 {
     l->stopped = 1;
 
     ngx_queues_redis_link_lost(l, 0, NULL);
 
-    if (l->retry.timer_set) {
-        ngx_del_timer(&l->retry);
-    }
+    ngx_queues_net_event_cancel(&l->retry);
 }
 
 
 void
 ngx_queues_redis_link_destroy(ngx_queues_redis_link_t *l)
 {
+    ngx_queues_redis_link_stop(l);
     ngx_queues_redis_peers_free(l);
     ngx_free(l->buffer);
     ngx_free(l);
@@ -149,7 +126,7 @@ ngx_queues_redis_link_destroy(ngx_queues_redis_link_t *l)
 static void
 ngx_queues_redis_link_retry_handler(ngx_event_t *ev)
 {
-    ngx_queues_redis_link_attempt(ev->data);
+    ngx_queues_redis_link_start(ev->data);
 }
 
 
@@ -172,8 +149,8 @@ ngx_queues_redis_link_limit_handler(ngx_event_t *ev)
 }
 
 
-static void
-ngx_queues_redis_link_attempt(ngx_queues_redis_link_t *l)
+void
+ngx_queues_redis_link_start(ngx_queues_redis_link_t *l)
 {
     /* what nginx itself says of a failure that is known already is noise */
 
@@ -217,9 +194,50 @@ ngx_queues_redis_link_ready(ngx_queues_redis_link_t *l)
 
     ngx_queues_stat_gauge(l->role->gauge, 1);
 
-    ngx_queues_redis_alive_start(l);
+    l->received = ngx_current_msec;
+    l->pinged = 0;
+
+    ngx_add_timer(&l->alive, NGX_QUEUES_REDIS_IDLE);
 
     l->role->ready(l);
+}
+
+
+static void
+ngx_queues_redis_link_alive_handler(ngx_event_t *ev)
+{
+    ngx_queues_redis_link_t *l = ev->data;
+
+    ngx_msec_t                   idle;
+    ngx_queues_redis_command_t  *cmd;
+
+    static ngx_str_t  ping = ngx_string("PING");
+
+    if (l->pinged) {
+        ngx_queues_redis_link_lost(l, NGX_ETIMEDOUT, "PING timed out");
+        return;
+    }
+
+    idle = ngx_current_msec - l->received;
+
+    if (idle < NGX_QUEUES_REDIS_IDLE) {
+        ngx_add_timer(&l->alive, NGX_QUEUES_REDIS_IDLE - idle);
+        return;
+    }
+
+    cmd = ngx_queues_redis_command_create(&ping, 1, NULL, 0);
+
+    if (cmd) {
+
+        /* a subscriber's "pong" is a message like others */
+
+        cmd->silent = !l->role->functions;
+
+        ngx_queues_redis_link_send(l, cmd);
+        l->pinged = 1;
+    }
+
+    ngx_add_timer(&l->alive, l->conf->timeout);
 }
 
 
@@ -236,22 +254,6 @@ ngx_queues_redis_link_drop(ngx_queues_redis_link_t *l, const char *reason)
 }
 
 
-/* the same, when what was sent has been answered: see _reply() in _io.c */
-
-void
-ngx_queues_redis_link_drain(ngx_queues_redis_link_t *l, const char *reason)
-{
-    if (ngx_queue_empty(&l->sent)) {
-        ngx_queues_redis_link_drop(l, reason);
-        return;
-    }
-
-    l->drop = reason;
-
-    ngx_add_timer(&l->limit, l->conf->connect_timeout);
-}
-
-
 void
 ngx_queues_redis_link_leave(ngx_queues_redis_link_t *l)
 {
@@ -263,12 +265,10 @@ void
 ngx_queues_redis_link_discard(ngx_queues_redis_link_t *l, ngx_queue_t *sent,
     ngx_queue_t *unsent)
 {
+    ngx_queues_redis_command_move(sent, unsent);
+
     while (!ngx_queue_empty(sent)) {
         ngx_queues_redis_command_free(ngx_queues_redis_command_shift(sent));
-    }
-
-    while (!ngx_queue_empty(unsent)) {
-        ngx_queues_redis_command_free(ngx_queues_redis_command_shift(unsent));
     }
 }
 
@@ -331,24 +331,18 @@ ngx_queues_redis_link_lost(ngx_queues_redis_link_t *l, ngx_err_t err,
 
     l->state = NGX_QUEUES_REDIS_LINK_IDLE;
 
-    ngx_queues_redis_peers_cancel(l);
+    if (l->peers.ctx) {
+        ngx_resolve_name_done(l->peers.ctx);
+        l->peers.ctx = NULL;
+    }
+
     ngx_queues_redis_link_close(l);
     ngx_queues_redis_link_pause(l, was);
 
     /* what the role calls may issue new commands: they are not these */
 
-    ngx_queue_init(&sent);
-    ngx_queue_init(&unsent);
-
-    if (!ngx_queue_empty(&l->sent)) {
-        ngx_queue_add(&sent, &l->sent);
-        ngx_queue_init(&l->sent);
-    }
-
-    if (!ngx_queue_empty(&l->unsent)) {
-        ngx_queue_add(&unsent, &l->unsent);
-        ngx_queue_init(&l->unsent);
-    }
+    ngx_queues_redis_command_take(&sent, &l->sent);
+    ngx_queues_redis_command_take(&unsent, &l->unsent);
 
     l->role->lost(l, &sent, &unsent);
 }
@@ -399,21 +393,10 @@ ngx_queues_redis_link_close(ngx_queues_redis_link_t *l)
     l->drop = NULL;
     l->pinged = 0;
 
-    if (l->limit.timer_set) {
-        ngx_del_timer(&l->limit);
-    }
-
-    if (l->alive.timer_set) {
-        ngx_del_timer(&l->alive);
-    }
-
-    if (l->flush.posted) {
-        ngx_delete_posted_event(&l->flush);
-    }
-
-    if (l->dropping.posted) {
-        ngx_delete_posted_event(&l->dropping);
-    }
+    ngx_queues_net_event_cancel(&l->limit);
+    ngx_queues_net_event_cancel(&l->alive);
+    ngx_queues_net_event_cancel(&l->flush);
+    ngx_queues_net_event_cancel(&l->dropping);
 
     if (l->reader) {
         ngx_queues_redis_reader_free(l->reader);

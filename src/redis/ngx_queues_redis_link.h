@@ -21,6 +21,7 @@
 
 #define NGX_QUEUES_REDIS_CHAIN     64
 #define NGX_QUEUES_REDIS_NAME_MAX  128
+#define NGX_QUEUES_REDIS_BUFFER    65536
 
 
 typedef enum {
@@ -59,7 +60,7 @@ typedef struct {
 
     void                            (*ready)(ngx_queues_redis_link_t *l);
 
-    /* The reply is the role's to free.  The link must not be closed here:
+    /* The reply is freed afterwards.  The link must not be closed here:
      * ngx_queues_redis_link_drop() does so a little later. */
     void                            (*reply)(ngx_queues_redis_link_t *l,
                                         ngx_queues_redis_reply_t *reply);
@@ -159,14 +160,13 @@ ngx_queues_redis_link_t *ngx_queues_redis_link_create(
     const ngx_queues_redis_role_t *role);
 void ngx_queues_redis_link_start(ngx_queues_redis_link_t *l);
 void ngx_queues_redis_link_stop(ngx_queues_redis_link_t *l);
+/* Stops it first. */
 void ngx_queues_redis_link_destroy(ngx_queues_redis_link_t *l);
 
 void ngx_queues_redis_link_connect(ngx_queues_redis_link_t *l);
 void ngx_queues_redis_link_secured(ngx_queues_redis_link_t *l);
 void ngx_queues_redis_link_ready(ngx_queues_redis_link_t *l);
 void ngx_queues_redis_link_drop(ngx_queues_redis_link_t *l,
-    const char *reason);
-void ngx_queues_redis_link_drain(ngx_queues_redis_link_t *l,
     const char *reason);
 void ngx_queues_redis_link_lost(ngx_queues_redis_link_t *l, ngx_err_t err,
     const char *reason);
@@ -191,6 +191,10 @@ void ngx_queues_redis_link_send(ngx_queues_redis_link_t *l,
     ngx_queues_redis_command_t *cmd);
 ngx_int_t ngx_queues_redis_link_query(ngx_queues_redis_link_t *l,
     ngx_str_t *args, ngx_uint_t nargs, ngx_queues_redis_done_pt done);
+ngx_int_t ngx_queues_redis_link_post(ngx_queues_redis_link_t *l,
+    ngx_str_t *args, ngx_uint_t nargs);
+ngx_queues_redis_command_t *ngx_queues_redis_link_replied(
+    ngx_queues_redis_link_t *l);
 void ngx_queues_redis_link_write(ngx_queues_redis_link_t *l);
 void ngx_queues_redis_link_read_handler(ngx_event_t *rev);
 void ngx_queues_redis_link_write_handler(ngx_event_t *wev);
@@ -204,7 +208,6 @@ ngx_queues_conf_node_t *ngx_queues_redis_node_create(ngx_pool_t *pool,
 void ngx_queues_redis_peers_set(ngx_queues_redis_link_t *l,
     ngx_queues_conf_node_t *node);
 void ngx_queues_redis_peers_start(ngx_queues_redis_link_t *l);
-void ngx_queues_redis_peers_cancel(ngx_queues_redis_link_t *l);
 void ngx_queues_redis_peers_free(ngx_queues_redis_link_t *l);
 
 /* _tls.c */
@@ -216,11 +219,7 @@ void ngx_queues_redis_handshake_reply(ngx_queues_redis_link_t *l,
     ngx_queues_redis_reply_t *reply);
 void ngx_queues_redis_handshake_upload_expired(ngx_queues_redis_link_t *l);
 ngx_queues_redis_command_t *ngx_queues_redis_handshake_load(
-    ngx_queues_conf_redis_t *conf);
-
-/* _alive.c */
-void ngx_queues_redis_alive_start(ngx_queues_redis_link_t *l);
-void ngx_queues_redis_alive_handler(ngx_event_t *ev);
+    ngx_str_t *library);
 
 #pragma GCC visibility pop
 

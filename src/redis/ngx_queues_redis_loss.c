@@ -44,19 +44,13 @@ static ngx_queues_loss_t  ngx_queues_loss;
 void
 ngx_queues_redis_loss_init(ngx_queues_conf_redis_t *conf)
 {
-    ngx_event_t  *timer;
-
     ngx_queues_redis_reading_init(conf);
 
     if (ngx_worker == 0) {
-        timer = &ngx_queues_loss.timer;
-
-        timer->handler = ngx_queues_loss_check_handler;
-        timer->data = &ngx_queues_loss;
-        timer->log = ngx_cycle->log;
-        timer->cancelable = 1;
-
-        ngx_add_timer(timer, NGX_QUEUES_LOSS_CHECK);
+        ngx_queues_net_event_init(&ngx_queues_loss.timer,
+                                  ngx_queues_loss_check_handler,
+                                  &ngx_queues_loss, ngx_cycle->log);
+        ngx_add_timer(&ngx_queues_loss.timer, NGX_QUEUES_LOSS_CHECK);
     }
 }
 
@@ -72,7 +66,7 @@ ngx_queues_redis_loss_send(ngx_queues_redis_link_t *l,
     /* a call that is sent again has left its increment behind */
 
     if (cmd->reading) {
-        ngx_queues_redis_reading_release(cmd->reading, NULL);
+        ngx_queues_redis_reading_release(cmd->reading);
         cmd->reading = NULL;
     }
 
@@ -136,7 +130,7 @@ ngx_queues_redis_loss_answered(ngx_queues_redis_mark_t *mark,
         shard->loss.calls = NGX_QUEUES_LOSS_CALLS;
     }
 
-    ngx_queues_redis_reading_release(reading, NULL);
+    ngx_queues_redis_reading_release(reading);
 }
 
 
@@ -271,6 +265,6 @@ ngx_queues_loss_check_handler(ngx_event_t *ev)
 
         mark->checking = (ngx_queues_redis_reading_start(reading) == NGX_OK);
 
-        ngx_queues_redis_reading_release(reading, NULL);
+        ngx_queues_redis_reading_release(reading);
     }
 }

@@ -2,7 +2,6 @@
 /* The slot map: which shard owns a key. */
 
 #include "ngx_queues_redis_shard.h"
-#include "ngx_queues_redis_wake.h"
 
 
 ngx_queues_redis_map_t  ngx_queues_redis_map;

@@ -1,8 +1,4 @@
 
-#include <ngx_config.h>
-#include <ngx_core.h>
-#include <ngx_event.h>
-
 #include "ngx_queues_redis_link.h"
 #include "../net/ngx_queues_net.h"
 
@@ -135,16 +131,6 @@ failed:
     ngx_destroy_pool(pool);
 
     return NGX_ERROR;
-}
-
-
-void
-ngx_queues_redis_peers_cancel(ngx_queues_redis_link_t *l)
-{
-    if (l->peers.ctx) {
-        ngx_resolve_name_done(l->peers.ctx);
-        l->peers.ctx = NULL;
-    }
 }
 
 

@@ -170,13 +170,8 @@ ngx_queues_loss_query(ngx_queues_redis_reading_t *reading, ngx_str_t *args,
 
 
 void
-ngx_queues_redis_reading_release(ngx_queues_redis_reading_t *reading,
-    ngx_queues_redis_reply_t *reply)
+ngx_queues_redis_reading_release(ngx_queues_redis_reading_t *reading)
 {
-    if (reply) {
-        ngx_queues_redis_reply_free(reply);
-    }
-
     if (--reading->references == 0) {
         ngx_free(reading);
     }
@@ -237,7 +232,7 @@ ngx_queues_loss_read_done(void *data, ngx_queues_redis_result_e rc,
     }
 
     ngx_queues_redis_reading_raise(reading);
-    ngx_queues_redis_reading_release(reading, reply);
+    ngx_queues_redis_reading_release(reading);
 }
 
 
@@ -300,7 +295,7 @@ ngx_queues_loss_info_done(void *data, ngx_queues_redis_result_e rc,
 
     role = ngx_queues_redis_text_field(&reply->str, "\nrole:", CR);
 
-    if (ngx_queues_redis_text_is(&role, "slave")) {
+    if (ngx_queues_text_is(&role, "slave")) {
         goto done;
     }
 
@@ -324,7 +319,7 @@ ngx_queues_loss_info_done(void *data, ngx_queues_redis_result_e rc,
 
 done:
 
-    ngx_queues_redis_reading_release(reading, reply);
+    ngx_queues_redis_reading_release(reading);
 }
 
 
@@ -441,7 +436,7 @@ ngx_queues_loss_time_done(void *data, ngx_queues_redis_result_e rc,
                                   reply->elts[0].str.len);
     }
 
-    ngx_queues_redis_reading_release(reading, reply);
+    ngx_queues_redis_reading_release(reading);
 }
 
 
@@ -468,5 +463,5 @@ ngx_queues_loss_renew_done(void *data, ngx_queues_redis_result_e rc,
         }
     }
 
-    ngx_queues_redis_reading_release(reading, reply);
+    ngx_queues_redis_reading_release(reading);
 }

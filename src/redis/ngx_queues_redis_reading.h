@@ -63,9 +63,8 @@ ngx_int_t ngx_queues_redis_reading_start(ngx_queues_redis_reading_t *reading);
 /* Makes the value of a confirmed increment the least that Redis must have. */
 void ngx_queues_redis_reading_raise(ngx_queues_redis_reading_t *reading);
 
-/* Drops a reference, and frees the reply unless it is NULL. */
-void ngx_queues_redis_reading_release(ngx_queues_redis_reading_t *reading,
-    ngx_queues_redis_reply_t *reply);
+/* Drops a reference. */
+void ngx_queues_redis_reading_release(ngx_queues_redis_reading_t *reading);
 
 #pragma GCC visibility pop
 

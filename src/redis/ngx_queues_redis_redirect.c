@@ -191,9 +191,7 @@ ngx_queues_redis_redirect_end(ngx_uint_t slot)
         redirect->probe->probe = 0;
     }
 
-    if (redirect->timer.timer_set) {
-        ngx_del_timer(&redirect->timer);
-    }
+    ngx_queues_net_event_cancel(&redirect->timer);
 
     ngx_queues_redis_route_all(&redirect->returned);
     ngx_queues_redis_route_all(&redirect->joined);

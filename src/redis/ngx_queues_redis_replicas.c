@@ -52,7 +52,7 @@ ngx_queues_redis_replicas_observe(ngx_queues_redis_shard_t *shard,
     for (rest = *info; ngx_queues_base_word(&rest, LF, &line) == NGX_OK; ) {
         state = ngx_queues_redis_text_field(&line, ",state=", ',');
 
-        if (!ngx_queues_redis_text_is(&state, "online")) {
+        if (!ngx_queues_text_is(&state, "online")) {
             continue;
         }
 

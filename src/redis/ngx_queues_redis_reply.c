@@ -27,7 +27,8 @@ typedef int     ngx_queues_redis_count_t;
 
 static ngx_queues_redis_reply_t *ngx_queues_redis_reply_place(
     const redisReadTask *task, ngx_queues_redis_type_e type, size_t size);
-static ngx_pool_t *ngx_queues_redis_reply_pool(const redisReadTask *task);
+static void *ngx_queues_redis_reply_alloc(const redisReadTask *task,
+    ngx_queues_redis_reply_t *reply, size_t size);
 static void *ngx_queues_redis_reply_string(const redisReadTask *task,
     char *data, size_t len);
 static void *ngx_queues_redis_reply_array(const redisReadTask *task,
@@ -150,7 +151,9 @@ ngx_queues_redis_reader_error(ngx_queues_redis_reader_t *reader)
 void
 ngx_queues_redis_reply_free(ngx_queues_redis_reply_t *reply)
 {
-    ngx_destroy_pool(reply->pool);
+    if (reply->kept-- == 0) {
+        ngx_destroy_pool(reply->pool);
+    }
 }
 
 
@@ -206,18 +209,28 @@ ngx_queues_redis_reply_place(const redisReadTask *task,
 }
 
 
-static ngx_pool_t *
-ngx_queues_redis_reply_pool(const redisReadTask *task)
-{
-    ngx_queues_redis_reply_t  *outer;
+/* Allocates for a reply that was just placed; it is gone after a failure. */
 
-    while (task->parent) {
-        task = task->parent;
+static void *
+ngx_queues_redis_reply_alloc(const redisReadTask *task,
+    ngx_queues_redis_reply_t *reply, size_t size)
+{
+    void                 *p;
+    const redisReadTask  *outer;
+
+    for (outer = task->parent; outer; outer = outer->parent) {
+        reply = outer->obj;
     }
 
-    outer = task->obj;
+    p = ngx_palloc(reply->pool, size);
 
-    return outer->pool;
+    /* not yet known to hiredis if it is the outermost one */
+
+    if (p == NULL && task->parent == NULL) {
+        ngx_destroy_pool(reply->pool);
+    }
+
+    return p;
 }
 
 
@@ -225,7 +238,7 @@ static void *
 ngx_queues_redis_reply_string(const redisReadTask *task, char *data,
     size_t len)
 {
-    ngx_pool_t                *pool;
+    u_char                    *p;
     ngx_queues_redis_type_e    type;
     ngx_queues_redis_reply_t  *reply;
 
@@ -238,29 +251,17 @@ ngx_queues_redis_reply_string(const redisReadTask *task, char *data,
         return NULL;
     }
 
-    pool = task->parent ? ngx_queues_redis_reply_pool(task) : reply->pool;
-
     /* a string without bytes has a pointer too: callers may copy it */
 
-    reply->str.data = ngx_pnalloc(pool, len ? len : 1);
-    if (reply->str.data == NULL) {
-        goto failed;
+    p = ngx_queues_redis_reply_alloc(task, reply, len ? len : 1);
+    if (p == NULL) {
+        return NULL;
     }
 
-    ngx_memcpy(reply->str.data, data, len);
-    reply->str.len = len;
+    ngx_memcpy(p, data, len);
+    reply->str = (ngx_str_t) { len, p };
 
     return reply;
-
-failed:
-
-    /* not yet known to hiredis if it is the outermost one */
-
-    if (task->parent == NULL) {
-        ngx_destroy_pool(pool);
-    }
-
-    return NULL;
 }
 
 
@@ -270,9 +271,8 @@ ngx_queues_redis_reply_array(const redisReadTask *task,
 {
     size_t                     size, nelts;
     ngx_uint_t                 depth;
-    ngx_pool_t                *pool;
     const redisReadTask       *outer;
-    ngx_queues_redis_reply_t  *reply;
+    ngx_queues_redis_reply_t  *reply, *elts;
 
     nelts = count;
     depth = 0;
@@ -299,17 +299,13 @@ ngx_queues_redis_reply_array(const redisReadTask *task,
     }
 
     if (nelts) {
-        pool = task->parent ? ngx_queues_redis_reply_pool(task) : reply->pool;
-
-        reply->elts = ngx_pcalloc(pool, size);
-        if (reply->elts == NULL) {
-
-            if (task->parent == NULL) {
-                ngx_destroy_pool(pool);
-            }
-
+        elts = ngx_queues_redis_reply_alloc(task, reply, size);
+        if (elts == NULL) {
             return NULL;
         }
+
+        ngx_memzero(elts, size);
+        reply->elts = elts;
     }
 
     reply->nelts = nelts;

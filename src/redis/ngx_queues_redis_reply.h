@@ -7,9 +7,6 @@
 #define _NGX_QUEUES_REDIS_REPLY_H_INCLUDED_
 
 
-#include <ngx_config.h>
-#include <ngx_core.h>
-
 #include "ngx_queues_redis.h"
 
 

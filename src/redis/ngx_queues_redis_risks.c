@@ -45,7 +45,7 @@ ngx_queues_redis_risks_memory(ngx_queues_redis_shard_t *shard, ngx_str_t *info)
 
     if (policy.len) {
         ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_EVICTION,
-                             !ngx_queues_redis_text_is(&policy, "noeviction"),
+                             !ngx_queues_text_is(&policy, "noeviction"),
                              "maxmemory-policy is \"%V\"", &policy);
     }
 
@@ -81,7 +81,7 @@ ngx_queues_redis_risks_disk(ngx_queues_redis_shard_t *shard, ngx_str_t *info)
         if (status.len == 0) {
             known = 0;
 
-        } else if (!ngx_queues_redis_text_is(&status, "ok")) {
+        } else if (!ngx_queues_text_is(&status, "ok")) {
             ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_DISK_ERROR, 1,
                                          "INFO shows %s%V", *label, &status);
             return;
@@ -191,7 +191,7 @@ ngx_queues_redis_risks_lag(ngx_queues_redis_shard_t *shard, ngx_str_t *info)
 
         state = ngx_queues_redis_text_field(&line, ",state=", ',');
 
-        if (!ngx_queues_redis_text_is(&state, "online")) {
+        if (!ngx_queues_text_is(&state, "online")) {
             lagging = line;
             continue;
         }
@@ -229,7 +229,7 @@ ngx_queues_redis_risks_replicas(ngx_queues_redis_shard_t *shard,
 
     role = ngx_queues_redis_text_field(info, "\nrole:", CR);
 
-    if (ngx_queues_redis_text_is(&role, "slave")
+    if (ngx_queues_text_is(&role, "slave")
         || ngx_queues_redis_text_number(info, "\nconnected_slaves:", CR)
            == NGX_ERROR)
     {

@@ -1,8 +1,4 @@
 
-#include <ngx_config.h>
-#include <ngx_core.h>
-#include <ngx_event.h>
-
 #include "ngx_queues_redis_shard.h"
 
 
@@ -22,7 +18,6 @@ static ngx_int_t ngx_queues_redis_round_mark(ngx_queues_redis_link_t *l);
 static void ngx_queues_redis_round_close_handler(ngx_event_t *ev);
 static void ngx_queues_redis_round_done(void *data,
     ngx_queues_redis_result_e rc, ngx_queues_redis_reply_t *reply);
-static void ngx_queues_redis_round_next(ngx_queues_redis_calls_t *calls);
 static void ngx_queues_redis_round_answer(ngx_queues_redis_calls_t *calls,
     ngx_queues_redis_result_e rc);
 
@@ -30,15 +25,11 @@ static void ngx_queues_redis_round_answer(ngx_queues_redis_calls_t *calls,
 void
 ngx_queues_redis_round_init(ngx_queues_redis_calls_t *calls)
 {
-    ngx_queues_redis_round_t  *round;
+    ngx_queue_init(&calls->round.held);
 
-    round = &calls->round;
-
-    ngx_queue_init(&round->held);
-
-    round->close.data = calls;
-    round->close.log = &calls->link->log;
-    round->close.handler = ngx_queues_redis_round_close_handler;
+    ngx_queues_net_event_init(&calls->round.close,
+                              ngx_queues_redis_round_close_handler, calls,
+                              &calls->link->log);
 }
 
 
@@ -116,16 +107,15 @@ ngx_queues_redis_round_close_handler(ngx_event_t *ev)
 static ngx_int_t
 ngx_queues_redis_round_mark(ngx_queues_redis_link_t *l)
 {
-    ngx_str_t                    args[3];
     ngx_queues_redis_command_t  *cmd;
+
+    static ngx_str_t  args[] = {
+        ngx_string("SPUBLISH"), ngx_string("ngxq:round"), ngx_string("")
+    };
 
     if (l->conf->mode == NGX_QUEUES_CONF_CLUSTER) {
         return NGX_OK;
     }
-
-    ngx_str_set(&args[0], "SPUBLISH");
-    ngx_str_set(&args[1], "ngxq:round");
-    ngx_str_set(&args[2], "");
 
     cmd = ngx_queues_redis_command_create(args, 3, NULL, 0);
     if (cmd == NULL) {
@@ -135,16 +125,6 @@ ngx_queues_redis_round_mark(ngx_queues_redis_link_t *l)
     ngx_queues_redis_link_send(l, cmd);
 
     return NGX_OK;
-}
-
-
-void
-ngx_queues_redis_round_hold(ngx_queues_redis_calls_t *calls,
-    ngx_queues_redis_command_t *cmd, ngx_queues_redis_reply_t *reply)
-{
-    cmd->reply = reply;
-
-    ngx_queue_insert_tail(&calls->round.held, &cmd->queue);
 }
 
 
@@ -182,31 +162,14 @@ ngx_queues_redis_round_done(void *data, ngx_queues_redis_result_e rc,
         rc = NGX_QUEUES_REDIS_REPLICAS;
     }
 
-    if (reply) {
-        ngx_queues_redis_reply_free(reply);
-    }
-
     calls->round.waiting = 0;
 
-    ngx_queues_redis_round_next(calls);
-    ngx_queues_redis_round_answer(calls, rc);
-}
-
-
-static void
-ngx_queues_redis_round_next(ngx_queues_redis_calls_t *calls)
-{
-    ngx_queue_t                 *q;
-    ngx_queues_redis_command_t  *cmd;
-
     while (!ngx_queue_empty(&calls->waiting)) {
-        q = ngx_queue_head(&calls->waiting);
-        ngx_queue_remove(q);
-
-        cmd = ngx_queue_data(q, ngx_queues_redis_command_t, queue);
-
-        ngx_queues_redis_round_send(calls, cmd);
+        ngx_queues_redis_round_send(calls,
+                               ngx_queues_redis_command_shift(&calls->waiting));
     }
+
+    ngx_queues_redis_round_answer(calls, rc);
 }
 
 
@@ -214,27 +177,20 @@ static void
 ngx_queues_redis_round_answer(ngx_queues_redis_calls_t *calls,
     ngx_queues_redis_result_e rc)
 {
-    ngx_queue_t                 *q, held;
+    ngx_queue_t                  held;
+    ngx_queues_redis_reply_t    *reply;
     ngx_queues_redis_command_t  *cmd;
-
-    if (ngx_queue_empty(&calls->round.held)) {
-        return;
-    }
 
     /* who is told may start the next one */
 
-    ngx_queue_init(&held);
-
-    ngx_queue_add(&held, &calls->round.held);
-    ngx_queue_init(&calls->round.held);
+    ngx_queues_redis_command_take(&held, &calls->round.held);
 
     while (!ngx_queue_empty(&held)) {
-        q = ngx_queue_head(&held);
-        ngx_queue_remove(q);
+        cmd = ngx_queues_redis_command_shift(&held);
+        reply = cmd->reply;
 
-        cmd = ngx_queue_data(q, ngx_queues_redis_command_t, queue);
-
-        ngx_queues_redis_calls_answer(cmd, rc, cmd->reply);
+        ngx_queues_redis_calls_answer(cmd, rc, reply);
+        ngx_queues_redis_reply_free(reply);
     }
 }
 
@@ -242,9 +198,7 @@ ngx_queues_redis_round_answer(ngx_queues_redis_calls_t *calls,
 void
 ngx_queues_redis_round_lost(ngx_queues_redis_calls_t *calls)
 {
-    if (calls->round.close.posted) {
-        ngx_delete_posted_event(&calls->round.close);
-    }
+    ngx_queues_net_event_cancel(&calls->round.close);
 
     calls->round.waiting = 0;
 

@@ -12,11 +12,6 @@ typedef struct {
 } ngx_queues_redis_router_t;
 
 
-static ngx_queues_redis_command_t *ngx_queues_redis_route_create(
-    const char *function, ngx_str_t *key, ngx_str_t *args, ngx_uint_t nargs,
-    ngx_uint_t send);
-static ngx_int_t ngx_queues_redis_route_start(ngx_queues_redis_command_t *cmd,
-    ngx_msec_t started, ngx_queues_redis_done_pt done, void *data);
 static void ngx_queues_redis_route_reject_handler(ngx_event_t *ev);
 
 
@@ -72,49 +67,8 @@ ngx_queues_redis_route_begin(void)
 
 ngx_int_t
 ngx_queues_redis_call(const char *function, ngx_str_t *key, ngx_str_t *args,
-    ngx_uint_t nargs, ngx_queues_redis_done_pt done, void *data)
-{
-    ngx_queues_redis_command_t  *cmd;
-
-    cmd = ngx_queues_redis_route_create(function, key, args, nargs, 0);
-
-    return ngx_queues_redis_route_start(cmd, ngx_current_msec, done, data);
-}
-
-
-ngx_int_t
-ngx_queues_redis_call_durable(const char *function, ngx_str_t *key,
-    ngx_str_t *args, ngx_uint_t nargs, ngx_queues_redis_done_pt done,
-    void *data)
-{
-    ngx_queues_redis_command_t  *cmd;
-
-    cmd = ngx_queues_redis_route_create(function, key, args, nargs, 1);
-
-    return ngx_queues_redis_route_start(cmd, ngx_current_msec, done, data);
-}
-
-
-ngx_int_t
-ngx_queues_redis_call_since(const char *function, ngx_str_t *key,
-    ngx_str_t *args, ngx_uint_t nargs, ngx_uint_t durable, ngx_msec_t started,
+    ngx_uint_t nargs, ngx_uint_t send, ngx_msec_t *since,
     ngx_queues_redis_done_pt done, void *data)
-{
-    ngx_queues_redis_command_t  *cmd;
-
-    cmd = ngx_queues_redis_route_create(function, key, args, nargs, durable);
-
-    if (cmd) {
-        cmd->flush = 1;
-    }
-
-    return ngx_queues_redis_route_start(cmd, started, done, data);
-}
-
-
-static ngx_queues_redis_command_t *
-ngx_queues_redis_route_create(const char *function, ngx_str_t *key,
-    ngx_str_t *args, ngx_uint_t nargs, ngx_uint_t send)
 {
     u_char                           *p, name[NGX_QUEUES_REDIS_NAME_MAX];
     u_char                            buf[NGX_QUEUES_CONF_ROOT_MAX
@@ -126,7 +80,7 @@ ngx_queues_redis_route_create(const char *function, ngx_str_t *key,
     ngx_queues_conf_project_limit_t  *limit;
 
     if (!ngx_queues_redis_map.running) {
-        return NULL;
+        return NGX_ERROR;
     }
 
     durable = send && ngx_queues_redis_map.conf->replicas;
@@ -136,7 +90,7 @@ ngx_queues_redis_route_create(const char *function, ngx_str_t *key,
     if (library->len + 1 + len > NGX_QUEUES_REDIS_NAME_MAX) {
         ngx_log_error(NGX_LOG_ALERT, ngx_cycle->log, 0,
                       "Redis function name \"%s\" is too long", function);
-        return NULL;
+        return NGX_ERROR;
     }
 
     p = ngx_cpymem(name, library->data, library->len);
@@ -171,30 +125,18 @@ ngx_queues_redis_route_create(const char *function, ngx_str_t *key,
 
     cmd = ngx_queues_redis_command_create(head, nhead, args, nargs);
     if (cmd == NULL) {
-        return NULL;
+        return NGX_ERROR;
     }
 
     cmd->call = 1;
     cmd->send = send;
     cmd->durable = durable;
     cmd->slot = (uint16_t) ngx_queues_redis_map_slot(key);
-
-    return cmd;
-}
-
-
-static ngx_int_t
-ngx_queues_redis_route_start(ngx_queues_redis_command_t *cmd,
-    ngx_msec_t started, ngx_queues_redis_done_pt done, void *data)
-{
-    if (cmd == NULL) {
-        return NGX_ERROR;
-    }
-
+    cmd->flush = (since != NULL);
     cmd->done = done;
     cmd->data = data;
 
-    ngx_queues_redis_deadline_add(cmd, started);
+    ngx_queues_redis_deadline_add(cmd, since ? *since : ngx_current_msec);
 
     if (ngx_queues_redis_map.slots[cmd->slot].redirect) {
         ngx_queues_redis_redirect_join(cmd);
@@ -289,20 +231,8 @@ ngx_queues_redis_route_moved(ngx_queues_redis_shard_t *shard,
 static void
 ngx_queues_redis_route_reject_handler(ngx_event_t *ev)
 {
-    ngx_queues_redis_router_t *router = ev->data;
-
     ngx_queue_t  rejected;
 
-    if (ngx_queue_empty(&router->rejected)) {
-        return;
-    }
-
-    ngx_queue_init(&rejected);
-    ngx_queue_add(&rejected, &router->rejected);
-    ngx_queue_init(&router->rejected);
-
-    while (!ngx_queue_empty(&rejected)) {
-        ngx_queues_redis_calls_answer(ngx_queues_redis_command_shift(&rejected),
-                                      NGX_QUEUES_REDIS_DOWN, NULL);
-    }
+    ngx_queues_redis_command_take(&rejected, &ngx_queues_redis_router.rejected);
+    ngx_queues_redis_calls_fail(&rejected, NGX_QUEUES_REDIS_DOWN);
 }

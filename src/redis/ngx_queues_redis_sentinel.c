@@ -136,7 +136,6 @@ ngx_queues_redis_sentinel_done(void *data, ngx_queues_redis_result_e rc,
 
     if (error) {
         ngx_queues_redis_discovery_reject(l, reply, error);
-        ngx_queues_redis_reply_free(reply);
         return;
     }
 
@@ -151,8 +150,6 @@ ngx_queues_redis_sentinel_done(void *data, ngx_queues_redis_result_e rc,
             ngx_queues_redis_link_start(events);
         }
     }
-
-    ngx_queues_redis_reply_free(reply);
 }
 
 
@@ -220,7 +217,6 @@ ngx_queues_redis_sentinel_lost(ngx_queues_redis_link_t *l)
     sentinel->degraded = 0;
 
     if (sentinel->events) {
-        ngx_queues_redis_link_stop(sentinel->events);
         ngx_queues_redis_link_destroy(sentinel->events);
         sentinel->events = NULL;
     }
@@ -232,18 +228,11 @@ ngx_queues_redis_sentinel_lost(ngx_queues_redis_link_t *l)
 static void
 ngx_queues_redis_sentinel_subscribe(ngx_queues_redis_link_t *l)
 {
-    ngx_queues_redis_command_t  *cmd;
-
     static ngx_str_t  args[] = {
         ngx_string("SUBSCRIBE"), ngx_string("+switch-master")
     };
 
-    cmd = ngx_queues_redis_command_create(args, 2, NULL, 0);
-
-    if (cmd) {
-        cmd->silent = 1;
-        ngx_queues_redis_link_send(l, cmd);
-    }
+    (void) ngx_queues_redis_link_post(l, args, 2);
 }
 
 
@@ -251,6 +240,5 @@ static void
 ngx_queues_redis_sentinel_event(ngx_queues_redis_link_t *l,
     ngx_queues_redis_reply_t *reply)
 {
-    ngx_queues_redis_reply_free(reply);
     ngx_queues_redis_sentinel_query(l->leader);
 }

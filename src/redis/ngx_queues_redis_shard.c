@@ -3,7 +3,6 @@
 
 #include "ngx_queues_redis_shard.h"
 #include "ngx_queues_redis_text.h"
-#include "ngx_queues_redis_wake.h"
 
 
 /* checks without a byte from Redis */
@@ -128,7 +127,6 @@ ngx_queues_redis_shard_close(ngx_queues_redis_shard_t *shard)
     ngx_queue_remove(&shard->queue);
 
     if (shard->hints) {
-        ngx_queues_redis_link_stop(shard->hints);
         ngx_queues_redis_link_destroy(shard->hints);
     }
 

@@ -12,10 +12,18 @@
 #include "ngx_queues_redis_calls.h"
 #include "ngx_queues_redis_fence.h"
 #include "ngx_queues_redis_inspect.h"
-#include "ngx_queues_redis_loss.h"
 
 
 #define NGX_QUEUES_REDIS_SLOTS  16384
+
+
+/* loss detection, per shard */
+
+typedef struct {
+    ngx_queues_redis_mark_t  *mark;
+    ngx_msec_t                last;         /* when the last send left */
+    ngx_uint_t                calls;        /* since the last increment */
+} ngx_queues_redis_loss_t;
 
 
 struct ngx_queues_redis_shard_s {
@@ -112,6 +120,32 @@ ngx_int_t ngx_queues_redis_redirect(ngx_queues_redis_command_t *cmd,
 /* Adds a new call to a slot whose calls are held. */
 void ngx_queues_redis_redirect_join(ngx_queues_redis_command_t *cmd);
 void ngx_queues_redis_redirect_end(ngx_uint_t slot);
+
+/* _loss.c: detects that Redis has lost sends that this node confirmed */
+void ngx_queues_redis_loss_init(ngx_queues_conf_redis_t *conf);
+
+/* ngx_queues_redis_link_send() for a call that stores messages. */
+void ngx_queues_redis_loss_send(ngx_queues_redis_link_t *l,
+    ngx_queues_redis_command_t *cmd);
+
+/* Follows the final handler of such a call, with the fields that it had. */
+void ngx_queues_redis_loss_answered(ngx_queues_redis_mark_t *mark,
+    ngx_queues_redis_reading_t *reading);
+
+/* _wake.c: hints over the subscriber link */
+void ngx_queues_redis_wake_init(ngx_queues_redis_wake_pt handler);
+void ngx_queues_redis_wake_exit(void);
+
+ngx_int_t ngx_queues_redis_wake_open(ngx_queues_redis_shard_t *shard);
+
+/* slots have new owners: subscribes there shortly */
+void ngx_queues_redis_wake_remap(void);
+
+/* what it is connected to is not the primary any more */
+void ngx_queues_redis_wake_drop(ngx_queues_redis_link_t *l, const char *reason);
+
+/* the link of commands is ready: hints are to come from where they go */
+void ngx_queues_redis_wake_follow(ngx_queues_redis_link_t *commands);
 
 #pragma GCC visibility pop
 

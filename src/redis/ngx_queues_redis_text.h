@@ -7,8 +7,7 @@
 #define _NGX_QUEUES_REDIS_TEXT_H_INCLUDED_
 
 
-#include <ngx_config.h>
-#include <ngx_core.h>
+#include "../base/text/ngx_queues_base_text.h"
 
 
 /* The text between the label and the terminator; empty if there is none. */
@@ -37,14 +36,6 @@ ngx_queues_redis_text_field(ngx_str_t *text, const char *label,
     }
 
     return value;
-}
-
-
-static ngx_inline ngx_uint_t
-ngx_queues_redis_text_is(ngx_str_t *text, const char *word)
-{
-    return text->len == ngx_strlen(word)
-           && ngx_memcmp(text->data, word, text->len) == 0;
 }
 
 

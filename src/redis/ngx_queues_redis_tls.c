@@ -1,8 +1,4 @@
 
-#include <ngx_config.h>
-#include <ngx_core.h>
-#include <ngx_event.h>
-
 #include "ngx_queues_redis_link.h"
 
 
@@ -10,8 +6,6 @@ static ngx_str_t ngx_queues_redis_tls_name(ngx_queues_redis_link_t *l);
 static ngx_int_t ngx_queues_redis_tls_server_name(ngx_connection_t *c,
     ngx_str_t host);
 static void ngx_queues_redis_tls_handler(ngx_connection_t *c);
-static ngx_int_t ngx_queues_redis_tls_verify(ngx_connection_t *c,
-    ngx_str_t host);
 static ngx_int_t ngx_queues_redis_tls_check_host(ngx_connection_t *c,
     ngx_str_t *host);
 static ngx_uint_t ngx_queues_redis_tls_literal(ngx_str_t *host);
@@ -95,50 +89,37 @@ ngx_queues_redis_tls_server_name(ngx_connection_t *c,
 static void
 ngx_queues_redis_tls_handler(ngx_connection_t *c)
 {
-    ngx_queues_redis_link_t  *l;
+    ngx_queues_redis_link_t *l = c->data;
 
-    l = c->data;
+    long       rc;
+    ngx_str_t  host;
 
     if (!c->ssl->handshaked) {
         ngx_queues_redis_link_lost(l, 0, "TLS handshake failed");
         return;
     }
 
-    if (ngx_queues_redis_tls_verify(c, ngx_queues_redis_tls_name(l))
-        != NGX_OK)
-    {
-        ngx_queues_redis_link_lost(l, 0, "untrusted certificate");
-        return;
-    }
-
-    ngx_queues_redis_link_secured(l);
-}
-
-
-static ngx_int_t
-ngx_queues_redis_tls_verify(ngx_connection_t *c, ngx_str_t host)
-{
-    long  rc;
-
     rc = SSL_get_verify_result(c->ssl->connection);
+    host = ngx_queues_redis_tls_name(l);
 
     if (rc != X509_V_OK) {
         ngx_log_error(NGX_LOG_ERR, c->log, 0,
                       "Redis SSL certificate verify error: (%l:%s); for a "
                       "private CA, set \"queues_redis_trusted_certificate\"",
                       rc, X509_verify_cert_error_string(rc));
-        return NGX_ERROR;
-    }
 
-    if (ngx_queues_redis_tls_check_host(c, &host) != NGX_OK) {
+    } else if (ngx_queues_redis_tls_check_host(c, &host) != NGX_OK) {
         ngx_log_error(NGX_LOG_ERR, c->log, 0,
                       "Redis SSL certificate does not match \"%V\": set "
                       "\"queues_redis_tls_name\" to a name in the certificate",
                       &host);
-        return NGX_ERROR;
+
+    } else {
+        ngx_queues_redis_link_secured(l);
+        return;
     }
 
-    return NGX_OK;
+    ngx_queues_redis_link_lost(l, 0, "untrusted certificate");
 }
 
 

@@ -1,11 +1,7 @@
 
-#include <ngx_config.h>
-#include <ngx_core.h>
-#include <ngx_event.h>
-
 #include "ngx_queues_redis_discovery.h"
 #include "ngx_queues_redis_error.h"
-#include "ngx_queues_redis_wake.h"
+#include "../base/text/ngx_queues_base_text.h"
 
 
 /* of a project is its key and this */
@@ -55,10 +51,6 @@ static void ngx_queues_redis_wake_push(ngx_queues_redis_link_t *l,
     ngx_queues_redis_reply_t *reply);
 static ngx_queues_redis_watch_t *ngx_queues_redis_wake_channel(
     ngx_queues_redis_reply_t *reply);
-static ngx_uint_t ngx_queues_redis_wake_is(ngx_queues_redis_reply_t *reply,
-    const char *kind);
-static ngx_int_t ngx_queues_redis_wake_message(
-    ngx_queues_redis_watch_t *watch, ngx_queues_redis_reply_t *reply);
 static void ngx_queues_redis_wake_lost(ngx_queues_redis_link_t *l,
     ngx_queue_t *sent, ngx_queue_t *unsent);
 
@@ -86,10 +78,8 @@ ngx_queues_redis_wake_init(ngx_queues_redis_wake_pt handler)
 
     wake->handler = handler;
 
-    wake->remap.data = wake;
-    wake->remap.log = ngx_cycle->log;
-    wake->remap.handler = ngx_queues_redis_wake_remap_handler;
-    wake->remap.cancelable = 1;
+    ngx_queues_net_event_init(&wake->remap, ngx_queues_redis_wake_remap_handler,
+                              wake, ngx_cycle->log);
 
     ngx_rbtree_init(&wake->rbtree, &wake->sentinel,
                     ngx_str_rbtree_insert_value);
@@ -128,9 +118,7 @@ ngx_queues_redis_wake_exit(void)
 
     wake = &ngx_queues_redis_wake;
 
-    if (wake->remap.timer_set) {
-        ngx_del_timer(&wake->remap);
-    }
+    ngx_queues_net_event_cancel(&wake->remap);
 
     while (!ngx_queue_empty(&wake->watches)) {
         q = ngx_queue_head(&wake->watches);
@@ -222,8 +210,8 @@ ngx_queues_redis_watch_create(ngx_str_t *key)
     u_char                    *p;
     ngx_queues_redis_watch_t  *watch;
 
-    watch = ngx_alloc(sizeof(ngx_queues_redis_watch_t) + key->len
-                      + NGX_QUEUES_REDIS_CHANNEL_LEN, ngx_cycle->log);
+    watch = ngx_calloc(sizeof(ngx_queues_redis_watch_t) + key->len
+                       + NGX_QUEUES_REDIS_CHANNEL_LEN, ngx_cycle->log);
     if (watch == NULL) {
         return NULL;
     }
@@ -231,8 +219,6 @@ ngx_queues_redis_watch_create(ngx_str_t *key)
     p = (u_char *) watch + sizeof(ngx_queues_redis_watch_t);
 
     watch->slot = ngx_queues_redis_map_slot(key);
-    watch->link = NULL;
-    watch->joined = 0;
 
     watch->sn.str.data = p;
     watch->sn.str.len = key->len;
@@ -256,9 +242,8 @@ ngx_queues_redis_watch_create(ngx_str_t *key)
 static void
 ngx_queues_redis_watch_join(ngx_queues_redis_watch_t *watch)
 {
-    ngx_str_t                    args[2];
-    ngx_queues_redis_shard_t    *owner;
-    ngx_queues_redis_command_t  *cmd;
+    ngx_str_t                  args[2];
+    ngx_queues_redis_shard_t  *owner;
 
     owner = ngx_queues_redis_owner(watch->slot);
 
@@ -275,19 +260,11 @@ ngx_queues_redis_watch_join(ngx_queues_redis_watch_t *watch)
     ngx_str_set(&args[0], "SSUBSCRIBE");
     args[1] = watch->channel;
 
-    cmd = ngx_queues_redis_command_create(args, 2, NULL, 0);
+    /* without memory, the next one who watches it tries again */
 
-    if (cmd == NULL) {
-
-        /* the next one who watches it tries again */
-
-        return;
+    if (ngx_queues_redis_link_post(owner->hints, args, 2) == NGX_OK) {
+        watch->link = owner->hints;
     }
-
-    cmd->silent = 1;
-    watch->link = owner->hints;
-
-    ngx_queues_redis_link_send(watch->link, cmd);
 }
 
 
@@ -350,30 +327,16 @@ static void
 ngx_queues_redis_wake_reply(ngx_queues_redis_link_t *l,
     ngx_queues_redis_reply_t *reply)
 {
-    switch (reply->type) {
+    /* +PONG, or a rejected PING, only proves that the connection is alive */
 
-    case NGX_QUEUES_REDIS_ARRAY:
+    if (reply->type == NGX_QUEUES_REDIS_ARRAY) {
         ngx_queues_redis_wake_push(l, reply);
-        break;
 
-    case NGX_QUEUES_REDIS_ERROR:
-
-        /* a rejected PING also proves that the connection is alive */
-
-        if (!ngx_queues_redis_error_of_ping(&reply->str)) {
-            ngx_queues_redis_wake_error(l, &reply->str);
-        }
-
-        break;
-
-    default:
-
-        /* +PONG while nothing is watched */
-
-        break;
+    } else if (reply->type == NGX_QUEUES_REDIS_ERROR
+               && !ngx_queues_redis_error_of_ping(&reply->str))
+    {
+        ngx_queues_redis_wake_error(l, &reply->str);
     }
-
-    ngx_queues_redis_reply_free(reply);
 }
 
 
@@ -448,10 +411,15 @@ static void
 ngx_queues_redis_wake_push(ngx_queues_redis_link_t *l,
     ngx_queues_redis_reply_t *reply)
 {
-    ngx_str_t                  none;
+    ngx_str_t                  none, kind = ngx_null_string;
+    ngx_queues_redis_reply_t  *queue;
     ngx_queues_redis_watch_t  *watch;
 
-    if (ngx_queues_redis_wake_is(reply, "pong")) {
+    if (reply->nelts && reply->elts[0].type == NGX_QUEUES_REDIS_STRING) {
+        kind = reply->elts[0].str;
+    }
+
+    if (ngx_queues_text_is(&kind, "pong")) {
         return;
     }
 
@@ -461,7 +429,7 @@ ngx_queues_redis_wake_push(ngx_queues_redis_link_t *l,
         goto unknown;
     }
 
-    if (ngx_queues_redis_wake_is(reply, "ssubscribe")) {
+    if (ngx_queues_text_is(&kind, "ssubscribe")) {
 
         if (ngx_queues_redis_owner(watch->slot) != l->shard) {
 
@@ -482,13 +450,19 @@ ngx_queues_redis_wake_push(ngx_queues_redis_link_t *l,
         return;
     }
 
-    if (ngx_queues_redis_wake_is(reply, "smessage")
-        && ngx_queues_redis_wake_message(watch, reply) == NGX_OK)
+    /* an empty id would say that anything may have changed */
+
+    queue = &reply->elts[2];
+
+    if (ngx_queues_text_is(&kind, "smessage")
+        && queue->type == NGX_QUEUES_REDIS_STRING
+        && queue->str.len && queue->str.len <= NGX_QUEUES_REDIS_QUEUE_MAX)
     {
+        ngx_queues_redis_wake.handler(&watch->sn.str, &queue->str);
         return;
     }
 
-    if (ngx_queues_redis_wake_is(reply, "sunsubscribe")) {
+    if (ngx_queues_text_is(&kind, "sunsubscribe")) {
 
         /* the slot has moved to another node */
 
@@ -532,46 +506,6 @@ ngx_queues_redis_wake_channel(ngx_queues_redis_reply_t *reply)
     }
 
     return ngx_queues_redis_watch_find(&key);
-}
-
-
-static ngx_uint_t
-ngx_queues_redis_wake_is(ngx_queues_redis_reply_t *reply, const char *kind)
-{
-    size_t                     len;
-    ngx_queues_redis_reply_t  *first;
-
-    if (reply->nelts == 0) {
-        return 0;
-    }
-
-    first = &reply->elts[0];
-    len = ngx_strlen(kind);
-
-    return first->type == NGX_QUEUES_REDIS_STRING && first->str.len == len
-           && ngx_memcmp(first->str.data, kind, len) == 0;
-}
-
-
-static ngx_int_t
-ngx_queues_redis_wake_message(ngx_queues_redis_watch_t *watch,
-    ngx_queues_redis_reply_t *reply)
-{
-    ngx_queues_redis_reply_t  *queue;
-
-    queue = &reply->elts[2];
-
-    /* an empty one would say that anything may have changed */
-
-    if (queue->type != NGX_QUEUES_REDIS_STRING || queue->str.len == 0
-        || queue->str.len > NGX_QUEUES_REDIS_QUEUE_MAX)
-    {
-        return NGX_DECLINED;
-    }
-
-    ngx_queues_redis_wake.handler(&watch->sn.str, &queue->str);
-
-    return NGX_OK;
 }
 
 

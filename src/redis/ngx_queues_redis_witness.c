@@ -152,14 +152,10 @@ ngx_queues_redis_witness_primaries(ngx_queues_redis_shard_t *shard,
     total = 0;
     votes = 0;
 
-    for (other = ngx_queues_redis_shard_next(NULL);
+    for (other = ngx_queues_redis_inspect_next(NULL);
          other;
-         other = ngx_queues_redis_shard_next(other))
+         other = ngx_queues_redis_inspect_next(other))
     {
-        if (other->nslots == 0) {
-            continue;
-        }
-
         total++;
 
         votes += other == shard
@@ -245,7 +241,6 @@ ngx_queues_redis_witness_stop(void)
             continue;
         }
 
-        ngx_queues_redis_link_stop(w->link);
         ngx_queues_redis_link_destroy(w->link);
 
         w->link = NULL;
@@ -312,8 +307,6 @@ ngx_queues_redis_witness_address_done(void *data, ngx_queues_redis_result_e rc,
                 && ngx_queues_redis_witness_names_owner(&reply->elts[0].str,
                                                         &reply->elts[1].str);
 
-    ngx_queues_redis_reply_free(reply);
-
     if (w->denied) {
 
         /* enough for the start of "all", the only use while fencing is off */
@@ -373,7 +366,6 @@ ngx_queues_redis_witness_master_done(void *data, ngx_queues_redis_result_e rc,
         w->denied_at = ngx_current_msec;
     }
 
-    ngx_queues_redis_reply_free(reply);
     ngx_queues_redis_fence_update(ngx_queues_redis_owner(0));
 }
 
@@ -409,7 +401,7 @@ ngx_queues_redis_witness_testify(ngx_queues_redis_witness_t *w,
     }
 
     w->supports = w->agrees && age >= 0
-                  && ngx_queues_redis_text_is(flags, "master");
+                  && ngx_queues_text_is(flags, "master");
     w->seen = w->asked - age;
     w->failing_over = leads;
 }
@@ -469,7 +461,7 @@ ngx_queues_redis_witness_field(ngx_queues_redis_reply_t *reply,
     static ngx_str_t  none = ngx_string("");
 
     for (i = 0; i + 1 < reply->nelts; i += 2) {
-        if (ngx_queues_redis_text_is(&reply->elts[i].str, name)
+        if (ngx_queues_text_is(&reply->elts[i].str, name)
             && reply->elts[i + 1].str.len)
         {
             return &reply->elts[i + 1].str;

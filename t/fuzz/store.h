@@ -125,9 +125,12 @@ ngx_uint_t  ngx_queues_redis_accepted;
 
 ngx_int_t
 ngx_queues_redis_call(const char *function, ngx_str_t *key, ngx_str_t *args,
-    ngx_uint_t nargs, ngx_queues_redis_done_pt done, void *data)
+    ngx_uint_t nargs, ngx_uint_t durable, ngx_msec_t *since,
+    ngx_queues_redis_done_pt done, void *data)
 {
     ngx_uint_t  i;
+
+    fuzz_call.durable |= durable;
 
     fuzz_see(key);
 
@@ -187,17 +190,6 @@ ngx_queues_redis_call(const char *function, ngx_str_t *key, ngx_str_t *args,
     fuzz_call.data = data;
 
     return NGX_OK;
-}
-
-
-ngx_int_t
-ngx_queues_redis_call_durable(const char *function, ngx_str_t *key,
-    ngx_str_t *args, ngx_uint_t nargs, ngx_queues_redis_done_pt done,
-    void *data)
-{
-    fuzz_call.durable = 1;
-
-    return ngx_queues_redis_call(function, key, args, nargs, done, data);
 }
 
 
@@ -578,6 +570,7 @@ fuzz_reply(const char *text, ngx_queues_redis_done_pt done, void *data)
 
     done(data, NGX_QUEUES_REDIS_OK, reply);
 
+    ngx_queues_redis_reply_free(reply);
     ngx_queues_redis_reader_free(reader);
 }
 
@@ -675,6 +668,10 @@ fuzz_answer(ngx_str_t *bytes, ngx_uint_t late)
 
     fuzz_call.reply = reply;
     fuzz_call.done(fuzz_call.data, rc, reply);
+
+    if (reply) {
+        ngx_queues_redis_reply_free(reply);
+    }
 
     /* up to more failures than there are tries; of other kinds no more */
 

@@ -152,29 +152,18 @@ ngx_int_t
 ngx_queues_store_call_start(ngx_queues_store_call_t *call, ngx_str_t *args,
     ngx_uint_t nargs)
 {
-    const char *function = call->function->name;
-
-    ngx_int_t  rc;
-
-    if ((call->function->flags & NGX_QUEUES_FUNCTION_FALLBACK)
-        && ngx_queues_store_call_keep(call, args, nargs) != NGX_OK)
+    if (((call->function->flags & NGX_QUEUES_FUNCTION_FALLBACK)
+         && ngx_queues_store_call_keep(call, args, nargs) != NGX_OK)
+        || ngx_queues_redis_call(call->function->name, &call->root, args, nargs,
+                                 call->durable, NULL,
+                                 ngx_queues_store_call_done, call)
+           != NGX_OK)
     {
-        rc = NGX_ERROR;
-
-    } else if (call->durable) {
-        rc = ngx_queues_redis_call_durable(function, &call->root, args, nargs,
-                                           ngx_queues_store_call_done, call);
-
-    } else {
-        rc = ngx_queues_redis_call(function, &call->root, args, nargs,
-                                   ngx_queues_store_call_done, call);
-    }
-
-    if (rc != NGX_OK) {
         ngx_queues_store_call_free(call);
+        return NGX_ERROR;
     }
 
-    return rc;
+    return NGX_OK;
 }
 
 
@@ -241,8 +230,8 @@ ngx_queues_store_call_fallback(ngx_queues_store_call_t *call,
     ngx_memcpy(name + len, "_read", sizeof("_read"));
 
     return ngx_queues_redis_call((char *) name, &call->root, call->args->elts,
-                                 call->args->nelts, ngx_queues_store_call_done,
-                                 call);
+                                 call->args->nelts, 0, NULL,
+                                 ngx_queues_store_call_done, call);
 }
 
 
@@ -351,20 +340,15 @@ ngx_queues_store_call_done(void *data, ngx_queues_redis_result_e rc,
         return;
     }
 
-    ngx_queues_store_call_end(call, reply, &result);
+    ngx_queues_store_call_end(call, &result);
 }
 
 
 void
 ngx_queues_store_call_end(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
+    ngx_queues_store_result_t *result)
 {
     call->done(call->data, result);
-
-    if (reply && !call->shares_reply) {
-        ngx_queues_redis_reply_free(reply);
-    }
-
     ngx_queues_store_call_free(call);
 }
 
@@ -398,10 +382,6 @@ ngx_queues_store_call_late(ngx_queues_store_call_t *call,
             (void) ngx_queues_store_tell(&call->root, result.active, NULL,
                                          NULL, NULL);
         }
-    }
-
-    if (reply && !call->shares_reply) {
-        ngx_queues_redis_reply_free(reply);
     }
 
     ngx_queues_store_call_free(call);

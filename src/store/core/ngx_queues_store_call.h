@@ -66,9 +66,6 @@ struct ngx_queues_store_call_s {
 
     ngx_uint_t                   answered;    /* unsigned  answered:1; */
 
-    /* the reply belongs to a batch of calls, which frees it */
-    ngx_uint_t                   shares_reply;
-
     /*
      * Coalesced calls that allow it become one request if they differ only in
      * their last argument.  Their parser must then use "shared", if it is set.
@@ -116,7 +113,7 @@ void ngx_queues_store_call_done(void *data, ngx_queues_redis_result_e rc,
 
 /* The end of a call that was executed: done, and its memory. */
 void ngx_queues_store_call_end(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result);
+    ngx_queues_store_result_t *result);
 
 /*
  * Tells all workers how many subscriptions of the root are active, again and

@@ -230,13 +230,8 @@ ngx_queues_coalesce_close(ngx_queues_coalescer_t *coalescer)
     coalescer->open = NULL;
     coalescer->outstanding++;
 
-    if (coalescer->flush.timer_set) {
-        ngx_del_timer(&coalescer->flush);
-    }
-
-    if (coalescer->flush.posted) {
-        ngx_delete_posted_event(&coalescer->flush);
-    }
+    ngx_queues_net_event_cancel(&coalescer->flush);
+    ngx_queues_net_event_cancel(&coalescer->flush);
 }
 
 
@@ -262,10 +257,6 @@ ngx_queues_coalesce_done(void *data, ngx_queues_redis_result_e rc,
 
     if (rc == NGX_QUEUES_REDIS_TIMEOUT) {
         return;                         /* the late reply or LOST follows */
-    }
-
-    if (reply) {
-        ngx_queues_redis_reply_free(reply);
     }
 
     ngx_queues_net_buffer_release(batch->bytes);

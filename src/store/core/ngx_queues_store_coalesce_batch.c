@@ -110,7 +110,6 @@ ngx_queues_coalesce_add(ngx_queues_coalescer_t *coalescer,
 
     ngx_queues_net_buffer_add(bytes);
 
-    call->shares_reply = 1;
     coalescer->open = batch;
 
     return NGX_OK;
@@ -273,9 +272,9 @@ ngx_queues_coalesce_call(ngx_queues_coalesce_batch_t *batch,
     const char *function, ngx_str_t *args, ngx_uint_t nargs,
     ngx_queues_redis_done_pt done, void *data)
 {
-    return ngx_queues_redis_call_since(function, &batch->coalescer->node.str,
-                                       args, nargs, batch->coalescer->durable,
-                                       batch->started, done, data);
+    return ngx_queues_redis_call(function, &batch->coalescer->node.str, args,
+                                 nargs, batch->coalescer->durable,
+                                 &batch->started, done, data);
 }
 
 
@@ -321,8 +320,6 @@ ngx_queues_coalesce_dispatch(ngx_queues_coalesce_batch_t *batch,
         }
 
         /* the batch reached its work limit before this call ran */
-
-        call->shares_reply = 0;
 
         if (call->answered
             || ngx_queues_coalesce_call(batch, call->function->name,

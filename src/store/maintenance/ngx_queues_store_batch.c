@@ -22,9 +22,7 @@ ngx_queues_store_batch_timer(ngx_queues_store_batch_t *b, ngx_msec_t ms,
 
     /* ngx_add_timer() takes some hundred ms for no difference */
 
-    if (ev->timer_set) {
-        ngx_del_timer(ev);
-    }
+    ngx_queues_net_event_cancel(ev);
 
     ev->cancelable = cancelable;
 
@@ -114,10 +112,6 @@ ngx_queues_store_batch_done(void *data, ngx_queues_redis_result_e rc,
 
     b->calling = 0;
 
-    if (reply) {
-        ngx_queues_redis_reply_free(reply);
-    }
-
     if (rc != NGX_QUEUES_REDIS_OK) {
         ngx_queues_store_batch_failed(b, ngx_queues_redis_result_text(rc));
         return;
@@ -196,14 +190,11 @@ ngx_queues_store_batch_init(ngx_queues_store_batch_t *b,
     b->kind = kind;
     b->ident = (ngx_socket_t) -1;
 
-    b->timer.handler = ngx_queues_store_batch_timer_handler;
-    b->timer.data = b;
-    b->timer.log = cycle->log;
-    b->timer.cancelable = 1;
+    ngx_queues_net_event_init(&b->timer, ngx_queues_store_batch_timer_handler,
+                              b, cycle->log);
 
-    b->send.handler = ngx_queues_store_batch_send_handler;
-    b->send.data = b;
-    b->send.log = cycle->log;
+    ngx_queues_net_event_init(&b->send, ngx_queues_store_batch_send_handler, b,
+                              cycle->log);
 
     ngx_queue_init(&b->urgent);
     ngx_queue_init(&b->later);
@@ -214,13 +205,8 @@ ngx_queues_store_batch_init(ngx_queues_store_batch_t *b,
 void
 ngx_queues_store_batch_exit(ngx_queues_store_batch_t *b)
 {
-    if (b->timer.timer_set) {
-        ngx_del_timer(&b->timer);
-    }
-
-    if (b->send.posted) {
-        ngx_delete_posted_event(&b->send);
-    }
+    ngx_queues_net_event_cancel(&b->timer);
+    ngx_queues_net_event_cancel(&b->send);
 }
 
 

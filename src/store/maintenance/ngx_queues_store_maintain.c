@@ -63,10 +63,9 @@ ngx_queues_store_maintain_init(ngx_cycle_t *cycle)
 
     m->ident = (ngx_socket_t) -1;
 
-    m->timer.handler = ngx_queues_store_maintain_timer_handler;
-    m->timer.data = m;
-    m->timer.log = cycle->log;
-    m->timer.cancelable = 1;
+    ngx_queues_net_event_init(&m->timer,
+                              ngx_queues_store_maintain_timer_handler, m,
+                              cycle->log);
 
     m->active = 1;
 
@@ -110,9 +109,7 @@ ngx_queues_store_maintain_exit(ngx_cycle_t *cycle)
     ngx_queues_store_tell_exit();
     ngx_queues_store_work_exit();
 
-    if (m->timer.timer_set) {
-        ngx_del_timer(&m->timer);
-    }
+    ngx_queues_net_event_cancel(&m->timer);
 
     ngx_queues_store_projects_exit();
 }

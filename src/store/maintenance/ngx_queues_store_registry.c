@@ -228,10 +228,6 @@ ngx_queues_store_registry_done(void *data, ngx_queues_redis_result_e rc,
         reason = "unexpected reply";
     }
 
-    if (reply) {
-        ngx_queues_redis_reply_free(reply);
-    }
-
     if (reason) {
         ngx_queues_store_registry_failed(reason);
         return;
@@ -317,10 +313,8 @@ ngx_queues_store_registry_init(ngx_uint_t repeat)
     reg->repeat = repeat;
     reg->cursor.data = reg->text;
 
-    reg->timer.handler = ngx_queues_store_registry_handler;
-    reg->timer.data = reg;
-    reg->timer.log = ngx_cycle->log;
-    reg->timer.cancelable = 1;
+    ngx_queues_net_event_init(&reg->timer, ngx_queues_store_registry_handler,
+                              reg, ngx_cycle->log);
 
     /* the link is being made; nodes that start together take turns */
 
@@ -331,7 +325,5 @@ ngx_queues_store_registry_init(ngx_uint_t repeat)
 void
 ngx_queues_store_registry_exit(void)
 {
-    if (ngx_queues_store_registry.timer.timer_set) {
-        ngx_del_timer(&ngx_queues_store_registry.timer);
-    }
+    ngx_queues_net_event_cancel(&ngx_queues_store_registry.timer);
 }

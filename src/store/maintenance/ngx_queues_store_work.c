@@ -296,10 +296,6 @@ ngx_queues_store_work_done(void *data, ngx_queues_redis_result_e rc,
         ngx_queues_store_work_failed(ngx_queues_redis_result_text(rc));
     }
 
-    if (reply) {
-        ngx_queues_redis_reply_free(reply);
-    }
-
     ngx_queues_store_work_run();
 }
 
@@ -403,18 +399,15 @@ ngx_queues_store_work_init(ngx_cycle_t *cycle)
 
     work->ident = (ngx_socket_t) -1;
 
-    work->pause.handler = ngx_queues_store_work_pause_handler;
-    work->pause.data = work;
-    work->pause.log = cycle->log;
-    work->pause.cancelable = 1;
+    ngx_queues_net_event_init(&work->pause, ngx_queues_store_work_pause_handler,
+                              work, cycle->log);
 
     work->recount = work->pause;
 
     ngx_queue_init(&work->calling);
 
-    work->run.handler = ngx_queues_store_work_run_handler;
-    work->run.data = work;
-    work->run.log = cycle->log;
+    ngx_queues_net_event_init(&work->run, ngx_queues_store_work_run_handler,
+                              work, cycle->log);
 
     return ngx_queues_store_work_holder(cycle);
 }
@@ -427,17 +420,9 @@ ngx_queues_store_work_exit(void)
 
     work = &ngx_queues_store_work;
 
-    if (work->pause.timer_set) {
-        ngx_del_timer(&work->pause);
-    }
-
-    if (work->recount.timer_set) {
-        ngx_del_timer(&work->recount);
-    }
-
-    if (work->run.posted) {
-        ngx_delete_posted_event(&work->run);
-    }
+    ngx_queues_net_event_cancel(&work->pause);
+    ngx_queues_net_event_cancel(&work->recount);
+    ngx_queues_net_event_cancel(&work->run);
 }
 
 

@@ -112,10 +112,8 @@ ngx_queues_store_tell(ngx_str_t *root, int64_t active,
 
     tell->ident = (ngx_socket_t) -1;
 
-    tell->timer.handler = ngx_queues_store_tell_handler;
-    tell->timer.data = tell;
-    tell->timer.log = ngx_cycle->log;
-    tell->timer.cancelable = 1;
+    ngx_queues_net_event_init(&tell->timer, ngx_queues_store_tell_handler, tell,
+                              ngx_cycle->log);
 
     tell->root.len = root->len;
     tell->root.data = (u_char *) tell + sizeof(ngx_queues_store_tell_t);
@@ -140,6 +138,8 @@ ngx_queues_store_tell(ngx_str_t *root, int64_t active,
         tell->call = call;
         tell->reply = reply;
         tell->result = *result;
+
+        ngx_queues_redis_reply_keep(reply);
     }
 
     return NGX_OK;
@@ -190,7 +190,8 @@ ngx_queues_store_tell_done(void *data, ngx_queues_store_result_t *result)
     if (call) {
         tell->call = NULL;
 
-        ngx_queues_store_call_end(call, tell->reply, &tell->result);
+        ngx_queues_store_call_end(call, &tell->result);
+        ngx_queues_redis_reply_free(tell->reply);
     }
 
     /* in a short outage, other workers may never read the standby */
@@ -250,9 +251,7 @@ ngx_queues_store_tell_handler(ngx_event_t *ev)
 static void
 ngx_queues_store_tell_free(ngx_queues_store_tell_t *tell)
 {
-    if (tell->timer.timer_set) {
-        ngx_del_timer(&tell->timer);
-    }
+    ngx_queues_net_event_cancel(&tell->timer);
 
     ngx_queue_remove(&tell->queue);
     ngx_free(tell);
