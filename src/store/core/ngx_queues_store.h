@@ -124,14 +124,14 @@ typedef void (*ngx_queues_store_done_pt)(void *data,
 
 
 /* 1 while the project's shard takes calls; with NULL, while any shard does. */
-ngx_uint_t ngx_queues_store_ready(ngx_str_t *root);
+#define ngx_queues_store_ready(root)  ngx_queues_redis_ready(root)
 
 /*
  * Makes sure that hints of the project come to the handler that the worker's
  * start has set.  NGX_OK: they do; NGX_AGAIN: they will, a hint for the whole
  * project then says so; NGX_ERROR: out of memory.
  */
-ngx_int_t ngx_queues_store_watch(ngx_str_t *root);
+#define ngx_queues_store_watch(root)  ngx_queues_redis_watch(root)
 
 /* Random bytes for tokens and ids.  NGX_ERROR if there are none. */
 ngx_int_t ngx_queues_store_random(u_char *p, size_t len);

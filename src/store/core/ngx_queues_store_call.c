@@ -21,8 +21,6 @@ static ngx_int_t ngx_queues_store_call_fallback(ngx_queues_store_call_t *call,
     ngx_queues_redis_result_e rc);
 static void ngx_queues_store_call_late(ngx_queues_store_call_t *call,
     ngx_queues_redis_result_e rc, ngx_queues_redis_reply_t *reply);
-static void ngx_queues_store_call_note(ngx_queues_store_call_t *call,
-    ngx_queues_redis_result_e rc);
 static void ngx_queues_store_call_error(ngx_queues_store_call_t *call,
     ngx_str_t *text, ngx_queues_store_result_t *result);
 
@@ -242,10 +240,7 @@ ngx_queues_store_call_free(ngx_queues_store_call_t *call)
         ngx_destroy_pool(call->pool);
     }
 
-    if (call->args) {
-        ngx_free(call->args);
-    }
-
+    ngx_free(call->args);
     ngx_free(call);
 }
 
@@ -284,7 +279,17 @@ ngx_queues_store_call_done(void *data, ngx_queues_redis_result_e rc,
         rc = call->rejection;
     }
 
-    ngx_queues_store_call_note(call, rc);
+    /*
+     * What was executed, or perhaps was, may have made something due.  Not so
+     * what was refused: who asks for queues that do not exist is not to fill
+     * tables.
+     */
+
+    if (!(call->function->flags & NGX_QUEUES_FUNCTION_READS)
+        && (rc == NGX_QUEUES_REDIS_OK || rc == NGX_QUEUES_REDIS_LOST))
+    {
+        ngx_queues_store_maintain_note(&call->root);
+    }
 
     if (call->answered) {
         ngx_queues_store_call_late(call, rc, reply);
@@ -388,79 +393,49 @@ ngx_queues_store_call_late(ngx_queues_store_call_t *call,
 }
 
 
-/*
- * What was executed, or perhaps was, may have made something due.  Not so what
- * was refused: who asks for queues that do not exist is not to fill tables.
- */
-
-static void
-ngx_queues_store_call_note(ngx_queues_store_call_t *call,
-    ngx_queues_redis_result_e rc)
-{
-    if (call->function->flags & NGX_QUEUES_FUNCTION_READS) {
-        return;
-    }
-
-    if (rc == NGX_QUEUES_REDIS_OK || rc == NGX_QUEUES_REDIS_LOST) {
-        ngx_queues_store_maintain_note(&call->root);
-    }
-}
-
-
 static void
 ngx_queues_store_call_error(ngx_queues_store_call_t *call, ngx_str_t *text,
     ngx_queues_store_result_t *result)
 {
-    u_char                    *p, *last;
-    size_t                     len;
     uint64_t                   limit;
-    ngx_str_t                  word;
+    ngx_str_t                  code, rest;
     ngx_queues_store_error_t  *e;
 
     if (ngx_queues_store_failure(&call->root, text, result) == NGX_OK) {
         return;
     }
 
-    last = text->data + text->len;
+    rest = *text;
+    code = *text;
 
-    p = ngx_strlchr(text->data, last, ' ');
-    if (p == NULL) {
-        p = last;
-    }
-
-    len = p - text->data;
-
-    word.data = ngx_min(p + 1, last);
-    word.len = last - word.data;
+    (void) ngx_queues_base_word(&rest, ' ', &code);
 
     for (e = ngx_queues_store_errors; e->code.len; e++) {
-        if (e->code.len == len
-            && ngx_memcmp(e->code.data, text->data, len) == 0)
+        if (e->code.len == code.len
+            && ngx_memcmp(e->code.data, code.data, code.len) == 0)
         {
-            result->code = e->value;
+            break;
+        }
+    }
 
-            if (call->function->error) {
-                if (call->function->error(call, &word, result) != NGX_OK) {
-                    break;
-                }
+    result->code = e->value;
 
-                return;
-            }
-
-            if (e->value == NGX_QUEUES_STORE_TOO_BIG
-                && ngx_queues_base_decimal_parse(&word, &limit) == NGX_OK)
-            {
-                result->limit = (int64_t) limit;
-            }
-
-            /* only a function with an error handler may return this one */
-
-            if (e->value == NGX_QUEUES_STORE_LOG_SEAL) {
-                break;
-            }
-
+    if (e->code.len && call->function->error) {
+        if (call->function->error(call, &rest, result) == NGX_OK) {
             return;
         }
+
+    } else if (e->code.len && e->value != NGX_QUEUES_STORE_LOG_SEAL) {
+
+        /* only a function with an error handler may return SEAL */
+
+        if (e->value == NGX_QUEUES_STORE_TOO_BIG
+            && ngx_queues_base_decimal_parse(&rest, &limit) == NGX_OK)
+        {
+            result->limit = (int64_t) limit;
+        }
+
+        return;
     }
 
     ngx_log_error(NGX_LOG_ALERT, ngx_cycle->log, 0,
@@ -468,20 +443,6 @@ ngx_queues_store_call_error(ngx_queues_store_call_t *call, ngx_str_t *text,
 
     result->code = NGX_QUEUES_STORE_UNAVAILABLE;
     result->reason = "unknown error";
-}
-
-
-ngx_uint_t
-ngx_queues_store_ready(ngx_str_t *root)
-{
-    return ngx_queues_redis_ready(root);
-}
-
-
-ngx_int_t
-ngx_queues_store_watch(ngx_str_t *root)
-{
-    return ngx_queues_redis_watch(root);
 }
 
 

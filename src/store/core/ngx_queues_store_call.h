@@ -138,9 +138,9 @@ void ngx_queues_store_damage(ngx_str_t *root, ngx_queues_redis_reply_t *reply);
 /* A token of 40 random bits. */
 ngx_int_t ngx_queues_store_token(uint64_t *token);
 
-/* Prints a message's id in at most NGX_QUEUES_STORE_SPOT_MAX bytes. */
-u_char *ngx_queues_store_spot_print(u_char *p,
-    const ngx_queues_base_spot_t *spot);
+/* One argument of space-separated ids; the spots are "stride" bytes apart. */
+void ngx_queues_store_join_spots(ngx_queues_encoder_t *encoder,
+    const void *spots, ngx_uint_t n, size_t stride);
 
 /* Elements of a reply; NGX_ERROR if it is something else. */
 ngx_int_t ngx_queues_store_integer(ngx_queues_redis_reply_t *elt, int64_t *n);
@@ -148,13 +148,6 @@ ngx_int_t ngx_queues_store_unsigned(ngx_queues_redis_reply_t *elt,
     uint64_t *n);
 ngx_int_t ngx_queues_store_string(ngx_queues_redis_reply_t *elt,
     ngx_str_t *str);
-
-/* a short id's text */
-ngx_int_t ngx_queues_store_short(ngx_queues_redis_reply_t *elt,
-    ngx_str_t *str);
-
-ngx_int_t ngx_queues_store_place(ngx_queues_redis_reply_t *elts,
-    ngx_queues_store_place_t *place);
 
 /*
  * The same of the words of a string, which are taken off text: of

@@ -231,7 +231,6 @@ ngx_queues_coalesce_close(ngx_queues_coalescer_t *coalescer)
     coalescer->outstanding++;
 
     ngx_queues_net_event_cancel(&coalescer->flush);
-    ngx_queues_net_event_cancel(&coalescer->flush);
 }
 
 

@@ -2,7 +2,7 @@
 #include "ngx_queues_store_call.h"
 
 
-u_char *
+static u_char *
 ngx_queues_store_spot_print(u_char *p, const ngx_queues_base_spot_t *spot)
 {
     if (spot->kind == NGX_QUEUES_BASE_SPOT_DELAYED) {
@@ -13,6 +13,31 @@ ngx_queues_store_spot_print(u_char *p, const ngx_queues_base_spot_t *spot)
     *p++ = (spot->kind == NGX_QUEUES_BASE_SPOT_FIFO) ? ':' : '-';
 
     return ngx_queues_base_decimal_print(p, spot->minor);
+}
+
+
+void
+ngx_queues_store_join_spots(ngx_queues_encoder_t *encoder, const void *spots,
+    ngx_uint_t n, size_t stride)
+{
+    u_char      *p;
+    ngx_uint_t   i;
+
+    p = ngx_queues_encode_reserve(encoder, n * (NGX_QUEUES_STORE_SPOT_MAX + 1));
+    if (p == NULL) {
+        return;
+    }
+
+    for (i = 0; i < n; i++) {
+        if (i) {
+            *p++ = ' ';
+        }
+
+        p = ngx_queues_store_spot_print(p, spots);
+        spots = (const u_char *) spots + stride;
+    }
+
+    ngx_queues_encode_commit(encoder, p);
 }
 
 
@@ -54,37 +79,6 @@ ngx_queues_store_unsigned(ngx_queues_redis_reply_t *elt, uint64_t *n)
     *n = (uint64_t) value;
 
     return NGX_OK;
-}
-
-
-ngx_int_t
-ngx_queues_store_short(ngx_queues_redis_reply_t *elt, ngx_str_t *str)
-{
-    uint64_t  id;
-
-    if (ngx_queues_store_string(elt, str) != NGX_OK) {
-        return NGX_ERROR;
-    }
-
-    return ngx_queues_base_short_parse(str, &id);
-}
-
-
-/* Q G */
-
-ngx_int_t
-ngx_queues_store_place(ngx_queues_redis_reply_t *elts,
-    ngx_queues_store_place_t *place)
-{
-    ngx_str_t  id;
-
-    if (ngx_queues_store_string(&elts[0], &id) != NGX_OK
-        || ngx_queues_base_short_parse(&id, &place->queue) != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    return ngx_queues_store_unsigned(&elts[1], &place->generation);
 }
 
 

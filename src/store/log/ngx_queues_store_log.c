@@ -1,9 +1,7 @@
 
 #include "ngx_queues_store_log_call.h"
 #include "../../base/crypto/ngx_queues_base_siphash.h"
-
-
-#define NGX_QUEUES_STORE_LOG_POOL  1024
+#include "../../base/crypto/ngx_queues_base_fingerprint.h"
 
 
 /* names are chosen by others, who are not to choose what meets in a table */
@@ -71,74 +69,6 @@ ngx_queues_store_log_identify(ngx_queues_log_identity_t *log)
 }
 
 
-static ngx_int_t
-ngx_queues_store_log_key_init(void)
-{
-    if (!ngx_queues_store_log_keyed) {
-        if (ngx_queues_store_random(ngx_queues_store_log_key,
-                                    NGX_QUEUES_BASE_SIPHASH_KEY)
-            != NGX_OK)
-        {
-            return NGX_ERROR;
-        }
-
-        ngx_queues_store_log_keyed = 1;
-    }
-
-    return NGX_OK;
-}
-
-
-ngx_queues_store_call_t *
-ngx_queues_store_log_prepare(const ngx_queues_function_t *function,
-    ngx_str_t *root, ngx_queues_store_done_pt done, void *data)
-{
-    ngx_queues_store_call_t      *call;
-    ngx_queues_store_log_work_t  *work;
-
-    call = ngx_queues_store_prepare(function, root, sizeof(*work), done, data);
-    if (call == NULL) {
-        return NULL;
-    }
-
-    work = call->context;
-    call->pool = ngx_create_pool(NGX_QUEUES_STORE_LOG_POOL, ngx_cycle->log);
-
-    if (call->pool && ngx_queues_store_log_key_init() == NGX_OK) {
-        work->scratch = ngx_create_pool(NGX_QUEUES_STORE_LOG_POOL,
-                                        ngx_cycle->log);
-    }
-
-    if (work->scratch == NULL) {
-        ngx_queues_store_call_free(call);
-        return NULL;
-    }
-
-    return call;
-}
-
-
-ngx_int_t
-ngx_queues_store_log_start(ngx_queues_store_call_t *call, const void *args,
-    ngx_int_t rc)
-{
-    ngx_pool_t  *scratch;
-
-    scratch = ((ngx_queues_store_log_work_t *) call->context)->scratch;
-
-    if (rc == NGX_OK) {
-        rc = ngx_queues_store_start(call, args);
-
-    } else {
-        ngx_queues_store_call_free(call);
-    }
-
-    ngx_destroy_pool(scratch);
-
-    return rc;
-}
-
-
 /* at most half full */
 
 ngx_int_t
@@ -146,6 +76,18 @@ ngx_queues_store_log_table_init(ngx_queues_store_log_table_t *table,
     ngx_pool_t *pool, ngx_uint_t n)
 {
     ngx_uint_t  size;
+
+    if (!ngx_queues_store_log_keyed
+        && ngx_queues_store_random(ngx_queues_store_log_key,
+                                   NGX_QUEUES_BASE_SIPHASH_KEY)
+           != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    ngx_queues_store_log_keyed = 1;
+
+    n *= NGX_QUEUES_STORE_LOG_LEVELS;
 
     for (size = 16; size < 2 * n; size *= 2) { /* void */ }
 
@@ -157,10 +99,34 @@ ngx_queues_store_log_table_init(ngx_queues_store_log_table_t *table,
 }
 
 
-uint64_t
-ngx_queues_store_log_hash(u_char *data, size_t len)
+ngx_uint_t
+ngx_queues_store_log_table_add(ngx_queues_store_log_table_t *table,
+    ngx_uint_t level, ngx_uint_t parent, ngx_str_t *text, ngx_uint_t number)
 {
-    return ngx_queues_base_siphash(ngx_queues_store_log_key, data, len);
+    uint32_t                      scope;
+    uint64_t                      hash;
+    ngx_queues_store_log_slot_t  *slot;
+
+    scope = (uint32_t) (parent * NGX_QUEUES_STORE_LOG_LEVELS + level);
+
+    hash = ngx_queues_base_siphash(ngx_queues_store_log_key, text->data,
+                                   text->len)
+           + ngx_queues_base_mix(scope);
+
+    for ( ;; ) {
+        slot = &table->slots[hash++ & table->mask];
+
+        if (slot->text == NULL) {
+            *slot = (ngx_queues_store_log_slot_t) { text, scope,
+                                                    (uint32_t) number };
+            return number;
+        }
+
+        if (slot->scope == scope && ngx_queues_store_log_same(slot->text, text))
+        {
+            return slot->number;
+        }
+    }
 }
 
 

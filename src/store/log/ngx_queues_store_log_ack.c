@@ -8,12 +8,6 @@ typedef struct {
 } ngx_queues_log_ack_error_t;
 
 
-typedef struct {
-    ngx_str_t          group;
-    ngx_queues_list_t  sets;
-} ngx_queues_log_ack_args_t;
-
-
 const ngx_queues_column_t  ngx_queues_log_acks_columns[] = {
     ngx_queues_column(ngx_queues_log_acks_t, log_id, SHORT_ID),
     ngx_queues_column(ngx_queues_log_acks_t, partition, UINT),
@@ -30,13 +24,6 @@ const ngx_queues_column_t  ngx_queues_log_acks_columns[] = {
 };
 
 
-static const ngx_queues_column_t  ngx_queues_log_ack_set_columns[] = {
-    ngx_queues_column_struct(ngx_queues_log_ack_set_t, acks,
-                             ngx_queues_log_acks_columns),
-    ngx_queues_null_column
-};
-
-
 static ngx_uint_t
 ngx_queues_store_log_ack_together(ngx_queues_store_log_ack_t *a,
     ngx_queues_store_log_ack_t *b)
@@ -48,49 +35,12 @@ ngx_queues_store_log_ack_together(ngx_queues_store_log_ack_t *a,
 }
 
 
-static ngx_uint_t
-ngx_queues_store_log_ack_set(ngx_queues_store_log_work_t *work,
-    ngx_queues_store_log_table_t *table, ngx_uint_t i)
-{
-    uint32_t                      hash;
-    ngx_queues_store_log_ack_t   *ack;
-    ngx_queues_store_log_slot_t  *slot;
-
-    ack = &work->acks[i];
-
-    hash = (uint32_t) (ngx_queues_store_log_hash((u_char *) &ack->place,
-                                                 sizeof(ack->place))
-                       + ngx_queues_store_log_hash(ack->lease.data,
-                                                   ack->lease.len)
-                       + 3 * ngx_queues_store_log_hash(ack->group.data,
-                                                       ack->group.len));
-
-    for (slot = ngx_queues_store_log_first(table, hash);
-         slot->number;
-         slot = ngx_queues_store_log_next(table, slot))
-    {
-        if (slot->hash == hash
-            && ngx_queues_store_log_ack_together(
-                   ack, &work->acks[work->sets[slot->number - 1].first]))
-        {
-            return slot->number - 1;
-        }
-    }
-
-    work->sets[work->nsets++].n = 0;
-
-    slot->hash = hash;
-    slot->number = work->nsets;
-
-    return work->nsets - 1;
-}
-
-
 static ngx_int_t
 ngx_queues_store_log_ack_plan(ngx_queues_store_call_t *call,
     ngx_queues_store_log_ack_t *acks, ngx_uint_t n)
 {
-    ngx_uint_t                     i, number;
+    ngx_str_t                     *places;
+    ngx_uint_t                     i, place, lease, number;
     ngx_queues_store_log_set_t    *set;
     ngx_queues_store_log_work_t   *work;
     ngx_queues_store_log_table_t   table;
@@ -98,10 +48,11 @@ ngx_queues_store_log_ack_plan(ngx_queues_store_call_t *call,
     work = call->context;
 
     work->acks = acks;
-    work->sets = ngx_palloc(call->pool,
-                            n * sizeof(ngx_queues_store_log_set_t));
+    work->sets = ngx_pcalloc(call->pool,
+                             n * sizeof(ngx_queues_store_log_set_t));
+    places = ngx_palloc(work->scratch, n * sizeof(ngx_str_t));
 
-    if (work->sets == NULL
+    if (work->sets == NULL || places == NULL
         || ngx_queues_store_log_table_init(&table, work->scratch, n) != NGX_OK)
     {
         return NGX_ERROR;
@@ -114,7 +65,16 @@ ngx_queues_store_log_ack_plan(ngx_queues_store_call_t *call,
         if (i == 0
             || !ngx_queues_store_log_ack_together(&acks[i], &acks[i - 1]))
         {
-            number = ngx_queues_store_log_ack_set(work, &table, i);
+            places[i].data = (u_char *) &acks[i].place;
+            places[i].len = sizeof(acks[i].place);
+
+            place = ngx_queues_store_log_table_add(&table, 0, 0, &places[i], i);
+            lease = ngx_queues_store_log_table_add(&table, 1, place,
+                                                   &acks[i].lease, i);
+            number = ngx_queues_store_log_table_add(&table, 2, lease,
+                                                    &acks[i].group,
+                                                    work->nsets);
+            work->nsets += (number == work->nsets);
         }
 
         set = &work->sets[number];
@@ -132,7 +92,7 @@ ngx_queues_store_log_ack_plan(ngx_queues_store_call_t *call,
 
 static ngx_int_t
 ngx_queues_store_log_ack_row(ngx_queues_store_log_work_t *work,
-    ngx_queues_store_log_set_t *set, ngx_queues_log_ack_set_t *row)
+    ngx_queues_store_log_set_t *set, ngx_queues_log_acks_t *row)
 {
     u_char                      *statuses;
     ngx_str_t                   *ids;
@@ -163,8 +123,8 @@ ngx_queues_store_log_ack_row(ngx_queues_store_log_work_t *work,
 
     ack = &work->acks[set->first];
 
-    row->group = ack->group;
-    row->acks = (ngx_queues_log_acks_t) {
+    *row = (ngx_queues_log_acks_t) {
+        .group = ack->group,
         .log_id = ack->place.queue,
         .partition = ack->place.lane,
         .lease = ack->lease,
@@ -184,8 +144,8 @@ ngx_queues_store_log_ack_args(ngx_queues_store_call_t *call,
 {
     ngx_queues_store_log_work_t *work = call->context;
 
-    ngx_uint_t                 i;
-    ngx_queues_log_ack_set_t  *rows;
+    ngx_uint_t              i;
+    ngx_queues_log_acks_t  *rows;
 
     if (ngx_queues_store_log_ack_plan(call, acks, n) != NGX_OK) {
         return NGX_ERROR;
@@ -321,52 +281,4 @@ ngx_queues_store_log_ack_refused(ngx_queues_store_log_work_t *work,
     }
 
     return NGX_ERROR;
-}
-
-
-static ngx_int_t
-ngx_queues_store_log_ack_parse(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
-{
-    ngx_queues_store_log_work_t *work = call->context;
-
-    if (reply->type != NGX_QUEUES_REDIS_ARRAY || reply->nelts != work->nsets) {
-        return NGX_ERROR;
-    }
-
-    return ngx_queues_store_log_ack_read(work, reply->elts);
-}
-
-
-static const ngx_queues_function_t  ngx_queues_store_log_ack_function = {
-    .name = "log_ack",
-    .flags = NGX_QUEUES_FUNCTION_COALESCED,
-    .args = ngx_queues_columns(
-        ngx_queues_column(ngx_queues_log_ack_args_t, group, TEXT),
-        ngx_queues_column_rows(ngx_queues_log_ack_args_t, sets, LIST,
-                               ngx_queues_log_ack_set_columns)),
-    .parse = ngx_queues_store_log_ack_parse
-};
-
-
-ngx_int_t
-ngx_queues_store_log_ack(ngx_str_t *root, ngx_queues_store_log_ack_t *acks,
-    ngx_uint_t n, ngx_queues_store_done_pt done, void *data)
-{
-    ngx_int_t                   rc;
-    ngx_queues_store_call_t    *call;
-    ngx_queues_log_ack_args_t   args;
-
-    call = ngx_queues_store_log_prepare(&ngx_queues_store_log_ack_function,
-                                        root, done, data);
-    if (call == NULL) {
-        return NGX_ERROR;
-    }
-
-    call->messages = n;
-    args.group = acks[0].group;
-
-    rc = ngx_queues_store_log_ack_args(call, acks, n, &args.sets);
-
-    return ngx_queues_store_log_start(call, &args, rc);
 }

@@ -64,14 +64,15 @@ typedef struct {
 
 
 /*
- * A table of numbers by the hashes of their texts:
- *
- *     for (slot = first; slot->number; slot = next) {
- *         if (slot->hash == hash && ...
+ * A table groups items by up to three texts, one at a time.  The numbers of one
+ * level are the parents of the next.
  */
+#define NGX_QUEUES_STORE_LOG_LEVELS       3
+
 typedef struct {
-    uint32_t                      hash;
-    uint32_t                      number;   /* from 1; 0: free */
+    ngx_str_t                    *text;     /* NULL: free */
+    uint32_t                      scope;    /* level and parent */
+    uint32_t                      number;
 } ngx_queues_store_log_slot_t;
 
 
@@ -79,13 +80,6 @@ typedef struct {
     ngx_queues_store_log_slot_t  *slots;
     uint32_t                      mask;
 } ngx_queues_store_log_table_t;
-
-
-#define ngx_queues_store_log_first(table, hash)                               \
-    (&(table)->slots[(hash) & (table)->mask])
-
-#define ngx_queues_store_log_next(table, slot)                                \
-    (&(table)->slots[((slot) - (table)->slots + 1) & (table)->mask])
 
 
 /* the arguments of a push */
@@ -97,6 +91,7 @@ typedef struct {
 
 /* the acks of one set, as arguments */
 typedef struct {
+    ngx_str_t                     group;    /* sent only by a transaction */
     uint64_t                      log_id;
     uint64_t                      partition;
     ngx_str_t                     lease;
@@ -105,12 +100,6 @@ typedef struct {
     ngx_queues_list_t             errors;
     ngx_queues_list_t             transaction_ids;
 } ngx_queues_log_acks_t;
-
-
-typedef struct {
-    ngx_str_t                     group;    /* sent only by a transaction */
-    ngx_queues_log_acks_t         acks;
-} ngx_queues_log_ack_set_t;
 
 
 static ngx_inline ngx_uint_t
@@ -150,18 +139,16 @@ extern const ngx_queues_column_t  ngx_queues_log_push_columns[];
 extern const ngx_queues_column_t  ngx_queues_log_acks_columns[];
 
 
-/* A call with its pools and work. */
-ngx_queues_store_call_t *ngx_queues_store_log_prepare(
-    const ngx_queues_function_t *function, ngx_str_t *root,
-    ngx_queues_store_done_pt done, void *data);
-
-/* Starts the call if rc is NGX_OK, else frees it.  Frees the scratch pool. */
-ngx_int_t ngx_queues_store_log_start(ngx_queues_store_call_t *call,
-    const void *args, ngx_int_t rc);
-
+/* Makes an empty table for n items. */
 ngx_int_t ngx_queues_store_log_table_init(ngx_queues_store_log_table_t *table,
     ngx_pool_t *pool, ngx_uint_t n);
-uint64_t ngx_queues_store_log_hash(u_char *data, size_t len);
+
+/*
+ * Returns the number of an equal text with the same level and parent.  If there
+ * is none, adds this text, without copying it, and returns the given number.
+ */
+ngx_uint_t ngx_queues_store_log_table_add(ngx_queues_store_log_table_t *table,
+    ngx_uint_t level, ngx_uint_t parent, ngx_str_t *text, ngx_uint_t number);
 
 /*
  * A push: its items are grouped into sets, which become the arguments.  The
@@ -174,17 +161,13 @@ ngx_int_t ngx_queues_store_log_push_args(ngx_queues_store_call_t *call,
 ngx_int_t ngx_queues_store_log_push_read(ngx_queues_store_log_work_t *work,
     ngx_queues_redis_reply_t *elts);
 
-/* Its error handler: for SEAL, sets the result's index and limit. */
-ngx_int_t ngx_queues_store_log_push_error(ngx_queues_store_call_t *call,
-    ngx_str_t *text, ngx_queues_store_result_t *result);
-
 /* Looks at the ids of a set.  Returns its flags. */
 ngx_uint_t ngx_queues_store_log_range(ngx_queues_store_log_push_t *push,
     ngx_queues_store_log_set_t *set, ngx_queues_store_log_range_t *range);
 u_char *ngx_queues_store_log_range_print(u_char *p, ngx_str_t *low,
     ngx_str_t *high);
 
-/* The same for acks.  The rows are ngx_queues_log_ack_set_t. */
+/* The same for acks.  The rows are ngx_queues_log_acks_t. */
 ngx_int_t ngx_queues_store_log_ack_args(ngx_queues_store_call_t *call,
     ngx_queues_store_log_ack_t *acks, ngx_uint_t n, ngx_queues_list_t *sets);
 ngx_int_t ngx_queues_store_log_ack_read(ngx_queues_store_log_work_t *work,

@@ -142,12 +142,17 @@ ngx_queues_store_log_pop_run(ngx_queues_redis_reply_t **elt,
 }
 
 
+/* Q next now, then what of each partition: counted, and then taken */
+
 static ngx_int_t
-ngx_queues_store_log_pop_head(ngx_queues_redis_reply_t *reply,
-    ngx_queues_store_result_t *result)
+ngx_queues_store_log_pop_parse(ngx_queues_store_call_t *call,
+    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
 {
-    ngx_str_t                 id;
-    ngx_queues_log_popped_t  *log;
+    ngx_str_t                    id;
+    ngx_uint_t                   n;
+    ngx_queues_log_popped_t     *log;
+    ngx_queues_redis_reply_t    *elt, *end;
+    ngx_queues_store_log_run_t   run = { .segments = NULL };
 
     log = ngx_pcalloc(reply->pool, sizeof(ngx_queues_log_popped_t));
 
@@ -164,27 +169,7 @@ ngx_queues_store_log_pop_head(ngx_queues_redis_reply_t *reply,
     result->reply = log;
     result->place.queue = log->queue;
 
-    return NGX_OK;
-}
-
-
-/* Q next now, then what of each partition: counted, and then taken */
-
-static ngx_int_t
-ngx_queues_store_log_pop_parse(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
-{
-    ngx_uint_t                   n;
-    ngx_queues_log_popped_t     *log;
-    ngx_queues_redis_reply_t    *elt, *end;
-    ngx_queues_store_log_run_t   run = { .segments = NULL };
-
-    if (ngx_queues_store_log_pop_head(reply, result) != NGX_OK) {
-        return NGX_ERROR;
-    }
-
     n = 0;
-    log = result->reply;
     end = reply->elts + reply->nelts;
 
     for (elt = reply->elts + NGX_QUEUES_STORE_LOG_POP_HEAD; elt < end; ) {

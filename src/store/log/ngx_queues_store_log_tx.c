@@ -1,10 +1,17 @@
 
+/* The calls of a transaction, and of its two parts alone: a push and an ack. */
+
 #include "ngx_queues_store_log_call.h"
+
+
+#define NGX_QUEUES_STORE_LOG_POOL     1024
+#define NGX_QUEUES_STORE_LOG_SCRATCH  4096
 
 
 typedef struct {
     ngx_queues_list_t               leases;
     ngx_queues_log_push_args_t      push;
+    ngx_str_t                       group;   /* of an ack alone */
     ngx_queues_list_t               sets;
 } ngx_queues_log_tx_args_t;
 
@@ -24,11 +31,65 @@ static ngx_queues_store_log_reason_t  ngx_queues_store_log_reasons[] = {
 
 
 static const ngx_queues_column_t  ngx_queues_log_tx_set_columns[] = {
-    ngx_queues_column(ngx_queues_log_ack_set_t, group, TEXT),
-    ngx_queues_column_struct(ngx_queues_log_ack_set_t, acks,
+    ngx_queues_column(ngx_queues_log_acks_t, group, TEXT),
+    ngx_queues_column_struct(ngx_queues_log_acks_t, group,
                              ngx_queues_log_acks_columns),
     ngx_queues_null_column
 };
+
+
+/* SEAL is followed by the number of a log among those of the call. */
+
+static ngx_int_t
+ngx_queues_store_log_push_error(ngx_queues_store_call_t *call, ngx_str_t *text,
+    ngx_queues_store_result_t *result)
+{
+    ngx_queues_store_log_work_t *work = call->context;
+
+    uint64_t  n;
+
+    if (result->code != NGX_QUEUES_STORE_LOG_SEAL) {
+        return NGX_OK;
+    }
+
+    if (ngx_queues_base_decimal_parse(text, &n) != NGX_OK
+        || n == 0
+        || n > work->nqueues)
+    {
+        return NGX_ERROR;
+    }
+
+    result->index = work->queues[n - 1];
+    result->limit = !work->push.items[result->index].sealed;
+
+    return NGX_OK;
+}
+
+
+/* from an element on: one for each partition, then one for each set of acks */
+
+static ngx_int_t
+ngx_queues_store_log_read(ngx_queues_store_log_work_t *work,
+    ngx_queues_redis_reply_t *reply, ngx_uint_t from)
+{
+    if (reply->type != NGX_QUEUES_REDIS_ARRAY
+        || reply->nelts != from + work->nlanes + work->nsets
+        || ngx_queues_store_log_push_read(work, reply->elts + from) != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    return ngx_queues_store_log_ack_read(work,
+                                         reply->elts + from + work->nlanes);
+}
+
+
+static ngx_int_t
+ngx_queues_store_log_parse(ngx_queues_store_call_t *call,
+    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
+{
+    return ngx_queues_store_log_read(call->context, reply, 0);
+}
 
 
 /* "failed" CODE detail */
@@ -52,11 +113,11 @@ ngx_queues_store_log_tx_failed(ngx_queues_store_log_work_t *work,
         return NGX_ERROR;
     }
 
-    for (reason = ngx_queues_store_log_reasons;
-         reason->code.len && !ngx_queues_store_log_same(&reason->code, &code);
-         reason++)
+    reason = ngx_queues_store_log_reasons;
+
+    while (reason->code.len && !ngx_queues_store_log_same(&reason->code, &code))
     {
-        /* void */
+        reason++;
     }
 
     if (reason->code.len == 0) {
@@ -79,11 +140,7 @@ static ngx_int_t
 ngx_queues_store_log_tx_parse(ngx_queues_store_call_t *call,
     ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
 {
-    ngx_str_t                     text;
-    ngx_queues_redis_reply_t     *elts;
-    ngx_queues_store_log_work_t  *work;
-
-    work = call->context;
+    ngx_str_t  text;
 
     if (reply->type != NGX_QUEUES_REDIS_ARRAY
         || reply->nelts == 0
@@ -99,20 +156,10 @@ ngx_queues_store_log_tx_parse(ngx_queues_store_call_t *call,
     }
 
     if (!ngx_queues_text_is(&text, "ok")) {
-        return ngx_queues_store_log_tx_failed(work, reply, result);
+        return ngx_queues_store_log_tx_failed(call->context, reply, result);
     }
 
-    if (reply->nelts != 1 + work->nlanes + work->nsets) {
-        return NGX_ERROR;
-    }
-
-    elts = reply->elts + 1;
-
-    if (ngx_queues_store_log_push_read(work, elts) != NGX_OK) {
-        return NGX_ERROR;
-    }
-
-    return ngx_queues_store_log_ack_read(work, elts + work->nlanes);
+    return ngx_queues_store_log_read(call->context, reply, 1);
 }
 
 
@@ -130,30 +177,110 @@ static const ngx_queues_function_t  ngx_queues_store_log_tx_function = {
 };
 
 
-ngx_int_t
-ngx_queues_store_log_tx(ngx_str_t *root, ngx_queues_store_log_tx_t *tx,
+static const ngx_queues_function_t  ngx_queues_store_log_push_function = {
+    .name = "log_push",
+    .flags = NGX_QUEUES_FUNCTION_DURABLE|NGX_QUEUES_FUNCTION_COALESCED,
+    .args = ngx_queues_columns(
+        ngx_queues_column_struct(ngx_queues_log_tx_args_t, push,
+                                 ngx_queues_log_push_columns)),
+    .parse = ngx_queues_store_log_parse,
+    .error = ngx_queues_store_log_push_error
+};
+
+
+static const ngx_queues_function_t  ngx_queues_store_log_ack_function = {
+    .name = "log_ack",
+    .flags = NGX_QUEUES_FUNCTION_COALESCED,
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_tx_args_t, group, TEXT),
+        ngx_queues_column_rows(ngx_queues_log_tx_args_t, sets, LIST,
+                               ngx_queues_log_acks_columns)),
+    .parse = ngx_queues_store_log_parse
+};
+
+
+static ngx_int_t
+ngx_queues_store_log_start(const ngx_queues_function_t *function,
+    ngx_str_t *root, ngx_queues_store_log_tx_t *tx,
     ngx_queues_store_done_pt done, void *data)
 {
-    ngx_int_t                  rc;
-    ngx_queues_store_call_t   *call;
-    ngx_queues_log_tx_args_t   args;
+    ngx_int_t                     rc;
+    ngx_pool_t                   *scratch;
+    ngx_queues_store_call_t      *call;
+    ngx_queues_log_tx_args_t      args = { .leases = { tx->leases,
+                                                       tx->nleases } };
+    ngx_queues_store_log_work_t  *work;
 
-    call = ngx_queues_store_log_prepare(&ngx_queues_store_log_tx_function,
-                                        root, done, data);
+    call = ngx_queues_store_prepare(function, root, sizeof(*work), done, data);
     if (call == NULL) {
         return NGX_ERROR;
     }
 
-    call->durable = (tx->push.nitems != 0);
+    call->pool = ngx_create_pool(NGX_QUEUES_STORE_LOG_POOL, ngx_cycle->log);
+    call->durable |= (tx->push.nitems != 0);
     call->messages = tx->push.nitems;
-    args.leases = (ngx_queues_list_t) { tx->leases, tx->nleases };
 
-    rc = ngx_queues_store_log_push_args(call, &tx->push, &args.push);
-
-    if (rc == NGX_OK) {
-        rc = ngx_queues_store_log_ack_args(call, tx->acks, tx->nacks,
-                                           &args.sets);
+    if (function == &ngx_queues_store_log_ack_function) {
+        call->messages = tx->nacks;
+        args.group = tx->acks[0].group;
     }
 
-    return ngx_queues_store_log_start(call, &args, rc);
+    scratch = ngx_create_pool(NGX_QUEUES_STORE_LOG_SCRATCH, ngx_cycle->log);
+
+    work = call->context;
+    work->scratch = scratch;
+    work->repeated = NGX_QUEUES_STORE_LOG_NONE;
+
+    if (call->pool == NULL || scratch == NULL
+        || (tx->push.nitems
+            && ngx_queues_store_log_push_args(call, &tx->push, &args.push)
+               != NGX_OK)
+        || (tx->nacks
+            && ngx_queues_store_log_ack_args(call, tx->acks, tx->nacks,
+                                             &args.sets)
+               != NGX_OK))
+    {
+        ngx_queues_store_call_free(call);
+        rc = NGX_ERROR;
+
+    } else {
+        rc = ngx_queues_store_start(call, &args);
+    }
+
+    if (scratch) {
+        ngx_destroy_pool(scratch);
+    }
+
+    return rc;
+}
+
+
+ngx_int_t
+ngx_queues_store_log_tx(ngx_str_t *root, ngx_queues_store_log_tx_t *tx,
+    ngx_queues_store_done_pt done, void *data)
+{
+    return ngx_queues_store_log_start(&ngx_queues_store_log_tx_function, root,
+                                      tx, done, data);
+}
+
+
+ngx_int_t
+ngx_queues_store_log_push(ngx_str_t *root, ngx_queues_store_log_push_t *push,
+    ngx_queues_store_done_pt done, void *data)
+{
+    ngx_queues_store_log_tx_t  tx = { .push = *push };
+
+    return ngx_queues_store_log_start(&ngx_queues_store_log_push_function, root,
+                                      &tx, done, data);
+}
+
+
+ngx_int_t
+ngx_queues_store_log_ack(ngx_str_t *root, ngx_queues_store_log_ack_t *acks,
+    ngx_uint_t n, ngx_queues_store_done_pt done, void *data)
+{
+    ngx_queues_store_log_tx_t  tx = { .acks = acks, .nacks = n };
+
+    return ngx_queues_store_log_start(&ngx_queues_store_log_ack_function, root,
+                                      &tx, done, data);
 }

@@ -53,11 +53,7 @@ ngx_queues_store_maintain_init(ngx_cycle_t *cycle)
 
     m = &ngx_queues_store_maintain;
 
-    ngx_memzero(m, sizeof(ngx_queues_store_maintain_t));
-
-    if (ngx_queues_store_work_init(cycle) != NGX_OK
-        || ngx_queues_store_projects_init() != NGX_OK)
-    {
+    if (ngx_queues_store_work_init(cycle) != NGX_OK) {
         return NGX_ERROR;
     }
 
@@ -69,6 +65,7 @@ ngx_queues_store_maintain_init(ngx_cycle_t *cycle)
 
     m->active = 1;
 
+    ngx_queues_store_projects_init();
     ngx_queues_store_note_init(cycle);
     ngx_queues_store_known_init(cycle);
     ngx_queues_store_tell_init();

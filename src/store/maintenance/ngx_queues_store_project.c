@@ -1,23 +1,18 @@
 
-#include "../core/ngx_queues_store.h"
 #include "ngx_queues_store_project.h"
-#include "../../base/crypto/ngx_queues_base_siphash.h"
 
 
 #define NGX_QUEUES_STORE_PROJECTS  100000     /* that a worker knows */
-#define NGX_QUEUES_STORE_BUCKETS   16384      /* a power of two */
 
 #define NGX_QUEUES_STORE_LATER     60000      /* ms: no longer known where
                                                  room is needed */
 
 
 typedef struct {
-    ngx_queues_store_project_t   **buckets;
+    ngx_rbtree_t                   names;
+    ngx_rbtree_node_t              names_sentinel;
     ngx_queues_store_project_t    *last;      /* the one asked for last */
     ngx_uint_t                     n;
-
-    /* clients choose the names of projects */
-    u_char                         secret[NGX_QUEUES_BASE_SIPHASH_KEY];
 
     ngx_rbtree_t                   timed;
     ngx_rbtree_node_t              sentinel;
@@ -28,8 +23,6 @@ typedef struct {
 } ngx_queues_store_projects_t;
 
 
-static ngx_queues_store_project_t *ngx_queues_store_project_create(
-    ngx_str_t *root, uint64_t hash);
 static ngx_int_t ngx_queues_store_project_forget(void);
 static ngx_queues_store_project_t *ngx_queues_store_project_last(void);
 static void ngx_queues_store_project_leave(ngx_queues_store_project_t *p);
@@ -38,53 +31,31 @@ static void ngx_queues_store_project_leave(ngx_queues_store_project_t *p);
 static ngx_queues_store_projects_t  ngx_queues_store_projects;
 
 
-ngx_int_t
+void
 ngx_queues_store_projects_init(void)
 {
-    size_t                        size;
-    ngx_queues_store_projects_t  *t;
+    ngx_queues_store_projects_t *t = &ngx_queues_store_projects;
 
-    t = &ngx_queues_store_projects;
-
-    ngx_memzero(t, sizeof(ngx_queues_store_projects_t));
-
-    if (ngx_queues_store_random(t->secret, sizeof(t->secret)) != NGX_OK) {
-        return NGX_ERROR;
-    }
-
-    size = NGX_QUEUES_STORE_BUCKETS * sizeof(ngx_queues_store_project_t *);
-
-    t->buckets = ngx_calloc(size, ngx_cycle->log);
-    if (t->buckets == NULL) {
-        return NGX_ERROR;
-    }
-
+    ngx_rbtree_init(&t->names, &t->names_sentinel, ngx_str_rbtree_insert_value);
     ngx_rbtree_init(&t->timed, &t->sentinel, ngx_rbtree_insert_timer_value);
     ngx_queue_init(&t->idle);
     ngx_queue_init(&t->ready);
-
-    return NGX_OK;
 }
 
 
 void
 ngx_queues_store_projects_exit(void)
 {
-    ngx_uint_t                    i;
-    ngx_queues_store_project_t   *p;
-    ngx_queues_store_projects_t  *t;
+    ngx_queues_store_projects_t *t = &ngx_queues_store_projects;
 
-    t = &ngx_queues_store_projects;
+    ngx_rbtree_node_t  *node;
 
-    for (i = 0; i < NGX_QUEUES_STORE_BUCKETS; i++) {
-        while (t->buckets[i]) {
-            p = t->buckets[i];
-            t->buckets[i] = p->next;
-            ngx_free(p);
-        }
+    while (t->names.root != &t->names_sentinel) {
+        node = t->names.root;
+        ngx_rbtree_delete(&t->names, node);
+        ngx_free(node);
     }
 
-    ngx_free(t->buckets);
     ngx_memzero(t, sizeof(ngx_queues_store_projects_t));
 }
 
@@ -92,7 +63,7 @@ ngx_queues_store_projects_exit(void)
 ngx_queues_store_project_t *
 ngx_queues_store_project_get(ngx_str_t *root)
 {
-    uint64_t                      hash;
+    uint32_t                      hash;
     ngx_queues_store_project_t   *p;
     ngx_queues_store_projects_t  *t;
 
@@ -108,16 +79,13 @@ ngx_queues_store_project_get(ngx_str_t *root)
         return p;
     }
 
-    hash = ngx_queues_base_siphash(t->secret, root->data, root->len);
+    hash = ngx_murmur_hash2(root->data, root->len);
 
-    for (p = t->buckets[hash % NGX_QUEUES_STORE_BUCKETS]; p; p = p->next) {
-        if (p->hash == hash
-            && p->root.len == root->len
-            && ngx_memcmp(p->root.data, root->data, root->len) == 0)
-        {
-            t->last = p;
-            return p;
-        }
+    p = (ngx_queues_store_project_t *) ngx_str_rbtree_lookup(&t->names, root,
+                                                             hash);
+    if (p) {
+        t->last = p;
+        return p;
     }
 
     if (t->n >= NGX_QUEUES_STORE_PROJECTS
@@ -126,47 +94,24 @@ ngx_queues_store_project_get(ngx_str_t *root)
         return NULL;
     }
 
-    p = ngx_queues_store_project_create(root, hash);
+    p = ngx_calloc(sizeof(ngx_queues_store_project_t) + root->len,
+                   ngx_cycle->log);
     if (p == NULL) {
         return NULL;
     }
 
-    t->last = p;
-
-    return p;
-}
-
-
-static ngx_queues_store_project_t *
-ngx_queues_store_project_create(ngx_str_t *root, uint64_t hash)
-{
-    ngx_queues_store_project_t   *p, **bucket;
-    ngx_queues_store_projects_t  *t;
-
-    t = &ngx_queues_store_projects;
-
-    p = ngx_alloc(sizeof(ngx_queues_store_project_t) + root->len,
-                  ngx_cycle->log);
-    if (p == NULL) {
-        return NULL;
-    }
-
-    ngx_memzero(p, sizeof(ngx_queues_store_project_t));
-
-    p->root.len = root->len;
-    p->root.data = (u_char *) p + sizeof(ngx_queues_store_project_t);
+    p->root = (ngx_str_t) { root->len, (u_char *) &p[1] };
     ngx_memcpy(p->root.data, root->data, root->len);
 
-    bucket = &t->buckets[hash % NGX_QUEUES_STORE_BUCKETS];
-
-    p->hash = hash;
-    p->next = *bucket;
-    *bucket = p;
-
-    t->n++;
+    p->name.node.key = hash;
+    p->name.str = p->root;
+    ngx_rbtree_insert(&t->names, &p->name.node);
 
     p->state = NGX_QUEUES_STORE_PROJECT_IDLE;
     ngx_queue_insert_tail(&t->idle, &p->queue);
+
+    t->n++;
+    t->last = p;
 
     return p;
 }
@@ -177,9 +122,9 @@ ngx_queues_store_project_create(ngx_str_t *root, uint64_t hash)
 static ngx_int_t
 ngx_queues_store_project_forget(void)
 {
-    ngx_queue_t                   *q;
-    ngx_queues_store_project_t    *p, **prev;
-    ngx_queues_store_projects_t   *t;
+    ngx_queue_t                  *q;
+    ngx_queues_store_project_t   *p;
+    ngx_queues_store_projects_t  *t;
 
     t = &ngx_queues_store_projects;
 
@@ -212,13 +157,7 @@ ngx_queues_store_project_forget(void)
         ngx_queue_remove(&p->standby.queue);
     }
 
-    prev = &t->buckets[p->hash % NGX_QUEUES_STORE_BUCKETS];
-
-    while (*prev != p) {
-        prev = &(*prev)->next;
-    }
-
-    *prev = p->next;
+    ngx_rbtree_delete(&t->names, &p->name.node);
 
     if (t->last == p) {
         t->last = NULL;

@@ -34,11 +34,9 @@ typedef struct {
 
 
 struct ngx_queues_store_project_s {
+    ngx_str_node_t                     name;      /* by the root */
     ngx_rbtree_node_t                  node;      /* TIMED: by the moment */
     ngx_queue_t                        queue;     /* in all other states */
-
-    ngx_queues_store_project_t        *next;      /* of the same hash */
-    uint64_t                           hash;
 
     ngx_queues_store_project_state_e   state;
 
@@ -66,7 +64,7 @@ struct ngx_queues_store_project_s {
 
 
 /* The table of this worker. */
-ngx_int_t ngx_queues_store_projects_init(void);
+void ngx_queues_store_projects_init(void);
 void ngx_queues_store_projects_exit(void);
 
 /*

@@ -307,8 +307,6 @@ ngx_queues_store_registry_init(ngx_uint_t repeat)
 
     reg = &ngx_queues_store_registry;
 
-    ngx_memzero(reg, sizeof(ngx_queues_store_registry_t));
-
     reg->ident = (ngx_socket_t) -1;
     reg->repeat = repeat;
     reg->cursor.data = reg->text;

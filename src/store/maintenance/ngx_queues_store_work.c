@@ -300,26 +300,16 @@ ngx_queues_store_work_done(void *data, ngx_queues_redis_result_e rc,
 }
 
 
-static ngx_int_t
-ngx_queues_store_work_start(ngx_queues_store_project_t *p)
-{
-    ngx_queues_store_maintain_args_t  args = {
-        ngx_queues_store_work.holder, NGX_QUEUES_STORE_STEPS
-    };
-
-    return ngx_queues_store_invoke_raw(&ngx_queues_store_maintain_function,
-                                       &p->root, &args,
-                                       ngx_queues_store_work_done, p);
-}
-
-
 static void
 ngx_queues_store_work_run_handler(ngx_event_t *ev)
 {
-    ngx_queues_store_work_t     *work;
-    ngx_queues_store_project_t  *p;
+    ngx_queues_store_work_t           *work;
+    ngx_queues_store_project_t        *p;
+    ngx_queues_store_maintain_args_t   args;
 
     work = &ngx_queues_store_work;
+    args = (ngx_queues_store_maintain_args_t) { work->holder,
+                                                NGX_QUEUES_STORE_STEPS };
 
     if (ngx_exiting
         || work->pause.timer_set
@@ -350,7 +340,11 @@ ngx_queues_store_work_run_handler(ngx_event_t *ev)
             continue;
         }
 
-        if (ngx_queues_store_work_start(p) != NGX_OK) {
+        if (ngx_queues_store_invoke_raw(&ngx_queues_store_maintain_function,
+                                        &p->root, &args,
+                                        ngx_queues_store_work_done, p)
+            != NGX_OK)
+        {
             ngx_queues_store_project_ready(p);
             ngx_queues_store_work_failed("no memory");
             return;
@@ -363,39 +357,13 @@ ngx_queues_store_work_run_handler(ngx_event_t *ev)
 }
 
 
-/* a text that no other worker has, also after a reboot or in a container */
-
-static ngx_int_t
-ngx_queues_store_work_holder(ngx_cycle_t *cycle)
+ngx_int_t
+ngx_queues_store_work_init(ngx_cycle_t *cycle)
 {
     u_char                   *p, bytes[8];
     ngx_queues_store_work_t  *work;
 
     work = &ngx_queues_store_work;
-
-    if (ngx_queues_store_random(bytes, sizeof(bytes)) != NGX_OK) {
-        return NGX_ERROR;
-    }
-
-    p = ngx_snprintf(work->name, sizeof(work->name) - 2 * sizeof(bytes),
-                     "%V:%P:", &cycle->hostname, ngx_pid);
-    p = ngx_hex_dump(p, bytes, sizeof(bytes));
-
-    work->holder.data = work->name;
-    work->holder.len = p - work->name;
-
-    return NGX_OK;
-}
-
-
-ngx_int_t
-ngx_queues_store_work_init(ngx_cycle_t *cycle)
-{
-    ngx_queues_store_work_t  *work;
-
-    work = &ngx_queues_store_work;
-
-    ngx_memzero(work, sizeof(ngx_queues_store_work_t));
 
     work->ident = (ngx_socket_t) -1;
 
@@ -409,7 +377,19 @@ ngx_queues_store_work_init(ngx_cycle_t *cycle)
     ngx_queues_net_event_init(&work->run, ngx_queues_store_work_run_handler,
                               work, cycle->log);
 
-    return ngx_queues_store_work_holder(cycle);
+    /* a text that no other worker has, also after a reboot or in a container */
+
+    if (ngx_queues_store_random(bytes, sizeof(bytes)) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    p = ngx_snprintf(work->name, sizeof(work->name) - 2 * sizeof(bytes),
+                     "%V:%P:", &cycle->hostname, ngx_pid);
+    p = ngx_hex_dump(p, bytes, sizeof(bytes));
+
+    work->holder = (ngx_str_t) { p - work->name, work->name };
+
+    return NGX_OK;
 }
 
 

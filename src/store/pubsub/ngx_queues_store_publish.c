@@ -78,7 +78,6 @@ ngx_queues_store_groups_encode(ngx_queues_encoder_t *encoder,
 {
     const ngx_queues_list_t *list = member;
 
-    u_char                      *p;
     ngx_queues_store_receipt_t  *receipt, *next, *end;
 
     receipt = list->elts;
@@ -98,19 +97,9 @@ ngx_queues_store_groups_encode(ngx_queues_encoder_t *encoder,
         ngx_queues_codec_SHORT_ID.encode(encoder, NULL, &receipt->place.queue);
         ngx_queues_encode_int(encoder, (int64_t) receipt->place.generation);
         ngx_queues_encode_int(encoder, (int64_t) receipt->token);
-
-        p = ngx_queues_encode_reserve(encoder,
-                            (next - receipt) * (NGX_QUEUES_STORE_SPOT_MAX + 1));
-        if (p == NULL) {
-            return;
-        }
-
-        for ( /* void */ ; receipt < next; receipt++) {
-            p = ngx_queues_store_spot_print(p, &receipt->spot);
-            *p++ = ' ';
-        }
-
-        ngx_queues_encode_commit(encoder, p - 1);
+        ngx_queues_store_join_spots(encoder, &receipt->spot, next - receipt,
+                                    sizeof(*receipt));
+        receipt = next;
     }
 }
 

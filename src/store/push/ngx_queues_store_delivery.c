@@ -129,33 +129,6 @@ ngx_queues_store_outcome_encode(ngx_queues_encoder_t *encoder,
 }
 
 
-/* One argument of space-separated ids; the spots are "stride" bytes apart. */
-
-static void
-ngx_queues_store_join_spots(ngx_queues_encoder_t *encoder, void *spots,
-    ngx_uint_t n, size_t stride)
-{
-    u_char      *p;
-    ngx_uint_t   i;
-
-    p = ngx_queues_encode_reserve(encoder, n * (NGX_QUEUES_STORE_SPOT_MAX + 1));
-    if (p == NULL) {
-        return;
-    }
-
-    for (i = 0; i < n; i++) {
-        if (i) {
-            *p++ = ' ';
-        }
-
-        p = ngx_queues_store_spot_print(p, spots);
-        spots = (u_char *) spots + stride;
-    }
-
-    ngx_queues_encode_commit(encoder, p);
-}
-
-
 static void
 ngx_queues_store_message_ids_encode(ngx_queues_encoder_t *encoder,
     const ngx_queues_column_t *column, const void *member)

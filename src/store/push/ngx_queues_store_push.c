@@ -84,8 +84,10 @@ static ngx_int_t
 ngx_queues_store_push_id_decode(ngx_queues_decoder_t *decoder,
     const ngx_queues_column_t *column, void *member)
 {
-    return (decoder->pos == decoder->end)
-           ? NGX_ERROR : ngx_queues_store_short(decoder->pos++, member);
+    uint64_t  id;
+
+    return ngx_queues_codec_TEXT.decode(decoder, column, member) == NGX_OK
+           ? ngx_queues_base_short_parse(member, &id) : NGX_ERROR;
 }
 
 

@@ -116,7 +116,7 @@ ngx_queues_store_tell(ngx_str_t *root, int64_t active,
                               ngx_cycle->log);
 
     tell->root.len = root->len;
-    tell->root.data = (u_char *) tell + sizeof(ngx_queues_store_tell_t);
+    tell->root.data = (u_char *) &tell[1];
     ngx_memcpy(tell->root.data, root->data, root->len);
 
     tell->active = active;

@@ -26,14 +26,7 @@ static void
 ngx_queues_spot_encode(ngx_queues_encoder_t *encoder,
     const ngx_queues_column_t *column, const void *member)
 {
-    u_char  *p;
-
-    p = ngx_queues_encode_reserve(encoder, NGX_QUEUES_STORE_SPOT_MAX);
-
-    if (p) {
-        p = ngx_queues_store_spot_print(p, member);
-        ngx_queues_encode_commit(encoder, p);
-    }
+    ngx_queues_store_join_spots(encoder, member, 1, 0);
 }
 
 
@@ -44,21 +37,8 @@ ngx_queues_receipt_ids_encode(ngx_queues_encoder_t *encoder,
     const ngx_queues_list_t *ids = member;
     ngx_queues_store_receipt_t *receipts = ids->elts;
 
-    u_char      *p;
-    ngx_uint_t   i;
-
-    p = ngx_queues_encode_reserve(encoder,
-                                  ids->nelts * (NGX_QUEUES_STORE_SPOT_MAX + 1));
-    if (p == NULL) {
-        return;
-    }
-
-    for (i = 0; i < ids->nelts; i++) {
-        p = ngx_queues_store_spot_print(p, &receipts[i].spot);
-        *p++ = ' ';
-    }
-
-    ngx_queues_encode_commit(encoder, p - 1);
+    ngx_queues_store_join_spots(encoder, &receipts->spot, ids->nelts,
+                                sizeof(*receipts));
 }
 
 
@@ -255,19 +235,26 @@ ngx_queues_store_leases(ngx_queues_list_t *list,
 }
 
 
+/* "ref" and "max" are those of an ack that leads a receive, or NULL and 0. */
+
 static ngx_int_t
 ngx_queues_store_receipts(const ngx_queues_function_t *function,
-    ngx_str_t *root, ngx_queues_store_receipt_t *receipts, ngx_uint_t n,
-    ngx_queues_store_done_pt done, void *data)
+    ngx_str_t *root, ngx_str_t *ref, ngx_queues_store_receipt_t *receipts,
+    ngx_uint_t n, ngx_uint_t max, ngx_queues_store_done_pt done, void *data)
 {
     ngx_uint_t                  ack;
     ngx_queues_store_call_t    *call;
     ngx_queues_store_lease_t    leases[NGX_QUEUES_STORE_BATCH_MAX];
     ngx_queues_store_leases_t   args = { .leases = { leases, 0 } };
 
-    ack = (function == &ngx_queues_store_ack_function);
+    ack = (ref || function == &ngx_queues_store_ack_function);
 
-    ngx_queues_store_leases(&args.leases, receipts, n, ack);
+    if (function == &ngx_queues_store_failure_function) {
+        args.leases = (ngx_queues_list_t) { receipts, n };
+
+    } else {
+        ngx_queues_store_leases(&args.leases, receipts, n, ack);
+    }
 
     call = ngx_queues_store_prepare(function, root,
                                     sizeof(ngx_queues_store_acked_t), done,
@@ -277,11 +264,16 @@ ngx_queues_store_receipts(const ngx_queues_function_t *function,
     }
 
     ((ngx_queues_store_acked_t *) call->context)->nok = n;
-    call->messages = n;
+    call->messages = ngx_max(n, max);
+
+    if (ref) {
+        args.ref = *ref;
+        call->leads = 1;
+    }
 
     /* the ids of a single lease are the last argument */
 
-    if (ack && args.leases.nelts <= 1) {
+    if (ack && args.leases.nelts == 1) {
         call->merge = NGX_QUEUES_STORE_MERGE_WORDS;
     }
 
@@ -293,8 +285,8 @@ ngx_int_t
 ngx_queues_store_ack(ngx_str_t *root, ngx_queues_store_receipt_t *receipts,
     ngx_uint_t n, ngx_queues_store_done_pt done, void *data)
 {
-    return ngx_queues_store_receipts(&ngx_queues_store_ack_function, root,
-                                     receipts, n, done, data);
+    return ngx_queues_store_receipts(&ngx_queues_store_ack_function, root, NULL,
+                                     receipts, n, 0, done, data);
 }
 
 
@@ -303,28 +295,8 @@ ngx_queues_store_ack_first(ngx_str_t *root, ngx_str_t *ref,
     ngx_queues_store_receipt_t *receipts, ngx_uint_t n, ngx_uint_t max,
     ngx_queues_store_done_pt done, void *data)
 {
-    ngx_queues_store_call_t    *call;
-    ngx_queues_store_lease_t    leases[NGX_QUEUES_STORE_BATCH_MAX];
-    ngx_queues_store_leases_t   args = { .leases = { leases, 0 }, .ref = *ref };
-
-    ngx_queues_store_leases(&args.leases, receipts, n, 1);
-
-    call = ngx_queues_store_prepare(&ngx_queues_store_ack_receive_function,
-                                    root, sizeof(ngx_queues_store_acked_t),
-                                    done, data);
-    if (call == NULL) {
-        return NGX_ERROR;
-    }
-
-    ((ngx_queues_store_acked_t *) call->context)->nok = n;
-    call->messages = ngx_max(n, max);
-    call->leads = 1;
-
-    if (args.leases.nelts == 1) {
-        call->merge = NGX_QUEUES_STORE_MERGE_WORDS;
-    }
-
-    return ngx_queues_store_start(call, &args);
+    return ngx_queues_store_receipts(&ngx_queues_store_ack_receive_function,
+                                     root, ref, receipts, n, max, done, data);
 }
 
 
@@ -334,7 +306,7 @@ ngx_queues_store_visibility(ngx_str_t *root,
     ngx_queues_store_done_pt done, void *data)
 {
     return ngx_queues_store_receipts(&ngx_queues_store_visibility_function,
-                                     root, receipts, n, done, data);
+                                     root, NULL, receipts, n, 0, done, data);
 }
 
 
@@ -343,20 +315,8 @@ ngx_queues_store_report_failure(ngx_str_t *root,
     ngx_queues_store_receipt_t *receipts, ngx_uint_t n,
     ngx_queues_store_done_pt done, void *data)
 {
-    ngx_queues_store_call_t    *call;
-    ngx_queues_store_leases_t   args = { .leases = { receipts, n } };
-
-    call = ngx_queues_store_prepare(&ngx_queues_store_failure_function, root,
-                                    sizeof(ngx_queues_store_acked_t), done,
-                                    data);
-    if (call == NULL) {
-        return NGX_ERROR;
-    }
-
-    ((ngx_queues_store_acked_t *) call->context)->nok = n;
-    call->messages = n;
-
-    return ngx_queues_store_start(call, &args);
+    return ngx_queues_store_receipts(&ngx_queues_store_failure_function, root,
+                                     NULL, receipts, n, 0, done, data);
 }
 
 

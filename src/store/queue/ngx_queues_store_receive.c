@@ -318,7 +318,10 @@ ngx_queues_store_messages_parse(ngx_queues_redis_reply_t *reply,
     received->messages = m;
     received->nmessages = 0;
 
-    if (ngx_queues_store_place(elt, &result->place) != NGX_OK
+    if (ngx_queues_store_string(&elt[0], &word) != NGX_OK
+        || ngx_queues_base_short_parse(&word, &result->place.queue) != NGX_OK
+        || ngx_queues_store_unsigned(&elt[1], &result->place.generation)
+           != NGX_OK
         || ngx_queues_store_integer(&elt[2], &received->wait) != NGX_OK
         || ngx_queues_store_integer(&elt[3], &received->next) != NGX_OK
         || ngx_queues_store_string(&elt[4], &text) != NGX_OK
