@@ -4,8 +4,6 @@
 
 
 static ngx_addr_t *ngx_queues_redis_link_addr(ngx_queues_redis_link_t *l);
-static ngx_int_t ngx_queues_redis_link_prepare(ngx_queues_redis_link_t *l,
-    ngx_connection_t *c);
 static void ngx_queues_redis_link_connect_handler(ngx_event_t *ev);
 static void ngx_queues_redis_link_connected(ngx_queues_redis_link_t *l);
 
@@ -19,6 +17,7 @@ ngx_queues_redis_link_connect(ngx_queues_redis_link_t *l)
     ngx_int_t              rc;
     ngx_addr_t            *addr;
     ngx_uint_t             level;
+    ngx_connection_t      *c;
     ngx_peer_connection_t  pc;
 
     if (l->peers.naddrs == 0 && l->conf->resolver == NULL) {
@@ -60,9 +59,22 @@ ngx_queues_redis_link_connect(ngx_queues_redis_link_t *l)
         return;
     }
 
-    l->connection = pc.connection;
+    c = pc.connection;
+    l->connection = c;
 
-    if (ngx_queues_redis_link_prepare(l, pc.connection) != NGX_OK) {
+    c->data = l;
+    c->log = &l->log;
+    c->read->log = &l->log;
+    c->write->log = &l->log;
+    c->read->handler = ngx_queues_redis_link_connect_handler;
+    c->write->handler = ngx_queues_redis_link_connect_handler;
+
+    /* TLS keeps its buffers there */
+
+    c->pool = ngx_create_pool(128, &l->log);
+    l->reader = c->pool ? ngx_queues_redis_reader_create(&l->log) : NULL;
+
+    if (l->reader == NULL) {
         ngx_queues_redis_link_lost(l, 0, "cannot prepare the connection");
         return;
     }
@@ -115,32 +127,6 @@ ngx_queues_redis_link_beside(ngx_queues_redis_link_t *l,
     return ngx_cmp_sockaddr(a->sockaddr, a->socklen, b->sockaddr, b->socklen,
                             1)
            == NGX_OK;
-}
-
-
-static ngx_int_t
-ngx_queues_redis_link_prepare(ngx_queues_redis_link_t *l, ngx_connection_t *c)
-{
-    c->data = l;
-    c->log = &l->log;
-    c->read->log = &l->log;
-    c->write->log = &l->log;
-    c->read->handler = ngx_queues_redis_link_connect_handler;
-    c->write->handler = ngx_queues_redis_link_connect_handler;
-
-    /* TLS keeps its buffers there */
-
-    c->pool = ngx_create_pool(128, &l->log);
-    if (c->pool == NULL) {
-        return NGX_ERROR;
-    }
-
-    l->reader = ngx_queues_redis_reader_create(&l->log);
-    if (l->reader == NULL) {
-        return NGX_ERROR;
-    }
-
-    return NGX_OK;
 }
 
 

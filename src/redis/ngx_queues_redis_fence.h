@@ -1,7 +1,7 @@
 
 /*
  * Whether a shard's primary is still the primary, and how many replicas a
- * send waits for.  See "Fencing" in docs/internals/architecture.md.
+ * send waits for.  See "Fencing" in docs/internals/redis.md.
  */
 
 #ifndef _NGX_QUEUES_REDIS_FENCE_H_INCLUDED_

@@ -34,14 +34,9 @@ ngx_queues_redis_peers_start(ngx_queues_redis_link_t *l)
 
     conf = l->conf;
 
-    if (conf->resolver == NULL || !l->node->named
-        || (!l->failed && l->peers.naddrs))
-    {
-        ngx_queues_redis_link_connect(l);
-        return;
-    }
-
-    ctx = ngx_resolve_start(conf->resolver, NULL);
+    ctx = (conf->resolver && l->node->named
+           && (l->failed || l->peers.naddrs == 0))
+          ? ngx_resolve_start(conf->resolver, NULL) : NULL;
 
     if (ctx == NULL || ctx == NGX_NO_RESOLVER) {
         ngx_queues_redis_link_connect(l);

@@ -26,8 +26,6 @@ struct ngx_queues_redis_redirect_s {
 };
 
 
-static ngx_queues_redis_redirect_t *ngx_queues_redis_redirect_create(
-    ngx_uint_t slot, ngx_msec_t delay);
 static void ngx_queues_redis_redirect_count(ngx_queues_redis_command_t *cmd,
     ngx_queues_redis_result_e reason);
 static void ngx_queues_redis_redirect_probe_handler(ngx_event_t *ev);
@@ -73,10 +71,22 @@ ngx_queues_redis_redirect(ngx_queues_redis_command_t *cmd,
     redirect = ngx_queues_redis_map.slots[cmd->slot].redirect;
 
     if (redirect == NULL) {
-        redirect = ngx_queues_redis_redirect_create(cmd->slot, delay);
+        redirect = ngx_calloc(sizeof(*redirect), ngx_cycle->log);
         if (redirect == NULL) {
             return NGX_ERROR;
         }
+
+        ngx_queue_init(&redirect->returned);
+        ngx_queue_init(&redirect->joined);
+
+        redirect->slot = cmd->slot;
+        redirect->timer.data = redirect;
+        redirect->timer.log = ngx_cycle->log;
+        redirect->timer.handler = ngx_queues_redis_redirect_probe_handler;
+
+        ngx_add_timer(&redirect->timer, delay);
+
+        ngx_queues_redis_map.slots[cmd->slot].redirect = redirect;
     }
 
     redirect->reason = rc;
@@ -99,32 +109,6 @@ ngx_queues_redis_redirect(ngx_queues_redis_command_t *cmd,
     ngx_add_timer(&redirect->timer, NGX_QUEUES_REDIS_PROBE_INTERVAL);
 
     return NGX_OK;
-}
-
-
-static ngx_queues_redis_redirect_t *
-ngx_queues_redis_redirect_create(ngx_uint_t slot, ngx_msec_t delay)
-{
-    ngx_queues_redis_redirect_t  *redirect;
-
-    redirect = ngx_calloc(sizeof(ngx_queues_redis_redirect_t), ngx_cycle->log);
-    if (redirect == NULL) {
-        return NULL;
-    }
-
-    ngx_queue_init(&redirect->returned);
-    ngx_queue_init(&redirect->joined);
-
-    redirect->slot = slot;
-    redirect->timer.data = redirect;
-    redirect->timer.log = ngx_cycle->log;
-    redirect->timer.handler = ngx_queues_redis_redirect_probe_handler;
-
-    ngx_add_timer(&redirect->timer, delay);
-
-    ngx_queues_redis_map.slots[slot].redirect = redirect;
-
-    return redirect;
 }
 
 

@@ -15,21 +15,8 @@
 
 static ngx_queues_redis_shard_t *ngx_queues_redis_shard_find(ngx_str_t *host,
     in_port_t port);
-static ngx_queues_redis_shard_t *ngx_queues_redis_shard_open(ngx_str_t *host,
-    in_port_t port);
 static ngx_uint_t ngx_queues_redis_shard_obsolete(
     ngx_queues_redis_shard_t *shard);
-
-
-ngx_queues_redis_shard_t *
-ngx_queues_redis_shard_get(ngx_str_t *host, in_port_t port)
-{
-    ngx_queues_redis_shard_t  *shard;
-
-    shard = ngx_queues_redis_shard_find(host, port);
-
-    return shard ? shard : ngx_queues_redis_shard_open(host, port);
-}
 
 
 ngx_uint_t
@@ -80,12 +67,17 @@ ngx_queues_redis_shard_next(ngx_queues_redis_shard_t *shard)
 }
 
 
-static ngx_queues_redis_shard_t *
-ngx_queues_redis_shard_open(ngx_str_t *host, in_port_t port)
+ngx_queues_redis_shard_t *
+ngx_queues_redis_shard_get(ngx_str_t *host, in_port_t port)
 {
     ngx_pool_t                *pool;
     ngx_queues_conf_redis_t   *conf;
     ngx_queues_redis_shard_t  *shard;
+
+    shard = ngx_queues_redis_shard_find(host, port);
+    if (shard) {
+        return shard;
+    }
 
     conf = ngx_queues_redis_map.conf;
 

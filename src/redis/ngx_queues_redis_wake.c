@@ -46,7 +46,6 @@ static void ngx_queues_redis_wake_reply(ngx_queues_redis_link_t *l,
     ngx_queues_redis_reply_t *reply);
 static void ngx_queues_redis_wake_error(ngx_queues_redis_link_t *l,
     ngx_str_t *text);
-static void ngx_queues_redis_wake_refused(ngx_queues_redis_link_t *l);
 static void ngx_queues_redis_wake_push(ngx_queues_redis_link_t *l,
     ngx_queues_redis_reply_t *reply);
 static ngx_queues_redis_watch_t *ngx_queues_redis_wake_channel(
@@ -343,14 +342,26 @@ ngx_queues_redis_wake_reply(ngx_queues_redis_link_t *l,
 static void
 ngx_queues_redis_wake_error(ngx_queues_redis_link_t *l, ngx_str_t *text)
 {
-    ngx_queues_redis_result_e  rc;
+    ngx_queue_t                *q, *watches;
+    ngx_queues_redis_watch_t   *watch;
+    ngx_queues_redis_result_e   rc;
 
+    watches = &ngx_queues_redis_wake.watches;
     rc = ngx_queues_redis_error_parse(text);
 
     /* MISCONF rejects PING, but never SSUBSCRIBE */
 
     if (rc != NGX_QUEUES_REDIS_MISCONF) {
-        ngx_queues_redis_wake_refused(l);
+
+        /* The error names no channel.  The next long poll subscribes again. */
+
+        for (q = ngx_queue_head(watches); q != watches; q = ngx_queue_next(q)) {
+            watch = ngx_queue_data(q, ngx_queues_redis_watch_t, queue);
+
+            if (watch->link == l && !watch->joined) {
+                watch->link = NULL;
+            }
+        }
 
         if (ngx_queues_redis_mode_is(CLUSTER)) {
 
@@ -380,30 +391,6 @@ ngx_queues_redis_wake_error(ngx_queues_redis_link_t *l, ngx_str_t *text)
 
     ngx_log_error(NGX_LOG_ERR, &l->log, 0,
                   "could not subscribe to wake-up notifications: \"%V\"", text);
-}
-
-
-/* The error names no channel.  The next long poll subscribes again. */
-
-static void
-ngx_queues_redis_wake_refused(ngx_queues_redis_link_t *l)
-{
-    ngx_queue_t               *q;
-    ngx_queues_redis_wake_t   *wake;
-    ngx_queues_redis_watch_t  *watch;
-
-    wake = &ngx_queues_redis_wake;
-
-    for (q = ngx_queue_head(&wake->watches);
-         q != ngx_queue_sentinel(&wake->watches);
-         q = ngx_queue_next(q))
-    {
-        watch = ngx_queue_data(q, ngx_queues_redis_watch_t, queue);
-
-        if (watch->link == l && !watch->joined) {
-            watch->link = NULL;
-        }
-    }
 }
 
 

@@ -5,9 +5,7 @@
 
 
 static ngx_int_t ngx_queues_stat_init_zone(ngx_shm_zone_t *zone, void *data);
-static ngx_int_t ngx_queues_stat_init_slots(ngx_queues_stat_zone_t *z,
-    ngx_shm_zone_t *zone);
-static ngx_int_t ngx_queues_stat_init_metrics(ngx_queues_stat_zone_t *z,
+static ngx_int_t ngx_queues_stat_init_tables(ngx_queues_stat_zone_t *z,
     ngx_shm_zone_t *zone);
 
 
@@ -57,10 +55,7 @@ ngx_queues_stat_init_zone(ngx_shm_zone_t *zone, void *data)
 
     z = ngx_slab_calloc(shpool, sizeof(ngx_queues_stat_zone_t));
 
-    if (z == NULL
-        || ngx_queues_stat_init_slots(z, zone) != NGX_OK
-        || ngx_queues_stat_init_metrics(z, zone) != NGX_OK)
-    {
+    if (z == NULL || ngx_queues_stat_init_tables(z, zone) != NGX_OK) {
         ngx_log_error(NGX_LOG_EMERG, zone->shm.log, 0,
                       "\"queues_zone %V\" is too small: give it at least 1m",
                       &zone->shm.name);
@@ -81,34 +76,8 @@ ngx_queues_stat_init_zone(ngx_shm_zone_t *zone, void *data)
 }
 
 
-/* most of the zone, and the rest is enough for what else is in it */
-
 static ngx_int_t
-ngx_queues_stat_init_slots(ngx_queues_stat_zone_t *z, ngx_shm_zone_t *zone)
-{
-    size_t            set;
-    ngx_slab_pool_t  *shpool;
-
-    shpool = (ngx_slab_pool_t *) zone->shm.addr;
-
-    set = NGX_QUEUES_STAT_RATE_WAYS * sizeof(ngx_queues_stat_slot_t);
-
-    z->nsets = zone->shm.size / 8 * 5 / set;
-
-    z->slots = ngx_slab_calloc(shpool, z->nsets * set);
-    if (z->slots == NULL) {
-        return NGX_ERROR;
-    }
-
-    return RAND_bytes(z->secret, NGX_QUEUES_BASE_SIPHASH_KEY) == 1
-           ? NGX_OK : NGX_ERROR;
-}
-
-
-/* as many copies as there is room for: a node of one worker needs one */
-
-static ngx_int_t
-ngx_queues_stat_init_metrics(ngx_queues_stat_zone_t *z, ngx_shm_zone_t *zone)
+ngx_queues_stat_init_tables(ngx_queues_stat_zone_t *z, ngx_shm_zone_t *zone)
 {
     size_t                   size;
     ngx_uint_t               n;
@@ -118,11 +87,21 @@ ngx_queues_stat_init_metrics(ngx_queues_stat_zone_t *z, ngx_shm_zone_t *zone)
     qmcf = zone->data;
     shpool = (ngx_slab_pool_t *) zone->shm.addr;
 
+    /* most of the zone, and the rest is enough for what else is in it */
+
+    size = NGX_QUEUES_STAT_RATE_WAYS * sizeof(ngx_queues_stat_slot_t);
+
+    z->nsets = zone->shm.size / 8 * 5 / size;
+    z->slots = ngx_slab_calloc(shpool, z->nsets * size);
+
     z->nworkers = zone->shm.size / NGX_QUEUES_STAT_PER_WORKER;
 
     z->workers = ngx_slab_calloc(shpool, z->nworkers
                                          * sizeof(ngx_queues_stat_worker_t));
-    if (z->workers == NULL) {
+
+    if (z->slots == NULL || z->workers == NULL
+        || RAND_bytes(z->secret, NGX_QUEUES_BASE_SIPHASH_KEY) != 1)
+    {
         return NGX_ERROR;
     }
 
@@ -130,6 +109,8 @@ ngx_queues_stat_init_metrics(ngx_queues_stat_zone_t *z, ngx_shm_zone_t *zone)
            + qmcf->operations * sizeof(ngx_queues_stat_operation_t);
 
     z->copy_size = ngx_align(size, ngx_pagesize);
+
+    /* as many copies as there is room for: a node of one worker needs one */
 
     n = shpool->pfree * ngx_pagesize / z->copy_size;
 

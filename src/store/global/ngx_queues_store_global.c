@@ -3,52 +3,44 @@
 #include "../push/ngx_queues_store_push.h"
 
 
-typedef struct {
-    ngx_str_t  normal;
-    ngx_str_t  standby;
-} ngx_queues_store_global_t;
+/* the normal key, then its standby */
 
-
-static ngx_queues_store_global_t  ngx_queues_store_global_known = {
+static ngx_str_t  ngx_queues_store_known_keys[] = {
     ngx_string(NGX_QUEUES_STORE_KNOWN),
     ngx_string(NGX_QUEUES_STORE_KNOWN_STANDBY)
 };
 
-static ngx_queues_store_global_t  ngx_queues_store_global_push = {
+static ngx_str_t  ngx_queues_store_push_keys[] = {
     ngx_string(NGX_QUEUES_STORE_PUSH_ROOT),
     ngx_string(NGX_QUEUES_STORE_PUSH_STANDBY)
 };
 
 
-static ngx_str_t *
-ngx_queues_store_global_select(ngx_queues_store_global_t *keys)
+static ngx_uint_t
+ngx_queues_store_on_standby(ngx_str_t *keys)
 {
-    if (ngx_queues_redis_blocked(&keys->normal)
-        && !ngx_queues_redis_blocked(&keys->standby))
-    {
-        return &keys->standby;
-    }
-
-    return &keys->normal;
+    return ngx_queues_redis_blocked(&keys[0])
+           && !ngx_queues_redis_blocked(&keys[1]);
 }
 
 
 ngx_str_t *
 ngx_queues_store_known_key(void)
 {
-    return ngx_queues_store_global_select(&ngx_queues_store_global_known);
+    return ngx_queues_store_known_keys
+           + ngx_queues_store_on_standby(ngx_queues_store_known_keys);
 }
 
 
 ngx_str_t *
 ngx_queues_store_push_key(void)
 {
-    return ngx_queues_store_global_select(&ngx_queues_store_global_push);
+    return ngx_queues_store_push_keys + ngx_queues_store_push_on_standby();
 }
 
 
 ngx_uint_t
 ngx_queues_store_push_on_standby(void)
 {
-    return ngx_queues_store_push_key() == &ngx_queues_store_global_push.standby;
+    return ngx_queues_store_on_standby(ngx_queues_store_push_keys);
 }

@@ -53,7 +53,9 @@ ngx_queues_store_maintain_init(ngx_cycle_t *cycle)
 
     m = &ngx_queues_store_maintain;
 
-    if (ngx_queues_store_work_init(cycle) != NGX_OK) {
+    if (ngx_queues_store_work_init(cycle) != NGX_OK
+        || ngx_queues_store_projects_init() != NGX_OK)
+    {
         return NGX_ERROR;
     }
 
@@ -65,7 +67,6 @@ ngx_queues_store_maintain_init(ngx_cycle_t *cycle)
 
     m->active = 1;
 
-    ngx_queues_store_projects_init();
     ngx_queues_store_note_init(cycle);
     ngx_queues_store_known_init(cycle);
     ngx_queues_store_tell_init();

@@ -1,5 +1,7 @@
 
+#include "../core/ngx_queues_store.h"
 #include "ngx_queues_store_project.h"
+#include "../../base/crypto/ngx_queues_base_siphash.h"
 
 
 #define NGX_QUEUES_STORE_PROJECTS  100000     /* that a worker knows */
@@ -13,6 +15,9 @@ typedef struct {
     ngx_rbtree_node_t              names_sentinel;
     ngx_queues_store_project_t    *last;      /* the one asked for last */
     ngx_uint_t                     n;
+
+    /* clients choose the names of projects */
+    u_char                         secret[NGX_QUEUES_BASE_SIPHASH_KEY];
 
     ngx_rbtree_t                   timed;
     ngx_rbtree_node_t              sentinel;
@@ -31,7 +36,7 @@ static void ngx_queues_store_project_leave(ngx_queues_store_project_t *p);
 static ngx_queues_store_projects_t  ngx_queues_store_projects;
 
 
-void
+ngx_int_t
 ngx_queues_store_projects_init(void)
 {
     ngx_queues_store_projects_t *t = &ngx_queues_store_projects;
@@ -40,6 +45,8 @@ ngx_queues_store_projects_init(void)
     ngx_rbtree_init(&t->timed, &t->sentinel, ngx_rbtree_insert_timer_value);
     ngx_queue_init(&t->idle);
     ngx_queue_init(&t->ready);
+
+    return ngx_queues_store_random(t->secret, sizeof(t->secret));
 }
 
 
@@ -79,7 +86,7 @@ ngx_queues_store_project_get(ngx_str_t *root)
         return p;
     }
 
-    hash = ngx_murmur_hash2(root->data, root->len);
+    hash = (uint32_t) ngx_queues_base_siphash(t->secret, root->data, root->len);
 
     p = (ngx_queues_store_project_t *) ngx_str_rbtree_lookup(&t->names, root,
                                                              hash);

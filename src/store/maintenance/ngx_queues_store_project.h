@@ -64,7 +64,7 @@ struct ngx_queues_store_project_s {
 
 
 /* The table of this worker. */
-void ngx_queues_store_projects_init(void);
+ngx_int_t ngx_queues_store_projects_init(void);
 void ngx_queues_store_projects_exit(void);
 
 /*

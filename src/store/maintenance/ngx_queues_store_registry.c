@@ -85,19 +85,6 @@ static ngx_str_t  ngx_queues_store_registry_key =
     ngx_string(NGX_QUEUES_STORE_REGISTRY);
 
 
-static ngx_str_t *
-ngx_queues_store_registry_source(void)
-{
-    if (ngx_queues_redis_blocked(&ngx_queues_store_registry_key)
-        || ngx_queues_store_push_on_standby())
-    {
-        return ngx_queues_store_known_key();
-    }
-
-    return &ngx_queues_store_registry_key;
-}
-
-
 static ngx_int_t
 ngx_queues_store_registry_cursor(ngx_str_t *cursor)
 {
@@ -251,6 +238,7 @@ ngx_queues_store_registry_handler(ngx_event_t *ev)
 {
     ngx_int_t                      rc;
     ngx_str_t                     *key;
+    ngx_uint_t                     sweep;
     ngx_queues_store_registry_t   *reg;
     ngx_queues_store_due_args_t    due;
     ngx_queues_store_page_args_t   page;
@@ -261,10 +249,13 @@ ngx_queues_store_registry_handler(ngx_event_t *ev)
         return;
     }
 
-    key = ngx_queues_store_registry_source();
+    sweep = ngx_queues_redis_blocked(&ngx_queues_store_registry_key)
+            || ngx_queues_store_push_on_standby();
 
-    if (reg->sweep != (key != &ngx_queues_store_registry_key)) {
-        reg->sweep = !reg->sweep;
+    key = sweep ? ngx_queues_store_known_key() : &ngx_queues_store_registry_key;
+
+    if (reg->sweep != sweep) {
+        reg->sweep = sweep;
         reg->cursor.len = 0;
     }
 
