@@ -80,9 +80,6 @@ typedef struct {
 
 ngx_uint_t ngx_queues_grpc_is_call(ngx_http_request_t *r);
 
-/* Turns a request into a call.  NULL when out of memory. */
-ngx_queues_grpc_call_t *ngx_queues_grpc_accept(ngx_queues_api_t *api);
-
 /* The value of a request header; empty if it is missing. */
 ngx_str_t ngx_queues_grpc_header(ngx_http_request_t *r, const char *name);
 

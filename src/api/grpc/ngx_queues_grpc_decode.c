@@ -144,12 +144,10 @@ ngx_queues_grpc_unpack(ngx_queues_grpc_decoder_t *decoder, ngx_str_t *bytes,
     const ProtobufCMessageDescriptor *type)
 {
     const char               *field;
-    ProtobufCAllocator        allocator;
     ngx_queues_grpc_arena_t   arena = { decoder, NULL, 0, NGX_OK };
-
-    allocator.alloc = ngx_queues_grpc_arena_alloc;
-    allocator.free = ngx_queues_grpc_arena_free;
-    allocator.allocator_data = &arena;
+    ProtobufCAllocator        allocator = {
+        ngx_queues_grpc_arena_alloc, ngx_queues_grpc_arena_free, &arena
+    };
 
     decoder->size = bytes->len;
     decoder->allocated = 0;

@@ -35,16 +35,6 @@ ngx_queues_grpc_is_call(ngx_http_request_t *r)
 }
 
 
-ngx_queues_grpc_call_t *
-ngx_queues_grpc_accept(ngx_queues_api_t *api)
-{
-    api->respond = ngx_queues_grpc_respond;
-    api->transport = ngx_pcalloc(api->op->pool, sizeof(ngx_queues_grpc_call_t));
-
-    return api->transport;
-}
-
-
 ngx_str_t
 ngx_queues_grpc_header(ngx_http_request_t *r, const char *name)
 {

@@ -97,19 +97,14 @@ ngx_queues_api_ack_sort(ngx_queues_api_ack_t *ctx)
     qsort(ids, ctx->n, sizeof(ngx_queues_api_ack_id_t),
           ngx_queues_api_ack_compare);
 
-    n = 1;
-
-    for (i = 1; i < ctx->n; i++) {
-        if (ngx_queues_api_ack_compare(&ids[n - 1], &ids[i]) != 0) {
+    for (i = 0, n = 0; i < ctx->n; i++) {
+        if (i == 0 || ngx_queues_api_ack_compare(&ids[n - 1], &ids[i]) != 0) {
+            ctx->receipts[n] = ids[i].receipt;
             ids[n++] = ids[i];
         }
     }
 
     ctx->n = n;
-
-    for (i = 0; i < n; i++) {
-        ctx->receipts[i] = ids[i].receipt;
-    }
 }
 
 

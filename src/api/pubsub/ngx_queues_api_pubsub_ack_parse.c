@@ -57,10 +57,8 @@ void
 ngx_queues_api_ack_id(ngx_queues_api_t *api, ngx_queues_api_ack_t *ctx,
     ngx_str_t *id)
 {
-    u_char                       buf[NGX_QUEUES_BASE_HANDLE_MAX];
-    ngx_queues_api_ack_id_t     *i;
-    ngx_queues_base_handle_t     handle;
-    ngx_queues_store_receipt_t  *receipt;
+    u_char                    buf[NGX_QUEUES_BASE_HANDLE_MAX];
+    ngx_queues_base_handle_t  handle;
 
     if (ngx_queues_api_handle_open(api, id, &handle, buf) != NGX_OK
         || handle.project.len != api->project.len
@@ -75,24 +73,17 @@ ngx_queues_api_ack_id(ngx_queues_api_t *api, ngx_queues_api_ack_t *ctx,
         return;
     }
 
-    if (ctx->n == 0) {
-        ctx->queue = handle.queue;
-
-    } else if (ctx->queue != handle.queue) {
+    if (ctx->n && ctx->ids[0].receipt.place.queue != handle.queue) {
         ctx->mixed = 1;
     }
 
-    i = &ctx->ids[ctx->n++];
-    receipt = &i->receipt;
-
-    receipt->place.queue = handle.queue;
-    receipt->place.generation = handle.generation;
-    receipt->spot = handle.spot;
-    receipt->token = handle.token;
-    receipt->visibility = 0;
-
-    i->id = *id;
-    i->outcome = NGX_QUEUES_API_ACK_CONFIRMED;
+    ctx->ids[ctx->n++] = (ngx_queues_api_ack_id_t) {
+        .id = *id,
+        .receipt.place.queue = handle.queue,
+        .receipt.place.generation = handle.generation,
+        .receipt.spot = handle.spot,
+        .receipt.token = handle.token
+    };
 }
 
 

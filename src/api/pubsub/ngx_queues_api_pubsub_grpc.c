@@ -58,10 +58,13 @@ ngx_queues_pubsub_grpc_dispatch(ngx_queues_api_t *api)
         return NGX_DECLINED;
     }
 
-    call = ngx_queues_grpc_accept(api);
+    call = ngx_pcalloc(api->op->pool, sizeof(ngx_queues_grpc_call_t));
     if (call == NULL) {
         return NGX_HTTP_INTERNAL_SERVER_ERROR;
     }
+
+    api->transport = call;
+    api->respond = ngx_queues_grpc_respond;
 
     call->method = ngx_queues_pubsub_grpc_method(r->uri);
 
@@ -213,18 +216,12 @@ ngx_queues_pubsub_grpc_admit(ngx_queues_api_t *api)
         rc = ngx_queues_api_limit(api);
     }
 
-    if (rc == NGX_OK) {
-        return NGX_OK;
-    }
-
     if (rc == NGX_DECLINED) {
         ngx_queues_api_refuse(api->op);
-
-    } else {
-        ngx_queues_api_no_memory(api);
+        return NGX_ERROR;
     }
 
-    return NGX_ERROR;
+    return rc == NGX_OK ? NGX_OK : ngx_queues_api_no_memory(api);
 }
 
 

@@ -106,12 +106,9 @@ ngx_queues_pubsub_flow_add(ngx_queues_pubsub_flow_t *flow,
         return NGX_ERROR;
     }
 
-    batch->place = result->place;
-    batch->token = result->token;
-    batch->sent = n;
-    batch->n = n;
-    batch->expiring = 0;
-    batch->unreported = 0;
+    *batch = (ngx_queues_pubsub_batch_t) {
+        .place = result->place, .token = result->token, .sent = n, .n = n
+    };
 
     for (i = 0; i < n; i++) {
         batch->leases[i].spot = received->messages[i].spot;

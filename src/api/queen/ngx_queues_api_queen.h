@@ -61,7 +61,6 @@ void ngx_queues_api_queen_health(ngx_queues_api_t *api);
 void ngx_queues_api_queen_configure(ngx_queues_api_t *api);
 void ngx_queues_api_queen_delete(ngx_queues_api_t *api);
 void ngx_queues_api_queen_dead(ngx_queues_api_t *api);
-void ngx_queues_api_queen_purge(ngx_queues_api_t *api);
 void ngx_queues_api_queen_groups(ngx_queues_api_t *api);
 void ngx_queues_api_queen_lagging(ngx_queues_api_t *api);
 void ngx_queues_api_queen_one_group(ngx_queues_api_t *api);

@@ -335,17 +335,13 @@ ngx_queues_api_queen_capture(ngx_queues_api_t *api, const char *name,
 ngx_int_t
 ngx_queues_api_queen_uuid(ngx_queues_api_t *api, ngx_str_t *text)
 {
-    u_char  id[NGX_QUEUES_BASE_SHORT_LEN];
-
     text->len = NGX_QUEUES_BASE_UUID_LEN;
-
     text->data = ngx_pnalloc(api->op->pool, text->len);
-    if (text->data == NULL) {
-        return ngx_queues_api_no_memory(api);
-    }
 
-    if (ngx_queues_api_new_id(api, id, text->data) != NGX_OK) {
-        return NGX_ERROR;
+    if (text->data == NULL
+        || ngx_queues_store_new_id(NULL, text->data) != NGX_OK)
+    {
+        return ngx_queues_api_no_memory(api);
     }
 
     ngx_queues_base_uuid_rise(text->data);

@@ -158,9 +158,7 @@ ngx_queues_api_queen_find_options(ngx_queues_api_input_t *nested,
     ngx_queues_api_input_t *body, ngx_queues_api_input_t *options)
 {
     ngx_uint_t              i;
-    ngx_queues_api_field_t  later[NGX_QUEUES_API_QUEEN_NOPTIONS + 1];
-
-    ngx_memzero(later, sizeof(later));
+    ngx_queues_api_field_t  later[NGX_QUEUES_API_QUEEN_NOPTIONS + 1] = { 0 };
 
     for (i = 0; i < NGX_QUEUES_API_QUEEN_NOPTIONS; i++) {
         later[i].name = ngx_queues_api_queen_option_fields[i].name;

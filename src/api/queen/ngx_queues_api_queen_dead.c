@@ -29,32 +29,6 @@ static const ngx_queues_api_field_t  ngx_queues_api_queen_dead_query[] = {
 };
 
 
-/* Returns NULL after an error response. */
-
-static ngx_queues_log_filter_t *
-ngx_queues_api_queen_dead_read(ngx_queues_api_t *api)
-{
-    ngx_queues_api_queen_dead_t  *ctx;
-
-    ctx = ngx_queues_api_context(api, sizeof(ngx_queues_api_queen_dead_t));
-    if (ctx == NULL) {
-        return NULL;
-    }
-
-    ctx->filter.limit = NGX_QUEUES_API_QUEEN_DEAD_LIMIT;
-
-    if (ngx_queues_api_queen_query(api, ngx_queues_api_queen_dead_query,
-                                   &ctx->filter)
-        != NGX_OK
-        || ngx_queues_api_queen_of(api, &ctx->filter.name) != NGX_OK)
-    {
-        return NULL;
-    }
-
-    return &ctx->filter;
-}
-
-
 static void
 ngx_queues_api_queen_put_dead(ngx_queues_json_t *out,
     ngx_queues_log_dead_letter_t *row)
@@ -111,18 +85,6 @@ ngx_queues_api_queen_dead_respond(ngx_queues_api_t *api,
 }
 
 
-void
-ngx_queues_api_queen_dead(ngx_queues_api_t *api)
-{
-    ngx_queues_log_filter_t *filter = ngx_queues_api_queen_dead_read(api);
-
-    if (filter) {
-        ngx_queues_api_invoke(api, ngx_queues_store_log_dead, filter,
-                              ngx_queues_api_queen_dead_respond);
-    }
-}
-
-
 /* The dead letters of one group are deleted in steps. */
 
 static void
@@ -152,16 +114,37 @@ ngx_queues_api_queen_purged(ngx_queues_api_t *api,
 }
 
 
-void
-ngx_queues_api_queen_purge(ngx_queues_api_t *api)
-{
-    ngx_queues_log_filter_t *filter = ngx_queues_api_queen_dead_read(api);
+/* Lists or purges, by the method. */
 
-    if (filter && filter->name.len == 0) {
+void
+ngx_queues_api_queen_dead(ngx_queues_api_t *api)
+{
+    ngx_queues_api_queen_dead_t  *ctx;
+
+    ctx = ngx_queues_api_context(api, sizeof(ngx_queues_api_queen_dead_t));
+    if (ctx == NULL) {
+        return;
+    }
+
+    ctx->filter.limit = NGX_QUEUES_API_QUEEN_DEAD_LIMIT;
+
+    if (ngx_queues_api_queen_query(api, ngx_queues_api_queen_dead_query,
+                                   &ctx->filter)
+        != NGX_OK
+        || ngx_queues_api_queen_of(api, &ctx->filter.name) != NGX_OK)
+    {
+        return;
+    }
+
+    if (api->route->method == NGX_HTTP_GET) {
+        ngx_queues_api_invoke(api, ngx_queues_store_log_dead, &ctx->filter,
+                              ngx_queues_api_queen_dead_respond);
+
+    } else if (ctx->filter.name.len == 0) {
         ngx_queues_api_invalid(api, "queue is required");
 
-    } else if (filter) {
-        ngx_queues_api_invoke(api, ngx_queues_store_log_purge_dead, filter,
-                              ngx_queues_api_queen_purged);
+    } else {
+        ngx_queues_api_invoke(api, ngx_queues_store_log_purge_dead,
+                              &ctx->filter, ngx_queues_api_queen_purged);
     }
 }

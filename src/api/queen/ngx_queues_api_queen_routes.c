@@ -71,7 +71,7 @@ const ngx_queues_api_route_t  ngx_queues_api_queen_routes[] = {
 
     ngx_queues_queen_delete("/api/v1/dlq", "QueenPurgeDeadLetters",
                             "queen.admin.purgeDeadLetters",
-                            ngx_queues_api_queen_purge),
+                            ngx_queues_api_queen_dead),
 
     ngx_queues_queen_get("/api/v1/consumer-groups", "QueenGroups",
                          "queen.read.groups", ngx_queues_api_queen_groups),

@@ -145,19 +145,19 @@ void ngx_queues_sqs_respond_empty(ngx_queues_api_t *api,
 /* Zeroed memory in sqs->pool.  Not for use while sqs->entry is set. */
 void *ngx_queues_sqs_alloc(ngx_queues_sqs_t *sqs, size_t size);
 
+/* The next three read a member of sqs->entry, or else of the request. */
+
 /* NULL if the member is absent or empty. */
 ngx_queues_sqs_param_t *ngx_queues_sqs_required(ngx_queues_sqs_t *sqs,
-    ngx_queues_sqs_param_t *parent, ngx_queues_sqs_member_e member);
+    ngx_queues_sqs_member_e member);
 
 /* Leaves *n unchanged if the member is absent. */
 ngx_int_t ngx_queues_sqs_integer(ngx_queues_sqs_t *sqs,
-    ngx_queues_sqs_param_t *parent, ngx_queues_sqs_member_e member,
-    int64_t min, int64_t max, int64_t *n);
+    ngx_queues_sqs_member_e member, int64_t min, int64_t max, int64_t *n);
 
 /* An optional group, deduplication or attempt id. */
 ngx_int_t ngx_queues_sqs_token(ngx_queues_sqs_t *sqs,
-    ngx_queues_sqs_param_t *parent, ngx_queues_sqs_member_e member,
-    ngx_str_t *token);
+    ngx_queues_sqs_member_e member, ngx_str_t *token);
 
 /* 1 if the text has only allowed characters, and min to max of them. */
 ngx_uint_t ngx_queues_sqs_is_text(ngx_str_t *text, size_t min, size_t max);

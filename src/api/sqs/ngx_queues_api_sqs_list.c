@@ -204,8 +204,8 @@ ngx_queues_sqs_list_queues(ngx_queues_api_t *api)
     scan->after.data = ngx_queues_sqs_alloc(sqs, scan->after.len);
 
     if (scan->after.data == NULL
-        || ngx_queues_sqs_integer(sqs, &sqs->params, NGX_QUEUES_SQS_MAX_RESULTS,
-                                  1, NGX_QUEUES_SQS_RESULTS_MAX, &scan->limit)
+        || ngx_queues_sqs_integer(sqs, NGX_QUEUES_SQS_MAX_RESULTS, 1,
+                                  NGX_QUEUES_SQS_RESULTS_MAX, &scan->limit)
            != NGX_OK)
     {
         return;

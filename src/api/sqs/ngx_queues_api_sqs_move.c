@@ -63,7 +63,7 @@ ngx_queues_sqs_start_move(ngx_queues_api_t *api)
 
     arn = ngx_queues_sqs_value(&sqs->params, NGX_QUEUES_SQS_DESTINATION_ARN);
 
-    if (ngx_queues_sqs_integer(sqs, &sqs->params, NGX_QUEUES_SQS_MAX_RATE, 1,
+    if (ngx_queues_sqs_integer(sqs, NGX_QUEUES_SQS_MAX_RATE, 1,
                                NGX_QUEUES_SQS_RATE_MAX, &move.rate)
         != NGX_OK
         || (arn->len
@@ -160,7 +160,7 @@ ngx_queues_sqs_respond_tasks(ngx_queues_api_t *api,
 
     max = 1;
 
-    if (ngx_queues_sqs_integer(sqs, &sqs->params, NGX_QUEUES_SQS_MAX_RESULTS, 1,
+    if (ngx_queues_sqs_integer(sqs, NGX_QUEUES_SQS_MAX_RESULTS, 1,
                                NGX_QUEUES_STORE_TASKS_MAX, &max)
         != NGX_OK)
     {

@@ -214,7 +214,7 @@ ngx_queues_sqs_read_queue_name(ngx_queues_sqs_t *sqs, ngx_str_t *name)
     }
 
     if (text.len == 0) {
-        (void) ngx_queues_sqs_required(sqs, &sqs->params, member);
+        (void) ngx_queues_sqs_required(sqs, member);
         return NGX_ERROR;
     }
 

@@ -10,6 +10,9 @@
 #define NGX_QUEUES_SQS_TOKEN_MAX     128
 #define NGX_QUEUES_SQS_ENTRY_ID_MAX  80
 
+#define ngx_queues_sqs_parent(sqs)                                            \
+    ((sqs)->entry ? (sqs)->entry->params : &(sqs)->params)
+
 
 void *
 ngx_queues_sqs_alloc(ngx_queues_sqs_t *sqs, size_t size)
@@ -40,12 +43,11 @@ ngx_queues_sqs_repeat(ngx_queues_sqs_t *sqs)
 
 
 ngx_queues_sqs_param_t *
-ngx_queues_sqs_required(ngx_queues_sqs_t *sqs, ngx_queues_sqs_param_t *parent,
-    ngx_queues_sqs_member_e member)
+ngx_queues_sqs_required(ngx_queues_sqs_t *sqs, ngx_queues_sqs_member_e member)
 {
     ngx_queues_sqs_param_t  *param;
 
-    param = ngx_queues_sqs_param(parent, member);
+    param = ngx_queues_sqs_param(ngx_queues_sqs_parent(sqs), member);
 
     if (param->value.len || param->count) {
         return param;
@@ -60,12 +62,12 @@ ngx_queues_sqs_required(ngx_queues_sqs_t *sqs, ngx_queues_sqs_param_t *parent,
 
 
 ngx_int_t
-ngx_queues_sqs_integer(ngx_queues_sqs_t *sqs, ngx_queues_sqs_param_t *parent,
-    ngx_queues_sqs_member_e member, int64_t min, int64_t max, int64_t *n)
+ngx_queues_sqs_integer(ngx_queues_sqs_t *sqs, ngx_queues_sqs_member_e member,
+    int64_t min, int64_t max, int64_t *n)
 {
     ngx_str_t  *text;
 
-    text = ngx_queues_sqs_value(parent, member);
+    text = ngx_queues_sqs_value(ngx_queues_sqs_parent(sqs), member);
 
     if (text->data == NULL) {
         return NGX_OK;
@@ -85,12 +87,12 @@ ngx_queues_sqs_integer(ngx_queues_sqs_t *sqs, ngx_queues_sqs_param_t *parent,
 
 
 ngx_int_t
-ngx_queues_sqs_token(ngx_queues_sqs_t *sqs, ngx_queues_sqs_param_t *parent,
-    ngx_queues_sqs_member_e member, ngx_str_t *token)
+ngx_queues_sqs_token(ngx_queues_sqs_t *sqs, ngx_queues_sqs_member_e member,
+    ngx_str_t *token)
 {
     size_t  i;
 
-    *token = *ngx_queues_sqs_value(parent, member);
+    *token = *ngx_queues_sqs_value(ngx_queues_sqs_parent(sqs), member);
 
     if (token->data == NULL) {
         return NGX_OK;

@@ -15,7 +15,7 @@ ngx_queues_sqs_read_label(ngx_queues_sqs_t *sqs)
 {
     ngx_queues_sqs_param_t  *label;
 
-    label = ngx_queues_sqs_required(sqs, &sqs->params, NGX_QUEUES_SQS_LABEL);
+    label = ngx_queues_sqs_required(sqs, NGX_QUEUES_SQS_LABEL);
     if (label == NULL) {
         return NULL;
     }
@@ -40,7 +40,7 @@ ngx_queues_sqs_put_policy_list(ngx_queues_sqs_t *sqs, ngx_queues_json_t *json,
 {
     ngx_queues_sqs_param_t  *items, *item;
 
-    items = ngx_queues_sqs_required(sqs, &sqs->params, member);
+    items = ngx_queues_sqs_required(sqs, member);
     if (items == NULL) {
         return NGX_ERROR;
     }

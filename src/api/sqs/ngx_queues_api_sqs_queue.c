@@ -247,7 +247,7 @@ ngx_queues_sqs_set_attributes(ngx_queues_api_t *api)
 {
     ngx_queues_sqs_t *sqs = api->data;
 
-    if (ngx_queues_sqs_required(sqs, &sqs->params, NGX_QUEUES_SQS_ATTRIBUTES)) {
+    if (ngx_queues_sqs_required(sqs, NGX_QUEUES_SQS_ATTRIBUTES)) {
         sqs->data = ngx_queues_sqs_read_settings(sqs);
     }
 

@@ -35,7 +35,6 @@ ngx_queues_sqs_read_receipt(ngx_queues_sqs_t *sqs,
     ngx_queues_store_receipt_t *receipt)
 {
     ngx_queues_api_t *api = sqs->api;
-    ngx_queues_sqs_param_t *params = sqs->entry->params;
 
     u_char                     buf[NGX_QUEUES_BASE_HANDLE_MAX];
     ngx_queues_sqs_param_t    *text;
@@ -43,16 +42,14 @@ ngx_queues_sqs_read_receipt(ngx_queues_sqs_t *sqs,
 
     ngx_memzero(receipt, sizeof(ngx_queues_store_receipt_t));
 
-    text = ngx_queues_sqs_required(sqs, params, NGX_QUEUES_SQS_RECEIPT_HANDLE);
+    text = ngx_queues_sqs_required(sqs, NGX_QUEUES_SQS_RECEIPT_HANDLE);
     if (text == NULL) {
         return NGX_ERROR;
     }
 
     if (!ngx_queues_sqs_deletes(api)
-        && (!ngx_queues_sqs_required(sqs, params,
-                                     NGX_QUEUES_SQS_VISIBILITY_TIMEOUT)
-            || ngx_queues_sqs_integer(sqs, params,
-                                      NGX_QUEUES_SQS_VISIBILITY_TIMEOUT, 0,
+        && (!ngx_queues_sqs_required(sqs, NGX_QUEUES_SQS_VISIBILITY_TIMEOUT)
+            || ngx_queues_sqs_integer(sqs, NGX_QUEUES_SQS_VISIBILITY_TIMEOUT, 0,
                                       NGX_QUEUES_STORE_VISIBILITY_MAX,
                                       &receipt->visibility)
                != NGX_OK))

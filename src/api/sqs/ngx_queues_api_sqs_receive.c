@@ -291,7 +291,6 @@ void
 ngx_queues_sqs_receive(ngx_queues_api_t *api)
 {
     ngx_queues_sqs_t *sqs = api->data;
-    ngx_queues_sqs_param_t *params = &sqs->params;
 
     int64_t                    max;
     ngx_queues_sqs_receive_t  *receive;
@@ -307,19 +306,18 @@ ngx_queues_sqs_receive(ngx_queues_api_t *api)
     receive->options.wait = -1;
     receive->options.visibility = -1;
 
-    if (ngx_queues_sqs_integer(sqs, params, NGX_QUEUES_SQS_MAX_MESSAGES, 1,
+    if (ngx_queues_sqs_integer(sqs, NGX_QUEUES_SQS_MAX_MESSAGES, 1,
                                NGX_QUEUES_SQS_ITEMS_MAX, &max)
         != NGX_OK
-        || ngx_queues_sqs_integer(sqs, params, NGX_QUEUES_SQS_WAIT_TIME, 0,
+        || ngx_queues_sqs_integer(sqs, NGX_QUEUES_SQS_WAIT_TIME, 0,
                                   NGX_QUEUES_STORE_WAIT_MAX,
                                   &receive->options.wait)
            != NGX_OK
-        || ngx_queues_sqs_integer(sqs, params,
-                                  NGX_QUEUES_SQS_VISIBILITY_TIMEOUT, 0,
+        || ngx_queues_sqs_integer(sqs, NGX_QUEUES_SQS_VISIBILITY_TIMEOUT, 0,
                                   NGX_QUEUES_STORE_VISIBILITY_MAX,
                                   &receive->options.visibility)
            != NGX_OK
-        || ngx_queues_sqs_token(sqs, params, NGX_QUEUES_SQS_ATTEMPT_ID,
+        || ngx_queues_sqs_token(sqs, NGX_QUEUES_SQS_ATTEMPT_ID,
                                 &receive->attempt)
            != NGX_OK)
     {

@@ -40,8 +40,7 @@ ngx_queues_sqs_read_body(ngx_queues_sqs_t *sqs,
     ngx_queues_json_t        json;
     ngx_queues_sqs_param_t  *body;
 
-    body = ngx_queues_sqs_required(sqs, sqs->entry->params,
-                                   NGX_QUEUES_SQS_MESSAGE_BODY);
+    body = ngx_queues_sqs_required(sqs, NGX_QUEUES_SQS_MESSAGE_BODY);
     if (body == NULL) {
         return NGX_ERROR;
     }
@@ -118,13 +117,12 @@ ngx_queues_sqs_read_message(ngx_queues_sqs_t *sqs,
     stored->delay = -1;
 
     if (ngx_queues_sqs_read_body(sqs, message) == NGX_OK
-        && ngx_queues_sqs_integer(sqs, params, NGX_QUEUES_SQS_DELAY, 0,
+        && ngx_queues_sqs_integer(sqs, NGX_QUEUES_SQS_DELAY, 0,
                                   NGX_QUEUES_STORE_DELAY_MAX, &stored->delay)
            == NGX_OK
-        && ngx_queues_sqs_token(sqs, params, NGX_QUEUES_SQS_GROUP_ID,
-                                &stored->group)
+        && ngx_queues_sqs_token(sqs, NGX_QUEUES_SQS_GROUP_ID, &stored->group)
            == NGX_OK
-        && ngx_queues_sqs_token(sqs, params, NGX_QUEUES_SQS_DEDUPLICATION_ID,
+        && ngx_queues_sqs_token(sqs, NGX_QUEUES_SQS_DEDUPLICATION_ID,
                                 &stored->id)
            == NGX_OK
         && ngx_queues_sqs_read_trace(sqs, message) == NGX_OK)

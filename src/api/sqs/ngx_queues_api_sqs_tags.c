@@ -66,7 +66,7 @@ ngx_queues_sqs_tag(ngx_queues_api_t *api)
 
     ngx_queues_store_sqs_tag_t  args = { .ref = api->ref };
 
-    if (ngx_queues_sqs_required(sqs, &sqs->params, NGX_QUEUES_SQS_TAGS)
+    if (ngx_queues_sqs_required(sqs, NGX_QUEUES_SQS_TAGS)
         && ngx_queues_sqs_read_tags(sqs, &args.metadata) == NGX_OK)
     {
         ngx_queues_api_invoke(api, ngx_queues_store_sqs_tag, &args,
@@ -85,7 +85,7 @@ ngx_queues_sqs_untag(ngx_queues_api_t *api)
     ngx_queues_sqs_param_t        *key;
     ngx_queues_store_sqs_untag_t   args = { api->ref, { keys, 0 } };
 
-    key = ngx_queues_sqs_required(sqs, &sqs->params, NGX_QUEUES_SQS_TAG_KEYS);
+    key = ngx_queues_sqs_required(sqs, NGX_QUEUES_SQS_TAG_KEYS);
     if (key == NULL) {
         return;
     }
