@@ -295,9 +295,7 @@ ngx_queues_http_line_check(ngx_queues_http_line_t *line)
         return;
     }
 
-    if (line->due.timer_set) {
-        ngx_del_timer(&line->due);
-    }
+    ngx_queues_net_cancel(&line->due);
 
     ngx_rbtree_delete(&ngx_queues_http_lines, &line->node.node);
     ngx_queue_remove(&line->queue);
@@ -410,9 +408,7 @@ ngx_queues_http_line_next(ngx_queues_http_line_t *line)
 void
 ngx_queues_http_line_due(ngx_queues_http_line_t *line, int64_t next)
 {
-    if (line->due.timer_set) {
-        ngx_del_timer(&line->due);
-    }
+    ngx_queues_net_cancel(&line->due);
 
     if (next >= 0) {
         ngx_add_timer(&line->due, (ngx_msec_t)

@@ -16,6 +16,7 @@
 
 
 #include "ngx_queues_http.h"
+#include "../net/ngx_queues_net.h"
 
 
 #define NGX_QUEUES_HTTP_WINDOW      64    /* tries at once, at most */

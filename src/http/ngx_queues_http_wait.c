@@ -85,9 +85,7 @@ ngx_queues_http_unpark(ngx_queues_http_op_t *op)
     wait = &op->wait;
     line = wait->line;
 
-    if (wait->timer.timer_set) {
-        ngx_del_timer(&wait->timer);
-    }
+    ngx_queues_net_cancel(&wait->timer);
 
     switch (wait->state) {
 
@@ -138,9 +136,7 @@ ngx_queues_http_tried(ngx_queues_http_op_t *op, ngx_queues_http_try_e outcome,
     } else if (outcome == NGX_QUEUES_HTTP_TRY_FOUND) {
         ngx_queues_http_leave(wait, NGX_QUEUES_HTTP_WAIT_NONE);
 
-        if (wait->timer.timer_set) {
-            ngx_del_timer(&wait->timer);
-        }
+        ngx_queues_net_cancel(&wait->timer);
 
     } else {
         wait->state = NGX_QUEUES_HTTP_WAIT_PARKED;

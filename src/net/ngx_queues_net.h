@@ -42,4 +42,19 @@ void ngx_queues_net_watcher_close(ngx_connection_t *c);
 #pragma GCC visibility pop
 
 
+/* Deletes an event's timer, and removes it from the posted events. */
+
+static ngx_inline void
+ngx_queues_net_cancel(ngx_event_t *ev)
+{
+    if (ev->timer_set) {
+        ngx_del_timer(ev);
+    }
+
+    if (ev->posted) {
+        ngx_delete_posted_event(ev);
+    }
+}
+
+
 #endif /* _NGX_QUEUES_NET_H_INCLUDED_ */

@@ -1,4 +1,5 @@
 
+#include "ngx_queues_net.h"
 #include "ngx_queues_net_buffer.h"
 
 
@@ -62,14 +63,7 @@ void
 ngx_queues_net_buffer_leave(ngx_queues_net_buffer_waiter_t *waiter)
 {
     ngx_queue_remove(&waiter->queue);
-
-    if (waiter->event.timer_set) {
-        ngx_del_timer(&waiter->event);
-    }
-
-    if (waiter->event.posted) {
-        ngx_delete_posted_event(&waiter->event);
-    }
+    ngx_queues_net_cancel(&waiter->event);
 
     ngx_queues_net_buffer_wake();
 }

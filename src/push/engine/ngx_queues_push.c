@@ -1,7 +1,5 @@
 
 #include "ngx_queues_push_ability.h"
-#include "../../base/crypto/ngx_queues_base_siphash.h"
-#include "../../net/ngx_queues_net.h"
 #include "../../store/global/ngx_queues_store_global.h"
 
 
@@ -22,9 +20,6 @@ ngx_queues_push_engine_t   ngx_queues_push_engine;
 static u_char              ngx_queues_push_name[NGX_INT64_LEN + 1 + 16
                                                 + sizeof("-nodns") - 1
                                                 + NGX_QUEUES_PUSH_ABILITY_LEN];
-
-/* names of projects are clients' to choose */
-static u_char              ngx_queues_push_secret[NGX_QUEUES_BASE_SIPHASH_KEY];
 
 static ngx_event_t         ngx_queues_push_pause_event;
 static ngx_event_t         ngx_queues_push_drain_event;
@@ -50,22 +45,22 @@ ngx_queues_push_init(ngx_cycle_t *cycle, ngx_queues_conf_main_t *qmcf)
     ngx_queue_init(&engine->deliveries);
 
     ngx_queues_push_event(&ngx_queues_push_pause_event,
-                          ngx_queues_push_pause_handler);
+                          ngx_queues_push_pause_handler, NULL);
     ngx_queues_push_event(&ngx_queues_push_drain_event,
-                          ngx_queues_push_drain_handler);
+                          ngx_queues_push_drain_handler, NULL);
     ngx_queues_push_drain_event.cancelable = 0;
 
     ngx_queues_push_line_init();
     ngx_queues_push_sync_init();
+    ngx_queues_push_projects_init();
 
     if (ngx_queues_push_worker() != NGX_OK
-        || ngx_queues_push_jobs_init() != NGX_OK
-        || ngx_queues_push_projects_init(cycle) != NGX_OK
-        || ngx_queues_push_attempts_init(cycle) != NGX_OK
-        || ngx_queues_push_member_init() != NGX_OK)
+        || ngx_queues_push_attempts_init(cycle) != NGX_OK)
     {
         return NGX_ERROR;
     }
+
+    ngx_queues_push_member_init();
 
     ngx_queues_push_watcher = ngx_queues_net_watcher(cycle,
                                               ngx_queues_push_watcher_handler);
@@ -88,11 +83,7 @@ ngx_queues_push_worker(void)
 {
     u_char  *p, bytes[8];
 
-    if (ngx_queues_store_random(bytes, sizeof(bytes)) != NGX_OK
-        || ngx_queues_store_random(ngx_queues_push_secret,
-                                   NGX_QUEUES_BASE_SIPHASH_KEY)
-           != NGX_OK)
-    {
+    if (ngx_queues_store_random(bytes, sizeof(bytes)) != NGX_OK) {
         return NGX_ERROR;
     }
 
@@ -130,22 +121,17 @@ ngx_queues_push_exit(ngx_cycle_t *cycle)
 
     ngx_queues_net_watcher_close(ngx_queues_push_watcher);
 
-    if (ngx_queues_push_pause_event.timer_set) {
-        ngx_del_timer(&ngx_queues_push_pause_event);
-    }
-
-    if (ngx_queues_push_drain_event.timer_set) {
-        ngx_del_timer(&ngx_queues_push_drain_event);
-    }
+    ngx_queues_net_cancel(&ngx_queues_push_pause_event);
+    ngx_queues_net_cancel(&ngx_queues_push_drain_event);
 
     ngx_queues_push_member_exit();
     ngx_queues_push_deliveries_exit();
-    ngx_queues_push_jobs_exit();
     ngx_queues_push_projects_exit();
-    ngx_queues_push_line_exit();
-    ngx_queues_push_sync_exit();
 
-    n = ngx_queues_push_attempts_exit(cycle);
+    ngx_queues_net_cancel(&engine->serve);
+    ngx_queues_net_cancel(&engine->sync);
+
+    n = ngx_queues_push_attempts_exit();
 
     if (n || engine->open || engine->claims || engine->slow
         || engine->unsettled || engine->njobs)
@@ -192,24 +178,20 @@ ngx_queues_push_drain_handler(ngx_event_t *ev)
 {
     ngx_queues_push_engine.draining = 1;
 
-    ngx_queues_push_attempts_drain();
+    ngx_queues_push_pool_drain();
     ngx_queues_push_projects_drain();
 }
 
 
 void
-ngx_queues_push_event(ngx_event_t *ev, ngx_event_handler_pt handler)
+ngx_queues_push_event(ngx_event_t *ev, ngx_event_handler_pt handler, void *data)
 {
     /* nginx prints the descriptor of what an event is of */
 
-    static ngx_connection_t  dumb;
-
-    dumb.fd = (ngx_socket_t) -1;
-
-    ngx_memzero(ev, sizeof(ngx_event_t));
+    static ngx_connection_t  dumb = { .fd = (ngx_socket_t) -1 };
 
     ev->handler = handler;
-    ev->data = &dumb;
+    ev->data = data ? data : &dumb;
     ev->log = ngx_cycle->log;
     ev->cancelable = 1;
 }
@@ -230,18 +212,9 @@ ngx_queues_push_backoff(ngx_uint_t failures)
 void
 ngx_queues_push_timer(ngx_event_t *ev, ngx_msec_t ms)
 {
-    if (ev->timer_set) {
-        ngx_del_timer(ev);
-    }
+    ngx_queues_net_cancel(ev);
 
     ngx_add_timer(ev, ms);
-}
-
-
-uint64_t
-ngx_queues_push_hash(u_char *data, size_t len)
-{
-    return ngx_queues_base_siphash(ngx_queues_push_secret, data, len);
 }
 
 
@@ -351,7 +324,7 @@ ngx_queues_push_seen(ngx_str_t *root, int64_t active)
     int64_t                     known;
     ngx_queues_push_project_t  *p;
 
-    if (!ngx_queues_push_member_ready() || ngx_queues_push_engine.draining) {
+    if (!ngx_queues_push_engine.listed || ngx_queues_push_engine.draining) {
         return;
     }
 

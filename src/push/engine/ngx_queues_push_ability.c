@@ -27,14 +27,12 @@ static struct {
 static void
 ngx_queues_push_ability_add_keys(uint32_t *crc, ngx_queues_conf_push_t *conf)
 {
-    u_char      nonce[NGX_QUEUES_BASE_SEAL_NONCE_SIZE];
+    u_char      nonce[NGX_QUEUES_BASE_SEAL_NONCE_SIZE] = { 0 };
     u_char      tag[NGX_QUEUES_BASE_SEAL_TAG_SIZE];
     ngx_uint_t  i;
 
     static ngx_str_t  salt = ngx_string("push ability");
     static ngx_str_t  empty = ngx_string("");
-
-    ngx_memzero(nonce, sizeof(nonce));
 
     for (i = 0; i < conf->nseal_keys; i++) {
         if (ngx_queues_base_seal_salted(conf->seal_keys[i], &salt, &salt, nonce,

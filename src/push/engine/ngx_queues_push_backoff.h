@@ -31,12 +31,12 @@ typedef struct {
 #pragma GCC visibility push(hidden)
 
 
-void ngx_queues_push_rest_init(ngx_queues_push_job_t *job);
-void ngx_queues_push_rest_cancel(ngx_queues_push_job_t *job);
-
 /* Starts, extends or ends the backoff after a response.  Sets d->backoff. */
 void ngx_queues_push_job_rest(ngx_queues_push_job_t *job,
     ngx_queues_push_delivery_t *d);
+
+/* The handler of job->rest. */
+void ngx_queues_push_rest_end(ngx_event_t *ev);
 
 /* Ends the backoff. */
 void ngx_queues_push_job_rested(ngx_queues_push_job_t *job);

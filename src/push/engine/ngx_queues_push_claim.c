@@ -21,16 +21,6 @@ static void ngx_queues_push_job_idle(ngx_queues_push_job_t *job,
     int64_t next);
 
 
-static ngx_uint_t  ngx_queues_push_nclaims;      /* not those of settles */
-
-
-ngx_uint_t
-ngx_queues_push_claims(void)
-{
-    return ngx_queues_push_nclaims;
-}
-
-
 void
 ngx_queues_push_job_claim(ngx_queues_push_job_t *job,
     ngx_queues_store_claim_t *claim)
@@ -149,7 +139,7 @@ ngx_queues_push_job_start(ngx_queues_push_job_t *job)
         ngx_queues_push_engine.claims++;
     }
 
-    ngx_queues_push_nclaims++;
+    ngx_queues_push_engine.claim_calls++;
 
     ngx_queues_push_job_line(job);
 }
@@ -162,7 +152,7 @@ ngx_queues_push_job_done(void *data, ngx_queues_store_result_t *result)
 
     ngx_uint_t  slot;
 
-    ngx_queues_push_nclaims--;
+    ngx_queues_push_engine.claim_calls--;
 
     slot = !job->probing;
     job->probing = 0;
@@ -209,19 +199,16 @@ ngx_queues_push_job_claimed(ngx_queues_push_job_t *job,
         return;
     }
 
-    switch (result->code) {
-
-    case NGX_QUEUES_STORE_OK:
+    if (claimed) {
         ngx_queues_push_job_result(job, claimed, again);
         return;
+    }
 
-    case NGX_QUEUES_STORE_NO_QUEUE:
-    case NGX_QUEUES_STORE_NO_SUBSCRIPTION:
+    if (result->code == NGX_QUEUES_STORE_NO_QUEUE
+        || result->code == NGX_QUEUES_STORE_NO_SUBSCRIPTION)
+    {
         ngx_queues_push_job_drop(job, 1);
         return;
-
-    default:
-        break;
     }
 
     job->wanted = 1;
@@ -360,10 +347,7 @@ ngx_queues_push_job_idle(ngx_queues_push_job_t *job, int64_t next)
     }
 
     if (next < 0) {
-
-        if (job->timer.timer_set) {
-            ngx_del_timer(&job->timer);
-        }
+        ngx_queues_net_cancel(&job->timer);
 
         return;
     }

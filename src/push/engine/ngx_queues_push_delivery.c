@@ -18,7 +18,6 @@ static void ngx_queues_push_delivery_begun(void *data);
 static void ngx_queues_push_delivery_done(void *data,
     ngx_queues_push_answer_t *answer);
 static void ngx_queues_push_delivery_count(ngx_queues_push_delivery_t *d);
-static void ngx_queues_push_delivery_unsent(ngx_queues_push_delivery_t *d);
 static void ngx_queues_push_delivery_back(ngx_queues_push_delivery_t *d);
 static void ngx_queues_push_delivery_closed(ngx_queues_push_delivery_t *d);
 static void ngx_queues_push_delivery_learn(ngx_queues_push_job_t *job,
@@ -48,8 +47,11 @@ ngx_queues_push_deliver(ngx_queues_push_job_t *job,
     ngx_queue_insert_tail(&job->deliveries, &d->queue);
 
     job->connecting++;
+    job->open++;
 
-    ngx_queues_push_slot_take(job);
+    ngx_queues_push_engine.open++;
+    ngx_queues_push_engine.slow += job->slow;
+    ngx_queues_stat_gauge(NGX_QUEUES_STAT_DELIVERIES, 1);
 
     if (d->config->wrong || d->denied) {
         ngx_queues_push_delivery_denied(d);
@@ -143,7 +145,7 @@ ngx_queues_push_delivery_create(ngx_queues_push_job_t *job,
     d->window = ngx_queues_push_window(job);
     d->round = job->round;
 
-    ngx_queues_push_project_hold(d->project);
+    d->project->holds++;
 
     return d;
 }
@@ -154,11 +156,9 @@ ngx_queues_push_delivery_create(ngx_queues_push_job_t *job,
 static void
 ngx_queues_push_delivery_denied(ngx_queues_push_delivery_t *d)
 {
-    u_char                    text[NGX_QUEUES_STORE_LAST_ERROR];
-    ngx_queues_push_answer_t  answer;
-
-    ngx_memzero(&answer, sizeof(ngx_queues_push_answer_t));
-    ngx_memzero(text, sizeof(text));
+    u_char                    text[NGX_QUEUES_STORE_LAST_ERROR] = { 0 };
+    ngx_queues_push_answer_t  answer = { .class = NGX_QUEUES_STAT_TOKEN,
+                                         .reason = d->denied };
 
     if (d->config->wrong) {
 
@@ -170,10 +170,6 @@ ngx_queues_push_delivery_denied(ngx_queues_push_delivery_t *d)
         answer.class = NGX_QUEUES_STAT_REFUSED;
         answer.reason = (const char *) text;
         answer.unreached = 1;
-
-    } else {
-        answer.class = NGX_QUEUES_STAT_TOKEN;
-        answer.reason = d->denied;
     }
 
     ngx_queues_push_delivery_done(d, &answer);
@@ -183,27 +179,25 @@ ngx_queues_push_delivery_denied(ngx_queues_push_delivery_t *d)
 static ngx_int_t
 ngx_queues_push_delivery_start(ngx_queues_push_delivery_t *d)
 {
-    ngx_queues_push_request_t  request;
-
-    ngx_memzero(&request, sizeof(ngx_queues_push_request_t));
-
-    request.conf = ngx_queues_push_engine.conf;
-    request.endpoint = &d->config->endpoint;
-    request.target = d->config->target;
-    request.headers = d->config->headers;
-    request.queue = d->config->queue;
-    request.subscription = d->config->name;
-    request.delivery_id.data = d->uuid;
-    request.delivery_id.len = NGX_QUEUES_BASE_UUID_LEN;
-    request.nmessages = d->nmessages;
-    request.timeout = d->config->timeout;
-    request.body = d->body;
-    request.original = d->original;
-    request.lines = d->config->format->lines;
-    request.lines_max = d->config->format->lines_length(d);
-    request.begun = ngx_queues_push_delivery_begun;
-    request.done = ngx_queues_push_delivery_done;
-    request.data = d;
+    ngx_queues_push_request_t  request = {
+        .conf = ngx_queues_push_engine.conf,
+        .endpoint = &d->config->endpoint,
+        .target = d->config->target,
+        .headers = d->config->headers,
+        .queue = d->config->queue,
+        .subscription = d->config->name,
+        .delivery_id = { NGX_QUEUES_BASE_UUID_LEN, d->uuid },
+        .nmessages = d->nmessages,
+        .timeout = d->config->timeout,
+        .body = d->body,
+        .original = d->original,
+        .head = d->head,
+        .lines = d->config->format->lines,
+        .lines_max = d->lines_max,
+        .begun = ngx_queues_push_delivery_begun,
+        .done = ngx_queues_push_delivery_done,
+        .data = d
+    };
 
     d->attempt = ngx_queues_push_attempt_start(&request);
 
@@ -240,7 +234,15 @@ ngx_queues_push_delivery_done(void *data, ngx_queues_push_answer_t *answer)
     job = d->job;
 
     if (answer->class == NGX_QUEUES_STAT_UNSENT) {
-        ngx_queues_push_delivery_unsent(d);
+
+        /* others have taken the connections that were free at its claim */
+
+        if (job) {
+            job->eager = 0;
+            ngx_queues_push_job_pause(job);
+        }
+
+        ngx_queues_push_delivery_back(d);
         return;
     }
 
@@ -295,24 +297,6 @@ ngx_queues_push_delivery_count(ngx_queues_push_delivery_t *d)
 }
 
 
-/* others have had the connections that there were when it was claimed */
-
-static void
-ngx_queues_push_delivery_unsent(ngx_queues_push_delivery_t *d)
-{
-    ngx_queues_push_job_t  *job;
-
-    job = d->job;
-
-    if (job) {
-        job->eager = 0;
-        ngx_queues_push_job_pause(job);
-    }
-
-    ngx_queues_push_delivery_back(d);
-}
-
-
 /* nothing was received */
 
 static void
@@ -339,14 +323,18 @@ ngx_queues_push_delivery_closed(ngx_queues_push_delivery_t *d)
         ngx_queues_push_delivery_detach(d);
     }
 
-    ngx_queues_push_slot_free();
+    ngx_queues_push_engine.open--;
+    ngx_queues_stat_gauge(NGX_QUEUES_STAT_DELIVERIES, -1);
+
+    ngx_queues_push_line_run();
 }
 
 
 void
 ngx_queues_push_delivery_detach(ngx_queues_push_delivery_t *d)
 {
-    ngx_queues_push_slot_leave(d->job);
+    d->job->open--;
+    ngx_queues_push_engine.slow -= d->job->slow;
 
     if (!d->begun) {
         d->job->connecting--;
@@ -431,9 +419,7 @@ ngx_queues_push_delivery_free(ngx_queues_push_delivery_t *d)
         ngx_queues_push_done_leave(d);
     }
 
-    if (d->timer.timer_set) {
-        ngx_del_timer(&d->timer);
-    }
+    ngx_queues_net_cancel(&d->timer);
 
     if (d->unsettled) {
         ngx_queues_push_engine.unsettled--;
@@ -488,14 +474,12 @@ ngx_queues_push_delivery_abort(ngx_queues_push_delivery_t *d)
 static void
 ngx_queues_push_delivery_cut(ngx_queues_push_delivery_t *d)
 {
-    ngx_queues_push_answer_t  answer;
+    ngx_queues_push_answer_t  answer = {
+        .class = NGX_QUEUES_STAT_CONNECTION,
+        .reason = "The delivery was ended by a shutdown."
+    };
 
     ngx_queues_push_attempt_abort(d->attempt);
-
-    ngx_memzero(&answer, sizeof(ngx_queues_push_answer_t));
-
-    answer.class = NGX_QUEUES_STAT_CONNECTION;
-    answer.reason = "The delivery was ended by a shutdown.";
 
     ngx_queues_push_delivery_done(d, &answer);
 }

@@ -23,7 +23,7 @@ typedef struct {
 
 static void ngx_queues_push_done_gathered(ngx_event_t *ev);
 static void ngx_queues_push_done_run(ngx_queues_push_job_t *job);
-static ngx_int_t ngx_queues_push_done_start(ngx_queues_push_job_t *job);
+static void ngx_queues_push_done_start(ngx_queues_push_job_t *job);
 static void ngx_queues_push_done_take(ngx_queues_push_job_t *job,
     ngx_queues_push_group_t *group);
 static ngx_uint_t ngx_queues_push_done_precedes(ngx_queues_push_delivery_t *d,
@@ -64,9 +64,7 @@ ngx_queues_push_done_add(ngx_queues_push_delivery_t *d,
     ngx_queue_insert_tail(&job->handled, &d->queue);
     job->nhandled++;
 
-    d->gather.handler = ngx_queues_push_done_gathered;
-    d->gather.data = job;
-    d->gather.log = ngx_cycle->log;
+    ngx_queues_push_event(&d->gather, ngx_queues_push_done_gathered, job);
 
     ngx_post_event(&d->gather, &ngx_posted_events);
 }
@@ -82,9 +80,7 @@ ngx_queues_push_done_gathered(ngx_event_t *ev)
 void
 ngx_queues_push_done_leave(ngx_queues_push_delivery_t *d)
 {
-    if (d->gather.posted) {
-        ngx_delete_posted_event(&d->gather);
-    }
+    ngx_queues_net_cancel(&d->gather);
 
     ngx_queue_remove(&d->queue);
     d->claimer->nhandled--;
@@ -102,7 +98,7 @@ void
 ngx_queues_push_done_flush(ngx_queues_push_job_t *job)
 {
     while (!ngx_queue_empty(&job->handled)) {
-        (void) ngx_queues_push_done_start(job);
+        ngx_queues_push_done_start(job);
     }
 }
 
@@ -113,30 +109,29 @@ ngx_queues_push_done_run(ngx_queues_push_job_t *job)
     while (job->settles < NGX_QUEUES_PUSH_SETTLES
            && job->nhandled > (job->settles ? job->window / 4 : 0))
     {
-        (void) ngx_queues_push_done_start(job);
+        ngx_queues_push_done_start(job);
     }
 }
 
 
-/* of those that wait the first ones; NGX_ERROR: they are tried again later */
+/* Settles the first waiting deliveries, or has them retried later. */
 
-static ngx_int_t
+static void
 ngx_queues_push_done_start(ngx_queues_push_job_t *job)
 {
     ngx_uint_t                i;
     ngx_queues_push_group_t  *group, none;
 
     group = ngx_alloc(sizeof(ngx_queues_push_group_t), ngx_cycle->log);
-
-    ngx_queues_push_done_take(job, group ? group : &none);
-
-    if (group && ngx_queues_push_done_call(group) == NGX_OK) {
-        job->settles++;
-        return NGX_OK;
-    }
-
     if (group == NULL) {
         group = &none;
+    }
+
+    ngx_queues_push_done_take(job, group);
+
+    if (group != &none && ngx_queues_push_done_call(group) == NGX_OK) {
+        job->settles++;
+        return;
     }
 
     while (group->claims) {
@@ -152,8 +147,6 @@ ngx_queues_push_done_start(ngx_queues_push_job_t *job)
     if (group != &none) {
         ngx_free(group);
     }
-
-    return NGX_ERROR;
 }
 
 

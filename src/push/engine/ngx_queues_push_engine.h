@@ -70,12 +70,14 @@ typedef struct ngx_queues_push_format_s    ngx_queues_push_format_t;
 
 /* a project that has active subscriptions, or jobs or deliveries of ours */
 struct ngx_queues_push_project_s {
-    ngx_queues_push_project_t    *next;        /* of the same hash */
-    uint64_t                      hash;
+    ngx_str_node_t                node;        /* must be first */
 
     ngx_queue_t                   queue;       /* in all of them */
     ngx_queue_t                   line;        /* of those that are to sync */
     ngx_queue_t                   jobs;
+    ngx_rbtree_t                  by_id;       /* jobs by subscription, */
+    ngx_rbtree_t                  by_queue;    /* and by its queue */
+    ngx_rbtree_node_t             sentinel;
     ngx_uint_t                    njobs;
     ngx_uint_t                    holds;       /* jobs, deliveries and calls */
 
@@ -146,8 +148,9 @@ struct ngx_queues_push_config_s {
 
 
 struct ngx_queues_push_job_s {
-    ngx_queues_push_job_t        *next[2];     /* of the same hash: of the */
-    ngx_queues_push_project_t    *project;     /* subscription, the queue */
+    ngx_str_node_t                by_id;       /* must be first */
+    ngx_str_node_t                by_queue;
+    ngx_queues_push_project_t    *project;
     ngx_queues_push_config_t     *config;
 
     ngx_queue_t                   queue;       /* in the project's */
@@ -238,6 +241,7 @@ struct ngx_queues_push_delivery_s {
     ngx_str_t                     body;        /* of the request */
     ngx_str_t                     head;        /* header lines, of a format
                                                   that makes them before */
+    size_t                        lines_max;   /* of one that has "lines" */
     ngx_queues_base_request_t    *original;    /* to replay, or NULL */
     ngx_str_t                     credential;  /* a provider's, added to head */
     const char                   *denied;      /* why no request could be */
@@ -284,11 +288,10 @@ struct ngx_queues_push_format_s {
     ngx_int_t (*request)(ngx_queues_push_delivery_t *delivery,
         ngx_queues_store_claimed_t *claimed);
 
-    /* of header lines, at most */
-    size_t  (*lines_length)(ngx_queues_push_delivery_t *delivery);
+    /* NULL: the delivery's head has the header lines */
     ngx_queues_push_lines_pt   lines;
 
-    /* marks the messages that a good answer says have failed */
+    /* marks the messages that a 2xx response lists as failed; may be NULL */
     void    (*failed)(ngx_queues_push_delivery_t *delivery,
         ngx_queues_push_answer_t *answer);
 
@@ -297,7 +300,7 @@ struct ngx_queues_push_format_s {
 
     /* in how many ms a message that has failed is tried again */
     uint64_t (*delay)(ngx_queues_push_delivery_t *delivery,
-        ngx_queues_push_message_t *message, ngx_queues_push_answer_t *answer);
+        ngx_queues_push_message_t *message);
 
     ngx_uint_t                 rests;          /* unsigned  rests:1; failures
                                                   pause a subscription */
@@ -313,6 +316,10 @@ typedef struct {
     ngx_queue_t                   deliveries;
     ngx_uint_t                    njobs;       /* that are not freed */
     ngx_uint_t                    nprojects;
+    ngx_uint_t                    claim_calls; /* not those of settles */
+
+    ngx_event_t                   serve;       /* posted: jobs are to claim */
+    ngx_event_t                   sync;        /* posted: projects may sync */
 
     /* slots, of which there are conf->max */
     ngx_uint_t                    open;        /* attempts */
@@ -321,6 +328,7 @@ typedef struct {
     ngx_uint_t                    slow;        /* attempts of slow jobs */
 
     unsigned                      active:1;    /* queues_push is on */
+    unsigned                      listed:1;    /* all projects are known */
     unsigned                      mixed:1;     /* workers' abilities differ */
     unsigned                      draining:1;  /* the worker is leaving ... */
     unsigned                      aborted:1;   /* ... and waits for nothing */
@@ -346,8 +354,9 @@ ngx_msec_t ngx_queues_push_backoff(ngx_uint_t failures);
  */
 void ngx_queues_push_timer(ngx_event_t *ev, ngx_msec_t ms);
 
-/* An event of the engine as a whole, which keeps no worker from leaving. */
-void ngx_queues_push_event(ngx_event_t *ev, ngx_event_handler_pt handler);
+/* Sets up an event that keeps no worker from exiting.  data may be NULL. */
+void ngx_queues_push_event(ngx_event_t *ev, ngx_event_handler_pt handler,
+    void *data);
 
 /* Tells all workers how many subscriptions of a project are active. */
 void ngx_queues_push_note(ngx_str_t *root, int64_t active);
@@ -358,13 +367,10 @@ void ngx_queues_push_ignore(void *data, ngx_queues_store_result_t *result);
 /* The link is away: syncs and claims are tried again when it is back. */
 void ngx_queues_push_pause(void);
 
-/* The hash of a text in the tables. */
-uint64_t ngx_queues_push_hash(u_char *data, size_t len);
-
 
 /* member */
 
-ngx_int_t ngx_queues_push_member_init(void);
+void ngx_queues_push_member_init(void);
 void ngx_queues_push_member_exit(void);
 
 /* Something of workers or projects has changed. */
@@ -375,19 +381,15 @@ void ngx_queues_push_member_leave(void);
  * know of itself. */
 ngx_uint_t ngx_queues_push_member_share(ngx_str_t *root, int64_t active);
 
-/* 1 once all projects of the registry are known. */
-ngx_uint_t ngx_queues_push_member_ready(void);
-
 
 /* project */
 
-ngx_int_t ngx_queues_push_projects_init(ngx_cycle_t *cycle);
+void ngx_queues_push_projects_init(void);
 void ngx_queues_push_projects_exit(void);
 
 ngx_queues_push_project_t *ngx_queues_push_project_find(ngx_str_t *root);
 
-/* It is used until the release. */
-void ngx_queues_push_project_hold(ngx_queues_push_project_t *p);
+/* Undoes p->holds++, and may free the project. */
 void ngx_queues_push_project_release(ngx_queues_push_project_t *p);
 
 /* The registry's number of active subscriptions; NGX_ERROR: out of memory. */
@@ -406,22 +408,17 @@ void ngx_queues_push_projects_drain(void);
 /* sync */
 
 void ngx_queues_push_sync_init(void);
-void ngx_queues_push_sync_exit(void);
-void ngx_queues_push_sync_init_timer(ngx_event_t *ev,
-    ngx_queues_push_project_t *p);
+
+/* The handlers of a project's timer, and of the engine's sync event. */
+void ngx_queues_push_sync_timer_handler(ngx_event_t *ev);
+void ngx_queues_push_sync_run_handler(ngx_event_t *ev);
 
 /* As soon as there is room. */
 void ngx_queues_push_sync(ngx_queues_push_project_t *p);
 void ngx_queues_push_sync_run(void);
 
-/* The worker is leaving: starts what there is room for at once. */
-void ngx_queues_push_sync_drain(void);
-
 
 /* job */
-
-ngx_int_t ngx_queues_push_jobs_init(void);
-void ngx_queues_push_jobs_exit(void);
 
 /* NGX_ERROR: out of memory. */
 ngx_int_t ngx_queues_push_job_take(ngx_queues_push_project_t *p,
@@ -457,7 +454,6 @@ void ngx_queues_push_config_release(ngx_queues_push_config_t *config);
 /* line */
 
 void ngx_queues_push_line_init(void);
-void ngx_queues_push_line_exit(void);
 
 /* Lets jobs claim that stand in the line, at the end of this turn. */
 void ngx_queues_push_line_run(void);
@@ -475,11 +471,6 @@ void ngx_queues_push_job_leave(ngx_queues_push_job_t *job);
 /* No claim for some time, after a failure. */
 void ngx_queues_push_job_pause(ngx_queues_push_job_t *job);
 
-/* An attempt has a slot as one of the job, is of no job any more, and ends. */
-void ngx_queues_push_slot_take(ngx_queues_push_job_t *job);
-void ngx_queues_push_slot_leave(ngx_queues_push_job_t *job);
-void ngx_queues_push_slot_free(void);
-
 /* Whether its attempts hang. */
 void ngx_queues_push_job_slow(ngx_queues_push_job_t *job, ngx_uint_t slow);
 
@@ -488,9 +479,6 @@ ngx_uint_t ngx_queues_push_line_first(ngx_queues_push_job_t *job);
 
 
 /* claim */
-
-/* How many are under way, but for those of settles. */
-ngx_uint_t ngx_queues_push_claims(void);
 
 /* Claims, or probes. */
 void ngx_queues_push_job_start(ngx_queues_push_job_t *job);
@@ -568,10 +556,28 @@ void ngx_queues_push_done_leave(ngx_queues_push_delivery_t *d);
 void ngx_queues_push_done_flush(ngx_queues_push_job_t *job);
 
 
-/* pubsub: the request of a delivery, as the format's request does */
+/* format, pubsub: functions of formats that are defined in another file */
 
+ngx_uint_t ngx_queues_push_format_throttled(ngx_queues_push_delivery_t *d);
+uint64_t ngx_queues_push_format_delay(ngx_queues_push_delivery_t *d,
+    ngx_queues_push_message_t *message);
 ngx_int_t ngx_queues_push_pubsub_request(ngx_queues_push_delivery_t *d,
     ngx_queues_store_claimed_t *claimed);
+
+
+/* resign */
+
+/*
+ * Renews the signature in d->head, or adds the token, if the message and the
+ * target qualify.  NGX_ERROR: the message must be released, because memory ran
+ * out or this node has declined the subscription.
+ */
+ngx_int_t ngx_queues_push_resign(ngx_queues_push_delivery_t *d,
+    ngx_queues_store_message_t *message);
+
+/* Masks that signature or token in a response, which lastError may quote. */
+void ngx_queues_push_resign_mask(ngx_queues_push_delivery_t *d,
+    ngx_str_t *response);
 
 
 /* judge */

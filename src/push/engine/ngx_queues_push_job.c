@@ -2,77 +2,11 @@
 #include "ngx_queues_push_ability.h"
 
 
-#define NGX_QUEUES_PUSH_BUCKETS  4096    /* a power of two */
-
-
-/* jobs by their subscription, and by its queue */
-typedef enum {
-    NGX_QUEUES_PUSH_BY_ID = 0,
-    NGX_QUEUES_PUSH_BY_QUEUE
-} ngx_queues_push_by_e;
-
-
 static ngx_queues_push_job_t *ngx_queues_push_job_create(
     ngx_queues_push_project_t *p, ngx_queues_store_job_t *owned);
-static ngx_queues_push_job_t *ngx_queues_push_job_lookup(
-    ngx_queues_push_project_t *p, ngx_queues_push_by_e by, ngx_str_t *id);
-static void ngx_queues_push_job_insert(ngx_queues_push_job_t *job,
-    ngx_queues_push_by_e by);
-static void ngx_queues_push_job_remove(ngx_queues_push_job_t *job,
-    ngx_queues_push_by_e by);
-static ngx_queues_push_job_t **ngx_queues_push_job_bucket(
-    ngx_queues_push_job_t *job, ngx_queues_push_by_e by);
-static ngx_uint_t ngx_queues_push_job_slot(ngx_queues_push_project_t *p,
-    u_char *id);
 static void ngx_queues_push_job_configure(ngx_queues_push_job_t *job,
     ngx_queues_push_config_t *config, ngx_queues_store_job_t *owned);
 static void ngx_queues_push_job_timer_handler(ngx_event_t *ev);
-
-
-/* short ids of subscriptions and queues: one does not stand for the other */
-static ngx_queues_push_job_t  **ngx_queues_push_jobs[2];
-
-
-ngx_int_t
-ngx_queues_push_jobs_init(void)
-{
-    ngx_uint_t  i;
-
-    for (i = 0; i < 2; i++) {
-        ngx_queues_push_jobs[i] = ngx_calloc(NGX_QUEUES_PUSH_BUCKETS
-                                             * sizeof(ngx_queues_push_job_t *),
-                                             ngx_cycle->log);
-
-        if (ngx_queues_push_jobs[i] == NULL) {
-            return NGX_ERROR;
-        }
-    }
-
-    return NGX_OK;
-}
-
-
-/* deliveries have gone before, and no call is open */
-
-void
-ngx_queues_push_jobs_exit(void)
-{
-    ngx_uint_t               i;
-    ngx_queues_push_job_t  **bucket;
-
-    bucket = ngx_queues_push_jobs[NGX_QUEUES_PUSH_BY_ID];
-
-    for (i = 0; i < NGX_QUEUES_PUSH_BUCKETS; i++) {
-        while (bucket[i]) {
-            ngx_queues_push_job_drop(bucket[i], 0);
-        }
-    }
-
-    for (i = 0; i < 2; i++) {
-        ngx_free(ngx_queues_push_jobs[i]);
-        ngx_queues_push_jobs[i] = NULL;
-    }
-}
 
 
 ngx_int_t
@@ -136,21 +70,20 @@ ngx_queues_push_job_create(ngx_queues_push_project_t *p,
     ngx_memcpy(job->id, owned->id.data, NGX_QUEUES_PUSH_ID_LEN);
     ngx_memcpy(job->queue_id, owned->queue.data, NGX_QUEUES_PUSH_ID_LEN);
 
-    job->timer.handler = ngx_queues_push_job_timer_handler;
-    job->timer.data = job;
-    job->timer.log = ngx_cycle->log;
-    job->timer.cancelable = 1;
-
-    ngx_queues_push_rest_init(job);
+    ngx_queues_push_event(&job->timer, ngx_queues_push_job_timer_handler, job);
+    ngx_queues_push_event(&job->rest, ngx_queues_push_rest_end, job);
 
     ngx_queue_init(&job->deliveries);
     ngx_queue_init(&job->handled);
     ngx_queue_insert_tail(&p->jobs, &job->queue);
 
-    ngx_queues_push_job_insert(job, NGX_QUEUES_PUSH_BY_ID);
-    ngx_queues_push_job_insert(job, NGX_QUEUES_PUSH_BY_QUEUE);
+    job->by_id.str = (ngx_str_t) { NGX_QUEUES_PUSH_ID_LEN, job->id };
+    job->by_queue.str = (ngx_str_t) { NGX_QUEUES_PUSH_ID_LEN, job->queue_id };
 
-    ngx_queues_push_project_hold(p);
+    ngx_rbtree_insert(&p->by_id, &job->by_id.node);
+    ngx_rbtree_insert(&p->by_queue, &job->by_queue.node);
+
+    p->holds++;
 
     p->njobs++;
     ngx_queues_push_engine.njobs++;
@@ -166,7 +99,7 @@ ngx_queues_push_jobs_drop(ngx_queues_push_project_t *p, ngx_uint_t undo)
     ngx_queue_t            *q;
     ngx_queues_push_job_t  *job;
 
-    ngx_queues_push_project_hold(p);
+    p->holds++;
 
     while (!ngx_queue_empty(&p->jobs)) {
         q = ngx_queue_head(&p->jobs);
@@ -198,14 +131,11 @@ ngx_queues_push_job_drop(ngx_queues_push_job_t *job, ngx_uint_t undo)
 
     ngx_queues_push_job_leave(job);
 
-    if (job->timer.timer_set) {
-        ngx_del_timer(&job->timer);
-    }
+    ngx_queues_net_cancel(&job->timer);
+    ngx_queues_net_cancel(&job->rest);
 
-    ngx_queues_push_rest_cancel(job);
-
-    ngx_queues_push_job_remove(job, NGX_QUEUES_PUSH_BY_ID);
-    ngx_queues_push_job_remove(job, NGX_QUEUES_PUSH_BY_QUEUE);
+    ngx_rbtree_delete(&job->project->by_id, &job->by_id.node);
+    ngx_rbtree_delete(&job->project->by_queue, &job->by_queue.node);
 
     ngx_queue_remove(&job->queue);
     job->project->njobs--;
@@ -306,96 +236,28 @@ ngx_queues_push_job_configure(ngx_queues_push_job_t *job,
 ngx_queues_push_job_t *
 ngx_queues_push_job_find(ngx_queues_push_project_t *p, ngx_str_t *id)
 {
-    return ngx_queues_push_job_lookup(p, NGX_QUEUES_PUSH_BY_ID, id);
+    return (ngx_queues_push_job_t *) ngx_str_rbtree_lookup(&p->by_id, id, 0);
 }
 
+
+/* A deleted subscription's job may linger.  Newer ones are to its right. */
 
 ngx_queues_push_job_t *
 ngx_queues_push_job_of_queue(ngx_queues_push_project_t *p, ngx_str_t *queue)
 {
-    return ngx_queues_push_job_lookup(p, NGX_QUEUES_PUSH_BY_QUEUE, queue);
-}
+    ngx_rbtree_t            subtree;
+    ngx_str_node_t         *found;
+    ngx_queues_push_job_t  *job;
 
+    job = NULL;
+    subtree = p->by_queue;
 
-static ngx_queues_push_job_t *
-ngx_queues_push_job_lookup(ngx_queues_push_project_t *p,
-    ngx_queues_push_by_e by, ngx_str_t *id)
-{
-    u_char                  *key;
-    ngx_uint_t               n;
-    ngx_queues_push_job_t   *job;
-
-    if (id->len != NGX_QUEUES_PUSH_ID_LEN) {
-        return NULL;
+    while ((found = ngx_str_rbtree_lookup(&subtree, queue, 0))) {
+        job = ngx_queue_data(found, ngx_queues_push_job_t, by_queue);
+        subtree.root = found->node.right;
     }
 
-    n = ngx_queues_push_job_slot(p, id->data);
-
-    for (job = ngx_queues_push_jobs[by][n]; job; job = job->next[by]) {
-
-        key = (by == NGX_QUEUES_PUSH_BY_ID) ? job->id : job->queue_id;
-
-        if (job->project == p
-            && ngx_memcmp(key, id->data, NGX_QUEUES_PUSH_ID_LEN) == 0)
-        {
-            return job;
-        }
-    }
-
-    return NULL;
-}
-
-
-static void
-ngx_queues_push_job_insert(ngx_queues_push_job_t *job,
-    ngx_queues_push_by_e by)
-{
-    ngx_queues_push_job_t  **bucket;
-
-    bucket = ngx_queues_push_job_bucket(job, by);
-
-    job->next[by] = *bucket;
-    *bucket = job;
-}
-
-
-static void
-ngx_queues_push_job_remove(ngx_queues_push_job_t *job,
-    ngx_queues_push_by_e by)
-{
-    ngx_queues_push_job_t  **prev;
-
-    prev = ngx_queues_push_job_bucket(job, by);
-
-    while (*prev != job) {
-        prev = &(*prev)->next[by];
-    }
-
-    *prev = job->next[by];
-}
-
-
-static ngx_queues_push_job_t **
-ngx_queues_push_job_bucket(ngx_queues_push_job_t *job,
-    ngx_queues_push_by_e by)
-{
-    u_char  *id;
-
-    id = (by == NGX_QUEUES_PUSH_BY_ID) ? job->id : job->queue_id;
-
-    return &ngx_queues_push_jobs[by][ngx_queues_push_job_slot(job->project,
-                                                              id)];
-}
-
-
-static ngx_uint_t
-ngx_queues_push_job_slot(ngx_queues_push_project_t *p, u_char *id)
-{
-    uint64_t  hash;
-
-    hash = p->hash ^ ngx_queues_push_hash(id, NGX_QUEUES_PUSH_ID_LEN);
-
-    return hash % NGX_QUEUES_PUSH_BUCKETS;
+    return job;
 }
 
 

@@ -18,7 +18,6 @@
 typedef struct {
     ngx_queue_t   jobs[NGX_QUEUES_PUSH_NLINES];
     ngx_uint_t    n[NGX_QUEUES_PUSH_NLINES];
-    ngx_event_t   run;                   /* posted */
     unsigned      serving:1;
 } ngx_queues_push_lines_t;
 
@@ -37,31 +36,14 @@ static ngx_queues_push_lines_t  ngx_queues_push_lines;
 void
 ngx_queues_push_line_init(void)
 {
-    ngx_uint_t                i;
-    ngx_queues_push_lines_t  *l;
-
-    l = &ngx_queues_push_lines;
-
-    ngx_memzero(l, sizeof(ngx_queues_push_lines_t));
+    ngx_uint_t  i;
 
     for (i = 0; i < NGX_QUEUES_PUSH_NLINES; i++) {
-        ngx_queue_init(&l->jobs[i]);
+        ngx_queue_init(&ngx_queues_push_lines.jobs[i]);
     }
 
-    ngx_queues_push_event(&l->run, ngx_queues_push_line_handler);
-}
-
-
-void
-ngx_queues_push_line_exit(void)
-{
-    ngx_event_t  *ev;
-
-    ev = &ngx_queues_push_lines.run;
-
-    if (ev->posted) {
-        ngx_delete_posted_event(ev);
-    }
+    ngx_queues_push_event(&ngx_queues_push_engine.serve,
+                          ngx_queues_push_line_handler, NULL);
 }
 
 
@@ -82,7 +64,7 @@ ngx_queues_push_line_run(void)
 
     for (i = 0; i < NGX_QUEUES_PUSH_NLINES; i++) {
         if (l->n[i]) {
-            ngx_post_event(&l->run, &ngx_posted_events);
+            ngx_post_event(&ngx_queues_push_engine.serve, &ngx_posted_events);
             return;
         }
     }
@@ -140,7 +122,7 @@ ngx_queues_push_line_serve(ngx_queues_push_line_e place)
 
     for (n = l->n[place]; n; n--) {
 
-        if (ngx_queues_push_claims() >= NGX_QUEUES_PUSH_CLAIMS
+        if (ngx_queues_push_engine.claim_calls >= NGX_QUEUES_PUSH_CLAIMS
             || (place != NGX_QUEUES_PUSH_PROBES
                 && ngx_queues_push_slots() == 0))
         {
@@ -291,41 +273,6 @@ ngx_queues_push_job_slow(ngx_queues_push_job_t *job, ngx_uint_t slow)
 
 
 void
-ngx_queues_push_slot_take(ngx_queues_push_job_t *job)
-{
-    ngx_queues_push_engine.open++;
-    ngx_queues_stat_gauge(NGX_QUEUES_STAT_DELIVERIES, 1);
-
-    job->open++;
-
-    if (job->slow) {
-        ngx_queues_push_engine.slow++;
-    }
-}
-
-
-void
-ngx_queues_push_slot_leave(ngx_queues_push_job_t *job)
-{
-    job->open--;
-
-    if (job->slow) {
-        ngx_queues_push_engine.slow--;
-    }
-}
-
-
-void
-ngx_queues_push_slot_free(void)
-{
-    ngx_queues_push_engine.open--;
-    ngx_queues_stat_gauge(NGX_QUEUES_STAT_DELIVERIES, -1);
-
-    ngx_queues_push_line_run();
-}
-
-
-void
 ngx_queues_push_job_wake(ngx_queues_push_job_t *job)
 {
     if (job->claims) {
@@ -373,14 +320,11 @@ ngx_queues_push_job_line(ngx_queues_push_job_t *job)
         place = job->slow ? NGX_QUEUES_PUSH_SLOW : NGX_QUEUES_PUSH_BRISK;
     }
 
-    if (job->waiting) {
-
-        if (job->place == place) {
-            return;
-        }
-
-        ngx_queues_push_job_leave(job);
+    if (job->waiting && job->place == place) {
+        return;
     }
+
+    ngx_queues_push_job_leave(job);
 
     l = &ngx_queues_push_lines;
 

@@ -27,12 +27,10 @@ typedef struct {
     unsigned       again:1;      /* a hint came meanwhile */
     unsigned       switched:1;   /* to or from the standby */
     unsigned       joined:1;     /* it is one of them */
-    unsigned       ready:1;      /* all projects are known */
 } ngx_queues_push_members_t;
 
 
 static void ngx_queues_push_member_handler(ngx_event_t *ev);
-static void ngx_queues_push_member_call(void);
 static void ngx_queues_push_member_at(ngx_msec_t ms);
 static void ngx_queues_push_member_done(void *data,
     ngx_queues_store_result_t *result);
@@ -47,48 +45,28 @@ static uint64_t ngx_queues_push_member_mix(uint64_t project, uint64_t member);
 static ngx_queues_push_members_t  ngx_queues_push_members;
 
 
-ngx_int_t
+void
 ngx_queues_push_member_init(void)
 {
     ngx_queues_push_members_t  *m;
 
     m = &ngx_queues_push_members;
 
-    ngx_memzero(m, sizeof(ngx_queues_push_members_t));
-
     m->own = ngx_queues_push_member_hash(&ngx_queues_push_engine.worker);
 
-    ngx_queues_push_event(&m->timer, ngx_queues_push_member_handler);
+    ngx_queues_push_event(&m->timer, ngx_queues_push_member_handler, NULL);
 
     ngx_add_timer(&m->timer, 1);
-
-    return NGX_OK;
 }
 
 
 void
 ngx_queues_push_member_exit(void)
 {
-    ngx_queues_push_members_t  *m;
+    ngx_queues_net_cancel(&ngx_queues_push_members.timer);
+    ngx_free(ngx_queues_push_members.hashes);
 
-    m = &ngx_queues_push_members;
-
-    if (m->timer.timer_set) {
-        ngx_del_timer(&m->timer);
-    }
-
-    if (m->hashes) {
-        ngx_free(m->hashes);
-    }
-
-    ngx_memzero(m, sizeof(ngx_queues_push_members_t));
-}
-
-
-ngx_uint_t
-ngx_queues_push_member_ready(void)
-{
-    return ngx_queues_push_members.ready;
+    ngx_queues_push_engine.listed = 0;
 }
 
 
@@ -134,19 +112,14 @@ ngx_queues_push_member_at(ngx_msec_t ms)
 static void
 ngx_queues_push_member_handler(ngx_event_t *ev)
 {
-    if (!ngx_queues_push_engine.draining) {
-        ngx_queues_push_member_call();
-    }
-}
-
-
-static void
-ngx_queues_push_member_call(void)
-{
     ngx_queues_store_join_t     args;
     ngx_queues_push_members_t  *m;
 
     m = &ngx_queues_push_members;
+
+    if (ngx_queues_push_engine.draining) {
+        return;
+    }
 
     if (m->calling) {
         m->again = 1;
@@ -242,7 +215,7 @@ ngx_queues_push_member_done(void *data, ngx_queues_store_result_t *result)
         return;
     }
 
-    m->ready = 1;
+    ngx_queues_push_engine.listed = 1;
 
     ngx_queues_push_member_next(reply);
 }
@@ -293,10 +266,7 @@ ngx_queues_push_member_set(ngx_queues_store_joined_t *reply)
 
     for (i = 0; i < reply->workers.nelts; i++) {
         hashes[i] = ngx_queues_push_member_hash(&workers[i]);
-
-        if (hashes[i] == m->own) {
-            joined = 1;
-        }
+        joined |= (hashes[i] == m->own);
     }
 
     ngx_qsort(hashes, reply->workers.nelts, sizeof(uint64_t),
@@ -309,9 +279,7 @@ ngx_queues_push_member_set(ngx_queues_store_joined_t *reply)
         return NGX_OK;
     }
 
-    if (m->hashes) {
-        ngx_free(m->hashes);
-    }
+    ngx_free(m->hashes);
 
     m->hashes = hashes;
     m->n = reply->workers.nelts;
@@ -347,7 +315,7 @@ ngx_queues_push_member_order(const void *one, const void *two)
 ngx_uint_t
 ngx_queues_push_member_share(ngx_str_t *root, int64_t active)
 {
-    uint64_t                    project, own, other;
+    uint64_t                    project, own;
     ngx_uint_t                  i, rank, rest;
     ngx_queues_push_members_t  *m;
 
@@ -368,11 +336,7 @@ ngx_queues_push_member_share(ngx_str_t *root, int64_t active)
     rank = 0;
 
     for (i = 0; i < m->n; i++) {
-        other = ngx_queues_push_member_mix(project, m->hashes[i]);
-
-        if (other < own) {
-            rank++;
-        }
+        rank += (ngx_queues_push_member_mix(project, m->hashes[i]) < own);
     }
 
     return active / m->n + (rank < rest);

@@ -2,96 +2,59 @@
 #include "ngx_queues_push_engine.h"
 
 
-#define NGX_QUEUES_PUSH_CHAINS  8192    /* a power of two */
-
-
-typedef struct {
-    ngx_queues_push_project_t   **buckets;
-    ngx_queue_t                   all;
-} ngx_queues_push_projects_t;
-
-
 static ngx_queues_push_project_t *ngx_queues_push_project_create(
-    ngx_str_t *root, uint64_t hash);
+    ngx_str_t *root);
 static void ngx_queues_push_project_check(ngx_queues_push_project_t *p);
 
 
-static ngx_queues_push_projects_t  ngx_queues_push_projects;
+static ngx_rbtree_t       ngx_queues_push_roots;
+static ngx_rbtree_node_t  ngx_queues_push_sentinel;
+static ngx_queue_t        ngx_queues_push_projects;
 
-ngx_int_t
-ngx_queues_push_projects_init(ngx_cycle_t *cycle)
+
+void
+ngx_queues_push_projects_init(void)
 {
-    ngx_queues_push_projects_t  *t;
-
-    t = &ngx_queues_push_projects;
-
-    ngx_memzero(t, sizeof(ngx_queues_push_projects_t));
-
-    ngx_queue_init(&t->all);
-
-    t->buckets = ngx_calloc(NGX_QUEUES_PUSH_CHAINS
-                            * sizeof(ngx_queues_push_project_t *),
-                            cycle->log);
-
-    return t->buckets ? NGX_OK : NGX_ERROR;
+    ngx_queue_init(&ngx_queues_push_projects);
+    ngx_rbtree_init(&ngx_queues_push_roots, &ngx_queues_push_sentinel,
+                    ngx_str_rbtree_insert_value);
 }
 
 
-/* jobs and deliveries have gone before */
+/* deliveries have gone before, and no call is open */
 
 void
 ngx_queues_push_projects_exit(void)
 {
-    ngx_queue_t                 *q;
-    ngx_queues_push_project_t   *p;
-    ngx_queues_push_projects_t  *t;
+    ngx_queue_t                *q;
+    ngx_queues_push_project_t  *p;
 
-    t = &ngx_queues_push_projects;
-
-    while (!ngx_queue_empty(&t->all)) {
-        q = ngx_queue_head(&t->all);
-        ngx_queue_remove(q);
-
+    while (!ngx_queue_empty(&ngx_queues_push_projects)) {
+        q = ngx_queue_head(&ngx_queues_push_projects);
         p = ngx_queue_data(q, ngx_queues_push_project_t, queue);
 
-        if (p->timer.timer_set) {
-            ngx_del_timer(&p->timer);
-        }
+        p->holds++;
 
+        ngx_queues_push_jobs_drop(p, 0);
+        ngx_queues_net_cancel(&p->timer);
+        ngx_queue_remove(q);
         ngx_free(p);
     }
-
-    ngx_free(t->buckets);
-    t->buckets = NULL;
 }
 
 
 ngx_queues_push_project_t *
 ngx_queues_push_project_find(ngx_str_t *root)
 {
-    uint64_t                    hash;
-    ngx_queues_push_project_t  *p;
-
-    hash = ngx_queues_push_hash(root->data, root->len);
-    p = ngx_queues_push_projects.buckets[hash % NGX_QUEUES_PUSH_CHAINS];
-
-    for ( /* void */ ; p; p = p->next) {
-        if (p->hash == hash
-            && p->root.len == root->len
-            && ngx_memcmp(p->root.data, root->data, root->len) == 0)
-        {
-            return p;
-        }
-    }
-
-    return NULL;
+    return (ngx_queues_push_project_t *)
+           ngx_str_rbtree_lookup(&ngx_queues_push_roots, root, 0);
 }
 
 
 static ngx_queues_push_project_t *
-ngx_queues_push_project_create(ngx_str_t *root, uint64_t hash)
+ngx_queues_push_project_create(ngx_str_t *root)
 {
-    ngx_queues_push_project_t  *p, **bucket;
+    ngx_queues_push_project_t  *p;
 
     p = ngx_calloc(sizeof(ngx_queues_push_project_t) + root->len,
                    ngx_cycle->log);
@@ -103,27 +66,19 @@ ngx_queues_push_project_create(ngx_str_t *root, uint64_t hash)
     p->root.data = (u_char *) p + sizeof(ngx_queues_push_project_t);
     ngx_memcpy(p->root.data, root->data, root->len);
 
-    ngx_queues_push_sync_init_timer(&p->timer, p);
+    ngx_queues_push_event(&p->timer, ngx_queues_push_sync_timer_handler, p);
 
     ngx_queue_init(&p->jobs);
+    ngx_rbtree_init(&p->by_id, &p->sentinel, ngx_str_rbtree_insert_value);
+    p->by_queue = p->by_id;
 
-    bucket = &ngx_queues_push_projects.buckets[hash % NGX_QUEUES_PUSH_CHAINS];
+    p->node.str = p->root;
+    ngx_rbtree_insert(&ngx_queues_push_roots, &p->node.node);
 
-    p->hash = hash;
-    p->next = *bucket;
-    *bucket = p;
-
-    ngx_queue_insert_tail(&ngx_queues_push_projects.all, &p->queue);
+    ngx_queue_insert_tail(&ngx_queues_push_projects, &p->queue);
     ngx_queues_push_engine.nprojects++;
 
     return p;
-}
-
-
-void
-ngx_queues_push_project_hold(ngx_queues_push_project_t *p)
-{
-    p->holds++;
 }
 
 
@@ -141,24 +96,12 @@ ngx_queues_push_project_release(ngx_queues_push_project_t *p)
 static void
 ngx_queues_push_project_check(ngx_queues_push_project_t *p)
 {
-    ngx_queues_push_project_t  **prev;
-
     if (p->holds || p->ready || p->calling || p->active) {
         return;
     }
 
-    if (p->timer.timer_set) {
-        ngx_del_timer(&p->timer);
-    }
-
-    prev = &ngx_queues_push_projects.buckets[p->hash
-                                             % NGX_QUEUES_PUSH_CHAINS];
-
-    while (*prev != p) {
-        prev = &(*prev)->next;
-    }
-
-    *prev = p->next;
+    ngx_queues_net_cancel(&p->timer);
+    ngx_rbtree_delete(&ngx_queues_push_roots, &p->node.node);
 
     ngx_queues_push_engine.nprojects--;
 
@@ -181,8 +124,7 @@ ngx_queues_push_project_told(ngx_str_t *root, int64_t active)
             return NGX_OK;
         }
 
-        p = ngx_queues_push_project_create(root,
-                              ngx_queues_push_hash(root->data, root->len));
+        p = ngx_queues_push_project_create(root);
         if (p == NULL) {
             return NGX_ERROR;
         }
@@ -214,15 +156,12 @@ ngx_queues_push_project_told(ngx_str_t *root, int64_t active)
 void
 ngx_queues_push_projects_share(void)
 {
-    ngx_queue_t                 *q;
-    ngx_uint_t                   want;
-    ngx_queues_push_project_t   *p;
-    ngx_queues_push_projects_t  *t;
+    ngx_queue_t                *q;
+    ngx_uint_t                  want;
+    ngx_queues_push_project_t  *p;
 
-    t = &ngx_queues_push_projects;
-
-    for (q = ngx_queue_head(&t->all);
-         q != ngx_queue_sentinel(&t->all);
+    for (q = ngx_queue_head(&ngx_queues_push_projects);
+         q != ngx_queue_sentinel(&ngx_queues_push_projects);
          q = ngx_queue_next(q))
     {
         p = ngx_queue_data(q, ngx_queues_push_project_t, queue);
@@ -249,14 +188,11 @@ ngx_queues_push_projects_share(void)
 void
 ngx_queues_push_projects_lost(void)
 {
-    ngx_queue_t                 *q, *next;
-    ngx_queues_push_project_t   *p;
-    ngx_queues_push_projects_t  *t;
+    ngx_queue_t                *q, *next;
+    ngx_queues_push_project_t  *p;
 
-    t = &ngx_queues_push_projects;
-
-    for (q = ngx_queue_head(&t->all);
-         q != ngx_queue_sentinel(&t->all);
+    for (q = ngx_queue_head(&ngx_queues_push_projects);
+         q != ngx_queue_sentinel(&ngx_queues_push_projects);
          q = next)
     {
         next = ngx_queue_next(q);
@@ -279,14 +215,11 @@ ngx_queues_push_projects_lost(void)
 void
 ngx_queues_push_projects_drain(void)
 {
-    ngx_queue_t                 *q, *next;
-    ngx_queues_push_project_t   *p;
-    ngx_queues_push_projects_t  *t;
+    ngx_queue_t                *q, *next;
+    ngx_queues_push_project_t  *p;
 
-    t = &ngx_queues_push_projects;
-
-    for (q = ngx_queue_head(&t->all);
-         q != ngx_queue_sentinel(&t->all);
+    for (q = ngx_queue_head(&ngx_queues_push_projects);
+         q != ngx_queue_sentinel(&ngx_queues_push_projects);
          q = next)
     {
         next = ngx_queue_next(q);
@@ -302,5 +235,7 @@ ngx_queues_push_projects_drain(void)
         }
     }
 
-    ngx_queues_push_sync_drain();
+    /* immediately: the worker would not stay for a posted event */
+
+    ngx_queues_push_sync_run_handler(&ngx_queues_push_engine.sync);
 }

@@ -51,18 +51,6 @@ static void ngx_queues_push_rest_start(ngx_queues_push_job_t *job,
 static ngx_msec_t ngx_queues_push_rest_retries(ngx_queues_push_job_t *job,
     ngx_queues_push_delivery_t *d);
 static void ngx_queues_push_rest_double(ngx_queues_push_job_t *job);
-static void ngx_queues_push_rest_handler(ngx_event_t *ev);
-static void ngx_queues_push_rest_end(ngx_queues_push_job_t *job);
-
-
-void
-ngx_queues_push_rest_init(ngx_queues_push_job_t *job)
-{
-    job->rest.handler = ngx_queues_push_rest_handler;
-    job->rest.data = job;
-    job->rest.log = ngx_cycle->log;
-    job->rest.cancelable = 1;
-}
 
 
 void
@@ -381,33 +369,19 @@ ngx_queues_push_job_rested(ngx_queues_push_job_t *job)
     if (job->resting || job->holding) {
         job->holding = 0;
 
-        ngx_queues_push_rest_end(job);
+        ngx_queues_push_rest_end(&job->rest);
     }
 }
 
 
 void
-ngx_queues_push_rest_cancel(ngx_queues_push_job_t *job)
+ngx_queues_push_rest_end(ngx_event_t *ev)
 {
-    if (job->rest.timer_set) {
-        ngx_del_timer(&job->rest);
-    }
-}
+    ngx_queues_push_job_t *job = ev->data;
 
-
-static void
-ngx_queues_push_rest_handler(ngx_event_t *ev)
-{
-    ngx_queues_push_rest_end(ev->data);
-}
-
-
-static void
-ngx_queues_push_rest_end(ngx_queues_push_job_t *job)
-{
     ngx_msec_t  left;
 
-    ngx_queues_push_rest_cancel(job);
+    ngx_queues_net_cancel(ev);
 
     job->round += job->resting;
     job->resting = 0;
@@ -417,7 +391,7 @@ ngx_queues_push_rest_end(ngx_queues_push_job_t *job)
     job->holding = (job->holding && left > 0);
 
     if (job->holding) {
-        ngx_queues_push_timer(&job->rest, left);
+        ngx_queues_push_timer(ev, left);
     }
 
     ngx_queues_push_job_wake(job);

@@ -129,17 +129,14 @@ ngx_queues_push_settle_end(ngx_queues_push_delivery_t *d,
 {
     d->calling = 0;
 
-    switch (result->code) {
-
-    case NGX_QUEUES_STORE_OK:
-    case NGX_QUEUES_STORE_NO_QUEUE:
-    case NGX_QUEUES_STORE_NO_SUBSCRIPTION:
+    if (result->code == NGX_QUEUES_STORE_OK
+        || result->code == NGX_QUEUES_STORE_NO_QUEUE
+        || result->code == NGX_QUEUES_STORE_NO_SUBSCRIPTION)
+    {
         ngx_queues_push_delivery_free(d);
-        break;
 
-    default:
+    } else {
         ngx_queues_push_settle_later(d, result->reason);
-        break;
     }
 }
 

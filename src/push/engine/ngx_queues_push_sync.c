@@ -19,15 +19,11 @@
 
 typedef struct {
     ngx_queue_t   line;
-    ngx_uint_t    nready;        /* in the line */
     ngx_queue_t   calling;
-    ngx_event_t   run;           /* posted */
     unsigned      left:1;        /* the worker has */
 } ngx_queues_push_syncs_t;
 
 
-static void ngx_queues_push_sync_timer_handler(ngx_event_t *ev);
-static void ngx_queues_push_sync_run_handler(ngx_event_t *ev);
 static ngx_uint_t ngx_queues_push_sync_active(void);
 static void ngx_queues_push_sync_call(ngx_queues_push_project_t *p);
 static void ngx_queues_push_sync_done(void *data,
@@ -40,7 +36,6 @@ static void ngx_queues_push_sync_count(ngx_queues_push_project_t *p,
     ngx_queues_store_synced_t *reply);
 static void ngx_queues_push_sync_next(ngx_queues_push_project_t *p,
     ngx_queues_store_synced_t *reply);
-static void ngx_queues_push_sync_drained(void);
 
 
 static ngx_queues_push_syncs_t  ngx_queues_push_syncs;
@@ -49,39 +44,11 @@ static ngx_queues_push_syncs_t  ngx_queues_push_syncs;
 void
 ngx_queues_push_sync_init(void)
 {
-    ngx_queues_push_syncs_t  *t;
+    ngx_queue_init(&ngx_queues_push_syncs.line);
+    ngx_queue_init(&ngx_queues_push_syncs.calling);
 
-    t = &ngx_queues_push_syncs;
-
-    ngx_memzero(t, sizeof(ngx_queues_push_syncs_t));
-
-    ngx_queue_init(&t->line);
-    ngx_queue_init(&t->calling);
-
-    ngx_queues_push_event(&t->run, ngx_queues_push_sync_run_handler);
-}
-
-
-void
-ngx_queues_push_sync_exit(void)
-{
-    ngx_event_t  *ev;
-
-    ev = &ngx_queues_push_syncs.run;
-
-    if (ev->posted) {
-        ngx_delete_posted_event(ev);
-    }
-}
-
-
-void
-ngx_queues_push_sync_init_timer(ngx_event_t *ev, ngx_queues_push_project_t *p)
-{
-    ev->handler = ngx_queues_push_sync_timer_handler;
-    ev->data = p;
-    ev->log = ngx_cycle->log;
-    ev->cancelable = 1;
+    ngx_queues_push_event(&ngx_queues_push_engine.sync,
+                          ngx_queues_push_sync_run_handler, NULL);
 }
 
 
@@ -93,21 +60,18 @@ ngx_queues_push_sync(ngx_queues_push_project_t *p)
         return;
     }
 
-    if (p->timer.timer_set) {
-        ngx_del_timer(&p->timer);
-    }
+    ngx_queues_net_cancel(&p->timer);
 
     if (!p->ready) {
         p->ready = 1;
         ngx_queue_insert_tail(&ngx_queues_push_syncs.line, &p->line);
-        ngx_queues_push_syncs.nready++;
     }
 
     ngx_queues_push_sync_run();
 }
 
 
-static void
+void
 ngx_queues_push_sync_timer_handler(ngx_event_t *ev)
 {
     ngx_queues_push_sync(ev->data);
@@ -119,11 +83,11 @@ ngx_queues_push_sync_run(void)
 {
     /* a macro of several statements */
 
-    ngx_post_event(&ngx_queues_push_syncs.run, &ngx_posted_events);
+    ngx_post_event(&ngx_queues_push_engine.sync, &ngx_posted_events);
 }
 
 
-static void
+void
 ngx_queues_push_sync_run_handler(ngx_event_t *ev)
 {
     ngx_queue_t                 *q;
@@ -132,7 +96,7 @@ ngx_queues_push_sync_run_handler(ngx_event_t *ev)
 
     t = &ngx_queues_push_syncs;
 
-    while (t->nready) {
+    while (!ngx_queue_empty(&t->line)) {
 
         if (!ngx_queues_store_ready(NULL)
             || ngx_queues_push_sync_active() >= NGX_QUEUES_PUSH_SYNCS)
@@ -143,7 +107,6 @@ ngx_queues_push_sync_run_handler(ngx_event_t *ev)
 
         q = ngx_queue_head(&t->line);
         ngx_queue_remove(q);
-        t->nready--;
 
         p = ngx_queue_data(q, ngx_queues_push_project_t, line);
         p->ready = 0;
@@ -156,7 +119,12 @@ ngx_queues_push_sync_run_handler(ngx_event_t *ev)
         }
     }
 
-    ngx_queues_push_sync_drained();
+    if (ngx_queues_push_engine.draining && !t->left
+        && ngx_queue_empty(&t->calling))
+    {
+        t->left = 1;
+        ngx_queues_push_member_leave();
+    }
 }
 
 
@@ -250,7 +218,7 @@ ngx_queues_push_sync_done(void *data, ngx_queues_store_result_t *result)
 
     p->failures = 0;
 
-    ngx_queues_push_project_hold(p);
+    p->holds++;
 
     if (ngx_queues_push_engine.draining) {
 
@@ -462,29 +430,4 @@ ngx_queues_push_sync_next(ngx_queues_push_project_t *p,
     }
 
     ngx_queues_push_timer(&p->timer, ms);
-}
-
-
-static void
-ngx_queues_push_sync_drained(void)
-{
-    ngx_queues_push_syncs_t  *t;
-
-    t = &ngx_queues_push_syncs;
-
-    if (ngx_queues_push_engine.draining && !t->left
-        && t->nready == 0 && ngx_queue_empty(&t->calling))
-    {
-        t->left = 1;
-        ngx_queues_push_member_leave();
-    }
-}
-
-
-/* at once: the worker would not stay for what is posted */
-
-void
-ngx_queues_push_sync_drain(void)
-{
-    ngx_queues_push_sync_run_handler(&ngx_queues_push_syncs.run);
 }

@@ -19,15 +19,13 @@ ngx_queues_push_config_create(ngx_str_t *root, ngx_queues_store_job_t *owned)
     text = owned->format;
     queue = ngx_queues_store_target_path(path, root, &owned->queue_name);
 
-    config = ngx_alloc(sizeof(ngx_queues_push_config_t)
-                       + 2 * url.len + 8 + text.len
-                       + queue.len + owned->target.headers.len
-                       + NGX_QUEUES_PUSH_NAME_LEN, ngx_cycle->log);
+    config = ngx_calloc(sizeof(ngx_queues_push_config_t)
+                        + 2 * url.len + 8 + text.len
+                        + queue.len + owned->target.headers.len
+                        + NGX_QUEUES_PUSH_NAME_LEN, ngx_cycle->log);
     if (config == NULL) {
         return NULL;
     }
-
-    ngx_memzero(config, sizeof(ngx_queues_push_config_t));
 
     config->refs = 1;
 

@@ -12,6 +12,15 @@
 #define NGX_QUEUES_PUSH_FIELDS                                                \
     "User-Agent: ngx_queues" CRLF "Content-Type: application/json" CRLF
 
+/* the header lines at most, without their two prefixes */
+#define NGX_QUEUES_PUSH_LINES_MAX                                             \
+    (sizeof(NGX_QUEUES_PUSH_FIELDS) - 1                                       \
+     + sizeof("-Signature: " CRLF) + NGX_QUEUES_BASE_SIGNATURE_MAX            \
+     + sizeof("-Delivery-Id: " CRLF) + NGX_QUEUES_BASE_UUID_LEN               \
+     + sizeof("webhook-id: " CRLF) + NGX_QUEUES_BASE_UUID_LEN                 \
+     + sizeof("webhook-timestamp: " CRLF) + NGX_QUEUES_BASE_DECIMAL_MAX       \
+     + sizeof("webhook-signature: " CRLF) + NGX_QUEUES_BASE_WEBHOOK_MAX)
+
 
 static void ngx_queues_push_format_configure(ngx_queues_push_config_t *config,
     ngx_str_t *root, ngx_queues_store_job_t *owned, ngx_str_t *url,
@@ -23,8 +32,6 @@ static ngx_int_t ngx_queues_push_format_sealed(
     ngx_str_t *sealed);
 static ngx_int_t ngx_queues_push_format_request(ngx_queues_push_delivery_t *d,
     ngx_queues_store_claimed_t *claimed);
-static size_t ngx_queues_push_format_lines_length(
-    ngx_queues_push_delivery_t *d);
 static u_char *ngx_queues_push_format_lines(void *data, u_char *p);
 static void ngx_queues_push_format_webhook_id(ngx_queues_push_delivery_t *d,
     u_char *id);
@@ -34,25 +41,19 @@ static void ngx_queues_push_format_secrets(ngx_queues_push_config_t *config,
     uint64_t t, ngx_queues_base_secrets_t *secrets);
 static void ngx_queues_push_format_failed(ngx_queues_push_delivery_t *d,
     ngx_queues_push_answer_t *answer);
-static ngx_uint_t ngx_queues_push_format_throttled(
-    ngx_queues_push_delivery_t *d);
-static uint64_t ngx_queues_push_format_delay(ngx_queues_push_delivery_t *d,
-    ngx_queues_push_message_t *message, ngx_queues_push_answer_t *answer);
 static uint32_t ngx_queues_push_format_random(void);
 
 
 /* subscriptions of the Queues API */
 
 const ngx_queues_push_format_t  ngx_queues_push_format_queues = {
-    ngx_queues_push_format_configure,
-    ngx_queues_push_format_request,
-    ngx_queues_push_format_lines_length,
-    ngx_queues_push_format_lines,
-    ngx_queues_push_format_failed,
-    ngx_queues_push_format_throttled,
-    ngx_queues_push_format_delay,
-    0,
-    NGX_QUEUES_STAT_QUEUES
+    .configure = ngx_queues_push_format_configure,
+    .request = ngx_queues_push_format_request,
+    .lines = ngx_queues_push_format_lines,
+    .failed = ngx_queues_push_format_failed,
+    .throttled = ngx_queues_push_format_throttled,
+    .delay = ngx_queues_push_format_delay,
+    .api = NGX_QUEUES_STAT_QUEUES
 };
 
 
@@ -82,7 +83,6 @@ static void
 ngx_queues_push_format_seals(ngx_queues_push_config_t *config,
     ngx_str_t *root, ngx_queues_store_job_t *owned)
 {
-    u_char     *p;
     u_char      buf[NGX_QUEUES_PUSH_CONTEXT_MAX];
     ngx_str_t   text, until, sealed, context;
 
@@ -90,12 +90,8 @@ ngx_queues_push_format_seals(ngx_queues_push_config_t *config,
         return;
     }
 
-    p = ngx_cpymem(buf, root->data, root->len);
-    *p++ = '/';
-    p = ngx_cpymem(p, owned->id.data, owned->id.len);
-
     context.data = buf;
-    context.len = p - buf;
+    context.len = ngx_sprintf(buf, "%V/%V", root, &owned->id) - buf;
 
     text = owned->secrets;
 
@@ -163,6 +159,9 @@ ngx_queues_push_format_request(ngx_queues_push_delivery_t *d,
     ngx_uint_t          i;
     ngx_queues_json_t   out;
 
+    d->lines_max = NGX_QUEUES_PUSH_LINES_MAX
+                   + 2 * ngx_queues_push_engine.conf->header_prefix.len;
+
     hint = NGX_QUEUES_PUSH_ENVELOPE;
 
     for (i = 0; i < d->nmessages; i++) {
@@ -199,19 +198,6 @@ ngx_queues_push_format_request(ngx_queues_push_delivery_t *d,
 }
 
 
-static size_t
-ngx_queues_push_format_lines_length(ngx_queues_push_delivery_t *d)
-{
-    return sizeof(NGX_QUEUES_PUSH_FIELDS) - 1
-           + 2 * ngx_queues_push_engine.conf->header_prefix.len
-           + sizeof("-Signature: " CRLF) + NGX_QUEUES_BASE_SIGNATURE_MAX
-           + sizeof("-Delivery-Id: " CRLF) + NGX_QUEUES_BASE_UUID_LEN
-           + sizeof("webhook-id: " CRLF) + NGX_QUEUES_BASE_UUID_LEN
-           + sizeof("webhook-timestamp: " CRLF) + NGX_QUEUES_BASE_DECIMAL_MAX
-           + sizeof("webhook-signature: " CRLF) + NGX_QUEUES_BASE_WEBHOOK_MAX;
-}
-
-
 /* made where the request is sent: a signature is good for some minutes */
 
 static u_char *
@@ -219,16 +205,13 @@ ngx_queues_push_format_lines(void *data, u_char *p)
 {
     u_char                      webhook_id[NGX_QUEUES_BASE_UUID_LEN];
     uint64_t                    t;
-    ngx_str_t                   id, *prefix;
+    ngx_str_t                  *prefix, id = { sizeof(webhook_id), webhook_id };
     ngx_queues_base_secrets_t   secrets;
     ngx_queues_push_delivery_t *d = data;
 
     prefix = &ngx_queues_push_engine.conf->header_prefix;
 
     ngx_queues_push_format_webhook_id(d, webhook_id);
-
-    id.data = webhook_id;
-    id.len = NGX_QUEUES_BASE_UUID_LEN;
 
     t = (d->now + (ngx_current_msec - d->since)) / 1000;
 
@@ -366,7 +349,7 @@ ngx_queues_push_format_failed(ngx_queues_push_delivery_t *d,
 }
 
 
-static ngx_uint_t
+ngx_uint_t
 ngx_queues_push_format_throttled(ngx_queues_push_delivery_t *d)
 {
     return d->status == 429 || d->status == 503
@@ -374,9 +357,9 @@ ngx_queues_push_format_throttled(ngx_queues_push_delivery_t *d)
 }
 
 
-static uint64_t
+uint64_t
 ngx_queues_push_format_delay(ngx_queues_push_delivery_t *d,
-    ngx_queues_push_message_t *message, ngx_queues_push_answer_t *answer)
+    ngx_queues_push_message_t *message)
 {
     uint64_t                   ms;
     ngx_queues_store_retry_t  *retry;

@@ -1,5 +1,5 @@
 
-#include "ngx_queues_push_resign.h"
+#include "../engine/ngx_queues_push_engine.h"
 #include "../../base/text/ngx_queues_base_utf8.h"
 #include "../../base/url/ngx_queues_base_retry.h"
 
@@ -11,8 +11,7 @@
 static int64_t ngx_queues_push_judge_retry_after(ngx_queues_push_delivery_t *d,
     ngx_queues_push_answer_t *answer);
 static void ngx_queues_push_judge_pause(ngx_queues_push_delivery_t *d);
-static ngx_uint_t ngx_queues_push_judge_messages(ngx_queues_push_delivery_t *d,
-    ngx_queues_push_answer_t *answer);
+static ngx_uint_t ngx_queues_push_judge_messages(ngx_queues_push_delivery_t *d);
 static ngx_queues_push_message_t *ngx_queues_push_judge_first(
     ngx_queues_push_delivery_t *d, ngx_uint_t n);
 static void ngx_queues_push_judge_text(ngx_queues_push_delivery_t *d,
@@ -59,17 +58,15 @@ ngx_queues_push_judge(ngx_queues_push_delivery_t *d,
         }
     }
 
-    if (d->success) {
-        d->config->format->failed(d, answer);
-
-    } else {
-
-        for (i = 0; i < d->nmessages; i++) {
-            d->messages[i].failed = 1;
-        }
+    for (i = 0; i < d->nmessages; i++) {
+        d->messages[i].failed = !d->success;
     }
 
-    nfailed = ngx_queues_push_judge_messages(d, answer);
+    if (d->success && d->config->format->failed) {
+        d->config->format->failed(d, answer);
+    }
+
+    nfailed = ngx_queues_push_judge_messages(d);
 
     if (nfailed) {
         ngx_queues_push_judge_text(d, answer);
@@ -148,8 +145,7 @@ ngx_queues_push_judge_pause(ngx_queues_push_delivery_t *d)
  */
 
 static ngx_uint_t
-ngx_queues_push_judge_messages(ngx_queues_push_delivery_t *d,
-    ngx_queues_push_answer_t *answer)
+ngx_queues_push_judge_messages(ngx_queues_push_delivery_t *d)
 {
     ngx_uint_t                  i, nfailed;
     ngx_queues_push_message_t  *m, *first;
@@ -165,7 +161,7 @@ ngx_queues_push_judge_messages(ngx_queues_push_delivery_t *d,
             m->ms = first->ms;
 
         } else if (m->failed) {
-            m->ms = d->config->format->delay(d, m, answer);
+            m->ms = d->config->format->delay(d, m);
         }
 
         nfailed += m->failed;
@@ -227,16 +223,11 @@ ngx_queues_push_judge_text(ngx_queues_push_delivery_t *d,
         p = ngx_sprintf(d->text, "The endpoint returned %ui%s.", answer->status,
                         d->success ? " with failed messages" : "");
 
-        d->message.len = p - d->text;
-
         if (answer->body.len) {
             *p++ = ' ';
-
-            d->message.len++;
-
             p = ngx_queues_push_judge_clean(p, &answer->body, &ids,
                                             NGX_QUEUES_STORE_LAST_ERROR
-                                            - d->message.len);
+                                            - (p - d->text));
         }
 
     } else {
@@ -318,28 +309,11 @@ ngx_queues_push_judge_clean(u_char *p, ngx_str_t *text, ngx_str_t *omit,
 static ngx_uint_t
 ngx_queues_push_judge_control(u_char *s, size_t len)
 {
-    switch (len) {
+    uint32_t  c;
 
-    case 1:
-        return *s <= ' ' || *s == 0x7f;
+    c = (len == 1) ? *s : ngx_utf8_decode(&s, len);
 
-    case 2:
-        return (*s == 0xc2 && s[1] < 0xa0) || (*s == 0xd8 && s[1] == 0x9c);
-
-    case 3:
-        break;
-
-    default:
-        return 0;
-    }
-
-    if (*s != 0xe2) {
-        return 0;
-    }
-
-    if (s[1] == 0x80) {
-        return (s[2] >= 0xa8 && s[2] <= 0xae) || s[2] == 0x8e || s[2] == 0x8f;
-    }
-
-    return s[1] == 0x81 && s[2] >= 0xa6 && s[2] <= 0xa9;
+    return c <= ' ' || (c >= 0x7f && c <= 0x9f) || c == 0x061c
+           || c == 0x200e || c == 0x200f || (c >= 0x2028 && c <= 0x202e)
+           || (c >= 0x2066 && c <= 0x2069);
 }

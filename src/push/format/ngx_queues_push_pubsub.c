@@ -15,31 +15,21 @@ static void ngx_queues_push_pubsub_configure(ngx_queues_push_config_t *config,
     u_char *buf, ngx_str_t *text);
 static ngx_int_t ngx_queues_push_pubsub_parse(ngx_queues_push_config_t *config,
     ngx_str_t *text);
-static ngx_int_t ngx_queues_push_pubsub_retry(ngx_queues_push_pubsub_t *pubsub,
-    ngx_str_t *text);
-static size_t ngx_queues_push_pubsub_lines_length(
-    ngx_queues_push_delivery_t *d);
-static u_char *ngx_queues_push_pubsub_lines(void *data, u_char *p);
-static void ngx_queues_push_pubsub_failed(ngx_queues_push_delivery_t *d,
-    ngx_queues_push_answer_t *answer);
 static ngx_uint_t ngx_queues_push_pubsub_throttled(
     ngx_queues_push_delivery_t *d);
 static uint64_t ngx_queues_push_pubsub_delay(ngx_queues_push_delivery_t *d,
-    ngx_queues_push_message_t *message, ngx_queues_push_answer_t *answer);
+    ngx_queues_push_message_t *message);
 
 
 /* subscriptions of Pub/Sub, the batches of which have one message */
 
 const ngx_queues_push_format_t  ngx_queues_push_format_pubsub = {
-    ngx_queues_push_pubsub_configure,
-    ngx_queues_push_pubsub_request,
-    ngx_queues_push_pubsub_lines_length,
-    ngx_queues_push_pubsub_lines,
-    ngx_queues_push_pubsub_failed,
-    ngx_queues_push_pubsub_throttled,
-    ngx_queues_push_pubsub_delay,
-    1,
-    NGX_QUEUES_STAT_PUBSUB
+    .configure = ngx_queues_push_pubsub_configure,
+    .request = ngx_queues_push_pubsub_request,
+    .throttled = ngx_queues_push_pubsub_throttled,
+    .delay = ngx_queues_push_pubsub_delay,
+    .rests = 1,
+    .api = NGX_QUEUES_STAT_PUBSUB
 };
 
 
@@ -80,7 +70,7 @@ ngx_queues_push_pubsub_parse(ngx_queues_push_config_t *config,
     ngx_str_t *text)
 {
     ngx_uint_t                 i;
-    ngx_str_t                  lines[6];
+    ngx_str_t                  lines[6], min;
     ngx_queues_push_pubsub_t  *pubsub;
 
     pubsub = &config->pubsub;
@@ -96,21 +86,10 @@ ngx_queues_push_pubsub_parse(ngx_queues_push_config_t *config,
     }
 
     config->name = lines[0];
+    pubsub->wrapped = (lines[1].data[0] == 'w');
+    pubsub->metadata = (lines[1].data[0] == 'm');
 
-    switch (lines[1].data[0]) {
-
-    case 'w':
-        pubsub->wrapped = 1;
-        break;
-
-    case 'm':
-        pubsub->metadata = 1;
-        break;
-
-    case 'n':
-        break;
-
-    default:
+    if (!pubsub->wrapped && !pubsub->metadata && lines[1].data[0] != 'n') {
         return NGX_ERROR;
     }
 
@@ -118,54 +97,19 @@ ngx_queues_push_pubsub_parse(ngx_queues_push_config_t *config,
     pubsub->email = lines[4];
     pubsub->audience = lines[5];
 
-    return lines[3].len ? ngx_queues_push_pubsub_retry(pubsub, &lines[3])
-                        : NGX_OK;
-}
+    /* MIN,MAX */
 
+    pubsub->retry = (ngx_queues_base_word(&lines[3], ',', &min) == NGX_OK);
 
-/* MIN,MAX */
-
-static ngx_int_t
-ngx_queues_push_pubsub_retry(ngx_queues_push_pubsub_t *pubsub,
-    ngx_str_t *text)
-{
-    ngx_str_t  min;
-
-    if (ngx_queues_base_word(text, ',', &min) != NGX_OK
-        || ngx_queues_base_decimal_parse(&min, &pubsub->min) != NGX_OK
-        || ngx_queues_base_decimal_parse(text, &pubsub->max) != NGX_OK)
+    if (pubsub->retry
+        && (ngx_queues_base_decimal_parse(&min, &pubsub->min) != NGX_OK
+            || ngx_queues_base_decimal_parse(&lines[3], &pubsub->max)
+               != NGX_OK))
     {
         return NGX_ERROR;
     }
 
-    pubsub->retry = 1;
-
     return NGX_OK;
-}
-
-
-static size_t
-ngx_queues_push_pubsub_lines_length(ngx_queues_push_delivery_t *d)
-{
-    return d->head.len;
-}
-
-
-static u_char *
-ngx_queues_push_pubsub_lines(void *data, u_char *p)
-{
-    ngx_queues_push_delivery_t *d = data;
-
-    return ngx_cpymem(p, d->head.data, d->head.len);
-}
-
-
-/* what a good answer says beside that is not read */
-
-static void
-ngx_queues_push_pubsub_failed(ngx_queues_push_delivery_t *d,
-    ngx_queues_push_answer_t *answer)
-{
 }
 
 
@@ -190,7 +134,7 @@ ngx_queues_push_pubsub_throttled(ngx_queues_push_delivery_t *d)
 
 static uint64_t
 ngx_queues_push_pubsub_delay(ngx_queues_push_delivery_t *d,
-    ngx_queues_push_message_t *message, ngx_queues_push_answer_t *answer)
+    ngx_queues_push_message_t *message)
 {
     uint64_t                   ms, n;
     ngx_queues_push_pubsub_t  *pubsub;

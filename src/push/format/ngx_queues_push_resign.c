@@ -1,5 +1,6 @@
 
-#include "ngx_queues_push_resign.h"
+/* Fresh signatures for unwrapped messages that were verified on arrival. */
+
 #include "../engine/ngx_queues_push_ability.h"
 
 

@@ -1,7 +1,7 @@
 
 /* Targets with "unwrap": a message becomes the request that was enqueued. */
 
-#include "ngx_queues_push_resign.h"
+#include "../engine/ngx_queues_push_engine.h"
 #include "../../base/json/ngx_queues_base_json.h"
 #include "../../base/message/ngx_queues_base_request.h"
 
@@ -378,52 +378,12 @@ ngx_queues_push_unwrap_request(ngx_queues_push_delivery_t *d,
 }
 
 
-static size_t
-ngx_queues_push_unwrap_lines_length(ngx_queues_push_delivery_t *d)
-{
-    return d->head.len;
-}
-
-
-static u_char *
-ngx_queues_push_unwrap_lines(void *data, u_char *p)
-{
-    ngx_queues_push_delivery_t *d = data;
-
-    return ngx_cpymem(p, d->head.data, d->head.len);
-}
-
-
-static void
-ngx_queues_push_unwrap_failed(ngx_queues_push_delivery_t *d,
-    ngx_queues_push_answer_t *answer)
-{
-    /* the application knows nothing of batches: only its status counts */
-}
-
-
-static ngx_uint_t
-ngx_queues_push_unwrap_throttled(ngx_queues_push_delivery_t *d)
-{
-    return ngx_queues_push_format_queues.throttled(d);
-}
-
-
-static uint64_t
-ngx_queues_push_unwrap_delay(ngx_queues_push_delivery_t *d,
-    ngx_queues_push_message_t *message, ngx_queues_push_answer_t *answer)
-{
-    return ngx_queues_push_format_queues.delay(d, message, answer);
-}
-
+/* the application knows nothing of batches: only its status counts */
 
 const ngx_queues_push_format_t  ngx_queues_push_format_unwrap = {
     .configure = ngx_queues_push_unwrap_configure,
     .request = ngx_queues_push_unwrap_request,
-    .lines_length = ngx_queues_push_unwrap_lines_length,
-    .lines = ngx_queues_push_unwrap_lines,
-    .failed = ngx_queues_push_unwrap_failed,
-    .throttled = ngx_queues_push_unwrap_throttled,
-    .delay = ngx_queues_push_unwrap_delay,
+    .throttled = ngx_queues_push_format_throttled,
+    .delay = ngx_queues_push_format_delay,
     .api = NGX_QUEUES_STAT_QUEUES
 };

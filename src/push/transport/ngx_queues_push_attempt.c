@@ -1,10 +1,6 @@
 
-#include <ngx_config.h>
-#include <ngx_core.h>
-#include <ngx_event.h>
-
 #include "ngx_queues_push_client.h"
-#include "../../base/text/ngx_queues_base_text.h"
+#include "../../net/ngx_queues_net_inflate.h"
 
 
 static void ngx_queues_push_attempt_init_event(ngx_queues_push_attempt_t *a,
@@ -16,7 +12,6 @@ static void ngx_queues_push_attempt_deadline_handler(ngx_event_t *ev);
 static void ngx_queues_push_attempt_end(ngx_queues_push_attempt_t *a);
 static void ngx_queues_push_attempt_finish(ngx_queues_push_attempt_t *a);
 static void ngx_queues_push_attempt_stop(ngx_queues_push_attempt_t *a);
-static void ngx_queues_push_attempt_report(ngx_queues_push_attempt_t *a);
 static void ngx_queues_push_attempt_free_handler(ngx_event_t *ev);
 static void ngx_queues_push_attempt_free(ngx_queues_push_attempt_t *a);
 
@@ -144,7 +139,7 @@ ngx_queues_push_attempt_request(ngx_queues_push_attempt_t *a, ngx_str_t *host)
 
     len = sizeof(line) + r->method_name.len + uri->len + sizeof(fields)
           + host->len + NGX_SIZE_T_LEN + request->headers.len
-          + request->lines_max + sizeof(CRLF);
+          + request->head.len + request->lines_max + sizeof(CRLF);
 
     p = ngx_pnalloc(r->pool, len);
     if (p == NULL) {
@@ -158,7 +153,8 @@ ngx_queues_push_attempt_request(ngx_queues_push_attempt_t *a, ngx_str_t *host)
 
     p = ngx_sprintf(own.data, fields, host, request->body.len);
 
-    p = request->lines(request->data, p);
+    p = request->lines ? request->lines(request->data, p)
+                       : ngx_cpymem(p, request->head.data, request->head.len);
     if (p == NULL) {
         return NULL;
     }
@@ -242,36 +238,26 @@ ngx_queues_push_has_header(ngx_str_t *lines, ngx_str_t *name)
 static void
 ngx_queues_push_attempt_deadline_handler(ngx_event_t *ev)
 {
-    const char                 *reason;
-    ngx_queues_push_attempt_t  *a;
+    ngx_queues_push_attempt_t *a = ev->data;
 
-    a = ev->data;
+    const char  *reason;
 
-    switch (a->state) {
+    static const char  *reasons[] = {
+        [NGX_QUEUES_PUSH_NEW] = "The DNS lookup for the endpoint timed out.",
+        [NGX_QUEUES_PUSH_RESOLVE] =
+            "The DNS lookup for the endpoint timed out.",
+        [NGX_QUEUES_PUSH_CONNECT] = "Connecting to the endpoint timed out.",
+        [NGX_QUEUES_PUSH_HANDSHAKE] =
+            "The TLS handshake with the endpoint timed out.",
+        [NGX_QUEUES_PUSH_SEND] =
+            "Sending the request to the endpoint timed out.",
+        [NGX_QUEUES_PUSH_READ] = "The endpoint did not respond in time."
+    };
 
-    case NGX_QUEUES_PUSH_NEW:
-    case NGX_QUEUES_PUSH_RESOLVE:
-        reason = "The DNS lookup for the endpoint timed out.";
-        break;
-
-    case NGX_QUEUES_PUSH_CONNECT:
-        reason = "Connecting to the endpoint timed out.";
-        break;
-
-    case NGX_QUEUES_PUSH_HANDSHAKE:
-        reason = "The TLS handshake with the endpoint timed out.";
-        break;
-
-    case NGX_QUEUES_PUSH_SEND:
-        reason = "Sending the request to the endpoint timed out.";
-        break;
-
-    default:
-        reason = ngx_queues_push_location_held(a)
-                 ? "A limit in nginx delayed the request until it timed out."
-                 : "The endpoint did not respond in time.";
-        break;
-    }
+    reason = (a->state == NGX_QUEUES_PUSH_READ
+              && ngx_queues_push_location_held(a))
+             ? "A limit in nginx delayed the request until it timed out."
+             : reasons[a->state];
 
     ngx_queues_push_attempt_fail(a, NGX_QUEUES_STAT_TIMEOUT, reason);
     ngx_queues_push_attempt_finish(a);
@@ -319,6 +305,48 @@ ngx_queues_push_attempt_fail(ngx_queues_push_attempt_t *a,
 }
 
 
+/* Decompresses the body up to the limit, and sets "over" if there is more. */
+
+static ngx_int_t
+ngx_queues_push_inflate(ngx_queues_push_response_t *response, ngx_log_t *log)
+{
+    ngx_int_t  rc;
+    ngx_str_t  in, out;
+
+    if (response->encoding == NGX_QUEUES_HTTP_IDENTITY || response->len == 0) {
+        return NGX_OK;
+    }
+
+    if (response->encoding == NGX_QUEUES_HTTP_UNSUPPORTED) {
+        return response->over ? NGX_OK : NGX_ERROR;
+    }
+
+    in.data = response->body;
+    in.len = response->len;
+
+    rc = ngx_queues_net_inflate(&in, response->encoding == NGX_QUEUES_HTTP_GZIP,
+                                NGX_QUEUES_PUSH_ANSWER_MAX, &out, log);
+
+    if (rc == NGX_ERROR) {
+        ngx_free(out.data);
+        return NGX_ERROR;
+    }
+
+    ngx_free(response->body);
+
+    response->body = out.data;
+    response->len = out.len;
+
+    if (rc == NGX_AGAIN) {
+        response->over = 1;
+    }
+
+    /* what was cut cannot be unpacked to its end */
+
+    return (response->over || rc == NGX_OK) ? NGX_OK : NGX_ERROR;
+}
+
+
 /* of a failure that has a status, the body only illustrates the message */
 
 void
@@ -363,17 +391,29 @@ ngx_queues_push_attempt_end(ngx_queues_push_attempt_t *a)
 static void
 ngx_queues_push_attempt_finish(ngx_queues_push_attempt_t *a)
 {
+    ngx_msec_t  ms;
+
     ngx_queues_push_attempt_stop(a);
-    ngx_queues_push_attempt_report(a);
+
+    ms = ngx_current_msec - a->started;
 
     if (a->answer.class == NGX_QUEUES_STAT_HTTP) {
+        ngx_log_error(NGX_LOG_INFO, ngx_cycle->log, 0,
+                      "delivery to \"%V\" returned %ui after %M ms",
+                      &a->host, a->answer.status, ms);
+
         ngx_queues_push_log(a, a->answer.status);
 
-    } else if (a->answer.class == NGX_QUEUES_STAT_TIMEOUT) {
-        ngx_queues_push_log(a, NGX_HTTP_GATEWAY_TIME_OUT);
+    } else {
+        ngx_log_error(NGX_LOG_INFO, ngx_cycle->log, 0,
+                      "delivery to \"%V\" failed after %M ms: %s",
+                      &a->host, ms, a->answer.reason);
 
-    } else if (a->answer.class != NGX_QUEUES_STAT_UNSENT) {
-        ngx_queues_push_log(a, NGX_HTTP_BAD_GATEWAY);
+        if (a->answer.class != NGX_QUEUES_STAT_UNSENT) {
+            ngx_queues_push_log(a, a->answer.class == NGX_QUEUES_STAT_TIMEOUT
+                                   ? NGX_HTTP_GATEWAY_TIME_OUT
+                                   : NGX_HTTP_BAD_GATEWAY);
+        }
     }
 
     a->request.done(a->request.data, &a->answer);
@@ -385,44 +425,15 @@ ngx_queues_push_attempt_finish(ngx_queues_push_attempt_t *a)
 static void
 ngx_queues_push_attempt_stop(ngx_queues_push_attempt_t *a)
 {
-    ngx_queues_push_target_cancel(a);
+    if (a->ctx) {
+        ngx_resolve_name_done(a->ctx);
+        a->ctx = NULL;
+    }
+
     ngx_queues_push_background_stop(a);
 
-    ngx_queues_push_attempt_cancel(&a->deadline);
-    ngx_queues_push_attempt_cancel(&a->turn);
-}
-
-
-void
-ngx_queues_push_attempt_cancel(ngx_event_t *ev)
-{
-    if (ev->timer_set) {
-        ngx_del_timer(ev);
-    }
-
-    if (ev->posted) {
-        ngx_delete_posted_event(ev);
-    }
-}
-
-
-static void
-ngx_queues_push_attempt_report(ngx_queues_push_attempt_t *a)
-{
-    ngx_msec_t  ms;
-
-    ms = ngx_current_msec - a->started;
-
-    if (a->answer.class == NGX_QUEUES_STAT_HTTP) {
-        ngx_log_error(NGX_LOG_INFO, ngx_cycle->log, 0,
-                      "delivery to \"%V\" returned %ui after %M ms",
-                      &a->host, a->answer.status, ms);
-        return;
-    }
-
-    ngx_log_error(NGX_LOG_INFO, ngx_cycle->log, 0,
-                  "delivery to \"%V\" failed after %M ms: %s",
-                  &a->host, ms, a->answer.reason);
+    ngx_queues_net_cancel(&a->deadline);
+    ngx_queues_net_cancel(&a->turn);
 }
 
 
@@ -461,8 +472,7 @@ ngx_queues_push_attempt_free(ngx_queues_push_attempt_t *a)
         return;
     }
 
-    ngx_queues_push_response_free(a);
-
+    ngx_free(a->response.body);
     ngx_destroy_pool(a->pool);
 
     ngx_queues_push_attempts--;
@@ -472,8 +482,6 @@ ngx_queues_push_attempt_free(ngx_queues_push_attempt_t *a)
 ngx_int_t
 ngx_queues_push_attempts_init(ngx_cycle_t *cycle)
 {
-    ngx_queues_push_attempts = 0;
-
     ngx_queues_push_pool_init(cycle);
 
     return ngx_queues_push_background_init(cycle);
@@ -481,16 +489,9 @@ ngx_queues_push_attempts_init(ngx_cycle_t *cycle)
 
 
 ngx_uint_t
-ngx_queues_push_attempts_exit(ngx_cycle_t *cycle)
+ngx_queues_push_attempts_exit(void)
 {
     ngx_queues_push_pool_drain();
 
     return ngx_queues_push_attempts;
-}
-
-
-void
-ngx_queues_push_attempts_drain(void)
-{
-    ngx_queues_push_pool_drain();
 }

@@ -8,13 +8,10 @@
 #define _NGX_QUEUES_PUSH_ATTEMPT_H_INCLUDED_
 
 
-#include <ngx_config.h>
-#include <ngx_core.h>
-#include <ngx_event.h>
-
 #include "../../base/message/ngx_queues_base_request.h"
 #include "../../base/url/ngx_queues_base_endpoint.h"
 #include "../../conf/ngx_queues_conf_push.h"
+#include "../../net/ngx_queues_net.h"
 #include "../../stat/ngx_queues_stat_metrics.h"
 
 
@@ -61,7 +58,8 @@ typedef struct {
                                                   the answer */
     ngx_str_t                     body;
     ngx_queues_base_request_t    *original;    /* for a location, or NULL */
-    ngx_queues_push_lines_pt      lines;
+    ngx_str_t                     head;        /* the format's header lines, */
+    ngx_queues_push_lines_pt      lines;       /* unless this writes them */
     size_t                        lines_max;
     void                        (*begun)(void *data);
                                                /* there is a connection; called
@@ -101,10 +99,10 @@ void ngx_queues_push_attempt_abort(ngx_queues_push_attempt_t *attempt);
  * attempts are not ended, which is 0 where nothing was forgotten.
  */
 ngx_int_t ngx_queues_push_attempts_init(ngx_cycle_t *cycle);
-ngx_uint_t ngx_queues_push_attempts_exit(ngx_cycle_t *cycle);
+ngx_uint_t ngx_queues_push_attempts_exit(void);
 
 /* No connection is kept from now on: the worker is shutting down. */
-void ngx_queues_push_attempts_drain(void);
+void ngx_queues_push_pool_drain(void);
 
 
 #pragma GCC visibility pop

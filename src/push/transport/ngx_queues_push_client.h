@@ -9,13 +9,9 @@
 #define _NGX_QUEUES_PUSH_CLIENT_H_INCLUDED_
 
 
-#include <ngx_config.h>
-#include <ngx_core.h>
-#include <ngx_event.h>
-#include <ngx_event_connect.h>
-#include <ngx_http.h>
-
 #include "ngx_queues_push_attempt.h"
+#include "../../base/text/ngx_queues_base_text.h"
+#include "../../http/ngx_queues_http.h"
 
 
 /* all heads of an answer together, those of 1xx too */
@@ -56,14 +52,6 @@ typedef enum {
 } ngx_queues_push_framing_e;
 
 
-typedef enum {
-    NGX_QUEUES_PUSH_IDENTITY = 0,
-    NGX_QUEUES_PUSH_GZIP,
-    NGX_QUEUES_PUSH_DEFLATE,
-    NGX_QUEUES_PUSH_OTHER
-} ngx_queues_push_encoding_e;
-
-
 typedef struct {
     ngx_http_request_t            *r;      /* holds the parsers' state */
     ngx_http_status_t              status;
@@ -72,7 +60,7 @@ typedef struct {
 
     ngx_queues_push_part_e         part;
     ngx_queues_push_framing_e      framing;
-    ngx_queues_push_encoding_e     encoding;
+    ngx_queues_http_encoding_e     encoding;
 
     off_t                          length;   /* left, with LENGTH */
     size_t                         raw;      /* bytes received */
@@ -181,8 +169,6 @@ void ngx_queues_push_attempt_quiet(ngx_log_t *log);
 ngx_chain_t *ngx_queues_push_attempt_request(ngx_queues_push_attempt_t *a,
     ngx_str_t *host);
 
-void ngx_queues_push_attempt_cancel(ngx_event_t *ev);
-
 /*
  * _background.c.  attempt returns NULL for a client's connection.  stop closes
  * the upstream.  free returns NGX_AGAIN while file I/O still uses the request.
@@ -217,7 +203,6 @@ ngx_int_t ngx_queues_push_replay(ngx_http_request_t *r,
 
 /* _target.c: starts the upstream once all addresses of a URL are checked */
 void ngx_queues_push_target_start(ngx_http_request_t *r);
-void ngx_queues_push_target_cancel(ngx_queues_push_attempt_t *a);
 
 /* _upstream.c */
 void ngx_queues_push_upstream_start(ngx_queues_push_attempt_t *a);
@@ -247,7 +232,6 @@ ngx_int_t ngx_queues_push_response_append(ngx_queues_push_response_t *response,
 void ngx_queues_push_response_closed(ngx_queues_push_attempt_t *a);
 void ngx_queues_push_response_cut(ngx_queues_push_attempt_t *a,
     const char *reason);
-void ngx_queues_push_response_free(ngx_queues_push_attempt_t *a);
 
 /*
  * _fields.c: parses the heads.  NGX_OK with part BODY, NGX_AGAIN, or NGX_ERROR
@@ -261,21 +245,12 @@ void ngx_queues_push_fields_copy(ngx_queues_push_response_t *response,
     ngx_list_t *headers);
 
 /*
- * _inflate.c: replaces the response's body by what it says when unpacked, at
- * most the limit of it, and sets over where there is more.  NGX_ERROR where it
- * cannot be.
- */
-ngx_int_t ngx_queues_push_inflate(ngx_queues_push_response_t *response,
-    ngx_log_t *log);
-
-/*
  * _pool.c: kept connections.  take returns NULL where there is none that the
  * attempt may use, keep NGX_DECLINED where the caller is to close it.
  */
 void ngx_queues_push_pool_init(ngx_cycle_t *cycle);
 ngx_connection_t *ngx_queues_push_pool_take(ngx_queues_push_attempt_t *a);
 ngx_int_t ngx_queues_push_pool_keep(ngx_queues_push_attempt_t *a);
-void ngx_queues_push_pool_drain(void);
 
 
 #pragma GCC visibility pop

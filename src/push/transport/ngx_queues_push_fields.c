@@ -1,9 +1,4 @@
 
-#include <ngx_config.h>
-#include <ngx_core.h>
-#include <ngx_event.h>
-#include <ngx_http.h>
-
 #include "ngx_queues_push_client.h"
 
 
@@ -12,7 +7,7 @@ typedef ngx_int_t (*ngx_queues_push_field_pt)(
 
 
 typedef struct {
-    ngx_str_t                 name;
+    const char               *name;
     ngx_queues_push_field_pt  parse;
 } ngx_queues_push_field_t;
 
@@ -36,19 +31,18 @@ static ngx_int_t ngx_queues_push_field_retry_after(
     ngx_queues_push_response_t *response, ngx_str_t *value);
 static ngx_int_t ngx_queues_push_fields_done(
     ngx_queues_push_response_t *response);
-static ngx_uint_t ngx_queues_push_field_is(ngx_str_t *value, const char *text);
 
 
 static ngx_queues_push_field_t  ngx_queues_push_fields[] = {
 
-    { ngx_string("Content-Length"), ngx_queues_push_field_length },
-    { ngx_string("Transfer-Encoding"), ngx_queues_push_field_transfer },
-    { ngx_string("Content-Encoding"), ngx_queues_push_field_encoding },
-    { ngx_string("Connection"), ngx_queues_push_field_connection },
-    { ngx_string("Keep-Alive"), ngx_queues_push_field_keep_alive },
-    { ngx_string("Retry-After"), ngx_queues_push_field_retry_after },
+    { "Content-Length", ngx_queues_push_field_length },
+    { "Transfer-Encoding", ngx_queues_push_field_transfer },
+    { "Content-Encoding", ngx_queues_push_field_encoding },
+    { "Connection", ngx_queues_push_field_connection },
+    { "Keep-Alive", ngx_queues_push_field_keep_alive },
+    { "Retry-After", ngx_queues_push_field_retry_after },
 
-    { ngx_null_string, NULL }
+    { NULL, NULL }
 };
 
 
@@ -179,10 +173,7 @@ ngx_queues_push_field(ngx_queues_push_attempt_t *a)
     }
 
     for (field = ngx_queues_push_fields; field->parse; field++) {
-
-        if (name.len == field->name.len
-            && ngx_strncasecmp(name.data, field->name.data, name.len) == 0)
-        {
+        if (ngx_queues_text_is_nocase(&name, field->name)) {
             return field->parse(response, &value);
         }
     }
@@ -208,10 +199,10 @@ ngx_queues_push_fields_copy(ngx_queues_push_response_t *response,
                 continue;
             }
 
-            if (ngx_queues_push_field_is(&h[i].key, "Content-Encoding")) {
+            if (ngx_queues_text_is_nocase(&h[i].key, "Content-Encoding")) {
                 (void) ngx_queues_push_field_encoding(response, &h[i].value);
 
-            } else if (ngx_queues_push_field_is(&h[i].key, "Retry-After")) {
+            } else if (ngx_queues_text_is_nocase(&h[i].key, "Retry-After")) {
                 (void) ngx_queues_push_field_retry_after(response, &h[i].value);
             }
         }
@@ -239,7 +230,7 @@ ngx_queues_push_field_transfer(ngx_queues_push_response_t *response,
     ngx_str_t *value)
 {
     if (response->framing == NGX_QUEUES_PUSH_CHUNKED
-        || !ngx_queues_push_field_is(value, "chunked"))
+        || !ngx_queues_text_is_nocase(value, "chunked"))
     {
         return NGX_ERROR;
     }
@@ -254,28 +245,28 @@ static ngx_int_t
 ngx_queues_push_field_encoding(ngx_queues_push_response_t *response,
     ngx_str_t *value)
 {
-    ngx_queues_push_encoding_e  encoding;
+    ngx_queues_http_encoding_e  encoding;
 
-    if (value->len == 0 || ngx_queues_push_field_is(value, "identity")) {
+    if (value->len == 0 || ngx_queues_text_is_nocase(value, "identity")) {
         return NGX_OK;
     }
 
-    if (ngx_queues_push_field_is(value, "gzip")
-        || ngx_queues_push_field_is(value, "x-gzip"))
+    if (ngx_queues_text_is_nocase(value, "gzip")
+        || ngx_queues_text_is_nocase(value, "x-gzip"))
     {
-        encoding = NGX_QUEUES_PUSH_GZIP;
+        encoding = NGX_QUEUES_HTTP_GZIP;
 
-    } else if (ngx_queues_push_field_is(value, "deflate")) {
-        encoding = NGX_QUEUES_PUSH_DEFLATE;
+    } else if (ngx_queues_text_is_nocase(value, "deflate")) {
+        encoding = NGX_QUEUES_HTTP_DEFLATE;
 
     } else {
-        encoding = NGX_QUEUES_PUSH_OTHER;
+        encoding = NGX_QUEUES_HTTP_UNSUPPORTED;
     }
 
     /* several one after another are not undone */
 
-    response->encoding = (response->encoding == NGX_QUEUES_PUSH_IDENTITY)
-                         ? encoding : NGX_QUEUES_PUSH_OTHER;
+    response->encoding = (response->encoding == NGX_QUEUES_HTTP_IDENTITY)
+                         ? encoding : NGX_QUEUES_HTTP_UNSUPPORTED;
 
     return NGX_OK;
 }
@@ -394,12 +385,4 @@ ngx_queues_push_fields_done(ngx_queues_push_response_t *response)
     response->part = NGX_QUEUES_PUSH_BODY;
 
     return NGX_OK;
-}
-
-
-static ngx_uint_t
-ngx_queues_push_field_is(ngx_str_t *value, const char *text)
-{
-    return value->len == ngx_strlen(text)
-           && ngx_strncasecmp(value->data, (u_char *) text, value->len) == 0;
 }

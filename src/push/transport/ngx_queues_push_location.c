@@ -315,11 +315,7 @@ ngx_queues_push_location_unreached(ngx_queues_push_attempt_t *a)
 
     r = a->subrequest;
 
-    if (a->request.target == NULL || r == NULL) {
-        return 0;
-    }
-
-    if (r->upstream == NULL || r->upstream_states == NULL) {
+    if (r == NULL || r->upstream == NULL || r->upstream_states == NULL) {
         return 0;
     }
 

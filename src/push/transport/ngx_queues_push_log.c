@@ -4,7 +4,6 @@
  */
 
 #include "ngx_queues_push_client.h"
-#include "../../http/ngx_queues_http.h"
 
 
 ngx_int_t

@@ -5,7 +5,6 @@
  */
 
 #include "ngx_queues_push_client.h"
-#include "../../net/ngx_queues_net.h"
 
 #if (NGX_LINUX)
 #include <linux/sockios.h>

@@ -1,8 +1,4 @@
 
-#include <ngx_config.h>
-#include <ngx_core.h>
-#include <ngx_event.h>
-
 #include "ngx_queues_push_client.h"
 
 
@@ -26,7 +22,6 @@ static ngx_uint_t ngx_queues_push_pool_clean(ngx_queues_push_attempt_t *a);
 static ngx_queues_push_kept_t *ngx_queues_push_pool_create(
     ngx_queues_push_attempt_t *a);
 static ngx_uint_t ngx_queues_push_pool_silent(ngx_connection_t *c);
-static void ngx_queues_push_pool_log(ngx_connection_t *c, ngx_log_t *log);
 static void ngx_queues_push_pool_handler(ngx_event_t *ev);
 static void ngx_queues_push_pool_dummy_handler(ngx_event_t *ev);
 static void ngx_queues_push_pool_close(ngx_queues_push_kept_t *kept);
@@ -43,9 +38,6 @@ void
 ngx_queues_push_pool_init(ngx_cycle_t *cycle)
 {
     ngx_queue_init(&ngx_queues_push_pool);
-
-    ngx_queues_push_pool_n = 0;
-    ngx_queues_push_pool_drained = 0;
 
     ngx_queues_push_pool_quiet = *cycle->log;
     ngx_queues_push_attempt_quiet(&ngx_queues_push_pool_quiet);
@@ -165,7 +157,10 @@ ngx_queues_push_pool_keep(ngx_queues_push_attempt_t *a)
         ngx_ssl_free_buffer(c);
     }
 
-    ngx_queues_push_pool_log(c, &ngx_queues_push_pool_quiet);
+    c->log = &ngx_queues_push_pool_quiet;
+    c->read->log = c->log;
+    c->write->log = c->log;
+    c->pool->log = c->log;
 
     c->data = kept;
     c->idle = 1;
@@ -173,8 +168,8 @@ ngx_queues_push_pool_keep(ngx_queues_push_attempt_t *a)
     c->write->handler = ngx_queues_push_pool_dummy_handler;
     c->read->cancelable = 1;
 
-    ngx_queues_push_attempt_cancel(c->read);
-    ngx_queues_push_attempt_cancel(c->write);
+    ngx_queues_net_cancel(c->read);
+    ngx_queues_net_cancel(c->write);
 
     ngx_add_timer(c->read, a->response.idle);
 
@@ -254,16 +249,6 @@ ngx_queues_push_pool_silent(ngx_connection_t *c)
 
     return recv(c->fd, buf, 1, MSG_PEEK) == -1
            && ngx_socket_errno == NGX_EAGAIN;
-}
-
-
-static void
-ngx_queues_push_pool_log(ngx_connection_t *c, ngx_log_t *log)
-{
-    c->log = log;
-    c->read->log = log;
-    c->write->log = log;
-    c->pool->log = log;
 }
 
 

@@ -1,9 +1,4 @@
 
-#include <ngx_config.h>
-#include <ngx_core.h>
-#include <ngx_event.h>
-#include <ngx_http.h>
-
 #include "ngx_queues_push_client.h"
 
 
@@ -16,16 +11,6 @@ static ngx_int_t ngx_queues_push_response_body(
     ngx_queues_push_response_t *response, const char **reason);
 static ngx_int_t ngx_queues_push_response_chunked(
     ngx_queues_push_response_t *response, const char **reason);
-
-
-void
-ngx_queues_push_response_free(ngx_queues_push_attempt_t *a)
-{
-    if (a->response.body) {
-        ngx_free(a->response.body);
-        a->response.body = NULL;
-    }
-}
 
 
 void

@@ -1,23 +1,15 @@
 
-#include <ngx_config.h>
-#include <ngx_core.h>
-#include <ngx_event.h>
-
 #include "ngx_queues_push_client.h"
-#include "../../net/ngx_queues_net.h"
 
 
-static void ngx_queues_push_target_localhost(ngx_queues_push_attempt_t *a);
-static void ngx_queues_push_target_address(ngx_queues_push_attempt_t *a);
+static void ngx_queues_push_target_literal(ngx_queues_push_attempt_t *a);
+static void ngx_queues_push_target_address(ngx_resolver_addr_t *addr,
+    ngx_sockaddr_t *sa, const u_char *address, size_t len);
 static void ngx_queues_push_target_handler(ngx_resolver_ctx_t *ctx);
 static ngx_int_t ngx_queues_push_target_copy(ngx_queues_push_attempt_t *a,
     ngx_resolver_addr_t *addrs, ngx_uint_t naddrs);
 static ngx_uint_t ngx_queues_push_target_permitted(struct sockaddr *sa,
     ngx_queues_base_rules_t *rules);
-
-
-static const char  ngx_queues_push_target_memory[] =
-    "The delivery could not be prepared.";
 
 
 void
@@ -31,13 +23,8 @@ ngx_queues_push_target_start(ngx_http_request_t *r)
 
     a->state = NGX_QUEUES_PUSH_RESOLVE;
 
-    if (a->request.endpoint->localhost) {
-        ngx_queues_push_target_localhost(a);
-        return;
-    }
-
-    if (a->request.endpoint->naddress) {
-        ngx_queues_push_target_address(a);
+    if (a->request.endpoint->localhost || a->request.endpoint->naddress) {
+        ngx_queues_push_target_literal(a);
         return;
     }
 
@@ -51,72 +38,54 @@ ngx_queues_push_target_start(ngx_http_request_t *r)
 
     ctx = ngx_resolve_start(conf->resolver, NULL);
 
-    if (ctx == NULL || ctx == NGX_NO_RESOLVER) {
-        ngx_queues_push_attempt_fail(a, NGX_QUEUES_STAT_CONNECTION,
-                            "The endpoint's name could not be looked up.");
-        return;
-    }
+    if (ctx != NULL && ctx != NGX_NO_RESOLVER) {
+        ctx->name = a->host;
+        ctx->handler = ngx_queues_push_target_handler;
+        ctx->data = a;
+        ctx->timeout = conf->resolver_timeout;
+        ctx->cancelable = 1;
 
-    ctx->name = a->host;
-    ctx->handler = ngx_queues_push_target_handler;
-    ctx->data = a;
-    ctx->timeout = conf->resolver_timeout;
-    ctx->cancelable = 1;
+        a->ctx = ctx;
 
-    a->ctx = ctx;
+        /* the handler may run before it returns */
 
-    /* the handler may run before it returns */
+        if (ngx_resolve_name(ctx) == NGX_OK) {
+            return;
+        }
 
-    if (ngx_resolve_name(ctx) != NGX_OK) {
-        a->ctx = NULL;
-        ngx_queues_push_attempt_fail(a, NGX_QUEUES_STAT_CONNECTION,
-                            "The endpoint's name could not be looked up.");
-    }
-}
-
-
-void
-ngx_queues_push_target_cancel(ngx_queues_push_attempt_t *a)
-{
-    if (a->ctx) {
-        ngx_resolve_name_done(a->ctx);
         a->ctx = NULL;
     }
+
+    ngx_queues_push_attempt_fail(a, NGX_QUEUES_STAT_CONNECTION,
+                                 "The endpoint's name could not be looked up.");
 }
 
 
 /* what a DNS says of localhost is of no interest (RFC 6761, 6.3) */
 
 static void
-ngx_queues_push_target_localhost(ngx_queues_push_attempt_t *a)
+ngx_queues_push_target_literal(ngx_queues_push_attempt_t *a)
 {
     ngx_uint_t           n;
+    ngx_sockaddr_t       sa[2];
     ngx_resolver_addr_t  addrs[2];
-    struct sockaddr_in   sin;
-#if (NGX_HAVE_INET6)
-    struct sockaddr_in6  sin6;
-#endif
 
-    ngx_memzero(addrs, sizeof(addrs));
-    ngx_memzero(&sin, sizeof(struct sockaddr_in));
+    static const u_char  loopback[] = { 127, 0, 0, 1 };
 
-    sin.sin_family = AF_INET;
-    sin.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-
-    addrs[0].sockaddr = (struct sockaddr *) &sin;
-    addrs[0].socklen = sizeof(struct sockaddr_in);
     n = 1;
 
+    if (a->request.endpoint->localhost) {
+        ngx_queues_push_target_address(addrs, sa, loopback, 4);
+
 #if (NGX_HAVE_INET6)
-    ngx_memzero(&sin6, sizeof(struct sockaddr_in6));
-
-    sin6.sin6_family = AF_INET6;
-    sin6.sin6_addr.s6_addr[15] = 1;
-
-    addrs[1].sockaddr = (struct sockaddr *) &sin6;
-    addrs[1].socklen = sizeof(struct sockaddr_in6);
-    n = 2;
+        ngx_queues_push_target_address(&addrs[n++], &sa[1],
+                                       in6addr_loopback.s6_addr, 16);
 #endif
+
+    } else {
+        ngx_queues_push_target_address(addrs, sa, a->request.endpoint->address,
+                                       a->request.endpoint->naddress);
+    }
 
     if (ngx_queues_push_target_copy(a, addrs, n) == NGX_OK) {
         ngx_queues_push_upstream_start(a);
@@ -125,34 +94,24 @@ ngx_queues_push_target_localhost(ngx_queues_push_attempt_t *a)
 
 
 static void
-ngx_queues_push_target_address(ngx_queues_push_attempt_t *a)
+ngx_queues_push_target_address(ngx_resolver_addr_t *addr, ngx_sockaddr_t *sa,
+    const u_char *address, size_t len)
 {
-    ngx_sockaddr_t               sockaddr;
-    ngx_resolver_addr_t          addr;
-    ngx_queues_base_endpoint_t  *endpoint;
+    ngx_memzero(sa, sizeof(ngx_sockaddr_t));
 
-    endpoint = a->request.endpoint;
+    *addr = (ngx_resolver_addr_t) { .sockaddr = &sa->sockaddr };
 
-    ngx_memzero(&addr, sizeof(ngx_resolver_addr_t));
-    ngx_memzero(&sockaddr, sizeof(ngx_sockaddr_t));
-
-    addr.sockaddr = &sockaddr.sockaddr;
-
-    if (endpoint->naddress == 4) {
-        sockaddr.sockaddr_in.sin_family = AF_INET;
-        ngx_memcpy(&sockaddr.sockaddr_in.sin_addr, endpoint->address, 4);
-        addr.socklen = sizeof(struct sockaddr_in);
+    if (len == 4) {
+        sa->sockaddr_in.sin_family = AF_INET;
+        ngx_memcpy(&sa->sockaddr_in.sin_addr, address, 4);
+        addr->socklen = sizeof(struct sockaddr_in);
 
 #if (NGX_HAVE_INET6)
     } else {
-        sockaddr.sockaddr_in6.sin6_family = AF_INET6;
-        ngx_memcpy(&sockaddr.sockaddr_in6.sin6_addr, endpoint->address, 16);
-        addr.socklen = sizeof(struct sockaddr_in6);
+        sa->sockaddr_in6.sin6_family = AF_INET6;
+        ngx_memcpy(&sa->sockaddr_in6.sin6_addr, address, 16);
+        addr->socklen = sizeof(struct sockaddr_in6);
 #endif
-    }
-
-    if (ngx_queues_push_target_copy(a, &addr, 1) == NGX_OK) {
-        ngx_queues_push_upstream_start(a);
     }
 }
 
@@ -237,7 +196,7 @@ ngx_queues_push_target_copy(ngx_queues_push_attempt_t *a,
 failed:
 
     ngx_queues_push_attempt_fail(a, NGX_QUEUES_STAT_CONNECTION,
-                                 ngx_queues_push_target_memory);
+                                 "The delivery could not be prepared.");
     return NGX_ERROR;
 }
 

@@ -1,17 +1,10 @@
 
-#include <ngx_config.h>
-#include <ngx_core.h>
-#include <ngx_event.h>
-
 #include "ngx_queues_push_client.h"
 
 
 static void ngx_queues_push_tls_info(const ngx_ssl_conn_t *ssl_conn, int where,
     int ret);
 static void ngx_queues_push_tls_next(ngx_event_t *ev);
-static ngx_int_t ngx_queues_push_tls_check_address(ngx_connection_t *c,
-    ngx_queues_base_endpoint_t *endpoint);
-static void ngx_queues_push_tls_strict(ngx_connection_t *c);
 
 
 /* posted while this turn of the event loop has had its step */
@@ -31,7 +24,15 @@ ngx_queues_push_tls_prepare(ngx_peer_connection_t *pc, void *data)
     SSL_set_info_callback(pc->connection->ssl->connection,
                           ngx_queues_push_tls_info);
 
-    ngx_queues_push_tls_strict(pc->connection);
+    /*
+     * nginx has OpenSSL treat a connection that just ends as closed, so anybody
+     * on the path could truncate a response that has no length.
+     */
+
+#ifdef SSL_OP_IGNORE_UNEXPECTED_EOF
+    (void) SSL_clear_options(pc->connection->ssl->connection,
+                             SSL_OP_IGNORE_UNEXPECTED_EOF);
+#endif
 
     return NGX_OK;
 }
@@ -156,6 +157,7 @@ const char *
 ngx_queues_push_tls_verify(ngx_queues_push_attempt_t *a)
 {
     long               rc;
+    X509              *cert;
     ngx_connection_t  *c;
 
     c = a->connection;
@@ -169,9 +171,12 @@ ngx_queues_push_tls_verify(ngx_queues_push_attempt_t *a)
     }
 
     if (a->request.endpoint->naddress) {
+        cert = SSL_get0_peer_certificate(c->ssl->connection);
 
-        if (ngx_queues_push_tls_check_address(c, a->request.endpoint)
-            != NGX_OK)
+        if (cert == NULL
+            || X509_check_ip(cert, a->request.endpoint->address,
+                             a->request.endpoint->naddress, 0)
+               != 1)
         {
             return "The endpoint's certificate is for another address.";
         }
@@ -184,40 +189,6 @@ ngx_queues_push_tls_verify(ngx_queues_push_attempt_t *a)
     }
 
     return NULL;
-}
-
-
-static ngx_int_t
-ngx_queues_push_tls_check_address(ngx_connection_t *c,
-    ngx_queues_base_endpoint_t *endpoint)
-{
-    int    rc;
-    X509  *cert;
-
-    cert = SSL_get_peer_certificate(c->ssl->connection);
-    if (cert == NULL) {
-        return NGX_ERROR;
-    }
-
-    rc = X509_check_ip(cert, endpoint->address, endpoint->naddress, 0);
-
-    X509_free(cert);
-
-    return (rc == 1) ? NGX_OK : NGX_ERROR;
-}
-
-
-/*
- * nginx has OpenSSL take a connection that just ends for one that was closed:
- * anybody on the way could end an answer that is as long as its connection.
- */
-
-static void
-ngx_queues_push_tls_strict(ngx_connection_t *c)
-{
-#ifdef SSL_OP_IGNORE_UNEXPECTED_EOF
-    (void) SSL_clear_options(c->ssl->connection, SSL_OP_IGNORE_UNEXPECTED_EOF);
-#endif
 }
 
 
