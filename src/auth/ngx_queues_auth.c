@@ -1,14 +1,10 @@
 
-/* for SHA256_CTX: unlike an EVP_MD_CTX, it starts without an allocation */
-#define OPENSSL_SUPPRESS_DEPRECATED
-
 #include "ngx_queues_auth.h"
 #include "ngx_queues_auth_jwt.h"
 #include "ngx_queues_auth_keys.h"
 #include "ngx_queues_auth_sigv4.h"
 #include "../base/jwt/ngx_queues_base_jwt.h"
-
-#include <openssl/sha.h>
+#include "../base/crypto/ngx_queues_base_mac.h"
 
 
 typedef struct {
@@ -86,7 +82,6 @@ ngx_queues_auth_bearer(ngx_queues_conf_main_t *qmcf, ngx_http_request_t *r,
 {
     u_char                    hash[SHA256_DIGEST_LENGTH];
     ngx_str_t                 token, id;
-    SHA256_CTX                sha256;
     ngx_queues_auth_key_t    *key;
     ngx_queues_auth_known_t  *known;
 
@@ -96,10 +91,7 @@ ngx_queues_auth_bearer(ngx_queues_conf_main_t *qmcf, ngx_http_request_t *r,
         return NGX_DECLINED;
     }
 
-    if (SHA256_Init(&sha256) != 1
-        || SHA256_Update(&sha256, token.data, token.len) != 1
-        || SHA256_Final(hash, &sha256) != 1)
-    {
+    if (ngx_queues_base_sha256(token.data, token.len, hash) != NGX_OK) {
         return NGX_ERROR;
     }
 

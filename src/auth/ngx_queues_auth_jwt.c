@@ -80,12 +80,9 @@ ngx_queues_auth_jwt_load(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
     ngx_queues_auth_jwt_t  *jwt;
 
     jwt = ngx_pcalloc(cf->pool, sizeof(ngx_queues_auth_jwt_t));
-    if (jwt == NULL) {
-        return NULL;
-    }
-
     cln = ngx_pool_cleanup_add(cf->pool, 0);
-    if (cln == NULL) {
+
+    if (jwt == NULL || cln == NULL) {
         return NULL;
     }
 

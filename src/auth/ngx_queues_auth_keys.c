@@ -1,6 +1,5 @@
 
 #include "ngx_queues_auth_keys.h"
-#include "ngx_queues_auth_lint.h"
 
 
 #define NGX_QUEUES_AUTH_FILE_MAX    (16 * 1024 * 1024)
@@ -28,8 +27,6 @@ struct ngx_queues_auth_keys_s {
 static ngx_int_t ngx_queues_auth_add(ngx_conf_t *cf,
     ngx_queues_auth_keys_t *keys, ngx_str_t *file, ngx_uint_t lineno,
     ngx_str_t *line);
-static ngx_int_t ngx_queues_auth_unique(ngx_conf_t *cf,
-    ngx_queues_auth_keys_t *keys, ngx_str_t *file);
 static int ngx_libc_cdecl ngx_queues_auth_compare(const void *one,
     const void *two);
 
@@ -89,49 +86,28 @@ ngx_queues_auth_keys_load(ngx_conf_t *cf, ngx_str_t *file,
     ngx_qsort(keys->keys.elts, keys->keys.nelts,
               sizeof(ngx_queues_auth_key_t), ngx_queues_auth_compare);
 
-    if (ngx_queues_auth_unique(cf, keys, file) != NGX_OK) {
-        return NULL;
-    }
-
     /* where the keys are now they stay */
 
     key = keys->keys.elts;
 
     for (i = 0; i < keys->keys.nelts; i++) {
-        key[i].principal.words = 0;
-        key[i].principal.expires = 0;
-        key[i].principal.ngrants = 1;
-        key[i].principal.grants = &key[i].grant;
-    }
 
-    return keys;
-}
+        /* of two lines for one key, only an arbitrary one would count */
 
-
-/* Of two lines for one key only one would count, and nobody knew which. */
-
-static ngx_int_t
-ngx_queues_auth_unique(ngx_conf_t *cf, ngx_queues_auth_keys_t *keys,
-    ngx_str_t *file)
-{
-    ngx_uint_t              i;
-    ngx_queues_auth_key_t  *key;
-
-    key = keys->keys.elts;
-
-    for (i = 1; i < keys->keys.nelts; i++) {
-        if (ngx_queues_auth_compare(&key[i - 1], &key[i]) == 0) {
+        if (i && ngx_queues_auth_compare(&key[i - 1], &key[i]) == 0) {
             ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
                           "\"%s\": \"%V\" and \"%V\" have the "
                           "same %s in %V: merge the lines, or give each its "
                           "own key", keys->format->directive,
                           &key[i - 1].principal.name, &key[i].principal.name,
                           keys->format->id, file);
-            return NGX_ERROR;
+            return NULL;
         }
+
+        key[i].principal.grants = &key[i].grant;
     }
 
-    return NGX_OK;
+    return keys;
 }
 
 
@@ -170,18 +146,14 @@ ngx_queues_auth_add(ngx_conf_t *cf, ngx_queues_auth_keys_t *keys,
         return NGX_ERROR;
     }
 
-    key->id.len = parsed.id.len;
-    key->id.data = ngx_pstrdup(cf->pool, &parsed.id);
+    *key = (ngx_queues_auth_key_t) {
+        .id = { parsed.id.len, ngx_pstrdup(cf->pool, &parsed.id) },
+        .secret = parsed.secret,
+        .principal = { .name = parsed.principal, .ngrants = 1 },
+        .grant = parsed.grant
+    };
 
-    if (key->id.data == NULL) {
-        return NGX_ERROR;
-    }
-
-    key->secret = parsed.secret;
-    key->principal.name = parsed.principal;
-    key->grant = parsed.grant;
-
-    return NGX_OK;
+    return key->id.data ? NGX_OK : NGX_ERROR;
 }
 
 

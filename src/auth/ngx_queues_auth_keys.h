@@ -24,6 +24,15 @@ typedef struct {
 } ngx_queues_auth_key_t;
 
 
+/* a line of a file, for warnings */
+typedef struct {
+    ngx_log_t                    *log;
+    const char                   *directive;
+    ngx_str_t                    *file;
+    ngx_uint_t                    line;
+} ngx_queues_auth_place_t;
+
+
 typedef struct ngx_queues_auth_keys_s  ngx_queues_auth_keys_t;
 
 
@@ -37,6 +46,11 @@ ngx_queues_auth_keys_t *ngx_queues_auth_keys_load(ngx_conf_t *cf,
 /* The key with this SHA-256 or access key id, or NULL. */
 ngx_queues_auth_key_t *ngx_queues_auth_keys_find(ngx_queues_auth_keys_t *keys,
     ngx_str_t *id);
+
+/* Warn about any line, including a comment, and about a parsed one. */
+void ngx_queues_auth_lint_line(ngx_queues_auth_place_t *place, ngx_str_t *line);
+void ngx_queues_auth_lint_key(ngx_queues_auth_place_t *place,
+    ngx_queues_base_keys_line_t *key);
 
 
 #pragma GCC visibility pop

@@ -1,7 +1,7 @@
 
 /* Warnings about lines of a key file that load, but cannot work as meant. */
 
-#include "ngx_queues_auth_lint.h"
+#include "ngx_queues_auth_keys.h"
 #include "../base/text/ngx_queues_base_text.h"
 #include "../base/url/ngx_queues_base_path.h"
 
@@ -168,8 +168,6 @@ ngx_queues_auth_lint_key(ngx_queues_auth_place_t *place,
     ngx_str_t   rest, glob;
     ngx_uint_t  sqs;
 
-    static ngx_str_t  metrics = ngx_string("queues.metrics.read");
-    static ngx_str_t  diagnostics = ngx_string("queues.diagnostics");
     static ngx_str_t  all_projects = ngx_string("*/*");
 
     sqs = (key->secret.len != 0);
@@ -184,9 +182,8 @@ ngx_queues_auth_lint_key(ngx_queues_auth_place_t *place,
 
     rest = key->grant.permissions;
 
-    if ((ngx_memn2cmp(rest.data, metrics.data, rest.len, metrics.len) == 0
-         || ngx_memn2cmp(rest.data, diagnostics.data, rest.len, diagnostics.len)
-            == 0)
+    if ((ngx_queues_text_is(&rest, "queues.metrics.read")
+         || ngx_queues_text_is(&rest, "queues.diagnostics"))
         && !ngx_queues_base_glob_list(&key->grant.resources, &all_projects))
     {
         ngx_queues_auth_lint_warn(place, "%V covers all projects; grant it on "

@@ -41,12 +41,9 @@ ngx_queues_auth_oidc_load(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
     }
 
     oidc = ngx_pcalloc(cf->pool, sizeof(ngx_queues_auth_oidc_t));
-    if (oidc == NULL) {
-        return NGX_ERROR;
-    }
-
     cln = ngx_pool_cleanup_add(cf->pool, 0);
-    if (cln == NULL) {
+
+    if (oidc == NULL || cln == NULL) {
         return NGX_ERROR;
     }
 

@@ -1,6 +1,7 @@
 
 #include "ngx_queues_auth_sigv4.h"
 #include "ngx_queues_auth_keys.h"
+#include "../base/crypto/ngx_queues_base_mac.h"
 #include "../base/crypto/ngx_queues_base_sigv4.h"
 #include "../base/text/ngx_queues_base_text.h"
 
@@ -11,7 +12,6 @@
 
 #define NGX_QUEUES_AUTH_SIGV4_SKEW     900     /* seconds */
 #define NGX_QUEUES_AUTH_SIGV4_CACHE    251
-#define NGX_QUEUES_AUTH_SIGV4_BLOCK    64      /* of SHA-256 */
 #define NGX_QUEUES_AUTH_SIGV4_HEX_LEN  64
 
 #define NGX_QUEUES_AUTH_SIGV4_SCOPE_MAX                                       \
@@ -23,13 +23,12 @@ typedef struct {
     ngx_queues_auth_key_t            *key;
     size_t                            scope_len;
     u_char                            scope[NGX_QUEUES_AUTH_SIGV4_SCOPE_MAX];
-    u_char                            bytes[NGX_QUEUES_BASE_SIGV4_SIZE];
+    ngx_queues_base_hmac_t            hmac;
 } ngx_queues_auth_sigv4_derived_t;
 
 
 typedef struct {
     ngx_queues_auth_keys_t           *keys;
-    EVP_MD_CTX                       *md;      /* reused: saves the lookup */
     ngx_queues_auth_sigv4_derived_t   cache[NGX_QUEUES_AUTH_SIGV4_CACHE];
 } ngx_queues_auth_sigv4_conf_t;
 
@@ -43,19 +42,9 @@ struct ngx_queues_auth_sigv4_state_s {
 };
 
 
-static void
-ngx_queues_auth_sigv4_cleanup(void *data)
-{
-    ngx_queues_auth_sigv4_conf_t *conf = data;
-
-    EVP_MD_CTX_free(conf->md);
-}
-
-
 ngx_int_t
 ngx_queues_auth_sigv4_load(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
 {
-    ngx_pool_cleanup_t            *cln;
     ngx_queues_auth_sigv4_conf_t  *conf;
 
     if (qmcf->sqs_credentials_file.len == 0) {
@@ -63,22 +52,14 @@ ngx_queues_auth_sigv4_load(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
     }
 
     conf = ngx_pcalloc(cf->pool, sizeof(ngx_queues_auth_sigv4_conf_t));
-    cln = ngx_pool_cleanup_add(cf->pool, 0);
-
-    if (conf == NULL || cln == NULL) {
+    if (conf == NULL) {
         return NGX_ERROR;
     }
 
-    cln->handler = ngx_queues_auth_sigv4_cleanup;
-    cln->data = conf;
-
-    conf->md = EVP_MD_CTX_new();
     conf->keys = ngx_queues_auth_keys_load(cf, &qmcf->sqs_credentials_file,
                                            NGX_QUEUES_AUTH_KEYS_SQS);
 
-    if (conf->keys == NULL || conf->md == NULL
-        || EVP_DigestInit_ex(conf->md, EVP_sha256(), NULL) != 1)
-    {
+    if (conf->keys == NULL) {
         return NGX_ERROR;
     }
 
@@ -232,8 +213,8 @@ ngx_queues_auth_sigv4_begin(ngx_queues_conf_main_t *qmcf, ngx_http_request_t *r,
 
     /* this also keeps the scope within NGX_QUEUES_AUTH_SIGV4_SCOPE_MAX */
 
-    if (!ngx_queues_base_sigv4_is(&auth->service, "sqs")
-        && !ngx_queues_base_sigv4_is(&auth->service, "sts"))
+    if (!ngx_queues_text_is(&auth->service, "sqs")
+        && !ngx_queues_text_is(&auth->service, "sts"))
     {
         auth->message = "Credential must be scoped to the service sqs.";
         return NGX_QUEUES_AUTH_SIGV4_OTHER_SERVICE;
@@ -250,7 +231,7 @@ static ngx_int_t
 ngx_queues_auth_sigv4_derive(ngx_queues_auth_key_t *key, ngx_str_t scope,
     ngx_queues_auth_sigv4_derived_t *derived)
 {
-    u_char     *last;
+    u_char     *last, mac[NGX_QUEUES_BASE_SIGV4_SIZE];
     u_char      secret[sizeof("AWS4") + NGX_QUEUES_BASE_KEYS_SECRET_MAX];
     ngx_int_t   rc;
     ngx_str_t   part;
@@ -266,45 +247,24 @@ ngx_queues_auth_sigv4_derive(ngx_queues_auth_key_t *key, ngx_str_t scope,
 
     while (ngx_queues_base_word(&scope, '/', &part) == NGX_OK) {
         if (HMAC(EVP_sha256(), secret, (int) (last - secret), part.data,
-                 part.len, derived->bytes, NULL)
+                 part.len, mac, NULL)
             == NULL)
         {
             rc = NGX_ERROR;
             break;
         }
 
-        last = ngx_cpymem(secret, derived->bytes, sizeof(derived->bytes));
+        last = ngx_cpymem(secret, mac, sizeof(mac));
     }
 
+    if (rc == NGX_OK) {
+        rc = ngx_queues_base_hmac_init(&derived->hmac, secret);
+    }
+
+    ngx_explicit_memzero(mac, sizeof(mac));
     ngx_explicit_memzero(secret, sizeof(secret));
 
     return rc;
-}
-
-
-static ngx_int_t
-ngx_queues_auth_sigv4_hash(EVP_MD_CTX *md, u_char *data, size_t len,
-    u_char *hash)
-{
-    return (EVP_DigestInit_ex(md, NULL, NULL) == 1
-            && EVP_DigestUpdate(md, data, len) == 1
-            && EVP_DigestFinal_ex(md, hash, NULL) == 1)
-           ? NGX_OK : NGX_ERROR;
-}
-
-
-static u_char *
-ngx_queues_auth_sigv4_pad(u_char *p, const u_char *key, u_char pad)
-{
-    size_t  i;
-
-    ngx_memset(p, pad, NGX_QUEUES_AUTH_SIGV4_BLOCK);
-
-    for (i = 0; i < NGX_QUEUES_BASE_SIGV4_SIZE; i++) {
-        p[i] ^= key[i];
-    }
-
-    return p + NGX_QUEUES_AUTH_SIGV4_BLOCK;
 }
 
 
@@ -319,9 +279,7 @@ ngx_queues_auth_sigv4_canonical(ngx_queues_auth_sigv4_state_t *state,
                     + NGX_QUEUES_AUTH_SIGV4_HEX_LEN);
 
     if (p == NULL
-        || ngx_queues_auth_sigv4_hash(state->conf->md, body->data, body->len,
-                                      hash)
-           != NGX_OK)
+        || ngx_queues_base_sha256(body->data, body->len, hash) != NGX_OK)
     {
         return NGX_ERROR;
     }
@@ -334,49 +292,32 @@ ngx_queues_auth_sigv4_canonical(ngx_queues_auth_sigv4_state_t *state,
 }
 
 
-/*
- * NGX_DECLINED if the signature is not that of the canonical request.
- * HMAC (RFC 2104) is spelled out: HMAC() looks up its algorithms each time.
- */
+/* NGX_DECLINED if the signature is not that of the canonical request. */
 
 static ngx_int_t
-ngx_queues_auth_sigv4_match(ngx_queues_auth_sigv4_state_t *state,
-    const u_char *key, ngx_str_t *canonical)
+ngx_queues_auth_sigv4_match(ngx_queues_base_sigv4_t *sig,
+    ngx_queues_base_hmac_t *hmac, ngx_str_t *canonical)
 {
-    u_char                   *p, hash[NGX_QUEUES_BASE_SIGV4_SIZE];
-    u_char                    text[NGX_QUEUES_AUTH_SIGV4_BLOCK
-                                   + sizeof(NGX_QUEUES_BASE_SIGV4_ALGORITHM)
-                                   + NGX_QUEUES_BASE_SIGV4_TIME_LEN + 1
-                                   + NGX_QUEUES_AUTH_SIGV4_SCOPE_MAX + 1
-                                   + NGX_QUEUES_AUTH_SIGV4_HEX_LEN];
-    EVP_MD_CTX               *md;
-    ngx_queues_base_sigv4_t  *sig;
+    u_char  *p, hash[NGX_QUEUES_BASE_SIGV4_SIZE];
+    u_char   text[sizeof(NGX_QUEUES_BASE_SIGV4_ALGORITHM)
+                  + NGX_QUEUES_BASE_SIGV4_TIME_LEN + 1
+                  + NGX_QUEUES_AUTH_SIGV4_SCOPE_MAX + 1
+                  + NGX_QUEUES_AUTH_SIGV4_HEX_LEN];
 
-    md = state->conf->md;
-    sig = &state->sig;
-
-    if (ngx_queues_auth_sigv4_hash(md, canonical->data, canonical->len, hash)
+    if (ngx_queues_base_sha256(canonical->data, canonical->len, hash)
         != NGX_OK)
     {
         return NGX_ERROR;
     }
 
-    p = ngx_queues_auth_sigv4_pad(text, key, 0x36);
-    p = ngx_queues_base_copy(p, NGX_QUEUES_BASE_SIGV4_ALGORITHM "\n");
+    p = ngx_queues_base_copy(text, NGX_QUEUES_BASE_SIGV4_ALGORITHM "\n");
     p = ngx_cpymem(p, sig->timestamp.data, NGX_QUEUES_BASE_SIGV4_TIME_LEN);
     *p++ = LF;
     p = ngx_cpymem(p, sig->scope.data, sig->scope.len);
     *p++ = LF;
     p = ngx_hex_dump(p, hash, NGX_QUEUES_BASE_SIGV4_SIZE);
 
-    if (ngx_queues_auth_sigv4_hash(md, text, p - text, hash) != NGX_OK) {
-        return NGX_ERROR;
-    }
-
-    p = ngx_queues_auth_sigv4_pad(text, key, 0x5c);
-    p = ngx_cpymem(p, hash, NGX_QUEUES_BASE_SIGV4_SIZE);
-
-    if (ngx_queues_auth_sigv4_hash(md, text, p - text, hash) != NGX_OK) {
+    if (ngx_queues_base_hmac(hmac, text, p - text, hash) != NGX_OK) {
         return NGX_ERROR;
     }
 
@@ -436,13 +377,14 @@ ngx_queues_auth_sigv4_verify(ngx_queues_auth_sigv4_t *auth, ngx_str_t *body)
 
     /* some clients sign the path as they send it, and others normalize it */
 
-    rc = ngx_queues_auth_sigv4_match(state, derived.bytes, &canonical);
+    rc = ngx_queues_auth_sigv4_match(&state->sig, &derived.hmac, &canonical);
 
     if (rc == NGX_DECLINED
         && ngx_queues_auth_sigv4_merges_slashes(state->request)
         && ngx_queues_base_sigv4_normalize(&state->sig, &canonical) == NGX_OK)
     {
-        rc = ngx_queues_auth_sigv4_match(state, derived.bytes, &canonical);
+        rc = ngx_queues_auth_sigv4_match(&state->sig, &derived.hmac,
+                                         &canonical);
     }
 
     if (rc == NGX_ERROR) {

@@ -52,11 +52,7 @@ ngx_queues_http_header_filter(ngx_http_request_t *r)
 
     rc = ngx_queues_http_replaced(r, &body);
 
-    if (rc == NGX_DECLINED) {
-        return ngx_http_next_header_filter(r);
-    }
-
-    if (rc != NGX_OK) {
+    if (rc != NGX_OK && rc != NGX_DECLINED) {
         return NGX_ERROR;
     }
 

@@ -7,6 +7,7 @@
 #define NGX_QUEUES_HTTP_WAKES         64      /* that are remembered */
 
 
+static void ngx_queues_http_lines_end(ngx_event_t *ev);
 static void ngx_queues_http_lines_wake(uint32_t hash, ngx_str_t *prefix);
 static ngx_rbtree_node_t *ngx_queues_http_lines_from(uint32_t hash,
     ngx_str_t *key);
@@ -16,40 +17,56 @@ static ngx_int_t ngx_queues_http_line_compare(ngx_rbtree_node_t *node,
     uint32_t hash, ngx_str_t *key);
 static ngx_queues_http_line_t *ngx_queues_http_line_create(ngx_str_t *key,
     size_t root_len, size_t queue_len);
-static ngx_queues_http_op_t *ngx_queues_http_line_next(
-    ngx_queues_http_line_t *line);
 static void ngx_queues_http_due_handler(ngx_event_t *ev);
 
 
 static ngx_rbtree_t        ngx_queues_http_lines;
 static ngx_rbtree_node_t   ngx_queues_http_lines_sentinel;
 static ngx_queue_t         ngx_queues_http_all_lines;
+static ngx_connection_t   *ngx_queues_http_watcher;
 
 /* hashes of the lines that the last wakes were for, or of roots, in a ring */
 static uint32_t            ngx_queues_http_wakes[NGX_QUEUES_HTTP_WAKES];
 static ngx_uint_t          ngx_queues_http_nwakes;
 
 
-void
-ngx_queues_http_lines_init(void)
+ngx_int_t
+ngx_queues_http_wait_init(ngx_cycle_t *cycle)
 {
     ngx_rbtree_init(&ngx_queues_http_lines, &ngx_queues_http_lines_sentinel,
                     ngx_queues_http_lines_insert);
     ngx_queue_init(&ngx_queues_http_all_lines);
+
+    ngx_queues_http_watcher = ngx_queues_net_watcher(cycle,
+                                                     ngx_queues_http_lines_end);
+
+    return ngx_queues_http_watcher ? NGX_OK : NGX_ERROR;
+}
+
+
+void
+ngx_queues_http_wait_exit(ngx_cycle_t *cycle)
+{
+    if (ngx_queues_http_watcher) {
+        ngx_queues_net_watcher_close(ngx_queues_http_watcher);
+        ngx_queues_http_watcher = NULL;
+    }
 }
 
 
 /*
- * Through the timers, as an answer here could finish other requests that this
- * loop stands on.
+ * Ends every wait when the worker is to exit.  It uses the timers, as a
+ * response here could finish other requests that this loop stands on.
  */
 
-void
-ngx_queues_http_lines_end(void)
+static void
+ngx_queues_http_lines_end(ngx_event_t *ev)
 {
     ngx_queue_t             *q, *w;
     ngx_queues_http_wait_t  *wait;
     ngx_queues_http_line_t  *line;
+
+    ngx_log_debug0(NGX_LOG_DEBUG_HTTP, ev->log, 0, "queues waits drained");
 
     for (q = ngx_queue_head(&ngx_queues_http_all_lines);
          q != ngx_queue_sentinel(&ngx_queues_http_all_lines);
@@ -360,7 +377,7 @@ ngx_queues_http_line_run(ngx_queues_http_line_t *line)
 
     while (line->trying < line->window) {
 
-        op = ngx_queues_http_line_next(line);
+        op = ngx_queues_http_line_next(line, NULL);
         if (op == NULL) {
             return;
         }
@@ -379,14 +396,14 @@ ngx_queues_http_line_run(ngx_queues_http_line_t *line)
 
 /* The first one that is not trying; at most a window of others precede it. */
 
-static ngx_queues_http_op_t *
-ngx_queues_http_line_next(ngx_queues_http_line_t *line)
+ngx_queues_http_op_t *
+ngx_queues_http_line_next(ngx_queues_http_line_t *line, ngx_queue_t *stop)
 {
     ngx_queue_t             *q;
     ngx_queues_http_wait_t  *wait;
 
     for (q = ngx_queue_head(&line->waits);
-         q != ngx_queue_sentinel(&line->waits);
+         q != ngx_queue_sentinel(&line->waits) && q != stop;
          q = ngx_queue_next(q))
     {
         wait = ngx_queue_data(q, ngx_queues_http_wait_t, queue);

@@ -41,11 +41,6 @@ struct ngx_queues_http_line_s {
 #pragma GCC visibility push(hidden)
 
 
-void ngx_queues_http_lines_init(void);
-
-/* Every wait ends in the next turn of the event loop. */
-void ngx_queues_http_lines_end(void);
-
 /* A line, made where there is none; NULL when out of memory. */
 ngx_queues_http_line_t *ngx_queues_http_line_get(ngx_str_t *root,
     ngx_str_t *queue, ngx_str_t *part);
@@ -55,6 +50,10 @@ void ngx_queues_http_line_check(ngx_queues_http_line_t *line);
 
 /* Starts a round, or has one follow what is under way. */
 void ngx_queues_http_line_wake(ngx_queues_http_line_t *line);
+
+/* The first parked operation before "stop", which may be NULL; or NULL. */
+ngx_queues_http_op_t *ngx_queues_http_line_next(ngx_queues_http_line_t *line,
+    ngx_queue_t *stop);
 
 /* Lets those try whom the round has room for. */
 void ngx_queues_http_line_run(ngx_queues_http_line_t *line);

@@ -29,12 +29,8 @@ ngx_queues_http_op_create(ngx_http_request_t *r)
     }
 
     op = ngx_pcalloc(pool, sizeof(ngx_queues_http_op_t));
-    if (op == NULL) {
-        ngx_destroy_pool(pool);
-        return NULL;
-    }
+    cln = op ? ngx_http_cleanup_add(r, 0) : NULL;
 
-    cln = ngx_http_cleanup_add(r, 0);
     if (cln == NULL) {
         ngx_destroy_pool(pool);
         return NULL;

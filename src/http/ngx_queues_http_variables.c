@@ -112,6 +112,20 @@ ngx_queues_http_note_principal(ngx_queues_http_op_t *op, ngx_str_t *name)
 
 
 static ngx_int_t
+ngx_queues_http_variable_set(ngx_http_variable_value_t *v, u_char *data,
+    size_t len)
+{
+    v->len = len;
+    v->data = data;
+    v->valid = 1;
+    v->no_cacheable = 0;
+    v->not_found = 0;
+
+    return NGX_OK;
+}
+
+
+static ngx_int_t
 ngx_queues_http_variable_text(ngx_http_request_t *r,
     ngx_http_variable_value_t *v, uintptr_t data)
 {
@@ -127,13 +141,7 @@ ngx_queues_http_variable_text(ngx_http_request_t *r,
         return NGX_OK;
     }
 
-    v->len = text->len;
-    v->data = text->data;
-    v->valid = 1;
-    v->no_cacheable = 0;
-    v->not_found = 0;
-
-    return NGX_OK;
+    return ngx_queues_http_variable_set(v, text->data, text->len);
 }
 
 
@@ -166,22 +174,11 @@ ngx_queues_http_variable_queue(ngx_http_request_t *r,
         return NGX_ERROR;
     }
 
-    v->len = len - 1;
-    v->data = p;
-    v->valid = 1;
-    v->no_cacheable = 0;
-    v->not_found = 0;
-
     for (i = 0; i < NGX_QUEUES_HTTP_NAMES && note->names[i].len; i++) {
-
-        if (i) {
-            *p++ = '/';
-        }
-
-        p = ngx_cpymem(p, note->names[i].data, note->names[i].len);
+        p = ngx_sprintf(p, "%V/", &note->names[i]);
     }
 
-    return NGX_OK;
+    return ngx_queues_http_variable_set(v, p - len, len - 1);
 }
 
 
@@ -204,11 +201,6 @@ ngx_queues_http_variable_messages(ngx_http_request_t *r,
         return NGX_ERROR;
     }
 
-    v->len = ngx_sprintf(p, "%i", note->messages) - p;
-    v->data = p;
-    v->valid = 1;
-    v->no_cacheable = 0;
-    v->not_found = 0;
-
-    return NGX_OK;
+    return ngx_queues_http_variable_set(v, p, ngx_sprintf(p, "%i",
+                                                          note->messages) - p);
 }

@@ -182,21 +182,7 @@ ngx_queues_http_tried(ngx_queues_http_op_t *op, ngx_queues_http_try_e outcome,
 ngx_queues_http_op_t *
 ngx_queues_http_before(ngx_queues_http_op_t *op)
 {
-    ngx_queue_t             *q;
-    ngx_queues_http_wait_t  *wait;
-
-    for (q = ngx_queue_head(&op->wait.line->waits);
-         q != &op->wait.queue && q != &op->wait.line->waits;
-         q = ngx_queue_next(q))
-    {
-        wait = ngx_queue_data(q, ngx_queues_http_wait_t, queue);
-
-        if (wait->state == NGX_QUEUES_HTTP_WAIT_PARKED) {
-            return wait->timer.data;
-        }
-    }
-
-    return NULL;
+    return ngx_queues_http_line_next(op->wait.line, &op->wait.queue);
 }
 
 

@@ -5,7 +5,7 @@
  */
 
 #include "unit.h"
-#include "text/ngx_queues_base_calendar.h"
+#include "text/ngx_queues_base_text.h"
 
 
 int

@@ -1,22 +1,17 @@
 
-/* for SHA256_CTX: unlike an EVP_MD_CTX, it is copied without an allocation */
-#define OPENSSL_SUPPRESS_DEPRECATED
-
 #include "ngx_queues_base_handle.h"
+#include "ngx_queues_base_mac.h"
 #include "../text/ngx_queues_base_bytes.h"
 #include "../text/ngx_queues_base_text.h"
 
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
-#include <openssl/sha.h>
 
 
 #define NGX_QUEUES_BASE_HANDLE_VERSION     0x01
 #define NGX_QUEUES_BASE_HANDLE_TAG_SIZE    16
 #define NGX_QUEUES_BASE_HANDLE_SECRET_MIN  32
-#define NGX_QUEUES_BASE_HANDLE_MAC_SIZE    32   /* SHA-256 */
-#define NGX_QUEUES_BASE_HANDLE_BLOCK_SIZE  64
 
 /* these stand above the 60 bits of the queue */
 #define NGX_QUEUES_BASE_HANDLE_DELAYED     (1ULL << 63)
@@ -34,21 +29,14 @@
      * NGX_QUEUES_BASE_HANDLE_AES_BLOCK)
 
 
-/* inner and outer have taken the first block of HMAC (RFC 2104) already */
-
 struct ngx_queues_base_handle_key_s {
-    SHA256_CTX                    inner;
-    SHA256_CTX                    outer;
+    ngx_queues_base_hmac_t        hmac;
     EVP_CIPHER_CTX               *cipher;
 };
 
 
-static ngx_int_t ngx_queues_base_handle_key_init(
-    ngx_queues_base_handle_key_t *key, u_char *secret, size_t len);
-static ngx_int_t ngx_queues_base_handle_derive(u_char *secret, size_t len,
+static u_char *ngx_queues_base_handle_derive(u_char *secret, size_t len,
     const char *label, u_char *derived);
-static ngx_int_t ngx_queues_base_handle_pad(SHA256_CTX *ctx, u_char *mac_key,
-    u_char pad);
 static ngx_int_t ngx_queues_base_handle_tag(ngx_queues_base_handle_key_t *key,
     u_char *plain, size_t len, u_char *tag);
 static ngx_int_t ngx_queues_base_handle_crypt(
@@ -65,6 +53,7 @@ static void ngx_queues_base_handle_read(ngx_queues_base_handle_t *handle,
 ngx_queues_base_handle_key_t *
 ngx_queues_base_handle_key_create(u_char *secret, size_t len)
 {
+    u_char                         derived[SHA256_DIGEST_LENGTH];
     ngx_queues_base_handle_key_t  *key;
 
     if (len < NGX_QUEUES_BASE_HANDLE_SECRET_MIN || len > INT_MAX) {
@@ -76,96 +65,35 @@ ngx_queues_base_handle_key_create(u_char *secret, size_t len)
         return NULL;
     }
 
-    if (ngx_queues_base_handle_key_init(key, secret, len) != NGX_OK) {
+    key->cipher = EVP_CIPHER_CTX_new();
+
+    if (key->cipher == NULL
+        || !ngx_queues_base_handle_derive(secret, len, "ngx_queues receipt mac",
+                                          derived)
+        || ngx_queues_base_hmac_init(&key->hmac, derived) != NGX_OK
+        || !ngx_queues_base_handle_derive(secret, len, "ngx_queues receipt enc",
+                                          derived)
+        || EVP_EncryptInit_ex(key->cipher, EVP_aes_256_ecb(), NULL, derived,
+                              NULL)
+           != 1
+        || EVP_CIPHER_CTX_set_padding(key->cipher, 0) != 1)
+    {
         ngx_queues_base_handle_key_destroy(key);
-        return NULL;
+        key = NULL;
     }
+
+    OPENSSL_cleanse(derived, sizeof(derived));
 
     return key;
 }
 
 
-static ngx_int_t
-ngx_queues_base_handle_key_init(ngx_queues_base_handle_key_t *key,
-    u_char *secret, size_t len)
-{
-    u_char     derived[NGX_QUEUES_BASE_HANDLE_MAC_SIZE];
-    ngx_int_t  rc;
-
-    rc = NGX_ERROR;
-
-    if (ngx_queues_base_handle_derive(secret, len, "ngx_queues receipt mac",
-                                      derived)
-        != NGX_OK)
-    {
-        goto done;
-    }
-
-    key->cipher = EVP_CIPHER_CTX_new();
-
-    if (key->cipher == NULL
-        || ngx_queues_base_handle_pad(&key->inner, derived, 0x36) != NGX_OK
-        || ngx_queues_base_handle_pad(&key->outer, derived, 0x5c) != NGX_OK)
-    {
-        goto done;
-    }
-
-    if (ngx_queues_base_handle_derive(secret, len, "ngx_queues receipt enc",
-                                      derived)
-        != NGX_OK)
-    {
-        goto done;
-    }
-
-    if (EVP_EncryptInit_ex(key->cipher, EVP_aes_256_ecb(), NULL, derived, NULL)
-        != 1
-        || EVP_CIPHER_CTX_set_padding(key->cipher, 0) != 1)
-    {
-        goto done;
-    }
-
-    rc = NGX_OK;
-
-done:
-
-    OPENSSL_cleanse(derived, sizeof(derived));
-
-    return rc;
-}
-
-
-static ngx_int_t
+static u_char *
 ngx_queues_base_handle_derive(u_char *secret, size_t len, const char *label,
     u_char *derived)
 {
-    if (HMAC(EVP_sha256(), secret, (int) len, (u_char *) label,
-             ngx_strlen(label), derived, NULL)
-        == NULL)
-    {
-        return NGX_ERROR;
-    }
-
-    return NGX_OK;
-}
-
-
-static ngx_int_t
-ngx_queues_base_handle_pad(SHA256_CTX *ctx, u_char *mac_key, u_char pad)
-{
-    u_char      block[NGX_QUEUES_BASE_HANDLE_BLOCK_SIZE];
-    ngx_uint_t  i, ok;
-
-    ngx_memset(block, pad, sizeof(block));
-
-    for (i = 0; i < NGX_QUEUES_BASE_HANDLE_MAC_SIZE; i++) {
-        block[i] ^= mac_key[i];
-    }
-
-    ok = SHA256_Init(ctx) == 1 && SHA256_Update(ctx, block, sizeof(block)) == 1;
-
-    OPENSSL_cleanse(block, sizeof(block));
-
-    return ok ? NGX_OK : NGX_ERROR;
+    return HMAC(EVP_sha256(), secret, (int) len, (u_char *) label,
+                ngx_strlen(label), derived, NULL);
 }
 
 
@@ -375,17 +303,9 @@ static ngx_int_t
 ngx_queues_base_handle_tag(ngx_queues_base_handle_key_t *key, u_char *plain,
     size_t len, u_char *tag)
 {
-    u_char      mac[NGX_QUEUES_BASE_HANDLE_MAC_SIZE];
-    SHA256_CTX  inner, outer;
+    u_char  mac[SHA256_DIGEST_LENGTH];
 
-    inner = key->inner;
-    outer = key->outer;
-
-    if (SHA256_Update(&inner, plain, len) != 1
-        || SHA256_Final(mac, &inner) != 1
-        || SHA256_Update(&outer, mac, sizeof(mac)) != 1
-        || SHA256_Final(mac, &outer) != 1)
-    {
+    if (ngx_queues_base_hmac(&key->hmac, plain, len, mac) != NGX_OK) {
         return NGX_ERROR;
     }
 

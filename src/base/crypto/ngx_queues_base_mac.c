@@ -1,4 +1,7 @@
 
+/* for SHA256_CTX: unlike an EVP_MD_CTX, it is copied without an allocation */
+#define OPENSSL_SUPPRESS_DEPRECATED
+
 #include "ngx_queues_base_mac.h"
 
 #include <openssl/crypto.h>
@@ -70,6 +73,75 @@ ngx_queues_base_mac(ngx_queues_base_digest_e digest, const ngx_str_t *key,
     }
 
     return EVP_MAC_final(ctx, mac->data, &mac->len, sizeof(mac->data)) == 1
+           ? NGX_OK : NGX_ERROR;
+}
+
+
+ngx_int_t
+ngx_queues_base_mac_forget(ngx_queues_base_digest_e digest)
+{
+    EVP_MAC_CTX  *ctx;
+
+    static const u_char  none[SHA256_DIGEST_LENGTH];
+
+    ctx = ngx_queues_base_mac_context(digest);
+
+    return (ctx && EVP_MAC_init(ctx, none, sizeof(none), NULL) == 1)
+           ? NGX_OK : NGX_ERROR;
+}
+
+
+ngx_int_t
+ngx_queues_base_sha256(const u_char *data, size_t len, u_char *hash)
+{
+    SHA256_CTX  ctx;
+
+    return (SHA256_Init(&ctx) == 1
+            && SHA256_Update(&ctx, data, len) == 1
+            && SHA256_Final(hash, &ctx) == 1)
+           ? NGX_OK : NGX_ERROR;
+}
+
+
+static ngx_uint_t
+ngx_queues_base_hmac_pad(SHA256_CTX *ctx, const u_char *key, u_char pad)
+{
+    u_char      block[SHA256_CBLOCK];
+    ngx_uint_t  i, ok;
+
+    ngx_memset(block, pad, sizeof(block));
+
+    for (i = 0; i < SHA256_DIGEST_LENGTH; i++) {
+        block[i] ^= key[i];
+    }
+
+    ok = SHA256_Init(ctx) == 1 && SHA256_Update(ctx, block, sizeof(block)) == 1;
+
+    OPENSSL_cleanse(block, sizeof(block));
+
+    return ok;
+}
+
+
+ngx_int_t
+ngx_queues_base_hmac_init(ngx_queues_base_hmac_t *hmac, const u_char *key)
+{
+    return (ngx_queues_base_hmac_pad(&hmac->inner, key, 0x36)
+            && ngx_queues_base_hmac_pad(&hmac->outer, key, 0x5c))
+           ? NGX_OK : NGX_ERROR;
+}
+
+
+ngx_int_t
+ngx_queues_base_hmac(const ngx_queues_base_hmac_t *hmac, const u_char *data,
+    size_t len, u_char *mac)
+{
+    ngx_queues_base_hmac_t  state = *hmac;
+
+    return (SHA256_Update(&state.inner, data, len) == 1
+            && SHA256_Final(mac, &state.inner) == 1
+            && SHA256_Update(&state.outer, mac, SHA256_DIGEST_LENGTH) == 1
+            && SHA256_Final(mac, &state.outer) == 1)
            ? NGX_OK : NGX_ERROR;
 }
 

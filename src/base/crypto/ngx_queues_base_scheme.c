@@ -372,10 +372,6 @@ static u_char *
 ngx_queues_base_scheme_print(u_char *p, const ngx_queues_base_scheme_t *scheme,
     ngx_queues_base_mac_t *mac)
 {
-    size_t  i;
-
-    static const u_char  hex[] = "0123456789abcdef";
-
     if (scheme->prefix.len) {
         p = ngx_cpymem(p, scheme->prefix.data, scheme->prefix.len);
     }
@@ -384,12 +380,7 @@ ngx_queues_base_scheme_print(u_char *p, const ngx_queues_base_scheme_t *scheme,
         return p + EVP_EncodeBlock(p, mac->data, (int) mac->len);
     }
 
-    for (i = 0; i < mac->len; i++) {
-        *p++ = hex[mac->data[i] >> 4];
-        *p++ = hex[mac->data[i] & 0x0f];
-    }
-
-    return p;
+    return ngx_queues_base_hex_print(p, mac->data, mac->len);
 }
 
 

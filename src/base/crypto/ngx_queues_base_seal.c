@@ -167,54 +167,32 @@ ngx_queues_base_seal_crypt(ngx_queues_base_seal_key_t *key,
     u_char *tag, ngx_uint_t encrypt)
 {
     int              n;
-    ngx_int_t        rc;
+    ngx_uint_t       ok;
     EVP_CIPHER_CTX  *ctx;
 
     ctx = EVP_CIPHER_CTX_new();
-    if (ctx == NULL) {
-        return NGX_ERROR;
-    }
 
-    rc = NGX_ERROR;
+    /* the tag is set before the final step, which writes no bytes in GCM */
 
-    if (context->len > INT_MAX
-        || EVP_CipherInit_ex(ctx, EVP_aes_256_gcm(), NULL, key->bytes, nonce,
-                             (int) encrypt)
-           != 1
-        || EVP_CipherUpdate(ctx, NULL, &n, context->data, (int) context->len)
-           != 1
-        || EVP_CipherUpdate(ctx, dst, &n, src->data, (int) src->len) != 1)
-    {
-        goto done;
-    }
-
-    if (!encrypt
-        && EVP_CIPHER_CTX_ctrl(ctx, EVP_CTRL_GCM_SET_TAG,
-                               NGX_QUEUES_BASE_SEAL_TAG_SIZE, tag)
-           != 1)
-    {
-        goto done;
-    }
-
-    /* in this mode the end has no bytes of its own */
-
-    if (EVP_CipherFinal_ex(ctx, dst + src->len, &n) != 1) {
-        goto done;
-    }
-
-    if (encrypt
-        && EVP_CIPHER_CTX_ctrl(ctx, EVP_CTRL_GCM_GET_TAG,
-                               NGX_QUEUES_BASE_SEAL_TAG_SIZE, tag)
-           != 1)
-    {
-        goto done;
-    }
-
-    rc = NGX_OK;
-
-done:
+    ok = ctx
+         && context->len <= INT_MAX
+         && EVP_CipherInit_ex(ctx, EVP_aes_256_gcm(), NULL, key->bytes, nonce,
+                              (int) encrypt)
+            == 1
+         && EVP_CipherUpdate(ctx, NULL, &n, context->data, (int) context->len)
+            == 1
+         && EVP_CipherUpdate(ctx, dst, &n, src->data, (int) src->len) == 1
+         && (encrypt
+             || EVP_CIPHER_CTX_ctrl(ctx, EVP_CTRL_GCM_SET_TAG,
+                                    NGX_QUEUES_BASE_SEAL_TAG_SIZE, tag)
+                == 1)
+         && EVP_CipherFinal_ex(ctx, dst + src->len, &n) == 1
+         && (!encrypt
+             || EVP_CIPHER_CTX_ctrl(ctx, EVP_CTRL_GCM_GET_TAG,
+                                    NGX_QUEUES_BASE_SEAL_TAG_SIZE, tag)
+                == 1);
 
     EVP_CIPHER_CTX_free(ctx);
 
-    return rc;
+    return ok ? NGX_OK : NGX_ERROR;
 }

@@ -50,6 +50,7 @@ u_char *ngx_queues_base_sign(u_char *p, ngx_queues_base_secrets_t *secrets,
 
 /*
  * Writes "v1,BASE64[ v1,BASE64...]" over id + "." + t + "." + body, likewise.
+ * A null byte follows the end, within NGX_QUEUES_BASE_WEBHOOK_MAX.
  */
 u_char *ngx_queues_base_sign_webhook(u_char *p,
     ngx_queues_base_secrets_t *secrets, ngx_str_t *id, uint64_t t,

@@ -1,6 +1,6 @@
 
 #include "ngx_queues_base_sigv4.h"
-#include "../text/ngx_queues_base_calendar.h"
+#include "../text/ngx_queues_base_scan.h"
 #include "../text/ngx_queues_base_text.h"
 
 
@@ -134,13 +134,13 @@ ngx_queues_base_sigv4_authorization(ngx_queues_base_sigv4_t *sig,
             continue;
         }
 
-        if (ngx_queues_base_sigv4_is(&name, "Credential")) {
+        if (ngx_queues_text_is(&name, "Credential")) {
             fields->credential = value;
 
-        } else if (ngx_queues_base_sigv4_is(&name, "SignedHeaders")) {
+        } else if (ngx_queues_text_is(&name, "SignedHeaders")) {
             sig->signed_headers = value;
 
-        } else if (ngx_queues_base_sigv4_is(&name, "Signature")) {
+        } else if (ngx_queues_text_is(&name, "Signature")) {
             fields->signature = value;
         }
     }
@@ -191,7 +191,7 @@ ngx_queues_base_sigv4_credential(ngx_queues_base_sigv4_t *sig, ngx_str_t rest)
     if (ngx_queues_base_word(&rest, '/', &date) != NGX_OK
         || ngx_queues_base_word(&rest, '/', &sig->region) != NGX_OK
         || ngx_queues_base_word(&rest, '/', &sig->service) != NGX_OK
-        || !ngx_queues_base_sigv4_is(&rest, "aws4_request")
+        || !ngx_queues_text_is(&rest, "aws4_request")
         || date.len != NGX_QUEUES_BASE_SIGV4_DATE_LEN
         || sig->region.len == 0
         || sig->region.len > NGX_QUEUES_BASE_SIGV4_REGION_MAX)
@@ -214,34 +214,31 @@ ngx_queues_base_sigv4_credential(ngx_queues_base_sigv4_t *sig, ngx_str_t rest)
 static ngx_int_t
 ngx_queues_base_sigv4_time(ngx_queues_base_sigv4_t *sig)
 {
-    int64_t    days;
-    uint64_t   ymd, hms;
-    ngx_str_t  rest, date;
+    int64_t                 year, month, day, days, seconds;
+    ngx_queues_base_scan_t  in;
 
-    rest = sig->timestamp;
+    if (sig->timestamp.len != NGX_QUEUES_BASE_SIGV4_TIME_LEN) {
+        return NGX_ERROR;
+    }
 
-    if (rest.len != NGX_QUEUES_BASE_SIGV4_TIME_LEN
-        || rest.data[rest.len - 1] != 'Z')
+    in = ngx_queues_base_scan(&sig->timestamp);
+
+    year = ngx_queues_base_scan_digits(&in, 4, 9999);
+    month = ngx_queues_base_scan_digits(&in, 2, 12);
+    day = ngx_queues_base_scan_digits(&in, 2, 31);
+    in.failed |= !ngx_queues_base_scan_take(&in, 'T');
+    seconds = ngx_queues_base_scan_digits(&in, 2, 23) * 3600;
+    seconds += ngx_queues_base_scan_digits(&in, 2, 59) * 60;
+    seconds += ngx_queues_base_scan_digits(&in, 2, 60);
+
+    if (in.failed
+        || !ngx_queues_base_scan_take(&in, 'Z')
+        || ngx_queues_base_calendar_days(year, month, day, &days) != NGX_OK)
     {
         return NGX_ERROR;
     }
 
-    rest.len--;
-
-    if (ngx_queues_base_word(&rest, 'T', &date) != NGX_OK
-        || date.len != NGX_QUEUES_BASE_SIGV4_DATE_LEN
-        || ngx_queues_base_decimal_parse(&date, &ymd) != NGX_OK
-        || ngx_queues_base_decimal_parse(&rest, &hms) != NGX_OK
-        || ngx_queues_base_calendar_days(ymd / 10000, ymd / 100 % 100,
-                                         ymd % 100, &days)
-           != NGX_OK
-        || hms / 10000 > 23 || hms / 100 % 100 > 59 || hms % 100 > 60)
-    {
-        return NGX_ERROR;
-    }
-
-    sig->time = days * 86400 + (int64_t) (hms / 10000 * 3600
-                                          + hms / 100 % 100 * 60 + hms % 100);
+    sig->time = days * 86400 + seconds;
 
     return NGX_OK;
 }
@@ -262,8 +259,8 @@ ngx_queues_base_sigv4_coverage(ngx_queues_base_sigv4_t *sig)
             return NGX_ERROR;
         }
 
-        host |= ngx_queues_base_sigv4_is(&name, "host");
-        target |= ngx_queues_base_sigv4_is(&name, "x-amz-target");
+        host |= ngx_queues_text_is(&name, "host");
+        target |= ngx_queues_text_is(&name, "x-amz-target");
     }
 
     return (host && target) ? NGX_OK : NGX_ERROR;
@@ -274,8 +271,8 @@ static const char *
 ngx_queues_base_sigv4_check(ngx_queues_base_sigv4_t *sig,
     ngx_queues_base_sigv4_fields_t *fields)
 {
-    if (!ngx_queues_base_sigv4_is(&fields->algorithm,
-                                  NGX_QUEUES_BASE_SIGV4_ALGORITHM))
+    if (!ngx_queues_text_is(&fields->algorithm,
+                            NGX_QUEUES_BASE_SIGV4_ALGORITHM))
     {
         return "Unsupported authorization scheme. Sign the request with "
                NGX_QUEUES_BASE_SIGV4_ALGORITHM ".";

@@ -72,9 +72,4 @@ ngx_int_t ngx_queues_base_sigv4_normalize(ngx_queues_base_sigv4_t *sig,
 #pragma GCC visibility pop
 
 
-#define ngx_queues_base_sigv4_is(text, literal)                               \
-    ((text)->len == sizeof(literal) - 1                                       \
-     && ngx_memcmp((text)->data, literal, sizeof(literal) - 1) == 0)
-
-
 #endif /* _NGX_QUEUES_BASE_SIGV4_H_INCLUDED_ */

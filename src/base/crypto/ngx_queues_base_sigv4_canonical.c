@@ -6,8 +6,7 @@
 static int
 ngx_queues_base_sigv4_unreserved(u_char c)
 {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z')
-           || (c >= '0' && c <= '9')
+    return ngx_queues_base_is_alnum(c)
            || c == '-' || c == '_' || c == '.' || c == '~';
 }
 
@@ -86,7 +85,7 @@ ngx_queues_base_sigv4_write_query(ngx_queues_base_sigv4_t *sig, u_char *p)
     start = p;
 
     for (param = sig->params; param < sig->params + sig->nparams; param++) {
-        if (ngx_queues_base_sigv4_is(&param->key, "X-Amz-Signature")) {
+        if (ngx_queues_text_is(&param->key, "X-Amz-Signature")) {
             continue;
         }
 
@@ -228,7 +227,7 @@ ngx_queues_base_sigv4_normalize(ngx_queues_base_sigv4_t *sig,
 
     while (ngx_queues_base_word(&rest, '/', &segment) == NGX_OK) {
 
-        if (ngx_queues_base_sigv4_is(&segment, "..")) {
+        if (ngx_queues_text_is(&segment, "..")) {
 
             /*
              * nginx interprets "%2F", "%2E" and "#", so an unsigned segment
@@ -241,7 +240,7 @@ ngx_queues_base_sigv4_normalize(ngx_queues_base_sigv4_t *sig,
                 }
             }
 
-        } else if (segment.len && !ngx_queues_base_sigv4_is(&segment, ".")) {
+        } else if (segment.len && !ngx_queues_text_is(&segment, ".")) {
             *p++ = '/';
             p = ngx_movemem(p, segment.data, segment.len);
         }

@@ -8,17 +8,9 @@
 #include "../text/ngx_queues_base_text.h"
 #include "../url/ngx_queues_base_path.h"
 
-#include <openssl/evp.h>
-
 
 /* bounds the sorting that an unauthenticated request causes */
 #define NGX_QUEUES_BASE_TWILIO_FIELDS  1000
-
-
-typedef struct {
-    ngx_str_t  name;
-    ngx_str_t  value;
-} ngx_queues_base_twilio_field_t;
 
 
 static int
@@ -35,11 +27,11 @@ ngx_queues_base_twilio_order(const ngx_str_t *a, const ngx_str_t *b)
 static int ngx_libc_cdecl
 ngx_queues_base_twilio_order_fields(const void *one, const void *two)
 {
-    const ngx_queues_base_twilio_field_t *a = one, *b = two;
+    const ngx_keyval_t *a = one, *b = two;
 
     int  rc;
 
-    rc = ngx_queues_base_twilio_order(&a->name, &b->name);
+    rc = ngx_queues_base_twilio_order(&a->key, &b->key);
 
     return rc ? rc : ngx_queues_base_twilio_order(&a->value, &b->value);
 }
@@ -50,16 +42,16 @@ ngx_queues_base_twilio_order_fields(const void *one, const void *two)
 static ngx_int_t
 ngx_queues_base_twilio_form(ngx_str_t *body, ngx_str_t *text)
 {
-    u_char                          *p;
-    ngx_int_t                        rc;
-    ngx_uint_t                       i, n;
-    ngx_queues_base_query_t          form;
-    ngx_queues_base_twilio_field_t   fields[NGX_QUEUES_BASE_TWILIO_FIELDS + 1];
+    u_char                   *p;
+    ngx_int_t                 rc;
+    ngx_uint_t                i, n;
+    ngx_keyval_t              fields[NGX_QUEUES_BASE_TWILIO_FIELDS + 1];
+    ngx_queues_base_query_t   form;
 
     ngx_queues_base_query_open(&form, body, 1, text->data + body->len);
 
     for (n = 0; /* void */ ; n++) {
-        rc = ngx_queues_base_query_next(&form, &fields[n].name,
+        rc = ngx_queues_base_query_next(&form, &fields[n].key,
                                         &fields[n].value);
         if (rc == NGX_DONE) {
             break;
@@ -80,7 +72,7 @@ ngx_queues_base_twilio_form(ngx_str_t *body, ngx_str_t *text)
         if (i == 0
             || ngx_queues_base_twilio_order_fields(&fields[i - 1], &fields[i]))
         {
-            p = ngx_cpymem(p, fields[i].name.data, fields[i].name.len);
+            p = ngx_cpymem(p, fields[i].key.data, fields[i].key.len);
             p = ngx_cpymem(p, fields[i].value.data, fields[i].value.len);
         }
     }
@@ -184,9 +176,7 @@ ngx_queues_base_twilio_verify(ngx_queues_base_signer_t *signer,
 
     if (ngx_queues_base_twilio_hash(request->uri, &hash) == NGX_OK) {
 
-        if (EVP_Digest(body->data, body->len, actual, NULL, EVP_sha256(), NULL)
-            != 1)
-        {
+        if (ngx_queues_base_sha256(body->data, body->len, actual) != NGX_OK) {
             return NGX_QUEUES_BASE_UNCHECKED;
         }
 

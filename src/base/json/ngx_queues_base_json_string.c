@@ -280,33 +280,12 @@ ngx_queues_base_json_read_escape(u_char *p, u_char *last, uint32_t *c)
 {
     uint32_t  low;
 
-    switch (p[1]) {
+    static const u_char  controls[256] = {
+        ['b'] = '\b', ['f'] = '\f', ['n'] = '\n', ['r'] = '\r', ['t'] = '\t'
+    };
 
-    case 'b':
-        *c = '\b';
-        return p + 2;
-
-    case 'f':
-        *c = '\f';
-        return p + 2;
-
-    case 'n':
-        *c = '\n';
-        return p + 2;
-
-    case 'r':
-        *c = '\r';
-        return p + 2;
-
-    case 't':
-        *c = '\t';
-        return p + 2;
-
-    case 'u':
-        break;
-
-    default:
-        *c = p[1];
+    if (p[1] != 'u') {
+        *c = controls[p[1]] ? controls[p[1]] : p[1];
         return p + 2;
     }
 

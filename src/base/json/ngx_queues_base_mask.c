@@ -105,8 +105,6 @@ ngx_queues_base_mask_find(ngx_queues_base_field_t *fields, ngx_str_t *path)
 static ngx_int_t
 ngx_queues_base_mask_below(ngx_str_t *path, size_t i)
 {
-    u_char  c;
-
     for ( /* void */ ; i < path->len; i++) {
 
         if (path->data[i] == '.') {
@@ -117,11 +115,7 @@ ngx_queues_base_mask_below(ngx_str_t *path, size_t i)
             }
         }
 
-        c = path->data[i] | 0x20;
-
-        if ((c < 'a' || c > 'z') && path->data[i] != '_'
-            && (path->data[i] < '0' || path->data[i] > '9'))
-        {
+        if (!ngx_queues_base_is_alnum(path->data[i]) && path->data[i] != '_') {
             return NGX_ERROR;
         }
     }

@@ -134,10 +134,6 @@ ngx_queues_base_jwt_header(ngx_str_t *text, u_char *room,
     ngx_queues_base_json_value_t  *value, json;
     ngx_queues_base_jwt_object_t   object;
 
-    static ngx_str_t  alg = ngx_string("alg");
-    static ngx_str_t  kid = ngx_string("kid");
-    static ngx_str_t  crit = ngx_string("crit");
-
     if (ngx_queues_base_jwt_json(text, room, &json) != NGX_OK) {
         *error = "has a header that is not a JSON object in base64url";
         return NGX_ERROR;
@@ -147,12 +143,12 @@ ngx_queues_base_jwt_header(ngx_str_t *text, u_char *room,
         return NGX_ERROR;
     }
 
-    if (ngx_queues_base_jwt_member(&object, &crit)) {
+    if (ngx_queues_base_jwt_get(&object, "crit")) {
         *error = "has critical extensions (\"crit\")";
         return NGX_ERROR;
     }
 
-    value = ngx_queues_base_jwt_member(&object, &alg);
+    value = ngx_queues_base_jwt_get(&object, "alg");
 
     header->alg = (value && value->type == NGX_QUEUES_BASE_JSON_STRING)
                   ? ngx_queues_base_jwt_alg(&value->raw) : NULL;
@@ -162,7 +158,7 @@ ngx_queues_base_jwt_header(ngx_str_t *text, u_char *room,
         return NGX_ERROR;
     }
 
-    value = ngx_queues_base_jwt_member(&object, &kid);
+    value = ngx_queues_base_jwt_get(&object, "kid");
 
     ngx_str_null(&header->kid);
 
@@ -343,4 +339,13 @@ ngx_queues_base_jwt_member(ngx_queues_base_jwt_object_t *object,
     }
 
     return NULL;
+}
+
+
+ngx_queues_base_json_value_t *
+ngx_queues_base_jwt_get(ngx_queues_base_jwt_object_t *object, const char *name)
+{
+    ngx_str_t  raw = { ngx_strlen(name), (u_char *) name };
+
+    return ngx_queues_base_jwt_member(object, &raw);
 }

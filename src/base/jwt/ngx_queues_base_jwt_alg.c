@@ -122,48 +122,31 @@ static ngx_int_t
 ngx_queues_base_jwt_public(const ngx_queues_base_jwt_alg_t *alg,
     ngx_queues_base_jwt_key_t *key, ngx_str_t *text, ngx_str_t *signature)
 {
-    ngx_int_t      rc;
+    ngx_uint_t     ok;
     EVP_MD_CTX    *ctx;
     EVP_PKEY_CTX  *pctx;
 
-    rc = NGX_ERROR;
-
     ctx = EVP_MD_CTX_new();
-    if (ctx == NULL) {
-        goto done;
-    }
 
-    if (EVP_DigestVerifyInit(ctx, &pctx, alg->md ? alg->md() : NULL, NULL,
-                             key->pkey)
-        != 1)
-    {
-        goto done;
-    }
-
-    if (alg->kind == NGX_QUEUES_BASE_JWT_RSA
-        && EVP_PKEY_CTX_set_rsa_padding(pctx, RSA_PKCS1_PADDING) != 1)
-    {
-        goto done;
-    }
-
-    if (EVP_DigestVerify(ctx, signature->data, signature->len, text->data,
-                         text->len)
-        == 1)
-    {
-        rc = NGX_OK;
-    }
-
-done:
+    ok = ctx
+         && EVP_DigestVerifyInit(ctx, &pctx, alg->md ? alg->md() : NULL, NULL,
+                                 key->pkey)
+            == 1
+         && (alg->kind != NGX_QUEUES_BASE_JWT_RSA
+             || EVP_PKEY_CTX_set_rsa_padding(pctx, RSA_PKCS1_PADDING) == 1)
+         && EVP_DigestVerify(ctx, signature->data, signature->len, text->data,
+                             text->len)
+            == 1;
 
     EVP_MD_CTX_free(ctx);
 
     /* nginx would take what is left there for an error of its TLS */
 
-    if (rc != NGX_OK) {
+    if (!ok) {
         ERR_clear_error();
     }
 
-    return rc;
+    return ok ? NGX_OK : NGX_ERROR;
 }
 
 

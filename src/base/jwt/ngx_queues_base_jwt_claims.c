@@ -1,5 +1,6 @@
 
 #include "ngx_queues_base_jwt_parts.h"
+#include "../text/ngx_queues_base_text.h"
 
 
 #define NGX_QUEUES_BASE_JWT_SUBJECT_MAX  255
@@ -16,8 +17,8 @@ static ngx_int_t ngx_queues_base_jwt_times(
     ngx_queues_base_jwt_object_t *object,
     const ngx_queues_base_jwt_rules_t *rules, int64_t now,
     ngx_queues_base_jwt_claims_t *claims, const char **error);
-static ngx_int_t ngx_queues_base_jwt_time(
-    ngx_queues_base_jwt_object_t *object, ngx_str_t *name, int64_t *seconds);
+static ngx_int_t ngx_queues_base_jwt_time(ngx_queues_base_jwt_object_t *object,
+    const char *name, int64_t *seconds);
 static ngx_int_t ngx_queues_base_jwt_parties(
     ngx_queues_base_jwt_object_t *object,
     const ngx_queues_base_jwt_rules_t *rules, const char **error);
@@ -58,8 +59,6 @@ ngx_queues_base_jwt_claims(ngx_queues_base_json_value_t *payload,
     ngx_queues_base_json_value_t   roles, *role;
     ngx_queues_base_jwt_object_t   object;
 
-    static ngx_str_t  name = ngx_string("role");
-
     claims->strict = 1;
     claims->words = 0;
     claims->ngrants = 0;
@@ -76,7 +75,7 @@ ngx_queues_base_jwt_claims(ngx_queues_base_json_value_t *payload,
 
     room += claims->subject.len;
 
-    role = ngx_queues_base_jwt_member(&object, &name);
+    role = ngx_queues_base_jwt_get(&object, "role");
 
     if (role && role->type == NGX_QUEUES_BASE_JSON_STRING) {
         word.data = room;
@@ -108,15 +107,11 @@ ngx_queues_base_jwt_times(ngx_queues_base_jwt_object_t *object,
     int64_t    exp, nbf, iat, leeway;
     ngx_int_t  rc;
 
-    static ngx_str_t  exp_name = ngx_string("exp");
-    static ngx_str_t  nbf_name = ngx_string("nbf");
-    static ngx_str_t  iat_name = ngx_string("iat");
-
     nbf = 0;
     iat = 0;
     leeway = rules->leeway;
 
-    rc = ngx_queues_base_jwt_time(object, &exp_name, &exp);
+    rc = ngx_queues_base_jwt_time(object, "exp", &exp);
 
     if (rc == NGX_DECLINED) {
 
@@ -130,8 +125,8 @@ ngx_queues_base_jwt_times(ngx_queues_base_jwt_object_t *object,
     }
 
     if (rc == NGX_ERROR
-        || ngx_queues_base_jwt_time(object, &nbf_name, &nbf) == NGX_ERROR
-        || ngx_queues_base_jwt_time(object, &iat_name, &iat) == NGX_ERROR)
+        || ngx_queues_base_jwt_time(object, "nbf", &nbf) == NGX_ERROR
+        || ngx_queues_base_jwt_time(object, "iat", &iat) == NGX_ERROR)
     {
         *error = "has an \"exp\", \"nbf\" or \"iat\" that is not a timestamp";
         return NGX_ERROR;
@@ -167,14 +162,14 @@ ngx_queues_base_jwt_times(ngx_queues_base_jwt_object_t *object,
 
 static ngx_int_t
 ngx_queues_base_jwt_time(ngx_queues_base_jwt_object_t *object,
-    ngx_str_t *name, int64_t *seconds)
+    const char *name, int64_t *seconds)
 {
     u_char                        *p, *last;
     int64_t                        n;
     ngx_uint_t                     more;
     ngx_queues_base_json_value_t  *value;
 
-    value = ngx_queues_base_jwt_member(object, name);
+    value = ngx_queues_base_jwt_get(object, name);
 
     if (value == NULL) {
         return NGX_DECLINED;
@@ -221,11 +216,8 @@ ngx_queues_base_jwt_parties(ngx_queues_base_jwt_object_t *object,
 {
     ngx_queues_base_json_value_t  *value;
 
-    static ngx_str_t  iss = ngx_string("iss");
-    static ngx_str_t  aud = ngx_string("aud");
-
     if (rules->issuer.len) {
-        value = ngx_queues_base_jwt_member(object, &iss);
+        value = ngx_queues_base_jwt_get(object, "iss");
 
         if (value == NULL || !ngx_queues_base_jwt_is(value, &rules->issuer)) {
             *error = "has no \"iss\" that matches queues_jwt_issuer";
@@ -233,7 +225,7 @@ ngx_queues_base_jwt_parties(ngx_queues_base_jwt_object_t *object,
         }
     }
 
-    value = ngx_queues_base_jwt_member(object, &aud);
+    value = ngx_queues_base_jwt_get(object, "aud");
 
     if (rules->audience.len == 0) {
 
@@ -305,15 +297,13 @@ ngx_queues_base_jwt_subject(ngx_queues_base_jwt_object_t *object,
     ngx_str_t                     *subject;
     ngx_queues_base_json_value_t  *value;
 
-    static ngx_str_t  sub = ngx_string("sub");
-
     *error = "has no \"sub\" of 1 to 255 bytes without control characters";
 
     subject = &claims->subject;
     subject->data = room;
     subject->len = 0;
 
-    value = ngx_queues_base_jwt_member(object, &sub);
+    value = ngx_queues_base_jwt_get(object, "sub");
 
     if (rules->loose
         && (value == NULL
@@ -358,7 +348,6 @@ ngx_queues_base_jwt_find_roles(ngx_queues_base_jwt_object_t *object,
     const ngx_str_t *path, ngx_queues_base_json_value_t *roles,
     const char **error)
 {
-    u_char                        *dot;
     ngx_str_t                      rest, name;
     ngx_queues_base_json_value_t  *value;
 
@@ -367,16 +356,11 @@ ngx_queues_base_jwt_find_roles(ngx_queues_base_jwt_object_t *object,
 
     while (value == NULL) {
 
-        dot = rest.len ? memchr(rest.data, '.', rest.len) : NULL;
-        if (dot == NULL) {
+        if (ngx_strlchr(rest.data, rest.data + rest.len, '.') == NULL) {
             return NGX_DECLINED;
         }
 
-        name.data = rest.data;
-        name.len = dot - rest.data;
-
-        rest.data += name.len + 1;
-        rest.len -= name.len + 1;
+        (void) ngx_queues_base_word(&rest, '.', &name);
 
         value = ngx_queues_base_jwt_member(object, &name);
 
@@ -405,23 +389,15 @@ static ngx_int_t
 ngx_queues_base_jwt_roles(ngx_queues_base_json_value_t *roles, u_char *room,
     ngx_queues_base_jwt_claims_t *claims, const char **error)
 {
-    u_char                        *p, *last;
-    ngx_str_t                      role;
-    ngx_queues_base_json_iter_t    it;
-    ngx_queues_base_json_value_t   one;
+    ngx_str_t                     rest, role;
+    ngx_queues_base_json_iter_t   it;
+    ngx_queues_base_json_value_t  one;
 
     if (roles->type == NGX_QUEUES_BASE_JSON_STRING) {
-        last = ngx_queues_base_json_decode(room, &roles->raw);
+        rest.data = room;
+        rest.len = ngx_queues_base_json_decode(room, &roles->raw) - room;
 
-        for (p = room; p < last; p += (p < last)) {
-            role.data = p;
-
-            while (p < last && *p != ' ') {
-                p++;
-            }
-
-            role.len = p - role.data;
-
+        while (ngx_queues_base_word(&rest, ' ', &role) == NGX_OK) {
             if (ngx_queues_base_jwt_role(&role, claims, error) != NGX_OK) {
                 return NGX_ERROR;
             }

@@ -17,14 +17,6 @@
 #define NGX_QUEUES_BASE_JWT_POINT  32       /* bytes of a coordinate */
 
 
-/* a member of a key, from base64url */
-
-typedef struct {
-    u_char                        *data;
-    size_t                         len;
-} ngx_queues_base_jwt_bytes_t;
-
-
 static ngx_int_t ngx_queues_base_jwt_jwk(ngx_queues_base_jwt_keys_t *keys,
     ngx_queues_base_json_value_t *value, const char **error);
 static ngx_uint_t ngx_queues_base_jwt_jwk_kind(
@@ -41,30 +33,29 @@ static ngx_int_t ngx_queues_base_jwt_jwk_oct(ngx_queues_base_jwt_key_t *key,
 static EVP_PKEY *ngx_queues_base_jwt_jwk_rsa(
     ngx_queues_base_jwt_object_t *jwk);
 static EVP_PKEY *ngx_queues_base_jwt_jwk_ec(ngx_queues_base_jwt_object_t *jwk);
-static EVP_PKEY *ngx_queues_base_jwt_jwk_ed(ngx_queues_base_jwt_object_t *jwk);
 static EVP_PKEY *ngx_queues_base_jwt_jwk_build(const char *type,
-    OSSL_PARAM_BLD *build);
+    OSSL_PARAM *params);
 static ngx_queues_base_json_value_t *ngx_queues_base_jwt_jwk_string(
     ngx_queues_base_jwt_object_t *jwk, const char *name);
 static ngx_uint_t ngx_queues_base_jwt_jwk_is(
     ngx_queues_base_json_value_t *value, const char *text);
 static ngx_int_t ngx_queues_base_jwt_jwk_bytes(
-    ngx_queues_base_jwt_object_t *jwk, const char *name,
-    ngx_queues_base_jwt_bytes_t *bytes);
-static void ngx_queues_base_jwt_jwk_wipe(ngx_queues_base_jwt_bytes_t *bytes);
+    ngx_queues_base_jwt_object_t *jwk, const char *name, ngx_str_t *bytes);
+static BIGNUM *ngx_queues_base_jwt_jwk_number(ngx_queues_base_jwt_object_t *jwk,
+    const char *name);
+static ngx_uint_t ngx_queues_base_jwt_jwk_point(
+    ngx_queues_base_jwt_object_t *jwk, const char *name, u_char *p);
 
 
 ngx_int_t
 ngx_queues_base_jwt_jwks(ngx_queues_base_jwt_keys_t *keys, ngx_str_t *text,
     const char **error, ngx_uint_t *number)
 {
-    ngx_str_t                      name;
     ngx_uint_t                     before;
     ngx_queues_base_json_iter_t    it;
     ngx_queues_base_json_value_t   set, one, *list;
     ngx_queues_base_jwt_object_t   object;
 
-    ngx_str_set(&name, "keys");
     before = keys->nkeys;
 
     if (ngx_queues_base_json_parse(text, &set, error) != NGX_OK
@@ -79,7 +70,7 @@ ngx_queues_base_jwt_jwks(ngx_queues_base_jwt_keys_t *keys, ngx_str_t *text,
         return NGX_ERROR;
     }
 
-    list = ngx_queues_base_jwt_member(&object, &name);
+    list = ngx_queues_base_jwt_get(&object, "keys");
 
     if (list == NULL || list->type != NGX_QUEUES_BASE_JSON_ARRAY) {
         *error = "is not a JWKS: write {\"keys\": [...]}";
@@ -112,6 +103,7 @@ static ngx_int_t
 ngx_queues_base_jwt_jwk(ngx_queues_base_jwt_keys_t *keys,
     ngx_queues_base_json_value_t *value, const char **error)
 {
+    u_char                            x[NGX_QUEUES_BASE_JWT_POINT];
     EVP_PKEY                         *pkey;
     ngx_queues_base_jwt_key_t        *key;
     ngx_queues_base_jwt_kind_e        kind;
@@ -160,15 +152,16 @@ ngx_queues_base_jwt_jwk(ngx_queues_base_jwt_keys_t *keys,
         pkey = ngx_queues_base_jwt_jwk_ec(&jwk);
 
     } else {
-        pkey = ngx_queues_base_jwt_jwk_ed(&jwk);
+        pkey = ngx_queues_base_jwt_jwk_point(&jwk, "x", x)
+               ? EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, NULL, x,
+                                             sizeof(x))
+               : NULL;
     }
 
-    if (pkey == NULL) {
-        *error = "is not a public key of its \"kty\"";
-        return NGX_ERROR;
-    }
+    *error = pkey ? ngx_queues_base_jwt_key_set_public(key, pkey)
+                  : "is not a public key of its \"kty\"";
 
-    return ngx_queues_base_jwt_key_set_public(key, pkey, error);
+    return *error ? NGX_ERROR : NGX_OK;
 }
 
 
@@ -214,11 +207,9 @@ static ngx_uint_t
 ngx_queues_base_jwt_jwk_alg(ngx_queues_base_jwt_object_t *jwk,
     ngx_queues_base_jwt_kind_e kind, const ngx_queues_base_jwt_alg_t **alg)
 {
-    ngx_str_t                      name;
     ngx_queues_base_json_value_t  *value;
 
-    ngx_str_set(&name, "alg");
-    value = ngx_queues_base_jwt_member(jwk, &name);
+    value = ngx_queues_base_jwt_get(jwk, "alg");
 
     *alg = NULL;
 
@@ -239,19 +230,16 @@ ngx_queues_base_jwt_jwk_alg(ngx_queues_base_jwt_object_t *jwk,
 static ngx_uint_t
 ngx_queues_base_jwt_jwk_verifies(ngx_queues_base_jwt_object_t *jwk)
 {
-    ngx_str_t                      name;
     ngx_queues_base_json_iter_t    it;
     ngx_queues_base_json_value_t  *value, one;
 
-    ngx_str_set(&name, "use");
-    value = ngx_queues_base_jwt_member(jwk, &name);
+    value = ngx_queues_base_jwt_get(jwk, "use");
 
     if (value && !ngx_queues_base_jwt_jwk_is(value, "sig")) {
         return 0;
     }
 
-    ngx_str_set(&name, "key_ops");
-    value = ngx_queues_base_jwt_member(jwk, &name);
+    value = ngx_queues_base_jwt_get(jwk, "key_ops");
 
     if (value == NULL) {
         return 1;
@@ -277,11 +265,9 @@ static ngx_int_t
 ngx_queues_base_jwt_jwk_name(ngx_queues_base_jwt_key_t *key,
     ngx_queues_base_jwt_object_t *jwk, const char **error)
 {
-    ngx_str_t                      name;
     ngx_queues_base_json_value_t  *value;
 
-    ngx_str_set(&name, "kid");
-    value = ngx_queues_base_jwt_member(jwk, &name);
+    value = ngx_queues_base_jwt_get(jwk, "kid");
 
     if (value == NULL) {
         return NGX_OK;
@@ -311,21 +297,17 @@ static ngx_int_t
 ngx_queues_base_jwt_jwk_oct(ngx_queues_base_jwt_key_t *key,
     ngx_queues_base_jwt_object_t *jwk, const char **error)
 {
-    ngx_int_t                    rc;
-    ngx_str_t                    secret;
-    ngx_queues_base_jwt_bytes_t  k;
+    ngx_int_t  rc;
+    ngx_str_t  k;
 
     if (ngx_queues_base_jwt_jwk_bytes(jwk, "k", &k) != NGX_OK) {
         *error = "has no \"k\" in base64url";
         return NGX_ERROR;
     }
 
-    secret.data = k.data;
-    secret.len = k.len;
+    rc = ngx_queues_base_jwt_key_set_secret(key, &k, error);
 
-    rc = ngx_queues_base_jwt_key_set_secret(key, &secret, error);
-
-    ngx_queues_base_jwt_jwk_wipe(&k);
+    OPENSSL_clear_free(k.data, k.len);
 
     return rc;
 }
@@ -334,43 +316,30 @@ ngx_queues_base_jwt_jwk_oct(ngx_queues_base_jwt_key_t *key,
 static EVP_PKEY *
 ngx_queues_base_jwt_jwk_rsa(ngx_queues_base_jwt_object_t *jwk)
 {
-    BIGNUM                       *bn_n, *bn_e;
-    EVP_PKEY                     *pkey;
-    OSSL_PARAM_BLD               *build;
-    ngx_queues_base_jwt_bytes_t   n, e;
+    BIGNUM          *n, *e;
+    EVP_PKEY        *pkey;
+    OSSL_PARAM      *params;
+    OSSL_PARAM_BLD  *build;
 
-    pkey = NULL;
+    params = NULL;
     build = OSSL_PARAM_BLD_new();
-    bn_n = NULL;
-    bn_e = NULL;
 
-    n.data = NULL;
-    e.data = NULL;
+    n = ngx_queues_base_jwt_jwk_number(jwk, "n");
+    e = ngx_queues_base_jwt_jwk_number(jwk, "e");
 
-    if (ngx_queues_base_jwt_jwk_bytes(jwk, "n", &n) != NGX_OK
-        || ngx_queues_base_jwt_jwk_bytes(jwk, "e", &e) != NGX_OK)
+    if (build && n && e
+        && OSSL_PARAM_BLD_push_BN(build, OSSL_PKEY_PARAM_RSA_N, n) == 1
+        && OSSL_PARAM_BLD_push_BN(build, OSSL_PKEY_PARAM_RSA_E, e) == 1)
     {
-        goto done;
+        params = OSSL_PARAM_BLD_to_param(build);
     }
 
-    bn_n = BN_bin2bn(n.data, (int) n.len, NULL);
-    bn_e = BN_bin2bn(e.data, (int) e.len, NULL);
+    pkey = params ? ngx_queues_base_jwt_jwk_build("RSA", params) : NULL;
 
-    if (build && bn_n && bn_e
-        && OSSL_PARAM_BLD_push_BN(build, OSSL_PKEY_PARAM_RSA_N, bn_n) == 1
-        && OSSL_PARAM_BLD_push_BN(build, OSSL_PKEY_PARAM_RSA_E, bn_e) == 1)
-    {
-        pkey = ngx_queues_base_jwt_jwk_build("RSA", build);
-    }
-
-done:
-
+    OSSL_PARAM_free(params);
     OSSL_PARAM_BLD_free(build);
-    BN_free(bn_n);
-    BN_free(bn_e);
-
-    ngx_queues_base_jwt_jwk_wipe(&n);
-    ngx_queues_base_jwt_jwk_wipe(&e);
+    BN_free(n);
+    BN_free(e);
 
     return pkey;
 }
@@ -379,82 +348,35 @@ done:
 static EVP_PKEY *
 ngx_queues_base_jwt_jwk_ec(ngx_queues_base_jwt_object_t *jwk)
 {
-    u_char                       point[1 + 2 * NGX_QUEUES_BASE_JWT_POINT];
-    EVP_PKEY                     *pkey;
-    OSSL_PARAM_BLD               *build;
-    ngx_queues_base_jwt_bytes_t   x, y;
+    u_char      point[1 + 2 * NGX_QUEUES_BASE_JWT_POINT] = { 0x04 };
+    OSSL_PARAM  params[] = {
+        OSSL_PARAM_utf8_string(OSSL_PKEY_PARAM_GROUP_NAME, SN_X9_62_prime256v1,
+                               sizeof(SN_X9_62_prime256v1) - 1),
+        OSSL_PARAM_octet_string(OSSL_PKEY_PARAM_PUB_KEY, point, sizeof(point)),
+        OSSL_PARAM_END
+    };
 
-    pkey = NULL;
-    build = OSSL_PARAM_BLD_new();
-
-    x.data = NULL;
-    y.data = NULL;
-
-    if (ngx_queues_base_jwt_jwk_bytes(jwk, "x", &x) != NGX_OK
-        || ngx_queues_base_jwt_jwk_bytes(jwk, "y", &y) != NGX_OK
-        || x.len != NGX_QUEUES_BASE_JWT_POINT
-        || y.len != NGX_QUEUES_BASE_JWT_POINT)
+    if (!ngx_queues_base_jwt_jwk_point(jwk, "x", point + 1)
+        || !ngx_queues_base_jwt_jwk_point(jwk, "y", point + 1
+                                                   + NGX_QUEUES_BASE_JWT_POINT))
     {
-        goto done;
-    }
-
-    point[0] = 0x04;
-    ngx_memcpy(point + 1, x.data, x.len);
-    ngx_memcpy(point + 1 + x.len, y.data, y.len);
-
-    if (build
-        && OSSL_PARAM_BLD_push_utf8_string(build, OSSL_PKEY_PARAM_GROUP_NAME,
-                                           SN_X9_62_prime256v1, 0)
-           == 1
-        && OSSL_PARAM_BLD_push_octet_string(build, OSSL_PKEY_PARAM_PUB_KEY,
-                                            point, sizeof(point))
-           == 1)
-    {
-        pkey = ngx_queues_base_jwt_jwk_build("EC", build);
-    }
-
-done:
-
-    OSSL_PARAM_BLD_free(build);
-
-    ngx_queues_base_jwt_jwk_wipe(&x);
-    ngx_queues_base_jwt_jwk_wipe(&y);
-
-    return pkey;
-}
-
-
-static EVP_PKEY *
-ngx_queues_base_jwt_jwk_ed(ngx_queues_base_jwt_object_t *jwk)
-{
-    EVP_PKEY                     *pkey;
-    ngx_queues_base_jwt_bytes_t   x;
-
-    if (ngx_queues_base_jwt_jwk_bytes(jwk, "x", &x) != NGX_OK) {
         return NULL;
     }
 
-    pkey = EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, NULL, x.data, x.len);
-
-    ngx_queues_base_jwt_jwk_wipe(&x);
-
-    return pkey;
+    return ngx_queues_base_jwt_jwk_build("EC", params);
 }
 
 
 static EVP_PKEY *
-ngx_queues_base_jwt_jwk_build(const char *type, OSSL_PARAM_BLD *build)
+ngx_queues_base_jwt_jwk_build(const char *type, OSSL_PARAM *params)
 {
     EVP_PKEY      *pkey;
-    OSSL_PARAM    *params;
     EVP_PKEY_CTX  *ctx;
 
     pkey = NULL;
-    params = OSSL_PARAM_BLD_to_param(build);
     ctx = EVP_PKEY_CTX_new_from_name(NULL, type, NULL);
 
-    if (params == NULL
-        || ctx == NULL
+    if (ctx == NULL
         || EVP_PKEY_fromdata_init(ctx) != 1
         || EVP_PKEY_fromdata(ctx, &pkey, EVP_PKEY_PUBLIC_KEY, params) != 1)
     {
@@ -462,7 +384,6 @@ ngx_queues_base_jwt_jwk_build(const char *type, OSSL_PARAM_BLD *build)
     }
 
     EVP_PKEY_CTX_free(ctx);
-    OSSL_PARAM_free(params);
 
     return pkey;
 }
@@ -472,13 +393,9 @@ static ngx_queues_base_json_value_t *
 ngx_queues_base_jwt_jwk_string(ngx_queues_base_jwt_object_t *jwk,
     const char *name)
 {
-    ngx_str_t                      raw;
     ngx_queues_base_json_value_t  *value;
 
-    raw.data = (u_char *) name;
-    raw.len = ngx_strlen(name);
-
-    value = ngx_queues_base_jwt_member(jwk, &raw);
+    value = ngx_queues_base_jwt_get(jwk, name);
 
     return (value && value->type == NGX_QUEUES_BASE_JSON_STRING) ? value
                                                                  : NULL;
@@ -489,25 +406,20 @@ static ngx_uint_t
 ngx_queues_base_jwt_jwk_is(ngx_queues_base_json_value_t *value,
     const char *text)
 {
-    ngx_str_t  raw;
-
-    raw.data = (u_char *) text;
-    raw.len = ngx_strlen(text);
+    ngx_str_t  raw = { ngx_strlen(text), (u_char *) text };
 
     return value && value->type == NGX_QUEUES_BASE_JSON_STRING
            && ngx_queues_base_json_equal(&value->raw, &raw);
 }
 
 
+/* Decodes a member from base64url.  After NGX_OK, the caller frees it. */
+
 static ngx_int_t
 ngx_queues_base_jwt_jwk_bytes(ngx_queues_base_jwt_object_t *jwk,
-    const char *name, ngx_queues_base_jwt_bytes_t *bytes)
+    const char *name, ngx_str_t *bytes)
 {
-    ngx_str_t                      text;
     ngx_queues_base_json_value_t  *value;
-
-    bytes->data = NULL;
-    bytes->len = 0;
 
     value = ngx_queues_base_jwt_jwk_string(jwk, name);
 
@@ -515,18 +427,15 @@ ngx_queues_base_jwt_jwk_bytes(ngx_queues_base_jwt_object_t *jwk,
         return NGX_ERROR;
     }
 
-    text = value->raw;
-
-    bytes->data = OPENSSL_malloc(text.len);
+    bytes->data = OPENSSL_malloc(value->raw.len);
     if (bytes->data == NULL) {
         return NGX_ERROR;
     }
 
-    if (ngx_queues_base_base64url_parse(&text, bytes->data, &bytes->len)
+    if (ngx_queues_base_base64url_parse(&value->raw, bytes->data, &bytes->len)
         != NGX_OK)
     {
-        bytes->len = text.len;
-        ngx_queues_base_jwt_jwk_wipe(bytes);
+        OPENSSL_clear_free(bytes->data, value->raw.len);
         return NGX_ERROR;
     }
 
@@ -534,9 +443,38 @@ ngx_queues_base_jwt_jwk_bytes(ngx_queues_base_jwt_object_t *jwk,
 }
 
 
-static void
-ngx_queues_base_jwt_jwk_wipe(ngx_queues_base_jwt_bytes_t *bytes)
+static BIGNUM *
+ngx_queues_base_jwt_jwk_number(ngx_queues_base_jwt_object_t *jwk,
+    const char *name)
 {
-    OPENSSL_clear_free(bytes->data, bytes->len);
-    bytes->data = NULL;
+    BIGNUM     *n;
+    ngx_str_t   bytes;
+
+    if (ngx_queues_base_jwt_jwk_bytes(jwk, name, &bytes) != NGX_OK) {
+        return NULL;
+    }
+
+    n = BN_bin2bn(bytes.data, (int) bytes.len, NULL);
+
+    OPENSSL_free(bytes.data);
+
+    return n;
+}
+
+
+/* 1 if the member is a coordinate, which is then in p */
+
+static ngx_uint_t
+ngx_queues_base_jwt_jwk_point(ngx_queues_base_jwt_object_t *jwk,
+    const char *name, u_char *p)
+{
+    size_t                         len;
+    ngx_queues_base_json_value_t  *value;
+
+    value = ngx_queues_base_jwt_jwk_string(jwk, name);
+
+    return value
+           && value->raw.len
+              == ngx_queues_base_base64url_length(NGX_QUEUES_BASE_JWT_POINT)
+           && ngx_queues_base_base64url_parse(&value->raw, p, &len) == NGX_OK;
 }

@@ -11,13 +11,8 @@ static void ngx_queues_base_jwt_keys_drop(ngx_queues_base_jwt_keys_t *keys,
     ngx_uint_t n);
 static ngx_int_t ngx_queues_base_jwt_secret(ngx_queues_base_jwt_keys_t *keys,
     ngx_str_t *text, const char **error);
-static ngx_int_t ngx_queues_base_jwt_pem(ngx_queues_base_jwt_keys_t *keys,
-    ngx_str_t *text, const char **error, ngx_uint_t *number);
-static ngx_int_t ngx_queues_base_jwt_pem_block(
-    ngx_queues_base_jwt_keys_t *keys, char *name, u_char *data, long len,
-    const char **error);
-static ngx_int_t ngx_queues_base_jwt_key_kind(ngx_queues_base_jwt_key_t *key,
-    EVP_PKEY *pkey, const char **error);
+static const char *ngx_queues_base_jwt_pem_block(void *keys, char *name,
+    char *header, u_char *data, long len);
 
 
 ngx_queues_base_jwt_keys_t *
@@ -87,7 +82,9 @@ ngx_queues_base_jwt_keys_add(ngx_queues_base_jwt_keys_t *keys,
         rc = ngx_queues_base_jwt_jwks(keys, text, error, number);
 
     } else if (memmem(text->data, text->len, begin, sizeof(begin) - 1)) {
-        rc = ngx_queues_base_jwt_pem(keys, text, error, number);
+        *error = ngx_queues_base_pem_read(text, ngx_queues_base_jwt_pem_block,
+                                          keys, number);
+        rc = *error ? NGX_ERROR : NGX_OK;
 
     } else {
         rc = ngx_queues_base_jwt_secret(keys, text, error);
@@ -153,26 +150,24 @@ ngx_queues_base_jwt_secret(ngx_queues_base_jwt_keys_t *keys, ngx_str_t *text,
 }
 
 
-static ngx_int_t
-ngx_queues_base_jwt_pem(ngx_queues_base_jwt_keys_t *keys, ngx_str_t *text,
-    const char **error, ngx_uint_t *number)
+const char *
+ngx_queues_base_pem_read(ngx_str_t *text, ngx_queues_base_pem_pt handler,
+    void *keys, ngx_uint_t *number)
 {
-    BIO        *bio;
-    long        len;
-    char       *name, *header;
-    u_char     *data;
-    ngx_int_t   rc;
+    BIO         *bio;
+    long         len;
+    char        *name, *header;
+    u_char      *data;
+    const char  *error;
 
     bio = BIO_new_mem_buf(text->data, (int) text->len);
     if (bio == NULL) {
-        *error = "could not be loaded: out of memory";
-        return NGX_ERROR;
+        return "could not be loaded: out of memory";
     }
 
-    rc = NGX_OK;
+    error = NULL;
 
-    while (rc == NGX_OK) {
-
+    while (error == NULL) {
         ERR_clear_error();
 
         if (PEM_read_bio(bio, &name, &header, &data, &len) != 1) {
@@ -181,8 +176,7 @@ ngx_queues_base_jwt_pem(ngx_queues_base_jwt_keys_t *keys, ngx_str_t *text,
                 || *number == 0)
             {
                 ++*number;
-                *error = "is not PEM";
-                rc = NGX_ERROR;
+                error = "is not PEM";
             }
 
             break;
@@ -190,7 +184,7 @@ ngx_queues_base_jwt_pem(ngx_queues_base_jwt_keys_t *keys, ngx_str_t *text,
 
         ++*number;
 
-        rc = ngx_queues_base_jwt_pem_block(keys, name, data, len, error);
+        error = handler(keys, name, header, data, len);
 
         OPENSSL_free(name);
         OPENSSL_free(header);
@@ -199,28 +193,29 @@ ngx_queues_base_jwt_pem(ngx_queues_base_jwt_keys_t *keys, ngx_str_t *text,
 
     BIO_free(bio);
 
-    return rc;
+    return error;
 }
 
 
-static ngx_int_t
-ngx_queues_base_jwt_pem_block(ngx_queues_base_jwt_keys_t *keys, char *name,
-    u_char *data, long len, const char **error)
+static const char *
+ngx_queues_base_jwt_pem_block(void *keys, char *name, char *header,
+    u_char *data, long len)
 {
     EVP_PKEY                   *pkey;
+    const char                 *error;
     const u_char               *p;
     ngx_queues_base_jwt_key_t  *key;
 
+    (void) header;
+
     if (strstr(name, "PRIVATE KEY")) {
-        *error = "is a private key: extract the public key with \"openssl pkey "
-                 "-in FILE -pubout\"";
-        return NGX_ERROR;
+        return "is a private key: extract the public key with \"openssl pkey "
+               "-in FILE -pubout\"";
     }
 
     if (strcmp(name, "CERTIFICATE") == 0) {
-        *error = "is a certificate: extract the public key with \"openssl x509 "
-                 "-in FILE -noout -pubkey\"";
-        return NGX_ERROR;
+        return "is a certificate: extract the public key with \"openssl x509 "
+               "-in FILE -noout -pubkey\"";
     }
 
     p = data;
@@ -235,18 +230,17 @@ ngx_queues_base_jwt_pem_block(ngx_queues_base_jwt_keys_t *keys, char *name,
 
     if (pkey == NULL || p != data + len) {
         EVP_PKEY_free(pkey);
-        *error = "is not an RSA, EC P-256 or Ed25519 public key";
-        return NGX_ERROR;
+        return "is not an RSA, EC P-256 or Ed25519 public key";
     }
 
-    key = ngx_queues_base_jwt_key_push(keys, error);
+    key = ngx_queues_base_jwt_key_push(keys, &error);
 
     if (key == NULL) {
         EVP_PKEY_free(pkey);
-        return NGX_ERROR;
+        return error;
     }
 
-    return ngx_queues_base_jwt_key_set_public(key, pkey, error);
+    return ngx_queues_base_jwt_key_set_public(key, pkey);
 }
 
 
@@ -287,44 +281,16 @@ ngx_queues_base_jwt_key_set_secret(ngx_queues_base_jwt_key_t *key,
 }
 
 
-ngx_int_t
+const char *
 ngx_queues_base_jwt_key_set_public(ngx_queues_base_jwt_key_t *key,
-    EVP_PKEY *pkey, const char **error)
+    EVP_PKEY *pkey)
 {
-    ngx_int_t      rc;
+    int            bits, valid;
+    char           group[32];
+    size_t         len;
     EVP_PKEY_CTX  *ctx;
 
-    rc = ngx_queues_base_jwt_key_kind(key, pkey, error);
-
-    if (rc == NGX_OK) {
-        ctx = EVP_PKEY_CTX_new(pkey, NULL);
-
-        if (ctx == NULL || EVP_PKEY_public_check(ctx) != 1) {
-            *error = "is not a valid public key: export it again";
-            rc = NGX_ERROR;
-        }
-
-        EVP_PKEY_CTX_free(ctx);
-    }
-
-    if (rc != NGX_OK) {
-        EVP_PKEY_free(pkey);
-        return NGX_ERROR;
-    }
-
     key->pkey = pkey;
-
-    return NGX_OK;
-}
-
-
-static ngx_int_t
-ngx_queues_base_jwt_key_kind(ngx_queues_base_jwt_key_t *key, EVP_PKEY *pkey,
-    const char **error)
-{
-    char    group[32];
-    int     bits;
-    size_t  len;
 
     switch (EVP_PKEY_get_base_id(pkey)) {
 
@@ -334,30 +300,34 @@ ngx_queues_base_jwt_key_kind(ngx_queues_base_jwt_key_t *key, EVP_PKEY *pkey,
         if (bits < NGX_QUEUES_BASE_JWT_RSA_MIN
             || bits > NGX_QUEUES_BASE_JWT_RSA_MAX)
         {
-            *error = "has an unsupported RSA key size: use 2048 to 8192 bits";
-            return NGX_ERROR;
+            return "has an unsupported RSA key size: use 2048 to 8192 bits";
         }
 
         key->kind = NGX_QUEUES_BASE_JWT_RSA;
-        return NGX_OK;
+        break;
 
     case EVP_PKEY_EC:
         if (EVP_PKEY_get_group_name(pkey, group, sizeof(group), &len) != 1
             || strcmp(group, SN_X9_62_prime256v1) != 0)
         {
-            *error = "has an unsupported EC curve: use P-256";
-            return NGX_ERROR;
+            return "has an unsupported EC curve: use P-256";
         }
 
         key->kind = NGX_QUEUES_BASE_JWT_EC;
-        return NGX_OK;
+        break;
 
     case EVP_PKEY_ED25519:
         key->kind = NGX_QUEUES_BASE_JWT_ED;
-        return NGX_OK;
+        break;
 
     default:
-        *error = "is not an RSA, EC P-256 or Ed25519 public key";
-        return NGX_ERROR;
+        return "is not an RSA, EC P-256 or Ed25519 public key";
     }
+
+    ctx = EVP_PKEY_CTX_new(pkey, NULL);
+    valid = (ctx && EVP_PKEY_public_check(ctx) == 1);
+
+    EVP_PKEY_CTX_free(ctx);
+
+    return valid ? NULL : "is not a valid public key: export it again";
 }

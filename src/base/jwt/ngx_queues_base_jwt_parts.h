@@ -68,7 +68,17 @@ typedef struct {
 } ngx_queues_base_jwt_object_t;
 
 
+/* Returns an error, or NULL. */
+typedef const char *(*ngx_queues_base_pem_pt)(void *keys, char *name,
+    char *header, u_char *data, long len);
+
+
 #pragma GCC visibility push(hidden)
+
+
+/* Passes each PEM block to the handler.  *number counts the blocks. */
+const char *ngx_queues_base_pem_read(ngx_str_t *text,
+    ngx_queues_base_pem_pt handler, void *keys, ngx_uint_t *number);
 
 
 /* The algorithm of a raw JSON name; NULL for "none" and all that are not
@@ -85,9 +95,9 @@ ngx_int_t ngx_queues_base_jwt_alg_verify(
 ngx_queues_base_jwt_key_t *ngx_queues_base_jwt_key_push(
     ngx_queues_base_jwt_keys_t *keys, const char **error);
 
-/* Takes a public key, and frees it where it is refused. */
-ngx_int_t ngx_queues_base_jwt_key_set_public(ngx_queues_base_jwt_key_t *key,
-    EVP_PKEY *pkey, const char **error);
+/* The key owns pkey from now on.  After an error, the key must be dropped. */
+const char *ngx_queues_base_jwt_key_set_public(ngx_queues_base_jwt_key_t *key,
+    EVP_PKEY *pkey);
 
 /* Copies a secret of enough bytes. */
 ngx_int_t ngx_queues_base_jwt_key_set_secret(ngx_queues_base_jwt_key_t *key,
@@ -108,6 +118,10 @@ ngx_int_t ngx_queues_base_jwt_members(ngx_queues_base_json_value_t *value,
 /* The value of a raw name; NULL where there is none. */
 ngx_queues_base_json_value_t *ngx_queues_base_jwt_member(
     ngx_queues_base_jwt_object_t *object, ngx_str_t *name);
+
+/* The same for a literal name. */
+ngx_queues_base_json_value_t *ngx_queues_base_jwt_get(
+    ngx_queues_base_jwt_object_t *object, const char *name);
 
 /*
  * What a token says at the time now, of its checked payload.  Texts are

@@ -1,10 +1,10 @@
 
 #include "ngx_queues_base_oidc.h"
+#include "../crypto/ngx_queues_base_mac.h"
 #include "../text/ngx_queues_base_bytes.h"
 #include "../text/ngx_queues_base_text.h"
 
 #include <openssl/err.h>
-#include <openssl/sha.h>
 
 
 /* as Google's, it begins with 1, so that it is a number of all its digits */
@@ -16,10 +16,7 @@ ngx_queues_base_oidc_subject(u_char *p, ngx_str_t *email)
     uint64_t    n;
     ngx_uint_t  i, k;
 
-    if (EVP_Digest(email->data, email->len, hash, NULL, EVP_sha256(), NULL)
-        != 1)
-    {
-        ERR_clear_error();
+    if (ngx_queues_base_sha256(email->data, email->len, hash) != NGX_OK) {
         return NULL;
     }
 

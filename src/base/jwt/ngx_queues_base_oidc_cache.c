@@ -34,13 +34,8 @@ struct ngx_queues_base_oidc_cache_s {
 };
 
 
-static ngx_queue_t *ngx_queues_base_oidc_list(
-    ngx_queues_base_oidc_cache_t *cache, ngx_str_t *email,
-    ngx_str_t *audience);
 static ngx_queues_base_oidc_entry_t *ngx_queues_base_oidc_find(
     ngx_queue_t *list, ngx_str_t *email, ngx_str_t *audience);
-static ngx_uint_t ngx_queues_base_oidc_good(
-    ngx_queues_base_oidc_entry_t *entry, int64_t now);
 static ngx_queues_base_oidc_entry_t *ngx_queues_base_oidc_make(
     ngx_queues_base_oidc_cache_t *cache, ngx_str_t *email,
     ngx_str_t *audience, int64_t now, ngx_pool_t *pool);
@@ -100,13 +95,23 @@ ngx_queues_base_oidc_cache_token(ngx_queues_base_oidc_cache_t *cache,
     ngx_str_t *email, ngx_str_t *audience, int64_t now, ngx_pool_t *pool,
     ngx_str_t *token)
 {
+    uint64_t                       hash;
     ngx_queue_t                   *list;
     ngx_queues_base_oidc_entry_t  *entry, *fresh;
 
-    list = ngx_queues_base_oidc_list(cache, email, audience);
+    hash = ngx_queues_base_siphash(cache->secret, email->data, email->len)
+           + ngx_queues_base_siphash(cache->secret, audience->data,
+                                     audience->len);
+
+    list = &cache->lists[hash % NGX_QUEUES_BASE_OIDC_LISTS];
     entry = ngx_queues_base_oidc_find(list, email, audience);
 
-    if (entry && ngx_queues_base_oidc_good(entry, now)) {
+    /* the clock may have been set back: nobody takes tokens of the future */
+
+    if (entry && now >= entry->issued
+        && now + NGX_QUEUES_BASE_OIDC_LEFT
+           <= entry->issued + NGX_QUEUES_BASE_OIDC_LIFETIME)
+    {
         ngx_queue_remove(&entry->used);
         ngx_queue_insert_head(&cache->used, &entry->used);
 
@@ -137,20 +142,6 @@ ngx_queues_base_oidc_cache_token(ngx_queues_base_oidc_cache_t *cache,
 }
 
 
-static ngx_queue_t *
-ngx_queues_base_oidc_list(ngx_queues_base_oidc_cache_t *cache,
-    ngx_str_t *email, ngx_str_t *audience)
-{
-    uint64_t  hash;
-
-    hash = ngx_queues_base_siphash(cache->secret, email->data, email->len)
-           + ngx_queues_base_siphash(cache->secret, audience->data,
-                                     audience->len);
-
-    return &cache->lists[hash % NGX_QUEUES_BASE_OIDC_LISTS];
-}
-
-
 static ngx_queues_base_oidc_entry_t *
 ngx_queues_base_oidc_find(ngx_queue_t *list, ngx_str_t *email,
     ngx_str_t *audience)
@@ -178,29 +169,16 @@ ngx_queues_base_oidc_find(ngx_queue_t *list, ngx_str_t *email,
 }
 
 
-/* the clock may have been set back: nobody takes tokens of the future */
-
-static ngx_uint_t
-ngx_queues_base_oidc_good(ngx_queues_base_oidc_entry_t *entry, int64_t now)
-{
-    return now >= entry->issued
-           && now + NGX_QUEUES_BASE_OIDC_LEFT
-              <= entry->issued + NGX_QUEUES_BASE_OIDC_LIFETIME;
-}
-
-
 static ngx_queues_base_oidc_entry_t *
 ngx_queues_base_oidc_make(ngx_queues_base_oidc_cache_t *cache,
     ngx_str_t *email, ngx_str_t *audience, int64_t now, ngx_pool_t *pool)
 {
     u_char                         *p;
     ngx_queues_base_oidc_entry_t   *entry;
-    ngx_queues_base_oidc_claims_t   claims;
-
-    claims.issuer = cache->issuer;
-    claims.email = *email;
-    claims.audience = *audience;
-    claims.now = now;
+    ngx_queues_base_oidc_claims_t   claims = {
+        .issuer = cache->issuer, .email = *email, .audience = *audience,
+        .now = now
+    };
 
     entry = malloc(sizeof(ngx_queues_base_oidc_entry_t)
                    + email->len + audience->len);

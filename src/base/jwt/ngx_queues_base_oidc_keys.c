@@ -1,12 +1,12 @@
 
 #include "ngx_queues_base_oidc.h"
+#include "ngx_queues_base_jwt_parts.h"
 #include "../text/ngx_queues_base_text.h"
 
 #include <openssl/bn.h>
 #include <openssl/core_names.h>
 #include <openssl/crypto.h>
 #include <openssl/err.h>
-#include <openssl/pem.h>
 #include <openssl/sha.h>
 #include <openssl/x509.h>
 
@@ -16,20 +16,13 @@
 #define NGX_QUEUES_BASE_OIDC_NUMBER    (NGX_QUEUES_BASE_OIDC_BITS_MAX / 8)
 
 
-static ngx_int_t ngx_queues_base_oidc_pem(ngx_queues_base_oidc_keys_t *keys,
-    ngx_str_t *text, const char **error, ngx_uint_t *number);
-static const char *ngx_queues_base_oidc_block(
-    ngx_queues_base_oidc_keys_t *keys, char *name, char *header, u_char *data,
-    long len);
+static const char *ngx_queues_base_oidc_block(void *set, char *name,
+    char *header, u_char *data, long len);
 static const char *ngx_queues_base_oidc_set(ngx_queues_base_oidc_key_t *key);
 static ngx_uint_t ngx_queues_base_oidc_signs(EVP_PKEY *pkey);
 static ngx_int_t ngx_queues_base_oidc_jwk(ngx_queues_base_oidc_key_t *key);
 static ngx_int_t ngx_queues_base_oidc_number(EVP_PKEY *pkey,
     const char *name, ngx_queues_base_oidc_number_t *number);
-
-
-static const char  ngx_queues_base_oidc_no_memory[] =
-    "could not be loaded: out of memory";
 
 
 ngx_queues_base_oidc_keys_t *
@@ -60,8 +53,7 @@ ngx_int_t
 ngx_queues_base_oidc_keys_add(ngx_queues_base_oidc_keys_t *keys,
     ngx_str_t *text, const char **error, ngx_uint_t *number)
 {
-    size_t     i;
-    ngx_int_t  rc;
+    size_t  i;
 
     *number = 0;
 
@@ -77,66 +69,21 @@ ngx_queues_base_oidc_keys_add(ngx_queues_base_oidc_keys_t *keys,
         return NGX_ERROR;
     }
 
-    rc = ngx_queues_base_oidc_pem(keys, text, error, number);
+    *error = ngx_queues_base_pem_read(text, ngx_queues_base_oidc_block, keys,
+                                      number);
 
     ERR_clear_error();
-
-    return rc;
-}
-
-
-static ngx_int_t
-ngx_queues_base_oidc_pem(ngx_queues_base_oidc_keys_t *keys, ngx_str_t *text,
-    const char **error, ngx_uint_t *number)
-{
-    BIO     *bio;
-    long     len;
-    char    *name, *header;
-    u_char  *data;
-
-    bio = BIO_new_mem_buf(text->data, (int) text->len);
-    if (bio == NULL) {
-        *error = ngx_queues_base_oidc_no_memory;
-        return NGX_ERROR;
-    }
-
-    do {
-        ERR_clear_error();
-
-        *error = NULL;
-
-        if (PEM_read_bio(bio, &name, &header, &data, &len) != 1) {
-
-            if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE
-                || *number == 0)
-            {
-                ++*number;
-                *error = "is not PEM";
-            }
-
-            break;
-        }
-
-        ++*number;
-
-        *error = ngx_queues_base_oidc_block(keys, name, header, data, len);
-
-        OPENSSL_free(name);
-        OPENSSL_free(header);
-        OPENSSL_clear_free(data, len);
-
-    } while (*error == NULL);
-
-    BIO_free(bio);
 
     return *error ? NGX_ERROR : NGX_OK;
 }
 
 
 static const char *
-ngx_queues_base_oidc_block(ngx_queues_base_oidc_keys_t *keys, char *name,
-    char *header, u_char *data, long len)
+ngx_queues_base_oidc_block(void *set, char *name, char *header, u_char *data,
+    long len)
 {
+    ngx_queues_base_oidc_keys_t *keys = set;
+
     const char                  *error;
     ngx_uint_t                   i;
     const u_char                *p;
@@ -211,7 +158,7 @@ ngx_queues_base_oidc_set(ngx_queues_base_oidc_key_t *key)
     }
 
     if (ngx_queues_base_oidc_jwk(key) != NGX_OK) {
-        return ngx_queues_base_oidc_no_memory;
+        return "could not be loaded: out of memory";
     }
 
     return NULL;
@@ -258,13 +205,12 @@ static ngx_int_t
 ngx_queues_base_oidc_jwk(ngx_queues_base_oidc_key_t *key)
 {
     u_char       hash[SHA256_DIGEST_LENGTH];
-    ngx_uint_t   i, ok;
+    ngx_uint_t   ok;
     EVP_MD_CTX  *ctx;
 
-    static u_char  hex[] = "0123456789abcdef";
-    static char    start[] = "{\"e\":\"";
-    static char    middle[] = "\",\"kty\":\"RSA\",\"n\":\"";
-    static char    end[] = "\"}";
+    static char  start[] = "{\"e\":\"";
+    static char  middle[] = "\",\"kty\":\"RSA\",\"n\":\"";
+    static char  end[] = "\"}";
 
     ctx = EVP_MD_CTX_new();
 
@@ -289,10 +235,7 @@ ngx_queues_base_oidc_jwk(ngx_queues_base_oidc_key_t *key)
         return NGX_ERROR;
     }
 
-    for (i = 0; i < NGX_QUEUES_BASE_OIDC_KID_LEN / 2; i++) {
-        key->kid[2 * i] = hex[hash[i] >> 4];
-        key->kid[2 * i + 1] = hex[hash[i] & 0x0f];
-    }
+    (void) ngx_queues_base_hex_print(key->kid, hash, sizeof(key->kid) / 2);
 
     return NGX_OK;
 }

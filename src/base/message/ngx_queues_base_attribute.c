@@ -1,5 +1,6 @@
 
 #include "ngx_queues_base_attribute.h"
+#include "ngx_queues_base_request.h"
 
 
 typedef enum {
@@ -16,7 +17,6 @@ typedef struct {
 
 
 static ngx_uint_t ngx_queues_base_attribute_reserved(ngx_str_t *key);
-static ngx_uint_t ngx_queues_base_attribute_token(ngx_str_t *key);
 
 
 static const ngx_queues_base_attribute_name_t
@@ -87,7 +87,7 @@ ngx_queues_base_attribute_header(ngx_str_t *key, ngx_str_t *value)
 {
     size_t  i;
 
-    if (!ngx_queues_base_attribute_token(key)
+    if (!ngx_queues_base_is_header_name(key)
         || ngx_queues_base_attribute_reserved(key))
     {
         return 0;
@@ -100,28 +100,6 @@ ngx_queues_base_attribute_header(ngx_str_t *key, ngx_str_t *value)
     }
 
     return 1;
-}
-
-
-static ngx_uint_t
-ngx_queues_base_attribute_token(ngx_str_t *key)
-{
-    u_char  *p, *last, c;
-
-    p = key->data;
-    last = p + key->len;
-
-    for ( /* void */ ; p < last; p++) {
-        c = *p | 0x20;
-
-        if ((c < 'a' || c > 'z') && (*p < '0' || *p > '9')
-            && (*p == '\0' || ngx_strchr("!#$%&'*+-.^_`|~", *p) == NULL))
-        {
-            return 0;
-        }
-    }
-
-    return key->len > 0;
 }
 
 

@@ -26,7 +26,7 @@ static ngx_int_t ngx_queues_base_filter_key(ngx_queues_base_filter_t *f);
 static ngx_int_t ngx_queues_base_filter_value(ngx_queues_base_filter_t *f);
 static ngx_int_t ngx_queues_base_filter_write(ngx_queues_base_filter_t *f);
 static ngx_int_t ngx_queues_base_filter_expect(ngx_queues_base_filter_t *f,
-    ngx_queues_base_filter_token_e type, const char *missing);
+    u_char type, const char *missing);
 static ngx_uint_t ngx_queues_base_filter_word(ngx_queues_base_filter_t *f,
     const char *word);
 
@@ -35,12 +35,12 @@ ngx_int_t
 ngx_queues_base_filter_parse(ngx_str_t *filter, ngx_str_t *program,
     ngx_queues_base_filter_error_t *error)
 {
-    ngx_queues_base_filter_t  f;
-
-    f.out = program->data;
-    f.depth = 0;
-
-    ngx_queues_base_filter_open(&f.in, filter, error);
+    ngx_queues_base_filter_t  f = {
+        .in = { .start = filter->data, .pos = filter->data,
+                .last = filter->data + filter->len,
+                .token.data = filter->data, .error = error },
+        .out = program->data
+    };
 
     if (filter->len > NGX_QUEUES_BASE_FILTER_MAX) {
         return ngx_queues_base_filter_fail(&f.in, "the filter is too long");
@@ -66,7 +66,7 @@ ngx_queues_base_filter_parse(ngx_str_t *filter, ngx_str_t *program,
 static ngx_int_t
 ngx_queues_base_filter_expression(ngx_queues_base_filter_t *f)
 {
-    u_char      joined;
+    u_char      joined, next;
     ngx_uint_t  n;
 
     joined = '\0';
@@ -78,40 +78,35 @@ ngx_queues_base_filter_expression(ngx_queues_base_filter_t *f)
         }
 
         if (ngx_queues_base_filter_word(f, "AND")) {
-
-            if (joined == '|') {
-                break;
-            }
-
-            joined = '&';
+            next = '&';
 
         } else if (ngx_queues_base_filter_word(f, "OR")) {
-
-            if (joined == '&') {
-                break;
-            }
-
-            joined = '|';
+            next = '|';
 
         } else {
-
-            if (n > 1) {
-                *f->out++ = joined;
-                *f->out++ = ' ';
-                f->out = ngx_queues_base_decimal_print(f->out, n);
-                *f->out++ = LF;
-            }
-
-            return NGX_OK;
+            break;
         }
+
+        if (joined && joined != next) {
+            return ngx_queues_base_filter_fail(&f->in, "AND and OR together "
+                                                       "need parentheses");
+        }
+
+        joined = next;
 
         if (ngx_queues_base_filter_next(&f->in) != NGX_OK) {
             return NGX_ERROR;
         }
     }
 
-    return ngx_queues_base_filter_fail(&f->in, "AND and OR together need "
-                                               "parentheses");
+    if (n > 1) {
+        *f->out++ = joined;
+        *f->out++ = ' ';
+        f->out = ngx_queues_base_decimal_print(f->out, n);
+        *f->out++ = LF;
+    }
+
+    return NGX_OK;
 }
 
 
@@ -123,7 +118,7 @@ ngx_queues_base_filter_term(ngx_queues_base_filter_t *f)
 
     negated = 0;
 
-    while (f->in.type == NGX_QUEUES_BASE_FILTER_MINUS
+    while (f->in.type == '-'
            || ngx_queues_base_filter_word(f, "NOT"))
     {
         negated = !negated;
@@ -133,7 +128,7 @@ ngx_queues_base_filter_term(ngx_queues_base_filter_t *f)
         }
     }
 
-    if (f->in.type == NGX_QUEUES_BASE_FILTER_OPEN) {
+    if (f->in.type == '(') {
         rc = ngx_queues_base_filter_group(f);
 
     } else if (ngx_queues_base_filter_word(f, "hasPrefix")) {
@@ -170,8 +165,7 @@ ngx_queues_base_filter_group(ngx_queues_base_filter_t *f)
 
     f->depth--;
 
-    return ngx_queues_base_filter_expect(f, NGX_QUEUES_BASE_FILTER_CLOSE,
-                                         "AND, OR or ) is missing");
+    return ngx_queues_base_filter_expect(f, ')', "AND, OR or ) is missing");
 }
 
 
@@ -181,7 +175,7 @@ ngx_queues_base_filter_prefix(ngx_queues_base_filter_t *f)
     *f->out++ = 'p';
 
     if (ngx_queues_base_filter_next(&f->in) != NGX_OK
-        || ngx_queues_base_filter_expect(f, NGX_QUEUES_BASE_FILTER_OPEN,
+        || ngx_queues_base_filter_expect(f, '(',
                                          "( after hasPrefix is missing")
            != NGX_OK)
     {
@@ -193,20 +187,18 @@ ngx_queues_base_filter_prefix(ngx_queues_base_filter_t *f)
     }
 
     if (ngx_queues_base_filter_next(&f->in) != NGX_OK
-        || ngx_queues_base_filter_expect(f, NGX_QUEUES_BASE_FILTER_DOT,
+        || ngx_queues_base_filter_expect(f, '.',
                                          ". after attributes is missing")
            != NGX_OK
         || ngx_queues_base_filter_key(f) != NGX_OK
-        || ngx_queues_base_filter_expect(f, NGX_QUEUES_BASE_FILTER_COMMA,
-                                         "a comma is missing")
+        || ngx_queues_base_filter_expect(f, ',', "a comma is missing")
            != NGX_OK
         || ngx_queues_base_filter_value(f) != NGX_OK)
     {
         return NGX_ERROR;
     }
 
-    return ngx_queues_base_filter_expect(f, NGX_QUEUES_BASE_FILTER_CLOSE,
-                                         ") is missing");
+    return ngx_queues_base_filter_expect(f, ')', ") is missing");
 }
 
 
@@ -228,7 +220,7 @@ ngx_queues_base_filter_test(ngx_queues_base_filter_t *f)
         return NGX_ERROR;
     }
 
-    if (f->in.type == NGX_QUEUES_BASE_FILTER_COLON) {
+    if (f->in.type == ':') {
 
         if (ngx_queues_base_filter_next(&f->in) != NGX_OK
             || ngx_queues_base_filter_key(f) != NGX_OK)
@@ -242,7 +234,7 @@ ngx_queues_base_filter_test(ngx_queues_base_filter_t *f)
         return NGX_OK;
     }
 
-    if (ngx_queues_base_filter_expect(f, NGX_QUEUES_BASE_FILTER_DOT,
+    if (ngx_queues_base_filter_expect(f, '.',
                                       ": or . after attributes is missing")
         != NGX_OK
         || ngx_queues_base_filter_key(f) != NGX_OK)
@@ -250,7 +242,7 @@ ngx_queues_base_filter_test(ngx_queues_base_filter_t *f)
         return NGX_ERROR;
     }
 
-    if (f->in.type == NGX_QUEUES_BASE_FILTER_EQUAL) {
+    if (f->in.type == '=') {
         *letter = 'e';
 
     } else if (f->in.type == NGX_QUEUES_BASE_FILTER_UNEQUAL) {
@@ -319,7 +311,7 @@ ngx_queues_base_filter_write(ngx_queues_base_filter_t *f)
 
 static ngx_int_t
 ngx_queues_base_filter_expect(ngx_queues_base_filter_t *f,
-    ngx_queues_base_filter_token_e type, const char *missing)
+    u_char type, const char *missing)
 {
     if (f->in.type != type) {
         return ngx_queues_base_filter_fail(&f->in, missing);
@@ -333,6 +325,5 @@ static ngx_uint_t
 ngx_queues_base_filter_word(ngx_queues_base_filter_t *f, const char *word)
 {
     return f->in.type == NGX_QUEUES_BASE_FILTER_WORD
-           && f->in.token.len == ngx_strlen(word)
-           && ngx_memcmp(f->in.token.data, word, f->in.token.len) == 0;
+           && ngx_queues_text_is(&f->in.token, word);
 }

@@ -1,6 +1,9 @@
 
 #include "ngx_queues_base_filter_token.h"
+#include "../text/ngx_queues_base_text.h"
 #include "../text/ngx_queues_base_utf8.h"
+
+#include <openssl/crypto.h>
 
 
 static ngx_int_t ngx_queues_base_filter_sign(ngx_queues_base_filter_in_t *in);
@@ -13,20 +16,6 @@ static u_char *ngx_queues_base_filter_pair(u_char *p, u_char *last,
 static u_char *ngx_queues_base_filter_number(u_char *p, u_char *last,
     ngx_uint_t n, ngx_uint_t bits, uint32_t *c);
 static ngx_uint_t ngx_queues_base_filter_word_char(u_char c);
-
-
-void
-ngx_queues_base_filter_open(ngx_queues_base_filter_in_t *in, ngx_str_t *filter,
-    ngx_queues_base_filter_error_t *error)
-{
-    in->start = filter->data;
-    in->pos = filter->data;
-    in->last = filter->data + filter->len;
-    in->type = NGX_QUEUES_BASE_FILTER_END;
-    in->token.data = filter->data;
-    in->token.len = 0;
-    in->error = error;
-}
 
 
 ngx_int_t
@@ -74,19 +63,7 @@ ngx_queues_base_filter_next(ngx_queues_base_filter_in_t *in)
 static ngx_int_t
 ngx_queues_base_filter_sign(ngx_queues_base_filter_in_t *in)
 {
-    u_char      *p;
-    const char  *sign;
-
-    static const char                            signs[] = "(),.:-=";
-    static const ngx_queues_base_filter_token_e  types[] = {
-        NGX_QUEUES_BASE_FILTER_OPEN,
-        NGX_QUEUES_BASE_FILTER_CLOSE,
-        NGX_QUEUES_BASE_FILTER_COMMA,
-        NGX_QUEUES_BASE_FILTER_DOT,
-        NGX_QUEUES_BASE_FILTER_COLON,
-        NGX_QUEUES_BASE_FILTER_MINUS,
-        NGX_QUEUES_BASE_FILTER_EQUAL
-    };
+    u_char  *p;
 
     p = in->pos;
 
@@ -98,15 +75,13 @@ ngx_queues_base_filter_sign(ngx_queues_base_filter_in_t *in)
         return NGX_OK;
     }
 
-    sign = *p ? ngx_strchr(signs, *p) : NULL;
-
-    if (sign == NULL) {
+    if (*p == '\0' || ngx_strchr("(),.:-=", *p) == NULL) {
         in->token.len = ngx_max(ngx_queues_base_utf8_length(p, in->last), 1);
 
         return ngx_queues_base_filter_fail(in, "unexpected character");
     }
 
-    in->type = types[sign - signs];
+    in->type = *p;
     in->token.len = 1;
     in->pos++;
 
@@ -301,29 +276,16 @@ static u_char *
 ngx_queues_base_filter_number(u_char *p, u_char *last, ngx_uint_t n,
     ngx_uint_t bits, uint32_t *c)
 {
-    uint32_t  digit;
+    int  digit;
 
     for (*c = 0; n; n--, p++) {
+        digit = (p < last) ? OPENSSL_hexchar2int(*p) : -1;
 
-        if (p == last) {
+        if (digit < 0 || digit >> bits) {
             return NULL;
         }
 
-        if (*p >= '0' && *p <= '9') {
-            digit = *p - '0';
-
-        } else if ((*p | 0x20) >= 'a' && (*p | 0x20) <= 'f') {
-            digit = (*p | 0x20) - 'a' + 10;
-
-        } else {
-            return NULL;
-        }
-
-        if (digit >> bits) {
-            return NULL;
-        }
-
-        *c = *c << bits | digit;
+        *c = *c << bits | (uint32_t) digit;
     }
 
     return p;
@@ -333,10 +295,5 @@ ngx_queues_base_filter_number(u_char *p, u_char *last, ngx_uint_t n,
 static ngx_uint_t
 ngx_queues_base_filter_word_char(u_char c)
 {
-    u_char  lower;
-
-    lower = c | 0x20;
-
-    return (lower >= 'a' && lower <= 'z') || (c >= '0' && c <= '9')
-           || c == '_' || c == '-';
+    return ngx_queues_base_is_alnum(c) || c == '_' || c == '-';
 }

@@ -13,26 +13,18 @@
 #include "ngx_queues_base_filter.h"
 
 
-typedef enum {
-    NGX_QUEUES_BASE_FILTER_END = 0,
-    NGX_QUEUES_BASE_FILTER_WORD,
-    NGX_QUEUES_BASE_FILTER_STRING,
-    NGX_QUEUES_BASE_FILTER_OPEN,
-    NGX_QUEUES_BASE_FILTER_CLOSE,
-    NGX_QUEUES_BASE_FILTER_COMMA,
-    NGX_QUEUES_BASE_FILTER_DOT,
-    NGX_QUEUES_BASE_FILTER_COLON,
-    NGX_QUEUES_BASE_FILTER_MINUS,
-    NGX_QUEUES_BASE_FILTER_EQUAL,
-    NGX_QUEUES_BASE_FILTER_UNEQUAL
-} ngx_queues_base_filter_token_e;
+/* the type of any other token is its character, one of "(),.:-=" */
+#define NGX_QUEUES_BASE_FILTER_END      '\0'
+#define NGX_QUEUES_BASE_FILTER_WORD     'w'
+#define NGX_QUEUES_BASE_FILTER_STRING   '"'
+#define NGX_QUEUES_BASE_FILTER_UNEQUAL  '!'
 
 
 typedef struct {
     u_char                           *start;
     u_char                           *pos;
     u_char                           *last;
-    ngx_queues_base_filter_token_e    type;
+    u_char                            type;
     ngx_str_t                         token;    /* as it is written */
     ngx_queues_base_filter_error_t   *error;
 } ngx_queues_base_filter_in_t;
@@ -40,10 +32,6 @@ typedef struct {
 
 #pragma GCC visibility push(hidden)
 
-
-/* Before the first token. */
-void ngx_queues_base_filter_open(ngx_queues_base_filter_in_t *in,
-    ngx_str_t *filter, ngx_queues_base_filter_error_t *error);
 
 /* NGX_OK with the next token, NGX_ERROR with an error. */
 ngx_int_t ngx_queues_base_filter_next(ngx_queues_base_filter_in_t *in);

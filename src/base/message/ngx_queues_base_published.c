@@ -1,20 +1,9 @@
 
 #include "ngx_queues_base_published.h"
 #include "../json/ngx_queues_base_json.h"
+#include "../text/ngx_queues_base_text.h"
 
 
-/* lines of attributes */
-
-typedef struct {
-    u_char      *pos;
-    size_t       left;
-    ngx_uint_t   found;
-} ngx_queues_base_published_lines_t;
-
-
-static void ngx_queues_base_published_line(
-    ngx_queues_base_published_lines_t *lines, ngx_str_t *key,
-    ngx_str_t *value);
 static ngx_uint_t ngx_queues_base_published_is(ngx_str_t *name,
     const char *text);
 
@@ -63,17 +52,15 @@ u_char *
 ngx_queues_base_published_headers(u_char *p, ngx_queues_base_published_t *m,
     ngx_uint_t *found)
 {
-    u_char                              name[NGX_QUEUES_BASE_ATTRIBUTE_KEY_MAX];
-    u_char                              text[NGX_QUEUES_BASE_ATTRIBUTE_VALUE_MAX];
-    ngx_str_t                           raw, key, value;
-    ngx_queues_base_json_iter_t         it;
-    ngx_queues_base_json_value_t        attributes, v;
-    ngx_queues_base_published_lines_t   lines;
+    u_char                        name[NGX_QUEUES_BASE_ATTRIBUTE_KEY_MAX];
+    u_char                        text[NGX_QUEUES_BASE_ATTRIBUTE_VALUE_MAX];
+    size_t                        len, left;
+    ngx_str_t                     raw, key, value;
+    ngx_uint_t                    kind;
+    ngx_queues_base_json_iter_t   it;
+    ngx_queues_base_json_value_t  attributes, v;
 
-    lines.pos = p;
-    lines.left = NGX_QUEUES_BASE_HEADERS_MAX;
-    lines.found = 0;
-
+    left = NGX_QUEUES_BASE_HEADERS_MAX;
     *found = 0;
 
     if (m->attributes.len == 0) {
@@ -100,56 +87,34 @@ ngx_queues_base_published_headers(u_char *p, ngx_queues_base_published_t *m,
         value.data = text;
         value.len = ngx_queues_base_json_decode(text, &v.raw) - text;
 
-        if (ngx_queues_base_attribute_header(&key, &value)) {
-            ngx_queues_base_published_line(&lines, &key, &value);
+        len = key.len + value.len + sizeof(": " CRLF) - 1;
+        kind = 0;
+
+        if (ngx_queues_base_published_is(&key, "content-type")) {
+            kind = NGX_QUEUES_BASE_HEADER_TYPE;
+
+        } else if (ngx_queues_base_published_is(&key, "user-agent")) {
+            kind = NGX_QUEUES_BASE_HEADER_AGENT;
         }
+
+        if (len > left
+            || (*found & kind)
+            || !ngx_queues_base_attribute_header(&key, &value)
+            || ngx_queues_base_published_is(&key, "accept-encoding"))
+        {
+            continue;
+        }
+
+        p = ngx_cpymem(p, key.data, key.len);
+        p = ngx_queues_base_copy(p, ": ");
+        p = ngx_cpymem(p, value.data, value.len);
+        p = ngx_queues_base_copy(p, CRLF);
+
+        left -= len;
+        *found |= kind;
     }
 
-    *found = lines.found;
-
-    return lines.pos;
-}
-
-
-static void
-ngx_queues_base_published_line(ngx_queues_base_published_lines_t *lines,
-    ngx_str_t *key, ngx_str_t *value)
-{
-    u_char      *p;
-    size_t       len;
-    ngx_uint_t   kind;
-
-    kind = 0;
-
-    if (ngx_queues_base_published_is(key, "content-type")) {
-        kind = NGX_QUEUES_BASE_HEADER_TYPE;
-
-    } else if (ngx_queues_base_published_is(key, "user-agent")) {
-        kind = NGX_QUEUES_BASE_HEADER_AGENT;
-    }
-
-    len = key->len + value->len + sizeof(": " CRLF) - 1;
-
-    if (len > lines->left
-        || (lines->found & kind)
-        || ngx_queues_base_published_is(key, "accept-encoding"))
-    {
-        return;
-    }
-
-    p = ngx_cpymem(lines->pos, key->data, key->len);
-
-    *p++ = ':';
-    *p++ = ' ';
-
-    p = ngx_cpymem(p, value->data, value->len);
-
-    *p++ = CR;
-    *p++ = LF;
-
-    lines->pos = p;
-    lines->left -= len;
-    lines->found |= kind;
+    return p;
 }
 
 

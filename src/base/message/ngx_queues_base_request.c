@@ -1,5 +1,6 @@
 
 #include "ngx_queues_base_request.h"
+#include "../text/ngx_queues_base_text.h"
 
 
 #define ngx_queues_base_request_part(name, member)                            \
@@ -39,21 +40,7 @@ ngx_queues_base_request_find(ngx_str_t *attribute)
 ngx_uint_t
 ngx_queues_base_is_header_name(ngx_str_t *name)
 {
-    u_char  *p, *last, letter;
-
-    for (p = name->data, last = p + name->len; p < last; p++) {
-        letter = *p | 0x20;
-
-        if ((letter < 'a' || letter > 'z')
-            && (*p < '0' || *p > '9')
-            && *p != '-'
-            && (*p == '\0' || ngx_strchr("!#$%&'*+.^_`|~", *p) == NULL))
-        {
-            return 0;
-        }
-    }
-
-    return name->len > 0;
+    return name->len && ngx_queues_base_consists_of(name, "-!#$%&'*+.^_`|~");
 }
 
 

@@ -3,16 +3,10 @@
 #include "../text/ngx_queues_base_text.h"
 
 
-static ngx_int_t ngx_queues_base_resource_check(ngx_str_t *text,
-    const char *others);
-static ngx_uint_t ngx_queues_base_resource_letter(u_char c);
-static ngx_uint_t ngx_queues_base_resource_digit(u_char c);
-
-
-static ngx_str_t  ngx_queues_base_resource_kinds[] = {
-    ngx_string("topics"),
-    ngx_string("subscriptions"),
-    ngx_string("snapshots")
+static const char  *ngx_queues_base_resource_kinds[] = {
+    "topics",
+    "subscriptions",
+    "snapshots"
 };
 
 
@@ -21,13 +15,13 @@ ngx_queues_base_resource_id(ngx_str_t *id)
 {
     if (id->len < 3
         || id->len > NGX_QUEUES_BASE_RESOURCE_ID_MAX
-        || !ngx_queues_base_resource_letter(id->data[0])
+        || !ngx_queues_base_is_alnum(id->data[0]) || isdigit(id->data[0])
         || (id->len >= 4 && ngx_memcmp(id->data, "goog", 4) == 0))
     {
         return NGX_ERROR;
     }
 
-    return ngx_queues_base_resource_check(id, "-_.~+%");
+    return ngx_queues_base_consists_of(id, "-_.~+%") ? NGX_OK : NGX_ERROR;
 }
 
 
@@ -36,13 +30,12 @@ ngx_queues_base_resource_project(ngx_str_t *project)
 {
     if (project->len == 0
         || project->len > NGX_QUEUES_BASE_PROJECT_MAX
-        || (!ngx_queues_base_resource_letter(project->data[0])
-            && !ngx_queues_base_resource_digit(project->data[0])))
+        || !ngx_queues_base_is_alnum(project->data[0]))
     {
         return NGX_ERROR;
     }
 
-    return ngx_queues_base_resource_check(project, "-_.:");
+    return ngx_queues_base_consists_of(project, "-_.:") ? NGX_OK : NGX_ERROR;
 }
 
 
@@ -50,19 +43,16 @@ ngx_int_t
 ngx_queues_base_resource_parse(ngx_str_t *name, ngx_queues_base_resource_e kind,
     ngx_queues_base_resource_t *resource)
 {
-    ngx_str_t  rest, projects, kinds, *expected;
+    ngx_str_t  rest, projects, kinds;
 
-    expected = &ngx_queues_base_resource_kinds[kind];
     rest = *name;
 
     if (ngx_queues_base_word(&rest, '/', &projects) != NGX_OK
-        || projects.len != sizeof("projects") - 1
-        || ngx_memcmp(projects.data, "projects", projects.len) != 0
+        || !ngx_queues_text_is(&projects, "projects")
         || ngx_queues_base_word(&rest, '/', &resource->project) != NGX_OK
         || ngx_queues_base_resource_project(&resource->project) != NGX_OK
         || ngx_queues_base_word(&rest, '/', &kinds) != NGX_OK
-        || kinds.len != expected->len
-        || ngx_memcmp(kinds.data, expected->data, kinds.len) != 0)
+        || !ngx_queues_text_is(&kinds, ngx_queues_base_resource_kinds[kind]))
     {
         return NGX_ERROR;
     }
@@ -103,8 +93,7 @@ ngx_queues_base_label_value(ngx_str_t *value)
 
     for (n = 0; p < last; p++) {
 
-        if (*p < 0x80 && (*p < 'a' || *p > 'z')
-            && !ngx_queues_base_resource_digit(*p)
+        if (*p < 0x80 && (*p < 'a' || *p > 'z') && !isdigit(*p)
             && *p != '_' && *p != '-')
         {
             return NGX_ERROR;
@@ -114,44 +103,4 @@ ngx_queues_base_label_value(ngx_str_t *value)
     }
 
     return n > NGX_QUEUES_BASE_LABEL_MAX ? NGX_ERROR : NGX_OK;
-}
-
-
-/* letters, digits and these */
-
-static ngx_int_t
-ngx_queues_base_resource_check(ngx_str_t *text, const char *others)
-{
-    u_char  *p, *last;
-
-    p = text->data;
-    last = p + text->len;
-
-    for ( /* void */ ; p < last; p++) {
-
-        if (!ngx_queues_base_resource_letter(*p)
-            && !ngx_queues_base_resource_digit(*p)
-            && (*p == '\0' || ngx_strchr(others, *p) == NULL))
-        {
-            return NGX_ERROR;
-        }
-    }
-
-    return NGX_OK;
-}
-
-
-static ngx_uint_t
-ngx_queues_base_resource_letter(u_char c)
-{
-    c |= 0x20;
-
-    return c >= 'a' && c <= 'z';
-}
-
-
-static ngx_uint_t
-ngx_queues_base_resource_digit(u_char c)
-{
-    return c >= '0' && c <= '9';
 }

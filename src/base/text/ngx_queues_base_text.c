@@ -34,6 +34,20 @@ ngx_queues_base_hex_parse(ngx_str_t *text, u_char *dst)
 }
 
 
+u_char *
+ngx_queues_base_hex_print(u_char *p, const u_char *data, size_t len)
+{
+    static const u_char  hex[] = "0123456789abcdef";
+
+    for ( /* void */ ; len; len--, data++) {
+        *p++ = hex[*data >> 4];
+        *p++ = hex[*data & 0x0f];
+    }
+
+    return p;
+}
+
+
 static ngx_int_t
 ngx_queues_base_hex_digit(u_char c)
 {
@@ -138,6 +152,51 @@ ngx_queues_base_decimal_print(u_char *p, uint64_t n)
     len = digits + NGX_QUEUES_BASE_DECIMAL_MAX - digit;
 
     return ngx_cpymem(p, digit, len);
+}
+
+
+ngx_int_t
+ngx_queues_base_calendar_days(ngx_uint_t year, ngx_uint_t month, ngx_uint_t day,
+    int64_t *days)
+{
+    ngx_uint_t  leap, last;
+
+    static const u_char  lengths[] = {
+        31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31
+    };
+
+    if (month == 0 || month > 12) {
+        return NGX_ERROR;
+    }
+
+    leap = (year % 4 == 0 && (year % 100 != 0 || year % 400 == 0));
+    last = lengths[month - 1] + (month == 2 && leap);
+
+    if (day == 0 || day > last) {
+        return NGX_ERROR;
+    }
+
+    /*
+     * Years begin in March: the leap day is the last one (Hinnant).  400 of
+     * them more, 146097 days, keep the year before the year 0 from being less
+     * than 0.
+     */
+
+    year += 400;
+
+    if (month > 2) {
+        month -= 3;
+
+    } else {
+        month += 9;
+        year--;
+    }
+
+    *days = (int64_t) (365 * year + year / 4 - year / 100 + year / 400
+                       + (153 * month + 2) / 5 + day - 1)
+            - 719468 - 146097;
+
+    return NGX_OK;
 }
 
 

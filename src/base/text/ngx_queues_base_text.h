@@ -39,6 +39,9 @@
  */
 ngx_int_t ngx_queues_base_hex_parse(ngx_str_t *text, u_char *dst);
 
+/* Writes bytes as lowercase hex digits, and returns the end. */
+u_char *ngx_queues_base_hex_print(u_char *p, const u_char *data, size_t len);
+
 /*
  * Parses a whole text as a decimal number; leading zeros are fine, signs and
  * blanks are not.  NGX_ERROR for an empty text, another character and numbers
@@ -66,8 +69,43 @@ u_char *ngx_queues_base_decimal_print(u_char *p, uint64_t n);
  */
 u_char *ngx_queues_base_time_print(u_char *p, int64_t seconds);
 
+/*
+ * NGX_OK with the days from 1970-01-01 to a day of a year from 0 on; months
+ * and days count from 1.  NGX_ERROR where there is no such day.
+ */
+ngx_int_t ngx_queues_base_calendar_days(ngx_uint_t year, ngx_uint_t month,
+    ngx_uint_t day, int64_t *days);
+
 
 #pragma GCC visibility pop
+
+
+/* unlike isalnum(), independent of the locale */
+
+static ngx_inline ngx_uint_t
+ngx_queues_base_is_alnum(u_char c)
+{
+    return ((c | 0x20) >= 'a' && (c | 0x20) <= 'z') || (c >= '0' && c <= '9');
+}
+
+
+/* 1 if the text has only ASCII letters, digits and the other characters. */
+
+static ngx_inline ngx_uint_t
+ngx_queues_base_consists_of(const ngx_str_t *text, const char *others)
+{
+    size_t  i;
+
+    for (i = 0; i < text->len; i++) {
+        if (!ngx_queues_base_is_alnum(text->data[i])
+            && memchr(others, text->data[i], ngx_strlen(others)) == NULL)
+        {
+            return 0;
+        }
+    }
+
+    return 1;
+}
 
 
 #endif /* _NGX_QUEUES_BASE_TEXT_H_INCLUDED_ */

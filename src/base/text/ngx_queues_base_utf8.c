@@ -131,28 +131,19 @@ ngx_queues_base_utf8_xml_length(const ngx_str_t *text)
 u_char *
 ngx_queues_base_utf8_write(u_char *p, uint32_t c)
 {
-    if (c < 0x80) {
-        *p++ = (u_char) c;
-        return p;
-    }
+    ngx_uint_t  n;
 
-    if (c < 0x800) {
-        *p++ = (u_char) (0xc0 | c >> 6);
-        *p++ = (u_char) (0x80 | (c & 0x3f));
-        return p;
-    }
+    static const u_char  lead[] = { 0x00, 0xc0, 0xe0, 0xf0 };
 
-    if (c < 0x10000) {
-        *p++ = (u_char) (0xe0 | c >> 12);
-        *p++ = (u_char) (0x80 | (c >> 6 & 0x3f));
-        *p++ = (u_char) (0x80 | (c & 0x3f));
-        return p;
-    }
+    /* continuation bytes */
 
-    *p++ = (u_char) (0xf0 | c >> 18);
-    *p++ = (u_char) (0x80 | (c >> 12 & 0x3f));
-    *p++ = (u_char) (0x80 | (c >> 6 & 0x3f));
-    *p++ = (u_char) (0x80 | (c & 0x3f));
+    n = (c >= 0x80) + (c >= 0x800) + (c >= 0x10000);
+
+    *p++ = (u_char) (lead[n] | c >> 6 * n);
+
+    while (n--) {
+        *p++ = (u_char) (0x80 | (c >> 6 * n & 0x3f));
+    }
 
     return p;
 }

@@ -39,13 +39,6 @@ static u_char  ngx_queues_base_address_mapped[12] = {
 };
 
 
-static ngx_queues_base_network_t  ngx_queues_base_address_loopbacks[] = {
-    { { 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 127, 0, 0, 0 },
-      NGX_QUEUES_BASE_ADDRESS_MAPPED + 8 },
-    { { 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1 }, 128 }
-};
-
-
 /*
  * IANA's IPv4 Special-Purpose Address Registry, what in it is not globally
  * reachable, and multicast.  192.0.0.0/24 as a whole: the two addresses in it
@@ -218,25 +211,14 @@ ngx_queues_base_address_permitted(u_char *address, size_t len,
 ngx_uint_t
 ngx_queues_base_address_loopback(u_char *address, size_t len)
 {
-    u_char                      mapped[NGX_QUEUES_BASE_ADDRESS_LEN];
-    ngx_uint_t                  i;
-    ngx_queues_base_network_t  *network;
+    struct in6_addr  mapped;
 
-    if (ngx_queues_base_address_map(address, len, mapped) != NGX_OK) {
+    if (ngx_queues_base_address_map(address, len, mapped.s6_addr) != NGX_OK) {
         return 0;
     }
 
-    for (i = 0; i < 2; i++) {
-        network = &ngx_queues_base_address_loopbacks[i];
-
-        if (ngx_queues_base_address_in(mapped, network->address,
-                                       network->bits))
-        {
-            return 1;
-        }
-    }
-
-    return 0;
+    return IN6_IS_ADDR_V4MAPPED(&mapped) ? mapped.s6_addr[12] == 127
+                                         : IN6_IS_ADDR_LOOPBACK(&mapped);
 }
 
 

@@ -236,55 +236,25 @@ ngx_queues_base_query_next(ngx_queues_base_query_t *query, ngx_str_t *name,
 
     if (ngx_queues_base_path_decode(p, equal, 1, query->controls, &query->buf,
                                     name)
-        != NGX_OK)
+        != NGX_OK
+        || ngx_queues_base_path_decode(equal + (equal < end), end, 1,
+                                       query->controls, &query->buf, value)
+           != NGX_OK)
     {
-        goto failed;
-    }
-
-    if (equal < end) {
-        equal++;
-    }
-
-    if (ngx_queues_base_path_decode(equal, end, 1, query->controls, &query->buf,
-                                    value)
-        != NGX_OK)
-    {
-        goto failed;
+        query->pos = query->last;
+        return NGX_ERROR;
     }
 
     return NGX_OK;
-
-failed:
-
-    query->pos = query->last;
-
-    return NGX_ERROR;
 }
 
 
 ngx_int_t
 ngx_queues_base_name_check(ngx_str_t *name, size_t max)
 {
-    u_char  *p, *last, c;
-
-    if (name->len == 0 || name->len > max) {
-        return NGX_ERROR;
-    }
-
-    p = name->data;
-    last = p + name->len;
-
-    for ( /* void */ ; p < last; p++) {
-        c = *p | 0x20;
-
-        if ((c < 'a' || c > 'z') && (*p < '0' || *p > '9')
-            && *p != '_' && *p != '-')
-        {
-            return NGX_ERROR;
-        }
-    }
-
-    return NGX_OK;
+    return (name->len && name->len <= max
+            && ngx_queues_base_consists_of(name, "-_"))
+           ? NGX_OK : NGX_ERROR;
 }
 
 

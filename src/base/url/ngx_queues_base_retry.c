@@ -1,6 +1,6 @@
 
 #include "ngx_queues_base_retry.h"
-#include "../text/ngx_queues_base_calendar.h"
+#include "../text/ngx_queues_base_scan.h"
 #include "../text/ngx_queues_base_text.h"
 
 
@@ -14,24 +14,13 @@
 #define NGX_QUEUES_BASE_RETRY_LAST       253402300799     /* of 9999 */
 
 
-/* what is read of an HTTP date */
-
-typedef struct {
-    u_char       *pos;
-    u_char       *last;
-    ngx_uint_t    failed;       /* unsigned  failed:1; */
-} ngx_queues_base_retry_text_t;
-
-
 static ngx_int_t ngx_queues_base_retry_date(ngx_str_t *text, int64_t now,
     int64_t *time);
-static ngx_uint_t ngx_queues_base_retry_name(ngx_queues_base_retry_text_t *t,
+static ngx_uint_t ngx_queues_base_retry_name(ngx_queues_base_scan_t *t,
     const char **names, ngx_uint_t n);
-static ngx_uint_t ngx_queues_base_retry_digits(
-    ngx_queues_base_retry_text_t *t, ngx_uint_t n);
-static void ngx_queues_base_retry_literal(ngx_queues_base_retry_text_t *t,
+static void ngx_queues_base_retry_literal(ngx_queues_base_scan_t *t,
     const char *literal);
-static int64_t ngx_queues_base_retry_clock(ngx_queues_base_retry_text_t *t);
+static int64_t ngx_queues_base_retry_clock(ngx_queues_base_scan_t *t);
 static ngx_uint_t ngx_queues_base_retry_century(ngx_uint_t year,
     int64_t now);
 
@@ -120,15 +109,9 @@ ngx_queues_base_retry_after(ngx_str_t *value, int64_t now, int64_t *seconds)
         return NGX_DECLINED;
     }
 
-    if (time <= now) {
-        *seconds = 0;
+    now = ngx_max(now, time - NGX_QUEUES_BASE_RETRY_SECONDS);
 
-    } else if (time - NGX_QUEUES_BASE_RETRY_SECONDS > now) {
-        *seconds = NGX_QUEUES_BASE_RETRY_SECONDS;
-
-    } else {
-        *seconds = time - now;
-    }
+    *seconds = (time > now) ? time - now : 0;
 
     return NGX_OK;
 }
@@ -145,45 +128,38 @@ ngx_queues_base_retry_after(ngx_str_t *value, int64_t now, int64_t *seconds)
 static ngx_int_t
 ngx_queues_base_retry_date(ngx_str_t *text, int64_t now, int64_t *time)
 {
-    int64_t                       clock, days;
-    ngx_uint_t                    full, year, month, day;
-    ngx_queues_base_retry_text_t  t;
-
-    t.pos = text->data;
-    t.last = text->data + text->len;
-    t.failed = 0;
+    int64_t                 clock, days;
+    ngx_uint_t              full, year, month, day;
+    ngx_queues_base_scan_t  t = ngx_queues_base_scan(text);
 
     full = (ngx_queues_base_retry_name(&t, ngx_queues_base_retry_weekdays, 14)
             < 7);
 
-    if (!full && t.pos < t.last && *t.pos == ' ') {
-
-        ngx_queues_base_retry_literal(&t, " ");
+    if (!full && ngx_queues_base_scan_take(&t, ' ')) {
         month = ngx_queues_base_retry_name(&t, ngx_queues_base_retry_months,
                                            12);
         ngx_queues_base_retry_literal(&t, " ");
 
-        if (t.pos < t.last && *t.pos == ' ') {
-            t.pos++;
-            day = ngx_queues_base_retry_digits(&t, 1);
+        if (ngx_queues_base_scan_take(&t, ' ')) {
+            day = ngx_queues_base_scan_digits(&t, 1, 31);
 
         } else {
-            day = ngx_queues_base_retry_digits(&t, 2);
+            day = ngx_queues_base_scan_digits(&t, 2, 31);
         }
 
         ngx_queues_base_retry_literal(&t, " ");
         clock = ngx_queues_base_retry_clock(&t);
         ngx_queues_base_retry_literal(&t, " ");
-        year = ngx_queues_base_retry_digits(&t, 4);
+        year = ngx_queues_base_scan_digits(&t, 4, 9999);
 
     } else {
         ngx_queues_base_retry_literal(&t, ", ");
-        day = ngx_queues_base_retry_digits(&t, 2);
+        day = ngx_queues_base_scan_digits(&t, 2, 31);
         ngx_queues_base_retry_literal(&t, full ? "-" : " ");
         month = ngx_queues_base_retry_name(&t, ngx_queues_base_retry_months,
                                            12);
         ngx_queues_base_retry_literal(&t, full ? "-" : " ");
-        year = ngx_queues_base_retry_digits(&t, full ? 2 : 4);
+        year = ngx_queues_base_scan_digits(&t, full ? 2 : 4, 9999);
         ngx_queues_base_retry_literal(&t, " ");
         clock = ngx_queues_base_retry_clock(&t);
         ngx_queues_base_retry_literal(&t, " GMT");
@@ -208,7 +184,7 @@ ngx_queues_base_retry_date(ngx_str_t *text, int64_t now, int64_t *time)
 /* the number of the first name that the text goes on with */
 
 static ngx_uint_t
-ngx_queues_base_retry_name(ngx_queues_base_retry_text_t *t,
+ngx_queues_base_retry_name(ngx_queues_base_scan_t *t,
     const char **names, ngx_uint_t n)
 {
     size_t      len;
@@ -231,27 +207,8 @@ ngx_queues_base_retry_name(ngx_queues_base_retry_text_t *t,
 }
 
 
-static ngx_uint_t
-ngx_queues_base_retry_digits(ngx_queues_base_retry_text_t *t, ngx_uint_t n)
-{
-    ngx_uint_t  value;
-
-    for (value = 0; n; n--) {
-
-        if (t->pos == t->last || *t->pos < '0' || *t->pos > '9') {
-            t->failed = 1;
-            return 0;
-        }
-
-        value = value * 10 + (*t->pos++ - '0');
-    }
-
-    return value;
-}
-
-
 static void
-ngx_queues_base_retry_literal(ngx_queues_base_retry_text_t *t,
+ngx_queues_base_retry_literal(ngx_queues_base_scan_t *t,
     const char *literal)
 {
     (void) ngx_queues_base_retry_name(t, &literal, 1);
@@ -261,21 +218,16 @@ ngx_queues_base_retry_literal(ngx_queues_base_retry_text_t *t,
 /* "08:49:37"; a leap second is one that comes with 60 */
 
 static int64_t
-ngx_queues_base_retry_clock(ngx_queues_base_retry_text_t *t)
+ngx_queues_base_retry_clock(ngx_queues_base_scan_t *t)
 {
-    ngx_uint_t  hour, minute, second;
+    int64_t  seconds;
 
-    hour = ngx_queues_base_retry_digits(t, 2);
+    seconds = ngx_queues_base_scan_digits(t, 2, 23) * 3600;
     ngx_queues_base_retry_literal(t, ":");
-    minute = ngx_queues_base_retry_digits(t, 2);
+    seconds += ngx_queues_base_scan_digits(t, 2, 59) * 60;
     ngx_queues_base_retry_literal(t, ":");
-    second = ngx_queues_base_retry_digits(t, 2);
 
-    if (hour > 23 || minute > 59 || second > 60) {
-        t->failed = 1;
-    }
-
-    return hour * 3600 + minute * 60 + second;
+    return seconds + ngx_queues_base_scan_digits(t, 2, 60);
 }
 
 
