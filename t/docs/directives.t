@@ -54,7 +54,7 @@ for my $section (split /^(?=### )/m, $body) {
     my ($syntax, undef, $default, $contexts, $text) = $section =~ m<
         \A \#\#\# \ \w+\n\n
         Syntax: \ ((?: `[^`\n]+;`\\\n )+)
-        Default:\ (?: (—) | `([^`\n]+;)` )\\\n
+        Default:\ (?: (— | `on`\ if\ [^\n]+?) | `([^`\n]+;)` )\\\n
         Context:\ ( `\w+` (?: ,\ `\w+` )* )\n
         (?: \n | \z) (.*)>xs
         or push @form, $name and next;
