@@ -78,7 +78,7 @@ func (k *keys) get(kid string) (*rsa.PublicKey, error) {
 		}
 	}
 	if k.known[kid] == nil {
-		return nil, errors.New("an unknown key")
+		return nil, errors.New("unknown signing key")
 	}
 	return k.known[kid], nil
 }
@@ -113,7 +113,7 @@ func (k *keys) verify(authorization, audience, account string) error {
 		return err
 	}
 	if header.Alg != "RS256" {
-		return errors.New("another algorithm")
+		return errors.New("the algorithm is not RS256")
 	}
 	key, err := k.get(header.Kid)
 	if err != nil {
@@ -126,10 +126,10 @@ func (k *keys) verify(authorization, audience, account string) error {
 	now := time.Now().Unix()
 	if payload.Iss != k.issuer || payload.Aud != audience || payload.Email != account ||
 		!payload.Verified {
-		return errors.New("for or of somebody else")
+		return errors.New("wrong issuer, audience or service account")
 	}
 	if payload.Iat-60 > now || payload.Exp+60 < now {
-		return errors.New("not now")
+		return errors.New("the token is expired or not yet valid")
 	}
 	return nil
 }
@@ -165,7 +165,7 @@ func open(name string) *ledger {
 
 func (l *ledger) handle(m message) error {
 	if !json.Valid(m.Data) { // your code
-		return errors.New("it is no JSON")
+		return errors.New("the message is not JSON")
 	}
 	l.Lock()
 	defer l.Unlock()

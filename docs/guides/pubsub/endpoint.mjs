@@ -17,7 +17,7 @@ async function verify(authorization) {
   const [, token] = /^Bearer (\S+)$/.exec(authorization) ?? []
   if (!token) throw new Error("no token")
   const { payload } = await jwtVerify(token, keys, { issuer, audience, algorithms: ["RS256"] })
-  if (payload.email !== ACCOUNT || !payload.email_verified) throw new Error("another account")
+  if (payload.email !== ACCOUNT || !payload.email_verified) throw new Error("wrong service account")
 }
 
 // Delivery is at least once, so a message whose id is known is done; with a

@@ -60,7 +60,7 @@ def verify(authorization):
     signed, _, signature = token.rpartition(".")
     header, payload = (json.loads(decode(part)) for part in signed.split("."))
     if scheme != "Bearer" or header["alg"] != "RS256":
-        raise ValueError("not such a token")
+        raise ValueError("not an RS256 bearer token")
     n, e = KEYS.get(header["kid"])
     length = (n.bit_length() + 7) // 8
     digest = bytes.fromhex("3031300d060960864801650304020105000420") + hashlib.sha256(
@@ -68,14 +68,14 @@ def verify(authorization):
     block = b"\0\1" + b"\xff" * (length - len(digest) - 3) + b"\0" + digest
     if len(decode(signature)) != length or not hmac.compare_digest(
             pow(number(signature), e, n).to_bytes(length, "big"), block):
-        raise ValueError("another signature")
+        raise ValueError("invalid signature")
     now = time.time()
     if payload["iss"] != ISSUER or payload["aud"] != AUDIENCE:
-        raise ValueError("for somebody else")
+        raise ValueError("wrong issuer or audience")
     if not payload["iat"] - 60 <= now <= payload["exp"] + 60:
-        raise ValueError("not now")
+        raise ValueError("the token is expired or not yet valid")
     if payload["email"] != ACCOUNT or payload["email_verified"] is not True:
-        raise ValueError("another account")
+        raise ValueError("wrong service account")
 
 
 # Delivery is at least once, so a message whose id is known is done: the work and its

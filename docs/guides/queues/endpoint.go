@@ -96,7 +96,7 @@ func open(name string) *ledger {
 
 func (l *ledger) handle(m message) error {
 	if !json.Valid([]byte(m.Body)) { // your code
-		return errors.New("it is no JSON")
+		return errors.New("the message is not JSON")
 	}
 	l.Lock()
 	defer l.Unlock()
