@@ -1,6 +1,6 @@
-# Completion of queuectl for bash: sourced by bash-completion from
-# /usr/share/bash-completion/completions/queuectl, or from ~/.bashrc.
-# Names of queues, topics and so on come from the server, where it answers in time.
+# Bash completion for queuectl. bash-completion loads it from
+# /usr/share/bash-completion/completions/queuectl; or source it in ~/.bashrc.
+# Resource names come from the server, if it responds within 2 seconds.
 
 _queuectl_flags() {
     local filters='--attribute --reason --since --until --state --max'
@@ -122,7 +122,7 @@ _queuectl_flags() {
          --help --version
 }
 
-# flags whose value is the next word, by what it is
+# Prints the kind of value that a flag takes, or nothing if it takes none.
 
 _queuectl_value() {
     case $1 in
@@ -160,8 +160,8 @@ _queuectl_value() {
     esac
 }
 
-# names of a kind that begin with a word, by the server, settings and key of the
-# line so far; partitions are those of a log, and groups are where it is named
+# Lists resource names of one kind, using the settings on the command line.
+# Partitions need a log name; groups are limited to a log if one is named.
 
 _queuectl_names() {
     local kind=$2 list=("$2" list --names)
@@ -181,8 +181,8 @@ _queuectl_names() {
         --retries 0 2>/dev/null
 }
 
-# Offers the lines of stdin that begin with a word, quoted: names of logs are any
-# text, and compgen -W would expand what is in them.
+# Offers the lines of stdin that begin with a word, quoted. A log name can be
+# any text, which compgen -W would expand.
 
 _queuectl_offer() {
     local name quoted
@@ -216,7 +216,7 @@ _queuectl() {
         elif [ -n "$command" ]; then
             ((arguments++))
 
-            # the log of the line
+            # the log that the command line names
 
             case $command/$arguments in
                 'logs seek/2'|'logs push/1'|'logs pop/1'|'logs messages/1'|\
