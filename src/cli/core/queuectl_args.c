@@ -3,7 +3,6 @@
 
 #include "queuectl.h"
 #include "../text/queuectl_out.h"
-#include "../text/queuectl_suggest.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -160,7 +159,7 @@ static queuectl_exit_e
 queuectl_args_word(queuectl_t *q, char *word)
 {
     int                        i, ours;
-    queuectl_suggest_t         s;
+    queuectl_suggest_t         s = { .word = word };
     const queuectl_command_t  *c;
 
     if (q->command) {
@@ -172,9 +171,6 @@ queuectl_args_word(queuectl_t *q, char *word)
         q->help = 1;
         return QUEUECTL_OK;
     }
-
-    memset(&s, 0, sizeof(queuectl_suggest_t));
-    s.word = word;
 
     for (i = 0; queuectl_commands[i]; i++) {
         for (c = queuectl_commands[i]; c->name; c++) {
@@ -224,9 +220,7 @@ queuectl_args_give(queuectl_t *q, const queuectl_flag_t *flag,
                              sizeof(queuectl_given_t));
     given = &q->given[q->ngiven];
 
-    given->flag = flag;
-    given->text = text;
-    given->number = 0;
+    *given = (queuectl_given_t) { flag, text, 0 };
 
     if (flag->kind > QUEUECTL_TEXT
         && !queuectl_quantity(flag->kind, text, &given->number))
@@ -377,22 +371,17 @@ queuectl_number(queuectl_t *q, const char *name, long long otherwise)
 queuectl_exit_e
 queuectl_usage(queuectl_t *q, const char *format, ...)
 {
-    int      n;
-    char    *text;
-    va_list  args;
+    va_list         args;
+    queuectl_buf_t  text = { 0 };
 
     va_start(args, format);
-    n = vasprintf(&text, format, args);
+    queuectl_buf_vprint(&text, format, args);
     va_end(args);
 
-    if (n < 0) {
-        return QUEUECTL_FAILED;
-    }
-
-    queuectl_error("%s\nSee: queuectl %s%s%s%s--help", text,
+    queuectl_error("%s\nSee: queuectl %s%s%s%s--help", text.data,
                    q->group ? q->group : "", q->group ? " " : "",
                    q->command ? q->command->name : "", q->command ? " " : "");
-    free(text);
+    queuectl_buf_free(&text);
 
     return QUEUECTL_USAGE;
 }

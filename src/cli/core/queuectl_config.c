@@ -192,7 +192,7 @@ static queuectl_exit_e
 queuectl_config_cacert(queuectl_t *q)
 {
     FILE             *file;
-    queuectl_buf_t    pem;
+    queuectl_buf_t    pem = { 0 };
     queuectl_exit_e   rc;
 
     if (q->cacert == NULL || q->insecure || q->endpoint == NULL
@@ -209,7 +209,6 @@ queuectl_config_cacert(queuectl_t *q)
         return QUEUECTL_USAGE;
     }
 
-    memset(&pem, 0, sizeof(queuectl_buf_t));
     rc = queuectl_reader_all(file, q->cacert, QUEUECTL_READ_TRIMMED, &pem);
     q->cacert_pem = pem.data;
     fclose(file);
@@ -223,18 +222,11 @@ queuectl_config_cacert(queuectl_t *q)
 static int
 queuectl_config_is_here(const char *host)
 {
-    size_t  i, len;
+    size_t  len;
 
-    static const char *const  here[] = { "localhost", "[::1]" };
-
-    len = strspn(host, "0123456789.");
-
-    if (strncmp(host, "127.", 4) != 0) {
-        for (i = 0, len = 0; i < sizeof(here) / sizeof(here[0]) && !len; i++) {
-            len = strncmp(host, here[i], strlen(here[i])) == 0
-                  ? strlen(here[i]) : 0;
-        }
-    }
+    len = strncmp(host, "127.", 4) == 0 ? strspn(host, "0123456789.")
+          : strncmp(host, "localhost", 9) == 0 ? 9
+          : strncmp(host, "[::1]", 5) == 0 ? 5 : 0;
 
     return len && (host[len] == '\0' || host[len] == ':' || host[len] == '/');
 }

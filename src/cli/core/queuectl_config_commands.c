@@ -140,7 +140,7 @@ static queuectl_exit_e
 queuectl_config_set(queuectl_t *q)
 {
     int              i;
-    queuectl_buf_t   value;
+    queuectl_buf_t   value = { 0 };
     queuectl_exit_e  rc;
 
     i = queuectl_config_index(q);
@@ -149,7 +149,6 @@ queuectl_config_set(queuectl_t *q)
         return QUEUECTL_USAGE;
     }
 
-    memset(&value, 0, sizeof(queuectl_buf_t));
     rc = QUEUECTL_OK;
 
     if (q->narguments == 2) {
@@ -217,16 +216,15 @@ queuectl_config_get(queuectl_t *q)
 static queuectl_exit_e
 queuectl_config_list(queuectl_t *q)
 {
-    int                  i;
-    const char          *value;
-    queuectl_buf_t       json;
-    queuectl_table_t     t;
-    queuectl_exit_e      rc;
-    queuectl_settings_t  s;
+    int                   i;
+    const char           *value;
+    queuectl_buf_t        json = { 0 };
+    queuectl_table_t      t;
+    queuectl_exit_e       rc;
+    queuectl_settings_t   s;
 
     rc = queuectl_settings_read(q, &s);
 
-    memset(&json, 0, sizeof(queuectl_buf_t));
     queuectl_buf_text(&json, "{");
     queuectl_table_init(&t, NULL, 2);
 
@@ -235,8 +233,7 @@ queuectl_config_list(queuectl_t *q)
                 : s.values[i];
 
         if (value) {
-            queuectl_table_add(&t, queuectl_settings_names[i]);
-            queuectl_table_add(&t, value);
+            queuectl_table_row(&t, queuectl_settings_names[i], value);
 
             if (queuectl_buf_member_text(&json, queuectl_settings_names[i],
                                          value) == -1)
@@ -247,11 +244,9 @@ queuectl_config_list(queuectl_t *q)
         }
     }
 
-    queuectl_buf_text(&json, "}");
-
     if (rc == QUEUECTL_OK && q->json) {
-        queuectl_out_json(queuectl_buf_span(&json));
-        queuectl_table_free(&t);
+        queuectl_out_object(&json);
+        queuectl_strings_free(&t.cells);
 
     } else {
         queuectl_table_end(q, &t);

@@ -5,8 +5,6 @@
 #include "../text/queuectl_json.h"
 #include "../text/queuectl_out.h"
 
-#include <string.h>
-
 
 static queuectl_exit_e queuectl_doctor(queuectl_t *q);
 
@@ -29,15 +27,13 @@ static void
 queuectl_doctor_print_field(queuectl_span_t finding, const char *name,
     const char *before, const char *after)
 {
-    queuectl_buf_t  text = { 0 }, safe = { 0 };
+    queuectl_buf_t  text = { 0 };
 
     if (queuectl_json_member_text(finding, name, &text) && text.len) {
-        queuectl_buf_safe(&safe, queuectl_buf_span(&text), 0);
-        printf("%s%s%s", before, safe.data, after);
+        queuectl_out_between(stdout, before, queuectl_buf_span(&text), after);
     }
 
     queuectl_buf_free(&text);
-    queuectl_buf_free(&safe);
 }
 
 
@@ -60,17 +56,8 @@ queuectl_doctor_print(queuectl_t *q, queuectl_span_t finding)
 static int
 queuectl_doctor_is_problem(queuectl_span_t finding)
 {
-    int             harmless;
-    queuectl_buf_t  level = { 0 };
-
-    harmless = queuectl_json_member_text(finding, "level", &level)
-               && level.len
-               && (strcmp(level.data, "note") == 0
-                   || strcmp(level.data, "unknown") == 0);
-
-    queuectl_buf_free(&level);
-
-    return !harmless;
+    return !queuectl_json_member_is(finding, "level", "note")
+           && !queuectl_json_member_is(finding, "level", "unknown");
 }
 
 

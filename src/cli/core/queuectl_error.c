@@ -12,7 +12,7 @@ static queuectl_exit_e queuectl_error_status(long status);
 static int queuectl_error_member(queuectl_span_t json, const char *name,
     queuectl_buf_t *safe);
 static void queuectl_error_hint(queuectl_t *q, const char *code);
-static void queuectl_error_key(queuectl_t *q);
+static void queuectl_error_key(queuectl_t *q, int denied);
 static void queuectl_error_logs(queuectl_t *q, queuectl_answer_t *a,
     const char *text);
 
@@ -86,6 +86,7 @@ queuectl_error_status(long status)
 static void
 queuectl_error_hint(queuectl_t *q, const char *code)
 {
+    int     denied = strcasecmp(code, "permission_denied") == 0;
     size_t  i;
 
     static const struct {
@@ -115,14 +116,8 @@ queuectl_error_hint(queuectl_t *q, const char *code)
           "Check that nginx has a location for this command's API." },
     };
 
-    if (strcasecmp(code, "unauthenticated") == 0) {
-        queuectl_error_key(q);
-        return;
-    }
-
-    if (strcasecmp(code, "permission_denied") == 0) {
-        queuectl_error(q->key ? "The key is from %s." : "No key is configured.",
-                       q->key_from);
+    if (denied || strcasecmp(code, "unauthenticated") == 0) {
+        queuectl_error_key(q, denied);
         return;
     }
 
@@ -138,9 +133,13 @@ queuectl_error_hint(queuectl_t *q, const char *code)
 
 
 static void
-queuectl_error_key(queuectl_t *q)
+queuectl_error_key(queuectl_t *q, int denied)
 {
-    if (q->key) {
+    if (denied) {
+        queuectl_error(q->key ? "The key is from %s." : "No key is configured.",
+                       q->key_from);
+
+    } else if (q->key) {
         queuectl_error("The server rejected the key from %s.", q->key_from);
 
     } else {
@@ -157,12 +156,8 @@ queuectl_error_logs(queuectl_t *q, queuectl_answer_t *a, const char *text)
 {
     queuectl_error("%s (%ld)", text, a->status);
 
-    if (a->status == 401) {
-        queuectl_error_key(q);
-
-    } else if (a->status == 403) {
-        queuectl_error(q->key ? "The key is from %s." : "No key is configured.",
-                       q->key_from);
+    if (a->status == 401 || a->status == 403) {
+        queuectl_error_key(q, a->status == 403);
 
     } else if (strcmp(text, "Queue not found") == 0) {
         queuectl_error("To list the Queen queues: queuectl logs list");
@@ -180,9 +175,7 @@ static int
 queuectl_error_member(queuectl_span_t json, const char *name,
     queuectl_buf_t *safe)
 {
-    queuectl_buf_t  text;
-
-    memset(&text, 0, sizeof(queuectl_buf_t));
+    queuectl_buf_t  text = { 0 };
 
     if (queuectl_json_member_text(json, name, &text)) {
         queuectl_buf_safe(safe, queuectl_buf_span(&text), 0);
@@ -199,19 +192,13 @@ queuectl_error_member(queuectl_span_t json, const char *name,
 int
 queuectl_http_blamed(queuectl_answer_t *a, queuectl_buf_t *field)
 {
-    queuectl_span_t  error, details, detail, violations, first;
+    queuectl_span_t  details, detail = { 0 }, violations, first = { 0 };
 
     if (queuectl_json_member_text(a->json, "field", field)) {
         return 1;
     }
 
-    detail.data = first.data = NULL;
-
-    if (!queuectl_json_member(a->json, "error", &error)
-        || !queuectl_json_member(error, "details", &details))
-    {
-        return 0;
-    }
+    details = queuectl_json_get(queuectl_json_get(a->json, "error"), "details");
 
     while (queuectl_json_next(details, &detail)) {
         if (queuectl_json_member(detail, "fieldViolations", &violations)
@@ -229,7 +216,7 @@ queuectl_exit_e
 queuectl_http_failed(queuectl_t *q, queuectl_answer_t *a)
 {
     const char       *named;
-    queuectl_buf_t    code, message, field;
+    queuectl_buf_t    code = { 0 }, message = { 0 }, field = { 0 };
     queuectl_span_t   error, inner;
 
     if (queuectl_interrupts()) {
@@ -239,10 +226,6 @@ queuectl_http_failed(queuectl_t *q, queuectl_answer_t *a)
     if (a->code != CURLE_OK) {
         return queuectl_error_transport(q, a);
     }
-
-    memset(&code, 0, sizeof(queuectl_buf_t));
-    memset(&message, 0, sizeof(queuectl_buf_t));
-    memset(&field, 0, sizeof(queuectl_buf_t));
 
     error = a->json;
     named = "error";

@@ -14,7 +14,7 @@ static queuectl_exit_e queuectl_field(queuectl_t *q, const queuectl_field_t *f,
 static queuectl_exit_e
 queuectl_field(queuectl_t *q, const queuectl_field_t *f, queuectl_buf_t *object)
 {
-    int          rc, on;
+    int          on;
     const char  *text;
 
     text = queuectl_text(q, f->flag);
@@ -32,8 +32,7 @@ queuectl_field(queuectl_t *q, const queuectl_field_t *f, queuectl_buf_t *object)
         return QUEUECTL_OK;
 
     case QUEUECTL_FIELD_SWITCH:
-        queuectl_buf_member(object, f->member);
-        queuectl_buf_text(object, "true");
+        queuectl_buf_member_json(object, f->member, "true");
         return QUEUECTL_OK;
 
     case QUEUECTL_FIELD_ON_OFF:
@@ -41,27 +40,27 @@ queuectl_field(queuectl_t *q, const queuectl_field_t *f, queuectl_buf_t *object)
             return queuectl_usage(q, "--%s must be on or off", f->flag);
         }
 
-        queuectl_buf_member(object, f->member);
-        queuectl_buf_text(object, on ? "true" : "false");
+        queuectl_buf_member_json(object, f->member, on ? "true" : "false");
         return QUEUECTL_OK;
 
     case QUEUECTL_FIELD_TOPIC:
-        rc = queuectl_topics_member(q, object, f->member, "topics", text);
-        break;
+        if (queuectl_topics_member(q, object, f->member, "topics", text) == -1)
+        {
+            return queuectl_usage(q, "--%s is not UTF-8", f->flag);
+        }
+
+        return QUEUECTL_OK;
 
     default:
-        rc = queuectl_buf_member_text(object, f->member, text);
-        break;
+        return queuectl_fields_text(q, f->flag, f->member, object);
     }
-
-    return rc == -1 ? queuectl_usage(q, "--%s is not UTF-8", f->flag)
-                    : QUEUECTL_OK;
 }
 
 
 queuectl_exit_e
-queuectl_fields(queuectl_t *q, const queuectl_fields_t *f,
-    queuectl_buf_t *object, queuectl_buf_t *mask)
+queuectl_fields(queuectl_t *q, const queuectl_field_t *fields,
+    const char *member, const char *none, queuectl_buf_t *object,
+    queuectl_buf_t *mask)
 {
     int                      any;
     queuectl_exit_e          rc;
@@ -69,23 +68,22 @@ queuectl_fields(queuectl_t *q, const queuectl_fields_t *f,
 
     any = 0;
 
-    for (field = f->fields; field->flag; field++) {
+    for (field = fields; field->flag; field++) {
         if (!queuectl_given(q, field->flag)) {
             continue;
         }
 
-        if (f->none && queuectl_given(q, f->none)) {
+        if (none && queuectl_given(q, none)) {
             return queuectl_usage(q, "--%s and --%s cannot be combined",
-                                  field->flag, f->none);
+                                  field->flag, none);
         }
 
-        if (f->member && !any) {
-            queuectl_buf_member(object, f->member);
-            queuectl_buf_text(object, "{");
+        if (member && !any) {
+            queuectl_buf_member_json(object, member, "{");
         }
 
         any = 1;
-        queuectl_fields_mask(mask, f->member, field->member);
+        queuectl_fields_mask(mask, member, field->member);
         rc = queuectl_field(q, field, object);
 
         if (rc != QUEUECTL_OK) {
@@ -93,13 +91,26 @@ queuectl_fields(queuectl_t *q, const queuectl_fields_t *f,
         }
     }
 
-    if (f->member && any) {
+    if (member && any) {
         queuectl_buf_text(object, "}");
     }
 
-    if (f->none && queuectl_given(q, f->none)) {
-        queuectl_fields_mask(mask, NULL,
-                             f->member ? f->member : f->fields->member);
+    if (none && queuectl_given(q, none)) {
+        queuectl_fields_mask(mask, NULL, member ? member : fields->member);
+    }
+
+    return QUEUECTL_OK;
+}
+
+
+queuectl_exit_e
+queuectl_fields_text(queuectl_t *q, const char *flag, const char *member,
+    queuectl_buf_t *object)
+{
+    const char  *text = queuectl_text(q, flag);
+
+    if (text && queuectl_buf_member_text(object, member, text) == -1) {
+        return queuectl_usage(q, "--%s is not UTF-8", flag);
     }
 
     return QUEUECTL_OK;
@@ -131,9 +142,8 @@ queuectl_fields_pairs(queuectl_t *q, const char *flag, const char *member,
     queuectl_buf_t *object)
 {
     int                any;
-    size_t             i, bad;
+    size_t             i;
     const char        *value;
-    queuectl_span_t    name, text;
     queuectl_given_t  *given;
 
     any = 0;
@@ -152,28 +162,15 @@ queuectl_fields_pairs(queuectl_t *q, const char *flag, const char *member,
                                   given->text);
         }
 
-        if (any) {
-            queuectl_buf_text(object, ",");
-
-        } else {
-            queuectl_buf_member(object, member);
-            queuectl_buf_text(object, "{");
+        if (!any) {
+            queuectl_buf_member_json(object, member, "{");
         }
 
         any = 1;
 
-        name.data = given->text;
-        name.len = value - given->text;
-        text.data = value + 1;
-        text.len = strlen(text.data);
-
-        if (queuectl_buf_json(object, name, &bad) == -1) {
-            return queuectl_usage(q, "--%s is not UTF-8", flag);
-        }
-
-        queuectl_buf_text(object, ":");
-
-        if (queuectl_buf_json(object, text, &bad) == -1) {
+        if (queuectl_buf_pair(object, given->text, value - given->text,
+                              queuectl_span(value + 1)) == -1)
+        {
             return queuectl_usage(q, "--%s is not UTF-8", flag);
         }
     }

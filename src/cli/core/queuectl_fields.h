@@ -26,21 +26,22 @@ typedef struct {
 } queuectl_field_t;
 
 
-/* fields of an object, to the one without a flag */
+/*
+ * What was given goes into an object that begins with "{", and its names into
+ * a mask, with commas between them; a mask of NULL is not asked for.
+ *
+ * The fields end with one without a flag. They are nested in "member", unless
+ * it is NULL. The flag "none", if any, removes that member or the only field.
+ */
 
-typedef struct {
-    const char              *member;    /* NULL: of the body itself */
-    const char              *none;      /* the flag that takes it, or the only
-                                           field, away */
-    const queuectl_field_t  *fields;
-} queuectl_fields_t;
+queuectl_exit_e queuectl_fields(queuectl_t *q, const queuectl_field_t *fields,
+    const char *member, const char *none, queuectl_buf_t *object,
+    queuectl_buf_t *mask);
 
+/* adds a flag's text, if it is given */
 
-/* what was given goes into an object that begins with "{", and its names into
-   a mask, with commas between them; a mask of NULL is not asked for */
-
-queuectl_exit_e queuectl_fields(queuectl_t *q, const queuectl_fields_t *f,
-    queuectl_buf_t *object, queuectl_buf_t *mask);
+queuectl_exit_e queuectl_fields_text(queuectl_t *q, const char *flag,
+    const char *member, queuectl_buf_t *object);
 
 /* "on" or "off": 1 and whether it is on, or 0 */
 
@@ -57,7 +58,7 @@ queuectl_exit_e queuectl_fields_pairs(queuectl_t *q, const char *flag,
 /* adds the flag's timestamp, or the time at its age, in ISO 8601 and UTC */
 
 queuectl_exit_e queuectl_fields_time(queuectl_t *q, const char *flag,
-    queuectl_buf_t *moment);
+    queuectl_buf_t *iso_time);
 
 
 #endif /* QUEUECTL_FIELDS_H_INCLUDED_ */

@@ -13,10 +13,9 @@ queuectl_fields_is_time(const char *text)
     char         iso[32];
     size_t       n, digits;
     time_t       seconds;
-    struct tm    tm;
+    struct tm    tm = { 0 };
     const char  *end;
 
-    memset(&tm, 0, sizeof(struct tm));
     end = strptime(text, "%Y-%m-%dT%H:%M:%S", &tm);
 
     if (end == NULL) {
@@ -43,7 +42,7 @@ queuectl_fields_is_time(const char *text)
 
 
 queuectl_exit_e
-queuectl_fields_time(queuectl_t *q, const char *flag, queuectl_buf_t *moment)
+queuectl_fields_time(queuectl_t *q, const char *flag, queuectl_buf_t *iso_time)
 {
     long long    seconds;
     const char  *text;
@@ -51,7 +50,7 @@ queuectl_fields_time(queuectl_t *q, const char *flag, queuectl_buf_t *moment)
     text = queuectl_text(q, flag);
 
     if (queuectl_fields_is_time(text)) {
-        queuectl_buf_text(moment, text);
+        queuectl_buf_text(iso_time, text);
         return QUEUECTL_OK;
     }
 
@@ -63,7 +62,7 @@ queuectl_fields_time(queuectl_t *q, const char *flag, queuectl_buf_t *moment)
                               flag, text);
     }
 
-    queuectl_buf_ago(moment, seconds);
+    queuectl_buf_ago(iso_time, seconds);
 
     return QUEUECTL_OK;
 }

@@ -20,15 +20,14 @@ static size_t queuectl_http_write(char *data, size_t size, size_t n, void *a);
 static int queuectl_http_progress(void *data, curl_off_t dltotal,
     curl_off_t dlnow, curl_off_t ultotal, curl_off_t ulnow);
 static struct curl_slist *queuectl_http_header(struct curl_slist *list,
-    const char *name, const char *value);
+    const char *line);
 static struct curl_slist *queuectl_http_headers(queuectl_t *q,
-    queuectl_request_t *r, const char *idempotency);
+    queuectl_request_t *r);
 static void queuectl_http_perform(queuectl_t *q, queuectl_request_t *r,
     queuectl_answer_t *a, struct curl_slist *headers);
 static void queuectl_http_secure(queuectl_t *q, CURL *curl);
 static long queuectl_http_again(queuectl_t *q, queuectl_request_t *r,
     queuectl_answer_t *a, long tries);
-static void queuectl_http_random(char text[33]);
 
 
 static size_t
@@ -62,68 +61,49 @@ queuectl_http_progress(void *data, curl_off_t dltotal, curl_off_t dlnow,
 
 
 static struct curl_slist *
-queuectl_http_header(struct curl_slist *list, const char *name,
-    const char *value)
+queuectl_http_header(struct curl_slist *list, const char *line)
 {
-    queuectl_buf_t      line;
-    struct curl_slist  *longer;
+    list = curl_slist_append(list, line);
 
-    memset(&line, 0, sizeof(queuectl_buf_t));
-    queuectl_buf_print(&line, "%s:%s%s", name, *value ? " " : "", value);
-
-    longer = curl_slist_append(list, line.data);
-
-    if (longer == NULL) {
+    if (list == NULL) {
         queuectl_error("out of memory");
         exit(QUEUECTL_FAILED);
     }
 
-    queuectl_buf_free(&line);
-
-    return longer;
-}
-
-
-static void
-queuectl_http_random(char text[33])
-{
-    int            i;
-    unsigned char  bytes[16];
-
-    queuectl_random(bytes, sizeof(bytes));
-
-    for (i = 0; i < 16; i++) {
-        snprintf(text + 2 * i, 3, "%02x", bytes[i]);
-    }
+    return list;
 }
 
 
 static struct curl_slist *
-queuectl_http_headers(queuectl_t *q, queuectl_request_t *r,
-    const char *idempotency)
+queuectl_http_headers(queuectl_t *q, queuectl_request_t *r)
 {
-    queuectl_buf_t      bearer;
+    queuectl_buf_t      line = { 0 };
     struct curl_slist  *list;
 
     /* curl would else wait for "100 Continue" */
 
-    list = queuectl_http_header(NULL, "Expect", "");
-    list = queuectl_http_header(list, "Accept", "application/json");
+    list = queuectl_http_header(NULL, "Expect:");
+    list = queuectl_http_header(list, "Accept: application/json");
 
-    if (r->body.data) {
-        list = queuectl_http_header(list, "Content-Type", "application/json");
+    if (r->body) {
+        list = queuectl_http_header(list, "Content-Type: application/json");
     }
 
+    /* the same one for every try: two of them create one thing */
+
     if (r->once) {
-        list = queuectl_http_header(list, "Idempotency-Key", idempotency);
+        queuectl_buf_text(&line, "Idempotency-Key: ");
+        queuectl_buf_random_hex(&line, 16);
+        list = queuectl_http_header(list, line.data);
     }
 
     if (q->key && !r->public) {
-        memset(&bearer, 0, sizeof(queuectl_buf_t));
-        queuectl_buf_print(&bearer, "Bearer %s", q->key);
-        list = queuectl_http_header(list, "Authorization", bearer.data);
-        queuectl_buf_free(&bearer);
+        queuectl_buf_clear(&line);
+        queuectl_buf_print(&line, "Authorization: Bearer %s", q->key);
+        list = queuectl_http_header(list, line.data);
     }
+
+    queuectl_buf_free(&line);
 
     return list;
 }
@@ -163,15 +143,23 @@ static void
 queuectl_http_perform(queuectl_t *q, queuectl_request_t *r,
     queuectl_answer_t *a, struct curl_slist *headers)
 {
-    CURL           *curl;
-    curl_off_t      retry;
-    queuectl_buf_t  url;
+    CURL            *curl;
+    curl_off_t       retry;
+    queuectl_buf_t   url = { 0 };
 
     curl = q->curl;
     curl_easy_reset(curl);
 
-    memset(&url, 0, sizeof(queuectl_buf_t));
-    queuectl_buf_print(&url, "%s%s", q->endpoint, r->path);
+    queuectl_buf_text(&url, q->endpoint);
+
+    if (r->pubsub) {
+        queuectl_topics_path(q, &url, r->kind, r->name, "");
+
+    } else if (r->kind) {
+        queuectl_path(q, &url, r->kind, r->name, "");
+    }
+
+    queuectl_buf_text(&url, r->path ? r->path : "");
 
     curl_easy_setopt(curl, CURLOPT_URL, url.data);
     curl_easy_setopt(curl, CURLOPT_PATH_AS_IS, 1L);
@@ -188,10 +176,10 @@ queuectl_http_perform(queuectl_t *q, queuectl_request_t *r,
                      r->limit ? r->limit : q->timeout + r->wait);
     queuectl_http_secure(q, curl);
 
-    if (r->body.data) {
+    if (r->body) {
         curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE,
-                         (curl_off_t) r->body.len);
-        curl_easy_setopt(curl, CURLOPT_POSTFIELDS, r->body.data);
+                         (curl_off_t) r->body->len);
+        curl_easy_setopt(curl, CURLOPT_POSTFIELDS, r->body->data);
     }
 
     curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, r->method);
@@ -228,13 +216,8 @@ queuectl_http_perform(queuectl_t *q, queuectl_request_t *r,
 int
 queuectl_http_queue_full(queuectl_answer_t *a)
 {
-    queuectl_span_t  code;
-
-    static const char  full[] = "\"queue_full\"";
-
-    return a->status == 429 && queuectl_json_member(a->json, "error", &code)
-           && code.len == sizeof(full) - 1
-           && memcmp(code.data, full, code.len) == 0;
+    return a->status == 429
+           && queuectl_json_member_is(a->json, "error", "queue_full");
 }
 
 
@@ -306,18 +289,13 @@ queuectl_http_again(queuectl_t *q, queuectl_request_t *r, queuectl_answer_t *a,
 queuectl_exit_e
 queuectl_http_send(queuectl_t *q, queuectl_request_t *r, queuectl_answer_t *a)
 {
-    char                idempotency[33];
     long                tries, pause;
     queuectl_span_t     body;
     struct curl_slist  *headers;
 
     memset(a, 0, sizeof(queuectl_answer_t));
 
-    /* the same one for every try: two of them create one thing */
-
-    queuectl_http_random(idempotency);
-
-    headers = queuectl_http_headers(q, r, idempotency);
+    headers = queuectl_http_headers(q, r);
 
     for (tries = 0; /* void */ ; tries++) {
         queuectl_buf_clear(&a->body);
@@ -356,11 +334,14 @@ queuectl_http_send(queuectl_t *q, queuectl_request_t *r, queuectl_answer_t *a)
 queuectl_exit_e
 queuectl_http_call(queuectl_t *q, queuectl_request_t *r, queuectl_answer_t *a)
 {
-    if (queuectl_http_send(q, r, a) == QUEUECTL_OK) {
-        return QUEUECTL_OK;
-    }
+    queuectl_exit_e    rc;
+    queuectl_answer_t  discarded = { 0 };
 
-    return queuectl_http_failed(q, a);
+    a = a ? a : &discarded;
+    rc = queuectl_http_send(q, r, a) ? queuectl_http_failed(q, a) : QUEUECTL_OK;
+    queuectl_http_free(&discarded);
+
+    return rc;
 }
 
 

@@ -11,10 +11,13 @@
 
 typedef struct {
     const char       *method;
-    const char       *path;
-    queuectl_span_t   body;             /* data of NULL: none */
+    const char       *kind;             /* see queuectl_path; or NULL */
+    const char       *name;
+    const char       *path;             /* after these, or else the whole */
+    queuectl_buf_t   *body;             /* NULL: none */
     long              wait;             /* seconds that the server may wait */
     long              limit;            /* 0, or seconds instead of all that */
+    unsigned          pubsub:1;         /* see queuectl_topics_path */
     unsigned          once:1;           /* an Idempotency-Key goes with it */
     unsigned          public:1;         /* without the key */
     unsigned          patient:1;        /* part of long work: many retries */
@@ -49,7 +52,7 @@ queuectl_exit_e queuectl_http_send(queuectl_t *q, queuectl_request_t *r,
 
 int queuectl_http_queue_full(queuectl_answer_t *a);
 
-/* both at once */
+/* both at once; the answer is discarded if "a" is NULL */
 
 queuectl_exit_e queuectl_http_call(queuectl_t *q, queuectl_request_t *r,
     queuectl_answer_t *a);
@@ -71,6 +74,12 @@ int queuectl_http_blamed(queuectl_answer_t *a, queuectl_buf_t *field);
 void queuectl_path(queuectl_t *q, queuectl_buf_t *path, const char *kind,
     const char *name, const char *rest);
 
+/* /v1/projects/PROJECT/KIND/NAME and what follows: the organization is the
+   server's own */
+
+void queuectl_topics_path(queuectl_t *q, queuectl_buf_t *path,
+    const char *kind, const char *name, const char *rest);
+
 /* adds the member "projects/PROJECT/KIND/NAME"; -1 if that is not UTF-8 */
 int queuectl_topics_member(queuectl_t *q, queuectl_buf_t *object,
     const char *member, const char *kind, const char *name);
@@ -85,6 +94,11 @@ void queuectl_path_query(queuectl_buf_t *path, const char *name,
 queuectl_exit_e queuectl_call(queuectl_t *q, const char *method,
     queuectl_buf_t *path, queuectl_buf_t *body, queuectl_answer_t *a);
 
+/* calls the first argument's resource, then notes "DONE NAME" unless NULL */
+
+queuectl_exit_e queuectl_act(queuectl_t *q, queuectl_request_t *r,
+    const char *done);
+
 /* all items of a list, page by page; what is returned but QUEUECTL_OK ends it */
 
 typedef queuectl_exit_e (*queuectl_item_pt)(queuectl_t *q,
@@ -96,27 +110,24 @@ queuectl_exit_e queuectl_list(queuectl_t *q, const char *kind,
 
 /* how the lists of an API have pages */
 
-typedef struct {
-    const char       *size;             /* in a query */
-    const char       *token;            /* and which page */
-    const char       *next;             /* in an answer: the token of the next */
-    unsigned          optional:1;       /* an empty list may not be there */
-    unsigned          silent:1;         /* no retries or error messages */
-    unsigned          full:1;           /* view=full, if the server has it */
-} queuectl_pages_t;
+#define QUEUECTL_LIST_QUEEN     0x01    /* limit, after and next */
+#define QUEUECTL_LIST_OPTIONAL  0x02    /* an empty list may not be there */
+#define QUEUECTL_LIST_SILENT    0x04    /* no retries or error messages */
+#define QUEUECTL_LIST_FULL      0x08    /* view=full, if the server has it */
 
-/* the same of any path */
+/* for details that the output can do without */
+#define QUEUECTL_LIST_TRY       (QUEUECTL_LIST_OPTIONAL|QUEUECTL_LIST_SILENT)
 
-queuectl_exit_e queuectl_list_pages(queuectl_t *q,
-    const queuectl_pages_t *pages, queuectl_buf_t *path, const char *member,
-    queuectl_item_pt handler, void *data);
+/* replaces the token with the page's; fails if they are the same */
 
-/* for details that the output can do without: no retries or error messages */
+queuectl_exit_e queuectl_list_token(queuectl_span_t page, const char *member,
+    queuectl_buf_t *token);
 
-queuectl_exit_e queuectl_try_get(queuectl_t *q, const char *path,
-    queuectl_answer_t *a);
-void queuectl_try_list(queuectl_t *q, queuectl_buf_t *path, const char *member,
-    queuectl_item_pt handler, void *data);
+/* queuectl_list for any path, which it frees */
+
+queuectl_exit_e queuectl_list_pages(queuectl_t *q, unsigned flags,
+    queuectl_buf_t *path, const char *member, queuectl_item_pt handler,
+    void *data);
 
 
 #endif /* QUEUECTL_HTTP_H_INCLUDED_ */

@@ -25,7 +25,6 @@ queuectl_input(queuectl_t *q, const queuectl_sending_t *s)
 {
     FILE             *f;
     const char       *file;
-    queuectl_span_t   span;
     queuectl_exit_e   rc;
 
     if (q->narguments == 2 && strcmp(q->arguments[1], "-") == 0) {
@@ -39,10 +38,7 @@ queuectl_input(queuectl_t *q, const queuectl_sending_t *s)
     }
 
     if (q->narguments == 2) {
-        span.data = q->arguments[1];
-        span.len = strlen(span.data);
-
-        return queuectl_input_one(q, s, span);
+        return queuectl_input_one(q, s, queuectl_span(q->arguments[1]));
     }
 
     file = queuectl_text(q, "file");
@@ -97,12 +93,9 @@ queuectl_input_flags(queuectl_t *q, const queuectl_sending_t *s)
                               lines ? "--lines or --jsonl" : "--file");
     }
 
-    for (i = 0; lines && s->single[i]; i++) {
-        if (queuectl_given(q, s->single[i])) {
-            return queuectl_usage(q, "--%s applies to a single message, not to "
-                                     "--lines or --jsonl",
-                                  s->single[i]);
-        }
+    if (lines && s->single && queuectl_given(q, s->single)) {
+        return queuectl_usage(q, "--%s applies to a single message, not to "
+                                 "--lines or --jsonl", s->single);
     }
 
     for (i = 0; queuectl_given(q, "jsonl") && s->jsonl[i]; i++) {
@@ -134,10 +127,8 @@ queuectl_input_is_json(queuectl_t *q, const queuectl_sending_t *s)
 static queuectl_exit_e
 queuectl_input_whole(queuectl_t *q, const queuectl_sending_t *s, FILE *f)
 {
-    queuectl_buf_t   message;
+    queuectl_buf_t   message = { 0 };
     queuectl_exit_e  rc;
-
-    memset(&message, 0, sizeof(queuectl_buf_t));
 
     rc = queuectl_input_is_json(q, s)
          ? queuectl_reader_all(f, queuectl_text(q, "file"),
@@ -184,32 +175,23 @@ static queuectl_exit_e
 queuectl_input_one(queuectl_t *q, const queuectl_sending_t *s,
     queuectl_span_t message)
 {
-    queuectl_buf_t     body, path;
-    queuectl_exit_e    rc;
-    queuectl_answer_t  a;
+    long long           duplicates = 0;
+    queuectl_buf_t      body = { 0 };
+    queuectl_exit_e     rc;
+    queuectl_answer_t   a = { 0 };
+    queuectl_request_t  r = s->request;
 
-    memset(&body, 0, sizeof(queuectl_buf_t));
-    memset(&path, 0, sizeof(queuectl_buf_t));
+    r.name = q->arguments[0];
+    r.body = &body;
 
     queuectl_buf_text(&body, s->bare ? "" : s->before);
     rc = s->object(q, message, 0, &body);
     queuectl_buf_text(&body, s->bare ? "" : "]}");
 
-    if (rc == QUEUECTL_OK) {
-        s->path(q, &path);
-        rc = queuectl_call(q, "POST", &path, &body, &a);
+    rc = rc ? rc : queuectl_http_call(q, &r, &a);
+    rc = rc ? rc : queuectl_input_stored(q, s, &a, 1, 1, &duplicates);
 
-        if (rc == QUEUECTL_OK) {
-            rc = queuectl_input_stored(s, &a, 1);
-        }
-
-        if (rc == QUEUECTL_OK) {
-            s->print(q, &a);
-        }
-
-        queuectl_http_free(&a);
-    }
-
+    queuectl_http_free(&a);
     queuectl_buf_free(&body);
 
     return rc;
@@ -219,57 +201,38 @@ queuectl_input_one(queuectl_t *q, const queuectl_sending_t *s,
 /* others than the API may answer 200, to whatever is sent */
 
 queuectl_exit_e
-queuectl_input_stored(const queuectl_sending_t *s, queuectl_answer_t *a,
-    size_t n)
+queuectl_input_stored(queuectl_t *q, const queuectl_sending_t *s,
+    queuectl_answer_t *a, size_t n, int shown, long long *duplicates)
 {
-    size_t           i;
-    queuectl_span_t  items, item;
+    size_t           i = 0;
+    queuectl_span_t  items, item = { 0 };
 
-    items = queuectl_input_items(s, a);
-    item.data = NULL;
-    i = 0;
+    items = s->stored ? queuectl_json_get(a->json, s->stored) : a->json;
 
     while (queuectl_json_next(items, &item)) {
         i++;
     }
 
-    if (i == n) {
-        return QUEUECTL_OK;
+    if (i != n) {
+        queuectl_error("the response lists %zu messages instead of %zu; they "
+                       "may or may not have been stored", i, n);
+        return QUEUECTL_FAILED;
     }
 
-    queuectl_error("the response lists %zu messages instead of %zu; they may "
-                   "or may not have been stored", i, n);
-
-    return QUEUECTL_FAILED;
-}
-
-
-queuectl_span_t
-queuectl_input_items(const queuectl_sending_t *s, queuectl_answer_t *a)
-{
-    queuectl_span_t  items;
-
-    items = a->json;
-
-    if (s->stored && !queuectl_json_member(a->json, s->stored, &items)) {
-        items.len = 0;
+    if (q->json && s->whole) {
+        queuectl_out_json(a->json);
     }
 
-    return items;
-}
+    for (item.data = NULL; queuectl_json_next(items, &item); /* void */) {
+        *duplicates += s->duplicate && s->duplicate(item);
 
+        if (q->json && !s->whole) {
+            queuectl_out_json(item);
 
-void
-queuectl_line_members(queuectl_span_t value, const char *const *members,
-    queuectl_buf_t *object)
-{
-    size_t           i;
-    queuectl_span_t  span;
-
-    for (i = 0; members[i]; i++) {
-        if (queuectl_json_member(value, members[i], &span)) {
-            queuectl_buf_member(object, members[i]);
-            queuectl_buf_add(object, span.data, span.len);
+        } else if (!q->json && shown) {
+            s->print(item);
         }
     }
+
+    return QUEUECTL_OK;
 }

@@ -5,7 +5,6 @@
 #include "queuectl_secret.h"
 
 #include <openssl/sha.h>
-#include <string.h>
 
 
 #define QUEUECTL_KEYS_BYTES  24
@@ -14,13 +13,8 @@
 static queuectl_exit_e queuectl_keys_create(queuectl_t *q);
 static queuectl_exit_e queuectl_keys_check(queuectl_t *q, const char *what,
     const char *text, int list);
-static queuectl_exit_e queuectl_keys_create_sqs(queuectl_t *q,
-    const char *file);
-static void queuectl_keys_make(char *key, size_t size);
-static void queuectl_keys_line(queuectl_t *q, const char *key,
-    queuectl_buf_t *line);
-static void queuectl_keys_print(queuectl_t *q, const char *key,
-    queuectl_buf_t *line);
+static void queuectl_keys_print(queuectl_t *q, const char *sqs_id,
+    const char *key, const char *line);
 
 
 static const queuectl_flag_t  queuectl_keys_create_flags[] = {
@@ -58,11 +52,13 @@ const queuectl_command_t  queuectl_keys_commands[] = {
 static queuectl_exit_e
 queuectl_keys_create(queuectl_t *q)
 {
-    int              fd;
-    char             key[64];
-    const char      *file;
-    queuectl_buf_t   line;
-    queuectl_exit_e  rc;
+    int                  fd;
+    size_t               i;
+    const char          *file;
+    unsigned char        hash[SHA256_DIGEST_LENGTH];
+    queuectl_buf_t       id = { 0 }, key = { 0 }, line = { 0 }, saved = { 0 };
+    queuectl_exit_e      rc;
+    unsigned long long   number;
 
     file = queuectl_text(q, "secret-file");
 
@@ -76,92 +72,49 @@ queuectl_keys_create(queuectl_t *q)
     rc = rc ? rc : queuectl_keys_check(q, "--resources",
                                        queuectl_text(q, "resources"), 1);
 
-    if (rc == QUEUECTL_OK && queuectl_given(q, "sqs")) {
-        return queuectl_keys_create_sqs(q, file);
-    }
-
-    queuectl_keys_make(key, sizeof(key));
-
-    if (rc == QUEUECTL_OK && file) {
-        rc = queuectl_secret_open(file, &fd);
-        rc = rc ? rc : queuectl_secret_close(file, fd, key);
-    }
-
     if (rc != QUEUECTL_OK) {
         return rc;
     }
 
-    memset(&line, 0, sizeof(queuectl_buf_t));
-    queuectl_keys_line(q, key, &line);
+    queuectl_buf_text(&key, "qk_");
+    queuectl_buf_random_hex(&key, QUEUECTL_KEYS_BYTES);
 
-    if (file) {
-        printf("%s\n", line.data);
+    if (queuectl_given(q, "sqs")) {
+        queuectl_random(&number, sizeof(number));
+        queuectl_buf_print(&id, "NGXQ%016llX", number);
+        queuectl_buf_print(&line, "%s %s", id.data, key.data);
+        queuectl_buf_print(&saved, "[default]\naws_access_key_id = %s\n"
+                                   "aws_secret_access_key = ", id.data);
 
     } else {
-        queuectl_keys_print(q, key, &line);
+        SHA256((const unsigned char *) key.data, key.len, hash);
+
+        for (i = 0; i < sizeof(hash); i++) {
+            queuectl_buf_print(&line, "%02x", hash[i]);
+        }
     }
 
-    queuectl_buf_free(&line);
-
-    return QUEUECTL_OK;
-}
-
-
-static queuectl_exit_e
-queuectl_keys_create_sqs(queuectl_t *q, const char *file)
-{
-    int                 fd;
-    char                id[21], secret[64];
-    queuectl_buf_t      line = { 0 }, text = { 0 };
-    queuectl_exit_e     rc;
-    queuectl_table_t    table;
-    unsigned long long  number;
-
-    queuectl_random((unsigned char *) &number, sizeof(number));
-    snprintf(id, sizeof(id), "NGXQ%016llX", number);
-    queuectl_keys_make(secret, sizeof(secret));
-
-    queuectl_buf_print(&line, "%s %s %s %s %s", id, secret, q->arguments[0],
+    queuectl_buf_text(&saved, key.data);
+    queuectl_buf_print(&line, " %s %s %s", q->arguments[0],
                        queuectl_text(q, "permissions"),
                        queuectl_text(q, "resources"));
-    rc = QUEUECTL_OK;
 
     if (file) {
-        queuectl_buf_print(&text, "[default]\naws_access_key_id = %s\n"
-                                  "aws_secret_access_key = %s", id, secret);
-
         rc = queuectl_secret_open(file, &fd);
-        rc = rc ? rc : queuectl_secret_close(file, fd, text.data);
+        rc = rc ? rc : queuectl_secret_close(file, fd, saved.data);
 
         if (rc == QUEUECTL_OK) {
-            printf("%s\n", line.data);
+            puts(line.data);
         }
 
-    } else if (q->json) {
-        queuectl_buf_text(&text, "{");
-        queuectl_buf_member_text(&text, "principal", q->arguments[0]);
-        queuectl_buf_member_text(&text, "accessKeyId", id);
-        queuectl_buf_member_text(&text, "secretAccessKey", secret);
-        queuectl_buf_member_text(&text, "line", line.data);
-        queuectl_buf_text(&text, "}");
-        queuectl_out_json(queuectl_buf_span(&text));
-
     } else {
-        queuectl_table_init(&table, NULL, 2);
-        queuectl_table_add(&table, "Access key ID");
-        queuectl_table_add(&table, id);
-        queuectl_table_add(&table, "Secret access key");
-        queuectl_table_add(&table, secret);
-        queuectl_table_add(&table, "Line");
-        queuectl_table_add(&table, line.data);
-        queuectl_table_end(q, &table);
-
-        queuectl_note(q, "add the line to the queues_sqs_credentials file; it "
-                         "contains the secret");
+        queuectl_keys_print(q, id.data, key.data, line.data);
     }
 
+    queuectl_buf_free(&id);
+    queuectl_buf_free(&key);
     queuectl_buf_free(&line);
-    queuectl_buf_free(&text);
+    queuectl_buf_free(&saved);
 
     return rc;
 }
@@ -207,64 +160,39 @@ queuectl_keys_check(queuectl_t *q, const char *what, const char *text,
 
 
 static void
-queuectl_keys_make(char *key, size_t size)
+queuectl_keys_print(queuectl_t *q, const char *sqs_id, const char *key,
+    const char *line)
 {
-    size_t         i, len;
-    unsigned char  bytes[QUEUECTL_KEYS_BYTES];
-
-    queuectl_random(bytes, sizeof(bytes));
-
-    len = snprintf(key, size, "qk_");
-
-    for (i = 0; i < sizeof(bytes); i++) {
-        len += snprintf(key + len, size - len, "%02x", bytes[i]);
-    }
-}
-
-
-static void
-queuectl_keys_line(queuectl_t *q, const char *key, queuectl_buf_t *line)
-{
-    size_t         i;
-    unsigned char  hash[SHA256_DIGEST_LENGTH];
-
-    SHA256((const unsigned char *) key, strlen(key), hash);
-
-    for (i = 0; i < sizeof(hash); i++) {
-        queuectl_buf_print(line, "%02x", hash[i]);
-    }
-
-    queuectl_buf_print(line, " %s %s %s", q->arguments[0],
-                       queuectl_text(q, "permissions"),
-                       queuectl_text(q, "resources"));
-}
-
-
-static void
-queuectl_keys_print(queuectl_t *q, const char *key, queuectl_buf_t *line)
-{
-    queuectl_buf_t    json;
+    queuectl_buf_t    json = { 0 };
     queuectl_table_t  t;
 
     if (q->json) {
-        memset(&json, 0, sizeof(queuectl_buf_t));
         queuectl_buf_text(&json, "{");
         queuectl_buf_member_text(&json, "principal", q->arguments[0]);
-        queuectl_buf_member_text(&json, "key", key);
-        queuectl_buf_member_text(&json, "line", line->data);
-        queuectl_buf_text(&json, "}");
-        queuectl_out_json(queuectl_buf_span(&json));
-        queuectl_buf_free(&json);
+
+        if (sqs_id) {
+            queuectl_buf_member_text(&json, "accessKeyId", sqs_id);
+        }
+
+        queuectl_buf_member_text(&json, sqs_id ? "secretAccessKey" : "key",
+                                 key);
+        queuectl_buf_member_text(&json, "line", line);
+        queuectl_out_object(&json);
         return;
     }
 
     queuectl_table_init(&t, NULL, 2);
-    queuectl_table_add(&t, "Key");
-    queuectl_table_add(&t, key);
-    queuectl_table_add(&t, "Line");
-    queuectl_table_add(&t, line->data);
+
+    if (sqs_id) {
+        queuectl_table_row(&t, "Access key ID", sqs_id);
+    }
+
+    queuectl_table_row(&t, sqs_id ? "Secret access key" : "Key", key);
+    queuectl_table_row(&t, "Line", line);
     queuectl_table_end(q, &t);
 
-    queuectl_note(q, "the key is shown only once; add the line to the "
-                     "queues_api_keys file");
+    queuectl_note(q, sqs_id ? "add the line to the queues_sqs_credentials "
+                              "file; it contains the secret"
+                            : "the key is shown only once; add the line to the "
+                              "queues_api_keys file");
 }

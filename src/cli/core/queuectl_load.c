@@ -19,7 +19,6 @@
 typedef struct {
     const queuectl_sending_t  *sending;
 
-    queuectl_buf_t       path;
     queuectl_buf_t      *objects;
     long long           *lines;
     size_t               n;
@@ -45,8 +44,6 @@ static void queuectl_load_write(queuectl_load_t *l, size_t n,
 static size_t queuectl_load_blamed(size_t n, queuectl_answer_t *a);
 static queuectl_exit_e queuectl_load_failed(queuectl_t *q, queuectl_load_t *l,
     size_t n, queuectl_answer_t *a);
-static void queuectl_load_sent(queuectl_load_t *l, size_t n,
-    queuectl_answer_t *a);
 static void queuectl_load_unknown(queuectl_load_t *l, size_t n);
 static void queuectl_load_drop(queuectl_load_t *l, size_t i, size_t n);
 static void queuectl_load_end(queuectl_t *q, queuectl_load_t *l,
@@ -56,18 +53,13 @@ static void queuectl_load_end(queuectl_t *q, queuectl_load_t *l,
 queuectl_exit_e
 queuectl_load(queuectl_t *q, const queuectl_sending_t *s, FILE *f)
 {
-    size_t            i;
-    struct stat       st;
-    queuectl_load_t   l;
-    queuectl_exit_e   rc;
+    struct stat      st;
+    queuectl_load_t  l = { .sending = s, .most = s->batch };
+    queuectl_exit_e  rc;
 
-    memset(&l, 0, sizeof(queuectl_load_t));
-    l.sending = s;
     l.objects = queuectl_alloc(s->batch * sizeof(queuectl_buf_t));
     l.lines = queuectl_alloc(s->batch * sizeof(long long));
     l.next = queuectl_number(q, "start-line", 1);
-    l.most = s->batch;
-    s->path(q, &l.path);
 
     queuectl_progress_init(q, &l.progress, "messages",
         fstat(fileno(f), &st) == 0 && S_ISREG(st.st_mode) ? st.st_size : 0);
@@ -84,13 +76,9 @@ queuectl_load(queuectl_t *q, const queuectl_sending_t *s, FILE *f)
 
     queuectl_load_end(q, &l, rc);
 
-    for (i = 0; i < s->batch; i++) {
-        queuectl_buf_free(&l.objects[i]);
-    }
-
+    queuectl_load_drop(&l, 0, l.n);
     free(l.objects);
     free(l.lines);
-    queuectl_buf_free(&l.path);
 
     return rc;
 }
@@ -115,8 +103,7 @@ queuectl_load_lines(queuectl_t *q, queuectl_load_t *l, FILE *f)
         l->line = reader.number;
         l->read = reader.offset;
 
-        span.data = reader.line;
-        span.len = reader.len;
+        span = (queuectl_span_t) { reader.line, reader.len };
 
         if (l->line >= start) {
             rc = queuectl_load_line(q, l, span);
@@ -137,10 +124,8 @@ queuectl_load_lines(queuectl_t *q, queuectl_load_t *l, FILE *f)
 static queuectl_exit_e
 queuectl_load_line(queuectl_t *q, queuectl_load_t *l, queuectl_span_t line)
 {
-    queuectl_buf_t   object;
+    queuectl_buf_t   object = { 0 };
     queuectl_exit_e  rc;
-
-    memset(&object, 0, sizeof(queuectl_buf_t));
 
     rc = l->sending->object(q, line, l->line, &object);
 
@@ -175,8 +160,6 @@ queuectl_load_line(queuectl_t *q, queuectl_load_t *l, queuectl_span_t line)
         }
     }
 
-    queuectl_buf_free(&l->objects[l->n]);
-
     l->objects[l->n] = object;
     l->lines[l->n++] = l->line;
     l->bytes += object.len;
@@ -208,16 +191,13 @@ static queuectl_exit_e
 queuectl_load_send(queuectl_t *q, queuectl_load_t *l)
 {
     size_t              n, most;
-    queuectl_buf_t      body;
+    queuectl_buf_t      body = { 0 };
     queuectl_exit_e     rc;
     queuectl_answer_t   a;
-    queuectl_request_t  r;
+    queuectl_request_t  r = l->sending->request;
 
-    memset(&body, 0, sizeof(queuectl_buf_t));
-    memset(&r, 0, sizeof(queuectl_request_t));
-
-    r.method = "POST";
-    r.path = l->path.data;
+    r.name = q->arguments[0];
+    r.body = &body;
     r.patient = 1;
 
     rc = QUEUECTL_OK;
@@ -227,23 +207,19 @@ queuectl_load_send(queuectl_t *q, queuectl_load_t *l)
         n = l->n < most ? l->n : most;
 
         queuectl_load_write(l, n, &body);
-        r.body = queuectl_buf_span(&body);
         r.divisible = n > 1;
 
         rc = queuectl_http_send(q, &r, &a);
 
         if (rc == QUEUECTL_OK
-            && queuectl_input_stored(l->sending, &a, n) != QUEUECTL_OK)
+            && queuectl_input_stored(q, l->sending, &a, n, 0, &l->duplicates)
+               != QUEUECTL_OK)
         {
             queuectl_load_unknown(l, n);
             rc = QUEUECTL_FAILED;
 
         } else if (rc == QUEUECTL_OK) {
-            if (q->json) {
-                l->sending->print(q, &a);
-            }
-
-            queuectl_load_sent(l, n, &a);
+            l->sent += n;
             l->next = l->lines[n - 1] + 1;
             queuectl_load_drop(l, 0, n);
 
@@ -275,40 +251,19 @@ queuectl_load_send(queuectl_t *q, queuectl_load_t *l)
 }
 
 
-static void
-queuectl_load_sent(queuectl_load_t *l, size_t n, queuectl_answer_t *a)
-{
-    queuectl_span_t  items, item;
-
-    l->sent += n;
-
-    if (l->sending->duplicate == NULL) {
-        return;
-    }
-
-    items = queuectl_input_items(l->sending, a);
-    item.data = NULL;
-
-    while (queuectl_json_next(items, &item)) {
-        l->duplicates += l->sending->duplicate(item) != 0;
-    }
-}
-
-
 /* which one of so many it is, by "messages[3].body", or their number */
 
 static size_t
 queuectl_load_blamed(size_t n, queuectl_answer_t *a)
 {
-    size_t          i;
-    unsigned long   at;
-    char           *end;
-    queuectl_buf_t  field;
+    size_t           i;
+    unsigned long    at;
+    char            *end;
+    queuectl_buf_t   field = { 0 };
 
     static const char  before[] = "messages[";
 
     i = n;
-    memset(&field, 0, sizeof(queuectl_buf_t));
 
     if (a->status == 400 && queuectl_http_blamed(a, &field)
         && field.len > sizeof(before)
@@ -389,7 +344,6 @@ queuectl_load_drop(queuectl_load_t *l, size_t i, size_t n)
     memmove(&l->objects[i], &l->objects[i + n],
             (l->n - i) * sizeof(queuectl_buf_t));
     memmove(&l->lines[i], &l->lines[i + n], (l->n - i) * sizeof(long long));
-    memset(&l->objects[l->n], 0, n * sizeof(queuectl_buf_t));
 }
 
 

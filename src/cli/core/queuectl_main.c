@@ -5,7 +5,6 @@
 #include <fcntl.h>
 #include <locale.h>
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 
@@ -149,12 +148,10 @@ queuectl_main_run(queuectl_t *q)
 int
 main(int argc, char **argv)
 {
-    queuectl_t       q;
+    queuectl_t       q = { 0 };
     queuectl_exit_e  rc, written;
 
     queuectl_main_descriptors();
-
-    memset(&q, 0, sizeof(queuectl_t));
 
     /* all that is shown is UTF-8, whatever the environment says */
 

@@ -16,9 +16,7 @@ queuectl_message_fields(queuectl_t *q, queuectl_span_t object,
     const queuectl_message_label_t *labels)
 {
     long long       number;
-    queuectl_buf_t  text;
-
-    memset(&text, 0, sizeof(queuectl_buf_t));
+    queuectl_buf_t  text = { 0 };
 
     for ( /* void */ ; labels->name; labels++) {
         queuectl_buf_clear(&text);
@@ -40,15 +38,8 @@ queuectl_message_fields(queuectl_t *q, queuectl_span_t object,
 void
 queuectl_message_field(queuectl_t *q, const char *label, queuectl_span_t text)
 {
-    queuectl_buf_t  safe;
-
-    memset(&safe, 0, sizeof(queuectl_buf_t));
-    queuectl_buf_safe(&safe, text, 0);
-
-    printf("%s%-11s%s  %s\n", q->colour ? "\033[1m" : "", label,
-           q->colour ? "\033[0m" : "", safe.len ? safe.data : "");
-
-    queuectl_buf_free(&safe);
+    printf(q->colour ? "\033[1m%-11s\033[0m" : "%-11s", label);
+    queuectl_out_between(stdout, "  ", text, "\n");
 }
 
 
@@ -56,19 +47,13 @@ void
 queuectl_message_attributes(queuectl_t *q, queuectl_span_t message,
     const char *skip)
 {
-    queuectl_buf_t   text, key = { 0 }, plain = { 0 };
-    queuectl_span_t  attributes, name, value;
+    queuectl_buf_t   text = { 0 }, key = { 0 }, plain = { 0 };
+    queuectl_span_t  attributes, name = { 0 }, value;
 
-    if (!queuectl_json_member(message, "attributes", &attributes)) {
-        return;
-    }
-
-    memset(&text, 0, sizeof(queuectl_buf_t));
-    name.data = NULL;
+    attributes = queuectl_json_get(message, "attributes");
 
     while (queuectl_json_next_member(attributes, &name, &value)) {
         queuectl_buf_clear(&key);
-        queuectl_buf_text(&key, "");
         queuectl_json_text(name, &key);
 
         if (skip && strncmp(key.data, skip, strlen(skip)) == 0) {
@@ -95,15 +80,12 @@ void
 queuectl_message_lines(queuectl_t *q, const char *label, queuectl_span_t text)
 {
     char            *line, *end;
-    queuectl_buf_t   safe;
-
-    memset(&safe, 0, sizeof(queuectl_buf_t));
+    queuectl_buf_t   safe = { 0 };
 
     queuectl_buf_text(&safe, "");
     queuectl_buf_safe(&safe, text, 1);
 
-    printf("%s%-11s%s  ", q->colour ? "\033[1m" : "", label,
-           q->colour ? "\033[0m" : "");
+    printf(q->colour ? "\033[1m%-11s\033[0m  " : "%-11s  ", label);
 
     line = safe.data;
 

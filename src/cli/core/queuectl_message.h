@@ -38,24 +38,13 @@ void queuectl_message_attributes(queuectl_t *q, queuectl_span_t message,
     const char *skip);
 
 
-/* receipt handles of queues, or ack ids of topics, as JSON strings */
+/*
+ * Reads receipt handles of queues, or ack ids of topics, as JSON strings: from
+ * that argument on, and from stdin for "-".
+ */
 
-typedef struct {
-    char       **handles;
-    size_t       n;
-    size_t       size;
-    long long    seconds;               /* from now; -1: acknowledge */
-    const char  *path;                  /* of a route that takes entries */
-    const char  *entry;                 /* an entry's JSON up to its handle */
-    int          shown;                 /* results go to stdout */
-} queuectl_receipts_t;
+queuectl_exit_e queuectl_handles_read(queuectl_t *q,
+    queuectl_strings_t *handles, int argument);
 
-/* from that argument on; "-": those of stdin */
-
-queuectl_exit_e queuectl_receipts_read(queuectl_t *q, queuectl_receipts_t *rs,
-    int argument);
-
-void queuectl_receipts_add(queuectl_receipts_t *rs, queuectl_span_t json);
-void queuectl_receipts_free(queuectl_receipts_t *rs);
 
 #endif /* QUEUECTL_MESSAGE_H_INCLUDED_ */

@@ -9,37 +9,47 @@
 #include <string.h>
 
 
-static queuectl_exit_e queuectl_list_page(queuectl_t *q,
-    const queuectl_pages_t *pages, const char *member, queuectl_answer_t *a,
-    queuectl_buf_t *token, queuectl_item_pt handler, void *data);
-static queuectl_exit_e queuectl_list_get(queuectl_t *q,
-    const queuectl_pages_t *pages, queuectl_buf_t *path, queuectl_answer_t *a);
+static queuectl_exit_e queuectl_list_page(queuectl_t *q, unsigned flags,
+    const char *member, queuectl_answer_t *a, queuectl_buf_t *token,
+    queuectl_item_pt handler, void *data);
+static queuectl_exit_e queuectl_list_get(queuectl_t *q, unsigned flags,
+    queuectl_buf_t *path, queuectl_answer_t *a);
+
+
+static void
+queuectl_path_resource(queuectl_t *q, queuectl_buf_t *path, const char *kind,
+    const char *name, const char *rest)
+{
+    queuectl_buf_text(path, "/projects/");
+    queuectl_buf_url(path, strchr(q->project, '/') + 1);
+    queuectl_buf_print(path, "/%s%s", kind, name ? "/" : "");
+    queuectl_buf_url(path, name ? name : "");
+    queuectl_buf_text(path, rest);
+}
 
 
 void
 queuectl_path(queuectl_t *q, queuectl_buf_t *path, const char *kind,
     const char *name, const char *rest)
 {
-    char        *organization;
-    const char  *slash;
+    char  *organization;
 
-    slash = strchr(q->project, '/');
-    organization = queuectl_copy(q->project, slash - q->project);
+    organization = queuectl_copy(q->project, strcspn(q->project, "/"));
 
     queuectl_buf_text(path, "/v1/organizations/");
     queuectl_buf_url(path, organization);
-    queuectl_buf_text(path, "/projects/");
-    queuectl_buf_url(path, slash + 1);
-    queuectl_buf_print(path, "/%s", kind);
-
-    if (name) {
-        queuectl_buf_text(path, "/");
-        queuectl_buf_url(path, name);
-    }
-
-    queuectl_buf_text(path, rest);
+    queuectl_path_resource(q, path, kind, name, rest);
 
     free(organization);
+}
+
+
+void
+queuectl_topics_path(queuectl_t *q, queuectl_buf_t *path, const char *kind,
+    const char *name, const char *rest)
+{
+    queuectl_buf_text(path, "/v1");
+    queuectl_path_resource(q, path, kind, name, rest);
 }
 
 
@@ -61,16 +71,9 @@ queuectl_call(queuectl_t *q, const char *method, queuectl_buf_t *path,
     queuectl_buf_t *body, queuectl_answer_t *a)
 {
     queuectl_exit_e     rc;
-    queuectl_request_t  r;
+    queuectl_request_t  r = { .method = method, .path = path->data };
 
-    memset(&r, 0, sizeof(queuectl_request_t));
-    r.method = method;
-    r.path = path->data;
-
-    if (body) {
-        r.body = queuectl_buf_span(body);
-    }
-
+    r.body = body;
     rc = queuectl_http_call(q, &r, a);
     queuectl_buf_free(path);
 
@@ -78,25 +81,36 @@ queuectl_call(queuectl_t *q, const char *method, queuectl_buf_t *path,
 }
 
 
-static queuectl_exit_e
-queuectl_list_page(queuectl_t *q, const queuectl_pages_t *pages,
-    const char *member, queuectl_answer_t *a, queuectl_buf_t *token,
-    queuectl_item_pt handler, void *data)
+queuectl_exit_e
+queuectl_act(queuectl_t *q, queuectl_request_t *r, const char *done)
 {
     queuectl_exit_e  rc;
-    queuectl_buf_t   next;
-    queuectl_span_t  items, item;
 
-    if (!queuectl_json_member(a->json, member, &items)) {
-        if (!pages->optional || !queuectl_json_is_object(a->json)) {
-            queuectl_error("the response has no \"%s\" field", member);
-            return QUEUECTL_FAILED;
-        }
+    r->name = q->arguments[0];
+    rc = queuectl_http_call(q, r, NULL);
 
-        items.len = 0;
+    if (rc == QUEUECTL_OK && done) {
+        queuectl_note(q, "%s %s", done, r->name);
     }
 
-    item.data = NULL;
+    return rc;
+}
+
+
+static queuectl_exit_e
+queuectl_list_page(queuectl_t *q, unsigned flags, const char *member,
+    queuectl_answer_t *a, queuectl_buf_t *token, queuectl_item_pt handler,
+    void *data)
+{
+    queuectl_exit_e  rc;
+    queuectl_span_t  items, item = { 0 };
+
+    if ((flags & QUEUECTL_LIST_OPTIONAL) && queuectl_json_is_object(a->json)) {
+        items = queuectl_json_get(a->json, member);
+
+    } else if (!queuectl_required(a->json, member, &items)) {
+        return QUEUECTL_FAILED;
+    }
 
     while (queuectl_json_next(items, &item)) {
         rc = handler(q, item, data);
@@ -106,8 +120,18 @@ queuectl_list_page(queuectl_t *q, const queuectl_pages_t *pages,
         }
     }
 
-    memset(&next, 0, sizeof(queuectl_buf_t));
-    queuectl_json_member_text(a->json, pages->next, &next);
+    return queuectl_list_token(a->json, (flags & QUEUECTL_LIST_QUEEN)
+                                        ? "next" : "nextPageToken", token);
+}
+
+
+queuectl_exit_e
+queuectl_list_token(queuectl_span_t page, const char *member,
+    queuectl_buf_t *token)
+{
+    queuectl_buf_t  next = { 0 };
+
+    queuectl_json_member_text(page, member, &next);
 
     /* the same page again would have no end */
 
@@ -130,52 +154,38 @@ queuectl_exit_e
 queuectl_list(queuectl_t *q, const char *kind, const char *filter,
     const char *value, queuectl_item_pt handler, void *data)
 {
-    queuectl_buf_t   path;
-    queuectl_exit_e  rc;
+    queuectl_buf_t  path = { 0 };
 
-    static const queuectl_pages_t  pages = {
-        .size = "pageSize", .token = "pageToken", .next = "nextPageToken"
-    };
-
-    memset(&path, 0, sizeof(queuectl_buf_t));
     queuectl_path(q, &path, kind, NULL, "");
     queuectl_path_query(&path, filter, value);
 
-    rc = queuectl_list_pages(q, &pages, &path, kind, handler, data);
-
-    queuectl_buf_free(&path);
-
-    return rc;
+    return queuectl_list_pages(q, 0, &path, kind, handler, data);
 }
 
 
 queuectl_exit_e
-queuectl_list_pages(queuectl_t *q, const queuectl_pages_t *pages,
-    queuectl_buf_t *path, const char *member, queuectl_item_pt handler,
-    void *data)
+queuectl_list_pages(queuectl_t *q, unsigned flags, queuectl_buf_t *path,
+    const char *member, queuectl_item_pt handler, void *data)
 {
+    int                queen;
     size_t             len;
-    queuectl_buf_t     token;
+    queuectl_buf_t     token = { 0 };
     queuectl_exit_e    rc;
     queuectl_answer_t  a;
 
-    memset(&token, 0, sizeof(queuectl_buf_t));
-
-    queuectl_path_query(path, pages->size, "100");
+    queen = (flags & QUEUECTL_LIST_QUEEN) != 0;
+    queuectl_path_query(path, queen ? "limit" : "pageSize", "100");
     len = path->len;
 
     do {
         path->len = len;
         path->data[len] = '\0';
+        queuectl_path_query(path, queen ? "after" : "pageToken", token.data);
 
-        if (token.len) {
-            queuectl_path_query(path, pages->token, token.data);
-        }
-
-        rc = queuectl_list_get(q, pages, path, &a);
+        rc = queuectl_list_get(q, flags, path, &a);
 
         if (rc == QUEUECTL_OK) {
-            rc = queuectl_list_page(q, pages, member, &a, &token, handler,
+            rc = queuectl_list_page(q, flags, member, &a, &token, handler,
                                     data);
         }
 
@@ -184,31 +194,32 @@ queuectl_list_pages(queuectl_t *q, const queuectl_pages_t *pages,
     } while (rc == QUEUECTL_OK && token.len);
 
     queuectl_buf_free(&token);
+    queuectl_buf_free(path);
 
     return rc;
 }
 
 
 static queuectl_exit_e
-queuectl_list_get(queuectl_t *q, const queuectl_pages_t *pages,
-    queuectl_buf_t *path, queuectl_answer_t *a)
+queuectl_list_get(queuectl_t *q, unsigned flags, queuectl_buf_t *path,
+    queuectl_answer_t *a)
 {
     size_t              len;
+    queuectl_exit_e     rc;
     queuectl_request_t  r = { .method = "GET" };
 
-    if (pages->silent) {
-        return queuectl_try_get(q, path->data, a);
-    }
-
     len = path->len;
-    queuectl_path_query(path, "view", pages->full ? "full" : NULL);
+    queuectl_buf_text(path, (flags & QUEUECTL_LIST_FULL) ? "&view=full" : "");
     r.path = path->data;
+    r.no_retry = (flags & QUEUECTL_LIST_SILENT) != 0;
 
-    if (queuectl_http_send(q, &r, a) == QUEUECTL_OK) {
-        return QUEUECTL_OK;
+    rc = queuectl_http_send(q, &r, a);
+
+    if (rc == QUEUECTL_OK || (flags & QUEUECTL_LIST_SILENT)) {
+        return rc;
     }
 
-    if (!pages->full || a->status != 400) {
+    if (!(flags & QUEUECTL_LIST_FULL) || a->status != 400) {
         return queuectl_http_failed(q, a);
     }
 
@@ -222,36 +233,13 @@ queuectl_list_get(queuectl_t *q, const queuectl_pages_t *pages,
 }
 
 
-queuectl_exit_e
-queuectl_try_get(queuectl_t *q, const char *path, queuectl_answer_t *a)
-{
-    queuectl_request_t  r = { .method = "GET", .path = path, .no_retry = 1 };
-
-    return queuectl_http_send(q, &r, a);
-}
-
-
-void
-queuectl_try_list(queuectl_t *q, queuectl_buf_t *path, const char *member,
-    queuectl_item_pt handler, void *data)
-{
-    static const queuectl_pages_t  pages = {
-        .size = "pageSize", .token = "pageToken", .next = "nextPageToken",
-        .optional = 1, .silent = 1
-    };
-
-    (void) queuectl_list_pages(q, &pages, path, member, handler, data);
-}
-
-
 int
 queuectl_topics_member(queuectl_t *q, queuectl_buf_t *object,
     const char *member, const char *kind, const char *name)
 {
     int             rc;
-    queuectl_buf_t  whole;
+    queuectl_buf_t  whole = { 0 };
 
-    memset(&whole, 0, sizeof(queuectl_buf_t));
     queuectl_buf_print(&whole, "projects/%s/%s/%s",
                        strchr(q->project, '/') + 1, kind, name);
 

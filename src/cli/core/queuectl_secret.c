@@ -25,26 +25,14 @@ queuectl_secret_open(const char *path, int *fd)
 queuectl_exit_e
 queuectl_secret_close(const char *path, int fd, const char *secret)
 {
-    size_t           len;
-    queuectl_buf_t   line;
-    queuectl_exit_e  rc;
-
-    rc = QUEUECTL_OK;
+    queuectl_exit_e  rc = QUEUECTL_OK;
 
     if (secret == NULL) {
         unlink(path);
 
-    } else {
-        memset(&line, 0, sizeof(queuectl_buf_t));
-        queuectl_buf_print(&line, "%s\n", secret);
-        len = line.len;
-
-        if (write(fd, line.data, len) != (ssize_t) len || fsync(fd) == -1) {
-            queuectl_error("%s: %s", path, strerror(errno));
-            rc = QUEUECTL_FAILED;
-        }
-
-        queuectl_buf_free(&line);
+    } else if (dprintf(fd, "%s\n", secret) < 0 || fsync(fd) == -1) {
+        queuectl_error("%s: %s", path, strerror(errno));
+        rc = QUEUECTL_FAILED;
     }
 
     close(fd);

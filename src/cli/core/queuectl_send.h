@@ -19,8 +19,10 @@
    start-line and keep-going */
 
 typedef struct {
-    const char *const  *single;         /* flags that are not of lines */
-    const char *const  *jsonl;          /* flags that --jsonl has no use for */
+    queuectl_request_t  request;        /* its name is the first argument */
+
+    const char         *single;         /* a flag that is not for lines */
+    const char         *jsonl[7];       /* flags that --jsonl has no use for */
 
     const char         *before;         /* the objects of a body */
     size_t              batch;          /* so many at most */
@@ -28,8 +30,7 @@ typedef struct {
     unsigned            blind:1;        /* a refusal may not say of which */
     unsigned            json:1;         /* bodies are JSON, unless --text */
     unsigned            always_jsonl:1; /* as if --jsonl were given */
-
-    void              (*path)(queuectl_t *q, queuectl_buf_t *path);
+    unsigned            whole:1;        /* --json prints whole responses */
 
     /* the object of a body (0), or of the line of that number */
 
@@ -43,9 +44,9 @@ typedef struct {
 
     int               (*duplicate)(queuectl_span_t item);
 
-    /* what was stored, on stdout */
+    /* prints one stored message for people */
 
-    void              (*print)(queuectl_t *q, queuectl_answer_t *a);
+    void              (*print)(queuectl_span_t item);
 } queuectl_sending_t;
 
 
@@ -57,23 +58,17 @@ queuectl_exit_e queuectl_input(queuectl_t *q, const queuectl_sending_t *s);
 
 int queuectl_input_is_json(queuectl_t *q, const queuectl_sending_t *s);
 
-/* whether an answer is one of so many messages that were stored; and the items
-   that it has of them */
+/* whether an answer is one of so many messages that were stored; if so, it is
+   printed (for people only if "shown") and its duplicates are counted */
 
-queuectl_exit_e queuectl_input_stored(const queuectl_sending_t *s,
-    queuectl_answer_t *a, size_t n);
-queuectl_span_t queuectl_input_items(const queuectl_sending_t *s,
-    queuectl_answer_t *a);
+queuectl_exit_e queuectl_input_stored(queuectl_t *q,
+    const queuectl_sending_t *s, queuectl_answer_t *a, size_t n, int shown,
+    long long *duplicates);
 
 /* queuectl_load.c: each line of a file is one */
 
 queuectl_exit_e queuectl_load(queuectl_t *q, const queuectl_sending_t *s,
     FILE *f);
-
-/* members of an object, as they are there; names to a NULL */
-
-void queuectl_line_members(queuectl_span_t value, const char *const *members,
-    queuectl_buf_t *object);
 
 
 #endif /* QUEUECTL_SEND_H_INCLUDED_ */

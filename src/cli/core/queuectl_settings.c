@@ -27,7 +27,7 @@ char *
 queuectl_settings_path(queuectl_t *q)
 {
     const char      *path, *home;
-    queuectl_buf_t   b;
+    queuectl_buf_t   b = { 0 };
 
     path = queuectl_text(q, "config");
     path = path ? path : getenv("QUEUECTL_CONFIG");
@@ -35,8 +35,6 @@ queuectl_settings_path(queuectl_t *q)
     if (path) {
         return queuectl_copy(path, strlen(path));
     }
-
-    memset(&b, 0, sizeof(queuectl_buf_t));
 
     path = getenv("XDG_CONFIG_HOME");
     home = getenv("HOME");
@@ -281,10 +279,10 @@ queuectl_settings_folder(const char *path)
 queuectl_exit_e
 queuectl_settings_write(queuectl_settings_t *s)
 {
-    int              i, fd;
-    FILE            *f;
-    queuectl_buf_t   path;
-    queuectl_exit_e  rc;
+    int               i, fd;
+    FILE             *f;
+    queuectl_buf_t    path = { 0 };
+    queuectl_exit_e   rc;
 
     if (s->path == NULL) {
         queuectl_error("cannot locate the configuration file; set HOME or pass "
@@ -296,7 +294,6 @@ queuectl_settings_write(queuectl_settings_t *s)
         return QUEUECTL_FAILED;
     }
 
-    memset(&path, 0, sizeof(queuectl_buf_t));
     queuectl_buf_print(&path, "%s.XXXXXX", s->path);
 
     fd = mkostemp(path.data, O_CLOEXEC);            /* with a mode of 0600 */

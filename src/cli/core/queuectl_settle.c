@@ -25,8 +25,6 @@ typedef struct {
 
 static queuectl_exit_e queuectl_settle_results(queuectl_t *q,
     queuectl_settle_t *s, size_t from, size_t n, queuectl_span_t answer);
-static void queuectl_settle_show(queuectl_t *q, queuectl_settle_t *s,
-    queuectl_settled_t *settled, queuectl_span_t result);
 static void queuectl_settle_lose(queuectl_settle_lost_t *lost, const char *why);
 static void queuectl_settle_lost(queuectl_settle_lost_t *lost);
 
@@ -35,27 +33,17 @@ queuectl_exit_e
 queuectl_settle(queuectl_t *q, const queuectl_settling_t *how, void *data,
     size_t n, int shown)
 {
-    size_t              from, count, most;
-    const char         *headings[2];
-    queuectl_buf_t      body;
-    queuectl_exit_e     rc, worst;
-    queuectl_answer_t   a;
-    queuectl_settle_t   s;
-    queuectl_request_t  r;
+    size_t               from, count, most;
+    const char          *headings[] = { "RESULT", how->heading };
+    queuectl_buf_t       body = { 0 };
+    queuectl_exit_e      rc, worst;
+    queuectl_answer_t    a;
+    queuectl_settle_t    s = { .how = how, .data = data, .shown = shown };
+    queuectl_request_t   r = { .method = "POST", .path = how->path };
 
-    headings[0] = "RESULT";
-    headings[1] = how->heading;
-
-    s.how = how;
-    s.data = data;
-    s.shown = shown;
     queuectl_table_init(&s.table, headings, 2);
 
-    memset(&body, 0, sizeof(queuectl_buf_t));
-    memset(&r, 0, sizeof(queuectl_request_t));
-
-    r.method = "POST";
-    r.path = how->path;
+    r.body = &body;
     r.public = how->public;
 
     /* what has been printed is not to come again because of a Ctrl-C */
@@ -69,7 +57,6 @@ queuectl_settle(queuectl_t *q, const queuectl_settling_t *how, void *data,
     for (from = 0; from < n && rc <= QUEUECTL_FAILED; from += count) {
         queuectl_buf_clear(&body);
         count = how->write(data, from, most, &body);
-        r.body = queuectl_buf_span(&body);
 
         rc = queuectl_http_send(q, &r, &a);
 
@@ -89,9 +76,7 @@ queuectl_settle(queuectl_t *q, const queuectl_settling_t *how, void *data,
         queuectl_http_free(&a);
     }
 
-    if (s.table.ncells) {
-        queuectl_table_end(q, &s.table);
-    }
+    queuectl_table_end(q, &s.table);
 
     queuectl_buf_free(&body);
 
@@ -113,23 +98,15 @@ static queuectl_exit_e
 queuectl_settle_results(queuectl_t *q, queuectl_settle_t *s, size_t from,
     size_t n, queuectl_span_t answer)
 {
-    size_t                   i;
-    queuectl_exit_e          rc;
-    queuectl_span_t          results, item;
-    queuectl_settled_t       settled;
-    queuectl_settle_lost_t   lost;
+    size_t                  i;
+    queuectl_exit_e         rc;
+    queuectl_span_t         results, item = { 0 };
+    queuectl_settled_t      settled;
+    queuectl_settle_lost_t  lost = { 0 };
 
-    results = answer;
-
-    if (s->how->member
-        && !queuectl_json_member(answer, s->how->member, &results))
-    {
-        results.len = 0;
-    }
-
+    results = s->how->member ? queuectl_json_get(answer, s->how->member)
+                             : answer;
     rc = QUEUECTL_OK;
-    item.data = NULL;
-    memset(&lost, 0, sizeof(queuectl_settle_lost_t));
 
     for (i = from; i < from + n; i++) {
         if (!queuectl_json_next(results, &item)) {
@@ -141,8 +118,12 @@ queuectl_settle_results(queuectl_t *q, queuectl_settle_t *s, size_t from,
         memset(&settled, 0, sizeof(queuectl_settled_t));
         s->how->result(s->data, i, item, &settled);
 
-        if (s->shown) {
-            queuectl_settle_show(q, s, &settled, item);
+        if (s->shown && q->json) {
+            queuectl_out_json(item);
+
+        } else if (s->shown) {
+            queuectl_table_row(&s->table, settled.result.data,
+                               queuectl_buf_span(&settled.name).data);
 
         } else if (settled.failed) {
             queuectl_settle_lose(&lost, settled.why ? settled.why
@@ -159,20 +140,6 @@ queuectl_settle_results(queuectl_t *q, queuectl_settle_t *s, size_t from,
     queuectl_buf_free(&lost.why);
 
     return rc;
-}
-
-
-static void
-queuectl_settle_show(queuectl_t *q, queuectl_settle_t *s,
-    queuectl_settled_t *settled, queuectl_span_t result)
-{
-    if (q->json) {
-        queuectl_out_json(result);
-        return;
-    }
-
-    queuectl_table_add(&s->table, settled->result.data);
-    queuectl_table_add(&s->table, settled->name.len ? settled->name.data : "");
 }
 
 

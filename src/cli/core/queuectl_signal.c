@@ -2,7 +2,6 @@
 #include "queuectl.h"
 
 #include <signal.h>
-#include <string.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -36,11 +35,10 @@ void
 queuectl_signal_init(void)
 {
     size_t            i;
-    struct sigaction  sa, before;
+    struct sigaction  sa = { 0 }, before;
 
     static const int  numbers[] = { SIGINT, SIGTERM, SIGHUP };
 
-    memset(&sa, 0, sizeof(struct sigaction));
     sigemptyset(&sa.sa_mask);
 
     /* without SA_RESTART: a read of what a person types ends as well */

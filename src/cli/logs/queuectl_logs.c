@@ -5,8 +5,6 @@
 #include "../core/queuectl_fields.h"
 #include "../text/queuectl_json.h"
 
-#include <string.h>
-
 
 static queuectl_exit_e queuectl_logs_configure(queuectl_t *q);
 static queuectl_exit_e queuectl_logs_current(queuectl_t *q,
@@ -98,31 +96,24 @@ const queuectl_command_t  queuectl_logs_commands[] = {
 static queuectl_exit_e
 queuectl_logs_configure(queuectl_t *q)
 {
-    queuectl_buf_t     path, body;
+    queuectl_buf_t     path, body = { 0 };
     queuectl_exit_e    rc;
-    queuectl_answer_t  before, a;
-
-    memset(&before, 0, sizeof(queuectl_answer_t));
-    memset(&body, 0, sizeof(queuectl_buf_t));
+    queuectl_answer_t  before = { 0 }, a = { 0 };
 
     rc = queuectl_given(q, "replace") ? QUEUECTL_OK
          : queuectl_logs_current(q, &before);
-
-    if (rc == QUEUECTL_OK) {
-        rc = queuectl_logs_body(q, before.json, &body);
-    }
+    rc = rc ? rc : queuectl_logs_body(q, before.json, &body);
 
     if (rc == QUEUECTL_OK) {
         queuectl_logs_path(&path, "configure", NULL);
         rc = queuectl_call(q, "POST", &path, &body, &a);
-
-        if (rc == QUEUECTL_OK) {
-            queuectl_logs_show(q, a.json);
-        }
-
-        queuectl_http_free(&a);
     }
 
+    if (rc == QUEUECTL_OK) {
+        queuectl_logs_show(q, a.json);
+    }
+
+    queuectl_http_free(&a);
     queuectl_http_free(&before);
     queuectl_buf_free(&body);
 
@@ -137,21 +128,19 @@ queuectl_logs_current(queuectl_t *q, queuectl_answer_t *a)
 {
     queuectl_buf_t      path;
     queuectl_exit_e     rc;
-    queuectl_request_t  r;
+    queuectl_request_t  r = { .method = "GET" };
 
     queuectl_logs_path(&path, "resources/queues/", q->arguments[0],
                        "?limit=1", NULL);
 
-    memset(&r, 0, sizeof(queuectl_request_t));
-    r.method = "GET";
     r.path = path.data;
 
     rc = queuectl_http_send(q, &r, a);
 
     /* it is to be made */
 
-    if (a->status == 404 && queuectl_logs_is(a->json, "error",
-                                             "Queue not found"))
+    if (a->status == 404
+        && queuectl_json_member_is(a->json, "error", "Queue not found"))
     {
         queuectl_http_free(a);
         rc = QUEUECTL_OK;
@@ -176,7 +165,7 @@ static queuectl_exit_e
 queuectl_logs_body(queuectl_t *q, queuectl_span_t current,
     queuectl_buf_t *body)
 {
-    queuectl_buf_t   given;
+    queuectl_buf_t   given = { 0 };
     queuectl_exit_e  rc;
     queuectl_span_t  options;
 
@@ -192,11 +181,8 @@ queuectl_logs_body(queuectl_t *q, queuectl_span_t current,
         rc = queuectl_logs_member(q, "task", current, "task", body);
     }
 
-    if (!queuectl_json_member(current, "options", &options)) {
-        options.len = 0;
-    }
+    options = queuectl_json_get(current, "options");
 
-    memset(&given, 0, sizeof(queuectl_buf_t));
     queuectl_buf_text(&given, "{");
 
     if (rc == QUEUECTL_OK) {
@@ -220,26 +206,17 @@ static void
 queuectl_logs_merge(queuectl_span_t options, queuectl_span_t given,
     queuectl_buf_t *body)
 {
-    int              any;
-    queuectl_buf_t   text;
-    queuectl_span_t  name, value, ours;
+    queuectl_buf_t   text = { 0 };
+    queuectl_span_t  name = { 0 }, value, ours;
 
-    any = given.len > 2;
     queuectl_buf_add(body, given.data, given.len - 1);
-
-    name.data = NULL;
-    memset(&text, 0, sizeof(queuectl_buf_t));
 
     while (queuectl_json_next_member(options, &name, &value)) {
         queuectl_buf_clear(&text);
         queuectl_json_text(name, &text);
 
-        if (!queuectl_json_member(given, text.len ? text.data : "", &ours)) {
-            queuectl_buf_text(body, any ? "," : "");
-            queuectl_buf_add(body, name.data, name.len);
-            queuectl_buf_text(body, ":");
-            queuectl_buf_add(body, value.data, value.len);
-            any = 1;
+        if (!queuectl_json_member(given, text.data, &ours)) {
+            queuectl_json_add(body, name, value);
         }
     }
 
@@ -267,9 +244,7 @@ queuectl_logs_options(queuectl_t *q, queuectl_span_t current,
         { NULL, NULL, 0 }
     };
 
-    static const queuectl_fields_t  fields = { NULL, NULL, options };
-
-    rc = queuectl_fields(q, &fields, given, NULL);
+    rc = queuectl_fields(q, options, NULL, NULL, given, NULL);
 
     if (rc == QUEUECTL_OK) {
         queuectl_logs_retention(q, current, given);
@@ -313,8 +288,7 @@ queuectl_logs_retention(queuectl_t *q, queuectl_span_t current,
         }
     }
 
-    queuectl_buf_member(given, "retentionEnabled");
-    queuectl_buf_text(given, "true");
+    queuectl_buf_member_json(given, "retentionEnabled", "true");
 }
 
 
@@ -323,7 +297,6 @@ queuectl_logs_delete(queuectl_t *q)
 {
     queuectl_buf_t     path;
     queuectl_exit_e    rc;
-    queuectl_span_t    existed;
     queuectl_answer_t  a;
 
     rc = queuectl_confirm(q, "Delete Queen queue %s and all its messages?",
@@ -339,8 +312,7 @@ queuectl_logs_delete(queuectl_t *q)
     /* to this API that is no error: whoever has misspelt it learns of it */
 
     if (rc == QUEUECTL_OK
-        && queuectl_json_member(a.json, "existed", &existed)
-        && existed.data[0] == 'f')
+        && queuectl_json_get(a.json, "existed").data[0] == 'f')
     {
         queuectl_error("Queue not found: %s", q->arguments[0]);
         rc = QUEUECTL_NOT_FOUND;

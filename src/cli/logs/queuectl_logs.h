@@ -23,7 +23,7 @@
     { "text", 0, QUEUECTL_SWITCH, NULL,                                       \
       "Like --raw, but decode JSON strings to plain text" }
 
-/* a moment before all messages */
+/* a timestamp before all messages */
 
 #define QUEUECTL_LOGS_BEGINNING  "1970-01-01T00:00:00Z"
 
@@ -52,10 +52,10 @@ void queuectl_logs_cell(queuectl_table_t *t, queuectl_span_t object,
 void queuectl_logs_seconds(queuectl_table_t *t, queuectl_span_t object,
     const char *name);
 
-/* whether a member is this text */
+/* a row of a label and such a cell */
 
-int queuectl_logs_is(queuectl_span_t object, const char *name,
-    const char *text);
+void queuectl_logs_field(queuectl_table_t *t, const char *label,
+    queuectl_span_t object, const char *name);
 
 
 /* queuectl_logs_show.c */

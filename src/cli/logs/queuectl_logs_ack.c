@@ -7,7 +7,6 @@
 #include "../text/queuectl_reader.h"
 #include "../core/queuectl_send.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 
@@ -69,10 +68,7 @@ queuectl_logs_ack(queuectl_t *q)
 {
     int                   i;
     queuectl_exit_e       rc;
-    queuectl_logs_acks_t  acks;
-
-    memset(&acks, 0, sizeof(queuectl_logs_acks_t));
-    acks.shown = 1;
+    queuectl_logs_acks_t  acks = { .shown = 1 };
 
     rc = queuectl_logs_ack_status(q, &acks);
 
@@ -95,9 +91,8 @@ queuectl_logs_ack(queuectl_t *q)
 static queuectl_exit_e
 queuectl_logs_ack_status(queuectl_t *q, queuectl_logs_acks_t *acks)
 {
-    size_t           i, bad;
-    const char      *error;
-    queuectl_span_t  span;
+    size_t       i;
+    const char  *error;
 
     static const char *const  words[] = { "failed", "retry", "dlq" };
 
@@ -120,13 +115,10 @@ queuectl_logs_ack_status(queuectl_t *q, queuectl_logs_acks_t *acks)
         return queuectl_usage(q, "--error requires --failed, --retry or --dlq");
     }
 
-    if (error) {
-        span.data = error;
-        span.len = strlen(error);
-
-        if (queuectl_buf_json(&acks->error, span, &bad) == -1) {
-            return queuectl_usage(q, "--error is not UTF-8");
-        }
+    if (error
+        && queuectl_buf_json(&acks->error, queuectl_span(error), NULL) == -1)
+    {
+        return queuectl_usage(q, "--error is not UTF-8");
     }
 
     return QUEUECTL_OK;
@@ -146,8 +138,7 @@ queuectl_logs_ack_stdin(queuectl_logs_acks_t *acks)
 
     while (rc == QUEUECTL_OK && queuectl_reader_next(&reader)) {
         line = reader.line;
-        span.data = line;
-        span.len = reader.len;
+        span = (queuectl_span_t) { line, reader.len };
 
         if (line[0] == '{' || line[0] == '[') {
             if (!queuectl_line_is_object(span)
@@ -171,34 +162,27 @@ queuectl_logs_ack_stdin(queuectl_logs_acks_t *acks)
 static queuectl_exit_e
 queuectl_logs_ack_text(queuectl_logs_acks_t *acks, const char *text)
 {
-    int              i, ok;
-    size_t           bad;
-    queuectl_buf_t   parts[QUEUECTL_LOGS_ACK_NPARTS];
-    queuectl_buf_t   json[QUEUECTL_LOGS_ACK_NPARTS];
-    queuectl_span_t  spans[QUEUECTL_LOGS_ACK_NPARTS];
-
-    memset(parts, 0, sizeof(parts));
-    memset(json, 0, sizeof(json));
+    int             i, ok;
+    queuectl_buf_t  parts[QUEUECTL_LOGS_ACK_NPARTS] = { 0 }, message = { 0 };
 
     ok = queuectl_logs_handle_read(text, QUEUECTL_LOGS_ACK_NPARTS, parts);
+    queuectl_buf_text(&message, "{");
 
     for (i = 0; i < QUEUECTL_LOGS_ACK_NPARTS; i++) {
-        ok = ok && queuectl_buf_json(&json[i], queuectl_buf_span(&parts[i]),
-                                     &bad) == 0;
-        spans[i] = queuectl_buf_span(&json[i]);
+        queuectl_buf_member(&message, queuectl_logs_ack_names[i]);
+        ok = ok && queuectl_buf_json(&message, queuectl_buf_span(&parts[i]),
+                                     NULL) == 0;
+        queuectl_buf_free(&parts[i]);
     }
 
-    if (ok) {
-        queuectl_logs_acks_add(acks, spans);
+    queuectl_buf_text(&message, "}");
+    ok = ok && queuectl_logs_acks_message(acks, queuectl_buf_span(&message));
 
-    } else {
+    if (!ok) {
         queuectl_error("invalid handle: %s", text);
     }
 
-    for (i = 0; i < QUEUECTL_LOGS_ACK_NPARTS; i++) {
-        queuectl_buf_free(&parts[i]);
-        queuectl_buf_free(&json[i]);
-    }
+    queuectl_buf_free(&message);
 
     return ok ? QUEUECTL_OK : QUEUECTL_USAGE;
 }
@@ -221,9 +205,7 @@ queuectl_logs_extend(queuectl_t *q)
         worst = rc ? rc : worst;
     }
 
-    if (table.ncells) {
-        queuectl_table_end(q, &table);
-    }
+    queuectl_table_end(q, &table);
 
     return worst;
 }
@@ -235,11 +217,10 @@ queuectl_logs_extend_one(queuectl_t *q, const char *handle,
 {
     int                i;
     long long          renewed;
-    queuectl_buf_t     parts[QUEUECTL_LOGS_ACK_NPARTS], path, body;
+    queuectl_buf_t     parts[QUEUECTL_LOGS_ACK_NPARTS] = { 0 }, path;
+    queuectl_buf_t     body = { 0 };
     queuectl_exit_e    rc;
     queuectl_answer_t  a;
-
-    memset(parts, 0, sizeof(parts));
 
     if (!queuectl_logs_handle_read(handle, QUEUECTL_LOGS_ACK_NPARTS, parts)
         || parts[QUEUECTL_LOGS_ACK_LEASE].len == 0)
@@ -249,7 +230,6 @@ queuectl_logs_extend_one(queuectl_t *q, const char *handle,
         goto done;
     }
 
-    memset(&body, 0, sizeof(queuectl_buf_t));
     queuectl_buf_print(&body, "{\"seconds\":%lld}",
                        queuectl_number(q, "lease", 60));
     queuectl_logs_path(&path, "lease/", parts[QUEUECTL_LOGS_ACK_LEASE].data,

@@ -23,26 +23,14 @@ extern const char *const  queuectl_logs_ack_names[];
 
 
 typedef struct {
-    char                 *group;        /* JSON strings, but for the object */
-    char                 *id;
-    char                 *object;
-} queuectl_logs_ack_t;
-
-
-typedef struct {
-    queuectl_logs_ack_t  *items;
-    size_t                n;
-    size_t                size;
+    queuectl_strings_t    groups;       /* JSON strings, but for the objects */
+    queuectl_strings_t    ids;
+    queuectl_strings_t    objects;
     const char           *status;       /* NULL: completed */
     queuectl_buf_t        error;        /* as a JSON string, or empty */
     int                   shown;        /* results go to stdout */
 } queuectl_logs_acks_t;
 
-
-/* of JSON strings */
-
-void queuectl_logs_acks_add(queuectl_logs_acks_t *acks,
-    queuectl_span_t parts[QUEUECTL_LOGS_ACK_NPARTS]);
 
 /* one that a pop has answered: 1, or 0 where it has no lease or no ids */
 

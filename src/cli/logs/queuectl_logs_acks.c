@@ -5,7 +5,6 @@
 #include "../text/queuectl_json.h"
 #include "../core/queuectl_settle.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 
@@ -30,6 +29,7 @@ int
 queuectl_logs_acks_message(queuectl_logs_acks_t *acks, queuectl_span_t message)
 {
     int              i;
+    queuectl_buf_t   object = { 0 };
     queuectl_span_t  parts[QUEUECTL_LOGS_ACK_NPARTS];
 
     for (i = 0; i < QUEUECTL_LOGS_ACK_NPARTS; i++) {
@@ -41,51 +41,24 @@ queuectl_logs_acks_message(queuectl_logs_acks_t *acks, queuectl_span_t message)
         }
     }
 
-    queuectl_logs_acks_add(acks, parts);
-
-    return 1;
-}
-
-
-void
-queuectl_logs_acks_add(queuectl_logs_acks_t *acks,
-    queuectl_span_t parts[QUEUECTL_LOGS_ACK_NPARTS])
-{
-    queuectl_buf_t        object;
-    queuectl_span_t      *group, *id;
-    queuectl_logs_ack_t  *ack;
-
-    if (acks->n == acks->size) {
-        acks->size = 2 * acks->size + 16;
-        acks->items = queuectl_grow(acks->items, acks->size,
-                                    sizeof(queuectl_logs_ack_t));
-    }
-
-    ack = &acks->items[acks->n++];
-    group = &parts[QUEUECTL_LOGS_ACK_GROUP];
-    id = &parts[QUEUECTL_LOGS_ACK_ID];
-
-    memset(&object, 0, sizeof(queuectl_buf_t));
-    queuectl_buf_print(&object, "{\"status\":\"%s\",\"partitionId\":",
+    queuectl_buf_print(&object, "{\"status\":\"%s\"",
                        acks->status ? acks->status : "completed");
-    queuectl_buf_add(&object, parts[QUEUECTL_LOGS_ACK_PARTITION].data,
-                     parts[QUEUECTL_LOGS_ACK_PARTITION].len);
-    queuectl_buf_member(&object, "leaseId");
-    queuectl_buf_add(&object, parts[QUEUECTL_LOGS_ACK_LEASE].data,
-                     parts[QUEUECTL_LOGS_ACK_LEASE].len);
-    queuectl_buf_member(&object, "transactionId");
-    queuectl_buf_add(&object, id->data, id->len);
+    queuectl_json_copy(message, "partitionId", &object);
+    queuectl_json_copy(message, "leaseId", &object);
+    queuectl_json_copy(message, "transactionId", &object);
 
     if (acks->error.len) {
-        queuectl_buf_member(&object, "error");
-        queuectl_buf_add(&object, acks->error.data, acks->error.len);
+        queuectl_buf_member_json(&object, "error", acks->error.data);
     }
 
     queuectl_buf_text(&object, "}");
 
-    ack->object = object.data;
-    ack->group = queuectl_copy(group->data, group->len);
-    ack->id = queuectl_copy(id->data, id->len);
+    queuectl_strings_add(&acks->objects, queuectl_buf_span(&object));
+    queuectl_strings_add(&acks->groups, parts[QUEUECTL_LOGS_ACK_GROUP]);
+    queuectl_strings_add(&acks->ids, parts[QUEUECTL_LOGS_ACK_ID]);
+    queuectl_buf_free(&object);
+
+    return 1;
 }
 
 
@@ -99,7 +72,7 @@ queuectl_logs_acks_send(queuectl_t *q, queuectl_logs_acks_t *acks)
         .result = queuectl_logs_acks_result
     };
 
-    return queuectl_settle(q, &settling, acks, acks->n, acks->shown);
+    return queuectl_settle(q, &settling, acks, acks->ids.n, acks->shown);
 }
 
 
@@ -114,7 +87,7 @@ queuectl_logs_acks_write(void *data, size_t from, size_t most,
     size_t       i;
     const char  *group;
 
-    group = acks->items[from].group;
+    group = acks->groups.items[from];
 
     queuectl_buf_print(body, "{\"consumerGroup\":%s,\"acknowledgments\":[",
                        group);
@@ -123,18 +96,18 @@ queuectl_logs_acks_write(void *data, size_t from, size_t most,
         most = QUEUECTL_LOGS_ACKS_CALL;
     }
 
-    for (i = from; i < acks->n && i - from < most; i++) {
+    for (i = from; i < acks->ids.n && i - from < most; i++) {
 
         if (i > from
-            && (strcmp(acks->items[i].group, group) != 0
-                || body->len + strlen(acks->items[i].object)
+            && (strcmp(acks->groups.items[i], group) != 0
+                || body->len + strlen(acks->objects.items[i])
                    > QUEUECTL_LOGS_ACKS_BYTES))
         {
             break;
         }
 
         queuectl_buf_text(body, i > from ? "," : "");
-        queuectl_buf_text(body, acks->items[i].object);
+        queuectl_buf_text(body, acks->objects.items[i]);
     }
 
     queuectl_buf_text(body, "]}");
@@ -149,8 +122,6 @@ queuectl_logs_acks_result(void *data, size_t i, queuectl_span_t result,
 {
     queuectl_logs_acks_t  *acks = data;
 
-    queuectl_span_t  id;
-
     s->failed = !queuectl_json_member_true(result, "success");
 
     if (!queuectl_json_member_text(result, "error", &s->result)) {
@@ -161,24 +132,15 @@ queuectl_logs_acks_result(void *data, size_t i, queuectl_span_t result,
                           ? "ok, already acknowledged" : "ok");
     }
 
-    id.data = acks->items[i].id;
-    id.len = strlen(id.data);
-    queuectl_json_text(id, &s->name);
+    queuectl_json_text(queuectl_span(acks->ids.items[i]), &s->name);
 }
 
 
 void
 queuectl_logs_acks_free(queuectl_logs_acks_t *acks)
 {
-    size_t  i;
-
-    for (i = 0; i < acks->n; i++) {
-        free(acks->items[i].group);
-        free(acks->items[i].object);
-        free(acks->items[i].id);
-    }
-
-    free(acks->items);
+    queuectl_strings_free(&acks->groups);
+    queuectl_strings_free(&acks->ids);
+    queuectl_strings_free(&acks->objects);
     queuectl_buf_free(&acks->error);
-    memset(acks, 0, sizeof(queuectl_logs_acks_t));
 }

@@ -2,10 +2,10 @@
 /* Calls of the Queen API, and what its files share. */
 
 #include "queuectl_logs.h"
+#include "../core/queuectl_fields.h"
 #include "../text/queuectl_json.h"
 
 #include <stdarg.h>
-#include <stdlib.h>
 #include <string.h>
 
 
@@ -60,22 +60,11 @@ queuectl_exit_e
 queuectl_logs_member(queuectl_t *q, const char *flag,
     queuectl_span_t otherwise, const char *member, queuectl_buf_t *object)
 {
-    const char       *text;
-    queuectl_span_t   value;
-
-    text = queuectl_text(q, flag);
-
-    if (text) {
-        if (queuectl_buf_member_text(object, member, text) == -1) {
-            return queuectl_usage(q, "--%s is not UTF-8", flag);
-        }
-
-    } else if (queuectl_json_member(otherwise, member, &value)) {
-        queuectl_buf_member(object, member);
-        queuectl_buf_add(object, value.data, value.len);
+    if (!queuectl_given(q, flag)) {
+        queuectl_json_copy(otherwise, member, object);
     }
 
-    return QUEUECTL_OK;
+    return queuectl_fields_text(q, flag, member, object);
 }
 
 
@@ -83,10 +72,8 @@ void
 queuectl_logs_cell(queuectl_table_t *t, queuectl_span_t object,
     const char *name)
 {
-    queuectl_buf_t   text;
+    queuectl_buf_t   text = { 0 };
     queuectl_span_t  value;
-
-    memset(&text, 0, sizeof(queuectl_buf_t));
 
     if (queuectl_json_member(object, name, &value)
         && !queuectl_json_text(value, &text)
@@ -117,19 +104,10 @@ queuectl_logs_seconds(queuectl_table_t *t, queuectl_span_t object,
 }
 
 
-int
-queuectl_logs_is(queuectl_span_t object, const char *name, const char *text)
+void
+queuectl_logs_field(queuectl_table_t *t, const char *label,
+    queuectl_span_t object, const char *name)
 {
-    int             is;
-    queuectl_buf_t  value;
-
-    memset(&value, 0, sizeof(queuectl_buf_t));
-
-    is = queuectl_json_member_text(object, name, &value)
-         && value.len == strlen(text)
-         && memcmp(queuectl_buf_span(&value).data, text, value.len) == 0;
-
-    queuectl_buf_free(&value);
-
-    return is;
+    queuectl_table_add(t, label);
+    queuectl_logs_cell(t, object, name);
 }

@@ -38,16 +38,13 @@ queuectl_logs_groups_of(queuectl_t *q, const char *queue, int beside)
 {
     long long               n, asked;
     queuectl_exit_e         rc;
-    queuectl_logs_groups_t  g;
+    queuectl_logs_groups_t  g = { .queue = queue, .beside = beside };
 
     static const char *const  headings[] = {
         "GROUP", "QUEUE", ">PARTITIONS", ">LAGGING",
         ">LAG", ">TIME LAG", "STATE"
     };
 
-    memset(&g, 0, sizeof(queuectl_logs_groups_t));
-    g.queue = queue;
-    g.beside = beside;
     g.left = queuectl_number(q, "limit", LLONG_MAX);
     queuectl_table_init(&g.table, headings, 7);
 
@@ -59,7 +56,7 @@ queuectl_logs_groups_of(queuectl_t *q, const char *queue, int beside)
 
     } while (rc == QUEUECTL_OK && n == asked && g.left > 0);
 
-    if (g.table.ncells) {
+    if (g.table.cells.n) {
         fputs(beside ? "\n" : "", stdout);
         queuectl_table_end(q, &g.table);
 
@@ -84,7 +81,7 @@ queuectl_logs_groups_call(queuectl_t *q, queuectl_logs_groups_t *g,
     queuectl_buf_t      path;
     queuectl_exit_e     rc;
     queuectl_answer_t   a;
-    queuectl_request_t  r;
+    queuectl_request_t  r = { .method = "GET" };
 
     queuectl_logs_path(&path, "consumer-groups", NULL);
     queuectl_buf_print(&path, "?limit=%lld", asked);
@@ -92,8 +89,6 @@ queuectl_logs_groups_call(queuectl_t *q, queuectl_logs_groups_t *g,
     queuectl_path_query(&path, "after", g->after.data);
     queuectl_path_query(&path, "afterQueue", g->after_queue.data);
 
-    memset(&r, 0, sizeof(queuectl_request_t));
-    r.method = "GET";
     r.path = path.data;
 
     *n = 0;
@@ -122,18 +117,15 @@ static queuectl_exit_e
 queuectl_logs_groups_page(queuectl_t *q, queuectl_logs_groups_t *g,
     queuectl_span_t page, long long *n)
 {
-    queuectl_buf_t   name, queue;
-    queuectl_span_t  group;
-
-    memset(&name, 0, sizeof(queuectl_buf_t));
-    memset(&queue, 0, sizeof(queuectl_buf_t));
-    group.data = NULL;
+    queuectl_buf_t   name = { 0 }, queue = { 0 };
+    queuectl_span_t  group = { 0 };
 
     while (queuectl_json_next(page, &group)) {
 
         /* other servers of this API list those of all queues */
 
-        if (g->queue == NULL || queuectl_logs_is(group, "queueName", g->queue))
+        if (g->queue == NULL
+            || queuectl_json_member_is(group, "queueName", g->queue))
         {
             queuectl_logs_groups_row(q, group, g);
         }
@@ -142,8 +134,6 @@ queuectl_logs_groups_page(queuectl_t *q, queuectl_logs_groups_t *g,
 
         queuectl_buf_clear(&name);
         queuectl_buf_clear(&queue);
-        queuectl_buf_text(&name, "");
-        queuectl_buf_text(&queue, "");
         queuectl_json_member_text(group, "name", &name);
         queuectl_json_member_text(group, "queueName", &queue);
     }
@@ -173,9 +163,7 @@ static void
 queuectl_logs_groups_row(queuectl_t *q, queuectl_span_t group,
     queuectl_logs_groups_t *g)
 {
-    queuectl_table_t  *table;
-
-    table = &g->table;
+    queuectl_table_t  *table = &g->table;
 
     if (q->json) {
         queuectl_out_json(group);
@@ -202,9 +190,8 @@ queuectl_logs_groups_row(queuectl_t *q, queuectl_span_t group,
 static void
 queuectl_logs_groups_name(queuectl_span_t group, queuectl_buf_t *told)
 {
-    queuectl_buf_t  name;
+    queuectl_buf_t  name = { 0 };
 
-    memset(&name, 0, sizeof(queuectl_buf_t));
     queuectl_buf_text(&name, "");
     queuectl_json_member_text(group, "name", &name);
 

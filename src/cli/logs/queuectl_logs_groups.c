@@ -77,7 +77,7 @@ queuectl_logs_group(queuectl_t *q)
 {
     queuectl_buf_t     path;
     queuectl_exit_e    rc;
-    queuectl_span_t    name, queue, partitions;
+    queuectl_span_t    name = { 0 }, queue, partitions;
     queuectl_table_t   table;
     queuectl_answer_t  a;
 
@@ -90,13 +90,12 @@ queuectl_logs_group(queuectl_t *q)
     rc = queuectl_call(q, "GET", &path, NULL, &a);
 
     queuectl_table_init(&table, headings, 7);
-    name.data = NULL;
 
     while (rc == QUEUECTL_OK
            && queuectl_json_next_member(a.json, &name, &queue))
     {
-        if (!q->json && queuectl_json_member(queue, "partitions", &partitions))
-        {
+        if (!q->json) {
+            partitions = queuectl_json_get(queue, "partitions");
             queuectl_logs_group_queue(name, partitions, &table);
         }
     }
@@ -122,9 +121,7 @@ queuectl_logs_group(queuectl_t *q)
         queuectl_out_json(a.json);
     }
 
-    if (table.ncells) {
-        queuectl_table_end(q, &table);
-    }
+    queuectl_table_end(q, &table);
 
     queuectl_http_free(&a);
 
@@ -136,13 +133,10 @@ static void
 queuectl_logs_group_queue(queuectl_span_t name, queuectl_span_t partitions,
     queuectl_table_t *table)
 {
-    queuectl_buf_t   queue;
-    queuectl_span_t  item;
+    queuectl_buf_t   queue = { 0 };
+    queuectl_span_t  item = { 0 };
 
-    memset(&queue, 0, sizeof(queuectl_buf_t));
-    queuectl_buf_text(&queue, "");
     queuectl_json_text(name, &queue);
-    item.data = NULL;
 
     while (queuectl_json_next(partitions, &item)) {
         queuectl_table_add(table, queue.data);
@@ -163,11 +157,10 @@ queuectl_logs_group_queue(queuectl_span_t name, queuectl_span_t partitions,
 static queuectl_exit_e
 queuectl_logs_seek(queuectl_t *q)
 {
-    const char      *partition;
-    queuectl_buf_t   path, body;
-    queuectl_exit_e  rc;
+    const char       *partition;
+    queuectl_buf_t    path, body = { 0 };
+    queuectl_exit_e   rc;
 
-    memset(&body, 0, sizeof(queuectl_buf_t));
     queuectl_buf_text(&body, "{");
 
     rc = queuectl_logs_seek_body(q, &body);
@@ -199,9 +192,9 @@ queuectl_logs_seek(queuectl_t *q)
 static queuectl_exit_e
 queuectl_logs_seek_body(queuectl_t *q, queuectl_buf_t *body)
 {
-    const char      *to;
-    queuectl_buf_t   time;
-    queuectl_exit_e  rc;
+    const char       *to;
+    queuectl_buf_t    time = { 0 };
+    queuectl_exit_e   rc;
 
     to = queuectl_text(q, "to");
 
@@ -211,20 +204,16 @@ queuectl_logs_seek_body(queuectl_t *q, queuectl_buf_t *body)
     }
 
     if (strcmp(to, "end") == 0) {
-        queuectl_buf_member(body, "toEnd");
-        queuectl_buf_text(body, "true");
+        queuectl_buf_member_json(body, "toEnd", "true");
         return QUEUECTL_OK;
     }
 
-    rc = QUEUECTL_OK;
-    memset(&time, 0, sizeof(queuectl_buf_t));
-
     if (strcmp(to, "beginning") == 0) {
-        queuectl_buf_text(&time, QUEUECTL_LOGS_BEGINNING);
-
-    } else {
-        rc = queuectl_fields_time(q, "to", &time);
+        queuectl_buf_member_text(body, "timestamp", QUEUECTL_LOGS_BEGINNING);
+        return QUEUECTL_OK;
     }
+
+    rc = queuectl_fields_time(q, "to", &time);
 
     if (rc == QUEUECTL_OK) {
         queuectl_buf_member_text(body, "timestamp", time.data);

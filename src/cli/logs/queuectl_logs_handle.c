@@ -29,14 +29,12 @@ queuectl_logs_word(queuectl_span_t message, const char *const *names, int n,
     const char *between, queuectl_buf_t *word)
 {
     int             i, ok;
-    queuectl_buf_t  text;
+    queuectl_buf_t  text = { 0 };
 
     ok = 1;
-    memset(&text, 0, sizeof(queuectl_buf_t));
 
     for (i = 0; ok && i < n; i++) {
         queuectl_buf_clear(&text);
-        queuectl_buf_text(&text, "");
         ok = queuectl_json_member_text(message, names[i], &text);
 
         queuectl_buf_text(word, i ? between : "");
@@ -102,9 +100,8 @@ queuectl_logs_letter_named(const char *letter, const char *rest,
     queuectl_buf_t *path)
 {
     int             i, ok;
-    queuectl_buf_t  parts[2];
+    queuectl_buf_t  parts[2] = { 0 };
 
-    memset(parts, 0, sizeof(parts));
     ok = queuectl_logs_handle_read(letter, 2, parts);
 
     if (ok) {

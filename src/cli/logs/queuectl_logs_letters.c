@@ -159,11 +159,9 @@ static queuectl_exit_e
 queuectl_logs_retry_all(queuectl_t *q, queuectl_progress_t *progress)
 {
     int                moved;
-    queuectl_buf_t     first;
+    queuectl_buf_t     first = { 0 };
     queuectl_exit_e    rc;
     queuectl_answer_t  a;
-
-    memset(&first, 0, sizeof(queuectl_buf_t));
 
     do {
         moved = 0;
@@ -201,17 +199,15 @@ queuectl_logs_retry_page(queuectl_t *q, queuectl_span_t page,
     int                 n;
     queuectl_buf_t      path;
     queuectl_exit_e     rc;
-    queuectl_span_t     messages, message;
+    queuectl_span_t     messages, message = { 0 };
     queuectl_answer_t   a;
-    queuectl_request_t  r;
+    queuectl_request_t  r = { .method = "POST", .patient = 1 };
 
-    if (!queuectl_json_member(page, "messages", &messages)) {
-        queuectl_error("the response has no \"messages\" field");
+    if (!queuectl_required(page, "messages", &messages)) {
         return QUEUECTL_FAILED;
     }
 
     rc = QUEUECTL_OK;
-    message.data = NULL;
 
     for (n = 0;
          rc == QUEUECTL_OK && progress->count < progress->total
@@ -223,11 +219,7 @@ queuectl_logs_retry_page(queuectl_t *q, queuectl_span_t page,
             return QUEUECTL_FAILED;
         }
 
-        memset(&r, 0, sizeof(queuectl_request_t));
-        r.method = "POST";
         r.path = path.data;
-        r.patient = 1;
-
         rc = queuectl_http_send(q, &r, &a);
 
         if (n == 0) {

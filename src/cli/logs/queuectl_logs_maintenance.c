@@ -10,8 +10,6 @@
 
 static queuectl_exit_e queuectl_logs_maintenance(queuectl_t *q);
 static queuectl_exit_e queuectl_logs_maintenance_check(queuectl_t *q);
-static queuectl_exit_e queuectl_logs_maintenance_set(queuectl_t *q,
-    const char *what, const char *how);
 static queuectl_exit_e queuectl_logs_maintenance_show(queuectl_t *q);
 
 
@@ -31,13 +29,21 @@ static queuectl_exit_e
 queuectl_logs_maintenance(queuectl_t *q)
 {
     int              i;
+    queuectl_buf_t   path, body = { 0 };
     queuectl_exit_e  rc;
 
     rc = queuectl_logs_maintenance_check(q);
 
     for (i = 0; rc == QUEUECTL_OK && i < q->narguments; i += 2) {
-        rc = queuectl_logs_maintenance_set(q, q->arguments[i],
-                                           q->arguments[i + 1]);
+        queuectl_logs_path(&path, "system/maintenance", NULL);
+        queuectl_buf_text(&path, strcmp(q->arguments[i], "pop") == 0 ? "/pop"
+                                                                     : "");
+        queuectl_buf_print(&body, "{\"enabled\":%s}",
+                           strcmp(q->arguments[i + 1], "on") == 0 ? "true"
+                                                                  : "false");
+
+        rc = queuectl_call(q, "POST", &path, &body, NULL);
+        queuectl_buf_free(&body);
     }
 
     return rc == QUEUECTL_OK ? queuectl_logs_maintenance_show(q) : rc;
@@ -72,45 +78,12 @@ queuectl_logs_maintenance_check(queuectl_t *q)
 
 
 static queuectl_exit_e
-queuectl_logs_maintenance_set(queuectl_t *q, const char *what, const char *how)
-{
-    int                on;
-    queuectl_buf_t     path, body;
-    queuectl_exit_e    rc;
-    queuectl_answer_t  a;
-
-    queuectl_fields_on_off(how, &on);
-    queuectl_logs_path(&path, strcmp(what, "pop") == 0
-                       ? "system/maintenance/pop" : "system/maintenance", NULL);
-
-    memset(&body, 0, sizeof(queuectl_buf_t));
-    queuectl_buf_print(&body, "{\"enabled\":%s}", on ? "true" : "false");
-
-    rc = queuectl_call(q, "POST", &path, &body, &a);
-
-    queuectl_http_free(&a);
-    queuectl_buf_free(&body);
-
-    return rc;
-}
-
-
-static queuectl_exit_e
 queuectl_logs_maintenance_show(queuectl_t *q)
 {
-    size_t             i;
     queuectl_buf_t     path;
     queuectl_exit_e    rc;
     queuectl_table_t   t;
     queuectl_answer_t  a;
-
-    static const struct {
-        const char  *member;
-        const char  *label;
-    } switches[] = {
-        { "maintenanceMode", "Push maintenance" },
-        { "popMaintenanceMode", "Pop maintenance" },
-    };
 
     queuectl_logs_path(&path, "system/maintenance", NULL);
     rc = queuectl_call(q, "GET", &path, NULL, &a);
@@ -120,14 +93,12 @@ queuectl_logs_maintenance_show(queuectl_t *q)
 
     } else if (rc == QUEUECTL_OK) {
         queuectl_table_init(&t, NULL, 2);
-
-        for (i = 0; i < sizeof(switches) / sizeof(switches[0]); i++) {
-            queuectl_table_add(&t, switches[i].label);
-            queuectl_table_add(&t,
-                queuectl_json_member_true(a.json, switches[i].member) ? "on"
-                                                                      : "off");
-        }
-
+        queuectl_table_row(&t, "Push maintenance",
+            queuectl_json_member_true(a.json, "maintenanceMode") ? "on"
+                                                                 : "off");
+        queuectl_table_row(&t, "Pop maintenance",
+            queuectl_json_member_true(a.json, "popMaintenanceMode") ? "on"
+                                                                    : "off");
         queuectl_table_end(q, &t);
     }
 

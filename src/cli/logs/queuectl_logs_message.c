@@ -6,13 +6,9 @@
 #include "queuectl_logs_ack.h"
 #include "../core/queuectl_message.h"
 
-#include <string.h>
-
 
 static void queuectl_logs_message_fields(queuectl_t *q,
     queuectl_span_t message);
-static queuectl_exit_e queuectl_logs_message_raw(queuectl_t *q,
-    queuectl_span_t payload);
 
 
 queuectl_exit_e
@@ -43,7 +39,8 @@ queuectl_logs_message(queuectl_t *q, queuectl_span_t message)
     }
 
     if (queuectl_given(q, "raw") || queuectl_given(q, "text")) {
-        return queuectl_logs_message_raw(q, payload);
+        queuectl_out_raw(payload, queuectl_given(q, "text"));
+        return QUEUECTL_OK;
     }
 
     queuectl_logs_message_fields(q, message);
@@ -57,7 +54,7 @@ queuectl_logs_message(queuectl_t *q, queuectl_span_t message)
 static void
 queuectl_logs_message_fields(queuectl_t *q, queuectl_span_t message)
 {
-    queuectl_buf_t   text;
+    queuectl_buf_t   text = { 0 };
     queuectl_span_t  span;
 
     static const queuectl_message_label_t  labels[] = {
@@ -75,7 +72,6 @@ queuectl_logs_message_fields(queuectl_t *q, queuectl_span_t message)
     };
 
     queuectl_message_fields(q, message, labels);
-    memset(&text, 0, sizeof(queuectl_buf_t));
 
     if (queuectl_json_member(message, "headers", &span)
         && span.len > sizeof("null") - 1)
@@ -96,23 +92,4 @@ queuectl_logs_message_fields(queuectl_t *q, queuectl_span_t message)
     }
 
     queuectl_buf_free(&text);
-}
-
-
-static queuectl_exit_e
-queuectl_logs_message_raw(queuectl_t *q, queuectl_span_t payload)
-{
-    queuectl_buf_t  text;
-
-    memset(&text, 0, sizeof(queuectl_buf_t));
-
-    if (!queuectl_given(q, "text") || !queuectl_json_text(payload, &text)) {
-        queuectl_buf_add(&text, payload.data, payload.len);
-    }
-
-    queuectl_buf_text(&text, "\n");
-    fwrite(text.data, 1, text.len, stdout);
-    queuectl_buf_free(&text);
-
-    return QUEUECTL_OK;
 }

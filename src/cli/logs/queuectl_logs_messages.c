@@ -39,21 +39,13 @@ queuectl_logs_messages(queuectl_t *q)
 {
     long long          n;
     queuectl_exit_e    rc;
-    queuectl_answer_t  a;
-
-    rc = queuectl_logs_message_form(q);
-
-    if (rc != QUEUECTL_OK) {
-        return rc;
-    }
+    queuectl_answer_t  a = { 0 };
 
     n = 0;
-    rc = queuectl_logs_messages_page(q, "messages",
-                                     queuectl_number(q, "limit", 10), 0, &a);
-
-    if (rc == QUEUECTL_OK) {
-        rc = queuectl_logs_messages_print(q, a.json, &n);
-    }
+    rc = queuectl_logs_message_form(q);
+    rc = rc ? rc : queuectl_logs_messages_page(q, "messages",
+                                        queuectl_number(q, "limit", 10), 0, &a);
+    rc = rc ? rc : queuectl_logs_messages_print(q, a.json, &n);
 
     if (rc == QUEUECTL_OK && n == 0) {
         queuectl_note(q, "no messages");
@@ -69,11 +61,10 @@ queuectl_exit_e
 queuectl_logs_messages_page(queuectl_t *q, const char *kind, long long limit,
     long long offset, queuectl_answer_t *a)
 {
-    queuectl_buf_t   path, time;
+    queuectl_buf_t   path, time = { 0 };
     queuectl_exit_e  rc;
 
     memset(a, 0, sizeof(queuectl_answer_t));
-    memset(&time, 0, sizeof(queuectl_buf_t));
 
     rc = queuectl_text(q, "from") ? queuectl_fields_time(q, "from", &time)
          : QUEUECTL_OK;
@@ -99,15 +90,13 @@ queuectl_exit_e
 queuectl_logs_messages_print(queuectl_t *q, queuectl_span_t page, long long *n)
 {
     queuectl_exit_e  rc;
-    queuectl_span_t  messages, message;
+    queuectl_span_t  messages, message = { 0 };
 
-    if (!queuectl_json_member(page, "messages", &messages)) {
-        queuectl_error("the response has no \"messages\" field");
+    if (!queuectl_required(page, "messages", &messages)) {
         return QUEUECTL_FAILED;
     }
 
     rc = QUEUECTL_OK;
-    message.data = NULL;
 
     while (rc == QUEUECTL_OK && queuectl_json_next(messages, &message)) {
         rc = queuectl_logs_message(q, message);

@@ -20,8 +20,6 @@ static queuectl_exit_e queuectl_logs_pop_path(queuectl_t *q,
     queuectl_buf_t *path);
 static queuectl_exit_e queuectl_logs_pop_from(queuectl_t *q,
     queuectl_buf_t *path);
-static void queuectl_logs_pop_number(queuectl_t *q, queuectl_buf_t *path,
-    const char *flag, const char *name, long long otherwise);
 static queuectl_exit_e queuectl_logs_pop_all(queuectl_t *q, const char *path,
     long long *got);
 static queuectl_exit_e queuectl_logs_pop_call(queuectl_t *q, const char *path,
@@ -73,7 +71,7 @@ static queuectl_exit_e
 queuectl_logs_pop(queuectl_t *q)
 {
     long long        got;
-    queuectl_buf_t   path;
+    queuectl_buf_t   path = { 0 };
     queuectl_exit_e  rc;
 
     rc = queuectl_logs_message_form(q);
@@ -87,7 +85,6 @@ queuectl_logs_pop(queuectl_t *q)
                                  "messages are redelivered");
     }
 
-    memset(&path, 0, sizeof(queuectl_buf_t));
     got = 0;
 
     rc = queuectl_logs_pop_path(q, &path);
@@ -123,40 +120,24 @@ queuectl_logs_pop_path(queuectl_t *q, queuectl_buf_t *path)
         return queuectl_usage(q, "--partition must not be empty");
     }
 
-    if (partition) {
-        queuectl_logs_path(path, "pop/queue/", q->arguments[0], "/partition/",
-                           partition, NULL);
-    } else {
-        queuectl_logs_path(path, "pop/queue/", q->arguments[0], NULL);
-    }
-
-    queuectl_logs_pop_number(q, path, "batch", "batch", all ? 1000 : 1);
-    queuectl_logs_pop_number(q, path, "partitions", "partitions",
-                             all ? 100 : 1);
-    queuectl_logs_pop_number(q, path, "lease", "leaseSeconds", 0);
+    queuectl_logs_path(path, "pop/queue/", q->arguments[0],
+                       partition ? "/partition/" : "", partition, NULL);
+    queuectl_buf_print(path, "?batch=%lld&partitions=%lld&leaseSeconds=%lld",
+                       queuectl_number(q, "batch", all ? 1000 : 1),
+                       queuectl_number(q, "partitions", all ? 100 : 1),
+                       queuectl_number(q, "lease", 0));
     queuectl_path_query(path, "consumerGroup", queuectl_text(q, "group"));
 
     return queuectl_logs_pop_from(q, path);
 }
 
 
-static void
-queuectl_logs_pop_number(queuectl_t *q, queuectl_buf_t *path,
-    const char *flag, const char *name, long long otherwise)
-{
-    char  text[24];
-
-    snprintf(text, sizeof(text), "%lld", queuectl_number(q, flag, otherwise));
-    queuectl_path_query(path, name, text);
-}
-
-
 static queuectl_exit_e
 queuectl_logs_pop_from(queuectl_t *q, queuectl_buf_t *path)
 {
-    const char      *from;
-    queuectl_buf_t   time;
-    queuectl_exit_e  rc;
+    const char       *from;
+    queuectl_buf_t    time = { 0 };
+    queuectl_exit_e   rc;
 
     from = queuectl_text(q, "from");
 
@@ -169,22 +150,15 @@ queuectl_logs_pop_from(queuectl_t *q, queuectl_buf_t *path)
                                  "group start at the oldest message");
     }
 
-    if (strcmp(from, "now") == 0) {
-        queuectl_path_query(path, "subscriptionFrom", from);
-        return QUEUECTL_OK;
-    }
-
     if (strcmp(from, "beginning") == 0) {
         queuectl_path_query(path, "subscriptionMode", "all");
         return QUEUECTL_OK;
     }
 
-    memset(&time, 0, sizeof(queuectl_buf_t));
-    rc = queuectl_fields_time(q, "from", &time);
+    rc = strcmp(from, "now") == 0 ? QUEUECTL_OK
+                                  : queuectl_fields_time(q, "from", &time);
 
-    if (rc == QUEUECTL_OK) {
-        queuectl_path_query(path, "subscriptionFrom", time.data);
-    }
+    queuectl_path_query(path, "subscriptionFrom", time.len ? time.data : from);
 
     queuectl_buf_free(&time);
 
@@ -225,23 +199,19 @@ static queuectl_exit_e
 queuectl_logs_pop_call(queuectl_t *q, const char *path, long long wait,
     long long *n)
 {
-    queuectl_buf_t      whole;
+    queuectl_buf_t      whole = { 0 };
     queuectl_exit_e     rc;
     queuectl_answer_t   a;
-    queuectl_request_t  r;
+    queuectl_request_t  r = { .method = "GET", .wait = wait };
 
     *n = 0;
-    memset(&whole, 0, sizeof(queuectl_buf_t));
     queuectl_buf_text(&whole, path);
 
     if (wait > 0) {
         queuectl_buf_print(&whole, "&wait=true&timeout=%lld", wait * 1000);
     }
 
-    memset(&r, 0, sizeof(queuectl_request_t));
-    r.method = "GET";
     r.path = whole.data;
-    r.wait = wait;
     r.patient = queuectl_given(q, "all");
 
     rc = queuectl_http_call(q, &r, &a);
@@ -263,16 +233,13 @@ static queuectl_exit_e
 queuectl_logs_pop_messages(queuectl_t *q, queuectl_span_t answer, long long *n)
 {
     queuectl_exit_e       rc;
-    queuectl_span_t       messages, message;
-    queuectl_logs_acks_t  acks;
+    queuectl_span_t       messages, message = { 0 };
+    queuectl_logs_acks_t  acks = { 0 };
 
-    if (!queuectl_json_member(answer, "messages", &messages)) {
-        queuectl_error("the response has no \"messages\" field");
+    if (!queuectl_required(answer, "messages", &messages)) {
         return QUEUECTL_FAILED;
     }
 
-    memset(&acks, 0, sizeof(queuectl_logs_acks_t));
-    message.data = NULL;
     rc = QUEUECTL_OK;
 
     while (rc == QUEUECTL_OK && queuectl_json_next(messages, &message)) {

@@ -6,7 +6,6 @@
 #include "../text/queuectl_reader.h"
 #include "../core/queuectl_send.h"
 
-#include <string.h>
 #include <time.h>
 
 
@@ -16,7 +15,6 @@
 
 
 static queuectl_exit_e queuectl_logs_push(queuectl_t *q);
-static void queuectl_logs_push_path(queuectl_t *q, queuectl_buf_t *path);
 static queuectl_exit_e queuectl_logs_push_object(queuectl_t *q,
     queuectl_span_t payload, long long line, queuectl_buf_t *object);
 static queuectl_exit_e queuectl_logs_push_payload(queuectl_t *q,
@@ -25,9 +23,9 @@ static queuectl_exit_e queuectl_logs_push_line(queuectl_span_t *line,
     queuectl_span_t *payload);
 static queuectl_exit_e queuectl_logs_push_id(queuectl_t *q,
     queuectl_span_t message, long long line, queuectl_buf_t *object);
-static void queuectl_logs_push_uuid(char text[37]);
+static void queuectl_logs_push_uuid(queuectl_buf_t *id);
 static int queuectl_logs_push_duplicate(queuectl_span_t item);
-static void queuectl_logs_push_print(queuectl_t *q, queuectl_answer_t *a);
+static void queuectl_logs_push_print(queuectl_span_t item);
 
 
 static const queuectl_flag_t  queuectl_logs_push_flags[] = {
@@ -71,17 +69,13 @@ const queuectl_command_t  queuectl_logs_push_commands[] = {
 static queuectl_exit_e
 queuectl_logs_push(queuectl_t *q)
 {
-    static const char *const  single[] = { NULL };
-    static const char *const  jsonl[] = { "lines", "text", "trace", NULL };
-
     static const queuectl_sending_t  sending = {
-        .single = single,
-        .jsonl = jsonl,
+        .request = { .method = "POST", .path = "/api/v1/push" },
+        .jsonl = { "lines", "text", "trace" },
         .before = "{\"items\":[",
         .batch = QUEUECTL_LOGS_PUSH_BATCH,
         .blind = 1,
         .json = 1,
-        .path = queuectl_logs_push_path,
         .object = queuectl_logs_push_object,
         .duplicate = queuectl_logs_push_duplicate,
         .print = queuectl_logs_push_print
@@ -97,26 +91,15 @@ queuectl_logs_push(queuectl_t *q)
 }
 
 
-static void
-queuectl_logs_push_path(queuectl_t *q, queuectl_buf_t *path)
-{
-    (void) q;
-
-    queuectl_logs_path(path, "push", NULL);
-}
-
-
 static queuectl_exit_e
 queuectl_logs_push_object(queuectl_t *q, queuectl_span_t payload,
     long long line, queuectl_buf_t *object)
 {
     int              jsonl;
     queuectl_exit_e  rc;
-    queuectl_span_t  message, headers;
+    queuectl_span_t  message = { 0 };
 
     jsonl = line && queuectl_given(q, "jsonl");
-    message.data = NULL;
-    message.len = 0;
 
     if (jsonl) {
         message = payload;
@@ -134,20 +117,9 @@ queuectl_logs_push_object(queuectl_t *q, queuectl_span_t payload,
     }
 
     rc = queuectl_logs_member(q, "partition", message, "partition", object);
-
-    if (rc == QUEUECTL_OK) {
-        rc = queuectl_logs_member(q, "trace", message, "traceId", object);
-    }
-
-    if (rc == QUEUECTL_OK && queuectl_json_member(message, "headers", &headers))
-    {
-        queuectl_buf_member(object, "headers");
-        queuectl_buf_add(object, headers.data, headers.len);
-    }
-
-    if (rc == QUEUECTL_OK) {
-        rc = queuectl_logs_push_id(q, message, line, object);
-    }
+    rc = rc ? rc : queuectl_logs_member(q, "trace", message, "traceId", object);
+    queuectl_json_copy(message, "headers", object);
+    rc = rc ? rc : queuectl_logs_push_id(q, message, line, object);
 
     if (rc == QUEUECTL_OK) {
         queuectl_buf_member(object, "payload");
@@ -222,11 +194,10 @@ static queuectl_exit_e
 queuectl_logs_push_id(queuectl_t *q, queuectl_span_t message, long long line,
     queuectl_buf_t *object)
 {
-    int              bad;
-    char             uuid[37];
-    const char      *text;
-    queuectl_buf_t   id;
-    queuectl_span_t  value;
+    int               bad;
+    const char       *text;
+    queuectl_buf_t    id = { 0 };
+    queuectl_span_t   value;
 
     text = queuectl_text(q, "id");
 
@@ -234,13 +205,10 @@ queuectl_logs_push_id(queuectl_t *q, queuectl_span_t message, long long line,
         && queuectl_json_member(message, "transactionId", &value)
         && queuectl_json_is_string(value) && value.len > 2)
     {
-        queuectl_buf_member(object, "transactionId");
-        queuectl_buf_add(object, value.data, value.len);
+        queuectl_buf_member_span(object, "transactionId", value);
 
         return QUEUECTL_OK;
     }
-
-    memset(&id, 0, sizeof(queuectl_buf_t));
 
     if (text && line) {
         queuectl_buf_print(&id, "%s-%lld", text, line);
@@ -249,8 +217,7 @@ queuectl_logs_push_id(queuectl_t *q, queuectl_span_t message, long long line,
         queuectl_buf_text(&id, text);
 
     } else {
-        queuectl_logs_push_uuid(uuid);
-        queuectl_buf_text(&id, uuid);
+        queuectl_logs_push_uuid(&id);
     }
 
     bad = queuectl_buf_member_text(object, "transactionId", id.data);
@@ -263,10 +230,9 @@ queuectl_logs_push_id(queuectl_t *q, queuectl_span_t message, long long line,
 /* version 7, as the server makes them */
 
 static void
-queuectl_logs_push_uuid(char text[37])
+queuectl_logs_push_uuid(queuectl_buf_t *id)
 {
     int              i;
-    char            *p;
     long long        ms;
     unsigned char    bytes[16];
     struct timespec  now;
@@ -283,11 +249,9 @@ queuectl_logs_push_uuid(char text[37])
     bytes[6] = 0x70 | (bytes[6] & 0x0f);
     bytes[8] = 0x80 | (bytes[8] & 0x3f);
 
-    p = text;
-
     for (i = 0; i < 16; i++) {
-        p += sprintf(p, "%s%02x", i == 4 || i == 6 || i == 8 || i == 10 ? "-"
-                                  : "", bytes[i]);
+        queuectl_buf_print(id, i == 4 || i == 6 || i == 8 || i == 10
+                               ? "-%02x" : "%02x", bytes[i]);
     }
 }
 
@@ -295,36 +259,14 @@ queuectl_logs_push_uuid(char text[37])
 static int
 queuectl_logs_push_duplicate(queuectl_span_t item)
 {
-    return queuectl_logs_is(item, "status", "duplicate");
+    return queuectl_json_member_is(item, "status", "duplicate");
 }
 
 
 static void
-queuectl_logs_push_print(queuectl_t *q, queuectl_answer_t *a)
+queuectl_logs_push_print(queuectl_span_t item)
 {
-    queuectl_buf_t   text;
-    queuectl_span_t  item;
-
-    memset(&text, 0, sizeof(queuectl_buf_t));
-    item.data = NULL;
-
-    while (queuectl_json_next(a->json, &item)) {
-
-        if (q->json) {
-            queuectl_out_json(item);
-            continue;
-        }
-
-        queuectl_buf_clear(&text);
-        queuectl_buf_text(&text, "pushed ");
-        queuectl_json_member_text(item, "transaction_id", &text);
-
-        if (queuectl_logs_push_duplicate(item)) {
-            queuectl_buf_text(&text, " (duplicate)");
-        }
-
-        queuectl_out_safe(text.data);
-    }
-
-    queuectl_buf_free(&text);
+    queuectl_out_string("pushed ", queuectl_json_get(item, "transaction_id"),
+                 "", queuectl_logs_push_duplicate(item) ? " (duplicate)\n"
+                                                        : "\n");
 }

@@ -4,19 +4,14 @@
 #include "queuectl_logs.h"
 #include "../text/queuectl_json.h"
 
-#include <string.h>
-
 
 static void queuectl_logs_show_options(queuectl_table_t *t,
     queuectl_span_t options);
-static void queuectl_logs_show_totals(queuectl_table_t *t,
-    queuectl_span_t totals);
 static void queuectl_logs_show_partitions(queuectl_t *q,
     queuectl_span_t queue);
 static void queuectl_logs_show_names(queuectl_span_t queue);
 static queuectl_exit_e queuectl_logs_row(queuectl_t *q, queuectl_span_t queue,
     void *data);
-static void queuectl_logs_name(queuectl_span_t item);
 static int queuectl_logs_chosen(queuectl_t *q, queuectl_span_t queue);
 
 
@@ -35,26 +30,25 @@ queuectl_logs_show(queuectl_t *q, queuectl_span_t queue)
     configured = queuectl_json_member(queue, "queueId", &span);
     queuectl_table_init(&t, NULL, 2);
 
-    queuectl_table_add(&t, "Name");
-    queuectl_logs_cell(&t, queue, configured ? "queue" : "name");
-    queuectl_table_add(&t, "Id");
-    queuectl_logs_cell(&t, queue, configured ? "queueId" : "id");
-    queuectl_table_add(&t, "Namespace");
-    queuectl_logs_cell(&t, queue, "namespace");
-    queuectl_table_add(&t, "Task");
-    queuectl_logs_cell(&t, queue, "task");
+    queuectl_logs_field(&t, "Name", queue, configured ? "queue" : "name");
+    queuectl_logs_field(&t, "Id", queue, configured ? "queueId" : "id");
+    queuectl_logs_field(&t, "Namespace", queue, "namespace");
+    queuectl_logs_field(&t, "Task", queue, "task");
 
     if (queuectl_json_member(queue, "options", &span)) {
         queuectl_logs_show_options(&t, span);
     }
 
     if (queuectl_json_member(queue, "createdAt", &span)) {
-        queuectl_table_add(&t, "Created");
-        queuectl_logs_cell(&t, queue, "createdAt");
+        queuectl_logs_field(&t, "Created", queue, "createdAt");
     }
 
     if (queuectl_json_member(queue, "totals", &span)) {
-        queuectl_logs_show_totals(&t, span);
+        queuectl_logs_field(&t, "Partitions", span, "partitions");
+        queuectl_logs_field(&t, "Messages", span, "total");
+        queuectl_logs_field(&t, "Pending", span, "pending");
+        queuectl_logs_field(&t, "Dead-lettered", span, "deadLetter");
+        queuectl_logs_field(&t, "Total pushed", span, "pushed");
     }
 
     queuectl_table_end(q, &t);
@@ -83,8 +77,7 @@ queuectl_logs_show_options(queuectl_table_t *t, queuectl_span_t options)
 
     retention = queuectl_json_member_true(options, "retentionEnabled");
 
-    queuectl_table_add(t, "Retry limit");
-    queuectl_logs_cell(t, options, "retryLimit");
+    queuectl_logs_field(t, "Retry limit", options, "retryLimit");
 
     for (i = 0; i < sizeof(times) / sizeof(times[0]); i++) {
         queuectl_table_add(t, times[i].label);
@@ -101,33 +94,8 @@ queuectl_logs_show_options(queuectl_table_t *t, queuectl_span_t options)
            || queuectl_json_member_true(options, "dlqAfterMaxRetries");
     sealed = queuectl_json_member_true(options, "encryptionEnabled");
 
-    queuectl_table_add(t, "Dead letters");
-    queuectl_table_add(t, dead ? "on" : "off");
-    queuectl_table_add(t, "Encryption");
-    queuectl_table_add(t, sealed ? "on" : "off");
-}
-
-
-static void
-queuectl_logs_show_totals(queuectl_table_t *t, queuectl_span_t totals)
-{
-    size_t  i;
-
-    static const struct {
-        const char  *member;
-        const char  *label;
-    } numbers[] = {
-        { "partitions", "Partitions" },
-        { "total", "Messages" },
-        { "pending", "Pending" },
-        { "deadLetter", "Dead-lettered" },
-        { "pushed", "Total pushed" },
-    };
-
-    for (i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
-        queuectl_table_add(t, numbers[i].label);
-        queuectl_logs_cell(t, totals, numbers[i].member);
-    }
+    queuectl_table_row(t, "Dead letters", dead ? "on" : "off");
+    queuectl_table_row(t, "Encryption", sealed ? "on" : "off");
 }
 
 
@@ -135,7 +103,7 @@ static void
 queuectl_logs_show_partitions(queuectl_t *q, queuectl_span_t queue)
 {
     long long         shown, all;
-    queuectl_span_t   partitions, item, stats;
+    queuectl_span_t   partitions, item = { 0 }, stats;
     queuectl_table_t  t;
 
     static const char *const  headings[] = {
@@ -147,12 +115,9 @@ queuectl_logs_show_partitions(queuectl_t *q, queuectl_span_t queue)
     }
 
     queuectl_table_init(&t, headings, 6);
-    item.data = NULL;
 
     for (shown = 0; queuectl_json_next(partitions, &item); shown++) {
-        if (!queuectl_json_member(item, "stats", &stats)) {
-            stats.len = 0;
-        }
+        stats = queuectl_json_get(item, "stats");
 
         queuectl_logs_cell(&t, item, "name");
         queuectl_logs_cell(&t, stats, "total");
@@ -181,16 +146,13 @@ queuectl_logs_show_partitions(queuectl_t *q, queuectl_span_t queue)
 queuectl_exit_e
 queuectl_logs_get(queuectl_t *q)
 {
-    char               limit[24];
     queuectl_buf_t     path;
     queuectl_exit_e    rc;
     queuectl_answer_t  a;
 
-    snprintf(limit, sizeof(limit), "%lld",
-             queuectl_number(q, "partitions", 20));
-
     queuectl_logs_path(&path, "resources/queues/", q->arguments[0], NULL);
-    queuectl_path_query(&path, "limit", limit);
+    queuectl_buf_print(&path, "?limit=%lld",
+                       queuectl_number(q, "partitions", 20));
 
     rc = queuectl_call(q, "GET", &path, NULL, &a);
 
@@ -214,16 +176,12 @@ queuectl_logs_get(queuectl_t *q)
 static void
 queuectl_logs_show_names(queuectl_span_t queue)
 {
-    queuectl_span_t  partitions, item;
+    queuectl_span_t  partitions, item = { 0 };
 
-    if (!queuectl_json_member(queue, "partitions", &partitions)) {
-        return;
-    }
-
-    item.data = NULL;
+    partitions = queuectl_json_get(queue, "partitions");
 
     while (queuectl_json_next(partitions, &item)) {
-        queuectl_logs_name(item);
+        queuectl_out_string("", queuectl_json_get(item, "name"), "", "\n");
     }
 }
 
@@ -235,9 +193,6 @@ queuectl_logs_list(queuectl_t *q)
     queuectl_exit_e   rc;
     queuectl_table_t  table;
 
-    static const queuectl_pages_t  pages = {
- .size = "limit", .token = "after", .next = "next" };
-
     static const char *const  headings[] = {
         "NAME", "NAMESPACE", "TASK", ">PARTITIONS", ">MESSAGES", ">PENDING",
         ">DEAD", "CREATED"
@@ -246,17 +201,14 @@ queuectl_logs_list(queuectl_t *q)
     queuectl_table_init(&table, headings, 8);
     queuectl_logs_path(&path, "resources/queues", NULL);
 
-    rc = queuectl_list_pages(q, &pages, &path, "queues", queuectl_logs_row,
-                             &table);
+    rc = queuectl_list_pages(q, QUEUECTL_LIST_QUEEN, &path, "queues",
+                             queuectl_logs_row, &table);
 
-    if (table.ncells) {
-        queuectl_table_end(q, &table);
-
-    } else if (rc == QUEUECTL_OK && !q->json && !queuectl_given(q, "names")) {
+    if (!queuectl_table_end(q, &table)
+        && rc == QUEUECTL_OK && !q->json && !queuectl_given(q, "names"))
+    {
         queuectl_note(q, "no queues");
     }
-
-    queuectl_buf_free(&path);
 
     return rc;
 }
@@ -273,7 +225,7 @@ queuectl_logs_chosen(queuectl_t *q, queuectl_span_t queue)
     for (i = 0; i < sizeof(labels) / sizeof(labels[0]); i++) {
         text = queuectl_text(q, labels[i]);
 
-        if (text && !queuectl_logs_is(queue, labels[i], text)) {
+        if (text && !queuectl_json_member_is(queue, labels[i], text)) {
             return 0;
         }
     }
@@ -299,13 +251,11 @@ queuectl_logs_row(queuectl_t *q, queuectl_span_t queue, void *data)
     }
 
     if (queuectl_given(q, "names")) {
-        queuectl_logs_name(queue);
+        queuectl_out_string("", queuectl_json_get(queue, "name"), "", "\n");
         return QUEUECTL_OK;
     }
 
-    if (!queuectl_json_member(queue, "messages", &messages)) {
-        messages.len = 0;
-    }
+    messages = queuectl_json_get(queue, "messages");
 
     queuectl_logs_cell(table, queue, "name");
     queuectl_logs_cell(table, queue, "namespace");
@@ -317,16 +267,4 @@ queuectl_logs_row(queuectl_t *q, queuectl_span_t queue, void *data)
     queuectl_logs_cell(table, queue, "createdAt");
 
     return QUEUECTL_OK;
-}
-
-
-static void
-queuectl_logs_name(queuectl_span_t item)
-{
-    queuectl_buf_t  name;
-
-    memset(&name, 0, sizeof(queuectl_buf_t));
-    queuectl_json_member_text(item, "name", &name);
-    queuectl_out_safe(name.len ? name.data : "");
-    queuectl_buf_free(&name);
 }

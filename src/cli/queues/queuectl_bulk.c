@@ -8,8 +8,6 @@
 #include "../text/queuectl_out.h"
 #include "queuectl_triage.h"
 
-#include <string.h>
-
 
 #define QUEUECTL_BULK_BATCH  100
 
@@ -32,7 +30,6 @@ static queuectl_exit_e
 queuectl_bulk_count(queuectl_bulk_t *bulk, queuectl_span_t response)
 {
     long long        done;
-    queuectl_buf_t   error = { 0 };
     queuectl_span_t  failed, item = { 0 };
 
     if (!queuectl_json_member_number(response, bulk->verb, &done)
@@ -46,25 +43,21 @@ queuectl_bulk_count(queuectl_bulk_t *bulk, queuectl_span_t response)
     bulk->done += done;
 
     while (queuectl_json_next(failed, &item)) {
-        queuectl_buf_clear(&error);
-        queuectl_buf_text(&error, "");
-        queuectl_json_member_text(item, "error", &error);
-
-        if (strcmp(error.data, "message_not_found") == 0) {
+        if (queuectl_json_member_is(item, "error", "message_not_found")) {
             bulk->gone++;
 
-        } else if (strcmp(error.data, "message_not_visible") == 0) {
+        } else if (queuectl_json_member_is(item, "error",
+                                           "message_not_visible"))
+        {
             bulk->not_visible++;
 
-        } else if (strcmp(error.data, "no_source_queue") == 0) {
+        } else if (queuectl_json_member_is(item, "error", "no_source_queue")) {
             bulk->no_source++;
 
         } else {
             bulk->unknown++;
         }
     }
-
-    queuectl_buf_free(&error);
 
     return QUEUECTL_OK;
 }
@@ -74,15 +67,18 @@ static queuectl_exit_e
 queuectl_bulk_request(queuectl_t *q, queuectl_bulk_t *bulk, size_t first,
     size_t n)
 {
-    size_t              i, bad;
-    queuectl_buf_t      path = { 0 }, body = { 0 };
-    queuectl_exit_e     rc;
-    queuectl_span_t     id = { NULL, QUEUECTL_ID_SIZE - 1 };
-    queuectl_answer_t   a;
+    size_t             i;
+    queuectl_buf_t     body = { 0 };
+    queuectl_exit_e    rc;
+    queuectl_span_t    id = { NULL, QUEUECTL_ID_SIZE - 1 };
+    queuectl_answer_t  a;
 
     /* Ctrl-C waits for the response, so that the counts are exact */
 
-    queuectl_request_t  r = { .method = "POST", .patient = 1, .finish = 1 };
+    queuectl_request_t  r = {
+        .method = "POST", .kind = "queues", .name = q->arguments[0],
+        .path = bulk->path, .body = &body, .patient = 1, .finish = 1
+    };
 
     queuectl_buf_text(&body, bulk->fields.data);
     queuectl_buf_member(&body, "messageIds");
@@ -90,14 +86,10 @@ queuectl_bulk_request(queuectl_t *q, queuectl_bulk_t *bulk, size_t first,
     for (i = 0; i < n; i++) {
         id.data = bulk->matches.items[first + i].id;
         queuectl_buf_text(&body, i ? "," : "[");
-        queuectl_buf_json(&body, id, &bad);
+        queuectl_buf_json(&body, id, NULL);
     }
 
     queuectl_buf_text(&body, "]}");
-    queuectl_path(q, &path, "queues", q->arguments[0], bulk->path);
-
-    r.path = path.data;
-    r.body = queuectl_buf_span(&body);
 
     rc = queuectl_http_call(q, &r, &a);
     rc = rc ? rc : queuectl_bulk_count(bulk, a.json);
@@ -113,7 +105,6 @@ queuectl_bulk_request(queuectl_t *q, queuectl_bulk_t *bulk, size_t first,
     }
 
     queuectl_http_free(&a);
-    queuectl_buf_free(&path);
     queuectl_buf_free(&body);
 
     return rc;

@@ -6,20 +6,6 @@
 #include "queuectl_queues.h"
 
 
-static int
-queuectl_dead_letters_get(queuectl_t *q, const char *name, queuectl_answer_t *a)
-{
-    queuectl_buf_t   path = { 0 };
-    queuectl_exit_e  rc;
-
-    queuectl_path(q, &path, "queues", name, "");
-    rc = queuectl_try_get(q, path.data, a);
-    queuectl_buf_free(&path);
-
-    return rc == QUEUECTL_OK;
-}
-
-
 int
 queuectl_dead_letters_summary(queuectl_t *q, queuectl_span_t queue,
     queuectl_buf_t *text)
@@ -36,7 +22,7 @@ queuectl_dead_letters_summary(queuectl_t *q, queuectl_span_t queue,
 
     if (queuectl_json_member(queue, "redrivePolicy", &policy)
         && queuectl_json_member_text(policy, "deadLetterQueueId", &id)
-        && queuectl_dead_letters_get(q, id.data, &a))
+        && queuectl_queue_try_get(q, id.data, &a))
     {
         dead = cJSON_ParseWithLength(a.json.data, a.json.len);
     }
@@ -69,7 +55,7 @@ queuectl_dead_letters_note(queuectl_t *q, const char *name)
     queuectl_buf_t     text = { 0 };
     queuectl_answer_t  a = { 0 };
 
-    if (!q->quiet && !q->json && queuectl_dead_letters_get(q, name, &a)
+    if (!q->quiet && !q->json && queuectl_queue_try_get(q, name, &a)
         && queuectl_dead_letters_summary(q, a.json, &text))
     {
         queuectl_note(q, "dead letters: %s", text.data);

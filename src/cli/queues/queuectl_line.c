@@ -28,10 +28,6 @@ queuectl_send_line(queuectl_span_t line, queuectl_buf_t *object)
 {
     queuectl_span_t  value, span;
 
-    static const char *const  members[] = { "delaySeconds", "groupId",
-                                            "deduplicationId", NULL };
-    static const char *const  due[] = { "deliverAt", NULL };
-
     if (!queuectl_line_is_object(line)) {
         return QUEUECTL_FAILED;
     }
@@ -46,14 +42,16 @@ queuectl_send_line(queuectl_span_t line, queuectl_buf_t *object)
     queuectl_buf_text(object, "{\"body\":");
     queuectl_buf_add(object, span.data, span.len);
 
-    queuectl_line_members(value, members, object);
+    queuectl_json_copy(value, "delaySeconds", object);
+    queuectl_json_copy(value, "groupId", object);
+    queuectl_json_copy(value, "deduplicationId", object);
 
     /* an export has the due time of every delayed message, also with FIFO */
 
     if (!queuectl_json_member(value, "seq", &span)
         && !queuectl_json_member(value, "delaySeconds", &span))
     {
-        queuectl_line_members(value, due, object);
+        queuectl_json_copy(value, "deliverAt", object);
     }
 
     if (queuectl_json_member(value, "attributes", &span)) {
@@ -73,18 +71,14 @@ static void
 queuectl_line_attributes(queuectl_span_t attributes,
     queuectl_buf_t *object)
 {
-    int              any;
-    queuectl_buf_t   text;
-    queuectl_span_t  name, value;
+    queuectl_buf_t   text = { 0 };
+    queuectl_span_t  name = { 0 }, value;
 
     if (!queuectl_json_is_object(attributes)) {
         queuectl_buf_add(object, attributes.data, attributes.len);
         return;
     }
 
-    any = 0;
-    name.data = NULL;
-    memset(&text, 0, sizeof(queuectl_buf_t));
     queuectl_buf_text(object, "{");
 
     while (queuectl_json_next_member(attributes, &name, &value)) {
@@ -99,11 +93,7 @@ queuectl_line_attributes(queuectl_span_t attributes,
             continue;
         }
 
-        queuectl_buf_text(object, any ? "," : "");
-        queuectl_buf_add(object, name.data, name.len);
-        queuectl_buf_text(object, ":");
-        queuectl_buf_add(object, value.data, value.len);
-        any = 1;
+        queuectl_json_add(object, name, value);
     }
 
     queuectl_buf_text(object, "}");

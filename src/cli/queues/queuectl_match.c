@@ -21,8 +21,6 @@ static int queuectl_match_pair(queuectl_span_t name, queuectl_span_t value,
     const char *text);
 static int queuectl_match_contains(queuectl_span_t string, const char *text);
 static int queuectl_match_base64(queuectl_span_t string, const char *text);
-static int queuectl_match_equals(queuectl_span_t object, const char *name,
-    const char *text);
 
 
 int
@@ -118,9 +116,7 @@ queuectl_message_matches(queuectl_span_t message, queuectl_filter_t *filter)
 int
 queuectl_message_time(queuectl_span_t message, queuectl_buf_t *time)
 {
-    queuectl_span_t  attributes = { 0 };
-
-    queuectl_json_member(message, "attributes", &attributes);
+    queuectl_span_t  attributes = queuectl_json_get(message, "attributes");
 
     if (queuectl_json_member_text(attributes, "ezgh.deadLetteredAt", time)) {
         return 1;
@@ -164,16 +160,15 @@ queuectl_match_group(queuectl_span_t message, queuectl_filter_t *filter)
     int              equal;
     char             id[QUEUECTL_REASON_ID_SIZE];
     queuectl_buf_t   key = { 0 };
-    queuectl_span_t  attributes = { 0 };
+    queuectl_span_t  attributes = queuectl_json_get(message, "attributes");
 
-    queuectl_json_member(message, "attributes", &attributes);
     queuectl_message_reason_key(message, &key);
     queuectl_reason_id(key.data, id);
 
     equal = strcmp(id, filter->reason) == 0
             || strcmp(key.data, filter->reason) == 0
-            || queuectl_match_equals(attributes, "ezgh.deadLetterReason",
-                                     filter->reason);
+            || queuectl_json_member_is(attributes, "ezgh.deadLetterReason",
+                                       filter->reason);
 
     queuectl_buf_free(&key);
 
@@ -186,11 +181,11 @@ queuectl_match_attributes(queuectl_span_t message, queuectl_filter_t *filter)
 {
     int              found;
     queuectl_buf_t   key = { 0 }, expected = { 0 };
-    queuectl_span_t  attributes, required = { 0 }, name = { 0 }, value;
+    queuectl_span_t  attributes, required, name = { 0 }, value;
 
-    queuectl_json_member(queuectl_buf_span(&filter->attributes), "attributes",
-                         &required);
-
+    attributes = queuectl_json_get(message, "attributes");
+    required = queuectl_json_get(queuectl_buf_span(&filter->attributes),
+                                 "attributes");
     found = 1;
 
     while (found && queuectl_json_next_member(required, &name, &value)) {
@@ -199,8 +194,7 @@ queuectl_match_attributes(queuectl_span_t message, queuectl_filter_t *filter)
 
         found = queuectl_json_text(name, &key)
                 && queuectl_json_text(value, &expected)
-                && queuectl_json_member(message, "attributes", &attributes)
-                && queuectl_match_equals(attributes, key.data, expected.data);
+                && queuectl_json_member_is(attributes, key.data, expected.data);
     }
 
     queuectl_buf_free(&key);
@@ -215,11 +209,11 @@ queuectl_match_attributes(queuectl_span_t message, queuectl_filter_t *filter)
 static int
 queuectl_match_text(queuectl_span_t message, const char *text)
 {
-    queuectl_span_t  attributes = { 0 }, name = { 0 }, value;
+    queuectl_span_t  attributes, name = { 0 }, value;
 
     static const char  generated[] = "\"ezgh.deadLetter";
 
-    queuectl_json_member(message, "attributes", &attributes);
+    attributes = queuectl_json_get(message, "attributes");
 
     while (queuectl_json_next_member(attributes, &name, &value)) {
         if (queuectl_match_pair(name, value, text)
@@ -230,15 +224,16 @@ queuectl_match_text(queuectl_span_t message, const char *text)
         }
     }
 
-    return (queuectl_json_member(message, "body", &value)
-            && (queuectl_match_equals(attributes, "ezgh.bodyEncoding", "base64")
-                ? queuectl_match_base64(value, text)
-                : queuectl_match_contains(value, text)))
-           || (queuectl_json_member(message, "groupId", &value)
-               && queuectl_match_contains(value, text))
+    value = queuectl_json_get(message, "body");
+
+    return (queuectl_json_member_is(attributes, "ezgh.bodyEncoding", "base64")
+            ? queuectl_match_base64(value, text)
+            : queuectl_match_contains(value, text))
+           || queuectl_match_contains(queuectl_json_get(message, "groupId"),
+                                      text)
            || (queuectl_json_member(attributes, "ezgh.deadLetterReason", &value)
                && queuectl_match_reason(value, text))
-           || queuectl_match_equals(message, "messageId", text);
+           || queuectl_json_member_is(message, "messageId", text);
 }
 
 
@@ -304,21 +299,4 @@ queuectl_match_base64(queuectl_span_t string, const char *text)
     queuectl_buf_free(&bytes);
 
     return found;
-}
-
-
-static int
-queuectl_match_equals(queuectl_span_t object, const char *name,
-    const char *text)
-{
-    int             equal;
-    queuectl_buf_t  value = { 0 };
-
-    equal = queuectl_json_member_text(object, name, &value)
-            && value.len == strlen(text)
-            && memcmp(value.data, text, value.len) == 0;
-
-    queuectl_buf_free(&value);
-
-    return equal;
 }

@@ -152,7 +152,6 @@ static queuectl_exit_e
 queuectl_messages_delete(queuectl_t *q)
 {
     int                i;
-    queuectl_buf_t     code = { 0 };
     queuectl_exit_e    rc, rejected;
     queuectl_answer_t  a;
 
@@ -170,14 +169,13 @@ queuectl_messages_delete(queuectl_t *q)
 
     for (i = 1; rc == QUEUECTL_OK && i < q->narguments; i++) {
         rc = queuectl_messages_call(q, "DELETE", q->arguments[i], &a);
-        queuectl_buf_clear(&code);
 
         if (rc == QUEUECTL_OK) {
             queuectl_note(q, "deleted %s", q->arguments[i]);
 
         } else if (rc == QUEUECTL_NOT_FOUND
-                   && queuectl_json_member_text(a.json, "error", &code)
-                   && strcmp(code.data, "message_not_found") == 0)
+                   && queuectl_json_member_is(a.json, "error",
+                                              "message_not_found"))
         {
             rejected = rc;
             rc = QUEUECTL_OK;
@@ -185,8 +183,6 @@ queuectl_messages_delete(queuectl_t *q)
 
         queuectl_http_free(&a);
     }
-
-    queuectl_buf_free(&code);
 
     return rc ? rc : rejected;
 }
@@ -224,18 +220,14 @@ static queuectl_exit_e
 queuectl_messages_retry_batch(queuectl_t *q, int first, long long *total,
     queuectl_exit_e *rejected)
 {
-    int                 i;
-    long long           moved;
-    queuectl_buf_t      body = { 0 };
-    queuectl_exit_e     rc;
-    queuectl_span_t     failed, item = { 0 };
-    queuectl_answer_t   a;
+    int                i;
+    long long          moved;
+    queuectl_buf_t     body = { 0 };
+    queuectl_exit_e    rc;
+    queuectl_span_t    failed, item = { 0 };
+    queuectl_answer_t  a = { 0 };
 
     rc = queuectl_redrive_body(q, &body);
-    if (rc != QUEUECTL_OK) {
-        return rc;
-    }
-
     queuectl_buf_member(&body, "messageIds");
 
     for (i = 0; i < QUEUECTL_MESSAGES_BATCH && first + i < q->narguments; i++) {
@@ -245,8 +237,8 @@ queuectl_messages_retry_batch(queuectl_t *q, int first, long long *total,
 
     queuectl_buf_text(&body, "]}");
 
-    rc = queuectl_queues_call(q, "POST", q->arguments[0], "/redrive", &body,
-                              &a);
+    rc = rc ? rc : queuectl_queues_call(q, "POST", q->arguments[0], "/redrive",
+                                        &body, &a);
 
     if (rc == QUEUECTL_OK
         && !(queuectl_json_member_number(a.json, "moved", &moved)

@@ -4,8 +4,6 @@
 #include "../text/queuectl_out.h"
 #include "queuectl_queues.h"
 
-#include <string.h>
-
 
 /* after this many lookups, listing the queues takes fewer requests */
 
@@ -47,9 +45,7 @@ queuectl_names_fetch(queuectl_t *q, const char *id)
     queuectl_answer_t  a;
 
     if (q->name_lookups++ != QUEUECTL_NAMES_LOOKUPS) {
-        queuectl_path(q, &path, "queues", id, "");
-
-        if (queuectl_try_get(q, path.data, &a) == QUEUECTL_OK) {
+        if (queuectl_queue_try_get(q, id, &a)) {
             queuectl_names_add(q, a.json, NULL);
         }
 
@@ -57,14 +53,13 @@ queuectl_names_fetch(queuectl_t *q, const char *id)
 
     } else {
         queuectl_path(q, &path, "queues", NULL, "");
-        queuectl_try_list(q, &path, "queues", queuectl_names_add, NULL);
+        queuectl_list_pages(q, QUEUECTL_LIST_TRY, &path, "queues",
+                            queuectl_names_add, NULL);
     }
 
     if (!cJSON_HasObjectItem(q->queue_names, id)) {
         cJSON_AddNullToObject(q->queue_names, id);
     }
-
-    queuectl_buf_free(&path);
 }
 
 

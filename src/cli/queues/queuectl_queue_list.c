@@ -24,13 +24,10 @@ static void queuectl_queue_status(queuectl_table_t *table, const cJSON *queue);
 queuectl_exit_e
 queuectl_queues_list(queuectl_t *q)
 {
-    int               counts;
+    int               counts, full;
     queuectl_buf_t    path = { 0 };
     queuectl_exit_e   rc;
     queuectl_table_t  table;
-    queuectl_pages_t  pages = {
-        .size = "pageSize", .token = "pageToken", .next = "nextPageToken"
-    };
 
     static const char *const  headings[] = {
         "NAME", "KIND", "STATUS", ">VISIBILITY", ">RETENTION", ">DELAY",
@@ -46,21 +43,16 @@ queuectl_queues_list(queuectl_t *q)
 
     queuectl_table_init(&table, headings, counts ? 12 : 9);
 
-    pages.full = !q->json && !queuectl_given(q, "names");
+    full = !q->json && !queuectl_given(q, "names");
 
     queuectl_path(q, &path, "queues", NULL, "");
     queuectl_path_query(&path, "prefix", queuectl_text(q, "prefix"));
 
-    rc = queuectl_list_pages(q, &pages, &path, "queues",
+    rc = queuectl_list_pages(q, full ? QUEUECTL_LIST_FULL : 0, &path, "queues",
                              counts ? queuectl_queue_counted
                                     : queuectl_queue_item, &table);
 
-    queuectl_buf_free(&path);
-
-    if (table.ncells) {
-        queuectl_table_end(q, &table);
-
-    } else if (rc == QUEUECTL_OK && !q->json && !queuectl_given(q, "names")) {
+    if (!queuectl_table_end(q, &table) && rc == QUEUECTL_OK && full) {
         queuectl_note(q, "no queues in %s", q->project);
     }
 
@@ -71,16 +63,11 @@ queuectl_queues_list(queuectl_t *q)
 static queuectl_exit_e
 queuectl_queue_item(queuectl_t *q, queuectl_span_t item, void *data)
 {
-    queuectl_buf_t  name;
-
     if (q->json) {
         queuectl_out_json(item);
 
     } else if (queuectl_given(q, "names")) {
-        memset(&name, 0, sizeof(queuectl_buf_t));
-        queuectl_json_member_text(item, "name", &name);
-        queuectl_out_safe(name.len ? name.data : "-");
-        queuectl_buf_free(&name);
+        queuectl_out_string("", queuectl_json_get(item, "name"), "-", "\n");
 
     } else {
         queuectl_queue_row(q, item, data);
@@ -95,16 +82,13 @@ queuectl_queue_item(queuectl_t *q, queuectl_span_t item, void *data)
 static queuectl_exit_e
 queuectl_queue_counted(queuectl_t *q, queuectl_span_t item, void *data)
 {
-    queuectl_buf_t     id;
+    queuectl_buf_t     id = { 0 };
     queuectl_exit_e    rc;
-    queuectl_span_t    counts;
     queuectl_answer_t  a;
 
-    if (queuectl_json_member(item, "counts", &counts)) {
+    if (queuectl_json_get(item, "counts").len) {
         return queuectl_queue_item(q, item, data);
     }
-
-    memset(&id, 0, sizeof(queuectl_buf_t));
 
     if (!queuectl_json_member_text(item, "queueId", &id) || id.len == 0) {
         queuectl_error("the response has a queue without an id");

@@ -112,26 +112,23 @@ queuectl_exit_e
 queuectl_queues_call(queuectl_t *q, const char *method, const char *name,
     const char *rest, queuectl_buf_t *body, queuectl_answer_t *a)
 {
-    queuectl_buf_t      path;
-    queuectl_exit_e     rc;
-    queuectl_request_t  r;
+    queuectl_request_t  r = {
+        .method = method, .kind = "queues", .name = name, .path = rest,
+        .body = body, .once = (name == NULL)
+    };
 
-    memset(&path, 0, sizeof(queuectl_buf_t));
-    queuectl_path(q, &path, "queues", name, rest);
+    return queuectl_http_call(q, &r, a);
+}
 
-    memset(&r, 0, sizeof(queuectl_request_t));
-    r.method = method;
-    r.path = path.data;
-    r.once = (name == NULL);
 
-    if (body) {
-        r.body = queuectl_buf_span(body);
-    }
+int
+queuectl_queue_try_get(queuectl_t *q, const char *name, queuectl_answer_t *a)
+{
+    queuectl_request_t  r = {
+        .method = "GET", .kind = "queues", .name = name, .no_retry = 1
+    };
 
-    rc = queuectl_http_call(q, &r, a);
-    queuectl_buf_free(&path);
-
-    return rc;
+    return queuectl_http_send(q, &r, a) == QUEUECTL_OK;
 }
 
 
@@ -147,9 +144,7 @@ queuectl_queues_settings(queuectl_t *q, queuectl_buf_t *body)
         { NULL, NULL, 0 }
     };
 
-    static const queuectl_fields_t  fields = { NULL, NULL, settings };
-
-    rc = queuectl_fields(q, &fields, body, NULL);
+    rc = queuectl_fields(q, settings, NULL, NULL, body, NULL);
 
     return rc ? rc : queuectl_queues_policy(q, body);
 }
@@ -158,39 +153,25 @@ queuectl_queues_settings(queuectl_t *q, queuectl_buf_t *body)
 static queuectl_exit_e
 queuectl_queues_policy(queuectl_t *q, queuectl_buf_t *body)
 {
-    const char  *text;
+    static const queuectl_field_t  policy[] = {
+        { "dead-letter-queue", "deadLetterQueueId", QUEUECTL_FIELD_TEXT },
+        { "max-receive-count", "maxReceiveCount", QUEUECTL_FIELD_NUMBER },
+        { NULL, NULL, 0 }
+    };
 
-    text = queuectl_text(q, "dead-letter-queue");
-
-    if ((text != NULL) != queuectl_given(q, "max-receive-count")) {
+    if (queuectl_given(q, "dead-letter-queue")
+        != queuectl_given(q, "max-receive-count"))
+    {
         return queuectl_usage(q, "--dead-letter-queue and --max-receive-count "
                                  "must be used together");
     }
 
-    if (text && queuectl_given(q, "no-dead-letter-queue")) {
-        return queuectl_usage(q, "--dead-letter-queue and "
-                                 "--no-dead-letter-queue cannot be combined");
-    }
-
     if (queuectl_given(q, "no-dead-letter-queue")) {
-        queuectl_buf_member(body, "redrivePolicy");
-        queuectl_buf_text(body, "null");
+        queuectl_buf_member_json(body, "redrivePolicy", "null");
     }
 
-    if (text) {
-        queuectl_buf_member(body, "redrivePolicy");
-        queuectl_buf_text(body, "{");
-
-        if (queuectl_buf_member_text(body, "deadLetterQueueId", text) == -1) {
-            return queuectl_usage(q, "--dead-letter-queue is not UTF-8");
-        }
-
-        queuectl_buf_member_number(body, "maxReceiveCount",
-                                   queuectl_number(q, "max-receive-count", 0));
-        queuectl_buf_text(body, "}");
-    }
-
-    return QUEUECTL_OK;
+    return queuectl_fields(q, policy, "redrivePolicy", "no-dead-letter-queue",
+                           body, NULL);
 }
 
 
@@ -198,10 +179,9 @@ static queuectl_exit_e
 queuectl_queues_create(queuectl_t *q)
 {
     const char       *suffix;
-    queuectl_buf_t    body;
+    queuectl_buf_t    body = { 0 };
     queuectl_exit_e   rc;
 
-    memset(&body, 0, sizeof(queuectl_buf_t));
     queuectl_buf_text(&body, "{");
 
     if (queuectl_buf_member_text(&body, "name", q->arguments[0]) == -1) {
@@ -231,10 +211,9 @@ queuectl_queues_create(queuectl_t *q)
 static queuectl_exit_e
 queuectl_queues_update(queuectl_t *q)
 {
-    queuectl_buf_t   body;
+    queuectl_buf_t   body = { 0 };
     queuectl_exit_e  rc;
 
-    memset(&body, 0, sizeof(queuectl_buf_t));
     queuectl_buf_text(&body, "{");
 
     rc = queuectl_queues_settings(q, &body);
@@ -273,7 +252,7 @@ queuectl_queues_request(queuectl_t *q, const char *method, const char *name,
     rc = queuectl_queues_call(q, method, name, "", body, &a);
 
     if (rc == QUEUECTL_OK) {
-        rc = queuectl_queue_show(q, a.json);
+        queuectl_queue_show(q, a.json);
     }
 
     queuectl_http_free(&a);
@@ -285,46 +264,25 @@ queuectl_queues_request(queuectl_t *q, const char *method, const char *name,
 static queuectl_exit_e
 queuectl_queues_delete(queuectl_t *q)
 {
-    queuectl_exit_e    rc;
-    queuectl_answer_t  a;
+    queuectl_exit_e     rc;
+    queuectl_request_t  r = { .method = "DELETE", .kind = "queues" };
 
     rc = queuectl_confirm(q, "Delete queue %s in %s and all its messages?",
                           q->arguments[0], q->project);
 
-    if (rc != QUEUECTL_OK) {
-        return rc;
-    }
-
-    rc = queuectl_queues_call(q, "DELETE", q->arguments[0], "", NULL, &a);
-    queuectl_http_free(&a);
-
-    if (rc == QUEUECTL_OK) {
-        queuectl_note(q, "deleted %s", q->arguments[0]);
-    }
-
-    return rc;
+    return rc ? rc : queuectl_act(q, &r, "deleted");
 }
 
 
 static queuectl_exit_e
 queuectl_queues_purge(queuectl_t *q)
 {
-    queuectl_exit_e    rc;
-    queuectl_answer_t  a;
+    queuectl_exit_e     rc;
+    queuectl_request_t  r = { .method = "POST", .kind = "queues" };
 
+    r.path = "/purge";
     rc = queuectl_confirm(q, "Delete all messages from queue %s in %s?",
                           q->arguments[0], q->project);
 
-    if (rc != QUEUECTL_OK) {
-        return rc;
-    }
-
-    rc = queuectl_queues_call(q, "POST", q->arguments[0], "/purge", NULL, &a);
-    queuectl_http_free(&a);
-
-    if (rc == QUEUECTL_OK) {
-        queuectl_note(q, "purged %s", q->arguments[0]);
-    }
-
-    return rc;
+    return rc ? rc : queuectl_act(q, &r, "purged");
 }

@@ -43,9 +43,14 @@ queuectl_exit_e queuectl_queues_call(queuectl_t *q, const char *method,
     const char *name, const char *rest, queuectl_buf_t *body,
     queuectl_answer_t *a);
 
+/* for optional details: returns 0 after a failure, without a retry or error */
+
+int queuectl_queue_try_get(queuectl_t *q, const char *name,
+    queuectl_answer_t *a);
+
 /* on stdout, as JSON or for people; with its counts where they are there */
 
-queuectl_exit_e queuectl_queue_show(queuectl_t *q, queuectl_span_t queue);
+void queuectl_queue_show(queuectl_t *q, queuectl_span_t queue);
 
 queuectl_exit_e queuectl_queues_list(queuectl_t *q);
 queuectl_exit_e queuectl_redrive(queuectl_t *q);
@@ -53,14 +58,14 @@ queuectl_exit_e queuectl_peek(queuectl_t *q);
 queuectl_exit_e queuectl_search(queuectl_t *q);
 queuectl_exit_e queuectl_export(queuectl_t *q);
 
-/* opens the JSON object and adds --destination; frees it after an error */
+/* opens the JSON object and adds --destination */
 queuectl_exit_e queuectl_redrive_body(queuectl_t *q, queuectl_buf_t *body);
 
 /* validates --json, --raw and --max */
 queuectl_exit_e queuectl_receive_form(queuectl_t *q);
 
-/* messages in that state in the first argument's queue; 0 if unknown */
-long long queuectl_queue_count(queuectl_t *q, const char *state);
+/* a number of the first argument's queue, or of its "counts"; 0 if unknown */
+long long queuectl_queue_number(queuectl_t *q, int counts, const char *name);
 
 /* returns the id if the queue was deleted or the key may not read it */
 const char *queuectl_queue_name(queuectl_t *q, const char *id);
@@ -88,14 +93,15 @@ void queuectl_send_line_warn(void);
 
 queuectl_exit_e queuectl_message_print(queuectl_t *q, queuectl_span_t message);
 
-/* those of queues are settled */
+/* acknowledges printed messages, and reports only failures */
 
-queuectl_exit_e queuectl_receipts_send(queuectl_t *q, queuectl_receipts_t *rs);
+queuectl_exit_e queuectl_receipts_send(queuectl_t *q,
+    queuectl_strings_t *handles);
 
 /* the same, if a receive has acknowledged them and gave this response */
 
-queuectl_exit_e queuectl_receipts_check(queuectl_t *q, queuectl_receipts_t *rs,
-    queuectl_span_t answer);
+queuectl_exit_e queuectl_receipts_check(queuectl_t *q,
+    queuectl_strings_t *handles, queuectl_span_t answer);
 
 
 #endif /* QUEUECTL_QUEUES_H_INCLUDED_ */

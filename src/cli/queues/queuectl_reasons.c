@@ -176,9 +176,8 @@ void
 queuectl_message_reason_key(queuectl_span_t message, queuectl_buf_t *key)
 {
     queuectl_buf_t   reason = { 0 };
-    queuectl_span_t  attributes = { 0 };
+    queuectl_span_t  attributes = queuectl_json_get(message, "attributes");
 
-    queuectl_json_member(message, "attributes", &attributes);
     queuectl_json_member_text(attributes, "ezgh.deadLetterReason", &reason);
     queuectl_reason_key(queuectl_buf_span(&reason), key);
     queuectl_buf_free(&reason);
@@ -256,30 +255,6 @@ queuectl_reasons_group(queuectl_matches_t *matches, queuectl_reason_t *groups)
 }
 
 
-/* in seconds; 0 if the key may not read the queue */
-
-static long long
-queuectl_reasons_retention(queuectl_t *q)
-{
-    long long          seconds;
-    queuectl_buf_t     path = { 0 };
-    queuectl_answer_t  a;
-
-    queuectl_path(q, &path, "queues", q->arguments[0], "");
-
-    if (queuectl_try_get(q, path.data, &a) != QUEUECTL_OK
-        || !queuectl_json_member_number(a.json, "retentionSeconds", &seconds))
-    {
-        seconds = 0;
-    }
-
-    queuectl_http_free(&a);
-    queuectl_buf_free(&path);
-
-    return seconds;
-}
-
-
 static void
 queuectl_reasons_print(queuectl_t *q, queuectl_reason_t *group,
     long long retention, queuectl_table_t *table)
@@ -327,9 +302,7 @@ queuectl_reasons_print(queuectl_t *q, queuectl_reason_t *group,
         queuectl_buf_member_text(&json, "firstExpiresAt", expiry);
     }
 
-    queuectl_buf_text(&json, "}");
-    queuectl_out_json(queuectl_buf_span(&json));
-    queuectl_buf_free(&json);
+    queuectl_out_object(&json);
 }
 
 
@@ -352,7 +325,7 @@ queuectl_reasons(queuectl_t *q)
     if (rc == QUEUECTL_OK && matches.n) {
         groups = queuectl_grow(NULL, matches.n, sizeof(*groups));
         n = queuectl_reasons_group(&matches, groups);
-        retention = queuectl_reasons_retention(q);
+        retention = queuectl_queue_number(q, 0, "retentionSeconds");
 
         queuectl_table_init(&table, headings,
                             sizeof(headings) / sizeof(headings[0]));
@@ -361,10 +334,7 @@ queuectl_reasons(queuectl_t *q)
             queuectl_reasons_print(q, &groups[i], retention, &table);
         }
 
-        if (!q->json) {
-            queuectl_table_end(q, &table);
-        }
-
+        queuectl_table_end(q, &table);
         free(groups);
     }
 

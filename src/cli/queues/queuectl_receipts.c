@@ -16,13 +16,19 @@
       "Why the job failed, shown in the dead letter; up to 1024 bytes" }
 
 
+typedef struct {
+    queuectl_strings_t   handles;       /* JSON strings */
+    const char          *entry;         /* an entry's JSON up to its handle */
+} queuectl_receipts_t;
+
+
 static queuectl_exit_e queuectl_receipts_ack(queuectl_t *q);
 static queuectl_exit_e queuectl_receipts_visibility(queuectl_t *q);
 static queuectl_exit_e queuectl_receipts_dead_letter(queuectl_t *q);
 static queuectl_exit_e queuectl_receipts_entries(queuectl_t *q,
     const char *path);
-static queuectl_exit_e queuectl_receipts_all(queuectl_t *q,
-    queuectl_receipts_t *rs);
+static queuectl_exit_e queuectl_receipts_all(queuectl_t *q, const char *path,
+    const char *entry);
 static size_t queuectl_receipts_write(void *data, size_t from, size_t most,
     queuectl_buf_t *body);
 static void queuectl_receipts_result(void *data, size_t i,
@@ -68,15 +74,20 @@ const queuectl_command_t  queuectl_receipts_commands[] = {
 };
 
 
+static const queuectl_settling_t  queuectl_receipts_acks = {
+    .path = "/v1/receipts/ack",
+    .member = "results",
+    .heading = "HANDLE",
+    .public = 1,
+    .write = queuectl_receipts_write,
+    .result = queuectl_receipts_result
+};
+
+
 static queuectl_exit_e
 queuectl_receipts_ack(queuectl_t *q)
 {
-    queuectl_receipts_t  rs;
-
-    memset(&rs, 0, sizeof(queuectl_receipts_t));
-    rs.seconds = -1;
-
-    return queuectl_receipts_all(q, &rs);
+    return queuectl_receipts_all(q, queuectl_receipts_acks.path, NULL);
 }
 
 
@@ -103,11 +114,10 @@ queuectl_receipts_dead_letter(queuectl_t *q)
 static queuectl_exit_e
 queuectl_receipts_entries(queuectl_t *q, const char *path)
 {
-    long long             seconds;
-    const char           *reason;
-    queuectl_buf_t        entry = { 0 };
-    queuectl_exit_e       rc;
-    queuectl_receipts_t   rs = { .path = path };
+    long long         seconds;
+    const char       *reason;
+    queuectl_buf_t    entry = { 0 };
+    queuectl_exit_e   rc;
 
     seconds = queuectl_number(q, "visibility-timeout", -1);
     reason = queuectl_text(q, "reason");
@@ -123,8 +133,7 @@ queuectl_receipts_entries(queuectl_t *q, const char *path)
 
     } else {
         queuectl_buf_member(&entry, "receiptHandle");
-        rs.entry = entry.data;
-        rc = queuectl_receipts_all(q, &rs);
+        rc = queuectl_receipts_all(q, path, entry.data);
     }
 
     queuectl_buf_free(&entry);
@@ -134,48 +143,43 @@ queuectl_receipts_entries(queuectl_t *q, const char *path)
 
 
 static queuectl_exit_e
-queuectl_receipts_all(queuectl_t *q, queuectl_receipts_t *rs)
+queuectl_receipts_all(queuectl_t *q, const char *path, const char *entry)
 {
-    queuectl_exit_e  rc;
+    queuectl_exit_e      rc;
+    queuectl_receipts_t  rs = { .entry = entry };
+    queuectl_settling_t  how = queuectl_receipts_acks;
 
-    rs->shown = 1;
-    rc = queuectl_receipts_read(q, rs, 0);
+    how.path = path;
 
-    if (rc == QUEUECTL_OK) {
-        rc = queuectl_receipts_send(q, rs);
-    }
+    rc = queuectl_handles_read(q, &rs.handles, 0);
+    rc = rc ? rc : queuectl_settle(q, &how, &rs, rs.handles.n, 1);
 
-    queuectl_receipts_free(rs);
+    queuectl_strings_free(&rs.handles);
 
     return rc;
 }
 
 
 queuectl_exit_e
-queuectl_receipts_send(queuectl_t *q, queuectl_receipts_t *rs)
+queuectl_receipts_send(queuectl_t *q, queuectl_strings_t *handles)
 {
-    queuectl_settling_t  s;
+    queuectl_receipts_t  rs = { .handles = *handles };
 
-    s.path = rs->entry ? rs->path : "/v1/receipts/ack";
-    s.member = "results";
-    s.heading = "HANDLE";
-    s.public = 1;
-    s.write = queuectl_receipts_write;
-    s.result = queuectl_receipts_result;
-
-    return queuectl_settle(q, &s, rs, rs->n, rs->shown);
+    return queuectl_settle(q, &queuectl_receipts_acks, &rs, handles->n, 0);
 }
 
 
 queuectl_exit_e
-queuectl_receipts_check(queuectl_t *q, queuectl_receipts_t *rs,
+queuectl_receipts_check(queuectl_t *q, queuectl_strings_t *handles,
     queuectl_span_t answer)
 {
+    queuectl_receipts_t  rs = { .handles = *handles };
+
     static const queuectl_settling_t  how = {
         .member = "ackResults", .result = queuectl_receipts_result
     };
 
-    return queuectl_settle_check(q, &how, rs, rs->n, answer);
+    return queuectl_settle_check(q, &how, &rs, handles->n, answer);
 }
 
 
@@ -194,17 +198,10 @@ queuectl_receipts_write(void *data, size_t from, size_t most,
         most = QUEUECTL_RECEIPTS_CALL;
     }
 
-    for (i = from; i < rs->n && i - from < most; i++) {
-        if (i > from) {
-            queuectl_buf_text(body, ",");
-        }
-
-        if (rs->entry) {
-            queuectl_buf_print(body, "%s%s}", rs->entry, rs->handles[i]);
-
-        } else {
-            queuectl_buf_text(body, rs->handles[i]);
-        }
+    for (i = from; i < rs->handles.n && i - from < most; i++) {
+        queuectl_buf_print(body, "%s%s%s%s", i > from ? "," : "",
+                           rs->entry ? rs->entry : "", rs->handles.items[i],
+                           rs->entry ? "}" : "");
     }
 
     queuectl_buf_text(body, "]}");
@@ -228,6 +225,6 @@ queuectl_receipts_result(void *data, size_t i, queuectl_span_t result,
     s->why = strcmp(s->result.data, "receipt_handle_stale") == 0
              ? "stale receipt handle" : "acknowledgement rejected";
 
-    queuectl_buf_add(&s->name, rs->handles[i] + 1,
-                     strlen(rs->handles[i]) - 2);
+    queuectl_buf_add(&s->name, rs->handles.items[i] + 1,
+                     strlen(rs->handles.items[i]) - 2);
 }

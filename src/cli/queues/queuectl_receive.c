@@ -8,7 +8,6 @@
 #include "../core/queuectl_settle.h"
 
 #include <limits.h>
-#include <string.h>
 #include <unistd.h>
 
 
@@ -17,14 +16,13 @@
 
 
 typedef struct {
-    queuectl_buf_t        path;
     long long             most;
     long long             got;
     long long             wait;         /* -1: the queue's own */
     int                   ack;
     int                   patient;
     int                   separate;     /* acks need their own requests */
-    queuectl_receipts_t   printed;      /* to be acknowledged next */
+    queuectl_strings_t    printed;      /* to be acknowledged next */
     queuectl_progress_t   progress;
 } queuectl_receive_t;
 
@@ -124,28 +122,18 @@ static queuectl_exit_e
 queuectl_receive(queuectl_t *q)
 {
     queuectl_exit_e     rc;
-    queuectl_receive_t  re;
-
-    rc = queuectl_receive_form(q);
-
-    if (rc != QUEUECTL_OK) {
-        return rc;
-    }
-
-    memset(&re, 0, sizeof(queuectl_receive_t));
-    queuectl_path(q, &re.path, "queues", q->arguments[0], "/messages/receive");
+    queuectl_receive_t  re = { 0 };
 
     re.most = queuectl_number(q, "max", 1);
     re.wait = queuectl_number(q, "wait", -1);
     re.ack = queuectl_given(q, "ack");
 
-    rc = queuectl_receive_all(q, &re);
+    rc = queuectl_receive_form(q);
+    rc = rc ? rc : queuectl_receive_all(q, &re);
 
     if (rc == QUEUECTL_OK && re.got == 0) {
         queuectl_note(q, "no messages");
     }
-
-    queuectl_buf_free(&re.path);
 
     return rc;
 }
@@ -156,16 +144,13 @@ queuectl_receive_drain(queuectl_t *q)
 {
     long long           total;
     queuectl_exit_e     rc;
-    queuectl_receive_t  re;
+    queuectl_receive_t  re = { 0 };
 
     rc = queuectl_receive_form(q);
 
     if (rc != QUEUECTL_OK) {
         return rc;
     }
-
-    memset(&re, 0, sizeof(queuectl_receive_t));
-    queuectl_path(q, &re.path, "queues", q->arguments[0], "/messages/receive");
 
     re.most = queuectl_number(q, "max", LLONG_MAX);
     re.ack = 1;
@@ -177,7 +162,7 @@ queuectl_receive_drain(queuectl_t *q)
     re.progress.shown = re.progress.shown && !isatty(STDOUT_FILENO);
 
     if (re.progress.shown) {
-        total = queuectl_queue_count(q, "visible");
+        total = queuectl_queue_number(q, 1, "visible");
         re.progress.total = total < re.most ? total : re.most;
     }
 
@@ -187,36 +172,29 @@ queuectl_receive_drain(queuectl_t *q)
     queuectl_note(q, "%lld %s received and acknowledged", re.got,
                   re.got == 1 ? "message" : "messages");
 
-    queuectl_buf_free(&re.path);
-
     return rc;
 }
 
 
-/* only for the bar: a key that may not ask does without */
+/* a key that may not read the queue does without */
 
 long long
-queuectl_queue_count(queuectl_t *q, const char *state)
+queuectl_queue_number(queuectl_t *q, int counts, const char *name)
 {
-    long long          count;
-    queuectl_buf_t     path;
-    queuectl_span_t    counts;
+    long long          number;
     queuectl_answer_t  a;
 
-    memset(&path, 0, sizeof(queuectl_buf_t));
-    queuectl_path(q, &path, "queues", q->arguments[0], "");
-
-    if (queuectl_try_get(q, path.data, &a) != QUEUECTL_OK
-        || !queuectl_json_member(a.json, "counts", &counts)
-        || !queuectl_json_member_number(counts, state, &count))
+    if (!queuectl_queue_try_get(q, q->arguments[0], &a)
+        || !queuectl_json_member_number(
+                counts ? queuectl_json_get(a.json, "counts") : a.json, name,
+                &number))
     {
-        count = 0;
+        number = 0;
     }
 
     queuectl_http_free(&a);
-    queuectl_buf_free(&path);
 
-    return count;
+    return number;
 }
 
 
@@ -226,8 +204,6 @@ queuectl_receive_all(queuectl_t *q, queuectl_receive_t *re)
     int              n;
     long long        waited;
     queuectl_exit_e  rc;
-
-    re->printed.seconds = -1;
 
     do {
         waited = re->wait > QUEUECTL_RECEIVE_WAIT ? QUEUECTL_RECEIVE_WAIT
@@ -263,7 +239,7 @@ queuectl_receive_ack(queuectl_t *q, queuectl_receive_t *re, queuectl_exit_e rc)
     if (re->printed.n) {
         rc = queuectl_settle_printed(rc,
                                      queuectl_receipts_send(q, &re->printed));
-        queuectl_receipts_free(&re->printed);
+        queuectl_strings_free(&re->printed);
     }
 
     return rc;
@@ -301,7 +277,7 @@ queuectl_receive_call(queuectl_t *q, queuectl_receive_t *re, int *n)
 
     } else {
         acked = queuectl_receipts_check(q, &re->printed, a.json);
-        queuectl_receipts_free(&re->printed);
+        queuectl_strings_free(&re->printed);
 
         rc = queuectl_receive_messages(q, re, a.json, n);
         rc = rc ? rc : acked;
@@ -317,16 +293,18 @@ static queuectl_exit_e
 queuectl_receive_send(queuectl_t *q, queuectl_receive_t *re,
     queuectl_answer_t *a)
 {
-    size_t               i;
-    long long            left, wait;
-    queuectl_buf_t       body;
-    queuectl_exit_e      rc;
-    queuectl_request_t   r;
+    size_t              i;
+    long long           left, wait;
+    queuectl_buf_t      body = { 0 };
+    queuectl_exit_e     rc;
+    queuectl_request_t  r = {
+        .method = "POST", .kind = "queues", .name = q->arguments[0],
+        .path = "/messages/receive", .body = &body
+    };
 
     left = re->most - re->got;
     wait = re->wait > QUEUECTL_RECEIVE_WAIT ? QUEUECTL_RECEIVE_WAIT : re->wait;
 
-    memset(&body, 0, sizeof(queuectl_buf_t));
     queuectl_buf_text(&body, "{");
     queuectl_buf_member_number(&body, "maxMessages",
                                left < QUEUECTL_RECEIVE_CALL ? left
@@ -343,15 +321,11 @@ queuectl_receive_send(queuectl_t *q, queuectl_receive_t *re,
 
     for (i = 0; i < re->printed.n; i++) {
         queuectl_buf_text(&body, i ? "," : ",\"ack\":[");
-        queuectl_buf_text(&body, re->printed.handles[i]);
+        queuectl_buf_text(&body, re->printed.items[i]);
     }
 
     queuectl_buf_text(&body, re->printed.n ? "]}" : "}");
 
-    memset(&r, 0, sizeof(queuectl_request_t));
-    r.method = "POST";
-    r.path = re->path.data;
-    r.body = queuectl_buf_span(&body);
     r.wait = wait < 0 ? QUEUECTL_RECEIVE_WAIT : wait;
     r.patient = re->patient;
     r.no_retry = (re->printed.n != 0);
@@ -372,14 +346,12 @@ static queuectl_exit_e
 queuectl_receive_messages(queuectl_t *q, queuectl_receive_t *re,
     queuectl_span_t answer, int *n)
 {
-    queuectl_exit_e  rc;
-    queuectl_span_t  messages, message, handle;
+    queuectl_exit_e  rc, written;
+    queuectl_span_t  messages, message = { 0 }, handle;
 
     rc = QUEUECTL_OK;
-    message.data = NULL;
 
-    if (!queuectl_json_member(answer, "messages", &messages)) {
-        queuectl_error("the response has no \"messages\" field");
+    if (!queuectl_required(answer, "messages", &messages)) {
         return QUEUECTL_FAILED;
     }
 
@@ -396,21 +368,18 @@ queuectl_receive_messages(queuectl_t *q, queuectl_receive_t *re,
         rc = queuectl_message_print(q, message);
 
         if (rc == QUEUECTL_OK) {
-            queuectl_receipts_add(&re->printed, handle);
+            queuectl_strings_add(&re->printed, handle);
             (*n)++;
         }
     }
 
     /* what could not be written is not acknowledged: it comes again */
 
-    if (queuectl_out_flush() != QUEUECTL_OK) {
-        queuectl_receipts_free(&re->printed);
-        return QUEUECTL_FAILED;
+    written = queuectl_out_flush();
+
+    if (written != QUEUECTL_OK || !re->ack) {
+        queuectl_strings_free(&re->printed);
     }
 
-    if (!re->ack) {
-        queuectl_receipts_free(&re->printed);
-    }
-
-    return rc;
+    return written ? written : rc;
 }

@@ -1,12 +1,10 @@
 
 /* Dead letters go back, a thousand a call, until those of the beginning have. */
 
-#include "../core/queuectl_http.h"
+#include "../core/queuectl_fields.h"
 #include "../text/queuectl_json.h"
 #include "../text/queuectl_out.h"
 #include "queuectl_queues.h"
-
-#include <string.h>
 
 
 static queuectl_exit_e queuectl_redrive_all(queuectl_t *q,
@@ -18,31 +16,18 @@ static queuectl_exit_e queuectl_redrive_call(queuectl_t *q,
 queuectl_exit_e
 queuectl_redrive(queuectl_t *q)
 {
-    queuectl_buf_t       path, body;
-    queuectl_exit_e      rc;
-    queuectl_request_t   r;
-
-    memset(&body, 0, sizeof(queuectl_buf_t));
+    queuectl_buf_t      body = { 0 };
+    queuectl_exit_e     rc;
+    queuectl_request_t  r = {
+        .method = "POST", .kind = "queues", .name = q->arguments[0],
+        .path = "/redrive", .body = &body, .patient = 1
+    };
 
     rc = queuectl_redrive_body(q, &body);
-    if (rc != QUEUECTL_OK) {
-        return rc;
-    }
-
     queuectl_buf_text(&body, "}");
 
-    memset(&path, 0, sizeof(queuectl_buf_t));
-    queuectl_path(q, &path, "queues", q->arguments[0], "/redrive");
+    rc = rc ? rc : queuectl_redrive_all(q, &r);
 
-    memset(&r, 0, sizeof(queuectl_request_t));
-    r.method = "POST";
-    r.path = path.data;
-    r.body = queuectl_buf_span(&body);
-    r.patient = 1;
-
-    rc = queuectl_redrive_all(q, &r);
-
-    queuectl_buf_free(&path);
     queuectl_buf_free(&body);
 
     return rc;
@@ -52,20 +37,9 @@ queuectl_redrive(queuectl_t *q)
 queuectl_exit_e
 queuectl_redrive_body(queuectl_t *q, queuectl_buf_t *body)
 {
-    const char  *destination;
-
-    destination = queuectl_text(q, "destination");
     queuectl_buf_text(body, "{");
 
-    if (destination
-        && queuectl_buf_member_text(body, "destinationQueueId", destination)
-           == -1)
-    {
-        queuectl_buf_free(body);
-        return queuectl_usage(q, "--destination is not UTF-8");
-    }
-
-    return QUEUECTL_OK;
+    return queuectl_fields_text(q, "destination", "destinationQueueId", body);
 }
 
 

@@ -6,7 +6,6 @@
 #include "queuectl_triage.h"
 
 #include <limits.h>
-#include <string.h>
 #include <unistd.h>
 
 
@@ -123,17 +122,15 @@ queuectl_scan_copy(queuectl_span_t message, queuectl_buf_t *detail)
 static queuectl_exit_e
 queuectl_scan_newest(queuectl_t *q, queuectl_scan_t *scan)
 {
-    char                *message;
-    size_t               i;
-    queuectl_exit_e      rc;
-    queuectl_matches_t   matches = { .detail = queuectl_scan_copy };
+    size_t              i;
+    queuectl_exit_e     rc;
+    queuectl_matches_t  matches = { .detail = queuectl_scan_copy };
 
     matches.newest = queuectl_number(q, "max", LLONG_MAX);
     rc = queuectl_scan_matches(q, &matches);
 
     for (i = 0; rc == QUEUECTL_OK && i < matches.n; i++) {
-        message = matches.items[i].detail;
-        rc = scan->print(q, (queuectl_span_t) { message, strlen(message) });
+        rc = scan->print(q, queuectl_span(matches.items[i].detail));
     }
 
     queuectl_matches_free(&matches);
@@ -161,7 +158,7 @@ queuectl_scan_queue(queuectl_t *q, queuectl_scan_t *scan)
     queuectl_progress_init(q, &scan->progress, "messages scanned", 0);
 
     for (i = 0; rc == QUEUECTL_OK && scan->progress.shown && states[i]; i++) {
-        scan->progress.total += queuectl_queue_count(q, states[i]);
+        scan->progress.total += queuectl_queue_number(q, 1, states[i]);
     }
 
     for (i = 0; rc == QUEUECTL_OK && states[i]; i++) {
@@ -247,8 +244,7 @@ queuectl_scan_page(queuectl_t *q, queuectl_scan_t *scan, queuectl_span_t page)
     queuectl_exit_e  rc;
     queuectl_span_t  messages, message = { 0 };
 
-    if (!queuectl_json_member(page, "messages", &messages)) {
-        queuectl_error("the response has no \"messages\" field");
+    if (!queuectl_required(page, "messages", &messages)) {
         return QUEUECTL_FAILED;
     }
 
@@ -284,47 +280,31 @@ static queuectl_exit_e
 queuectl_scan_token(queuectl_scan_t *scan, queuectl_span_t page,
     queuectl_buf_t *token)
 {
-    int              repeated;
-    queuectl_buf_t   next = { 0 };
-    queuectl_span_t  value;
-
-    if (queuectl_json_member(page, "nextPageToken", &value)) {
-        queuectl_json_text(value, &next);
-
-    } else if (scan->bulk || scan->max > QUEUECTL_SCAN_PAGE) {
+    if (queuectl_json_get(page, "nextPageToken").len == 0
+        && (scan->bulk || scan->max > QUEUECTL_SCAN_PAGE))
+    {
         queuectl_error("the server cannot page through messages; upgrade it, "
                        "or use queuectl peek --max 100");
         return QUEUECTL_FAILED;
     }
 
-    repeated = next.len && token->len && strcmp(next.data, token->data) == 0;
-
-    queuectl_buf_free(token);
-    *token = next;
-
-    if (repeated) {
-        queuectl_error("the server returned the same page twice");
-        return QUEUECTL_FAILED;
-    }
-
-    return QUEUECTL_OK;
+    return queuectl_list_token(page, "nextPageToken", token);
 }
 
 
 static queuectl_exit_e
 queuectl_scan_print_id(queuectl_t *q, queuectl_span_t message)
 {
-    queuectl_buf_t  id = { 0 };
+    queuectl_span_t  id = queuectl_json_get(message, "messageId");
 
     (void) q;
 
-    if (!queuectl_json_member_text(message, "messageId", &id)) {
+    if (!queuectl_json_is_string(id)) {
         queuectl_error("the response has a message without an id");
         return QUEUECTL_FAILED;
     }
 
-    queuectl_out_safe(id.data);
-    queuectl_buf_free(&id);
+    queuectl_out_string("", id, "", "\n");
 
     return QUEUECTL_OK;
 }
@@ -347,8 +327,7 @@ queuectl_scan_print_line(queuectl_t *q, queuectl_span_t message)
         && queuectl_json_member(message, "messageId", &id))
     {
         queuectl_buf_add(&line, message.data, message.len - 1);
-        queuectl_buf_member(&line, "deduplicationId");
-        queuectl_buf_add(&line, id.data, id.len);
+        queuectl_buf_member_span(&line, "deduplicationId", id);
         queuectl_buf_text(&line, "}");
 
         message = queuectl_buf_span(&line);

@@ -8,19 +8,15 @@
 #include "../text/queuectl_out.h"
 #include "../text/queuectl_reader.h"
 
-#include <string.h>
-
 
 static queuectl_exit_e queuectl_send(queuectl_t *q);
 static queuectl_exit_e queuectl_import(queuectl_t *q);
-static void queuectl_import_path(queuectl_t *q, queuectl_buf_t *path);
 static queuectl_exit_e queuectl_import_object(queuectl_t *q,
     queuectl_span_t text, long long line, queuectl_buf_t *object);
-static void queuectl_send_path(queuectl_t *q, queuectl_buf_t *path);
 static queuectl_exit_e queuectl_send_object(queuectl_t *q,
     queuectl_span_t body, long long line, queuectl_buf_t *object);
 static int queuectl_send_duplicate(queuectl_span_t message);
-static void queuectl_send_print(queuectl_t *q, queuectl_answer_t *a);
+static void queuectl_send_print(queuectl_span_t message);
 
 
 static const queuectl_flag_t  queuectl_send_flags[] = {
@@ -82,19 +78,15 @@ queuectl_send(queuectl_t *q)
 {
     queuectl_exit_e  rc;
 
-    static const char *const  single[] = { "deduplication-id", NULL };
-    static const char *const  jsonl[] = { "attribute", "delay", "deliver-at",
-                                          "group", "lines", "deduplication-id",
-                                          NULL };
-
     static const queuectl_sending_t  sending = {
-        .single = single,
-        .jsonl = jsonl,
+        .request = { .method = "POST", .kind = "queues", .path = "/messages" },
+        .single = "deduplication-id",
+        .jsonl = { "attribute", "delay", "deliver-at", "group", "lines",
+                   "deduplication-id" },
         .before = "{\"messages\":[",
         .bare = 1,
         .batch = 10,
         .stored = "messages",
-        .path = queuectl_send_path,
         .object = queuectl_send_object,
         .duplicate = queuectl_send_duplicate,
         .print = queuectl_send_print
@@ -114,29 +106,19 @@ queuectl_send(queuectl_t *q)
 static queuectl_exit_e
 queuectl_import(queuectl_t *q)
 {
-    static const char *const  none[] = { NULL };
-
     static const queuectl_sending_t  sending = {
-        .single = none,
-        .jsonl = none,
+        .request = { .method = "POST", .kind = "queues",
+                     .path = "/messages/import" },
         .before = "{\"messages\":[",
         .always_jsonl = 1,
         .batch = 10,
         .stored = "messages",
-        .path = queuectl_import_path,
         .object = queuectl_import_object,
         .duplicate = queuectl_send_duplicate,
         .print = queuectl_send_print
     };
 
     return queuectl_input(q, &sending);
-}
-
-
-static void
-queuectl_import_path(queuectl_t *q, queuectl_buf_t *path)
-{
-    queuectl_path(q, path, "queues", q->arguments[0], "/messages/import");
 }
 
 
@@ -157,13 +139,6 @@ queuectl_import_object(queuectl_t *q, queuectl_span_t text, long long line,
 }
 
 
-static void
-queuectl_send_path(queuectl_t *q, queuectl_buf_t *path)
-{
-    queuectl_path(q, path, "queues", q->arguments[0], "/messages");
-}
-
-
 static queuectl_exit_e
 queuectl_send_object(queuectl_t *q, queuectl_span_t body, long long line,
     queuectl_buf_t *object)
@@ -178,8 +153,6 @@ queuectl_send_object(queuectl_t *q, queuectl_span_t body, long long line,
         { "deduplication-id", "deduplicationId", QUEUECTL_FIELD_TEXT },
         { NULL, NULL, 0 }
     };
-
-    static const queuectl_fields_t  fields = { NULL, NULL, options };
 
     if (line && queuectl_given(q, "jsonl")) {
         return queuectl_send_line(body, object);
@@ -198,7 +171,7 @@ queuectl_send_object(queuectl_t *q, queuectl_span_t body, long long line,
         return QUEUECTL_FAILED;
     }
 
-    rc = queuectl_fields(q, &fields, object, NULL);
+    rc = queuectl_fields(q, options, NULL, NULL, object, NULL);
     rc = rc ? rc : queuectl_fields_pairs(q, "attribute", "attributes", object);
     queuectl_buf_text(object, "}");
 
@@ -214,40 +187,23 @@ queuectl_send_duplicate(queuectl_span_t message)
 
 
 static void
-queuectl_send_print(queuectl_t *q, queuectl_answer_t *a)
+queuectl_send_print(queuectl_span_t message)
 {
-    queuectl_buf_t   text;
-    queuectl_span_t  messages, message, seq;
+    queuectl_buf_t   text = { 0 };
+    queuectl_span_t  seq;
 
-    if (!queuectl_json_member(a->json, "messages", &messages)) {
-        return;
+    queuectl_buf_text(&text, "sent ");
+    queuectl_json_member_text(message, "messageId", &text);
+
+    if (queuectl_json_member(message, "seq", &seq)) {
+        queuectl_buf_text(&text, ", sequence ");
+        queuectl_json_text(seq, &text);
     }
 
-    memset(&text, 0, sizeof(queuectl_buf_t));
-    message.data = NULL;
-
-    while (queuectl_json_next(messages, &message)) {
-
-        if (q->json) {
-            queuectl_out_json(message);
-            continue;
-        }
-
-        queuectl_buf_clear(&text);
-        queuectl_buf_text(&text, "sent ");
-        queuectl_json_member_text(message, "messageId", &text);
-
-        if (queuectl_json_member(message, "seq", &seq)) {
-            queuectl_buf_text(&text, ", sequence ");
-            queuectl_json_text(seq, &text);
-        }
-
-        if (queuectl_send_duplicate(message)) {
-            queuectl_buf_text(&text, " (duplicate)");
-        }
-
-        queuectl_out_safe(text.data);
+    if (queuectl_send_duplicate(message)) {
+        queuectl_buf_text(&text, " (duplicate)");
     }
 
+    queuectl_out_safe(text.data);
     queuectl_buf_free(&text);
 }

@@ -17,12 +17,10 @@ static void queuectl_show_optional(queuectl_t *q, queuectl_table_t *t,
 static void queuectl_show_counts(queuectl_table_t *t, const cJSON *counts);
 static void queuectl_show_dead_letters(queuectl_t *q, queuectl_table_t *t,
     queuectl_span_t span, const cJSON *queue);
-static void queuectl_show_totals(queuectl_table_t *t, const cJSON *totals);
 static void queuectl_message_history(queuectl_t *q, queuectl_span_t message);
-static queuectl_exit_e queuectl_message_raw(queuectl_span_t message);
 
 
-queuectl_exit_e
+void
 queuectl_queue_show(queuectl_t *q, queuectl_span_t span)
 {
     size_t             i;
@@ -39,19 +37,17 @@ queuectl_queue_show(queuectl_t *q, queuectl_span_t span)
 
     if (q->json) {
         queuectl_out_json(span);
-        return QUEUECTL_OK;
+        return;
     }
 
     queue = cJSON_ParseWithLength(span.data, span.len);
     queuectl_table_init(&t, NULL, 2);
 
-    queuectl_table_add(&t, "Name");
-    queuectl_table_add(&t, queuectl_shown(queue, "name"));
+    queuectl_table_member(&t, "Name", queue, "name");
     queuectl_table_add(&t, "Ids");
     queuectl_table_print_cell(&t, "%s, %s", queuectl_shown(queue, "queue"),
                               queuectl_shown(queue, "queueId"));
-    queuectl_table_add(&t, "Kind");
-    queuectl_table_add(&t, queuectl_shown(queue, "kind"));
+    queuectl_table_member(&t, "Kind", queue, "kind");
 
     for (i = 0; i < sizeof(settings) / sizeof(settings[0]); i++) {
         value = queuectl_shown_number(queue, settings[i].member);
@@ -78,10 +74,8 @@ queuectl_queue_show(queuectl_t *q, queuectl_span_t span)
 
     queuectl_show_optional(q, &t, queue);
 
-    queuectl_table_add(&t, "Created");
-    queuectl_table_add(&t, queuectl_shown(queue, "createdAt"));
-    queuectl_table_add(&t, "Updated");
-    queuectl_table_add(&t, queuectl_shown(queue, "updatedAt"));
+    queuectl_table_member(&t, "Created", queue, "createdAt");
+    queuectl_table_member(&t, "Updated", queue, "updatedAt");
 
     item = cJSON_GetObjectItemCaseSensitive(queue, "counts");
 
@@ -93,13 +87,14 @@ queuectl_queue_show(queuectl_t *q, queuectl_span_t span)
     item = cJSON_GetObjectItemCaseSensitive(queue, "totals");
 
     if (cJSON_IsObject(item)) {
-        queuectl_show_totals(&t, item);
+        queuectl_table_number(&t, "Sent", item, "sent");
+        queuectl_table_number(&t, "Acknowledged", item, "acknowledged");
+        queuectl_table_number(&t, "Expired", item, "expired");
+        queuectl_table_number(&t, "Dead-lettered", item, "deadLettered");
     }
 
     queuectl_table_end(q, &t);
     cJSON_Delete(queue);
-
-    return QUEUECTL_OK;
 }
 
 
@@ -113,8 +108,7 @@ queuectl_show_optional(queuectl_t *q, queuectl_table_t *t, const cJSON *queue)
     item = cJSON_GetObjectItemCaseSensitive(queue, "contentBasedDeduplication");
 
     if (cJSON_IsTrue(item)) {
-        queuectl_table_add(t, "Deduplication");
-        queuectl_table_add(t, "by content");
+        queuectl_table_row(t, "Deduplication", "by content");
     }
 
     item = cJSON_GetObjectItemCaseSensitive(queue, "redrivePolicy");
@@ -131,23 +125,10 @@ queuectl_show_optional(queuectl_t *q, queuectl_table_t *t, const cJSON *queue)
 static void
 queuectl_show_counts(queuectl_table_t *t, const cJSON *counts)
 {
-    size_t  i;
-
-    static const struct {
-        const char  *member;
-        const char  *label;
-    } numbers[] = {
-        { "visible", "Visible" },
-        { "inFlight", "In flight" },
-        { "delayed", "Delayed" },
-        { "deadLetterSource", "Source queues" },
-    };
-
-    for (i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
-        queuectl_table_add(t, numbers[i].label);
-        queuectl_table_print_cell(t, "%lld",
-                              queuectl_shown_number(counts, numbers[i].member));
-    }
+    queuectl_table_number(t, "Visible", counts, "visible");
+    queuectl_table_number(t, "In flight", counts, "inFlight");
+    queuectl_table_number(t, "Delayed", counts, "delayed");
+    queuectl_table_number(t, "Source queues", counts, "deadLetterSource");
 
     queuectl_table_add(t, "Oldest message age");
     queuectl_table_seconds(t,
@@ -179,41 +160,18 @@ queuectl_show_dead_letters(queuectl_t *q, queuectl_table_t *t,
     }
 
     if (queuectl_dead_letters_summary(q, span, &text)) {
-        queuectl_table_add(t, "Failed messages");
-        queuectl_table_add(t, text.data);
+        queuectl_table_row(t, "Failed messages", text.data);
     }
 
     queuectl_buf_free(&text);
 }
 
 
-static void
-queuectl_show_totals(queuectl_table_t *t, const cJSON *totals)
-{
-    size_t  i;
-
-    static const struct {
-        const char  *member;
-        const char  *label;
-    } numbers[] = {
-        { "sent", "Sent" },
-        { "acknowledged", "Acknowledged" },
-        { "expired", "Expired" },
-        { "deadLettered", "Dead-lettered" },
-    };
-
-    for (i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
-        queuectl_table_add(t, numbers[i].label);
-        queuectl_table_print_cell(t, "%lld",
-                              queuectl_shown_number(totals, numbers[i].member));
-    }
-}
-
-
 queuectl_exit_e
 queuectl_message_print(queuectl_t *q, queuectl_span_t message)
 {
-    queuectl_buf_t  text;
+    queuectl_buf_t   text = { 0 };
+    queuectl_span_t  body = queuectl_json_get(message, "body");
 
     static const queuectl_message_label_t  labels[] = {
         { "messageId", "Message" },
@@ -232,15 +190,20 @@ queuectl_message_print(queuectl_t *q, queuectl_span_t message)
     }
 
     if (queuectl_given(q, "raw")) {
-        return queuectl_message_raw(message);
+        if (!queuectl_json_is_string(body)) {
+            queuectl_error("the response has a message without a body");
+            return QUEUECTL_FAILED;
+        }
+
+        queuectl_out_raw(body, 1);
+        return QUEUECTL_OK;
     }
 
     queuectl_message_fields(q, message, labels);
     queuectl_message_history(q, message);
     queuectl_message_attributes(q, message, "ezgh.deadLetter");
 
-    memset(&text, 0, sizeof(queuectl_buf_t));
-    queuectl_json_member_text(message, "body", &text);
+    queuectl_json_text(body, &text);
     queuectl_message_lines(q, "Body", queuectl_buf_span(&text));
     queuectl_buf_free(&text);
     putchar('\n');
@@ -254,7 +217,7 @@ queuectl_message_history(queuectl_t *q, queuectl_span_t message)
 {
     long long        receives;
     queuectl_buf_t   source = { 0 };
-    queuectl_span_t  attributes = { 0 }, name;
+    queuectl_span_t  attributes;
 
     static const queuectl_message_label_t  received[] = {
         { "receiveCount", "Receives" },
@@ -268,7 +231,7 @@ queuectl_message_history(queuectl_t *q, queuectl_span_t message)
         { NULL, NULL }
     };
 
-    queuectl_json_member(message, "attributes", &attributes);
+    attributes = queuectl_json_get(message, "attributes");
     queuectl_json_member_text(attributes, "ezgh.deadLetterSourceQueue",
                               &source);
 
@@ -281,31 +244,10 @@ queuectl_message_history(queuectl_t *q, queuectl_span_t message)
     }
 
     if (source.len) {
-        name.data = queuectl_queue_name(q, source.data);
-        name.len = strlen(name.data);
-        queuectl_message_field(q, "Source", name);
+        queuectl_message_field(q, "Source",
+                           queuectl_span(queuectl_queue_name(q, source.data)));
     }
 
     queuectl_message_fields(q, attributes, failed);
     queuectl_buf_free(&source);
-}
-
-
-static queuectl_exit_e
-queuectl_message_raw(queuectl_span_t message)
-{
-    queuectl_buf_t  body;
-
-    memset(&body, 0, sizeof(queuectl_buf_t));
-
-    if (!queuectl_json_member_text(message, "body", &body)) {
-        queuectl_error("the response has a message without a body");
-        return QUEUECTL_FAILED;
-    }
-
-    queuectl_buf_text(&body, "\n");
-    fwrite(body.data, 1, body.len, stdout);
-    queuectl_buf_free(&body);
-
-    return QUEUECTL_OK;
 }

@@ -28,10 +28,7 @@ queuectl_subscriptions_list(queuectl_t *q)
     rc = queuectl_list(q, "subscriptions", "queue", queuectl_text(q, "queue"),
                        queuectl_subscription_item, &table);
 
-    if (table.ncells) {
-        queuectl_table_end(q, &table);
-
-    } else if (rc == QUEUECTL_OK && !q->json) {
+    if (!queuectl_table_end(q, &table) && rc == QUEUECTL_OK && !q->json) {
         queuectl_note(q, "no subscriptions in %s", q->project);
     }
 
@@ -81,18 +78,9 @@ queuectl_subscription_item(queuectl_t *q, queuectl_span_t item, void *data)
 void
 queuectl_subscription_show(queuectl_t *q, queuectl_span_t span, int secret)
 {
-    size_t             i;
     cJSON             *subscription;
     const cJSON       *target;
     queuectl_table_t   t;
-
-    static const struct {
-        const char  *member;
-        const char  *label;
-    } numbers[] = {
-        { "batchSize", "Batch size" },
-        { "maxConcurrency", "Max concurrency" },
-    };
 
     if (q->json) {
         queuectl_out_json(span);
@@ -107,37 +95,28 @@ queuectl_subscription_show(queuectl_t *q, queuectl_span_t span, int secret)
     queuectl_table_print_cell(&t, "%s, %s",
                               queuectl_shown(subscription, "subscription"),
                               queuectl_shown(subscription, "subscriptionId"));
-    queuectl_table_add(&t, "Queue");
-    queuectl_table_add(&t,
+    queuectl_table_row(&t, "Queue",
         queuectl_queue_name(q, queuectl_shown(subscription, "queue")));
     queuectl_subscription_destination(&t, target);
     queuectl_table_add(&t, "Delivery timeout");
     queuectl_table_seconds(&t, queuectl_shown_number(target, "timeoutSeconds"));
-
-    for (i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
-        queuectl_table_add(&t, numbers[i].label);
-        queuectl_table_print_cell(&t, "%lld",
-            queuectl_shown_number(subscription, numbers[i].member));
-    }
-
+    queuectl_table_number(&t, "Batch size", subscription, "batchSize");
+    queuectl_table_number(&t, "Max concurrency", subscription,
+                          "maxConcurrency");
     queuectl_table_policies(&t, subscription);
-    queuectl_table_add(&t, "State");
-    queuectl_table_add(&t, queuectl_shown(subscription, "state"));
+    queuectl_table_member(&t, "State", subscription, "state");
     queuectl_table_health(&t, cJSON_GetObjectItem(subscription, "status"));
-    queuectl_table_add(&t, "Created");
-    queuectl_table_add(&t, queuectl_shown(subscription, "createdAt"));
-    queuectl_table_add(&t, "Updated");
-    queuectl_table_add(&t, queuectl_shown(subscription, "updatedAt"));
+    queuectl_table_member(&t, "Created", subscription, "createdAt");
+    queuectl_table_member(&t, "Updated", subscription, "updatedAt");
 
     if (secret) {
-        queuectl_table_add(&t, "Signing secret");
-        queuectl_table_add(&t, queuectl_shown(subscription, "signingSecret"));
+        queuectl_table_member(&t, "Signing secret", subscription,
+                              "signingSecret");
     }
 
     if (secret && cJSON_HasObjectItem(subscription, "standardWebhooksSecret")) {
-        queuectl_table_add(&t, "Standard Webhooks");
-        queuectl_table_add(&t, queuectl_shown(subscription,
-                                              "standardWebhooksSecret"));
+        queuectl_table_member(&t, "Standard Webhooks", subscription,
+                              "standardWebhooksSecret");
     }
 
     queuectl_table_end(q, &t);
@@ -161,13 +140,12 @@ queuectl_subscription_destination(queuectl_table_t *t, const cJSON *target)
     location = cJSON_HasObjectItem(target, "name");
     names = cJSON_GetObjectItemCaseSensitive(target, "headerNames");
 
-    queuectl_table_add(t, location ? "Location" : "URL");
-    queuectl_table_add(t, queuectl_shown(target, location ? "name" : "url"));
+    queuectl_table_member(t, location ? "Location" : "URL", target,
+                          location ? "name" : "url");
 
     cJSON_ArrayForEach(name, names) {
         if (cJSON_IsString(name)) {
-            queuectl_table_add(t, "Header");
-            queuectl_table_add(t, name->valuestring);
+            queuectl_table_row(t, "Header", name->valuestring);
         }
     }
 }

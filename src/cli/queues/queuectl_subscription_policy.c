@@ -192,8 +192,7 @@ queuectl_policy_row(queuectl_table_t *t, const char *label, const cJSON *array,
     }
 
     if (text.len) {
-        queuectl_table_add(t, label);
-        queuectl_table_add(t, text.data);
+        queuectl_table_row(t, label, text.data);
     }
 
     queuectl_buf_free(&text);
@@ -216,8 +215,7 @@ queuectl_table_policies(queuectl_table_t *t, const cJSON *subscription)
                         QUEUECTL_NUMBER);
 
     if (cJSON_HasObjectItem(subscription, "warning")) {
-        queuectl_table_add(t, "Warning");
-        queuectl_table_add(t, queuectl_shown(subscription, "warning"));
+        queuectl_table_member(t, "Warning", subscription, "warning");
     }
 
     if (cJSON_IsObject(rate)) {

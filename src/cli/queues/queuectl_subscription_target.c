@@ -23,7 +23,7 @@ queuectl_exit_e
 queuectl_subscription_target(queuectl_t *q, queuectl_buf_t *body)
 {
     const char       *path;
-    queuectl_buf_t    target;
+    queuectl_buf_t    target = { 0 };
     queuectl_exit_e   rc;
 
     static const queuectl_field_t  members[] = {
@@ -32,8 +32,6 @@ queuectl_subscription_target(queuectl_t *q, queuectl_buf_t *body)
         { "delivery-timeout", "timeoutSeconds", QUEUECTL_FIELD_NUMBER },
         { NULL, NULL, 0 }
     };
-
-    static const queuectl_fields_t  fields = { NULL, NULL, members };
 
     path = queuectl_text(q, "headers-file");
 
@@ -46,14 +44,12 @@ queuectl_subscription_target(queuectl_t *q, queuectl_buf_t *body)
                                  "combined");
     }
 
-    memset(&target, 0, sizeof(queuectl_buf_t));
     queuectl_buf_text(&target, "{");
 
-    rc = queuectl_fields(q, &fields, &target, NULL);
+    rc = queuectl_fields(q, members, NULL, NULL, &target, NULL);
 
     if (rc == QUEUECTL_OK && (path || queuectl_given(q, "no-headers"))) {
-        queuectl_buf_member(&target, "headers");
-        queuectl_buf_text(&target, "{");
+        queuectl_buf_member_json(&target, "headers", "{");
 
         if (path) {
             rc = queuectl_target_headers(q, path, &target);
@@ -93,8 +89,6 @@ queuectl_target_headers(queuectl_t *q, const char *path, queuectl_buf_t *object)
 
     for (count = 0; rc == QUEUECTL_OK && queuectl_reader_next(&reader); count++)
     {
-        queuectl_buf_text(object, count ? "," : "");
-
         if (queuectl_target_header(&reader, object) == -1) {
             rc = queuectl_usage(q, "--headers-file %s, line %lld: expected "
                                    "\"Name: value\" in ASCII",
@@ -122,26 +116,16 @@ queuectl_target_headers(queuectl_t *q, const char *path, queuectl_buf_t *object)
 static int
 queuectl_target_header(queuectl_reader_t *reader, queuectl_buf_t *object)
 {
-    size_t            bad;
     const char       *colon;
-    queuectl_span_t   name, value;
+    queuectl_span_t   value;
 
     colon = strchr(reader->line, ':');
     if (colon == NULL) {
         return -1;
     }
 
-    name.data = reader->line;
-    name.len = colon - reader->line;
-
     value.data = colon + 1 + strspn(colon + 1, " \t");
     value.len = reader->line + reader->len - value.data;
 
-    if (queuectl_buf_json(object, name, &bad) == -1) {
-        return -1;
-    }
-
-    queuectl_buf_text(object, ":");
-
-    return queuectl_buf_json(object, value, &bad);
+    return queuectl_buf_pair(object, reader->line, colon - reader->line, value);
 }

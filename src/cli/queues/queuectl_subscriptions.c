@@ -6,8 +6,6 @@
 #include "../core/queuectl_secret.h"
 #include "queuectl_subscriptions.h"
 
-#include <string.h>
-
 
 static queuectl_exit_e queuectl_subscriptions_create(queuectl_t *q);
 static queuectl_exit_e queuectl_subscriptions_get(queuectl_t *q);
@@ -19,8 +17,7 @@ static queuectl_exit_e queuectl_subscriptions_rotate(queuectl_t *q);
 static queuectl_exit_e queuectl_subscriptions_settings(queuectl_t *q,
     queuectl_buf_t *body);
 static queuectl_exit_e queuectl_subscriptions_call(queuectl_t *q,
-    const char *method, const char *name, const char *rest,
-    queuectl_buf_t *body);
+    const char *method, const char *rest, queuectl_buf_t *body);
 static queuectl_exit_e queuectl_subscriptions_secret(queuectl_t *q,
     const char *name, const char *rest, queuectl_buf_t *body);
 
@@ -136,29 +133,26 @@ queuectl_subscriptions_settings(queuectl_t *q, queuectl_buf_t *body)
         { NULL, NULL, 0 }
     };
 
-    static const queuectl_fields_t  top = { NULL, NULL, limits };
-
     rc = queuectl_subscription_target(q, body);
 
     if (rc == QUEUECTL_OK) {
         rc = queuectl_subscription_policies(q, body);
     }
 
-    return rc ? rc : queuectl_fields(q, &top, body, NULL);
+    return rc ? rc : queuectl_fields(q, limits, NULL, NULL, body, NULL);
 }
 
 
 static queuectl_exit_e
 queuectl_subscriptions_create(queuectl_t *q)
 {
-    queuectl_buf_t   body;
+    queuectl_buf_t   body = { 0 };
     queuectl_exit_e  rc;
 
     if (!queuectl_given(q, "url") && !queuectl_given(q, "location")) {
         return queuectl_usage(q, "--url URL or --location NAME is required");
     }
 
-    memset(&body, 0, sizeof(queuectl_buf_t));
     queuectl_buf_text(&body, "{");
 
     if (queuectl_buf_member_text(&body, "queueId", q->arguments[0]) == -1) {
@@ -198,12 +192,15 @@ static queuectl_exit_e
 queuectl_subscriptions_secret(queuectl_t *q, const char *name,
     const char *rest, queuectl_buf_t *body)
 {
-    int                 fd, known;
-    const char         *file;
-    queuectl_buf_t      path, secret;
-    queuectl_exit_e     rc, written;
-    queuectl_answer_t   a;
-    queuectl_request_t  r;
+    int                  fd, known;
+    const char          *file;
+    queuectl_buf_t       secret = { 0 };
+    queuectl_exit_e      rc, written;
+    queuectl_answer_t    a;
+    queuectl_request_t   r = {
+        .method = "POST", .kind = "subscriptions", .name = name, .path = rest,
+        .body = body, .once = (name == NULL)
+    };
 
     file = queuectl_text(q, "secret-file");
 
@@ -213,19 +210,6 @@ queuectl_subscriptions_secret(queuectl_t *q, const char *name,
 
     if (file && queuectl_secret_open(file, &fd) != QUEUECTL_OK) {
         return QUEUECTL_FAILED;
-    }
-
-    memset(&path, 0, sizeof(queuectl_buf_t));
-    memset(&secret, 0, sizeof(queuectl_buf_t));
-    memset(&r, 0, sizeof(queuectl_request_t));
-
-    queuectl_path(q, &path, "subscriptions", name, rest);
-    r.method = "POST";
-    r.path = path.data;
-    r.once = (name == NULL);
-
-    if (body) {
-        r.body = queuectl_buf_span(body);
     }
 
     rc = queuectl_http_call(q, &r, &a);
@@ -258,7 +242,6 @@ queuectl_subscriptions_secret(queuectl_t *q, const char *name,
     }
 
     queuectl_http_free(&a);
-    queuectl_buf_free(&path);
     queuectl_buf_free(&secret);
 
     return rc;
@@ -269,14 +252,13 @@ queuectl_subscriptions_secret(queuectl_t *q, const char *name,
 
 static queuectl_exit_e
 queuectl_subscriptions_call(queuectl_t *q, const char *method,
-    const char *name, const char *rest, queuectl_buf_t *body)
+    const char *rest, queuectl_buf_t *body)
 {
-    queuectl_buf_t     path;
+    queuectl_buf_t     path = { 0 };
     queuectl_exit_e    rc;
     queuectl_answer_t  a;
 
-    memset(&path, 0, sizeof(queuectl_buf_t));
-    queuectl_path(q, &path, "subscriptions", name, rest);
+    queuectl_path(q, &path, "subscriptions", q->arguments[0], rest);
 
     rc = queuectl_call(q, method, &path, body, &a);
 
@@ -293,33 +275,30 @@ queuectl_subscriptions_call(queuectl_t *q, const char *method,
 static queuectl_exit_e
 queuectl_subscriptions_get(queuectl_t *q)
 {
-    return queuectl_subscriptions_call(q, "GET", q->arguments[0], "", NULL);
+    return queuectl_subscriptions_call(q, "GET", "", NULL);
 }
 
 
 static queuectl_exit_e
 queuectl_subscriptions_pause(queuectl_t *q)
 {
-    return queuectl_subscriptions_call(q, "POST", q->arguments[0], "/pause",
-                                       NULL);
+    return queuectl_subscriptions_call(q, "POST", "/pause", NULL);
 }
 
 
 static queuectl_exit_e
 queuectl_subscriptions_resume(queuectl_t *q)
 {
-    return queuectl_subscriptions_call(q, "POST", q->arguments[0], "/resume",
-                                       NULL);
+    return queuectl_subscriptions_call(q, "POST", "/resume", NULL);
 }
 
 
 static queuectl_exit_e
 queuectl_subscriptions_update(queuectl_t *q)
 {
-    queuectl_buf_t   body;
+    queuectl_buf_t   body = { 0 };
     queuectl_exit_e  rc;
 
-    memset(&body, 0, sizeof(queuectl_buf_t));
     queuectl_buf_text(&body, "{");
     rc = queuectl_subscriptions_settings(q, &body);
 
@@ -331,8 +310,7 @@ queuectl_subscriptions_update(queuectl_t *q)
     queuectl_buf_text(&body, "}");
 
     if (rc == QUEUECTL_OK) {
-        rc = queuectl_subscriptions_call(q, "PATCH", q->arguments[0], "",
-                                         &body);
+        rc = queuectl_subscriptions_call(q, "PATCH", "", &body);
     }
 
     queuectl_buf_free(&body);
@@ -348,14 +326,10 @@ queuectl_subscriptions_delete(queuectl_t *q)
 
     rc = queuectl_confirm(q, "Delete subscription %s in %s?",
                           q->arguments[0], q->project);
+    rc = rc ? rc : queuectl_subscriptions_call(q, "DELETE", "", NULL);
 
     if (rc == QUEUECTL_OK) {
-        rc = queuectl_subscriptions_call(q, "DELETE", q->arguments[0], "",
-                                         NULL);
-
-        if (rc == QUEUECTL_OK) {
-            queuectl_note(q, "deleted %s", q->arguments[0]);
-        }
+        queuectl_note(q, "deleted %s", q->arguments[0]);
     }
 
     return rc;

@@ -14,15 +14,11 @@
 
 
 static queuectl_exit_e queuectl_tail(queuectl_t *q);
-static queuectl_exit_e queuectl_tail_look(queuectl_t *q, queuectl_tail_t *t);
 static queuectl_exit_e queuectl_tail_subscription(queuectl_t *q,
     queuectl_span_t item, void *data);
-static queuectl_tail_subscription_t *queuectl_tail_find(queuectl_tail_t *t,
-    const char *id);
 static void queuectl_tail_failing(queuectl_t *q, queuectl_span_t item,
     queuectl_span_t error, const char *id);
 static void queuectl_tail_recovered(queuectl_t *q, const char *id);
-static void queuectl_tail_free(queuectl_tail_t *t);
 
 
 static const queuectl_flag_t  queuectl_tail_flags[] = {
@@ -53,7 +49,7 @@ queuectl_tail(queuectl_t *q)
     int              once;
     long long        interval;
     queuectl_exit_e  rc;
-    queuectl_tail_t  t;
+    queuectl_tail_t  t = { 0 };
 
     once = queuectl_given(q, "once");
     interval = queuectl_number(q, "interval", QUEUECTL_TAIL_INTERVAL);
@@ -69,10 +65,10 @@ queuectl_tail(queuectl_t *q)
         q->retries = 0;
     }
 
-    memset(&t, 0, sizeof(queuectl_tail_t));
-
     do {
-        rc = queuectl_tail_look(q, &t);
+        rc = queuectl_list(q, "subscriptions", NULL, NULL,
+                           queuectl_tail_subscription, &t);
+        rc = rc ? rc : queuectl_tail_queues(q, &t);
 
         if (queuectl_out_flush() != QUEUECTL_OK) {
             rc = QUEUECTL_FAILED;
@@ -87,44 +83,11 @@ queuectl_tail(queuectl_t *q)
 
     } while (rc == QUEUECTL_OK);
 
-    queuectl_tail_free(&t);
+    queuectl_strings_free(&t.subscriptions);
+    queuectl_strings_free(&t.failed);
+    queuectl_tail_queues_free(&t);
 
     return rc;
-}
-
-
-static queuectl_exit_e
-queuectl_tail_look(queuectl_t *q, queuectl_tail_t *t)
-{
-    queuectl_exit_e  rc;
-
-    rc = queuectl_list(q, "subscriptions", NULL, NULL,
-                       queuectl_tail_subscription, t);
-
-    return rc ? rc : queuectl_tail_queues(q, t);
-}
-
-
-static queuectl_tail_subscription_t *
-queuectl_tail_find(queuectl_tail_t *t, const char *id)
-{
-    size_t                         i;
-    queuectl_tail_subscription_t  *s;
-
-    for (i = 0; i < t->nsubscriptions; i++) {
-        if (strcmp(t->subscriptions[i].id, id) == 0) {
-            return &t->subscriptions[i];
-        }
-    }
-
-    t->subscriptions = queuectl_grow(t->subscriptions, t->nsubscriptions + 1,
-                                     sizeof(queuectl_tail_subscription_t));
-    s = &t->subscriptions[t->nsubscriptions++];
-
-    s->id = queuectl_copy(id, strlen(id));
-    s->last = NULL;
-
-    return s;
 }
 
 
@@ -133,38 +96,38 @@ queuectl_tail_subscription(queuectl_t *q, queuectl_span_t item, void *data)
 {
     queuectl_tail_t  *t = data;
 
-    int                            failing;
-    queuectl_buf_t                 id, health, at;
-    queuectl_span_t                status, error;
-    queuectl_tail_subscription_t  *s;
-
-    memset(&id, 0, sizeof(queuectl_buf_t));
-    memset(&health, 0, sizeof(queuectl_buf_t));
-    memset(&at, 0, sizeof(queuectl_buf_t));
+    size_t           i;
+    queuectl_buf_t   id = { 0 }, at = { 0 };
+    queuectl_span_t  status, error;
 
     if (queuectl_json_member_text(item, "subscription", &id) && id.len
         && queuectl_json_member(item, "status", &status))
     {
-        s = queuectl_tail_find(t, id.data);
+        i = queuectl_strings_find(&t->subscriptions, id.data);
 
-        failing = queuectl_json_member_text(status, "health", &health)
-                  && health.len && strcmp(health.data, "failing") == 0
-                  && queuectl_json_member(status, "lastError", &error)
-                  && queuectl_json_member_text(error, "at", &at) && at.len;
+        if (i == t->subscriptions.n) {
+            queuectl_strings_add(&t->subscriptions, queuectl_buf_span(&id));
+            queuectl_strings_add(&t->failed, queuectl_span(""));
+        }
 
-        if (failing && (s->last == NULL || strcmp(s->last, at.data) != 0)) {
+        error = queuectl_json_get(status, "lastError");
+
+        if (queuectl_json_member_is(status, "health", "failing")) {
+            queuectl_json_member_text(error, "at", &at);
+        }
+
+        if (at.len && strcmp(t->failed.items[i], at.data) != 0) {
             queuectl_tail_failing(q, item, error, id.data);
 
-        } else if (!failing && s->last) {
+        } else if (at.len == 0 && t->failed.items[i][0]) {
             queuectl_tail_recovered(q, id.data);
         }
 
-        free(s->last);
-        s->last = failing ? queuectl_copy(at.data, at.len) : NULL;
+        free(t->failed.items[i]);
+        t->failed.items[i] = queuectl_copy(at.data, at.len);
     }
 
     queuectl_buf_free(&id);
-    queuectl_buf_free(&health);
     queuectl_buf_free(&at);
 
     return QUEUECTL_OK;
@@ -175,11 +138,7 @@ static void
 queuectl_tail_failing(queuectl_t *q, queuectl_span_t item,
     queuectl_span_t error, const char *id)
 {
-    queuectl_buf_t   json, line, queue_id = { 0 };
-    queuectl_span_t  queue;
-
-    memset(&json, 0, sizeof(queuectl_buf_t));
-    memset(&line, 0, sizeof(queuectl_buf_t));
+    queuectl_buf_t  json = { 0 }, line = { 0 }, queue_id = { 0 };
 
     queuectl_buf_text(&json, "{");
     queuectl_buf_member_text(&json, "event", "failing");
@@ -187,10 +146,7 @@ queuectl_tail_failing(queuectl_t *q, queuectl_span_t item,
 
     queuectl_buf_print(&line, "subscription %s", id);
 
-    if (queuectl_json_member(item, "queue", &queue)) {
-        queuectl_buf_member(&json, "queue");
-        queuectl_buf_add(&json, queue.data, queue.len);
-    }
+    queuectl_json_copy(item, "queue", &json);
 
     if (queuectl_json_member_text(item, "queue", &queue_id)) {
         queuectl_buf_print(&line, " of %s",
@@ -198,8 +154,7 @@ queuectl_tail_failing(queuectl_t *q, queuectl_span_t item,
         queuectl_buf_free(&queue_id);
     }
 
-    queuectl_buf_member(&json, "lastError");
-    queuectl_buf_add(&json, error.data, error.len);
+    queuectl_buf_member_span(&json, "lastError", error);
 
     queuectl_buf_text(&line, " is failing: ");
     queuectl_json_member_text(error, "class", &line);
@@ -213,10 +168,7 @@ queuectl_tail_failing(queuectl_t *q, queuectl_span_t item,
 static void
 queuectl_tail_recovered(queuectl_t *q, const char *id)
 {
-    queuectl_buf_t  json, line;
-
-    memset(&json, 0, sizeof(queuectl_buf_t));
-    memset(&line, 0, sizeof(queuectl_buf_t));
+    queuectl_buf_t  json = { 0 }, line = { 0 };
 
     queuectl_buf_text(&json, "{");
     queuectl_buf_member_text(&json, "event", "recovered");
@@ -241,8 +193,7 @@ queuectl_tail_event(queuectl_t *q, queuectl_buf_t *json, queuectl_buf_t *line)
 
     if (q->json) {
         queuectl_buf_member_text(json, "seenAt", at);
-        queuectl_buf_text(json, "}");
-        queuectl_out_json(queuectl_buf_span(json));
+        queuectl_out_object(json);
 
     } else {
         printf("%s  ", at);
@@ -251,19 +202,4 @@ queuectl_tail_event(queuectl_t *q, queuectl_buf_t *json, queuectl_buf_t *line)
 
     queuectl_buf_free(json);
     queuectl_buf_free(line);
-}
-
-
-static void
-queuectl_tail_free(queuectl_tail_t *t)
-{
-    size_t  i;
-
-    for (i = 0; i < t->nsubscriptions; i++) {
-        free(t->subscriptions[i].id);
-        free(t->subscriptions[i].last);
-    }
-
-    free(t->subscriptions);
-    queuectl_tail_queues_free(t);
 }

@@ -10,20 +10,12 @@
 
 
 typedef struct {
-    char       *id;
-    char       *last;                   /* its last error: when; NULL: none */
-} queuectl_tail_subscription_t;
-
-
-typedef struct {
-    char      **ids;
-    size_t      n;
-    char       *last;                   /* the newest of them: when */
+    queuectl_strings_t        ids;
+    queuectl_buf_t            last;     /* the newest of them: when */
 } queuectl_tail_letters_t;
 
 
 typedef struct {
-    char                     *id;
     char                     *name;
     long long                 depth;
     queuectl_tail_letters_t   before;   /* of the last look, and of this one */
@@ -32,11 +24,11 @@ typedef struct {
 
 
 typedef struct {
-    queuectl_tail_subscription_t  *subscriptions;
-    size_t                         nsubscriptions;
+    queuectl_strings_t        subscriptions;
+    queuectl_strings_t        failed;   /* each one's last error: when; or "" */
 
-    queuectl_tail_queue_t         *queues;
-    size_t                         nqueues;
+    queuectl_strings_t        ids;      /* of the queues */
+    queuectl_tail_queue_t    *queues;
 } queuectl_tail_t;
 
 

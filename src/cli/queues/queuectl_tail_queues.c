@@ -14,11 +14,9 @@
 /* the queues of one look, and the ids of those that take dead letters */
 
 typedef struct {
-    char    **ids;
-    char    **names;
-    size_t    n;
-    char    **dead;
-    size_t    ndead;
+    queuectl_strings_t  ids;
+    queuectl_strings_t  names;
+    queuectl_strings_t  dead;
 } queuectl_tail_all_t;
 
 
@@ -26,14 +24,12 @@ static queuectl_exit_e queuectl_tail_collect(queuectl_t *q,
     queuectl_span_t item, void *data);
 static queuectl_exit_e queuectl_tail_queue(queuectl_t *q, queuectl_tail_t *t,
     const char *id, const char *name);
-static queuectl_tail_queue_t *queuectl_tail_queue_find(queuectl_tail_t *t,
-    const char *id, const char *name);
 static queuectl_exit_e queuectl_tail_get(queuectl_t *q, const char *id,
     const char *rest, queuectl_answer_t *a);
 static void queuectl_tail_depth(queuectl_t *q, queuectl_tail_queue_t *queue,
     long long depth);
-static queuectl_exit_e queuectl_tail_messages(queuectl_t *q,
-    queuectl_tail_queue_t *queue, int silent);
+static queuectl_exit_e queuectl_tail_messages(queuectl_t *q, const char *id,
+    queuectl_tail_queue_t *queue);
 static void queuectl_tail_message(queuectl_t *q, queuectl_tail_queue_t *queue,
     queuectl_span_t message, int silent);
 static int queuectl_tail_is_new(queuectl_tail_queue_t *queue, const char *id,
@@ -44,35 +40,22 @@ static void queuectl_tail_forget(queuectl_tail_letters_t *letters);
 queuectl_exit_e
 queuectl_tail_queues(queuectl_t *q, queuectl_tail_t *t)
 {
-    size_t               i, k;
+    size_t               i;
     queuectl_exit_e      rc;
-    queuectl_tail_all_t  all;
-
-    memset(&all, 0, sizeof(queuectl_tail_all_t));
+    queuectl_tail_all_t  all = { 0 };
 
     rc = queuectl_list(q, "queues", NULL, NULL, queuectl_tail_collect, &all);
 
-    for (i = 0; i < all.n && rc == QUEUECTL_OK; i++) {
-        for (k = 0; k < all.ndead; k++) {
-            if (strcmp(all.ids[i], all.dead[k]) == 0) {
-                rc = queuectl_tail_queue(q, t, all.ids[i], all.names[i]);
-                break;
-            }
+    for (i = 0; i < all.ids.n && rc == QUEUECTL_OK; i++) {
+        if (queuectl_strings_find(&all.dead, all.ids.items[i]) < all.dead.n) {
+            rc = queuectl_tail_queue(q, t, all.ids.items[i],
+                                     all.names.items[i]);
         }
     }
 
-    for (i = 0; i < all.n; i++) {
-        free(all.ids[i]);
-        free(all.names[i]);
-    }
-
-    for (k = 0; k < all.ndead; k++) {
-        free(all.dead[k]);
-    }
-
-    free(all.ids);
-    free(all.names);
-    free(all.dead);
+    queuectl_strings_free(&all.ids);
+    queuectl_strings_free(&all.names);
+    queuectl_strings_free(&all.dead);
 
     return rc;
 }
@@ -83,30 +66,21 @@ queuectl_tail_collect(queuectl_t *q, queuectl_span_t item, void *data)
 {
     queuectl_tail_all_t  *all = data;
 
-    queuectl_buf_t   id, name, dead;
-    queuectl_span_t  policy;
+    queuectl_buf_t  id = { 0 }, name = { 0 }, dead = { 0 };
 
     (void) q;
-
-    memset(&id, 0, sizeof(queuectl_buf_t));
-    memset(&name, 0, sizeof(queuectl_buf_t));
-    memset(&dead, 0, sizeof(queuectl_buf_t));
 
     if (queuectl_json_member_text(item, "queueId", &id) && id.len
         && queuectl_json_member_text(item, "name", &name) && name.len)
     {
-        all->ids = queuectl_grow(all->ids, all->n + 1, sizeof(char *));
-        all->names = queuectl_grow(all->names, all->n + 1, sizeof(char *));
-        all->ids[all->n] = queuectl_copy(id.data, id.len);
-        all->names[all->n++] = queuectl_copy(name.data, name.len);
+        queuectl_strings_add(&all->ids, queuectl_buf_span(&id));
+        queuectl_strings_add(&all->names, queuectl_buf_span(&name));
     }
 
-    if (queuectl_json_member(item, "redrivePolicy", &policy)
-        && queuectl_json_member_text(policy, "deadLetterQueueId", &dead)
-        && dead.len)
+    if (queuectl_json_member_text(queuectl_json_get(item, "redrivePolicy"),
+                                  "deadLetterQueueId", &dead))
     {
-        all->dead = queuectl_grow(all->dead, all->ndead + 1, sizeof(char *));
-        all->dead[all->ndead++] = queuectl_copy(dead.data, dead.len);
+        queuectl_strings_add(&all->dead, queuectl_buf_span(&dead));
     }
 
     queuectl_buf_free(&id);
@@ -117,57 +91,21 @@ queuectl_tail_collect(queuectl_t *q, queuectl_span_t item, void *data)
 }
 
 
-static queuectl_tail_queue_t *
-queuectl_tail_queue_find(queuectl_tail_t *t, const char *id, const char *name)
-{
-    size_t                  i;
-    queuectl_tail_queue_t  *queue;
-
-    for (i = 0; i < t->nqueues; i++) {
-        if (strcmp(t->queues[i].id, id) == 0) {
-            return &t->queues[i];
-        }
-    }
-
-    t->queues = queuectl_grow(t->queues, t->nqueues + 1,
-                              sizeof(queuectl_tail_queue_t));
-    queue = &t->queues[t->nqueues++];
-
-    memset(queue, 0, sizeof(queuectl_tail_queue_t));
-    queue->id = queuectl_copy(id, strlen(id));
-    queue->name = queuectl_copy(name, strlen(name));
-    queue->depth = -1;
-
-    return queue;
-}
-
-
 static queuectl_exit_e
 queuectl_tail_get(queuectl_t *q, const char *id, const char *rest,
     queuectl_answer_t *a)
 {
-    queuectl_buf_t      path;
-    queuectl_exit_e     rc;
-    queuectl_request_t  r;
-
-    memset(&path, 0, sizeof(queuectl_buf_t));
-    queuectl_path(q, &path, "queues", id, rest);
-
-    memset(&r, 0, sizeof(queuectl_request_t));
-    r.method = "GET";
-    r.path = path.data;
-
-    rc = queuectl_http_send(q, &r, a);
+    queuectl_request_t  r = {
+        .method = "GET", .kind = "queues", .name = id, .path = rest
+    };
 
     /* one that was deleted meanwhile is nothing that fails */
 
-    if (rc != QUEUECTL_OK && a->status != 404) {
-        rc = queuectl_http_failed(q, a);
+    if (queuectl_http_send(q, &r, a) == QUEUECTL_OK || a->status == 404) {
+        return QUEUECTL_OK;
     }
 
-    queuectl_buf_free(&path);
-
-    return rc;
+    return queuectl_http_failed(q, a);
 }
 
 
@@ -184,29 +122,37 @@ queuectl_tail_queue(queuectl_t *q, queuectl_tail_t *t, const char *id,
 
     static const char *const  states[] = { "visible", "inFlight", "delayed" };
 
-    queue = queuectl_tail_queue_find(t, id, name);
+    i = queuectl_strings_find(&t->ids, id);
+
+    if (i == t->ids.n) {
+        queuectl_strings_add(&t->ids, queuectl_span(id));
+        t->queues = queuectl_grow(t->queues, t->ids.n, sizeof(*queue));
+        t->queues[i] = (queuectl_tail_queue_t) {
+            .name = queuectl_copy(name, strlen(name)), .depth = -1
+        };
+    }
+
+    queue = &t->queues[i];
     rc = queuectl_tail_get(q, id, "", &a);
 
-    if (rc != QUEUECTL_OK) {
-        rc = a.status == 404 ? QUEUECTL_OK : rc;
+    if (rc != QUEUECTL_OK || a.status == 404) {
         queuectl_http_free(&a);
         return rc;
     }
 
+    counts = queuectl_json_get(a.json, "counts");
     depth = 0;
 
-    if (queuectl_json_member(a.json, "counts", &counts)) {
-        for (i = 0; i < 3; i++) {
-            if (queuectl_json_member_number(counts, states[i], &n)) {
-                depth += n;
-            }
+    for (i = 0; i < 3; i++) {
+        if (queuectl_json_member_number(counts, states[i], &n)) {
+            depth += n;
         }
     }
 
     queuectl_http_free(&a);
 
     if (depth) {
-        rc = queuectl_tail_messages(q, queue, queue->depth < 0);
+        rc = queuectl_tail_messages(q, id, queue);
     }
 
     if (depth != queue->depth && (depth || queue->depth > 0)) {
@@ -223,10 +169,7 @@ static void
 queuectl_tail_depth(queuectl_t *q, queuectl_tail_queue_t *queue,
     long long depth)
 {
-    queuectl_buf_t  json, line;
-
-    memset(&json, 0, sizeof(queuectl_buf_t));
-    memset(&line, 0, sizeof(queuectl_buf_t));
+    queuectl_buf_t  json = { 0 }, line = { 0 };
 
     queuectl_buf_text(&json, "{");
     queuectl_buf_member_text(&json, "event", "deadLetters");
@@ -246,33 +189,32 @@ queuectl_tail_depth(queuectl_t *q, queuectl_tail_queue_t *queue,
 
 
 static queuectl_exit_e
-queuectl_tail_messages(queuectl_t *q, queuectl_tail_queue_t *queue, int silent)
+queuectl_tail_messages(queuectl_t *q, const char *id,
+    queuectl_tail_queue_t *queue)
 {
     queuectl_exit_e    rc;
-    queuectl_span_t    messages, message;
+    queuectl_span_t    messages, message = { 0 };
     queuectl_answer_t  a;
 
-    rc = queuectl_tail_get(q, queue->id, "/messages?limit=100", &a);
+    rc = queuectl_tail_get(q, id, "/messages?limit=100", &a);
 
-    if (rc == QUEUECTL_OK
+    if (rc == QUEUECTL_OK && a.status != 404
         && queuectl_json_member(a.json, "messages", &messages))
     {
-        message.data = NULL;
 
         while (queuectl_json_next(messages, &message)) {
-            queuectl_tail_message(q, queue, message, silent);
+            queuectl_tail_message(q, queue, message, queue->depth < 0);
         }
 
         /* where all are in flight now, those of before are still known */
 
-        if (queue->now.n) {
+        if (queue->now.ids.n) {
             queuectl_tail_forget(&queue->before);
             queue->before = queue->now;
             memset(&queue->now, 0, sizeof(queuectl_tail_letters_t));
         }
     }
 
-    rc = a.status == 404 ? QUEUECTL_OK : rc;
     queuectl_http_free(&a);
 
     return rc;
@@ -283,13 +225,9 @@ static void
 queuectl_tail_message(queuectl_t *q, queuectl_tail_queue_t *queue,
     queuectl_span_t message, int silent)
 {
-    queuectl_buf_t   id, at, json, line, source = { 0 };
+    queuectl_buf_t   id = { 0 }, at = { 0 }, json = { 0 }, line = { 0 };
+    queuectl_buf_t   source = { 0 };
     queuectl_span_t  attributes, reason;
-
-    memset(&id, 0, sizeof(queuectl_buf_t));
-    memset(&at, 0, sizeof(queuectl_buf_t));
-    memset(&json, 0, sizeof(queuectl_buf_t));
-    memset(&line, 0, sizeof(queuectl_buf_t));
 
     if (queuectl_json_member_text(message, "messageId", &id) && id.len
         && queuectl_json_member(message, "attributes", &attributes)
@@ -299,8 +237,7 @@ queuectl_tail_message(queuectl_t *q, queuectl_tail_queue_t *queue,
         queuectl_buf_text(&json, "{");
         queuectl_buf_member_text(&json, "event", "deadLetter");
         queuectl_buf_member_text(&json, "queue", queue->name);
-        queuectl_buf_member(&json, "message");
-        queuectl_buf_add(&json, message.data, message.len);
+        queuectl_buf_member_span(&json, "message", message);
 
         queuectl_buf_print(&line, "message %s was dead-lettered after ",
                            id.data);
@@ -336,46 +273,28 @@ static int
 queuectl_tail_is_new(queuectl_tail_queue_t *queue, const char *id,
     const char *at)
 {
-    size_t                    i;
     queuectl_tail_letters_t  *now, *before;
 
     now = &queue->now;
     before = &queue->before;
 
-    now->ids = queuectl_grow(now->ids, now->n + 1, sizeof(char *));
-    now->ids[now->n++] = queuectl_copy(id, strlen(id));
+    queuectl_strings_add(&now->ids, queuectl_span(id));
 
-    if (now->last == NULL || strcmp(at, now->last) > 0) {
-        free(now->last);
-        now->last = queuectl_copy(at, strlen(at));
+    if (now->last.len == 0 || strcmp(at, now->last.data) > 0) {
+        queuectl_buf_clear(&now->last);
+        queuectl_buf_text(&now->last, at);
     }
 
-    if (before->last && strcmp(at, before->last) < 0) {
-        return 0;
-    }
-
-    for (i = 0; i < before->n; i++) {
-        if (strcmp(before->ids[i], id) == 0) {
-            return 0;
-        }
-    }
-
-    return 1;
+    return (before->last.len == 0 || strcmp(at, before->last.data) >= 0)
+           && queuectl_strings_find(&before->ids, id) == before->ids.n;
 }
 
 
 static void
 queuectl_tail_forget(queuectl_tail_letters_t *letters)
 {
-    size_t  i;
-
-    for (i = 0; i < letters->n; i++) {
-        free(letters->ids[i]);
-    }
-
-    free(letters->ids);
-    free(letters->last);
-    memset(letters, 0, sizeof(queuectl_tail_letters_t));
+    queuectl_strings_free(&letters->ids);
+    queuectl_buf_free(&letters->last);
 }
 
 
@@ -384,12 +303,12 @@ queuectl_tail_queues_free(queuectl_tail_t *t)
 {
     size_t  i;
 
-    for (i = 0; i < t->nqueues; i++) {
+    for (i = 0; i < t->ids.n; i++) {
         queuectl_tail_forget(&t->queues[i].before);
         queuectl_tail_forget(&t->queues[i].now);
-        free(t->queues[i].id);
         free(t->queues[i].name);
     }
 
     free(t->queues);
+    queuectl_strings_free(&t->ids);
 }

@@ -17,14 +17,11 @@ queuectl_table_health(queuectl_table_t *t, const cJSON *status)
 
     error = cJSON_GetObjectItemCaseSensitive(status, "lastError");
 
-    queuectl_table_add(t, "Health");
-    queuectl_table_add(t, queuectl_shown(status, "health"));
-    queuectl_table_add(t, "Last success");
-    queuectl_table_add(t, queuectl_shown(status, "lastSuccessAt"));
+    queuectl_table_member(t, "Health", status, "health");
+    queuectl_table_member(t, "Last success", status, "lastSuccessAt");
 
     if (cJSON_HasObjectItem(status, "nextAttemptAt")) {
-        queuectl_table_add(t, "Next attempt");
-        queuectl_table_add(t, queuectl_shown(status, "nextAttemptAt"));
+        queuectl_table_member(t, "Next attempt", status, "nextAttemptAt");
     }
 
     if (cJSON_IsObject(error)) {

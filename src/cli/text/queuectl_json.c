@@ -52,33 +52,43 @@ queuectl_json_is_string(queuectl_span_t value)
 }
 
 
+static int
+queuectl_json_equals(queuectl_span_t string, const char *text)
+{
+    int             equal;
+    queuectl_buf_t  decoded = { 0 };
+
+    equal = queuectl_json_text(string, &decoded) && decoded.len == strlen(text)
+            && memcmp(decoded.data, text, decoded.len) == 0;
+
+    queuectl_buf_free(&decoded);
+
+    return equal;
+}
+
+
+queuectl_span_t
+queuectl_json_get(queuectl_span_t object, const char *name)
+{
+    queuectl_span_t  key = { 0 }, value;
+
+    while (queuectl_json_next_member(object, &key, &value)) {
+        if (queuectl_json_equals(key, name)) {
+            return value;
+        }
+    }
+
+    return queuectl_span("");
+}
+
+
 int
 queuectl_json_member(queuectl_span_t object, const char *name,
     queuectl_span_t *value)
 {
-    int              found;
-    queuectl_buf_t   text;
-    queuectl_span_t  at, is;
+    *value = queuectl_json_get(object, name);
 
-    found = 0;
-    at.data = NULL;
-    memset(&text, 0, sizeof(queuectl_buf_t));
-
-    while (!found && queuectl_json_next_member(object, &at, &is)) {
-        queuectl_buf_clear(&text);
-        queuectl_json_text(at, &text);
-
-        if (text.len == strlen(name)
-            && memcmp(queuectl_buf_span(&text).data, name, text.len) == 0)
-        {
-            *value = is;
-            found = 1;
-        }
-    }
-
-    queuectl_buf_free(&text);
-
-    return found;
+    return value->len != 0;
 }
 
 
@@ -156,10 +166,7 @@ int
 queuectl_json_member_text(queuectl_span_t object, const char *name,
     queuectl_buf_t *b)
 {
-    queuectl_span_t  value;
-
-    return queuectl_json_member(object, name, &value)
-           && queuectl_json_text(value, b);
+    return queuectl_json_text(queuectl_json_get(object, name), b);
 }
 
 
@@ -191,8 +198,33 @@ queuectl_json_member_number(queuectl_span_t object, const char *name,
 int
 queuectl_json_member_true(queuectl_span_t object, const char *name)
 {
+    return queuectl_json_get(object, name).data[0] == 't';
+}
+
+
+int
+queuectl_json_member_is(queuectl_span_t object, const char *name,
+    const char *text)
+{
+    return queuectl_json_equals(queuectl_json_get(object, name), text);
+}
+
+
+void
+queuectl_json_add(queuectl_buf_t *b, queuectl_span_t name,
+    queuectl_span_t value)
+{
+    queuectl_buf_print(b, "%s%.*s:%.*s", b->data[b->len - 1] == '{' ? "" : ",",
+                       (int) name.len, name.data, (int) value.len, value.data);
+}
+
+
+void
+queuectl_json_copy(queuectl_span_t object, const char *name, queuectl_buf_t *b)
+{
     queuectl_span_t  value;
 
-    return queuectl_json_member(object, name, &value)
-           && value.data[0] == 't';
+    if (queuectl_json_member(object, name, &value)) {
+        queuectl_buf_member_span(b, name, value);
+    }
 }

@@ -26,6 +26,10 @@ int queuectl_json_is_string(queuectl_span_t value);
 int queuectl_json_member(queuectl_span_t object, const char *name,
     queuectl_span_t *value);
 
+/* returns the member's value, or an empty span */
+
+queuectl_span_t queuectl_json_get(queuectl_span_t object, const char *name);
+
 /* from an item (name, value) to the next; the first one for data of NULL */
 
 int queuectl_json_next(queuectl_span_t array, queuectl_span_t *item);
@@ -43,9 +47,18 @@ int queuectl_json_member_text(queuectl_span_t object, const char *name,
 int queuectl_json_member_number(queuectl_span_t object, const char *name,
     long long *number);
 
-/* whether a member is there, and is true */
+/* whether a member is there, and is true; or is this string */
 
 int queuectl_json_member_true(queuectl_span_t object, const char *name);
+int queuectl_json_member_is(queuectl_span_t object, const char *name,
+    const char *text);
+
+/* adds a member to the open object in b: as parsed, or by name if it exists */
+
+void queuectl_json_add(queuectl_buf_t *b, queuectl_span_t name,
+    queuectl_span_t value);
+void queuectl_json_copy(queuectl_span_t object, const char *name,
+    queuectl_buf_t *b);
 
 
 #endif /* QUEUECTL_JSON_H_INCLUDED_ */

@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <stdarg.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -43,20 +42,61 @@ queuectl_out_json(queuectl_span_t value)
 
 
 void
+queuectl_out_raw(queuectl_span_t value, int decode)
+{
+    queuectl_buf_t  text = { 0 };
+
+    if (decode && queuectl_json_text(value, &text)) {
+        value = queuectl_buf_span(&text);
+    }
+
+    fwrite(value.data, 1, value.len, stdout);
+    putchar('\n');
+    queuectl_buf_free(&text);
+}
+
+
+void
+queuectl_out_object(queuectl_buf_t *object)
+{
+    queuectl_buf_text(object, "}");
+    queuectl_out_json(queuectl_buf_span(object));
+    queuectl_buf_free(object);
+}
+
+
+void
 queuectl_out_safe(const char *text)
 {
-    queuectl_buf_t   line;
-    queuectl_span_t  span;
+    queuectl_out_between(stdout, "", queuectl_span(text), "\n");
+}
 
-    span.data = text;
-    span.len = strlen(text);
 
-    memset(&line, 0, sizeof(queuectl_buf_t));
-    queuectl_buf_safe(&line, span, 0);
-    queuectl_buf_text(&line, "\n");
+void
+queuectl_out_between(FILE *out, const char *before, queuectl_span_t text,
+    const char *after)
+{
+    queuectl_buf_t  line = { 0 };
 
-    fwrite(line.data, 1, line.len, stdout);
+    queuectl_buf_text(&line, before);
+    queuectl_buf_safe(&line, text, 0);
+    queuectl_buf_text(&line, after);
+
+    fwrite(line.data, 1, line.len, out);
     queuectl_buf_free(&line);
+}
+
+
+void
+queuectl_out_string(const char *before, queuectl_span_t string,
+    const char *missing, const char *after)
+{
+    queuectl_buf_t  text = { 0 };
+
+    queuectl_json_text(string, &text);
+    queuectl_out_between(stdout, before,
+                         queuectl_span(text.len ? text.data : missing), after);
+    queuectl_buf_free(&text);
 }
 
 
@@ -88,17 +128,9 @@ queuectl_out_flush(void)
 static void
 queuectl_line(const char *format, va_list args)
 {
-    int              n;
-    char            *text;
-    queuectl_buf_t   line;
-    queuectl_span_t  span;
+    queuectl_buf_t  text = { 0 }, line = { 0 };
 
-    n = vasprintf(&text, format, args);
-    if (n < 0) {
-        return;
-    }
-
-    memset(&line, 0, sizeof(queuectl_buf_t));
+    queuectl_buf_vprint(&text, format, args);
 
     /* over what a bar has drawn */
 
@@ -106,18 +138,15 @@ queuectl_line(const char *format, va_list args)
         queuectl_buf_text(&line, "\r\033[K");
     }
 
-    span.data = text;
-    span.len = n;
-
     queuectl_buf_text(&line, "queuectl: ");
-    queuectl_buf_safe(&line, span, 1);
+    queuectl_buf_safe(&line, queuectl_buf_span(&text), 1);
     queuectl_buf_text(&line, "\n");
 
     fflush(stdout);
     fwrite(line.data, 1, line.len, stderr);
 
     queuectl_buf_free(&line);
-    free(text);
+    queuectl_buf_free(&text);
 }
 
 
@@ -147,13 +176,24 @@ queuectl_note(queuectl_t *q, const char *format, ...)
 }
 
 
+int
+queuectl_required(queuectl_span_t response, const char *name,
+    queuectl_span_t *value)
+{
+    if (!queuectl_json_member(response, name, value)) {
+        queuectl_error("the response has no \"%s\" field", name);
+    }
+
+    return value->len != 0;
+}
+
+
 queuectl_exit_e
 queuectl_confirm(queuectl_t *q, const char *format, ...)
 {
-    char             answer[16], *question;
-    va_list          args;
-    queuectl_buf_t   text;
-    queuectl_span_t  span;
+    char            answer[16];
+    va_list         args;
+    queuectl_buf_t  question = { 0 };
 
     if (queuectl_given(q, "yes")) {
         return QUEUECTL_OK;
@@ -165,27 +205,11 @@ queuectl_confirm(queuectl_t *q, const char *format, ...)
     }
 
     va_start(args, format);
-    if (vasprintf(&question, format, args) < 0) {
-        question = NULL;
-    }
+    queuectl_buf_vprint(&question, format, args);
     va_end(args);
 
-    if (question == NULL) {
-        return QUEUECTL_FAILED;
-    }
-
-    span.data = question;
-    span.len = strlen(question);
-
-    memset(&text, 0, sizeof(queuectl_buf_t));
-    queuectl_buf_safe(&text, span, 0);
-    queuectl_buf_text(&text, " [y/N] ");
-
-    fwrite(text.data, 1, text.len, stderr);
-    fflush(stderr);
-
-    queuectl_buf_free(&text);
-    free(question);
+    queuectl_out_between(stderr, "", queuectl_buf_span(&question), " [y/N] ");
+    queuectl_buf_free(&question);
 
     if (fgets(answer, sizeof(answer), stdin) == NULL
         || (strcasecmp(answer, "y\n") != 0 && strcasecmp(answer, "yes\n") != 0))

@@ -10,7 +10,7 @@
 
 
 #include "../core/queuectl.h"
-#include "queuectl_text.h"
+#include "queuectl_json.h"
 
 #include <cjson/cJSON.h>
 
@@ -21,9 +21,24 @@
 
 void queuectl_out_json(queuectl_span_t value);
 
-/* a line that is safe for a terminal */
+/* an unescaped line with a JSON value, or if "decode" with a string's text */
+
+void queuectl_out_raw(queuectl_span_t value, int decode);
+
+/* closes an open object, prints it and frees it */
+
+void queuectl_out_object(queuectl_buf_t *object);
+
+/* a line that is safe for a terminal; or such a text between two strings */
 
 void queuectl_out_safe(const char *text);
+void queuectl_out_between(FILE *out, const char *before, queuectl_span_t text,
+    const char *after);
+
+/* the same for a line with the text of a JSON string, or else "missing" */
+
+void queuectl_out_string(const char *before, queuectl_span_t string,
+    const char *missing, const char *after);
 
 /* 0, or what a failed write of stdout ends with: it has been said then */
 
@@ -35,6 +50,11 @@ void queuectl_error(const char *format, ...)
     __attribute__((format(printf, 1, 2)));
 void queuectl_note(queuectl_t *q, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+
+/* finds a member of a response; returns 0 after reporting that it is missing */
+
+int queuectl_required(queuectl_span_t response, const char *name,
+    queuectl_span_t *value);
 
 /* asks on stderr, unless --yes was given */
 
@@ -52,9 +72,7 @@ long long queuectl_shown_number(const cJSON *object, const char *name);
 typedef struct {
     const char *const  *headings;       /* NULL: lines of "name  value" */
     size_t              columns;
-    char              **cells;
-    size_t              ncells;
-    size_t              size;
+    queuectl_strings_t  cells;
 } queuectl_table_t;
 
 void queuectl_table_init(queuectl_table_t *t, const char *const *headings,
@@ -64,14 +82,22 @@ void queuectl_table_print_cell(queuectl_table_t *t, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 void queuectl_table_seconds(queuectl_table_t *t, long long seconds);
 
+/* rows of "label  value": a text, or a string or an integer of an object */
+
+void queuectl_table_row(queuectl_table_t *t, const char *label,
+    const char *text);
+void queuectl_table_member(queuectl_table_t *t, const char *label,
+    const cJSON *object, const char *name);
+void queuectl_table_number(queuectl_table_t *t, const char *label,
+    const cJSON *object, const char *name);
+
 /* a queue's approximate memory, as "1.5 MiB"; "-" if the server omits it */
 
 void queuectl_table_memory(queuectl_table_t *t, const cJSON *counts);
 
-/* prints it, and frees it; or frees it alone */
+/* prints it, and frees it; returns 0 and prints nothing if it has no rows */
 
-void queuectl_table_end(queuectl_t *q, queuectl_table_t *t);
-void queuectl_table_free(queuectl_table_t *t);
+int queuectl_table_end(queuectl_t *q, queuectl_table_t *t);
 
 
 /* queuectl_health.c: a push status as rows, or as "failing (http 500)" */

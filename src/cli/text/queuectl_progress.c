@@ -28,14 +28,12 @@ queuectl_progress_init(queuectl_t *q, queuectl_progress_t *p, const char *unit,
 {
     const char  *term;
 
-    memset(p, 0, sizeof(queuectl_progress_t));
+    *p = (queuectl_progress_t) { .unit = unit, .total = total };
 
     term = getenv("TERM");
 
     p->shown = !q->quiet && isatty(STDERR_FILENO)
                && !(term && strcmp(term, "dumb") == 0);
-    p->unit = unit;
-    p->total = total;
     p->began = queuectl_progress_now();
     p->drawn = p->began - QUEUECTL_PROGRESS_MS;
 }

@@ -1,5 +1,7 @@
 
-#include "queuectl_suggest.h"
+/* What was meant, perhaps, where a word is not known. */
+
+#include "queuectl_text.h"
 
 #include <string.h>
 

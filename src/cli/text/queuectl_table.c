@@ -14,32 +14,18 @@ void
 queuectl_table_init(queuectl_table_t *t, const char *const *headings,
     size_t columns)
 {
-    memset(t, 0, sizeof(queuectl_table_t));
-
-    t->headings = headings;
-    t->columns = columns;
+    *t = (queuectl_table_t) { .headings = headings, .columns = columns };
 }
 
 
 void
 queuectl_table_add(queuectl_table_t *t, const char *text)
 {
-    queuectl_buf_t   cell;
-    queuectl_span_t  span;
+    queuectl_buf_t  cell = { 0 };
 
-    if (t->ncells == t->size) {
-        t->size = 2 * t->size + 16;
-        t->cells = queuectl_grow(t->cells, t->size, sizeof(char *));
-    }
-
-    memset(&cell, 0, sizeof(queuectl_buf_t));
-    span.data = text;
-    span.len = strlen(text);
-
-    queuectl_buf_text(&cell, "");
-    queuectl_buf_safe(&cell, span, 0);
-
-    t->cells[t->ncells++] = cell.data;
+    queuectl_buf_safe(&cell, queuectl_span(text), 0);
+    queuectl_strings_add(&t->cells, queuectl_buf_span(&cell));
+    queuectl_buf_free(&cell);
 }
 
 
@@ -60,12 +46,36 @@ queuectl_table_print_cell(queuectl_table_t *t, const char *format, ...)
 void
 queuectl_table_seconds(queuectl_table_t *t, long long seconds)
 {
-    queuectl_buf_t  text;
+    queuectl_buf_t  text = { 0 };
 
-    memset(&text, 0, sizeof(queuectl_buf_t));
     queuectl_buf_seconds(&text, seconds);
     queuectl_table_add(t, text.data);
     queuectl_buf_free(&text);
+}
+
+
+void
+queuectl_table_row(queuectl_table_t *t, const char *label, const char *text)
+{
+    queuectl_table_add(t, label);
+    queuectl_table_add(t, text);
+}
+
+
+void
+queuectl_table_member(queuectl_table_t *t, const char *label,
+    const cJSON *object, const char *name)
+{
+    queuectl_table_row(t, label, queuectl_shown(object, name));
+}
+
+
+void
+queuectl_table_number(queuectl_table_t *t, const char *label,
+    const cJSON *object, const char *name)
+{
+    queuectl_table_add(t, label);
+    queuectl_table_print_cell(t, "%lld", queuectl_shown_number(object, name));
 }
 
 
@@ -137,10 +147,15 @@ queuectl_table_line(queuectl_t *q, queuectl_table_t *t,
 }
 
 
-void
+int
 queuectl_table_end(queuectl_t *q, queuectl_table_t *t)
 {
-    size_t  i, width, *widths;
+    size_t              i, width, *widths;
+    const char *const  *cells = (const char *const *) t->cells.items;
+
+    if (t->cells.n == 0) {
+        return 0;
+    }
 
     widths = queuectl_alloc(t->columns * sizeof(size_t));
 
@@ -148,8 +163,8 @@ queuectl_table_end(queuectl_t *q, queuectl_table_t *t)
         widths[i] = strlen(t->headings[i]) - (t->headings[i][0] == '>');
     }
 
-    for (i = 0; i < t->ncells; i++) {
-        width = queuectl_width(t->cells[i]);
+    for (i = 0; i < t->cells.n; i++) {
+        width = queuectl_width(cells[i]);
 
         if (width > widths[i % t->columns]) {
             widths[i % t->columns] = width;
@@ -160,25 +175,12 @@ queuectl_table_end(queuectl_t *q, queuectl_table_t *t)
         queuectl_table_line(q, t, t->headings, widths, 1);
     }
 
-    for (i = 0; i + t->columns <= t->ncells; i += t->columns) {
-        queuectl_table_line(q, t, (const char *const *) t->cells + i, widths,
-                            0);
+    for (i = 0; i + t->columns <= t->cells.n; i += t->columns) {
+        queuectl_table_line(q, t, cells + i, widths, 0);
     }
 
     free(widths);
-    queuectl_table_free(t);
-}
+    queuectl_strings_free(&t->cells);
 
-
-void
-queuectl_table_free(queuectl_table_t *t)
-{
-    size_t  i;
-
-    for (i = 0; i < t->ncells; i++) {
-        free(t->cells[i]);
-    }
-
-    free(t->cells);
-    memset(t, 0, sizeof(queuectl_table_t));
+    return 1;
 }

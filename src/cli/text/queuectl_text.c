@@ -81,6 +81,13 @@ queuectl_copy(const char *data, size_t len)
 }
 
 
+queuectl_span_t
+queuectl_span(const char *text)
+{
+    return (queuectl_span_t) { text, strlen(text) };
+}
+
+
 void
 queuectl_buf_add(queuectl_buf_t *b, const void *data, size_t len)
 {
@@ -115,14 +122,21 @@ queuectl_buf_text(queuectl_buf_t *b, const char *text)
 void
 queuectl_buf_print(queuectl_buf_t *b, const char *format, ...)
 {
-    int      n;
-    char    *text;
     va_list  args;
 
     va_start(args, format);
-    n = vasprintf(&text, format, args);
+    queuectl_buf_vprint(b, format, args);
     va_end(args);
+}
 
+
+void
+queuectl_buf_vprint(queuectl_buf_t *b, const char *format, va_list args)
+{
+    int    n;
+    char  *text;
+
+    n = vasprintf(&text, format, args);
     if (n < 0) {
         queuectl_no_memory();
     }
@@ -133,9 +147,22 @@ queuectl_buf_print(queuectl_buf_t *b, const char *format, ...)
 
 
 void
+queuectl_buf_random_hex(queuectl_buf_t *b, size_t nbytes)
+{
+    unsigned char  byte;
+
+    while (nbytes--) {
+        queuectl_random(&byte, 1);
+        queuectl_buf_print(b, "%02x", byte);
+    }
+}
+
+
+void
 queuectl_buf_clear(queuectl_buf_t *b)
 {
     b->len = 0;
+    queuectl_buf_text(b, "");
 }
 
 
@@ -150,12 +177,7 @@ queuectl_buf_free(queuectl_buf_t *b)
 queuectl_span_t
 queuectl_buf_span(queuectl_buf_t *b)
 {
-    queuectl_span_t  span;
-
-    span.data = b->data ? b->data : "";
-    span.len = b->len;
-
-    return span;
+    return (queuectl_span_t) { b->data ? b->data : "", b->len };
 }
 
 
@@ -185,8 +207,10 @@ static long
 queuectl_utf8(const unsigned char **at, const unsigned char *last)
 {
     int                   i, more;
-    long                  code, least;
+    long                  code;
     const unsigned char  *p;
+
+    static const long  least[] = { 0, 0x80, 0x800, 0x10000 };
 
     p = *at;
 
@@ -195,26 +219,10 @@ queuectl_utf8(const unsigned char **at, const unsigned char *last)
         return *p;
     }
 
-    if (*p >= 0xc2 && *p <= 0xdf) {
-        more = 1;
-        code = *p & 0x1f;
-        least = 0x80;
+    more = *p >= 0xf0 ? 3 : *p >= 0xe0 ? 2 : 1;
+    code = *p & (0x3f >> more);
 
-    } else if (*p >= 0xe0 && *p <= 0xef) {
-        more = 2;
-        code = *p & 0x0f;
-        least = 0x800;
-
-    } else if (*p >= 0xf0 && *p <= 0xf4) {
-        more = 3;
-        code = *p & 0x07;
-        least = 0x10000;
-
-    } else {
-        return -1;
-    }
-
-    if (last - p <= more) {
+    if (*p < 0xc2 || *p > 0xf4 || last - p <= more) {
         return -1;
     }
 
@@ -226,7 +234,7 @@ queuectl_utf8(const unsigned char **at, const unsigned char *last)
         code = (code << 6) | (p[i] & 0x3f);
     }
 
-    if (code < least || code > 0x10ffff) {
+    if (code < least[more] || code > 0x10ffff) {
         return -1;
     }
 
@@ -258,7 +266,10 @@ queuectl_buf_json(queuectl_buf_t *b, queuectl_span_t text, size_t *bad)
             || (before >= 0xd800 && before <= 0xdbff
                 && code >= 0xdc00 && code <= 0xdfff))
         {
-            *bad = from - (const unsigned char *) text.data;
+            if (bad) {
+                *bad = from - (const unsigned char *) text.data;
+            }
+
             return -1;
         }
 
@@ -297,15 +308,9 @@ int
 queuectl_buf_member_text(queuectl_buf_t *b, const char *name,
     const char *text)
 {
-    size_t           bad;
-    queuectl_span_t  span;
-
-    span.data = text;
-    span.len = strlen(text);
-
     queuectl_buf_member(b, name);
 
-    return queuectl_buf_json(b, span, &bad);
+    return queuectl_buf_json(b, queuectl_span(text), NULL);
 }
 
 
@@ -315,6 +320,38 @@ queuectl_buf_member_number(queuectl_buf_t *b, const char *name,
 {
     queuectl_buf_member(b, name);
     queuectl_buf_print(b, "%lld", number);
+}
+
+
+int
+queuectl_buf_pair(queuectl_buf_t *b, const char *name, size_t len,
+    queuectl_span_t text)
+{
+    queuectl_buf_text(b, b->data[b->len - 1] == '{' ? "" : ",");
+
+    if (queuectl_buf_json(b, (queuectl_span_t) { name, len }, NULL) == -1) {
+        return -1;
+    }
+
+    queuectl_buf_text(b, ":");
+
+    return queuectl_buf_json(b, text, NULL);
+}
+
+
+void
+queuectl_buf_member_json(queuectl_buf_t *b, const char *name, const char *json)
+{
+    queuectl_buf_member_span(b, name, queuectl_span(json));
+}
+
+
+void
+queuectl_buf_member_span(queuectl_buf_t *b, const char *name,
+    queuectl_span_t json)
+{
+    queuectl_buf_member(b, name);
+    queuectl_buf_add(b, json.data, json.len);
 }
 
 

@@ -3,15 +3,10 @@
 
 #include "queuectl_topics.h"
 
-#include <string.h>
-
 
 static queuectl_exit_e queuectl_snapshots_create(queuectl_t *q);
 static queuectl_exit_e queuectl_snapshots_members(queuectl_t *q,
     queuectl_buf_t *body, queuectl_buf_t *mask);
-static queuectl_exit_e queuectl_snapshots_list(queuectl_t *q);
-static queuectl_exit_e queuectl_snapshots_get(queuectl_t *q);
-static queuectl_exit_e queuectl_snapshots_delete(queuectl_t *q);
 static queuectl_exit_e queuectl_snapshots_seek(queuectl_t *q);
 static queuectl_exit_e queuectl_snapshots_target(queuectl_t *q,
     queuectl_buf_t *body);
@@ -56,14 +51,14 @@ const queuectl_command_t  queuectl_snapshots_commands[] = {
 
     { "snapshots", "list", "", 0, 0, QUEUECTL_API, "List snapshots",
       "The list is limited to resources that the key may list.\n",
-      queuectl_names_flags, queuectl_snapshots_list },
+      queuectl_names_flags, queuectl_topics_list },
 
     { "snapshots", "get", "SNAPSHOT", 1, 1, QUEUECTL_API, "Show a snapshot",
-      NULL, NULL, queuectl_snapshots_get },
+      NULL, NULL, queuectl_topics_get },
 
     { "snapshots", "delete", "SNAPSHOT", 1, 1, QUEUECTL_API,
       "Delete a snapshot", "Asks for confirmation unless you pass --yes.\n",
-      queuectl_yes_flags, queuectl_snapshots_delete },
+      queuectl_yes_flags, queuectl_topics_delete },
 
     { NULL, NULL, NULL, 0, 0, 0, NULL, NULL, NULL, NULL }
 };
@@ -94,34 +89,11 @@ queuectl_snapshots_members(queuectl_t *q, queuectl_buf_t *body,
 
 
 static queuectl_exit_e
-queuectl_snapshots_list(queuectl_t *q)
-{
-    return queuectl_topics_list(q, &queuectl_topics_snapshots);
-}
-
-
-static queuectl_exit_e
-queuectl_snapshots_get(queuectl_t *q)
-{
-    return queuectl_topics_call(q, "GET", &queuectl_topics_snapshots,
-                                q->arguments[0], "", NULL, 1);
-}
-
-
-static queuectl_exit_e
-queuectl_snapshots_delete(queuectl_t *q)
-{
-    return queuectl_topics_delete(q, &queuectl_topics_snapshots, "");
-}
-
-
-static queuectl_exit_e
 queuectl_snapshots_seek(queuectl_t *q)
 {
-    queuectl_buf_t   body;
+    queuectl_buf_t   body = { 0 };
     queuectl_exit_e  rc;
 
-    memset(&body, 0, sizeof(queuectl_buf_t));
     rc = queuectl_snapshots_target(q, &body);
 
     if (rc == QUEUECTL_OK) {
@@ -131,12 +103,7 @@ queuectl_snapshots_seek(queuectl_t *q)
     }
 
     if (rc == QUEUECTL_OK) {
-        rc = queuectl_topics_call(q, "POST", &queuectl_topics_subs,
-                                  q->arguments[0], ":seek", &body, 0);
-
-        if (rc == QUEUECTL_OK) {
-            queuectl_note(q, "seek completed for %s", q->arguments[0]);
-        }
+        rc = queuectl_subs_act(q, ":seek", &body, "seek completed for");
     }
 
     queuectl_buf_free(&body);
@@ -170,8 +137,7 @@ queuectl_snapshots_target(queuectl_t *q, queuectl_buf_t *body)
               == -1;
 
     } else {
-        queuectl_buf_member(body, "time");
-        queuectl_buf_text(body, "\"");
+        queuectl_buf_text(body, "\"time\":\"");
         queuectl_buf_ago(body, queuectl_number(q, "ago", 0));
         queuectl_buf_text(body, "\"");
     }

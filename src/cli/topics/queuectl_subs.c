@@ -7,10 +7,7 @@
 
 
 static queuectl_exit_e queuectl_subs_subscribe(queuectl_t *q);
-static queuectl_exit_e queuectl_subs_list(queuectl_t *q);
-static queuectl_exit_e queuectl_subs_get(queuectl_t *q);
 static queuectl_exit_e queuectl_subs_update(queuectl_t *q);
-static queuectl_exit_e queuectl_subs_delete(queuectl_t *q);
 static queuectl_exit_e queuectl_subs_detach(queuectl_t *q);
 static queuectl_exit_e queuectl_subs_push_to(queuectl_t *q);
 static queuectl_exit_e queuectl_subs_members(queuectl_t *q,
@@ -63,10 +60,10 @@ const queuectl_command_t  queuectl_subs_commands[] = {
     { "subs", "list", "", 0, 0, QUEUECTL_API,
       "List the subscriptions of all topics",
       "The list is limited to resources that the key may list.\n",
-      queuectl_names_flags, queuectl_subs_list },
+      queuectl_names_flags, queuectl_topics_list },
 
     { "subs", "get", "SUBSCRIPTION", 1, 1, QUEUECTL_API,
-      "Show a subscription", NULL, NULL, queuectl_subs_get },
+      "Show a subscription", NULL, NULL, queuectl_topics_get },
 
     { "subs", "update", "SUBSCRIPTION", 1, 1, QUEUECTL_API,
       "Change a subscription's settings",
@@ -77,7 +74,7 @@ const queuectl_command_t  queuectl_subs_commands[] = {
     { "subs", "delete", "SUBSCRIPTION", 1, 1, QUEUECTL_API,
       "Delete a subscription and its messages",
       "Asks for confirmation unless you pass --yes.\n",
-      queuectl_yes_flags, queuectl_subs_delete },
+      queuectl_yes_flags, queuectl_topics_delete },
 
     { "subs", "detach", "SUBSCRIPTION", 1, 1, QUEUECTL_API,
       "Permanently detach a subscription from its topic",
@@ -125,59 +122,24 @@ queuectl_subs_members(queuectl_t *q, queuectl_buf_t *body,
 
 
 static queuectl_exit_e
-queuectl_subs_list(queuectl_t *q)
-{
-    return queuectl_topics_list(q, &queuectl_topics_subs);
-}
-
-
-static queuectl_exit_e
-queuectl_subs_get(queuectl_t *q)
-{
-    return queuectl_topics_call(q, "GET", &queuectl_topics_subs,
-                                q->arguments[0], "", NULL, 1);
-}
-
-
-static queuectl_exit_e
 queuectl_subs_update(queuectl_t *q)
 {
-    return queuectl_topics_update(q, &queuectl_topics_subs,
-                                  queuectl_subs_settings);
-}
-
-
-static queuectl_exit_e
-queuectl_subs_delete(queuectl_t *q)
-{
-    return queuectl_topics_delete(q, &queuectl_topics_subs,
-                                  " and all its messages");
+    return queuectl_topics_update(q, queuectl_subs_settings);
 }
 
 
 static queuectl_exit_e
 queuectl_subs_detach(queuectl_t *q)
 {
-    queuectl_buf_t   body;
+    queuectl_buf_t   body = { 0 };
     queuectl_exit_e  rc;
 
     rc = queuectl_confirm(q, "Permanently detach subscription %s in %s and "
                              "delete its messages?", q->arguments[0],
                           q->project);
 
-    if (rc != QUEUECTL_OK) {
-        return rc;
-    }
-
-    memset(&body, 0, sizeof(queuectl_buf_t));
     queuectl_buf_text(&body, "{}");
-
-    rc = queuectl_topics_call(q, "POST", &queuectl_topics_subs,
-                              q->arguments[0], ":detach", &body, 0);
-
-    if (rc == QUEUECTL_OK) {
-        queuectl_note(q, "detached %s", q->arguments[0]);
-    }
+    rc = rc ? rc : queuectl_subs_act(q, ":detach", &body, "detached");
 
     queuectl_buf_free(&body);
 
@@ -189,20 +151,17 @@ static queuectl_exit_e
 queuectl_subs_push_to(queuectl_t *q)
 {
     const char       *url;
-    queuectl_buf_t    body;
+    queuectl_buf_t    body = { 0 };
     queuectl_exit_e   rc;
 
     url = strcmp(q->arguments[1], "none") == 0 ? NULL : q->arguments[1];
 
-    memset(&body, 0, sizeof(queuectl_buf_t));
     queuectl_buf_text(&body, "{");
     rc = queuectl_subs_push(q, url, &body);
     queuectl_buf_text(&body, "}");
 
     if (rc == QUEUECTL_OK) {
-        rc = queuectl_topics_call(q, "POST", &queuectl_topics_subs,
-                                  q->arguments[0], ":modifyPushConfig", &body,
-                                  0);
+        rc = queuectl_subs_act(q, ":modifyPushConfig", &body, NULL);
     }
 
     if (rc == QUEUECTL_OK && url) {

@@ -54,9 +54,11 @@ queuectl_exit_e queuectl_subs_settings(queuectl_t *q, queuectl_buf_t *body,
 queuectl_exit_e queuectl_subs_push(queuectl_t *q, const char *url,
     queuectl_buf_t *body);
 
-/* queuectl_subs_ack.c: of the subscription that is the first argument */
+/* queuectl_subs_ack.c: of the subscription that is the first argument; sets
+   the deadline that many seconds from now, or acknowledges for -1 */
 
-queuectl_exit_e queuectl_subs_settle(queuectl_t *q, queuectl_receipts_t *rs);
+queuectl_exit_e queuectl_subs_settle(queuectl_t *q, queuectl_strings_t *ids,
+    long long seconds, int printed);
 
 /* queuectl_subs_message.c: on stdout, as it was received */
 

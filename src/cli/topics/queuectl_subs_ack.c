@@ -4,9 +4,6 @@
 #include "queuectl_subs.h"
 #include "../text/queuectl_json.h"
 
-#include <stdlib.h>
-#include <string.h>
-
 
 /* a body has a MiB at most, and an id some 150 bytes */
 
@@ -18,8 +15,8 @@ static queuectl_exit_e queuectl_subs_ack_extend(queuectl_t *q);
 static queuectl_exit_e queuectl_subs_ack_nack(queuectl_t *q);
 static queuectl_exit_e queuectl_subs_ack_all(queuectl_t *q, long long seconds,
     const char *done);
-static void queuectl_subs_ack_write(queuectl_receipts_t *rs, size_t from,
-    size_t n, queuectl_buf_t *body);
+static void queuectl_subs_ack_write(char **ids, size_t n, long long seconds,
+    queuectl_buf_t *body);
 static size_t queuectl_subs_ack_late(queuectl_answer_t *a);
 
 
@@ -86,31 +83,24 @@ queuectl_subs_ack_extend(queuectl_t *q)
 static queuectl_exit_e
 queuectl_subs_ack_all(queuectl_t *q, long long seconds, const char *done)
 {
-    queuectl_exit_e      rc;
-    queuectl_receipts_t  rs;
+    queuectl_exit_e     rc;
+    queuectl_strings_t  ids = { 0 };
 
-    memset(&rs, 0, sizeof(queuectl_receipts_t));
-    rs.seconds = seconds;
-    rs.shown = 1;
-
-    rc = queuectl_receipts_read(q, &rs, 1);
+    rc = queuectl_handles_read(q, &ids, 1);
+    rc = rc ? rc : queuectl_subs_settle(q, &ids, seconds, 0);
 
     if (rc == QUEUECTL_OK) {
-        rc = queuectl_subs_settle(q, &rs);
+        queuectl_note(q, "%zu %s", ids.n, done);
     }
 
-    if (rc == QUEUECTL_OK) {
-        queuectl_note(q, "%zu %s", rs.n, done);
-    }
-
-    queuectl_receipts_free(&rs);
+    queuectl_strings_free(&ids);
 
     return rc;
 }
 
 
 static void
-queuectl_subs_ack_write(queuectl_receipts_t *rs, size_t from, size_t n,
+queuectl_subs_ack_write(char **ids, size_t n, long long seconds,
     queuectl_buf_t *body)
 {
     size_t  i;
@@ -118,14 +108,14 @@ queuectl_subs_ack_write(queuectl_receipts_t *rs, size_t from, size_t n,
     queuectl_buf_clear(body);
     queuectl_buf_text(body, "{\"ackIds\":[");
 
-    for (i = from; i < from + n; i++) {
-        queuectl_buf_print(body, "%s%s", i > from ? "," : "", rs->handles[i]);
+    for (i = 0; i < n; i++) {
+        queuectl_buf_print(body, "%s%s", i ? "," : "", ids[i]);
     }
 
     queuectl_buf_text(body, "]");
 
-    if (rs->seconds >= 0) {
-        queuectl_buf_member_number(body, "ackDeadlineSeconds", rs->seconds);
+    if (seconds >= 0) {
+        queuectl_buf_member_number(body, "ackDeadlineSeconds", seconds);
     }
 
     queuectl_buf_text(body, "}");
@@ -133,37 +123,31 @@ queuectl_subs_ack_write(queuectl_receipts_t *rs, size_t from, size_t n,
 
 
 queuectl_exit_e
-queuectl_subs_settle(queuectl_t *q, queuectl_receipts_t *rs)
+queuectl_subs_settle(queuectl_t *q, queuectl_strings_t *ids, long long seconds,
+    int printed)
 {
-    size_t               from, n, late;
-    queuectl_buf_t       body, path;
-    queuectl_exit_e      rc, worst;
-    queuectl_answer_t    a;
-    queuectl_request_t   r;
-
-    memset(&body, 0, sizeof(queuectl_buf_t));
-    memset(&path, 0, sizeof(queuectl_buf_t));
-    memset(&r, 0, sizeof(queuectl_request_t));
-
-    queuectl_topics_path(q, &path, "subscriptions", q->arguments[0],
-                         rs->seconds < 0 ? ":acknowledge"
-                                         : ":modifyAckDeadline");
-    r.method = "POST";
-    r.path = path.data;
+    size_t              from, n, late;
+    queuectl_buf_t      body = { 0 };
+    queuectl_exit_e     rc, worst;
+    queuectl_answer_t   a;
+    queuectl_request_t  r = {
+        .method = "POST", .pubsub = 1, .kind = "subscriptions",
+        .name = q->arguments[0], .body = &body,
+        .path = seconds < 0 ? ":acknowledge" : ":modifyAckDeadline"
+    };
 
     /* what has been printed is not to come again because of a Ctrl-C */
 
-    r.finish = !rs->shown;
-    r.patient = !rs->shown;
+    r.finish = printed;
+    r.patient = printed;
 
     rc = worst = QUEUECTL_OK;
 
-    for (from = 0; from < rs->n && rc == QUEUECTL_OK; from += n) {
-        n = rs->n - from;
+    for (from = 0; from < ids->n && rc == QUEUECTL_OK; from += n) {
+        n = ids->n - from;
         n = n < QUEUECTL_SUBS_ACK_CALL ? n : QUEUECTL_SUBS_ACK_CALL;
 
-        queuectl_subs_ack_write(rs, from, n, &body);
-        r.body = queuectl_buf_span(&body);
+        queuectl_subs_ack_write(ids->items + from, n, seconds, &body);
 
         if (queuectl_http_send(q, &r, &a) != QUEUECTL_OK) {
             late = a.status == 400 ? queuectl_subs_ack_late(&a) : 0;
@@ -175,7 +159,6 @@ queuectl_subs_settle(queuectl_t *q, queuectl_receipts_t *rs)
     }
 
     queuectl_buf_free(&body);
-    queuectl_buf_free(&path);
 
     return worst;
 }
@@ -187,25 +170,15 @@ static size_t
 queuectl_subs_ack_late(queuectl_answer_t *a)
 {
     size_t           n;
-    queuectl_buf_t   text;
-    queuectl_span_t  error, details, detail, metadata, id, why;
+    queuectl_buf_t   text = { 0 };
+    queuectl_span_t  details, detail = { 0 }, metadata, id, why;
 
-    if (!queuectl_json_member(a->json, "error", &error)
-        || !queuectl_json_member(error, "details", &details))
-    {
-        return 0;
-    }
-
+    details = queuectl_json_get(queuectl_json_get(a->json, "error"), "details");
     n = 0;
-    detail.data = NULL;
-    memset(&text, 0, sizeof(queuectl_buf_t));
 
     while (queuectl_json_next(details, &detail)) {
         id.data = NULL;
-
-        if (!queuectl_json_member(detail, "metadata", &metadata)) {
-            continue;
-        }
+        metadata = queuectl_json_get(detail, "metadata");
 
         while (queuectl_json_next_member(metadata, &id, &why)) {
             queuectl_buf_clear(&text);

@@ -5,10 +5,7 @@
 #include "../text/queuectl_bytes.h"
 #include "../text/queuectl_json.h"
 
-#include <string.h>
 
-
-static void queuectl_subs_bytes(queuectl_buf_t *data);
 static void queuectl_subs_people(queuectl_t *q, queuectl_span_t received,
     queuectl_span_t message, queuectl_buf_t *data);
 
@@ -17,7 +14,7 @@ queuectl_exit_e
 queuectl_subs_print(queuectl_t *q, queuectl_span_t received)
 {
     int              bad;
-    queuectl_buf_t   data, text;
+    queuectl_buf_t   data = { 0 }, text = { 0 };
     queuectl_span_t  message;
 
     if (q->json) {
@@ -25,12 +22,7 @@ queuectl_subs_print(queuectl_t *q, queuectl_span_t received)
         return QUEUECTL_OK;
     }
 
-    memset(&data, 0, sizeof(queuectl_buf_t));
-    memset(&text, 0, sizeof(queuectl_buf_t));
-
-    if (!queuectl_json_member(received, "message", &message)) {
-        message.len = 0;
-    }
+    message = queuectl_json_get(received, "message");
 
     queuectl_json_member_text(message, "data", &text);
 
@@ -40,12 +32,9 @@ queuectl_subs_print(queuectl_t *q, queuectl_span_t received)
     if (bad) {
         queuectl_error("the response has a malformed message");
 
-    } else if (queuectl_given(q, "raw")) {
-        queuectl_subs_bytes(&data);
-
-    } else if (queuectl_given(q, "lines")) {
-        queuectl_buf_text(&data, "\n");
-        queuectl_subs_bytes(&data);
+    } else if (queuectl_given(q, "raw") || queuectl_given(q, "lines")) {
+        queuectl_buf_text(&data, queuectl_given(q, "lines") ? "\n" : "");
+        fwrite(data.data, 1, data.len, stdout);
 
     } else {
         queuectl_subs_people(q, received, message, &data);
@@ -55,16 +44,6 @@ queuectl_subs_print(queuectl_t *q, queuectl_span_t received)
     queuectl_buf_free(&text);
 
     return bad ? QUEUECTL_FAILED : QUEUECTL_OK;
-}
-
-
-static void
-queuectl_subs_bytes(queuectl_buf_t *data)
-{
-    queuectl_span_t  span;
-
-    span = queuectl_buf_span(data);
-    fwrite(span.data, 1, span.len, stdout);
 }
 
 

@@ -5,8 +5,6 @@
 #include "../text/queuectl_json.h"
 #include "../core/queuectl_settle.h"
 
-#include <string.h>
-
 
 /* what one call gives, and how long it waits */
 
@@ -15,7 +13,6 @@
 
 
 typedef struct {
-    queuectl_buf_t        path;
     long long             most;
     long long             got;
     long long             wait;         /* seconds that are left */
@@ -29,8 +26,6 @@ static queuectl_exit_e queuectl_subs_pull_call(queuectl_t *q,
     queuectl_subs_pull_t *p, int *n);
 static queuectl_exit_e queuectl_subs_pull_messages(queuectl_t *q,
     queuectl_span_t answer, int *n);
-static queuectl_exit_e queuectl_subs_pull_one(queuectl_t *q,
-    queuectl_span_t received, queuectl_receipts_t *rs);
 
 
 static const queuectl_flag_t  queuectl_subs_pull_flags[] = {
@@ -67,7 +62,7 @@ static queuectl_exit_e
 queuectl_subs_pull(queuectl_t *q)
 {
     queuectl_exit_e       rc;
-    queuectl_subs_pull_t  p;
+    queuectl_subs_pull_t  p = { 0 };
 
     if ((q->json != 0) + queuectl_given(q, "raw") + queuectl_given(q, "lines")
         > 1)
@@ -80,10 +75,6 @@ queuectl_subs_pull(queuectl_t *q)
         return queuectl_usage(q, "--max must be at least 1");
     }
 
-    memset(&p, 0, sizeof(queuectl_subs_pull_t));
-    queuectl_topics_path(q, &p.path, "subscriptions", q->arguments[0],
-                         ":pull");
-
     p.most = queuectl_number(q, "max", 1);
     p.wait = queuectl_number(q, "wait", 0);
 
@@ -92,8 +83,6 @@ queuectl_subs_pull(queuectl_t *q)
     if (rc == QUEUECTL_OK && p.got == 0) {
         queuectl_note(q, "no messages");
     }
-
-    queuectl_buf_free(&p.path);
 
     return rc;
 }
@@ -130,25 +119,22 @@ queuectl_subs_pull_all(queuectl_t *q, queuectl_subs_pull_t *p)
 static queuectl_exit_e
 queuectl_subs_pull_call(queuectl_t *q, queuectl_subs_pull_t *p, int *n)
 {
-    long long            left;
-    queuectl_buf_t       body;
-    queuectl_exit_e      rc;
-    queuectl_answer_t    a;
-    queuectl_request_t   r;
+    long long           left;
+    queuectl_buf_t      body = { 0 };
+    queuectl_exit_e     rc;
+    queuectl_answer_t   a;
+    queuectl_request_t  r = {
+        .method = "POST", .pubsub = 1, .kind = "subscriptions",
+        .name = q->arguments[0], .path = ":pull", .body = &body
+    };
 
     *n = 0;
     left = p->most - p->got;
 
-    memset(&body, 0, sizeof(queuectl_buf_t));
     queuectl_buf_print(&body, "{\"maxMessages\":%lld%s}",
                        left < QUEUECTL_SUBS_PULL_CALL
                        ? left : QUEUECTL_SUBS_PULL_CALL,
                        p->wait ? "" : ",\"returnImmediately\":true");
-
-    memset(&r, 0, sizeof(queuectl_request_t));
-    r.method = "POST";
-    r.path = p->path.data;
-    r.body = queuectl_buf_span(&body);
 
     /* how long the server waits is its own affair: for less we go away, which
        takes no messages, and the last call says whether it is there at all */
@@ -182,9 +168,9 @@ queuectl_subs_pull_call(queuectl_t *q, queuectl_subs_pull_t *p, int *n)
 static queuectl_exit_e
 queuectl_subs_pull_messages(queuectl_t *q, queuectl_span_t answer, int *n)
 {
-    queuectl_exit_e      rc;
-    queuectl_span_t      messages, received;
-    queuectl_receipts_t  rs;
+    queuectl_exit_e     rc;
+    queuectl_span_t     messages, received = { 0 }, id;
+    queuectl_strings_t  ids = { 0 };
 
     if (!queuectl_json_is_object(answer)) {
         queuectl_error("the pull response is not a JSON object");
@@ -193,56 +179,37 @@ queuectl_subs_pull_messages(queuectl_t *q, queuectl_span_t answer, int *n)
 
     /* where there are none there is no such member */
 
-    if (!queuectl_json_member(answer, "receivedMessages", &messages)) {
-        return QUEUECTL_OK;
-    }
-
-    memset(&rs, 0, sizeof(queuectl_receipts_t));
-    rs.seconds = -1;
-
+    messages = queuectl_json_get(answer, "receivedMessages");
     rc = QUEUECTL_OK;
-    received.data = NULL;
 
     while (rc == QUEUECTL_OK && queuectl_json_next(messages, &received)) {
-        rc = queuectl_subs_pull_one(q, received, &rs);
+        id = queuectl_json_get(received, "ackId");
+
+        if (!queuectl_json_is_string(id)) {
+            queuectl_error("the response has a message without an ack id");
+            rc = QUEUECTL_FAILED;
+            break;
+        }
+
+        rc = queuectl_subs_print(q, received);
+
+        if (rc == QUEUECTL_OK) {
+            queuectl_strings_add(&ids, id);
+        }
     }
 
-    *n = rs.n;
+    *n = ids.n;
 
     /* what could not be written is not acknowledged: it comes again */
 
     if (queuectl_out_flush() != QUEUECTL_OK) {
         rc = QUEUECTL_FAILED;
 
-    } else if (queuectl_given(q, "ack") && rs.n) {
-        rc = queuectl_settle_printed(rc, queuectl_subs_settle(q, &rs));
+    } else if (queuectl_given(q, "ack") && ids.n) {
+        rc = queuectl_settle_printed(rc, queuectl_subs_settle(q, &ids, -1, 1));
     }
 
-    queuectl_receipts_free(&rs);
-
-    return rc;
-}
-
-
-static queuectl_exit_e
-queuectl_subs_pull_one(queuectl_t *q, queuectl_span_t received,
-    queuectl_receipts_t *rs)
-{
-    queuectl_exit_e  rc;
-    queuectl_span_t  id;
-
-    if (!queuectl_json_member(received, "ackId", &id)
-        || !queuectl_json_is_string(id))
-    {
-        queuectl_error("the response has a message without an ack id");
-        return QUEUECTL_FAILED;
-    }
-
-    rc = queuectl_subs_print(q, received);
-
-    if (rc == QUEUECTL_OK) {
-        queuectl_receipts_add(rs, id);
-    }
+    queuectl_strings_free(&ids);
 
     return rc;
 }

@@ -33,28 +33,21 @@ static const queuectl_field_t  queuectl_subs_oidc[] = {
     { NULL, NULL, 0 }
 };
 
-static const queuectl_fields_t  queuectl_subs_fields[] = {
-    { NULL, NULL, queuectl_subs_plain },
-    { "deadLetterPolicy", "no-dead-letter-topic", queuectl_subs_dead },
-    { "retryPolicy", "no-backoff", queuectl_subs_retry },
-};
-
 
 queuectl_exit_e
 queuectl_subs_settings(queuectl_t *q, queuectl_buf_t *body,
     queuectl_buf_t *mask)
 {
-    size_t           i;
     queuectl_exit_e  rc;
 
-    for (i = 0; i < sizeof(queuectl_subs_fields) / sizeof(queuectl_fields_t);
-         i++)
-    {
-        rc = queuectl_fields(q, &queuectl_subs_fields[i], body, mask);
+    rc = queuectl_fields(q, queuectl_subs_plain, NULL, NULL, body, mask);
+    rc = rc ? rc : queuectl_fields(q, queuectl_subs_dead, "deadLetterPolicy",
+                                   "no-dead-letter-topic", body, mask);
+    rc = rc ? rc : queuectl_fields(q, queuectl_subs_retry, "retryPolicy",
+                                   "no-backoff", body, mask);
 
-        if (rc != QUEUECTL_OK) {
-            return rc;
-        }
+    if (rc != QUEUECTL_OK) {
+        return rc;
     }
 
     if (queuectl_given(q, "expiration") && queuectl_given(q, "no-expiration")) {
@@ -73,8 +66,7 @@ queuectl_subs_settings(queuectl_t *q, queuectl_buf_t *body,
 
     if (queuectl_given(q, "no-expiration")) {
         queuectl_fields_mask(mask, NULL, "expirationPolicy");
-        queuectl_buf_member(body, "expirationPolicy");
-        queuectl_buf_text(body, "{}");
+        queuectl_buf_member_json(body, "expirationPolicy", "{}");
     }
 
     return queuectl_topics_labels(q, body, mask);
@@ -86,10 +78,6 @@ queuectl_subs_push(queuectl_t *q, const char *url, queuectl_buf_t *body)
 {
     int              bare, metadata;
     queuectl_exit_e  rc;
-
-    static const queuectl_fields_t  oidc = {
-        "oidcToken", NULL, queuectl_subs_oidc
-    };
 
     bare = queuectl_given(q, "no-wrapper");
     metadata = queuectl_given(q, "write-metadata");
@@ -110,18 +98,17 @@ queuectl_subs_push(queuectl_t *q, const char *url, queuectl_buf_t *body)
         return queuectl_usage(q, "--oidc-audience requires --oidc-account");
     }
 
-    queuectl_buf_member(body, "pushConfig");
-    queuectl_buf_text(body, "{");
+    queuectl_buf_member_json(body, "pushConfig", "{");
 
     if (url && queuectl_buf_member_text(body, "pushEndpoint", url) == -1) {
         return queuectl_usage(q, "the endpoint is not UTF-8");
     }
 
-    rc = queuectl_fields(q, &oidc, body, NULL);
+    rc = queuectl_fields(q, queuectl_subs_oidc, "oidcToken", NULL, body, NULL);
 
     if (bare) {
-        queuectl_buf_member(body, "noWrapper");
-        queuectl_buf_text(body, metadata ? "{\"writeMetadata\":true}" : "{}");
+        queuectl_buf_member_json(body, "noWrapper",
+                                 metadata ? "{\"writeMetadata\":true}" : "{}");
     }
 
     queuectl_buf_text(body, "}");

@@ -17,9 +17,8 @@ queuectl_subs_statuses(queuectl_t *q)
     statuses = cJSON_CreateObject();
 
     queuectl_topics_path(q, &path, "subscriptions", NULL, ":counts");
-    queuectl_try_list(q, &path, "subscriptions", queuectl_subs_status_add,
-                      statuses);
-    queuectl_buf_free(&path);
+    queuectl_list_pages(q, QUEUECTL_LIST_TRY, &path, "subscriptions",
+                        queuectl_subs_status_add, statuses);
 
     return statuses;
 }
@@ -48,19 +47,18 @@ queuectl_subs_status_add(queuectl_t *q, queuectl_span_t item, void *statuses)
 void
 queuectl_subs_status_show(queuectl_t *q, queuectl_table_t *t, const char *name)
 {
-    cJSON              *counts;
-    queuectl_buf_t      path = { 0 };
-    queuectl_answer_t   a;
+    cJSON               *counts;
+    queuectl_answer_t    a;
+    queuectl_request_t   r = {
+        .method = "GET", .pubsub = 1, .kind = "subscriptions",
+        .name = queuectl_topics_short(name), .path = ":counts", .no_retry = 1
+    };
 
-    queuectl_topics_path(q, &path, "subscriptions", queuectl_topics_short(name),
-                         ":counts");
-
-    if (queuectl_try_get(q, path.data, &a) == QUEUECTL_OK) {
+    if (queuectl_http_send(q, &r, &a) == QUEUECTL_OK) {
         counts = cJSON_ParseWithLength(a.json.data, a.json.len);
         queuectl_table_health(t, cJSON_GetObjectItem(counts, "pushStatus"));
         cJSON_Delete(counts);
     }
 
     queuectl_http_free(&a);
-    queuectl_buf_free(&path);
 }

@@ -4,15 +4,9 @@
 #include "queuectl_topics.h"
 #include "../core/queuectl_fields.h"
 
-#include <string.h>
-
 
 static queuectl_exit_e queuectl_topics_topic_create(queuectl_t *q);
-static queuectl_exit_e queuectl_topics_topic_list(queuectl_t *q);
-static queuectl_exit_e queuectl_topics_topic_get(queuectl_t *q);
 static queuectl_exit_e queuectl_topics_topic_update(queuectl_t *q);
-static queuectl_exit_e queuectl_topics_topic_delete(queuectl_t *q);
-static queuectl_exit_e queuectl_topics_subscriptions(queuectl_t *q);
 static queuectl_exit_e queuectl_topics_settings(queuectl_t *q,
     queuectl_buf_t *body, queuectl_buf_t *mask);
 
@@ -43,10 +37,10 @@ const queuectl_command_t  queuectl_topics_commands[] = {
 
     { "topics", "list", "", 0, 0, QUEUECTL_API, "List topics",
       "The list is limited to resources that the key may list.\n",
-      queuectl_names_flags, queuectl_topics_topic_list },
+      queuectl_names_flags, queuectl_topics_list },
 
     { "topics", "get", "TOPIC", 1, 1, QUEUECTL_API, "Show a topic", NULL,
-      NULL, queuectl_topics_topic_get },
+      NULL, queuectl_topics_get },
 
     { "topics", "update", "TOPIC", 1, 1, QUEUECTL_API,
       "Change a topic's settings", "Unspecified settings keep their current "
@@ -56,7 +50,7 @@ const queuectl_command_t  queuectl_topics_commands[] = {
     { "topics", "delete", "TOPIC", 1, 1, QUEUECTL_API, "Delete a topic",
       "Its subscriptions keep their messages but receive no new ones. Asks\n"
       "for confirmation unless you pass --yes.\n",
-      queuectl_yes_flags, queuectl_topics_topic_delete },
+      queuectl_yes_flags, queuectl_topics_delete },
 
     { "topics", "subscriptions", "TOPIC", 1, 1, QUEUECTL_API,
       "List a topic's subscriptions", "Prints one name per line.\n",
@@ -78,11 +72,8 @@ queuectl_topics_settings(queuectl_t *q, queuectl_buf_t *body,
 {
     queuectl_exit_e  rc;
 
-    static const queuectl_fields_t  fields = {
-        NULL, "no-retention", queuectl_topics_retention
-    };
-
-    rc = queuectl_fields(q, &fields, body, mask);
+    rc = queuectl_fields(q, queuectl_topics_retention, NULL, "no-retention",
+                         body, mask);
 
     return rc ? rc : queuectl_topics_labels(q, body, mask);
 }
@@ -99,46 +90,5 @@ queuectl_topics_topic_create(queuectl_t *q)
 static queuectl_exit_e
 queuectl_topics_topic_update(queuectl_t *q)
 {
-    return queuectl_topics_update(q, &queuectl_topics_topics,
-                                  queuectl_topics_settings);
-}
-
-
-static queuectl_exit_e
-queuectl_topics_topic_list(queuectl_t *q)
-{
-    return queuectl_topics_list(q, &queuectl_topics_topics);
-}
-
-
-static queuectl_exit_e
-queuectl_topics_topic_get(queuectl_t *q)
-{
-    return queuectl_topics_call(q, "GET", &queuectl_topics_topics,
-                                q->arguments[0], "", NULL, 1);
-}
-
-
-static queuectl_exit_e
-queuectl_topics_topic_delete(queuectl_t *q)
-{
-    return queuectl_topics_delete(q, &queuectl_topics_topics, "");
-}
-
-
-static queuectl_exit_e
-queuectl_topics_subscriptions(queuectl_t *q)
-{
-    queuectl_buf_t   path;
-    queuectl_exit_e  rc;
-
-    memset(&path, 0, sizeof(queuectl_buf_t));
-    queuectl_topics_path(q, &path, "topics", q->arguments[0],
-                         "/subscriptions");
-
-    rc = queuectl_topics_names(q, &path, "subscriptions");
-
-    queuectl_buf_free(&path);
-
-    return rc;
+    return queuectl_topics_update(q, queuectl_topics_settings);
 }

@@ -32,6 +32,7 @@ typedef void (*queuectl_topics_show_pt)(queuectl_table_t *t,
 typedef struct {
     const char               *kind;
     const char               *singular;
+    const char               *loss;     /* what a deletion also deletes */
     const char *const        *headings;
     size_t                    columns;
     queuectl_topics_show_pt   row;
@@ -45,27 +46,21 @@ extern const queuectl_topics_kind_t  queuectl_topics_snapshots;
 
 /* queuectl_topics_call.c */
 
-/* /v1/projects/PROJECT/KIND/NAME and what follows: the organization is the
-   server's own */
-
-void queuectl_topics_path(queuectl_t *q, queuectl_buf_t *path,
-    const char *kind, const char *name, const char *rest);
-
 /* the NAME of projects/PROJECT/KIND/NAME */
 const char *queuectl_topics_short(const char *name);
 
-/* a call of one resource; body of NULL: none. Show: it is on stdout then */
+/* commands for the kind that the command's group names */
 
-queuectl_exit_e queuectl_topics_call(queuectl_t *q, const char *method,
-    const queuectl_topics_kind_t *kind, const char *name, const char *rest,
-    queuectl_buf_t *body, int show);
+queuectl_exit_e queuectl_topics_get(queuectl_t *q);
+queuectl_exit_e queuectl_topics_list(queuectl_t *q);
+queuectl_exit_e queuectl_topics_delete(queuectl_t *q);
 
-queuectl_exit_e queuectl_topics_list(queuectl_t *q,
-    const queuectl_topics_kind_t *kind);
-queuectl_exit_e queuectl_topics_names(queuectl_t *q, queuectl_buf_t *path,
-    const char *member);
-queuectl_exit_e queuectl_topics_delete(queuectl_t *q,
-    const queuectl_topics_kind_t *kind, const char *loss);
+queuectl_exit_e queuectl_topics_subscriptions(queuectl_t *q);
+
+/* a POST to the first argument's subscription; see queuectl_act */
+
+queuectl_exit_e queuectl_subs_act(queuectl_t *q, const char *rest,
+    queuectl_buf_t *body, const char *done);
 
 /* members that flags have given; of a change their names as well, in a mask
    that is NULL otherwise */
@@ -77,7 +72,7 @@ queuectl_exit_e queuectl_topics_create(queuectl_t *q,
     const queuectl_topics_kind_t *kind, const char *name,
     queuectl_topics_members_pt members);
 queuectl_exit_e queuectl_topics_update(queuectl_t *q,
-    const queuectl_topics_kind_t *kind, queuectl_topics_members_pt members);
+    queuectl_topics_members_pt members);
 
 /* those of the flags --label and --no-labels */
 

@@ -28,26 +28,12 @@ static queuectl_exit_e queuectl_topics_name_item(queuectl_t *q,
     queuectl_span_t item, void *data);
 
 
-static const queuectl_pages_t  queuectl_topics_pages = {
-    .size = "pageSize", .token = "pageToken", .next = "nextPageToken",
-    .optional = 1
-};
-
-
-void
-queuectl_topics_path(queuectl_t *q, queuectl_buf_t *path, const char *kind,
-    const char *name, const char *rest)
+static const queuectl_topics_kind_t *
+queuectl_topics_kind(queuectl_t *q)
 {
-    queuectl_buf_text(path, "/v1/projects/");
-    queuectl_buf_url(path, strchr(q->project, '/') + 1);
-    queuectl_buf_print(path, "/%s", kind);
-
-    if (name) {
-        queuectl_buf_text(path, "/");
-        queuectl_buf_url(path, name);
-    }
-
-    queuectl_buf_text(path, rest);
+    return strcmp(q->group, "topics") == 0 ? &queuectl_topics_topics
+           : strcmp(q->group, "subs") == 0 ? &queuectl_topics_subs
+           : &queuectl_topics_snapshots;
 }
 
 
@@ -89,21 +75,21 @@ queuectl_topics_shown(queuectl_t *q, const queuectl_topics_kind_t *kind,
 }
 
 
-queuectl_exit_e
+/* calls one resource, and prints it */
+
+static queuectl_exit_e
 queuectl_topics_call(queuectl_t *q, const char *method,
-    const queuectl_topics_kind_t *kind, const char *name, const char *rest,
-    queuectl_buf_t *body, int show)
+    const queuectl_topics_kind_t *kind, const char *name, queuectl_buf_t *body)
 {
-    queuectl_buf_t     path;
+    queuectl_buf_t     path = { 0 };
     queuectl_exit_e    rc;
     queuectl_answer_t  a;
 
-    memset(&path, 0, sizeof(queuectl_buf_t));
-    queuectl_topics_path(q, &path, kind->kind, name, rest);
+    queuectl_topics_path(q, &path, kind->kind, name, "");
 
     rc = queuectl_call(q, method, &path, body, &a);
 
-    if (rc == QUEUECTL_OK && show) {
+    if (rc == QUEUECTL_OK) {
         queuectl_topics_shown(q, kind, a.json);
     }
 
@@ -114,32 +100,48 @@ queuectl_topics_call(queuectl_t *q, const char *method,
 
 
 queuectl_exit_e
-queuectl_topics_list(queuectl_t *q, const queuectl_topics_kind_t *kind)
+queuectl_subs_act(queuectl_t *q, const char *rest, queuectl_buf_t *body,
+    const char *done)
 {
-    queuectl_buf_t          path;
+    queuectl_request_t  r = {
+        .method = "POST", .pubsub = 1, .kind = "subscriptions", .path = rest,
+        .body = body
+    };
+
+    return queuectl_act(q, &r, done);
+}
+
+
+queuectl_exit_e
+queuectl_topics_get(queuectl_t *q)
+{
+    return queuectl_topics_call(q, "GET", queuectl_topics_kind(q),
+                                q->arguments[0], NULL);
+}
+
+
+queuectl_exit_e
+queuectl_topics_list(queuectl_t *q)
+{
+    const queuectl_topics_kind_t  *kind = queuectl_topics_kind(q);
+
+    queuectl_buf_t          path = { 0 };
     queuectl_exit_e         rc;
-    queuectl_topics_list_t  list;
+    queuectl_topics_list_t  list = { .kind = kind };
 
-    memset(&path, 0, sizeof(queuectl_buf_t));
     queuectl_topics_path(q, &path, kind->kind, NULL, "");
-
-    list.kind = kind;
-    list.n = 0;
-    list.statuses = NULL;
     queuectl_table_init(&list.table, kind->headings, kind->columns);
 
-    rc = queuectl_list_pages(q, &queuectl_topics_pages, &path, kind->kind,
+    rc = queuectl_list_pages(q, QUEUECTL_LIST_OPTIONAL, &path, kind->kind,
                              queuectl_topics_item, &list);
 
-    if (list.table.ncells) {
-        queuectl_table_end(q, &list.table);
-
-    } else if (rc == QUEUECTL_OK && list.n == 0) {
+    if (!queuectl_table_end(q, &list.table)
+        && rc == QUEUECTL_OK && list.n == 0)
+    {
         queuectl_note(q, "no %s in %s", kind->kind, q->project);
     }
 
     cJSON_Delete(list.statuses);
-    queuectl_buf_free(&path);
 
     return rc;
 }
@@ -185,17 +187,19 @@ queuectl_topics_item(queuectl_t *q, queuectl_span_t span, void *data)
 /* lists of what hangs on a topic have names alone */
 
 queuectl_exit_e
-queuectl_topics_names(queuectl_t *q, queuectl_buf_t *path, const char *member)
+queuectl_topics_subscriptions(queuectl_t *q)
 {
-    size_t           n;
+    size_t           n = 0;
+    queuectl_buf_t   path = { 0 };
     queuectl_exit_e  rc;
 
-    n = 0;
-    rc = queuectl_list_pages(q, &queuectl_topics_pages, path, member,
+    queuectl_topics_path(q, &path, "topics", q->arguments[0], "/subscriptions");
+
+    rc = queuectl_list_pages(q, QUEUECTL_LIST_OPTIONAL, &path, "subscriptions",
                              queuectl_topics_name_item, &n);
 
     if (rc == QUEUECTL_OK && n == 0) {
-        queuectl_note(q, "no %s", member);
+        queuectl_note(q, "no subscriptions");
     }
 
     return rc;
@@ -207,7 +211,7 @@ queuectl_topics_name_item(queuectl_t *q, queuectl_span_t item, void *data)
 {
     size_t  *n = data;
 
-    queuectl_buf_t  name;
+    queuectl_buf_t  name = { 0 };
 
     (*n)++;
 
@@ -216,7 +220,6 @@ queuectl_topics_name_item(queuectl_t *q, queuectl_span_t item, void *data)
         return QUEUECTL_OK;
     }
 
-    memset(&name, 0, sizeof(queuectl_buf_t));
     queuectl_json_text(item, &name);
     queuectl_out_safe(name.len ? queuectl_topics_short(name.data) : "-");
     queuectl_buf_free(&name);
@@ -226,24 +229,18 @@ queuectl_topics_name_item(queuectl_t *q, queuectl_span_t item, void *data)
 
 
 queuectl_exit_e
-queuectl_topics_delete(queuectl_t *q, const queuectl_topics_kind_t *kind,
-    const char *loss)
+queuectl_topics_delete(queuectl_t *q)
 {
-    queuectl_exit_e  rc;
+    const queuectl_topics_kind_t  *kind = queuectl_topics_kind(q);
 
+    queuectl_exit_e     rc;
+    queuectl_request_t  r = { .method = "DELETE", .pubsub = 1 };
+
+    r.kind = kind->kind;
     rc = queuectl_confirm(q, "Delete %s %s in %s%s?", kind->singular,
-                          q->arguments[0], q->project, loss);
+                          q->arguments[0], q->project, kind->loss);
 
-    if (rc == QUEUECTL_OK) {
-        rc = queuectl_topics_call(q, "DELETE", kind, q->arguments[0], "", NULL,
-                                  0);
-
-        if (rc == QUEUECTL_OK) {
-            queuectl_note(q, "deleted %s", q->arguments[0]);
-        }
-    }
-
-    return rc;
+    return rc ? rc : queuectl_act(q, &r, "deleted");
 }
 
 
@@ -251,16 +248,15 @@ queuectl_exit_e
 queuectl_topics_create(queuectl_t *q, const queuectl_topics_kind_t *kind,
     const char *name, queuectl_topics_members_pt members)
 {
-    queuectl_buf_t   body;
+    queuectl_buf_t   body = { 0 };
     queuectl_exit_e  rc;
 
-    memset(&body, 0, sizeof(queuectl_buf_t));
     queuectl_buf_text(&body, "{");
     rc = members(q, &body, NULL);
     queuectl_buf_text(&body, "}");
 
     if (rc == QUEUECTL_OK) {
-        rc = queuectl_topics_call(q, "PUT", kind, name, "", &body, 1);
+        rc = queuectl_topics_call(q, "PUT", kind, name, &body);
     }
 
     queuectl_buf_free(&body);
@@ -270,18 +266,15 @@ queuectl_topics_create(queuectl_t *q, const queuectl_topics_kind_t *kind,
 
 
 queuectl_exit_e
-queuectl_topics_update(queuectl_t *q, const queuectl_topics_kind_t *kind,
-    queuectl_topics_members_pt members)
+queuectl_topics_update(queuectl_t *q, queuectl_topics_members_pt members)
 {
-    queuectl_buf_t   body, mask;
+    const queuectl_topics_kind_t  *kind = queuectl_topics_kind(q);
+
+    queuectl_buf_t   body = { 0 }, mask = { 0 };
     queuectl_exit_e  rc;
 
-    memset(&body, 0, sizeof(queuectl_buf_t));
-    memset(&mask, 0, sizeof(queuectl_buf_t));
-
     queuectl_buf_text(&body, "{");
-    queuectl_buf_member(&body, kind->singular);
-    queuectl_buf_text(&body, "{");
+    queuectl_buf_member_json(&body, kind->singular, "{");
     rc = members(q, &body, &mask);
     queuectl_buf_text(&body, "}");
 
@@ -294,8 +287,7 @@ queuectl_topics_update(queuectl_t *q, const queuectl_topics_kind_t *kind,
         queuectl_buf_member_text(&body, "updateMask", mask.data);
         queuectl_buf_text(&body, "}");
 
-        rc = queuectl_topics_call(q, "PATCH", kind, q->arguments[0], "", &body,
-                                  1);
+        rc = queuectl_topics_call(q, "PATCH", kind, q->arguments[0], &body);
     }
 
     queuectl_buf_free(&body);

@@ -8,8 +8,6 @@
 #include "../text/queuectl_reader.h"
 #include "../core/queuectl_send.h"
 
-#include <string.h>
-
 
 /* the server takes ten times as many, and of a topic with many subscriptions
    fewer */
@@ -18,12 +16,11 @@
 
 
 static queuectl_exit_e queuectl_topics_publish(queuectl_t *q);
-static void queuectl_topics_publish_path(queuectl_t *q, queuectl_buf_t *path);
 static queuectl_exit_e queuectl_topics_publish_object(queuectl_t *q,
     queuectl_span_t data, long long line, queuectl_buf_t *object);
 static queuectl_exit_e queuectl_topics_publish_line(queuectl_span_t line,
     queuectl_buf_t *object);
-static void queuectl_topics_publish_print(queuectl_t *q, queuectl_answer_t *a);
+static void queuectl_topics_publish_print(queuectl_span_t id);
 
 
 static const queuectl_flag_t  queuectl_topics_publish_flags[] = {
@@ -63,20 +60,17 @@ const queuectl_command_t  queuectl_topics_publish_commands[] = {
 static queuectl_exit_e
 queuectl_topics_publish(queuectl_t *q)
 {
-    static const char *const  single[] = { NULL };
-    static const char *const  jsonl[] = { "attribute", "ordering-key", "lines",
-                                          NULL };
-
     /* a batch that is too large is refused as such, and blames no message */
 
     static const queuectl_sending_t  sending = {
-        .single = single,
-        .jsonl = jsonl,
+        .request = { .method = "POST", .pubsub = 1, .kind = "topics",
+                     .path = ":publish" },
+        .jsonl = { "attribute", "ordering-key", "lines" },
         .before = "{\"messages\":[",
         .batch = QUEUECTL_TOPICS_PUBLISH_BATCH,
         .blind = 1,
         .stored = "messageIds",
-        .path = queuectl_topics_publish_path,
+        .whole = 1,
         .object = queuectl_topics_publish_object,
         .print = queuectl_topics_publish_print
     };
@@ -85,19 +79,11 @@ queuectl_topics_publish(queuectl_t *q)
 }
 
 
-static void
-queuectl_topics_publish_path(queuectl_t *q, queuectl_buf_t *path)
-{
-    queuectl_topics_path(q, path, "topics", q->arguments[0], ":publish");
-}
-
-
 static queuectl_exit_e
 queuectl_topics_publish_object(queuectl_t *q, queuectl_span_t data,
     long long line, queuectl_buf_t *object)
 {
-    const char       *key;
-    queuectl_exit_e   rc;
+    queuectl_exit_e  rc;
 
     if (line && queuectl_given(q, "jsonl")) {
         return queuectl_topics_publish_line(data, object);
@@ -113,13 +99,8 @@ queuectl_topics_publish_object(queuectl_t *q, queuectl_span_t data,
     queuectl_bytes_write(object, data);
     queuectl_buf_text(object, "\"");
 
-    key = queuectl_text(q, "ordering-key");
-
-    if (key && queuectl_buf_member_text(object, "orderingKey", key) == -1) {
-        return queuectl_usage(q, "--ordering-key is not UTF-8");
-    }
-
-    rc = queuectl_fields_pairs(q, "attribute", "attributes", object);
+    rc = queuectl_fields_text(q, "ordering-key", "orderingKey", object);
+    rc = rc ? rc : queuectl_fields_pairs(q, "attribute", "attributes", object);
     queuectl_buf_text(object, "}");
 
     return rc;
@@ -132,9 +113,6 @@ static queuectl_exit_e
 queuectl_topics_publish_line(queuectl_span_t line, queuectl_buf_t *object)
 {
     queuectl_span_t  value, message;
-
-    static const char *const  members[] = { "data", "attributes",
-                                            "orderingKey", NULL };
 
     if (!queuectl_line_is_object(line)) {
         return QUEUECTL_FAILED;
@@ -154,7 +132,9 @@ queuectl_topics_publish_line(queuectl_span_t line, queuectl_buf_t *object)
     }
 
     queuectl_buf_text(object, "{");
-    queuectl_line_members(value, members, object);
+    queuectl_json_copy(value, "data", object);
+    queuectl_json_copy(value, "attributes", object);
+    queuectl_json_copy(value, "orderingKey", object);
     queuectl_buf_text(object, "}");
 
     return QUEUECTL_OK;
@@ -162,29 +142,7 @@ queuectl_topics_publish_line(queuectl_span_t line, queuectl_buf_t *object)
 
 
 static void
-queuectl_topics_publish_print(queuectl_t *q, queuectl_answer_t *a)
+queuectl_topics_publish_print(queuectl_span_t id)
 {
-    queuectl_buf_t   text;
-    queuectl_span_t  ids, id;
-
-    if (q->json) {
-        queuectl_out_json(a->json);
-        return;
-    }
-
-    if (!queuectl_json_member(a->json, "messageIds", &ids)) {
-        return;
-    }
-
-    memset(&text, 0, sizeof(queuectl_buf_t));
-    id.data = NULL;
-
-    while (queuectl_json_next(ids, &id)) {
-        queuectl_buf_clear(&text);
-        queuectl_buf_text(&text, "published ");
-        queuectl_json_text(id, &text);
-        queuectl_out_safe(text.data);
-    }
-
-    queuectl_buf_free(&text);
+    queuectl_out_string("published ", id, "", "\n");
 }

@@ -42,17 +42,18 @@ static const char *const  queuectl_topics_snapshot_headings[] = {
 
 
 const queuectl_topics_kind_t  queuectl_topics_topics = {
-    "topics", "topic", queuectl_topics_headings, 3,
+    "topics", "topic", "", queuectl_topics_headings, 3,
     queuectl_topics_topic_row, queuectl_topics_topic_show
 };
 
 const queuectl_topics_kind_t  queuectl_topics_subs = {
-    "subscriptions", "subscription", queuectl_topics_sub_headings, 8,
+    "subscriptions", "subscription", " and all its messages",
+    queuectl_topics_sub_headings, 8,
     queuectl_topics_sub_row, queuectl_topics_sub_show
 };
 
 const queuectl_topics_kind_t  queuectl_topics_snapshots = {
-    "snapshots", "snapshot", queuectl_topics_snapshot_headings, 4,
+    "snapshots", "snapshot", "", queuectl_topics_snapshot_headings, 4,
     queuectl_topics_snapshot_row, queuectl_topics_snapshot_show
 };
 
@@ -89,9 +90,8 @@ static void
 queuectl_topics_duration(queuectl_table_t *t, const cJSON *item,
     const char *name)
 {
-    queuectl_buf_t  text;
+    queuectl_buf_t  text = { 0 };
 
-    memset(&text, 0, sizeof(queuectl_buf_t));
     queuectl_topics_time(&text, item, name);
     queuectl_table_add(t, text.data);
     queuectl_buf_free(&text);
@@ -102,9 +102,7 @@ static void
 queuectl_topics_label_cell(queuectl_table_t *t, const cJSON *item)
 {
     const cJSON     *label;
-    queuectl_buf_t   text;
-
-    memset(&text, 0, sizeof(queuectl_buf_t));
+    queuectl_buf_t   text = { 0 };
 
     cJSON_ArrayForEach(label, cJSON_GetObjectItemCaseSensitive(item, "labels"))
     {
@@ -130,8 +128,7 @@ queuectl_topics_topic_row(queuectl_table_t *t, const cJSON *topic)
 static void
 queuectl_topics_topic_show(queuectl_table_t *t, const cJSON *topic)
 {
-    queuectl_table_add(t, "Topic");
-    queuectl_table_add(t, queuectl_topics_text(topic, "name"));
+    queuectl_table_row(t, "Topic", queuectl_topics_text(topic, "name"));
     queuectl_table_add(t, "Retention");
     queuectl_topics_duration(t, topic, "messageRetentionDuration");
     queuectl_table_add(t, "Labels");
@@ -186,10 +183,8 @@ queuectl_topics_sub_show(queuectl_table_t *t, const cJSON *sub)
 
     expiration = cJSON_GetObjectItemCaseSensitive(sub, "expirationPolicy");
 
-    queuectl_table_add(t, "Subscription");
-    queuectl_table_add(t, queuectl_topics_text(sub, "name"));
-    queuectl_table_add(t, "Topic");
-    queuectl_table_add(t, queuectl_topics_text(sub, "topic"));
+    queuectl_table_row(t, "Subscription", queuectl_topics_text(sub, "name"));
+    queuectl_table_row(t, "Topic", queuectl_topics_text(sub, "topic"));
     queuectl_topics_sub_push(t, sub);
     queuectl_table_add(t, "Ack deadline");
     queuectl_table_seconds(t, queuectl_shown_number(sub, "ackDeadlineSeconds"));
@@ -208,8 +203,7 @@ queuectl_topics_sub_show(queuectl_table_t *t, const cJSON *sub)
         if (cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(sub,
                                                           flags[i].member)))
         {
-            queuectl_table_add(t, flags[i].label);
-            queuectl_table_add(t, flags[i].text);
+            queuectl_table_row(t, flags[i].label, flags[i].text);
         }
     }
 
@@ -223,11 +217,10 @@ static void
 queuectl_topics_sub_policies(queuectl_table_t *t, const cJSON *sub)
 {
     const cJSON     *item;
-    queuectl_buf_t   text;
+    queuectl_buf_t   text = { 0 };
 
     if (cJSON_GetObjectItemCaseSensitive(sub, "filter")) {
-        queuectl_table_add(t, "Filter");
-        queuectl_table_add(t, queuectl_shown(sub, "filter"));
+        queuectl_table_member(t, "Filter", sub, "filter");
     }
 
     item = cJSON_GetObjectItemCaseSensitive(sub, "deadLetterPolicy");
@@ -244,7 +237,6 @@ queuectl_topics_sub_policies(queuectl_table_t *t, const cJSON *sub)
     if (cJSON_IsObject(item)) {
         queuectl_table_add(t, "Backoff");
 
-        memset(&text, 0, sizeof(queuectl_buf_t));
         queuectl_topics_time(&text, item, "minimumBackoff");
         queuectl_buf_text(&text, " to ");
         queuectl_topics_time(&text, item, "maximumBackoff");
@@ -307,12 +299,9 @@ queuectl_topics_snapshot_row(queuectl_table_t *t, const cJSON *snapshot)
 static void
 queuectl_topics_snapshot_show(queuectl_table_t *t, const cJSON *snapshot)
 {
-    queuectl_table_add(t, "Snapshot");
-    queuectl_table_add(t, queuectl_topics_text(snapshot, "name"));
-    queuectl_table_add(t, "Topic");
-    queuectl_table_add(t, queuectl_topics_text(snapshot, "topic"));
-    queuectl_table_add(t, "Expires");
-    queuectl_table_add(t, queuectl_shown(snapshot, "expireTime"));
+    queuectl_table_row(t, "Snapshot", queuectl_topics_text(snapshot, "name"));
+    queuectl_table_row(t, "Topic", queuectl_topics_text(snapshot, "topic"));
+    queuectl_table_member(t, "Expires", snapshot, "expireTime");
     queuectl_table_add(t, "Labels");
     queuectl_topics_label_cell(t, snapshot);
 }
