@@ -18,7 +18,7 @@ function failureNote(attributes, source, queue) {
   return h("div", { class: "note bad failure" },
     h("p", {}, kind && [badge(kind, "bad"), " "], errorText(text ?? "")),
     h("p", { class: "muted small" }, "Failed in ", source, ` after ${plural(Number(attributes["ezgh.deadLetterReceiveCount"]), "attempt")} · `,
-      momentAt(failed), " · expires ", momentAt(failed + queue.retentionSeconds * 1000)))
+      timeAt(failed), " · expires ", timeAt(failed + queue.retentionSeconds * 1000)))
 }
 
 /**

@@ -21,7 +21,7 @@ function groupByReason(matches) {
 }
 
 /** @param {number} time in milliseconds */
-const momentAt = (time) => moment(new Date(time).toISOString())
+const timeAt = (time) => moment(new Date(time).toISOString())
 
 class ReasonTable {
   limit = REASON_ROWS
@@ -53,8 +53,8 @@ class ReasonTable {
   fill({ reason, size, first, last }, [number, firstCell, lastCell, actions]) {
     const { owner } = this
     number.textContent = count(size)
-    firstCell.replaceChildren(momentAt(first))
-    lastCell.replaceChildren(momentAt(last))
+    firstCell.replaceChildren(timeAt(first))
+    lastCell.replaceChildren(timeAt(last))
     if (!actions.firstChild) {
       actions.append(button("Retry all…", () => owner.actOnAll(retryMessages, reason), "plain"),
         button("Delete all…", () => owner.actOnAll(deleteMessages, reason), "danger plain"))
