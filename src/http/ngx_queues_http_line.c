@@ -312,7 +312,7 @@ ngx_queues_http_line_check(ngx_queues_http_line_t *line)
         return;
     }
 
-    ngx_queues_net_cancel(&line->due);
+    ngx_queues_net_event_cancel(&line->due);
 
     ngx_rbtree_delete(&ngx_queues_http_lines, &line->node.node);
     ngx_queue_remove(&line->queue);
@@ -425,7 +425,7 @@ ngx_queues_http_line_next(ngx_queues_http_line_t *line, ngx_queue_t *stop)
 void
 ngx_queues_http_line_due(ngx_queues_http_line_t *line, int64_t next)
 {
-    ngx_queues_net_cancel(&line->due);
+    ngx_queues_net_event_cancel(&line->due);
 
     if (next >= 0) {
         ngx_add_timer(&line->due, (ngx_msec_t)

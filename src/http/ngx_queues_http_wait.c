@@ -85,7 +85,7 @@ ngx_queues_http_unpark(ngx_queues_http_op_t *op)
     wait = &op->wait;
     line = wait->line;
 
-    ngx_queues_net_cancel(&wait->timer);
+    ngx_queues_net_event_cancel(&wait->timer);
 
     switch (wait->state) {
 
@@ -136,7 +136,7 @@ ngx_queues_http_tried(ngx_queues_http_op_t *op, ngx_queues_http_try_e outcome,
     } else if (outcome == NGX_QUEUES_HTTP_TRY_FOUND) {
         ngx_queues_http_leave(wait, NGX_QUEUES_HTTP_WAIT_NONE);
 
-        ngx_queues_net_cancel(&wait->timer);
+        ngx_queues_net_event_cancel(&wait->timer);
 
     } else {
         wait->state = NGX_QUEUES_HTTP_WAIT_PARKED;

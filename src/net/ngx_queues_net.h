@@ -8,9 +8,7 @@
 #define _NGX_QUEUES_NET_H_INCLUDED_
 
 
-#include <ngx_config.h>
-#include <ngx_core.h>
-#include <ngx_event.h>
+#include "ngx_queues_net_event.h"
 
 
 #pragma GCC visibility push(hidden)
@@ -40,21 +38,6 @@ void ngx_queues_net_watcher_close(ngx_connection_t *c);
 
 
 #pragma GCC visibility pop
-
-
-/* Deletes an event's timer, and removes it from the posted events. */
-
-static ngx_inline void
-ngx_queues_net_cancel(ngx_event_t *ev)
-{
-    if (ev->timer_set) {
-        ngx_del_timer(ev);
-    }
-
-    if (ev->posted) {
-        ngx_delete_posted_event(ev);
-    }
-}
 
 
 #endif /* _NGX_QUEUES_NET_H_INCLUDED_ */

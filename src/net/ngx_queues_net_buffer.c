@@ -1,5 +1,5 @@
 
-#include "ngx_queues_net.h"
+#include "ngx_queues_net_event.h"
 #include "ngx_queues_net_buffer.h"
 
 
@@ -63,7 +63,7 @@ void
 ngx_queues_net_buffer_leave(ngx_queues_net_buffer_waiter_t *waiter)
 {
     ngx_queue_remove(&waiter->queue);
-    ngx_queues_net_cancel(&waiter->event);
+    ngx_queues_net_event_cancel(&waiter->event);
 
     ngx_queues_net_buffer_wake();
 }

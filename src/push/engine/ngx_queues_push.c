@@ -121,15 +121,15 @@ ngx_queues_push_exit(ngx_cycle_t *cycle)
 
     ngx_queues_net_watcher_close(ngx_queues_push_watcher);
 
-    ngx_queues_net_cancel(&ngx_queues_push_pause_event);
-    ngx_queues_net_cancel(&ngx_queues_push_drain_event);
+    ngx_queues_net_event_cancel(&ngx_queues_push_pause_event);
+    ngx_queues_net_event_cancel(&ngx_queues_push_drain_event);
 
     ngx_queues_push_member_exit();
     ngx_queues_push_deliveries_exit();
     ngx_queues_push_projects_exit();
 
-    ngx_queues_net_cancel(&engine->serve);
-    ngx_queues_net_cancel(&engine->sync);
+    ngx_queues_net_event_cancel(&engine->serve);
+    ngx_queues_net_event_cancel(&engine->sync);
 
     n = ngx_queues_push_attempts_exit();
 
@@ -212,7 +212,7 @@ ngx_queues_push_backoff(ngx_uint_t failures)
 void
 ngx_queues_push_timer(ngx_event_t *ev, ngx_msec_t ms)
 {
-    ngx_queues_net_cancel(ev);
+    ngx_queues_net_event_cancel(ev);
 
     ngx_add_timer(ev, ms);
 }

@@ -347,7 +347,7 @@ ngx_queues_push_job_idle(ngx_queues_push_job_t *job, int64_t next)
     }
 
     if (next < 0) {
-        ngx_queues_net_cancel(&job->timer);
+        ngx_queues_net_event_cancel(&job->timer);
 
         return;
     }

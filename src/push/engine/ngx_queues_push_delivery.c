@@ -419,7 +419,7 @@ ngx_queues_push_delivery_free(ngx_queues_push_delivery_t *d)
         ngx_queues_push_done_leave(d);
     }
 
-    ngx_queues_net_cancel(&d->timer);
+    ngx_queues_net_event_cancel(&d->timer);
 
     if (d->unsettled) {
         ngx_queues_push_engine.unsettled--;

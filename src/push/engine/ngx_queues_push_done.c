@@ -80,7 +80,7 @@ ngx_queues_push_done_gathered(ngx_event_t *ev)
 void
 ngx_queues_push_done_leave(ngx_queues_push_delivery_t *d)
 {
-    ngx_queues_net_cancel(&d->gather);
+    ngx_queues_net_event_cancel(&d->gather);
 
     ngx_queue_remove(&d->queue);
     d->claimer->nhandled--;

@@ -131,8 +131,8 @@ ngx_queues_push_job_drop(ngx_queues_push_job_t *job, ngx_uint_t undo)
 
     ngx_queues_push_job_leave(job);
 
-    ngx_queues_net_cancel(&job->timer);
-    ngx_queues_net_cancel(&job->rest);
+    ngx_queues_net_event_cancel(&job->timer);
+    ngx_queues_net_event_cancel(&job->rest);
 
     ngx_rbtree_delete(&job->project->by_id, &job->by_id.node);
     ngx_rbtree_delete(&job->project->by_queue, &job->by_queue.node);

@@ -63,7 +63,7 @@ ngx_queues_push_member_init(void)
 void
 ngx_queues_push_member_exit(void)
 {
-    ngx_queues_net_cancel(&ngx_queues_push_members.timer);
+    ngx_queues_net_event_cancel(&ngx_queues_push_members.timer);
     ngx_free(ngx_queues_push_members.hashes);
 
     ngx_queues_push_engine.listed = 0;

@@ -36,7 +36,7 @@ ngx_queues_push_projects_exit(void)
         p->holds++;
 
         ngx_queues_push_jobs_drop(p, 0);
-        ngx_queues_net_cancel(&p->timer);
+        ngx_queues_net_event_cancel(&p->timer);
         ngx_queue_remove(q);
         ngx_free(p);
     }
@@ -100,7 +100,7 @@ ngx_queues_push_project_check(ngx_queues_push_project_t *p)
         return;
     }
 
-    ngx_queues_net_cancel(&p->timer);
+    ngx_queues_net_event_cancel(&p->timer);
     ngx_rbtree_delete(&ngx_queues_push_roots, &p->node.node);
 
     ngx_queues_push_engine.nprojects--;

@@ -381,7 +381,7 @@ ngx_queues_push_rest_end(ngx_event_t *ev)
 
     ngx_msec_t  left;
 
-    ngx_queues_net_cancel(ev);
+    ngx_queues_net_event_cancel(ev);
 
     job->round += job->resting;
     job->resting = 0;

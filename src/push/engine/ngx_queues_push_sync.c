@@ -60,7 +60,7 @@ ngx_queues_push_sync(ngx_queues_push_project_t *p)
         return;
     }
 
-    ngx_queues_net_cancel(&p->timer);
+    ngx_queues_net_event_cancel(&p->timer);
 
     if (!p->ready) {
         p->ready = 1;

@@ -432,8 +432,8 @@ ngx_queues_push_attempt_stop(ngx_queues_push_attempt_t *a)
 
     ngx_queues_push_background_stop(a);
 
-    ngx_queues_net_cancel(&a->deadline);
-    ngx_queues_net_cancel(&a->turn);
+    ngx_queues_net_event_cancel(&a->deadline);
+    ngx_queues_net_event_cancel(&a->turn);
 }
 
 

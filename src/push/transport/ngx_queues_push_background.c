@@ -360,8 +360,8 @@ ngx_queues_push_background_free(ngx_queues_push_attempt_t *a)
 
     ngx_http_free_request(r, 0);
 
-    ngx_queues_net_cancel(&a->background.read);
-    ngx_queues_net_cancel(&a->background.write);
+    ngx_queues_net_event_cancel(&a->background.read);
+    ngx_queues_net_event_cancel(&a->background.write);
 
     return NGX_OK;
 }

@@ -168,8 +168,8 @@ ngx_queues_push_pool_keep(ngx_queues_push_attempt_t *a)
     c->write->handler = ngx_queues_push_pool_dummy_handler;
     c->read->cancelable = 1;
 
-    ngx_queues_net_cancel(c->read);
-    ngx_queues_net_cancel(c->write);
+    ngx_queues_net_event_cancel(c->read);
+    ngx_queues_net_event_cancel(c->write);
 
     ngx_add_timer(c->read, a->response.idle);
 
