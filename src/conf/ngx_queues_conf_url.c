@@ -19,7 +19,6 @@ static const char *ngx_queues_conf_url_credential(ngx_str_t text,
     ngx_str_t *credential);
 static ngx_str_t ngx_queues_conf_url_take(ngx_str_t *text, u_char separator);
 static ngx_uint_t ngx_queues_conf_url_skip(ngx_str_t *text, char *prefix);
-static ngx_uint_t ngx_queues_conf_url_is(ngx_str_t text, char *word);
 static ngx_uint_t ngx_queues_conf_url_has(ngx_str_t text, char *part);
 
 
@@ -218,24 +217,24 @@ ngx_queues_conf_url_query(ngx_conf_t *cf, ngx_str_t query,
         value = ngx_queues_conf_url_take(&query, '&');
         name = ngx_queues_conf_url_take(&value, '=');
 
-        if (ngx_queues_conf_url_is(name, "db")
-            || ngx_queues_conf_url_is(name, "database"))
+        if (ngx_queues_text_is_nocase(&name, "db")
+            || ngx_queues_text_is_nocase(&name, "database"))
         {
             error = ngx_queues_conf_url_database(value, url);
 
-        } else if (ngx_queues_conf_url_is(name, "username")) {
+        } else if (ngx_queues_text_is_nocase(&name, "username")) {
             error = ngx_queues_conf_url_credential(value, &url->user);
 
-        } else if (ngx_queues_conf_url_is(name, "password")) {
+        } else if (ngx_queues_text_is_nocase(&name, "password")) {
             error = ngx_queues_conf_url_credential(value, &url->password);
 
-        } else if (ngx_queues_conf_url_is(name, "ssl")
-                   || ngx_queues_conf_url_is(name, "tls"))
+        } else if (ngx_queues_text_is_nocase(&name, "ssl")
+                   || ngx_queues_text_is_nocase(&name, "tls"))
         {
-            if (ngx_queues_conf_url_is(value, "true")) {
+            if (ngx_queues_text_is_nocase(&value, "true")) {
                 url->tls = 1;
 
-            } else if (url->tls || !ngx_queues_conf_url_is(value, "false")) {
+            } else if (url->tls || !ngx_queues_text_is_nocase(&value, "false")) {
                 error = "the parameters \"ssl\" and \"tls\" must be \"true\", "
                         "or \"false\" in a URL without TLS";
             }
@@ -345,13 +344,6 @@ ngx_queues_conf_url_skip(ngx_str_t *text, char *prefix)
     text->len -= len;
 
     return 1;
-}
-
-
-static ngx_uint_t
-ngx_queues_conf_url_is(ngx_str_t text, char *word)
-{
-    return ngx_queues_conf_url_skip(&text, word) && text.len == 0;
 }
 
 

@@ -46,13 +46,9 @@ ngx_queues_api_dashboard_handler(ngx_http_request_t *r)
 
     qlcf = ngx_http_get_module_loc_conf(r, ngx_queues_module);
     d = qlcf->dashboard;
-
-    if (ngx_queues_api_dashboard_headers(r, d) != NGX_OK) {
-        return NGX_HTTP_INTERNAL_SERVER_ERROR;
-    }
-
     b = ngx_calloc_buf(r->pool);
-    if (b == NULL) {
+
+    if (b == NULL || ngx_queues_api_dashboard_headers(r, d) != NGX_OK) {
         return NGX_HTTP_INTERNAL_SERVER_ERROR;
     }
 
@@ -81,11 +77,10 @@ static ngx_int_t
 ngx_queues_api_dashboard_headers(ngx_http_request_t *r,
     ngx_queues_conf_dashboard_t *d)
 {
-    ngx_str_t         value;
     ngx_uint_t        i;
-    ngx_table_elt_t  *etag;
+    ngx_list_part_t  *part;
 
-    static struct {
+    struct {
         const char  *name;
         ngx_str_t    value;
     } headers[] = {
@@ -93,34 +88,21 @@ ngx_queues_api_dashboard_headers(ngx_http_request_t *r,
         { "X-Content-Type-Options", ngx_string("nosniff") },
         { "Referrer-Policy", ngx_string("no-referrer") },
         { "Cross-Origin-Opener-Policy", ngx_string("same-origin") },
+        { "Content-Security-Policy", d->policy },
+        { "ETag", d->etag }
     };
 
     for (i = 0; i < sizeof(headers) / sizeof(headers[0]); i++) {
-        value = headers[i].value;
-
-        if (ngx_queues_http_add_header(r, headers[i].name, &value) != NGX_OK) {
+        if (ngx_queues_http_add_header(r, headers[i].name, &headers[i].value)
+            != NGX_OK)
+        {
             return NGX_ERROR;
         }
     }
 
-    if (ngx_queues_http_add_header(r, "Content-Security-Policy", &d->policy)
-        != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
+    part = r->headers_out.headers.last;
 
-    etag = ngx_list_push(&r->headers_out.headers);
-    if (etag == NULL) {
-        return NGX_ERROR;
-    }
-
-    ngx_memzero(etag, sizeof(ngx_table_elt_t));
-
-    etag->hash = 1;
-    ngx_str_set(&etag->key, "ETag");
-    etag->value = d->etag;
-
-    r->headers_out.etag = etag;
+    r->headers_out.etag = (ngx_table_elt_t *) part->elts + part->nelts - 1;
     r->headers_out.status = NGX_HTTP_OK;
     r->headers_out.content_length_n = d->page.len;
 

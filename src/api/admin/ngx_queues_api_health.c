@@ -8,13 +8,8 @@
 #include "../../redis/ngx_queues_redis_status.h"
 
 
-static ngx_int_t ngx_queues_api_health_names(ngx_queues_api_t *api,
-    ngx_queues_conf_loc_t *qlcf);
 static void ngx_queues_api_health(ngx_queues_api_t *api);
-static void ngx_queues_api_health_ping(ngx_queues_api_t *api,
-    ngx_queues_api_reply_pt done);
-static void ngx_queues_api_health_first(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result);
+static void ngx_queues_api_health_ping(ngx_queues_api_t *api);
 static void ngx_queues_api_health_done(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result);
 
@@ -30,82 +25,45 @@ static const ngx_queues_api_route_t  ngx_queues_api_health_routes[] = {
 };
 
 
-static const ngx_queues_api_route_t *const  ngx_queues_api_health_tables[] = {
-    ngx_queues_api_health_routes,
-    NULL
-};
-
-
 const ngx_queues_api_surface_t  ngx_queues_api_health_surface = {
     .conf.open = 1,
-    .tables = ngx_queues_api_health_tables,
+    .tables = ngx_queues_api_one_table(ngx_queues_api_health_routes),
     .codes = ngx_queues_api_codes,
-    .names = ngx_queues_api_health_names,
     .error = ngx_queues_api_default_error,
     .any_path = 1
 };
 
 
-/* no project is asked about: the place of all nodes' workers has a root too */
-
-static ngx_int_t
-ngx_queues_api_health_names(ngx_queues_api_t *api, ngx_queues_conf_loc_t *qlcf)
-{
-    ngx_str_set(&api->root, NGX_QUEUES_STORE_PUSH_ROOT);
-
-    return NGX_OK;
-}
-
-
 static void
 ngx_queues_api_health(ngx_queues_api_t *api)
 {
-    ngx_str_t  value;
+    /* no project is asked about: the push registry has a root too */
 
-    ngx_str_set(&value, "no-store");
+    ngx_str_set(&api->root, NGX_QUEUES_STORE_PUSH_ROOT);
 
-    if (ngx_queues_http_add_header(api->op->request, "Cache-Control", &value)
-        != NGX_OK)
-    {
-        ngx_queues_api_no_memory(api);
-        return;
+    if (ngx_queues_api_add_header(api, "Cache-Control", "no-store") == NGX_OK) {
+        ngx_queues_api_health_ping(api);
     }
-
-    ngx_queues_api_health_ping(api, ngx_queues_api_health_first);
 }
 
 
 /* Any shard will do: a dead one must not take all nodes out of service. */
 
 static void
-ngx_queues_api_health_ping(ngx_queues_api_t *api, ngx_queues_api_reply_pt done)
+ngx_queues_api_health_ping(ngx_queues_api_t *api)
 {
-    ngx_queues_store_result_t  result;
-
     ngx_queues_redis_any_key(&api->root);
 
     if (ngx_queues_redis_blocked(&api->root)) {
-        result.code = NGX_QUEUES_STORE_UNAVAILABLE;
-        ngx_queues_api_health_done(api, &result);
-        return;
-    }
+        ngx_queues_api_health_done(api, NULL);
 
-    ngx_queues_api_ping(api, done);
+    } else {
+        ngx_queues_api_ping(api, ngx_queues_api_health_done);
+    }
 }
 
 
-static void
-ngx_queues_api_health_first(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result)
-{
-    if (result->code != NGX_QUEUES_STORE_OK && ngx_queues_redis_sharded()) {
-        ngx_queues_api_health_ping(api, ngx_queues_api_health_done);
-        return;
-    }
-
-    ngx_queues_api_health_done(api, result);
-}
-
+/* result is NULL if no shard can be asked */
 
 static void
 ngx_queues_api_health_done(ngx_queues_api_t *api,
@@ -114,8 +72,11 @@ ngx_queues_api_health_done(ngx_queues_api_t *api,
     static u_char  up[] = "{\"status\":\"ok\"}";
     static u_char  down[] = "{\"status\":\"unavailable\"}";
 
-    if (result->code == NGX_QUEUES_STORE_OK) {
+    if (result && result->code == NGX_QUEUES_STORE_OK) {
         ngx_queues_api_answer(api, NGX_HTTP_OK, up, up + sizeof(up) - 1);
+
+    } else if (result && ngx_queues_redis_sharded() && api->repeats++ == 0) {
+        ngx_queues_api_health_ping(api);
 
     } else {
         ngx_queues_api_answer(api, NGX_HTTP_SERVICE_UNAVAILABLE, down,

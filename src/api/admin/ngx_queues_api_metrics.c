@@ -73,35 +73,32 @@ ngx_queues_api_metrics_roots(ngx_queues_api_t *api, ngx_uint_t n)
 }
 
 
-/* copies of the names, as labels and as the store has them */
+/* copies a valid "org/project", as labels and as the store has it */
 
 static ngx_int_t
-ngx_queues_api_metrics_root(ngx_queues_api_t *api, ngx_str_t *organization,
-    ngx_str_t *project)
+ngx_queues_api_metrics_root(ngx_queues_api_t *api, ngx_str_t *name)
 {
-    ngx_str_t                  names;
-    ngx_queues_api_label_t    *labels;
-    ngx_queues_api_metrics_t  *m;
+    ngx_queues_api_metrics_t *m = api->data;
 
-    m = api->data;
+    ngx_str_t                organization, project;
+    ngx_queues_api_label_t  *labels;
 
-    if (ngx_queues_api_set_project(api, organization, project) != NGX_OK) {
+    if (!ngx_queues_conf_split_project(*name, &organization, &project)) {
+        return NGX_OK;
+    }
+
+    if (ngx_queues_api_set_project(api, &organization, &project) != NGX_OK) {
         return NGX_ERROR;
     }
 
     m->roots[m->nroots] = api->root;
-
     labels = m->labels[m->nroots++];
-    names = api->project;
 
     labels[0].name = "organization";
     labels[1].name = "project";
 
-    if (ngx_queues_base_word(&names, '/', &labels[0].value) != NGX_OK) {
-        return NGX_ERROR;
-    }
-
-    labels[1].value = names;
+    (void) ngx_queues_conf_split_project(api->project, &labels[0].value,
+                                         &labels[1].value);
 
     return NGX_OK;
 }
@@ -113,7 +110,7 @@ ngx_queues_api_metrics_projects(ngx_queues_api_t *api, void *reply)
     ngx_queues_api_metrics_t *m = api->data;
     ngx_queues_store_known_t *page = reply;
 
-    ngx_str_t   *root, organization, name;
+    ngx_str_t   *root, name;
     ngx_uint_t   i;
 
     if (ngx_queues_api_metrics_copy(api, &m->next, &page->cursor) != NGX_OK
@@ -126,13 +123,7 @@ ngx_queues_api_metrics_projects(ngx_queues_api_t *api, void *reply)
     for (i = 0, root = page->roots.elts; i < page->roots.nelts; i++, root++) {
 
         if (ngx_queues_store_root_name(root, &name) == NGX_OK
-            && ngx_queues_base_word(&name, '/', &organization) == NGX_OK
-            && ngx_queues_base_name_check(&organization,
-                                          NGX_QUEUES_CONF_NAME_MAX)
-               == NGX_OK
-            && ngx_queues_base_name_check(&name, NGX_QUEUES_CONF_NAME_MAX)
-               == NGX_OK
-            && ngx_queues_api_metrics_root(api, &organization, &name) != NGX_OK)
+            && ngx_queues_api_metrics_root(api, &name) != NGX_OK)
         {
             return NGX_ERROR;
         }
@@ -362,57 +353,26 @@ ngx_queues_api_metrics_list_projects(ngx_queues_api_t *api)
 }
 
 
-static ngx_int_t
-ngx_queues_api_metrics_listed(ngx_queues_api_t *api, ngx_array_t *projects)
-{
-    ngx_str_t   organization, project, *value;
-    ngx_uint_t  i;
-
-    value = projects->elts;
-
-    if (ngx_queues_api_metrics_roots(api, projects->nelts) != NGX_OK) {
-        return NGX_ERROR;
-    }
-
-    for (i = 0; i < projects->nelts; i++) {
-        project = value[i];
-
-        if (ngx_queues_base_word(&project, '/', &organization) != NGX_OK
-            || ngx_queues_api_metrics_root(api, &organization, &project)
-               != NGX_OK)
-        {
-            return NGX_ERROR;
-        }
-    }
-
-    return NGX_OK;
-}
-
-
 static void
 ngx_queues_api_metrics(ngx_queues_api_t *api)
 {
-    ngx_str_t                  value;
+    ngx_int_t                  rc;
     ngx_uint_t                 i;
+    ngx_array_t               *projects;
     ngx_queues_conf_loc_t     *qlcf;
     ngx_queues_api_metrics_t  *m;
 
     qlcf = ngx_http_get_module_loc_conf(api->op->request, ngx_queues_module);
+    projects = &qlcf->metrics->projects;
 
-    ngx_str_set(&value, "no-store");
-
-    m = ngx_pcalloc(api->op->pool, sizeof(ngx_queues_api_metrics_t));
+    m = ngx_queues_api_context(api, sizeof(ngx_queues_api_metrics_t));
 
     if (m == NULL
-        || ngx_queues_http_add_header(api->op->request, "Cache-Control",
-                                      &value)
+        || ngx_queues_api_add_header(api, "Cache-Control", "no-store")
            != NGX_OK)
     {
-        ngx_queues_api_no_memory(api);
         return;
     }
-
-    api->data = m;
 
     m->queues = qlcf->metrics->queues;
     m->name_resources = m->queues > 0;
@@ -423,14 +383,18 @@ ngx_queues_api_metrics(ngx_queues_api_t *api)
                                     &ngx_queues_api_families[i]);
     }
 
-    if (qlcf->metrics->projects.nelts == 0) {
+    if (projects->nelts == 0) {
         ngx_queues_api_metrics_list_projects(api);
         return;
     }
 
-    if (ngx_queues_api_metrics_listed(api, &qlcf->metrics->projects)
-        != NGX_OK)
-    {
+    rc = ngx_queues_api_metrics_roots(api, projects->nelts);
+
+    for (i = 0; i < projects->nelts && rc == NGX_OK; i++) {
+        rc = ngx_queues_api_metrics_root(api, (ngx_str_t *) projects->elts + i);
+    }
+
+    if (rc != NGX_OK) {
         ngx_queues_api_no_memory(api);
         return;
     }
@@ -452,38 +416,13 @@ static const ngx_queues_api_route_t  ngx_queues_api_metrics_routes[] = {
 };
 
 
-static const ngx_queues_api_route_t *const  ngx_queues_api_metrics_tables[] = {
-    ngx_queues_api_metrics_routes,
-    NULL
-};
-
-
-/*
- * It is about all projects: what a credential must permit is the resource that
- * is written so.  No organization pays for it.
- */
-
-static ngx_int_t
-ngx_queues_api_metrics_names(ngx_queues_api_t *api,
-    ngx_queues_conf_loc_t *qlcf)
-{
-    ngx_str_set(&api->project, "*");
-    ngx_str_set(&api->queue, "*");
-    ngx_str_set(&api->ref, "n*");
-
-    api->limits = NULL;
-
-    return NGX_OK;
-}
-
-
 /* as of queues_health: the path is the location's affair */
 
 const ngx_queues_api_surface_t  ngx_queues_api_metrics_surface = {
     .conf.parse = ngx_queues_conf_set_metrics,
-    .tables = ngx_queues_api_metrics_tables,
+    .tables = ngx_queues_api_one_table(ngx_queues_api_metrics_routes),
     .codes = ngx_queues_api_codes,
-    .names = ngx_queues_api_metrics_names,
+    .names = ngx_queues_api_all_projects,
     .error = ngx_queues_api_default_error,
     .any_path = 1
 };

@@ -20,22 +20,21 @@
 #define NGX_QUEUES_API_60      17
 
 
-static void ngx_queues_api_node_build(ngx_queues_api_t *api,
-    ngx_queues_api_samples_t *s);
+static void ngx_queues_api_node_values(ngx_queues_stat_counters_t *c,
+    int64_t *gauges, ngx_queues_api_samples_t *s);
+static void ngx_queues_api_node_labeled(ngx_queues_api_samples_t *s,
+    const char *name, const char *text, int64_t value);
 static void ngx_queues_api_node_requests(ngx_queues_stat_counters_t *c,
     ngx_queues_api_samples_t *s);
 static void ngx_queues_api_node_statuses(ngx_queues_stat_operation_t *o,
     ngx_queues_api_label_t *labels, ngx_queues_api_samples_t *s);
 static void ngx_queues_api_node_messages(ngx_queues_stat_counters_t *c,
     ngx_queues_api_samples_t *s);
-static void ngx_queues_api_node_signatures(ngx_queues_stat_counters_t *c,
-    ngx_queues_api_samples_t *s);
 static void ngx_queues_api_node_rejections(ngx_queues_stat_counters_t *c,
     ngx_queues_api_samples_t *s);
 static void ngx_queues_api_node_push(ngx_queues_stat_counters_t *c,
-    int64_t *gauges, ngx_queues_api_samples_t *s);
-static void ngx_queues_api_node_redis(ngx_queues_api_t *api,
-    ngx_queues_stat_counters_t *c, int64_t *gauges,
+    ngx_queues_api_samples_t *s);
+static void ngx_queues_api_node_links(ngx_queues_api_t *api, int64_t *gauges,
     ngx_queues_api_samples_t *s);
 static void ngx_queues_api_node_shard(void *data, ngx_str_t *shard,
     const ngx_str_t *kind, ngx_uint_t ready);
@@ -43,17 +42,20 @@ static void ngx_queues_api_node_risks(ngx_queues_api_t *api,
     ngx_queues_api_samples_t *s);
 static void ngx_queues_api_node_memory(void *data, ngx_str_t *shard, off_t used,
     off_t max);
-static void ngx_queues_api_node_zone(ngx_queues_api_t *api,
-    ngx_queues_api_samples_t *s);
 
 
 void
 ngx_queues_api_metrics_node(ngx_queues_api_t *api,
     ngx_queues_api_samples_t *samples, ngx_uint_t redis)
 {
+    size_t                       left;
     int64_t                      gauges[NGX_QUEUES_STAT_NGAUGES];
     ngx_uint_t                   n;
     ngx_queues_stat_counters_t  *c;
+    ngx_queues_api_label_t       build[] = {
+        { "version", ngx_string(NGX_QUEUES_VERSION) },
+        { "library", api->qmcf->redis.library_name }
+    };
 
     c = ngx_queues_stat_sum(api->qmcf, api->op->request->pool);
 
@@ -63,38 +65,73 @@ ngx_queues_api_metrics_node(ngx_queues_api_t *api,
     }
 
     n = ngx_queues_stat_gauges(api->qmcf, gauges);
+    left = ngx_queues_stat_free(api->qmcf);
 
-    ngx_queues_api_node_build(api, samples);
-
+    ngx_queues_api_sample(&samples[NGX_QUEUES_API_BUILD_INFO], NULL, build, 2,
+                          1);
     ngx_queues_api_sample(&samples[NGX_QUEUES_API_WORKERS], NULL, NULL, 0, n);
-    ngx_queues_api_sample(&samples[NGX_QUEUES_API_PARKED], NULL, NULL, 0,
-                          gauges[NGX_QUEUES_STAT_PARKED]);
     ngx_queues_api_sample(&samples[NGX_QUEUES_API_REDIS_UP], NULL, NULL, 0,
                           redis);
+    ngx_queues_api_sample_histogram(&samples[NGX_QUEUES_API_REDIS_SECONDS],
+                                    &c->command, NGX_QUEUES_API_0_0001,
+                                    NGX_QUEUES_API_5, NULL);
+    ngx_queues_api_node_labeled(&samples[NGX_QUEUES_API_ZONE], "state", "used",
+                                api->qmcf->zone_size - left);
+    ngx_queues_api_node_labeled(&samples[NGX_QUEUES_API_ZONE], "state", "free",
+                                left);
 
+    ngx_queues_api_node_values(c, gauges, samples);
     ngx_queues_api_node_requests(c, samples);
     ngx_queues_api_node_messages(c, samples);
-    ngx_queues_api_node_signatures(c, samples);
     ngx_queues_api_node_rejections(c, samples);
-    ngx_queues_api_node_push(c, gauges, samples);
-    ngx_queues_api_node_redis(api, c, gauges, samples);
+    ngx_queues_api_node_push(c, samples);
+    ngx_queues_api_node_links(api, gauges, samples);
     ngx_queues_api_node_risks(api, samples);
-    ngx_queues_api_node_zone(api, samples);
+}
+
+
+/* the counters and gauges without labels */
+
+static void
+ngx_queues_api_node_values(ngx_queues_stat_counters_t *c, int64_t *gauges,
+    ngx_queues_api_samples_t *s)
+{
+    ngx_uint_t  i;
+
+    struct {
+        ngx_queues_api_family_e  family;
+        int64_t                  value;
+    } values[] = {
+        { NGX_QUEUES_API_PARKED, gauges[NGX_QUEUES_STAT_PARKED] },
+        { NGX_QUEUES_API_IN_FLIGHT, gauges[NGX_QUEUES_STAT_DELIVERIES] },
+        { NGX_QUEUES_API_WINDOW, gauges[NGX_QUEUES_STAT_WINDOW] },
+        { NGX_QUEUES_API_OWNED, gauges[NGX_QUEUES_STAT_SUBSCRIPTIONS] },
+        { NGX_QUEUES_API_REDIS_IN_FLIGHT, gauges[NGX_QUEUES_STAT_COMMANDS] },
+        { NGX_QUEUES_API_REDIS_REDIRECTS, c->redirects },
+        { NGX_QUEUES_API_REDIS_HELD, c->held },
+        { NGX_QUEUES_API_REDIS_RECONNECTS, c->reconnects },
+        { NGX_QUEUES_API_REDIS_OVERDUE, c->overdue },
+        { NGX_QUEUES_API_REDIS_RETRIED, c->retried },
+        { NGX_QUEUES_API_REDIS_DAMAGE, c->damage },
+        { NGX_QUEUES_API_REDIS_DATA_LOSS, c->data_loss }
+    };
+
+    for (i = 0; i < sizeof(values) / sizeof(values[0]); i++) {
+        ngx_queues_api_sample(&s[values[i].family], NULL, NULL, 0,
+                              values[i].value);
+    }
 }
 
 
 static void
-ngx_queues_api_node_build(ngx_queues_api_t *api, ngx_queues_api_samples_t *s)
+ngx_queues_api_node_labeled(ngx_queues_api_samples_t *s, const char *name,
+    const char *text, int64_t value)
 {
-    ngx_queues_api_label_t  labels[2];
+    ngx_queues_api_label_t  label = {
+        name, { ngx_strlen(text), (u_char *) text }
+    };
 
-    labels[0].name = "version";
-    ngx_str_set(&labels[0].value, NGX_QUEUES_VERSION);
-
-    labels[1].name = "library";
-    labels[1].value = api->qmcf->redis.library_name;
-
-    ngx_queues_api_sample(&s[NGX_QUEUES_API_BUILD_INFO], NULL, labels, 2, 1);
+    ngx_queues_api_sample(s, NULL, &label, 1, value);
 }
 
 
@@ -108,13 +145,7 @@ ngx_queues_api_node_requests(ngx_queues_stat_counters_t *c,
 
     labels[0].name = "operation";
 
-    for (n = 0; /* void */ ; n++) {
-        o = ngx_queues_api_operation(n);
-
-        if (o == NULL) {
-            break;
-        }
-
+    for (n = 0; (o = ngx_queues_api_operation(n)) != NULL; n++) {
         labels[0].value = *o->name;
 
         ngx_queues_api_node_statuses(&c->operations[n], labels,
@@ -203,42 +234,33 @@ ngx_queues_api_node_rejections(ngx_queues_stat_counters_t *c,
 {
     ngx_uint_t  i;
 
-    static ngx_queues_api_label_t  reasons[NGX_QUEUES_STAT_NREJECTIONS] = {
-        [NGX_QUEUES_STAT_QUEUE_FULL] = { "reason", ngx_string("queue_full") },
-        [NGX_QUEUES_STAT_PROJECT_LIMIT] =
-            { "reason", ngx_string("project_limit") },
-        [NGX_QUEUES_STAT_RESERVE] = { "reason", ngx_string("reserve") },
-        [NGX_QUEUES_STAT_REDIS_FULL] = { "reason", ngx_string("redis_full") }
+    static const char  *space[NGX_QUEUES_STAT_NREJECTIONS] = {
+        [NGX_QUEUES_STAT_QUEUE_FULL] = "queue_full",
+        [NGX_QUEUES_STAT_PROJECT_LIMIT] = "project_limit",
+        [NGX_QUEUES_STAT_RESERVE] = "reserve",
+        [NGX_QUEUES_STAT_REDIS_FULL] = "redis_full"
+    };
+
+    static const char  *signature[NGX_QUEUES_BASE_NREJECTIONS] = {
+        [NGX_QUEUES_BASE_UNSIGNED] = "missing",
+        [NGX_QUEUES_BASE_STALE] = "stale",
+        [NGX_QUEUES_BASE_INVALID] = "invalid"
     };
 
     for (i = 0; i < NGX_QUEUES_STAT_NREJECTIONS; i++) {
-        ngx_queues_api_sample(&s[NGX_QUEUES_API_REJECTED], NULL, &reasons[i], 1,
-                              c->rejected[i]);
+        ngx_queues_api_node_labeled(&s[NGX_QUEUES_API_REJECTED], "reason",
+                                    space[i], c->rejected[i]);
     }
-}
-
-
-static void
-ngx_queues_api_node_signatures(ngx_queues_stat_counters_t *c,
-    ngx_queues_api_samples_t *s)
-{
-    ngx_uint_t  i;
-
-    static ngx_queues_api_label_t  reasons[NGX_QUEUES_BASE_NREJECTIONS] = {
-        [NGX_QUEUES_BASE_UNSIGNED] = { "reason", ngx_string("missing") },
-        [NGX_QUEUES_BASE_STALE] = { "reason", ngx_string("stale") },
-        [NGX_QUEUES_BASE_INVALID] = { "reason", ngx_string("invalid") }
-    };
 
     for (i = 0; i < NGX_QUEUES_BASE_NREJECTIONS; i++) {
-        ngx_queues_api_sample(&s[NGX_QUEUES_API_SIGNATURE_FAILURES], NULL,
-                              &reasons[i], 1, c->unverified[i]);
+        ngx_queues_api_node_labeled(&s[NGX_QUEUES_API_SIGNATURE_FAILURES],
+                                    "reason", signature[i], c->unverified[i]);
     }
 }
 
 
 static void
-ngx_queues_api_node_push(ngx_queues_stat_counters_t *c, int64_t *gauges,
+ngx_queues_api_node_push(ngx_queues_stat_counters_t *c,
     ngx_queues_api_samples_t *s)
 {
     ngx_uint_t              i, k;
@@ -265,70 +287,32 @@ ngx_queues_api_node_push(ngx_queues_stat_counters_t *c, int64_t *gauges,
     ngx_queues_api_sample_histogram(&s[NGX_QUEUES_API_DELIVERY_SECONDS],
                                     &c->delivery, NGX_QUEUES_API_0_001,
                                     NGX_QUEUES_API_60, NULL);
-
-    ngx_queues_api_sample(&s[NGX_QUEUES_API_IN_FLIGHT], NULL, NULL, 0,
-                          gauges[NGX_QUEUES_STAT_DELIVERIES]);
-    ngx_queues_api_sample(&s[NGX_QUEUES_API_WINDOW], NULL, NULL, 0,
-                          gauges[NGX_QUEUES_STAT_WINDOW]);
-    ngx_queues_api_sample(&s[NGX_QUEUES_API_OWNED], NULL, NULL, 0,
-                          gauges[NGX_QUEUES_STAT_SUBSCRIPTIONS]);
 }
 
 
 static void
-ngx_queues_api_node_redis(ngx_queues_api_t *api,
-    ngx_queues_stat_counters_t *c, int64_t *gauges,
+ngx_queues_api_node_links(ngx_queues_api_t *api, int64_t *gauges,
     ngx_queues_api_samples_t *s)
 {
-    ngx_queues_api_label_t     label;
-    ngx_queues_api_samples_t  *links;
+    ngx_queues_api_samples_t *links = &s[NGX_QUEUES_API_REDIS_LINKS];
 
-    links = &s[NGX_QUEUES_API_REDIS_LINKS];
-
-    label.name = "kind";
-
-    ngx_str_set(&label.value, "commands");
-    ngx_queues_api_sample(links, NULL, &label, 1,
-                          gauges[NGX_QUEUES_STAT_LINK_COMMANDS]);
-
-    ngx_str_set(&label.value, "hints");
-    ngx_queues_api_sample(links, NULL, &label, 1,
-                          gauges[NGX_QUEUES_STAT_LINK_HINTS]);
+    ngx_queues_api_node_labeled(links, "kind", "commands",
+                                gauges[NGX_QUEUES_STAT_LINK_COMMANDS]);
+    ngx_queues_api_node_labeled(links, "kind", "hints",
+                                gauges[NGX_QUEUES_STAT_LINK_HINTS]);
 
     if (api->qmcf->redis.replicas) {
-        ngx_str_set(&label.value, "sends");
-        ngx_queues_api_sample(links, NULL, &label, 1,
-                              gauges[NGX_QUEUES_STAT_LINK_SENDS]);
+        ngx_queues_api_node_labeled(links, "kind", "sends",
+                                    gauges[NGX_QUEUES_STAT_LINK_SENDS]);
     }
 
     if (api->qmcf->redis.mode == NGX_QUEUES_CONF_SENTINEL) {
-        ngx_str_set(&label.value, "sentinel");
-        ngx_queues_api_sample(links, NULL, &label, 1,
-                              gauges[NGX_QUEUES_STAT_LINK_DISCOVERY]);
+        ngx_queues_api_node_labeled(links, "kind", "sentinel",
+                                    gauges[NGX_QUEUES_STAT_LINK_DISCOVERY]);
     }
 
     ngx_queues_redis_visit_links(ngx_queues_api_node_shard,
                                  &s[NGX_QUEUES_API_REDIS_SHARD_LINKS]);
-
-    ngx_queues_api_sample(&s[NGX_QUEUES_API_REDIS_REDIRECTS], NULL, NULL, 0,
-                          c->redirects);
-    ngx_queues_api_sample(&s[NGX_QUEUES_API_REDIS_HELD], NULL, NULL, 0,
-                          c->held);
-    ngx_queues_api_sample(&s[NGX_QUEUES_API_REDIS_RECONNECTS], NULL, NULL, 0,
-                          c->reconnects);
-    ngx_queues_api_sample_histogram(&s[NGX_QUEUES_API_REDIS_SECONDS],
-                                    &c->command, NGX_QUEUES_API_0_0001,
-                                    NGX_QUEUES_API_5, NULL);
-    ngx_queues_api_sample(&s[NGX_QUEUES_API_REDIS_IN_FLIGHT], NULL, NULL, 0,
-                          gauges[NGX_QUEUES_STAT_COMMANDS]);
-    ngx_queues_api_sample(&s[NGX_QUEUES_API_REDIS_OVERDUE], NULL, NULL, 0,
-                          c->overdue);
-    ngx_queues_api_sample(&s[NGX_QUEUES_API_REDIS_RETRIED], NULL, NULL, 0,
-                          c->retried);
-    ngx_queues_api_sample(&s[NGX_QUEUES_API_REDIS_DAMAGE], NULL, NULL, 0,
-                          c->damage);
-    ngx_queues_api_sample(&s[NGX_QUEUES_API_REDIS_DATA_LOSS], NULL, NULL, 0,
-                          c->data_loss);
 }
 
 
@@ -336,13 +320,9 @@ static void
 ngx_queues_api_node_shard(void *data, ngx_str_t *shard, const ngx_str_t *kind,
     ngx_uint_t ready)
 {
-    ngx_queues_api_label_t  labels[2];
-
-    labels[0].name = "shard";
-    labels[0].value = *shard;
-
-    labels[1].name = "kind";
-    labels[1].value = *kind;
+    ngx_queues_api_label_t  labels[] = {
+        { "shard", *shard }, { "kind", *kind }
+    };
 
     ngx_queues_api_sample(data, NULL, labels, 2, ready);
 }
@@ -351,11 +331,8 @@ ngx_queues_api_node_shard(void *data, ngx_str_t *shard, const ngx_str_t *kind,
 static void
 ngx_queues_api_node_risks(ngx_queues_api_t *api, ngx_queues_api_samples_t *s)
 {
-    ngx_int_t               risk;
-    ngx_uint_t              check;
-    ngx_queues_api_label_t  label;
-
-    label.name = "check";
+    ngx_int_t   risk;
+    ngx_uint_t  check;
 
     for (check = 0; check < NGX_QUEUES_NCHECKS; check++) {
         risk = ngx_queues_redis_risk(check);
@@ -370,10 +347,8 @@ ngx_queues_api_node_risks(ngx_queues_api_t *api, ngx_queues_api_samples_t *s)
         }
 
         if (!ngx_queues_check_accepted(&api->qmcf->redis, check)) {
-            label.value = ngx_queues_checks[check].name;
-
-            ngx_queues_api_sample(&s[NGX_QUEUES_API_REDIS_RISK], NULL, &label,
-                                  1, risk);
+            ngx_queues_api_node_labeled(&s[NGX_QUEUES_API_REDIS_RISK], "check",
+                             (char *) ngx_queues_checks[check].name.data, risk);
         }
     }
 
@@ -386,32 +361,10 @@ ngx_queues_api_node_memory(void *data, ngx_str_t *shard, off_t used, off_t max)
 {
     ngx_queues_api_samples_t *s = data;
 
-    ngx_queues_api_label_t  label;
-
-    label.name = "shard";
-    label.value = *shard;
+    ngx_queues_api_label_t  label = { "shard", *shard };
 
     ngx_queues_api_sample(&s[NGX_QUEUES_API_REDIS_MEMORY_USED], NULL, &label, 1,
                           used);
     ngx_queues_api_sample(&s[NGX_QUEUES_API_REDIS_MEMORY_MAX], NULL, &label, 1,
                           max);
-}
-
-
-static void
-ngx_queues_api_node_zone(ngx_queues_api_t *api, ngx_queues_api_samples_t *s)
-{
-    size_t                  left;
-    ngx_queues_api_label_t  label;
-
-    s = &s[NGX_QUEUES_API_ZONE];
-    left = ngx_queues_stat_free(api->qmcf);
-
-    label.name = "state";
-
-    ngx_str_set(&label.value, "used");
-    ngx_queues_api_sample(s, NULL, &label, 1, api->qmcf->zone_size - left);
-
-    ngx_str_set(&label.value, "free");
-    ngx_queues_api_sample(s, NULL, &label, 1, left);
 }

@@ -37,15 +37,10 @@ void
 ngx_queues_api_metrics_resource(ngx_queues_api_samples_t *samples,
     ngx_queues_api_names_t names, ngx_queues_store_resource_size_t *resource)
 {
-    ngx_queues_api_label_t  labels[4];
-
-    ngx_memcpy(labels, names, sizeof(ngx_queues_api_names_t));
-
-    labels[2].name = "kind";
-    labels[2].value = resource->kind;
-
-    labels[3].name = "name";
-    labels[3].value = resource->name;
+    ngx_queues_api_label_t  labels[] = {
+        names[0], names[1], { "kind", resource->kind },
+        { "name", resource->name }
+    };
 
     ngx_queues_api_sample(&samples[NGX_QUEUES_API_RESOURCE_BYTES], NULL, labels,
                           4, resource->bytes);
@@ -56,19 +51,14 @@ void
 ngx_queues_api_metrics_queue(ngx_queues_api_samples_t *samples,
     ngx_queues_api_names_t names, ngx_queues_store_metrics_queue_t *queue)
 {
-    ngx_queues_api_label_t     labels[4];
     ngx_queues_api_samples_t  *s;
-
-    ngx_memcpy(labels, names, sizeof(ngx_queues_api_names_t));
-
-    labels[2].name = "queue";
-    labels[2].value = queue->name;
-
-    labels[3].name = "state";
+    ngx_queues_api_label_t     labels[] = {
+        names[0], names[1], { "queue", queue->name },
+        { "state", ngx_string("visible") }
+    };
 
     s = &samples[NGX_QUEUES_API_QUEUE_MESSAGES];
 
-    ngx_str_set(&labels[3].value, "visible");
     ngx_queues_api_sample(s, NULL, labels, 4, queue->counts.visible);
 
     ngx_str_set(&labels[3].value, "in_flight");

@@ -8,8 +8,6 @@
 #include "../../auth/ngx_queues_auth_oidc.h"
 
 
-static ngx_int_t ngx_queues_api_oidc_names(ngx_queues_api_t *api,
-    ngx_queues_conf_loc_t *qlcf);
 static void ngx_queues_api_oidc_configuration(ngx_queues_api_t *api);
 static void ngx_queues_api_oidc_jwks(ngx_queues_api_t *api);
 static void ngx_queues_api_oidc_answer(ngx_queues_api_t *api,
@@ -34,33 +32,17 @@ static const ngx_queues_api_route_t  ngx_queues_api_oidc_routes[] = {
 };
 
 
-static const ngx_queues_api_route_t *const  ngx_queues_api_oidc_tables[] = {
-    ngx_queues_api_oidc_routes,
-    NULL
-};
-
-
 /* an issuer may have a path, before which a proxy may have put another */
 
 const ngx_queues_api_surface_t  ngx_queues_api_oidc_surface = {
     .conf.parse = ngx_queues_api_oidc_enable,
     .conf.open = 1,
     .prefix = ngx_string("/.well-known/"),
-    .tables = ngx_queues_api_oidc_tables,
+    .tables = ngx_queues_api_one_table(ngx_queues_api_oidc_routes),
     .codes = ngx_queues_api_codes,
-    .names = ngx_queues_api_oidc_names,
     .error = ngx_queues_api_default_error,
     .tail = 2
 };
-
-
-/* there is no project */
-
-static ngx_int_t
-ngx_queues_api_oidc_names(ngx_queues_api_t *api, ngx_queues_conf_loc_t *qlcf)
-{
-    return NGX_OK;
-}
 
 
 static void
@@ -83,19 +65,12 @@ ngx_queues_api_oidc_jwks(ngx_queues_api_t *api)
 static void
 ngx_queues_api_oidc_answer(ngx_queues_api_t *api, ngx_str_t *document)
 {
-    ngx_str_t  value;
-
-    ngx_str_set(&value, "public, max-age=3600");
-
-    if (ngx_queues_http_add_header(api->op->request, "Cache-Control", &value)
-        != NGX_OK)
+    if (ngx_queues_api_add_header(api, "Cache-Control", "public, max-age=3600")
+        == NGX_OK)
     {
-        ngx_queues_api_no_memory(api);
-        return;
+        ngx_queues_api_answer(api, NGX_HTTP_OK, document->data,
+                              document->data + document->len);
     }
-
-    ngx_queues_api_answer(api, NGX_HTTP_OK, document->data,
-                          document->data + document->len);
 }
 
 

@@ -95,6 +95,9 @@ typedef struct {
 
 #define ngx_queues_api_null_route  { .method = 0 }
 
+#define ngx_queues_api_one_table(routes)                                      \
+    ((const ngx_queues_api_route_t *const []) { routes, NULL })
+
 
 /* flags of a route */
 #define NGX_QUEUES_API_PARTS         0x00ff  /* an API's own: the route needs
@@ -313,6 +316,13 @@ ngx_str_t ngx_queues_api_capture(ngx_queues_api_t *api, const char *name);
 /* Makes the root of a project.  NGX_ERROR when out of memory. */
 ngx_int_t ngx_queues_api_set_project(ngx_queues_api_t *api, ngx_str_t *org,
     ngx_str_t *project);
+
+/*
+ * The names handler of a route about all projects: the credential must cover
+ * them all, and no organization's rate limit applies.
+ */
+ngx_int_t ngx_queues_api_all_projects(ngx_queues_api_t *api,
+    ngx_queues_conf_loc_t *qlcf);
 
 /* Callback of ngx_queues_http_filter_init(). */
 ngx_int_t ngx_queues_api_nginx_error(ngx_http_request_t *r, ngx_uint_t status,

@@ -14,11 +14,8 @@
 ngx_int_t
 ngx_queues_api_new_id(ngx_queues_api_t *api, u_char *id, u_char *uuid)
 {
-    if (ngx_queues_store_new_id(id, uuid) != NGX_OK) {
-        return ngx_queues_api_no_memory(api);
-    }
-
-    return NGX_OK;
+    return ngx_queues_store_new_id(id, uuid) == NGX_OK
+           ? NGX_OK : ngx_queues_api_no_memory(api);
 }
 
 

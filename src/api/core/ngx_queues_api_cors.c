@@ -9,8 +9,6 @@ typedef struct {
 } ngx_queues_api_cors_header_t;
 
 
-static ngx_int_t ngx_queues_api_cors_add(ngx_http_request_t *r,
-    ngx_queues_api_cors_header_t *cors);
 static ngx_int_t ngx_queues_api_cors_merge_header(ngx_http_request_t *r,
     ngx_table_elt_t *own, ngx_uint_t list);
 static ngx_uint_t ngx_queues_api_cors_listed(ngx_str_t *list, ngx_str_t *item);
@@ -31,7 +29,10 @@ static ngx_queues_api_cors_header_t  ngx_queues_api_cors_headers[] = {
 ngx_int_t
 ngx_queues_api_cors(ngx_http_request_t *r)
 {
-    return ngx_queues_api_cors_add(r, &ngx_queues_api_cors_headers[0]);
+    ngx_queues_api_cors_header_t *cors = ngx_queues_api_cors_headers;
+
+    return ngx_queues_http_add_header(r, (char *) cors->name.data,
+                                      &cors->value);
 }
 
 
@@ -41,21 +42,15 @@ ngx_queues_api_cors_preflight(ngx_http_request_t *r)
     ngx_queues_api_cors_header_t  *cors;
 
     for (cors = &ngx_queues_api_cors_headers[1]; cors->name.len; cors++) {
-        if (ngx_queues_api_cors_add(r, cors) != NGX_OK) {
+        if (ngx_queues_http_add_header(r, (char *) cors->name.data,
+                                       &cors->value)
+            != NGX_OK)
+        {
             return NGX_ERROR;
         }
     }
 
     return NGX_OK;
-}
-
-
-static ngx_int_t
-ngx_queues_api_cors_add(ngx_http_request_t *r,
-    ngx_queues_api_cors_header_t *cors)
-{
-    return ngx_queues_http_add_header(r, (char *) cors->name.data,
-                                      &cors->value);
 }
 
 
@@ -96,7 +91,6 @@ static ngx_int_t
 ngx_queues_api_cors_merge_header(ngx_http_request_t *r, ngx_table_elt_t *own,
     ngx_uint_t list)
 {
-    u_char           *p;
     ngx_table_elt_t  *site;
 
     site = ngx_queues_api_last_header(&r->headers_out.headers, &own->key);
@@ -111,15 +105,8 @@ ngx_queues_api_cors_merge_header(ngx_http_request_t *r, ngx_table_elt_t *own,
         return NGX_OK;
     }
 
-    p = ngx_pnalloc(r->pool, site->value.len + 2 + own->value.len);
-    if (p == NULL) {
-        return NGX_ERROR;
-    }
-
-    site->value.len = ngx_sprintf(p, "%V, %V", &site->value, &own->value) - p;
-    site->value.data = p;
-
-    return NGX_OK;
+    return ngx_queues_format(r->pool, &site->value, "%V, %V", &site->value,
+                             &own->value);
 }
 
 

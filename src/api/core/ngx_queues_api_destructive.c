@@ -12,8 +12,6 @@
 #define NGX_QUEUES_API_OPTION_MAX  32
 
 
-static const ngx_queues_api_options_t *ngx_queues_api_options(
-    ngx_queues_api_t *api);
 static ngx_int_t ngx_queues_api_check_content(ngx_queues_api_t *api,
     const ngx_queues_api_options_t *options);
 static ngx_int_t ngx_queues_api_check_form(ngx_queues_api_t *api,
@@ -60,9 +58,18 @@ static const ngx_str_t  ngx_queues_api_no_names = ngx_null_string;
 ngx_int_t
 ngx_queues_api_check_destructive(ngx_queues_api_t *api)
 {
-    const ngx_queues_api_options_t  *options;
+    const ngx_queues_api_options_t  *options, *o;
 
-    options = ngx_queues_api_options(api);
+    static const ngx_queues_api_options_t  none;
+
+    options = &none;
+
+    for (o = api->surface->options; o && o->route; o++) {
+        if (ngx_strcmp(o->route, api->route->name.data) == 0) {
+            options = o;
+            break;
+        }
+    }
 
     /* routes with NGX_QUEUES_API_BODY reject unknown fields themselves */
 
@@ -75,24 +82,6 @@ ngx_queues_api_check_destructive(ngx_queues_api_t *api)
     return ngx_queues_api_check_form(api, api->op->request->args,
                                      "query parameter", options->parameters,
                                      options->fields);
-}
-
-
-static const ngx_queues_api_options_t *
-ngx_queues_api_options(ngx_queues_api_t *api)
-{
-    const ngx_queues_api_options_t  *options;
-
-    static const ngx_queues_api_options_t  none;
-
-    for (options = api->surface->options; options && options->route; options++)
-    {
-        if (ngx_strcmp(options->route, api->route->name.data) == 0) {
-            return options;
-        }
-    }
-
-    return &none;
 }
 
 
@@ -315,9 +304,7 @@ ngx_queues_api_repeats_path(ngx_queues_api_t *api, ngx_str_t *name,
     capture = (ngx_strcasecmp(buf, (u_char *) "queueName") == 0)
               ? api->queue : ngx_queues_api_capture(api, (char *) buf);
 
-    return capture.len
-           && capture.len == value->len
-           && ngx_memcmp(capture.data, value->data, value->len) == 0;
+    return capture.len && ngx_queues_same_name(&capture, value);
 }
 
 
@@ -330,9 +317,7 @@ ngx_queues_api_option_index(ngx_str_t list, ngx_str_t *name)
     ngx_str_t  word;
 
     for (i = 0; ngx_queues_base_word(&list, ' ', &word) == NGX_OK; i++) {
-        if (word.len == name->len
-            && ngx_memcmp(word.data, name->data, word.len) == 0)
-        {
+        if (ngx_queues_same_name(&word, name)) {
             return i;
         }
     }
@@ -393,8 +378,7 @@ static ngx_int_t
 ngx_queues_api_not_applied(ngx_queues_api_t *api, const char *kind,
     ngx_str_t *name)
 {
-    size_t     i;
-    ngx_str_t  shown;
+    size_t  i;
 
     /* an error's field is JSON text, so it ends where escaping is needed */
 
@@ -406,10 +390,9 @@ ngx_queues_api_not_applied(ngx_queues_api_t *api, const char *kind,
         }
     }
 
-    shown.data = name->data;
-    shown.len = i;
+    name->len = i;
 
-    return ngx_queues_api_invalid_input(api, kind, &shown,
+    return ngx_queues_api_invalid_input(api, kind, name,
                                  "is not supported by this operation, so "
                                  "nothing was changed. Without it, the "
                                  "operation is unconditional");

@@ -1,15 +1,7 @@
 
-#include "ngx_queues_api.h"
+#include "ngx_queues_api_site.h"
 
 
-typedef struct {
-    ngx_uint_t   method;
-    const char  *name;
-} ngx_queues_api_method_t;
-
-
-static ngx_queues_api_error_e ngx_queues_api_detailed_error(
-    ngx_queues_store_code_e code);
 static ngx_int_t ngx_queues_api_error_headers(ngx_queues_api_t *api,
     ngx_queues_api_error_e error);
 static ngx_int_t ngx_queues_api_allow(ngx_queues_api_t *api);
@@ -50,18 +42,6 @@ const ngx_queues_api_code_t  ngx_queues_api_codes[NGX_QUEUES_API_NERRORS] = {
 };
 
 
-static const ngx_queues_api_method_t  ngx_queues_api_methods[] = {
-    { NGX_HTTP_GET, "GET" },
-    { NGX_HTTP_HEAD, "HEAD" },
-    { NGX_HTTP_POST, "POST" },
-    { NGX_HTTP_PUT, "PUT" },
-    { NGX_HTTP_PATCH, "PATCH" },
-    { NGX_HTTP_DELETE, "DELETE" },
-    { NGX_HTTP_OPTIONS, "OPTIONS" },
-    { 0, NULL }
-};
-
-
 ngx_int_t
 ngx_queues_api_error(ngx_queues_api_t *api, ngx_queues_api_error_e error,
     const ngx_str_t *field, const char *fmt, ...)
@@ -77,17 +57,14 @@ ngx_queues_api_error(ngx_queues_api_t *api, ngx_queues_api_error_e error,
     p = ngx_vslprintf(buf, buf + sizeof(buf), fmt, args);
     va_end(args);
 
-    told.message.data = buf;
-    told.message.len = p - buf;
-
     code = &api->surface->codes[error];
     api->op->note->error = &code->code;
 
-    told.error = error;
-    told.status = code->status;
-    told.code = code->code;
-    told.field = (ngx_str_t *) field;
-    told.request = api->op->request;
+    told = (ngx_queues_api_told_t) {
+        .error = error, .status = code->status, .code = code->code,
+        .message = { p - buf, buf }, .field = (ngx_str_t *) field,
+        .request = api->op->request
+    };
 
     ngx_log_debug3(NGX_LOG_DEBUG_HTTP, api->op->request->connection->log, 0,
                    "queues error %ui %V: %V", code->status, &code->code,
@@ -116,9 +93,17 @@ void
 ngx_queues_api_store_error(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
+    ngx_queues_api_error_e  error;
+
     if (result->detail.len) {
-        ngx_queues_api_error(api, ngx_queues_api_detailed_error(result->code),
-                             NULL, "%V", &result->detail);
+        error = result->code == NGX_QUEUES_STORE_LIMIT
+                    ? NGX_QUEUES_API_INVALID_ARGUMENT
+                : result->code == NGX_QUEUES_STORE_QUEUE_FULL
+                    ? NGX_QUEUES_API_QUEUE_FULL
+                : result->code == NGX_QUEUES_STORE_PROJECT_LIMIT
+                    ? NGX_QUEUES_API_PROJECT_LIMIT : NGX_QUEUES_API_UNAVAILABLE;
+
+        ngx_queues_api_error(api, error, NULL, "%V", &result->detail);
         return;
     }
 
@@ -174,26 +159,6 @@ ngx_queues_api_store_error(ngx_queues_api_t *api,
     default: /* what their callers have to answer */
         ngx_queues_api_error(api, NGX_QUEUES_API_INTERNAL, NULL,
                              "Internal error: unexpected result from Redis.");
-    }
-}
-
-
-static ngx_queues_api_error_e
-ngx_queues_api_detailed_error(ngx_queues_store_code_e code)
-{
-    switch (code) {
-
-    case NGX_QUEUES_STORE_LIMIT:
-        return NGX_QUEUES_API_INVALID_ARGUMENT;
-
-    case NGX_QUEUES_STORE_QUEUE_FULL:
-        return NGX_QUEUES_API_QUEUE_FULL;
-
-    case NGX_QUEUES_STORE_PROJECT_LIMIT:
-        return NGX_QUEUES_API_PROJECT_LIMIT;
-
-    default:
-        return NGX_QUEUES_API_UNAVAILABLE;
     }
 }
 
@@ -278,7 +243,7 @@ ngx_queues_api_allow(ngx_queues_api_t *api)
 
     for (m = ngx_queues_api_methods; m->method; m++) {
         if (api->allow & m->method) {
-            p = ngx_sprintf(p, "%s%s", p == value.data ? "" : ", ", m->name);
+            p = ngx_sprintf(p, "%s%V", p == value.data ? "" : ", ", &m->name);
         }
     }
 
@@ -293,12 +258,9 @@ ngx_queues_api_retry_after(ngx_http_request_t *r, ngx_uint_t seconds)
 {
     ngx_str_t  value;
 
-    value.data = ngx_pnalloc(r->pool, NGX_INT_T_LEN);
-    if (value.data == NULL) {
+    if (ngx_queues_format(r->pool, &value, "%ui", seconds) != NGX_OK) {
         return NGX_ERROR;
     }
-
-    value.len = ngx_sprintf(value.data, "%ui", seconds) - value.data;
 
     return ngx_queues_http_add_header(r, "Retry-After", &value);
 }

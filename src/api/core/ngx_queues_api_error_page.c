@@ -39,15 +39,18 @@ static ngx_http_script_code_pt  ngx_queues_api_error_page_values[] = {
 };
 
 
-ngx_int_t
-ngx_queues_api_error_page_watch(ngx_conf_t *cf, ngx_http_core_loc_conf_t *clcf)
+char *
+ngx_queues_api_error_page_watch(ngx_conf_t *cf, void *parent, void *child)
 {
     ngx_uint_t                    i;
     ngx_http_err_page_t          *page;
+    ngx_http_core_loc_conf_t     *clcf;
     ngx_queues_api_error_page_t  *script;
 
+    clcf = ngx_http_conf_get_module_loc_conf(cf, ngx_http_core_module);
+
     if (clcf->error_pages == NULL) {
-        return NGX_OK;
+        return NGX_CONF_OK;
     }
 
     page = clcf->error_pages->elts;
@@ -62,7 +65,7 @@ ngx_queues_api_error_page_watch(ngx_conf_t *cf, ngx_http_core_loc_conf_t *clcf)
 
         script = ngx_pcalloc(cf->pool, sizeof(ngx_queues_api_error_page_t));
         if (script == NULL) {
-            return NGX_ERROR;
+            return NGX_CONF_ERROR;
         }
 
         script->code = ngx_queues_api_error_page_length;
@@ -80,7 +83,7 @@ ngx_queues_api_error_page_watch(ngx_conf_t *cf, ngx_http_core_loc_conf_t *clcf)
         page->value.values = ngx_queues_api_error_page_values;
     }
 
-    return NGX_OK;
+    return NGX_CONF_OK;
 }
 
 

@@ -2,7 +2,6 @@
 #include "ngx_queues_api_site.h"
 
 
-static void ngx_queues_api_restore_query(ngx_http_request_t *r);
 static ngx_int_t ngx_queues_api_match(ngx_queues_api_t *api,
     ngx_queues_conf_loc_t *qlcf, ngx_queues_base_path_t *path);
 
@@ -38,8 +37,14 @@ ngx_queues_api_find(ngx_queues_api_t *api, ngx_queues_conf_loc_t *qlcf)
         return NGX_ERROR;
     }
 
-    if (rc == NGX_DECLINED) {
-        ngx_queues_api_restore_query(r);
+    /*
+     * "try_files $uri /fallback" drops the query.  Without it, the path would
+     * be another operation, such as a pop for another consumer group.
+     */
+
+    if (rc == NGX_DECLINED && r->args.len == 0) {
+        ngx_http_split_args(r, &(ngx_str_t) { target.len, target.data },
+                            &r->args);
     }
 
     buf = ngx_pnalloc(r->pool, target.len);
@@ -119,23 +124,6 @@ ngx_queues_api_surface_by_path(ngx_http_request_t *r)
     }
 
     return longest;
-}
-
-
-/*
- * "try_files $uri /fallback" drops the query.  Without it, the client's path
- * would be another operation, such as a pop for another consumer group.
- */
-
-static void
-ngx_queues_api_restore_query(ngx_http_request_t *r)
-{
-    ngx_str_t  target;
-
-    if (r->args.len == 0) {
-        target = r->unparsed_uri;
-        ngx_http_split_args(r, &target, &r->args);
-    }
 }
 
 
@@ -256,7 +244,6 @@ ngx_queues_api_capture(ngx_queues_api_t *api, const char *name)
 {
     u_char            *p, *last;
     size_t             len;
-    ngx_str_t          none;
     const ngx_str_t   *template;
     const ngx_str_t   *capture;
 
@@ -280,9 +267,7 @@ ngx_queues_api_capture(ngx_queues_api_t *api, const char *name)
         capture++;
     }
 
-    ngx_str_null(&none);
-
-    return none;
+    return (ngx_str_t) ngx_null_string;
 }
 
 
@@ -314,6 +299,19 @@ ngx_queues_api_set_project(ngx_queues_api_t *api, ngx_str_t *org,
     api->project.len = p - api->project.data;
 
     *p = '}';
+
+    return NGX_OK;
+}
+
+
+ngx_int_t
+ngx_queues_api_all_projects(ngx_queues_api_t *api, ngx_queues_conf_loc_t *qlcf)
+{
+    ngx_str_set(&api->project, "*");
+    ngx_str_set(&api->queue, "*");
+    ngx_str_set(&api->ref, "n*");
+
+    api->limits = NULL;
 
     return NGX_OK;
 }

@@ -14,7 +14,7 @@ static uint64_t ngx_queues_api_limit_spelling(ngx_queues_api_t *api);
 ngx_int_t
 ngx_queues_api_limit(ngx_queues_api_t *api)
 {
-    ngx_str_t                  organization, none;
+    ngx_str_t                  organization, rest, none = ngx_null_string;
     ngx_uint_t                 n, which;
     ngx_queues_stat_bucket_t   buckets[2];
 
@@ -36,12 +36,8 @@ ngx_queues_api_limit(ngx_queues_api_t *api)
     }
 
     if (api->limits->organization.interval) {
-        organization.data = api->project.data;
-        organization.len = ngx_strlchr(api->project.data,
-                                       api->project.data + api->project.len,
-                                       '/')
-                           - api->project.data;
-        ngx_str_null(&none);
+        rest = api->project;
+        (void) ngx_queues_base_word(&rest, '/', &organization);
 
         buckets[n].rate = &api->limits->organization;
         buckets[n].key = ngx_queues_stat_rate_key(api->qmcf, buckets[n].rate,

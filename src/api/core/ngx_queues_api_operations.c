@@ -20,7 +20,6 @@ typedef struct {
 static ngx_int_t ngx_queues_api_operations_of(
     ngx_queues_api_numbered_t *numbered,
     const ngx_queues_api_surface_t *surface);
-static ngx_uint_t ngx_queues_api_operation_find(const ngx_str_t *name);
 static ngx_int_t ngx_queues_api_operation_add(
     const ngx_queues_api_route_t *route);
 static ngx_queues_api_numbered_t *ngx_queues_api_numbered_of(
@@ -88,7 +87,7 @@ static ngx_int_t
 ngx_queues_api_operations_of(ngx_queues_api_numbered_t *numbered,
     const ngx_queues_api_surface_t *surface)
 {
-    ngx_uint_t                            n;
+    ngx_int_t                             n;
     const ngx_queues_api_route_t         *route;
     const ngx_queues_api_route_t *const  *t;
 
@@ -99,11 +98,10 @@ ngx_queues_api_operations_of(ngx_queues_api_numbered_t *numbered,
     for (t = surface->tables; t && *t; t++) {
 
         for (route = *t; route->method; route++) {
-            n = ngx_queues_api_operation_find(&route->name);
+            n = ngx_queues_api_operation_add(route);
 
-            if (ngx_queues_api_nroutes == NGX_QUEUES_API_ROUTES_MAX
-                || (n == ngx_queues_api_noperations
-                    && ngx_queues_api_operation_add(route) != NGX_OK))
+            if (n == NGX_ERROR
+                || ngx_queues_api_nroutes == NGX_QUEUES_API_ROUTES_MAX)
             {
                 return NGX_ERROR;
             }
@@ -116,32 +114,23 @@ ngx_queues_api_operations_of(ngx_queues_api_numbered_t *numbered,
 }
 
 
-static ngx_uint_t
-ngx_queues_api_operation_find(const ngx_str_t *name)
-{
-    ngx_uint_t                   i;
-    ngx_queues_api_operation_t  *o;
-
-    for (i = 0; i < ngx_queues_api_noperations; i++) {
-        o = &ngx_queues_api_operation_table[i];
-
-        if (o->name->len == name->len
-            && ngx_memcmp(o->name->data, name->data, name->len) == 0)
-        {
-            break;
-        }
-    }
-
-    return i;
-}
-
+/* Returns the number of the route's operation, which is added if it is new. */
 
 static ngx_int_t
 ngx_queues_api_operation_add(const ngx_queues_api_route_t *route)
 {
+    ngx_uint_t                   n;
     ngx_queues_api_operation_t  *o;
 
-    if (ngx_queues_api_noperations == NGX_QUEUES_API_ROUTES_MAX) {
+    for (n = 0; n < ngx_queues_api_noperations; n++) {
+        if (ngx_queues_same_name(ngx_queues_api_operation_table[n].name,
+                                 &route->name))
+        {
+            return (ngx_int_t) n;
+        }
+    }
+
+    if (n == NGX_QUEUES_API_ROUTES_MAX) {
         return NGX_ERROR;
     }
 
@@ -167,7 +156,7 @@ ngx_queues_api_operation_add(const ngx_queues_api_route_t *route)
         o->wait = ngx_queues_api_nwaits++;
     }
 
-    return NGX_OK;
+    return (ngx_int_t) n;
 }
 
 

@@ -79,8 +79,7 @@ ngx_int_t
 ngx_queues_api_query_integer(ngx_queues_api_t *api, ngx_str_t *value,
     const ngx_str_t *name, ngx_uint_t min, ngx_uint_t max, ngx_uint_t *n)
 {
-    uint64_t   number;
-    ngx_str_t  field;
+    uint64_t  number;
 
     if (value->data == NULL) {
         return NGX_OK;
@@ -93,11 +92,9 @@ ngx_queues_api_query_integer(ngx_queues_api_t *api, ngx_str_t *value,
         return NGX_OK;
     }
 
-    field = *name;
-
-    return ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, &field,
+    return ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, name,
                          "The query parameter \"%V\" must be an integer from "
-                         "%ui to %ui.", &field, min, max);
+                         "%ui to %ui.", name, min, max);
 }
 
 
@@ -146,9 +143,7 @@ ngx_queues_api_query_find(const ngx_str_t *names, ngx_uint_t n, ngx_str_t *name)
     ngx_uint_t  i;
 
     for (i = 0; i < n; i++) {
-        if (name->len == names[i].len
-            && ngx_memcmp(name->data, names[i].data, name->len) == 0)
-        {
+        if (ngx_queues_same_name(name, &names[i])) {
             break;
         }
     }

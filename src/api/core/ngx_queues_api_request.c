@@ -9,7 +9,6 @@
 
 
 static ngx_int_t ngx_queues_api_request_charset(ngx_queues_api_t *api);
-static void ngx_queues_api_request_unsupported(ngx_queues_api_t *api);
 
 
 ngx_int_t
@@ -37,7 +36,14 @@ ngx_queues_api_request_check(ngx_queues_api_t *api)
         break;
 
     case NGX_QUEUES_HTTP_BODY_UNSUPPORTED:
-        ngx_queues_api_request_unsupported(api);
+        if (ngx_queues_api_add_header(api, "Accept-Encoding", "gzip, deflate")
+            == NGX_OK)
+        {
+            ngx_queues_api_error(api, NGX_QUEUES_API_UNSUPPORTED_MEDIA_TYPE,
+                         NULL, "Unsupported Content-Encoding. Use either gzip "
+                         "or deflate, or send plain JSON without the header.");
+        }
+
         break;
 
     case NGX_QUEUES_HTTP_BODY_DAMAGED:
@@ -96,25 +102,6 @@ ngx_queues_api_request_charset(ngx_queues_api_t *api)
     return ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_JSON, NULL,
                          "Invalid JSON payload received: the body %s. Send "
                          "UTF-8 without a byte order mark.", cause);
-}
-
-
-static void
-ngx_queues_api_request_unsupported(ngx_queues_api_t *api)
-{
-    static ngx_str_t  supported = ngx_string("gzip, deflate");
-
-    if (ngx_queues_http_add_header(api->op->request, "Accept-Encoding",
-                                   &supported)
-        != NGX_OK)
-    {
-        ngx_queues_api_no_memory(api);
-        return;
-    }
-
-    ngx_queues_api_error(api, NGX_QUEUES_API_UNSUPPORTED_MEDIA_TYPE, NULL,
-                         "Unsupported Content-Encoding. Use either gzip or "
-                         "deflate, or send plain JSON without the header.");
 }
 
 

@@ -11,7 +11,6 @@
 
 static ngx_int_t ngx_queues_api_check_redirect(ngx_http_request_t *r);
 static ngx_int_t ngx_queues_api_check(ngx_queues_api_t *api);
-static ngx_int_t ngx_queues_api_check_body(ngx_queues_api_t *api);
 static ngx_uint_t ngx_queues_api_unnamed(ngx_queues_api_t *api);
 static void ngx_queues_api_run(ngx_queues_http_op_t *op);
 
@@ -140,6 +139,8 @@ ngx_queues_api_check_redirect(ngx_http_request_t *r)
 static ngx_int_t
 ngx_queues_api_check(ngx_queues_api_t *api)
 {
+    ngx_http_request_t *r = api->op->request;
+
     if (!ngx_queues_api_unnamed(api)
         && ngx_queues_api_limit(api) != NGX_OK)
     {
@@ -151,20 +152,9 @@ ngx_queues_api_check(ngx_queues_api_t *api)
         return NGX_DECLINED;
     }
 
-    return ngx_queues_api_check_body(api);
-}
-
-
-static ngx_int_t
-ngx_queues_api_check_body(ngx_queues_api_t *api)
-{
-    ngx_http_request_t  *r;
-
     if (api->route->body == NGX_QUEUES_API_NO_BODY) {
         return NGX_OK;
     }
-
-    r = api->op->request;
 
     if (api->route->max
         && r->headers_in.content_length_n > (off_t) api->route->max)
@@ -191,17 +181,14 @@ ngx_queues_api_refuse(ngx_queues_http_op_t *op)
 {
     ngx_queues_api_t *api = op->data;
 
-    ngx_str_t         permission;
     const ngx_str_t  *similar;
 
     switch (api->error) {
 
     case NGX_QUEUES_API_PERMISSION_DENIED:
-        permission = api->route->permission;
         ngx_queues_api_error(api, api->error, NULL,
                              "The credential lacks the permission %V on this "
-                             "resource.",
-                             &permission);
+                             "resource.", &api->route->permission);
         return;
 
     case NGX_QUEUES_API_UNAUTHENTICATED:
@@ -305,12 +292,12 @@ ngx_queues_api_run(ngx_queues_http_op_t *op)
         return;
     }
 
-    if (!ngx_queues_api_unnamed(api)) {
-        api->route->start(api);
-        return;
-    }
+    if (ngx_queues_api_unnamed(api)) {
+        api->resolve(api);
 
-    api->resolve(api);
+    } else {
+        api->route->start(api);
+    }
 }
 
 

@@ -8,8 +8,6 @@
 #include "ngx_queues_api_site.h"
 
 
-static char *ngx_queues_api_site_merge(ngx_conf_t *cf, void *parent,
-    void *child);
 static ngx_int_t ngx_queues_api_site_init(ngx_conf_t *cf);
 static ngx_int_t ngx_queues_api_site_header_filter(ngx_http_request_t *r);
 
@@ -25,7 +23,7 @@ static ngx_http_module_t  ngx_queues_site_module_ctx = {
     NULL,                                  /* merge server configuration */
 
     NULL,                                  /* create location configuration */
-    ngx_queues_api_site_merge              /* merge location configuration */
+    ngx_queues_api_error_page_watch        /* merge location configuration */
 };
 
 
@@ -46,21 +44,6 @@ ngx_module_t  ngx_queues_site_module = {
 
 
 static ngx_http_output_header_filter_pt  ngx_http_next_header_filter;
-
-
-static char *
-ngx_queues_api_site_merge(ngx_conf_t *cf, void *parent, void *child)
-{
-    ngx_http_core_loc_conf_t  *clcf;
-
-    clcf = ngx_http_conf_get_module_loc_conf(cf, ngx_http_core_module);
-
-    if (ngx_queues_api_error_page_watch(cf, clcf) != NGX_OK) {
-        return NGX_CONF_ERROR;
-    }
-
-    return NGX_CONF_OK;
-}
 
 
 static ngx_int_t

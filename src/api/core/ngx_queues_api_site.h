@@ -22,12 +22,21 @@ typedef struct {
 } ngx_queues_api_rejection_t;
 
 
+typedef struct {
+    ngx_uint_t                       method;
+    ngx_str_t                        name;
+} ngx_queues_api_method_t;
+
+
 #pragma GCC visibility push(hidden)
 
 
-/* Makes the error pages of a location record the rejections they redirect. */
-ngx_int_t ngx_queues_api_error_page_watch(ngx_conf_t *cf,
-    ngx_http_core_loc_conf_t *clcf);
+/* in the order of an Allow header */
+extern const ngx_queues_api_method_t  ngx_queues_api_methods[];
+
+/* Merge handler: makes error pages record the rejections they redirect. */
+char *ngx_queues_api_error_page_watch(ngx_conf_t *cf, void *parent,
+    void *child);
 
 /* The first rejection of a main request, or NULL. */
 ngx_queues_api_rejection_t *ngx_queues_api_rejection(ngx_http_request_t *r);
@@ -64,6 +73,13 @@ ngx_uint_t ngx_queues_api_override_invalid(ngx_http_request_t *r);
 
 /* Merges the module's CORS headers into those that add_header has set. */
 ngx_int_t ngx_queues_api_cors_merge(ngx_http_request_t *r);
+
+/*
+ * Sets value if the request, data, has the header with this lowercase name.
+ * NGX_ERROR if it is repeated.
+ */
+ngx_int_t ngx_queues_api_single_header(void *data, const ngx_str_t *name,
+    ngx_str_t *value);
 
 /* The last header with the name, or NULL. */
 ngx_table_elt_t *ngx_queues_api_last_header(ngx_list_t *headers,

@@ -44,9 +44,7 @@ ngx_queues_api_wait(ngx_queues_api_t *api, ngx_queues_api_wait_t *wait,
 
     ngx_queues_http_look(api->op);
 
-    if (ngx_queues_api_wait_try(api->op) != NGX_OK) {
-        ngx_queues_api_no_memory(api);
-    }
+    ngx_queues_api_started(api, calls->try(api));
 }
 
 
@@ -154,16 +152,7 @@ ngx_queues_api_wait_first(ngx_queues_api_t *api,
     }
 
     if (wait->calls->looks && ngx_queues_api_wait_due(api, result) == 0) {
-
-        if (ngx_queues_api_wait_try(api->op) != NGX_OK) {
-            ngx_queues_api_no_memory(api);
-        }
-
-        return;
-    }
-
-    if (ms == 0) {
-        wait->calls->empty(api);
+        ngx_queues_api_started(api, wait->calls->try(api));
         return;
     }
 

@@ -51,23 +51,6 @@ ngx_queues_api_diagnostics_write(void *data, const ngx_queues_check_t *check,
 }
 
 
-static void
-ngx_queues_api_diagnostics_respond(ngx_queues_api_t *api, ngx_uint_t ticket)
-{
-    ngx_queues_json_t  out;
-
-    ngx_queues_api_begin(api, &out, 0);
-    ngx_queues_json_array(&out, "findings");
-
-    ngx_queues_redis_visit_findings(ticket, ngx_queues_api_diagnostics_write,
-                                    &out);
-
-    ngx_queues_json_end_array(&out);
-
-    (void) ngx_queues_api_end(api, NGX_HTTP_OK, &out);
-}
-
-
 /* Polling needs no care for shards that fail over or close in the meantime. */
 
 static void
@@ -76,8 +59,9 @@ ngx_queues_api_diagnostics_poll(ngx_event_t *ev)
     ngx_queues_api_t *api = ev->data;
     ngx_queues_api_diagnostics_t *wait = api->data;
 
-    ngx_int_t   rc;
-    ngx_msec_t  waited;
+    ngx_int_t          rc;
+    ngx_msec_t         waited;
+    ngx_queues_json_t  out;
 
     if (api->op->request) {
         rc = ngx_queues_redis_inspect_poll(wait->ticket);
@@ -90,7 +74,13 @@ ngx_queues_api_diagnostics_poll(ngx_event_t *ev)
             return;
         }
 
-        ngx_queues_api_diagnostics_respond(api, wait->ticket);
+        ngx_queues_api_begin(api, &out, 0);
+        ngx_queues_json_array(&out, "findings");
+        ngx_queues_redis_visit_findings(wait->ticket,
+                                        ngx_queues_api_diagnostics_write, &out);
+        ngx_queues_json_end_array(&out);
+
+        (void) ngx_queues_api_end(api, NGX_HTTP_OK, &out);
     }
 
     ngx_queues_http_op_release(api->op);

@@ -1,7 +1,7 @@
 
 /* The handler of queues_enqueue. */
 
-#include "ngx_queues_api_verify.h"
+#include "ngx_queues_api_enqueue.h"
 #include "../core/ngx_queues_api_request.h"
 #include "../core/ngx_queues_api_site.h"
 
@@ -33,8 +33,6 @@ static void ngx_queues_api_enqueue_sent(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result);
 static void ngx_queues_api_enqueue_failed(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result);
-static void ngx_queues_api_enqueue_at_limit(ngx_queues_api_t *api,
-    const char *reason);
 static ngx_int_t ngx_queues_api_enqueue_wait(ngx_queues_api_t *api);
 static void ngx_queues_api_enqueue_resume(ngx_event_t *ev);
 static void ngx_queues_api_enqueue_lost(ngx_queues_api_t *api,
@@ -55,18 +53,12 @@ static const ngx_queues_api_route_t  ngx_queues_api_enqueue_routes[] = {
 };
 
 
-static const ngx_queues_api_route_t *const  ngx_queues_api_enqueue_tables[] = {
-    ngx_queues_api_enqueue_routes,
-    NULL
-};
-
-
 const ngx_queues_api_surface_t  ngx_queues_api_enqueue_surface = {
     .conf.parse = ngx_queues_api_enqueue_parse,
     .conf.mirror = 1,
     .dispatch = ngx_queues_api_enqueue_dispatch,
     .label = ngx_string("queues"),
-    .tables = ngx_queues_api_enqueue_tables,
+    .tables = ngx_queues_api_one_table(ngx_queues_api_enqueue_routes),
     .codes = ngx_queues_api_codes,
     .error = ngx_queues_api_enqueue_error
 };
@@ -458,7 +450,17 @@ ngx_queues_api_enqueue_failed(ngx_queues_api_t *api,
 
     case NGX_QUEUES_STORE_QUEUE_FULL:
     case NGX_QUEUES_STORE_PROJECT_LIMIT:
-        ngx_queues_api_enqueue_at_limit(api, result->reason);
+
+        if (api->op->request == NULL) {
+            problem = result->reason;
+            break;
+        }
+
+        /* not all senders retry a 429, nor may they see the limit's details */
+
+        ngx_queues_api_error(api, NGX_QUEUES_API_UNAVAILABLE, NULL,
+                             "The request was not stored, because %s. "
+                             "Retry it later.", result->reason);
         return;
 
     default:
@@ -494,24 +496,6 @@ ngx_queues_api_enqueue_failed(ngx_queues_api_t *api,
     ngx_queues_api_error(api, NGX_QUEUES_API_UNAVAILABLE, NULL,
                          "The queue is not ready; see nginx's error log. "
                          "Retry the request.");
-}
-
-
-/* not all senders retry a 429, and the limit's details are not for them */
-
-static void
-ngx_queues_api_enqueue_at_limit(ngx_queues_api_t *api, const char *reason)
-{
-    ngx_queues_api_enqueuing_t *ctx = api->data;
-
-    if (api->op->request) {
-        ngx_queues_api_error(api, NGX_QUEUES_API_UNAVAILABLE, NULL,
-                             "The request was not stored, because %s. "
-                             "Retry it later.", reason);
-
-    } else if (ctx->detached) {
-        ngx_queues_api_enqueue_lost(api, reason);
-    }
 }
 
 

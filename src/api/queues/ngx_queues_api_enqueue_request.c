@@ -10,36 +10,15 @@
 #define NGX_QUEUES_API_REQUEST_BYTES  65536
 
 
-/*
- * An open location also sees the module's keys and tokens: in a mirrored API
- * request, or as the fallback of a location that has checked them.
- */
-
-static ngx_int_t
-ngx_queues_api_request_has_credential(ngx_queues_api_t *api)
-{
-    const char                   *refused;
-    ngx_int_t                     rc;
-    ngx_queues_auth_principal_t  *principal;
-
-    if (api->principal) {
-        return NGX_OK;
-    }
-
-    rc = ngx_queues_auth_bearer(api->qmcf, api->op->request, api->op->pool, 1,
-                                &principal, &refused);
-
-    return rc == NGX_ABORT ? NGX_DECLINED : rc;
-}
-
-
 /* NGX_OK: keep the header; NGX_DECLINED: omit it */
 
 static ngx_int_t
 ngx_queues_api_request_selects(ngx_queues_api_t *api,
     ngx_queues_api_enqueue_t *conf, ngx_str_t *name)
 {
-    ngx_int_t  rc;
+    const char                   *refused;
+    ngx_int_t                     rc;
+    ngx_queues_auth_principal_t  *principal;
 
     if (ngx_queues_same_name(name, &conf->hidden)
         || ngx_queues_api_connection_header(name))
@@ -59,7 +38,15 @@ ngx_queues_api_request_selects(ngx_queues_api_t *api,
         return NGX_OK;
     }
 
-    rc = ngx_queues_api_request_has_credential(api);
+    /*
+     * An open location also sees the module's keys and tokens: in a mirrored
+     * API request, or as the fallback of a location that has checked them.
+     */
+
+    rc = api->principal
+         ? NGX_OK
+         : ngx_queues_auth_bearer(api->qmcf, api->op->request, api->op->pool, 1,
+                                  &principal, &refused);
 
     if (rc == NGX_ERROR) {
         return NGX_ERROR;

@@ -15,96 +15,36 @@ static ngx_str_t  ngx_queues_api_idempotency_key =
     ngx_string("Idempotency-Key");
 
 
-/* NGX_DECLINED: there is none; NGX_ERROR: it is not as it must be */
-
-static ngx_int_t
-ngx_queues_api_idempotency_find(ngx_queues_api_t *api, ngx_str_t *value)
-{
-    ngx_int_t         rc;
-    ngx_str_t        *name;
-    ngx_uint_t        i;
-    ngx_list_part_t  *part;
-    ngx_table_elt_t  *header;
-
-    rc = NGX_DECLINED;
-    ngx_str_null(value);
-
-    name = &ngx_queues_api_idempotency_key;
-
-    for (part = &api->op->request->headers_in.headers.part;
-         part;
-         part = part->next)
-    {
-        header = part->elts;
-
-        for (i = 0; i < part->nelts; i++) {
-
-            if (header[i].key.len != name->len
-                || ngx_strncasecmp(header[i].key.data, name->data, name->len)
-                   != 0)
-            {
-                continue;
-            }
-
-            if (rc == NGX_OK) {
-                return NGX_ERROR;
-            }
-
-            *value = header[i].value;
-            rc = NGX_OK;
-        }
-    }
-
-    if (rc == NGX_OK
-        && !ngx_queues_api_printable(value, NGX_QUEUES_API_KEY_MAX))
-    {
-        return NGX_ERROR;
-    }
-
-    return rc;
-}
-
-
 /* A key is of one principal and one call.  No name has a zero in it. */
 
 static ngx_int_t
 ngx_queues_api_idempotency_hash(ngx_queues_api_t *api, const char *call,
     ngx_str_t *value, ngx_str_t *body, u_char *hash)
 {
-    ngx_int_t    rc;
-    ngx_str_t    name;
+    ngx_str_t    name = ngx_null_string;
+    ngx_uint_t   ok;
     EVP_MD_CTX  *ctx;
-
-    ngx_str_null(&name);
 
     if (api->principal) {
         name = api->principal->name;
     }
 
     ctx = EVP_MD_CTX_new();
-    if (ctx == NULL) {
-        return NGX_ERROR;
-    }
 
-    rc = NGX_ERROR;
-
-    if (EVP_DigestInit_ex(ctx, EVP_sha256(), NULL) == 1
-        && EVP_DigestUpdate(ctx, name.data, name.len) == 1
-        && EVP_DigestUpdate(ctx, "", 1) == 1
-        && EVP_DigestUpdate(ctx, call, ngx_strlen(call)) == 1
-        && EVP_DigestUpdate(ctx, "", 1) == 1
-        && EVP_DigestUpdate(ctx, value->data, value->len) == 1
-        && (body == NULL
-            || (EVP_DigestUpdate(ctx, "", 1) == 1
-                && EVP_DigestUpdate(ctx, body->data, body->len) == 1))
-        && EVP_DigestFinal_ex(ctx, hash, NULL) == 1)
-    {
-        rc = NGX_OK;
-    }
+    ok = ctx
+         && EVP_DigestInit_ex(ctx, EVP_sha256(), NULL) == 1
+         && EVP_DigestUpdate(ctx, name.data, name.len) == 1
+         && EVP_DigestUpdate(ctx, "", 1) == 1
+         && EVP_DigestUpdate(ctx, call, ngx_strlen(call) + 1) == 1
+         && EVP_DigestUpdate(ctx, value->data, value->len) == 1
+         && (body == NULL
+             || (EVP_DigestUpdate(ctx, "", 1) == 1
+                 && EVP_DigestUpdate(ctx, body->data, body->len) == 1))
+         && EVP_DigestFinal_ex(ctx, hash, NULL) == 1;
 
     EVP_MD_CTX_free(ctx);
 
-    return rc;
+    return ok ? NGX_OK : NGX_ERROR;
 }
 
 
@@ -112,45 +52,41 @@ ngx_int_t
 ngx_queues_api_idempotency(ngx_queues_api_t *api, const char *call,
     ngx_queues_store_once_t **once)
 {
-    ngx_int_t   rc;
-    ngx_str_t   value, *body;
+    ngx_str_t  *body, value = ngx_null_string;
+
+    static const ngx_str_t  name = ngx_string("idempotency-key");
 
     *once = NULL;
 
-    rc = ngx_queues_api_idempotency_find(api, &value);
-
-    if (rc == NGX_DECLINED) {
-        return NGX_OK;
-    }
-
-    if (rc != NGX_OK) {
+    if (ngx_queues_api_single_header(api->op->request, &name, &value) != NGX_OK
+        || (value.data
+            && !ngx_queues_api_printable(&value, NGX_QUEUES_API_KEY_MAX)))
+    {
         return ngx_queues_api_invalid_input(api, "header",
                                             &ngx_queues_api_idempotency_key,
                                             "must be sent once, with 1 to 255 "
                                             "printable ASCII characters");
     }
 
-    *once = ngx_palloc(api->op->pool, sizeof(ngx_queues_store_once_t));
-    if (*once == NULL) {
-        goto failed;
+    if (value.data == NULL) {
+        return NGX_OK;
     }
 
+    *once = ngx_palloc(api->op->pool, sizeof(ngx_queues_store_once_t));
     body = &api->op->body;
 
-    if (ngx_queues_api_idempotency_hash(api, call, &value, NULL, (*once)->key)
-        != NGX_OK
+    if (*once == NULL
+        || ngx_queues_api_idempotency_hash(api, call, &value, NULL,
+                                           (*once)->key)
+           != NGX_OK
         || EVP_Digest(body->data, body->len, (*once)->body, NULL, EVP_sha256(),
                       NULL)
            != 1)
     {
-        goto failed;
+        return ngx_queues_api_no_memory(api);
     }
 
     return NGX_OK;
-
-failed:
-
-    return ngx_queues_api_no_memory(api);
 }
 
 

@@ -1,8 +1,7 @@
 
 /* Reads the body of an import: messages in the form in which peek shows them. */
 
-#include "ngx_queues_api_import.h"
-#include "ngx_queues_api_schedule.h"
+#include "ngx_queues_api_messages.h"
 #include "../../base/text/ngx_queues_base_base64.h"
 
 
@@ -119,8 +118,10 @@ ngx_queues_api_import_body(ngx_queues_api_input_t *in, ngx_uint_t base64,
 
 
 static ngx_int_t
-ngx_queues_api_import_item(ngx_queues_api_input_t *item, void *messages)
+ngx_queues_api_import_item(ngx_queues_api_input_t *item, void *data)
 {
+    ngx_queues_api_batch_t *batch = data;
+
     ngx_str_t                  *token;
     ngx_uint_t                  base64;
     ngx_queues_store_send_t    *message;
@@ -173,31 +174,19 @@ ngx_queues_api_import_item(ngx_queues_api_input_t *item, void *messages)
         (void) ngx_sprintf(token->data, "import:%V", &in.exported_id);
     }
 
-    ((ngx_queues_store_send_t *) messages)[item->index] = *message;
+    batch->messages[batch->n++] = *message;
 
     return NGX_OK;
 }
 
 
-ngx_int_t
-ngx_queues_api_read_import(ngx_queues_api_t *api,
-    ngx_queues_store_send_t *messages)
-{
-    ngx_queues_api_input_t  array;
+static const ngx_queues_api_array_t  ngx_queues_api_imported = {
+    1, NGX_QUEUES_STORE_BATCH_MAX, NGX_QUEUES_BASE_JSON_OBJECT,
+    ngx_queues_api_import_item, "1 to 10 message objects"
+};
 
-    static const ngx_queues_api_field_t  fields[] = {
-        { ngx_string("messages"), ngx_queues_api_read_later,
-          .flags = NGX_QUEUES_API_ALWAYS },
-        ngx_queues_api_null_field
-    };
-
-    if (ngx_queues_api_read_body(api, &ngx_queues_api_strict, 0, fields, &array)
-        != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    return ngx_queues_api_read_batch(&array, NGX_QUEUES_BASE_JSON_OBJECT,
-                                     "message objects",
-                                     ngx_queues_api_import_item, messages);
-}
+const ngx_queues_api_field_t  ngx_queues_api_import_fields[] = {
+    { ngx_string("messages"), ngx_queues_api_read_array,
+      .flags = NGX_QUEUES_API_ALWAYS, .data = &ngx_queues_api_imported },
+    ngx_queues_api_null_field
+};

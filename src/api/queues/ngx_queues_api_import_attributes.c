@@ -2,7 +2,6 @@
 /* An imported message's attributes: the rules between them, and their order. */
 
 #include "ngx_queues_api_enqueue.h"
-#include "ngx_queues_api_import.h"
 #include "../../base/text/ngx_queues_base_base64.h"
 #include "../../base/text/ngx_queues_base_number.h"
 #include "../../base/text/ngx_queues_base_utf8.h"
@@ -372,14 +371,12 @@ ngx_queues_api_member_write(ngx_queues_json_t *out,
     ngx_queues_json_key(out, &member->name);
     ngx_queues_json_open_string(out, NULL);
 
-    switch (member->kind) {
-
-    case NGX_QUEUES_API_MEMBER_PART:
-    case NGX_QUEUES_API_MEMBER_HEADER:
+    if (member->kind == NGX_QUEUES_API_MEMBER_PART
+        || member->kind == NGX_QUEUES_API_MEMBER_HEADER)
+    {
         ngx_queues_api_enqueue_latin1(out, &member->value);
-        break;
 
-    default:
+    } else {
         ngx_queues_api_member_write_text(out, &member->value);
     }
 
@@ -500,8 +497,8 @@ ngx_queues_api_import_attributes(ngx_queues_api_input_t *in,
 
     ngx_queues_json_end_object(&out);
 
-    if (ngx_queues_json_finish(&out, &message->attributes) != NGX_OK) {
-        return ngx_queues_api_no_memory(in->api);
+    if (ngx_queues_api_finish(in->api, &out, &message->attributes) != NGX_OK) {
+        return NGX_ERROR;
     }
 
     if (ngx_queues_text_is(&message->attributes, "{}")) {

@@ -5,7 +5,6 @@
  */
 
 #include "ngx_queues_api_enqueue.h"
-#include "ngx_queues_api_import.h"
 #include "../../base/text/ngx_queues_base_utf8.h"
 
 
@@ -16,6 +15,7 @@ typedef struct {
     ngx_str_t     name;
     ngx_uint_t  (*valid)(ngx_http_request_t *r, ngx_str_t *value);
     const char   *rule;
+    const char   *choices[3];               /* instead of valid */
 } ngx_queues_api_import_rule_t;
 
 
@@ -33,14 +33,6 @@ ngx_queues_api_import_is_line(ngx_str_t *value, const char *forbidden)
     }
 
     return 1;
-}
-
-
-static ngx_uint_t
-ngx_queues_api_import_is_method(ngx_http_request_t *r, ngx_str_t *value)
-{
-    return ngx_queues_text_is(value, "POST") || ngx_queues_text_is(value, "PUT")
-           || ngx_queues_text_is(value, "PATCH");
 }
 
 
@@ -89,14 +81,6 @@ ngx_queues_api_import_is_host(ngx_http_request_t *r, ngx_str_t *value)
 
 
 static ngx_uint_t
-ngx_queues_api_import_is_scheme(ngx_http_request_t *r, ngx_str_t *value)
-{
-    return ngx_queues_text_is(value, "http")
-           || ngx_queues_text_is(value, "https");
-}
-
-
-static ngx_uint_t
 ngx_queues_api_import_is_port(ngx_http_request_t *r, ngx_str_t *value)
 {
     ngx_int_t  port;
@@ -115,13 +99,6 @@ ngx_queues_api_import_is_address(ngx_http_request_t *r, ngx_str_t *value)
     return ngx_queues_text_is(value, "unix:")
            || ngx_parse_addr(r->pool, &address, value->data, value->len)
               == NGX_OK;
-}
-
-
-static ngx_uint_t
-ngx_queues_api_import_is_encoding(ngx_http_request_t *r, ngx_str_t *value)
-{
-    return ngx_queues_text_is(value, "base64");
 }
 
 
@@ -148,31 +125,31 @@ ngx_queues_api_import_is_reason(ngx_http_request_t *r, ngx_str_t *value)
 
 
 static const ngx_queues_api_import_rule_t  ngx_queues_api_import_rules[] = {
-    { ngx_string("ezgh.method"), ngx_queues_api_import_is_method,
-      "must be POST, PUT or PATCH" },
+    { ngx_string("ezgh.method"), .choices = { "POST", "PUT", "PATCH" },
+      .rule = "must be POST, PUT or PATCH" },
     { ngx_string("ezgh.uri"), ngx_queues_api_import_is_uri,
-      "must be a path and query that nginx accepts in a request" },
+      .rule = "must be a path and query that nginx accepts in a request" },
     { ngx_string("ezgh.host"), ngx_queues_api_import_is_host,
-      "must be a host name, with an optional port" },
-    { ngx_string("ezgh.scheme"), ngx_queues_api_import_is_scheme,
-      "must be http or https" },
+      .rule = "must be a host name, with an optional port" },
+    { ngx_string("ezgh.scheme"), .choices = { "http", "https" },
+      .rule = "must be http or https" },
     { ngx_string("ezgh.serverPort"), ngx_queues_api_import_is_port,
-      "must be a port from 1 to 65535" },
+      .rule = "must be a port from 1 to 65535" },
     { ngx_string("ezgh.remotePort"), ngx_queues_api_import_is_port,
-      "must be a port from 1 to 65535" },
+      .rule = "must be a port from 1 to 65535" },
     { ngx_string("ezgh.remoteAddr"), ngx_queues_api_import_is_address,
-      "must be an IP address or \"unix:\"" },
-    { ngx_string(NGX_QUEUES_BASE_ENCODING), ngx_queues_api_import_is_encoding,
-      "must be base64" },
+      .rule = "must be an IP address or \"unix:\"" },
+    { ngx_string(NGX_QUEUES_BASE_ENCODING), .choices = { "base64" },
+      .rule = "must be base64" },
     { ngx_string(NGX_QUEUES_BASE_DEDUPLICATION), ngx_queues_api_import_is_id,
-      "must be 1 to 128 printable ASCII characters" },
+      .rule = "must be 1 to 128 printable ASCII characters" },
     { ngx_string("ezgh.groupId"), ngx_queues_api_import_is_id,
-      "must be 1 to 128 printable ASCII characters" },
+      .rule = "must be 1 to 128 printable ASCII characters" },
     { ngx_string("ezgh.traceHeader"), ngx_queues_api_import_is_trace,
-      "must be 1 to 1024 bytes of text" },
+      .rule = "must be 1 to 1024 bytes of text" },
     { ngx_string("ezgh.deadLetterReason"), ngx_queues_api_import_is_reason,
-      "must be at most 2048 bytes" },
-    { .valid = NULL }
+      .rule = "must be at most 2048 bytes" },
+    { .rule = NULL }
 };
 
 
@@ -205,20 +182,25 @@ ngx_queues_api_import_value_error(ngx_http_request_t *r, ngx_str_t *name,
     ngx_str_t *value)
 {
     ngx_str_t                            header;
+    ngx_uint_t                           i;
     const ngx_queues_api_import_rule_t  *rule;
 
-    static const size_t  prefix = sizeof(NGX_QUEUES_BASE_HEADER) - 1;
-
-    if (ngx_strncmp(name->data, NGX_QUEUES_BASE_HEADER, prefix) == 0) {
-        header = (ngx_str_t) { name->len - prefix, name->data + prefix };
-
+    if (ngx_queues_conf_after(name, NGX_QUEUES_BASE_HEADER, &header)) {
         return ngx_queues_api_import_header_error(&header, value);
     }
 
-    for (rule = ngx_queues_api_import_rules; rule->valid; rule++) {
-        if (ngx_queues_same_name(name, &rule->name)) {
-            return rule->valid(r, value) ? NULL : rule->rule;
+    for (rule = ngx_queues_api_import_rules; rule->rule; rule++) {
+        if (!ngx_queues_same_name(name, &rule->name)) {
+            continue;
         }
+
+        for (i = 0; i < 3 && rule->choices[i]; i++) {
+            if (ngx_queues_text_is(value, rule->choices[i])) {
+                return NULL;
+            }
+        }
+
+        return (rule->valid && rule->valid(r, value)) ? NULL : rule->rule;
     }
 
     return "is not a known \"ezgh.\" attribute";

@@ -27,11 +27,34 @@ typedef enum {
 } ngx_queues_api_receipt_e;
 
 
+/* the messages of a send or an import */
+typedef struct {
+    ngx_uint_t               n;
+    ngx_uint_t               single;      /* it is not in "messages" */
+    ngx_queues_store_send_t  messages[NGX_QUEUES_STORE_BATCH_MAX];
+} ngx_queues_api_batch_t;
+
+
+/*
+ * A message's delay is in seconds.  From NGX_QUEUES_API_ABSOLUTE on, it is a
+ * Unix time in ms, which Redis compares with its own clock.  If it has
+ * NGX_QUEUES_API_OPTIONAL added, Redis ignores it if the retention is too short.
+ */
+
+#define NGX_QUEUES_API_OPTIONAL   INT64_C(100000000000)
+#define NGX_QUEUES_API_ABSOLUTE   INT64_C(1000000000000)
+#define NGX_QUEUES_API_DELAY_MAX  NGX_QUEUES_STORE_RETENTION_MAX
+
+#define ngx_queues_api_delay_field(delay)                                     \
+    ((delay) >= NGX_QUEUES_API_ABSOLUTE ? "deliverAt" : "delaySeconds")
+
+
 #pragma GCC visibility push(hidden)
 
 
-/* the JSON of each ngx_queues_api_receipt_e */
-extern ngx_str_t  ngx_queues_api_receipt_texts[];
+/* Writes an array of results, and returns how many are OK. */
+ngx_uint_t ngx_queues_api_receipts_write(ngx_queues_json_t *out,
+    const char *name, ngx_queues_api_receipt_e *results, ngx_uint_t n);
 
 void ngx_queues_api_receipt_of(ngx_queues_store_receipt_t *receipt,
     ngx_queues_base_handle_t *handle);
@@ -40,17 +63,9 @@ void ngx_queues_api_receipt_of(ngx_queues_store_receipt_t *receipt,
 const char *ngx_queues_api_attribute_error(ngx_str_t *name,
     ngx_queues_base_json_value_t *value);
 
-/*
- * Calls read for each of the 1 to 10 items of an array, which must have this
- * type; errors call them "items".  Returns their number, or NGX_ERROR.
- */
-ngx_int_t ngx_queues_api_read_batch(ngx_queues_api_input_t *in,
-    ngx_queues_base_json_type_e type, const char *items,
-    ngx_queues_api_read_pt read, void *data);
-
-/* Returns the number of messages, or NGX_ERROR after an error response. */
+/* NGX_ERROR after an error response. */
 ngx_int_t ngx_queues_api_read_send(ngx_queues_api_t *api,
-    ngx_queues_store_send_t *messages, ngx_uint_t *batch);
+    ngx_queues_api_batch_t *batch);
 
 void ngx_queues_api_send(ngx_queues_api_t *api);
 void ngx_queues_api_sent_write(ngx_queues_json_t *out,
@@ -67,6 +82,44 @@ void ngx_queues_api_message_write(ngx_queues_json_t *out,
 ngx_int_t ngx_queues_api_messages_write(ngx_queues_api_t *api,
     ngx_queues_json_t *out, ngx_queues_base_handle_key_t *key,
     ngx_queues_store_result_t *result);
+
+
+/* Rejects the field if the message already has a delay. */
+ngx_int_t ngx_queues_api_read_deliver_at(ngx_queues_api_input_t *in,
+    int64_t *delay);
+
+/* Accepts a time in nginx's syntax, or an RFC 3339 timestamp. */
+ngx_int_t ngx_queues_api_parse_delay(ngx_str_t *text, int64_t *delay);
+
+/* The shortest retention that allows this delay, in seconds. */
+int64_t ngx_queues_api_retention_needed(int64_t delay);
+
+
+/* The import of exported messages: a send that restores "ezgh." attributes. */
+
+extern const ngx_queues_api_route_t  ngx_queues_api_import_routes[];
+
+/* of the body, for an ngx_queues_api_batch_t */
+extern const ngx_queues_api_field_t  ngx_queues_api_import_fields[];
+
+
+/*
+ * Checks the attributes, and writes them in the form and order in which they
+ * are stored on arrival.  Adds to message->length what counts toward the size.
+ */
+ngx_int_t ngx_queues_api_import_attributes(ngx_queues_api_input_t *in,
+    ngx_queues_store_send_t *message, ngx_uint_t *base64);
+
+/* The rule that a decoded "ezgh." attribute breaks on its own, or NULL. */
+const char *ngx_queues_api_import_value_error(ngx_http_request_t *r,
+    ngx_str_t *name, ngx_str_t *value);
+
+/* Copies the content of a JSON string, decoded and with a final NUL. */
+ngx_int_t ngx_queues_api_import_decode(ngx_queues_api_t *api, ngx_str_t *raw,
+    ngx_str_t *text);
+
+/* Reads a groupId or deduplicationId, if it is present. */
+ngx_int_t ngx_queues_api_read_fifo_id(ngx_queues_api_input_t *in, void *member);
 
 
 #pragma GCC visibility pop

@@ -17,44 +17,43 @@ static ngx_int_t
 ngx_queues_api_page_mark(ngx_queues_api_t *api, const char *kind,
     ngx_queues_base_handle_t *handle)
 {
-    u_char       hash[EVP_MAX_MD_SIZE];
-    ngx_int_t    rc;
-    EVP_MD_CTX  *ctx;
+    u_char     hash[EVP_MAX_MD_SIZE];
+    ngx_str_t  text;
 
-    ctx = EVP_MD_CTX_new();
-    if (ctx == NULL) {
+    if (ngx_queues_format(api->op->pool, &text, "%V%s", &api->project, kind)
+        != NGX_OK
+        || EVP_Digest(text.data, text.len, hash, NULL, EVP_sha256(), NULL) != 1)
+    {
         return NGX_ERROR;
     }
 
-    rc = NGX_ERROR;
+    handle->generation = ngx_queues_base_bytes_read(hash, 6);
+    handle->token = ngx_queues_base_bytes_read(hash + 6, 5);
 
-    if (EVP_DigestInit_ex(ctx, EVP_sha256(), NULL) == 1
-        && EVP_DigestUpdate(ctx, api->project.data, api->project.len) == 1
-        && EVP_DigestUpdate(ctx, kind, ngx_strlen(kind)) == 1
-        && EVP_DigestFinal_ex(ctx, hash, NULL) == 1)
-    {
-        handle->generation = ngx_queues_base_bytes_read(hash, 6);
-        handle->token = ngx_queues_base_bytes_read(hash + 6, 5);
-        rc = NGX_OK;
-    }
-
-    EVP_MD_CTX_free(ctx);
-
-    return rc;
+    return NGX_OK;
 }
 
 
-static ngx_int_t
-ngx_queues_api_page_token(ngx_queues_api_t *api, const char *kind,
-    ngx_str_t *value, ngx_str_t *after)
+ngx_int_t
+ngx_queues_api_page(ngx_queues_api_t *api, const char *kind,
+    ngx_str_t *values, ngx_uint_t *size, ngx_str_t *after)
 {
     u_char                    *buf;
     ngx_uint_t                 i;
     ngx_queues_base_handle_t   handle, mark;
 
+    *size = NGX_QUEUES_API_PAGE;
     ngx_str_null(after);
 
-    if (value->data == NULL) {
+    if (ngx_queues_api_query_integer(api, &values[0],
+                                     &ngx_queues_api_page_names[0], 1,
+                                     NGX_QUEUES_API_PAGE_MAX, size)
+        != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    if (values[1].data == NULL) {
         return NGX_OK;
     }
 
@@ -68,7 +67,7 @@ ngx_queues_api_page_token(ngx_queues_api_t *api, const char *kind,
     }
 
     for (i = 0; i < api->qmcf->nhandle_keys; i++) {
-        if (ngx_queues_base_handle_parse(api->qmcf->handle_keys[i], value,
+        if (ngx_queues_base_handle_parse(api->qmcf->handle_keys[i], &values[1],
                                          &handle, buf)
             == NGX_OK
             && handle.queue == 0
@@ -84,24 +83,6 @@ ngx_queues_api_page_token(ngx_queues_api_t *api, const char *kind,
                                  &ngx_queues_api_page_names[1],
                                  "must be the nextPageToken of a previous "
                                  "response");
-}
-
-
-ngx_int_t
-ngx_queues_api_page(ngx_queues_api_t *api, const char *kind,
-    ngx_str_t *values, ngx_uint_t *size, ngx_str_t *after)
-{
-    *size = NGX_QUEUES_API_PAGE;
-
-    if (ngx_queues_api_query_integer(api, &values[0],
-                                     &ngx_queues_api_page_names[0], 1,
-                                     NGX_QUEUES_API_PAGE_MAX, size)
-        != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    return ngx_queues_api_page_token(api, kind, &values[1], after);
 }
 
 

@@ -33,8 +33,7 @@ ngx_queues_api_projects_authenticate(ngx_queues_api_t *api)
         return NGX_OK;
     }
 
-    rc = ngx_queues_auth_bearer(api->qmcf, api->op->request, api->op->pool, 0,
-                                &api->principal, &api->refused);
+    rc = ngx_queues_api_authenticate(api);
 
     if (rc == NGX_OK) {
         rc = ngx_queues_http_note_principal(api->op, &api->principal->name);
@@ -44,9 +43,7 @@ ngx_queues_api_projects_authenticate(ngx_queues_api_t *api)
         ngx_queues_api_no_memory(api);
 
     } else if (rc != NGX_OK) {
-        ngx_queues_api_error(api, NGX_QUEUES_API_UNAUTHENTICATED, NULL,
-                             "Missing or invalid credential. Send an API key "
-                             "or token as \"Authorization: Bearer ...\".");
+        ngx_queues_api_refuse(api->op);
     }
 
     return rc;

@@ -11,7 +11,6 @@
 typedef struct {
     ngx_queues_store_queue_t   queue;
     ngx_queues_store_once_t   *once;
-    ngx_uint_t                 tries;
     u_char                     id[NGX_QUEUES_BASE_SHORT_LEN];
     u_char                     uuid[NGX_QUEUES_BASE_UUID_LEN];
 } ngx_queues_api_create_t;
@@ -42,15 +41,11 @@ static void
 ngx_queues_api_create_done(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
-    ngx_queues_api_create_t  *create;
-
-    create = api->data;
-
     if (result->code == NGX_QUEUES_STORE_OK) {
         ngx_queues_api_answer_queue(api, NGX_HTTP_CREATED, result->reply, NULL);
 
     } else if (result->code == NGX_QUEUES_STORE_ID_TAKEN
-               && create->tries < NGX_QUEUES_API_CREATE_TRIES)
+               && ++api->repeats < NGX_QUEUES_API_CREATE_TRIES)
     {
         ngx_queues_api_create_try(api);
 
@@ -71,12 +66,8 @@ ngx_queues_api_create_try(ngx_queues_api_t *api)
         return;
     }
 
-    create->queue.id.len = NGX_QUEUES_BASE_SHORT_LEN;
-    create->queue.id.data = create->id;
-    create->queue.uuid.len = NGX_QUEUES_BASE_UUID_LEN;
-    create->queue.uuid.data = create->uuid;
-
-    create->tries++;
+    create->queue.id = (ngx_str_t) { sizeof(create->id), create->id };
+    create->queue.uuid = (ngx_str_t) { sizeof(create->uuid), create->uuid };
 
     ngx_queues_api_await(api, ngx_queues_api_create_done,
         ngx_queues_store_queue_create(&api->root, &create->queue,
@@ -91,12 +82,13 @@ ngx_queues_api_create(ngx_queues_api_t *api)
     ngx_queues_api_create_t  *create;
 
     create = ngx_queues_api_context(api, sizeof(ngx_queues_api_create_t));
-    if (create == NULL) {
-        return;
-    }
 
-    if (ngx_queues_api_idempotency(api, "CreateQueue", &create->once) != NGX_OK
-        || ngx_queues_api_settings_new(api, &create->queue) != NGX_OK)
+    if (create == NULL
+        || ngx_queues_api_idempotency(api, "CreateQueue", &create->once)
+           != NGX_OK
+        || ngx_queues_api_settings_read(api, &create->queue,
+                                        &create->queue.settings)
+           != NGX_OK)
     {
         return;
     }
@@ -213,16 +205,12 @@ ngx_queues_api_update(ngx_queues_api_t *api)
     ngx_queues_store_settings_t  *settings;
 
     settings = ngx_queues_api_context(api, sizeof(ngx_queues_store_settings_t));
-    if (settings == NULL) {
-        return;
-    }
 
-    if (ngx_queues_api_settings_change(api, settings) != NGX_OK) {
-        return;
+    if (settings && ngx_queues_api_settings_read(api, NULL, settings) == NGX_OK)
+    {
+        ngx_queues_api_with_other(api, &settings->dead_letter,
+                                  ngx_queues_api_update_read);
     }
-
-    ngx_queues_api_with_other(api, &settings->dead_letter,
-                              ngx_queues_api_update_read);
 }
 
 

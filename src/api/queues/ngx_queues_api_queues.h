@@ -24,6 +24,24 @@
 #define NGX_QUEUES_API_PAGE_MAX    100
 
 
+/* the data of a field that is an array */
+typedef struct {
+    ngx_uint_t                    min;
+    ngx_uint_t                    max;
+    ngx_queues_base_json_type_e   type;        /* of its items; null: any */
+    ngx_queues_api_read_pt        read;        /* an item */
+    const char                   *rule;
+} ngx_queues_api_array_t;
+
+
+/* a store result that a field of the request has caused */
+typedef struct {
+    ngx_queues_store_code_e       code;
+    const char                   *field;       /* NULL ends a table */
+    const char                   *rule;
+} ngx_queues_api_cause_t;
+
+
 #pragma GCC visibility push(hidden)
 
 
@@ -55,9 +73,24 @@ ngx_int_t ngx_queues_api_ref(ngx_queues_api_t *api, ngx_str_t *queue,
 ngx_int_t ngx_queues_api_sub(ngx_queues_api_t *api, ngx_str_t *subscription,
     ngx_str_t *sub);
 
+/* Decodes a string after a prefix; any other value breaks the rule. */
+ngx_int_t ngx_queues_api_read_text(ngx_queues_api_input_t *in,
+    const char *prefix, const char *rule, ngx_str_t *text);
+
 /* Reads a queue's id or name: its text, and how the store refers to it. */
 ngx_int_t ngx_queues_api_read_queue(ngx_queues_api_input_t *in, ngx_str_t *text,
     ngx_str_t *ref);
+
+/* The field type of an array: its items are read into the field's member. */
+ngx_int_t ngx_queues_api_read_array(ngx_queues_api_input_t *in, void *member);
+
+/* For errors that are found after the body was read.  Returns NGX_ERROR. */
+ngx_int_t ngx_queues_api_invalid_field(ngx_queues_api_t *api, const char *field,
+    const char *rule);
+
+/* Responds to a failed store call, naming the field if the table has one. */
+void ngx_queues_api_blame(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result, const ngx_queues_api_cause_t *causes);
 
 /* Field types: only that ngx_str_t ref; an int64_t that must be present. */
 ngx_int_t ngx_queues_api_read_ref(ngx_queues_api_input_t *in, void *member);
@@ -102,14 +135,12 @@ void ngx_queues_api_page_respond(ngx_queues_api_t *api, const char *kind,
 
 
 /*
- * Reads the body of a create call with its defaults, or that of an update:
- * settings that it does not name become -1.  NGX_ERROR after they have
- * answered.
+ * Reads the body of a create call with its defaults, or, if queue is NULL, that
+ * of an update: settings that it does not name become -1.  NGX_ERROR after it
+ * has answered.
  */
-ngx_int_t ngx_queues_api_settings_new(ngx_queues_api_t *api,
-    ngx_queues_store_queue_t *queue);
-ngx_int_t ngx_queues_api_settings_change(ngx_queues_api_t *api,
-    ngx_queues_store_settings_t *settings);
+ngx_int_t ngx_queues_api_settings_read(ngx_queues_api_t *api,
+    ngx_queues_store_queue_t *queue, ngx_queues_store_settings_t *settings);
 
 /*
  * Rejects a delay that is not shorter than the retention.  stored is NULL for
@@ -121,13 +152,6 @@ ngx_int_t ngx_queues_api_settings_delay(ngx_queues_api_t *api,
 /* Answers what the store says of settings that were well-formed. */
 void ngx_queues_api_settings_error(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result);
-
-/*
- * The field type of the redrive policy, for ngx_queues_store_settings_t and
- * NGX_QUEUES_API_ALWAYS; and an error about the queue that it names.
- */
-ngx_int_t ngx_queues_api_read_policy(ngx_queues_api_input_t *in, void *member);
-void ngx_queues_api_policy_error(ngx_queues_api_t *api, const char *what);
 
 /* Write members of a queue's object: its settings; "counts" and "totals". */
 void ngx_queues_api_queue_write(ngx_queues_json_t *out,

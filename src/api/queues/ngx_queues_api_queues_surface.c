@@ -3,13 +3,7 @@
  * What of the Queues API is not a route.
  */
 
-#include "ngx_queues_api_import.h"
-
-
-typedef struct {
-    const char  *name;
-    ngx_uint_t   group;
-} ngx_queues_conf_group_t;
+#include "ngx_queues_api_messages.h"
 
 
 static char *ngx_queues_api_queues_parts(ngx_conf_t *cf, ngx_command_t *cmd,
@@ -19,12 +13,12 @@ static ngx_int_t ngx_queues_api_queues_names(ngx_queues_api_t *api,
 static ngx_int_t ngx_queues_api_queues_headers(ngx_http_request_t *r);
 
 
-static ngx_queues_conf_group_t  ngx_queues_conf_groups[] = {
-    { "all", NGX_QUEUES_CONF_ALL },
-    { "control", NGX_QUEUES_CONF_CONTROL },
-    { "live", NGX_QUEUES_CONF_LIVE },
-    { "receipts", NGX_QUEUES_CONF_RECEIPTS },
-    { NULL, 0 }
+static const ngx_conf_bitmask_t  ngx_queues_api_parts[] = {
+    { ngx_string("all"), NGX_QUEUES_CONF_ALL },
+    { ngx_string("control"), NGX_QUEUES_CONF_CONTROL },
+    { ngx_string("live"), NGX_QUEUES_CONF_LIVE },
+    { ngx_string("receipts"), NGX_QUEUES_CONF_RECEIPTS },
+    { ngx_null_string, 0 }
 };
 
 
@@ -64,29 +58,29 @@ ngx_queues_api_queues_parts(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 {
     ngx_queues_conf_loc_t *qlcf = conf;
 
-    ngx_str_t                *value;
-    ngx_uint_t                i;
-    ngx_queues_conf_main_t   *qmcf;
-    ngx_queues_conf_group_t  *g;
+    ngx_str_t                 *value;
+    ngx_uint_t                 i;
+    ngx_queues_conf_main_t    *qmcf;
+    const ngx_conf_bitmask_t  *part;
 
     value = cf->args->elts;
 
     for (i = 1; i < cf->args->nelts; i++) {
 
-        for (g = ngx_queues_conf_groups; g->name; g++) {
-            if (ngx_strcmp(value[i].data, g->name) == 0) {
+        for (part = ngx_queues_api_parts; part->mask; part++) {
+            if (ngx_queues_same_name(&value[i], &part->name)) {
                 break;
             }
         }
 
-        if (g->name == NULL) {
+        if (part->mask == 0) {
             return ngx_queues_conf_invalid(cf,
                                "invalid part \"%V\" in \"queues_api\": write "
                                "\"all\", \"control\", \"live\" or "
                                "\"receipts\"", &value[i]);
         }
 
-        qlcf->parts |= g->group;
+        qlcf->parts |= part->mask;
     }
 
     if (qlcf->parts == 0) {
@@ -109,16 +103,7 @@ ngx_queues_api_queues_names(ngx_queues_api_t *api, ngx_queues_conf_loc_t *qlcf)
     ngx_queues_http_note_t  *note;
 
     if (api->route->start == ngx_queues_api_diagnostics) {
-
-        /* as for metrics, the credential must cover all projects */
-
-        ngx_str_set(&api->project, "*");
-        ngx_str_set(&api->queue, "*");
-        ngx_str_set(&api->ref, "n*");
-
-        api->limits = NULL;
-
-        return NGX_OK;
+        return ngx_queues_api_all_projects(api, qlcf);
     }
 
     note = api->op->note;

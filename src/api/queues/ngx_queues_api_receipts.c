@@ -5,8 +5,15 @@
 #define NGX_QUEUES_API_REASON_MAX     1024
 #define NGX_QUEUES_API_REASON_PREFIX  "worker: "
 
+#define NGX_QUEUES_API_HANDLE_FIELD                                           \
+    ngx_queues_api_field("receiptHandle", ngx_queues_api_read_handle,         \
+                         ngx_queues_api_entry_t, handle,                      \
+                         .flags = NGX_QUEUES_API_ALWAYS)
 
-typedef struct ngx_queues_api_receipts_s  ngx_queues_api_receipts_t;
+#define NGX_QUEUES_API_REASON_FIELD                                           \
+    ngx_queues_api_field("reason", ngx_queues_api_read_reason,                \
+                         ngx_queues_api_entry_t, reason)
+
 
 typedef ngx_int_t (*ngx_queues_api_receipts_pt)(ngx_str_t *root,
     ngx_queues_store_receipt_t *receipts, ngx_uint_t n,
@@ -24,8 +31,9 @@ typedef struct {
 } ngx_queues_api_group_t;
 
 
-struct ngx_queues_api_receipts_s {
+typedef struct {
     ngx_queues_api_receipts_pt     call;
+    const ngx_queues_api_field_t  *entry;       /* its fields */
     ngx_uint_t                     n;
     ngx_uint_t                     ninvalid;
     ngx_queues_api_receipt_e       results[NGX_QUEUES_STORE_BATCH_MAX];
@@ -35,7 +43,7 @@ struct ngx_queues_api_receipts_s {
     ngx_uint_t                     waiting;     /* calls */
     const char                    *reason;      /* one of them failed */
     ngx_str_t                      detail;
-};
+} ngx_queues_api_receipts_t;
 
 
 typedef struct {
@@ -67,20 +75,16 @@ ngx_queues_api_receipt_group(ngx_queues_api_t *api,
         }
     }
 
-    group = ngx_pcalloc(api->op->pool, sizeof(ngx_queues_api_group_t));
+    group = ngx_queues_api_pcalloc(api, sizeof(ngx_queues_api_group_t) + len
+                                        + project->len + 1);
     if (group == NULL) {
         return NULL;
     }
 
+    p = (u_char *) (group + 1);
+
     group->api = api;
-    group->root.len = len + project->len + 1;
-
-    p = ngx_pnalloc(api->op->pool, group->root.len);
-    if (p == NULL) {
-        return NULL;
-    }
-
-    group->root.data = p;
+    group->root = (ngx_str_t) { len + project->len + 1, p };
 
     p = ngx_cpymem(p, NGX_QUEUES_STORE_ROOT_PREFIX, len);
     p = ngx_cpymem(p, project->data, project->len);
@@ -125,7 +129,7 @@ ngx_queues_api_receipt_add(ngx_queues_api_t *api,
 
     group = ngx_queues_api_receipt_group(api, ctx, &handle.project);
     if (group == NULL) {
-        return ngx_queues_api_no_memory(api);
+        return NGX_ERROR;
     }
 
     receipt = &group->receipts[group->n];
@@ -149,55 +153,52 @@ ngx_queues_api_read_ack(ngx_queues_api_input_t *item, void *ctx)
 }
 
 
-static ngx_int_t
-ngx_queues_api_read_acks(ngx_queues_api_input_t *in, void *ctx)
+ngx_uint_t
+ngx_queues_api_receipts_write(ngx_queues_json_t *out, const char *name,
+    ngx_queues_api_receipt_e *results, ngx_uint_t n)
 {
-    return ngx_queues_api_read_batch(in, NGX_QUEUES_BASE_JSON_STRING, "strings",
-                                     ngx_queues_api_read_ack, ctx)
-           == NGX_ERROR ? NGX_ERROR : NGX_OK;
+    ngx_uint_t  i, nok;
+
+    static const ngx_str_t  texts[] = {
+        ngx_string("{\"error\":\"receipt_handle_stale\"}"),
+        ngx_string("{\"ok\":true}"),
+        ngx_string("{\"error\":\"receipt_handle_stale\"}"),
+        ngx_string("{\"error\":\"receipt_handle_invalid\"}"),
+        ngx_string("{\"error\":\"no_dead_letter_queue\"}")
+    };
+
+    ngx_queues_json_array(out, name);
+
+    for (i = 0, nok = 0; i < n; i++) {
+        ngx_queues_json_raw(out, NULL, &texts[results[i]]);
+        nok += (results[i] == NGX_QUEUES_API_RECEIPT_OK);
+    }
+
+    ngx_queues_json_end_array(out);
+
+    return nok;
 }
-
-
-ngx_str_t  ngx_queues_api_receipt_texts[] = {
-    ngx_string("{\"error\":\"receipt_handle_stale\"}"),
-    ngx_string("{\"ok\":true}"),
-    ngx_string("{\"error\":\"receipt_handle_stale\"}"),
-    ngx_string("{\"error\":\"receipt_handle_invalid\"}"),
-    ngx_string("{\"error\":\"no_dead_letter_queue\"}")
-};
 
 
 static void
 ngx_queues_api_receipts_answer(ngx_queues_api_t *api,
     ngx_queues_api_receipts_t *ctx)
 {
-    ngx_uint_t                 i, nok;
-    ngx_queues_json_t          out;
-    ngx_queues_store_result_t  failed;
+    ngx_queues_json_t  out;
 
     if (ctx->reason) {
-        ngx_memzero(&failed, sizeof(ngx_queues_store_result_t));
-
-        failed.code = NGX_QUEUES_STORE_UNAVAILABLE;
-        failed.reason = ctx->reason;
-        failed.detail = ctx->detail;
-
-        ngx_queues_api_store_error(api, &failed);
+        ngx_queues_api_store_error(api, &(ngx_queues_store_result_t) {
+            .code = NGX_QUEUES_STORE_UNAVAILABLE,
+            .reason = ctx->reason,
+            .detail = ctx->detail
+        });
         return;
     }
 
     ngx_queues_api_begin(api, &out, 0);
-    ngx_queues_json_array(&out, "results");
 
-    for (i = 0, nok = 0; i < ctx->n; i++) {
-        ngx_queues_json_raw(&out, NULL,
-                            &ngx_queues_api_receipt_texts[ctx->results[i]]);
-        nok += (ctx->results[i] == NGX_QUEUES_API_RECEIPT_OK);
-    }
-
-    ngx_queues_json_end_array(&out);
-
-    api->op->note->messages = nok;
+    api->op->note->messages = ngx_queues_api_receipts_write(&out, "results",
+                                                         ctx->results, ctx->n);
 
     (void) ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }
@@ -274,45 +275,6 @@ ngx_queues_api_receipts_start(ngx_queues_api_t *api,
 }
 
 
-static void
-ngx_queues_api_receipts(ngx_queues_api_t *api,
-    const ngx_queues_api_field_t *fields, ngx_queues_api_receipts_pt call)
-{
-    ngx_queues_api_receipts_t  *ctx;
-
-    if (ngx_queues_api_handle_limit(api) != NGX_OK) {
-        return;
-    }
-
-    ctx = ngx_queues_api_context(api, sizeof(ngx_queues_api_receipts_t));
-
-    if (ctx == NULL) {
-        return;
-    }
-
-    ctx->call = call;
-
-    if (ngx_queues_api_read_body(api, &ngx_queues_api_strict, 0, fields, ctx)
-        == NGX_OK)
-    {
-        ngx_queues_api_receipts_start(api, ctx);
-    }
-}
-
-
-static void
-ngx_queues_api_ack(ngx_queues_api_t *api)
-{
-    static const ngx_queues_api_field_t  fields[] = {
-        { ngx_string("receiptHandles"), ngx_queues_api_read_acks,
-          .flags = NGX_QUEUES_API_ALWAYS },
-        ngx_queues_api_null_field
-    };
-
-    ngx_queues_api_receipts(api, fields, ngx_queues_store_ack);
-}
-
-
 static ngx_int_t
 ngx_queues_api_read_handle(ngx_queues_api_input_t *in, void *member)
 {
@@ -343,10 +305,10 @@ ngx_queues_api_read_reason(ngx_queues_api_input_t *in, void *member)
     }
 
     reason->len = sizeof(NGX_QUEUES_API_REASON_PREFIX) - 1 + len;
-    reason->data = ngx_pnalloc(in->api->op->pool, reason->len);
+    reason->data = ngx_queues_api_pcalloc(in->api, reason->len);
 
     if (reason->data == NULL) {
-        return ngx_queues_api_no_memory(in->api);
+        return NGX_ERROR;
     }
 
     p = ngx_queues_base_copy(reason->data, NGX_QUEUES_API_REASON_PREFIX);
@@ -366,9 +328,7 @@ ngx_queues_api_read_entry(ngx_queues_api_input_t *item, void *data)
         .visibility = NGX_QUEUES_STORE_DEAD_LETTER
     };
 
-    if (ngx_queues_api_read(item, item->parent->field->data, &entry)
-        != NGX_OK)
-    {
+    if (ngx_queues_api_read(item, ctx->entry, &entry) != NGX_OK) {
         return NGX_ERROR;
     }
 
@@ -380,14 +340,58 @@ ngx_queues_api_read_entry(ngx_queues_api_input_t *item, void *data)
 }
 
 
-/* The field's data is the table of an entry's fields. */
+/* The body has "entries" with these fields or, if they are NULL, handles. */
 
-static ngx_int_t
-ngx_queues_api_read_entries(ngx_queues_api_input_t *in, void *ctx)
+static void
+ngx_queues_api_receipts(ngx_queues_api_t *api,
+    const ngx_queues_api_field_t *entry, ngx_queues_api_receipts_pt call)
 {
-    return ngx_queues_api_read_batch(in, NGX_QUEUES_BASE_JSON_OBJECT, "objects",
-                                     ngx_queues_api_read_entry, ctx)
-           == NGX_ERROR ? NGX_ERROR : NGX_OK;
+    ngx_queues_api_receipts_t  *ctx;
+
+    static const ngx_queues_api_array_t  arrays[] = {
+        { 1, NGX_QUEUES_STORE_BATCH_MAX, NGX_QUEUES_BASE_JSON_STRING,
+          ngx_queues_api_read_ack, "1 to 10 strings" },
+        { 1, NGX_QUEUES_STORE_BATCH_MAX, NGX_QUEUES_BASE_JSON_OBJECT,
+          ngx_queues_api_read_entry, "1 to 10 objects" }
+    };
+
+    static const ngx_queues_api_field_t  handles[] = {
+        { ngx_string("receiptHandles"), ngx_queues_api_read_array,
+          .flags = NGX_QUEUES_API_ALWAYS, .data = &arrays[0] },
+        ngx_queues_api_null_field
+    };
+
+    static const ngx_queues_api_field_t  entries[] = {
+        { ngx_string("entries"), ngx_queues_api_read_array,
+          .flags = NGX_QUEUES_API_ALWAYS, .data = &arrays[1] },
+        ngx_queues_api_null_field
+    };
+
+    if (ngx_queues_api_handle_limit(api) != NGX_OK) {
+        return;
+    }
+
+    ctx = ngx_queues_api_context(api, sizeof(ngx_queues_api_receipts_t));
+    if (ctx == NULL) {
+        return;
+    }
+
+    ctx->call = call;
+    ctx->entry = entry;
+
+    if (ngx_queues_api_read_body(api, &ngx_queues_api_strict, 0,
+                                 entry ? entries : handles, ctx)
+        == NGX_OK)
+    {
+        ngx_queues_api_receipts_start(api, ctx);
+    }
+}
+
+
+static void
+ngx_queues_api_ack(ngx_queues_api_t *api)
+{
+    ngx_queues_api_receipts(api, NULL, ngx_queues_store_ack);
 }
 
 
@@ -395,26 +399,17 @@ static void
 ngx_queues_api_visibility(ngx_queues_api_t *api)
 {
     static const ngx_queues_api_field_t  entry[] = {
-        ngx_queues_api_field("receiptHandle", ngx_queues_api_read_handle,
-                             ngx_queues_api_entry_t, handle,
-                             .flags = NGX_QUEUES_API_ALWAYS),
+        NGX_QUEUES_API_HANDLE_FIELD,
         ngx_queues_api_field("visibilityTimeoutSeconds",
                              ngx_queues_api_read_required,
                              ngx_queues_api_entry_t, visibility,
                              .max = NGX_QUEUES_STORE_VISIBILITY_MAX,
                              .flags = NGX_QUEUES_API_ALWAYS),
-        ngx_queues_api_field("reason", ngx_queues_api_read_reason,
-                             ngx_queues_api_entry_t, reason),
+        NGX_QUEUES_API_REASON_FIELD,
         ngx_queues_api_null_field
     };
 
-    static const ngx_queues_api_field_t  fields[] = {
-        { ngx_string("entries"), ngx_queues_api_read_entries,
-          .flags = NGX_QUEUES_API_ALWAYS, .data = entry },
-        ngx_queues_api_null_field
-    };
-
-    ngx_queues_api_receipts(api, fields, ngx_queues_store_visibility);
+    ngx_queues_api_receipts(api, entry, ngx_queues_store_visibility);
 }
 
 
@@ -422,21 +417,12 @@ static void
 ngx_queues_api_dead_letter(ngx_queues_api_t *api)
 {
     static const ngx_queues_api_field_t  entry[] = {
-        ngx_queues_api_field("receiptHandle", ngx_queues_api_read_handle,
-                             ngx_queues_api_entry_t, handle,
-                             .flags = NGX_QUEUES_API_ALWAYS),
-        ngx_queues_api_field("reason", ngx_queues_api_read_reason,
-                             ngx_queues_api_entry_t, reason),
+        NGX_QUEUES_API_HANDLE_FIELD,
+        NGX_QUEUES_API_REASON_FIELD,
         ngx_queues_api_null_field
     };
 
-    static const ngx_queues_api_field_t  fields[] = {
-        { ngx_string("entries"), ngx_queues_api_read_entries,
-          .flags = NGX_QUEUES_API_ALWAYS, .data = entry },
-        ngx_queues_api_null_field
-    };
-
-    ngx_queues_api_receipts(api, fields, ngx_queues_store_report_failure);
+    ngx_queues_api_receipts(api, entry, ngx_queues_store_report_failure);
 }
 
 

@@ -1,5 +1,6 @@
 
-#include "ngx_queues_api_receive_ack.h"
+#include "ngx_queues_api_messages.h"
+#include "../core/ngx_queues_api_operations.h"
 #include "../core/ngx_queues_api_wait.h"
 
 
@@ -7,21 +8,181 @@
                                  "/queues/{queue}/messages"
 
 
+/* the field "ack" of a receive, and "ackResults" in its response */
+
+typedef struct {
+    ngx_queues_api_t            *api;
+    const char                  *failure;   /* NULL once Redis has results */
+
+    ngx_uint_t                   nhandles;
+    ngx_queues_api_receipt_e     results[NGX_QUEUES_STORE_BATCH_MAX];
+
+    /* the handles of this project, and their positions among all handles */
+    ngx_uint_t                   nreceipts;
+    ngx_queues_store_receipt_t   receipts[NGX_QUEUES_STORE_BATCH_MAX];
+    ngx_uint_t                   positions[NGX_QUEUES_STORE_BATCH_MAX];
+} ngx_queues_api_acks_t;
+
+
 /* a receive from its first try to the end of its request */
 
 typedef struct {
     ngx_queues_api_wait_t        wait;
     ngx_queues_store_receive_t   receive;
+    int64_t                      max;       /* receive.max, as a field type */
     ngx_queues_api_acks_t       *acks;      /* NULL: the request has no "ack" */
 } ngx_queues_api_receive_t;
 
 
-typedef struct {
-    int64_t                      max;
-    int64_t                      wait;
-    int64_t                      visibility;
-    ngx_queues_api_acks_t       *acks;
-} ngx_queues_api_receive_options_t;
+static ngx_int_t
+ngx_queues_api_acks_add(ngx_queues_api_input_t *item, void *data)
+{
+    ngx_queues_api_acks_t *acks = data;
+
+    u_char                    buf[NGX_QUEUES_BASE_HANDLE_MAX];
+    ngx_queues_base_handle_t  handle;
+
+    if (item->index == 0 && ngx_queues_api_handle_limit(acks->api) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    if (ngx_queues_api_handle_open(acks->api, &item->value.raw, &handle, buf)
+        == NGX_OK
+        && ngx_queues_same_name(&handle.project, &acks->api->project))
+    {
+        ngx_queues_api_receipt_of(&acks->receipts[acks->nreceipts], &handle);
+        acks->positions[acks->nreceipts++] = acks->nhandles;
+    }
+
+    acks->results[acks->nhandles++] = NGX_QUEUES_API_RECEIPT_INVALID;
+
+    return NGX_OK;
+}
+
+
+static const ngx_queues_api_array_t  ngx_queues_api_acks_array = {
+    0, NGX_QUEUES_STORE_BATCH_MAX, NGX_QUEUES_BASE_JSON_STRING,
+    ngx_queues_api_acks_add, "at most 10 strings"
+};
+
+
+static ngx_int_t
+ngx_queues_api_acks_read(ngx_queues_api_input_t *in, void *member)
+{
+    ngx_queues_api_acks_t **acks = member;
+
+    *acks = ngx_queues_api_pcalloc(in->api, sizeof(ngx_queues_api_acks_t));
+    if (*acks == NULL) {
+        return NGX_ERROR;
+    }
+
+    (*acks)->api = in->api;
+
+    return ngx_queues_api_read_array(in, *acks);
+}
+
+
+static void
+ngx_queues_api_acks_done(void *data, ngx_queues_store_result_t *result)
+{
+    ngx_queues_api_acks_t *acks = data;
+    ngx_queues_store_acked_t *acked = result->reply;
+
+    ngx_uint_t  i, nok, slot;
+
+    if (result->code == NGX_QUEUES_STORE_OK) {
+        acks->failure = NULL;
+
+        for (i = 0, nok = 0; i < acks->nreceipts; i++) {
+            acks->results[acks->positions[i]] = acked->ok[i]
+                                                ? NGX_QUEUES_API_RECEIPT_OK
+                                                : NGX_QUEUES_API_RECEIPT_STALE;
+            nok += acked->ok[i];
+        }
+
+        slot = ngx_queues_api_slot(acks->api->surface);
+        ngx_queues_stat_add(messages[NGX_QUEUES_STAT_ACKNOWLEDGED][slot], nok);
+
+    } else if (result->reason) {
+        acks->failure = result->reason;
+    }
+
+    ngx_queues_http_op_release(acks->api->op);
+}
+
+
+/*
+ * Starts the acks, and sets receive->after_ack if there are any.  The receive
+ * must be started next.  NGX_ERROR when out of memory.
+ */
+
+static ngx_int_t
+ngx_queues_api_acks_start(ngx_queues_api_acks_t *acks,
+    ngx_queues_store_receive_t *receive)
+{
+    ngx_queues_api_t *api = acks->api;
+
+    ngx_queues_api_handle_count(api, acks->nhandles - acks->nreceipts);
+
+    if (acks->nreceipts == 0) {
+        return NGX_OK;
+    }
+
+    if (ngx_queues_store_ack_first(&api->root, &api->ref, acks->receipts,
+                                   acks->nreceipts, receive->max,
+                                   ngx_queues_api_acks_done, acks)
+        != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    ngx_queues_http_op_hold(api->op);
+
+    acks->failure = "acknowledgment failed";
+    receive->after_ack = 1;
+
+    return NGX_OK;
+}
+
+
+/* Takes the result of that receive, and makes it fail if the acks did. */
+
+static void
+ngx_queues_api_acks_finish(ngx_queues_api_acks_t *acks,
+    ngx_queues_store_result_t *result)
+{
+    ngx_uint_t                 i, foreign;
+    ngx_queues_api_receipt_e  *outcome;
+
+    if (result->code != NGX_QUEUES_STORE_OK) {
+        return;
+    }
+
+    if (acks->failure) {
+        ngx_queues_api_claims_undo(acks->api, result);
+
+        result->code = NGX_QUEUES_STORE_UNAVAILABLE;
+        result->reason = acks->failure;
+        return;
+    }
+
+    /* only the receive's result shows which queue the path names */
+
+    for (i = 0, foreign = 0; i < acks->nreceipts; i++) {
+        outcome = &acks->results[acks->positions[i]];
+
+        if (*outcome == NGX_QUEUES_API_RECEIPT_STALE
+            && acks->receipts[i].place.queue != result->place.queue)
+        {
+            *outcome = NGX_QUEUES_API_RECEIPT_INVALID;
+            foreign++;
+        }
+    }
+
+    if (acks->api->op->request) {
+        ngx_queues_api_handle_count(acks->api, foreign);
+    }
+}
 
 
 /* an integer that may also come from the query string */
@@ -41,19 +202,20 @@ ngx_queues_api_read_option(ngx_queues_api_input_t *in, void *member)
 
 #define ngx_queues_api_receive_field(name, member, low, high)                 \
     ngx_queues_api_field(name, ngx_queues_api_read_option,                    \
-                         ngx_queues_api_receive_options_t, member,            \
+                         ngx_queues_api_receive_t, member,                    \
                          .min = low, .max = high,                             \
                          .flags = NGX_QUEUES_API_ALWAYS)
 
 static const ngx_queues_api_field_t  ngx_queues_api_receive_fields[] = {
     ngx_queues_api_receive_field("maxMessages", max,
                                  1, NGX_QUEUES_STORE_BATCH_MAX),
-    ngx_queues_api_receive_field("waitSeconds", wait,
+    ngx_queues_api_receive_field("waitSeconds", receive.wait,
                                  0, NGX_QUEUES_STORE_WAIT_MAX),
-    ngx_queues_api_receive_field("visibilityTimeoutSeconds", visibility,
+    ngx_queues_api_receive_field("visibilityTimeoutSeconds", receive.visibility,
                                  0, NGX_QUEUES_STORE_VISIBILITY_MAX),
-    { ngx_string("ack"), ngx_queues_api_acks_read,
-      .offset = offsetof(ngx_queues_api_receive_options_t, acks) },
+    ngx_queues_api_field("ack", ngx_queues_api_acks_read,
+                         ngx_queues_api_receive_t, acks,
+                         .data = &ngx_queues_api_acks_array),
     ngx_queues_api_null_field
 };
 
@@ -127,11 +289,23 @@ ngx_queues_api_receive_share(ngx_queues_api_t *api, ngx_queues_api_t *earlier,
 
 
 static ngx_int_t
-ngx_queues_api_receive_answer(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result)
+ngx_queues_api_receive_end(ngx_queues_api_t *api, ngx_queues_json_t *out)
 {
     ngx_queues_api_receive_t *ctx = api->data;
 
+    if (ctx->acks) {
+        (void) ngx_queues_api_receipts_write(out, "ackResults",
+                                     ctx->acks->results, ctx->acks->nhandles);
+    }
+
+    return ngx_queues_api_end(api, NGX_HTTP_OK, out);
+}
+
+
+static ngx_int_t
+ngx_queues_api_receive_answer(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
     ngx_queues_json_t  out;
 
     if (ngx_queues_api_claims_keep(api, result) != NGX_OK
@@ -142,80 +316,62 @@ ngx_queues_api_receive_answer(ngx_queues_api_t *api,
         return NGX_ERROR;
     }
 
-    if (ctx->acks) {
-        ngx_queues_api_acks_write(ctx->acks, &out);
-    }
-
-    return ngx_queues_api_end(api, NGX_HTTP_OK, &out);
+    return ngx_queues_api_receive_end(api, &out);
 }
 
 
 static void
 ngx_queues_api_receive_empty(ngx_queues_api_t *api)
 {
-    ngx_queues_api_receive_t *ctx = api->data;
-
     ngx_queues_json_t  out;
 
-    static u_char  empty[] = "{\"messages\":[]}";
-
     api->op->note->messages = 0;
-
-    if (ctx->acks == NULL) {
-        ngx_queues_api_answer(api, NGX_HTTP_OK, empty,
-                              empty + sizeof(empty) - 1);
-        return;
-    }
 
     ngx_queues_api_begin(api, &out, 0);
     ngx_queues_json_array(&out, "messages");
     ngx_queues_json_end_array(&out);
-    ngx_queues_api_acks_write(ctx->acks, &out);
 
-    (void) ngx_queues_api_end(api, NGX_HTTP_OK, &out);
+    (void) ngx_queues_api_receive_end(api, &out);
 }
 
 
 static const ngx_queues_api_waits_t  ngx_queues_api_receives = {
-    ngx_queues_api_receive_try,
-    ngx_queues_api_claims_found,
-    ngx_queues_api_claims_queue,
-    ngx_queues_api_receive_ms,
-    ngx_queues_api_receive_line,
-    ngx_queues_api_receive_share,
-    ngx_queues_api_receive_answer,
-    ngx_queues_api_claims_undo,
-    ngx_queues_api_claims_lost,
-    ngx_queues_api_receive_empty,
-    ngx_queues_api_store_error,
-    0,
-    0,
-    NULL
+    .try = ngx_queues_api_receive_try,
+    .found = ngx_queues_api_claims_found,
+    .queue = ngx_queues_api_claims_queue,
+    .ms = ngx_queues_api_receive_ms,
+    .line = ngx_queues_api_receive_line,
+    .share = ngx_queues_api_receive_share,
+    .answer = ngx_queues_api_receive_answer,
+    .undo = ngx_queues_api_claims_undo,
+    .lost = ngx_queues_api_claims_lost,
+    .empty = ngx_queues_api_receive_empty,
+    .error = ngx_queues_api_store_error
 };
 
 
 static void
 ngx_queues_api_receive(ngx_queues_api_t *api)
 {
-    ngx_queues_api_receive_t          *ctx;
-    ngx_queues_api_receive_options_t   options = { 1, -1, -1, NULL };
-
-    if (ngx_queues_api_read_body(api, &ngx_queues_api_strict, 1,
-                                 ngx_queues_api_receive_fields, &options)
-        != NGX_OK)
-    {
-        return;
-    }
+    ngx_queues_api_receive_t  *ctx;
 
     ctx = ngx_queues_api_context(api, sizeof(ngx_queues_api_receive_t));
     if (ctx == NULL) {
         return;
     }
 
-    ctx->receive.max = options.max;
-    ctx->receive.wait = options.wait;
-    ctx->receive.visibility = options.visibility;
-    ctx->acks = options.acks;
+    ctx->max = 1;
+    ctx->receive.wait = -1;
+    ctx->receive.visibility = -1;
+
+    if (ngx_queues_api_read_body(api, &ngx_queues_api_strict, 1,
+                                 ngx_queues_api_receive_fields, ctx)
+        != NGX_OK)
+    {
+        return;
+    }
+
+    ctx->receive.max = ctx->max;
 
     if (ctx->acks
         && ngx_queues_api_acks_start(ctx->acks, &ctx->receive) != NGX_OK)

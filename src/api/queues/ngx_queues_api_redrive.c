@@ -25,76 +25,37 @@ static void ngx_queues_api_redrive_step(ngx_queues_api_t *api);
 
 
 static ngx_int_t
-ngx_queues_api_redrive_ids(ngx_queues_api_input_t *in,
-    ngx_queues_store_lookup_t *lookup)
+ngx_queues_api_redrive_id(ngx_queues_api_input_t *item, void *lookup)
 {
-    u_char                       buf[NGX_QUEUES_BASE_UUID_LEN];
-    ngx_str_t                    id = { 0, buf };
-    ngx_queues_api_input_t       item;
-    ngx_queues_base_json_iter_t  it;
+    u_char     buf[NGX_QUEUES_BASE_UUID_LEN];
+    ngx_str_t  id = { 0, buf };
 
-    if (in->value.type != NGX_QUEUES_BASE_JSON_ARRAY) {
-        goto invalid;
+    if (item->value.type == NGX_QUEUES_BASE_JSON_STRING
+        && ngx_queues_base_json_decoded_length(&item->value.raw) == sizeof(buf))
+    {
+        id.len = ngx_queues_base_json_decode(buf, &item->value.raw) - buf;
     }
 
-    ngx_queues_api_items(in, &it, &item);
-
-    while (ngx_queues_api_next_item(&it, &item) == NGX_OK) {
-
-        if (item.index == NGX_QUEUES_STORE_LOOKUP_MAX) {
-            goto invalid;
-        }
-
-        id.len = (item.value.type == NGX_QUEUES_BASE_JSON_STRING
-                  && ngx_queues_base_json_decoded_length(&item.value.raw)
-                     == sizeof(buf))
-                 ? ngx_queues_base_json_decode(buf, &item.value.raw) - buf : 0;
-
-        if (ngx_queues_store_lookup_add(lookup, &id) != NGX_OK) {
-            return ngx_queues_api_reject(&item, "must be a messageId (a UUID)");
-        }
-    }
-
-    if (item.index) {
-        return NGX_OK;
-    }
-
-invalid:
-
-    return ngx_queues_api_reject(in,
-                                 "must be an array of 1 to 100 message ids");
+    return ngx_queues_store_lookup_add(lookup, &id) == NGX_OK
+           ? NGX_OK
+           : ngx_queues_api_reject(item, "must be a messageId (a UUID)");
 }
 
 
-static void
-ngx_queues_api_redrive_error(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result)
-{
-    const char  *rule;
+static const ngx_queues_api_array_t  ngx_queues_api_redrive_ids = {
+    1, NGX_QUEUES_STORE_LOOKUP_MAX, NGX_QUEUES_BASE_JSON_NULL,
+    ngx_queues_api_redrive_id, "1 to 100 message ids"
+};
 
-    static const ngx_str_t  name = ngx_string("destinationQueueId");
-
-    switch (result->code) {
-
-    case NGX_QUEUES_STORE_NO_DESTINATION:
-        rule = "must name an existing queue in this project";
-        break;
-
-    case NGX_QUEUES_STORE_DESTINATION_KIND:
-        rule = "must name a queue of the same kind (standard or fifo)";
-        break;
-
-    case NGX_QUEUES_STORE_DESTINATION_SELF:
-        rule = "must name a different queue";
-        break;
-
-    default:
-        ngx_queues_api_store_error(api, result);
-        return;
-    }
-
-    ngx_queues_api_invalid_input(api, "field", &name, rule);
-}
+static const ngx_queues_api_cause_t  ngx_queues_api_redrive_causes[] = {
+    { NGX_QUEUES_STORE_NO_DESTINATION, "destinationQueueId",
+      "must name an existing queue in this project" },
+    { NGX_QUEUES_STORE_DESTINATION_KIND, "destinationQueueId",
+      "must name a queue of the same kind (standard or fifo)" },
+    { NGX_QUEUES_STORE_DESTINATION_SELF, "destinationQueueId",
+      "must name a different queue" },
+    { .field = NULL }
+};
 
 
 static void
@@ -170,7 +131,7 @@ ngx_queues_api_redrive_done(ngx_queues_api_t *api,
     ngx_queues_store_redriven_t  *step;
 
     if (result->code != NGX_QUEUES_STORE_OK) {
-        ngx_queues_api_redrive_error(api, result);
+        ngx_queues_api_blame(api, result, ngx_queues_api_redrive_causes);
         return;
     }
 
@@ -243,7 +204,8 @@ ngx_queues_api_redrive(ngx_queues_api_t *api)
                              .flags = NGX_QUEUES_API_ALWAYS),
         ngx_queues_api_field("messageIds", ngx_queues_api_read_later,
                              ngx_queues_api_redrive_input_t, ids,
-                             .flags = NGX_QUEUES_API_ALWAYS),
+                             .flags = NGX_QUEUES_API_ALWAYS,
+                             .data = &ngx_queues_api_redrive_ids),
         ngx_queues_api_null_field
     };
 
@@ -255,7 +217,7 @@ ngx_queues_api_redrive(ngx_queues_api_t *api)
         || ngx_queues_api_read_body(api, &ngx_queues_api_strict, 1, fields, &in)
            != NGX_OK
         || (in.ids.value.raw.data != NULL
-            && ngx_queues_api_redrive_ids(&in.ids, &redrive->search.lookup)
+            && ngx_queues_api_read_array(&in.ids, &redrive->search.lookup)
                != NGX_OK)
         || (!ngx_queues_api_absent(&in.destination)
             && ngx_queues_api_read_ref(&in.destination,
@@ -279,22 +241,19 @@ ngx_queues_api_redrive(ngx_queues_api_t *api)
 void
 ngx_queues_api_delete_messages(ngx_queues_api_t *api)
 {
-    ngx_queues_api_redrive_t        *removal;
-    ngx_queues_api_redrive_input_t   in;
+    ngx_queues_api_redrive_t  *removal;
 
     static const ngx_queues_api_field_t  fields[] = {
-        ngx_queues_api_field("messageIds", ngx_queues_api_read_later,
-                             ngx_queues_api_redrive_input_t, ids,
-                             .flags = NGX_QUEUES_API_ALWAYS),
+        { ngx_string("messageIds"), ngx_queues_api_read_array,
+          .flags = NGX_QUEUES_API_ALWAYS, .data = &ngx_queues_api_redrive_ids },
         ngx_queues_api_null_field
     };
 
     removal = ngx_queues_api_context(api, sizeof(ngx_queues_api_redrive_t));
 
     if (removal == NULL
-        || ngx_queues_api_read_body(api, &ngx_queues_api_strict, 1, fields, &in)
-           != NGX_OK
-        || ngx_queues_api_redrive_ids(&in.ids, &removal->search.lookup)
+        || ngx_queues_api_read_body(api, &ngx_queues_api_strict, 1, fields,
+                                    &removal->search.lookup)
            != NGX_OK)
     {
         return;

@@ -14,11 +14,9 @@ ngx_queues_api_ref(ngx_queues_api_t *api, ngx_str_t *queue, ngx_str_t *ref)
 {
     u_char     *p;
     u_char      uuid[NGX_QUEUES_BASE_UUID_SIZE];
-    u_char      text_of_uuid[NGX_QUEUES_BASE_UUID_LEN];
+    u_char      printed[NGX_QUEUES_BASE_UUID_LEN];
     uint64_t    id;
     ngx_str_t   text;
-
-    text_of_uuid[0] = '\0';
 
     p = ngx_pnalloc(api->op->pool, 1 + NGX_QUEUES_BASE_SHORT_LEN + queue->len);
     if (p == NULL) {
@@ -27,32 +25,22 @@ ngx_queues_api_ref(ngx_queues_api_t *api, ngx_str_t *queue, ngx_str_t *ref)
 
     ref->data = p;
 
-    if (ngx_queues_base_uuid_parse(queue, uuid) == NGX_OK) {
-        (void) ngx_queues_base_uuid_print(text_of_uuid, uuid);
-    }
-
     /* in other letters than we write them it can be a name only */
 
-    if (queue->len == NGX_QUEUES_BASE_UUID_LEN
-        && ngx_memcmp(queue->data, text_of_uuid, NGX_QUEUES_BASE_UUID_LEN)
-           == 0)
+    if (queue->len == sizeof(printed)
+        && ngx_queues_base_uuid_parse(queue, uuid) == NGX_OK
+        && ngx_queues_base_uuid_print(printed, uuid)
+        && ngx_memcmp(queue->data, printed, sizeof(printed)) == 0)
     {
         *p++ = 'u';
         p = ngx_queues_base_short_print(p, ngx_queues_base_short_id(uuid));
-        p = ngx_cpymem(p, text_of_uuid, NGX_QUEUES_BASE_UUID_LEN);
+        p = ngx_cpymem(p, printed, sizeof(printed));
 
     } else if (queue->len == sizeof("que_") - 1 + NGX_QUEUES_BASE_SHORT_LEN
-               && ngx_memcmp(queue->data, "que_", sizeof("que_") - 1) == 0)
+               && ngx_queues_conf_after(queue, "que_", &text)
+               && ngx_queues_base_short_parse(&text, &id) == NGX_OK)
     {
-        text.data = queue->data + sizeof("que_") - 1;
-        text.len = NGX_QUEUES_BASE_SHORT_LEN;
-
-        *p++ = (ngx_queues_base_short_parse(&text, &id) == NGX_OK) ? 'q' : 'n';
-
-        if (ref->data[0] == 'n') {
-            text = *queue;
-        }
-
+        *p++ = 'q';
         p = ngx_cpymem(p, text.data, text.len);
 
     } else {
@@ -77,8 +65,6 @@ ngx_queues_api_sub(ngx_queues_api_t *api, ngx_str_t *subscription,
     uint64_t    id;
     ngx_str_t   text;
 
-    ngx_str_null(sub);
-
     p = ngx_pnalloc(api->op->pool, 1 + NGX_QUEUES_BASE_SHORT_LEN
                                    + NGX_QUEUES_BASE_UUID_LEN);
     if (p == NULL) {
@@ -92,17 +78,11 @@ ngx_queues_api_sub(ngx_queues_api_t *api, ngx_str_t *subscription,
         p = ngx_queues_base_short_print(p, ngx_queues_base_short_id(uuid));
         p = ngx_queues_base_uuid_print(p, uuid);
 
-    } else if (subscription->len > sizeof("qsb_") - 1
-               && ngx_memcmp(subscription->data, "qsb_", sizeof("qsb_") - 1)
-                  == 0)
+    } else if (ngx_queues_conf_after(subscription, "qsb_", &text)
+               && ngx_queues_base_short_parse(&text, &id) == NGX_OK)
     {
-        text.data = subscription->data + sizeof("qsb_") - 1;
-        text.len = subscription->len - (sizeof("qsb_") - 1);
-
-        if (ngx_queues_base_short_parse(&text, &id) == NGX_OK) {
-            *p++ = 'q';
-            p = ngx_queues_base_short_print(p, id);
-        }
+        *p++ = 'q';
+        p = ngx_queues_base_short_print(p, id);
     }
 
     sub->len = p - sub->data;
@@ -112,28 +92,44 @@ ngx_queues_api_sub(ngx_queues_api_t *api, ngx_str_t *subscription,
 
 
 ngx_int_t
-ngx_queues_api_read_queue(ngx_queues_api_input_t *in, ngx_str_t *text,
-    ngx_str_t *ref)
+ngx_queues_api_read_text(ngx_queues_api_input_t *in, const char *prefix,
+    const char *rule, ngx_str_t *text)
 {
-    u_char      *p;
-    ngx_uint_t   suffix;
+    u_char  *p;
 
     if (in->value.type != NGX_QUEUES_BASE_JSON_STRING) {
-        return ngx_queues_api_reject(in, "must be the id or name of a queue");
+        return ngx_queues_api_reject(in, "%s", rule);
     }
 
-    p = ngx_queues_api_alloc(in->api, in->value.raw.len + 1);
-    if (p == NULL) {
+    text->data = ngx_queues_api_alloc(in->api, ngx_strlen(prefix)
+                                               + in->value.raw.len + 1);
+    if (text->data == NULL) {
         return NGX_ERROR;
     }
 
-    text->data = p;
-    text->len = ngx_queues_base_json_decode(p, &in->value.raw) - p;
+    p = ngx_cpymem(text->data, prefix, ngx_strlen(prefix));
+    text->len = ngx_queues_base_json_decode(p, &in->value.raw) - text->data;
+
+    return NGX_OK;
+}
+
+
+ngx_int_t
+ngx_queues_api_read_queue(ngx_queues_api_input_t *in, ngx_str_t *text,
+    ngx_str_t *ref)
+{
+    ngx_uint_t  suffix;
+
+    static const char  rule[] = "must be the id or name of a queue";
+
+    if (ngx_queues_api_read_text(in, "", rule, text) != NGX_OK) {
+        return NGX_ERROR;
+    }
 
     /* every id is also a valid name */
 
     if (ngx_queues_base_queue_name_check(text, &suffix) != NGX_OK) {
-        return ngx_queues_api_reject(in, "must be the id or name of a queue");
+        return ngx_queues_api_reject(in, rule);
     }
 
     if (ngx_queues_api_ref(in->api, text, ref) != NGX_OK) {
@@ -156,13 +152,9 @@ ngx_queues_api_read_ref(ngx_queues_api_input_t *in, void *member)
 static void
 ngx_queues_api_other_denied(ngx_queues_api_t *api)
 {
-    ngx_str_t  permission;
-
-    permission = api->route->permission;
-
     ngx_queues_api_error(api, NGX_QUEUES_API_PERMISSION_DENIED, NULL,
                          "The credential lacks the permission %V on a queue "
-                         "named in the request.", &permission);
+                         "named in the request.", &api->route->permission);
 }
 
 

@@ -1,7 +1,7 @@
 
 /* Scheduled messages: "deliverAt", and "delay=" of queues_enqueue. */
 
-#include "ngx_queues_api_schedule.h"
+#include "ngx_queues_api_messages.h"
 #include "../../base/text/ngx_queues_base_moment.h"
 
 

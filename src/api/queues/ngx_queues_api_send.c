@@ -1,6 +1,5 @@
 
 #include "ngx_queues_api_messages.h"
-#include "ngx_queues_api_schedule.h"
 
 #include <openssl/evp.h>
 
@@ -15,7 +14,7 @@ typedef struct {
 
 /* what errors need, since the messages are gone when Redis replies */
 typedef struct {
-    ngx_uint_t                batch;
+    ngx_uint_t                single;
     ngx_uint_t                n;
     ngx_queues_api_fault_t    if_too_late;  /* the longest delay */
     ngx_queues_api_fault_t    if_standard;
@@ -70,24 +69,18 @@ ngx_queues_api_send_faults(ngx_queues_api_send_t *send, ngx_uint_t i,
 
 /* The path of a message's field, for errors after the body has been read. */
 
-static ngx_int_t
+static ngx_str_t
 ngx_queues_api_send_path(ngx_queues_api_t *api, ngx_uint_t index,
-    const char *name, ngx_str_t *path)
+    const char *name, u_char *buf)
 {
     ngx_queues_api_send_t *send = api->data;
 
-    ngx_queues_api_field_t  messages = { .name = ngx_string("messages") };
-    ngx_queues_api_field_t  field = {
-        .name = { ngx_strlen(name), (u_char *) name }
-    };
+    u_char  *end;
 
-    ngx_queues_api_input_t  array = { .field = &messages };
-    ngx_queues_api_input_t  item = { .parent = &array, .index = index };
-    ngx_queues_api_input_t  in = { .api = api, .field = &field };
+    end = send->single ? ngx_sprintf(buf, "%s", name)
+                       : ngx_sprintf(buf, "messages[%ui].%s", index, name);
 
-    in.parent = send->batch ? &item : NULL;
-
-    return ngx_queues_api_path(&in, path);
+    return (ngx_str_t) { end - buf, buf };
 }
 
 
@@ -97,62 +90,40 @@ ngx_queues_api_send_error(ngx_queues_api_t *api,
 {
     ngx_queues_api_send_t *send = api->data;
 
+    u_char                   buf[NGX_QUEUES_API_FIELD_MAX];
     ngx_str_t                path;
     ngx_queues_api_fault_t  *fault;
 
-    switch (code) {
+    if (code == NGX_QUEUES_STORE_TOO_BIG) {
+        path = ngx_queues_api_send_path(api, result->index, "body", buf);
 
-    case NGX_QUEUES_STORE_TOO_BIG:
-
-        if (ngx_queues_api_send_path(api, result->index, "body", &path)
-            == NGX_OK)
-        {
-            ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, &path,
-                                 "The field \"%V\" exceeds this queue's limit "
-                                 "of %L bytes (maxMessageBytes).",
-                                 &path, result->limit);
-        }
-
+        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, &path,
+                             "The field \"%V\" exceeds this queue's limit "
+                             "of %L bytes (maxMessageBytes).",
+                             &path, result->limit);
         return;
-
-    case NGX_QUEUES_STORE_LIMIT:
-
-        fault = &send->if_too_late;
-
-        if (fault->field == NULL
-            || ngx_queues_api_send_path(api, fault->index, fault->field, &path)
-               == NGX_OK)
-        {
-            ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT,
-                                 fault->field ? &path : NULL,
-                                 "%V", &result->detail);
-        }
-
-        return;
-
-    case NGX_QUEUES_STORE_IS_FIFO:
-        fault = &send->if_fifo;
-        break;
-
-    case NGX_QUEUES_STORE_NOT_FIFO:
-        fault = &send->if_standard;
-        break;
-
-    case NGX_QUEUES_STORE_NO_DEDUPLICATION:
-        fault = &send->if_no_deduplication;
-        break;
-
-    default:
-        fault = NULL;
     }
 
-    if (fault == NULL || fault->field == NULL) {
-        ngx_queues_api_store_error(api, result);
+    fault = code == NGX_QUEUES_STORE_LIMIT ? &send->if_too_late
+            : code == NGX_QUEUES_STORE_IS_FIFO ? &send->if_fifo
+            : code == NGX_QUEUES_STORE_NOT_FIFO ? &send->if_standard
+            : code == NGX_QUEUES_STORE_NO_DEDUPLICATION
+                ? &send->if_no_deduplication : NULL;
 
-    } else if (ngx_queues_api_send_path(api, fault->index, fault->field, &path)
-               == NGX_OK)
-    {
+    if (fault && fault->field) {
+        path = ngx_queues_api_send_path(api, fault->index, fault->field, buf);
+    }
+
+    if (code == NGX_QUEUES_STORE_LIMIT) {
+        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT,
+                             fault->field ? &path : NULL,
+                             "%V", &result->detail);
+
+    } else if (fault && fault->field) {
         ngx_queues_api_invalid_input(api, "field", &path, fault->rule);
+
+    } else {
+        ngx_queues_api_store_error(api, result);
     }
 }
 
@@ -353,28 +324,25 @@ ngx_queues_api_send_delays(ngx_queues_api_t *api,
 void
 ngx_queues_api_send(ngx_queues_api_t *api)
 {
-    ngx_int_t                 n;
     ngx_queues_api_send_t    *send;
-    ngx_queues_store_send_t   messages[NGX_QUEUES_STORE_BATCH_MAX];
+    ngx_queues_api_batch_t    batch;
+    ngx_queues_store_send_t  *messages = batch.messages;
 
     send = ngx_queues_api_context(api, sizeof(ngx_queues_api_send_t));
-    if (send == NULL) {
+
+    if (send == NULL || ngx_queues_api_read_send(api, &batch) != NGX_OK) {
         return;
     }
 
-    n = ngx_queues_api_read_send(api, messages, &send->batch);
+    send->single = batch.single;
 
-    if (n == NGX_ERROR) {
-        return;
-    }
-
-    for (send->n = 0; send->n < (ngx_uint_t) n; send->n++) {
+    for (send->n = 0; send->n < batch.n; send->n++) {
         ngx_queues_api_send_faults(send, send->n, &messages[send->n]);
     }
 
     ngx_queues_api_send_delays(api, messages);
 
-    if (ngx_queues_api_idempotency_tokens(api, messages, n) != NGX_OK) {
+    if (ngx_queues_api_idempotency_tokens(api, messages, send->n) != NGX_OK) {
         return;
     }
 

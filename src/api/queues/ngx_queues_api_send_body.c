@@ -1,8 +1,7 @@
 
 /* Reads the body of a send: one message, or a batch in "messages". */
 
-#include "ngx_queues_api_import.h"
-#include "ngx_queues_api_schedule.h"
+#include "ngx_queues_api_messages.h"
 
 
 /* as JSON text: ten of the largest, fully escaped, and some whitespace */
@@ -42,12 +41,6 @@ typedef struct {
 
 static const ngx_queues_api_field_t  ngx_queues_api_message_fields[] = {
     NGX_QUEUES_API_MESSAGE_FIELDS,
-    ngx_queues_api_null_field
-};
-
-static const ngx_queues_api_field_t  ngx_queues_api_send_fields[] = {
-    NGX_QUEUES_API_MESSAGE_FIELDS,
-    ngx_queues_api_send_field("messages", messages),
     ngx_queues_api_null_field
 };
 
@@ -97,9 +90,7 @@ ngx_queues_api_attribute_error(ngx_str_t *name,
     for (i = 0; i < len; i++) {
         c = decoded[i];
 
-        if (!(c >= 'a' && c <= 'z') && !(c >= 'A' && c <= 'Z')
-            && !(c >= '0' && c <= '9') && c != '_' && c != '.' && c != '-')
-        {
+        if (!isalnum(c) && c != '_' && c != '.' && c != '-') {
             return "must have names of letters, digits, \"_\", \".\" and "
                    "\"-\" only";
         }
@@ -210,9 +201,9 @@ ngx_queues_api_read_fifo_id(ngx_queues_api_input_t *in, void *member)
         len = ngx_queues_base_json_decoded_length(id);
 
         if (len != id->len && len <= NGX_QUEUES_API_ID_MAX) {
-            id->data = ngx_pnalloc(in->api->op->pool, len);
+            id->data = ngx_queues_api_pcalloc(in->api, len);
             if (id->data == NULL) {
-                return ngx_queues_api_no_memory(in->api);
+                return NGX_ERROR;
             }
 
             id->len = ngx_queues_base_json_decode(id->data, &in->value.raw)
@@ -254,8 +245,10 @@ ngx_queues_api_read_message(ngx_queues_api_send_input_t *in,
 
 
 static ngx_int_t
-ngx_queues_api_read_batch_item(ngx_queues_api_input_t *item, void *messages)
+ngx_queues_api_read_batch_item(ngx_queues_api_input_t *item, void *data)
 {
+    ngx_queues_api_batch_t *batch = data;
+
     ngx_queues_api_send_input_t  in;
 
     ngx_memzero(&in, sizeof(in));
@@ -265,50 +258,25 @@ ngx_queues_api_read_batch_item(ngx_queues_api_input_t *item, void *messages)
         return NGX_ERROR;
     }
 
-    return ngx_queues_api_read_message(&in,
-                            (ngx_queues_store_send_t *) messages + item->index);
+    return ngx_queues_api_read_message(&in, &batch->messages[batch->n++]);
 }
 
 
-ngx_int_t
-ngx_queues_api_read_batch(ngx_queues_api_input_t *in,
-    ngx_queues_base_json_type_e type, const char *items,
-    ngx_queues_api_read_pt read, void *data)
-{
-    ngx_queues_api_input_t       item;
-    ngx_queues_base_json_iter_t  it;
+static const ngx_queues_api_array_t  ngx_queues_api_send_messages = {
+    1, NGX_QUEUES_STORE_BATCH_MAX, NGX_QUEUES_BASE_JSON_OBJECT,
+    ngx_queues_api_read_batch_item, "1 to 10 message objects"
+};
 
-    if (in->value.type != NGX_QUEUES_BASE_JSON_ARRAY) {
-        goto invalid;
-    }
-
-    ngx_queues_api_items(in, &it, &item);
-
-    while (ngx_queues_api_next_item(&it, &item) == NGX_OK) {
-
-        if (item.index == NGX_QUEUES_STORE_BATCH_MAX || item.value.type != type)
-        {
-            goto invalid;
-        }
-
-        if (read(&item, data) != NGX_OK) {
-            return NGX_ERROR;
-        }
-    }
-
-    if (item.index) {
-        return (ngx_int_t) item.index;
-    }
-
-invalid:
-
-    return ngx_queues_api_reject(in, "must be an array of 1 to 10 %s", items);
-}
+static const ngx_queues_api_field_t  ngx_queues_api_send_fields[] = {
+    NGX_QUEUES_API_MESSAGE_FIELDS,
+    ngx_queues_api_send_field("messages", messages,
+                              .data = &ngx_queues_api_send_messages),
+    ngx_queues_api_null_field
+};
 
 
 ngx_int_t
-ngx_queues_api_read_send(ngx_queues_api_t *api,
-    ngx_queues_store_send_t *messages, ngx_uint_t *batch)
+ngx_queues_api_read_send(ngx_queues_api_t *api, ngx_queues_api_batch_t *batch)
 {
     ngx_uint_t                    i;
     ngx_queues_api_send_input_t   in;
@@ -316,9 +284,12 @@ ngx_queues_api_read_send(ngx_queues_api_t *api,
         &in.body, &in.attributes, &in.delay, &in.deliver_at, &in.group, &in.id
     };
 
+    batch->n = 0;
+    batch->single = 0;
+
     if (api->route == ngx_queues_api_import_routes) {
-        *batch = 1;
-        return ngx_queues_api_read_import(api, messages);
+        return ngx_queues_api_read_body(api, &ngx_queues_api_strict, 0,
+                                        ngx_queues_api_import_fields, batch);
     }
 
     ngx_memzero(&in, sizeof(in));
@@ -330,11 +301,9 @@ ngx_queues_api_read_send(ngx_queues_api_t *api,
         return NGX_ERROR;
     }
 
-    *batch = !ngx_queues_api_absent(&in.messages);
-
-    if (!*batch) {
-        return ngx_queues_api_read_message(&in, messages) == NGX_OK ? 1
-                                                                    : NGX_ERROR;
+    if (ngx_queues_api_absent(&in.messages)) {
+        batch->single = 1;
+        return ngx_queues_api_read_message(&in, &batch->messages[batch->n++]);
     }
 
     for (i = 0; i < sizeof(single) / sizeof(single[0]); i++) {
@@ -344,7 +313,5 @@ ngx_queues_api_read_send(ngx_queues_api_t *api,
         }
     }
 
-    return ngx_queues_api_read_batch(&in.messages, NGX_QUEUES_BASE_JSON_OBJECT,
-                                     "message objects",
-                                     ngx_queues_api_read_batch_item, messages);
+    return ngx_queues_api_read_array(&in.messages, batch);
 }

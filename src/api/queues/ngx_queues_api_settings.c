@@ -37,30 +37,21 @@ ngx_queues_api_read_queue_name(ngx_queues_api_input_t *in, void *member)
 
     ngx_str_t  *name;
 
+    static const char  rule[] =
+        "must be 1 to 80 letters, digits, \"_\" or \"-\"";
+
     if (identity->queue == NULL) {
         return ngx_queues_api_read_unchanged(in);
     }
 
-    if (in->value.type == NGX_QUEUES_BASE_JSON_STRING) {
-        name = &identity->queue->name;
+    name = &identity->queue->name;
 
-        name->data = ngx_queues_api_alloc(in->api, in->value.raw.len + 1);
-        if (name->data == NULL) {
-            return NGX_ERROR;
-        }
-
-        name->len = ngx_queues_base_json_decode(name->data, &in->value.raw)
-                    - name->data;
-
-        if (ngx_queues_base_queue_name_check(name, &identity->fifo_suffix)
-            == NGX_OK)
-        {
-            return NGX_OK;
-        }
+    if (ngx_queues_api_read_text(in, "", rule, name) != NGX_OK) {
+        return NGX_ERROR;
     }
 
-    return ngx_queues_api_reject(in, "must be 1 to 80 letters, digits, \"_\" "
-                                 "or \"-\"");
+    return ngx_queues_base_queue_name_check(name, &identity->fifo_suffix)
+           == NGX_OK ? NGX_OK : ngx_queues_api_reject(in, rule);
 }
 
 
@@ -101,6 +92,40 @@ ngx_queues_api_read_by_content(ngx_queues_api_input_t *in, void *member)
 }
 
 
+static ngx_int_t
+ngx_queues_api_read_policy(ngx_queues_api_input_t *in, void *member)
+{
+    ngx_queues_store_settings_t *settings = member;
+
+    static const ngx_queues_api_field_t  fields[] = {
+        ngx_queues_api_field("deadLetterQueueId", ngx_queues_api_read_ref,
+                             ngx_queues_store_settings_t, dead_letter,
+                             .flags = NGX_QUEUES_API_ALWAYS),
+        ngx_queues_api_field("maxReceiveCount", ngx_queues_api_read_required,
+                             ngx_queues_store_settings_t, max_receives,
+                             .min = 1, .max = NGX_QUEUES_STORE_RECEIVES_MAX,
+                             .flags = NGX_QUEUES_API_ALWAYS),
+        ngx_queues_api_null_field
+    };
+
+    if (in->value.type == NGX_QUEUES_BASE_JSON_OBJECT) {
+        return ngx_queues_api_read(in, fields, settings);
+    }
+
+    if (!ngx_queues_api_absent(in)) {
+        return ngx_queues_api_reject(in, "must be an object or null");
+    }
+
+    /* null removes the policy; a missing field keeps it */
+
+    if (in->value.raw.data) {
+        settings->max_receives = 0;
+    }
+
+    return NGX_OK;
+}
+
+
 /*
  * An error lists the settings before the name and kind, but those two are
  * checked first.  So the body is read twice, with the same fields.
@@ -130,59 +155,42 @@ static const ngx_queues_api_field_t  ngx_queues_api_settings_fields[] = {
 };
 
 
-static ngx_int_t
+ngx_int_t
 ngx_queues_api_settings_read(ngx_queues_api_t *api,
-    ngx_queues_api_identity_t *identity, ngx_queues_store_settings_t *settings)
+    ngx_queues_store_queue_t *queue, ngx_queues_store_settings_t *settings)
 {
-    ngx_queues_api_input_t  body;
+    ngx_queues_api_input_t     body;
+    ngx_queues_api_identity_t  identity = { .queue = queue };
 
-    static ngx_str_t  name = ngx_string("name");
-
-    if (ngx_queues_api_parse_body(api, &ngx_queues_api_strict,
-                                  identity->queue == NULL, &body)
+    if (ngx_queues_api_parse_body(api, &ngx_queues_api_strict, queue == NULL,
+                                  &body)
         != NGX_OK
-        || ngx_queues_api_read(&body, ngx_queues_api_identity_fields, identity)
+        || ngx_queues_api_read(&body, ngx_queues_api_identity_fields, &identity)
            != NGX_OK)
     {
         return NGX_ERROR;
     }
 
-    if (identity->fifo_suffix && !identity->fifo) {
-        return ngx_queues_api_invalid_input(api, "field", &name,
+    if (identity.fifo_suffix && !identity.fifo) {
+        return ngx_queues_api_invalid_field(api, "name",
                         "may end in \".fifo\" only if the kind is \"fifo\"");
     }
 
     ngx_queues_store_settings_init(settings);
 
-    return ngx_queues_api_read(&body, ngx_queues_api_settings_fields, settings);
-}
-
-
-ngx_int_t
-ngx_queues_api_settings_new(ngx_queues_api_t *api,
-    ngx_queues_store_queue_t *queue)
-{
-    ngx_queues_api_identity_t  identity = { .queue = queue };
-
-    if (ngx_queues_api_settings_read(api, &identity, &queue->settings)
+    if (ngx_queues_api_read(&body, ngx_queues_api_settings_fields, settings)
         != NGX_OK)
     {
         return NGX_ERROR;
     }
 
-    ngx_queues_store_settings_complete(&queue->settings, 0);
+    if (queue == NULL) {
+        return NGX_OK;
+    }
 
-    return ngx_queues_api_settings_delay(api, &queue->settings, NULL);
-}
+    ngx_queues_store_settings_complete(settings, 0);
 
-
-ngx_int_t
-ngx_queues_api_settings_change(ngx_queues_api_t *api,
-    ngx_queues_store_settings_t *settings)
-{
-    ngx_queues_api_identity_t  identity = { .queue = NULL };
-
-    return ngx_queues_api_settings_read(api, &identity, settings);
+    return ngx_queues_api_settings_delay(api, settings, NULL);
 }
 
 
@@ -191,7 +199,6 @@ ngx_queues_api_settings_delay(ngx_queues_api_t *api,
     ngx_queues_store_settings_t *wanted, ngx_queues_store_settings_t *stored)
 {
     int64_t     delay, retention;
-    ngx_str_t   field;
     ngx_uint_t  changed;
 
     delay = wanted->delay;
@@ -216,9 +223,8 @@ ngx_queues_api_settings_delay(ngx_queues_api_t *api,
         return NGX_OK;
     }
 
-    field = ngx_queues_store_settings[changed].json;
-
-    return ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, &field,
+    return ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT,
+                         &ngx_queues_store_settings[changed].json,
                          "The delaySeconds of %L must be less than the "
                          "retentionSeconds of %L, or messages would expire "
                          "before they are delivered.", delay, retention);
@@ -229,46 +235,28 @@ void
 ngx_queues_api_settings_error(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
-    static ngx_str_t  by_content = ngx_string("contentBasedDeduplication");
-    static ngx_str_t  window = ngx_string("deduplicationWindowSeconds");
-    static ngx_str_t  retention = ngx_string("retentionSeconds");
+    static const ngx_str_t  retention = ngx_string("retentionSeconds");
 
-    switch (result->code) {
+    static const ngx_queues_api_cause_t  causes[] = {
+        { NGX_QUEUES_STORE_NOT_FIFO, "contentBasedDeduplication",
+          "is allowed only for FIFO queues and queues with "
+          "deduplicationWindowSeconds" },
+        { NGX_QUEUES_STORE_IS_FIFO, "deduplicationWindowSeconds",
+          "must be 0 for a FIFO queue, whose window is always 5 minutes" },
+        { NGX_QUEUES_STORE_NO_DEAD_LETTER, "redrivePolicy.deadLetterQueueId",
+          "must name an existing queue in this project" },
+        { NGX_QUEUES_STORE_DEAD_LETTER_KIND, "redrivePolicy.deadLetterQueueId",
+          "must name a queue of the same kind (standard or fifo)" },
+        { NGX_QUEUES_STORE_DEAD_LETTER_SELF, "redrivePolicy.deadLetterQueueId",
+          "must name a different queue" },
+        { .field = NULL }
+    };
 
-    case NGX_QUEUES_STORE_LIMIT:
+    if (result->code == NGX_QUEUES_STORE_LIMIT) {
         ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, &retention,
                              "%V", &result->detail);
-        return;
 
-    case NGX_QUEUES_STORE_NOT_FIFO:
-        ngx_queues_api_invalid_input(api, "field", &by_content,
-                                     "is allowed only for FIFO queues and "
-                                     "queues with deduplicationWindowSeconds");
-        return;
-
-    case NGX_QUEUES_STORE_IS_FIFO:
-        ngx_queues_api_invalid_input(api, "field", &window,
-                                     "must be 0 for a FIFO queue, whose window "
-                                     "is always 5 minutes");
-        return;
-
-    case NGX_QUEUES_STORE_NO_DEAD_LETTER:
-        ngx_queues_api_policy_error(api,
-                                    "must name an existing queue in this "
-                                    "project");
-        return;
-
-    case NGX_QUEUES_STORE_DEAD_LETTER_KIND:
-        ngx_queues_api_policy_error(api,
-                                    "must name a queue of the same kind "
-                                    "(standard or fifo)");
-        return;
-
-    case NGX_QUEUES_STORE_DEAD_LETTER_SELF:
-        ngx_queues_api_policy_error(api, "must name a different queue");
-        return;
-
-    default:
-        ngx_queues_api_store_error(api, result);
+    } else {
+        ngx_queues_api_blame(api, result, causes);
     }
 }

@@ -5,23 +5,32 @@
 #define NGX_QUEUES_API_SUBSCRIPTION_LIST_KIND  "/subscriptions"
 
 
-static const ngx_str_t  ngx_queues_api_queue_param = ngx_string("queue");
-
-
 /* as with queues, a page is short if the principal may not see some items */
 
 static void
-ngx_queues_api_subscription_page(ngx_queues_api_t *api,
-    ngx_queues_store_subscription_page_t *page)
+ngx_queues_api_subscription_list_done(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
 {
-    ngx_queues_store_subscription_t *s = page->subscriptions.elts;
+    ngx_queues_store_subscription_page_t *page = result->reply;
 
-    u_char             buf[NGX_QUEUES_BASE_SHORT_LEN
-                           + NGX_QUEUES_BASE_UUID_LEN];
-    ngx_str_t          last = { 0, buf };
-    ngx_uint_t         i, n;
-    ngx_queues_json_t  out;
+    u_char                            buf[NGX_QUEUES_BASE_SHORT_LEN
+                                          + NGX_QUEUES_BASE_UUID_LEN];
+    ngx_str_t                         last = { 0, buf };
+    ngx_uint_t                        i, n;
+    ngx_queues_json_t                 out;
+    ngx_queues_store_subscription_t  *s;
 
+    if (result->code == NGX_QUEUES_STORE_NO_QUEUE) {
+        ngx_queues_api_no_queue(api, &(ngx_str_t) ngx_string("queue"));
+        return;
+    }
+
+    if (result->code != NGX_QUEUES_STORE_OK) {
+        ngx_queues_api_store_error(api, result);
+        return;
+    }
+
+    s = page->subscriptions.elts;
     n = page->subscriptions.nelts;
 
     ngx_queues_api_begin(api, &out, 512 * n);
@@ -49,22 +58,6 @@ ngx_queues_api_subscription_page(ngx_queues_api_t *api,
 
 
 static void
-ngx_queues_api_subscription_list_done(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result)
-{
-    if (result->code == NGX_QUEUES_STORE_OK) {
-        ngx_queues_api_subscription_page(api, result->reply);
-
-    } else if (result->code == NGX_QUEUES_STORE_NO_QUEUE) {
-        ngx_queues_api_no_queue(api, &ngx_queues_api_queue_param);
-
-    } else {
-        ngx_queues_api_store_error(api, result);
-    }
-}
-
-
-static void
 ngx_queues_api_subscription_list_start(ngx_queues_api_t *api)
 {
     ngx_queues_store_subscription_query_t *query = api->data;
@@ -72,26 +65,6 @@ ngx_queues_api_subscription_list_start(ngx_queues_api_t *api)
     query->queue_ref = api->ref;
     ngx_queues_api_invoke_any(api, ngx_queues_store_subscription_list, query,
                               ngx_queues_api_subscription_list_done);
-}
-
-
-static ngx_int_t
-ngx_queues_api_subscription_list_queue(ngx_queues_api_t *api, ngx_str_t *value)
-{
-    if (value->len == 0) {
-        ngx_queues_api_invalid_input(api, "field", &ngx_queues_api_queue_param,
-                                     "must be the id or name of a queue");
-        return NGX_ERROR;
-    }
-
-    api->queue = *value;
-    api->op->note->names[NGX_QUEUES_HTTP_NAMES - 1] = *value;
-
-    if (ngx_queues_api_ref(api, &api->queue, &api->ref) != NGX_OK) {
-        return ngx_queues_api_no_memory(api);
-    }
-
-    return NGX_OK;
 }
 
 
@@ -116,10 +89,23 @@ ngx_queues_api_subscriptions_list(ngx_queues_api_t *api)
         || ngx_queues_api_query(api, names, 3, values) != NGX_OK
         || ngx_queues_api_page(api, NGX_QUEUES_API_SUBSCRIPTION_LIST_KIND, page,
                                &size, &query->after)
-           != NGX_OK
-        || (queue->data
-            && ngx_queues_api_subscription_list_queue(api, queue) != NGX_OK))
+           != NGX_OK)
     {
+        return;
+    }
+
+    if (queue->len) {
+        api->queue = *queue;
+        api->op->note->names[NGX_QUEUES_HTTP_NAMES - 1] = *queue;
+
+        if (ngx_queues_api_ref(api, &api->queue, &api->ref) != NGX_OK) {
+            ngx_queues_api_no_memory(api);
+            return;
+        }
+
+    } else if (queue->data) {
+        ngx_queues_api_invalid_field(api, "queue",
+                                     "must be the id or name of a queue");
         return;
     }
 

@@ -27,7 +27,8 @@ ngx_queues_api_secret_generate(ngx_queues_conf_push_t *push, ngx_str_t *root,
         if (ngx_queues_store_random(secret->plain, sizeof(secret->plain))
             != NGX_OK)
         {
-            goto failed;
+            ngx_queues_api_secret_wipe(secret);
+            return NGX_ERROR;
         }
 
     } while (!ngx_queues_base_secret_portable(secret->plain));
@@ -38,7 +39,8 @@ ngx_queues_api_secret_generate(ngx_queues_conf_push_t *push, ngx_str_t *root,
     p = ngx_queues_base_seal(push->seal_keys[0], &context, &plain,
                              secret->text);
     if (p == NULL) {
-        goto failed;
+        ngx_queues_api_secret_wipe(secret);
+        return NGX_ERROR;
     }
 
     secret->sealed.data = secret->text;
@@ -47,12 +49,6 @@ ngx_queues_api_secret_generate(ngx_queues_conf_push_t *push, ngx_str_t *root,
     ngx_queues_base_wipe_traces();
 
     return NGX_OK;
-
-failed:
-
-    ngx_queues_api_secret_wipe(secret);
-
-    return NGX_ERROR;
 }
 
 

@@ -38,31 +38,6 @@ ngx_queues_api_read_target_kind(ngx_queues_api_input_t *in, void *member)
 }
 
 
-/* Decodes a string into a target's URL, after a prefix. */
-
-static ngx_int_t
-ngx_queues_api_target_url(ngx_queues_api_input_t *in, const char *prefix,
-    ngx_str_t *url)
-{
-    u_char  *p;
-
-    if (in->value.type != NGX_QUEUES_BASE_JSON_STRING) {
-        return ngx_queues_api_reject(in, "must be a string");
-    }
-
-    url->data = ngx_queues_api_alloc(in->api, ngx_strlen(prefix)
-                                              + in->value.raw.len + 1);
-    if (url->data == NULL) {
-        return NGX_ERROR;
-    }
-
-    p = ngx_cpymem(url->data, prefix, ngx_strlen(prefix));
-    url->len = ngx_queues_base_json_decode(p, &in->value.raw) - url->data;
-
-    return NGX_OK;
-}
-
-
 static ngx_int_t
 ngx_queues_api_target_endpoint(ngx_queues_api_input_t *in, ngx_str_t *url)
 {
@@ -70,7 +45,7 @@ ngx_queues_api_target_endpoint(ngx_queues_api_input_t *in, ngx_str_t *url)
     const char                  *error;
     ngx_queues_base_endpoint_t   endpoint;
 
-    if (ngx_queues_api_target_url(in, "", url) != NGX_OK) {
+    if (ngx_queues_api_read_text(in, "", "must be a string", url) != NGX_OK) {
         return NGX_ERROR;
     }
 
@@ -117,7 +92,8 @@ ngx_queues_api_read_target_address(ngx_queues_api_input_t *in, void *member)
 
     target->kind = NGX_QUEUES_API_KIND_LOCATION;
 
-    return ngx_queues_api_target_url(in, NGX_QUEUES_STORE_LOCATION, member);
+    return ngx_queues_api_read_text(in, NGX_QUEUES_STORE_LOCATION,
+                                    "must be a string", member);
 }
 
 
@@ -200,18 +176,6 @@ static const ngx_queues_api_field_t  ngx_queues_api_subscription_changes[] = {
 };
 
 
-/* for errors that are found after the body was read */
-
-static ngx_int_t
-ngx_queues_api_target_invalid(ngx_queues_api_t *api, const char *field,
-    const char *rule)
-{
-    ngx_str_t  path = { ngx_strlen(field), (u_char *) field };
-
-    return ngx_queues_api_invalid_input(api, "field", &path, rule);
-}
-
-
 static ngx_int_t
 ngx_queues_api_target_required(ngx_queues_api_t *api,
     ngx_queues_api_target_t *target)
@@ -220,7 +184,7 @@ ngx_queues_api_target_required(ngx_queues_api_t *api,
         return NGX_OK;
     }
 
-    return ngx_queues_api_target_invalid(api,
+    return ngx_queues_api_invalid_field(api,
                       target->kind == NGX_QUEUES_API_KIND_LOCATION
                       ? "target.name" : "target.url", "is required");
 }
@@ -292,7 +256,7 @@ ngx_queues_api_target_allowed(ngx_queues_api_t *api,
         return NGX_OK;
     }
 
-    return ngx_queues_api_target_invalid(api, "target.name",
+    return ngx_queues_api_invalid_field(api, "target.name",
                      "must name a queues_push_target that this queue may use");
 }
 
@@ -325,7 +289,7 @@ ngx_queues_api_target_update(ngx_queues_api_t *api,
     if (target->lines.data == NULL
         && !ngx_queues_store_headers_match(&updated.headers, &updated.url))
     {
-        return ngx_queues_api_target_invalid(api, "target.headers",
+        return ngx_queues_api_invalid_field(api, "target.headers",
                       "is required when the scheme, host, port or location "
                       "changes: send the headers again, or {} to remove them");
     }

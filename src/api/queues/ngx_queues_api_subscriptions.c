@@ -12,7 +12,6 @@
 typedef struct {
     ngx_queues_store_subscribe_t      args;
     ngx_queues_api_target_t           target;
-    ngx_uint_t                        tries;
     ngx_queues_api_secret_t           secret;
     u_char                            id[NGX_QUEUES_BASE_SHORT_LEN];
     u_char                            uuid[NGX_QUEUES_BASE_UUID_LEN];
@@ -31,6 +30,11 @@ ngx_queues_api_subscribe_failed(ngx_queues_api_t *api,
     if (result->code == NGX_QUEUES_STORE_NO_QUEUE) {
         ngx_queues_api_no_queue(api, &field);
 
+    } else if (result->code == NGX_QUEUES_STORE_ID_TAKEN
+               && ++api->repeats < NGX_QUEUES_API_SUBSCRIBE_TRIES)
+    {
+        ngx_queues_api_subscribe_try(api);
+
     } else {
         ngx_queues_api_store_error(api, result);
     }
@@ -44,34 +48,22 @@ ngx_queues_api_subscribe_done(void *data, ngx_queues_store_result_t *result)
     ngx_queues_api_subscribe_t *subscribe = api->data;
     ngx_queues_store_subscription_changed_t *reply = result->reply;
 
-    if (api->op->request
-        && result->code == NGX_QUEUES_STORE_ID_TAKEN
-        && subscribe->tries < NGX_QUEUES_API_SUBSCRIBE_TRIES)
-    {
-        ngx_queues_api_secret_wipe(&subscribe->secret);
-        ngx_queues_api_subscribe_try(api);
-        ngx_queues_http_op_release(api->op);
-        return;
-    }
+    if (api->op->request && result->code == NGX_QUEUES_STORE_OK) {
 
-    if (api->op->request) {
+        /* a replayed result lacks the optional settings */
 
-        if (result->code == NGX_QUEUES_STORE_OK) {
+        reply->subscription.target = subscribe->args.target;
 
-            /* a replayed result lacks the optional settings */
-
-            reply->subscription.target = subscribe->args.target;
-
-            ngx_queues_api_secret_answer(api, NGX_HTTP_CREATED,
+        ngx_queues_api_secret_answer(api, NGX_HTTP_CREATED,
                                    &reply->subscription,
                                    reply->replayed ? NULL : &subscribe->secret);
-
-        } else {
-            ngx_queues_api_subscribe_failed(api, result);
-        }
     }
 
     ngx_queues_api_secret_wipe(&subscribe->secret);
+
+    if (api->op->request && result->code != NGX_QUEUES_STORE_OK) {
+        ngx_queues_api_subscribe_failed(api, result);
+    }
 
     ngx_queues_http_op_release(api->op);
 }
@@ -93,21 +85,15 @@ ngx_queues_api_subscribe_try(ngx_queues_api_t *api)
     }
 
     args->secret = subscribe->secret.sealed;
-    subscribe->tries++;
 
-    if (ngx_queues_store_headers_encrypt(&api->qmcf->push, &api->root,
+    rc = ngx_queues_store_headers_encrypt(&api->qmcf->push, &api->root,
                                       &args->id, &args->target,
-                                      &subscribe->target.lines, api->op->pool)
-        != NGX_OK)
-    {
-        ngx_queues_api_secret_wipe(&subscribe->secret);
-        ngx_queues_api_no_memory(api);
-        return;
+                                      &subscribe->target.lines, api->op->pool);
+    if (rc == NGX_OK) {
+        rc = ngx_queues_store_subscription_create(&api->root, args,
+                                            ngx_queues_api_subscribe_done, api);
     }
 
-    rc = ngx_queues_store_subscription_create(&api->root, args,
-                                              ngx_queues_api_subscribe_done,
-                                              api);
     if (rc != NGX_OK) {
         ngx_queues_api_secret_wipe(&subscribe->secret);
     }
@@ -152,21 +138,15 @@ ngx_queues_api_subscribe(ngx_queues_api_t *api)
     ngx_queues_api_subscribe_t  *subscribe;
 
     subscribe = ngx_queues_api_context(api, sizeof(ngx_queues_api_subscribe_t));
-    if (subscribe == NULL) {
-        return;
-    }
 
-    if (ngx_queues_api_idempotency(api, "CreateSubscription",
-                                   &subscribe->args.idempotency)
-        != NGX_OK
-        || ngx_queues_api_subscription_new(api, &subscribe->target) != NGX_OK)
-    {
-        return;
-    }
-
-    if (subscribe->args.idempotency && subscribe->target.lines.len
-        && ngx_queues_api_headers_conceal(api, subscribe->args.idempotency)
-           != NGX_OK)
+    if (subscribe == NULL
+        || ngx_queues_api_idempotency(api, "CreateSubscription",
+                                      &subscribe->args.idempotency)
+           != NGX_OK
+        || ngx_queues_api_subscription_new(api, &subscribe->target) != NGX_OK
+        || (subscribe->args.idempotency && subscribe->target.lines.len
+            && ngx_queues_api_headers_conceal(api, subscribe->args.idempotency)
+               != NGX_OK))
     {
         return;
     }
@@ -272,12 +252,13 @@ ngx_queues_api_subscription_update(ngx_queues_api_t *api)
 }
 
 
+/* the route that pauses has data */
+
 static void
-ngx_queues_api_subscription_set_paused(ngx_queues_api_t *api,
-    ngx_uint_t pause)
+ngx_queues_api_subscription_set_paused(ngx_queues_api_t *api)
 {
     ngx_queues_store_subscription_edit_t  edit = {
-        .ref = api->sub, .paused = pause
+        .ref = api->sub, .paused = (api->route->data != NULL)
     };
 
     if (ngx_queues_api_subscription_no_fields(api) != NGX_OK) {
@@ -286,20 +267,6 @@ ngx_queues_api_subscription_set_paused(ngx_queues_api_t *api,
 
     ngx_queues_api_invoke(api, ngx_queues_store_subscription_state, &edit,
                           ngx_queues_api_subscription_done);
-}
-
-
-static void
-ngx_queues_api_subscription_pause(ngx_queues_api_t *api)
-{
-    ngx_queues_api_subscription_set_paused(api, 1);
-}
-
-
-static void
-ngx_queues_api_subscription_resume(ngx_queues_api_t *api)
-{
-    ngx_queues_api_subscription_set_paused(api, 0);
 }
 
 
@@ -393,13 +360,12 @@ ngx_queues_api_rotate_write(ngx_queues_api_t *api,
     }
 
     secret = ngx_queues_api_context(api, sizeof(ngx_queues_api_secret_t));
-    if (secret == NULL) {
-        return;
-    }
 
     /* the short id stands in both ways to write a subscription */
 
-    if (ngx_queues_api_secret_make(api, api->sub.data + 1, secret) != NGX_OK) {
+    if (secret == NULL
+        || ngx_queues_api_secret_make(api, api->sub.data + 1, secret) != NGX_OK)
+    {
         return;
     }
 
@@ -418,12 +384,10 @@ ngx_queues_api_rotate_write(ngx_queues_api_t *api,
 static void
 ngx_queues_api_rotate(ngx_queues_api_t *api)
 {
-    if (ngx_queues_api_subscription_no_fields(api) != NGX_OK) {
-        return;
+    if (ngx_queues_api_subscription_no_fields(api) == NGX_OK) {
+        ngx_queues_api_invoke(api, ngx_queues_store_subscription_get, &api->sub,
+                              ngx_queues_api_rotate_write);
     }
-
-    ngx_queues_api_invoke(api, ngx_queues_store_subscription_get, &api->sub,
-                          ngx_queues_api_rotate_write);
 }
 
 
@@ -475,7 +439,7 @@ const ngx_queues_api_route_t  ngx_queues_api_subscriptions_routes[] = {
       ngx_string("queues.subscriptions.pause"),
       NGX_QUEUES_API_BODY,
       NGX_QUEUES_API_SMALL_BODY,
-      .start = ngx_queues_api_subscription_pause },
+      .start = ngx_queues_api_subscription_set_paused, .data = "paused" },
 
     { NGX_HTTP_POST,
       ngx_string(NGX_QUEUES_API_SUBSCRIPTION "/{subscription}/resume"),
@@ -484,7 +448,7 @@ const ngx_queues_api_route_t  ngx_queues_api_subscriptions_routes[] = {
       ngx_string("queues.subscriptions.pause"),
       NGX_QUEUES_API_BODY,
       NGX_QUEUES_API_SMALL_BODY,
-      .start = ngx_queues_api_subscription_resume },
+      .start = ngx_queues_api_subscription_set_paused },
 
     { NGX_HTTP_POST,
       ngx_string(NGX_QUEUES_API_SUBSCRIPTION "/{subscription}/rotate-secret"),

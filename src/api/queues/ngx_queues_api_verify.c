@@ -1,7 +1,7 @@
 
 /* Verifies a provider's signature on arrival, and responds to handshakes. */
 
-#include "ngx_queues_api_verify.h"
+#include "ngx_queues_api_enqueue.h"
 #include "../core/ngx_queues_api_request.h"
 #include "../core/ngx_queues_api_site.h"
 #include "../../stat/ngx_queues_stat_metrics.h"
@@ -61,34 +61,6 @@ ngx_queues_api_verify_reject(ngx_queues_api_t *api,
 }
 
 
-static ngx_int_t
-ngx_queues_api_verify_header(void *data, const ngx_str_t *name,
-    ngx_str_t *value)
-{
-    ngx_http_request_t *r = data;
-
-    ngx_uint_t        i, found;
-    ngx_list_part_t  *part;
-    ngx_table_elt_t  *header;
-
-    found = 0;
-
-    for (part = &r->headers_in.headers.part; part; part = part->next) {
-        for (i = 0, header = part->elts; i < part->nelts; i++, header++) {
-
-            if (header->key.len == name->len
-                && ngx_memcmp(header->lowcase_key, name->data, name->len) == 0)
-            {
-                *value = header->value;
-                found++;
-            }
-        }
-    }
-
-    return found > 1 ? NGX_ERROR : NGX_OK;
-}
-
-
 /* checks all that does not depend on the body */
 
 static ngx_queues_base_verdict_e
@@ -101,7 +73,7 @@ ngx_queues_api_verify_read(ngx_http_request_t *r,
     ngx_queues_base_verdict_e  verdict;
 
     verdict = ngx_queues_base_scheme_read(&signer->scheme,
-                                          ngx_queues_api_verify_header, r,
+                                          ngx_queues_api_single_header, r,
                                           request);
     if (verdict != NGX_QUEUES_BASE_VALID) {
         return verdict;
@@ -392,7 +364,7 @@ ngx_queues_api_verify_token(ngx_http_request_t *r,
     ngx_queues_base_signed_t   request;
 
     if (ngx_queues_base_scheme_read(&signer->scheme,
-                                    ngx_queues_api_verify_header, r, &request)
+                                    ngx_queues_api_single_header, r, &request)
         != NGX_QUEUES_BASE_VALID
         || ngx_queues_base_scheme_verify(signer, &request)
            != NGX_QUEUES_BASE_VALID)

@@ -1,7 +1,7 @@
 
 /* Parses queues_signature, and connects it to locations and targets. */
 
-#include "ngx_queues_api_verify.h"
+#include "ngx_queues_api_enqueue.h"
 
 
 #define NGX_QUEUES_API_TOLERANCE  300           /* seconds */

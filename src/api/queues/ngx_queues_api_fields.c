@@ -1,0 +1,75 @@
+
+/* Field types and errors that the routes of the Queues API share. */
+
+#include "ngx_queues_api_queues.h"
+
+
+ngx_int_t
+ngx_queues_api_read_required(ngx_queues_api_input_t *in, void *member)
+{
+    return ngx_queues_api_absent(in) ? ngx_queues_api_reject(in, "is required")
+                                     : ngx_queues_api_read_integer(in, member);
+}
+
+
+ngx_int_t
+ngx_queues_api_read_array(ngx_queues_api_input_t *in, void *member)
+{
+    const ngx_queues_api_array_t *array = in->field->data;
+
+    ngx_queues_api_input_t       item;
+    ngx_queues_base_json_iter_t  it;
+
+    if (in->value.type != NGX_QUEUES_BASE_JSON_ARRAY) {
+        goto invalid;
+    }
+
+    ngx_queues_api_items(in, &it, &item);
+
+    while (ngx_queues_api_next_item(&it, &item) == NGX_OK) {
+
+        if (item.index == array->max
+            || (array->type != NGX_QUEUES_BASE_JSON_NULL
+                && array->type != item.value.type))
+        {
+            goto invalid;
+        }
+
+        if (array->read(&item, member) != NGX_OK) {
+            return NGX_ERROR;
+        }
+    }
+
+    if (item.index >= array->min) {
+        return NGX_OK;
+    }
+
+invalid:
+
+    return ngx_queues_api_reject(in, "must be an array of %s", array->rule);
+}
+
+
+ngx_int_t
+ngx_queues_api_invalid_field(ngx_queues_api_t *api, const char *field,
+    const char *rule)
+{
+    ngx_str_t  path = { ngx_strlen(field), (u_char *) field };
+
+    return ngx_queues_api_invalid_input(api, "field", &path, rule);
+}
+
+
+void
+ngx_queues_api_blame(ngx_queues_api_t *api, ngx_queues_store_result_t *result,
+    const ngx_queues_api_cause_t *causes)
+{
+    for ( /* void */ ; causes->field; causes++) {
+        if (causes->code == result->code) {
+            ngx_queues_api_invalid_field(api, causes->field, causes->rule);
+            return;
+        }
+    }
+
+    ngx_queues_api_store_error(api, result);
+}
