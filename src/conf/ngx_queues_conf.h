@@ -316,6 +316,10 @@ ngx_int_t ngx_queues_conf_check_push(ngx_conf_t *cf,
 ngx_resolver_t *ngx_queues_conf_http_resolver(ngx_conf_t *cf,
     ngx_msec_t *timeout);
 
+/* Sets the name and text of the function library, from redis/. */
+ngx_int_t ngx_queues_conf_library(ngx_conf_t *cf,
+    ngx_queues_conf_redis_t *redis);
+
 /* Derives the handle and encryption keys from queues_secret_file. */
 ngx_int_t ngx_queues_conf_load_secrets(ngx_conf_t *cf,
     ngx_queues_conf_main_t *qmcf);

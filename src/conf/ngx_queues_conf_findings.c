@@ -210,19 +210,3 @@ ngx_queues_conf_set_redis_accept(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 
     return NGX_CONF_OK;
 }
-
-
-void
-ngx_queues_conf_log_findings(ngx_conf_t *cf, ngx_queues_conf_redis_t *redis)
-{
-    const ngx_queues_check_t  *check;
-
-    if (ngx_queues_conf_lacks_replica_wait(redis)
-        && !ngx_queues_check_accepted(redis, NGX_QUEUES_CHECK_NO_REPLICA_WAIT))
-    {
-        check = &ngx_queues_checks[NGX_QUEUES_CHECK_NO_REPLICA_WAIT];
-
-        ngx_log_error(NGX_LOG_WARN, cf->log, 0, "%s; %s (check \"%V\")",
-                      check->message, check->fix, &check->name);
-    }
-}

@@ -79,10 +79,6 @@ extern const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS];
 char *ngx_queues_conf_set_redis_accept(ngx_conf_t *cf, ngx_command_t *cmd,
     void *conf);
 
-/* Logs the findings that "nginx -t" can know. */
-void ngx_queues_conf_log_findings(ngx_conf_t *cf,
-    ngx_queues_conf_redis_t *redis);
-
 #pragma GCC visibility pop
 
 

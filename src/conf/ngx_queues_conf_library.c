@@ -1,7 +1,10 @@
 
-#include <ngx_config.h>
-#include <ngx_core.h>
-#include "ngx_queues_conf_library.h"
+#include "ngx_queues_conf.h"
+
+#include <openssl/evp.h>
+
+
+#define NGX_QUEUES_CONF_HASH_LEN  8      /* bytes, twice as many digits */
 
 
 #pragma GCC visibility push(hidden)
@@ -28,9 +31,29 @@ __asm__(
 );
 
 
-void
-ngx_queues_conf_library_text(ngx_str_t *text)
+/*
+ * The library's name carries the hash of its text, so that nodes of several
+ * versions share one Redis.
+ */
+
+ngx_int_t
+ngx_queues_conf_library(ngx_conf_t *cf, ngx_queues_conf_redis_t *redis)
 {
-    text->data = (u_char *) ngx_queues_conf_library_start;
-    text->len = ngx_queues_conf_library_end - ngx_queues_conf_library_start;
+    u_char     digest[EVP_MAX_MD_SIZE];
+    ngx_str_t  body = {
+        ngx_queues_conf_library_end - ngx_queues_conf_library_start,
+        (u_char *) ngx_queues_conf_library_start
+    };
+
+    if (EVP_Digest(body.data, body.len, digest, NULL, EVP_sha256(), NULL) != 1
+        || ngx_queues_format(cf->pool, &redis->library_name, "ngxq_%*xs",
+                             (size_t) NGX_QUEUES_CONF_HASH_LEN, digest)
+           != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    return ngx_queues_format(cf->pool, &redis->library,
+                             "#!lua name=%V\nlocal P = '%V_'\n%V",
+                             &redis->library_name, &redis->library_name, &body);
 }

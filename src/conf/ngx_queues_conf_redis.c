@@ -102,17 +102,30 @@ ngx_queues_conf_redis_overrides(ngx_str_t *value, ngx_str_t *first)
 ngx_int_t
 ngx_queues_conf_check_redis(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
 {
+    ngx_queues_conf_redis_t *redis = &qmcf->redis;
+
+    const ngx_queues_check_t  *check;
+
     if (ngx_queues_conf_redis_merge_url(cf, qmcf) != NGX_OK
         || ngx_queues_conf_redis_password(cf, qmcf) != NGX_OK
         || ngx_queues_conf_redis_tls_options(cf, qmcf) != NGX_OK
         || (qmcf->redis_tls == 1
             && ngx_queues_conf_redis_tls(cf, qmcf) != NGX_OK)
-        || ngx_queues_conf_check_seeds(cf, &qmcf->redis) != NGX_OK)
+        || ngx_queues_conf_check_seeds(cf, redis) != NGX_OK)
     {
         return NGX_ERROR;
     }
 
-    ngx_queues_conf_log_findings(cf, &qmcf->redis);
+    /* the one finding that "nginx -t" can know */
+
+    if (ngx_queues_conf_lacks_replica_wait(redis)
+        && !ngx_queues_check_accepted(redis, NGX_QUEUES_CHECK_NO_REPLICA_WAIT))
+    {
+        check = &ngx_queues_checks[NGX_QUEUES_CHECK_NO_REPLICA_WAIT];
+
+        ngx_log_error(NGX_LOG_WARN, cf->log, 0, "%s; %s (check \"%V\")",
+                      check->message, check->fix, &check->name);
+    }
 
     return NGX_OK;
 }

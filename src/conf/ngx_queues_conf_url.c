@@ -234,7 +234,9 @@ ngx_queues_conf_url_query(ngx_conf_t *cf, ngx_str_t query,
             if (ngx_queues_text_is_nocase(&value, "true")) {
                 url->tls = 1;
 
-            } else if (url->tls || !ngx_queues_text_is_nocase(&value, "false")) {
+            } else if (url->tls
+                       || !ngx_queues_text_is_nocase(&value, "false"))
+            {
                 error = "the parameters \"ssl\" and \"tls\" must be \"true\", "
                         "or \"false\" in a URL without TLS";
             }

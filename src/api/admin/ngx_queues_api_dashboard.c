@@ -46,6 +46,7 @@ ngx_queues_api_dashboard_handler(ngx_http_request_t *r)
 
     qlcf = ngx_http_get_module_loc_conf(r, ngx_queues_module);
     d = qlcf->dashboard;
+
     b = ngx_calloc_buf(r->pool);
 
     if (b == NULL || ngx_queues_api_dashboard_headers(r, d) != NGX_OK) {

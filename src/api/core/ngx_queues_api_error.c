@@ -89,21 +89,33 @@ ngx_queues_api_error(ngx_queues_api_t *api, ngx_queues_api_error_e error,
 }
 
 
+static ngx_queues_api_error_e
+ngx_queues_api_detailed_error(ngx_queues_store_code_e code)
+{
+    switch (code) {
+
+    case NGX_QUEUES_STORE_LIMIT:
+        return NGX_QUEUES_API_INVALID_ARGUMENT;
+
+    case NGX_QUEUES_STORE_QUEUE_FULL:
+        return NGX_QUEUES_API_QUEUE_FULL;
+
+    case NGX_QUEUES_STORE_PROJECT_LIMIT:
+        return NGX_QUEUES_API_PROJECT_LIMIT;
+
+    default:
+        return NGX_QUEUES_API_UNAVAILABLE;
+    }
+}
+
+
 void
 ngx_queues_api_store_error(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
-    ngx_queues_api_error_e  error;
-
     if (result->detail.len) {
-        error = result->code == NGX_QUEUES_STORE_LIMIT
-                    ? NGX_QUEUES_API_INVALID_ARGUMENT
-                : result->code == NGX_QUEUES_STORE_QUEUE_FULL
-                    ? NGX_QUEUES_API_QUEUE_FULL
-                : result->code == NGX_QUEUES_STORE_PROJECT_LIMIT
-                    ? NGX_QUEUES_API_PROJECT_LIMIT : NGX_QUEUES_API_UNAVAILABLE;
-
-        ngx_queues_api_error(api, error, NULL, "%V", &result->detail);
+        ngx_queues_api_error(api, ngx_queues_api_detailed_error(result->code),
+                             NULL, "%V", &result->detail);
         return;
     }
 

@@ -107,7 +107,7 @@ ngx_queues_api_json_type(ngx_str_t *type)
         && (ngx_queues_api_skip_word(&rest, "charset=utf-8")
             || ngx_queues_api_skip_word(&rest, "charset=\"utf-8\"")))
     {
-        (void) ngx_queues_api_skip_word(&rest, "");
+        (void) ngx_queues_api_skip_word(&rest, "");    /* trailing spaces */
     }
 
     return rest.len == 0;

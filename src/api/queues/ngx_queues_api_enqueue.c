@@ -493,6 +493,13 @@ ngx_queues_api_enqueue_failed(ngx_queues_api_t *api,
                   "cannot enqueue to \"%V\": %s", &ctx->conf->address.path,
                   problem);
 
+    ngx_queues_api_enqueue_not_ready(api);
+}
+
+
+void
+ngx_queues_api_enqueue_not_ready(ngx_queues_api_t *api)
+{
     ngx_queues_api_error(api, NGX_QUEUES_API_UNAVAILABLE, NULL,
                          "The queue is not ready; see nginx's error log. "
                          "Retry the request.");

@@ -71,6 +71,9 @@ ngx_int_t ngx_queues_api_enqueue_request(ngx_queues_api_t *api,
 void ngx_queues_api_enqueue_respond(ngx_queues_api_t *api, ngx_uint_t status,
     ngx_str_t *json);
 
+/* Responds with 503 after an operator's mistake was logged. */
+void ngx_queues_api_enqueue_not_ready(ngx_queues_api_t *api);
+
 /* Appends any bytes to a JSON string, one character for each. */
 void ngx_queues_api_enqueue_latin1(ngx_queues_json_t *out, ngx_str_t *value);
 

@@ -4,9 +4,9 @@
 #include "ngx_queues_api_enqueue.h"
 
 
-/* these describe a connection, and a delivery has its own */
+/* "proxy" would become HTTP_PROXY in a CGI program */
 
-static const ngx_str_t  ngx_queues_api_connection_headers[] = {
+const ngx_str_t  ngx_queues_api_connection_headers[] = {
     ngx_string("accept-encoding"), ngx_string("connection"),
     ngx_string("content-length"), ngx_string("expect"), ngx_string("host"),
     ngx_string("keep-alive"), ngx_string("proxy"),

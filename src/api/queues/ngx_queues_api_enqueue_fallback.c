@@ -2,7 +2,6 @@
 /* The fallback locations of queues_enqueue. */
 
 #include "ngx_queues_api_enqueue.h"
-#include "../core/ngx_queues_api_request.h"
 #include "../core/ngx_queues_api_site.h"
 
 

@@ -38,7 +38,7 @@ typedef struct {
 /*
  * A message's delay is in seconds.  From NGX_QUEUES_API_ABSOLUTE on, it is a
  * Unix time in ms, which Redis compares with its own clock.  If it has
- * NGX_QUEUES_API_OPTIONAL added, Redis ignores it if the retention is too short.
+ * NGX_QUEUES_API_OPTIONAL added, Redis ignores it if retention is too short.
  */
 
 #define NGX_QUEUES_API_OPTIONAL   INT64_C(100000000000)

@@ -10,21 +10,11 @@
 #define NGX_QUEUES_API_HEADERS_MAX  16
 
 
-static ngx_str_t  ngx_queues_api_reserved_headers[] = {
-    ngx_string("accept-encoding"),
-    ngx_string("connection"),
+/* in addition to ngx_queues_api_connection_headers */
+
+static const ngx_str_t  ngx_queues_api_reserved_headers[] = {
     ngx_string("content-encoding"),
-    ngx_string("content-length"),
     ngx_string("content-type"),
-    ngx_string("expect"),
-    ngx_string("host"),
-    ngx_string("keep-alive"),
-    ngx_string("proxy"),                 /* HTTP_PROXY in a CGI program */
-    ngx_string("proxy-connection"),
-    ngx_string("te"),
-    ngx_string("trailer"),
-    ngx_string("transfer-encoding"),
-    ngx_string("upgrade"),
     ngx_string("user-agent"),
     ngx_string("webhook-id"),
     ngx_string("webhook-signature"),
@@ -36,7 +26,7 @@ static ngx_str_t  ngx_queues_api_reserved_headers[] = {
 /* FastCGI and uwsgi applications cannot tell "_" from "-" */
 
 static ngx_uint_t
-ngx_queues_api_header_same(ngx_str_t *one, ngx_str_t *two)
+ngx_queues_api_header_same(const ngx_str_t *one, const ngx_str_t *two)
 {
     size_t  i;
 
@@ -57,29 +47,31 @@ ngx_queues_api_header_same(ngx_str_t *one, ngx_str_t *two)
 
 
 static ngx_uint_t
-ngx_queues_api_header_reserved(ngx_str_t *name, ngx_str_t *prefix)
+ngx_queues_api_header_listed(ngx_str_t *name, const ngx_str_t *list)
 {
-    ngx_str_t  *reserved, head, tail;
-
-    static ngx_str_t  signature = ngx_string("-signature");
-    static ngx_str_t  delivery = ngx_string("-delivery-id");
-
-    for (reserved = ngx_queues_api_reserved_headers; reserved->len; reserved++)
-    {
-        if (ngx_queues_api_header_same(name, reserved)) {
-            return 1;
-        }
+    while (list->len && !ngx_queues_api_header_same(name, list)) {
+        list++;
     }
 
-    head.data = name->data;
-    head.len = ngx_min(name->len, prefix->len);
+    return list->len != 0;
+}
 
-    tail.data = name->data + head.len;
-    tail.len = name->len - head.len;
 
-    return ngx_queues_api_header_same(&head, prefix)
-           && (ngx_queues_api_header_same(&tail, &signature)
-               || ngx_queues_api_header_same(&tail, &delivery));
+static ngx_uint_t
+ngx_queues_api_header_reserved(ngx_str_t *name, ngx_str_t *prefix)
+{
+    ngx_str_t  head = { ngx_min(name->len, prefix->len), name->data };
+    ngx_str_t  tail = { name->len - head.len, name->data + head.len };
+
+    static const ngx_str_t  suffixes[] = {
+        ngx_string("-signature"), ngx_string("-delivery-id"), ngx_null_string
+    };
+
+    return ngx_queues_api_header_listed(name, ngx_queues_api_connection_headers)
+           || ngx_queues_api_header_listed(name,
+                                           ngx_queues_api_reserved_headers)
+           || (ngx_queues_api_header_same(&head, prefix)
+               && ngx_queues_api_header_listed(&tail, suffixes));
 }
 
 
@@ -201,10 +193,7 @@ ngx_queues_api_headers_conceal(ngx_queues_api_t *api,
 {
     u_char     nonce[NGX_QUEUES_BASE_SEAL_NONCE_SIZE];
     u_char     tag[NGX_QUEUES_BASE_SEAL_TAG_SIZE];
-    ngx_str_t  hash;
-
-    hash.data = once->body;
-    hash.len = sizeof(once->body);
+    ngx_str_t  hash = { sizeof(once->body), once->body };
 
     /* the hash is also the salt, so each key encrypts only one text */
 

@@ -103,13 +103,8 @@ ngx_queues_api_read_retry_policy(ngx_queues_api_input_t *in, void *member)
         return NGX_ERROR;
     }
 
-    if (ngx_queues_store_retry_print(in->api->op->pool, &retry, member)
-        != NGX_OK)
-    {
-        return ngx_queues_api_no_memory(in->api);
-    }
-
-    return NGX_OK;
+    return ngx_queues_store_retry_print(in->api->op->pool, &retry, member)
+           == NGX_OK ? NGX_OK : ngx_queues_api_no_memory(in->api);
 }
 
 
@@ -128,12 +123,8 @@ ngx_queues_api_read_rate_limit(ngx_queues_api_input_t *in, void *member)
         return NGX_ERROR;
     }
 
-    if (ngx_queues_store_rate_print(in->api->op->pool, &rate, member) != NGX_OK)
-    {
-        return ngx_queues_api_no_memory(in->api);
-    }
-
-    return NGX_OK;
+    return ngx_queues_store_rate_print(in->api->op->pool, &rate, member)
+           == NGX_OK ? NGX_OK : ngx_queues_api_no_memory(in->api);
 }
 
 

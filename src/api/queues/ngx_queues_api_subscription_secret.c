@@ -14,7 +14,7 @@ ngx_queues_api_secret_generate(ngx_queues_conf_push_t *push, ngx_str_t *root,
 {
     u_char     *p;
     u_char      buf[NGX_QUEUES_STORE_PATH_MAX];
-    ngx_str_t   context, plain;
+    ngx_str_t   context, plain = { sizeof(secret->plain), secret->plain };
 
     /* what it is bound to: "ngxq:{org/project}/" and the id */
 
@@ -33,9 +33,6 @@ ngx_queues_api_secret_generate(ngx_queues_conf_push_t *push, ngx_str_t *root,
 
     } while (!ngx_queues_base_secret_portable(secret->plain));
 
-    plain.data = secret->plain;
-    plain.len = sizeof(secret->plain);
-
     p = ngx_queues_base_seal(push->seal_keys[0], &context, &plain,
                              secret->text);
     if (p == NULL) {
@@ -47,20 +44,6 @@ ngx_queues_api_secret_generate(ngx_queues_conf_push_t *push, ngx_str_t *root,
     secret->sealed.len = p - secret->text;
 
     ngx_queues_base_wipe_traces();
-
-    return NGX_OK;
-}
-
-
-ngx_int_t
-ngx_queues_api_secret_make(ngx_queues_api_t *api, u_char *id,
-    ngx_queues_api_secret_t *secret)
-{
-    if (ngx_queues_api_secret_generate(&api->qmcf->push, &api->root, id, secret)
-        != NGX_OK)
-    {
-        return ngx_queues_api_no_memory(api);
-    }
 
     return NGX_OK;
 }

@@ -77,10 +77,12 @@ ngx_queues_api_subscribe_try(ngx_queues_api_t *api)
 
     ngx_int_t  rc;
 
-    if (ngx_queues_api_new_id(api, subscribe->id, subscribe->uuid) != NGX_OK
-        || ngx_queues_api_secret_make(api, subscribe->id, &subscribe->secret)
+    if (ngx_queues_store_new_id(subscribe->id, subscribe->uuid) != NGX_OK
+        || ngx_queues_api_secret_generate(&api->qmcf->push, &api->root,
+                                          subscribe->id, &subscribe->secret)
            != NGX_OK)
     {
+        ngx_queues_api_no_memory(api);
         return;
     }
 
@@ -360,12 +362,17 @@ ngx_queues_api_rotate_write(ngx_queues_api_t *api,
     }
 
     secret = ngx_queues_api_context(api, sizeof(ngx_queues_api_secret_t));
+    if (secret == NULL) {
+        return;
+    }
 
     /* the short id stands in both ways to write a subscription */
 
-    if (secret == NULL
-        || ngx_queues_api_secret_make(api, api->sub.data + 1, secret) != NGX_OK)
+    if (ngx_queues_api_secret_generate(&api->qmcf->push, &api->root,
+                                       api->sub.data + 1, secret)
+        != NGX_OK)
     {
+        ngx_queues_api_no_memory(api);
         return;
     }
 

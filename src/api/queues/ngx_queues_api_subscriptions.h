@@ -55,6 +55,10 @@ typedef struct {
 #pragma GCC visibility push(hidden)
 
 
+/* lowercase; these describe a connection, and a delivery has its own */
+extern const ngx_str_t  ngx_queues_api_connection_headers[];
+
+
 /* Those with a result return NGX_ERROR after they have sent an error. */
 
 /*
@@ -98,14 +102,7 @@ ngx_int_t ngx_queues_api_headers_conceal(ngx_queues_api_t *api,
 void ngx_queues_api_subscription_write(ngx_queues_json_t *out,
     ngx_queues_store_subscription_t *s);
 
-/*
- * Makes a secret for the subscription with that short id and seals it.
- * NGX_ERROR after it has answered.
- */
-ngx_int_t ngx_queues_api_secret_make(ngx_queues_api_t *api, u_char *id,
-    ngx_queues_api_secret_t *secret);
-
-/* The same without a request. */
+/* Makes and encrypts a secret for that short id.  Sends no response. */
 ngx_int_t ngx_queues_api_secret_generate(ngx_queues_conf_push_t *push,
     ngx_str_t *root, u_char *id, ngx_queues_api_secret_t *secret);
 

@@ -438,9 +438,7 @@ ngx_queues_api_verify_tokens(ngx_queues_api_t *api,
                           "\"verify=%V\", and no variable with the token",
                           &conf->address.path, &s->name, &s->name);
 
-            ngx_queues_api_error(api, NGX_QUEUES_API_UNAVAILABLE, NULL,
-                                 "The queue is not ready; see nginx's error "
-                                 "log. Retry the request.");
+            ngx_queues_api_enqueue_not_ready(api);
             return NGX_DONE;
         }
     }
