@@ -148,6 +148,12 @@ my $loads = $one->calls('function|load');
 for (1 .. 5) {
     $t->run(0.2);
     is($one->client->call(qw/FUNCTION FLUSH/), 'OK', 'FUNCTION FLUSH');
+    ok($t->run(20, sub { @{ $one->command(qw/FUNCTION LIST/) } }),
+       'the library is loaded again');
+
+    # A call is retried only once, so it must not meet the next flush too.
+
+    sleep_idle(0.05);
 }
 
 back($t, 'flushed');
