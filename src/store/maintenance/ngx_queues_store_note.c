@@ -49,10 +49,6 @@ ngx_queues_store_note_told(ngx_queue_t *q)
     p = ngx_queue_data(q, ngx_queues_store_project_t, notes);
 
     p->noting = 0;
-
-    p = ngx_queue_data(q, ngx_queues_store_project_t, notes);
-
-    p->noting = 0;
 }
 
 
