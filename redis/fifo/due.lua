@@ -24,7 +24,7 @@ local function bury(c, to, g, entries)
 
     while n < #entries and (n == 0 or not Context.spent()) do
         n = n + 1
-        fields[n] = g.gid .. ':' .. Lib.text(entries[n].seq)
+        fields[n] = Fifo.field(g, entries[n].seq)
 
         local value = call('HGET', p.u, fields[n])
 
@@ -83,8 +83,7 @@ end
 
 -- Ends what ended of a group that is in f.
 local function end_group(c, name)
-    local p, record = c.p, call('HGET', c.p.g, name)
-    local g = record and Fifo.group(name, record)
+    local p, g = c.p, Fifo.read_group(c.p, name)
 
     if not (g and g.received) then
         call('ZREM', p.f, name)
@@ -130,25 +129,12 @@ local function end_group(c, name)
             table_insert(stay, e)
         end
 
-        FifoDue.sort(stay)
+        table.sort(stay, function(one, other) return one.seq < other.seq end)
     end
 
     Fifo.settle(c, g, stay, c.now)
 
     return #list
-end
-
-
-function FifoDue.sort(list)
-    for i = 2, #list do
-        local e, k = list[i], i - 1
-
-        while k > 0 and list[k].seq > e.seq do
-            list[k + 1], k = list[k], k - 1
-        end
-
-        list[k + 1] = e
-    end
 end
 
 
@@ -183,27 +169,22 @@ function FifoDue.end_fifo(c, limit)
         c.ready = true
     end
 
-    local over = call('ZRANGEBYSCORE', p.y, '-inf', text, 'LIMIT', '0', limit)
-
-    if over[1] then
-        call('ZREM', p.y, unpack(over))
-    end
+    Lib.call_with('ZREM', p.y, call('ZRANGEBYSCORE', p.y, '-inf', text, 'LIMIT',
+                                    '0', limit))
 end
 
 
 -- The number of a group's first message, which is in d, in a batch or neither.
-local function first_of(p, g)
+function FifoDue.first_of(p, g)
     local first = g.received and Fifo.received(p, g.gid)[1]
 
     return first and first.seq or g.h
 end
 
-FifoDue.first_of = first_of
-
 
 -- When the first message of a group was sent; nothing where it is not there.
-local function age(p, g, seq)
-    local value = call('HGET', p.u, g.gid .. ':' .. Lib.text(seq))
+function FifoDue.age(p, g, seq)
+    local value = Fifo.read_message(p, g, seq)
 
     Context.spend(value and #value or 0)
 
@@ -214,32 +195,25 @@ local function age(p, g, seq)
 end
 
 
--- Whether a message was sent at the moment cutoff or before.
-function FifoDue.outlived(p, g, seq, cutoff)
-    local ms = age(p, g, seq)
-    return ms and ms <= cutoff
-end
-
-
 -- Removes messages that were sent at the moment cutoff or before from the front
 -- of a group that is in no batch, one at least.  Returns how many these were.
 local function trim(c, g, cutoff, limit)
     local p, n = c.p, 0
-    local gone, late = { p.u }, { p.y }
+    local gone, late = {}, {}
     local list = g.received and Fifo.received(p, g.gid) or {}
 
     while n < limit and (n == 0 or not Context.spent())
           and (list[1] or g.h <= g.t)
     do
         local seq = list[1] and list[1].seq or g.h
-        local ms, due = age(p, g, seq)
+        local ms, due = FifoDue.age(p, g, seq)
 
         if ms and ms > cutoff then
             break
         end
 
         n = n + 1
-        gone[#gone + 1] = g.gid .. ':' .. Lib.text(seq)
+        gone[#gone + 1] = Fifo.field(g, seq)
 
         if due then
             late[#late + 1] = gone[#gone] .. ':' .. g.name
@@ -253,17 +227,14 @@ local function trim(c, g, cutoff, limit)
         end
     end
 
-    if gone[2] then
-        local removed = call('HDEL', unpack(gone))
+    if gone[1] then
+        local removed = call('HDEL', p.u, unpack(gone))
 
         c.n = c.n - removed
         Fifo.lose_fifo(c, 'ex', removed)
     end
 
-    if late[2] then
-        call('ZREM', unpack(late))
-    end
-
+    Lib.call_with('ZREM', p.y, late)
     FifoDue.release_dead_letter(c, list[1])
 
     -- one of which the first message stays at a redrive has another one now
@@ -276,7 +247,7 @@ end
 
 -- Takes batches apart till a group is in none.  Returns how many messages they
 -- had, and whether it is.
-local function out_of_batches(c, g, limit)
+function FifoDue.out_of_batches(c, g, limit)
     local p, n = c.p, 0
 
     if g.received or call('ZSCORE', p.o, g.name) or call('ZSCORE', p.k, g.name)
@@ -297,8 +268,6 @@ local function out_of_batches(c, g, limit)
 
     return n, false
 end
-
-FifoDue.out_of_batches = out_of_batches
 
 
 -- Removes up to limit messages that outlived their retention, fewer where they
@@ -335,29 +304,26 @@ end
 -- Sets right what x says of a group, and removes what outlived its retention.
 -- Returns how many messages it looked at.
 function FifoDue.look_at_age(c, name, cutoff, limit)
-    local p, record = c.p, call('HGET', c.p.g, name)
+    local p, g, n = c.p, Fifo.read_group(c.p, name), 0
 
-    if not record then
+    if not g then
         call('ZREM', p.x, name)
         return 1
     end
 
-    local g, n = Fifo.group(name, record), 0
-    local ms = age(p, g, first_of(p, g))
+    local ms = FifoDue.age(p, g, FifoDue.first_of(p, g))
 
     if not ms or ms <= cutoff then
-        local some, out = out_of_batches(c, g, limit)
+        local some, out = FifoDue.out_of_batches(c, g, limit)
 
         n = some
 
         if out and n < limit then
-            g = Fifo.group(name, call('HGET', p.g, name))
-            n = n + trim(c, g, cutoff, limit - n)
+            n = n + trim(c, Fifo.read_group(p, name), cutoff, limit - n)
         end
 
-        record = call('HGET', p.g, name)
-        g = record and Fifo.group(name, record)
-        ms = g and age(p, g, first_of(p, g))
+        g = Fifo.read_group(p, name)
+        ms = g and FifoDue.age(p, g, FifoDue.first_of(p, g))
     end
 
     if ms and ms > cutoff then
@@ -370,14 +336,8 @@ end
 
 -- The first moment at which something ends on a FIFO queue, or nothing.
 function FifoDue.next_end(p)
-    local soon
-
-    for _, key in ipairs({ p.b, p.f, p.k }) do
-        local score = tonumber(call('ZRANGE', key, '0', '0', 'WITHSCORES')[2])
-        soon = score and min(soon or score, score) or soon
-    end
-
-    return soon
+    return Lib.earlier(Lib.earlier(Lib.first_score(p.b), Lib.first_score(p.f)),
+                       Lib.first_score(p.k))
 end
 
 

@@ -39,6 +39,32 @@ function Fifo.group(name, record)
 end
 
 
+function Fifo.read_group(p, name)
+    local record = call('HGET', p.g, name)
+
+    return record and Fifo.group(name, record)
+end
+
+
+-- The field of u that has a group's message.
+function Fifo.field(g, seq)
+    return g.gid .. ':' .. Lib.text(seq)
+end
+
+
+-- Returns the value of a group's message, or false; and its field.
+function Fifo.read_message(p, g, seq)
+    local field = Fifo.field(g, seq)
+
+    return call('HGET', p.u, field), field
+end
+
+
+function Fifo.is_stored(p, g, seq)
+    return call('HEXISTS', p.u, Fifo.field(g, seq)) == 1
+end
+
+
 function Fifo.record_of(g, received)
     return g.gid .. ':' .. Lib.text(g.h) .. ':' .. Lib.text(g.t)
            .. (received and ':d' or '')
@@ -146,24 +172,18 @@ function Fifo.lose_fifo(c, way, n)
 end
 
 
-local function sooner(c, moment)
-    c.soon = c.soon and min(c.soon, moment) or moment
-end
-
-
 -- Puts a group with no message received or in flight where its next message
 -- is visible or delayed.  turn is its score among those that are ready.
 function Fifo.stand(c, g, turn)
     local p = c.p
 
     if c.now < c.dl then
-        local value = call('HGET', p.u, g.gid .. ':' .. Lib.text(g.h))
-        local _, _, due = Fifo.head(value or '0-0::0::')
+        local _, _, due = Fifo.head(Fifo.read_message(p, g, g.h) or '0-0::0::')
 
         if due and due > c.now then
             call('ZADD', p.k, Lib.text(due), g.name)
             call('ZREM', p.o, g.name)
-            sooner(c, due)
+            c.soon = Lib.earlier(c.soon, due)
 
             if p.mrc > 0 then
                 Keys.due(p, due)
@@ -222,7 +242,7 @@ function Fifo.settle(c, g, list, turn)
         call('ZREM', p.o, g.name)
         call('ZREM', p.k, g.name)
         call('ZADD', p.f, Lib.text(first), g.name)
-        sooner(c, first)
+        c.soon = Lib.earlier(c.soon, first)
     else
         call('ZREM', p.f, g.name)
         call('ZADD', p.o, Lib.text(turn), g.name)

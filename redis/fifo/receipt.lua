@@ -12,7 +12,7 @@ local table_insert, table_remove, min = table.insert, table.remove, math.min
 
 -- Removes messages that outlived their retention.  Returns nothing where none
 -- is left; else whether one of these fields is such a message.
-local function expiry(c)
+function FifoReceipt.expire(c)
     local p = c.p
 
     if c.now < c.t or c.now < tonumber(call('HGET', p.hot, 'hx')) then
@@ -35,7 +35,7 @@ end
 -- Calls change(entry) for single messages, each with the id, token and place in
 -- the reply, that are held by their token: what it returns is whether the
 -- message stays.  Marks them in out.  turn: of groups that become ready.
-local function change_singles(c, singles, out, turn, change)
+function FifoReceipt.change_singles(c, singles, out, turn, change)
     local p, groups, order = c.p, {}, {}
 
     if singles[1] then                      -- a key of a wrong type fails here
@@ -51,23 +51,20 @@ local function change_singles(c, singles, out, turn, change)
                 order[#order + 1] = gid
             end
 
-            singles[i].seq = tonumber(seq)
-            table_insert(groups[gid], singles[i])
+            local by_seq = groups[gid]
+
+            seq = tonumber(seq)
+            by_seq[seq] = by_seq[seq] or {}
+            table_insert(by_seq[seq], singles[i])
         end
     end
 
     for _, gid in ipairs(order) do
         local list, name = Fifo.received(p, gid)
-        local record = name and call('HGET', p.g, name)
-        local group = record and Fifo.group(name, record)
+        local group = name and Fifo.read_group(p, name)
 
         if group and group.gid == gid then
-            local by, gone, stay, changed = {}, { p.u }, {}, false
-
-            for _, single in ipairs(groups[gid]) do
-                by[single.seq] = by[single.seq] or {}
-                table_insert(by[single.seq], single)
-            end
+            local by, gone, stay, changed = groups[gid], { p.u }, {}, false
 
             for _, e in ipairs(list) do
                 local held
@@ -115,17 +112,14 @@ local function change_singles(c, singles, out, turn, change)
 end
 
 
-local function check(p, run)
+function FifoReceipt.check_types(p, run)
     if run[2] then                          -- keys of a wrong type fail here
         call('ZCARD', p.f)
         call('HLEN', p.d)
     end
 
-    call('ZCARD', p.o)
-    call('ZCARD', p.x)
-    call('ZCARD', p.k)
-    call('HLEN', p.u)
-    call('HLEN', p.g)
+    Lib.check_types('ZCARD', p.o, p.x, p.k)
+    Lib.check_types('HLEN', p.u, p.g)
 end
 
 
@@ -133,7 +127,7 @@ end
 -- record) acts on a whole batch and returns true; where it does not, and where
 -- a group is a part of a batch, or of none, they are taken as singles.  Returns
 -- these.
-local function singles_of(c, run, expired, together)
+function FifoReceipt.singles_of(c, run, expired, together)
     local p, singles = c.p, {}
 
     for i = 1, #run do
@@ -161,18 +155,15 @@ local function singles_of(c, run, expired, together)
 end
 
 
-FifoReceipt.expire, FifoReceipt.check_types = expiry, check
-FifoReceipt.singles_of, FifoReceipt.change_singles = singles_of, change_singles
-
-
 -- visibility of a run of groups.
 function FifoReceipt.move_fifo(p, h, run, now, out)
     local c = Fifo.open_fifo(p, now, h)
     local seen = {}                         -- a second mention is over
 
-    check(p, run)
+    FifoReceipt.check_types(p, run)
 
-    local singles = singles_of(c, run, expiry(c), function(g, record)
+    local singles = FifoReceipt.singles_of(c, run, FifoReceipt.expire(c),
+                                           function(g, record)
         if g.ms == 0 or g.reason or seen[g.ids[1]] then
             return false
         end
@@ -202,7 +193,7 @@ function FifoReceipt.move_fifo(p, h, run, now, out)
         end
     end
 
-    change_singles(c, singles, out, nil, function(e, single)
+    FifoReceipt.change_singles(c, singles, out, nil, function(e, single)
         local moment = min(now + Receipt.delay_of(p, single.group, e.count),
                            e.last + (single.group.hold or Limits.HOLD))
 
@@ -235,9 +226,9 @@ function FifoReceipt.undo_fifo(p, h, token, ids, now)
     local run = { { token = token, ids = ids, n = #ids, at = 0,
                     text = concat(ids, ' ') } }
 
-    check(p, run)
+    FifoReceipt.check_types(p, run)
 
-    local singles = singles_of(c, run, nil, function(g, record)
+    local singles = FifoReceipt.singles_of(c, run, nil, function(g, record)
         local list, count = Fifo.groups_of(record)
 
         call('ZREM', p.b, token)
@@ -252,7 +243,7 @@ function FifoReceipt.undo_fifo(p, h, token, ids, now)
         return Batch.confirm(g, out)
     end)
 
-    change_singles(c, singles, out, 0, function(e)
+    FifoReceipt.change_singles(c, singles, out, 0, function(e)
         e.count, e.token, e.moment = e.count - 1, '-', 0
         e.first = e.count > 0 and e.first or '0'
 

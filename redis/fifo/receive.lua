@@ -13,7 +13,7 @@ local FifoDue, Fifo = require('fifo.due'), require('fifo.fifo')
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Batch = require('lib.report'), require('queue.batch')
 local Dead, Hooks = require('queue.dead'), require('queue.hooks')
-local Key, Keys = require('queue.key'), require('queue.keys')
+local Key = require('queue.key')
 local Limits, Receive = require('queue.limits'), require('queue.receive')
 local Repair, Reply = require('queue.repair'), require('queue.reply')
 local Reason, History = require('queue.reason'), require('queue.sqs_history')
@@ -178,8 +178,7 @@ local function shorten(change, run, ids, values)
     end
 
     if size == 0 then
-        local group = Fifo.group(run.name, call('HGET', change.p[Key.groups],
-                                                run.name))
+        local group = Fifo.read_group(change.p, run.name)
 
         if first then
             Fifo.settle(change, group, {}, change.now)
@@ -239,10 +238,10 @@ local function redeliver(change, group, selection, deadline, reply, words)
     local queue, entries, now = change.p, group.list, change.now
     local has_dead_letters = queue.mrc > 0 and Dead.dead_letter_queue(queue)
     local index, delivered, dead = 1, 0, 0
+    local sent = entries[1] and change.cutoff
+                 and FifoDue.age(queue, group, entries[1].seq)
 
-    if entries[1] and change.cutoff
-        and FifoDue.outlived(queue, group, entries[1].seq, change.cutoff)
-    then
+    if sent and sent <= change.cutoff then
         return
     end
 
@@ -366,8 +365,8 @@ local function catch_up(queue, wanted, now)
         Fifo.close_fifo(change)
     end
 
-    local descriptor, fields = Receive.read_receive(queue.hot)
-    local change = Fifo.open_fifo(Keys.plan(queue.root, descriptor), now, fields)
+    local current, fields = Receive.reread(queue)
+    local change = Fifo.open_fifo(current, now, fields)
 
     change.cutoff = cutoff
 

@@ -5,15 +5,8 @@
 
 local FifoRemove = ...
 local FifoDue, Fifo = require('fifo.due'), require('fifo.fifo')
-local Context, Lib = require('lib.context'), require('lib.lib')
+local Context = require('lib.context')
 local call = redis.call
-
-
-function FifoRemove.read_group(plan, name)
-    local record = call('HGET', plan.g, name)
-
-    return record and Fifo.group(name, record)
-end
 
 
 function FifoRemove.has_gaps(plan)
@@ -27,7 +20,7 @@ function FifoRemove.skip_gap(plan, group)
     local first = group.h
 
     while group.h <= group.t and (group.h == first or not Context.spent())
-          and call('HEXISTS', plan.u, group.gid .. ':' .. Lib.text(group.h)) == 0
+          and not Fifo.is_stored(plan, group, group.h)
     do
         group.h = group.h + 1
         Context.spend(0)
@@ -39,9 +32,8 @@ end
 
 -- Removes a stored message from a group that is in no batch.
 function FifoRemove.remove_from_group(plan, name, sequence, now)
-    local change, group = Fifo.open_fifo(plan, now),
-                          FifoRemove.read_group(plan, name)
-    local field, kept = group.gid .. ':' .. Lib.text(sequence), {}
+    local change, group = Fifo.open_fifo(plan, now), Fifo.read_group(plan, name)
+    local field, kept = Fifo.field(group, sequence), {}
     local turn = tonumber(call('ZSCORE', plan.o, name)) or now
 
     FifoRemove.skip_gap(plan, group)

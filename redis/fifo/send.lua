@@ -4,7 +4,7 @@ local FifoSend = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Project, Report = require('lib.project'), require('lib.report')
 local Key, Keys = require('queue.key'), require('queue.keys')
-local Admission, FifoLimits = require('queue.admission'), require('fifo.limits')
+local Admission = require('queue.admission')
 local Send = require('queue.send')
 local append_pair, call_with = Lib.append_pair, Lib.call_with
 local new_list, call, byte = Lib.new_list, redis.call, string.byte
@@ -35,21 +35,8 @@ local function turn_over(p, letter, field, old, new)
 end
 
 
--- Drops what a FIFO queue knows besides its messages.
-function FifoSend.forget(p)
-    local h = call('HMGET', p.hot, 'dw', 'cw')
-
-    for i, letter in ipairs({ 'i', 'c' }) do
-        if h[i] then
-            call('UNLINK', window_key(p, letter, h[i]),
-                 window_key(p, letter, h[i] - 1))
-        end
-    end
-end
-
-
--- Drops what is not needed any more.  Returns when there will be more to drop,
--- or nothing.
+-- Drops the windows that have ended by now: all, if that is math.huge.  Returns
+-- when there will be more to drop, or nothing.
 function FifoSend.forget_old(p, now)
     local h, soon = call('HMGET', p.hot, 'dw', 'cw'), nil
 
@@ -75,11 +62,7 @@ end
 -- Keys of a wrong type fail here, and none after it.
 function FifoSend.can_append(p)
     call('HLEN', p.u)
-    call('ZCARD', p.o)
-    call('ZCARD', p.x)
-    call('ZCARD', p.k)
-    call('ZCARD', p.y)
-    call('ZCARD', Project.agenda(p.root))
+    Lib.check_types('ZCARD', p.o, p.x, p.k, p.y, Project.agenda(p.root))
 end
 
 
@@ -550,7 +533,7 @@ end
 -- deduplication), LIMIT (the delay is not shorter than the retention), and,
 -- unless all messages are duplicates, QUEUEFULL and PROJECTLIMIT.
 -- Cost: O(n), and O(log groups) per group that was empty.
-local function send(root, requests, refusal, via_sqs)
+function FifoSend.send_fifo(root, requests, refusal, via_sqs)
     local queue = Keys.find(root, requests[1][1] or '', Keys.read_plan)
     local valid = 0
 
@@ -565,7 +548,8 @@ local function send(root, requests, refusal, via_sqs)
         return
     end
 
-    local admit = refusal and function() return refusal end or FifoLimits.check
+    local admit = refusal and function() return refusal end
+                  or Admission.check_fifo
     local problem = append_requests(queue, requests, admit, via_sqs)
 
     -- Some requests may still fit, or have only duplicates.
@@ -580,13 +564,12 @@ local function send(root, requests, refusal, via_sqs)
     end
 end
 
-FifoSend.send_fifo = send
 
 -- enqueue_fifo: send_fifo for queues_enqueue.  Errors: also RESERVE.
-FifoSend.enqueue_fifo = Admission.with_reserve(send)
+FifoSend.enqueue_fifo = Admission.with_reserve(FifoSend.send_fifo)
 
 
 -- send_fifo_sqs: send_fifo in which explicit ids match generated ones.
 function FifoSend.send_fifo_sqs(root, requests)
-    send(root, requests, false, true)
+    FifoSend.send_fifo(root, requests, false, true)
 end

@@ -108,6 +108,24 @@ local function expand(text, records)
 end
 
 
+-- Returns a wrapper for handlers whose first argument names a resource.  They
+-- also get the two results of find_resource(root, name).  If that finds
+-- nothing, the reply is missing().
+function Arguments.resolver(find_resource, missing)
+    return function(handler)
+        return function(root, args)
+            local resource, detail = find_resource(root, args[1])
+
+            if not resource then
+                return missing()
+            end
+
+            return handler(root, args, resource, detail)
+        end
+    end
+end
+
+
 -- Wraps the handler of a manifest entry.
 function Arguments.checked(entry, records, handler)
     local text = expand(entry.args, records)

@@ -53,13 +53,134 @@ function Lib.read_record(key, fields)
 end
 
 
--- Appends the values up to the first nil, and returns the list.
-function Lib.append(list, ...)
-    for _, value in ipairs({ ... }) do
+-- Appends the elements of other, and returns the list.
+function Lib.extend(list, other)
+    for _, value in ipairs(other) do
         list[#list + 1] = value
     end
 
     return list
+end
+
+
+-- Appends the values up to the first nil, and returns the list.
+function Lib.append(list, ...)
+    return Lib.extend(list, { ... })
+end
+
+
+-- Returns the elements of a list that differ from value, each of them once.
+function Lib.distinct(list, value)
+    local kept, seen = {}, {}
+
+    for _, element in ipairs(list) do
+        if element ~= value and not seen[element] then
+            seen[element], kept[#kept + 1] = true, element
+        end
+    end
+
+    return kept
+end
+
+
+function Lib.matches(text, pattern)
+    local list = {}
+
+    for found in string.gmatch(text, pattern) do
+        list[#list + 1] = found
+    end
+
+    return list
+end
+
+
+-- Of a reply of pairs, as from HGETALL or WITHSCORES: the first of each pair.
+function Lib.names(reply)
+    local names = {}
+
+    for index = 1, #reply, 2 do
+        names[#names + 1] = reply[index]
+    end
+
+    return names
+end
+
+
+-- Turns a reply of pairs into a table by name.
+function Lib.by_name(reply)
+    local values = {}
+
+    for index = 1, #reply, 2 do
+        values[reply[index]] = reply[index + 1]
+    end
+
+    return values
+end
+
+
+-- Fails if a key has the wrong type for command, which is HLEN or the like.
+-- Redis does not roll back, so functions check before their first write.
+function Lib.check_types(command, ...)
+    for _, key in ipairs({ ... }) do
+        call(command, key)
+    end
+end
+
+
+-- The lowest score of a sorted set, or nil.  from is an optional lower bound.
+function Lib.first_score(key, from)
+    local head = from and call('ZRANGEBYSCORE', key, from, '+inf', 'WITHSCORES',
+                               'LIMIT', '0', '1')
+                 or call('ZRANGE', key, '0', '0', 'WITHSCORES')
+
+    return tonumber(head[2])
+end
+
+
+-- The minimum of two times, either of which may be missing.
+function Lib.earlier(one, other)
+    return one and other and min(one, other) or one or other
+end
+
+
+-- Returns the first integer in [low, high) for which is_below() is false, or
+-- else high.
+function Lib.bisect(low, high, is_below)
+    while low < high do
+        local middle = math.floor((low + high) / 2)
+
+        if is_below(middle) then
+            low = middle + 1
+        else
+            high = middle
+        end
+    end
+
+    return low
+end
+
+
+-- Returns a table that lasts from call to call, and remember(key, value), which
+-- stores a value there and returns it.  A full table is emptied first.  An
+-- entry counts as 1, or as the optional weight.
+function Lib.bounded_cache(capacity)
+    local cache, size = {}, 0
+
+    return cache, function(key, value, weight)
+        size = size + (weight or cache[key] and 0 or 1)
+
+        if size > capacity then
+            for old in pairs(cache) do
+                cache[old] = nil
+            end
+
+            size = weight or 1
+        end
+
+        cache[key] = value
+
+        return value
+    end
 end
 
 
@@ -146,12 +267,19 @@ end
 
 -- Byte order, as in a sorted set; "<" would go by the locale.
 function Lib.before(a, b)
-    for i = 1, min(#a, #b) do
-        local x, y = byte(a, i), byte(b, i)
-        if x ~= y then
-            return x < y
-        end
+    local at = 1
+
+    while at < #a and sub(a, at, at + 7) == sub(b, at, at + 7) do
+        at = at + 8
     end
 
-    return #a < #b
+    while true do
+        local x, y = byte(a, at), byte(b, at)
+
+        if x ~= y or not x then
+            return (x or -1) < (y or -1)
+        end
+
+        at = at + 1
+    end
 end

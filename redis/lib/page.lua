@@ -22,6 +22,14 @@ local function range_of(members, lower, upper, count)
 end
 
 
+-- Up to count members that follow after, or the first ones if that is empty.
+-- The optional offset skips some of them.
+function Page.after(key, after, count, offset)
+    return call('ZRANGEBYLEX', key, after == '' and '-' or '(' .. after, '+',
+                'LIMIT', Lib.text(offset or 0), Lib.text(count))
+end
+
+
 -- Builds a list reply: 1 if more members follow, else 0, and then what
 -- append(reply, member) adds for up to limit members.  A member for which
 -- it returns nothing does not count.  source is the key of a sorted set, or

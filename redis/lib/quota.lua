@@ -36,7 +36,7 @@ local MAX_COST = 10000          -- ms
 -- The sorted sets of queues, logs, topics, subscriptions and snapshots.
 local LISTINGS = { ':l', ':ll', ':gl', ':gk', ':gm' }
 
-local cached, cached_count = {}, 0
+local cached, remember = Lib.bounded_cache(MAX_CACHED)
 
 
 -- Runs one step of a project's measurement.  Maintenance sets this hook, and
@@ -52,19 +52,12 @@ function Quota.declared(key)
         return limit
     end
 
-    if cached_count >= MAX_CACHED then
-        cached, cached_count = {}, 0
-    end
-
     local memory, queues = string.match(key, ':limit:(%d+):(%d+)$')
 
-    limit = { memory = memory ~= '0' and tonumber(memory) or nil,
-              queues = queues ~= '0' and tonumber(queues) or nil,
-              credit = 0, stepped_at = 0, step_pause = STEP_PAUSE,
-              passes = PASS_BURST, counted_at = 0 }
-    cached[key], cached_count = limit, cached_count + 1
-
-    return limit
+    return remember(key, { memory = memory ~= '0' and tonumber(memory) or nil,
+                           queues = queues ~= '0' and tonumber(queues) or nil,
+                           credit = 0, stepped_at = 0, step_pause = STEP_PAUSE,
+                           passes = PASS_BURST, counted_at = 0 })
 end
 
 

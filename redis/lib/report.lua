@@ -4,7 +4,7 @@
 local Report = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local format, sub, concat = string.format, string.sub, table.concat
-local table_insert = table.insert
+local table_insert, call = table.insert, redis.call
 
 
 function Report.err(code, text)
@@ -43,6 +43,19 @@ function Report.check_version(version, kind, name)
 end
 
 
+-- Report.check_version() for the record at a key.  Returns its version, or
+-- false if there is no record.
+function Report.check_record(key, kind)
+    local version = call('HGET', key, 'v')
+
+    if version and version ~= Lib.SCHEMA then
+        Report.check_version(version, kind, call('HGET', key, 'name'))
+    end
+
+    return version
+end
+
+
 -- Reports data that the call skipped or repaired; the call continues.  problem
 -- is a string or an error caught by pcall.  A call reports its first problem.
 function Report.damage(problem)
@@ -51,6 +64,18 @@ function Report.damage(problem)
     if type(Context.damaged) ~= 'string' then
         Context.damaged = text:gsub('^QUEUES %u+ ', ''):gsub('%c', ' ')
     end
+end
+
+
+-- Like pcall(), but reports an error as damage.
+function Report.attempt(action, ...)
+    local succeeded, result = pcall(action, ...)
+
+    if not succeeded then
+        Report.damage(result)
+    end
+
+    return succeeded, succeeded and result or nil
 end
 
 
@@ -113,13 +138,6 @@ function Report.with_damage(reply)
         return kind == 'DAMAGE' and { err = reply.err .. '\t' .. text } or reply
     end
 
-    local copy = {}                 -- functions may reuse their reply tables
-
-    for index, element in ipairs(reply) do
-        copy[index] = element
-    end
-
-    copy[#copy + 1] = { err = kind .. ' A ' .. text }
-
-    return copy
+    -- a copy, since functions may reuse their reply tables
+    return Lib.append(Lib.extend({}, reply), { err = kind .. ' A ' .. text })
 end

@@ -40,24 +40,19 @@ local function text_bytes(value)
 end
 
 
-local function probe_stream(key)
-    local entries = try('XRANGE', key, '-', '+', 'COUNT', PROBED_ELEMENTS)
+-- Returns the first elements of a key, and their number.
+local function probe(key, key_type)
+    if key_type.length == 'HLEN' then
+        local fields = try('HSCAN', key, '0', 'COUNT', PROBED_ELEMENTS)[2] or {}
 
-    return entries, #entries
-end
+        return fields, #fields / 2
+    end
 
+    local elements = key_type == Size.STREAM
+                     and try('XRANGE', key, '-', '+', 'COUNT', PROBED_ELEMENTS)
+                     or try('ZRANGE', key, '0', PROBED_ELEMENTS - 1)
 
-local function probe_hash(key)
-    local fields = try('HSCAN', key, '0', 'COUNT', PROBED_ELEMENTS)[2] or {}
-
-    return fields, #fields / 2
-end
-
-
-local function probe_sorted_set(key)
-    local members = try('ZRANGE', key, '0', PROBED_ELEMENTS - 1)
-
-    return members, #members
+    return elements, #elements
 end
 
 
@@ -65,18 +60,15 @@ end
 -- hold messages, or lists of ids, need many.  A stream's sample is a node: one
 -- large message, or up to node_bytes of small ones.
 Size.STREAM = { length = 'XLEN', samples = 60000, sample_cost = 0.12,
-                node_bytes = 4096, probe = probe_stream }
-Size.MESSAGE_HASH = { length = 'HLEN', samples = 10000, sample_cost = 0.4,
-                      probe = probe_hash }
-Size.INDEX_HASH = { length = 'HLEN', samples = 2000, sample_cost = 0.4,
-                    probe = probe_hash }
-Size.HASH = { length = 'HLEN', samples = 100, sample_cost = 0.4,
-              probe = probe_hash }
-Size.SORTED_SET = { length = 'ZCARD', samples = 20, sample_cost = 0.4,
-                    probe = probe_sorted_set }
+                node_bytes = 4096 }
+Size.MESSAGE_HASH = { length = 'HLEN', samples = 10000, sample_cost = 0.4 }
+Size.INDEX_HASH = { length = 'HLEN', samples = 2000, sample_cost = 0.4 }
+Size.HASH = { length = 'HLEN', samples = 100, sample_cost = 0.4 }
+Size.SORTED_SET = { length = 'ZCARD', samples = 20, sample_cost = 0.4 }
 
 
-local remembered, remembered_count = {}, 0      -- key → its last result
+-- key → its last result
+local remembered, remember = Lib.bounded_cache(REMEMBERED_KEYS)
 
 
 -- A full hash table allocates one of twice its size.  A FIFO queue's six tables
@@ -94,7 +86,7 @@ local function sample_key(key, key_type, length)
                       Lib.text(key_type.samples))
 
     if type(bytes) ~= 'number' then
-        local elements, count = key_type.probe(key)
+        local elements, count = probe(key, key_type)
         local probed = text_bytes(elements)
 
         return length * (probed / max(count, 1) + ELEMENT_OVERHEAD),
@@ -113,12 +105,8 @@ end
 
 -- Returns XINFO by field, if the stream has more nodes than Redis would sample.
 local function long_stream_info(key, length)
-    local fields = length > Size.STREAM.samples and try('XINFO', 'STREAM', key)
-    local info = {}
-
-    for index = 1, fields and #fields or 0, 2 do
-        info[fields[index]] = fields[index + 1]
-    end
+    local info = length > Size.STREAM.samples
+                 and Lib.by_name(try('XINFO', 'STREAM', key)) or {}
 
     return (info['radix-tree-keys'] or 0) > Size.STREAM.samples and info or nil
 end
@@ -203,17 +191,8 @@ local function measure(key, key_type, length, earlier)
         return bytes, cost
     end
 
-    if not earlier then
-        if remembered_count >= REMEMBERED_KEYS then
-            remembered, remembered_count = {}, 0
-        end
-
-        remembered_count = remembered_count + 1
-    end
-
-    remembered[key] = { bytes = bytes, length = length, history = history,
-                        time = Context.now(),
-                        lifetime = cost * REUSE_MS_PER_COST }
+    remember(key, { bytes = bytes, length = length, history = history,
+                    time = Context.now(), lifetime = cost * REUSE_MS_PER_COST })
 
     return bytes, cost
 end

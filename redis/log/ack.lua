@@ -6,7 +6,8 @@ local LogDead, Ids = require('log.dead'), require('log.ids')
 local Lane, Lease = require('log.lane'), require('log.lease')
 local Log, LogMemory = require('log.log'), require('log.memory')
 local LogQueue, Recover = require('log.queue'), require('log.recover')
-local call, find, gmatch = redis.call, string.find, string.gmatch
+local Lib = require('lib.lib')
+local call, find = redis.call, string.find
 local rep, sub, concat, max = string.rep, string.sub, table.concat, math.max
 
 local number_of = Convert.number
@@ -72,16 +73,10 @@ end
 -- The offsets of a leased batch by id.  An id that is there twice means the
 -- first message of it that is not committed, and then the next.
 local function batch_of(cur)
-    local of, later, list, n = {}, {}, {}, 0
+    local of, later, list = {}, {}, Lib.matches(cur.ids, '[^\n]+')
+    local base = cur.last - #list
 
-    for id in gmatch(cur.ids, '[^\n]+') do
-        n = n + 1
-        list[n] = id
-    end
-
-    local base = cur.last - n
-
-    for i = n, 1, -1 do
+    for i = #list, 1, -1 do
         local id = list[i]
 
         if base + i > cur.committed then
@@ -196,32 +191,24 @@ local function bury(t, g, a, cur, offset, item, args)
     local lane, id = LogAck.acked_lane(a), args[a.at + item - 1]
     local at, text = Lane.seek(t, lane, max(cur.seg, lane.head), offset)
     local why = error_of(a, item, args) or 'Retries exhausted'
-    local ms, sealed, producer, payload = t.c.text, '0', '', 'null'
+    local m = { ms = t.c.text, sealed = '0', producer = '', payload = 'null' }
 
     if at then
-        local one = Lane.cut(text, offset - at + 1, offset - at + 1)
-        local _, b, c, x, d, from
-
-        ms, _, sealed, b, c, x, d, from = Lane.head(one)
-        producer = sub(one, from, from + b - 1)
-        payload = sub(one, from + b + c + x + d)
-        cur.seg = at
+        m, cur.seg = Lane.message(text, at, offset), at
     elseif offset >= lane.head then
         Recover.lost(t.p.name, 'payload for a dead letter; storing null')
     end
 
-    LogMemory.will_write(t.c, ROW_MEMORY + #payload + #why + #producer + #g.name
-                              + 2 * #id)
-    Context.spend(#payload)
+    LogMemory.will_write(t.c, ROW_MEMORY + #m.payload + #why + #m.producer
+                              + #g.name + 2 * #id)
+    Context.spend(#m.payload)
 
-    t.rows = t.rows or {}
-    t.rows[#t.rows + 1] = {
-        g = g.g, name = g.name, field = a.l .. ':' .. id,
-        blob = concat({ concat({ a.l, g.g, offset, ms, t.c.text, cur.retries,
-                                 sealed, #id, #producer, #why, #payload,
-                                 #g.name }, ':') .. '\n',
-                        id, producer, why, payload, g.name })
-    }
+    t.rows = Lib.append(t.rows or {}, {
+        g = g.g, group = g.name, field = a.l .. ':' .. id,
+        blob = concat({ a.l, g.g, offset, m.ms, t.c.text, cur.retries, m.sealed,
+                        #id, #m.producer, #why, #m.payload, #g.name }, ':')
+               .. '\n' .. id .. m.producer .. why .. m.payload .. g.name
+    })
 end
 
 
@@ -343,23 +330,6 @@ local function decide(t, g, a, args)
 end
 
 
--- Keys of a wrong type fail here.
-local function check(t)
-    if t.rows then
-        Log.numbers(t)
-        call('HLEN', t.p.dead)
-        call('ZCARD', t.p.rows)
-        call('HLEN', t.p.row_of)
-        call('ZCARD', LogDead.dead_of(t.p.root, ''))
-
-        for i = 1, #t.rows do
-            call('ZCARD', t.p.rows .. ':' .. t.rows[i].g)
-            call('ZCARD', LogDead.dead_of(t.p.root, t.rows[i].name))
-        end
-    end
-end
-
-
 -- Reads count groups of acks from args[at] on, and adds them to
 -- context.acks.  Without the name of a consumer group, each starts with its
 -- own.  Returns their list, or nothing if the arguments are malformed.
@@ -409,6 +379,11 @@ function LogAck.decide_acks(context, atomic)
     end
 
     for index = 1, #context.list do
-        check(context.list[index])
+        local log = context.list[index]
+
+        if log.rows then
+            Log.numbers(log)
+            LogDead.check_rows(log.p, log.rows)
+        end
     end
 end

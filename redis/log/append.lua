@@ -6,7 +6,7 @@ local Ids, Lane = require('log.ids'), require('log.lane')
 local Log, LogMemory = require('log.log'), require('log.memory')
 local Runs = require('log.runs')
 local new_list, find, format = Lib.new_list, string.find, string.format
-local gmatch, sub, concat = string.gmatch, string.sub, table.concat
+local sub, concat = string.sub, table.concat
 local max = math.max
 
 local digits = Convert.digits
@@ -37,23 +37,17 @@ end
 -- The segment that has these messages of one.
 local function pick(whole, keep, stamp)
     local ids, traces, lens, payloads = {}, {}, {}, {}
-    local k, sealed, producer = #keep, nil, nil
+    local m
 
-    for i = 1, k do
-        local one = Lane.cut(whole, keep[i], keep[i])
-        local _, _, flags, a, b, x, d, at = Lane.head(one)
-        local from = at + a
-
-        sealed, producer = flags, sub(one, at, from - 1)
-        ids[i] = sub(one, from, from + b - 1)
-        traces[i] = sub(one, from + b, from + b + x - 1)
-        lens[i] = sub(one, from + b + x, from + b + x + d - 1)
-        payloads[i] = sub(one, from + b + x + d)
+    for i, number in ipairs(keep) do
+        m = Lane.message(whole, 1, number)
+        ids[i], traces[i], payloads[i] = m.id, m.trace, m.payload
+        lens[i] = #m.payload
     end
 
     traces = concat(traces, '\n')
 
-    return Lane.segment(stamp, k, sealed, producer, concat(ids, '\n'),
+    return Lane.segment(stamp, #keep, m.sealed, m.producer, concat(ids, '\n'),
                         find(traces, '[^\n]') and traces or '',
                         concat(lens, ' '), concat(payloads))
 end
@@ -236,7 +230,7 @@ end
 
 
 -- The ids of a chunk, which begins with a text, in lines.
-local function ids_in(text)
+function Append.ids_in(text)
     local _, _, _, a, b, _, _, from = Lane.head(text)
 
     return sub(text, from + a, from + a + b - 1)
@@ -245,30 +239,13 @@ end
 
 -- The ids of a group's messages.
 function Append.ids_of(g, args)
-    local ids, k = {}, 0
+    local ids = {}
 
     for c = 1, #g.counts do
-        for id in gmatch(ids_in(args[g.at + c * 3 - 2]) .. '\n', '([^\n]*)\n') do
-            k = k + 1
-            ids[k] = id
-        end
+        local lines = Append.ids_in(args[g.at + c * 3 - 2]) .. '\n'
+
+        Lib.extend(ids, Lib.matches(lines, '([^\n]*)\n'))
     end
 
     return ids
-end
-
-
--- The id of a group's message of this number, from 1.
-function Append.id_of(g, args, number)
-    local at = g.at
-
-    for c = 1, #g.counts do
-        local n = g.counts[c]
-
-        if number <= n then
-            return Lane.items(ids_in(args[at + 1]), '\n', number, number)
-        end
-
-        number, at = number - n, at + 3
-    end
 end

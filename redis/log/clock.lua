@@ -16,10 +16,10 @@ LogClock.RECHECK = 10000
 
 -- Ready set key -> time of its last check, and the entries that an unfinished
 -- check has passed.
-local checks, check_count = {}, 0
+local checks, remember_check = Lib.bounded_cache(CACHED)
 
 -- Ready set key and partition -> messages before offset were pushed by time.
-local sightings, sighting_count = {}, 0
+local sightings, remember_sighting = Lib.bounded_cache(CACHED)
 
 
 -- Makes partitions ready that have a future score, but no lease or retry delay.
@@ -29,12 +29,7 @@ function LogClock.check_ready(group, now)
     local check = checks[group.ready]
 
     if not check then
-        if check_count >= CACHED then
-            checks, check_count = {}, 0
-        end
-
-        check = { time = 0, passed = false }
-        checks[group.ready], check_count = check, check_count + 1
+        check = remember_check(group.ready, { time = 0, passed = false })
 
     elseif not check.passed and abs(now - check.time) < INTERVAL then
         return false
@@ -74,12 +69,7 @@ function LogClock.first_seen(group, partition, offset, now, is_first)
     end
 
     if is_first then
-        if sighting_count >= CACHED then
-            sightings, sighting_count = {}, 0
-        end
-
-        sightings[key] = { offset = partition.next, time = now }
-        sighting_count = sighting_count + (seen and 0 or 1)
+        remember_sighting(key, { offset = partition.next, time = now })
     end
 
     return now

@@ -50,11 +50,9 @@ function Collect.collect(scan, log, group, partition, cursor, reply, base)
 
     while wanted > 0 and at < ending do
         if not text then
-            ahead = ahead or {}
-
-            if not ahead[at] then
-                Lane.read_ahead(plan, partition, at, size, wanted,
-                                Lane.room(log, scan.bytes), ahead)
+            if not (ahead and ahead[at]) then
+                ahead = Lane.read_ahead(plan, partition, at, size, wanted,
+                                        Lane.room(log, scan.bytes))
             end
 
             text = ahead[at]

@@ -6,8 +6,8 @@ local Lib, Report = require('lib.lib'), require('lib.report')
 local Ids, Lane = require('log.ids'), require('log.lane')
 local Log, LogPush = require('log.log'), require('log.push')
 local LogRepair = require('log.repair')
-local call, gmatch, match = redis.call, string.gmatch, string.match
-local sub, concat, min = string.sub, table.concat, math.min
+local call, match = redis.call, string.match
+local sub, min = string.sub, math.min
 
 
 -- The rows of all queues, of one group or of all: "Q:row" by when they failed.
@@ -15,24 +15,9 @@ function LogDead.dead_of(root, group)
     return root .. ':lKA' .. (group ~= '' and ':' .. group or '')
 end
 
-local MOST = 100000         -- rows that are listed without their queue
 local PAGE = 1000           -- rows of a call
-local FIELDS = 15           -- elements of a reply for each
 local ROW = '^(%d+):(%d+):(%d+):(%d+):(%d+):(%d+):(%d):(%d+):(%d+):(%d+)'
             .. ':(%d+):(%d+)\n()'
-
-
--- Lists a new row with those of all queues; the oldest ones leave.
-function LogDead.list_dead(t, group, number)
-    local root = t.p.root
-
-    for i = 1, group == '' and 1 or 2 do
-        local key = LogDead.dead_of(root, i == 1 and '' or group)
-
-        call('ZADD', key, t.c.text, t.p.q .. ':' .. number)
-        call('ZREMRANGEBYRANK', key, '0', Lib.text(-MOST - 1))
-    end
-end
 
 
 -- A row of dead letters.
@@ -76,19 +61,6 @@ function LogDead.dead_rows(t, numbers, bytes)
 end
 
 
--- The numbers of the rows that a message has.
-function LogDead.rows_of(t, l, id)
-    local list = {}
-
-    for number in gmatch(call('HGET', t.p.row_of, l .. ':' .. id) or '',
-                         '%d+') do
-        list[#list + 1] = number
-    end
-
-    return list
-end
-
-
 -- The name of a lane.
 function LogDead.lane_name(t, l)
     if t.lane_of[l] == nil then
@@ -102,29 +74,21 @@ end
 
 -- Appends the 15 elements of a row to a reply.
 function LogDead.tell_row(out, t, row)
-    local n = #out
-
-    for i, value in ipairs({ row.number, t.p.q, t.p.name, row.l,
-                             LogDead.lane_name(t, row.l), row.group,
-                             row.offset, row.ms, row.failed, row.retries,
-                             row.sealed, row.id, row.producer, row.why,
-                             row.payload }) do
-        out[n + i] = value
-    end
+    Lib.append(out, row.number, t.p.q, t.p.name, row.l,
+               LogDead.lane_name(t, row.l), row.group, row.offset, row.ms,
+               row.failed, row.retries, row.sealed, row.id, row.producer,
+               row.why, row.payload)
 end
 
 
 -- Keys of a wrong type fail here.
-local function check(p, rows)
-    call('HLEN', p.dead)
-    call('HLEN', p.row_of)
-    call('HLEN', p.former)
-    call('ZCARD', p.rows)
-    call('ZCARD', LogDead.dead_of(p.root, ''))
+function LogDead.check_rows(p, rows)
+    Lib.check_types('HLEN', p.dead, p.row_of)
+    Lib.check_types('ZCARD', p.rows, LogDead.dead_of(p.root, ''))
 
-    for i = 1, #rows do
-        call('ZCARD', p.rows .. ':' .. rows[i].g)
-        call('ZCARD', LogDead.dead_of(p.root, rows[i].group))
+    for _, row in ipairs(rows) do
+        Lib.check_types('ZCARD', p.rows .. ':' .. row.g,
+                        LogDead.dead_of(p.root, row.group))
     end
 end
 
@@ -133,23 +97,13 @@ end
 function LogDead.drop_rows(t, rows)
     local p = t.p
 
-    check(p, rows)
+    LogDead.check_rows(p, rows)
+    call('HLEN', p.former)
 
-    for i = 1, #rows do
-        local row = rows[i]
-        local number, left = row.number, {}
-        local own, field = p.rows .. ':' .. row.g, row.l .. ':' .. row.id
+    for _, row in ipairs(rows) do
+        local number, own = row.number, p.rows .. ':' .. row.g
 
-        for _, other in ipairs(LogDead.rows_of(t, row.l, row.id)) do
-            left[#left + 1] = other ~= number and other or nil
-        end
-
-        if left[1] then
-            call('HSET', p.row_of, field, concat(left, ' '))
-        else
-            call('HDEL', p.row_of, field)
-        end
-
+        Log.remove_number(p.row_of, row.l, row.id, number)
         call('HDEL', p.dead, number)
         call('ZREM', p.rows, number)
         call('ZREM', own, number)
@@ -178,75 +132,43 @@ local function set_of(t, group)
 end
 
 
-local function newest(key, offset, limit)
-    return call('ZRANGE', key, Lib.text(offset), Lib.text(offset + limit - 1),
-                'REV')
-end
-
-
--- Appends some rows of all queues to a reply.  Those of queues that are no
--- more are dropped: returns how many, and the bytes.
-local function tell_some(c, out, key, offset, limit, bytes)
-    local gone = {}
-
-    for _, member in ipairs(newest(key, offset, limit)) do
-        local q, number = match(member, '^(.*):(%d+)$')
-        local t, rows = Log.by_id(c, q), {}
-
-        if bytes >= Lib.BYTES then
-            break
-        end
-
-        if t then
-            rows, bytes = LogDead.dead_rows(t, { number }, bytes)
-        end
-
-        if rows[1] then
-            LogDead.tell_row(out, t, rows[1])
-        else
-            gone[#gone + 1] = member
-        end
-    end
-
-    if Context.is_read_only then
-        return 0, bytes
-    end
-
-    Log.many('ZREM', key, gone, #gone)
-
-    return #gone, bytes
-end
-
-
+-- A page of the rows of all queues.  Entries of deleted queues are dropped, and
+-- the page is then filled up, 10 times at most.
 local function tell_all(c, group, offset, limit)
     local key = LogDead.dead_of(c.root, group)
-    local out, bytes, gone = { 0 }, 0, 0
+    local out, bytes, told = { 0 }, 0, 0
 
-    for i = 1, 10 do
-        local n = (#out - 1) / FIELDS
+    for _ = 1, 10 do
+        local gone = {}
 
-        gone, bytes = tell_some(c, out, key, offset + n, limit - n, bytes)
+        for _, member in ipairs(Log.newest(key, offset + told, limit - told)) do
+            local q, number = match(member, '^(.*):(%d+)$')
+            local t, rows = Log.by_id(c, q), {}
 
-        if gone == 0 or bytes >= Lib.BYTES or #out > limit * FIELDS then
+            if bytes >= Lib.BYTES then
+                break
+            end
+
+            if t then
+                rows, bytes = LogDead.dead_rows(t, { number }, bytes)
+            end
+
+            if rows[1] then
+                LogDead.tell_row(out, t, rows[1])
+                told = told + 1
+            elseif not Context.is_read_only then
+                gone[#gone + 1] = member
+            end
+        end
+
+        Log.many('ZREM', key, gone, #gone)
+
+        if not gone[1] or bytes >= Lib.BYTES or told >= limit then
             break
         end
     end
 
     out[1] = call('ZCARD', key)
-
-    return out
-end
-
-
-local function tell_queue(t, group, offset, limit)
-    local key = set_of(t, group)
-    local out = { key and call('ZCARD', key) or 0 }
-    local rows = key and LogDead.dead_rows(t, newest(key, offset, limit), 0)
-                 or {}
-
-    for i = 1, #rows do
-        LogDead.tell_row(out, t, rows[i])
-    end
 
     return out
 end
@@ -264,30 +186,34 @@ function LogDead.log_dead(root, args)
     end
 
     local t = Log.open(c, args.name)
+    local key = t and set_of(t, args.group)
 
-    return t and tell_queue(t, args.group, offset, limit) or { 0 }
+    if not key then
+        return { 0 }
+    end
+
+    local out = { call('ZCARD', key) }
+    local rows = LogDead.dead_rows(t, Log.newest(key, offset, limit), 0)
+
+    for _, row in ipairs(rows) do
+        LogDead.tell_row(out, t, row)
+    end
+
+    return out
 end
 
 
 -- All rows of a queue.
 function LogDead.purge_dead(t)
-    local p, list = t.p, { t.p.dead, t.p.rows, t.p.row_of, t.p.former }
-    local groups = call('HVALS', p.groups)
-    local n = call('ZCARD', p.rows)
+    local p = t.p
+    local keys = { p.dead, p.rows, p.row_of, p.former }
 
-    for i = 1, #groups do
-        list[#list + 1] = p.rows .. ':' .. match(groups[i], '^%d+')
+    for _, record in ipairs(Lib.extend(call('HVALS', p.groups),
+                                       call('HVALS', p.former))) do
+        keys[#keys + 1] = p.rows .. ':' .. match(record, '^%d+')
     end
 
-    for _, g in ipairs(call('HVALS', p.former)) do
-        list[#list + 1] = p.rows .. ':' .. g
-    end
-
-    for a = 1, #list, 1000 do
-        call('UNLINK', unpack(list, a, min(a + 999, #list)))
-    end
-
-    return n
+    Log.unlink(keys)
 end
 
 
@@ -298,7 +224,11 @@ function LogDead.log_purge_dead(root, args)
     local t = Log.open(Log.call(root), args.name)
 
     if t and args.group == '' then
-        return { LogDead.purge_dead(t), 0 }
+        local count = call('ZCARD', t.p.rows)
+
+        LogDead.purge_dead(t)
+
+        return { count, 0 }
     end
 
     local key = t and set_of(t, args.group)
@@ -307,7 +237,7 @@ function LogDead.log_purge_dead(root, args)
         return { 0, 0 }
     end
 
-    local numbers = newest(key, 0, PAGE)
+    local numbers = Log.newest(key, 0, PAGE)
     local rows = LogDead.dead_rows(t, numbers, 0)
 
     -- entries whose rows are lost would keep the purge from ending
@@ -326,35 +256,13 @@ end
 -- Cost: O(rows * log).
 function LogDead.log_delete_dead(root, args)
     local t = Log.by_id(Log.call(root), args.log_id)
-    local numbers = t and LogDead.rows_of(t, args.partition,
-                                          args.transaction_id) or {}
+    local numbers = t and Log.numbers_of(t.p.row_of, args.partition,
+                                         args.transaction_id) or {}
     local rows = LogDead.dead_rows(t, { unpack(numbers, 1, PAGE) }, 0)
 
     LogDead.drop_rows(t, rows)
 
     return #rows
-end
-
-
--- What pushes a dead letter anew: arguments as of log_push.
-local function push_again(c, t, row, id)
-    local lane = LogDead.lane_name(t, row.l)
-
-    c.as_it_was = true
-
-    local words, failed = LogPush.plan_push(c, {
-        '1', t.p.name, '', '', '1',
-        '1', lane, '1', row.sealed,
-        Ids.hash(lane, id),
-        Lane.segment(c.text, 1, row.sealed, row.producer, id, '',
-                     Lib.text(#row.payload), ''),
-        row.payload }, 1)
-
-    if words then
-        LogPush.write_push(c)
-    end
-
-    return words and words[1], failed
 end
 
 
@@ -372,26 +280,37 @@ function LogDead.log_retry_dead(root, args)
         LogRepair.repair(t)
     end
 
-    local numbers = t and LogDead.rows_of(t, args.partition,
-                                          args.transaction_id) or {}
+    local numbers = t and Log.numbers_of(t.p.row_of, args.partition,
+                                         args.transaction_id) or {}
     local row = numbers[1] and LogDead.dead_rows(t, { numbers[#numbers] }, 0)[1]
 
     if not row then
         return Report.err('NOMESSAGE', 'no such dead letter')
     end
 
-    check(t.p, { row })
+    LogDead.check_rows(t.p, { row })
+    call('HLEN', t.p.former)
+    c.as_it_was = true
 
-    local word, failed = push_again(c, t, row, args.new_transaction_id)
+    -- the arguments are those of log_push
+    local lane, id = LogDead.lane_name(t, row.l), args.new_transaction_id
+    local words, failed = LogPush.plan_push(c, {
+        '1', t.p.name, '', '', '1',
+        '1', lane, '1', row.sealed,
+        Ids.hash(lane, id),
+        Lane.segment(c.text, 1, row.sealed, row.producer, id, '',
+                     Lib.text(#row.payload), ''),
+        row.payload }, 1)
 
-    if not word then
+    if not words then
         return failed
     end
 
+    LogPush.write_push(c)
     LogDead.drop_rows(t, { row })
 
-    local q, l, ms, offset = match(word, '^(.-):(.-):(%d+):(%d+)')
-    local before, at = match(word, ' 0:(%d+):(%d+)$')
+    local q, l, ms, offset = match(words[1], '^(.-):(.-):(%d+):(%d+)')
+    local before, at = match(words[1], ' 0:(%d+):(%d+)$')
 
     return { q, l, tonumber(at or ms), tonumber(before or offset) }
 end

@@ -1,7 +1,7 @@
 -- Logs: the backlog of a queue, measured with a bounded amount of work.
 
 local Depth = ...
-local Lib, Report = require('lib.lib'), require('lib.report')
+local Lib = require('lib.lib')
 local Group, Lane = require('log.group'), require('log.lane')
 local Log = require('log.log')
 local call, max, min = redis.call, math.max, math.min
@@ -61,9 +61,9 @@ end
 -- Returns the numbers of the partitions to inspect for a group, and how many
 -- more may have a backlog.
 local function select_partitions(log, group)
-    local selected, listed = {}, {}
-
     if log.lanes <= CURSORS then
+        local selected = {}
+
         for number = 1, log.lanes do
             selected[number] = Lib.text(number)
         end
@@ -76,17 +76,10 @@ local function select_partitions(log, group)
     local ready = call('ZRANGE', group.ready, '0', Lib.text(CURSORS - 1), 'REV')
     local pushed = call('ZRANGEBYSCORE', log.p.noted, unseen, '+inf',
                         'LIMIT', '0', Lib.text(CURSORS - #ready))
-
-    for _, list in ipairs({ ready, pushed }) do
-        for _, number in ipairs(list) do
-            if not listed[number] then
-                listed[number], selected[#selected + 1] = true, number
-            end
-        end
-    end
-
-    return selected, call('ZCARD', group.ready) - #ready
+    local skipped = call('ZCARD', group.ready) - #ready
                     + call('ZCOUNT', log.p.noted, unseen, '+inf') - #pushed
+
+    return Lib.distinct(Lib.extend(ready, pushed)), skipped
 end
 
 
@@ -137,13 +130,7 @@ end
 -- those with unleased messages.  The rows are the inspected partitions, sorted
 -- by name.  Errors: NOQUEUE.
 -- Cost: O(CURSORS); without a group also O(groups).
-function Depth.log_depth(root, args)
-    local log = Log.by_name(Log.call(root), args.name)
-
-    if not log then
-        return Report.noqueue()
-    end
-
+Depth.log_depth = Log.with_log(function(_, args, log)
     local groups = groups_of(log, args.group)
     local worst = slowest(log, groups)
     local selected, skipped = select_partitions(log, worst)
@@ -187,4 +174,4 @@ function Depth.log_depth(root, args)
 
     return { pending, processing, lagging + skipped, ready + skipped, estimated,
              unpack(backlogs) }
-end
+end)

@@ -62,9 +62,8 @@ local function old_ones(t, lane, limit, offset, b)
 
     while at < min(lane.next, offset) and b.left > 0 and not Context.spent() do
         if not found[at] then
-            found = {}
-            Lane.read_ahead(t.p, lane, at, n, lane.next - at,
-                            min(ahead, b.left, Lane.room(t, 0)), found)
+            found = Lane.read_ahead(t.p, lane, at, n, lane.next - at,
+                                    min(ahead, b.left, Lane.room(t, 0)))
             ahead = ahead * 4
         end
 
@@ -122,17 +121,6 @@ local function cut(t, lane, limit, offset, b)
 end
 
 
-local function read_lanes(t, ls)
-    local list = {}
-
-    for i, text in ipairs(Log.many('HMGET', t.p.records, ls, #ls)) do
-        list[i] = text and Lane.lane(ls[i], text) or nil
-    end
-
-    return list
-end
-
-
 -- What all groups of a queue have passed of lanes: for each an offset, and
 -- the moment from which on messages are to be kept anyway; nothing where
 -- no group has a cursor.
@@ -173,7 +161,7 @@ local function expire(t, b)
     local count = lanes_per_step(call('HLEN', p.groups))
     local ls = call('ZRANGEBYSCORE', p.oldest, '-inf', Lib.text(limit),
                     'LIMIT', '0', Lib.text(count))
-    local lanes = ls[1] and read_lanes(t, ls)
+    local lanes = ls[1] and Lane.read_many(p, ls)
     local groups = ls[1] and Lane.groups_of(t) or {}
     local low, keep = passed_by_all(t, groups, ls)
 
@@ -211,7 +199,7 @@ local function expire(t, b)
         return true
     end
 
-    local head = call('ZRANGE', p.oldest, '0', '0', 'WITHSCORES')[2]
+    local head = Lib.first_score(p.oldest)
 
     if head then
         return head + p.age <= t.c.now, head + p.age
@@ -230,17 +218,13 @@ local function go_round(t, b, from, skip)
                  and call('ZRANGEBYSCORE', p.oldest, from, Lib.text(limit),
                           'WITHSCORES', 'LIMIT', skip, Lib.text(count))
                  or {}
-    local ls, n = {}, #list / 2
+    local ls, n = Lib.names(list), #list / 2
 
     if n == 0 then
         return from, skip, true
     end
 
-    for i = 1, n do
-        ls[i] = list[i * 2 - 1]
-    end
-
-    local lanes = read_lanes(t, ls)
+    local lanes = Lane.read_many(p, ls)
     local low, keep = passed_by_all(t, groups, ls)
 
     for i = 1, n do
@@ -275,7 +259,7 @@ end
 -- whether there is more to do, else when there will be, if ever.
 local function remove_consumed(t, b)
     local p, now = t.p, t.c.now
-    local head = call('ZRANGE', p.oldest, '0', '0', 'WITHSCORES')[2]
+    local head = Lib.first_score(p.oldest)
     local due = head and head + p.cret
     local start, from, skip = match(call('HGET', p.hot, 'rr') or '',
                                     '^(%d*):([^:]*):?(%d*)$')
@@ -333,15 +317,6 @@ local function drop_windows(t)
 end
 
 
--- Keys of a wrong type fail here.
-local function check(p)
-    call('HLEN', p.segments)
-    call('HLEN', p.records)
-    call('ZCARD', p.oldest)
-    call('ZCARD', p.times)
-end
-
-
 -- A step of what is due for a queue.  Returns when to come again, or
 -- nothing.
 function LogDue.due(root, q, now)
@@ -355,7 +330,8 @@ function LogDue.due(root, q, now)
     c.now, c.text = now, Lib.text(now)
     Log.numbers(t)
 
-    check(t.p)
+    Lib.check_types('HLEN', t.p.segments, t.p.records)
+    Lib.check_types('ZCARD', t.p.oldest, t.p.times)
     LogRepair.repair(t)
 
     local b, soon = { left = STEP }, drop_windows(t)
@@ -363,8 +339,7 @@ function LogDue.due(root, q, now)
     local function step(fn)
         local more, next = fn(t, b)
 
-        next = more and now or next
-        soon = next and min(next, soon or next) or soon
+        soon = Lib.earlier(more and now or next, soon)
     end
 
     if t.p.age > 0 then

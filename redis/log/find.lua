@@ -4,52 +4,23 @@ local Find = ...
 local Lib, Report = require('lib.lib'), require('lib.report')
 local Lease, Log = require('log.lease'), require('log.log')
 local Pop, Wake = require('log.pop'), require('log.wake')
+local Page = require('lib.page')
 local call, match, concat = redis.call, string.match, table.concat
 local max, min = math.max, math.min
 
 local LOOK = 50             -- queues looked at in a call
 
 
--- The set of names to go through, and the one whose names count besides, if
--- any.
-local function sets(root, space, task)
-    if space == '' then
-        return Log.of_task(root, task)
-    end
-
-    return Log.of_space(root, space),
-           task ~= '' and Log.of_task(root, task) or nil
-end
-
-
 -- The names after one, LOOK at most, from the first on where they are over.
 local function names_after(key, last)
-    local function read(from, to, count)
-        return call('ZRANGEBYLEX', key, from, to, 'LIMIT', '0', Lib.text(count))
+    local names = Page.after(key, last, LOOK)
+
+    if last ~= '' and #names < LOOK then
+        Lib.extend(names, call('ZRANGEBYLEX', key, '-', '[' .. last, 'LIMIT',
+                               '0', Lib.text(LOOK - #names)))
     end
 
-    if last == '' then
-        return read('-', '+', LOOK)
-    end
-
-    local list = read('(' .. last, '+', LOOK)
-
-    if #list < LOOK then
-        local more = read('-', '[' .. last, LOOK - #list)
-
-        for i = 1, #more do
-            list[#list + 1] = more[i]
-        end
-    end
-
-    return list
-end
-
-
--- Which of the names have the other label too: a list of scores, or nothing
--- where there is none.
-local function with_both(key, names)
-    return key and names[1] and call('ZMSCORE', key, unpack(names))
+    return names
 end
 
 
@@ -121,12 +92,14 @@ function Find.log_find(root, args)
         return c.out
     end
 
-    local key, other = sets(root, space, task)
+    local key = space ~= '' and Log.of_space(root, space)
+                or Log.of_task(root, task)
     local selector = concat({ c.wait and 1 or 0, space, task, group }, '\n')
     local total = call('ZCARD', key)
     local left, soon, last = read_round(root, selector, total)
     local names = names_after(key, last)
-    local both = with_both(other, names)
+    local both = space ~= '' and task ~= ''
+                 and Lib.call_with('ZMSCORE', Log.of_task(root, task), names)
     local found, more = false, false
 
     for i = 1, min(left, #names) do

@@ -3,6 +3,7 @@
 local Group = ...
 local Lib, Lane = require('lib.lib'), require('log.lane')
 local Log, LogQueue = require('log.log'), require('log.queue')
+local Page = require('lib.page')
 local call, match, sub, max = redis.call, string.match, string.sub, math.max
 local min = math.min
 
@@ -51,13 +52,13 @@ end
 
 -- Reads lanes with a group's cursors on them.
 function Group.group_lanes(t, g, ls)
-    local records = Log.many('HMGET', t.p.records, ls, #ls)
+    local lanes = Lane.read_many(t.p, ls)
     local cursors = Log.many('HMGET', g.cursors, ls, #ls)
     local list = {}
 
     for i = 1, #ls do
-        if records[i] then
-            list[#list + 1] = { lane = Lane.lane(ls[i], records[i]),
+        if lanes[i] then
+            list[#list + 1] = { lane = lanes[i],
                                 cur = cursors[i] and Lane.cursor(cursors[i]) }
         end
     end
@@ -69,27 +70,17 @@ end
 -- Lanes that may have something for a group: those that wait longest, and
 -- the first ones that it has not taken yet; count of each, at most.
 local function lanes_behind(t, g, count)
-    local seen, ls = {}, {}
+    local ready = call('ZRANGE', g.ready, '0', Lib.text(count - 1))
+    local pushed = call('ZRANGEBYSCORE', t.p.noted, '(' .. Lib.text(g.seen),
+                        '+inf', 'LIMIT', '0', Lib.text(count))
 
-    for i, list in ipairs({
-        call('ZRANGE', g.ready, '0', Lib.text(count - 1)),
-        call('ZRANGEBYSCORE', t.p.noted, '(' .. Lib.text(g.seen), '+inf',
-             'LIMIT', '0', Lib.text(count)) })
-    do
-        for k = 1, #list do
-            if not seen[list[k]] then
-                seen[list[k]], ls[#ls + 1] = true, list[k]
-            end
-        end
-    end
-
-    return Group.group_lanes(t, g, ls)
+    return Group.group_lanes(t, g, Lib.distinct(Lib.extend(ready, pushed)))
 end
 
 
 -- Appends the 11 elements of a group on a queue.
 local function tell_group(out, t, g, b)
-    local n, lanes, lag, oldest = #out, 0, 0, nil
+    local lanes, lag, oldest = 0, 0, nil
     local cursors = call('HLEN', g.cursors)
     local ready = call('ZCARD', g.ready)
     local new = call('ZCOUNT', t.p.noted, '(' .. Lib.text(g.seen), '+inf')
@@ -111,20 +102,9 @@ local function tell_group(out, t, g, b)
         lag = Group.lag(t, g)
     end
 
-    for i, value in ipairs({ g.name, t.p.name, t.p.q, g.mode, Lib.text(g.from),
-                             g.ct, cursors, lanes, Lib.text(lag),
-                             oldest and Lib.text(oldest) or '',
-                             Lib.text(g.consumed) }) do
-        out[n + i] = value
-    end
-end
-
-
--- Names of a list after one, count of them; from the start where it is empty.
--- Some may be passed over.
-function Group.after(key, after, count, offset)
-    return call('ZRANGEBYLEX', key, after == '' and '-' or '(' .. after, '+',
-                'LIMIT', Lib.text(offset or 0), Lib.text(count))
+    Lib.append(out, g.name, t.p.name, t.p.q, g.mode, Lib.text(g.from), g.ct,
+               cursors, lanes, Lib.text(lag), oldest and Lib.text(oldest) or '',
+               Lib.text(g.consumed))
 end
 
 
@@ -138,7 +118,7 @@ local function each(c, after, fn)
             local names
 
             repeat
-                names = Group.after(Log.of_group(c.root, group), queue, PAGE)
+                names = Page.after(Log.of_group(c.root, group), queue, PAGE)
 
                 for i = 1, #names do
                     local t = Log.listed(c, names[i])
@@ -175,11 +155,9 @@ end
 -- The first of the groups of a queue after one, count of them, in order; from
 -- the start where it is nothing.
 local function groups_after(t, after, count)
-    local all, list, n, last = call('HGETALL', t.p.groups), {}, 0, nil
+    local list, n, last = {}, 0, nil
 
-    for i = 1, #all, 2 do
-        local name = all[i]
-
+    for _, name in ipairs(Lib.names(call('HGETALL', t.p.groups))) do
         if not (last and before(last, name))
            and not (after and not before(after, name))
         then
@@ -201,17 +179,6 @@ local function groups_after(t, after, count)
     table.sort(list, before)
 
     return list
-end
-
-
--- Calls fn for a queue and the record of each of its groups, in order, after
--- one (or nothing); count of them, at most.
-local function each_of(t, after, count, fn)
-    local list = groups_after(t, after, count)
-
-    for i = 1, min(#list, count) do
-        fn(t, Lane.group_named(t, list[i]))
-    end
 end
 
 
@@ -243,9 +210,11 @@ function Group.log_groups(root, args)
     local t = Log.by_name(c, name)
 
     -- names may have line feeds themselves
-    if t then
-        each_of(t, args.after ~= '' and sub(args.after, 1, -#name - 2) or nil,
-                limit + 1, tell)
+    local after = args.after ~= '' and sub(args.after, 1, -#name - 2)
+    local groups = t and groups_after(t, after, limit + 1) or {}
+
+    for i = 1, min(#groups, limit + 1) do
+        tell(t, Lane.group_named(t, groups[i]))
     end
 
     return out
@@ -254,18 +223,14 @@ end
 
 -- Appends the 9 elements of a lane of a group.
 local function tell_lane(out, t, g, one, b)
-    local lane, cur, n = one.lane, one.cur, #out
+    local lane, cur = one.lane, one.cur
     local live = Lane.is_leased(cur, t.c.now)
     local oldest = oldest_of(t, g, lane, cur, b)
 
-    for i, value in ipairs({ lane.l, lane.name, Lib.text(cur.committed),
-                             Lib.text(lane.head), Lib.text(lane.next),
-                             live and cur.lease or '',
-                             live and Lib.text(cur.expiry) or '',
-                             Lib.text(cur.consumed),
-                             oldest and Lib.text(oldest) or '' }) do
-        out[n + i] = value
-    end
+    Lib.append(out, lane.l, lane.name, Lib.text(cur.committed),
+               Lib.text(lane.head), Lib.text(lane.next),
+               live and cur.lease or '', live and Lib.text(cur.expiry) or '',
+               Lib.text(cur.consumed), oldest and Lib.text(oldest) or '')
 end
 
 
@@ -275,20 +240,16 @@ end
 function Group.log_group(root, args)
     local c, out, b, left = Log.call(root), {}, { bytes = 0 }, LANES
 
-    for _, name in ipairs(Group.after(Log.of_group(root, args.group), '',
-                                      PAGE))
+    for _, name in ipairs(Page.after(Log.of_group(root, args.group), '',
+                                     PAGE))
     do
         local t = Log.listed(c, name)
         local g = t and Lane.group_named(t, args.group)
 
         if g then
-            local ls = {}
             local some = left > 0 and call('HSCAN', g.cursors, '0', 'COUNT',
                                            Lib.text(left))[2] or {}
-
-            for i = 1, min(#some, left * 2), 2 do
-                ls[#ls + 1] = some[i]
-            end
+            local ls = { unpack(Lib.names(some), 1, min(#some / 2, left)) }
 
             table.sort(ls, function(x, y)
                 return tonumber(x) < tonumber(y)
@@ -340,16 +301,13 @@ function Group.log_lagging(root, args)
     end)
 
     for i = 1, min(#list, limit, LANES) do
-        local one, n = list[i], #out
+        local one = list[i]
         local lane, cur = one.lane, one.cur
 
-        for k, value in ipairs({
-            one.g.name, one.t.p.name, one.t.p.q, lane.l, lane.name,
-            cur and cur.expiry > c.now and cur.lease or '',
-            Lib.text(lane.next - one.first), Lib.text(one.oldest),
-            Lib.text(cur and cur.consumed or 0), Lib.text(lane.head) }) do
-            out[n + k] = value
-        end
+        Lib.append(out, one.g.name, one.t.p.name, one.t.p.q, lane.l, lane.name,
+                   cur and cur.expiry > c.now and cur.lease or '',
+                   Lib.text(lane.next - one.first), Lib.text(one.oldest),
+                   Lib.text(cur and cur.consumed or 0), Lib.text(lane.head))
     end
 
     return out

@@ -5,15 +5,10 @@ local Report, Group = require('lib.report'), require('log.group')
 local Lane, Log = require('log.lane'), require('log.log')
 local LogQueue, Settle = require('log.queue'), require('log.settle')
 local Start, Wake = require('log.start'), require('log.wake')
+local Page = require('lib.page')
 local call, concat = redis.call, table.concat
 
 local QUEUES = 1000         -- queues of a call
-
-
-local function write_group(t, g)
-    call('HSET', t.p.groups, g.name, Lane.group_text(g))
-    g.dirty = nil
-end
 
 
 -- Reads the logs first, so that an unknown format fails before any write.
@@ -30,7 +25,7 @@ end
 -- Cost: O(queues of the group).
 function GroupChange.log_subscription(root, args)
     local c, from, n = Log.call(root), args.from, 0
-    local names = Group.after(Log.of_group(root, args.group), '', Log.GROUPS)
+    local names = Page.after(Log.of_group(root, args.group), '', Log.GROUPS)
 
     preload(c, names)
 
@@ -40,7 +35,7 @@ function GroupChange.log_subscription(root, args)
 
         if g then
             Start.set_start(t, g, from)
-            write_group(t, g)
+            Lane.write_group(t, g)
             Log.write_numbers(t)
             Wake.wake(t)
             n = n + 1
@@ -76,7 +71,7 @@ local function seek_all(t, g, to)
         Lane.begin_now(t, g)
     end
 
-    write_group(t, g)
+    Lane.write_group(t, g)
     Log.write_numbers(t)
 
     return call('HLEN', p.records)
@@ -97,7 +92,7 @@ local function seek_lane(t, g, l, to)
     local cur = Lane.move_cursor(t, g, lane, one.cur, at)
 
     call('HSET', g.cursors, l, Lane.cursor_text(cur))
-    write_group(t, g)
+    Lane.write_group(t, g)
 
     if at < lane.next then
         call('ZADD', g.ready, t.c.text, l)
@@ -134,15 +129,14 @@ function GroupChange.log_seek(root, args)
         return Report.err('NOLANE', 'no such partition')
     end
 
-    local g = Lane.group_named(t, args.group)
+    local g, failed = Lane.group_named(t, args.group)
 
     if not g then
-        local failed
-
         g, failed = Lane.register(t, args.group, 'a')
-        if not g then
-            return failed
-        end
+    end
+
+    if failed then
+        return failed
     end
 
     call('ZCARD', g.ready)              -- keys of a wrong type fail here
@@ -180,8 +174,8 @@ function GroupChange.log_forget(root, args)
     local metadata, all_logs = args.metadata == '1', args.all_logs == '1'
 
     if all_logs then
-        names = Group.after(Log.of_group(root, args.group), '',
-                            metadata and QUEUES or Log.GROUPS)
+        names = Page.after(Log.of_group(root, args.group), '',
+                           metadata and QUEUES or Log.GROUPS)
     end
 
     preload(c, names)
@@ -199,7 +193,7 @@ function GroupChange.log_forget(root, args)
                 forget_group(t, g)
                 records = records + 1
             else
-                write_group(t, g)
+                Lane.write_group(t, g)
             end
 
             Wake.wake(t)

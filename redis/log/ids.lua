@@ -238,7 +238,7 @@ local function apart(t, g, args, ask)
     local first, last
 
     if g.n == 1 then
-        first = Append.id_of(g, args, 1)
+        first = Append.ids_in(args[g.at + 1])
         last = first
 
     elseif g.ids then

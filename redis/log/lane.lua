@@ -37,6 +37,18 @@ function Lane.lane(l, text)
 end
 
 
+-- Lanes by their numbers; false for a missing one.
+function Lane.read_many(plan, numbers)
+    local lanes = Log.many('HMGET', plan.records, numbers, #numbers)
+
+    for i, text in ipairs(lanes) do
+        lanes[i] = text and Lane.lane(numbers[i], text)
+    end
+
+    return lanes
+end
+
+
 -- The next offset in a partition record.
 function Lane.lane_next(text)
     return (struct.unpack('>I6', text))
@@ -149,6 +161,12 @@ function Lane.group_text(group)
 end
 
 
+function Lane.write_group(log, group)
+    call('HSET', log.p.groups, group.name, Lane.group_text(group))
+    group.dirty = nil
+end
+
+
 -- A registered group of a queue, or nothing.
 function Lane.group_named(t, name)
     local g = t.group_of[name]
@@ -168,14 +186,15 @@ function Lane.group_named(t, name)
 end
 
 
-function Lane.groups_of(t)
+-- Returns the groups of a log, up to the optional limit, and how many it has.
+function Lane.groups_of(t, limit)
     local all, list = call('HGETALL', t.p.groups), {}
 
-    for i = 1, #all, 2 do
+    for i = 1, min(#all, 2 * (limit or #all)), 2 do
         list[#list + 1] = Lane.group(t.p, all[i], all[i + 1])
     end
 
-    return list
+    return list, #all / 2
 end
 
 
@@ -367,12 +386,25 @@ function Lane.cut(text, from, to)
 end
 
 
--- Reads segments of a lane from the one at at on into found, by their
+-- The message at an offset, from the segment that begins at offset at.
+function Lane.message(text, at, offset)
+    local one = Lane.cut(text, offset - at + 1, offset - at + 1)
+    local ms, _, sealed, a, b, x, d, from = Lane.head(one)
+
+    return { offset = Lib.text(offset), ms = ms, sealed = sealed,
+             producer = sub(one, from, from + a - 1),
+             id = sub(one, from + a, from + a + b - 1),
+             trace = sub(one, from + a + b, from + a + b + x - 1),
+             payload = sub(one, from + a + b + x + d) }
+end
+
+
+-- Returns segments of a lane from the one at at on, by their
 -- starts: of n messages each, as one before was, till want messages; most
 -- is how many, at most.
-function Lane.read_ahead(p, lane, at, n, want, most, found)
+function Lane.read_ahead(p, lane, at, n, want, most)
     local count = min(floor((want + n - 1) / n), most)
-    local fields, k, prefix = {}, 0, lane.l .. ':'
+    local found, fields, k, prefix = {}, {}, 0, lane.l .. ':'
 
     for start = at, min(at + (count - 1) * n, lane.next - 1), n do
         k = k + 1
@@ -384,6 +416,8 @@ function Lane.read_ahead(p, lane, at, n, want, most, found)
     for i = 1, k do
         found[at + (i - 1) * n] = texts[i] or nil
     end
+
+    return found
 end
 
 
@@ -402,9 +436,7 @@ function Lane.seek(t, lane, at, offset)
 
     while at <= offset do
         if not found[at] then
-            found = {}
-            Lane.read_ahead(t.p, lane, at, n, offset - at + 1, most,
-                            found)
+            found = Lane.read_ahead(t.p, lane, at, n, offset - at + 1, most)
         end
 
         local text = found[at]

@@ -5,6 +5,7 @@ local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Group = require('lib.report'), require('log.group')
 local Lane, Log = require('log.lane'), require('log.log')
 local LogQueue, Recover = require('log.queue'), require('log.recover')
+local Page = require('lib.page')
 local call, table_remove, min = redis.call, table.remove, math.min
 
 local PAGE = 100            -- queues of a call
@@ -44,71 +45,41 @@ end
 -- pushed counts all messages ever.  lag is that of the queue mode, or empty if
 -- it was never used.  Errors: NOQUEUE.
 -- Cost: O(1).
-function LogList.log_get(root, args)
-    local t = Log.by_name(Log.call(root), args.name)
-
-    if not t then
-        return Report.noqueue()
-    end
-
+LogList.log_get = Log.with_log(function(_, _, t)
     return Lib.append(append_log({}, t, true), t.last, t.p.s, mode_lag(t))
-end
-
-
--- What the queue mode has of lanes: list of cursors.
-local function mode_cursors(t, ls)
-    local g, list = Lane.group_named(t, MODE), {}
-
-    if g then
-        for i, text in ipairs(Log.many('HMGET', g.cursors, ls, #ls)) do
-            list[i] = text and Lane.cursor(text) or nil
-        end
-    end
-
-    return list
-end
+end)
 
 
 -- log_lanes: lanes of a queue, in the order in which they came.
 -- At most 1,000.  newest and oldest are message timestamps.  committed and
 -- lease_deadline are those of the queue mode.  Errors: NOQUEUE.
 -- Cost: O(limit).
-function LogList.log_lanes(root, args)
-    local c, offset, limit = Log.call(root), args.offset, args.limit
-    local t = Log.by_name(c, args.name)
+LogList.log_lanes = Log.with_log(function(_, args, t)
+    local offset, now = args.offset, t.c.now
+    local out, ls = { t.p.q, now, t.lanes }, {}
 
-    if not t then
-        return Report.noqueue()
-    end
-
-    Log.numbers(t)
-
-    local out, ls = { t.p.q, c.now, t.lanes }, {}
-
-    for l = offset + 1, min(t.lanes, offset + min(limit, LANES)) do
+    for l = offset + 1, min(t.lanes, offset + min(args.limit, LANES)) do
         ls[#ls + 1] = Lib.text(l)
     end
 
-    local records = Log.many('HMGET', t.p.records, ls, #ls)
-    local firsts = ls[1] and call('ZMSCORE', t.p.oldest, unpack(ls)) or {}
-    local cursors = mode_cursors(t, ls)
+    local lanes, mode = Lane.read_many(t.p, ls), Lane.group_named(t, MODE)
+    local firsts = Lib.call_with('ZMSCORE', t.p.oldest, ls)
+    local cursors = mode and Log.many('HMGET', mode.cursors, ls, #ls) or {}
 
-    for i = 1, #ls do
-        local lane = records[i] and Lane.lane(ls[i], records[i])
-        local cur, n = cursors[i], #out
+    for i, lane in ipairs(lanes) do
+        local cur = cursors[i] and Lane.cursor(cursors[i])
 
-        for k, value in ipairs(not lane and {} or {
-            lane.l, lane.name, Lib.text(lane.created), lane.head, lane.next,
-            lane.last, lane.head < lane.next and firsts[i] or '',
-            cur and cur.committed or '',
-            cur and Lane.is_leased(cur, c.now) and cur.expiry or '' })
-        do
-            out[n + k] = value
+        if lane then
+            Lib.append(out, lane.l, lane.name, Lib.text(lane.created),
+                       lane.head, lane.next, lane.last,
+                       lane.head < lane.next and firsts[i] or '',
+                       cur and cur.committed or '',
+                       cur and Lane.is_leased(cur, now) and cur.expiry or '')
         end
     end
 
     return out
-end
+end)
 
 
 -- log_queues: the queues of a project, in order of their names.
@@ -164,18 +135,17 @@ end
 function LogList.log_labels(root, args)
     local c, limit, left = Log.call(root), min(args.limit, PAGE), SUM
     local of = args.label == 'N' and Log.of_space or Log.of_task
-    local labels = Group.after(args.label == 'N' and LogQueue.spaces(root)
-                               or LogQueue.tasks(root), args.after, limit + 1)
+    local labels = Page.after(args.label == 'N' and LogQueue.spaces(root)
+                              or LogQueue.tasks(root), args.after, limit + 1)
     local out = { labels[limit + 1] and 1 or 0 }
 
     for i = 1, min(limit, #labels) do
-        local key, n = of(root, labels[i]), #out
-        local names = left > 0 and Group.after(key, '', left) or {}
+        local key = of(root, labels[i])
+        local names = left > 0 and Page.after(key, '', left) or {}
         local s = sum(c, names)
 
         left = left - #names
-        out[n + 1], out[n + 2] = labels[i], call('ZCARD', key)
-        out[n + 3], out[n + 4], out[n + 5] = s.lanes, s.n, s.lag
+        Lib.append(out, labels[i], call('ZCARD', key), s.lanes, s.n, s.lag)
     end
 
     return out

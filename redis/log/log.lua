@@ -12,7 +12,7 @@ local Context, Lib = require('lib.context'), require('lib.lib')
 local Project, Report = require('lib.project'), require('lib.report')
 local Convert, LogMemory = require('log.convert'), require('log.memory')
 local LogQueue, Recover = require('log.queue'), require('log.recover')
-local LogRepair = require('log.repair')
+local LogRepair, Arguments = require('log.repair'), require('lib.arguments')
 local Quota = require('lib.quota')
 local call, find, match, rep = redis.call, string.find, string.match, string.rep
 local concat, max, min = table.concat, math.max, math.min
@@ -34,17 +34,17 @@ Log.KNOWN = 900             -- s for which ids are known at least
 Log.FULL = 100              -- messages for which windowBuffer waits no longer
 Log.SECONDS = 2147483647    -- the longest lease
 
+local QUEUE_MEMORY = 2048   -- estimated overhead in bytes
+local NAME_COPIES = 8
 
-local plans, nplans = {}, 0         -- the field s → its plan
-local known, nknown = {}, 0         -- root → name → Q
+
+local plans, remember_plan = Lib.bounded_cache(1000)    -- field s → its plan
+local known, nknown = {}, 0                             -- root → name → Q
 
 local KEYS = { lanes = 'lp', records = 'ld', segments = 'lm', noted = 'la',
                times = 'lt', oldest = 'lo', groups = 'lg', dead = 'lk',
                rows = 'lK', row_of = 'lX', index = 'li', runs = 'lj',
                traces = 'lv', traced = 'lu', former = 'lf' }
-local LETTERS = { 'lanes', 'records', 'segments', 'noted', 'times',
-                  'oldest', 'groups', 'dead', 'rows', 'row_of', 'index',
-                  'runs', 'traces', 'traced', 'former' }
 
 -- The numbers of a hot hash are one field of it, as they are read and written
 -- together with each push: of 13 fields that took a tenth of its time.
@@ -98,17 +98,11 @@ function Log.plan(root, s)
     p.age = p.ret > 0 and p.maxwait > 0 and min(p.ret, p.maxwait)
             or max(p.ret, p.maxwait)
 
-    for i = 1, #LETTERS do
-        p[LETTERS[i]] = concat({ root, KEYS[LETTERS[i]], q }, ':')
+    for field, tag in pairs(KEYS) do
+        p[field] = concat({ root, tag, q }, ':')
     end
 
-    if nplans >= 1000 then
-        plans, nplans = {}, 0
-    end
-
-    plans[s], nplans = p, nplans + 1
-
-    return p
+    return remember_plan(s, p)
 end
 
 
@@ -175,13 +169,11 @@ local function load(c, q, text)
     local version = call('HGET', settings, 'v')
 
     if version and version ~= Lib.SCHEMA then
-        local name = call('HGET', settings, 'name')
-
         if not c.listing then
-            Report.check_version(version, 'log', name)
+            Report.check_record(settings, 'log')
         end
 
-        Report.damage(select(2, pcall(Report.check_version, version, 'log', name)))
+        Report.attempt(Report.check_record, settings, 'log')
         return
     end
 
@@ -267,6 +259,12 @@ function Log.by_name(c, name)
 end
 
 
+-- Wraps a read-only handler(root, args, log).  Errors: NOQUEUE.
+Log.with_log = Arguments.resolver(function(root, name)
+    return Log.by_name(Log.call(root), name)
+end, Report.noqueue)
+
+
 -- Like log_by_name(), for a call that writes: repairs lost keys first.
 function Log.open(context, name)
     local log = Log.by_name(context, name)
@@ -307,7 +305,7 @@ function Log.new_queue(c, name, q, uuid, s)
         return nil, Report.err('IDTAKEN', 'a queue with this id exists')
     end
 
-    LogMemory.will_create_queue(c, name)
+    LogMemory.will_write(c, QUEUE_MEMORY + NAME_COPIES * #name)
     call('ZCARD', Log.listing(root))
     LogQueue.check_labels(root, s.ns, s.task)
 
@@ -392,19 +390,47 @@ function Log.many(command, key, list, n)
         return {}
     end
 
-    local all, k = {}, 0
+    local all = {}
 
     for a = 1, n, 1000 do
         local some = call(command, key, unpack(list, a, min(a + 999, n)))
 
         if type(some) == 'table' then
-            for i = 1, min(1000, n - a + 1) do
-                all[k + i] = some[i]
-            end
-
-            k = k + 1000
+            Lib.extend(all, some)
         end
     end
 
     return all
+end
+
+
+function Log.unlink(keys)
+    for first = 1, #keys, Lib.BATCH do
+        call('UNLINK', unpack(keys, first, min(first + Lib.BATCH - 1, #keys)))
+    end
+end
+
+
+-- A page of a sorted set, from the highest score down.  Further arguments are
+-- options of ZRANGE.
+function Log.newest(key, offset, limit, ...)
+    return call('ZRANGE', key, Lib.text(offset), Lib.text(offset + limit - 1),
+                'REV', ...)
+end
+
+
+-- The numbers of a message's dead letters or traces, from their index.
+function Log.numbers_of(index, l, id)
+    return Lib.matches(call('HGET', index, l .. ':' .. id) or '', '%d+')
+end
+
+
+function Log.remove_number(index, l, id, number)
+    local left = Lib.distinct(Log.numbers_of(index, l, id), number)
+
+    if left[1] then
+        call('HSET', index, l .. ':' .. id, concat(left, ' '))
+    else
+        call('HDEL', index, l .. ':' .. id)
+    end
 end

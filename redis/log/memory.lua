@@ -8,11 +8,6 @@ local format = string.format
 -- letters.
 local UNCHECKED = 262144
 
--- Estimated overhead in bytes.
-local QUEUE_MEMORY = 2048
-local LANE_MEMORY = 512
-local NAME_COPIES = 8
-
 
 -- Aborts the call unless that many more bytes fit.  largest is the longest
 -- single value, which a pop copies even if Redis is full.
@@ -42,16 +37,6 @@ function LogMemory.will_write(context, bytes)
         context.checked = context.planned
         LogMemory.require_memory(context.planned, bytes)
     end
-end
-
-
-function LogMemory.will_create_queue(context, name)
-    LogMemory.will_write(context, QUEUE_MEMORY + NAME_COPIES * #name)
-end
-
-
-function LogMemory.will_create_lane(context, name)
-    LogMemory.will_write(context, LANE_MEMORY + 2 * #name)
 end
 
 

@@ -22,7 +22,7 @@ local ROUND = 4             -- lanes looked at together, at first
 
 -- key of a group's ready lanes → how many of those noted are due to it, from
 -- call to call
-local due, ndue = {}, 0
+local due, remember_due = Lib.bounded_cache(KNOWN)
 
 
 -- How many lanes a pop takes from those noted where enough are ready: one
@@ -30,18 +30,9 @@ local due, ndue = {}, 0
 -- does, a lump at once after some pops.  A group of which nothing is kept
 -- gets it now, so that none waits for ever.
 local function share(g, lanes)
-    local has = due[g.ready]
-    local n = (has or LUMP) + floor((lanes + 7) / 8)
+    local n = (due[g.ready] or LUMP) + floor((lanes + 7) / 8)
 
-    if not has then
-        if ndue >= KNOWN then
-            due, ndue = {}, 0
-        end
-
-        ndue = ndue + 1
-    end
-
-    due[g.ready] = n < LUMP and n or 0
+    remember_due(g.ready, n < LUMP and n or 0)
 
     return n < LUMP and 0 or n
 end
@@ -301,8 +292,7 @@ local function write(t, g, w)
     Log.many('ZREM', g.ready, w.gone, #w.gone)
 
     if g.dirty then
-        call('HSET', t.p.groups, g.name, Lane.group_text(g))
-        g.dirty = nil
+        Lane.write_group(t, g)
     end
 
     Log.write_numbers(t)
@@ -311,8 +301,7 @@ end
 
 -- In how many ms there will be something for the group by itself.
 local function soonest(c, g)
-    local head = call('ZRANGEBYSCORE', g.ready, '(' .. c.text, '+inf',
-                      'WITHSCORES', 'LIMIT', '0', '1')[2]
+    local head = Lib.first_score(g.ready, '(' .. c.text)
 
     return head and max(1, head - c.now) or -1
 end

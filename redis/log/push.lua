@@ -11,6 +11,7 @@ local Context, Quota = require('lib.context'), require('lib.quota')
 local new_list, hset, call = Lib.new_list, Lib.hset, redis.call
 
 local MESSAGE_OVERHEAD = 200    -- bytes, in the id index and the segment hash
+local LANE_MEMORY = 512         -- bytes
 
 
 -- Gives each append its partition, and numbers the new ones.
@@ -22,7 +23,7 @@ local function find_partitions(log)
         if partitions[index] then
             log.old = true
         else
-            LogMemory.will_create_lane(log.c, names[index])
+            LogMemory.will_write(log.c, LANE_MEMORY + 2 * #names[index])
             Log.set(log, 'lanes', log.lanes + 1)
             partitions[index] = {
                 l = Convert.digits[log.lanes], next = 1, head = 1, seg = 1,

@@ -3,7 +3,7 @@
 local PushArgs = ...
 local Report, Convert = require('lib.report'), require('log.convert')
 local Ids, Log = require('log.ids'), require('log.log')
-local Runs = require('log.runs')
+local Lib = require('lib.lib')
 local byte, find, match = string.byte, string.find, string.match
 local sub = string.sub
 
@@ -146,7 +146,7 @@ end
 local function can_follow(log, previous, append)
     if previous.n > 1 or append.n > 1 then
         return previous.n > 1 and append.n > 1 and previous.ids and append.ids
-               and Runs.id_before(previous.ids[#previous.ids], append.ids[1])
+               and Lib.before(previous.ids[#previous.ids], append.ids[1])
     end
 
     local hashes = log.write.hashes or {}

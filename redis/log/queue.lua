@@ -5,8 +5,9 @@ local Lib, Project = require('lib.lib'), require('lib.project')
 local Ids, Lane = require('log.ids'), require('log.lane')
 local Log, Recover = require('log.log'), require('log.recover')
 local Memory, Wake = require('lib.memory'), require('log.wake')
+local LogDead = require('log.dead')
 local call, try, match, sub = redis.call, redis.pcall, string.match, string.sub
-local max, min = math.max, math.min
+local max = math.max
 
 function LogQueue.spaces(root) return root .. ':lNS' end
 function LogQueue.tasks(root)  return root .. ':lTS' end
@@ -59,10 +60,8 @@ end
 
 -- Keys of a wrong type fail here.
 function LogQueue.check_labels(root, space, task)
-    call('ZCARD', Log.of_space(root, space))
-    call('ZCARD', Log.of_task(root, task))
-    call('ZCARD', LogQueue.spaces(root))
-    call('ZCARD', LogQueue.tasks(root))
+    Lib.check_types('ZCARD', Log.of_space(root, space), Log.of_task(root, task),
+                    LogQueue.spaces(root), LogQueue.tasks(root))
 end
 
 
@@ -164,12 +163,12 @@ function LogQueue.log_configure(root, args)
 end
 
 
--- The keys that a queue has, but for those of its groups.
+-- The keys that a queue has, but for those of its groups and dead letters.
 local function keys_of(t)
     local p = t.p
     local list = { Log.settings(p.root, p.q), p.hot, p.lanes, p.records,
-                   p.segments, p.noted, p.times, p.oldest, p.groups, p.dead,
-                   p.rows, p.row_of, p.traces, p.traced, p.former }
+                   p.segments, p.noted, p.times, p.oldest, p.groups, p.traces,
+                   p.traced }
 
     for w = max(1, t.iw - 1), t.iw do
         list[#list + 1] = p.index .. ':' .. Lib.text(w)
@@ -209,48 +208,35 @@ function LogQueue.log_delete(root, args)
                    call('HDEL', Log.names(root), args.name))
     end
 
-    local p, list = t.p, keys_of(t)
-    local labels = { Recover.labels_of(p) }
-    local groups = call('HGETALL', p.groups)
+    local p, keys = t.p, keys_of(t)
+    local space, task = Recover.labels_of(p)
+    local groups = Lane.groups_of(t)
 
-    -- keys of a wrong type fail here
-    call('HLEN', p.former)
-    call('HLEN', Log.names(root))
-    call('ZCARD', LogQueue.groups(root))
-    LogQueue.check_labels(root, labels[1] or '', labels[2] or '')
-    call('ZCARD', Log.listing(root))
-    call('ZCARD', Project.agenda(root))
+    Lib.check_types('HLEN', p.former, Log.names(root))
+    Lib.check_types('ZCARD', LogQueue.groups(root), Log.listing(root),
+                    Project.agenda(root))
+    LogQueue.check_labels(root, space, task)
 
-    for i = 1, #groups, 2 do
-        call('ZCARD', Log.of_group(root, groups[i]))
+    for _, g in ipairs(groups) do
+        call('ZCARD', Log.of_group(root, g.name))
     end
 
     Wake.wake(t)
 
-    for i = 1, #groups, 2 do
-        local g = Lane.group(p, groups[i], groups[i + 1])
-
+    for _, g in ipairs(groups) do
         LogQueue.leave(root, g.name, p.name)
-        list[#list + 1], list[#list + 2] = g.cursors, g.ready
-        list[#list + 1] = p.rows .. ':' .. g.g
+        Lib.append(keys, g.cursors, g.ready)
     end
 
-    for _, g in ipairs(call('HVALS', p.former)) do
-        list[#list + 1] = p.rows .. ':' .. g
-    end
-
-    if t.groups > #groups / 2 then
+    if t.groups > #groups then
         drop_orphans(t)
     end
 
     call('HDEL', Log.names(root), p.name)
     call('ZREM', Log.listing(root), p.name)
-    unlabel(root, p.name, labels[1] or '', labels[2] or '')
-
-    for a = 1, #list, 1000 do
-        call('UNLINK', unpack(list, a, min(a + 999, #list)))
-    end
-
+    unlabel(root, p.name, space, task)
+    LogDead.purge_dead(t)
+    Log.unlink(keys)
     call('ZREM', Project.agenda(root), 'l:' .. p.q)
 
     return 1

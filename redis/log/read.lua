@@ -6,48 +6,13 @@ local Report, LogDead = require('lib.report'), require('log.dead')
 local Gap, Ids = require('log.gap'), require('log.ids')
 local Lane, Log = require('log.lane'), require('log.log')
 local call, format, sub = redis.call, string.format, string.sub
-local table_remove, max, min = table.remove, math.max, math.min
+local max, min = math.max, math.min
 
 local PAGE = 1000           -- messages that are read in a call
 local LANES = 100           -- lanes
 local QUEUES = 50           -- queues
 local GROUPS = 100          -- groups that are told
 local MARKS = 100           -- blocks of a lane
-
-
--- A message of a segment that begins at an offset.
-local function one_of(text, at, offset)
-    local one = Lane.cut(text, offset - at + 1, offset - at + 1)
-    local ms, _, sealed, a, b, x, d, from = Lane.head(one)
-
-    return { offset = Lib.text(offset), ms = ms, sealed = sealed,
-             producer = sub(one, from, from + a - 1),
-             id = sub(one, from + a, from + a + b - 1),
-             trace = sub(one, from + a + b, from + a + b + x - 1),
-             payload = sub(one, from + a + b + x + d) }
-end
-
-
--- Some groups of a queue, and how many there are.
-local function some_groups(t)
-    local all, list = call('HGETALL', t.p.groups), {}
-
-    for i = 1, min(#all, GROUPS * 2), 2 do
-        list[#list + 1] = Lane.group(t.p, all[i], all[i + 1])
-    end
-
-    return list, #all / 2
-end
-
-
--- Where a message is that is known by its id: offset and ms, or nothing.
-local function find_id(t, lane, id)
-    local found = Ids.look_up(t, lane, { id })
-
-    if found.offsets then
-        return found.offsets[1], found.moments[1]
-    end
-end
 
 
 -- The message of a lane at an offset, or nothing.
@@ -59,54 +24,40 @@ local function read_one(t, lane, offset, ms)
     local at, text = Lane.seek(t, lane,
                                Lane.landmark(t.p, lane, ms, offset), offset)
 
-    return at and one_of(text, at, offset)
+    return at and Lane.message(text, at, offset)
 end
 
 
 -- A message by its id, or nothing.
 function LogRead.message_of(t, l, id)
-    local text = call('HGET', t.p.records, l)
-    local lane = text and Lane.lane(l, text)
-    local offset, ms
+    local lane = Lane.read_many(t.p, { l })[1]
+    local found = lane and Ids.look_up(t, lane, { id }) or {}
 
-    if lane then
-        offset, ms = find_id(t, lane, id)
-    end
-
-    return offset and read_one(t, lane, offset, ms)
-end
-
-
-local function append(out, list)
-    local n = #out
-
-    for i = 1, #list do
-        out[n + i] = list[i]
-    end
+    return found.offsets
+           and read_one(t, lane, found.offsets[1], found.moments[1])
 end
 
 
 -- What the groups of a queue have of a message of a lane: name, committed,
 -- live lease or nothing, its end, moment of the last commit.
 local function tell_groups(out, t, l, m)
-    local groups = some_groups(t)
+    local groups = Lane.groups_of(t, GROUPS)
 
     out[#out + 1] = #groups
 
-    for i = 1, #groups do
-        local g = groups[i]
+    for _, g in ipairs(groups) do
         local text = call('HGET', g.cursors, l)
         local cur = text and Lane.cursor(text)
         local live = cur and Lane.is_leased(cur, t.c.now)
 
         -- what is before the beginning of a group counts as passed
-        append(out, { g.name,
-                      cur and Lib.text(cur.committed)
-                      or (g.mode == 't' and tonumber(m.ms) < g.from
-                          and m.offset or ''),
-                      live and cur.lease or '',
-                      live and Lib.text(cur.expiry) or '',
-                      cur and Lib.text(cur.consumed) or '' })
+        Lib.append(out, g.name,
+                   cur and Lib.text(cur.committed)
+                   or (g.mode == 't' and tonumber(m.ms) < g.from
+                       and m.offset or ''),
+                   live and cur.lease or '',
+                   live and Lib.text(cur.expiry) or '',
+                   cur and Lib.text(cur.consumed) or '')
     end
 end
 
@@ -120,23 +71,19 @@ end
 function LogRead.log_message(root, args)
     local t = Log.by_id(Log.call(root), args.log_id)
     local l, id = args.partition, args.transaction_id
-    local text = t and call('HGET', t.p.records, l)
+    local lane = t and Lane.read_many(t.p, { l })[1]
 
-    if not text then
+    if not lane then
         return Report.err('NOMESSAGE', 'no such message')
     end
 
-    local numbers = LogDead.rows_of(t, l, id)
+    local numbers = Log.numbers_of(t.p.row_of, l, id)
     local rows = LogDead.dead_rows(t, { unpack(numbers, 1, GROUPS) }, 0)
-    local lane = Lane.lane(l, text)
-    local offset, ms = find_id(t, lane, id)
-    local last = rows[#rows]
-
-    if not offset and last then
-        offset, ms = tonumber(last.offset), tonumber(last.ms)
-    end
-
-    local m = offset and read_one(t, lane, offset, ms)
+    local found, last = Ids.look_up(t, lane, { id }), rows[#rows]
+    local offset = found.offsets and found.offsets[1]
+                   or last and tonumber(last.offset)
+    local m = offset and read_one(t, lane, offset, found.offsets
+                                  and found.moments[1] or tonumber(last.ms))
     local stored = m and 1 or 0
 
     m = m or last
@@ -170,9 +117,8 @@ local function read_block(b, t, lane, at, stop)
 
     while at < stop do
         if not found[at] then
-            found = {}
-            Lane.read_ahead(t.p, lane, at, n, stop - at,
-                            Lane.room(t, b.bytes), found)
+            found = Lane.read_ahead(t.p, lane, at, n, stop - at,
+                                    Lane.room(t, b.bytes))
         end
 
         local text = found[at]
@@ -200,7 +146,7 @@ local function add(b, t, lane, s, want)
             return 0
         end
 
-        local m = one_of(s.text, s.at, offset)
+        local m = Lane.message(s.text, s.at, offset)
 
         m.t, m.lane = t, lane
         b.list[#b.list + 1] = m
@@ -247,17 +193,10 @@ local function lanes_of(queues, name, from)
     local list = {}
 
     for _, t in ipairs(queues) do
-        local ls
+        local ls = name ~= '' and { call('HGET', t.p.lanes, name) or nil }
+                   or Log.newest(t.p.noted, 0, LANES)
 
-        if name ~= '' then
-            ls = { call('HGET', t.p.lanes, name) or nil }
-        else
-            ls = call('ZRANGE', t.p.noted, '0', Lib.text(LANES - 1), 'REV')
-        end
-
-        for i, text in ipairs(Log.many('HMGET', t.p.records, ls, #ls)) do
-            local lane = text and Lane.lane(ls[i], text)
-
+        for _, lane in ipairs(Lane.read_many(t.p, ls)) do
             if lane and lane.head < lane.next and lane.last >= from then
                 lane.t = t
                 list[#list + 1] = lane
@@ -276,33 +215,21 @@ end
 -- The queues that are meant: one by its name, or the first ones that have
 -- the labels.
 local function queues_of(c, name, space, task)
-    local names = { name }
-
-    if name == '' then
-        c.listing = true
-
-        local key = space ~= '' and Log.of_space(c.root, space)
-                    or task ~= '' and Log.of_task(c.root, task)
-                    or Log.listing(c.root)
-
-        names = call('ZRANGE', key, '0', Lib.text(QUEUES - 1))
-
-        if space ~= '' and task ~= '' and names[1] then
-            local both = call('ZMSCORE', Log.of_task(c.root, task),
-                              unpack(names))
-
-            for i = #names, 1, -1 do
-                if not both[i] then
-                    table_remove(names, i)
-                end
-            end
-        end
+    if name ~= '' then
+        return { (Log.by_name(c, name)) }
     end
 
-    local list = {}
+    local key = space ~= '' and Log.of_space(c.root, space)
+                or task ~= '' and Log.of_task(c.root, task)
+                or Log.listing(c.root)
+    local names, list = call('ZRANGE', key, '0', Lib.text(QUEUES - 1)), {}
+    local both = space ~= '' and task ~= ''
+                 and Lib.call_with('ZMSCORE', Log.of_task(c.root, task), names)
 
     for i = 1, #names do
-        list[#list + 1] = Log.by_name(c, names[i])
+        if not both or both[i] then
+            list[#list + 1] = Log.listed(c, names[i])
+        end
     end
 
     return list
@@ -312,11 +239,10 @@ end
 -- What groups have of a lane's messages: the cursor of the queue mode, if
 -- any; what each of some others has committed; and how many groups there are.
 local function consumption(t, lane)
-    local groups, total = some_groups(t)
+    local groups, total = Lane.groups_of(t, GROUPS)
     local queue, others = nil, {}
 
-    for i = 1, #groups do
-        local g = groups[i]
+    for _, g in ipairs(groups) do
         local text = call('HGET', g.cursors, lane.l)
         local cur = text and Lane.cursor(text)
 
@@ -353,7 +279,7 @@ local function tell(c, out, m)
     local live = queue and Lane.is_leased(queue, c.now)
                  and offset > queue.committed and offset <= queue.last
 
-    append(out, {
+    Lib.extend(out, {
         t.p.q, t.p.name, lane.l, lane.name, m.offset, m.ms, m.producer,
         m.sealed, m.id, m.trace, m.payload, t.labels[1] or '',
         t.labels[2] or '',

@@ -3,7 +3,7 @@
 
 local Recover = ...
 local Lib, Project = require('lib.lib'), require('lib.project')
-local Report, Group = require('lib.report'), require('log.group')
+local Report, Page = require('lib.report'), require('lib.page')
 local Lane, Log = require('log.lane'), require('log.log')
 local LogQueue = require('log.queue')
 local call, format, match = redis.call, string.format, string.match
@@ -147,15 +147,13 @@ function Recover.names_after(root, after, count, offset)
     local total = call('HLEN', Log.names(root))
 
     if total <= call('ZCARD', Log.listing(root)) or total > SCAN then
-        return Group.after(Log.listing(root), after, count, offset)
+        return Page.after(Log.listing(root), after, count, offset)
     end
 
-    local all, names = call('HGETALL', Log.names(root)), {}
+    local names = {}
 
-    for index = 1, #all, 2 do
-        if after == '' or all[index] > after then
-            names[#names + 1] = all[index]
-        end
+    for _, name in ipairs(Lib.names(call('HGETALL', Log.names(root)))) do
+        names[#names + 1] = (after == '' or name > after) and name or nil
     end
 
     Report.damage('the list of logs is incomplete; using the name index')

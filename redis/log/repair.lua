@@ -108,7 +108,7 @@ local function abandon_lanes(log)
 
     for _, group in ipairs(Lane.groups_of(log)) do
         group.passed = max(0, log.pushed - group.base)
-        call('HSET', plan.groups, group.name, Lane.group_text(group))
+        Lane.write_group(log, group)
         call('UNLINK', group.ready)
     end
 
@@ -122,8 +122,7 @@ end
 
 local function reindex_lane(log, number)
     local plan = log.p
-    local record = call('HGET', plan.records, number)
-    local lane = record and Lane.lane(number, record)
+    local lane = Lane.read_many(plan, { number })[1]
 
     if not lane then
         return

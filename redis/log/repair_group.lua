@@ -1,13 +1,13 @@
 -- Logs: detects the lost ready set or cursors of a consumer group.
 
 local RepairGroup = ...
-local Recover = require('log.recover')
+local Recover, Lib = require('log.recover'), require('lib.lib')
 local call, format = redis.call, string.format
 
 local CACHED = 10000
 
 -- ready set key -> the lag for which its lanes were last rescanned
-local rescanned, nrescanned = {}, 0
+local rescanned, remember_rescan = Lib.bounded_cache(CACHED)
 
 
 -- Called when a pop finds nothing.  Returns whether the group lags although
@@ -23,11 +23,7 @@ function RepairGroup.ready_lost(log, group)
         return false
     end
 
-    if nrescanned >= CACHED then
-        rescanned, nrescanned = {}, 0
-    end
-
-    rescanned[group.ready], nrescanned = lag, nrescanned + 1
+    remember_rescan(group.ready, lag)
 
     return true
 end

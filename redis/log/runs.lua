@@ -5,8 +5,8 @@
 
 local Runs = ...
 local Convert, Ids = require('log.convert'), require('log.ids')
-local Log = require('log.log')
-local call, byte, match, sub = redis.call, string.byte, string.match, string.sub
+local Log, Lib = require('log.log'), require('lib.lib')
+local call, match = redis.call, string.match
 
 local FEW = 4               -- runs in which each of some ids is looked for
 local MARKS = 31            -- marks of windows are from 1 to it
@@ -37,28 +37,6 @@ local function windows(t, mark)
 end
 
 
--- Whether a text is before another one, byte by byte: "<" goes by the locale.
-local function before(a, b)
-    local at = 1
-
-    while at < #a and sub(a, at, at + 7) == sub(b, at, at + 7) do
-        at = at + 8
-    end
-
-    while true do
-        local x, y = byte(a, at), byte(b, at)
-
-        if x ~= y or not x then
-            return (x or -1) < (y or -1)
-        end
-
-        at = at + 1
-    end
-end
-
-Runs.id_before = before
-
-
 -- The runs of a lane in a window that may have ids from low to high, so many
 -- at most.
 local function runs_between(t, w, l, low, high, most)
@@ -71,7 +49,7 @@ local function runs_between(t, w, l, low, high, most)
         local first, start, ms
             = match(list[i], '^[^\n]*\n([^\n]*)\n(%d+):(%d+)$')
 
-        if before(high, first) then
+        if Lib.before(high, first) then
             for k = i, n do
                 list[k] = nil
             end

@@ -11,28 +11,33 @@ local try, gmatch, concat = redis.pcall, string.gmatch, table.concat
 local min = math.min
 
 local RESERVED = 32         -- most cursors that new lists have space for
+local MOST = 100000         -- dead letters that are listed without their queue
 
 
 -- Writes the rows of dead letters.
 local function write_rows(t)
-    local p, row = t.p, t.dead
+    local p = t.p
 
-    for i = 1, #t.rows do
-        local one = t.rows[i]
+    for i, one in ipairs(t.rows) do
         local before = call('HGET', p.row_of, one.field)
-        local number
+        local number = Lib.text(t.dead + i)
 
-        row = row + 1
-        number = Lib.text(row)
         call('HSET', p.dead, number, one.blob)
         call('ZADD', p.rows, number, number)
         call('ZADD', p.rows .. ':' .. one.g, number, number)
         call('HSET', p.row_of, one.field,
              before and before .. ' ' .. number or number)
-        LogDead.list_dead(t, one.name, number)
+
+        -- the lists of all queues, from which the oldest ones leave
+        for _, group in ipairs(Lib.distinct({ '', one.group })) do
+            local key = LogDead.dead_of(p.root, group)
+
+            call('ZADD', key, t.c.text, p.q .. ':' .. number)
+            call('ZREMRANGEBYRANK', key, '0', Lib.text(-MOST - 1))
+        end
     end
 
-    Log.set(t, 'dead', row)
+    Log.set(t, 'dead', t.dead + #t.rows)
     Log.write_numbers(t)
     t.rows = nil
 end

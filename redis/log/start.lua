@@ -15,7 +15,7 @@ local RECOUNT = 1000        -- most cursors that are read to correct the lag
 
 -- Ready set key -> creation time of a group whose start is not open.  Saves
 -- ordinary pops a read.
-local closed, nclosed = {}, 0
+local closed, remember_closed = Lib.bounded_cache(CACHED)
 
 
 local function field_of(group)
@@ -154,9 +154,5 @@ function Start.settle_start(scan, log, group)
         Start.close_start(log, group)
     end
 
-    if nclosed >= CACHED then
-        closed, nclosed = {}, 0
-    end
-
-    closed[group.ready], nclosed = group.ct, nclosed + 1
+    remember_closed(group.ready, group.ct)
 end

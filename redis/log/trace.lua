@@ -6,8 +6,8 @@ local Lib, Report = require('lib.lib'), require('lib.report')
 local LogDead, Log = require('log.dead'), require('log.log')
 local LogRead = require('log.read')
 local Quota = require('lib.quota')
-local call, gmatch, match = redis.call, string.gmatch, string.match
-local sub, concat, table_remove = string.sub, table.concat, table.remove
+local call, match = redis.call, string.match
+local sub, concat = string.sub, table.concat
 local min = math.min
 
 function Trace.trace_names(root)       return root .. ':lw' end
@@ -27,7 +27,7 @@ local TRACE = '^(%d+):(%d+):(%d+):(%d+):(%d+):(%d+):(%d+)\n()'
 -- (b), group (c), type (d), data (e), and its names in lines.
 local function read_trace(number, text)
     local l, ms, a, b, c, d, e, at = match(text, TRACE)
-    local one = { number = number, l = l, ms = ms, names = {} }
+    local one = { number = number, l = l, ms = ms }
 
     for _, part in ipairs({ { 'id', a }, { 'txn', b }, { 'group', c },
                             { 'type', d }, { 'data', e } }) do
@@ -35,9 +35,7 @@ local function read_trace(number, text)
         at = at + part[2]
     end
 
-    for name in gmatch(sub(text, at), '[^\n]+') do
-        one.names[#one.names + 1] = name
-    end
+    one.names = Lib.matches(sub(text, at), '[^\n]+')
 
     return one
 end
@@ -73,28 +71,6 @@ local function unname(root, name, members)
 end
 
 
--- The numbers of the traces of a message.
-local function numbers_of(t, l, id)
-    local list = {}
-
-    for number in gmatch(call('HGET', t.p.traced, l .. ':' .. id) or '',
-                         '%d+') do
-        list[#list + 1] = number
-    end
-
-    return list
-end
-
-
-local function write_numbers(t, l, id, list)
-    if list[1] then
-        call('HSET', t.p.traced, l .. ':' .. id, concat(list, ' '))
-    else
-        call('HDEL', t.p.traced, l .. ':' .. id)
-    end
-end
-
-
 -- Removes a trace of a queue, if it is there.
 local function remove(t, number)
     local text = call('HGET', t.p.traces, number)
@@ -103,13 +79,9 @@ local function remove(t, number)
         return
     end
 
-    local one, left = read_trace(number, text), {}
+    local one = read_trace(number, text)
 
-    for _, other in ipairs(numbers_of(t, one.l, one.txn)) do
-        left[#left + 1] = other ~= number and other or nil
-    end
-
-    write_numbers(t, one.l, one.txn, left)
+    Log.remove_number(t.p.traced, one.l, one.txn, number)
     call('HDEL', t.p.traces, number)
 
     for i = 1, #one.names do
@@ -142,21 +114,6 @@ local function add_name(t, one, name)
 end
 
 
--- Keys of a wrong type fail here.
-local function check(t, names)
-    local root = t.p.root
-
-    call('HLEN', t.p.traces)
-    call('HLEN', t.p.traced)
-    call('ZCARD', Trace.trace_names(root))
-
-    for i = 1, #names do
-        call('ZCARD', Trace.traces_of(root, names[i]))
-        call('HLEN', Trace.traced_of(root, names[i]))
-    end
-end
-
-
 -- log_trace: notes something of a message, which need not be there.
 -- Errors: NOMESSAGE (no such queue or lane), PROJECTLIMIT.
 -- Cost: O(names * log).
@@ -167,15 +124,15 @@ function Trace.log_trace(root, args)
         return Report.err('NOMESSAGE', 'no such partition')
     end
 
-    local names, seen = {}, {}
+    local names = Lib.distinct(args.names, '')
 
-    for _, name in ipairs(args.names) do
-        if name ~= '' and not seen[name] then
-            seen[name], names[#names + 1] = true, name
-        end
+    Lib.check_types('HLEN', t.p.traces, t.p.traced)
+    call('ZCARD', Trace.trace_names(root))
+
+    for _, name in ipairs(names) do
+        call('ZCARD', Trace.traces_of(root, name))
+        call('HLEN', Trace.traced_of(root, name))
     end
-
-    check(t, names)
 
     local rejection = Context.limit and Quota.admit(root, #args.data
         + (#names + 1) * (ENTRY_OVERHEAD + 2 * #args.transaction_id)
@@ -188,17 +145,17 @@ function Trace.log_trace(root, args)
     local last = tonumber(call('HGET', t.p.hot, 'tr') or 0) + 1
     local one = { number = Lib.text(last), l = args.partition,
                   txn = args.transaction_id }
-    local list = numbers_of(t, one.l, one.txn)
+    local list = Log.numbers_of(t.p.traced, one.l, one.txn)
 
     if #list >= OF_MESSAGE then
-        remove(t, table_remove(list, 1))
+        remove(t, list[1])
     end
 
     remove(t, Lib.text(last - OF_QUEUE))
-    list = numbers_of(t, one.l, one.txn)
+    list = Log.numbers_of(t.p.traced, one.l, one.txn)
     list[#list + 1] = one.number
     call('HSET', t.p.hot, 'tr', one.number)
-    write_numbers(t, one.l, one.txn, list)
+    call('HSET', t.p.traced, one.l .. ':' .. one.txn, concat(list, ' '))
     call('HSET', t.p.traces, one.number,
          concat({ concat({ one.l, t.c.text, #args.id, #one.txn, #args.group,
                            #args.type, #args.data }, ':') .. '\n',
@@ -214,10 +171,8 @@ end
 
 
 local function tell(out, one)
-    for _, value in ipairs({ one.id, one.type, one.data, one.group, one.ms,
-                             #one.names, unpack(one.names) }) do
-        out[#out + 1] = value
-    end
+    Lib.append(out, one.id, one.type, one.data, one.group, one.ms, #one.names,
+               unpack(one.names))
 end
 
 
@@ -225,7 +180,8 @@ end
 -- Cost: O(traces).
 function Trace.log_traces(root, args)
     local t = Log.by_id(Log.call(root), args.log_id)
-    local numbers = t and numbers_of(t, args.partition, args.transaction_id)
+    local numbers = t and Log.numbers_of(t.p.traced, args.partition,
+                                         args.transaction_id)
     local out, bytes = {}, 0
 
     for _, number in ipairs(numbers or {}) do
@@ -241,24 +197,6 @@ function Trace.log_traces(root, args)
 end
 
 
--- Appends a trace with the message that it is of.
-local function tell_named(out, t, one)
-    local m = LogRead.message_of(t, one.l, one.txn)
-    local n
-
-    tell(out, one)
-    n = #out
-
-    for i, value in ipairs({ one.txn, t.p.q, one.l, t.p.name,
-                             LogDead.lane_name(t, one.l), m and m.sealed or '0',
-                             m and m.payload or '' }) do
-        out[n + i] = value
-    end
-
-    return m and #m.payload or 0
-end
-
-
 -- log_traces_named: the traces that have a name, the newest first, up to
 -- 4 MiB.  Those of queues that are no more are dropped.
 -- At most 1,000.  payload is empty if the message is gone.
@@ -268,9 +206,7 @@ function Trace.log_traces_named(root, args)
     local out, bytes, gone = { 0 }, 0, {}
     local key = Trace.traces_of(root, args.name)
 
-    for _, member in ipairs(call('ZRANGE', key, Lib.text(offset),
-                                 Lib.text(offset + min(limit, PAGE) - 1), 'REV'))
-    do
+    for _, member in ipairs(Log.newest(key, offset, min(limit, PAGE))) do
         local q, number = match(member, '^([^:]*):(%d+):')
         local t = Log.by_id(c, q)
         local text = t and call('HGET', t.p.traces, number)
@@ -280,8 +216,14 @@ function Trace.log_traces_named(root, args)
         end
 
         if text then
-            bytes = bytes + #text + tell_named(out, t,
-                                               read_trace(number, text))
+            local one = read_trace(number, text)
+            local m = LogRead.message_of(t, one.l, one.txn)
+                      or { sealed = '0', payload = '' }
+
+            tell(out, one)
+            Lib.append(out, one.txn, t.p.q, one.l, t.p.name,
+                       LogDead.lane_name(t, one.l), m.sealed, m.payload)
+            bytes = bytes + #text + #m.payload
         else
             gone[#gone + 1] = member
         end
@@ -302,20 +244,14 @@ end
 -- At most 1,000.
 -- Cost: O(limit + log).
 function Trace.log_trace_names(root, args)
-    local limit, offset = args.limit, args.offset
     local key = Trace.trace_names(root)
-    local list = call('ZRANGE', key, Lib.text(offset),
-                      Lib.text(offset + min(limit, PAGE) - 1), 'REV',
-                      'WITHSCORES')
+    local list = Log.newest(key, args.offset, min(args.limit, PAGE),
+                            'WITHSCORES')
     local out = { call('ZCARD', key) }
 
     for i = 1, #list, 2 do
-        local n = #out
-
-        out[n + 1] = list[i]
-        out[n + 2] = call('ZCARD', Trace.traces_of(root, list[i]))
-        out[n + 3] = call('HLEN', Trace.traced_of(root, list[i]))
-        out[n + 4] = list[i + 1]
+        Lib.append(out, list[i], call('ZCARD', Trace.traces_of(root, list[i])),
+                   call('HLEN', Trace.traced_of(root, list[i])), list[i + 1])
     end
 
     return out

@@ -91,7 +91,7 @@ local function repeated(c, args)
 
             for j = 1, g.n do
                 if t.dup[g.flat + j] then
-                    return Append.id_of(g, args, j)
+                    return Append.ids_of(g, args)[j]
                 end
             end
         end
@@ -159,28 +159,14 @@ function Tx.log_tx(root, args)
     LogPush.write_push(c)
     Settle.write_acks(c)
 
-    local out, told = { 'ok' }, Settle.tell_acks(list)
-
-    for k = 1, #words do
-        out[k + 1] = words[k]
-    end
-
-    for k = 1, #told do
-        out[#out + 1] = told[k]
-    end
-
-    return out
+    return Lib.extend(Lib.extend({ 'ok' }, words), Settle.tell_acks(list))
 end
 
 
--- log_extend: prolongs a lease on all lanes that it still holds; never
--- shortens it, and never brings one back that is over.
--- renewed counts partitions.  deadline is the earliest (ms), or 0.
--- Cost: O(lanes of the lease * log lanes).
-function Tx.log_extend(root, args)
-    local lease, seconds = args.lease, args.seconds
-    local c, renewed, first, longest = Log.call(root), 0, nil, 0
-    local till = c.now + max(0, min(seconds, Log.SECONDS)) * 1000
+-- Calls change(cursor) for the cursors of a lease, and stores those for which
+-- it returns when their lane is ready.  Returns how many these are.
+local function change_held(c, lease, wakes, change)
+    local changed = 0
 
     held(c, lease, function(t, key, ready, ls, texts)
         local cursors, moments = {}, {}
@@ -189,26 +175,47 @@ function Tx.log_extend(root, args)
 
         for i = 1, #ls do
             local cur = texts[i] and Lane.cursor(texts[i])
+            local due = cur and cur.lease == lease and change(cur)
 
-            if cur and cur.lease == lease and cur.expiry > c.now then
-                cur.expiry = max(cur.expiry, till)
-                first = min(first or cur.expiry, cur.expiry)
-                longest = max(longest, cur.expiry)
-                renewed = renewed + 1
-
-                local n = #cursors
-
-                cursors[n + 1], cursors[n + 2] = ls[i], Lane.cursor_text(cur)
-                moments[n + 1], moments[n + 2] = Lib.text(cur.expiry), ls[i]
+            if due then
+                Lib.append_pair(cursors, ls[i], Lane.cursor_text(cur))
+                Lib.append_pair(moments, Lib.text(due), ls[i])
+                changed = changed + 1
             end
         end
 
         Log.many('HSET', key, cursors, #cursors)
         Log.many('ZADD', ready, moments, #moments)
+
+        if wakes and cursors[1] then
+            Wake.wake(t)
+        end
+    end)
+
+    return changed
+end
+
+
+-- log_extend: prolongs a lease on all lanes that it still holds; never
+-- shortens it, and never brings one back that is over.
+-- renewed counts partitions.  deadline is the earliest (ms), or 0.
+-- Cost: O(lanes of the lease * log lanes).
+function Tx.log_extend(root, args)
+    local c, first, longest = Log.call(root), nil, 0
+    local till = c.now + max(0, min(args.seconds, Log.SECONDS)) * 1000
+
+    local renewed = change_held(c, args.lease, false, function(cur)
+        if cur.expiry > c.now then
+            cur.expiry = max(cur.expiry, till)
+            first = Lib.earlier(first, cur.expiry)
+            longest = max(longest, cur.expiry)
+
+            return cur.expiry
+        end
     end)
 
     if renewed > 0 then
-        try('PEXPIRE', Log.lease(root, lease), Lib.text(longest - c.now))
+        try('PEXPIRE', Log.lease(root, args.lease), Lib.text(longest - c.now))
     end
 
     return { renewed, first or 0 }
@@ -220,35 +227,15 @@ end
 -- Returns the number of partitions.
 -- Cost: O(lanes of the lease * log lanes).
 function Tx.log_undo(root, args)
-    local lease, c, n = args.lease, Log.call(root), 0
+    local c = Log.call(root)
 
-    held(c, lease, function(t, key, ready, ls, texts)
-        local cursors, moments = {}, {}
+    local released = change_held(c, args.lease, true, function(cur)
+        Lane.let_go(cur)
 
-        call('ZCARD', ready)            -- a key of a wrong type fails here
-
-        for i = 1, #ls do
-            local cur = texts[i] and Lane.cursor(texts[i])
-
-            if cur and cur.lease == lease then
-                local k = #cursors
-
-                Lane.let_go(cur)
-                cursors[k + 1], cursors[k + 2] = ls[i], Lane.cursor_text(cur)
-                moments[k + 1], moments[k + 2] = c.text, ls[i]
-                n = n + 1
-            end
-        end
-
-        Log.many('HSET', key, cursors, #cursors)
-        Log.many('ZADD', ready, moments, #moments)
-
-        if cursors[1] then
-            Wake.wake(t)
-        end
+        return c.now
     end)
 
-    call('UNLINK', Log.lease(root, lease))
+    call('UNLINK', Log.lease(root, args.lease))
 
-    return n
+    return released
 end

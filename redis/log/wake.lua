@@ -2,6 +2,7 @@
 
 local Wake = ...
 local Project, Log = require('lib.project'), require('log.log')
+local Lib = require('lib.lib')
 local call, sub, floor = redis.call, string.sub, math.floor
 
 Wake.WAITS_BY_NAME, Wake.WAITS_BY_LABEL = 1, 2
@@ -13,7 +14,7 @@ local TAG = 8               -- as in ngx_queues_api_queen_pop_line()
 
 -- State hash key -> until when notifications name their partitions.  Losing
 -- an entry is safe: the next notification wakes all pops of that log.
-local targeted, ntargeted = {}, 0
+local targeted, remember_targeted = Lib.bounded_cache(CACHED)
 
 
 local function set_flags(log, flags)
@@ -69,17 +70,7 @@ function Wake.wait(log, flag, partition)
         set_flags(log, plan.flags + flag)
     end
 
-    if not partition then
-        return
+    if partition then
+        remember_targeted(plan.hot, log.c.now + TARGETED)
     end
-
-    if not targeted[plan.hot] then
-        if ntargeted >= CACHED then
-            targeted, ntargeted = {}, 0
-        end
-
-        ntargeted = ntargeted + 1
-    end
-
-    targeted[plan.hot] = log.c.now + TARGETED
 end

@@ -46,10 +46,8 @@ local function tend(p, now, limit)
         soon = t > now and min(soon, t) or soon
 
         for i, key in ipairs({ p.f, p.b, p.y }) do
-            local head = call('ZRANGEBYSCORE', key, i < 3 and '0'
-                              or '(' .. Lib.text(now), '+inf', 'WITHSCORES',
-                              'LIMIT', '0', '1')
-            soon = min(soon, tonumber(head[2]) or soon)
+            soon = Lib.earlier(soon, Lib.first_score(key, i < 3 and '0'
+                                                     or '(' .. Lib.text(now)))
         end
     end
 
@@ -136,10 +134,9 @@ local function work(root, now, steps)
             return
         end
 
-        local done, soon = pcall(look_after, root, q, now)
+        local done, soon = Report.attempt(look_after, root, q, now)
 
         if not done then
-            Report.damage(soon)
             soon = now + PAUSE
         end
 
@@ -160,26 +157,9 @@ end
 -- subscriptions and the measurement of memory are not on the agenda, from which
 -- older nodes would remove them.
 local function next_due(root, check_at, is_measuring)
-    local head = tonumber(call('ZRANGE', Project.agenda(root), '0', '0',
-                               'WITHSCORES')[2])
+    local due = Lib.earlier(check_at, Lib.first_score(Project.agenda(root)))
 
-    if is_measuring then
-        check_at = min(check_at or math.huge, Context.now() + MEASURE_PAUSE)
-    end
-
-    return head and check_at and min(head, check_at) or head or check_at
-end
-
-
-local function check_subscriptions(root, now)
-    local done, result = pcall(Health.watch_subscriptions, root, now,
-                               call('EXISTS', Project.agenda(root)) == 1)
-
-    if done then
-        return result
-    end
-
-    Report.damage(result)
+    return Lib.earlier(is_measuring and Context.now() + MEASURE_PAUSE, due)
 end
 
 
@@ -207,7 +187,9 @@ function Maintain.maintain(root, args)
         owner = nil
     end
 
-    local check_at = active > 0 and check_subscriptions(root, now) or nil
+    local check_at = active > 0 and select(2, Report.attempt(
+        Health.watch_subscriptions, root, now,
+        call('EXISTS', Project.agenda(root)) == 1))
     local is_measuring = Usage.is_pending(root)
     local head = next_due(root, check_at, is_measuring)
 
@@ -282,7 +264,7 @@ function Maintain.project_note(key, args)
     end
 
     local old = call('ZMSCORE', key, unpack(roots))
-    local set, gone = { key }, { key }
+    local set, gone = {}, {}
 
     for i, root in ipairs(roots) do
         local moment, was = now + times[i], tonumber(old[i] or nil)
@@ -292,18 +274,12 @@ function Maintain.project_note(key, args)
             gone[#gone + 1] = was and came and root or nil
 
         elseif came or moment < was then
-            set[#set + 1] = Lib.text(moment)
-            set[#set + 1] = root
+            Lib.append_pair(set, Lib.text(moment), root)
         end
     end
 
-    if #set > 1 then
-        call('ZADD', unpack(set))
-    end
-
-    if #gone > 1 then
-        call('ZREM', unpack(gone))
-    end
+    Lib.call_with('ZADD', key, set)
+    Lib.call_with('ZREM', key, gone)
 
     if call('ZCARD', key) > 0 then
         call('HSET', time_key, 'at', Lib.text(now))
@@ -311,7 +287,7 @@ function Maintain.project_note(key, args)
         call('UNLINK', time_key)
     end
 
-    return floor(#set / 2) + #gone - 1
+    return #set / 2 + #gone
 end
 
 

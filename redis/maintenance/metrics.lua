@@ -5,7 +5,7 @@
 local Metrics = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Sub = require('lib.report'), require('pubsub.sub')
-local Health = require('push.health')
+local Health, Page = require('push.health'), require('lib.page')
 local PushRepair = require('push.subscription_repair')
 local Estimate = require('queue.estimate')
 local Keys, Totals = require('queue.keys'), require('queue.totals')
@@ -20,25 +20,32 @@ local EMPTY = 900000            -- ms that a project has nothing until it is
                                 -- forgotten
 
 
--- Appends the 11 elements that tell of a queue.
-local function tell(out, p, now)
+-- Appends the 9 counts of a queue, and returns out.
+function Metrics.append_counts(out, p, now)
     local counts = Estimate.counts(p, now)
 
-    Lib.append(out, p.name, p.fifo and 'fifo' or 'standard', counts.visible,
-               counts.in_flight, counts.delayed, counts.oldest_age, counts.sent,
-               counts.acknowledged, counts.expired, counts.dead_lettered,
-               counts.dropped)
+    return Lib.append(out, counts.visible, counts.in_flight, counts.delayed,
+                      counts.oldest_age, counts.sent, counts.acknowledged,
+                      counts.expired, counts.dead_lettered, counts.dropped)
 end
 
 
-local function append_metrics(row, plan, now)
-    local id = call('HGET', Keys.subscriptions(plan.root), plan.q)
-    local subscription = id and PushRepair.usable_subscription(plan.root, id)
+-- Returns a queue's row, or nothing.  ids is the key of its name index.
+local function metrics_row(root, ids, name, now)
+    local q = call('HGET', ids, name)
+    local plan = q and Keys.load_plan(root, q)
 
-    tell(row, plan, now)
-    row[#row + 1] = subscription
-                    and min(1, (Health.push_health(plan.root, subscription)))
-                    or -1
+    if not plan then
+        return
+    end
+
+    local id = call('HGET', Keys.subscriptions(root), plan.q)
+    local subscription = id and PushRepair.usable_subscription(root, id)
+    local row = { plan.name, plan.fifo and 'fifo' or 'standard' }
+
+    return Lib.append(Metrics.append_counts(row, plan, now), subscription
+                      and min(1, (Health.push_health(root, subscription)))
+                      or -1)
 end
 
 
@@ -52,24 +59,10 @@ local function tell_all(out, root, ids, names, now)
             return last
         end
 
-        local done, p = pcall(function()
-            local q = call('HGET', ids, names[i])
-            local s = q and Keys.read_plan(Keys.hot(root, q))
+        local done, row = pcall(metrics_row, root, ids, names[i], now)
 
-            return s and Keys.plan(root, s)
-        end)
-
+        Lib.extend(out, done and row or {})
         last = names[i]
-
-        if done and p then
-            local more = {}
-
-            if pcall(append_metrics, more, p, now) then
-                for k = 1, #more do
-                    out[#out + 1] = more[k]
-                end
-            end
-        end
     end
 
     return last
@@ -154,9 +147,6 @@ function Metrics.metrics_queues(root, args)
 end
 
 
-Metrics.append_counts = tell
-
-
 -- metrics_forget: forgets what became of a project's messages, where it has
 -- nothing.
 -- Reply: 1, or 0 where it has something.
@@ -186,10 +176,10 @@ end
 -- project.
 -- Cost: O(n log projects).
 function Metrics.known_note(key, args)
-    local add = { key }
+    local add = {}
 
-    for i = 1, #args do
-        add[2 * i], add[2 * i + 1] = '0', args[i]
+    for _, root in ipairs(args) do
+        Lib.append_pair(add, '0', root)
     end
 
     call('ZCARD', key)                  -- a key of a wrong type fails here
@@ -198,7 +188,7 @@ function Metrics.known_note(key, args)
         call('ZREM', empty(key), unpack(args))
     end
 
-    return call('ZADD', unpack(add))
+    return call('ZADD', key, unpack(add))
 end
 
 
@@ -207,8 +197,7 @@ end
 -- Cost: O(log projects + limit).
 function Metrics.known_list(key, args)
     local limit = max(1, min(args.limit, PROJECTS))
-    local roots = call('ZRANGEBYLEX', key, args.cursor == '' and '-'
-                       or '(' .. args.cursor, '+', 'LIMIT', '0', limit + 1)
+    local roots = Page.after(key, args.cursor, limit + 1)
     local more = table_remove(roots, limit + 1)
 
     return { more and roots[limit] or '', unpack(roots) }

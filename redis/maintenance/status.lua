@@ -8,7 +8,7 @@
 
 local Status = ...
 local Context, Report = require('lib.context'), require('lib.report')
-local Metrics = require('maintenance.metrics')
+local Metrics, Lib = require('maintenance.metrics'), require('lib.lib')
 local Catalog, Sub = require('pubsub.catalog'), require('pubsub.sub')
 local Subscription, Keys = require('push.subscription'), require('queue.keys')
 local Records, QueueSize = require('queue.records'), require('queue.size')
@@ -20,19 +20,15 @@ local UNREADABLE = { '', 0, 0, 0, 0, 0, 0, 0, 0, 0, 0,
 
 
 local function status_row(plan, name)
-    local row = {}
+    local row = Metrics.append_counts({ name }, plan, Context.now())
 
-    Metrics.append_counts(row, plan, Context.now())
-    row = { name, unpack(row, 3) }
     row[#row + 1] = tonumber(call('HGET', Keys.sources(plan.root), plan.q) or 0)
     Subscription.append_push_status(row, plan.root, plan.q)
 
     local expired = call('HMGET', plan.hot, 'ex', 'xt')
 
-    row[#row + 1] = tonumber(expired[1] and expired[2] or 0)
-    row[#row + 1] = QueueSize.queue_bytes(plan)
-
-    return row
+    return Lib.append(row, tonumber(expired[1] and expired[2] or 0),
+                      QueueSize.queue_bytes(plan))
 end
 
 
@@ -44,13 +40,6 @@ local function queue_row(root, queue_id)
 end
 
 
-local function append_row(reply, row)
-    for _, value in ipairs(row) do
-        reply[#reply + 1] = value
-    end
-end
-
-
 -- queue_status: status rows of queues.
 -- Returns rows for the first queues: at least one, at most 100.  The name is
 -- empty if a queue is deleted or damaged.
@@ -58,13 +47,9 @@ function Status.queue_status(root, args)
     local reply = {}
 
     for index = 1, min(#args, MAX_ROWS) do
-        local readable, row = pcall(queue_row, root, args[index])
+        local _, row = Report.attempt(queue_row, root, args[index])
 
-        if not readable then
-            Report.damage(row)
-        end
-
-        append_row(reply, readable and row or UNREADABLE)
+        Lib.extend(reply, row or UNREADABLE)
 
         if Context.spent() then
             break
@@ -77,11 +62,10 @@ end
 
 -- sub_count: the status row of a Pub/Sub subscription.
 -- Errors: NOSUB.
-function Status.sub_count(root, args)
-    local record, plan = Sub.find_sub(root, args.name)
-
-    return record and status_row(plan, record.name) or Sub.nosub()
-end
+Status.sub_count = Catalog.handler('subscription', Catalog.find,
+                                   function(root, _, record)
+    return status_row(Sub.sub_plan(root, record.id), record.name)
+end)
 
 
 -- sub_count_list: status rows of Pub/Sub subscriptions, sorted by name.
@@ -99,7 +83,7 @@ function Status.sub_count_list(root, args)
         local plan = id and Sub.sub_plan(root, id)
 
         if plan then
-            append_row(reply, status_row(plan, name))
+            Lib.extend(reply, status_row(plan, name))
         end
 
         return plan

@@ -26,7 +26,7 @@ local Keys, Limits = require('queue.keys'), require('queue.limits')
 local Receive = require('queue.receive')
 local Quota = require('lib.quota')
 local call, try, format = redis.call, redis.pcall, string.format
-local gmatch, match, sub = string.gmatch, string.match, string.sub
+local match, sub = string.match, string.sub
 local concat, table_remove, max = table.concat, table.remove, math.max
 local min = math.min
 
@@ -40,14 +40,10 @@ function BringBack.snap(root, n)        return root .. ':gn:' .. n end
 function BringBack.snap_stream(root, n) return root .. ':gx:' .. n end
 
 
-local function unlink(root, letters, head)
-    local keys = {}
-
-    for letter in gmatch(letters, '.') do
-        keys[#keys + 1] = concat({ root, letter, head }, ':')
-    end
-
-    call('UNLINK', unpack(keys))
+-- The keys u, g, d and x of a FIFO queue's generation or snapshot, as a list.
+function BringBack.group_keys(root, head)
+    return { root .. ':u:' .. head, root .. ':g:' .. head,
+             root .. ':d:' .. head, root .. ':x:' .. head }
 end
 
 
@@ -57,7 +53,7 @@ local function unlink_shared(root, name)
     call('UNLINK', root .. ':' .. name)
 
     if n then
-        unlink(root, 'ugdx', n .. ':0')
+        call('UNLINK', unpack(BringBack.group_keys(root, n .. ':0')))
     end
 end
 
@@ -92,44 +88,31 @@ local function orphan(root, name)
 end
 
 
--- A line is read no more.
-local function release(root, line)
-    local name = shared(line)
-    local kind, key = match(line, '^(%a) (%S+)')
+-- A seek is over or done otherwise: none of these lines is read any more.
+function BringBack.release_lines(root, lines)
+    for _, line in ipairs(lines) do
+        local name = shared(line)
+        local kind, key = match(line, '^(%a) (%S+)')
 
-    if not name then
-        if kind == 's' then
+        if not name and kind == 's' then
             call('UNLINK', root .. ':' .. key)
-        else
-            unlink(root, 'ugdx', key)
-        end
 
-    elseif call('HINCRBY', BringBack.uses(root), name, -1) <= 0 then
-        call('HDEL', BringBack.uses(root), name)
+        elseif not name then
+            call('UNLINK', unpack(BringBack.group_keys(root, key)))
 
-        if orphan(root, name) then
-            unlink_shared(root, name)
+        elseif call('HINCRBY', BringBack.uses(root), name, -1) <= 0 then
+            call('HDEL', BringBack.uses(root), name)
+
+            if orphan(root, name) then
+                unlink_shared(root, name)
+            end
         end
     end
 end
 
 
 function BringBack.src_lines(f)
-    local lines = {}
-
-    for line in gmatch(f.src, '([^\n]+)\n') do
-        lines[#lines + 1] = line
-    end
-
-    return lines
-end
-
-
--- A seek is over or done otherwise: none of these lines is read any more.
-function BringBack.release_lines(root, lines)
-    for i = 1, #lines do
-        release(root, lines[i])
-    end
+    return Lib.matches(f.src, '([^\n]+)\n')
 end
 
 
@@ -241,19 +224,16 @@ function from.g(c, line)
         match(line, '^g (%S+) (%d+) (%d+) (%d+) (%d*)$')
     local z = {}
 
-    for letter in gmatch('ugdx', '.') do
-        z[letter] = concat({ c.p.root, letter, head }, ':')
-    end
-
+    z.u, z.g, z.d, z.x = unpack(BringBack.group_keys(c.p.root, head))
     rank, seq, low = tonumber(rank), tonumber(seq), tonumber(low)
     c.fields = { z.u }
     high = tonumber(high)
 
     local function message(g, number)
-        local value = call('HGET', z.u, g.gid .. ':' .. Lib.text(number))
+        local value, field = Fifo.read_message(z, g, number)
         local ms, n, _, length, _, at = Fifo.head(value or '0-0::0::')
 
-        c.fields[#c.fields + 1] = g.gid .. ':' .. Lib.text(number)
+        c.fields[#c.fields + 1] = field
         seq = number + 1
 
         if not value then
@@ -389,7 +369,7 @@ end
 -- and its hot hash as Receive.read_receive() reads it.  If the seek is waiting for
 -- memory, also returns when to try again.
 function BringBack.bring_back(p, now)
-    local root, f = p.root, Sub.read_sub(p.root, p.q)
+    local root, f = p.root, Catalog.read(p.root, 'subscription', p.q)
 
     if not f then
         Report.fail('DAMAGED', Catalog.lost_record('subscription', sub(p.name, 9)))
@@ -434,9 +414,7 @@ function BringBack.bring_back(p, now)
         Keys.wake(plan)
     end
 
-    local s, h = Receive.read_receive(p.hot)
-
-    return Keys.plan(root, s), h
+    return Receive.reread(p)
 end
 
 

@@ -6,17 +6,22 @@
 
 local Catalog = ...
 local Lib, Page = require('lib.lib'), require('lib.page')
-local Report, Topic = require('lib.report'), require('pubsub.topic')
+local Report = require('lib.report')
 local call, try, find = redis.call, redis.pcall, string.find
-local format, gmatch, max = string.format, string.gmatch, math.max
+local format, max = string.format, math.max
 local min = math.min
 
 local KINDS = {
-    topic = { index = ':gt', listing = ':gl', record = ':gt:' },
-    subscription = { index = ':gs', listing = ':gk', record = ':gq:',
-                     of_topic = ':gz:', line = '[sfSF]' },
+    topic = { index = ':gt', listing = ':gl', record = ':gt:', code = 'NOTOPIC',
+              fields = { 'name', 'cfg', 'ret', 'ver', 'v' } },
+    subscription = {
+        index = ':gs', listing = ':gk', record = ':gq:', code = 'NOSUB',
+        of_topic = ':gz:', line = '[sfSF]',
+        fields = { 'name', 't', 'cfg', 'vt', 'ret', 'mrc', 'dlq', 'min', 'max',
+                   'flags', 'filter', 'ttl', 'det', 'ver', 'ct', 'src', 'v' } },
     snapshot = { index = ':gn', listing = ':gm', record = ':gn:',
-                 of_topic = ':gw:', line = 'n' }
+                 code = 'NOSNAP', of_topic = ':gw:', line = 'n',
+                 fields = { 'name', 't', 'expire', 'cfg', 'ver', 'kind', 'v' } }
 }
 
 -- Indexed for a name whose id cannot be recovered.  It has no record.
@@ -29,28 +34,42 @@ function Catalog.lost_record(kind, name)
 end
 
 
--- Returns the ids of a topic's subscriptions or snapshots.
-function Catalog.fan_ids(root, kind, topic_id)
-    local fan = call('HGET', Topic.topic(root, topic_id), 'fan') or ''
-    local ids = {}
-
-    for id in gmatch('\n' .. fan, '\n' .. KINDS[kind].line .. '([^:]*)') do
-        ids[#ids + 1] = id
-    end
-
-    return ids
+function Catalog.missing(kind)
+    return Report.err(KINDS[kind].code, 'no such ' .. kind)
 end
 
 
--- Returns the set of ids of this kind that other resources refer to.
+-- Returns the record of a resource, with its id, or nothing.
+function Catalog.read(root, kind, id)
+    local keys = KINDS[kind]
+    local record = Lib.read_record(root .. keys.record .. id, keys.fields)
+
+    Report.check_version(record.v, kind, record.name)
+    record.id = id
+
+    return record.name and record or nil
+end
+
+
+local function read_fan(root, topic_id)
+    return call('HGET', root .. KINDS.topic.record .. topic_id, 'fan') or ''
+end
+
+
+-- Returns the ids of a topic's subscriptions or snapshots.
+function Catalog.fan_ids(root, kind, topic_id)
+    return Lib.matches('\n' .. read_fan(root, topic_id),
+                       '\n' .. KINDS[kind].line .. '([^:]*)')
+end
+
+
+-- Returns the ids of this kind that other resources refer to.
 local function referenced_ids(root, kind)
     local ids = {}
 
     if kind ~= 'topic' then
-        for _, topic_id in ipairs(call('HVALS', Topic.topics(root))) do
-            for _, id in ipairs(Catalog.fan_ids(root, kind, topic_id)) do
-                ids[id] = true
-            end
+        for _, topic_id in ipairs(call('HVALS', root .. KINDS.topic.index)) do
+            Lib.extend(ids, Catalog.fan_ids(root, kind, topic_id))
         end
 
         return ids
@@ -58,13 +77,11 @@ local function referenced_ids(root, kind)
 
     for _, keys in ipairs({ KINDS.subscription, KINDS.snapshot }) do
         for _, id in ipairs(call('HVALS', root .. keys.index)) do
-            local topic_id = call('HGET', root .. keys.record .. id, 't')
-
-            ids[topic_id or LOST_ID] = true
+            ids[#ids + 1] = call('HGET', root .. keys.record .. id, 't')
         end
     end
 
-    return ids
+    return Lib.distinct(ids, false)
 end
 
 
@@ -74,7 +91,7 @@ local function rebuild_index(root, kind)
 
     Report.damage('the ' .. kind .. ' index is incomplete; rebuilding it')
 
-    for id in pairs(referenced_ids(root, kind)) do
+    for _, id in ipairs(referenced_ids(root, kind)) do
         local name = call('HGET', root .. keys.record .. id, 'name')
 
         if name then
@@ -106,6 +123,27 @@ function Catalog.resource_id(root, kind, name, cache)
 end
 
 
+-- Returns the record of a resource by name, or false.
+function Catalog.find(root, kind, name)
+    local id = Catalog.resource_id(root, kind, name)
+
+    return id and (Catalog.read(root, kind, id)
+                   or Report.fail('DAMAGED', Catalog.lost_record(kind, name)))
+end
+
+
+-- Wraps a handler(root, args, resource) whose first argument is a name.
+-- look_up is Catalog.find or Catalog.resource_id.
+function Catalog.handler(kind, look_up, handler)
+    return function(root, args)
+        local resource = look_up(root, kind, args[1])
+
+        return resource and handler(root, args, resource)
+               or Catalog.missing(kind)
+    end
+end
+
+
 -- Returns the key of the project's listing, or of a topic's.  If names are
 -- missing from it, also returns all names, unsorted.
 function Catalog.repair_listing(root, kind, topic_id)
@@ -123,11 +161,7 @@ function Catalog.repair_listing(root, kind, topic_id)
         end
 
     elseif listed < call('HLEN', root .. keys.index) then
-        local entries = call('HGETALL', root .. keys.index)
-
-        for index = 1, #entries, 2 do
-            names[#names + 1] = entries[index]
-        end
+        names = Lib.names(call('HGETALL', root .. keys.index))
     end
 
     if not names[1] then
@@ -153,28 +187,35 @@ function Catalog.name_page(root, kind, topic_id, after, limit, append)
 end
 
 
--- Serves a list function.  append(reply, root, id) adds one resource, or returns
--- nothing if its record is lost.
-function Catalog.list(root, args, kind, append)
-    local cache = {}
-
-    local function append_named(reply, name)
-        return append(reply, root, Catalog.resource_id(root, kind, name, cache))
-               or Report.damage(Catalog.lost_record(kind, name))
+-- Returns the handlers that get and list resources.  append(reply, root,
+-- record) adds one to a reply, and returns that.
+function Catalog.readers(kind, append)
+    local function get(root, _, record)
+        return append({}, root, record)
     end
 
-    return Catalog.name_page(root, kind, nil, args.after, args.limit,
-                             append_named)
+    local function list(root, args)
+        local cache = {}
+
+        return Catalog.name_page(root, kind, nil, args.after, args.limit,
+                                 function(reply, name)
+            local id = Catalog.resource_id(root, kind, name, cache)
+            local record = Catalog.read(root, kind, id)
+
+            return record and append(reply, root, record)
+                   or Report.damage(Catalog.lost_record(kind, name))
+        end)
+    end
+
+    return Catalog.handler(kind, Catalog.find, get), list
 end
 
 
 -- Returns the topic id of a subscription or snapshot whose record is lost.
 -- Cost: O(topics).
 function Catalog.topic_feeding(root, id)
-    for _, topic_id in ipairs(call('HVALS', Topic.topics(root))) do
-        local fan = call('HGET', Topic.topic(root, topic_id), 'fan') or ''
-
-        if find(fan, id .. ':', 1, true) then
+    for _, topic_id in ipairs(call('HVALS', root .. KINDS.topic.index)) do
+        if find(read_fan(root, topic_id), id .. ':', 1, true) then
             return topic_id
         end
     end
@@ -183,15 +224,7 @@ function Catalog.topic_feeding(root, id)
 end
 
 
--- Aborts the call if a record has an unknown format.  Returns its version,
--- or false if there is no record.
+-- Report.check_record() by id.
 function Catalog.check_record(root, kind, id)
-    local key = root .. KINDS[kind].record .. id
-    local version = call('HGET', key, 'v')
-
-    if version and version ~= Lib.SCHEMA then
-        Report.check_version(version, kind, call('HGET', key, 'name'))
-    end
-
-    return version
+    return Report.check_record(root .. KINDS[kind].record .. id, kind)
 end

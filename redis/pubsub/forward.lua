@@ -6,7 +6,7 @@ local Fifo, Context = require('fifo.fifo'), require('lib.context')
 local Lib, Memory = require('lib.lib'), require('lib.memory')
 local Project, Report = require('lib.project'), require('lib.report')
 local Catalog, Publish = require('pubsub.catalog'), require('pubsub.publish')
-local Sub, SubCall = require('pubsub.sub'), require('pubsub.sub_call')
+local SubCall = require('pubsub.sub_call')
 local Topic, Hooks = require('pubsub.topic'), require('queue.hooks')
 local Keys, Message = require('queue.keys'), require('queue.message')
 local Totals = require('queue.totals')
@@ -21,7 +21,7 @@ local PREFIX = 'CloudPubSubDeadLetterSource'
 
 -- Where dead letters of a subscription go, as a plan of a queue that has topic,
 -- or drop; nothing where the topic is gone: they stay then, and are delivered.
-function Forward.dead_letter_topic(p)
+function Hooks.dead_letter_topic(p)
     if p.dlq == '-' then
         return { drop = true, size = 0 }
     end
@@ -141,7 +141,7 @@ end
 -- Moves messages of f, none of which is in a batch: one at least, and more unless
 -- the call has done enough.  What cannot be published is tried again later.
 -- counts: how often each was received.  Returns how many ids it came through.
-function Forward.forward(p, to, ids, counts, now)
+function Hooks.forward(p, to, ids, counts, now)
     local list, raw = {}, {}
 
     for i = 1, #ids do
@@ -176,12 +176,12 @@ end
 
 -- The same of messages of a group of a FIFO queue, entries of d.  Returns those
 -- that are left; and when they are to be looked at again, or nothing.
-function Forward.forward_fifo(c, to, g, entries)
+function Hooks.forward_fifo(c, to, g, entries)
     local p, fields, list, n = c.p, {}, {}, 0
 
     while n < #entries and (n == 0 or not Context.spent()) do
         n = n + 1
-        fields[n] = g.gid .. ':' .. Lib.text(entries[n].seq)
+        fields[n] = Fifo.field(g, entries[n].seq)
 
         local value = call('HGET', p.u, fields[n])
         local ms, number, _, length, _, at = Fifo.head(value or '0-0::0::')
@@ -202,9 +202,7 @@ function Forward.forward_fifo(c, to, g, entries)
     end
 
     -- the topic may be one of this subscription: the group has one more then
-    local record = call('HGET', p.g, g.name)
-
-    g.t = record and Fifo.group(g.name, record).t or g.t
+    g.t = (Fifo.read_group(p, g.name) or g).t
     call('HDEL', p.u, unpack(fields))
     c.n = c.n - n
     Fifo.lose_fifo(c, way, #list)
@@ -227,7 +225,7 @@ end
 -- Removes a subscription that nobody has used as long as it allows.  Returns when
 -- to look again, or nothing.
 function Forward.expire_sub(root, q, now)
-    local f = Sub.read_sub(root, q)
+    local f = Catalog.read(root, 'subscription', q)
     local h = call('HMGET', Keys.hot(root, q), 's', 'use')
     local ttl = f and tonumber(f.ttl) or 0
 
@@ -252,8 +250,3 @@ function Forward.expire_sub(root, q, now)
                       Lib.text(backlog) .. ' deleted')
     end
 end
-
-
-Hooks.dead_letter_topic = Forward.dead_letter_topic
-Hooks.forward = Forward.forward
-Hooks.forward_fifo = Forward.forward_fifo

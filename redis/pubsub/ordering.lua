@@ -7,7 +7,7 @@
 -- is accepted: it is removed at the front of its key, once it has no lease.
 
 local Ordering = ...
-local FifoDue, Lib = require('fifo.due'), require('lib.lib')
+local FifoDue, Fifo = require('fifo.due'), require('fifo.fifo')
 local Hooks, Key = require('queue.hooks'), require('queue.key')
 local call = redis.call
 
@@ -51,7 +51,7 @@ end
 -- Returns the function with which FifoReceipt.change_singles() acknowledges.  With
 -- exactly-once delivery, an early ack has the result 'u' and keeps its
 -- lease, so that the client can retry it.
-function Ordering.ordered_ack(queue, results)
+function Hooks.ordered_ack(queue, results)
     return function(entry, single, earlier)
         if is_marked(entry) and not queue.is_e then
             results[single.place] = '0'     -- a repeated ack
@@ -83,12 +83,8 @@ end
 local function apply_acks(update, group, entries)
     local ids = {}
 
-    for _, entry in ipairs(entries) do
-        if not is_finished(entry) then
-            break
-        end
-
-        ids[#ids + 1] = group.gid .. ':' .. Lib.text(entry.seq)
+    while entries[#ids + 1] and is_finished(entries[#ids + 1]) do
+        ids[#ids + 1] = Fifo.field(group, entries[#ids + 1].seq)
     end
 
     update.n = update.n - call('HDEL', update.p[Key.fifo_messages],
@@ -101,7 +97,7 @@ end
 
 
 -- Updates the entries of a key before they are stored, and returns them.
-function Ordering.keep_order(update, group, entries)
+function Hooks.keep_order(update, group, entries)
     local front = entries[1]
     local is_returning = false
 
@@ -126,6 +122,4 @@ function Ordering.keep_order(update, group, entries)
 end
 
 
-Hooks.keep_order = Ordering.keep_order
 Hooks.lapse_ack = Ordering.lapse_ack
-Hooks.ordered_ack = Ordering.ordered_ack

@@ -22,21 +22,20 @@ local SCHEDULE_CHECK = 60000    -- ms between Restore.restore_schedule() calls
 
 Publish.COPY_OVERHEAD = 256     -- bytes per stored copy, besides its body
 
--- fan → its lines as tables, by root; and how many they are together
-local fans, nfans = {}, 0
+-- fan → its lines as tables, and the root
+local fans, remember_fan = Lib.bounded_cache(FANS)
 
 
 -- What a fan says: for each line letter, id, the key of its hot hash or stream,
 -- and whether it has a filter.
 local function fan_of(root, text)
-    local known = fans[root]
-    local list = known and known[text]
+    local list = fans[text]
 
-    if list then
+    if list and list.root == root then
         return list
     end
 
-    list = {}
+    list = { root = root }
 
     for letter, id, mark in gmatch(text, '(%a)([^:]*):(%d*)\n') do
         list[#list + 1] = {
@@ -46,18 +45,7 @@ local function fan_of(root, text)
         }
     end
 
-    if nfans + #list > FANS then
-        fans, nfans, known = {}, 0, nil
-    end
-
-    if not known then
-        known = {}
-        fans[root] = known
-    end
-
-    known[text], nfans = list, nfans + #list + 1
-
-    return list
+    return remember_fan(text, list, #list + 1)
 end
 
 
@@ -188,7 +176,7 @@ local function chosen(root, line, list)
 end
 
 
-local function stored_bytes(list)
+function Publish.stored_bytes(list)
     local bytes = #list * Publish.COPY_OVERHEAD
 
     for index = 1, #list do
@@ -198,17 +186,16 @@ local function stored_bytes(list)
     return bytes
 end
 
-Publish.stored_bytes = stored_bytes
-
 
 -- Returns how many bytes publishing the list would store, after filters.
 function Publish.fanout_bytes(root, topic, list)
-    local all = stored_bytes(list)
+    local all = Publish.stored_bytes(list)
     local total = topic.log and all or 0
 
     for _, line in ipairs(topic.fan) do
         total = total + (line.filtered
-                         and stored_bytes(chosen(root, line, list)) or all)
+                         and Publish.stored_bytes(chosen(root, line, list))
+                         or all)
     end
 
     return total
@@ -314,9 +301,7 @@ local function append(n)
                         ids[j] = lists[u][j].id
                     end
 
-                    if ids[1] then
-                        call('XDEL', keys[u], unpack(ids))
-                    end
+                    Lib.call_with('XDEL', keys[u], ids)
                 end
 
                 return done

@@ -4,7 +4,7 @@ local PublishCall = ...
 local Coalesce, Context = require('lib.coalesce'), require('lib.context')
 local Lib, Memory = require('lib.lib'), require('lib.memory')
 local Report, Catalog = require('lib.report'), require('pubsub.catalog')
-local Publish, Topic = require('pubsub.publish'), require('pubsub.topic')
+local Publish = require('pubsub.publish')
 local Quota = require('lib.quota')
 local find, format, match = string.find, string.format, string.match
 local floor = math.floor
@@ -36,7 +36,7 @@ local function publish(root, args)
     local t = Catalog.resource_id(root, 'topic', args[1])
 
     if not t then
-        return Topic.notopic()
+        return Catalog.missing('topic')
     end
 
     local topic = Publish.read_topic(root, t)

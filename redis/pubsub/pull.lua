@@ -5,7 +5,7 @@ local Fifo, Coalesce = require('fifo.fifo'), require('lib.coalesce')
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, BringBack = require('lib.report'), require('pubsub.bring_back')
 local Catalog, Restore = require('pubsub.catalog'), require('pubsub.restore')
-local Stream, Sub = require('pubsub.stream'), require('pubsub.sub')
+local Stream = require('pubsub.stream')
 local Ack, Count = require('queue.ack'), require('queue.count')
 local Dead, Hooks = require('queue.dead'), require('queue.hooks')
 local Key, Keys = require('queue.key'), require('queue.keys')
@@ -69,7 +69,7 @@ end
 -- How many messages of an ordered subscription fit into the current pull.
 -- queue.limit never shrinks, so with gRPC's small byte limits one large
 -- message would otherwise reduce all later pulls to single messages.
-function Pull.ordered_pull_size(queue, wanted)
+function Hooks.ordered_pull_size(queue, wanted)
     local certain = max(1, floor(Context.pull_bytes / queue.limit))
 
     if certain >= wanted or Context.pull_bytes == Lib.PULL then
@@ -136,7 +136,7 @@ function Pull.open_pull(root, name)
     local plan, state = open(root, name)
 
     if not plan then
-        return nil, Sub.nosub()
+        return nil, Catalog.missing('subscription')
     end
 
     if plan.is_x then
@@ -248,8 +248,7 @@ end
 -- Returns args as ack has them, where the result for each is to stand, their
 -- number and their runs.
 local function parse(root, name, args, q, p, now)
-    local groups = { unpack(args) }
-    local list, total = Receipt.groups_of_call(groups, 4)
+    local list, total = Receipt.groups_of_call(args, 4)
 
     if not list or total == 0 then
         return Report.wrong(name)
@@ -262,7 +261,7 @@ local function parse(root, name, args, q, p, now)
     end
 
     if not p.is_e then
-        return nil, groups, nil, total, list
+        return nil, args, nil, total, list
     end
 
     local left, places = {}, {}
@@ -280,9 +279,7 @@ local function parse(root, name, args, q, p, now)
             end
 
             if ids[1] then
-                local n = #left
-                left[n + 1], left[n + 2], left[n + 3] = q, p.gen, g.token
-                left[n + 4] = concat(ids, ' ')
+                Lib.append(left, q, p.gen, g.token, concat(ids, ' '))
             end
         end
     end
@@ -297,7 +294,7 @@ local function settle(root, name, args, from, seconds, act)
     local p, now = open(root, args[1]), Context.now()
 
     if not p then
-        return Sub.nosub()
+        return Catalog.missing('subscription')
     end
 
     local failed, groups, places, total, runs =
@@ -321,11 +318,7 @@ local function settle(root, name, args, from, seconds, act)
     end
 
     if places then
-        local out = {}
-
-        for i = 1, total do
-            out[i] = '0'
-        end
+        local out = Receipt.all_stale(total)
 
         for i = 1, #places do
             out[places[i]] = sub(reply, i, i)
@@ -368,11 +361,7 @@ function Pull.sub_modify(root, args)
     return settle(root, 'sub_modify', args, 3, seconds, function(p, groups, now)
         local list, total = Receipt.groups_of_call(groups, 4)
         local dead = seconds == 0 and p.mrc > 0 and Dead.dead_letter_queue(p)
-        local out = {}
-
-        for i = 1, total do
-            out[i] = '0'
-        end
+        local out = Receipt.all_stale(total)
 
         for _, run in ipairs(list) do
             for _, g in ipairs(run) do
@@ -384,8 +373,7 @@ function Pull.sub_modify(root, args)
         end
 
         if dead and not p.fifo then     -- on a FIFO queue they have moved
-            pcall(Count.catch_up, Keys.plan(root, Keys.read_plan(p.hot)), now,
-                  Limits.PACK)
+            pcall(Count.catch_up, Keys.load_plan(root, p.q), now, Limits.PACK)
         end
 
         return concat(out)
@@ -393,6 +381,5 @@ function Pull.sub_modify(root, args)
 end
 
 
-Hooks.ordered_pull_size = Pull.ordered_pull_size
 Hooks.receive_sub = Pull.receive_sub
 Hooks.note_use = Pull.note_use

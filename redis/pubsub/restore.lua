@@ -7,45 +7,26 @@ local Project, Report = require('lib.project'), require('lib.report')
 local BringBack, Seek = require('pubsub.bring_back'), require('pubsub.seek')
 local Sub, Hooks = require('pubsub.sub'), require('queue.hooks')
 local Keys, Queue = require('queue.keys'), require('queue.queue')
+local Catalog, Records = require('pubsub.catalog'), require('queue.records')
 local call, try, format = redis.call, redis.pcall, string.format
 local match = string.match
 
 local MAX_PROBES = 10000        -- generations; each seek starts a new one
 
 
-local function stored_generation(root, record)
-    local seeking = match(record.src, 's gp:[^:]+:(%d+) [^\n]*\n$')
-
-    if seeking then
-        return seeking
-    end
-
-    for generation = 1, MAX_PROBES do
-        local suffix = record.q .. ':' .. generation
-
-        if call('EXISTS', root .. ':m:' .. suffix,
-                root .. ':u:' .. suffix) > 0
-        then
-            return Lib.text(generation)
-        end
-    end
-
-    return '1'
-end
-
-
 -- Rebuilds the state hash from the subscription's record.  The cursor and the
 -- counters are gone, so a seek replays every unacknowledged message.  Returns
 -- the queue descriptor, or nothing if the record is lost too.
 function Restore.restore_sub(root, id)
-    local record = Sub.read_sub(root, id)
+    local record = Catalog.read(root, 'subscription', id)
 
     if not record then
         return
     end
 
-    local packed = Sub.packed_sub(root, record, nil,
-                                  { gen = stored_generation(root, record) })
+    local generation = match(record.src, 's gp:[^:]+:(%d+) [^\n]*\n$')
+                       or Records.find_generation(root, id, 1, MAX_PROBES)
+    local packed = Sub.packed_sub(root, record, nil, { gen = generation })
     local plan, now = Keys.plan(root, packed), Context.now()
 
     Report.damage(format('the state of the subscription "%s" is missing; its '

@@ -6,7 +6,7 @@ local Context, Lib = require('lib.context'), require('lib.lib')
 local Project, Report = require('lib.project'), require('lib.report')
 local BringBack = require('pubsub.bring_back')
 local Catalog, Pull = require('pubsub.catalog'), require('pubsub.pull')
-local Snapshot, Sub = require('pubsub.snapshot'), require('pubsub.sub')
+local Sub = require('pubsub.sub')
 local Topic, Keys = require('pubsub.topic'), require('queue.keys')
 local Message = require('queue.message')
 local Quota = require('lib.quota')
@@ -81,18 +81,14 @@ function Seek.backlog_sources(plan, unfinished)
                  [plan.x] = true }
     end
 
-    for _, line in ipairs(unfinished) do
-        lines[#lines + 1] = line
-    end
-
-    return lines, kept
+    return Lib.extend(lines, unfinished), kept
 end
 
 
 -- Starts a new generation that is filled from the source lines.  Returns its
 -- queue descriptor.
 function Seek.start_seek(record, old_plan, now, lines, kept)
-    local root, id, back = old_plan.root, record.q, lines[1] ~= nil
+    local root, id, back = old_plan.root, record.id, lines[1] ~= nil
     local plan = Sub.renew(root, id, old_plan, { back = back }, kept)
 
     if back then
@@ -187,13 +183,10 @@ end
 -- ordered subscription and this is not one), DETACHED, TOOMANY (of seeks that
 -- are not through), PROJECTLIMIT.
 -- Cost: O(1), and of 100 messages; the rest is brought back in steps.
-function Seek.sub_seek(root, args)
-    local f, p = Sub.find_sub(root, args.name)
-    local kind, ms, n, h = args.kind, tonumber(args.target), nil, nil
-
-    if not f then
-        return Sub.nosub()
-    end
+Seek.sub_seek = Catalog.handler('subscription', Catalog.find,
+                                function(root, args, record)
+    local f, p = Sub.open(root, record)
+    local kind, ms, snapshot = args.kind, tonumber(args.target), nil
 
     if kind == 't' and not ms then
         return Report.wrong('sub_seek')
@@ -204,13 +197,13 @@ function Seek.sub_seek(root, args)
     end
 
     if kind == 's' then
-        n, h = Snapshot.find_snap(root, args.target)
+        snapshot = Catalog.find(root, 'snapshot', args.target)
 
-        if not n then
-            return Snapshot.nosnap()
+        if not snapshot then
+            return Catalog.missing('snapshot')
         end
 
-        if h.t ~= f.t or (h.kind == 'f' and not p.fifo) then
+        if snapshot.t ~= f.t or (snapshot.kind == 'f' and not p.fifo) then
             return Report.err('OTHERTOPIC', 'the snapshot is of another topic')
         end
     end
@@ -237,7 +230,7 @@ function Seek.sub_seek(root, args)
     local lines, kept
 
     if kind == 's' then
-        lines, kept = of_snapshot(root, f, n, h.kind, old)
+        lines, kept = of_snapshot(root, f, snapshot.id, snapshot.kind, old)
     elseif ms > now then
         BringBack.release_lines(root, old)
         lines, kept = {}, {}
@@ -252,4 +245,4 @@ function Seek.sub_seek(root, args)
     end
 
     return 1
-end
+end)

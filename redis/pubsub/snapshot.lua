@@ -10,7 +10,7 @@ local Catalog = require('pubsub.catalog')
 local SnapshotCopy, Sub = require('pubsub.snapshot_copy'), require('pubsub.sub')
 local Topic = require('pubsub.topic')
 local Quota = require('lib.quota')
-local call, gmatch, concat = redis.call, string.gmatch, table.concat
+local call = redis.call
 local max = math.max
 
 function Snapshot.snaps_by_name(root) return root .. ':gn' end
@@ -22,56 +22,13 @@ local LEAST = 3600000           -- first message in it; and no less than that
 local MOST = 1000               -- snapshots of a topic
 local STEPS = 20                -- of a seek, which has to be through
 local SEEK_WORK = 8388608       -- of those steps together: see Context.spend
-local FIELDS = { 'name', 't', 'expire', 'cfg', 'ver', 'kind', 'v' }
-
-
-function Snapshot.nosnap()
-    return Report.err('NOSNAP', 'no such snapshot')
-end
-
-
-local function read(root, n)
-    local h = Lib.read_record(BringBack.snap(root, n), FIELDS)
-
-    Report.check_version(h.v, 'snapshot', h.name)
-
-    return h.name and h or nil
-end
-
-
--- The id and the record of a snapshot, or nothing.
-function Snapshot.find_snap(root, name)
-    local n = Catalog.resource_id(root, 'snapshot', name)
-
-    if n then
-        return n, read(root, n)
-                  or Report.fail('DAMAGED', Catalog.lost_record('snapshot', name))
-    end
-end
 
 
 -- Appends the six elements that tell of a snapshot.
-local function tell(out, root, n, h)
-    local topic = call('HGET', Topic.topic(root, h.t), 'name') or ''
-
-    for _, value in ipairs({ n, tonumber(h.ver), h.name, topic,
-                             tonumber(h.expire), h.cfg })
-    do
-        out[#out + 1] = value
-    end
-
-    return out
-end
-
-
-local function keys_of(root, n)
-    local keys = { BringBack.snap_stream(root, n) }
-
-    for letter in gmatch('ugdx', '.') do
-        keys[#keys + 1] = concat({ root, letter, n, '0' }, ':')
-    end
-
-    return keys
+local function tell(out, root, h)
+    return Lib.append(out, h.id, tonumber(h.ver), h.name,
+                      call('HGET', Topic.topic(root, h.t), 'name') or '',
+                      tonumber(h.expire), h.cfg)
 end
 
 
@@ -81,22 +38,21 @@ local function oldest_of(p, now)
     local sent
 
     if p.fifo then
-        sent = call('ZRANGE', p.x, '0', '0', 'WITHSCORES')[2]
+        sent = Lib.first_score(p.x)
     else
         local head = call('XRANGE', p.m, '-', '+', 'COUNT', '1')[1]
         sent = head and Lib.sent(head[1])
     end
 
-    return sent and max(tonumber(sent), now - p.ret)
+    return sent and max(sent, now - p.ret)
 end
 
 
 -- Keys of a wrong type fail here.
 local function check(root, t)
     call('HLEN', Snapshot.snaps_by_name(root))
-    call('ZCARD', listing(root))
-    call('ZCARD', Project.agenda(root))
-    call('ZCARD', Topic.topic_snaps(root, t))
+    Lib.check_types('ZCARD', listing(root), Project.agenda(root),
+                    Topic.topic_snaps(root, t))
     Catalog.check_record(root, 'topic', t)
     call('HLEN', BringBack.uses(root))
 end
@@ -116,17 +72,20 @@ function Snapshot.snap_create(root, args)
         return Report.err('EXISTS', 'a snapshot of this name exists')
     end
 
-    if call('EXISTS', BringBack.snap(root, n), unpack(keys_of(root, n))) > 0
+    if call('EXISTS', BringBack.snap(root, n), BringBack.snap_stream(root, n),
+            unpack(BringBack.group_keys(root, n .. ':0'))) > 0
         and call('HGET', BringBack.snap(root, n), 'name') ~= ''  -- not a draft
     then
         return Report.err('IDTAKEN', 'a snapshot with this id exists')
     end
 
-    local f, p = Sub.find_sub(root, args.subscription)
+    local record = Catalog.find(root, 'subscription', args.subscription)
 
-    if not f then
-        return Sub.nosub()
+    if not record then
+        return Catalog.missing('subscription')
     end
+
+    local f, p = Sub.open(root, record)
 
     if f.det == '1' then
         return Report.err('DETACHED', 'the subscription is detached')
@@ -192,54 +151,32 @@ function Snapshot.snap_create(root, args)
         call('ZADD', Topic.topic_snaps(root, f.t), '0', name)
     end
 
-    return tell({}, root, n, read(root, n))
+    return tell({}, root, Catalog.read(root, 'snapshot', n))
 end
 
 
--- snap_get: a snapshot.
+-- snap_get: a snapshot.  snap_list: snapshots in the order of their names.
 -- Errors: NOSNAP.
--- Cost: O(1).
-function Snapshot.snap_get(root, args)
-    local n, h = Snapshot.find_snap(root, args.name)
-
-    return n and tell({}, root, n, h) or Snapshot.nosnap()
-end
-
-
--- snap_list: snapshots in the order of their names.
--- Cost: O(log snapshots + limit).
-function Snapshot.snap_list(root, args)
-    local function append(reply, _, id)
-        local record = read(root, id)
-
-        return record and tell(reply, root, id, record)
-    end
-
-    return Catalog.list(root, args, 'snapshot', append)
-end
+-- Cost: O(1); of the list, O(log snapshots + limit).
+Snapshot.snap_get, Snapshot.snap_list = Catalog.readers('snapshot', tell)
 
 
 -- snap_update: replaces what is told of a snapshot, where it is still of that
 -- version.
 -- Errors: NOSNAP, CHANGED.
 -- Cost: O(1).
-function Snapshot.snap_update(root, args)
-    local n, h = Snapshot.find_snap(root, args.name)
-
-    if not n then
-        return Snapshot.nosnap()
-    end
-
+Snapshot.snap_update = Catalog.handler('snapshot', Catalog.find,
+                                       function(root, args, h)
     if h.ver ~= args.version then
         return Report.err('CHANGED', 'the snapshot is of another version')
     end
 
     call('HLEN', Topic.topic(root, h.t))  -- a key of a wrong type fails here
-    call('HSET', BringBack.snap(root, n), 'cfg', args.config, 'ver',
-         Lib.text(h.ver + 1))
+    h.cfg, h.ver = args.config, Lib.text(h.ver + 1)
+    call('HSET', BringBack.snap(root, h.id), 'cfg', h.cfg, 'ver', h.ver)
 
-    return tell({}, root, n, read(root, n))
-end
+    return tell({}, root, h)
+end)
 
 
 local function remove(root, n, h)
@@ -258,23 +195,18 @@ end
 -- the same.
 -- Errors: NOSNAP.
 -- Cost: O(log snapshots); memory is freed in the background.
-function Snapshot.snap_delete(root, args)
-    local n = Catalog.resource_id(root, 'snapshot', args.name)
-
-    if not n then
-        return Snapshot.nosnap()
-    end
-
-    remove(root, n, read(root, n)
+Snapshot.snap_delete = Catalog.handler('snapshot', Catalog.resource_id,
+                                       function(root, args, n)
+    remove(root, n, Catalog.read(root, 'snapshot', n)
                     or { name = args.name, t = Catalog.topic_feeding(root, n) })
 
     return 1
-end
+end)
 
 
 -- Removes a snapshot whose time is over.  Returns when to look again, or nothing.
 function Snapshot.expire_snap(root, n, now)
-    local h = read(root, n)
+    local h = Catalog.read(root, 'snapshot', n)
 
     if h and tonumber(h.expire) > now then
         return tonumber(h.expire)

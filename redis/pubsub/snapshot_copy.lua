@@ -12,7 +12,7 @@ local Report, BringBack = require('lib.report'), require('pubsub.bring_back')
 local ReceiveNew = require('queue.receive_new')
 local Quota = require('lib.quota')
 local call, try, format = redis.call, redis.pcall, string.format
-local gmatch, concat, max, min = string.gmatch, table.concat, math.max, math.min
+local max, min = math.max, math.min
 
 local MAX_MESSAGES = 1000000
 local MAX_ORDERED = 100000      -- default; copied in one call
@@ -27,12 +27,10 @@ local function too_big(limit)
 end
 
 
-local function discard_draft(root, id)
+function SnapshotCopy.discard_draft(root, id)
     call('UNLINK', BringBack.snap(root, id), BringBack.snap_stream(root, id))
     call('ZREM', Project.agenda(root), 'n:' .. id)
 end
-
-SnapshotCopy.discard_draft = discard_draft
 
 
 local function read_draft(plan, id, backlog)
@@ -46,7 +44,7 @@ local function read_draft(plan, id, backlog)
     end
 
     -- The first step, or a seek has replaced the backlog.
-    discard_draft(plan.root, id)
+    SnapshotCopy.discard_draft(plan.root, id)
 
     return '0-0', 0, backlog
 end
@@ -91,7 +89,7 @@ local function copy_step(plan, id, topic_id, now)
                       and Quota.admit(root, bytes + #entries * FIELD_OVERHEAD)
 
     if failed then
-        discard_draft(root, id)
+        SnapshotCopy.discard_draft(root, id)
         return false, failed
     end
 
@@ -167,10 +165,12 @@ local function copy_ordered(plan, id, limit)
         return false, rejection
     end
 
-    discard_draft(plan.root, id)
+    SnapshotCopy.discard_draft(plan.root, id)
 
-    for letter in gmatch('ugdx', '.') do
-        call('COPY', plan[letter], concat({ plan.root, letter, id, 0 }, ':'))
+    local copies = BringBack.group_keys(plan.root, id .. ':0')
+
+    for index, key in ipairs({ plan.u, plan.g, plan.d, plan.x }) do
+        call('COPY', key, copies[index])
     end
 
     return true

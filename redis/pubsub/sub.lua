@@ -4,7 +4,7 @@
 
 local Sub = ...
 local Lib, Project = require('lib.lib'), require('lib.project')
-local Report, Catalog = require('lib.report'), require('pubsub.catalog')
+local Catalog = require('pubsub.catalog')
 local Restore, Topic = require('pubsub.restore'), require('pubsub.topic')
 local Keys, Queue = require('queue.keys'), require('queue.queue')
 local call, find, sub = redis.call, string.find, string.sub
@@ -19,74 +19,20 @@ function Sub.pending(p)
 end
 
 local SIZE = 4096               -- bytes of a body at first: see Sub.grow()
-local FIELDS = { 'name', 't', 'cfg', 'vt', 'ret', 'mrc', 'dlq', 'min',
-                 'max', 'flags', 'filter', 'ttl', 'det', 'ver', 'ct', 'src',
-                 'v' }
-
-
-function Sub.nosub()
-    return Report.err('NOSUB', 'no such subscription')
-end
-
-
--- What is known of a subscription by its id, or nothing.
-function Sub.read_sub(root, q)
-    local h = call('HMGET', Sub.sub(root, q), unpack(FIELDS))
-    local f = { q = q }
-
-    for i, field in ipairs(FIELDS) do
-        f[field] = h[i]
-    end
-
-    Report.check_version(f.v, 'subscription', f.name)
-
-    return f.name and f or nil
-end
-
-
--- Returns a subscription's record by name, or nothing.
-function Sub.find_sub_record(root, name)
-    local id = Catalog.resource_id(root, 'subscription', name)
-
-    return id and (Sub.read_sub(root, id)
-                   or Report.fail('DAMAGED',
-                                  Catalog.lost_record('subscription', name)))
-end
 
 
 -- Returns a subscription's queue descriptor, restoring it if it is lost.
 function Sub.sub_plan(root, id)
-    local packed = Keys.read_plan(Keys.hot(root, id))
-
-    return packed and Keys.plan(root, packed) or Restore.restore_sub(root, id)
+    return Keys.load_plan(root, id) or Restore.restore_sub(root, id)
 end
 
 
--- Of a subscription by its name: its record, and the plan of its queue.
-function Sub.find_sub(root, name)
-    local f = Sub.find_sub_record(root, name)
-    local plan = f and Sub.sub_plan(root, f.q)
+-- Returns the current record of a subscription, and its queue descriptor.
+function Sub.open(root, f)
+    local plan = Sub.sub_plan(root, f.id)
 
-    if plan then
-        -- Restoring the descriptor starts a seek, which changes the record.
-        return plan.is_y and Sub.read_sub(root, f.q) or f, plan
-    end
-end
-
-
--- Appends the 8 elements that tell of a subscription.
-function Sub.tell_sub(out, root, f)
-    local topic = call('HMGET', Topic.topic(root, f.t), 'name', 'ret')
-    local push = call('HEXISTS', Keys.subscriptions(root), f.q)
-
-    for _, value in ipairs({ f.q, tonumber(f.ver), f.name, topic[1] or '',
-                             f.cfg, tonumber(f.det), tonumber(topic[2] or 0),
-                             push })
-    do
-        out[#out + 1] = value
-    end
-
-    return out
+    -- Restoring the descriptor starts a seek, which changes the record.
+    return plan.is_y and Catalog.read(root, 'subscription', f.id) or f, plan
 end
 
 
@@ -121,11 +67,6 @@ function Sub.fan_set(root, t, id, letter)
 end
 
 
-function Sub.fan_queues(root, t)
-    return Catalog.fan_ids(root, 'subscription', t)
-end
-
-
 -- The field s of a subscription's hot hash, as its record has it.  p is its
 -- plan of before, new what is otherwise: gen, back (a seek brings messages
 -- back), limit, pull (it has no push endpoint).
@@ -138,14 +79,14 @@ function Sub.packed_sub(root, f, p, new)
     end
 
     -- A lost push index must not turn it into a pull subscription.
-    local pushed = call('HEXISTS', Keys.subscriptions(root), f.q) == 1
+    local pushed = call('HEXISTS', Keys.subscriptions(root), f.id) == 1
                    or p and p.is_p and f.det == '0' and not new.pull
     local letters = string.gsub(f.flags, '[^er]', '')
         .. (pushed and 'p' or '')
         .. (f.det == '1' and 'x' or '') .. (back and 'y' or '')
     local id = concat({ f.min, f.max, letters }, ',')
 
-    return Keys.pack(p and sub(call('HGET', p.hot, 's'), 1, 1) or '0', f.q,
+    return Keys.pack(p and sub(call('HGET', p.hot, 's'), 1, 1) or '0', f.id,
                      new.gen or p and p.gen or '1', '0-0', {
         id = id, name = 'gcp.sub.' .. f.name,
         kind = find(f.flags, 'o', 1, true) and 'fifo' or 'standard',
@@ -158,12 +99,13 @@ end
 
 -- Writes what s is to say of a subscription.  Returns the plan.
 function Sub.repack(root, q, new)
-    local f = Sub.read_sub(root, q)
-    local s = f and Keys.read_plan(Keys.hot(root, q))
+    local f = Catalog.read(root, 'subscription', q)
+    local p = f and Keys.load_plan(root, q)
 
-    if s then
-        s = Sub.packed_sub(root, f, Keys.plan(root, s), new or {})
-        call('HSET', Keys.hot(root, q), 's', s)
+    if p then
+        local s = Sub.packed_sub(root, f, p, new or {})
+
+        call('HSET', p.hot, 's', s)
 
         return Keys.plan(root, s)
     end

@@ -6,16 +6,25 @@ local Lib, Project = require('lib.lib'), require('lib.project')
 local Report, BringBack = require('lib.report'), require('pubsub.bring_back')
 local Catalog, Filter = require('pubsub.catalog'), require('pubsub.filter')
 local Forward, Sub = require('pubsub.forward'), require('pubsub.sub')
-local Topic, Restricted = require('pubsub.topic'), require('push.restricted')
+local Topic = require('pubsub.topic')
 local Subscription, Keys = require('push.subscription'), require('queue.keys')
 local Queue = require('queue.queue')
 local Memory, Quota = require('lib.memory'), require('lib.quota')
 local call, find, match = redis.call, string.find, string.match
-local floor = math.floor
 
 local function listing(root)   return root .. ':gk' end
 
 local MOST = 1000               -- subscriptions of a topic
+
+
+-- Appends the 8 elements that tell of a subscription.
+local function tell(out, root, f)
+    local topic = call('HMGET', Topic.topic(root, f.t), 'name', 'ret')
+
+    return Lib.append(out, f.id, tonumber(f.ver), f.name, topic[1] or '', f.cfg,
+                      tonumber(f.det), tonumber(topic[2] or 0),
+                      call('HEXISTS', Keys.subscriptions(root), f.id))
+end
 
 
 -- SUB_SETTINGS under the names of the record's fields, or nothing if invalid.
@@ -42,7 +51,7 @@ end
 -- Makes, changes or removes the push part of a subscription.  Returns how many
 -- of the project are active, or -1 where that is as it was.
 local function set_push(root, f, k, url, x)
-    local s = Subscription.subscription_of(root, f.q)
+    local s = Subscription.subscription_of(root, f.id)
 
     if url == '' or f.det == '1' then
         return s and Subscription.unsubscribe(root, s) or -1
@@ -50,24 +59,16 @@ local function set_push(root, f, k, url, x)
 
     if s then
         if s.url ~= url or s.x ~= x or s.to ~= f.vt then
-            Subscription.change_subscription(root, s, { '', 'url', url, 'x', x,
-                                                        'to', f.vt })
+            Subscription.change_subscription(root, s, 'url', url, 'x', x,
+                                             'to', f.vt)
         end
 
         return -1
     end
 
-    local now = Lib.text(floor(Context.now() / 1000))
-
-    call('HSET', Keys.subscription(root, k), 'v', Lib.SCHEMA, 'id', '', 'q', f.q,
-         'url', url, 'to', f.vt, 'bs', '1', 'mc', '100', 'st', 'a', 'sec',
-         '', 'ct', now, 'ut', now, 'ver', '1', 'o', '', 'fn', '0', 'w', '1',
-         'fl', '0', 'ls', '0', 'le', '', 'nd', '0', 'ne', '0', 'nm', '0',
-         'x', x)
-    call('HSET', Keys.subscriptions(root), f.q, k)
-    call('SADD', Subscription.active(root), k)
-    call('SADD', Subscription.free(root), k)
-    Restricted.guard_subscription(root, Subscription.read_subscription(root, k))
+    Subscription.add(root, { k = k, id = '', q = f.id, url = url, to = f.vt,
+                             bs = '1', mc = '100', st = 'a', sec = '',
+                             w = '1' }, 'x', x)
 
     return call('SCARD', Subscription.active(root))
 end
@@ -80,11 +81,10 @@ local function check(root, f, flags)
     end
 
     Subscription.check_push(root)
-    Subscription.subscription_of(root, f.q)
+    Subscription.subscription_of(root, f.id)
     call('HLEN', Sub.subs_by_name(root))
-    call('ZCARD', listing(root))
-    call('ZCARD', Project.agenda(root))
-    call('ZCARD', Topic.topic_subs(root, f.t))
+    Lib.check_types('ZCARD', listing(root), Project.agenda(root),
+                    Topic.topic_subs(root, f.t))
     Catalog.check_record(root, 'topic', f.t)
     call('HLEN', BringBack.uses(root))
 end
@@ -118,12 +118,13 @@ function SubCall.sub_create(root, args)
         return Report.err('IDTAKEN', 'a subscription with this id exists')
     end
 
-    local t = Topic.find_topic(root, args.topic)
+    local topic = Catalog.find(root, 'topic', args.topic)
 
-    if not t then
-        return Topic.notopic()
+    if not topic then
+        return Catalog.missing('topic')
     end
 
+    local t = topic.id
     local failed = no_topic_of(root, f.dlq)
                    or Context.limit
                       and Quota.admit_resources(root, 1, #args.config)
@@ -139,7 +140,7 @@ function SubCall.sub_create(root, args)
         return Report.err('TOOMANY', 'the topic has 1,000 subscriptions')
     end
 
-    f.q, f.name, f.t, f.filter, f.det = q, name, t, filter, '0'
+    f.id, f.name, f.t, f.filter, f.det = q, name, t, filter, '0'
     check(root, f, f.flags)
 
     local now = Context.now()
@@ -164,44 +165,23 @@ function SubCall.sub_create(root, args)
         Topic.relog(root, t)
     end
 
-    return Sub.tell_sub({ active }, root, Sub.read_sub(root, q))
+    return tell({ active }, root, Catalog.read(root, 'subscription', q))
 end
 
 
--- sub_get: a subscription.
--- Errors: NOSUB.
--- Cost: O(1).
-function SubCall.sub_get(root, args)
-    local f = Sub.find_sub_record(root, args.name)
-
-    return f and Sub.tell_sub({}, root, f) or Sub.nosub()
-end
-
-
--- sub_list: subscriptions in the order of their names.
--- Cost: O(log subscriptions + limit).
-function SubCall.sub_list(root, args)
-    local function append(reply, _, id)
-        local record = Sub.read_sub(root, id)
-
-        return record and Sub.tell_sub(reply, root, record)
-    end
-
-    return Catalog.list(root, args, 'subscription', append)
-end
+-- sub_get: a subscription.  sub_list: subscriptions in the order of their
+-- names.  Errors: NOSUB.
+-- Cost: O(1); of the list, O(log subscriptions + limit).
+SubCall.sub_get, SubCall.sub_list = Catalog.readers('subscription', tell)
 
 
 -- sub_update: replaces what a subscription has, where it is still of that
 -- version.
 -- Errors: NOSUB, CHANGED, NODLTOPIC, IDTAKEN (K).
 -- Cost: as of sub_create.
-function SubCall.sub_update(root, args)
-    local old, p = Sub.find_sub(root, args.name)
-
-    if not old then
-        return Sub.nosub()
-    end
-
+SubCall.sub_update = Catalog.handler('subscription', Catalog.find,
+                                     function(root, args, record)
+    local old, p = Sub.open(root, record)
     local f, ttl = settings(args), args.ttl
     local k, url = args.push_id, args.url
 
@@ -224,7 +204,7 @@ function SubCall.sub_update(root, args)
     Memory.require_settings(old.cfg, args.config)
 
     -- The reply reads these keys, so a wrong type must fail before any write.
-    local push = url ~= '' and Subscription.subscription_of(root, old.q)
+    local push = url ~= '' and Subscription.subscription_of(root, old.id)
 
     if push then
         call('ZCARD', Subscription.leases(root))
@@ -238,17 +218,17 @@ function SubCall.sub_update(root, args)
 
     local now = Context.now()
 
-    f.q, f.det = old.q, old.det
+    f.id, f.det = old.id, old.det
     f.flags = string.gsub(f.flags, 'o', '') .. (p.fifo and 'o' or '')
-    call('HSET', Sub.sub(root, f.q), 'cfg', args.config, 'vt', f.vt,
+    call('HSET', Sub.sub(root, f.id), 'cfg', args.config, 'vt', f.vt,
          'ret', f.ret, 'mrc', f.mrc, 'dlq', f.dlq, 'min', f.min, 'max', f.max,
          'flags', f.flags, 'ttl', Lib.text(ttl), 'ver', Lib.text(old.ver + 1))
 
     local active = set_push(root, f, k, url, args.push_options)
-    local plan = Sub.repack(root, f.q, { pull = url == '' })
+    local plan = Sub.repack(root, f.id, { pull = url == '' })
 
     if active >= 0 then
-        Project.hint(root, f.q)         -- who pulls, pulls no more
+        Project.hint(root, f.id)         -- who pulls, pulls no more
     end
 
     if f.ret ~= old.ret or f.dlq ~= old.dlq or f.mrc ~= old.mrc then
@@ -258,22 +238,22 @@ function SubCall.sub_update(root, args)
     end
 
     call('HSET', p.hot, 'use', Lib.text(now))
-    Forward.due_unused(root, f.q, f.det == '0' and ttl or 0, now)
+    Forward.due_unused(root, f.id, f.det == '0' and ttl or 0, now)
 
     if find(f.flags .. old.flags, 'r', 1, true) then
         Topic.relog(root, old.t)
     end
 
-    return Sub.tell_sub({ active }, root, Sub.read_sub(root, f.q))
-end
+    return tell({ active }, root, Catalog.read(root, 'subscription', f.id))
+end)
 
 
 -- Takes a subscription from its topic, with what is to come back of it.
 local function leave(root, f)
-    call('ZREM', Project.agenda(root), 'x:' .. f.q)
+    call('ZREM', Project.agenda(root), 'x:' .. f.id)
 
     if call('EXISTS', Topic.topic(root, f.t)) == 1 then
-        Sub.fan_set(root, f.t, f.q)
+        Sub.fan_set(root, f.t, f.id)
         call('ZREM', Topic.topic_subs(root, f.t), f.name)
     end
 
@@ -289,7 +269,7 @@ function SubCall.remove_sub(root, f, p)
     local active = set_push(root, f, '', '')
 
     leave(root, f)
-    call('ZREM', Project.agenda(root), f.q)
+    call('ZREM', Project.agenda(root), f.id)
     call('HDEL', Sub.subs_by_name(root), f.name)
     call('ZREM', listing(root), f.name)
 
@@ -298,11 +278,11 @@ function SubCall.remove_sub(root, f, p)
     end
 
     if p and p.fifo then
-        FifoSend.forget(p)
+        FifoSend.forget_old(p, math.huge)
     end
 
-    call('UNLINK', Sub.sub(root, f.q), Keys.hot(root, f.q))
-    Project.hint(root, f.q)
+    call('UNLINK', Sub.sub(root, f.id), Keys.hot(root, f.id))
+    Project.hint(root, f.id)
 
     if find(f.flags, 'r', 1, true) then
         Topic.relog(root, f.t)
@@ -315,32 +295,24 @@ end
 -- sub_delete: removes a subscription, and tells those who wait on it.
 -- Errors: NOSUB.
 -- Cost: O(log subscriptions); memory is freed in the background.
-function SubCall.sub_delete(root, args)
-    local id = Catalog.resource_id(root, 'subscription', args.name)
-
-    if not id then
-        return Sub.nosub()
-    end
-
+SubCall.sub_delete = Catalog.handler('subscription', Catalog.resource_id,
+                                     function(root, args, id)
     -- Restoring the descriptor changes the record, so it comes first.
     local plan = Sub.sub_plan(root, id)
-    local record = Sub.read_sub(root, id)
-                   or { q = id, name = args.name, flags = 'r', src = '',
+    local record = Catalog.read(root, 'subscription', id)
+                   or { id = id, name = args.name, flags = 'r', src = '',
                         t = Catalog.topic_feeding(root, id) }
 
     return SubCall.remove_sub(root, record, plan)
-end
+end)
 
 
 -- sub_detach: a subscription loses its messages and its topic.
 -- Errors: NOSUB.
 -- Cost: as of sub_delete.
-function SubCall.sub_detach(root, args)
-    local f, p = Sub.find_sub(root, args.name)
-
-    if not f then
-        return Sub.nosub()
-    end
+SubCall.sub_detach = Catalog.handler('subscription', Catalog.find,
+                                     function(root, _, record)
+    local f, p = Sub.open(root, record)
 
     check(root, f, f.flags)
 
@@ -348,14 +320,14 @@ function SubCall.sub_detach(root, args)
 
     if f.det == '0' then
         leave(root, f)
-        call('HSET', Sub.sub(root, f.q), 'det', '1', 'src', '', 'ver',
+        call('HSET', Sub.sub(root, f.id), 'det', '1', 'src', '', 'ver',
              Lib.text(f.ver + 1))
-        Sub.renew(root, f.q, p, {})
+        Sub.renew(root, f.id, p, {})
 
         if find(f.flags, 'r', 1, true) then
             Topic.relog(root, f.t)
         end
     end
 
-    return Sub.tell_sub({ active }, root, Sub.read_sub(root, f.q))
-end
+    return tell({ active }, root, Catalog.read(root, 'subscription', f.id))
+end)

@@ -22,47 +22,17 @@ function Topic.topic_log(root, t)  return root .. ':gg:' .. t end
 local function listing(root)   return root .. ':gl' end
 
 
-function Topic.notopic()
-    return Report.err('NOTOPIC', 'no such topic')
-end
-
-
--- Returns a topic's record, or nothing.
-local function read(root, id)
-    local record = Lib.read_record(Topic.topic(root, id),
-                                   { 'name', 'cfg', 'ret', 'ver', 'v' })
-
-    Report.check_version(record.v, 'topic', record.name)
-
-    return record.name and record or nil
-end
-
-
--- Returns a topic's id and record, or nothing.
-local function find_topic(root, name)
-    local t = Catalog.resource_id(root, 'topic', name)
-
-    if t then
-        return t, read(root, t)
-                  or Report.fail('DAMAGED', Catalog.lost_record('topic', name))
-    end
-end
-
-Topic.find_topic = find_topic
-
-
-local function append_topic(out, id, record)
-    return Lib.append(out, id, tonumber(record.ver), record.name, record.cfg)
+local function append_topic(out, _, topic)
+    return Lib.append(out, topic.id, tonumber(topic.ver), topic.name, topic.cfg)
 end
 
 
 -- Keys of a wrong type that Topic.relog() or Sub.repack() would read fail here.
 function Topic.can_relog(root, t)
     call('ZCARD', Project.agenda(root))
-    call('HLEN', BringBack.uses(root))
-    call('HLEN', Keys.subscriptions(root))
+    Lib.check_types('HLEN', BringBack.uses(root), Keys.subscriptions(root))
 
-    for _, q in ipairs(Sub.fan_queues(root, t)) do
+    for _, q in ipairs(Catalog.fan_ids(root, 'subscription', t)) do
         Catalog.check_record(root, 'subscription', q)
         call('HLEN', Keys.hot(root, q))
     end
@@ -81,7 +51,7 @@ function Topic.relog(root, t)
 
     local keep, now = tonumber(h.ret), Context.now()
 
-    for _, q in ipairs(Sub.fan_queues(root, t)) do
+    for _, q in ipairs(Catalog.fan_ids(root, 'subscription', t)) do
         local f = call('HMGET', Sub.sub(root, q), 'flags', 'ret')
 
         if f[1] and find(f[1], 'r', 1, true) then
@@ -150,14 +120,10 @@ function Topic.topic_create(root, args)
 end
 
 
--- topic_get: a topic.
+-- topic_get: a topic.  topic_list: topics in the order of their names.
 -- Errors: NOTOPIC.
--- Cost: O(1).
-function Topic.topic_get(root, args)
-    local t, h = find_topic(root, args.name)
-
-    return t and append_topic({}, t, h) or Topic.notopic()
-end
+-- Cost: O(1); of the list, O(log topics + limit).
+Topic.topic_get, Topic.topic_list = Catalog.readers('topic', append_topic)
 
 
 -- A topic keeps messages for another time: so do its subscriptions, if their own is
@@ -179,49 +145,36 @@ end
 -- topic_update: replaces what a topic has, where it is still of that version.
 -- Errors: NOTOPIC, CHANGED.
 -- Cost: O(1), and O(subscriptions) where it keeps messages longer or shorter.
-function Topic.topic_update(root, args)
-    local t, h = find_topic(root, args.name)
-    local ret = args.retention
-
-    if not t then
-        return Topic.notopic()
-    end
+Topic.topic_update = Catalog.handler('topic', Catalog.find,
+                                     function(root, args, h)
+    local t, ret = h.id, Lib.text(args.retention)
 
     if h.ver ~= args.version then
         return Report.err('CHANGED', 'the topic is of another version')
     end
 
     Memory.require_settings(h.cfg, args.config)
-
-    local queues = Lib.text(ret) ~= h.ret and Sub.fan_queues(root, t) or {}
-
     Topic.can_relog(root, t)
     h.cfg, h.ver = args.config, Lib.text(h.ver + 1)
-    call('HSET', Topic.topic(root, t), 'cfg', h.cfg, 'ret', Lib.text(ret),
-         'ver', h.ver)
+    call('HSET', Topic.topic(root, t), 'cfg', h.cfg, 'ret', ret, 'ver', h.ver)
 
-    keep_anew(root, queues)
-
-    if queues[1] or Lib.text(ret) ~= h.ret then
+    if ret ~= h.ret then
+        keep_anew(root, Catalog.fan_ids(root, 'subscription', t))
         Topic.relog(root, t)
     end
 
-    return append_topic({}, t, h)
-end
+    return append_topic({}, root, h)
+end)
 
 
 -- topic_delete: removes a topic.  Its subscriptions keep what they have.
 -- Errors: NOTOPIC.
 -- Cost: O(log topics + subscriptions of it); memory is freed in the background.
-function Topic.topic_delete(root, args)
-    local t = Catalog.resource_id(root, 'topic', args.name)
-
-    if not t then
-        return Topic.notopic()
-    end
-
-    local h = read(root, t)
-    local queues = h and h.ret ~= '0' and Sub.fan_queues(root, t) or {}
+Topic.topic_delete = Catalog.handler('topic', Catalog.resource_id,
+                                     function(root, args, t)
+    local h = Catalog.read(root, 'topic', t)
+    local queues = h and h.ret ~= '0'
+                   and Catalog.fan_ids(root, 'subscription', t) or {}
 
     Topic.can_relog(root, t)            -- keys of a wrong type fail here
     call('ZREM', listing(root), args.name)
@@ -233,36 +186,14 @@ function Topic.topic_delete(root, args)
     keep_anew(root, queues)
 
     return 1
-end
-
-
--- topic_list: topics in the order of their names.
--- Cost: O(log topics + limit).
-function Topic.topic_list(root, args)
-    local function append(reply, _, id)
-        local fields = read(root, id)
-
-        return fields and append_topic(reply, id, fields)
-    end
-
-    return Catalog.list(root, args, 'topic', append)
-end
-
-
-local function append_name(reply, name)
-    reply[#reply + 1] = name
-
-    return reply
-end
+end)
 
 
 local function names_of(kind)
-    return function(root, args)
-        local t = find_topic(root, args.topic)
-
-        return t and Catalog.name_page(root, kind, t, args.after, args.limit,
-                                       append_name) or Topic.notopic()
-    end
+    return Catalog.handler('topic', Catalog.find, function(root, args, topic)
+        return Catalog.name_page(root, kind, topic.id, args.after, args.limit,
+                                 Lib.append)
+    end)
 end
 
 

@@ -14,7 +14,7 @@ local Limits, Message = require('queue.limits'), require('queue.message')
 local Reason, Receipt = require('queue.reason'), require('queue.receipt')
 local Receive, Records = require('queue.receive'), require('queue.records')
 local Reply, Undo = require('queue.reply'), require('queue.undo')
-local call, try, gmatch = redis.call, redis.pcall, string.gmatch
+local call, try, gsub = redis.call, redis.pcall, string.gsub
 local match, sub, concat = string.match, string.sub, table.concat
 local floor, max, min = math.floor, math.max, math.min
 
@@ -95,9 +95,7 @@ local function full(key, s, now)
     Clock.lower_scores(key, now + Delivery.LONGEST + GIVEN_UP * 1000,
                        Delivery.given_up(s, now), '(' .. Restricted.NEVER)
 
-    local first = call('ZRANGE', key, '0', '0', 'WITHSCORES')[2]
-
-    return true, max(1, first - now)
+    return true, max(1, Lib.first_score(key) - now)
 end
 
 
@@ -266,8 +264,7 @@ local function put_off(root, p, run, failure, now)
     Receipt.move_run(root, run, now, {})
 
     if dead[1] and not p.fifo then          -- on a FIFO queue they have moved
-        pcall(Count.catch_up, Keys.plan(root, Keys.read_plan(p.hot)), now,
-              Limits.PACK)
+        pcall(Count.catch_up, Keys.load_plan(root, p.q), now, Limits.PACK)
     end
 
     if has_reason then
@@ -293,17 +290,9 @@ end
 
 -- Acknowledges.  Returns how many were, or an error.
 function Delivery.acked(root, groups, now)
-    local done, n = Ack.ack(root, groups, now), 0
+    local done = Ack.ack(root, groups, now)
 
-    if type(done) == 'table' then
-        return done
-    end
-
-    for _ in gmatch(done, '1') do
-        n = n + 1
-    end
-
-    return n
+    return type(done) == 'table' and done or select(2, gsub(done, '1', ''))
 end
 
 
@@ -346,16 +335,16 @@ end
 
 -- The response excerpt may hold secrets, so it is not logged.
 local function log_health(root, subscription, outcome)
-    local packed = Keys.read_plan(Keys.hot(root, subscription.q))
+    local queue = Keys.load_plan(root, subscription.q)
     local class, status = match(outcome, '^%-(%S+) (%d+)')
     local healthy = 'has healthy push deliveries again'
 
     -- A failure is reported again in the next window, but a recovery only once.
-    if packed and class then
-        Report.notice(Keys.plan(root, packed), 'has failing push deliveries',
+    if queue and class then
+        Report.notice(queue, 'has failing push deliveries',
                       status == '0' and class or class .. ' ' .. status, healthy)
-    elseif packed then
-        Report.notice(Keys.plan(root, packed), healthy)
+    elseif queue then
+        Report.notice(queue, healthy)
     end
 end
 
@@ -412,8 +401,8 @@ end
 
 -- Stores when a failing subscription makes its next attempt; 0: it has none.
 local function record_next_attempt(root, subscription, backoff, now)
-    local descriptor = Keys.read_plan(Keys.hot(root, subscription.q))
-    local due = descriptor and Probe.next_due(Keys.plan(root, descriptor), now)
+    local queue = Keys.load_plan(root, subscription.q)
+    local due = queue and Probe.next_due(queue, now)
 
     call('HSET', Keys.subscription(root, subscription.k), 'na',
          Lib.text(due and max(due, now + backoff) or 0))

@@ -52,11 +52,8 @@ end
 local function receive_ordered(queue, fields, claim, visibility, now,
                                record_key)
     if now >= tonumber(fields[3]) then
-        local descriptor
-
         FifoDue.catch_up_fifo(queue, now, Limits.PACK)
-        descriptor, fields = Receive.read_receive(queue.hot)
-        queue = Keys.plan(queue.root, descriptor)
+        queue, fields = Receive.reread(queue)
     end
 
     local is_found = promote_new_group(queue, record_key, now)

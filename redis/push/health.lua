@@ -117,10 +117,10 @@ function Health.push_health(root, subscription)
         return health, failing_at
     end
 
-    local packed = Keys.read_plan(Keys.hot(root, subscription.q))
+    local queue = Keys.load_plan(root, subscription.q)
 
-    if packed then
-        Report.notice(Keys.plan(root, packed), 'gets no push deliveries', reason)
+    if queue then
+        Report.notice(queue, 'gets no push deliveries', reason)
     end
 
     return code, failing_at, reason
@@ -138,12 +138,9 @@ local function suspects(root, now)
         local worker = leases[index]
 
         if tonumber(leases[index + 1]) <= now or Restricted.is_legacy(worker) then
-            for _, id in ipairs(call('SRANDMEMBER',
-                                     Subscription.owned(root, worker),
-                                     SAMPLE - #ids))
-            do
-                ids[#ids + 1] = id
-            end
+            Lib.extend(ids, call('SRANDMEMBER',
+                                 Subscription.owned(root, worker),
+                                 SAMPLE - #ids))
         end
     end
 

@@ -85,14 +85,13 @@ end
 -- Returns a warning if messages expire before their last retry, or else an
 -- empty string.  Without a dead-letter queue, each delay counts once.
 function Policy.retention_warning(root, subscription)
-    local packed = subscription.rp ~= ''
-                   and Keys.read_plan(Keys.hot(root, subscription.q))
+    local queue = subscription.rp ~= '' and Keys.load_plan(root, subscription.q)
 
-    if not packed then
+    if not queue then
         return ''
     end
 
-    local queue, span, last = Keys.plan(root, packed), 0, 0
+    local span, last = 0, 0
     local retries = queue.mrc - 1       -- negative: unlimited
 
     for delay in gmatch(match(subscription.rp, '^[^ ]*'), '%d+') do

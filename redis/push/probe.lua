@@ -27,11 +27,8 @@ local function both_ends(key, count)
     local members = count > 0 and call('ZRANGE', key, '0', min(count, SCAN) - 1)
 
     if count > SCAN then
-        for _, member in ipairs(call('ZRANGE', key, max(SCAN, count - SCAN),
-                                     count - 1))
-        do
-            table_insert(members, member)
-        end
+        Lib.extend(members, call('ZRANGE', key, max(SCAN, count - SCAN),
+                                 count - 1))
     end
 
     return members or {}
@@ -108,7 +105,7 @@ local function pick_message(queue, state, limit, token, now)
     end
 
     local ids = both_ends(key, call('ZCOUNT', key, '-inf', Lib.text(now)))
-    local counts = ids[1] and call('HMGET', queue[Key.deliveries], unpack(ids))
+    local counts = Lib.call_with('HMGET', queue[Key.deliveries], ids)
 
     for index = 1, #ids do
         counts[index] = tonumber(match(counts[index] or '', ':(%d+):')) or 0
@@ -196,10 +193,7 @@ function Probe.receive_probe(subscription, queue, selection, token, visibility,
         return
     end
 
-    local descriptor
-
-    descriptor, fields = Receive.read_receive(queue.hot)
-    queue = Keys.plan(queue.root, descriptor)
+    queue, fields = Receive.reread(queue)
 
     if not picked and selection == 'new' then
         local reply = Reply.new(queue, claim)

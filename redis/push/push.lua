@@ -43,10 +43,8 @@ end
 
 -- Keys of a wrong type fail here.
 local function check(key)
-    call('ZCARD', members(key))
-    call('ZCARD', changes(key))
+    Lib.check_types('ZCARD', members(key), changes(key), idle(key))
     call('HLEN', numbers(key))
-    call('ZCARD', idle(key))
 end
 
 
@@ -63,11 +61,7 @@ end
 local function forget(key, now, newest)
     local list = call('ZRANGEBYSCORE', idle(key), '-inf', Lib.text(now - FORGET),
                       'LIMIT', '0', STEP)
-    local gone = {}
-
-    for i = 1, #list do
-        gone[#gone + 1] = list[i] ~= newest and list[i] or nil
-    end
+    local gone = Lib.distinct(list, newest)
 
     if gone[1] then
         call('ZREM', changes(key), unpack(gone))
@@ -138,28 +132,16 @@ function Push.push_join(key, args)
     local list = call('ZRANGEBYSCORE', changes(key), '(' .. Lib.text(since),
                       '+inf', 'WITHSCORES', 'LIMIT', '0', limit + 1)
     local n = min(#list, 2 * limit)
-    local out, roots = { since, #list > n and 1 or 0,
-                         next_end(members(key), worker, now), #names }, {}
+    local roots = Lib.names({ unpack(list, 1, n) })
+    local active = Lib.call_with('HMGET', numbers(key), roots)
+    local out = { tonumber(list[n]) or since, #list > n and 1 or 0,
+                  next_end(members(key), worker, now), #names }
 
     table.sort(names)
+    Lib.extend(out, names)
 
-    for i = 1, #names do
-        out[i + 4] = names[i]
-    end
-
-    for i = 1, n, 2 do
-        roots[#roots + 1] = list[i]
-    end
-
-    local active = roots[1] and call('HMGET', numbers(key), unpack(roots))
-
-    for i = 1, #roots do
-        out[#out + 1] = roots[i]
-        out[#out + 1] = tonumber(active[i] or 0)
-    end
-
-    if n > 0 then
-        out[1] = tonumber(list[n])
+    for i, root in ipairs(roots) do
+        Lib.append_pair(out, root, tonumber(active[i] or 0))
     end
 
     return out
@@ -234,18 +216,12 @@ end
 -- Elements: K Q fn ver url to bs mc sec w x (empty except for Pub/Sub) hd, the
 -- name of the queue or Pub/Sub subscription, and rp.
 function Push.job(out, root, s)
-    local n = #out
-
-    out[n + 1], out[n + 2], out[n + 3] = s.k, s.q, tonumber(s.fn)
-    out[n + 4], out[n + 5], out[n + 6] = tonumber(s.ver), s.url, tonumber(s.to)
-    out[n + 7], out[n + 8] = tonumber(s.bs), tonumber(s.mc)
-    out[n + 9], out[n + 10], out[n + 11] = s.sec, tonumber(s.w), s.x or ''
-    out[n + 12] = s.hd
-    out[n + 13] = s.x and match(match(s.x, '^[^\n]*'), '[^/]*$')
-                  or Subscription.subscribed_queue(root, s).name or ''
-    out[n + 14] = s.rp
-
-    return out
+    return Lib.append(out, s.k, s.q, tonumber(s.fn), tonumber(s.ver), s.url,
+                      tonumber(s.to), tonumber(s.bs), tonumber(s.mc), s.sec,
+                      tonumber(s.w), s.x or '', s.hd,
+                      s.x and match(match(s.x, '^[^\n]*'), '[^/]*$')
+                      or Subscription.subscribed_queue(root, s).name or '',
+                      s.rp)
 end
 
 
@@ -280,9 +256,7 @@ local function release(root, worker, limit, dead, keep_adopted)
         end
     end
 
-    if list[1] then
-        call('SREM', owned, unpack(list))
-    end
+    Lib.call_with('SREM', owned, list)
 
     return list
 end
@@ -361,33 +335,23 @@ end
 -- Takes up to limit subscriptions that are free; appends them as jobs.  Returns
 -- how many.
 local function take(root, worker, limit, out)
-    local list, read = call('SRANDMEMBER', Subscription.free(root), limit), {}
-    local taken = { Subscription.owned(root, worker) }
+    local list = call('SRANDMEMBER', Subscription.free(root), limit)
+    local usable, taken = {}, {}
 
-    for i = 1, #list do                     -- keys of a wrong type fail here
-        read[i] = PushRepair.usable_subscription(root, list[i]) or false
+    for _, id in ipairs(list) do            -- keys of a wrong type fail here
+        Lib.append(usable, PushRepair.usable_subscription(root, id))
     end
 
-    for i = 1, #list do
-        local s = read[i]
-
-        if s then
-            s.o, s.fn = worker, Lib.text(s.fn + 1)
-            call('HSET', Keys.subscription(root, s.k), 'o', worker, 'fn', s.fn)
-            taken[#taken + 1] = s.k
-            Push.job(out, root, Restricted.guard_subscription(root, s))
-        end
+    for i, s in ipairs(usable) do
+        s.o, s.fn, taken[i] = worker, Lib.text(s.fn + 1), s.k
+        call('HSET', Keys.subscription(root, s.k), 'o', worker, 'fn', s.fn)
+        Push.job(out, root, Restricted.guard_subscription(root, s))
     end
 
-    if list[1] then
-        call('SREM', Subscription.free(root), unpack(list))
-    end
+    Lib.call_with('SREM', Subscription.free(root), list)
+    Lib.call_with('SADD', Subscription.owned(root, worker), taken)
 
-    if taken[2] then
-        call('SADD', unpack(taken))
-    end
-
-    return #taken - 1
+    return #taken
 end
 
 
@@ -469,13 +433,5 @@ function Push.push_sync(root, args)
                   lost and 1 or next_end(Subscription.leases(root), worker,
                                          now), #released }
 
-    for i = 1, #released do
-        out[i + 6] = released[i]
-    end
-
-    for i = 1, #jobs do
-        out[#out + 1] = jobs[i]
-    end
-
-    return out
+    return Lib.extend(Lib.extend(out, released), jobs)
 end

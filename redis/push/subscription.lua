@@ -9,6 +9,7 @@ local Policy, Restricted = require('push.policy'), require('push.restricted')
 local PushRepair = require('push.subscription_repair')
 local Hooks, Keys = require('queue.hooks'), require('queue.keys')
 local Queue, Records = require('queue.queue'), require('queue.records')
+local Arguments = require('lib.arguments')
 local call, try, gmatch = redis.call, redis.pcall, string.gmatch
 local match, sub, concat = string.match, string.sub, table.concat
 local floor, max, min = math.floor, math.max, math.min
@@ -60,9 +61,10 @@ local function find_subscription(root, ref)
 end
 
 
-local function nosub()
+-- Wraps a handler(root, args, subscription).  Errors: NOSUB.
+local with_subscription = Arguments.resolver(find_subscription, function()
     return Report.err('NOSUB', 'no such subscription')
-end
+end)
 
 
 -- Returns a table with the id (the UUID) and name of a subscription's queue.
@@ -129,19 +131,15 @@ end
 
 
 -- Keys of a wrong type fail here.
-local function check(root, s)
+function Subscription.check_push(root, s)
     call('HLEN', Keys.subscriptions(root))
     call('ZCARD', Subscription.creations(root))
-    call('SCARD', Subscription.active(root))
-    call('SCARD', Subscription.free(root))
+    Lib.check_types('SCARD', Subscription.active(root), Subscription.free(root))
 
     if s and s.o ~= '' then
         call('SCARD', Subscription.owned(root, s.o))
     end
 end
-
-
-Subscription.check_push = check
 
 
 -- A number as create and update have it.
@@ -181,6 +179,28 @@ local function answered(root, key, hash)
 end
 
 
+-- Stores a new subscription, and returns it as it is read.  Further arguments
+-- are its optional fields and their values.
+function Subscription.add(root, s, ...)
+    local now = Lib.text(floor(Context.now() / 1000))
+
+    call('HSET', Keys.subscription(root, s.k), 'v', Lib.SCHEMA, 'id', s.id,
+         'q', s.q, 'url', s.url, 'to', s.to, 'bs', s.bs, 'mc', s.mc, 'st', s.st,
+         'sec', s.sec, 'ct', now, 'ut', now, 'ver', '1', 'o', '', 'fn', '0',
+         'w', s.w, 'fl', '0', 'ls', '0', 'le', '', 'nd', '0', 'ne', '0',
+         'nm', '0', ...)
+    call('HSET', Keys.subscriptions(root), s.q, s.k)
+
+    if s.st == 'a' then
+        call('SADD', Subscription.active(root), s.k)
+        call('SADD', Subscription.free(root), s.k)
+    end
+
+    return Restricted.guard_subscription(root,
+        Subscription.read_subscription(root, s.k))
+end
+
+
 -- subscription_create: makes the subscription of a queue.
 -- paused: a active, p paused.  secret is encrypted.  idempotency is absent, or
 -- a key and the request's hash; a repeat within 24 hours gets the first reply,
@@ -217,7 +237,7 @@ function Subscription.subscription_create(root, args)
         return before
     end
 
-    local p = Keys.find(root, ref, Keys.read_plan)
+    local p = Keys.find_plan(root, ref)
 
     if not p then
         return Report.noqueue()
@@ -231,26 +251,13 @@ function Subscription.subscription_create(root, args)
         return Report.err('IDTAKEN', 'a subscription with this id exists')
     end
 
-    check(root)
+    Subscription.check_push(root)
     PushRepair.restore_creations(root)
-
-    local now = Lib.text(floor(Context.now() / 1000))
-
-    call('HSET', Keys.subscription(root, k), 'v', Lib.SCHEMA, 'id', id, 'q', p.q,
-         'url', url, 'to', to, 'bs', bs, 'mc', mc, 'st', st,
-         'sec', '0 ' .. sealed, 'ct', now, 'ut', now, 'ver', '1', 'o', '',
-         'fn', '0', 'w', '0', 'fl', '0', 'ls', '0', 'le', '', 'nd', '0', 'ne',
-         '0', 'nm', '0', unpack(options))
-    call('HSET', Keys.subscriptions(root), p.q, k)
     call('ZADD', Subscription.creations(root), '0', id .. k)
 
-    if st == 'a' then
-        call('SADD', Subscription.active(root), k)
-        call('SADD', Subscription.free(root), k)
-    end
-
-    local created = Subscription.read_subscription(root, k)
-    local out = answer(root, 0, Restricted.guard_subscription(root, created))
+    local out = answer(root, 0, Subscription.add(root, {
+        k = k, id = id, q = p.q, url = url, to = to, bs = bs, mc = mc, st = st,
+        sec = '0 ' .. sealed, w = '0' }, unpack(options)))
 
     if key then
         call('SET', Keys.once(root, key),
@@ -264,11 +271,9 @@ end
 -- subscription_get: what there is to tell of a subscription.
 -- ref is "q" and K, or "u", K and its UUID.  Errors: NOSUB.
 -- Cost: O(1).
-function Subscription.subscription_get(root, args)
-    local s = find_subscription(root, args.ref)
-
-    return s and tell({}, root, s) or nosub()
-end
+Subscription.subscription_get = with_subscription(function(root, _, s)
+    return tell({}, root, s)
+end)
 
 
 -- subscription_list: subscriptions in the order of their creation.
@@ -281,7 +286,7 @@ function Subscription.subscription_list(root, args)
     local list
 
     if ref ~= '' then
-        local p = Keys.find(root, ref, Keys.read_plan)
+        local p = Keys.find_plan(root, ref)
 
         if not p then
             return Report.noqueue()
@@ -311,15 +316,10 @@ end
 
 
 -- Writes fields of a subscription, which changes what its owner has of it, and
--- tells the owner.  fields: nothing, then pairs.
-local function change(root, s, fields)
-    local n = #fields
-
-    fields[1] = Keys.subscription(root, s.k)
-    fields[n + 1], fields[n + 2] = 'ver', Lib.text(s.ver + 1)
-    fields[n + 3], fields[n + 4] = 'ut', Lib.text(floor(Context.now() / 1000))
-
-    call('HSET', unpack(fields))
+-- tells the owner.  Further arguments are the fields and their values.
+function Subscription.change_subscription(root, s, ...)
+    call('HSET', Keys.subscription(root, s.k), 'ver', Lib.text(s.ver + 1),
+         'ut', Lib.text(floor(Context.now() / 1000)), ...)
     Project.hint(root, 's' .. s.k)
 
     local changed = Subscription.read_subscription(root, s.k)
@@ -328,21 +328,12 @@ local function change(root, s, fields)
 end
 
 
-Subscription.change_subscription = change
-
-
 -- subscription_update: changes settings, also where memory is full: deliveries
 -- make room there.  Where all is as it was, that is no change.
 -- target is pairs of a field (url hd rp rl to bs mc) and its value.
 -- Errors: NOSUB.
 -- Cost: O(fields).
-function Subscription.subscription_update(root, args)
-    local s = find_subscription(root, args[1])
-
-    if not s then
-        return nosub()
-    end
-
+Subscription.subscription_update = with_subscription(function(root, args, s)
     if #args % 2 == 0 then
         return Report.wrong('subscription_update')
     end
@@ -365,8 +356,8 @@ function Subscription.subscription_update(root, args)
         return answer(root, 0, s)
     end
 
-    return change(root, s, { '', unpack(args, 2) })
-end
+    return Subscription.change_subscription(root, s, unpack(args, 2))
+end)
 
 
 -- Takes a subscription from its owner and those who might own it.
@@ -388,18 +379,14 @@ end
 -- paused.  Also where memory is full.
 -- Errors: NOSUB.
 -- Cost: O(1).
-function Subscription.subscription_state(root, args)
-    local s, st = find_subscription(root, args[1]), args[2]
-
-    if not s then
-        return nosub()
-    end
+Subscription.subscription_state = with_subscription(function(root, args, s)
+    local st = args[2]
 
     if st ~= 'a' and st ~= 'p' then
         return Report.wrong('subscription_state')
     end
 
-    check(root, s)
+    Subscription.check_push(root, s)
 
     if (st == 'p') == (s.st == 'p') then
         return answer(root, 0, s)
@@ -412,8 +399,8 @@ function Subscription.subscription_state(root, args)
         call('SADD', Subscription.free(root), s.k)
     end
 
-    return change(root, s, { '', 'st', st, 'o', '' })
-end
+    return Subscription.change_subscription(root, s, 'st', st, 'o', '')
+end)
 
 
 -- subscription_rotate: a new secret.  For 24 hours the one before is in use as
@@ -421,13 +408,8 @@ end
 -- old_headers is hd as it was read; new_headers is hd encrypted with the
 -- current key.  Errors: NOSUB.
 -- Cost: O(1).
-function Subscription.subscription_rotate(root, args)
-    local ref, sealed, old_headers, new_headers = unpack(args, 1, 4)
-    local s = find_subscription(root, ref)
-
-    if not s then
-        return nosub()
-    end
+Subscription.subscription_rotate = with_subscription(function(root, args, s)
+    local sealed, old_headers, new_headers = unpack(args, 2, 4)
 
     if not sealed or not match(sealed, '^[^ ]+$') then
         return Report.wrong('subscription_rotate')
@@ -450,13 +432,14 @@ function Subscription.subscription_rotate(root, args)
         call('HSET', Keys.subscription(root, s.k), 'hd', new_headers)
     end
 
-    return change(root, s, { '', 'sec', concat(secrets, ' ') })
-end
+    return Subscription.change_subscription(root, s, 'sec',
+                                            concat(secrets, ' '))
+end)
 
 
 -- Removes a subscription, with what is known of its open deliveries: their ends
--- acknowledge messages and no more.
-local function remove(root, s)
+-- acknowledge messages and no more.  Returns how many are active.
+function Subscription.unsubscribe(root, s)
     retire(root, s)
     call('HDEL', Keys.subscriptions(root), s.q)
     try('SREM', Restricted.restricted(root), s.k)
@@ -464,6 +447,8 @@ local function remove(root, s)
     call('UNLINK', Keys.subscription(root, s.k),
          Subscription.deliveries(root, s.k))
     Project.hint(root, 's' .. s.k)
+
+    return call('SCARD', Subscription.active(root))
 end
 
 
@@ -472,33 +457,20 @@ function Subscription.subscription_of(root, q)
     local s = PushRepair.find_push(root, q)
 
     if s then
-        check(root, s)
+        Subscription.check_push(root, s)
         return s
     end
-end
-
-
--- Removes the subscription of a queue.  Returns how many are active.
-function Subscription.unsubscribe(root, s)
-    remove(root, s)
-    return call('SCARD', Subscription.active(root))
 end
 
 
 -- subscription_delete: removes a subscription.
 -- Errors: NOSUB.
 -- Cost: O(log subscriptions).
-function Subscription.subscription_delete(root, args)
-    local s = find_subscription(root, args.ref)
-
-    if not s then
-        return nosub()
-    end
-
-    check(root, s)
+Subscription.subscription_delete = with_subscription(function(root, _, s)
+    Subscription.check_push(root, s)
 
     return Subscription.unsubscribe(root, s)
-end
+end)
 
 
 Hooks.subscription_of = Subscription.subscription_of

@@ -133,12 +133,10 @@ end
 -- lost or unreadable one is reported and does not stop the others.
 function PushRepair.usable_subscription(root, id)
     local version = call('HGET', Keys.subscription(root, id), 'v')
-    local valid, problem = pcall(Report.check_version, version, 'subscription',
-                                 'qsb_' .. id)
+    local is_valid = Report.attempt(Report.check_version, version,
+                                    'subscription', 'qsb_' .. id)
 
-    if not valid then
-        Report.damage(problem)
-    elseif version then
+    if is_valid and version then
         return Subscription.read_subscription(root, id)
     elseif not Context.damaged then
         PushRepair.repair_subscriptions(root)

@@ -29,13 +29,6 @@ local function is_expired(id, cutoff)
 end
 
 
--- delivery is a record, or false.
-local function has_token(delivery, token)
-    return delivery and (find(delivery, token .. ':', 1, true) == 1
-                         or Reason.follows(delivery, token))
-end
-
-
 -- If the receipts name consecutive messages of a batch in order, returns
 -- the record without them.
 local function cut_range(removal, record, receipts, cutoff, results)
@@ -97,9 +90,7 @@ local function cut_ids(removal, record, receipts, cutoff, results)
     if removed[2] and not kept[2] then
         table_insert(removal.ranges, concat(removed, ' '))
     else
-        for _, id in ipairs(removed) do
-            table_insert(removal.entries, id)
-        end
+        Lib.extend(removal.entries, removed)
     end
 
     return concat(kept, ' ')
@@ -170,7 +161,7 @@ local function find_singles(queue, removal, receipts, cutoff, results)
     for index = 1, #ids do
         local id = ids[index]
 
-        if has_token(deliveries[index], tokens[index]) and not seen[id]
+        if Reason.has_token(deliveries[index], tokens[index]) and not seen[id]
             and not is_expired(id, cutoff)
         then
             local _, entry_id = Receive.locate(queue, id)
@@ -323,7 +314,7 @@ end
 function AckStandard.ack_single(queue, token, id)
     local deliveries, deadlines = queue[Key.deliveries], queue[Key.deadlines]
 
-    if not has_token(call('HGET', deliveries, id), token) then
+    if not Reason.has_token(call('HGET', deliveries, id), token) then
         return '0', false
     end
 

@@ -4,6 +4,7 @@
 local Admission = ...
 local Coalesce, Context = require('lib.coalesce'), require('lib.context')
 local Memory, Report = require('lib.memory'), require('lib.report')
+local Quota = require('lib.quota')
 local call, format = redis.call, string.format
 local abs, max, min = math.abs, math.max, math.min
 
@@ -11,6 +12,7 @@ local READING_LIFETIME = 100    -- ms for which a reading of free memory is used
 local BURST = 16                -- calls per reading that make a burst
 local COLLECT_PAUSE = 1000      -- ms between garbage collections
 local ARGUMENT_OVERHEAD = 128   -- bytes
+local FIFO_OVERHEAD = 800       -- bytes that a project is charged per message
 
 local credit, read_at, collected_at = 0, 0, 0
 local calls = 0                 -- since the last reading
@@ -28,7 +30,7 @@ end
 
 
 -- The error for count messages that exceed the room in a queue.
-function Admission.queue_full(queue, max_backlog, room, count)
+local function queue_full(queue, max_backlog, room, count)
     return Report.err('QUEUEFULL', format('Queue "%s" is full: its maxBacklog '
         .. 'of %s leaves room for %d more messages, and the request has %d. %s',
         queue.name, max_backlog, max(room, 0), count,
@@ -44,9 +46,8 @@ function Admission.take_room(queue, max_backlog, room, request, count)
         return false, room - count
     end
 
-    local full = Admission.queue_full(queue, max_backlog,
-                                      request.merged and 0 or room,
-                                      request.merged and 1 or count)
+    local full = queue_full(queue, max_backlog, request.merged and 0 or room,
+                            request.merged and 1 or count)
 
     if not request.merged or room <= 0 then
         return full, room
@@ -55,6 +56,30 @@ function Admission.take_room(queue, max_backlog, room, request, count)
     Coalesce.fail_after(request, room, full)
 
     return false, 0
+end
+
+
+-- Returns an error if a FIFO queue or its project has no room for the messages
+-- of a send, after its duplicates have been removed.
+function Admission.check_fifo(queue, state, messages)
+    local room = state.max_backlog and state.max_backlog - state.stored
+
+    if room and #messages > room then
+        return queue_full(queue, state.max_backlog, room, #messages)
+    end
+
+    if not Context.limit then
+        return false
+    end
+
+    local bytes = #messages * FIFO_OVERHEAD
+
+    for _, message in ipairs(messages) do
+        bytes = bytes + #message.body + #message.attributes + #message.group
+                + #message.key
+    end
+
+    return Quota.admit(queue.root, bytes)
 end
 
 

@@ -80,8 +80,7 @@ end
 
 
 -- Takes a batch apart: its messages become single ones in flight until moment.
--- Returns how many they are.  Types of keys, and what is counted in nb and nf,
--- are left to the caller.
+-- Returns how many they are.  The caller checks the types of the keys.
 local function take_apart(p, token, record, moment)
     local last, ids = match(record, '^(%d+) (.*)$')
     local state = token .. ':1:' .. last .. ':' .. last
@@ -99,7 +98,12 @@ local function take_apart(p, token, record, moment)
     call('HDEL', p.e, token)
     call('ZREM', p.b, token)
 
-    return (k - 1) / 2
+    local count = (k - 1) / 2
+
+    call('HINCRBY', p.hot, 'nb', Lib.text(-count))
+    call('HINCRBY', p.hot, 'nf', Lib.text(count))
+
+    return count
 end
 
 
@@ -111,18 +115,12 @@ local function check(p)
 end
 
 
-local function recount(p, n)
-    call('HINCRBY', p.hot, 'nb', Lib.text(-n))
-    call('HINCRBY', p.hot, 'nf', Lib.text(n))
-end
-
-
 -- Takes the batch of this token and record apart.
 function Batch.explode(p, token, record)
     local moment = call('ZSCORE', p.b, token) or '1'    -- b may be lost
 
     check(p)
-    recount(p, take_apart(p, token, record, moment))
+    take_apart(p, token, record, moment)
 end
 
 
@@ -152,10 +150,6 @@ function Batch.explode_ended(p, until_, limit)
                 break
             end
         end
-    end
-
-    if n > 0 then
-        recount(p, n)
     end
 
     return n

@@ -3,7 +3,7 @@
 local Count = ...
 local FifoDue, Fifo = require('fifo.due'), require('fifo.fifo')
 local Context, Lib = require('lib.context'), require('lib.lib')
-local Report, Batch = require('lib.report'), require('queue.batch')
+local Batch = require('queue.batch')
 local Dead, Keys = require('queue.dead'), require('queue.keys')
 local Estimate, QueueSize = require('queue.estimate'), require('queue.size')
 local Message, Queue = require('queue.message'), require('queue.queue')
@@ -11,37 +11,27 @@ local Records, Totals = require('queue.records'), require('queue.totals')
 local call, floor, max = redis.call, math.floor, math.max
 
 
--- How many messages of a standard queue are visible, in flight, delayed, where
--- no batch is in flight that ended.
+-- How many messages of a queue are visible, in flight and delayed.  A FIFO
+-- queue must be up to date, and a standard one have no batch that ended.
 function Count.counts(p, now)
     local after = '(' .. Lib.text(now)
-    local flying = call('HGET', p.hot, 'nb')
-                   + call('ZCOUNT', p.f, after, '+inf')
+    local held, batched, single = unpack(call('HMGET', p.hot, 'n', 'nb', 'nf'))
     local delayed = call('ZCOUNT', p.y, after, '+inf')
 
-    return max(0, call('XLEN', p.m) + call('XLEN', p.z) - flying - delayed),
-           flying, delayed
-end
+    if not p.fifo then
+        held = call('XLEN', p.m) + call('XLEN', p.z)
+        single = call('ZCOUNT', p.f, after, '+inf')
+    end
 
-
--- The same of a FIFO queue that was brought up to now.
-function Count.counts_fifo(p, now)
-    local held, batched, single = unpack(call('HMGET', p.hot, 'n', 'nb', 'nf'))
-    local flying = batched + single
-    local delayed = call('ZCOUNT', p.y, '(' .. Lib.text(now), '+inf')
-
-    return max(0, held - flying - delayed), flying, delayed
+    return max(0, held - batched - single - delayed), batched + single, delayed
 end
 
 
 -- Brings a standard queue up to now: about limit messages of each kind.
 -- Returns whether there may be more.
 function Count.catch_up(p, now, limit)
-    local h, more = call('HMGET', p.hot, 'hx', 'nb'), false
-
-    if now >= tonumber(h[1]) and not Message.sweep(p, now, limit) then
-        more = true
-    end
+    local h = call('HMGET', p.hot, 'hx', 'nb')
+    local more = now >= tonumber(h[1]) and not Message.sweep(p, now, limit)
 
     if h[2] ~= '0' and Batch.explode_ended(p, Lib.text(now), limit) >= limit then
         more = true
@@ -104,8 +94,7 @@ function Count.of(queue, now)
         counts, _, oldest = Totals.totals(queue)
     end
 
-    counts.visible, counts.in_flight, counts.delayed =
-        (queue.fifo and Count.counts_fifo or Count.counts)(queue, now)
+    counts.visible, counts.in_flight, counts.delayed = Count.counts(queue, now)
     counts.oldest_age = oldest and max(0, floor((now - oldest) / 1000)) or -1
     counts.more = more
 
@@ -120,13 +109,7 @@ end
 -- The call first expires, unbatches and dead-letters about 1,000 messages each;
 -- more is 1 if some may be left.  Errors: NOQUEUE.
 -- Cost: O(log in flight + log delayed), and O(log) for each of those messages.
-function Count.queue_count(root, args)
-    local p, s = Queue.find_settings(root, args[1])
-
-    if not p then
-        return Report.noqueue()
-    end
-
+Count.queue_count = Queue.with_settings(function(root, _, p, s)
     local counts = Count.of(p, Context.now())
 
     return Lib.append(Queue.append_settings({}, root, p.q, s),
@@ -135,4 +118,4 @@ function Count.queue_count(root, args)
                       tonumber(call('HGET', Keys.sources(root), p.q) or 0),
                       counts.sent, counts.acknowledged, counts.expired,
                       counts.dead_lettered, QueueSize.queue_bytes(p))
-end
+end)

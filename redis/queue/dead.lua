@@ -22,17 +22,6 @@ local call, match, concat = redis.call, string.match, table.concat
 Dead.AGAIN = 100000000000000
 
 
-function Dead.entry_field(entry, name)
-    local fields = entry[2]
-
-    for index = 1, #fields, 2 do
-        if fields[index] == name then
-            return fields[index + 1]
-        end
-    end
-end
-
-
 -- The bytes of a stream entry's body, attributes and origin; 0 without entry.
 function Dead.entry_size(entry)
     local size = 0
@@ -60,14 +49,9 @@ function Dead.dead_letter_queue(p)
         return Hooks.dead_letter_topic(p)
     end
 
-    local readable, s = pcall(Records.read_state, p.root, p.dlq, Keys.read_plan)
-
-    -- The source queue keeps working, and keeps its messages.
-    if not readable then
-        Report.damage(s)
-        return
-    end
-
+    -- If it is damaged, the source queue keeps working, and keeps its messages.
+    local _, s = Report.attempt(Records.read_state, p.root, p.dlq,
+                                Keys.read_plan)
     local to = s and Keys.plan(p.root, s)
 
     return to and to.fifo == p.fifo and to or nil
@@ -111,6 +95,7 @@ function Dead.move(p, to, ids, now, way, note)
         Context.spend(Dead.entry_size(entry))
 
         if entry and Lib.sent(id) > now - p.ret then
+            local fields = Lib.by_name(entry[2])
             local suffix, reason, via_sqs = '', nil, false
 
             if note then
@@ -118,8 +103,8 @@ function Dead.move(p, to, ids, now, way, note)
             end
 
             local new_id = Send.put(to, entry[2][2],
-                Reason.with_reason(Dead.entry_field(entry, 'a') or '', reason),
-                Dead.origin(p, id, Dead.entry_field(entry, 'o')) .. suffix)
+                                    Reason.with_reason(fields.a or '', reason),
+                                    Dead.origin(p, id, fields.o) .. suffix)
 
             if via_sqs then
                 History.record_dead_letter(p, id, to, new_id)
@@ -150,12 +135,11 @@ end
 -- Moves messages of f to the dead-letter queue, as Dead.move() does.
 function Dead.bury(p, to, ids, now)
     local full = p.waits and Dead.full(p)
-    local counts, states = {}, call('HMGET', p.d, unpack(ids))
-    local state_of = {}
+    local counts, state_of = {}, {}
 
-    for i = 1, #ids do
-        state_of[ids[i]] = states[i] or '-:0'
-        counts[ids[i]] = match(states[i] or '', '^[^:]*:(%d+):') or '0'
+    for i, state in ipairs(call('HMGET', p.d, unpack(ids))) do
+        state_of[ids[i]] = state or '-:0'
+        counts[ids[i]] = match(state or '', '^[^:]*:(%d+):') or '0'
     end
 
     local n
@@ -187,36 +171,26 @@ function Dead.bury_ended(p, now, limit)
     local list = call('ZRANGEBYSCORE', p.f, '0', Lib.text(now), 'WITHSCORES',
                       'LIMIT', '0', limit)
     local to = list[1] and Dead.dead_letter_queue(p)
-    local ids, dead, again, left = {}, {}, { p.f, 'XX' }, false
 
     if not to then
         return false
     end
 
-    for i = 1, #list, 2 do
-        ids[#ids + 1] = list[i]
-    end
+    local ids, dead, again = Lib.names(list), {}, {}
 
-    local states = call('HMGET', p.d, unpack(ids))
-
-    for i = 1, #ids do
-        local count = match(states[i] or '', '^[^:]*:(%d+):')
+    for i, state in ipairs(call('HMGET', p.d, unpack(ids))) do
+        local count = match(state or '', '^[^:]*:(%d+):')
 
         if count and tonumber(count) >= p.mrc then
             dead[#dead + 1] = ids[i]
         else
-            again[#again + 1] = Lib.text(list[i * 2] - Dead.AGAIN)
-            again[#again + 1] = ids[i]
+            Lib.append_pair(again, Lib.text(list[i * 2] - Dead.AGAIN), ids[i])
         end
     end
 
-    if again[3] then
-        call('ZADD', unpack(again))
+    if again[1] then
+        call('ZADD', p.f, 'XX', unpack(again))
     end
 
-    if dead[1] then
-        left = Dead.bury(p, to, dead, now) < #dead
-    end
-
-    return left or #ids >= limit
+    return dead[1] and Dead.bury(p, to, dead, now) < #dead or #ids >= limit
 end

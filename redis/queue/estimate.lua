@@ -25,7 +25,7 @@ end
 
 -- When the first message of a group was sent, or nothing.
 local function first_sent(plan, name)
-    local group = FifoRemove.read_group(plan, name)
+    local group = Fifo.read_group(plan, name)
     local received = group and group.received and call('HGET', plan.d, group.gid)
 
     if group and not received then
@@ -34,7 +34,7 @@ local function first_sent(plan, name)
 
     local sequence = received and match(received, '\n(%d+),')
                      or group and Lib.text(group.h)
-    local value = sequence and call('HGET', plan.u, group.gid .. ':' .. sequence)
+    local value = sequence and Fifo.read_message(plan, group, sequence)
 
     Context.spend((value and #value or 0) + (received and #received or 0))
 

@@ -89,14 +89,13 @@ function Failure.report_failure(root, args)
 
     Receipt.check_runs(root, runs)
 
-    local results, now = {}, Context.now()
+    local results, now = Receipt.all_stale(total), Context.now()
     local keeps_reasons = bytes == 0 or has_room(root, bytes)
 
     for _, run in ipairs(runs) do
-        each_handle(run, function(lease, _, position)
-            results[position] = STALE
+        for _, lease in ipairs(run) do
             lease.reason = keeps_reasons and lease.reason
-        end)
+        end
 
         if run.is_fatal then
             dead_letter(root, run, now, results)
@@ -105,5 +104,5 @@ function Failure.report_failure(root, args)
         end
     end
 
-    return table.concat(results, '', 1, total)
+    return table.concat(results)
 end

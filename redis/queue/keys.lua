@@ -4,8 +4,9 @@
 local Keys = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Memory, Project = require('lib.memory'), require('lib.project')
-local Records = require('queue.records')
-local call, try, byte = redis.call, redis.pcall, string.byte
+local Records, Arguments = require('queue.records'), require('lib.arguments')
+local Report = require('lib.report')
+local call, try = redis.call, redis.pcall
 local gmatch, match, sub = string.gmatch, string.match, string.sub
 local concat, floor, max, min = table.concat, math.floor, math.max, math.min
 
@@ -116,7 +117,8 @@ function Keys.plan(root, s)
     local keys = {}
 
     if not flags then                       -- perhaps a later format
-        Records.check_queue(Keys.queue(root, match(s, ':([^:]*)') or ''))
+        Report.check_record(Keys.queue(root, match(s, ':([^:]*)') or ''),
+                            'queue')
     end
 
     p = {
@@ -174,27 +176,16 @@ end
 -- ref is "q" + Q, "u" + Q + UUID (which must match the stored one), or "n" +
 -- name.  An id that matches no queue is tried as a name.
 local function look_up(root, ref, read)
-    local kind, name = byte(ref), sub(ref, 2)
-    local direct = kind == 110                                      -- n
+    local kind, name = sub(ref, 1, 1), sub(ref, 2)
 
-    if kind == 113 then                                             -- q
-        local s, more = Records.read_state(root, name, read)
+    if kind == 'q' or kind == 'u' then
+        local s, more = Records.read_state(root, kind == 'q' and name
+                                                 or sub(name, 1, 12), read)
         local p = Keys.own_plan(root, s)
 
-        if p then
-            return p, more, true
-        end
+        name = kind == 'q' and 'que_' .. name or sub(name, 13)
 
-        name = 'que_' .. name
-
-    elseif kind == 117 then                                         -- u
-        local q = sub(name, 1, 12)
-        name = sub(name, 13)
-
-        local s, more = Records.read_state(root, q, read)
-        local p = Keys.own_plan(root, s)
-
-        if p and p.id == name then
+        if p and (kind == 'q' or p.id == name) then
             return p, more, true
         end
     end
@@ -203,7 +194,7 @@ local function look_up(root, ref, read)
     if q then
         local s, more = Records.read_state(root, q, read)
         if s then
-            return Keys.plan(root, s), more, direct
+            return Keys.plan(root, s), more, kind == 'n'
         end
     end
 end
@@ -216,7 +207,7 @@ function Keys.find(root, ref, read)
     local old = refs and refs[ref]
 
     if old then
-        Records.check_queue(old.settings)
+        Report.check_record(old.settings, 'queue')
 
         local s, more = read(old.hot)
 
@@ -247,6 +238,23 @@ end
 function Keys.read_plan(key)
     return call('HGET', key, 's')
 end
+
+
+-- The plan of a queue or subscription by id, unless its hot hash is missing.
+function Keys.load_plan(root, q)
+    local s = Keys.read_plan(Keys.hot(root, q))
+
+    return s and Keys.plan(root, s)
+end
+
+
+function Keys.find_plan(root, ref)
+    return Keys.find(root, ref or '', Keys.read_plan)
+end
+
+
+-- Wraps a handler(root, args, plan).  Errors: NOQUEUE.
+Keys.with_plan = Arguments.resolver(Keys.find_plan, Report.noqueue)
 
 
 -- Sets or clears a flag of s, as it is now.  Returns whether it was otherwise.

@@ -44,7 +44,7 @@ end
 
 
 local function consider_entry(scan, entry, id)
-    consider(scan, Dead.entry_field(entry, 'o'),
+    consider(scan, Lib.by_name(entry[2]).o,
              { id = id or entry[1], entry = entry })
 end
 
@@ -192,7 +192,7 @@ end
 
 
 local function search_group(scan, name, _, resume)
-    local group = FifoRemove.read_group(scan.plan, name)
+    local group = Fifo.read_group(scan.plan, name)
 
     if not group then
         return
@@ -229,7 +229,7 @@ end
 -- is in [low, high], which the cursor keeps.  After a probe into a gap, the
 -- next reads low, so that the range always shrinks.
 local function bisect_group(scan, name, high, low)
-    local group = FifoRemove.read_group(scan.plan, name)
+    local group = Fifo.read_group(scan.plan, name)
 
     if not group then
         return
@@ -296,27 +296,19 @@ function fifo.search(scan, own_ids, moved_since)
 end
 
 
--- Takes a message's group out of its batch.  Returns whether that is done.
-local function unpack_group(scan, message)
-    local plan = scan.plan
-    local change = Fifo.open_fifo(plan, scan.now)
-    local count, done = FifoDue.out_of_batches(change,
-                                    FifoRemove.read_group(plan,
-                                                          message.group.name),
-                                    UNPACK_LIMIT - scan.unpacked)
-
-    Fifo.close_fifo(change)
-    scan.unpacked = scan.unpacked + count
-
-    return done
-end
-
-
 function fifo.isolate(scan, message)
     local plan, group = scan.plan, message.group
 
     if not Context.is_read_only then
-        if not unpack_group(scan, message) then
+        local change = Fifo.open_fifo(plan, scan.now)
+        local count, is_unbatched = FifoDue.out_of_batches(
+            change, Fifo.read_group(plan, group.name),
+            UNPACK_LIMIT - scan.unpacked)
+
+        Fifo.close_fifo(change)
+        scan.unpacked = scan.unpacked + count
+
+        if not is_unbatched then
             return
         end
 
@@ -363,10 +355,10 @@ function fifo.move(scan, message, destination)
 end
 
 
--- One step; act(kind, scan, message, state) returns a message's outcome.
+-- One step; act(kind, scan, message, state, route) returns an outcome.
 -- The cursor is "[start@][batches read#]scan cursor".  It keeps the start,
 -- because other searches change the stored one.
-local function step(plan, full_cursor, uuids, act)
+local function step(plan, full_cursor, uuids, act, route)
     local start, rest = match(full_cursor, '^(%d+%-%d+)@(.*)$')
     local batches_read, cursor = match(rest or full_cursor, '^(%d+)#(.*)$')
 
@@ -404,7 +396,7 @@ local function step(plan, full_cursor, uuids, act)
         end
 
         outcomes[message.index] = state == EXPIRED and state
-                                  or act(kind, scan, message, state)
+                                  or act(kind, scan, message, state, route)
     end
 
     if start and scan.cursor then
@@ -412,8 +404,7 @@ local function step(plan, full_cursor, uuids, act)
     end
 
     return { scan.cursor or '', concat(outcomes), scan.cursor and 1 or 0,
-             ((plan.fifo and Count.counts_fifo or Count.counts)(plan, scan.now)),
-             Scan.scan_results(scan) }
+             (Count.counts(plan, scan.now)), Scan.scan_results(scan) }
 end
 
 
@@ -424,45 +415,33 @@ end
 -- receive reply with the messages of message_get.  Errors: as for redrive.
 -- Cost: one scan step, and O(log) for each message found or unpacked.
 local function search_handler(act)
-    return function(root, args)
-        local plan = Keys.find(root, args.ref, Keys.read_plan)
-
-        if not plan then
-            return Report.noqueue()
-        end
-
+    return Keys.with_plan(function(_, args, plan)
         local destination, failure
             = Redrive.redrive_destination(plan, args.destination)
-        local route = Redrive.redrive_router(plan, destination)
 
-        return failure or step(plan, args.cursor, args.ids,
-                               function(kind, scan, message, state)
-            return act(kind, scan, message, state, route)
-        end)
-    end
+        return failure or step(plan, args.cursor, args.ids, act,
+                               Redrive.redrive_router(plan, destination))
+    end)
 end
 
 
-local function on_get(kind, scan, message, state)
+Lookup.message_get = search_handler(function(kind, scan, message, state)
     kind.show(scan, message)
 
     return state
-end
-
-Lookup.message_get = search_handler(on_get)
+end)
 
 
-local function on_delete(kind, scan, message)
+Lookup.message_delete = search_handler(function(kind, scan, message)
     kind.delete(scan, message)
     Moved.count_deletion(scan.plan)
 
     return DONE
-end
-
-Lookup.message_delete = search_handler(on_delete)
+end)
 
 
-local function on_redrive(kind, scan, message, state, route)
+Lookup.message_redrive = search_handler(function(kind, scan, message, state,
+                                                 route)
     if state ~= VISIBLE then
         return state
     end
@@ -476,6 +455,4 @@ local function on_redrive(kind, scan, message, state, route)
     kind.move(scan, message, destination)
 
     return DONE
-end
-
-Lookup.message_redrive = search_handler(on_redrive)
+end)

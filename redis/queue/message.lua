@@ -95,11 +95,9 @@ end
 
 -- Keys of a wrong type fail here.
 function Message.can_drop(p)
-    call('XLEN', p.m)
-    call('XLEN', p.z)
+    Lib.check_types('XLEN', p.m, p.z)
+    Lib.check_types('ZCARD', p.f, p.y)
     call('HLEN', p.d)
-    call('ZCARD', p.f)
-    call('ZCARD', p.y)
 end
 
 

@@ -49,9 +49,8 @@ local function may_have_returned(plan, sent)
     -- It can only have gone to today's dead-letter queue, unless the settings
     -- changed since.  A purge there has reset the totals.
     local updated = call('HGET', plan.settings, 'ut')
-    local packed = plan.dlq ~= '' and updated and (updated + 1) * 1000 <= sent
-                   and Keys.read_plan(Keys.hot(plan.root, plan.dlq))
-    local target = packed and Keys.plan(plan.root, packed)
+    local target = plan.dlq ~= '' and updated and (updated + 1) * 1000 <= sent
+                   and Keys.load_plan(plan.root, plan.dlq)
 
     if not target or target.gen ~= '1' then
         return true
@@ -122,7 +121,7 @@ function Moved.unmoved_prefix(plan, extend)
         end
 
         for _, entry in ipairs(entries) do
-            if Dead.entry_field(entry, 'o') then
+            if Lib.by_name(entry[2]).o then
                 has_moved = true
                 break
             end

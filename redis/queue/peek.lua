@@ -1,12 +1,12 @@
 -- Peek: pages of messages, without receiving them.
 
 local Peek = ...
-local Fifo, FifoRemove = require('fifo.fifo'), require('fifo.remove')
+local Fifo = require('fifo.fifo')
 local Lib, Report = require('lib.lib'), require('lib.report')
 local Keys, Repair = require('queue.keys'), require('queue.repair')
 local Scan = require('queue.scan')
 local call, find, format = redis.call, string.find, string.format
-local gmatch, match, floor = string.gmatch, string.match, math.floor
+local gmatch, match = string.gmatch, string.match
 local max, min = math.max, math.min
 
 
@@ -118,21 +118,8 @@ local function skip_expired(scan, group, low)
         return low
     end
 
-    local high = group.t
-
-    low = (expired(high) and high or low) + 1
-
-    while low < high do
-        local middle = floor((low + high) / 2)
-
-        if expired(middle) then
-            low = middle + 1
-        else
-            high = middle
-        end
-    end
-
-    return low
+    return expired(group.t) and group.t + 1
+           or Lib.bisect(low + 1, group.t, expired)
 end
 
 
@@ -153,7 +140,7 @@ end
 
 
 local function show_group(scan, name, _, resume)
-    local group = FifoRemove.read_group(scan.plan, name)
+    local group = Fifo.read_group(scan.plan, name)
     local in_flight = scan.label == 'f'
 
     for _, entry in ipairs(group and Fifo.received(scan.plan, group.gid) or {})
@@ -213,7 +200,7 @@ end
 -- A redrive or a shorter delay puts visible messages behind delayed ones.
 local function show_behind_delayed(scan, member, _, resume)
     local sequence, name = match(member, '^%d+:(%d+):(.*)$')
-    local group = FifoRemove.read_group(scan.plan, name)
+    local group = Fifo.read_group(scan.plan, name)
 
     if group then
         show_rest(scan, group, 0, max(sequence + 1, resume))
@@ -264,7 +251,7 @@ end
 -- standard queue's delayed message.  Errors: NOQUEUE; LIMIT (invalid cursor).
 -- Cost: one scan step.
 function Peek.peek(root, args)
-    local plan = Keys.find(root, args[1] or '', Keys.read_plan)
+    local plan = Keys.find_plan(root, args[1])
     local state, limit = args[2], tonumber(args[3])
 
     if not plan then

@@ -8,21 +8,25 @@ local Quota, Admission = require('lib.quota'), require('queue.admission')
 local Hooks, Keys = require('queue.hooks'), require('queue.keys')
 local Records, Settings = require('queue.records'), require('queue.settings')
 local Deduplication = require('queue.deduplication')
-local Schedule = require('queue.schedule')
+local Schedule, Arguments = require('queue.schedule'), require('lib.arguments')
 local append_pair, call, try = Lib.append_pair, redis.call, redis.pcall
-local find, gmatch, match = string.find, string.gmatch, string.match
+local find, match = string.find, string.match
 local sub, floor, max, min = string.sub, math.floor, math.max, math.min
 
 
 -- The plan and the settings of a queue, or nothing.
 function Queue.find_settings(root, ref)
-    local p = Keys.find(root, ref or '', Keys.read_plan)
+    local p = Keys.find_plan(root, ref)
     local s = p and Records.load_settings(root, p.q)
 
     if s then
         return p, s
     end
 end
+
+
+-- Wraps a handler(root, args, plan, settings).  Errors: NOQUEUE.
+Queue.with_settings = Arguments.resolver(Queue.find_settings, Report.noqueue)
 
 
 -- Appends the "settings" of a reply: see queue/settings.lua.
@@ -69,7 +73,7 @@ local function dead_letters(root, ref, q, kind)
         return ''
     end
 
-    local p = Keys.find(root, ref, Keys.read_plan)
+    local p = Keys.find_plan(root, ref)
 
     if not p then
         return nil, Report.err('NODLQ', 'no such dead-letter queue')
@@ -98,11 +102,7 @@ function Queue.stored_reply(root, key, hash)
         return
     end
 
-    local lines = {}
-
-    for line in gmatch(text, '([^\n]*)\n') do
-        lines[#lines + 1] = line
-    end
+    local lines = Lib.matches(text, '([^\n]*)\n')
 
     if lines[1] ~= hash then
         return nil, Report.err('CONFLICT', 'another call had this key')
@@ -191,15 +191,9 @@ end
 -- queue_get: the settings of a queue.
 -- Errors: NOQUEUE.
 -- Cost: O(1).
-function Queue.queue_get(root, args)
-    local p, s = Queue.find_settings(root, args[1])
-
-    if not p then
-        return Report.noqueue()
-    end
-
+Queue.queue_get = Queue.with_settings(function(root, _, p, s)
     return Queue.append_settings({}, root, p.q, s)
-end
+end)
 
 
 -- queue_list: queues in order of their names.
@@ -236,22 +230,12 @@ end
 -- FIFO queue), NOTFIFO (content-based deduplication without a window), LIMIT
 -- (scheduled messages need a longer retention).
 -- Cost: O(fields).
-function Queue.queue_update(root, args)
-    local p, s = Queue.find_settings(root, args[1])
-
-    if not p then
-        return Report.noqueue()
-    end
-
+Queue.queue_update = Queue.with_settings(function(root, args, p, s)
     if #args % 2 == 0 then
         return Report.wrong('queue_update')
     end
 
-    local write, new = { Keys.queue(root, p.q) }, {}
-
-    for name, value in pairs(s) do
-        new[name] = value
-    end
+    local write, new = {}, setmetatable({}, { __index = s })
 
     for i = 2, #args, 2 do
         local field, value, failed = args[i], args[i + 1], nil
@@ -271,7 +255,7 @@ function Queue.queue_update(root, args)
         end
 
         new[field] = value
-        write[i], write[i + 1] = field, value
+        append_pair(write, field, value)
     end
 
     local invalid = (new.cbd ~= s.cbd or new.dd ~= s.dd)
@@ -284,11 +268,10 @@ function Queue.queue_update(root, args)
     local now = Context.now()
 
     new.ut = Lib.text(floor(now / 1000))
-    append_pair(write, 'ut', new.ut)
 
     call('HLEN', Keys.sources(root))        -- keys of a wrong type fail here
     call('ZCARD', Project.agenda(root))
-    call('HSET', unpack(write))
+    call('HSET', p.settings, 'ut', new.ut, unpack(write))
     call('HSET', p.hot, 's', Keys.pack(sub(p.s, 1, 1), p.q, p.gen, p.low or '0-0',
                                        new))
     Admission.apply_max_backlog(p.hot, new)
@@ -307,11 +290,11 @@ function Queue.queue_update(root, args)
     if new.ret ~= s.ret or new.dlq ~= s.dlq or new.mrc ~= s.mrc then
         call('HSET', p.hot, 't', '0', 'hx', '0')
         Keys.due(p, now)
-        Keys.wake(Keys.plan(root, call('HGET', p.hot, 's')))
+        Keys.wake(Keys.load_plan(root, p.q))
     end
 
     return Queue.append_settings({}, root, p.q, new)
-end
+end)
 
 
 -- The larger of an id and the last one that a stream gave.
@@ -320,39 +303,22 @@ function Queue.last(key, id)
         return id
     end
 
-    local info = try('XINFO', 'STREAM', key)
+    local last = Lib.by_name(try('XINFO', 'STREAM', key))['last-generated-id']
 
     -- Without XINFO, the id of a temporary entry is an upper bound.
-    if info.err then
-        local probe = call('XADD', key, '*', 'b', '')
-
-        call('XDEL', key, probe)
-
-        return Lib.after(probe, id) and probe or id
+    if not last then
+        last = call('XADD', key, '*', 'b', '')
+        call('XDEL', key, last)
     end
 
-    for i = 1, #info, 2 do
-        if info[i] == 'last-generated-id' then
-            if Lib.after(info[i + 1], id) then
-                return info[i + 1]
-            end
-        end
-    end
-
-    return id
+    return Lib.after(last, id) and last or id
 end
 
 
 -- queue_purge: drops all messages, in flight ones too.
 -- Errors: NOQUEUE.
 -- Cost: O(1); the memory is freed in the background.
-function Queue.queue_purge(root, args)
-    local p, s = Queue.find_settings(root, args[1])
-
-    if not p then
-        return Report.noqueue()
-    end
-
+Queue.queue_purge = Queue.with_settings(function(root, _, p, s)
     local low = p.low or '0-0'
 
     if not p.fifo then
@@ -365,7 +331,7 @@ function Queue.queue_purge(root, args)
     Queue.unlink(p)
 
     return 1
-end
+end)
 
 
 -- queue_delete: removes a queue with all it has, and tells its waiters.
@@ -373,13 +339,7 @@ end
 -- many subscriptions of the project are active now.  Errors: NOQUEUE; INUSE (it
 -- is another one's dead-letter queue).
 -- Cost: O(log queues); the memory is freed in the background.
-function Queue.queue_delete(root, args)
-    local p, s = Queue.find_settings(root, args[1])
-
-    if not p then
-        return Report.noqueue()
-    end
-
+Queue.queue_delete = Queue.with_settings(function(root, _, p, s)
     local q = p.q
 
     if call('HEXISTS', Keys.sources(root), q) == 1 then
@@ -403,7 +363,7 @@ function Queue.queue_delete(root, args)
     Queue.unlink(p)
 
     if p.fifo then
-        FifoSend.forget(p)
+        FifoSend.forget_old(p, math.huge)
     else
         Deduplication.forget(p)
     end
@@ -412,4 +372,4 @@ function Queue.queue_delete(root, args)
     Project.hint(root, q)
 
     return subscription and { 1, Hooks.unsubscribe(root, subscription) } or 1
-end
+end)

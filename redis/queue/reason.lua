@@ -62,6 +62,13 @@ function Reason.follows(field, token)
 end
 
 
+-- Whether a delivery's record, which may be false, has this token.
+function Reason.has_token(record, token)
+    return record and (find(record, token .. ':', 1, true) == 1
+                       or Reason.follows(record, token))
+end
+
+
 -- The token field after a worker's report.  Without a new reason, an earlier
 -- one of the same delivery stays.
 function Reason.reported(field, lease)

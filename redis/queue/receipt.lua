@@ -6,7 +6,7 @@ local FifoReceipt, Context = require('fifo.receipt'), require('lib.context')
 local Lib, Report = require('lib.lib'), require('lib.report')
 local Batch, Keys = require('queue.batch'), require('queue.keys')
 local Limits, Receive = require('queue.limits'), require('queue.receive')
-local Reason, Records = require('queue.reason'), require('queue.records')
+local Reason = require('queue.reason')
 local call, find, match, sub = redis.call, string.find, string.match, string.sub
 local concat, min = table.concat, math.min
 
@@ -39,7 +39,7 @@ end
 -- (vt, reason), width arguments each, the last the ids.  Returns a list of runs,
 -- each of which has the groups of one queue and generation in their order, or
 -- nothing where the arguments are wrong; and how many handles there are.
-local function parse(args, width)
+function Receipt.groups_of_call(args, width)
     local list, known, run, total = {}, {}, nil, 0
 
     if #args % width ~= 0 then
@@ -75,18 +75,27 @@ local function parse(args, width)
 end
 
 
-Receipt.groups_of_call = parse
+-- The results for that many handles, before any of them has succeeded.
+function Receipt.all_stale(total)
+    local results = {}
+
+    for i = 1, total do
+        results[i] = '0'
+    end
+
+    return results
+end
 
 
 -- Reads a queue.  Returns its plan and the fields s, cur, t, nb, nf
 -- of its hot hash, or nothing where the generation is gone; and as the third
 -- the moment at which or before which was sent what outlived retention.
-local function open(root, q, gen, now)
+function Receipt.open(root, q, gen, now)
     local h = call('HMGET', Keys.hot(root, q), 's', 'cur', 't', 'nb', 'nf')
     local p = h[1] and Keys.plan(root, h[1])
 
     if p and not p.sub then
-        Records.check_queue(p.settings)
+        Report.check_record(p.settings, 'queue')
     end
 
     if not p or p.gen ~= gen or (p.sub and not Context.subs) then
@@ -96,91 +105,12 @@ local function open(root, q, gen, now)
     return p, h, now >= tonumber(h[3]) and now - p.ret or nil
 end
 
-Receipt.open = open
-
 
 -- Checks the format of a call's further queues before the first is changed.
 function Receipt.check_runs(root, runs)
     for index = 2, #runs do
-        Records.check_queue(Keys.queue(root, runs[index].q))
+        Report.check_record(Keys.queue(root, runs[index].q), 'queue')
     end
-end
-
-
--- The records of a run's batches: false where there is none.
-local function batch_records(p, h, run)
-    if h[4] == '0' then
-        return {}
-    end
-
-    if #run == 1 then
-        return { call('HGET', p.e, run[1].token) }
-    end
-
-    local tokens = {}
-
-    for i = 1, #run do
-        tokens[i] = run[i].token
-    end
-
-    return call('HMGET', p.e, unpack(tokens))
-end
-
-
--- The moment of receive and the ids of a record.
-local function split(record)
-    local blank = find(record, ' ', 1, true)
-    return sub(record, 1, blank - 1), sub(record, blank + 1)
-end
-
-
--- Whether text is all the ids of a record, in order, and none of them outlived
--- retention.
-local function whole(record, text, cutoff)
-    local blank = find(record, ' ', 1, true)
-
-    return #record == blank + #text and find(record, text, blank + 1, true)
-           and not (cutoff
-                    and Lib.sent(match(text, '^[^ ]+')) <= cutoff)
-end
-
-
-local function add_singles(singles, g)
-    local n = #singles
-
-    for i = 1, g.n do
-        singles[n + 1], singles[n + 2] = g.ids[i], g.token
-        singles[n + 3] = g.at + i
-        n = n + 3
-    end
-end
-
-
--- The states of single messages, false where the token does not hold them, and
--- their ids.  singles has triples of id, token, place in the reply.
-local function held(p, singles, cutoff)
-    local ids, n = {}, 0
-
-    for i = 1, #singles, 3 do
-        n = n + 1
-        ids[n] = singles[i]
-    end
-
-    local states = call('HMGET', p.d, unpack(ids))
-
-    for i = 1, n do
-        local token = singles[i * 3 - 1]
-
-        if states[i]
-            and ((sub(states[i], 1, #token + 1) ~= token .. ':'
-                  and not Reason.follows(states[i], token))
-                 or (cutoff and Lib.sent(ids[i]) <= cutoff))
-        then
-            states[i] = false
-        end
-    end
-
-    return states, ids
 end
 
 
@@ -196,49 +126,47 @@ function Receipt.delay_of(p, g, count)
 end
 
 
--- Moves the ends of single messages, each by what its group says, which are in
--- their order.  Returns the first one, and whether one came to be earlier while
--- somebody waits.
-local function move_singles(p, singles, groups, cutoff, now, out, seen)
-    local states, ids = held(p, singles, cutoff)
-    local moves, k, first, earlier = { p.f, 'XX' }, 2, nil, false
+-- Moves the ends of single messages: the ids, each with a group and a place in
+-- out in singles.  Returns the first end, and whether one came to be earlier
+-- while somebody waits.
+local function move_singles(p, ids, singles, cutoff, now, out, seen)
+    local states = call('HMGET', p.d, unpack(ids))
     local old = p.waits and call('ZMSCORE', p.f, unpack(ids))
+    local moves, first, earlier = {}, nil, false
 
-    for i = 1, #ids do
-        if states[i] and not seen[ids[i]] then
-            local count, last = match(states[i], '^[^:]*:(%d+):%d+:(%d+)$')
-            local moment = min(now + Receipt.delay_of(p, groups[i],
-                                                      tonumber(count)),
-                               last + (groups[i].hold or Limits.HOLD))
+    for i, id in ipairs(ids) do
+        local state, g = states[i], singles[i].group
+
+        if Reason.has_token(state, g.token) and not seen[id]
+            and not (cutoff and Lib.sent(id) <= cutoff)
+        then
+            local count, last = match(state, '^[^:]*:(%d+):%d+:(%d+)$')
+            local moment = min(now + Receipt.delay_of(p, g, tonumber(count)),
+                               last + (g.hold or Limits.HOLD))
 
             -- Backdating the receive makes Limits.HOLD block any later extension.
-            if groups[i].final then
+            if g.final then
                 call('ZCARD', p.f)          -- a key of a wrong type fails here
-                call('HSET', p.d, ids[i],
-                     match(states[i], '^.*:') .. Lib.text(moment - Limits.HOLD))
+                call('HSET', p.d, id,
+                     match(state, '^.*:') .. Lib.text(moment - Limits.HOLD))
             end
 
-            if groups[i].reason or groups[i].is_fatal then
-                local field, history = match(states[i], '^([^:]*)(.*)')
+            if g.reason or g.is_fatal then
+                local field, history = match(state, '^([^:]*)(.*)')
 
                 call('ZCARD', p.f)
-                call('HSET', p.d, ids[i],
-                     Reason.reported(field, groups[i]) .. history)
+                call('HSET', p.d, id, Reason.reported(field, g) .. history)
             end
 
-            moves[k + 1], moves[k + 2] = Lib.text(moment), ids[i]
-            k, seen[ids[i]] = k + 2, true
+            Lib.append_pair(moves, Lib.text(moment), id)
+            out[singles[i].place], seen[id] = '1', true
             first = min(first or moment, moment)
-            out[singles[i * 3]] = '1'
-
-            if old and moment < (tonumber(old[i]) or 0) then
-                earlier = true
-            end
+            earlier = earlier or old and moment < (tonumber(old[i]) or 0)
         end
     end
 
-    if k > 2 then
-        call('ZADD', unpack(moves))
+    if moves[1] then
+        call('ZADD', p.f, 'XX', unpack(moves))
     end
 
     return first, earlier
@@ -258,7 +186,7 @@ end
 -- Moves the ends of a run of groups, each to its ms from now; marks in out.
 -- A group's hold replaces Limits.HOLD.
 function Receipt.move_run(root, run, now, out)
-    local p, h, cutoff = open(root, run.q, run.gen, now)
+    local p, h, cutoff = Receipt.open(root, run.q, run.gen, now)
 
     if not p then
         return
@@ -269,20 +197,16 @@ function Receipt.move_run(root, run, now, out)
         return
     end
 
-    local list = batch_records(p, h, run)
-    local singles, groups, first, earlier = {}, {}, nil, false
+    local ids, singles, first, earlier = {}, {}, nil, false
     local seen = {}                         -- a second mention is over
 
-    for i = 1, #run do
-        local g, record = run[i], list[i]
-
-        if record and i > 1 then
-            record = call('HGET', p.e, g.token)
-        end
+    for _, g in ipairs(run) do
+        local record = h[4] ~= '0' and call('HGET', p.e, g.token)
+        local received, batch = match(record or '', '^(%d+) (.*)$')
 
         if record
             and (g.final or g.reason or g.is_fatal or mentioned(g, seen)
-                 or not whole(record, g.text, cutoff))
+                 or batch ~= g.text or cutoff and Lib.sent(g.ids[1]) <= cutoff)
         then
             Batch.explode(p, g.token, record)
             record = nil
@@ -290,7 +214,7 @@ function Receipt.move_run(root, run, now, out)
 
         if record then
             local moment = min(now + Receipt.delay_of(p, g, 1),
-                               split(record) + (g.hold or Limits.HOLD))
+                               received + (g.hold or Limits.HOLD))
 
             if p.waits
                 and moment < tonumber(call('ZSCORE', p.b, g.token) or 0)
@@ -306,19 +230,18 @@ function Receipt.move_run(root, run, now, out)
             end
 
         else
-            add_singles(singles, g)
-
-            for _ = 1, g.n do
-                groups[#groups + 1] = g
+            for k, id in ipairs(g.ids) do
+                ids[#ids + 1] = id
+                singles[#ids] = { group = g, place = g.at + k }
             end
         end
     end
 
-    if singles[1] then
-        local moment, sooner = move_singles(p, singles, groups, cutoff, now, out,
-                                              seen)
+    if ids[1] then
+        local moment, sooner = move_singles(p, ids, singles, cutoff, now, out,
+                                            seen)
 
-        first = moment and min(first or moment, moment) or first
+        first = Lib.earlier(first, moment)
         earlier = earlier or sooner
     end
 
@@ -337,17 +260,13 @@ end
 -- The reply is that of ack.
 -- Cost: O(n * log in flight), with one read of each queue named.
 function Receipt.visibility(root, args)
-    local list, total = parse(args, 5)
+    local list, total = Receipt.groups_of_call(args, 5)
 
     if not list then
         return Report.wrong('visibility')
     end
 
-    local out, now = {}, Context.now()
-
-    for i = 1, total do
-        out[i] = '0'
-    end
+    local out, now = Receipt.all_stale(total), Context.now()
 
     for i = 1, #list do
         for _, g in ipairs(list[i]) do

@@ -29,6 +29,14 @@ function Receive.read_receive(key)
 end
 
 
+-- Returns a queue's current descriptor and those fields.
+function Receive.reread(queue)
+    local descriptor, fields = Receive.read_receive(queue.hot)
+
+    return Keys.plan(queue.root, descriptor), fields
+end
+
+
 function Receive.state(fields)
     return { cursor = fields[2], next_due = fields[3] + 0,
              batched = fields[4] + 0, single = fields[5] + 0 }
@@ -212,7 +220,7 @@ end
 -- empty reply with wait > 0, the next change publishes a notification.
 -- Errors: NOQUEUE.  Cost: O(max * log in flight).
 -- A caller that has the results of Keys.find() can pass them.
-local function receive(root, requests, queue, fields)
+function Receive.handle_receive(root, requests, queue, fields)
     local request, served = requests[1], 0
 
     if not queue then
@@ -257,19 +265,14 @@ local function receive(root, requests, queue, fields)
         end
 
         if queue then
-            local descriptor
-
-            descriptor, fields = Receive.read_receive(queue.hot)
-            queue = Keys.plan(root, descriptor)
+            queue, fields = Receive.reread(queue)
         end
     end
 end
-
-Receive.handle_receive = receive
 
 
 -- receive_sqs: receive that marks its deliveries as those of SQS.
 function Receive.receive_sqs(root, requests)
     Context.receive_mark = History.MARK
-    receive(root, requests)
+    Receive.handle_receive(root, requests)
 end

@@ -15,33 +15,15 @@ local concat, table_insert, min = table.concat, table.insert, math.min
 local STEP = 50             -- expired messages or dead letters per receive
 
 
-local function first_score(key)
-    return tonumber(call('ZRANGE', key, '0', '0', 'WITHSCORES')[2])
-end
+function ReceiveDue.read_due_times(queue)
+    local due = { single = Lib.first_score(queue[Key.deadlines]),
+                  delay = Lib.first_score(queue[Key.delays]),
+                  batch = Lib.first_score(queue[Key.batch_deadlines]) }
 
-
-local function first_score_after(key, time)
-    return tonumber(call('ZRANGEBYSCORE', key, '(' .. time, '+inf',
-                         'WITHSCORES', 'LIMIT', '0', '1')[2])
-end
-
-
-local function earlier(one, other)
-    return one and other and min(one, other) or one or other
-end
-
-
-local function read_due_times(queue)
-    local due = { single = first_score(queue[Key.deadlines]),
-                  delay = first_score(queue[Key.delays]),
-                  batch = first_score(queue[Key.batch_deadlines]) }
-
-    due.first = earlier(earlier(due.single, due.delay), due.batch)
+    due.first = Lib.earlier(Lib.earlier(due.single, due.delay), due.batch)
 
     return due
 end
-
-ReceiveDue.read_due_times = read_due_times
 
 
 -- Removes expired messages and splits batches that timed out.  Returns the
@@ -259,9 +241,10 @@ local function retry_time(queue, receive, due, is_full)
     end
 
     if is_full then
-        return earlier(
-            first_score_after(queue[Key.deadlines], receive.now_text),
-            first_score_after(queue[Key.batch_deadlines], receive.now_text))
+        local after = '(' .. receive.now_text
+
+        return Lib.earlier(Lib.first_score(queue[Key.deadlines], after),
+                           Lib.first_score(queue[Key.batch_deadlines], after))
     end
 
     return due.first
@@ -288,21 +271,21 @@ function ReceiveDue.receive_due(queue, state, claim, visibility, now)
         state = catch_up(queue, state, receive)
     end
 
-    local due = read_due_times(queue)
+    local due = ReceiveDue.read_due_times(queue)
     local is_full = apply_limit(queue, state, receive)
 
     take(queue, state, receive, due)
     reply[Reply.WORDS] = concat(receive.words, ' ')
 
     if receive.deliveries[1] or receive.gone[1] or receive.dead_letters[1] then
-        due = read_due_times(queue)
+        due = ReceiveDue.read_due_times(queue)
 
     elseif receive.words[2] then        -- only new messages
-        due.first = earlier(due.first,
-                            receive.deadline + Receive.backoff(queue, 1))
+        due.first = Lib.earlier(due.first,
+                                receive.deadline + Receive.backoff(queue, 1))
     end
 
-    local next_due = earlier(state.next_due, due.first)
+    local next_due = Lib.earlier(state.next_due, due.first)
 
     if receive.words[2] then
         if queue.mrc > 0 then

@@ -18,17 +18,6 @@ local MAX_DELAY = 900000            -- ms
 function Records.names_copy(root) return root .. ':n2' end
 
 
--- Aborts the call if the queue with this settings hash has an unknown
--- format.
-function Records.check_queue(key)
-    local version = call('HGET', key, 'v')
-
-    if version and version ~= Lib.SCHEMA then
-        Report.check_version(version, 'queue', call('HGET', key, 'name'))
-    end
-end
-
-
 -- Returns the id of the queue with this name, or nothing.
 function Records.queue_id(root, name)
     local queue_id = call('HGET', Keys.names(root), name)
@@ -56,13 +45,12 @@ function Records.restore_listing(root)
         return
     end
 
-    local fields, names = call('HGETALL', Keys.names(root)), {}
+    local names = Lib.names(call('HGETALL', Keys.names(root)))
 
     Report.damage('the queue list was incomplete')
 
-    for index = 1, #fields, 2 do
-        names[#names + 1] = fields[index]
-        try('ZADD', Keys.listing(root), '0', fields[index])
+    for _, name in ipairs(names) do
+        try('ZADD', Keys.listing(root), '0', name)
     end
 
     return names
@@ -129,23 +117,19 @@ function Records.load_settings(root, queue_id)
 end
 
 
--- Finds the generation that holds messages.  An older node purges without
--- recording the generation in the settings, so later ones are probed.
-local function find_generation(root, queue_id)
-    local first = tonumber(call('HGET', Keys.queue(root, queue_id), 'gen')
-                           or 1)
-
-    for generation = first, first + PURGES_PROBED do
+-- Returns the generation, as text, that holds messages, or else the first one.
+function Records.find_generation(root, queue_id, first, last)
+    for generation = first, last do
         local suffix = queue_id .. ':' .. Lib.text(generation)
 
         if call('EXISTS', root .. ':m:' .. suffix, root .. ':z:' .. suffix,
                 root .. ':u:' .. suffix) > 0
         then
-            return generation
+            return Lib.text(generation)
         end
     end
 
-    return first
+    return Lib.text(first)
 end
 
 
@@ -158,10 +142,12 @@ function Records.restore_state(root, queue_id)
         return
     end
 
-    local now = Context.now()
-    local packed = Keys.pack('1', queue_id,
-                             Lib.text(find_generation(root, queue_id)), '0-0',
-                             settings)
+    -- An older node purges without recording the generation in the settings, so
+    -- later ones are probed.
+    local first = tonumber(call('HGET', Keys.queue(root, queue_id), 'gen') or 1)
+    local now, generation = Context.now(), Records.find_generation(
+        root, queue_id, first, first + PURGES_PROBED)
+    local packed = Keys.pack('1', queue_id, generation, '0-0', settings)
     local plan = Keys.plan(root, packed)
 
     Report.damage('the state hash of queue "' .. plan.name .. '" was lost')
@@ -201,7 +187,7 @@ function Records.read_state(root, queue_id, read)
     local packed, fields = read(key)
 
     if packed then
-        Records.check_queue(Keys.queue(root, queue_id))
+        Report.check_record(Keys.queue(root, queue_id), 'queue')
 
         return packed, fields
     end

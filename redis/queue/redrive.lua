@@ -7,7 +7,8 @@ local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Count = require('lib.report'), require('queue.count')
 local Dead, Keys = require('queue.dead'), require('queue.keys')
 local Limits, Records = require('queue.limits'), require('queue.records')
-local call, byte, match, sub = redis.call, string.byte, string.match, string.sub
+local Receive = require('queue.receive')
+local call, match = redis.call, string.match
 local table_remove, max, min = table.remove, math.max, math.min
 
 -- What has no queue to go back to stays, and is not looked at again unless a
@@ -52,7 +53,7 @@ end
 local function look(v, id, entry)
     v.seen = v.seen + 1
 
-    return { id = id, origin = entry and Dead.entry_field(entry, 'o'),
+    return { id = id, origin = entry and Lib.by_name(entry[2]).o,
              size = Dead.entry_size(entry) }
 end
 
@@ -107,11 +108,9 @@ local function redrive_due(v, p, index, from, to_of, now)
         local list = {}
 
         for i, id in ipairs(ids) do
-            local delayed = byte(id) == 122
-            local raw = delayed and sub(id, 2) or id
+            local stream, raw = Receive.locate(p, id)
 
-            list[i] = look(v, id, call('XRANGE', delayed and p.z or p.m, raw,
-                                       raw)[1])
+            list[i] = look(v, id, call('XRANGE', stream, raw, raw)[1])
         end
 
         if not move_all(v, p, list, to_of, now, stay) then
@@ -183,8 +182,7 @@ local function take(v, c, g, to_of)
           and (received[1] or g.h <= g.t)
     do
         local seq = received[1] and received[1].seq or g.h
-        local field = g.gid .. ':' .. Lib.text(seq)
-        local value = call('HGET', p.u, field)
+        local value, field = Fifo.read_message(p, g, seq)
         local ms, _, due, _, origin = Fifo.head(value or '0-0::0::')
         local next_to = value and to_of(origin)
 
@@ -222,8 +220,7 @@ local function redrive_group(v, p, name, to_of, now, cutoff)
         c = Fifo.open_fifo(p, now)
     end
 
-    local record = call('HGET', p.g, name)
-    local g = record and Fifo.group(name, record)
+    local g = Fifo.read_group(p, name)
     local to, list, left, gone
 
     if g and not g.received and FifoRemove.skip_gap(p, g) then
@@ -248,7 +245,7 @@ local function redrive_group(v, p, name, to_of, now, cutoff)
     Fifo.close_fifo(c)
     v.seen = v.seen + 1 + (list and #list or 0)
 
-    return to or not record
+    return to or not g
 end
 
 
@@ -283,7 +280,7 @@ function Redrive.redrive_destination(plan, ref)
         return
     end
 
-    local destination = Keys.find(plan.root, ref, Keys.read_plan)
+    local destination = Keys.find_plan(plan.root, ref)
 
     if not destination then
         return nil, Report.err('NODEST', 'no such queue')
@@ -318,13 +315,7 @@ end
 -- another kind), DESTSELF.
 -- Cost: O(log in flight) for each of at most 1,000 messages; it stops after
 -- 2 MiB.
-function Redrive.redrive(root, args)
-    local p = Keys.find(root, args.ref, Keys.read_plan)
-
-    if not p then
-        return Report.noqueue()
-    end
-
+Redrive.redrive = Keys.with_plan(function(_, args, p)
     local dest, failure = Redrive.redrive_destination(p, args.destination)
 
     if failure then
@@ -334,6 +325,5 @@ function Redrive.redrive(root, args)
     local now = Context.now()
     local moved, more = Redrive.redrive_step(p, dest, args.limit, now)
 
-    return { moved, ((p.fifo and Count.counts_fifo or Count.counts)(p, now)),
-             more and 1 or 0 }
-end
+    return { moved, (Count.counts(p, now)), more and 1 or 0 }
+end)

@@ -7,7 +7,6 @@ local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Dead = require('lib.report'), require('queue.dead')
 local Limits = require('queue.limits')
 local call, format, table_insert = redis.call, string.format, table.insert
-local floor = math.floor
 
 local STEP = 100                    -- groups per call
 
@@ -54,19 +53,13 @@ function Repair.repair_standard(plan, now, has_delayed)
 end
 
 
-local function is_stored(plan, group, sequence)
-    return call('HEXISTS', plan.u, group.gid .. ':' .. Lib.text(sequence))
-           == 1
-end
-
-
 -- Rebuilds a group's lost delivery state from the messages before its head.
 -- Acknowledged messages leave gaps, but none longer than one receive.
 local function find_received(plan, group)
     local entries, gap, sequence = {}, 0, group.h - 1
 
     while sequence > 0 and gap < (plan.sub and Lib.BATCH or Limits.PACK) do
-        if is_stored(plan, group, sequence) then
+        if Fifo.is_stored(plan, group, sequence) then
             table_insert(entries, 1, { seq = sequence, token = '-',
                                        count = 0, first = '0', last = 0,
                                        moment = 0 })
@@ -95,22 +88,16 @@ local function skip_lost(plan, group)
     end
 
     for _ = 1, STEP do
-        if group.h == stored or is_stored(plan, group, group.h) then
+        if group.h == stored or Fifo.is_stored(plan, group, group.h) then
             return
         end
 
         group.h = group.h + 1
     end
 
-    while group.h < stored do
-        local middle = floor((group.h + stored) / 2)
-
-        if is_stored(plan, group, middle) then
-            stored = middle
-        else
-            group.h = middle + 1
-        end
-    end
+    group.h = Lib.bisect(group.h, stored, function(sequence)
+        return not Fifo.is_stored(plan, group, sequence)
+    end)
 end
 
 
@@ -132,7 +119,7 @@ function Repair.repair_group(change, group)
     end
 
     for _, entry in ipairs(entries) do
-        if is_stored(plan, group, entry.seq) then
+        if Fifo.is_stored(plan, group, entry.seq) then
             kept[#kept + 1] = entry
         elseif entry.moment > 0 then
             change.nf = change.nf - 1

@@ -8,10 +8,10 @@
 local Scan = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Dead, Limits = require('queue.dead'), require('queue.limits')
-local Receive = require('queue.receive')
+local Receive, Fifo = require('queue.receive'), require('fifo.fifo')
 local ReceiveNew = require('queue.receive_new')
 local append_pair, call, format = Lib.append_pair, redis.call, string.format
-local match, concat, floor = string.match, table.concat, math.floor
+local match, concat = string.match, table.concat
 local max, min = math.max, math.min
 
 local PAGE = 50                     -- index members read at once
@@ -85,8 +85,7 @@ end
 
 -- Reads a FIFO queue's message.
 function Scan.scan_value(scan, group, sequence)
-    local value = call('HGET', scan.plan.u,
-                       group.gid .. ':' .. Lib.text(sequence))
+    local value = Fifo.read_message(scan.plan, group, sequence)
 
     count_read(scan, value and #value or 0)
 
@@ -108,18 +107,9 @@ local function rank_of(key, position)
     local low = call('ZCOUNT', key, '-inf', '(' .. position.score)
     local high = call('ZCOUNT', key, '-inf', position.score)
 
-    while low < high do
-        local middle = floor((low + high) / 2)
-
-        if Lib.before(call('ZRANGE', key, middle, middle)[1], position.member)
-        then
-            low = middle + 1
-        else
-            high = middle
-        end
-    end
-
-    return low
+    return Lib.bisect(low, high, function(rank)
+        return Lib.before(call('ZRANGE', key, rank, rank)[1], position.member)
+    end)
 end
 
 

@@ -139,8 +139,7 @@ function Schedule.waiting_since(queue, state, length, first_sent)
     end
 
     local delays = queue[Key.delays]
-    local since = tonumber(call('ZRANGE', delays, '0', '0', 'WITHSCORES')[2])
-                  or math.huge
+    local since = Lib.first_score(delays) or math.huge
 
     if call('ZCARD', delays) < length then
         since = min(since, first_received(queue))

@@ -14,7 +14,6 @@ local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Dead = require('lib.report'), require('queue.dead')
 local Schedule = require('queue.schedule')
 local call, try, floor, max = redis.call, redis.pcall, math.floor, math.max
-local min = math.min
 
 local EVENTS = { ex = 'has messages that expired unacknowledged',
                  dl = 'is dead-lettering messages',
@@ -52,7 +51,7 @@ local function stream(key)
         return 0, 0
     end
 
-    local info, has = try('XINFO', 'STREAM', key), {}
+    local info = try('XINFO', 'STREAM', key)
 
     -- Without XINFO, the number of entries ever added is unknown.
     if info.err then
@@ -63,10 +62,7 @@ local function stream(key)
         return call('XLEN', key), nil, head and Lib.sent(head[1])
     end
 
-    for i = 1, #info, 2 do
-        has[info[i]] = info[i + 1]
-    end
-
+    local has = Lib.by_name(info)
     local first, last = has['first-entry'], has['last-entry']
 
     Context.spend(Dead.entry_size(first) + Dead.entry_size(last))
@@ -95,8 +91,7 @@ function Totals.totals(p)
 
         totals.sent, held = m_came and z_came and m_came + z_came or 0, m + z
         z_first = z_first and Schedule.waiting_since(p, scheduled, z, z_first)
-        oldest = m_first and z_first and min(m_first, z_first)
-                 or m_first or z_first
+        oldest = Lib.earlier(m_first, z_first)
     end
 
     totals.acknowledged = max(0, totals.sent - held - totals.expired

@@ -27,33 +27,30 @@ function Undo.undo(root, q, gen, token, ids, now)
     end
 
     local states, text = call('HMGET', p.d, unpack(ids)), Lib.text(now)
-    local back, moments, seen, n = { p.d }, { p.f }, {}, 0
+    local back, moments, seen = {}, {}, {}
 
-    for i = 1, #states do
-        local id = ids[i]
+    for i, id in ipairs(ids) do
         local by, count, first, last = match(states[i] or '',
                                              '^(%d+):(%d+):(%d+):(%d+)$')
 
         if by == token and not seen[id] then
-            count = count - 1
-            n, seen[id] = n + 1, true
-            back[n * 2] = id
-            back[n * 2 + 1] = '-:' .. count .. ':' .. (count > 0 and first or 0)
-                              .. ':' .. last
-            moments[n * 2], moments[n * 2 + 1] = text, id
+            count, seen[id] = count - 1, true
+            Lib.append_pair(back, id, '-:' .. count .. ':'
+                            .. (count > 0 and first or 0) .. ':' .. last)
+            Lib.append_pair(moments, text, id)
         end
     end
 
-    if n > 0 then
+    if back[1] then
         call('ZCARD', p.f)                  -- a key of a wrong type fails here
-        call('HSET', unpack(back))
-        call('ZADD', unpack(moments))
+        call('HSET', p.d, unpack(back))
+        call('ZADD', p.f, unpack(moments))
 
         Keys.ends(p, h[3], now)
         Keys.wake(p)
     end
 
-    return n
+    return #back / 2
 end
 
 

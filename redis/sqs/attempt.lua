@@ -78,13 +78,7 @@ local receive = Coalesce.one_request(Receive.receive_sqs)
 -- Returns the token that holds the messages, then the reply of receive.
 -- Errors: NOQUEUE.
 -- Cost: that of receive.
-function Attempt.sqs_receive(root, args)
-    local plan = Keys.find(root, args[1] or '', Keys.read_plan)
-
-    if not plan then
-        return Report.noqueue()
-    end
-
+Attempt.sqs_receive = Keys.with_plan(function(root, args, plan)
     local timeout = args[3] == '' and plan.vt or tonumber(args[3] or '')
 
     if #args ~= 6 or not timeout then
@@ -118,4 +112,4 @@ function Attempt.sqs_receive(root, args)
     end
 
     return { tonumber(token), unpack(reply) }
-end
+end)

@@ -41,11 +41,8 @@ local function describe(tasks)
     local reply = { #tasks }
 
     for _, task in ipairs(tasks) do
-        for _, field in ipairs({ 'id', 'status', 'destination_name', 'rate',
-                                 'moved', 'total', 'started' })
-        do
-            reply[#reply + 1] = task[field]
-        end
+        Lib.append(reply, task.id, task.status, task.destination_name,
+                   task.rate, task.moved, task.total, task.started)
     end
 
     return reply
@@ -104,15 +101,9 @@ end
 
 
 local function task_handler(handler)
-    return function(root, args)
-        local plan = Queue.find_settings(root, args.ref)
-
-        if not plan then
-            return Report.noqueue()
-        end
-
+    return Queue.with_settings(function(_, args, plan)
         return handler(plan, args, load_tasks(plan))
-    end
+    end)
 end
 
 

@@ -76,14 +76,8 @@ end
 -- An empty statement removes the label.  policy_id is the Id of a new policy.
 -- Errors: NOQUEUE, LIMIT.
 -- Cost: O(policy size).
-function Policy.sqs_permission(root, args)
+Policy.sqs_permission = Queue.with_settings(function(root, args, plan)
     local ref, label, statement, policy_id = unpack(args)
-    local plan = Queue.find_settings(root, ref)
-
-    if not plan then
-        return Report.noqueue()
-    end
-
     local statements, before, after = split_policy(
         call('HGET', plan.settings, 'a:Policy')
         or '{"Version":"2008-10-17","Id":"' .. policy_id
@@ -112,4 +106,4 @@ function Policy.sqs_permission(root, args)
 
     return SqsQueue.sqs_update(root, {
         '1', 'Policy', statements[1] and policy or '', '0', ref })
-end
+end)

@@ -55,19 +55,8 @@ local function names_with(prefix, fields)
 end
 
 
-local function read_fields(key)
-    local list, fields = call('HGETALL', key), {}
-
-    for index = 1, #list, 2 do
-        fields[list[index]] = list[index + 1]
-    end
-
-    return fields
-end
-
-
 local function check_tag_count(plan, changes)
-    local fields = plan and read_fields(plan.settings) or {}
+    local fields = plan and Lib.by_name(call('HGETALL', plan.settings)) or {}
 
     for field, value in pairs(changes) do
         fields[field] = value
@@ -142,8 +131,8 @@ local function with_metadata_read(wrapped)
             return queue
         end
 
-        local plan = Keys.find(root, args[1], Keys.read_plan)
-        local fields = read_fields(plan.settings)
+        local plan = Keys.find_plan(root, args[1])
+        local fields = Lib.by_name(call('HGETALL', plan.settings))
         local target = plan.dlq ~= '' and Records.load_settings(root, plan.dlq)
         local reply = { #queue, unpack(queue) }
 
@@ -170,37 +159,30 @@ SqsQueue.sqs_count = with_metadata_read(Count.queue_count)
 -- sqs_untag: removes tags; they need not exist.
 -- Errors: NOQUEUE.
 -- Cost: O(keys).
-function SqsQueue.sqs_untag(root, args)
-    local plan = Queue.find_settings(root, args[1])
-
-    if not plan then
-        return Report.noqueue()
-    end
-
+SqsQueue.sqs_untag = Queue.with_settings(function(_, args, plan)
     for index = 2, #args do
         call('HDEL', plan.settings, TAG .. args[index])
     end
 
     return 1
-end
+end)
 
 
 -- sqs_purge: queue_purge that also drops the deduplication windows.
 -- Errors: NOQUEUE.
 -- Cost: O(1).
-function SqsQueue.sqs_purge(root, args)
-    local plan = Queue.find_settings(root, args[1])
-    local reply = Queue.queue_purge(root, args)
-    local current = reply == 1 and call('HGET', plan.hot, 'dw')
+SqsQueue.sqs_purge = Queue.with_settings(function(root, args, plan)
+    Queue.queue_purge(root, args)
+
+    local current = call('HGET', plan.hot, 'dw')
 
     if current then
         local prefix = root .. ':i:' .. plan.q .. ':'
 
         call('UNLINK', prefix .. current, prefix .. Lib.text(current - 1))
-
-    elseif reply == 1 then
+    else
         Deduplication.forget(plan)
     end
 
-    return reply
-end
+    return 1
+end)

@@ -113,13 +113,8 @@ end
 -- Reply: one character per receipt: 0 no effect, 1 applied, 2 ref names
 -- another queue, 3 a FIFO delete came too late.  Errors: NOQUEUE.
 -- Cost: O(n * log in flight).
-function Stale.sqs_stale(root, args)
-    local queue = Keys.find(root, args[1] or '', Keys.read_plan)
+Stale.sqs_stale = Keys.with_plan(function(_, args, queue)
     local outcomes = {}
-
-    if not queue then
-        return Report.noqueue()
-    end
 
     if #args % RECEIPT_ARGS ~= 2 then
         return Report.wrong('sqs_stale')
@@ -139,4 +134,4 @@ function Stale.sqs_stale(root, args)
     end
 
     return concat(outcomes)
-end
+end)
