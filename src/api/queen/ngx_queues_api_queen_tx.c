@@ -413,6 +413,7 @@ ngx_queues_api_queen_tx_done(ngx_queues_api_t *api,
         /* the error that the ack would get by itself, and its id */
 
         item.ack = &ctx->tx.acks[result->index];
+        item.error = NULL;
         text = ngx_queues_api_queen_verdict(&item);
 
         ngx_queues_api_queen_tx_failed(api, "ack_rejected",
