@@ -35,7 +35,7 @@ services:
       setup: { condition: service_completed_successfully }
       redis: { condition: service_healthy }
 
-  # docs/operations.md explains the settings. Only the other services can connect.
+  # docs/operations.md explains the settings. No password, so publish no port.
   redis:
     image: redis:8
     command: >

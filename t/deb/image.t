@@ -66,6 +66,7 @@ sub run_service {
     my $environment = $service->{environment} // {};
 
     return start(qw/buildah run/,
+        ($service->{user} ? ('--user', $service->{user}) : ()),
         '-v', "$dir/conf.d:/etc/nginx/conf.d:ro",
         (map { ('-e', "$_=$environment->{$_}") } keys %$environment),
         (map { ('-v', "$dir/$_->{source}:$_->{target}"
@@ -141,6 +142,8 @@ refused({ %valid, QUEUES_SECRET_FILE => '/etc/passwd' }, qr/not both/,
         'with a value and a file');
 refused({ %valid, QUEUES_API_KEYS_FILE => '/etc/shadow' },
         qr/QUEUES_API_KEYS_FILE .* user 33/, 'with an unreadable file');
+refused({ %valid, QUEUES_PROJECT => '' }, qr/QUEUES_PROJECT must be/,
+        'with an empty project');
 refused({ %valid, QUEUES_WORKERS => '1"; user "root' },
         qr/"worker_processes" directive invalid/, 'with a directive in a value');
 
@@ -150,7 +153,8 @@ spurt("$dir/conf.d/inbox.conf", <<"END");
 queues_queue acme/shop/inbox push=app;
 
 server {
-    listen 8000;
+    listen 8080;
+    server_name other.test;     # must not become the default server
 
     location = /_app {
         internal;
@@ -205,11 +209,12 @@ stop($redis->{pid}, 'TERM', 30);
 
 is(setup_key(), $key, 'the key survives a restart');
 
-# The second start takes everything from variables.
+# The second start takes everything from variables, and runs as root.
 
 $redis = start_redis('--requirepass', my $password = 'a "quoted" password');
-$broker = start_broker({ environment => {
-    QUEUES_REDIS           => 'redis://redis:6379',
+$broker = start_broker({ user => 'root', environment => {
+    QUEUES_REDIS           => "redis://redis:6379\r\n",
+    QUEUES_WORKERS         => "1\n",
     QUEUES_REDIS_PASSWORD  => $password,
     QUEUES_SECRET          => slurp("$dir/secrets/secret"),
     QUEUES_API_KEYS        => slurp("$dir/secrets/keys"),
@@ -223,6 +228,8 @@ is($message->{body}, 'hello', 'so does the message');
 ok(client()->post('/v1/receipts/ack',
                   { receiptHandles => [$message->{receiptHandle}] })
    ->{json}{results}[0]{ok}, 'acknowledge');
+is(client()->post("$queues/orders/messages", { body => 'x' x 200_000 })
+   ->{status}, 201, 'workers can buffer a body in a file');
 is_deeply([@{ client()->get("$queues/inbox")->{json}{counts} }
            {qw/visible inFlight/}], [0, 0], 'the last delivery was recorded');
 like(output(qw{curl -sS --noproxy * --aws-sigv4 aws:amz:us-east-1:sqs -u},
