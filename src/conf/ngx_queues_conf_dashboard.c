@@ -100,20 +100,14 @@ ngx_queues_conf_set_dashboard(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 static ngx_int_t
 ngx_queues_conf_dashboard_prefix(ngx_str_t *prefix)
 {
-    u_char      c;
-    ngx_uint_t  i;
-
-    for (i = 0; i < prefix->len; i++) {
-        c = prefix->data[i];
-
-        if (c == '/' ? i + 1 == prefix->len || prefix->data[i + 1] == '/'
-                     : i == 0 || !(isalnum(c) || memchr("-_.~", c, 4)))
-        {
-            return NGX_ERROR;
-        }
+    if (prefix->len == 0) {
+        return NGX_OK;
     }
 
-    return NGX_OK;
+    return (prefix->data[0] == '/' && prefix->data[prefix->len - 1] != '/'
+            && ngx_queues_base_consists_of(prefix, "/-_.~")
+            && ngx_strnstr(prefix->data, "//", prefix->len) == NULL)
+           ? NGX_OK : NGX_ERROR;
 }
 
 

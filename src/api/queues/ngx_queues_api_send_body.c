@@ -76,8 +76,7 @@ ngx_queues_api_attribute_error(ngx_str_t *name,
     ngx_queues_base_json_value_t *value)
 {
     u_char      decoded[NGX_QUEUES_API_ATTRIBUTE_NAME];
-    u_char      c;
-    ngx_uint_t  i, len;
+    ngx_uint_t  len;
 
     len = ngx_queues_base_json_decoded_length(name);
 
@@ -87,13 +86,9 @@ ngx_queues_api_attribute_error(ngx_str_t *name,
 
     (void) ngx_queues_base_json_decode(decoded, name);
 
-    for (i = 0; i < len; i++) {
-        c = decoded[i];
-
-        if (!isalnum(c) && c != '_' && c != '.' && c != '-') {
-            return "must have names of letters, digits, \"_\", \".\" and "
-                   "\"-\" only";
-        }
+    if (!ngx_queues_base_consists_of(&(ngx_str_t) { len, decoded }, "_.-")) {
+        return "must have names of letters, digits, \"_\", \".\" and "
+               "\"-\" only";
     }
 
     if (len >= 5 && ngx_strncasecmp(decoded, (u_char *) "ezgh.", 5) == 0) {
