@@ -323,9 +323,19 @@ ngx_queues_api_receive_answer(ngx_queues_api_t *api,
 static void
 ngx_queues_api_receive_empty(ngx_queues_api_t *api)
 {
+    ngx_queues_api_receive_t *ctx = api->data;
+
     ngx_queues_json_t  out;
 
+    static u_char  empty[] = "{\"messages\":[]}";
+
     api->op->note->messages = 0;
+
+    if (ctx->acks == NULL) {
+        ngx_queues_api_answer(api, NGX_HTTP_OK, empty,
+                              empty + sizeof(empty) - 1);
+        return;
+    }
 
     ngx_queues_api_begin(api, &out, 0);
     ngx_queues_json_array(&out, "messages");
