@@ -285,7 +285,7 @@ sub worker_pids {
     return @pids if $options{all};
 
     return grep {
-        slurp("/proc/$_/cmdline") =~ /^nginx: worker process(?! is shutting)/
+        slurp("/proc/$_/cmdline") =~ /^\w+: worker process(?!.* is shutting)/
     } @pids;
 }
 
