@@ -144,8 +144,9 @@ refused({ %valid, QUEUES_API_KEYS_FILE => '/etc/shadow' },
         qr/QUEUES_API_KEYS_FILE .* user 33/, 'with an unreadable file');
 refused({ %valid, QUEUES_PROJECT => '' }, qr/QUEUES_PROJECT must be/,
         'with an empty project');
-refused({ %valid, QUEUES_WORKERS => '1"; user "root' },
-        qr/"worker_processes" directive invalid/, 'with a directive in a value');
+refused({ %valid, QUEUES_WORKERS => 0 }, qr/QUEUES_WORKERS/, 'without workers');
+refused({ %valid, QUEUES_REDIS_MODE => 'standalone"; queues_push "off' },
+        qr/invalid "queues_redis_mode standalone";/, 'with a directive in a value');
 
 my $endpoint = NgxQueues::Endpoint->new(plain => 1);
 
