@@ -1,8 +1,8 @@
 
 /*
  * Preloaded into a test's Redis: shifts its wall clock by the number of
- * seconds in the file $CLOCK_OFFSET_FILE, a native 32-bit integer.  It uses no
- * dlsym(), which would deadlock in Redis's allocator at startup.
+ * microseconds in the file $CLOCK_OFFSET_FILE, a native 64-bit integer.  It
+ * uses no dlsym(), which would deadlock in Redis's allocator at startup.
  */
 
 #include <fcntl.h>
@@ -15,7 +15,10 @@
 #include <unistd.h>
 
 
-static volatile int32_t  *offset;
+#define NANOSECONDS  1000000000LL
+
+
+static volatile int64_t  *offset;
 
 
 __attribute__((constructor)) static void
@@ -29,7 +32,7 @@ map_offset(void)
         abort();
     }
 
-    mapped = mmap(NULL, sizeof(int32_t), PROT_READ, MAP_SHARED,
+    mapped = mmap(NULL, sizeof(int64_t), PROT_READ, MAP_SHARED,
                   open(path, O_RDONLY), 0);
     if (mapped == MAP_FAILED) {
         abort();
@@ -42,12 +45,23 @@ map_offset(void)
 int
 clock_gettime(clockid_t id, struct timespec *now)
 {
-    if (syscall(SYS_clock_gettime, id, now) != 0) {
+    int64_t  nanoseconds;
+
+    if (id != CLOCK_REALTIME) {
+        return (int) syscall(SYS_clock_gettime, id, now);
+    }
+
+    /* reads the machine's clock without a system call */
+
+    if (timespec_get(now, TIME_UTC) == 0) {
         return -1;
     }
 
-    if (offset && id == CLOCK_REALTIME) {
-        now->tv_sec += *offset;
+    if (offset) {
+        nanoseconds = now->tv_sec * NANOSECONDS + now->tv_nsec + *offset * 1000;
+
+        now->tv_sec = nanoseconds / NANOSECONDS;
+        now->tv_nsec = nanoseconds % NANOSECONDS;
     }
 
     return 0;

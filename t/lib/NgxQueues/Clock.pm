@@ -1,13 +1,17 @@
 package NgxQueues::Clock;
 
-# A wall clock that a test can shift, for the Redis that it starts.
+# A wall clock that a test can shift, for the processes that it starts.
 #
 #     my $clock = NgxQueues::Clock->new;
-#     my $redis = $clock->run(sub { NgxQueues::RedisServer->new });
+#     my $redis = NgxQueues::RedisServer->new(clock => $clock);
 #     $clock->set(3600);               an hour ahead of the machine's clock
+#     $clock->advance(0.5);            and half a second more
+#     $clock->now;                     its Unix time, in seconds
 
 use strict;
 use warnings;
+
+use Time::HiRes ();
 
 use NgxQueues::Process qw/spurt temp_dir/;
 
@@ -25,9 +29,17 @@ sub new {
             or die "cannot compile clock.c\n";
     }
 
-    spurt("$dir/offset", pack 'l', 0);
+    spurt("$dir/offset", pack 'q', 0);
 
-    return bless { file => "$dir/offset" }, $class;
+    return bless { file => "$dir/offset", offset => 0 }, $class;
+}
+
+# The environment of a process that uses this clock.
+
+sub env {
+    my ($self) = @_;
+
+    return (LD_PRELOAD => $library, CLOCK_OFFSET_FILE => $self->{file});
 }
 
 # The processes that the code starts use this clock.
@@ -35,7 +47,7 @@ sub new {
 sub run {
     my ($self, $code) = @_;
 
-    local @ENV{qw/LD_PRELOAD CLOCK_OFFSET_FILE/} = ($library, $self->{file});
+    local %ENV = (%ENV, $self->env);
 
     return $code->();
 }
@@ -44,9 +56,24 @@ sub set {
     my ($self, $seconds) = @_;
 
     open my $file, '+<', $self->{file} or die "$self->{file}: $!\n";
-    syswrite $file, pack 'l', $seconds or die "$self->{file}: $!\n";
+    syswrite $file, pack 'q', sprintf '%.0f', $seconds * 1e6
+        or die "$self->{file}: $!\n";
+
+    $self->{offset} = $seconds;
 
     return close $file;
+}
+
+sub advance {
+    my ($self, $seconds) = @_;
+
+    return $self->set($self->{offset} + $seconds);
+}
+
+sub now {
+    my ($self) = @_;
+
+    return Time::HiRes::time() + $self->{offset};
 }
 
 1;

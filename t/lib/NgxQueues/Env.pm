@@ -27,7 +27,7 @@ package NgxQueues::Env;
 # At the end of the file, when nginx is gone, NgxQueues::Check looks into
 # Redis; a problem there, or a report of a sanitizer, fails the file.
 #
-#     use NgxQueues::Env qw/no_redis no_check with_port aof/;
+#     use NgxQueues::Env qw/no_redis no_check with_port aof clock/;
 #
 # What a block does not say can be the usual: an http_config of
 # $TEST_NGINX_QUEUES, queues_api for all paths, and the key of all rights.
@@ -76,7 +76,8 @@ sub import {
     %is = map { $_ => 1 } @options;
 
     for (@options) {
-        die "NgxQueues::Env: $_?" if !/^(?:no_redis|no_check|with_port|aof)$/;
+        die "NgxQueues::Env: $_?"
+            if !/^(?:no_redis|no_check|with_port|aof|clock)$/;
     }
 
     my $dir = temp_dir();
@@ -99,7 +100,8 @@ sub import {
 
     if (!$is{no_redis}) {
         $redis = NgxQueues::RedisTopology->selected(aof => $is{aof},
-            port => $is{with_port}, no_check => $is{no_check});
+            port => $is{with_port}, no_check => $is{no_check},
+            clock => $is{clock});
 
         $env{REDIS_SOCKET} = $redis->socket if $redis->can('socket');
         $env{REDIS_PORT} = $redis->port if $is{with_port};

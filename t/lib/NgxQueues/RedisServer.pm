@@ -9,8 +9,10 @@ package NgxQueues::RedisServer;
 # NgxQueues::Tls->files: a TLS port, $redis->tls_port), config (a list of
 # further options: ['--maxmemory', '10mb']), port_only (no Unix socket),
 # replica_of (another one, with a port: this one is a replica of it), start
-# (0: do not start yet), file (a configuration file).
+# (0: do not start yet), file (a configuration file), clock (1, or an
+# NgxQueues::Clock to share: Redis runs on that clock, $redis->clock).
 #
+#     $redis->advance(30);             moves that clock forward, in seconds
 #     $redis->stop; $redis->cont;      SIGSTOP, SIGCONT
 #     $redis->written;                 waits until all of it is in the file
 #                                      (aof): a kill loses nothing of it
@@ -34,6 +36,7 @@ package NgxQueues::RedisServer;
 use strict;
 use warnings;
 
+use NgxQueues::Clock;
 use NgxQueues::Process qw/spawn gone free_port temp_dir slurp spurt/;
 use NgxQueues::Wait;
 
@@ -48,6 +51,7 @@ sub new {
     $self->{port} = 1 if $self->{port_only} && !$self->{port};
     $self->{port} = free_port() if ($self->{port} || 0) == 1;
     $self->{tls_port} = free_port() if $self->{tls};
+    $self->{clock} = NgxQueues::Clock->new if ($self->{clock} || 0) == 1;
 
     $self->start if $self->{start} // 1;
     $self->synced if $self->{replica_of};
@@ -65,6 +69,8 @@ sub client_port { $_[0]{tls_port} || $_[0]{port} }
 sub tcp_address { ($_[0]{host} // '127.0.0.1') . ':' . $_[0]->client_port }
 sub running { $_[0]{pid} && !$_[0]{stopped} && !gone($_[0]{pid}) }
 sub primaries { $_[0] }
+sub clock { $_[0]{clock} || die "Redis was started without the option clock\n" }
+sub advance { $_[0]->clock->advance($_[1]) }
 sub is_primary { $_[0]->command('ROLE')->[0] eq 'master' }
 
 sub offset {
@@ -132,7 +138,8 @@ sub start {
     }
 
     $self->{stopped} = 0;
-    $self->{pid} = spawn({ out => "$dir/redis.out" },
+    $self->{pid} = spawn({ out => "$dir/redis.out",
+                           env => { $self->{clock} ? $self->{clock}->env : () } },
                          $ENV{REDIS_SERVER} || 'redis-server',
                          $self->{file} // (), @options,
                          @{ $self->{config} || [] }, @more);

@@ -13,7 +13,7 @@ package NgxQueues::RedisTopology;
 #
 #     replicas       per primary
 #     down_after     milliseconds until automatic failover (default: 60000)
-#     password, aof, config, no_check
+#     password, aof, config, no_check, clock
 #                    as in NgxQueues::RedisServer, for every data node
 #     acl            rules for the user "queues", which nginx then logs in as;
 #                    needs password
@@ -27,6 +27,7 @@ package NgxQueues::RedisTopology;
 use strict;
 use warnings;
 
+use NgxQueues::Clock;
 use NgxQueues::Network;
 use NgxQueues::Process qw/gone temp_dir spurt/;
 use NgxQueues::RedisServer;
@@ -39,6 +40,7 @@ sub new {
                        dir => temp_dir() }, $class;
 
     $self->{network} = NgxQueues::Network->new if $self->{relayed};
+    $self->{clock} = NgxQueues::Clock->new if ($self->{clock} || 0) == 1;
     $self->create;
 
     return $self;
@@ -65,6 +67,8 @@ sub selected {
 }
 
 sub network { $_[0]{network} }
+sub clock { $_[0]{nodes}[0]->clock }
+sub advance { $_[0]->clock->advance($_[1]) }
 sub nodes { @{ $_[0]{nodes} } }
 sub running { grep { $_->running } $_[0]->nodes }
 
@@ -102,7 +106,7 @@ sub new_node {
     push @config, qw/--user queues on/, ">$password", split ' ', $self->{acl}
         if $self->{acl};
 
-    my $node = $self->new_server(%$self{qw/password aof no_check/},
+    my $node = $self->new_server(%$self{qw/password aof no_check clock/},
         config => [ @config, @{ $self->{config} || [] } ]);
 
     push @{ $self->{nodes} }, $node;
