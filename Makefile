@@ -252,10 +252,12 @@ compile-commands: $(BUILD)/objs/Makefile
 
 # The upgrade test: the current build against each released commit.
 
-RELEASES := $(BUILD)/release/built $(BUILD)/release-0.2.0/built
+RELEASES := $(BUILD)/release/built $(BUILD)/release-0.2.0/built \
+            $(BUILD)/release-0.3.0/built
 
 $(BUILD)/release/built:       COMMIT = 3a8849c
 $(BUILD)/release-0.2.0/built: COMMIT = 74255eb
+$(BUILD)/release-0.3.0/built: COMMIT = d4e971f0
 
 $(RELEASES): t/tools/release | install-cli
 	@echo 'Building the released commit $(COMMIT)'
