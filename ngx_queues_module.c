@@ -14,7 +14,7 @@
 #include "src/store/core/ngx_queues_store.h"
 #include "src/http/ngx_queues_http.h"
 #include "src/api/core/ngx_queues_api_operations.h"
-#include "src/api/queues/ngx_queues_api_enqueue.h"
+#include "src/api/enqueue/ngx_queues_api_enqueue.h"
 #include "src/push/engine/ngx_queues_push.h"
 
 

@@ -176,7 +176,7 @@ typedef struct {
     ngx_str_t                       project;       /* and likewise */
     ngx_queues_conf_metrics_t      *metrics;
     ngx_queues_conf_dashboard_t    *dashboard;
-    void                           *enqueue;       /* of src/api/queues */
+    void                           *enqueue;       /* of src/api/enqueue */
     ngx_flag_t                      keyless;       /* verify= replaces auth */
     const ngx_queues_conf_api_t    *serves[NGX_QUEUES_CONF_APIS_MAX + 1];
                                                    /* what locations of this

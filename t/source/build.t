@@ -90,7 +90,10 @@ is(join("\n", @hiredis), '', 'hiredis is known to src/redis only');
 is(join("\n", @long_files), '', 'files have at most 600 lines');
 is(join("\n", @long_functions), '', 'functions have at most 100 lines');
 
-# In src/api, a folder may depend on itself and on core; pubsub also on grpc.
+# In src/api, a folder may depend on itself, on core and on those listed here.
+
+my %allowed = map { $_ => 1 }
+    'pubsub grpc', 'declared queues', 'enqueue queues', 'enqueue declared';
 
 my (%code, %defined_in, %calls, @foreign, @from_core);
 
@@ -122,7 +125,7 @@ for my $file (sort keys %code) {
         my ($from, $to) = map { api_folder($_) } $file, $uses{$name};
 
         next if !$to || $to eq $from || $to eq 'core'
-            || "$from $to" eq 'pubsub grpc';
+            || $allowed{"$from $to"};
 
         push @{ $from eq 'core' ? \@from_core : \@foreign }, "$file: $name";
     }

@@ -6,6 +6,56 @@
 #include "ngx_queues_api_site.h"
 
 
+/* "proxy" would become HTTP_PROXY in a CGI program */
+
+const ngx_str_t  ngx_queues_api_connection_headers[] = {
+    ngx_string("accept-encoding"), ngx_string("connection"),
+    ngx_string("content-length"), ngx_string("expect"), ngx_string("host"),
+    ngx_string("keep-alive"), ngx_string("proxy"),
+    ngx_string("proxy-connection"), ngx_string("te"), ngx_string("trailer"),
+    ngx_string("transfer-encoding"), ngx_string("upgrade"), ngx_null_string
+};
+
+
+ngx_uint_t
+ngx_queues_api_connection_header(ngx_str_t *name)
+{
+    const ngx_str_t  *header;
+
+    for (header = ngx_queues_api_connection_headers; header->len; header++) {
+        if (ngx_queues_same_name(header, name)) {
+            return 1;
+        }
+    }
+
+    return 0;
+}
+
+
+/* a header value may have any bytes, so it is read as Latin-1 */
+
+void
+ngx_queues_api_header_latin1(ngx_queues_json_t *out, ngx_str_t *value)
+{
+    u_char  *p, *plain, *last, escape[] = "\\u00XX";
+
+    plain = value->data;
+
+    for (p = plain, last = p + value->len; p < last; p++) {
+
+        if (*p < ' ' || *p > '~' || *p == '"' || *p == '\\') {
+            (void) ngx_hex_dump(&escape[4], p, 1);
+
+            ngx_queues_json_append(out, plain, p - plain);
+            ngx_queues_json_append(out, escape, sizeof(escape) - 1);
+            plain = p + 1;
+        }
+    }
+
+    ngx_queues_json_append(out, plain, last - plain);
+}
+
+
 ngx_table_elt_t *
 ngx_queues_api_last_header(ngx_list_t *headers, ngx_str_t *name)
 {

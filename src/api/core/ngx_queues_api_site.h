@@ -86,6 +86,16 @@ ngx_table_elt_t *ngx_queues_api_last_header(ngx_list_t *headers,
     ngx_str_t *name);
 
 
+/* lowercase; these describe a connection, and a delivery has its own */
+extern const ngx_str_t  ngx_queues_api_connection_headers[];
+
+/* Takes a lowercase header name. */
+ngx_uint_t ngx_queues_api_connection_header(ngx_str_t *name);
+
+/* Appends any bytes to a JSON string, one character for each. */
+void ngx_queues_api_header_latin1(ngx_queues_json_t *out, ngx_str_t *value);
+
+
 #pragma GCC visibility pop
 
 

@@ -1,7 +1,9 @@
 
 /* An imported message's attributes: the rules between them, and their order. */
 
-#include "ngx_queues_api_enqueue.h"
+#include "ngx_queues_api_messages.h"
+#include "../core/ngx_queues_api_site.h"
+#include "../../base/message/ngx_queues_base_request.h"
 #include "../../base/text/ngx_queues_base_base64.h"
 #include "../../base/text/ngx_queues_base_number.h"
 #include "../../base/text/ngx_queues_base_utf8.h"
@@ -349,7 +351,7 @@ ngx_queues_api_member_write_text(ngx_queues_json_t *out, ngx_str_t *value)
 
     for (p = value->data; p < value->data + value->len; p++) {
         if (*p < 0x80) {
-            ngx_queues_api_enqueue_latin1(out, &(ngx_str_t) { 1, p });
+            ngx_queues_api_header_latin1(out, &(ngx_str_t) { 1, p });
 
         } else if (p[0] == 0xed && p[1] >= 0xa0) {
             end = ngx_sprintf(escape, "\\ud%03xd",
@@ -374,7 +376,7 @@ ngx_queues_api_member_write(ngx_queues_json_t *out,
     if (member->kind == NGX_QUEUES_API_MEMBER_PART
         || member->kind == NGX_QUEUES_API_MEMBER_HEADER)
     {
-        ngx_queues_api_enqueue_latin1(out, &member->value);
+        ngx_queues_api_header_latin1(out, &member->value);
 
     } else {
         ngx_queues_api_member_write_text(out, &member->value);

@@ -4,7 +4,9 @@
  * A delivery with "unwrap" trusts them, so an import accepts no others.
  */
 
-#include "ngx_queues_api_enqueue.h"
+#include "ngx_queues_api_messages.h"
+#include "../core/ngx_queues_api_site.h"
+#include "../../base/message/ngx_queues_base_request.h"
 #include "../../base/text/ngx_queues_base_utf8.h"
 
 

@@ -5,6 +5,7 @@
  */
 
 #include "ngx_queues_api_subscriptions.h"
+#include "../core/ngx_queues_api_site.h"
 
 
 #define NGX_QUEUES_API_HEADERS_MAX  16

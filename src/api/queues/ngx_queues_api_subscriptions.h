@@ -55,10 +55,6 @@ typedef struct {
 #pragma GCC visibility push(hidden)
 
 
-/* lowercase; these describe a connection, and a delivery has its own */
-extern const ngx_str_t  ngx_queues_api_connection_headers[];
-
-
 /* Those with a result return NGX_ERROR after they have sent an error. */
 
 /*

@@ -5,8 +5,8 @@
 #define _NGX_QUEUES_API_ENQUEUE_H_INCLUDED_
 
 
-#include "ngx_queues_api_declared.h"
-#include "ngx_queues_api_messages.h"
+#include "../declared/ngx_queues_api_declared.h"
+#include "../queues/ngx_queues_api_messages.h"
 #include "../../base/message/ngx_queues_base_request.h"
 
 
@@ -53,9 +53,6 @@ char *ngx_queues_api_enqueue_parse(ngx_conf_t *cf, ngx_command_t *cmd,
 ngx_int_t ngx_queues_api_enqueue_check(ngx_conf_t *cf,
     ngx_queues_conf_main_t *qmcf);
 
-/* Takes a lowercase header name. */
-ngx_uint_t ngx_queues_api_connection_header(ngx_str_t *name);
-
 /* NGX_DONE after an error response; NGX_ERROR when out of memory. */
 ngx_int_t ngx_queues_api_enqueue_message(ngx_queues_api_t *api,
     ngx_queues_api_enqueue_t *conf, ngx_queues_store_send_t *message);
@@ -73,9 +70,6 @@ void ngx_queues_api_enqueue_respond(ngx_queues_api_t *api, ngx_uint_t status,
 
 /* Responds with 503 after an operator's mistake was logged. */
 void ngx_queues_api_enqueue_not_ready(ngx_queues_api_t *api);
-
-/* Appends any bytes to a JSON string, one character for each. */
-void ngx_queues_api_enqueue_latin1(ngx_queues_json_t *out, ngx_str_t *value);
 
 
 /* queues_signature, and "verify=" of queues_enqueue. */

@@ -2,6 +2,7 @@
 /* Turns a request into a message, whose body and attributes are JSON text. */
 
 #include "ngx_queues_api_enqueue.h"
+#include "../core/ngx_queues_api_site.h"
 #include "../../base/text/ngx_queues_base_utf8.h"
 
 
@@ -73,30 +74,6 @@ ngx_queues_api_enqueue_body(ngx_queues_http_op_t *op, ngx_str_t *stored)
 }
 
 
-/* a header value may have any bytes, so it is read as Latin-1 */
-
-void
-ngx_queues_api_enqueue_latin1(ngx_queues_json_t *out, ngx_str_t *value)
-{
-    u_char  *p, *plain, *last, escape[] = "\\u00XX";
-
-    plain = value->data;
-
-    for (p = plain, last = p + value->len; p < last; p++) {
-
-        if (*p < ' ' || *p > '~' || *p == '"' || *p == '\\') {
-            (void) ngx_hex_dump(&escape[4], p, 1);
-
-            ngx_queues_json_append(out, plain, p - plain);
-            ngx_queues_json_append(out, escape, sizeof(escape) - 1);
-            plain = p + 1;
-        }
-    }
-
-    ngx_queues_json_append(out, plain, last - plain);
-}
-
-
 /*
  * Writes a header as a member, with repeated lines joined.  Returns the name as
  * the sender first spelled it, or NULL if the request has no such header.
@@ -135,7 +112,7 @@ ngx_queues_api_enqueue_keep(ngx_http_request_t *r, ngx_str_t *name,
                 ngx_queues_json_open_string(out, NULL);
             }
 
-            ngx_queues_api_enqueue_latin1(out, &header->value);
+            ngx_queues_api_header_latin1(out, &header->value);
         }
     }
 

@@ -2,32 +2,7 @@
 /* Parses and checks queues_enqueue. */
 
 #include "ngx_queues_api_enqueue.h"
-
-
-/* "proxy" would become HTTP_PROXY in a CGI program */
-
-const ngx_str_t  ngx_queues_api_connection_headers[] = {
-    ngx_string("accept-encoding"), ngx_string("connection"),
-    ngx_string("content-length"), ngx_string("expect"), ngx_string("host"),
-    ngx_string("keep-alive"), ngx_string("proxy"),
-    ngx_string("proxy-connection"), ngx_string("te"), ngx_string("trailer"),
-    ngx_string("transfer-encoding"), ngx_string("upgrade"), ngx_null_string
-};
-
-
-ngx_uint_t
-ngx_queues_api_connection_header(ngx_str_t *name)
-{
-    const ngx_str_t  *header;
-
-    for (header = ngx_queues_api_connection_headers; header->len; header++) {
-        if (ngx_queues_same_name(header, name)) {
-            return 1;
-        }
-    }
-
-    return 0;
-}
+#include "../core/ngx_queues_api_site.h"
 
 
 static ngx_int_t

@@ -2,6 +2,7 @@
 /* The "request" parameter: selects the parts of a request that are kept. */
 
 #include "ngx_queues_api_enqueue.h"
+#include "../core/ngx_queues_api_site.h"
 
 
 /* grouping the lines by name takes quadratic time */
@@ -268,7 +269,7 @@ ngx_queues_api_request_parts(ngx_http_request_t *r, ngx_queues_json_t *out)
             ngx_queues_json_append(out, "/", 1);
         }
 
-        ngx_queues_api_enqueue_latin1(out, value);
+        ngx_queues_api_header_latin1(out, value);
         ngx_queues_json_close_string(out);
     }
 }

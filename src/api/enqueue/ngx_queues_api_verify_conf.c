@@ -2,6 +2,7 @@
 /* Parses queues_signature, and connects it to locations and targets. */
 
 #include "ngx_queues_api_enqueue.h"
+#include "../core/ngx_queues_api_site.h"
 
 
 #define NGX_QUEUES_API_TOLERANCE  300           /* seconds */

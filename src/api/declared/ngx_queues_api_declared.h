@@ -5,7 +5,7 @@
 #define _NGX_QUEUES_API_DECLARED_H_INCLUDED_
 
 
-#include "ngx_queues_api_subscriptions.h"
+#include "../queues/ngx_queues_api_subscriptions.h"
 
 
 /* a queue in a directive; the strings are those of ngx_queues_api_t */
