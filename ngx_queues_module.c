@@ -1,12 +1,11 @@
 
 /*
- * ngx_queues: a message broker of nginx and Redis.  This file has the
- * directives, the module record and the wiring of the layers; docs/internals/architecture.md
- * is the way in.
+ * ngx_queues: a message broker of nginx and Redis.  This file has the module
+ * record and the wiring of the layers; docs/internals/architecture.md is the
+ * way in.
  */
 
 #include "src/conf/ngx_queues_conf.h"
-#include "src/conf/ngx_queues_conf_findings.h"
 #include "src/auth/ngx_queues_auth.h"
 #include "src/auth/ngx_queues_auth_oidc.h"
 #include "src/stat/ngx_queues_stat_metrics.h"
@@ -18,6 +17,10 @@
 #include "src/push/engine/ngx_queues_push.h"
 
 
+#define NGX_QUEUES_COMMANDS_MAX  128
+
+
+static void ngx_queues_join_commands(void) __attribute__((constructor));
 static ngx_int_t ngx_queues_preconfiguration(ngx_conf_t *cf);
 static ngx_int_t ngx_queues_postconfiguration(ngx_conf_t *cf);
 static ngx_int_t ngx_queues_init_module(ngx_cycle_t *cycle);
@@ -26,431 +29,49 @@ static void ngx_queues_exit_process(ngx_cycle_t *cycle);
 static void ngx_queues_wake(ngx_str_t *root, ngx_str_t *id);
 
 
-/* an API is registered by the directive that points to it */
+/* each feature has its own directives; an API is registered by its directive */
 
 #pragma GCC visibility push(hidden)
-extern const ngx_queues_api_surface_t  ngx_queues_api_queues_surface;
-extern const ngx_queues_api_surface_t  ngx_queues_api_enqueue_surface;
-extern const ngx_queues_api_surface_t  ngx_queues_api_queen_surface;
-extern const ngx_queues_api_surface_t  ngx_queues_api_pubsub_surface;
-extern const ngx_queues_api_surface_t  ngx_queues_api_sqs_surface;
-extern const ngx_queues_api_surface_t  ngx_queues_api_oidc_surface;
-extern const ngx_queues_api_surface_t  ngx_queues_api_health_surface;
-extern const ngx_queues_api_surface_t  ngx_queues_api_metrics_surface;
-extern const ngx_queues_api_surface_t  ngx_queues_api_dashboard_surface;
+extern const ngx_command_t  ngx_queues_conf_redis_commands[];
+extern const ngx_command_t  ngx_queues_auth_commands[];
+extern const ngx_command_t  ngx_queues_conf_push_commands[];
+extern const ngx_command_t  ngx_queues_conf_limits_commands[];
+extern const ngx_command_t  ngx_queues_api_queues_commands[];
+extern const ngx_command_t  ngx_queues_api_queen_commands[];
+extern const ngx_command_t  ngx_queues_api_pubsub_commands[];
+extern const ngx_command_t  ngx_queues_api_sqs_commands[];
+extern const ngx_command_t  ngx_queues_api_oidc_commands[];
+extern const ngx_command_t  ngx_queues_api_health_commands[];
+extern const ngx_command_t  ngx_queues_api_metrics_commands[];
+extern const ngx_command_t  ngx_queues_api_dashboard_commands[];
+extern const ngx_command_t  ngx_queues_api_declared_commands[];
+extern const ngx_command_t  ngx_queues_api_enqueue_commands[];
 #pragma GCC visibility pop
 
 
-static ngx_command_t  ngx_queues_commands[] = {
-
-    { ngx_string("queues_redis"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_1MORE,
-      ngx_queues_conf_set_redis,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      0,
-      NULL },
-
-    { ngx_string("queues_redis_mode"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_queues_conf_set_redis_mode,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      0,
-      NULL },
-
-    { ngx_string("queues_redis_user"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_conf_set_str_slot,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      offsetof(ngx_queues_conf_main_t, redis.user),
-      NULL },
-
-    { ngx_string("queues_redis_password_file"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_conf_set_str_slot,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      offsetof(ngx_queues_conf_main_t, redis_password_file),
-      NULL },
-
-    { ngx_string("queues_redis_sentinel_user"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_conf_set_str_slot,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      offsetof(ngx_queues_conf_main_t, redis.sentinel_user),
-      NULL },
-
-    { ngx_string("queues_redis_sentinel_password_file"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_conf_set_str_slot,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      offsetof(ngx_queues_conf_main_t, redis.sentinel_password_file),
-      NULL },
-
-    { ngx_string("queues_redis_database"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_queues_conf_set_number,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      offsetof(ngx_queues_conf_main_t, redis.database),
-      &ngx_queues_conf_databases },
-
-    { ngx_string("queues_redis_connect_timeout"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_conf_set_msec_slot,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      offsetof(ngx_queues_conf_main_t, redis.connect_timeout),
-      NULL },
-
-    { ngx_string("queues_redis_timeout"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_conf_set_msec_slot,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      offsetof(ngx_queues_conf_main_t, redis.timeout),
-      NULL },
-
-    { ngx_string("queues_redis_replicas"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE23,
-      ngx_queues_conf_set_replicas,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      0,
-      NULL },
-
-    { ngx_string("queues_redis_accept"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_1MORE,
-      ngx_queues_conf_set_redis_accept,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      0,
-      NULL },
-
-    { ngx_string("queues_redis_tls"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_FLAG,
-      ngx_conf_set_flag_slot,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      offsetof(ngx_queues_conf_main_t, redis_tls),
-      NULL },
-
-    { ngx_string("queues_redis_tls_name"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_conf_set_str_slot,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      offsetof(ngx_queues_conf_main_t, redis.tls_name),
-      NULL },
-
-    { ngx_string("queues_redis_trusted_certificate"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_conf_set_str_slot,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      offsetof(ngx_queues_conf_main_t, redis_trusted_certificate),
-      NULL },
-
-    { ngx_string("queues_redis_certificate"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_conf_set_str_slot,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      offsetof(ngx_queues_conf_main_t, redis_certificate),
-      NULL },
-
-    { ngx_string("queues_redis_certificate_key"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_conf_set_str_slot,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      offsetof(ngx_queues_conf_main_t, redis_certificate_key),
-      NULL },
-
-    { ngx_string("queues_secret_file"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_conf_set_str_slot,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      offsetof(ngx_queues_conf_main_t, secret_file),
-      NULL },
-
-    { ngx_string("queues_api_keys"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_conf_set_str_slot,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      offsetof(ngx_queues_conf_main_t, api_keys_file),
-      NULL },
-
-    { ngx_string("queues_sqs_credentials"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_conf_set_str_slot,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      offsetof(ngx_queues_conf_main_t, sqs_credentials_file),
-      NULL },
-
-    { ngx_string("queues_jwt_key"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_conf_set_str_array_slot,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      offsetof(ngx_queues_conf_main_t, jwt.key_files),
-      NULL },
-
-    { ngx_string("queues_jwt_issuer"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_conf_set_str_slot,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      offsetof(ngx_queues_conf_main_t, jwt.issuer),
-      NULL },
-
-    { ngx_string("queues_jwt_audience"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_conf_set_str_slot,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      offsetof(ngx_queues_conf_main_t, jwt.audience),
-      NULL },
-
-    { ngx_string("queues_jwt_leeway"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_conf_set_sec_slot,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      offsetof(ngx_queues_conf_main_t, jwt.leeway),
-      NULL },
-
-    { ngx_string("queues_jwt_roles_claim"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_conf_set_str_slot,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      offsetof(ngx_queues_conf_main_t, jwt.roles_claim),
-      NULL },
-
-    { ngx_string("queues_oidc_key"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_conf_set_str_array_slot,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      offsetof(ngx_queues_conf_main_t, oidc.key_files),
-      NULL },
-
-    { ngx_string("queues_oidc_issuer"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_conf_set_str_slot,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      offsetof(ngx_queues_conf_main_t, oidc.issuer),
-      NULL },
-
-    { ngx_string("queues_push"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_FLAG,
-      ngx_conf_set_flag_slot,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      offsetof(ngx_queues_conf_main_t, push.on),
-      NULL },
-
-    { ngx_string("queues_push_target"),
-      NGX_HTTP_LOC_CONF|NGX_CONF_2MORE,
-      ngx_queues_conf_set_push_target,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      0,
-      NULL },
-
-    { ngx_string("queues_push_url_log"),
-      NGX_HTTP_LOC_CONF|NGX_CONF_NOARGS,
-      ngx_queues_conf_set_push_url_log,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      0,
-      NULL },
-
-    { ngx_string("queues_push_allow_address"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_1MORE,
-      ngx_queues_conf_set_push_address,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      0,
-      NULL },
-
-    { ngx_string("queues_push_allow_host"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_1MORE,
-      ngx_queues_conf_set_push_host,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      0,
-      NULL },
-
-    { ngx_string("queues_push_allow_port"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_1MORE,
-      ngx_queues_conf_set_push_port,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      0,
-      NULL },
-
-    { ngx_string("queues_push_allow_localhost"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_FLAG,
-      ngx_conf_set_flag_slot,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      offsetof(ngx_queues_conf_main_t, push.localhost),
-      NULL },
-
-    { ngx_string("queues_push_trusted_certificate"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_conf_set_str_slot,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      offsetof(ngx_queues_conf_main_t, push.trusted_certificate),
-      NULL },
-
-    { ngx_string("queues_push_max_deliveries"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_queues_conf_set_number,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      offsetof(ngx_queues_conf_main_t, push.max),
-      &ngx_queues_conf_deliveries },
-
-    { ngx_string("queues_push_header_prefix"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_queues_conf_set_push_prefix,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      0,
-      NULL },
-
-    { ngx_string("queues_zone"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE2,
-      ngx_queues_conf_set_zone,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      0,
-      NULL },
-
-    { ngx_string("queues_worker_buffer_limit"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_conf_set_size_slot,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      offsetof(ngx_queues_conf_main_t, buffer_limit),
-      NULL },
-
-    { ngx_string("queues_queen_max_atomic_items"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_conf_set_num_slot,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      offsetof(ngx_queues_conf_main_t, queen_max_atomic_items),
-      NULL },
-
-    { ngx_string("queues_queen_max_atomic_size"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_conf_set_size_slot,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      offsetof(ngx_queues_conf_main_t, queen_max_atomic_size),
-      NULL },
-
-    { ngx_string("queues_pubsub_max_fanout"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_conf_set_num_slot,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      offsetof(ngx_queues_conf_main_t, pubsub_max_fanout),
-      NULL },
-
-    { ngx_string("queues_pubsub_max_fanout_size"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_conf_set_size_slot,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      offsetof(ngx_queues_conf_main_t, pubsub_max_fanout_size),
-      NULL },
-
-    { ngx_string("queues_pubsub_max_ordered_snapshot"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_conf_set_num_slot,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      offsetof(ngx_queues_conf_main_t, pubsub_max_ordered_snapshot),
-      NULL },
-
-    { ngx_string("queues_project_limit"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE23,
-      ngx_queues_conf_set_project_limit,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      0,
-      NULL },
-
-    { ngx_string("queues_auth"),
-      NGX_HTTP_MAIN_CONF|NGX_HTTP_SRV_CONF|NGX_HTTP_LOC_CONF|NGX_CONF_FLAG,
-      ngx_conf_set_flag_slot,
-      NGX_HTTP_LOC_CONF_OFFSET,
-      offsetof(ngx_queues_conf_loc_t, auth),
-      NULL },
-
-    { ngx_string("queues_rate_limit"),
-      NGX_HTTP_MAIN_CONF|NGX_HTTP_SRV_CONF|NGX_HTTP_LOC_CONF|NGX_CONF_1MORE,
-      ngx_queues_conf_set_rate_limit,
-      NGX_HTTP_LOC_CONF_OFFSET,
-      0,
-      NULL },
-
-    { ngx_string("queues_api"),
-      NGX_HTTP_LOC_CONF|NGX_CONF_ANY,
-      ngx_queues_conf_set_api,
-      NGX_HTTP_LOC_CONF_OFFSET,
-      0,
-      (void *) &ngx_queues_api_queues_surface },
-
-    { ngx_string("queues_queen_api"),
-      NGX_HTTP_LOC_CONF|NGX_CONF_TAKE1,
-      ngx_queues_conf_set_api,
-      NGX_HTTP_LOC_CONF_OFFSET,
-      0,
-      (void *) &ngx_queues_api_queen_surface },
-
-    { ngx_string("queues_pubsub_api"),
-      NGX_HTTP_LOC_CONF|NGX_CONF_TAKE1,
-      ngx_queues_conf_set_api,
-      NGX_HTTP_LOC_CONF_OFFSET,
-      0,
-      (void *) &ngx_queues_api_pubsub_surface },
-
-    { ngx_string("queues_pubsub_max_delivery_attempts"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_queues_conf_set_number,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      offsetof(ngx_queues_conf_main_t, max_attempts),
-      &ngx_queues_conf_attempts },
-
-    { ngx_string("queues_sqs_api"),
-      NGX_HTTP_LOC_CONF|NGX_CONF_TAKE1|NGX_CONF_TAKE2,
-      ngx_queues_conf_set_api,
-      NGX_HTTP_LOC_CONF_OFFSET,
-      0,
-      (void *) &ngx_queues_api_sqs_surface },
-
-    { ngx_string("queues_oidc_discovery"),
-      NGX_HTTP_LOC_CONF|NGX_CONF_NOARGS,
-      ngx_queues_conf_set_api,
-      NGX_HTTP_LOC_CONF_OFFSET,
-      0,
-      (void *) &ngx_queues_api_oidc_surface },
-
-    { ngx_string("queues_health"),
-      NGX_HTTP_LOC_CONF|NGX_CONF_NOARGS,
-      ngx_queues_conf_set_api,
-      NGX_HTTP_LOC_CONF_OFFSET,
-      0,
-      (void *) &ngx_queues_api_health_surface },
-
-    { ngx_string("queues_metrics"),
-      NGX_HTTP_LOC_CONF|NGX_CONF_ANY,
-      ngx_queues_conf_set_api,
-      NGX_HTTP_LOC_CONF_OFFSET,
-      0,
-      (void *) &ngx_queues_api_metrics_surface },
-
-    { ngx_string("queues_dashboard"),
-      NGX_HTTP_LOC_CONF|NGX_CONF_NOARGS|NGX_CONF_TAKE1,
-      ngx_queues_conf_set_api,
-      NGX_HTTP_LOC_CONF_OFFSET,
-      0,
-      (void *) &ngx_queues_api_dashboard_surface },
-
-    { ngx_string("queues_queue"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_1MORE,
-      ngx_queues_api_declare,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      0,
-      NULL },
-
-    { ngx_string("queues_signature"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_2MORE,
-      ngx_queues_api_signature_parse,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      0,
-      NULL },
-
-    { ngx_string("queues_enqueue"),
-      NGX_HTTP_LOC_CONF|NGX_CONF_1MORE,
-      ngx_queues_conf_set_api,
-      NGX_HTTP_LOC_CONF_OFFSET,
-      0,
-      (void *) &ngx_queues_api_enqueue_surface },
-
-      ngx_null_command
+static const ngx_command_t  *const ngx_queues_command_tables[] = {
+    ngx_queues_conf_redis_commands,
+    ngx_queues_auth_commands,
+    ngx_queues_conf_push_commands,
+    ngx_queues_conf_limits_commands,
+    ngx_queues_api_queues_commands,
+    ngx_queues_api_queen_commands,
+    ngx_queues_api_pubsub_commands,
+    ngx_queues_api_sqs_commands,
+    ngx_queues_api_oidc_commands,
+    ngx_queues_api_health_commands,
+    ngx_queues_api_metrics_commands,
+    ngx_queues_api_dashboard_commands,
+    ngx_queues_api_declared_commands,
+    ngx_queues_api_enqueue_commands,
+    NULL
 };
+
+
+/* all of them, followed by ngx_null_command */
+
+static ngx_command_t  ngx_queues_commands[NGX_QUEUES_COMMANDS_MAX + 1];
+static ngx_uint_t     ngx_queues_ncommands;
 
 
 static ngx_http_module_t  ngx_queues_module_ctx = {
@@ -484,12 +105,39 @@ ngx_module_t  ngx_queues_module = {
 };
 
 
+/*
+ * nginx takes one table for a module, and searches it before it calls any of
+ * the module's hooks.  So the tables are joined when the code is loaded.
+ */
+
+static void
+ngx_queues_join_commands(void)
+{
+    const ngx_command_t  *cmd, *const *table;
+
+    for (table = ngx_queues_command_tables; *table; table++) {
+
+        for (cmd = *table; cmd->name.len; cmd++, ngx_queues_ncommands++) {
+
+            if (ngx_queues_ncommands < NGX_QUEUES_COMMANDS_MAX) {
+                ngx_queues_commands[ngx_queues_ncommands] = *cmd;
+            }
+        }
+    }
+}
+
+
 /* the handler of locations with an API: conf, which sets it, knows no API */
 
 static ngx_int_t
 ngx_queues_preconfiguration(ngx_conf_t *cf)
 {
     ngx_queues_conf_main_t  *qmcf;
+
+    if (ngx_queues_ncommands > NGX_QUEUES_COMMANDS_MAX) {
+        return ngx_queues_conf_error(cf, "too many directives for the "
+                                     "module's table; report this bug");
+    }
 
     qmcf = ngx_http_conf_get_module_main_conf(cf, ngx_queues_module);
 

@@ -34,6 +34,82 @@ static const ngx_queues_auth_word_t  ngx_queues_auth_words[] = {
 };
 
 
+const ngx_command_t  ngx_queues_auth_commands[] = {
+
+    { ngx_string("queues_secret_file"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
+      ngx_conf_set_str_slot,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      offsetof(ngx_queues_conf_main_t, secret_file),
+      NULL },
+
+    { ngx_string("queues_api_keys"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
+      ngx_conf_set_str_slot,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      offsetof(ngx_queues_conf_main_t, api_keys_file),
+      NULL },
+
+    { ngx_string("queues_sqs_credentials"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
+      ngx_conf_set_str_slot,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      offsetof(ngx_queues_conf_main_t, sqs_credentials_file),
+      NULL },
+
+    { ngx_string("queues_jwt_key"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
+      ngx_conf_set_str_array_slot,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      offsetof(ngx_queues_conf_main_t, jwt.key_files),
+      NULL },
+
+    { ngx_string("queues_jwt_issuer"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
+      ngx_conf_set_str_slot,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      offsetof(ngx_queues_conf_main_t, jwt.issuer),
+      NULL },
+
+    { ngx_string("queues_jwt_audience"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
+      ngx_conf_set_str_slot,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      offsetof(ngx_queues_conf_main_t, jwt.audience),
+      NULL },
+
+    { ngx_string("queues_jwt_leeway"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
+      ngx_conf_set_sec_slot,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      offsetof(ngx_queues_conf_main_t, jwt.leeway),
+      NULL },
+
+    { ngx_string("queues_jwt_roles_claim"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
+      ngx_conf_set_str_slot,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      offsetof(ngx_queues_conf_main_t, jwt.roles_claim),
+      NULL },
+
+    { ngx_string("queues_oidc_key"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
+      ngx_conf_set_str_array_slot,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      offsetof(ngx_queues_conf_main_t, oidc.key_files),
+      NULL },
+
+    { ngx_string("queues_oidc_issuer"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
+      ngx_conf_set_str_slot,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      offsetof(ngx_queues_conf_main_t, oidc.issuer),
+      NULL },
+
+      ngx_null_command
+};
+
+
 ngx_int_t
 ngx_queues_auth_load(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
 {

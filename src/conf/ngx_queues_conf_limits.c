@@ -39,6 +39,82 @@ ngx_queues_conf_range_t  ngx_queues_conf_attempts = {
 };
 
 
+const ngx_command_t  ngx_queues_conf_limits_commands[] = {
+
+    { ngx_string("queues_zone"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE2,
+      ngx_queues_conf_set_zone,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      0,
+      NULL },
+
+    { ngx_string("queues_worker_buffer_limit"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
+      ngx_conf_set_size_slot,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      offsetof(ngx_queues_conf_main_t, buffer_limit),
+      NULL },
+
+    { ngx_string("queues_queen_max_atomic_items"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
+      ngx_conf_set_num_slot,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      offsetof(ngx_queues_conf_main_t, queen_max_atomic_items),
+      NULL },
+
+    { ngx_string("queues_queen_max_atomic_size"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
+      ngx_conf_set_size_slot,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      offsetof(ngx_queues_conf_main_t, queen_max_atomic_size),
+      NULL },
+
+    { ngx_string("queues_pubsub_max_fanout"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
+      ngx_conf_set_num_slot,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      offsetof(ngx_queues_conf_main_t, pubsub_max_fanout),
+      NULL },
+
+    { ngx_string("queues_pubsub_max_fanout_size"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
+      ngx_conf_set_size_slot,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      offsetof(ngx_queues_conf_main_t, pubsub_max_fanout_size),
+      NULL },
+
+    { ngx_string("queues_pubsub_max_ordered_snapshot"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
+      ngx_conf_set_num_slot,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      offsetof(ngx_queues_conf_main_t, pubsub_max_ordered_snapshot),
+      NULL },
+
+    { ngx_string("queues_project_limit"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE23,
+      ngx_queues_conf_set_project_limit,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      0,
+      NULL },
+
+    { ngx_string("queues_auth"),
+      NGX_HTTP_MAIN_CONF|NGX_HTTP_SRV_CONF|NGX_HTTP_LOC_CONF|NGX_CONF_FLAG,
+      ngx_conf_set_flag_slot,
+      NGX_HTTP_LOC_CONF_OFFSET,
+      offsetof(ngx_queues_conf_loc_t, auth),
+      NULL },
+
+    { ngx_string("queues_rate_limit"),
+      NGX_HTTP_MAIN_CONF|NGX_HTTP_SRV_CONF|NGX_HTTP_LOC_CONF|NGX_CONF_1MORE,
+      ngx_queues_conf_set_rate_limit,
+      NGX_HTTP_LOC_CONF_OFFSET,
+      0,
+      NULL },
+
+      ngx_null_command
+};
+
+
 char *
 ngx_queues_conf_set_number(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 {

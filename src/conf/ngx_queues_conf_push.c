@@ -15,6 +15,82 @@ static ngx_int_t ngx_queues_conf_push_port(ngx_str_t *text,
     ngx_queues_base_ports_t *ports);
 
 
+const ngx_command_t  ngx_queues_conf_push_commands[] = {
+
+    { ngx_string("queues_push"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_FLAG,
+      ngx_conf_set_flag_slot,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      offsetof(ngx_queues_conf_main_t, push.on),
+      NULL },
+
+    { ngx_string("queues_push_target"),
+      NGX_HTTP_LOC_CONF|NGX_CONF_2MORE,
+      ngx_queues_conf_set_push_target,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      0,
+      NULL },
+
+    { ngx_string("queues_push_url_log"),
+      NGX_HTTP_LOC_CONF|NGX_CONF_NOARGS,
+      ngx_queues_conf_set_push_url_log,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      0,
+      NULL },
+
+    { ngx_string("queues_push_allow_address"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_1MORE,
+      ngx_queues_conf_set_push_address,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      0,
+      NULL },
+
+    { ngx_string("queues_push_allow_host"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_1MORE,
+      ngx_queues_conf_set_push_host,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      0,
+      NULL },
+
+    { ngx_string("queues_push_allow_port"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_1MORE,
+      ngx_queues_conf_set_push_port,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      0,
+      NULL },
+
+    { ngx_string("queues_push_allow_localhost"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_FLAG,
+      ngx_conf_set_flag_slot,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      offsetof(ngx_queues_conf_main_t, push.localhost),
+      NULL },
+
+    { ngx_string("queues_push_trusted_certificate"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
+      ngx_conf_set_str_slot,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      offsetof(ngx_queues_conf_main_t, push.trusted_certificate),
+      NULL },
+
+    { ngx_string("queues_push_max_deliveries"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
+      ngx_queues_conf_set_number,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      offsetof(ngx_queues_conf_main_t, push.max),
+      &ngx_queues_conf_deliveries },
+
+    { ngx_string("queues_push_header_prefix"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
+      ngx_queues_conf_set_push_prefix,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      0,
+      NULL },
+
+      ngx_null_command
+};
+
+
 ngx_int_t
 ngx_queues_conf_create_push(ngx_conf_t *cf, ngx_queues_conf_push_t *push)
 {

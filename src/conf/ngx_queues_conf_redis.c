@@ -25,6 +25,124 @@ static ngx_int_t ngx_queues_conf_redis_tls(ngx_conf_t *cf,
     ngx_queues_conf_main_t *qmcf);
 
 
+const ngx_command_t  ngx_queues_conf_redis_commands[] = {
+
+    { ngx_string("queues_redis"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_1MORE,
+      ngx_queues_conf_set_redis,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      0,
+      NULL },
+
+    { ngx_string("queues_redis_mode"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
+      ngx_queues_conf_set_redis_mode,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      0,
+      NULL },
+
+    { ngx_string("queues_redis_user"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
+      ngx_conf_set_str_slot,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      offsetof(ngx_queues_conf_main_t, redis.user),
+      NULL },
+
+    { ngx_string("queues_redis_password_file"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
+      ngx_conf_set_str_slot,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      offsetof(ngx_queues_conf_main_t, redis_password_file),
+      NULL },
+
+    { ngx_string("queues_redis_sentinel_user"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
+      ngx_conf_set_str_slot,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      offsetof(ngx_queues_conf_main_t, redis.sentinel_user),
+      NULL },
+
+    { ngx_string("queues_redis_sentinel_password_file"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
+      ngx_conf_set_str_slot,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      offsetof(ngx_queues_conf_main_t, redis.sentinel_password_file),
+      NULL },
+
+    { ngx_string("queues_redis_database"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
+      ngx_queues_conf_set_number,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      offsetof(ngx_queues_conf_main_t, redis.database),
+      &ngx_queues_conf_databases },
+
+    { ngx_string("queues_redis_connect_timeout"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
+      ngx_conf_set_msec_slot,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      offsetof(ngx_queues_conf_main_t, redis.connect_timeout),
+      NULL },
+
+    { ngx_string("queues_redis_timeout"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
+      ngx_conf_set_msec_slot,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      offsetof(ngx_queues_conf_main_t, redis.timeout),
+      NULL },
+
+    { ngx_string("queues_redis_replicas"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE23,
+      ngx_queues_conf_set_replicas,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      0,
+      NULL },
+
+    { ngx_string("queues_redis_accept"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_1MORE,
+      ngx_queues_conf_set_redis_accept,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      0,
+      NULL },
+
+    { ngx_string("queues_redis_tls"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_FLAG,
+      ngx_conf_set_flag_slot,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      offsetof(ngx_queues_conf_main_t, redis_tls),
+      NULL },
+
+    { ngx_string("queues_redis_tls_name"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
+      ngx_conf_set_str_slot,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      offsetof(ngx_queues_conf_main_t, redis.tls_name),
+      NULL },
+
+    { ngx_string("queues_redis_trusted_certificate"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
+      ngx_conf_set_str_slot,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      offsetof(ngx_queues_conf_main_t, redis_trusted_certificate),
+      NULL },
+
+    { ngx_string("queues_redis_certificate"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
+      ngx_conf_set_str_slot,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      offsetof(ngx_queues_conf_main_t, redis_certificate),
+      NULL },
+
+    { ngx_string("queues_redis_certificate_key"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
+      ngx_conf_set_str_slot,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      offsetof(ngx_queues_conf_main_t, redis_certificate_key),
+      NULL },
+
+      ngx_null_command
+};
+
+
 char *
 ngx_queues_conf_set_redis(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 {

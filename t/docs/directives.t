@@ -21,7 +21,13 @@ my $conf = join '', map { slurp($_) } glob "$top/src/conf/*.c";
 # the table: name, flags, setter, field
 
 my @table;
-my $module = slurp("$top/ngx_queues_module.c");
+my $sources = join '', map { slurp($_) } glob "$top/src/*/*.c $top/src/api/*/*.c";
+my %rows = $sources =~ /^const ngx_command_t +(\w+)\[\] = \{(.*?)^\};/msg;
+my @joined = slurp("$top/ngx_queues_module.c") =~ /^    (\w+_commands),$/mg;
+
+is_deeply([ sort @joined ], [ sort keys %rows ], 'the module joins every table');
+
+my $module = join '', @rows{@joined};
 
 while ($module =~ m<
         \{\ ngx_string\("(\w+)"\),\s+ ([\w|\s]+?),\s+ (\w+),\s+

@@ -12,10 +12,23 @@ static ngx_int_t ngx_queues_api_dashboard_headers(ngx_http_request_t *r,
     ngx_queues_conf_dashboard_t *d);
 
 
-const ngx_queues_api_surface_t  ngx_queues_api_dashboard_surface = {
+static const ngx_queues_api_surface_t  ngx_queues_api_dashboard_surface = {
     .conf.parse = ngx_queues_conf_set_dashboard,
     .conf.open = 1,
     .handler = ngx_queues_api_dashboard_handler
+};
+
+
+const ngx_command_t  ngx_queues_api_dashboard_commands[] = {
+
+    { ngx_string("queues_dashboard"),
+      NGX_HTTP_LOC_CONF|NGX_CONF_NOARGS|NGX_CONF_TAKE1,
+      ngx_queues_conf_set_api,
+      NGX_HTTP_LOC_CONF_OFFSET,
+      0,
+      (void *) &ngx_queues_api_dashboard_surface },
+
+      ngx_null_command
 };
 
 

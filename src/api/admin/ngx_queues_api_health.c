@@ -25,12 +25,25 @@ static const ngx_queues_api_route_t  ngx_queues_api_health_routes[] = {
 };
 
 
-const ngx_queues_api_surface_t  ngx_queues_api_health_surface = {
+static const ngx_queues_api_surface_t  ngx_queues_api_health_surface = {
     .conf.open = 1,
     .tables = ngx_queues_api_one_table(ngx_queues_api_health_routes),
     .codes = ngx_queues_api_codes,
     .error = ngx_queues_api_default_error,
     .any_path = 1
+};
+
+
+const ngx_command_t  ngx_queues_api_health_commands[] = {
+
+    { ngx_string("queues_health"),
+      NGX_HTTP_LOC_CONF|NGX_CONF_NOARGS,
+      ngx_queues_conf_set_api,
+      NGX_HTTP_LOC_CONF_OFFSET,
+      0,
+      (void *) &ngx_queues_api_health_surface },
+
+      ngx_null_command
 };
 
 

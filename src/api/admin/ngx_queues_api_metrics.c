@@ -418,11 +418,24 @@ static const ngx_queues_api_route_t  ngx_queues_api_metrics_routes[] = {
 
 /* as of queues_health: the path is the location's affair */
 
-const ngx_queues_api_surface_t  ngx_queues_api_metrics_surface = {
+static const ngx_queues_api_surface_t  ngx_queues_api_metrics_surface = {
     .conf.parse = ngx_queues_conf_set_metrics,
     .tables = ngx_queues_api_one_table(ngx_queues_api_metrics_routes),
     .codes = ngx_queues_api_codes,
     .names = ngx_queues_api_all_projects,
     .error = ngx_queues_api_default_error,
     .any_path = 1
+};
+
+
+const ngx_command_t  ngx_queues_api_metrics_commands[] = {
+
+    { ngx_string("queues_metrics"),
+      NGX_HTTP_LOC_CONF|NGX_CONF_ANY,
+      ngx_queues_conf_set_api,
+      NGX_HTTP_LOC_CONF_OFFSET,
+      0,
+      (void *) &ngx_queues_api_metrics_surface },
+
+      ngx_null_command
 };

@@ -34,7 +34,7 @@ static const ngx_queues_api_route_t  ngx_queues_api_oidc_routes[] = {
 
 /* an issuer may have a path, before which a proxy may have put another */
 
-const ngx_queues_api_surface_t  ngx_queues_api_oidc_surface = {
+static const ngx_queues_api_surface_t  ngx_queues_api_oidc_surface = {
     .conf.parse = ngx_queues_api_oidc_enable,
     .conf.open = 1,
     .prefix = ngx_string("/.well-known/"),
@@ -42,6 +42,19 @@ const ngx_queues_api_surface_t  ngx_queues_api_oidc_surface = {
     .codes = ngx_queues_api_codes,
     .error = ngx_queues_api_default_error,
     .tail = 2
+};
+
+
+const ngx_command_t  ngx_queues_api_oidc_commands[] = {
+
+    { ngx_string("queues_oidc_discovery"),
+      NGX_HTTP_LOC_CONF|NGX_CONF_NOARGS,
+      ngx_queues_conf_set_api,
+      NGX_HTTP_LOC_CONF_OFFSET,
+      0,
+      (void *) &ngx_queues_api_oidc_surface },
+
+      ngx_null_command
 };
 
 

@@ -45,6 +45,19 @@ static const ngx_queues_api_number_t  ngx_queues_api_numbers[] = {
 };
 
 
+const ngx_command_t  ngx_queues_api_declared_commands[] = {
+
+    { ngx_string("queues_queue"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_1MORE,
+      ngx_queues_api_declare,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      0,
+      NULL },
+
+      ngx_null_command
+};
+
+
 ngx_int_t
 ngx_queues_api_parameter_error(ngx_conf_t *cf, ngx_str_t *arg, const char *rule)
 {

@@ -48,6 +48,9 @@ struct ngx_queues_api_enqueue_s {
 #pragma GCC visibility push(hidden)
 
 
+extern const ngx_queues_api_surface_t  ngx_queues_api_enqueue_surface;
+
+
 char *ngx_queues_api_enqueue_parse(ngx_conf_t *cf, ngx_command_t *cmd,
     void *conf);
 ngx_int_t ngx_queues_api_enqueue_check(ngx_conf_t *cf,

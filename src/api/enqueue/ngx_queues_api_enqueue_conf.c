@@ -5,6 +5,26 @@
 #include "../core/ngx_queues_api_site.h"
 
 
+const ngx_command_t  ngx_queues_api_enqueue_commands[] = {
+
+    { ngx_string("queues_signature"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_2MORE,
+      ngx_queues_api_signature_parse,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      0,
+      NULL },
+
+    { ngx_string("queues_enqueue"),
+      NGX_HTTP_LOC_CONF|NGX_CONF_1MORE,
+      ngx_queues_conf_set_api,
+      NGX_HTTP_LOC_CONF_OFFSET,
+      0,
+      (void *) &ngx_queues_api_enqueue_surface },
+
+      ngx_null_command
+};
+
+
 static ngx_int_t
 ngx_queues_api_enqueue_header(ngx_conf_t *cf,
     ngx_queues_api_enqueue_t *enqueue, ngx_str_t *name)

@@ -63,7 +63,7 @@ static const ngx_queues_api_code_t
 };
 
 
-const ngx_queues_api_surface_t  ngx_queues_api_pubsub_surface = {
+static const ngx_queues_api_surface_t  ngx_queues_api_pubsub_surface = {
     .conf.parse = ngx_queues_conf_set_organization,
     .conf.body_size = NGX_QUEUES_API_PUBSUB_BODY,
     .conf.control = 1,
@@ -81,6 +81,26 @@ const ngx_queues_api_surface_t  ngx_queues_api_pubsub_surface = {
     .charset = ngx_string("UTF-8"),
     .verbs = 1,
     .method_override = 1
+};
+
+
+const ngx_command_t  ngx_queues_api_pubsub_commands[] = {
+
+    { ngx_string("queues_pubsub_api"),
+      NGX_HTTP_LOC_CONF|NGX_CONF_TAKE1,
+      ngx_queues_conf_set_api,
+      NGX_HTTP_LOC_CONF_OFFSET,
+      0,
+      (void *) &ngx_queues_api_pubsub_surface },
+
+    { ngx_string("queues_pubsub_max_delivery_attempts"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
+      ngx_queues_conf_set_number,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      offsetof(ngx_queues_conf_main_t, max_attempts),
+      &ngx_queues_conf_attempts },
+
+      ngx_null_command
 };
 
 

@@ -53,7 +53,7 @@ static const ngx_queues_api_options_t  ngx_queues_api_queen_options[] = {
 };
 
 
-const ngx_queues_api_surface_t  ngx_queues_api_queen_surface = {
+static const ngx_queues_api_surface_t  ngx_queues_api_queen_surface = {
     .conf.parse = ngx_queues_conf_set_project,
     .label = ngx_string("queen"),
     .prefix = ngx_string("/api/v1/"),
@@ -65,6 +65,19 @@ const ngx_queues_api_surface_t  ngx_queues_api_queen_surface = {
     .store_error = ngx_queues_api_queen_failed,
     .loose = 1,
     .controls = 1
+};
+
+
+const ngx_command_t  ngx_queues_api_queen_commands[] = {
+
+    { ngx_string("queues_queen_api"),
+      NGX_HTTP_LOC_CONF|NGX_CONF_TAKE1,
+      ngx_queues_conf_set_api,
+      NGX_HTTP_LOC_CONF_OFFSET,
+      0,
+      (void *) &ngx_queues_api_queen_surface },
+
+      ngx_null_command
 };
 
 

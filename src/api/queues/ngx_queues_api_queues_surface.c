@@ -40,7 +40,7 @@ static const ngx_queues_api_options_t  ngx_queues_api_queues_options[] = {
 };
 
 
-const ngx_queues_api_surface_t  ngx_queues_api_queues_surface = {
+static const ngx_queues_api_surface_t  ngx_queues_api_queues_surface = {
     .conf.parse = ngx_queues_api_queues_parts,
     .label = ngx_string("queues"),
     .prefix = ngx_string("/v1/"),
@@ -50,6 +50,19 @@ const ngx_queues_api_surface_t  ngx_queues_api_queues_surface = {
     .names = ngx_queues_api_queues_names,
     .error = ngx_queues_api_default_error,
     .headers = ngx_queues_api_queues_headers
+};
+
+
+const ngx_command_t  ngx_queues_api_queues_commands[] = {
+
+    { ngx_string("queues_api"),
+      NGX_HTTP_LOC_CONF|NGX_CONF_ANY,
+      ngx_queues_conf_set_api,
+      NGX_HTTP_LOC_CONF_OFFSET,
+      0,
+      (void *) &ngx_queues_api_queues_surface },
+
+      ngx_null_command
 };
 
 

@@ -113,7 +113,7 @@ static const ngx_queues_api_options_t  ngx_queues_sqs_options[] = {
 };
 
 
-const ngx_queues_api_surface_t  ngx_queues_api_sqs_surface = {
+static const ngx_queues_api_surface_t  ngx_queues_api_sqs_surface = {
     .conf.parse = ngx_queues_sqs_parse,
     .conf.body_size = NGX_QUEUES_SQS_BODY_SIZE,
     .conf.sigv4 = 1,
@@ -125,6 +125,19 @@ const ngx_queues_api_surface_t  ngx_queues_api_sqs_surface = {
     .error = ngx_queues_sqs_error,
     .headers = ngx_queues_sqs_error_headers,
     .store_error = ngx_queues_sqs_store_error
+};
+
+
+const ngx_command_t  ngx_queues_api_sqs_commands[] = {
+
+    { ngx_string("queues_sqs_api"),
+      NGX_HTTP_LOC_CONF|NGX_CONF_TAKE1|NGX_CONF_TAKE2,
+      ngx_queues_conf_set_api,
+      NGX_HTTP_LOC_CONF_OFFSET,
+      0,
+      (void *) &ngx_queues_api_sqs_surface },
+
+      ngx_null_command
 };
 
 
