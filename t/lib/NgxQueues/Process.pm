@@ -22,7 +22,7 @@ use Time::HiRes ();
 use NgxQueues::Wait;
 
 our @EXPORT_OK = qw/spawn gone reap stop free_port temp_dir spurt slurp
-                    children sanitizer_reports sanitizer_env/;
+                    children descendants sanitizer_reports sanitizer_env/;
 
 our $top = Cwd::abs_path(__FILE__ =~ s{[^/]*$}{../../..}r);
 
@@ -227,21 +227,52 @@ sub slurp {
 }
 
 
+# A function that lists the children of a process. Not every kernel has a file
+# for that, and then one scan of all processes serves all calls.
+
+sub child_lister {
+    if (-e "/proc/$$/task/$$/children") {
+        return sub { split ' ', slurp("/proc/$_[0]/task/$_[0]/children") };
+    }
+
+    my %children;
+
+    opendir my $proc, '/proc' or die "/proc: $!";
+
+    for my $pid (grep { /^\d/ } readdir $proc) {
+        my $fd = POSIX::open("/proc/$pid/stat") // next;
+
+        POSIX::read($fd, my $stat, 128);
+        POSIX::close($fd);
+
+        push @{ $children{$1} }, $pid if ($stat // '') =~ /^.*\) \S (\d+)/s;
+    }
+
+    return sub { @{ $children{ $_[0] } || [] } };
+}
+
+
 # the processes whose parent is this one
 
 sub children {
     my ($parent) = @_;
 
-    my @pids;
+    my @pids = sort { $a <=> $b }
+        grep { slurp("/proc/$_/stat") =~ /^.*\) (\S)/s && $1 ne 'Z' }
+        child_lister()->($parent);
 
-    for my $file (glob '/proc/[0-9]*/stat') {
-        my ($pid, $ppid, $state) = slurp($file) =~ /^(\d+) \(.*\) (\S) (\d+)/s
-            ? ($1, $3, $2) : next;
+    return @pids;
+}
 
-        push @pids, $pid if $ppid == $parent && $state ne 'Z';
-    }
+sub descendants {
+    my @parents = @_;
 
-    return sort { $a <=> $b } @pids;
+    my $children_of = child_lister();
+    my @found;
+
+    push @found, @parents while @parents = map { $children_of->($_) } @parents;
+
+    return @found;
 }
 
 
