@@ -94,7 +94,7 @@ PROVE     = PERL5OPT='$(TEST_LIBS) -MNgxQueues::Warnings' \
 .PHONY: all help queuectl run test valkey sanitize fuzz soak bench install clean
 .PHONY: deb deb-ready deb-test distro-test release-build upgrade-test install-deb
 .PHONY: cluster-test install-build install-cli install-run install-test install-fuzz
-.PHONY: portability-test image-ready image-test
+.PHONY: portability-test image-ready image-test release-test sanitize-build
 .PHONY: test-all lint compile-commands install-tools install-queuectl FORCE
 
 # the command line is built with the module where its libraries are there
@@ -116,6 +116,7 @@ help:
 	@echo ''
 	@echo 'make test              Run the functional tests (TESTS=t/push, JOBS, REDIS, REDIS_SERVER)'
 	@echo 'make test-all          Also run browser, client, example, model and soak tests'
+	@echo 'make release-test      Run the checks that CI leaves out, before a release'
 	@echo 'make lint              Run the linters and type checkers'
 	@echo 'make sanitize          Run the tests under ASan and UBSan (TESTS)'
 	@echo 'make valkey            Run the Redis tests on Valkey'
@@ -136,22 +137,23 @@ help:
 
 # The module. build/inputs changes when the set of files, config or nginx
 # does, and only then is configure run again; nginx's own makefile knows what
-# to compile.
+# to compile. CI runs several makes at a time, hence the temporary name.
 
 install-build:
 	@$(MISSING) build
 
 $(BUILD)/inputs: install-build FORCE
 	@mkdir -p $(BUILD)
-	@{ cat config src/tools/bundle_lua.sh src/api/*/*.proto; \
+	@new=$$(mktemp $@.XXXXXX); \
+	 { cat config src/tools/bundle_lua.sh src/api/*/*.proto; \
 	   find ngx_queues_module.c src redis -name '*.[ch]' -o -name '*.lua' \
 	       -o -path 'src/dashboard/*.*' | LC_ALL=C sort; \
 	   dpkg-query -W nginx-dev libhiredis-dev libssl-dev \
 	       libprotobuf-c-dev protobuf-c-compiler 2>/dev/null; \
 	   cksum $(NGINX_DEV)/src/core/nginx.h; \
 	   echo '$(CC) $(CC_OPT) $(LD_OPT)'; \
-	   echo '$(SANITIZE_CC_OPT) $(SANITIZE_LD_OPT)'; } > $@.new
-	@if cmp -s $@.new $@; then rm $@.new; else mv $@.new $@; fi
+	   echo '$(SANITIZE_CC_OPT) $(SANITIZE_LD_OPT)'; } > $$new; \
+	 if cmp -s $$new $@; then rm $$new; else mv $$new $@; fi
 
 $(BUILD)/objs/Makefile: $(BUILD)/inputs
 	@echo 'Configuring the module'
@@ -221,10 +223,14 @@ install-test:
 install-tools:
 	@$(MISSING) tools
 
-# what the given test files need beyond the build
+# What the given test files need beyond the build. t/compat/VERSION tests the
+# upgrade from that release, and t/compat itself from the first one.
+
+releases = $(foreach folder,$(sort $(dir $(filter t/compat/%,$(1)))), \
+    $(BUILD)/release$(addprefix -,$(word 3,$(subst /, ,$(folder))))/built)
 
 needs = install-test $(if $(filter $(TOOL_TESTS),$(1)),install-tools) \
-        $(if $(filter t/compat/%,$(1)),release-build)
+        $(call releases,$(1))
 
 test:     SUITE = $(QUICK_TESTS)
 test-all: SUITE = $(ALL_TESTS)
@@ -264,10 +270,28 @@ $(RELEASES): t/tools/release | install-cli
 	@t/tools/release '$(@D)' $(COMMIT)
 	@touch $@
 
-release-build: $(RELEASES)
+release-build: $(call releases,$(call selected,$(ALL_TESTS)))
 
 upgrade-test:
 	@$(MAKE) --no-print-directory test TESTS=t/compat
+
+# What CI leaves out. Every check runs, also after one has failed.
+
+release-test:
+	@failed=; \
+	check() { \
+	    echo "== make $$*"; \
+	    $(MAKE) --no-print-directory "$$@" || failed+=" $$1"; \
+	}; \
+	check test TESTS='$(OLD_UPGRADE_TESTS) $(MODEL_TESTS)'; \
+	check sanitize TESTS='$(TOPOLOGY_SOAKS)'; \
+	check valkey; \
+	check cluster-test; \
+	check distro-test; \
+	check image-test; \
+	check portability-test; \
+	check fuzz FUZZ_TIME=10; \
+	[ -z "$$failed" ] || { echo "Failed:$$failed"; exit 1; }
 
 # ONLY selects the dashboard's main story.
 
@@ -300,7 +324,9 @@ valkey: install-test $(MODULE)
 
 SANITIZED := $(filter-out $(UNSANITIZED_TESTS),$(call selected,$(ALL_TESTS)))
 
-sanitize: $(call needs,$(SANITIZED)) $(SANITIZE)/nginx $(SANITIZE)/queuectl
+sanitize-build: $(SANITIZE)/nginx $(SANITIZE)/queuectl
+
+sanitize: $(call needs,$(SANITIZED)) sanitize-build
 	@rm -f $(REPORT).*
 	@QUEEN_HISTORIES=$${QUEEN_HISTORIES:-300} \
 	    TEST_NGINX_BINARY='$(SANITIZE)/nginx' NGX_QUEUES_MODULE= \

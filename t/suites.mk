@@ -57,13 +57,35 @@ TOPOLOGY_TESTS := $(call tests,redis/cluster* redis/sentinel redis/modes \
     redis/findings* soak/cluster soak/reshard)
 
 # These gain nothing from an nginx with sanitizers: they run no nginx, have
-# sanitizers of their own, or test other programs.
+# sanitizers of their own, test other programs, or need dynamic modules.
 
 UNSANITIZED_TESTS := $(call tests,engine/*/* source/* docs/* \
     compat/* compat/*/* unit/unit fuzz/fuzz cli/help dashboard/dashboard \
-    push/clients */*client)
+    push/clients push/location_modules */*client)
 
 VALKEY_TESTS ?= $(call tests,redis/* engine/*/* queues/history)
+
+# CI runs fewer histories of these, and "make release-test" all.
+
+MODEL_TESTS := $(call tests,engine/queue/model queen/histories)
+
+# "make release-test" runs these instead of CI: the topology soaks, and upgrades
+# from the releases before the last.
+
+TOPOLOGY_SOAKS := $(call tests,soak/cluster soak/reshard soak/sentinel)
+
+OLD_UPGRADE_TESTS := $(filter-out t/compat/0.3.0/%, \
+                         $(call tests,compat/* compat/*/*))
+
+# CI runs "make test", and the three lists below. So the files of "make test"
+# run with and without sanitizers, and every other file runs once.
+
+CI_TESTS := $(filter-out $(TOPOLOGY_SOAKS) $(OLD_UPGRADE_TESTS),$(ALL_TESTS))
+
+CI_SANITIZED := $(filter-out $(UNSANITIZED_TESTS),$(CI_TESTS))
+CI_REMAINING := $(filter-out $(QUICK_TESTS) $(CI_SANITIZED),$(CI_TESTS))
+CI_COMPUTING := $(filter t/engine/% t/unit/% t/fuzz/%,$(CI_REMAINING))
+CI_WAITING   := $(filter-out $(CI_COMPUTING),$(CI_REMAINING))
 
 # Long files start first, so that none runs alone at the end.
 
