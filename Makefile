@@ -285,6 +285,7 @@ release-test:
 	}; \
 	check test TESTS='$(OLD_UPGRADE_TESTS) $(MODEL_TESTS)'; \
 	check sanitize TESTS='$(TOPOLOGY_SOAKS)'; \
+	check lint; \
 	check valkey; \
 	check cluster-test; \
 	check distro-test; \
