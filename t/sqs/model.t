@@ -1,14 +1,16 @@
 #!/usr/bin/perl
 
 # Random histories of a queue and its dead-letter queue against a model of the
-# rules for receipt handles. MODEL_HISTORIES sets their number; their seeds are
-# consecutive. Timeouts are 0 or long, so speed does not matter.
+# rules for receipt handles. They use HTTP, so their number is a tenth of
+# MODEL_HISTORIES; their seeds are consecutive. Timeouts are 0 or long, so speed
+# does not matter.
 
 use strict;
 use warnings;
 
 use JSON::PP 'encode_json';
 use List::Util qw/min/;
+use POSIX 'ceil';
 use Test::More;
 
 use NgxQueues::Seed;
@@ -249,16 +251,17 @@ sub history {
 }
 
 my $first = seed();
+my $count = ceil(($ENV{MODEL_HISTORIES} // 90) / 10);
 
-for my $seed ($first .. $first + ($ENV{MODEL_HISTORIES} // 9) - 1) {
+for my $seed ($first .. $first + $count - 1) {
     my $passed = eval { history($seed) };
 
     ok($passed, "seed $seed") or diag(join "\n", @log, $@);
 }
 
-# Only the default histories are known to meet every rule.
+# Only the first nine histories are known to meet every rule.
 
-if ($first == 1 && !$ENV{MODEL_HISTORIES}) {
+if ($first == 1 && $count >= 9) {
     ok($covered{$_}, "a delete met the rule: $_")
         for qw/latest earlier protected purged redriven deleted repeated expired/,
             'dead letter', 'dead letter taken';
