@@ -8,6 +8,7 @@ use warnings;
 use Test::More;
 
 use NgxQueues::Cli;
+use NgxQueues::Process 'slurp';
 use NgxQueues::Queue;
 use NgxQueues::Server;
 use NgxQueues::Wait;
@@ -21,12 +22,25 @@ my $client = $s->client;
 my $r = $c->ok(qw/queues create orders --visibility-timeout 2m --retention 7d
                   --receive-wait 5 --delay 1m --max-message-bytes 64k/);
 
-like($r->{out}, qr/^Name \s+ orders \n Ids \s+ que_\w{12},\ [0-9a-f-]{36} \n
-                   Kind \s+ standard \n Visibility\ timeout \s+ 2m \n
-                   Receive\ wait \s+ 5s \n Retention \s+ 7d \n Delay \s+ 1m \n
-                   Max\ message\ size \s+ 65536\ bytes \n
-                   Max\ backlog \s+ no\ limit \n Created \s+ \S+Z \n
-                   Updated \s+ \S+Z \n\z/x, 'create: for people');
+my @rows = map { [split /  +/, $_, 2] } @{ $r->{lines} };
+my %shown = map { @$_ } @rows;
+my %expected = (Name => 'orders', Kind => 'standard',
+                'Visibility timeout' => '2m', 'Receive wait' => '5s',
+                Retention => '7d', Delay => '1m',
+                'Max message size' => '65536 bytes', 'Max backlog' => 'no limit');
+
+is_deeply({ %shown{keys %expected} }, \%expected, 'create: for people');
+like($shown{Ids}, qr/^que_\w{12}, [0-9a-f-]{36}\z/, 'its ids');
+like($shown{$_}, qr/^\S+Z\z/, $_) for qw/Created Updated/;
+
+# A deduplication window of 0 has no row.
+
+my @labels = grep { $_ ne 'Deduplication window' }
+    slurp("$NgxQueues::Process::top/src/cli/queues/queuectl_queues.h")
+    =~ /row\("\w+", "([^"]+)"/g;
+
+is_deeply([map { $_->[0] } @rows], [qw/Name Ids Kind/, @labels, qw/Created Updated/],
+          'a row for each setting, and no other rows');
 is($r->{err}, '', 'with nothing else said');
 
 $r = $c->ok(qw/queues create dead --json/);
@@ -112,7 +126,7 @@ ok(wait_for(sub {
     $c->ok(qw/queues get dead --json/)->{json}[0]{counts}{visible} == 25
 }), 'all are dead');
 
-$c->ok(qw/queues update jobs --visibility-timeout 30/);
+$c->ok(qw/queues update jobs --visibility-timeout 600/);
 $r = $c->ok(qw/queues redrive dead/);
 is($r->{err}, "queuectl: 25 messages moved\n", 'redrive');
 is($r->{out}, '', 'with nothing on stdout');
