@@ -14,7 +14,7 @@ use NgxQueues::Server;
 use NgxQueues::Wait;
 
 my $s = NgxQueues::Server->new(workers => 2,
-    http => 'queues_redis_timeout 1s; queues_rate_limit organization=1/m;'
+    http => 'queues_rate_limit organization=1/m;'
             . ' log_format op "$queues_operation $status $queues_error";'
             . ' access_log %%DIR%%/op.log op;',
     server => 'location = /healthz { queues_health; }'
@@ -64,8 +64,11 @@ my $redis = $s->redis->client;
 
 is(join(' ', @{ $redis->call('KEYS', '*{push}*health*') }), '', 'no key');
 
-# silent
+# silent, with a timeout that a busy machine could exceed in the tests above
 
+$s->configure(http => "queues_redis_timeout 1s; $s->{http}");
+$s->reload(drained => 20);
+wait_for { $c->get('/healthz')->{status} == 200 };
 $s->redis->stop;
 
 my ($silent) = responses_within(1.5, $c->start(GET => '/healthz'));

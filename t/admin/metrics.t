@@ -26,8 +26,7 @@ my %keys = ('qk_all' => 'queues.metrics.read */*',
             'qk_other' => 'queues.messages.* *');
 
 my $p = NgxQueues::Push->new(workers => 2,
-    http => 'queues_zone queues 1m; queues_redis_timeout 2s;'
-            . ' queues_project_limit * memory=1g;',
+    http => 'queues_zone queues 1m; queues_project_limit * memory=1g;',
     keys => [map { sha256_hex($_) . " $_ $keys{$_}" } sort keys %keys],
     locations => <<'END');
 location / { queues_api; client_max_body_size 16k; }
@@ -174,7 +173,8 @@ my $ok = $p->subscribe(maxConcurrency => 4);
 my $bad = $p->subscribe(batchSize => 1, maxConcurrency => 3,
                         queue => { visibilityTimeoutSeconds => 30 });
 my $gone = $p->subscribe(url => 'https://hooks.example.com:' . free_port() . '/x',
-                         maxConcurrency => 2);
+                         maxConcurrency => 2,
+                         retryPolicy => { delaysSeconds => [600] });
 
 ok($m->is('queues_subscriptions_owned', 3), 'subscriptions');
 is($m->look('queues_delivery_window'), 9, 'and what they may have under way');
@@ -185,10 +185,11 @@ $p->endpoint->release('one', always => 1);
 ok($m->is(delivered('queues', 'ok'), 1), 'and has succeeded');
 ok($m->is('queues_deliveries_in_flight', 0), 'none is');
 $before = moved('acknowledged', 'queues');
-$bad->on({ status => 503 }, {});
+$bad->on({ status => 503 }, { hold => 'retry' });
 $bad->send('x');
 ok($m->is(delivered('queues', 'http'), 1), 'one has failed');
 ok($m->is('queues_delivery_window', 7), 'and halved its window');
+$p->endpoint->release('retry', always => 1);
 ok($m->is(delivered('queues', 'ok'), 2), 'before it succeeds');
 is(moved('acknowledged', 'queues'), $before + 1, 'and is acknowledged');
 $gone->send('x');
@@ -315,6 +316,7 @@ my $held = $p->subscribe;
 $held->on({ hold => 'reload' });
 $held->send('x');
 ok($m->is('queues_deliveries_in_flight', 1), 'a delivery is under way');
+$s->configure(http => "queues_redis_timeout 2s; $s->{http}");    # for the next part
 $s->reload;
 $m->{client} = $s->client(key => undef);
 ok($m->is('queues_workers', 3), 'an old worker is still there');

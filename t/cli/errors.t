@@ -108,12 +108,16 @@ fails('no such file of authorities', 2, qr/--cacert/,
 
 # an outage: tries again as the server asks, and in the end says so
 
+my $hasty = NgxQueues::Server->new(node_of => $s, http => 'queues_redis_timeout 200ms;');
+my %outage = (env => { QUEUES_URL => $hasty->url });
+
+wait_for { $hasty->client->get($q->path)->{status} == 200 };
 $s->redis->stop;
 
 my $began = time;
 
 fails('no store', 5, qr/not available \(503\); retrying in \d+ s.*unavailable, 503/s,
-      qw/queues list --retries 1 --timeout 20/);
+      \%outage, qw/queues list --retries 1 --timeout 20/);
 cmp_ok(time - $began, '>=', 1, 'after a pause');
 
 my $h = $c->start({ seconds => 60, stdin => join "\n", 1 .. 25 },
@@ -128,11 +132,12 @@ like($r->{err}, qr/25 messages sent/, 'all of them');
 # --timeout, and Ctrl-C in a pause
 
 $s->redis->stop;
-$h = $c->start(qw/queues list --retries 50/);
+$h = $c->start(\%outage, qw/queues list --retries 50/);
 ok(wait_for(sub { $c->err($h) =~ /retrying/ }, 20), 'it tries again');
 $r = $c->end($h, 'INT');
 is($r->{signal}, 2, 'until Ctrl-C');
 $s->redis->cont;
+$hasty->finish;
 
 # lines for a server that is not there, and of which nobody knows
 

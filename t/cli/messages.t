@@ -128,7 +128,7 @@ for my $kind (qw/standard fifo/) {
                   [@ids[@matches]], "$kind: search @$words");
     }
 
-    $dead->receive(maxMessages => 1);
+    $dead->receive(maxMessages => 1, visibilityTimeoutSeconds => 600);
     $cli->ok({ stdin => output(qw/messages export/, $name) },
              qw/send --jsonl/, $source);
     is_deeply([map { [@$_{qw/body attributes groupId/}] } peek_all($queue)],

@@ -21,7 +21,7 @@ my $c = NgxQueues::Cli->new(server => $s, project => 'acme/shop');
 my $dir = $c->dir;
 
 $p->topic('news');
-$p->sub('mine', 'news');
+$p->sub('mine', 'news', ackDeadlineSeconds => 600);
 
 my $bytes = join('', map { chr } 0 .. 255) . "\xff\0\xe2\x82\n";
 

@@ -15,7 +15,7 @@ use NgxQueues::Wait;
 
 my $s = NgxQueues::Server->new;
 my $c = NgxQueues::Cli->new(server => $s);
-my $q = NgxQueues::Queue->new($s, name => 'q');
+my $q = NgxQueues::Queue->new($s, name => 'q', visibilityTimeoutSeconds => 600);
 
 sub handles { map { $_->{receiptHandle} } @{ $_[0]{json} } }
 

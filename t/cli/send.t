@@ -18,7 +18,7 @@ use NgxQueues::Wait;
 
 my $s = NgxQueues::Server->new;
 my $c = NgxQueues::Cli->new(server => $s);
-my $q = NgxQueues::Queue->new($s, name => 'q');
+my $q = NgxQueues::Queue->new($s, name => 'q', visibilityTimeoutSeconds => 600);
 my $fifo = NgxQueues::Queue->new($s, name => 'fifo', kind => 'fifo');
 my $dir = $c->dir;
 

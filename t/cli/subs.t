@@ -22,7 +22,8 @@ my $dir = $c->dir;
 
 $p->topic('top');
 $p->topic('failed');
-$p->sub('sub', 'top', deadLetterPolicy => { deadLetterTopic => 'failed' });
+$p->sub('sub', 'top', ackDeadlineSeconds => 600,
+        deadLetterPolicy => { deadLetterTopic => 'failed' });
 
 # pull: for people, who are shown no control characters
 
@@ -128,7 +129,7 @@ like($r->{err}, qr/^queuectl: no messages\n\z/m, 'for a second');
 is_deeply([$r->{err} =~ /^queuectl: < (\d+)/mg], [0, 200],
           'it abandons the long poll before the server responds, then pulls once more');
 $p->publish('top', 'x');
-is(@{ $c->ok(qw/subs pull sub --wait 1 --json/)->{lines} }, 1,
+is(@{ $c->ok(qw/subs pull sub --wait 15 --json/)->{lines} }, 1,
    'who went away took nothing with him');
 
 $h = waits(60);
@@ -137,7 +138,8 @@ is($c->end($h, 'INT')->{signal}, 2, 'Ctrl-C ends a wait');
 # exactly once: what was too late is told, and the others are done
 
 $p->topic('exact');
-$p->sub('once', 'exact', enableExactlyOnceDelivery => \1);
+$p->sub('once', 'exact', enableExactlyOnceDelivery => \1,
+        ackDeadlineSeconds => 600);
 $p->publish('exact', 'a', 'b');
 
 my @m = $p->pull('once', 2);

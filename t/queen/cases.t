@@ -12,9 +12,9 @@ use Time::HiRes 'time';
 
 use NgxQueues::Idle;
 use NgxQueues::Queen;
-use NgxQueues::Wait;
 
-my $s = NgxQueues::Queen::server(workers => 2, http2 => 1);
+my $s = NgxQueues::Queen::server(workers => 2, http2 => 1,
+                                 redis => { clock => 1 });
 my $q = NgxQueues::Queen->new($s);
 my $c = $q->client;
 
@@ -165,17 +165,18 @@ is(words($q->ack([$b[4]])), 'ok+released', 'the rest');
 
 $q->push('wide', map { { partition => "p$_", payload => $_ } } 1 .. 5);
 
-my @w = $q->messages('wide', batch => 50, partitions => 5, leaseSeconds => 5);
+my @w = $q->messages('wide', batch => 50, partitions => 5, leaseSeconds => 300);
 
 is($q->extend($w[0]{leaseId}, { seconds => 1 })->{renewed}, 5, 'five partitions');
 $q->ack([$w[2]]);
 $begin = time;
 
-my $is = $q->extend($w[0]{leaseId}, { seconds => 5 });
+my $is = $q->extend($w[0]{leaseId}, { seconds => 600 });
 
 is($is->{renewed}, 4, 'four of them are left');
+$s->redis->advance(599);
 
-my ($m) = woken(park('wide'), $begin, $w[0]{data}, 'when it is over', 5);
+my ($m) = woken(park('wide'), $begin, $w[0]{data}, 'when it is over', 1);
 
 $is = $q->extend($w[0]{leaseId});
 is($is->{renewed} . ($is->{expiresAt} // ' null'), '0 null', 'nothing is renewed');
@@ -188,13 +189,14 @@ $q->push('dedup', { transactionId => 't', payload => 1 });
 $q->messages('dedup', autoAck => 'true');
 is(($q->push('dedup', { transactionId => 't', payload => 2 }))[0]{status},
    'duplicate', 'what was read is known');
-$q->configure('short', dedupWindowSeconds => 1);
-$begin = time;
+$q->configure('short', dedupWindowSeconds => 2000);
 $q->push('short', { transactionId => 't', payload => 1 });
-ok((wait_for {
-    ($q->push('short', { transactionId => 't', payload => 3 }))[0]{status} eq 'queued'
-}), 'until the window is over');
-cmp_ok(time - $begin, '>', 0.95, 'and not before');
+$s->redis->advance(1900);
+is(($q->push('short', { transactionId => 't', payload => 2 }))[0]{status},
+   'duplicate', 'within the window');
+$s->redis->advance(101);
+is(($q->push('short', { transactionId => 't', payload => 3 }))[0]{status},
+   'queued', 'until the window is over');
 $q->push('dedup2', { transactionId => 't', payload => 1 });
 $q->delete('resources/queues/dedup2');
 is(($q->push('dedup2', { transactionId => 't', payload => 1 }))[0]{status}, 'queued',

@@ -9,9 +9,8 @@ use warnings;
 use Test::More;
 
 use NgxQueues::Queen;
-use NgxQueues::Wait;
 
-my $s = NgxQueues::Queen::server();
+my $s = NgxQueues::Queen::server(redis => { clock => 1 });
 my $q = NgxQueues::Queen->new($s);
 my $uuid = qr/[0-9a-f]{8}-[0-9a-f]{4}-7[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}/;
 
@@ -101,11 +100,11 @@ is($q->get('configure')->{status}, 405, 'it is a POST');
 
 # they act: on pops from then on
 
-$q->configure('lease', leaseTime => 1);
+$q->configure('lease', leaseTime => 60);
 $q->push('lease', 1, 2);
 is(NgxQueues::Queen::data($q->messages('lease')), '1', 'leased');
-ok(wait_for { $q->pop('lease', batch => 9)->{status} == 200 },
-   'for a second only');
+$s->redis->advance(60);
+is($q->pop('lease', batch => 9)->{status}, 200, 'for a minute only');
 
 $q->configure('delay', delayedProcessing => 3600);
 $q->push('delay', 1);

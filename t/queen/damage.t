@@ -11,7 +11,7 @@ use NgxQueues::KeyLoss qw(each_lost_key snapshot);
 use NgxQueues::Queen;
 use NgxQueues::Wait;
 
-my $server = NgxQueues::Queen::server();
+my $server = NgxQueues::Queen::server(redis => { clock => 1 });
 my $queen = NgxQueues::Queen->new($server);
 my $redis = $server->redis->client;
 
@@ -118,7 +118,8 @@ subtest 'gaps of any length' => sub {
     $queen->push('gap', 1);
     $redis->call('DEL', key('lm'));
     $queen->push('gap', 2);
-    $queen->configure('gap', retentionEnabled => \1, retentionSeconds => 1);
+    $server->redis->advance(61);
+    $queen->configure('gap', retentionEnabled => \1, retentionSeconds => 60);
     ok((wait_for { !key('lm') } 30), 'retention continues after a gap');
 };
 

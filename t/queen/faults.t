@@ -17,7 +17,7 @@ use NgxQueues::Wait;
 # what is answered is on disk, also where it is slow
 
 my $s = NgxQueues::Queen::server(workers => 2, redis => {
-    aof => 1, config => ['--appendfsync', 'always'] });
+    aof => 1, clock => 1, config => ['--appendfsync', 'always'] });
 my $q = NgxQueues::Queen->new($s);
 my $redis = $s->redis;
 
@@ -62,7 +62,7 @@ for my $round (1 .. 4) {
           payload => $_ } ] }) } @now;
 
     push @h, map { step($s->client, $_) }
-        map { my @m = $q->messages('in', batch => 5, leaseSeconds => 1);
+        map { my @m = $q->messages('in', batch => 5, leaseSeconds => 300);
               @m ? [@m] : () } 1 .. 8;
 
     $s->client->wait_any([$h[20 * $round]], 5);
@@ -78,6 +78,7 @@ for my $round (1 .. 4) {
     is(scalar(grep { $_->{status} !~ /^(?:20[01]|503)$/ } @r), 0,
        "killed, $round: each has an answer");
     $redis->start;
+    $redis->advance(300);
     again();
 }
 
@@ -89,7 +90,7 @@ my $end = time + scaled(30);
 my %out;
 
 while (time < $end && keys %out < 600) {
-    my @m = $q->messages('in', batch => 50, partitions => 10, leaseSeconds => 1);
+    my @m = $q->messages('in', batch => 50, partitions => 10);
 
     $s->client->wait_all([step($s->client, \@m)], 10) if @m;
 
@@ -142,16 +143,18 @@ is(($q->push('full', 5))[0]{status}, 'queued', 'full no more');
 
 my $h = $q->park('cut', timeout => 20_000, at => $s->client);
 
+sleep_idle(0.05);
 $redis->cli('CLIENT', 'KILL', 'TYPE', 'normal');
 again();
 $q->push('cut', 'x');
 is(data(@{ ($s->client->wait_all([$h], 10))[0]{json}{messages} || [] }), 'x',
    'connections that are cut end no poll');
 
-$h = $q->park('away', timeout => 1000, at => $s->client);
+$h = $q->park('away', timeout => 5000, at => $s->client);
+sleep_idle(0.05);
 $redis->kill;
 
-my $r = ($s->client->wait_all([$h], 10))[0];
+my $r = ($s->client->wait_all([$h], 20))[0];
 
 is($r->{status}, 503, 'away at the end of a poll');
 is($q->pop('away')->{status}, 503, 'a pop');

@@ -10,7 +10,7 @@ use Test::More;
 use NgxQueues::Elapsed;
 use NgxQueues::Queen;
 
-my $s = NgxQueues::Queen::server(workers => 2);
+my $s = NgxQueues::Queen::server(workers => 2, redis => { clock => 1 });
 my $q = NgxQueues::Queen->new($s);
 my $time = qr/"(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z)"/;
 
@@ -23,7 +23,7 @@ sub left {
 
     chomp(my $end = `date -u -d '$date $clock' +%s`);
 
-    return $end - time;
+    return $end - $s->redis->clock->now;
 }
 
 sub about {
@@ -34,7 +34,7 @@ sub about {
 
 $q->push('a', map { { partition => "p$_", payload => 1 } } 1 .. 3);
 
-my @m = $q->messages('a', partitions => 2, batch => 2, leaseSeconds => 1);
+my @m = $q->messages('a', partitions => 2, batch => 2, leaseSeconds => 30);
 my $lease = $m[0]{leaseId};
 my $r = $q->post("lease/$lease/extend", { seconds => 60 });
 
@@ -57,7 +57,7 @@ about(31_536_000, $long, 'at most a year');
 
 $q->push('b', 1);
 
-my ($m) = $q->messages('b', leaseSeconds => 1);
+my ($m) = $q->messages('b', leaseSeconds => 30);
 
 about(60, left($q->extend($m->{leaseId})), 'no body: a minute');
 
@@ -89,8 +89,9 @@ $q->ack([$m[0]]);
 is($q->extend($lease)->{renewed}, 1, 'one of two partitions is left');
 
 $q->push('c', 1);
-($m) = $q->messages('c', leaseSeconds => 1);
-$q->messages('c', wait => 'true', timeout => 5000);
+($m) = $q->messages('c', leaseSeconds => 600);
+$s->redis->advance(600);
+is($q->pop('c')->{status}, 200, 'an expired lease');
 like($q->post("lease/$m->{leaseId}/extend")->{body}, qr/$none/, 'taken over');
 
 is($q->post('lease//extend')->{status}, 404, 'no id');

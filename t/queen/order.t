@@ -18,11 +18,14 @@ use NgxQueues::Wait;
 
 my $lanes = 20;
 my $each = 120;                     # messages of a lane
+my $short_lease = 600;              # of a pop that is never acknowledged
+my $long_lease = 1000 * $short_lease;
 
-my $s = NgxQueues::Server->new(workers => 2,
+my $s = NgxQueues::Server->new(workers => 2, redis => { clock => 1 },
     locations => 'location /api/v1/ { queues_queen_api o/p; '
                  . 'queues_auth off; }');
 my $c = $s->client(timeout => 20);
+my $clock = $s->redis->clock;
 my $json = JSON::PP->new->utf8->canonical;
 
 # what a group has of a lane: next, the number of the message that is wanted
@@ -37,6 +40,7 @@ for my $group ('__QUEUE_MODE__', 'billing') {
 }
 
 my ($pops, $refused, $left, $last) = (0, 0, 0, time);
+my $open_short_pops = 0;
 
 sub pick { $_[int rand @_] }
 
@@ -135,7 +139,16 @@ sub consumer {
         my ($r, $begin, $seconds, $batch, $partitions) = @_;
         my (@batches, %at);
 
-        return $pop->() if $r->{status} == 204;
+        $open_short_pops-- if $seconds == $short_lease;
+
+        # Leases expire when a consumer runs out of work, but not before their
+        # responses have been checked.
+
+        if ($r->{status} == 204) {
+            $clock->advance($short_lease) if !$open_short_pops;
+            return $pop->();
+        }
+
         return fault("$me: pop: $r->{status} $r->{body}")
             if $r->{status} != 200;
 
@@ -159,11 +172,11 @@ sub consumer {
 
             # leases are whole ms, and so may end one before
             fault("$me: $lane is $is->{who}'s")
-                if defined $is->{who} && $is->{until} - 0.002 > time;
+                if defined $is->{who} && $is->{until} - 0.002 > $clock->now;
             @$is{qw(who until)} = ($me, $begin + $seconds);
         }
 
-        if ($seconds == 1) {
+        if ($seconds == $short_lease) {
             $left++;
             return $pop->();
         }
@@ -177,12 +190,14 @@ sub consumer {
         return if !grep { $_->{next} <= $each } values %{ $lane{$group} };
 
         my ($batch, $partitions) = (1 + int rand 10, pick(1 .. 3));
-        my $seconds = rand() < 0.02 ? 1 : 60;
-        my $begin = time;
+        my $seconds = rand() < 0.02 ? $short_lease : $long_lease;
+        my $begin = $clock->now;
+
+        $open_short_pops++ if $seconds == $short_lease;
 
         later(sub { $got->($_[0], $begin, $seconds, $batch, $partitions) },
               GET => "/pop/queue/orders?batch=$batch&partitions=$partitions"
-                     . "&leaseSeconds=$seconds&wait=true&timeout=2000"
+                     . "&leaseSeconds=$seconds&wait=true&timeout=500"
                      . "&consumerGroup=$group");
     };
 
@@ -196,7 +211,7 @@ for my $group (sort keys %lane) {
 
 producer(@names[ 5 * $_ .. 5 * $_ + 4 ]) for 0 .. 3;
 
-while (@open && @faults < 5 && time < $last + scaled(10)) {
+while (@open && @faults < 5 && time < $last + scaled(20)) {
     my $h = $c->wait_any(\@open, 1) or next;
 
     @open = grep { $_ != $h } @open;

@@ -170,17 +170,17 @@ $q->push('gone', 1);
 is(data($q->messages('gone', wait => 'true', timeout => 5000)), 1,
    'who has gone takes nothing');
 
-my $redis = $s->redis->client;
-
 for my $query ('?', '?wait=true&') {
     my $queue = 'left' . length $query;
     my $n = $s->client->connect;
 
     $q->push($queue, 'back');
     $before = $q->calls;
-    $redis->call(qw/CLIENT PAUSE 300 ALL/);
+    $s->redis->stop;
     $n->write("GET /api/v1/pop/queue/$queue${query}x HTTP/1.1\r\nHost: a\r\n\r\n");
     $n->close;
+    sleep_idle(0.05);
+    $s->redis->cont;
 
     wait_for { $q->calls >= $before + 2 } or fail('no pop, no undo');
     is(data($q->messages($queue, wait => 'true', timeout => 5000)), 'back',

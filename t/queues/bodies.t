@@ -16,7 +16,8 @@ my $s = NgxQueues::Server->new(tls => 1, http2 => 1, server =>
     'client_body_buffer_size 1k; client_max_body_size 2m;');
 
 my $c = $s->client;
-my $q = NgxQueues::Queue->new($s, maxMessageBytes => 262144);
+my $q = NgxQueues::Queue->new($s, maxMessageBytes => 262144,
+                              visibilityTimeoutSeconds => 600);
 my $messages = $q->path('/messages');
 
 # the raw JSON of the body and attributes of the next message, which is acked

@@ -8,16 +8,17 @@ use warnings;
 
 use List::Util qw/max sum0/;
 use Test::More;
-use Time::HiRes qw/sleep time/;
+use Time::HiRes 'time';
 
 use NgxQueues::Burst;
 use NgxQueues::Calls;
+use NgxQueues::Idle;
 use NgxQueues::Queue;
 use NgxQueues::RedisServer;
 use NgxQueues::Server;
 use NgxQueues::Wait;
 
-my $redis = NgxQueues::RedisServer->new;
+my $redis = NgxQueues::RedisServer->new(clock => 1);
 my $server = NgxQueues::Server->new(redis => $redis,
                                     http => 'queues_redis_timeout 60s;');
 my $burst = NgxQueues::Burst->new($server);
@@ -90,7 +91,7 @@ for my $kind (qw/standard fifo/) {
 }
 
 subtest 'merged sends' => sub {
-    my @queues = (queue(maxMessageBytes => 1024), queue(delaySeconds => 1));
+    my @queues = (queue(maxMessageBytes => 1024), queue(delaySeconds => 60));
     my @messages = map {
         { body => $_ x 1024, $_ % 3 ? (attributes => { kind => 'k' . $_ % 3 }) : () }
     } 0 .. 8;
@@ -98,12 +99,10 @@ subtest 'merged sends' => sub {
     for my $queue (@queues) {
         my @responses = $burst->run(sends($queue, @messages));
         my @ids = map { $_->{messageId} } messages(@responses);
-        my %stored;
 
-        wait_for {
-            $stored{ $_->{messageId} } = $_ for $queue->drain;
-            keys %stored == @messages;
-        } 30;
+        $redis->advance($queue->is('delaySeconds'));
+
+        my %stored = map { $_->{messageId} => $_ } $queue->drain;
 
         is_deeply([map { [$_->{body}, $_->{attributes}{kind}] } @stored{@ids}],
                   [map { [$_->{body}, ($_->{attributes} // {})->{kind}] } @messages],
@@ -207,7 +206,7 @@ subtest 'bounds' => sub {
 subtest 'deadlines' => sub {
     my $queue = queue();
     my $node = NgxQueues::Server->new(node_of => $server,
-                                      http => 'queues_redis_timeout 2s;');
+                                      http => 'queues_redis_timeout 5s;');
     my $hasty = NgxQueues::Burst->new($node);
 
     $queue->send('a' .. 'e');
@@ -216,7 +215,7 @@ subtest 'deadlines' => sub {
 
     my @early = map { $hasty->start(receives($queue, 1, 1)) } 1, 2;
 
-    sleep 0.4;
+    sleep_idle(0.4);
 
     my $started = time;
     my @late = $hasty->run(receives($queue, 1));
@@ -225,7 +224,7 @@ subtest 'deadlines' => sub {
     $redis->cont;
     is(statuses($hasty->client->wait_all(\@early, 60), @late),
        '503 503 503 503 503', 'all time out');
-    cmp_ok($waited, '>', 1.9, 'a later request has a later deadline');
+    cmp_ok($waited, '>', 4.9, 'a later request has a later deadline');
 
     SKIP: {
         skip 'the connection was closed before Redis replied', 1

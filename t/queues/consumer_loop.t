@@ -21,9 +21,9 @@ my $dir = temp_dir();
 # moment in which the loop sends on one, fetch() fails and the loop ends, with
 # any server
 
-my $s = NgxQueues::Server->new(workers => 2, redis => { aof => 1 },
+my $s = NgxQueues::Server->new(workers => 2, redis => { aof => 1, clock => 1 },
                                server => 'keepalive_timeout 0;');
-my $q = NgxQueues::Queue->new($s, visibilityTimeoutSeconds => 1);
+my $q = NgxQueues::Queue->new($s, visibilityTimeoutSeconds => 600);
 
 my $loop = do { local $/; <DATA> };
 
@@ -71,6 +71,9 @@ like(slurp($out), qr/\Q$ids[15] after \ "x"\E\n\Q$ids[16]\E two\n\z/,
 # what it fails to handle comes again
 
 $q->send('fail', 'fine');
+wait_for { slurp($out) =~ /failed \(receive 1\)/ && $q->counts eq '0 1 0' };
+$s->redis->advance(600);
+$q->send('end of the long poll');
 ok(wait_for(sub { slurp($out) =~ /failed \(receive 2\)/ }, 10),
    'a failed message is received again');
 like(slurp($out), qr/ fine\n/, 'the others are handled');
@@ -111,6 +114,9 @@ ok(wait_for(sub { slurp($out) =~ / after a reload\n/ }, 10),
 ok(!gone($pid), 'it is the same one');
 
 # several: each message to one of them
+
+# Redeliver the message whose ack may have failed after the outage.
+$s->redis->advance(600);
 
 my ($pid2, $out2) = consumer($q->name);
 my ($pid3, $out3) = consumer($q->is('queue'));

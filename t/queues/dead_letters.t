@@ -16,7 +16,7 @@ use NgxQueues::Wait;
 
 my %key = map { $_ => "qk_$_-0123456789abcdefghijklmnopq" } qw/some both/;
 
-my $s = NgxQueues::Server->new(workers => 2, keys => [
+my $s = NgxQueues::Server->new(workers => 2, redis => { clock => 1 }, keys => [
     sha256_hex($key{some}) . ' some * o/p/mine-*',
     sha256_hex($key{both}) . ' both * o/p/mine-*,o/p/dead',
 ]);
@@ -108,12 +108,13 @@ for my $n (1, 2, 3) {
 
 # nobody receives: the counts are right by themselves
 
-my $q = source($dead, 1, visibilityTimeoutSeconds => 1);
+my $q = source($dead, 1, visibilityTimeoutSeconds => 600);
 
 $q->send(map { "m$_" } 1 .. 5);
 
 my @m = $q->receive(maxMessages => 5);
 
+$s->redis->advance(600);
 ok(wait_for(sub { $dead->counts eq '5 0 0' }),
    'they are in the dead-letter queue');
 is($q->counts, '0 0 0', 'and not in the source');
@@ -130,6 +131,7 @@ $q->send('waited for');
 my $h = $dead->park(waitSeconds => 20, fresh => 1);
 
 $dead->parked;
+$s->redis->advance(600);
 within_idle { $q->counts; $c->wait_any([$h], 0.003) } 5;
 is($h->result->{json}{messages}[0]{body}, 'waited for', 'a waiting receive');
 is($dead->ack($h->result->{json}{messages}[0]), 'ok', 'ack');
@@ -218,11 +220,12 @@ is_deeply([map { @{ $_->{attributes} }{qw/ezgh.deadLetterSourceQueue
 is_deeply([map { $_->{receiveCount} } @m], [1, 1, 1], 'the count is new');
 is($fdead->ack(@m), 'ok ok ok', 'ack');
 
-my $g = source($fdead, 1, kind => 'fifo', visibilityTimeoutSeconds => 1,
+my $g = source($fdead, 1, kind => 'fifo', visibilityTimeoutSeconds => 600,
                contentBasedDeduplication => \1);
 
 $g->send(map { { body => $_, groupId => 'g' } } 'dies', 'lives');
 @m = $g->receive;
+$s->redis->advance(599);
 @m = $g->receive(waitSeconds => 10, visibilityTimeoutSeconds => 60);
 is($m[0]{body}, 'lives', 'a dead message frees its group');
 is($g->ack(@m), 'ok', 'ack');

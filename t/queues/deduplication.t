@@ -24,7 +24,7 @@ my $dir = File::Temp->newdir;
 spurt("$dir/secret", "secret\n");
 
 my %options = NgxQueues::Sqs::server_options();
-my $server = NgxQueues::Server->new(%options, http => <<"END",
+my $server = NgxQueues::Server->new(%options, redis => { clock => 1 }, http => <<"END",
 $options{http}
 queues_redis_timeout 60s;
 queues_project_limit o/small memory=200k;
@@ -79,19 +79,7 @@ sub hashes { return map { $_[0]->key =~ s/:h:/:w:/r . ":$_" } 0, 1 }
 
 sub stored { return $redis->call(EXISTS => hashes(@_)) }
 
-# Moves the times in a queue's records into the past.
-sub age {
-    my ($queue, $seconds) = @_;
-
-    for my $key (hashes($queue)) {
-        my %fields = @{ $redis->call(HGETALL => $key) };
-
-        s/(\d+)$/$1 - 1000 * $seconds/e for values %fields;
-        $redis->call(HSET => $key, %fields) if %fields;
-    }
-
-    return;
-}
+sub advance { return $server->redis->advance(shift) }
 
 sub scenario { %names = (); return subtest(@_) }
 
@@ -138,23 +126,24 @@ scenario 'the window' => sub {
     my $queue = queue();
 
     send_ids($queue, 'a');
-    age($queue, 400);
+    advance(400);
     is(send_ids($queue, qw/a b/), '=1 2', 'within it');
-    age($queue, 201);
+    advance(201);
     is(send_ids($queue, qw/a b/), '3 =2', 'a duplicate does not extend it');
     is(send_ids($queue, qw/a b/) . ' ' . stored($queue), '=3 =2 2', 'in two hashes');
-    age($queue, 601);
+    advance(601);
     is(send_ids($queue, 'c'), '4', 'the first hash is reused');
     ok(!$redis->call(HEXISTS => (hashes($queue))[0], 'db'), 'without its records');
-    age($queue, 300);
+    advance(300);
     update($queue, deduplicationWindowSeconds => 86_400);
-    age($queue, 80_000);
+    advance(80_000);
     is(send_ids($queue, 'c'), '=4', 'raised');
     update($queue, deduplicationWindowSeconds => 600);
     ok((wait_for { !stored($queue) }), 'lowered: maintenance drops the records');
     is(send_ids($queue, 'c'), '5', 'and the id is new');
-    age($queue, -7200);
+    advance(-7200);
     is(send_ids($queue, 'd') . ' ' . send_ids($queue, 'd'), '6 =6', 'the clock went back');
+    advance(7200);
     update($queue, deduplicationWindowSeconds => 0);
     is(send_ids($queue, 'd'), 400, 'removed');
 
@@ -256,12 +245,12 @@ for my $kind (qw/standard fifo/) {
             is(describe($queue->post('/messages', $one)) . ' ' . send_key($queue, 'l', $one),
                '6 =6', 'content wins');
         } else {
-            age($queue, 250);
+            advance(250);
             is(send_key($queue, 'k', $one), '=1', 'without a window');
-            age($queue, 51);
+            advance(51);
             is(send_key($queue, 'k', $one), '6', 'for 5 minutes');
             update($queue, deduplicationWindowSeconds => 3600);
-            age($queue, 3000);
+            advance(3000);
             is(send_key($queue, 'k', $one), '=6', 'or for the window');
         }
 

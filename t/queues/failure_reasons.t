@@ -13,7 +13,7 @@ use NgxQueues::Queue;
 use NgxQueues::Server;
 use NgxQueues::Wait;
 
-my $server = NgxQueues::Server->new(
+my $server = NgxQueues::Server->new(redis => { clock => 1 },
     http => 'queues_project_limit o/small memory=1m;');
 my $redis = $server->redis->client;
 my $NO_REASON = 'worker: No reason was recorded.';
@@ -91,9 +91,10 @@ for my $kind (qw/standard fifo/) {
         my ($queue, $dead, @held) = received($kind, 5, qw/a b/);
 
         $queue->fail(0, 'now', $held[0]);
-        $queue->fail(1, 'backoff', $held[1]);
+        $queue->fail(600, 'backoff', $held[1]);
         limit_receives($queue, $dead, 1);
         is(bodies($queue->receive), '', 'no further delivery');
+        $server->redis->advance(600);
         wait_for { $dead->counts eq '2 0 0' };
         is_deeply(reasons($queue, $dead),
                   { a => 'worker: now', b => 'worker: backoff' }, 'the reasons');
@@ -106,7 +107,8 @@ for my $kind (qw/standard fifo/) {
             expiry => sub {
                 my ($queue) = @_;
 
-                $queue->retention(1);
+                $queue->client->patch($queue->path, { retentionSeconds => 60 });
+                $server->redis->advance(61);
                 wait_for { $queue->counts eq '0 0 0' };
             },
             redelivery => sub { $_[0]->visibility(0, @_[1, 2]); $_[0]->drain },
@@ -225,10 +227,11 @@ subtest 'a dead letter wakes long polls on both queues' => sub {
 subtest 'one request with several projects and queues' => sub {
     my @pairs = ([queue_pair($server, 'standard', project => 'o/other')],
                  [NgxQueues::Queue->new($server)], [queue_pair($server, 'fifo')],
-                 [queue_pair($server, 'standard', delaySeconds => 1)]);
+                 [queue_pair($server, 'standard', delaySeconds => 60)]);
 
     send_all($_->[0], 'a') for @pairs;
-    is($pairs[0][0]->dead_letter('bad', map { $_->[0]->receive(waitSeconds => 20) } @pairs),
+    $server->redis->advance(60);
+    is($pairs[0][0]->dead_letter('bad', map { $_->[0]->receive } @pairs),
        'ok queue ok ok', 'each entry has its result');
     is($_->[1]->counts, '1 0 0', 'moved') for @pairs[0, 2, 3];
 };

@@ -13,7 +13,7 @@ use NgxQueues::Idle;
 use NgxQueues::Queue;
 use NgxQueues::Server;
 
-my $s = NgxQueues::Server->new(workers => 2);
+my $s = NgxQueues::Server->new(workers => 2, redis => { clock => 1 });
 my $c = $s->client;
 my $serial = 0;
 
@@ -383,11 +383,12 @@ like($names->post('/messages/receive', {})->{body},
 
 # the queue's delay
 
-my $late = fifo(delaySeconds => 1);
+my $late = fifo(delaySeconds => 600);
 
 sent($late, of('l', '1', '2'));
 is($late->counts, '0 0 2', 'delayed');
 is(scalar $late->receive, 0, 'not yet');
+$s->redis->advance(599);
 @m = $late->receive(maxMessages => 10, waitSeconds => 10);
 push @m, $late->receive(maxMessages => 10, waitSeconds => 1) if @m == 1;
 is(words('body', @m), '1 2', 'in order, when it is over');

@@ -13,7 +13,7 @@ use NgxQueues::Queue;
 use NgxQueues::Server;
 use NgxQueues::Wait;
 
-my $s = NgxQueues::Server->new(http => 'queues_redis_timeout 2s;');
+my $s = NgxQueues::Server->new;
 my $c = $s->client;
 my $q = NgxQueues::Queue->new($s, kind => 'fifo',
                               visibilityTimeoutSeconds => 60);

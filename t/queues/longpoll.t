@@ -10,6 +10,7 @@ use Test::More;
 use Time::HiRes 'time';
 
 use NgxQueues::Idle;
+use NgxQueues::Process 'slurp';
 use NgxQueues::Queue;
 use NgxQueues::Server;
 use NgxQueues::Wait;
@@ -114,7 +115,13 @@ woken($q->park, 'later', $begin + 2, 'and then of the longer one');
 my $impatient = NgxQueues::Server->new(node_of => $s, server =>
     'send_timeout 1s; keepalive_timeout 1s; client_header_timeout 1s;'
     . ' client_body_timeout 1s; lingering_timeout 1s;');
+my ($worker) = $impatient->worker_pids;
 my @ending;
+
+# The requests are complete before the worker starts their timeouts.
+
+kill STOP => $worker;
+wait_for { slurp("/proc/$worker/stat") =~ /\) T / };
 
 for my $how ('', 'HTTP/1.0', 'queue') {
     my $own = NgxQueues::Queue->new($s,
@@ -127,6 +134,8 @@ for my $how ('', 'HTTP/1.0', 'queue') {
         . 'Authorization: Bearer ' . $s->key . "\r\nContent-Length: "
         . length($body) . "\r\n\r\n$body");
 }
+
+kill CONT => $worker;
 
 while (my @open = grep { !$_->{done} } @ending) {
     within_idle { $c->wait_any(\@open, 0.003) } 2.5 or last;

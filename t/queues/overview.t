@@ -22,7 +22,7 @@ my %projects_of = (
     'zeta/shop/*,z*,acme/b*/jobs' => 'zeta/shop acme/blog',
 );
 my %key = map { $_ => 'qk_' . sha256_hex($_) } keys %projects_of;
-my $server = NgxQueues::Server->new(keys => [
+my $server = NgxQueues::Server->new(redis => { clock => 1 }, keys => [
     map { sha256_hex($key{$_}) . " lister queues.list $_" } sort keys %key]);
 my $projects = '/v1/organizations/-/projects';
 my $queues = '/v1/organizations/o/projects/p/queues';
@@ -66,10 +66,10 @@ for my $listed (@listed) {
     is_deeply($listed, { %$got, subscription => undef }, "$got->{name} is as in Get");
 }
 
-ok(wait_for(sub {
-    $server->client->get("$queues?view=full")
-        ->{json}{queues}[-1]{counts}{oldestMessageAgeSeconds} > 0
-}), 'messages age');
+$server->redis->advance(60);
+cmp_ok($server->client->get("$queues?view=full")
+           ->{json}{queues}[-1]{counts}{oldestMessageAgeSeconds},
+       '>=', 60, 'messages age');
 
 my $lister = $server->client(key => $key{'o/p/q1,o/p/q2,new/unused/*'});
 

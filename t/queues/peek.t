@@ -9,9 +9,8 @@ use Test::More;
 
 use NgxQueues::Queue;
 use NgxQueues::Server;
-use NgxQueues::Wait;
 
-my $s = NgxQueues::Server->new;
+my $s = NgxQueues::Server->new(redis => { clock => 1 });
 my $c = $s->client;
 
 sub peek {
@@ -81,11 +80,12 @@ is($q->counts, '116 3 1', 'counted as ever');
 
 # moments pass
 
-my $brief = NgxQueues::Queue->new($s, visibilityTimeoutSeconds => 1);
+my $brief = NgxQueues::Queue->new($s, visibilityTimeoutSeconds => 600);
 
 $brief->send('b');
 $brief->receive;
-ok(wait_for(sub { bodies(peek($brief)) eq 'b' }),
+$s->redis->advance(600);
+is(bodies(peek($brief)), 'b',
    'visible when the visibility has ended, with no receive');
 is((peek($brief))[0]{receiveCount}, 1, 'received once');
 

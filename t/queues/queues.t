@@ -172,7 +172,7 @@ __DATA__
 
 === purge: messages of all states go
 --- request eval
-["POST $::q/a/messages\n{\"messages\":[{\"body\":\"1\"},{\"body\":\"2\"},{\"body\":\"3\",\"delaySeconds\":9}]}",
+["POST $::q/a/messages\n{\"messages\":[{\"body\":\"1\"},{\"body\":\"2\"},{\"body\":\"3\",\"delaySeconds\":900}]}",
  "POST $::q/a/messages/receive", "GET $::q/a", "POST $::q/a/purge",
  "GET $::q/a", "POST $::q/a/messages/receive", "POST $::q/none/purge"]
 --- error_code eval: [201, 200, 200, 202, 200, 200, 404]

@@ -227,7 +227,7 @@ subtest 'a queue that was created again' => sub {
 
 subtest 'a late reply' => sub {
     my $queue = queue();
-    my $node = node($queue, 'queues_redis_timeout 1s;');
+    my $node = node($queue, '');
 
     $queue->send(qw/a b/);
 

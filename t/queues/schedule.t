@@ -9,15 +9,13 @@ use POSIX 'strftime';
 use Test::More;
 
 use NgxQueues::Cli;
-use NgxQueues::Clock;
 use NgxQueues::Elapsed;
 use NgxQueues::Queue;
 use NgxQueues::RedisServer;
 use NgxQueues::Server;
 use NgxQueues::Wait;
 
-my $clock = NgxQueues::Clock->new;
-my $redis = $clock->run(sub { NgxQueues::RedisServer->new });
+my $redis = NgxQueues::RedisServer->new(clock => 1);
 my $declared = 'queues_queue o/p/inbox retention=%s; queues_queue o/p/brief;';
 my $server = NgxQueues::Server->new(redis => $redis, http => sprintf($declared, '2d'),
                                     server => <<'SERVER');
@@ -30,10 +28,9 @@ SERVER
 my $client = $server->client;
 my $queues = '/v1/organizations/o/projects/p/queues';
 my $DAY = 86400;
-my $offset = 0;
 
-sub advance { return $clock->set($offset += shift) }
-sub from_now { return strftime('%FT%TZ', gmtime(time + $offset + shift)) }
+sub advance { return $redis->advance(shift) }
+sub from_now { return strftime('%FT%TZ', gmtime($redis->clock->now + shift)) }
 sub queue { return NgxQueues::Queue->new($server, @_) }
 sub delayed { return @{ shift->get('/messages?state=delayed')->{json}{messages} } }
 sub bodies { return join ' ', map { $_->{body} } @_ }

@@ -126,7 +126,7 @@ __DATA__
 === the delay of a message is over that of the queue
 --- request eval
 ["PATCH $::queues/q\n{\"delaySeconds\":900}",
- "POST $::q\n{\"messages\":[{\"body\":\"1\"},{\"body\":\"2\",\"delaySeconds\":0},{\"body\":\"3\",\"delaySeconds\":null},{\"body\":\"4\",\"delaySeconds\":5}]}",
+ "POST $::q\n{\"messages\":[{\"body\":\"1\"},{\"body\":\"2\",\"delaySeconds\":0},{\"body\":\"3\",\"delaySeconds\":null},{\"body\":\"4\",\"delaySeconds\":600}]}",
  "GET $::queues/q", "POST $::q/receive\n{\"maxMessages\":10}"]
 --- error_code eval: [200, 201, 200, 200]
 --- response_body_like eval

@@ -14,10 +14,9 @@ use NgxQueues::Messages qw/queue_pair send_all peek_all bodies dead_letter_all
                            consume_all delete_message redrive_ids reason/;
 use NgxQueues::Seed;
 use NgxQueues::Server;
-use NgxQueues::Wait;
 
 my $reader_key = 'qk_reader-0123456789abcdefghijklmnopq';
-my $server = NgxQueues::Server->new(keys => [
+my $server = NgxQueues::Server->new(redis => { clock => 1 }, keys => [
     sha256_hex($reader_key) . ' reader queues.messages.peek,queues.delete *']);
 
 sub queue {
@@ -164,8 +163,9 @@ sub backlog {
     $queue->ack($queue->receive);
     is(bodies($queue->receive(waitSeconds => 10)), 'a1102', 'a long gap is skipped');
 
-    $queue->retention(1);
-    ok(wait_for(sub { $queue->get("/messages/$ids[-1]")->{status} == 404 }),
+    $queue->client->patch($queue->path, { retentionSeconds => 60 });
+    $server->redis->advance(61);
+    is($queue->get("/messages/$ids[-1]")->{status}, 404,
        'an expired message is not found');
 
     return;

@@ -11,11 +11,10 @@ use Time::HiRes 'time';
 
 use NgxQueues::Queue;
 use NgxQueues::Server;
-use NgxQueues::Wait;
 
-my $s = NgxQueues::Server->new(workers => 2);
+my $s = NgxQueues::Server->new(workers => 2, redis => { clock => 1 });
 my $c = $s->client;
-my $q = NgxQueues::Queue->new($s, visibilityTimeoutSeconds => 1);
+my $q = NgxQueues::Queue->new($s, visibilityTimeoutSeconds => 300);
 
 # the moment at which the delivery of a message ends, in s from now, by Redis
 
@@ -52,7 +51,9 @@ my ($a) = $q->receive;
 
 is($q->counts, '0 1 0', 'in flight');
 
-my ($b) = $q->receive(waitSeconds => 5, visibilityTimeoutSeconds => 60);
+$s->redis->advance(300);
+
+my ($b) = $q->receive(visibilityTimeoutSeconds => 60);
 
 is("$b->{messageId} $b->{receiveCount}", "$id 2", 'received again');
 isnt($b->{receiptHandle}, $a->{receiptHandle}, 'by another handle');
@@ -72,7 +73,8 @@ is($q->counts, '0 0 0', 'gone');
 
 $q->send('y');
 ($a) = $q->receive;
-wait_for { $q->counts eq '1 0 0' } or fail('it becomes visible');
+$s->redis->advance(300);
+is($q->counts, '1 0 0', 'it becomes visible');
 is($q->visibility(60, $a), 'ok', 'a late extension hides it again');
 is($q->counts, '0 1 0', 'hidden');
 is(scalar($q->receive), 0, 'from others');

@@ -7,6 +7,7 @@ use warnings;
 
 use Test::More;
 
+use NgxQueues::Idle;
 use NgxQueues::Queue;
 use NgxQueues::Server;
 use NgxQueues::Wait;
@@ -61,19 +62,19 @@ sub served {
 
 my $calls = $q->calls;
 
-ok(!wait_for(sub { $q->calls > $calls }, 1.1),
+ok(!within_idle(sub { $q->calls > $calls }, 1.1),
    'waiting costs no call');
 
 $q->send('one');
 is(answered(1), '0:one', 'the one who came first');
-ok(!wait_for(sub { $q->calls > $calls + 4 }, 0.3),
+ok(!within_idle(sub { $q->calls > $calls + 4 }, 0.3),
    'nobody else was woken');
 served();
 
 $calls = $q->calls;
 $q->send(map { "m$_" } 0 .. 9);
 is(answered(10), join(' ', map { "$_:m$_" } 0 .. 9), 'ten, in order');
-ok(!wait_for(sub { $q->calls > $calls + 30 }, 0.3),
+ok(!within_idle(sub { $q->calls > $calls + 30 }, 0.3),
    'for a few calls more');
 served();
 
@@ -113,14 +114,16 @@ is($left, 30 - (60 - 1 - 10 - 10 - 4 - 10), 'and the rest is there');
 # wakes of one queue are not another one's
 
 my $other = NgxQueues::Queue->new($s);
-my $h = $other->park(waitSeconds => 2);
+my $h = $other->park(maxMessages => 10);
 
 $other->parked;
 $calls = $q->calls;
 $q->send("o$_") for 1 .. 20;
 $other->counts;
 is($q->calls - $calls, 21, 'a send elsewhere costs a waiter nothing');
-is(($c->wait_all([$h]))[0]{body}, '{"messages":[]}', 'and brings it nothing');
+$other->send('own');
+is(join(' ', map { $_->{body} } @{ ($c->wait_all([$h]))[0]{json}{messages} }),
+   'own', 'and brings it nothing');
 
 $s->finish;
 

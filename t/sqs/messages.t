@@ -183,9 +183,9 @@ sub batches {
     my ($again) = $sqs->receive(@queue);
 
     is($sqs->error(ChangeMessageVisibility => @queue, %{ $handles[1] },
-                   VisibilityTimeout => 1), '', 'earlier handle');
+                   VisibilityTimeout => 600), '', 'earlier handle');
     is($sqs->error(ChangeMessageVisibility => @queue, %$again{ReceiptHandle},
-                   VisibilityTimeout => 9), '', 'latest handle');
+                   VisibilityTimeout => 900), '', 'latest handle');
     is(outcomes($sqs->call(DeleteMessageBatch => @queue, entries(@handles))),
        'e1 e2 e0:ReceiptHandleIsInvalid', 'delete batch');
     is($sqs->error(DeleteMessage => @queue, %$again{ReceiptHandle}), '',
