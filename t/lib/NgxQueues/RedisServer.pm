@@ -282,7 +282,21 @@ sub calls {
 
 sub signal { CORE::kill $_[1] => $_[0]{pid} if !gone($_[0]{pid}) }
 
-sub stop { $_[0]{stopped} = 1; $_[0]->signal('STOP') }
+# Signals are asynchronous, so Redis could still respond after kill() returns.
+
+sub stop {
+    my ($self) = @_;
+
+    $self->{stopped} = 1;
+    $self->signal('STOP');
+
+    wait_for {
+        gone($self->{pid}) || slurp("/proc/$self->{pid}/stat") =~ /\) T /
+    } or die "Redis does not stop\n";
+
+    return;
+}
+
 sub cont { $_[0]{stopped} = 0; $_[0]->signal('CONT') }
 
 sub written {
