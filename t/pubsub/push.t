@@ -258,7 +258,9 @@ ok($raw->done, 'are acknowledged');
 my $o = $p->subscribe(enableMessageOrdering => JSON::PP::true);
 my %sent;
 
-$o->on({ delay => 0.02 });
+# Three successes raise the concurrency enough for all keys.
+
+$o->on(({ delay => 0.02 }) x 3, ({ hold => 'keys' }) x 3, { delay => 0.02 });
 
 for my $i (1 .. 60) {
     my $key = (qw/a b c/)[$i % 3];
@@ -268,6 +270,8 @@ for my $i (1 .. 60) {
 
 $o->publish(map { my $key = (qw/a b c/)[$_ % 3];
                   { data => b64($_), orderingKey => $key } } 1 .. 60);
+$o->wait(6);
+$p->plain->release('keys');
 @r = $o->wait(60, answered => 1, seconds => 30);
 
 for my $key (qw/a b c/) {

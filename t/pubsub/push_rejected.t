@@ -88,8 +88,6 @@ for my $subscription (@backing_off) {
        'a new message does not wait for that backoff');
 }
 
-ok($_->done, 'all are acknowledged in the end') for @backing_off;
-
 # Rejected messages cause no pause, but an unavailable endpoint does.
 
 my ($rejecting, $overloaded) = map { subscribe(0) } 1, 2;
@@ -134,6 +132,8 @@ $many->on({ status => 500 });
 $many->configure({ pushEndpoint => $many->url });
 is($many->data(($many->wait(2))[1]), 'good', 'it overtakes 250 ordering keys');
 $many->delete;
+
+ok($_->done(40), 'the messages that backed off are acknowledged') for @backing_off;
 
 $site->finish;
 

@@ -133,7 +133,7 @@ ok($hanging->done, 'then it comes again');
 # at first one is open, one more after each success, and all of it again after a
 # failure of all
 
-my $w = $p->subscribe;
+my $w = $p->subscribe(ackDeadlineSeconds => 600);
 
 $w->on({ hold => 'w' });
 $w->publish(1 .. 40);
@@ -142,14 +142,13 @@ for my $n (1, 2, 4, 8) {
     ok(wait_for(sub { $w->open == $n }), "$n are open") or diag($w->open);
     ok(!wait_for(sub { $w->open > $n }, 0.2), "and no more than $n");
     is($w->most, $n, 'nor were');
-    $w->on({ hold => 'w', status => 503 }) if $n == 4;
+    $w->on(({ hold => 'w', status => 503 }) x 8, { hold => 'w' }) if $n == 4;
     $p->plain->release('w');
 }
 
 # eight have failed: of these one pause, and the window is 1 again
 
 @r = sort { $a->{answered} <=> $b->{answered} } $w->wait(15, answered => 1);
-$w->on({ hold => 'w' });
 
 my ($next) = ($w->wait(16))[15];
 
@@ -165,7 +164,7 @@ is(scalar(keys %{{ map { $w->data($_) => 1 } $w->requests }}), 40, 'all of them'
 
 # a failure halves it
 
-my $h = $p->subscribe;
+my $h = $p->subscribe(ackDeadlineSeconds => 600);
 
 $h->on({});
 $h->publish(1 .. 15);

@@ -10,10 +10,11 @@ use JSON::PP ();
 use MIME::Base64 'encode_base64';
 use Test::More;
 
+use NgxQueues::Idle;
 use NgxQueues::PubsubPush;
 use NgxQueues::Wait;
 
-my $p = NgxQueues::PubsubPush->new(workers => 2);
+my $p = NgxQueues::PubsubPush->new(workers => 2, clock => 1);
 my $api = $p->api;
 my $true = JSON::PP::true;
 $api->topic('dead');
@@ -23,6 +24,16 @@ $api->topic('dead');
 sub policy {
     return deadLetterPolicy => { deadLetterTopic => 'dead',
                                  maxDeliveryAttempts => 100 };
+}
+
+# Whether no request arrives, apart from one that was already claimed.
+
+sub stopped {
+    my ($subscription, $seconds) = @_;
+
+    sleep_idle(0.05);
+
+    return $subscription->quiet($seconds);
 }
 
 sub b64 { encode_base64($_[0], '') }
@@ -55,7 +66,7 @@ $s->on({ status => 500 });
 $s->publish(map { { data => b64($_), orderingKey => 'k' } } 6 .. 8);
 $s->wait(5 + 3, answered => 1);
 $s->to_pull;
-ok($s->quiet(1), 'push to pull: nothing is pushed');
+ok(stopped($s, 1), 'push to pull: nothing is pushed');
 
 my @m;
 
@@ -84,7 +95,7 @@ is($on_push->{json}{error}{status}, 'FAILED_PRECONDITION', 'it says so');
 
 # while a delivery is open: it ends as it ends
 
-my $open = $p->subscribe(policy());
+my $open = $p->subscribe(ackDeadlineSeconds => 600, policy());
 
 $open->on({ hold => 'open' }, {});
 $open->publish('a');
@@ -149,9 +160,9 @@ for my $s ($deleted, $detached) {
 }
 
 $deleted->delete;
-ok($deleted->quiet(1.5), 'deleted: nothing is pushed');
+ok(stopped($deleted, 1.5), 'deleted: nothing is pushed');
 $detached->detach;
-ok($detached->quiet(1.5), 'detached: nothing is pushed');
+ok(stopped($detached, 1.5), 'detached: nothing is pushed');
 $api->publish($detached->topic, 'y');
 ok($detached->quiet(0.5), 'nor what is published later');
 
@@ -186,7 +197,7 @@ is((grep { $_ != 1 } values %times), 0, 'once');
 
 # a worker dies: what it had open comes again, in order
 
-my @killed = map { $p->subscribe(ackDeadlineSeconds => 10,
+my @killed = map { $p->subscribe(ackDeadlineSeconds => 600,
                                  enableMessageOrdering => $true, policy()) }
     1 .. 2;
 
@@ -200,9 +211,10 @@ my @workers = $p->server->worker_pids;
 
 $p->server->kill_worker($_) for @workers;
 $p->plain->release('killed', always => 1);
+$p->advance(600 + 30);
 
 for my $s (@killed) {
-    @r = $s->wait(4, seconds => 60);
+    @r = $s->wait(4);
     is($s->data(@r), '1 1 2 3', 'a worker has died: its message first');
     is(attempts(@r), '1 2 1 1', 'as its second attempt');
     ok($s->done, 'all are acknowledged');

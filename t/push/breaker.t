@@ -123,25 +123,33 @@ for my $kind (qw/standard fifo/) {
 
 my $arrivals = 0;
 
-sub probes {
-    my @times = map { $_->{time} } $_[0]->requests;
+# The last interval between requests, once three of them were probe intervals.
 
-    return scalar grep { $times[$_] - $times[$_ - 1] > 0.9 } 1 .. $#times;
+sub probe_interval {
+    my @times = map { $_->{time} } $_[0]->requests;
+    my @intervals = map { $times[$_] - $times[$_ - 1] } 1 .. $#times;
+
+    return 3 <= grep({ $_ > 0.9 } @intervals) ? $intervals[-1] : 0;
 }
+
+# A stall can look like a probe, so each interval is kept once it has grown.
+
+my %grown = map { $_ => 0 } keys %outages;
 
 wait_for {
     my $number = 1000 + ++$arrivals;
 
     enqueue($_, "good-$number") for $arrivals <= 100 ? values %outages : ();
-    !grep { probes($_) < 3 } values %outages;
+    $grown{$_} = probe_interval($outages{$_})
+        for grep { $grown{$_} <= 1.9 } keys %outages;
+    !grep { $_ <= 1.9 } values %grown;
 } 120;
 
 for my $name (sort keys %outages) {
     my $hook = $outages{$name};
 
     cmp_ok(count($hook), '<=', 20, "$name: an outage gets few requests");
-    cmp_ok(interval($hook, count($hook) - 2, count($hook) - 1), '>', 1.9,
-           "$name: the probe interval grows");
+    cmp_ok($grown{$name}, '>', 1.9, "$name: the probe interval grows");
     is($hook->{dead}->counts, '0 0 0', "$name: no dead letters");
     ok((wait_for { $hook->status->{nextAttemptAt} }), "$name: nextAttemptAt");
     $hook->on({});

@@ -8,7 +8,7 @@ use warnings;
 
 use IO::Socket::INET;
 use Test::More;
-use Time::HiRes 'sleep';
+use Time::HiRes qw/sleep time/;
 
 use NgxQueues::Idle;
 use NgxQueues::Push;
@@ -25,10 +25,20 @@ $e->on('*', { delay => 0.5 });
 $_->send(map { "m$_" } 1 .. 20) for @s;
 ok(wait_for(sub { $e->messages >= 20 }, 10), 'they begin');
 
-my $before = $redis->calls('fcall');
+# Redis's function calls in so many seconds, corrected for oversleeping.
 
-sleep scaled(1);
-cmp_ok($redis->calls('fcall') - $before, '<', 200, 'and Redis is not besieged');
+sub calls_in {
+    my ($seconds) = @_;
+
+    my $begin = time;
+    my $before = $redis->calls('fcall');
+
+    sleep $seconds;
+
+    return ($redis->calls('fcall') - $before) * $seconds / (time - $begin);
+}
+
+cmp_ok(calls_in(scaled(1)), '<', 200, 'and Redis is not besieged');
 $e->on('*', {});
 ok($_->done(10), $_->path . ' has all') for @s;
 
@@ -46,9 +56,7 @@ ok(wait_for(sub {
     $p->server->error_log =~ /worker_connections are not enough/
 }), 'no connection is free');
 
-$before = $redis->calls('fcall');
-sleep 2.5;
-cmp_ok($redis->calls('fcall') - $before, '<', 100, 'and little is asked for');
+cmp_ok(calls_in(2.5), '<', 100, 'and little is asked for');
 @crowd = ();
 ok(wait_for(sub { eval { $s[0]->counts } }, 10), 'they are gone');
 ok($_->done(10), $_->path . ' goes on') for @s;

@@ -59,8 +59,7 @@ my %fine = (
 );
 
 my %names = (%refused, %unknown, %fine, 'quiet' => { drop => 1 },
-    'late' => { A => ['127.0.0.1'], delay => 4 },
-    'later' => { A => ['127.0.0.1'], delay => 2 },
+    'late' => { A => ['127.0.0.1'], hold => 1 },
     'rebound' => { A => ['127.0.0.1'], ttl => 0 },
     'turns' => { A => ['127.0.0.1'], ttl => 0, next => [{ A => ['10.0.0.1'] }] });
 
@@ -76,21 +75,25 @@ sub subscribe {
     my ($name, %o) = @_;
 
     $s{$name} = $p->subscribe(host => "$name.example.com", path => "/$name",
-        queue => { visibilityTimeoutSeconds => 20 }, timeoutSeconds => 3, %o);
+        queue => { visibilityTimeoutSeconds => 20 }, timeoutSeconds => 60, %o);
     $s{$name}->send('x');
 }
 
 # a pause while the name is looked up: nothing was delivered
 
-subscribe('late', timeoutSeconds => 20);
+subscribe('late');
 wait_for { $dns->queries('late.example.com') };
 is($s{late}->counts, '0 1 0', 'a message of a name that is looked up');
 $s{late}->pause;
 ok(within_idle(sub { $s{late}->counts eq '1 0 0' }, 2), 'is back after a pause');
 is(($s{late}->queue->receive)[0]{receiveCount}, 1, 'and was not received');
+$dns->release;
 
-subscribe($_) for sort(keys %refused), sort(keys %unknown), 'quiet',
-                  sort(keys %fine);
+subscribe('a-10-0-0-1', retryPolicy => { delaysSeconds => [3600] });
+subscribe($_, timeoutSeconds => 3)
+    for 'quiet', grep { /loop|refuses|servfail/ } sort keys %unknown;
+subscribe($_) for grep { !$s{$_} } sort(keys %refused), sort(keys %unknown),
+                                   sort(keys %fine);
 
 for my $name (sort keys %fine) {
     ok($s{$name}->done, "$name: delivered");
@@ -178,18 +181,23 @@ my $down = $p->subscribe(host => 'never-asked.example.com', timeoutSeconds => 1)
 $down->send('x');
 ok(wait_for(sub { $down->last_error =~ /^(?:timeout|connection)\z/ }),
    'no DNS server');
+$down->update(target => { timeoutSeconds => 60 });
 $dns->up;
-ok($down->done(10), 'it is delivered when there is one');
+ok($down->done, 'it is delivered when there is one');
 
 # a subscription that is deleted, and a reload, while names are looked up
+
+$dns->set('later.example.com' => { A => ['127.0.0.1'], hold => 1 });
 
 my @late = map { $p->subscribe(host => 'later.example.com') } 1 .. 3;
 
 $_->send('x') for @late;
-wait_for { $late[0]->counts eq '0 1 0' };
+wait_for { !grep { $_->counts ne '0 1 0' } @late };
 $late[0]->delete;
 is($p->client->delete($late[1]->queue->path)->{status}, 204, 'a queue is deleted');
+sleep_idle(0.05);
 $p->server->reload;
+$dns->release;
 ok($late[2]->done(20), 'a reload lets look-ups end');
 is(scalar @{ [map { $_->requests } @late[0, 1]] }, 0, 'nothing for those');
 

@@ -59,7 +59,7 @@ my %cases = (
 );
 
 my $p = NgxQueues::Push->new(
-    connections => 48,
+    connections => 48, clock => 1,
     main => 'worker_shutdown_timeout 1s;',
     http => 'log_format name $queues_subscription;
              limit_req_zone $uri zone=slow:1m rate=1r/m;
@@ -139,14 +139,14 @@ ok(wait_for(sub { $p->client->get('/status')->{body} =~ /Reading: 0 / }, 30),
 # An attempt is open while its worker ends.
 
 for my $how (qw/reload kill_worker/) {
-    my $s = subscribe($p, 'held', endpoint => $app, timeoutSeconds => 10);
+    my $s = subscribe($p, 'held', endpoint => $app, timeoutSeconds => 60);
     my $before = $s->requests;
 
     $s->on({ cut => 0 }, {});
     $s->send('x');
     $s->wait($before + 1);
     $how eq 'reload' ? $server->reload(drained => 30) : $server->kill_worker;
-    $s->hurry;
+    $p->advance(60 + 30);
     ok($s->done(60), "$how: the message is delivered again");
 }
 

@@ -46,10 +46,11 @@ sub send_two {
     my ($name, $timeout) = @_;
 
     my $hook = subscribe($site, $name, endpoint => $app, batchSize => 1,
-                         timeoutSeconds => $timeout);
+                         timeoutSeconds => 60);
 
     $hook->send('first');
     $hook->wait(1);
+    $hook->update(target => { timeoutSeconds => $timeout });
     $hook->send('second');
 
     return $hooks{$name} = $hook;
@@ -95,6 +96,7 @@ my $refused = subscribe($site, 'refused', endpoint => $app);
 $refused->send('message');
 wait_for { $refused->last_error };
 
+$hooks{delayed}->update(target => { timeoutSeconds => 60 });
 $site->server->configure(server =>
     targets(map { $_ => $pass } keys %hooks, qw/pubsub refused/));
 $site->server->reload(drained => 20);

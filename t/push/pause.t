@@ -13,7 +13,7 @@ use NgxQueues::Idle;
 use NgxQueues::Push;
 use NgxQueues::Wait;
 
-my $p = NgxQueues::Push->new(workers => 2);
+my $p = NgxQueues::Push->new(workers => 2, clock => 1);
 my $e = $p->endpoint;
 
 # traffic: a message is sent wherever there is time for it; their ids
@@ -157,7 +157,7 @@ $d->wait(2);
 $d->delete;
 is($p->client->get($d->{at})->{status}, 404, 'it is gone');
 $e->release('deleted', always => 1);
-ok(wait_for(sub { $d->counts =~ /^2 [01] 0/ && $d->counts ne '2 2 0' }),
+ok(wait_for(sub { $d->counts =~ /^(?:2 1|3 0) 0/ }),
    'an open delivery acknowledges') or diag($d->counts);
 ok($d->quiet(0.5), 'no other begins');
 
@@ -229,11 +229,12 @@ is("@wrong", '', 'deliveries are signed by both from the rotation on');
 
 my $retry = $p->subscribe(queue => { visibilityTimeoutSeconds => 1 });
 
-$retry->on({ status => 500 }, {});
+$retry->on({ status => 500, hold => 'rotation' }, {});
 $retry->send('x');
 $retry->wait(1);
 is($retry->verify($retry->requests), '', 'signed before a rotation');
 $retry->rotate;
+$e->release('rotation');
 $retry->wait(2);
 is($retry->verify(($retry->requests)[1]), '', 'and anew after it');
 
@@ -248,8 +249,7 @@ for my $n (3, 4, 4, 4) {
     is($rot->verify(($rot->requests)[-1]), '', "$n secrets");
 }
 
-# the end of the old ones, 24 hours later: as the time cannot be changed, their
-# end is
+# the old ones end 24 hours later
 
 my $redis = $rot->queue->redis;
 my $key = $rot->queue->root . ':s:' . $rot->is('subscription') =~ s/^qsb_//r;
@@ -262,7 +262,6 @@ for my $i (1 .. 3) {
     cmp_ok(abs($sec[2 * $i] - time - 86400), '<', 60, 'the others in a day');
 }
 
-$sec[2] = $sec[4] = int(time) + 3;
 $sec[6] = int(time) - 1;
 $redis->call('HSET', $key, 'sec', "@sec");
 $redis->call('HINCRBY', $key, 'ver', 1);
@@ -274,9 +273,16 @@ my @s = $rot->secrets;
 
 is($rot->verify(secrets => [@s[0 .. 2]], ($rot->requests)[-1]), '',
    'one has ended');
-wait_for { time >= $sec[2] + 0.1 };
+ok($rot->done, 'and is acknowledged');
+
+# The last step is shorter than a lease, so the worker keeps its loaded secrets.
+
+$p->advance($sec[2] - 3 - $p->now);
 $rot->send('x');
-$rot->wait($before + 2);
+ok($rot->done, 'shortly before the others end');
+$p->advance(3.1);
+$rot->send('x');
+$rot->wait($before + 3);
 is($rot->verify(secrets => [$s[0]], ($rot->requests)[-1]), '',
    'then all old ones have');
 $rot->{secrets} = [$s[0]];

@@ -233,8 +233,12 @@ $fifo->resume;
 $fifo->wait(1);
 $fifo->send(of(a => 'a4'), of(b => 'b3'));
 $p->endpoint->release('fifo');
+ok((within_idle { $fifo->bodies =~ /b3/ } 0.5),
+   'another group does not wait for the retry');
 
-later($fifo, 3, sub {
+later($fifo, 2, sub {
+    $fifo->wait_messages(9);
+
     my @m = grep { $_->{body} =~ /^a/ } $fifo->messages;
 
     is(join(' ', map { "$_->{body}:$_->{receiveCount}" } @m),
@@ -242,8 +246,6 @@ later($fifo, 3, sub {
        'a failed message and those after it, in order');
     is(join(' ', map { $_->{body} } grep { $_->{body} =~ /^b/ } $fifo->messages),
        'b1 b2 b3', 'another group goes on');
-
-    is(join(' ', map { $_->{body} } ($fifo->messages)[5 .. 6]), 'b3 a2', 'at once');
 });
 
 # the whole batch, of several groups

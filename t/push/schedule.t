@@ -7,14 +7,13 @@ use warnings;
 
 use List::Util qw/max min uniq/;
 use Test::More;
-use Time::HiRes 'time';
 use Time::Local 'timegm';
 
 use NgxQueues::Push;
 use NgxQueues::Wait;
 
-my $site = NgxQueues::Push->new;
-my $started = time;
+my $site = NgxQueues::Push->new(clock => 1);
+my $started = $site->now;
 
 sub start {
     my ($kind, $policy, %options) = @_;
@@ -68,10 +67,23 @@ sub waits {
     my @deadlines = deadlines($hook);
 
     ok(@deadlines && min(@deadlines) >= $started + $least
-       && max(@deadlines) <= time + $most, $name)
-        or diag(join ' ', map { $_ - time } @deadlines);
+       && max(@deadlines) <= $site->now + $most, $name)
+        or diag(join ' ', map { $_ - $site->now } @deadlines);
 
     return @deadlines;
+}
+
+# Ends the longest delay. A resume makes the worker claim immediately.
+
+sub skip_delay {
+    my ($hook) = @_;
+
+    $hook->pause;
+    $site->advance(4320);
+    $started = $site->now;
+    $hook->resume;
+
+    return;
 }
 
 sub next_attempt {
@@ -102,10 +114,10 @@ for my $kind (qw/standard fifo/) {
     waits($hook, 3, 2880, 4320, "$kind: the third delay follows the third attempt");
 
     if ($kind eq 'standard') {
-        $hook->hurry;
+        skip_delay($hook);
         waits($hook, 4, 2880, 4320, 'the last delay repeats');
         $hook->on({});
-        $hook->hurry;
+        skip_delay($hook);
         $hook->done;
         is($hook->status->{nextAttemptAt}, undef, 'a success clears nextAttemptAt');
     }

@@ -6,9 +6,9 @@
 use strict;
 use warnings;
 
-use List::Util 'all';
+use List::Util qw/all max/;
 use Test::More;
-use Time::HiRes 'time';
+use Time::HiRes qw/time sleep/;
 
 use NgxQueues::Idle;
 use NgxQueues::Push;
@@ -66,7 +66,13 @@ for my $case (@cases) {
 }
 
 wait_for { all { $_->{s}->counts =~ /^0 / } @cases } or die "not all started\n";
-sleep 4;
+
+my $timed_out = time + 4;
+
+# Only the first attempts have the short timeout.
+
+$_->{s}->update(target => { timeoutSeconds => 60 }) for @cases;
+sleep max(0, $timed_out - time);
 ok((within_idle { all { $_->{s}->last_error } @cases } 0.5),
    'one timeout covers the whole delivery');
 
@@ -137,7 +143,7 @@ for my $name (sort keys %fine) {
 # while a delivery is open, its messages are hidden longer than it may take
 
 my $long = $p->subscribe(queue => { visibilityTimeoutSeconds => 1 },
-                         timeoutSeconds => 10);
+                         timeoutSeconds => 60);
 
 $long->on({ hold => 'long' }, {});
 $long->send('x');
@@ -159,8 +165,14 @@ ok(wait_for(sub {
     my @r = $halved->requests;
     @r > 4 && $r[-1]{open} == 1
 }), 'one is open after four timeouts');
+$halved->update(target => { timeoutSeconds => 60 });
 $p->endpoint->release('halved', always => 1);
 ok($halved->done, 'all is done');
+$halved->on({ hold => 'recovered' });
+$halved->send(map { "r$_" } 1 .. 8);
+ok(wait_for(sub { $halved->open == 4 }), 'successes restore the concurrency');
+$p->endpoint->release('recovered', always => 1);
+ok($halved->done, 'these are done too');
 is($halved->most, 4, 'never more than maxConcurrency');
 
 $p->finish;

@@ -17,7 +17,7 @@ use NgxQueues::Pubsub;
 use NgxQueues::Push;
 use NgxQueues::Wait;
 
-my $site = NgxQueues::Push->new(workers => 2,
+my $site = NgxQueues::Push->new(workers => 2, clock => 1,
     server => 'location @jobs { queues_push_target jobs *; return 204; }',
     locations => <<"END");
 location /             { queues_api; }
@@ -161,7 +161,9 @@ wait_for { $pubsub->redis->call('SCARD', $pubsub->root . ':pf') == 0 };
 # the last delivering node dies
 
 $delivering->kill;
-ok((within_idle { all_report(qr/has stopped or lost its connection/) } 10),
+sleep_idle(0.05);               # Redis has now read the worker's last renewal
+$site->advance(6 + 3);          # the lease and the grace period
+ok((within_idle { all_report(qr/has stopped or lost its connection/) } 1),
    'a dead node is reported') or diag(explain(statuses()));
 is(gauges(), '1 1 1 0', 'the metrics agree');
 

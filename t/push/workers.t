@@ -16,7 +16,7 @@ use NgxQueues::Push;
 use NgxQueues::Seed;
 use NgxQueues::Wait;
 
-my $p = NgxQueues::Push->new(workers => 2, redis => { aof => 1 });
+my $p = NgxQueues::Push->new(workers => 2, redis => { aof => 1 }, clock => 1);
 my $e = $p->endpoint;
 my $redis = $p->server->redis;
 my @nodes = ($p->server);
@@ -209,10 +209,11 @@ sub missing {
 
 sub left { grep { $_->counts ne '0 0 0' } @s }
 
-# The messages of a killed worker stay hidden for longer than this.
+# When live deliveries have ended, only those of killed workers are in flight.
 
-wait_at_most { !missing() && !grep { $_->counts !~ /^0 \d+ 0/ } @s } 10;
-$_->hurry for @s;
+wait_for { !grep { $_->counts !~ /^0 / || $_->open } @s };
+sleep_idle(0.1);
+$p->advance(5 + 30);
 ok(wait_for(sub { !left() }), 'all is acknowledged')
     or diag(map { $_->path . ': ' . $_->counts . "\n" } left());
 is(join(' ', missing()), '', 'nothing is lost');

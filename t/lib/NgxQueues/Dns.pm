@@ -16,6 +16,7 @@ package NgxQueues::Dns;
 #     rcode             'NXDOMAIN', 'SERVFAIL', 'REFUSED'
 #     drop              1: no answer
 #     delay             seconds before it
+#     hold              1: it waits for $dns->release
 #     truncate          1: over UDP only that it is truncated; so it is anyway
 #                       where it has more than 512 bytes
 #     next              [answers]: for the first query of each type this one,
@@ -45,6 +46,8 @@ sub address { "127.0.0.1:$_[0]{port}" }
 
 sub set { my $dns = shift; $dns->{helper}->call(set => @_) }
 sub unset { my $dns = shift; $dns->{helper}->call(unset => @_) }
+
+sub release { $_[0]{helper}->call('release') }
 
 sub queries {
     my ($self, $name) = @_;

@@ -50,6 +50,7 @@ sub server { $_[0]{push}->server }
 sub plain { $_[0]{plain} }
 sub tls { $_[0]{push}->endpoint }
 sub finish { shift->{push}->finish(@_) }
+sub advance { $_[0]{push}->advance($_[1]) }
 
 sub subscribe {
     my ($self, %options) = @_;

@@ -17,6 +17,10 @@ package NgxQueues::Push;
 # 127.0.0.1), push (more directives for http), the rest is for NgxQueues::Server
 # (workers, redis …). The endpoint's certificate is for *.example.com.
 #
+# With clock => 1, $p->advance(60) moves the clock of Redis and of the endpoint.
+# A step of over 6 s expires the workers' leases. They notice that within 2 s,
+# take their subscriptions again and claim the messages that have become due.
+#
 # subscribe: queue (a NgxQueues::Queue or its settings), host
 # ('hooks.example.com'), path ('/s1' …), port, url, timeoutSeconds, batchSize,
 # maxConcurrency, state, headers, target. What it gives is below.
@@ -27,6 +31,7 @@ package NgxQueues::Push;
 use strict;
 use warnings;
 
+use NgxQueues::Clock;
 use NgxQueues::Dns;
 use NgxQueues::Endpoint;
 use NgxQueues::Process ();
@@ -40,11 +45,16 @@ sub new {
     my ($class, %options) = @_;
 
     my $tls = NgxQueues::Tls->new;
+    my $clock = delete $options{clock} && NgxQueues::Clock->new;
+    my @endpoint = (files => $tls->files('*.example.com'),
+                    %{ delete $options{endpoint} || {} });
+    my $start_endpoint = sub { NgxQueues::Endpoint->new(@endpoint) };
+
+    $options{redis}{clock} = $clock if $clock;
+
     my $self = bless {
         tls => $tls, paths => 0,
-        endpoint => NgxQueues::Endpoint->new(
-            files => $tls->files('*.example.com'),
-            %{ delete $options{endpoint} || {} }),
+        endpoint => $clock ? $clock->run($start_endpoint) : $start_endpoint->(),
         dns => NgxQueues::Dns->new('*' => { A => ['127.0.0.1'] },
                                    %{ delete $options{dns} || {} }),
         push => delete $options{push} // '',
@@ -60,7 +70,7 @@ sub new {
 sub directives {
     my ($self) = @_;
 
-    return 'resolver ' . $self->dns->address . "; resolver_timeout 5s;\n"
+    return 'resolver ' . $self->dns->address . "; resolver_timeout 30s;\n"
            . 'queues_push_trusted_certificate ' . $self->tls->ca . ";\n"
            . "queues_push_allow_address 127.0.0.0/8;\n"
            . "queues_push_allow_port 1024-65535;\n"
@@ -73,6 +83,8 @@ sub dns { $_[0]{dns} }
 sub tls { $_[0]{tls} }
 sub client { $_[0]{client} //= $_[0]{server}->client }
 sub finish { shift->{server}->finish(@_) }
+sub advance { $_[0]{server}->redis->advance($_[1]) }
+sub now { $_[0]{server}->redis->clock->now }
 
 # one more server on the same Redis
 
@@ -246,27 +258,6 @@ sub done {
     my ($self, $seconds) = @_;
 
     return wait_for { $self->counts eq '0 0 0' } $seconds;
-}
-
-# what is in flight becomes visible now (of a standard queue), as the deliveries
-# that have it are known to be gone
-
-sub hurry {
-    my ($self) = @_;
-
-    my $q = $self->{queue};
-    my $redis = $q->redis;
-    my $generation = $q->generation;
-
-    for my $ends (map { $q->key =~ s/:h:/:$_:/r . ":$generation" } qw/b f/) {
-        my @due = @{ $redis->call('ZRANGEBYSCORE', $ends, 0, '+inf') };
-
-        $redis->call('ZADD', $ends, 'XX', 1, $_) for @due;
-    }
-
-    $redis->call('HSET', $q->key, 't', 0);
-    $self->pause;
-    $self->resume;
 }
 
 # bodies of messages, of a request or of all, as 'a b c'

@@ -10,7 +10,7 @@ use IO::Socket::INET;
 use Socket qw/inet_aton inet_pton AF_INET6/;
 use Time::HiRes 'time';
 
-my (%names, %count, @queries, @later);
+my (%names, %count, @queries, @later, @held);
 my $down = 0;
 
 my %types = (1 => 'A', 5 => 'CNAME', 28 => 'AAAA');
@@ -26,6 +26,11 @@ my %commands = (
     },
     unset => sub { delete @names{ map { lc } @_ }; 1 },
     queries => sub { [map { { %$_ } } @queries] },
+    release => sub {
+        delete $_->{hold} for values %names;
+        $_->() for splice @held;
+        1
+    },
     down => sub { $down = 1 },
     up => sub { $down = 0; 1 },
 );
@@ -125,7 +130,10 @@ sub answer {
                      | ($long ? 0x200 : 0) | $rcode, 1, $long ? 0 : @records + 0,
                      0, 0) . $question . ($long ? '' : $body);
 
-    if ($known->{delay}) {
+    if ($known->{hold}) {
+        push @held, sub { $send->($reply) };
+
+    } elsif ($known->{delay}) {
         push @later, { at => time + $known->{delay}, do => sub { $send->($reply) } };
 
     } else {
