@@ -7,14 +7,12 @@ use strict;
 use warnings;
 
 use Test::More;
-use Time::HiRes qw/time/;
 
 use NgxQueues::Pubsub;
 use NgxQueues::Seed;
-use NgxQueues::Wait;
 
 my $s = NgxQueues::Pubsub::server(
-    workers => 2, http => 'queues_zone queues 4m;');
+    workers => 2, redis => { clock => 1 }, http => 'queues_zone queues 4m;');
 my $p = NgxQueues::Pubsub->new($s);
 my $other = NgxQueues::Pubsub->new($s, project => 'other');
 
@@ -161,18 +159,26 @@ for my $sub ('many', 'ordered') {
 # a deadline: later than it was, sooner, and none
 
 $p->topic('timed');
-$p->sub('timed', 'timed', ackDeadlineSeconds => 10);
+$p->sub('timed', 'timed', ackDeadlineSeconds => 300);
 $p->publish('timed', 'x');
 ($m) = $p->pull('timed', 1);
+$s->redis->advance(100);
 
-my $begin = time;
+my $begin = $s->redis->clock->now;
 
-$p->modify('timed', 1, $m);
-cmp_ok($p->due_in('timed'), '<=', 1.002, 'the deadline is shortened');
+$p->modify('timed', 60, $m);
 
-my ($again) = $p->pull('timed', 1, wait => 1);
+my $left = $p->due_in('timed');
 
-cmp_ok(time - $begin, '>', 0.99, 'a deadline counts from now');
+cmp_ok($left, '<=', 60.002, 'the deadline is shortened');
+cmp_ok($left + $s->redis->clock->now - $begin, '>', 59.99,
+       'a deadline counts from now');
+$s->redis->advance(30);
+is(scalar $p->pull('timed', 1), 0, 'it is hidden until then');
+$s->redis->advance(30.002);
+
+my ($again) = $p->pull('timed', 1);
+
 is(data($again), 'x', 'it is back');
 
 $p->ack('timed', $m);
@@ -186,14 +192,14 @@ is(scalar $p->pull('timed', 1), 0, 'an old id moves nothing');
 
 # an id whose deadline has passed, as long as nobody else has the message
 
-$p->modify('timed', 1, $again);
-wait_for { time > $begin + 3 };
+$p->modify('timed', 60, $again);
+$s->redis->advance(61);
 $p->ack('timed', $again);
 is(scalar $p->pull('timed', 1), 0, 'late, but in time');
 
 my $got = $p->get('subscriptions', 'timed')->{json};
 
-is($got->{ackDeadlineSeconds}, 10, 'the subscription keeps its own');
+is($got->{ackDeadlineSeconds}, 300, 'the subscription keeps its own');
 $p->modify('timed', 600, $again);
 
 # without a number it is 0

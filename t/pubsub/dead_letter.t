@@ -12,7 +12,7 @@ use Test::More;
 use NgxQueues::Pubsub;
 use NgxQueues::Wait;
 
-my $s = NgxQueues::Pubsub::server(workers => 2);
+my $s = NgxQueues::Pubsub::server(workers => 2, redis => { clock => 1 });
 my $p = NgxQueues::Pubsub->new($s);
 
 sub data { NgxQueues::Pubsub::data(@_) }
@@ -28,11 +28,10 @@ sub exhaust {
         push @attempts, $m->{deliveryAttempt} // '-';
 
         if ($o{by} && $o{by} eq 'deadline') {
-            my $before = $p->calls;
+            $p->modify($sub, 600, $m);
+            $s->redis->advance(601);
 
-            $p->modify($sub, 1, $m);
-
-            my ($again) = $p->pull($sub, 1, wait => 1) or last;
+            my ($again) = $p->pull($sub, 1) or last;
 
             push @attempts, $again->{deliveryAttempt} // '-';
             $m = $again;

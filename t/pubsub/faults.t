@@ -13,8 +13,7 @@ use Time::HiRes 'time';
 use NgxQueues::Pubsub;
 use NgxQueues::Wait;
 
-my $s = NgxQueues::Pubsub::server(workers => 2, redis => { aof => 1 },
-    http => 'queues_redis_timeout 1s;');
+my $s = NgxQueues::Pubsub::server(workers => 2, redis => { aof => 1 });
 my $p = NgxQueues::Pubsub->new($s);
 my $redis = $s->redis;
 
@@ -55,14 +54,20 @@ for my $sub (qw/sub1 sub2 sub3/) {
 
 # what else is asked for meanwhile
 
+my $node = NgxQueues::Pubsub::server(node_of => $s,
+                                     http => 'queues_redis_timeout 1s;');
+my $hasty = NgxQueues::Pubsub->new($node);
+
+wait_for { $hasty->get('topics', 'topic')->{status} == 200 };
 $redis->stop;
-is(error($p->publish_answer('topic', 'x')), '503 UNAVAILABLE', 'a publish');
-is(error($p->call('sub1', 'acknowledge', { ackIds => ['no-id'] })),
+is(error($hasty->publish_answer('topic', 'x')), '503 UNAVAILABLE', 'a publish');
+is(error($hasty->call('sub1', 'acknowledge', { ackIds => ['no-id'] })),
    '503 UNAVAILABLE', 'an ack');
-is(error($p->call('sub1', 'pull', { maxMessages => 1 })), '503 UNAVAILABLE',
+is(error($hasty->call('sub1', 'pull', { maxMessages => 1 })), '503 UNAVAILABLE',
    'a pull that would wait');
 $redis->cont;
-wait_for { $p->get('topics', 'topic')->{status} == 200 } or fail('it is back');
+wait_for { $hasty->get('topics', 'topic')->{status} == 200 } or fail('it is back');
+$node->finish;
 
 # a pull that waits outlasts an outage; what was published meanwhile, though it
 # was answered with 503, may be there

@@ -14,7 +14,7 @@ use NgxQueues::Pubsub;
 use NgxQueues::Seed;
 use NgxQueues::Wait;
 
-my $s = NgxQueues::Pubsub::server(workers => 2);
+my $s = NgxQueues::Pubsub::server(workers => 2, redis => { clock => 1 });
 my $p = NgxQueues::Pubsub->new($s);
 
 sub data { NgxQueues::Pubsub::data(@_) }
@@ -128,8 +128,9 @@ is(data(@alone, drain('mine')), '2 3 4', 'a redelivery cancels earlier ack ids')
 
 @m = four('mine', 'topic');
 $p->ack('mine', @m[0, 2, 3]);
-$p->modify('mine', 1, $m[1]);
-@m = $p->pull('mine', 10, wait => 1);
+$p->modify('mine', 60, $m[1]);
+$s->redis->advance(61);
+@m = $p->pull('mine', 10);
 $p->ack('mine', @m);
 is(data(@m), '2 3 4', 'acknowledged messages follow an expired one');
 
@@ -211,9 +212,10 @@ is(data(drain('mine')), '1 2 3 4', 'all of them nacked');
 
 $p->publish('topic', map { keyed('e', $_) } 1 .. 4);
 @m = $p->pull('mine', 2);
-$p->modify('mine', 1, @m);
+$p->modify('mine', 60, @m);
+$s->redis->advance(61);
 
-my @again = $p->pull('mine', 10, wait => 1);
+my @again = $p->pull('mine', 10);
 
 $p->ack('mine', @again);
 is(data(@again, drain('mine')), '1 2 3 4', 'after the end of a deadline');

@@ -12,14 +12,13 @@ use JSON::PP ();
 use MIME::Base64 qw/encode_base64 decode_base64/;
 use POSIX 'strftime';
 use Test::More;
-use Time::HiRes 'time';
 
 use NgxQueues::Server;
 use NgxQueues::Wait;
 
 my $json = JSON::PP->new->utf8->canonical->allow_nonref;
 my $s = NgxQueues::Server->new(
-    http => 'client_max_body_size 12m;',
+    redis => { clock => 1 }, http => 'client_max_body_size 12m;',
     locations => 'location /v1/projects/ { queues_pubsub_api o; }');
 my $c = $s->client;
 my $p = '/v1/projects/shop';
@@ -80,6 +79,18 @@ sub pull {
     } 10;
 
     return @all;
+}
+
+# The message that is hidden for so many seconds, or nothing if it comes early.
+
+sub pull_after {
+    my ($id, $seconds) = @_;
+
+    $s->redis->advance($seconds - 20);
+    return if pull($id);
+    $s->redis->advance(20.002);
+
+    return pull($id);
 }
 
 sub data { join ' ', map { decode_base64($_->{message}{data} // '') } @_ }
@@ -189,15 +200,11 @@ publish($id, 'y');
 ($m) = pull($id, 1);
 is(modify($id, $_, $m), $invalid, "a deadline of $_") for -1, 601;
 
-my $begin;
-
-for (600, 1) {
-    $begin = time;
-    is(modify($id, $_, $m), '200 {}', "a deadline of $_");
-}
-
-($m) = pull($id, 1);
-cmp_ok(time - $begin, '>', 0.99, 'it counts from then');
+is(modify($id, 600, $m), '200 {}', 'a deadline of 600');
+$s->redis->advance(100);
+is(modify($id, 60, $m), '200 {}', 'a deadline of 60');
+($m) = pull_after($id, 60);
+ok($m, 'it counts from then');
 said(GET => "/subscriptions/$id");
 is($r->{json}{ackDeadlineSeconds}, 10, 'the subscription has the same one');
 ack($id, $m);
@@ -381,15 +388,14 @@ is(data(pull($id, 1)), 'stays', 'no topic for dead letters: it comes again');
 
 # the backoff doubles, after a nack too
 
-$id = fresh(retryPolicy => { minimumBackoff => '0.3s', maximumBackoff => '1s' });
+$id = fresh(retryPolicy => { minimumBackoff => '90s', maximumBackoff => '300s' });
 publish($id, 'x');
 ($m) = pull($id, 1);
 
-for (0.3, 0.6, 1, 1) {
-    $begin = time;
+for (90, 180, 300, 300) {
     modify($id, 0, $m);
-    ($m) = pull($id, 1);
-    ok($m && time - $begin > $_ - 0.01, "redelivered, not before $_ s");
+    ($m) = pull_after($id, $_);
+    ok($m, "redelivered, not before $_ s");
 }
 
 # 10. endpoints, on a server that does not push to itself

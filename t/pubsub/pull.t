@@ -230,9 +230,11 @@ for my $wait (0, 1) {
         { maxMessages => 100, $wait ? () : (returnImmediately => \1) }, {});
 
     $p->publish('topic', map { "$_" } 1 .. 50);
-    $redis->call(qw/CLIENT PAUSE 300 ALL/);
+    $redis->call(qw/CLIENT PAUSE 60000 WRITE/);
     $n->write($head . $content);
     $n->close;
+    sleep_idle(0.1);
+    $redis->call(qw/CLIENT UNPAUSE/);
     wait_for { $p->calls >= $before + 3 } or fail('no pull, no undo');
 
     my @m = $p->pull('gone', 100, wait => 1);

@@ -8,12 +8,10 @@ use strict;
 use warnings;
 
 use Test::More;
-use Time::HiRes 'time';
 
 use NgxQueues::Pubsub;
-use NgxQueues::Wait;
 
-my $s = NgxQueues::Pubsub::server(workers => 2);
+my $s = NgxQueues::Pubsub::server(workers => 2, redis => { clock => 1 });
 my $p = NgxQueues::Pubsub->new($s);
 
 sub data { NgxQueues::Pubsub::data(@_) }
@@ -27,16 +25,24 @@ sub again {
 
     local $Test::Builder::Level = $Test::Builder::Level + 1;
 
-    my $begin = time;
+    my $begin = $s->redis->clock->now;
 
     $p->modify($sub, $deadline, $m);
-    cmp_ok($p->due_in($sub), '<=', $seconds + 0.002, "$name: due in time");
-    ($m) = $p->pull($sub, 1, wait => 1);
 
-    my $took = time - $begin;
+    my $left = $p->due_in($sub);
 
-    ok($m, "$name: it comes") or return;
-    cmp_ok($took, '>', $seconds - 0.01, "$name: not before");
+    cmp_ok($left, '<=', $seconds + 0.002, "$name: due in time");
+
+    if ($seconds) {
+        cmp_ok($left + $s->redis->clock->now - $begin, '>', $seconds - 0.01,
+               "$name: not due earlier");
+        $s->redis->advance($seconds - 30);
+        is(scalar $p->pull($sub, 1), 0, "$name: not before");
+        $s->redis->advance(30.002);
+    }
+
+    ($m) = $p->pull($sub, 1);
+    ok($m, "$name: it comes");
 
     return $m;
 }
@@ -49,24 +55,24 @@ $p->publish('topic', 'a');
 my ($m) = $p->pull('plain', 1);
 
 $m = again('plain', 0, $m, 0, "nack $_") for 1 .. 5;
-$m = again('plain', 1, $m, 1, 'the end of a deadline');
+$m = again('plain', 60, $m, 60, 'the end of a deadline');
 $p->ack('plain', $m);
 is(scalar $p->pull('plain', 1), 0, 'acknowledged');
 
-# backoffs: 0.25, 0.5, 1, 1 seconds
+# backoffs that double up to the maximum
 
-$p->sub('slow', 'topic', retryPolicy => { minimumBackoff => '0.25s',
-                                      maximumBackoff => '1s' });
+$p->sub('slow', 'topic', retryPolicy => { minimumBackoff => '60.25s',
+                                          maximumBackoff => '200s' });
 is_deeply($p->get('subscriptions', 'slow')->{json}{retryPolicy},
-          { minimumBackoff => '0.250s', maximumBackoff => '1s' }, 'the policy');
+          { minimumBackoff => '60.250s', maximumBackoff => '200s' }, 'the policy');
 $p->publish('topic', 'b');
 ($m) = $p->pull('slow', 1);
 
-$m = again('slow', 0, $m, $_, "a backoff of $_ s") for 0.25, 0.5, 1, 1;
+$m = again('slow', 0, $m, $_, "a backoff of $_ s") for 60.25, 120.5, 200, 200;
 
 # a deadline and the backoff after it, which is the next one
 
-$m = again('slow', 1, $m, 1 + 1, 'after a deadline');
+$m = again('slow', 60, $m, 60 + 200, 'after a deadline');
 $p->ack('slow', $m);
 
 # others do not wait for one that does
@@ -83,27 +89,24 @@ is(data($p->pull('others', 10)), 'd', 'another one comes meanwhile');
 
 $p->publish('topic', 'c');
 ($m) = $p->pull('slow', 1);
-$m = again('slow', 0, $m, 0.25, 'the first backoff');
+$m = again('slow', 0, $m, 60.25, 'the first backoff');
 $p->ack('slow', $m);
 
 # an ack during the backoff of its deadline: in time
 
 $p->publish('topic', 'e');
 ($m) = $p->pull('slow', 1);
-$p->modify('slow', 1, $m);
-
-my $begin = time;
-
-wait_for { time > $begin + 1.05 };
+$p->modify('slow', 60, $m);
+$s->redis->advance(61);
 $p->ack('slow', $m);
-wait_for { time > $begin + 1.4 };
+$s->redis->advance(200);
 is(scalar $p->pull('slow', 1), 0, 'acknowledged before it came again');
 
 # of a key the later ones wait for it
 
 $p->topic('keys');
 $p->sub('keys', 'keys', enableMessageOrdering => \1,
-        retryPolicy => { minimumBackoff => '1s', maximumBackoff => '1s' });
+        retryPolicy => { minimumBackoff => '60s', maximumBackoff => '60s' });
 $p->sub('held', 'keys', enableMessageOrdering => \1,
         retryPolicy => { minimumBackoff => '600s' });
 $p->publish('keys', map { NgxQueues::Pubsub::keyed('k', $_) } 1 .. 3);
@@ -116,10 +119,11 @@ $p->modify('held', 0, @m);
 is(data($p->pull('held', 10)), 'free', 'those without a key do not wait');
 ($m) = $p->pull('keys', 1);
 $p->ack('keys', $p->pull('keys', 10));
-$begin = time;
 $p->modify('keys', 0, $m);
-@m = $p->pull('keys', 10, wait => 1);
-cmp_ok(time - $begin, '>', 0.99, 'those of the key do');
+$s->redis->advance(30);
+is(scalar $p->pull('keys', 10), 0, 'those of the key do');
+$s->redis->advance(30.002);
+@m = $p->pull('keys', 10);
 is((split ' ', data(@m))[0], '1', 'in order');
 
 # a policy that is taken away, and one that is set
@@ -130,9 +134,9 @@ $p->publish('topic', 'f');
 ($m) = $p->pull('slow', 1);
 $m = again('slow', 0, $m, 0, 'without the policy');
 $p->patch('subscriptions', 'slow', { subscription =>
-    { retryPolicy => { minimumBackoff => '1s', maximumBackoff => '1s' } },
+    { retryPolicy => { minimumBackoff => '90s', maximumBackoff => '90s' } },
     updateMask => 'retryPolicy' });
-$m = again('slow', 0, $m, 1, 'with another one');
+$m = again('slow', 0, $m, 90, 'with another one');
 
 # {}: 10 s and 600 s
 
