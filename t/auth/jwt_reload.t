@@ -9,6 +9,7 @@ use warnings;
 use Digest::SHA 'sha256_hex';
 use Test::More;
 
+use NgxQueues::Clock;
 use NgxQueues::Jwt;
 use NgxQueues::Process qw/slurp spurt/;
 use NgxQueues::Queue;
@@ -20,10 +21,16 @@ my $two = NgxQueues::Jwt->secret;
 my $rsa = NgxQueues::Jwt->rsa;
 my $file = $one->public;
 
-my $s = NgxQueues::Server->new(workers => 2,
-                               keys => [sha256_hex('a.b.c') . ' dots * *'],
-                               http => "queues_jwt_key $file;"
-                                       . ' queues_jwt_leeway 0;');
+my $clock = NgxQueues::Clock->new;
+my $s = $clock->run(sub {
+    # ASan otherwise insists on being loaded before the clock's library.
+    local $ENV{ASAN_OPTIONS} = join ':', $ENV{ASAN_OPTIONS} // (),
+                                         'verify_asan_link_order=0';
+
+    NgxQueues::Server->new(workers => 2,
+        keys => [sha256_hex('a.b.c') . ' dots * *'],
+        http => "queues_jwt_key $file; queues_jwt_leeway 0;");
+});
 my $q = NgxQueues::Queue->new($s);
 my @tokens;
 
@@ -88,22 +95,23 @@ spurt($file, $text, 0600);
 
 # a token ends while it is remembered
 
-my $short = token($one, { sub => 'me', roles => '*@*', exp => time + 3 });
+my $short = token($one, { sub => 'me', roles => '*@*', exp => time + 60 });
 my $c = $s->client(key => $short);
-my $last = 0;
 
-is($c->get($q->path)->{status}, 200, 'a token of three seconds');
-ok(wait_for(sub { $c->get($q->path)->{status} == 401 }, 10), 'ends');
+is($c->get($q->path)->{status}, 200, 'a token of a minute');
+$clock->advance(61);
+is($c->get($q->path)->{status}, 401, 'ends');
 like($s->error_log, qr/JWT rejected: it has expired/,
      'and the log says so');
 
 # one that is not yet good
 
 my $early = token($one, NgxQueues::Jwt::claims(roles => '*@*',
-                                               nbf => time + 2));
+                                               nbf => int($clock->now) + 60));
 
 is(status($early), 401, 'a token of the future');
-ok(wait_for(sub { status($early) == 200 }, 10), 'is good when it is there');
+$clock->advance(60);
+is(status($early), 200, 'is good when it is there');
 
 # more tokens than are remembered, of other rights each: none is taken for
 # another, whatever is remembered of it

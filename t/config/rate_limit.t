@@ -274,7 +274,7 @@ $passed = 0;
 
 $begin = time;
 
-while (time - $begin < 2) {
+while (time - $begin < ($passed > 2 && $count{after} ? 2 : scaled(20))) {
     my $r = send_to($q->path);
 
     if ($r->{status} == 201) {

@@ -37,6 +37,16 @@ sub workers {
 
 sub links { () = $s->redis->cli(qw/CLIENT LIST/) =~ /name=ngx_queues-/g }
 
+# Ends the traffic, which a slow machine needs longer to make enough of.
+
+sub finish_traffic {
+    my ($traffic) = @_;
+
+    $traffic->run(20, sub { $traffic->stored > 20 });
+
+    return $traffic->finish;
+}
+
 # a zone of another size, and back
 
 my $t = NgxQueues::Traffic->new($q, at => [$c, $s->client]);
@@ -53,7 +63,7 @@ for my $size (qw/4m 1m/) {
     $parked->close;
 }
 
-$t->finish;
+finish_traffic($t);
 is($t->problems, '', 'a zone of another size: all that was stored has come');
 is($t->count(503), 0, 'and no request fails');
 cmp_ok($t->stored, '>', 20, 'of ' . $t->stored . ' messages');
@@ -89,7 +99,7 @@ for my $turn (1 .. 4) {
 }
 
 $t->run(0.3);
-$t->finish;
+finish_traffic($t);
 is($t->problems, '', 'killed workers: all that was stored has come');
 cmp_ok($t->stored, '>', 20, 'of ' . $t->stored . ' messages');
 wait_for { links() == 4 };
@@ -152,7 +162,7 @@ ok($t->run(15, sub { !NgxQueues::Server::alive($first) }),
    'QUIT: the old master is gone');
 ok(-S "$dir/nginx.sock", 'the socket is still there');
 $t->run(0.5);
-$t->finish;
+finish_traffic($t);
 is($t->problems, '', 'all that was stored has come');
 is($t->count(503), 0, 'and no request fails');
 cmp_ok($t->stored, '>', 20, 'of ' . $t->stored . ' messages');

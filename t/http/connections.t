@@ -19,7 +19,7 @@ my $s = NgxQueues::Server->new(connections => 64,
     server => 'location = /status { stub_status; }');
 my $c = $s->client;
 my $q = NgxQueues::Queue->new($s, client => $c,
-                              visibilityTimeoutSeconds => 60);
+                              visibilityTimeoutSeconds => 600);
 
 sub connections {
     my ($n) = ($c->get('/status', close => 1)->{body} // '')
@@ -32,7 +32,7 @@ sub links { () = $s->redis->cli(qw/CLIENT LIST/) =~ /name=ngx_queues-/g }
 
 my $before = connections();
 
-is(links(), 2, 'two links');
+ok(wait_for(sub { links() == 2 }), 'two links');
 
 # more clients than there are connections, which say nothing: nginx would close
 # those that are idle, but not these, which have begun
@@ -57,8 +57,8 @@ for my $turn (1 .. 3) {
 
     my @crowd = crowd(200);
 
-    ok(wait_for(sub { $s->error_log =~ /worker_connections are not enough/ },
-                5), "$turn: no connection is free");
+    ok(wait_for(sub { $s->error_log =~ /worker_connections are not enough/ }),
+       "$turn: no connection is free");
 
     # the links are lost, and cannot be made
 

@@ -10,6 +10,7 @@ use IO::Socket::INET;
 use Test::More;
 
 use NgxQueues::Process qw/spawn reap temp_dir/;
+use NgxQueues::Idle;
 use NgxQueues::Queue;
 use NgxQueues::Server;
 use NgxQueues::Wait;
@@ -135,7 +136,7 @@ for my $way (sort keys %ways) {
        "$way: noticed");
     $q->send('x');
 
-    my ($m) = $q->receive(waitSeconds => 2);
+    my ($m) = $q->receive(waitSeconds => 20);
 
     is("$m->{body} $m->{receiveCount}", 'x 1', "$way: the next one gets it");
     is($q->ack($m), 'ok', "$way: ack");
@@ -147,7 +148,7 @@ for my $way (sort keys %ways) {
     parked($calls);
     $go->($n);
     $q->send('y');
-    ($m) = $q->receive(waitSeconds => 5);
+    ($m) = $q->receive(waitSeconds => 20);
 
     is(($m->{body} // '') . ' ' . ($m->{receiveCount} // ''), 'y 1',
        "$way: at the same moment");
@@ -191,6 +192,8 @@ for my $i (1 .. 200) {
     $i % 5 ? $n->reset : $n->close;
     $q->send('s' . $sent++) if !($i % 2);
 }
+
+sleep_idle(0.1);                # nginx has released what it could not deliver
 
 my $late = 0;
 

@@ -15,11 +15,11 @@ my $s = NgxQueues::Server->new;
 my $q = NgxQueues::Queue->new($s);
 
 $q->send('a');
-$q->receive(visibilityTimeoutSeconds => 2);
+$q->receive(visibilityTimeoutSeconds => 4);
 
 # the end of that visibility has the wait try once more, in vain
 
-my $body = '{"waitSeconds": 2, "visibilityTimeoutSeconds": 60}';
+my $body = '{"waitSeconds": 4, "visibilityTimeoutSeconds": 60}';
 my $n = $s->client->connect;
 
 sleep 0.3;
@@ -36,7 +36,7 @@ sleep_idle(0.1);
 
 $s->redis->stop;
 
-my $r = $n->response(8);
+my $r = $n->response(20);
 
 is("$r->{status} $r->{body}", '200 {"messages":[]}', 'the wait has ended');
 

@@ -17,7 +17,7 @@ use NgxQueues::RedisServer;
 use NgxQueues::Server;
 use NgxQueues::Wait;
 
-my $redis = NgxQueues::RedisServer->new;
+my $redis = NgxQueues::RedisServer->new(clock => 1);
 my $admin = $redis->client;
 my ($acl) = slurp("$FindBin::Bin/../../docs/security.md")
     =~ /^ACL (SETUSER queues .*?)^```/ms or die "no ACL in docs/security.md\n";
@@ -38,7 +38,7 @@ my $s = NgxQueues::Server->new(redis => $redis, workers => 2, http =>
     locations => 'location / { queues_api; }
                   location = /metrics { queues_metrics; queues_auth off; }');
 my $c = $s->client;
-my $q = NgxQueues::Queue->new($s, visibilityTimeoutSeconds => 60);
+my $q = NgxQueues::Queue->new($s, visibilityTimeoutSeconds => 3600);
 
 sub bodies { join ' ', map { $_->{body} } @_ }
 
@@ -77,7 +77,7 @@ is((grep { /\bname=ngx/ } @clients), 0, 'CLIENT SETNAME is refused, and it is'
 
 # every call
 
-my @ids = $q->send('a', { body => 'b', delaySeconds => 1 },
+my @ids = $q->send('a', { body => 'b', delaySeconds => 60 },
                    { body => 'c', attributes => { k => 'v' } });
 
 is(@ids, 3, 'send');
@@ -87,9 +87,10 @@ my @m = $q->receive(maxMessages => 10);
 is(bodies(@m), 'a c', 'receive');
 is($q->visibility(0, $m[0]), 'ok', 'release');
 is(bodies($q->receive), 'a', 'and receive again');
-is($q->visibility(1, $m[1]), 'ok', 'visibility');
+is($q->visibility(30, $m[1]), 'ok', 'visibility');
 is($q->ack($m[1], $m[1]), 'ok stale', 'ack');
-is(bodies($q->receive(waitSeconds => 5)), 'b', 'a delay ends during a wait');
+$redis->advance(59);
+is(bodies($q->receive(waitSeconds => 20)), 'b', 'a delay ends during a wait');
 
 for my $n (1 .. 6) {
     my $h = $q->park(fresh => 1);
@@ -179,7 +180,8 @@ for my $refuse ([['-ssubscribe'], ['+ssubscribe']],
 
     my $calls = $q->calls;
     my $begin = time;
-    my @h = map { $_->park(fresh => 1, waitSeconds => 5) } $q, $empty, $due;
+    my @h = map { $_->park(fresh => 1, waitSeconds => $_ == $empty ? 3 : 20) }
+        $q, $empty, $due;
 
     ok(wait_for(sub { $s->error_log =~ /wake-up notifications: "NOPERM/ }),
        "$name: the log tells");
@@ -188,7 +190,7 @@ for my $refuse ([['-ssubscribe'], ['+ssubscribe']],
     got($h[2], 'due', "$name: a delay ends");
     got($h[0], 'meanwhile', "$name: found by a look");
     got($h[1], '', "$name: nothing is found");
-    cmp_ok(time - $begin, '>', 4.9, "$name: and that at its end");
+    cmp_ok(time - $begin, '>', 2.9, "$name: and that at its end");
 
     # mended
 

@@ -49,8 +49,6 @@ sub returns {
     }), "$name: and what they are for");
 }
 
-sub stat_of { $redis->cli(qw/INFO stats/) =~ /^$_[0]:(\d+)/m ? $1 : -1 }
-
 # lines of the links in the log from a place on
 
 sub lines_of {
@@ -71,6 +69,10 @@ my $before = connections();
 # loads keys as slowly as it is told, and a queue has few: so it gets more
 
 my $admin = $redis->client;
+
+sub accepted {
+    return ($admin->call(qw/INFO stats/) =~ /^total_connections_received:(\d+)/m)[0];
+}
 
 $admin->call('EVAL', 'for i = 1, 3000 do redis.call("SET", "key" .. i, ARGV[1]) end',
              0, 'x' x 1024);
@@ -103,17 +105,20 @@ is($redis->cli('PING') =~ /^LOADING/ ? 1 : 0, 1, 'it is loading');
 unavailable($c->get($q->path), 'loading');
 unavailable($q->post('/messages', { body => 'x' }), 'loading: send');
 
+$admin = $redis->client;
+
 my $begin = time;
-my $attempts = stat_of('total_connections_received');
+my $accepted = accepted();
 
 sleep 1.5;
-is($redis->cli('PING') =~ /^LOADING/ ? 1 : 0, 1, 'it is loading still');
+wait_at_most { accepted() > $accepted + 2 } 5;
 
+my $attempts = accepted() - $accepted;
 my $took = time - $begin;
 
-$attempts = stat_of('total_connections_received') - $attempts;
+is($redis->cli('PING') =~ /^LOADING/ ? 1 : 0, 1, 'it is loading still');
 
-# two workers, two links; once in half a second each. redis-cli is one too
+# two workers, two links; once in half a second each
 
 cmp_ok($attempts, '<=', 4 * (2 * $took + 4), "few attempts: $attempts");
 cmp_ok($attempts, '>', 2, 'but there are some');

@@ -8,7 +8,6 @@ use warnings;
 
 use Test::More;
 
-use NgxQueues::Clock;
 use NgxQueues::Pubsub;
 use NgxQueues::Push;
 use NgxQueues::Queen;
@@ -16,24 +15,24 @@ use NgxQueues::Queue;
 use NgxQueues::RedisServer;
 use NgxQueues::Wait;
 
-my $clock = NgxQueues::Clock->new;
-my $redis = $clock->run(sub { NgxQueues::RedisServer->new });
+my $redis = NgxQueues::RedisServer->new(clock => 1);
+my $clock = $redis->clock;
 my $push = NgxQueues::Push->new(redis => $redis);
 my $server = $push->server;
 
 subtest 'a FIFO delay after the clock was ahead' => sub {
     my $queue = NgxQueues::Queue->new($server, kind => 'fifo',
-        delaySeconds => 1, contentBasedDeduplication => \1);
-    my @received;
+        delaySeconds => 60, contentBasedDeduplication => \1);
 
     $clock->set(3600);
     $queue->send({ body => 'ahead', groupId => 'a' });
-    wait_for { @received = $queue->receive };
-    $queue->ack(@received);
+    $clock->advance(61);
+    is($queue->ack($queue->receive), 'ok', 'the first delay has ended');
 
     $clock->set(0);
     $queue->send({ body => 'new', groupId => 'b' });
-    is(($queue->receive(waitSeconds => 20))[0]{body}, 'new', 'ends in time');
+    $clock->advance(61);
+    is(($queue->receive)[0]{body}, 'new', 'ends in time');
 };
 
 subtest 'the clock goes back after a push worker was killed' => sub {

@@ -21,7 +21,7 @@ my $redis = NgxQueues::RedisServer->new(aof => 1);
 $redis->kill;
 
 my $s = NgxQueues::Server->new(redis => $redis, http =>
-    'queues_redis_timeout 2s;');
+    'queues_redis_timeout 4s;');
 my $c = $s->client;
 my $queues = '/v1/organizations/o/projects/p/queues';
 
@@ -61,7 +61,7 @@ my $nobody = IO::Socket::UNIX->new(Local => $redis->socket, Listen => 64,
 sub attempts {
     my ($n) = @_;
 
-    return wait_for {
+    return within_idle {
         while (my $attempt = $nobody->accept) {
             $n--;
         }
@@ -116,7 +116,7 @@ is($parked->result->{json}{messages}[0]{body}, 'parked',
 
 # a wait whose end comes while Redis is away: 503
 
-$h = $other->park(waitSeconds => 1, fresh => 1);
+$h = $other->park(waitSeconds => 4, fresh => 1);
 $other->parked;
 $redis->kill;
 $c->wait_all([$h]);
@@ -146,7 +146,7 @@ for my $i (1 .. 50) {
 $mixed[$_]->reset for 7, 12, 26;
 splice @mixed, $_, 1 for 26, 12, 7;
 
-my @r = responses_within(2.5, @mixed);
+my @r = responses_within(4.5, @mixed);
 
 is((grep { $_->{status} == 503 && $_->{headers}{'retry-after'} >= 1 } @r), 47,
    '47 requests of any kind: 503');

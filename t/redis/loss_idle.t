@@ -7,15 +7,13 @@ use warnings;
 
 use Test::More;
 
-use NgxQueues::Clock;
 use NgxQueues::Loss 'marks';
 use NgxQueues::Queue;
 use NgxQueues::RedisServer;
 use NgxQueues::Server;
 use NgxQueues::Wait;
 
-my $clock = NgxQueues::Clock->new;
-my $redis = $clock->run(sub { NgxQueues::RedisServer->new });
+my $redis = NgxQueues::RedisServer->new(clock => 1);
 my $server = NgxQueues::Server->new(NgxQueues::Loss::server_options(),
                                     redis => $redis);
 my $loss = NgxQueues::Loss->new($server);
@@ -23,11 +21,11 @@ my $queue = NgxQueues::Queue->new($server);
 
 $loss->silent($queue, 'the start');
 
-$clock->set(3 * 86_400);
+$redis->advance(3 * 86_400);
 is(scalar marks($redis), 1, 'after 3 days, the mark is still there');
 $loss->silent($queue, 'that time');
 
-$clock->set(30 * 86_400);
+$redis->advance(27 * 86_400);
 ok(wait_for(sub { !marks($redis) }), 'after 30 days without renewal, it is gone');
 $loss->silent($queue, 'its expiry');
 

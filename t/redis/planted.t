@@ -12,7 +12,7 @@ use Test::More;
 use NgxQueues::Queue;
 use NgxQueues::Server;
 
-my $s = NgxQueues::Server->new;
+my $s = NgxQueues::Server->new(redis => { clock => 1 });
 my $c = $s->client;
 my $redis = $s->redis->client;
 
@@ -60,13 +60,13 @@ sub fill {
 
     $q = NgxQueues::Queue->new($s, client => $c, project => "o/$project",
         name => 'q', visibilityTimeoutSeconds => 600);
-    $q->send({ body => 'late', delaySeconds => 1 });
+    $q->send({ body => 'late', delaySeconds => 60 });
 
     return $q;
 }
 
 sub fill_rest {
-    @late = $q->receive(maxMessages => 1, waitSeconds => 3);
+    @late = $q->receive(maxMessages => 1);
     $q->send(map { "m$_" } 1 .. 3);
     @batch = $q->receive(maxMessages => 10);
     $q->send('single');
@@ -93,6 +93,8 @@ for my $kind (@kinds) {
         push @queues, [$kind, $call, fill("$kind-$call")];
     }
 }
+
+$s->redis->advance(61);
 
 for (@queues) {
     my ($kind, $call, $queue) = @$_;

@@ -9,39 +9,18 @@ use warnings;
 
 use IO::Socket::INET;
 use Test::More;
-use Time::HiRes qw/time sleep/;
 
+use NgxQueues::Calls;
 use NgxQueues::Idle;
 use NgxQueues::Queue;
 use NgxQueues::Server;
 use NgxQueues::Wait;
 
 my $key = 'ngxq:projects';
-my $s = NgxQueues::Server->new(workers => 2);
+my $s = NgxQueues::Server->new(workers => 2, redis => { clock => 1 });
 my $redis = $s->redis->client;
 
-# calls of functions that Redis has seen since watch(): by name, the keys
-
-sub watch {
-    my $m = $s->redis->client;
-
-    $m->call('MONITOR');
-
-    return $m;
-}
-
-sub seen {
-    my ($m) = @_;
-
-    my %calls;
-
-    while (my $line = $m->poll(0.1)) {
-        push @{ $calls{$2} }, [$1, $3] if $line
-            =~ /^\+?(\d+\.\d+) .*\] "FCALL" "ngxq_[0-9a-f]+_(\w+)" "1" "([^"]+)"/;
-    }
-
-    return \%calls;
-}
+sub now { return $s->redis->clock->now }
 
 # a queue with a dead-letter queue, in a project of its own
 
@@ -74,7 +53,7 @@ sub left {
     my ($q) = @_;
     my $score = $redis->call('ZSCORE', $key, $q->root) // return undef;
 
-    return $score / 1000 - time;
+    return $score / 1000 - now();
 }
 
 # when its one message came, as Redis' clock has it
@@ -103,17 +82,19 @@ sub moves {
 
     local $Test::Builder::Level = $Test::Builder::Level + 1;
 
-    wait_for { time > $due };
+    wait_for { now() > $due };
     ok((within_idle { came($dead) } $slack), $name) or return;
     cmp_ok(came($dead), '>', $due - 0.01, "$name: not early");
 }
+
+sub advance_to { return $s->redis->advance($_[0] - now()) }
 
 # Receives a message and returns when its visibility timeout ends at the earliest.
 
 sub hide {
     my ($q, $seconds) = @_;
 
-    my $due = time + $seconds;
+    my $due = now() + $seconds;
 
     $q->receive(visibilityTimeoutSeconds => $seconds);
 
@@ -158,27 +139,26 @@ for (1 .. 10) {
 
 # and ten thousand of nobody
 
-my $far = int(time * 1000) + 600000;
+my $far = int(now() * 1000) + 600000;
 
 $redis->call('ZADD', $key, map { ($far + $_, "ngxq:{far/p$_}") }
     $_ * 1000 .. $_ * 1000 + 999) for 0 .. 9;
-wait_for { !$redis->call('ZCOUNT', $key, 0, 1000 * (time + 60)) }
+wait_for { !$redis->call('ZCOUNT', $key, 0, 1000 * (now() + 60)) }
     or die "some projects stay due\n";
 sleep_idle(3);                  # other workers' timers for them run out
 
-my $idle_since = time;
-my $monitor = watch();
+my $idle_since = now();
+my $calls = NgxQueues::Calls->new($s->redis);
 
 sleep_idle(5.5);
 
-my $seen = seen($monitor);
-
-is($seen->{maintain}, undef, 'idle: no call for any project');
-is($seen->{project_note}, undef, 'idle: nothing to note');
-between(scalar @{ $seen->{project_due} || [] }, 2,
-        2 * (1 + int((time - $idle_since) / 4.7)),
+is(scalar(() = $calls->seen('maintain')), 0, 'idle: no call for any project');
+is(scalar(() = $calls->seen('project_note')), 0, 'idle: nothing to note');
+between(scalar(() = $calls->seen('project_due')), 2,
+        2 * (1 + int((now() - $idle_since) / 4.7)),
         'idle: two nodes look at the registry, each once in 5 s');
 is($redis->call('ZCARD', $key), 10011, 'all are in the registry');
+undef $calls;
 
 # a node dies right after the receive; the other one has never seen the project
 
@@ -197,9 +177,10 @@ moves($dead, $moment, 8, 'a node dies: another one does its work');
 $third->start;
 ($q, $dead) = pair($third);
 $q->send('left alone');
-$moment = hide($q, 9);
+$moment = hide($q, 60);
 ok(wait_for(sub { (left($q) // 0) > 1.3 }), 'the moment is noted');
 $third->kill;
+advance_to($moment - 5);
 moves($dead, $moment, 3.5, 'a moment that is far when a node dies');
 
 # a reload
@@ -207,8 +188,9 @@ moves($dead, $moment, 3.5, 'a moment that is far when a node dies');
 $node->quit;
 ($q, $dead) = pair($s);
 $q->send('kept');
-$moment = hide($q, 8);
+$moment = hide($q, 60);
 $s->reload(drained => 20);
+advance_to($moment - 5);
 moves($dead, $moment, 3.5, 'a reload');
 
 # a worker that leaves makes something due; no other one knows of it
@@ -236,9 +218,9 @@ close $slow;
 
 ($q, $dead) = pair($s);
 $q->send('hidden');
-$q->receive(visibilityTimeoutSeconds => 1);
+$q->receive(visibilityTimeoutSeconds => 60);
 ok($s->quit, 'nginx is down');
-sleep 1.2;
+$s->redis->advance(63);         # also ends the maintenance lease
 
 my @failing = map { "ngxq:{fails/p$_}" } 1 .. 250;
 my @many = map { "ngxq:{many/p$_}" } 1 .. 2000;
@@ -247,9 +229,9 @@ $redis->call('SET', "$_:t", 'no agenda') for @failing;
 $redis->call('ZADD', $key, map { (1, $_) } @failing);
 $redis->call('ZADD', $key, map { (1000, $_) } @many);
 $redis->call('ZADD', $key, 2000, $q->root);
-$monitor = watch();
+$calls = NgxQueues::Calls->new($s->redis);
 
-my $begin = time;
+my $begin = now();
 
 $s->start;
 ok(wait_for(sub { stored($dead) }, 30), 'many are late: none is hidden');
@@ -257,17 +239,15 @@ ok(wait_for(sub {
     !grep { defined } @{ $redis->call('ZMSCORE', $key, @many) }
 }, 30), 'all are worked off');
 
-my $took = time - $begin;
-
-$seen = seen($monitor);
-
+my @maintained = $calls->seen('maintain');
+my $took = now() - $begin;
 my %n;
 
-$n{$_->[1]}++ for @{ $seen->{maintain} };
+$n{ $_->{key} }++ for @maintained;
 
 is((grep { !$n{$_} } @many), 0, 'each has been called for');
 cmp_ok((grep { $n{$_} > 2 } @many), '<', 20, 'and hardly more than once');
-cmp_ok(scalar @{ $seen->{maintain} } / $took, '<', 700, 'at a bounded rate');
+cmp_ok(@maintained / $took, '<', 700, 'at a bounded rate');
 cmp_ok((grep { ($n{$_} // 0) > $took / 2 + 3 } @failing), '==', 0,
        'what fails is tried less and less often');
 ok(wait_for(sub {

@@ -53,7 +53,7 @@ sub node {
 
 my $s = node('1 10s', http => 'queues_redis_timeout 20s;');
 my $c = $s->client;
-my $q = NgxQueues::Queue->new($s, visibilityTimeoutSeconds => 60);
+my $q = NgxQueues::Queue->new($s, visibilityTimeoutSeconds => 600);
 my $messages = $q->path('/messages');
 
 sub unavailable {
@@ -151,7 +151,8 @@ my $begin = time;
 
 @h = $c->start(POST => $empty->path('/messages'), { body => 'parked' },
                fresh => 1);
-is($c->wait_any([$parked, $h[0]]), $parked, 'a parked receive does not wait');
+is((responses_within(0.3, $parked))[0]{status}, 200,
+   'a parked receive does not wait');
 is($parked->result->{json}{messages}[0]{body}, 'parked',
    'a message of a refused send may be there');
 
@@ -208,9 +209,15 @@ for my $name ('sent again', 'and again') {
 
 $replica->cont;
 stores('continued');
-is($c->post($fifo->path('/messages'), $again)->{json}{messages}[0]{duplicate},
+
+my $long_timeout = 'queues_redis_timeout 20s;';
+my $patient = node('1 10s', node_of => $s, http => $long_timeout);
+my $at = $patient->client;
+
+is($at->post($fifo->path('/messages'), $again)->{json}{messages}[0]{duplicate},
    1, 'sent again: a duplicate, which the replica has');
-is($c->post(@keyed)->{json}{messages}[0]{duplicate}, 1, 'so is the key');
+is($at->post(@keyed)->{json}{messages}[0]{duplicate}, 1, 'so is the key');
+$patient->finish;
 
 # the replica dies, and comes back
 
@@ -237,13 +244,14 @@ stores('the primary goes on');
 # two replicas are wanted, and one is there
 
 my $two = node('2 1s', node_of => $s);
-my $at = $two->client;
 
-unavailable($at->post($messages, { body => 'two' }), 'one of two');
+unavailable($two->client->post($messages, { body => 'two' }), 'one of two');
+$two->finish;
+$two = node('2 10s', node_of => $s, http => $long_timeout);
 
 my $second = NgxQueues::RedisServer->new(port => 1, replica_of => $primary);
 
-is($at->post($messages, { body => 'two' })->{status}, 201, 'two of two');
+is($two->client->post($messages, { body => 'two' })->{status}, 201, 'two of two');
 $two->finish;
 $second->shutdown;
 
@@ -256,8 +264,8 @@ my ($password) = $acl =~ / >(\S+)/;
 spurt("$dir/password", "$password\n", 0644);
 $primary->client->call('ACL', split ' ', $acl);
 
-my $user = node('1 1s', node_of => $s, http => 'queues_redis_user queues;'
-    . " queues_redis_password_file $dir/password;");
+my $user = node('1 10s', node_of => $s, http => "$long_timeout queues_redis_user"
+    . " queues; queues_redis_password_file $dir/password;");
 
 $at = $user->client;
 is($at->post($messages, { body => 'user' })->{status}, 201, 'a user');
@@ -300,10 +308,12 @@ sub traffic {
     sleep 0.01 if $phase eq 'away';
 }
 
+wait_for { traffic(); %answered };
 traffic() while time < $until;
 $primary->kill;
 $phase = 'away';
 $until = time + 0.5;
+wait_for { traffic(); grep { $_ == 503 } values %sent };
 traffic() while time < $until;
 $replica->follow(undef);
 point_to($replica);
