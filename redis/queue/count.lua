@@ -3,7 +3,7 @@
 local Count = ...
 local FifoDue, Fifo = require('fifo.due'), require('fifo.fifo')
 local Context, Lib = require('lib.context'), require('lib.lib')
-local Batch = require('queue.batch')
+local Batch, Repair = require('queue.batch'), require('queue.repair')
 local Dead, Keys = require('queue.dead'), require('queue.keys')
 local Estimate, QueueSize = require('queue.estimate'), require('queue.size')
 local Message, Queue = require('queue.message'), require('queue.queue')
@@ -30,10 +30,14 @@ end
 -- Brings a standard queue up to now: about limit messages of each kind.
 -- Returns whether there may be more.
 function Count.catch_up(p, now, limit)
-    local h = call('HMGET', p.hot, 'hx', 'nb')
+    local h = call('HMGET', p.hot, 'hx', 'nb', 'repair')
     local more = now >= tonumber(h[1]) and not Message.sweep(p, now, limit)
 
     if h[2] ~= '0' and Batch.explode_ended(p, Lib.text(now), limit) >= limit then
+        more = true
+    end
+
+    if h[3] and select(2, Repair.reindex_delayed(p, now, h[3])) then
         more = true
     end
 

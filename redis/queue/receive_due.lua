@@ -229,7 +229,7 @@ local function repair(queue, receive, due)
     return receive.wanted > 0
            and not (receive.dead_letters[1] or due.single or due.batch
                     or receive.cutoff or queue.is_y or Context.repaired)
-           and Repair.repair_standard(queue, receive.now, due.delay)
+           and Repair.repair_standard(queue, receive.now)
 end
 
 

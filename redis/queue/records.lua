@@ -147,7 +147,9 @@ function Records.restore_state(root, queue_id)
     local first = tonumber(call('HGET', Keys.queue(root, queue_id), 'gen') or 1)
     local now, generation = Context.now(), Records.find_generation(
         root, queue_id, first, first + PURGES_PROBED)
-    local packed = Keys.pack('1', queue_id, generation, '0-0', settings)
+
+    -- Both flags: a receiver may be waiting, and the queue is scheduled below.
+    local packed = Keys.pack('3', queue_id, generation, '0-0', settings)
     local plan = Keys.plan(root, packed)
 
     Report.damage('the state hash of queue "' .. plan.name .. '" was lost')
@@ -171,7 +173,9 @@ function Records.restore_state(root, queue_id)
              'cw', Lib.text(floor(now / Lib.DAY)))
         Records.apply_deduplication_scope(root, queue_id)
     else
+        -- That leaves received delayed messages in no index: see repair.lua.
         call('UNLINK', plan.f, plan.d)
+        call('HSET', plan.hot, 'repair', '-')
     end
 
     Keys.due(plan, now)

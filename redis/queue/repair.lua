@@ -5,10 +5,12 @@ local Repair = ...
 local Fifo, FifoRemove = require('fifo.fifo'), require('fifo.remove')
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Dead = require('lib.report'), require('queue.dead')
+local Key, Keys = require('queue.key'), require('queue.keys')
 local Limits = require('queue.limits')
 local call, format, table_insert = redis.call, string.format, table.insert
 
 local STEP = 100                    -- groups per call
+local INDEX_LOST = 'a message index was lost; its messages are delivered again'
 
 
 local function report(plan, problem)
@@ -17,39 +19,74 @@ local function report(plan, problem)
 end
 
 
--- For a standard queue with no unread message and nothing in flight: any
--- entry left in a stream has lost its index.  Makes such entries visible
--- and returns whether there were any.
-function Repair.repair_standard(plan, now, has_delayed)
+-- Whether the delayed stream has more entries than are still delayed.
+local function exceeds_delays(plan)
+    local length = call('XLEN', plan[Key.delayed])
+
+    return length > 0 and length > call('ZCARD', plan[Key.delays])
+end
+
+
+-- One step of a scan that makes the entries of the delayed stream visible that
+-- are in no index.  The state field repair holds the cursor between steps.
+-- Returns whether there were any, and whether another step is needed.
+function Repair.reindex_delayed(plan, now, cursor)
+    local found = false
+
+    while cursor and not Context.spent() do
+        local entries = exceeds_delays(plan)
+                        and call('XRANGE', plan[Key.delayed], cursor, '+',
+                                 'COUNT', Limits.few(plan)) or {}
+
+        cursor = nil
+
+        for _, entry in ipairs(entries) do
+            local id = 'z' .. entry[1]
+
+            if not call('ZSCORE', plan[Key.deadlines], id)
+                and call('ZADD', plan[Key.delays], 'NX', Lib.text(now), id) == 1
+            then
+                found = true
+            end
+
+            Context.spend(Dead.entry_size(entry))
+            cursor = '(' .. entry[1]
+        end
+    end
+
+    if cursor then
+        call('HSET', plan.hot, 'repair', cursor)
+        Keys.due(plan, now)
+    else
+        call('HDEL', plan.hot, 'repair')
+    end
+
+    if found then
+        call('HSET', plan.hot, 't', '0')
+        Keys.wake(plan)
+        report(plan, INDEX_LOST)
+    end
+
+    return found, cursor ~= nil
+end
+
+
+-- For a standard queue with no unread message and nothing in flight: any entry
+-- left in a stream has lost its index, unless it is still delayed.  Makes such
+-- entries visible and returns whether there were any.
+function Repair.repair_standard(plan, now)
     local repaired = call('XLEN', plan.m) > 0
 
     if repaired then
         call('UNLINK', plan.e, plan.d)
-        call('HSET', plan.hot, 'cur', '0-0', 'nb', '0', 'nf', '0')
+        call('HSET', plan.hot, 'cur', '0-0', 'nb', '0', 'nf', '0', 't', '0')
+        report(plan, INDEX_LOST)
     end
 
-    local from = not has_delayed and '-'
-
-    while from and not Context.spent() do
-        local entries = call('XRANGE', plan.z, from, '+', 'COUNT',
-                             Limits.few(plan))
-
-        from = nil
-
-        for _, entry in ipairs(entries) do
-            call('ZADD', plan.y, Lib.text(now), 'z' .. entry[1])
-            Context.spend(Dead.entry_size(entry))
-            from, repaired = '(' .. entry[1], true
-        end
-    end
-
-    if repaired then
-        call('HSET', plan.hot, 't', '0')
-        report(plan, 'a message index was lost; its messages are '
-                     .. 'delivered again')
-    end
-
-    return repaired
+    return exceeds_delays(plan)
+           and Repair.reindex_delayed(plan, now,
+                                      call('HGET', plan.hot, 'repair') or '-')
+           or repaired
 end
 
 
