@@ -102,6 +102,10 @@ local function look_after(root, q, now)
     local s = Records.read_state(root, q, Keys.read_plan)
     local p = s and Keys.plan(root, s)
 
+    if p and not p.sub then
+        Records.sync_copies(p)
+    end
+
     if p and p.is_y then
         local plan, _, resume_at = BringBack.bring_back(p, now)
 

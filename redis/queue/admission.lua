@@ -18,17 +18,6 @@ local credit, read_at, collected_at = 0, 0, 0
 local calls = 0                 -- since the last reading
 
 
--- Copies maxBacklog to the state hash, where a send reads it.  The field is
--- absent if there is no limit.
-function Admission.apply_max_backlog(state_key, settings)
-    if tonumber(settings.mx) > 0 then
-        call('HSET', state_key, 'mx', settings.mx)
-    else
-        call('HDEL', state_key, 'mx')
-    end
-end
-
-
 -- The error for count messages that exceed the room in a queue.
 local function queue_full(queue, max_backlog, room, count)
     return Report.err('QUEUEFULL', format('Queue "%s" is full: its maxBacklog '

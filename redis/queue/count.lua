@@ -8,6 +8,7 @@ local Dead, Keys = require('queue.dead'), require('queue.keys')
 local Estimate, QueueSize = require('queue.estimate'), require('queue.size')
 local Message, Queue = require('queue.message'), require('queue.queue')
 local Records, Totals = require('queue.records'), require('queue.totals')
+local Settings = require('queue.settings')
 local call, floor, max = redis.call, math.floor, math.max
 
 
@@ -115,6 +116,10 @@ end
 -- Cost: O(log in flight + log delayed), and O(log) for each of those messages.
 Count.queue_count = Queue.with_settings(function(root, _, p, s)
     local counts = Count.of(p, Context.now())
+
+    if not Context.is_read_only then    -- as in Records.sync_copies()
+        Settings.write_copies(p.hot, s)
+    end
 
     return Lib.append(Queue.append_settings({}, root, p.q, s),
                       counts.more and 1 or 0, counts.visible, counts.in_flight,

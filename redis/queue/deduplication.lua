@@ -10,7 +10,7 @@ local Coalesce, Context = require('lib.coalesce'), require('lib.context')
 local Lib, Project = require('lib.lib'), require('lib.project')
 local Quota, Report = require('lib.quota'), require('lib.report')
 local Admission, Keys = require('queue.admission'), require('queue.keys')
-local Send = require('queue.send')
+local Records, Send = require('queue.records'), require('queue.send')
 local call, try, byte = redis.call, redis.pcall, string.byte
 local find, gmatch, match = string.find, string.gmatch, string.match
 local sub, concat, abs, min = string.sub, table.concat, math.abs, math.min
@@ -44,9 +44,11 @@ local function schedule(root, queue_id, time)
 end
 
 
--- Returns the window in ms, and whether it is the queue's own.
-local function read_window(settings_key)
-    local seconds = tonumber(call('HGET', settings_key, 'dd')) or 0
+-- Returns the window in ms, and whether it is the queue's own.  Version 0.3.0
+-- changes the setting without its copy, so the copy is only the fallback.
+local function read_window(settings_key, state_key)
+    local seconds = tonumber(call('HGET', settings_key, 'dd')
+                             or call('HGET', state_key, 'dd')) or 0
 
     return seconds > 0 and seconds * 1000 or DEFAULT_WINDOW, seconds > 0
 end
@@ -80,7 +82,9 @@ end
 
 -- Maintenance: drops the expired hashes.  Returns when the next one expires.
 function Deduplication.expire(root, queue_id, now)
-    local window, due = read_window(Keys.queue(root, queue_id)), nil
+    local window = read_window(Keys.queue(root, queue_id),
+                               Keys.hot(root, queue_id))
+    local due
 
     for _, hash in ipairs({ Deduplication.hashes(root, queue_id) }) do
         local written = tonumber(call('HGET', hash, WRITTEN))
@@ -252,7 +256,14 @@ end
 
 -- Returns a function for Coalesce.reply_of().
 local function server(queue, refusal)
-    local window, has_window = read_window(queue.settings)
+    local window, has_window = read_window(queue.settings, queue.hot)
+    local own_window = has_window and window
+
+    -- The copy is checked once per cached descriptor and window, not per send.
+    if own_window ~= queue.copied_window then
+        Records.sync_copies(queue)
+        queue.copied_window = own_window
+    end
 
     return function(_, request)
         return serve(queue, request, refusal, window, has_window)

@@ -102,7 +102,8 @@ end
 
 -- What the field s of a hot hash says, with the names of the generation's
 -- keys.  Plans are shared by calls: they are never changed, but for guess, how
--- many groups the last receive of a FIFO queue had.
+-- many groups the last receive of a FIFO queue had, and copied_window (see
+-- deduplication.lua).
 function Keys.plan(root, s)
     local p = plans[s]
 

@@ -4,7 +4,7 @@ local Queue = ...
 local FifoSend, Context = require('fifo.send'), require('lib.context')
 local Lib, Page = require('lib.lib'), require('lib.page')
 local Project, Report = require('lib.project'), require('lib.report')
-local Quota, Admission = require('lib.quota'), require('queue.admission')
+local Quota = require('lib.quota')
 local Hooks, Keys = require('queue.hooks'), require('queue.keys')
 local Records, Settings = require('queue.records'), require('queue.settings')
 local Deduplication = require('queue.deduplication')
@@ -170,7 +170,7 @@ function Queue.queue_create(root, args)
 
     Settings.write(call, Keys.queue(root, q), settings)
     Queue.reset(Keys.hot(root, q), Keys.pack('0', q, '1', '0-0', settings))
-    Admission.apply_max_backlog(Keys.hot(root, q), settings)
+    Settings.write_copies(Keys.hot(root, q), settings)
     call('HSET', Keys.names(root), name, q)
     try('HSET', Records.names_copy(root), name, q)
     Keys.forget_name(root, name)
@@ -274,7 +274,7 @@ Queue.queue_update = Queue.with_settings(function(root, args, p, s)
     call('HSET', p.settings, 'ut', new.ut, unpack(write))
     call('HSET', p.hot, 's', Keys.pack(sub(p.s, 1, 1), p.q, p.gen, p.low or '0-0',
                                        new))
-    Admission.apply_max_backlog(p.hot, new)
+    Settings.write_copies(p.hot, new)
 
     if new.dd ~= s.dd then
         Deduplication.window_changed(p)

@@ -8,11 +8,11 @@ local FifoSend, Context = require('fifo.send'), require('lib.context')
 local Lib, Project = require('lib.lib'), require('lib.project')
 local Report, Keys = require('lib.report'), require('queue.keys')
 local Queue, Settings = require('queue.queue'), require('queue.settings')
-local Admission = require('queue.admission')
 local call, try, sub, floor = redis.call, redis.pcall, string.sub, math.floor
 
 local PURGES_PROBED = 1000
 local MAX_DELAY = 900000            -- ms
+local SCOPE = 'a:DeduplicationScope'    -- an SQS attribute in the settings hash
 
 
 function Records.names_copy(root) return root .. ':n2' end
@@ -82,7 +82,8 @@ end
 
 -- Returns a queue's settings as Settings.read() does, or nothing.
 function Records.load_settings(root, queue_id)
-    local settings = Settings.read(Keys.queue(root, queue_id))
+    local settings = Settings.read(Keys.queue(root, queue_id),
+                                   Keys.hot(root, queue_id))
 
     if settings.v == Lib.SCHEMA then
         return settings
@@ -101,19 +102,33 @@ function Records.load_settings(root, queue_id)
                                     + tonumber(sub(plan.id, 10, 13), 16))
                                    / 1000))
 
-    settings = Settings.with_defaults({
+    settings = Settings.complete({
         id = plan.id, name = plan.name, kind = plan.fifo and 'fifo' or 'standard',
         vt = Lib.text(plan.vt), wait = Lib.text(plan.wait),
         ret = Lib.text(plan.ret / 1000), delay = plan.delay,
         max = Lib.text(plan.limit), cbd = plan.cbd and '1' or '0',
-        dlq = plan.dlq, mrc = Lib.text(plan.mrc), ct = created, ut = created,
-        mx = call('HGET', plan.hot, 'mx')
-    })
+        dlq = plan.dlq, mrc = Lib.text(plan.mrc), ct = created, ut = created
+    }, plan.hot)
 
     Report.damage('the settings hash of queue "' .. plan.name .. '" was lost')
     Settings.write(try, Keys.queue(root, queue_id), settings)
 
+    if call('HGET', plan.hot, 'ds') then
+        try('HSET', Keys.queue(root, queue_id), SCOPE, 'messageGroup')
+    end
+
     return settings
+end
+
+
+-- Corrects the copies of the settings in the state hash.  An older node may have
+-- created, updated or rebuilt the queue without them.
+function Records.sync_copies(queue)
+    local settings = Records.load_settings(queue.root, queue.q)
+
+    if settings then
+        Settings.write_copies(queue.hot, settings)
+    end
 end
 
 
@@ -159,7 +174,7 @@ function Records.restore_state(root, queue_id)
     end
 
     call('UNLINK', plan.b, plan.e)
-    Admission.apply_max_backlog(plan.hot, settings)
+    Settings.write_copies(plan.hot, settings)
 
     -- The totals are lost, so a redrive cannot be ruled out: see moved.lua.
     call('HSET', plan.hot, 'di', plan.gen .. ' -1')
@@ -206,9 +221,7 @@ end
 
 -- Copies DeduplicationScope to the state hash, where a send reads it.
 function Records.apply_deduplication_scope(root, queue_id)
-    if call('HGET', Keys.queue(root, queue_id), 'a:DeduplicationScope')
-        == 'messageGroup'
-    then
+    if call('HGET', Keys.queue(root, queue_id), SCOPE) == 'messageGroup' then
         call('HSET', Keys.hot(root, queue_id), 'ds', 'g')
     else
         call('HDEL', Keys.hot(root, queue_id), 'ds')

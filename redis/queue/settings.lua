@@ -1,18 +1,23 @@
--- A queue's settings: its settings hash, its arguments in queue_create, and the
--- "settings" part of replies.  A record of settings has the strings by name.
+-- A queue's settings: its settings hash, their copies in its state hash, its
+-- arguments in queue_create, and the "settings" part of replies.  A record of
+-- settings has the strings by name.
 
 local Settings = ...
 local Lib = require('lib.lib')
 local append_pair, gmatch, concat = Lib.append_pair, string.gmatch, table.concat
+local call, try = redis.call, redis.pcall
 
 -- The order is that of the arguments and the reply, which both start with Q.
--- Replies are stored too, so a new setting goes last, with a default.
+-- Replies are stored too, so a new setting goes last, with a default and a copy.
 --
 -- name       The field in the hash and in records.
 -- text       It is a string.  The others are integers.
 -- immutable  queue_update cannot change it.
 -- automatic  It is no argument of queue_create or queue_update.
--- default    Its value if an older node wrote the hash, or the hash was lost.
+-- default    Its value if an older node wrote the hash.
+-- copy       The state hash has the same field, unless the value is the default.
+--            The copy restores a lost settings hash.  A hot path reads it in the
+--            HMGET that it runs anyway, and takes false for the default.
 local LIST = {
     { name = 'id', text = true, immutable = true },         -- the UUID
     { name = 'name', text = true, immutable = true },
@@ -27,8 +32,8 @@ local LIST = {
     { name = 'mrc' },                   -- maximum receive count
     { name = 'ct', automatic = true },  -- creation time, s
     { name = 'ut', automatic = true },  -- update time, s
-    { name = 'mx', default = '0' },     -- maximum backlog; 0: no limit
-    { name = 'dd', default = '0' },     -- deduplication window, s
+    { name = 'mx', default = '0', copy = true },    -- maximum backlog; 0: none
+    { name = 'dd', default = '0', copy = true },    -- deduplication window, s
 }
 
 -- Older nodes replay every line of a stored reply, and expect this many.
@@ -50,10 +55,20 @@ local function accepts(setting, value)
 end
 
 
--- Completes a record, and returns it.
-function Settings.with_defaults(record)
+local function read_copy(state_key, setting)
+    local value = setting.copy and try('HGET', state_key, setting.name)
+
+    return type(value) == 'string' and value
+end
+
+
+-- Completes a record from the copies or else the defaults, and returns it.  An
+-- older node that rebuilds a settings hash omits the settings it does not know.
+function Settings.complete(record, state_key)
     for _, setting in ipairs(LIST) do
-        record[setting.name] = record[setting.name] or setting.default or false
+        record[setting.name] = record[setting.name]
+                               or read_copy(state_key, setting)
+                               or setting.default or false
     end
 
     return record
@@ -61,8 +76,25 @@ end
 
 
 -- The record also has v, the format version: false if there is no hash.
-function Settings.read(key)
-    return Settings.with_defaults(Lib.read_record(key, FIELDS))
+function Settings.read(key, state_key)
+    return Settings.complete(Lib.read_record(key, FIELDS), state_key)
+end
+
+
+-- Writes the copies that differ from a record.
+function Settings.write_copies(state_key, record)
+    for _, setting in ipairs(LIST) do
+        local value = record[setting.name]
+        local wanted = value ~= setting.default and value
+
+        if setting.copy and read_copy(state_key, setting) ~= wanted then
+            if wanted then
+                call('HSET', state_key, setting.name, wanted)
+            else
+                call('HDEL', state_key, setting.name)
+            end
+        end
+    end
 end
 
 

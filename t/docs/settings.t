@@ -83,7 +83,7 @@ sub check_list {
 my $whole = qr/\A(.*)\z/s;
 
 # Older nodes do not store the settings after the first five, so Lua needs their
-# defaults. These follow "ut".
+# defaults and a copy in the state hash. These follow "ut".
 
 my $lua = 'redis/queue/settings.lua';
 my %extra = map { $_->{field} => 1 } @settings[5 .. $#settings];
@@ -93,7 +93,7 @@ my $fields = check($lua, qr/^local LIST = [{](.*?)^[}]/ms, sub {
 
     return "{ name = '$setting->{field}'"
            . ($extra{ $setting->{field} }
-              ? ", default = '$setting->{default}' }" : ' }');
+              ? ", default = '$setting->{default}', copy = true }" : ' }');
 });
 my @fields = $fields =~ /name = '(\w+)'/g;
 
