@@ -67,7 +67,7 @@ local records = {
     RECEIVE = 'ref max:uint visibility:int wait:int token:uint',
     SEND_FIFO = [[ref longest:uint messages{ group deduplication:deduplication
         body attributes }]],
-    SEND_UNIQUE = [[ref longest:uint messages{ key:deduplication_key delay:int
+    SEND_UNIQUE = [[ref longest:uint messages{ key:deduplication_key delay:delay
         body attributes }]],
     METADATA = '#attributes{ key value } #tags{ key value }',
     TASKS = [[#tasks{ id status destination rate:uint moved:uint total:uint
@@ -133,7 +133,7 @@ return {
       args = 'ref longest:uint attributes messages{ body }', reply = 'PACKED' },
     { name = 'send_each', module = 'queue.send', flags = WRITES,
       coalesced = BY_RESOURCE,
-      args = 'ref longest:uint messages{ delay:int body attributes }',
+      args = 'ref longest:uint messages{ delay:delay body attributes }',
       reply = 'PACKED' },
     { name = 'send_unique', module = 'queue.deduplication', flags = WRITES,
       coalesced = BY_RESOURCE, args = 'SEND_UNIQUE', reply = 'PACKED' },

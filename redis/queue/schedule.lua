@@ -3,9 +3,14 @@
 -- due a minute before they expire, a retention update cannot change that, and
 -- their age does not include the wait.
 --
--- A delay is in seconds.  From ABSOLUTE on, it is a Unix time in ms.  One from a
--- query string has OPTIONAL added.  A message's lead is the number of seconds
--- from its send to its due time.
+-- A delay argument is a kind and a value:
+--
+--   (empty)   the queue's delay
+--   90        seconds
+--   ?90       seconds from a query string, ignored if the retention is too short
+--   @TIME     a due time, in ms since 1970
+--
+-- A message's lead is the number of seconds from its send to its due time.
 --
 -- The state field sc is "LAST_SENT LONGEST_LEAD SHORT_DUE", over the scheduled
 -- messages since the delayed stream was empty.  SHORT_DUE is the last due time
@@ -15,9 +20,10 @@ local Schedule = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Key = require('lib.report'), require('queue.key')
 local call, format, match = redis.call, string.format, string.match
+local find, sub = string.find, string.sub
 local ceil, floor, max, min = math.ceil, math.floor, math.max, math.min
 
-local OPTIONAL, ABSOLUTE = 1e11, 1e12
+local DUE_TIME = '@'
 local MARGIN = 60           -- seconds that remain for delivery
 local SHORT_DELAY = 900     -- seconds
 local SAMPLE = 50           -- received messages read from each end of an index
@@ -31,8 +37,17 @@ local function parse(state)
 end
 
 
+-- Whether a delay argument is of a kind that Schedule.resolve() takes.
+function Schedule.has_kind(argument)
+    return find(argument, '^[?@]%d+$')
+end
+
+
+-- delay is a result of Schedule.resolve(), or seconds.
 function Schedule.due_time(delay)
-    return delay >= ABSOLUTE and delay or Context.now() + delay * 1000
+    local seconds = tonumber(delay)
+
+    return seconds and Context.now() + seconds * 1000 or tonumber(sub(delay, 2))
 end
 
 
@@ -46,11 +61,6 @@ local function lead_of(due)
 end
 
 
-function Schedule.has_passed(delay)
-    return delay >= ABSOLUTE and delay <= Context.now()
-end
-
-
 -- Returns an error if a scheduled message would be due too late.
 function Schedule.check_delay(queue, delay)
     local lead = lead_of(Schedule.due_time(delay))
@@ -59,29 +69,30 @@ function Schedule.check_delay(queue, delay)
            and Report.err('LIMIT', format('%s. A scheduled message must be due '
                .. 'at least %d seconds before it expires, so it needs a '
                .. "retentionSeconds of %.0f, but the queue's is %d.",
-               format(delay >= ABSOLUTE and 'deliverAt is %.0f seconds from now'
-                      or 'The delay is %.0f seconds', lead),
+               format(tonumber(delay) and 'The delay is %.0f seconds'
+                      or 'deliverAt is %.0f seconds from now', lead),
                MARGIN, lead + MARGIN, queue.ret / 1000))
 end
 
 
--- Returns the delay argument to apply.  An optional delay that is too long for
--- the retention is replaced by the queue's.
+-- Returns the delay to apply for a "?" or "@" argument: seconds, or the argument
+-- itself if it is a due time in the future.
 function Schedule.resolve(queue, argument)
-    local delay = tonumber(argument) - OPTIONAL
+    local text = sub(argument, 2)
+    local value = tonumber(text)
 
-    if delay < 0 or delay + OPTIONAL >= ABSOLUTE then
-        return argument
+    if sub(argument, 1, 1) == DUE_TIME then
+        return value > Context.now() and argument or '0'
     end
 
-    if (delay + (delay > SHORT_DELAY and MARGIN or 1)) * 1000 <= queue.ret then
-        return Lib.text(delay)
+    if (value + (value > SHORT_DELAY and MARGIN or 1)) * 1000 <= queue.ret then
+        return text
     end
 
     Report.notice(queue, 'ignores "delaySeconds" in a query string',
-                  Lib.text(delay) .. ' seconds is too long for its retention')
+                  text .. ' seconds is too long for its retention')
 
-    return ''
+    return queue.delay
 end
 
 

@@ -57,7 +57,8 @@ function Send.put(queue, body, attributes, origin)
 end
 
 
--- Stores the messages of a send_each request and returns their ids.
+-- Stores the messages of a send_each request, whose delays check_each_delay()
+-- has resolved, and returns their ids.
 local function store_each(queue, request, new_id)
     local stream, delayed_stream = queue[Key.messages], queue[Key.delayed]
     local ids, delays, delayed_id, first_due = {}, nil, nil, nil
@@ -66,8 +67,6 @@ local function store_each(queue, request, new_id)
     for index = 3, #request, 3 do
         if request[index] == '' then
             request[index] = queue.delay
-        elseif #request[index] > 3 and Schedule.has_passed(request[index] + 0) then
-            request[index] = '0'
         end
 
         if request[index] ~= '0' and not delays then
@@ -84,13 +83,15 @@ local function store_each(queue, request, new_id)
         if delay == '0' then
             ids[#ids + 1] = add(stream, new_id, body, attributes)
         else
-            local due = Context.now() + delay * 1000
+            local seconds = tonumber(delay)
+            local due = seconds and Context.now() + seconds * 1000
+                        or Schedule.due_time(delay)
 
             ids[#ids + 1] = 'z' .. add(delayed_stream, delayed_id, body,
                                        attributes)
 
-            if delay + 0 > SHORT_DELAY then
-                due, scheduled = Schedule.due_time(delay + 0), scheduled or {}
+            if not seconds or seconds > SHORT_DELAY then
+                scheduled = scheduled or {}
                 scheduled[#scheduled + 1], last_scheduled = due, ids[#ids]
             end
 
@@ -145,7 +146,9 @@ end
 
 local function has_triples(request)
     for index = 3, #request, 3 do
-        if request[index] ~= '' and not tonumber(request[index]) then
+        if request[index] ~= '' and not tonumber(request[index])
+            and not Schedule.has_kind(request[index])
+        then
             return false
         end
     end
@@ -179,17 +182,18 @@ local function check_each_delay(queue, request)
     local longest, latest = 0, nil
 
     for index = 3, #request, 3 do
-        if #request[index] > 3 then
-            request[index] = Schedule.resolve(queue, request[index])
-        end
-
         local delay = request[index] == '' and queue.delay or request[index]
 
         if delay ~= '0' then
-            delay = tonumber(delay)
+            local seconds = tonumber(delay)
 
-            if delay <= SHORT_DELAY then
-                longest = max(longest, delay)
+            if not seconds then
+                delay = Schedule.resolve(queue, delay)
+                request[index], seconds = delay, tonumber(delay)
+            end
+
+            if seconds and seconds <= SHORT_DELAY then
+                longest = max(longest, seconds)
             else
                 latest = Schedule.later(latest or delay, delay)
             end
@@ -300,6 +304,6 @@ Send.send_with = send_handler('send_with', 3, 1, check_default_delay,
 -- enqueue: send_with for queues_enqueue.  Errors: also RESERVE.
 Send.enqueue = Admission.with_reserve(Send.send_with)
 
--- send_each: like send, with three arguments per message: delay (empty: the
--- queue's; see queue/schedule.lua), body, attributes (empty: none).
+-- send_each: like send, with three arguments per message: delay (see
+-- queue/schedule.lua), body, attributes (empty: none).
 Send.send_each = send_handler('send_each', 2, 3, check_each_delay, store_each)

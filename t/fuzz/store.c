@@ -284,7 +284,9 @@ fuzz_send(u_char *operation)
     memset(messages, 0, sizeof(messages));
 
     for (i = 0; i < FUZZ_SENT; i++) {
-        messages[i].delay = (*operation == 'e') ? (int64_t) i : -1;
+        messages[i].delay.kind = (*operation == 'e') ? NGX_QUEUES_DELAY_SECONDS
+                                                     : NGX_QUEUES_DELAY_DEFAULT;
+        messages[i].delay.value = (int64_t) i;
         messages[i].length = 100 * (i + 1);
         messages[i].body = fuzz_ref;
         messages[i].group = fuzz_ref;

@@ -372,7 +372,7 @@ ngx_queues_api_enqueue_mismatch(ngx_queues_api_enqueuing_t *ctx,
 
     case NGX_QUEUES_STORE_LIMIT:
 
-        if (ctx->message.delay < 0) {
+        if (ctx->message.delay.kind == NGX_QUEUES_DELAY_DEFAULT) {
             return "its delay is not shorter than its retention";
         }
 

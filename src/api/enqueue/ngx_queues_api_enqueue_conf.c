@@ -186,7 +186,7 @@ static ngx_int_t
 ngx_queues_api_enqueue_compile_delay(ngx_conf_t *cf,
     ngx_queues_api_enqueue_t *enqueue, ngx_str_t *text)
 {
-    int64_t  delay;
+    ngx_queues_store_delay_t  delay;
 
     if (ngx_http_script_variables_count(text) == 0
         && ngx_queues_api_parse_delay(text, &delay) != NGX_OK)
@@ -347,13 +347,13 @@ ngx_queues_api_enqueue_check_target(ngx_conf_t *cf,
 static ngx_uint_t
 ngx_queues_api_enqueue_too_late(ngx_queues_api_enqueue_t *enqueue)
 {
-    int64_t  delay;
+    ngx_queues_store_delay_t  delay;
 
     return enqueue->delay && enqueue->delay->lengths == NULL
            && enqueue->declared && enqueue->declared->settings.retention > 0
            && ngx_queues_api_parse_delay(&enqueue->delay->value, &delay)
               == NGX_OK
-           && ngx_queues_api_retention_needed(delay)
+           && ngx_queues_api_retention_needed(&delay)
               > enqueue->declared->settings.retention;
 }
 

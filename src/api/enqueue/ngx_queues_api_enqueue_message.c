@@ -277,7 +277,7 @@ ngx_queues_api_enqueue_id(ngx_queues_api_t *api, const char *name,
 
 static ngx_int_t
 ngx_queues_api_enqueue_delay(ngx_queues_api_t *api,
-    ngx_http_complex_value_t *value, int64_t *delay)
+    ngx_http_complex_value_t *value, ngx_queues_store_delay_t *delay)
 {
     ngx_str_t  text;
 
@@ -303,7 +303,7 @@ ngx_queues_api_enqueue_message(ngx_queues_api_t *api,
 {
     ngx_int_t  rc;
 
-    message->delay = -1;
+    message->delay.kind = NGX_QUEUES_DELAY_DEFAULT;
     message->length = api->op->body.len;
 
     rc = ngx_queues_api_enqueue_id(api, "group", conf->group, 1,

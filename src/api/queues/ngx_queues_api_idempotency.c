@@ -91,6 +91,28 @@ ngx_queues_api_idempotency(ngx_queues_api_t *api, const char *call,
 
 
 /*
+ * A delay as one number.  Tokens are stored, and released versions look them up
+ * too, so this form must not change.
+ */
+
+static int64_t
+ngx_queues_api_token_delay(ngx_queues_store_delay_t *delay)
+{
+    switch (delay->kind) {
+
+    case NGX_QUEUES_DELAY_OPTIONAL:
+        return INT64_C(100000000000) + delay->value;
+
+    case NGX_QUEUES_DELAY_DUE_TIME:
+        return ngx_max(delay->value, INT64_C(1000000000000));
+
+    default:
+        return delay->value;
+    }
+}
+
+
+/*
  * The body and the query's delay are part of a token, so a reused key loses no
  * message.  Any key is accepted, because an error would stop clients that add
  * one to all requests.  An import's own token is kept, as a first line.
@@ -135,8 +157,9 @@ ngx_queues_api_idempotency_tokens(ngx_queues_api_t *api,
         p = token->len ? ngx_sprintf(start, "%V\n", token) : start;
         p = ngx_sprintf(p, "%V%ui", &digest, i);
 
-        if (messages[i].delay >= 0) {
-            p = ngx_sprintf(p, ":%L", messages[i].delay);
+        if (messages[i].delay.kind != NGX_QUEUES_DELAY_DEFAULT) {
+            p = ngx_sprintf(p, ":%L",
+                            ngx_queues_api_token_delay(&messages[i].delay));
         }
 
         *token = (ngx_str_t) { p - start, start };

@@ -125,7 +125,7 @@ ngx_queues_api_import_item(ngx_queues_api_input_t *item, void *data)
     ngx_str_t                  *token;
     ngx_uint_t                  base64;
     ngx_queues_store_send_t    *message;
-    ngx_queues_api_imported_t   in = { .message.delay = -1 };
+    ngx_queues_api_imported_t   in = { .message.length = 0 };
 
     message = &in.message;
     base64 = 0;
@@ -146,7 +146,7 @@ ngx_queues_api_import_item(ngx_queues_api_input_t *item, void *data)
 
         /* a FIFO queue applies its own delay */
 
-        message->delay = -1;
+        message->delay.kind = NGX_QUEUES_DELAY_DEFAULT;
 
         /* content-based deduplication would drop messages with equal bodies */
 

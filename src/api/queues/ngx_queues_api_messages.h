@@ -35,18 +35,10 @@ typedef struct {
 } ngx_queues_api_batch_t;
 
 
-/*
- * A message's delay is in seconds.  From NGX_QUEUES_API_ABSOLUTE on, it is a
- * Unix time in ms, which Redis compares with its own clock.  If it has
- * NGX_QUEUES_API_OPTIONAL added, Redis ignores it if retention is too short.
- */
-
-#define NGX_QUEUES_API_OPTIONAL   INT64_C(100000000000)
-#define NGX_QUEUES_API_ABSOLUTE   INT64_C(1000000000000)
 #define NGX_QUEUES_API_DELAY_MAX  NGX_QUEUES_STORE_RETENTION_MAX
 
 #define ngx_queues_api_delay_field(delay)                                     \
-    ((delay) >= NGX_QUEUES_API_ABSOLUTE ? "deliverAt" : "delaySeconds")
+    ((delay).kind == NGX_QUEUES_DELAY_DUE_TIME ? "deliverAt" : "delaySeconds")
 
 
 #pragma GCC visibility push(hidden)
@@ -86,13 +78,14 @@ ngx_int_t ngx_queues_api_messages_write(ngx_queues_api_t *api,
 
 /* Rejects the field if the message already has a delay. */
 ngx_int_t ngx_queues_api_read_deliver_at(ngx_queues_api_input_t *in,
-    int64_t *delay);
+    ngx_queues_store_delay_t *delay);
 
 /* Accepts a time in nginx's syntax, or an RFC 3339 timestamp. */
-ngx_int_t ngx_queues_api_parse_delay(ngx_str_t *text, int64_t *delay);
+ngx_int_t ngx_queues_api_parse_delay(ngx_str_t *text,
+    ngx_queues_store_delay_t *delay);
 
 /* The shortest retention that allows this delay, in seconds. */
-int64_t ngx_queues_api_retention_needed(int64_t delay);
+int64_t ngx_queues_api_retention_needed(ngx_queues_store_delay_t *delay);
 
 
 /* The import of exported messages: a send that restores "ezgh." attributes. */

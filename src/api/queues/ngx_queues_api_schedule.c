@@ -10,27 +10,29 @@
 
 
 static ngx_int_t
-ngx_queues_api_parse_due_time(ngx_str_t *text, int64_t *delay)
+ngx_queues_api_parse_due_time(ngx_str_t *text, ngx_queues_store_delay_t *delay)
 {
-    if (ngx_queues_base_moment_parse_strict(text, delay) != NGX_OK) {
+    if (ngx_queues_base_moment_parse_strict(text, &delay->value) != NGX_OK) {
         return NGX_ERROR;
     }
 
     /* all past times mean the same */
 
-    *delay = ngx_max(*delay, NGX_QUEUES_API_ABSOLUTE);
+    delay->kind = NGX_QUEUES_DELAY_DUE_TIME;
+    delay->value = ngx_max(delay->value, 0);
 
     return NGX_OK;
 }
 
 
 ngx_int_t
-ngx_queues_api_read_deliver_at(ngx_queues_api_input_t *in, int64_t *delay)
+ngx_queues_api_read_deliver_at(ngx_queues_api_input_t *in,
+    ngx_queues_store_delay_t *delay)
 {
     u_char     buf[sizeof("2027-01-05T09:00:00.123456789+01:00")];
     ngx_str_t  text = { 0, buf };
 
-    if (*delay >= 0) {
+    if (delay->kind != NGX_QUEUES_DELAY_DEFAULT) {
         return ngx_queues_api_reject(in, "cannot be combined with "
                                      "\"delaySeconds\"");
     }
@@ -54,26 +56,28 @@ ngx_queues_api_read_deliver_at(ngx_queues_api_input_t *in, int64_t *delay)
 
 
 ngx_int_t
-ngx_queues_api_parse_delay(ngx_str_t *text, int64_t *delay)
+ngx_queues_api_parse_delay(ngx_str_t *text, ngx_queues_store_delay_t *delay)
 {
     if (ngx_queues_api_parse_due_time(text, delay) == NGX_OK) {
         return NGX_OK;
     }
 
-    *delay = ngx_parse_time(text, 1);
+    delay->kind = NGX_QUEUES_DELAY_SECONDS;
+    delay->value = ngx_parse_time(text, 1);
 
-    return (*delay < 0 || *delay > NGX_QUEUES_API_DELAY_MAX) ? NGX_ERROR
-                                                             : NGX_OK;
+    return (delay->value < 0 || delay->value > NGX_QUEUES_API_DELAY_MAX)
+           ? NGX_ERROR : NGX_OK;
 }
 
 
 int64_t
-ngx_queues_api_retention_needed(int64_t delay)
+ngx_queues_api_retention_needed(ngx_queues_store_delay_t *delay)
 {
-    if (delay >= NGX_QUEUES_API_ABSOLUTE) {
-        return delay / 1000 - ngx_time() + NGX_QUEUES_API_SCHEDULE_MARGIN;
+    if (delay->kind == NGX_QUEUES_DELAY_DUE_TIME) {
+        return delay->value / 1000 - ngx_time()
+               + NGX_QUEUES_API_SCHEDULE_MARGIN;
     }
 
-    return delay + (delay > NGX_QUEUES_STORE_DELAY_MAX
-                    ? NGX_QUEUES_API_SCHEDULE_MARGIN : 1);
+    return delay->value + (delay->value > NGX_QUEUES_STORE_DELAY_MAX
+                           ? NGX_QUEUES_API_SCHEDULE_MARGIN : 1);
 }

@@ -59,7 +59,7 @@ ngx_queues_api_send_faults(ngx_queues_api_send_t *send, ngx_uint_t i,
                                   "contentBasedDeduplication");
     }
 
-    if (message->delay >= 0) {
+    if (message->delay.kind != NGX_QUEUES_DELAY_DEFAULT) {
         ngx_queues_api_send_fault(&send->if_fifo, i,
                                   ngx_queues_api_delay_field(message->delay),
                                   "cannot be set per message in a FIFO queue");
@@ -296,14 +296,19 @@ ngx_queues_api_send_delays(ngx_queues_api_t *api,
 
     for (i = 0; i < send->n; i++) {
 
-        if (messages[i].delay < 0) {
-            messages[i].delay = delay > 0 ? NGX_QUEUES_API_OPTIONAL + delay
-                                          : delay;
+        if (messages[i].delay.kind == NGX_QUEUES_DELAY_DEFAULT) {
+
+            if (delay >= 0) {
+                messages[i].delay.kind = delay ? NGX_QUEUES_DELAY_OPTIONAL
+                                               : NGX_QUEUES_DELAY_SECONDS;
+                messages[i].delay.value = delay;
+            }
+
             implied = 1;
             continue;
         }
 
-        needed = ngx_queues_api_retention_needed(messages[i].delay);
+        needed = ngx_queues_api_retention_needed(&messages[i].delay);
 
         if (needed > longest) {
             longest = needed;

@@ -219,13 +219,16 @@ static ngx_int_t
 ngx_queues_api_read_message(ngx_queues_api_send_input_t *in,
     ngx_queues_store_send_t *message)
 {
-    *message = (ngx_queues_store_send_t) { .delay = -1 };
+    *message = (ngx_queues_store_send_t) {
+        .delay.kind = ngx_queues_api_absent(&in->delay)
+                      ? NGX_QUEUES_DELAY_DEFAULT : NGX_QUEUES_DELAY_SECONDS
+    };
 
     if (ngx_queues_api_read_message_body(&in->body, message) != NGX_OK
         || ngx_queues_api_read_attributes(&in->attributes, &message->attributes)
            != NGX_OK
         || (!ngx_queues_api_absent(&in->delay)
-            && ngx_queues_api_read_integer(&in->delay, &message->delay)
+            && ngx_queues_api_read_integer(&in->delay, &message->delay.value)
                != NGX_OK)
         || (!ngx_queues_api_absent(&in->deliver_at)
             && ngx_queues_api_read_deliver_at(&in->deliver_at, &message->delay)

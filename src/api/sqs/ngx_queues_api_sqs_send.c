@@ -107,6 +107,27 @@ ngx_queues_sqs_read_trace(ngx_queues_sqs_t *sqs,
 }
 
 
+static ngx_int_t
+ngx_queues_sqs_read_delay(ngx_queues_sqs_t *sqs,
+    ngx_queues_store_delay_t *delay)
+{
+    int64_t  seconds = -1;
+
+    if (ngx_queues_sqs_integer(sqs, NGX_QUEUES_SQS_DELAY, 0,
+                               NGX_QUEUES_STORE_DELAY_MAX, &seconds)
+        != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    delay->kind = (seconds < 0) ? NGX_QUEUES_DELAY_DEFAULT
+                                : NGX_QUEUES_DELAY_SECONDS;
+    delay->value = ngx_max(seconds, 0);
+
+    return NGX_OK;
+}
+
+
 static void
 ngx_queues_sqs_read_message(ngx_queues_sqs_t *sqs,
     ngx_queues_sqs_outgoing_t *message)
@@ -114,12 +135,8 @@ ngx_queues_sqs_read_message(ngx_queues_sqs_t *sqs,
     ngx_queues_sqs_param_t *params = sqs->entry->params;
     ngx_queues_store_send_t *stored = &message->stored;
 
-    stored->delay = -1;
-
     if (ngx_queues_sqs_read_body(sqs, message) == NGX_OK
-        && ngx_queues_sqs_integer(sqs, NGX_QUEUES_SQS_DELAY, 0,
-                                  NGX_QUEUES_STORE_DELAY_MAX, &stored->delay)
-           == NGX_OK
+        && ngx_queues_sqs_read_delay(sqs, &stored->delay) == NGX_OK
         && ngx_queues_sqs_token(sqs, NGX_QUEUES_SQS_GROUP_ID, &stored->group)
            == NGX_OK
         && ngx_queues_sqs_token(sqs, NGX_QUEUES_SQS_DEDUPLICATION_ID,
@@ -243,7 +260,7 @@ ngx_queues_sqs_check_type(ngx_queues_sqs_t *sqs)
         stored = &send->messages[i].stored;
 
         if (sqs->entries[i].error
-            || (send->fifo ? stored->group.len && stored->delay <= 0
+            || (send->fifo ? stored->group.len && stored->delay.value == 0
                            : stored->id.len == 0 || !send->no_window))
         {
             continue;
@@ -289,7 +306,7 @@ ngx_queues_sqs_prepare(ngx_queues_sqs_t *sqs,
 
     if (send->fifo) {
         attributes.deduplication_id = stored->id;
-        stored->delay = -1;
+        stored->delay.kind = NGX_QUEUES_DELAY_DEFAULT;
 
         if (stored->id.len == 0) {
             ngx_queues_sqs_sha256(sqs, &message->body, stored->hash);

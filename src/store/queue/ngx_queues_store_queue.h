@@ -65,9 +65,23 @@ typedef struct {
 } ngx_queues_store_origin_t;
 
 
+typedef enum {
+    NGX_QUEUES_DELAY_DEFAULT = 0,        /* the queue's; it has no value */
+    NGX_QUEUES_DELAY_SECONDS,
+    NGX_QUEUES_DELAY_OPTIONAL,           /* seconds, ignored if the retention
+                                            is too short */
+    NGX_QUEUES_DELAY_DUE_TIME            /* ms since 1970, by Redis's clock */
+} ngx_queues_delay_kind_e;
+
+
 typedef struct {
-    int64_t                   delay;     /* -1: the queue's; or a due time:
-                                            see redis/queue/schedule.lua */
+    ngx_queues_delay_kind_e   kind;
+    int64_t                   value;     /* not negative */
+} ngx_queues_store_delay_t;
+
+
+typedef struct {
+    ngx_queues_store_delay_t  delay;
     size_t                    length;    /* of the body once decoded */
     ngx_str_t                 body;      /* raw JSON text */
     ngx_str_t                 attributes;

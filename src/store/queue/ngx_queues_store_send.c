@@ -6,6 +6,8 @@
 typedef ngx_queues_store_send_t  ngx_queues_DEDUPLICATION_t;
 typedef ngx_queues_store_send_t  ngx_queues_DEDUPLICATION_KEY_t;
 
+typedef ngx_queues_store_delay_t  ngx_queues_DELAY_t;
+
 typedef struct {
     ngx_str_t          ref;
     uint64_t           longest;        /* decoded body */
@@ -187,6 +189,40 @@ ngx_queues_deduplication_key_encode(ngx_queues_encoder_t *encoder,
 }
 
 
+/* see redis/queue/schedule.lua */
+
+static void
+ngx_queues_delay_encode(ngx_queues_encoder_t *encoder,
+    const ngx_queues_column_t *column, const void *member)
+{
+    const ngx_queues_store_delay_t *delay = member;
+
+    u_char  *p;
+
+    p = ngx_queues_encode_reserve(encoder, 1 + NGX_QUEUES_BASE_DECIMAL_MAX);
+    if (p == NULL) {
+        return;
+    }
+
+    if (delay->kind == NGX_QUEUES_DELAY_OPTIONAL) {
+        *p++ = '?';
+
+    } else if (delay->kind == NGX_QUEUES_DELAY_DUE_TIME) {
+        *p++ = '@';
+    }
+
+    if (delay->kind != NGX_QUEUES_DELAY_DEFAULT) {
+        p = ngx_queues_base_decimal_print(p, (uint64_t) delay->value);
+    }
+
+    ngx_queues_encode_commit(encoder, p);
+}
+
+
+static const ngx_queues_codec_t  ngx_queues_codec_DELAY = {
+    .encode = ngx_queues_delay_encode
+};
+
 static const ngx_queues_codec_t  ngx_queues_codec_DEDUPLICATION = {
     .encode = ngx_queues_deduplication_encode
 };
@@ -216,7 +252,7 @@ static const ngx_queues_column_t  ngx_queues_store_send_unique_columns[] = {
     ngx_queues_column_rows(ngx_queues_store_send_args_t, messages, ROWS,
         ngx_queues_columns(
             ngx_queues_column_value(key, DEDUPLICATION_KEY),
-            ngx_queues_column(ngx_queues_store_send_t, delay, INT),
+            ngx_queues_column(ngx_queues_store_send_t, delay, DELAY),
             ngx_queues_column(ngx_queues_store_send_t, body, TEXT),
             ngx_queues_column(ngx_queues_store_send_t, attributes, TEXT))),
     ngx_queues_null_column
@@ -263,7 +299,7 @@ static const ngx_queues_function_t  ngx_queues_store_send_each_function = {
         ngx_queues_column(ngx_queues_store_send_args_t, longest, UINT),
         ngx_queues_column_rows(ngx_queues_store_send_args_t, messages, ROWS,
             ngx_queues_columns(
-                ngx_queues_column(ngx_queues_store_send_t, delay, INT),
+                ngx_queues_column(ngx_queues_store_send_t, delay, DELAY),
                 ngx_queues_column(ngx_queues_store_send_t, body, TEXT),
                 ngx_queues_column(ngx_queues_store_send_t, attributes, TEXT)))),
     .parse = ngx_queues_store_send_parse,
@@ -372,8 +408,8 @@ ngx_queues_store_send(ngx_str_t *root, ngx_str_t *ref,
             break;
         }
 
-        if (messages[i].delay >= 0 || messages[i].attributes.len) {
-            function = (n == 1 && messages->delay < 0)
+        if (messages[i].delay.kind || messages[i].attributes.len) {
+            function = (n == 1 && !messages->delay.kind)
                        ? &ngx_queues_store_send_with_function
                        : &ngx_queues_store_send_each_function;
         }
@@ -404,7 +440,7 @@ ngx_queues_store_enqueue(ngx_str_t *root, ngx_str_t *ref,
     if (fifo) {
         function = &ngx_queues_store_enqueue_fifo_function;
 
-    } else if (message->id.len || message->delay >= 0) {
+    } else if (message->id.len || message->delay.kind) {
         function = &ngx_queues_store_enqueue_unique_function;
 
     } else {
