@@ -342,13 +342,7 @@ ngx_queues_push_seen(ngx_str_t *root, int64_t active)
 void
 ngx_queues_push_note(ngx_str_t *root, int64_t active)
 {
-    (void) ngx_queues_store_push_note(root, active, ngx_queues_push_ignore,
-                                      NULL);
-}
-
-
-void
-ngx_queues_push_ignore(void *data, ngx_queues_store_result_t *result)
-{
-    /* void */
+    (void) ngx_queues_store_push_note(root, active,
+                                      ngx_queues_store_background_done,
+                                      "announce a project's subscriptions");
 }

@@ -196,7 +196,8 @@ ngx_queues_push_decline(ngx_queues_push_job_t *job)
     };
 
     (void) ngx_queues_store_push_decline(&job->project->root, &decline,
-                                         ngx_queues_push_ignore, NULL);
+                                         ngx_queues_store_background_done,
+                                         "decline a subscription");
 
     /* the call may fail, or a failover may lose it */
 

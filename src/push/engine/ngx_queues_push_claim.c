@@ -200,6 +200,7 @@ ngx_queues_push_job_claimed(ngx_queues_push_job_t *job,
     }
 
     if (claimed) {
+        job->problem = NULL;
         ngx_queues_push_job_result(job, claimed, again);
         return;
     }
@@ -215,13 +216,15 @@ ngx_queues_push_job_claimed(ngx_queues_push_job_t *job,
     job->eager = 0;
 
     if (ngx_queues_store_ready(&job->project->root)) {
-        level = job->failures ? NGX_LOG_INFO : NGX_LOG_ERR;
+        level = (job->problem == ngx_queues_store_reason(result))
+                ? NGX_LOG_INFO : NGX_LOG_ERR;
+
+        job->problem = ngx_queues_store_reason(result);
 
         ngx_log_error(level, ngx_cycle->log, 0,
                       "could not claim messages for subscription \"%V\" of "
                       "\"%V\": %s",
-                      &job->config->name, &job->project->root,
-                      result->reason ? result->reason : "unexpected");
+                      &job->config->name, &job->project->root, job->problem);
 
         ngx_queues_push_job_pause(job);
         return;

@@ -89,6 +89,7 @@ struct ngx_queues_push_project_s {
 
     ngx_event_t                   timer;       /* until the next sync */
     ngx_uint_t                    failures;    /* of syncs, in a row */
+    const char                   *problem;     /* the last of them logged */
     ngx_uint_t                    tries;       /* while it owns less */
 
     size_t                        adopt_len;   /* ids of accepted offers */
@@ -169,6 +170,7 @@ struct ngx_queues_push_job_s {
     ngx_event_t                   timer;       /* something becomes receivable,
                                                   or a pause ends */
     ngx_uint_t                    failures;    /* in a row */
+    const char                   *problem;     /* the last claim error logged */
     ngx_queues_push_line_e        place;       /* the line it is in */
     ngx_uint_t                    claims;      /* under way */
 
@@ -360,9 +362,6 @@ void ngx_queues_push_event(ngx_event_t *ev, ngx_event_handler_pt handler,
 
 /* Tells all workers how many subscriptions of a project are active. */
 void ngx_queues_push_note(ngx_str_t *root, int64_t active);
-
-/* The done of calls whose outcome changes nothing here. */
-void ngx_queues_push_ignore(void *data, ngx_queues_store_result_t *result);
 
 /* The link is away: syncs and claims are tried again when it is back. */
 void ngx_queues_push_pause(void);

@@ -18,6 +18,7 @@ typedef struct {
     ngx_str_t     *key;          /* of the last join */
     uint64_t       since;
     ngx_uint_t     failures;     /* in a row */
+    const char    *problem;      /* the last of them logged */
 
     uint64_t      *hashes;       /* of the names of all */
     ngx_uint_t     n;
@@ -174,10 +175,16 @@ ngx_queues_push_member_done(void *data, ngx_queues_store_result_t *result)
 
     if (result->code != NGX_QUEUES_STORE_OK) {
 
-        if (m->failures++ == 0 && ngx_queues_store_ready(m->key)) {
+        m->failures++;
+
+        if (!ngx_queues_store_is_outage(result)
+            && m->problem != ngx_queues_store_reason(result))
+        {
+            m->problem = ngx_queues_store_reason(result);
+
             ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
                           "worker could not register for push delivery: %s",
-                          result->reason);
+                          m->problem);
         }
 
         ngx_queues_push_member_at(ngx_queues_push_backoff(
@@ -186,6 +193,7 @@ ngx_queues_push_member_done(void *data, ngx_queues_store_result_t *result)
     }
 
     m->failures = 0;
+    m->problem = NULL;
     projects = reply->projects.elts;
 
     if (ngx_queues_push_member_set(reply) != NGX_OK) {
@@ -377,5 +385,6 @@ ngx_queues_push_member_leave(void)
 
     (void) ngx_queues_store_push_leave(ngx_queues_store_push_key(),
                                        &ngx_queues_push_engine.worker,
-                                       ngx_queues_push_ignore, NULL);
+                                       ngx_queues_store_background_done,
+                                       "unregister a delivery worker");
 }

@@ -136,7 +136,7 @@ ngx_queues_push_settle_end(ngx_queues_push_delivery_t *d,
         ngx_queues_push_delivery_free(d);
 
     } else {
-        ngx_queues_push_settle_later(d, result->reason);
+        ngx_queues_push_settle_later(d, ngx_queues_store_reason(result));
     }
 }
 
@@ -177,7 +177,7 @@ ngx_queues_push_settle_later(ngx_queues_push_delivery_t *d,
                       "of \"%V\": %s",
                       (size_t) NGX_QUEUES_BASE_UUID_LEN, d->uuid,
                       &d->config->name, &d->project->root,
-                      reason ? reason : "unexpected");
+                      reason);
 
         ngx_queues_push_delivery_free(d);
         return;
@@ -218,5 +218,6 @@ ngx_queues_push_give_back(ngx_queues_push_job_t *job,
     /* where it fails they come back when they are visible again */
 
     (void) ngx_queues_store_push_undo(&job->project->root, job->id, claimed,
-                                      ngx_queues_push_ignore, NULL);
+                                      ngx_queues_store_background_done,
+                                      "release undelivered messages");
 }

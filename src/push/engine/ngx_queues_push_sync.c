@@ -212,11 +212,12 @@ ngx_queues_push_sync_done(void *data, ngx_queues_store_result_t *result)
     ngx_queues_push_sync_run();
 
     if (result->code != NGX_QUEUES_STORE_OK) {
-        ngx_queues_push_sync_failed(p, result->reason);
+        ngx_queues_push_sync_failed(p, ngx_queues_store_reason(result));
         return;
     }
 
     p->failures = 0;
+    p->problem = NULL;
 
     p->holds++;
 
@@ -251,11 +252,12 @@ ngx_queues_push_sync_failed(ngx_queues_push_project_t *p,
 
     if (ngx_queues_store_ready(&p->root)) {
 
-        if (p->failures == 1) {
+        if (p->problem != reason) {
+            p->problem = reason;
+
             ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
                           "could not renew the push lease for \"%V\": %s",
-                          &p->root,
-                          reason ? reason : "unexpected");
+                          &p->root, reason);
         }
 
         ngx_queues_push_timer(&p->timer, ngx_queues_push_backoff(p->failures));

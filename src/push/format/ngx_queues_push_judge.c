@@ -134,7 +134,8 @@ ngx_queues_push_judge_pause(ngx_queues_push_delivery_t *d)
                   &d->config->name, &d->config->queue, d->status);
 
     (void) ngx_queues_store_subscription_state(&d->project->root, &edit,
-                                               ngx_queues_push_ignore, NULL);
+                                              ngx_queues_store_background_done,
+                                              "pause a subscription");
 }
 
 

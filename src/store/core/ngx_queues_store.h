@@ -92,6 +92,7 @@ typedef struct ngx_queues_store_result_s  ngx_queues_store_result_t;
 struct ngx_queues_store_result_s {
     ngx_queues_store_code_e       code;
     const char                   *reason;     /* unavailable: for the log */
+    ngx_str_t                    *root;       /* the key of the call */
     ngx_str_t                     detail;     /* unavailable, limit: a message
                                                  for the client, or empty */
     ngx_uint_t                    late;       /* unavailable: there was no
@@ -132,6 +133,23 @@ typedef void (*ngx_queues_store_done_pt)(void *data,
  * project then says so; NGX_ERROR: out of memory.
  */
 #define ngx_queues_store_watch(root)  ngx_queues_redis_watch(root)
+
+/* Why a call failed, for the log.  It is a constant, and never NULL. */
+const char *ngx_queues_store_reason(ngx_queues_store_result_t *result);
+
+/*
+ * Whether a call failed because Redis is unreachable, which the connection logs,
+ * or because the worker exits.  A background caller logs every other failure
+ * that it does not expect.
+ */
+ngx_uint_t ngx_queues_store_is_outage(ngx_queues_store_result_t *result);
+
+/*
+ * The done of a background call that nothing waits for: logs a failure.  action
+ * is a string constant that completes "background call to".
+ */
+void ngx_queues_store_background_done(void *action,
+    ngx_queues_store_result_t *result);
 
 /* Random bytes for tokens and ids.  NGX_ERROR if there are none. */
 ngx_int_t ngx_queues_store_random(u_char *p, size_t len);

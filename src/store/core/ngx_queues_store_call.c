@@ -298,6 +298,7 @@ ngx_queues_store_call_done(void *data, ngx_queues_redis_result_e rc,
 
     ngx_memzero(&result, sizeof(ngx_queues_store_result_t));
 
+    result.root = &call->root;
     result.token = call->token;
 
     if (rc == NGX_QUEUES_REDIS_OK) {
@@ -443,6 +444,25 @@ ngx_queues_store_call_error(ngx_queues_store_call_t *call, ngx_str_t *text,
 
     result->code = NGX_QUEUES_STORE_UNAVAILABLE;
     result->reason = "unknown error";
+}
+
+
+const char *
+ngx_queues_store_reason(ngx_queues_store_result_t *result)
+{
+    ngx_queues_store_error_t  *e;
+
+    if (result->reason) {
+        return result->reason;
+    }
+
+    for (e = ngx_queues_store_errors; e->code.len; e++) {
+        if (e->value == result->code) {
+            return (const char *) e->code.data;
+        }
+    }
+
+    return "unexpected reply";
 }
 
 

@@ -195,14 +195,57 @@ ngx_queues_store_damage_log(ngx_str_t *root, u_char *text, u_char *last)
 }
 
 
+ngx_uint_t
+ngx_queues_store_is_outage(ngx_queues_store_result_t *result)
+{
+    return result->code == NGX_QUEUES_STORE_UNAVAILABLE
+           && (ngx_exiting || ngx_terminate
+               || !ngx_queues_store_ready(result->root));
+}
+
+
+/* the call succeeded, or its resource was deleted in the meantime */
+
+static ngx_uint_t
+ngx_queues_store_is_finished(ngx_queues_store_result_t *result)
+{
+    return result->code == NGX_QUEUES_STORE_OK
+           || result->code == NGX_QUEUES_STORE_NO_QUEUE
+           || result->code == NGX_QUEUES_STORE_NO_SUBSCRIPTION;
+}
+
+
+void
+ngx_queues_store_background_done(void *action,
+    ngx_queues_store_result_t *result)
+{
+    static time_t   logged;
+    static void    *logged_action;
+
+    if (ngx_queues_store_is_finished(result)
+        || ngx_queues_store_is_outage(result)
+        || (logged == ngx_time() && logged_action == action))
+    {
+        return;
+    }
+
+    logged = ngx_time();
+    logged_action = action;
+
+    ngx_log_error(NGX_LOG_WARN, ngx_cycle->log, 0,
+                  "background call to %s failed for \"%V\": %s",
+                  action, result->root, ngx_queues_store_reason(result));
+}
+
+
 void
 ngx_queues_store_undo_done(void *data, ngx_queues_store_result_t *result)
 {
-    if (result->code == NGX_QUEUES_STORE_UNAVAILABLE) {
+    if (!ngx_queues_store_is_finished(result)) {
         ngx_log_error(NGX_LOG_WARN, ngx_cycle->log, 0,
                       "could not release undelivered messages (%s): they are "
                       "redelivered after their visibility timeout",
-                      result->reason);
+                      ngx_queues_store_reason(result));
     }
 }
 

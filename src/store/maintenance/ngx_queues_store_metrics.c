@@ -58,21 +58,19 @@ static const ngx_queues_function_t  ngx_queues_store_metrics_forget_function = {
 };
 
 
-static void
-ngx_queues_store_metrics_forgotten(void *data,
-    ngx_queues_store_result_t *result)
-{
-    /* after a failure, the next scrape retries */
-}
-
+/* after a failure, the next scrape retries */
 
 static void
 ngx_queues_store_known_forgotten(void *root, ngx_queues_store_result_t *result)
 {
-    if (result->code == NGX_QUEUES_STORE_OK && *(ngx_uint_t *) result->reply) {
+    if (result->code != NGX_QUEUES_STORE_OK) {
+        ngx_queues_store_background_done("unregister an empty project", result);
+
+    } else if (*(ngx_uint_t *) result->reply) {
         (void) ngx_queues_store_invoke(
                          &ngx_queues_store_metrics_forget_function, root, NULL,
-                         ngx_queues_store_metrics_forgotten, NULL);
+                         ngx_queues_store_background_done,
+                         "delete the totals of an empty project");
     }
 }
 

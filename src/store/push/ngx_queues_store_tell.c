@@ -205,7 +205,7 @@ ngx_queues_store_tell_done(void *data, ngx_queues_store_result_t *result)
         return;
     }
 
-    ngx_queues_store_tell_failed(tell, result->reason);
+    ngx_queues_store_tell_failed(tell, ngx_queues_store_reason(result));
 }
 
 
