@@ -52,6 +52,7 @@ typedef enum {
     NGX_QUEUES_STAT_LINK_SENDS,
     NGX_QUEUES_STAT_LINK_HINTS,
     NGX_QUEUES_STAT_LINK_DISCOVERY,
+    NGX_QUEUES_STAT_DECLARATIONS,        /* that cannot be applied */
     NGX_QUEUES_STAT_NGAUGES
 } ngx_queues_stat_gauge_e;
 

@@ -42,6 +42,15 @@ groups:
           summary: "{{ $labels.instance }} cannot reach Redis shard {{ $labels.shard }}"
           description: "The projects on this shard get 503."
 
+      - alert: QueuesDeclarationFailing
+        expr: queues_declarations_failing > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} cannot apply a queues_queue directive"
+          description: "Messages may be accepted but not delivered. Search the nginx error log for 'cannot apply'."
+
       - alert: QueuesRedisEvictionEnabled
         expr: queues_redis_eviction_enabled == 1
         labels:

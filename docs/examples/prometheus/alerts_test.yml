@@ -71,6 +71,22 @@ tests:
               summary: "The Redis of a may evict keys"
               description: "A full Redis will lose or duplicate messages. Set maxmemory-policy to noeviction."
 
+  - name: a declared queue cannot be applied
+    interval: 1m
+    input_series:
+      - series: queues_declarations_failing{job="queues", instance="a"}
+        values: 0 1x5
+    alert_rule_test:
+      - alertname: QueuesDeclarationFailing
+        eval_time: 2m
+      - alertname: QueuesDeclarationFailing
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: queues, instance: a }
+            exp_annotations:
+              summary: "a cannot apply a queues_queue directive"
+              description: "Messages may be accepted but not delivered. Search the nginx error log for 'cannot apply'."
+
   - name: a node finds damaged data once
     interval: 1m
     input_series:

@@ -61,6 +61,9 @@ const ngx_queues_api_family_t
     [NGX_QUEUES_API_OWNED] =
         { ngx_string("queues_subscriptions_owned"), ngx_string("gauge"),
           ngx_string("Push subscriptions assigned to this node.") },
+    [NGX_QUEUES_API_DECLARATIONS] =
+        { ngx_string("queues_declarations_failing"), ngx_string("gauge"),
+          ngx_string("queues_queue directives that this node cannot apply.") },
     [NGX_QUEUES_API_REDIS_UP] =
         { ngx_string("queues_redis_up"), ngx_string("gauge"),
           ngx_string("1 if Redis responded to this scrape.") },

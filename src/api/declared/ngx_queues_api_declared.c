@@ -12,11 +12,21 @@
 
 #define NGX_QUEUES_API_DECLARED_INTERVAL  2000    /* ms */
 
+/* ms after which the same result is a conflict rather than a lost race */
+#define NGX_QUEUES_API_DECLARED_RACE      3000
+
 #define ngx_queues_api_or_default(value, fallback)                            \
     ((value) < 0 ? (fallback) : (value))
 
 #define ngx_queues_api_differs(declared, stored)                              \
     ((declared) >= 0 && (declared) != (stored))
+
+
+typedef struct {
+    ngx_queues_store_code_e   code;
+    const char               *problem;
+    ngx_uint_t                race;     /* another worker or client causes it */
+} ngx_queues_api_declared_error_t;
 
 
 static void ngx_queues_api_declared_timer(ngx_event_t *ev);
@@ -34,8 +44,37 @@ static ngx_int_t ngx_queues_api_declared_subscribe(
     ngx_queues_api_declared_t *declared);
 static void ngx_queues_api_declared_done(void *data,
     ngx_queues_store_result_t *result);
+static void ngx_queues_api_declared_started(ngx_queues_api_declared_t *declared,
+    ngx_int_t rc);
 static void ngx_queues_api_declared_fail(ngx_queues_api_declared_t *declared,
     const char *problem);
+
+
+static const ngx_queues_api_declared_error_t  ngx_queues_api_conflicts[] = {
+    { NGX_QUEUES_STORE_DEAD_LETTER_KIND,
+      "the existing dead-letter queue is of another kind; choose another name",
+      0 },
+    { NGX_QUEUES_STORE_LIMIT,
+      "scheduled messages need a longer \"retention=\"; raise it or delete "
+      "them", 0 },
+    { NGX_QUEUES_STORE_PROJECT_LIMIT,
+      "the project has reached its limit; delete unused queues or raise "
+      "\"queues_project_limit\"", 0 },
+    { NGX_QUEUES_STORE_NO_DEAD_LETTER,
+      "its dead-letter queue does not exist; fix the error of that queue's "
+      "\"queues_queue\"", 1 },
+    { NGX_QUEUES_STORE_NO_QUEUE,
+      "the queue keeps disappearing; stop the client that deletes it", 1 },
+    { NGX_QUEUES_STORE_NO_SUBSCRIPTION,
+      "its subscription keeps disappearing; stop the client that deletes it",
+      1 },
+    { NGX_QUEUES_STORE_EXISTS,
+      "its name is taken by a queue that cannot be read; choose another name",
+      1 },
+    { NGX_QUEUES_STORE_SUBSCRIPTION_EXISTS,
+      "it has a subscription that cannot be read; delete the subscription", 1 },
+    { .problem = NULL }
+};
 
 
 void
@@ -61,15 +100,23 @@ ngx_queues_api_declared_timer(ngx_event_t *ev)
 {
     ngx_queues_conf_main_t *qmcf = ev->data;
 
+    ngx_atomic_int_t           *failing, n;
     ngx_queues_api_declared_t  *declared;
 
+    failing = &ngx_queues_stat_worker->gauges[NGX_QUEUES_STAT_DECLARATIONS];
+
     if (ngx_queues_stat_superseded(qmcf)) {
+        *failing = 0;
         return;
     }
 
-    for (declared = qmcf->declared; declared; declared = declared->next) {
+    for (n = 0, declared = qmcf->declared; declared; declared = declared->next)
+    {
+        n += (declared->problem != NULL);
         ngx_queues_api_declared_sync(declared);
     }
+
+    *failing = n;
 
     ngx_add_timer(ev, NGX_QUEUES_API_DECLARED_INTERVAL);
 }
@@ -106,7 +153,8 @@ ngx_queues_api_declared_queue(void *data, ngx_queues_store_result_t *result)
     ngx_queues_api_declared_t  *other;
 
     if (result->code == NGX_QUEUES_STORE_NO_QUEUE) {
-        declared->busy = (ngx_queues_api_declared_create(declared) == NGX_OK);
+        rc = ngx_queues_api_declared_create(declared);
+        ngx_queues_api_declared_started(declared, rc);
         return;
     }
 
@@ -160,7 +208,7 @@ ngx_queues_api_declared_queue(void *data, ngx_queues_store_result_t *result)
     rc = ngx_queues_store_queue_update(&declared->address.root, &update,
                                     ngx_queues_api_declared_updated, declared);
 
-    declared->busy = (rc == NGX_OK);
+    ngx_queues_api_declared_started(declared, rc);
 }
 
 
@@ -239,7 +287,7 @@ ngx_queues_api_declared_updated(void *data, ngx_queues_store_result_t *result)
     rc = ngx_queues_store_subscription_list(&declared->address.root, &query,
                                ngx_queues_api_declared_subscription, declared);
 
-    declared->busy = (rc == NGX_OK);
+    ngx_queues_api_declared_started(declared, rc);
 }
 
 
@@ -266,7 +314,7 @@ ngx_queues_api_declared_subscription(void *data,
         declared->push_applied = 0;
 
         rc = ngx_queues_api_declared_subscribe(declared);
-        declared->busy = (rc == NGX_OK);
+        ngx_queues_api_declared_started(declared, rc);
         return;
     }
 
@@ -293,7 +341,7 @@ ngx_queues_api_declared_subscription(void *data,
 
     pool = ngx_create_pool(NGX_DEFAULT_POOL_SIZE, ngx_cycle->log);
     if (pool == NULL) {
-        declared->busy = 0;
+        ngx_queues_api_declared_started(declared, NGX_ERROR);
         return;
     }
 
@@ -306,7 +354,7 @@ ngx_queues_api_declared_subscription(void *data,
 
     ngx_destroy_pool(pool);
 
-    declared->busy = (rc == NGX_OK);
+    ngx_queues_api_declared_started(declared, rc);
 }
 
 
@@ -348,35 +396,57 @@ ngx_queues_api_declared_subscribe(ngx_queues_api_declared_t *declared)
 }
 
 
-/* any other result is a lost race or an outage, and the timer retries */
+/* after any failure, the timer retries */
 
 static void
 ngx_queues_api_declared_done(void *data, ngx_queues_store_result_t *result)
 {
     ngx_queues_api_declared_t *declared = data;
 
+    const ngx_queues_api_declared_error_t  *error;
+
     declared->busy = 0;
+
+    if (declared->last_code != result->code) {
+        declared->last_code = result->code;
+        declared->last_since = ngx_current_msec;
+    }
 
     if (result->code == NGX_QUEUES_STORE_OK) {
         declared->push_applied = 1;
         declared->problem = NULL;
+        return;
+    }
 
-    } else if (result->code == NGX_QUEUES_STORE_DEAD_LETTER_KIND) {
-        ngx_queues_api_declared_fail(declared,
-                                     "the existing dead-letter queue is of "
-                                     "another kind; choose another name");
+    if (ngx_queues_store_is_outage(result)) {
+        return;
+    }
 
-    } else if (result->code == NGX_QUEUES_STORE_LIMIT) {
-        ngx_queues_api_declared_fail(declared,
-                                     "scheduled messages need a longer "
-                                     "\"retention=\"; raise it or delete them");
+    for (error = ngx_queues_api_conflicts; error->problem; error++) {
+        if (error->code == result->code) {
+            break;
+        }
+    }
 
-    } else if (result->code == NGX_QUEUES_STORE_PROJECT_LIMIT
-               || (result->code == NGX_QUEUES_STORE_UNAVAILABLE
-                   && !ngx_exiting && !ngx_terminate
-                   && ngx_queues_store_ready(&declared->address.root)))
+    if (error->race
+        && ngx_current_msec - declared->last_since
+           < NGX_QUEUES_API_DECLARED_RACE)
     {
-        ngx_queues_api_declared_fail(declared, result->reason);
+        return;
+    }
+
+    ngx_queues_api_declared_fail(declared, error->problem
+                                           ? error->problem
+                                           : ngx_queues_store_reason(result));
+}
+
+
+static void
+ngx_queues_api_declared_started(ngx_queues_api_declared_t *declared,
+    ngx_int_t rc)
+{
+    if (rc != NGX_OK) {
+        ngx_queues_api_declared_fail(declared, "no memory, or OpenSSL failed");
     }
 }
 
@@ -387,8 +457,11 @@ ngx_queues_api_declared_fail(ngx_queues_api_declared_t *declared,
 {
     if (declared->problem != problem) {
         ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
-                      "cannot apply \"queues_queue %V\": %s",
-                      &declared->address.path, problem);
+                      "cannot apply \"queues_queue %V\": %s%s",
+                      &declared->address.path, problem,
+                      declared->push.len
+                      ? " (its messages may not reach the \"push=\" target)"
+                      : "");
     }
 
     declared->problem = problem;

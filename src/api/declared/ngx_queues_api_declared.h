@@ -35,6 +35,8 @@ struct ngx_queues_api_declared_s {
     /* a worker's progress with the stored queue of this UUID */
     u_char                         uuid[NGX_QUEUES_BASE_UUID_LEN];
     const char                    *problem;     /* the last one logged */
+    ngx_queues_store_code_e        last_code;   /* of the last attempt */
+    ngx_msec_t                     last_since;  /* when it first had that code */
     unsigned                       busy:1;
     unsigned                       queue_applied:1;
     unsigned                       push_applied:1;

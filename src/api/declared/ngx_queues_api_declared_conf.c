@@ -295,6 +295,12 @@ ngx_queues_api_declared_link(ngx_queues_api_declared_t *declared)
     } else if (declared->settings.by_content == 1 && !declared->fifo) {
         return "\"content_deduplication=on\" needs \"fifo\" or "
                "\"deduplication_window=\"";
+
+    } else if (declared->settings.deduplication_window == 0 && !declared->fifo) {
+
+        /* a stored "on" would make Redis reject the update */
+
+        declared->settings.by_content = 0;
     }
 
     if ((declared->dead_letter_name.len > 0)

@@ -368,7 +368,19 @@ static const char *
 ngx_queues_api_enqueue_mismatch(ngx_queues_api_enqueuing_t *ctx,
     ngx_queues_store_code_e code)
 {
+    ngx_queues_api_declared_t *declared = ctx->conf->declared;
+
     switch (code) {
+
+    case NGX_QUEUES_STORE_NO_DEDUPLICATION:
+
+        if (declared && declared->settings.deduplication_window > 0) {
+            return "it lacks its declared \"deduplication_window=\"; reload "
+                   "nginx to apply it again";
+        }
+
+        return "it has no deduplication window; set one, or remove "
+               "\"deduplication_id=\"";
 
     case NGX_QUEUES_STORE_LIMIT:
 
@@ -418,8 +430,7 @@ ngx_queues_api_enqueue_failed(ngx_queues_api_t *api,
     case NGX_QUEUES_STORE_NO_DEDUPLICATION:
 
         if (ctx->conf->group == NULL) {
-            problem = "it has no deduplication window; set one, or remove "
-                      "\"deduplication_id=\"";
+            problem = ngx_queues_api_enqueue_mismatch(ctx, result->code);
             break;
         }
 
