@@ -27,7 +27,7 @@ sub failed {
     my $error = ($r->{json} || {})->{error} || {};
     my ($info) = @{ $error->{details} || [] };
 
-    is("$r->{status} " . ($error->{status} // ''), '400 FAILED_PRECONDITION',
+    is("$r->{status} " . ($error->{status} // ''), '400 INVALID_ARGUMENT',
        $name) or diag($r->{body});
     is($info->{'@type'}, 'type.googleapis.com/google.rpc.ErrorInfo',
        "$name: an ErrorInfo");

@@ -34,6 +34,10 @@ typedef struct {
 /* a field that is accepted and has no effect */
 #define ngx_queues_api_pubsub_ignored(field)  { .name = ngx_string(field) }
 
+/* the resource name: some clients repeat it in the body, but the path counts */
+#define ngx_queues_api_pubsub_in_path(field)                                  \
+    { .name = ngx_string(field), .read = ngx_queues_api_pubsub_check_string }
+
 /* a field of Google's Pub/Sub that must be missing or empty here */
 #define ngx_queues_api_pubsub_unsupported(field)                              \
     { .name = ngx_string(field),                                              \
@@ -66,6 +70,10 @@ ngx_int_t ngx_queues_api_pubsub_read_int32(ngx_queues_api_input_t *in,
 ngx_int_t ngx_queues_api_pubsub_read_duration(ngx_queues_api_input_t *in,
     void *member);
 ngx_int_t ngx_queues_api_pubsub_read_labels(ngx_queues_api_input_t *in,
+    void *member);
+
+/* Field types without a member. */
+ngx_int_t ngx_queues_api_pubsub_check_string(ngx_queues_api_input_t *in,
     void *member);
 ngx_int_t ngx_queues_api_pubsub_read_unsupported(ngx_queues_api_input_t *in,
     void *member);

@@ -74,7 +74,7 @@ ngx_queues_api_ack_failures(ngx_queues_api_t *api, ngx_queues_api_ack_t *ctx)
 
         ngx_queues_api_error(api, ctx->nunordered
                                   ? NGX_QUEUES_API_ABORTED
-                                  : NGX_QUEUES_API_FAILED_PRECONDITION,
+                                  : NGX_QUEUES_API_INVALID_ARGUMENT,
                              NULL, "%s %ui IDs failed, too many to list.",
                              message, ctx->nrefused);
         return;
@@ -94,7 +94,7 @@ ngx_queues_api_ack_failures(ngx_queues_api_t *api, ngx_queues_api_ack_t *ctx)
     ngx_queues_json_end_object(&out);
 
     if (ngx_queues_api_finish(api, &out, &details) == NGX_OK) {
-        ngx_queues_api_error(api, NGX_QUEUES_API_FAILED_PRECONDITION, &details,
+        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, &details,
                              "%s", message);
     }
 }

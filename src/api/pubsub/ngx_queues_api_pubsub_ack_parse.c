@@ -127,13 +127,14 @@ ngx_queues_api_ack_read_ids(ngx_queues_api_input_t *in, void *ctx)
 }
 
 
-/* an ack has only the last of these */
+/* an ack has all but the first of these */
 
 static const ngx_queues_api_field_t  ngx_queues_api_modify_fields[] = {
     { ngx_string("ackDeadlineSeconds"),
       .read = ngx_queues_api_ack_read_deadline },
     { ngx_string("ackIds"), .read = ngx_queues_api_ack_read_ids,
       .flags = NGX_QUEUES_API_ALWAYS },
+    ngx_queues_api_pubsub_in_path("subscription"),
     ngx_queues_api_null_field
 };
 

@@ -173,6 +173,15 @@ ngx_queues_api_pubsub_read_string(ngx_queues_api_input_t *in, void *member)
 
 
 ngx_int_t
+ngx_queues_api_pubsub_check_string(ngx_queues_api_input_t *in, void *member)
+{
+    ngx_str_t  text;
+
+    return ngx_queues_api_pubsub_read_string(in, &text);
+}
+
+
+ngx_int_t
 ngx_queues_api_pubsub_read_int32(ngx_queues_api_input_t *in, void *member)
 {
     if (ngx_queues_base_proto_integer(&in->value, INT32_MIN, INT32_MAX, member)

@@ -9,6 +9,7 @@
 const ngx_queues_api_field_t  ngx_queues_api_publish_fields[] = {
     { ngx_string("messages"), .read = ngx_queues_api_read_later,
       .flags = NGX_QUEUES_API_ALWAYS },
+    ngx_queues_api_pubsub_in_path("topic"),
     ngx_queues_api_null_field
 };
 

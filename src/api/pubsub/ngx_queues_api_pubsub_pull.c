@@ -30,6 +30,7 @@ static const ngx_queues_api_field_t  ngx_queues_api_pull_fields[] = {
                          ngx_queues_api_pull_request_t, max),
     ngx_queues_api_field("returnImmediately", ngx_queues_api_read_bool,
                          ngx_queues_api_pull_request_t, immediately),
+    ngx_queues_api_pubsub_in_path("subscription"),
     ngx_queues_api_null_field
 };
 

@@ -34,6 +34,7 @@ static const ngx_queues_api_field_t  ngx_queues_api_seek_fields[] = {
                          ngx_queues_api_seek_t, time),
     ngx_queues_api_field("snapshot", ngx_queues_api_pubsub_read_string,
                          ngx_queues_api_seek_t, snapshot),
+    ngx_queues_api_pubsub_in_path("subscription"),
     ngx_queues_api_null_field
 };
 

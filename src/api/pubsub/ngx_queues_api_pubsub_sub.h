@@ -64,8 +64,7 @@ typedef struct {
     ngx_queues_api_pubsub_dead_t      dead;
     ngx_queues_api_pubsub_push_t      push;
 
-    /* only their types are checked */
-    ngx_str_t                         name;
+    /* only its type is checked */
     ngx_uint_t                        detached;
 } ngx_queues_api_pubsub_sub_t;
 

@@ -119,8 +119,7 @@ const ngx_queues_api_field_t  ngx_queues_api_pubsub_sub_fields[] = {
     ngx_queues_api_pubsub_unsupported("bigtableConfig"),
     ngx_queues_api_pubsub_unsupported("messageTransforms"),
     ngx_queues_api_pubsub_unsupported("tags"),
-    ngx_queues_api_field("name", ngx_queues_api_pubsub_read_string,
-                         ngx_queues_api_pubsub_sub_t, name),
+    ngx_queues_api_pubsub_in_path("name"),
     ngx_queues_api_field("topic", ngx_queues_api_pubsub_read_string,
                          ngx_queues_api_pubsub_sub_t, topic),
     ngx_queues_api_field("filter", ngx_queues_api_pubsub_read_string,
@@ -162,5 +161,6 @@ const ngx_queues_api_field_t  ngx_queues_api_pubsub_modify_push_fields[] = {
     ngx_queues_api_field("pushConfig", ngx_queues_api_read_object,
                          ngx_queues_api_pubsub_sub_t, push,
                          .data = ngx_queues_api_push_config),
+    ngx_queues_api_pubsub_in_path("subscription"),
     ngx_queues_api_null_field
 };

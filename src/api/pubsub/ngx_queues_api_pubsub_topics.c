@@ -11,7 +11,6 @@
 
 
 typedef struct {
-    ngx_str_t                      name;     /* ignored: the path has it */
     ngx_str_t                      kms_key;
     ngx_queues_api_input_t         storage;
     ngx_str_t                      labels;
@@ -25,8 +24,7 @@ typedef struct {
 
 
 static const ngx_queues_api_field_t  ngx_queues_api_topic_fields[] = {
-    ngx_queues_api_field("name", ngx_queues_api_pubsub_read_string,
-                         ngx_queues_api_topic_t, name),
+    ngx_queues_api_pubsub_in_path("name"),
     ngx_queues_api_field("kmsKeyName", ngx_queues_api_pubsub_read_string,
                          ngx_queues_api_topic_t, kms_key),
     ngx_queues_api_pubsub_unsupported("schemaSettings"),

@@ -274,21 +274,21 @@ def test_exactly_once_errors_list_all_ids_or_none():
     held = case.pull()
     case.ack(held[1:])
 
-    error = fails("FAILED_PRECONDITION", "", case.ack, held[:41])
+    error = fails("INVALID_ARGUMENT", "", case.ack, held[:41])
     assert dict(detail(error, "ErrorInfo").metadata) == dict.fromkeys(
         ids(held[1:41]), "PERMANENT_FAILURE_INVALID_ACK_ID")
 
-    error = fails("FAILED_PRECONDITION", "", case.ack, held[1:51])
+    error = fails("INVALID_ARGUMENT", "", case.ack, held[1:51])
     assert dict(detail(error, "ErrorInfo").metadata) == dict.fromkeys(
         ids(held[1:51]), "PERMANENT_FAILURE")
 
     for count in range(40, 60):
-        error = fails("FAILED_PRECONDITION", "", case.modify, held[:count], 9)
+        error = fails("INVALID_ARGUMENT", "", case.modify, held[:count], 9)
         listed = detail(error, "ErrorInfo")
         assert (len(listed.metadata) == count if listed
                 else f"{count} IDs failed" in error.details())
 
-    error = fails("FAILED_PRECONDITION", "100 IDs failed", case.ack, held)
+    error = fails("INVALID_ARGUMENT", "100 IDs failed", case.ack, held)
     assert detail(error, "ErrorInfo") is None
 
 
@@ -304,7 +304,7 @@ def test_exactly_once_acks_are_confirmed_in_order():
     assert confirmation.ack_ids == ids(held[:1])
     assert confirmation.unordered_ack_ids == ids(held[2:3])
 
-    error = fails("FAILED_PRECONDITION", "out of order", case.ack, held[2:43])
+    error = fails("INVALID_ARGUMENT", "out of order", case.ack, held[2:43])
     assert dict(detail(error, "ErrorInfo").metadata) == dict.fromkeys(
         ids(held[2:43]), "TRANSIENT_FAILURE_UNORDERED_ACK_ID")
 

@@ -199,7 +199,7 @@ await run({
     const { ackId } = received
     await acknowledge(subscription, [received])
     for (const late of [acknowledge, (s, r) => modify(s, r, 10)]) {
-      const error = await fails(late(subscription, [received]), "FAILED_PRECONDITION")
+      const error = await fails(late(subscription, [received]), "INVALID_ARGUMENT")
       assert.equal(error.errorInfoMetadata?.[ackId], "PERMANENT_FAILURE_INVALID_ACK_ID",
                    JSON.stringify(error.statusDetails))
     }
