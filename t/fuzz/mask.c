@@ -130,7 +130,7 @@ fuzz_bit(ngx_str_t *path)
 
         if (n > best) {
             best = n;
-            bit = (field->message || n == names) ? field->bit : 0;
+            bit = (field->below || n == names) ? field->bit : 0;
         }
     }
 
@@ -141,14 +141,15 @@ fuzz_bit(ngx_str_t *path)
 static void
 fuzz_mask(ngx_str_t *mask)
 {
-    size_t     left;
-    u_char    *start;
-    uint64_t   bit, bits, expected;
-    ngx_int_t  rc;
-    ngx_str_t  rest, path, wrong;
+    size_t                   left;
+    u_char                  *start;
+    uint64_t                 bit, bits, expected;
+    ngx_int_t                rc;
+    ngx_str_t                rest, path, wrong;
+    ngx_queues_base_mask_t   parsed = { 0 };
 
-    bits = 0;
-    rc = ngx_queues_base_mask_parse(mask, fuzz_fields, &bits, &wrong);
+    rc = ngx_queues_base_mask_parse(mask, fuzz_fields, &parsed, &wrong);
+    bits = parsed.bits;
 
     rest = *mask;
     expected = 0;

@@ -34,6 +34,7 @@ static ngx_queues_base_field_t  unit_fields[] = {
     { ngx_string("retryPolicy.maximumBackoff.x"), 0x20, 0 },
     { ngx_string("enableURLChecks"), 0x8000000000000000, 0 },
     { ngx_string("x" UNIT_LONG), 0x40, 0 },
+    { ngx_string("someMap"), 0x80, NGX_QUEUES_BASE_BELOW_KEY },
     { ngx_null_string, 0, 0 }
 };
 
@@ -57,6 +58,9 @@ static unit_mask_t  unit_masks[] = {
     { "retry_policy.maximum_backoff.x", 0x20, NULL },
     { "enableURLChecks", 0x8000000000000000, NULL },
     { "enable_u_r_l_checks", 0x8000000000000000, NULL },
+    { "some_map", 0x80, NULL },
+    { "someMap.a-b,labels", 0x01, NULL },
+    { "someMap.", UNIT_NONE, "someMap." },
     { "", UNIT_NONE, "" },
     { ",", UNIT_NONE, "" },
     { "labels,", UNIT_NONE, "" },
@@ -124,14 +128,15 @@ unit_text(const char *text)
 static void
 unit_mask(unit_mask_t *test)
 {
-    uint64_t   bits;
-    ngx_int_t  rc;
-    ngx_str_t  mask, path, wrong;
+    uint64_t                bits;
+    ngx_int_t               rc;
+    ngx_str_t               mask, path, wrong;
+    ngx_queues_base_mask_t  parsed = { 0 };
 
     mask = unit_text(test->mask);
-    bits = 0;
 
-    rc = ngx_queues_base_mask_parse(&mask, unit_fields, &bits, &path);
+    rc = ngx_queues_base_mask_parse(&mask, unit_fields, &parsed, &path);
+    bits = parsed.bits;
 
     if (test->bits != UNIT_NONE) {
         unit_ok(rc == NGX_OK && bits == test->bits, "mask", &mask);
@@ -146,6 +151,29 @@ unit_mask(unit_mask_t *test)
     }
 
     free(mask.data);
+}
+
+
+static void
+unit_map_keys(void)
+{
+    ngx_str_t               path;
+    ngx_uint_t              n;
+    ngx_queues_base_mask_t  parsed = { 0 };
+
+    static ngx_str_t  mask = ngx_string("some_map.a-b,labels,someMap.c.d");
+    static ngx_str_t  keys[] = { ngx_string("a-b"), ngx_string("c.d") };
+
+    for (n = 0; n < NGX_QUEUES_BASE_MASK_KEYS; n += 2) {
+        unit_ok(ngx_queues_base_mask_parse(&mask, unit_fields, &parsed, &path)
+                == NGX_OK
+                && parsed.nkeys == n + 2
+                && unit_same(&parsed.keys[n], &keys[0])
+                && unit_same(&parsed.keys[n + 1], &keys[1]), "map keys", &mask);
+    }
+
+    unit_ok(ngx_queues_base_mask_parse(&mask, unit_fields, &parsed, &path)
+            == NGX_DECLINED, "too many map keys", &mask);
 }
 
 
@@ -177,6 +205,8 @@ main(void)
     for (i = 0; i < UNIT_ROWS(unit_keys); i++) {
         unit_key(&unit_keys[i]);
     }
+
+    unit_map_keys();
 
     return unit_done();
 }

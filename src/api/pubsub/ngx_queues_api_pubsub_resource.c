@@ -1,5 +1,5 @@
 
-/* Gets and updates of resources, update masks, and references by name. */
+/* Gets and updates of resources, and references by name. */
 
 #include "ngx_queues_api_pubsub_resource.h"
 
@@ -106,129 +106,10 @@ ngx_queues_api_pubsub_new_id(ngx_queues_api_t *api, ngx_str_t *id)
 }
 
 
-static ngx_int_t
-ngx_queues_api_pubsub_mask_parse(ngx_queues_api_t *api, ngx_str_t *text,
-    ngx_queues_base_field_t *fields, uint64_t *bits)
-{
-    ngx_str_t  path;
-
-    if (ngx_queues_base_mask_parse(text, fields, bits, &path) != NGX_OK) {
-        return ngx_queues_api_invalid(api, "Invalid update_mask provided in "
-                                      "the request: the field \"%V\" is "
-                                      "unknown or cannot be updated.", &path);
-    }
-
-    return NGX_OK;
-}
-
-
-/* combines the masks in the query; NGX_DECLINED if it has no valid one */
-
-static ngx_int_t
-ngx_queues_api_pubsub_query_mask(ngx_queues_api_t *api,
-    ngx_queues_base_field_t *fields, uint64_t *bits)
-{
-    u_char                   *buf;
-    uint64_t                  more;
-    ngx_int_t                 rc, found;
-    ngx_str_t                 args, pair, name, value;
-    ngx_queues_base_query_t   query;
-
-    args = api->op->request->args;
-
-    buf = ngx_queues_api_alloc(api, args.len + 1);
-    if (buf == NULL) {
-        return NGX_ERROR;
-    }
-
-    *bits = 0;
-    found = NGX_DECLINED;
-
-    /* a parameter that cannot be decoded must not hide the others */
-
-    while (ngx_queues_base_word(&args, '&', &pair) == NGX_OK) {
-        ngx_queues_base_query_open(&query, &pair, 0, buf);
-
-        rc = ngx_queues_base_query_next(&query, &name, &value);
-
-        if (rc == NGX_ERROR && pair.len > sizeof("update") - 1
-            && ngx_strncmp(pair.data, "update", sizeof("update") - 1) == 0)
-        {
-            return NGX_DECLINED;
-        }
-
-        if (rc != NGX_OK
-            || value.len == 0
-            || (!ngx_queues_text_is(&name, "updateMask")
-                && !ngx_queues_text_is(&name, "update_mask")))
-        {
-            continue;
-        }
-
-        if (ngx_queues_api_pubsub_mask_parse(api, &value, fields, &more)
-            != NGX_OK)
-        {
-            return NGX_ERROR;
-        }
-
-        *bits |= more;
-        found = NGX_OK;
-    }
-
-    return found;
-}
-
-
-static ngx_int_t
-ngx_queues_api_pubsub_read_mask(ngx_queues_api_input_t *in,
-    ngx_queues_base_field_t *paths, uint64_t *mask)
-{
-    uint64_t   in_query;
-    ngx_int_t  rc;
-    ngx_str_t  text = ngx_null_string;
-
-    if (!ngx_queues_api_absent(in)
-        && ngx_queues_api_pubsub_read_string(in, &text) != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    rc = ngx_queues_api_pubsub_query_mask(in->api, paths, &in_query);
-
-    if (rc == NGX_ERROR) {
-        return NGX_ERROR;
-    }
-
-    if (text.len == 0 && rc == NGX_OK) {
-        *mask = in_query;
-        return NGX_OK;
-    }
-
-    if (text.len == 0) {
-        return ngx_queues_api_invalid(in->api, "The update_mask in the request "
-                                      "must be set, and must contain a "
-                                      "non-empty paths list.");
-    }
-
-    if (ngx_queues_api_pubsub_mask_parse(in->api, &text, paths, mask)
-        != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    if (rc == NGX_OK && in_query != *mask) {
-        return ngx_queues_api_reject(in, "differs from updateMask in the "
-                                     "query");
-    }
-
-    return NGX_OK;
-}
-
-
 ngx_int_t
 ngx_queues_api_pubsub_read_patch(ngx_queues_api_t *api,
     const char *name, const ngx_queues_api_field_t *fields, void *resource,
-    ngx_queues_base_field_t *paths, uint64_t *mask)
+    ngx_queues_base_field_t *paths, ngx_queues_base_mask_t *mask)
 {
     ngx_queues_api_pubsub_patch_t  patch;
 

@@ -11,7 +11,7 @@
 #define _NGX_QUEUES_API_PUBSUB_RESOURCE_H_INCLUDED_
 
 
-#include "ngx_queues_api_pubsub.h"
+#include "ngx_queues_api_pubsub_mask.h"
 
 
 /* seconds: the shortest and the longest a message is kept for */
@@ -88,7 +88,7 @@ ngx_int_t ngx_queues_api_pubsub_new_id(ngx_queues_api_t *api, ngx_str_t *id);
  */
 ngx_int_t ngx_queues_api_pubsub_read_patch(ngx_queues_api_t *api,
     const char *name, const ngx_queues_api_field_t *fields, void *resource,
-    ngx_queues_base_field_t *paths, uint64_t *mask);
+    ngx_queues_base_field_t *paths, ngx_queues_base_mask_t *mask);
 
 /* Reads the fields that Redis stores. */
 ngx_int_t ngx_queues_api_pubsub_read_config(ngx_queues_api_t *api,

@@ -10,6 +10,11 @@ typedef struct {
     ngx_queues_store_snap_t       stored;
 } ngx_queues_api_snap_t;
 
+typedef struct {
+    ngx_queues_base_mask_t        mask;
+    ngx_queues_api_snap_t         patch;
+} ngx_queues_api_snap_update_t;
+
 
 static const ngx_queues_api_field_t  ngx_queues_api_snap_create_fields[] = {
     ngx_queues_api_pubsub_unsupported("tags"),
@@ -34,11 +39,9 @@ static const ngx_queues_api_field_t  ngx_queues_api_snap_fields[] = {
     ngx_queues_api_null_field
 };
 
-/* a snapshot's config has only labels, so every update replaces all of it */
-
 static ngx_queues_base_field_t  ngx_queues_api_snap_paths[] = {
-    { ngx_string("labels"), 1, 1 },
-    { ngx_null_string, 0, 0 }
+    ngx_queues_mask_labels,
+    ngx_queues_mask_end
 };
 
 
@@ -173,12 +176,32 @@ static void
 ngx_queues_api_snap_apply(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
-    ngx_queues_api_snap_t   *snap = api->data;
-    ngx_queues_store_snap_t *current = result->reply;
+    ngx_queues_store_snap_t      *current = result->reply;
+    ngx_queues_api_snap_update_t *update = api->data;
 
-    snap->stored.version = current->version;
+    ngx_queues_api_snap_t  snap = { 0 };
 
-    ngx_queues_api_invoke_any(api, ngx_queues_store_snap_update, &snap->stored,
+    /* the config has only labels, so replacing them all needs no read */
+
+    if (!(update->mask.bits & NGX_QUEUES_MASK_LABELS)
+        && ngx_queues_api_pubsub_read_config(api, &current->config,
+                                             ngx_queues_api_snap_fields, &snap)
+           != NGX_OK)
+    {
+        return;
+    }
+
+    if (ngx_queues_api_pubsub_merge_labels(api, &snap.labels,
+                                           &update->patch.labels, &update->mask)
+        != NGX_OK
+        || ngx_queues_api_snap_encode(api, &snap) != NGX_OK)
+    {
+        return;
+    }
+
+    snap.stored.version = current->version;
+
+    ngx_queues_api_invoke_any(api, ngx_queues_store_snap_update, &snap.stored,
                               ngx_queues_api_pubsub_updated);
 }
 
@@ -186,17 +209,15 @@ ngx_queues_api_snap_apply(ngx_queues_api_t *api,
 void
 ngx_queues_api_snap_update(ngx_queues_api_t *api)
 {
-    uint64_t                mask;
-    ngx_queues_api_snap_t  *snap;
+    ngx_queues_api_snap_update_t  *update;
 
-    snap = ngx_queues_api_context(api, sizeof(ngx_queues_api_snap_t));
+    update = ngx_queues_api_context(api, sizeof(ngx_queues_api_snap_update_t));
 
-    if (snap
+    if (update
         && ngx_queues_api_pubsub_read_patch(api, "snapshot",
-                                            ngx_queues_api_snap_fields, snap,
-                                            ngx_queues_api_snap_paths, &mask)
-           == NGX_OK
-        && ngx_queues_api_snap_encode(api, snap) == NGX_OK)
+                                     ngx_queues_api_snap_fields, &update->patch,
+                                     ngx_queues_api_snap_paths, &update->mask)
+           == NGX_OK)
     {
         ngx_queues_api_pubsub_update(api);
     }

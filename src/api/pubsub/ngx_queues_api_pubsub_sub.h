@@ -71,7 +71,7 @@ typedef struct {
 
 /* api->data of a create or an update */
 typedef struct {
-    uint64_t                          mask;
+    ngx_queues_base_mask_t            mask;
     ngx_queues_api_pubsub_sub_t       sub;       /* from the request */
     ngx_queues_store_sub_t            stored;
     ngx_uint_t                        push_only; /* modifyPushConfig */

@@ -4,68 +4,85 @@
 #include "ngx_queues_api_pubsub_sub.h"
 
 
-/* bits of an update mask */
+/* bits of an update mask, after the labels; a duration takes three */
 
 enum {
-    NGX_QUEUES_MASK_DEADLINE = 1 << 0,
-    NGX_QUEUES_MASK_LABELS = 1 << 1,
+    NGX_QUEUES_MASK_DEADLINE = 1 << 1,
     NGX_QUEUES_MASK_RETENTION = 1 << 2,
-    NGX_QUEUES_MASK_RETAINS = 1 << 3,
-    NGX_QUEUES_MASK_ONCE = 1 << 4,
-    NGX_QUEUES_MASK_EXPIRATION = 1 << 5,
-    NGX_QUEUES_MASK_RETRY = 1 << 6,
-    NGX_QUEUES_MASK_RETRY_MIN = 1 << 7,
-    NGX_QUEUES_MASK_RETRY_MAX = 1 << 8,
-    NGX_QUEUES_MASK_DEAD = 1 << 9,
-    NGX_QUEUES_MASK_DEAD_TOPIC = 1 << 10,
-    NGX_QUEUES_MASK_ATTEMPTS = 1 << 11,
-    NGX_QUEUES_MASK_PUSH = 1 << 12,
-    NGX_QUEUES_MASK_ENDPOINT = 1 << 13,
-    NGX_QUEUES_MASK_ATTRIBUTES = 1 << 14,
-    NGX_QUEUES_MASK_OIDC = 1 << 15,
-    NGX_QUEUES_MASK_WRAPPER = 1 << 16
+    NGX_QUEUES_MASK_RETAINS = 1 << 5,
+    NGX_QUEUES_MASK_ONCE = 1 << 6,
+    NGX_QUEUES_MASK_EXPIRATION = 1 << 7,
+    NGX_QUEUES_MASK_TTL = 1 << 8,
+    NGX_QUEUES_MASK_RETRY = 1 << 11,
+    NGX_QUEUES_MASK_RETRY_MIN = 1 << 12,
+    NGX_QUEUES_MASK_RETRY_MAX = 1 << 15,
+    NGX_QUEUES_MASK_DEAD = 1 << 18,
+    NGX_QUEUES_MASK_DEAD_TOPIC = 1 << 19,
+    NGX_QUEUES_MASK_ATTEMPTS = 1 << 20,
+    NGX_QUEUES_MASK_PUSH = 1 << 21,
+    NGX_QUEUES_MASK_ENDPOINT = 1 << 22,
+    NGX_QUEUES_MASK_ATTRIBUTES = 1 << 23,
+    NGX_QUEUES_MASK_OIDC = 1 << 24,
+    NGX_QUEUES_MASK_EMAIL = 1 << 25,
+    NGX_QUEUES_MASK_AUDIENCE = 1 << 26,
+    NGX_QUEUES_MASK_WRAPPER = 1 << 27,
+    NGX_QUEUES_MASK_NO_WRAPPER = 1 << 28,
+    NGX_QUEUES_MASK_METADATA = 1 << 29
 };
 
 #define NGX_QUEUES_MASK_ANY_PUSH                                              \
     (NGX_QUEUES_MASK_PUSH|NGX_QUEUES_MASK_ENDPOINT|NGX_QUEUES_MASK_ATTRIBUTES \
-     |NGX_QUEUES_MASK_OIDC|NGX_QUEUES_MASK_WRAPPER)
+     |NGX_QUEUES_MASK_OIDC|NGX_QUEUES_MASK_EMAIL|NGX_QUEUES_MASK_AUDIENCE     \
+     |NGX_QUEUES_MASK_WRAPPER|NGX_QUEUES_MASK_NO_WRAPPER                      \
+     |NGX_QUEUES_MASK_METADATA)
 
-
-/* parts before what they are parts of: the first one that fits counts */
 
 static ngx_queues_base_field_t  ngx_queues_api_sub_paths[] = {
-    { ngx_string("ackDeadlineSeconds"), NGX_QUEUES_MASK_DEADLINE, 0 },
-    { ngx_string("labels"), NGX_QUEUES_MASK_LABELS, 1 },
-    { ngx_string("messageRetentionDuration"), NGX_QUEUES_MASK_RETENTION, 1 },
-    { ngx_string("retainAckedMessages"), NGX_QUEUES_MASK_RETAINS, 0 },
-    { ngx_string("enableExactlyOnceDelivery"), NGX_QUEUES_MASK_ONCE, 0 },
-    { ngx_string("expirationPolicy"), NGX_QUEUES_MASK_EXPIRATION, 1 },
+    ngx_queues_mask_labels,
+    ngx_queues_mask_path("ackDeadlineSeconds", NGX_QUEUES_MASK_DEADLINE),
+    ngx_queues_mask_duration("messageRetentionDuration",
+                             NGX_QUEUES_MASK_RETENTION),
+    ngx_queues_mask_path("retainAckedMessages", NGX_QUEUES_MASK_RETAINS),
+    ngx_queues_mask_path("enableExactlyOnceDelivery", NGX_QUEUES_MASK_ONCE),
 
-    { ngx_string("retryPolicy.minimumBackoff"), NGX_QUEUES_MASK_RETRY_MIN, 1 },
-    { ngx_string("retryPolicy.maximumBackoff"), NGX_QUEUES_MASK_RETRY_MAX, 1 },
-    { ngx_string("retryPolicy"), NGX_QUEUES_MASK_RETRY, 0 },
+    ngx_queues_mask_path("expirationPolicy", NGX_QUEUES_MASK_EXPIRATION),
+    ngx_queues_mask_duration("expirationPolicy.ttl", NGX_QUEUES_MASK_TTL),
 
-    { ngx_string("deadLetterPolicy.deadLetterTopic"),
-      NGX_QUEUES_MASK_DEAD_TOPIC, 0 },
-    { ngx_string("deadLetterPolicy.maxDeliveryAttempts"),
-      NGX_QUEUES_MASK_ATTEMPTS, 0 },
-    { ngx_string("deadLetterPolicy"), NGX_QUEUES_MASK_DEAD, 0 },
+    ngx_queues_mask_path("retryPolicy", NGX_QUEUES_MASK_RETRY),
+    ngx_queues_mask_duration("retryPolicy.minimumBackoff",
+                             NGX_QUEUES_MASK_RETRY_MIN),
+    ngx_queues_mask_duration("retryPolicy.maximumBackoff",
+                             NGX_QUEUES_MASK_RETRY_MAX),
 
-    { ngx_string("pushConfig.pushEndpoint"), NGX_QUEUES_MASK_ENDPOINT, 0 },
-    { ngx_string("pushConfig.attributes"), NGX_QUEUES_MASK_ATTRIBUTES, 1 },
-    { ngx_string("pushConfig.oidcToken"), NGX_QUEUES_MASK_OIDC, 1 },
-    { ngx_string("pushConfig.pubsubWrapper"), NGX_QUEUES_MASK_WRAPPER, 0 },
-    { ngx_string("pushConfig.noWrapper"), NGX_QUEUES_MASK_WRAPPER, 1 },
-    { ngx_string("pushConfig"), NGX_QUEUES_MASK_PUSH, 0 },
+    ngx_queues_mask_path("deadLetterPolicy", NGX_QUEUES_MASK_DEAD),
+    ngx_queues_mask_path("deadLetterPolicy.deadLetterTopic",
+                         NGX_QUEUES_MASK_DEAD_TOPIC),
+    ngx_queues_mask_path("deadLetterPolicy.maxDeliveryAttempts",
+                         NGX_QUEUES_MASK_ATTEMPTS),
+
+    ngx_queues_mask_path("pushConfig", NGX_QUEUES_MASK_PUSH),
+    ngx_queues_mask_path("pushConfig.pushEndpoint", NGX_QUEUES_MASK_ENDPOINT),
+    ngx_queues_mask_path("pushConfig.attributes", NGX_QUEUES_MASK_ATTRIBUTES),
+    ngx_queues_mask_path("pushConfig.attributes.x-goog-version",
+                         NGX_QUEUES_MASK_ATTRIBUTES),
+    ngx_queues_mask_path("pushConfig.oidcToken", NGX_QUEUES_MASK_OIDC),
+    ngx_queues_mask_path("pushConfig.oidcToken.serviceAccountEmail",
+                         NGX_QUEUES_MASK_EMAIL),
+    ngx_queues_mask_path("pushConfig.oidcToken.audience",
+                         NGX_QUEUES_MASK_AUDIENCE),
+    ngx_queues_mask_path("pushConfig.pubsubWrapper", NGX_QUEUES_MASK_WRAPPER),
+    ngx_queues_mask_path("pushConfig.noWrapper", NGX_QUEUES_MASK_NO_WRAPPER),
+    ngx_queues_mask_path("pushConfig.noWrapper.writeMetadata",
+                         NGX_QUEUES_MASK_METADATA),
 
     /* always empty, so clearing them changes nothing */
-    { ngx_string("bigqueryConfig"), 0, 1 },
-    { ngx_string("cloudStorageConfig"), 0, 1 },
-    { ngx_string("bigtableConfig"), 0, 1 },
-    { ngx_string("messageTransforms"), 0, 0 },
-    { ngx_string("tags"), 0, 1 },
+    ngx_queues_mask_empty("bigqueryConfig", 0),
+    ngx_queues_mask_empty("cloudStorageConfig", 0),
+    ngx_queues_mask_empty("bigtableConfig", 0),
+    ngx_queues_mask_path("messageTransforms", 0),
+    ngx_queues_mask_empty("tags", 0),
 
-    { ngx_null_string, 0, 0 }
+    ngx_queues_mask_end
 };
 
 
@@ -81,14 +98,11 @@ static const struct {
     size_t    size;
 } ngx_queues_api_sub_parts[] = {
     ngx_queues_api_sub_part(NGX_QUEUES_MASK_DEADLINE, deadline),
-    ngx_queues_api_sub_part(NGX_QUEUES_MASK_LABELS, labels),
-    ngx_queues_api_sub_part(NGX_QUEUES_MASK_RETENTION, retention),
     ngx_queues_api_sub_part(NGX_QUEUES_MASK_RETAINS, retains),
     ngx_queues_api_sub_part(NGX_QUEUES_MASK_ONCE, once),
-    ngx_queues_api_sub_part(NGX_QUEUES_MASK_EXPIRATION, expiration),
+    ngx_queues_api_sub_part(NGX_QUEUES_MASK_EXPIRATION|NGX_QUEUES_MASK_TTL,
+                            expiration),
     ngx_queues_api_sub_part(NGX_QUEUES_MASK_RETRY, retry),
-    ngx_queues_api_sub_part(NGX_QUEUES_MASK_RETRY_MIN, retry.min),
-    ngx_queues_api_sub_part(NGX_QUEUES_MASK_RETRY_MAX, retry.max),
     ngx_queues_api_sub_part(NGX_QUEUES_MASK_DEAD, dead),
     ngx_queues_api_sub_part(NGX_QUEUES_MASK_DEAD_TOPIC, dead.topic),
     ngx_queues_api_sub_part(NGX_QUEUES_MASK_ATTEMPTS, dead.attempts),
@@ -96,9 +110,39 @@ static const struct {
     ngx_queues_api_sub_part(NGX_QUEUES_MASK_ENDPOINT, push.endpoint),
     ngx_queues_api_sub_part(NGX_QUEUES_MASK_ATTRIBUTES, push.version),
     ngx_queues_api_sub_part(NGX_QUEUES_MASK_OIDC, push.oidc),
-    ngx_queues_api_sub_part(NGX_QUEUES_MASK_WRAPPER, push.wrapper),
+    ngx_queues_api_sub_part(NGX_QUEUES_MASK_EMAIL, push.oidc.email),
+    ngx_queues_api_sub_part(NGX_QUEUES_MASK_AUDIENCE, push.oidc.audience),
     { 0, 0, 0 }
 };
+
+
+/* pubsubWrapper and noWrapper are a oneof: setting one clears the other */
+
+static void
+ngx_queues_api_sub_merge_wrapper(ngx_queues_api_pubsub_wrapper_e *wrapper,
+    ngx_queues_api_pubsub_wrapper_e patch, uint64_t mask)
+{
+    static const uint64_t  paths[] = {
+        [NGX_QUEUES_API_PUBSUB_WRAPPED] = NGX_QUEUES_MASK_WRAPPER,
+        [NGX_QUEUES_API_PUBSUB_UNWRAPPED] = NGX_QUEUES_MASK_NO_WRAPPER,
+        [NGX_QUEUES_API_PUBSUB_METADATA] = NGX_QUEUES_MASK_NO_WRAPPER
+    };
+
+    if ((mask & paths[patch])
+        || ((mask & NGX_QUEUES_MASK_METADATA)
+            && paths[patch] == NGX_QUEUES_MASK_NO_WRAPPER))
+    {
+        *wrapper = patch;
+
+    } else if (mask & paths[*wrapper]) {
+        *wrapper = NGX_QUEUES_API_PUBSUB_WRAPPER_NONE;
+
+    } else if ((mask & NGX_QUEUES_MASK_METADATA)
+               && *wrapper == NGX_QUEUES_API_PUBSUB_METADATA)
+    {
+        *wrapper = NGX_QUEUES_API_PUBSUB_UNWRAPPED;
+    }
+}
 
 
 /* a field that is in the mask but not in the request returns to its default */
@@ -119,9 +163,33 @@ ngx_queues_api_sub_merge(ngx_queues_api_pubsub_sub_t *sub,
         }
     }
 
-    if (mask & (NGX_QUEUES_MASK_RETRY_MIN|NGX_QUEUES_MASK_RETRY_MAX)) {
-        sub->retry.given = 1;
+    (void) ngx_queues_api_pubsub_merge_duration(&sub->retention,
+                                                &patch->retention, mask,
+                                                NGX_QUEUES_MASK_RETENTION);
+    (void) ngx_queues_api_pubsub_merge_duration(&sub->expiration.ttl,
+                                                &patch->expiration.ttl, mask,
+                                                NGX_QUEUES_MASK_TTL);
+
+    /* a subfield creates its parent only if the request has the parent */
+
+    if (ngx_queues_api_pubsub_merge_duration(&sub->retry.min, &patch->retry.min,
+                                             mask, NGX_QUEUES_MASK_RETRY_MIN))
+    {
+        sub->retry.given |= patch->retry.given;
     }
+
+    if (ngx_queues_api_pubsub_merge_duration(&sub->retry.max, &patch->retry.max,
+                                             mask, NGX_QUEUES_MASK_RETRY_MAX))
+    {
+        sub->retry.given |= patch->retry.given;
+    }
+
+    if (mask & (NGX_QUEUES_MASK_EMAIL|NGX_QUEUES_MASK_AUDIENCE)) {
+        sub->push.oidc.given |= patch->push.oidc.given;
+    }
+
+    ngx_queues_api_sub_merge_wrapper(&sub->push.wrapper, patch->push.wrapper,
+                                     mask);
 }
 
 
@@ -156,12 +224,16 @@ ngx_queues_api_pubsub_sub_apply(ngx_queues_api_t *api,
     if (ngx_queues_api_pubsub_read_config(api, &current->config,
                                           ngx_queues_api_pubsub_sub_fields,
                                           &sub)
-        != NGX_OK)
+        != NGX_OK
+        || ngx_queues_api_pubsub_merge_labels(api, &sub.labels,
+                                              &update->sub.labels,
+                                              &update->mask)
+           != NGX_OK)
     {
         return;
     }
 
-    mask = update->mask;
+    mask = update->mask.bits;
 
     ngx_queues_api_sub_merge(&sub, &update->sub, mask);
 
@@ -227,7 +299,7 @@ ngx_queues_api_pubsub_push_modify(ngx_queues_api_t *api)
         return;
     }
 
-    update->mask = NGX_QUEUES_MASK_PUSH;
+    update->mask.bits = NGX_QUEUES_MASK_PUSH;
     update->push_only = 1;
 
     ngx_queues_api_pubsub_update(api);

@@ -4,10 +4,9 @@
 #include "ngx_queues_api_pubsub_resource.h"
 
 
-#define NGX_QUEUES_API_TOPIC_LABELS     0x0001
-#define NGX_QUEUES_API_TOPIC_RETENTION  0x0002
-#define NGX_QUEUES_API_TOPIC_STORAGE    0x0004
-#define NGX_QUEUES_API_TOPIC_KMS_KEY    0x0008
+#define NGX_QUEUES_API_TOPIC_STORAGE    0x0002
+#define NGX_QUEUES_API_TOPIC_KMS_KEY    0x0004
+#define NGX_QUEUES_API_TOPIC_RETENTION  0x0008   /* a duration: three bits */
 
 
 typedef struct {
@@ -18,7 +17,7 @@ typedef struct {
 } ngx_queues_api_topic_t;
 
 typedef struct {
-    uint64_t                       mask;
+    ngx_queues_base_mask_t         mask;
     ngx_queues_api_topic_t         patch;
 } ngx_queues_api_topic_update_t;
 
@@ -46,19 +45,19 @@ static const ngx_queues_api_field_t  ngx_queues_api_topic_fields[] = {
 };
 
 static ngx_queues_base_field_t  ngx_queues_api_topic_paths[] = {
-    { ngx_string("labels"), NGX_QUEUES_API_TOPIC_LABELS, 1 },
-    { ngx_string("messageRetentionDuration"),
-      NGX_QUEUES_API_TOPIC_RETENTION, 1 },
+    ngx_queues_mask_labels,
+    ngx_queues_mask_duration("messageRetentionDuration",
+                             NGX_QUEUES_API_TOPIC_RETENTION),
 
     /* always empty, so clearing them changes nothing */
-    { ngx_string("messageStoragePolicy"), NGX_QUEUES_API_TOPIC_STORAGE, 1 },
-    { ngx_string("kmsKeyName"), NGX_QUEUES_API_TOPIC_KMS_KEY, 0 },
-    { ngx_string("schemaSettings"), 0, 1 },
-    { ngx_string("ingestionDataSourceSettings"), 0, 1 },
-    { ngx_string("messageTransforms"), 0, 0 },
-    { ngx_string("tags"), 0, 1 },
+    ngx_queues_mask_empty("messageStoragePolicy", NGX_QUEUES_API_TOPIC_STORAGE),
+    ngx_queues_mask_path("kmsKeyName", NGX_QUEUES_API_TOPIC_KMS_KEY),
+    ngx_queues_mask_empty("schemaSettings", 0),
+    ngx_queues_mask_empty("ingestionDataSourceSettings", 0),
+    ngx_queues_mask_path("messageTransforms", 0),
+    ngx_queues_mask_empty("tags", 0),
 
-    { ngx_null_string, 0, 0 }
+    ngx_queues_mask_end
 };
 
 
@@ -131,17 +130,30 @@ ngx_queues_api_topic_apply(ngx_queues_api_t *api,
 
     if (ngx_queues_api_pubsub_read_config(api, &stored->config,
                                           ngx_queues_api_topic_fields, &topic)
-        != NGX_OK)
+        != NGX_OK
+        || ngx_queues_api_pubsub_merge_labels(api, &topic.labels,
+                                              &update->patch.labels,
+                                              &update->mask)
+           != NGX_OK)
     {
         return;
     }
 
-    if (update->mask & NGX_QUEUES_API_TOPIC_LABELS) {
-        topic.labels = update->patch.labels;
-    }
+    (void) ngx_queues_api_pubsub_merge_duration(&topic.retention,
+                                                &update->patch.retention,
+                                                update->mask.bits,
+                                                NGX_QUEUES_API_TOPIC_RETENTION);
 
-    if (update->mask & NGX_QUEUES_API_TOPIC_RETENTION) {
-        topic.retention = update->patch.retention;
+    /* seconds and nanos can come from different durations */
+
+    if (topic.retention.given
+        && !ngx_queues_api_pubsub_within(&topic.retention.value,
+                                         NGX_QUEUES_API_PUBSUB_RETENTION_MIN,
+                                         NGX_QUEUES_API_PUBSUB_RETENTION_MAX))
+    {
+        ngx_queues_api_pubsub_violation(api, "topic.messageRetentionDuration",
+                                        "must be from 600s to 2678400s");
+        return;
     }
 
     if (ngx_queues_api_topic_encode(api, &topic, stored) != NGX_OK) {
@@ -171,7 +183,7 @@ ngx_queues_api_topic_update(ngx_queues_api_t *api)
 
     /* a create discards these two, but an update must not claim to set them */
 
-    if ((update->mask & NGX_QUEUES_API_TOPIC_STORAGE)
+    if ((update->mask.bits & NGX_QUEUES_API_TOPIC_STORAGE)
         && !ngx_queues_api_pubsub_unset(&update->patch.storage))
     {
         ngx_queues_api_pubsub_violation(api, "topic.messageStoragePolicy",
@@ -179,7 +191,7 @@ ngx_queues_api_topic_update(ngx_queues_api_t *api)
         return;
     }
 
-    if ((update->mask & NGX_QUEUES_API_TOPIC_KMS_KEY)
+    if ((update->mask.bits & NGX_QUEUES_API_TOPIC_KMS_KEY)
         && update->patch.kms_key.len)
     {
         ngx_queues_api_pubsub_violation(api, "topic.kmsKeyName",

@@ -11,7 +11,7 @@
 static ngx_str_t ngx_queues_base_field_decode(ngx_str_t *raw, u_char *buf);
 static ngx_uint_t ngx_queues_base_field_same(ngx_str_t *text, ngx_str_t *name);
 static ngx_queues_base_field_t *ngx_queues_base_mask_find(
-    ngx_queues_base_field_t *fields, ngx_str_t *path);
+    ngx_queues_base_field_t *fields, ngx_str_t *path, ngx_str_t *key);
 static ngx_int_t ngx_queues_base_mask_below(ngx_str_t *path, size_t i);
 
 
@@ -29,10 +29,10 @@ ngx_queues_base_field_equal(ngx_str_t *raw, ngx_str_t *name)
 
 ngx_int_t
 ngx_queues_base_mask_parse(ngx_str_t *text, ngx_queues_base_field_t *fields,
-    uint64_t *bits, ngx_str_t *path)
+    ngx_queues_base_mask_t *mask, ngx_str_t *path)
 {
     uint64_t                  found;
-    ngx_str_t                 rest;
+    ngx_str_t                 rest, key;
     ngx_queues_base_field_t  *field;
 
     rest = *text;
@@ -45,19 +45,27 @@ ngx_queues_base_mask_parse(ngx_str_t *text, ngx_queues_base_field_t *fields,
             (void) ngx_queues_base_word(&rest, ',', path);
         }
 
-        field = ngx_queues_base_mask_find(fields, path);
+        field = ngx_queues_base_mask_find(fields, path, &key);
 
         if (field == NULL) {
             return NGX_ERROR;
         }
 
-        found |= field->bit;
+        if (key.len == 0) {
+            found |= field->bit;
+
+        } else if (mask->nkeys < NGX_QUEUES_BASE_MASK_KEYS) {
+            mask->keys[mask->nkeys++] = key;
+
+        } else {
+            return NGX_DECLINED;
+        }
 
         /* a comma at the end has an empty path behind it */
 
     } while (path->data + path->len < text->data + text->len);
 
-    *bits = found;
+    mask->bits |= found;
 
     return NGX_OK;
 }
@@ -66,12 +74,14 @@ ngx_queues_base_mask_parse(ngx_str_t *text, ngx_queues_base_field_t *fields,
 /* by the whole path, or else by as much of it as can be, up to a dot */
 
 static ngx_queues_base_field_t *
-ngx_queues_base_mask_find(ngx_queues_base_field_t *fields, ngx_str_t *path)
+ngx_queues_base_mask_find(ngx_queues_base_field_t *fields, ngx_str_t *path,
+    ngx_str_t *key)
 {
     ngx_str_t                 text;
     ngx_queues_base_field_t  *field;
 
     text = *path;
+    ngx_str_null(key);
 
     for ( ;; ) {
 
@@ -85,7 +95,14 @@ ngx_queues_base_mask_find(ngx_queues_base_field_t *fields, ngx_str_t *path)
                 return field;
             }
 
-            return (field->message
+            if (field->below == NGX_QUEUES_BASE_BELOW_KEY) {
+                key->data = path->data + text.len + 1;
+                key->len = path->len - text.len - 1;
+
+                return key->len ? field : NULL;
+            }
+
+            return (field->below == NGX_QUEUES_BASE_BELOW_FIELD
                     && ngx_queues_base_mask_below(path, text.len) == NGX_OK)
                    ? field : NULL;
         }

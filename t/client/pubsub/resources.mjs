@@ -38,6 +38,36 @@ await run({
     await fails(publisher.deleteTopic({ topic: name }), "NOT_FOUND")
   },
 
+  "a mask that names a subfield leaves the others": async () => {
+    const labels = { team: "a", cost_center: "b", old: "c" }
+    const email = "push@example.com"
+    const { id, topic, subscription } = await make({
+      labels,
+      pushConfig: {
+        pushEndpoint: "http://127.0.0.1:9/",
+        oidcToken: { serviceAccountEmail: email, audience: "orders" },
+      },
+    }, { ofTopic: { labels } })
+    const [snapshot] = await subscriber.createSnapshot({ name: snapshotName(id), subscription, labels })
+    const patch = (name) => ({ name, labels: { team: "ignored", cost_center: "new" } })
+    const updateMask = { paths: ["labels.cost_center", "labels.old"] }
+
+    for (const [updated] of [
+      await publisher.updateTopic({ topic: patch(topic), updateMask }),
+      await subscriber.updateSubscription({ subscription: patch(subscription), updateMask }),
+      await subscriber.updateSnapshot({ snapshot: patch(snapshot.name), updateMask }),
+    ]) {
+      assert.deepEqual(updated.labels, { team: "a", cost_center: "new" })
+    }
+
+    const [{ pushConfig }] = await subscriber.updateSubscription({
+      subscription: { name: subscription },
+      updateMask: { paths: ["push_config.oidc_token.audience"] },
+    })
+    assert.deepEqual(pushConfig.oidcToken, { serviceAccountEmail: email, audience: "" })
+    await subscriber.deleteSnapshot({ snapshot: snapshot.name })
+  },
+
   "an update may clear fields that are always empty, but not set them": async () => {
     const { topic, subscription } = await make({})
     const update = (fields, ...paths) => publisher.updateTopic({
