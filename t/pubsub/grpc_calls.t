@@ -18,7 +18,10 @@ my $signer = NgxQueues::Jwt->secret;
 
 my $node = NgxQueues::Pubsub::server(auth => 1, http2 => 1, tls => 1,
     redis => { aof => 1 },
-    keys => [sha256_hex('limited') . ' limited pubsub.consume acme/shop/mine'],
+    keys => [sha256_hex('limited') . ' limited pubsub.consume acme/shop/mine',
+             sha256_hex('cases') . ' cases * acme/shop/case*',
+             sha256_hex('chosen') . ' chosen * acme/shop/case*,'
+             . 'acme/shop/subscription-*,acme/shop/snapshot-*'],
     server => 'location = /metrics { queues_metrics; }');
 
 my $other = NgxQueues::Pubsub::server(auth => 1, http2 => 1, node_of => $node,

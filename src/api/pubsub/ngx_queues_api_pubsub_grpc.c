@@ -21,6 +21,8 @@ static void ngx_queues_pubsub_grpc_route(ngx_queues_api_t *api,
 static void ngx_queues_pubsub_grpc_unknown(ngx_queues_http_op_t *op);
 static void ngx_queues_pubsub_grpc_run(ngx_queues_api_t *api);
 static ngx_str_t ngx_queues_pubsub_grpc_name(ProtobufCMessage *message);
+static ngx_int_t ngx_queues_pubsub_grpc_choose_name(ngx_queues_api_t *api,
+    ngx_str_t *name);
 static ngx_int_t ngx_queues_pubsub_grpc_capture(ngx_queues_api_t *api,
     ngx_str_t name);
 static void ngx_queues_pubsub_grpc_list(ngx_queues_api_t *api);
@@ -200,6 +202,12 @@ ngx_queues_pubsub_grpc_admit(ngx_queues_api_t *api)
     name.len = ngx_min(name.len, NGX_QUEUES_PUBSUB_GRPC_NAME_MAX);
     name.data = name.len ? ngx_pstrdup(r->pool, &name) : (u_char *) "";
 
+    if (name.len == 0
+        && ngx_queues_pubsub_grpc_choose_name(api, &name) != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
     if (name.data && ngx_queues_pubsub_grpc_capture(api, name) != NGX_OK) {
         return ngx_queues_api_invalid(api,
                                       "Invalid resource name given (name=%V).",
@@ -243,6 +251,70 @@ ngx_queues_pubsub_grpc_name(ProtobufCMessage *message)
     }
 
     return (ngx_str_t) ngx_null_string;
+}
+
+
+/*
+ * Names a new subscription or snapshot, in the project of its topic or
+ * subscription.  The name stays empty for other requests.
+ */
+
+static ngx_int_t
+ngx_queues_pubsub_grpc_choose_name(ngx_queues_api_t *api, ngx_str_t *name)
+{
+    u_char                       id[NGX_QUEUES_BASE_SHORT_LEN];
+    u_char                       uuid[NGX_QUEUES_BASE_UUID_LEN];
+    ngx_str_t                    source;
+    const char                  *field, *prefix;
+    ProtobufCMessage            *request;
+    ngx_queues_base_resource_e   kind;
+    ngx_queues_base_resource_t   resource;
+
+    request = ngx_queues_pubsub_grpc_request(api);
+
+    if (request->descriptor == &ngxq__subscription__descriptor) {
+        source = ngx_queues_grpc_str(((Ngxq__Subscription *) request)->topic);
+        kind = NGX_QUEUES_BASE_RESOURCE_TOPIC;
+        field = "topic";
+        prefix = "subscriptions/subscription";
+
+    } else if (request->descriptor
+               == &ngxq__create_snapshot_request__descriptor)
+    {
+        source = ngx_queues_grpc_str(
+                     ((Ngxq__CreateSnapshotRequest *) request)->subscription);
+        kind = NGX_QUEUES_BASE_RESOURCE_SUBSCRIPTION;
+        field = "subscription";
+        prefix = "snapshots/snapshot";
+
+    } else {
+        return NGX_OK;
+    }
+
+    if (source.len == 0) {
+        return ngx_queues_api_pubsub_violation(api, field, "is required");
+    }
+
+    if (ngx_queues_base_resource_parse(&source, kind, &resource) != NGX_OK) {
+        source.len = ngx_min(source.len, NGX_QUEUES_PUBSUB_GRPC_NAME_MAX);
+
+        return ngx_queues_api_invalid(api,
+                                      "Invalid resource name given (name=%V).",
+                                      &source);
+    }
+
+    name->data = ngx_queues_api_alloc(api, NGX_QUEUES_PUBSUB_GRPC_NAME_MAX);
+
+    if (name->data == NULL || ngx_queues_api_new_id(api, id, uuid) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    name->len = ngx_snprintf(name->data, NGX_QUEUES_PUBSUB_GRPC_NAME_MAX,
+                             "projects/%V/%s-%*s", &resource.project, prefix,
+                             sizeof(uuid), uuid)
+                - name->data;
+
+    return NGX_OK;
 }
 
 

@@ -1,6 +1,7 @@
 """Unary calls and streams. Streams use one node, and most calls another."""
 
 import itertools
+import re
 import time
 
 import grpc
@@ -18,7 +19,7 @@ class Fixture:
         self.name = "projects/shop/subscriptions/" + self.id
         other.call("CreateTopic", name=self.topic)
         other.call("CreateSubscription", name=self.name, topic=self.topic,
-                   **settings)
+                   ack_deadline_seconds=600, **settings)
 
     def publish(self, count, data=b"x", **fields):
         other.call("Publish", topic=self.topic,
@@ -50,7 +51,7 @@ class Expiring(Fixture):
     """Two messages on a stream. Their leases end while the other cases run."""
 
     def __init__(self, limit=0, **settings):
-        super().__init__(ack_deadline_seconds=600, dead_letter_policy={
+        super().__init__(dead_letter_policy={
             "dead_letter_topic": dead.topic}, **settings)
         self.publish(2, ordering_key="key")
         self.open = self.stream(
@@ -136,6 +137,53 @@ def test_errors_carry_text_and_details():
           ack_ids=["\\u", ""])
     fails("INVALID_ARGUMENT", "0 to 600", Fixture().modify, [], -1)
     fails("UNIMPLEMENTED", "SchemaService", node.call, "ListSchemas")
+
+
+def test_the_server_names_a_subscription_or_snapshot():
+    topic = "projects/unnamed/topics/orders"
+    other.call("CreateTopic", name=topic)
+    subscriptions = [other.call("CreateSubscription", topic=topic,
+                                labels={"a": "b"}) for _ in range(2)]
+    snapshots = [other.call("CreateSnapshot", labels={"a": "b"},
+                            subscription=subscriptions[0].name)
+                 for _ in range(2)]
+
+    for kind, created in [("subscription", subscriptions),
+                          ("snapshot", snapshots)]:
+        assert created[0].name != created[1].name
+
+        for item in created:
+            assert re.fullmatch(
+                f"projects/unnamed/{kind}s/{kind}-[0-9a-f-]{{36}}", item.name)
+            assert (item.topic, dict(item.labels)) == (topic, {"a": "b"})
+            assert node.call("Get" + kind.title(), **{kind: item.name}) == item
+
+
+def test_a_name_is_chosen_only_from_a_valid_source():
+    topic = Fixture().topic
+
+    fails("INVALID_ARGUMENT", "(name=)", node.call, "CreateTopic")
+    fails("INVALID_ARGUMENT", "(name=)", node.call, "UpdateSubscription",
+          subscription={"topic": topic}, update_mask={"paths": ["labels"]})
+    fails("INVALID_ARGUMENT", "'topic': it is required", node.call,
+          "CreateSubscription")
+    fails("INVALID_ARGUMENT", "'subscription': it is required", node.call,
+          "CreateSnapshot")
+    fails("INVALID_ARGUMENT", f"(name={topic})", node.call, "CreateSnapshot",
+          subscription=topic)
+    fails("NOT_FOUND", "(resource=none)", node.call, "CreateSubscription",
+          topic="projects/shop/topics/none")
+
+
+def test_permissions_apply_to_a_chosen_name():
+    case = Fixture()
+
+    for method, source in [("CreateSubscription", {"topic": case.topic}),
+                           ("CreateSnapshot", {"subscription": case.name})]:
+        fails("PERMISSION_DENIED", "", Client("TLS_HOST", "cases", True).call,
+              method, **source)
+        created = Client("TLS_HOST", "chosen", True).call(method, **source)
+        assert created.topic == case.topic
 
 
 def test_credentials_and_permissions():
@@ -258,7 +306,7 @@ def test_requests_on_the_stream_are_confirmed_and_counted():
     held = ids(stream.take(3))
 
     stream.send(ack_ids=held[:1], modify_deadline_ack_ids=held[:2],
-                modify_deadline_seconds=[30, 60])
+                modify_deadline_seconds=[300, 600])
     acked, stale, extended = stream.responses(3)
 
     assert acked.acknowledge_confirmation.ack_ids == held[:1]
