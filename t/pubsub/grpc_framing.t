@@ -20,7 +20,7 @@ END
 my $rest = NgxQueues::Pubsub->new($server);
 
 $rest->topic('orders');
-$rest->sub('billing', 'orders');
+$rest->sub('billing', 'orders', ackDeadlineSeconds => 600);
 
 sub in_flight {
     return $server->client->get($rest->path(qw/subscriptions billing counts/))

@@ -7,12 +7,10 @@ use strict;
 use warnings;
 
 use Test::More;
-use Time::HiRes 'sleep';
-use Time::HiRes 'time';
 
 use NgxQueues::Pubsub;
 
-my $s = NgxQueues::Pubsub::server(workers => 2);
+my $s = NgxQueues::Pubsub::server(workers => 2, redis => { clock => 1 });
 my $p = NgxQueues::Pubsub->new($s);
 
 sub data { NgxQueues::Pubsub::data(@_) }
@@ -48,6 +46,7 @@ for my $ordered (0, 1) {
     my $sub = $ordered ? 'ordered' : 'plain';
 
     $p->sub($sub, 'topic', enableExactlyOnceDelivery => \1,
+            ackDeadlineSeconds => 600,
             $ordered ? (enableMessageOrdering => \1) : ());
     $p->publish('topic', map { $ordered
         ? NgxQueues::Pubsub::keyed("k$_", $_) : $_ }
@@ -72,8 +71,8 @@ for my $ordered (0, 1) {
 
     # the end of a deadline: late, though nobody else has it
 
-    $p->modify($sub, 1, @m[3, 4]);
-    sleep 1.1;
+    $p->modify($sub, 60, @m[3, 4]);
+    $s->redis->advance(60.1);
     is(failed($p->call($sub, 'acknowledge', { ackIds => [$ids[3]] }),
               "$sub: too late"), $ids[3], "$sub: which");
     is(failed($p->call($sub, 'modifyAckDeadline',
@@ -132,18 +131,43 @@ is(scalar $p->pull('many', 10), 0, 'and the others are done');
 # with a backoff: its time is not the deadline's
 
 $p->sub('slow', 'many', enableExactlyOnceDelivery => \1,
-        retryPolicy => { minimumBackoff => '3s', maximumBackoff => '3s' });
+        ackDeadlineSeconds => 600,
+        retryPolicy => { minimumBackoff => '600s', maximumBackoff => '600s' });
 $p->publish('many', 'x');
 @m = $p->pull('slow', 1);
 
-$p->modify('slow', 1, @m);
-sleep 1.1;
+$p->modify('slow', 60, @m);
+$s->redis->advance(60.1);
 is(failed($p->call('slow', 'acknowledge', { ackIds => [$m[0]{ackId}] }),
           'in the backoff'), $m[0]{ackId}, 'is too late');
 
+# Google's PHP client repeats the subscription in the body
+
+$p->sub('php', 'many', enableExactlyOnceDelivery => \1,
+        ackDeadlineSeconds => 600);
+$p->publish('many', 'in time', 'late');
+@ids = map { $_->{ackId} } $p->pull('php', 2);
+
+sub php {
+    my ($verb, $id, %fields) = @_;
+
+    return $p->call('php', $verb, {
+        subscription => $p->name('subscriptions', 'php'), ackIds => [$id],
+        %fields });
+}
+
+is(php(acknowledge => $ids[0])->{body}, '{}', 'an ack with the name');
+is(php(modifyAckDeadline => $ids[1], ackDeadlineSeconds => 60)->{body}, '{}',
+   'a deadline with the name');
+$s->redis->advance(60.1);
+is(failed(php($_ => $ids[1]), "a late $_ with the name"), $ids[1], 'lists the id')
+    for qw/acknowledge modifyAckDeadline/;
+is(data($p->pull('php', 2)), 'late', 'only the late message is redelivered');
+
 # twenty at once: one of them is in time
 
-$p->sub('race', 'many', enableExactlyOnceDelivery => \1);
+$p->sub('race', 'many', enableExactlyOnceDelivery => \1,
+        ackDeadlineSeconds => 600);
 $p->publish('many', 'y');
 @m = $p->pull('race', 1);
 

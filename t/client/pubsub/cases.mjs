@@ -56,6 +56,10 @@ export async function make(settings, { id = `${group}-${++last}`, ofTopic } = {}
   return { id, topic, subscription }
 }
 
+// For cases that hold messages: no lease expires, however slow the machine is.
+export const makeWithLongLease = (settings, options) =>
+  make(settings && { ackDeadlineSeconds: 600, ...settings }, options)
+
 export async function publish(topic, ...messages) {
   const [{ messageIds }] = await publisher.publish({
     topic,

@@ -3,8 +3,8 @@
 import assert from "node:assert/strict"
 import { projectId, publisher, subscriber } from "../pubsub.mjs"
 import {
-  acknowledge, empty, fails, make, modify, publish, pull, pulled, run, snapshotName,
-  subscriptionName, text, texts, topicName,
+  acknowledge, empty, fails, makeWithLongLease as make, modify, publish, pull, pulled, run,
+  snapshotName, subscriptionName, text, texts, topicName,
 } from "./cases.mjs"
 
 await run({
@@ -116,11 +116,11 @@ await run({
   },
 
   "a deadline that ends, and one that was extended": async () => {
-    const { topic, subscription } = await make({ ackDeadlineSeconds: 10 })
+    const { topic, subscription } = await make({ ackDeadlineSeconds: 300 })
     await publish(topic, "short", "long")
     const all = await pulled(subscription, 2)
     const [short, long] = ["short", "long"].map((s) => all.find((r) => text(r) === s))
-    await modify(subscription, [long], 60)
+    await modify(subscription, [long], 600)
     await modify(subscription, [short], 1)
     const [again] = await pulled(subscription, 1)
     assert.equal(text(again), "short")

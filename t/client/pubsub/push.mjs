@@ -181,7 +181,7 @@ await run({
   },
 
   "from pull to push and back": async () => {
-    const { topic, subscription } = await make({})
+    const { topic, subscription } = await make({ ackDeadlineSeconds: 600 })
     await publish(topic, "a", "b")
     const [first, ...rest] = await pulled(subscription, 2)
     await acknowledge(subscription, [first])
