@@ -5,7 +5,7 @@ local Admission = ...
 local Coalesce, Context = require('lib.coalesce'), require('lib.context')
 local Memory, Report = require('lib.memory'), require('lib.report')
 local Quota = require('lib.quota')
-local call, format = redis.call, string.format
+local format = string.format
 local abs, max, min = math.abs, math.max, math.min
 
 local READING_LIFETIME = 100    -- ms for which a reading of free memory is used

@@ -195,7 +195,7 @@ local function check_each_delay(queue, request)
             if seconds and seconds <= SHORT_DELAY then
                 longest = max(longest, seconds)
             else
-                latest = Schedule.later(latest or delay, delay)
+                latest = latest and Schedule.later(latest, delay) or delay
             end
         end
     end
