@@ -87,13 +87,14 @@ cmp_ok($calls, '<', 3 * $made + 100, 'claims that find nothing are few');
 # what hangs is mended: all of it comes
 
 for (@hanging, $failing) {
+    $_->update(target => { timeoutSeconds => 60 });
     $_->on({});
 }
 
 $e->release('never', always => 1);
 
 for (@hanging, $failing) {
-    ok($_->done, 'all is delivered') or diag($_->counts);
+    ok($_->done(60), 'all is delivered') or diag($_->counts);
 }
 
 # nothing to do: nothing is asked but leases

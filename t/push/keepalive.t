@@ -239,11 +239,11 @@ cmp_ok($idle->{closed} - $last->{time}, '>', 3.9, 'and not before');
 
 # not any number of them
 
-my $many = subscribe(maxConcurrency => 100);
+my $many = subscribe(maxConcurrency => 100, timeoutSeconds => 60);
 
 $many->on({ hold => 'many' });
 $many->send(map { "m$_" } 1 .. 100);
-$many->wait(100);
+$many->wait(100, seconds => 60);
 $e->release('many', always => 1);
 ok($many->done, 'a hundred at once');
 

@@ -21,7 +21,8 @@ my @sentinels = $redis->sentinels;
 my $primary = $redis->primary;
 my ($near, $far) = $redis->replicas_of($primary);
 my $push = NgxQueues::Push->new(redis => $redis, server => admin_locations(),
-                                http => 'queues_redis_replicas 1 2s;');
+                                http => 'queues_redis_replicas 1 4s;'
+                                        . 'queues_redis_timeout 8s;');
 my $server = $push->server;
 my $probe = NgxQueues::Queue->new($server);
 

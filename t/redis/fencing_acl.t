@@ -10,6 +10,7 @@ use Test::More;
 use NgxQueues::Fencing qw/node fenced sends keeps_sending awaited/;
 use NgxQueues::Process qw/spurt temp_dir/;
 use NgxQueues::Queue;
+use NgxQueues::RedisConfig 'list_status';
 use NgxQueues::RedisSentinel;
 use NgxQueues::Shards qw/documented_acl send_status/;
 use NgxQueues::Tls;
@@ -65,10 +66,14 @@ subtest 'without SENTINEL MASTER' => sub {
                             =~ s/timeout 20s/timeout 3s/r);
 
     $replica->cont;
-    is(send_status(NgxQueues::Queue->new($late)), 503,
+    wait_for { list_status($late) == 200 } 60;
+
+    my $unconfirmed = NgxQueues::Queue->new($late);
+
+    is(send_status($unconfirmed), 503,
        '"all" does not start on the word of one sentinel');
     $_->cont for @sentinels;
-    sends(NgxQueues::Queue->new($late), 'but on that of most');
+    sends($unconfirmed, 'but on that of most');
     $_->finish for $plain, $late;
 };
 

@@ -11,6 +11,7 @@ use lib "$FindBin::Bin/../lib";
 use Test::More;
 
 use NgxQueues::Queue;
+use NgxQueues::RedisConfig 'list_status';
 use NgxQueues::RedisSentinel;
 use NgxQueues::Server;
 use NgxQueues::Wait;
@@ -22,6 +23,11 @@ my ($near, $far) = $redis->replicas_of($primary);
 my @nodes = map {
     NgxQueues::Server->new(redis => $redis, http => 'queues_redis_timeout 3s;')
 } 1, 2;
+
+# Loading the function library can outlast the short timeout.
+
+wait_for { !grep { list_status($_) != 200 } @nodes };
+
 my @queues = map { NgxQueues::Queue->new($_) } @nodes;
 
 sub send_status { $_[0]->post('/messages', { body => 'x' })->{status} }
