@@ -12,7 +12,7 @@ use NgxQueues::Burst;
 use NgxQueues::Queue;
 use NgxQueues::Release;
 
-my $site = NgxQueues::Release->new;
+my $site = NgxQueues::Release->new(redis => { clock => 1 });
 my $current = $site->current(workers => 1);
 my $burst = NgxQueues::Burst->new($current);
 
@@ -40,8 +40,11 @@ for my $kind (qw/standard fifo/) {
     is($old->visibility(900, $held[2]), 'ok', 'extension');
     is($old->counts, '3 4 0', 'the others stay in flight');
 
-    my @expiring = $receive->(3, 1);
-    my @again = $old->receive(maxMessages => 10, waitSeconds => 20);
+    my @expiring = $receive->(3, 120);
+
+    $site->server->redis->advance(121);
+
+    my @again = $old->receive(maxMessages => 10);
 
     is_deeply([sort map { "$_->{body} $_->{receiveCount}" } @again],
               [sort map { "$_->{body} 2" } @expiring], 'timeout');

@@ -4,7 +4,8 @@
 # returns a check that uses the state through the other: after an upgrade with
 # a Redis restart, in both directions while the versions run side by side, and
 # in a cluster. Data of 0.1.0 gets there as docs/operations.md describes.
-# A feature that stores something new adds a scenario here.
+# A feature that stores something new adds a scenario here, or to deadlines.t if
+# time has to pass.
 
 use strict;
 use warnings;
@@ -17,12 +18,14 @@ use NgxQueues::Api 'expect';
 use NgxQueues::Endpoint;
 use NgxQueues::Enqueue qw/app_target subscription/;
 use NgxQueues::Location 'targets';
+use NgxQueues::Messages qw/queue_pair reason/;
+use NgxQueues::Process qw/spurt temp_dir/;
 use NgxQueues::Pubsub;
 use NgxQueues::Queen;
 use NgxQueues::Queue;
 use NgxQueues::RedisCluster;
 use NgxQueues::RedisImport;
-use NgxQueues::Release qw/release_version differences/;
+use NgxQueues::Release qw/release_version release_at_least differences/;
 use NgxQueues::Sqs;
 use NgxQueues::Traffic;
 use NgxQueues::Wait;
@@ -30,7 +33,7 @@ use NgxQueues::Wait;
 my $first_release = release_version() eq '0.1.0';
 my $app = NgxQueues::Endpoint->new(plain => 1);
 my %sqs_options = NgxQueues::Sqs::server_options();
-my %since_0_2 = (
+my %features = (
     http => $sqs_options{http} . <<'END',
 queues_queue acme/shop/failed;
 queues_queue acme/shop/inbox visibility_timeout=10m dead_letter=failed
@@ -43,8 +46,27 @@ location = /sqs   { queues_sqs_api acme/shop; }
 location = /inbox { queues_enqueue acme/shop/inbox header=X-Event; }
 END
 
+if (release_at_least('0.3.0')) {
+    my $token_file = temp_dir() . '/token';
+
+    spurt($token_file, "open sesame\n");
+    $features{http} .= <<"END";
+queues_signature plain token header=X-Token secret_file=$token_file;
+queues_queue acme/shop/verified push=replay;
+queues_project_limit acme/*-project-limit memory=512k queues=1;
+END
+    $features{server} .= <<"END";
+location /signed/ { queues_enqueue acme/shop/verified verify=plain request; }
+location = /_replay {
+    internal;
+    queues_push_target replay acme/shop/verified unwrap;
+    proxy_pass http://127.0.0.1:${\ $app->port};
+}
+END
+}
+
 my $site = NgxQueues::Release->new(redis => { aof => 1 },
-                                   $first_release ? () : %since_0_2);
+                                   $first_release ? () : %features);
 my $release = $site->server;
 my $client = $site->client;
 my $pubsub = NgxQueues::Pubsub->new($release, client => $client);
@@ -83,6 +105,18 @@ sub popped {
 my %views;
 
 sub view { my @paths = @_; @views{@paths} = (); return }
+
+# Compares two responses in the order of their versions, because the current
+# build may add fields.
+
+my $release_wrote;
+
+sub is_compatible {
+    my ($written, $read, $volatile, $name) = @_;
+    my @old_and_new = $release_wrote ? ($written, $read) : ($read, $written);
+
+    return is_deeply([differences(@old_and_new, $volatile)], [], $name);
+}
 
 my %scenarios;
 
@@ -357,8 +391,7 @@ $scenarios{sqs} = sub {
     my $settings = $sqs->attributes(@jobs);
 
     return sub {
-        is_deeply([differences($settings, $sqs->attributes(@jobs), qr/^$/)], [],
-                  'queue attributes');
+        is_compatible($settings, $sqs->attributes(@jobs), qr/^$/, 'queue attributes');
         is($sqs->call(ListQueueTags => @jobs)->{Tags}{team}, 'shop', 'tags');
         is($sqs->error(DeleteMessage => @jobs, %$held{ReceiptHandle}), '', 'a handle');
         is($sqs->attributes(@jobs)->{ApproximateNumberOfMessagesNotVisible}, 0,
@@ -446,10 +479,127 @@ $scenarios{location} = sub {
 
 delete @scenarios{qw/sqs enqueued location/} if $first_release;
 
+my %since_0_3;
+
+$since_0_3{verified} = sub {
+    my ($name) = @_;
+    my $push = "$project/subscriptions/"
+               . subscription($client, 'verified')->{subscription};
+
+    expect($client->post("$push/pause"), 200);
+    expect($client->put("/signed/$name?a=1", "\xff", headers =>
+                        { 'X-Token' => 'open sesame', 'X-Event' => $name }), 202);
+    view($push, "$project/queues/verified/messages");
+
+    return sub {
+        $client->post("$push/resume");
+
+        my ($request) = $app->wait(1, path => "/signed/$name");
+
+        is("@$request{qw/method uri body/} $request->{headers}{'x-event'}",
+           "PUT /signed/$name?a=1 \xff $name", 'the request is replayed');
+        is($request->{headers}{'x-token'}, 'open sesame', 'its proof verifies');
+        wait_for { !$client->get("$project/queues/verified")->{json}{counts}{inFlight} };
+    };
+};
+
+$since_0_3{deduplication} = sub {
+    my $windowed = queue(deduplicationWindowSeconds => 3600,
+                         contentBasedDeduplication => \1);
+    my $plain = queue();
+    my $send_all = sub {
+        map { expect($_, 201)->{messages}[0] }
+            $windowed->post('/messages', { body => 'a', deduplicationId => 'id' }),
+            $windowed->post('/messages', { body => 'hashed' }),
+            $plain->post('/messages', { body => 'a' },
+                         headers => { 'Idempotency-Key' => 'key' });
+    };
+    my @ids = map { $_->{messageId} } $send_all->();
+
+    $windowed->ack($windowed->drain);
+    view($windowed->path);
+
+    return sub {
+        is_deeply([map { $_->{duplicate} && $_->{messageId} } $send_all->()], \@ids,
+                  'an id, a body and an idempotency key are duplicates');
+        $windowed->send('new');
+        is(bodies($windowed->drain, $plain->drain), 'new a', 'none is stored again');
+    };
+};
+
+# Returns the status of a send, followed by any error code.
+
+sub send_outcome {
+    my ($queue, $body) = @_;
+    my ($message) = grouped($queue->is('kind'), $body);
+    my $response = $queue->post('/messages', ref $message ? $message : { body => $body });
+
+    return join ' ', $response->{status}, $response->{json}{error} // ();
+}
+
+for my $kind (qw/standard fifo/) {
+    $since_0_3{"$kind-failure-reasons"} = sub {
+        my ($queue, $dead) = queue_pair($release, $kind, client => $client,
+                                        project => 'acme/shop');
+        my $text = qq{a:1,2;"3"\n};
+
+        $queue->send(grouped($kind, qw/a b/));
+
+        my ($rejected, $failed) = $queue->receive(maxMessages => 2);
+
+        $queue->dead_letter($text, $rejected);
+        $queue->fail(600, "later $text", $failed);
+        view($queue->path('/messages'), $dead->path('/messages'));
+
+        return sub {
+            is(reason($dead->receive), "worker: $text", "a dead letter's reason");
+            is($queue->visibility(0, $failed), 'ok', 'a handle with a reason');
+            like(reason($dead->receive(waitSeconds => 20)), qr/: later \Q$text\E\z/,
+                 'the reason follows its message to the dead-letter queue');
+        };
+    };
+
+    $since_0_3{"$kind-backlog-limit"} = sub {
+        my $queue = queue(kind => $kind, maxBacklog => 3);
+
+        $queue->send(grouped($kind, qw/a b/));
+
+        my @held = $queue->receive;
+
+        view($queue->path);
+
+        return sub {
+            is(send_outcome($queue, 'c'), 201, 'the last message fits');
+            is(send_outcome($queue, 'd'), '429 queue_full', 'the limit applies');
+            $queue->ack(@held);
+            is(send_outcome($queue, 'd'), 201, 'an ack frees capacity');
+        };
+    };
+}
+
+$since_0_3{'project-limit'} = sub {
+    my ($name) = @_;
+    my $queue = queue(project => "acme/$name");
+    my $large = 'x' x 200_000;
+
+    wait_for { send_outcome($queue, $large) eq '201' } for 1, 2;
+
+    return sub {
+        is(send_outcome($queue, $large), '429 project_limit', 'the memory limit applies');
+        is($client->post($queue->path =~ s{/\w+\z}{}r, { name => 'second' })
+               ->{json}{error}, 'project_limit', 'so does the queue limit');
+        $queue->post('/purge', {});
+        ok(wait_for(sub { send_outcome($queue, $large) eq '201' }), 'a purge frees memory');
+    };
+};
+
+%scenarios = (%scenarios, %since_0_3) if release_at_least('0.3.0');
+
 sub run_scenarios {
     my ($round, $writer, $get_reader) = @_;
 
     %views = ();
+    $release_wrote = defined $writer->{module};
     $site->route_to($writer);
 
     my %checks = map { $_ => $scenarios{$_}->("$round-$_") } sort keys %scenarios;
@@ -463,13 +613,11 @@ sub run_scenarios {
         # A node that starts applies the settings of its declared queues.
 
         if ($path =~ m{^$project/queues(?:/inbox)?$}) {
-            delete $_->{updatedAt} for grep { $_->{name} eq 'inbox' }
+            delete $_->{updatedAt} for grep { $_->{name} =~ /^(?:inbox|verified)$/ }
                                        map { @{ $_->{queues} // [$_] } } @pair;
         }
 
-        @pair = reverse @pair if !$writer->{module};
-        is_deeply([differences(@pair, qr/AgeSeconds$|timeLag/i)], [],
-                  "$round: GET $path");
+        is_compatible(@pair, qr/AgeSeconds$|timeLag/i, "$round: GET $path");
     }
 
     subtest("$round: $_", $checks{$_}) for sort keys %checks;
@@ -501,8 +649,7 @@ for my $nodes ([$release, $current], [$current, $release]) {
        'a long poll gets a message from the other version');
 }
 
-my $traffic = NgxQueues::Traffic->new(queue(visibilityTimeoutSeconds => 2),
-                                      at => [$release->client, $current->client]);
+my $traffic = NgxQueues::Traffic->new(queue(), at => [$release->client, $current->client]);
 
 ok($traffic->run(60, sub { $traffic->stored > 300 }), 'traffic through both versions');
 $traffic->finish;

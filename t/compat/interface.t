@@ -10,12 +10,12 @@ use File::Find 'find';
 use List::Util 'uniq';
 use Test::More;
 
-use NgxQueues::Process 'slurp';
-use NgxQueues::Release qw/release_dir differences/;
+use NgxQueues::Process qw/slurp spurt temp_dir/;
+use NgxQueues::Release qw/release_dir release_at_least differences/;
 
 my $site = NgxQueues::Release->new;
 my $release = $site->server;
-my $current = $site->current;
+my $current = $site->current(accept => '');
 
 sub still_there {
     my ($what, $old, $new) = @_;
@@ -26,19 +26,38 @@ sub still_there {
     return is(join(' ', grep { !$exists{$_} } uniq @$old), '', $what);
 }
 
+# Returns a C file after it has expanded the macros that it defines itself.
+
+sub preprocessed {
+    my ($text) = @_;
+    my $file = temp_dir() . '/table.c';
+
+    spurt($file, $text =~ s/^#include .*//mgr);
+    system(split(' ', $ENV{CC} || 'cc'), qw/-E -P/, $file, '-o', "$file.i") == 0
+        or die "cannot preprocess $file\n";
+
+    return slurp("$file.i") =~ s/"\s+"//gr;
+}
+
+# Macros write the rows of some tables of routes and errors.
+
 sub source {
     my ($top) = @_;
-    my $text = slurp("$top/ngx_queues_module.c");
+    my @files = slurp("$top/ngx_queues_module.c");
 
-    find(sub { $text .= slurp($_) if /\.[ch]\z/ }, "$top/src");
+    find(sub { push @files, slurp($_) if /\.(?:[ch]|proto)\z/ }, "$top/src");
 
-    return $text;
+    return join '', @files, map { preprocessed($_) }
+                            grep { /^#define \w+_(?:route|code)\(/m } @files;
 }
 
 my @sources = map { source($_) } release_dir(), $NgxQueues::Process::top;
 my %declarations = (
     'directives and variables' => qr/\{ ngx_string\("(queues_\w+)"\)/,
-    'error codes' => qr/\{ ([45]\d\d, ngx_string\("\w+"\))/,
+    'error codes' => qr/\{ ([45]\d\d, ngx_string\("[\w.]+"\))/,
+    release_at_least('0.2.0') ? (
+        'SQS actions' => qr/ngx_queues_sqs_action\("(\w+)"/,
+        'gRPC methods' => qr/ rpc (\w+)\(/) : (),
 );
 
 for my $what (sort keys %declarations) {
@@ -51,7 +70,8 @@ still_there('make targets',
 
 # Each route, for a resource that does not exist, with a body that is not valid
 
-my @routes = $sources[0] =~ m{\{ NGX_HTTP_([A-Z]+),\s+ngx_string\(([^)]+)\)}g;
+my @routes = $sources[0]
+    =~ m{\{ NGX_HTTP_([A-Z]+)(?:\|NGX_QUEUES\w+)?,\s+ngx_string\(([^)]+)\)}g;
 my %prefixes = $sources[0] =~ m{#define (\w+)[\s\\]+("/.*")}g;
 
 cmp_ok(@routes / 2, '>', 80, 'the routes are found');
@@ -61,12 +81,22 @@ while (my ($method, $path) = splice @routes, 0, 2) {
     $path =~ tr/" \n//d;
     $path =~ s/\{\w+\}/missing/g;
 
+    # A pop creates its log, which only the first delete would find.
+
+    $release->client->delete($path) if $method eq 'DELETE';
+
     my @responses = map {
         +{ %{ $_->client->request($method, $path, $method =~ /^P/ ? [] : undef) }
            {qw/status json/} }
     } $release, $current;
 
     delete $_->{json} for $path eq '/metrics' ? @responses : ();
+
+    # Other findings depend on the machine's load.
+
+    @$_ = grep { $_->{check} eq 'no_aof' } @$_
+        for map { $_->{json}{findings} // () } $path =~ /diagnostics/ ? @responses : ();
+
     is_deeply([differences(@responses, qr/^(?:message|error|requestId|timestamp)$/)],
               [], "$method $path");
 }
@@ -116,6 +146,32 @@ logs messages orders
 logs delete orders --yes
 END
 
+push @script, split /\n/, <<'END' if release_at_least('0.3.0');
+queues create dead
+queues create jobs --dead-letter-queue dead --max-receive-count 5
+queues update jobs --max-backlog 10 --deduplication-window 1h
+send jobs hello --attribute source=shop --deduplication-id a
+send jobs hello --attribute source=shop --deduplication-id a
+send jobs later --delay 1d
+peek jobs --state delayed
+receive jobs --visibility-timeout 10m
+dead-letter HANDLE --reason broken
+messages search dead hello
+messages reasons dead
+messages export dead
+messages retry dead --match hello
+messages delete jobs --match later --state delayed --yes
+receive jobs --visibility-timeout 10m
+change-visibility HANDLE --visibility-timeout 0 --reason busy
+drain jobs
+queues list --counts
+queues redrive dead
+queues purge jobs --yes
+subscriptions create jobs --url https://hooks.example.com/jobs --paused --retry 5s,5m --rate 9/1m
+queues delete jobs --yes
+queues delete dead --yes
+END
+
 sub run_script {
     my ($node, $version) = @_;
     my $queuectl = $site->queuectl($node, $version);
@@ -133,7 +189,7 @@ sub run_script {
 
 my $expected = run_script($release, 'release');
 my $volatile = qr/(?:^id|Ids?|_id|At|Time|andle|Secret|AgeSeconds|estMessage|Timestamp)$
-                  | ^(?:queue|subscription)$/x;
+                  | ^(?:queue|subscription|ezgh\.deadLetterSourceQueue)$/x;
 
 for my $pairing ([$current, 'release'], [$current, 'current'], [$release, 'current']) {
     is_deeply([differences($expected, run_script(@$pairing), $volatile)], [],

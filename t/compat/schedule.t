@@ -11,7 +11,8 @@ use Test::More;
 use NgxQueues::Queue;
 use NgxQueues::Release;
 
-my $site = NgxQueues::Release->new;
+my $site = NgxQueues::Release->new(redis => { clock => 1 });
+my $redis = $site->server->redis;
 my $node = $site->current(workers => 1);
 my $current = $node->client;
 my $queue = NgxQueues::Queue->new($site->server);
@@ -21,9 +22,12 @@ my ($cancelled) = $queue->send({ at => $current },
                                map { { body => $_, delaySeconds => 86400 } } qw/a b/);
 
 $queue->post('/messages/import', { messages => [{ body => 'AA==', attributes => \%attributes,
-    deliverAt => strftime('%FT%TZ', gmtime(time + 2)) }] }, at => $current);
+    deliverAt => strftime('%FT%TZ', gmtime(time + 600)) }] }, at => $current);
 
-my @received = $queue->receive(maxMessages => 10, waitSeconds => 20);
+is(scalar $queue->drain, 0, 'none is received early');
+$redis->advance(600);
+
+my @received = $queue->receive(maxMessages => 10);
 
 is_deeply([map { $_->{attributes} } @received], [\%attributes], 'only the due one is received');
 is($queue->ack(@received), 'ok', 'and acknowledged');
@@ -38,6 +42,6 @@ $queue->send({ body => 'c', delaySeconds => 900 });
 is($current->patch($queue->path, { retentionSeconds => 600 })->{status}, 200,
    "but not after the release's purge");
 
-is(join("\n", $site->server->redis->check), '', 'the invariants hold');
+is(join("\n", $redis->check), '', 'the invariants hold');
 
 done_testing;

@@ -8,7 +8,8 @@ package NgxQueues::Example;
 #                     'queues.example.com');
 #     $e->sh('Set up');                  the README's commands under that heading
 #     $e->redis('redis.conf', ping => ['-s', "$e->{dir}/run/redis/redis.sock"]);
-#     $e->nginx('nginx.conf');           or with name => 'a': one of several
+#     $e->nginx('nginx.conf');           or with name => 'a': one of several;
+#                                        start => 0 only writes its file
 #     my $said = $e->sh('Try it');
 #     my $r = $e->curl('https://queues.example.com/…', '-d', '{}');
 #     # { status, version, seconds, head, body, json }; later(…) gives a sub instead
@@ -314,7 +315,7 @@ sub nginx {
 
     spurt("$dir/etc/nginx/$name.conf", $text);
 
-    $self->nginx_start($name);
+    $self->nginx_start($name) if $options{start} // 1;
 }
 
 sub nginx_start {

@@ -2,7 +2,7 @@ package NgxQueues::Release;
 
 # Nodes of a released commit ("make release-build") and of the current build
 # on one Redis, with all APIs and a push endpoint. The release is 0.1.0, unless
-# a file in t/compat/0.2.0 repeats the test with run_against('0.2.0').
+# a file in t/compat/VERSION repeats the test with run_against('VERSION').
 #
 #     my $site = NgxQueues::Release->new;      an NgxQueues::Push; its server
 #                                              runs the release
@@ -17,20 +17,30 @@ use parent 'NgxQueues::Push';
 
 use Exporter 'import';
 use JSON::PP ();
+use version ();
 
 use NgxQueues::Cli;
 use NgxQueues::Process ();
 
-our @EXPORT_OK = qw/release_dir release_version run_against differences/;
+our @EXPORT_OK = qw/release_dir release_module release_version release_at_least
+                    run_against differences/;
 
 my $release_version = '0.1.0';
 
 sub release_version { return $release_version }
 
+sub release_at_least {
+    my ($version) = @_;
+
+    return version->parse($release_version) >= version->parse($version);
+}
+
 sub release_dir {
     return "$NgxQueues::Process::top/build/release"
            . ($release_version eq '0.1.0' ? '' : "-$release_version");
 }
+
+sub release_module { return release_dir() . '/build/ngx_queues_module.so' }
 
 # Runs the file in t/compat that has the name of the calling test.
 
@@ -50,7 +60,7 @@ sub new {
     my ($class, %options) = @_;
 
     return $class->SUPER::new(
-        module => release_dir() . '/build/ngx_queues_module.so',
+        module => release_module(),
         locations => <<'END', %options);
 location /             { queues_api; }
 location /v1/projects/ { queues_pubsub_api acme; }
