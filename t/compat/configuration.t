@@ -1,0 +1,194 @@
+#!/usr/bin/perl
+
+# Configurations of the release load in the current build, without a new warning:
+# its examples, and one that has every directive and parameter.
+
+use strict;
+use warnings;
+
+use Test::More;
+
+use NgxQueues::Example;
+use NgxQueues::Jwt;
+use NgxQueues::Process qw/slurp spurt/;
+use NgxQueues::Release qw/release_dir release_module release_at_least/;
+use NgxQueues::Server;
+
+plan skip_all => 'the release lacks these directives' if !release_at_least('0.3.0');
+
+my $example = NgxQueues::Example->new('release', from => release_dir() . '/docs/examples',
+                                      replace => { 'redis.internal' => '127.0.0.1' });
+my $etc = $example->dir . '/etc/nginx';
+my $secret = 'c2VjcmV0' x 8;
+my %files = ('queues.secret' => $secret, 'redis.password' => $secret,
+             'queues.keys' => 'a' x 64 . ' admin * *',
+             map { $_ => "admin $secret admin * *" } qw/queues.sqs guides.sqs/);
+
+spurt("$etc/$_", "$files{$_}\n", oct 600) for keys %files;
+spurt("$etc/tls/internal-ca.pem", slurp($example->{tls}->ca));
+$example->certificate('etc/nginx/tls/fullchain.pem', 'etc/nginx/tls/privkey.pem',
+                      'queues.example.com');
+
+my $server = NgxQueues::Server->new(redis => 0, queues => 0, start => 0, locations => '');
+
+# $write puts a configuration for the given module into the server's folder.
+
+sub loads {
+    my ($name, $write) = @_;
+    my ($old, $new) = map {
+        $write->($_);
+
+        my ($loaded, $output) = $server->test_configuration;
+
+        { loaded => $loaded, output => $output, warnings => $output =~ s/.*\[warn\]//g };
+    } release_module(), $ENV{NGX_QUEUES_MODULE};
+
+    ok($old->{loaded}, "$name: the release loads it") or diag($old->{output});
+    ok($new->{loaded} && $new->{warnings} <= $old->{warnings},
+       "$name: so does the current build") or diag($new->{output});
+
+    return;
+}
+
+sub loads_in_http {
+    my ($name, $text) = @_;
+
+    $text = $example->text($text) =~ s/\blisten\s+127\.0\.0\.1:\K(\d+)/$example->port($1)/ger;
+
+    return loads($name, sub { $server->configure(module => $_[0], http => $text) });
+}
+
+for my $file (qw{one-server/nginx.conf tls-http2/nginx.conf two-hosts/nginx.conf
+                 several-nodes/node.conf})
+{
+    loads($file, sub {
+        local $ENV{NGX_QUEUES_MODULE} = $_[0];
+
+        $example->nginx($file, start => 0);
+        spurt($server->dir . '/nginx.conf', slurp("$etc/nginx.conf"));
+    });
+}
+
+loads_in_http('the Debian files', join '', map {
+    slurp(release_dir() . "/docs/examples/debian/$_.conf")
+} qw/queues guides/);
+
+spurt("$etc/oidc.pem", slurp(NgxQueues::Jwt->rsa->{file} . '.key'), oct 600);
+
+my $complete = <<'END';
+queues_redis 127.0.0.1:26379 127.0.0.1:26380 127.0.0.1:26381;
+queues_redis_mode sentinel=queues;
+queues_redis_user queues;
+queues_redis_password_file /etc/nginx/redis.password;
+queues_redis_sentinel_user queues;
+queues_redis_sentinel_password_file /etc/nginx/redis.password;
+queues_redis_database 3;
+queues_redis_connect_timeout 2s;
+queues_redis_timeout 10s;
+queues_redis_replicas 1 500ms;
+queues_redis_accept no_aof no_maxmemory memory_high slow_disk no_replica_wait
+                    few_replicas replica_lag global_keys;
+queues_redis_tls on;
+queues_redis_tls_name redis.example.com;
+queues_redis_trusted_certificate /etc/nginx/tls/internal-ca.pem;
+queues_redis_certificate /etc/nginx/tls/fullchain.pem;
+queues_redis_certificate_key /etc/nginx/tls/privkey.pem;
+
+queues_secret_file /etc/nginx/queues.secret;
+queues_api_keys /etc/nginx/queues.keys;
+queues_sqs_credentials /etc/nginx/queues.sqs;
+queues_jwt_key /etc/nginx/queues.secret;
+queues_jwt_issuer https://login.example.com;
+queues_jwt_audience queues;
+queues_jwt_leeway 30s;
+queues_jwt_roles_claim groups;
+queues_oidc_key /etc/nginx/oidc.pem;
+queues_oidc_issuer https://queues.example.com;
+
+queues_push on;
+queues_push_allow_address 10.0.0.0/8 127.0.0.1;
+queues_push_allow_host hooks.example.com ~\.example\.org$;
+queues_push_allow_port 443 8000-8999;
+queues_push_allow_localhost on;
+queues_push_trusted_certificate /etc/nginx/tls/internal-ca.pem;
+queues_push_max_deliveries 100;
+queues_push_header_prefix Acme;
+
+queues_zone queues 4m;
+queues_worker_buffer_limit 256m;
+queues_queen_max_atomic_items 1000;
+queues_queen_max_atomic_size 8m;
+queues_pubsub_max_delivery_attempts 1000;
+queues_pubsub_max_fanout 10000;
+queues_pubsub_max_fanout_size 64m;
+queues_pubsub_max_ordered_snapshot 1000;
+queues_project_limit * memory=256m queues=1000;
+queues_project_limit acme/* queues=10;
+queues_project_limit acme/shop off;
+queues_rate_limit queue=200/s organization=1000/s burst=400;
+
+queues_queue acme/shop/failed retention=14d;
+queues_queue acme/shop/ordered fifo content_deduplication=on push=jobs batch_size=5
+             retry=off push_rate=off;
+queues_queue acme/shop/inbox visibility_timeout=1m receive_wait=20s delay=1s
+             max_message_size=1m max_backlog=1000 deduplication_window=1h
+             dead_letter=failed max_receives=5 push=app push_timeout=10s
+             max_concurrency=5 retry=5s,5m,2h push_rate=5/10s;
+
+queues_signature github github secret_file=/etc/nginx/queues.secret;
+queues_signature shopify shopify secret_file=/etc/nginx/queues.secret;
+queues_signature slack slack secret_file=/etc/nginx/queues.secret;
+queues_signature standard standard secret_file=/etc/nginx/queues.secret;
+queues_signature svix svix secret_file=/etc/nginx/queues.secret;
+queues_signature stripe stripe secret_file=/etc/nginx/queues.secret tolerance=10m;
+queues_signature token token secret_file=/etc/nginx/queues.secret header=X-Token;
+queues_signature meta meta secret_file=/etc/nginx/queues.secret
+                 verify_token_file=/etc/nginx/queues.secret;
+queues_signature twilio twilio secret_file=/etc/nginx/queues.secret
+                 url=https://queues.example.com;
+queues_signature hmac hmac secret_file=/etc/nginx/queues.secret header=X-Signature
+                 algorithm=sha512 encoding=base64 prefix=v1=;
+
+server {
+    listen 127.0.0.1:8080;
+
+    location /v1/organizations/ { queues_api control live; }
+    location /v1/receipts/ { queues_api receipts; }
+    location / { queues_api all; }
+    location /api/v1/ { queues_queen_api acme/shop; }
+    location /v1/projects/ { queues_pubsub_api acme; }
+    location /sqs { queues_sqs_api acme/shop unenforced=store; }
+    location /.well-known/ { queues_oidc_discovery; }
+    location /dashboard { queues_dashboard /queues; }
+    location = /healthz { queues_health; }
+    location = /metrics { queues_metrics queues=100 project=acme/shop; queues_auth off; }
+    location = /ordered { queues_enqueue acme/shop/ordered group_id=$arg_group; }
+    location = /inbox {
+        queues_enqueue acme/shop/inbox request verify=stripe header=Cookie
+                       attribute=source:$arg_source delay=$arg_delay
+                       deduplication_id=$arg_id status=200 body=ok type=text/plain;
+    }
+    location = /_app { internal; queues_push_target app acme/shop/inbox unwrap; return 204; }
+    location = /_jobs { internal; queues_push_target jobs acme/* other/*; return 204; }
+    location = /_urls { internal; queues_push_url_log; }
+}
+END
+
+loads_in_http('a cluster', <<'END');
+queues_redis 127.0.0.1:7000 127.0.0.1:7001;
+queues_redis_mode cluster;
+queues_redis_replicas all 500ms node_timeout=5s;
+queues_secret_file /etc/nginx/queues.secret;
+END
+
+loads_in_http('a Redis URL', <<'END');
+queues_redis "redis://queues:sesame@127.0.0.1:6379/3";
+queues_secret_file /etc/nginx/queues.secret;
+END
+
+is(join(' ', grep { $complete !~ /\b$_\b/ }
+             slurp(release_dir() . '/docs/directives.md') =~ /^Syntax: `(\w+)/mg),
+   '', 'the complete configuration has every directive of the release');
+loads_in_http('the complete configuration', $complete);
+
+done_testing;
