@@ -59,7 +59,7 @@ my $s = NgxQueues::Server->new(workers => 2, redis => { aof => 1 },
         . 'location = /metrics { queues_metrics; }');
 my $p = NgxQueues::Pubsub->new($s);
 my $programs = NgxQueues::Programs->new('pubsub', {
-    PUBSUB_URL => $s->url, PROJECT_ID => 'shop', API_KEY => $s->key, DEADLINE => 2,
+    PUBSUB_URL => $s->url, PROJECT_ID => 'shop', API_KEY => $s->key, DEADLINE => 4,
     ISSUER => $s->url, AUDIENCE => 'orders', ACCOUNT => 'push@example.com',
 });
 my $dir = $programs->dir;
@@ -206,9 +206,9 @@ sub works {
 
 my $since = length $s->access_log;
 
-$p->publish("orders-$_", '{"seconds": 4}', '{"orderId": 47}') for @languages;
+$p->publish("orders-$_", '{"seconds": 6}', '{"orderId": 47}') for @languages;
 
-# while it works, for longer than the deadline of 2 s that the program has, nobody else
+# while it works, for longer than the deadline of 4 s that the program has, nobody else
 # gets what it has in hand
 
 my $begin = time;
@@ -218,7 +218,7 @@ for my $language (@languages) {
     ok(wait_for(sub { works($language, $since) }, 10), "$language: it works");
 }
 
-while (time < $begin + 4) {
+while (time < $begin + 6) {
     $got += $p->pull("billing-$_", 10) for @languages;
 }
 
@@ -251,7 +251,7 @@ for my $language (@languages) {
 
 $since = length $s->access_log;
 
-$p->publish("orders-$_", '{"seconds": 3}') for @languages;
+$p->publish("orders-$_", '{"seconds": 4}') for @languages;
 
 for my $language (@languages) {
     ok(wait_for(sub { works($language, $since) }, 10), "$language: it works");

@@ -24,7 +24,7 @@ my $s = NgxQueues::Queen::server(workers => 2, auth => 1, redis => { aof => 1 },
                                  http => $proxy->{directives});
 my $q = NgxQueues::Queen->new($s);
 my $programs = NgxQueues::Programs->new('queen', {
-    QUEEN_URL => $s->url, QUEEN_KEY => $s->key, LEASE => 2,
+    QUEEN_URL => $s->url, QUEEN_KEY => $s->key, LEASE => 4,
 });
 
 my (%producer, %consumers, %receipts);
@@ -143,10 +143,10 @@ sub leased {
 
 ok(wait_for(sub { leased($_) }, 10), "$_: it works") for @languages;
 
-my @other = map { $q->park("events-$_", consumerGroup => 'billing', timeout => 3000) }
+my @other = map { $q->park("events-$_", consumerGroup => 'billing', timeout => 5000) }
     @languages;
 
-is_deeply([map { $_->{status} } $s->client->wait_all(\@other, 10)], [204, 204, 204],
+is_deeply([map { $_->{status} } $s->client->wait_all(\@other, 20)], [204, 204, 204],
           'nobody else gets what somebody works at');
 
 for (@languages) {

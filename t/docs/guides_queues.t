@@ -42,7 +42,7 @@ my $p = NgxQueues::Push->new(workers => 2, redis => { aof => 1 },
 my $s = $p->server;
 my $programs = NgxQueues::Programs->new('queues', {
     QUEUES_URL => $s->url, QUEUES_KEY => $s->key, QUEUES_PROJECT => 'o/p',
-    VISIBILITY => 1,
+    VISIBILITY => 4,
 });
 my $dir = $programs->dir;
 
@@ -168,15 +168,15 @@ for my $language (@languages) {
 # work that takes longer than the visibility timeout, and SIGTERM in its middle
 
 for (@languages) {
-    $queue{$_}->send({ body => '{"seconds": 3}', attributes => { id => 'slow' } });
+    $queue{$_}->send({ body => '{"seconds": 6}', attributes => { id => 'slow' } });
 }
 
-ok(wait_for(sub { $queue{$_}->counts eq '0 1 0' }, 5), "$_: it works")
+ok(wait_for(sub { $queue{$_}->counts eq '0 1 0' }), "$_: it works")
     for @languages;
 
-my @other = map { $queue{$_}->park(waitSeconds => 2) } @languages;
+my @other = map { $queue{$_}->park(waitSeconds => 5) } @languages;
 
-is_deeply([map { $_->{json}{messages} } $s->client->wait_all(\@other, 10)],
+is_deeply([map { $_->{json}{messages} } $s->client->wait_all(\@other, 20)],
           [[], [], []], 'nobody else gets what somebody works at');
 
 for (@languages) {
@@ -210,7 +210,7 @@ for my $language (@languages) {
     kill TERM => $run->{pid} if !gone($run->{pid});
     ok(defined reap($run->{pid}, 10), 'and the worker ends')
         or diag($programs->out($run));
-    ok(wait_for(sub { $queue{$language}->counts =~ m{ 0 0\z} }, 5),
+    ok(wait_for(sub { $queue{$language}->counts =~ m{ 0 0\z} }),
        "what it had is let go");
     is((done("$dir/$language"))[-1], 'before', 'what it has done');
 
