@@ -10,6 +10,7 @@ use List::Util 'pairs';
 use Test::More;
 
 use NgxQueues::Server;
+use NgxQueues::Settings 'extra_settings';
 use NgxQueues::Sqs;
 use NgxQueues::Wait;
 
@@ -74,6 +75,7 @@ sub attributes {
         VisibilityTimeout => 30, MaximumMessageSize => 2**20,
         MessageRetentionPeriod => 345_600, ReceiveMessageWaitTimeSeconds => 0,
         SqsManagedSseEnabled => 'false',
+        (map { @$_{qw/sqs sqs_default/} } grep { $_->{sqs_default} } extra_settings()),
         map { ("ApproximateNumberOfMessages$_" => 0) } '', qw/NotVisible Delayed/,
     }, 'defaults');
     is_deeply($sqs->call(GetQueueAttributes => @queue), {}, 'no names');
