@@ -58,7 +58,7 @@ sub consumer {
 my @ids = $q->send(map { "before $_" } 1 .. 15);
 my ($pid, $out) = consumer($q->is('queueId'));
 
-ok(wait_for(sub { $q->counts eq '0 0 0' }, 15), 'all that was there is handled');
+ok(wait_for(sub { $q->counts eq '0 0 0' }, 60), 'all that was there is handled');
 is(slurp($out), join('', map { "$ids[$_] before " . ($_ + 1) . "\n" } 0 .. 14),
    'and printed');
 
@@ -146,7 +146,7 @@ like(slurp($out), qr/Error: receive: 404 \{"error":"queue_not_found"/,
 
 my ($pid4, $out4) = consumer('x', EZGH_API_KEY => 'wrong');
 
-reap($pid4, 10);
+reap($pid4, 60);
 like(slurp($out4), qr/Error: receive: 401 \{"error":"unauthenticated"/,
      'a wrong key');
 

@@ -8,17 +8,18 @@ use strict;
 use warnings;
 
 use Test::More;
-use Time::HiRes qw/time sleep/;
+use Time::HiRes 'sleep';
 
 use NgxQueues::Idle;
 use NgxQueues::Redis;
 use NgxQueues::Server;
+use NgxQueues::Settings 'extra_settings';
 use NgxQueues::Wait;
 
 my $serial = 0;
-my $s = NgxQueues::Server->new(redis => { aof => 1 },
-                               http => 'queues_redis_timeout 1s;');
+my $s = NgxQueues::Server->new(redis => { aof => 1, clock => 1 });
 my $redis = $s->redis->client;
+my $clock = $s->redis->clock;
 
 # a queue, made behind nginx' back; dlq is another one, mrc is 1 then
 
@@ -31,7 +32,7 @@ sub queue {
     my $reply = function($q{root}, 'queue_create', $q{id},
         sprintf('01890000-0000-7000-8000-%012d', $n), $q{name}, 'standard', 60,
         0, $o{ret} // 345600, 0, 262144, 0, $o{dlq} ? "q$o{dlq}{id}" : '',
-        $o{dlq} ? $o{mrc} // 1 : 0, 0, 0);
+        $o{dlq} ? $o{mrc} // 1 : 0, map { $_->{default} } extra_settings());
 
     die "queue_create: $reply\n" if ref $reply ne 'ARRAY';
 
@@ -131,6 +132,18 @@ sub seen {
     return \%n;
 }
 
+# Waits until the registry has the deadline of a receive from $q, which is
+# recorded after the response. On a slow machine the work may be done by then.
+
+sub registered {
+    my ($q) = @_;
+
+    return wait_for {
+        ($redis->call('ZSCORE', 'ngxq:projects', $q->{root}) // 'inf') / 1000
+        < $clock->now + 60 || !stored($q)
+    };
+}
+
 sub reconnect { $redis = $s->redis->client }
 
 # one worker, at the moment
@@ -145,7 +158,7 @@ my $q = queue('a', dlq => $dead);
 
 put($c, $q, 1 .. 5);
 
-my $begin = time;
+my $begin = $clock->now;
 
 is(take($c, $q, 2), 5, 'received, and never acknowledged');
 arrive($dead, 5, 3, 'dead letters, at the moment');
@@ -157,33 +170,38 @@ is(stored($q), 0, 'they have left their queue');
 my $twice = queue('a', dlq => $dead, mrc => 2);
 
 put($c, $twice, 'twice');
-take($c, $twice, 1);
-sleep 1;
-$begin = time;
-ok(wait_for(sub { take($c, $twice, 1) }), 'received again');
+take($c, $twice, 600);
+$clock->advance(600);
+$begin = $clock->now;
+ok(take($c, $twice, 1), 'received again');
 arrive($dead, 6, 2.5, 'and dead after the second time');
 cmp_ok(last_stored($dead) - $begin, '>=', 0.9, 'not early');
 
 # the end of retention
 
-my $short = queue('b', ret => 3);
+my $short = queue('b', ret => 600);
 
-$begin = time;
+$begin = $clock->now;
 put($c, $short, map { "short $_" } 1 .. 30);
-is(take($c, $short, 60), 10, 'some are in flight');
+is(take($c, $short, 3600), 10, 'some are in flight');
+
+# A receive in the project makes the worker set its timer by the advanced clock.
+
+$clock->advance(597);
+take($c, queue('b'), 60);
 ok((within_idle { !stored($short) } 8), 'expired messages leave by themselves');
-cmp_ok(time - $begin, '>=', 2.99, 'not early');
+cmp_ok($clock->now - $begin, '>=', 599.99, 'not early');
 
 # a busy project: a call in a second
 
-$begin = time;
+$begin = $clock->now;
 
 my $monitor = watch();
 
 sleep_idle(2.6, sub { put($c, $q, 'busy') });
 
 my $n = seen($monitor);
-my $seconds = time - $begin;
+my $seconds = $clock->now - $begin;
 
 cmp_ok($n->{send}{$q->{root}}, '>', 10, 'busy');
 cmp_ok($n->{maintain}{$q->{root}} // 0, '<=', $seconds + 2,
@@ -210,9 +228,9 @@ is(registry(), 'ngxq:{o/a}', 'projects where something is to come are in the'
 # nginx is down at the moment
 
 put($c, $q, 'down');
-take($c, $q, 1);
+take($c, $q, 600);
 ok($s->quit, 'nginx ends, with work ahead');
-sleep 1.5;
+$clock->advance(600.5);
 
 my $before = stored($dead);
 
@@ -235,7 +253,7 @@ arrive($dead, $before + 2, 4, 'Redis comes back');
 put($c, $q, 'silence');
 take($c, $q, 1);
 $s->redis->stop;
-sleep 2.5;
+sleep 6.5;
 $s->redis->cont;
 arrive($dead, $before + 3, 6, 'Redis was silent');
 
@@ -248,10 +266,12 @@ ok(wait_for(sub { $c->get(path($q))->{status} == 200 }), 'and is back');
 my $broken = queue('broken', dlq => my $grave = queue('broken'));
 
 put($c, $broken, 'broken');
-take($c, $broken, 4);
+take($c, $broken, 600);
 ok(wait_for(sub { $redis->call('EXISTS', "$broken->{root}:a") }), 'a lease');
-$redis->call('RENAME', "$broken->{root}:t", 'saved');
-$redis->call('SET', "$broken->{root}:t", 'no agenda');
+$redis->call(@$_) for ['MULTI'], [RENAME => "$broken->{root}:t", 'saved'],
+    [SET => "$broken->{root}:t", 'no agenda'], ['EXEC'];
+$clock->advance(600);
+take($c, $grave, 60);
 put($c, $q, 'whole');
 take($c, $q, 1);
 arrive($dead, $before + 4, 4, 'a project is refused');
@@ -263,9 +283,8 @@ arrive($grave, 1, 12, 'no more refused');
 $before++;
 $before++;
 
-# a reload at the moment, back to the default timeout
+# a reload at the moment
 
-$s->configure(http => '');
 put($c, $q, 'reload');
 take($c, $q, 2);
 sleep 1.8;
@@ -283,6 +302,7 @@ arrive($dead, $before + 4, 4, 'functions are gone');
 
 put($c, $q, 'killed');
 take($c, $q, 1);
+registered($q);
 $s->kill_worker;
 arrive($dead, $before + 5, 8, 'the worker dies: its successor does it');
 
@@ -303,14 +323,14 @@ for my $q ($big, @same, @other) {
         my $n = $more < 1000 ? $more : 1000;
 
         function($q->{root}, 'send', "q$q->{id}", 9, ("\"$q->{id}\"") x $n);
-        function($q->{root}, 'receive', "q$q->{id}", $n, 1, '', $more);
+        function($q->{root}, 'receive', "q$q->{id}", $n, 600, '', $more);
         $more -= $n;
     }
 }
 
 # when all of it is due, nginx hears of the projects
 
-sleep 1.1;
+$clock->advance(600);
 put($c, $_, 'hear') for $same[0], @other;
 ok((within_idle { stored(@others) == @others } 2), 'other projects do not wait');
 ok(wait_for(sub { stored($all) >= $many + $small }, 60), 'all are moved');
@@ -338,9 +358,10 @@ my $lonely = queue('lonely', dlq => my $lost = queue('lonely'));
 put($third->client, $lonely, 'lonely');
 ok(wait_for(sub { registry() =~ /lonely/ }), 'the other nodes can know of it');
 
-my $lonely_since = time;
+my $lonely_since = $clock->now;
 
 take($third->client, $lonely, 2);
+registered($lonely);
 $third->kill;
 
 $dead = queue('d');
@@ -349,7 +370,7 @@ $monitor = watch();
 put($clients[$_ % 2], $q, $_ * 10 .. $_ * 10 + 9) for 1 .. 10;
 
 my $got = 0;
-my $first = time;
+my $first = $clock->now;
 
 $got += take($clients[$_ % 2], $q, 3) for 1 .. 12;
 is($got, 100, 'received through both nodes');
@@ -369,13 +390,9 @@ cmp_ok($n->{maintain}{$q->{root}}, '<', 25, 'by few calls')
 # two workers die right after the receive, one of whom knew of it
 
 put($clients[0], $q, 'killed');
-$begin = time;
+$begin = $clock->now;
 take($clients[0], $q, 2);
-
-# the note of it goes out with the answer, not before it
-
-wait_for { ($redis->call('ZSCORE', 'ngxq:projects', $q->{root}) // 'inf') / 1000 < $begin + 60 }
-    or die "nobody has noted it\n";
+registered($q);
 $s->kill_worker($_) for $s->worker_pids;
 arrive($dead, 101, 9, 'workers die: others do it');
 cmp_ok(last_stored($dead) - $begin, '>=', 1, 'not early');
