@@ -64,6 +64,8 @@ static ngx_str_t  fuzz_ref = ngx_string("orders");
 
 ngx_rbtree_t           ngx_event_timer_rbtree;
 volatile ngx_msec_t    ngx_current_msec;
+ngx_uint_t             ngx_exiting;
+sig_atomic_t           ngx_terminate;
 
 
 void
