@@ -298,16 +298,16 @@ ngx_queues_redis_reply_array(const redisReadTask *task,
         return NULL;
     }
 
-    if (nelts) {
-        elts = ngx_queues_redis_reply_alloc(task, reply, size);
-        if (elts == NULL) {
-            return NULL;
-        }
+    /* an empty array has a pointer too: adding 0 to NULL is undefined */
 
-        ngx_memzero(elts, size);
-        reply->elts = elts;
+    elts = ngx_queues_redis_reply_alloc(task, reply, size ? size : 1);
+    if (elts == NULL) {
+        return NULL;
     }
 
+    ngx_memzero(elts, size);
+
+    reply->elts = elts;
     reply->nelts = nelts;
 
     return reply;

@@ -199,7 +199,7 @@ ngx_queues_decode_reply(ngx_queues_store_call_t *call,
 
     if (reply->type == NGX_QUEUES_REDIS_ARRAY) {
         decoder.pos = reply->elts;
-        decoder.end = reply->nelts ? reply->elts + reply->nelts : reply->elts;
+        decoder.end = reply->elts + reply->nelts;
     }
 
     result->reply = ngx_pcalloc(reply->pool, call->function->reply->size);
