@@ -30,26 +30,6 @@ fuzz_is_short(ngx_str_t *id)
 }
 
 
-/* an unsigned column may be decimal text */
-
-static uint64_t
-fuzz_unsigned(ngx_queues_redis_reply_t *elt)
-{
-    char      *text;
-    uint64_t   n;
-
-    if (elt->type == NGX_QUEUES_REDIS_INTEGER) {
-        return (uint64_t) elt->integer;
-    }
-
-    text = fuzz_string(&elt->str);
-    n = strtoull(text, NULL, 10);
-    free(text);
-
-    return n;
-}
-
-
 /* from an element on, to the end */
 
 static void

@@ -342,8 +342,8 @@ fuzz_result(void *data, ngx_queues_store_result_t *result)
     case 'x':
         extended = result->reply;
 
-        fuzz_assert(extended->renewed == (uint64_t) elts[0].integer
-                    && extended->deadline == (uint64_t) elts[1].integer);
+        fuzz_assert(extended->renewed == fuzz_unsigned(&elts[0])
+                    && extended->deadline == fuzz_unsigned(&elts[1]));
         break;
     }
 }

@@ -34,23 +34,6 @@ fuzz_projects(ngx_queues_store_known_t *known)
 }
 
 
-/* an unsigned number may also come as decimal text */
-
-static uint64_t
-fuzz_column(ngx_queues_redis_reply_t *elt)
-{
-    uint64_t  n;
-
-    if (elt->type == NGX_QUEUES_REDIS_INTEGER) {
-        return elt->integer;
-    }
-
-    fuzz_assert(ngx_queues_base_decimal_parse(&elt->str, &n) == NGX_OK);
-
-    return n;
-}
-
-
 static void
 fuzz_metrics_queues(ngx_queues_store_scrape_t *metrics)
 {
@@ -62,17 +45,17 @@ fuzz_metrics_queues(ngx_queues_store_scrape_t *metrics)
 
     fuzz_assert(fuzz_call.reply->nelts == 9 + 3 * metrics->largest.nelts
                                           + 12 * metrics->queues.nelts);
-    fuzz_assert(metrics->queue_count == fuzz_column(&elts[1])
-                && metrics->totals.expired == fuzz_column(&elts[2])
-                && metrics->totals.dead_lettered == fuzz_column(&elts[3])
-                && metrics->totals.dropped == fuzz_column(&elts[4]));
-    fuzz_assert(fuzz_call.told == (fuzz_column(&elts[5]) != 0));
+    fuzz_assert(metrics->queue_count == fuzz_unsigned(&elts[1])
+                && metrics->totals.expired == fuzz_unsigned(&elts[2])
+                && metrics->totals.dead_lettered == fuzz_unsigned(&elts[3])
+                && metrics->totals.dropped == fuzz_unsigned(&elts[4]));
+    fuzz_assert(fuzz_call.told == (fuzz_unsigned(&elts[5]) != 0));
 
     fuzz_assert(metrics->bytes == elts[6].integer);
 
     /* only an unfinished measurement makes something due */
 
-    fuzz_assert(fuzz_call.notes == (fuzz_column(&elts[7]) != 0));
+    fuzz_assert(fuzz_call.notes == (fuzz_unsigned(&elts[7]) != 0));
     fuzz_call.notes = 0;
 
     elts += 9 + 3 * metrics->largest.nelts;
@@ -86,11 +69,11 @@ fuzz_metrics_queues(ngx_queues_store_scrape_t *metrics)
                     && queue->counts.in_flight == elts[3].integer
                     && queue->counts.delayed == elts[4].integer
                     && queue->counts.oldest == elts[5].integer
-                    && queue->totals.sent == fuzz_column(&elts[6])
-                    && queue->totals.acknowledged == fuzz_column(&elts[7])
-                    && queue->totals.expired == fuzz_column(&elts[8])
-                    && queue->totals.dead_lettered == fuzz_column(&elts[9])
-                    && queue->totals.dropped == fuzz_column(&elts[10]));
+                    && queue->totals.sent == fuzz_unsigned(&elts[6])
+                    && queue->totals.acknowledged == fuzz_unsigned(&elts[7])
+                    && queue->totals.expired == fuzz_unsigned(&elts[8])
+                    && queue->totals.dead_lettered == fuzz_unsigned(&elts[9])
+                    && queue->totals.dropped == fuzz_unsigned(&elts[10]));
 
         elts += 12;
     }

@@ -70,6 +70,27 @@ fuzz_segment(ngx_str_t *raw, ngx_str_t *segment)
 }
 
 
+/* the decoded length of the text before its last colon, or -1 without one */
+
+static ssize_t
+fuzz_verb(ngx_str_t *raw)
+{
+    ssize_t  i, colon, escapes;
+
+    colon = raw->len - 1;
+
+    while (colon >= 0 && raw->data[colon] != ':') {
+        colon--;
+    }
+
+    for (i = 0, escapes = 0; i < colon; i++) {
+        escapes += (raw->data[i] == '%');
+    }
+
+    return colon - 2 * escapes;
+}
+
+
 static ngx_int_t
 fuzz_split(ngx_str_t *raw, ngx_queues_base_path_t *path)
 {
@@ -109,6 +130,7 @@ fuzz_split(ngx_str_t *raw, ngx_queues_base_path_t *path)
         rc = fuzz_segment(&piece, segment);
 
         path->nsegments++;
+        path->verb = fuzz_verb(&piece);
 
         len -= piece.len;       /* 0: no slash was taken */
         free(piece.data);
@@ -241,6 +263,14 @@ fuzz_expected(ngx_queues_base_path_t *path, ngx_str_t *template,
             goto done;
         }
 
+        /* a verb starts at the last segment's last unescaped colon */
+
+        if (*literal == ':'
+            && (i < path->nsegments || path->verb != (ssize_t) (s->len - len)))
+        {
+            goto done;
+        }
+
         if (literal != piece) {
             captures->data = s->data;
             captures->len = s->len - len;
@@ -310,6 +340,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     if (rc == NGX_OK) {
         fuzz_assert(path.nsegments == expected.nsegments);
+        fuzz_assert(path.verb == expected.verb);
         p = buf;
 
         for (i = 0; i < path.nsegments; i++) {

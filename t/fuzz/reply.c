@@ -115,6 +115,7 @@ fuzz_write_reply(fuzz_output_t *out, ngx_queues_redis_reply_t *reply,
     default:
         fuzz_assert(reply->type == NGX_QUEUES_REDIS_ARRAY);
         fuzz_assert(reply->nelts <= NGX_QUEUES_REDIS_MAX_ELTS);
+        fuzz_assert(reply->elts != NULL);
         fuzz_write_number(out, '*', reply->nelts);
 
         for (i = 0; i < reply->nelts; i++) {

@@ -70,29 +70,6 @@ fuzz_sent(ngx_queues_store_result_t *result)
 }
 
 
-/* the codec also reads an unsigned number from decimal text */
-
-static uint64_t
-fuzz_unsigned(ngx_queues_redis_reply_t *elt)
-{
-    char      *text, *p;
-    uint64_t   n;
-
-    if (elt->type == NGX_QUEUES_REDIS_INTEGER) {
-        fuzz_assert(elt->integer >= 0);
-        return (uint64_t) elt->integer;
-    }
-
-    p = text = fuzz_string(&elt->str);
-    n = fuzz_decimal(&p);
-
-    fuzz_assert(*p == '\0');
-    free(text);
-
-    return n;
-}
-
-
 /* of queues that start with these elements */
 
 static void

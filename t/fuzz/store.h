@@ -40,6 +40,7 @@ typedef struct {
     ngx_queues_redis_done_pt   done;
     void                      *data;
     ngx_queues_redis_reply_t  *reply;
+    ngx_uint_t                 open;      /* a call awaits its reply */
     ngx_uint_t                 results;
     ngx_uint_t                 undone;
     ngx_uint_t                 told;      /* calls of push_note */
@@ -47,6 +48,7 @@ typedef struct {
     void                      *tell_data;
     ngx_uint_t                 durable;
     ngx_uint_t                 notes;     /* that something may be due */
+    ngx_uint_t                 limited;   /* the reply is PROJECTLIMIT */
     size_t                     sum;       /* of what was read */
 } fuzz_call_t;
 
@@ -188,6 +190,7 @@ ngx_queues_redis_call(const char *function, ngx_str_t *key, ngx_str_t *args,
         fuzz_look(function, args, nargs);
     }
 
+    fuzz_call.open = 1;
     fuzz_call.done = done;
     fuzz_call.data = data;
 
@@ -235,7 +238,7 @@ ngx_queues_store_known_scraped(ngx_str_t *root)
 void
 ngx_queues_store_maintain_note(ngx_str_t *root)
 {
-    fuzz_assert(fuzz_same(root, &fuzz_root));
+    fuzz_assert(fuzz_call.limited || fuzz_same(root, &fuzz_root));
 
     fuzz_call.notes++;
 }
@@ -279,6 +282,29 @@ fuzz_decimal(char **p)
     fuzz_assert(isdigit(**p));
 
     return strtoull(*p, p, 10);
+}
+
+
+/* the codec also reads an unsigned number from decimal text */
+
+static ngx_inline uint64_t
+fuzz_unsigned(ngx_queues_redis_reply_t *elt)
+{
+    char      *text, *p;
+    uint64_t   n;
+
+    if (elt->type == NGX_QUEUES_REDIS_INTEGER) {
+        fuzz_assert(elt->integer >= 0);
+        return (uint64_t) elt->integer;
+    }
+
+    p = text = fuzz_string(&elt->str);
+    n = fuzz_decimal(&p);
+
+    fuzz_assert(*p == '\0');
+    free(text);
+
+    return n;
 }
 
 
@@ -631,26 +657,28 @@ fuzz_input(const uint8_t *data, size_t size, u_char *operation,
 }
 
 
-/*
- * As src/redis does, the late reply of a call that timed out, too.  Returns
- * how many notes there should be.
- */
+/* The error needs a description.  A tab would begin a damage report instead. */
 
 static ngx_uint_t
-fuzz_answer(ngx_str_t *bytes, ngx_uint_t late)
+fuzz_is_project_limit(ngx_str_t *error)
+{
+    static const char  code[] = "PROJECTLIMIT ";
+
+    return error->len > strlen(code)
+           && memcmp(error->data, code, strlen(code)) == 0
+           && error->data[strlen(code)] != '\t';
+}
+
+
+/* Completes the open call with the next reply of the input. */
+
+static ngx_queues_redis_result_e
+fuzz_complete_call(ngx_queues_redis_reader_t *reader, ngx_uint_t late)
 {
     ngx_queues_redis_reply_t   *reply;
-    ngx_queues_redis_reader_t  *reader;
     ngx_queues_redis_result_e   rc;
 
-    if (late) {
-        fuzz_call.done(fuzz_call.data, NGX_QUEUES_REDIS_TIMEOUT, NULL);
-        fuzz_assert(fuzz_call.results == 1);
-    }
-
-    reader = ngx_queues_redis_reader_create(&fuzz_log);
-
-    if (ngx_queues_redis_reader_feed(reader, bytes->data, bytes->len) != NGX_OK
+    if (reader == NULL
         || ngx_queues_redis_reader_next(reader, &reply) != NGX_OK)
     {
         rc = NGX_QUEUES_REDIS_LOST;
@@ -668,11 +696,57 @@ fuzz_answer(ngx_str_t *bytes, ngx_uint_t late)
         rc = NGX_QUEUES_REDIS_OK;
     }
 
+    fuzz_call.limited = !late && rc == NGX_QUEUES_REDIS_APP
+                        && fuzz_is_project_limit(&reply->str);
+
+    fuzz_call.open = 0;
     fuzz_call.reply = reply;
     fuzz_call.done(fuzz_call.data, rc, reply);
 
+    /* maintenance finishes the measurement that such a rejection can begin */
+
+    if (fuzz_call.limited) {
+        fuzz_assert(fuzz_call.notes == 1);
+        fuzz_call.notes = 0;
+    }
+
     if (reply) {
         ngx_queues_redis_reply_free(reply);
+    }
+
+    return rc;
+}
+
+
+/*
+ * As src/redis does, the late reply of a call that timed out, too.  Returns
+ * how many notes there should be.
+ */
+
+static ngx_uint_t
+fuzz_answer(ngx_str_t *bytes, ngx_uint_t late)
+{
+    ngx_int_t                   fed;
+    ngx_queues_redis_reader_t  *reader;
+    ngx_queues_redis_result_e   rc;
+
+    if (late) {
+        fuzz_call.done(fuzz_call.data, NGX_QUEUES_REDIS_TIMEOUT, NULL);
+        fuzz_assert(fuzz_call.results == 1);
+    }
+
+    reader = ngx_queues_redis_reader_create(&fuzz_log);
+    fed = ngx_queues_redis_reader_feed(reader, bytes->data, bytes->len);
+
+    rc = fuzz_complete_call(fed == NGX_OK ? reader : NULL, late);
+
+    /* a rejected create or write can continue as a read */
+
+    while (fuzz_call.open) {
+        fuzz_assert(!late && rc != NGX_QUEUES_REDIS_OK
+                    && fuzz_call.results == 0);
+
+        (void) fuzz_complete_call(reader, 0);
     }
 
     /* up to more failures than there are tries; of other kinds no more */
