@@ -395,13 +395,22 @@ FUZZ_INCS := $(addprefix -I,$(BUILD)/objs src/base \
 install-fuzz:
 	@$(MISSING) build fuzz
 
-fuzz: $(addprefix $(BUILD)/fuzz/,$(FUZZ))
+fuzz: install-fuzz
+	@$(MAKE) --no-print-directory $(PARALLEL) $(addprefix $(BUILD)/fuzz/,$(FUZZ))
 	@BUILD='$(BUILD)' FUZZ_TIME='$(FUZZ_TIME)' t/fuzz/run $(FUZZ)
 
-$(BUILD)/fuzz/%: t/fuzz/%.c $(wildcard t/fuzz/*.h src/*/*.[ch] src/*/*/*.[ch]) \
+FUZZ_OBJECTS := $(patsubst %.c,$(BUILD)/fuzz/objs/%.o, \
+                           $(wildcard src/base/*/*.c) t/lib/pool.c)
+
+$(FUZZ_OBJECTS): $(BUILD)/fuzz/objs/%.o: %.c \
+                 $(wildcard src/base/*.h src/base/*/*.h) \
                  $(BUILD)/objs/Makefile | install-fuzz
-	@mkdir -p $(BUILD)/fuzz
-	$(FUZZ_CC) $(FUZZ_CC_OPT) $(FUZZ_INCS) $< src/base/*/*.c t/lib/pool.c \
+	@mkdir -p $(@D)
+	$(FUZZ_CC) $(FUZZ_CC_OPT) $(FUZZ_INCS) -c $< -o $@
+
+$(BUILD)/fuzz/%: t/fuzz/%.c $(wildcard t/fuzz/*.h src/*/*.[ch] src/*/*/*.[ch]) \
+                 $(FUZZ_OBJECTS) | install-fuzz
+	$(FUZZ_CC) $(FUZZ_CC_OPT) $(FUZZ_INCS) $< $(FUZZ_OBJECTS) \
 	    -lcrypto -lhiredis -lprotobuf-c -lz -o $@
 
 
