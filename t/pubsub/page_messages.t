@@ -217,7 +217,7 @@ publish($id, 'x');
 is(ack($id, $m), '200 {}', 'exactly once: the first one');
 
 for my $late (\&ack, sub { modify($_[0], 10, $_[1]) }) {
-    is($late->($id, $m), $failed, 'a second one');
+    is($late->($id, $m), $invalid, 'a second one');
 
     my ($info) = grep { $_->{'@type'} =~ /ErrorInfo$/ }
         @{ $r->{json}{error}{details} };
@@ -233,8 +233,8 @@ publish($id, 'y', 'z');
 my ($y, $z) = pull($id, 2);
 
 ack($id, $y);
-is(ack($id, $y, $z), $failed, 'one of two');
-is(modify($id, 0, $z), $failed, 'the other one was acknowledged');
+is(ack($id, $y, $z), $invalid, 'one of two');
+is(modify($id, 0, $z), $invalid, 'the other one was acknowledged');
 
 # of a push subscription
 
