@@ -82,6 +82,7 @@ my @cases = (
     ['expirationPolicy', {}, expirationPolicy => { ttl => '2678400s' }],
     ['expirationPolicy.ttl', { expirationPolicy => { ttl => '86400s' } },
      expirationPolicy => { ttl => '86400s' }],
+    ['expirationPolicy.ttl', {}, expirationPolicy => {}],
     ['retryPolicy', {}, retryPolicy => undef],
     ['retryPolicy', { retryPolicy => {} },
      retryPolicy => { minimumBackoff => '10s', maximumBackoff => '600s' }],
