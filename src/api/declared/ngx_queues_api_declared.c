@@ -260,9 +260,12 @@ ngx_queues_api_declared_differs(ngx_queues_api_declared_t *declared,
         }
     }
 
-    /* a stored dead-letter queue is a UUID, which only Redis can compare */
+    /*
+     * A stored dead-letter queue is a UUID, which only Redis can compare.  The
+     * update also writes the copy of the window, which version 0.3.0 omits.
+     */
 
-    return declared->dead_letter
+    return declared->dead_letter || wanted->deduplication_window > 0
            || ngx_queues_api_differs(wanted->by_content, stored->by_content);
 }
 

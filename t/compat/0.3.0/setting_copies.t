@@ -12,6 +12,7 @@ use Test::More;
 use NgxQueues::Process ();
 use NgxQueues::Queue;
 use NgxQueues::Server;
+use NgxQueues::Wait;
 
 my $release = NgxQueues::Server->new(module =>
     "$NgxQueues::Process::top/build/release-0.3.0/build/ngx_queues_module.so");
@@ -52,6 +53,17 @@ $queue->client->patch($queue->path, { deduplicationWindowSeconds => 0 });
 is(outcome($current, '', deduplicationId => 'a'), 400,
    'a window that the release has removed is not used');
 is(window_after_loss(), 0, 'nor restored');
+
+# An idle queue gets its copy from its declaration.
+
+$queue->client->patch($queue->path, { deduplicationWindowSeconds => 600 });
+
+$node->configure(http => 'queues_queue o/p/q1 deduplication_window=10m;');
+$node->reload;
+$current = $node->client;
+
+wait_for { $queue->redis->call('HGET', $queue->key, 'dd') };
+is(window_after_loss(), 600, 'a declared window is restored');
 
 $node->finish;
 $release->finish;
