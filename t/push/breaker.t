@@ -6,6 +6,7 @@
 use strict;
 use warnings;
 
+use List::Util 'min';
 use Test::More;
 
 use NgxQueues::Endpoint;
@@ -123,13 +124,14 @@ for my $kind (qw/standard fifo/) {
 
 my $arrivals = 0;
 
-# The last interval between requests, once three of them were probe intervals.
+# The shorter of the last two intervals between requests, once three of them
+# were probe intervals. One stall cannot lengthen both.
 
 sub probe_interval {
     my @times = map { $_->{time} } $_[0]->requests;
     my @intervals = map { $times[$_] - $times[$_ - 1] } 1 .. $#times;
 
-    return 3 <= grep({ $_ > 0.9 } @intervals) ? $intervals[-1] : 0;
+    return 3 <= grep({ $_ > 0.9 } @intervals) ? min(@intervals[-2, -1]) : 0;
 }
 
 # A stall can look like a probe, so each interval is kept once it has grown.
