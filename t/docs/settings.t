@@ -10,18 +10,10 @@ use warnings;
 use Test::More;
 
 use NgxQueues::Process 'slurp';
+use NgxQueues::Settings 'settings';
 
 my $top = $NgxQueues::Process::top;
-my $table = slurp("$top/src/store/queue/ngx_queues_store_settings.h");
-my @settings;
-
-while ($table =~ /^ +row\((.*?)\)/gms) {
-    my %setting;
-
-    @setting{qw/id column field json sqs conf unit min max default sqs_default/}
-        = $1 =~ /(\w+)/g;
-    push @settings, \%setting;
-}
+my @settings = settings();
 
 cmp_ok(scalar @settings, '>=', 5, 'the table is read');
 
