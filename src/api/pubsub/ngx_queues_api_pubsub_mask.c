@@ -142,7 +142,7 @@ ngx_queues_api_mask_has_keys(ngx_queues_base_mask_t *mask,
     for (i = 0; i < other->nkeys; i++) {
 
         for (k = 0; k < mask->nkeys; k++) {
-            if (ngx_queues_text_equal(&mask->keys[k], &other->keys[i])) {
+            if (ngx_queues_same_name(&mask->keys[k], &other->keys[i])) {
                 break;
             }
         }

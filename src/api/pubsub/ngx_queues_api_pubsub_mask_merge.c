@@ -78,7 +78,7 @@ ngx_queues_api_labels_find(ngx_queues_api_labels_t *labels, ngx_str_t *key)
     ngx_uint_t  i;
 
     for (i = 0; i < labels->n; i++) {
-        if (ngx_queues_text_equal(&labels->items[i].key, key)) {
+        if (ngx_queues_same_name(&labels->items[i].key, key)) {
             return &labels->items[i];
         }
     }

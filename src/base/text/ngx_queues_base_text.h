@@ -25,9 +25,6 @@
     ((text)->len == ngx_strlen(string)                                        \
      && ngx_memcmp((text)->data, string, ngx_strlen(string)) == 0)
 
-#define ngx_queues_text_equal(a, b)                                           \
-    ((a)->len == (b)->len && ngx_memcmp((a)->data, (b)->data, (a)->len) == 0)
-
 #define ngx_queues_text_is_nocase(text, string)                               \
     ((text)->len == ngx_strlen(string)                                        \
      && ngx_strncasecmp((text)->data, (u_char *) (string), (text)->len) == 0)
