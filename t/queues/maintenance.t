@@ -11,9 +11,9 @@ use Test::More;
 use Time::HiRes 'sleep';
 
 use NgxQueues::Idle;
+use NgxQueues::Manifest;
 use NgxQueues::Redis;
 use NgxQueues::Server;
-use NgxQueues::Settings 'extra_settings';
 use NgxQueues::Wait;
 
 my $serial = 0;
@@ -29,10 +29,10 @@ sub queue {
     my $n = ++$serial;
     my %q = (id => sprintf('q%011d', $n), name => "n$n",
              project => $project, root => "ngxq:{o/$project}");
-    my $reply = function($q{root}, 'queue_create', $q{id},
-        sprintf('01890000-0000-7000-8000-%012d', $n), $q{name}, 'standard', 60,
-        0, $o{ret} // 345600, 0, 262144, 0, $o{dlq} ? "q$o{dlq}{id}" : '',
-        $o{dlq} ? $o{mrc} // 1 : 0, map { $_->{default} } extra_settings());
+    my $reply = function($q{root}, 'queue_create', NgxQueues::Manifest::new_queue(
+        id => $q{id}, uuid => sprintf('01890000-0000-7000-8000-%012d', $n),
+        name => $q{name}, visibility => 60, retention => $o{ret},
+        $o{dlq} ? (dead_letter => "q$o{dlq}{id}", max_receives => $o{mrc} // 1) : ()));
 
     die "queue_create: $reply\n" if ref $reply ne 'ARRAY';
 

@@ -64,7 +64,7 @@ subtest 'a failed first call' => sub {
 
     $r->call(qw/DEL fault/);
 
-    is(f('queue_get', "q$queue")->[0], $queue, 'a later call succeeds');
+    is(named('queue_get', "q$queue")->{id}, $queue, 'a later call succeeds');
     like(f('subscription_get', 'qk00000000001'), qr/^QUEUES NOSUB /,
          'the module that failed is complete');
     is(f('queue_delete', "q$queue"), 1, 'and its hooks are set');

@@ -146,8 +146,8 @@ subtest 'the Queues API does not find them' => sub {
     is(f('ack', @$m{qw(q gen token handle)}), '0', 'ack');
     is(f('visibility', @$m{qw(q gen token)}, 0, $m->{handle}), '0', 'visibility');
     is(acks('pull', $m), '1', 'but its own');
-    is(shown(f('queue_create', $q, uuid(1), 'gcp.sub.s', 'standard', 30, 0, 600, 0, 1024,
-               0, '', 0, 0, 0)), 'QUEUES IDTAKEN', 'their ids are taken');
+    is(shown(f('queue_create', new_queue($q, 1, 'gcp.sub.s'))),
+       'QUEUES IDTAKEN', 'their ids are taken');
     sound('all is well');
 };
 

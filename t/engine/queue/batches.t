@@ -148,7 +148,7 @@ subtest 'the end of visibility' => sub {
     put($p, '', 1 .. 10) for 1 .. 150;
     my @t = map { take($p, 10, 100); token() } 1 .. 150;
     ends($p, $_) for @t;
-    is(f('queue_count', "q$p")->[14], 1, 'not all of them in one count');
+    is(count_of($p)->{more}, 1, 'not all of them in one count');
     is(counts($p), '1500 0 0', 'but in two');
     for (1 .. 150) { take($p, 10, 0) }
     is(counts($p), '1500 0 0', 'all single ones');
@@ -375,9 +375,7 @@ subtest 'references' => sub {
     my @q = map { create("many$_") } 1 .. 1200;
     is(scalar(grep { (split / /, f('send', "nmany$_", 1, 'x'))[0]
                      ne $q[$_ - 1] } (1 .. 1200) x 2), 0, 'many');
-    my $s = $r->call('HGET', "ngxq:{acme/shop}:h:$c", 's');
-    f('queue_create', $c, uuid(serial() - 1200), 'ref', 'standard',
-      (split /:/, $s)[9 .. 11, 8, 7], 0, '', 0, 0, 0);
+    f('queue_create', new_queue($c, serial() - 1200, 'ref', max_bytes => 1024));
     f('queue_purge', 'nref');
     like(f('send', 'nref', 1, 'x'), qr/^$c 2 /, 'in the one project');
     is($r->call('XLEN', "ngxq:{acme/other}:m:$c:2"), 1, 'stored there');

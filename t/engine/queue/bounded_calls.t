@@ -67,7 +67,10 @@ sub most {
 
 my @maintain = (sub { $_[0][1] == 0 }, 'maintain', 'w', 10);
 
-sub count_of { (sub { $_[0][14] }, 'queue_count', "q$_[0]") }
+sub counting {
+    return (sub { NgxQueues::Manifest::named('queue_count', $_[0])->{more} },
+            'queue_count', "q$_[0]");
+}
 
 
 for my $kind ('standard', 'fifo') {
@@ -92,7 +95,7 @@ for my $kind ('standard', 'fifo') {
 
             elapse(300);
 
-            my $most = $by eq 'count' ? most([$q[0]], count_of($q[0]))
+            my $most = $by eq 'count' ? most([$q[0]], counting($q[0]))
                      : $by eq 'work' ? most(\@q, @maintain)
                      : most([$q[0]], sub { $_[0][3] > 0 }, 'receive', "q$q[0]",
                             10, 150, 0, 12345);
@@ -123,7 +126,7 @@ for my $kind ('standard', 'fifo') {
                 for @q;
             elapse(300);
 
-            my $most = $by eq 'count' ? most([$q[0]], count_of($q[0]))
+            my $most = $by eq 'count' ? most([$q[0]], counting($q[0]))
                                       : most(\@q, @maintain);
 
             # whole nodes of a stream go at once

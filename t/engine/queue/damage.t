@@ -103,10 +103,14 @@ sub build {
 
 sub check_reads {
     my ($lost) = @_;
-    my $list = must('queue_list', '', '', 10);
+    my $list = sub {
+        my $page = named('queue_list', '', @_);
 
-    is("@$list[3, 19, 35]", 'dead main other', 'all queues are listed');
-    is("@{ must('queue_list', '', 'dead', 1) }[0, 3]", '1 main', 'by page');
+        return join ' ', $page->{more}, map { $_->{name} } @{ $page->{queues} };
+    };
+
+    is($list->('', 10), '0 dead main other', 'all queues are listed');
+    is($list->('dead', 1), '1 main', 'by page');
     is(scalar @{ must('subscription_list', '', '', 10) },
        $lost =~ /:s:/ ? 28 : 55, 'the remaining subscriptions are listed');
     is(scalar @{ must('subscription_list', '', '', 1) }, 28, 'by page');

@@ -137,7 +137,7 @@ both('what moves is what it was' => sub {
     my @m = get($q, 1);
     elapse(300);
     is(counts($q), '0 0 0', 'moved');
-    is(f('queue_count', "q$dead")->[18], 0, 'it is new there');
+    is(count_of($dead)->{oldest}, 0, 'it is new there');
     $reply = f('receive', "q$dead", 1, '', '', 7);
 
     if ($fifo) {
@@ -173,7 +173,7 @@ both('where nobody receives' => sub {
     elapse(300);
     tend();
     is(counts($dead), '1 0 0', 'after its visibility');
-    is(f('queue_count', "q$q")->[14], 0, 'and the counts say so');
+    is(count_of($q)->{more}, 0, 'and the counts say so');
 
     post($q, 'b', 'c');
     my @m = get($q, 10, 43200);
@@ -290,16 +290,17 @@ both('policies' => sub {
     like(f('queue_update', "q$q", 'dlq', 'nnone', 'mrc', 1), qr/NODLQ/, 'none');
     like(queue('x', dlq => $other), qr/DLQKIND/, 'likewise at creation');
     like(queue('x', dlq => 'zzz'), qr/NODLQ/, 'likewise');
-    is(f('queue_get', "q$q")->[10], '', 'nothing is changed');
-    is(f('queue_count', "q$dead")->[19], 0, 'a source of nobody');
+    is(named('queue_get', "q$q")->{dead_letter}, '', 'nothing is changed');
+    is(count_of($dead)->{sources}, 0, 'a source of nobody');
 
     post($q, 'a');
     get($q, 10) && elapse(300) for 1 .. 3;
     is(counts($q), '1 0 0', 'without a policy it stays');
     get($q, 10);
-    my $s = f('queue_update', "q$q", 'dlq', 'ndead', 'mrc', 2);
-    is("@$s[10, 11]", f('queue_get', "q$dead")->[1] . ' 2', 'told by its UUID');
-    is(f('queue_count', "q$dead")->[19], 1, 'a source');
+    my $s = named('queue_update', "q$q", 'dlq', 'ndead', 'mrc', 2);
+    is("@$s{qw(dead_letter max_receives)}",
+       named('queue_get', "q$dead")->{uuid} . ' 2', 'told by its UUID');
+    is(count_of($dead)->{sources}, 1, 'a source');
     is(counts($q), '0 1 0', 'it is in flight');
     elapse(300);
     tend();
@@ -322,24 +323,24 @@ both('policies' => sub {
     tend();
     is(counts($q), '1 0 0', 'no policy, no move');
     is(seen(get($q, 10)), 'c:3', 'and once more');
-    is(f('queue_count', "q$dead")->[19], 0, 'a source of nobody');
+    is(count_of($dead)->{sources}, 0, 'a source of nobody');
     is(f('queue_delete', "q$dead"), 1, 'it may go');
     sound('sound');
 
     # two sources
     $dead = queue('dead');
     my @s = map { queue("s$_", dlq => $dead, mrc => 1, vt => 150) } 1 .. 2;
-    is(f('queue_count', "q$dead")->[19], 2, 'two sources');
+    is(count_of($dead)->{sources}, 2, 'two sources');
     post($_, 'x') for @s;
     get($_, 1) for @s;
     elapse(300);
     tend();
     is(counts($dead), '2 0 0', 'of both');
     f('queue_delete', "q$s[0]");
-    is(f('queue_count', "q$dead")->[19], 1, 'one is deleted');
+    is(count_of($dead)->{sources}, 1, 'one is deleted');
     f('queue_purge', "q$s[1]");
     f('queue_purge', "q$dead");
-    is(f('queue_count', "q$dead")->[19], 1, 'a purge changes nothing of that');
+    is(count_of($dead)->{sources}, 1, 'a purge changes nothing of that');
     sound('sound');
 });
 

@@ -286,16 +286,16 @@ subtest 'retention' => sub {
     my $before = 3100;
 
     while (1) {
-        my $c = f('queue_count', "q$q");
+        my $c = count_of($q);
         my $now = $r->call('XLEN', key('m', $q, 2))
                   + $r->call('XLEN', key('z', $q, 2));
         ok($before - $now <= 1000, 'at most a thousand');
         $before = $now;
-        last if !$c->[14] || ++$calls > 10;
+        last if !$c->{more} || ++$calls > 10;
     }
 
     is(counts($q), '0 0 0', "all gone after $calls more calls");
-    is(f('queue_count', "q$q")->[18], -1, 'no oldest');
+    is(count_of($q)->{oldest}, -1, 'no oldest');
 
     # receive alone gets there too
     put($q, '', 1 .. 300);
@@ -307,7 +307,7 @@ subtest 'retention' => sub {
     $got .= bodies((take($q, 1))[1] // ()) for 1 .. 10;
     is($got, 'x', 'each receive sweeps some');
     sound('sound');
-    ok(f('queue_count', "q$q")->[18] < 200, 'age');
+    ok(count_of($q)->{oldest} < 200, 'age');
     f('queue_delete', "q$q");
     hints();
 };

@@ -621,13 +621,13 @@ subtest 'retention' => sub {
     is(shown(sort { $a->{group} cmp $b->{group} } get($q, 10)),
        'anew bnew cnew enew', 'what is young, though the front was in flight');
     is(counts($q), '0 4 0', 'counts');
-    is(int(f('queue_count', "q$q")->[18] / 100), 3, 'age');
+    is(int(count_of($q)->{oldest} / 100), 3, 'age');
     sound('sound');
     elapse(300);
     is(counts($q), '0 0 0', 'in flight, all at once');
     is_deeply([ grep { /:$q:1$/ } @{ $r->call('KEYS', "$root:[^ci]:$q:*") } ], [],
               'nothing stays');
-    is(f('queue_count', "q$q")->[18], -1, 'no oldest');
+    is(count_of($q)->{oldest}, -1, 'no oldest');
     is((put_fifo($q, 'a', 9))[0][1], 5, 'numbers go on');
     sound('sound');
 
@@ -693,12 +693,12 @@ subtest 'large bodies' => sub {
     my ($calls, $before, $most) = (0, 13, 0);
 
     while ($calls++ < 20) {
-        my $c = f('queue_count', "q$q");
+        my $c = count_of($q);
         my $left = $r->call('HLEN', key('u', $q, 1));
 
         $most = $before - $left if $before - $left > $most;
         $before = $left;
-        last if !$c->[14];
+        last if !$c->{more};
     }
 
     ok($most >= 1, "up to $most in a call");
@@ -713,7 +713,7 @@ subtest 'large bodies' => sub {
     $q = fifo('large', ret => 600, max => 1048576, dlq => $dead, mrc => 1,
               vt => 150);
     put_fifo($q, "g$_", $big) for 1 .. 20;
-    ok(f('queue_count', "q$q")->[14] == 0, 'the oldest one is known at once');
+    ok(count_of($q)->{more} == 0, 'the oldest one is known at once');
     my $step = sub {
         my ($call) = @_;
         my ($most, $calls, $more) = (0, 0);
@@ -735,7 +735,7 @@ subtest 'large bodies' => sub {
     is(counts($dead), '10 0 0', 'which are all moved');
     elapse(300);
     put_fifo($q, 'g', 'young');
-    my $most_old = $step->(sub { f('queue_count', "q$q")->[14] });
+    my $most_old = $step->(sub { count_of($q)->{more} });
     ok($most_old <= 5, "at most $most_old old ones in a count");
     is(counts($q), '1 0 0', 'which are all gone');
     sound('sound');

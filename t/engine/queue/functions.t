@@ -86,48 +86,52 @@ subtest 'library' => sub {
 
 
 subtest 'create, get, update' => sub {
-    my $s = f('queue_create', 'aaaaaaaaaaaa', uuid(0), 'jobs', 'standard', 30,
-              5, 345600, 7, 262144, 0, '', 0, 0, 0);
+    my %settings = (kind => 'standard', visibility => 30, wait => 5,
+                    retention => 345600, delay => 7, max_bytes => 262144,
+                    by_content => 0, dead_letter => '', max_receives => 0);
+    my $s = named('queue_create', new_queue('aaaaaaaaaaaa', 0, 'jobs', %settings));
     my $now = time;
-    is(scalar @$s, 16, 'elements');
-    is_deeply([ @$s[0 .. 11] ],
-              [ 'aaaaaaaaaaaa', uuid(0), 'jobs', 'standard', 30, 5, 345600, 7,
-                262144, 0, '', 0 ], 'settings');
-    ok(abs($s->[12] - $now) < 3 + elapsed_ms() / 1000
-       && $s->[13] == $s->[12], 'times');
 
-    like(f('queue_create', 'bbbbbbbbbbbb', uuid(0), 'jobs', 'standard', (9) x 6, '', 0, 0, 0),
+    is_deeply([ @$s{qw(id uuid name)} ], [ 'aaaaaaaaaaaa', uuid(0), 'jobs' ],
+              'ids and name');
+    is_deeply({ %$s{ keys %settings } }, \%settings, 'settings');
+    ok(abs($s->{created} - $now) < 3 + elapsed_ms() / 1000
+       && $s->{updated} == $s->{created}, 'times');
+
+    like(f('queue_create', new_queue('bbbbbbbbbbbb', 0, 'jobs')),
          qr/^QUEUES EXISTS /, 'name taken');
-    like(f('queue_create', 'aaaaaaaaaaaa', uuid(0), 'other', 'standard', (9) x 6, '', 0, 0, 0),
+    like(f('queue_create', new_queue('aaaaaaaaaaaa', 0, 'other')),
          qr/^QUEUES IDTAKEN /, 'id taken');
     like(f('queue_create', 'aaaaaaaaaaaa'), qr/^QUEUES ARGUMENT /, 'too few');
 
-    is_deeply(f('queue_get', $_), $s, "by $_")
+    is_deeply(named('queue_get', $_), $s, "by $_")
         for 'qaaaaaaaaaaaa', 'njobs', 'uaaaaaaaaaaaa' . uuid(0);
     like(f('queue_get', $_), qr/^QUEUES NOQUEUE /, "not by $_")
         for 'qbbbbbbbbbbbb', 'nJobs', 'uaaaaaaaaaaaa' . uuid(1), 'n', '';
 
     my $a = create('que_cccccccccccc');
     my $b = create(uuid(77));
-    is(f('queue_get', 'qcccccccccccc')->[0], $a, 'name like an id');
-    is(f('queue_get', 'udddddddddddd' . uuid(77))->[0], $b, 'name like a UUID');
-    is(f('queue_get', 'uaaaaaaaaaaaa' . uuid(77))->[0], $b,
+    is(named('queue_get', 'qcccccccccccc')->{id}, $a, 'name like an id');
+    is(named('queue_get', 'udddddddddddd' . uuid(77))->{id}, $b, 'name like a UUID');
+    is(named('queue_get', 'uaaaaaaaaaaaa' . uuid(77))->{id}, $b,
        'name like a UUID with the short id of another');
 
     $r->call('HSET', key('q', 'aaaaaaaaaaaa'), 'ut', 1);
     $r->call('HSET', key('h', 'aaaaaaaaaaaa'), 'hx', 99, 't', 98);
-    $s = f('queue_update', 'njobs', 'vt', 1, 'wait', 2, 'delay', 0,
-           'max', 2000);
-    is_deeply([ @$s[4 .. 8] ], [ 1, 2, 345600, 0, 2000 ], 'updated');
-    ok(abs($s->[13] - $now) < 3 + elapsed_ms() / 1000, 'updated at');
+    $s = named('queue_update', 'njobs', 'vt', 1, 'wait', 2, 'delay', 0,
+               'max', 2000);
+    is_deeply([ @$s{qw(visibility wait retention delay max_bytes)} ],
+              [ 1, 2, 345600, 0, 2000 ], 'updated');
+    ok(abs($s->{updated} - $now) < 3 + elapsed_ms() / 1000, 'updated at');
     is(hot('aaaaaaaaaaaa', 'hx') . hot('aaaaaaaaaaaa', 't'), 9998, 'hx and t');
     f('queue_update', 'njobs', 'ret', 3600);
     is(hot('aaaaaaaaaaaa', 'hx') . hot('aaaaaaaaaaaa', 't'), '00', 'both anew');
     like(f('queue_update', 'njobs', @$_), qr/^QUEUES ARGUMENT /, "not @$_")
         for [ 'name', 'x' ], [ 'gen', 5 ], [ 'vt' ], [ 'vt', 9, 'kind', 'x' ],
             [ 'vt', 'x' ], [ 'max', '' ];
-    is(f('queue_get', 'njobs')->[4], 1, 'a refused update changes nothing');
-    is(scalar @{ f('queue_update', 'njobs') }, 16, 'nothing to update');
+    is(named('queue_get', 'njobs')->{visibility}, 1, 'a refused update changes nothing');
+    is_deeply(named('queue_update', 'njobs'), named('queue_get', 'njobs'),
+              'nothing to update');
 
     waits('aaaaaaaaaaaa');
     f('queue_update', 'njobs', 'vt', 3);
@@ -145,17 +149,20 @@ subtest 'list' => sub {
     my ($after, @got) = '';
 
     do {
-        my $l = f('queue_list', 'l', $after, 4);
-        my $more = shift @$l;
-        is(@$l % 16, 0, 'whole settings');
-        push @got, map { $l->[ $_ * 16 + 2 ] } 0 .. @$l / 16 - 1;
-        $after = $more ? $got[-1] : undef;
+        my $page = named('queue_list', 'l', $after, 4);
+        my @page = map { $_->{name} } @{ $page->{queues} };
+
+        is_deeply($page->{queues}, [ map { named('queue_get', "n$_") } @page ],
+                  'whole settings');
+        push @got, @page;
+        $after = $page->{more} ? $got[-1] : undef;
     } while defined $after;
 
     is("@got", join(' ', grep { /^l/ } @names), 'pages of a prefix');
-    is(f('queue_list', '', '', 100)->[0], 0, 'no more');
+    is(named('queue_list', '', '', 100)->{more}, 0, 'no more');
     is(scalar @{ f('queue_list', 'l', 'l9', 10) }, 1, 'after the last');
-    is(f('queue_list', 'l', 'L', 1)->[3], 'l-1', 'after before the prefix');
+    is(named('queue_list', 'l', 'L', 1)->{queues}[0]{name}, 'l-1',
+       'after before the prefix');
     is(scalar @{ f('queue_list', 'k', 'l', 10) }, 1, 'after past the prefix');
     is(scalar @{ f('queue_list', 'none', '', 10) }, 1, 'no such prefix');
     f('queue_delete', "n$_") for @names;
@@ -177,8 +184,8 @@ subtest 'delete and purge' => sub {
 
     my $d = create('dead');
     my $s = create('source', dlq => $d, mrc => 3);
-    is_deeply([ @{ f('queue_get', "q$s") }[10, 11] ], [ uuid(serial() - 1), 3 ],
-              'stored');
+    is_deeply([ @{ named('queue_get', "q$s") }{qw(dead_letter max_receives)} ],
+              [ uuid(serial() - 1), 3 ], 'stored');
     like(f('queue_delete', "q$d"), qr/^QUEUES INUSE /, 'in use');
     my $t = create('source2');
     f('queue_update', "q$t", 'dlq', "q$d") for 1, 2;
@@ -277,8 +284,8 @@ subtest 'rights' => sub {
     $admin->(\&retention, $q, 0);
     sleep 0.01;
     is(counts($q), '0 0 0', 'sweep');
-    is(scalar @{ f('queue_list', '', '', 100) } % 16, 1, 'list');
-    is(f('queue_update', "q$q", 'dlq', "q$d", 'ret', 60)->[10],
+    is(named('queue_list', 'rights', '', 100)->{queues}[0]{id}, $q, 'list');
+    is(named('queue_update', "q$q", 'dlq', "q$d", 'ret', 60)->{dead_letter},
        uuid(serial()), 'update');
     is(f('queue_purge', "q$q"), 1, 'purge');
     put($q, '', 'x');
@@ -317,10 +324,10 @@ subtest 'rights' => sub {
         is(f('queue_delete', "q$_"), 1, 'delete') for $q, $d;
     }
 
-    my @new = ('standard', 30, 0, 3600, 0, 1024, 0, '', 0, 0, 0, 'a' x 64, 'b' x 64);
-    is(f('queue_create', 'rrrrrrrrrrrr', uuid(800), 'once', @new)->[2], 'once',
-       'create, once');
-    is(f('queue_create', 'ssssssssssss', uuid(801), 'once', @new)->[0],
+    my @once = ('a' x 64, 'b' x 64);
+    is(named('queue_create', new_queue('rrrrrrrrrrrr', 800, 'once'), @once)->{name},
+       'once', 'create, once');
+    is(named('queue_create', new_queue('ssssssssssss', 801, 'once'), @once)->{id},
        'rrrrrrrrrrrr', 'and twice');
     f('queue_delete', 'nonce');
     is($user->call('FCALL', "${lib}_project_note", 1, 'ngxq:projects', $root,

@@ -202,7 +202,7 @@ my %do;
             $do{$name}->();
         }
 
-        do { $since->() } while f('queue_count', "q$q")->[14];
+        do { $since->() } while count_of($q)->{more};
         retention($q, 345600);
         $mark = undef;
     },

@@ -154,7 +154,7 @@ subtest 'fairness' => sub {
         ok(stored($big) > 2500, 'the large one is not');
         tend('w');
         is(stored($big), 0, 'but in the end');
-        is((f('queue_count', "q$dead"))->[15], 5200, 'all are moved');
+        is(count_of($dead)->{visible}, 5200, 'all are moved');
         sound('sound');
         none();
     }
@@ -260,44 +260,48 @@ subtest 'projects' => sub {
 
 subtest 'creation twice' => sub {
     my ($key, $hash, $other) = map { $_ x 64 } 'a', 'b', 'c';
-    my @o = ('standard', 30, 0, 3600, 0, 1024, 0, '', 0, 0, 0);
-    my $first = f('queue_create', 'aaaaaaaaaaaa', uuid(900), 'twice', @o, $key,
-                  $hash);
-    is(scalar @$first, 16, 'created');
-    is_deeply(f('queue_create', 'bbbbbbbbbbbb', uuid(901), 'twice', @o, $key,
-                $hash), $first, 'the same again: the same answer');
-    is(f('queue_get', 'qaaaaaaaaaaaa')->[2], 'twice', 'one queue');
+    my @again = new_queue('bbbbbbbbbbbb', 901, 'twice');
+    my @later = new_queue('cccccccccccc', 902, 'twice');
+
+    my $first = named('queue_create', new_queue('aaaaaaaaaaaa', 900, 'twice'),
+                      $key, $hash);
+    is_deeply($first, named('queue_get', 'ntwice'), 'created');
+    is_deeply(named('queue_create', @again, $key, $hash), $first,
+              'the same again: the same answer');
+    is(named('queue_get', 'qaaaaaaaaaaaa')->{name}, 'twice', 'one queue');
     like(f('queue_get', 'qbbbbbbbbbbbb'), qr/NOQUEUE/, 'and no other');
-    like(f('queue_create', 'bbbbbbbbbbbb', uuid(901), 'other', @o, $key, $other),
+    like(f('queue_create', new_queue('bbbbbbbbbbbb', 901, 'other'), $key, $other),
          qr/CONFLICT/, 'another body');
-    like(f('queue_create', 'bbbbbbbbbbbb', uuid(901), 'twice', @o),
-         qr/EXISTS/, 'no key');
-    like(f('queue_create', 'bbbbbbbbbbbb', uuid(901), 'twice', @o, $other,
-           $hash), qr/EXISTS/, 'another key');
-    is(ref f('queue_create', 'bbbbbbbbbbbb', uuid(901), 'third', @o, $other,
+    like(f('queue_create', @again), qr/EXISTS/, 'no key');
+    like(f('queue_create', @again, $other, $hash), qr/EXISTS/, 'another key');
+    is(ref f('queue_create', new_queue('bbbbbbbbbbbb', 901, 'third'), $other,
              $hash), 'ARRAY', 'a refused one is not kept');
+
     f('queue_update', 'ntwice', 'vt', 7);
-    is(f('queue_create', 'cccccccccccc', uuid(902), 'twice', @o, $key,
-         $hash)->[4], 30, 'the first answer, whatever came after');
+    is(named('queue_create', @later, $key, $hash)->{visibility}, 30,
+       'the first answer, whatever came after');
     f('queue_delete', 'ntwice');
-    is_deeply(f('queue_create', 'cccccccccccc', uuid(902), 'twice', @o, $key,
-                $hash), $first, 'also when it is deleted');
+    is_deeply(named('queue_create', @later, $key, $hash), $first,
+              'also when it is deleted');
     ok($r->call('TTL', "$root:j:$key") > 86300, 'for 24 hours');
     sound('sound');
+
     $r->call('DEL', "$root:j:$key");
-    is(f('queue_create', 'cccccccccccc', uuid(902), 'twice', @o, $key,
-         $hash)->[0], 'cccccccccccc', 'and not longer');
+    is(named('queue_create', @later, $key, $hash)->{id}, 'cccccccccccc',
+       'and not longer');
 
     # with a dead-letter queue
-    $o[7] = 'nthird';
-    $o[8] = 5;
-    $first = f('queue_create', 'dddddddddddd', uuid(903), 'source', @o, 'd' x 64,
-               $hash);
-    is("@$first[10, 11]", uuid(901) . ' 5', 'with a dead-letter queue');
-    is_deeply(f('queue_create', 'eeeeeeeeeeee', uuid(904), 'source', @o,
-                'd' x 64, $hash), $first, 'the same answer');
-    is(f('queue_count', 'nthird')->[19], 1, 'one source');
-    like(f('queue_create', 'eeeeeeeeeeee', uuid(904), 'x', @o, 'd' x 64),
+
+    my @policy = (dead_letter => 'nthird', max_receives => 5);
+
+    $first = named('queue_create', new_queue('dddddddddddd', 903, 'source', @policy),
+                   'd' x 64, $hash);
+    is("@$first{qw(dead_letter max_receives)}", uuid(901) . ' 5',
+       'with a dead-letter queue');
+    is_deeply(named('queue_create', new_queue('eeeeeeeeeeee', 904, 'source', @policy),
+                    'd' x 64, $hash), $first, 'the same answer');
+    is(named('queue_count', 'nthird')->{sources}, 1, 'one source');
+    like(f('queue_create', new_queue('eeeeeeeeeeee', 904, 'x', @policy), 'd' x 64),
          qr/ARGUMENT/, 'a key without hash');
     none();
 };

@@ -35,6 +35,9 @@ my $large;
 
 my $began;
 
+my @STATES = qw(visible in_flight delayed);
+my @TOTALS = qw(sent acknowledged expired dead_lettered);
+
 sub pick { $_[int rand @_] }
 sub chance { rand() < $_[0] }
 sub note_ { push @log, join ' ', @_ }
@@ -67,9 +70,8 @@ sub number {
     my ($q) = @_;
 
     for (1 .. 100) {
-        my $c = f('queue_count', "q$q->{q}");
-        wrong($c) if ref $c ne 'ARRAY';
-        return $c unless $c->[14];
+        my $c = count_of($q->{q});
+        return $c unless $c->{more};
     }
 
     wrong('the count comes to no end');
@@ -105,21 +107,21 @@ sub count {
 
     my $counted = time;
     my $c = number($q);
-    my $is = join ' ', @$c[15 .. 17];
+    my $is = join ' ', @$c{@STATES};
     my $want = $model->counts($q);
 
     wrong("counts of $q->{name}: $is, want $want") if $is ne $want;
-    wrong("sources of $q->{name}: $c->[19]")
-        if $c->[19] != grep { ($_->{dlq} // 0) == $q }
+    wrong("sources of $q->{name}: $c->{sources}")
+        if $c->{sources} != grep { ($_->{dlq} // 0) == $q }
                        values %{ $model->{queues} };
 
     my ($least, $age) = $model->age($q);
 
-    wrong("age of $q->{name}: $c->[18], want $least to $age")
-        if $c->[18] < $least - 1 || $c->[18] > $age + 1 + time - $began
-           || ($age < 0 && $c->[18] >= 0) || ($least >= 0 && $c->[18] < 0);
+    wrong("age of $q->{name}: $c->{oldest}, want $least to $age")
+        if $c->{oldest} < $least - 1 || $c->{oldest} > $age + 1 + time - $began
+           || ($age < 0 && $c->{oldest} >= 0) || ($least >= 0 && $c->{oldest} < 0);
 
-    my $totals = join ' ', @$c[20 .. 23];
+    my $totals = join ' ', @$c{@TOTALS};
 
     $want = $model->totals($q);
     wrong("totals of $q->{name}: $totals, want $want") if $totals ne $want;
@@ -129,16 +131,16 @@ sub count {
 # metrics tell the same, once that is so
 sub measure {
     my ($q, $c, $counted) = @_;
-    my $page = f('metrics_queues', '', 50);
-    my ($n, @rows) = @$page[1, 9 + 3 * $page->[8] .. $#$page];
-    my %row = map { my @row = splice @rows, 0, 12; ($row[0] => \@row) } 1 .. $n;
-    my $is = join ' ', @{ $row{ $q->{name} } }[2 .. 5, 6 .. 9];
-    my $want = join ' ', @$c[15 .. 18], @$c[20 .. 23];
-    my $older = $row{ $q->{name} }[5] - $c->[18];
+    my ($row) = grep { $_->{name} eq $q->{name} }
+                     @{ named('metrics_queues', '', 50)->{queues} };
+    my ($is, $want) = map { join ' ', @$_{ @STATES, 'oldest', @TOTALS } } $row, $c;
+    my $older = $row->{oldest} - $c->{oldest};
 
     # the age has grown since the count
-    $is = join ' ', @{ $row{ $q->{name} } }[2 .. 4], $c->[18], @{ $row{ $q->{name} } }[6 .. 9]
+
+    $is = join ' ', @$row{@STATES}, $c->{oldest}, @$row{@TOTALS}
         if $older > 0 && $older < 1 + time - $counted;
+
     wrong("metrics of $q->{name}: $is, want $want") if $is ne $want;
 }
 

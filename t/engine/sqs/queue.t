@@ -20,34 +20,34 @@ sub metadata {
 sub describe {
     my ($name, $function) = @_;
 
-    my ($length, @reply) = @{ f($function // 'sqs_get', "n$name") };
-    my %queue = (settings => [ splice @reply, 0, $length ]);
+    my $queue = named($function // 'sqs_get', "n$name");
 
-    $queue{dead_letter} = shift @reply;
-    $queue{$_} = { splice @reply, 0, 2 * shift @reply } for qw/attributes tags/;
+    $queue->{$_} = { map { @$_{qw/key value/} } @{ $queue->{$_} } }
+        for qw/attributes tags/;
 
-    return \%queue;
+    return $queue;
 }
 
 subtest 'create and update are atomic' => sub {
     my $dead = create('dead');
-    my @queue = ('a' x 12, uuid(0), 'jobs', 'standard', 30, 0, 600, 0, 1024, 0,
-                 "q$dead", 3, 0, 0);
+    my @queue = new_queue('a' x 12, 0, 'jobs', retention => 600, max_bytes => 1024,
+                          dead_letter => "q$dead", max_receives => 3);
     my %tags = (name => '', Name => "a\nb", "\xc3\xa9" => 'x');
 
     like(f('sqs_create', metadata({}, { map { $_ => 1 } 1 .. 51 }), @queue),
          qr/LIMIT .* 51 tags/, 'too many tags');
     like(f('queue_get', 'njobs'), qr/NOQUEUE/, 'create no queue');
 
-    my $settings = f('sqs_create', metadata({ Key => 'k' }, \%tags), @queue);
+    my $settings = named('sqs_create', metadata({ Key => 'k' }, \%tags), @queue);
 
     like(f('sqs_create', metadata({ Key => 'x' }), @queue), qr/EXISTS/,
          'a second create fails');
     like(f('sqs_update', metadata({ Key => 'x' }), 'njobs', dlq => 'nnone'),
          qr/NODLQ/, 'an invalid update fails');
     is_deeply(describe('jobs'),
-              { settings => $settings, dead_letter => 'dead', tags => \%tags,
-                attributes => { Key => 'k' } }, 'neither changes anything');
+              { %$settings, length => scalar keys %$settings, tags => \%tags,
+                dead_letter_name => 'dead', attributes => { Key => 'k' } },
+              'neither changes anything');
 
     f('sqs_update', metadata({ Key => '', Other => 1 }), 'njobs', vt => 7);
     put('a' x 12, '', 'message');
@@ -55,7 +55,8 @@ subtest 'create and update are atomic' => sub {
     my $counted = describe('jobs', 'sqs_count');
 
     is_deeply($counted->{attributes}, { Other => 1 }, 'an empty value clears');
-    is("@{ $counted->{settings} }[4, 17]", '7 1', 'settings and counts');
+    is("@$counted{qw/visibility visible/}", '7 1', 'settings and counts');
+    is($counted->{length}, keys(%$counted) - 4, 'and their number');
     like(f('sqs_update', 5, 'njobs'), qr/ARGUMENT/, 'truncated metadata');
 };
 

@@ -16,7 +16,8 @@ use NgxQueues::Check;
 use NgxQueues::Manifest;
 use NgxQueues::Redis;
 
-our @EXPORT = qw($r $lib $root f members hints uuid create put take token ack visibility
+our @EXPORT = qw($r $lib $root f named new_queue count_of
+                 members hints uuid create put take token ack visibility
                  bodies counts key sound waits waiting retention hot soon
                  serial folder address put_fifo take_fifo moved peek
                  tend elapse aged);
@@ -75,23 +76,18 @@ sub start {
     $sub->call('SSUBSCRIBE', "$root:w");
 }
 
-my @EXTRA_DEFAULTS =
-    NgxQueues::Manifest::source('queue/settings') =~ /\bdefault = '(\d+)'/g;
-
-# queue_count's extra settings are removed, so its counts always start at 14.
-
 sub f {
     my $name = shift;
-    my $reply = NgxQueues::Manifest::checked($name,
+
+    return NgxQueues::Manifest::checked($name,
         $r->call('FCALL', "${lib}_$name", 1, $root, @_));
-
-    splice @$reply, 14, scalar @EXTRA_DEFAULTS
-        if $name eq 'queue_count' && ref $reply eq 'ARRAY';
-
-    return $reply;
 }
 
-# likewise of those that are about no project: push_join, push_leave, push_note
+# Like f(), but returns the reply by the column names of redis/functions.lua.
+
+sub named { NgxQueues::Manifest::named($_[0], f(@_)) }
+
+# like f(), of those that are about no project: push_join, push_leave, push_note
 
 sub members {
     my $name = shift;
@@ -116,17 +112,29 @@ my $serial = 0;
 sub serial { $serial }
 sub uuid { sprintf '01890000-0000-7000-8000-%012d', $_[0] }
 
-# a queue with these settings; returns Q
+# The arguments of queue_create: id, number of the UUID, name, other columns.
+
+sub new_queue {
+    my ($id, $number, $name, %columns) = @_;
+
+    return NgxQueues::Manifest::new_queue(id => $id, uuid => uuid($number),
+                                          name => $name, %columns);
+}
+
+my %COLUMN = (vt => 'visibility', ret => 'retention', max => 'max_bytes',
+              cbd => 'by_content', dlq => 'dead_letter', mrc => 'max_receives');
+
+# A queue with these settings, named as for queue_update; returns Q or the error.
 
 sub create {
     my ($name, %o) = @_;
 
-    my $n = ++$serial;
-    my $q = sprintf 'q%011d', $n;
-    my $reply = f('queue_create', $q, uuid($n), $name, $o{kind} // 'standard',
-                  $o{vt} // 30, $o{wait} // 0, $o{ret} // 345600,
-                  $o{delay} // 0, $o{max} // 262144, $o{cbd} // 0,
-                  $o{dlq} ? "q$o{dlq}" : '', $o{mrc} // 0, @EXTRA_DEFAULTS);
+    my $q = sprintf 'q%011d', ++$serial;
+
+    $o{dlq} &&= "q$o{dlq}";
+
+    my $reply = f('queue_create', new_queue($q, $serial, $name,
+                  map { ($COLUMN{$_} // $_ => $o{$_}) } keys %o));
 
     return ref $reply eq 'ARRAY' ? $q : $reply;
 }
@@ -318,7 +326,8 @@ sub _receipts {
 }
 
 sub bodies { join ' ', map { $_->[1] =~ tr/"//dr } @_ }
-sub counts { my $c = f('queue_count', "q$_[0]"); join ' ', @$c[15 .. 17] }
+sub count_of { named('queue_count', "q$_[0]") }
+sub counts { join ' ', @{ count_of($_[0]) }{qw(visible in_flight delayed)} }
 sub key { my ($k, $q, $g) = @_; "$root:$k:$q" . ($g ? ":$g" : '') }
 sub hot { $r->call('HGET', key('h', $_[0]), $_[1]) }
 sub sound { my @p = NgxQueues::Check::check($r); is("@p", '', $_[0]) }

@@ -1,6 +1,11 @@
 package NgxQueues::Manifest;
 
-# Reads redis/functions.lua, and checks real replies against it.
+# Reads redis/functions.lua.  Tests use it to check real replies, and to write
+# arguments and read replies by the names of their columns.
+#
+#     my @arguments = NgxQueues::Manifest::new_queue(id => $id, uuid => $uuid,
+#                                                    name => 'jobs', wait => 5);
+#     NgxQueues::Manifest::named('queue_count', $reply)->{visible};
 #
 # A column is { name, type, optional } or { name, counted, columns }.
 
@@ -8,6 +13,7 @@ use strict;
 use warnings;
 
 use Cwd ();
+use List::Util 'pairkeys';
 use Test::More;
 
 my $literal = qr/'([^']*)'|\[\[(.*?)\]\]/s;
@@ -42,9 +48,15 @@ sub columns {
     return \@columns;
 }
 
+# Returns the names and defaults of EXTRA_SETTINGS, in their order.
+
+sub extra_defaults {
+    return source('queue/settings')
+        =~ /^ +\{ name = '(\w+)',[^}]*\bdefault = '(-?\d+)'/mg;
+}
+
 sub extra_settings {
-    return join ' ', map { "$_:int" }
-        source('queue/settings') =~ /^ +\{ name = '(\w+)',[^}]*\bdefault =/mg;
+    return join ' ', map { "$_:int" } pairkeys extra_defaults();
 }
 
 # Returns the entries of a manifest's text, by name.
@@ -131,7 +143,15 @@ sub reply_problem {
     return consume($columns, \@values) || (@values ? 'surplus elements' : '');
 }
 
-my ($manifest, %reported);
+my ($manifest, %reported, %queue_defaults);
+
+sub function {
+    my ($name) = @_;
+
+    $manifest //= parse(source('functions'));
+
+    return $manifest->{$name};
+}
 
 # Fails the running test if a reply does not have its function's columns.
 # Returns the reply.
@@ -139,16 +159,71 @@ my ($manifest, %reported);
 sub checked {
     my ($name, $reply) = @_;
 
-    $manifest //= parse(source('functions'));
+    my $function = function($name);
 
-    return $reply if !$manifest->{$name} || (ref $reply && ref $reply ne 'ARRAY');
+    return $reply if !$function || (ref $reply && ref $reply ne 'ARRAY');
 
-    my $problem = reply_problem($manifest->{$name}, $reply);
+    my $problem = reply_problem($function, $reply);
 
     fail("the reply of $name fits functions.lua: $problem")
         if $problem && !$reported{$name}++;
 
     return $reply;
+}
+
+# Removes the columns' values from the list, and returns them by name.  Rows
+# become a list of such records.
+
+sub take_record {
+    my ($columns, $values) = @_;
+    my %record;
+
+    for my $column (@$columns) {
+        my ($name, $row) = @$column{qw/name columns/};
+
+        if ($row) {
+            my $count = $column->{counted} ? shift @$values : undef;
+
+            $record{$name} = [];
+            push @{ $record{$name} }, take_record($row, $values)
+                while defined $count ? $count-- : @$values;
+
+        } else {
+            $record{$name} = $name eq 'PACKED' ? [ splice @$values ] : shift @$values;
+        }
+    }
+
+    return \%record;
+}
+
+# Returns a function's reply by column name.  Dies if the reply is an error.
+
+sub named {
+    my ($name, $reply) = @_;
+
+    die "$name: $reply\n" if ref $reply ne 'ARRAY';
+
+    return take_record(function($name)->{reply}, [@$reply]);
+}
+
+# Returns the NEW_QUEUE arguments of queue_create and sqs_create.  Only id, uuid
+# and name have no default.
+
+sub new_queue {
+    my (%given) = @_;
+
+    %queue_defaults = (kind => 'standard', visibility => 30, wait => 0,
+                       retention => 345600, delay => 0, max_bytes => 262144,
+                       by_content => 0, dead_letter => '', max_receives => 0,
+                       extra_defaults()) if !%queue_defaults;
+
+    my @arguments = map {
+        delete $given{$_} // $queue_defaults{$_} // die "new_queue: $_ is missing\n"
+    } grep { $_ ne 'once' } map { $_->{name} } @{ function('queue_create')->{args} };
+
+    die "new_queue: unknown column @{[ sort keys %given ]}\n" if %given;
+
+    return @arguments;
 }
 
 1;
