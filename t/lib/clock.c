@@ -1,8 +1,8 @@
 
 /*
- * Preloaded into a test's Redis: shifts its wall clock by the number of
- * microseconds in the file $CLOCK_OFFSET_FILE, a native 64-bit integer.  It
- * uses no dlsym(), which would deadlock in Redis's allocator at startup.
+ * Preloaded into a test's Redis: its wall clock follows the file
+ * $CLOCK_OFFSET_FILE, which holds a clock_file_t.  It uses no dlsym(), which
+ * would deadlock in Redis's allocator at startup.
  */
 
 #include <fcntl.h>
@@ -18,11 +18,17 @@
 #define NANOSECONDS  1000000000LL
 
 
-static volatile int64_t  *offset;
+typedef struct {
+    int64_t  offset;            /* microseconds */
+    int64_t  stopped_at;        /* Unix seconds; 0: the machine's clock */
+} clock_file_t;
+
+
+static volatile clock_file_t  *file;
 
 
 __attribute__((constructor)) static void
-map_offset(void)
+map_file(void)
 {
     void        *mapped;
     const char  *path;
@@ -32,13 +38,13 @@ map_offset(void)
         abort();
     }
 
-    mapped = mmap(NULL, sizeof(int64_t), PROT_READ, MAP_SHARED,
+    mapped = mmap(NULL, sizeof(clock_file_t), PROT_READ, MAP_SHARED,
                   open(path, O_RDONLY), 0);
     if (mapped == MAP_FAILED) {
         abort();
     }
 
-    offset = mapped;
+    file = mapped;
 }
 
 
@@ -57,8 +63,12 @@ clock_gettime(clockid_t id, struct timespec *now)
         return -1;
     }
 
-    if (offset) {
-        nanoseconds = now->tv_sec * NANOSECONDS + now->tv_nsec + *offset * 1000;
+    if (file) {
+        nanoseconds = file->stopped_at
+                      ? file->stopped_at * NANOSECONDS
+                      : now->tv_sec * NANOSECONDS + now->tv_nsec;
+
+        nanoseconds += file->offset * 1000;
 
         now->tv_sec = nanoseconds / NANOSECONDS;
         now->tv_nsec = nanoseconds % NANOSECONDS;

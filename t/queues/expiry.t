@@ -1,8 +1,8 @@
 #!/usr/bin/perl
 
 # Retention: what outlived it is never delivered and not counted, whether or
-# not anything has removed it. A minute is the least there is, so a shorter
-# one is written straight into Redis.
+# not anything has removed it. The retention is written straight into Redis,
+# so that no request makes nginx run maintenance.
 
 use strict;
 use warnings;
@@ -13,21 +13,12 @@ use Time::HiRes 'time';
 use NgxQueues::Idle;
 use NgxQueues::Queue;
 use NgxQueues::Server;
-use NgxQueues::Wait;
 
-my $s = NgxQueues::Server->new;
+my $s = NgxQueues::Server->new(redis => { clock => 1 });
 my $c = $s->client;
 my $redis = $s->redis->client;
 
-# until the moment at which what was sent before it has expired
-
-sub elapse {
-    my ($seconds) = @_;
-
-    my $until = time + $seconds + 0.005;
-
-    wait_for { time >= $until } $seconds + 1;
-}
+sub advance { $s->redis->advance($_[0]) }
 
 # the keys that are left of a queue's messages
 
@@ -49,7 +40,7 @@ sub left {
 # of each state: visible, in flight, in flight and visible again, delayed, and
 # a delay that is over
 
-my $q = NgxQueues::Queue->new($s, visibilityTimeoutSeconds => 60);
+my $q = NgxQueues::Queue->new($s, visibilityTimeoutSeconds => 3600);
 
 $q->send('flying', 'back', map { "visible$_" } 1 .. 30);
 
@@ -57,12 +48,12 @@ my ($flying, $back) = $q->receive(maxMessages => 2);
 
 is($q->visibility(0, $back), 'ok', 'one was released');
 $q->send({ body => 'delayed', delaySeconds => 900 },
-         { body => 'due', delaySeconds => 1 });
-wait_for { $q->counts eq '32 1 1' };
+         { body => 'due', delaySeconds => 100 });
+advance(100);
 is($q->counts, '32 1 1', 'messages of every state');
 
-$q->retention(0.25);
-elapse(0.25);
+$q->retention(300);
+advance(300);
 
 is(scalar($q->receive(maxMessages => 10)), 0, 'none of them is delivered');
 is($q->counts, '0 0 0', 'nor counted');
@@ -73,41 +64,52 @@ is($q->visibility(5, $flying), 'stale', 'for visibility as well');
 # an ack or an extension is the first call of all after the expiry
 
 for my $call (sub { $q->ack(@_) }, sub { $q->visibility(9, @_) }) {
-    $q->retention(60);
+    $q->retention(1209600);
     $q->send('a');
 
     my ($m) = $q->receive;
 
-    $q->retention(0.25);
-    elapse(0.25);
+    $q->retention(300);
+    advance(300);
     is($call->($m), 'stale', 'a handle of what has expired');
     is($q->counts, '0 0 0', 'and it counts no more');
 }
 
 # old and new ones
 
-$q->retention(60);
+$q->retention(1209600);
 $q->send(map { "old$_" } 1 .. 5);
-my @old = $q->receive(maxMessages => 3, visibilityTimeoutSeconds => 1);
-elapse(0.6);
+my @old = $q->receive(maxMessages => 3, visibilityTimeoutSeconds => 1000);
+advance(600);
 $q->send(map { "new$_" } 1 .. 5);
-$q->retention(1);
-elapse(0.45);
+$q->retention(1000);
+advance(450);
 is(join(' ', map { $_->{body} } $q->receive(maxMessages => 10)),
    'new1 new2 new3 new4 new5', 'of old and new ones, the new ones');
 is($q->counts, '0 5 0', 'and they count');
-elapse(0.6);
+advance(600);
 is($q->counts, '0 0 0', 'until they are old, too');
 
 # counts and the age of the oldest are exact at every moment
 
 $q->retention(1209600);
+
+my $began = time;
+
+sub age_is {
+    my ($advanced, $name) = @_;
+
+    my $age = $c->get($q->path)->{json}{counts}{oldestMessageAgeSeconds};
+
+    ok($age >= $advanced && $age <= $advanced + time - $began, $name)
+        or diag($age);
+}
+
 $q->send('first');
-is($c->get($q->path)->{json}{counts}{oldestMessageAgeSeconds}, 0, 'age');
-elapse(1);
-$q->send({ body => 'second', delaySeconds => 9 });
-is($c->get($q->path)->{json}{counts}{oldestMessageAgeSeconds}, 1,
-   'of the oldest');
+age_is(0, 'age');
+advance(100);
+$q->send({ body => 'second', delaySeconds => 900 });
+age_is(100, 'of the oldest');
 is($c->post($q->path('/purge'))->{status}, 202, 'purge');
 
 # more than one call removes: 2,500 messages, some large; asked for counts at
@@ -119,8 +121,8 @@ for my $how ('count', 'receive') {
     $q->send(map { { body => 'z', delaySeconds => 900 } } 1 .. 10) for 1 .. 10;
     my @m = $q->receive(maxMessages => 10);
 
-    $q->retention(0.25);
-    elapse(0.25);
+    $q->retention(300);
+    advance(300);
 
     if ($how eq 'count') {
         is($q->counts, '0 0 0', 'many: counted as none');
@@ -142,7 +144,7 @@ for my $how ('count', 'receive') {
 
 # a wait over expired messages goes on, and a longer retention ends it
 
-$q->retention(60);
+$q->retention(1209600);
 $q->send('hidden');
 $q->retention(0);
 

@@ -7,15 +7,13 @@ use warnings;
 
 use Test::More;
 
-use NgxQueues::Clock;
 use NgxQueues::Functions;
 use NgxQueues::Logs;
 use NgxQueues::Topics;
 
-my $clock = NgxQueues::Clock->new;
 my $month = 30 * 86400;
 
-$clock->run(\&NgxQueues::Functions::start);
+NgxQueues::Functions::start();
 
 # Starts with an empty Redis whose clock is a month ahead.
 

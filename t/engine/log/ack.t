@@ -12,7 +12,6 @@ use lib "$FindBin::Bin/../../lib";
 use NgxQueues::Functions;
 use NgxQueues::Logs;
 use NgxQueues::Seed;
-use NgxQueues::Wait;
 
 NgxQueues::Functions::start();
 
@@ -160,8 +159,8 @@ is(log_ack($got, 'cc', ids => [ 'x', 'y' ]), '1oo', 'then the next');
 # after the lease
 
 ($name, $got) = leased([ 1 .. 3 ], seconds => 1);
-ok(wait_for(sub { log_ack($got, 'c', ids => [1]) eq '0l' || 0 }, 5),
-   'a lease that ended is not valid');
+advance(1);
+is(log_ack($got, 'c', ids => [1]), '0l', 'a lease that ended is not valid');
 is(log_ack($got, 'cc', ids => [ 1, 2 ], lease => ''), '0no',
    'an ack without lease is');
 is(log_ack($got, 'f', ids => [3], lease => ''), '1o', 'failed likewise');

@@ -10,7 +10,6 @@ use FindBin;
 use Test::More;
 
 use lib "$FindBin::Bin/../../lib";
-use NgxQueues::Elapsed;
 use NgxQueues::Functions;
 use NgxQueues::Logs;
 
@@ -58,8 +57,7 @@ subtest 'rows' => sub {
     my ($n, @rows) = dead('a');
     is(told($n, @rows), '3: a/1 a/2 a/1', 'of a queue, the newest first');
     my %row = %{ $rows[2] };
-    ok(abs(delete($row{failed}) - now_ms()) < 5000 + elapsed_ms(),
-       'when it failed');
+    is(delete($row{failed}), now_ms(), 'when it failed');
     is_deeply(\%row, { row => 1, Q => log_q('a'), queue => 'a', l => 1, lane => 'p',
                        group => 'g', offset => 1, ms => $got->{messages}[0]{ms},
                        retries => 0, sealed => 0, id => 1, producer => 'me',
@@ -100,12 +98,12 @@ subtest 'messages by id' => sub {
     like(f('log_message', 1), qr/^QUEUES ARGUMENT/, 'too few');
 
     log_configure('a', ret => 10);
-    log_elapse('a', 10_000);
+    advance(10);
     tend();
     $m = f('log_message', $q, 1, 2);
     is_deeply([ @$m[0, 1, 5, 6, 13] ], [ 0, 2, '"2"', 2, 1 ], 'a dead letter is what is left');
     like(f('log_message', $q, 1, 3), qr/^QUEUES NOMESSAGE/, 'or nothing');
-    log_elapse('a', 8000_000);
+    advance(8000);
     tend();
     is(f('log_message', $q, 1, 2)->[5], '"2"', 'for long');
     log_sound('the keys are in order');
@@ -118,7 +116,7 @@ subtest 'messages' => sub {
         local $NgxQueues::Logs::producer = 'she';
         f('log_push', pushes(map { my $l = $_; [ 'l', "lane $l", map { "$l-$_" } 1 .. 3 ] } 2 .. 4));
     }
-    log_elapse('l', 60_000);
+    advance(60);
     log_push('l', 'lane 2', '2-4', '2-5');
     log_push('m', 'p', $_) for 1 .. 300;
     my $list = sub {

@@ -10,7 +10,6 @@ use FindBin;
 use Test::More;
 
 use lib "$FindBin::Bin/../../lib";
-use NgxQueues::Elapsed;
 use NgxQueues::Functions;
 use NgxQueues::Logs;
 
@@ -28,11 +27,11 @@ subtest 'messages that are too old' => sub {
     my $ms = $r->call('ZSCORE', lkey('lo', log_q('r')), 1);
     is(due('r'), $ms + 100_000, 'due when the first one is too old');
     log_push('r', 'q', 'x');
-    log_elapse('r', 60_000);
+    advance(60);
     log_push('r', 'p', 3);
     is(ids(log_pop('r', batch => 9, auto => 1, lane => 'p')), '1 2 3', 'they come');
     is(stored('r'), 3, 'and stay');
-    log_elapse('r', 40_000);
+    advance(40);
 
     is(ids(log_pop('r', batch => 9, group => 'h')), '3',
        'what is too old does not come, though it is there');
@@ -41,14 +40,13 @@ subtest 'messages that are too old' => sub {
     log_sound('the keys are in order');
 
     my ($mine, $next) = split / /, tend();
-    ok($next > 55_000 - elapsed_ms()
-       && $next <= 60_000, 'it is due when the next one is too old');
+    is($next, 60_000, 'it is due when the next one is too old');
     is(stored('r'), 1, 'and what was is removed');
     is(log_hot('r', 'n') . log_hot('r', 'pushed'), 14, 'and counted');
     is(ids(log_pop('r', batch => 9, group => 'j')), '3', 'the rest comes');
     log_sound('the keys are in order');
 
-    log_elapse('r', 60_000);
+    advance(60);
     is((split / /, tend())[0], 1, 'looked after');
     is(stored('r') . log_hot('r', 'n'), '00', 'nothing is left');
     is($r->call('EXISTS', map { lkey($_, log_q('r')) } qw(lm lo lt)), 0, 'of any kind');
@@ -63,7 +61,7 @@ subtest 'messages that wait too long' => sub {
     log_push('w', 'p', 1);
     my $got = log_pop('w');
     log_push('w', 'p', 2);
-    log_elapse('w', 10_000);
+    advance(10);
     tend();
     is(stored('w'), 0, 'leased ones too');
     is(log_ack($got, 'c'), '1o', 'the lease is as good as before');
@@ -72,7 +70,7 @@ subtest 'messages that wait too long' => sub {
     log_sound('the keys are in order');
 
     $got = log_pop('w', group => 'h');
-    log_elapse('w', 10_000);
+    advance(10);
     tend();
     is(log_ack($got, 'd', group => 'h'), '1d', 'a dead letter of what is gone');
     log_sound('the keys are in order');
@@ -82,9 +80,9 @@ subtest 'messages that wait too long' => sub {
 subtest 'a lease that ended' => sub {
     log_configure('e', ret => 10, delay => 5);
     log_push('e', 'p', 1);
-    log_elapse('e', 5000);
+    advance(5);
     is(ids(log_pop('e', seconds => 1)), '1', 'leased');
-    log_elapse('e', 5000);
+    advance(5);
     log_push('e', 'p', 2);
     my $got = log_pop('e');
     is(ids($got), '', 'its message is too old, the next one is held back');
@@ -98,7 +96,7 @@ subtest 'a lease that ended' => sub {
 subtest 'messages that are consumed' => sub {
     log_configure('c', cret => 50);
     log_push('c', $_, "${_}1", "${_}2") for qw(p q);
-    log_elapse('c', 50_000);
+    advance(50);
     tend();
     is(stored('c'), 2, 'nobody has consumed them');
 
@@ -107,7 +105,7 @@ subtest 'messages that are consumed' => sub {
     my ($mine, $next) = split / /, tend();
     is(stored('c'), 2, 'they are not looked at all the time');
     ok($next > 0 && $next <= 5000, 'but after seconds');
-    log_elapse('c', 5000);
+    advance(5);
     tend();
     is($r->call('HGET', lkey('lm', log_q('c')), '1:1'), undef,
        'what all groups have consumed is removed');
@@ -116,16 +114,16 @@ subtest 'messages that are consumed' => sub {
 
     log_push('c', 'q', 'q3');
     is(ids(done('c', lane => 'q', group => 'h', batch => 9)), 'q1 q2 q3', 'it comes');
-    log_elapse('c', 5000);
+    advance(5);
     tend();
     is(stored('c'), 1, 'then it goes too, but for what is not old enough');
     log_pop('c', group => 'new', mode => 'n');
     log_pop('c', group => 'all', mode => 'a', lane => 'none');
-    log_elapse('c', 50_000);
+    advance(50);
     tend();
     is(stored('c'), 1, 'a group that begins with the first message keeps it');
     is(ids(done('c', group => $_)), 'q3', "till $_ has it") for qw(g all);
-    log_elapse('c', 5000);
+    advance(5);
     tend();
     is(stored('c'), 0, 'a group that begins later does not');
     log_sound('the keys are in order');
@@ -137,11 +135,11 @@ subtest 'many' => sub {
     f('log_push', pushes(map { [ 'm', "lane $_", "a$_" ] } 1 .. 450));
     log_push('m', 'long', "b$_") for 1 .. 350;
     log_pop('m', group => $_) for 'g', 'h';
-    log_elapse('m', 400_000);
+    advance(400);
     log_push('m', 'long', 'last');
     is((split / /, tend())[0], 1, 'a round over lanes that are not consumed');
     is(stored('m'), 801, 'leaves all');
-    log_elapse('m', 200_000);
+    advance(200);
     my $calls = 0;
     my $reply;
     do { $reply = f('maintain', 'tender', 20); $calls++ } while ($reply->[1] == 0);
@@ -156,7 +154,7 @@ subtest 'many' => sub {
     my $big = 'x' x 500_000;
     f('log_push', 1, 'm', 'unused', uuid(1), 1,
       log_group(1, 'big', 0, map { [ [ $_ ], '', qq("$big") ] } 1 .. 20));
-    log_elapse('m', 600_000);
+    advance(600);
     f('maintain', 'tender', 20) for 1, 2;
     my $left = stored('m');
     ok($left > 5 && $left < 20, "large ones are some steps more: $left");
@@ -173,7 +171,7 @@ subtest 'consumed, many lanes' => sub {
     my $q = log_q('n');
     my %own = map { my %c = @{ $r->call('HGETALL', lkey('lc', $q, $_)) }; ($_, \%c) } 1, 2;
     my $both = grep { $own{2}{$_} } keys %{ $own{1} };
-    log_elapse('n', 10_000);
+    advance(10);
     tend();
     is(stored('n'), 450 - $both, "those consumed by both, $both, went in one round");
     log_sound('the keys are in order');
@@ -183,7 +181,7 @@ subtest 'consumed, many lanes' => sub {
 subtest 'ids of messages that are gone' => sub {
     log_configure('g', ret => 100, dedup => 1000);
     log_push('g', 'p', 1 .. 20);
-    log_elapse('g', 101_000);
+    advance(101);
     tend();
     is(stored('g'), 0, 'nothing is left');
     like(log_push('g', 'p', 5, 20, 21)->[0], qr/:21 0:5:\d+ 1:20:\d+$/,
@@ -197,16 +195,16 @@ subtest 'windows of ids' => sub {
     my $key = sub { lkey('li', log_q('i'), $_[0]) };
     my $is = log_hot('i', 'is');
     is(due('i'), $is + 1000_000, 'due when another one could begin');
-    log_elapse('i', 1000_000);
+    advance(1000);
     log_push('i', 'p', 2);
     tend();
     is($r->call('EXISTS', $key->(1), $key->(2)), 2, 'both are there');
     like(log_push('i', 'p', 2)->[0], qr/ 0:2:/, 'a duplicate');
-    log_elapse('i', 1000_000);
+    advance(1000);
     tend();
     is($r->call('EXISTS', $key->(1)) . $r->call('EXISTS', $key->(2)), '01',
        'the one before leaves where nobody pushes');
-    log_elapse('i', 1000_000);
+    advance(1000);
     is(tend() =~ /^1 /, 1, 'looked after');
     is($r->call('EXISTS', $key->(2)), 0, 'and the last one');
     is(due('i'), undef, 'nothing more is due');
@@ -228,10 +226,10 @@ subtest 'windows of ids that get longer' => sub {
                 map { $r->call('PTTL', lkey($_->[0], log_q('w'), $_->[1])) } @keys)[0];
     };
     my $first = $least->();
-    ok($first > 2000_000 - elapsed_ms() && $first <= 2060_000, 'it goes some time');
+    ok($first > 2000_000 && $first <= 2060_000, 'it goes some time');
     log_configure('w', dedup => 3600);
     ok($least->() > 7200_000, 'and now later');
-    log_elapse('w', 2000_000);
+    advance(2000);
     like(log_push('w', 'p', 5)->[0], qr/ 0:5:/, 'a duplicate');
 
     log_configure('w', dedup => 1000);
@@ -254,11 +252,11 @@ subtest 'settings that change' => sub {
     is(ids($got), '', 'held back');
     ok($got->{next} > 0 && $got->{next} <= 10_000, 'but looked at again soon');
     log_configure('s', delay => 0);
-    log_elapse('s', 10_000);
+    advance(10);
     is(ids(log_pop('s')), '1', 'no longer');
 
     log_push('s', 'p', 2);
-    log_elapse('s', 100_000);
+    advance(100);
     tend();
     is(stored('s'), 2, 'no retention');
     log_configure('s', ret => 100);
@@ -273,7 +271,7 @@ subtest 'keys of a wrong type' => sub {
     log_push($_, 'p', 1) for 'bad', 'good';
     $r->call('DEL', lkey('lt', log_q('bad')));
     $r->call('SET', lkey('lt', log_q('bad')), 'x');
-    log_elapse('good', 10_000);
+    advance(10);
     $r->call('ZADD', "$root:t", 1, 'l:' . log_q('bad'));
     tend();
     is(stored('good'), 0, 'are not in the way of other queues');

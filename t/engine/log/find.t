@@ -9,7 +9,6 @@ use FindBin;
 use Test::More;
 
 use lib "$FindBin::Bin/../../lib";
-use NgxQueues::Elapsed;
 use NgxQueues::Functions;
 use NgxQueues::Logs;
 
@@ -34,7 +33,7 @@ is(queues(log_find('shop', '')), 'shop.mail', 'then the next queue');
 is(queues(log_find('shop', '')), 'shop.post', 'and the next');
 $got = log_find('shop', '');
 is(ids($got), '', 'all is leased');
-cmp_ok($got->{next}, '>', 299_000 - elapsed_ms(), 'till the first lease ends');
+is($got->{next}, 300_000, 'till the first lease ends');
 
 is(join(' ', sort split / /, queues(log_find('', 'mail', group => 'm',
                                              partitions => 5))),
@@ -88,8 +87,7 @@ while ($got->{next} == 0 && $calls < 20) {
     $calls++;
 }
 is($calls, 3, 'a round that finds nothing takes three calls of 50');
-cmp_ok($got->{next}, '>', 290_000 - elapsed_ms(),
-       'then it is known when there will be something');
+is($got->{next}, 300_000, 'then it is known when there will be something');
 is(log_find('many', '')->{next}, 0, 'another begins');
 log_push('many.3', 'q', 'x');
 my $more;

@@ -10,7 +10,6 @@ use FindBin;
 use Test::More;
 
 use lib "$FindBin::Bin/../../lib";
-use NgxQueues::Elapsed;
 use NgxQueues::Functions;
 use NgxQueues::Logs;
 
@@ -79,8 +78,7 @@ subtest 'looked at' => sub {
     is_deeply([ @g{qw(Q mode from cursors lanes lag)} ], [ log_q('a'), 'a', 0, 1, 2, 5 ],
               'one that lags');
     is($g{oldest}, $got->{messages}[0]{ms}, 'by the time of its first message');
-    ok(abs($g{consumed} - $now) < 2000 + elapsed_ms()
-       && abs($g{ct} - $now) < 2000 + elapsed_ms(), 'when it was there');
+    is("@g{qw(consumed ct)}", "$now $now", 'when it was there');
     is_deeply([ @{ $rows[1] }{qw(cursors lanes lag oldest)} ], [ 1, 0, 0, '' ],
               'one that does not');
     is_deeply([ @{ $rows[2] }{qw(mode cursors lag oldest consumed)} ], [ 't', 0, 0, '', 0 ],
@@ -112,7 +110,7 @@ subtest 'looked at' => sub {
               [ 1, 'p', 2, 1, 6, $got->{lease} ], 'what it has there');
     ok($l{expiry} > $now && $l{oldest} == $g{oldest}, 'till when, and since when');
 
-    log_elapse('a', 90_000);
+    advance(90);
     my @lag = @{ f('log_lagging', 60, 10) };
     is(scalar @lag, 20, 'lanes that lag');
     is_deeply([ map { join ',', @lag[$_ * 10, $_ * 10 + 1, $_ * 10 + 4, $_ * 10 + 6] } 0, 1 ],
@@ -174,8 +172,8 @@ subtest 'lag is what it will get' => sub {
 
     # some of what is there is before its time
     log_push('t', $_, "${_}1", "${_}2") for 'a', 'b';
+    advance(100);
     my $from = now_ms();
-    log_elapse('t', 100_000);
     log_push('t', 'a', 'a3');
     log_push('t', 'c', 'c1', 'c2');
     log_pop('t', group => 'since', lane => 'none', mode => 't', from => $from);
@@ -185,7 +183,7 @@ subtest 'lag is what it will get' => sub {
     $r = row('since', 't');
     is("$r->{lanes} $r->{lag}", '1 2', 'also once it has begun');
 
-    log_elapse('t', 100_000);
+    advance(100);
     my @of = @{ f('log_lagging', 50, 100) };
     my @rows;
     push @rows, [ splice @of, 0, 10 ] while @of;
@@ -199,8 +197,8 @@ subtest 'lag is what it will get' => sub {
 
 subtest 'moved' => sub {
     log_push('s', $_, "${_}1", "${_}2") for 'a' .. 'c';
+    advance(100);
     my $early = now_ms();
-    log_elapse('s', 100_000);
     log_push('s', $_, "${_}3") for 'a', 'b';
     is(all('s'), 'a1 a2 a3 b1 b2 b3 c1 c2', 'all is consumed');
     log_pop('s', wait => 1);
@@ -253,8 +251,8 @@ subtest 'moved' => sub {
 subtest 'lanes that began later' => sub {
     log_push('f', "lane $_", "a$_") for 1 .. 3;
     log_pop('f', group => 'later', mode => 'n');
+    advance(100);
     my $ms = now_ms();
-    log_elapse('f', 100_000);
     log_push('f', 'lane 3', 'b3');
     is(f('log_subscription', 'later', $ms - 200_000), 1, 'a group begins earlier');
     my $row = row('later', 'f');

@@ -9,7 +9,6 @@ use FindBin;
 use Test::More;
 
 use lib "$FindBin::Bin/../../lib";
-use NgxQueues::Elapsed;
 use NgxQueues::Functions;
 use NgxQueues::Logs;
 use NgxQueues::Redis;
@@ -44,14 +43,14 @@ subtest 'queues' => sub {
     log_pop('a.t', group => 'g');
 
     my $get = f('log_get', 'b');
-    ok(abs($get->[4] - $now) < 5000 + elapsed_ms(), 'when it was made');
+    is($get->[4], $now, 'when it was made');
     is_deeply([ @$get[0 .. 3, 5 .. 13] ],
               [ @$made, 'n', 't', '{"a":1}', (0) x 6,
                 $r->call('HGET', lkey('lh', $made->[0]), 's'), '' ], 'a queue without anything');
     $get = f('log_get', 'a.t');
     is_deeply([ @$get[0, 2, 3, 5 .. 10, 13] ],
               [ log_q('a.t'), 'a', 't', '', 4, 4, 2, 2, 1, 3 ], 'one with something');
-    ok(abs($get->[11] - $now) < 5000 + elapsed_ms(), 'its last push');
+    is($get->[11], $now, 'its last push');
     like(f('log_get', 'none'), qr/^QUEUES NOQUEUE/, 'one that is not there');
 
     my ($more, @rows) = rows(12, 'log_queues', '', 10);
@@ -80,7 +79,7 @@ subtest 'lanes' => sub {
     my $q = log_q('a.t');
     my ($id, $now, $total, @rest) = @{ f('log_lanes', 'a.t', 0, 10) };
     is("$id $total", "$q 2", 'how many');
-    ok(abs($now - now_ms()) < 5000 + elapsed_ms(), 'now');
+    is($now, now_ms(), 'now');
     my @a = splice @rest, 0, 9;
     is(scalar @rest, 9, 'two of them');
     is_deeply([ @a[0, 1, 3, 4, 7, 8] ], [ 1, 'p', 1, 4, 1, '' ], 'one that was used');
@@ -94,7 +93,7 @@ subtest 'lanes' => sub {
     is((f('log_lanes', 'a.t', 1, 1))->[4], 'q', 'the next one');
     is(scalar @{ f('log_lanes', 'a.t', 2, 1) }, 3, 'the end');
     log_configure('a.t', ret => 10);
-    log_elapse('a.t', 10_000);
+    advance(10);
     tend();
     @a = @{ f('log_lanes', 'a.t', 0, 1) };
     is_deeply([ @a[6, 7, 9] ], [ 4, 4, '' ], 'one without messages');
@@ -126,7 +125,7 @@ subtest 'switches' => sub {
     is($r->call('EXISTS', "$root:lz"), 0, 'no key is left');
     like(f('log_switch', @$_), qr/^QUEUES ARGUMENT/, "not @$_")
         for [ 'pop', '' ], [ '', 1 ], [ 'x', 1 ], [ 'pop', 2 ], [];
-    ok(abs(f('log_ping') - now_ms()) < 2000 + elapsed_ms(), 'ping');
+    is(f('log_ping'), now_ms(), 'ping');
     log_sound('the keys are in order');
 };
 
@@ -165,9 +164,7 @@ subtest 'with the rights that the documents give' => sub {
                  [ 'log_switch', 'pop', 0 ], [ 'log_ping' ]);
     unlike(f(@$_), qr/NOPERM|ERR|QUEUES/, $_->[0]) for @calls;
 
-    $r = $admin;
-    log_elapse('l', 10_000);
-    $r = $user;
+    advance(10);
     tend();
     is(log_hot('l', 'n'), 0, 'what is too old goes');
     is(f('log_delete', 'l'), 1, 'log_delete');

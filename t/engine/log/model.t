@@ -117,6 +117,8 @@ sub end_some {
 for my $step (1 .. 1500) {
     my $dice = rand 10;
 
+    advance(0.001) if $step % 2;            # some steps share a millisecond
+
     if ($dice < 3) { push_some() }
     elsif ($dice < 7) { pop_some(any(@groups)) }
     elsif (@held) { end_some() }

@@ -70,10 +70,7 @@ my %do = (
                       maxwait => any(0, 0, 0, 900), retry => any(0, 3),
                       dedup => any(0, 3600), delay => any(0, 0, 0, 5));
     },
-    elapse => sub {
-        my $ms = 1000 * any(5, 60, 300, 2000);
-        log_elapse($_, $ms) for grep { log_q($_) } @queues;
-    },
+    elapse => sub { advance(any(5, 60, 300, 2000)) },
     maintain => sub { tend() },
     seek => sub {
         my $to = any('end', 0, now_ms() - 1000 * int rand 400);
@@ -104,6 +101,7 @@ my %do = (
 my @often = (('push', 'pop', 'ack') x 6, ('elapse', 'maintain', 'seek') x 2, sort keys %do);
 
 for my $step (1 .. 3000) {
+    advance(0.001) if $step % 2;            # some steps share a millisecond
     $do{ any(@often) }->();
 
     if ($step % 100 == 0) {

@@ -29,7 +29,7 @@ sub fill {
     log_configure('q', ns => 'n', task => 't', ret => 1000, cret => 500, dedup => 900);
     $q = log_q('q');
     f('log_push', pushes(map { [ 'q', "p$_", map { "old$_" } 1 .. 3 ] } 1 .. 2));
-    log_elapse('q', 990_000);
+    advance(990);
     f('log_push', pushes(map { [ 'q', "p$_", map { "m$_" } 1 .. 9 ] } 1 .. 3));
     log_push('q', 'p1', "s$_") for 1 .. 33;
     log_pop('q', auto => 1, batch => 3, partitions => 3, group => $_) for 'g', 'gone';
@@ -39,7 +39,7 @@ sub fill {
     f('log_trace', $q, 1, 'm1', 'g', 'i', '1', 'id', 'x', 'y');
     $held = log_pop('q', partitions => 2, batch => 4);
     $lease = $held->{lease};
-    log_elapse('q', 20_000);
+    advance(20);
 }
 
 my %calls = (

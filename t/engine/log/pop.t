@@ -9,10 +9,8 @@ use FindBin;
 use Test::More;
 
 use lib "$FindBin::Bin/../../lib";
-use NgxQueues::Elapsed;
 use NgxQueues::Functions;
 use NgxQueues::Logs;
-use NgxQueues::Wait;
 
 NgxQueues::Functions::start();
 
@@ -34,8 +32,7 @@ is($got->{q}, log_q('a'), 'and Q');
 
 my $other = log_pop('a');
 is(ids($other), '', 'a leased lane has nothing for the group');
-cmp_ok($other->{next}, '>', 299_000 - elapsed_ms(),
-       'till the lease ends, of 300 s');
+is($other->{next}, 300_000, 'till the lease ends, of 300 s');
 is(ids(log_pop('a', lane => 'p')), '', 'nor where it is asked for by name');
 is(ids(log_pop('a', group => 'h', batch => 9)), '1 2 3 4 5',
    'another group is not affected');
@@ -49,7 +46,7 @@ log_push('far', "old$_", $_) for 1 .. 9;
 
 my $middle = log_hot('far', 'last') + 1;
 
-wait_for(sub { now_ms() > $middle }, 5);
+advance(0.002);
 log_push('far', "new$_", 10 + $_) for 1 .. 3;
 $got = log_pop('far', group => 'late', mode => 't', from => $middle,
                batch => 9, partitions => 2);
@@ -61,11 +58,10 @@ log_push('l', 'p', 1, 2);
 $got = log_pop('l', seconds => 1);
 cmp_ok($got->{lanes}[0]{last}, '==', 2, 'a lease of 1 s');
 $other = log_pop('l');
-ok($other->{next} > 0 && $other->{next} <= 1000, 'who waits is told when it ends');
-my $again;
-ok(wait_for(sub { $again = log_pop('l', batch => 1); ids($again) }, 5),
-   'then the messages come again');
-is(ids($again), '1', 'from the first one on');
+is($other->{next}, 1000, 'who waits is told when it ends');
+advance(1);
+my $again = log_pop('l', batch => 1);
+is(ids($again), '1', 'then the messages come again, from the first one on');
 like($r->call('HGET', lkey('lc', log_q('l'), 1), 1), qr/^0:1:[^:]+:\d+:1:1:0:0/,
      'and the counter of retries is as it was');
 is(log_ack($got, 'cc'), '0ll', 'the old lease is nothing any more');
@@ -97,9 +93,7 @@ is(join(' ', map { $_->{last} } @{ $got->{lanes} }), '2 1',
 
 # in another ms than the pop, which is all that tells the one from the other
 
-my $popped = now_ms();
-
-wait_for { now_ms() > $popped };
+advance(0.001);
 is(f('log_ack', 'g', 2, log_items($got, 'cc'), log_items($got, 'c', at => 1))->[1],
    '1o', 'each is acknowledged for itself');
 is($r->call('EXISTS', "$root:le:$got->{lease}"), 0, 'then the lease is gone');
@@ -212,8 +206,8 @@ is(ids(log_pop('unborn', group => 'new')), '1',
    'a group that waited for a queue to be born misses nothing');
 
 log_push('t', 'p', 1);
-my $from = now_ms() + 2;
-wait_for { now_ms() >= $from } 5;
+advance(0.002);
+my $from = now_ms();
 log_push('t', 'p', 2, 3);
 log_push('t', 'q', 4);
 is(ids(log_pop('t', group => 't', mode => 't', from => $from, partitions => 3)),
@@ -222,8 +216,8 @@ is(ids(log_pop('t', group => 'end', mode => 't', from => now_ms() + 2)), '',
    'none such: at the end');
 
 log_push('deep', 'p', $_) for 1 .. 100;
-my $at = now_ms() + 2;
-wait_for { now_ms() >= $at } 5;
+advance(0.002);
+my $at = now_ms();
 log_push('deep', 'p', $_) for 101 .. 120;
 is(ids(log_pop('deep', group => 't', mode => 't', from => $at, batch => 2)),
    '101 102', 'also where that is far from the first one');
@@ -254,19 +248,20 @@ log_push('delay', 'p', 1);
 log_set('delay', delay => 1);
 $got = log_pop('delay');
 is(ids($got), '', 'delayedProcessing');
-ok($got->{next} > 0 && $got->{next} <= 1000, 'says when');
+is($got->{next}, 1000, 'says when');
+advance(0.5);
 log_push('delay', 'p', 2);
-ok(wait_for(sub { $got = log_pop('delay'); ids($got) }, 5), 'it comes then');
-like(ids($got), qr/^1/, 'the first one');
+advance(0.5);
+is(ids(log_pop('delay')), '1', 'then the first one comes');
 
 log_push('window', 'p', 1);
 log_set('window', window => 1);
 $got = log_pop('window');
 is(ids($got), '', 'windowBuffer');
-ok($got->{next} > 0 && $got->{next} <= 1000, 'says when');
+is($got->{next}, 1000, 'says when');
 log_push('window', 'p', 2, 3);
-ok(wait_for(sub { $got = log_pop('window'); ids($got) }, 5), 'then it comes');
-is(ids($got), '1 2 3', 'together');
+advance(1);
+is(ids(log_pop('window')), '1 2 3', 'then they come together');
 
 log_push('full', 'p', 1);
 log_set('full', window => 100);
@@ -330,7 +325,7 @@ log_push('noted', "lane $_", "old $_") for 1 .. 11;
 
 my $since = now_ms() + 1;
 
-wait_for { now_ms() > $since } 5;
+advance(0.002);
 log_push('noted', 'lane 12', 'new');
 is(ids(log_pop('noted', group => 'since', mode => 't', from => $since,
                batch => 1, partitions => 3)), 'new',

@@ -11,7 +11,6 @@ use Test::More;
 use lib "$FindBin::Bin/../../lib";
 use NgxQueues::Functions;
 use NgxQueues::Logs;
-use NgxQueues::Wait;
 
 NgxQueues::Functions::start();
 
@@ -87,9 +86,9 @@ is(join(' ', map { "$_->{id}=$_->{payload}=$_->{trace}" }
    'k=22=7f l=44=y', 'what is left of chunks with duplicates');
 
 log_set('plain', dedup => 1);
-my ($again) = (0);
-wait_for { $w = log_push('plain', 'p', 'a'); $again = "@$w" !~ / / } 5;
-ok($again, 'after the window an id is new again');
+advance(1);
+$w = log_push('plain', 'p', 'a');
+unlike("@$w", qr/ /, 'after the window an id is new again');
 $w = log_push('plain', 'p', 'a');
 like("@$w", qr/ 0:\d+:\d+$/, 'and known from then on');
 log_set('plain', dedup => 0);

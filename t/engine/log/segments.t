@@ -68,13 +68,10 @@ log_push('q', 'other', 1);
 
 # a moment that has just been
 
-my ($ms, $lane, $word);
+advance(1);
 
-for (1 .. 50) {
-    ($ms, $lane) = (now_ms() - 1, "a$_");
-    $word = moment('q', $lane, [ $ms, 'i  1', 'j t "2"' ], [ $ms, 'k  3' ]);
-    last if $word eq "$ms 1";
-}
+my ($ms, $lane) = (now_ms() - 1, 'a');
+my $word = moment('q', $lane, [ $ms, 'i  1', 'j t "2"' ], [ $ms, 'k  3' ]);
 
 is($word, "$ms 1", 'it is kept');
 
@@ -99,19 +96,13 @@ for ([ 'too old', -10_000 ], [ 'to come', 60_000 ]) {
 
 # which those do that come in crowds, and not all in order
 
-my $crowd;
-
-for (1 .. 50) {
-    $ms = now_ms();
-    $crowd = "b$_";
-    $word = join ' ', map { moment('q', $crowd, $_) }
-        [ $ms - 20, 'i  1' ], [ $ms - 21, 'j  1' ], [ $ms - 19, 'k  1' ];
-    last if now_ms() < $ms + 200;
-}
+$ms = now_ms();
+$word = join ' ', map { moment('q', 'crowd', $_) }
+    [ $ms - 20, 'i  1' ], [ $ms - 21, 'j  1' ], [ $ms - 19, 'k  1' ];
 
 is($word, join(' ', $ms - 20, 1, $ms - 20, 2, $ms - 19, 3),
    'no lane goes back, and none ahead of what it was given');
-is(all('q', lane => $crowd, group => 'y'), 'i==1=she j==1=she k==1=she',
+is(all('q', lane => 'crowd', group => 'y'), 'i==1=she j==1=she k==1=she',
    'with all messages');
 
 # where messages are held back for a time, that is Redis' time

@@ -9,7 +9,6 @@ use FindBin;
 use Test::More;
 
 use lib "$FindBin::Bin/../../lib";
-use NgxQueues::Elapsed;
 use NgxQueues::Functions;
 use NgxQueues::Logs;
 
@@ -31,7 +30,7 @@ sub rows {
     return @rows;
 }
 
-sub named { my ($n, @rest) = @{ f('log_traces_named', @_) }; ($n, rows(7, @rest)) }
+sub traces_named { my ($n, @rest) = @{ f('log_traces_named', @_) }; ($n, rows(7, @rest)) }
 sub told { my ($n, @rows) = @_; join ' ', "$n:", map { $_->[0] } @rows }
 sub traces { join ' ', map { $_->[0] } rows(0, @{ f('log_traces', @_) }) }
 sub names { my ($n, @rest) = @{ f('log_trace_names', $_[0] // 100, $_[1] // 0) };
@@ -48,29 +47,29 @@ subtest 'of messages' => sub {
     is(trace($other, 1, 't4', 'x'), 1, 'of another queue');
 
     my @rows = rows(0, @{ f('log_traces', $q, 1, 1) });
-    ok(abs($rows[0][4] - now_ms()) < 5000 + elapsed_ms(), 'when');
+    is($rows[0][4], now_ms(), 'when');
     is_deeply([ map { [ @$_[0 .. 3, 6] ] } @rows ],
               [ [ 't1', 'info', '{"n":"t1"}', 'g', [ 'x', 'y' ] ],
                 [ 't2', 'info', '{"n":"t2"}', 'g', [] ] ], 'those of a message');
     is(traces($q, 1, 3), '', 'or none');
     is(traces('none', 1, 3), '', 'or no queue');
 
-    my ($n, @named) = named('x', 10, 0);
+    my ($n, @named) = traces_named('x', 10, 0);
     is($n, 3, 'those of a name');
     is_deeply([ sort { $a->[0] cmp $b->[0] }
                 map { [ @$_[0, 6 .. 13] ] } @named ],
               [ [ 't1', [ 'x', 'y' ], 1, $q, 1, 'a', 'p', 0, '"1"' ],
                 [ 't3', [ 'x' ], 2, $q, 1, 'a', 'p', 0, '"2"' ],
                 [ 't4', [ 'x' ], 1, $other, 1, 'b', 'p', 0, '"1"' ] ], 'and their messages');
-    is(scalar(@{[ named('x', 1, 1) ]}), 2, 'a page');
-    is(told(named('none', 10, 0)), '0:', 'of no name');
+    is(scalar(@{[ traces_named('x', 1, 1) ]}), 2, 'a page');
+    is(told(traces_named('none', 10, 0)), '0:', 'of no name');
     is(join(' ', sort split / /, names()), '2: x/3/3 y/1/1', 'names');
     is(trace($q, 1, 't5', 'x'), 1, 'more of a message');
     like(names(), qr{ x/4/3}, 'one message');
     is(names(1, 0), '2: x/4/3', 'a page of names');
 
     is(trace($q, 'gone', 't6', 'y'), 1, 'of a message that is not there');
-    ($n, @named) = named('y', 1, 0);
+    ($n, @named) = traces_named('y', 1, 0);
     is($named[0][13], '', 'its payload is not known') if $named[0][0] eq 't6';
     like(trace('none', 1, 't7'), qr/^QUEUES NOMESSAGE/, 'not of no queue');
     like(f('log_trace', $q, 9, 1, '', '', '1', 't'), qr/^QUEUES NOMESSAGE/, 'nor of no lane');
@@ -83,11 +82,11 @@ subtest 'of messages' => sub {
 
 subtest 'a queue that is deleted' => sub {
     f('log_delete', 'b');
-    unlike(told(named('x', 10, 0)), qr/t4/, 'takes its traces with it');
+    unlike(told(traces_named('x', 10, 0)), qr/t4/, 'takes its traces with it');
     like(names(), qr{ x/3/2}, 'they are not counted');
     f('log_delete', 'a');
-    is(told(named('x', 10, 0)), '0:', 'nothing is left');
-    named('y', 10, 0);
+    is(told(traces_named('x', 10, 0)), '0:', 'nothing is left');
+    traces_named('y', 10, 0);
     is(names(), '0:', 'nor the name');
     is($r->call('EXISTS', map { "$root:$_" } qw(lw lw:x lW:x lw:y lW:y)), 0, 'nor its keys');
     log_sound('the keys are in order');

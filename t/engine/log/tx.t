@@ -10,11 +10,9 @@ use FindBin;
 use Test::More;
 
 use lib "$FindBin::Bin/../../lib";
-use NgxQueues::Elapsed;
 use NgxQueues::Functions;
 use NgxQueues::Logs;
 use NgxQueues::Redis;
-use NgxQueues::Wait;
 
 NgxQueues::Functions::start();
 
@@ -144,17 +142,15 @@ log_ack($got, '');
 ($n, $till) = @{ f('log_extend', $got->{lease}, 100) };
 is($n, 2, 'on those that it still holds');
 cmp_ok($till, '>=', $got->{now} + 100_000, 'to that moment');
-cmp_ok(expires($got->{lease}), '>', 90_000 - elapsed_ms(),
-       'as what is known of it');
+cmp_ok(expires($got->{lease}), '>=', 100_000, 'as what is known of it');
 my $later = log_pop('e');
-cmp_ok($later->{next}, '>', 90_000 - elapsed_ms(),
-       'who waits is told of the new one');
+is($later->{next}, 100_000, 'who waits is told of the new one');
 is("@{ f('log_extend', 'none', 5) }", '0 0', 'one that is not known');
 
 log_push('over', 'p', 1);
 $got = log_pop('over', seconds => 1);
-ok(wait_for(sub { "@{ f('log_extend', $got->{lease}, 0) }" eq '0 0' }, 5),
-   'one that is over');
+advance(1);
+is("@{ f('log_extend', $got->{lease}, 0) }", '0 0', 'one that is over');
 is("@{ f('log_extend', $got->{lease}, 60) }", '0 0', 'does not come back');
 is(ids(log_pop('over')), '1', 'its messages do');
 
@@ -193,7 +189,7 @@ is(ids(log_pop('c', group => 'undo')), ids($got), 'and has it');
     log_push('least', 'p', 1 .. 3);
     log_push('least', 'p', map { "x$_" } 1 .. 3) for 1 .. 40;
     my $now = now_ms();
-    ok(wait_for(sub { now_ms() > $now }), 'a moment later');
+    advance(0.001);
     log_push('least', 'p', "$_") for 10 .. 60;
     log_hot_set('least', is => 1);
     log_push('least', 'p', 61);

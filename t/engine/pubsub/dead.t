@@ -8,10 +8,8 @@ use warnings;
 
 use FindBin;
 use Test::More;
-use Time::HiRes qw(sleep time);
 
 use lib "$FindBin::Bin/../../lib";
-use NgxQueues::Elapsed;
 use NgxQueues::Functions;
 use NgxQueues::Topics;
 
@@ -181,7 +179,7 @@ for (0, 1) {
         my $key = key($fifo ? 'u' : 'm', $dead, 1);
         $r->call('SET', $key, 'x');
         is(scalar pulled('s'), 0, 'a pull');
-        ok(lease_ends($q) > 9000 - elapsed_ms(), 'it is put off');
+        is(lease_ends($q), 10_000, 'it is put off');
         tend();
         $r->call('DEL', $key);
         over($q);

@@ -29,7 +29,6 @@ my ($n, %sub, %log, %snap, @bad) = (0);
 srand seed();
 
 sub any { $_[rand @_] }
-sub now { my ($s, $us) = @{ $r->call('TIME') }; $s * 1000 + int($us / 1000) }
 sub fine { my ($reply) = @_; die "$reply\n" if ref $reply eq 'NgxQueues::Redis::Error'; $reply }
 sub before { my ($x, $y) = map { [ split /-/ ] } @_; $x->[0] < $y->[0] || $x->[0] == $y->[0] && $x->[1] < $y->[1] }
 
@@ -58,7 +57,7 @@ sub add {
 sub options {
     my ($s) = @_;
 
-    # Leases end only through end_leases(), however long the history takes.
+    # Leases end only through end_leases().
 
     return { vt => 3600, flags => ($s->{ordered} ? 'o' : '') . ($s->{once} ? 'e' : ''),
              $s->{dies} ? (dlq => 'dead', mrc => $s->{dies}) : (),
@@ -351,6 +350,7 @@ add() for 1 .. 4;
 for my $step (1 .. $steps) {
     my $name = any(@weighted);
 
+    advance(0.001) if $step % 2;            # some steps share a millisecond
     $step{$name}->();
 
     push @bad, NgxQueues::Check::check($r)

@@ -7,7 +7,6 @@ use warnings;
 
 use FindBin;
 use Test::More;
-use Time::HiRes qw(sleep time);
 
 use lib "$FindBin::Bin/../../lib";
 use NgxQueues::Functions;
@@ -29,7 +28,7 @@ subtest 'fan-out' => sub {
 
     my @ids = publish('t', 'x', [ 'y', k => 'v' ], 'z');
     my ($ms) = $ids[0] =~ /^(\d+)-/;
-    ok(abs($ms - time * 1000) < 30_000, 'when');
+    is($ms, now_ms(), 'when');
     is(last_($t), $ids[2], 'the last id');
 
     for my $s (qw(a b)) {
@@ -55,7 +54,7 @@ subtest 'ids' => sub {
     subscribe('s', 't');
     subscribe('o', 't', flags => 'o');
 
-    my $far = int(time * 1000) + 100_000;
+    my $far = now_ms() + 100_000;
     $r->call('HSET', "$root:gt:$t", 'last', "$far-7");
     is(join(' ', publish('t', 'a', 'b')), "$far-8 $far-9", 'the clock went back');
     $r->call('HSET', "$root:gt:$t", 'last', "$far-999997");

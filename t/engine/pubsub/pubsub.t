@@ -9,7 +9,6 @@ use FindBin;
 use Test::More;
 
 use lib "$FindBin::Bin/../../lib";
-use NgxQueues::Elapsed;
 use NgxQueues::Functions;
 use NgxQueues::Topics;
 
@@ -171,8 +170,7 @@ subtest 'push' => sub {
     my ($id) = $claim->[7] =~ / (\S+)/;
     is(f('push_settle', $k, 'w', 1, 1, '', 77, $q, 1, '-x 0 m', 1, '', 700000, 1,
          $id)->[0], 1, 'it failed');
-    ok(lease_ends($q) > 599_000 - elapsed_ms()
-       && lease_ends($q) <= 600_000, 'for 10 minutes at most');
+    is(lease_ends($q), 600_000, 'for 10 minutes at most');
     f('push_claim', $k, 'w', 1, 1, 78);
 
     $reply = change('s', url => 'https://y/', x => "f\n", vt => 20);
@@ -231,7 +229,7 @@ subtest 'detach' => sub {
 subtest 'a shorter retention of a topic' => sub {
     f('topic_create', 't-kept------', 'kept', '', 86_400);
     f('topic_update', 'kept', 1, '', 3600);
-    cmp_ok($r->call('ZSCORE', "$root:t", 'g:t-kept------'), '<=', 1000 * (time + 60),
+    cmp_ok($r->call('ZSCORE', "$root:t", 'g:t-kept------'), '<=', now_ms() + 60_000,
            'is applied without delay');
 };
 

@@ -8,10 +8,8 @@ use warnings;
 
 use FindBin;
 use Test::More;
-use Time::HiRes qw(sleep time);
 
 use lib "$FindBin::Bin/../../lib";
-use NgxQueues::Elapsed;
 use NgxQueues::Functions;
 use NgxQueues::Topics;
 
@@ -22,17 +20,6 @@ my $fifo;
 sub shown { my ($reply) = @_; ref $reply eq 'ARRAY' ? "@$reply" : "$reply" =~ s/^QUEUES \S+\K.*//r }
 sub new { my ($name, %o) = @_; subscribe($name, 't', %o, flags => ($o{flags} // '') . ($fifo ? 'o' : '')) }
 sub pulled { my ($h, @m) = pull(@_); @m }
-
-# about so many ms, or what a slow machine leaves of them
-
-sub about {
-    my ($q, $ms, $name) = @_;
-    my $is = lease_ends($q);
-
-    local $Test::Builder::Level = $Test::Builder::Level + 1;
-    ok(defined $is && $is > 0 && $is > $ms - 8000 - elapsed_ms()
-       && $is <= $ms, $name) or diag($is // 'none');
-}
 
 # all leases of a subscription are over
 
@@ -66,7 +53,7 @@ for (0, 1) {
 
         is(ids_of(@m), "@ids[0 .. 2]", 'some');
         is("@$h[0 .. 2]", " $q 1", 'head');
-        about($q, 20_000, 'the deadline');
+        is(lease_ends($q), 20_000, 'the deadline');
         is(acks('s', @m[0, 2]), '11', 'ack');
         is(acks('s', @m), '010', 'a second time');
         my @other = pulled('else', 1);
@@ -82,7 +69,7 @@ for (0, 1) {
         @m = pulled('s');
         is(ids_of(@m), "@ids[3, 4]", 'the rest');
         is(modify('s', 100, @m), '11', 'modify');
-        about($q, 100_000, 'the deadline') if @m == 2;
+        is(lease_ends($q), 100_000, 'the deadline') if @m == 2;
         is(modify('s', 0, @m), '11', 'nack');
         my @again = pulled('s');
         is(ids_of(@again), "@ids[3, 4]", 'at once again');
@@ -103,11 +90,11 @@ for (0, 1) {
         for my $ms (10_000, 20_000, 40_000, 50_000, 50_000) {
             my @m = pulled('s');
             is(scalar @m, 1, "a lease and $ms ms");
-            about($q, 20_000 + $ms, 'expires later');
+            is(lease_ends($q), 20_000 + $ms, 'expires later');
             is(modify('s', 50, @m), '1', 'modify');
-            about($q, 50_000 + $ms, 'likewise');
+            is(lease_ends($q), 50_000 + $ms, 'likewise');
             is(modify('s', 0, @m), '1', 'nack');
-            about($q, $ms, 'visible after the backoff');
+            is(lease_ends($q), $ms, 'visible after the backoff');
             is(scalar pulled('s'), 0, 'not before');
             over($q);
         }
@@ -117,7 +104,7 @@ for (0, 1) {
         over($q);
         change('s', vt => 20, min => '', max => '', flags => $fifo ? 'o' : '');
         my @m = pulled('s');
-        about($q, 20_000, 'without a policy');
+        is(lease_ends($q), 20_000, 'without a policy');
         is(modify('s', 0, @m), '1', 'nack');
         @m = pulled('s');
         is("@{[ map { $_->{count} } @m ]}", 8, 'visible at once');
@@ -126,11 +113,11 @@ for (0, 1) {
         publish('t', map { "b$_" } 1 .. 5);
         change('s', vt => 20, min => 2000, max => 2000, flags => $fifo ? 'o' : '');
         @m = pulled('s');
-        about($q, 22_000, 'of several');
+        is(lease_ends($q), 22_000, 'of several');
         modify('s', 10, @m);
-        about($q, 12_000, 'all of them together');
+        is(lease_ends($q), 12_000, 'all of them together');
         modify('s', 0, $m[2]);
-        about($q, 2000, 'one of them');
+        is(lease_ends($q), 2000, 'one of them');
         sound('all is well');
     };
 
@@ -140,7 +127,7 @@ for (0, 1) {
         my ($q, $o) = map { new($_, ret => 4) } qw(s o);
         publish('t', 'a', 'b');
         my @held = pulled('s', 1);
-        sleep 4.05;
+        advance(4);
         publish('t', 'c');
         is(datas(pulled('s')), 'c', 'what is too old is gone');
         is(acks('s', @held), '0', 'what was in flight, too');

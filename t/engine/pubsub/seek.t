@@ -7,7 +7,6 @@ use warnings;
 
 use FindBin;
 use Test::More;
-use Time::HiRes qw(sleep time);
 
 use lib "$FindBin::Bin/../../lib";
 use NgxQueues::Check;
@@ -65,7 +64,7 @@ sub post {
 
     for (@data) {
         push @ids, publish($topic, [ $_, key => 'k' . ++$n ]);
-        sleep 0.0015;
+        advance(0.002);
     }
 
     return @ids;
@@ -100,13 +99,13 @@ for (0, 1) {
         is(names(all('s')), 'g', 'and goes on');
         is(seek_('s', 't', 1), 1, 'to before all');
         is(names(all('s')), 'c d f g', 'all there is');
-        is(seek_('s', 't', int(time * 1000) + 60_000), 1, 'to a time that is to come');
+        is(seek_('s', 't', now_ms() + 60_000), 1, 'to a time that is to come');
         is(names(all('s')), '', 'nothing is left');
         post('t', 'h');
         is(names(all('s')), 'h', 'what is published later comes');
         sound('all is well');
-        $r->call('HSET', "$root:gt:" . $r->call('HGET', "$root:gt", 't'), 'last', (int(time * 1000) + 60_000) . '-0');
-        seek_('s', 't', int(time * 1000) + 50_000);
+        $r->call('HSET', "$root:gt:" . $r->call('HGET', "$root:gt", 't'), 'last', (now_ms() + 60_000) . '-0');
+        seek_('s', 't', now_ms() + 50_000);
         post('t', 'j');
         is(names(all('s')), 'j', 'what is published after it comes');
         sound('all is well');
@@ -123,7 +122,7 @@ for (0, 1) {
         post('t', 'x', 'y');
         is(datas(pull('s', 1)) ne '', 1, 'received');
         f('topic_update', 't', 1, '', 3600);
-        sleep 0.005;
+        advance(0.005);
         my @ids = post('t', 'a' .. 'e');
         my ($h, @m) = pull('s');
         my @most = grep { $_->{data} =~ /[a-e]/ } @m;
@@ -159,7 +158,7 @@ for (0, 1) {
         post('t', 'x');
         my $q = new('s', flags => 'r');
         new('not');
-        sleep 0.005;
+        advance(0.005);
         my @ids = post('t', 'a' .. 'c');
         acks($_, (pull($_))[1 .. 3]) for qw(s not);
         seek_($_, 't', 1) for qw(s not);
@@ -398,7 +397,7 @@ subtest 'limits' => sub {
     $r->call('FLUSHALL');
     my $t = topic('t', ret => 600);
     my $q = subscribe('s', 't', ret => 604800 * 2);
-    $r->call('XADD', key('m', $q, 1), (int(time * 1000) - 604800_000 + 1800_000) . '-0', 'b', '{"data":"a"}');
+    $r->call('XADD', key('m', $q, 1), (now_ms() - 604800_000 + 1800_000) . '-0', 'b', '{"data":"a"}');
     is(shown(f('snap_create', 'n-----------', 'n', 's', '')), 'QUEUES TOOOLD', 'too old');
     is(shown(f('sub_seek', @$_)), 'QUEUES ARGUMENT', "wrong: @$_") for [ 's' ], [ 's', 't', 'x' ], [ 's', 'x', 1 ];
     is(shown(f('sub_seek', 'none', 't', 1)), 'QUEUES NOSUB', 'of none');
@@ -409,7 +408,7 @@ subtest 'limits' => sub {
     $t = topic('t', ret => 600);
     $q = subscribe('s', 't', ret => 604800 * 2);
 
-    my $now = int(time * 1000);
+    my $now = now_ms();
     $r->call('XADD', "$root:gg:$t", ($now - 700_000 + $_) . '-0', 'b', qq({"data":"old$_"})) for 1 .. 300;
     publish('t', 'new');
     $r->call('ZADD', "$root:t", 1, "g:$t");
@@ -425,7 +424,7 @@ subtest 'limits' => sub {
     change('s', ret => 1);
     f('topic_update', 't', 1, '', 86400);
     publish('t', 'old');
-    sleep 1.05;
+    advance(1);
     tend();
     f('topic_update', 't', 2, '', '');
     is(names(all('s')), '', 'what is too old is gone when the topic keeps it no more');
@@ -442,7 +441,7 @@ subtest 'limits' => sub {
     # by a clock that is behind, a log has nothing of before it
     $r->call('FLUSHALL');
     $t = topic('t');
-    $now = int(time * 1000) + 60_000;
+    $now = now_ms() + 60_000;
     $r->call('HSET', "$root:gt:$t", 'last', "$now-7");
     f('topic_update', 't', 1, '', 600);
     is(join(' ', publish('t', 'a')), $now + 1 . '-0', 'which begins in a moment of its own');

@@ -11,14 +11,12 @@ use Test::More;
 
 use lib "$FindBin::Bin/../../lib";
 use NgxQueues::Check;
-use NgxQueues::Elapsed;
 use NgxQueues::Functions;
 
 NgxQueues::Functions::start();
 
 my ($n, $token) = (0, 5000);
 
-sub now { my ($s, $us) = @{ $r->call('TIME') }; $s * 1000 + int($us / 1000) }
 sub of { my ($k, $field) = @_; $r->call('HGET', "$root:s:$k", $field) }
 sub open_ { join ' ', @{ $r->call('ZRANGE', "$root:pd:$_[0]", 0, -1) } }
 sub status { join ' ', @{ f('subscription_get', "q$_[0]") }[18 .. 20] }
@@ -107,23 +105,12 @@ sub settle {
 
 sub ends {
     my ($q) = @_;
-    my $now = now();
+    my $now = now_ms();
     my %f = @{ $r->call('ZRANGE', key('f', $q, 1), 0, -1, 'WITHSCORES') };
 
     return map { $f{$_} < -1e14 ? $f{$_} + 2e14 - $now
                  : $f{$_} < 0 ? $f{$_} + 1e14 - $now : $f{$_} - $now }
            sort keys %f;
-}
-
-sub ends_are {
-    my ($q, $delays, $name) = @_;
-
-    my @left = ends($q);
-    my @wrong = grep {
-        $left[$_] > $delays->[$_] + 1 || $left[$_] < $delays->[$_] - 2 - elapsed_ms()
-    } 0 .. $#left;
-
-    ok(@left == @$delays && !@wrong, $name) or diag("@left");
 }
 
 
@@ -140,7 +127,7 @@ subtest 'claim and settle' => sub {
 
     is($c->{bodies}, '1 2 3', 'a batch');
     is("$c->{vt} $c->{q} $c->{gen} $c->{next}", "60 $q 1 -1", 'of the queue');
-    ok(abs($c->{now} - now()) < 30_000, 'the moment');
+    is($c->{now}, now_ms(), 'the moment');
     is(open_($k), $token, 'it is open');
     my $left = $r->call('ZSCORE', "$root:pd:$k", $token) - $c->{now};
     is($left, 30000, 'until 10 s after its timeout');
@@ -155,7 +142,7 @@ subtest 'claim and settle' => sub {
     is(open_($k), $token, 'which is open');
     is(counts($q), '1 3 0', 'three are gone');
     is(status($k), '1 0 3', 'a delivery, three messages');
-    ok(abs(of($k, 'ls') - time) < 30, 'when');
+    is(of($k, 'ls'), now_s(), 'when');
     sound('all is well');
 
     ($settled, $c) = settle($k, { %$c }, again => 1);
@@ -163,7 +150,7 @@ subtest 'claim and settle' => sub {
     is(status($k), '1 0 3', 'it is counted once');
     ($settled, $c) = settle($k, $c);
     is("$settled $c->{code}", '1 4', 'no further claim');
-    ok(abs($c->{now} - now()) < 30_000, 'but the moment');
+    is($c->{now}, now_ms(), 'but the moment');
     ($settled, $c) = settle($k, $next, again => 1);
     is("$settled $c->{code} $c->{bodies}", '1 0 ', 'nothing is left');
     is(waiting($q), 1, 'it waits');
@@ -220,8 +207,7 @@ subtest 'who may claim' => sub {
     my @c = map { claim($k) } 1, 2;
     $c = claim($k);
     is($c->{code}, 3, 'as many as may be are open');
-    ok($c->{rest}[0] > 18500 - elapsed_ms()
-       && $c->{rest}[0] <= 19000, 'till one is given up');
+    is($c->{rest}[0], 19000, 'till one is given up');
     is((settle($k, $c[0], ver => 2, again => 1))[1]{bodies}, '3',
        'or one is settled');
     is((settle($k, { %{ $c[1] }, token => 1 }, ver => 2, again => 1))[1]{code},
@@ -271,7 +257,7 @@ subtest 'status' => sub {
                                failed => [ [ 1000, 1, 0, 1 ] ], window => 5);
     my $s = f('subscription_get', "q$k");
     is("@$s[12, 13, 15 .. 20]", '1 0 http 503 It said: "no". 1 1 0', 'a failure');
-    ok(abs($s->[14] - time) < 30, 'when');
+    is($s->[14], now_s(), 'when');
     is(of($k, 'w'), 5, 'the window');
     sound('all is well');
 
@@ -284,7 +270,7 @@ subtest 'status' => sub {
     ($settled, $c) = settle($k, $c, again => 1, window => 0);
     $s = f('subscription_get', "q$k");
     is(join('|', @$s[12, 15 .. 20]), '0|timeout|0||3|2|2', 'a success');
-    ok(abs($s->[13] - time) < 30, 'when');
+    is($s->[13], now_s(), 'when');
     is(of($k, 'w'), 0, 'the window is full');
     sound('all is well');
 
@@ -309,11 +295,11 @@ subtest 'what failed' => sub {
     my $c = claim($k);
     my ($settled) = settle($k, $c, outcome => '-http 500 x', ok => [],
                            failed => [ [ 50_500, 1, 0 .. 5 ] ]);
-    my $left = $r->call('ZSCORE', key('b', $q, 1), $c->{token}) - now();
-    ok($left > 50_498 - elapsed_ms() && $left <= 50_500, 'all of it, to the ms');
+    my $left = $r->call('ZSCORE', key('b', $q, 1), $c->{token}) - now_ms();
+    is($left, 50_500, 'all of it, to the ms');
     is(counts($q), '0 6 0', 'not visible yet');
     $left = claim($k)->{next};
-    ok($left > 50_498 - elapsed_ms() && $left <= 50_500, 'the owner knows when');
+    is($left, 50_500, 'the owner knows when');
     sound('all is well');
 
     soon($q, key('b', $q, 1));
@@ -322,8 +308,8 @@ subtest 'what failed' => sub {
        join(' ', map { "$_:2" } 1 .. 6), 'and again');
     settle($k, $c, failed => [ [ 30_000, 2, 1 ], [ 45_000, 2, 3 ],
                                [ 99999999, 2, 5 ] ]);
-    ends_are($q, [ 30_000, 45_000, 60_000 ],
-             'each by itself, but no later than the queue has it');
+    is_deeply([ ends($q) ], [ 30_000, 45_000, 60_000 ],
+              'each by itself, but no later than the queue has it');
     is(counts($q), '0 3 0', 'counts');
     sound('all is well');
 
@@ -341,7 +327,7 @@ subtest 'what failed' => sub {
     ($q, $k) = pushed(vt => 0);
     put($q, '', 'a', 'b');
     settle($k, claim($k), ok => [], failed => [ [ 100, 1, 0 ], [ 5000, 1, 1 ] ]);
-    ends_are($q, [ 100, 1000 ], 'no later than after 1 s');
+    is_deeply([ ends($q) ], [ 100, 1000 ], 'no later than after 1 s');
     sound('all is well');
 
     # the delivery was over: others have received what it had
@@ -470,11 +456,10 @@ subtest 'groups' => sub {
     sound('all is well');
 
     my %f = @{ $r->call('ZRANGE', key('f', $q, 1), 0, -1, 'WITHSCORES') };
-    ok($f{a} > $c->{now} && $f{a} - $c->{now} - 1500 < 200
-       && $f{b} - $c->{now} - 900 < 200, 'when the others do')
-        or diag(explain(\%f, $c->{now}));
+    is_deeply([ map { $_ - $c->{now} } @f{qw(a b)} ], [ 1500, 900 ],
+              'when the others do');
     is(claim($k)->{bodies}, '', 'not yet');
-    elapse(300);
+    advance(300);
     $c = claim($k);
     is($c->{bodies}, 'a2 a3 a4 b2 c2', 'each in its order, as they come');
     is(join(' ', map { $_->{count} } @{ $c->{m} }), '2 2 1 2 2', 'counts');
@@ -494,11 +479,9 @@ subtest 'groups' => sub {
            failed => [ [ 2000, 2, 0 ], [ 2000, 1, 1, 2 ] ]);
     is(counts($d) . ' ' . counts($q), '1 0 0 0 2 0', 'it moves at once');
     %f = @{ $r->call('ZRANGE', key('f', $q, 1), 0, -1, 'WITHSCORES') };
-    ok($f{a} - now() > 1500 - elapsed_ms()
-       && $f{a} - now() <= 2000, 'the others wait no longer')
-        or diag(explain(\%f));
+    is($f{a} - now_ms(), 2000, 'the others wait no longer');
     sound('all is well');
-    elapse(300);
+    advance(300);
     is(claim($k)->{bodies}, 'a2 a3', 'and come in order');
     none();
 };

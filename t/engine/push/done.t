@@ -92,7 +92,6 @@ subtest 'rate limit' => sub {
     my ($q, $k) = pushed(bs => 1);
     my $key = "$root:s:$k";
     my $limit = sub { f('subscription_update', "q$k", 'rl', @_) };
-    my $elapse = sub { $r->call('HINCRBY', $key, 'rt', -1_000_000 * $_[0]) };
 
     like($limit->($_), qr/^QUEUES ARGUMENT /, "not $_") for '1', '0,1,1', '1,1,x';
     $limit->('1,1000,3');
@@ -108,9 +107,9 @@ subtest 'rate limit' => sub {
        'the next token comes one interval after the first request');
     is(counts($q), '17 2 0', 'the other messages stay visible');
 
-    $elapse->(1500);
+    advance(1500);
     is(batches(map { claim($k) } 1, 2), '4|code 5', 'one token per interval');
-    $elapse->(100_000);
+    advance(100_000);
     is(batches(map { claim($k) } 1 .. 4), '5|6|7|code 5',
        'a long pause earns only one burst');
 
@@ -118,7 +117,7 @@ subtest 'rate limit' => sub {
     f('push_sync', 'w', 1000);
     is(batches(claim($k)), 'code 5', 'a new owner gets no new burst');
 
-    $elapse->(-1_000_000);
+    advance(-1_000_000);
 
     my $late = claim($k);
 
@@ -150,7 +149,7 @@ subtest 'several' => sub {
     is(open_($k), tokens(@next), 'these are open');
     is(counts($q), '2 9 0', 'and nine are gone');
     is(status($k), '3 0 9', 'three deliveries');
-    ok(abs(of($k, 'ls') - time) < 30, 'when');
+    is(of($k, 'ls'), now_s(), 'when');
 
     for (@next) {
         is($r->call('ZSCORE', "$root:pd:$k", $_->{token}) - $_->{now}, 30000,

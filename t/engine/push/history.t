@@ -28,7 +28,6 @@ my %paused;
 srand seed();
 
 sub any { $_[rand @_] }
-sub now { my ($s, $us) = @{ $r->call('TIME') }; $s * 1000 + int($us / 1000) }
 sub call_ { my $reply = f(@_); die "$_[0]: $reply\n"
             if ref $reply eq 'NgxQueues::Redis::Error'
                && $reply !~ /^QUEUES (?:NOSUB|INUSE|NOQUEUE)/;
@@ -69,7 +68,7 @@ sub claimed {
 
     # those that are not given up
     die "$k has more deliveries than it may\n"
-        if $r->call('ZCOUNT', "$root:pd:$k", now(), '+inf') > $of->{mc};
+        if $r->call('ZCOUNT', "$root:pd:$k", now_ms(), '+inf') > $of->{mc};
 
     shift @rest;
     my @m = NgxQueues::Functions->can($fifo ? '_fifo' : '_standard')->(\@rest);
@@ -247,7 +246,7 @@ my %do = (
     },
 
     tend => sub { tend() },
-    elapse => sub { elapse(300); @open = grep { rand() < .5 } @open },
+    elapse => sub { advance(300); @open = grep { rand() < .5 } @open },
 );
 
 my %often = (join => 4, sync => 30, die => 2, send => 40, claim => 60,
@@ -261,6 +260,7 @@ add() for 1 .. 6;
 for my $step (1 .. $steps) {
     my $name = any(@pick);
 
+    advance(0.001) if $step % 2;            # some steps share a millisecond
     eval { $do{$name}->(); 1 } or push @bad, "step $step, $name: $@";
     push @bad, map { "step $step, $name: $_" } NgxQueues::Check::check($r, $lib)
         if $step % 10 == 0 || $name =~ /^(?:delete|elapse|die)\z/;

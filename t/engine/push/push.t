@@ -10,7 +10,6 @@ use Test::More;
 
 use lib "$FindBin::Bin/../../lib";
 use NgxQueues::Check;
-use NgxQueues::Elapsed;
 use NgxQueues::Functions;
 
 NgxQueues::Functions::start();
@@ -18,7 +17,6 @@ NgxQueues::Functions::start();
 my $members = 'ngxq:{push}';
 my $n = 0;
 
-sub now { my ($s, $us) = @{ $r->call('TIME') }; $s * 1000 + int($us / 1000) }
 sub short { sprintf 'k%011d', $_[0] }
 sub of { my ($k, $field) = @_; $r->call('HGET', "$root:s:$k", $field) }
 sub set { join ' ', sort @{ $r->call('SMEMBERS', "$root:$_[0]") } }
@@ -61,33 +59,16 @@ sub sync_ {
 
 sub lapse { $r->call('ZADD', "$root:pw", 'XX', 1, $_) for @_ }
 
-# on a slow machine, a consistency check outlasts a lease
-
-sub renew { $r->call('ZADD', "$root:pw", 'XX', now() + 6000, @_) }
-
-
-# in so many ms, of which a slow machine leaves a half at least
-
-sub ends_in {
-    my ($left, $ms, $name) = @_;
-
-    local $Test::Builder::Level = $Test::Builder::Level + 1;
-
-    ok($left > $ms / 2 && $left <= $ms + 1, $name) or diag($left);
-}
-
-
 subtest 'create, get, list' => sub {
     my @q = map { create("c$_") } 1 .. 3;
     my $k = short(++$n);
     my @args = ($k, uuid(1), 'https://x.example/a?b', 20, 5, 7, 'a', 'SEALED');
     my $sub = f('subscription_create', "q$q[0]", @args);
-    my $time = time;
 
     is_deeply([ @$sub[0 .. 11] ],
               [ 1, 0, $k, uuid(1), $q[0], uuid(serial() - 2), 'c1',
                 'https://x.example/a?b', 20, 5, 7, 'a' ], 'what it is');
-    ok(abs($sub->[12] - $time) < 30 && $sub->[13] == $sub->[12], 'times');
+    is_deeply([ @$sub[12, 13] ], [ (now_s()) x 2 ], 'times');
     is_deeply([ @$sub[14 .. 22] ], [ 0, 0, 0, '', 0, '', 0, 0, 0 ], 'status');
     is(scalar @$sub, 29, 'that is all');
     is(of($k, 'sec'), '0 SEALED', 'its secret');
@@ -173,7 +154,7 @@ subtest 'update, rotate' => sub {
                 'bs', 2, 'mc', 3);
 
     is("@$sub[0, 1] @$sub[7 .. 10]", '1 0 https://y/ 1 2 3', 'what it is');
-    ok(abs($sub->[13] - time) < 30, 'when');
+    is($sub->[13], now_s(), 'when');
     is(of($k, 'ver'), 2, 'a new version');
     is(hints(), "s$k", 'the owner is told');
     like(f('subscription_update', "q$k", @$_), qr/^QUEUES ARGUMENT /, "not @$_")
@@ -200,11 +181,11 @@ subtest 'update, rotate' => sub {
 
     like(of($k, 'sec'), qr/^0 S6 \d+ S5 \d+ S4 \d+ S3\z/,
          'four at most, the newest first');
-    is((grep { abs($_ - time - 86400) > 30 } @ends), 0, 'old ones for a day');
+    is_deeply(\@ends, [ (now_s() + 86400) x 5 ], 'old ones for a day');
     is(of($k, 'ver'), 8, 'new versions');
     is(hints(), join(' ', ("s$k") x 5), 'the owner is told');
 
-    $r->call('HSET', "$root:s:$k", 'sec', '0 S6 99 S5 ' . (time + 99) . ' S4');
+    $r->call('HSET', "$root:s:$k", 'sec', '0 S6 99 S5 ' . (now_s() + 99) . ' S4');
     f('subscription_rotate', "q$k", 'S7');
     like(of($k, 'sec'), qr/^0 S7 \d+ S6 \d+ S4\z/, 'what is over goes');
     like(f('subscription_rotate', "q$k", $_), qr/^QUEUES ARGUMENT /,
@@ -236,11 +217,11 @@ subtest 'own, pause, resume' => sub {
 
     $s = sync_('w2', 3);
     is($s->{numbers}, '3 1 0 0', 'another one takes what is left');
-    ok($s->{next} > 5000 - elapsed_ms()
-       && $s->{next} <= 6000, 'and may look for the rest');
+    is($s->{next}, 6000, 'and may look for the rest');
+    advance(1);
     $s = sync_('w1', 2);
     is($s->{numbers} . keys %{ $s->{jobs} }, '3 2 0 10', 'renewed');
-    ends_in($r->call('ZSCORE', "$root:pw", 'w1') - now(), 6000, 'for 6 s');
+    is($r->call('ZSCORE', "$root:pw", 'w1') - now_ms(), 6000, 'for 6 s');
 
     hints();
     my $sub = f('subscription_state', "q$a", 'p');
@@ -260,7 +241,6 @@ subtest 'own, pause, resume' => sub {
         for 'x', '';
     sound('all is well');
 
-    renew('w1');
     $s = sync_('w2', 2);
     is_deeply([ @{ $s->{jobs}{$a} }[2, 3] ], [ 2, 3 ],
               'a new fence and version');
@@ -312,29 +292,25 @@ subtest 'workers that die' => sub {
     is($s->{next}, 1, 'and more will be');
     sound('all is well');
 
-    renew('w3');
     $s = sync_('w1', 10);
     is($s->{numbers}, '230 10 200 0', 'who comes later has lost all');
     is(scalar keys %{ $s->{jobs} }, 10, 'and takes anew');
     sound('all is well');
 
     # more than a call frees
-    for (1 .. 3) { renew('w3'); sync_('w1', 230) }
+    sync_('w1', 230) for 1 .. 3;
     is(set('po:w1') =~ tr/k//, 210, 'it has what it may');
-    renew('w3');
     $r->call('ZADD', "$root:pw", 0, 'w1');
     $s = sync_('w1', 210);
     is($s->{numbers}, '230 0 100 0', 'nothing is its own before all is free');
     is($s->{next}, 1, 'it is to come again');
     sound('all is well');
-    renew('w3');
     sync_('w1', 210);
     $s = sync_('w1', 210);
     is($s->{numbers}, '230 100 110 0', 'then it begins anew');
     sound('all is well');
 
     # one that leaves with many
-    renew('w3');
     sync_('w1', 210);
     $s = sync_('w1', 0);
     is($s->{numbers}, '230 100 110 1', 'a hundred are given away');
@@ -421,13 +397,13 @@ subtest 'members' => sub {
     is($told->(), 'm', 'is told');
     is(join_('b:1', 0, 10)->{names}, 'a:1 b:1', 'they renew');
     is($told->(), '', 'which is no news');
-    ends_in($r->call('ZSCORE', "$members:m", 'b:1') - now(), 6000, 'for 6 s');
+    is($r->call('ZSCORE', "$members:m", 'b:1') - now_ms(), 6000, 'for 6 s');
 
     # when the others' leases end
-    ends_in(join_('b:1', 0, 10)->{next}, 6000, 'of the other one');
-    $r->call('ZADD', "$members:m", now() + 2000, 'a:1', now() + 5000, 'c:1');
-    ends_in(join_('b:1', 0, 10)->{next}, 2000, 'the first one');
-    ends_in(join_('a:1', 0, 10)->{next}, 5000, 'but for its own');
+    is(join_('b:1', 0, 10)->{next}, 6000, 'of the other one');
+    $r->call('ZADD', "$members:m", now_ms() + 2000, 'a:1', now_ms() + 5000, 'c:1');
+    is(join_('b:1', 0, 10)->{next}, 2000, 'the first one');
+    is(join_('a:1', 0, 10)->{next}, 5000, 'but for its own');
     is(members('push_leave', 'c:1'), 1, 'one leaves');
     $told->();
     $r->call('ZADD', "$members:m", 1, 'a:1');
@@ -447,7 +423,7 @@ subtest 'members' => sub {
     my $j = join_('a:1', 0, 10);
     is($j->{projects}, "$p[0] 3 $p[1] 1", 'all there are');
     my $since = $j->{since};
-    ok(abs($since - now()) < 30_000, 'a number like a time');
+    ok(abs($since - now_ms()) < 30_000, 'a number like a time');
     is(join_('a:1', $since, 10)->{projects}, '', 'nothing since');
     is(join_('a:1', $since, 10)->{since}, $since, 'the same number then');
     $told->();
@@ -462,7 +438,7 @@ subtest 'members' => sub {
     sound('all is well');
 
     # a clock that went back
-    $r->call('ZADD', "$members:p", now() + 99999, $p[4]);
+    $r->call('ZADD', "$members:p", now_ms() + 99999, $p[4]);
     $since = join_('a:1', 0, 10)->{since};
     members('push_note', $p[3], 5);
     is(join_('a:1', $since, 10)->{projects}, "$p[3] 5", 'numbers go on');
@@ -479,10 +455,10 @@ subtest 'members' => sub {
     members('push_note', $p[0], 1);
     is($r->call('ZCARD', "$members:x"), 0, 'one again');
     members('push_note', $p[0], 0);
-    $r->call('ZADD', "$members:x", now() - 59000, $p[0]);
+    $r->call('ZADD', "$members:x", now_ms() - 59000, $p[0]);
     like(join_('a:1', 0, 10)->{projects}, qr/\Q$p[0]/, 'known for a minute');
     sound('all is well');
-    $r->call('ZADD', "$members:x", now() - 61000, $p[0]);
+    $r->call('ZADD', "$members:x", now_ms() - 61000, $p[0]);
     like(join_('a:1', 0, 10)->{projects}, qr/\Q$p[0]/,
          'also later, where it is the last');
     members('push_note', $p[1], 7);

@@ -8,10 +8,8 @@ use warnings;
 
 use FindBin;
 use Test::More;
-use Time::HiRes qw(time);
 
 use lib "$FindBin::Bin/../../lib";
-use NgxQueues::Elapsed;
 use NgxQueues::Functions;
 use NgxQueues::Redis;
 
@@ -161,12 +159,12 @@ subtest 'visibility' => sub {
     my $b = key('b', $q, 1);
     put($q, '', 1 .. 6);
     my ($h, @m) = take($q, 3, 100);
-    my ($t, $now) = (token(), time * 1000);
+    advance(1);
+    my ($t, $now) = (token(), now_ms());
     is_deeply(visibility(map { ($q, 1, $_->[0], $t, 200) } @m), [ 1, 1, 1 ],
               'all of it');
     is(shape($q), '1 3 0', 'stays a batch');
-    ok(abs($r->call('ZSCORE', $b, $t) - $now - 200000) < 500 + elapsed_ms(),
-       'from now');
+    is($r->call('ZSCORE', $b, $t), $now + 200000, 'from now');
     visibility(map { ($q, 1, $_->[0], $t, 43200) } @m);
     my ($last) = $r->call('HGET', key('e', $q, 1), $t) =~ /^(\d+)/;
     is($r->call('ZSCORE', $b, $t), $last + 43200000, 'at most 12 hours');
@@ -217,13 +215,8 @@ subtest 'retention' => sub {
         return map { my ($h, @m) = take($q, $_[1]); [ token(), @m ] }
             1 .. $_[0] * 10 / $_[1];
     };
-    my $later = sub {
-        elapse(300);
-        return map { my ($t, @m) = @$_;
-                     [ $t, map { [ aged($_->[0], 300) ] } @m ] } @_;
-    };
-
-    my @h = $later->($fill->(1, 5));
+    my @h = $fill->(1, 5);
+    advance(300);
     put($q, '', 'young');
     retention($q, 200);
     is_deeply(ack(map { of($q, @$_) } @h), [ (0) x 10 ], 'no ack');
@@ -231,7 +224,7 @@ subtest 'retention' => sub {
               [ (0) x 5 ], 'no visibility');
     my ($h, @m) = take($q, 10);
     is(bodies(@m), 'young', 'what is young');
-    elapse(300);
+    advance(300);
     is(counts($q), '0 0 0', 'nothing is kept');
     is(shape($q), '0 0 0', 'nor a batch');
     is($r->call('XLEN', key('m', $q, 1)), 0, 'nor a body');
@@ -240,7 +233,8 @@ subtest 'retention' => sub {
     # partly old: by count, and by receives
     for my $how ('count', 'receive') {
         retention($q, 345600);
-        @h = $later->($fill->(30, 6));
+        @h = $fill->(30, 6);
+        advance(300);
         my @new = $fill->(3, 10);
         retention($q, 200);
         take($q, 1) for 1 .. ($how eq 'receive' ? 30 : 0);
@@ -254,7 +248,7 @@ subtest 'retention' => sub {
     # an old one in a batch with new ones
     retention($q, 345600);
     put($q, '', 'old');
-    elapse(300);
+    advance(300);
     put($q, '', 'new1', 'new2');
     ($h, @m) = take($q, 3);
     retention($q, 200);
@@ -271,7 +265,7 @@ subtest 'cap' => sub {
     put($q, '', 1 .. 10);
     my ($h, @a) = take($q, 3, 10_000);
     my $ta = token();
-    my $far = int(time + 100_000) . '000';
+    my $far = now_ms() + 100_000_000;
 
     # as if these were in flight
     $r->call('ZADD', key('f', $q, 1), map { ($far, "$_-1") } 1 .. 1000)

@@ -44,7 +44,7 @@ for my $groups (12, 1) {
 
     put_fifo($q, 'g' . $_ % $groups, large()) for 1 .. 12;
     take_fifo($q, 12);
-    elapse(300);
+    advance(300);
 
     my $reply = f('maintain', 'one', 10);
 
@@ -62,7 +62,7 @@ for my $groups (12, 1) {
     # what outlived its retention
 
     retention($d, 60);
-    elapse(300);
+    advance(300);
     put_fifo($d, 'young', 'young');
 
     my (undef, $n) = calls('hget', sub { [ peek($d, 'v') ] });
@@ -86,7 +86,7 @@ for my $groups (12, 1) {
         take($q, 6);
     }
 
-    elapse(300);
+    advance(300);
 
     my @left;
 
@@ -108,7 +108,7 @@ for my $groups (12, 1) {
 
     my (undef, @got) = take_fifo($q, 3);
 
-    elapse(300);
+    advance(300);
     $r->call('HDEL', key('u', $q, 1), $got[0]{id});
     is(tend('one') =~ /^1 [1-9]/, 1, 'due work comes to its end');
     is(stored($d), 2, 'the others have gone');
@@ -122,7 +122,7 @@ for my $groups (12, 1) {
 
     put($q, '', large()) for 1 .. 12;
     take($q, 1) for 1 .. 12;
-    elapse(300);
+    advance(300);
     put($q, '', 'new');
 
     my ($got, $n) = calls('xrange', sub { [ take($q, 1) ] });
@@ -143,7 +143,7 @@ for my $groups (12, 1) {
 
     put($q, '', large(300_000)) for 1 .. 40;
     take($q, 10) for 1 .. 4;
-    elapse(300);
+    advance(300);
     tend('one');
 
     my $reply = f('redrive', "q$d", '', 100);

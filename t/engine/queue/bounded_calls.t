@@ -93,7 +93,7 @@ for my $kind ('standard', 'fifo') {
                 }
             }
 
-            elapse(300);
+            advance(300);
 
             my $most = $by eq 'count' ? most([$q[0]], counting($q[0]))
                      : $by eq 'work' ? most(\@q, @maintain)
@@ -121,10 +121,10 @@ for my $kind ('standard', 'fifo') {
                 }
             }
 
-            elapse(300);
+            advance(300);
             $kind eq 'fifo' ? put_fifo($_, 'h', 'young') : put($_, '', 'young')
                 for @q;
-            elapse(300);
+            advance(300);
 
             my $most = $by eq 'count' ? most([$q[0]], counting($q[0]))
                                       : most(\@q, @maintain);
@@ -170,10 +170,10 @@ subtest 'peek of many that are too old, FIFO' => sub {
     }
 
     take_fifo($q, 10, 43200) for 1 .. 3;
-    elapse(300);
+    advance(300);
     put_fifo($q, 'g10', 'a', 'b');
     put_fifo($q, 'g2', 'c');
-    elapse(300);
+    advance(300);
 
     my @m;
 

@@ -60,10 +60,7 @@ sub drain {
             must('ack', @$receipt);
         }
 
-        # elapse() needs the name index and every state hash
-        must('queue_count', "n$_") for qw(dead other);
-        $r->call('HSETNX', "$root:n", main => $queue);
-        elapse(300);
+        advance(300);
     }
 
     return @all;
@@ -207,7 +204,7 @@ for my $type (qw(standard fifo)) {
 
     for my $name (sort keys %checks) {
         each_lost_key(redis => $r, name => "$kind: $name", build => \&build,
-                      check => $checks{$name});
+                      clock => $clock, check => $checks{$name});
     }
 
     $r->call('FLUSHALL');
@@ -227,7 +224,7 @@ for my $type (qw(standard fifo)) {
         [qw(redrive ndead nmain 1)], [ 'queue_list', '', '', 10 ],
         map { [ "queue_$_", 'nmain' ] } qw(get count update purge delete));
 
-    elapse(300);
+    advance(300);
 
     my $before = snapshot($r, "*$queue*");
 

@@ -7,10 +7,8 @@ use warnings;
 
 use FindBin;
 use Test::More;
-use Time::HiRes qw(sleep time);
 
 use lib "$FindBin::Bin/../../lib";
-use NgxQueues::Elapsed;
 use NgxQueues::Functions;
 use NgxQueues::Seed;
 
@@ -91,7 +89,7 @@ both('exactly so many deliveries' => sub {
                 if ($how eq 'release') {
                     hold(0, $q, $t, @m);
                 } elsif ($how ne 'zero') {
-                    elapse(300);
+                    advance(300);
                     tend() if $how eq 'maintain';
                 }
             }
@@ -103,7 +101,7 @@ both('exactly so many deliveries' => sub {
 
             my @d = get($dead, 10, 150);
             is(seen(@d), 'a:1 b:1 c:1', 'with a fresh count');
-            my $at = int(time * 1000);
+            my $at = now_ms();
 
             for (@d) {
                 my ($Q, $G, $id, $source, $count, $moment) =
@@ -111,7 +109,7 @@ both('exactly so many deliveries' => sub {
 
                 is("$Q $G $source $count", "$q 1 $q $mrc", 'origin')
                     if $how eq 'timeout';
-                ok(abs($moment - $at) < 5000 + elapsed_ms(), 'when it was moved');
+                is($moment, $at, 'when it was moved');
             }
 
             done($dead, token(), @d);
@@ -133,9 +131,9 @@ both('what moves is what it was' => sub {
         : f('send_each', "q$q", 9, '450', $body, $attributes);
     my ($id) = $reply =~ / (z?\d+-\d+)(?::1)?\z/;
 
-    elapse(600);
+    advance(600);
     my @m = get($q, 1);
-    elapse(300);
+    advance(300);
     is(counts($q), '0 0 0', 'moved');
     is(count_of($dead)->{oldest}, 0, 'it is new there');
     $reply = f('receive', "q$dead", 1, '', '', 7);
@@ -156,7 +154,7 @@ both('what moves is what it was' => sub {
     my ($origin) = $reply->[-1] =~ /(q\d+,1,[^:]*)/;
     my ($ms) = $id =~ /(\d+)/;
     my ($first) = $origin =~ /^$q,1,z?(\d+)-\d+,$q,1,\d+$/;
-    ok($first && abs($ms - $first) < 900001, "of $id: $origin");
+    is($first, $ms, "of $id: $origin");
     sound('sound');
 });
 
@@ -168,9 +166,9 @@ both('where nobody receives' => sub {
     # whatever t says, what ends is on the agenda
     post($q, 'a');
     get($q, 1);
-    elapse(300);
+    advance(300);
     is(counts($dead), '0 0 0', 'not yet');
-    elapse(300);
+    advance(300);
     tend();
     is(counts($dead), '1 0 0', 'after its visibility');
     is(count_of($q)->{more}, 0, 'and the counts say so');
@@ -180,7 +178,7 @@ both('where nobody receives' => sub {
     my $t = token();
     tend();
     is(hold(150, $q, $t, @m), '11', 'an earlier end');
-    elapse(300);
+    advance(300);
     like(tend(), qr/^1 /, 'tended');
     is($r->call('XLEN', key('m', $dead, 1))
        + $r->call('HLEN', key('u', $dead, 1)), 3, 'moved');
@@ -195,24 +193,24 @@ both('where nobody receives' => sub {
     post($q, 'f');
     get($q, 10, 900);
     sound('the agenda has all of them');
-    elapse(900);
-    elapse(300);
+    advance(900);
+    advance(300);
     tend();
     is($r->call('XLEN', key('m', $dead, 1))
        + $r->call('HLEN', key('u', $dead, 1)), 5, 'moved');
     is(counts($q), '1 0 0', 'but for what nobody received');
     get($q, 10, 150);
-    elapse(300);
+    advance(300);
     tend();
     is(counts($dead), '6 0 0', 'now all');
 
     # an empty queue, long after
     is(scalar get($q, 1), 0, 'empty');
-    elapse(86400 * 3);
+    advance(86400 * 3);
     post($q, 'g');
     get($q, 10, 43200);
     sound('the agenda has it');
-    elapse(86400);
+    advance(86400);
     tend();
     is($r->call('XLEN', key('m', $q, 1)) + $r->call('HLEN', key('u', $q, 1)), 0,
        'moved');
@@ -233,14 +231,14 @@ both('undo is no delivery' => sub {
     }
 
     is(seen(get($q, 10)), 'a:1 b:1', 'the first');
-    elapse(300);
+    advance(300);
     tend();
     my @m = get($q, 10);
     is(seen(@m), 'a:2 b:2', 'the second');
     f('undo', $q, 1, token(), map { $_->{id} } @m);
     tend();
     is(seen(get($q, 10)), 'a:2 b:2', 'again');
-    elapse(300);
+    advance(300);
     is(scalar get($q, 10), 0, 'no third');
     tend();
     is(counts($dead), '2 0 0', 'moved');
@@ -255,13 +253,13 @@ both('a chain' => sub {
 
     post($q, 'a', 'b');
     get($q, 10);
-    elapse(300);
+    advance(300);
     tend();
     is(counts($dead), '2 0 0', 'not moved on by the old count');
     is(seen(get($dead, 10)), 'a:1 b:1', 'one');
-    elapse(300);
+    advance(300);
     is(seen(get($dead, 10)), 'a:2 b:2', 'two');
-    elapse(300);
+    advance(300);
     tend();
     is(counts($q) . ' ' . counts($dead) . ' ' . counts($last),
        '0 0 0 0 0 0 2 0 0', 'at the end');
@@ -272,7 +270,7 @@ both('a chain' => sub {
 
     # in a circle
     f('queue_update', "q$last", 'dlq', "q$q", 'mrc', 1);
-    elapse(300);
+    advance(300);
     tend();
     is(counts($q), '2 0 0', 'back to the first');
     sound('sound');
@@ -294,7 +292,7 @@ both('policies' => sub {
     is(count_of($dead)->{sources}, 0, 'a source of nobody');
 
     post($q, 'a');
-    get($q, 10) && elapse(300) for 1 .. 3;
+    get($q, 10) && advance(300) for 1 .. 3;
     is(counts($q), '1 0 0', 'without a policy it stays');
     get($q, 10);
     my $s = named('queue_update', "q$q", 'dlq', 'ndead', 'mrc', 2);
@@ -302,24 +300,24 @@ both('policies' => sub {
        named('queue_get', "q$dead")->{uuid} . ' 2', 'told by its UUID');
     is(count_of($dead)->{sources}, 1, 'a source');
     is(counts($q), '0 1 0', 'it is in flight');
-    elapse(300);
+    advance(300);
     tend();
     is(counts($dead), '1 0 0', 'with a policy it moves at the end of that');
 
     post($q, 'b');
     f('queue_update', "q$q", 'mrc', 5);
-    get($q, 10) && elapse(300) for 1 .. 3;
+    get($q, 10) && advance(300) for 1 .. 3;
     f('queue_update', "q$q", 'mrc', 2);
     is(scalar get($q, 10), 0, 'fewer receives: no more of it');
     tend();
     is(counts($q) . ' ' . counts($dead), '0 0 0 2 0 0', 'it moves');
 
     post($q, 'c');
-    get($q, 10) && elapse(300) for 1;
+    get($q, 10) && advance(300) for 1;
     my @m = get($q, 10);
     like(f('queue_delete', "q$dead"), qr/INUSE/, 'the dead-letter queue stays');
     f('queue_update', "q$q", 'dlq', '', 'mrc', 0);
-    elapse(300);
+    advance(300);
     tend();
     is(counts($q), '1 0 0', 'no policy, no move');
     is(seen(get($q, 10)), 'c:3', 'and once more');
@@ -333,7 +331,7 @@ both('policies' => sub {
     is(count_of($dead)->{sources}, 2, 'two sources');
     post($_, 'x') for @s;
     get($_, 1) for @s;
-    elapse(300);
+    advance(300);
     tend();
     is(counts($dead), '2 0 0', 'of both');
     f('queue_delete', "q$s[0]");
@@ -350,23 +348,23 @@ both('retention' => sub {
     my $q = queue('q', dlq => $dead, mrc => 1, vt => 150, ret => 3600);
 
     post($q, 'a');
-    elapse(3000);
+    advance(3000);
     get($q, 1);
-    elapse(300);
+    advance(300);
     tend();
     is(counts($dead), '1 0 0', 'moved shortly before its retention ends');
-    elapse(600);
+    advance(600);
     is(counts($dead), '1 0 0', 'its retention begins with the move');
-    elapse(300);
+    advance(300);
     is(counts($dead), '0 0 0', 'and ends');
 
     # what outlived the retention is not brought back to life
     post($q, map { "b$_" } 1 .. 250);
-    elapse(3000);
+    advance(3000);
 
     for (1 .. 30) { get($q, 10, 150) }
 
-    elapse(600);
+    advance(600);
     my @m = get($q, 10);
     tend();
     is(@m . ' ' . counts($q) . ' ' . counts($dead), '0 0 0 0 0 0 0',
@@ -382,7 +380,7 @@ both('many at once' => sub {
 
     post($q, map { "m$_" } 1 .. 3000);
     for (1 .. 30) { get($q, 100) }
-    elapse(300);
+    advance(300);
     post($q, 'new');
     my @m;
     for (1 .. 50) { last if @m = get($q, 1, 450) }
@@ -397,7 +395,7 @@ both('many at once' => sub {
     get($q, 1, 150);
     waits($dead);
     hints();
-    elapse(300);
+    advance(300);
     tend();
     is(hints(), $dead, 'a hint to those who wait for dead letters');
     is(shown(get($dead, 1)), 'x', 'x');
@@ -415,7 +413,7 @@ both('large bodies' => sub {
 
     my @m = get($q, 12);
     is(scalar @m, 12, 'received');
-    elapse(300);
+    advance(300);
     my ($calls, $before, $most, $reply) = (0, 12, 0);
 
     do {
@@ -442,16 +440,16 @@ subtest 'FIFO groups' => sub {
 
     put_fifo($q, 'g', 1 .. 4);
     get($q, 1);
-    elapse(300);
+    advance(300);
     my @m = get($q, 3);
     my $t = token();
     is(seen(@m), '1:2 2:1 3:1', 'a dead message in front');
-    elapse(300);
+    advance(300);
     my @n = get($q, 10);
     is(seen(@n), '2:2 3:2 4:1', 'unblocks its group');
     is(done($q, $t, @m), '000', 'old handles');
     done($q, token(), $n[0]);
-    elapse(300);
+    advance(300);
     tend();
     is(seen(get($q, 10)), '4:2', 'the next');
     my @d = get($dead, 10);
@@ -466,11 +464,11 @@ subtest 'FIFO groups' => sub {
     hold(0, $q, token(), @m);
     @m = get($q, 2);
     hold(450, $q, token(), $m[1]);
-    elapse(300);
+    advance(300);
     tend();
     is(counts($q) . ' ' . counts($dead), '0 1 0 4 0 0', 'the first is moved');
     is(scalar get($q, 10), 0, 'its group is still held by the second');
-    elapse(300);
+    advance(300);
     tend();
     sound('sound');
 };

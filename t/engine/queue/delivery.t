@@ -7,11 +7,9 @@ use warnings;
 
 use FindBin;
 use Test::More;
-use Time::HiRes qw(sleep time);
 
 use lib "$FindBin::Bin/../../lib";
 use NgxQueues::Check;
-use NgxQueues::Elapsed;
 use NgxQueues::Functions;
 use NgxQueues::Redis;
 
@@ -75,7 +73,7 @@ subtest 'send' => sub {
     is(counts($q), '0 2 1', 'counts');
     my ($low) = $r->call('ZSCORE', key('y', $q, 1), $ids[0]);
     my ($ms) = $ids[0] =~ /(\d+)/;
-    ok(abs($low - $ms - 100000) < 50 + elapsed_ms(), 'the delay of the queue');
+    is($low, $ms + 100000, 'the delay of the queue');
 
     # wrong types under its keys: an error, and nothing half done
     $r->call('RENAME', key('y', $q, 1), 'ngxq-aside');
@@ -103,7 +101,7 @@ subtest 'receive and ack' => sub {
     my $q = create('recv', vt => 30, wait => 3);
     my ($h, @m) = take($q, 10);
     is_deeply([ @$h[0 .. 3] ], [ $q, 1, 3, -1 ], 'nothing there');
-    ok(abs($h->[4] - time * 1000) < 30_000, 'now');
+    is($h->[4], now_ms(), 'now');
     is(waiting($q), 1, 'waits');
     put($q, '', 1 .. 12);
     is(hints(), $q, 'hint');
@@ -112,7 +110,7 @@ subtest 'receive and ack' => sub {
     is($h->[2], 0, 'wait of the call');
     is($h->[3], -1, 'next is not looked for');
     is_deeply([ map { $_->[3] } @m ], [ (1) x 5 ], 'counts');
-    ok(abs($m[0][4] - time * 1000) < 30_000, 'first');
+    is($m[0][4], now_ms(), 'first');
     is(counts($q), '7 5 0', 'counts of the queue');
     my $t = token();
 
@@ -144,7 +142,7 @@ subtest 'receive and ack' => sub {
 
     # a handle works until another receive
     ($h, $a) = take($q, 1, 0);
-    sleep 0.01;
+    advance(0.01);
     is_deeply(ack($q, 1, $a->[0], token()), [ 1 ], 'late ack');
 
     # several queues
@@ -179,14 +177,12 @@ subtest 'visibility' => sub {
     my ($h, $a, $b) = take($q, 2, 30);
     my ($f, $t) = (key('f', $q, 1), token());
     is(hot($q, 'nb'), 2, 'a batch');
-    my $now = time * 1000;
-
+    my $received = now_ms();
+    advance(1);
     is_deeply(visibility($q, 1, $a->[0], $t, 100, $q, 1, $b->[0], 1, 0),
               [ 1, 0 ], 'extended; other token');
-    ok(abs($r->call('ZSCORE', $f, $a->[0]) - $now - 100000) < 500 + elapsed_ms(),
-       'from now');
-    ok(abs($r->call('ZSCORE', $f, $b->[0]) - $now - 30000) < 500 + elapsed_ms(),
-       'unchanged');
+    is($r->call('ZSCORE', $f, $a->[0]), now_ms() + 100000, 'from now');
+    is($r->call('ZSCORE', $f, $b->[0]), $received + 30000, 'unchanged');
     is_deeply(visibility($q, 1, $a->[0], $t, 43200), [ 1 ], 'to the end');
     my $state = $r->call('HGET', key('d', $q, 1), $a->[0]);
     my ($last) = $state =~ /:(\d+)$/;
@@ -222,7 +218,7 @@ subtest 'undo' => sub {
     is(f('undo', $q, 1, $t, $a->[0]), 0, 'only once');
     is_deeply(ack($q, 1, $a->[0], $t), [ 0 ], 'its handle is over');
     is(counts($q), '2 1 1', 'visible');
-    sleep 0.01;
+    advance(0.01);
     ($h, my @m) = take($q, 2, 30);
     is(bodies(@m), 'a c', 'first of all');
     is($m[0][3], 1, 'receive count as before');
@@ -254,9 +250,8 @@ subtest 'retention' => sub {
     my $hx = hot($q, 'hx');
     my ($first) = $r->call('XRANGE', key('m', $q, 1), '-', '+')->[0][0]
                   =~ /(\d+)/;
-    ok(abs($hx - $first - 345600000) < 30_000, 'hx');
-    elapse(300);
-    $_->[0] = aged($_->[0], 300) for @m;
+    is($hx, $first + 345600000, 'hx');
+    advance(300);
     put($q, '', 'young');
     $more->();
     is_deeply(ack($q, 1, $m[0][0], $t, $q, 1, $m[1][0], $t), [ 0, 0 ],
@@ -280,7 +275,7 @@ subtest 'retention' => sub {
     f('queue_purge', "q$q");
     put($q, '', 1 .. 1000) for 1 .. 3;
     put($q, 900, 1 .. 100);
-    elapse(300);
+    advance(300);
     $more->();
     my $calls = 0;
     my $before = 3100;
@@ -300,7 +295,7 @@ subtest 'retention' => sub {
     # receive alone gets there too
     put($q, '', 1 .. 300);
     take($q, 100, 0);
-    elapse(300);
+    advance(300);
     $more->();
     put($q, '', 'x');
     my $got = '';
@@ -316,7 +311,7 @@ subtest 'retention' => sub {
 subtest 'cap' => sub {
     my $q = create('cap', wait => 5, vt => 3000);
     my $f = key('f', $q, 1);
-    my $far = int(time + 100_000) . '000';
+    my $far = now_ms() + 100_000_000;
 
     put($q, '', 1 .. 5);
     my ($h, @m) = take($q, 1);

@@ -8,10 +8,8 @@ use warnings;
 
 use FindBin;
 use Test::More;
-use Time::HiRes qw(sleep time);
 
 use lib "$FindBin::Bin/../../lib";
-use NgxQueues::Elapsed;
 use NgxQueues::Functions;
 
 NgxQueues::Functions::start();
@@ -61,7 +59,7 @@ subtest 'send' => sub {
     is("$m[0]{ms}-$m[0]{n} $m[0]{attributes} $m[0]{count}", "$id {\"k\":\"v\"} 1",
        'id, attributes, count');
     is("$m[1]{attributes}$m[1]{origin}$m[1]{due}", '', 'or none');
-    ok(abs($m[0]{first} - time * 1000) < 30_000, 'first');
+    is($m[0]{first}, now_ms(), 'first');
     is(done($q, token(), @m), '111', 'ack');
     is(counts($q), '0 0 0', 'and nothing is left');
 
@@ -141,7 +139,7 @@ subtest 'order' => sub {
     put_fifo($q, 'g', 1 .. 5);
     my @m = get($q, 4, 450);
     is(done($q, token(), $m[1]), '1', 'one in the middle is done');
-    elapse(600);
+    advance(600);
     is(counts($q), '4 0 0', 'timeout');
     @m = get($q, 2, 450);
     is(shown(@m), 'g1 g3', 'the group goes on in order');
@@ -184,18 +182,18 @@ subtest 'stale handles' => sub {
     is_deeply(ack(map { ($q, 1, $_, $ta) } '9:1', '1:9', '1', 'x:1', '1:1:1'),
               [ (0) x 5 ], 'no such message');
     is(counts($q), '1 2 0', 'nothing is changed');
-    elapse(300);
+    advance(300);
     my @b = get($q, 2, 450);
     my $tb = token();
     is(done($q, $ta, @a), '00', 'an old ack');
     is(hold(0, $q, $ta, @a), '00', 'an old release');
     is(f('undo', $q, 1, $ta, map { $_->{id} } @a), 0, 'an old undo');
     is(counts($q), '1 2 0', 'change nothing');
-    elapse(600);
+    advance(600);
     my $turn = $r->call('ZSCORE', key('o', $q, 1), 'g');
     is(counts($q), '3 0 0', 'timeout');
     $turn = $r->call('ZSCORE', key('o', $q, 1), 'g');
-    sleep 0.01;
+    advance(0.01);
     waits($q);
     is(done($q, $ta, @a) . f('undo', $q, 1, $ta, $a[0]{id}), '000', 'old ones');
     is($r->call('ZSCORE', key('o', $q, 1), 'g'), $turn, 'its turn stays');
@@ -212,15 +210,15 @@ subtest 'stale handles' => sub {
 
 subtest 'visibility' => sub {
     my $q = fifo('visibility');
-    my ($ends, $f, $now) = (key('b', $q, 1), key('f', $q, 1), time * 1000);
+    my ($ends, $f) = (key('b', $q, 1), key('f', $q, 1));
     put_fifo($q, 'g', 1 .. 3);
     put_fifo($q, 'h', 1, 2);
     my @m = get($q, 5, 100);
     my $t = token();
+    advance(1);
     is(hold(200, $q, $t, @m), '11111', 'of all');
     is(hot($q, 'nb') . $r->call('ZCARD', $f), 50, 'stays a batch');
-    ok(abs($r->call('ZSCORE', $ends, $t) - $now - 200000) < 500 + elapsed_ms(),
-       'from now');
+    is($r->call('ZSCORE', $ends, $t), now_ms() + 200000, 'from now');
     hold(43200, $q, $t, @m);
     my ($last) = $r->call('HGET', key('e', $q, 1), $t) =~ /^(\d+)/;
     is($r->call('ZSCORE', $ends, $t), $last + 43200000, 'at most 12 hours');
@@ -234,12 +232,11 @@ subtest 'visibility' => sub {
               [ (1) x 5, (0) x 5 ], 'a second mention is over');
     is(hold(450, $q, $t, $m[1]), '1', 'of one');
     is(hot($q, 'nb') . hot($q, 'nf'), '05', 'taken apart');
-    elapse(300);
+    advance(300);
     is(counts($q), '4 1 0', 'the others ended');
     is(shown(get($q, 10, 0)), 'h1 h2', 'but their group waits');
     is(hold(43200, $q, $t, $m[1]), '1', 'to the end');
-    is($r->call('ZSCORE', $f, 'g'), $last - 300000 + 43200000,
-       'at most 12 hours');
+    is($r->call('ZSCORE', $f, 'g'), $last + 43200000, 'at most 12 hours');
     is(hold(900, $q, $t, $m[0]), '1', 'one that ended is held again');
     is(counts($q), '3 2 0', 'counts');
     is(hold(0, $q, $t, @m[0, 1]), '11', 'release');
@@ -270,12 +267,12 @@ subtest 'undo' => sub {
     is(done($q, $t, $m[1]), '0', 'its handle is over');
     is(shown(get($q, 1, 100)), 'c1', 'it waits for the first');
     is(done($q, $t, $m[0]), '1', 'which is held');
-    sleep 0.01;
+    advance(0.01);
     my @n = get($q, 10, 450);
     is(shown(@n), 'a2 a3', 'in order');
     is(join(' ', map { $_->{count} } @n), '1 1', 'counts as before');
     ok($n[0]{first} > $m[0]{first}, 'first is of this one');
-    elapse(600);
+    advance(600);
     @n = get($q, 2, 450);
     is(shown(@n) . $n[0]{count}, 'a2 a32', 'received a second time');
     f('undo', $q, 1, token(), map { $_->{id} } @n);
@@ -297,7 +294,7 @@ subtest 'waits' => sub {
     is(hints() . waiting($q), "${q}0", 'a send wakes');
     @m = get($q, 1, 100);
     ($h) = take_fifo($q, 1);
-    ok($h->[3] > 99000 - elapsed_ms() && $h->[3] <= 100000, 'the end is known');
+    is($h->[3], 100000, 'the end is known');
     put_fifo($q, 'g', 'c');
     is(hints(), '', 'a send into the group wakes nobody');
     done($q, token() - 1, @m);
@@ -320,15 +317,14 @@ subtest 'delays' => sub {
     put_fifo($q, 'g', 1, 2);
     is(counts($q), '0 0 2', 'delayed');
     my ($h, @m) = take_fifo($q, 10, '', 5);
-    is(@m . ($h->[3] > 449000 - elapsed_ms()
-       && $h->[3] <= 450000), '01', 'for so long');
-    elapse(300);
+    is(@m . " $h->[3]", '0 450000', 'for so long');
+    advance(300);
     f('queue_update', 'ndelay', 'delay', 0);
     put_fifo($q, 'g', 3);
     put_fifo($q, 'h', 1);
     is(counts($q), '2 0 2', 'what comes without a delay is visible');
     is(shown(get($q, 10)), 'h1', 'but waits for the head of its group');
-    elapse(300);
+    advance(300);
     is(counts($q), '3 1 0', 'the delay is over');
     @m = get($q, 10);
     is(shown(@m), 'g1 g2 g3', 'in order');
@@ -344,9 +340,9 @@ subtest 'delays' => sub {
     is(shown(@m), 'k1', 'only what is not delayed');
     is(done($q, token(), @m), '1', 'ack');
     is(scalar get($q, 10), 0, 'the next is delayed');
-    is($r->call('ZSCORE', key('k', $q, 1), 'k') > time * 1000 + 400000, 1, 'k');
+    is($r->call('ZSCORE', key('k', $q, 1), 'k') > now_ms() + 400000, 1, 'k');
     sound('sound');
-    elapse(600);
+    advance(600);
     is(shown(sort { $a->{group} cmp $b->{group} } get($q, 10)), 'k2 k3 l1',
        'and comes then');
 
@@ -356,7 +352,7 @@ subtest 'delays' => sub {
     is(shown(my @n = get($q, 10)), 'm1', 'over');
     f('undo', $q, 1, token(), $n[0]{id});
     my $u = key('u', $q, 1);
-    my $far = int(time * 1000) + 5000;
+    my $far = now_ms() + 5000;
     my $value = $r->call('HGET', $u, $n[0]{id}) =~ s/:(\d*):/:$far:/r;
     $r->call('HSET', $u, $n[0]{id}, $value);
     $r->call('HSET', key('h', $q), 'cur', $far);
@@ -394,7 +390,7 @@ subtest 'deduplication' => sub {
     is("$m[0]{ms}-$m[0]{n}", $first, 'the first id');
     done($q, token(), @m);
     is(once($q, 'g', 'dk', 'a'), '1:1', 'after its ack too');
-    elapse(300);
+    advance(300);
     is(once($q, 'g', 'dk', 'a'), 2, 'new after the window');
     is(once($q, 'g', 'dk', 'a'), '2:1', 'which begins anew');
 
@@ -431,13 +427,13 @@ subtest 'deduplication' => sub {
     my @keys = sub { sort grep { /:i:/ } @{ $r->call('KEYS', "$root:i:$q:*") } };
     is(join(' ', $keys[0]->()), join(' ', map { key('i', $q, $_) } $w - 1, $w),
        'this window and the last one');
-    elapse(300);
+    advance(300);
     is(once($q, 'j', 'd2', 'a'), 4, 'the next window');
     is(scalar(() = $keys[0]->()), 2, 'two windows');
-    elapse(300);
+    advance(300);
     once($q, 'j', 'd3', 'a');
     is(scalar(() = $keys[0]->()), 2, 'still two');
-    elapse(1200);
+    advance(1200);
     once($q, 'j', 'd4', 'a');
     is(scalar(() = $keys[0]->()), 1, 'one');
 
@@ -449,9 +445,8 @@ subtest 'deduplication' => sub {
 
     # a value of the clock before the window's end is known to the ms
     my $i = key('i', $q, hot($q, 'dw'));
-    my ($s, $us) = @{ $r->call('TIME') };
-    my $now = $s * 1000 + int($us / 1000);
-    $r->call('HSET', $i, 'd6', "7-7 99 1 " . ($now - 299000));
+    my $now = now_ms();
+    $r->call('HSET', $i, 'd6', "7-7 99 1 " . ($now - 299999));
     is(once($q, 'j', 'd6', 'a'), '99:1', 'before 5 minutes are over');
     $r->call('HSET', $i, 'd6', "7-7 99 1 " . ($now - 300000));
     is(once($q, 'j', 'd6', 'a') =~ /^(\d+)$/, 1, 'after');
@@ -459,7 +454,7 @@ subtest 'deduplication' => sub {
 
     # memory is given back
     f('queue_purge', "q$q");
-    elapse(1200);
+    advance(1200);
     my $day = hot($q, 'cw');
     $r->call('RENAME', key('c', $q, $day), key('c', $q, $day - 3));
     $r->call('HSET', key('h', $q), 'cw', $day - 3);
@@ -558,7 +553,7 @@ subtest 'fairness' => sub {
     for (1 .. 12) {
         my ($m) = get($q, 1);
         push @turns, $m->{group};
-        sleep 0.002;
+        advance(0.002);
         hold(0, $q, token(), $m);
     }
 
@@ -612,10 +607,10 @@ subtest 'retention' => sub {
     my @d = get($q, 2);
     my $td = token();
     hold(1050, $q, $td, $d[1]);               # c, one by one
-    elapse(300);
+    advance(300);
     put_fifo($q, $_, 'new') for qw(a b c e);
     is(counts($q), '5 6 0', 'before');
-    elapse(300);
+    advance(300);
     is(done($q, $t, $c[0]), '0', 'ack of what is old');
     is(hold(9, $q, $td, @d), '00', 'visibility too');
     is(shown(sort { $a->{group} cmp $b->{group} } get($q, 10)),
@@ -623,7 +618,7 @@ subtest 'retention' => sub {
     is(counts($q), '0 4 0', 'counts');
     is(int(count_of($q)->{oldest} / 100), 3, 'age');
     sound('sound');
-    elapse(300);
+    advance(300);
     is(counts($q), '0 0 0', 'in flight, all at once');
     is_deeply([ grep { /:$q:1$/ } @{ $r->call('KEYS', "$root:[^ci]:$q:*") } ], [],
               'nothing stays');
@@ -636,10 +631,10 @@ subtest 'retention' => sub {
     put_fifo($q, 'l', 1 .. 500) for 1 .. 4;
     my @l = get($q, 300, 150);
     put_fifo($q, "m$_", 1) for 1 .. 50;
-    elapse(300);
+    advance(300);
     put_fifo($q, 'l', 'new');
     put_fifo($q, 'n', 'new');
-    elapse(300);
+    advance(300);
     my (%got, $calls);
 
     for (1 .. 60) {
@@ -658,13 +653,12 @@ subtest 'retention' => sub {
     f('queue_update', "q$q", 'delay', 900, 'ret', 1200);
     put_fifo($q, 'k', 1);
     f('queue_update', "q$q", 'delay', 0, 'ret', 600);
-    elapse(300);
+    advance(300);
     put_fifo($q, 'k', 2, 3);
     is(scalar get($q, 10), 0, 'delayed');
-    elapse(300);
+    advance(300);
     my @k = get($q, 1);
     is(shown(@k), 'k2', 'the head is gone, the next is free');
-    elapse(0);
     is(scalar get($q, 10), 0, 'and held');
     is(done($q, token() - 1, @k), '1', 'ack');
     is(shown(get($q, 10)), 'k3', 'the last');
@@ -674,7 +668,7 @@ subtest 'retention' => sub {
     f('queue_purge', "q$q");
     put_fifo($q, 'z', 1);
     f('queue_update', "q$q", 'ret', 1200);
-    elapse(900);
+    advance(900);
     is(counts($q), '1 0 0', 'a longer retention');
     f('queue_update', "q$q", 'ret', 600);
     is(scalar get($q, 10), 0, 'a shorter one');
@@ -687,9 +681,9 @@ subtest 'large bodies' => sub {
     my $q = fifo('large', ret => 600, max => 1048576);
     my $big = 'x' x 1048574;
     put_fifo($q, 'g', $big) for 1 .. 12;
-    elapse(300);
+    advance(300);
     put_fifo($q, 'h', 'young');
-    elapse(300);
+    advance(300);
     my ($calls, $before, $most) = (0, 13, 0);
 
     while ($calls++ < 20) {
@@ -729,11 +723,11 @@ subtest 'large bodies' => sub {
     };
 
     get($q, 10);
-    elapse(300);
+    advance(300);
     my $most_dead = $step->(sub { f('maintain', 'w', 1)->[1] == 0 });
     ok($most_dead <= 5, "at most $most_dead dead ones in a step");
     is(counts($dead), '10 0 0', 'which are all moved');
-    elapse(300);
+    advance(300);
     put_fifo($q, 'g', 'young');
     my $most_old = $step->(sub { count_of($q)->{more} });
     ok($most_old <= 5, "at most $most_old old ones in a count");

@@ -37,7 +37,7 @@ for my $order (qw(123 132 213 231 312 321)) {
 
         for my $body (split //, $order) {
             visibility(@{ $receipt{$body} }, $timeout);
-            elapse(300);
+            advance(300);
             tend();
         }
 

@@ -39,7 +39,7 @@ my %ends = (
     } ],
     undo => [ 'a/1 b/1 c/1', sub { f('undo', $q, 1, token() - 1, @held) } ],
     'retention, of what is in flight' => [ 'y/1', sub {
-        elapse(300);
+        advance(300);
         put_fifo($q, 'g', 'y');
         retention($q, 300);
         hints();                                # that was the test's own hand
@@ -59,14 +59,14 @@ my %ends = (
                             vt => 300);
         put_fifo($source, 'new', 'x');
         take_fifo($source, 1);
-        elapse(300);
+        advance(300);
         tend();
     } ],
     'dead letters that go' => [ 'c/1', sub {
         f('queue_update', "q$q", 'dlq', "q$d", 'mrc', 1);
         hints();
         waits($q);
-        elapse(900);
+        advance(900);
         tend();
     } ],
 );
@@ -130,20 +130,6 @@ for my $end (sort keys %ends) {
 # numbers go on for a day at least
 
 {
-    my $day = sub { int($r->call('TIME')->[0] / 86400) };
-
-    # as if the last send had been some days ago
-    my $ago = sub {
-        my ($days) = @_;
-
-        for my $w ($day->() - 1, $day->()) {
-            $r->call('RENAME', "$root:c:$q:$w", "$root:c:$q:" . ($w - $days));
-        }
-
-        $r->call('HSET', key('h', $q), 'cw', $day->() - $days);
-        $r->call('ZADD', "$root:t", 0, $q);
-    };
-
     my $send = sub {
         my ($message) = put_fifo($q, 'g', 'm');
         my (undef, @m) = take_fifo($q, 10);
@@ -152,17 +138,16 @@ for my $end (sort keys %ends) {
         return $message->[1];
     };
 
-    sleep 1 while $r->call('TIME')->[0] % 86400 > 86390;
     $r->call('FLUSHALL');
     $q = create('q', kind => 'fifo');
 
     is($send->() . $send->(), '12', 'numbers');
-    $ago->(1);
+    advance(86400);
     is($send->(), 3, 'they go on on the next day');
-    $ago->(1);
+    advance(86400);
     tend();
     is($send->(), 4, 'due work forgets none of them');
-    $ago->(2);
+    advance(2 * 86400);
     tend();
     is(join(' ', grep { /:c:/ } @{ $r->call('KEYS', '*') }), '',
        'two days later none is known');

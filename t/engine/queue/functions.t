@@ -8,11 +8,9 @@ use warnings;
 
 use FindBin;
 use Test::More;
-use Time::HiRes qw(sleep time);
 
 use lib "$FindBin::Bin/../../lib";
 use NgxQueues::Check;
-use NgxQueues::Elapsed;
 use NgxQueues::Functions;
 use NgxQueues::Redis;
 
@@ -90,13 +88,11 @@ subtest 'create, get, update' => sub {
                     retention => 345600, delay => 7, max_bytes => 262144,
                     by_content => 0, dead_letter => '', max_receives => 0);
     my $s = named('queue_create', new_queue('aaaaaaaaaaaa', 0, 'jobs', %settings));
-    my $now = time;
 
     is_deeply([ @$s{qw(id uuid name)} ], [ 'aaaaaaaaaaaa', uuid(0), 'jobs' ],
               'ids and name');
     is_deeply({ %$s{ keys %settings } }, \%settings, 'settings');
-    ok(abs($s->{created} - $now) < 3 + elapsed_ms() / 1000
-       && $s->{updated} == $s->{created}, 'times');
+    is_deeply([ @$s{qw(created updated)} ], [ (now_s()) x 2 ], 'times');
 
     like(f('queue_create', new_queue('bbbbbbbbbbbb', 0, 'jobs')),
          qr/^QUEUES EXISTS /, 'name taken');
@@ -122,7 +118,7 @@ subtest 'create, get, update' => sub {
                'max', 2000);
     is_deeply([ @$s{qw(visibility wait retention delay max_bytes)} ],
               [ 1, 2, 345600, 0, 2000 ], 'updated');
-    ok(abs($s->{updated} - $now) < 3 + elapsed_ms() / 1000, 'updated at');
+    is($s->{updated}, now_s(), 'updated at');
     is(hot('aaaaaaaaaaaa', 'hx') . hot('aaaaaaaaaaaa', 't'), 9998, 'hx and t');
     f('queue_update', 'njobs', 'ret', 3600);
     is(hot('aaaaaaaaaaaa', 'hx') . hot('aaaaaaaaaaaa', 't'), '00', 'both anew');
@@ -282,7 +278,7 @@ subtest 'rights' => sub {
     ($h, @m) = take($q, 5);
     is(counts($q), '0 1 1', 'count');
     $admin->(\&retention, $q, 0);
-    sleep 0.01;
+    advance(0.01);
     is(counts($q), '0 0 0', 'sweep');
     is(named('queue_list', 'rights', '', 100)->{queues}[0]{id}, $q, 'list');
     is(named('queue_update', "q$q", 'dlq', "q$d", 'ret', 60)->{dead_letter},
@@ -310,13 +306,13 @@ subtest 'rights' => sub {
         is(f('undo', $q, 1, token(), $ids[2]), 1, 'undo');
         is_deeply(visibility($q, 1, $ids[1], token(), 1), [ 1 ], 'visibility');
         is_deeply(ack($q, 1, $ids[0], token()), [ 1 ], 'ack');
-        $admin->(\&elapse, 300);
+        advance(300);
         like(tend(), qr/^1 \d+$/, 'maintain');
         is(counts($d), '1 0 0', 'a dead letter');
         is((moved($d))[0], 1, 'redrive');
         f('queue_update', "q$q", 'delay', 1);
         $send->($q, 'late');
-        $admin->(\&elapse, 86400 * 5);
+        advance(86400 * 5);
         tend();
         is(counts($q), '0 0 0', 'retention');
         f('queue_purge', "q$q");

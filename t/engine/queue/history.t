@@ -55,16 +55,6 @@ sub handles {
 
 sub stale { push @old, map { [ $_, $m{$_}{token} || 7 ] } @_ }
 
-sub now { my ($s, $us) = @{ $r->call('TIME') }; return $s + $us / 1e6 }
-
-# Like soon(), but with a score that elapse() can move back.
-sub due_now {
-    my ($key, $member) = @_;
-
-    soon($q, $key, $member) or return;
-
-    return $r->call('ZADD', $key, 'XX', 'CH', int(1000 * now()), $member);
-}
 
 my %do;
 
@@ -154,7 +144,7 @@ my %do;
         my @ids = $record && $record =~ /\b\Q$id\E\b/
             ? (split / /, $record)[1 .. 99] : $id;
 
-        due_now(@ids > 1 || ($record && $record =~ /\b\Q$id\E\b/)
+        soon($q, @ids > 1 || ($record && $record =~ /\b\Q$id\E\b/)
             ? (key('b', $q, $gen), $m{$id}{token}) : (key('f', $q, $gen), $id))
             or wrong("$id is nowhere in flight");
         $m{$_}{state} = 'visible' for grep { defined } @ids;
@@ -163,7 +153,7 @@ my %do;
     arrive => sub {
         my $id = some(sub { $_[0]{state} eq 'delayed' }) // return;
 
-        due_now(key('y', $q, $gen), $id) or wrong("$id is not delayed");
+        soon($q, key('y', $q, $gen), $id) or wrong("$id is not delayed");
         $m{$id}{state} = 'visible';
     },
 
@@ -174,13 +164,11 @@ my %do;
         %m = ();
     },
 
-    # the mark is in the middle of a gap that no slow call can cross
+    # the mark is in the middle of a gap without sends
     mark => sub {
         return if $mark;
-        elapse(300);
-        %m = map { aged($_, 300) => $m{$_} } keys %m;
-        $_->[0] = aged($_->[0], 300) for @old;
-        $mark = now() - 150;
+        advance(300);
+        $mark = now_s() - 150;
     },
 
     # retention is lowered: what was sent before the mark is too old
@@ -189,20 +177,15 @@ my %do;
 
         my @ids = grep { /(\d+)/ && $1 < $mark * 1000 } keys %m;
 
-        # for each call anew: time goes by
-        my $since = sub { retention($q, int(now() - $mark)) };
-
         stale(@ids);
-        $since->();
+        retention($q, now_s() - $mark);
         delete @m{@ids};
 
         for (1 .. rand 4) {
-            my $name = (qw(receive ack stale visibility undo))[rand 5];
-            $since->();
-            $do{$name}->();
+            $do{ (qw(receive ack stale visibility undo))[rand 5] }->();
         }
 
-        do { $since->() } while count_of($q)->{more};
+        1 while count_of($q)->{more};
         retention($q, 345600);
         $mark = undef;
     },
@@ -228,6 +211,7 @@ sub history {
         my $dice = rand $sum;
         my ($name) = grep { ($dice -= $often{$_}) < 0 } @names;
 
+        advance(0.001) if $step % 2;        # some steps share a millisecond
         $do{ $name // 'send' }->();
 
         my $want = join ' ', map { my $s = $_;

@@ -53,8 +53,8 @@ is_deeply([ acknowledge(101, $ids[1]) ],
           [ 'hget hget hmget unlink xdel zcard', '1' ], 'an ack of the last');
 is((acknowledge(101, $ids[1]))[1], '0', 'a repeated ack');
 
-elapse(600);                # changes the ids
-@ids = map { $_->[0] } @{ $r->call('XRANGE', key('m', $queue, 1), '-', '+') };
+advance(600);
+splice @ids, 0, 2;          # the acknowledged ones
 
 is((receive(1, 102))[0],
    'hget hget hmget hset hset xrange zadd zrange zrange zrange',

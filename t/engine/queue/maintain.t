@@ -8,10 +8,8 @@ use warnings;
 
 use FindBin;
 use Test::More;
-use Time::HiRes qw(sleep time);
 
 use lib "$FindBin::Bin/../../lib";
-use NgxQueues::Elapsed;
 use NgxQueues::Functions;
 
 NgxQueues::Functions::start();
@@ -20,7 +18,6 @@ NgxQueues::Functions::start();
 sub fifo { my ($name, %o) = @_; create($name, kind => 'fifo', %o) }
 sub maintain { my $reply = f('maintain', @_);
                ref $reply eq 'ARRAY' ? "@$reply[0, 1]" : $reply }
-sub now { my ($s, $us) = @{ $r->call('TIME') }; $s * 1000 + int($us / 1000) }
 sub due { $r->call('ZSCORE', "$root:t", $_[0]) }
 sub stored { my ($q) = @_;
              $r->call('XLEN', key('m', $q, 1)) + $r->call('XLEN', key('z', $q, 1))
@@ -48,11 +45,9 @@ subtest 'lease' => sub {
     my $q = create('lease', ret => 3600);
     put($q, '', 'a');
     my ($mine, $next) = split / /, maintain('w1', 20);
-    ok($mine == 1
-       && abs($next - 3600000) < 1000 + elapsed_ms(), 'the first one has it');
+    is("$mine $next", '1 3600000', 'the first one has it');
     ($mine, $next) = split / /, maintain('w2', 20);
-    ok($mine == 0 && $next > 3600000 - elapsed_ms()
-       && $next <= 3602000, 'another has not');
+    ok($mine == 0 && $next > 3600000 && $next <= 3602000, 'another has not');
     like(maintain('w1', 20), qr/^1 3[56]\d{5}$/, 'the first has it still');
 
     # an earlier moment
@@ -64,9 +59,9 @@ subtest 'lease' => sub {
     ok($mine == 0 && $next <= 62000, 'and the other has not');
 
     # its holder does not come
-    elapse(300);
+    advance(300);
     is(stored($p), 1, 'nobody came');
-    like(maintain('w1', 20), qr/^1 32\d{5}$/, 'another takes over');
+    is(maintain('w1', 20), '1 3300000', 'another takes over');
     is(stored($p), 0, 'and does what is due');
 
     # the holder has gone, something is due
@@ -90,21 +85,20 @@ subtest 'retention and dead letters' => sub {
 
     put($s, '', 1 .. 4);
     put_fifo($q, 'g', 1 .. 4);
-    is(due($_) <= now() + 3600000, 1, 'on the agenda') for $s, $q;
+    is(due($_) <= now_ms() + 3600000, 1, 'on the agenda') for $s, $q;
     take($s, 2);
     take_fifo($q, 2);
     my ($mine, $next) = split / /, maintain('w', 20);
-    ok($next > 140000 - elapsed_ms()
-       && $next <= 150000, 'for the end of visibility');
-    elapse(300);
+    is($next, 150000, 'for the end of visibility');
+    advance(300);
     tend('w');
     is(join(' ', map { stored($_) } $s, $sd, $q, $fd), '2 2 2 2', 'moved');
     sound('sound');
-    elapse(3600);
+    advance(3600);
     tend('w');
     is(join(' ', map { stored($_) } $s, $sd, $q, $fd), '0 2 0 2', 'expired');
     is(due($s), undef, 'an empty queue is off the agenda');
-    ok(due($q) < now() + 2 * 86400000, 'but for what it knows of groups');
+    ok(due($q) < now_ms() + 2 * 86400000, 'but for what it knows of groups');
     sound('sound');
     put($s, '', 5);
     put_fifo($q, 'g', 5);
@@ -114,8 +108,8 @@ subtest 'retention and dead letters' => sub {
     my $n = create('n', vt => 30);
     put($n, '', 1);
     take($n, 1);
-    ok(due($n) > now() + 345500000, 'only retention');
-    elapse(86400 * 5);
+    ok(due($n) > now_ms() + 345500000, 'only retention');
+    advance(86400 * 5);
     tend('w');
     is(join(' ', map { stored($_) } $s, $sd, $q, $fd, $n), '0 0 0 0 0',
        'after days');
@@ -142,7 +136,7 @@ subtest 'fairness' => sub {
         $get->($big, 1000) for 1 .. 5;
         $send->($_, 'x') for @small;
         $get->($_, 1) for @small;
-        elapse(300);
+        advance(300);
         my ($steps, $reply) = (0);
 
         do {
@@ -173,7 +167,7 @@ subtest 'steps' => sub {
 
         f('queue_update', "q$q", 'ret', 300);      # they expire while delayed
         $kind eq 'fifo' ? take_fifo($q, 1000, 1000) : take($q, 1000, 1000);
-        elapse(300);
+        advance(300);
         $kind eq 'fifo' ? put_fifo($q, 'young', 1) : put($q, 299, 1);
         my ($most, $calls, $reply) = (0, 0);
 
@@ -198,12 +192,12 @@ subtest 'what is broken' => sub {
     my $fifo = fifo('fifo', ret => 600);
     put($_, '', 'x') for $bad, $good;
     put_fifo($fifo, 'g', 'x');
-    elapse(600);
+    advance(600);
     $r->call('RENAME', key('m', $bad, 1), "$root:aside");
     $r->call('SET', key('m', $bad, 1), 'x');
     like(maintain('w', 20), qr/^1 \d+$/, 'no error');
     is(stored($fifo) + stored($good), 0, 'the others are looked after');
-    ok(due($bad) > now() && due($bad) <= now() + 10000, 'it is tried again');
+    ok(due($bad) > now_ms() && due($bad) <= now_ms() + 10000, 'it is tried again');
     $r->call('RENAME', "$root:aside", key('m', $bad, 1));
     $r->call('ZADD', "$root:t", 1, $bad);
     tend('w');
@@ -226,7 +220,7 @@ subtest 'projects' => sub {
 
     is($call->('note', $root, 5000), 1, 'noted');
     my $moment = $score->($root);
-    ok($moment > now() + 4000 && $moment <= now() + 5000, 'at its moment');
+    ok($moment > now_ms() + 4000 && $moment <= now_ms() + 5000, 'at its moment');
     is($call->('note', $root, 9000), 0, 'one that is still to come');
     is($score->($root), $moment, 'is not put off');
     is($call->('note', $root, -1), 0, 'nor removed');

@@ -65,7 +65,7 @@ my $exhausted = create('exhausted', dlq => create('dead'), mrc => 1);
 
 put($exhausted, '', 1 .. 40) for 1 .. 3;
 f('receive', "q$exhausted", 40, 600, 0, $_) for 1 .. 3;
-elapse(900);
+advance(900);
 
 is(receive_merged($exhausted, 8, 600), '0/1 0/1 0/6',
    'an empty reply is not shared while messages are still due');

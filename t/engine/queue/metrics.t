@@ -135,7 +135,7 @@ for (0, 1) {
             send_(5);
             receive(1);
             receive(2);
-            elapse(600);
+            advance(600);
             send_(2);
             retention($q, 300);
             $by{$by}->();
@@ -154,7 +154,7 @@ for (0, 1) {
             send_(5);
             receive(2);
             receive(1);
-            elapse(300);
+            advance(300);
             $by{$by}->();
             is(totals(), '5 0 0 3 0', 'those that were received');
             f('queue_count', "q$q");
@@ -168,7 +168,7 @@ for (0, 1) {
     subtest "$kind: all of them expired" => sub {
         build();
         send_(30);
-        elapse(600);
+        advance(600);
         retention($q, 300);
         tend();
         is(totals(), '30 0 30 0 0', 'at once');
@@ -179,7 +179,7 @@ for (0, 1) {
         build(vt => 150, mrc => 1);
         send_(4);
         receive(4);
-        elapse(300);
+        advance(300);
         tend();
         is((moved($dead))[0], 4, 'back');
         is(totals(), '8 0 0 4 0', 'they came in again');
@@ -196,14 +196,14 @@ for (0, 1) {
         build(vt => 150, mrc => 1);
         send_(3);
         receive(1);
-        elapse(300);
+        advance(300);
         send_(1);
         retention($q, 200);
         tend();
         is(totals(), '4 0 3 0 0', 'a dead letter that is too old has expired');
         f('queue_purge', "q$q");
         send_(1);
-        elapse(300);
+        advance(300);
         f('queue_count', "q$q");
         is(page()->{losses}, '4 0 0', 'a purge does not take it back');
         f('queue_delete', "q$q");
@@ -216,7 +216,7 @@ for (0, 1) {
         send_(3);
         receive(1);
         $r->call('SET', "$root:m", 'planted');
-        elapse(300);
+        advance(300);
         tend();
         is(totals(), '3 0 0 1 0', 'what is due is done all the same');
         is(page()->{losses}, '0 0 0', 'and not known of the project');
@@ -327,7 +327,7 @@ subtest 'ages' => sub {
     is(page()->{of}{$_}{oldest}, -1, "$_: none") for qw(s f);
     put($s, '', 'a');
     put_fifo($f, 'g', 'a');
-    elapse(600);
+    advance(600);
     put($s, '', 'b');
     put($s, 60, 'c');
     put_fifo($f, 'g', 'b');
@@ -336,7 +336,7 @@ subtest 'ages' => sub {
     ack($s, 1, (take($s, 1))[1][0], token());
     ack($f, 1, (take_fifo($f, 1))[1]{id}, token());
     like(page()->{of}{$_}{oldest}, qr/^[01]$/, "$_: the next one's") for qw(s f);
-    cmp_ok($r->call('ZSCORE', key('x', $f, 1), 'g'), '>', time * 1000 - 60_000,
+    cmp_ok($r->call('ZSCORE', key('x', $f, 1), 'g'), '>', now_ms() - 60_000,
            'what is known of its group is right from then on');
     ack($s, 1, (take($s, 1))[1][0], token());
     like(page()->{of}{s}{oldest}, qr/^[01]$/, 's: a delayed one is there too');
@@ -344,7 +344,7 @@ subtest 'ages' => sub {
     # a group of which a message is in flight by itself
     my (undef, $m) = take_fifo($f, 1);
     visibility($f, 1, $m->{id}, token(), 0);
-    elapse(300);
+    advance(300);
     take_fifo($f, 1);
     like(page()->{of}{f}{oldest}, qr/^30[01]$/, 'f: one that was received');
     sound('all is well');
@@ -354,7 +354,7 @@ subtest 'ages of many groups that were all looked at long ago' => sub {
     fresh();
     my $f = create('f', kind => 'fifo');
     put_fifo($f, "g$_", 'old') for 1 .. 35;
-    elapse(3600);
+    advance(3600);
     put_fifo($f, "g$_", 'new') for 1 .. 35;
     my (undef, @m) = take_fifo($f, 35);
     ack(map { ($f, 1, $_->{id}, token()) } grep { $_->{group} ne 'g35' && $_->{seq} == 1 } @m);
@@ -506,7 +506,7 @@ subtest 'projects that are known' => sub {
 subtest 'projects that are forgotten' => sub {
     fresh();
     my ($p, $other) = ('ngxq:{o/p}', 'ngxq:{o/q}');
-    my $ago = sub { $r->call('ZADD', $empty, 'XX', (time - $_[0]) * 1000, $p) };
+    my $ago = sub { $r->call('ZADD', $empty, 'XX', now_ms() - $_[0] * 1000, $p) };
     my $list = sub { join ' ', @{ kept('list', '', 100) } };
 
     kept('note', $p, $other);

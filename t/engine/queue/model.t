@@ -9,7 +9,6 @@ use warnings;
 
 use FindBin;
 use Test::More;
-use Time::HiRes qw(time);
 
 use lib "$FindBin::Bin/../../lib";
 use NgxQueues::Check;
@@ -30,10 +29,6 @@ my ($fifo, $model, @log, @old, $body, %losses);
 # receive or show less than there is.
 
 my $large;
-
-# When the history began. Ages grow by real time as well as by the model's.
-
-my $began;
 
 my @STATES = qw(visible in_flight delayed);
 my @TOTALS = qw(sent acknowledged expired dead_lettered);
@@ -105,7 +100,6 @@ sub count {
 
     quiet();
 
-    my $counted = time;
     my $c = number($q);
     my $is = join ' ', @$c{@STATES};
     my $want = $model->counts($q);
@@ -118,28 +112,21 @@ sub count {
     my ($least, $age) = $model->age($q);
 
     wrong("age of $q->{name}: $c->{oldest}, want $least to $age")
-        if $c->{oldest} < $least - 1 || $c->{oldest} > $age + 1 + time - $began
-           || ($age < 0 && $c->{oldest} >= 0) || ($least >= 0 && $c->{oldest} < 0);
+        if $c->{oldest} < $least || $c->{oldest} > $age;
 
     my $totals = join ' ', @$c{@TOTALS};
 
     $want = $model->totals($q);
     wrong("totals of $q->{name}: $totals, want $want") if $totals ne $want;
-    measure($q, $c, $counted) if chance(0.3);
+    measure($q, $c) if chance(0.3);
 }
 
 # metrics tell the same, once that is so
 sub measure {
-    my ($q, $c, $counted) = @_;
+    my ($q, $c) = @_;
     my ($row) = grep { $_->{name} eq $q->{name} }
                      @{ named('metrics_queues', '', 50)->{queues} };
     my ($is, $want) = map { join ' ', @$_{ @STATES, 'oldest', @TOTALS } } $row, $c;
-    my $older = $row->{oldest} - $c->{oldest};
-
-    # the age has grown since the count
-
-    $is = join ' ', @$row{@STATES}, $c->{oldest}, @$row{@TOTALS}
-        if $older > 0 && $older < 1 + time - $counted;
 
     wrong("metrics of $q->{name}: $is, want $want") if $is ne $want;
 }
@@ -402,18 +389,14 @@ my %do = (
         my $seconds = pick(300, 300, 600, 600, 1200, 3600, chance(0.3) ? 43200
                                                                        : 300);
 
+        # The model does not forget an idle group's sequence numbers, as Redis
+        # does on the second day after.
+
+        return if $model->{now} + $seconds > 47 * 3600;
+
         quiet();
         note_("$seconds s pass");
-        elapse($seconds);
-
-        for my $q (values %{ $model->{queues} }) {
-            for (@{ $q->{list} }) {
-                $_->{first} -= $seconds * 1000 if $_->{first};
-                $_->{id} = aged($_->{id}, $seconds) if $_->{id} && !$fifo;
-            }
-        }
-
-        for (@old) { $_->[2] = aged($_->[2], $seconds) unless $fifo }
+        advance($seconds);
 
         my @all = map { @{ $_->{list} } } values %{ $model->{queues} };
         $model->pass($seconds);
@@ -546,7 +529,7 @@ sub run {
     my ($seed, @steps) = @_;
 
     srand $seed;
-    $began = time;
+    $clock->set(0);
     $large = $seed % 100 > 97;
     $r->call('FLUSHALL');
     ($model, $body) = (NgxQueues::Model->new, 0);
@@ -573,6 +556,7 @@ sub run {
             my ($name, $seed) = @$step;
 
             srand $seed;
+            advance(0.001) if $seed % 2;    # some steps share a millisecond
             $do{$name}->(any_queue());
             over(splice @{ $model->{gone} });
             touch(any_queue()) if chance(0.2);

@@ -7,7 +7,6 @@ use warnings;
 
 use FindBin;
 use Test::More;
-use Time::HiRes qw(sleep time);
 
 use lib "$FindBin::Bin/../../lib";
 use NgxQueues::Functions;
@@ -52,7 +51,7 @@ subtest 'standard' => sub {
     is("@{$m[0]}[0, 4]", "$got[0][0] $got[0][4]", 'id and first');
     f('undo', $q, 1, $t, $got[0][0]);
     is(std($q, 'v'), 'a:0 d:0', 'what was given back');
-    elapse(600);
+    advance(600);
     $before = all();
     is(std($q, 'v'), 'a:0 b:1 c:1 late:0 d:0', 'ended, and no longer delayed');
     is(std($q, 'f') . std($q, 'd'), 'later:0', 'delayed still');
@@ -68,7 +67,7 @@ subtest 'standard' => sub {
     put($q, '', 'x', 'y');
     put($q, 450, 'z');
     take($q, 2, 150);
-    elapse(300);
+    advance(300);
     is(std($q, 'v'), 'x:1 y:1', 'a batch that ended');
     is(std($q, 'f'), '', 'is not in flight');
     retention($q, 60);
@@ -85,7 +84,7 @@ subtest 'standard' => sub {
     f('queue_purge', "q$q");
     put($q, '', 'dead');
     take($q, 1, 150);
-    elapse(300);
+    advance(300);
     tend();
     my ($o) = peek($d, 'v');
     like($o->[5], qr/^$q,3,\d+-\d+,$q,1,\d+$/, 'where it was');
@@ -98,11 +97,11 @@ subtest 'FIFO' => sub {
     is(fifo($q, 'v') . fifo($q, 'f') . fifo($q, 'd'), '', 'nothing');
 
     put_fifo($q, 'g', 1 .. 3);
-    sleep 0.002;
+    advance(0.002);
     put_fifo($q, 'h', 1 .. 2);
     f('queue_update', "q$q", 'delay', 450);
     put_fifo($q, 'k', 1);
-    sleep 0.002;
+    advance(0.002);
     put_fifo($q, 'h', 3);
     f('queue_update', "q$q", 'delay', 0);
     my $before = all();
@@ -121,7 +120,7 @@ subtest 'FIFO' => sub {
     f('undo', $q, 1, $t, $m[1]{id});
     is(fifo($q, 'f'), 'g1:1', 'a single one');
     is(fifo($q, 'v'), 'h1:0 h2:0 g2:0 g3:0', 'the rest');
-    elapse(600);
+    advance(600);
     $before = all();
     is(fifo($q, 'v'), 'h1:0 h2:0 h3:0 k1:0 g1:1 g2:0 g3:0', 'all is over');
     is(fifo($q, 'f') . fifo($q, 'd'), '', 'nothing else');
@@ -131,7 +130,7 @@ subtest 'FIFO' => sub {
     is(scalar(() = peek($q, 'v', 3)), 3, 'a limit');
 
     take_fifo($q, 10, 150);
-    elapse(300);
+    advance(300);
     is(scalar(() = peek($q, 'v')), 7, 'a batch that ended');
     is(fifo($q, 'f'), '', 'is not in flight');
     put_fifo($q, "n$_", 1 .. 10) for 1 .. 20;
@@ -141,7 +140,7 @@ subtest 'FIFO' => sub {
     # what is too old
     f('queue_purge', "q$q");
     put_fifo($q, 'g', 'old');
-    elapse(300);
+    advance(300);
     put_fifo($q, 'g', 'new');
     retention($q, 60);
     is(fifo($q, 'v'), 'gnew:0', 'nothing too old');

@@ -35,11 +35,11 @@ sub fill {
 
     $put->($q, 'dead', 'x1', 'x2');
     $take->($q, 2);
-    elapse(300);
+    advance(300);
     $take->($q, 2);
     $put->($q, 'again', 'a1', 'a2');
     $take->($q, 1);
-    elapse(300);
+    advance(300);
 
     f('queue_update', "q$q", 'delay', 300);
     $put->($q, 'late', 'l');

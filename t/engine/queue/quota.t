@@ -12,7 +12,6 @@ use Test::More;
 
 use lib "$FindBin::Bin/../../lib";
 use NgxQueues::Functions;
-use NgxQueues::Wait;
 
 NgxQueues::Functions::start();
 
@@ -21,10 +20,13 @@ my $body = '"' . 'x' x $size . '"';
 my $serial = 0;
 
 sub field { $r->call('HGET', "$root:u", $_[0]) }
-sub now { my $time = $r->call('TIME'); $time->[0] * 1000 + $time->[1] / 1000 }
+
+# Each call takes a millisecond, because admission paces its steps by the clock.
 
 sub limited {
     my $name = shift;
+
+    advance(0.001);
 
     return $r->call('FCALL', "${lib}_$name", 2, $root, "$root:limit:$limit:0", @_);
 }
@@ -56,17 +58,16 @@ subtest 'a burst gets the whole limit' => sub {
 };
 
 subtest 'rejected sends do not keep Redis measuring' => sub {
-    wait_for { accepts('z'); finish_pass(); field('bytes') >= $limit };
+    ok((first { accepts('z'); finish_pass(); field('bytes') >= $limit } 1 .. 1000),
+       'the project is full');
     f('queue_purge', 'nz');
-    $r->call('HSET', "$root:u", cost => 10_000, at => int(now() - 60_000));
+    $r->call('HSET', "$root:u", cost => 10_000, at => now_ms() - 60_000);
 
-    my $until = now() + 100;
-
-    accepts('z') while now() < $until;
+    accepts('z') for 1 .. 100;
     is(field('pass'), undef, 'a costly pass is not repeated soon');
 
-    $r->call('HSET', "$root:u", at => int(now() + 86_400_000));
-    ok((wait_for { accepts('z') }), 'but at once if the clock went back');
+    $r->call('HSET', "$root:u", at => now_ms() + 86_400_000);
+    ok((first { accepts('z') } 1 .. 1000), 'but at once if the clock went back');
 };
 
 subtest 'consumed traffic near the limit' => sub {
@@ -75,7 +76,7 @@ subtest 'consumed traffic near the limit' => sub {
     f('metrics_queues', '', 0);
     finish_pass();
 
-    my ($began, %passes) = now();
+    my ($began, %passes) = now_ms();
 
     for (1 .. 600) {
         $r->call('HSET', "$root:u", cost => 1000);
@@ -85,7 +86,7 @@ subtest 'consumed traffic near the limit' => sub {
         $passes{ field('at') } = 1;
     }
 
-    my $allowed = 10 + (now() - $began) / 10_000;
+    my $allowed = 10 + (now_ms() - $began) / 10_000;
 
     cmp_ok(scalar keys %passes, '>', 1, 'is measured');
     cmp_ok(scalar keys %passes, '<=', $allowed, 'for a tenth of the time, after a burst');
@@ -105,7 +106,7 @@ $r->call('FLUSHALL');
 create($_) for qw(a z);
 
 subtest 'a damaged record does not stop sends' => sub {
-    for my $damage ([ SET => 'x' ], [ HSET => added => 'x', at => int(now()) ],
+    for my $damage ([ SET => 'x' ], [ HSET => added => 'x', at => now_ms() ],
                     [ HSET => bytes => 'inf', at => 'x' ])
     {
         my ($command, @arguments) = @$damage;

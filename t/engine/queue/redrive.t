@@ -7,7 +7,6 @@ use warnings;
 
 use FindBin;
 use Test::More;
-use Time::HiRes qw(sleep time);
 
 use lib "$FindBin::Bin/../../lib";
 use NgxQueues::Functions;
@@ -47,7 +46,7 @@ sub dead {
 
     for (1 .. 1 + @bodies) { get($q, 1000, 150) or last }
 
-    elapse(300);
+    advance(300);
     tend();
 }
 
@@ -73,7 +72,7 @@ both('back to where they came from' => sub {
     dead($q[1], 'b1');
     dead($q[0], 'a3');
     my %origin = map { $_->{body} => $_->{origin} } get($dead, 10, 150);
-    elapse(300);
+    advance(300);
     post($dead, 'x1', 'x2');
 
     waits($q[0]);
@@ -94,7 +93,7 @@ both('back to where they came from' => sub {
     is(shown(get($dead, 10)), 'x1 x2', 'which may be received');
 
     # and die again
-    elapse(300);
+    advance(300);
     tend();
     is(counts($dead), '6 0 0', 'dead once more');
     is((moved($dead))[0], 4, 'and back once more');
@@ -138,7 +137,7 @@ both('what is not visible' => sub {
     is($moved, 2, 'what is in flight is not moved');
     is(counts($dead), '0 2 0', 'it stays');
     is(done($dead, $t, $m[0]), '1', 'and its handle works');
-    elapse(600);
+    advance(600);
     is((moved($dead))[0], 1, 'after its visibility it is');
     is(done($dead, $t, $m[1]), '0', 'and its handle is over');
 
@@ -147,18 +146,18 @@ both('what is not visible' => sub {
     post($dead, 'd1');
     f('queue_update', "q$dead", 'delay', 0);
     is((moved($dead, "q$q"))[0], 0, 'delayed');
-    elapse(600);
+    advance(600);
     is((moved($dead, "q$q"))[0], 1, 'no longer');
     is(counts($dead), '0 0 0', 'nothing is left');
 
     # what was received, in part
     get($q, 100, 150);
-    elapse(300);
+    advance(300);
     tend();
     is(counts($dead), '4 0 0', 'all again');
     @m = get($dead, 3, 150);
     done($dead, token(), $m[1]);
-    elapse(300);
+    advance(300);
     my @left = moved($dead);
     is($left[0], 3, 'the others go back');
     my @n = get($q, 10);
@@ -202,7 +201,7 @@ both('what stays does not stand in the way' => sub {
 
     # some of it received before
     get($dead, 1000, 150) for 1, 2;
-    elapse(300);
+    advance(300);
     dead($gone, map { "g$_" } 1 .. 30);
     f('queue_delete', "q$gone");
     dead($q, map { "a$_" } 1 .. 50);
@@ -232,7 +231,7 @@ both('what stays outlives its retention' => sub {
 
     post($dead, 'a0');
     is((moved($dead))[0], 0, 'it stays');
-    elapse(600);
+    advance(600);
     dead($q, 'a1');
     is((moved($dead))[0], 1, 'what is behind it does not');
     sound('sound');
@@ -271,13 +270,13 @@ both('what is too old' => sub {
     my $q = queue('q', dlq => $dead, mrc => 1, vt => 150);
 
     dead($q, map { "a$_" } 1 .. 300);
-    elapse(600);
+    advance(600);
     post($dead, 'y1');
     dead($q, 'b1');
     my ($moved, $left) = moved($dead);
     is("$moved $left", '1 1', 'does not go back');
     is(counts($q), '1 0 0', 'nowhere');
-    elapse(3600);
+    advance(3600);
     is((moved($dead, "q$q"))[0], 0, 'nor elsewhere');
     sound('sound');
 });

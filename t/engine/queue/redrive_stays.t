@@ -25,7 +25,7 @@ for my $end ('ack', 'retention', 'no more') {
     is(join(' ', moved($d)), '0 2 1', "$end: it came from nowhere");
     put_fifo($q, 'g', 'a', 'b');
     take_fifo($q, 2);
-    elapse(300);
+    advance(300);
     tend();
 
     is(join(' ', moved($d)), '0 4 1', 'and stops what is behind it');
@@ -35,7 +35,7 @@ for my $end ('ack', 'retention', 'no more') {
         ack($d, 1, $m[0]{id}, token());
 
     } elsif ($end eq 'retention') {
-        elapse(300);
+        advance(300);
         tend();
 
     } else {
@@ -57,7 +57,7 @@ for my $end ('ack', 'retention', 'no more') {
     is(join(' ', moved($d)), '0 2 1', 'it came from nowhere');
     put($q, '', 'a', 'b');
     take($q, 2);
-    elapse(300);
+    advance(300);
     tend();
     is(join(' ', moved($d)), '2 2 1', 'others go back');
     is(join(' ', moved($d, "q$q")), '2 0 1', 'all go where they are told');

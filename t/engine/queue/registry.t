@@ -8,10 +8,8 @@ use warnings;
 
 use FindBin;
 use Test::More;
-use Time::HiRes qw(sleep time);
 
 use lib "$FindBin::Bin/../../lib";
-use NgxQueues::Elapsed;
 use NgxQueues::Functions;
 
 NgxQueues::Functions::start();
@@ -24,44 +22,33 @@ sub call_ {
     return $r->call('FCALL', "${lib}_$name", 1, $key, @_);
 }
 
-# in how many ms the moment of a project comes, about: a slow machine looks late
+# in how many ms the moment of a project comes
 
 sub left {
     my ($project) = @_;
     my $score = $r->call('ZSCORE', $key, $project) // return undef;
 
-    return $score - time * 1000;
-}
-
-sub about {
-    my ($project, $ms, $name) = @_;
-    my $left = left($project);
-
-    local $Test::Builder::Level = $Test::Builder::Level + 1;
-
-    ok(defined $left && $left < $ms + 400
-       && $left > 0.8 * $ms - 400 - elapsed_ms(), $name)
-        or diag($left // 'none');
+    return $score - now_ms();
 }
 
 
 subtest 'a moment' => sub {
     is(call_('project_note', 'a', 60000, 'b', 5000, 'c', -1), 2, 'two of three');
-    about('a', 60000, 'a');
-    about('b', 5000, 'b');
+    is(left('a'), 60000, 'a');
+    is(left('b'), 5000, 'b');
     is(left('c'), undef, 'c, where nothing is to come, is not there');
 
     is(call_('project_note', 'a', 30000), 1, 'earlier');
-    about('a', 30000, 'is taken');
+    is(left('a'), 30000, 'is taken');
     is(call_('project_note', 'a', 40000), 0, 'later');
     is(call_('project_note', 'a', -1), 0, 'and nothing at all');
-    about('a', 30000, 'are not, while the moment is to come');
+    is(left('a'), 30000, 'are not, while the moment is to come');
 
     call_('project_note', 'a', 300);
     is(call_('project_note', 'a', 40000), 1, 'later, as it has nearly come');
-    about('a', 40000, 'is taken');
+    is(left('a'), 40000, 'is taken');
     call_('project_note', 'a', 0);
-    sleep 0.01;
+    advance(0.01);
     is(call_('project_note', 'a', -1), 1, 'nothing, as it has come');
     is(left('a'), undef, 'is taken');
     is(call_('project_note', 'a', -1), 0, 'once more');
@@ -72,7 +59,7 @@ subtest 'many in one call' => sub {
     my @many = map { ("p$_", 1000 * $_) } 1 .. 200;
 
     is(call_('project_note', @many), 200, 'as many as may be');
-    about('p200', 200000, 'the last one');
+    is(left('p200'), 200000, 'the last one');
     like(call_('project_note', @$_), qr/^QUEUES ARGUMENT /, 'not ' . @$_)
         for [], ['a'], ['a', ''], ['a', 'x'], ['a', '1.5'], ['a', 1, 'b'],
             [@many, 'x', 1];
@@ -83,7 +70,7 @@ subtest 'many in one call' => sub {
 subtest 'what is due' => sub {
     is_deeply(call_('project_due', 6000, 10, ''), [''], 'of no registry');
 
-    my $now = int(time * 1000);
+    my $now = now_ms();
 
     $r->call('ZADD', $key, $now + 60000, 'far', $now + 3000, 'near',
              $now - 9000, 'late');
@@ -92,8 +79,8 @@ subtest 'what is due' => sub {
 
     is_deeply([@$due[0, 1, 3]], ['', 'late', 'near'], 'the earliest first');
     is(scalar @$due, 5, 'not what is far');
-    ok($due->[2] <= -9000 && $due->[2] > -12000, 'late by');
-    ok($due->[4] <= 3000 && $due->[4] > 0, 'left');
+    is($due->[2], -9000, 'late by');
+    is($due->[4], 3000, 'left');
     is(call_('project_due', -5000, 10, '')->[1], 'late', 'late by 5 s');
     is_deeply(call_('project_due', -20000, 10, ''), [''], 'by more than is');
     is(scalar @{ call_('project_due', 100000, 10, '') }, 7, 'all');
@@ -124,7 +111,7 @@ sub pages {
 }
 
 subtest 'pages' => sub {
-    my $now = int(time * 1000) - 100000;
+    my $now = now_ms() - 100000;
 
     # all have a moment of their own; the same one; some the same
 

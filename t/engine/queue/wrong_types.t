@@ -44,7 +44,7 @@ sub build {
     post($q, 'x', 'x1', 'x2');
     get(2, 0);
     get(2, 150);
-    elapse(300);
+    advance(300);
     tend();
     post($dead, 'y', 'y1');
 
@@ -66,13 +66,13 @@ sub build {
     post($q, 'n', 'n1', 'n2', 'n3');
 
     if ($phase eq 'ended') {
-        elapse(300);
+        advance(300);
     } elsif ($phase eq 'old') {
-        elapse(300);
+        advance(300);
         post($q, 'm', 'm1');
         f('queue_update', "q$q", 'ret', 450);
         f('queue_update', "q$dead", 'ret', 450);
-        elapse(300);
+        advance(300);
     }
 }
 

@@ -46,11 +46,11 @@ subtest 'a retry returns the same delivery' => sub {
     cmp_ok($r->call('TTL', key('ra', $queue, 'id')), '<=', 300,
            'the record lasts 5 minutes at most');
 
-    elapse(300);
+    advance(300);
     is(join(' ', map { $_->{count} } peek($queue, 'f')), '1 1 1',
        'the timeout restarts, and the receive counts stay');
 
-    elapse(3600);
+    advance(3600);
 
     my @second = attempt($queue, 'again');
 
@@ -59,11 +59,13 @@ subtest 'a retry returns the same delivery' => sub {
     is(f('ack', $queue, 1, $second[0], '1:1 1:2 2:1'), '111', 'handles work');
 };
 
+# The visibility timeout is shorter than the life of the attempt's record.
+
 my %changes = (
     'an ack' => sub { ack($_[0], 1, '2:1', $_[1]) },
     'a release' => sub { visibility($_[0], 1, '1:2', $_[1], 0) },
-    'a timeout' => sub { elapse(300) },
-    'another receive' => sub { elapse(300); take_fifo($_[0], 3) },
+    'a timeout' => sub { advance(200) },
+    'another receive' => sub { advance(200); take_fifo($_[0], 3) },
     'a purge' => sub { f('sqs_purge', "q$_[0]") },
     'expiry' => sub { retention($_[0], 0) },
 );

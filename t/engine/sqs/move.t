@@ -6,10 +6,8 @@ use strict;
 use warnings;
 
 use Test::More;
-use Time::HiRes 'time';
 
 use NgxQueues::Functions;
-use NgxQueues::Wait;
 
 NgxQueues::Functions::start();
 
@@ -25,7 +23,7 @@ sub dead_letters {
     $kind eq 'fifo' ? put_fifo($source, 'g', 1 .. $count)
                     : put($source, '', 1 .. $count);
     f('receive', "q$source", $count, '', 0, 1);
-    elapse(300);
+    advance(300);
     tend();
 
     return $dead, $source;
@@ -84,11 +82,15 @@ subtest 'what a task moves' => sub {
 
 subtest 'rate' => sub {
     my ($dead) = dead_letters(standard => 3);
-    my $began = time;
 
     start($dead, rate => 2);
-    ok(wait_for(sub { tend(); progress($dead) eq 'COMPLETED 3/3' }, 30), 'ends');
-    cmp_ok(time - $began, '>', 0.99, 'the third message waits for a second');
+    tend();
+    advance(0.999);
+    tend();
+    is(progress($dead), 'RUNNING 2/3', 'the third message waits for a second');
+    advance(0.001);
+    tend();
+    is(progress($dead), 'COMPLETED 3/3', 'ends');
 };
 
 subtest 'cancel, history and deletion' => sub {

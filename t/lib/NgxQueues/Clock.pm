@@ -7,6 +7,9 @@ package NgxQueues::Clock;
 #     $clock->set(3600);               an hour ahead of the machine's clock
 #     $clock->advance(0.5);            and half a second more
 #     $clock->now;                     its Unix time, in seconds
+#
+# With new(stopped_at => SECONDS), it shows that Unix time instead of the
+# machine's, and only set() and advance() move it.
 
 use strict;
 use warnings;
@@ -18,9 +21,10 @@ use NgxQueues::Process qw/spurt temp_dir/;
 my $library;
 
 sub new {
-    my ($class) = @_;
+    my ($class, %options) = @_;
 
     my $dir = temp_dir();
+    my $stopped_at = $options{stopped_at} // 0;
 
     if (!$library) {
         $library = "$dir/clock.so";
@@ -29,9 +33,10 @@ sub new {
             or die "cannot compile clock.c\n";
     }
 
-    spurt("$dir/offset", pack 'q', 0);
+    spurt("$dir/offset", pack 'q2', 0, $stopped_at);
 
-    return bless { file => "$dir/offset", offset => 0 }, $class;
+    return bless { file => "$dir/offset", offset => 0,
+                   stopped_at => $stopped_at }, $class;
 }
 
 # The environment of a process that uses this clock.
@@ -55,11 +60,12 @@ sub run {
 sub set {
     my ($self, $seconds) = @_;
 
-    open my $file, '+<', $self->{file} or die "$self->{file}: $!\n";
-    syswrite $file, pack 'q', sprintf '%.0f', $seconds * 1e6
-        or die "$self->{file}: $!\n";
+    my $microseconds = sprintf '%.0f', $seconds * 1e6;
 
-    $self->{offset} = $seconds;
+    open my $file, '+<', $self->{file} or die "$self->{file}: $!\n";
+    syswrite $file, pack 'q', $microseconds or die "$self->{file}: $!\n";
+
+    $self->{offset} = $microseconds / 1e6;
 
     return close $file;
 }
@@ -73,7 +79,7 @@ sub advance {
 sub now {
     my ($self) = @_;
 
-    return Time::HiRes::time() + $self->{offset};
+    return ($self->{stopped_at} || Time::HiRes::time()) + $self->{offset};
 }
 
 1;

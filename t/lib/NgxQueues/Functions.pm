@@ -2,43 +2,43 @@ package NgxQueues::Functions;
 
 # A Redis of its own with the function library, and short ways to call the
 # functions of one project.  start() first; see the subs for the rest.
+#
+# Redis's clock stands still: only advance() lets time pass, for all its data.
 
 use strict;
 use warnings;
 
 use Exporter 'import';
-use File::Temp qw(tempdir);
-use POSIX qw(_exit);
+use POSIX ();
 use Test::More;
-use Time::HiRes qw(sleep);
 
 use NgxQueues::Check;
+use NgxQueues::Clock;
 use NgxQueues::Manifest;
 use NgxQueues::Redis;
+use NgxQueues::RedisServer;
 
-our @EXPORT = qw($r $lib $root f named new_queue count_of
-                 members hints uuid create put take token ack visibility
-                 bodies counts key sound waits waiting retention hot soon
-                 serial folder address put_fifo take_fifo moved peek
-                 tend elapse aged);
+our @EXPORT = qw($r $lib $root $clock f named members hints uuid new_queue create
+                 put take token ack visibility bodies count_of counts key sound
+                 waits waiting retention hot soon serial folder address put_fifo
+                 take_fifo moved peek tend advance now_ms now_s);
 
-our ($r, $lib);                 # the connection, the library's name
+our ($r, $lib, $clock);         # the connection, the library's name, the clock
 our $root = 'ngxq:{acme/shop}';
 my $members = 'ngxq:{push}';
 
-my ($dir, $pid, $sub);
-my $main = $$;
+my ($redis, $sub);
 
-END {
-    if ($pid && $$ == $main) {
-        local $?;
-        kill 'KILL', $pid;
-        waitpid $pid, 0;
-    }
-}
+# 2026-01-01 00:20:34 UTC.  It is fixed, so that every run crosses the same
+# deduplication windows and days.
+
+my $START = 1_767_226_834;
 
 sub folder { __FILE__ =~ s{[^/]*$}{../../../redis}r }
-sub address { "$dir/s" }
+sub address { $redis->socket }
+sub advance { $clock->advance($_[0]) }          # seconds
+sub now_ms { my ($s, $us) = @{ $r->call('TIME') }; $s * 1000 + int($us / 1000) }
+sub now_s { $r->call('TIME')->[0] }
 
 # starts all that, or skips the file
 
@@ -54,25 +54,11 @@ sub start {
         unless grep { -x "$_/$server" || -x $server }
                split /:/, "$ENV{PATH}:/usr/sbin";
 
-    $dir = tempdir('ngxq-XXXXXX', TMPDIR => 1, CLEANUP => 1);
-    $pid = fork // die "fork: $!\n";
-
-    if (!$pid) {
-        open STDOUT, '>', "$dir/log";
-        open STDERR, '>&', \*STDOUT;
-        exec $server, '--save', '', '--appendonly', 'no', '--port', 0, '--dir',
-             $dir, '--unixsocket', "$dir/s" or _exit(1);
-    }
-
-    for (1 .. 1200) {
-        last if $r = eval { NgxQueues::Redis->new(address()) };
-        sleep 0.05;
-    }
-
-    BAIL_OUT('redis-server does not start') unless $r;
-
+    $clock = NgxQueues::Clock->new(stopped_at => $START);
+    $redis = NgxQueues::RedisServer->new(clock => $clock);
+    $r = $redis->client;
     $lib = $r->load_library(folder());
-    $sub = NgxQueues::Redis->new(address());
+    $sub = $redis->client;
     $sub->call('SSUBSCRIBE', "$root:w");
 }
 
@@ -367,211 +353,5 @@ sub soon {
 
     return $r->call('ZADD', $key, 'XX', 'CH', 1, $member);
 }
-
-# As if that much time had passed: every moment that the project knows of is
-# moved back.  A multiple of 5 minutes, so that windows of deduplication are
-# whole; what is known of the ends of groups stays.  Ids of standard queues
-# have the moment in them: aged() says what has become of one.
-
-my $script = <<'END';
-local root, x = ARGV[1], tonumber(ARGV[2])
-
-local function back(n)
-    n = tonumber(n)
-    return string.format('%.0f', n > 0 and n - x or n)
-end
-
-local function aged(id)
-    return (id:gsub('^(z?)(%d+)%-', function(z, ms)
-        return z .. back(ms) .. '-'
-    end))
-end
-
-local function zset(key, rename)
-    local list = redis.call('ZRANGE', key, 0, -1, 'WITHSCORES')
-    redis.call('DEL', key)
-
-    for i = 1, #list, 2 do
-        redis.call('ZADD', key, string.format('%.0f', list[i + 1] - x),
-                   rename and rename(list[i]) or list[i])
-    end
-end
-
-local function hash(key, change)
-    local list = redis.call('HGETALL', key)
-    redis.call('DEL', key)
-
-    for i = 1, #list, 2 do
-        redis.call('HSET', key, change(list[i], list[i + 1]))
-    end
-end
-
-local function stream(key)
-    if redis.call('EXISTS', key) == 0 then
-        return
-    end
-
-    local list, has = redis.call('XRANGE', key, '-', '+'), {}
-    local info = redis.call('XINFO', 'STREAM', key)
-
-    for i = 1, #info, 2 do
-        has[info[i]] = info[i + 1]
-    end
-
-    redis.call('DEL', key)
-    redis.call('XGROUP', 'CREATE', key, 'g', '$', 'MKSTREAM')
-    redis.call('XGROUP', 'DESTROY', key, 'g')
-
-    for _, entry in ipairs(list) do
-        redis.call('XADD', key, aged(entry[1]), unpack(entry[2]))
-    end
-
-    redis.call('XSETID', key, aged(has['last-generated-id']), 'ENTRIESADDED',
-               has['entries-added'], 'MAXDELETEDID', '0-0')
-end
-
-local function standard(q, gen)
-    local function key(letter)
-        return root .. ':' .. letter .. ':' .. q .. ':' .. gen
-    end
-
-    stream(key('m'))
-    stream(key('z'))
-    zset(key('y'), aged)
-    zset(key('f'), aged)
-    zset(key('b'))
-    hash(key('d'), function(id, state)
-        local token, count, first, last = state:match('^(.-):(.-):(.-):(.-)$')
-        return aged(id), table.concat({ token, count, back(first),
-                                        back(last) }, ':')
-    end)
-    hash(key('e'), function(token, record)
-        local moment, ids = record:match('^(%d+)(.*)$')
-        return token, back(moment) .. ids:gsub(' (%d+)%-', function(ms)
-            return ' ' .. back(ms) .. '-'
-        end)
-    end)
-end
-
-local function fifo(q, gen, hot)
-    local function key(letter)
-        return root .. ':' .. letter .. ':' .. q .. ':' .. gen
-    end
-
-    for _, letter in ipairs({ 'y', 'f', 'b', 'o', 'x', 'k' }) do
-        zset(key(letter))
-    end
-
-    hash(key('u'), function(field, value)
-        return field, (value:gsub('^(%d+)(%-%d+:)(%d*)', function(ms, n, due)
-            return back(ms) .. n .. (due ~= '' and back(due) or '')
-        end))
-    end)
-    hash(key('d'), function(gid, text)
-        return gid, (text:gsub('(%d+),(%d+),(%d+);', function(a, b, c)
-            return back(a) .. ',' .. back(b) .. ',' .. back(c) .. ';'
-        end))
-    end)
-    hash(key('e'), function(token, record)
-        return token, (record:gsub('^%d+', back))
-    end)
-
-    local dw = redis.call('HGET', hot, 'dw')
-
-    for _, w in ipairs(dw and { dw - 1, dw } or {}) do
-        local from = root .. ':i:' .. q .. ':' .. string.format('%.0f', w)
-        local to = root .. ':i:' .. q .. ':'
-                   .. string.format('%.0f', w - x / 300000)
-
-        hash(from, function(id, value)
-            return id, (value:gsub('%d+$', back))
-        end)
-
-        if redis.call('EXISTS', from) == 1 then
-            redis.call('RENAME', from, to)
-        end
-    end
-
-    if dw then
-        redis.call('HSET', hot, 'dw', string.format('%.0f', dw - x / 300000))
-    end
-end
-
-local names = redis.call('HGETALL', root .. ':n')
-
-for i = 2, #names, 2 do
-    local q, hot = names[i], root .. ':h:' .. names[i]
-    local s = redis.call('HGET', hot, 's')
-    local gen, low, kind = s:match('^%d:[^:]*:(%d+):([^:]*):(.)')
-
-    if kind == 'f' then
-        fifo(q, gen, hot)
-    else
-        standard(q, gen)
-    end
-
-    for _, field in ipairs({ 't', 'hx', 'cur', 'last', 'rc' }) do
-        local value = redis.call('HGET', hot, field)
-
-        if value then
-            redis.call('HSET', hot, field, value:find('-', 2, true)
-                                           and aged(value) or back(value))
-        end
-    end
-
-    local sent, lead, due = (redis.call('HGET', hot, 'sc') or '')
-                            :match('(%d+) (%d+) (%d+)')
-
-    if sent then
-        redis.call('HSET', hot, 'sc', back(sent) .. ' ' .. lead .. ' ' .. back(due))
-    end
-
-    redis.call('HSET', hot, 's', (s:gsub('^(%d:[^:]*:%d+:)[^:]*', function(a)
-        return a .. aged(low)
-    end)))
-end
-
-zset(root .. ':t')
-zset(root .. ':pw')
-
-local subscriptions = redis.call('HGETALL', root .. ':p')
-
-for i = 2, #subscriptions, 2 do
-    zset(root .. ':pd:' .. subscriptions[i])
-end
-
-local lease = redis.call('GET', root .. ':a')
-
-if lease then
-    local left = redis.call('PTTL', root .. ':a') - x
-
-    if left > 0 then
-        redis.call('SET', root .. ':a', (lease:gsub('%d+$', back)), 'PX', left)
-    else
-        redis.call('DEL', root .. ':a')
-    end
-end
-
-return 1
-END
-
-my $sha;
-
-sub elapse {
-    my ($seconds) = @_;
-
-    die "elapse: $seconds is no multiple of 300\n" if $seconds % 300;
-
-    $sha //= $r->call('SCRIPT', 'LOAD', $script);
-    my $reply = $r->call('EVALSHA', $sha, 0, $root, $seconds * 1000);
-    die "elapse: $reply\n" if ref $reply;
-}
-
-sub aged {
-    my ($id, $seconds) = @_;
-
-    return $id =~ s/^(z?)(\d+)-/$1 . ($2 - $seconds * 1000) . '-'/er;
-}
-
 
 1;

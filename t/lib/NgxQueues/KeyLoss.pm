@@ -7,6 +7,7 @@ package NgxQueues::KeyLoss;
 #         name  => 'FIFO queue',
 #         build => sub { ... },          # creates the fixture, once
 #         keys  => qr/:[qh]:/,           # optional; default: every key
+#         clock => $clock,               # optional; restored with the fixture
 #         check => sub { my ($lost_key) = @_; ... },
 #     );
 #
@@ -41,6 +42,7 @@ sub each_lost_key {
     $redis->call('FLUSHALL');
     $case{build}->();
 
+    my $built = $case{clock} && $case{clock}->now;
     my $values = snapshot($redis);
     my %ttl = map { $_ => $redis->call('PTTL', $_) } keys %$values;
     my @keys = grep { !$case{keys} || $_ =~ $case{keys} } sort keys %$values;
@@ -48,6 +50,7 @@ sub each_lost_key {
     ok(scalar @keys, "$case{name}: the fixture has keys");
 
     for my $lost (@keys) {
+        $case{clock}->advance($built - $case{clock}->now) if $case{clock};
         $redis->call('MULTI');
         $redis->call('FLUSHALL');
         $redis->call('RESTORE', $_, $ttl{$_} > 0 ? $ttl{$_} : 0, $values->{$_})

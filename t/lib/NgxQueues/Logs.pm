@@ -19,8 +19,8 @@ use NgxQueues::LogRecords;
 
 our @EXPORT = qw(log_push log_pop log_find log_ack log_items log_q log_hot
                  log_hot_set log_lane_set
-                 log_configure log_elapse log_set log_sound ids lkey log_group hashes
-                 pushes now_ms log_notice);
+                 log_configure log_set log_sound ids lkey log_group hashes
+                 pushes log_notice);
 
 our $producer = 'me';
 
@@ -66,8 +66,6 @@ sub log_lane_set {
     $fn->(\@lane);
     $r->call('HSET', $key, $l, lane_text(@lane));
 }
-
-sub now_ms { my ($s, $us) = @{ $r->call('TIME') }; $s * 1000 + int($us / 1000) }
 
 # what the whole project has, logs and all
 
@@ -259,61 +257,5 @@ sub log_configure {
              $o{opt} // '',
              map { $o{$_} // $default{$_} // 0 } @fields[2 .. $#fields]);
 }
-
-# As if so many ms had passed for a queue.
-
-sub _back { my ($ms, $x) = @_; $ms > 1e12 ? $ms - $x : $ms }
-
-sub _words { my ($x, $text) = @_; $text =~ s/(\d{13})/_back($1, $x)/ger }
-
-sub log_elapse {
-    my ($name, $x) = @_;
-    my $q = log_q($name);
-    my %hot = @{ $r->call('HGETALL', lkey('lh', $q)) };
-    my %groups = @{ $r->call('HGETALL', lkey('lg', $q)) };
-    my @g = map { /^(\d+)/ } values %groups;
-
-    my %n = numbers($hot{n});
-
-    $n{$_} and $n{$_} = _back($n{$_}, $x) for qw(last reg is);
-    log_hot_set($name, %n);
-    $r->call('HSET', lkey('lh', $q), 'rr', _words($x, $hot{rr})) if $hot{rr};
-
-    for my $l (@{ $r->call('HKEYS', lkey('ld', $q)) }) {
-        log_lane_set($name, $l, sub { $_ = _back($_, $x) for @{ $_[0] }[3, 5] });
-    }
-
-    for my $key (lkey('lg', $q), lkey('lm', $q), lkey('lk', $q),
-                 map({ lkey('lc', $q, $_) } @g),
-                 map { lkey('li', $q, $n{iw} - $_) } 0, 1)
-    {
-        my %all = @{ $r->call('HGETALL', $key) };
-
-        # of messages no more than the first line
-        for my $field (keys %all) {
-            my ($first, $rest) = $all{$field} =~ /^([^\n]*)(.*)\z/s;
-            $r->call('HSET', $key, $field, _words($x, $first) . $rest);
-        }
-    }
-
-    for my $key (lkey('lo', $q), map { lkey('lr', $q, $_) } @g) {
-        my %all = @{ $r->call('ZRANGE', $key, 0, -1, 'WITHSCORES') };
-        $r->call('ZADD', $key, $all{$_} - $x, $_) for keys %all;
-    }
-
-    my @times = @{ $r->call('ZRANGE', lkey('lt', $q), 0, -1) };
-    $r->call('DEL', lkey('lt', $q));
-    $r->call('ZADD', lkey('lt', $q), 0, _words($x, $_)) for @times;
-
-    for my $key (grep { $r->call('GET', $_) =~ /\b$q:/ }
-                 @{ $r->call('KEYS', "$root:le:*") })
-    {
-        $r->call('PEXPIRE', $key, $r->call('PTTL', $key) - $x);
-    }
-
-    my $due = $r->call('ZSCORE', "$root:t", "l:$q");
-    $r->call('ZADD', "$root:t", $due - $x, "l:$q") if defined $due;
-}
-
 
 1;

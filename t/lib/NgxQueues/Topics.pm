@@ -198,12 +198,11 @@ sub part { my ($q, $i) = @_; (split /:/, hot($q, 's'), 14)[$i] }
 
 sub lease_ends {
     my ($q) = @_;
-    my ($s, $us) = @{ $r->call('TIME') };
     my ($first) = sort { $a <=> $b }
         map { $r->call('ZRANGE', key($_, $q, part($q, 2)), 0, 0, 'WITHSCORES')->[1] // () }
         qw(b f);
 
-    return defined $first ? $first - $s * 1000 - int $us / 1000 : undef;
+    return defined $first ? $first - now_ms() : undef;
 }
 
 
