@@ -159,6 +159,7 @@ is(log_ack($got, 'cc', ids => [ 'x', 'y' ]), '1oo', 'then the next');
 # after the lease
 
 ($name, $got) = leased([ 1 .. 3 ], seconds => 1);
+is(log_ack($got, 'c', ids => [1]), '0o', 'an ack within the lease');
 advance(1);
 is(log_ack($got, 'c', ids => [1]), '0l', 'a lease that ended is not valid');
 is(log_ack($got, 'cc', ids => [ 1, 2 ], lease => ''), '0no',

@@ -213,6 +213,7 @@ subtest 'large ones' => sub {
 
     f('log_push', 1, 'big', 'bbbbbbbbbbbb', uuid(1), 1,
       log_group(1, 'p', 0, map { [ [ $_ ], '', qq("$big") ] } 1 .. 5));
+    advance(1);                 # these are the newest
     bury('big') for 1 .. 5;
     my ($n, @rows) = dead('big');
     is($n, 5, 'all are counted');

@@ -218,29 +218,29 @@ subtest 'windows of ids' => sub {
 # a longer one holds for what is known, and for what comes into the same window
 
 subtest 'windows of ids that get longer' => sub {
-    log_configure('w', dedup => 1000);
-    log_push('w', 'p', 1 .. 9);
+    log_configure('v', dedup => 1000);
+    log_push('v', 'p', 1 .. 9);
     my @keys = map { [ $_, 1 ] } qw/li lj/;
     my $least = sub {
         return (sort { $a <=> $b }
-                map { $r->call('PTTL', lkey($_->[0], log_q('w'), $_->[1])) } @keys)[0];
+                map { $r->call('PTTL', lkey($_->[0], log_q('v'), $_->[1])) } @keys)[0];
     };
     my $first = $least->();
     ok($first > 2000_000 && $first <= 2060_000, 'it goes some time');
-    log_configure('w', dedup => 3600);
+    log_configure('v', dedup => 3600);
     ok($least->() > 7200_000, 'and now later');
     advance(2000);
-    like(log_push('w', 'p', 5)->[0], qr/ 0:5:/, 'a duplicate');
+    like(log_push('v', 'p', 5)->[0], qr/ 0:5:/, 'a duplicate');
 
-    log_configure('w', dedup => 1000);
+    log_configure('v', dedup => 1000);
     tend();
-    is($r->call('EXISTS', lkey('li', log_q('w'), 1)), 0, 'gone, as it got shorter');
-    log_configure('w', dedup => 3600);
-    log_push('w', 'p', 11 .. 19);
+    is($r->call('EXISTS', lkey('li', log_q('v'), 1)), 0, 'gone, as it got shorter');
+    log_configure('v', dedup => 3600);
+    log_push('v', 'p', 11 .. 19);
     @keys = map { [ $_, 2 ] } qw/li lj/;
     ok($least->() > 7200_000, 'what comes then begins a window');
-    ok(due('w'), 'which is looked after');
-    like(log_push('w', 'p', 15)->[0], qr/ 0:\d+:/, 'and known');
+    ok(due('v'), 'which is looked after');
+    like(log_push('v', 'p', 15)->[0], qr/ 0:\d+:/, 'and known');
     log_sound('the keys are in order');
 };
 

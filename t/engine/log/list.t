@@ -164,7 +164,7 @@ subtest 'with the rights that the documents give' => sub {
                  [ 'log_switch', 'pop', 0 ], [ 'log_ping' ]);
     unlike(f(@$_), qr/NOPERM|ERR|QUEUES/, $_->[0]) for @calls;
 
-    advance(10);
+    advance(11);
     tend();
     is(log_hot('l', 'n'), 0, 'what is too old goes');
     is(f('log_delete', 'l'), 1, 'log_delete');

@@ -85,6 +85,7 @@ my %calls = (
 );
 
 fill();
+save_data();
 
 # a lease is a string itself
 my @keys = grep { !/:le:/ } sort @{ $r->call('KEYS', "$root:*") };
@@ -94,14 +95,13 @@ is("@p", '', scalar(@keys) . ' keys');
 for my $what (sort keys %calls) {
     my @bad;
 
-    fill();
+    restore_data();
     $calls{$what}->();
     @p = NgxQueues::Check::check($r);
     push @bad, "nothing: @p" if @p;
-    fill();
+    restore_data();
 
     for my $key (@keys) {
-        $key =~ s/\bl\d{11}/$q/;
         $r->call('RENAME', $key, 'away');
         $r->call('SET', $key, 'planted');
 
@@ -114,7 +114,7 @@ for my $what (sort keys %calls) {
         push @bad, "$key: $reply" if "$reply" =~ /attempt|script_error/i;
 
         # what has failed has changed nothing
-        fill() if @p || "$reply" !~ /WRONGTYPE/ && $what ne 'look';
+        restore_data() if @p || "$reply" !~ /WRONGTYPE/ && $what ne 'look';
     }
 
     is(join("\n", @bad), '', $what);

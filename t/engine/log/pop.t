@@ -145,6 +145,7 @@ for my $size (100, 1000) {
 log_push('fair', "p$_", 1 .. 3) for 1 .. 20;
 my %seen;
 for (1 .. 40) {
+    advance(0.001);
     $got = log_pop('fair');
     log_push('fair', 'p1', "x$_");
     $seen{ lanes($got) }++;
@@ -356,6 +357,8 @@ sub pops_till_new {
     my ($pops, %left) = (0, map { $_ => 1 } @groups);
 
     while (%left && $pops++ < 60) {
+        advance(0.001);
+
         for my $group (sort keys %left) {
             my $got = log_pop($name, group => $group, batch => 1, auto => 1);
 

@@ -64,6 +64,7 @@ subtest 'of messages' => sub {
     is(scalar(@{[ traces_named('x', 1, 1) ]}), 2, 'a page');
     is(told(traces_named('none', 10, 0)), '0:', 'of no name');
     is(join(' ', sort split / /, names()), '2: x/3/3 y/1/1', 'names');
+    advance(0.001);
     is(trace($q, 1, 't5', 'x'), 1, 'more of a message');
     like(names(), qr{ x/4/3}, 'one message');
     is(names(1, 0), '2: x/4/3', 'a page of names');

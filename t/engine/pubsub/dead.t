@@ -61,6 +61,7 @@ for (0, 1) {
     subtest "$kind: by a pull" => sub {
         build();
         my ($id) = publish('t', [ 'a', k => 'v\"', key => 'x' ], 'b');
+        advance(0.001);         # ids are unique only within a topic
         my @m = pulled('s');
         is(datas(@m), 'a b', 'once');
         over($q);

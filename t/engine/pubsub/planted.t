@@ -124,19 +124,6 @@ for my $o ('', 'o') {
     $both{"$_, " . ($o ? 'FIFO' : 'standard')} = $calls{$_} for keys %calls;
 }
 
-# what is filled once is kept in another database
-
-my $copy = q{for _, key in ipairs(redis.call('KEYS', '*')) do
-                 redis.call('COPY', key, key, 'DB', ARGV[1])
-             end};
-
-sub again {
-    $r->call('FLUSHDB');
-    $r->call('SELECT', 1);
-    $r->call('EVAL', $copy, 0, 0);
-    $r->call('SELECT', 0);
-}
-
 # whether anything is other than it was
 
 sub state {
@@ -149,7 +136,7 @@ sub state {
 }
 
 fill();
-$r->call('EVAL', $copy, 0, 1);
+save_data();
 
 my @p = NgxQueues::Check::check($r);
 my $keys = @{ $r->call('KEYS', "$root:*") };
@@ -159,11 +146,11 @@ is("@p", '', "$keys keys");
 for my $what (sort keys %both) {
     my @bad;
 
-    again();
+    restore_data();
     my $reply = $both{$what}->();
     @p = NgxQueues::Check::check($r);
     push @bad, "nothing: $reply @p" if @p || "$reply" =~ /attempt|script_error|ARGUMENT/i;
-    again();
+    restore_data();
 
     my $before = state();
     my @keys = grep { !/:a$/ && $seed++ % $share == 0 } sort @{ $r->call('KEYS', "$root:*") };
@@ -186,7 +173,7 @@ for my $what (sort keys %both) {
             for $what eq 'maintain' ? @{ $r->call('ZRANGE', "$root:t", 0, -1) } : ();
         @p = NgxQueues::Check::check($r);
         push @bad, "$key: $reply: @p[0 .. ($#p < 1 ? $#p : 1)]" if @p;
-        again();
+        restore_data();
     }
 
     is(join("\n", @bad), '', $what);

@@ -528,11 +528,14 @@ subtest 'wrong types' => sub {
         my ($errors, $calls) = (0, 0);
 
         for my $how ('batch', 'single') {
+            $build->($how);
+            save_data();
+
             for my $name (sort keys %do) {
                 for my $key (($fifo ? qw(y f d b e u g o x k)
                                     : qw(y f d b e m z)), 'pd', 's', 'h')
                 {
-                    $build->($how);
+                    restore_data();
 
                     my $at = $key =~ /^(?:pd|s)\z/ ? "$root:$key:$k"
                            : $key eq 'h' ? key('h', $q) : key($key, $q, 1);

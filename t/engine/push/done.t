@@ -89,7 +89,7 @@ sub done {
 
 
 subtest 'rate limit' => sub {
-    my ($q, $k) = pushed(bs => 1);
+    my ($q, $k) = pushed(bs => 1, vt => 43200);
     my $key = "$root:s:$k";
     my $limit = sub { f('subscription_update', "q$k", 'rl', @_) };
 
@@ -109,7 +109,7 @@ subtest 'rate limit' => sub {
 
     advance(1500);
     is(batches(map { claim($k) } 1, 2), '4|code 5', 'one token per interval');
-    advance(100_000);
+    advance(40_000);
     is(batches(map { claim($k) } 1 .. 4), '5|6|7|code 5',
        'a long pause earns only one burst');
 

@@ -574,12 +574,15 @@ subtest 'wrong types' => sub {
     );
     my ($errors, $calls) = (0, 0);
 
+    $build->();
+    save_data();
+
     for my $name (sort keys %do) {
         for my $key (map({ "$root:$_" } qw(p v pa pf pw po:w1)),
                      sub { "$root:s:$k[0]" }, sub { "$root:pd:$k[0]" },
                      map { "$members:$_" } qw(m n p x))
         {
-            $build->();
+            restore_data();
             my $at = ref $key ? $key->() : $key;
             my $had = $r->call('EXISTS', $at);
             my $before = set('pa');

@@ -94,6 +94,7 @@ sub build {
     subscribe($other, 2);
     must('push_sync', 'worker', 1);
     tend();
+    advance(0.001);             # a new stream must not repeat the lost ids
 
     return;
 }

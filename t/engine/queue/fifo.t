@@ -536,6 +536,7 @@ subtest 'fairness' => sub {
     my (%seen, @size);
 
     for (1 .. 101) {
+        advance(0.001);
         my @m = get($q, 10);
         push @size, scalar @m;
         $seen{ $_->{group} }++ for @m;

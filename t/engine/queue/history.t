@@ -56,6 +56,16 @@ sub handles {
 sub stale { push @old, map { [ $_, $m{$_}{token} || 7 ] } @_ }
 
 
+# Like soon(), but due now, because ages count from that time.
+
+sub due_now {
+    my ($key, $member) = @_;
+
+    soon($q, $key, $member) or return;
+
+    return $r->call('ZADD', $key, 'XX', 'CH', now_ms(), $member);
+}
+
 my %do;
 
 %do = (
@@ -144,7 +154,7 @@ my %do;
         my @ids = $record && $record =~ /\b\Q$id\E\b/
             ? (split / /, $record)[1 .. 99] : $id;
 
-        soon($q, @ids > 1 || ($record && $record =~ /\b\Q$id\E\b/)
+        due_now(@ids > 1 || ($record && $record =~ /\b\Q$id\E\b/)
             ? (key('b', $q, $gen), $m{$id}{token}) : (key('f', $q, $gen), $id))
             or wrong("$id is nowhere in flight");
         $m{$_}{state} = 'visible' for grep { defined } @ids;
@@ -153,7 +163,7 @@ my %do;
     arrive => sub {
         my $id = some(sub { $_[0]{state} eq 'delayed' }) // return;
 
-        soon($q, key('y', $q, $gen), $id) or wrong("$id is not delayed");
+        due_now(key('y', $q, $gen), $id) or wrong("$id is not delayed");
         $m{$id}{state} = 'visible';
     },
 

@@ -114,10 +114,13 @@ for my $kind ('fifo', 'standard') {
     for my $name (sort keys %all) {
         my @wrong;
 
+        fill($kind);
+        hold($kind) if $receipts{$name};
+        save_data();
+
         for my $letter (@{ $keys{$kind} }) {
             for my $place ('q', 'd') {
-                fill($kind);
-                hold($kind) if $receipts{$name};
+                restore_data();
 
                 my $id = $place eq 'q' ? $q : $d;
                 my $of = $letter eq 'c' ? hot($id, 'cw')

@@ -161,12 +161,15 @@ for my $kind ('standard', 'fifo') {
         subtest "$kind, $phase" => sub {
             my ($errors, $calls, @bad) = (0, 0);
 
+            build($phase);
+            save_data();
+
             for my $name (sort keys %do) {
                 for my $letter ($fifo ? qw(y f d b e u g o x k)
                                       : qw(y f d b e m z), 'dead', 't',
                                 'losses')
                 {
-                    build($phase);
+                    restore_data();
 
                     my @keys = $letter eq 't' ? "$root:t"
                         : $letter eq 'losses' ? "$root:m"

@@ -21,7 +21,8 @@ use NgxQueues::RedisServer;
 our @EXPORT = qw($r $lib $root $clock f named members hints uuid new_queue create
                  put take token ack visibility bodies count_of counts key sound
                  waits waiting retention hot soon serial folder address put_fifo
-                 take_fifo moved peek tend advance now_ms now_s);
+                 take_fifo moved peek tend advance now_ms now_s save_data
+                 restore_data);
 
 our ($r, $lib, $clock);         # the connection, the library's name, the clock
 our $root = 'ngxq:{acme/shop}';
@@ -352,6 +353,28 @@ sub soon {
     $r->call('ZADD', "$root:t", 'XX', 'LT', 1, $q);
 
     return $r->call('ZADD', $key, 'XX', 'CH', 1, $member);
+}
+
+# Keep a copy of all keys in another database, and return to it.  That is much
+# cheaper than building a fixture again.  The clock is not restored.
+
+sub save_data { _copy_database(0, 1) }
+sub restore_data { _copy_database(1, 0) }
+
+sub _copy_database {
+    my ($from, $to) = @_;
+
+    my $reply = $r->call('EVAL', <<'END', 0, $from, $to);
+        redis.call('SELECT', ARGV[2])
+        redis.call('FLUSHDB')
+        redis.call('SELECT', ARGV[1])
+
+        for _, key in ipairs(redis.call('KEYS', '*')) do
+            redis.call('COPY', key, key, 'DB', ARGV[2])
+        end
+END
+
+    die "cannot copy database $from: $reply\n" if ref $reply;
 }
 
 1;
