@@ -8,12 +8,9 @@ use warnings;
 
 use Test::More;
 
-use NgxQueues::Clock;
 use NgxQueues::Functions;
 
-my $clock = NgxQueues::Clock->new;
-
-$clock->run(\&NgxQueues::Functions::start);
+NgxQueues::Functions::start();
 
 my $LONG_DELAY = 300_000;
 
@@ -35,7 +32,7 @@ sub fixture {
 
     put($queue, $LONG_DELAY, ('B') x $scheduled);
     put($queue, 60, 'A');
-    $clock->advance(61);
+    advance(61);
     is(received($queue), 'A', 'the delayed message is in flight');
     $r->damage;
 
@@ -51,7 +48,7 @@ sound('the invariants hold');
 
 $queue = fixture(1);
 $r->call('DEL', key('f', $queue, 1));
-$clock->advance(601);
+advance(601);
 is(received($queue), 'A', 'it is delivered again without the deadlines');
 like($r->damage, qr/"main": a message index was lost/, 'the loss is reported');
 sound('the invariants hold');
@@ -60,7 +57,7 @@ $queue = create('delays');
 put($queue, 60, 'A');
 $r->call('DEL', key('y', $queue, 1));
 put($queue, $LONG_DELAY, 'B');
-$clock->advance(61);
+advance(61);
 is(received($queue), 'A', 'without the delays, a later send strands nothing');
 sound('the invariants hold');
 
@@ -87,7 +84,7 @@ sound('the invariants hold');
 $queue = fixture(1200);
 put($queue, 60, 'D');
 $r->call('DEL', key('h', $queue));
-$clock->advance(61);
+advance(61);
 is(received($queue), 'D', 'a due message is received before the scan');
 tend();
 is(received($queue), 'A', 'the scan does not release it');
