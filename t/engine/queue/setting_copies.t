@@ -17,6 +17,7 @@ my ($list) = NgxQueues::Manifest::source('queue/settings')
              =~ /^local LIST = [{](.*?)^[}]/ms;
 my %rows = $list =~ /^ +[{] name = '(\w+)'(.*?)[}]/mg;
 my @copied = grep { $rows{$_} =~ /copy = true/ } sort keys %rows;
+my %default = NgxQueues::Manifest::extra_defaults();
 
 is(scalar(grep { exists $rows{$_} } qw/id vt dd/), 3, 'the table is read');
 
@@ -61,7 +62,8 @@ sub survives {
 
         is($after->{$_}, $before->{$_}, $_)
             for sort(keys %rows), 'a:DeduplicationScope';
-        is(hot($queue, $_), $before->{$_} || undef, "the copy of $_") for @copied;
+        is(hot($queue, $_), $before->{$_} eq $default{$_} ? undef : $before->{$_},
+           "the copy of $_") for @copied;
         is(hot($queue, 'ds'), $scope, 'the copy of DeduplicationScope');
         sound('the invariants hold');
     };
@@ -91,7 +93,7 @@ is(send_unique($queue), 'duplicate', 'a send deduplicates before the rebuild');
 my %damage = (
     missing => sub { $r->call('HDEL', key('h', $queue), @copied) },
     stale => sub { $r->call('HSET', key('q', $queue), map { $_ => 77 } @copied) },
-    obsolete => sub { $r->call('HSET', key('q', $queue), map { $_ => 0 } @copied) },
+    obsolete => sub { $r->call('HSET', key('q', $queue), %default{@copied}) },
 );
 my %calls = (
     GetQueue => sub { f('queue_count', "q$queue") },
