@@ -1,10 +1,12 @@
 
 /*
  * Preloaded into a test's Redis: its wall clock follows the file
- * $CLOCK_OFFSET_FILE, which holds a clock_file_t.  It uses no dlsym(), which
- * would deadlock in Redis's allocator at startup.
+ * $CLOCK_OFFSET_FILE, which holds a clock_file_t.
  */
 
+#define _GNU_SOURCE
+
+#include <dlfcn.h>
 #include <fcntl.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -26,6 +28,8 @@ typedef struct {
 
 static volatile clock_file_t  *file;
 
+static int  (*libc_gettime)(clockid_t id, struct timespec *now);
+
 
 __attribute__((constructor)) static void
 map_file(void)
@@ -45,6 +49,7 @@ map_file(void)
     }
 
     file = mapped;
+    libc_gettime = dlsym(RTLD_NEXT, "clock_gettime");
 }
 
 
@@ -53,17 +58,17 @@ clock_gettime(clockid_t id, struct timespec *now)
 {
     int64_t  nanoseconds;
 
-    if (id != CLOCK_REALTIME) {
+    /* Redis's allocator calls this at startup, when dlsym() would deadlock */
+
+    if (libc_gettime == NULL) {
         return (int) syscall(SYS_clock_gettime, id, now);
     }
 
-    /* reads the machine's clock without a system call */
-
-    if (timespec_get(now, TIME_UTC) == 0) {
+    if (libc_gettime(id, now) != 0) {
         return -1;
     }
 
-    if (file) {
+    if (id == CLOCK_REALTIME) {
         nanoseconds = file->stopped_at
                       ? file->stopped_at * NANOSECONDS
                       : now->tv_sec * NANOSECONDS + now->tv_nsec;

@@ -15,7 +15,7 @@ use warnings;
 use Digest::SHA ();
 use IO::Socket::INET;
 use IO::Socket::UNIX;
-use Socket qw(SOL_SOCKET SO_RCVTIMEO SO_SNDTIMEO);
+use Socket qw(SOL_SOCKET SO_RCVTIMEO SO_SNDTIMEO MSG_NOSIGNAL);
 
 
 sub new {
@@ -89,10 +89,8 @@ sub put {
         $text .= '$' . length($bytes) . "\r\n$bytes\r\n";
     }
 
-    local $SIG{PIPE} = 'IGNORE';
-
     while (length $text) {
-        my $n = syswrite $self->{socket}, $text;
+        my $n = send $self->{socket}, $text, MSG_NOSIGNAL;
         next if !defined $n && $!{EINTR};
         die "write to Redis: $!\n" unless $n;
         substr($text, 0, $n) = '';
@@ -100,19 +98,27 @@ sub put {
 }
 
 
+# The checks read millions of strings, so one string costs no further call.
 sub get {
     my ($self) = @_;
-    my $line = $self->_line;
-    my $type = substr $line, 0, 1, '';
+    my $end;
+
+    $self->_fill while ($end = index $self->{buffer}, "\r\n") < 0;
+
+    my $type = substr $self->{buffer}, 0, 1;
+    my $line = substr substr($self->{buffer}, 0, $end + 2, ''), 1, -2;
+
+    if ($type eq '$') {
+        return undef if $line < 0;
+
+        $self->_fill while length $self->{buffer} < $line + 2;
+
+        return substr substr($self->{buffer}, 0, $line + 2, ''), 0, $line;
+    }
 
     return $line                                     if $type eq '+';
     return $line + 0                                 if $type eq ':';
     return bless \$line, 'NgxQueues::Redis::Error'   if $type eq '-';
-
-    if ($type eq '$') {
-        return undef if $line < 0;
-        return substr $self->_bytes($line + 2), 0, $line;
-    }
 
     if ($type eq '*') {
         return undef if $line < 0;
@@ -180,26 +186,6 @@ sub _fill {
 
     die "read from Redis: $!\n" unless defined $n;
     die "Redis closed the connection\n" unless $n;
-}
-
-
-sub _line {
-    my ($self) = @_;
-    my $end;
-
-    $self->_fill while ($end = index $self->{buffer}, "\r\n") < 0;
-
-    my $line = substr $self->{buffer}, 0, $end + 2, '';
-    return substr $line, 0, $end;
-}
-
-
-sub _bytes {
-    my ($self, $n) = @_;
-
-    $self->_fill while length $self->{buffer} < $n;
-
-    return substr $self->{buffer}, 0, $n, '';
 }
 
 

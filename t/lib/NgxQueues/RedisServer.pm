@@ -124,6 +124,10 @@ sub start {
             if defined $primary->{password};
     }
 
+    # that thread spins if the clock is behind the kernel's
+
+    push @options, '--jemalloc-bg-thread' => 'no' if $self->{clock};
+
     push @options, '--unixsocket' => $self->{socket},
                    '--unixsocketperm' => '777' if $self->{socket};
     push @options, '--requirepass' => $self->{password}
