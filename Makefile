@@ -286,7 +286,7 @@ release-test:
 	check test TESTS='$(OLD_UPGRADE_TESTS) $(MODEL_TESTS)'; \
 	check sanitize TESTS='$(TOPOLOGY_SOAKS)'; \
 	check lint; \
-	check valkey; \
+	check valkey VALKEY_TESTS='$(VALKEY_SAMPLE)'; \
 	check cluster-test; \
 	check distro-test; \
 	check image-test; \

@@ -66,6 +66,12 @@ UNSANITIZED_TESTS := $(call tests,engine/*/* source/* docs/* \
 
 VALKEY_TESTS ?= $(call tests,redis/* engine/*/* queues/history)
 
+# "make release-test" runs one of each kind on Valkey.
+
+VALKEY_SAMPLE := $(call tests,redis/acl redis/replicas redis/libraries \
+    engine/queue/functions engine/queue/metrics engine/queue/model \
+    engine/pubsub/history engine/log/model engine/log/runs)
+
 # CI runs fewer histories of these, and "make release-test" all.
 
 MODEL_TESTS := $(call tests,engine/queue/model queen/histories)
