@@ -30,7 +30,7 @@ use Exporter 'import';
 use List::Util qw/all min/;
 use Time::HiRes qw/time sleep/;
 
-use NgxQueues::Process qw/descendants slurp/;
+use NgxQueues::Process qw/children slurp/;
 use NgxQueues::Wait;
 
 our @EXPORT = qw/within_idle responses_within sleep_idle asleep/;
@@ -45,6 +45,16 @@ sub asleep {
     my (@pids) = @_;
 
     return all { slurp("/proc/$_/stat") !~ /\) [RD] / } @pids;
+}
+
+sub descendants {
+    my ($pid) = @_;
+
+    # Not every kernel has this file; children() has to scan all processes.
+    my $list = "/proc/$pid/task/$pid/children";
+
+    return map { ($_, descendants($_)) }
+        -e $list ? split(' ', slurp($list)) : children($pid);
 }
 
 sub within_idle :prototype(&$) {

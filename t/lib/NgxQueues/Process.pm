@@ -22,7 +22,7 @@ use Time::HiRes ();
 use NgxQueues::Wait;
 
 our @EXPORT_OK = qw/spawn gone reap stop free_port temp_dir spurt slurp
-                    children descendants sanitizer_reports sanitizer_env/;
+                    children sanitizer_reports sanitizer_env/;
 
 our $top = Cwd::abs_path(__FILE__ =~ s{[^/]*$}{../../..}r);
 
@@ -227,52 +227,27 @@ sub slurp {
 }
 
 
-# A function that lists the children of a process. Not every kernel has a file
-# for that, and then one scan of all processes serves all calls.
+# The processes whose parent is this one. The kernel's file "children" is
+# cheaper, but can omit a child while another one exits.
 
-sub child_lister {
-    if (-e "/proc/$$/task/$$/children") {
-        return sub { split ' ', slurp("/proc/$_[0]/task/$_[0]/children") };
-    }
+sub children {
+    my ($parent) = @_;
 
-    my %children;
+    my @pids;
 
     opendir my $proc, '/proc' or die "/proc: $!";
 
-    for my $pid (grep { /^\d/ } readdir $proc) {
+    for my $pid (sort { $a <=> $b } grep { /^\d/ } readdir $proc) {
         my $fd = POSIX::open("/proc/$pid/stat") // next;
 
         POSIX::read($fd, my $stat, 128);
         POSIX::close($fd);
 
-        push @{ $children{$1} }, $pid if ($stat // '') =~ /^.*\) \S (\d+)/s;
+        push @pids, $pid
+            if ($stat // '') =~ /^.*\) (\S) (\d+)/s && $2 == $parent && $1 ne 'Z';
     }
 
-    return sub { @{ $children{ $_[0] } || [] } };
-}
-
-
-# the processes whose parent is this one
-
-sub children {
-    my ($parent) = @_;
-
-    my @pids = sort { $a <=> $b }
-        grep { slurp("/proc/$_/stat") =~ /^.*\) (\S)/s && $1 ne 'Z' }
-        child_lister()->($parent);
-
     return @pids;
-}
-
-sub descendants {
-    my @parents = @_;
-
-    my $children_of = child_lister();
-    my @found;
-
-    push @found, @parents while @parents = map { $children_of->($_) } @parents;
-
-    return @found;
 }
 
 
