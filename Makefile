@@ -52,10 +52,11 @@ SANITIZE_CC_OPT := -O1 -g1 -fno-omit-frame-pointer \
                    -fsanitize=address,undefined \
                    -fno-sanitize=nonnull-attribute -DNGX_DEBUG_PALLOC=1
 
-# as shared libraries, gcc's two do not share log_path
+# as shared libraries, gcc's two do not share log_path; -no-pie saves each
+# start 600,000 relocations
 
 SANITIZE_LD_OPT := -fsanitize=address,undefined \
-                   -static-libasan -static-libubsan
+                   -static-libasan -static-libubsan -no-pie
 
 # for nginx's own makefiles, unless make has been given -j itself
 PARALLEL = $(if $(findstring jobserver,$(MAKEFLAGS)),,-j$(shell nproc))
