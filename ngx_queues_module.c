@@ -9,7 +9,8 @@
 #include "src/auth/ngx_queues_auth.h"
 #include "src/auth/ngx_queues_auth_oidc.h"
 #include "src/stat/ngx_queues_stat_metrics.h"
-#include "src/redis/ngx_queues_redis.h"
+#include "src/redis/checks/ngx_queues_redis_findings.h"
+#include "src/redis/durability/ngx_queues_redis_durability.h"
 #include "src/store/core/ngx_queues_store.h"
 #include "src/http/ngx_queues_http.h"
 #include "src/api/core/ngx_queues_api_operations.h"
@@ -214,7 +215,9 @@ ngx_queues_init_process(ngx_cycle_t *cycle)
 
     ngx_queues_api_declared_start(cycle, qmcf);
 
-    return ngx_queues_redis_init(cycle, &qmcf->redis, ngx_queues_wake);
+    return ngx_queues_redis_init(cycle, &qmcf->redis, ngx_queues_wake,
+                                 &ngx_queues_redis_durability,
+                                 &ngx_queues_redis_checks);
 }
 
 

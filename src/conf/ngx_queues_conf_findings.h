@@ -1,7 +1,7 @@
 
 /*
  * The checks of the Redis setup, and queues_redis_accept.  A finding is a check
- * that has failed; src/redis runs the checks and keeps the findings.
+ * that has failed; src/redis/checks runs them and keeps the findings.
  */
 
 #ifndef _NGX_QUEUES_CONF_FINDINGS_H_INCLUDED_
@@ -61,8 +61,8 @@ typedef struct {
 } ngx_queues_check_t;
 
 
-/* for sets of checks, which are uint32_t */
-#define ngx_queues_check_bit(check)  ((uint32_t) 1 << (check))
+/* for sets of checks, which are uint64_t */
+#define ngx_queues_check_bit(check)  ((uint64_t) 1 << (check))
 
 #define ngx_queues_check_accepted(redis, check)                               \
     ((redis)->accepted & ngx_queues_check_bit(check))

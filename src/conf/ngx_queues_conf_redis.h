@@ -62,7 +62,7 @@ typedef struct {
     ngx_uint_t        replicas_all;     /* replicas is 1, the minimum */
     ngx_msec_t        node_timeout;     /* the cluster's cluster-node-timeout */
 
-    uint32_t          accepted;         /* checks in queues_redis_accept */
+    uint64_t          accepted;         /* checks in queues_redis_accept */
 
     ngx_array_t       project_limits;   /* which every call declares */
 

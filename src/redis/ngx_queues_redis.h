@@ -112,7 +112,7 @@ void ngx_queues_redis_reply_free(ngx_queues_redis_reply_t *reply);
 
 /*
  * The done of a durable call adds the number of messages that it confirms to
- * clients.  If Redis later loses them, that is reported: see _loss.c.
+ * clients.  If Redis later loses them, that is reported: see durability/.
  */
 extern ngx_uint_t  ngx_queues_redis_accepted;
 
@@ -139,10 +139,16 @@ typedef void (*ngx_queues_redis_wake_pt)(ngx_str_t *key, ngx_str_t *queue);
 ngx_int_t ngx_queues_redis_watch(ngx_str_t *key);
 
 
+/* see _hooks.h */
+typedef struct ngx_queues_redis_durability_s  ngx_queues_redis_durability_t;
+typedef struct ngx_queues_redis_checks_s      ngx_queues_redis_checks_t;
+
 /* The worker's links: init starts connecting and never fails for a Redis that
  * is down; exit closes everything and calls done of what is still open. */
 ngx_int_t ngx_queues_redis_init(ngx_cycle_t *cycle,
-    ngx_queues_conf_redis_t *conf, ngx_queues_redis_wake_pt wake);
+    ngx_queues_conf_redis_t *conf, ngx_queues_redis_wake_pt wake,
+    const ngx_queues_redis_durability_t *durability,
+    const ngx_queues_redis_checks_t *checks);
 void ngx_queues_redis_exit(ngx_cycle_t *cycle);
 
 #pragma GCC visibility pop

@@ -118,7 +118,7 @@ ngx_queues_redis_calls_send(ngx_queues_redis_calls_t *calls,
         ngx_queues_redis_round_send(calls, cmd);
 
     } else if (cmd->send) {
-        ngx_queues_redis_loss_send(calls->link, cmd);
+        ngx_queues_redis_map.durability->send(calls->link, cmd);
 
     } else {
         ngx_queues_redis_link_send(calls->link, cmd);
@@ -169,7 +169,7 @@ ngx_queues_redis_calls_answer(ngx_queues_redis_command_t *cmd,
     }
 
     if (send) {
-        ngx_queues_redis_loss_answered(mark, reading);
+        ngx_queues_redis_map.durability->answered(mark, reading);
     }
 }
 
@@ -193,9 +193,9 @@ ngx_queues_redis_calls_ready(ngx_queues_redis_link_t *l)
     calls = l->data;
 
     if (calls == &l->shard->commands) {
-        ngx_queues_redis_fence_connected(l->shard);
+        ngx_queues_redis_map.durability->connected(l->shard);
         ngx_queues_redis_wake_follow(l);
-        ngx_queues_redis_inspect_start(l);
+        ngx_queues_redis_map.checks->connected(l);
     }
 
     l->moved = 0;
@@ -387,7 +387,7 @@ ngx_queues_redis_calls_lost(ngx_queues_redis_link_t *l, ngx_queue_t *sent,
     calls = l->data;
 
     if (calls == &l->shard->commands) {
-        ngx_queues_redis_inspect_stop(l);
+        ngx_queues_redis_map.checks->lost(l);
     }
 
     /* before anybody is told: he may start a call that waits */

@@ -206,7 +206,7 @@ ngx_queues_redis_cluster_range(ngx_queues_redis_link_t *l,
             /* an isolated node still lists the replicas that it has lost */
 
             if (rc == NGX_OK) {
-                ngx_queues_redis_replicas_announce(
+                ngx_queues_redis_map.durability->announce(
                                ngx_queues_redis_owner(range->elts[0].integer),
                                range->nelts - 3);
             }

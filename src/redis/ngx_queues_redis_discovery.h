@@ -66,6 +66,8 @@ void ngx_queues_redis_cluster_moved(ngx_queues_redis_link_t *l,
 
 /* _sentinel.c */
 ngx_int_t ngx_queues_redis_sentinel_init(ngx_queues_conf_redis_t *conf);
+/* The configuration with the sentinels' credentials. */
+ngx_queues_conf_redis_t *ngx_queues_redis_sentinel_conf(void);
 /* Queries "SENTINEL subcommand NAME". */
 ngx_int_t ngx_queues_redis_sentinel_ask(ngx_queues_redis_link_t *l,
     const char *subcommand, ngx_queues_redis_done_pt done);

@@ -4,17 +4,23 @@
 
 ngx_int_t
 ngx_queues_redis_init(ngx_cycle_t *cycle, ngx_queues_conf_redis_t *conf,
-    ngx_queues_redis_wake_pt wake)
+    ngx_queues_redis_wake_pt wake,
+    const ngx_queues_redis_durability_t *durability,
+    const ngx_queues_redis_checks_t *checks)
 {
     ngx_queues_redis_shard_t  *shard;
 
-    if (ngx_queues_redis_map_init(conf) != NGX_OK) {
+    ngx_queues_redis_map.durability = durability;
+    ngx_queues_redis_map.checks = checks;
+
+    if (ngx_queues_redis_map_init(conf) != NGX_OK
+        || durability->init(conf) != NGX_OK)
+    {
         return NGX_ERROR;
     }
 
     ngx_queues_redis_deadline_init(conf->timeout);
     ngx_queues_redis_route_init();
-    ngx_queues_redis_loss_init(conf);
     ngx_queues_redis_wake_init(wake);
 
     if (conf->mode == NGX_QUEUES_CONF_CLUSTER) {

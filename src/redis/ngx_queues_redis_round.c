@@ -49,7 +49,7 @@ ngx_queues_redis_round_send(ngx_queues_redis_calls_t *calls,
 
     ngx_post_event(&calls->round.close, &ngx_posted_events);
 
-    ngx_queues_redis_loss_send(calls->link, cmd);
+    ngx_queues_redis_map.durability->send(calls->link, cmd);
 }
 
 
@@ -58,6 +58,7 @@ ngx_queues_redis_round_close_handler(ngx_event_t *ev)
 {
     u_char                       n[NGX_INT_T_LEN], timeout[NGX_INT_T_LEN];
     ngx_str_t                    args[3];
+    ngx_uint_t                   wanted;
     ngx_queues_redis_link_t     *l;
     ngx_queues_conf_redis_t     *conf;
     ngx_queues_redis_calls_t    *calls;
@@ -67,12 +68,12 @@ ngx_queues_redis_round_close_handler(ngx_event_t *ev)
     l = calls->link;
     conf = l->conf;
 
-    l->shard->replicas.awaited = l->shard->replicas.wanted;
+    wanted = ngx_queues_redis_map.durability->replicas(l->shard);
 
     ngx_str_set(&args[0], "WAIT");
 
     args[1].data = n;
-    args[1].len = ngx_sprintf(n, "%ui", l->shard->replicas.awaited) - n;
+    args[1].len = ngx_sprintf(n, "%ui", wanted) - n;
 
     args[2].data = timeout;
     args[2].len = ngx_sprintf(timeout, "%M", conf->replicas_timeout)
@@ -157,7 +158,7 @@ ngx_queues_redis_round_done(void *data, ngx_queues_redis_result_e rc,
     }
 
     if (rc == NGX_QUEUES_REDIS_OK
-        && !ngx_queues_redis_replicas_suffice(l->shard, reply))
+        && !ngx_queues_redis_map.durability->confirm(l->shard, reply))
     {
         rc = NGX_QUEUES_REDIS_REPLICAS;
     }

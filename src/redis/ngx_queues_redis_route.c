@@ -152,6 +152,7 @@ ngx_queues_redis_call(const char *function, ngx_str_t *key, ngx_str_t *args,
 void
 ngx_queues_redis_route(ngx_queues_redis_command_t *cmd)
 {
+    ngx_int_t                   rc;
     ngx_queues_redis_calls_t   *calls;
     ngx_queues_redis_shard_t   *shard;
     ngx_queues_redis_router_t  *router;
@@ -163,19 +164,20 @@ ngx_queues_redis_route(ngx_queues_redis_command_t *cmd)
         calls = cmd->durable ? &shard->sends : &shard->commands;
         cmd->calls = calls;
 
-        if (shard->fence.state != NGX_QUEUES_REDIS_FENCE_OPEN
-            || (shard->fence.starting && cmd->durable))
-        {
-            if (ngx_queues_redis_fence_hold(shard, cmd) == NGX_OK) {
-                return;
-            }
+        rc = ngx_queues_redis_map.durability->admit(shard, cmd);
 
-        } else if (calls->link->state == NGX_QUEUES_REDIS_LINK_READY) {
+        if (rc == NGX_AGAIN) {
+            return;
+        }
+
+        if (rc == NGX_OK && calls->link->state == NGX_QUEUES_REDIS_LINK_READY) {
             ngx_queues_redis_calls_send(calls, cmd);
             return;
+        }
 
-        } else if (calls->link->state != NGX_QUEUES_REDIS_LINK_IDLE
-                   || ngx_queues_redis_hold_on(calls))
+        if (rc == NGX_OK
+            && (calls->link->state != NGX_QUEUES_REDIS_LINK_IDLE
+                || ngx_queues_redis_hold_on(calls)))
         {
             ngx_queue_insert_tail(&calls->waiting, &cmd->queue);
             return;

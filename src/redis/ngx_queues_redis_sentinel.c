@@ -66,12 +66,15 @@ ngx_queues_redis_sentinel_init(ngx_queues_conf_redis_t *conf)
     own->password_verbatim = conf->sentinel_password_verbatim;
     own->database = 0;
 
-    if (ngx_queues_redis_witness_init(own) != NGX_OK) {
-        return NGX_ERROR;
-    }
-
     return ngx_queues_redis_discovery_init(own,
                                            &ngx_queues_redis_sentinel_source);
+}
+
+
+ngx_queues_conf_redis_t *
+ngx_queues_redis_sentinel_conf(void)
+{
+    return &ngx_queues_redis_sentinel.conf;
 }
 
 
@@ -139,7 +142,7 @@ ngx_queues_redis_sentinel_done(void *data, ngx_queues_redis_result_e rc,
         return;
     }
 
-    ngx_queues_redis_witness_survey(l);
+    ngx_queues_redis_map.durability->survey(l);
 
     if (ngx_queues_redis_sentinel.events == NULL) {
         events = ngx_queues_redis_link_create(l->conf, l->node,

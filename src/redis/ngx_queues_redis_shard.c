@@ -68,6 +68,17 @@ ngx_queues_redis_shard_next(ngx_queues_redis_shard_t *shard)
 
 
 ngx_queues_redis_shard_t *
+ngx_queues_redis_next_owner(ngx_queues_redis_shard_t *shard)
+{
+    do {
+        shard = ngx_queues_redis_shard_next(shard);
+    } while (shard && shard->nslots == 0);
+
+    return shard;
+}
+
+
+ngx_queues_redis_shard_t *
 ngx_queues_redis_shard_get(ngx_str_t *host, in_port_t port)
 {
     ngx_pool_t                *pool;
@@ -94,12 +105,12 @@ ngx_queues_redis_shard_get(ngx_str_t *host, in_port_t port)
 
     ngx_queue_insert_tail(&ngx_queues_redis_map.shards, &shard->queue);
 
-    ngx_queues_redis_fence_open(shard);
-
     shard->pool = pool;
     shard->node = ngx_queues_redis_node_create(pool, conf, host, port);
 
     if (shard->node == NULL
+        || ngx_queues_redis_map.durability->open(shard) != NGX_OK
+        || ngx_queues_redis_map.checks->open(shard) != NGX_OK
         || ngx_queues_redis_calls_open(shard, &shard->commands) != NGX_OK
         || (conf->replicas
             && ngx_queues_redis_calls_open(shard, &shard->sends) != NGX_OK)
@@ -122,7 +133,7 @@ ngx_queues_redis_shard_close(ngx_queues_redis_shard_t *shard)
         ngx_queues_redis_link_destroy(shard->hints);
     }
 
-    ngx_queues_redis_fence_close(shard);
+    ngx_queues_redis_map.durability->close(shard);
     ngx_queues_redis_calls_close(&shard->sends);
     ngx_queues_redis_calls_close(&shard->commands);
 
@@ -146,8 +157,7 @@ ngx_queues_redis_shard_failing(ngx_queues_redis_shard_t *shard)
 
     l = shard->commands.link;
 
-    return l->failed || l->drop || shard->down
-           || shard->fence.state == NGX_QUEUES_REDIS_FENCE_CLOSED
+    return l->failed || l->drop || shard->down || shard->fenced
            || l->silence >= NGX_QUEUES_REDIS_SILENT_FAILING;
 }
 

@@ -10,20 +10,10 @@
 
 
 #include "ngx_queues_redis_calls.h"
-#include "ngx_queues_redis_fence.h"
-#include "ngx_queues_redis_inspect.h"
+#include "ngx_queues_redis_hooks.h"
 
 
 #define NGX_QUEUES_REDIS_SLOTS  16384
-
-
-/* loss detection, per shard */
-
-typedef struct {
-    ngx_queues_redis_mark_t  *mark;
-    ngx_msec_t                last;         /* when the last send left */
-    ngx_uint_t                calls;        /* since the last increment */
-} ngx_queues_redis_loss_t;
 
 
 struct ngx_queues_redis_shard_s {
@@ -36,12 +26,11 @@ struct ngx_queues_redis_shard_s {
     ngx_queues_redis_calls_t      sends;      /* WAIT blocks its connection */
     ngx_queues_redis_link_t      *hints;
 
-    ngx_queues_redis_fence_t      fence;
-    ngx_queues_redis_replicas_t   replicas;
+    ngx_queues_redis_fence_t     *fence;
+    ngx_queues_redis_loss_t      *loss;
+    ngx_queues_redis_inspect_t   *inspect;
 
-    ngx_queues_redis_inspect_t    inspect;
-    ngx_queues_redis_cleanup_t    cleanup;
-    ngx_queues_redis_loss_t       loss;
+    ngx_uint_t                    fenced;     /* it may have been replaced */
 
     /* in checks, see ngx_queues_redis_shards_check() */
     ngx_uint_t                    unused;     /* since it last had a slot */
@@ -66,6 +55,9 @@ typedef struct {
     ngx_queue_t                   shards;
     unsigned                      running:1;
     unsigned                      changed:1;  /* since the last commit */
+
+    const ngx_queues_redis_durability_t  *durability;
+    const ngx_queues_redis_checks_t      *checks;
 } ngx_queues_redis_map_t;
 
 
@@ -92,6 +84,9 @@ ngx_queues_redis_shard_t *ngx_queues_redis_shard_get(ngx_str_t *host,
     in_port_t port);
 /* The shard after this one, or the first for NULL; NULL at the end. */
 ngx_queues_redis_shard_t *ngx_queues_redis_shard_next(
+    ngx_queues_redis_shard_t *shard);
+/* The same, but skips shards without slots, which are about to be closed. */
+ngx_queues_redis_shard_t *ngx_queues_redis_next_owner(
     ngx_queues_redis_shard_t *shard);
 /* Not from a callback of one of its own connections. */
 void ngx_queues_redis_shard_close(ngx_queues_redis_shard_t *shard);
@@ -120,17 +115,6 @@ ngx_int_t ngx_queues_redis_redirect(ngx_queues_redis_command_t *cmd,
 /* Adds a new call to a slot whose calls are held. */
 void ngx_queues_redis_redirect_join(ngx_queues_redis_command_t *cmd);
 void ngx_queues_redis_redirect_end(ngx_uint_t slot);
-
-/* _loss.c: detects that Redis has lost sends that this node confirmed */
-void ngx_queues_redis_loss_init(ngx_queues_conf_redis_t *conf);
-
-/* ngx_queues_redis_link_send() for a call that stores messages. */
-void ngx_queues_redis_loss_send(ngx_queues_redis_link_t *l,
-    ngx_queues_redis_command_t *cmd);
-
-/* Follows the final handler of such a call, with the fields that it had. */
-void ngx_queues_redis_loss_answered(ngx_queues_redis_mark_t *mark,
-    ngx_queues_redis_reading_t *reading);
 
 /* _wake.c: hints over the subscriber link */
 void ngx_queues_redis_wake_init(ngx_queues_redis_wake_pt handler);

@@ -1,7 +1,7 @@
 
 /*
  * What this node remembers of its loss detection marks, see
- * src/redis/ngx_queues_redis_loss.c.  All workers share it, across reloads.
+ * src/redis/durability.  All workers share it, across reloads.
  */
 
 #ifndef _NGX_QUEUES_STAT_MARKS_H_INCLUDED_

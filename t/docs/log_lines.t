@@ -120,7 +120,7 @@ is(join("\n", grep { !$found{$_} } map { $_->{text} } @rows), '',
 
 my @reasons = (@texts, map { slurp($_) =~ m{
     ngx_queues_redis_link_(?:lost|drop)\([^"();]*?"([^"]*)"
-}xg } glob 'src/redis/*.c');
+}xg } glob 'src/redis/*.c src/redis/*/*.c');
 
 push @reasons, slurp('src/redis/ngx_queues_redis_connect.c')
     =~ /_link_refused\[\] = "([^"]*)"/;

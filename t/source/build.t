@@ -95,11 +95,16 @@ is(join("\n", @long_functions), '', 'functions have at most 100 lines');
 my %allowed = map { $_ => 1 }
     'pubsub grpc', 'declared queues', 'enqueue queues', 'enqueue declared';
 
-my (%code, %defined_in, %calls, @foreign, @from_core);
+# In src/redis, the client is at the bottom.
+
+my %redis_rank = (redis => 1, durability => 2, checks => 3);
+
+my (%code, %defined_in, %calls, @foreign, @from_core, @from_client);
 
 sub api_folder { $_[0] =~ m{^src/api/([^/]+)/} ? $1 : '' }
+sub redis_rank { $redis_rank{ basename(dirname($_[0])) } // 0 }
 
-for my $file (grep { api_folder($_) } @sources) {
+for my $file (grep { api_folder($_) || redis_rank($_) } @sources) {
     $code{$file} = slurp($file) =~ s{/\*.*?\*/|"(?:\\.|[^"\\\n])*"}{}gsr;
 
     # exported functions and constants
@@ -123,6 +128,10 @@ for my $file (sort keys %code) {
 
     for my $name (sort keys %uses) {
         my ($from, $to) = map { api_folder($_) } $file, $uses{$name};
+
+        push @from_client, "$file: $name"
+            if redis_rank($file)
+               && redis_rank($file) < redis_rank($uses{$name});
 
         next if !$to || $to eq $from || $to eq 'core'
             || $allowed{"$from $to"};
@@ -158,6 +167,10 @@ my ($cycle) = grep { length } map { join ' -> ', find_cycle($_) }
 ok($calls{'src/api/core/ngx_queues_api_router.c'}, 'calls are recognized');
 is(join("\n", @foreign), '', 'no protocol includes or calls another');
 is(join("\n", @from_core), '', 'api/core includes and calls no protocol');
+ok($calls{'src/redis/checks/ngx_queues_redis_inspect.c'}
+         {'src/redis/ngx_queues_redis_io.c'}, 'also in src/redis');
+is(join("\n", @from_client), '',
+   'checks use durability, and both use the Redis client, never the reverse');
 is($cycle, undef, 'the files of api/core have no call cycle');
 
 # A folder is one translation unit, where C merges two declarations of a static

@@ -6,7 +6,7 @@
 
 #include "ngx_queues_api_metrics.h"
 #include "../../base/ngx_queues_base_version.h"
-#include "../../redis/ngx_queues_redis_findings.h"
+#include "../../redis/checks/ngx_queues_redis_findings.h"
 #include "../../redis/ngx_queues_redis_status.h"
 
 

@@ -5,7 +5,7 @@
  */
 
 #include "ngx_queues_api_queues.h"
-#include "../../redis/ngx_queues_redis_findings.h"
+#include "../../redis/checks/ngx_queues_redis_findings.h"
 
 
 #define NGX_QUEUES_API_DIAGNOSTICS_POLL       10       /* ms */

@@ -2,9 +2,9 @@
 /* One reading of a loss detection mark: see _loss.c. */
 
 #include "ngx_queues_redis_reading.h"
-#include "ngx_queues_redis_discovery.h"
-#include "ngx_queues_redis_text.h"
-#include "../base/text/ngx_queues_base_text.h"
+#include "../ngx_queues_redis_discovery.h"
+#include "../ngx_queues_redis_text.h"
+#include "../../base/text/ngx_queues_base_text.h"
 
 
 #define NGX_QUEUES_LOSS_RENEW     3600000     /* ms */

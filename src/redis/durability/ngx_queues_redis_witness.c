@@ -6,9 +6,10 @@
  * a replica is missing.
  */
 
-#include "ngx_queues_redis_discovery.h"
-#include "ngx_queues_redis_error.h"
-#include "ngx_queues_redis_text.h"
+#include "ngx_queues_redis_fence.h"
+#include "../ngx_queues_redis_discovery.h"
+#include "../ngx_queues_redis_error.h"
+#include "../ngx_queues_redis_text.h"
 
 
 /* before a sentinel that denied SENTINEL MASTER is asked again */
@@ -91,6 +92,10 @@ ngx_queues_redis_witness_init(ngx_queues_conf_redis_t *conf)
 {
     ngx_queues_redis_witnesses_t  *all;
 
+    if (!ngx_queues_redis_mode_is(SENTINEL)) {
+        return NGX_OK;
+    }
+
     all = &ngx_queues_redis_witnesses;
 
     all->elts = ngx_pcalloc(ngx_cycle->pool,
@@ -99,7 +104,7 @@ ngx_queues_redis_witness_init(ngx_queues_conf_redis_t *conf)
         return NGX_ERROR;
     }
 
-    all->conf = conf;
+    all->conf = ngx_queues_redis_sentinel_conf();
     all->nelts = conf->nseeds;
     all->total = conf->nseeds;
 
@@ -152,9 +157,9 @@ ngx_queues_redis_witness_primaries(ngx_queues_redis_shard_t *shard,
     total = 0;
     votes = 0;
 
-    for (other = ngx_queues_redis_inspect_next(NULL);
+    for (other = ngx_queues_redis_next_owner(NULL);
          other;
-         other = ngx_queues_redis_inspect_next(other))
+         other = ngx_queues_redis_next_owner(other))
     {
         total++;
 

@@ -5,7 +5,8 @@
 #define _NGX_QUEUES_REDIS_FINDINGS_H_INCLUDED_
 
 
-#include "../conf/ngx_queues_conf_findings.h"
+#include "../ngx_queues_redis.h"
+#include "../../conf/ngx_queues_conf_findings.h"
 
 
 /* The shard is NULL for a finding about the whole setup. */
@@ -17,6 +18,8 @@ typedef void (*ngx_queues_redis_memory_pt)(void *data, ngx_str_t *shard,
 
 
 #pragma GCC visibility push(hidden)
+
+extern const ngx_queues_redis_checks_t  ngx_queues_redis_checks;
 
 /*
  * To get current findings, take a ticket and poll with it.  Polling inspects

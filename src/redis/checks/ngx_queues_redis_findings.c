@@ -1,7 +1,7 @@
 
 /* Keeps, logs and lists the results of the checks. */
 
-#include "ngx_queues_redis_shard.h"
+#include "ngx_queues_redis_inspect.h"
 
 
 #define NGX_QUEUES_REDIS_FINDING_MAX  512
@@ -48,7 +48,7 @@ ngx_queues_redis_finding_log(ngx_queues_redis_shard_t *shard,
 
     level = levels[ngx_queues_checks[check].level];
     message = ngx_queues_redis_finding_message(buf, check,
-                                               shard->inspect.evidence[check]);
+                                               shard->inspect->evidence[check]);
 
     ngx_log_error(level, ngx_cycle->log, 0,
                   "%V; %s (check \"%V\", Redis %V)", &message,
@@ -63,10 +63,10 @@ ngx_queues_redis_finding_set(ngx_queues_redis_shard_t *shard,
 {
     u_char                      *p;
     va_list                      args;
-    uint32_t                     bit;
+    uint64_t                     bit;
     ngx_queues_redis_inspect_t  *inspect;
 
-    inspect = &shard->inspect;
+    inspect = shard->inspect;
     bit = ngx_queues_check_bit(check);
 
     inspect->unknown &= ~bit;
@@ -89,19 +89,6 @@ ngx_queues_redis_finding_set(ngx_queues_redis_shard_t *shard,
 }
 
 
-/* The next shard that has slots; the others are about to be closed. */
-
-ngx_queues_redis_shard_t *
-ngx_queues_redis_inspect_next(ngx_queues_redis_shard_t *shard)
-{
-    do {
-        shard = ngx_queues_redis_shard_next(shard);
-    } while (shard && shard->nslots == 0);
-
-    return shard;
-}
-
-
 /* Whether some slot has no known primary. */
 
 ngx_uint_t
@@ -112,9 +99,9 @@ ngx_queues_redis_inspect_map_incomplete(void)
 
     nslots = 0;
 
-    for (shard = ngx_queues_redis_inspect_next(NULL);
+    for (shard = ngx_queues_redis_next_owner(NULL);
          shard;
-         shard = ngx_queues_redis_inspect_next(shard))
+         shard = ngx_queues_redis_next_owner(shard))
     {
         nslots += shard->nslots;
     }
@@ -162,7 +149,7 @@ ngx_queues_redis_finding_of_setup(ngx_queues_check_e check)
 /* Lists the names of a set of checks; NULL if it is empty. */
 
 static u_char *
-ngx_queues_redis_finding_names(u_char *buf, uint32_t checks)
+ngx_queues_redis_finding_names(u_char *buf, uint64_t checks)
 {
     u_char      *p;
     ngx_uint_t   check;
@@ -189,11 +176,11 @@ static u_char *
 ngx_queues_redis_finding_of_shard(ngx_queues_redis_shard_t *shard,
     ngx_queues_check_e check, ngx_uint_t ticket, u_char *buf)
 {
-    uint32_t                     unknown;
+    uint64_t                     unknown;
     ngx_uint_t                   current;
     ngx_queues_redis_inspect_t  *inspect;
 
-    inspect = &shard->inspect;
+    inspect = shard->inspect;
     current = (inspect->responded >= ticket);
     unknown = current ? inspect->unknown : NGX_QUEUES_REDIS_INSPECTED;
 
@@ -201,7 +188,7 @@ ngx_queues_redis_finding_of_shard(ngx_queues_redis_shard_t *shard,
 
     case NGX_QUEUES_CHECK_UNAVAILABLE:
 
-        if (shard->fence.state == NGX_QUEUES_REDIS_FENCE_CLOSED) {
+        if (shard->fenced) {
             return (u_char *) "the primary is fenced, as it may have been "
                               "replaced";
         }
@@ -251,9 +238,9 @@ ngx_queues_redis_visit_findings(ngx_uint_t ticket,
             visit(data, &ngx_queues_checks[check], NULL, &message);
         }
 
-        for (shard = ngx_queues_redis_inspect_next(NULL);
+        for (shard = ngx_queues_redis_next_owner(NULL);
              shard;
-             shard = ngx_queues_redis_inspect_next(shard))
+             shard = ngx_queues_redis_next_owner(shard))
         {
             evidence = ngx_queues_redis_finding_of_shard(shard, check, ticket,
                                                          names);
@@ -272,7 +259,7 @@ ngx_queues_redis_visit_findings(ngx_uint_t ticket,
 ngx_int_t
 ngx_queues_redis_risk(ngx_queues_check_e check)
 {
-    uint32_t                   bit;
+    uint64_t                   bit;
     ngx_int_t                  risk;
     ngx_queues_redis_shard_t  *shard;
 
@@ -291,14 +278,14 @@ ngx_queues_redis_risk(ngx_queues_check_e check)
     bit = ngx_queues_check_bit(check);
     risk = ngx_queues_redis_inspect_map_incomplete() ? NGX_DECLINED : 0;
 
-    for (shard = ngx_queues_redis_inspect_next(NULL);
+    for (shard = ngx_queues_redis_next_owner(NULL);
          shard;
-         shard = ngx_queues_redis_inspect_next(shard))
+         shard = ngx_queues_redis_next_owner(shard))
     {
-        if (!shard->inspect.responded || (shard->inspect.unknown & bit)) {
+        if (!shard->inspect->responded || (shard->inspect->unknown & bit)) {
             risk = NGX_DECLINED;
 
-        } else if (shard->inspect.failed & bit) {
+        } else if (shard->inspect->failed & bit) {
             return 1;
         }
     }
@@ -313,11 +300,11 @@ ngx_queues_redis_visit_memory(ngx_queues_redis_memory_pt visit, void *data)
     ngx_queues_redis_shard_t    *shard;
     ngx_queues_redis_inspect_t  *inspect;
 
-    for (shard = ngx_queues_redis_inspect_next(NULL);
+    for (shard = ngx_queues_redis_next_owner(NULL);
          shard;
-         shard = ngx_queues_redis_inspect_next(shard))
+         shard = ngx_queues_redis_next_owner(shard))
     {
-        inspect = &shard->inspect;
+        inspect = shard->inspect;
 
         if (inspect->responded && ngx_queues_redis_memory_known(inspect)) {
             visit(data, &shard->node->address, inspect->used_memory,

@@ -7,9 +7,9 @@
  * calls functions ends with "@" and the name of its library.
  */
 
-#include "ngx_queues_redis_shard.h"
-#include "ngx_queues_redis_error.h"
-#include "ngx_queues_redis_text.h"
+#include "ngx_queues_redis_inspect.h"
+#include "../ngx_queues_redis_error.h"
+#include "../ngx_queues_redis_text.h"
 
 
 #define NGX_QUEUES_REDIS_LIBRARY_PREFIX  "ngxq_"
@@ -45,7 +45,7 @@ ngx_queues_redis_cleanup_start(ngx_queues_redis_link_t *l)
         ngx_string(NGX_QUEUES_REDIS_LIBRARY_PREFIX "*")
     };
 
-    cleanup = &l->shard->cleanup;
+    cleanup = &l->shard->inspect->cleanup;
 
     if (ngx_worker != 0 || ngx_exiting || !l->named || l->no_cleanup) {
         return;
@@ -79,7 +79,7 @@ ngx_queues_redis_cleanup_libraries(void *data, ngx_queues_redis_result_e rc,
 
     /* a slow Redis may not have finished the previous pass */
 
-    if (reply == NULL || l->shard->cleanup.libraries) {
+    if (reply == NULL || l->shard->inspect->cleanup.libraries) {
         return;
     }
 
@@ -89,7 +89,7 @@ ngx_queues_redis_cleanup_libraries(void *data, ngx_queues_redis_result_e rc,
     }
 
     ngx_queues_redis_reply_keep(reply);
-    l->shard->cleanup.libraries = reply;
+    l->shard->inspect->cleanup.libraries = reply;
 
     /* CLIENT LIST can be long: request it only if there is a candidate */
 
@@ -116,7 +116,7 @@ ngx_queues_redis_cleanup_clients(void *data, ngx_queues_redis_result_e rc,
     {
         ngx_str_set(&args[0], "FUNCTION");
         ngx_str_set(&args[1], "DELETE");
-        args[2] = l->shard->cleanup.candidate;
+        args[2] = l->shard->inspect->cleanup.candidate;
 
         if (ngx_queues_redis_link_query(l, args, 3,
                                         ngx_queues_redis_cleanup_deleted)
@@ -140,12 +140,12 @@ ngx_queues_redis_cleanup_deleted(void *data, ngx_queues_redis_result_e rc,
     ngx_str_t  *name;
 
     if (rc == NGX_QUEUES_REDIS_OK) {
-        name = &l->shard->cleanup.candidate;
+        name = &l->shard->inspect->cleanup.candidate;
 
         ngx_log_error(NGX_LOG_NOTICE, &l->log, 0,
                       "removed unused function library %V", name);
 
-        checksum = ngx_array_push(l->shard->cleanup.removed);
+        checksum = ngx_array_push(l->shard->inspect->cleanup.removed);
 
         if (checksum) {
             *checksum = ngx_crc32_short(name->data, name->len);
@@ -163,9 +163,9 @@ static void
 ngx_queues_redis_cleanup_finish(ngx_queues_redis_link_t *l,
     ngx_queues_redis_reply_t *reply)
 {
-    if (l->shard->cleanup.libraries) {
-        ngx_queues_redis_reply_free(l->shard->cleanup.libraries);
-        l->shard->cleanup.libraries = NULL;
+    if (l->shard->inspect->cleanup.libraries) {
+        ngx_queues_redis_reply_free(l->shard->inspect->cleanup.libraries);
+        l->shard->inspect->cleanup.libraries = NULL;
     }
 
     /* "not found" means that another node removed the library first */
@@ -196,7 +196,7 @@ ngx_queues_redis_cleanup_select(ngx_queues_redis_link_t *l, ngx_str_t *clients)
     ngx_uint_t                 i, loaded;
     ngx_queues_redis_reply_t  *libraries;
 
-    libraries = l->shard->cleanup.libraries;
+    libraries = l->shard->inspect->cleanup.libraries;
     unused = NULL;
     loaded = 0;
 
@@ -222,7 +222,7 @@ ngx_queues_redis_cleanup_select(ngx_queues_redis_link_t *l, ngx_str_t *clients)
         return NGX_DECLINED;
     }
 
-    l->shard->cleanup.candidate = *unused;
+    l->shard->inspect->cleanup.candidate = *unused;
 
     return NGX_OK;
 }
@@ -270,9 +270,9 @@ ngx_queues_redis_cleanup_was_removed(ngx_queues_redis_link_t *l,
     ngx_uint_t  i;
 
     checksum = ngx_crc32_short(name->data, name->len);
-    removed = l->shard->cleanup.removed->elts;
+    removed = l->shard->inspect->cleanup.removed->elts;
 
-    for (i = 0; i < l->shard->cleanup.removed->nelts; i++) {
+    for (i = 0; i < l->shard->inspect->cleanup.removed->nelts; i++) {
         if (removed[i] == checksum) {
             return 1;
         }

@@ -4,8 +4,9 @@
  * field is missing, as on some managed services, is not set and stays unknown.
  */
 
-#include "ngx_queues_redis_shard.h"
-#include "ngx_queues_redis_text.h"
+#include "ngx_queues_redis_inspect.h"
+#include "../durability/ngx_queues_redis_fence.h"
+#include "../ngx_queues_redis_text.h"
 
 
 #define NGX_QUEUES_REDIS_MEMORY_HIGH     80         /* percent of maxmemory */
@@ -28,8 +29,8 @@ ngx_queues_redis_risks_memory(ngx_queues_redis_shard_t *shard, ngx_str_t *info)
     max = ngx_queues_redis_text_number(info, "\nmaxmemory:", CR);
 
     if (used != NGX_ERROR && max != NGX_ERROR) {
-        shard->inspect.used_memory = used;
-        shard->inspect.max_memory = max;
+        shard->inspect->used_memory = used;
+        shard->inspect->max_memory = max;
 
         percent = used / (max / 100 + 1);
 
@@ -101,7 +102,7 @@ ngx_queues_redis_risks_aof(ngx_queues_redis_shard_t *shard, ngx_str_t *info)
     ngx_uint_t                   slow;
     ngx_queues_redis_inspect_t  *inspect;
 
-    inspect = &shard->inspect;
+    inspect = shard->inspect;
     enabled = ngx_queues_redis_text_number(info, "\naof_enabled:", CR);
 
     if (enabled == NGX_ERROR) {
@@ -175,7 +176,7 @@ ngx_queues_redis_risks_lag(ngx_queues_redis_shard_t *shard, ngx_str_t *info)
     ngx_str_t   line, state, lagging, ip, port;
     ngx_uint_t  i, online;
 
-    due = ngx_queues_redis_risks_due_offset(&shard->inspect, info);
+    due = ngx_queues_redis_risks_due_offset(shard->inspect, info);
     online = 0;
 
     ngx_str_set(&lagging, "");
@@ -241,7 +242,7 @@ ngx_queues_redis_risks_replicas(ngx_queues_redis_shard_t *shard,
 
     /* without fencing, "all" cannot stop counting a replica */
 
-    needed = shard->fence.off ? shard->replicas.wanted : conf->replicas;
+    needed = shard->fence->off ? shard->fence->replicas.wanted : conf->replicas;
 
     ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_FEW_REPLICAS,
                                  needed && online <= needed,
@@ -291,7 +292,7 @@ ngx_queues_redis_risks_time(ngx_queues_redis_shard_t *shard, ngx_str_t *seconds)
     /* Redis read its clock between the request and the reply */
 
     ahead = redis - ngx_time();
-    behind = ngx_min(shard->inspect.started, ngx_time()) - redis;
+    behind = ngx_min(shard->inspect->started, ngx_time()) - redis;
 
     ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_CLOCK,
                            ngx_max(ahead, behind) > NGX_QUEUES_REDIS_MAX_SKEW,

@@ -8,7 +8,7 @@
 #define _NGX_QUEUES_REDIS_FENCE_H_INCLUDED_
 
 
-#include "ngx_queues_redis_link.h"
+#include "../ngx_queues_redis_shard.h"
 
 
 typedef enum {
@@ -16,28 +16,6 @@ typedef enum {
     NGX_QUEUES_REDIS_FENCE_PENDING,     /* calls wait for the verdict */
     NGX_QUEUES_REDIS_FENCE_CLOSED       /* calls are rejected */
 } ngx_queues_redis_fence_e;
-
-
-typedef struct {
-    ngx_queues_redis_fence_e   state;
-    ngx_queue_t                held;        /* calls */
-    ngx_event_t                timer;
-
-    ngx_msec_t                 lease;       /* when the evidence expires */
-    ngx_msec_t                 doubted;     /* when the hearing began */
-    ngx_msec_t                 updated;
-    ngx_msec_t                 started;     /* when the counts became known */
-    ngx_msec_t                 asked;       /* when the last query was sent */
-
-    const char                *off;         /* why fencing is off, or NULL */
-
-    unsigned                   starting:1;  /* sends wait for the count */
-    unsigned                   doubt:1;
-    unsigned                   asking:1;
-    unsigned                   busy:1;      /* the last query failed */
-    unsigned                   no_info:1;
-    unsigned                   no_role:1;
-} ngx_queues_redis_fence_t;
 
 
 typedef struct {
@@ -66,6 +44,30 @@ typedef struct {
 } ngx_queues_redis_replicas_t;
 
 
+struct ngx_queues_redis_fence_s {
+    ngx_queues_redis_replicas_t  replicas;
+
+    ngx_queues_redis_fence_e   state;
+    ngx_queue_t                held;        /* calls */
+    ngx_event_t                timer;
+
+    ngx_msec_t                 lease;       /* when the evidence expires */
+    ngx_msec_t                 doubted;     /* when the hearing began */
+    ngx_msec_t                 updated;
+    ngx_msec_t                 started;     /* when the counts became known */
+    ngx_msec_t                 asked;       /* when the last query was sent */
+
+    const char                *off;         /* why fencing is off, or NULL */
+
+    unsigned                   starting:1;  /* sends wait for the count */
+    unsigned                   doubt:1;
+    unsigned                   asking:1;
+    unsigned                   busy:1;      /* the last query failed */
+    unsigned                   no_info:1;
+    unsigned                   no_role:1;
+};
+
+
 #define ngx_queues_redis_known_replicas(replicas)                             \
     ngx_max((replicas)->announced, (replicas)->peak)
 
@@ -76,14 +78,13 @@ typedef struct {
 #pragma GCC visibility push(hidden)
 
 /* _fence.c */
-void ngx_queues_redis_fence_open(ngx_queues_redis_shard_t *shard);
+ngx_int_t ngx_queues_redis_fence_open(ngx_queues_redis_shard_t *shard);
 void ngx_queues_redis_fence_close(ngx_queues_redis_shard_t *shard);
 /* Called when the command connection becomes ready. */
 void ngx_queues_redis_fence_connected(ngx_queues_redis_shard_t *shard);
 /* Applies new evidence.  Calls no command's handler. */
 void ngx_queues_redis_fence_update(ngx_queues_redis_shard_t *shard);
-/* For a call that may not be sent yet.  NGX_DECLINED: reject it instead. */
-ngx_int_t ngx_queues_redis_fence_hold(ngx_queues_redis_shard_t *shard,
+ngx_int_t ngx_queues_redis_fence_admit(ngx_queues_redis_shard_t *shard,
     ngx_queues_redis_command_t *cmd);
 
 /* _replicas.c */
@@ -94,6 +95,7 @@ void ngx_queues_redis_replicas_announce(ngx_queues_redis_shard_t *shard,
 /* With "all", makes sends wait for at least that many. */
 void ngx_queues_redis_replicas_raise(ngx_queues_redis_shard_t *shard,
     ngx_uint_t count);
+ngx_uint_t ngx_queues_redis_replicas_await(ngx_queues_redis_shard_t *shard);
 /* Whether the reply to WAIT confirms its sends. */
 ngx_uint_t ngx_queues_redis_replicas_suffice(ngx_queues_redis_shard_t *shard,
     ngx_queues_redis_reply_t *reply);

@@ -5,8 +5,8 @@
 #define _NGX_QUEUES_REDIS_READING_H_INCLUDED_
 
 
-#include "ngx_queues_redis_link.h"
-#include "../stat/ngx_queues_stat_marks.h"
+#include "../ngx_queues_redis_link.h"
+#include "../../stat/ngx_queues_stat_marks.h"
 
 
 #define NGX_QUEUES_LOSS_KEY_SIZE                                              \

@@ -8,8 +8,8 @@
 #define _NGX_QUEUES_REDIS_INSPECT_H_INCLUDED_
 
 
-#include "ngx_queues_redis_link.h"
 #include "ngx_queues_redis_findings.h"
+#include "../ngx_queues_redis_shard.h"
 
 
 #define NGX_QUEUES_REDIS_EVIDENCE_MAX  128
@@ -27,6 +27,19 @@
 
 
 typedef struct {
+    /* state of the pass in progress */
+    ngx_queues_redis_reply_t  *libraries;
+    ngx_str_t                  candidate;   /* points into libraries */
+
+    /*
+     * Checksums of the names that this worker has removed.  A library that
+     * comes back may have a user that CLIENT LIST does not show, so it stays.
+     */
+    ngx_array_t               *removed;
+} ngx_queues_redis_cleanup_t;
+
+
+struct ngx_queues_redis_inspect_s {
     ngx_event_t                timer;
     time_t                     started;
 
@@ -35,8 +48,8 @@ typedef struct {
     ngx_uint_t                 responded;
     ngx_uint_t                 busy;        /* its reply was BUSY */
 
-    uint32_t                   failed;      /* sets of checks */
-    uint32_t                   unknown;     /* overrides failed */
+    uint64_t                   failed;      /* sets of checks */
+    uint64_t                   unknown;     /* overrides failed */
     u_char                     evidence[NGX_QUEUES_NCHECKS]
                                        [NGX_QUEUES_REDIS_EVIDENCE_MAX];
 
@@ -52,27 +65,11 @@ typedef struct {
     ngx_msec_t                 offset_at;
 
     ngx_msec_t                 cleanup_age; /* of the connection, when due */
-} ngx_queues_redis_inspect_t;
-
-
-typedef struct {
-    /* state of the pass in progress */
-    ngx_queues_redis_reply_t  *libraries;
-    ngx_str_t                  candidate;   /* points into libraries */
-
-    /*
-     * Checksums of the names that this worker has removed.  A library that
-     * comes back may have a user that CLIENT LIST does not show, so it stays.
-     */
-    ngx_array_t               *removed;
-} ngx_queues_redis_cleanup_t;
+    ngx_queues_redis_cleanup_t cleanup;
+};
 
 
 #pragma GCC visibility push(hidden)
-
-/* Called when the connection becomes ready, and when it is lost. */
-void ngx_queues_redis_inspect_start(ngx_queues_redis_link_t *l);
-void ngx_queues_redis_inspect_stop(ngx_queues_redis_link_t *l);
 
 /*
  * _findings.c: raises the shard's finding if the check has failed, and clears
@@ -82,8 +79,6 @@ void ngx_queues_redis_inspect_stop(ngx_queues_redis_link_t *l);
 void ngx_queues_redis_finding_set(ngx_queues_redis_shard_t *shard,
     ngx_queues_check_e check, ngx_uint_t failed, const char *fmt, ...);
 
-ngx_queues_redis_shard_t *ngx_queues_redis_inspect_next(
-    ngx_queues_redis_shard_t *shard);
 ngx_uint_t ngx_queues_redis_inspect_map_incomplete(void);
 
 /* _risks.c: the checks of INFO, of TIME and of the slot map */
@@ -92,6 +87,9 @@ void ngx_queues_redis_risks_info(ngx_queues_redis_shard_t *shard,
 void ngx_queues_redis_risks_time(ngx_queues_redis_shard_t *shard,
     ngx_str_t *seconds);
 void ngx_queues_redis_risks_slots(ngx_queues_redis_shard_t *shard);
+
+/* _failover.c: the checks of what fencing knows */
+void ngx_queues_redis_risks_failover(ngx_queues_redis_shard_t *shard);
 
 /* Removes a function library of another version if no node uses it. */
 void ngx_queues_redis_cleanup_start(ngx_queues_redis_link_t *l);

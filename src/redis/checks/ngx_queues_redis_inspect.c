@@ -1,8 +1,8 @@
 
 /* An inspection is INFO followed by TIME.  One runs per shard at a time. */
 
-#include "ngx_queues_redis_shard.h"
-#include "ngx_queues_redis_error.h"
+#include "ngx_queues_redis_inspect.h"
+#include "../ngx_queues_redis_error.h"
 
 
 /* ms; a Redis clock that is wrong for a few seconds can expire messages */
@@ -12,6 +12,9 @@
 #define NGX_QUEUES_REDIS_CLEANUP_MAX       55000
 
 
+static ngx_int_t ngx_queues_redis_inspect_open(ngx_queues_redis_shard_t *shard);
+static void ngx_queues_redis_inspect_start(ngx_queues_redis_link_t *l);
+static void ngx_queues_redis_inspect_stop(ngx_queues_redis_link_t *l);
 static void ngx_queues_redis_inspect_handler(ngx_event_t *ev);
 static void ngx_queues_redis_inspect_run(ngx_queues_redis_link_t *l,
     ngx_uint_t info);
@@ -22,16 +25,32 @@ static void ngx_queues_redis_inspect_time(void *data,
 static void ngx_queues_redis_inspect_cleanup(ngx_queues_redis_link_t *l);
 
 
+const ngx_queues_redis_checks_t  ngx_queues_redis_checks = {
+    .open = ngx_queues_redis_inspect_open,
+    .connected = ngx_queues_redis_inspect_start,
+    .lost = ngx_queues_redis_inspect_stop
+};
+
 /* the latest ticket; an inspection serves those taken before its start */
 static ngx_uint_t  ngx_queues_redis_inspect_tickets = 1;
 
 
-void
+static ngx_int_t
+ngx_queues_redis_inspect_open(ngx_queues_redis_shard_t *shard)
+{
+    shard->inspect = ngx_pcalloc(shard->pool,
+                                 sizeof(ngx_queues_redis_inspect_t));
+
+    return shard->inspect ? NGX_OK : NGX_ERROR;
+}
+
+
+static void
 ngx_queues_redis_inspect_start(ngx_queues_redis_link_t *l)
 {
     ngx_queues_redis_inspect_t  *inspect;
 
-    inspect = &l->shard->inspect;
+    inspect = l->shard->inspect;
 
     /* this may be another server than before, so its findings are new */
 
@@ -55,12 +74,12 @@ ngx_queues_redis_inspect_start(ngx_queues_redis_link_t *l)
 }
 
 
-void
+static void
 ngx_queues_redis_inspect_stop(ngx_queues_redis_link_t *l)
 {
     ngx_queues_redis_inspect_t  *inspect;
 
-    inspect = &l->shard->inspect;
+    inspect = l->shard->inspect;
 
     ngx_queues_net_event_cancel(&inspect->timer);
 
@@ -84,11 +103,11 @@ ngx_queues_redis_inspect_poll(ngx_uint_t ticket)
 
     rc = ngx_queues_redis_inspect_map_incomplete() ? NGX_AGAIN : NGX_OK;
 
-    for (shard = ngx_queues_redis_inspect_next(NULL);
+    for (shard = ngx_queues_redis_next_owner(NULL);
          shard;
-         shard = ngx_queues_redis_inspect_next(shard))
+         shard = ngx_queues_redis_next_owner(shard))
     {
-        if (shard->inspect.responded >= ticket) {
+        if (shard->inspect->responded >= ticket) {
             continue;
         }
 
@@ -110,13 +129,13 @@ ngx_queues_redis_inspect_handler(ngx_event_t *ev)
 {
     ngx_queues_redis_link_t *l = ev->data;
 
-    uint32_t  denied;
+    uint64_t  denied;
 
     ngx_add_timer(ev, NGX_QUEUES_REDIS_INSPECT_INTERVAL);
 
     /* repeating a denied command would fill the ACL log */
 
-    denied = l->shard->inspect.failed
+    denied = l->shard->inspect->failed
              & ngx_queues_check_bit(NGX_QUEUES_CHECK_NO_INFO);
 
     ngx_queues_redis_inspect_run(l, !denied);
@@ -137,7 +156,7 @@ ngx_queues_redis_inspect_run(ngx_queues_redis_link_t *l, ngx_uint_t info)
 
     static ngx_str_t  time_args[] = { ngx_string("TIME") };
 
-    inspect = &l->shard->inspect;
+    inspect = l->shard->inspect;
 
     if (inspect->running) {
         return;
@@ -175,12 +194,13 @@ ngx_queues_redis_inspect_info(void *data, ngx_queues_redis_result_e rc,
         return;
     }
 
-    inspect = &l->shard->inspect;
+    inspect = l->shard->inspect;
 
     inspect->unknown |= NGX_QUEUES_REDIS_INSPECTED
                         & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_CLOCK);
 
     ngx_queues_redis_risks_slots(l->shard);
+    ngx_queues_redis_risks_failover(l->shard);
 
     if (reply->type == NGX_QUEUES_REDIS_STRING) {
         ngx_queues_redis_finding_set(l->shard, NGX_QUEUES_CHECK_NO_INFO, 0, "");
@@ -207,7 +227,7 @@ ngx_queues_redis_inspect_time(void *data, ngx_queues_redis_result_e rc,
         return;
     }
 
-    inspect = &l->shard->inspect;
+    inspect = l->shard->inspect;
 
     inspect->responded = inspect->running;
     inspect->running = 0;
@@ -233,7 +253,7 @@ ngx_queues_redis_inspect_cleanup(ngx_queues_redis_link_t *l)
     ngx_msec_t                   age;
     ngx_queues_redis_inspect_t  *inspect;
 
-    inspect = &l->shard->inspect;
+    inspect = l->shard->inspect;
     age = ngx_current_msec - l->since;
     max = inspect->max_memory;
 

@@ -9,9 +9,9 @@
  * decides when to read a mark, and _reading.c compares.
  */
 
+#include "ngx_queues_redis_loss.h"
 #include "ngx_queues_redis_reading.h"
-#include "ngx_queues_redis_shard.h"
-#include "../base/text/ngx_queues_base_text.h"
+#include "../../base/text/ngx_queues_base_text.h"
 
 
 /* Any of these earns an increment, which costs a tenth of a lone send. */
@@ -70,7 +70,7 @@ ngx_queues_redis_loss_send(ngx_queues_redis_link_t *l,
         cmd->reading = NULL;
     }
 
-    loss = &l->shard->loss;
+    loss = l->shard->loss;
     mark = loss->mark;
 
     if (mark == NULL || ngx_queues_redis_owner(mark->slot) != l->shard) {
@@ -127,7 +127,7 @@ ngx_queues_redis_loss_answered(ngx_queues_redis_mark_t *mark,
 
     } else if (shard) {
         /* this increment proves nothing, so the next send gets one */
-        shard->loss.calls = NGX_QUEUES_LOSS_CALLS;
+        shard->loss->calls = NGX_QUEUES_LOSS_CALLS;
     }
 
     ngx_queues_redis_reading_release(reading);

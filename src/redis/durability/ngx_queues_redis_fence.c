@@ -6,9 +6,9 @@
  * shard has no lease, so a reload does not lift the fence.
  */
 
-#include "ngx_queues_redis_shard.h"
-#include "ngx_queues_redis_error.h"
-#include "ngx_queues_redis_text.h"
+#include "ngx_queues_redis_fence.h"
+#include "../ngx_queues_redis_error.h"
+#include "../ngx_queues_redis_text.h"
 
 
 /* all in ms */
@@ -45,24 +45,30 @@ static ngx_uint_t ngx_queues_redis_fence_holds_sends(
     ngx_queues_redis_shard_t *shard);
 
 
-void
+ngx_int_t
 ngx_queues_redis_fence_open(ngx_queues_redis_shard_t *shard)
 {
     ngx_queues_conf_redis_t   *conf;
     ngx_queues_redis_fence_t  *fence;
 
     conf = ngx_queues_redis_map.conf;
-    fence = &shard->fence;
+
+    fence = ngx_pcalloc(shard->pool, sizeof(ngx_queues_redis_fence_t));
+    if (fence == NULL) {
+        return NGX_ERROR;
+    }
+
+    shard->fence = fence;
 
     ngx_queue_init(&fence->held);
 
-    shard->replicas.wanted = conf->replicas;
+    shard->fence->replicas.wanted = conf->replicas;
 
     if (!ngx_queues_redis_mode_is(STANDALONE)) {
         fence->state = NGX_QUEUES_REDIS_FENCE_PENDING;
 
     } else if (!conf->replicas_all) {
-        return;
+        return NGX_OK;
     }
 
     fence->starting = conf->replicas_all;
@@ -73,38 +79,50 @@ ngx_queues_redis_fence_open(ngx_queues_redis_shard_t *shard)
                               ngx_cycle->log);
 
     ngx_add_timer(&fence->timer, NGX_QUEUES_REDIS_FAST_POLL);
+
+    return NGX_OK;
 }
 
 
 void
 ngx_queues_redis_fence_close(ngx_queues_redis_shard_t *shard)
 {
-    ngx_queues_net_event_cancel(&shard->fence.timer);
+    if (shard->fence == NULL) {
+        return;
+    }
+
+    ngx_queues_net_event_cancel(&shard->fence->timer);
 
     ngx_queues_redis_witness_stop();
 
-    ngx_queues_redis_route_moved(shard, &shard->fence.held);
-    ngx_queues_redis_calls_fail(&shard->fence.held, NGX_QUEUES_REDIS_DOWN);
+    ngx_queues_redis_route_moved(shard, &shard->fence->held);
+    ngx_queues_redis_calls_fail(&shard->fence->held, NGX_QUEUES_REDIS_DOWN);
 }
 
 
 void
 ngx_queues_redis_fence_connected(ngx_queues_redis_shard_t *shard)
 {
-    if (shard->fence.timer.timer_set) {
-        shard->replicas.observed = 0;
+    if (shard->fence->timer.timer_set) {
+        shard->fence->replicas.observed = 0;
         ngx_queues_redis_fence_ask(shard);
     }
 }
 
 
 ngx_int_t
-ngx_queues_redis_fence_hold(ngx_queues_redis_shard_t *shard,
+ngx_queues_redis_fence_admit(ngx_queues_redis_shard_t *shard,
     ngx_queues_redis_command_t *cmd)
 {
     ngx_queues_redis_fence_t  *fence;
 
-    fence = &shard->fence;
+    fence = shard->fence;
+
+    if (fence->state == NGX_QUEUES_REDIS_FENCE_OPEN
+        && !(fence->starting && cmd->durable))
+    {
+        return NGX_OK;
+    }
 
     if (fence->state == NGX_QUEUES_REDIS_FENCE_CLOSED || fence->busy
         || (shard->commands.link->state == NGX_QUEUES_REDIS_LINK_IDLE
@@ -115,7 +133,7 @@ ngx_queues_redis_fence_hold(ngx_queues_redis_shard_t *shard,
 
     ngx_queue_insert_tail(&fence->held, &cmd->queue);
 
-    return NGX_OK;
+    return NGX_AGAIN;
 }
 
 
@@ -126,9 +144,9 @@ ngx_queues_redis_fence_timer_handler(ngx_event_t *ev)
 
     ngx_uint_t  urgent;
 
-    urgent = shard->fence.state == NGX_QUEUES_REDIS_FENCE_PENDING
-             || shard->fence.starting
-             || (!shard->fence.off && ngx_queues_redis_replicas_short(shard));
+    urgent = shard->fence->state == NGX_QUEUES_REDIS_FENCE_PENDING
+             || shard->fence->starting
+             || (!shard->fence->off && ngx_queues_redis_replicas_short(shard));
 
     ngx_add_timer(ev, urgent ? NGX_QUEUES_REDIS_FAST_POLL
                              : NGX_QUEUES_REDIS_SLOW_POLL);
@@ -160,7 +178,7 @@ ngx_queues_redis_fence_ask(ngx_queues_redis_shard_t *shard)
     };
 
     l = shard->commands.link;
-    fence = &shard->fence;
+    fence = shard->fence;
 
     if (fence->asking) {
         return;
@@ -192,7 +210,7 @@ ngx_queues_redis_fence_info_done(void *data, ngx_queues_redis_result_e rc,
     ngx_str_t                  role;
     ngx_queues_redis_fence_t  *fence;
 
-    fence = &l->shard->fence;
+    fence = l->shard->fence;
 
     fence->asking = 0;
     fence->busy = 0;
@@ -239,7 +257,7 @@ ngx_queues_redis_fence_role_done(void *data, ngx_queues_redis_result_e rc,
 {
     ngx_queues_redis_link_t *l = data;
 
-    l->shard->fence.asking = 0;
+    l->shard->fence->asking = 0;
 
     if (reply == NULL) {
         return;
@@ -249,10 +267,10 @@ ngx_queues_redis_fence_role_done(void *data, ngx_queues_redis_result_e rc,
 
     if (reply->nelts == 3) {
         ngx_queues_redis_replicas_raise(l->shard, reply->elts[2].nelts);
-        l->shard->replicas.observed = 1;
+        l->shard->fence->replicas.observed = 1;
 
     } else if (reply->type == NGX_QUEUES_REDIS_ERROR) {
-        l->shard->fence.no_role =
+        l->shard->fence->no_role =
                               ngx_queues_redis_error_unavailable(&reply->str);
     }
 
@@ -266,7 +284,7 @@ ngx_queues_redis_fence_update(ngx_queues_redis_shard_t *shard)
     ngx_queue_t                held;
     ngx_queues_redis_fence_t  *fence;
 
-    fence = &shard->fence;
+    fence = shard->fence;
 
     /* a worker that was stalled has had no chance to ask the witnesses */
 
@@ -288,6 +306,8 @@ ngx_queues_redis_fence_update(ngx_queues_redis_shard_t *shard)
 
     ngx_queues_redis_fence_decide(shard);
 
+    shard->fenced = (fence->state == NGX_QUEUES_REDIS_FENCE_CLOSED);
+
     fence->starting = fence->starting
                       && ngx_queues_redis_fence_holds_sends(shard);
 
@@ -301,9 +321,9 @@ ngx_queues_redis_fence_update(ngx_queues_redis_shard_t *shard)
 static ngx_uint_t
 ngx_queues_redis_fence_informed(ngx_queues_redis_shard_t *shard)
 {
-    return (shard->replicas.observed || shard->fence.no_role)
+    return (shard->fence->replicas.observed || shard->fence->no_role)
            && (!ngx_queues_redis_mode_is(SENTINEL)
-               || shard->replicas.was_announced
+               || shard->fence->replicas.was_announced
                || ngx_queues_redis_witness_denied());
 }
 
@@ -317,11 +337,11 @@ ngx_queues_redis_fence_needs_sentinels(ngx_queues_redis_shard_t *shard)
         return 0;
     }
 
-    if (shard->fence.off) {
-        return shard->fence.starting;
+    if (shard->fence->off) {
+        return shard->fence->starting;
     }
 
-    return shard->fence.doubt || ngx_queues_redis_replicas_short(shard);
+    return shard->fence->doubt || ngx_queues_redis_replicas_short(shard);
 }
 
 
@@ -334,7 +354,7 @@ ngx_queues_redis_fence_check_off(ngx_queues_redis_shard_t *shard)
     listed = ngx_queues_redis_map.conf->nseeds;
     unlisted = ngx_queues_redis_witness_unlisted();
 
-    if (shard->fence.no_info) {
+    if (shard->fence->no_info) {
         off = "Redis denies INFO (+info)";
 
     } else if (ngx_queues_redis_witness_denied()) {
@@ -347,17 +367,7 @@ ngx_queues_redis_fence_check_off(ngx_queues_redis_shard_t *shard)
         off = NULL;
     }
 
-    if (!ngx_queues_redis_mode_is(STANDALONE)) {
-        ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_FENCING_OFF,
-                                     off != NULL, "%s", off ? off : "");
-
-        ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_UNLISTED_SENTINELS,
-                                     unlisted && !off,
-                                     "queues_redis lists %ui of %ui sentinels",
-                                     listed, listed + unlisted);
-    }
-
-    shard->fence.off = off;
+    shard->fence->off = off;
 }
 
 
@@ -368,8 +378,8 @@ ngx_queues_redis_fence_renew(ngx_queues_redis_shard_t *shard)
     ngx_queues_redis_fence_t     *fence;
     ngx_queues_redis_replicas_t  *replicas;
 
-    fence = &shard->fence;
-    replicas = &shard->replicas;
+    fence = shard->fence;
+    replicas = &shard->fence->replicas;
 
     if (replicas->attached >= ngx_queues_redis_known_replicas(replicas)) {
         fence->doubt = 0;
@@ -402,7 +412,7 @@ ngx_queues_redis_fence_decide(ngx_queues_redis_shard_t *shard)
     ngx_log_t                 *log;
     ngx_queues_redis_fence_t  *fence;
 
-    fence = &shard->fence;
+    fence = shard->fence;
     log = ngx_cycle->log;
 
     if (fence->off || ngx_queues_redis_mode_is(STANDALONE)
@@ -445,8 +455,8 @@ ngx_queues_redis_fence_decide(ngx_queues_redis_shard_t *shard)
                   "Redis primary %V is fenced because it may have been "
                   "replaced: only %ui of %ui known replicas follow it, and too "
                   "few %s confirm it; its requests get 503",
-                  &shard->node->address, shard->replicas.attached,
-                  ngx_queues_redis_known_replicas(&shard->replicas),
+                  &shard->node->address, shard->fence->replicas.attached,
+                  ngx_queues_redis_known_replicas(&shard->fence->replicas),
                   ngx_queues_redis_mode_is(SENTINEL) ? "sentinels"
                                                      : "primaries");
 }
@@ -463,12 +473,12 @@ ngx_queues_redis_fence_holds_sends(ngx_queues_redis_shard_t *shard)
 
     /* only the primary has counted, and it may be cut off from a replica */
 
-    if (ngx_queues_redis_mode_is(SENTINEL) && !shard->replicas.was_announced) {
+    if (ngx_queues_redis_mode_is(SENTINEL) && !shard->fence->replicas.was_announced) {
         return !ngx_queues_redis_witness_confirms(shard,
                              ngx_current_msec - NGX_QUEUES_REDIS_EVIDENCE_AGE);
     }
 
-    return !shard->fence.off && ngx_queues_redis_replicas_short(shard)
-           && ngx_current_msec - shard->fence.started
+    return !shard->fence->off && ngx_queues_redis_replicas_short(shard)
+           && ngx_current_msec - shard->fence->started
               < NGX_QUEUES_REDIS_START_HOLD;
 }

@@ -5,9 +5,9 @@
  * replica was not promoted, because to the primary both look the same.
  */
 
-#include "ngx_queues_redis_shard.h"
-#include "ngx_queues_redis_text.h"
-#include "../base/text/ngx_queues_base_text.h"
+#include "ngx_queues_redis_fence.h"
+#include "../ngx_queues_redis_text.h"
+#include "../../base/text/ngx_queues_base_text.h"
 
 
 /* Replicas report once a second, and INFO truncates the lag to seconds. */
@@ -38,7 +38,7 @@ ngx_queues_redis_replicas_observe(ngx_queues_redis_shard_t *shard,
     ngx_uint_t                    online, attached, loaded, current;
     ngx_queues_redis_replicas_t  *replicas;
 
-    replicas = &shard->replicas;
+    replicas = &shard->fence->replicas;
 
     ngx_queues_redis_replicas_sample(replicas, info);
 
@@ -145,12 +145,12 @@ ngx_queues_redis_replicas_announce(ngx_queues_redis_shard_t *shard,
 {
     /* only once: sentinels keep announcing a dead replica */
 
-    if (!shard->replicas.was_announced) {
-        shard->replicas.was_announced = 1;
+    if (!shard->fence->replicas.was_announced) {
+        shard->fence->replicas.was_announced = 1;
         ngx_queues_redis_replicas_raise(shard, count);
     }
 
-    shard->replicas.announced = count;
+    shard->fence->replicas.announced = count;
 }
 
 
@@ -159,10 +159,19 @@ ngx_queues_redis_replicas_raise(ngx_queues_redis_shard_t *shard,
     ngx_uint_t count)
 {
     if (ngx_queues_redis_map.conf->replicas_all
-        && count > shard->replicas.wanted)
+        && count > shard->fence->replicas.wanted)
     {
-        shard->replicas.wanted = count;
+        shard->fence->replicas.wanted = count;
     }
+}
+
+
+ngx_uint_t
+ngx_queues_redis_replicas_await(ngx_queues_redis_shard_t *shard)
+{
+    shard->fence->replicas.awaited = shard->fence->replicas.wanted;
+
+    return shard->fence->replicas.awaited;
 }
 
 
@@ -180,15 +189,15 @@ ngx_queues_redis_replicas_suffice(ngx_queues_redis_shard_t *shard,
 
     /* an earlier INFO is no evidence against a replica that has just replied */
 
-    if (count > shard->replicas.wanted) {
-        shard->replicas.dropped = ngx_current_msec;
+    if (count > shard->fence->replicas.wanted) {
+        shard->fence->replicas.dropped = ngx_current_msec;
     }
 
     ngx_queues_redis_replicas_raise(shard, count);
 
     /* the number may have changed during the wait */
 
-    return count >= ngx_min(shard->replicas.awaited, shard->replicas.wanted);
+    return count >= ngx_min(shard->fence->replicas.awaited, shard->fence->replicas.wanted);
 }
 
 
@@ -196,7 +205,7 @@ ngx_uint_t
 ngx_queues_redis_replicas_short(ngx_queues_redis_shard_t *shard)
 {
     return ngx_queues_redis_map.conf->replicas_all
-           && shard->replicas.wanted > ngx_max(shard->replicas.loaded, 1);
+           && shard->fence->replicas.wanted > ngx_max(shard->fence->replicas.loaded, 1);
 }
 
 
@@ -206,7 +215,7 @@ ngx_queues_redis_replicas_release(ngx_queues_redis_shard_t *shard)
     ngx_msec_t                    since;
     ngx_queues_redis_replicas_t  *replicas;
 
-    replicas = &shard->replicas;
+    replicas = &shard->fence->replicas;
 
     if (replicas->peak == replicas->attached
         && !ngx_queues_redis_replicas_short(shard))

@@ -1,0 +1,42 @@
+
+/* Connects fencing and loss detection to the client. */
+
+#include "ngx_queues_redis_durability.h"
+#include "ngx_queues_redis_fence.h"
+#include "ngx_queues_redis_loss.h"
+
+
+static ngx_int_t
+ngx_queues_redis_durability_init(ngx_queues_conf_redis_t *conf)
+{
+    ngx_queues_redis_loss_init(conf);
+
+    return ngx_queues_redis_witness_init(conf);
+}
+
+
+static ngx_int_t
+ngx_queues_redis_durability_open(ngx_queues_redis_shard_t *shard)
+{
+    shard->loss = ngx_pcalloc(shard->pool, sizeof(ngx_queues_redis_loss_t));
+    if (shard->loss == NULL) {
+        return NGX_ERROR;
+    }
+
+    return ngx_queues_redis_fence_open(shard);
+}
+
+
+const ngx_queues_redis_durability_t  ngx_queues_redis_durability = {
+    .init = ngx_queues_redis_durability_init,
+    .open = ngx_queues_redis_durability_open,
+    .close = ngx_queues_redis_fence_close,
+    .connected = ngx_queues_redis_fence_connected,
+    .announce = ngx_queues_redis_replicas_announce,
+    .survey = ngx_queues_redis_witness_survey,
+    .admit = ngx_queues_redis_fence_admit,
+    .replicas = ngx_queues_redis_replicas_await,
+    .confirm = ngx_queues_redis_replicas_suffice,
+    .send = ngx_queues_redis_loss_send,
+    .answered = ngx_queues_redis_loss_answered
+};

@@ -1,0 +1,67 @@
+
+/*
+ * What the client calls in durability/ and checks/.  Those folders use the
+ * client, which knows them only through these tables.
+ */
+
+#ifndef _NGX_QUEUES_REDIS_HOOKS_H_INCLUDED_
+#define _NGX_QUEUES_REDIS_HOOKS_H_INCLUDED_
+
+
+#include "ngx_queues_redis_link.h"
+
+
+/* the state that they keep per shard */
+typedef struct ngx_queues_redis_fence_s    ngx_queues_redis_fence_t;
+typedef struct ngx_queues_redis_loss_s     ngx_queues_redis_loss_t;
+typedef struct ngx_queues_redis_inspect_s  ngx_queues_redis_inspect_t;
+
+
+struct ngx_queues_redis_durability_s {
+    ngx_int_t   (*init)(ngx_queues_conf_redis_t *conf);
+
+    /* close also follows an open that failed */
+    ngx_int_t   (*open)(ngx_queues_redis_shard_t *shard);
+    void        (*close)(ngx_queues_redis_shard_t *shard);
+
+    /* The command connection has become ready. */
+    void        (*connected)(ngx_queues_redis_shard_t *shard);
+
+    /* The slot map lists this many replicas of the shard. */
+    void        (*announce)(ngx_queues_redis_shard_t *shard, ngx_uint_t count);
+    void        (*survey)(ngx_queues_redis_link_t *l);
+
+    /*
+     * NGX_OK: the call may be sent.  NGX_AGAIN: it is held, and will be routed
+     * again.  NGX_DECLINED: reject it.
+     */
+    ngx_int_t   (*admit)(ngx_queues_redis_shard_t *shard,
+                    ngx_queues_redis_command_t *cmd);
+
+    /* The number of replicas for the next WAIT. */
+    ngx_uint_t  (*replicas)(ngx_queues_redis_shard_t *shard);
+
+    /* Whether the reply to that WAIT confirms its sends. */
+    ngx_uint_t  (*confirm)(ngx_queues_redis_shard_t *shard,
+                    ngx_queues_redis_reply_t *reply);
+
+    /* Replaces ngx_queues_redis_link_send() for a call that stores messages. */
+    void        (*send)(ngx_queues_redis_link_t *l,
+                    ngx_queues_redis_command_t *cmd);
+
+    /* Follows the final handler of such a call, with the fields that it had. */
+    void        (*answered)(ngx_queues_redis_mark_t *mark,
+                    ngx_queues_redis_reading_t *reading);
+};
+
+
+struct ngx_queues_redis_checks_s {
+    ngx_int_t   (*open)(ngx_queues_redis_shard_t *shard);
+
+    /* The command connection has become ready, or is lost. */
+    void        (*connected)(ngx_queues_redis_link_t *l);
+    void        (*lost)(ngx_queues_redis_link_t *l);
+};
+
+
+#endif /* _NGX_QUEUES_REDIS_HOOKS_H_INCLUDED_ */
