@@ -12,6 +12,12 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "Redis is unavailable, so requests for its projects get 503",
         "look for the cause in the error logs of nginx and Redis" },
 
+    [NGX_QUEUES_CHECK_SENDS_PAUSED] = {
+        ngx_string("sends_paused"), NGX_QUEUES_LEVEL_ERROR,
+        "\"queues_redis_replicas\" cannot confirm sends, so they get 503",
+        "restore the missing replicas and sentinels, or the network between "
+        "them" },
+
     [NGX_QUEUES_CHECK_DISK_ERROR] = {
         ngx_string("disk_error"), NGX_QUEUES_LEVEL_ERROR,
         "Redis cannot write to its disk, so it may reject writes, and a "
@@ -64,9 +70,16 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
     [NGX_QUEUES_CHECK_FEW_REPLICAS] = {
         ngx_string("few_replicas"), NGX_QUEUES_LEVEL_WARN,
         "no replica is spare, so sends get 503 while one is down",
-        "restart the missing replica, or add one; if \"all\" counts one that "
-        "is gone for good, reload nginx (with Sentinel, after SENTINEL "
-        "RESET)" },
+        "restart the missing replica, or add one; if fencing is off, a reload "
+        "of nginx makes \"all\" forget a replica that is gone for good" },
+
+    [NGX_QUEUES_CHECK_MISSING_REPLICA] = {
+        ngx_string("missing_replica"), NGX_QUEUES_LEVEL_WARN,
+        "a failover to a replica that does not follow the primary loses "
+        "messages, and the primary is fenced if too many sentinels stop",
+        "restart the replica; if it is gone for good, run \"SENTINEL RESET "
+        "NAME\" on each sentinel, or \"CLUSTER FORGET ID\" on each cluster "
+        "node" },
 
     [NGX_QUEUES_CHECK_REPLICA_LAG] = {
         ngx_string("replica_lag"), NGX_QUEUES_LEVEL_WARN,
@@ -82,10 +95,18 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "allow the command in the ACL, or list every sentinel in "
         "queues_redis, and reload nginx" },
 
+    [NGX_QUEUES_CHECK_FEW_SENTINELS] = {
+        ngx_string("few_sentinels"), NGX_QUEUES_LEVEL_WARN,
+        "a failover may be impossible, and a reload or the loss of a replica "
+        "can stop this node",
+        "restart the missing sentinels, and check that this node reaches "
+        "them and that they reach the primary" },
+
     [NGX_QUEUES_CHECK_UNLISTED_SENTINELS] = {
         ngx_string("unlisted_sentinels"), NGX_QUEUES_LEVEL_WARN,
         "the loss of a replica and one listed sentinel can fence a healthy "
-        "primary",
+        "primary, and unlisted sentinels that reach the quorum can elect "
+        "another primary unnoticed, which loses sends",
         "list every sentinel in queues_redis, or run SENTINEL RESET if the "
         "others were removed" },
 
