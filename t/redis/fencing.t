@@ -73,12 +73,8 @@ subtest 'a partition that heals' => sub {
 };
 
 subtest 'a partition with a failover' => sub {
-    $_->command(qw/SENTINEL SET queues down-after-milliseconds 3000/)
-        for @sentinels;
     $network->isolate($primary, $near, $sentinels[0], $server);
-    ok(wait_for(sub { $far->is_primary }, 90), 'the other side promotes');
-    $_->command(qw/SENTINEL SET queues down-after-milliseconds 60000/)
-        for @sentinels;
+    ok($redis->await_promotion($far, @sentinels), 'the other side promotes');
 
     $server->reload(drained => 30);
     is(send_status($probe), 503, 'a new worker confirms no send');

@@ -7,7 +7,7 @@ use warnings;
 
 use Test::More;
 
-use NgxQueues::Fencing qw/node fenced sends keeps_sending awaited/;
+use NgxQueues::Fencing qw/node node_listing fenced sends keeps_sending awaited/;
 use NgxQueues::Process qw/spurt temp_dir/;
 use NgxQueues::Queue;
 use NgxQueues::RedisConfig 'list_status';
@@ -91,8 +91,7 @@ subtest 'without INFO' => sub {
 
 subtest 'with unlisted sentinels' => sub {
     my ($one, $two) = map {
-        local $redis->{monitors} = [ @sentinels[ 0 .. $_ ] ];
-        node($redis, $all, accept => '');
+        node_listing([ @sentinels[ 0 .. $_ ] ], $redis, $all, accept => '')
     } 0, 1;
 
     reports($one, qr/lists fewer than half/);

@@ -13,13 +13,34 @@ use NgxQueues::Server;
 use NgxQueues::Shards qw/admin_locations send_status/;
 use NgxQueues::Wait;
 
-our @EXPORT_OK = qw/node health fenced sends keeps_sending awaited/;
+our @EXPORT_OK = qw/node node_listing health fenced sends keeps_sending awaited
+                    receive_status is_online/;
 
 sub node {
     my ($redis, $http, %options) = @_;
 
     return NgxQueues::Server->new(redis => $redis, http => $http,
                                   server => admin_locations(), %options);
+}
+
+# A node whose queues_redis lists only these sentinels.
+
+sub node_listing {
+    my ($sentinels, $redis, @arguments) = @_;
+
+    local $redis->{monitors} = $sentinels;
+
+    return node($redis, @arguments);
+}
+
+sub receive_status { return $_[0]->post('/messages/receive', {})->{status} }
+
+sub is_online {
+    my ($replica, $primary) = @_;
+
+    my $port = $replica->client_port;
+
+    return $primary->command(qw/INFO replication/) =~ /port=$port,state=online/;
 }
 
 sub health { return $_[0]->client->get('/health')->{status} }

@@ -10,6 +10,9 @@ package NgxQueues::RedisCluster;
 #     $cluster->owner(KEY);              the primary of that slot
 #     $cluster->project_on($node);       a new project name of organization "o"
 #     $cluster->fail_over($primary);     promotes a replica and returns it
+#     $cluster->await_promotion($replica, @primaries);
+#                                        lets these nodes notice that they have
+#                                        lost the replica's primary
 #     $cluster->add_shard;               returns a new primary without slots
 #     $cluster->move(KEY, $target);      classic migration
 #     my $finish = $cluster->begin_move(KEY, $target);
@@ -67,6 +70,34 @@ sub create {
     $self->start;
 }
 
+sub new_member {
+    my ($self) = @_;
+
+    my $bus_port = free_port();
+
+    my $node = $self->new_node(
+        qw/--cluster-enabled yes --cluster-require-full-coverage no
+           --cluster-allow-replica-migration no
+           --cluster-replica-validity-factor 0/,
+        '--cluster-port' => $bus_port,
+        '--cluster-node-timeout' => $self->{down_after},
+        $self->{tls} ? qw/--tls-cluster yes/ : ());
+
+    push @{ $node->{config} }, '--cluster-announce-hostname', $node->{host},
+        qw/--cluster-preferred-endpoint-type hostname/
+        if $self->{hostnames};
+
+    if (my $network = $self->network) {
+        push @{ $node->{config} }, qw/--cluster-announce-ip 127.0.0.1/;
+        $network->relay($bus_port);
+    }
+
+    $node->{id} = sha1_hex($node->dir);
+    $node->{bus_port} = $bus_port;
+
+    return $node;
+}
+
 # Creates a primary and its replicas, and returns their lines of nodes.conf.
 
 sub new_shard {
@@ -75,30 +106,10 @@ sub new_shard {
     my ($primary, @lines);
 
     for (0 .. $self->{replicas} // 0) {
-        my $bus_port = free_port();
-
-        my $node = $self->new_node(
-            qw/--cluster-enabled yes --cluster-require-full-coverage no
-               --cluster-allow-replica-migration no
-               --cluster-replica-validity-factor 0/,
-            '--cluster-port' => $bus_port,
-            '--cluster-node-timeout' => $self->{down_after},
-            $self->{tls} ? qw/--tls-cluster yes/ : ());
-
-        push @{ $node->{config} }, '--cluster-announce-hostname', $node->{host},
-            qw/--cluster-preferred-endpoint-type hostname/
-            if $self->{hostnames};
-
-        if (my $network = $self->network) {
-            push @{ $node->{config} }, qw/--cluster-announce-ip 127.0.0.1/;
-            $network->relay($bus_port);
-        }
-
-        $node->{id} = sha1_hex($node->dir);
-        $node->{bus_port} = $bus_port;
+        my $node = $self->new_member;
 
         push @lines, join ' ', $node->{id},
-            '127.0.0.1:' . $node->client_port . "\@$bus_port"
+            '127.0.0.1:' . $node->client_port . "\@$node->{bus_port}"
             . shard_id_field($primary // $node),
             $primary ? "slave $primary->{id}" : 'master -',
             "0 0 $epoch connected", $primary ? () : @slots;
@@ -158,6 +169,19 @@ sub add_shard {
     $self->settle;
 
     return $new[0];
+}
+
+sub attach {
+    my ($self, $spare, $primary) = @_;
+
+    $spare->command(qw/CLUSTER MEET 127.0.0.1/, $primary->client_port,
+                    $primary->{bus_port});
+
+    wait_for { $spare->command(qw/CLUSTER NODES/) =~ /^$primary->{id} /m } 60
+        or die "the new node does not meet the primary:\n", $spare->log;
+
+    $spare->{id} = $spare->command(qw/CLUSTER MYID/);
+    $spare->command(qw/CLUSTER REPLICATE/, $primary->{id});
 }
 
 # Waits until all running nodes are up and agree on the members and the slots.
@@ -255,6 +279,22 @@ sub fail_over {
     $self->settle;
 
     return $replica;
+}
+
+# The timeout is short only meanwhile, so that a stall causes no other failover.
+
+sub await_promotion {
+    my ($self, $replica, @primaries) = @_;
+
+    my @timeout = qw/CONFIG SET cluster-node-timeout/;
+
+    $_->command(@timeout, 3000) for $replica, @primaries;
+
+    my $promoted = wait_for { $replica->is_primary } 90;
+
+    $_->command(@timeout, $self->{down_after}) for $replica, @primaries;
+
+    return $promoted;
 }
 
 sub move {

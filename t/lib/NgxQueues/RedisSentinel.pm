@@ -4,12 +4,18 @@ package NgxQueues::RedisSentinel;
 # "queues". It has the options and methods of NgxQueues::RedisTopology, and:
 #
 #     sentinels            how many (default: 3)
+#     quorum               (default: a majority)
 #     sentinel_password    the sentinels' own password
 #
 #     $redis->primary;                   according to the sentinels
 #     $redis->sentinels;                 NgxQueues::RedisServer objects
 #     $redis->fail_over;                 SENTINEL FAILOVER, whether the primary
 #                                        runs or not; returns the new primary
+#     $redis->await_promotion($replica, @sentinels);
+#                                        lets these sentinels notice that they
+#                                        have lost the primary
+#     $redis->reset_sentinel($sentinel); SENTINEL RESET; waits until it has
+#                                        found replicas again
 
 use strict;
 use warnings;
@@ -33,10 +39,8 @@ sub cli { shift->primary->cli(@_) }
 sub create {
     my ($self) = @_;
 
-    my ($primary, @replicas) = map {
-        $self->new_node($self->{hostnames}
-                        ? qw/--replica-announce-ip localhost/ : ())
-    } 0 .. $self->{replicas} // 1;
+    my ($primary, @replicas) = map { $self->new_member }
+        0 .. $self->{replicas} // 1;
 
     $self->{primary} = $primary;
     $self->{monitors} = [ map {
@@ -57,6 +61,13 @@ sub create {
     $self->settle;
 }
 
+sub new_member {
+    my ($self) = @_;
+
+    return $self->new_node($self->{hostnames}
+                           ? qw/--replica-announce-ip localhost/ : ());
+}
+
 sub endpoint { ($_[0]{host}, $_[0]->client_port) }
 
 # Listing the replicas and the other sentinels saves seconds of discovery.
@@ -64,7 +75,7 @@ sub endpoint { ($_[0]{host}, $_[0]->client_port) }
 sub sentinel_config {
     my ($self, $sentinel, @replicas) = @_;
 
-    my $quorum = 1 + int($self->sentinels / 2);
+    my $quorum = $self->{quorum} // 1 + int($self->sentinels / 2);
 
     return join '', map { "sentinel @$_\n" }
         [ 'myid', sha1_hex($sentinel->dir) ],
@@ -146,6 +157,37 @@ sub fail_over {
     $self->settle;
 
     return $self->primary;
+}
+
+# The timeout is short only meanwhile, so that a stall causes no other failover.
+
+sub await_promotion {
+    my ($self, $replica, @sentinels) = @_;
+
+    my @down_after = qw/SENTINEL SET queues down-after-milliseconds/;
+
+    $_->command(@down_after, 3000) for @sentinels;
+
+    my $promoted = wait_for { $replica->is_primary } 90;
+
+    $_->command(@down_after, $self->{down_after}) for @sentinels;
+
+    return $promoted;
+}
+
+sub reset_sentinel {
+    my ($self, $sentinel) = @_;
+
+    $sentinel->command(qw/SENTINEL RESET queues/);
+
+    wait_for { @{ $sentinel->command(qw/SENTINEL REPLICAS queues/) } } 60
+        or die "the sentinel finds no replica:\n", $sentinel->log;
+}
+
+sub attach {
+    my ($self, $spare, $primary) = @_;
+
+    $spare->command(REPLICAOF => endpoint($primary));
 }
 
 1;

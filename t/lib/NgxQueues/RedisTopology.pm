@@ -23,6 +23,11 @@ package NgxQueues::RedisTopology;
 #                    format such as 'node%d.test', for NgxQueues::Dns.
 #     relayed        1: $redis->network is an NgxQueues::Network, which makes
 #                    partitions
+#
+# A replica is added in two steps, so that a partition can include it:
+#
+#     my $spare = $redis->new_spare;       runs, but is unknown to the others
+#     $redis->attach($spare, $primary);    does not wait for the first copy
 
 use strict;
 use warnings;
@@ -112,6 +117,16 @@ sub new_node {
     push @{ $self->{nodes} }, $node;
 
     return $node;
+}
+
+sub new_spare {
+    my ($self) = @_;
+
+    my $spare = $self->new_member;
+
+    $spare->start;
+
+    return $spare;
 }
 
 # The queues_redis* directives for nginx's http block.
