@@ -11,6 +11,7 @@
 -- fallback    It reads, and writes only to tidy up.  NAME_read is registered
 --             too, for a Redis that rejects writes: see Context.read_only().
 -- global      Its key is outside all projects.
+-- keyless     It takes no key, and src/redis calls it without a descriptor.
 -- own_checks  The handler checks its arguments and reads them by position.
 -- args        The columns of the arguments.  Default: none.
 -- reply       The columns of the reply.  Default: an integer that nginx ignores.
@@ -483,6 +484,10 @@ return {
       reply = 'cursor roots{ root }' },
     { name = 'known_forget', module = 'maintenance.metrics', flags = ALLOW_OOM,
       global = true, args = 'root', reply = 'forgotten:flag' },
+    { name = 'check_commands', module = 'maintenance.setup', flags = NO_WRITES,
+      keyless = true, reply = 'commands{ name }' },
+    { name = 'check_writes', module = 'maintenance.setup', flags = ALLOW_OOM,
+      keyless = true },
     { name = 'queue_status', module = 'maintenance.status', flags = ALLOW_OOM,
       args = 'queues{ id }', reply = 'queues{ STATUS }', fallback = true },
     { name = 'sub_count', module = 'maintenance.status', flags = ALLOW_OOM,

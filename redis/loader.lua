@@ -96,7 +96,7 @@ local function apply_options(keys)
 end
 
 
-local function register(name, flags)
+local function register(name, flags, is_keyless)
     redis.register_function{
         function_name = prefix .. name,
         flags = flags,
@@ -107,7 +107,7 @@ local function register(name, flags)
 
             Context.reset()
 
-            if not keys[1] then
+            if not keys[1] and not is_keyless then
                 return Report.err('ARGUMENT',
                                   name .. ' needs the key of a project')
             end
@@ -127,7 +127,7 @@ end
 for index = 1, #functions do
     local entry = functions[index]
 
-    register(entry.name, entry.flags)
+    register(entry.name, entry.flags, entry.keyless)
 
     if entry.coalesced then
         register(entry.name .. '_many', entry.flags)

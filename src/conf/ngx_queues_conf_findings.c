@@ -18,6 +18,31 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "restore the missing replicas and sentinels, or the network between "
         "them" },
 
+    [NGX_QUEUES_CHECK_MISSING_COMMANDS] = {
+        ngx_string("missing_commands"), NGX_QUEUES_LEVEL_ERROR,
+        "requests or new connections that need these commands fail",
+        "allow each command and the keys ngxq:* on every Redis server, as in "
+        "\"ACL SETUSER USER +COMMAND ~ngxq:*\", and do not rename commands" },
+
+    [NGX_QUEUES_CHECK_WRITES_REJECTED] = {
+        ngx_string("writes_rejected"), NGX_QUEUES_LEVEL_ERROR,
+        "fewer replicas are in sync than min-replicas-to-write requires, so "
+        "sends, receives and acks get 503",
+        "restore the replicas, or run \"CONFIG SET min-replicas-to-write 0\" "
+        "and use \"queues_redis_replicas\"" },
+
+    [NGX_QUEUES_CHECK_DATA_LOSS] = {
+        ngx_string("data_loss"), NGX_QUEUES_LEVEL_ERROR,
+        "Redis lost messages that this node had accepted",
+        "search the nginx error log for \"data loss\", and have the producers "
+        "resend; this finding expires 1 hour after the last report" },
+
+    [NGX_QUEUES_CHECK_DECLARATION_FAILING] = {
+        ngx_string("declaration_failing"), NGX_QUEUES_LEVEL_ERROR,
+        "their messages may be rejected, or accepted but not delivered",
+        "search the nginx error log for \"cannot apply\", which names each "
+        "queue and its fix" },
+
     [NGX_QUEUES_CHECK_DISK_ERROR] = {
         ngx_string("disk_error"), NGX_QUEUES_LEVEL_ERROR,
         "Redis cannot write to its disk, so it may reject writes, and a "
@@ -48,6 +73,13 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         ngx_string("memory_high"), NGX_QUEUES_LEVEL_WARN,
         "a full Redis rejects the sends of all its projects",
         "drain or purge queues, or raise maxmemory" },
+
+    [NGX_QUEUES_CHECK_LARGE_REPL_BACKLOG] = {
+        ngx_string("large_repl_backlog"), NGX_QUEUES_LEVEL_WARN,
+        "the replication backlog counts towards maxmemory, so Redis is full "
+        "long before the queues reach that size",
+        "raise maxmemory to the size of your data plus repl-backlog-size, or "
+        "lower repl-backlog-size; keep it below half of maxmemory" },
 
     [NGX_QUEUES_CHECK_EVICTION] = {
         ngx_string("eviction"), NGX_QUEUES_LEVEL_WARN,
@@ -133,6 +165,25 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "settings are not checked and unused function libraries are not "
         "removed",
         "allow INFO and reload nginx" },
+
+    [NGX_QUEUES_CHECK_NO_FUNCTION_INFO] = {
+        ngx_string("no_function_info"), NGX_QUEUES_LEVEL_WARN,
+        "functions cannot read the memory use, so \"queues_enqueue\" does not "
+        "stop at 90% of maxmemory, and large writes can exceed it",
+        "use a Redis whose functions can call INFO; otherwise limit every "
+        "project with \"queues_project_limit\", and add "
+        "\"queues_redis_accept no_function_info;\"" },
+
+    [NGX_QUEUES_CHECK_NO_MEMORY_USAGE] = {
+        ngx_string("no_memory_usage"), NGX_QUEUES_LEVEL_WARN,
+        "projects can grow far beyond the memory of \"queues_project_limit\"",
+        "run \"ACL SETUSER USER +memory|usage\" on every Redis server" },
+
+    [NGX_QUEUES_CHECK_NO_NOTIFICATIONS] = {
+        ngx_string("no_notifications"), NGX_QUEUES_LEVEL_WARN,
+        "long polls and push deliveries see new messages late",
+        "run \"ACL SETUSER USER +spublish +ssubscribe +sunsubscribe &ngxq:*\" "
+        "on every Redis server" },
 
     [NGX_QUEUES_CHECK_PARTIAL_WAIT] = {
         ngx_string("partial_wait"), NGX_QUEUES_LEVEL_NOTE,

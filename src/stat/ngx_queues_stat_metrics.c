@@ -15,6 +15,7 @@ static ngx_queues_stat_worker_t  ngx_queues_stat_nobody;
 
 ngx_queues_stat_counters_t  *ngx_queues_stat_counters;
 ngx_queues_stat_marks_t     *ngx_queues_stat_marks;
+ngx_queues_stat_node_t      *ngx_queues_stat_node;
 ngx_queues_stat_worker_t    *ngx_queues_stat_worker = &ngx_queues_stat_nobody;
 
 
@@ -69,6 +70,7 @@ ngx_queues_stat_begin(ngx_queues_conf_main_t *qmcf)
     ngx_queues_stat_counters = (ngx_queues_stat_counters_t *)
         (z->copies + (ngx_worker % z->ncopies) * z->copy_size);
     ngx_queues_stat_marks = &z->marks;
+    ngx_queues_stat_node = &z->node;
 
     /* the pool's mutex is freed by nginx where its holder dies */
 

@@ -132,12 +132,20 @@ typedef struct {
 } ngx_queues_stat_worker_t;
 
 
+/* what the Redis checks of all workers share */
+typedef struct {
+    time_t                        lost_at;          /* the last data loss */
+    ngx_atomic_t                  diagnoses;        /* diagnostics requests */
+} ngx_queues_stat_node_t;
+
+
 #pragma GCC visibility push(hidden)
 
 
 /* of this worker; before it has begun, counters must not be touched */
 extern ngx_queues_stat_counters_t  *ngx_queues_stat_counters;
 extern ngx_queues_stat_worker_t    *ngx_queues_stat_worker;
+extern ngx_queues_stat_node_t      *ngx_queues_stat_node;
 
 /* us */
 extern const uint64_t  ngx_queues_stat_bounds[NGX_QUEUES_STAT_BOUNDS];

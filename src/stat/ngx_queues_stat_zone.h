@@ -64,6 +64,7 @@ typedef struct {
     ngx_uint_t                    nworkers;
 
     ngx_queues_stat_marks_t       marks;
+    ngx_queues_stat_node_t        node;
 } ngx_queues_stat_zone_t;
 
 

@@ -12,6 +12,7 @@ use NgxQueues::Cli;
 use NgxQueues::Process 'free_port';
 use NgxQueues::RedisServer;
 use NgxQueues::Server;
+use NgxQueues::Wait;
 
 my $route = '/v1/organizations/-/diagnostics';
 
@@ -23,7 +24,8 @@ my %foreign = (
               . ' "message": "a\u001b[2J\\\\nb", "fix": "f"}]}',
 );
 
-my $redis = NgxQueues::RedisServer->new;
+my $redis = NgxQueues::RedisServer->new(port => 1,
+    config => [qw/--repl-diskless-sync-delay 0/]);
 my $server = NgxQueues::Server->new(redis => $redis, accept => '',
     keys => [sha256_hex('qk_doctor') . ' doctor queues.diagnostics *',
              sha256_hex('qk_tenant') . ' tenant * o/p/*'],
@@ -64,8 +66,14 @@ like(doctor_with(), qr/\A0 unknown: appendfsync.*^No problems found\.\n\z/ms,
      'an unknown setting is printed, but does not fail');
 
 $redis->command(qw/CONFIG SET min-replicas-to-write 1/);
-like(doctor_with(), qr/\A0 note: min_replicas/, 'nor does a note');
+like(doctor_with(), qr/\A1 error: writes_rejected/, 'an error fails');
+
+my $replica = NgxQueues::RedisServer->new(replica_of => $redis, port => 1);
+
+wait_for { $redis->cli(qw/INFO replication/) =~ /good_slaves:1/ } 60;
+like(doctor_with(), qr/\A0 note: min_replicas/, 'a note does not');
 $redis->command(qw/CONFIG SET min-replicas-to-write 0/);
+$replica->kill;
 
 like(doctor_with(QUEUES_KEY => 'qk_tenant'),
      qr/\A4 .*permission_denied.*--permissions queues\.diagnostics --resources '\*'/s,

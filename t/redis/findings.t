@@ -136,7 +136,8 @@ subtest 'the next request sees each change' => sub {
     $redis->command(qw/CONFIG RESETSTAT/);
 
     set(qw/min-replicas-to-write 1/);
-    is(problems($server), 'min_replicas', 'min-replicas-to-write');
+    is(problems($server), 'writes_rejected min_replicas',
+       'min-replicas-to-write without a replica');
     is(logged(notice => 'min_replicas'), 1, 'a note is logged as a notice');
     set(qw/min-replicas-to-write 0/);
 
@@ -177,29 +178,27 @@ subtest 'what cannot be seen is unknown' => sub {
        'the restart has undone the fixes');
 };
 
-# Relays connections to Redis, and replaces text in its replies as the two lines
-# of the file "edit" say: a pattern and a replacement of the same length.
+# Relays connections to a Redis, and replaces text in both directions as the two
+# lines of the file "edit" say: a pattern and a replacement of the same length.
 
 sub relay {
-    my ($listener) = @_;
+    my ($listener, $port) = @_;
 
     my $select = IO::Select->new($listener);
-    my (%peer, %is_redis);
+    my %peer;
 
     while (my ($socket) = $select->can_read) {
         if ($socket == $listener) {
             my @pair = (scalar $listener->accept,
-                        IO::Socket::INET->new('127.0.0.1:' . $redis->port));
+                        IO::Socket::INET->new("127.0.0.1:$port"));
 
             @peer{@pair} = reverse @pair;
-            @is_redis{@pair} = (0, 1);
             $select->add(@pair);
 
         } elsif (sysread $socket, my $bytes, 1 << 20) {
             my ($pattern, $replacement) = split /\n/, slurp("$dir/edit");
 
-            $bytes =~ s/$pattern/$replacement/g
-                if $pattern && $is_redis{$socket};
+            $bytes =~ s/$pattern/$replacement/g if $pattern;
             print { $peer{$socket} } $bytes;
 
         } else {
@@ -210,19 +209,47 @@ sub relay {
     return;
 }
 
-subtest 'replies that a healthy server does not give' => sub {
-    set(qw/appendonly yes maxmemory 100mb/);
+# Returns a node that reaches the Redis through a relay, and the relay's pid.
+
+sub relayed_node {
+    my ($target) = @_;
 
     my $listener = IO::Socket::INET->new(LocalAddr => '127.0.0.1', Listen => 8);
     my $pid = fork // die "fork: $!";
 
     if (!$pid) {
-        relay($listener);
+        relay($listener, $target->port);
         POSIX::_exit(0);
     }
 
     my $node = NgxQueues::Server->new(redis => 0, accept => '', http =>
         'queues_redis 127.0.0.1:' . $listener->sockport . ';');
+
+    return ($node, $pid);
+}
+
+subtest 'functions cannot call INFO' => sub {
+    my $managed = NgxQueues::RedisServer->new(port => 1, aof => 1,
+        config => [qw/--maxmemory 100mb --rename-command INFO OFNI
+                      --appendfsync no/]);
+
+    spurt("$dir/edit", 'INFO(?=\r\n\$6\r\nmemory)' . "\nOFNI");
+
+    my ($node, $pid) = relayed_node($managed);
+
+    is(problems($node), 'no_function_info', 'is a finding');
+    like(message($node, 'warn'), qr/^Redis denies INFO: functions/,
+         'that names the command');
+
+    $node->finish;
+    NgxQueues::Process::stop($pid, 'KILL', 10);
+    spurt("$dir/edit", '');
+};
+
+subtest 'replies that a healthy server does not give' => sub {
+    set(qw/appendonly yes maxmemory 100mb/);
+
+    my ($node, $pid) = relayed_node($redis);
 
     wait_for { problems($node) eq '' };
 
@@ -273,9 +300,11 @@ subtest 'the docs and alert rules agree with the table' => sub {
 
     my $rules = slurp("$top/docs/examples/prometheus/alerts.yml");
     my ($excluded) = $rules =~ /queues_redis_risk\{check!~"(.*?)"/;
+    my ($critical) = $rules =~ /queues_redis_risk\{check=~"(.*?)"/;
 
     is_deeply([ sort split /\|/, $excluded ],
-              [ sort qw/disk_error eviction/,
+              [ sort qw/disk_error eviction data_loss declaration_failing/,
+                     split(/\|/, $critical),
                      grep { $level{$_} eq 'note' } keys %level ],
               'notes do not alert');
 };

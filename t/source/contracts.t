@@ -194,7 +194,8 @@ sub problems {
     }
 
     return @problems, map { "$_: no descriptor" }
-        grep { !$described{$_} } sort keys %$functions;
+        grep { !$described{$_} && !$functions->{$_}{keyless} }
+        sort keys %$functions;
 }
 
 is(join("\n", problems(%sources)), '', 'the descriptors match the manifest');

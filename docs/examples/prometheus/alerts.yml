@@ -67,9 +67,18 @@ groups:
           summary: "The Redis of {{ $labels.instance }} cannot write to its disk"
           description: "Redis may reject writes, and a crash loses messages. Check the disk and the Redis log."
 
+      - alert: QueuesRedisRejectsRequests
+        expr: queues_redis_risk{check=~"sends_paused|missing_commands|writes_rejected"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Requests to {{ $labels.instance }} fail because of {{ $labels.check }}"
+          description: "Run 'queuectl doctor' for the cause and the fix."
+
       # Every other check, except the notes and those with a rule of their own.
       - alert: QueuesRedisRisk
-        expr: queues_redis_risk{check!~"disk_error|eviction|partial_wait|min_replicas"} == 1
+        expr: queues_redis_risk{check!~"sends_paused|missing_commands|writes_rejected|data_loss|declaration_failing|disk_error|eviction|partial_wait|min_replicas"} == 1
         for: 2m
         labels:
           severity: warning

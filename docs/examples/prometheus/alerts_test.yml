@@ -182,6 +182,8 @@ tests:
     input_series:
       - series: queues_redis_risk{instance="a", check="disk_error"}
         values: 1x5
+      - series: queues_redis_risk{instance="a", check="missing_commands"}
+        values: 1x5
       - series: queues_redis_risk{instance="a", check="no_aof"}
         values: 1x5
       - series: queues_redis_risk{instance="a", check="partial_wait"}
@@ -197,6 +199,13 @@ tests:
       - series: queues_redis_memory_max_bytes{instance="a", shard="unlimited:6379"}
         values: 0x5
     alert_rule_test:
+      - alertname: QueuesRedisRejectsRequests
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: a, check: missing_commands }
+            exp_annotations:
+              summary: Requests to a fail because of missing_commands
+              description: Run 'queuectl doctor' for the cause and the fix.
       - alertname: QueuesRedisDiskFailing
         eval_time: 1m
         exp_alerts:

@@ -110,7 +110,8 @@ const ngx_queues_api_family_t
                      "result is unknown or the risk is accepted.") },
     [NGX_QUEUES_API_REDIS_MEMORY_USED] =
         { ngx_string("queues_redis_memory_used_bytes"), ngx_string("gauge"),
-          ngx_string("The used_memory of the shard's primary.") },
+          ngx_string("The memory of the shard's primary that counts towards "
+                     "maxmemory.") },
     [NGX_QUEUES_API_REDIS_MEMORY_MAX] =
         { ngx_string("queues_redis_memory_max_bytes"), ngx_string("gauge"),
           ngx_string("The maxmemory of the shard's primary; 0 means no "

@@ -336,7 +336,7 @@ ngx_queues_api_node_risks(ngx_queues_api_t *api, ngx_queues_api_samples_t *s)
     ngx_uint_t  check;
 
     for (check = 0; check < NGX_QUEUES_NCHECKS; check++) {
-        risk = ngx_queues_redis_risk(check);
+        risk = ngx_queues_redis_risk(api->qmcf, check);
 
         if (risk == NGX_DECLINED) {
             continue;

@@ -76,7 +76,7 @@ ngx_queues_api_diagnostics_poll(ngx_event_t *ev)
 
         ngx_queues_api_begin(api, &out, 0);
         ngx_queues_json_array(&out, "findings");
-        ngx_queues_redis_visit_findings(wait->ticket,
+        ngx_queues_redis_visit_findings(api->qmcf, wait->ticket,
                                         ngx_queues_api_diagnostics_write, &out);
         ngx_queues_json_end_array(&out);
 

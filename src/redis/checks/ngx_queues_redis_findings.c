@@ -4,7 +4,9 @@
 #include "ngx_queues_redis_inspect.h"
 
 
-#define NGX_QUEUES_REDIS_FINDING_MAX  512
+#define NGX_QUEUES_REDIS_FINDING_MAX  1024
+
+#define NGX_QUEUES_REDIS_LOSS_HOLD    3600     /* seconds */
 
 
 static ngx_str_t
@@ -110,39 +112,96 @@ ngx_queues_redis_inspect_map_incomplete(void)
 }
 
 
-/* Whether the check fails for the setup as a whole. */
-
-static ngx_uint_t
-ngx_queues_redis_finding_of_setup(ngx_queues_check_e check)
+static u_char *
+ngx_queues_redis_finding_of_loss(u_char *buf)
 {
-    ngx_queues_conf_redis_t  *conf;
+    time_t    lost_at;
+    ngx_tm_t  tm;
 
-    conf = ngx_queues_redis_map.conf;
+    lost_at = ngx_queues_stat_node->lost_at;
+
+    /* a clock that went back must not prolong the finding indefinitely */
+
+    if (lost_at == 0
+        || ngx_abs(ngx_time() - lost_at) >= NGX_QUEUES_REDIS_LOSS_HOLD)
+    {
+        return NULL;
+    }
+
+    ngx_gmtime(lost_at, &tm);
+    ngx_sprintf(buf, "last reported at %02d:%02d:%02d UTC%Z",
+                tm.ngx_tm_hour, tm.ngx_tm_min, tm.ngx_tm_sec);
+
+    return buf;
+}
+
+
+static u_char *
+ngx_queues_redis_finding_of_declarations(ngx_queues_conf_main_t *qmcf,
+    u_char *buf)
+{
+    int64_t  failing, gauges[NGX_QUEUES_STAT_NGAUGES];
+
+    (void) ngx_queues_stat_gauges(qmcf, gauges);
+
+    failing = gauges[NGX_QUEUES_STAT_DECLARATIONS];
+
+    ngx_sprintf(buf, "%L of the \"queues_queue\" directives cannot be "
+                "applied%Z", failing);
+
+    return failing > 0 ? buf : NULL;
+}
+
+
+/* The evidence if the check fails for the node as a whole, or NULL. */
+
+static u_char *
+ngx_queues_redis_finding_of_setup(ngx_queues_conf_main_t *qmcf,
+    ngx_queues_check_e check, u_char *buf)
+{
+    ngx_uint_t  failed;
 
     switch (check) {
 
     case NGX_QUEUES_CHECK_UNAVAILABLE:
+        return ngx_queues_redis_inspect_map_incomplete()
+               ? (u_char *) "a primary has not been found" : NULL;
+
     case NGX_QUEUES_CHECK_NOT_CHECKED:
-        return ngx_queues_redis_inspect_map_incomplete();
+        return ngx_queues_redis_inspect_map_incomplete()
+               ? (u_char *) "all checks of the missing primary" : NULL;
+
+    case NGX_QUEUES_CHECK_DATA_LOSS:
+        return ngx_queues_redis_finding_of_loss(buf);
+
+    case NGX_QUEUES_CHECK_DECLARATION_FAILING:
+        return ngx_queues_redis_finding_of_declarations(qmcf, buf);
 
     case NGX_QUEUES_CHECK_NO_REPLICA_WAIT:
-        return ngx_queues_conf_lacks_replica_wait(conf);
+        failed = ngx_queues_conf_lacks_replica_wait(&qmcf->redis);
+        break;
 
     case NGX_QUEUES_CHECK_APPENDFSYNC:
-        return 1;
+        failed = 1;
+        break;
 
     case NGX_QUEUES_CHECK_REPLICA_PERSISTENCE:
-        return conf->replicas || !ngx_queues_redis_mode_is(STANDALONE);
+        failed = qmcf->redis.replicas || !ngx_queues_redis_mode_is(STANDALONE);
+        break;
 
     case NGX_QUEUES_CHECK_SENTINEL_QUORUM:
-        return ngx_queues_redis_mode_is(SENTINEL);
+        failed = ngx_queues_redis_mode_is(SENTINEL);
+        break;
 
     case NGX_QUEUES_CHECK_CLUSTER_COVERAGE:
-        return ngx_queues_redis_mode_is(CLUSTER);
+        failed = ngx_queues_redis_mode_is(CLUSTER);
+        break;
 
     default:
-        return 0;
+        failed = 0;
     }
+
+    return failed ? (u_char *) "" : NULL;
 }
 
 
@@ -193,8 +252,16 @@ ngx_queues_redis_finding_of_shard(ngx_queues_redis_shard_t *shard,
                               "replaced";
         }
 
-        return current && !inspect->busy && ngx_queues_redis_shard_ready(shard)
-               ? NULL : (u_char *) "";
+        if (!current || inspect->busy || !ngx_queues_redis_shard_ready(shard)) {
+            return inspect->evidence[check];
+        }
+
+        if (inspect->read_only) {
+            return (u_char *) "this server is a read-only replica";
+        }
+
+        return ngx_queues_redis_sends_failed(shard)
+               ? (u_char *) "the connection for sends has failed" : NULL;
 
     case NGX_QUEUES_CHECK_NOT_CHECKED:
         return ngx_queues_redis_finding_names(buf,
@@ -208,12 +275,12 @@ ngx_queues_redis_finding_of_shard(ngx_queues_redis_shard_t *shard,
 
 
 void
-ngx_queues_redis_visit_findings(ngx_uint_t ticket,
+ngx_queues_redis_visit_findings(ngx_queues_conf_main_t *qmcf, ngx_uint_t ticket,
     ngx_queues_redis_finding_pt visit, void *data)
 {
     u_char                    *evidence;
     u_char                     buf[NGX_QUEUES_REDIS_FINDING_MAX];
-    u_char                     names[NGX_QUEUES_REDIS_FINDING_MAX];
+    u_char                     text[NGX_QUEUES_REDIS_FINDING_MAX];
     ngx_str_t                  message;
     ngx_uint_t                 check;
     ngx_queues_redis_shard_t  *shard;
@@ -224,16 +291,9 @@ ngx_queues_redis_visit_findings(ngx_uint_t ticket,
             continue;
         }
 
-        if (ngx_queues_redis_finding_of_setup(check)) {
-            evidence = (u_char *) "";
+        evidence = ngx_queues_redis_finding_of_setup(qmcf, check, text);
 
-            if (check == NGX_QUEUES_CHECK_UNAVAILABLE) {
-                evidence = (u_char *) "a primary has not been found";
-
-            } else if (check == NGX_QUEUES_CHECK_NOT_CHECKED) {
-                evidence = (u_char *) "all checks of the missing primary";
-            }
-
+        if (evidence) {
             message = ngx_queues_redis_finding_message(buf, check, evidence);
             visit(data, &ngx_queues_checks[check], NULL, &message);
         }
@@ -243,7 +303,7 @@ ngx_queues_redis_visit_findings(ngx_uint_t ticket,
              shard = ngx_queues_redis_next_owner(shard))
         {
             evidence = ngx_queues_redis_finding_of_shard(shard, check, ticket,
-                                                         names);
+                                                         text);
             if (evidence == NULL) {
                 continue;
             }
@@ -257,14 +317,18 @@ ngx_queues_redis_visit_findings(ngx_uint_t ticket,
 
 
 ngx_int_t
-ngx_queues_redis_risk(ngx_queues_check_e check)
+ngx_queues_redis_risk(ngx_queues_conf_main_t *qmcf, ngx_queues_check_e check)
 {
+    u_char                     buf[NGX_QUEUES_REDIS_EVIDENCE_MAX];
     uint64_t                   bit;
     ngx_int_t                  risk;
     ngx_queues_redis_shard_t  *shard;
 
-    if (check == NGX_QUEUES_CHECK_NO_REPLICA_WAIT) {
-        return (ngx_int_t) ngx_queues_redis_finding_of_setup(check);
+    if (check == NGX_QUEUES_CHECK_NO_REPLICA_WAIT
+        || check == NGX_QUEUES_CHECK_DATA_LOSS
+        || check == NGX_QUEUES_CHECK_DECLARATION_FAILING)
+    {
+        return ngx_queues_redis_finding_of_setup(qmcf, check, buf) != NULL;
     }
 
     /* outages have their own metrics */

@@ -6,6 +6,7 @@
 
 
 #include "../ngx_queues_redis.h"
+#include "../../conf/ngx_queues_conf.h"
 #include "../../conf/ngx_queues_conf_findings.h"
 
 
@@ -33,14 +34,15 @@ ngx_int_t ngx_queues_redis_inspect_poll(ngx_uint_t ticket);
  * Visits the findings that are not accepted, the most serious first.  A shard
  * that has not responded since the ticket was taken counts as unavailable.
  */
-void ngx_queues_redis_visit_findings(ngx_uint_t ticket,
-    ngx_queues_redis_finding_pt visit, void *data);
+void ngx_queues_redis_visit_findings(ngx_queues_conf_main_t *qmcf,
+    ngx_uint_t ticket, ngx_queues_redis_finding_pt visit, void *data);
 
 /*
  * 1 if the check has failed for any shard, 0 if it has passed for all, and
  * otherwise NGX_DECLINED.  Ignores queues_redis_accept.
  */
-ngx_int_t ngx_queues_redis_risk(ngx_queues_check_e check);
+ngx_int_t ngx_queues_redis_risk(ngx_queues_conf_main_t *qmcf,
+    ngx_queues_check_e check);
 
 /* Visits the shards whose memory use is known. */
 void ngx_queues_redis_visit_memory(ngx_queues_redis_memory_pt visit,

@@ -1,5 +1,5 @@
 
-/* An inspection is INFO followed by TIME.  One runs per shard at a time. */
+/* An inspection is INFO, TIME and the probes.  A shard runs one at a time. */
 
 #include "ngx_queues_redis_inspect.h"
 #include "../ngx_queues_redis_error.h"
@@ -57,6 +57,8 @@ ngx_queues_redis_inspect_start(ngx_queues_redis_link_t *l)
     inspect->failed &= ~NGX_QUEUES_REDIS_INSPECTED;
     inspect->unknown = NGX_QUEUES_REDIS_INSPECTED;
 
+    inspect->evidence[NGX_QUEUES_CHECK_UNAVAILABLE][0] = '\0';
+
     inspect->delayed_fsyncs = NGX_ERROR;
     inspect->offset = 0;
     inspect->offset_at = ngx_current_msec;
@@ -79,18 +81,46 @@ ngx_queues_redis_inspect_stop(ngx_queues_redis_link_t *l)
 {
     ngx_queues_redis_inspect_t  *inspect;
 
+    static const char  *commands[NGX_QUEUES_REDIS_HANDSHAKE_DONE + 1] = {
+        [NGX_QUEUES_REDIS_HANDSHAKE_SELECT] = "SELECT",
+        [NGX_QUEUES_REDIS_HANDSHAKE_ROLE] = "ROLE",
+        [NGX_QUEUES_REDIS_HANDSHAKE_PROBE] = "FUNCTION LOAD",
+        [NGX_QUEUES_REDIS_HANDSHAKE_LOAD] = "FUNCTION LOAD"
+    };
+
     inspect = l->shard->inspect;
 
     ngx_queues_net_event_cancel(&inspect->timer);
 
     inspect->running = 0;
     inspect->responded = 0;
+
+    /* no probe can name a command that the handshake needs */
+
+    *ngx_snprintf(inspect->evidence[NGX_QUEUES_CHECK_UNAVAILABLE],
+                  NGX_QUEUES_REDIS_EVIDENCE_MAX - 1,
+                  commands[l->step]
+                  && l->failure
+                     == ngx_queues_redis_result_text(NGX_QUEUES_REDIS_NOPERM)
+                  ? "Redis denies %s" : "", commands[l->step]) = '\0';
+}
+
+
+void
+ngx_queues_redis_inspect_finish(ngx_queues_redis_inspect_t *inspect)
+{
+    inspect->responded = inspect->running;
+    inspect->running = 0;
 }
 
 
 ngx_uint_t
 ngx_queues_redis_inspect_ticket(void)
 {
+    /* the other workers probe too, so that their metrics agree */
+
+    (void) ngx_atomic_fetch_add(&ngx_queues_stat_node->diagnoses, 1);
+
     return ++ngx_queues_redis_inspect_tickets;
 }
 
@@ -99,6 +129,7 @@ ngx_int_t
 ngx_queues_redis_inspect_poll(ngx_uint_t ticket)
 {
     ngx_int_t                  rc;
+    ngx_uint_t                 current;
     ngx_queues_redis_shard_t  *shard;
 
     rc = ngx_queues_redis_inspect_map_incomplete() ? NGX_AGAIN : NGX_OK;
@@ -107,11 +138,13 @@ ngx_queues_redis_inspect_poll(ngx_uint_t ticket)
          shard;
          shard = ngx_queues_redis_next_owner(shard))
     {
-        if (shard->inspect->responded >= ticket) {
+        current = (shard->inspect->responded >= ticket);
+
+        if (current && !ngx_queues_redis_sends_failed(shard)) {
             continue;
         }
 
-        if (!shard->commands.link->failed) {
+        if (!current && !shard->commands.link->failed) {
             ngx_queues_redis_inspect_run(shard->commands.link, 1);
             rc = NGX_AGAIN;
 
@@ -129,29 +162,34 @@ ngx_queues_redis_inspect_handler(ngx_event_t *ev)
 {
     ngx_queues_redis_link_t *l = ev->data;
 
-    uint64_t  denied;
+    uint64_t                     denied;
+    ngx_queues_redis_inspect_t  *inspect;
+
+    inspect = l->shard->inspect;
 
     ngx_add_timer(ev, NGX_QUEUES_REDIS_INSPECT_INTERVAL);
 
     /* repeating a denied command would fill the ACL log */
 
-    denied = l->shard->inspect->failed
-             & ngx_queues_check_bit(NGX_QUEUES_CHECK_NO_INFO);
+    denied = inspect->failed & ngx_queues_check_bit(NGX_QUEUES_CHECK_NO_INFO);
 
-    ngx_queues_redis_inspect_run(l, !denied);
+    ngx_queues_redis_inspect_run(l, !denied
+                      || inspect->diagnoses != ngx_queues_stat_node->diagnoses);
 }
 
 
 static void
 ngx_queues_redis_inspect_run(ngx_queues_redis_link_t *l, ngx_uint_t info)
 {
+    ngx_atomic_uint_t            diagnoses;
     ngx_queues_redis_inspect_t  *inspect;
 
     /* managed services often block CONFIG GET */
 
     static ngx_str_t  info_args[] = {
         ngx_string("INFO"), ngx_string("memory"), ngx_string("persistence"),
-        ngx_string("stats"), ngx_string("replication"), ngx_string("cluster")
+        ngx_string("stats"), ngx_string("replication"), ngx_string("cluster"),
+        ngx_string("errorstats")
     };
 
     static ngx_str_t  time_args[] = { ngx_string("TIME") };
@@ -178,6 +216,11 @@ ngx_queues_redis_inspect_run(ngx_queues_redis_link_t *l, ngx_uint_t info)
         inspect->running = info ? ngx_queues_redis_inspect_tickets
                                 : ngx_max(inspect->responded, 1);
         inspect->started = ngx_time();
+
+        diagnoses = ngx_queues_stat_node->diagnoses;
+
+        inspect->probe_due |= (inspect->diagnoses != diagnoses);
+        inspect->diagnoses = diagnoses;
     }
 }
 
@@ -196,15 +239,19 @@ ngx_queues_redis_inspect_info(void *data, ngx_queues_redis_result_e rc,
 
     inspect = l->shard->inspect;
 
-    inspect->unknown |= NGX_QUEUES_REDIS_INSPECTED
-                        & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_CLOCK);
+    /* the other checks keep their results until their own replies come */
+
+    inspect->unknown |= NGX_QUEUES_REDIS_INSPECTED & ~NGX_QUEUES_REDIS_PROBED
+                    & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_WRITES_REJECTED)
+                    & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_CLOCK);
+    inspect->read_only = 0;
 
     ngx_queues_redis_risks_slots(l->shard);
-    ngx_queues_redis_risks_failover(l->shard);
 
     if (reply->type == NGX_QUEUES_REDIS_STRING) {
         ngx_queues_redis_finding_set(l->shard, NGX_QUEUES_CHECK_NO_INFO, 0, "");
         ngx_queues_redis_risks_info(l->shard, &reply->str);
+        ngx_queues_redis_probe_info(inspect, &reply->str);
         ngx_queues_redis_inspect_cleanup(l);
 
     } else if (rc != NGX_QUEUES_REDIS_OK
@@ -229,14 +276,15 @@ ngx_queues_redis_inspect_time(void *data, ngx_queues_redis_result_e rc,
 
     inspect = l->shard->inspect;
 
-    inspect->responded = inspect->running;
-    inspect->running = 0;
     inspect->busy = (rc == NGX_QUEUES_REDIS_BUSY);
     inspect->unknown |= ngx_queues_check_bit(NGX_QUEUES_CHECK_CLOCK);
 
     if (reply->type == NGX_QUEUES_REDIS_ARRAY && reply->nelts) {
         ngx_queues_redis_risks_time(l->shard, &reply->elts[0].str);
     }
+
+    ngx_queues_redis_risks_failover(l->shard);
+    ngx_queues_redis_probe_start(l);
 }
 
 

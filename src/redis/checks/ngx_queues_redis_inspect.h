@@ -18,6 +18,8 @@
 #define NGX_QUEUES_REDIS_INSPECTED                                            \
     ((ngx_queues_check_bit(NGX_QUEUES_CHECK_NOT_CHECKED) - 1)                 \
      & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_UNAVAILABLE)                    \
+     & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_DATA_LOSS)                      \
+     & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_DECLARATION_FAILING)            \
      & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_NO_REPLICA_WAIT)                \
      & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_SENDS_PAUSED)                   \
      & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_MISSING_REPLICA)                \
@@ -25,8 +27,18 @@
      & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_UNLISTED_SENTINELS)             \
      & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_FENCING_OFF))
 
+/* those of them that come from the list of unavailable commands */
+#define NGX_QUEUES_REDIS_PROBED                                               \
+    (ngx_queues_check_bit(NGX_QUEUES_CHECK_MISSING_COMMANDS)                  \
+     | ngx_queues_check_bit(NGX_QUEUES_CHECK_NO_FUNCTION_INFO)                \
+     | ngx_queues_check_bit(NGX_QUEUES_CHECK_NO_MEMORY_USAGE)                 \
+     | ngx_queues_check_bit(NGX_QUEUES_CHECK_NO_NOTIFICATIONS))
+
 #define ngx_queues_redis_memory_known(inspect)                                \
     !((inspect)->unknown & ngx_queues_check_bit(NGX_QUEUES_CHECK_MEMORY_HIGH))
+
+#define ngx_queues_redis_sends_failed(shard)                                  \
+    ((shard)->sends.link && (shard)->sends.link->failed)
 
 
 typedef struct {
@@ -50,14 +62,21 @@ struct ngx_queues_redis_inspect_s {
     ngx_uint_t                 running;
     ngx_uint_t                 responded;
     ngx_uint_t                 busy;        /* its reply was BUSY */
+    ngx_uint_t                 read_only;   /* it found a read-only replica */
 
     uint64_t                   failed;      /* sets of checks */
     uint64_t                   unknown;     /* overrides failed */
     u_char                     evidence[NGX_QUEUES_NCHECKS]
                                        [NGX_QUEUES_REDIS_EVIDENCE_MAX];
 
-    off_t                      used_memory;
+    off_t                      used_memory; /* that counts towards the limit */
     off_t                      max_memory;
+
+    /* a change of these counters makes the probe of the commands due */
+    off_t                      denied_replies;
+    off_t                      error_replies;
+    ngx_atomic_uint_t          diagnoses;
+    ngx_uint_t                 probe_due;
 
     off_t                      delayed_fsyncs;
     ngx_msec_t                 delayed_at;  /* when that counter last rose */
@@ -83,6 +102,7 @@ void ngx_queues_redis_finding_set(ngx_queues_redis_shard_t *shard,
     ngx_queues_check_e check, ngx_uint_t failed, const char *fmt, ...);
 
 ngx_uint_t ngx_queues_redis_inspect_map_incomplete(void);
+void ngx_queues_redis_inspect_finish(ngx_queues_redis_inspect_t *inspect);
 
 /* _risks.c: the checks of INFO, of TIME and of the slot map */
 void ngx_queues_redis_risks_info(ngx_queues_redis_shard_t *shard,
@@ -90,6 +110,11 @@ void ngx_queues_redis_risks_info(ngx_queues_redis_shard_t *shard,
 void ngx_queues_redis_risks_time(ngx_queues_redis_shard_t *shard,
     ngx_str_t *seconds);
 void ngx_queues_redis_risks_slots(ngx_queues_redis_shard_t *shard);
+
+/* _probe.c: notes what INFO shows, and runs the rest of the inspection */
+void ngx_queues_redis_probe_info(ngx_queues_redis_inspect_t *inspect,
+    ngx_str_t *info);
+void ngx_queues_redis_probe_start(ngx_queues_redis_link_t *l);
 
 /* _failover.c: the checks of what fencing knows */
 void ngx_queues_redis_risks_failover(ngx_queues_redis_shard_t *shard);

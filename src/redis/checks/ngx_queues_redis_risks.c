@@ -10,6 +10,7 @@
 
 
 #define NGX_QUEUES_REDIS_MEMORY_HIGH     80         /* percent of maxmemory */
+#define NGX_QUEUES_REDIS_LARGE_BACKLOG   50         /* the same */
 #define NGX_QUEUES_REDIS_MAX_SKEW        60         /* seconds */
 #define NGX_QUEUES_REDIS_MAX_LAG         5          /* seconds */
 #define NGX_QUEUES_REDIS_SLOW_DISK_HOLD  300000     /* ms */
@@ -19,16 +20,56 @@
 #define NGX_QUEUES_REDIS_KNOWN_SLOT      9570
 
 
+/* Traffic fills the replication backlog sooner or later, and it stays full. */
+
+static void
+ngx_queues_redis_risks_backlog(ngx_queues_redis_shard_t *shard, ngx_str_t *info,
+    off_t max)
+{
+    off_t       size, percent;
+    ngx_uint_t  replicated;
+
+    size = ngx_queues_redis_text_number(info, "\nrepl_backlog_size:", CR);
+
+    if (size == NGX_ERROR) {
+        return;
+    }
+
+    replicated = ngx_queues_redis_map.conf->replicas
+                 || !ngx_queues_redis_mode_is(STANDALONE)
+                 || ngx_queues_redis_text_number(info, "\nrepl_backlog_active:",
+                                                 CR) == 1;
+
+    percent = size / ngx_max(max / 100, 1);
+
+    ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_LARGE_REPL_BACKLOG,
+                                 replicated && max
+                                 && percent >= NGX_QUEUES_REDIS_LARGE_BACKLOG,
+                                 "repl-backlog-size is %O%% of maxmemory",
+                                 percent);
+}
+
+
 static void
 ngx_queues_redis_risks_memory(ngx_queues_redis_shard_t *shard, ngx_str_t *info)
 {
-    off_t      used, max, percent, evicted;
+    off_t      used, uncounted, max, percent, evicted;
     ngx_str_t  policy;
 
     used = ngx_queues_redis_text_number(info, "\nused_memory:", CR);
     max = ngx_queues_redis_text_number(info, "\nmaxmemory:", CR);
 
     if (used != NGX_ERROR && max != NGX_ERROR) {
+
+        /* buffers for replicas and the AOF do not make Redis full */
+
+        uncounted = ngx_queues_redis_text_number(info,
+                                            "\nmem_not_counted_for_evict:", CR);
+
+        if (uncounted != NGX_ERROR) {
+            used -= ngx_min(uncounted, used);
+        }
+
         shard->inspect->used_memory = used;
         shard->inspect->max_memory = max;
 
@@ -40,6 +81,8 @@ ngx_queues_redis_risks_memory(ngx_queues_redis_shard_t *shard, ngx_str_t *info)
         ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_MEMORY_HIGH,
                                max && percent >= NGX_QUEUES_REDIS_MEMORY_HIGH,
                                "used_memory is %O%% of maxmemory", percent);
+
+        ngx_queues_redis_risks_backlog(shard, info, max);
     }
 
     policy = ngx_queues_redis_text_field(info, "\nmaxmemory_policy:", CR);
@@ -268,6 +311,9 @@ ngx_queues_redis_risks_info(ngx_queues_redis_shard_t *shard, ngx_str_t *info)
     ngx_queues_redis_risks_disk(shard, info);
     ngx_queues_redis_risks_aof(shard, info);
     ngx_queues_redis_risks_replicas(shard, info);
+
+    shard->inspect->read_only =
+        (ngx_queues_redis_text_number(info, "\nslave_read_only:", CR) == 1);
 
     /* a cluster with one shard sends no MOVED that would reveal the mistake */
 

@@ -312,6 +312,7 @@ ngx_queues_loss_info_done(void *data, ngx_queues_redis_result_e rc,
     }
 
     ngx_queues_stat_add(data_loss, 1);
+    ngx_queues_stat_node->lost_at = ngx_time();
 
     ngx_log_error(NGX_LOG_ERR, &reading->link->log, 0,
                   "data loss: Redis went back to an earlier state and lacks "

@@ -57,6 +57,7 @@ subtest 'library' => sub {
         push_sync => 'allow-oom', push_claim => 'allow-oom',
         push_settle => 'allow-oom', push_done => 'allow-oom',
         push_decline => 'allow-oom',
+        check_commands => 'no-writes', check_writes => 'allow-oom',
         sqs_get => 'no-writes',
         (map { ("sqs_$_" => '') } qw(create tag permission move_start)),
         (map { ("sqs_$_" => 'allow-oom') } qw(count update untag purge receive

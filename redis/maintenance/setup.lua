@@ -1,0 +1,71 @@
+-- Probes for the checks in src/redis/checks.  They touch no data.
+
+local Setup = ...
+
+-- Every ACL that works covers these two names.
+local KEY, CHANNEL = 'ngxq:projects', 'ngxq:round'
+
+-- The commands of the module and its functions, by the number of arguments
+-- that they need.  t/redis/findings_acl.t compares them with the library.
+local COMMANDS = {
+    [0] = 'TIME,ROLE,INFO,CLUSTER SLOTS',
+    [1] = 'GET,EXISTS,UNLINK,PTTL,HGETALL,HVALS,HLEN,SCARD,SRANDMEMBER,ZCARD,'
+          .. 'XLEN,MEMORY USAGE,FUNCTION LOAD,SELECT,SSUBSCRIBE,SUNSUBSCRIBE',
+    [2] = 'SET,PEXPIRE,COPY,HGET,HMGET,HDEL,HEXISTS,HSCAN,SADD,SREM,ZREM,'
+          .. 'ZSCORE,ZMSCORE,XDEL,SPUBLISH,WAIT',
+    [3] = 'HSET,HSETNX,HINCRBY,ZADD,ZCOUNT,ZRANGE,ZRANGEBYLEX,ZRANGEBYSCORE,'
+          .. 'ZREVRANGEBYLEX,ZREMRANGEBYLEX,ZREMRANGEBYRANK,ZREMRANGEBYSCORE,'
+          .. 'XRANGE,XTRIM',
+    [4] = 'XADD',
+}
+
+local TAKES_CHANNEL = { SPUBLISH = true, SSUBSCRIBE = true, SUNSUBSCRIBE = true }
+
+
+-- Unlike a denied call, this leaves no entry in the ACL log.
+local function is_available(command, argument_count)
+    local words = {}
+
+    for word in string.gmatch(command, '%S+') do
+        words[#words + 1] = word
+    end
+
+    for _ = 1, argument_count do
+        words[#words + 1] = TAKES_CHANNEL[command] and CHANNEL or KEY
+    end
+
+    -- The check raises an error for a command that was renamed or removed.
+    local exists, is_allowed = pcall(redis.acl_check_cmd, unpack(words))
+
+    if exists and is_allowed and command == 'INFO' then
+        -- Some managed services reject it only in functions.
+        return type(redis.pcall('INFO', 'cluster')) == 'string'
+    end
+
+    return exists and is_allowed
+end
+
+
+-- Returns the commands that the caller may not run.  Cost: about 50 ACL checks.
+function Setup.check_commands()
+    local unavailable = {}
+
+    assert(redis.acl_check_cmd, 'this server cannot check permissions')
+
+    for argument_count = 0, #COMMANDS do
+        for command in string.gmatch(COMMANDS[argument_count], '[^,]+') do
+            if not is_available(command, argument_count) then
+                unavailable[#unavailable + 1] = command
+            end
+        end
+    end
+
+    return unavailable
+end
+
+
+-- Does nothing.  Its flags allow writes, so Redis rejects the call with
+-- NOREPLICAS whenever it would reject a send for that reason.
+function Setup.check_writes()
+    return 1
+end
