@@ -31,7 +31,7 @@ SLOW_TESTS := $(call tests,soak/* redis/registry queues/maintenance \
     enqueue/outage docs/run_topologies redis/slow_link push/unserved \
     redis/fencing* redis/cluster_fencing redis/replicas_all \
     cli/triage pubsub/push_rejected push/breaker enqueue/declared_failures \
-    redis/background_errors)
+    redis/loss_history redis/background_errors)
 
 QUICK_TESTS := $(filter-out $(TOOL_TESTS) $(SLOW_TESTS),$(ALL_TESTS))
 

@@ -387,6 +387,7 @@ ngx_queues_redis_calls_lost(ngx_queues_redis_link_t *l, ngx_queue_t *sent,
     calls = l->data;
 
     if (calls == &l->shard->commands) {
+        ngx_queues_redis_map.durability->lost(l->shard);
         ngx_queues_redis_map.checks->lost(l);
     }
 

@@ -24,8 +24,9 @@ struct ngx_queues_redis_durability_s {
     ngx_int_t   (*open)(ngx_queues_redis_shard_t *shard);
     void        (*close)(ngx_queues_redis_shard_t *shard);
 
-    /* The command connection has become ready. */
+    /* The command connection has become ready, or is lost. */
     void        (*connected)(ngx_queues_redis_shard_t *shard);
+    void        (*lost)(ngx_queues_redis_shard_t *shard);
 
     /* The slot map lists this many replicas of the shard. */
     void        (*announce)(ngx_queues_redis_shard_t *shard, ngx_uint_t count);

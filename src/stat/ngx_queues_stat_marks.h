@@ -12,14 +12,27 @@
 #include <ngx_core.h>
 
 
-#define NGX_QUEUES_STAT_MARKS  256      /* about one per shard */
+#define NGX_QUEUES_STAT_MARKS         256   /* about one per shard */
+
+/* A mark's counters: 8 that take turns, and one for former primaries. */
+#define NGX_QUEUES_STAT_MARK_FORMER   8
+#define NGX_QUEUES_STAT_MARK_FIELDS   9
 
 
 typedef struct {
     ngx_atomic_t            accepted;   /* messages; needs no lock */
     ngx_atomic_uint_t       counted;    /* accepted, at the last increment */
     ngx_atomic_uint_t       covered;    /* accepted, when known was raised */
-    int64_t                 known;      /* Redis must have at least this */
+    int64_t                 missing;    /* accepted, but no longer in Redis */
+
+    /* accepted by a former primary, beyond the increments; needs no lock */
+    ngx_atomic_t            stray;
+
+    /* Redis must have at least these values */
+    int64_t                 known[NGX_QUEUES_STAT_MARK_FIELDS];
+
+    /* the second part of each field's name */
+    uint16_t                versions[NGX_QUEUES_STAT_MARK_FIELDS];
 
     uint32_t                tag;        /* the key's hash tag */
     uint32_t                resets;     /* of known, after a loss */
@@ -28,6 +41,12 @@ typedef struct {
     uint32_t                source;     /* the configured Redis */
     uint32_t                server;     /* the primary's address */
     ngx_msec_t              since;      /* when that became the primary */
+
+    /* the field that counts now, and the connection that began to use it */
+    uint16_t                field;
+    uint16_t                proven;     /* it has counted a confirmed send */
+    uint32_t                field_server;
+    ngx_msec_t              field_since;
 
     int64_t                 elsewhere;  /* increments sent to another source */
 

@@ -7,7 +7,7 @@ use warnings;
 
 use Test::More;
 
-use NgxQueues::Loss qw/marks pause send_singly/;
+use NgxQueues::Loss qw/counted cut_off marks pause send_singly/;
 use NgxQueues::Queue;
 use NgxQueues::RedisCluster;
 use NgxQueues::RedisSentinel;
@@ -17,17 +17,6 @@ use NgxQueues::Shards qw/documented_acl queue_on send_status/;
 use NgxQueues::Wait;
 
 my @topology = (replicas => 1, password => 'sesame', acl => documented_acl());
-
-# The replica can no longer log in to its primary.
-
-sub cut_off {
-    my ($replica) = @_;
-
-    $replica->command(qw/CONFIG SET masterauth wrong/);
-    $replica->command(qw/CLIENT KILL TYPE master/);
-
-    return;
-}
 
 subtest 'a worker that is still on the former primary' => sub {
     my $old = NgxQueues::RedisServer->new(port => 1);
@@ -47,10 +36,10 @@ subtest 'a worker that is still on the former primary' => sub {
     $server->reload;
     $loss->silent($queue, 'a switch to the promoted replica');
 
-    my $before = $old->command(HGET => marks($old), 'n');
+    my $before = counted($old);
 
     is($finish->(), 404, 'the old worker rejects its send');
-    wait_for { $old->command(HGET => marks($old), 'n') > $before };
+    wait_for { counted($old) > $before };
     $loss->silent($queue, 'its lower reading');
 
     $server->configure(redis => $old);

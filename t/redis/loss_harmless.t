@@ -8,7 +8,7 @@ use warnings;
 use Test::More;
 
 use NgxQueues::Burst;
-use NgxQueues::Loss qw/marks pause send_singly/;
+use NgxQueues::Loss qw/counted marks pause send_singly/;
 use NgxQueues::Queue;
 use NgxQueues::RedisServer;
 use NgxQueues::Server;
@@ -62,7 +62,7 @@ subtest 'sends that were never confirmed are lost' => sub {
     $loss->connected;
     $redis->command('SAVE');
 
-    my $saved = $redis->command(HGET => $mark, 'n');
+    my $saved = counted($redis);
     my @missing = ($queue->path('-none/messages'), { body => 'x' });
 
     pause();
@@ -75,12 +75,12 @@ subtest 'sends that were never confirmed are lost' => sub {
     $redis->stop;
     is(send_status($queue), 503, 'a send that times out');
     $redis->cont;
-    wait_for { $redis->command(HGET => $mark, 'n') >= $saved + 3 };
+    wait_for { counted($redis) >= $saved + 3 };
     $loss->connected;
 
     $redis->kill;
     $redis->start;
-    is($redis->command(HGET => $mark, 'n'), $saved, 'the mark went back');
+    is(counted($redis), $saved, 'the mark went back');
     $loss->silent($queue, 'their loss');
 };
 

@@ -23,6 +23,8 @@ ngx_queues_redis_durability_open(ngx_queues_redis_shard_t *shard)
         return NGX_ERROR;
     }
 
+    ngx_queues_redis_loss_disconnected(shard);
+
     return ngx_queues_redis_fence_open(shard);
 }
 
@@ -32,6 +34,7 @@ const ngx_queues_redis_durability_t  ngx_queues_redis_durability = {
     .open = ngx_queues_redis_durability_open,
     .close = ngx_queues_redis_fence_close,
     .connected = ngx_queues_redis_fence_connected,
+    .lost = ngx_queues_redis_loss_disconnected,
     .announce = ngx_queues_redis_replicas_announce,
     .survey = ngx_queues_redis_witness_survey,
     .admit = ngx_queues_redis_fence_admit,

@@ -1,12 +1,16 @@
 
 /*
- * Loss detection.  A node has a mark on each shard: a counter of its messages.
- * An increment follows a send in the same write, so that Redis persists and
- * replicates the two together.  Once that send is confirmed, the new value is
- * "known", and any lower reading means that the send is gone.
+ * Loss detection.  A node has a mark on each shard: a hash that counts its
+ * messages.  An increment follows a send in the same write, so that Redis
+ * persists and replicates the two together.  Once that send is confirmed, the
+ * new value is "known", and any lower reading means that the send is gone.
+ *
+ * After a failover or a restore, Redis can have another history instead of a
+ * shorter one.  Each history is counted in a field of its own, so that the
+ * sends of one cannot make up for those of another.
  *
  * No increment travels alone, because its loss would prove nothing.  This file
- * decides when to read a mark, and _reading.c compares.
+ * decides when to read a mark, _reading.c reads it, and _mark.c compares.
  */
 
 #include "ngx_queues_redis_loss.h"
@@ -31,8 +35,6 @@ typedef struct {
 static ngx_queues_redis_mark_t *ngx_queues_loss_mark(ngx_uint_t index);
 static ngx_queues_redis_mark_t *ngx_queues_loss_find(
     ngx_queues_redis_shard_t *shard, ngx_uint_t slot);
-static void ngx_queues_loss_increment(ngx_queues_redis_link_t *l,
-    ngx_queues_redis_command_t *send);
 static void ngx_queues_loss_check_handler(ngx_event_t *ev);
 
 
@@ -44,7 +46,7 @@ static ngx_queues_loss_t  ngx_queues_loss;
 void
 ngx_queues_redis_loss_init(ngx_queues_conf_redis_t *conf)
 {
-    ngx_queues_redis_reading_init(conf);
+    ngx_queues_redis_mark_init(conf);
 
     if (ngx_worker == 0) {
         ngx_queues_net_event_init(&ngx_queues_loss.timer,
@@ -52,6 +54,13 @@ ngx_queues_redis_loss_init(ngx_queues_conf_redis_t *conf)
                                   &ngx_queues_loss, ngx_cycle->log);
         ngx_add_timer(&ngx_queues_loss.timer, NGX_QUEUES_LOSS_CHECK);
     }
+}
+
+
+void
+ngx_queues_redis_loss_disconnected(ngx_queues_redis_shard_t *shard)
+{
+    shard->loss->disconnected = ngx_current_msec;
 }
 
 
@@ -91,11 +100,12 @@ ngx_queues_redis_loss_send(ngx_queues_redis_link_t *l,
                >= mark->shared->counted + NGX_QUEUES_LOSS_MESSAGES))
     {
         loss->calls = 0;
-        ngx_queues_loss_increment(l, cmd);
-        return;
+        cmd->reading = ngx_queues_redis_reading_start(mark, l, cmd);
     }
 
-    ngx_queues_redis_link_send(l, cmd);
+    if (cmd->reading == NULL) {
+        ngx_queues_redis_link_send(l, cmd);
+    }
 }
 
 
@@ -113,7 +123,13 @@ ngx_queues_redis_loss_answered(ngx_queues_redis_mark_t *mark,
         return;
     }
 
-    (void) ngx_atomic_fetch_add(&mark->shared->accepted, accepted);
+    if (reading ? !reading->former : !mark->former) {
+        (void) ngx_atomic_fetch_add(&mark->shared->accepted, accepted);
+
+    } else if (accepted) {
+        (void) ngx_atomic_fetch_add(&mark->shared->stray,
+                                    reading ? accepted - 1 : accepted);
+    }
 
     if (reading == NULL) {
         return;
@@ -123,7 +139,7 @@ ngx_queues_redis_loss_answered(ngx_queues_redis_mark_t *mark,
 
     if (accepted) {
         reading->confirmed = 1;
-        ngx_queues_redis_reading_raise(reading);
+        ngx_queues_redis_mark_raise(reading);
 
     } else if (shard) {
         /* this increment proves nothing, so the next send gets one */
@@ -209,31 +225,6 @@ ngx_queues_loss_find(ngx_queues_redis_shard_t *shard, ngx_uint_t slot)
 
 
 static void
-ngx_queues_loss_increment(ngx_queues_redis_link_t *l,
-    ngx_queues_redis_command_t *send)
-{
-    ngx_queues_redis_reading_t  *reading;
-
-    reading = ngx_queues_redis_reading_create(send->mark, l, 1);
-
-    if (reading == NULL) {
-        ngx_queues_redis_link_send(l, send);
-        return;
-    }
-
-    send->reading = reading;
-    reading->flush = send->flush;
-
-    /* ngx_queues_redis_link_send() could write it without the increment */
-
-    ngx_queue_insert_tail(&l->unsent, &send->queue);
-    ngx_post_event(&l->flush, &ngx_posted_events);
-
-    (void) ngx_queues_redis_reading_start(reading);
-}
-
-
-static void
 ngx_queues_loss_check_handler(ngx_event_t *ev)
 {
     ngx_uint_t                   i;
@@ -251,19 +242,18 @@ ngx_queues_loss_check_handler(ngx_event_t *ev)
         mark = ngx_queues_loss_mark(i);
         shard = ngx_queues_redis_owner(mark->slot);
 
-        if (mark->shared->known == 0 || mark->checking || shard == NULL
+        if (!ngx_queues_redis_mark_known(mark->shared) || mark->checking
+            || shard == NULL
             || !ngx_queues_redis_link_usable(shard->commands.link))
         {
             continue;
         }
 
-        reading = ngx_queues_redis_reading_create(mark, shard->commands.link,
-                                                  0);
+        reading = ngx_queues_redis_reading_start(mark, shard->commands.link,
+                                                 NULL);
         if (reading == NULL) {
             return;
         }
-
-        mark->checking = (ngx_queues_redis_reading_start(reading) == NGX_OK);
 
         ngx_queues_redis_reading_release(reading);
     }

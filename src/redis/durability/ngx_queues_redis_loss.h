@@ -11,6 +11,7 @@
 struct ngx_queues_redis_loss_s {
     ngx_queues_redis_mark_t  *mark;
     ngx_msec_t                last;         /* when the last send left */
+    ngx_msec_t                disconnected; /* or when the shard was opened */
     ngx_uint_t                calls;        /* since the last increment */
 };
 
@@ -19,7 +20,8 @@ struct ngx_queues_redis_loss_s {
 
 void ngx_queues_redis_loss_init(ngx_queues_conf_redis_t *conf);
 
-/* the hooks "send" and "answered" */
+/* the hooks "lost", "send" and "answered" */
+void ngx_queues_redis_loss_disconnected(ngx_queues_redis_shard_t *shard);
 void ngx_queues_redis_loss_send(ngx_queues_redis_link_t *l,
     ngx_queues_redis_command_t *cmd);
 void ngx_queues_redis_loss_answered(ngx_queues_redis_mark_t *mark,

@@ -10,16 +10,25 @@
 #define NGX_QUEUES_LOSS_RENEW     3600000     /* ms */
 #define NGX_QUEUES_LOSS_TTL       604800      /* s */
 
+#define NGX_QUEUES_LOSS_NAME      sizeof("8.65535")
 
+
+static ngx_int_t ngx_queues_loss_read(ngx_queues_redis_reading_t *reading);
+static void ngx_queues_loss_increment(ngx_queues_redis_reading_t *reading);
+static ngx_str_t ngx_queues_loss_name(ngx_queues_redis_mark_t *mark,
+    ngx_uint_t field, u_char *text);
 static ngx_int_t ngx_queues_loss_query(ngx_queues_redis_reading_t *reading,
     ngx_str_t *args, ngx_uint_t nargs, ngx_queues_redis_done_pt done);
+static void ngx_queues_loss_increment_done(void *data,
+    ngx_queues_redis_result_e rc, ngx_queues_redis_reply_t *reply);
 static void ngx_queues_loss_read_done(void *data, ngx_queues_redis_result_e rc,
+    ngx_queues_redis_reply_t *reply);
+static void ngx_queues_loss_failed(ngx_queues_redis_reading_t *reading,
     ngx_queues_redis_reply_t *reply);
 static void ngx_queues_loss_info_done(void *data, ngx_queues_redis_result_e rc,
     ngx_queues_redis_reply_t *reply);
 static ngx_uint_t ngx_queues_loss_harmless(ngx_queues_redis_reading_t *reading,
     ngx_str_t *info);
-static ngx_int_t ngx_queues_loss_reset(ngx_queues_redis_reading_t *reading);
 static void ngx_queues_loss_renew(ngx_queues_redis_reading_t *reading);
 static void ngx_queues_loss_time_done(void *data, ngx_queues_redis_result_e rc,
     ngx_queues_redis_reply_t *reply);
@@ -27,33 +36,10 @@ static void ngx_queues_loss_renew_done(void *data, ngx_queues_redis_result_e rc,
     ngx_queues_redis_reply_t *reply);
 
 
-/* a hash that identifies the configured Redis */
-static uint32_t  ngx_queues_loss_source;
-
-
-void
-ngx_queues_redis_reading_init(ngx_queues_conf_redis_t *conf)
-{
-    ngx_str_t   *address;
-    ngx_uint_t   i;
-
-    ngx_queues_loss_source = (uint32_t) conf->database
-                             + ngx_crc32_short(conf->sentinel_name.data,
-                                               conf->sentinel_name.len);
-
-    for (i = 0; i < conf->nseeds; i++) {
-        address = &conf->seeds[i].address;
-        ngx_queues_loss_source += ngx_crc32_short(address->data, address->len);
-    }
-}
-
-
 ngx_queues_redis_reading_t *
-ngx_queues_redis_reading_create(ngx_queues_redis_mark_t *mark,
-    ngx_queues_redis_link_t *l, ngx_uint_t send)
+ngx_queues_redis_reading_start(ngx_queues_redis_mark_t *mark,
+    ngx_queues_redis_link_t *l, ngx_queues_redis_command_t *send)
 {
-    ngx_str_t                   *address;
-    ngx_queues_stat_mark_t      *shared;
     ngx_queues_redis_reading_t  *reading;
 
     reading = ngx_calloc(sizeof(ngx_queues_redis_reading_t), ngx_cycle->log);
@@ -64,83 +50,82 @@ ngx_queues_redis_reading_create(ngx_queues_redis_mark_t *mark,
     reading->mark = mark;
     reading->link = l;
     reading->references = 1;
-    reading->found = -1;
 
-    address = &l->peers.addrs[l->peers.current].name;
+    ngx_queues_redis_mark_prepare(reading, send != NULL);
 
-    reading->server = ngx_murmur_hash2(address->data, address->len)
-                      + (uint32_t) l->conf->database;
+    /* before the send, so that its confirmation covers what is found */
 
-    /* a slot can move to a shard whose connection is old */
-
-    if (mark->server != reading->server) {
-        mark->moved = (mark->server && ngx_queues_redis_mode_is(CLUSTER))
-                      ? ngx_current_msec : l->since;
-        mark->server = reading->server;
+    if (reading->whole && ngx_queues_loss_read(reading) == NGX_OK && !send) {
+        mark->checking = 1;
     }
-
-    reading->since = (ngx_msec_int_t) (mark->moved - l->since) > 0
-                     ? mark->moved : l->since;
-
-    shared = mark->shared;
-
-    ngx_shmtx_lock(ngx_queues_stat_marks->mutex);
-
-    /* a worker that is still on the former primary must not expect as much */
-
-    if (reading->server == shared->server
-        || (ngx_msec_int_t) (reading->since - shared->since) >= 0)
-    {
-        reading->expected = shared->known;
-    }
-
-    reading->accepted = shared->accepted;
-    reading->covered = shared->covered;
-    reading->resets = shared->resets;
-    reading->reconfigured = (shared->source != ngx_queues_loss_source);
-
-    /* the messages since the last increment, and one for this send */
 
     if (send) {
-        reading->increment = (reading->accepted > shared->counted)
-                      ? (int64_t) (reading->accepted - shared->counted) + 1 : 1;
-        shared->counted = reading->accepted + 1;
+        reading->flush = send->flush;
 
-        if (reading->reconfigured && shared->known) {
-            shared->elsewhere += reading->increment;
-        }
+        /* ngx_queues_redis_link_send() could write it without the increment */
+
+        ngx_queue_insert_tail(&l->unsent, &send->queue);
+        ngx_post_event(&l->flush, &ngx_posted_events);
+
+        ngx_queues_loss_increment(reading);
     }
 
-    ngx_shmtx_unlock(ngx_queues_stat_marks->mutex);
+    ngx_queues_loss_renew(reading);
 
     return reading;
 }
 
 
-ngx_int_t
-ngx_queues_redis_reading_start(ngx_queues_redis_reading_t *reading)
+static ngx_int_t
+ngx_queues_loss_read(ngx_queues_redis_reading_t *reading)
 {
-    u_char     digits[NGX_QUEUES_BASE_DECIMAL_MAX];
-    ngx_int_t  rc;
-    ngx_str_t  args[4];
+    u_char      names[NGX_QUEUES_STAT_MARK_FIELDS][NGX_QUEUES_LOSS_NAME];
+    ngx_str_t   args[2 + NGX_QUEUES_STAT_MARK_FIELDS];
+    ngx_uint_t  i;
 
-    ngx_str_set(&args[0], "HGET");
+    ngx_str_set(&args[0], "HMGET");
     args[1] = reading->mark->key;
-    ngx_str_set(&args[2], "n");
 
-    if (reading->increment) {
-        ngx_str_set(&args[0], "HINCRBY");
-        args[3].data = digits;
-        args[3].len = ngx_queues_base_decimal_print(digits, reading->increment)
-                      - digits;
+    for (i = 0; i < NGX_QUEUES_STAT_MARK_FIELDS; i++) {
+        args[2 + i] = ngx_queues_loss_name(reading->mark, i, names[i]);
     }
 
-    rc = ngx_queues_loss_query(reading, args, reading->increment ? 4 : 3,
-                               ngx_queues_loss_read_done);
+    return ngx_queues_loss_query(reading, args, 2 + i,
+                                 ngx_queues_loss_read_done);
+}
 
-    ngx_queues_loss_renew(reading);
 
-    return rc;
+static void
+ngx_queues_loss_increment(ngx_queues_redis_reading_t *reading)
+{
+    u_char     digits[NGX_QUEUES_BASE_DECIMAL_MAX];
+    u_char     name[NGX_QUEUES_LOSS_NAME];
+    ngx_str_t  args[4];
+
+    ngx_str_set(&args[0], "HINCRBY");
+    args[1] = reading->mark->key;
+    args[2] = ngx_queues_loss_name(reading->mark, reading->field, name);
+    args[3].data = digits;
+    args[3].len = ngx_queues_base_decimal_print(digits, reading->increment)
+                  - digits;
+
+    (void) ngx_queues_loss_query(reading, args, 4,
+                                 ngx_queues_loss_increment_done);
+}
+
+
+static ngx_str_t
+ngx_queues_loss_name(ngx_queues_redis_mark_t *mark, ngx_uint_t field,
+    u_char *text)
+{
+    ngx_str_t  name;
+
+    name.data = text;
+    name.len = ngx_sprintf(text, "%ui.%ui", field,
+                           (ngx_uint_t) mark->shared->versions[field])
+               - text;
+
+    return name;
 }
 
 
@@ -179,99 +164,101 @@ ngx_queues_redis_reading_release(ngx_queues_redis_reading_t *reading)
 
 
 static void
+ngx_queues_loss_increment_done(void *data, ngx_queues_redis_result_e rc,
+    ngx_queues_redis_reply_t *reply)
+{
+    ngx_queues_redis_reading_t *reading = data;
+
+    if (rc != NGX_QUEUES_REDIS_OK || reply->type != NGX_QUEUES_REDIS_INTEGER) {
+        ngx_queues_redis_mark_recount(reading->mark->shared);
+        ngx_queues_loss_failed(reading, reply);
+        goto done;
+    }
+
+    reading->value = reply->integer;
+
+    if (reading->whole && !reading->sound) {
+        goto done;
+    }
+
+    reading->sound = (reading->value - reading->increment
+                      >= reading->expected[reading->field]);
+
+    if (!reading->sound) {
+        (void) ngx_queues_loss_read(reading);
+    }
+
+    ngx_queues_redis_mark_raise(reading);
+
+done:
+
+    ngx_queues_redis_reading_release(reading);
+}
+
+
+static void
 ngx_queues_loss_read_done(void *data, ngx_queues_redis_result_e rc,
     ngx_queues_redis_reply_t *reply)
 {
     ngx_queues_redis_reading_t *reading = data;
 
-    ngx_queues_stat_mark_t  *shared;
+    ngx_str_t   *text;
+    ngx_uint_t   i;
 
     static ngx_str_t  info = ngx_string("INFO");
-
-    shared = reading->mark->shared;
 
     if (reading->increment == 0) {
         reading->mark->checking = 0;
     }
 
-    if (rc != NGX_QUEUES_REDIS_OK) {
-
-        /* the mark's project may be idle, so no call would update the map */
-
-        if (reply && ngx_queues_redis_mode_is(CLUSTER) && reply->str.len > 6
-            && ngx_strncmp(reply->str.data, "MOVED ", 6) == 0)
-        {
-            ngx_queues_redis_cluster_moved(reading->link, &reply->str);
-        }
-
-    } else if (reply->type == NGX_QUEUES_REDIS_INTEGER) {
-        reading->found = reply->integer - reading->increment;
-
-    } else if (reply->type == NGX_QUEUES_REDIS_STRING) {
-        reading->found = ngx_atoof(reply->str.data, reply->str.len);
-
-    } else if (reply->type == NGX_QUEUES_REDIS_NIL) {
-        reading->found = 0;
+    if (rc != NGX_QUEUES_REDIS_OK || reply->type != NGX_QUEUES_REDIS_ARRAY
+        || reply->nelts != NGX_QUEUES_STAT_MARK_FIELDS)
+    {
+        ngx_queues_loss_failed(reading, reply);
+        goto done;
     }
 
-    if (reading->found >= 0 && reading->found < reading->expected) {
+    for (i = 0; i < NGX_QUEUES_STAT_MARK_FIELDS; i++) {
+        text = &reply->elts[i].str;
+
+        reading->found[i] = (reply->elts[i].type == NGX_QUEUES_REDIS_NIL)
+                            ? 0 : ngx_atoof(text->data, text->len);
+
+        if (reading->found[i] < 0) {
+            goto done;
+        }
+    }
+
+    /* if the increment came first, later ones must not hide what it found */
+
+    if (reading->value) {
+        reading->found[reading->field] = reading->value - reading->increment;
+    }
+
+    reading->sound = (ngx_queues_redis_mark_compare(reading) == NGX_OK);
+
+    if (!reading->sound) {
         (void) ngx_queues_loss_query(reading, &info, 1,
                                      ngx_queues_loss_info_done);
-
-    } else if (reading->reconfigured && reading->expected
-               && reading->found >= reading->expected)
-    {
-        /* the same data at a new address */
-        shared->source = ngx_queues_loss_source;
-
-        /* its increments must not excuse a low reading after another switch */
-
-        if (reading->found + reading->increment > shared->elsewhere) {
-            shared->elsewhere = 0;
-        }
     }
 
-    ngx_queues_redis_reading_raise(reading);
+done:
+
     ngx_queues_redis_reading_release(reading);
 }
 
 
-/* Needs the increment's reply and the confirmation, in either order. */
+/* The mark's project may be idle, so no call would update the slot map. */
 
-void
-ngx_queues_redis_reading_raise(ngx_queues_redis_reading_t *reading)
+static void
+ngx_queues_loss_failed(ngx_queues_redis_reading_t *reading,
+    ngx_queues_redis_reply_t *reply)
 {
-    ngx_uint_t               current;
-    ngx_queues_stat_mark_t  *shared;
-
-    if (!reading->confirmed || reading->found < 0) {
-        return;
-    }
-
-    shared = reading->mark->shared;
-
-    ngx_shmtx_lock(ngx_queues_stat_marks->mutex);
-
-    current = (shared->server == 0
-               || (ngx_msec_int_t) (reading->since - shared->since) >= 0);
-
-    /* after a reload, an old worker's Redis may be unrelated to the new one */
-
-    if (reading->resets == shared->resets
-        && reading->found + reading->increment > shared->known
-        && (current || shared->source == ngx_queues_loss_source))
+    if (reply && ngx_queues_redis_mode_is(CLUSTER) && reply->str.len > 6
+        && ngx_strncmp(reply->str.data, "MOVED ", 6) == 0)
     {
-        if (current || shared->known == 0) {
-            shared->source = ngx_queues_loss_source;
-            shared->server = reading->server;
-            shared->since = reading->since;
-        }
-
-        shared->known = reading->found + reading->increment;
-        shared->covered = reading->accepted + 1;
+        ngx_queues_redis_cluster_moved(reading->link, &reply->str);
     }
-
-    ngx_shmtx_unlock(ngx_queues_stat_marks->mutex);
 }
 
 
@@ -301,14 +288,19 @@ ngx_queues_loss_info_done(void *data, ngx_queues_redis_result_e rc,
 
     harmless = ngx_queues_loss_harmless(reading, &reply->str);
 
-    if (ngx_queues_loss_reset(reading) != NGX_OK || harmless) {
+    if (ngx_queues_redis_mark_reset(reading, &lost) != NGX_OK) {
         goto done;
     }
 
-    lost = reading->expected - reading->found;
+    reading->sound = 1;
+    ngx_queues_redis_mark_raise(reading);
 
-    if (reading->accepted > reading->covered) {
-        lost += (int64_t) (reading->accepted - reading->covered);
+    /* an increment may have created the key again */
+
+    ngx_queues_loss_renew(reading);
+
+    if (harmless) {
+        goto done;
     }
 
     ngx_queues_stat_add(data_loss, 1);
@@ -324,10 +316,7 @@ done:
 }
 
 
-/*
- * Whether the mark's key was missing although no data is.  Other workers may
- * have created it again, so the reading need not be 0.
- */
+/* Whether the mark's key was missing although no data is. */
 
 static ngx_uint_t
 ngx_queues_loss_harmless(ngx_queues_redis_reading_t *reading, ngx_str_t *info)
@@ -338,7 +327,7 @@ ngx_queues_loss_harmless(ngx_queues_redis_reading_t *reading, ngx_str_t *info)
 
     shared = reading->mark->shared;
 
-    if (reading->reconfigured && reading->found <= shared->elsewhere) {
+    if (ngx_queues_redis_mark_foreign(reading)) {
         return 1;
     }
 
@@ -355,45 +344,6 @@ ngx_queues_loss_harmless(ngx_queues_redis_reading_t *reading, ngx_str_t *info)
 }
 
 
-/* Takes the reading as the new base.  Only the first of a loss succeeds. */
-
-static ngx_int_t
-ngx_queues_loss_reset(ngx_queues_redis_reading_t *reading)
-{
-    ngx_queues_stat_mark_t  *shared;
-
-    shared = reading->mark->shared;
-
-    ngx_shmtx_lock(ngx_queues_stat_marks->mutex);
-
-    if (reading->resets != shared->resets) {
-        ngx_shmtx_unlock(ngx_queues_stat_marks->mutex);
-        return NGX_DECLINED;
-    }
-
-    shared->resets++;
-    shared->known = reading->found
-                    + (reading->confirmed ? reading->increment : 0);
-    shared->covered = reading->accepted + reading->confirmed;
-    shared->counted = ngx_max(shared->counted, reading->accepted);
-
-    shared->source = ngx_queues_loss_source;
-    shared->server = reading->server;
-    shared->since = reading->since;
-
-    shared->elsewhere = 0;
-    shared->expires = 0;
-
-    ngx_shmtx_unlock(ngx_queues_stat_marks->mutex);
-
-    /* an increment may have created the key again */
-
-    ngx_queues_loss_renew(reading);
-
-    return NGX_OK;
-}
-
-
 /* The key expires once its node is gone. */
 
 static void
@@ -405,7 +355,7 @@ ngx_queues_loss_renew(ngx_queues_redis_reading_t *reading)
 
     shared = reading->mark->shared;
 
-    if (shared->expires && shared->known
+    if (shared->expires && ngx_queues_redis_mark_known(shared)
         && ngx_current_msec - shared->renewed < NGX_QUEUES_LOSS_RENEW)
     {
         return;
@@ -456,9 +406,7 @@ ngx_queues_loss_renew_done(void *data, ngx_queues_redis_result_e rc,
     {
         shared = reading->mark->shared;
 
-        if (reading->found >= reading->expected
-            || reading->resets != shared->resets)
-        {
+        if (reading->sound || reading->resets != shared->resets) {
             shared->renewed = ngx_current_msec;
             shared->expires = reading->time + NGX_QUEUES_LOSS_TTL;
         }

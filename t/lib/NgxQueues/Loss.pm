@@ -13,6 +13,7 @@ use warnings;
 
 use Exporter 'import';
 use IO::Socket::INET;
+use List::Util 'sum0';
 use Test::More;
 use Time::HiRes 'sleep';
 
@@ -20,7 +21,7 @@ use NgxQueues::Metrics;
 use NgxQueues::Shards 'send_status';
 use NgxQueues::Wait;
 
-our @EXPORT_OK = qw/marks pause send_singly/;
+our @EXPORT_OK = qw/counted cut_off marks pause send_singly/;
 
 sub server_options {
     return (locations => <<'END');
@@ -38,6 +39,25 @@ sub marks {
     my ($redis) = @_;
 
     return @{ $redis->command(KEYS => 'ngxq:node:*') };
+}
+
+# The sum of the fields of a node's only mark.
+
+sub counted {
+    my ($redis) = @_;
+
+    return sum0 @{ $redis->command(HVALS => marks($redis)) };
+}
+
+# The replica can no longer log in to its primary.
+
+sub cut_off {
+    my ($replica) = @_;
+
+    $replica->command(qw/CONFIG SET masterauth wrong/);
+    $replica->command(qw/CLIENT KILL TYPE master/);
+
+    return;
 }
 
 # Long enough for the next send to get an increment of its own.
