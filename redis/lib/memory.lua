@@ -44,17 +44,19 @@ function Memory.free_memory(share, by_copy)
     local buffers = (field(info, 'aof_enabled') or 1)
                     + (field(info, 'repl_backlog_active') or 1)
     local copies = (by_copy or buffers == 0) and 1 or 2 + buffers
+
+    -- Redis leaves out the buffers of the AOF and of replicas that lag.
     local stored = used - (field(info, 'mem_not_counted_for_evict') or 0)
     local baseline = field(info, 'used_memory_startup') or 0
 
-    local function fitting(data, total)
+    local function fitting(data)
         local free = min(limit * share - data,
-                         (limit * PEAK_SHARE - total) / copies)
+                         (limit * PEAK_SHARE - data) / copies)
 
         return max(0, floor(free / ROUNDING))
     end
 
-    return fitting(stored, used), limit, fitting(baseline, baseline)
+    return fitting(stored), limit, fitting(baseline)
 end
 
 
