@@ -12,6 +12,7 @@ local Quota = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Report = require('lib.report')
 local call, try, format = redis.call, redis.pcall, string.format
+local match = string.match
 local abs, floor, max, min = math.abs, math.floor, math.max, math.min
 
 -- shares of the memory limit
@@ -19,6 +20,7 @@ local TARGET = 1.04             -- a pass starts halfway to this
 local CEILING = 1.1             -- rejects without waiting for a measurement
 local CREDIT = 1 / 256          -- charged in advance, to save Redis commands
 
+local LASTING_SHARE = 0.5       -- of a project's memory: see advice()
 local MAX_CREDIT = 262144       -- bytes
 local ROUNDING = 1.25           -- worst case of the allocator's size classes
 local RESOURCE_BYTES = 2048     -- an empty queue, topic, subscription or log
@@ -52,7 +54,7 @@ function Quota.declared(key)
         return limit
     end
 
-    local memory, queues = string.match(key, ':limit:(%d+):(%d+)$')
+    local memory, queues = match(key, ':limit:(%d+):(%d+)$')
 
     return remember(key, { memory = memory ~= '0' and tonumber(memory) or nil,
                            queues = queues ~= '0' and tonumber(queues) or nil,
@@ -143,6 +145,22 @@ function Quota.charge(root, bytes)
 end
 
 
+-- Returns what a client can do about a full project.  Consuming does not help
+-- much if records that outlast their messages hold most of the memory.
+local function advice(root, measured)
+    local at, lasting = unpack(try('HMGET', root .. ':u', 'at', 'lasting'))
+    local counted_at, ids, groups = match(lasting or '', '^(%d+) (%d+) (%d+)$')
+
+    if not ids or counted_at ~= at or ids + groups <= measured * LASTING_SHARE then
+        return 'Consume or delete messages'
+    end
+
+    return format('Deduplication records hold %s bytes, and group names or '
+        .. 'ordering keys hold %s. They outlast their messages and a purge. '
+        .. 'Wait until they expire, delete their queue or subscription', ids, groups)
+end
+
+
 -- Charges bytes that the caller is about to store, and returns false.  If they
 -- do not fit, returns the error PROJECTLIMIT.
 function Quota.admit(root, bytes)
@@ -169,7 +187,7 @@ function Quota.admit(root, bytes)
             .. '%.0f bytes (queues_project_limit). %s, or ask the operator to '
             .. 'raise the limit.', measured + recent, cost, limit.memory,
             cost > limit.memory * CEILING and 'Send less per request'
-            or 'Consume or delete messages'))
+            or advice(root, measured)))
     end
 
     local credit = min(limit.memory * CREDIT, MAX_CREDIT)

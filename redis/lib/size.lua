@@ -201,7 +201,13 @@ end
 -- If is_strict, a result is reused only while the key has the same length.
 -- Otherwise it is scaled, which misses a recent change of the message size.
 function Size.meter(is_strict)
-    return { bytes = 0, cost = 0, is_strict = is_strict }
+    return { bytes = 0, cost = 0, is_strict = is_strict, parts = {} }
+end
+
+
+-- Counts what a meter has added since it had that many bytes as a named part.
+function Size.count_part(meter, name, before)
+    meter.parts[name] = (meter.parts[name] or 0) + meter.bytes - before
 end
 
 

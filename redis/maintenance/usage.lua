@@ -6,6 +6,8 @@
 -- took        How long it took (ms); 0 for a single step
 -- cost        The Redis time of its steps (ms), as lib/size.lua estimates it
 -- largest     Its largest resources, as JSON: [[kind, name, bytes], ...]
+-- lasting     "at deduplication groups": the bytes of deduplication records and
+--             of group names.  Older nodes leave it stale, hence its own time.
 -- base        The value of the field added when it began: see lib/quota.lua
 -- pass        The state of the pass in progress, as JSON
 
@@ -92,10 +94,14 @@ local function add_log(meter, root, id)
     Size.add_all(meter, LOG_KEYS, root, suffix)
     Log.numbers(log)
 
+    local without_ids = meter.bytes
+
     for window = math.max(1, log.iw - 1), log.iw do
         Size.add_all(meter, LOG_WINDOW_KEYS, root,
                      suffix .. ':' .. Lib.text(window))
     end
+
+    Size.count_part(meter, 'deduplication', without_ids)
 
     local groups_key, before = root .. ':lg' .. suffix, meter.bytes
     local groups = call('HSCAN', groups_key, '0', 'COUNT', SAMPLED_GROUPS)[2]
@@ -192,7 +198,8 @@ local function step(root, now)
                                      began = now, base = added or '0',
                                      largest = {} }
 
-    meter.bytes = pass.bytes
+    pass.parts = pass.parts or {}
+    meter.bytes, meter.parts = pass.bytes, pass.parts
 
     while KINDS[pass.kind] do
         if not measure_kind(root, KINDS[pass.kind], pass, meter) then
@@ -215,7 +222,10 @@ local function step(root, now)
     call('HSET', key, 'bytes', Lib.text(meter.bytes), 'at', Lib.text(now),
          'took', Lib.text(math.max(0, now - pass.began)), 'base', pass.base,
          'cost', string.format('%.3f', (pass.cost + meter.cost) / 1000),
-         'largest', cjson.encode(pass.largest))
+         'largest', cjson.encode(pass.largest),
+         'lasting', string.format('%.0f %.0f %.0f', now,
+                                  meter.parts.deduplication or 0,
+                                  meter.parts.group_names or 0))
     call('HDEL', key, 'pass')
 
     return true

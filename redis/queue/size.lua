@@ -17,6 +17,7 @@ local FIFO_KEYS = { u = MESSAGE_HASH, g = HASH, e = HASH, d = HASH,
 local SEEK_KEYS = { gp = STREAM }
 local EXIT_KEYS = { sx = HASH, sy = SORTED_SET }
 local WINDOW_KEYS = { { i = HASH }, { c = HASH } }
+local WINDOW_PARTS = { 'deduplication', 'group_names' }
 
 
 -- Adds a queue to a meter.  Reads the fields root, q, gen, fifo, sub and hot of
@@ -31,18 +32,26 @@ function QueueSize.add_queue(meter, queue)
                  queue.sub and generation or id)
 
     if not queue.fifo then
+        local before = meter.bytes
+
         for _, key in ipairs({ Deduplication.hashes(root, queue.q) }) do
             Size.add(meter, HASH, key)
         end
+
+        Size.count_part(meter, 'deduplication', before)
 
         return
     end
 
     for index, window in ipairs(redis.call('HMGET', queue.hot, 'dw', 'cw')) do
+        local before = meter.bytes
+
         for back = 0, window and 1 or -1 do
             Size.add_all(meter, WINDOW_KEYS[index], root,
                          id .. ':' .. Lib.text(window - back))
         end
+
+        Size.count_part(meter, WINDOW_PARTS[index], before)
     end
 end
 

@@ -8,6 +8,7 @@ use warnings;
 
 use Test::More;
 
+use NgxQueues::Messages 'consume_all';
 use NgxQueues::Pubsub;
 use NgxQueues::Queen;
 use NgxQueues::Queue;
@@ -22,6 +23,7 @@ sub http {
     my ($limit) = @_;
 
     return (http => "$credentials queues_project_limit acme/few queues=5; "
+                    . 'queues_project_limit acme/ids memory=256k; '
                     . ($limit ? "queues_project_limit acme/* $limit;" : ''));
 }
 
@@ -31,6 +33,8 @@ location /v1/           { queues_api; }
 location /v1/projects/  { queues_pubsub_api acme; }
 location /api/v1/       { queues_queen_api acme/shop; }
 location /few/api/v1/   { rewrite ^/few(.*) $1 break; queues_queen_api acme/few; }
+location /ids/          { queues_sqs_api acme/ids; }
+location /ids/api/v1/   { rewrite ^/ids(.*) $1 break; queues_queen_api acme/ids; }
 location /hook          { queues_enqueue acme/shop/bulk; }
 END
 
@@ -121,6 +125,7 @@ subtest 'a full project rejects new messages and resources' => sub {
     ok($count >= 30 && $count <= 46, "2 MiB hold $count messages of 50 kB");
 
     rejected(try_send($bulk), 'send');
+    like(try_send($bulk)->{body}, qr/Consume or delete messages/, 'with advice');
     rejected(try_send($bulk, delaySeconds => 1), 'delayed send');
     rejected(try_send($fifo, %first, deduplicationId => 'new'), 'FIFO send');
     rejected(create(shop => 'new'), 'queue');
@@ -199,6 +204,45 @@ subtest 'sends resume' => sub {
     } 1 .. 100;
 
     is($accepted, 100, 'consumed traffic above the limit is never rejected');
+};
+
+subtest 'the error names the records that outlast their messages' => sub {
+    my $groups = queue(project => 'acme/ids', kind => 'fifo');
+    my $plain = queue(project => 'acme/ids', name => 'plain');
+    my $topics = NgxQueues::Pubsub->new($server, project => 'ids');
+    my $advice = join '.*', 'Deduplication records hold [1-9]\d{4,} bytes',
+        'group names or ordering keys hold [1-9]\d{4,}', 'raise the limit';
+    my $serial = 0;
+    my $new_group = sub {
+        my $name = sprintf '%0128d', ++$serial;
+
+        return { body => 'x', groupId => $name, deduplicationId => $name };
+    };
+
+    $topics->topic('topic');
+    $topics->sub('sub', 'topic');
+
+    # Sends succeed until the records alone fill the project.
+    wait_for {
+        my $response = $groups->post('/messages',
+                                     { messages => [map { $new_group->() } 1 .. 10] });
+
+        consume_all($groups);
+        $response->{status} == 429
+            && try_send($plain, body => $large)->{body} =~ /Deduplication/;
+    } 60;
+
+    is($groups->post('/purge', {})->{status}, 202, 'purge');
+    like(try_send($plain, body => $large)->{body}, qr/$advice/, 'Queues');
+    like($sqs->as(path => '/ids/')->call(SendMessage => QueueUrl => 'plain',
+         MessageBody => $large)->{message}, qr/$advice/, 'SQS');
+    like($topics->publish_answer('topic', $large)->{body}, qr/$advice/, 'Pub/Sub');
+    like($client->post('/ids/api/v1/push', { items => [{ queue => 'log',
+         payload => $large }] })->{body}, qr/$advice/, 'Queen');
+
+    $client->delete($groups->path);
+    ok((wait_for { try_send($plain, body => $large)->{status} == 201 }),
+       'deleting the queue frees them');
 };
 
 subtest 'copies count' => sub {

@@ -135,6 +135,17 @@ subtest 'FIFO messages that are not stored are not charged' => sub {
     is(field('added'), $added, 'beyond maxBacklog');
 };
 
+subtest 'deduplication records are named only while the measurement shows them' => sub {
+    my $error = sub { ${ limited('send', 'na', $size, $body) } };
+
+    restart();
+    $r->call('HSET', "$root:u", bytes => 2 * $limit, at => now_ms(), cost => 1000,
+             lasting => now_ms() . ' ' . 2 * $limit . ' 0');
+    like($error->(), qr/Deduplication records hold/, 'by this version');
+    $r->call('HSET', "$root:u", at => now_ms());
+    like($error->(), qr/Consume or delete/, 'not after a pass of an older node');
+};
+
 like(${ $r->call('FCALL', "${lib}_send", 2, $root, "$root:limit:50000:0", 'na',
                  $size, $body) },
      qr/Send less per request/, 'a request that can never fit gets that error');
