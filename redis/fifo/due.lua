@@ -31,9 +31,8 @@ local function bury(c, to, g, entries)
         Context.spend(value and #value or 0)
 
         if value and Fifo.head(value) > c.now - p.ret then
-            local m = FifoDue.moved(p, g, value,
-                                    Reason.dead_letter_reason(p, entries[n].token,
-                                                              entries[n].last))
+            local m = FifoDue.moved(p, g, value, Reason.dead_letter_reason(
+                p, entries[n].token, entries[n].last, #value))
 
             m.origin = concat({ m.origin, p.q, entries[n].count,
                                 Lib.text(c.now) }, ',')

@@ -20,6 +20,7 @@ function Context.reset()
     Context.damaged = false     -- see lib/report.lua
     Context.repaired = false    -- the call has already tried a repair
     Context.limit = false       -- see lib/quota.lua
+    Context.room = false        -- see lib/growth.lua
     Context.receive_mark = ''   -- see queue/sqs_history.lua
 end
 

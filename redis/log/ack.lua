@@ -6,7 +6,7 @@ local LogDead, Ids = require('log.dead'), require('log.ids')
 local Lane, Lease = require('log.lane'), require('log.lease')
 local Log, LogMemory = require('log.log'), require('log.memory')
 local LogQueue, Recover = require('log.queue'), require('log.recover')
-local Lib = require('lib.lib')
+local Growth, Lib = require('lib.growth'), require('lib.lib')
 local call, find = redis.call, string.find
 local rep, sub, concat, max = string.rep, string.sub, table.concat, math.max
 
@@ -14,6 +14,7 @@ local number_of = Convert.number
 
 local RANK = { r = 1, f = 2, d = 3 }
 local ROW_MEMORY = 512      -- bytes of index entries per dead letter
+local ERROR_DROPPED = 'No memory to store the error'
 
 
 -- Reads what is acknowledged of one lane, from args[i] on, for a group of
@@ -199,8 +200,15 @@ local function bury(t, g, a, cur, offset, item, args)
         Recover.lost(t.p.name, 'payload for a dead letter; storing null')
     end
 
-    LogMemory.will_write(t.c, ROW_MEMORY + #m.payload + #why + #m.producer
-                              + #g.name + 2 * #id)
+    local bytes = ROW_MEMORY + #m.payload + #m.producer + #g.name + 2 * #id
+
+    Growth.add_required(t.c.root, bytes, bytes)
+
+    if #why > #ERROR_DROPPED and not Growth.admit_detail(t.c.root, #why) then
+        why = ERROR_DROPPED
+    end
+
+    LogMemory.will_write(t.c, bytes + #why)
     Context.spend(#m.payload)
 
     t.rows = Lib.append(t.rows or {}, {

@@ -3,6 +3,7 @@
 
 local Forward = ...
 local Fifo, Context = require('fifo.fifo'), require('lib.context')
+local Growth = require('lib.growth')
 local Lib, Memory = require('lib.lib'), require('lib.memory')
 local Project, Report = require('lib.project'), require('lib.report')
 local Catalog, Publish = require('pubsub.catalog'), require('pubsub.publish')
@@ -60,24 +61,57 @@ local function time_text(ms)
 end
 
 
+local function has_filter(topic)
+    for _, line in ipairs(topic.fan) do
+        if line.filtered then
+            return true
+        end
+    end
+
+    return false
+end
+
+
+local function source_attribute(name, value)
+    return concat({ '"', PREFIX, name, '":"', value, '"' })
+end
+
+
+-- The attributes that say where a dead letter of size bytes comes from.  Without
+-- memory it gets only its subscription, unless a filter might test the others.
+local function source_attributes(plan, target, id, count, size)
+    local project = string.gsub(match(plan.root, '/([^}]*)}$') or '', '["\\]',
+                                '\\%0')
+    local required = source_attribute('Subscription', sub(plan.name, 9))
+    local all = concat({
+        source_attribute('DeliveryCount', count), required,
+        source_attribute('SubscriptionProject', project),
+        source_attribute('TopicPublishTime', time_text(Lib.sent(id)))
+    }, ',')
+
+    if target.drop then
+        return required
+    end
+
+    required = has_filter(target.topic) and all or required
+    Growth.add_required(plan.root, size, #required)
+
+    return (required == all or Growth.admit_detail(plan.root, #all - #required))
+           and all or required
+end
+
+
 -- A message as it is published as a dead letter, with what tells where it comes
 -- from instead of what may have told that before.
-local function letter(p, id, body, count)
+local function letter(p, to, id, body, count)
     local out = {}
     local _, _, key = Publish.parts_of(body, function(name, value)
         if sub(name, 1, #PREFIX) ~= PREFIX then
             out[#out + 1] = '"' .. name .. '":' .. value
         end
     end)
-    local project = match(p.root, '/([^}]*)}$') or ''
 
-    for _, pair in ipairs({
-        { 'DeliveryCount', count }, { 'Subscription', sub(p.name, 9) },
-        { 'SubscriptionProject', (string.gsub(project, '["\\]', '\\%0')) },
-        { 'TopicPublishTime', time_text(Lib.sent(id)) }
-    }) do
-        out[#out + 1] = concat({ '"', PREFIX, pair[1], '":"', pair[2], '"' })
-    end
+    out[#out + 1] = source_attributes(p, to, id, count, #body)
 
     local data = match(body, '^{("data":"[^"]*")')
     local head = data and '{' .. data .. ',"attributes":'
@@ -151,7 +185,8 @@ function Hooks.forward(p, to, ids, counts, now)
         spend(to, entry and #entry[2][2] or 0)
 
         if entry and Lib.sent(ids[i]) > now - p.ret then
-            list[#list + 1] = letter(p, ids[i], entry[2][2], counts[ids[i]])
+            list[#list + 1] = letter(p, to, ids[i], entry[2][2],
+                                     counts[ids[i]])
         end
 
         if Context.spent() then
@@ -189,7 +224,7 @@ function Hooks.forward_fifo(c, to, g, entries)
         spend(to, length)
 
         if ms > c.now - p.ret then
-            list[#list + 1] = letter(p, Lib.text(ms) .. '-' .. number,
+            list[#list + 1] = letter(p, to, Lib.text(ms) .. '-' .. number,
                                      sub(value, at, at + length - 1),
                                      entries[n].count)
         end

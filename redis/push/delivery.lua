@@ -269,7 +269,7 @@ local function put_off(root, p, run, failure, now)
 
     if has_reason then
         Reason.release_failure(p, run[1].token,
-                               (Receipt.ids_of(concat(dead, ' '))))
+                               Receipt.ids_of(concat(dead, ' ')), failure)
     end
 end
 

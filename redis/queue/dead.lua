@@ -78,8 +78,9 @@ end
 -- Moves messages of a standard queue, none of which is in a batch, to another:
 -- one at least, and more unless the call has done enough; what outlived its
 -- retention is removed.
--- way is which way they go (redis/queue/totals.lua).  For dead letters, note(id)
--- returns the origin's suffix, the reason and whether SQS received it last.
+-- way is which way they go (redis/queue/totals.lua).  For dead letters,
+-- note(id, size) returns the origin's suffix, the reason and whether SQS
+-- received it last.
 -- Returns how many ids it came through, and how many messages it moved.
 function Dead.move(p, to, ids, now, way, note)
     local n, moved, removed = 0, 0, 0
@@ -99,7 +100,7 @@ function Dead.move(p, to, ids, now, way, note)
             local suffix, reason, via_sqs = '', nil, false
 
             if note then
-                suffix, reason, via_sqs = note(id)
+                suffix, reason, via_sqs = note(id, Dead.entry_size(entry))
             end
 
             local new_id = Send.put(to, entry[2][2],
@@ -147,11 +148,11 @@ function Dead.bury(p, to, ids, now)
     if p.sub then
         n = Hooks.forward(p, to, ids, counts, now)
     else
-        n = Dead.move(p, to, ids, now, 'dl', function(id)
+        n = Dead.move(p, to, ids, now, 'dl', function(id, size)
             local token, received = match(state_of[id], '^([^:]*).-(%d+)$')
 
             return concat({ '', p.q, counts[id], Lib.text(now) }, ','),
-                   Reason.dead_letter_reason(p, token, received),
+                   Reason.dead_letter_reason(p, token, received, size),
                    History.is_marked(received)
         end)
     end

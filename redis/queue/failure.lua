@@ -2,17 +2,11 @@
 
 local Failure = ...
 local FifoSend, Context = require('fifo.send'), require('lib.context')
-local Memory, Quota = require('lib.memory'), require('lib.quota')
+local Growth = require('lib.growth')
 local Report, Dead = require('lib.report'), require('queue.dead')
 local Reason, Receipt = require('queue.reason'), require('queue.receipt')
 
 local STALE, DONE, NO_DEAD_LETTER_QUEUE = '0', '1', '2'
-
-
-local function has_room(root, bytes)
-    return Memory.free_memory(1, true) > 0
-           and not (Context.limit and Quota.admit(root, bytes))
-end
 
 
 -- Completes the leases for Receipt.move_run().  Returns the bytes of their
@@ -90,7 +84,7 @@ function Failure.report_failure(root, args)
     Receipt.check_runs(root, runs)
 
     local results, now = Receipt.all_stale(total), Context.now()
-    local keeps_reasons = bytes == 0 or has_room(root, bytes)
+    local keeps_reasons = bytes == 0 or Growth.take_room(root, bytes)
 
     for _, run in ipairs(runs) do
         for _, lease in ipairs(run) do

@@ -8,7 +8,7 @@
 --     !text        the worker dead-lettered it, and its handle is stale
 
 local Reason = ...
-local Keys = require('queue.keys')
+local Growth, Keys = require('lib.growth'), require('queue.keys')
 local call, try, byte, find = redis.call, redis.pcall, string.byte, string.find
 local format, match, sub = string.format, string.match, string.sub
 local concat, floor = table.concat, math.floor
@@ -17,8 +17,10 @@ local MEMBER = '"ezgh.deadLetterReason":"'
 local TIMED_OUT = 'visibility_timeout: The visibility timeout expired '
                   .. 'before the message was acknowledged.'
 local UNKNOWN = 'worker: No reason was recorded.'
+local ORIGIN_BYTES = 64             -- of a dead letter: see queue/dead.lua
 local MARK = 33                     -- "!"
 local KEEP = 86400                  -- seconds
+local KEY_OVERHEAD = 160            -- bytes of an expiring key, without its value
 
 -- Delivery records use these separators.  Escaped text has no control bytes.
 local PACKED = { [':'] = '\1', [','] = '\2', [';'] = '\3' }
@@ -91,15 +93,25 @@ function Reason.record_failure(plan, token, failure)
 end
 
 
--- Deletes the failure if none of these messages is left in the queue.
-function Reason.release_failure(plan, token, ids)
+local function has_any(plan, ids)
     for _, id in ipairs(ids) do
         if call('HEXISTS', plan.fifo and plan.u or plan.d, id) == 1 then
-            return
+            return true
         end
     end
 
-    call('UNLINK', failure_key(plan, token))
+    return false
+end
+
+
+-- Deletes the failure, unless one of these messages is left in the queue and
+-- there is memory to keep it.
+function Reason.release_failure(plan, token, ids, failure)
+    if not (has_any(plan, ids)
+            and Growth.admit_detail(plan.root, KEY_OVERHEAD + #failure))
+    then
+        call('UNLINK', failure_key(plan, token))
+    end
 end
 
 
@@ -110,8 +122,7 @@ local function read_string(...)
 end
 
 
--- The reason for a message with this token field and last receive time (ms).
-function Reason.dead_letter_reason(plan, token, received)
+local function find_reason(plan, token, received)
     local reported = match(token, '!(.*)')
 
     if reported then
@@ -136,6 +147,23 @@ function Reason.dead_letter_reason(plan, token, received)
     end
 
     return TIMED_OUT
+end
+
+
+-- Accounts for a message of size bytes that becomes a dead letter, and returns
+-- its reason, or nil if there is no memory for it.  token is its token field,
+-- and received its last receive time (ms).
+function Reason.dead_letter_reason(plan, token, received, size)
+    local reason = find_reason(plan, token, received)
+
+    Growth.add_required(plan.root, size, ORIGIN_BYTES)
+
+    -- A worker's reason is already stored, and only moves.
+    if reason ~= UNKNOWN and find(token, '!', 1, true)
+        or Growth.admit_detail(plan.root, #MEMBER + #reason)
+    then
+        return reason
+    end
 end
 
 

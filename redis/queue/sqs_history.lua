@@ -7,6 +7,7 @@
 
 local History = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
+local Growth = require('lib.growth')
 local Keys, Limits = require('queue.keys'), require('queue.limits')
 local call_with, call, try = Lib.call_with, redis.call, redis.pcall
 local byte, find, concat = string.byte, string.find, table.concat
@@ -16,6 +17,7 @@ History.MARK = '0'
 local DEAD_LETTER_LIFETIME = Limits.HOLD
 local DELETED_LIFETIME = 300000     -- ms; short, because retries are common
 local EXIT_CAP = 5000
+local EXIT_BYTES = 256              -- of a record and its deadline
 
 
 function History.is_marked(time)
@@ -76,8 +78,10 @@ end
 
 -- entry_id is the dead letter's stream id; FIFO queues need none.
 function History.record_dead_letter(queue, id, target, entry_id)
-    record_exit(target, exit_name(queue, id),
-                concat({ target.gen, entry_id }, ' '), DEAD_LETTER_LIFETIME)
+    if Growth.admit_detail(queue.root, EXIT_BYTES) then
+        record_exit(target, exit_name(queue, id),
+                    concat({ target.gen, entry_id }, ' '), DEAD_LETTER_LIFETIME)
+    end
 end
 
 

@@ -26,6 +26,7 @@ our @EXPORT = qw($r $lib $root $clock f named members hints uuid new_queue creat
 
 our ($r, $lib, $clock);         # the connection, the library's name, the clock
 our $root = 'ngxq:{acme/shop}';
+our $limit;                     # if set, f() declares this memory limit
 my $members = 'ngxq:{push}';
 
 my ($redis, $sub);
@@ -65,9 +66,10 @@ sub start {
 
 sub f {
     my $name = shift;
+    my @keys = ($root, $limit ? "$root:limit:$limit:0" : ());
 
     return NgxQueues::Manifest::checked($name,
-        $r->call('FCALL', "${lib}_$name", 1, $root, @_));
+        $r->call('FCALL', "${lib}_$name", scalar @keys, @keys, @_));
 }
 
 # Like f(), but returns the reply by the column names of redis/functions.lua.
