@@ -146,7 +146,12 @@ for my $how (qw/reload kill_worker/) {
     $s->send('x');
     $s->wait($before + 1);
     $how eq 'reload' ? $server->reload(drained => 30) : $server->kill_worker;
+
+    # The new worker's timer would not follow the clock. A resume makes it claim.
+
+    $s->pause;
     $p->advance(60 + 30);
+    $s->resume;
     ok($s->done(60), "$how: the message is delivered again");
 }
 

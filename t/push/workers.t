@@ -209,11 +209,12 @@ sub missing {
 
 sub left { grep { $_->counts ne '0 0 0' } @s }
 
-# When live deliveries have ended, only those of killed workers are in flight.
+# No worker runs while the clock jumps: its timers would not follow, and its
+# lease would expire, so that its deliveries would no longer count.
 
-wait_for { !grep { $_->counts !~ /^0 / || $_->open } @s };
-sleep_idle(0.1);
+ok($p->server->quit(20), 'the last node ends');
 $p->advance(5 + 30);
+$p->server->start;
 ok(wait_for(sub { !left() }), 'all is acknowledged')
     or diag(map { $_->path . ': ' . $_->counts . "\n" } left());
 is(join(' ', missing()), '', 'nothing is lost');
