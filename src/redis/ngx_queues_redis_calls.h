@@ -21,6 +21,10 @@ typedef struct {
     ngx_queue_t                  held;      /* whose replies have come */
     ngx_event_t                  close;     /* posted: WAIT is to follow */
     ngx_uint_t                   waiting;   /* for WAIT's reply */
+
+    ngx_uint_t                   role;      /* ROLE follows WAIT */
+    ngx_queues_redis_result_e    rc;        /* of WAIT */
+    ngx_uint_t                   acks;
 } ngx_queues_redis_round_t;
 
 

@@ -30,7 +30,6 @@ struct ngx_queues_redis_durability_s {
 
     /* The slot map lists this many replicas of the shard. */
     void        (*announce)(ngx_queues_redis_shard_t *shard, ngx_uint_t count);
-    void        (*survey)(ngx_queues_redis_link_t *l);
 
     /*
      * NGX_OK: the call may be sent.  NGX_AGAIN: it is held, and will be routed
@@ -39,12 +38,15 @@ struct ngx_queues_redis_durability_s {
     ngx_int_t   (*admit)(ngx_queues_redis_shard_t *shard,
                     ngx_queues_redis_command_t *cmd);
 
-    /* The number of replicas for the next WAIT. */
-    ngx_uint_t  (*replicas)(ngx_queues_redis_shard_t *shard);
+    /* The number of replicas for the next WAIT, and whether ROLE follows it. */
+    ngx_uint_t  (*replicas)(ngx_queues_redis_shard_t *shard, ngx_uint_t *role);
 
-    /* Whether the reply to that WAIT confirms its sends. */
-    ngx_uint_t  (*confirm)(ngx_queues_redis_shard_t *shard,
-                    ngx_queues_redis_reply_t *reply);
+    /*
+     * Judges their replies.  NGX_OK: the sends are confirmed.  NGX_AGAIN: send
+     * another WAIT.  Otherwise NGX_DECLINED.
+     */
+    ngx_int_t   (*confirm)(ngx_queues_redis_shard_t *shard, ngx_uint_t acks,
+                    ngx_queues_redis_reply_t *role);
 
     /* Replaces ngx_queues_redis_link_send() for a call that stores messages. */
     void        (*send)(ngx_queues_redis_link_t *l,

@@ -18,6 +18,10 @@ static ngx_int_t ngx_queues_redis_round_mark(ngx_queues_redis_link_t *l);
 static void ngx_queues_redis_round_close_handler(ngx_event_t *ev);
 static void ngx_queues_redis_round_done(void *data,
     ngx_queues_redis_result_e rc, ngx_queues_redis_reply_t *reply);
+static void ngx_queues_redis_round_role_done(void *data,
+    ngx_queues_redis_result_e rc, ngx_queues_redis_reply_t *reply);
+static void ngx_queues_redis_round_end(ngx_queues_redis_calls_t *calls,
+    ngx_queues_redis_reply_t *role);
 static void ngx_queues_redis_round_answer(ngx_queues_redis_calls_t *calls,
     ngx_queues_redis_result_e rc);
 
@@ -64,11 +68,14 @@ ngx_queues_redis_round_close_handler(ngx_event_t *ev)
     ngx_queues_redis_calls_t    *calls;
     ngx_queues_redis_command_t  *cmd;
 
+    static ngx_str_t  role = ngx_string("ROLE");
+
     calls = ev->data;
     l = calls->link;
     conf = l->conf;
 
-    wanted = ngx_queues_redis_map.durability->replicas(l->shard);
+    wanted = ngx_queues_redis_map.durability->replicas(l->shard,
+                                                       &calls->round.role);
 
     ngx_str_set(&args[0], "WAIT");
 
@@ -100,8 +107,19 @@ ngx_queues_redis_round_close_handler(ngx_event_t *ev)
     ngx_queues_redis_deadline_add(cmd, ngx_current_msec);
 
     calls->round.waiting = 1;
+    calls->round.rc = NGX_QUEUES_REDIS_LOST;
 
     ngx_queues_redis_link_send(l, cmd);
+
+    /* WAIT gives the number of replicas that have the sends, but not which */
+
+    if (calls->round.role
+        && ngx_queues_redis_link_query(l, &role, 1,
+                                       ngx_queues_redis_round_role_done)
+           == NGX_ERROR)
+    {
+        ngx_queues_redis_link_drop(l, "no memory");
+    }
 }
 
 
@@ -157,10 +175,55 @@ ngx_queues_redis_round_done(void *data, ngx_queues_redis_result_e rc,
         return;
     }
 
-    if (rc == NGX_QUEUES_REDIS_OK
-        && !ngx_queues_redis_map.durability->confirm(l->shard, reply))
+    calls->round.rc = rc;
+    calls->round.acks = 0;
+
+    if (rc == NGX_QUEUES_REDIS_OK && reply->type == NGX_QUEUES_REDIS_INTEGER
+        && reply->integer > 0)
     {
-        rc = NGX_QUEUES_REDIS_REPLICAS;
+        calls->round.acks = (ngx_uint_t) reply->integer;
+    }
+
+    if (!calls->round.role) {
+        ngx_queues_redis_round_end(calls, NULL);
+    }
+}
+
+
+static void
+ngx_queues_redis_round_role_done(void *data, ngx_queues_redis_result_e rc,
+    ngx_queues_redis_reply_t *reply)
+{
+    ngx_queues_redis_link_t *l = data;
+
+    /* without a reply, the round ends with the connection */
+
+    if (reply) {
+        ngx_queues_redis_round_end(l->data, reply);
+    }
+}
+
+
+static void
+ngx_queues_redis_round_end(ngx_queues_redis_calls_t *calls,
+    ngx_queues_redis_reply_t *role)
+{
+    ngx_int_t                  confirmed;
+    ngx_queues_redis_result_e  rc;
+
+    rc = calls->round.rc;
+
+    if (rc == NGX_QUEUES_REDIS_OK) {
+        confirmed = ngx_queues_redis_map.durability->confirm(calls->link->shard,
+                                                      calls->round.acks, role);
+        if (confirmed == NGX_AGAIN) {
+            ngx_post_event(&calls->round.close, &ngx_posted_events);
+            return;
+        }
+
+        if (confirmed != NGX_OK) {
+            rc = NGX_QUEUES_REDIS_REPLICAS;
+        }
     }
 
     calls->round.waiting = 0;

@@ -142,8 +142,6 @@ ngx_queues_redis_sentinel_done(void *data, ngx_queues_redis_result_e rc,
         return;
     }
 
-    ngx_queues_redis_map.durability->survey(l);
-
     if (ngx_queues_redis_sentinel.events == NULL) {
         events = ngx_queues_redis_link_create(l->conf, l->node,
                                               &ngx_queues_redis_sentinel_role);

@@ -58,6 +58,7 @@ typedef struct {
 typedef struct {
     ngx_shmtx_t            *mutex;
     uint64_t                node;       /* random, for the keys */
+    uint32_t                doubted;    /* a primary that may be replaced */
     ngx_atomic_t            nelts;
     ngx_queues_stat_mark_t  elts[NGX_QUEUES_STAT_MARKS];
 } ngx_queues_stat_marks_t;

@@ -285,7 +285,9 @@ ngx_queues_redis_risks_replicas(ngx_queues_redis_shard_t *shard,
 
     /* without fencing, "all" cannot stop counting a replica */
 
-    needed = shard->fence->off ? shard->fence->replicas.wanted : conf->replicas;
+    needed = shard->fence->verdict.replicas.replaceable
+             ? ngx_queues_redis_verdict_wanted(&shard->fence->verdict)
+             : conf->replicas;
 
     ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_FEW_REPLICAS,
                                  needed && online <= needed,

@@ -11,7 +11,7 @@ ngx_queues_redis_durability_init(ngx_queues_conf_redis_t *conf)
 {
     ngx_queues_redis_loss_init(conf);
 
-    return ngx_queues_redis_witness_init(conf);
+    return ngx_queues_redis_witness_init(conf, ngx_queues_redis_fence_update);
 }
 
 
@@ -35,11 +35,10 @@ const ngx_queues_redis_durability_t  ngx_queues_redis_durability = {
     .close = ngx_queues_redis_fence_close,
     .connected = ngx_queues_redis_fence_connected,
     .lost = ngx_queues_redis_loss_disconnected,
-    .announce = ngx_queues_redis_replicas_announce,
-    .survey = ngx_queues_redis_witness_survey,
+    .announce = ngx_queues_redis_fence_announce,
     .admit = ngx_queues_redis_fence_admit,
-    .replicas = ngx_queues_redis_replicas_await,
-    .confirm = ngx_queues_redis_replicas_suffice,
+    .replicas = ngx_queues_redis_fence_replicas,
+    .confirm = ngx_queues_redis_fence_confirm,
     .send = ngx_queues_redis_loss_send,
     .answered = ngx_queues_redis_loss_answered
 };

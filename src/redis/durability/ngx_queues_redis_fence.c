@@ -1,31 +1,15 @@
 
-/*
- * Stops the calls to a primary that may have been replaced.  A shard serves on
- * a lease, which two kinds of evidence renew: every known replica follows the
- * primary, so none was promoted; or the witnesses confirm the primary.  A new
- * shard has no lease, so a reload does not lift the fence.
- */
-
 #include "ngx_queues_redis_fence.h"
 #include "../ngx_queues_redis_error.h"
 #include "../ngx_queues_redis_text.h"
+#include "../../stat/ngx_queues_stat_marks.h"
 
 
-/* all in ms */
+/* Replicas report once a second, and INFO truncates the lag to seconds. */
+#define NGX_QUEUES_REDIS_SILENT_LAG  3          /* s */
 
-#define NGX_QUEUES_REDIS_LEASE         5000
-
-/* sentinels ping once a second */
-#define NGX_QUEUES_REDIS_EVIDENCE_AGE  2500
-
-/* time for the witnesses to reply before the fence closes */
-#define NGX_QUEUES_REDIS_HEARING       2000
-
-/* how long a new shard holds sends that a dead replica would fail */
-#define NGX_QUEUES_REDIS_START_HOLD    4000
-
-#define NGX_QUEUES_REDIS_SLOW_POLL     500
-#define NGX_QUEUES_REDIS_FAST_POLL     200
+#define NGX_QUEUES_REDIS_SLOW_POLL   500        /* ms */
+#define NGX_QUEUES_REDIS_FAST_POLL   200
 
 
 static void ngx_queues_redis_fence_timer_handler(ngx_event_t *ev);
@@ -34,15 +18,15 @@ static void ngx_queues_redis_fence_info_done(void *data,
     ngx_queues_redis_result_e rc, ngx_queues_redis_reply_t *reply);
 static void ngx_queues_redis_fence_role_done(void *data,
     ngx_queues_redis_result_e rc, ngx_queues_redis_reply_t *reply);
-static ngx_uint_t ngx_queues_redis_fence_informed(
-    ngx_queues_redis_shard_t *shard);
-static ngx_uint_t ngx_queues_redis_fence_needs_sentinels(
-    ngx_queues_redis_shard_t *shard);
-static void ngx_queues_redis_fence_check_off(ngx_queues_redis_shard_t *shard);
-static void ngx_queues_redis_fence_renew(ngx_queues_redis_shard_t *shard);
-static void ngx_queues_redis_fence_decide(ngx_queues_redis_shard_t *shard);
-static ngx_uint_t ngx_queues_redis_fence_holds_sends(
-    ngx_queues_redis_shard_t *shard);
+static void ngx_queues_redis_fence_parse_info(ngx_str_t *info,
+    ngx_queues_redis_listing_t *listing);
+static ngx_int_t ngx_queues_redis_fence_parse_role(
+    ngx_queues_redis_verdict_t *verdict, ngx_queues_redis_reply_t *reply,
+    ngx_queues_redis_listing_t *listing);
+static uint32_t ngx_queues_redis_fence_address(ngx_str_t *host,
+    ngx_uint_t port);
+static void ngx_queues_redis_fence_log_calls(ngx_queues_redis_shard_t *shard);
+static void ngx_queues_redis_fence_log_sends(ngx_queues_redis_shard_t *shard);
 
 
 ngx_int_t
@@ -61,18 +45,19 @@ ngx_queues_redis_fence_open(ngx_queues_redis_shard_t *shard)
     shard->fence = fence;
 
     ngx_queue_init(&fence->held);
+    ngx_queues_redis_verdict_init(&fence->verdict, conf, ngx_current_msec);
 
-    shard->fence->replicas.wanted = conf->replicas;
-
-    if (!ngx_queues_redis_mode_is(STANDALONE)) {
-        fence->state = NGX_QUEUES_REDIS_FENCE_PENDING;
-
-    } else if (!conf->replicas_all) {
+    if (ngx_queues_redis_mode_is(STANDALONE) && !conf->replicas_all) {
         return NGX_OK;
     }
 
-    fence->starting = conf->replicas_all;
-    fence->lease = ngx_current_msec;
+    /* an earlier worker may have known a replica that no one reports now */
+
+    fence->verdict.distrusted =
+        ngx_queues_redis_mode_is(SENTINEL)
+        && ngx_queues_stat_marks->doubted
+           == ngx_queues_redis_fence_address(&shard->node->host,
+                                             shard->node->port);
 
     ngx_queues_net_event_init(&fence->timer,
                               ngx_queues_redis_fence_timer_handler, shard,
@@ -93,7 +78,7 @@ ngx_queues_redis_fence_close(ngx_queues_redis_shard_t *shard)
 
     ngx_queues_net_event_cancel(&shard->fence->timer);
 
-    ngx_queues_redis_witness_stop();
+    ngx_queues_redis_witness_reset();
 
     ngx_queues_redis_route_moved(shard, &shard->fence->held);
     ngx_queues_redis_calls_fail(&shard->fence->held, NGX_QUEUES_REDIS_DOWN);
@@ -104,9 +89,18 @@ void
 ngx_queues_redis_fence_connected(ngx_queues_redis_shard_t *shard)
 {
     if (shard->fence->timer.timer_set) {
-        shard->fence->replicas.observed = 0;
+        shard->fence->verdict.replicas.observed = 0;
         ngx_queues_redis_fence_ask(shard);
+        ngx_queues_redis_witness_poll();
     }
+}
+
+
+void
+ngx_queues_redis_fence_announce(ngx_queues_redis_shard_t *shard,
+    ngx_uint_t count)
+{
+    shard->fence->mapped = count;
 }
 
 
@@ -114,17 +108,21 @@ ngx_int_t
 ngx_queues_redis_fence_admit(ngx_queues_redis_shard_t *shard,
     ngx_queues_redis_command_t *cmd)
 {
+    ngx_queues_redis_gate_e    gate;
     ngx_queues_redis_fence_t  *fence;
 
     fence = shard->fence;
+    gate = fence->verdict.calls;
 
-    if (fence->state == NGX_QUEUES_REDIS_FENCE_OPEN
-        && !(fence->starting && cmd->durable))
-    {
+    if (cmd->durable) {
+        gate = ngx_max(gate, fence->verdict.sends);
+    }
+
+    if (gate == NGX_QUEUES_REDIS_GATE_OPEN) {
         return NGX_OK;
     }
 
-    if (fence->state == NGX_QUEUES_REDIS_FENCE_CLOSED || fence->busy
+    if (gate == NGX_QUEUES_REDIS_GATE_CLOSED || fence->busy
         || (shard->commands.link->state == NGX_QUEUES_REDIS_LINK_IDLE
             && !ngx_queues_redis_hold_on(&shard->commands)))
     {
@@ -137,33 +135,74 @@ ngx_queues_redis_fence_admit(ngx_queues_redis_shard_t *shard,
 }
 
 
+ngx_uint_t
+ngx_queues_redis_fence_replicas(ngx_queues_redis_shard_t *shard,
+    ngx_uint_t *role)
+{
+    ngx_queues_redis_verdict_t  *verdict;
+
+    verdict = &shard->fence->verdict;
+    verdict->awaited = ngx_queues_redis_verdict_wanted(verdict);
+
+    *role = verdict->conf->replicas_all && !verdict->no_role;
+
+    return verdict->awaited;
+}
+
+
+ngx_int_t
+ngx_queues_redis_fence_confirm(ngx_queues_redis_shard_t *shard, ngx_uint_t acks,
+    ngx_queues_redis_reply_t *role)
+{
+    ngx_queues_redis_listing_t   listing, *listed;
+    ngx_queues_redis_verdict_t  *verdict;
+
+    verdict = &shard->fence->verdict;
+    listed = NULL;
+
+    if (role) {
+        if (ngx_queues_redis_fence_parse_role(verdict, role, &listing)
+            == NGX_OK)
+        {
+            listed = &listing;
+
+        } else if (!verdict->no_role) {
+            return NGX_DECLINED;
+        }
+    }
+
+    return ngx_queues_redis_verdict_confirm(verdict, acks, listed,
+                                            ngx_current_msec);
+}
+
+
 static void
 ngx_queues_redis_fence_timer_handler(ngx_event_t *ev)
 {
     ngx_queues_redis_shard_t *shard = ev->data;
 
-    ngx_uint_t  urgent;
+    ngx_uint_t                   urgent;
+    ngx_queues_redis_census_t    census;
+    ngx_queues_redis_verdict_t  *verdict;
 
-    urgent = shard->fence->state == NGX_QUEUES_REDIS_FENCE_PENDING
-             || shard->fence->starting
-             || (!shard->fence->off && ngx_queues_redis_replicas_short(shard));
+    verdict = &shard->fence->verdict;
+    census = ngx_queues_redis_replicas_census(&verdict->replicas);
+
+    urgent = verdict->calls == NGX_QUEUES_REDIS_GATE_PENDING
+             || verdict->sends == NGX_QUEUES_REDIS_GATE_PENDING
+             || (verdict->conf->replicas_all && !verdict->replicas.replaceable
+                 && census.confirming < census.counted);
 
     ngx_add_timer(ev, urgent ? NGX_QUEUES_REDIS_FAST_POLL
                              : NGX_QUEUES_REDIS_SLOW_POLL);
 
     ngx_queues_redis_fence_ask(shard);
     ngx_queues_redis_fence_update(shard);
-
-    if (ngx_queues_redis_fence_needs_sentinels(shard)) {
-        ngx_queues_redis_witness_poll();
-
-    } else {
-        ngx_queues_redis_witness_stop();
-    }
+    ngx_queues_redis_witness_poll();
 }
 
 
-/* Without INFO, ROLE still counts the replicas, but not their silence. */
+/* Without INFO, ROLE still lists the replicas, but not their silence. */
 
 static void
 ngx_queues_redis_fence_ask(ngx_queues_redis_shard_t *shard)
@@ -184,11 +223,11 @@ ngx_queues_redis_fence_ask(ngx_queues_redis_shard_t *shard)
         return;
     }
 
-    if (!fence->no_info) {
+    if (!fence->verdict.no_info) {
         rc = ngx_queues_redis_link_query(l, info, 2,
                                          ngx_queues_redis_fence_info_done);
 
-    } else if (l->conf->replicas_all && !fence->no_role) {
+    } else if (l->conf->replicas_all && !fence->verdict.no_role) {
         rc = ngx_queues_redis_link_query(l, &role, 1,
                                          ngx_queues_redis_fence_role_done);
 
@@ -207,8 +246,9 @@ ngx_queues_redis_fence_info_done(void *data, ngx_queues_redis_result_e rc,
 {
     ngx_queues_redis_link_t *l = data;
 
-    ngx_str_t                  role;
-    ngx_queues_redis_fence_t  *fence;
+    ngx_str_t                    role;
+    ngx_queues_redis_fence_t    *fence;
+    ngx_queues_redis_listing_t   listing;
 
     fence = l->shard->fence;
 
@@ -222,19 +262,18 @@ ngx_queues_redis_fence_info_done(void *data, ngx_queues_redis_result_e rc,
     if (reply->type == NGX_QUEUES_REDIS_STRING) {
         role = ngx_queues_redis_text_field(&reply->str, "\nrole:", CR);
 
-        if (!ngx_queues_text_is(&role, "slave")) {
-            ngx_queues_redis_replicas_observe(l->shard, &reply->str,
-                                              fence->asked);
+        if (ngx_queues_text_is(&role, "slave")) {
+            ngx_queues_redis_verdict_demoted(&fence->verdict, fence->asked);
 
-        } else if (fence->state != NGX_QUEUES_REDIS_FENCE_CLOSED) {
-
-            /* a replica's own errors lead the calls to the primary */
-
-            fence->lease = fence->asked + NGX_QUEUES_REDIS_LEASE;
+        } else {
+            ngx_queues_redis_fence_parse_info(&reply->str, &listing);
+            ngx_queues_redis_replicas_observe(&fence->verdict.replicas,
+                                              &listing, fence->asked,
+                                              ngx_current_msec);
         }
 
     } else if (ngx_queues_redis_error_unavailable(&reply->str)) {
-        fence->no_info = 1;
+        fence->verdict.no_info = 1;
         ngx_queues_redis_fence_ask(l->shard);
 
     } else {
@@ -242,12 +281,6 @@ ngx_queues_redis_fence_info_done(void *data, ngx_queues_redis_result_e rc,
     }
 
     ngx_queues_redis_fence_update(l->shard);
-
-    if (fence->state == NGX_QUEUES_REDIS_FENCE_PENDING
-        && ngx_queues_redis_fence_needs_sentinels(l->shard))
-    {
-        ngx_queues_redis_witness_poll();
-    }
 }
 
 
@@ -257,228 +290,209 @@ ngx_queues_redis_fence_role_done(void *data, ngx_queues_redis_result_e rc,
 {
     ngx_queues_redis_link_t *l = data;
 
-    l->shard->fence->asking = 0;
+    ngx_queues_redis_fence_t    *fence;
+    ngx_queues_redis_listing_t   listing;
+
+    fence = l->shard->fence;
+    fence->asking = 0;
 
     if (reply == NULL) {
         return;
     }
 
-    /* "master", the offset, the replicas */
-
-    if (reply->nelts == 3) {
-        ngx_queues_redis_replicas_raise(l->shard, reply->elts[2].nelts);
-        l->shard->fence->replicas.observed = 1;
-
-    } else if (reply->type == NGX_QUEUES_REDIS_ERROR) {
-        l->shard->fence->no_role =
-                              ngx_queues_redis_error_unavailable(&reply->str);
+    if (ngx_queues_redis_fence_parse_role(&fence->verdict, reply, &listing)
+        == NGX_OK)
+    {
+        ngx_queues_redis_replicas_observe(&fence->verdict.replicas, &listing,
+                                          fence->asked, ngx_current_msec);
     }
 
     ngx_queues_redis_fence_update(l->shard);
 }
 
 
+/* slave0:ip=10.0.0.2,port=6379,state=online,offset=1400,lag=0 */
+
+static void
+ngx_queues_redis_fence_parse_info(ngx_str_t *info,
+    ngx_queues_redis_listing_t *listing)
+{
+    ngx_str_t                   rest, line, state, host;
+    ngx_queues_redis_listed_t  *listed;
+
+    listing->offset = ngx_queues_redis_text_number(info,
+                                                   "\nmaster_repl_offset:", CR);
+    listing->nelts = 0;
+
+    rest = *info;
+
+    while (listing->nelts < NGX_QUEUES_REDIS_MAX_REPLICAS
+           && ngx_queues_base_word(&rest, LF, &line) == NGX_OK)
+    {
+        state = ngx_queues_redis_text_field(&line, ",state=", ',');
+
+        if (!ngx_queues_text_is(&state, "online")) {
+            continue;
+        }
+
+        listed = &listing->elts[listing->nelts++];
+        host = ngx_queues_redis_text_field(&line, ":ip=", ',');
+
+        listed->address = ngx_queues_redis_fence_address(&host,
+                            ngx_queues_redis_text_number(&line, ",port=", ','));
+        listed->offset = ngx_queues_redis_text_number(&line, ",offset=", ',');
+        listed->silent = ngx_queues_redis_text_number(&line, ",lag=", CR)
+                         >= NGX_QUEUES_REDIS_SILENT_LAG;
+    }
+}
+
+
+/* "master", the offset, the replicas; a replica is host, port and offset */
+
+static ngx_int_t
+ngx_queues_redis_fence_parse_role(ngx_queues_redis_verdict_t *verdict,
+    ngx_queues_redis_reply_t *reply, ngx_queues_redis_listing_t *listing)
+{
+    ngx_uint_t                  i;
+    ngx_queues_redis_reply_t   *fields;
+    ngx_queues_redis_listed_t  *listed;
+
+    if (reply->type == NGX_QUEUES_REDIS_ERROR) {
+        verdict->no_role = ngx_queues_redis_error_unavailable(&reply->str);
+        return NGX_DECLINED;
+    }
+
+    if (reply->nelts != 3) {
+        return NGX_DECLINED;
+    }
+
+    listing->offset = reply->elts[1].integer;
+    listing->nelts = ngx_min(reply->elts[2].nelts,
+                             NGX_QUEUES_REDIS_MAX_REPLICAS);
+
+    for (i = 0; i < listing->nelts; i++) {
+        if (reply->elts[2].elts[i].nelts < 3) {
+            return NGX_DECLINED;
+        }
+
+        fields = reply->elts[2].elts[i].elts;
+        listed = &listing->elts[i];
+
+        listed->address = ngx_queues_redis_fence_address(&fields[0].str,
+                               ngx_atoi(fields[1].str.data, fields[1].str.len));
+        listed->offset = ngx_atoof(fields[2].str.data, fields[2].str.len);
+        listed->silent = 0;
+    }
+
+    return NGX_OK;
+}
+
+
+static uint32_t
+ngx_queues_redis_fence_address(ngx_str_t *host, ngx_uint_t port)
+{
+    return ngx_murmur_hash2(host->data, host->len) + (uint32_t) port;
+}
+
+
 void
 ngx_queues_redis_fence_update(ngx_queues_redis_shard_t *shard)
 {
-    ngx_queue_t                held;
-    ngx_queues_redis_fence_t  *fence;
+    ngx_uint_t                   wanted, paused;
+    ngx_array_t                 *testimonies;
+    ngx_queue_t                  held;
+    ngx_queues_redis_verdict_t  *verdict;
 
-    fence = shard->fence;
-
-    /* a worker that was stalled has had no chance to ask the witnesses */
-
-    if (ngx_current_msec - fence->updated > NGX_QUEUES_REDIS_HEARING) {
-        fence->doubted = ngx_current_msec;
+    testimonies = ngx_queues_redis_witness_testimonies(shard);
+    if (testimonies == NULL) {
+        return;
     }
 
-    fence->updated = ngx_current_msec;
+    verdict = &shard->fence->verdict;
+    wanted = ngx_queues_redis_verdict_wanted(verdict);
+    paused = (verdict->sends == NGX_QUEUES_REDIS_GATE_CLOSED);
 
-    ngx_queues_redis_fence_check_off(shard);
+    ngx_queues_redis_verdict_update(verdict, testimonies->elts,
+                                    testimonies->nelts, ngx_current_msec);
 
-    if (!ngx_queues_redis_fence_informed(shard)) {
-        fence->started = ngx_current_msec;
-
-    } else if (!fence->off) {
-        ngx_queues_redis_replicas_release(shard);
-        ngx_queues_redis_fence_renew(shard);
+    if (ngx_queues_redis_mode_is(SENTINEL)) {
+        ngx_queues_stat_marks->doubted =
+            (verdict->doubt || verdict->distrusted) && !verdict->off
+            ? ngx_queues_redis_fence_address(&shard->node->host,
+                                             shard->node->port)
+            : 0;
     }
 
-    ngx_queues_redis_fence_decide(shard);
+    if (ngx_queues_redis_verdict_wanted(verdict) < wanted) {
+        ngx_log_error(NGX_LOG_WARN, ngx_cycle->log, 0,
+                      "sends no longer wait for a failed replica of Redis "
+                      "primary %V: %ui of %ui are in sync",
+                      &shard->node->address,
+                      ngx_queues_redis_replicas_census(&verdict->replicas)
+                          .confirming,
+                      wanted);
+    }
 
-    shard->fenced = (fence->state == NGX_QUEUES_REDIS_FENCE_CLOSED);
+    if (shard->fenced != (verdict->calls == NGX_QUEUES_REDIS_GATE_CLOSED)) {
+        shard->fenced = !shard->fenced;
+        ngx_queues_redis_fence_log_calls(shard);
 
-    fence->starting = fence->starting
-                      && ngx_queues_redis_fence_holds_sends(shard);
+        /* subscribing again wakes long polls, streams and push */
 
-    ngx_queues_redis_command_take(&held, &fence->held);
+        if (!shard->fenced && ngx_queues_redis_link_usable(shard->hints)) {
+            ngx_queues_redis_link_leave(shard->hints);
+        }
+    }
+
+    if (paused != (verdict->sends == NGX_QUEUES_REDIS_GATE_CLOSED)) {
+        ngx_queues_redis_fence_log_sends(shard);
+    }
+
+    ngx_queues_redis_command_take(&held, &shard->fence->held);
     ngx_queues_redis_route_all(&held);
 }
 
 
-/* Whether the primary and a sentinel have said all that they are allowed to. */
-
-static ngx_uint_t
-ngx_queues_redis_fence_informed(ngx_queues_redis_shard_t *shard)
-{
-    return (shard->fence->replicas.observed || shard->fence->no_role)
-           && (!ngx_queues_redis_mode_is(SENTINEL)
-               || shard->fence->replicas.was_announced
-               || ngx_queues_redis_witness_denied());
-}
-
-
-static ngx_uint_t
-ngx_queues_redis_fence_needs_sentinels(ngx_queues_redis_shard_t *shard)
-{
-    if (!ngx_queues_redis_mode_is(SENTINEL)
-        || !ngx_queues_redis_fence_informed(shard))
-    {
-        return 0;
-    }
-
-    if (shard->fence->off) {
-        return shard->fence->starting;
-    }
-
-    return shard->fence->doubt || ngx_queues_redis_replicas_short(shard);
-}
-
-
 static void
-ngx_queues_redis_fence_check_off(ngx_queues_redis_shard_t *shard)
+ngx_queues_redis_fence_log_calls(ngx_queues_redis_shard_t *shard)
 {
-    ngx_uint_t   listed, unlisted;
-    const char  *off;
+    ngx_queues_redis_verdict_t  *verdict;
 
-    listed = ngx_queues_redis_map.conf->nseeds;
-    unlisted = ngx_queues_redis_witness_unlisted();
+    verdict = &shard->fence->verdict;
 
-    if (shard->fence->no_info) {
-        off = "Redis denies INFO (+info)";
-
-    } else if (ngx_queues_redis_witness_denied()) {
-        off = "a sentinel denies SENTINEL MASTER (+sentinel|master)";
-
-    } else if (unlisted > listed) {
-        off = "queues_redis lists fewer than half of the sentinels";
-
-    } else {
-        off = NULL;
-    }
-
-    shard->fence->off = off;
-}
-
-
-static void
-ngx_queues_redis_fence_renew(ngx_queues_redis_shard_t *shard)
-{
-    ngx_msec_t                    lease;
-    ngx_queues_redis_fence_t     *fence;
-    ngx_queues_redis_replicas_t  *replicas;
-
-    fence = shard->fence;
-    replicas = &shard->fence->replicas;
-
-    if (replicas->attached >= ngx_queues_redis_known_replicas(replicas)) {
-        fence->doubt = 0;
-        lease = replicas->observed_at + NGX_QUEUES_REDIS_LEASE;
-
-    } else {
-        if (!fence->doubt) {
-            fence->doubt = 1;
-            fence->doubted = ngx_current_msec;
-        }
-
-        if (!ngx_queues_redis_witness_confirms(shard,
-                             ngx_current_msec - NGX_QUEUES_REDIS_EVIDENCE_AGE))
-        {
-            return;
-        }
-
-        lease = ngx_current_msec + NGX_QUEUES_REDIS_LEASE;
-    }
-
-    if (ngx_queues_redis_is_before(fence->lease, lease)) {
-        fence->lease = lease;
-    }
-}
-
-
-static void
-ngx_queues_redis_fence_decide(ngx_queues_redis_shard_t *shard)
-{
-    ngx_log_t                 *log;
-    ngx_queues_redis_fence_t  *fence;
-
-    fence = shard->fence;
-    log = ngx_cycle->log;
-
-    if (fence->off || ngx_queues_redis_mode_is(STANDALONE)
-        || ngx_queues_redis_is_before(ngx_current_msec, fence->lease))
-    {
-        if (fence->state == NGX_QUEUES_REDIS_FENCE_CLOSED) {
-            ngx_log_error(NGX_LOG_NOTICE, log, 0,
-                          "Redis primary %V is no longer fenced",
-                          &shard->node->address);
-
-            /* subscribing again wakes long polls, streams and push */
-
-            if (ngx_queues_redis_link_usable(shard->hints)) {
-                ngx_queues_redis_link_leave(shard->hints);
-            }
-        }
-
-        fence->state = NGX_QUEUES_REDIS_FENCE_OPEN;
+    if (!shard->fenced) {
+        ngx_log_error(NGX_LOG_NOTICE, ngx_cycle->log, 0,
+                      "Redis primary %V is no longer fenced",
+                      &shard->node->address);
         return;
     }
 
-    /* an expired timestamp must not wrap around */
-
-    fence->lease = ngx_current_msec;
-
-    if (fence->state == NGX_QUEUES_REDIS_FENCE_CLOSED) {
-        return;
-    }
-
-    if (!fence->doubt
-        || ngx_current_msec - fence->doubted < NGX_QUEUES_REDIS_HEARING)
-    {
-        fence->state = NGX_QUEUES_REDIS_FENCE_PENDING;
-        return;
-    }
-
-    fence->state = NGX_QUEUES_REDIS_FENCE_CLOSED;
-
-    ngx_log_error(NGX_LOG_ERR, log, 0,
+    ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
                   "Redis primary %V is fenced because it may have been "
                   "replaced: only %ui of %ui known replicas follow it, and too "
                   "few %s confirm it; its requests get 503",
-                  &shard->node->address, shard->fence->replicas.attached,
-                  ngx_queues_redis_known_replicas(&shard->fence->replicas),
+                  &shard->node->address,
+                  ngx_queues_redis_replicas_census(&verdict->replicas)
+                      .following,
+                  ngx_queues_redis_known_replicas(verdict),
                   ngx_queues_redis_mode_is(SENTINEL) ? "sentinels"
                                                      : "primaries");
 }
 
 
-/* Whether "all" has yet to find out how many replicas to wait for. */
-
-static ngx_uint_t
-ngx_queues_redis_fence_holds_sends(ngx_queues_redis_shard_t *shard)
+static void
+ngx_queues_redis_fence_log_sends(ngx_queues_redis_shard_t *shard)
 {
-    if (!ngx_queues_redis_fence_informed(shard)) {
-        return 1;
+    if (shard->fence->verdict.sends == NGX_QUEUES_REDIS_GATE_OPEN) {
+        ngx_log_error(NGX_LOG_NOTICE, ngx_cycle->log, 0,
+                      "Redis primary %V is confirmed, so sends resume",
+                      &shard->node->address);
+        return;
     }
 
-    /* only the primary has counted, and it may be cut off from a replica */
-
-    if (ngx_queues_redis_mode_is(SENTINEL) && !shard->fence->replicas.was_announced) {
-        return !ngx_queues_redis_witness_confirms(shard,
-                             ngx_current_msec - NGX_QUEUES_REDIS_EVIDENCE_AGE);
-    }
-
-    return !shard->fence->off && ngx_queues_redis_replicas_short(shard)
-           && ngx_current_msec - shard->fence->started
-              < NGX_QUEUES_REDIS_START_HOLD;
+    ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
+                  "sends to Redis primary %V get 503 until the %s confirm that "
+                  "it has not been replaced", &shard->node->address,
+                  ngx_queues_redis_mode_is(SENTINEL) ? "sentinels"
+                                                     : "primaries");
 }

@@ -1,9 +1,7 @@
 
 /*
- * Witnesses are the servers that elect a primary: the sentinels, or a cluster's
- * primaries.  An election needs more than half of them, so half of them can
- * confirm the present primary.  A worker connects to all sentinels only while
- * a replica is missing.
+ * Gathers the testimonies of the witnesses.  A worker polls every listed
+ * sentinel.  In a cluster, each primary that responds supports the others.
  */
 
 #include "ngx_queues_redis_fence.h"
@@ -17,33 +15,21 @@
 
 
 typedef struct {
-    ngx_queues_redis_link_t     *link;
-    ngx_msec_t                   asked;
-    ngx_msec_t                   seen;      /* when it last heard the primary */
-    ngx_msec_t                   denied_at;
-
-    ngx_int_t                    epoch;     /* of its configuration */
-    ngx_uint_t                   replicas;
-    ngx_uint_t                   sentinels; /* including itself */
-
-    unsigned                     agrees:1;  /* on the primary's address */
-    unsigned                     supports:1;    /* and seen is set */
-    unsigned                     disagrees:1;
-    unsigned                     failing_over:1;
-    unsigned                     denied:1;
+    ngx_queues_redis_link_t       *link;
+    ngx_queues_redis_testimony_t  *testimony;
+    ngx_queues_redis_report_t      report;
+    ngx_msec_t                     denied_at;
 } ngx_queues_redis_witness_t;
 
 
 typedef struct {
-    ngx_queues_conf_redis_t     *conf;      /* with sentinel credentials */
-    ngx_queues_redis_witness_t  *elts;      /* one per seed */
-    ngx_uint_t                   nelts;     /* 0 without Sentinel */
-    ngx_uint_t                   total;     /* listed or not */
+    ngx_array_t                    testimonies;
+    ngx_queues_redis_witness_t    *sentinels;
+    ngx_uint_t                     nsentinels;
+    void                         (*handler)(ngx_queues_redis_shard_t *shard);
 } ngx_queues_redis_witnesses_t;
 
 
-static ngx_uint_t ngx_queues_redis_witness_primaries(
-    ngx_queues_redis_shard_t *shard, ngx_msec_t since);
 static void ngx_queues_redis_witness_ready(ngx_queues_redis_link_t *l);
 static void ngx_queues_redis_witness_ask(ngx_queues_redis_link_t *l);
 static void ngx_queues_redis_witness_lost(ngx_queues_redis_link_t *l,
@@ -52,9 +38,7 @@ static void ngx_queues_redis_witness_address_done(void *data,
     ngx_queues_redis_result_e rc, ngx_queues_redis_reply_t *reply);
 static void ngx_queues_redis_witness_master_done(void *data,
     ngx_queues_redis_result_e rc, ngx_queues_redis_reply_t *reply);
-static void ngx_queues_redis_witness_testify(ngx_queues_redis_witness_t *w,
-    ngx_queues_redis_reply_t *reply);
-static void ngx_queues_redis_witness_count(ngx_queues_redis_witness_t *w,
+static void ngx_queues_redis_witness_parse(ngx_queues_redis_report_t *report,
     ngx_queues_redis_reply_t *reply);
 static ngx_uint_t ngx_queues_redis_witness_names_owner(ngx_str_t *host,
     ngx_str_t *port);
@@ -77,158 +61,112 @@ static const ngx_queues_redis_role_t  ngx_queues_redis_witness_role = {
 static ngx_queues_redis_witnesses_t  ngx_queues_redis_witnesses;
 
 
-#define ngx_queues_redis_each_witness(w)                                      \
-    for ((w) = ngx_queues_redis_witnesses.elts;                               \
-         (w) && (w) < ngx_queues_redis_witnesses.elts                         \
-                      + ngx_queues_redis_witnesses.nelts;                     \
-         (w)++)
-
-#define ngx_queues_redis_witness_of(l)                                        \
-    (&ngx_queues_redis_witnesses.elts[(l)->node - (l)->conf->seeds])
-
-
 ngx_int_t
-ngx_queues_redis_witness_init(ngx_queues_conf_redis_t *conf)
+ngx_queues_redis_witness_init(ngx_queues_conf_redis_t *conf,
+    void (*handler)(ngx_queues_redis_shard_t *shard))
 {
+    ngx_uint_t                     i;
     ngx_queues_redis_witnesses_t  *all;
+
+    all = &ngx_queues_redis_witnesses;
+    all->handler = handler;
+
+    if (ngx_array_init(&all->testimonies, ngx_cycle->pool, conf->nseeds,
+                       sizeof(ngx_queues_redis_testimony_t))
+        != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
 
     if (!ngx_queues_redis_mode_is(SENTINEL)) {
         return NGX_OK;
     }
 
-    all = &ngx_queues_redis_witnesses;
-
-    all->elts = ngx_pcalloc(ngx_cycle->pool,
+    all->sentinels = ngx_pcalloc(ngx_cycle->pool,
                             conf->nseeds * sizeof(ngx_queues_redis_witness_t));
-    if (all->elts == NULL) {
+    if (all->sentinels == NULL) {
         return NGX_ERROR;
     }
 
-    all->conf = ngx_queues_redis_sentinel_conf();
-    all->nelts = conf->nseeds;
-    all->total = conf->nseeds;
+    for (i = 0; i < conf->nseeds; i++) {
+        all->sentinels[i].testimony = ngx_array_push(&all->testimonies);
+        if (all->sentinels[i].testimony == NULL) {
+            return NGX_ERROR;
+        }
+
+        ngx_memzero(all->sentinels[i].testimony,
+                    sizeof(ngx_queues_redis_testimony_t));
+    }
+
+    all->nsentinels = conf->nseeds;
 
     return NGX_OK;
 }
 
 
-ngx_uint_t
-ngx_queues_redis_witness_confirms(ngx_queues_redis_shard_t *shard,
-    ngx_msec_t since)
+ngx_array_t *
+ngx_queues_redis_witness_testimonies(ngx_queues_redis_shard_t *shard)
 {
-    ngx_int_t                    ours, theirs;
-    ngx_uint_t                   votes;
-    ngx_queues_redis_witness_t  *w;
+    ngx_array_t                   *testimonies;
+    ngx_queues_redis_shard_t      *other;
+    ngx_queues_redis_testimony_t  *testimony;
 
-    if (!ngx_queues_redis_mode_is(SENTINEL)) {
-        return ngx_queues_redis_witness_primaries(shard, since);
+    testimonies = &ngx_queues_redis_witnesses.testimonies;
+
+    if (ngx_queues_redis_mode_is(SENTINEL)) {
+        return testimonies;
     }
 
-    votes = 0;
-    ours = 0;
-    theirs = 0;
-
-    ngx_queues_redis_each_witness(w) {
-
-        if (w->supports && !ngx_queues_redis_is_before(w->seen, since)) {
-            votes++;
-            ours = ngx_max(ours, w->epoch);
-
-        } else if (w->disagrees) {
-            theirs = ngx_max(theirs, w->epoch);
-        }
-    }
-
-    /* a sentinel that names another primary may just be out of date */
-
-    return 2 * votes >= ngx_queues_redis_witnesses.total && theirs <= ours;
-}
-
-
-/* A worker that reaches the primary and half of all is with the majority. */
-
-static ngx_uint_t
-ngx_queues_redis_witness_primaries(ngx_queues_redis_shard_t *shard,
-    ngx_msec_t since)
-{
-    ngx_uint_t                 total, votes;
-    ngx_queues_redis_shard_t  *other;
-
-    total = 0;
-    votes = 0;
+    testimonies->nelts = 0;
 
     for (other = ngx_queues_redis_next_owner(NULL);
          other;
          other = ngx_queues_redis_next_owner(other))
     {
-        total++;
+        testimony = ngx_array_push(testimonies);
+        if (testimony == NULL) {
+            return NULL;
+        }
 
-        votes += other == shard
-                 || (ngx_queues_redis_link_usable(other->commands.link)
-                     && !ngx_queues_redis_is_before(
-                                       other->commands.link->received, since));
-    }
+        ngx_memzero(testimony, sizeof(ngx_queues_redis_testimony_t));
 
-    return 2 * votes >= total;
-}
+        testimony->witnesses = 1;
+        testimony->supports = ngx_queues_redis_link_usable(
+                                                        other->commands.link);
+        testimony->seen = other->commands.link->received;
 
-
-ngx_uint_t
-ngx_queues_redis_witness_failing_over(void)
-{
-    ngx_queues_redis_witness_t  *w;
-
-    ngx_queues_redis_each_witness(w) {
-        if (w->failing_over) {
-            return 1;
+        if (other == shard) {
+            testimony->supports = 1;
+            testimony->seen = ngx_current_msec;
+            testimony->replicas = shard->fence->mapped;
         }
     }
 
-    return 0;
-}
-
-
-ngx_uint_t
-ngx_queues_redis_witness_denied(void)
-{
-    ngx_queues_redis_witness_t  *w;
-
-    ngx_queues_redis_each_witness(w) {
-        if (w->denied) {
-            return 1;
-        }
-    }
-
-    return 0;
-}
-
-
-ngx_uint_t
-ngx_queues_redis_witness_unlisted(void)
-{
-    return ngx_queues_redis_witnesses.total - ngx_queues_redis_witnesses.nelts;
+    return testimonies;
 }
 
 
 void
 ngx_queues_redis_witness_poll(void)
 {
+    ngx_uint_t                   i;
     ngx_queues_conf_redis_t     *conf;
     ngx_queues_redis_witness_t  *w;
 
-    conf = ngx_queues_redis_witnesses.conf;
-
-    ngx_queues_redis_each_witness(w) {
+    for (i = 0; i < ngx_queues_redis_witnesses.nsentinels; i++) {
+        w = &ngx_queues_redis_witnesses.sentinels[i];
 
         if (w->link) {
             ngx_queues_redis_witness_ask(w->link);
             continue;
         }
 
-        w->link = ngx_queues_redis_link_create(conf,
-                              &conf->seeds[w - ngx_queues_redis_witnesses.elts],
-                              &ngx_queues_redis_witness_role);
+        conf = ngx_queues_redis_sentinel_conf();
+
+        w->link = ngx_queues_redis_link_create(conf, &conf->seeds[i],
+                                               &ngx_queues_redis_witness_role);
         if (w->link) {
+            w->link->data = w;
             ngx_queues_redis_link_start(w->link);
         }
     }
@@ -236,23 +174,22 @@ ngx_queues_redis_witness_poll(void)
 
 
 void
-ngx_queues_redis_witness_stop(void)
+ngx_queues_redis_witness_reset(void)
 {
+    ngx_uint_t                   i;
     ngx_queues_redis_witness_t  *w;
 
-    ngx_queues_redis_each_witness(w) {
+    for (i = 0; i < ngx_queues_redis_witnesses.nsentinels; i++) {
+        w = &ngx_queues_redis_witnesses.sentinels[i];
 
-        if (w->link == NULL) {
-            continue;
+        /* replies that are on their way are about the former primary too */
+
+        if (w->link) {
+            ngx_queues_redis_link_destroy(w->link);
+            w->link = NULL;
         }
 
-        ngx_queues_redis_link_destroy(w->link);
-
-        w->link = NULL;
-        w->supports = 0;
-        w->disagrees = 0;
-        w->replicas = 0;
-        w->sentinels = 0;
+        ngx_memzero(w->testimony, sizeof(ngx_queues_redis_testimony_t));
     }
 }
 
@@ -271,30 +208,25 @@ ngx_queues_redis_witness_ready(ngx_queues_redis_link_t *l)
 static void
 ngx_queues_redis_witness_ask(ngx_queues_redis_link_t *l)
 {
+    ngx_queues_redis_witness_t *w = l->data;
+
     if (ngx_queues_redis_sentinel_ask(l, "GET-MASTER-ADDR-BY-NAME",
                                       ngx_queues_redis_witness_address_done)
         == NGX_OK)
     {
-        ngx_queues_redis_witness_of(l)->asked = ngx_current_msec;
+        w->report.asked = ngx_current_msec;
     }
 }
 
-
-/* What a sentinel has seen stays true, but its counts and plans may not. */
 
 static void
 ngx_queues_redis_witness_lost(ngx_queues_redis_link_t *l, ngx_queue_t *sent,
     ngx_queue_t *unsent)
 {
-    ngx_queues_redis_witness_t  *w;
+    ngx_queues_redis_witness_t *w = l->data;
 
     ngx_queues_redis_link_discard(l, sent, unsent);
-
-    w = ngx_queues_redis_witness_of(l);
-
-    w->failing_over = 0;
-    w->replicas = 0;
-    w->sentinels = 0;
+    ngx_queues_redis_testimony_lost(w->testimony);
 }
 
 
@@ -306,32 +238,13 @@ ngx_queues_redis_witness_address_done(void *data, ngx_queues_redis_result_e rc,
 
     ngx_queues_redis_witness_t  *w;
 
-    w = ngx_queues_redis_witness_of(l);
+    w = l->data;
 
-    w->agrees = reply->nelts == 2
-                && ngx_queues_redis_witness_names_owner(&reply->elts[0].str,
-                                                        &reply->elts[1].str);
+    w->report.names = reply->nelts == 2
+                      && ngx_queues_redis_witness_names_owner(
+                                     &reply->elts[0].str, &reply->elts[1].str);
 
-    if (w->denied) {
-
-        /* enough for the start of "all", the only use while fencing is off */
-
-        w->supports = w->agrees;
-        w->seen = w->asked;
-    }
-
-    ngx_queues_redis_witness_survey(l);
-}
-
-
-void
-ngx_queues_redis_witness_survey(ngx_queues_redis_link_t *l)
-{
-    ngx_queues_redis_witness_t  *w;
-
-    w = ngx_queues_redis_witness_of(l);
-
-    if (!w->denied
+    if (!w->report.denied
         || ngx_current_msec - w->denied_at >= NGX_QUEUES_REDIS_DENIED_PAUSE)
     {
         (void) ngx_queues_redis_sentinel_ask(l, "MASTER",
@@ -339,7 +252,8 @@ ngx_queues_redis_witness_survey(ngx_queues_redis_link_t *l)
         return;
     }
 
-    ngx_queues_redis_fence_update(ngx_queues_redis_owner(0));
+    ngx_queues_redis_testify(w->testimony, &w->report);
+    ngx_queues_redis_witnesses.handler(ngx_queues_redis_owner(0));
 }
 
 
@@ -351,95 +265,61 @@ ngx_queues_redis_witness_master_done(void *data, ngx_queues_redis_result_e rc,
 
     ngx_queues_redis_witness_t  *w;
 
-    w = ngx_queues_redis_witness_of(l);
+    w = l->data;
 
     if (reply->type == NGX_QUEUES_REDIS_ARRAY) {
-        w->denied = 0;
-
-        ngx_queues_redis_witness_count(w, reply);
-
-        if (l == w->link) {
-            ngx_queues_redis_witness_testify(w, reply);
-        }
+        ngx_queues_redis_witness_parse(&w->report, reply);
+        ngx_queues_redis_testify(w->testimony, &w->report);
 
     } else if (ngx_queues_redis_error_unavailable(&reply->str)
                && ngx_strnstr(reply->str.data, "No such master",
                               reply->str.len)
                   == NULL)
     {
-        w->denied = 1;
+        w->report.denied = 1;
         w->denied_at = ngx_current_msec;
+
+        ngx_queues_redis_testify(w->testimony, &w->report);
+
+    } else {
+        ngx_queues_redis_testimony_lost(w->testimony);
     }
 
-    ngx_queues_redis_fence_update(ngx_queues_redis_owner(0));
+    ngx_queues_redis_witnesses.handler(ngx_queues_redis_owner(0));
 }
 
 
 static void
-ngx_queues_redis_witness_testify(ngx_queues_redis_witness_t *w,
-    ngx_queues_redis_reply_t *reply)
-{
-    ngx_int_t    age;
-    ngx_str_t   *flags;
-    ngx_uint_t   leads;
-
-    flags = ngx_queues_redis_witness_field(reply, "flags");
-    age = ngx_queues_redis_witness_number(reply, "last-ok-ping-reply");
-    leads = (ngx_strnstr(flags->data, "failover", flags->len) != NULL);
-
-    w->epoch = ngx_queues_redis_witness_number(reply, "config-epoch");
-    w->disagrees = !w->agrees;
-    w->failing_over = 0;
-
-    if (!ngx_queues_redis_witness_names_owner(
-                                 ngx_queues_redis_witness_field(reply, "ip"),
-                                 ngx_queues_redis_witness_field(reply, "port")))
-    {
-        /*
-         * The leader of a failover names the new primary, but describes the old
-         * one until it has reconfigured all replicas.
-         */
-
-        w->supports = w->agrees && leads;
-        w->seen = w->asked;
-        return;
-    }
-
-    w->supports = w->agrees && age >= 0
-                  && ngx_queues_text_is(flags, "master");
-    w->seen = w->asked - age;
-    w->failing_over = leads;
-}
-
-
-/* A sentinel that was just started or reset knows too few, so the most win. */
-
-static void
-ngx_queues_redis_witness_count(ngx_queues_redis_witness_t *w,
+ngx_queues_redis_witness_parse(ngx_queues_redis_report_t *report,
     ngx_queues_redis_reply_t *reply)
 {
     ngx_int_t   n;
-    ngx_uint_t  replicas, total;
+    ngx_str_t  *flags;
+
+    flags = ngx_queues_redis_witness_field(reply, "flags");
+
+    report->denied = 0;
+    report->healthy = ngx_queues_text_is(flags, "master");
+    report->failing_over = (ngx_strnstr(flags->data, "failover", flags->len)
+                            != NULL);
+
+    report->describes = ngx_queues_redis_witness_names_owner(
+                                ngx_queues_redis_witness_field(reply, "ip"),
+                                ngx_queues_redis_witness_field(reply, "port"));
+
+    report->reply_age = ngx_queues_redis_witness_number(reply,
+                                                        "last-ok-ping-reply");
+    report->ping_age = ngx_queues_redis_witness_number(reply, "last-ping-sent");
+    report->epoch = ngx_queues_redis_witness_number(reply, "config-epoch");
+
+    n = ngx_queues_redis_witness_number(reply, "quorum");
+    report->quorum = ngx_max(n, 0);
 
     n = ngx_queues_redis_witness_number(reply, "num-slaves");
-    w->replicas = ngx_max(n, 0);
+    report->replicas = ngx_max(n, 0);
 
     n = ngx_queues_redis_witness_number(reply, "num-other-sentinels");
-    w->sentinels = n + 1;
-
-    replicas = w->replicas;
-    total = ngx_max(w->sentinels, ngx_queues_redis_witnesses.nelts);
-
-    ngx_queues_redis_each_witness(w) {
-        if (w->link) {
-            replicas = ngx_max(replicas, w->replicas);
-            total = ngx_max(total, w->sentinels);
-        }
-    }
-
-    ngx_queues_redis_witnesses.total = total;
-
-    ngx_queues_redis_replicas_announce(ngx_queues_redis_owner(0), replicas);
+    report->sentinels = n + 1;
 }
 
 

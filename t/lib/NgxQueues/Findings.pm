@@ -15,7 +15,7 @@ our @EXPORT_OK = qw/findings problems risks documented_acl/;
 # machine. Accepting these risks keeps the logs of unrelated tests quiet.
 
 my $usual = 'no_aof no_maxmemory memory_high slow_disk no_replica_wait '
-            . 'few_replicas replica_lag global_keys';
+            . 'few_replicas replica_lag missing_replica global_keys';
 
 # The directive for the given risks (default: the usual ones; '': none).
 

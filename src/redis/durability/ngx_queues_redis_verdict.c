@@ -1,0 +1,535 @@
+
+/*
+ * To the primary, a promoted replica looks like a dead one.  So a worker relies
+ * on one of two facts: every known replica follows the primary, or the
+ * witnesses confirm that they cannot have replaced it.
+ */
+
+#include "ngx_queues_redis_verdict.h"
+
+
+/* all in ms */
+
+#define NGX_QUEUES_REDIS_LEASE         5000
+
+/* sentinels ping once a second */
+#define NGX_QUEUES_REDIS_EVIDENCE_AGE  2500
+
+/* time for the witnesses to reply before the fence closes */
+#define NGX_QUEUES_REDIS_HEARING       2000
+
+/* how long a new shard holds sends that a dead replica would fail */
+#define NGX_QUEUES_REDIS_START_HOLD    4000
+
+/* for a cluster node to notice a broken connection */
+#define NGX_QUEUES_REDIS_BUS_MARGIN    2000
+
+
+#define ngx_queues_redis_is_before(time, other)                               \
+    ((ngx_msec_int_t) ((time) - (other)) < 0)
+
+
+/* the arguments of one update */
+
+typedef struct {
+    const ngx_queues_redis_testimony_t  *first;
+    const ngx_queues_redis_testimony_t  *end;
+    ngx_msec_t                           now;
+
+    ngx_uint_t                           replicas;      /* the most announced */
+    ngx_uint_t                           denied;
+    ngx_uint_t                           failing_over;
+} ngx_queues_redis_hearing_t;
+
+
+static void ngx_queues_redis_verdict_tally(ngx_queues_redis_verdict_t *verdict,
+    ngx_queues_redis_hearing_t *hearing);
+static void ngx_queues_redis_verdict_staff(ngx_queues_redis_verdict_t *verdict,
+    ngx_msec_t now);
+static ngx_uint_t ngx_queues_redis_verdict_votes_needed(
+    ngx_queues_redis_verdict_t *verdict);
+static ngx_uint_t ngx_queues_redis_verdict_confirmed(
+    ngx_queues_redis_verdict_t *verdict, ngx_queues_redis_hearing_t *hearing,
+    ngx_msec_t since);
+static ngx_uint_t ngx_queues_redis_verdict_not_promoted(
+    ngx_queues_redis_verdict_t *verdict, ngx_queues_redis_hearing_t *hearing,
+    ngx_queues_redis_replica_t *replica);
+static void ngx_queues_redis_verdict_release(
+    ngx_queues_redis_verdict_t *verdict, ngx_queues_redis_hearing_t *hearing);
+static void ngx_queues_redis_verdict_start(ngx_queues_redis_verdict_t *verdict,
+    ngx_queues_redis_hearing_t *hearing);
+static void ngx_queues_redis_verdict_renew(ngx_queues_redis_verdict_t *verdict,
+    ngx_uint_t confirmed, ngx_msec_t now);
+static void ngx_queues_redis_verdict_gate_calls(
+    ngx_queues_redis_verdict_t *verdict, ngx_msec_t now);
+static void ngx_queues_redis_verdict_gate_sends(
+    ngx_queues_redis_verdict_t *verdict, ngx_msec_t now);
+
+
+void
+ngx_queues_redis_verdict_init(ngx_queues_redis_verdict_t *verdict,
+    const ngx_queues_conf_redis_t *conf, ngx_msec_t now)
+{
+    ngx_memzero(verdict, sizeof(ngx_queues_redis_verdict_t));
+
+    verdict->conf = conf;
+
+    /* a new shard has no lease, so a reload does not lift the fence */
+
+    verdict->lease = now;
+    verdict->informed = now;
+    verdict->staffed = now;
+    verdict->updated = now;
+
+    if (conf->mode != NGX_QUEUES_CONF_STANDALONE) {
+        verdict->calls = NGX_QUEUES_REDIS_GATE_PENDING;
+    }
+
+    if (conf->replicas_all) {
+        verdict->sends = NGX_QUEUES_REDIS_GATE_PENDING;
+    }
+
+    /* the slot map leaves out replicas that cannot be promoted yet */
+
+    verdict->replicas.selective = (conf->mode == NGX_QUEUES_CONF_CLUSTER);
+}
+
+
+void
+ngx_queues_redis_verdict_update(ngx_queues_redis_verdict_t *verdict,
+    const ngx_queues_redis_testimony_t *testimonies, ngx_uint_t count,
+    ngx_msec_t now)
+{
+    ngx_uint_t                  confirmed;
+    ngx_queues_redis_hearing_t  hearing = {
+        .first = testimonies, .end = testimonies + count, .now = now
+    };
+
+    /* a worker that was stalled has had no chance to ask the witnesses */
+
+    if (now - verdict->updated > NGX_QUEUES_REDIS_HEARING) {
+        verdict->doubted = now;
+    }
+
+    verdict->updated = now;
+
+    ngx_queues_redis_verdict_tally(verdict, &hearing);
+    ngx_queues_redis_verdict_staff(verdict, now);
+
+    confirmed = ngx_queues_redis_verdict_confirmed(verdict, &hearing,
+                                          now - NGX_QUEUES_REDIS_EVIDENCE_AGE);
+
+    /* a sentinel that was reset during a partition knows too few replicas */
+
+    if (confirmed || hearing.replicas > verdict->announced) {
+        verdict->announced = hearing.replicas;
+    }
+
+    if (!(verdict->replicas.observed || (verdict->no_info && verdict->no_role))
+        || (verdict->conf->mode == NGX_QUEUES_CONF_SENTINEL
+            && !verdict->was_announced && !hearing.denied))
+    {
+        verdict->informed = now;
+
+    } else {
+        if (!verdict->off) {
+            ngx_queues_redis_verdict_release(verdict, &hearing);
+            ngx_queues_redis_verdict_renew(verdict, confirmed, now);
+        }
+
+        if (confirmed && !verdict->started) {
+            ngx_queues_redis_verdict_start(verdict, &hearing);
+        }
+    }
+
+    ngx_queues_redis_verdict_gate_calls(verdict, now);
+    ngx_queues_redis_verdict_gate_sends(verdict, now);
+}
+
+
+/* A sentinel that was just started or reset knows too few, so the most win. */
+
+static void
+ngx_queues_redis_verdict_tally(ngx_queues_redis_verdict_t *verdict,
+    ngx_queues_redis_hearing_t *hearing)
+{
+    ngx_uint_t                           total;
+    const ngx_queues_redis_testimony_t  *witness;
+
+    total = 0;
+
+    verdict->quorum = 0;
+    verdict->present = 0;
+
+    for (witness = hearing->first; witness < hearing->end; witness++) {
+        total = ngx_max(total, witness->witnesses);
+
+        if (witness->quorum
+            && (verdict->quorum == 0 || witness->quorum < verdict->quorum))
+        {
+            verdict->quorum = witness->quorum;
+        }
+
+        verdict->present += !witness->absent;
+        verdict->was_announced |= witness->announces;
+
+        hearing->replicas = ngx_max(hearing->replicas, witness->replicas);
+        hearing->denied |= witness->denied;
+        hearing->failing_over |= witness->failing_over;
+    }
+
+    verdict->listed = hearing->end - hearing->first;
+
+    if (total == 0) {
+        total = verdict->total;
+    }
+
+    verdict->total = ngx_max(total, verdict->listed);
+
+    if (verdict->no_info) {
+        verdict->off = NGX_QUEUES_REDIS_FENCING_NO_INFO;
+
+    } else if (hearing->denied) {
+        verdict->off = NGX_QUEUES_REDIS_FENCING_DENIED;
+
+    } else if (verdict->total > 2 * verdict->listed) {
+        verdict->off = NGX_QUEUES_REDIS_FENCING_UNLISTED;
+
+    } else {
+        verdict->off = NGX_QUEUES_REDIS_FENCING_ON;
+    }
+
+    verdict->replicas.replaceable =
+        verdict->off
+        || ngx_queues_redis_verdict_votes_needed(verdict) > verdict->listed;
+}
+
+
+/* Whether enough witnesses are present to confirm a primary and to elect one. */
+
+static void
+ngx_queues_redis_verdict_staff(ngx_queues_redis_verdict_t *verdict,
+    ngx_msec_t now)
+{
+    ngx_uint_t  needed, absent;
+
+    needed = ngx_queues_redis_verdict_votes_needed(verdict);
+    absent = verdict->listed - verdict->present;
+
+    if (verdict->present >= ngx_min(needed, verdict->listed)
+        && verdict->total - absent > verdict->total / 2
+        && verdict->total - absent >= verdict->quorum)
+    {
+        verdict->staffed = now;
+    }
+
+    /* sentinels disagree for a moment after a failover */
+
+    verdict->understaffed = (now - verdict->staffed > NGX_QUEUES_REDIS_HEARING);
+}
+
+
+/*
+ * An election needs the votes of a majority, so one of any half has taken part
+ * in it.  But a sentinel votes whether or not it sees the primary as down: only
+ * the quorum must.  So the others must also be fewer than the quorum.
+ */
+
+static ngx_uint_t
+ngx_queues_redis_verdict_votes_needed(ngx_queues_redis_verdict_t *verdict)
+{
+    ngx_uint_t  half;
+
+    half = (verdict->total + 1) / 2;
+
+    if (verdict->quorum && verdict->total - half >= verdict->quorum) {
+        return verdict->total - verdict->quorum + 1;
+    }
+
+    return half;
+}
+
+
+/*
+ * Whether enough witnesses have heard the primary since then.  If too few are
+ * listed, all of those are the best evidence that there can be.
+ */
+
+static ngx_uint_t
+ngx_queues_redis_verdict_confirmed(ngx_queues_redis_verdict_t *verdict,
+    ngx_queues_redis_hearing_t *hearing, ngx_msec_t since)
+{
+    ngx_int_t                            ours, theirs;
+    ngx_uint_t                           votes, needed;
+    const ngx_queues_redis_testimony_t  *witness;
+
+    votes = 0;
+    ours = 0;
+    theirs = 0;
+
+    for (witness = hearing->first; witness < hearing->end; witness++) {
+
+        if (witness->supports
+            && !ngx_queues_redis_is_before(witness->seen, since))
+        {
+            votes++;
+            ours = ngx_max(ours, witness->epoch);
+
+        } else if (witness->disagrees) {
+            theirs = ngx_max(theirs, witness->epoch);
+        }
+    }
+
+    needed = ngx_queues_redis_verdict_votes_needed(verdict);
+
+    /* a sentinel that names another primary may just be out of date */
+
+    return votes >= ngx_min(needed, verdict->listed) && theirs <= ours;
+}
+
+
+/*
+ * Whether the primary was confirmed long enough after the replica was lost.  In
+ * a cluster, an isolated primary must have stopped serving by then.  Its node
+ * timeout runs from a broken connection, or else from its next ping, which can
+ * be half a node timeout away.
+ */
+
+static ngx_uint_t
+ngx_queues_redis_verdict_not_promoted(ngx_queues_redis_verdict_t *verdict,
+    ngx_queues_redis_hearing_t *hearing, ngx_queues_redis_replica_t *replica)
+{
+    ngx_msec_t  since, timeout;
+
+    since = replica->lost_at + NGX_QUEUES_REDIS_CUT_MARGIN;
+
+    if (verdict->conf->mode == NGX_QUEUES_CONF_CLUSTER) {
+        timeout = verdict->conf->node_timeout;
+
+        since += timeout
+                 + (replica->went_silent
+                    ? timeout / 2
+                    : ngx_min(timeout / 2, NGX_QUEUES_REDIS_BUS_MARGIN));
+
+    } else if (replica->following) {
+
+        /* offset 0 may only mean that the first report is yet to come */
+
+        since += NGX_QUEUES_REDIS_OFFSET_SAMPLE;
+    }
+
+    return !ngx_queues_redis_is_before(verdict->replicas.observed_at, since)
+           && !hearing->failing_over
+           && ngx_queues_redis_verdict_confirmed(verdict, hearing, since);
+}
+
+
+static void
+ngx_queues_redis_verdict_release(ngx_queues_redis_verdict_t *verdict,
+    ngx_queues_redis_hearing_t *hearing)
+{
+    ngx_uint_t                   i;
+    ngx_queues_redis_replica_t  *replica;
+
+    /* the unlisted sentinels could have elected it on their own */
+
+    if (verdict->replicas.replaceable && verdict->started
+        && verdict->conf->replicas_all)
+    {
+        return;
+    }
+
+    for (i = verdict->replicas.nelts; i > 0; i--) {
+        replica = &verdict->replicas.elts[i - 1];
+
+        if (!replica->in_service
+            && ngx_queues_redis_verdict_not_promoted(verdict, hearing, replica))
+        {
+            ngx_queues_redis_replicas_release(&verdict->replicas, replica);
+        }
+    }
+}
+
+
+/*
+ * The witnesses have confirmed the primary.  They give only the number of its
+ * replicas, so those that this worker has never seen are dealt with together.
+ */
+
+static void
+ngx_queues_redis_verdict_start(ngx_queues_redis_verdict_t *verdict,
+    ngx_queues_redis_hearing_t *hearing)
+{
+    ngx_queues_redis_census_t   census;
+    ngx_queues_redis_replica_t  unseen = {
+        .lost_at = verdict->informed, .went_silent = 0
+    };
+
+    if (verdict->off) {
+        ngx_queues_redis_replicas_expect(&verdict->replicas, verdict->announced,
+                                         hearing->now);
+        verdict->started = 1;
+        return;
+    }
+
+    census = ngx_queues_redis_replicas_census(&verdict->replicas);
+
+    if (verdict->replicas.replaceable && census.confirming < census.counted) {
+        return;
+    }
+
+    /* the primary still lists a replica whose connection hangs */
+
+    unseen.went_silent = (census.following < verdict->replicas.nelts);
+
+    verdict->started =
+        census.counted >= verdict->announced
+        || ngx_queues_redis_verdict_not_promoted(verdict, hearing, &unseen);
+}
+
+
+static void
+ngx_queues_redis_verdict_renew(ngx_queues_redis_verdict_t *verdict,
+    ngx_uint_t confirmed, ngx_msec_t now)
+{
+    ngx_msec_t  lease;
+
+    if (confirmed) {
+        verdict->distrusted = 0;
+    }
+
+    if (ngx_queues_redis_replicas_census(&verdict->replicas).following
+        >= ngx_queues_redis_known_replicas(verdict)
+        && !verdict->distrusted)
+    {
+        verdict->doubt = 0;
+        lease = verdict->replicas.observed_at + NGX_QUEUES_REDIS_LEASE;
+
+    } else {
+        if (!verdict->doubt) {
+            verdict->doubt = 1;
+            verdict->doubted = now;
+        }
+
+        if (!confirmed) {
+            return;
+        }
+
+        lease = now + NGX_QUEUES_REDIS_LEASE;
+    }
+
+    if (ngx_queues_redis_is_before(verdict->lease, lease)) {
+        verdict->lease = lease;
+    }
+}
+
+
+void
+ngx_queues_redis_verdict_demoted(ngx_queues_redis_verdict_t *verdict,
+    ngx_msec_t asked)
+{
+    if (verdict->calls != NGX_QUEUES_REDIS_GATE_CLOSED) {
+        verdict->lease = asked + NGX_QUEUES_REDIS_LEASE;
+    }
+}
+
+
+static void
+ngx_queues_redis_verdict_gate_calls(ngx_queues_redis_verdict_t *verdict,
+    ngx_msec_t now)
+{
+    if (verdict->off || verdict->conf->mode == NGX_QUEUES_CONF_STANDALONE
+        || ngx_queues_redis_is_before(now, verdict->lease))
+    {
+        verdict->calls = NGX_QUEUES_REDIS_GATE_OPEN;
+        return;
+    }
+
+    /* an expired timestamp must not wrap around */
+
+    verdict->lease = now;
+
+    if (verdict->doubt && now - verdict->doubted >= NGX_QUEUES_REDIS_HEARING) {
+        verdict->calls = NGX_QUEUES_REDIS_GATE_CLOSED;
+
+    } else if (verdict->calls == NGX_QUEUES_REDIS_GATE_OPEN) {
+        verdict->calls = NGX_QUEUES_REDIS_GATE_PENDING;
+    }
+}
+
+
+static void
+ngx_queues_redis_verdict_gate_sends(ngx_queues_redis_verdict_t *verdict,
+    ngx_msec_t now)
+{
+    ngx_uint_t                 early, releasing;
+    ngx_queues_redis_census_t  census;
+
+    if (verdict->sends == NGX_QUEUES_REDIS_GATE_OPEN) {
+        return;
+    }
+
+    census = ngx_queues_redis_replicas_census(&verdict->replicas);
+
+    releasing = !verdict->off && census.counted > ngx_max(census.confirming, 1);
+    early = verdict->sends == NGX_QUEUES_REDIS_GATE_PENDING
+            && now - verdict->informed < NGX_QUEUES_REDIS_START_HOLD;
+
+    if (early && (releasing || !verdict->started)) {
+        return;
+    }
+
+    verdict->sends = verdict->started ? NGX_QUEUES_REDIS_GATE_OPEN
+                                      : NGX_QUEUES_REDIS_GATE_CLOSED;
+}
+
+
+ngx_uint_t
+ngx_queues_redis_verdict_wanted(const ngx_queues_redis_verdict_t *verdict)
+{
+    ngx_uint_t  counted;
+
+    if (!verdict->conf->replicas_all) {
+        return verdict->conf->replicas;
+    }
+
+    counted = ngx_queues_redis_replicas_census(&verdict->replicas).counted;
+
+    return ngx_max(counted, 1);
+}
+
+
+ngx_int_t
+ngx_queues_redis_verdict_confirm(ngx_queues_redis_verdict_t *verdict,
+    ngx_uint_t acks, const ngx_queues_redis_listing_t *listing, ngx_msec_t now)
+{
+    ngx_uint_t  wanted;
+
+    if (!verdict->conf->replicas_all || listing == NULL) {
+
+        if (verdict->conf->replicas_all && verdict->no_info) {
+            ngx_queues_redis_replicas_expect(&verdict->replicas, acks, now);
+        }
+
+        /* the number may have changed during the wait */
+
+        wanted = ngx_queues_redis_verdict_wanted(verdict);
+
+        return acks >= ngx_min(verdict->awaited, wanted) ? NGX_OK
+                                                         : NGX_DECLINED;
+    }
+
+    if (ngx_queues_redis_replicas_acknowledged(&verdict->replicas, listing,
+                                               acks)
+        && acks > 0)
+    {
+        return NGX_OK;
+    }
+
+    /* a new replica has ended the wait in the place of another */
+
+    wanted = ngx_queues_redis_verdict_wanted(verdict);
+
+    return acks >= verdict->awaited && wanted > verdict->awaited ? NGX_AGAIN
+                                                                 : NGX_DECLINED;
+}

@@ -1,0 +1,100 @@
+
+/*
+ * Decides whether a primary may be used, and whether a send is confirmed.  The
+ * result depends only on the arguments, so t/unit/failover.t can search for
+ * losses.  See "Fencing" in docs/internals/redis.md.
+ */
+
+#ifndef _NGX_QUEUES_REDIS_VERDICT_H_INCLUDED_
+#define _NGX_QUEUES_REDIS_VERDICT_H_INCLUDED_
+
+
+#include "ngx_queues_redis_replicas.h"
+#include "ngx_queues_redis_testimony.h"
+#include "../../conf/ngx_queues_conf_redis.h"
+
+
+typedef enum {
+    NGX_QUEUES_REDIS_GATE_OPEN = 0,
+    NGX_QUEUES_REDIS_GATE_PENDING,      /* calls wait */
+    NGX_QUEUES_REDIS_GATE_CLOSED        /* calls are rejected */
+} ngx_queues_redis_gate_e;
+
+
+typedef enum {
+    NGX_QUEUES_REDIS_FENCING_ON = 0,
+    NGX_QUEUES_REDIS_FENCING_NO_INFO,
+    NGX_QUEUES_REDIS_FENCING_DENIED,    /* SENTINEL MASTER */
+    NGX_QUEUES_REDIS_FENCING_UNLISTED   /* more than half of the sentinels */
+} ngx_queues_redis_fencing_e;
+
+
+typedef struct {
+    const ngx_queues_conf_redis_t  *conf;
+    ngx_queues_redis_replicas_t     replicas;
+
+    ngx_queues_redis_gate_e         calls;
+    ngx_queues_redis_gate_e         sends;      /* applies in addition */
+    ngx_queues_redis_fencing_e      off;
+
+    ngx_uint_t                      announced;  /* replicas, by witnesses */
+    ngx_uint_t                      awaited;    /* by the last WAIT */
+
+    /* witnesses */
+    ngx_uint_t                      listed;
+    ngx_uint_t                      total;      /* listed or not */
+    ngx_uint_t                      quorum;     /* the lowest; 0: unknown */
+    ngx_uint_t                      present;
+
+    ngx_msec_t                      lease;      /* when the evidence expires */
+    ngx_msec_t                      doubted;    /* when the hearing began */
+    ngx_msec_t                      informed;   /* when the counts were known */
+    ngx_msec_t                      staffed;    /* when enough were present */
+    ngx_msec_t                      updated;
+
+    /* set by the caller */
+    unsigned                        no_info:1;
+    unsigned                        no_role:1;
+    unsigned                        distrusted:1;   /* until it is confirmed */
+
+    unsigned                        doubt:1;    /* witnesses renew the lease */
+    unsigned                        was_announced:1;
+    unsigned                        started:1;  /* "all" knows the replicas */
+    unsigned                        understaffed:1;
+} ngx_queues_redis_verdict_t;
+
+
+#define ngx_queues_redis_known_replicas(verdict)                              \
+    ngx_max((verdict)->announced, (verdict)->replicas.nelts)
+
+
+#pragma GCC visibility push(hidden)
+
+void ngx_queues_redis_verdict_init(ngx_queues_redis_verdict_t *verdict,
+    const ngx_queues_conf_redis_t *conf, ngx_msec_t now);
+
+/* Sets the gates.  Follows each new listing or testimony, and a timer. */
+void ngx_queues_redis_verdict_update(ngx_queues_redis_verdict_t *verdict,
+    const ngx_queues_redis_testimony_t *testimonies, ngx_uint_t count,
+    ngx_msec_t now);
+
+/* The server has become a replica, whose own errors lead calls elsewhere. */
+void ngx_queues_redis_verdict_demoted(ngx_queues_redis_verdict_t *verdict,
+    ngx_msec_t asked);
+
+/* The number of replicas that a send needs. */
+ngx_uint_t ngx_queues_redis_verdict_wanted(
+    const ngx_queues_redis_verdict_t *verdict);
+
+/*
+ * Judges the reply to a WAIT for "awaited" replicas, and the listing that
+ * followed it, if any.  NGX_OK: its sends are confirmed.  NGX_AGAIN: more
+ * replicas count now, so wait again.  Otherwise NGX_DECLINED.
+ */
+ngx_int_t ngx_queues_redis_verdict_confirm(ngx_queues_redis_verdict_t *verdict,
+    ngx_uint_t acks, const ngx_queues_redis_listing_t *listing, ngx_msec_t now);
+
+#pragma GCC visibility pop
+
+
+#endif /* _NGX_QUEUES_REDIS_VERDICT_H_INCLUDED_ */
