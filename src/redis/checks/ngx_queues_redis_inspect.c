@@ -279,8 +279,6 @@ ngx_queues_redis_inspect_time(void *data, ngx_queues_redis_result_e rc,
     inspect->busy = (rc == NGX_QUEUES_REDIS_BUSY);
     inspect->unknown |= ngx_queues_check_bit(NGX_QUEUES_CHECK_CLOCK);
 
-    ngx_queues_redis_risks_failover(l->shard);
-
     if (reply->type == NGX_QUEUES_REDIS_ARRAY && reply->nelts) {
         ngx_queues_redis_risks_time(l->shard, &reply->elts[0].str);
     }
