@@ -54,7 +54,7 @@ CLUSTER_TESTS := $(call tests,admin/metrics admin/totals queues/fifo \
     sqs/queues queues/project_limit queues/failure_reasons dashboard/dashboard)
 
 TOPOLOGY_TESTS := $(call tests,redis/cluster* redis/sentinel redis/modes \
-    redis/fencing redis/replicas_all \
+    redis/fencing* redis/replicas_all \
     redis/findings* soak/cluster soak/reshard)
 
 # These gain nothing from an nginx with sanitizers: they run no nginx, have
@@ -79,7 +79,8 @@ MODEL_TESTS := $(call tests,engine/queue/model queen/histories)
 # "make release-test" runs these instead of CI: the topology soaks, and upgrades
 # from the releases before the last.
 
-TOPOLOGY_SOAKS := $(call tests,soak/cluster soak/reshard soak/sentinel)
+TOPOLOGY_SOAKS := $(call tests,soak/cluster soak/reshard soak/sentinel \
+    redis/fencing_quorum)
 
 OLD_UPGRADE_TESTS := $(filter-out t/compat/0.3.0/%, \
                          $(call tests,compat/* compat/*/*))

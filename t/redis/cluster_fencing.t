@@ -9,8 +9,9 @@ use warnings;
 use Test::More;
 use Time::HiRes 'time';
 
-use NgxQueues::Fencing qw/node health fenced sends awaited/;
+use NgxQueues::Fencing qw/node health fenced sends awaited is_online/;
 use NgxQueues::RedisCluster;
+use NgxQueues::Sender;
 use NgxQueues::Shards qw/documented_acl queue_on send_status/;
 use NgxQueues::Wait;
 
@@ -52,6 +53,29 @@ subtest 'a dead replica' => sub {
     sends($queue, 'sends resume');
     cmp_ok(time - $killed, '>', 3, 'but not before node_timeout');
     is(fenced($server), $fences, 'nothing is fenced');
+};
+
+subtest 'a new replica on the isolated side' => sub {
+    my ($old, @voters) = grep { $_ != $primary } $cluster->primaries;
+    my ($stays, $promoted) = $cluster->replicas_of($old);
+    my $spare = $cluster->new_spare;
+    my $sender = NgxQueues::Sender->new(queue_on($server, $old));
+    my $fences = fenced($server);
+
+    wait_for { awaited($sender->queue, $old) == 2 };
+    $sender->is_accepted('a send before the partition');
+
+    $cluster->network->isolate($old, $stays, $spare, $server);
+    wait_for { $sender->attempt; fenced($server) > $fences };
+    ok($cluster->await_promotion($promoted, $primary, @voters),
+       'the other side promotes');
+
+    $cluster->attach($spare, $old);
+    wait_for { is_online($spare, $old) };
+    $sender->stays_rejected('it does not stand in for the promoted one');
+
+    $cluster->network->heal;
+    $sender->lost_nothing($old);
 };
 
 $server->finish;
