@@ -67,8 +67,8 @@ subtest 'a partition that heals' => sub {
     is(polled($idle, $poll), '200 behind the fence', 'the long poll is woken');
     ok($subscription->done, 'push resumes');
     is(fenced($server), 1, 'the fence was logged once');
-    ok(wait_for(sub { !grep { connections($_) =~ /fencing/ } @sentinels }),
-       'the connections to the other sentinels are closed');
+    ok(wait_for(sub { !grep { connections($_) !~ /fencing/ } @sentinels }),
+       'the worker stays connected to every sentinel');
     $outside->finish;
 };
 

@@ -74,12 +74,12 @@ subtest 'Sentinel' => sub {
     my ($replica) = $redis->replicas_of($redis->primary);
 
     $replica->stop;
-    becomes($server, 'replica_lag', 'a replica hangs');
+    becomes($server, 'missing_replica replica_lag', 'a replica hangs');
     like((findings($server, 'replica_lag'))[0]{message},
          qr/:${\ $replica->port} is behind/, 'the message names it');
 
     $replica->kill;
-    becomes($server, 'few_replicas', 'it dies');
+    becomes($server, 'few_replicas missing_replica', 'it dies');
 
     $_->kill for $redis->sentinels;
     reload($server, 'queues_redis_timeout 1s; queues_redis_replicas 1 500ms;');

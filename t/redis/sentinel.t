@@ -46,7 +46,7 @@ my $server = NgxQueues::Server->new(redis => $redis,
                                     http => "$login queues_redis_replicas 1 2s;");
 my $probe = NgxQueues::Queue->new($server);
 
-ok(wait_for(sub { connections($sentinels[0]) eq 'discovery events' }),
+ok(wait_for(sub { connections($sentinels[0]) eq 'discovery events fencing' }),
    'the worker queries one sentinel and subscribes to it');
 
 for my $fault (qw/killed running/) {
