@@ -24,7 +24,7 @@ TOOL_TESTS := $(call tests,dashboard/dashboard docs/guides_* docs/docs \
 SLOW_TESTS := $(call tests,soak/* redis/registry queues/maintenance \
     push/lost pubsub/push_switch queen/histories queues/history fuzz/fuzz \
     engine/*/model engine/*/history engine/log/moves engine/log/runs \
-    engine/*/planted* engine/queue/wrong_types compat/* compat/*/* unit/unit \
+    engine/*/planted* engine/queue/wrong_types compat/* compat/*/* unit/* \
     engine/queue/bounded* engine/queue/fifo engine/queue/redrive \
     engine/queue/maintain engine/push/push engine/push/delivery \
     engine/log/pop engine/log/list engine/pubsub/seek pubsub/memory \
@@ -61,7 +61,7 @@ TOPOLOGY_TESTS := $(call tests,redis/cluster* redis/sentinel redis/modes \
 # sanitizers of their own, test other programs, or need dynamic modules.
 
 UNSANITIZED_TESTS := $(call tests,engine/*/* source/* docs/* \
-    compat/* compat/*/* unit/unit fuzz/fuzz cli/help dashboard/dashboard \
+    compat/* compat/*/* unit/* fuzz/fuzz cli/help dashboard/dashboard \
     push/clients push/location_modules */*client)
 
 VALKEY_TESTS ?= $(call tests,redis/* engine/*/* queues/history)

@@ -63,11 +63,12 @@ ngx_queues_redis_testify(ngx_queues_redis_testimony_t *testimony,
 }
 
 
-/* What a sentinel has seen stays true, but its counts and plans may not. */
+/* Its counts and plans may change, and its support is not safe without them. */
 
 void
 ngx_queues_redis_testimony_lost(ngx_queues_redis_testimony_t *testimony)
 {
+    testimony->supports = 0;
     testimony->failing_over = 0;
     testimony->replicas = 0;
     testimony->witnesses = 0;

@@ -137,7 +137,7 @@ ngx_queues_redis_verdict_update(ngx_queues_redis_verdict_t *verdict,
             ngx_queues_redis_verdict_renew(verdict, confirmed, now);
         }
 
-        if (confirmed && !verdict->started) {
+        if (confirmed && !hearing.failing_over && !verdict->started) {
             ngx_queues_redis_verdict_start(verdict, &hearing);
         }
     }

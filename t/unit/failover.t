@@ -1,0 +1,107 @@
+#!/usr/bin/perl
+
+# Searches a model of Sentinel's and Cluster's failover for histories in which
+# "queues_redis_replicas all" confirms a send that is then lost. The model is in
+# t/unit/failover. NGX_QUEUES_ROUNDS sets the number of histories per setup.
+
+use strict;
+use warnings;
+
+use File::Basename 'basename';
+use Test::More;
+
+use NgxQueues::Compile qw/compile compile_all no_headers temp_path/;
+use NgxQueues::Process qw/slurp spurt/;
+use NgxQueues::Seed;
+
+plan(skip_all => no_headers()) if no_headers();
+
+my $top = $NgxQueues::Compile::top;
+my $sources = "$top/src/redis/durability";
+my @flags = ('-O2', '-fno-sanitize=all', "-I$sources");
+
+# The losses that remain, and their rows in the manual.
+
+my %documented = (
+    stale_replica => 'A replica that does not count is promoted',
+    unseen_leader => 'The node does not see the sentinel that leads a failover',
+    unlisted      => 'Unlisted sentinels elect a primary',
+    new_worker    => 'A worker starts in the first seconds of a partition',
+);
+
+# Each of these removes one safeguard: the file, its text, and the replacement.
+
+my %faults = (
+    'the quorum is ignored' =>
+        [verdict => 'verdict->total - half >= verdict->quorum', '0'],
+    'any replica stands in for a missing one' =>
+        [replicas => 'replicas->replaceable && ', ''],
+    'a new worker needs no confirmation' =>
+        [verdict => 'confirmed && !hearing.failing_over && ', ''],
+    'the replicas that acknowledged are only counted' =>
+        [verdict => '|| listing == NULL', '|| listing'],
+    'a sentinel that was reset has seen the primary' =>
+        [testimony => 'report->ping_age <= 0', '1'],
+);
+
+my %objects = map { $_ => temp_path(basename($_) . '.o') }
+    glob("$top/t/unit/failover/*.c"),
+    map { "$sources/ngx_queues_redis_$_.c" } qw/verdict replicas testimony/;
+
+my @failed = grep { !$_ }
+    compile_all(map { [@flags, '-c', $_, '-o', $objects{$_}] } keys %objects);
+
+BAIL_OUT('the model does not compile') if @failed;
+
+# Returns the counts by name, and the history that the program printed.
+
+sub search {
+    my ($inputs, @arguments) = @_;
+
+    my $program = temp_path('search');
+
+    compile(@flags, @$inputs, '-o', $program) or die "cannot build $program\n";
+
+    open my $pipe, '-|', $program, @arguments or die "$program: $!\n";
+
+    my $output = do { local $/ = undef; <$pipe> };
+
+    close $pipe or die "$program failed\n";
+
+    return { $output =~ /^(\w+) (\d+)$/mg }, join '', $output =~ /^# (.*\n)/mg;
+}
+
+my ($counts, $history) = search([values %objects],
+                                $ENV{NGX_QUEUES_ROUNDS} // 1000);
+
+note(join ', ', map { "$_ $counts->{$_}" } sort keys %$counts);
+
+cmp_ok($counts->{no_loss}, '>', $counts->{no_failover} / 4,
+       'many histories end with a failover');
+is($counts->{unexplained}, 0, 'no other loss is found') or diag($history);
+is($counts->{stuck}, 0, 'sends resume after the faults') or diag($history);
+
+my $manual = slurp("$top/docs/operations.md");
+
+like($manual, qr/^\| \Q$documented{$_}\E/m, "the manual lists $_")
+    for sort keys %documented;
+
+is($counts->{pause_added}, 0, 'a new replica fails no send');
+cmp_ok($counts->{"pause_$_"}, '<=', 5000, "5 s after a replica is $_, sends resume")
+    for qw/killed replaced hung/;
+
+for my $name (sort keys %faults) {
+    my ($file, $text, $replacement) = @{ $faults{$name} };
+    my $source = "$sources/ngx_queues_redis_$file.c";
+    my $code = slurp($source);
+
+    $code =~ s/\Q$text\E/$replacement/ or die "$source lacks \"$text\"\n";
+    spurt(temp_path('faulty.c'), $code);
+
+    my @others = map { $objects{$_} } grep { $_ ne $source } keys %objects;
+    my ($found) = search(['-w', temp_path('faulty.c'), @others], 20_000, 'first');
+
+    is($found->{unexplained}, 1, "a loss is found if $name");
+}
+
+done_testing;

@@ -1,0 +1,619 @@
+
+/*
+ * search HISTORIES [first]
+ *
+ * Runs random histories of faults for each number of sentinels and each quorum,
+ * and for clusters of one to seven primaries.  Prints one line of counts per
+ * outcome, and the events of the first history that is not explained.  With
+ * "first", it ends there.  NGX_QUEUES_SEED selects the histories.
+ *
+ * A loss is explained only by what happened to the servers and the network,
+ * never by the state of the verdict.
+ */
+
+#include "model.h"
+
+
+#define MAX_EVENTS   6
+#define FIRST_EVENT  (START + 3000)
+#define MAX_SPREAD   900        /* between the cuts of one partition */
+#define CALM         12000      /* for sends to resume, without a cluster */
+
+
+typedef enum {
+    PARTITION = 0, CUT_LINK, HEAL, KILL_REPLICA, ADD_REPLICA, KILL_WITNESS,
+    RESTART_WITNESS, RESET, RELOAD, RESTART, KILL_PRIMARY, MANUAL_FAILOVER
+} event_e;
+
+
+typedef enum {
+    NO_FAILOVER = 0, NO_LOSS, STALE_REPLICA, NEW_WORKER, UNLISTED, UNSEEN_LEADER,
+    UNEXPLAINED, STUCK, OUTCOMES
+} outcome_e;
+
+
+typedef struct {
+    model_t      model;
+
+    link_e       planned[HOSTS][HOSTS];
+    ngx_msec_t   planned_at[HOSTS][HOSTS];
+    ngx_msec_t   planned_until;
+
+    ngx_msec_t   electable_at;  /* when a failover last became possible */
+    ngx_uint_t   electable;
+    ngx_uint_t   forced;        /* the sentinel of a manual failover */
+    ngx_uint_t   leader_unseen;
+    ngx_uint_t   was_reset;
+    ngx_uint_t   was_added;
+    ngx_msec_t   starts[MAX_EVENTS];    /* of workers */
+    ngx_uint_t   nstarts;
+
+    char         log[2048];
+} history_t;
+
+
+static const char  *outcome_names[] = {
+    "no_failover", "no_loss", "stale_replica", "new_worker", "unlisted",
+    "unseen_leader", "unexplained", "stuck"
+};
+
+static const char  *event_names[] = {
+    "partition", "cut a link", "heal", "kill a replica", "add a replica",
+    "kill a witness", "restart a witness", "SENTINEL RESET", "reload",
+    "restart nginx", "kill the primary", "SENTINEL FAILOVER"
+};
+
+static const event_e  likely_events[] = {
+    PARTITION, PARTITION, PARTITION, CUT_LINK, CUT_LINK, HEAL, KILL_REPLICA,
+    ADD_REPLICA, ADD_REPLICA, ADD_REPLICA, KILL_WITNESS, RESTART_WITNESS, RESET,
+    RESET, RELOAD, RELOAD, RESTART, RESTART, KILL_PRIMARY, MANUAL_FAILOVER
+};
+
+static uint64_t  random_state;
+
+
+ngx_uint_t
+draw(ngx_uint_t limit)
+{
+    random_state = random_state * 6364136223846793005ULL
+                   + 1442695040888963407ULL;
+
+    return (random_state >> 33) % limit;
+}
+
+
+static void
+note(history_t *h, const char *what, ngx_uint_t detail)
+{
+    size_t  len;
+
+    len = strlen(h->log);
+
+    (void) snprintf(h->log + len, sizeof(h->log) - len, "# %5.1f s: %s %lx\n",
+                    (double) (h->model.now - START) / 1000, what,
+                    (unsigned long) detail);
+}
+
+
+static void
+set_up(history_t *h, ngx_uint_t witnesses, ngx_uint_t quorum,
+    ngx_uint_t replicas)
+{
+    model_t     *m;
+    ngx_uint_t   host;
+
+    static const ngx_msec_t  timeouts[] = { 1000, 3000, 8000 };
+
+    ngx_memzero(h, sizeof(history_t));
+
+    m = &h->model;
+
+    m->conf.mode = quorum ? NGX_QUEUES_CONF_SENTINEL : NGX_QUEUES_CONF_CLUSTER;
+    m->conf.replicas = 1;
+    m->conf.replicas_all = 1;
+    m->conf.node_timeout = m->timeout = timeouts[draw(3)];
+
+    m->nwitnesses = m->listed = witnesses;
+    m->quorum = quorum;
+    m->now = START;
+    m->offset = 1;
+    m->serving = 1;
+    m->alive[WORKER] = m->alive[PRIMARY] = 1;
+
+    for (host = FIRST_REPLICA; host < FIRST_REPLICA + replicas; host++) {
+        replication_add(m, host, 0);
+        m->replicas[host].joined_at = 1;
+    }
+
+    each_witness(host, m) {
+        m->alive[host] = 1;
+        m->witnesses[host].phase = TICK * draw(100);
+        m->witnesses[host].replied_at = START - TICK * draw(5);
+    }
+
+    each_witness(host, m) {
+        sentinel_start(m, host);
+    }
+
+    worker_start(m, 0);
+}
+
+
+/* The cluster bus needs both directions, so only sentinels see one-way cuts. */
+
+static void
+plan_cut(history_t *h, ngx_uint_t from, ngx_uint_t to, link_e kind,
+    ngx_uint_t one_way, ngx_msec_t delay)
+{
+    h->planned[from][to] = kind;
+    h->planned_at[from][to] = h->model.now + delay;
+    h->planned_until = h->model.now + MAX_SPREAD;
+
+    if (!one_way || is_cluster(&h->model)) {
+        h->planned[to][from] = kind;
+        h->planned_at[to][from] = h->model.now + delay;
+    }
+}
+
+
+/* Hosts on neither side reach everything.  Returns the sides, in hex digits. */
+
+static ngx_uint_t
+partition(history_t *h)
+{
+    link_e      kind;
+    ngx_uint_t  near, far, sides[HOSTS], digits, bridges, one_way, spread;
+
+    enum { NEAR = 1, FAR, NEITHER };
+
+    kind = draw(2) ? LINK_DROPS : LINK_RESETS;
+    bridges = draw(2);
+    one_way = (draw(4) == 0);
+    spread = draw(2) ? MAX_SPREAD / TICK + 1 : 1;
+    digits = 0;
+
+    for (near = 0; near < HOSTS; near++) {
+        sides[near] = NEAR + draw(2 + bridges);
+
+        if (near == PRIMARY || (near == WORKER && sides[near] == FAR)) {
+            sides[near] = NEAR;
+        }
+
+        digits = digits << 4 | sides[near];
+    }
+
+    for (near = 0; near < HOSTS; near++) {
+        for (far = 0; far < HOSTS; far++) {
+            if (sides[near] == NEAR && sides[far] == FAR) {
+                plan_cut(h, far, near, kind, one_way, TICK * draw(spread));
+            }
+        }
+    }
+
+    return digits;
+}
+
+
+/* An orchestrator starts it next to the primary. */
+
+static ngx_uint_t
+add_replica(history_t *h)
+{
+    model_t     *m;
+    ngx_uint_t   host, other;
+
+    m = &h->model;
+
+    each_replica(host) {
+        if (m->alive[host] || m->replicas[host].loaded_at) {
+            continue;
+        }
+
+        for (other = 0; other < HOSTS; other++) {
+            m->links[host][other] = m->links[PRIMARY][other];
+            m->links[other][host] = m->links[other][PRIMARY];
+            h->planned_at[host][other] = h->planned_at[other][host] = 0;
+        }
+
+        m->links[host][PRIMARY] = m->links[PRIMARY][host] = LINK_UP;
+
+        replication_add(m, host, TICK * draw(30));
+        h->was_added = 1;
+
+        return host;
+    }
+
+    return 0;
+}
+
+
+static void
+heal(history_t *h)
+{
+    ngx_memzero(h->model.links, sizeof(h->model.links));
+    ngx_memzero(h->planned_at, sizeof(h->planned_at));
+}
+
+
+static void
+apply(history_t *h, event_e event)
+{
+    model_t     *m;
+    ngx_uint_t   detail, host, other;
+
+    m = &h->model;
+    detail = m->nwitnesses ? FIRST_WITNESS + draw(m->nwitnesses) : 0;
+
+    if ((event == KILL_WITNESS && detail == 0)
+        || (is_cluster(m) && (event == RESTART_WITNESS || event == RESET
+                              || event == MANUAL_FAILOVER)))
+    {
+        return;
+    }
+
+    switch (event) {
+
+    case PARTITION:
+        detail = partition(h);
+        break;
+
+    case CUT_LINK:
+        host = draw(2) ? FIRST_REPLICA + draw(2) : draw(HOSTS);
+        other = draw(2) ? PRIMARY : draw(HOSTS);
+
+        if (host != other) {
+            plan_cut(h, host, other, LINK_DROPS + draw(2), draw(2), 0);
+        }
+
+        detail = host << 4 | other;
+        break;
+
+    case HEAL:
+        heal(h);
+        break;
+
+    case KILL_REPLICA:
+        detail = FIRST_REPLICA + draw(2);
+        m->alive[detail] = 0;
+        break;
+
+    case ADD_REPLICA:
+        detail = add_replica(h);
+        break;
+
+    case KILL_WITNESS:
+        m->alive[detail] = 0;
+        break;
+
+    case RESTART_WITNESS:
+        sentinel_restart(m, detail);
+        break;
+
+    case RESET:
+
+        /* one sentinel, or all that the operator reaches from the node */
+
+        detail = draw(2) ? detail : 0;
+        h->was_reset = 1;
+
+        each_witness(host, m) {
+            if (detail ? host == detail : reaches(m, WORKER, host)) {
+                sentinel_reset(m, host);
+            }
+        }
+
+        break;
+
+    case RELOAD:
+    case RESTART:
+        worker_start(m, event == RELOAD);
+        h->starts[h->nstarts++] = m->now;
+        break;
+
+    case KILL_PRIMARY:
+        m->alive[PRIMARY] = 0;
+        break;
+
+    case MANUAL_FAILOVER:
+        if (m->alive[detail] && !m->promoted
+            && m->witnesses[detail].promotes_at == 0)
+        {
+            sentinel_fail_over(m, detail);
+            h->forced = detail;
+        }
+    }
+
+    note(h, event_names[event], detail);
+}
+
+
+/* Whether enough running witnesses have lost the primary to replace it. */
+
+static ngx_uint_t
+is_electable(history_t *h)
+{
+    model_t     *m;
+    ngx_uint_t   host, cut_off;
+
+    m = &h->model;
+    cut_off = 0;
+
+    each_witness(host, m) {
+        cut_off += m->alive[host] && !reaches(m, host, PRIMARY);
+
+        if (host == h->forced && m->witnesses[host].promotes_at) {
+            return 1;
+        }
+    }
+
+    return cut_off >= (is_cluster(m) ? (m->nwitnesses + 1) / 2 + 1 : m->quorum);
+}
+
+
+static void
+tick(history_t *h)
+{
+    model_t     *m;
+    ngx_uint_t   from, to, electable;
+
+    m = &h->model;
+
+    for (from = 0; m->now <= h->planned_until && from < HOSTS; from++) {
+        for (to = 0; to < HOSTS; to++) {
+            if (h->planned_at[from][to] == m->now) {
+                m->links[from][to] = h->planned[from][to];
+            }
+        }
+    }
+
+    electable = is_electable(h);
+
+    if (electable && !h->electable && !m->promoted) {
+        h->electable_at = m->now;
+    }
+
+    h->electable = electable;
+
+    replication_tick(m);
+
+    if (is_cluster(m)) {
+        cluster_tick(m);
+
+    } else {
+        sentinel_tick(m);
+    }
+
+    worker_tick(m);
+
+    if (m->promoted && m->leader && m->witnesses[m->leader].promotes_at
+        && (m->leader >= FIRST_WITNESS + m->listed
+            || !reaches(m, WORKER, m->leader)))
+    {
+        h->leader_unseen = 1;
+    }
+
+    m->now += TICK;
+}
+
+
+static void
+run_for(history_t *h, ngx_msec_t duration)
+{
+    ngx_msec_t  end;
+
+    for (end = h->model.now + duration; h->model.now < end; /* void */ ) {
+        tick(h);
+    }
+}
+
+
+/* Each explanation is a row of the loss table in docs/operations.md. */
+
+static outcome_e
+explain(history_t *h)
+{
+    model_t     *m;
+    replica_t   *promoted;
+    ngx_msec_t   window;
+    ngx_uint_t   i, unlisted;
+
+    m = &h->model;
+    promoted = &m->replicas[m->promoted];
+    unlisted = m->nwitnesses - m->listed;
+
+    if (m->confirmed <= promoted->offset) {
+        return NO_LOSS;
+    }
+
+    if (promoted->synced_until + MAX_SPREAD + TICK < h->electable_at
+        || promoted->synced_from + MAX_SPREAD > promoted->synced_until)
+    {
+        return STALE_REPLICA;
+    }
+
+    if (unlisted && (unlisted >= m->quorum || unlisted > m->listed
+                     || h->was_reset))
+    {
+        return UNLISTED;
+    }
+
+    if (h->leader_unseen) {
+        return UNSEEN_LEADER;
+    }
+
+    /* for so long, the witnesses can still seem to confirm the primary */
+
+    window = is_cluster(m) ? m->timeout * 3 / 2 + MAX_SPREAD : 2500;
+
+    for (i = 0; i < h->nstarts; i++) {
+        if ((h->was_added || h->was_reset)
+            && h->starts[i] + MAX_SPREAD >= h->electable_at
+            && h->starts[i] <= h->electable_at + window)
+        {
+            return NEW_WORKER;
+        }
+    }
+
+    return UNEXPLAINED;
+}
+
+
+/* With a sound network, all witnesses and a replica, sends must resume. */
+
+static outcome_e
+recover(history_t *h)
+{
+    model_t     *m;
+    ngx_uint_t   host, replicas;
+
+    m = &h->model;
+    replicas = 0;
+
+    heal(h);
+    note(h, event_names[HEAL], 0);
+
+    each_replica(host) {
+        replicas += m->alive[host];
+    }
+
+    each_witness(host, m) {
+        if (!m->alive[host]) {
+            sentinel_restart(m, host);
+        }
+    }
+
+    run_for(h, CALM + (is_cluster(m) ? 2 * m->timeout : 0));
+
+    if (m->promoted) {
+        return explain(h);
+    }
+
+    return replicas && m->alive[PRIMARY] && m->listed == m->nwitnesses
+           && m->now - m->failed_at <= 1000 ? STUCK : NO_FAILOVER;
+}
+
+
+static outcome_e
+run_history(history_t *h, ngx_uint_t witnesses, ngx_uint_t quorum)
+{
+    model_t     *m;
+    ngx_uint_t   i, events;
+
+    static const ngx_msec_t  pauses[] = { 1000, 4000, 12000 };
+
+    set_up(h, witnesses, quorum, 1 + draw(3));
+
+    m = &h->model;
+
+    if (quorum && draw(5) == 0) {
+        m->listed = 1 + draw(witnesses);
+    }
+
+    note(h, "witnesses, quorum, listed, timeout in s:",
+         witnesses << 12 | quorum << 8 | m->listed << 4 | m->timeout / 1000);
+
+    run_for(h, FIRST_EVENT - START + TICK * draw(10));
+
+    events = 1 + draw(MAX_EVENTS);
+
+    for (i = 0; i < events; i++) {
+        apply(h, i == 0 && draw(2)
+                 ? PARTITION
+                 : likely_events[draw(sizeof(likely_events) / sizeof(event_e))]);
+
+        run_for(h, TICK * draw(pauses[draw(3)] / TICK));
+    }
+
+    run_for(h, 2 * m->timeout + 4000);
+
+    return m->promoted ? explain(h) : recover(h);
+}
+
+
+/* How long sends fail with three sentinels and quorum 2, at most. */
+
+static void
+print_pauses(history_t *h)
+{
+    model_t     *m;
+    ngx_msec_t   began, longest;
+    ngx_uint_t   change, i;
+
+    static const char  *changes[] = { "added", "killed", "replaced", "hung" };
+
+    m = &h->model;
+
+    for (change = 0; change < 4; change++) {
+        longest = 0;
+
+        for (i = 0; i < 100; i++) {
+            set_up(h, 3, 2, 2);
+            run_for(h, FIRST_EVENT - START + TICK * draw(20));
+
+            began = m->failed_at = m->now;
+
+            if (change == 0 || change == 2) {
+                add_replica(h);
+            }
+
+            if (change == 1 || change == 2) {
+                m->alive[FIRST_REPLICA] = 0;
+
+            } else if (change == 3) {
+                m->links[FIRST_REPLICA][PRIMARY] = LINK_DROPS;
+            }
+
+            run_for(h, CALM);
+
+            longest = ngx_max(longest, m->failed_at - began);
+        }
+
+        printf("pause_%s %lu\n", changes[change], (unsigned long) longest);
+    }
+}
+
+
+int
+main(int argc, char **argv)
+{
+    outcome_e    outcome;
+    ngx_uint_t   round, witnesses, quorum, counts[OUTCOMES] = { 0 };
+    const char  *seed;
+
+    static history_t  history;
+
+    seed = getenv("NGX_QUEUES_SEED");
+    random_state = seed ? strtoul(seed, NULL, 10) : 1;
+
+    for (round = argc > 1 ? strtoul(argv[1], NULL, 10) : 1; round; round--) {
+        for (witnesses = 1; witnesses <= MAX_WITNESSES; witnesses++) {
+
+            /* quorum 0 stands for a cluster with that many primaries */
+
+            for (quorum = 0; quorum <= witnesses; quorum++) {
+                outcome = run_history(&history, witnesses - !quorum, quorum);
+
+                if (counts[outcome]++ == 0 && outcome >= UNEXPLAINED) {
+                    printf("%s# %s; host %lu was promoted at %.1f s\n",
+                           history.log, outcome_names[outcome],
+                           (unsigned long) history.model.promoted,
+                           ((double) history.model.promoted_at - START) / 1000);
+                }
+
+                if (argc > 2 && outcome == UNEXPLAINED) {
+                    printf("unexplained 1\n");
+                    return 0;
+                }
+            }
+        }
+    }
+
+    for (outcome = 0; outcome < OUTCOMES; outcome++) {
+        printf("%s %lu\n", outcome_names[outcome],
+               (unsigned long) counts[outcome]);
+    }
+
+    print_pauses(&history);
+
+    return 0;
+}

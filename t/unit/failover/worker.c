@@ -1,0 +1,165 @@
+
+/*
+ * What _fence.c, _witness.c and _round.c do around the verdict.  This worker
+ * never moves to the new primary, which is the worst that a real one can do.
+ */
+
+#include "model.h"
+
+
+#define SLOW_POLL  500
+#define FAST_POLL  200
+#define MAP_AGE    30000
+
+
+static void
+worker_ask_sentinels(model_t *m)
+{
+    ngx_uint_t                 i;
+    ngx_queues_redis_report_t  report;
+
+    for (i = 0; i < m->listed; i++) {
+        if (reaches(m, WORKER, FIRST_WITNESS + i)) {
+            sentinel_report(m, FIRST_WITNESS + i, &report);
+            ngx_queues_redis_testify(&m->worker.testimonies[i], &report);
+
+        } else if (m->links[WORKER][FIRST_WITNESS + i] != LINK_DROPS) {
+            ngx_queues_redis_testimony_lost(&m->worker.testimonies[i]);
+        }
+    }
+}
+
+
+/* The last testimony is the primary's own. */
+
+static void
+worker_ask_primaries(model_t *m)
+{
+    ngx_uint_t                     i;
+    ngx_queues_redis_testimony_t  *testimony;
+
+    for (i = 0; i <= m->nwitnesses; i++) {
+        testimony = &m->worker.testimonies[i];
+        testimony->witnesses = 1;
+
+        if (i == m->nwitnesses || reaches(m, WORKER, FIRST_WITNESS + i)) {
+            testimony->supports = 1;
+            testimony->seen = m->now;
+        }
+    }
+
+    m->worker.testimonies[m->nwitnesses].replicas = m->worker.mapped;
+}
+
+
+static void
+worker_poll(model_t *m)
+{
+    worker_t                    *worker;
+    ngx_uint_t                   urgent;
+    ngx_queues_redis_census_t    census;
+    ngx_queues_redis_listing_t   listing;
+
+    worker = &m->worker;
+
+    if (reaches(m, WORKER, PRIMARY)) {
+        replication_list(m, &listing);
+        ngx_queues_redis_replicas_observe(&worker->verdict.replicas, &listing,
+                                          m->now, m->now);
+    }
+
+    if (is_cluster(m)) {
+        worker_ask_primaries(m);
+
+    } else {
+        worker_ask_sentinels(m);
+    }
+
+    ngx_queues_redis_verdict_update(&worker->verdict, worker->testimonies,
+                                    is_cluster(m) ? m->nwitnesses + 1
+                                                  : m->listed,
+                                    m->now);
+
+    census = ngx_queues_redis_replicas_census(&worker->verdict.replicas);
+
+    urgent = worker->verdict.sends == NGX_QUEUES_REDIS_GATE_PENDING
+             || census.confirming < census.counted;
+
+    worker->polls_at = m->now + (urgent ? FAST_POLL : SLOW_POLL);
+}
+
+
+static ngx_int_t
+worker_send(model_t *m)
+{
+    ngx_int_t                    rc;
+    ngx_uint_t                   acks;
+    ngx_queues_redis_listing_t   listing;
+    ngx_queues_redis_verdict_t  *verdict;
+
+    verdict = &m->worker.verdict;
+
+    if (verdict->calls != NGX_QUEUES_REDIS_GATE_OPEN
+        || verdict->sends != NGX_QUEUES_REDIS_GATE_OPEN
+        || !reaches(m, WORKER, PRIMARY) || !m->serving)
+    {
+        return NGX_DECLINED;
+    }
+
+    m->offset++;
+
+    do {
+        verdict->awaited = ngx_queues_redis_verdict_wanted(verdict);
+        acks = replication_wait(m, verdict->awaited);
+
+        replication_list(m, &listing);
+        rc = ngx_queues_redis_verdict_confirm(verdict, acks, &listing, m->now);
+
+    } while (rc == NGX_AGAIN);
+
+    return rc;
+}
+
+
+/* After a reload, the shared zone says whether the primary was in doubt. */
+
+void
+worker_start(model_t *m, ngx_uint_t reload)
+{
+    worker_t    *worker;
+    ngx_uint_t   doubted;
+
+    worker = &m->worker;
+    doubted = worker->verdict.doubt || worker->verdict.distrusted;
+
+    ngx_memzero(worker, sizeof(worker_t));
+    ngx_queues_redis_verdict_init(&worker->verdict, &m->conf, m->now);
+
+    worker->verdict.distrusted = reload && doubted && !is_cluster(m);
+    worker->started_at = m->now;
+    worker->polls_at = m->now;
+}
+
+
+void
+worker_tick(model_t *m)
+{
+    worker_t  *worker;
+
+    worker = &m->worker;
+
+    if (is_cluster(m) && (m->now - worker->started_at) % MAP_AGE == 0) {
+        worker->mapped = cluster_listed_replicas(m);
+    }
+
+    if (m->now >= worker->polls_at) {
+        worker_poll(m);
+    }
+
+    if (worker_send(m) == NGX_OK) {
+        m->confirmed = m->offset;
+
+    } else {
+        m->failed_at = m->now;
+    }
+}
