@@ -7,10 +7,11 @@ local KEY, CHANNEL = 'ngxq:projects', 'ngxq:round'
 
 -- The commands of the module and its functions, by the number of arguments
 -- that they need.  t/redis/findings_acl.t compares them with the library.
+-- SELECT can be allowed per database, so only the handshake tests it.
 local COMMANDS = {
     [0] = 'TIME,ROLE,INFO,CLUSTER SLOTS',
     [1] = 'GET,EXISTS,UNLINK,PTTL,HGETALL,HVALS,HLEN,SCARD,SRANDMEMBER,ZCARD,'
-          .. 'XLEN,MEMORY USAGE,FUNCTION LOAD,SELECT,SSUBSCRIBE,SUNSUBSCRIBE',
+          .. 'XLEN,MEMORY USAGE,FUNCTION LOAD,SSUBSCRIBE,SUNSUBSCRIBE',
     [2] = 'SET,PEXPIRE,COPY,HGET,HMGET,HDEL,HEXISTS,HSCAN,SADD,SREM,ZREM,'
           .. 'ZSCORE,ZMSCORE,XDEL,SPUBLISH,WAIT',
     [3] = 'HSET,HSETNX,HINCRBY,ZADD,ZCOUNT,ZRANGE,ZRANGEBYLEX,ZRANGEBYSCORE,'

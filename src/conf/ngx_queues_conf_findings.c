@@ -101,7 +101,7 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
 
     [NGX_QUEUES_CHECK_FEW_REPLICAS] = {
         ngx_string("few_replicas"), NGX_QUEUES_LEVEL_WARN,
-        "no replica is spare, so sends get 503 while one is down",
+        "no replica is spare, so sends get 503 if one more fails",
         "restart the missing replica, or add one; if fencing is off, a reload "
         "of nginx makes \"all\" forget a replica that is gone for good" },
 
@@ -111,7 +111,7 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "messages, and the primary is fenced if too many sentinels stop",
         "restart the replica; if it is gone for good, run \"SENTINEL RESET "
         "NAME\" on each sentinel, or \"CLUSTER FORGET ID\" on each cluster "
-        "node" },
+        "node; if fencing is off, then reload nginx" },
 
     [NGX_QUEUES_CHECK_REPLICA_LAG] = {
         ngx_string("replica_lag"), NGX_QUEUES_LEVEL_WARN,
@@ -197,6 +197,13 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "replicas are down",
         "set it to 0 and use \"queues_redis_replicas\", which stops only "
         "sends" },
+
+    [NGX_QUEUES_CHECK_LOW_QUORUM] = {
+        ngx_string("low_quorum"), NGX_QUEUES_LEVEL_NOTE,
+        "a healthy primary is fenced while that many sentinels and a replica "
+        "or former primary are down",
+        "run \"SENTINEL SET NAME quorum N\" on each sentinel, with a majority "
+        "of the sentinels as N" },
 
     [NGX_QUEUES_CHECK_NOT_CHECKED] = {
         ngx_string("not_checked"), NGX_QUEUES_LEVEL_UNKNOWN,

@@ -55,12 +55,25 @@ typedef struct {
 } ngx_queues_stat_mark_t;
 
 
+/* With Sentinel: the known replicas, so that a reload keeps a fence. */
+
+#define NGX_QUEUES_STAT_REPLICAS  16
+
+typedef struct {
+    uint32_t                primary;    /* addresses are hashes */
+    ngx_uint_t              known;      /* with or without an address */
+    ngx_uint_t              nelts;
+    uint32_t                addresses[NGX_QUEUES_STAT_REPLICAS];
+} ngx_queues_stat_replicas_t;
+
+
 typedef struct {
     ngx_shmtx_t            *mutex;
     uint64_t                node;       /* random, for the keys */
-    uint32_t                doubted;    /* a primary that may be replaced */
     ngx_atomic_t            nelts;
     ngx_queues_stat_mark_t  elts[NGX_QUEUES_STAT_MARKS];
+
+    ngx_queues_stat_replicas_t  replicas;
 } ngx_queues_stat_marks_t;
 
 

@@ -12,7 +12,7 @@ use Time::HiRes qw/time sleep/;
 use NgxQueues::Cli;
 use NgxQueues::Fencing qw/node health fenced sends keeps_sending awaited
                           receive_status is_online/;
-use NgxQueues::Findings 'documented_acl';
+use NgxQueues::Findings qw/findings documented_acl/;
 use NgxQueues::Queue;
 use NgxQueues::RedisSentinel;
 use NgxQueues::Shards qw/send_status start_send connections/;
@@ -54,6 +54,13 @@ sub doctor_reports {
 
 doctor_reports($server, 0, 'a sound setup has no finding');
 
+subtest 'a quorum below a majority' => sub {
+    $sentinels[1]->command(qw/SENTINEL SET queues quorum 1/);
+    ok(wait_for(sub { findings($server, 'low_quorum') }), 'is noted');
+    $sentinels[1]->command(qw/SENTINEL SET queues quorum 2/);
+    ok(wait_for(sub { !findings($server, 'low_quorum') }), 'until it is raised');
+};
+
 subtest 'all sentinels are dead' => sub {
     $_->kill for @sentinels;
     doctor_reports($server, '1 warn: few_sentinels', 'doctor reports it');
@@ -87,6 +94,32 @@ subtest 'one sentinel of three runs' => sub {
     doctor_reports($fresh, 0, 'and the findings end');
     $fresh->finish;
 };
+
+is(fenced($server), 0, 'nothing was fenced');
+
+subtest 'a replica returns while two sentinels are down' => sub {
+    my $plain = node($redis, '', node_of => $server);
+    my $probe = NgxQueues::Queue->new($plain);
+    my $waiting = node($redis, $ALL, @accept, node_of => $server);
+    my $paused = NgxQueues::Queue->new($waiting);
+    my ($replica) = $redis->replicas_of($primary);
+
+    sends($paused, 'a node with "all" has started');
+    $_->kill for @sentinels[ 1, 2 ], $replica;
+    wait_for { fenced($_) } 60 for $plain, $waiting;
+    $plain->reload(drained => 30);
+
+    $replica->start;
+    sends($probe, 'it lifts the fence, also after a reload');
+    ok(wait_for(sub { receive_status($paused) == 200 }), 'also with "all"');
+    is(send_status($paused), 503, 'but "all" cannot tell it from a new one');
+
+    $_->start for @sentinels[ 1, 2 ];
+    sends($_, 'sends resume with the sentinels') for $paused, $queue;
+    $_->finish for $plain, $waiting;
+};
+
+my $fences = fenced($server);
 
 subtest 'a replica is replaced' => sub {
     my ($retired) = $redis->replicas_of($primary);
@@ -129,7 +162,7 @@ subtest 'a replica is replaced' => sub {
     keeps_sending($queue, 'two sentinels can then stop');
 };
 
-is(fenced($server), 0, 'nothing was fenced');
+is(fenced($server), $fences, 'nothing more was fenced');
 $server->finish;
 
 done_testing;

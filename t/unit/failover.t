@@ -26,6 +26,7 @@ my %documented = (
     stale_replica => 'A replica that does not count is promoted',
     unseen_leader => 'The node does not see the sentinel that leads a failover',
     unlisted      => 'Unlisted sentinels elect a primary',
+    same_address  => 'A new replica takes the address of a promoted one',
     new_worker    => 'A worker starts in the first seconds of a partition',
 );
 
@@ -40,6 +41,8 @@ my %faults = (
         [verdict => 'confirmed && !hearing.failing_over && ', ''],
     'the replicas that acknowledged are only counted' =>
         [verdict => '|| listing == NULL', '|| listing'],
+    'a replica alone ends the pause after a fence' =>
+        [verdict => '&& verdict->calls == NGX_QUEUES_REDIS_GATE_CLOSED', '&& 0'],
     'a sentinel that was reset has seen the primary' =>
         [testimony => 'report->ping_age <= 0', '1'],
 );

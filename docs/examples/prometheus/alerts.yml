@@ -78,7 +78,7 @@ groups:
 
       # Every other check, except the notes and those with a rule of their own.
       - alert: QueuesRedisRisk
-        expr: queues_redis_risk{check!~"sends_paused|missing_commands|writes_rejected|data_loss|declaration_failing|disk_error|eviction|partial_wait|min_replicas"} == 1
+        expr: queues_redis_risk{check!~"sends_paused|missing_commands|writes_rejected|data_loss|declaration_failing|disk_error|eviction|partial_wait|min_replicas|low_quorum"} == 1
         for: 2m
         labels:
           severity: warning

@@ -15,8 +15,9 @@ ngx_queues_redis_risks_paused(ngx_queues_redis_shard_t *shard)
 
     if (verdict->sends == NGX_QUEUES_REDIS_GATE_CLOSED) {
         ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_SENDS_PAUSED, 1,
-                                     "the primary has not been confirmed since "
-                                     "this worker began to use it");
+                                     "the %s have yet to confirm the primary",
+                                     ngx_queues_redis_mode_is(SENTINEL)
+                                     ? "sentinels" : "other primaries");
         return;
     }
 
@@ -44,8 +45,15 @@ ngx_queues_redis_risks_sentinels(ngx_queues_redis_shard_t *shard)
     ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_FEW_SENTINELS,
                                  verdict->understaffed,
                                  "%ui of %ui listed sentinels respond and see "
-                                 "the primary",
-                                 verdict->present, verdict->listed);
+                                 "the primary, which %ui must confirm",
+                                 verdict->present, verdict->listed,
+                                 verdict->needed);
+
+    ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_LOW_QUORUM,
+                                 verdict->quorum
+                                 && verdict->quorum <= verdict->total / 2,
+                                 "the quorum is %ui of %ui sentinels",
+                                 verdict->quorum, verdict->total);
 
     ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_UNLISTED_SENTINELS,
                                  verdict->total > verdict->listed

@@ -23,6 +23,7 @@
      & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_NO_REPLICA_WAIT)                \
      & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_SENDS_PAUSED)                   \
      & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_MISSING_REPLICA)                \
+     & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_LOW_QUORUM)                     \
      & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_FEW_SENTINELS)                  \
      & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_UNLISTED_SENTINELS)             \
      & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_FENCING_OFF))

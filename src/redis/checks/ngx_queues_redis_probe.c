@@ -115,8 +115,6 @@ ngx_queues_redis_probe_check(ngx_queues_redis_link_t *l, ngx_str_t *command)
     } special[] = {
         { ngx_string("WAIT"), NGX_QUEUES_CHECK_MISSING_COMMANDS,
           l->conf->replicas },
-        { ngx_string("SELECT"), NGX_QUEUES_CHECK_MISSING_COMMANDS,
-          l->conf->database },
         { ngx_string("ROLE"), NGX_QUEUES_CHECK_MISSING_COMMANDS,
           ngx_queues_redis_mode_is(SENTINEL) },
         { ngx_string("CLUSTER SLOTS"), NGX_QUEUES_CHECK_MISSING_COMMANDS,

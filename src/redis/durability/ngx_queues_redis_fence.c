@@ -2,7 +2,6 @@
 #include "ngx_queues_redis_fence.h"
 #include "../ngx_queues_redis_error.h"
 #include "../ngx_queues_redis_text.h"
-#include "../../stat/ngx_queues_stat_marks.h"
 
 
 /* Replicas report once a second, and INFO truncates the lag to seconds. */
@@ -25,6 +24,8 @@ static ngx_int_t ngx_queues_redis_fence_parse_role(
     ngx_queues_redis_listing_t *listing);
 static uint32_t ngx_queues_redis_fence_address(ngx_str_t *host,
     ngx_uint_t port);
+static void ngx_queues_redis_fence_save(ngx_queues_redis_shard_t *shard);
+static void ngx_queues_redis_fence_restore(ngx_queues_redis_shard_t *shard);
 static void ngx_queues_redis_fence_log_calls(ngx_queues_redis_shard_t *shard);
 static void ngx_queues_redis_fence_log_sends(ngx_queues_redis_shard_t *shard);
 
@@ -47,17 +48,13 @@ ngx_queues_redis_fence_open(ngx_queues_redis_shard_t *shard)
     ngx_queue_init(&fence->held);
     ngx_queues_redis_verdict_init(&fence->verdict, conf, ngx_current_msec);
 
+    if (ngx_queues_redis_mode_is(SENTINEL)) {
+        ngx_queues_redis_fence_restore(shard);
+    }
+
     if (ngx_queues_redis_mode_is(STANDALONE) && !conf->replicas_all) {
         return NGX_OK;
     }
-
-    /* an earlier worker may have known a replica that no one reports now */
-
-    fence->verdict.distrusted =
-        ngx_queues_redis_mode_is(SENTINEL)
-        && ngx_queues_stat_marks->doubted
-           == ngx_queues_redis_fence_address(&shard->node->host,
-                                             shard->node->port);
 
     ngx_queues_net_event_init(&fence->timer,
                               ngx_queues_redis_fence_timer_handler, shard,
@@ -416,11 +413,7 @@ ngx_queues_redis_fence_update(ngx_queues_redis_shard_t *shard)
                                     testimonies->nelts, ngx_current_msec);
 
     if (ngx_queues_redis_mode_is(SENTINEL)) {
-        ngx_queues_stat_marks->doubted =
-            (verdict->doubt || verdict->distrusted) && !verdict->off
-            ? ngx_queues_redis_fence_address(&shard->node->host,
-                                             shard->node->port)
-            : 0;
+        ngx_queues_redis_fence_save(shard);
     }
 
     if (ngx_queues_redis_verdict_wanted(verdict) < wanted) {
@@ -450,6 +443,45 @@ ngx_queues_redis_fence_update(ngx_queues_redis_shard_t *shard)
 
     ngx_queues_redis_command_take(&held, &shard->fence->held);
     ngx_queues_redis_route_all(&held);
+}
+
+
+/* After SENTINEL RESET, only earlier workers know a replica that is missing. */
+
+static void
+ngx_queues_redis_fence_save(ngx_queues_redis_shard_t *shard)
+{
+    ngx_queues_stat_replicas_t  *saved;
+
+    saved = &ngx_queues_stat_marks->replicas;
+
+    ngx_shmtx_lock(ngx_queues_stat_marks->mutex);
+
+    saved->primary = ngx_queues_redis_fence_address(&shard->node->host,
+                                                    shard->node->port);
+    ngx_queues_redis_verdict_save(&shard->fence->verdict, saved);
+
+    ngx_shmtx_unlock(ngx_queues_stat_marks->mutex);
+}
+
+
+static void
+ngx_queues_redis_fence_restore(ngx_queues_redis_shard_t *shard)
+{
+    ngx_queues_stat_replicas_t  *saved;
+
+    saved = &ngx_queues_stat_marks->replicas;
+
+    ngx_shmtx_lock(ngx_queues_stat_marks->mutex);
+
+    if (saved->primary == ngx_queues_redis_fence_address(&shard->node->host,
+                                                         shard->node->port))
+    {
+        ngx_queues_redis_verdict_restore(&shard->fence->verdict, saved,
+                                         ngx_current_msec);
+    }
+
+    ngx_shmtx_unlock(ngx_queues_stat_marks->mutex);
 }
 
 

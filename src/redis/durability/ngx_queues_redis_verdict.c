@@ -63,7 +63,7 @@ static void ngx_queues_redis_verdict_renew(ngx_queues_redis_verdict_t *verdict,
 static void ngx_queues_redis_verdict_gate_calls(
     ngx_queues_redis_verdict_t *verdict, ngx_msec_t now);
 static void ngx_queues_redis_verdict_gate_sends(
-    ngx_queues_redis_verdict_t *verdict, ngx_msec_t now);
+    ngx_queues_redis_verdict_t *verdict, ngx_uint_t confirmed, ngx_msec_t now);
 
 
 void
@@ -92,6 +92,42 @@ ngx_queues_redis_verdict_init(ngx_queues_redis_verdict_t *verdict,
     /* the slot map leaves out replicas that cannot be promoted yet */
 
     verdict->replicas.selective = (conf->mode == NGX_QUEUES_CONF_CLUSTER);
+}
+
+
+void
+ngx_queues_redis_verdict_save(const ngx_queues_redis_verdict_t *verdict,
+    ngx_queues_stat_replicas_t *saved)
+{
+    ngx_uint_t  i;
+
+    saved->known = ngx_queues_redis_known_replicas(verdict);
+
+    /* if no replica can be released, a reload is the way to forget one */
+
+    saved->nelts = verdict->replicas.replaceable
+                   ? 0 : ngx_min(verdict->replicas.nelts,
+                                 NGX_QUEUES_STAT_REPLICAS);
+
+    for (i = 0; i < saved->nelts; i++) {
+        saved->addresses[i] = verdict->replicas.elts[i].address;
+    }
+}
+
+
+void
+ngx_queues_redis_verdict_restore(ngx_queues_redis_verdict_t *verdict,
+    const ngx_queues_stat_replicas_t *saved, ngx_msec_t now)
+{
+    ngx_uint_t  i;
+
+    verdict->announced = saved->known;
+    verdict->replicas.nelts = saved->nelts;
+
+    for (i = 0; i < saved->nelts; i++) {
+        verdict->replicas.elts[i].address = saved->addresses[i];
+        verdict->replicas.elts[i].lost_at = now;
+    }
 }
 
 
@@ -143,7 +179,7 @@ ngx_queues_redis_verdict_update(ngx_queues_redis_verdict_t *verdict,
     }
 
     ngx_queues_redis_verdict_gate_calls(verdict, now);
-    ngx_queues_redis_verdict_gate_sends(verdict, now);
+    ngx_queues_redis_verdict_gate_sends(verdict, confirmed, now);
 }
 
 
@@ -153,7 +189,7 @@ static void
 ngx_queues_redis_verdict_tally(ngx_queues_redis_verdict_t *verdict,
     ngx_queues_redis_hearing_t *hearing)
 {
-    ngx_uint_t                           total;
+    ngx_uint_t                           total, needed;
     const ngx_queues_redis_testimony_t  *witness;
 
     total = 0;
@@ -199,9 +235,12 @@ ngx_queues_redis_verdict_tally(ngx_queues_redis_verdict_t *verdict,
         verdict->off = NGX_QUEUES_REDIS_FENCING_ON;
     }
 
-    verdict->replicas.replaceable =
-        verdict->off
-        || ngx_queues_redis_verdict_votes_needed(verdict) > verdict->listed;
+    needed = ngx_queues_redis_verdict_votes_needed(verdict);
+
+    /* if too few are listed, all of those are the best evidence there can be */
+
+    verdict->needed = ngx_min(needed, verdict->listed);
+    verdict->replicas.replaceable = verdict->off || needed > verdict->listed;
 }
 
 
@@ -211,12 +250,11 @@ static void
 ngx_queues_redis_verdict_staff(ngx_queues_redis_verdict_t *verdict,
     ngx_msec_t now)
 {
-    ngx_uint_t  needed, absent;
+    ngx_uint_t  absent;
 
-    needed = ngx_queues_redis_verdict_votes_needed(verdict);
     absent = verdict->listed - verdict->present;
 
-    if (verdict->present >= ngx_min(needed, verdict->listed)
+    if (verdict->present >= verdict->needed
         && verdict->total - absent > verdict->total / 2
         && verdict->total - absent >= verdict->quorum)
     {
@@ -250,17 +288,14 @@ ngx_queues_redis_verdict_votes_needed(ngx_queues_redis_verdict_t *verdict)
 }
 
 
-/*
- * Whether enough witnesses have heard the primary since then.  If too few are
- * listed, all of those are the best evidence that there can be.
- */
+/* Whether enough witnesses have heard the primary since then. */
 
 static ngx_uint_t
 ngx_queues_redis_verdict_confirmed(ngx_queues_redis_verdict_t *verdict,
     ngx_queues_redis_hearing_t *hearing, ngx_msec_t since)
 {
     ngx_int_t                            ours, theirs;
-    ngx_uint_t                           votes, needed;
+    ngx_uint_t                           votes;
     const ngx_queues_redis_testimony_t  *witness;
 
     votes = 0;
@@ -280,11 +315,9 @@ ngx_queues_redis_verdict_confirmed(ngx_queues_redis_verdict_t *verdict,
         }
     }
 
-    needed = ngx_queues_redis_verdict_votes_needed(verdict);
-
     /* a sentinel that names another primary may just be out of date */
 
-    return votes >= ngx_min(needed, verdict->listed) && theirs <= ours;
+    return votes >= verdict->needed && theirs <= ours;
 }
 
 
@@ -394,13 +427,8 @@ ngx_queues_redis_verdict_renew(ngx_queues_redis_verdict_t *verdict,
 {
     ngx_msec_t  lease;
 
-    if (confirmed) {
-        verdict->distrusted = 0;
-    }
-
     if (ngx_queues_redis_replicas_census(&verdict->replicas).following
-        >= ngx_queues_redis_known_replicas(verdict)
-        && !verdict->distrusted)
+        >= ngx_queues_redis_known_replicas(verdict))
     {
         verdict->doubt = 0;
         lease = verdict->replicas.observed_at + NGX_QUEUES_REDIS_LEASE;
@@ -460,12 +488,23 @@ ngx_queues_redis_verdict_gate_calls(ngx_queues_redis_verdict_t *verdict,
 
 static void
 ngx_queues_redis_verdict_gate_sends(ngx_queues_redis_verdict_t *verdict,
-    ngx_msec_t now)
+    ngx_uint_t confirmed, ngx_msec_t now)
 {
     ngx_uint_t                 early, releasing;
     ngx_queues_redis_census_t  census;
 
-    if (verdict->sends == NGX_QUEUES_REDIS_GATE_OPEN) {
+    /* a replica that lifts the fence may be a new one at an old address */
+
+    if (verdict->conf->replicas_all
+        && verdict->calls == NGX_QUEUES_REDIS_GATE_CLOSED)
+    {
+        verdict->sends = NGX_QUEUES_REDIS_GATE_CLOSED;
+        return;
+    }
+
+    if (verdict->sends == NGX_QUEUES_REDIS_GATE_OPEN
+        || (verdict->sends == NGX_QUEUES_REDIS_GATE_CLOSED && !confirmed))
+    {
         return;
     }
 

@@ -12,6 +12,7 @@
 #include "ngx_queues_redis_replicas.h"
 #include "ngx_queues_redis_testimony.h"
 #include "../../conf/ngx_queues_conf_redis.h"
+#include "../../stat/ngx_queues_stat_marks.h"
 
 
 typedef enum {
@@ -44,6 +45,7 @@ typedef struct {
     ngx_uint_t                      listed;
     ngx_uint_t                      total;      /* listed or not */
     ngx_uint_t                      quorum;     /* the lowest; 0: unknown */
+    ngx_uint_t                      needed;     /* to confirm the primary */
     ngx_uint_t                      present;
 
     ngx_msec_t                      lease;      /* when the evidence expires */
@@ -55,7 +57,6 @@ typedef struct {
     /* set by the caller */
     unsigned                        no_info:1;
     unsigned                        no_role:1;
-    unsigned                        distrusted:1;   /* until it is confirmed */
 
     unsigned                        doubt:1;    /* witnesses renew the lease */
     unsigned                        was_announced:1;
@@ -72,6 +73,12 @@ typedef struct {
 
 void ngx_queues_redis_verdict_init(ngx_queues_redis_verdict_t *verdict,
     const ngx_queues_conf_redis_t *conf, ngx_msec_t now);
+
+/* These pass the known replicas on to a new worker, after its init. */
+void ngx_queues_redis_verdict_save(const ngx_queues_redis_verdict_t *verdict,
+    ngx_queues_stat_replicas_t *saved);
+void ngx_queues_redis_verdict_restore(ngx_queues_redis_verdict_t *verdict,
+    const ngx_queues_stat_replicas_t *saved, ngx_msec_t now);
 
 /* Sets the gates.  Follows each new listing or testimony, and a timer. */
 void ngx_queues_redis_verdict_update(ngx_queues_redis_verdict_t *verdict,

@@ -90,7 +90,7 @@ partition(history_t *h)
 }
 
 
-/* An orchestrator starts it next to the primary. */
+/* An orchestrator starts it next to the primary, maybe at a used address. */
 
 static ngx_uint_t
 add_replica(history_t *h)
@@ -115,6 +115,11 @@ add_replica(history_t *h)
 
         replication_add(m, host, TICK * draw(30));
         h->was_added = 1;
+
+        if (!reaches(m, FIRST_REPLICA, PRIMARY) && draw(4) == 0) {
+            m->replicas[host].address = FIRST_REPLICA;
+            h->reused_at = h->reused_at ? h->reused_at : m->now;
+        }
 
         return host;
     }

@@ -31,6 +31,7 @@ typedef struct {
     ngx_uint_t   leader_unseen;
     ngx_uint_t   was_reset;
     ngx_uint_t   was_added;
+    ngx_msec_t   reused_at;     /* when an address was first used twice */
     ngx_msec_t   starts[MAX_EVENTS];    /* of workers */
     ngx_uint_t   nstarts;
 

@@ -33,6 +33,7 @@ typedef enum {
 
 
 typedef struct {
+    uint32_t      address;
     ngx_uint_t    connected;        /* the primary lists it */
     ngx_msec_t    loaded_at;        /* when its full copy ends */
     ngx_msec_t    acked_at;

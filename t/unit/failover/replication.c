@@ -41,6 +41,7 @@ void
 replication_add(model_t *m, ngx_uint_t host, ngx_msec_t loading)
 {
     m->alive[host] = 1;
+    m->replicas[host].address = host;
     m->replicas[host].loaded_at = m->now + loading;
 }
 
@@ -104,7 +105,7 @@ replication_list(model_t *m, ngx_queues_redis_listing_t *listing)
         if (m->replicas[host].connected) {
             listed = &listing->elts[listing->nelts++];
 
-            listed->address = host;
+            listed->address = m->replicas[host].address;
             listed->offset = m->replicas[host].acked;
             listed->silent = m->now / 1000 - m->replicas[host].acked_at / 1000
                              >= 3;

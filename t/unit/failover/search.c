@@ -15,18 +15,19 @@
 
 
 #define FIRST_EVENT  (START + 3000)
+#define FENCE_DELAY  10000      /* as the manual promises */
 #define CALM         12000      /* for sends to resume, without a cluster */
 
 
 typedef enum {
     NO_FAILOVER = 0, NO_LOSS, STALE_REPLICA, NEW_WORKER, UNLISTED,
-    UNSEEN_LEADER, UNEXPLAINED, STUCK, OUTCOMES
+    UNSEEN_LEADER, SAME_ADDRESS, UNEXPLAINED, STUCK, OUTCOMES
 } outcome_e;
 
 
 static const char  *outcome_names[] = {
     "no_failover", "no_loss", "stale_replica", "new_worker", "unlisted",
-    "unseen_leader", "unexplained", "stuck"
+    "unseen_leader", "same_address", "unexplained", "stuck"
 };
 
 static uint64_t  random_state;
@@ -192,6 +193,13 @@ explain(history_t *h)
 
     if (h->leader_unseen) {
         return UNSEEN_LEADER;
+    }
+
+    if (h->reused_at
+        && h->reused_at <= ngx_max(h->electable_at, promoted->synced_until)
+                           + FENCE_DELAY)
+    {
+        return SAME_ADDRESS;
     }
 
     /* for so long, the witnesses can still seem to confirm the primary */

@@ -121,21 +121,23 @@ worker_send(model_t *m)
 }
 
 
-/* After a reload, the shared zone says whether the primary was in doubt. */
-
 void
 worker_start(model_t *m, ngx_uint_t reload)
 {
-    worker_t    *worker;
-    ngx_uint_t   doubted;
+    worker_t                    *worker;
+    ngx_queues_stat_replicas_t   saved;
 
     worker = &m->worker;
-    doubted = worker->verdict.doubt || worker->verdict.distrusted;
+
+    ngx_queues_redis_verdict_save(&worker->verdict, &saved);
 
     ngx_memzero(worker, sizeof(worker_t));
     ngx_queues_redis_verdict_init(&worker->verdict, &m->conf, m->now);
 
-    worker->verdict.distrusted = reload && doubted && !is_cluster(m);
+    if (reload && !is_cluster(m)) {
+        ngx_queues_redis_verdict_restore(&worker->verdict, &saved, m->now);
+    }
+
     worker->started_at = m->now;
     worker->polls_at = m->now;
 }
