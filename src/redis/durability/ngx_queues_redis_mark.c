@@ -107,7 +107,7 @@ done:
 }
 
 
-/* Sets the reading's server, and since when this worker finds the mark there. */
+/* Sets the reading's server, and since when the mark has been there. */
 
 static void
 ngx_queues_mark_locate(ngx_queues_redis_reading_t *reading)

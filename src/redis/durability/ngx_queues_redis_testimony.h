@@ -20,7 +20,7 @@ typedef struct {
     ngx_uint_t                     replicas;
     ngx_uint_t                     sentinels;   /* including itself */
 
-    unsigned                       names:1;     /* the first names our primary */
+    unsigned                       names:1;     /* the first has our primary */
     unsigned                       describes:1; /* and so does the second */
     unsigned                       healthy:1;   /* no flag but "master" */
     unsigned                       failing_over:1;

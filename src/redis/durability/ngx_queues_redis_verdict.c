@@ -244,7 +244,7 @@ ngx_queues_redis_verdict_tally(ngx_queues_redis_verdict_t *verdict,
 }
 
 
-/* Whether enough witnesses are present to confirm a primary and to elect one. */
+/* Whether enough witnesses are present to confirm a primary and elect one. */
 
 static void
 ngx_queues_redis_verdict_staff(ngx_queues_redis_verdict_t *verdict,
