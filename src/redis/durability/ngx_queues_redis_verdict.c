@@ -261,7 +261,7 @@ ngx_queues_redis_verdict_staff(ngx_queues_redis_verdict_t *verdict,
         verdict->staffed = now;
     }
 
-    /* sentinels disagree for a moment after a failover */
+    /* sentinels briefly disagree after a failover */
 
     verdict->understaffed = (now - verdict->staffed > NGX_QUEUES_REDIS_HEARING);
 }

@@ -107,7 +107,7 @@ cluster_tick(model_t *m)
             }
         }
 
-        /* the old primary is told of the higher epoch, and becomes a replica */
+        /* the old primary receives the higher epoch, and becomes a replica */
 
         if (node->epoch && reaches(m, host, PRIMARY)) {
             m->alive[PRIMARY] = 0;
