@@ -13,18 +13,39 @@ const isBinary = (message) => message.attributes?.["ezgh.bodyEncoding"] === "bas
 /** @param {Message} message */
 const messageTime = (message) => Date.parse(message.attributes?.["ezgh.deadLetteredAt"] ?? message.sentAt)
 
+const BEFORE_STATUS = /(worker|response|exception|failed|failure|got|received|replied|with|smtp)$/i
+const AFTER_STATUS = /^(status|response|(client |(internal )?server )?error|bad (request|gateway)|unauthorized|forbidden|too many requests|service unavailable|gateway timeout)(?![a-z\d])/i
+const AFTER_QUANTITY = /^(ms|s|seconds|bytes|rows|items)(?![a-z\d])/i
+const BEFORE_ID = /^(id|order|invoice|ticket|customer|user|account|product|sku)(?![a-z\d])/i
+
+/**
+ * Whether a number is an HTTP or SMTP status, as in "502 Bad Gateway", "(503)" or "response 503".
+ * In lower case, "404 not found" is more likely about an id.
+ * @param {string} previous the word before the number
+ * @param {string} before the text before the number
+ * @param {string} after the text after it
+ */
+const isStatus = (previous, before, after) => !AFTER_QUANTITY.test(after)
+  && (!previous || BEFORE_STATUS.test(previous) || AFTER_STATUS.test(after) || after.startsWith("Not Found") || (/[([{<] ?$/.test(before) && /^[)\]}>]/.test(after)))
+
 /**
  * Replaces ids, addresses and numbers with "*", but keeps status codes, error names and names such as "s3".
  * @param {string} reason
  */
 function reasonKey(reason) {
   let previous = ""
+  let idFollows = false
   return reason.replace(/[^!-~\x80-\uffff]+/g, " ").replace(/^ | $/g, "").replace(/[A-Za-z0-9]+(?:[-_.@][A-Za-z0-9]+)*/g, (word, at, text) => {
     const isCode = (/^\d{1,5}$/.test(word) && /(http|status|error|errno|returned|responded)$/i.test(previous))
       || (word.length <= 10 && /^\D*(\d\D*){1,5}$/.test(word) && /(code|sqlstate)$/i.test(previous))
+      || (/^[1-5]\d\d$/.test(word) && isStatus(previous, text.slice(0, at), text.slice(at + word.length).replace(/^ /, "")))
+      || (/^[A-Z]{2,}-\d{1,6}$/.test(word) && !idFollows)
     const varies = /\d|^[a-f]{8,}$/i.test(word) && !/^[a-z]{1,5}\d$|error|exception|^err_/i.test(word)
     // A status code follows the version in "HTTP/1.1 503".
-    if (text.substring(at - 5, at).toLowerCase() !== "http/") previous = word
+    if (text.substring(at - 5, at).toLowerCase() !== "http/") {
+      previous = word
+      idFollows = BEFORE_ID.test(word) && text[at + word.length] !== ":"
+    }
     return word.includes("@") || (varies && !isCode) ? "*" : word
   })
 }

@@ -1,14 +1,10 @@
 
-/*
- * Groups dead letters by reason. The dashboard computes the same keys, and
- * t/data/triage.json tests both.
- */
+/* Groups failed messages by reason. */
 
 #include "../text/queuectl_json.h"
 #include "../text/queuectl_out.h"
 #include "queuectl_triage.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -21,155 +17,6 @@ typedef struct {
     const char  *first_dead_letter;     /* NULL if all were sent directly */
     long long    count;
 } queuectl_reason_t;
-
-
-static int
-queuectl_reason_ends_with(queuectl_span_t word, const char *suffix)
-{
-    size_t  len = strlen(suffix);
-
-    return word.len >= len
-           && strncasecmp(word.data + word.len - len, suffix, len) == 0;
-}
-
-
-/* the "503" of "status_code=503", or the "E11000" of "code E11000" */
-
-static int
-queuectl_reason_is_code(queuectl_span_t word, size_t digits,
-    queuectl_span_t previous)
-{
-    size_t  i;
-
-    static const char *const  words[] = {
-        "http", "status", "error", "errno", "returned", "responded"
-    };
-
-    if (digits == 0 || digits > 5 || word.len > 10) {
-        return 0;
-    }
-
-    for (i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
-        if (digits == word.len && queuectl_reason_ends_with(previous, words[i]))
-        {
-            return 1;
-        }
-    }
-
-    return queuectl_reason_ends_with(previous, "code")
-           || queuectl_reason_ends_with(previous, "sqlstate");
-}
-
-
-/* such as "psycopg2.errors.UniqueViolation" or "ERR_HTTP2_GOAWAY_SESSION" */
-
-static int
-queuectl_reason_names_error(queuectl_span_t word)
-{
-    size_t  len;
-
-    for (len = word.len; word.len; word.len--) {
-        if (queuectl_reason_ends_with(word, "error")
-            || queuectl_reason_ends_with(word, "exception"))
-        {
-            return 1;
-        }
-    }
-
-    return len > 4 && strncasecmp(word.data, "err_", 4) == 0;
-}
-
-
-/* Ids, numbers and addresses vary, but "http 503" and "s3" name a cause. */
-
-static int
-queuectl_reason_varies(queuectl_span_t word, queuectl_span_t previous)
-{
-    size_t         i, digits, letters, hex;
-    unsigned char  c;
-
-    digits = letters = hex = 0;
-
-    for (i = 0; i < word.len; i++) {
-        c = (unsigned char) word.data[i];
-        digits += isdigit(c) != 0;
-        letters += isalpha(c) != 0;
-        hex += isxdigit(c) != 0;
-    }
-
-    if (memchr(word.data, '@', word.len)) {
-        return 1;
-    }
-
-    if (queuectl_reason_is_code(word, digits, previous)
-        || queuectl_reason_names_error(word))
-    {
-        return 0;
-    }
-
-    if (letters && word.len <= 6 && letters == word.len - 1
-        && isdigit((unsigned char) word.data[letters]))
-    {
-        return 0;
-    }
-
-    return digits || (hex == word.len && hex >= 8);
-}
-
-
-static void
-queuectl_reason_key(queuectl_span_t reason, queuectl_buf_t *key)
-{
-    int                   space;
-    size_t                i, end;
-    queuectl_span_t       word, previous = { 0 };
-    const unsigned char  *text;
-
-    text = (const unsigned char *) reason.data;
-    space = 0;
-
-    queuectl_buf_text(key, "");
-
-    for (i = 0; i < reason.len; i = end) {
-        end = i + 1;
-
-        if (text[i] <= ' ' || text[i] == 0x7f) {
-            space = key->len != 0;
-            continue;
-        }
-
-        queuectl_buf_text(key, space ? " " : "");
-        space = 0;
-
-        if (!isalnum(text[i])) {
-            queuectl_buf_add(key, text + i, 1);
-            continue;
-        }
-
-        while (end < reason.len
-               && (isalnum(text[end])
-                   || (text[end] && strchr("-_.@", text[end])
-                       && end + 1 < reason.len && isalnum(text[end + 1]))))
-        {
-            end++;
-        }
-
-        word = (queuectl_span_t) { reason.data + i, end - i };
-
-        if (queuectl_reason_varies(word, previous)) {
-            queuectl_buf_text(key, "*");
-
-        } else {
-            queuectl_buf_add(key, word.data, word.len);
-        }
-
-        /* a status code follows the version in "HTTP/1.1 503" */
-
-        if (i < 5 || strncasecmp(reason.data + i - 5, "http/", 5) != 0) {
-            previous = word;
-        }
-    }
-}
 
 
 void

@@ -80,6 +80,11 @@ void queuectl_matches_sort(queuectl_matches_t *matches);
 void queuectl_matches_free(queuectl_matches_t *matches);
 
 
+/* queuectl_reason_key.c */
+
+void queuectl_reason_key(queuectl_span_t reason, queuectl_buf_t *key);
+
+
 /* queuectl_reasons.c */
 
 queuectl_exit_e queuectl_reasons(queuectl_t *q);
