@@ -27,7 +27,7 @@
 --                gets a list of records, or of values if there is one column.
 -- #name{ a b }   The number of rows, then the rows.  Needs own_checks.
 -- QUEUE          The columns of that record, below.
--- EXTRA_SETTINGS The settings with a default in queue/settings.lua.
+-- EXTRA_SETTINGS The settings with copy = true in queue/settings.lua.
 -- PACKED         The rest of the reply, which has its own parser in C.
 --
 -- uint, int      A number.  Only a minimum, as in uint>=1, checks its range.
@@ -53,10 +53,11 @@ local records = {
     PAGE = 'after limit:uint ...',
     NEW_QUEUE = [[id uuid name kind visibility:int wait:int retention:int
         delay:int max_bytes:int by_content:int dead_letter max_receives:int
-        EXTRA_SETTINGS]],
+        EXTRA_SETTINGS retry paused:int]],
     QUEUE = [[id:short_id uuid name kind visibility:int wait:int retention:int
               delay:int max_bytes:int by_content:int dead_letter
-              max_receives:int created:int updated:int EXTRA_SETTINGS]],
+              max_receives:int created:int updated:int EXTRA_SETTINGS retry
+              paused:int warning]],
     COUNTS = [[more:flag visible:int in_flight:int delayed:int oldest:int
                sources:int sent:uint acknowledged:uint expired:uint
                dead_lettered:uint bytes:uint]],

@@ -5,8 +5,8 @@ info:
   description: >-
     Standard queues, FIFO queues and signed webhooks. queues.md describes their
     behavior. x-permission is the permission that an operation needs. In
-    requests, null is the same as omitting a field, except for redrivePolicy and
-    messageIds.
+    requests, null is the same as omitting a field, except for redrivePolicy,
+    retryPolicy and messageIds.
     Responses may gain fields.
   license: {name: BSD-2-Clause, identifier: BSD-2-Clause}
 servers:
@@ -127,6 +127,38 @@ paths:
         '202':
           description: Accepted
           content: {application/json: {schema: {$ref: '#/components/schemas/Empty'}}}
+        4XX: {$ref: '#/components/responses/Error'}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/organizations/{org}/projects/{project}/queues/{queue}/pause:
+    parameters:
+      - $ref: '#/components/parameters/org'
+      - $ref: '#/components/parameters/project'
+      - $ref: '#/components/parameters/queue'
+    post:
+      operationId: PauseQueue
+      summary: Stop receives and push deliveries
+      x-permission: queues.pause
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/Queue'}}}
+        4XX: {$ref: '#/components/responses/Error'}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/organizations/{org}/projects/{project}/queues/{queue}/resume:
+    parameters:
+      - $ref: '#/components/parameters/org'
+      - $ref: '#/components/parameters/project'
+      - $ref: '#/components/parameters/queue'
+    post:
+      operationId: ResumeQueue
+      summary: Resume receives and push deliveries
+      x-permission: queues.pause
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/Queue'}}}
         4XX: {$ref: '#/components/responses/Error'}
         default: {$ref: '#/components/responses/Error'}
 
@@ -588,6 +620,12 @@ components:
           properties:
             deadLetterQueueId: {$ref: '#/components/schemas/QueueReference'}
             maxReceiveCount: {type: integer, minimum: 1, maximum: 1000}
+        retryPolicy:
+          type: [object, 'null']
+          description: Delays before a message is redelivered. An update replaces the whole policy; null removes it
+          required: [delaysSeconds]
+          properties:
+            delaysSeconds: {type: array, minItems: 1, maxItems: 20, description: The last delay repeats, items: {type: integer, minimum: 1, maximum: 86400}}
 
     NewQueue:
       allOf: [{$ref: '#/components/schemas/QueueSettings'}]
@@ -603,12 +641,14 @@ components:
       description: Get adds counts and totals. List with view=full also adds subscription.
       required: [queueId, queue, name, kind, visibilityTimeoutSeconds, receiveWaitSeconds, retentionSeconds, delaySeconds,
                  maxMessageBytes, maxBacklog, deduplicationWindowSeconds, contentBasedDeduplication,
-                 redrivePolicy, createdAt, updatedAt]
+                 redrivePolicy, retryPolicy, state, createdAt, updatedAt]
       properties:
         queueId: {$ref: '#/components/schemas/Uuid'}
         queue: {$ref: '#/components/schemas/QueueShortId'}
         name: {type: string}
         kind: {type: string, enum: [standard, fifo]}
+        state: {type: string, enum: [active, paused]}
+        warning: {type: string, description: Present if messages expire before their last retry}
         createdAt: {$ref: '#/components/schemas/Timestamp'}
         updatedAt: {$ref: '#/components/schemas/Timestamp'}
         counts:

@@ -4,7 +4,8 @@
 local Policy = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Keys, Report = require('queue.keys'), require('lib.report')
-local call, format, gmatch = redis.call, string.format, string.gmatch
+local Settings = require('queue.settings')
+local call = redis.call
 local match, ceil, max, min = string.match, math.ceil, math.max, math.min
 
 -- Microseconds.  A claim that is later than this does not make up for it.
@@ -82,28 +83,11 @@ function Policy.next_attempt(subscription)
 end
 
 
--- Returns a warning if messages expire before their last retry, or else an
--- empty string.  Without a dead-letter queue, each delay counts once.
+-- Returns Settings.retention_warning() for a subscription's policy.
 function Policy.retention_warning(root, subscription)
     local queue = subscription.rp ~= '' and Keys.load_plan(root, subscription.q)
 
-    if not queue then
-        return ''
-    end
-
-    local span, last = 0, 0
-    local retries = queue.mrc - 1       -- negative: unlimited
-
-    for delay in gmatch(match(subscription.rp, '^[^ ]*'), '%d+') do
-        if retries ~= 0 then
-            span, last, retries = span + delay, delay, retries - 1
-        end
-    end
-
-    span = span + max(retries, 0) * last
-
-    return span * 1000 < queue.ret and '' or format(
-        'The retries take %d seconds, but messages expire after %d. Raise the '
-        .. "queue's retention, or shorten the retry schedule.", span,
-        queue.ret / 1000)
+    return queue and Settings.retention_warning(match(subscription.rp, '^[^ ]*'),
+                                                queue.mrc, queue.ret / 1000)
+           or ''
 end

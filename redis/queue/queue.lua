@@ -181,7 +181,7 @@ function Queue.queue_create(root, args)
 
     if key then
         call('SET', Keys.once(root, key),
-             hash .. '\n' .. Settings.encode_reply(out), 'EX', '86400')
+             hash .. '\n' .. Settings.encode_reply(out, settings), 'EX', '86400')
     end
 
     return out
@@ -267,7 +267,10 @@ Queue.queue_update = Queue.with_settings(function(root, args, p, s)
 
     local now = Context.now()
 
-    new.ut = Lib.text(floor(now / 1000))
+    -- A repeated pause or resume returns the same queue.
+    if not (#args == 3 and args[2] == 'pa' and new.pa == s.pa) then
+        new.ut = Lib.text(floor(now / 1000))
+    end
 
     call('HLEN', Keys.sources(root))        -- keys of a wrong type fail here
     call('ZCARD', Project.agenda(root))
@@ -290,6 +293,9 @@ Queue.queue_update = Queue.with_settings(function(root, args, p, s)
     if new.ret ~= s.ret or new.dlq ~= s.dlq or new.mrc ~= s.mrc then
         call('HSET', p.hot, 't', '0', 'hx', '0')
         Keys.due(p, now)
+        Keys.wake(Keys.load_plan(root, p.q))
+
+    elseif new.pa == '0' and s.pa == '1' then
         Keys.wake(Keys.load_plan(root, p.q))
     end
 

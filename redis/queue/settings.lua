@@ -5,10 +5,10 @@
 local Settings = ...
 local Lib = require('lib.lib')
 local append_pair, gmatch, concat = Lib.append_pair, string.gmatch, table.concat
-local call, try = redis.call, redis.pcall
+local call, try, match, max = redis.call, redis.pcall, string.match, math.max
 
--- The order is that of the arguments and the reply, which both start with Q.
--- Replies are stored too, so a new setting goes last, with a default and a copy.
+-- The order is that of a stored reply, so a new setting goes last, with a default
+-- and a copy.  Arguments and replies start with Q, and have the options last.
 --
 -- name       The field in the hash and in records.
 -- text       It is a string.  The others are integers.
@@ -18,6 +18,9 @@ local call, try = redis.call, redis.pcall
 -- copy       The state hash has the same field, unless the value is the default.
 --            The copy restores a lost settings hash.  A hot path reads it in the
 --            HMGET that it runs anyway, and takes false for the default.
+-- option     The copy is this part of the state field op, "PA:RP".  The field is
+--            absent if all options have their defaults.
+-- pattern    Every value but the default matches it.
 local LIST = {
     { name = 'id', text = true, immutable = true },         -- the UUID
     { name = 'name', text = true, immutable = true },
@@ -34,31 +37,93 @@ local LIST = {
     { name = 'ut', automatic = true },  -- update time, s
     { name = 'mx', default = '0', copy = true },    -- maximum backlog; 0: none
     { name = 'dd', default = '0', copy = true },    -- deduplication window, s
+    -- the retry policy's delays, s: "5,60,300"
+    { name = 'rp', text = true, default = '', option = 2,
+      pattern = '^[1-9][%d,]*$' },
+    { name = 'pa', option = 1, default = '0', pattern = '^1$' },    -- 1: paused
 }
 
 -- Older nodes replay every line of a stored reply, and expect this many.
 local STORED_LINES = 14
 
-local FIELDS, BY_NAME, ARGUMENTS = { 'v' }, {}, {}
+-- Stands for an empty string after those lines.
+local STORED_EMPTY = '-'
 
-for _, setting in ipairs(LIST) do
+local FIELDS, BY_NAME, COLUMNS, ARGUMENTS, OPTIONS = { 'v' }, {}, {}, {}, {}
+
+for _, options in ipairs({ false, true }) do
+    for _, setting in ipairs(LIST) do
+        if (setting.option ~= nil) == options then
+            COLUMNS[#COLUMNS + 1] = setting
+        end
+    end
+end
+
+for _, setting in ipairs(COLUMNS) do
     FIELDS[#FIELDS + 1], BY_NAME[setting.name] = setting.name, setting
 
     if not setting.automatic then
         ARGUMENTS[#ARGUMENTS + 1] = setting
     end
+
+    if setting.option then
+        OPTIONS[setting.option] = setting
+    end
 end
 
 
 local function accepts(setting, value)
+    if value and setting.pattern then
+        return value == setting.default or match(value, setting.pattern)
+    end
+
     return value and (setting.text or tonumber(value))
 end
 
 
-local function read_copy(state_key, setting)
-    local value = setting.copy and try('HGET', state_key, setting.name)
+local function read_state_field(state_key, field)
+    local value = try('HGET', state_key, field)
 
     return type(value) == 'string' and value
+end
+
+
+local function read_copy(state_key, setting)
+    if not setting.option then
+        return setting.copy and read_state_field(state_key, setting.name)
+    end
+
+    local packed = read_state_field(state_key, 'op')
+    local value = packed and Lib.matches(packed .. ':', '([^:]*):')[setting.option]
+
+    return accepts(setting, value) and value
+end
+
+
+-- Returns the field op for a record, or false.
+local function pack_options(record)
+    local values, needed = {}, false
+
+    for index, setting in ipairs(OPTIONS) do
+        values[index] = record[setting.name]
+        needed = needed or values[index] ~= setting.default
+    end
+
+    return needed and concat(values, ':')
+end
+
+
+-- wanted is false for an absent field.
+local function write_copy(state_key, field, wanted)
+    if read_state_field(state_key, field) == wanted then
+        return
+    end
+
+    if wanted then
+        call('HSET', state_key, field, wanted)
+    else
+        call('HDEL', state_key, field)
+    end
 end
 
 
@@ -84,17 +149,14 @@ end
 -- Writes the copies that differ from a record.
 function Settings.write_copies(state_key, record)
     for _, setting in ipairs(LIST) do
-        local value = record[setting.name]
-        local wanted = value ~= setting.default and value
+        if setting.copy then
+            local value = record[setting.name]
 
-        if setting.copy and read_copy(state_key, setting) ~= wanted then
-            if wanted then
-                call('HSET', state_key, setting.name, wanted)
-            else
-                call('HDEL', state_key, setting.name)
-            end
+            write_copy(state_key, setting.name, value ~= setting.default and value)
         end
     end
+
+    write_copy(state_key, 'op', pack_options(record))
 end
 
 
@@ -135,11 +197,32 @@ function Settings.can_update(name, value)
 end
 
 
--- Appends Q and the settings to a reply, with the UUID in place of dlq.
+-- Returns a warning if messages expire before their last retry, or else an empty
+-- string.  max_receives is 0 without a dead-letter queue; then each of the
+-- comma-separated delays counts once.  All times are in seconds.
+function Settings.retention_warning(delays, max_receives, retention)
+    local span, last = 0, 0
+    local retries = max_receives - 1    -- negative: unlimited
+
+    for delay in gmatch(delays, '%d+') do
+        if retries ~= 0 then
+            span, last, retries = span + delay, delay, retries - 1
+        end
+    end
+
+    span = span + max(retries, 0) * last
+
+    return (span == 0 or span < retention) and '' or string.format(
+        'The retries take %d seconds, but messages expire after %d. Raise the '
+        .. "queue's retention, or shorten the retry schedule.", span, retention)
+end
+
+
+-- Appends Q, the settings with the UUID in place of dlq, and the warning.
 function Settings.append(reply, queue_id, record, dlq_uuid)
     reply[#reply + 1] = queue_id
 
-    for _, setting in ipairs(LIST) do
+    for _, setting in ipairs(COLUMNS) do
         local value = record[setting.name]
 
         if setting.name == 'dlq' then
@@ -151,27 +234,43 @@ function Settings.append(reply, queue_id, record, dlq_uuid)
         reply[#reply + 1] = value
     end
 
+    reply[#reply + 1] = Settings.retention_warning(
+        record.rp, dlq_uuid ~= '' and tonumber(record.mrc) or 0,
+        tonumber(record.ret) or 0)
+
     return reply
 end
 
 
 -- The text of a reply in an idempotency record.  Later settings follow the last
 -- newline, where older nodes ignore them.
-function Settings.encode_reply(reply)
-    return concat(reply, '\n', 1, STORED_LINES) .. '\n'
-           .. concat(reply, ' ', STORED_LINES + 1)
+function Settings.encode_reply(reply, record)
+    local later = {}
+
+    for index = STORED_LINES, #LIST do
+        local value = record[LIST[index].name]
+
+        later[#later + 1] = value == '' and STORED_EMPTY or value
+    end
+
+    return concat(reply, '\n', 1, STORED_LINES) .. '\n' .. concat(later, ' ')
 end
 
 
 -- lines and rest are the text up to its last newline, split, and after it.
 function Settings.decode_reply(lines, rest)
-    local reply, next_later = { lines[1] }, gmatch(rest, '%S+')
+    local record, next_later = {}, gmatch(rest, '%S+')
 
     for index, setting in ipairs(LIST) do
-        local value = lines[index + 1] or next_later() or setting.default
+        local value = lines[index + 1]
 
-        reply[index + 1] = not setting.text and tonumber(value) or value
+        if not value then
+            value = next_later() or setting.default
+            value = value == STORED_EMPTY and '' or value
+        end
+
+        record[setting.name] = value
     end
 
-    return reply
+    return Settings.append({}, lines[1], record, record.dlq)
 end

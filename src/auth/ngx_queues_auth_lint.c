@@ -62,6 +62,7 @@ static ngx_str_t  ngx_queues_auth_permissions[] = {
     ngx_string("queues.messages.receive"),
     ngx_string("queues.messages.send"),
     ngx_string("queues.metrics.read"),
+    ngx_string("queues.pause"),
     ngx_string("queues.purge"),
     ngx_string("queues.redrive"),
     ngx_string("queues.subscriptions.create"),

@@ -111,7 +111,8 @@ for my $kind (qw/standard fifo/) {
     call(DELETE => "$dead/messages/$id") for 1, 2;
     call(POST => "$dead/redrive", $_) for { messageIds => [$id] }, {};
     call(POST => "$dead/messages/delete", { messageIds => [$id] });
-    call(POST => "$queue/purge");
+    call(PATCH => $queue, { retryPolicy => { delaysSeconds => [ (86_400) x 20 ] } });
+    call(POST => "$queue/$_") for qw/pause resume purge/;
     call(DELETE => $_) for $dead, ($subscription, $queue) x 2;
 }
 

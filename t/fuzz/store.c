@@ -99,9 +99,12 @@ fuzz_queues(ngx_queues_store_queue_t *queues, ngx_uint_t n,
                     && queue->created == elt[12].integer
                     && queue->updated == elt[13].integer
                     && settings->max_backlog == elt[14].integer
-                    && settings->deduplication_window == elt[15].integer);
+                    && settings->deduplication_window == elt[15].integer
+                    && fuzz_same(&settings->retry, &elt[16].str)
+                    && settings->paused == elt[17].integer
+                    && fuzz_same(&queue->warning, &elt[18].str));
 
-        elt += 16;
+        elt += 19;
     }
 
     fuzz_assert(elt <= fuzz_call.reply->elts + fuzz_call.reply->nelts);
@@ -292,7 +295,7 @@ fuzz_start(u_char *operation)
     memset(&once, 0xfe, sizeof(once));
     memset(&queue, 0, sizeof(queue));
     queue.id = queue.uuid = queue.name = queue.kind = fuzz_ref;
-    queue.settings.dead_letter = fuzz_ref;
+    queue.settings.dead_letter = queue.settings.retry = fuzz_ref;
 
     /* the longest arguments */
 
@@ -302,6 +305,7 @@ fuzz_start(u_char *operation)
 
     queue.settings.by_content = INT64_MAX;
     queue.settings.max_receives = INT64_MAX;
+    queue.settings.paused = INT64_MAX;
 
     switch (*operation) {
 

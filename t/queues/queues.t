@@ -31,6 +31,7 @@ sub queue {
                   delaySeconds maxMessageBytes maxBacklog
                   deduplicationWindowSeconds/)
         . ',"contentBasedDeduplication":false,"redrivePolicy":null,'
+        . '"retryPolicy":null,"state":"active",'
         . "\"createdAt\":\"$time\",\"updatedAt\":\"$time\""
         . (defined $counts ? ",\"counts\":\\{$counts}" : '')
         . (defined $is{totals} ? ",\"totals\":\\{$is{totals}}" : '') . '}$';

@@ -211,7 +211,7 @@ for (
     [c => 'log_extended_t, renewed, UINT', 'log_extended_t, renewed, TEXT',
      'log_extend: reply: renewed is TEXT in C, uint in Lua'],
     [c => 'define NGX_QUEUES_EXTRA_SETTINGS(?:.*\\\\\n)*.*\K', ' row(X, x, "x")',
-     'queue_get: reply: C has x, Lua has nothing'],
+     'queue_get: reply: C has x, Lua has retry'],
     [lua => 'renewed:uint deadline:uint', 'deadline:uint renewed:uint',
      'log_extend: reply: C has renewed, Lua has deadline'],
     [lua => 'renewed:uint deadline:uint', 'renewed:uint',

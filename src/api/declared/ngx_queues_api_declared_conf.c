@@ -224,7 +224,8 @@ ngx_queues_api_declare(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 
     args = cf->args->elts;
 
-    declared->settings.by_content = -1;
+    ngx_queues_store_settings_init(&declared->settings);
+
     declared->fifo = (ngx_strstr(args[1].data, ".fifo") != NULL);
 
     for (i = 2; i < cf->args->nelts; i++) {

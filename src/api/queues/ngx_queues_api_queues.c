@@ -214,6 +214,34 @@ ngx_queues_api_update(ngx_queues_api_t *api)
 }
 
 
+static void
+ngx_queues_api_set_paused(ngx_queues_api_t *api, int64_t paused)
+{
+    ngx_queues_store_update_t  args = { .ref = api->ref };
+
+    ngx_queues_store_settings_init(&args.settings);
+    args.settings.paused = paused;
+
+    ngx_queues_api_await(api, ngx_queues_api_update_done,
+        ngx_queues_store_queue_update(&api->root, &args,
+                                      ngx_queues_api_queue_done, api));
+}
+
+
+static void
+ngx_queues_api_pause_queue(ngx_queues_api_t *api)
+{
+    ngx_queues_api_set_paused(api, 1);
+}
+
+
+static void
+ngx_queues_api_resume_queue(ngx_queues_api_t *api)
+{
+    ngx_queues_api_set_paused(api, 0);
+}
+
+
 void
 ngx_queues_api_no_content(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
@@ -296,6 +324,20 @@ const ngx_queues_api_route_t  ngx_queues_api_queues_routes[] = {
       NGX_QUEUES_CONF_CONTROL|NGX_QUEUES_API_BULK,
       ngx_string("queues.purge"),
       .start = ngx_queues_api_purge },
+
+    { NGX_HTTP_POST,
+      ngx_string(NGX_QUEUES_API_QUEUE "/{queue}/pause"),
+      ngx_string("PauseQueue"),
+      NGX_QUEUES_CONF_CONTROL,
+      ngx_string("queues.pause"),
+      .start = ngx_queues_api_pause_queue },
+
+    { NGX_HTTP_POST,
+      ngx_string(NGX_QUEUES_API_QUEUE "/{queue}/resume"),
+      ngx_string("ResumeQueue"),
+      NGX_QUEUES_CONF_CONTROL,
+      ngx_string("queues.pause"),
+      .start = ngx_queues_api_resume_queue },
 
     { NGX_HTTP_POST,
       ngx_string(NGX_QUEUES_API_QUEUE "/{queue}/redrive"),
@@ -393,6 +435,17 @@ ngx_queues_api_queue_write(ngx_queues_json_t *out,
 
     } else {
         ngx_queues_json_null(out, "redrivePolicy");
+    }
+
+    if (!ngx_queues_api_retry_write(out, &settings->retry)) {
+        ngx_queues_json_null(out, "retryPolicy");
+    }
+
+    ngx_queues_json_format(out, "state", "%s",
+                           settings->paused ? "paused" : "active");
+
+    if (queue->warning.len) {
+        ngx_queues_json_string(out, "warning", &queue->warning);
     }
 
     ngx_queues_json_time(out, "createdAt", queue->created);

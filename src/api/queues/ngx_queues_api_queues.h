@@ -153,6 +153,14 @@ ngx_int_t ngx_queues_api_settings_delay(ngx_queues_api_t *api,
 void ngx_queues_api_settings_error(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result);
 
+/* The field type of a queue's "retryPolicy": its stored form, an ngx_str_t. */
+ngx_int_t ngx_queues_api_read_queue_retry(ngx_queues_api_input_t *in,
+    void *member);
+
+/* Writes "retryPolicy" and returns 1, unless there is no policy. */
+ngx_uint_t ngx_queues_api_retry_write(ngx_queues_json_t *out,
+    ngx_str_t *stored);
+
 /* Write members of a queue's object: its settings; "counts" and "totals". */
 void ngx_queues_api_queue_write(ngx_queues_json_t *out,
     ngx_queues_store_queue_t *queue);

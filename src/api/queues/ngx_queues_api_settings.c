@@ -126,6 +126,15 @@ ngx_queues_api_read_policy(ngx_queues_api_input_t *in, void *member)
 }
 
 
+static ngx_int_t
+ngx_queues_api_read_queue_state(ngx_queues_api_input_t *in, void *member)
+{
+    return ngx_queues_api_reject(in, "cannot be set here; use POST "
+                                     ".../queues/{queue}/pause or "
+                                     ".../queues/{queue}/resume");
+}
+
+
 /*
  * An error lists the settings before the name and kind, but those two are
  * checked first.  So the body is read twice, with the same fields.
@@ -139,6 +148,8 @@ static const ngx_queues_api_field_t  ngx_queues_api_identity_fields[] = {
       .flags = NGX_QUEUES_API_ALWAYS },
     { .name = ngx_string("contentBasedDeduplication") },
     { .name = ngx_string("redrivePolicy") },
+    { .name = ngx_string("retryPolicy") },
+    { .name = ngx_string("state"), .read = ngx_queues_api_read_queue_state },
     ngx_queues_api_null_field
 };
 
@@ -151,6 +162,10 @@ static const ngx_queues_api_field_t  ngx_queues_api_settings_fields[] = {
                          ngx_queues_store_settings_t, by_content),
     { ngx_string("redrivePolicy"), ngx_queues_api_read_policy,
       .flags = NGX_QUEUES_API_ALWAYS },
+    ngx_queues_api_field("retryPolicy", ngx_queues_api_read_queue_retry,
+                         ngx_queues_store_settings_t, retry,
+                         .flags = NGX_QUEUES_API_ALWAYS),
+    { .name = ngx_string("state") },
     ngx_queues_api_null_field
 };
 

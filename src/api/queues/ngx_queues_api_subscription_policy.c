@@ -1,5 +1,8 @@
 
-/* A subscription's "retryPolicy" and "rateLimit", in requests and responses. */
+/*
+ * The "retryPolicy" of a subscription or queue, and a subscription's
+ * "rateLimit", in requests and responses.
+ */
 
 #include "ngx_queues_api_subscriptions.h"
 
@@ -62,10 +65,18 @@ ngx_queues_api_read_pause_on(ngx_queues_api_input_t *in, void *member)
 }
 
 
+#define NGX_QUEUES_API_DELAYS_FIELD                                           \
+    { ngx_string("delaysSeconds"), ngx_queues_api_read_delays,                \
+      .min = 1, .max = NGX_QUEUES_STORE_RETRY_DELAY_MAX,                      \
+      .flags = NGX_QUEUES_API_ALWAYS }
+
+static const ngx_queues_api_field_t  ngx_queues_api_queue_retry_fields[] = {
+    NGX_QUEUES_API_DELAYS_FIELD,
+    ngx_queues_api_null_field
+};
+
 static const ngx_queues_api_field_t  ngx_queues_api_retry_fields[] = {
-    { ngx_string("delaysSeconds"), ngx_queues_api_read_delays,
-      .min = 1, .max = NGX_QUEUES_STORE_RETRY_DELAY_MAX,
-      .flags = NGX_QUEUES_API_ALWAYS },
+    NGX_QUEUES_API_DELAYS_FIELD,
     { ngx_string("pauseOn"), ngx_queues_api_read_pause_on,
       .min = NGX_QUEUES_STORE_PAUSE_STATUS_MIN,
       .max = NGX_QUEUES_STORE_PAUSE_STATUS_MAX },
@@ -87,8 +98,9 @@ static const ngx_queues_api_field_t  ngx_queues_api_rate_fields[] = {
 };
 
 
-ngx_int_t
-ngx_queues_api_read_retry_policy(ngx_queues_api_input_t *in, void *member)
+static ngx_int_t
+ngx_queues_api_read_retry(ngx_queues_api_input_t *in,
+    const ngx_queues_api_field_t *fields, ngx_str_t *stored)
 {
     ngx_queues_store_retry_t  retry = { .ndelays = 0 };
 
@@ -97,14 +109,28 @@ ngx_queues_api_read_retry_policy(ngx_queues_api_input_t *in, void *member)
     }
 
     if (!ngx_queues_api_absent(in)
-        && ngx_queues_api_read(in, ngx_queues_api_retry_fields, &retry)
-           != NGX_OK)
+        && ngx_queues_api_read(in, fields, &retry) != NGX_OK)
     {
         return NGX_ERROR;
     }
 
-    return ngx_queues_store_retry_print(in->api->op->pool, &retry, member)
+    return ngx_queues_store_retry_print(in->api->op->pool, &retry, stored)
            == NGX_OK ? NGX_OK : ngx_queues_api_no_memory(in->api);
+}
+
+
+ngx_int_t
+ngx_queues_api_read_retry_policy(ngx_queues_api_input_t *in, void *member)
+{
+    return ngx_queues_api_read_retry(in, ngx_queues_api_retry_fields, member);
+}
+
+
+ngx_int_t
+ngx_queues_api_read_queue_retry(ngx_queues_api_input_t *in, void *member)
+{
+    return ngx_queues_api_read_retry(in, ngx_queues_api_queue_retry_fields,
+                                     member);
 }
 
 
@@ -144,30 +170,42 @@ ngx_queues_api_numbers_write(ngx_queues_json_t *out, const char *name,
 }
 
 
+ngx_uint_t
+ngx_queues_api_retry_write(ngx_queues_json_t *out, ngx_str_t *stored)
+{
+    ngx_queues_store_retry_t  retry;
+
+    if (ngx_queues_store_retry_parse(stored, &retry) != NGX_OK
+        || retry.ndelays == 0)
+    {
+        return 0;
+    }
+
+    ngx_queues_json_object(out, "retryPolicy");
+    ngx_queues_api_numbers_write(out, "delaysSeconds", retry.delays,
+                                 retry.ndelays);
+
+    if (retry.npauses) {
+        ngx_queues_api_numbers_write(out, "pauseOn", retry.pause_on,
+                                     retry.npauses);
+    }
+
+    ngx_queues_json_end_object(out);
+
+    return 1;
+}
+
+
 void
 ngx_queues_api_policies_write(ngx_queues_json_t *out,
     ngx_queues_store_target_t *target)
 {
-    ngx_queues_store_rate_t   rate;
-    ngx_queues_store_retry_t  retry;
+    ngx_queues_store_rate_t  rate;
 
     /* a malformed setting stops the deliveries, which report it */
 
-    (void) ngx_queues_store_retry_parse(&target->retry, &retry);
+    (void) ngx_queues_api_retry_write(out, &target->retry);
     (void) ngx_queues_store_rate_parse(&target->rate, &rate);
-
-    if (retry.ndelays) {
-        ngx_queues_json_object(out, "retryPolicy");
-        ngx_queues_api_numbers_write(out, "delaysSeconds", retry.delays,
-                                     retry.ndelays);
-
-        if (retry.npauses) {
-            ngx_queues_api_numbers_write(out, "pauseOn", retry.pause_on,
-                                         retry.npauses);
-        }
-
-        ngx_queues_json_end_object(out);
-    }
 
     if (rate.requests) {
         ngx_queues_json_object(out, "rateLimit");

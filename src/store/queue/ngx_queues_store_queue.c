@@ -40,7 +40,9 @@ ngx_queues_store_settings_init(ngx_queues_store_settings_t *settings)
 
     settings->by_content = -1;
     settings->max_receives = -1;
+    settings->paused = -1;
     ngx_str_null(&settings->dead_letter);
+    ngx_str_null(&settings->retry);
 }
 
 
@@ -59,6 +61,7 @@ ngx_queues_store_settings_complete(ngx_queues_store_settings_t *settings,
 
     settings->by_content = ngx_max(settings->by_content, 0);
     settings->max_receives = ngx_max(settings->max_receives, 0);
+    settings->paused = ngx_max(settings->paused, 0);
 }
 
 
@@ -73,6 +76,8 @@ ngx_queues_changes_encode(ngx_queues_encoder_t *encoder,
     static const ngx_str_t  by_content = ngx_string("cbd");
     static const ngx_str_t  dead_letter = ngx_string("dlq");
     static const ngx_str_t  max_receives = ngx_string("mrc");
+    static const ngx_str_t  retry = ngx_string("rp");
+    static const ngx_str_t  paused = ngx_string("pa");
 
     for (i = 0; i < NGX_QUEUES_STORE_NSETTINGS; i++) {
         if (settings->values[i] >= 0) {
@@ -92,6 +97,16 @@ ngx_queues_changes_encode(ngx_queues_encoder_t *encoder,
         ngx_queues_encode_text(encoder, &settings->dead_letter);
         ngx_queues_encode_text(encoder, &max_receives);
         ngx_queues_encode_int(encoder, settings->max_receives);
+    }
+
+    if (settings->retry.data) {
+        ngx_queues_encode_text(encoder, &retry);
+        ngx_queues_encode_text(encoder, &settings->retry);
+    }
+
+    if (settings->paused >= 0) {
+        ngx_queues_encode_text(encoder, &paused);
+        ngx_queues_encode_int(encoder, settings->paused);
     }
 }
 
@@ -197,6 +212,8 @@ const ngx_queues_column_t  ngx_queues_store_new_queue_columns[] = {
     ngx_queues_column_struct(ngx_queues_store_queue_t, settings,
                              ngx_queues_store_settings_columns),
     NGX_QUEUES_EXTRA_SETTINGS(ngx_queues_setting_column)
+    ngx_queues_column(ngx_queues_store_queue_t, settings.retry, TEXT),
+    ngx_queues_column(ngx_queues_store_queue_t, settings.paused, INT),
     ngx_queues_null_column
 };
 
@@ -210,6 +227,9 @@ const ngx_queues_column_t  ngx_queues_store_queue_columns[] = {
     ngx_queues_column(ngx_queues_store_queue_t, created, INT),
     ngx_queues_column(ngx_queues_store_queue_t, updated, INT),
     NGX_QUEUES_EXTRA_SETTINGS(ngx_queues_setting_column)
+    ngx_queues_column(ngx_queues_store_queue_t, settings.retry, TEXT),
+    ngx_queues_column(ngx_queues_store_queue_t, settings.paused, INT),
+    ngx_queues_column(ngx_queues_store_queue_t, warning, TEXT),
     ngx_queues_null_column
 };
 

@@ -95,6 +95,9 @@ typedef struct {
     int64_t       by_content;            /* deduplication: 0, 1 */
     int64_t       max_receives;          /* 0: no dead-letter queue */
     ngx_str_t     dead_letter;           /* a ref; in replies the UUID */
+    ngx_str_t     retry;                 /* see ngx_queues_store_policy.h;
+                                            no data: unchanged */
+    int64_t       paused;                /* 0, 1 */
 } ngx_queues_store_settings_t;
 
 

@@ -35,7 +35,7 @@ sub unusual_queue {
     my $number = 40;
     my %values = ((map { $_ => ++$number }
                    grep { $rows{$_} !~ /immutable|automatic/ } sort keys %rows),
-                  cbd => 1, dlq => "q$dead", ret => 9000,
+                  cbd => 1, dlq => "q$dead", ret => 9000, rp => '5,60', pa => 1,
                   $kind eq 'fifo' ? (dd => 0) : ());
 
     f('sqs_update', 1, DeduplicationScope => $kind eq 'fifo' ? 'messageGroup' : '',
@@ -64,6 +64,9 @@ sub survives {
             for sort(keys %rows), 'a:DeduplicationScope';
         is(hot($queue, $_), $before->{$_} eq $default{$_} ? undef : $before->{$_},
            "the copy of $_") for @copied;
+        is(hot($queue, 'op'), $before->{pa} || $before->{rp}
+                              ? "$before->{pa}:$before->{rp}" : undef,
+           'the copy of the options');
         is(hot($queue, 'ds'), $scope, 'the copy of DeduplicationScope');
         sound('the invariants hold');
     };
@@ -91,9 +94,13 @@ is(send_unique($queue), 'duplicate', 'a send deduplicates before the rebuild');
 # What older nodes leave behind, and the calls that correct it.
 
 my %damage = (
-    missing => sub { $r->call('HDEL', key('h', $queue), @copied) },
-    stale => sub { $r->call('HSET', key('q', $queue), map { $_ => 77 } @copied) },
-    obsolete => sub { $r->call('HSET', key('q', $queue), %default{@copied}) },
+    missing => sub { $r->call('HDEL', key('h', $queue), @copied, 'op') },
+    stale => sub {
+        $r->call('HSET', key('q', $queue), pa => 0, map { $_ => 77 } @copied, 'rp');
+    },
+    obsolete => sub {
+        $r->call('HSET', key('q', $queue), %default{@copied}, rp => '', pa => 0);
+    },
 );
 my %calls = (
     GetQueue => sub { f('queue_count', "q$queue") },
@@ -120,7 +127,7 @@ $queue = unusual_queue('standard');
 
 my $before = f('queue_get', "q$queue");
 
-$r->call('HDEL', key('q', $queue), @copied);
+$r->call('HDEL', key('q', $queue), @copied, qw/rp pa/);
 f('queue_count', "q$queue");
 is_deeply(f('queue_get', "q$queue"), $before,
           'copies complete a hash that an older node has rebuilt');

@@ -33,35 +33,38 @@ my @settings = ('standard', 30, 1, 600, 2, 1024, 0, '', 0, 5, 6);
 my @old = ('q00000000001', uuid(1), 'old', @settings);
 my @new = ('q00000000002', uuid(2), 'new', @settings);
 
-my $old = f('queue_create', @old, 'key1', 'hash');
-my $new = newer('queue_create', @new, 42, 'key2', 'hash');
-my @known = @$new[0 .. $#$old];
+my @options = ('5,60', 1);
 
-is_deeply($new, [@new[0 .. 11], @$new[12, 13], 5, 6, 42],
-          'it is the last argument and column');
+my $old = f('queue_create', @old, @options, 'key1', 'hash');
+my $new = newer('queue_create', @new, 42, @options, 'key2', 'hash');
+my @known = @$new[0 .. 15, 17 .. $#$new];
+my @completed = (@$old[0 .. 15], 7, @options, '');
+
+is_deeply($new, [@new[0 .. 11], @$new[12, 13], 5, 6, 42, @options, ''],
+          'it is the last argument and column before the options');
 is($r->call('HGET', "$root:q:$new[0]", 'extra'), 42, 'it is stored by name');
 is_deeply(newer('queue_get', 'nnew'), $new, 'it is read');
-like(newer('queue_create', @new, 'many'), qr/^QUEUES ARGUMENT /,
+like(newer('queue_create', @new, 'many', @options), qr/^QUEUES ARGUMENT /,
      'it must be a number');
 
-is_deeply(newer('queue_create', @new, 42, 'key2', 'hash'), $new,
+is_deeply(newer('queue_create', @new, 42, @options, 'key2', 'hash'), $new,
           'a stored reply has it');
 is($r->call('GET', "$root:j:key2") =~ tr/\n//, 15,
    'the record has the lines that released versions expect');
-is_deeply(f('queue_create', @new, 'key2', 'hash'), \@known,
+is_deeply(f('queue_create', @new, @options, 'key2', 'hash'), \@known,
           'the older library replays that reply without it');
 is_deeply(f('queue_get', 'nnew'), \@known, 'and reads the queue');
 
-is_deeply(newer('queue_get', 'nold'), [@$old, 7],
+is_deeply(newer('queue_get', 'nold'), \@completed,
           'an older queue has the default');
-is_deeply(newer('queue_create', @old, 42, 'key1', 'hash'), [@$old, 7],
+is_deeply(newer('queue_create', @old, 42, @options, 'key1', 'hash'), \@completed,
           'so has an older stored reply');
 
-is(newer('queue_update', 'nold', extra => 9)->[-1], 9, 'it can be updated');
+is(newer('queue_update', 'nold', extra => 9)->[16], 9, 'it can be updated');
 f('queue_update', 'nold', vt => 5);
-is(newer('queue_get', 'nold')->[-1], 9, 'an older update keeps it');
+is(newer('queue_get', 'nold')->[16], 9, 'an older update keeps it');
 
 $r->call('DEL', "$root:q:$old[0]");
-is(newer('queue_get', 'nold')->[-1], 7, 'a rebuilt hash has the default');
+is(newer('queue_get', 'nold')->[16], 7, 'a rebuilt hash has the default');
 
 done_testing;

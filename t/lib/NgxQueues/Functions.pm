@@ -111,7 +111,8 @@ sub new_queue {
 }
 
 my %COLUMN = (vt => 'visibility', ret => 'retention', max => 'max_bytes',
-              cbd => 'by_content', dlq => 'dead_letter', mrc => 'max_receives');
+              cbd => 'by_content', dlq => 'dead_letter', mrc => 'max_receives',
+              rp => 'retry', pa => 'paused');
 
 # A queue with these settings, named as for queue_update; returns Q or the error.
 
