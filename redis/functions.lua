@@ -103,7 +103,7 @@ local records = {
         dead_letter min_backoff:serial max_backoff:serial flags]],
     MESSAGE = 'log_id:short_id partition:serial transaction_id',
     LOOKUP = 'ref destination cursor ids{ id }1-100',
-    FOUND = 'cursor outcomes more:flag remaining:int PACKED',
+    FOUND = 'cursor outcomes more:flag remaining:int retries PACKED',
     CHANGED = 'active:int replayed:flag SUBSCRIPTION',
 }
 
@@ -174,13 +174,18 @@ return {
       reply = 'moved:int remaining:int more:flag' },
     { name = 'peek', module = 'queue.peek', flags = NO_WRITES,
       own_checks = true, args = 'ref state:v|f|d limit:uint cursor',
-      reply = 'cursor PACKED' },
+      reply = 'cursor retries PACKED' },
     { name = 'message_get', module = 'queue.lookup', flags = ALLOW_OOM,
       args = 'LOOKUP', reply = 'FOUND', fallback = true },
     { name = 'message_delete', module = 'queue.lookup', flags = ALLOW_OOM,
       args = 'LOOKUP', reply = 'FOUND' },
     { name = 'message_redrive', module = 'queue.lookup', flags = WRITES,
       args = 'LOOKUP', reply = 'FOUND' },
+    { name = 'message_run_now', module = 'queue.lookup', flags = ALLOW_OOM,
+      args = 'LOOKUP', reply = 'FOUND' },
+    { name = 'run_now', module = 'queue.run_now', flags = ALLOW_OOM,
+      args = 'ref cursor limit:uint remaining:uint',
+      reply = 'cursor due:uint remaining:uint' },
 
     { name = 'send_fifo', module = 'fifo.send', flags = WRITES,
       coalesced = BY_RESOURCE, args = 'SEND_FIFO', reply = 'PACKED' },

@@ -5,8 +5,10 @@ local FifoReceipt = ...
 local FifoDue, Fifo = require('fifo.due'), require('fifo.fifo')
 local Lib, Batch = require('lib.lib'), require('queue.batch')
 local Limits, Receipt = require('queue.limits'), require('queue.receipt')
-local Reason, History = require('queue.reason'), require('queue.sqs_history')
-local call, match, concat = redis.call, string.match, table.concat
+local Retry, History = require('queue.retry'), require('queue.sqs_history')
+local TokenField = require('queue.token_field')
+local call, find, match = redis.call, string.find, string.match
+local concat = table.concat
 local table_insert, table_remove, min = table.insert, table.remove, math.min
 
 
@@ -70,9 +72,7 @@ function FifoReceipt.change_singles(c, singles, out, turn, change)
                 local held
 
                 for _, single in ipairs(by[e.seq] or {}) do
-                    if single.token == e.token
-                        or Reason.follows(e.token, single.token)
-                    then
+                    if TokenField.has_token(e.token, single.token) then
                         held = held or single
                     end
                 end
@@ -164,7 +164,7 @@ function FifoReceipt.move_fifo(p, h, run, now, out)
 
     local singles = FifoReceipt.singles_of(c, run, FifoReceipt.expire(c),
                                            function(g, record)
-        if g.ms == 0 or g.reason or seen[g.ids[1]] then
+        if g.ms == 0 or Retry.changes_records(g) or seen[g.ids[1]] then
             return false
         end
 
@@ -197,15 +197,15 @@ function FifoReceipt.move_fifo(p, h, run, now, out)
         local moment = min(now + Receipt.delay_of(p, single.group, e.count),
                            e.last + (single.group.hold or Limits.HOLD))
 
+        if Retry.changes_records(single.group) or find(e.token, '!', 1, true) then
+            moment = Retry.apply(p, single.group, single.id, e, moment, now)
+        end
+
         c.ready = c.ready or moment < e.moment
         e.moment = moment
 
         if single.group.final then          -- see move_singles()
             e.last = moment - Limits.HOLD
-        end
-
-        if single.group.reason or single.group.is_fatal then
-            e.token = Reason.reported(e.token, single.group)
         end
 
         return true
@@ -244,7 +244,8 @@ function FifoReceipt.undo_fifo(p, h, token, ids, now)
     end)
 
     FifoReceipt.change_singles(c, singles, out, 0, function(e)
-        e.count, e.token, e.moment = e.count - 1, '-', 0
+        e.count, e.moment = e.count - 1, 0
+        e.token = TokenField.hand_over(e.token, TokenField.NOBODY)
         e.first = e.count > 0 and e.first or '0'
 
         return true

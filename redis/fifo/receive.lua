@@ -17,6 +17,7 @@ local Key = require('queue.key')
 local Limits, Receive = require('queue.limits'), require('queue.receive')
 local Repair, Reply = require('queue.repair'), require('queue.reply')
 local Reason, History = require('queue.reason'), require('queue.sqs_history')
+local TokenField = require('queue.token_field')
 local append_pair, call_with = Lib.append_pair, Lib.call_with
 local new_list, call, match = Lib.new_list, redis.call, string.match
 local concat, table_insert, max = table.concat, table.insert, math.max
@@ -273,7 +274,8 @@ local function redeliver(change, group, selection, deadline, reply, words)
             entry.count, delivered = entry.count + 1, delivered + 1
             entry.first = History.mark(entry.count > 1 and entry.first
                                        or Lib.text(now))
-            entry.token, entry.last = selection.token, now
+            entry.token = TokenField.hand_over(entry.token, selection.token)
+            entry.last = now
             entry.moment = deadline + Receive.backoff(queue, entry.count)
             words[#words + 1] = concat({ id, sequence, entry.count,
                                          entry.first }, ':')
@@ -410,6 +412,10 @@ function FifoReceive.receive(queue, fields, claims, now)
     end
 
     local retry_at = FifoDue.next_end(queue)
+
+    if free == 0 then
+        Reply.report_full(queue, Limits.CAP_FIFO)
+    end
 
     -- With nothing in flight or delayed, a message left over means that a
     -- key was lost.

@@ -10,6 +10,7 @@ local Subscription = require('push.subscription')
 local AckStandard, Keys = require('queue.ack_standard'), require('queue.keys')
 local Receipt, Receive = require('queue.receipt'), require('queue.receive')
 local ReceiveNew, Reply = require('queue.receive_new'), require('queue.reply')
+local Retry = require('queue.retry')
 local append_pair, new_list, call = Lib.append_pair, Lib.new_list, redis.call
 local try, find, min = redis.pcall, string.find, math.min
 
@@ -48,7 +49,8 @@ end
 
 
 -- Returns the number of acknowledged messages, or an error.  If it knows
--- the resulting state of the queue, the queue and that state follow.
+-- the resulting state of a queue that is not paused, the queue and that state
+-- follow.
 local function acknowledge(root, args, tokens, id_lists, now)
     local queue, fields, cutoff = Receipt.open(root, args[QUEUE],
                                                args[GENERATION], now)
@@ -57,7 +59,7 @@ local function acknowledge(root, args, tokens, id_lists, now)
         local state, total = Receive.state(fields), tonumber(args[TOTAL])
 
         if AckStandard.ack_batches(queue, state, tokens, id_lists, total) then
-            return total, queue, state
+            return total, not Retry.is_paused(fields[6]) and queue, state
         end
     end
 
@@ -137,7 +139,7 @@ local function read_standard(root, queue_id)
     local descriptor, fields = Receive.read_receive(Keys.hot(root, queue_id))
     local queue = descriptor and Keys.plan(root, descriptor)
 
-    if queue and not queue.fifo then
+    if queue and not queue.fifo and not Retry.is_paused(fields[6]) then
         return queue, Receive.state(fields)
     end
 end
@@ -154,7 +156,7 @@ local function claim_all(root, subscription, args, tokens, out, queue, state)
             queue, state = read_standard(root, subscription.q)
         end
 
-        -- Only Delivery.claim() handles Pub/Sub and the rate limit.
+        -- Only Delivery.claim() handles Pub/Sub, the rate limit and a pause.
         if queue and not queue.sub and not subscription.rl then
             served = claim_new(subscription, queue, state, tokens, now, out)
         end

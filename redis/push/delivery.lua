@@ -6,14 +6,15 @@ local Lib, Project = require('lib.lib'), require('lib.project')
 local Clock, Report = require('lib.clock'), require('lib.report')
 local FirstAttempt, Push = require('push.first_attempt'), require('push.push')
 local Policy, Restricted = require('push.policy'), require('push.restricted')
-local Probe = require('push.probe')
+local Growth, Probe = require('lib.growth'), require('push.probe')
 local Subscription, Ack = require('push.subscription'), require('queue.ack')
 local Count, Dead = require('queue.count'), require('queue.dead')
 local Hooks, Keys = require('queue.hooks'), require('queue.keys')
 local Limits, Message = require('queue.limits'), require('queue.message')
 local Reason, Receipt = require('queue.reason'), require('queue.receipt')
 local Receive, Records = require('queue.receive'), require('queue.records')
-local Reply, Undo = require('queue.reply'), require('queue.undo')
+local Reply, Retry = require('queue.reply'), require('queue.retry')
+local Undo = require('queue.undo')
 local call, try, gsub = redis.call, redis.pcall, string.gsub
 local match, sub, concat = string.match, string.sub, table.concat
 local floor, max, min = math.floor, math.max, math.min
@@ -147,7 +148,9 @@ function Delivery.claim(root, s, args, token, now, out, selection)
     local receive = p.sub and Hooks.receive_sub or Receive.receive
     local got
 
-    if selection and not p.sub then
+    if h[6] and Retry.is_paused(h[6]) then
+        got = Reply.nothing(p, { wait = 1 }, nil, now)
+    elseif selection and not p.sub then
         got = Probe.receive_probe(s, p, selection, token, vt, now)
     elseif selection and not p.is_y then
         got = FirstAttempt.receive_first_attempt(s, p, h, token, vt, now)
@@ -236,29 +239,48 @@ local function failures(delivery, args)
 end
 
 
+-- A failure as lastFailure has it, if there is memory for it in count messages.
+local function summarize(root, failure, count)
+    local class, status = match(failure, '^(%S+) (%d+)')
+    local summary = class and Reason.pack(status == '0' and class
+                                          or class .. ' ' .. status)
+
+    return summary and Growth.take_room(root, count * #summary) and summary
+end
+
+
 -- Messages that failed are visible again later, but no later than the queue
 -- has it, or than Pub/Sub or a retry policy (run.longest) allows; those that
 -- were received as often as it allows at once, as these move to its dead-letter
--- queue.
+-- queue.  So do those that would expire before the retry of a retry policy.
 local function put_off(root, p, run, failure, now)
     local most = run.longest or p.sub and Delivery.LONGEST
                  or p.vt > 0 and p.vt * 1000 or AGAIN
     local dead, to = {}, p.mrc > 0 and Dead.dead_letter_queue(p)
 
+    local has_reason = not p.sub and failure ~= ''
+    local summary = has_reason
+                    and summarize(root, failure, run[#run].at + run[#run].n)
+
+    local function give_up(ids)
+        if has_reason and not dead[1] then
+            Reason.record_failure(p, run[1].token, failure)
+        end
+
+        dead[#dead + 1] = ids
+    end
+
     for i = 1, #run do
         local g = run[i]
 
         if to and g.count >= p.mrc then
-            g.ms, dead[#dead + 1] = 0, g.text
+            g.ms = 0
+            give_up(g.text)
         else
             g.ms, g.hold = min(g.ms, most), run.longest
+            g.has_failed, g.reason, g.is_push = not p.sub, summary, true
+            g.on_final = to and run.longest and give_up
         end
-    end
-
-    local has_reason = dead[1] and not p.sub and failure ~= ''
-
-    if has_reason then
-        Reason.record_failure(p, run[1].token, failure)
     end
 
     Receipt.move_run(root, run, now, {})
@@ -267,7 +289,7 @@ local function put_off(root, p, run, failure, now)
         pcall(Count.catch_up, Keys.load_plan(root, p.q), now, Limits.PACK)
     end
 
-    if has_reason then
+    if has_reason and dead[1] then
         Reason.release_failure(p, run[1].token,
                                Receipt.ids_of(concat(dead, ' ')), failure)
     end

@@ -64,11 +64,7 @@ local function receive_ordered(queue, fields, claim, visibility, now,
     end
 
     if is_found == false then
-        local reply = Reply.new(queue, claim)
-
-        reply[Reply.WORDS] = 'f' .. Lib.text(now)
-
-        return Reply.empty(queue, reply, now, now)
+        return Reply.nothing(queue, claim, now, now)
     end
 end
 

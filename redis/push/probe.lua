@@ -196,11 +196,7 @@ function Probe.receive_probe(subscription, queue, selection, token, visibility,
     queue, fields = Receive.reread(queue)
 
     if not picked and selection == 'new' then
-        local reply = Reply.new(queue, claim)
-
-        reply[Reply.WORDS] = (queue.fifo and 'f' or '') .. Lib.text(now)
-
-        return Reply.empty(queue, reply, nil, now)
+        return Reply.nothing(queue, claim, nil, now)
     end
 
     if queue.fifo then

@@ -328,6 +328,19 @@ function Subscription.change_subscription(root, s, ...)
 end
 
 
+-- Makes the owner of a queue's subscription forget its backoff, as it does for
+-- any new version of the settings.
+function Hooks.end_backoff(queue)
+    local id = call('HGET', Keys.subscriptions(queue.root), queue.q)
+    local key = id and Keys.subscription(queue.root, id)
+
+    if id and Report.check_record(key, 'subscription') then
+        call('HINCRBY', key, 'ver', '1')
+        Project.hint(queue.root, 's' .. id)
+    end
+end
+
+
 -- subscription_update: changes settings, also where memory is full: deliveries
 -- make room there.  Where all is as it was, that is no change.
 -- target is pairs of a field (url hd rp rl to bs mc) and its value.

@@ -13,7 +13,8 @@ local AckStandard = ...
 local Lib, Batch = require('lib.lib'), require('queue.batch')
 local Key, Keys = require('queue.key'), require('queue.keys')
 local Limits, Receipt = require('queue.limits'), require('queue.receipt')
-local Reason, Receive = require('queue.reason'), require('queue.receive')
+local Receive = require('queue.receive')
+local TokenField = require('queue.token_field')
 local append_pair, new_list, call = Lib.append_pair, Lib.new_list, redis.call
 local byte, find, match = string.byte, string.find, string.match
 local sub, concat, table_insert = string.sub, table.concat, table.insert
@@ -161,8 +162,8 @@ local function find_singles(queue, removal, receipts, cutoff, results)
     for index = 1, #ids do
         local id = ids[index]
 
-        if Reason.has_token(deliveries[index], tokens[index]) and not seen[id]
-            and not is_expired(id, cutoff)
+        if TokenField.record_has_token(deliveries[index], tokens[index])
+            and not seen[id] and not is_expired(id, cutoff)
         then
             local _, entry_id = Receive.locate(queue, id)
 
@@ -314,7 +315,7 @@ end
 function AckStandard.ack_single(queue, token, id)
     local deliveries, deadlines = queue[Key.deliveries], queue[Key.deadlines]
 
-    if not Reason.has_token(call('HGET', deliveries, id), token) then
+    if not TokenField.record_has_token(call('HGET', deliveries, id), token) then
         return '0', false
     end
 

@@ -13,7 +13,7 @@ local Keys, Limits = require('queue.keys'), require('queue.limits')
 local Message, Reason = require('queue.message'), require('queue.reason')
 local Receive, Records = require('queue.receive'), require('queue.records')
 local Send, History = require('queue.send'), require('queue.sqs_history')
-local Totals = require('queue.totals')
+local TokenField, Totals = require('queue.token_field'), require('queue.totals')
 local call, match, concat = redis.call, string.match, table.concat
 
 -- What is visible again on a queue with a dead-letter queue has the moment
@@ -182,7 +182,7 @@ function Dead.bury_ended(p, now, limit)
     for i, state in ipairs(call('HMGET', p.d, unpack(ids))) do
         local count = match(state or '', '^[^:]*:(%d+):')
 
-        if count and tonumber(count) >= p.mrc then
+        if count and (tonumber(count) >= p.mrc or TokenField.is_final(state)) then
             dead[#dead + 1] = ids[i]
         else
             Lib.append_pair(again, Lib.text(list[i * 2] - Dead.AGAIN), ids[i])

@@ -7,6 +7,7 @@ local Report, Dead = require('lib.report'), require('queue.dead')
 local Reason, Receipt = require('queue.reason'), require('queue.receipt')
 
 local STALE, DONE, NO_DEAD_LETTER_QUEUE = '0', '1', '2'
+local UNATTEMPTED = '-'             -- in place of a reason
 
 
 -- Completes the leases for Receipt.move_run().  Returns the bytes of their
@@ -23,7 +24,9 @@ local function prepare(runs)
             end
 
             lease.ms, lease.is_fatal = (seconds or 0) * 1000, not seconds
-            lease.reason = lease.reason ~= '' and Reason.pack(lease.reason)
+            lease.is_unattempted = lease.reason == UNATTEMPTED
+            lease.has_failed = lease.reason ~= '' and not lease.is_unattempted
+            lease.reason = lease.has_failed and Reason.pack(lease.reason)
             bytes = bytes + lease.n * #(lease.reason or '')
             run.is_fatal = run.is_fatal or lease.is_fatal
         end
@@ -68,8 +71,35 @@ local function dead_letter(root, run, now, results)
 end
 
 
--- report_failure: visibility, with a reason (or '') for each lease.  An empty
--- visibility, which all leases or none must have, dead-letters the messages.
+-- Changes the visibility.  A failed message that would expire before its retry
+-- is dead-lettered now.
+local function release(root, run, now, results)
+    local final_ids = {}
+
+    local function on_final(id)
+        final_ids[#final_ids + 1] = id
+    end
+
+    for _, lease in ipairs(run) do
+        lease.on_final = lease.has_failed and on_final
+    end
+
+    run.is_pull = true
+    Receipt.move_run(root, run, now, results)
+
+    -- A FIFO queue has moved them already.
+    local queue = final_ids[1] and Receipt.open(root, run.q, run.gen, now)
+    local target = queue and not queue.fifo and Dead.dead_letter_queue(queue)
+
+    if target then
+        Dead.bury(queue, target, final_ids, now)
+    end
+end
+
+
+-- report_failure: visibility, with a reason (or '') for each lease.  The reason
+-- "-" ends the delivery without using a receive.  An empty visibility, which all
+-- leases or none must have, dead-letters the messages.
 -- A full Redis or project drops the reasons.
 -- Reply: that of ack, with 2 if the queue has no dead-letter queue.
 -- Cost: that of visibility, and the size of the moved messages.
@@ -94,7 +124,7 @@ function Failure.report_failure(root, args)
         if run.is_fatal then
             dead_letter(root, run, now, results)
         else
-            Receipt.move_run(root, run, now, results)
+            release(root, run, now, results)
         end
     end
 

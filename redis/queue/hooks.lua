@@ -4,8 +4,9 @@
 
 local Hooks = ...
 
--- push/subscription.lua: deleting a queue deletes its push subscription.
-Hooks.subscription_of, Hooks.unsubscribe = false, false
+-- push/subscription.lua: deleting a queue deletes its push subscription, and
+-- run-now ends its backoff.
+Hooks.subscription_of, Hooks.unsubscribe, Hooks.end_backoff = false, false, false
 
 -- pubsub/forward.lua: a subscription's dead letters go to a topic.
 Hooks.dead_letter_topic, Hooks.forward, Hooks.forward_fifo = false, false, false

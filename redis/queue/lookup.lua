@@ -1,5 +1,5 @@
--- Get, delete and redrive messages by id.  An index would slow every ack and
--- miss what older nodes store.  An id gives the message's place in the queue
+-- Get, delete, redrive and run messages by id.  An index would slow every ack
+-- and miss what older nodes store.  An id gives the message's place in the queue
 -- that it was sent to.  Moved messages are found by a scan that the caller
 -- continues step by step.
 
@@ -11,7 +11,10 @@ local Lib, Report = require('lib.lib'), require('lib.report')
 local Batch, Count = require('queue.batch'), require('queue.count')
 local Dead, Keys = require('queue.dead'), require('queue.keys')
 local Message, MessageId = require('queue.message'), require('queue.message_id')
-local Moved = require('queue.moved')
+local Hooks, Key = require('queue.hooks'), require('queue.key')
+local Moved, Retry = require('queue.moved'), require('queue.retry')
+local RunNow = require('queue.run_now')
+local TokenField = require('queue.token_field')
 local Receive, Redrive = require('queue.receive'), require('queue.redrive')
 local Scan, Totals = require('queue.scan'), require('queue.totals')
 local call, find, match = redis.call, string.find, string.match
@@ -148,14 +151,14 @@ function standard.isolate(scan, message)
         scan.unpacked = scan.unpacked + Batch.explode_ended(plan, '+inf', 10)
     end
 
-    message.count, message.first = match(call('HGET', plan.d, id) or '',
-                                         '^[^:]*:(%d+):(%d+):')
+    message.token, message.count, message.first
+        = match(call('HGET', plan.d, id) or '', '^([^:]*):(%d+):(%d+):')
 
     message.due = due
+    message.deadline = tonumber(call('ZSCORE', plan.f, id) or 0)
 
     return (due or 0) > scan.now and DELAYED
-           or tonumber(call('ZSCORE', plan.f, id) or 0) > scan.now
-              and IN_FLIGHT
+           or message.deadline > scan.now and IN_FLIGHT
            or VISIBLE
 end
 
@@ -179,6 +182,22 @@ end
 
 function standard.move(scan, message, destination)
     Dead.move(scan.plan, destination, { message.id }, scan.now, 'rd')
+end
+
+
+local function is_waiting(scan, message)
+    return message.token and Retry.waiting_since(TokenField.parse(message.token),
+                                                 message.deadline, scan.now)
+end
+
+
+-- Returns whether the message became due.
+function standard.run(scan, message, state)
+    if state == DELAYED or is_waiting(scan, message) then
+        RunNow.make_due(scan.plan, state == DELAYED and Key.delays
+                                   or Key.deadlines, { message.id }, scan.now)
+        return true
+    end
 end
 
 
@@ -327,6 +346,7 @@ function fifo.isolate(scan, message)
     for _, entry in ipairs((Fifo.received(plan, message.group.gid))) do
         if entry.seq == message.sequence then
             message.count, message.first = entry.count, entry.first
+            message.token, message.deadline = entry.token, entry.moment
 
             return entry.moment > scan.now and IN_FLIGHT or VISIBLE
         end
@@ -352,6 +372,20 @@ function fifo.move(scan, message, destination)
     FifoSend.append(destination, { FifoDue.moved(scan.plan, message.group,
                                                  message.value) })
     fifo.delete(scan, message)
+end
+
+
+function fifo.run(scan, message)
+    if is_waiting(scan, message) then
+        local change = Fifo.open_fifo(scan.plan, scan.now)
+
+        RunNow.make_group_due(change, message.group.name, function(entry)
+            return entry.seq == message.sequence
+        end)
+        Fifo.close_fifo(change)
+
+        return true
+    end
 end
 
 
@@ -408,7 +442,8 @@ local function step(plan, full_cursor, uuids, act, route)
 end
 
 
--- message_get, message_delete, message_redrive: a step of a search by id.
+-- message_get, message_delete, message_redrive, message_run_now: a step of a
+-- search by id.
 -- destination is as for redrive; ids are distinct lowercase UUIDs.  outcomes
 -- has one character per id.  If more is 1, call again with the cursor and the
 -- pending ids.  remaining counts the visible messages.  The packed part is a
@@ -427,6 +462,7 @@ end
 
 Lookup.message_get = search_handler(function(kind, scan, message, state)
     kind.show(scan, message)
+    Scan.show_retry(scan, message.token or '', message.deadline)
 
     return state
 end)
@@ -453,6 +489,20 @@ Lookup.message_redrive = search_handler(function(kind, scan, message, state,
     end
 
     kind.move(scan, message, destination)
+
+    return DONE
+end)
+
+
+Lookup.message_run_now = search_handler(function(kind, scan, message, state)
+    if not kind.run(scan, message, state) then
+        return state
+    end
+
+    if not scan.has_ended_backoff then
+        scan.has_ended_backoff = true
+        Hooks.end_backoff(scan.plan)
+    end
 
     return DONE
 end)

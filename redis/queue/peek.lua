@@ -10,19 +10,20 @@ local gmatch, match = string.gmatch, string.match
 local max, min = math.max, math.min
 
 
-local function show(scan, id, count, first)
+local function show(scan, id, token, count, first)
     local entry = Lib.sent(id) > scan.cutoff and Scan.scan_entry(scan, id)
 
     if entry then
         Scan.show_entry(scan, id, entry, count or '0', first or '0',
                         scan.label == 'd' and scan.score)
+        Scan.show_retry(scan, token or '', scan.score)
     end
 end
 
 
 local function show_single(scan, id)
     show(scan, id, match(call('HGET', scan.plan.d, id) or '',
-                         '^[^:]*:(%d+):(%d+):'))
+                         '^([^:]*):(%d+):(%d+):'))
 end
 
 
@@ -35,7 +36,7 @@ local function show_batch(scan, token, major, minor)
         if not Lib.after(resume, id) and not Scan.scan_stops(scan, Lib.parts(id))
         then
             scan.reads = scan.reads + 1     -- also if it has expired
-            show(scan, id, '1', received)
+            show(scan, id, token, '1', received)
         end
     end
 end
@@ -88,7 +89,7 @@ end
 
 
 -- Returns true instead of showing a delayed message in another state's list.
-local function show_fifo(scan, group, sequence, count, first)
+local function show_fifo(scan, group, sequence, count, first, entry)
     local value = Scan.scan_value(scan, group, sequence)
     local sent, _, due = Fifo.head(value or '0-0::0::')
 
@@ -99,6 +100,10 @@ local function show_fifo(scan, group, sequence, count, first)
     if sent > scan.cutoff then
         Scan.show_value(scan, group, sequence, value, count, first)
         scan.unreceived = scan.unreceived + (count == '0' and 1 or 0)
+
+        if entry then
+            Scan.show_retry(scan, entry.token, entry.moment)
+        end
     end
 end
 
@@ -148,7 +153,7 @@ local function show_group(scan, name, _, resume)
         if entry.seq >= resume and (entry.moment > scan.now) == in_flight
             and not Scan.scan_stops(scan, 0, entry.seq)
         then
-            show_fifo(scan, group, entry.seq, entry.count, entry.first)
+            show_fifo(scan, group, entry.seq, entry.count, entry.first, entry)
         end
     end
 
@@ -246,9 +251,10 @@ end
 
 -- peek: a page of the messages in one state.
 -- state: v visible, f in flight, d delayed.  limit is at most 100.  cursor is
--- empty at the start and at the end.  The packed part is a receive reply with
--- count and first in every word, 0 if never received, and then the due time of a
--- standard queue's delayed message.  Errors: NOQUEUE; LIMIT (invalid cursor).
+-- empty at the start and at the end.  For retries, see Scan.scan_results().  The
+-- packed part is a receive reply with count and first in every word, 0 if never
+-- received, and then the due time of a standard queue's delayed message.
+-- Errors: NOQUEUE; LIMIT (invalid cursor).
 -- Cost: one scan step.
 function Peek.peek(root, args)
     local plan = Keys.find_plan(root, args[1])

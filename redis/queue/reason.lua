@@ -1,14 +1,11 @@
 -- Why a message was dead-lettered.  The reason is the last member of the
 -- message's attributes, the only place where older nodes accept more data.
 --
--- Until then, a worker's reason is part of the token field of the delivery's
--- record, so whatever deletes or replaces the record removes it too:
---
---     TOKEN!text   the worker reported a failure, and still holds the message
---     !text        the worker dead-lettered it, and its handle is stale
+-- Until then, a worker's reason is in the delivery's record: see token_field.lua.
 
 local Reason = ...
 local Growth, Keys = require('lib.growth'), require('queue.keys')
+local TokenField = require('queue.token_field')
 local call, try, byte, find = redis.call, redis.pcall, string.byte, string.find
 local format, match, sub = string.format, string.match, string.sub
 local concat, floor = table.concat, math.floor
@@ -17,8 +14,8 @@ local MEMBER = '"ezgh.deadLetterReason":"'
 local TIMED_OUT = 'visibility_timeout: The visibility timeout expired '
                   .. 'before the message was acknowledged.'
 local UNKNOWN = 'worker: No reason was recorded.'
+local EARLIER = ' The last failure was '
 local ORIGIN_BYTES = 64             -- of a dead letter: see queue/dead.lua
-local MARK = 33                     -- "!"
 local KEEP = 86400                  -- seconds
 local KEY_OVERHEAD = 160            -- bytes of an expiring key, without its value
 
@@ -49,7 +46,7 @@ local function describe(failure)
 end
 
 
--- A worker's reason as it is stored.  Lone surrogates become U+FFFD.
+-- A reason as it is stored in a record.  Lone surrogates become U+FFFD.
 function Reason.pack(text)
     local valid = text:gsub('\237[\160-\191].', '\239\191\189')
 
@@ -57,32 +54,20 @@ function Reason.pack(text)
 end
 
 
--- Whether a token field, or a record that starts with one, has this token and
--- a reason.
-function Reason.follows(field, token)
-    return byte(field, #token + 1) == MARK and sub(field, 1, #token) == token
+-- Returns the content of a JSON string.
+function Reason.unpack(packed)
+    return (packed:gsub('[\1-\3]', UNPACKED))
 end
 
 
--- Whether a delivery's record, which may be false, has this token.
-function Reason.has_token(record, token)
-    return record and (find(record, token .. ':', 1, true) == 1
-                       or Reason.follows(record, token))
-end
-
-
--- The token field after a worker's report.  Without a new reason, an earlier
--- one of the same delivery stays.
-function Reason.reported(field, lease)
-    return (lease.is_fatal and '' or lease.token) .. '!'
-           .. (lease.reason or match(field, '!(.*)') or Reason.pack(UNKNOWN))
-end
+Reason.UNKNOWN = Reason.pack(UNKNOWN)
 
 
 -- Whether a FIFO entry must be dead-lettered instead of redelivered.
 function Reason.is_dead_letter(queue, entry)
     return queue.mrc > 0
-           and (entry.count >= queue.mrc or byte(entry.token or '') == MARK)
+           and (entry.count >= queue.mrc
+                or TokenField.is_final(entry.token or ''))
 end
 
 
@@ -122,14 +107,16 @@ local function read_string(...)
 end
 
 
-local function find_reason(plan, token, received)
-    local reported = match(token, '!(.*)')
+-- The reason of a delivery for which no worker reported one.
+local function find_reason(plan, field, received)
+    local earlier = field.failure and EARLIER .. Reason.unpack(field.failure)
+                    or ''
 
-    if reported then
-        return (reported:gsub('[\1-\3]', UNPACKED))
+    if field.token == '' then
+        return UNKNOWN .. earlier
     end
 
-    local reason = read_string('GET', failure_key(plan, token))
+    local reason = read_string('GET', failure_key(plan, field.token))
 
     if reason then
         return reason
@@ -146,7 +133,7 @@ local function find_reason(plan, token, received)
                .. describe(failure)
     end
 
-    return TIMED_OUT
+    return TIMED_OUT .. earlier
 end
 
 
@@ -154,12 +141,15 @@ end
 -- its reason, or nil if there is no memory for it.  token is its token field,
 -- and received its last receive time (ms).
 function Reason.dead_letter_reason(plan, token, received, size)
-    local reason = find_reason(plan, token, received)
+    local field = TokenField.parse(token)
+    local is_reported = field.failure and not field.is_earlier
+    local reason = is_reported and Reason.unpack(field.failure)
+                   or find_reason(plan, field, received)
 
     Growth.add_required(plan.root, size, ORIGIN_BYTES)
 
     -- A worker's reason is already stored, and only moves.
-    if reason ~= UNKNOWN and find(token, '!', 1, true)
+    if is_reported and reason ~= UNKNOWN
         or Growth.admit_detail(plan.root, #MEMBER + #reason)
     then
         return reason

@@ -6,7 +6,7 @@ local FifoReceipt, Context = require('fifo.receipt'), require('lib.context')
 local Lib, Report = require('lib.lib'), require('lib.report')
 local Batch, Keys = require('queue.batch'), require('queue.keys')
 local Limits, Receive = require('queue.limits'), require('queue.receive')
-local Reason = require('queue.reason')
+local Retry, TokenField = require('queue.retry'), require('queue.token_field')
 local call, find, match, sub = redis.call, string.find, string.match, string.sub
 local concat, min = table.concat, math.min
 
@@ -87,11 +87,11 @@ function Receipt.all_stale(total)
 end
 
 
--- Reads a queue.  Returns its plan and the fields s, cur, t, nb, nf
--- of its hot hash, or nothing where the generation is gone; and as the third
+-- Reads a queue.  Returns its plan and the fields of Receive.read_receive(),
+-- or nothing where the generation is gone; and as the third
 -- the moment at which or before which was sent what outlived retention.
 function Receipt.open(root, q, gen, now)
-    local h = call('HMGET', Keys.hot(root, q), 's', 'cur', 't', 'nb', 'nf')
+    local h = call('HMGET', Keys.hot(root, q), 's', 'cur', 't', 'nb', 'nf', 'op')
     local p = h[1] and Keys.plan(root, h[1])
 
     if p and not p.sub then
@@ -126,6 +126,21 @@ function Receipt.delay_of(p, g, count)
 end
 
 
+-- Updates the record of a standard queue's message for a lease, whose visibility
+-- timeout ends at a time.  Returns the message's deadline.
+local function update_record(queue, lease, id, record, ends, now)
+    local token, count, first, last = match(record, '^([^:]*):(%d+):(%d+):(%d+)$')
+    local delivery = { token = token, count = tonumber(count), first = first }
+    local deadline = Retry.apply(queue, lease, id, delivery, ends, now)
+
+    call('ZCARD', queue.f)                  -- a key of a wrong type fails here
+    call('HSET', queue.d, id,
+         concat({ delivery.token, delivery.count, delivery.first, last }, ':'))
+
+    return deadline
+end
+
+
 -- Moves the ends of single messages: the ids, each with a group and a place in
 -- out in singles.  Returns the first end, and whether one came to be earlier
 -- while somebody waits.
@@ -137,7 +152,7 @@ local function move_singles(p, ids, singles, cutoff, now, out, seen)
     for i, id in ipairs(ids) do
         local state, g = states[i], singles[i].group
 
-        if Reason.has_token(state, g.token) and not seen[id]
+        if TokenField.record_has_token(state, g.token) and not seen[id]
             and not (cutoff and Lib.sent(id) <= cutoff)
         then
             local count, last = match(state, '^[^:]*:(%d+):%d+:(%d+)$')
@@ -151,11 +166,8 @@ local function move_singles(p, ids, singles, cutoff, now, out, seen)
                      match(state, '^.*:') .. Lib.text(moment - Limits.HOLD))
             end
 
-            if g.reason or g.is_fatal then
-                local field, history = match(state, '^([^:]*)(.*)')
-
-                call('ZCARD', p.f)
-                call('HSET', p.d, id, Reason.reported(field, g) .. history)
+            if Retry.changes_records(g) or find(state, '!', 1, true) then
+                moment = update_record(p, g, id, state, moment, now)
             end
 
             Lib.append_pair(moves, Lib.text(moment), id)
@@ -184,12 +196,21 @@ end
 
 
 -- Moves the ends of a run of groups, each to its ms from now; marks in out.
--- A group's hold replaces Limits.HOLD.
+-- A group's hold replaces Limits.HOLD, and retry.lua describes more of its
+-- members.  The queue's retry policy applies if run.is_pull is set.
 function Receipt.move_run(root, run, now, out)
     local p, h, cutoff = Receipt.open(root, run.q, run.gen, now)
 
     if not p then
         return
+    end
+
+    local delays = run.is_pull and h[6] and Retry.delays(h[6])
+
+    if delays then
+        for _, lease in ipairs(run) do
+            lease.delays = delays
+        end
     end
 
     if p.fifo then
@@ -205,7 +226,7 @@ function Receipt.move_run(root, run, now, out)
         local received, batch = match(record or '', '^(%d+) (.*)$')
 
         if record
-            and (g.final or g.reason or g.is_fatal or mentioned(g, seen)
+            and (g.final or Retry.changes_records(g) or mentioned(g, seen)
                  or batch ~= g.text or cutoff and Lib.sent(g.ids[1]) <= cutoff)
         then
             Batch.explode(p, g.token, record)
@@ -256,7 +277,8 @@ end
 
 
 -- visibility: moves the end of deliveries to vt seconds from now, but at most
--- 12 hours from the receive; 0 makes a message visible at once.
+-- 12 hours from the receive; 0 makes a message visible at once.  The delay of
+-- the queue's retry policy follows.
 -- The reply is that of ack.
 -- Cost: O(n * log in flight), with one read of each queue named.
 function Receipt.visibility(root, args)
@@ -269,6 +291,8 @@ function Receipt.visibility(root, args)
     local out, now = Receipt.all_stale(total), Context.now()
 
     for i = 1, #list do
+        list[i].is_pull = true
+
         for _, g in ipairs(list[i]) do
             local vt = tonumber(g.vt)
 

@@ -13,6 +13,7 @@ local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Key = require('lib.report'), require('queue.key')
 local Keys, ReceiveDue = require('queue.keys'), require('queue.receive_due')
 local ReceiveNew, Reply = require('queue.receive_new'), require('queue.reply')
+local Receipt, Retry = require('queue.receipt'), require('queue.retry')
 local History = require('queue.sqs_history')
 local call, byte, match, sub = redis.call, string.byte, string.match, string.sub
 local floor, min = math.floor, math.min
@@ -21,9 +22,10 @@ local MAX_PAGE = 32
 
 
 -- Returns the descriptor string of a state hash, and the fields that
--- Receive.state() and Fifo.open_fifo() take.
+-- Receive.state() and Fifo.open_fifo() take.  The sixth has the pause and the
+-- retry policy, and is false if the queue has neither.
 function Receive.read_receive(key)
-    local fields = call('HMGET', key, 's', 'cur', 't', 'nb', 'nf')
+    local fields = call('HMGET', key, 's', 'cur', 't', 'nb', 'nf', 'op')
 
     return fields[1], fields
 end
@@ -100,7 +102,36 @@ local function serve(queue, fields, claims, now)
 end
 
 
--- One receive.  fields are those of Receive.read_receive().
+-- serve() for pull receives from a queue that is paused or has a retry policy.
+-- The policy is applied like a visibility change, which costs more than a
+-- combined write but nothing on other queues.
+local function serve_with_options(queue, fields, claims, now)
+    if Retry.is_paused(fields[6]) then
+        return { Reply.nothing(queue, claims[1], nil, now) }
+    end
+
+    local replies = serve(queue, fields, claims, now)
+    local run = { q = queue.q, gen = queue.gen, is_pull = true }
+
+    for index, reply in ipairs(replies) do
+        if reply[Reply.MESSAGES] then
+            local ids = Reply.ids(queue, reply)
+
+            run[#run + 1] = { token = claims[index].token, ids = ids, n = #ids,
+                              ms = claims.visibility * 1000, at = 0 }
+        end
+    end
+
+    if run[1] then
+        Receipt.move_run(queue.root, run, now, {})
+    end
+
+    return replies
+end
+
+
+-- One receive, which ignores the pause and the retry policy.  fields are those
+-- of Receive.read_receive().
 function Receive.receive(queue, fields, count, token, visibility, wait, now)
     count = within_limits(count)
 
@@ -227,7 +258,7 @@ function Receive.handle_receive(root, requests, queue, fields)
         queue, fields = Keys.find(root, request[1] or '', Receive.read_receive)
     end
 
-    if queue and not (requests[2] or request.merged) then
+    if queue and not (requests[2] or request.merged or fields[6]) then
         local count, wait, visibility = parse_request(queue, request)
 
         request.reply = count and Receive.receive(queue, fields, count,
@@ -242,7 +273,8 @@ function Receive.handle_receive(root, requests, queue, fields)
         local replies
 
         if claims and claims[1] then
-            replies = serve(queue, fields, claims, Context.now())
+            replies = (fields[6] and serve_with_options or serve)(
+                queue, fields, claims, Context.now())
 
             if is_drained(replies[1]) then
                 repeat_empty(claims, replies)

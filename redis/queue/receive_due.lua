@@ -9,6 +9,7 @@ local Keys, Limits = require('queue.keys'), require('queue.limits')
 local Message, Receive = require('queue.message'), require('queue.receive')
 local ReceiveNew, Repair = require('queue.receive_new'), require('queue.repair')
 local Reply, Totals = require('queue.reply'), require('queue.totals')
+local TokenField = require('queue.token_field')
 local append_pair, call, match = Lib.append_pair, redis.call, string.match
 local concat, table_insert, min = table.concat, table.insert, math.min
 
@@ -64,6 +65,10 @@ local function apply_limit(queue, state, receive)
     state.single = call('ZCARD', deadlines)
     receive.wanted = min(wanted, free)
 
+    if free <= 0 then
+        Reply.report_full(queue, Limits.CAP)
+    end
+
     return free < wanted
 end
 
@@ -78,7 +83,9 @@ local function select_message(queue, receive, id, delivery)
 
     count = (count or 0) + 1
 
-    if live and receive.dead_letter_queue and count > queue.mrc then
+    if live and receive.dead_letter_queue
+        and (count > queue.mrc or delivery and TokenField.is_final(delivery))
+    then
         table_insert(receive.dead_letters, id)
         return false
     end
@@ -100,8 +107,8 @@ local function select_message(queue, receive, id, delivery)
     table_insert(receive.words, id .. (count > 1 and history or '')
                                 .. ReceiveNew.tell(receive.reply, entry[2]))
     append_pair(receive.deliveries, id,
-                receive.token .. history .. ':' .. Context.receive_mark
-                .. receive.now_text)
+                TokenField.hand_over(delivery, receive.token) .. history .. ':'
+                .. Context.receive_mark .. receive.now_text)
     append_pair(receive.deadlines,
                 Lib.text(receive.deadline + Receive.backoff(queue, count)), id)
 

@@ -9,7 +9,8 @@ local Scan = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Dead, Limits = require('queue.dead'), require('queue.limits')
 local Receive, Fifo = require('queue.receive'), require('fifo.fifo')
-local ReceiveNew = require('queue.receive_new')
+local Reason, ReceiveNew = require('queue.reason'), require('queue.receive_new')
+local Retry, TokenField = require('queue.retry'), require('queue.token_field')
 local append_pair, call, format = Lib.append_pair, redis.call, string.format
 local match, concat = string.match, table.concat
 local max, min = math.max, math.min
@@ -25,7 +26,7 @@ local CURSOR = '^(%w+) (%d+) (%a) (%d) (%-?%d+) (%d+)%-(%d+) (.*)$'
 function Scan.open_scan(plan, label, cursor, limit)
     local scan = { plan = plan, label = label, now = Context.now(), left = limit,
                    reads = 0, bytes = 0, phase = 0, from = { phase = 0 },
-                   words = {}, values = {} }
+                   words = {}, values = {}, retries = {} }
 
     scan.cutoff = scan.now - plan.ret
 
@@ -204,11 +205,27 @@ function Scan.show_value(scan, group, sequence, value, count, first)
 end
 
 
--- Returns the results as the elements of a receive reply.
+-- Adds what a token field says about retries to the message that was added last.
+function Scan.show_retry(scan, token_field, deadline)
+    local field = TokenField.parse(token_field)
+    local is_waiting = Retry.waiting_since(field, deadline, scan.now)
+
+    if is_waiting or field.failure then
+        scan.retries[#scan.retries + 1] = format(
+            '%d %.0f %s\n', #scan.words - 1, is_waiting and deadline or 0,
+            Reason.unpack(field.failure or ''))
+        scan.bytes = scan.bytes + #token_field
+    end
+end
+
+
+-- Returns the results: the retries, then the elements of a receive reply.  The
+-- retries have a line for each message that has failed or waits: its index, its
+-- next attempt (ms; 0: none) and its last failure, escaped for JSON.
 function Scan.scan_results(scan)
     local plan = scan.plan
     local time = (plan.fifo and 'f' or '') .. Lib.text(scan.now)
 
-    return plan.q, plan.number, 0, -1,
+    return concat(scan.retries), plan.q, plan.number, 0, -1,
            concat({ time, unpack(scan.words) }, ' '), unpack(scan.values)
 end

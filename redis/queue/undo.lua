@@ -5,6 +5,7 @@ local FifoReceipt, Context = require('fifo.receipt'), require('lib.context')
 local Lib = require('lib.lib')
 local Batch, Keys = require('queue.batch'), require('queue.keys')
 local Receipt = require('queue.receipt')
+local TokenField = require('queue.token_field')
 local call, match = redis.call, string.match
 
 
@@ -31,11 +32,13 @@ function Undo.undo(root, q, gen, token, ids, now)
 
     for i, id in ipairs(ids) do
         local by, count, first, last = match(states[i] or '',
-                                             '^(%d+):(%d+):(%d+):(%d+)$')
+                                             '^(%d+)[^:]*:(%d+):(%d+):(%d+)$')
 
         if by == token and not seen[id] then
             count, seen[id] = count - 1, true
-            Lib.append_pair(back, id, '-:' .. count .. ':'
+            Lib.append_pair(back, id,
+                            TokenField.hand_over(states[i], TokenField.NOBODY)
+                            .. ':' .. count .. ':'
                             .. (count > 0 and first or 0) .. ':' .. last)
             Lib.append_pair(moments, text, id)
         end

@@ -5,25 +5,12 @@ local Fifo, Coalesce = require('fifo.fifo'), require('lib.coalesce')
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Keys = require('lib.report'), require('queue.keys')
 local Receipt, Receive = require('queue.receipt'), require('queue.receive')
-local Reply = require('queue.reply')
+local Reply, Retry = require('queue.reply'), require('queue.retry')
+local TokenField = require('queue.token_field')
 local append_pair, call, gmatch = Lib.append_pair, redis.call, string.gmatch
 local match, concat, min = string.match, table.concat, math.min
 
 local MAX_AGE = 300000              -- ms
-
-
--- Returns the message ids in the description of a FIFO receive.
-local function received_ids(description)
-    local ids = {}
-
-    for group_id, first, last in gmatch(description, ' (%d+):(%d+):(%d+)') do
-        for sequence = tonumber(first), tonumber(last) do
-            ids[#ids + 1] = group_id .. ':' .. Lib.text(sequence)
-        end
-    end
-
-    return concat(ids, ' ')
-end
 
 
 -- Returns a message's delivery and group name, if the token holds it.
@@ -31,8 +18,10 @@ local function find_delivery(plan, group_id, sequence, token, now)
     local deliveries, group = Fifo.received(plan, group_id)
 
     for _, delivery in ipairs(deliveries) do
-        if delivery.seq == tonumber(sequence) and delivery.token == token
-            and delivery.moment > now
+        if delivery.seq == tonumber(sequence) and delivery.moment > now
+            and TokenField.has_token(delivery.token, token)
+            and not Retry.waiting_since(TokenField.parse(delivery.token),
+                                        delivery.moment, now)
         then
             return delivery, group
         end
@@ -88,7 +77,9 @@ Attempt.sqs_receive = Keys.with_plan(function(root, args, plan)
     local key, now = concat({ root, 'ra', plan.q, args[6] }, ':'), Context.now()
     local generation, token, started, ids = match(
         plan.fifo and call('GET', key) or '', '^(%d+) (%d+) (%d+) (.+)$')
-    local reply = generation == plan.gen and replay(plan, token, ids, now)
+    local reply = generation == plan.gen
+                  and not Retry.is_paused(call('HGET', plan.hot, 'op'))
+                  and replay(plan, token, ids, now)
 
     if reply then
         Receipt.visibility(root, { plan.q, plan.gen, token,
@@ -101,7 +92,7 @@ Attempt.sqs_receive = Keys.with_plan(function(root, args, plan)
         end
 
         token, started = args[5], Lib.text(now)
-        ids = plan.fifo and received_ids(reply[Reply.WORDS]) or ''
+        ids = plan.fifo and concat(Reply.ids(plan, reply), ' ') or ''
     end
 
     local lifetime = min(timeout * 1000, started + MAX_AGE - now)

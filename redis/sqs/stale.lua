@@ -19,7 +19,7 @@ local RECEIPT_ARGS = 4
 -- After an undo, the token is "-" and the message has no holder.
 local function latest_token(queue, id)
     local delivery = call('HGET', queue[Key.deliveries], id)
-    local token, time = match(delivery or '', '^([^:]*):.*:(%d+)$')
+    local token, time = match(delivery or '', '^([^:!]*).*:(%d+)$')
 
     return token and (token == '-' or History.is_marked(time)) and token
 end
@@ -28,7 +28,7 @@ end
 local function was_received(queue, id)
     return not Lib.after(id, call('HGET', queue.hot, 'cur'))
            and not find(call('HGET', queue[Key.deliveries], id) or '',
-                        '^%-:0:')
+                        '^%-[^:]*:0:')
 end
 
 

@@ -5,6 +5,7 @@
  */
 
 #include "ngx_queues_api_queen.h"
+#include "../../base/text/ngx_queues_base_utf8.h"
 
 
 /* bytes of an error that a dead letter keeps */
@@ -104,14 +105,8 @@ ngx_queues_api_queen_read_error(ngx_queues_api_input_t *in, void *member)
 
     decoded.data = p;
     decoded.len = ngx_queues_base_json_decode(p, &in->value.raw) - p;
-
-    if (decoded.len > NGX_QUEUES_API_QUEEN_ERROR_MAX) {
-        decoded.len = NGX_QUEUES_API_QUEEN_ERROR_MAX;
-
-        while ((p[decoded.len] & 0xc0) == 0x80) {
-            decoded.len--;
-        }
-    }
+    decoded.len = ngx_queues_base_utf8_prefix(p, decoded.len,
+                                              NGX_QUEUES_API_QUEEN_ERROR_MAX);
 
     ngx_queues_json_init(&out, in->api->op->pool, 0);
     ngx_queues_json_append_text(&out, &decoded);

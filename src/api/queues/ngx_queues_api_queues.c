@@ -349,6 +349,15 @@ const ngx_queues_api_route_t  ngx_queues_api_queues_routes[] = {
       .start = ngx_queues_api_redrive },
 
     { NGX_HTTP_POST,
+      ngx_string(NGX_QUEUES_API_QUEUE "/{queue}/messages/run-now"),
+      ngx_string("RunMessagesNow"),
+      NGX_QUEUES_CONF_CONTROL|NGX_QUEUES_API_BULK,
+      ngx_string("queues.redrive"),
+      NGX_QUEUES_API_BODY,
+      NGX_QUEUES_API_SMALL_BODY,
+      .start = ngx_queues_api_run_now },
+
+    { NGX_HTTP_POST,
       ngx_string(NGX_QUEUES_API_QUEUE "/{queue}/messages/delete"),
       ngx_string("DeleteMessages"),
       NGX_QUEUES_CONF_CONTROL|NGX_QUEUES_API_BULK,

@@ -175,6 +175,7 @@ void ngx_queues_api_list(ngx_queues_api_t *api);
 void ngx_queues_api_peek(ngx_queues_api_t *api);
 void ngx_queues_api_redrive(ngx_queues_api_t *api);
 void ngx_queues_api_delete_messages(ngx_queues_api_t *api);
+void ngx_queues_api_run_now(ngx_queues_api_t *api);
 
 
 #pragma GCC visibility pop

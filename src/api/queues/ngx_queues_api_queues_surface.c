@@ -36,6 +36,7 @@ static const ngx_queues_api_options_t  ngx_queues_api_queues_options[] = {
     { "RedriveMessages",
       .fields = ngx_string("destinationQueueId messageIds") },
     { "DeleteMessages", .fields = ngx_string("messageIds") },
+    { "RunMessagesNow", .fields = ngx_string("messageIds") },
     { .route = NULL }
 };
 

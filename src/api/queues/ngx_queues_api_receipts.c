@@ -1,9 +1,13 @@
 
 #include "ngx_queues_api_messages.h"
+#include "../../base/text/ngx_queues_base_utf8.h"
 
 
 #define NGX_QUEUES_API_REASON_MAX     1024
 #define NGX_QUEUES_API_REASON_PREFIX  "worker: "
+
+/* of a request with reasons, which can be whole stack traces */
+#define NGX_QUEUES_API_REASONS_BODY   1048576
 
 #define NGX_QUEUES_API_HANDLE_FIELD                                           \
     ngx_queues_api_field("receiptHandle", ngx_queues_api_read_handle,         \
@@ -50,6 +54,7 @@ typedef struct {
     ngx_str_t                      handle;
     int64_t                        visibility;
     ngx_str_t                      reason;
+    ngx_uint_t                     attempted;
 } ngx_queues_api_entry_t;
 
 
@@ -299,11 +304,6 @@ ngx_queues_api_read_reason(ngx_queues_api_input_t *in, void *member)
 
     len = ngx_queues_base_json_decoded_length(&in->value.raw);
 
-    if (len > NGX_QUEUES_API_REASON_MAX) {
-        return ngx_queues_api_reject(in, "must be at most %d bytes, not %uz",
-                                     NGX_QUEUES_API_REASON_MAX, len);
-    }
-
     reason->len = sizeof(NGX_QUEUES_API_REASON_PREFIX) - 1 + len;
     reason->data = ngx_queues_api_pcalloc(in->api, reason->len);
 
@@ -313,6 +313,35 @@ ngx_queues_api_read_reason(ngx_queues_api_input_t *in, void *member)
 
     p = ngx_queues_base_copy(reason->data, NGX_QUEUES_API_REASON_PREFIX);
     (void) ngx_queues_base_json_decode(p, &in->value.raw);
+
+    reason->len -= len - ngx_queues_base_utf8_prefix(p, len,
+                                                    NGX_QUEUES_API_REASON_MAX);
+
+    return NGX_OK;
+}
+
+
+/* Its field follows "reason" in the table. */
+
+static ngx_int_t
+ngx_queues_api_read_attempted(ngx_queues_api_input_t *in, void *member)
+{
+    ngx_queues_api_entry_t *entry = in->target;
+
+    if (ngx_queues_api_read_bool(in, member) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    if (entry->attempted) {
+        return NGX_OK;
+    }
+
+    if (entry->reason.len) {
+        return ngx_queues_api_reject(in, "cannot be false if there is a "
+                                     "\"reason\": a failed job was attempted");
+    }
+
+    ngx_str_set(&entry->reason, NGX_QUEUES_STORE_UNATTEMPTED);
 
     return NGX_OK;
 }
@@ -406,6 +435,8 @@ ngx_queues_api_visibility(ngx_queues_api_t *api)
                              .max = NGX_QUEUES_STORE_VISIBILITY_MAX,
                              .flags = NGX_QUEUES_API_ALWAYS),
         NGX_QUEUES_API_REASON_FIELD,
+        ngx_queues_api_field("attempted", ngx_queues_api_read_attempted,
+                             ngx_queues_api_entry_t, attempted),
         ngx_queues_api_null_field
     };
 
@@ -455,7 +486,7 @@ const ngx_queues_api_route_t  ngx_queues_api_receipts_routes[] = {
       NGX_QUEUES_CONF_RECEIPTS|NGX_QUEUES_API_CORS,
       ngx_null_string,
       NGX_QUEUES_API_ANY_BODY,
-      NGX_QUEUES_API_SMALL_BODY,
+      NGX_QUEUES_API_REASONS_BODY,
       .start = ngx_queues_api_visibility },
 
     { NGX_HTTP_POST,
@@ -464,7 +495,7 @@ const ngx_queues_api_route_t  ngx_queues_api_receipts_routes[] = {
       NGX_QUEUES_CONF_RECEIPTS|NGX_QUEUES_API_CORS,
       ngx_null_string,
       NGX_QUEUES_API_ANY_BODY,
-      NGX_QUEUES_API_SMALL_BODY,
+      NGX_QUEUES_API_REASONS_BODY,
       .start = ngx_queues_api_dead_letter },
 
     { NGX_HTTP_OPTIONS,

@@ -438,6 +438,15 @@ ngx_queues_api_message_write(ngx_queues_json_t *out,
         ngx_queues_json_time(out, "deliverAt", message->due / 1000);
     }
 
+    if (message->retry_at) {
+        ngx_queues_json_time(out, "nextAttemptAt",
+                             (message->retry_at + 999) / 1000);
+    }
+
+    if (message->failure.len) {
+        ngx_queues_json_escaped(out, "lastFailure", &message->failure);
+    }
+
     if (message->first) {
         ngx_queues_json_time(out, "firstReceivedAt", message->first / 1000);
 

@@ -1,5 +1,5 @@
 
-/* Redrive, and deletion of several messages: both remove them from a queue. */
+/* Operations on many messages, by id or on all: redrive, delete and run-now. */
 
 #include "ngx_queues_api_search.h"
 
@@ -12,6 +12,7 @@ typedef struct {
     ngx_queues_api_search_t    search;     /* without ids: all messages */
     int64_t                    moved;
     const char                *count_field;
+    ngx_uint_t                 is_run_now;
 } ngx_queues_api_redrive_t;
 
 
@@ -22,6 +23,8 @@ typedef struct {
 
 
 static void ngx_queues_api_redrive_step(ngx_queues_api_t *api);
+static void ngx_queues_api_run_now_step(ngx_queues_api_t *api,
+    ngx_queues_store_run_now_reply_t *previous);
 
 
 static ngx_int_t
@@ -60,7 +63,7 @@ static const ngx_queues_api_cause_t  ngx_queues_api_redrive_causes[] = {
 
 static void
 ngx_queues_api_redrive_failures(ngx_queues_json_t *out,
-    ngx_queues_store_lookup_t *lookup)
+    ngx_queues_store_lookup_t *lookup, const char *wrong_state)
 {
     ngx_uint_t   i;
     const char  *error;
@@ -74,9 +77,10 @@ ngx_queues_api_redrive_failures(ngx_queues_json_t *out,
         case NGX_QUEUES_STORE_LOOKUP_DONE:
             continue;
 
+        case NGX_QUEUES_STORE_LOOKUP_VISIBLE:
         case NGX_QUEUES_STORE_LOOKUP_IN_FLIGHT:
         case NGX_QUEUES_STORE_LOOKUP_DELAYED:
-            error = "message_not_visible";
+            error = wrong_state;
             break;
 
         case NGX_QUEUES_STORE_LOOKUP_NO_SOURCE:
@@ -109,8 +113,11 @@ ngx_queues_api_redrive_respond(ngx_queues_api_t *api, int64_t remaining)
     ngx_queues_json_int(&out, redrive->count_field, redrive->moved);
     ngx_queues_json_int(&out, "remaining", remaining);
 
-    if (redrive->search.lookup.nids) {
-        ngx_queues_api_redrive_failures(&out, &redrive->search.lookup);
+    if (redrive->search.lookup.nids || redrive->is_run_now) {
+        ngx_queues_api_redrive_failures(&out, &redrive->search.lookup,
+                                        redrive->is_run_now
+                                        ? "message_not_waiting"
+                                        : "message_not_visible");
     }
 
     api->op->note->messages = redrive->moved;
@@ -143,7 +150,7 @@ ngx_queues_api_redrive_done(ngx_queues_api_t *api,
                 (scan->outcomes.data[i] == NGX_QUEUES_STORE_LOOKUP_DONE);
         }
 
-        remaining = scan->remaining;
+        remaining = redrive->is_run_now ? 0 : scan->remaining;
         more = (ngx_queues_store_lookup_advance(&redrive->search.lookup, scan)
                 == NGX_AGAIN);
 
@@ -263,4 +270,87 @@ ngx_queues_api_delete_messages(ngx_queues_api_t *api)
     removal->search.lookup.function = &ngx_queues_store_message_delete_function;
 
     ngx_queues_api_redrive_step(api);
+}
+
+
+static void
+ngx_queues_api_run_now_done(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    ngx_queues_api_redrive_t *run = api->data;
+    ngx_queues_store_run_now_reply_t *step = result->reply;
+
+    if (result->code != NGX_QUEUES_STORE_OK) {
+        ngx_queues_api_store_error(api, result);
+        return;
+    }
+
+    run->moved += (int64_t) step->due;
+
+    if (step->cursor.len) {
+        ngx_queues_api_run_now_step(api, step);
+
+    } else {
+        ngx_queues_api_redrive_respond(api, (int64_t) step->remaining);
+    }
+}
+
+
+static void
+ngx_queues_api_run_now_step(ngx_queues_api_t *api,
+    ngx_queues_store_run_now_reply_t *previous)
+{
+    ngx_queues_api_redrive_t *run = api->data;
+
+    ngx_queues_store_run_now_t  args = {
+        api->ref, previous->cursor, NGX_QUEUES_API_REDRIVE_MAX - run->moved,
+        previous->remaining
+    };
+
+    api->reply = ngx_queues_api_run_now_done;
+
+    ngx_queues_api_started(api,
+        ngx_queues_store_run_now(&api->root, &args, ngx_queues_api_done_any,
+                                 api));
+}
+
+
+void
+ngx_queues_api_run_now(ngx_queues_api_t *api)
+{
+    ngx_queues_api_redrive_t        *run;
+    ngx_queues_api_redrive_input_t   in;
+
+    /* null ids are invalid, as in a redrive */
+
+    static const ngx_queues_api_field_t  fields[] = {
+        ngx_queues_api_field("messageIds", ngx_queues_api_read_later,
+                             ngx_queues_api_redrive_input_t, ids,
+                             .flags = NGX_QUEUES_API_ALWAYS,
+                             .data = &ngx_queues_api_redrive_ids),
+        ngx_queues_api_null_field
+    };
+
+    run = ngx_queues_api_context(api, sizeof(ngx_queues_api_redrive_t));
+
+    if (run == NULL
+        || ngx_queues_api_read_body(api, &ngx_queues_api_strict, 1, fields, &in)
+           != NGX_OK)
+    {
+        return;
+    }
+
+    run->count_field = "due";
+    run->is_run_now = 1;
+    run->search.lookup.function = &ngx_queues_store_message_run_now_function;
+
+    if (in.ids.value.raw.data == NULL) {
+        ngx_queues_api_run_now_step(api,
+            &(ngx_queues_store_run_now_reply_t) { .cursor = ngx_string("") });
+
+    } else if (ngx_queues_api_read_array(&in.ids, &run->search.lookup)
+               == NGX_OK)
+    {
+        ngx_queues_api_redrive_step(api);
+    }
 }

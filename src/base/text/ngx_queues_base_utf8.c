@@ -94,6 +94,21 @@ ngx_queues_base_utf8_check(ngx_str_t *text)
 
 
 size_t
+ngx_queues_base_utf8_prefix(const u_char *text, size_t len, size_t max)
+{
+    if (len <= max) {
+        return len;
+    }
+
+    while (max > 0 && (text[max] & 0xc0) == 0x80) {
+        max--;
+    }
+
+    return max;
+}
+
+
+size_t
 ngx_queues_base_utf8_xml_length(const ngx_str_t *text)
 {
     u_char    *p;

@@ -24,6 +24,9 @@ size_t ngx_queues_base_utf8_length(u_char *p, u_char *last);
 /* NGX_OK if the whole text is well-formed, else NGX_ERROR. */
 ngx_int_t ngx_queues_base_utf8_check(ngx_str_t *text);
 
+/* The length of the longest prefix of whole characters, up to max bytes. */
+size_t ngx_queues_base_utf8_prefix(const u_char *text, size_t len, size_t max);
+
 /* The length of the prefix that has only characters allowed in XML and SQS. */
 size_t ngx_queues_base_utf8_xml_length(const ngx_str_t *text);
 

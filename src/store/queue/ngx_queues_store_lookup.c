@@ -11,6 +11,37 @@ typedef struct {
 } ngx_queues_store_lookup_args_t;
 
 
+/* lines of "index next-attempt failure" */
+
+static ngx_int_t
+ngx_queues_store_retries_parse(ngx_queues_store_scan_t *scan)
+{
+    uint64_t                     index;
+    ngx_str_t                    line;
+    ngx_queues_store_message_t  *message;
+
+    while (scan->retries.len) {
+
+        if (ngx_queues_base_word(&scan->retries, '\n', &line) != NGX_OK
+            || ngx_queues_store_number(&line, ' ', &index) != NGX_OK
+            || index >= scan->received.nmessages)
+        {
+            return NGX_ERROR;
+        }
+
+        message = &scan->received.messages[index];
+
+        if (ngx_queues_store_number(&line, ' ', &message->retry_at) != NGX_OK) {
+            return NGX_ERROR;
+        }
+
+        message->failure = line;
+    }
+
+    return NGX_OK;
+}
+
+
 /* The reply's columns are followed by a packed receive reply. */
 
 static ngx_int_t
@@ -44,7 +75,7 @@ ngx_queues_store_scan_parse(ngx_queues_store_call_t *call,
         return NGX_ERROR;
     }
 
-    return NGX_OK;
+    return ngx_queues_store_retries_parse(scan);
 }
 
 
@@ -57,8 +88,22 @@ const ngx_queues_function_t  ngx_queues_store_peek_function = {
         ngx_queues_column(ngx_queues_store_peek_t, limit, UINT),
         ngx_queues_column(ngx_queues_store_peek_t, cursor, TEXT)),
     .reply = ngx_queues_columns(
-        ngx_queues_column(ngx_queues_store_scan_t, cursor, TEXT)),
+        ngx_queues_column(ngx_queues_store_scan_t, cursor, TEXT),
+        ngx_queues_column(ngx_queues_store_scan_t, retries, TEXT)),
     .parse = ngx_queues_store_scan_parse
+};
+
+const ngx_queues_function_t  ngx_queues_store_run_now_function = {
+    .name = "run_now",
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_run_now_t, ref, TEXT),
+        ngx_queues_column(ngx_queues_store_run_now_t, cursor, TEXT),
+        ngx_queues_column(ngx_queues_store_run_now_t, limit, UINT),
+        ngx_queues_column(ngx_queues_store_run_now_t, remaining, UINT)),
+    .reply = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_run_now_reply_t, cursor, TEXT),
+        ngx_queues_column(ngx_queues_store_run_now_reply_t, due, UINT),
+        ngx_queues_column(ngx_queues_store_run_now_reply_t, remaining, UINT))
 };
 
 
@@ -76,6 +121,7 @@ static const ngx_queues_column_t  ngx_queues_store_lookup_reply[] = {
     ngx_queues_column(ngx_queues_store_scan_t, outcomes, TEXT),
     ngx_queues_column(ngx_queues_store_scan_t, more, FLAG),
     ngx_queues_column(ngx_queues_store_scan_t, remaining, INT),
+    ngx_queues_column(ngx_queues_store_scan_t, retries, TEXT),
     ngx_queues_null_column
 };
 
@@ -96,6 +142,13 @@ const ngx_queues_function_t  ngx_queues_store_message_delete_function = {
 
 const ngx_queues_function_t  ngx_queues_store_message_redrive_function = {
     .name = "message_redrive",
+    .args = ngx_queues_store_lookup_args,
+    .reply = ngx_queues_store_lookup_reply,
+    .parse = ngx_queues_store_scan_parse
+};
+
+const ngx_queues_function_t  ngx_queues_store_message_run_now_function = {
+    .name = "message_run_now",
     .args = ngx_queues_store_lookup_args,
     .reply = ngx_queues_store_lookup_reply,
     .parse = ngx_queues_store_scan_parse

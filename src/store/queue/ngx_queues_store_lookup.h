@@ -38,7 +38,23 @@ typedef struct {
     ngx_str_t                     outcomes;     /* a letter per pending id */
     ngx_uint_t                    more;
     int64_t                       remaining;    /* visible messages */
+    ngx_str_t                     retries;      /* parsed into the messages */
 } ngx_queues_store_scan_t;
+
+
+typedef struct {
+    ngx_str_t                     ref;
+    ngx_str_t                     cursor;       /* empty at first */
+    uint64_t                      limit;
+    uint64_t                      remaining;    /* of the previous step */
+} ngx_queues_store_run_now_t;
+
+
+typedef struct {
+    ngx_str_t                     cursor;       /* empty at the end */
+    uint64_t                      due;
+    uint64_t                      remaining;    /* so far */
+} ngx_queues_store_run_now_reply_t;
 
 
 /* a search in progress; it starts zeroed */
@@ -60,10 +76,14 @@ typedef struct {
 /* An invalid cursor gives NGX_QUEUES_STORE_LIMIT. */
 ngx_queues_store_declare(ngx_queues_store_peek, ngx_queues_store_peek_t);
 
+/* Makes up to "limit" waiting retries due, and counts the others. */
+ngx_queues_store_declare(ngx_queues_store_run_now, ngx_queues_store_run_now_t);
+
 /* the functions of a search */
 extern const ngx_queues_function_t  ngx_queues_store_message_get_function;
 extern const ngx_queues_function_t  ngx_queues_store_message_delete_function;
 extern const ngx_queues_function_t  ngx_queues_store_message_redrive_function;
+extern const ngx_queues_function_t  ngx_queues_store_message_run_now_function;
 
 /* Adds an id unless it repeats.  NGX_ERROR if it is no UUID or does not fit. */
 ngx_int_t ngx_queues_store_lookup_add(ngx_queues_store_lookup_t *lookup,

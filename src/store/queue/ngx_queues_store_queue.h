@@ -115,6 +115,10 @@ typedef struct {
     uint64_t                   count;
     uint64_t                   first;    /* ms, 0: never received */
     uint64_t                   due;      /* ms, 0: not delayed */
+
+    /* peek and get by id */
+    uint64_t                   retry_at; /* ms, 0: it waits for no retry */
+    ngx_str_t                  failure;  /* escaped for JSON, or empty */
 } ngx_queues_store_message_t;
 
 
@@ -268,6 +272,9 @@ ngx_int_t ngx_queues_store_visibility(ngx_str_t *root,
 
 /* as a visibility: move the message to the dead-letter queue */
 #define NGX_QUEUES_STORE_DEAD_LETTER           (-1)
+
+/* as a reason: end the delivery without using a receive */
+#define NGX_QUEUES_STORE_UNATTEMPTED           "-"
 
 /* in the reply's "ok" */
 #define NGX_QUEUES_STORE_NO_DEAD_LETTER_QUEUE  2

@@ -381,7 +381,8 @@ sub _generation {
     for my $id (sort keys %d) {
         push @p, "$id has state and is not in flight" unless exists $f{$id};
         push @p, "$id has state $d{$id}"
-            unless $d{$id} =~ /^(?: -:0:0 | (?: \d+ (?: ![^:]+ )? | - )
+            unless $d{$id} =~ /^(?: - (?: ![^:]+ )? :0:0
+                                   | (?: \d+ | - ) (?: ![^:]+ )?
                                            (?: :0?[1-9]\d* ){2} )
                                :\d+$/x;
     }

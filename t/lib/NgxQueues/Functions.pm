@@ -253,9 +253,18 @@ sub peek {
 
     my $reply = f('peek', "q$q", $state, $limit // 100);
     die "peek: $reply\n" unless ref $reply eq 'ARRAY';
-    shift @$reply;                  # the cursor
+    my (undef, $retries) = splice @$reply, 0, 2;
+    my @messages = $reply->[4] =~ /^f/ ? _fifo($reply) : _standard($reply);
 
-    return $reply->[4] =~ /^f/ ? _fifo($reply) : _standard($reply);
+    # a message that has failed or waits gets [next attempt (ms), last failure]
+    for (split /\n/, $retries) {
+        my ($index, @retry) = split / /, $_, 3;
+        my $message = $messages[$index];
+
+        (ref $message eq 'HASH' ? $message->{retry} : $message->[6]) = \@retry;
+    }
+
+    return @messages;
 }
 
 # redrives till there is no more; returns how many, what remains, and calls

@@ -1,0 +1,113 @@
+-- What happens between a message's attempts: the delay of the queue's retry
+-- policy, the record of a failure, and the wait for the retry.
+--
+-- A lease is a group of Receipt.move_run().  These members concern retries:
+--
+--     delays           the retry policy (seconds), if it applies
+--     has_failed       the delivery failed, so the wait starts now
+--     reason           its packed reason, if there is memory for it
+--     is_push          the reason is only a summary, and no worker's report
+--     is_fatal         the worker dead-letters the message
+--     is_unattempted   the delivery ends without using a receive
+--     on_final         if the retry would fall after the message's expiry, it is
+--                      dead-lettered instead, and on_final(id) is called
+
+local Retry = ...
+local Fifo, Lib = require('fifo.fifo'), require('lib.lib')
+local Key, Reason = require('queue.key'), require('queue.reason')
+local TokenField = require('queue.token_field')
+local byte, match, call = string.byte, string.match, redis.call
+local floor, min, random = math.floor, math.min, math.random
+
+local JITTER = 0.2
+
+
+-- options is the state field op, or false: see settings.lua.
+function Retry.is_paused(options)
+    return options and byte(options) == 49                      -- 1
+end
+
+
+-- Returns the delays of the retry policy, or nothing.
+function Retry.delays(options)
+    local list = options and match(options, '^%d:([%d,]+)')
+
+    return list and Lib.matches(list, '%d+')
+end
+
+
+-- Whether a lease changes more than deadlines, which a batch cannot record.
+function Retry.changes_records(lease)
+    return lease.delays or lease.has_failed or lease.is_fatal
+           or lease.is_unattempted
+end
+
+
+-- In ms.  The last receive before dead-lettering has no delay.
+local function policy_delay(queue, delays, count)
+    if not delays or count == 0 or (queue.mrc > 0 and count >= queue.mrc) then
+        return 0
+    end
+
+    return floor(delays[min(count, #delays)] * 1000
+                 * (1 + JITTER * (2 * random() - 1)))
+end
+
+
+function Retry.expires_by(queue, id, time)
+    local value = queue.fifo and call('HGET', queue[Key.fifo_messages], id)
+    local sent = value and Fifo.head(value) or not queue.fifo and Lib.sent(id)
+
+    return sent and sent + queue.ret <= time
+end
+
+
+-- Applies a lease to a delivery, which has token (its token field), count and
+-- first.  ends is when the lease's visibility timeout ends.  Returns the
+-- message's deadline.
+function Retry.apply(queue, lease, id, delivery, ends, now)
+    local field = TokenField.parse(delivery.token)
+    local start, due = lease.has_failed and now or ends, ends
+
+    field.is_final = false
+
+    if lease.reason then
+        field.failure, field.is_earlier = lease.reason, lease.is_push
+    end
+
+    if lease.is_fatal then
+        field.token, field.failure = '', field.failure or Reason.UNKNOWN
+
+    elseif lease.is_unattempted then
+        field.token, field.is_earlier = TokenField.NOBODY, true
+        delivery.count = delivery.count - 1
+        delivery.first = delivery.count > 0 and delivery.first or '0'
+        start, due = now, now + lease.ms
+
+    else
+        due = ends + policy_delay(queue, lease.delays, delivery.count)
+
+        if due > start and queue.mrc > 0 and (lease.delays or lease.on_final)
+            and Retry.expires_by(queue, id, due)
+        then
+            field.is_final, due = true, start
+        end
+    end
+
+    if field.is_final and due <= now and lease.on_final then
+        lease.on_final(id)
+    end
+
+    field.start, field.due = due > start and start or nil, due
+    delivery.token = TokenField.format(field)
+
+    return due
+end
+
+
+-- Returns when a message's wait for a retry started, or nothing if it does not
+-- wait.  field is its parsed token field.
+function Retry.waiting_since(field, deadline, now)
+    return field.due == deadline and now < deadline and field.start <= now
+           and field.start
+end
