@@ -104,6 +104,8 @@ local records = {
     MESSAGE = 'log_id:short_id partition:serial transaction_id',
     LOOKUP = 'ref destination cursor ids{ id }1-100',
     FOUND = 'cursor outcomes more:flag remaining:int retries PACKED',
+    RECURRING = 'ref name timing:digits after:int',
+    RUN = 'outcome:uint now_ms:int previous:int through:int',
     CHANGED = 'active:int replayed:flag SUBSCRIPTION',
 }
 
@@ -193,6 +195,16 @@ return {
       coalesced = BY_RESOURCE, args = 'SEND_FIFO', reply = 'PACKED' },
     { name = 'send_fifo_sqs', module = 'fifo.send', flags = WRITES,
       coalesced = BY_RESOURCE, args = 'SEND_FIFO', reply = 'PACKED' },
+
+    { name = 'recurring_check', module = 'queue.recurring', flags = ALLOW_OOM,
+      args = 'RECURRING', reply = 'RUN' },
+    { name = 'recurring_send', module = 'queue.recurring', flags = WRITES,
+      args = [[RECURRING run:int next_run:int skip_overlap:flag length:uint group
+               body attributes]],
+      reply = 'RUN' },
+    { name = 'recurring_get', module = 'queue.recurring', flags = NO_WRITES,
+      args = 'ref names{ name }1-100',
+      reply = 'schedules{ after:int last_run:int }' },
 
     { name = 'subscription_create', module = 'push.subscription',
       flags = WRITES, own_checks = true,

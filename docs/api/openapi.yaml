@@ -638,7 +638,7 @@ components:
     Queue:
       allOf: [{$ref: '#/components/schemas/QueueSettings'}]
       type: object
-      description: Get adds counts and totals. List with view=full also adds subscription.
+      description: Get adds counts, totals and schedules. List with view=full adds counts, totals and subscription.
       required: [queueId, queue, name, kind, visibilityTimeoutSeconds, receiveWaitSeconds, retentionSeconds, delaySeconds,
                  maxMessageBytes, maxBacklog, deduplicationWindowSeconds, contentBasedDeduplication,
                  redrivePolicy, retryPolicy, state, createdAt, updatedAt]
@@ -661,6 +661,16 @@ components:
             deadLetterSource: {$ref: '#/components/schemas/Count'}
             oldestMessageAgeSeconds: {$ref: '#/components/schemas/Count'}
             approximateBytes: {$ref: '#/components/schemas/Count'}
+        schedules:
+          type: array
+          description: The queue's queues_schedule directives on this node
+          items:
+            type: object
+            required: [name, nextRunAt, lastRunAt]
+            properties:
+              name: {type: string}
+              nextRunAt: {$ref: '#/components/schemas/Timestamp'}
+              lastRunAt: {type: [string, 'null'], format: date-time, description: The last run that was sent}
         totals:
           type: object
           required: [sent, acknowledged, expired, deadLettered]
@@ -746,7 +756,7 @@ components:
         body: {type: string}
         attributes:
           type: object
-          description: Dead letters gain ezgh.deadLetterReason, ezgh.deadLetterSourceQueue, ezgh.deadLetterReceiveCount and ezgh.deadLetteredAt.
+          description: A schedule's messages have ezgh.schedule and ezgh.scheduledFor. Dead letters gain ezgh.deadLetterReason, ezgh.deadLetterSourceQueue, ezgh.deadLetterReceiveCount and ezgh.deadLetteredAt.
           additionalProperties: {type: string}
         sentAt: {$ref: '#/components/schemas/Timestamp'}
         deliverAt: {type: string, format: date-time, description: Only while the message is delayed}

@@ -86,6 +86,7 @@ typedef struct {
 
     void                           *declared;      /* lists of queues_queue */
     void                           *enqueues;      /* and queues_enqueue */
+    ngx_array_t                     schedules;     /* of src/api */
 
     ngx_str_t                       zone_name;
     size_t                          zone_size;

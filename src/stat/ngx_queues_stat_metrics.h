@@ -42,6 +42,16 @@ typedef enum {
 } ngx_queues_stat_rejection_e;
 
 
+/* the outcomes of the runs of queues_schedule */
+typedef enum {
+    NGX_QUEUES_STAT_RUN_SENT = 0,
+    NGX_QUEUES_STAT_RUN_SKIPPED,
+    NGX_QUEUES_STAT_RUN_MISSED,
+    NGX_QUEUES_STAT_RUN_FAILED,
+    NGX_QUEUES_STAT_NRUN_OUTCOMES
+} ngx_queues_stat_run_e;
+
+
 typedef enum {
     NGX_QUEUES_STAT_PARKED = 0,
     NGX_QUEUES_STAT_DELIVERIES,          /* attempts */
@@ -116,6 +126,7 @@ typedef struct {
     ngx_atomic_t                  data_loss;
     ngx_atomic_t                  unverified[NGX_QUEUES_BASE_NREJECTIONS];
     ngx_atomic_t                  rejected[NGX_QUEUES_STAT_NREJECTIONS];
+    ngx_atomic_t                  runs[NGX_QUEUES_STAT_NRUN_OUTCOMES];
 
     ngx_queues_stat_histogram_t   delivery;
     ngx_queues_stat_histogram_t   command;

@@ -279,6 +279,7 @@ my %value = (
     queues_redis_tls_name => 'redis.test', queues_worker_buffer_limit => '64m',
     queues_zone => 'other 1m', queues_rate_limit => 'queue=5/s',
     queues_sqs_api => 'o/p', queues_queue => 'o/p/q', queues_enqueue => 'o/p/q',
+    queues_schedule => 'tick o/p/s every=1m; queues_queue o/p/s',
     queues_signature => "hooks github secret_file=$dir/text",
     queues_queen_api => 'acme/shop', queues_pubsub_api => 'acme',
     queues_pubsub_max_delivery_attempts => '5',

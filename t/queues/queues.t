@@ -34,7 +34,8 @@ sub queue {
         . '"retryPolicy":null,"state":"active",'
         . "\"createdAt\":\"$time\",\"updatedAt\":\"$time\""
         . (defined $counts ? ",\"counts\":\\{$counts}" : '')
-        . (defined $is{totals} ? ",\"totals\":\\{$is{totals}}" : '') . '}$';
+        . (defined $is{totals} ? ",\"totals\":\\{$is{totals}},\"schedules\":\\[]" : '')
+        . '}$';
 }
 
 our $empty = '"visible":0,"inFlight":0,"delayed":0,"deadLetterSource":0,'
@@ -179,6 +180,6 @@ __DATA__
 --- error_code eval: [201, 200, 200, 202, 200, 200, 404]
 --- response_body_like eval
 ['^\{"messages":\[', '"body":"1"',
- '"visible":1,"inFlight":1,"delayed":1,"deadLetterSource":0,"oldestMessageAgeSeconds":[0-9],"approximateBytes":[1-9]\d+},"totals":\{"sent":3,' . $::nothing =~ s/^.*?,//r . '}}$',
+ '"visible":1,"inFlight":1,"delayed":1,"deadLetterSource":0,"oldestMessageAgeSeconds":[0-9],"approximateBytes":[1-9]\d+},"totals":\{"sent":3,' . $::nothing =~ s/^.*?,//r . '},"schedules":\[]}$',
  '^\{}$', main::queue("a", counts => $::empty, totals => $::nothing), '^\{"messages":\[\]}$',
  "queue_not_found"]

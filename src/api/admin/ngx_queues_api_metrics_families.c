@@ -64,6 +64,9 @@ const ngx_queues_api_family_t
     [NGX_QUEUES_API_DECLARATIONS] =
         { ngx_string("queues_declarations_failing"), ngx_string("gauge"),
           ngx_string("queues_queue directives that this node cannot apply.") },
+    [NGX_QUEUES_API_SCHEDULE_RUNS] =
+        { ngx_string("queues_schedule_runs_total"), ngx_string("counter"),
+          ngx_string("Runs of queues_schedule, by outcome.") },
     [NGX_QUEUES_API_REDIS_UP] =
         { ngx_string("queues_redis_up"), ngx_string("gauge"),
           ngx_string("1 if Redis responded to this scrape.") },

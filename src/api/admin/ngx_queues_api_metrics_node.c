@@ -32,6 +32,8 @@ static void ngx_queues_api_node_messages(ngx_queues_stat_counters_t *c,
     ngx_queues_api_samples_t *s);
 static void ngx_queues_api_node_rejections(ngx_queues_stat_counters_t *c,
     ngx_queues_api_samples_t *s);
+static void ngx_queues_api_node_runs(ngx_queues_stat_counters_t *c,
+    ngx_queues_api_samples_t *s);
 static void ngx_queues_api_node_push(ngx_queues_stat_counters_t *c,
     ngx_queues_api_samples_t *s);
 static void ngx_queues_api_node_links(ngx_queues_api_t *api, int64_t *gauges,
@@ -84,6 +86,7 @@ ngx_queues_api_metrics_node(ngx_queues_api_t *api,
     ngx_queues_api_node_requests(c, samples);
     ngx_queues_api_node_messages(c, samples);
     ngx_queues_api_node_rejections(c, samples);
+    ngx_queues_api_node_runs(c, samples);
     ngx_queues_api_node_push(c, samples);
     ngx_queues_api_node_links(api, gauges, samples);
     ngx_queues_api_node_risks(api, samples);
@@ -256,6 +259,26 @@ ngx_queues_api_node_rejections(ngx_queues_stat_counters_t *c,
     for (i = 0; i < NGX_QUEUES_BASE_NREJECTIONS; i++) {
         ngx_queues_api_node_labeled(&s[NGX_QUEUES_API_SIGNATURE_FAILURES],
                                     "reason", signature[i], c->unverified[i]);
+    }
+}
+
+
+static void
+ngx_queues_api_node_runs(ngx_queues_stat_counters_t *c,
+    ngx_queues_api_samples_t *s)
+{
+    ngx_uint_t  i;
+
+    static const char  *outcomes[NGX_QUEUES_STAT_NRUN_OUTCOMES] = {
+        [NGX_QUEUES_STAT_RUN_SENT] = "sent",
+        [NGX_QUEUES_STAT_RUN_SKIPPED] = "skipped",
+        [NGX_QUEUES_STAT_RUN_MISSED] = "missed",
+        [NGX_QUEUES_STAT_RUN_FAILED] = "failed"
+    };
+
+    for (i = 0; i < NGX_QUEUES_STAT_NRUN_OUTCOMES; i++) {
+        ngx_queues_api_node_labeled(&s[NGX_QUEUES_API_SCHEDULE_RUNS], "outcome",
+                                    outcomes[i], c->runs[i]);
     }
 }
 

@@ -46,8 +46,8 @@ struct ngx_queues_api_declared_s {
 #pragma GCC visibility push(hidden)
 
 
-/* Parses the first argument of the current directive. */
-ngx_int_t ngx_queues_api_address(ngx_conf_t *cf,
+/* Parses that argument of the current directive. */
+ngx_int_t ngx_queues_api_address(ngx_conf_t *cf, ngx_uint_t argument,
     ngx_queues_api_address_t *address);
 
 /* Logs the rule that an argument broke, and returns NGX_ERROR. */

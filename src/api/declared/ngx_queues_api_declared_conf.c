@@ -69,12 +69,13 @@ ngx_queues_api_parameter_error(ngx_conf_t *cf, ngx_str_t *arg, const char *rule)
 
 
 ngx_int_t
-ngx_queues_api_address(ngx_conf_t *cf, ngx_queues_api_address_t *address)
+ngx_queues_api_address(ngx_conf_t *cf, ngx_uint_t argument,
+    ngx_queues_api_address_t *address)
 {
     ngx_str_t   *names;
     ngx_uint_t   suffix;
 
-    address->path = ((ngx_str_t *) cf->args->elts)[1];
+    address->path = ((ngx_str_t *) cf->args->elts)[argument];
 
     names = address->names;
     names[2] = address->path;
@@ -207,7 +208,7 @@ ngx_queues_api_declare(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
     declared = ngx_pcalloc(cf->pool, sizeof(ngx_queues_api_declared_t));
 
     if (declared == NULL
-        || ngx_queues_api_address(cf, &declared->address) != NGX_OK)
+        || ngx_queues_api_address(cf, 1, &declared->address) != NGX_OK)
     {
         return NGX_CONF_ERROR;
     }

@@ -266,7 +266,7 @@ ngx_queues_api_enqueue_parse(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
     enqueue = ngx_pcalloc(cf->pool, sizeof(ngx_queues_api_enqueue_t));
 
     if (enqueue == NULL
-        || ngx_queues_api_address(cf, &enqueue->address) != NGX_OK
+        || ngx_queues_api_address(cf, 1, &enqueue->address) != NGX_OK
         || ngx_array_init(&enqueue->headers, cf->pool, 4, sizeof(ngx_str_t))
            != NGX_OK
         || (kept = ngx_array_push_n(&enqueue->headers, 2)) == NULL)

@@ -1,12 +1,13 @@
 
 /*
- * The values that queues_enqueue and the SQS API can give "ezgh." attributes.
+ * The values that directives and the SQS API can give "ezgh." attributes.
  * A delivery with "unwrap" trusts them, so an import accepts no others.
  */
 
 #include "ngx_queues_api_messages.h"
 #include "../core/ngx_queues_api_site.h"
 #include "../../base/message/ngx_queues_base_request.h"
+#include "../../base/text/ngx_queues_base_moment.h"
 #include "../../base/text/ngx_queues_base_utf8.h"
 
 
@@ -40,17 +41,15 @@ ngx_queues_api_import_is_line(ngx_str_t *value, const char *forbidden)
 
 /* nginx's own parser decides; it reads the NUL after the value */
 
-static ngx_uint_t
-ngx_queues_api_import_is_uri(ngx_http_request_t *r, ngx_str_t *value)
+ngx_uint_t
+ngx_queues_api_is_uri(ngx_connection_t *c, ngx_pool_t *pool, ngx_str_t *value,
+    ngx_uint_t merge_slashes)
 {
-    ngx_http_core_srv_conf_t  *cscf;
-    ngx_http_request_t         parsed = {
-        .connection = r->connection,
+    ngx_http_request_t  parsed = {
+        .connection = c,
         .uri_start = value->data,
         .uri_end = value->data + value->len
     };
-
-    cscf = ngx_http_get_module_srv_conf(r, ngx_http_core_module);
 
     if (value->len == 0 || !ngx_queues_api_import_is_line(value, "")
         || ngx_http_parse_uri(&parsed) != NGX_OK)
@@ -58,10 +57,22 @@ ngx_queues_api_import_is_uri(ngx_http_request_t *r, ngx_str_t *value)
         return 0;
     }
 
-    parsed.uri.data = ngx_pnalloc(r->pool, value->len + 1);
+    parsed.uri.data = ngx_pnalloc(pool, value->len + 1);
 
     return parsed.uri.data
-           && ngx_http_parse_complex_uri(&parsed, cscf->merge_slashes) == NGX_OK;
+           && ngx_http_parse_complex_uri(&parsed, merge_slashes) == NGX_OK;
+}
+
+
+static ngx_uint_t
+ngx_queues_api_import_is_uri(ngx_http_request_t *r, ngx_str_t *value)
+{
+    ngx_http_core_srv_conf_t  *cscf;
+
+    cscf = ngx_http_get_module_srv_conf(r, ngx_http_core_module);
+
+    return ngx_queues_api_is_uri(r->connection, r->pool, value,
+                                 cscf->merge_slashes);
 }
 
 
@@ -126,6 +137,23 @@ ngx_queues_api_import_is_reason(ngx_http_request_t *r, ngx_str_t *value)
 }
 
 
+static ngx_uint_t
+ngx_queues_api_import_is_name(ngx_http_request_t *r, ngx_str_t *value)
+{
+    return ngx_queues_conf_is_name(value);
+}
+
+
+static ngx_uint_t
+ngx_queues_api_import_is_time(ngx_http_request_t *r, ngx_str_t *value)
+{
+    int64_t  ms;
+
+    return value->len == NGX_QUEUES_BASE_TIME_LEN
+           && ngx_queues_base_moment_parse_strict(value, &ms) == NGX_OK;
+}
+
+
 static const ngx_queues_api_import_rule_t  ngx_queues_api_import_rules[] = {
     { ngx_string("ezgh.method"), .choices = { "POST", "PUT", "PATCH" },
       .rule = "must be POST, PUT or PATCH" },
@@ -151,6 +179,10 @@ static const ngx_queues_api_import_rule_t  ngx_queues_api_import_rules[] = {
       .rule = "must be 1 to 1024 bytes of text" },
     { ngx_string("ezgh.deadLetterReason"), ngx_queues_api_import_is_reason,
       .rule = "must be at most 2048 bytes" },
+    { ngx_string(NGX_QUEUES_BASE_SCHEDULE), ngx_queues_api_import_is_name,
+      .rule = "must be 1 to 64 letters, digits, \"_\" or \"-\"" },
+    { ngx_string(NGX_QUEUES_BASE_SCHEDULED_FOR), ngx_queues_api_import_is_time,
+      .rule = "must be a time in UTC, such as 2026-10-13T09:00:00Z" },
     { .rule = NULL }
 };
 

@@ -103,6 +103,10 @@ extern const ngx_queues_api_field_t  ngx_queues_api_import_fields[];
 ngx_int_t ngx_queues_api_import_attributes(ngx_queues_api_input_t *in,
     ngx_queues_store_send_t *message, ngx_uint_t *base64);
 
+/* 1 for a path and query that nginx accepts.  A NUL must follow the value. */
+ngx_uint_t ngx_queues_api_is_uri(ngx_connection_t *c, ngx_pool_t *pool,
+    ngx_str_t *value, ngx_uint_t merge_slashes);
+
 /* The rule that a decoded "ezgh." attribute breaks on its own, or NULL. */
 const char *ngx_queues_api_import_value_error(ngx_http_request_t *r,
     ngx_str_t *name, ngx_str_t *value);

@@ -1,5 +1,5 @@
 
-#include "ngx_queues_api_queues.h"
+#include "ngx_queues_api_recurring.h"
 
 
 #define NGX_QUEUES_API_QUEUE  "/v1/organizations/{org}/projects/{project}"    \
@@ -31,6 +31,8 @@ ngx_queues_api_answer_queue(ngx_queues_api_t *api, ngx_uint_t status,
 
     if (counted) {
         ngx_queues_api_counts_write(&out, &counted->counts, &counted->totals);
+        ngx_queues_api_respond_with_schedules(api, &out, &queue->name);
+        return;
     }
 
     (void) ngx_queues_api_end(api, status, &out);

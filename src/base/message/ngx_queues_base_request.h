@@ -1,7 +1,7 @@
 
 /*
  * An HTTP request as a message.  No send can set an "ezgh." attribute, so these
- * come from queues_enqueue, or from an import that has checked them.
+ * come from nginx.conf's directives, or from an import that has checked them.
  */
 
 #ifndef _NGX_QUEUES_BASE_REQUEST_H_INCLUDED_
@@ -31,6 +31,10 @@
 
 /* also set by the SQS API */
 #define NGX_QUEUES_BASE_DEDUPLICATION  "ezgh.deduplicationId"
+
+/* set by queues_schedule */
+#define NGX_QUEUES_BASE_SCHEDULE       "ezgh.schedule"
+#define NGX_QUEUES_BASE_SCHEDULED_FOR  "ezgh.scheduledFor"
 
 #define NGX_QUEUES_BASE_HEADER_NAME_MAX  100
 

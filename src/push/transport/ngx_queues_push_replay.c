@@ -197,7 +197,9 @@ ngx_queues_push_replay(ngx_http_request_t *r,
         }
     }
 
-    if (ngx_queues_push_replay_client(r->connection, original) != NGX_OK) {
+    if (original->remote_addr.len
+        && ngx_queues_push_replay_client(r->connection, original) != NGX_OK)
+    {
         return NGX_ERROR;
     }
 

@@ -49,6 +49,8 @@ subtest 'library' => sub {
         metrics_forget => 'allow-oom', queue_status => 'allow-oom',
         message_get => 'allow-oom', message_delete => 'allow-oom',
         message_redrive => '', sub_count_list => 'allow-oom',
+        recurring_check => 'allow-oom', recurring_send => '',
+        recurring_get => 'no-writes',
         subscription_create => '', subscription_get => 'no-writes',
         subscription_list => 'no-writes',
         subscription_update => 'allow-oom', subscription_state => 'allow-oom',

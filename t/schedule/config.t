@@ -1,0 +1,100 @@
+#!/usr/bin/perl
+
+# nginx -t checks queues_schedule without Redis.
+
+use strict;
+use warnings;
+
+use Test::More;
+
+use NgxQueues::Process qw/spurt temp_dir/;
+use NgxQueues::Server;
+
+my $server = NgxQueues::Server->new(redis => { start => 0 }, start => 0);
+
+sub check {
+    my ($directives) = @_;
+
+    $server->configure(http => "$directives queues_queue o/p/f fifo;
+                                queues_queue o/p/q max_message_size=1k;");
+
+    my ($valid, $output) = $server->test_configuration;
+
+    return $valid ? 'accepted' : $output;
+}
+
+sub schedules { return join '', map { "queues_schedule s$_ o/p/q every=1;" } @_ }
+sub attributes { return join ' ', map { "attribute=a$_:" . 'v' x 300 } @_ }
+
+is(check(<<"END" . schedules(1 .. 98)), 'accepted', 'all parameters at their limits');
+queues_schedule @{[ 'n' x 64 ]} o/p/q every=7d body=@{[ 'x' x 1024 ]} overlap=allow;
+queues_schedule a o/p/q "cron=0 9 29 feb *" time_zone=America/Port-au-Prince
+    uri=/a%20b?c=d overlap=skip @{[ attributes(1 .. 10) ]};
+queues_schedule a o/p/f "cron=* * * * *" time_zone=Etc/GMT+12 group_id=@{[ 'g' x 128 ]};
+END
+
+like(check(schedules(1 .. 101)), qr/"s101".*at most 100 schedules/, '101 schedules');
+
+for (['body=' . 'x' x 1025, 'exceeds the queue'], ["body=\xff", 'specify UTF-8'],
+     [attributes(1 .. 11), 'at most 10 attributes'], ["attribute=a:\xff", 'UTF-8'],
+     ['attribute=a:' . 'v' x 1025, '1 to 1024 bytes'], ["uri=/\xc3\xa4", 'percent'])
+{
+    my ($parameters, $error) = @$_;
+
+    like(check("queues_schedule a o/p/q every=1s $parameters;"), qr/\Q$error/, $error);
+}
+
+while (my $case = <DATA>) {
+    my ($arguments, $error) = $case =~ /(.*;)\s+(.*)/;
+
+    like(check("queues_schedule $arguments"), qr/\Q$error/, $arguments);
+}
+
+subtest 'TZDIR' => sub {
+    local $ENV{TZDIR} = temp_dir();
+
+    my $schedule = 'queues_schedule a o/p/q "cron=0 9 * * *" time_zone';
+
+    spurt("$ENV{TZDIR}/Text", 'not a zone');
+
+    is(check("$schedule=UTC;"), 'accepted', 'UTC needs no tzdata');
+    like(check("$schedule=$_;"), qr/from "\Q$ENV{TZDIR}\E".*install the package tzdata/, $_)
+        for qw{Europe/Berlin Text};
+};
+
+done_testing;
+
+__DATA__
+a o/p/q;                                        either "cron=" or "every="
+a o/p/q every=1s "cron=* * * * *";              either "cron=" or "every="
+o/p/q every=1s;                                 start with a name
+a q every=1s;                                   ORGANIZATION/PROJECT/QUEUE
+a o/p/other every=1s;                           declare the queue
+a o/p/q every=1s; queues_schedule a o/p/q every=2s;   duplicate
+a o/p/q every=0;                                1s to 7d
+a o/p/q every=604801;                           1s to 7d
+a o/p/q every=500ms;                            1s to 7d
+a o/p/q every=1s every=2s;                      once each
+a o/p/q every=1s delay=1s;                      "delay=1s"
+a o/p/q every=1s body=;                         with a value
+a o/p/q every=1s time_zone=UTC;                 it needs "cron="
+a o/p/q every=1s overlap=replace;               allow or skip
+a o/p/q every=1s group_id=g;                    needs a queue with "fifo"
+a o/p/f every=1s "group_id=a\tb";               printable ASCII
+a o/p/q every=1s "uri=/a b";                    percent-encoded path
+a o/p/q every=1s uri=cron;                      percent-encoded path
+a o/p/q every=1s uri=/../a;                     percent-encoded path
+a o/p/q every=1s uri=/%zz;                      percent-encoded path
+a o/p/q every=1s attribute=a;                   write NAME:VALUE
+a o/p/q every=1s attribute=ezgh.uri:/a;         write NAME:VALUE
+a o/p/q every=1s attribute=a:1 attribute=a:2;   different names
+a o/p/q cron=0 9 * * *;                         in quotes
+a o/p/q "cron=0 0 9 * * *";                     five fields
+a o/p/q "cron=0 24 * * *";                      the hour must be
+a o/p/q "cron=0 0 30 2 *";                      never matches
+a o/p/q "cron=0 9 * * *" time_zone=Europe/Bonn;    unknown "time_zone=Europe/Bonn"
+a o/p/q "cron=0 9 * * *" time_zone=Europe;         unknown "time_zone=Europe"
+a o/p/q "cron=0 9 * * *" time_zone=UTC+2;          unknown "time_zone=UTC+2"
+a o/p/q "cron=0 9 * * *" time_zone=localtime;      an IANA name
+a o/p/q "cron=0 9 * * *" time_zone=/usr/share/zoneinfo/UTC;   an IANA name
+a o/p/q "cron=0 9 * * *" time_zone=Europe/../UTC;  an IANA name
