@@ -39,14 +39,40 @@ OPTIONS /v1/receipts/dead-letter
 --- response_headers
 Access-Control-Allow-Origin: *
 
-=== the limit counts decoded bytes
+=== the longest whole reason
 --- request eval: main::both_routes('"' . '\u00e9' x 512 . '"')
 --- error_code eval: [200, 200]
 
-=== a longer reason
---- request eval: main::both_routes('"x' . '\u00e9' x 512 . '"')
---- error_code eval: [400, 400]
---- response_body_like eval: [('reason.* must be at most 1024 bytes, not 1025') x 2]
+=== a longer reason does not cancel the request
+--- request eval: main::both_routes('"x' . '\u00e9' x 20_000 . '"')
+--- error_code eval: [200, 200]
+
+=== an unattempted delivery has no reason
+--- request
+POST /v1/receipts/visibility
+{"entries":[{"receiptHandle":"x","visibilityTimeoutSeconds":0,"attempted":false,"reason":""}]}
+--- error_code: 400
+--- response_body_like: entries\[0\]\.attempted.* cannot be false if there is a .*reason
+
+=== an attempted one can
+--- request
+POST /v1/receipts/visibility
+{"entries":[{"receiptHandle":"x","visibilityTimeoutSeconds":0,"attempted":true,"reason":"a"}]}
+--- response_body: {"results":[{"error":"receipt_handle_invalid"}]}
+
+=== attempted is a boolean
+--- request
+POST /v1/receipts/visibility
+{"entries":[{"receiptHandle":"x","visibilityTimeoutSeconds":0,"attempted":"false"}]}
+--- error_code: 400
+--- response_body_like: "field":"entries\[0\]\.attempted"
+
+=== a dead letter cannot be unattempted
+--- request
+POST /v1/receipts/dead-letter
+{"entries":[{"receiptHandle":"x","attempted":false}]}
+--- error_code: 400
+--- response_body_like: attempted
 
 === a reason that is not a string
 --- request eval: main::both_routes('7')

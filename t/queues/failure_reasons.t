@@ -70,6 +70,18 @@ for my $kind (qw/standard fifo/) {
         is_deeply(($queue->receive)[0]{attributes}, {}, 'a redrive removes it');
     };
 
+    subtest "$kind: a long reason is cut between characters" => sub {
+        my ($queue, $dead, @held) = received($kind, 1, qw/a b c/);
+        my $fits = 'x' x 1021 . "\x{20ac}";
+
+        is($queue->fail(0, $fits . 'y' x 200_000, $held[0]), 'ok', 'released');
+        is($queue->fail(0, "x$fits", $held[1]), 'ok', 'one byte too many');
+        is($queue->dead_letter("\x{1f600}" x 300, $held[2]), 'ok', 'dead-lettered');
+        is_deeply(reasons($queue, $dead),
+                  { a => "worker: $fits", b => 'worker: ' . 'x' x 1022,
+                    c => 'worker: ' . "\x{1f600}" x 256 }, 'the reasons');
+    };
+
     subtest "$kind: a reason belongs to one delivery" => sub {
         my ($queue, $dead, @first) = received($kind, 2, qw/a b/);
 
@@ -111,7 +123,10 @@ for my $kind (qw/standard fifo/) {
                 $server->redis->advance(61);
                 wait_for { $queue->counts eq '0 0 0' };
             },
-            redelivery => sub { $_[0]->visibility(0, @_[1, 2]); $_[0]->drain },
+            redelivery => sub {
+                $_[0]->visibility(0, @_[1, 2]);
+                $_[0]->ack($_[0]->drain);
+            },
             deletion => sub {
                 $_[0]->visibility(0, @_[1, 2]);
                 delete_message($_[0], $_->{messageId}) for @_[1, 2];

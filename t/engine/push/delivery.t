@@ -295,14 +295,14 @@ subtest 'what failed' => sub {
     my $c = claim($k);
     my ($settled) = settle($k, $c, outcome => '-http 500 x', ok => [],
                            failed => [ [ 50_500, 1, 0 .. 5 ] ]);
-    my $left = $r->call('ZSCORE', key('b', $q, 1), $c->{token}) - now_ms();
-    is($left, 50_500, 'all of it, to the ms');
+    my $due = now_ms() + 50_500;
+    is($r->call('ZCOUNT', key('f', $q, 1), $due, $due), 6, 'all of it, to the ms');
     is(counts($q), '0 6 0', 'not visible yet');
-    $left = claim($k)->{next};
+    my $left = claim($k)->{next};
     is($left, 50_500, 'the owner knows when');
     sound('all is well');
 
-    soon($q, key('b', $q, 1));
+    soon($q, key('f', $q, 1), $_->{id}) for @{ $c->{m} };
     $c = claim($k);
     is(join(' ', map { "$_->{body}:$_->{count}" } @{ $c->{m} }),
        join(' ', map { "$_:2" } 1 .. 6), 'and again');

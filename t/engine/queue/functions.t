@@ -42,6 +42,7 @@ subtest 'library' => sub {
         receive => 'allow-oom', ack => 'allow-oom', ack_receive => 'allow-oom',
         visibility => 'allow-oom', undo => 'allow-oom',
         report_failure => 'allow-oom',
+        run_now => 'allow-oom', message_run_now => 'allow-oom',
         peek => 'no-writes', redrive => '', maintain => 'allow-oom',
         project_note => 'allow-oom', project_due => 'no-writes',
         known_note => 'allow-oom', known_list => 'no-writes',

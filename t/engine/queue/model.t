@@ -32,6 +32,7 @@ my $large;
 
 my @STATES = qw(visible in_flight delayed);
 my @TOTALS = qw(sent acknowledged expired dead_lettered);
+my @POLICIES = ([200], [ 100, 200 ], [ 200, 100, 200 ]);
 
 sub pick { $_[int rand @_] }
 sub chance { rand() < $_[0] }
@@ -218,7 +219,7 @@ my %do = (
         # dead letters that are on their way may come meanwhile; in a FIFO
         # queue they go before anything is received
         quiet() if $q->{name} ne 'a';
-        $model->bury($q) if $fifo && !$large;
+        $model->bury($q) if $fifo && !$large && !$q->{paused};
         note_("receive $q->{name} $n vt $vt, token", token() + 1);
 
         my (undef, @got) = $fifo ? take_fifo($q->{q}, $n, $vt, 0)
@@ -234,7 +235,7 @@ my %do = (
         my %next = map { $_->[0]{body} => $_ } @ready;
         my $all = 0;
         $all += @$_ for @ready;
-        my $want = $n < $all ? $n : $all;
+        my $want = $q->{paused} ? 0 : $n < $all ? $n : $all;
 
         # a message that is delayed ends what is taken of its group
         wrong(@got . " received, not $want") if @got > $want
@@ -251,12 +252,13 @@ my %do = (
                 if $fifo && ($got->{group} ne $m->{group}
                              || $got->{seq} != $m->{seq});
             over({ %$m }) if $m->{token} ne '';
-            $model->take($m, $vt, token());
+            $model->take($q, $m, $vt, token());
             wrong("$got->{body} is received $got->{count} times")
                 if $got->{count} != $m->{count};
             wrong("$got->{body} has the attributes $got->{attributes}")
-                if ($got->{attributes} =~ /Reason":"(visibility_timeout|[^"]*)/
-                    ? $1 : '') ne ($m->{cause} // '');
+                if ($got->{attributes} =~ /Reason":"([^"]*)/ ? $1 : '')
+                   =~ s/: The visibility .*?\.( The last failure was )?//r
+                   ne ($m->{cause} // '');
             $m->{first} = $got->{first} if $m->{count} == 1;
             wrong("$got->{body} was received first at $got->{first},"
                   . " not $m->{first}") if $got->{first} != $m->{first};
@@ -332,7 +334,7 @@ my %do = (
             }
 
             wrong("visibility of $m[$i]{body}: $got->[$i]") if $got->[$i] != $ok;
-            $model->extend($m[$i], $vts[$i]) if $ok;
+            $model->extend($q, $m[$i], $vts[$i]) if $ok;
         }
 
         touch($q) if $moved;
@@ -345,7 +347,7 @@ my %do = (
         quiet();
 
         my @m = held($q) or return;
-        my $vt = pick('', '', 0, 0, 450);
+        my $vt = pick('', '', 0, 0, 450, 450, 4050);
         my @reasons = map { 'worker: a,b;' . int rand 1000 } @m;
 
         note_("fail $q->{name} '$vt'", map { "$_->{id}/$_->{token}" } @m);
@@ -359,22 +361,88 @@ my %do = (
         return if $outcome eq '2';
 
         for my $m (@m) {
-            $m->{reason} = shift @reasons;
-            $model->extend($m, $vt || 0);
+            $m->{reason} = $m->{failure} = shift @reasons;
+            $model->extend($q, $m, $vt || 0, 'failed');
             next if $vt ne '';
 
             over($m);
-            @$m{qw(token fatal)} = ('', 1);
+            @$m{qw(token fatal ends)} = ('', 1, $model->{now});
         }
 
         quiet();
+    },
+
+    unattempted => sub {
+        my ($q) = @_;
+
+        quiet();
+
+        my @m = held($q) or return;
+        my $vt = pick(0, 0, 450, 1050);
+
+        note_("unattempted $q->{name} $vt", map { "$_->{id}/$_->{token}" } @m);
+        over(@m);
+
+        my $got = f('report_failure', map {
+            ($q->{q}, $q->{gen}, $_->{token}, $vt, '-', $_->{id})
+        } @m);
+
+        wrong("unattempted: $got") if $got ne '1' x @m;
+        $model->postpone($_, $vt) for @m;
+        quiet();
+    },
+
+    run_now => sub {
+        my ($q) = @_;
+
+        quiet();
+
+        my @waiting = grep { $model->is_waiting($_) } @{ $q->{list} };
+        my $limit = @waiting > 20 ? 20 : pick(1, 3, 1000);
+        my $left = @waiting;
+
+        note_("run_now $q->{name} $limit");
+
+        do {
+            my ($cursor, $total, $remaining, $due) = ('', 0, 0);
+
+            do {
+                ($cursor, $due, $remaining) = @{
+                    f('run_now', "q$q->{q}", $cursor, $limit - $total, $remaining) };
+                $total += $due;
+            } while ($cursor ne '');
+
+            wrong("run_now of $left: $total due, $remaining remain")
+                if $total != ($left < $limit ? $left : $limit)
+                   || $total + $remaining != $left;
+            $left = $remaining;
+        } while ($left);
+
+        $_->{ends} = $model->{now} for @waiting;
+        quiet();
+    },
+
+    policy => sub {
+        my ($q) = @_;
+
+        $q->{policy} = pick(undef, @POLICIES);
+        note_("policy $q->{name}", @{ $q->{policy} // [] });
+        f('queue_update', "q$q->{q}", rp => join ',', @{ $q->{policy} // [] });
+    },
+
+    pause => sub {
+        my $q = $model->queue(pick(qw(a a d)));
+
+        $q->{paused} = !$q->{paused} && chance(0.4) ? 1 : 0;
+        note_("pause $q->{name} $q->{paused}");
+        f('queue_update', "q$q->{q}", pa => $q->{paused});
     },
 
     undo => sub {
         my ($q) = @_;
         my @m = held($q) or return;
 
-        @m = grep { $_->{token} eq $m[0]{token} && !$_->{reason}
+        @m = grep { $_->{token} eq $m[0]{token}
                     && $model->state($q, $_) ne 'dead' } @m or return;
         note_("undo $q->{name}", map { "$_->{id}/$_->{token}" } @m);
         over(map { +{ %$_ } } @m);
@@ -459,7 +527,7 @@ my %do = (
 
         # a message that was received often enough before is not decided
         return if $to && grep {
-            $_->{fatal}
+            $_->{fatal} || $_->{final}
             || $_->{count} >= $mrc + ($model->state($q, $_) eq 'flying' ? 1 : 0)
         } @{ $q->{list} };
 
@@ -494,6 +562,7 @@ my %do = (
 
             wrong("peek $state: $body received $count times")
                 if $count != $m->{count};
+            check_retry($m, ($fifo ? $_->{retry} : $_->[6]) // [ 0, '' ]);
         }
 
         # what is behind a delayed one
@@ -501,6 +570,17 @@ my %do = (
         wrong("peek $state lacks @{[ sort keys %want ]}") if %want && !$large;
     },
 );
+
+# Redis's clock is less than a second ahead of the model's.
+sub check_retry {
+    my ($m, $retry) = @_;
+    my ($due, $failure) = @$retry;
+    my $error = ($due - now_ms()) / 1000 - (($m->{ends} // 0) - $model->{now});
+
+    wrong("$m->{body} failed with '$failure'") if $failure ne ($m->{failure} // '');
+    wrong("$m->{body} has its next attempt at $due")
+        if $model->is_waiting($m) ? abs($error) > $m->{jitter} + 1 : $due;
+}
 
 sub behind {
     my ($q) = @_;
@@ -520,7 +600,8 @@ sub behind {
 
 my %often = (send => 24, receive => 26, ack => 12, visibility => 8, undo => 6,
              stale => 3, pass => 14, purge => 0.4, redrive => 5, update => 2,
-             fail => 8, maintain => 3, count => 4, peek => 5);
+             fail => 8, maintain => 3, count => 4, peek => 8,
+             unattempted => 4, run_now => 3, policy => 1, pause => 3);
 my @kinds = map { ($_) x ($often{$_} * 10) } sort keys %often;
 
 
@@ -540,15 +621,16 @@ sub run {
 
     for my $name (qw(e d a)) {
         my $to = $dlq{$name} && $model->queue($dlq{$name});
-        my $mrc = pick(1, 2, 2, 3);
+        my $mrc = pick(1, 2, 2, 3, 5);
+        my $policy = chance(0.4) ? pick(@POLICIES) : undef;
 
         my $q = create($name, kind => $fifo ? 'fifo' : 'standard', vt => 450,
                        ret => $ret{$name}, dlq => $to && $to->{q},
-                       mrc => $to ? $mrc : 0);
+                       mrc => $to ? $mrc : 0, rp => join ',', @{ $policy // [] });
         $model->queue($name, q => $q, fifo => $fifo, ret => $ret{$name},
-                      dlq => $to, mrc => $mrc);
-        note_("queue $name $q ret $ret{$name}", $to ? "mrc $mrc to $to->{name}"
-                                                     : '');
+                      dlq => $to, mrc => $mrc, policy => $policy);
+        note_("queue $name $q ret $ret{$name} policy", @{ $policy // ['none'] },
+              $to ? "mrc $mrc to $to->{name}" : '');
     }
 
     my $wrong = eval {

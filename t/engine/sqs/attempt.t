@@ -68,6 +68,11 @@ my %changes = (
     'another receive' => sub { advance(200); take_fifo($_[0], 3) },
     'a purge' => sub { f('sqs_purge', "q$_[0]") },
     'expiry' => sub { retention($_[0], 0) },
+    'a pause' => sub { f('queue_update', "q$_[0]", pa => 1) },
+    'a release into a retry delay' => sub {
+        f('queue_update', "q$_[0]", rp => 60);
+        visibility($_[0], 1, '1:2', $_[1], 0);
+    },
 );
 
 for my $change (sort keys %changes) {
@@ -81,6 +86,11 @@ for my $change (sort keys %changes) {
 }
 
 is((attempt(filled('zero', vt => 0), 'id'))[1], 'one two three', 'timeout 0');
+
+my $with_policy = filled('policy', rp => 60);
+my @first = attempt($with_policy, 'id');
+
+is_deeply([ attempt($with_policy, 'id') ], \@first, 'a retry policy allows a retry');
 
 my $standard = create('standard');
 

@@ -179,8 +179,8 @@ sub _group {
             push @p, "$seq was received and is not before $g->{h}"
                 if $seq >= $g->{h};
             push @p, "$seq has the token $token, received $count times"
-                if $token !~ /^(?:\d+|-|\d*!.+)\z/s
-                   || ($count == 0 && $token ne '-' && $token ne $mark);
+                if $token !~ /^(?:\d+|-|(?:\d*|-)!.+)\z/s
+                   || ($count == 0 && $token !~ /^-/ && $token ne $mark);
 
             ($last, $received{$seq}) = ($seq, 1);
 

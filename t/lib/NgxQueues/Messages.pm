@@ -11,7 +11,7 @@ use NgxQueues::Api 'expect';
 use NgxQueues::Queue;
 
 our @EXPORT_OK = qw/queue_pair send_all peek_all bodies dead_letter_all
-                    consume_all delete_message redrive_ids reason/;
+                    consume_all delete_message redrive_ids run_now reason/;
 
 my $serial = 0;
 
@@ -94,6 +94,15 @@ sub redrive_ids {
     my ($queue, @ids) = @_;
 
     return expect($queue->post('/redrive', { messageIds => \@ids }), 200);
+}
+
+# Without ids, all waiting retries.
+
+sub run_now {
+    my ($queue, @ids) = @_;
+
+    return expect($queue->post('/messages/run-now',
+                               @ids ? { messageIds => \@ids } : {}), 200);
 }
 
 sub reason {

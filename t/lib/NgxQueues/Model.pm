@@ -8,7 +8,11 @@ package NgxQueues::Model;
 # token; group and seq on FIFO queues; source: the queue it was dead-lettered
 # from; first: when it was first received, as Redis says it; reason: what a
 # worker reported of this delivery; fatal: a worker dead-lettered it; cause: its
-# reason as a dead letter.
+# reason as a dead letter; failure: its last reason; final: it would expire before
+# its retry; waits: when its wait for a retry starts; jitter: how far the real
+# end can be from ends.
+#
+# A queue's policy has delays that stay between two steps of time with any jitter.
 
 use strict;
 use warnings;
@@ -57,7 +61,7 @@ sub totals {
 sub is_exhausted {
     my ($q, $m) = @_;
 
-    return $q->{dlq} && ($m->{fatal} || $m->{count} >= $q->{mrc});
+    return $q->{dlq} && ($m->{fatal} || $m->{final} || $m->{count} >= $q->{mrc});
 }
 
 
@@ -157,7 +161,8 @@ sub move {
     push @{ $self->{gone} }, $m if $m->{token} ne '';
     $self->remove($q, $m, $more{source} ? 'dead' : 'moved');
     $self->store($to, body => $m->{body}, group => $m->{group}, %more,
-                 cause => $more{source} && ($m->{reason} // 'visibility_timeout'));
+                 cause => $more{source} && ($m->{reason}
+                     // 'visibility_timeout' . ($m->{failure} // '')));
 }
 
 # it went that way: acknowledged, or as above
@@ -215,27 +220,55 @@ sub ready {
 
 
 sub take {
-    my ($self, $m, $vt, $token) = @_;
+    my ($self, $q, $m, $vt, $token) = @_;
 
     @$m{qw(taken token last)} = (1, $token, $self->{now});
     delete @$m{qw(reason fatal)};
     $m->{first_taken} = $self->{now} if !$m->{count}++;
-    $m->{ends} = $self->{now} + $vt;
+    $self->extend($q, $m, $vt);
 }
 
 sub extend {
-    my ($self, $m, $vt) = @_;
+    my ($self, $q, $m, $vt, $has_failed) = @_;
     my $end = $m->{last} + HOLD;
 
     $m->{ends} = $self->{now} + $vt;
     $m->{ends} = $end if $m->{ends} > $end;
+    @$m{qw(waits final jitter)} = ($has_failed ? $self->{now} : $m->{ends}, 0, 0);
+
+    if ($q->{policy} && !is_exhausted($q, $m)) {
+        my $delay = $q->{policy}[ $m->{count} - 1 ] // $q->{policy}[-1];
+
+        $m->{ends} += $delay;
+        $m->{jitter} = $delay / 5;
+    }
+
+    if ($q->{dlq} && $m->{ends} > $m->{waits}
+        && $m->{ends} >= $m->{sent} + $q->{ret})
+    {
+        @$m{qw(ends final)} = ($m->{waits}, 1);
+    }
+}
+
+sub is_waiting {
+    my ($self, $m) = @_;
+
+    return defined $m->{ends} && $m->{ends} > $self->{now}
+           && $m->{waits} <= $self->{now};
+}
+
+sub postpone {
+    my ($self, $m, $seconds) = @_;
+
+    $self->give_back($m);
+    @$m{qw(waits ends jitter)} = ($self->{now}, $self->{now} + $seconds, 0);
 }
 
 sub give_back {
     my ($self, $m) = @_;
 
     $m->{count}--;
-    @$m{qw(token ends)} = ('', undef);
+    @$m{qw(token ends final reason)} = ('', undef, 0, undef);
 }
 
 

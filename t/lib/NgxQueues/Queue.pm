@@ -8,6 +8,7 @@ package NgxQueues::Queue;
 #     $q->ack(@m);                         'ok ok': a word for each, in order
 #     $q->visibility(0, @m);               the same
 #     $q->fail(0, 'reason', @m);           visibility with a reason
+#     $q->postpone(0, @m);                 visibility without an attempt
 #     $q->dead_letter('reason', @m);
 #     $q->counts;                          'visible inFlight delayed'
 #     my $h = $q->park(waitSeconds => 20); a receive on its way
@@ -142,6 +143,14 @@ sub fail {
 
     return words($self->{client}->post('/v1/receipts/visibility',
         { entries => [map { +{ receiptHandle => handle_of($_), reason => $reason,
+                               visibilityTimeoutSeconds => $seconds } } @messages] }));
+}
+
+sub postpone {
+    my ($self, $seconds, @messages) = @_;
+
+    return words($self->{client}->post('/v1/receipts/visibility',
+        { entries => [map { +{ receiptHandle => handle_of($_), attempted => \0,
                                visibilityTimeoutSeconds => $seconds } } @messages] }));
 }
 
