@@ -7,7 +7,7 @@ _queuectl_flags() {
     local queue='--visibility-timeout --receive-wait --retention --delay
                  --max-message-bytes --max-backlog --deduplication-window
                  --content-based-deduplication
-                 --dead-letter-queue --max-receive-count'
+                 --dead-letter-queue --max-receive-count --retry'
     local sub='--ack-deadline --retention --retain-acked --expiration
                --no-expiration --exactly-once --dead-letter-topic
                --max-delivery-attempts --min-backoff --max-backoff --label'
@@ -21,6 +21,8 @@ _queuectl_flags() {
         'queues list')                  echo --prefix --names --counts ;;
         'queues get')                   ;;
         'queues update')                echo $queue --no-dead-letter-queue ;;
+        'queues pause')                 ;;
+        'queues resume')                ;;
         'queues delete')                echo --yes ;;
         'queues purge')                 echo --yes ;;
         'queues redrive')               echo --destination ;;
@@ -38,9 +40,11 @@ _queuectl_flags() {
         'messages export')              echo $filters ;;
         'messages get')                 echo --raw ;;
         'messages retry')               echo $filters --match --destination ;;
+        'messages run-now')             echo $filters --match ;;
         'messages delete')              echo $filters --match --yes ;;
         'ack')                          ;;
-        'change-visibility')            echo --visibility-timeout --reason ;;
+        'change-visibility')            echo --visibility-timeout --reason \
+                                             --not-attempted ;;
         'dead-letter')                  echo --reason ;;
         'subscriptions create')         echo $subscription --paused --secret-file ;;
         'subscriptions list')           echo --queue ;;
@@ -135,7 +139,7 @@ _queuectl_value() {
         --snapshot)
             echo snapshots ;;
         --state|-s)
-            echo visible inFlight delayed ;;
+            echo visible inFlight delayed running waiting ;;
         --color)
             echo auto always never ;;
         --content-based-deduplication|--dead-letters|--encryption|\
@@ -240,6 +244,8 @@ _queuectl() {
     case $command/$before in
         'logs '*/--group|'logs '*/-g)   value=groups ;;
         'logs '*/--partition)           value=partitions ;;
+        'messages run-now'/--state|'messages run-now'/-s)
+            value='waiting delayed' ;;
     esac
 
     if [ -z "$value" ] && [[ $current == -* ]]; then
@@ -254,9 +260,9 @@ _queuectl() {
                        subscriptions tail logs topics subs snapshots keys config
                        messages dead-letter doctor help' ;;
             'messages ')
-                value='search reasons export import get retry delete' ;;
+                value='search reasons export import get retry run-now delete' ;;
             'queues ')
-                value='create list get update delete purge redrive' ;;
+                value='create list get update pause resume delete purge redrive' ;;
             'subscriptions ')
                 value='create list get update pause resume delete
                        rotate-secret' ;;
@@ -280,7 +286,7 @@ _queuectl() {
                 [ $arguments -gt 0 ] \
                     || value='endpoint project key key-file cacert' ;;
             *'queues get'|*'queues update'|*'queues delete'|*'queues purge'|\
-            'messages '?*|\
+            *'queues pause'|*'queues resume'|'messages '?*|\
             *'queues redrive'|*'subscriptions create'|send|receive|drain|peek)
                 [ $arguments -gt 0 ] || value=queues ;;
             *'topics get'|*'topics update'|*'topics delete'|\

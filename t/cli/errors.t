@@ -279,9 +279,25 @@ is("$r->{status} $r->{out}", "1 b\n", 'one without a handle after one with: 1');
 like($r->{err}, qr/without a handle/, 'is said');
 
 $e->on('*', { body => '{}', length => 100, end => 'close' });
-$r = $c->run({ env => \%env, stdin => "a\nb\n" }, qw/send q --lines/);
+$r = $c->run({ env => \%env, stdin => "a\nb\n" }, qw/send q --lines --retries 1/);
 is($r->{status}, 5, 'lines without an answer: 5');
 like($r->{err}, qr/lines 1 to 2 may or may not have been stored/, 'nobody knows');
+
+# A queue at its in-flight limit, without the time that it takes to fill one.
+
+$e->on("$path/q/messages/receive", { body => '{"messages":[]}' });
+
+for my $case ([fifo => 19_999, 0], [fifo => 20_000, 1], [standard => 119_999, 0],
+              [standard => 120_000, 1])
+{
+    my ($kind, $in_flight, $stopped) = @$case;
+    my $queue = qq({"name":"q","kind":"$kind","counts":{"inFlight":$in_flight}});
+
+    $e->on('*', { body => qq({"queues":[$queue]}) }, { body => $queue });
+    is(() = ($c->ok({ env => \%env }, qw/queues list/)->{out}
+             . $c->ok({ env => \%env }, qw/receive q/)->{err}) =~ /in-flight limit/g,
+       2 * $stopped, "the list and a receive with $in_flight in flight, $kind");
+}
 
 # what is odd, and shown all the same: never a control character
 

@@ -17,13 +17,12 @@ my ($queue, $dead) = queue_pair($server, 'standard');
 
 $queue->send(map { "m$_" } 1 .. 13);
 
-my ($released, $unexplained, @others) = map { $_->{receiptHandle} } $queue->drain;
+my ($released, $unexplained, $long, @others) = map { $_->{receiptHandle} } $queue->drain;
 
 is($cli->run('dead-letter', $released, '--reason', "\xff")->{status}, 2,
    'a reason that is not UTF-8');
-like($cli->run('dead-letter', $released, '--reason', 'x' x 1025)->{err},
-     qr/at most 1024 bytes/, 'a reason that is too long');
 
+$cli->ok('dead-letter', $long, '--reason', 'x' x 100_000);
 $cli->ok('change-visibility', $released, qw/-t 0 --reason/, 'card "declined"');
 $cli->ok('dead-letter', $unexplained);
 $cli->ok({ stdin => join "\n", @others }, qw/dead-letter - --reason 100%s/);
@@ -32,7 +31,8 @@ is($queue->counts, '0 0 0', 'all messages left');
 my %count;
 
 $count{ reason($_) }++ for peek_all($dead);
-is_deeply(\%count, { 'worker: card "declined"' => 1, 'worker: 100%s' => 11,
+is_deeply(\%count, { 'worker: card "declined"' => 1, 'worker: 100%s' => 10,
+                     'worker: ' . 'x' x 1024 => 1,
                      'worker: No reason was recorded.' => 1 }, 'with their reasons');
 
 $dead->send('x');

@@ -39,7 +39,7 @@ my @labels = grep { $_ ne 'Deduplication window' }
     slurp("$NgxQueues::Process::top/src/cli/queues/queuectl_queues.h")
     =~ /row\("\w+", "([^"]+)"/g;
 
-is_deeply([map { $_->[0] } @rows], [qw/Name Ids Kind/, @labels, qw/Created Updated/],
+is_deeply([map { $_->[0] } @rows], [qw/Name Ids Kind State/, @labels, qw/Created Updated/],
           'a row for each setting, and no other rows');
 is($r->{err}, '', 'with nothing else said');
 

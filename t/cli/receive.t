@@ -111,7 +111,7 @@ $r = $c->run({ command => ['bash', '-c', 'exec "$@" > /dev/full', 'x',
                            $c->binary, qw/receive q --ack --max 3/] });
 is($r->{status}, 1, 'stdout is full: 1');
 like($r->{err}, qr/cannot write: No space/, 'and why');
-is($q->counts, '19 3 0', 'nothing is acknowledged');
+is($q->counts, '22 0 0', 'the messages are released, not acknowledged');
 
 # nor what has nowhere to go, and no connection takes its place
 
@@ -121,14 +121,14 @@ for my $closed ('>&-', '<&- >&- 2>&-') {
     is($r->{status}, 1, "$closed: 1");
 }
 
-is($q->counts, '13 9 0', 'nothing is acknowledged');
+is($q->counts, '22 0 0', 'the messages are released, not acknowledged');
 
 # a reader that has gone ends it quietly
 
 $r = $c->run({ command => ['bash', '-c', 'exec 3> >(true); wait $!; "$@" >&3',
                            'x', $c->binary, qw/receive q --ack/] });
 is("$r->{status} $r->{err}", 128 + 13 . ' ', '| head is quiet');
-is($q->counts, '12 10 0', 'and nothing is acknowledged');
+is($q->counts, '22 0 0', 'and the message is released, not acknowledged');
 
 # drain
 

@@ -14,8 +14,9 @@ static queuectl_exit_e queuectl_field(queuectl_t *q, const queuectl_field_t *f,
 static queuectl_exit_e
 queuectl_field(queuectl_t *q, const queuectl_field_t *f, queuectl_buf_t *object)
 {
-    int          on;
-    const char  *text;
+    int              on;
+    const char      *text;
+    queuectl_buf_t   utc = { 0 };
 
     text = queuectl_text(q, f->flag);
 
@@ -49,6 +50,16 @@ queuectl_field(queuectl_t *q, const queuectl_field_t *f, queuectl_buf_t *object)
             return queuectl_usage(q, "--%s is not UTF-8", f->flag);
         }
 
+        return QUEUECTL_OK;
+
+    case QUEUECTL_FIELD_TIMESTAMP:
+        if (!queuectl_buf_timestamp(&utc, text)) {
+            /* the server reports what is wrong with it */
+            return queuectl_fields_text(q, f->flag, f->member, object);
+        }
+
+        queuectl_buf_member_text(object, f->member, utc.data);
+        queuectl_buf_free(&utc);
         return QUEUECTL_OK;
 
     default:

@@ -15,6 +15,7 @@ typedef enum {
     QUEUECTL_FIELD_ON_OFF,
     QUEUECTL_FIELD_SWITCH,
     QUEUECTL_FIELD_TEXT,
+    QUEUECTL_FIELD_TIMESTAMP,
     QUEUECTL_FIELD_TOPIC                /* "projects/PROJECT/topics/NAME" */
 } queuectl_field_e;
 

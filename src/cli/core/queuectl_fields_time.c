@@ -3,42 +3,7 @@
 
 #include "queuectl_fields.h"
 
-#include <string.h>
 #include <time.h>
-
-
-static int
-queuectl_fields_is_time(const char *text)
-{
-    char         iso[32];
-    size_t       n, digits;
-    time_t       seconds;
-    struct tm    tm = { 0 };
-    const char  *end;
-
-    end = strptime(text, "%Y-%m-%dT%H:%M:%S", &tm);
-
-    if (end == NULL) {
-        return 0;
-    }
-
-    /* strptime() takes blanks and short numbers, and February 31 */
-
-    seconds = timegm(&tm);
-    n = strftime(iso, sizeof(iso), "%Y-%m-%dT%H:%M:%S",
-                 gmtime_r(&seconds, &tm));
-
-    if (n != (size_t) (end - text) || memcmp(text, iso, n) != 0) {
-        return 0;
-    }
-
-    if (*end == '.') {
-        digits = strspn(end + 1, "0123456789");
-        end += digits ? 1 + digits : 0;
-    }
-
-    return strcmp(end, "Z") == 0;
-}
 
 
 queuectl_exit_e
@@ -49,8 +14,7 @@ queuectl_fields_time(queuectl_t *q, const char *flag, queuectl_buf_t *iso_time)
 
     text = queuectl_text(q, flag);
 
-    if (queuectl_fields_is_time(text)) {
-        queuectl_buf_text(iso_time, text);
+    if (queuectl_buf_timestamp(iso_time, text)) {
         return QUEUECTL_OK;
     }
 
@@ -58,7 +22,8 @@ queuectl_fields_time(queuectl_t *q, const char *flag, queuectl_buf_t *iso_time)
         || seconds > time(NULL))
     {
         return queuectl_usage(q, "--%s %s: expected a timestamp such as "
-                                 "2026-08-01T12:00:00Z or an age such as 2h",
+                                 "2026-08-01T12:00:00Z or an age such as 2h; "
+                                 "a timestamp needs Z or a UTC offset",
                               flag, text);
     }
 

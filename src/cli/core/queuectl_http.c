@@ -5,6 +5,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 
 /* ten messages of 1 MiB with every byte escaped are some 60 MiB */
@@ -237,11 +238,20 @@ queuectl_http_note_retry(queuectl_t *q, queuectl_answer_t *a, long seconds)
 
     queuectl_note(q, "%s; retrying in %ld s%s%s",
                   a->status == 429 ? "too many requests (429)"
-                  : a->status ? "the server is not available (503)"
+                  : a->status == 503 ? "the server is not available (503)"
+                  : a->status ? "the server or a proxy failed (5xx)"
+                  : a->sent ? "the response was lost"
                   : "cannot connect to the server", seconds,
                   cause.len ? ": " : "", cause.len ? cause.data : "");
 
     queuectl_buf_free(&cause);
+}
+
+
+static int
+queuectl_http_outcome_unknown(queuectl_answer_t *a)
+{
+    return a->code == CURLE_OK ? a->status >= 500 : a->sent != 0;
 }
 
 
@@ -265,7 +275,9 @@ queuectl_http_again(queuectl_t *q, queuectl_request_t *r, queuectl_answer_t *a,
         return 0;
     }
 
-    if (a->status == 429 || a->status == 503) {
+    if (a->status == 429 || a->status == 503
+        || (r->once && r->patient && queuectl_http_outcome_unknown(a)))
+    {
         seconds = a->retry_after > 0 ? a->retry_after : 1;
 
     } else if (r->patient && a->sent == 0
@@ -290,6 +302,7 @@ queuectl_exit_e
 queuectl_http_send(queuectl_t *q, queuectl_request_t *r, queuectl_answer_t *a)
 {
     long                tries, pause;
+    time_t              start;
     queuectl_span_t     body;
     struct curl_slist  *headers;
 
@@ -299,7 +312,12 @@ queuectl_http_send(queuectl_t *q, queuectl_request_t *r, queuectl_answer_t *a)
 
     for (tries = 0; /* void */ ; tries++) {
         queuectl_buf_clear(&a->body);
+        start = time(NULL);
         queuectl_http_perform(q, r, a, headers);
+
+        if (a->unsure_since == 0 && queuectl_http_outcome_unknown(a)) {
+            a->unsure_since = start;
+        }
 
         body = queuectl_buf_span(&a->body);
         memset(&a->json, 0, sizeof(queuectl_span_t));

@@ -32,6 +32,8 @@ typedef struct {
     long              sent;             /* bytes of the request; 0: none */
     long              status;           /* 0: no answer */
     long              retry_after;
+    time_t            unsure_since;     /* start of the first try that failed
+                                           but may have taken effect; or 0 */
     queuectl_buf_t    body;
     queuectl_span_t   json;             /* its value; empty: none, or no JSON */
     char              message[CURL_ERROR_SIZE];

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <time.h>
 
 
 /* nginx' own client_max_body_size is 1m: a batch stays below it */
@@ -29,6 +30,7 @@ typedef struct {
     long long            sent;
     long long            duplicates;    /* of those that are sent */
     long long            failed;
+    int                  unsure;        /* the last batch may be stored */
     long long            read;          /* bytes of the file */
     queuectl_progress_t  progress;
 } queuectl_load_t;
@@ -39,6 +41,8 @@ static queuectl_exit_e queuectl_load_lines(queuectl_t *q, queuectl_load_t *l,
 static queuectl_exit_e queuectl_load_line(queuectl_t *q, queuectl_load_t *l,
     queuectl_span_t line);
 static queuectl_exit_e queuectl_load_send(queuectl_t *q, queuectl_load_t *l);
+static queuectl_exit_e queuectl_load_stored(queuectl_t *q, queuectl_load_t *l,
+    size_t n, queuectl_answer_t *a);
 static void queuectl_load_write(queuectl_load_t *l, size_t n,
     queuectl_buf_t *body);
 static size_t queuectl_load_blamed(size_t n, queuectl_answer_t *a);
@@ -211,17 +215,8 @@ queuectl_load_send(queuectl_t *q, queuectl_load_t *l)
 
         rc = queuectl_http_send(q, &r, &a);
 
-        if (rc == QUEUECTL_OK
-            && queuectl_input_stored(q, l->sending, &a, n, 0, &l->duplicates)
-               != QUEUECTL_OK)
-        {
-            queuectl_load_unknown(l, n);
-            rc = QUEUECTL_FAILED;
-
-        } else if (rc == QUEUECTL_OK) {
-            l->sent += n;
-            l->next = l->lines[n - 1] + 1;
-            queuectl_load_drop(l, 0, n);
+        if (rc == QUEUECTL_OK) {
+            rc = queuectl_load_stored(q, l, n, &a);
 
         } else if (a.status == 413 && n > 1) {
             l->most = most = n / 2;
@@ -248,6 +243,38 @@ queuectl_load_send(queuectl_t *q, queuectl_load_t *l)
     queuectl_progress(&l->progress, l->read, l->sent);
 
     return rc;
+}
+
+
+static queuectl_exit_e
+queuectl_load_stored(queuectl_t *q, queuectl_load_t *l, size_t n,
+    queuectl_answer_t *a)
+{
+    long long  duplicates = 0;
+
+    if (queuectl_input_stored(q, l->sending, a, n, 0, &duplicates)) {
+        queuectl_load_unknown(l, n);
+        return QUEUECTL_FAILED;
+    }
+
+    /* if a retry finds its own batch, those are no duplicates in the input */
+
+    if (!a->unsure_since || !l->sending->window) {
+        l->duplicates += duplicates;
+
+    } else if (duplicates < (long long) n
+               && time(NULL) - a->unsure_since >= l->sending->window(q))
+    {
+        queuectl_error("warning: lines %lld to %lld may have been stored "
+                       "twice, because their retry came after the queue's "
+                       "deduplication window", l->lines[0], l->lines[n - 1]);
+    }
+
+    l->sent += n;
+    l->next = l->lines[n - 1] + 1;
+    queuectl_load_drop(l, 0, n);
+
+    return QUEUECTL_OK;
 }
 
 
@@ -312,9 +339,7 @@ queuectl_load_failed(queuectl_t *q, queuectl_load_t *l, size_t n,
 
     /* no answer, or none that says whether they were stored */
 
-    if ((rc == QUEUECTL_UNAVAILABLE || rc == QUEUECTL_INTERRUPTED)
-        && a->sent && a->status != 429)
-    {
+    if (a->unsure_since) {
         queuectl_load_unknown(l, n);
     }
 
@@ -327,6 +352,7 @@ queuectl_load_unknown(queuectl_load_t *l, size_t n)
 {
     queuectl_error("lines %lld to %lld may or may not have been stored",
                    l->lines[0], l->lines[n - 1]);
+    l->unsure = 1;
 }
 
 
@@ -371,7 +397,10 @@ queuectl_load_end(queuectl_t *q, queuectl_load_t *l, queuectl_exit_e rc)
         return;
     }
 
-    if (l->sent == 0) {
+    if (l->sent == 0 && l->unsure) {
+        queuectl_error("no message was confirmed");
+
+    } else if (l->sent == 0) {
         queuectl_error("nothing was sent");
 
     } else {

@@ -44,6 +44,10 @@ typedef struct {
 
     int               (*duplicate)(queuectl_span_t item);
 
+    /* for how many seconds the server remembers an Idempotency-Key; or NULL */
+
+    long long         (*window)(queuectl_t *q);
+
     /* prints one stored message for people */
 
     void              (*print)(queuectl_span_t item);
@@ -69,6 +73,18 @@ queuectl_exit_e queuectl_input_stored(queuectl_t *q,
 
 queuectl_exit_e queuectl_load(queuectl_t *q, const queuectl_sending_t *s,
     FILE *f);
+
+/*
+ * queuectl_unused.c: checks the fields of a line that are in neither list.
+ * A misspelled applied field is an error, and any other gets one warning.
+ */
+
+queuectl_exit_e queuectl_unused_fields(queuectl_span_t object, long long line,
+    const char *const *applied, const char *const *history);
+
+/* whether the name is in a list that ends with NULL */
+
+int queuectl_is_listed(queuectl_buf_t *name, const char *const *fields);
 
 
 #endif /* QUEUECTL_SEND_H_INCLUDED_ */

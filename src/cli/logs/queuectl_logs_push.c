@@ -99,11 +99,26 @@ queuectl_logs_push_object(queuectl_t *q, queuectl_span_t payload,
     queuectl_exit_e  rc;
     queuectl_span_t  message = { 0 };
 
+    static const char *const  applied[] = {
+        "payload", "data", "partition", "transactionId", "traceId", "headers",
+        NULL
+    };
+
+    /* what logs pop, messages and dead add to a message */
+
+    static const char *const  history[] = {
+        "id", "producerSub", "createdAt", "partitionId", "leaseId",
+        "consumerGroup", "queue", "errorMessage", "retryCount", "failedAt",
+        "queuePath", "namespace", "task", "status", "queueStatus", "busStatus",
+        "leaseExpiresAt", NULL
+    };
+
     jsonl = line && queuectl_given(q, "jsonl");
 
     if (jsonl) {
         message = payload;
         rc = queuectl_logs_push_line(&message, &payload);
+        rc = rc ? rc : queuectl_unused_fields(message, line, applied, history);
 
         if (rc != QUEUECTL_OK) {
             return rc;

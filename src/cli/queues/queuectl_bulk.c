@@ -1,12 +1,14 @@
 
 /*
- * Retries or deletes all messages that match a filter. The scan ends before
- * the first change, so a message that fails again is not selected twice.
+ * Retries, deletes or runs all messages that match a filter. The scan ends
+ * before the first change, so a message that fails again is not selected twice.
  */
 
 #include "../text/queuectl_json.h"
 #include "../text/queuectl_out.h"
 #include "queuectl_triage.h"
+
+#include <string.h>
 
 
 #define QUEUECTL_BULK_BATCH  100
@@ -15,12 +17,14 @@
 typedef struct {
     const char          *path;          /* after the queue's */
     const char          *verb;          /* also the response's count field */
+    int                  only_waiting;  /* "not waiting" then means "is due" */
     queuectl_buf_t       fields;        /* an open JSON object */
     queuectl_matches_t   matches;
 
     long long            done;
     long long            gone;
     long long            not_visible;
+    long long            not_waiting;
     long long            no_source;
     long long            unknown;       /* their request failed */
 } queuectl_bulk_t;
@@ -50,6 +54,11 @@ queuectl_bulk_count(queuectl_bulk_t *bulk, queuectl_span_t response)
                                            "message_not_visible"))
         {
             bulk->not_visible++;
+
+        } else if (queuectl_json_member_is(item, "error",
+                                           "message_not_waiting"))
+        {
+            bulk->not_waiting++;
 
         } else if (queuectl_json_member_is(item, "error", "no_source_queue")) {
             bulk->no_source++;
@@ -129,11 +138,15 @@ queuectl_bulk_report(queuectl_t *q, queuectl_bulk_t *bulk)
     } others[] = {
         { bulk->gone, "no longer in the queue" },
         { bulk->not_visible, "in flight or delayed" },
+        { bulk->not_waiting,
+          bulk->only_waiting ? "no longer waiting" : "not waiting" },
         { bulk->no_source, "without a source queue (pass --destination)" },
         { bulk->unknown, "unconfirmed" },
-        { left - bulk->not_visible - bulk->no_source - bulk->unknown,
-          "unchanged" }
+        { left - bulk->not_visible - bulk->not_waiting - bulk->no_source
+          - bulk->unknown, "unchanged" }
     };
+
+    left -= bulk->only_waiting ? bulk->not_waiting : 0;
 
     queuectl_buf_print(&text, "%lld of %lld %s %s", bulk->done, total,
                        total == 1 ? "message" : "messages", bulk->verb);
@@ -196,13 +209,46 @@ queuectl_bulk_run(queuectl_t *q, queuectl_bulk_t *bulk, queuectl_exit_e rc)
 queuectl_exit_e
 queuectl_bulk_retry(queuectl_t *q)
 {
+    size_t           i, waiting = 0;
     queuectl_exit_e  rc;
     queuectl_bulk_t  bulk = { .path = "/redrive", .verb = "moved" };
 
     rc = queuectl_redrive_body(q, &bulk.fields);
     rc = rc ? rc : queuectl_scan_matches(q, &bulk.matches);
 
-    return queuectl_bulk_run(q, &bulk, rc);
+    for (i = 0; i < bulk.matches.n; i++) {
+        waiting += bulk.matches.items[i].retry_time[0] != '\0';
+    }
+
+    rc = queuectl_bulk_run(q, &bulk, rc);
+
+    if (rc == QUEUECTL_FAILED && waiting) {
+        queuectl_error("%zu of them %s for a retry; use the same filters with: "
+                       "queuectl messages run-now %s", waiting,
+                       waiting == 1 ? "waits" : "wait", q->arguments[0]);
+    }
+
+    return rc;
+}
+
+
+queuectl_exit_e
+queuectl_bulk_run_now(queuectl_t *q)
+{
+    const char       *state = queuectl_text(q, "state");
+    queuectl_bulk_t   bulk = { .path = "/messages/run-now", .verb = "due" };
+
+    bulk.matches.state = "waiting";
+    bulk.only_waiting = state == NULL || strcmp(state, "waiting") == 0;
+
+    if (!bulk.only_waiting && strcmp(state, "delayed") != 0) {
+        return queuectl_usage(q, "--state %s: expected waiting or delayed",
+                              state);
+    }
+
+    queuectl_buf_text(&bulk.fields, "{");
+
+    return queuectl_bulk_run(q, &bulk, queuectl_scan_matches(q, &bulk.matches));
 }
 
 

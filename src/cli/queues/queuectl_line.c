@@ -7,12 +7,16 @@
 #include "../core/queuectl_send.h"
 #include "queuectl_queues.h"
 
+#include <limits.h>
+#include <stdlib.h>
 #include <string.h>
 
 
 #define QUEUECTL_LINE_DROPPED_BYTES  400
 
 
+static void queuectl_line_add(queuectl_buf_t *object, const char *field,
+    queuectl_span_t name, queuectl_span_t value);
 static void queuectl_line_drop(queuectl_span_t name);
 static void queuectl_line_attributes(queuectl_span_t attributes,
     queuectl_buf_t *object);
@@ -23,45 +27,166 @@ static void queuectl_line_attributes(queuectl_span_t attributes,
 static queuectl_buf_t  queuectl_line_dropped;
 
 
+static const char *const  queuectl_line_applied[] = {
+    "body", "attributes", "delaySeconds", "deliverAt", "groupId",
+    "deduplicationId", NULL
+};
+
+/* what receive, peek and get add to a message */
+
+static const char *const  queuectl_line_history[] = {
+    "messageId", "sentAt", "firstReceivedAt", "receiveCount", "receiptHandle",
+    "seq", "state", "nextAttemptAt", "lastFailure", NULL
+};
+
+
 queuectl_exit_e
-queuectl_send_line(queuectl_span_t line, queuectl_buf_t *object)
+queuectl_send_line(queuectl_span_t line, long long number,
+    queuectl_buf_t *object)
 {
-    queuectl_span_t  value, span;
+    int              from_fifo;
+    queuectl_buf_t   field = { 0 };
+    queuectl_span_t  name = { 0 }, value;
 
     if (!queuectl_line_is_object(line)) {
         return QUEUECTL_FAILED;
     }
 
-    value = queuectl_json_value(line);
+    line = queuectl_json_value(line);
 
-    if (!queuectl_json_member(value, "body", &span)) {
+    if (queuectl_json_is_null(queuectl_json_get(line, "body"))) {
         queuectl_error("the line has no \"body\" field");
         return QUEUECTL_FAILED;
     }
 
-    queuectl_buf_text(object, "{\"body\":");
-    queuectl_buf_add(object, span.data, span.len);
-
-    queuectl_json_copy(value, "delaySeconds", object);
-    queuectl_json_copy(value, "groupId", object);
-    queuectl_json_copy(value, "deduplicationId", object);
-
-    /* an export has the due time of every delayed message, also with FIFO */
-
-    if (!queuectl_json_member(value, "seq", &span)
-        && !queuectl_json_member(value, "delaySeconds", &span))
+    if (queuectl_unused_fields(line, number, queuectl_line_applied,
+                               queuectl_line_history))
     {
-        queuectl_json_copy(value, "deliverAt", object);
+        return QUEUECTL_FAILED;
     }
 
-    if (queuectl_json_member(value, "attributes", &span)) {
-        queuectl_buf_member(object, "attributes");
-        queuectl_line_attributes(span, object);
+    /* in a FIFO export, the due time comes from the queue's delay */
+
+    from_fifo = !queuectl_json_is_null(queuectl_json_get(line, "seq"))
+                && !queuectl_json_is_null(queuectl_json_get(line, "groupId"));
+
+    queuectl_buf_text(object, "{");
+
+    while (queuectl_json_next_member(line, &name, &value)) {
+        queuectl_buf_clear(&field);
+        queuectl_json_text(name, &field);
+
+        if (queuectl_json_is_null(value)
+            || !queuectl_is_listed(&field, queuectl_line_applied)
+            || (from_fifo && strcmp(field.data, "deliverAt") == 0))
+        {
+            continue;
+        }
+
+        if (strcmp(field.data, "attributes") == 0) {
+            queuectl_buf_member(object, "attributes");
+            queuectl_line_attributes(value, object);
+
+        } else {
+            queuectl_line_add(object, field.data, name, value);
+        }
     }
 
     queuectl_buf_text(object, "}");
+    queuectl_buf_free(&field);
 
     return QUEUECTL_OK;
+}
+
+
+queuectl_exit_e
+queuectl_import_line(queuectl_span_t line, queuectl_buf_t *object)
+{
+    queuectl_buf_t   field = { 0 };
+    queuectl_span_t  name = { 0 }, value;
+
+    if (!queuectl_line_is_object(line)) {
+        return QUEUECTL_FAILED;
+    }
+
+    line = queuectl_json_value(line);
+    queuectl_buf_text(object, "{");
+
+    while (queuectl_json_next_member(line, &name, &value)) {
+        queuectl_buf_clear(&field);
+        queuectl_json_text(name, &field);
+
+        /* an older node would reject these two */
+
+        if (!queuectl_json_is_null(value)
+            && strcmp(field.data, "nextAttemptAt") != 0
+            && strcmp(field.data, "lastFailure") != 0)
+        {
+            queuectl_line_add(object, field.data, name, value);
+        }
+    }
+
+    queuectl_buf_text(object, "}");
+    queuectl_buf_free(&field);
+
+    return QUEUECTL_OK;
+}
+
+
+/* 3600.0, 3.6e3 or "3600"; the string "3.600" could mean 3.6 or 3600 */
+
+static int
+queuectl_line_seconds(queuectl_span_t value, long long *seconds)
+{
+    int              valid;
+    char            *end;
+    double           number;
+    queuectl_buf_t   text = { 0 };
+
+    if (queuectl_json_text(value, &text)) {
+        valid = text.len && strspn(text.data, "0123456789") == text.len;
+
+    } else {
+        queuectl_buf_add(&text, value.data, value.len);
+        valid = 1;
+    }
+
+    number = strtod(text.data, &end);
+    valid = valid && *end == '\0' && number >= 0 && number <= INT_MAX;
+    *seconds = valid ? (long long) number : 0;
+
+    queuectl_buf_free(&text);
+
+    return valid && (double) *seconds == number;
+}
+
+
+/* Adds a member in the API's spelling. The server reports invalid values. */
+
+static void
+queuectl_line_add(queuectl_buf_t *object, const char *field,
+    queuectl_span_t name, queuectl_span_t value)
+{
+    long long       seconds;
+    queuectl_buf_t  text = { 0 }, utc = { 0 };
+
+    if (strcmp(field, "deliverAt") == 0 && queuectl_json_text(value, &text)
+        && strlen(text.data) == text.len
+        && queuectl_buf_timestamp(&utc, text.data))
+    {
+        queuectl_buf_member_text(object, field, utc.data);
+
+    } else if (strcmp(field, "delaySeconds") == 0
+               && queuectl_line_seconds(value, &seconds))
+    {
+        queuectl_buf_member_number(object, field, seconds);
+
+    } else {
+        queuectl_json_add(object, name, value);
+    }
+
+    queuectl_buf_free(&text);
+    queuectl_buf_free(&utc);
 }
 
 

@@ -114,6 +114,29 @@ queuectl_message_matches(queuectl_span_t message, queuectl_filter_t *filter)
 
 
 int
+queuectl_message_is_waiting(queuectl_span_t message)
+{
+    return queuectl_json_is_string(queuectl_json_get(message, "nextAttemptAt"));
+}
+
+
+/* A dead letter can also fail in its dead-letter queue, and then has both. */
+
+queuectl_span_t
+queuectl_message_reason(queuectl_span_t message)
+{
+    queuectl_span_t  failure;
+
+    if (queuectl_json_member(message, "lastFailure", &failure)) {
+        return failure;
+    }
+
+    return queuectl_json_get(queuectl_json_get(message, "attributes"),
+                             "ezgh.deadLetterReason");
+}
+
+
+int
 queuectl_message_time(queuectl_span_t message, queuectl_buf_t *time)
 {
     queuectl_span_t  attributes = queuectl_json_get(message, "attributes");
@@ -157,18 +180,17 @@ queuectl_match_time(queuectl_span_t message, queuectl_filter_t *filter)
 static int
 queuectl_match_group(queuectl_span_t message, queuectl_filter_t *filter)
 {
-    int              equal;
-    char             id[QUEUECTL_REASON_ID_SIZE];
-    queuectl_buf_t   key = { 0 };
-    queuectl_span_t  attributes = queuectl_json_get(message, "attributes");
+    int             equal;
+    char            id[QUEUECTL_REASON_ID_SIZE];
+    queuectl_buf_t  key = { 0 };
 
     queuectl_message_reason_key(message, &key);
     queuectl_reason_id(key.data, id);
 
     equal = strcmp(id, filter->reason) == 0
             || strcmp(key.data, filter->reason) == 0
-            || queuectl_json_member_is(attributes, "ezgh.deadLetterReason",
-                                       filter->reason);
+            || queuectl_json_equals(queuectl_message_reason(message),
+                                    filter->reason);
 
     queuectl_buf_free(&key);
 
@@ -232,6 +254,8 @@ queuectl_match_text(queuectl_span_t message, const char *text)
            || queuectl_match_contains(queuectl_json_get(message, "groupId"),
                                       text)
            || (queuectl_json_member(attributes, "ezgh.deadLetterReason", &value)
+               && queuectl_match_reason(value, text))
+           || (queuectl_json_member(message, "lastFailure", &value)
                && queuectl_match_reason(value, text))
            || queuectl_json_member_is(message, "messageId", text);
 }

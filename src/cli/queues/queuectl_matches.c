@@ -28,6 +28,17 @@ queuectl_matches_add(queuectl_matches_t *matches, queuectl_span_t message)
 
     match.is_dead_letter = queuectl_message_time(message, &text);
     snprintf(match.time, sizeof(match.time), "%s", text.len ? text.data : "");
+    queuectl_buf_clear(&text);
+
+    if (queuectl_json_member_text(message, "nextAttemptAt", &text)) {
+        snprintf(match.retry_time, sizeof(match.retry_time), "%.19sZ",
+                 text.data);
+
+    } else {
+        match.is_running = queuectl_json_member_is(message, "state",
+                                                   "inFlight");
+    }
+
     queuectl_buf_free(&text);
 
     if (matches->detail) {

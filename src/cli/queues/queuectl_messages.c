@@ -9,42 +9,39 @@
 #include <string.h>
 
 
-#define QUEUECTL_MESSAGES_BATCH  100
+#define QUEUECTL_MESSAGES_ALL_STATES                                          \
+    "visible, delayed, inFlight, running or waiting (default: all)"
 
-#define QUEUECTL_MESSAGES_FILTERS                                             \
+#define QUEUECTL_MESSAGES_FILTERS(states)                                     \
     { "attribute", 'a', QUEUECTL_TEXT, "NAME=VALUE",                          \
       "Require this exact attribute (repeatable)" },                          \
     { "reason", 0, QUEUECTL_TEXT, "REASON",                                   \
       "Require this whole reason, or its id from messages reasons" },         \
     { "since", 0, QUEUECTL_TEXT, "TIME",                                      \
-      "Failed at or after this UTC timestamp or age, such as 2h" },           \
+      "Failed at or after this timestamp or age, such as 2h" },               \
     { "until", 0, QUEUECTL_TEXT, "TIME",                                      \
-      "Failed before this UTC timestamp or age" },                            \
-    { "state", 's', QUEUECTL_TEXT, "STATE",                                   \
-      "Message state: visible, inFlight or delayed (default: all)" },         \
+      "Failed before this timestamp or age" },                                \
+    { "state", 's', QUEUECTL_TEXT, "STATE", states },                         \
     { "max", 'n', QUEUECTL_NUMBER, "N",                                       \
       "Maximum number of messages (default: all)" }
 
-#define QUEUECTL_MESSAGES_SELECTION                                           \
+#define QUEUECTL_MESSAGES_SELECTION(states)                                   \
     { "match", 0, QUEUECTL_TEXT, "TEXT",                                      \
       "Require this text, as in messages search" },                           \
-    QUEUECTL_MESSAGES_FILTERS
+    QUEUECTL_MESSAGES_FILTERS(states)
 
 
 static queuectl_exit_e queuectl_messages_get(queuectl_t *q);
 static queuectl_exit_e queuectl_messages_delete(queuectl_t *q);
 static queuectl_exit_e queuectl_messages_retry(queuectl_t *q);
-static queuectl_exit_e queuectl_messages_retry_batch(queuectl_t *q, int first,
-    long long *total, queuectl_exit_e *rejected);
-static queuectl_exit_e queuectl_messages_not_moved(queuectl_t *q,
-    queuectl_span_t item);
+static queuectl_exit_e queuectl_messages_run_now(queuectl_t *q);
 static queuectl_exit_e queuectl_messages_check_ids(queuectl_t *q);
 static queuectl_exit_e queuectl_messages_call(queuectl_t *q,
     const char *method, const char *id, queuectl_answer_t *a);
 
 
 static const queuectl_flag_t  queuectl_messages_search_flags[] = {
-    QUEUECTL_MESSAGES_FILTERS,
+    QUEUECTL_MESSAGES_FILTERS(QUEUECTL_MESSAGES_ALL_STATES),
     { "newest", 0, QUEUECTL_SWITCH, NULL, "List the latest failures first" },
     { "ids", 0, QUEUECTL_SWITCH, NULL, "Print only message ids, one per line" },
     { "raw", 'r', QUEUECTL_SWITCH, NULL,
@@ -53,7 +50,7 @@ static const queuectl_flag_t  queuectl_messages_search_flags[] = {
 };
 
 static const queuectl_flag_t  queuectl_messages_filter_flags[] = {
-    QUEUECTL_MESSAGES_FILTERS,
+    QUEUECTL_MESSAGES_FILTERS(QUEUECTL_MESSAGES_ALL_STATES),
     { NULL, 0, 0, NULL, NULL }
 };
 
@@ -64,14 +61,19 @@ static const queuectl_flag_t  queuectl_messages_get_flags[] = {
 };
 
 static const queuectl_flag_t  queuectl_messages_retry_flags[] = {
-    QUEUECTL_MESSAGES_SELECTION,
+    QUEUECTL_MESSAGES_SELECTION(QUEUECTL_MESSAGES_ALL_STATES),
     { "destination", 0, QUEUECTL_TEXT, "QUEUE",
       "Move messages to this queue instead of their source queues" },
     { NULL, 0, 0, NULL, NULL }
 };
 
+static const queuectl_flag_t  queuectl_messages_run_now_flags[] = {
+    QUEUECTL_MESSAGES_SELECTION("waiting (default) or delayed"),
+    { NULL, 0, 0, NULL, NULL }
+};
+
 static const queuectl_flag_t  queuectl_messages_delete_flags[] = {
-    QUEUECTL_MESSAGES_SELECTION,
+    QUEUECTL_MESSAGES_SELECTION(QUEUECTL_MESSAGES_ALL_STATES),
     QUEUECTL_FLAG_YES,
     { NULL, 0, 0, NULL, NULL }
 };
@@ -83,19 +85,20 @@ const queuectl_command_t  queuectl_messages_commands[] = {
       "Scans the queue without receiving messages. TEXT matches part of the\n"
       "body, group, failure reason or an attribute value, ignoring ASCII case\n"
       "and JSON or form escapes. It also matches a whole message id or\n"
-      "attribute, as NAME=VALUE. If a message never failed, its time is when\n"
-      "it was sent.\n\n"
+      "attribute, as NAME=VALUE. Unless a message is a dead letter, its time\n"
+      "is when it was sent.\n\n"
       "  queuectl messages search orders-dead A-1042\n"
       "  queuectl messages search orders-dead --attribute customer=42\n"
       "  queuectl messages search orders-dead --since 2h --newest --max 20\n",
       queuectl_messages_search_flags, queuectl_search },
 
     { "messages", "reasons", "QUEUE [TEXT]", 1, 2, QUEUECTL_API,
-      "Count dead letters by failure reason",
+      "Count dead letters and waiting retries by failure reason",
       "Reasons that differ only in ids, numbers or addresses form one group,\n"
       "with * in their place. Status and error codes are kept. Pass a group's\n"
       "id or reason to --reason. TEXT filters as in messages search.\n\n"
-      "  queuectl messages reasons orders-dead --since 1d\n",
+      "  queuectl messages reasons orders-dead --since 1d\n"
+      "  queuectl messages reasons orders --state waiting\n",
       queuectl_messages_filter_flags, queuectl_reasons },
 
     { "messages", "export", "QUEUE [TEXT]", 1, 2, QUEUECTL_API,
@@ -115,10 +118,21 @@ const queuectl_command_t  queuectl_messages_commands[] = {
       "Move selected dead letters back to their source queues",
       "QUEUE is the dead-letter queue. Select messages by id or with filters.\n"
       "Messages that fail again during the run stay in QUEUE. To retry all\n"
-      "messages, use queuectl queues redrive.\n\n"
+      "messages, use queuectl queues redrive. For messages that wait for a\n"
+      "retry, use queuectl messages run-now.\n\n"
       "  queuectl messages retry orders-dead --reason 'worker: timeout'\n"
       "  queuectl messages retry orders-dead --match A-1042 --since 2h\n",
       queuectl_messages_retry_flags, queuectl_messages_retry },
+
+    { "messages", "run-now", "QUEUE [ID...]", 1, -1, QUEUECTL_API,
+      "Make waiting retries or delayed messages due now",
+      "Without ids or filters, selects all messages that wait for a retry.\n"
+      "Ids and --state delayed also select a standard queue's delayed and\n"
+      "scheduled messages. Running deliveries and receive counts do not\n"
+      "change. A message that fails again waits for its next retry.\n\n"
+      "  queuectl messages run-now orders\n"
+      "  queuectl messages run-now orders --reason 'worker: timeout'\n",
+      queuectl_messages_run_now_flags, queuectl_messages_run_now },
 
     { "messages", "delete", "QUEUE [ID...]", 1, -1, QUEUECTL_API,
       "Delete selected messages",
@@ -191,111 +205,39 @@ queuectl_messages_delete(queuectl_t *q)
 static queuectl_exit_e
 queuectl_messages_retry(queuectl_t *q)
 {
-    int              i;
-    long long        moved;
-    queuectl_exit_e  rc, rejected;
+    queuectl_exit_e  rc;
 
     if (q->narguments == 1 && queuectl_filter_given(q)) {
         return queuectl_bulk_retry(q);
     }
 
-    moved = 0;
-    rejected = QUEUECTL_OK;
     rc = queuectl_messages_check_ids(q);
 
-    for (i = 1; !rc && i < q->narguments; i += QUEUECTL_MESSAGES_BATCH) {
-        rc = queuectl_messages_retry_batch(q, i, &moved, &rejected);
-    }
-
-    if (rc == QUEUECTL_OK || moved) {
-        queuectl_note(q, "%lld %s moved", moved,
-                      moved == 1 ? "message" : "messages");
-    }
-
-    return rc ? rc : rejected;
+    return rc ? rc : queuectl_by_id(q, "/redrive", "moved");
 }
 
 
 static queuectl_exit_e
-queuectl_messages_retry_batch(queuectl_t *q, int first, long long *total,
-    queuectl_exit_e *rejected)
+queuectl_messages_run_now(queuectl_t *q)
 {
-    int                i;
-    long long          moved;
-    queuectl_buf_t     body = { 0 };
-    queuectl_exit_e    rc;
-    queuectl_span_t    failed, item = { 0 };
-    queuectl_answer_t  a = { 0 };
+    queuectl_exit_e  rc;
 
-    rc = queuectl_redrive_body(q, &body);
-    queuectl_buf_member(&body, "messageIds");
+    if (q->narguments > 1) {
+        rc = queuectl_messages_check_ids(q);
+        rc = rc ? rc : queuectl_by_id(q, "/messages/run-now", "due");
 
-    for (i = 0; i < QUEUECTL_MESSAGES_BATCH && first + i < q->narguments; i++) {
-        queuectl_buf_print(&body, "%c\"%s\"", i ? ',' : '[',
-                           q->arguments[first + i]);
-    }
-
-    queuectl_buf_text(&body, "]}");
-
-    rc = rc ? rc : queuectl_queues_call(q, "POST", q->arguments[0], "/redrive",
-                                        &body, &a);
-
-    if (rc == QUEUECTL_OK
-        && !(queuectl_json_member_number(a.json, "moved", &moved)
-             && queuectl_json_member(a.json, "failed", &failed)))
+    } else if (queuectl_filter_given(q) || queuectl_given(q, "state")
+               || queuectl_given(q, "max"))
     {
-        queuectl_error("the response lacks the \"moved\" or \"failed\" field");
-        rc = QUEUECTL_FAILED;
+        rc = queuectl_bulk_run_now(q);
+
+    } else {
+        rc = queuectl_run_now_all(q);
     }
 
     if (rc == QUEUECTL_OK) {
-        *total += moved;
-
-        if (q->json) {
-            queuectl_out_json(a.json);
-        }
-
-        while (queuectl_json_next(failed, &item)) {
-            *rejected = queuectl_messages_not_moved(q, item);
-        }
+        queuectl_stopped_note(q, 0);
     }
-
-    queuectl_http_free(&a);
-    queuectl_buf_free(&body);
-
-    return rc;
-}
-
-
-static queuectl_exit_e
-queuectl_messages_not_moved(queuectl_t *q, queuectl_span_t item)
-{
-    cJSON            *failure;
-    const char       *id, *code;
-    queuectl_exit_e   rc;
-
-    failure = cJSON_ParseWithLength(item.data, item.len);
-    id = queuectl_shown(failure, "messageId");
-    code = queuectl_shown(failure, "error");
-    rc = QUEUECTL_FAILED;
-
-    if (strcmp(code, "message_not_found") == 0) {
-        queuectl_error("message %s is not in queue %s", id, q->arguments[0]);
-        rc = QUEUECTL_NOT_FOUND;
-
-    } else if (strcmp(code, "message_not_visible") == 0) {
-        queuectl_error("message %s is in flight or delayed; retry when it is "
-                       "visible", id);
-
-    } else if (strcmp(code, "no_source_queue") == 0) {
-        queuectl_error("message %s has no source queue; pass --destination "
-                       "QUEUE", id);
-
-    } else {
-        queuectl_error("message %s was not moved: %s", id, code);
-    }
-
-    cJSON_Delete(failure);
 
     return rc;
 }

@@ -18,7 +18,8 @@ static queuectl_exit_e queuectl_queue_counted(queuectl_t *q,
     queuectl_span_t item, void *data);
 static void queuectl_queue_row(queuectl_t *q, queuectl_span_t item,
     queuectl_table_t *table);
-static void queuectl_queue_status(queuectl_table_t *table, const cJSON *queue);
+static void queuectl_queue_status(queuectl_table_t *table,
+    queuectl_span_t item, const cJSON *queue);
 
 
 queuectl_exit_e
@@ -131,7 +132,7 @@ queuectl_queue_row(queuectl_t *q, queuectl_span_t item,
 
     queuectl_table_add(table, queuectl_shown(queue, "name"));
     queuectl_table_add(table, queuectl_shown(queue, "kind"));
-    queuectl_queue_status(table, queue);
+    queuectl_queue_status(table, item, queue);
     queuectl_table_seconds(table,
         queuectl_shown_number(queue, "visibilityTimeoutSeconds"));
     queuectl_table_seconds(table,
@@ -153,7 +154,8 @@ queuectl_queue_row(queuectl_t *q, queuectl_span_t item,
 
 
 static void
-queuectl_queue_status(queuectl_table_t *table, const cJSON *queue)
+queuectl_queue_status(queuectl_table_t *table, queuectl_span_t item,
+    const cJSON *queue)
 {
     long long        visible, age, max_backlog;
     const cJSON     *counts, *subscription;
@@ -169,6 +171,14 @@ queuectl_queue_status(queuectl_table_t *table, const cJSON *queue)
 
     } else if (cJSON_IsObject(subscription)) {
         queuectl_buf_health(&text, cJSON_GetObjectItem(subscription, "status"));
+    }
+
+    if (queuectl_json_member_is(item, "state", "paused")) {
+        queuectl_buf_text(&text, text.len ? ", queue paused" : "queue paused");
+    }
+
+    if (queuectl_queue_at_in_flight_limit(item)) {
+        queuectl_buf_print(&text, "%sin-flight limit", text.len ? ", " : "");
     }
 
     max_backlog = queuectl_shown_number(queue, "maxBacklog");

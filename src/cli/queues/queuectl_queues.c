@@ -1,5 +1,6 @@
 
 #include "queuectl_queues.h"
+#include "queuectl_subscriptions.h"
 #include "../core/queuectl_fields.h"
 #include "../core/queuectl_http.h"
 #include "../text/queuectl_out.h"
@@ -10,7 +11,10 @@
 static queuectl_exit_e queuectl_queues_create(queuectl_t *q);
 static queuectl_exit_e queuectl_queues_get(queuectl_t *q);
 static queuectl_exit_e queuectl_queues_request(queuectl_t *q,
-    const char *method, const char *name, queuectl_buf_t *body);
+    const char *method, const char *name, const char *rest,
+    queuectl_buf_t *body);
+static queuectl_exit_e queuectl_queues_pause(queuectl_t *q);
+static queuectl_exit_e queuectl_queues_resume(queuectl_t *q);
 static queuectl_exit_e queuectl_queues_update(queuectl_t *q);
 static queuectl_exit_e queuectl_queues_delete(queuectl_t *q);
 static queuectl_exit_e queuectl_queues_purge(queuectl_t *q);
@@ -32,7 +36,9 @@ static queuectl_exit_e queuectl_queues_policy(queuectl_t *q,
     { "dead-letter-queue", 0, QUEUECTL_TEXT, "QUEUE",                         \
       "Destination for messages that keep failing" },                         \
     { "max-receive-count", 0, QUEUECTL_NUMBER, "N",                           \
-      "Receives before dead-lettering, 1-1000" }
+      "Receives before dead-lettering, 1-1000" },                             \
+    { "retry", 0, QUEUECTL_TEXT, "DELAYS",                                    \
+      "Retry schedule such as 5s,5m,2h, or off (default: off)" }
 
 static const queuectl_flag_t  queuectl_queues_create_flags[] = {
     { "fifo", 0, QUEUECTL_SWITCH, NULL,
@@ -68,11 +74,13 @@ const queuectl_command_t  queuectl_queues_commands[] = {
       "  queuectl queues create orders --visibility-timeout 2m\n"
       "  queuectl queues create payments --fifo\n"
       "  queuectl queues create jobs --dead-letter-queue jobs-dead "
-      "--max-receive-count 5\n",
+      "--max-receive-count 5\n"
+      "  queuectl queues create emails --retry 5s,1m,5m\n",
       queuectl_queues_create_flags, queuectl_queues_create },
 
     { "queues", "list", "", 0, 0, QUEUECTL_API, "List queues",
-      "STATUS shows failing subscriptions, dead letters and old backlogs.\n"
+      "STATUS shows paused and full queues, the in-flight limit, failing\n"
+      "subscriptions, dead letters and old backlogs.\n"
       "The list is limited to resources that the key may list.\n",
       queuectl_queues_list_flags, queuectl_queues_list },
 
@@ -85,6 +93,15 @@ const queuectl_command_t  queuectl_queues_commands[] = {
       "Unspecified settings keep their current values.\n\n"
       "  queuectl queues update orders --retention 7d --receive-wait 20s\n",
       queuectl_queues_update_flags, queuectl_queues_update },
+
+    { "queues", "pause", "QUEUE", 1, 1, QUEUECTL_API,
+      "Stop receives and push deliveries",
+      "Sends, acknowledgements, dead-lettering and expiry continue.\n",
+      NULL, queuectl_queues_pause },
+
+    { "queues", "resume", "QUEUE", 1, 1, QUEUECTL_API,
+      "Resume receives and push deliveries", NULL, NULL,
+      queuectl_queues_resume },
 
     { "queues", "delete", "QUEUE", 1, 1, QUEUECTL_API,
       "Delete a queue, its messages and its subscription",
@@ -145,6 +162,7 @@ queuectl_queues_settings(queuectl_t *q, queuectl_buf_t *body)
     };
 
     rc = queuectl_fields(q, settings, NULL, NULL, body, NULL);
+    rc = rc ? rc : queuectl_subscription_policies(q, body);
 
     return rc ? rc : queuectl_queues_policy(q, body);
 }
@@ -199,7 +217,7 @@ queuectl_queues_create(queuectl_t *q)
     queuectl_buf_text(&body, "}");
 
     if (rc == QUEUECTL_OK) {
-        rc = queuectl_queues_request(q, "POST", NULL, &body);
+        rc = queuectl_queues_request(q, "POST", NULL, "", &body);
     }
 
     queuectl_buf_free(&body);
@@ -226,7 +244,7 @@ queuectl_queues_update(queuectl_t *q)
     queuectl_buf_text(&body, "}");
 
     if (rc == QUEUECTL_OK) {
-        rc = queuectl_queues_request(q, "PATCH", q->arguments[0], &body);
+        rc = queuectl_queues_request(q, "PATCH", q->arguments[0], "", &body);
     }
 
     queuectl_buf_free(&body);
@@ -238,18 +256,32 @@ queuectl_queues_update(queuectl_t *q)
 static queuectl_exit_e
 queuectl_queues_get(queuectl_t *q)
 {
-    return queuectl_queues_request(q, "GET", q->arguments[0], NULL);
+    return queuectl_queues_request(q, "GET", q->arguments[0], "", NULL);
+}
+
+
+static queuectl_exit_e
+queuectl_queues_pause(queuectl_t *q)
+{
+    return queuectl_queues_request(q, "POST", q->arguments[0], "/pause", NULL);
+}
+
+
+static queuectl_exit_e
+queuectl_queues_resume(queuectl_t *q)
+{
+    return queuectl_queues_request(q, "POST", q->arguments[0], "/resume", NULL);
 }
 
 
 static queuectl_exit_e
 queuectl_queues_request(queuectl_t *q, const char *method, const char *name,
-    queuectl_buf_t *body)
+    const char *rest, queuectl_buf_t *body)
 {
     queuectl_exit_e    rc;
     queuectl_answer_t  a;
 
-    rc = queuectl_queues_call(q, method, name, "", body, &a);
+    rc = queuectl_queues_call(q, method, name, rest, body, &a);
 
     if (rc == QUEUECTL_OK) {
         queuectl_queue_show(q, a.json);

@@ -77,9 +77,17 @@ void queuectl_dead_letters_note(queuectl_t *q, const char *name);
 int queuectl_dead_letters_summary(queuectl_t *q, queuectl_span_t queue,
     queuectl_buf_t *text);
 
+/* queuectl_stopped.c */
+int queuectl_queue_at_in_flight_limit(queuectl_span_t queue);
+
+/* reports if the first argument's queue is paused, or at that limit */
+void queuectl_stopped_note(queuectl_t *q, int check_limit);
+
 /* queuectl_line.c: a line of JSON, as "receive --json" prints it */
 
-queuectl_exit_e queuectl_send_line(queuectl_span_t line,
+queuectl_exit_e queuectl_send_line(queuectl_span_t line, long long number,
+    queuectl_buf_t *object);
+queuectl_exit_e queuectl_import_line(queuectl_span_t line,
     queuectl_buf_t *object);
 
 /* names the attributes that it dropped, except dead-letter details */
@@ -102,6 +110,11 @@ queuectl_exit_e queuectl_receipts_send(queuectl_t *q,
 
 queuectl_exit_e queuectl_receipts_check(queuectl_t *q,
     queuectl_strings_t *handles, queuectl_span_t answer);
+
+/* releases a receive's messages from this index on, without using an attempt */
+
+void queuectl_receipts_undo(queuectl_t *q, queuectl_span_t messages,
+    size_t first);
 
 
 #endif /* QUEUECTL_QUEUES_H_INCLUDED_ */

@@ -15,17 +15,30 @@ typedef struct {
     const char  *first;
     const char  *last;
     const char  *first_dead_letter;     /* NULL if all were sent directly */
+    const char  *next_retry;            /* NULL if none is waiting */
     long long    count;
+    long long    waiting;
+    long long    running;
 } queuectl_reason_t;
+
+
+static const char *const  queuectl_reasons_headings[] = {
+    "ID", ">COUNT", "FIRST", "LAST", "FIRST EXPIRES", "REASON"
+};
+
+/* if any message waits for a retry */
+
+static const char *const  queuectl_reasons_retry_headings[] = {
+    "ID", ">COUNT", ">WAITING", ">RUNNING", "NEXT RETRY", "REASON"
+};
 
 
 void
 queuectl_message_reason_key(queuectl_span_t message, queuectl_buf_t *key)
 {
-    queuectl_buf_t   reason = { 0 };
-    queuectl_span_t  attributes = queuectl_json_get(message, "attributes");
+    queuectl_buf_t  reason = { 0 };
 
-    queuectl_json_member_text(attributes, "ezgh.deadLetterReason", &reason);
+    queuectl_json_text(queuectl_message_reason(message), &reason);
     queuectl_reason_key(queuectl_buf_span(&reason), key);
     queuectl_buf_free(&reason);
 }
@@ -90,6 +103,14 @@ queuectl_reasons_group(queuectl_matches_t *matches, queuectl_reason_t *groups)
         group = &groups[n - 1];
         group->last = match->time;
         group->count++;
+        group->running += match->is_running;
+
+        if (match->retry_time[0]
+            && (group->waiting++ == 0
+                || strcmp(match->retry_time, group->next_retry) < 0))
+        {
+            group->next_retry = match->retry_time;
+        }
 
         if (match->is_dead_letter && group->first_dead_letter == NULL) {
             group->first_dead_letter = match->time;
@@ -131,9 +152,18 @@ queuectl_reasons_print(queuectl_t *q, queuectl_reason_t *group,
     if (!q->json) {
         queuectl_table_add(table, id);
         queuectl_table_print_cell(table, "%lld", group->count);
-        queuectl_table_add(table, group->first);
-        queuectl_table_add(table, group->last);
-        queuectl_table_add(table, expiry[0] ? expiry : "-");
+
+        if (table->headings == queuectl_reasons_retry_headings) {
+            queuectl_table_print_cell(table, "%lld", group->waiting);
+            queuectl_table_print_cell(table, "%lld", group->running);
+            queuectl_table_add(table, group->waiting ? group->next_retry : "-");
+
+        } else {
+            queuectl_table_add(table, group->first);
+            queuectl_table_add(table, group->last);
+            queuectl_table_add(table, expiry[0] ? expiry : "-");
+        }
+
         queuectl_table_add(table, group->key[0] ? group->key : "(no reason)");
         return;
     }
@@ -144,12 +174,38 @@ queuectl_reasons_print(queuectl_t *q, queuectl_reason_t *group,
     queuectl_buf_member_number(&json, "count", group->count);
     queuectl_buf_member_text(&json, "firstAt", group->first);
     queuectl_buf_member_text(&json, "lastAt", group->last);
+    queuectl_buf_member_number(&json, "waiting", group->waiting);
+    queuectl_buf_member_number(&json, "running", group->running);
+
+    if (group->waiting) {
+        queuectl_buf_member_text(&json, "nextAttemptAt", group->next_retry);
+    }
 
     if (expiry[0]) {
         queuectl_buf_member_text(&json, "firstExpiresAt", expiry);
     }
 
     queuectl_out_object(&json);
+}
+
+
+static void
+queuectl_reasons_table(queuectl_table_t *table, queuectl_reason_t *groups,
+    size_t n)
+{
+    size_t  i;
+
+    for (i = 0; i < n; i++) {
+        if (groups[i].waiting) {
+            queuectl_table_init(table, queuectl_reasons_retry_headings,
+                                sizeof(queuectl_reasons_retry_headings)
+                                / sizeof(char *));
+            return;
+        }
+    }
+
+    queuectl_table_init(table, queuectl_reasons_headings,
+                        sizeof(queuectl_reasons_headings) / sizeof(char *));
 }
 
 
@@ -163,10 +219,6 @@ queuectl_reasons(queuectl_t *q)
     queuectl_reason_t   *groups;
     queuectl_matches_t   matches = { .detail = queuectl_message_reason_key };
 
-    static const char *const  headings[] = {
-        "ID", ">COUNT", "FIRST", "LAST", "FIRST EXPIRES", "REASON"
-    };
-
     rc = queuectl_scan_matches(q, &matches);
 
     if (rc == QUEUECTL_OK && matches.n) {
@@ -174,8 +226,7 @@ queuectl_reasons(queuectl_t *q)
         n = queuectl_reasons_group(&matches, groups);
         retention = queuectl_queue_number(q, 0, "retentionSeconds");
 
-        queuectl_table_init(&table, headings,
-                            sizeof(headings) / sizeof(headings[0]));
+        queuectl_reasons_table(&table, groups, n);
 
         for (i = 0; i < n; i++) {
             queuectl_reasons_print(q, &groups[i], retention, &table);

@@ -13,7 +13,7 @@
 
 #define QUEUECTL_REASON_FLAG                                                  \
     { "reason", 0, QUEUECTL_TEXT, "TEXT",                                     \
-      "Why the job failed, shown in the dead letter; up to 1024 bytes" }
+      "Why the job failed; the server keeps the first 1024 bytes" }
 
 
 typedef struct {
@@ -39,6 +39,8 @@ static const queuectl_flag_t  queuectl_receipts_visibility_flags[] = {
     { "visibility-timeout", 't', QUEUECTL_SECONDS, "TIME",
       "New timeout from now, 0-12h; 0 releases the message (required)" },
     QUEUECTL_REASON_FLAG,
+    { "not-attempted", 0, QUEUECTL_SWITCH, NULL,
+      "End the delivery without using an attempt" },
     { NULL, 0, 0, NULL, NULL }
 };
 
@@ -62,7 +64,8 @@ const queuectl_command_t  queuectl_receipts_commands[] = {
     { NULL, "change-visibility", "HANDLE...", 1, -1, QUEUECTL_ENDPOINT,
       "Extend or release in-flight messages",
       "  queuectl change-visibility AQAAAH8... --visibility-timeout 5m\n"
-      "  queuectl change-visibility AQAAAH8... --visibility-timeout 0\n",
+      "  queuectl change-visibility AQAAAH8... --visibility-timeout 0\n"
+      "  queuectl change-visibility AQAAAH8... -t 10m --not-attempted\n",
       queuectl_receipts_visibility_flags, queuectl_receipts_visibility },
 
     { NULL, "dead-letter", "HANDLE...", 1, -1, QUEUECTL_ENDPOINT,
@@ -98,6 +101,11 @@ queuectl_receipts_visibility(queuectl_t *q)
         return queuectl_usage(q, "--visibility-timeout TIME is required");
     }
 
+    if (queuectl_given(q, "not-attempted") && queuectl_given(q, "reason")) {
+        return queuectl_usage(q, "--not-attempted and --reason cannot be "
+                                 "combined");
+    }
+
     return queuectl_receipts_entries(q, "/v1/receipts/visibility");
 }
 
@@ -126,6 +134,10 @@ queuectl_receipts_entries(queuectl_t *q, const char *path)
 
     if (seconds >= 0) {
         queuectl_buf_member_number(&entry, "visibilityTimeoutSeconds", seconds);
+    }
+
+    if (queuectl_given(q, "not-attempted")) {
+        queuectl_buf_member_json(&entry, "attempted", "false");
     }
 
     if (reason && queuectl_buf_member_text(&entry, "reason", reason) == -1) {
@@ -180,6 +192,43 @@ queuectl_receipts_check(queuectl_t *q, queuectl_strings_t *handles,
     };
 
     return queuectl_settle_check(q, &how, &rs, handles->n, answer);
+}
+
+
+void
+queuectl_receipts_undo(queuectl_t *q, queuectl_span_t messages, size_t first)
+{
+    size_t               i;
+    queuectl_buf_t       body = { 0 };
+    queuectl_span_t      message = { 0 }, handle;
+    queuectl_answer_t    a;
+    queuectl_request_t   r = {
+        .method = "POST", .path = "/v1/receipts/visibility", .body = &body,
+        .public = 1, .finish = 1, .no_retry = 1
+    };
+    queuectl_receipts_t  rs = {
+        .entry = "{\"visibilityTimeoutSeconds\":0,\"attempted\":false,"
+                 "\"receiptHandle\":"
+    };
+
+    for (i = 0; queuectl_json_next(messages, &message); i++) {
+        if (i >= first
+            && queuectl_json_member(message, "receiptHandle", &handle))
+        {
+            queuectl_strings_add(&rs.handles, handle);
+        }
+    }
+
+    (void) queuectl_receipts_write(&rs, 0, rs.handles.n, &body);
+
+    if (queuectl_http_send(q, &r, &a) != QUEUECTL_OK) {
+        queuectl_note(q, "could not release the unwritten messages; they "
+                         "return after their visibility timeout");
+    }
+
+    queuectl_http_free(&a);
+    queuectl_buf_free(&body);
+    queuectl_strings_free(&rs.handles);
 }
 
 

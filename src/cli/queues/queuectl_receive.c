@@ -8,6 +8,7 @@
 #include "../core/queuectl_settle.h"
 
 #include <limits.h>
+#include <signal.h>
 #include <unistd.h>
 
 
@@ -39,6 +40,8 @@ static queuectl_exit_e queuectl_receive_ack(queuectl_t *q,
     queuectl_receive_t *re, queuectl_exit_e rc);
 static queuectl_exit_e queuectl_receive_messages(queuectl_t *q,
     queuectl_receive_t *re, queuectl_span_t answer, int *n);
+static queuectl_exit_e queuectl_receive_unwritten(queuectl_t *q,
+    queuectl_span_t messages, size_t first);
 
 
 static const queuectl_flag_t  queuectl_receive_flags[] = {
@@ -67,7 +70,7 @@ static const queuectl_flag_t  queuectl_receive_peek_flags[] = {
     { "max", 'n', QUEUECTL_NUMBER, "N",
       "Maximum number of messages (default: 10)" },
     { "state", 's', QUEUECTL_TEXT, "STATE",
-      "Message state: visible, inFlight or delayed (default: visible)" },
+      "visible (default), delayed, inFlight, running or waiting" },
     { "raw", 'r', QUEUECTL_SWITCH, NULL,
       "Print only bodies, each followed by a newline" },
     { NULL, 0, 0, NULL, NULL }
@@ -95,7 +98,9 @@ const queuectl_command_t  queuectl_receive_commands[] = {
 
     { NULL, "peek", "QUEUE", 1, 1, QUEUECTL_API,
       "Show messages without receiving them",
+      "A message in flight is either running or waiting for a retry.\n\n"
       "  queuectl peek orders-dead\n"
+      "  queuectl peek orders --state waiting\n"
       "  queuectl peek orders --state inFlight --max 100\n",
       queuectl_receive_peek_flags, queuectl_peek },
 
@@ -133,6 +138,7 @@ queuectl_receive(queuectl_t *q)
 
     if (rc == QUEUECTL_OK && re.got == 0) {
         queuectl_note(q, "no messages");
+        queuectl_stopped_note(q, 1);
     }
 
     return rc;
@@ -171,6 +177,10 @@ queuectl_receive_drain(queuectl_t *q)
     queuectl_progress_end(&re.progress);
     queuectl_note(q, "%lld %s received and acknowledged", re.got,
                   re.got == 1 ? "message" : "messages");
+
+    if (rc == QUEUECTL_OK && re.got < re.most) {
+        queuectl_stopped_note(q, 1);
+    }
 
     return rc;
 }
@@ -346,7 +356,8 @@ static queuectl_exit_e
 queuectl_receive_messages(queuectl_t *q, queuectl_receive_t *re,
     queuectl_span_t answer, int *n)
 {
-    queuectl_exit_e  rc, written;
+    sigset_t         sigpipe, previous;
+    queuectl_exit_e  rc;
     queuectl_span_t  messages, message = { 0 }, handle;
 
     rc = QUEUECTL_OK;
@@ -354,6 +365,12 @@ queuectl_receive_messages(queuectl_t *q, queuectl_receive_t *re,
     if (!queuectl_required(answer, "messages", &messages)) {
         return QUEUECTL_FAILED;
     }
+
+    /* SIGPIPE must not end the program before it has released the rest */
+
+    sigemptyset(&sigpipe);
+    sigaddset(&sigpipe, SIGPIPE);
+    sigprocmask(SIG_BLOCK, &sigpipe, &previous);
 
     while (rc == QUEUECTL_OK && queuectl_json_next(messages, &message)) {
 
@@ -367,19 +384,55 @@ queuectl_receive_messages(queuectl_t *q, queuectl_receive_t *re,
 
         rc = queuectl_message_print(q, message);
 
+        /* a reader can use each handle that it got, so count them exactly */
+
+        if (!re->ack && !queuectl_out_written()) {
+            break;
+        }
+
         if (rc == QUEUECTL_OK) {
             queuectl_strings_add(&re->printed, handle);
             (*n)++;
         }
     }
 
-    /* what could not be written is not acknowledged: it comes again */
+    if (!queuectl_out_written()) {
+        *n = re->ack ? 0 : *n;
+        queuectl_strings_free(&re->printed);
+        rc = queuectl_receive_unwritten(q, messages, (size_t) *n);
 
-    written = queuectl_out_flush();
-
-    if (written != QUEUECTL_OK || !re->ack) {
+    } else if (!re->ack) {
         queuectl_strings_free(&re->printed);
     }
 
-    return written ? written : rc;
+    sigprocmask(SIG_SETMASK, &previous, NULL);
+
+    return rc;
+}
+
+
+/* Releases the messages that a failed or interrupted write left behind. */
+
+static queuectl_exit_e
+queuectl_receive_unwritten(queuectl_t *q, queuectl_span_t messages,
+    size_t first)
+{
+    int       is_closed;
+    sigset_t  pending;
+
+    is_closed = sigpending(&pending) == 0 && sigismember(&pending, SIGPIPE);
+
+    if (!is_closed) {
+        (void) queuectl_out_flush();    /* reports the error */
+    }
+
+    queuectl_receipts_undo(q, messages, first);
+
+    /* libcurl discards a pending SIGPIPE */
+
+    if (is_closed) {
+        raise(SIGPIPE);
+    }
+
+    return QUEUECTL_FAILED;
 }

@@ -6,10 +6,27 @@
 #include "queuectl_triage.h"
 
 #include <limits.h>
+#include <string.h>
 #include <unistd.h>
 
 
 #define QUEUECTL_SCAN_PAGE  100
+
+
+typedef enum {
+    QUEUECTL_SCAN_ANY = 0,
+    QUEUECTL_SCAN_RUNNING,
+    QUEUECTL_SCAN_WAITING
+} queuectl_scan_part_e;
+
+
+/* a value of --state */
+
+typedef struct {
+    const char           *name;
+    const char           *listed_as;    /* the server's state */
+    queuectl_scan_part_e  part;
+} queuectl_scan_state_t;
 
 
 typedef struct {
@@ -29,9 +46,11 @@ static queuectl_exit_e queuectl_scan_newest(queuectl_t *q,
 static queuectl_exit_e queuectl_scan_queue(queuectl_t *q,
     queuectl_scan_t *scan);
 static queuectl_exit_e queuectl_scan_state(queuectl_t *q,
-    queuectl_scan_t *scan, const char *state);
+    queuectl_scan_t *scan, const queuectl_scan_state_t *state);
 static queuectl_exit_e queuectl_scan_page(queuectl_t *q, queuectl_scan_t *scan,
-    queuectl_span_t page);
+    const queuectl_scan_state_t *state, queuectl_span_t page);
+static queuectl_exit_e queuectl_scan_take(queuectl_t *q, queuectl_scan_t *scan,
+    const queuectl_scan_state_t *state, queuectl_span_t message);
 static queuectl_exit_e queuectl_scan_token(queuectl_scan_t *scan,
     queuectl_span_t page, queuectl_buf_t *token);
 static queuectl_exit_e queuectl_scan_print_id(queuectl_t *q,
@@ -40,23 +59,58 @@ static queuectl_exit_e queuectl_scan_print_line(queuectl_t *q,
     queuectl_span_t message);
 
 
-/* in the order of a FIFO group, so that an export preserves that order */
+/* A full scan takes the first three, which preserves a FIFO group's order. */
 
-static const char *const  queuectl_scan_states[] = {
-    "inFlight", "visible", "delayed", NULL
+#define QUEUECTL_SCAN_STATES  3
+
+static const queuectl_scan_state_t  queuectl_scan_states[] = {
+    { "inFlight", "inFlight", QUEUECTL_SCAN_ANY },
+    { "visible", "visible", QUEUECTL_SCAN_ANY },
+    { "delayed", "delayed", QUEUECTL_SCAN_ANY },
+    { "running", "inFlight", QUEUECTL_SCAN_RUNNING },
+    { "waiting", "inFlight", QUEUECTL_SCAN_WAITING },
+    { NULL, NULL, 0 }
 };
+
+
+/* returns NULL after an error message */
+
+static const queuectl_scan_state_t *
+queuectl_scan_find_state(const char *name)
+{
+    const queuectl_scan_state_t  *state;
+
+    for (state = queuectl_scan_states; state->name; state++) {
+        if (strcmp(state->name, name) == 0) {
+            return state;
+        }
+    }
+
+    queuectl_error("--state %s: expected visible, delayed, inFlight, running "
+                   "or waiting", name);
+
+    return NULL;
+}
 
 
 queuectl_exit_e
 queuectl_peek(queuectl_t *q)
 {
-    queuectl_exit_e  rc;
-    queuectl_scan_t  scan = { .print = queuectl_message_print };
+    const char                   *name = queuectl_text(q, "state");
+    queuectl_exit_e               rc;
+    queuectl_scan_t               scan = { .print = queuectl_message_print };
+    const queuectl_scan_state_t  *state;
+
+    state = queuectl_scan_find_state(name ? name : "visible");
+
+    if (state == NULL) {
+        return QUEUECTL_FAILED;
+    }
 
     scan.max = queuectl_number(q, "max", 10);
 
     rc = queuectl_receive_form(q);
-    rc = rc ? rc : queuectl_scan_state(q, &scan, queuectl_text(q, "state"));
+    rc = rc ? rc : queuectl_scan_state(q, &scan, state);
 
     if (rc == QUEUECTL_OK && scan.matched == 0) {
         queuectl_note(q, "no messages");
@@ -142,12 +196,21 @@ queuectl_scan_newest(queuectl_t *q, queuectl_scan_t *scan)
 static queuectl_exit_e
 queuectl_scan_queue(queuectl_t *q, queuectl_scan_t *scan)
 {
-    size_t              i;
-    const char         *chosen[] = { queuectl_text(q, "state"), NULL };
-    queuectl_exit_e     rc;
-    const char *const  *states;
+    size_t                        i, n;
+    const char                   *name = queuectl_text(q, "state");
+    queuectl_exit_e               rc;
+    const queuectl_scan_state_t  *states;
 
-    states = chosen[0] ? chosen : queuectl_scan_states;
+    if (name == NULL && scan->matches) {
+        name = scan->matches->state;
+    }
+
+    states = name ? queuectl_scan_find_state(name) : queuectl_scan_states;
+    n = name ? 1 : QUEUECTL_SCAN_STATES;
+
+    if (states == NULL) {
+        return QUEUECTL_FAILED;
+    }
 
     scan->bulk = 1;
     scan->max = scan->matches && scan->matches->newest
@@ -157,12 +220,13 @@ queuectl_scan_queue(queuectl_t *q, queuectl_scan_t *scan)
     rc = rc ? rc : queuectl_receive_form(q);
     queuectl_progress_init(q, &scan->progress, "messages scanned", 0);
 
-    for (i = 0; rc == QUEUECTL_OK && scan->progress.shown && states[i]; i++) {
-        scan->progress.total += queuectl_queue_number(q, 1, states[i]);
+    for (i = 0; rc == QUEUECTL_OK && scan->progress.shown && i < n; i++) {
+        scan->progress.total += queuectl_queue_number(q, 1,
+                                                      states[i].listed_as);
     }
 
-    for (i = 0; rc == QUEUECTL_OK && states[i]; i++) {
-        rc = queuectl_scan_state(q, scan, states[i]);
+    for (i = 0; rc == QUEUECTL_OK && i < n; i++) {
+        rc = queuectl_scan_state(q, scan, &states[i]);
     }
 
     queuectl_progress_end(&scan->progress);
@@ -194,7 +258,8 @@ queuectl_scan_queue(queuectl_t *q, queuectl_scan_t *scan)
 
 
 static queuectl_exit_e
-queuectl_scan_state(queuectl_t *q, queuectl_scan_t *scan, const char *state)
+queuectl_scan_state(queuectl_t *q, queuectl_scan_t *scan,
+    const queuectl_scan_state_t *state)
 {
     long long           limit;
     queuectl_buf_t      path = { 0 }, token = { 0 };
@@ -207,21 +272,21 @@ queuectl_scan_state(queuectl_t *q, queuectl_scan_t *scan, const char *state)
     while (rc == QUEUECTL_OK && scan->matched < scan->max) {
         limit = scan->max - scan->matched;
 
-        if (scan->bulk || limit > QUEUECTL_SCAN_PAGE) {
+        if (scan->bulk || state->part || limit > QUEUECTL_SCAN_PAGE) {
             limit = QUEUECTL_SCAN_PAGE;
         }
 
         queuectl_buf_clear(&path);
         queuectl_path(q, &path, "queues", q->arguments[0], "/messages");
         queuectl_buf_print(&path, "?limit=%lld", limit);
-        queuectl_path_query(&path, "state", state);
+        queuectl_path_query(&path, "state", state->listed_as);
         queuectl_path_query(&path, "pageToken", token.data);
 
         r.path = path.data;
         r.patient = scan->bulk && scan->scanned;
 
         rc = queuectl_http_call(q, &r, &a);
-        rc = rc ? rc : queuectl_scan_page(q, scan, a.json);
+        rc = rc ? rc : queuectl_scan_page(q, scan, state, a.json);
         rc = rc ? rc : queuectl_scan_token(scan, a.json, &token);
 
         queuectl_http_free(&a);
@@ -239,7 +304,8 @@ queuectl_scan_state(queuectl_t *q, queuectl_scan_t *scan, const char *state)
 
 
 static queuectl_exit_e
-queuectl_scan_page(queuectl_t *q, queuectl_scan_t *scan, queuectl_span_t page)
+queuectl_scan_page(queuectl_t *q, queuectl_scan_t *scan,
+    const queuectl_scan_state_t *state, queuectl_span_t page)
 {
     queuectl_exit_e  rc;
     queuectl_span_t  messages, message = { 0 };
@@ -252,7 +318,10 @@ queuectl_scan_page(queuectl_t *q, queuectl_scan_t *scan, queuectl_span_t page)
     {
         scan->scanned++;
 
-        if (!queuectl_message_matches(message, &scan->filter)) {
+        if ((state->part && (state->part == QUEUECTL_SCAN_WAITING)
+                            != queuectl_message_is_waiting(message))
+            || !queuectl_message_matches(message, &scan->filter))
+        {
             continue;
         }
 
@@ -260,8 +329,7 @@ queuectl_scan_page(queuectl_t *q, queuectl_scan_t *scan, queuectl_span_t page)
             fputs("\r\033[K", stderr);          /* erases the progress bar */
         }
 
-        rc = scan->print ? scan->print(q, message)
-                         : queuectl_matches_add(scan->matches, message);
+        rc = queuectl_scan_take(q, scan, state, message);
 
         if (rc != QUEUECTL_OK) {
             return rc;
@@ -273,6 +341,37 @@ queuectl_scan_page(queuectl_t *q, queuectl_scan_t *scan, queuectl_span_t page)
     queuectl_progress(&scan->progress, scan->scanned, scan->scanned);
 
     return queuectl_interrupts() ? QUEUECTL_INTERRUPTED : queuectl_out_flush();
+}
+
+
+static queuectl_exit_e
+queuectl_scan_take(queuectl_t *q, queuectl_scan_t *scan,
+    const queuectl_scan_state_t *state, queuectl_span_t message)
+{
+    int              prints_json;
+    queuectl_buf_t   copy = { 0 };
+    queuectl_exit_e  rc;
+
+    prints_json = scan->print == queuectl_scan_print_line
+                  || (q->json && (scan->print || scan->matches->newest));
+
+    /* Unlike a get, a page omits the state. Printed JSON stays unchanged. */
+
+    if (!prints_json && strcmp(state->listed_as, "inFlight") == 0
+        && queuectl_json_is_object(message))
+    {
+        queuectl_buf_add(&copy, message.data, message.len - 1);
+        queuectl_buf_member_text(&copy, "state", "inFlight");
+        queuectl_buf_text(&copy, "}");
+        message = queuectl_buf_span(&copy);
+    }
+
+    rc = scan->print ? scan->print(q, message)
+                     : queuectl_matches_add(scan->matches, message);
+
+    queuectl_buf_free(&copy);
+
+    return rc;
 }
 
 

@@ -6,7 +6,10 @@
 #include "../core/queuectl_fields.h"
 #include "../text/queuectl_json.h"
 #include "../text/queuectl_out.h"
-#include "../text/queuectl_reader.h"
+
+
+/* for which the server remembers a send, unless the queue sets a window */
+#define QUEUECTL_SEND_WINDOW_SECONDS  300
 
 
 static queuectl_exit_e queuectl_send(queuectl_t *q);
@@ -16,6 +19,7 @@ static queuectl_exit_e queuectl_import_object(queuectl_t *q,
 static queuectl_exit_e queuectl_send_object(queuectl_t *q,
     queuectl_span_t body, long long line, queuectl_buf_t *object);
 static int queuectl_send_duplicate(queuectl_span_t message);
+static long long queuectl_send_window(queuectl_t *q);
 static void queuectl_send_print(queuectl_span_t message);
 
 
@@ -52,8 +56,8 @@ const queuectl_command_t  queuectl_send_commands[] = {
       "Send a message, or one per input line",
       "The body comes from BODY, --file or stdin (the default, or \"-\"). It\n"
       "must be UTF-8 and is stored byte for byte. Lines are sent in batches\n"
-      "of 10. A batch is retried after a 429 or 503. A retry after a 503 can\n"
-      "create duplicates unless the queue deduplicates messages.\n\n"
+      "of 10. A batch is retried after a 429, a 5xx or a lost response. Its\n"
+      "Idempotency-Key prevents duplicates.\n\n"
       "  queuectl send orders '{\"orderId\": 1}' --attribute source=shop\n"
       "  queuectl send orders --file order.json\n"
       "  queuectl send orders --file orders.txt --lines\n"
@@ -79,7 +83,8 @@ queuectl_send(queuectl_t *q)
     queuectl_exit_e  rc;
 
     static const queuectl_sending_t  sending = {
-        .request = { .method = "POST", .kind = "queues", .path = "/messages" },
+        .request = { .method = "POST", .kind = "queues", .path = "/messages",
+                     .once = 1 },
         .single = "deduplication-id",
         .jsonl = { "attribute", "delay", "deliver-at", "group", "lines",
                    "deduplication-id" },
@@ -89,6 +94,7 @@ queuectl_send(queuectl_t *q)
         .stored = "messages",
         .object = queuectl_send_object,
         .duplicate = queuectl_send_duplicate,
+        .window = queuectl_send_window,
         .print = queuectl_send_print
     };
 
@@ -108,13 +114,14 @@ queuectl_import(queuectl_t *q)
 {
     static const queuectl_sending_t  sending = {
         .request = { .method = "POST", .kind = "queues",
-                     .path = "/messages/import" },
+                     .path = "/messages/import", .once = 1 },
         .before = "{\"messages\":[",
         .always_jsonl = 1,
         .batch = 10,
         .stored = "messages",
         .object = queuectl_import_object,
         .duplicate = queuectl_send_duplicate,
+        .window = queuectl_send_window,
         .print = queuectl_send_print
     };
 
@@ -129,13 +136,7 @@ queuectl_import_object(queuectl_t *q, queuectl_span_t text, long long line,
     (void) q;
     (void) line;
 
-    if (!queuectl_line_is_object(text)) {
-        return QUEUECTL_FAILED;
-    }
-
-    queuectl_buf_add(object, text.data, text.len);
-
-    return QUEUECTL_OK;
+    return queuectl_import_line(text, object);
 }
 
 
@@ -148,14 +149,14 @@ queuectl_send_object(queuectl_t *q, queuectl_span_t body, long long line,
 
     static const queuectl_field_t  options[] = {
         { "delay", "delaySeconds", QUEUECTL_FIELD_NUMBER },
-        { "deliver-at", "deliverAt", QUEUECTL_FIELD_TEXT },
+        { "deliver-at", "deliverAt", QUEUECTL_FIELD_TIMESTAMP },
         { "group", "groupId", QUEUECTL_FIELD_TEXT },
         { "deduplication-id", "deduplicationId", QUEUECTL_FIELD_TEXT },
         { NULL, NULL, 0 }
     };
 
     if (line && queuectl_given(q, "jsonl")) {
-        return queuectl_send_line(body, object);
+        return queuectl_send_line(body, line, object);
     }
 
     if (body.len == 0) {
@@ -183,6 +184,17 @@ static int
 queuectl_send_duplicate(queuectl_span_t message)
 {
     return queuectl_json_member_true(message, "duplicate");
+}
+
+
+static long long
+queuectl_send_window(queuectl_t *q)
+{
+    long long  seconds;
+
+    seconds = queuectl_queue_number(q, 0, "deduplicationWindowSeconds");
+
+    return seconds ? seconds : QUEUECTL_SEND_WINDOW_SECONDS;
 }
 
 

@@ -3,7 +3,8 @@
 
 #include "../text/queuectl_out.h"
 #include "../text/queuectl_json.h"
-#include "queuectl_queues.h"
+#include "queuectl_subscriptions.h"
+#include "queuectl_triage.h"
 
 #include <string.h>
 
@@ -17,6 +18,7 @@ static void queuectl_show_optional(queuectl_t *q, queuectl_table_t *t,
 static void queuectl_show_counts(queuectl_table_t *t, const cJSON *counts);
 static void queuectl_show_dead_letters(queuectl_t *q, queuectl_table_t *t,
     queuectl_span_t span, const cJSON *queue);
+static void queuectl_message_state(queuectl_t *q, queuectl_span_t message);
 static void queuectl_message_history(queuectl_t *q, queuectl_span_t message);
 
 
@@ -48,6 +50,10 @@ queuectl_queue_show(queuectl_t *q, queuectl_span_t span)
     queuectl_table_print_cell(&t, "%s, %s", queuectl_shown(queue, "queue"),
                               queuectl_shown(queue, "queueId"));
     queuectl_table_member(&t, "Kind", queue, "kind");
+
+    if (cJSON_HasObjectItem(queue, "state")) {
+        queuectl_table_member(&t, "State", queue, "state");
+    }
 
     for (i = 0; i < sizeof(settings) / sizeof(settings[0]); i++) {
         value = queuectl_shown_number(queue, settings[i].member);
@@ -119,6 +125,16 @@ queuectl_show_optional(queuectl_t *q, queuectl_table_t *t, const cJSON *queue)
             queuectl_queue_name(q, queuectl_shown(item, "deadLetterQueueId")),
             queuectl_shown_number(item, "maxReceiveCount"));
     }
+
+    queuectl_table_policies(t, queue);
+
+    cJSON_ArrayForEach(item, cJSON_GetObjectItem(queue, "schedules")) {
+        queuectl_table_add(t, "Schedule");
+        queuectl_table_print_cell(t, "%s: next run %s, last run %s",
+                                  queuectl_shown(item, "name"),
+                                  queuectl_shown(item, "nextRunAt"),
+                                  queuectl_shown(item, "lastRunAt"));
+    }
 }
 
 
@@ -174,10 +190,10 @@ queuectl_message_print(queuectl_t *q, queuectl_span_t message)
     queuectl_span_t  body = queuectl_json_get(message, "body");
 
     static const queuectl_message_label_t  labels[] = {
-        { "messageId", "Message" },
-        { "state", "State" },
         { "sentAt", "Sent" },
         { "deliverAt", "Due" },
+        { "nextAttemptAt", "Next retry" },
+        { "lastFailure", "Last error" },
         { "groupId", "Group" },
         { "seq", "Sequence" },
         { "receiptHandle", "Handle" },
@@ -199,6 +215,7 @@ queuectl_message_print(queuectl_t *q, queuectl_span_t message)
         return QUEUECTL_OK;
     }
 
+    queuectl_message_state(q, message);
     queuectl_message_fields(q, message, labels);
     queuectl_message_history(q, message);
     queuectl_message_attributes(q, message, "ezgh.deadLetter");
@@ -209,6 +226,32 @@ queuectl_message_print(queuectl_t *q, queuectl_span_t message)
     putchar('\n');
 
     return QUEUECTL_OK;
+}
+
+
+static void
+queuectl_message_state(queuectl_t *q, queuectl_span_t message)
+{
+    queuectl_buf_t  state = { 0 };
+
+    static const queuectl_message_label_t  id[] = {
+        { "messageId", "Message" },
+        { NULL, NULL }
+    };
+
+    queuectl_message_fields(q, message, id);
+
+    if (queuectl_json_member_text(message, "state", &state)) {
+        if (strcmp(state.data, "inFlight") == 0) {
+            queuectl_buf_text(&state, queuectl_message_is_waiting(message)
+                                      ? " (waiting for a retry)"
+                                      : " (running)");
+        }
+
+        queuectl_message_field(q, "State", queuectl_buf_span(&state));
+    }
+
+    queuectl_buf_free(&state);
 }
 
 

@@ -26,6 +26,8 @@ typedef struct {
     char               id[QUEUECTL_ID_SIZE];
     char               time[QUEUECTL_TIME_SIZE];
     int                is_dead_letter;
+    int                is_running;
+    char               retry_time[QUEUECTL_TIME_SIZE];  /* "" unless waiting */
     size_t             position;        /* in the scan */
     char              *detail;          /* may be NULL */
 } queuectl_match_t;
@@ -36,6 +38,7 @@ typedef struct {
     size_t             n;
     size_t             size;
     size_t             added;
+    const char        *state;           /* without --state; NULL: all */
     long long          newest;          /* if not 0, keeps only this many */
 
     /* if not NULL, writes what to keep of a message */
@@ -53,6 +56,11 @@ void queuectl_filter_free(queuectl_filter_t *filter);
 
 int queuectl_message_matches(queuectl_span_t message,
     queuectl_filter_t *filter);
+
+int queuectl_message_is_waiting(queuectl_span_t message);
+
+/* the JSON string by which a message is grouped; empty if it has none */
+queuectl_span_t queuectl_message_reason(queuectl_span_t message);
 
 /* when it was dead-lettered (returns 1), or else when it was sent */
 int queuectl_message_time(queuectl_span_t message, queuectl_buf_t *time);
@@ -98,6 +106,18 @@ void queuectl_reason_id(const char *key, char id[QUEUECTL_REASON_ID_SIZE]);
 
 queuectl_exit_e queuectl_bulk_retry(queuectl_t *q);
 queuectl_exit_e queuectl_bulk_delete(queuectl_t *q);
+queuectl_exit_e queuectl_bulk_run_now(queuectl_t *q);
+
+
+/* queuectl_by_id.c: the ids must be valid; "verb" is the response's count */
+
+queuectl_exit_e queuectl_by_id(queuectl_t *q, const char *path,
+    const char *verb);
+
+
+/* queuectl_run_now.c */
+
+queuectl_exit_e queuectl_run_now_all(queuectl_t *q);
 
 
 #endif /* QUEUECTL_TRIAGE_H_INCLUDED_ */

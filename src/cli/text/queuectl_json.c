@@ -52,7 +52,14 @@ queuectl_json_is_string(queuectl_span_t value)
 }
 
 
-static int
+int
+queuectl_json_is_null(queuectl_span_t value)
+{
+    return value.len == 0 || value.data[0] == 'n';
+}
+
+
+int
 queuectl_json_equals(queuectl_span_t string, const char *text)
 {
     int             equal;

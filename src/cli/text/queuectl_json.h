@@ -21,6 +21,10 @@ queuectl_span_t queuectl_json_value(queuectl_span_t text);
 int queuectl_json_is_object(queuectl_span_t value);
 int queuectl_json_is_string(queuectl_span_t value);
 
+/* also true for the empty span of a missing member */
+
+int queuectl_json_is_null(queuectl_span_t value);
+
 /* 1 and the value, or 0: not an object, or without it */
 
 int queuectl_json_member(queuectl_span_t object, const char *name,
@@ -39,6 +43,7 @@ int queuectl_json_next_member(queuectl_span_t object, queuectl_span_t *name,
 /* the characters of a string, added in UTF-8; 0 where it is no string */
 
 int queuectl_json_text(queuectl_span_t string, queuectl_buf_t *b);
+int queuectl_json_equals(queuectl_span_t string, const char *text);
 
 /* a member that is a string or an integer; 0 where it is not there or not one */
 

@@ -100,24 +100,34 @@ queuectl_out_string(const char *before, queuectl_span_t string,
 }
 
 
+/* of the first failed flush; a write that failed earlier leaves none */
+
+static int  queuectl_out_errno;
+
+
+int
+queuectl_out_written(void)
+{
+    if (fflush(stdout) != 0 && queuectl_out_errno == 0) {
+        queuectl_out_errno = errno;
+    }
+
+    return !ferror(stdout);
+}
+
+
 queuectl_exit_e
 queuectl_out_flush(void)
 {
-    int  failed;
-
     static int  told;
 
-    failed = fflush(stdout);
-
-    if (!failed && !ferror(stdout)) {
+    if (queuectl_out_written()) {
         return QUEUECTL_OK;
     }
 
-    /* of what failed before there is no errno any more */
-
     if (!told) {
-        queuectl_error("cannot write: %s", failed ? strerror(errno)
-                                                  : "some output was lost");
+        queuectl_error("cannot write: %s", queuectl_out_errno
+                       ? strerror(queuectl_out_errno) : "some output was lost");
         told = 1;
     }
 

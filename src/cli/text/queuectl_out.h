@@ -44,6 +44,10 @@ void queuectl_out_string(const char *before, queuectl_span_t string,
 
 queuectl_exit_e queuectl_out_flush(void);
 
+/* flushes stdout without a report; returns 0 if any write has failed */
+
+int queuectl_out_written(void);
+
 /* a line on stderr: what went wrong; what else is worth saying (not with -q) */
 
 void queuectl_error(const char *format, ...)

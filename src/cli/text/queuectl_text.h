@@ -124,5 +124,10 @@ void queuectl_buf_seconds(queuectl_buf_t *b, long long seconds);
 
 void queuectl_buf_ago(queuectl_buf_t *b, long long seconds);
 
+/* queuectl_timestamp.c: adds it as RFC 3339 in UTC; returns 0 and adds nothing
+   if the text is not a timestamp with a UTC offset */
+
+int queuectl_buf_timestamp(queuectl_buf_t *b, const char *text);
+
 
 #endif /* QUEUECTL_TEXT_H_INCLUDED_ */

@@ -19,7 +19,7 @@ static queuectl_exit_e queuectl_topics_publish(queuectl_t *q);
 static queuectl_exit_e queuectl_topics_publish_object(queuectl_t *q,
     queuectl_span_t data, long long line, queuectl_buf_t *object);
 static queuectl_exit_e queuectl_topics_publish_line(queuectl_span_t line,
-    queuectl_buf_t *object);
+    long long number, queuectl_buf_t *object);
 static void queuectl_topics_publish_print(queuectl_span_t id);
 
 
@@ -86,7 +86,7 @@ queuectl_topics_publish_object(queuectl_t *q, queuectl_span_t data,
     queuectl_exit_e  rc;
 
     if (line && queuectl_given(q, "jsonl")) {
-        return queuectl_topics_publish_line(data, object);
+        return queuectl_topics_publish_line(data, line, object);
     }
 
     if (data.len == 0 && !queuectl_given(q, "attribute")) {
@@ -110,9 +110,18 @@ queuectl_topics_publish_object(queuectl_t *q, queuectl_span_t data,
 /* as it was pulled: the message alone, or with what a pull has around it */
 
 static queuectl_exit_e
-queuectl_topics_publish_line(queuectl_span_t line, queuectl_buf_t *object)
+queuectl_topics_publish_line(queuectl_span_t line, long long number,
+    queuectl_buf_t *object)
 {
     queuectl_span_t  value, message;
+
+    static const char *const  applied[] = {
+        "data", "attributes", "orderingKey", NULL
+    };
+
+    static const char *const  history[] = {
+        "messageId", "publishTime", "message_id", "publish_time", NULL
+    };
 
     if (!queuectl_line_is_object(line)) {
         return QUEUECTL_FAILED;
@@ -120,7 +129,9 @@ queuectl_topics_publish_line(queuectl_span_t line, queuectl_buf_t *object)
 
     value = queuectl_json_value(line);
 
-    if (queuectl_json_member(value, "message", &message)) {
+    if (queuectl_json_member(value, "message", &message)
+        && !queuectl_json_is_null(message))
+    {
         value = message;
     }
 
@@ -128,6 +139,10 @@ queuectl_topics_publish_line(queuectl_span_t line, queuectl_buf_t *object)
         && !queuectl_json_member(value, "attributes", &message))
     {
         queuectl_error("the line has no \"data\" or \"attributes\" field");
+        return QUEUECTL_FAILED;
+    }
+
+    if (queuectl_unused_fields(value, number, applied, history)) {
         return QUEUECTL_FAILED;
     }
 
