@@ -277,6 +277,24 @@ paths:
         4XX: {$ref: '#/components/responses/Error'}
         default: {$ref: '#/components/responses/Error'}
 
+  /v1/organizations/{org}/projects/{project}/queues/{queue}/messages/run-now:
+    parameters:
+      - $ref: '#/components/parameters/org'
+      - $ref: '#/components/parameters/project'
+      - $ref: '#/components/parameters/queue'
+    post:
+      operationId: RunMessagesNow
+      summary: Make waiting retries, or delayed messages by id, due now
+      x-permission: queues.redrive
+      requestBody:
+        content: {application/json: {schema: {$ref: '#/components/schemas/RunNowRequest'}}}
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/RunNowResult'}}}
+        4XX: {$ref: '#/components/responses/Error'}
+        default: {$ref: '#/components/responses/Error'}
+
   /v1/organizations/{org}/projects/{project}/queues/{queue}/messages/{messageId}:
     parameters:
       - $ref: '#/components/parameters/org'
@@ -724,7 +742,7 @@ components:
           maxItems: 10
           items:
             type: object
-            description: A message as peek returns it. Its sentAt, firstReceivedAt, receiveCount, receiptHandle, seq and state are ignored.
+            description: A message as peek returns it. Its sentAt, firstReceivedAt, nextAttemptAt, lastFailure, receiveCount, receiptHandle, seq and state are ignored.
             required: [body]
             properties:
               body: {type: string}
@@ -760,6 +778,8 @@ components:
           additionalProperties: {type: string}
         sentAt: {$ref: '#/components/schemas/Timestamp'}
         deliverAt: {type: string, format: date-time, description: Only while the message is delayed}
+        nextAttemptAt: {type: string, format: date-time, description: 'Peek and GetMessage, while the message waits for a retry'}
+        lastFailure: {type: string, description: 'Peek and GetMessage, if the message has failed: "worker: REASON", or the class and status of a push failure'}
         firstReceivedAt: {type: [string, 'null'], format: date-time, description: Absent in webhooks}
         receiveCount: {$ref: '#/components/schemas/Count'}
         groupId: {type: string, description: FIFO queues only}
@@ -814,6 +834,7 @@ components:
               receiptHandle: {type: string}
               visibilityTimeoutSeconds: {$ref: '#/components/schemas/VisibilityTimeout'}
               reason: {$ref: '#/components/schemas/FailureReason'}
+              attempted: {type: boolean, description: 'False ends the delivery without using a receive, and excludes a reason'}
 
     DeadLetterRequest:
       type: object
@@ -832,8 +853,7 @@ components:
 
     FailureReason:
       type: string
-      maxLength: 1024
-      description: Why the delivery failed, at most 1,024 bytes. A dead letter has it in ezgh.deadLetterReason.
+      description: Why the delivery failed. Its first 1,024 bytes appear in lastFailure and ezgh.deadLetterReason.
 
     ReceiptResults:
       type: object
@@ -869,6 +889,26 @@ components:
             properties:
               messageId: {$ref: '#/components/schemas/Uuid'}
               error: {type: string, enum: [message_not_found, message_not_visible, no_source_queue]}
+
+    RunNowRequest:
+      type: object
+      properties:
+        messageIds: {type: array, minItems: 1, maxItems: 100, items: {$ref: '#/components/schemas/Uuid'}}
+
+    RunNowResult:
+      type: object
+      required: [due, remaining, failed]
+      properties:
+        due: {$ref: '#/components/schemas/Count'}
+        remaining: {$ref: '#/components/schemas/Count'}
+        failed:
+          type: array
+          items:
+            type: object
+            required: [messageId, error]
+            properties:
+              messageId: {$ref: '#/components/schemas/Uuid'}
+              error: {type: string, enum: [message_not_found, message_not_waiting]}
 
     DeleteMessagesRequest:
       type: object

@@ -108,6 +108,6 @@ end
 -- Returns when a message's wait for a retry started, or nothing if it does not
 -- wait.  field is its parsed token field.
 function Retry.waiting_since(field, deadline, now)
-    return field.due == deadline and now < deadline and field.start <= now
-           and field.start
+    return field.start and field.due == deadline and now < deadline
+           and field.start <= now and field.start
 end

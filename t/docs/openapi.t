@@ -84,7 +84,10 @@ for my $kind (qw/standard fifo/) {
 
     call(POST => '/v1/receipts/visibility', { entries => [
         { receiptHandle => $handle, visibilityTimeoutSeconds => 60,
-          reason => 'slow' }] });
+          reason => 'slow', attempted => JSON::PP::true }] });
+    call(GET => "$queue/messages?state=inFlight");
+    call(POST => "$queue/messages/run-now",
+         { messageIds => ['01999f3d-02b4-7c1d-8e2f-3a4b5c6d7e8f'] });
     call(POST => '/v1/receipts/ack', { receiptHandles => [$handle, $handle, 'x'] });
     call(POST => '/v1/receipts/dead-letter', { entries => [
         { receiptHandle => $handle, reason => 'invalid order' }] });
@@ -110,6 +113,7 @@ for my $kind (qw/standard fifo/) {
         '/v1/organizations/-/projects', '/v1/organizations/-/diagnostics';
     call(DELETE => "$dead/messages/$id") for 1, 2;
     call(POST => "$dead/redrive", $_) for { messageIds => [$id] }, {};
+    call(POST => "$dead/messages/run-now", {});
     call(POST => "$dead/messages/delete", { messageIds => [$id] });
     call(PATCH => $queue, { retryPolicy => { delaysSeconds => [ (86_400) x 20 ] } });
     call(POST => "$queue/$_") for qw/pause resume purge/;

@@ -160,6 +160,9 @@ sub test_failure {
     is_deeply([ map { [ @$_{qw/lastFailure nextAttemptAt/} ] } peek_all($queue) ],
               [ [ 'worker: now', undef ] ], 'a visible message keeps its failure');
 
+    expect(NgxQueues::Queue->new($server, kind => $kind)->post('/messages/import',
+        { messages => [ get($queue, $held[0]) ] }), 201);
+
     my ($again) = $queue->receive;
 
     ok(!exists $again->{lastFailure}, 'a receive does not return it');
@@ -243,6 +246,7 @@ sub test_run_now {
                   { messageId => $UNKNOWN_ID, error => 'message_not_found' } ] },
               'by id');
     is($queue->counts, '2 3 0', 'one is due');
+    is(get($queue, { messageId => $visible })->{nextAttemptAt}, undef, 'a new message');
     is_deeply(run_now($queue), { due => 2, remaining => 0, failed => [] }, 'the rest');
     is(join(' ', map { "$_->{body}$_->{receiveCount}" } receive_all($queue)),
        'a2 b2 c2 e1', 'the running one stays, and the counts go on');
@@ -334,5 +338,20 @@ subtest 'a full project drops the failure, but not the wait' => sub {
 };
 
 is(join("\n", $redis->check), '', 'the invariants hold');
+unlike($server->error_log, qr/in-flight limit/, 'no queue was at its limit');
+
+# Counters stand in for the messages, which would take too long to send.
+for ([ standard => 120_000 ], [ fifo => 20_000 ]) {
+    my ($kind, $limit) = @$_;
+    my $queue = NgxQueues::Queue->new($server, kind => $kind);
+    my $name = $queue->name;
+
+    send_all($queue, qw/a b c/);
+    $queue->receive(maxMessages => 2);
+    $redis->client->call('HSET', $queue->key, 'nb', $limit);
+    is(bodies($queue->receive), '', "$kind: a receive at the in-flight limit is empty");
+    ok(wait_for { $server->error_log =~ /\[warn\].* "$name" is at its in-flight limit.*$limit/ },
+       'and the log says why');
+}
 
 done_testing;

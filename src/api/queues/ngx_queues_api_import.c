@@ -51,6 +51,8 @@ static const ngx_queues_api_field_t  ngx_queues_api_imported_fields[] = {
     /* the history of the exported message */
     { .name = ngx_string("sentAt") },
     { .name = ngx_string("firstReceivedAt") },
+    { .name = ngx_string("nextAttemptAt") },
+    { .name = ngx_string("lastFailure") },
     { .name = ngx_string("receiveCount") },
     { .name = ngx_string("receiptHandle") },
     { .name = ngx_string("seq") },
