@@ -29,8 +29,8 @@ type result struct{ Status string }
 
 var client = &http.Client{Timeout: 10 * time.Second}
 
-// What is busy or away (429, 503, no connection) is asked again, later each time,
-// but not before it says (Retry-After, where that is seconds; a minute at most).
+// Retries 429, 5xx and connection errors with backoff, waiting at least for
+// Retry-After (at most a minute). The transactionId prevents duplicates.
 func push(items []item) (results []result, err error) {
 	text, err := json.Marshal(map[string][]item{"items": items})
 	if err != nil {
@@ -49,7 +49,7 @@ func push(items []item) (results []result, err error) {
 			switch code := response.StatusCode; {
 			case code < 300:
 				err = json.NewDecoder(response.Body).Decode(&results)
-			case code != 429 && code != 503:
+			case code != 429 && code < 500:
 				response.Body.Close()
 				return nil, fmt.Errorf("push: %s", response.Status)
 			default:

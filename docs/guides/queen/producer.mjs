@@ -9,8 +9,8 @@ import { setTimeout as sleep } from "node:timers/promises"
 const { QUEEN_URL, QUEEN_KEY } = process.env
 const queue = process.argv[2]
 
-// What is busy or away (429, 503, no connection) is asked again, later each time,
-// but not before it says (Retry-After, where that is seconds; a minute at most).
+// Retries 429, 5xx and connection errors with backoff, waiting at least for
+// Retry-After (at most a minute). The transactionId prevents duplicates.
 async function push(items) {
   for (let attempt = 0; ; attempt++) {
     let pause = Math.min(0.2 * 2 ** attempt, 10) * (0.5 + Math.random() / 2)
@@ -29,7 +29,7 @@ async function push(items) {
     } catch (error) {
       status = undefined // no answer, or a part of one
     }
-    if (status !== undefined && status !== 429 && status !== 503) {
+    if (status !== undefined && status !== 429 && status < 500) {
       throw new Error(`push: ${status}`)
     }
     await sleep(pause * 1000)

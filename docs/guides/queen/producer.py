@@ -3,6 +3,7 @@
 #
 #   QUEEN_URL=http://127.0.0.1:8080 QUEEN_KEY=qk_... python3 producer.py events < lines
 
+import http.client
 import json
 import os
 import random
@@ -12,8 +13,8 @@ import urllib.error
 import urllib.request
 
 
-# What is busy or away (429, 503, no connection) is asked again, later each time,
-# but not before it says (Retry-After, where that is seconds; a minute at most).
+# Retries 429, 5xx and connection errors with backoff, waiting at least for
+# Retry-After (at most a minute). The transactionId prevents duplicates.
 def push(items):
     request = urllib.request.Request(
         os.environ["QUEEN_URL"] + "/api/v1/push", json.dumps({"items": items}).encode(),
@@ -25,12 +26,12 @@ def push(items):
             with urllib.request.urlopen(request, timeout=10) as response:
                 return json.load(response)
         except urllib.error.HTTPError as error:
-            if error.code not in (429, 503):
+            if error.code != 429 and error.code < 500:
                 raise
             after = error.headers.get("Retry-After", "")
             if after.isdecimal():                              # else a date, of a proxy
                 pause = max(pause, min(float(after), 60))
-        except (OSError, ValueError):
+        except (OSError, ValueError, http.client.HTTPException):
             pass                                   # no answer, or a part of one
         time.sleep(pause)
         attempt += 1

@@ -1,15 +1,19 @@
-// Sends each line of its input as a message.
+// Sends each non-empty input line as a job, in batches of 10.
 //
 //	QUEUES_URL=http://127.0.0.1:8080 QUEUES_KEY=qk_... QUEUES_PROJECT=acme/shop \
 //	go run producer.go orders < lines
+//
+// For a FIFO queue, also set GROUP_ID.
 package main
 
 import (
 	"bufio"
 	"bytes"
 	"crypto/rand"
+	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"io"
 	"log"
 	"math"
 	mathrand "math/rand"
@@ -22,79 +26,81 @@ import (
 
 type message struct {
 	Body       string            `json:"body"`
+	GroupID    string            `json:"groupId,omitempty"`
 	Attributes map[string]string `json:"attributes"`
 }
 
 var client = &http.Client{Timeout: 10 * time.Second}
 
-// What is busy or away (429, 503, no connection) is asked again, later each time,
-// but not before it says (Retry-After, where that is seconds; a minute at most).
-func post(path string, body, answer interface{}) error {
-	text, err := json.Marshal(body)
+func check(err error) {
 	if err != nil {
-		return err
+		log.Fatal(err)
 	}
-	for attempt := 0; ; attempt++ {
-		pause := math.Min(0.2*math.Pow(2, float64(attempt)), 10) * (0.5 + mathrand.Float64()/2)
-		request, err := http.NewRequest("POST", os.Getenv("QUEUES_URL")+path, bytes.NewReader(text))
-		if err != nil {
-			return err
-		}
+}
+
+func randomID() string {
+	id := make([]byte, 16)
+	_, err := rand.Read(id)
+	check(err)
+	return hex.EncodeToString(id)
+}
+
+// send retries with the same key and body, so the batch is stored once.
+func send(url string, messages []message) {
+	key := randomID()
+	body, err := json.Marshal(map[string][]message{"messages": messages})
+	check(err)
+	for backoff := 0.2; ; backoff = math.Min(backoff*2, 10) {
+		request, err := http.NewRequest("POST", url, bytes.NewReader(body))
+		check(err)
 		request.Header.Set("Authorization", "Bearer "+os.Getenv("QUEUES_KEY"))
 		request.Header.Set("Content-Type", "application/json")
-		if response, err := client.Do(request); err == nil {
-			switch code := response.StatusCode; {
-			case code < 300:
-				err = json.NewDecoder(response.Body).Decode(answer)
-			case code != 429 && code != 503:
-				response.Body.Close()
-				return fmt.Errorf("%s: %s", path, response.Status)
-			default:
-				err = fmt.Errorf("%s: %s", path, response.Status)
-				// 0 of a date, as some proxies have it
-				after, _ := strconv.ParseUint(response.Header.Get("Retry-After"), 10, 32)
-				pause = math.Max(pause, math.Min(float64(after), 60))
-			}
+		request.Header.Set("Idempotency-Key", key)
+
+		delay := backoff * (0.5 + mathrand.Float64()/2)
+		response, err := client.Do(request)
+		if err == nil {
+			text, _ := io.ReadAll(response.Body)
 			response.Body.Close()
-			if err == nil {
-				return nil
+			if response.StatusCode < 300 {
+				return
 			}
+			err = fmt.Errorf("%d %s", response.StatusCode, text)
+			if response.StatusCode != 429 && response.StatusCode < 500 {
+				log.Fatal(err)
+			}
+			retryAfter, _ := strconv.Atoi(response.Header.Get("Retry-After"))
+			delay = math.Max(delay, math.Min(float64(retryAfter), 60))
 		}
-		time.Sleep(time.Duration(pause * float64(time.Second)))
+		log.Printf("%v; retrying", err)
+		time.Sleep(time.Duration(delay * float64(time.Second)))
 	}
 }
 
 func main() {
-	project := strings.SplitN(os.Getenv("QUEUES_PROJECT"), "/", 2)
-	path := fmt.Sprintf("/v1/organizations/%s/projects/%s/queues/%s/messages",
-		project[0], project[1], os.Args[1])
-	batch := []message{}
-
-	send := func() {
-		var answer struct{}
-		if len(batch) == 0 {
-			return
-		}
-		if err := post(path, map[string][]message{"messages": batch}, &answer); err != nil {
-			log.Fatal(err)
-		}
-		batch = batch[:0]
+	org, project, found := strings.Cut(os.Getenv("QUEUES_PROJECT"), "/")
+	if !found || os.Getenv("QUEUES_URL") == "" || len(os.Args) != 2 {
+		log.Fatal("set QUEUES_URL, QUEUES_KEY and QUEUES_PROJECT, and pass a queue name")
 	}
+	url := fmt.Sprintf("%s/v1/organizations/%s/projects/%s/queues/%s/messages",
+		os.Getenv("QUEUES_URL"), org, project, os.Args[1])
 
+	var batch []message
 	lines := bufio.NewScanner(os.Stdin)
+	lines.Buffer(nil, 2<<20) // a message has at most 1 MiB
 	for lines.Scan() {
-		// A batch that is sent twice, as its answer was lost, has the same ids again.
-		id := make([]byte, 16)
-		if _, err := rand.Read(id); err != nil {
-			log.Fatal(err)
+		if body := lines.Text(); body != "" {
+			// Workers skip an id that they have done. That covers a retry after
+			// the key has expired, which takes 5 minutes by default.
+			batch = append(batch, message{body, os.Getenv("GROUP_ID"), map[string]string{"id": randomID()}})
 		}
-		batch = append(batch, message{lines.Text(), map[string]string{"id": fmt.Sprintf("%x", id)}})
 		if len(batch) == 10 {
-			send()
+			send(url, batch)
+			batch = nil
 		}
 	}
-	send()
-	if err := lines.Err(); err != nil {
-		log.Fatal(err)
+	if len(batch) > 0 {
+		send(url, batch)
 	}
+	check(lines.Err())
 }

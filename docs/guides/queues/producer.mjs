@@ -1,53 +1,55 @@
-// Sends each line of its input as a message.
+// Sends each non-empty input line as a job, in batches of 10.
 //
 //   QUEUES_URL=http://127.0.0.1:8080 QUEUES_KEY=qk_... QUEUES_PROJECT=acme/shop \
 //   node producer.mjs orders < lines
+//
+// For a FIFO queue, also set GROUP_ID.
 
 import { randomUUID } from "node:crypto"
 import { createInterface } from "node:readline"
 import { setTimeout as sleep } from "node:timers/promises"
 
-const { QUEUES_URL, QUEUES_KEY, QUEUES_PROJECT } = process.env
+const { QUEUES_URL, QUEUES_KEY, QUEUES_PROJECT, GROUP_ID } = process.env
+if (!QUEUES_URL || !QUEUES_KEY || !QUEUES_PROJECT || !process.argv[2]) {
+  throw new Error("set QUEUES_URL, QUEUES_KEY and QUEUES_PROJECT, and pass a queue name")
+}
 const [org, project] = QUEUES_PROJECT.split("/")
-const queue = `/v1/organizations/${org}/projects/${project}/queues/${process.argv[2]}`
+const url = new URL(`${QUEUES_URL}/v1/organizations/${org}/projects/${project}/queues/${process.argv[2]}/messages`)
 
-// What is busy or away (429, 503, no connection) is asked again, later each time,
-// but not before it says (Retry-After, where that is seconds; a minute at most).
-async function post(path, body) {
-  for (let attempt = 0; ; attempt++) {
-    let pause = Math.min(0.2 * 2 ** attempt, 10) * (0.5 + Math.random() / 2)
-    let status
-    try {
-      const response = await fetch(QUEUES_URL + path, {
-        method: "POST",
-        headers: { Authorization: `Bearer ${QUEUES_KEY}`, "Content-Type": "application/json" },
-        body: JSON.stringify(body),
-        signal: AbortSignal.timeout(10_000),
-      })
-      status = response.status
-      if (response.ok) return await response.json()
-      const after = response.headers.get("retry-after") // a date, of some proxies
-      if (/^\d+$/.test(after)) pause = Math.max(pause, Math.min(Number(after), 60))
-    } catch (error) {
-      status = undefined // no answer, or a part of one
+/**
+ * Retries with the same key and body, so the batch is stored once.
+ * @param {object[]} messages
+ */
+async function send(messages) {
+  const request = {
+    method: "POST",
+    headers: {
+      Authorization: `Bearer ${QUEUES_KEY}`,
+      "Content-Type": "application/json",
+      "Idempotency-Key": randomUUID(),
+    },
+    body: JSON.stringify({ messages }),
+  }
+  for (let backoff = 0.2; ; backoff = Math.min(backoff * 2, 10)) {
+    let delay = backoff * (0.5 + Math.random() / 2)
+    const response = await fetch(url, { ...request, signal: AbortSignal.timeout(10_000) })
+      .catch((error) => console.error(`${error}; retrying`))
+    if (response) {
+      const text = await response.text().catch(String)
+      if (response.ok) return
+      if (response.status !== 429 && response.status < 500) throw new Error(`${response.status} ${text}`)
+      delay = Math.max(delay, Math.min(Number(response.headers.get("Retry-After")) || 0, 60))
+      console.error(`${response.status}; retrying`)
     }
-    if (status !== undefined && status !== 429 && status !== 503) {
-      throw new Error(`${path}: ${status}`)
-    }
-    await sleep(pause * 1000)
+    await sleep(delay * 1000)
   }
 }
 
-let messages = []
-
-async function send() {
-  if (messages.length > 0) await post(`${queue}/messages`, { messages })
-  messages = []
+const batch = []
+for await (const body of createInterface({ input: process.stdin })) {
+  // Workers skip an id that they have done. That covers a retry after the key
+  // has expired, which takes 5 minutes by default.
+  if (body) batch.push({ body, groupId: GROUP_ID, attributes: { id: randomUUID() } })
+  if (batch.length === 10) await send(batch.splice(0))
 }
-
-for await (const line of createInterface({ input: process.stdin })) {
-  // A batch that is sent twice, as its answer was lost, has the same ids again.
-  messages.push({ body: line, attributes: { id: randomUUID() } })
-  if (messages.length === 10) await send()
-}
-await send()
+if (batch.length > 0) await send(batch)

@@ -1,8 +1,12 @@
-# Sends each line of its input as a message.
-#
-#   QUEUES_URL=http://127.0.0.1:8080 QUEUES_KEY=qk_... QUEUES_PROJECT=acme/shop \
-#   python3 producer.py orders < lines
+"""Sends each non-empty input line as a job, in batches of 10.
 
+QUEUES_URL=http://127.0.0.1:8080 QUEUES_KEY=qk_... QUEUES_PROJECT=acme/shop \\
+    python3 producer.py orders < lines
+
+For a FIFO queue, also set GROUP_ID.
+"""
+
+import http.client
 import json
 import os
 import random
@@ -15,42 +19,48 @@ import uuid
 URL, KEY = os.environ["QUEUES_URL"], os.environ["QUEUES_KEY"]
 ORG, PROJECT = os.environ["QUEUES_PROJECT"].split("/")
 QUEUE = f"/v1/organizations/{ORG}/projects/{PROJECT}/queues/{sys.argv[1]}"
+GROUP_ID = os.environ.get("GROUP_ID")
 
 
-# What is busy or away (429, 503, no connection) is asked again, later each time,
-# but not before it says (Retry-After, where that is seconds; a minute at most).
-def post(path, body):
+def send(messages: list[dict[str, object]]) -> None:
+    """Retries with the same key and body, so the batch is stored once."""
     request = urllib.request.Request(
-        URL + path, json.dumps(body).encode(),
-        {"Authorization": f"Bearer {KEY}", "Content-Type": "application/json"})
-    attempt = 0
+        f"{URL}{QUEUE}/messages", json.dumps({"messages": messages}).encode(),
+        {"Authorization": f"Bearer {KEY}", "Content-Type": "application/json",
+         "Idempotency-Key": str(uuid.uuid4())})
+    backoff = 0.2
     while True:
-        pause = min(0.2 * 2 ** attempt, 10) * random.uniform(0.5, 1)
+        delay = backoff * random.uniform(0.5, 1)
         try:
-            with urllib.request.urlopen(request, timeout=10) as response:
-                return json.load(response)
+            with urllib.request.urlopen(request, timeout=10):
+                return
         except urllib.error.HTTPError as error:
-            if error.code not in (429, 503):
-                raise
-            after = error.headers.get("Retry-After", "")
-            if after.isdecimal():                              # else a date, of a proxy
-                pause = max(pause, min(float(after), 60))
-        except (OSError, ValueError):
-            pass                                   # no answer, or a part of one
-        time.sleep(pause)
-        attempt += 1
+            if error.code != 429 and error.code < 500:
+                sys.exit(f"{error.code} {error.read().decode()}")
+            retry_after = error.headers.get("Retry-After", "")
+            if retry_after.isdecimal():
+                delay = max(delay, min(int(retry_after), 60))
+            print(f"{error.code}; retrying", file=sys.stderr)
+        except (OSError, http.client.HTTPException) as error:
+            print(f"{error}; retrying", file=sys.stderr)
+        time.sleep(delay)
+        backoff = min(backoff * 2, 10)
 
 
-def send(messages):
-    if messages:
-        post(f"{QUEUE}/messages", {"messages": messages})
-    messages.clear()
-
-
-batch = []
-for line in sys.stdin:
-    # A batch that is sent twice, as its answer was lost, has the same ids again.
-    batch.append({"body": line.rstrip("\n"), "attributes": {"id": str(uuid.uuid4())}})
-    if len(batch) == 10:
+def main() -> None:
+    batch: list[dict[str, object]] = []
+    for line in sys.stdin:
+        if body := line.rstrip("\r\n"):
+            # Workers skip an id that they have done. That covers a retry
+            # after the key has expired, which takes 5 minutes by default.
+            batch.append({"body": body, "groupId": GROUP_ID,
+                          "attributes": {"id": str(uuid.uuid4())}})
+        if len(batch) == 10:
+            send(batch)
+            batch = []
+    if batch:
         send(batch)
-send(batch)
+
+
+if __name__ == "__main__":
+    main()
