@@ -63,12 +63,12 @@ my (%queue, %dead, %worker, %producer, %fifo, %fifo_worker);
 for my $language (@languages) {
     ($queue{$language}, $dead{$language}) = queues($language);
     $fifo{$language} = NgxQueues::Queue->new($s, name => "$language-fifo",
-                                             kind => 'fifo');
+        kind => 'fifo', retryPolicy => { delaysSeconds => [1] });
 
     $worker{$language} = $programs->start('worker', $language,
         { DONE => "$dir/$language" }, $language);
     $fifo_worker{$language} = $programs->start('worker', $language,
-        { DONE => "$dir/$language-fifo" }, "$language-fifo");
+        { DONE => "$dir/$language-fifo", MAX_MESSAGES => 10 }, "$language-fifo");
     $producer{$language} = $programs->start('producer', $language, {}, $language);
 
     $programs->feed($producer{$language},
@@ -231,6 +231,7 @@ for my $language (@languages) {
 
         my $run = $programs->start('worker', $language,
             { QUEUES_URL => "http://127.0.0.1:$port{$name}", VISIBILITY => 600,
+              MAX_MESSAGES => $name eq 'no-ack' ? 1 : 2,
               DONE => "$dir/$language-$name" }, $queue->name);
 
         ok(wait_for(sub { $queue->counts eq '0 0 0' }, 15),

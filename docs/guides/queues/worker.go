@@ -1,8 +1,11 @@
-// Receives the messages of a queue, handles each, acknowledges it. SIGTERM ends it
-// when what it has in hand is done.
+// Runs the jobs of a queue, one at a time.
 //
+//	go build worker.go
 //	QUEUES_URL=http://127.0.0.1:8080 QUEUES_KEY=qk_... QUEUES_PROJECT=acme/shop \
-//	go run worker.go orders
+//	./worker orders
+//
+// Give the queue a retry policy and a dead-letter queue. Without them, a failed
+// job is retried immediately until it expires.
 package main
 
 import (
@@ -11,6 +14,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"log"
 	"math"
 	"math/rand"
@@ -19,265 +23,290 @@ import (
 	"os/signal"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 )
 
-type message struct {
-	MessageID     string            `json:"messageId"`
-	ReceiptHandle string            `json:"receiptHandle"`
-	Body          string            `json:"body"`
-	Attributes    map[string]string `json:"attributes"`
-	ReceiveCount  int               `json:"receiveCount"`
-	GroupID       string            `json:"groupId"` // of a FIFO queue
+type object map[string]any
+
+type job struct {
+	MessageID, ReceiptHandle, Body, GroupID string
+	Attributes                              map[string]string
+
+	ctx    context.Context
+	cancel context.CancelFunc
 }
 
-type object map[string]interface{}
-
-var visibility, maxMessages = number("VISIBILITY", 30), number("MAX_MESSAGES", 10)
-
-func number(name string, otherwise int) int {
-	if n, err := strconv.Atoi(os.Getenv(name)); err == nil {
-		return n
-	}
-	return otherwise
+type response struct {
+	Messages            []*job
+	Results, AckResults []struct{ Error string }
 }
 
-// What is busy or away (429, 503, no connection) is asked again, later each time,
-// but not before it says (Retry-After, where that is seconds; a minute at most),
-// until the context ends.
-func post(ctx context.Context, timeout time.Duration, path string, body, answer interface{},
-	beforeRetry func()) error {
-	for attempt := 0; ; attempt++ {
-		text, err := json.Marshal(body)
-		if err != nil {
-			return err
-		}
-		pause := math.Min(0.2*math.Pow(2, float64(attempt)), 10) * (0.5 + rand.Float64()/2)
-		again, after, err := once(ctx, timeout, path, text, answer)
-		if err == nil || !again {
-			return err
-		}
-		if beforeRetry != nil {
-			beforeRetry()
-		}
-		select {
-		case <-time.After(time.Duration(math.Max(pause, after) * float64(time.Second))):
-		case <-ctx.Done():
-			return ctx.Err()
-		}
+var (
+	visibility = setting("VISIBILITY", 30) // seconds
+	// Above 1, a crash also costs the batch's unstarted jobs an attempt.
+	maxMessages = setting("MAX_MESSAGES", 1)
+	// Keep this below the time after which your supervisor sends SIGKILL.
+	shutdownSeconds = setting("SHUTDOWN_SECONDS", 25)
+
+	stopping, stop   = context.WithCancel(context.Background()) // ends with SIGTERM or SIGINT
+	deadline, expire = context.WithCancel(context.Background()) // ends shutdownSeconds later
+	finished         = []string{}                               // receipt handles that still need an ack
+
+	client   = &http.Client{Timeout: 10 * time.Second}
+	doneIDs  = map[string]bool{}
+	doneFile *os.File
+)
+
+func setting(name string, fallback int) int {
+	text, found := os.LookupEnv(name)
+	if !found {
+		return fallback
 	}
+	value, err := strconv.Atoi(text)
+	if err != nil || value < 1 {
+		log.Fatalf("%s must be a positive integer", name)
+	}
+	return value
 }
 
-func once(ctx context.Context, timeout time.Duration, path string, text []byte,
-	answer interface{}) (again bool, after float64, err error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, "POST", os.Getenv("QUEUES_URL")+path,
-		bytes.NewReader(text))
-	if err != nil {
-		return false, 0, err
-	}
-	request.Header.Set("Authorization", "Bearer "+os.Getenv("QUEUES_KEY"))
-	request.Header.Set("Content-Type", "application/json")
-	response, err := http.DefaultClient.Do(request)
-	if err != nil {
-		return true, 0, err
-	}
-	defer response.Body.Close()
-	if response.StatusCode < 300 {
-		return true, 0, json.NewDecoder(response.Body).Decode(answer)
-	}
-	// 0 of a date, as some proxies have it
-	seconds, _ := strconv.ParseUint(response.Header.Get("Retry-After"), 10, 32)
-	return response.StatusCode == 429 || response.StatusCode == 503,
-		math.Min(float64(seconds), 60), fmt.Errorf("%s: %s", path, response.Status)
-}
-
-func setVisibility(handles []string, seconds int, reason string) error {
-	entries := []object{}
-	for _, handle := range handles {
-		entry := object{"receiptHandle": handle, "visibilityTimeoutSeconds": seconds}
-		if reason != "" {
-			entry["reason"] = reason
-		}
-		entries = append(entries, entry)
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
-	defer cancel()
-	return post(ctx, 10*time.Second, "/v1/receipts/visibility", object{"entries": entries}, &object{}, nil)
-}
-
-// Delivery is at least once, so an order whose id is known is done. Here a line of
-// a file is both the work and the note that it was done; with a database, do both
-// in one transaction, the id being a unique key.
-type ledger struct {
-	file *os.File
-	done map[string]bool
-}
-
-func open(name string) *ledger {
-	text, err := os.ReadFile(name)
-	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		log.Fatal(err)
-	}
-	file, err := os.OpenFile(name, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
-	if err != nil {
-		log.Fatal(err)
-	}
-	done := map[string]bool{}
-	for _, id := range strings.Fields(string(text)) {
-		done[id] = true
-	}
-	return &ledger{file, done}
-}
-
-func (l *ledger) handle(m message) error {
+// Replace runJob with your job. It should stop when ctx is cancelled.
+//
+// A job can be delivered twice, so store its id together with its result.
+func runJob(ctx context.Context, j *job) error {
 	var order struct{ Seconds float64 }
-	if err := json.Unmarshal([]byte(m.Body), &order); err != nil {
-		return err // what cannot be read ends as a dead letter
-	}
-	id := m.Attributes["id"]
-	if id == "" {
-		id = m.MessageID
-	}
-	if l.done[id] {
-		return nil
-	}
-	time.Sleep(time.Duration(order.Seconds * float64(time.Second))) // your code
-	if _, err := fmt.Fprintln(l.file, id); err != nil {
+	if err := json.Unmarshal([]byte(j.Body), &order); err != nil {
 		return err
 	}
-	l.done[id] = true
-	return nil
-}
-
-// Work may take longer than the visibility timeout: it is extended meanwhile.
-type unfinished struct {
-	sync.Mutex
-	handles map[string]bool
-}
-
-func (u *unfinished) drop(handle string) {
-	u.Lock()
-	defer u.Unlock()
-	delete(u.handles, handle)
-}
-
-func (u *unfinished) extend(ended chan struct{}) {
-	ticker := time.NewTicker(time.Duration(visibility) * time.Second / 3)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ended:
-			return
-		case <-ticker.C:
-		}
-		handles := []string{}
-		u.Lock()
-		for handle := range u.handles {
-			handles = append(handles, handle)
-		}
-		u.Unlock()
-		if len(handles) == 0 {
-			continue
-		}
-		if err := setVisibility(handles, visibility, ""); err != nil {
-			log.Print(err)
-		}
+	id := j.Attributes["id"]
+	if id == "" {
+		id = j.MessageID
 	}
+	if doneIDs[id] {
+		return nil
+	}
+	if !wait(ctx, order.Seconds) { // simulates the work
+		return ctx.Err()
+	}
+	_, err := fmt.Fprintln(doneFile, id)
+	doneIDs[id] = err == nil
+	return err
 }
 
-var handled = []string{} // receipt handles for the next receive to acknowledge
-
-// Acknowledges without a receive: after one has failed, and before exiting. That
-// receive may have applied the acks, so stale handles are expected.
-func acknowledge() {
-	if len(handled) == 0 {
-		return
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-	err := post(ctx, 10*time.Second, "/v1/receipts/ack", object{"receiptHandles": handled}, &object{}, nil)
-	if err != nil {
-		log.Print(err)
-		return
-	}
-	handled = handled[:0]
-}
-
-func handleAll(stop context.Context, l *ledger, messages []message) error {
-	open := &unfinished{handles: map[string]bool{}}
-	for _, m := range messages {
-		open.handles[m.ReceiptHandle] = true
-	}
-	ended := make(chan struct{})
-	go open.extend(ended)
-	defer close(ended)
-
-	failed := map[string]bool{} // groups of a FIFO queue, which wait behind what failed
-	for _, m := range messages {
-		pause, reason := 0, "" // the reason of the last attempt is in the dead letter
-		if failed[m.GroupID] {
-			reason = "An earlier message of the group failed."
-		} else if stop.Err() == nil {
-			err := l.handle(m)
-			if err == nil {
-				handled = append(handled, m.ReceiptHandle)
-				continue
-			}
-			log.Print(m.MessageID, " ", err)
-			reason = fmt.Sprintf("%.256s", err) // at most 1,024 bytes
-			pause = visibility
-			if m.ReceiveCount < 10 && 1<<m.ReceiveCount < pause {
-				pause = 1 << m.ReceiveCount
-			}
-			failed[m.GroupID] = m.GroupID != ""
-		}
-		open.drop(m.ReceiptHandle)
-		if err := setVisibility([]string{m.ReceiptHandle}, pause, reason); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func main() {
-	stop, _ := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
-	project := strings.SplitN(os.Getenv("QUEUES_PROJECT"), "/", 2)
-	path := fmt.Sprintf("/v1/organizations/%s/projects/%s/queues/%s/messages/receive",
-		project[0], project[1], os.Args[1])
+func loadDoneIDs() (err error) {
 	name := os.Getenv("DONE")
 	if name == "" {
 		name = "done.txt"
 	}
-	l := open(name)
+	if doneFile, err = os.OpenFile(name, os.O_RDWR|os.O_APPEND|os.O_CREATE, 0o644); err != nil {
+		return err
+	}
+	text, err := io.ReadAll(doneFile)
+	for _, id := range strings.Split(string(text), "\n") {
+		doneIDs[id] = true
+	}
+	return err
+}
 
-	for stop.Err() == nil {
-		var answer struct {
-			Messages   []message
-			AckResults []struct{ Error string }
+// wait returns false if ctx ends first.
+func wait(ctx context.Context, seconds float64) bool {
+	timer := time.NewTimer(time.Duration(seconds * float64(time.Second)))
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+func warn(err error) {
+	if err != nil {
+		log.Print(err)
+	}
+}
+
+type temporaryError struct {
+	error
+	retryAfter int // seconds
+}
+
+func post(path string, body object) (result response, err error) {
+	text, err := json.Marshal(body)
+	if err != nil {
+		return result, err
+	}
+	request, err := http.NewRequest("POST", os.Getenv("QUEUES_URL")+path, bytes.NewReader(text))
+	if err != nil {
+		return result, err
+	}
+	request.Header.Set("Authorization", "Bearer "+os.Getenv("QUEUES_KEY"))
+	request.Header.Set("Content-Type", "application/json")
+	reply, err := client.Do(request)
+	if err != nil {
+		return result, temporaryError{err, 0}
+	}
+	defer reply.Body.Close()
+	if reply.StatusCode < 300 {
+		if err := json.NewDecoder(reply.Body).Decode(&result); err != nil {
+			return response{}, temporaryError{err, 0}
 		}
-		err := post(stop, 30*time.Second, path, object{
-			"ack": &handled, "maxMessages": maxMessages, "waitSeconds": 20,
-			"visibilityTimeoutSeconds": visibility}, &answer, acknowledge)
-		if err != nil {
-			acknowledge()
-			if stop.Err() == nil {
-				log.Fatal(err)
-			}
-			return
+		return result, nil
+	}
+	text, _ = io.ReadAll(reply.Body)
+	err = fmt.Errorf("%s: %d %s", path, reply.StatusCode, text)
+	if reply.StatusCode == 429 || reply.StatusCode >= 500 {
+		retryAfter, _ := strconv.Atoi(reply.Header.Get("Retry-After"))
+		err = temporaryError{err, retryAfter}
+	}
+	return result, err
+}
+
+// retry retries temporary errors with backoff, until the shutdown deadline.
+func retry(action func() error) error {
+	for backoff := 0.2; ; backoff = math.Min(backoff*2, 10) {
+		var temporary temporaryError
+		if err := action(); !errors.As(err, &temporary) || deadline.Err() != nil {
+			return err
 		}
-		handled = handled[:0]
-		for _, result := range answer.AckResults {
-			if result.Error != "" {
-				log.Print(result.Error) // it may be redelivered
-			}
+		log.Printf("%v; retrying", temporary)
+		interrupt := stopping
+		if stopping.Err() != nil {
+			interrupt = deadline
 		}
-		if err := handleAll(stop, l, answer.Messages); err != nil {
-			log.Print(err) // what was not released comes again, later
+		wait(interrupt, math.Max(backoff*(0.5+rand.Float64()/2), math.Min(float64(temporary.retryAfter), 60)))
+	}
+}
+
+func acknowledge() error {
+	if len(finished) == 0 {
+		return nil
+	}
+	_, err := post("/v1/receipts/ack", object{"receiptHandles": finished})
+	if err == nil {
+		finished = finished[:0]
+	}
+	return err
+}
+
+// receive acknowledges the finished jobs, then waits for the next ones.
+func receive(queue string) ([]*job, error) {
+	if stopping.Err() != nil {
+		return nil, nil
+	}
+	// Aborting a poll could lose a job that is already on its way. So a
+	// shutdown waits for the poll, and the poll is short.
+	received, err := post(queue+"/messages/receive", object{
+		"ack": finished, "maxMessages": maxMessages, "waitSeconds": 2, "visibilityTimeoutSeconds": visibility})
+	if err != nil {
+		warn(acknowledge()) // do not let a finished job time out during backoff
+		return nil, err
+	}
+	finished = finished[:0]
+	for _, result := range received.AckResults {
+		if result.Error != "" {
+			log.Print("ack: ", result.Error)
 		}
 	}
-	acknowledge()
+	return received.Messages, nil
+}
+
+// heartbeat keeps the jobs hidden, and cancels those that this worker has lost.
+func heartbeat(ctx context.Context, jobs []*job) {
+	var entries []object
+	for _, j := range jobs {
+		entries = append(entries, object{"receiptHandle": j.ReceiptHandle, "visibilityTimeoutSeconds": visibility})
+	}
+	for wait(ctx, float64(visibility)/3) {
+		extended, err := post("/v1/receipts/visibility", object{"entries": entries})
+		warn(err)
+		for i, result := range extended.Results {
+			if result.Error != "" {
+				jobs[i].cancel()
+			}
+		}
+	}
+}
+
+// runJobs returns a release entry for each job that did not finish.
+func runJobs(jobs []*job) (releases []object) {
+	blockedGroups := map[string]bool{} // a FIFO group must not overtake its failed job
+	for _, j := range jobs {
+		warn(acknowledge()) // so that a crash cannot repeat the previous job
+		var err error
+		if stopping.Err() == nil && j.ctx.Err() == nil && !blockedGroups[j.GroupID] {
+			if err = runJob(j.ctx, j); err == nil {
+				finished = append(finished, j.ReceiptHandle)
+				continue
+			}
+			log.Printf("job %s: %v", j.MessageID, err)
+		}
+		blockedGroups[j.GroupID] = j.GroupID != ""
+		// The queue's retry policy adds the delay.
+		release := object{"receiptHandle": j.ReceiptHandle, "visibilityTimeoutSeconds": 0}
+		if err != nil && j.ctx.Err() == nil {
+			release["reason"] = fmt.Sprintf("%.250s", err)
+		} else {
+			release["attempted"] = false
+		}
+		releases = append(releases, release)
+	}
+	return releases
+}
+
+func process(jobs []*job) error {
+	for _, j := range jobs {
+		j.ctx, j.cancel = context.WithCancel(deadline)
+		defer j.cancel()
+	}
+	beating, stopBeating := context.WithCancel(context.Background())
+	stopped := make(chan struct{})
+	go func() {
+		heartbeat(beating, jobs)
+		close(stopped)
+	}()
+	releases := runJobs(jobs)
+	stopBeating()
+	<-stopped // a late heartbeat would hide a released job again
+	if len(releases) == 0 {
+		return nil
+	}
+	return retry(func() error {
+		_, err := post("/v1/receipts/visibility", object{"entries": releases})
+		return err
+	})
+}
+
+func main() {
+	org, project, found := strings.Cut(os.Getenv("QUEUES_PROJECT"), "/")
+	if !found || os.Getenv("QUEUES_URL") == "" || len(os.Args) != 2 {
+		log.Fatal("set QUEUES_URL, QUEUES_KEY and QUEUES_PROJECT, and pass a queue name")
+	}
+	queue := fmt.Sprintf("/v1/organizations/%s/projects/%s/queues/%s", org, project, os.Args[1])
+
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT)
+	go func() {
+		<-signals
+		stop()
+		log.Print("shutting down")
+		time.AfterFunc(time.Duration(shutdownSeconds)*time.Second, expire)
+	}()
+
+	err := loadDoneIDs()
+	for err == nil && stopping.Err() == nil {
+		var jobs []*job
+		err = retry(func() (err error) {
+			jobs, err = receive(queue)
+			return err
+		})
+		if len(jobs) > 0 {
+			err = process(jobs)
+		}
+	}
+	warn(err)
+	if ackErr := retry(acknowledge); ackErr != nil || err != nil {
+		warn(ackErr)
+		os.Exit(1)
+	}
 }

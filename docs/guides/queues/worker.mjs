@@ -1,130 +1,205 @@
-// Receives the messages of a queue, handles each, acknowledges it. SIGTERM ends it
-// when what it has in hand is done.
+// Runs the jobs of a queue, one at a time.
 //
 //   QUEUES_URL=http://127.0.0.1:8080 QUEUES_KEY=qk_... QUEUES_PROJECT=acme/shop \
 //   node worker.mjs orders
+//
+// Give the queue a retry policy and a dead-letter queue. Without them, a failed
+// job is retried immediately until it expires.
 
 import { appendFileSync, existsSync, readFileSync } from "node:fs"
 import { setTimeout as sleep } from "node:timers/promises"
 
+/**
+ * @typedef {{ messageId: string, receiptHandle: string, body: string,
+ *   attributes: Record<string, string>, groupId?: string }} Message
+ */
+
+/** @param {string} name @param {number} fallback */
+function setting(name, fallback) {
+  const value = Number(process.env[name] ?? fallback)
+  if (!Number.isInteger(value) || value < 1) throw new Error(`${name} must be a positive integer`)
+  return value
+}
+
 const { QUEUES_URL, QUEUES_KEY, QUEUES_PROJECT, DONE = "done.txt" } = process.env
+if (!QUEUES_URL || !QUEUES_KEY || !QUEUES_PROJECT || !process.argv[2]) {
+  throw new Error("set QUEUES_URL, QUEUES_KEY and QUEUES_PROJECT, and pass a queue name")
+}
 const [org, project] = QUEUES_PROJECT.split("/")
-const queue = `/v1/organizations/${org}/projects/${project}/queues/${process.argv[2]}`
-const visibility = Number(process.env.VISIBILITY ?? 30) // seconds
-const maxMessages = Number(process.env.MAX_MESSAGES ?? 10)
+const QUEUE = `/v1/organizations/${org}/projects/${project}/queues/${process.argv[2]}`
+const VISIBILITY = setting("VISIBILITY", 30) // seconds
+// Above 1, a crash also costs the batch's unstarted jobs an attempt.
+const MAX_MESSAGES = setting("MAX_MESSAGES", 1)
+// Keep this below the time after which your supervisor sends SIGKILL.
+const SHUTDOWN_SECONDS = setting("SHUTDOWN_SECONDS", 25)
 
-const stop = new AbortController()
-for (const signal of ["SIGTERM", "SIGINT"]) process.on(signal, () => stop.abort())
+const stopping = new AbortController() // aborted by SIGTERM or SIGINT
+const deadline = new AbortController() // aborted SHUTDOWN_SECONDS later
+/** @type {(Message & { cancel: AbortController })[]} */
+let jobs = []
+/** @type {string[]} Receipt handles that still need an ack. */
+let finished = []
 
-// What is busy or away (429, 503, no connection) is asked again, later each time,
-// but not before it says (Retry-After, where that is seconds; a minute at most);
-// three times more when it is to stop.
-async function post(path, body, timeout = 10, signals = [], beforeRetry = async () => {}) {
-  for (let attempt = 0; ; attempt++) {
-    let pause = Math.min(0.2 * 2 ** attempt, 10) * (0.5 + Math.random() / 2)
-    let status
-    try {
-      const response = await fetch(QUEUES_URL + path, {
-        method: "POST",
-        headers: { Authorization: `Bearer ${QUEUES_KEY}`, "Content-Type": "application/json" },
-        body: JSON.stringify(body),
-        signal: AbortSignal.any([AbortSignal.timeout(timeout * 1000), ...signals]),
-      })
-      status = response.status
-      if (response.ok) return await response.json()
-      const after = response.headers.get("retry-after") // a date, of some proxies
-      if (/^\d+$/.test(after)) pause = Math.max(pause, Math.min(Number(after), 60))
-    } catch (error) {
-      status = undefined // no answer, or a part of one
-    }
-    if (status !== undefined && status !== 429 && status !== 503) {
-      throw new Error(`${path}: ${status}`)
-    }
-    if (stop.signal.aborted && (signals.length > 0 || attempt >= 3)) {
-      throw new Error(`${path}: stopped`)
-    }
-    await beforeRetry()
-    await sleep(pause * 1000)
-  }
-}
+const doneIds = new Set(existsSync(DONE) ? readFileSync(DONE, "utf8").split("\n") : [])
 
-const setVisibility = (receiptHandles, visibilityTimeoutSeconds, reason) =>
-  post("/v1/receipts/visibility", {
-    entries: receiptHandles.map((receiptHandle) => ({ receiptHandle, visibilityTimeoutSeconds, reason })),
-  })
-
-// Delivery is at least once, so an order whose id is known is done. Here a line of
-// a file is both the work and the note that it was done; with a database, do both
-// in one transaction, the id being a unique key.
-const done = new Set(existsSync(DONE) ? readFileSync(DONE, "utf8").split("\n") : [])
-
-async function handle(message) {
-  const order = JSON.parse(message.body) // what cannot be read ends as a dead letter
+/**
+ * Replace this with your job. It should stop when it is cancelled, and must not
+ * block the event loop, which runs the heartbeat.
+ *
+ * A job can be delivered twice, so store its id together with its result.
+ * @param {Message} message @param {AbortSignal} cancelled
+ */
+async function runJob(message, cancelled) {
+  const order = JSON.parse(message.body)
   const id = message.attributes.id ?? message.messageId
-  if (done.has(id)) return
-  await sleep((order.seconds ?? 0) * 1000) // your code
+  if (doneIds.has(id)) return
+  await sleep((order.seconds ?? 0) * 1000, null, { signal: cancelled }) // simulates the work
   appendFileSync(DONE, `${id}\n`)
-  done.add(id)
+  doneIds.add(id)
 }
 
-const handled = [] // receipt handles for the next receive to acknowledge
-
-async function handleAll(messages) {
-  const open = new Set(messages.map((message) => message.receiptHandle))
-  // Work may take longer than the visibility timeout: it is extended meanwhile.
-  const timer = setInterval(
-    () => setVisibility([...open], visibility).catch(console.error), (visibility / 3) * 1000)
-  const failed = new Set() // groups of a FIFO queue, which wait behind what failed
-  try {
-    for (const { receiptHandle, groupId, receiveCount, ...message } of messages) {
-      let pause = 0
-      let reason // shown in the dead letter, if this was the last attempt
-      if (failed.has(groupId)) {
-        reason = "An earlier message of the group failed."
-      } else if (!stop.signal.aborted) {
-        try {
-          await handle(message)
-          handled.push(receiptHandle)
-          continue
-        } catch (error) {
-          console.error(message.messageId, error.message)
-          reason = String(error).slice(0, 256) // at most 1,024 bytes
-          pause = Math.min(2 ** receiveCount, visibility)
-          if (groupId !== undefined) failed.add(groupId)
-        }
-      }
-      open.delete(receiptHandle)
-      await setVisibility([receiptHandle], pause, reason) // it comes again then
-    }
-  } finally {
-    clearInterval(timer)
+class RequestError extends Error {
+  /** @param {string} text @param {Response} [response] */
+  constructor(text, response) {
+    super(text)
+    this.temporary = !response || response.status === 429 || response.status >= 500
+    this.retryAfter = Number(response?.headers.get("Retry-After")) || 0
   }
 }
 
-// Acknowledges without a receive: after one has failed, and before exiting. That
-// receive may have applied the acks, so stale handles are expected.
-async function acknowledge() {
-  if (handled.length === 0) return
-  await post("/v1/receipts/ack", { receiptHandles: handled })
-  handled.length = 0
+/** @param {string} path @param {object} body @returns {Promise<any>} */
+async function post(path, body) {
+  try {
+    const response = await fetch(QUEUES_URL + path, {
+      method: "POST",
+      headers: { Authorization: `Bearer ${QUEUES_KEY}`, "Content-Type": "application/json" },
+      body: JSON.stringify(body),
+      signal: AbortSignal.timeout(10_000),
+    })
+    if (response.ok) return await response.json()
+    throw new RequestError(`${path}: ${response.status} ${await response.text()}`, response)
+  } catch (error) {
+    throw error instanceof RequestError ? error : new RequestError(`${path}: ${error}`)
+  }
 }
 
+/** @param {number} seconds @param {AbortController} interrupt */
+const wait = (seconds, { signal }) => sleep(seconds * 1000, true, { signal }).catch(() => false)
+
+/** @param {unknown} error */
+const warn = (error) => console.error(String(error))
+
+/**
+ * Retries temporary errors with backoff, until the shutdown deadline.
+ * @template T @param {() => Promise<T>} action
+ */
+async function retry(action) {
+  for (let backoff = 0.2; ; backoff = Math.min(backoff * 2, 10)) {
+    try {
+      return await action()
+    } catch (error) {
+      if (!(error instanceof RequestError && error.temporary) || deadline.signal.aborted) throw error
+      warn(`${error.message}; retrying`)
+      const seconds = Math.max(backoff * (0.5 + Math.random() / 2), Math.min(error.retryAfter, 60))
+      await wait(seconds, stopping.signal.aborted ? deadline : stopping)
+    }
+  }
+}
+
+async function acknowledge() {
+  if (finished.length > 0) await post("/v1/receipts/ack", { receiptHandles: finished })
+  finished = []
+}
+
+/**
+ * Acknowledges the finished jobs, then waits for the next ones.
+ * @returns {Promise<Message[]>}
+ */
 async function receive() {
-  const request = { ack: handled, maxMessages, waitSeconds: 20, visibilityTimeoutSeconds: visibility }
+  if (stopping.signal.aborted) return []
   try {
-    const { messages, ackResults } =
-      await post(`${queue}/messages/receive`, request, 30, [stop.signal], acknowledge)
-    handled.length = 0
-    for (const { error } of ackResults) if (error) console.error(error) // it may be redelivered
+    // Aborting a poll could lose a job that is already on its way. So a
+    // shutdown waits for the poll, and the poll is short.
+    const { messages, ackResults } = await post(`${QUEUE}/messages/receive`, {
+      ack: finished, maxMessages: MAX_MESSAGES, waitSeconds: 2, visibilityTimeoutSeconds: VISIBILITY,
+    })
+    finished = []
+    for (const { error } of ackResults) if (error) warn(`ack: ${error}`)
     return messages
   } catch (error) {
-    if (!stop.signal.aborted) throw error
-    return []
+    await acknowledge().catch(warn) // do not let a finished job time out during backoff
+    throw error
   }
 }
 
+/**
+ * Keeps the jobs hidden, and cancels those that this worker has lost.
+ * @param {AbortController} done
+ */
+async function heartbeat(done) {
+  const entries = jobs.map(({ receiptHandle }) => ({ receiptHandle, visibilityTimeoutSeconds: VISIBILITY }))
+  while (await wait(VISIBILITY / 3, done)) {
+    try {
+      const { results } = await post("/v1/receipts/visibility", { entries })
+      for (const [index, job] of jobs.entries()) if (results[index].error) job.cancel.abort()
+    } catch (error) {
+      warn(error)
+    }
+  }
+}
+
+/** Returns a release entry for each job that did not finish. */
+async function runJobs() {
+  const releases = []
+  const blockedGroups = new Set() // a FIFO group must not overtake its failed job
+  for (const job of jobs) {
+    await acknowledge().catch(warn) // so that a crash cannot repeat the previous job
+    const { receiptHandle, groupId, cancel } = job
+    /** @type {{ attempted: false } | { reason: string }} */
+    let outcome = { attempted: false }
+    if (!stopping.signal.aborted && !cancel.signal.aborted && !blockedGroups.has(groupId)) {
+      try {
+        await runJob(job, cancel.signal)
+        finished.push(receiptHandle)
+        continue
+      } catch (error) {
+        warn(`job ${job.messageId}: ${error}`)
+        if (!cancel.signal.aborted) outcome = { reason: Buffer.from(String(error)).toString("utf8", 0, 1000) }
+      }
+    }
+    if (groupId) blockedGroups.add(groupId)
+    // The queue's retry policy adds the delay.
+    releases.push({ receiptHandle, visibilityTimeoutSeconds: 0, ...outcome })
+  }
+  return releases
+}
+
+/** @param {Message[]} messages */
+async function processBatch(messages) {
+  jobs = messages.map((message) => ({ ...message, cancel: new AbortController() }))
+  const done = new AbortController()
+  const beating = heartbeat(done)
+  const entries = await runJobs()
+  done.abort()
+  await beating // a late heartbeat would hide a released job again
+  if (entries.length > 0) await retry(() => post("/v1/receipts/visibility", { entries }))
+}
+
+function shutDown() {
+  stopping.abort()
+  warn("shutting down")
+  setTimeout(() => {
+    deadline.abort()
+    for (const job of jobs) job.cancel.abort()
+  }, SHUTDOWN_SECONDS * 1000).unref()
+}
+
+process.on("SIGTERM", shutDown).on("SIGINT", shutDown)
 try {
-  while (!stop.signal.aborted) await handleAll(await receive())
+  while (!stopping.signal.aborted) {
+    const messages = await retry(receive)
+    if (messages.length > 0) await processBatch(messages)
+  }
 } finally {
-  await acknowledge()
+  await retry(acknowledge)
 }

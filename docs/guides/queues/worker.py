@@ -1,12 +1,15 @@
-# Receives the messages of a queue, handles each, acknowledges it. SIGTERM ends it
-# when what it has in hand is done.
-#
-#   QUEUES_URL=http://127.0.0.1:8080 QUEUES_KEY=qk_... QUEUES_PROJECT=acme/shop \
-#   python3 worker.py orders
+"""Runs the jobs of a queue, one at a time.
 
-import contextlib
+QUEUES_URL=http://127.0.0.1:8080 QUEUES_KEY=qk_... QUEUES_PROJECT=acme/shop \\
+    python3 worker.py orders
+
+Give the queue a retry policy and a dead-letter queue. Without them, a failed
+job is retried immediately until it expires.
+"""
+
 import http.client
 import json
+import logging
 import os
 import random
 import signal
@@ -16,147 +19,205 @@ import threading
 import time
 import urllib.error
 import urllib.request
+from collections.abc import Callable
+from typing import Any, TypeVar
+
+Json = dict[str, Any]
+T = TypeVar("T")
+
+
+def setting(name: str, default: int) -> int:
+    value = os.environ.get(name, str(default))
+    if not value.isdecimal() or int(value) < 1:
+        sys.exit(f"{name} must be a positive integer")
+    return int(value)
+
 
 URL, KEY = os.environ["QUEUES_URL"], os.environ["QUEUES_KEY"]
 ORG, PROJECT = os.environ["QUEUES_PROJECT"].split("/")
 QUEUE = f"/v1/organizations/{ORG}/projects/{PROJECT}/queues/{sys.argv[1]}"
-VISIBILITY = int(os.environ.get("VISIBILITY", 30))                     # seconds
-MAX_MESSAGES = int(os.environ.get("MAX_MESSAGES", 10))
+VISIBILITY = setting("VISIBILITY", 30)  # seconds
+# Above 1, a crash also costs the batch's unstarted jobs an attempt.
+MAX_MESSAGES = setting("MAX_MESSAGES", 1)
+# Keep this below the time after which your supervisor sends SIGKILL.
+SHUTDOWN_SECONDS = setting("SHUTDOWN_SECONDS", 25)
 
+stopping = threading.Event()  # set by SIGTERM or SIGINT
+deadline = threading.Event()  # set SHUTDOWN_SECONDS later
+cancellations: dict[str, threading.Event] = {}  # by receipt handle
+finished: list[str] = []  # receipt handles that still need an ack
 
-class Stop(Exception):
-    pass
-
-
-stopping = polling = False
-
-
-def stop(*_):
-    global stopping
-    stopping = True
-    if polling:                         # nothing is in hand: what comes now comes again
-        raise Stop
-
-
-signal.signal(signal.SIGTERM, stop)
-signal.signal(signal.SIGINT, stop)
-
-
-# What is busy or away (429, 503, no connection) is asked again, later each time,
-# but not before it says (Retry-After, where that is seconds; a minute at most);
-# three times more when it is to stop.
-def post(path, body, timeout=10, before_retry=lambda: None):
-    attempt = 0
-    while True:
-        request = urllib.request.Request(
-            URL + path, json.dumps(body).encode(),
-            {"Authorization": f"Bearer {KEY}", "Content-Type": "application/json"})
-        pause = min(0.2 * 2 ** attempt, 10) * random.uniform(0.5, 1)
-        try:
-            with urllib.request.urlopen(request, timeout=timeout) as response:
-                return json.load(response)
-        except urllib.error.HTTPError as error:
-            if error.code not in (429, 503):
-                raise
-            after = error.headers.get("Retry-After", "")
-            if after.isdecimal():                              # else a date, of a proxy
-                pause = max(pause, min(float(after), 60))
-        except (OSError, ValueError, http.client.HTTPException):
-            pass                                   # no answer, or a part of one
-        if stopping and attempt >= 3:
-            raise Stop
-        before_retry()
-        time.sleep(pause)
-        attempt += 1
-
-
-def set_visibility(handles, seconds, reason=None):
-    post("/v1/receipts/visibility", {"entries": [
-        {"receiptHandle": handle, "visibilityTimeoutSeconds": seconds, "reason": reason}
-        for handle in handles]})
-
-
-# Delivery is at least once, so an order whose id is known is done. The work and the
-# note that it was done are one transaction, the id being a unique key.
 database = sqlite3.connect(os.environ.get("DONE", "done.sqlite"))
-database.execute("CREATE TABLE IF NOT EXISTS orders (id TEXT PRIMARY KEY, body TEXT)")
+database.execute(
+    "CREATE TABLE IF NOT EXISTS orders (id TEXT PRIMARY KEY, body TEXT)")
 
 
-def handle(message):
-    order = json.loads(message["body"])        # what cannot be read ends as a dead letter
+def run_job(message: Json, cancelled: threading.Event) -> None:
+    """Replace this with your job. It should stop when it is cancelled.
+
+    A job can be delivered twice, so store its id together with its result.
+    """
+    order = json.loads(message["body"])
+    job_id = message["attributes"].get("id", message["messageId"])
+    if database.execute("SELECT 1 FROM orders WHERE id = ?",
+                        (job_id,)).fetchone():
+        return
+    if cancelled.wait(order.get("seconds", 0)):  # simulates the work
+        raise RuntimeError("cancelled")
     with database:
-        time.sleep(order.get("seconds", 0))                                # your code
-        database.execute("INSERT OR IGNORE INTO orders VALUES (?, ?)", (
-            message["attributes"].get("id", message["messageId"]), message["body"]))
+        database.execute("INSERT OR IGNORE INTO orders VALUES (?, ?)",
+                         (job_id, message["body"]))
 
 
-# Work may take longer than the visibility timeout: it is extended meanwhile.
-def extend(unfinished, ended):
-    while not ended.wait(VISIBILITY / 3):
-        try:
-            if unfinished:
-                set_visibility(list(unfinished), VISIBILITY)
-        except Exception as error:
-            print(error, file=sys.stderr)
+class RequestError(Exception):
+    def __init__(self, text: str, status: int = 0, retry_after: str = ""):
+        super().__init__(text)
+        self.temporary = status in (0, 429) or status >= 500  # 0: no response
+        self.retry_after = int(retry_after) if retry_after.isdecimal() else 0
 
 
-handled = []                            # receipt handles for the next receive to acknowledge
-
-
-# Acknowledges without a receive: after one has failed, and before exiting. That
-# receive may have applied the acks, so stale handles are expected.
-def acknowledge():
-    if handled:
-        post("/v1/receipts/ack", {"receiptHandles": handled})
-        handled.clear()
-
-
-def handle_all(messages):
-    unfinished = {message["receiptHandle"]: True for message in messages}
-    ended = threading.Event()
-    extender = threading.Thread(target=extend, args=(unfinished, ended), daemon=True)
-    extender.start()
-    failed = set()                      # groups of a FIFO queue wait behind what failed
+def post(path: str, body: Json) -> Json:
+    request = urllib.request.Request(URL + path, json.dumps(body).encode(), {
+        "Authorization": f"Bearer {KEY}", "Content-Type": "application/json"})
     try:
-        for message in messages:
-            pause, reason = 0, None     # the reason of the last attempt is in the dead letter
-            if message.get("groupId") in failed:
-                reason = "An earlier message of the group failed."
-            elif not stopping:
-                try:
-                    handle(message)
-                    handled.append(message["receiptHandle"])
-                    continue
-                except Exception as error:
-                    print(message["messageId"], error, file=sys.stderr)
-                    reason = f"{type(error).__name__}: {error}"[:256]  # at most 1,024 bytes
-                    pause = min(2 ** message["receiveCount"], VISIBILITY)
-                    failed.update([message["groupId"]] if "groupId" in message else [])
-            del unfinished[message["receiptHandle"]]
-            set_visibility([message["receiptHandle"]], pause, reason)  # it comes again then
-    finally:
-        ended.set()
-        extender.join()
+        try:
+            with urllib.request.urlopen(request, timeout=10) as response:
+                return dict(json.load(response))
+        except urllib.error.HTTPError as error:
+            raise RequestError(
+                f"{path}: {error.code} {error.read().decode(errors='replace')}",
+                error.code, error.headers.get("Retry-After", "")) from None
+    except (OSError, http.client.HTTPException, json.JSONDecodeError) as error:
+        raise RequestError(f"{path}: {error}") from None
 
 
-try:
+def retry(action: Callable[[], T]) -> T:
+    """Retries temporary errors with backoff, until the shutdown deadline."""
+    backoff = 0.2
     while True:
-        polling = True
-        if stopping:
-            break
-        received = post(f"{QUEUE}/messages/receive", {
-            "ack": handled, "maxMessages": MAX_MESSAGES, "waitSeconds": 20,
-            "visibilityTimeoutSeconds": VISIBILITY}, 30, acknowledge)
-        polling = False
-        handled.clear()
-        for result in received["ackResults"]:
-            if "error" in result:
-                print(result["error"], file=sys.stderr)            # it may be redelivered
-        if received["messages"]:
-            handle_all(received["messages"])
-except Stop:
-    pass
-finally:
-    polling = False
-    with contextlib.suppress(Stop):
+        try:
+            return action()
+        except RequestError as error:
+            if not error.temporary or deadline.is_set():
+                raise
+            logging.warning("%s; retrying", error)
+            interrupt = deadline if stopping.is_set() else stopping
+            interrupt.wait(max(backoff * random.uniform(0.5, 1),
+                               min(error.retry_after, 60)))
+            backoff = min(backoff * 2, 10)
+
+
+def acknowledge() -> None:
+    if finished:
+        post("/v1/receipts/ack", {"receiptHandles": finished})
+        finished.clear()
+
+
+def try_acknowledge() -> None:
+    try:
         acknowledge()
+    except RequestError as error:
+        logging.warning("%s", error)  # the next receive repeats the ack
+
+
+def receive() -> list[Json]:
+    """Acknowledges the finished jobs, then waits for the next ones."""
+    if stopping.is_set():
+        return []
+    try:
+        # Aborting a poll could lose a job that is already on its way. So a
+        # shutdown waits for the poll, and the poll is short.
+        response = post(f"{QUEUE}/messages/receive", {
+            "ack": finished, "maxMessages": MAX_MESSAGES, "waitSeconds": 2,
+            "visibilityTimeoutSeconds": VISIBILITY})
+    except RequestError:
+        try_acknowledge()  # do not let a finished job time out during backoff
+        raise
+    finished.clear()
+    for result in response["ackResults"]:
+        if "error" in result:
+            logging.warning("ack: %s", result["error"])
+    return list(response["messages"])
+
+
+def heartbeat(done: threading.Event) -> None:
+    """Keeps the jobs hidden, and cancels those that this worker has lost."""
+    while not done.wait(VISIBILITY / 3):
+        try:
+            response = post("/v1/receipts/visibility", {"entries": [
+                {"receiptHandle": each, "visibilityTimeoutSeconds": VISIBILITY}
+                for each in cancellations]})
+        except RequestError as error:
+            logging.warning("%s", error)
+            continue
+        for cancel, result in zip(cancellations.values(), response["results"]):
+            if "error" in result:
+                cancel.set()
+
+
+def run_jobs(messages: list[Json]) -> list[Json]:
+    """Returns a release entry for each job that did not finish."""
+    releases = []
+    blocked_groups = set()  # a FIFO group must not overtake its failed job
+    for message in messages:
+        try_acknowledge()  # so that a crash cannot repeat the previous job
+        handle, group = message["receiptHandle"], message.get("groupId")
+        cancelled = cancellations[handle]
+        outcome: Json = {"attempted": False}
+        if not (stopping.is_set() or cancelled.is_set()
+                or group in blocked_groups):
+            try:
+                run_job(message, cancelled)
+                finished.append(handle)
+                continue
+            except Exception as error:
+                reason = f"{type(error).__name__}: {error}"
+                logging.warning("job %s: %s", message["messageId"], reason)
+                if not cancelled.is_set():
+                    outcome = {"reason": reason.encode(errors="replace")[:1000]
+                               .decode(errors="ignore")}
+        if group:
+            blocked_groups.add(group)
+        # The queue's retry policy adds the delay.
+        releases.append(
+            {"receiptHandle": handle, "visibilityTimeoutSeconds": 0, **outcome})
+    return releases
+
+
+def process(messages: list[Json]) -> None:
+    global cancellations
+    cancellations = {m["receiptHandle"]: threading.Event() for m in messages}
+    done = threading.Event()
+    thread = threading.Thread(target=heartbeat, args=(done,), daemon=True)
+    thread.start()
+    releases = run_jobs(messages)
+    done.set()
+    thread.join()  # a late heartbeat would hide a released job again
+    if releases:
+        retry(lambda: post("/v1/receipts/visibility", {"entries": releases}))
+
+
+def shut_down() -> None:
+    stopping.set()
+    logging.warning("shutting down")
+    time.sleep(SHUTDOWN_SECONDS)
+    deadline.set()
+    for cancel in cancellations.values():
+        cancel.set()
+
+
+def main() -> None:
+    for number in signal.SIGTERM, signal.SIGINT:
+        # In a thread, because Event.set() can deadlock in a signal handler.
+        signal.signal(number, lambda *_: threading.Thread(
+            target=shut_down, daemon=True).start())
+    try:
+        while not stopping.is_set():
+            if messages := retry(receive):
+                process(messages)
+    finally:
+        retry(acknowledge)
+
+
+if __name__ == "__main__":
+    main()

@@ -208,8 +208,10 @@ sub told {
         $self->fed($told{$name}[0]);
         $self->ends($told{$name}[0]);
         is_done("$self->{dir}/$name", 10);
-        $self->ends($told{$name}[1], 'TERM', 5);
     }
+
+    kill TERM => map { $told{$_}[1]{pid} } @ways;
+    $self->ends($told{$_}[1], undef, 5) for @ways;
 }
 
 1;
