@@ -33,7 +33,7 @@ my $top = $NgxQueues::Process::top;
 
 our @elsewhere = (
     (map { ([$_, 'sh', qr/./, 't/docs/run.t'], [$_, 'json', qr/./, 't/docs/run.t']) }
-         qw{README.md docs/guides/webhooks.md}),
+         qw{README.md docs/guides/queues.md docs/guides/webhooks.md}),
     ['docs/queuectl.md', 'sh', qr/./, 't/docs/cli_docs.t'],
     ['docs/guides/sqs.md', 'sh', qr/./, 't/docs/guides_sqs.t'],
     ['docs/guides/enqueue.md', 'sh', qr/./, 't/docs/run.t'],

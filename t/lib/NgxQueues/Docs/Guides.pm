@@ -92,8 +92,8 @@ sub follow_all {
 
     @$self{ keys %broker } = values %broker;
 
-    $self->follow(blocks("docs/guides/$_")) for qw/queues.md queen.md/;
-    $self->$_ for qw/readme pubsub webhooks enqueue/;
+    $self->follow(blocks('docs/guides/queen.md'));
+    $self->$_ for qw/queues readme pubsub webhooks enqueue/;
 
     return;
 }
@@ -118,6 +118,26 @@ sub client {
     my ($self, $port, %options) = @_;
 
     return NgxQueues::Client->new(port => $self->{ports}{$port}, %options);
+}
+
+sub queues {
+    my ($self) = @_;
+
+    my $page = 'docs/guides/queues.md';
+    my (undef, @blocks) = blocks($page);    # the first is the diagram
+
+    $self->configure(block($page, qr/queues_schedule/));
+
+    my @responses = $self->follow(@blocks);
+    my @messages = map { @{ $_->{messages} // [] } } @responses;
+
+    is(join(' ', map { $_->{due} // () } @responses), '1', 'one retry is run now');
+    is(scalar(grep { $_->{duplicate} } @messages), 1, 'one send is a duplicate');
+    is(join(' ', map { $_->{receiveCount} // () }
+                 grep { ($_->{body} // '') eq '{"orderId": 2}' } @messages),
+       '1 1 2 1 2 3', 'the release at shutdown uses no attempt');
+
+    return;
 }
 
 sub readme {
@@ -178,7 +198,8 @@ until grep -qs orderId run/hooks.sqlite \
 done
 END
 
-    my ($delivered, $policy, $paused, $resumed) = ($self->follow(@blocks))[-5 .. -2];
+    my ($delivered, $policy, undef, $paused, $resumed) =
+        ($self->follow(@blocks))[-6 .. -2];
 
     like(slurp("$run/request.txt"), qr/^EZGH-Signature: t=.*"messages":\[\{/msi,
          'three commands deliver a signed batch to print_request.py');
