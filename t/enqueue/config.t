@@ -78,7 +78,7 @@ queues_queue o/x/q max_receives=3 dead_letter=dead;      same project and kind
 queues_queue o/p/q max_receives=3 dead_letter=dead.fifo; same project and kind
 queues_queue o/p/other push=app;                         matches this queue
 queues_queue o/p/q max_concurrency=2;                    need "push="
-queues_queue o/p/q retry=1s;                             need "push="
+queues_queue o/p/q retry=0;                              delays of 1s to 24h
 queues_queue o/p/q push_rate=off;                        need "push="
 queues_queue o/p/q push=app retry=1s retry=2s;           once each
 queues_queue o/p/q push=app retry=0;                     delays of 1s to 24h

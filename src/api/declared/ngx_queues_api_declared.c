@@ -260,6 +260,12 @@ ngx_queues_api_declared_differs(ngx_queues_api_declared_t *declared,
         }
     }
 
+    if (wanted->retry.data
+        && !ngx_queues_same_name(&wanted->retry, &stored->retry))
+    {
+        return 1;
+    }
+
     /*
      * A stored dead-letter queue is a UUID, which only Redis can compare.  The
      * update also writes the copy of the window, which version 0.3.0 omits.
@@ -274,11 +280,23 @@ static void
 ngx_queues_api_declared_updated(void *data, ngx_queues_store_result_t *result)
 {
     ngx_queues_api_declared_t *declared = data;
+    ngx_queues_store_queue_t *queue = result->reply;
 
     ngx_int_t                              rc;
     ngx_queues_store_subscription_query_t  query = {
         .queue_ref = declared->address.ref, .after = ngx_string(""), .limit = 1
     };
+
+    /* "nginx -t" cannot see the settings that an API has stored */
+
+    if (result->code == NGX_QUEUES_STORE_OK && queue->warning.len
+        && !declared->queue_applied && !declared->retry_warned)
+    {
+        ngx_log_error(NGX_LOG_WARN, ngx_cycle->log, 0,
+                      "queue \"%V\" has a retry policy that outlasts its "
+                      "retention: %V", &declared->address.path,
+                      &queue->warning);
+    }
 
     declared->queue_applied = (result->code == NGX_QUEUES_STORE_OK);
 

@@ -40,6 +40,7 @@ struct ngx_queues_api_declared_s {
     unsigned                       busy:1;
     unsigned                       queue_applied:1;
     unsigned                       push_applied:1;
+    unsigned                       retry_warned:1;
 };
 
 

@@ -329,12 +329,13 @@ ngx_queues_api_declared_link(ngx_queues_api_declared_t *declared)
     target = &declared->target;
 
     if (declared->push.len == 0) {
+        declared->settings.retry = target->retry;
+
         return target->timeout < 0 && target->batch < 0
-               && target->concurrency < 0 && target->retry.data == NULL
-               && target->rate.data == NULL
+               && target->concurrency < 0 && target->rate.data == NULL
                ? NULL
-               : "\"push_timeout=\", \"batch_size=\", \"max_concurrency=\", "
-                 "\"retry=\" and \"push_rate=\" need \"push=\"";
+               : "\"push_timeout=\", \"batch_size=\", \"max_concurrency=\" "
+                 "and \"push_rate=\" need \"push=\"";
     }
 
     location = ngx_queues_conf_push_target(&declared->qmcf->push,

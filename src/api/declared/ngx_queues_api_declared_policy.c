@@ -121,7 +121,7 @@ ngx_queues_api_declared_merge_policies(ngx_pool_t *pool,
 }
 
 
-/* The same rule as Policy.retention_warning(), for "nginx -t". */
+/* The same rule as Settings.retention_warning(), for "nginx -t". */
 
 void
 ngx_queues_api_declared_check_retry(ngx_conf_t *cf,
@@ -149,6 +149,8 @@ ngx_queues_api_declared_check_retry(ngx_conf_t *cf,
     ngx_queues_store_settings_complete(&settings, 0);
 
     if (span >= settings.retention) {
+        declared->retry_warned = (declared->push.len == 0);
+
         ngx_conf_log_error(NGX_LOG_WARN, cf, 0,
                            "the retries of queue \"%V\" take %L seconds, but "
                            "its messages expire after %L: raise "

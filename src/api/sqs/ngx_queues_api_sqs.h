@@ -178,6 +178,9 @@ ngx_int_t ngx_queues_sqs_repeat(ngx_queues_sqs_t *sqs);
 /* Sets api->queue and api->ref, and checks the action's permission. */
 ngx_int_t ngx_queues_sqs_authorize(ngx_queues_sqs_t *sqs);
 
+/* Requires queues.pause on the request's queue. */
+ngx_int_t ngx_queues_sqs_authorize_pause(ngx_queues_sqs_t *sqs);
+
 /* Checks the action's permission on the queue of an ARN and returns its ref. */
 ngx_int_t ngx_queues_sqs_other_queue(ngx_queues_sqs_t *sqs, const char *member,
     ngx_str_t *arn, ngx_str_t *ref);

@@ -250,13 +250,65 @@ ngx_queues_sqs_ref(ngx_queues_sqs_t *sqs, ngx_str_t *name, ngx_str_t *ref)
 }
 
 
+static ngx_str_t  ngx_queues_sqs_pause_permission = ngx_string("queues.pause");
+
+
 static ngx_int_t
-ngx_queues_sqs_denied(ngx_queues_sqs_t *sqs, ngx_str_t *resource)
+ngx_queues_sqs_lacks(ngx_queues_sqs_t *sqs, const ngx_str_t *permission,
+    ngx_str_t *resource)
 {
     return ngx_queues_sqs_fail(sqs, NGX_QUEUES_API_PERMISSION_DENIED,
                                "The access key lacks the permission %V on "
-                               "\"%V\".", &sqs->api->route->permission,
-                               resource);
+                               "\"%V\".", permission, resource);
+}
+
+
+static ngx_int_t
+ngx_queues_sqs_denied(ngx_queues_sqs_t *sqs, ngx_str_t *resource)
+{
+    return ngx_queues_sqs_lacks(sqs, &sqs->api->route->permission, resource);
+}
+
+
+ngx_int_t
+ngx_queues_sqs_authorize_pause(ngx_queues_sqs_t *sqs)
+{
+    ngx_str_t *permission = &ngx_queues_sqs_pause_permission;
+
+    return ngx_queues_api_permits(sqs->api, permission, &sqs->api->queue)
+           ? NGX_OK : ngx_queues_sqs_lacks(sqs, permission, &sqs->api->queue);
+}
+
+
+/* Paused needs queues.pause, and all other attributes need queues.update. */
+
+static ngx_int_t
+ngx_queues_sqs_authorize_attributes(ngx_queues_sqs_t *sqs)
+{
+    ngx_uint_t               paused, others;
+    ngx_queues_sqs_param_t  *item;
+
+    paused = 0;
+    others = 0;
+
+    item = ngx_queues_sqs_param(&sqs->params, NGX_QUEUES_SQS_ATTRIBUTES);
+
+    for (item = item->children; item; item = item->next) {
+        if (ngx_queues_text_is(&item->name, "Paused")) {
+            paused = 1;
+
+        } else {
+            others = 1;
+        }
+    }
+
+    if ((others || !paused)
+        && !ngx_queues_api_permits(sqs->api, NULL, &sqs->api->queue))
+    {
+        return ngx_queues_sqs_denied(sqs, &sqs->api->queue);
+    }
+
+    return paused ? ngx_queues_sqs_authorize_pause(sqs) : NGX_OK;
 }
 
 
@@ -298,7 +350,8 @@ ngx_queues_sqs_permits_any(ngx_queues_api_t *api)
         }
     }
 
-    return 0;
+    return ngx_queues_api_permits(api, &ngx_queues_sqs_pause_permission,
+                                  &api->queue);
 }
 
 
@@ -343,6 +396,10 @@ ngx_queues_sqs_authorize(ngx_queues_sqs_t *sqs)
 
     api->queue = (ngx_str_t) { name.len, api->ref.data + 1 };
     api->op->note->names[2] = api->queue;
+
+    if (api->route->start == ngx_queues_sqs_set_attributes) {
+        return ngx_queues_sqs_authorize_attributes(sqs);
+    }
 
     /* frameworks look up the URL before any other action */
 

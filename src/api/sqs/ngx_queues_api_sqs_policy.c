@@ -1,6 +1,7 @@
 
 /*
- * AddPermission and RemovePermission, which edit the unenforced Policy.
+ * AddPermission and RemovePermission, which edit the unenforced Policy, and
+ * reading a member of any JSON policy.
  */
 
 #include "ngx_queues_api_sqs_settings.h"
@@ -156,4 +157,34 @@ ngx_queues_sqs_remove_permission(ngx_queues_api_t *api)
 
     ngx_queues_api_invoke(api, ngx_queues_store_sqs_permission, &args,
                           ngx_queues_sqs_respond_empty);
+}
+
+
+ngx_str_t
+ngx_queues_sqs_policy_member(ngx_queues_sqs_t *sqs, ngx_str_t *policy,
+    char *member)
+{
+    ngx_str_t                      key, name;
+    const char                    *error;
+    ngx_queues_base_json_iter_t    it;
+    ngx_queues_base_json_value_t   value;
+
+    if (policy->len > NGX_QUEUES_SQS_POLICY_MAX
+        || ngx_queues_base_json_parse(policy, &value, &error) != NGX_OK
+        || value.type != NGX_QUEUES_BASE_JSON_OBJECT)
+    {
+        return (ngx_str_t) ngx_null_string;
+    }
+
+    name = (ngx_str_t) { ngx_strlen(member), (u_char *) member };
+
+    ngx_queues_base_json_open(&it, &value);
+
+    while (ngx_queues_base_json_next(&it, &key, &value) == NGX_OK) {
+        if (ngx_queues_base_json_equal(&key, &name)) {
+            return ngx_queues_sqs_unescape(sqs, &value.raw);
+        }
+    }
+
+    return (ngx_str_t) ngx_string("");
 }

@@ -71,14 +71,19 @@ static void
 ngx_queues_sqs_create_done(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
+    ngx_queues_sqs_t *sqs = api->data;
+    ngx_queues_sqs_settings_t *settings = sqs->data;
+
     switch (result->code) {
 
     case NGX_QUEUES_STORE_OK:
+        ngx_queues_sqs_log_warning(sqs, &settings->queue.settings,
+                                   result->reply);
         ngx_queues_sqs_respond_url(api, result);
         break;
 
     case NGX_QUEUES_STORE_ID_TAKEN:
-        ngx_queues_sqs_create_try(api->data);
+        ngx_queues_sqs_create_try(sqs);
         break;
 
     case NGX_QUEUES_STORE_EXISTS:
@@ -150,6 +155,12 @@ ngx_queues_sqs_create_queue(ngx_queues_api_t *api)
         return;
     }
 
+    if (settings->queue.settings.paused == 1
+        && ngx_queues_sqs_authorize_pause(sqs) != NGX_OK)
+    {
+        return;
+    }
+
     ngx_queues_store_settings_complete(&settings->queue.settings, 1);
 
     settings->queue.name = api->queue;
@@ -216,6 +227,18 @@ ngx_queues_sqs_get_attributes(ngx_queues_api_t *api)
 
 
 static void
+ngx_queues_sqs_update_done(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    ngx_queues_sqs_t *sqs = api->data;
+    ngx_queues_sqs_settings_t *settings = sqs->data;
+
+    ngx_queues_sqs_log_warning(sqs, &settings->queue.settings, result->reply);
+    ngx_queues_sqs_respond_empty(api, result);
+}
+
+
+static void
 ngx_queues_sqs_update(ngx_queues_api_t *api, ngx_queues_store_result_t *result)
 {
     ngx_queues_sqs_t *sqs = api->data;
@@ -238,7 +261,7 @@ ngx_queues_sqs_update(ngx_queues_api_t *api, ngx_queues_store_result_t *result)
     }
 
     ngx_queues_api_invoke(api, ngx_queues_store_sqs_update, &args,
-                          ngx_queues_sqs_respond_empty);
+                          ngx_queues_sqs_update_done);
 }
 
 

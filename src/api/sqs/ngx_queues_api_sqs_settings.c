@@ -3,7 +3,6 @@
 #include "ngx_queues_api_sqs_message.h"
 
 
-#define NGX_QUEUES_SQS_POLICY_MAX    8192
 #define NGX_QUEUES_SQS_KEY_ID_MAX    2048
 
 #define NGX_QUEUES_SQS_FIFO_ONLY     0x01
@@ -37,6 +36,8 @@ typedef enum {
     NGX_QUEUES_SQS_KIND_SETTING = 0,
     NGX_QUEUES_SQS_KIND_FIFO,
     NGX_QUEUES_SQS_KIND_BY_CONTENT,
+    NGX_QUEUES_SQS_KIND_RETRY,
+    NGX_QUEUES_SQS_KIND_PAUSED,
     NGX_QUEUES_SQS_KIND_REDRIVE,       /* its ARN is kept in the metadata */
     NGX_QUEUES_SQS_KIND_POLICY,        /* a JSON object in the metadata */
     NGX_QUEUES_SQS_KIND_STORED,        /* anything else in the metadata */
@@ -71,6 +72,9 @@ static const ngx_queues_sqs_row_t  ngx_queues_sqs_rows[] = {
 
     [NGX_QUEUES_SQS_FIRST_SETTING + NGX_QUEUES_STORE_NSETTINGS] =
     ngx_queues_sqs_row("RedrivePolicy", REDRIVE, .flags = 0),
+    ngx_queues_sqs_row("RetryDelaysSeconds", RETRY, .flags = 0),
+    ngx_queues_sqs_row("Paused", PAUSED,
+                       .choices = { ngx_string("false"), ngx_string("true") }),
 
     ngx_queues_sqs_choice("FifoQueue", FIFO, FIFO_ONLY, "false", "true"),
     ngx_queues_sqs_choice("ContentBasedDeduplication", BY_CONTENT, FIFO_ONLY,
@@ -118,38 +122,6 @@ ngx_queues_sqs_find_row(ngx_queues_sqs_t *sqs, ngx_str_t *name)
                         "case-sensitive.", ngx_queues_sqs_excerpt(name));
 
     return NULL;
-}
-
-
-/* the decoded text of a member, or an empty string; no data: not an object */
-
-static ngx_str_t
-ngx_queues_sqs_policy_member(ngx_queues_sqs_t *sqs, ngx_str_t *policy,
-    char *member)
-{
-    ngx_str_t                      key, name;
-    const char                    *error;
-    ngx_queues_base_json_iter_t    it;
-    ngx_queues_base_json_value_t   value;
-
-    if (policy->len > NGX_QUEUES_SQS_POLICY_MAX
-        || ngx_queues_base_json_parse(policy, &value, &error) != NGX_OK
-        || value.type != NGX_QUEUES_BASE_JSON_OBJECT)
-    {
-        return (ngx_str_t) ngx_null_string;
-    }
-
-    name = (ngx_str_t) { ngx_strlen(member), (u_char *) member };
-
-    ngx_queues_base_json_open(&it, &value);
-
-    while (ngx_queues_base_json_next(&it, &key, &value) == NGX_OK) {
-        if (ngx_queues_base_json_equal(&key, &name)) {
-            return ngx_queues_sqs_unescape(sqs, &value.raw);
-        }
-    }
-
-    return (ngx_str_t) ngx_string("");
 }
 
 
@@ -267,6 +239,11 @@ ngx_queues_sqs_read_setting(ngx_queues_sqs_t *sqs,
 
     settings->given |= ngx_queues_sqs_bit(row);
 
+    if (row->kind == NGX_QUEUES_SQS_KIND_RETRY) {
+        return ngx_queues_sqs_read_retry(sqs, &value,
+                                         &settings->queue.settings.retry);
+    }
+
     n = (row->kind == NGX_QUEUES_SQS_KIND_REDRIVE)
         ? ngx_queues_sqs_read_redrive(sqs, &value, &settings->queue.settings)
         : ngx_queues_sqs_parse_value(sqs, row, &value);
@@ -300,6 +277,10 @@ ngx_queues_sqs_read_setting(ngx_queues_sqs_t *sqs,
 
     case NGX_QUEUES_SQS_KIND_BY_CONTENT:
         settings->queue.settings.by_content = n;
+        break;
+
+    case NGX_QUEUES_SQS_KIND_PAUSED:
+        settings->queue.settings.paused = n;
         break;
 
     default:
@@ -449,6 +430,13 @@ ngx_queues_sqs_current_value(ngx_queues_sqs_t *sqs,
 
     case NGX_QUEUES_SQS_KIND_BY_CONTENT:
         return row->choices[queue->settings.by_content != 0];
+
+    case NGX_QUEUES_SQS_KIND_RETRY:
+        return queue->settings.retry;
+
+    case NGX_QUEUES_SQS_KIND_PAUSED:
+        return queue->settings.paused ? row->choices[1]
+                                      : (ngx_str_t) ngx_null_string;
 
     case NGX_QUEUES_SQS_KIND_ARN:
         return ngx_queues_sqs_arn(sqs, &queue->name, buf);

@@ -10,6 +10,8 @@
 #include "ngx_queues_api_sqs.h"
 
 
+#define NGX_QUEUES_SQS_POLICY_MAX  8192
+
 #define NGX_QUEUES_SQS_UNENFORCED_HINT                                        \
     "To store it without effect, add \"unenforced=store\" to queues_sqs_api."
 
@@ -47,6 +49,18 @@ ngx_str_t ngx_queues_sqs_lookup(ngx_queues_store_metadata_t *metadata,
 #define ngx_queues_sqs_add_pair(list, key, value)                             \
     ((ngx_keyval_t *) (list)->elts)[(list)->nelts++] =                        \
         (ngx_keyval_t) { key, value }
+
+/* The decoded text of a member, or an empty string; no data: not an object. */
+ngx_str_t ngx_queues_sqs_policy_member(ngx_queues_sqs_t *sqs, ngx_str_t *policy,
+    char *member);
+
+/* Converts the value of RetryDelaysSeconds to its stored form. */
+ngx_int_t ngx_queues_sqs_read_retry(ngx_queues_sqs_t *sqs, ngx_str_t *value,
+    ngx_str_t *stored);
+
+/* Logs the warning of a queue after a request that may have caused it. */
+void ngx_queues_sqs_log_warning(ngx_queues_sqs_t *sqs,
+    ngx_queues_store_settings_t *changes, ngx_queues_store_queue_t *queue);
 
 /* A queue has one type of encryption, so setting one removes the other. */
 ngx_int_t ngx_queues_sqs_choose_encryption(ngx_queues_sqs_t *sqs,
