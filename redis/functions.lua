@@ -492,7 +492,7 @@ return {
                 name bytes:uint } queues{ name kind visible:int
                 in_flight:int delayed:int oldest:int sent:uint acknowledged:uint
                 expired:uint dead_lettered:uint dropped:uint
-                push_failing:int }]], fallback = true },
+                push_failing:int paused:int }]], fallback = true },
     { name = 'metrics_forget', module = 'maintenance.metrics',
       flags = ALLOW_OOM },
     { name = 'known_note', module = 'maintenance.metrics', flags = ALLOW_OOM,

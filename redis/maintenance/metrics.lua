@@ -43,9 +43,12 @@ local function metrics_row(root, ids, name, now)
     local subscription = id and PushRepair.usable_subscription(root, id)
     local row = { plan.name, plan.fifo and 'fifo' or 'standard' }
 
+    local paused = plan.sub and -1
+                   or match(call('HGET', plan.hot, 'op') or '', '^1') and 1 or 0
+
     return Lib.append(Metrics.append_counts(row, plan, now), subscription
                       and min(1, (Health.push_health(root, subscription)))
-                      or -1)
+                      or -1, paused)
 end
 
 
@@ -86,8 +89,9 @@ end
 -- cursor is empty at the start and at the end; limit is 0 to 50.  empty: the
 -- project has no queue, subscription, topic, snapshot or log.  oldest is in
 -- seconds, or -1 without messages.  push_failing is -1 without a push
--- subscription.  The first page runs a step of usage.lua: bytes and largest are
--- from its last pass (-1: none), and measuring is 1 if maintenance must go on.
+-- subscription, and paused for Pub/Sub.  The first page runs a step of usage.lua:
+-- bytes and largest are from its last pass (-1: none), and measuring is 1 if
+-- maintenance must go on.
 -- Cost: about 10 commands, 25 us, a queue (FIFO up to 45 more while ages of its
 -- groups are set right), whatever it has; two bodies of each stream are read, so
 -- a page ends after 2 MiB.

@@ -44,7 +44,7 @@ fuzz_metrics_queues(ngx_queues_store_scrape_t *metrics)
     elts = fuzz_call.reply->elts;
 
     fuzz_assert(fuzz_call.reply->nelts == 9 + 3 * metrics->largest.nelts
-                                          + 12 * metrics->queues.nelts);
+                                          + 13 * metrics->queues.nelts);
     fuzz_assert(metrics->queue_count == fuzz_unsigned(&elts[1])
                 && metrics->totals.expired == fuzz_unsigned(&elts[2])
                 && metrics->totals.dead_lettered == fuzz_unsigned(&elts[3])
@@ -73,9 +73,10 @@ fuzz_metrics_queues(ngx_queues_store_scrape_t *metrics)
                     && queue->totals.acknowledged == fuzz_unsigned(&elts[7])
                     && queue->totals.expired == fuzz_unsigned(&elts[8])
                     && queue->totals.dead_lettered == fuzz_unsigned(&elts[9])
-                    && queue->totals.dropped == fuzz_unsigned(&elts[10]));
+                    && queue->totals.dropped == fuzz_unsigned(&elts[10])
+                    && queue->paused == elts[12].integer);
 
-        elts += 12;
+        elts += 13;
     }
 }
 

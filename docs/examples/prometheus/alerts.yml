@@ -180,6 +180,7 @@ groups:
         expr: >
           max by (organization, project, queue) (
             queues_queue_oldest_message_age_seconds) > 900
+          unless max by (organization, project, queue) (queues_queue_paused) == 1
         for: 5m
         labels:
           severity: warning
@@ -194,11 +195,40 @@ groups:
           and
           max by (organization, project, queue) (
             deriv(queues_queue_messages{state="visible"}[30m])) > 0
+          unless max by (organization, project, queue) (queues_queue_paused) == 1
         for: 30m
         labels:
           severity: warning
         annotations:
           summary: "{{ $labels.organization }}/{{ $labels.project }} {{ $labels.queue }}: {{ $value | humanize }} messages are waiting and the backlog is growing"
+
+      # Replaces the two rules above while a queue is paused.
+      - alert: QueuesPausedWithBacklog
+        expr: >
+          max by (organization, project, queue) (
+            queues_queue_messages{state="visible"}) > 0
+          and max by (organization, project, queue) (queues_queue_paused) == 1
+        for: 20m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.organization }}/{{ $labels.project }} {{ $labels.queue }}: the queue is paused, and {{ $value | humanize }} messages are waiting"
+          description: "They expire at the end of their retention. Run 'queuectl queues resume QUEUE'."
+
+      # The limit is 120,000, or 20,000 in a FIFO queue. No label gives the kind,
+      # so the second range also matches a standard queue that stays within it.
+      - alert: QueuesInFlightLimit
+        expr: >
+          max by (organization, project, queue) (
+            queues_queue_messages{state="in_flight"}) >= 119000
+          or max by (organization, project, queue) (
+            queues_queue_messages{state="in_flight"}) >= 19800 <= 20010
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.organization }}/{{ $labels.project }} {{ $labels.queue }}: {{ $value | humanize }} messages are in flight, at or near the limit"
+          description: "At the limit, new messages are not delivered. Messages that wait for a retry count too."
 
       - alert: QueuesProjectMemoryHigh
         expr: >

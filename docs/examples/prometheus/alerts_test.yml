@@ -354,6 +354,60 @@ tests:
             exp_annotations:
               summary: "o/p q: 2.5k messages are waiting and the backlog is growing"
 
+  - name: a paused queue with a backlog has one alert
+    interval: 1m
+    input_series:
+      - series: queues_queue_paused{job="queues", instance="a", organization="o", project="p", queue="q"}
+        values: 1x60
+      - series: queues_queue_messages{job="queues", instance="a", organization="o", project="p", queue="q", state="visible"}
+        values: 2000+10x60
+      - series: queues_queue_oldest_message_age_seconds{job="queues", instance="a", organization="o", project="p", queue="q"}
+        values: 0+60x60
+      - series: queues_queue_paused{job="queues", instance="a", organization="o", project="p", queue="empty"}
+        values: 1x60
+      - series: queues_queue_messages{job="queues", instance="a", organization="o", project="p", queue="empty", state="visible"}
+        values: 0x60
+      - series: queues_queue_paused{job="queues", instance="a", organization="o", project="p", queue="active"}
+        values: 0x60
+      - series: queues_queue_messages{job="queues", instance="a", organization="o", project="p", queue="active", state="visible"}
+        values: 5x60
+    alert_rule_test:
+      - alertname: QueuesOldMessages
+        eval_time: 50m
+      - alertname: QueuesBacklogGrows
+        eval_time: 50m
+      - alertname: QueuesPausedWithBacklog
+        eval_time: 15m
+      - alertname: QueuesPausedWithBacklog
+        eval_time: 50m
+        exp_alerts:
+          - exp_labels: { severity: warning, organization: o, project: p, queue: q }
+            exp_annotations:
+              summary: "o/p q: the queue is paused, and 2.5k messages are waiting"
+              description: "They expire at the end of their retention. Run 'queuectl queues resume QUEUE'."
+
+  - name: queues stay at their in-flight limit
+    interval: 1m
+    input_series:
+      - series: queues_queue_messages{job="queues", instance="a", organization="o", project="p", queue="standard", state="in_flight"}
+        values: 120000x30
+      - series: queues_queue_messages{job="queues", instance="a", organization="o", project="p", queue="fifo", state="in_flight"}
+        values: 20000x30
+      - series: queues_queue_messages{job="queues", instance="a", organization="o", project="p", queue="busy", state="in_flight"}
+        values: 10000+1000x30
+    alert_rule_test:
+      - alertname: QueuesInFlightLimit
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, organization: o, project: p, queue: standard }
+            exp_annotations:
+              summary: "o/p standard: 120k messages are in flight, at or near the limit"
+              description: "At the limit, new messages are not delivered. Messages that wait for a retry count too."
+          - exp_labels: { severity: warning, organization: o, project: p, queue: fifo }
+            exp_annotations:
+              summary: "o/p fifo: 20k messages are in flight, at or near the limit"
+              description: "At the limit, new messages are not delivered. Messages that wait for a retry count too."
+
   - name: messages are lost to their consumers
     interval: 1m
     input_series:

@@ -182,5 +182,8 @@ const ngx_queues_api_family_t
     [NGX_QUEUES_API_QUEUE_PUSH_FAILING] =
         { ngx_string("queues_queue_push_failing"), ngx_string("gauge"),
           ngx_string("1 if the queue's last push delivery failed, or no node "
-                     "delivers its subscription.") }
+                     "delivers its subscription.") },
+    [NGX_QUEUES_API_QUEUE_PAUSED] =
+        { ngx_string("queues_queue_paused"), ngx_string("gauge"),
+          ngx_string("1 if the queue is paused and delivers no messages.") }
 };

@@ -81,4 +81,9 @@ ngx_queues_api_metrics_queue(ngx_queues_api_samples_t *samples,
         ngx_queues_api_sample(&samples[NGX_QUEUES_API_QUEUE_PUSH_FAILING], NULL,
                               labels, 3, queue->push_failing);
     }
+
+    if (queue->paused >= 0) {
+        ngx_queues_api_sample(&samples[NGX_QUEUES_API_QUEUE_PAUSED], NULL,
+                              labels, 3, queue->paused);
+    }
 }
