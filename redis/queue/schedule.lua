@@ -25,6 +25,7 @@ local ceil, floor, max, min = math.ceil, math.floor, math.max, math.min
 
 local DUE_TIME = '@'
 local MARGIN = 60           -- seconds that remain for delivery
+local MAX_RETENTION = 1209600   -- seconds
 local SHORT_DELAY = 900     -- seconds
 local SAMPLE = 50           -- received messages read from each end of an index
 
@@ -65,13 +66,21 @@ end
 function Schedule.check_delay(queue, delay)
     local lead = lead_of(Schedule.due_time(delay))
 
-    return lead > 0 and (lead + MARGIN) * 1000 > queue.ret
-           and Report.err('LIMIT', format('%s. A scheduled message must be due '
-               .. 'at least %d seconds before it expires, so it needs a '
-               .. "retentionSeconds of %.0f, but the queue's is %d.",
-               format(tonumber(delay) and 'The delay is %.0f seconds'
-                      or 'deliverAt is %.0f seconds from now', lead),
-               MARGIN, lead + MARGIN, queue.ret / 1000))
+    if lead <= 0 or (lead + MARGIN) * 1000 <= queue.ret then
+        return false
+    end
+
+    local cause = format(tonumber(delay) and 'The delay is %.0f seconds'
+                         or 'deliverAt is %.0f seconds from now', lead)
+    local rule = lead + MARGIN > MAX_RETENTION
+        and format('and the maximum retention is 14 days (%d seconds). Schedule '
+                   .. 'it at most %d seconds ahead', MAX_RETENTION,
+                   MAX_RETENTION - MARGIN)
+        or format("so it needs a retentionSeconds of %d, but the queue's is %d",
+                  lead + MARGIN, queue.ret / 1000)
+
+    return Report.err('LIMIT', format('%s. A scheduled message must be due at '
+        .. 'least %d seconds before it expires, %s.', cause, MARGIN, rule))
 end
 
 

@@ -22,12 +22,14 @@ my $server = NgxQueues::Server->new(redis => $redis, http => sprintf($declared, 
 location = /later { queues_enqueue o/p/inbox delay=3h; }
 location = /in { queues_enqueue o/p/inbox delay=$arg_delay; }
 location = /never { queues_enqueue o/p/brief delay=5d; }
+location = /distant { queues_enqueue o/p/brief delay=14d; }
 location = /sqs { queues_sqs_api o/p; queues_auth off; }
 location = /metrics { queues_metrics; queues_auth off; }
 SERVER
 my $client = $server->client;
 my $queues = '/v1/organizations/o/projects/p/queues';
 my $DAY = 86400;
+my $MAXIMUM = qr/(?!.*needs a).*maximum retention is 14 days.* 1209540 seconds ahead/;
 
 sub advance { return $redis->advance(shift) }
 sub from_now { return strftime('%FT%TZ', gmtime($redis->clock->now + shift)) }
@@ -76,7 +78,15 @@ subtest 'rejected sends' => sub {
     like(send_one($queue, delaySeconds => 3541),
          qr/^400 delaySeconds .*3541 seconds.*retentionSeconds of 3601.*3600/, 'the margin');
     like(send_one($queue, deliverAt => $_), qr/^400 deliverAt .*retentionSeconds/, $_)
-        for from_now(3599), '9999-12-31T23:59:59Z';
+        for from_now(3599), from_now(13 * $DAY);
+    like(send_one($queue, delaySeconds => 1_209_540),
+         qr/needs a retentionSeconds of 1209600,/, 'the longest retention is advised');
+    like(send_one($queue, @$_), qr/^400 $_->[0] $MAXIMUM/, "no retention fits @$_")
+        for [deliverAt => from_now(30 * $DAY)], [deliverAt => '9999-12-31T23:59:59Z'],
+            [delaySeconds => 1_209_541];
+    like(outcome($queue->post('/messages/import',
+                              { messages => [{ body => 'a', deliverAt => from_now(30 * $DAY) }] })),
+         qr/^400 .*$MAXIMUM/, 'nor in an import');
     like(outcome($queue->post('/messages', { messages => [{ body => 'a' },
              { body => 'b', deliverAt => from_now(1000) }, { body => 'c', delaySeconds => 4000 }] })),
          qr/^400 messages\[2\]\.delaySeconds /, 'in a batch');
@@ -244,6 +254,10 @@ subtest 'queues_enqueue and queues_queue' => sub {
     like(outcome($client->post('/in?delay=2d', 'a')), qr/^400 .*retentionSeconds/, 'too late');
     is($client->post('/never', 'a')->{status}, 503, "a constant is not the sender's fault");
     like($server->error_log, qr/too short for "delay="/, 'and is logged');
+    like(outcome($client->post("/in?delay=$_", 'a')), qr/^400 $MAXIMUM/, "too distant: $_")
+        for '14d', from_now(30 * $DAY);
+    $client->post('/distant', 'a');
+    like($server->error_log, qr/too long for the maximum retention, 14 days/, 'so is a constant');
 
     $server->configure(http => sprintf($declared, '86430'));
     $server->reload;
@@ -275,6 +289,6 @@ subtest 'queuectl' => sub {
 };
 
 $server->finish(allow => [qr/too short for "delay="/, qr/scheduled messages need/, qr/clock/,
-                          qr/is full/, qr/dead-lettering/]);
+                          qr/is full/, qr/dead-lettering/, qr/maximum retention/]);
 
 done_testing;

@@ -390,8 +390,14 @@ ngx_queues_api_enqueue_mismatch(ngx_queues_api_enqueuing_t *ctx,
 
         /* a delay from variables is the sender's, who gets 400 */
 
-        return (ctx->conf->delay->lengths && !ctx->detached)
-               ? NULL : "its retention is too short for \"delay=\"";
+        if (ctx->conf->delay->lengths && !ctx->detached) {
+            return NULL;
+        }
+
+        return ngx_queues_api_retention_needed(&ctx->message.delay)
+               > NGX_QUEUES_STORE_RETENTION_MAX
+               ? "\"delay=\" is too long for the maximum retention, 14 days"
+               : "its retention is too short for \"delay=\"";
 
     case NGX_QUEUES_STORE_IS_FIFO:
         return "it is a FIFO queue; add \"group_id=\"";

@@ -398,7 +398,8 @@ ngx_queues_api_enqueue_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
                    "\"queues_queue\"";
 
         } else if (ngx_queues_api_enqueue_too_late(enqueue)) {
-            rule = "\"delay=\" is too long for the queue's \"retention=\"";
+            rule = "\"delay=\" is too long for the queue's \"retention=\", "
+                   "whose maximum is 14 days";
 
         } else if (enqueue->qlcf->auth && !enqueue->qlcf->keyless
                    && ngx_queues_names_have(&enqueue->headers, &authorization))
