@@ -128,12 +128,18 @@ end
 
 
 -- Completes a record from the copies or else the defaults, and returns it.  An
--- older node that rebuilds a settings hash omits the settings it does not know.
-function Settings.complete(record, state_key)
+-- older node that rebuilds a settings hash omits the settings it does not know,
+-- so they are written back to settings_key, if that is given.
+function Settings.complete(record, state_key, settings_key)
     for _, setting in ipairs(LIST) do
-        record[setting.name] = record[setting.name]
-                               or read_copy(state_key, setting)
-                               or setting.default or false
+        local name = setting.name
+        local copy = not record[name] and read_copy(state_key, setting)
+
+        if copy and settings_key then
+            try('HSET', settings_key, name, copy)
+        end
+
+        record[name] = record[name] or copy or setting.default or false
     end
 
     return record
@@ -142,7 +148,9 @@ end
 
 -- The record also has v, the format version: false if there is no hash.
 function Settings.read(key, state_key)
-    return Settings.complete(Lib.read_record(key, FIELDS), state_key)
+    local record = Lib.read_record(key, FIELDS)
+
+    return Settings.complete(record, state_key, record.v == Lib.SCHEMA and key)
 end
 
 

@@ -132,4 +132,8 @@ f('queue_count', "q$queue");
 is_deeply(f('queue_get', "q$queue"), $before,
           'copies complete a hash that an older node has rebuilt');
 
+$r->call('DEL', key('h', $queue));
+f('queue_count', "q$queue");
+is_deeply(f('queue_get', "q$queue"), $before, 'which then restores the state hash');
+
 done_testing;
