@@ -73,3 +73,12 @@ ngx_queues_api_blame(ngx_queues_api_t *api, ngx_queues_store_result_t *result,
 
     ngx_queues_api_store_error(api, result);
 }
+
+
+ngx_int_t
+ngx_queues_api_no_fields(ngx_queues_api_t *api)
+{
+    static const ngx_queues_api_field_t  none[] = { ngx_queues_api_null_field };
+
+    return ngx_queues_api_read_body(api, &ngx_queues_api_strict, 1, none, NULL);
+}

@@ -217,30 +217,20 @@ ngx_queues_api_update(ngx_queues_api_t *api)
 
 
 static void
-ngx_queues_api_set_paused(ngx_queues_api_t *api, int64_t paused)
+ngx_queues_api_set_paused(ngx_queues_api_t *api)
 {
     ngx_queues_store_update_t  args = { .ref = api->ref };
 
+    if (ngx_queues_api_no_fields(api) != NGX_OK) {
+        return;
+    }
+
     ngx_queues_store_settings_init(&args.settings);
-    args.settings.paused = paused;
+    args.settings.paused = (api->route->data != NULL);
 
     ngx_queues_api_await(api, ngx_queues_api_update_done,
         ngx_queues_store_queue_update(&api->root, &args,
                                       ngx_queues_api_queue_done, api));
-}
-
-
-static void
-ngx_queues_api_pause_queue(ngx_queues_api_t *api)
-{
-    ngx_queues_api_set_paused(api, 1);
-}
-
-
-static void
-ngx_queues_api_resume_queue(ngx_queues_api_t *api)
-{
-    ngx_queues_api_set_paused(api, 0);
 }
 
 
@@ -332,14 +322,18 @@ const ngx_queues_api_route_t  ngx_queues_api_queues_routes[] = {
       ngx_string("PauseQueue"),
       NGX_QUEUES_CONF_CONTROL,
       ngx_string("queues.pause"),
-      .start = ngx_queues_api_pause_queue },
+      NGX_QUEUES_API_BODY,
+      NGX_QUEUES_API_SMALL_BODY,
+      .start = ngx_queues_api_set_paused, .data = "paused" },
 
     { NGX_HTTP_POST,
       ngx_string(NGX_QUEUES_API_QUEUE "/{queue}/resume"),
       ngx_string("ResumeQueue"),
       NGX_QUEUES_CONF_CONTROL,
       ngx_string("queues.pause"),
-      .start = ngx_queues_api_resume_queue },
+      NGX_QUEUES_API_BODY,
+      NGX_QUEUES_API_SMALL_BODY,
+      .start = ngx_queues_api_set_paused },
 
     { NGX_HTTP_POST,
       ngx_string(NGX_QUEUES_API_QUEUE "/{queue}/redrive"),

@@ -84,6 +84,9 @@ ngx_int_t ngx_queues_api_read_queue(ngx_queues_api_input_t *in, ngx_str_t *text,
 /* The field type of an array: its items are read into the field's member. */
 ngx_int_t ngx_queues_api_read_array(ngx_queues_api_input_t *in, void *member);
 
+/* Accepts only an empty body or "{}".  NGX_ERROR after it has responded. */
+ngx_int_t ngx_queues_api_no_fields(ngx_queues_api_t *api);
+
 /* For errors that are found after the body was read.  Returns NGX_ERROR. */
 ngx_int_t ngx_queues_api_invalid_field(ngx_queues_api_t *api, const char *field,
     const char *rule);

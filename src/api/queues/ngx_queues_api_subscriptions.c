@@ -183,15 +183,6 @@ ngx_queues_api_subscription_note(ngx_queues_api_t *api,
 }
 
 
-static ngx_int_t
-ngx_queues_api_subscription_no_fields(ngx_queues_api_t *api)
-{
-    static const ngx_queues_api_field_t  none[] = { ngx_queues_api_null_field };
-
-    return ngx_queues_api_read_body(api, &ngx_queues_api_strict, 1, none, NULL);
-}
-
-
 /* of all calls that answer with the subscription as it is now */
 
 static void
@@ -263,7 +254,7 @@ ngx_queues_api_subscription_set_paused(ngx_queues_api_t *api)
         .ref = api->sub, .paused = (api->route->data != NULL)
     };
 
-    if (ngx_queues_api_subscription_no_fields(api) != NGX_OK) {
+    if (ngx_queues_api_no_fields(api) != NGX_OK) {
         return;
     }
 
@@ -391,7 +382,7 @@ ngx_queues_api_rotate_write(ngx_queues_api_t *api,
 static void
 ngx_queues_api_rotate(ngx_queues_api_t *api)
 {
-    if (ngx_queues_api_subscription_no_fields(api) == NGX_OK) {
+    if (ngx_queues_api_no_fields(api) == NGX_OK) {
         ngx_queues_api_invoke(api, ngx_queues_store_subscription_get, &api->sub,
                               ngx_queues_api_rotate_write);
     }

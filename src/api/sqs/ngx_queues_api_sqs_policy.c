@@ -5,6 +5,7 @@
  */
 
 #include "ngx_queues_api_sqs_settings.h"
+#include "ngx_queues_api_sqs_message.h"
 
 
 #define NGX_QUEUES_SQS_LABEL_MAX  80
