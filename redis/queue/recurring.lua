@@ -140,10 +140,17 @@ local function send_fifo(queue, args)
         return nil, problem
     end
 
-    local words, rejection = FifoSend.append(queue, { {
-        group = args.group, body = args.body, attributes = args.attributes,
-        delay = queue.delay * 1000
-    } }, Admission.check_fifo)
+    local message = { group = args.group, body = args.body,
+                      attributes = args.attributes, delay = queue.delay * 1000 }
+
+    -- Admission measures the deduplication key, which a run does not have.
+    local function admit(_, state)
+        return Admission.check_fifo(queue, state, {
+            setmetatable({ key = '' }, { __index = message })
+        })
+    end
+
+    local words, rejection = FifoSend.append(queue, { message }, admit)
 
     if not words then
         return nil, rejection

@@ -9,7 +9,7 @@ use Test::More;
 
 use NgxQueues::Clock;
 use NgxQueues::Endpoint;
-use NgxQueues::Enqueue qw/project queue/;
+use NgxQueues::Enqueue qw/project queue schedule_states/;
 use NgxQueues::Server;
 use NgxQueues::Sqs;
 use NgxQueues::Wait;
@@ -45,16 +45,12 @@ location /sqs { queues_sqs_api acme/shop; }
 END
 
 my $client = $server->client;
-my $redis = $server->redis;
 my %attributes = (kind => 'a:b', 'ezgh.schedule' => 'report',
                   'ezgh.scheduledFor' => $run);
 
 like($client->get('/time')->{body}, qr/\+05:45\z/, "nginx keeps its own time zone");
 
-wait_for {
-    2 == grep { /^c:/ } map { @{ $redis->command('HKEYS', $_) } }
-        @{ $redis->command('KEYS', 'ngxq:{acme/shop}:q:*') };
-};
+wait_for { schedule_states($server->redis) == 2 };
 
 is(queue($client, 'jobs')->{schedules}[0]{nextRunAt}, $run,
    'a skipped time runs right after the change');

@@ -12,7 +12,7 @@ use POSIX 'strftime';
 use Test::More;
 
 use NgxQueues::Clock;
-use NgxQueues::Enqueue qw/project queue/;
+use NgxQueues::Enqueue qw/project queue schedule_states/;
 use NgxQueues::Metrics;
 use NgxQueues::Server;
 use NgxQueues::Wait;
@@ -29,7 +29,7 @@ my %options = (workers => 2, http => $queues . $tick,
                server => 'location = /metrics { queues_metrics; }');
 my $first = NgxQueues::Server->new(%options, redis => { clock => $clock, aof => 1 });
 my @nodes = ($first, map { NgxQueues::Server->new(%options, node_of => $first) } 1, 2);
-my $redis = $first->redis;
+my @primaries = $first->redis->primaries;
 
 sub client { return $first->client }
 sub rfc3339 { return strftime('%Y-%m-%dT%H:%M:%SZ', gmtime $_[0]) }
@@ -68,10 +68,7 @@ sub counted {
     } @nodes;
 }
 
-sub states {
-    return grep { /^c:/ } map { @{ $redis->command('HKEYS', $_) } }
-        @{ $redis->command('KEYS', 'ngxq:{acme/shop}:q:*') };
-}
+sub states { return schedule_states($first->redis) }
 
 sub declare {
     my ($directives) = @_;
@@ -101,7 +98,7 @@ subtest 'each run is sent once' => sub {
 
     for my $event (sub { }, sub { $_->reload(drained => 20) for @nodes },
                    sub { $_->kill_worker for (@nodes) x 2 },
-                   sub { $_->restart for $redis->primaries }, sub { })
+                   sub { $_->restart for @primaries }, sub { })
     {
         $event->();
         push @expected, rfc3339(advance(1));
@@ -123,9 +120,9 @@ subtest 'each run is sent once' => sub {
 
 subtest 'after downtime, only the latest run is sent' => sub {
     purge();
-    $_->shutdown for $redis->primaries;
+    $_->shutdown for @primaries;
     advance(100);
-    $_->start for $redis->primaries;
+    $_->start for @primaries;
     sent();
     queue(client(), 'jobs');
 

@@ -9,7 +9,7 @@ use Exporter 'import';
 
 use NgxQueues::Wait;
 
-our @EXPORT_OK = qw/project app_target queue subscription/;
+our @EXPORT_OK = qw/project app_target queue subscription schedule_states/;
 
 sub project { return '/v1/organizations/acme/projects/shop' }
 
@@ -39,6 +39,21 @@ sub subscription {
         $client->get(project . "/subscriptions?queue=$name")
             ->{json}{subscriptions}[0];
     };
+}
+
+# The number of schedules that have a state in Redis. A new one has started then.
+
+sub schedule_states {
+    my ($redis) = @_;
+
+    my $count = 0;
+
+    for my $primary ($redis->primaries) {
+        $count += grep { /^c:/ } @{ $primary->command('HKEYS', $_) }
+            for @{ $primary->command('KEYS', 'ngxq:{acme/shop}:q:*') };
+    }
+
+    return $count;
 }
 
 1;

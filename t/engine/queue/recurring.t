@@ -1,0 +1,202 @@
+#!/usr/bin/perl
+
+# redis/queue/recurring.lua: which offer of a run is accepted, overlap=skip, the
+# limits of a send, and the state of removed schedules.
+
+use strict;
+use warnings;
+
+use FindBin;
+use Test::More;
+
+use lib "$FindBin::Bin/../../lib";
+use NgxQueues::Functions;
+
+NgxQueues::Functions::start();
+
+my $is_fifo;
+
+sub queue {
+    my (%settings) = @_;
+
+    return create('q' . serial(), kind => $is_fifo ? 'fifo' : 'standard', %settings);
+}
+
+sub check {
+    my ($queue, %args) = @_;
+
+    return named('recurring_check', "q$queue", $args{name} // 'tick',
+                 $args{timing} // 1, $args{after} // 0)->{through};
+}
+
+sub scheduled_queue {
+    my $queue = queue(@_);
+
+    check($queue);
+
+    return $queue;
+}
+
+# Returns the outcome, or the error's code.
+
+sub offer {
+    my ($queue, %given) = @_;
+
+    my %args = (name => 'tick', timing => 1, after => 1, run => now_s(),
+                next_run => now_s() + 1, skip => 0, length => 1,
+                group => $is_fifo ? 'g' : '', %given);
+    my $reply = f('recurring_send', "q$queue",
+                  @args{qw/name timing after run next_run skip length group/}, 'x', '');
+
+    return ref $reply eq 'ARRAY' ? ('not due', 'sent', 'skipped')[ $reply->[0] ]
+                                 : (split ' ', $reply)[1];
+}
+
+sub next_run {
+    advance(1);
+
+    return offer(@_);
+}
+
+# Returns the arguments of an ack.
+
+sub receive {
+    my ($queue, $count) = @_;
+
+    my ($head, @messages) = ($is_fifo ? \&take_fifo : \&take)->($queue, $count // 1, 30);
+
+    return map { ($queue, $head->[1], $is_fifo ? $_->{id} : $_->[0], token()) } @messages;
+}
+
+sub both {
+    my ($name, $test) = @_;
+
+    for my $kind (qw/FIFO standard/) {
+        $is_fifo = $kind eq 'FIFO';
+        subtest "$kind: $name" => $test;
+    }
+
+    return;
+}
+
+both 'one offer is accepted' => sub {
+    my $queue = scheduled_queue(cbd => 1, $is_fifo ? () : (dd => 300));
+    my $start = now_s();
+
+    is(offer($queue), 'not due', 'none at the start');
+    is(offer($queue, run => $start + 1, next_run => $start + 2), 'not due', 'none early');
+    is(join(', ', next_run($queue), offer($queue)), 'sent, not due', 'the first');
+    advance(10);
+    is(offer($queue, run => $start + 2, next_run => $start + 3), 'not due',
+       'none that a later run has replaced');
+    is(offer($queue), 'sent', 'the latest');
+    is(offer($queue, run => $start + 2), 'not due', 'and then no earlier one');
+    is(counts($queue), '2 0 0', 'equal bodies are not deduplicated');
+};
+
+both 'overlap=skip' => sub {
+    my $dead = queue();
+    my $queue = scheduled_queue(dlq => $dead, mrc => 2, delay => 5, ret => 600, rp => 20);
+    my $expect = sub { is(next_run($queue, skip => 1), $_[0], $_[1]) };
+
+    $expect->(sent => 'the first run');
+    $expect->(skipped => 'delayed');
+    advance(5);
+    $expect->(skipped => 'visible');
+    receive($queue);
+    $expect->(skipped => 'in flight');
+    advance(30);
+    is(counts($queue), '0 1 0', 'the retry policy holds it');
+    $expect->(skipped => 'waiting for a retry');
+    is(named('recurring_get', "q$queue", 'tick')->{schedules}[0]{last_run},
+       now_s() - 39, 'a skipped run is not the last run');
+
+    advance(30);
+    receive($queue);
+    advance(30);
+    tend();
+    is(counts($dead), '1 0 0', 'the message is dead-lettered');
+    $expect->(sent => 'after that');
+
+    advance(5);
+    ack(receive($queue));
+    $expect->(sent => 'after an ack');
+    f('queue_purge', "q$queue");
+    $expect->(sent => 'after a purge');
+    advance(598);
+    $expect->(skipped => 'just before it expires');
+    $expect->(sent => 'expired, but still stored');
+};
+
+both 'overlap=skip among other messages' => sub {
+    my $queue = scheduled_queue();
+
+    is(join(' ', next_run($queue), offer($queue, name => 'other', skip => 1)),
+       'sent sent', 'another schedule does not count');
+
+    my @receipts = receive($queue, 2);
+
+    is(next_run($queue, skip => 1), 'skipped', 'in a batch');
+    ack(@receipts[0 .. 3]);
+    is(offer($queue, name => 'other', skip => 1) . ' ' . next_run($queue, skip => 1),
+       'skipped sent', 'an ack frees only its own schedule');
+};
+
+both 'the limits of a send' => sub {
+    my $queue = scheduled_queue(mx => 1, max => 1024);
+
+    is(next_run($queue, length => 1025), 'TOOBIG', 'the message size');
+    is(offer($queue, group => $is_fifo ? '' : 'g'), $is_fifo ? 'ISFIFO' : 'NOTFIFO',
+       'the kind');
+
+    {
+        local $NgxQueues::Functions::limit = 1;
+
+        is(offer($queue), 'PROJECTLIMIT', "the project's memory");
+    }
+
+    is(offer($queue), 'sent', 'a rejected run stays due');
+    is(next_run($queue), 'QUEUEFULL', 'the backlog');
+    is(next_run(scheduled_queue(delay => 60, ret => 60)), 'LIMIT', 'the delay');
+};
+
+subtest 'a new timing starts with its next run' => sub {
+    my $queue = scheduled_queue();
+    my $start = now_s();
+
+    advance(3600);
+    is(check($queue), $start, 'a restart keeps the missed runs');
+    is(check($queue, timing => 2, after => $start), $start, 'so does a running worker');
+    is(check($queue, timing => 2), now_s(), 'a change drops them');
+    is(next_run($queue, timing => 1), 'sent', 'a node with the old timing still sends');
+};
+
+subtest 'lost state' => sub {
+    my $queue = queue();
+
+    is(offer($queue), 'not due', 'a run from before the queue was created');
+    is(next_run($queue), 'sent', 'the next one');
+    $r->call('DEL', key('q', $queue));
+    is(check($queue, after => now_s()), now_s(), 'a worker restores it');
+};
+
+subtest 'removed schedules' => sub {
+    my $queue = scheduled_queue();
+    my $start = now_s();
+
+    for my $number (1 .. 250) {
+        advance(10);
+        check($queue, name => "old$number");
+        check($queue, after => $start);
+    }
+
+    my %states = map { $_ => 1 } grep { /^c:/ } @{ $r->call('HKEYS', key('q', $queue)) };
+
+    is(scalar keys %states, 200, 'their number is limited');
+    is(join(' ', grep { $states{"c:$_"} } qw/old51 old52/), 'old52', 'the oldest go first');
+    is(check($queue), $start, 'a declared one stays');
+};
+
+sound('the data is consistent');
+
+done_testing;
