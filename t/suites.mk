@@ -30,7 +30,8 @@ SLOW_TESTS := $(call tests,soak/* redis/registry queues/maintenance \
     engine/log/pop engine/log/list engine/pubsub/seek pubsub/memory \
     enqueue/outage docs/run_topologies redis/slow_link push/unserved \
     redis/fencing* redis/cluster_fencing redis/replicas_all \
-    cli/triage pubsub/push_rejected push/breaker enqueue/declared_failures \
+    cli/triage cli/retries \
+    pubsub/push_rejected push/breaker enqueue/declared_failures \
     redis/loss_history redis/background_errors)
 
 QUICK_TESTS := $(filter-out $(TOOL_TESTS) $(SLOW_TESTS),$(ALL_TESTS))

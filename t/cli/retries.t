@@ -13,8 +13,12 @@ use NgxQueues::Messages qw/peek_all send_all/;
 use NgxQueues::Process 'gone';
 use NgxQueues::Queue;
 use NgxQueues::Server;
+use NgxQueues::Wait;
 
-my $server = NgxQueues::Server->new;
+my $server = NgxQueues::Server->new(http => <<'END');
+queues_queue o/p/reports;
+queues_schedule leap o/p/reports "cron=0 9 29 feb *";
+END
 my $cli = NgxQueues::Cli->new(server => $server);
 my ($declined, $timeout) = ('worker: card * declined', 'worker: gateway timeout');
 
@@ -63,6 +67,10 @@ subtest 'retry policy' => sub {
     like(outcome(qw/queues update jobs --retry/, $_), qr/^2 .*--retry takes delays/, "--retry $_")
         for '', '0', '5s,', 'soon';
 };
+
+wait_for(sub { $cli->run(qw/queues get reports/)->{status} == 0 }, 60);
+like($cli->ok(qw/queues get reports/)->{out},
+     qr/^Schedule +leap: next run \d{4}-02-29T09:00:00Z, last run -$/m, 'a schedule');
 
 subtest 'pause' => sub {
     $cli->ok(qw/send jobs x/);
@@ -140,6 +148,9 @@ for my $kind (qw/standard fifo/) {
             is($cli->ok({ stdin => $export }, @$command, $copy->name)->{err} . $copy->counts,
                "queuectl: 5 messages sent, 0 lines rejected\n5 0 0", "@$command reads an export");
         }
+
+        is(new_queue(kind => $kind)->post('/messages/import', { messages => [
+               peek_all($queue, 'state=inFlight')] })->{status}, 201, 'the API imports them too');
 
         like(outcome(qw/messages retry/, $name, @$_), qr/^1 .*queuectl messages run-now $name/s,
              'retry points to run-now') for [$ids[0]], ['--reason', $timeout];

@@ -270,7 +270,7 @@ queuectl_load_stored(queuectl_t *q, queuectl_load_t *l, size_t n,
                        "deduplication window", l->lines[0], l->lines[n - 1]);
     }
 
-    l->sent += n;
+    l->sent += (long long) n;
     l->next = l->lines[n - 1] + 1;
     queuectl_load_drop(l, 0, n);
 
