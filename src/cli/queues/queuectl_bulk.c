@@ -236,6 +236,7 @@ queuectl_exit_e
 queuectl_bulk_run_now(queuectl_t *q)
 {
     const char       *state = queuectl_text(q, "state");
+    queuectl_exit_e   rc;
     queuectl_bulk_t   bulk = { .path = "/messages/run-now", .verb = "due" };
 
     bulk.matches.state = "waiting";
@@ -247,8 +248,13 @@ queuectl_bulk_run_now(queuectl_t *q)
     }
 
     queuectl_buf_text(&bulk.fields, "{");
+    rc = queuectl_scan_matches(q, &bulk.matches);
 
-    return queuectl_bulk_run(q, &bulk, queuectl_scan_matches(q, &bulk.matches));
+    /* a FIFO queue reads all messages between a request's first and last id */
+
+    queuectl_matches_sort_by_id(&bulk.matches);
+
+    return queuectl_bulk_run(q, &bulk, rc);
 }
 
 

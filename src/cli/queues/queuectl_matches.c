@@ -128,6 +128,16 @@ queuectl_matches_sort(queuectl_matches_t *matches)
 
 
 void
+queuectl_matches_sort_by_id(queuectl_matches_t *matches)
+{
+    if (matches->n) {
+        qsort(matches->items, matches->n, sizeof(queuectl_match_t),
+              queuectl_matches_by_id);
+    }
+}
+
+
+void
 queuectl_matches_free(queuectl_matches_t *matches)
 {
     while (matches->n) {

@@ -84,6 +84,7 @@ queuectl_exit_e queuectl_matches_add(queuectl_matches_t *matches,
 
 /* in scan order or newest first, without the repeats that a busy queue lists */
 void queuectl_matches_sort(queuectl_matches_t *matches);
+void queuectl_matches_sort_by_id(queuectl_matches_t *matches);
 
 void queuectl_matches_free(queuectl_matches_t *matches);
 
