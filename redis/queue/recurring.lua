@@ -157,9 +157,9 @@ local function send_fifo(queue, args)
     end
 
     local id, sequence = match(words[1], '^(.*):(%d+)$')
+    local group = Fifo.read_group(queue, args.group)
 
-    return concat({ queue.gen, id, Fifo.field(Fifo.read_group(queue, args.group),
-                                              tonumber(sequence)) }, ',')
+    return concat({ queue.gen, id, Fifo.field(group, tonumber(sequence)) }, ',')
 end
 
 
@@ -168,19 +168,21 @@ end
 -- The reply has Redis's time (ms), and through before and after the call.
 -- Errors: NOQUEUE.
 -- Cost: O(1); for a new schedule, O(fields of the settings hash).
-Recurring.recurring_check = Queue.with_settings(function(_, args, queue, settings)
+Recurring.recurring_check = Queue.with_settings(function(_, args, queue,
+                                                         settings)
     local state = open(queue, settings, args)
 
     return { NOT_DUE, Context.now(), state.through, state.through }
 end)
 
 
--- recurring_send: recurring_check, which also sends a run without deduplication.
+-- recurring_send: as recurring_check, and sends a run without deduplication.
 -- The run must be later than through, and now must be in [run, next_run).
 -- group is empty for a standard queue.  length is that of the decoded body.
 -- Errors: those of send or send_fifo; the run then stays due.
 -- Cost: that of a send.
-Recurring.recurring_send = Queue.with_settings(function(_, args, queue, settings)
+Recurring.recurring_send = Queue.with_settings(function(_, args, queue,
+                                                        settings)
     local state, now = open(queue, settings, args)
     local previous, outcome = state.through, SKIPPED
 

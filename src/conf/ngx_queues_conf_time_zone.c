@@ -93,7 +93,8 @@ ngx_queues_conf_time_zone(ngx_conf_t *cf, ngx_str_t *name)
     {
         (void) ngx_queues_conf_invalid(cf, "unknown \"time_zone=%V\": cannot "
                                   "load it from \"%s\"; correct the name, or "
-                                  "install the package tzdata", name, directory);
+                                  "install the package tzdata", name,
+                                  directory);
         return NULL;
     }
 

@@ -22,12 +22,20 @@ my $clock = NgxQueues::Clock->new(stopped_at => $now);
 
 $clock->advance(0.95);
 
-my $queues = 'queues_queue acme/shop/jobs content_deduplication=on '
-             . 'deduplication_window=1h; queues_queue acme/shop/jobs.fifo;';
+my $queues = <<'END';
+queues_redis_timeout 30s;
+queues_queue acme/shop/jobs content_deduplication=on deduplication_window=1h;
+queues_queue acme/shop/jobs.fifo;
+END
 my $tick = 'queues_schedule tick acme/shop/jobs every=1s;';
 my %options = (workers => 2, http => $queues . $tick,
                server => 'location = /metrics { queues_metrics; }');
-my $first = NgxQueues::Server->new(%options, redis => { clock => $clock, aof => 1 });
+
+# It serves the test's requests. With one worker, a success shows that it has
+# reconnected.
+
+my $first = NgxQueues::Server->new(%options, workers => 1,
+                                   redis => { clock => $clock, aof => 1 });
 my @nodes = ($first, map { NgxQueues::Server->new(%options, node_of => $first) } 1, 2);
 my @primaries = $first->redis->primaries;
 

@@ -16,9 +16,9 @@
 
 /* what the search knows of an expression; the parser does not fill it */
 typedef struct {
-    char  text[256];
-    char  has[5][60];
-    int   is_star[5];
+    char    text[256];
+    u_char  has[5][60];
+    int     is_star[5];
 } expression_t;
 
 
@@ -173,7 +173,8 @@ test_ranges(void)
     ngx_queues_base_cron_t  cron = { .every = 300 };
 
     unit_ok(ngx_queues_base_cron_next(&cron, 599) == 600
-            && ngx_queues_base_cron_next(&cron, 600) == 900, "an interval", NULL);
+            && ngx_queues_base_cron_next(&cron, 600) == 900,
+            "an interval", NULL);
     unit_ok(ngx_queues_base_cron_latest(&cron, 300, 1200) == 1200
             && ngx_queues_base_cron_latest(&cron, 300, 599) == 0
             && ngx_queues_base_cron_latest(&cron, 900, 600) == 0,
@@ -213,7 +214,7 @@ random_field(expression_t *e, int field, int near)
 
     if (items == 0) {
         memset(e->has[field], 1, sizeof(e->has[field]));
-        strcpy(p, "* ");
+        memcpy(p, "* ", sizeof("* "));
     }
 
     for (first = near; items; items--) {

@@ -12,7 +12,7 @@
 /* ms */
 #define NGX_QUEUES_API_RUNNER_SHORTEST  10
 #define NGX_QUEUES_API_RUNNER_RETRY     100
-#define NGX_QUEUES_API_RUNNER_LONGEST   10000    /* notices steps of the clock */
+#define NGX_QUEUES_API_RUNNER_LONGEST   10000    /* to notice clock steps */
 
 /* seconds by which Redis's clock may go back without a warning */
 #define NGX_QUEUES_API_RUNNER_STEP_MAX  60
@@ -260,7 +260,8 @@ ngx_queues_api_runner_report(ngx_queues_api_runner_t *runner,
     }
 
     ngx_queues_stat_add(runs[NGX_QUEUES_STAT_RUN_SENT], 1);
-    ngx_queues_stat_add(messages[NGX_QUEUES_STAT_SENT][NGX_QUEUES_STAT_QUEUES], 1);
+    ngx_queues_stat_add(messages[NGX_QUEUES_STAT_SENT][NGX_QUEUES_STAT_QUEUES],
+                        1);
 
     ngx_log_error(NGX_LOG_INFO, ngx_cycle->log, 0,
                   "schedule %V sent the run of %V", &runner->label, &time);

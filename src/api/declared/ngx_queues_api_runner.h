@@ -24,7 +24,7 @@ typedef struct {
     int64_t                      redis_ms;       /* Redis's last known time */
     ngx_msec_t                   redis_seen;     /* when it was reported */
     ngx_msec_t                   backoff;
-    int64_t                      logged_run;     /* of the last failure, or -1 */
+    int64_t                      logged_run;     /* last failed run, or -1 */
     unsigned                     logged_clock:1;
 } ngx_queues_api_runner_t;
 

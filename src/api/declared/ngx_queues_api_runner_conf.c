@@ -39,8 +39,8 @@ const ngx_command_t  ngx_queues_api_runner_commands[] = {
 
 
 static ngx_int_t
-ngx_queues_api_runner_invalid(ngx_conf_t *cf, const char *name, ngx_str_t *value,
-    const char *rule)
+ngx_queues_api_runner_invalid(ngx_conf_t *cf, const char *name,
+    ngx_str_t *value, const char *rule)
 {
     (void) ngx_queues_conf_invalid(cf, "invalid \"%s=%*s\" in "
                                    "\"queues_schedule\": %s", name,
@@ -200,7 +200,8 @@ ngx_queues_api_runner_timing(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf,
 
     runner->time_zone = given->time_zone;
 
-    if (ngx_queues_api_runner_zone(cf, qmcf, &schedule->cron, &runner->time_zone)
+    if (ngx_queues_api_runner_zone(cf, qmcf, &schedule->cron,
+                                   &runner->time_zone)
         != NGX_OK)
     {
         return NGX_ERROR;
@@ -236,11 +237,12 @@ ngx_queues_api_runner_check_message(ngx_conf_t *cf,
 
     if (given->uri.len
         && !(ngx_queues_api_printable(&given->uri, given->uri.len)
-             && ngx_queues_api_is_uri(&connection, cf->temp_pool, &given->uri, 1)))
+             && ngx_queues_api_is_uri(&connection, cf->temp_pool, &given->uri,
+                                      1)))
     {
         return ngx_queues_api_runner_invalid(cf, "uri", &given->uri,
-                   "specify a percent-encoded path with an optional query, such "
-                   "as /cron/tidy?days=7");
+                   "specify a percent-encoded path with an optional query, "
+                   "such as /cron/tidy?days=7");
     }
 
     if (given->overlap.len && !ngx_queues_text_is(&given->overlap, "allow")

@@ -76,7 +76,7 @@ ngx_queues_api_respond_with_schedules(ngx_queues_api_t *api,
         }
 
         if (ctx == NULL) {
-            ctx = ngx_queues_api_context(api, sizeof(ngx_queues_api_schedules_t));
+            ctx = ngx_queues_api_context(api, sizeof(*ctx));
             if (ctx == NULL) {
                 return;
             }

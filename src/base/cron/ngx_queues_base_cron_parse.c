@@ -121,7 +121,8 @@ ngx_queues_base_cron_field(ngx_queues_base_scan_t *text)
 {
     ngx_queues_base_scan_t  field = { NULL, NULL, 0 };
 
-    while (text->pos < text->last && ngx_queues_base_cron_is_space(*text->pos)) {
+    while (text->pos < text->last && ngx_queues_base_cron_is_space(*text->pos))
+    {
         text->pos++;
     }
 
@@ -145,7 +146,8 @@ ngx_queues_base_cron_has_date(const ngx_queues_base_cron_t *cron)
 
     for (month = 1; month <= 12; month++) {
         for (day = 1; day <= 31; day++) {
-            if (ngx_queues_base_cron_has(cron, NGX_QUEUES_BASE_CRON_MONTH, month)
+            if (ngx_queues_base_cron_has(cron, NGX_QUEUES_BASE_CRON_MONTH,
+                                         month)
                 && ngx_queues_base_cron_has(cron, NGX_QUEUES_BASE_CRON_DAY, day)
                 && ngx_queues_base_calendar_days(NGX_QUEUES_BASE_CRON_LEAP_YEAR,
                                                  month, day, &days)
@@ -171,11 +173,12 @@ ngx_queues_base_cron_parse(ngx_queues_base_cron_t *cron, const ngx_str_t *text)
     for (i = 0; i <= NGX_QUEUES_BASE_CRON_FIELDS; i++) {
         fields[i] = ngx_queues_base_cron_field(&rest);
 
-        if ((fields[i].pos < fields[i].last) != (i < NGX_QUEUES_BASE_CRON_FIELDS))
+        if ((fields[i].pos < fields[i].last)
+            != (i < NGX_QUEUES_BASE_CRON_FIELDS))
         {
-            return "specify five fields (minute, hour, day of the month, month, "
-                   "day of the week) and quote the whole parameter, as in "
-                   "\"cron=0 9 * * mon-fri\"";
+            return "specify five fields (minute, hour, day of the month, "
+                   "month, day of the week) and quote the whole parameter, as "
+                   "in \"cron=0 9 * * mon-fri\"";
         }
     }
 

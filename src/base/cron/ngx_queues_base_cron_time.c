@@ -53,7 +53,8 @@ ngx_queues_base_cron_time_of_day(const ngx_queues_base_cron_t *cron,
 /* the first matching local time that is not before "from" */
 
 static int64_t
-ngx_queues_base_cron_next_local(const ngx_queues_base_cron_t *cron, int64_t from)
+ngx_queues_base_cron_next_local(const ngx_queues_base_cron_t *cron,
+    int64_t from)
 {
     int64_t  today, months, day, days, second;
 

@@ -90,7 +90,8 @@ ngx_queues_base_zone_sample(ngx_queues_base_zone_t *zone)
         period->start = time;
         period->offset = offset;
 
-        if (ngx_queues_base_zone_bisect(period, time - NGX_QUEUES_BASE_ZONE_STEP)
+        if (ngx_queues_base_zone_bisect(period,
+                                        time - NGX_QUEUES_BASE_ZONE_STEP)
             != NGX_OK)
         {
             return NGX_ERROR;

@@ -317,7 +317,8 @@ ngx_queues_push_unwrap_head(ngx_queues_push_unwrap_t *u,
 
     /* a schedule's message has a URI, but was never a request */
 
-    if (!u->has_agent && (d->original == NULL || d->original->method.len == 0)) {
+    if (!u->has_agent && (d->original == NULL || d->original->method.len == 0))
+    {
         u->pos = ngx_queues_base_copy(u->pos, NGX_QUEUES_PUSH_UNWRAP_AGENT);
     }
 
