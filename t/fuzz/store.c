@@ -160,7 +160,7 @@ fuzz_good(u_char operation, ngx_queues_store_result_t *result)
         fuzz_queues(result->reply, 1, elts);
 
         if (operation == 'n') {
-            elts += 16;
+            elts += 19;
             counts = &counted->counts;
 
             fuzz_assert(counted->more == (fuzz_unsigned(&elts[0]) != 0)

@@ -8,6 +8,7 @@ use warnings;
 use Test::More;
 
 use NgxQueues::Api 'expect';
+use NgxQueues::Idle;
 use NgxQueues::Push;
 use NgxQueues::Queue;
 use NgxQueues::Sqs;
@@ -75,7 +76,10 @@ for my $kind (qw/standard fifo/) {
             $queue->parked;
             is($queue->counts, '1 0 0', "$first first: the poll takes nothing");
             resume($queue);
-            is(bodies(@{ $poll->response->{json}{messages} }), 'a', 'until the resume');
+
+            my ($response) = responses_within(2, $poll);
+
+            is(bodies(@{ $response->{json}{messages} // [] }), 'a', 'until the resume wakes it');
         }
     };
 
@@ -130,7 +134,8 @@ subtest 'SQS pauses, and its resume serves its long poll' => sub {
     $queue->parked;
     is($queue->counts, '1 0 0', 'the poll takes nothing');
     $sqs->call(SetQueueAttributes => @queue, Attributes => { Paused => 'false' });
-    is(bodies(@{ $poll->()->{Messages} }), 'a', 'until the resume');
+    ok(within_idle(sub { $queue->counts eq '0 1 0' }, 2), 'until the resume wakes it');
+    is(bodies(@{ $poll->()->{Messages} }), 'a', 'with the message');
 };
 
 $push->finish(allow => [qr/expired/]);
