@@ -418,7 +418,8 @@ $(BUILD)/fuzz/%: t/fuzz/%.c $(wildcard t/fuzz/*.h src/*/*.[ch] src/*/*/*.[ch]) \
 soak: install-test $(MODULE)
 	@export TEST_NGINX_BINARY='$(NGINX_BINARY)' NGX_QUEUES_MODULE='$(MODULE)' \
 	        NGX_QUEUES_SEED=$${NGX_QUEUES_SEED:-random}; \
-	    t/soak/run && t/soak/push && t/soak/outage && t/soak/topology cluster \
+	    t/soak/run && t/soak/push && t/soak/outage && t/soak/workers \
+	    && t/soak/topology cluster \
 	    && t/soak/topology reshard && t/soak/topology sentinel \
 	    && REDIS_SERVER=$$(t/tools/newer_redis '$(BUILD)') && export REDIS_SERVER \
 	    && t/soak/topology cluster && t/soak/topology sentinel

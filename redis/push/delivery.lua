@@ -278,7 +278,7 @@ local function put_off(root, p, run, failure, now)
             give_up(g.text)
         else
             g.ms, g.hold = min(g.ms, most), run.longest
-            g.has_failed, g.reason, g.is_push = not p.sub, summary, true
+            g.has_failed, g.reason = not p.sub, summary
             g.on_final = to and run.longest and give_up
         end
     end

@@ -142,7 +142,8 @@ end
 -- and received its last receive time (ms).
 function Reason.dead_letter_reason(plan, token, received, size)
     local field = TokenField.parse(token)
-    local is_reported = field.failure and not field.is_earlier
+    local is_reported = not field.is_earlier
+                        and find(field.failure or '', '^worker')
     local reason = is_reported and Reason.unpack(field.failure)
                    or find_reason(plan, field, received)
 

@@ -6,11 +6,10 @@
 --     delays           the retry policy (seconds), if it applies
 --     has_failed       the delivery failed, so the wait starts now
 --     reason           its packed reason, if there is memory for it
---     is_push          the reason is only a summary, and no worker's report
 --     is_fatal         the worker dead-letters the message
 --     is_unattempted   the delivery ends without using a receive
---     on_final         if the retry would fall after the message's expiry, it is
---                      dead-lettered instead, and on_final(id) is called
+--     on_final         with has_failed: if the retry would fall after the expiry,
+--                      the message is dead-lettered now, and on_final(id) is called
 
 local Retry = ...
 local Fifo, Lib = require('fifo.fifo'), require('lib.lib')
@@ -43,9 +42,9 @@ function Retry.changes_records(lease)
 end
 
 
--- In ms.  The last receive before dead-lettering has no delay.
-local function policy_delay(queue, delays, count)
-    if not delays or count == 0 or (queue.mrc > 0 and count >= queue.mrc) then
+-- In ms.
+local function policy_delay(delays, count)
+    if not delays or count == 0 then
         return 0
     end
 
@@ -62,46 +61,66 @@ function Retry.expires_by(queue, id, time)
 end
 
 
+-- Sets the wait that follows an attempt, and returns the message's deadline.  The
+-- last attempt has no retry, and so neither a delay nor a wait.
+local function plan_retry(queue, lease, id, field, count, ends, now)
+    local is_last = queue.mrc > 0 and count >= queue.mrc
+    local start = lease.has_failed and now or ends
+    local due = is_last and ends or ends + policy_delay(lease.delays, count)
+
+    if due <= start then
+        return due
+    end
+
+    if queue.mrc > 0 and (lease.delays or lease.on_final)
+        and Retry.expires_by(queue, id, due)
+    then
+        field.is_final = not is_last
+
+        if lease.on_final then
+            lease.on_final(id)
+        end
+
+        return start
+    end
+
+    if not is_last then
+        field.start, field.due = start, due
+    end
+
+    return due
+end
+
+
 -- Applies a lease to a delivery, which has token (its token field), count and
 -- first.  ends is when the lease's visibility timeout ends.  Returns the
 -- message's deadline.
 function Retry.apply(queue, lease, id, delivery, ends, now)
-    local field = TokenField.parse(delivery.token)
-    local start, due = lease.has_failed and now or ends, ends
+    local field, deadline = TokenField.parse(delivery.token), ends
 
-    field.is_final = false
+    field.is_final, field.start = false, nil
 
     if lease.reason then
-        field.failure, field.is_earlier = lease.reason, lease.is_push
+        field.failure, field.is_earlier = lease.reason, false
     end
 
     if lease.is_fatal then
         field.token, field.failure = '', field.failure or Reason.UNKNOWN
 
     elseif lease.is_unattempted then
+        deadline = now + lease.ms
         field.token, field.is_earlier = TokenField.NOBODY, true
+        field.start, field.due = deadline > now and now, deadline
         delivery.count = delivery.count - 1
         delivery.first = delivery.count > 0 and delivery.first or '0'
-        start, due = now, now + lease.ms
 
     else
-        due = ends + policy_delay(queue, lease.delays, delivery.count)
-
-        if due > start and queue.mrc > 0 and (lease.delays or lease.on_final)
-            and Retry.expires_by(queue, id, due)
-        then
-            field.is_final, due = true, start
-        end
+        deadline = plan_retry(queue, lease, id, field, delivery.count, ends, now)
     end
 
-    if field.is_final and due <= now and lease.on_final then
-        lease.on_final(id)
-    end
-
-    field.start, field.due = due > start and start or nil, due
     delivery.token = TokenField.format(field)
 
-    return due
+    return deadline
 end
 
 

@@ -4,19 +4,20 @@
 --
 --     TOKEN
 --     TOKEN!FAILURE
---     TOKEN!FAILURE\tFLAGS
---     TOKEN!FAILURE\tFLAGSSTART+LENGTH
+--     TOKEN!FAILURE\tSTART+LENGTH
+--     TOKEN!FAILURE\tf
 --
--- Older nodes copy everything after "!" into a JSON string, so "\t" is a
--- backslash and a letter.  A failure never has these two: see reason.lua.
+-- Older nodes take everything after "!" for a dead letter's reason, and copy it
+-- into a JSON string.  So "\t" is a backslash and a letter, which a failure never
+-- has (see reason.lua), and a message's last delivery has only FAILURE.
 --
 -- A parsed field has:
 --
 --     token        "-" if nobody holds the message; empty if a worker has
 --                  dead-lettered it
 --     failure      the last failure, or nil
---     is_earlier   flag e: no worker reported the failure for this delivery
---     is_final     flag f: the deadline dead-letters the message
+--     is_earlier   it is that of an earlier delivery, and starts with EARLIER
+--     is_final     "f": the deadline dead-letters the message
 --     start, due   the wait (ms).  It applies only while due is the deadline,
 --                  which an older node can change without this field.
 
@@ -26,6 +27,7 @@ local byte, find, match, sub = string.byte, string.find, string.match, string.su
 
 local MARK = 33                     -- "!"
 local SEPARATOR = '\\t'
+local EARLIER = 'visibility_timeout\1 after '
 
 TokenField.NOBODY = '-'
 
@@ -37,32 +39,32 @@ function TokenField.parse(text)
         return { token = text }
     end
 
-    local at = find(text, SEPARATOR, mark, true) or #text + 1
-    local final, earlier, start, length = match(text, '^(f?)(e?)(%d*)%+?(%d*)',
-                                                at + #SEPARATOR)
-
-    start = tonumber(start)
+    local is_earlier = sub(text, mark + 1, mark + #EARLIER) == EARLIER
+    local from = mark + 1 + (is_earlier and #EARLIER or 0)
+    local at = find(text, SEPARATOR, from, true) or #text + 1
+    local details = sub(text, at + #SEPARATOR)
+    local start, length = match(details, '^(%d+)%+(%d+)$')
 
     return { token = sub(text, 1, mark - 1),
-             failure = at > mark + 1 and sub(text, mark + 1, at - 1) or nil,
-             is_final = final == 'f', is_earlier = earlier == 'e',
-             start = start, due = start and start + length }
+             failure = at > from and sub(text, from, at - 1) or nil,
+             is_earlier = is_earlier, is_final = details == 'f',
+             start = tonumber(start), due = start and start + length }
 end
 
 
 function TokenField.format(field)
-    local details = (field.is_final and 'f' or '')
-                    .. (field.failure and field.is_earlier and 'e' or '')
-                    .. (field.start and Lib.text(field.start) .. '+'
-                                        .. Lib.text(field.due - field.start)
-                        or '')
+    local rest = field.failure and (field.is_earlier and EARLIER or '')
+                                   .. field.failure
+                 or ''
 
-    if details ~= '' then
-        return field.token .. '!' .. (field.failure or '') .. SEPARATOR
-               .. details
+    if field.is_final then
+        rest = rest .. SEPARATOR .. 'f'
+    elseif field.start then
+        rest = rest .. SEPARATOR .. Lib.text(field.start) .. '+'
+               .. Lib.text(field.due - field.start)
     end
 
-    return field.failure and field.token .. '!' .. field.failure or field.token
+    return rest == '' and field.token or field.token .. '!' .. rest
 end
 
 

@@ -18,6 +18,7 @@ use NgxQueues::Endpoint;
 use NgxQueues::Jwt;
 use NgxQueues::Process qw/spawn reap slurp spurt temp_dir/;
 use NgxQueues::Push;
+use NgxQueues::Queue;
 
 my $top = $NgxQueues::Process::top;
 my $oidc = NgxQueues::Jwt->rsa;
@@ -100,6 +101,17 @@ my ($request) = $s->wait(1);
 my ($delivery) = json_with('docs/api/queues.md', qr/"deliveryId"/);
 
 fits_ok($delivery, $request->{json}, 'a delivery');
+
+my $jobs = NgxQueues::Queue->new($p->server);
+my @job_ids = $jobs->send(qw/failed new/);
+
+$jobs->fail(300, 'card declined', $jobs->receive);
+fits_ok(json_with('docs/api/queues.md', qr/"lastFailure"/),
+        ok_json($jobs->get('/messages?state=inFlight'))->{messages}[0],
+        'a waiting retry');
+fits_ok(json_with('docs/api/queues.md', qr/"due"/),
+        ok_json($jobs->post('/messages/run-now', { messageIds => \@job_ids })),
+        'run-now');
 
 my @lines = split /\n/, block('docs/api/queues.md', qr/^EZGH-Delivery-Id/m);
 

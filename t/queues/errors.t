@@ -244,9 +244,17 @@ main::codes('^{"error":"request_too_large","message":"[^<]+"}$', 1 .. 3)
 
 
 
+=== a receipt call with reasons over 1 MiB
+--- request eval: "POST /v1/receipts/visibility\n" . "x" x 1048577
+--- error_code: 413
+--- response_body_like chomp
+^{"error":"request_too_large","message":"[^<]+"}$
+
+
+
 === a receipt call over 64 KiB, chunked
 --- raw_request eval
-"POST /v1/receipts/visibility HTTP/1.1\r\nHost: a\r\nConnection: close\r\n"
+"POST /v1/receipts/ack HTTP/1.1\r\nHost: a\r\nConnection: close\r\n"
 . "Transfer-Encoding: chunked\r\n\r\n10001\r\n" . "x" x 65537
 . "\r\n0\r\n\r\n"
 --- error_code: 413

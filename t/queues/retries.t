@@ -175,6 +175,18 @@ sub test_failure {
     return;
 }
 
+sub test_last_attempt {
+    my ($kind) = @_;
+    my ($queue) = queue_pair($server, $kind, policy(1000));
+
+    send_all($queue, 'a');
+    $queue->fail(600, 'bad', $queue->receive);
+    is(in_flight($queue), 'a running worker: bad', 'it has no next attempt');
+    is(run_now($queue)->{due}, 0, 'so it cannot run now');
+
+    return;
+}
+
 sub test_unattempted {
     my ($kind) = @_;
     my ($queue, $dead) = queue_pair($server, $kind, policy(1000));
@@ -259,6 +271,7 @@ for my $kind (qw/standard fifo/) {
     subtest "$kind: a retry policy" => \&test_policy, $kind;
     subtest "$kind: jitter" => \&test_jitter, $kind;
     subtest "$kind: the last failure" => \&test_failure, $kind;
+    subtest "$kind: the last attempt" => \&test_last_attempt, $kind;
     subtest "$kind: unattempted deliveries" => \&test_unattempted, $kind;
     subtest "$kind: retries after the expiry" => \&test_expiry, $kind;
     subtest "$kind: run now" => \&test_run_now, $kind;

@@ -43,6 +43,18 @@ for my $kind (qw/standard fifo/) {
     is(bodies(grep { $_->{nextAttemptAt} } peek_all($queue, 'state=inFlight')), '',
        'the extended message counts as running');
     is(run_now($queue)->{due}, 0, 'so run-now leaves it');
+
+    ($queue, $dead) = queue_pair($release, $kind, client => $site->client);
+    $queue->client->patch($queue->path, { redrivePolicy => {
+        deadLetterQueueId => $dead->name, maxReceiveCount => 2 } });
+    send_all($queue, 'a');
+    $queue->fail(0, 'first', $queue->receive);
+    @held = $queue->receive;
+
+    $site->route_to($release);
+    $queue->visibility(0, @held);
+    like(reason($dead->receive(waitSeconds => 20)),
+         qr/^visibility_timeout: .* worker: first\z/, 'it can read an earlier failure');
 }
 
 is(join("\n", $release->redis->check), '', 'the invariants hold');

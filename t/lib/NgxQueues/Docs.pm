@@ -47,7 +47,7 @@ our @elsewhere = (
     ['docs/operations.md', 'sh', qr/GETKEYSINSLOT/, 't/redis/cluster_scripts.t'],
     ['docs/security.md', 'redis', qr/^ACL SETUSER/, 't/redis/acl.t'],
     ['docs/api/queues.md', 'http', qr/^EZGH-Signature/m, 't/docs/shapes.t'],
-    ['docs/api/queues.md', 'json', qr/"deliveryId"|"delaySeconds"/,
+    ['docs/api/queues.md', 'json', qr/"deliveryId"|"delaySeconds"|"lastFailure"|"due"/,
      't/docs/shapes.t'],
     ['docs/api/queen.md', 'json', qr/"leaseId"|"noop"|"type"|"lease_expires_at"/,
      't/docs/shapes.t'],

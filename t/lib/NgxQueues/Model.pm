@@ -10,7 +10,7 @@ package NgxQueues::Model;
 # worker reported of this delivery; fatal: a worker dead-lettered it; cause: its
 # reason as a dead letter; failure: its last reason; final: it would expire before
 # its retry; waits: when its wait for a retry starts; jitter: how far the real
-# end can be from ends.
+# end can be from ends; is_last: no retry follows.
 #
 # A queue's policy has delays that stay between two steps of time with any jitter.
 
@@ -235,8 +235,9 @@ sub extend {
     $m->{ends} = $self->{now} + $vt;
     $m->{ends} = $end if $m->{ends} > $end;
     @$m{qw(waits final jitter)} = ($has_failed ? $self->{now} : $m->{ends}, 0, 0);
+    $m->{is_last} = is_exhausted($q, $m);
 
-    if ($q->{policy} && !is_exhausted($q, $m)) {
+    if ($q->{policy} && !$m->{is_last}) {
         my $delay = $q->{policy}[ $m->{count} - 1 ] // $q->{policy}[-1];
 
         $m->{ends} += $delay;
@@ -246,7 +247,7 @@ sub extend {
     if ($q->{dlq} && $m->{ends} > $m->{waits}
         && $m->{ends} >= $m->{sent} + $q->{ret})
     {
-        @$m{qw(ends final)} = ($m->{waits}, 1);
+        @$m{qw(ends final)} = ($m->{waits}, !$m->{is_last});
     }
 }
 
@@ -254,14 +255,14 @@ sub is_waiting {
     my ($self, $m) = @_;
 
     return defined $m->{ends} && $m->{ends} > $self->{now}
-           && $m->{waits} <= $self->{now};
+           && $m->{waits} <= $self->{now} && !$m->{is_last};
 }
 
 sub postpone {
     my ($self, $m, $seconds) = @_;
 
     $self->give_back($m);
-    @$m{qw(waits ends jitter)} = ($self->{now}, $self->{now} + $seconds, 0);
+    @$m{qw(waits ends jitter is_last)} = ($self->{now}, $self->{now} + $seconds, 0, 0);
 }
 
 sub give_back {
