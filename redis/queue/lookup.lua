@@ -305,9 +305,14 @@ function fifo.search(scan, own_ids, moved_since)
         end
     end
 
-    Scan.scan_index(scan, scan.plan.x, '-inf',
-                    scan.last_id and match(scan.last_id, '^%d+') or '-inf',
-                    bisect_group)
+    local last = scan.last_id and match(scan.last_id, '^%d+') or '-inf'
+
+    -- Bulk requests mostly name the first messages of neighboring groups, so
+    -- these go first.  The phase must exist in every step, even if it is empty.
+    Scan.scan_index(scan, scan.plan.x,
+                    own_ids[2] and scan.first_id and Lib.sent(scan.first_id) - 1
+                    or '+inf', last, bisect_group)
+    Scan.scan_index(scan, scan.plan.x, '-inf', last, bisect_group)
 
     if moved_since then
         Scan.scan_index(scan, scan.plan.x, '-inf', '+inf', search_group)

@@ -154,7 +154,7 @@ sub invalid {
 }
 
 plan tests => 1 + 2 * (@json + @fields + @ranges) + @fine + 2 * @paths
-              + 2 * @types + @json_types + 3 * 3 + 4 + 2;
+              + 2 * @types + @json_types + 3 * 3 + 4 + 2 + 2;
 
 run_tests();
 

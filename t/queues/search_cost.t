@@ -119,6 +119,18 @@ for my $kind (qw/standard fifo/) {
        '200 200 200 200', 'many groups');
 }
 
+# Neighboring groups are found without reading the older ones.
+
+{
+    my $q = NgxQueues::Queue->new($s, kind => 'fifo');
+    my @ids = send_to($q, 2000, 2000);
+    my $before = reads();
+
+    is($q->post('/messages/delete', { messageIds => [ @ids[ -20 .. -1 ] ] })
+       ->{json}{deleted}, 20, 'the newest of many groups');
+    cmp_ok(reads() - $before, '<', 2000, 'cost less than a read per group');
+}
+
 # Moves leave no mark on the destination, as those of older nodes.
 
 for my $kind (qw/standard fifo/) {
