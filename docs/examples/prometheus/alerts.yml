@@ -51,6 +51,14 @@ groups:
           summary: "{{ $labels.instance }} cannot apply a queues_queue directive"
           description: "Messages may be accepted but not delivered. Search the nginx error log for 'cannot apply'."
 
+      - alert: QueuesScheduleFailing
+        expr: increase(queues_schedule_runs_total{outcome=~"failed|missed"}[15m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "A scheduled run on {{ $labels.instance }} has the outcome {{ $labels.outcome }}"
+          description: "A queues_schedule run was late or was not sent. Search the nginx error log for 'schedule'."
+
       - alert: QueuesRedisEvictionEnabled
         expr: queues_redis_eviction_enabled == 1
         labels:

@@ -87,6 +87,24 @@ tests:
               summary: "a cannot apply a queues_queue directive"
               description: "Messages may be accepted but not delivered. Search the nginx error log for 'cannot apply'."
 
+  - name: a schedule misses a run
+    interval: 1m
+    input_series:
+      - series: queues_schedule_runs_total{job="queues", instance="a", outcome="sent"}
+        values: 0+1x20
+      - series: queues_schedule_runs_total{job="queues", instance="a", outcome="missed"}
+        values: 0x4 1x20
+    alert_rule_test:
+      - alertname: QueuesScheduleFailing
+        eval_time: 3m
+      - alertname: QueuesScheduleFailing
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: queues, instance: a, outcome: missed }
+            exp_annotations:
+              summary: "A scheduled run on a has the outcome missed"
+              description: "A queues_schedule run was late or was not sent. Search the nginx error log for 'schedule'."
+
   - name: a node finds damaged data once
     interval: 1m
     input_series:

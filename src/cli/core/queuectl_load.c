@@ -203,6 +203,7 @@ queuectl_load_send(queuectl_t *q, queuectl_load_t *l)
     r.name = q->arguments[0];
     r.body = &body;
     r.patient = 1;
+    r.once = (l->sending->window != NULL);
 
     rc = QUEUECTL_OK;
     most = l->most;

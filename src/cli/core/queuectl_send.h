@@ -44,7 +44,7 @@ typedef struct {
 
     int               (*duplicate)(queuectl_span_t item);
 
-    /* for how many seconds the server remembers an Idempotency-Key; or NULL */
+    /* seconds that a batch's Idempotency-Key lasts; NULL: it has none */
 
     long long         (*window)(queuectl_t *q);
 

@@ -83,8 +83,7 @@ queuectl_send(queuectl_t *q)
     queuectl_exit_e  rc;
 
     static const queuectl_sending_t  sending = {
-        .request = { .method = "POST", .kind = "queues", .path = "/messages",
-                     .once = 1 },
+        .request = { .method = "POST", .kind = "queues", .path = "/messages" },
         .single = "deduplication-id",
         .jsonl = { "attribute", "delay", "deliver-at", "group", "lines",
                    "deduplication-id" },
@@ -114,7 +113,7 @@ queuectl_import(queuectl_t *q)
 {
     static const queuectl_sending_t  sending = {
         .request = { .method = "POST", .kind = "queues",
-                     .path = "/messages/import", .once = 1 },
+                     .path = "/messages/import" },
         .before = "{\"messages\":[",
         .always_jsonl = 1,
         .batch = 10,
