@@ -57,6 +57,7 @@ function askIn({ title, inside, action, kind = "first", submit, cancel = "Cancel
   })
   document.body.append(dialog)
   dialog.showModal()
+  form.querySelector("input, select, textarea")?.focus()    // Chrome would focus a form that scrolls instead
   return { dialog, go, back, problem }
 }
 

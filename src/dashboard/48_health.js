@@ -4,14 +4,15 @@
 /**
  * @typedef {{ class: string, message: string, at: string }} PushError
  * @typedef {{ health: string, lastError: PushError | null, lastSuccessAt: string | null }} PushStatus
- * @typedef {{ visible: number, oldestMessageAgeSeconds: number, deadLetterSource?: number }} Counts
+ * @typedef {{ visible: number, inFlight: number, oldestMessageAgeSeconds: number, deadLetterSource?: number }} Counts
  * @typedef {{ state: string, status: PushStatus }} SubscriptionSummary
- * @typedef {{ counts?: Counts, totals?: { expired: number }, lastExpiredAt?: string, delaySeconds?: number,
+ * @typedef {{ kind?: string, state?: string, counts?: Counts, totals?: { expired: number }, lastExpiredAt?: string, delaySeconds?: number,
  *   retentionSeconds?: number, redrivePolicy?: { deadLetterQueueId: string },
  *   pushStatus?: PushStatus, subscription?: SubscriptionSummary | null }} Monitored
  * @typedef {{ rank: number, label: string, tone: string, detail: string }} Problem
  */
 
+const IN_FLIGHT_LIMIT = { standard: 120000, fifo: 20000 }
 const OLD_BACKLOG_SECONDS = 900
 const RECENT_EXPIRY_SECONDS = 7 * 86400
 
@@ -47,11 +48,31 @@ const oldestExpiry = ({ retentionSeconds = 0, counts }) =>
   `The oldest expires in ${duration(Math.max(0, retentionSeconds - (counts?.oldestMessageAgeSeconds ?? 0)))}.`
 
 /**
+ * The reasons why a queue delivers nothing.
  * @param {Monitored} resource
  * @returns {Problem[]}
  */
-function problemsOf({ counts, totals, lastExpiredAt, subscription, pushStatus = subscription?.status, delaySeconds = 0, retentionSeconds }) {
+function stoppagesOf({ kind, state, counts }) {
+  const limit = kind === "fifo" ? IN_FLIGHT_LIMIT.fifo : IN_FLIGHT_LIMIT.standard
   const problems = []
+  if (counts && counts.inFlight >= limit) {
+    const detail = `No new message is delivered until fewer than ${count(limit)} are in flight. Messages that wait for a retry count too.`
+    problems.push({ rank: 0, label: "In-flight limit", tone: "bad", detail })
+  }
+  if (state === "paused") {
+    const detail = "No message is delivered until the queue is resumed. It still accepts sends, and messages still expire."
+    problems.push({ rank: 1, label: "Paused", tone: "warn", detail })
+  }
+  return problems
+}
+
+/**
+ * @param {Monitored} resource
+ * @returns {Problem[]}
+ */
+function problemsOf(resource) {
+  const { counts, totals, lastExpiredAt, subscription, pushStatus = subscription?.status, delaySeconds = 0, retentionSeconds } = resource
+  const problems = stoppagesOf(resource)
   if (pushStatus?.health === "failing") {
     problems.push({ rank: 0, label: "Failing", tone: "bad", detail: pushStatus.lastError?.message ?? "" })
   }
@@ -73,5 +94,5 @@ function problemsOf({ counts, totals, lastExpiredAt, subscription, pushStatus = 
 /** @param {Monitored} resource */
 function statusBadges(resource) {
   const badges = problemsOf(resource).map(({ label, tone }) => badge(label, tone))
-  return resource.subscription?.state === "paused" ? [...badges, badge("Paused", "warn")] : badges
+  return resource.subscription?.state === "paused" ? [...badges, badge("Subscription paused", "warn")] : badges
 }

@@ -31,6 +31,7 @@ async function queueFields(queue, deadLetterName = "") {
     type: "checkbox", value: queue?.contentBasedDeduplication ?? false, wide: true,
     hint: "Messages without a deduplication ID are deduplicated by body, within the window (FIFO: 5 minutes).",
   })
+  const delays = delaysField(queue?.retryPolicy, "Leave empty to retry immediately. Push deliveries ignore them.", true)
   const dead = field("redrivePolicy.deadLetterQueueId", "Dead-letter queue", {
     list: names, value: deadLetterName, hint: "Optional. The name of an existing queue of the same kind.",
   })
@@ -50,7 +51,7 @@ async function queueFields(queue, deadLetterName = "") {
   turn()
 
   return {
-    nodes: [h("div", { class: "fields" }, name && name.node, kind && kind.node, numbers.map((f) => f.node), dedup.node),
+    nodes: [h("div", { class: "fields" }, name && name.node, kind && kind.node, numbers.map((f) => f.node), dedup.node, delays.node),
             h("fieldset", { class: "stack" }, h("legend", {}, "Dead letters"),
               h("div", { class: "fields" }, dead.node, receives.node))],
     values() {
@@ -58,6 +59,9 @@ async function queueFields(queue, deadLetterName = "") {
       SETTINGS.forEach(([id], i) => { values[id] = numbers[i].number })
       if (fifo()) delete values.deduplicationWindowSeconds
       values.contentBasedDeduplication = deduplicates() && dedup.input.checked
+      if (delays.text !== (delaysText(queue?.retryPolicy) ?? "")) {
+        values.retryPolicy = delays.text ? { delaysSeconds: readDelays(delays.text) } : null
+      }
       if (dead.text) values.redrivePolicy = { deadLetterQueueId: dead.text, maxReceiveCount: receives.number }
       else if (queue) values.redrivePolicy = null
       return values

@@ -12,6 +12,7 @@ async function queuePage(id) {
   const subscription = subscriptionCard(page)
   const settings = h("div", {})
   const deadLetters = deadLetterNote(page)
+  const status = queueStatus(page, (now) => see(now))
   const chartsLast = queue.counts.deadLetterSource > 0 || location.hash.includes("?")
   const overview = h("section", { class: "card", "aria-label": "Counts" })
   const charts = h("section", { class: "charts", "aria-label": `Last ${MINUTES} minutes` })
@@ -29,20 +30,21 @@ async function queuePage(id) {
         h("p", { class: "under" }, h("code", {}, queue.queue), " ",
           button("Copy ID", () => copy(queue.queue, "ID"), "link"))),
       h("div", { class: "row", role: "group", "aria-label": "Actions" },
-        button("Send message", () => sendMessage(page), "first"), button("Redrive…", () => redrive(page)),
+        button("Send message", () => sendMessage(page), "first"), status.toggle, button("Redrive…", () => redrive(page)),
         button("Purge…", () => purge(page), "danger"), button("Delete…", () => deleteQueue(page.queue), "danger"))),
-    h("div", { class: "stack" }, overview, deadLetters.node, !chartsLast && charts, messages.reasons.node,
+    h("div", { class: "stack" }, overview, deadLetters.node, status.schedules, !chartsLast && charts, messages.reasons.node,
       h("div", { class: "halves" }, messages.node, h("div", { class: "stack" }, subscription, settings)),
       chartsLast && charts))
 
   const see = (now) => {
-    overview.replaceChildren(...tiles(now))
+    overview.replaceChildren(...stoppageNotes(now), ...tiles(now))
     const samples = remember(now)
     charts.replaceChildren(ratesChart(samples), depthChart(samples))
     if (now.updatedAt !== page.queue.updatedAt || now.counts.deadLetterSource !== page.queue.counts.deadLetterSource) {
       changed(now)
     }
     page.queue = now
+    status.update()
     deadLetters.update()
   }
   see(queue)
@@ -101,9 +103,11 @@ function settingsCard(page, done) {
   }
   if (q.counts.deadLetterSource) sourceLinks(q, sources)
   return card("Settings", { head: button("Edit settings", () => editQueue(page.queue, page.deadLetterName, done), "plain") },
+    q.warning && note(q.warning, "warn"),
     pairs(
       ...SETTINGS.map(([id, label, unit]) => (id !== "deduplicationWindowSeconds" || q[id] > 0) && [label, id === "maxBacklog" && !q[id] ? "unlimited" : ({ seconds: duration, bytes }[unit] ?? count)(q[id])]),
       (q.kind === "fifo" || q.deduplicationWindowSeconds > 0) && ["Content-based deduplication", q.contentBasedDeduplication ? "on" : "off"],
+      ["Retry delays", delaysText(q.retryPolicy) ?? "none"],
       ["Dead letters", ...(q.redrivePolicy
         ? ["to ", dead, ` after ${plural(q.redrivePolicy.maxReceiveCount, "receive")}`]
         : ["off (messages are retried until they expire)"])],

@@ -1,5 +1,5 @@
 
-// A subscription's retry policy and rate limit, as rows and as form fields.
+// Retry policies and rate limits, as rows and as form fields.
 
 /**
  * @typedef {{ delaysSeconds: number[], pauseOn?: number[] }} RetryPolicy
@@ -19,9 +19,12 @@ function delayText(seconds) {
   return `${seconds / size}${unit}`
 }
 
+/** @param {RetryPolicy | null} [policy] */
+const delaysText = (policy) => policy?.delaysSeconds.map(delayText).join(", ")
+
 /** @param {Policies} subscription */
 const policyRows = ({ retryPolicy, rateLimit }) => [
-  ["Retry delays", retryPolicy?.delaysSeconds.map(delayText).join(", ") ?? "default"],
+  ["Retry delays", delaysText(retryPolicy) ?? "default"],
   retryPolicy?.pauseOn && ["Pause on", retryPolicy.pauseOn.join(", ")],
   ["Rate limit", rateLimit
     ? `${plural(rateLimit.requests, "request")} per ${duration(rateLimit.periodSeconds)}, burst ${count(rateLimit.burst)}` : "none"],
@@ -40,12 +43,20 @@ const numberList = (text, pattern, name, rule) => text.split(/[\s,]+/).filter(Bo
   return Number(parts[1]) * DELAY_UNITS[parts[2] || "s"]
 })
 
+/**
+ * @param {RetryPolicy | null | undefined} stored
+ * @param {string} hint
+ */
+const delaysField = (stored, hint, wide = false) => field("retryPolicy.delaysSeconds", "Retry delays", {
+  wide, value: delaysText(stored) ?? "", hint: `Up to 20 delays of 1s to 24h, such as 5s, 5m, 2h. The last one repeats. ${hint}`,
+})
+
+/** @param {string} text */
+const readDelays = (text) => numberList(text, /^(\d{1,9})([smhd]?)$/, "retryPolicy.delaysSeconds", "Enter delays such as 5s, 5m, 2h.")
+
 /** @param {Policies} stored */
 function policyFields({ retryPolicy, rateLimit }) {
-  const delays = field("retryPolicy.delaysSeconds", "Retry delays", {
-    value: retryPolicy?.delaysSeconds.map(delayText).join(", ") ?? "",
-    hint: "Up to 20 delays of 1s to 24h, such as 5s, 5m, 2h. The last one repeats. Leave empty for the default backoff.",
-  })
+  const delays = delaysField(retryPolicy, "Leave empty for the default backoff.")
   const statuses = field("retryPolicy.pauseOn", "Pause on", {
     value: retryPolicy?.pauseOn?.join(", ") ?? "", hint: "HTTP statuses that pause the subscription, such as 410. Needs retry delays.",
   })
@@ -63,7 +74,7 @@ function policyFields({ retryPolicy, rateLimit }) {
   showRelevant()
 
   const readRetryPolicy = () => ({
-    delaysSeconds: numberList(delays.text, /^(\d{1,9})([smhd]?)$/, "retryPolicy.delaysSeconds", "Enter delays such as 5s, 5m, 2h."),
+    delaysSeconds: readDelays(delays.text),
     pauseOn: numberList(statuses.text, /^(\d{3})$/, "retryPolicy.pauseOn", "Enter HTTP statuses such as 404, 410."),
   })
 

@@ -116,7 +116,7 @@ export async function story(t) {
   // pause, resume, change, rotate
 
   const before = endpoint.got.length
-  await page.getByRole("button", { name: "Pause" }).click()
+  await page.getByRole("button", { name: "Pause", exact: true }).click()
   await page.getByText("Paused", { exact: true }).waitFor()
   t.is(await page.evaluate(() => document.activeElement.textContent), "Resume", "the focus stays")
   await page.getByRole("button", { name: "Send message" }).click()
