@@ -1,5 +1,5 @@
 
-// Dialogs that retry or delete any number of messages by id.
+// Dialogs that retry, run or delete any number of messages by id.
 
 /**
  * @typedef {{ messageId: string, error: string }} Failure
@@ -18,14 +18,19 @@ const NOT_MOVED = {
   no_source_queue: "no source queue. Enter a destination.",
 }
 
+// These errors are final. Sending such an id again could run a job that has failed again since.
+/** @type {Record<string, string>} */
+const SKIPPED = { message_not_found: "no longer in this queue.", message_not_waiting: "no longer waiting." }
+
 // Sends ids in batches and accounts for each one. After a stop or a failure, run() continues with those that are left.
 
 class BulkRun {
   succeeded = 0
-  missing = 0
   uncertain = 0
   /** @type {Map<string, number>} by error code */
   failures = new Map()
+  /** @type {Map<string, number>} by error code */
+  skipped = new Map()
   stopped = false
 
   /**
@@ -62,17 +67,17 @@ class BulkRun {
     this.untried -= batch.length
     for (const id of batch) {
       const error = errors.get(id)
-      if (!error) this.succeeded++
-      else if (error === "message_not_found") this.missing++
-      else this.failures.set(error, (this.failures.get(error) ?? 0) + 1)
-      if (!error || error === "message_not_found") this.left.delete(id)
+      const tally = error && error in SKIPPED ? this.skipped : this.failures
+      if (error) tally.set(error, (tally.get(error) ?? 0) + 1)
+      else this.succeeded++
+      if (!error || tally === this.skipped) this.left.delete(id)
     }
   }
 
   get summary() {
     return [
       `${plural(this.succeeded, "message")} ${this.verb}.`,
-      this.missing && `${count(this.missing)} no longer in this queue.`,
+      ...[...this.skipped].map(([code, number]) => `${count(number)} ${SKIPPED[code]}`),
       ...[...this.failures].map(([code, number]) => `${count(number)} not ${this.verb}: ${NOT_MOVED[code] ?? code}`),
       this.uncertain && `${count(this.uncertain)} may have been ${this.verb}: the request failed.`,
       this.untried && `${count(this.untried)} left.`,
@@ -134,6 +139,50 @@ function retryMessages(selection) {
   confirmBulk(selection, new BulkRun(ids, "moved", send), {
     title: `Retry ${plural(ids.length, "message")}?`, action: "Retry", kind: "first",
     inside: [h("p", {}, "A retried message keeps its ID, body and attributes. Its receive count restarts."), destination.node],
+  })
+}
+
+/** @type {(queue: Queue, body: { messageIds?: string[] }) => Promise<{ due: number, remaining: number, failed: Failure[] }>} */
+const runNow = (queue, body) => post(`${queueAt(queue.queue)}/messages/run-now`, body, { has: "due" })
+
+/** @param {Queue} queue */
+const runNowEffects = (queue) => [
+  h("p", {}, "Waiting messages become due immediately, and keep their receive counts. Running messages are not affected."),
+  ...(queue.state === "paused" ? [note("The queue is paused, so nothing is delivered until you resume it.", "warn")] : []),
+]
+
+/** @param {Selection} selection */
+function runMessages(selection) {
+  const { queue, ids } = selection
+  confirmBulk(selection, new BulkRun(ids, "made due", async (messageIds) => (await runNow(queue, { messageIds })).failed), {
+    title: `Run ${plural(ids.length, "message")} now?`, action: "Run now", kind: "first", inside: runNowEffects(queue),
+  })
+}
+
+/**
+ * The server selects the messages, so this needs no scan.
+ * @param {QueuePage} page
+ */
+function runAllRetries({ queue, again }) {
+  const status = h("p", { role: "status", class: "number" })
+  let due = 0
+  const { dialog, back } = confirmIn({
+    title: `Run all waiting retries of ${queue.name} now?`, action: "Run now", kind: "first", inside: [runNowEffects(queue), status],
+    async submit() {
+      back.textContent = "Stop"
+      try {
+        for (let remaining = 1; remaining > 0 && dialog.open;) {
+          const result = await withPatience(() => runNow(queue, {}), () => !dialog.open)
+          due += result.due
+          remaining = result.remaining
+          status.textContent = `${plural(due, "message")} made due.${remaining ? ` ${count(remaining)} left.` : ""}`
+        }
+      } finally {
+        back.textContent = "Close"
+        again()
+      }
+      say(status.textContent)
+    },
   })
 }
 

@@ -5,6 +5,8 @@
 const NO_MESSAGES = {
   visible: "No visible messages. Unacknowledged messages are under In flight.",
   inFlight: "No messages in flight.",
+  running: "No messages are running.",
+  waiting: "No messages wait for a retry.",
   delayed: "No delayed messages.",
 }
 
@@ -38,8 +40,12 @@ class MessagesCard {
     this.progress = h("progress", { "aria-label": "Search progress" })
     this.toggle = button("Stop", () => (this.reading ? this.stop() : this.read(true)), "link")
     this.retryAll = button("Retry all matches…", () => this.actOnAll(retryMessages), "plain")
+    this.runAll = button("Run all matches now…", () => this.actOnAll(runMessages), "plain")
     this.deleteAll = button("Delete all matches…", () => this.actOnAll(deleteMessages), "danger plain")
-    this.actions = h("span", { class: "row end" }, this.retryAll, this.deleteAll)
+    this.actions = h("span", { class: "row end" }, this.retryAll, this.runAll, this.deleteAll)
+    this.parts = radioSwitch("Messages in flight", IN_FLIGHT_PARTS, filter.only, (only) => this.apply({ only }))
+    this.runRetries = button("Run all waiting retries now…", () => runAllRetries(page), "plain")
+    this.partsRow = h("div", { class: "row parts" }, this.parts, this.runRetries)
     this.reasonText = h("span", {})
     this.reason = h("p", { class: "note chosen" }, this.reasonText, button("Show all reasons", () => this.apply({ reason: "" }), "link"))
     this.notice = h("div", {})
@@ -49,17 +55,19 @@ class MessagesCard {
 
     const head = filter.message ? [h("a", { href: messagesHref(page.queue.queue, {}) }, "Show all messages")] : [this.form.state, this.limit]
     this.node = card(filter.message ? "Message" : "Messages", { class: filter.message && "single", head: [head, button("Refresh", () => this.load(), "plain")] },
-      !filter.message && this.form.node, this.reason, h("div", { class: "row scan" }, this.summary, this.progress, this.toggle, this.actions),
+      !filter.message && [this.partsRow, this.form.node], this.reason, h("div", { class: "row scan" }, this.summary, this.progress, this.toggle, this.actions),
       this.notice, this.list.node, this.pager)
   }
 
   get pageSize() { return Number(this.limit.value) }
 
+  get inFlight() { return this.scan.state === "inFlight" }
+
   get filtered() { return Boolean(this.filter.search || this.filter.reason || this.filter.since || this.filter.until) }
 
   // The API lists in queue order and has no filters, so these need every message.
   get needsAll() {
-    return Boolean(this.filtered || this.filter.order || this.page.queue.counts.deadLetterSource || this.scan.hasDeadLetters)
+    return Boolean(this.filtered || this.filter.order || this.inFlight || this.page.queue.counts.deadLetterSource || this.scan.hasReasons)
   }
 
   load(toEnd = false) {
@@ -80,17 +88,19 @@ class MessagesCard {
 
   /**
    * Repeats an old scan first: a message keeps its id if it is retried and fails for another reason.
+   * Messages in flight change within seconds, so their scan is always repeated.
    * @param {(selection: Selection) => void} confirm
    * @param {string} reason
    */
   async actOnAll(confirm, reason = this.filter.reason) {
     const { filter } = this
-    if (Date.now() - this.scan.startedAt > STALE_SCAN_MS) await this.load(true)
+    if (this.inFlight || Date.now() - this.scan.startedAt > STALE_SCAN_MS) await this.load(true)
     if (filter !== this.filter || !this.scan.done || !this.node.isConnected) return
 
-    const ids = [...this.scan.found.values()].filter(timeFilter(filter)).filter(hasReason(reason)).map((match) => match.id)
-    if (ids.length === 0) say("These messages are no longer in the queue.")
-    else confirm({ queue: this.page.queue, ids, criteria: filterCriteria({ ...filter, reason }), onRemoved: (gone) => this.removed(gone) })
+    const only = this.inFlight && (reason || confirm === runMessages) ? "waiting" : filter.only
+    const ids = [...this.scan.found.values()].filter(timeFilter(filter)).filter(inPart(only)).filter(hasReason(reason)).map((match) => match.id)
+    if (ids.length === 0) say(this.inFlight ? "No messages match anymore." : "These messages are no longer in the queue.")
+    else confirm({ queue: this.page.queue, ids, criteria: filterCriteria({ ...filter, only, reason }), onRemoved: (gone) => this.removed(gone) })
   }
 
   /** @param {number} direction */
@@ -102,6 +112,10 @@ class MessagesCard {
 
   /** @param {string[]} ids */
   removed(ids) {
+    if (this.filter.message) {
+      this.load()       // it may still be in the queue, in another state
+      return
+    }
     for (const id of ids) this.scan.scanned -= Number(this.scan.found.delete(id))
     this.page.refreshCounts()
     this.read()
@@ -144,23 +158,36 @@ class MessagesCard {
   draw() {
     const { scan: { found, done, state }, filter } = this
     const inTime = [...found.values()].filter(timeFilter(filter))
-    const matches = this.matches = inTime.filter(hasReason(filter.reason))
+    const matches = this.matches = inTime.filter(inPart(filter.only)).filter(hasReason(filter.reason))
     if (filter.order) matches.reverse().sort((a, b) => b.time - a.time)
     while (done && this.offset > 0 && this.offset >= matches.length) this.offset -= this.pageSize
     const end = this.offset + this.pageSize
     const shown = filter.order && this.reading && !done ? [] : matches.slice(this.offset, end)
 
-    this.reasons.show(inTime)
+    this.reasons.show(filter.only === "running" ? [] : inTime)
+    this.drawParts(inTime)
     this.list.show(shown, state)
     this.drawProgress(shown.length)
     this.reason.hidden = !filter.reason
     this.reasonText.replaceChildren("Reason: ", ...visibleText(filter.reason))
     this.actions.hidden = !this.filtered || !done || matches.length === 0
-    this.retryAll.hidden = !matches.some((match) => match.reason !== undefined)
+    this.retryAll.hidden = !matches.some((match) => this.list.canRetry(match, state))
+    this.runAll.hidden = !matches.some((match) => this.list.canRun(match, state))
     this.previous.disabled = this.offset === 0
     this.next.disabled = done ? matches.length <= end : matches.length < end
     this.pager.hidden = this.previous.disabled && this.next.disabled
     this.notice.replaceChildren(done && matches.length === 0 ? h("div", { class: "empty" }, this.emptyState()) : "")
+  }
+
+  /** @param {Match[]} matches */
+  drawParts(matches) {
+    this.partsRow.hidden = !this.inFlight
+    this.runRetries.hidden = this.filtered || this.filter.only === "running" || (this.scan.done && !this.scan.hasReasons)
+    for (const [index, [part, text]] of IN_FLIGHT_PARTS.entries()) {
+      const [input, label] = this.parts.children[index].childNodes
+      input.checked = part === this.filter.only
+      label.textContent = `${text} (${count(matches.filter(inPart(part)).length)}${this.scan.done ? "" : "+"})`
+    }
   }
 
   /** @param {number} shown */
@@ -182,10 +209,10 @@ class MessagesCard {
   }
 
   emptyState() {
-    const { state, search, message } = this.filter
+    const { state, only, search, message } = this.filter
     const deadLetterQueue = this.page.queue.redrivePolicy?.deadLetterQueueId
     if (!message && !this.filtered) {
-      return [h("p", {}, NO_MESSAGES[state]), state === "visible" && button("Send a test message", () => sendMessage(this.page), "")]
+      return [h("p", {}, NO_MESSAGES[only || state]), state === "visible" && button("Send a test message", () => sendMessage(this.page), "")]
     }
     return [
       h("p", {}, message ? `Message ${message} is not in this queue. It may have been acknowledged, moved or deleted, or it has expired.`

@@ -1,8 +1,9 @@
 
 // The filter of the Messages card: its form, and its place in the URL.
 
-const NO_FILTER = { state: "visible", search: "", reason: "", since: "", until: "", order: "", message: "" }
+const NO_FILTER = { state: "visible", only: "", search: "", reason: "", since: "", until: "", order: "", message: "" }
 const STATES = [["visible", "Visible"], ["inFlight", "In flight"], ["delayed", "Delayed"]]
+const IN_FLIGHT_PARTS = [["", "All"], ["running", "Running"], ["waiting", "Waiting for retry"]]
 
 /** @typedef {typeof NO_FILTER} Filter */
 
@@ -26,6 +27,7 @@ function filterInUrl() {
   /** @type {Record<string, (value: string) => boolean>} */
   const rules = {
     state: (value) => STATES.some(([state]) => state === value), order: (value) => value === "newest", since: isTimestamp, until: isTimestamp,
+    only: (value) => given.get("state") === "inFlight" && IN_FLIGHT_PARTS.some(([part]) => part === value),
   }
   const given = urlParameters()
   const project = given.get("project") ?? currentProject()
@@ -68,10 +70,25 @@ function timeFilter({ since, until }) {
 /** @type {(reason: string) => (match: Match) => boolean} */
 const hasReason = (reason) => (match) => !reason || match.reason === reason
 
+/** @type {(only: string) => (match: Match) => boolean} */
+const inPart = (only) => (match) => !only || (only === "waiting") === (match.due !== undefined)
+
 /** @param {Filter} filter */
-const filterCriteria = ({ state, search, reason, since, until }) => pairs(
+const filterCriteria = ({ state, only, search, reason, since, until }) => pairs(
   reason && ["Reason", visibleText(reason)], search && ["Search", visibleText(search)],
-  since && ["Since", moment(since)], until && ["Before", moment(until)], ["State", Object.fromEntries(STATES)[state]])
+  since && ["Since", moment(since)], until && ["Before", moment(until)], ["State", Object.fromEntries(only ? IN_FLIGHT_PARTS : STATES)[only || state]])
+
+/**
+ * @param {string} label
+ * @param {string[][]} choices values and their labels
+ * @param {string} chosen
+ * @param {(value: string) => void} choose
+ */
+function radioSwitch(label, choices, chosen, choose) {
+  const name = newId("switch")
+  return h("div", { class: "switch", role: "radiogroup", "aria-label": label }, choices.map(([value, text]) =>
+    h("label", {}, h("input", { type: "radio", name, value, checked: value === chosen, onchange: () => choose(value) }), text)))
+}
 
 class FilterForm {
   /**
@@ -79,7 +96,6 @@ class FilterForm {
    * @param {(change: Partial<Filter>) => void} apply
    */
   constructor(filter, apply) {
-    const name = newId("state")
     const onsubmit = (/** @type {Event} */ event) => {
       event.preventDefault()
       apply({ search: this.search.value.trim(), since: timestampIn(this.since), until: timestampIn(this.until) })
@@ -89,8 +105,7 @@ class FilterForm {
       onchange: () => apply({ [bound]: timestampIn(this[bound]) }),
     })
 
-    this.state = h("div", { class: "switch", role: "radiogroup", "aria-label": "State" }, STATES.map(([value, text]) =>
-      h("label", {}, h("input", { type: "radio", name, value, checked: value === filter.state, onchange: () => apply({ state: value }) }), text)))
+    this.state = radioSwitch("State", STATES, filter.state, (state) => apply({ state, only: "" }))
     this.search = h("input", {
       type: "search", "aria-label": "Search messages", placeholder: "Text, message ID or attribute=value", spellcheck: "false",
       value: filter.search, oninput: () => { if (this.search.value === "") apply({ search: "" }) },

@@ -1,11 +1,17 @@
 
-// A list of messages that can be selected, retried and deleted.
+// A list of messages that can be selected, retried, run and deleted.
 
 /**
- * @typedef {{ queue: string, name: string, retentionSeconds: number, counts: Record<string, number>,
- *   redrivePolicy?: { deadLetterQueueId: string } }} Queue
- * @typedef {{ queue: Queue, refreshCounts: () => void }} QueuePage
+ * @typedef {{ queue: string, name: string, kind: string, state?: string, retentionSeconds: number, counts: Record<string, number>,
+ *   redrivePolicy?: { deadLetterQueueId: string }, schedules?: Schedule[] }} Queue
+ * @typedef {{ queue: Queue, refreshCounts: () => void, again: () => void }} QueuePage
  */
+
+/** @param {string} reason */
+function reasonLine(reason) {
+  const [, kind, text] = /^(?:(\w+(?: \d+)?): )?(.*)$/s.exec(reason) ?? []
+  return h("p", {}, kind && [badge(kind, "bad"), " "], errorText(text ?? ""))
+}
 
 /**
  * @param {Record<string, string>} attributes
@@ -14,12 +20,16 @@
  */
 function failureNote(attributes, source, queue) {
   const failed = Date.parse(attributes["ezgh.deadLetteredAt"])
-  const [, kind, text] = /^(?:(\w+(?: \d+)?): )?(.*)$/s.exec(attributes[REASON_ATTRIBUTE] ?? "No reason was recorded.") ?? []
   return h("div", { class: "note bad failure" },
-    h("p", {}, kind && [badge(kind, "bad"), " "], errorText(text ?? "")),
+    reasonLine(attributes[REASON_ATTRIBUTE] ?? "No reason was recorded."),
     h("p", { class: "muted small" }, "Failed in ", source, ` after ${plural(Number(attributes["ezgh.deadLetterReceiveCount"]), "attempt")} · `,
       timeAt(failed), " · expires ", timeAt(failed + queue.retentionSeconds * 1000)))
 }
+
+/** @param {Message} message */
+const retryNote = ({ lastFailure, nextAttemptAt }) => (lastFailure || nextAttemptAt) && h("div", { class: "note warn failure" },
+  reasonLine(lastFailure ?? "No reason was recorded."),
+  h("p", { class: "muted small" }, "Last failure", nextAttemptAt && [" · next attempt ", moment(nextAttemptAt)]))
 
 /**
  * @param {Message} message
@@ -28,6 +38,7 @@ function failureNote(attributes, source, queue) {
 function messageFacts(message, state) {
   const { receiveCount, deliverAt, groupId } = message
   return [
+    state === "inFlight" && (message.nextAttemptAt ? badge("Waiting for retry", "warn") : badge("Running", "ok")),
     h("span", {}, "sent ", moment(message.sentAt)),
     deliverAt && h("span", { class: state === "delayed" && "badge" }, "scheduled for ", moment(deliverAt)),
     receiveCount ? h("span", {}, `received ${plural(receiveCount, "time")}`) : !sourceOf(message) && h("span", {}, "never received"),
@@ -52,13 +63,20 @@ class MessageList {
     this.all = h("input", { type: "checkbox", onchange: () => this.selectAll() })
     this.tally = h("span", { class: "muted small" })
     this.retryButton = button("Retry selected", () => retryMessages(this.choose(this.selected())), "first plain")
+    this.runButton = button("Run selected now", () => runMessages(this.choose(this.selected())), "first plain")
     this.deleteButton = button("Delete selected", () => deleteMessages(this.choose(this.selected())), "danger plain")
     this.items = h("ol", {})
     this.node = h("div", { hidden: true },
       h("div", { class: "selection row" }, h("label", { class: "row" }, this.all, "Select page"), this.tally,
-        h("span", { class: "row end" }, this.retryButton, this.deleteButton)),
+        h("span", { class: "row end" }, this.retryButton, this.runButton, this.deleteButton)),
       this.items)
   }
+
+  /** @type {(match: Match, state: string) => boolean} */
+  canRetry = (match, state) => match.reason !== undefined && state !== "inFlight"
+
+  /** @type {(match: Match, state: string) => boolean} */
+  canRun = (match, state) => match.due !== undefined || (state === "delayed" && this.page.queue.kind !== "fifo")
 
   selected() {
     return [...this.rows.values()].filter((row) => row.checkbox.checked).map((row) => row.match)
@@ -75,23 +93,27 @@ class MessageList {
     this.all.checked = length > 0 && length === this.rows.size
     this.all.indeterminate = length > 0 && length < this.rows.size
     this.tally.textContent = length ? `${count(length)} selected` : ""
-    this.retryButton.disabled = this.deleteButton.disabled = length === 0
+    this.retryButton.disabled = this.runButton.disabled = this.deleteButton.disabled = length === 0
   }
 
   /**
-   * Rows that stay are not redrawn, so they keep their selection and focus.
+   * Rows that stay are not redrawn, so they keep their selection and focus, unless the message has failed again.
    * @param {Match[]} matches
    * @param {string} state
    */
   show(matches, state) {
     const previous = this.rows
-    this.rows = new Map(matches.map((match) => [match.id, previous.get(match.id) ?? this.row(match, state)]))
-    for (const [id, { node }] of previous) if (!this.rows.has(id)) node.remove()
+    this.rows = new Map(matches.map((match) => {
+      const row = previous.get(match.id)
+      return [match.id, row && row.match.due === match.due ? row : this.row(match, state)]
+    }))
+    for (const [id, row] of previous) if (this.rows.get(id) !== row) row.node.remove()
     for (const [index, { node }] of [...this.rows.values()].entries()) {
       if (this.items.children[index] !== node) this.items.insertBefore(node, this.items.children[index] ?? null)
     }
     this.node.hidden = matches.length === 0
-    this.retryButton.hidden = matches.every((match) => match.reason === undefined)
+    this.retryButton.hidden = !matches.some((match) => this.canRetry(match, state))
+    this.runButton.hidden = !matches.some((match) => this.canRun(match, state))
     this.showSelection()
   }
 
@@ -116,7 +138,7 @@ class MessageList {
     const node = h("li", { class: "message" }, header)
     const describe = (/** @type {Message} */ message) => {
       fill(header, {}, messageFacts(message, state))
-      fill(node, {}, this.details(message, state))
+      fill(node, {}, this.details(match, message, state))
     }
 
     if (match.message) describe(match.message)
@@ -125,10 +147,11 @@ class MessageList {
   }
 
   /**
+   * @param {Match} match
    * @param {Message} message
    * @param {string} state
    */
-  details(message, state) {
+  details(match, message, state) {
     const { queue } = this.page
     const source = sourceOf(message)
     const chosen = this.choose([message.messageId])
@@ -136,11 +159,12 @@ class MessageList {
     const [text, tools] = body(message.body)
     tools.append(h("span", { class: "row end" },
       h("a", { class: "small", href: messagesHref(queue.queue, { message: message.messageId }) }, "Link"),
-      source ? button("Retry", () => retryMessages(chosen), "plain") : "",
+      this.canRetry(match, state) && button("Retry", () => retryMessages(chosen), "plain"),
+      this.canRun(match, state) && button("Run now", () => runMessages(chosen), "plain"),
       button(scheduled ? "Cancel delivery" : "Delete", () => deleteMessages(chosen, scheduled), "danger plain")))
 
     const attributes = Object.entries(message.attributes ?? {}).filter(([name]) => !source || !name.startsWith("ezgh.deadLetter"))
-    return [source && failureNote(message.attributes ?? {}, this.sourceLink(source), queue),
+    return [source && failureNote(message.attributes ?? {}, this.sourceLink(source), queue), retryNote(message),
       attributeList(Object.fromEntries(attributes.map(maskAttribute))), text, tools]
   }
 }

@@ -52,9 +52,11 @@ function reasonKey(reason) {
 
 /**
  * @param {Message} message
- * @returns {string | undefined} undefined unless it is a dead letter
+ * @param {string} state
+ * @returns {string | undefined} undefined unless it waits for a retry, or is a dead letter that is not in flight
  */
-function reasonGroup(message) {
+function reasonGroup(message, state) {
+  if (state === "inFlight") return message.nextAttemptAt && (reasonKey(message.lastFailure ?? "") || "(no reason)")
   const reason = message.attributes?.[REASON_ATTRIBUTE]
   return reason || sourceOf(message) ? reasonKey(reason ?? "") || "(no reason)" : undefined
 }
@@ -97,7 +99,7 @@ function messageMatches(message, text) {
   const needle = text.toLowerCase()
   const contains = (value = "") => containsDecoded(value, needle)
   const reason = message.attributes?.[REASON_ATTRIBUTE] ?? ""
-  return message.messageId === needle || contains(searchableBody(message)) || contains(message.groupId)
+  return message.messageId === needle || contains(searchableBody(message)) || contains(message.groupId) || contains(message.lastFailure)
     || ((reason.startsWith("worker: ") || /[^\da-f-]/.test(needle)) && contains(reason))
     || Object.entries(message.attributes ?? {}).some(([name, value]) =>
       `${name}=${value}` === text || (!name.startsWith("ezgh.deadLetter") && contains(value)))

@@ -11,6 +11,8 @@
  * @property {string} [groupId]
  * @property {string} [seq]
  * @property {string} [deliverAt]
+ * @property {string} [nextAttemptAt]
+ * @property {string} [lastFailure]
  */
 
 /**
@@ -18,7 +20,8 @@
  * @property {string} id
  * @property {number} position in the queue's order
  * @property {number} time in milliseconds
- * @property {string} [reason] the group of a dead letter
+ * @property {string} [reason] the group of a dead letter or a waiting retry
+ * @property {number} [due] the time of a waiting retry, in milliseconds
  * @property {Message} [message] absent once the scan holds KEPT_CHARACTERS
  */
 
@@ -36,7 +39,7 @@ class MessageScan {
   position = 0
   characters = 0
   kept = 0
-  hasDeadLetters = false
+  hasReasons = false
   token = ""
   done = false
   truncated = false
@@ -79,15 +82,19 @@ class MessageScan {
   /** @param {Message} message */
   add(message) {
     const size = Object.values(message.attributes ?? {}).reduce((sum, value) => sum + value.length, message.body.length)
-    const reason = reasonGroup(message)
+    const reason = reasonGroup(message, this.state)
     this.scanned++
     this.characters += size
-    this.hasDeadLetters ||= reason !== undefined
-    if (this.text && !messageMatches(message, this.text)) return
+    this.hasReasons ||= reason !== undefined
+    if (this.text && !messageMatches(message, this.text)) {
+      this.found.delete(message.messageId)      // it may have matched before it failed again
+      return
+    }
 
     this.kept += size
     this.found.set(message.messageId, {
-      id: message.messageId, position: ++this.position, time: messageTime(message), reason, ...(this.kept <= KEPT_CHARACTERS && { message }),
+      id: message.messageId, position: ++this.position, time: messageTime(message), reason,
+      ...(message.nextAttemptAt && { due: Date.parse(message.nextAttemptAt) }), ...(this.kept <= KEPT_CHARACTERS && { message }),
     })
   }
 }

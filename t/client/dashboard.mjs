@@ -19,6 +19,8 @@ import { logs, logsReadable } from "./dashboard/logs.mjs"
 import { moves } from "./dashboard/moves.mjs"
 import { policies } from "./dashboard/policies.mjs"
 import { pushes } from "./dashboard/pushes.mjs"
+import { inFlightLimit, pause, queuePolicy, schedules } from "./dashboard/queue_status.mjs"
+import { allRetries, twoCauses, waiting } from "./dashboard/retries.mjs"
 import { kinds, names, prefix, rights } from "./dashboard/rights.mjs"
 import { sampling } from "./dashboard/sampling.mjs"
 import { sqs } from "./dashboard/sqs.mjs"
@@ -33,7 +35,8 @@ const browser = new Browser(require("playwright-core").chromium, require("axe-co
 await browser.start()
 try {
   const only = process.env.ONLY?.split(",")
-  const all = Object.entries({ story, reading, keyboard, moves, rights, prefix, kinds, names, late, logs, logsReadable, topics, topicsReadable, pushes, targets, policies, sampling, sqs, deduplication, readable, triage, selection, binary, attention, expired, vectors, bulk, workers, large, scheduled })
+  const all = Object.entries({ story, reading, keyboard, moves, rights, prefix, kinds, names, late, logs, logsReadable, topics, topicsReadable, pushes, targets, policies, sampling, sqs, deduplication, readable, triage, selection, binary, attention, expired, vectors, bulk, workers, large, scheduled,
+    twoCauses, allRetries, waiting, queuePolicy, pause, inFlightLimit, schedules })
   const wanted = all.filter(([name]) => !only || only.includes(name))
   await Promise.all(Array.from({ length: 4 }, async () => {
     while (wanted.length) await browser.play(...wanted.shift())

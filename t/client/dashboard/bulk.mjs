@@ -9,10 +9,10 @@ const read = (path) => readFileSync(new URL(path, import.meta.url), "utf8")
 const bodies = (page) => page.locator("pre.text").allTextContents()
 const range = (prefix, length) => Array.from({ length }, (_, i) => `${prefix}-${i}`)
 
-async function peekAll(t, queue) {
+export async function peekAll(t, queue, state = "visible") {
   const messages = []
   for (let token = ""; token !== null;) {
-    const page = await t.api("GET", `/queues/${queue}/messages?limit=100${token && `&pageToken=${token}`}`)
+    const page = await t.api("GET", `/queues/${queue}/messages?limit=100&state=${state}${token && `&pageToken=${token}`}`)
     messages.push(...page.messages)
     token = page.nextPageToken
   }

@@ -1,0 +1,91 @@
+// A queue's retry policy, pause, in-flight limit and schedules.
+
+import { dialog, inDialog, submitRejected, within } from "./browser.mjs"
+import { checkViews, press } from "./triage.mjs"
+
+export async function queuePolicy(t) {
+  const page = await t.inside()
+  const delays = dialog(page).getByLabel("Retry delays")
+  const settings = within(page, "Settings")
+  const stored = () => t.api("GET", "/queues/jobs")
+  const save = async () => {
+    await inDialog(page, "Save").click()
+    await dialog(page).waitFor({ state: "detached" })
+    return (await stored()).retryPolicy
+  }
+
+  await press(page, "Create queue")
+  await dialog(page).getByLabel("Name", { exact: true }).fill("jobs")
+  await dialog(page).getByLabel("Retention").fill("3600")
+  await delays.fill("5s, 2d")
+  await submitRejected(page, "Create queue")
+  t.is(await delays.getAttribute("aria-invalid"), "true", "an invalid delay is reported at its field")
+  await delays.fill("5, 90s 2h")
+  await inDialog(page, "Create queue").click()
+  await settings.getByText("5s, 90s, 2h").waitFor()
+  const { retryPolicy, warning } = await stored()
+  t.is(retryPolicy, { delaysSeconds: [5, 90, 7200] }, "a queue is created with a retry policy")
+  t.is(await settings.locator(".note").textContent(), warning, "its warning is shown")
+
+  await press(settings, "Edit settings")
+  await delays.waitFor()
+  await t.api("PATCH", "/queues/jobs", { retryPolicy: { delaysSeconds: [7] } })
+  t.is(await save(), { delaysSeconds: [7] }, "an unchanged field does not overwrite a concurrent change")
+  await settings.getByText("7s", { exact: true }).waitFor()
+  await press(settings, "Edit settings")
+  await delays.fill("")
+  t.is(await save(), null, "an empty field removes the policy")
+}
+
+export async function pause(t) {
+  await t.api("POST", "/queues", { name: "jobs" })
+  const page = await t.inside("#/queues/jobs")
+  const state = async () => (await t.api("GET", "/queues/jobs")).state
+  const problems = within(page, "Needs attention")
+  const notice = within(page, "Counts").getByText("Paused")
+
+  await press(page, "Pause queue")
+  await notice.waitFor()
+  t.is([await state(), await page.evaluate(() => document.activeElement.textContent)], ["paused", "Resume queue"], "a queue is paused, and the focus stays")
+  await page.getByRole("link", { name: "← Queues" }).click()
+  await page.getByRole("rowheader", { name: /jobs ?Paused/ }).waitFor()
+  await problems.getByRole("row", { name: /jobs Paused/ }).getByRole("link").click()
+  await press(page, "Resume queue")
+  await notice.waitFor({ state: "detached" })
+  t.is(await state(), "active", "and resumed")
+}
+
+export async function inFlightLimit(t) {
+  const inFlight = { "fifo-below": 19999, "fifo-full": 20000, "standard-below": 119999, "standard-full": 120000 }
+  for (const name of Object.keys(inFlight)) await t.api("POST", "/queues", { name, kind: name.split("-")[0] })
+  const page = await t.open()
+
+  // Filling the queues would take too long, so their counts are edited.
+  await page.route(/\/queues(\?.*view=full|\/[\w-]+)$/, async (route) => {
+    const json = await t.ask("GET", route.request().url().slice(process.env.URL.length))
+    for (const queue of json.queues ?? [json]) queue.counts.inFlight = inFlight[queue.name]
+    await route.fulfill({ json })
+  })
+  await t.visit(page)
+  await t.login(page)
+  const links = within(page, "Needs attention").getByRole("link")
+  await links.first().waitFor()
+  t.is(await links.allTextContents(), ["fifo-full", "standard-full"], "a queue at its kind's in-flight limit needs attention")
+  await page.getByRole("rowheader", { name: /standard-full ?In-flight limit/ }).waitFor()
+  await links.first().click()
+  await within(page, "Counts").getByText("until fewer than 20,000 are in flight").waitFor()
+}
+
+// dashboard.t declares the queue and its schedules.
+
+export async function schedules(t) {
+  const page = await t.inside("#/queues/reports")
+  const times = (name) => within(page, "Schedules").getByRole("row", { name }).locator("td")
+    .evaluateAll((cells) => cells.map((cell) => cell.querySelector("time")?.dateTime ?? cell.textContent))
+  await t.until(page, within(page, "Schedules").getByRole("row", { name: "tick" }).locator("[data-label='Last run'] time"))
+  const [next, last] = await times("tick")
+  t.ok(Date.parse(last) < Date.parse(next), "a schedule shows its next and last run", [next, last])
+  const { nextRunAt } = (await t.api("GET", "/queues/reports")).schedules.find(({ name }) => name === "leap-day")
+  t.is(await times("leap-day"), [nextRunAt, "never"], "a schedule that has not run")
+  await checkViews(t, page, "schedules")
+}

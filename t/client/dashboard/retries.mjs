@@ -1,0 +1,148 @@
+// Jobs that wait for a retry: their reasons and next attempts, and running them now.
+
+import { dialog, inDialog, within } from "./browser.mjs"
+import { peekAll } from "./bulk.mjs"
+import { checkViews, press, search, visible } from "./triage.mjs"
+
+const HOUR = 3600
+const range = (prefix, length) => Array.from({ length }, (_, i) => `${prefix}-${i}`)
+const inParallel = (work) => Promise.all(Array.from({ length: 8 }, work))
+const choose = (page, label) => page.locator(".switch label", { hasText: label }).click()
+
+async function send(t, bodies) {
+  const left = bodies.map((body) => ({ body }))
+  await inParallel(async () => {
+    while (left.length) await t.api("POST", "/queues/jobs/messages", { messages: left.splice(0, 10) })
+  })
+}
+
+// Receives every visible job and returns the bodies. With a reason, the jobs fail and wait; without one, they keep running.
+
+async function work(t, reason, visibilityTimeoutSeconds = HOUR) {
+  const bodies = []
+  await inParallel(async () => {
+    for (;;) {
+      const { messages } = await t.api("POST", "/queues/jobs/messages/receive", { maxMessages: 10, visibilityTimeoutSeconds })
+      if (messages.length === 0) return
+      bodies.push(...messages.map(({ body }) => body))
+      const entries = messages.map(({ receiptHandle, body }) => ({ receiptHandle, visibilityTimeoutSeconds, reason: reason?.(body) }))
+      if (reason) await t.ask("POST", "/v1/receipts/visibility", { entries })
+    }
+  })
+  return bodies.sort()
+}
+
+async function confirmRun(t, page, title) {
+  await dialog(page).getByRole("heading", { name: title }).waitFor()
+  await inDialog(page, "Run now").click()
+  await dialog(page).waitFor({ state: "detached" })
+  return t.said(page, /made due/)
+}
+
+// The jobs fail again before the dashboard gets the response to each run-now request.
+
+async function failDuringRuns(t, page, reason) {
+  const bodies = []
+  await page.route(/run-now$/, async (route) => {
+    const response = await route.fetch()
+    bodies.push(...await work(t, reason, 3 * HOUR))
+    await route.fulfill({ response })
+  })
+  return bodies
+}
+
+// The list starts with more than a page of running jobs, and ends with the second cause.
+
+export async function twoCauses(t) {
+  const [charges, mails] = [range("charge", 4750), range("mail", 250)]
+  const bounced = (body) => `mailbox ${body} is full`
+  await t.api("POST", "/queues", { name: "jobs" })
+  for (const [bodies, reason, seconds] of [[range("slow", 120), null, HOUR / 2], [charges, () => "card declined", HOUR], [mails, bounced, 2 * HOUR]]) {
+    await send(t, bodies)
+    await work(t, reason, seconds)
+  }
+
+  const page = await t.inside("#/queues/jobs")
+  page.setDefaultTimeout(240000)            // a scan makes 52 requests
+  await choose(page, "In flight")
+  await page.getByText("Waiting for retry (5,000)").waitFor()
+  const reasons = within(page, "Failure reasons")
+  t.is([await reasons.getByRole("rowheader").allTextContents(), await reasons.locator("[data-label=Messages]").allTextContents()],
+    [["worker: card declined", "worker: mailbox * is full"], ["4,750", "250"]], "5,000 waiting retries show both causes")
+
+  const ran = await failDuringRuns(t, page, bounced)
+  await press(reasons.getByRole("row", { name: /mailbox/ }), "Run all now…")
+  t.is(await confirmRun(t, page, "Run 250 messages now?"), "250 messages made due.", "one cause is run")
+  t.is(ran.sort(), mails.sort(), "each of its jobs runs once, although it fails again, and no other job runs")
+  await t.api("POST", "/queues/jobs/purge", {})
+}
+
+export async function allRetries(t) {
+  const jobs = range("job", 1100)
+  await t.api("POST", "/queues", { name: "jobs" })
+  await send(t, ["slow"])
+  await work(t)
+  await send(t, jobs)
+  await work(t, () => "no database")
+
+  const page = await t.inside("#/queues/jobs?state=inFlight")
+  const ran = await failDuringRuns(t, page, () => "no database")
+  await press(page, "Run all waiting retries now…")
+  await confirmRun(t, page, "Run all waiting retries of jobs now?")
+  t.is([...new Set(ran)].sort(), jobs.sort(), "all waiting retries run, and the action ends although they fail again")
+  await t.api("POST", "/queues/jobs/purge", {})
+}
+
+export async function waiting(t) {
+  const trace = `Traceback <b>\u202e\n${'  File "/srv/app/worker.py", in handle\n'.repeat(20)}KeyError`
+  await t.api("POST", "/queues", { name: "jobs" })
+  await send(t, ["print-0"])
+  await work(t, () => trace)
+  await send(t, range("charge", 4))
+  await work(t, () => "card declined", 2 * HOUR)
+  await send(t, ["slow"])
+  await work(t, null, 3 * HOUR)
+  await t.api("POST", "/queues/jobs/messages", { body: "later", delaySeconds: 900 })
+
+  const page = await t.inside("#/queues/jobs?state=inFlight&only=waiting")
+  const rows = page.locator(".message")
+  const listed = await peekAll(t, "jobs", "inFlight")
+  await page.getByText("Waiting for retry (5)").waitFor()
+  t.is(await rows.locator(".failure time").evaluateAll((times) => times.map((time) => time.dateTime)),
+    listed.slice(0, 5).map(({ nextAttemptAt }) => nextAttemptAt), "each waiting message shows its next attempt")
+  t.is([await rows.getByText("Traceback <b>\\u202e").count(), await page.locator("main b").count()], [1, 0], "and its last failure, as text")
+  await checkViews(t, page, "waiting")
+
+  await press(rows.first(), "Run now")
+  await confirmRun(t, page, "Run 1 message now?")
+  t.is(await work(t, null, 3 * HOUR), ["print-0"], "one message runs")
+  await press(within(page, "Messages"), "Refresh")
+  await choose(page, "Running (2)")
+  t.is([(await rows.locator("pre.text").allTextContents()).sort(), await rows.getByText("Traceback").count(), await page.getByRole("button", { name: /^Run/ }).count()],
+    [["print-0", "slow"], 1, 0], "running messages keep their last failure, and cannot be run")
+
+  // One match starts to run after the search, and another while the confirmation is open.
+  const start = async ({ messageId }) => {
+    await t.api("POST", "/queues/jobs/messages/run-now", { messageIds: [messageId] })
+    await work(t, null, 3 * HOUR)
+  }
+  await choose(page, "All")
+  await search(page, "DECLINED")
+  await page.getByText("Searched 6 of 6 messages: 4 matches.").waitFor()
+  await start(listed[1])
+  await press(page, "Run all matches now…")
+  await dialog(page).waitFor()
+  await start(listed[2])
+  t.is(await confirmRun(t, page, "Run 3 messages now?"), "2 messages made due. 1 no longer waiting.", "a search finds the last failure, and running matches are skipped")
+  t.is(await work(t), listed.slice(3, 5).map(({ body }) => body).sort(), "the other matches run")
+
+  await t.visit(page, "#/queues/jobs?only=waiting")
+  await page.getByText("This link has an invalid filter: only=waiting.").waitFor()
+  await t.visit(page, "#/queues/jobs?state=delayed")
+  await page.getByRole("link", { name: "Link", exact: true }).click()
+  await page.getByText("State: Delayed.").waitFor()
+  await press(page, "Run now")
+  await confirmRun(t, page, "Run 1 message now?")
+  await page.getByText("State: Visible.").waitFor()
+  t.is(await visible(t, "jobs"), 1, "a delayed message becomes visible")
+}
