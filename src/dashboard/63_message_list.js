@@ -28,8 +28,8 @@ function failureNote(attributes, source, queue) {
 
 /** @param {Message} message */
 const retryNote = ({ lastFailure, nextAttemptAt }) => (lastFailure || nextAttemptAt) && h("div", { class: "note warn failure" },
-  reasonLine(lastFailure ?? "No reason was recorded."),
-  h("p", { class: "muted small" }, "Last failure", nextAttemptAt && [" · next attempt ", moment(nextAttemptAt)]))
+  lastFailure && reasonLine(lastFailure),
+  h("p", { class: "muted small" }, nextAttemptAt ? ["Next attempt ", moment(nextAttemptAt)] : "Reported by an earlier attempt"))
 
 /**
  * @param {Message} message

@@ -21,7 +21,10 @@ my $p = NgxQueues::Push->new(workers => 2,
     accept => 'no_aof no_replica_wait few_replicas replica_lag global_keys',
     http => 'client_max_body_size 16m;'
             . ' queues_oidc_issuer https://queues.example.com; queues_oidc_key '
-            . NgxQueues::Jwt->rsa->private . ';',
+            . NgxQueues::Jwt->rsa->private . ';'
+            . ' queues_queue o/schedules/reports;'
+            . ' queues_schedule tick o/schedules/reports every=1s;'
+            . ' queues_schedule leap-day o/schedules/reports "cron=0 9 29 2 *";',
     keys => [sha256_hex($limited)
              . ' limited queues.get,queues.messages.peek o/rights/seen',
              sha256_hex($reader) . ' reader queen.read.queues o/logs/*'],
