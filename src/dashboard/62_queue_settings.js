@@ -31,7 +31,7 @@ async function queueFields(queue, deadLetterName = "") {
     type: "checkbox", value: queue?.contentBasedDeduplication ?? false, wide: true,
     hint: "Messages without a deduplication ID are deduplicated by body, within the window (FIFO: 5 minutes).",
   })
-  const delays = delaysField(queue?.retryPolicy, "Leave empty to retry immediately. Push deliveries ignore them.", true)
+  const delays = delaysField(queue?.retryPolicy, "Leave empty for no delay. Push deliveries ignore this setting.", true)
   const dead = field("redrivePolicy.deadLetterQueueId", "Dead-letter queue", {
     list: names, value: deadLetterName, hint: "Optional. The name of an existing queue of the same kind.",
   })

@@ -10,7 +10,8 @@
 /** @param {string} reason */
 function reasonLine(reason) {
   const [, kind, text] = /^(?:(\w+(?: \d+)?): )?(.*)$/s.exec(reason) ?? []
-  return h("p", {}, kind && [badge(kind, "bad"), " "], errorText(text ?? ""))
+  const long = reason.length > 200 || reason.includes("\n")
+  return h("p", long ? { class: "long", tabindex: "0" } : {}, kind && [badge(kind, "bad"), " "], errorText(text ?? ""))
 }
 
 /**

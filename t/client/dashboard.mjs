@@ -2,7 +2,7 @@
 // for the last one, which takes the store away. Environment: URL, CHROMIUM, MODULES,
 // KEY (may all), LIMITED (may little), READER (may look at logs alone),
 // ENDPOINT_CERTIFICATE, ENDPOINT_KEY, REDIS_PID, REDIS_SOCKET, SHOTS (a folder for pictures, to be looked at; may be missing), ONLY (names
-// of stories, with commas; all where it is missing).
+// of stories, with commas; all where it is missing), WAITING_RETRIES (the size of twoCauses; default: 1100).
 // Lines "ok - what" and "not ok - what" tell how it went.
 
 import { createRequire } from "node:module"
@@ -20,7 +20,7 @@ import { moves } from "./dashboard/moves.mjs"
 import { policies } from "./dashboard/policies.mjs"
 import { pushes } from "./dashboard/pushes.mjs"
 import { inFlightLimit, pause, queuePolicy, schedules } from "./dashboard/queue_status.mjs"
-import { allRetries, twoCauses, waiting } from "./dashboard/retries.mjs"
+import { twoCauses, waiting } from "./dashboard/retries.mjs"
 import { kinds, names, prefix, rights } from "./dashboard/rights.mjs"
 import { sampling } from "./dashboard/sampling.mjs"
 import { sqs } from "./dashboard/sqs.mjs"
@@ -36,7 +36,7 @@ await browser.start()
 try {
   const only = process.env.ONLY?.split(",")
   const all = Object.entries({ story, reading, keyboard, moves, rights, prefix, kinds, names, late, logs, logsReadable, topics, topicsReadable, pushes, targets, policies, sampling, sqs, deduplication, readable, triage, selection, binary, attention, expired, vectors, bulk, workers, large, scheduled,
-    twoCauses, allRetries, waiting, queuePolicy, pause, inFlightLimit, schedules })
+    twoCauses, waiting, queuePolicy, pause, inFlightLimit, schedules })
   const wanted = all.filter(([name]) => !only || only.includes(name))
   await Promise.all(Array.from({ length: 4 }, async () => {
     while (wanted.length) await browser.play(...wanted.shift())

@@ -1,7 +1,7 @@
 // A queue's retry policy, pause, in-flight limit and schedules.
 
 import { dialog, inDialog, submitRejected, within } from "./browser.mjs"
-import { checkViews, press } from "./triage.mjs"
+import { press } from "./triage.mjs"
 
 export async function queuePolicy(t) {
   const page = await t.inside()
@@ -46,7 +46,8 @@ export async function pause(t) {
 
   await press(page, "Pause queue")
   await notice.waitFor()
-  t.is([await state(), await page.evaluate(() => document.activeElement.textContent)], ["paused", "Resume queue"], "a queue is paused, and the focus stays")
+  await page.locator("button:focus", { hasText: "Resume queue" }).waitFor()
+  t.is(await state(), "paused", "a queue is paused, and its button keeps the focus")
   await page.getByRole("link", { name: "← Queues" }).click()
   await page.getByRole("rowheader", { name: /jobs ?Paused/ }).waitFor()
   await problems.getByRole("row", { name: /jobs Paused/ }).getByRole("link").click()
@@ -79,7 +80,7 @@ export async function inFlightLimit(t) {
 // dashboard.t declares the queue and its schedules.
 
 export async function schedules(t) {
-  const page = await t.inside("#/queues/reports")
+  const page = await t.inside("#/queues/reports", { viewport: { width: 360, height: 740 } })
   const times = (name) => within(page, "Schedules").getByRole("row", { name }).locator("td")
     .evaluateAll((cells) => cells.map((cell) => cell.querySelector("time")?.dateTime ?? cell.textContent))
   await t.until(page, within(page, "Schedules").getByRole("row", { name: "tick" }).locator("[data-label='Last run'] time"))
@@ -87,5 +88,5 @@ export async function schedules(t) {
   t.ok(Date.parse(last) < Date.parse(next), "a schedule shows its next and last run", [next, last])
   const { nextRunAt } = (await t.api("GET", "/queues/reports")).schedules.find(({ name }) => name === "leap-day")
   t.is(await times("leap-day"), [nextRunAt, "never"], "a schedule that has not run")
-  await checkViews(t, page, "schedules")
+  await t.check(page, "phone", "schedules")
 }

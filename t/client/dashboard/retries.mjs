@@ -5,6 +5,7 @@ import { peekAll } from "./bulk.mjs"
 import { checkViews, press, search, visible } from "./triage.mjs"
 
 const HOUR = 3600
+const WAITING = Number(process.env.WAITING_RETRIES ?? 1100)     // more than one run-now request covers
 const range = (prefix, length) => Array.from({ length }, (_, i) => `${prefix}-${i}`)
 const inParallel = (work) => Promise.all(Array.from({ length: 8 }, work))
 const choose = (page, label) => page.locator(".switch label", { hasText: label }).click()
@@ -54,7 +55,7 @@ async function failDuringRuns(t, page, reason) {
 // The list starts with more than a page of running jobs, and ends with the second cause.
 
 export async function twoCauses(t) {
-  const [charges, mails] = [range("charge", 4750), range("mail", 250)]
+  const [charges, mails] = [range("charge", WAITING - 250), range("mail", 250)]
   const bounced = (body) => `mailbox ${body} is full`
   await t.api("POST", "/queues", { name: "jobs" })
   for (const [bodies, reason, seconds] of [[range("slow", 120), null, HOUR / 2], [charges, () => "card declined", HOUR], [mails, bounced, 2 * HOUR]]) {
@@ -63,33 +64,22 @@ export async function twoCauses(t) {
   }
 
   const page = await t.inside("#/queues/jobs")
-  page.setDefaultTimeout(240000)            // a scan makes 52 requests
+  page.setDefaultTimeout(240000)
   await choose(page, "In flight")
-  await page.getByText("Waiting for retry (5,000)").waitFor()
+  await page.getByText(`Waiting for retry (${WAITING.toLocaleString("en")})`).waitFor()
   const reasons = within(page, "Failure reasons")
   t.is([await reasons.getByRole("rowheader").allTextContents(), await reasons.locator("[data-label=Messages]").allTextContents()],
-    [["worker: card declined", "worker: mailbox * is full"], ["4,750", "250"]], "5,000 waiting retries show both causes")
+    [["worker: card declined", "worker: mailbox * is full"], [charges.length.toLocaleString("en"), "250"]], "both causes are shown")
 
   const ran = await failDuringRuns(t, page, bounced)
   await press(reasons.getByRole("row", { name: /mailbox/ }), "Run all now…")
   t.is(await confirmRun(t, page, "Run 250 messages now?"), "250 messages made due.", "one cause is run")
   t.is(ran.sort(), mails.sort(), "each of its jobs runs once, although it fails again, and no other job runs")
-  await t.api("POST", "/queues/jobs/purge", {})
-}
 
-export async function allRetries(t) {
-  const jobs = range("job", 1100)
-  await t.api("POST", "/queues", { name: "jobs" })
-  await send(t, ["slow"])
-  await work(t)
-  await send(t, jobs)
-  await work(t, () => "no database")
-
-  const page = await t.inside("#/queues/jobs?state=inFlight")
-  const ran = await failDuringRuns(t, page, () => "no database")
+  ran.length = 0
   await press(page, "Run all waiting retries now…")
   await confirmRun(t, page, "Run all waiting retries of jobs now?")
-  t.is([...new Set(ran)].sort(), jobs.sort(), "all waiting retries run, and the action ends although they fail again")
+  t.is(ran.sort(), [...charges, ...mails].sort(), "all waiting retries run once, although they fail again")
   await t.api("POST", "/queues/jobs/purge", {})
 }
 
