@@ -98,9 +98,9 @@ function containsDecoded(text, needle, levels = JSON_LEVELS, form = true) {
 function messageMatches(message, text) {
   const needle = text.toLowerCase()
   const contains = (value = "") => containsDecoded(value, needle)
-  const reason = message.attributes?.[REASON_ATTRIBUTE] ?? ""
-  return message.messageId === needle || contains(searchableBody(message)) || contains(message.groupId) || contains(message.lastFailure)
-    || ((reason.startsWith("worker: ") || /[^\da-f-]/.test(needle)) && contains(reason))
+  const inReason = (reason = "") => (reason.startsWith("worker: ") || /[^\da-f-]/.test(needle)) && contains(reason)
+  return message.messageId === needle || contains(searchableBody(message)) || contains(message.groupId)
+    || inReason(message.attributes?.[REASON_ATTRIBUTE]) || inReason(message.lastFailure)
     || Object.entries(message.attributes ?? {}).some(([name, value]) =>
       `${name}=${value}` === text || (!name.startsWith("ezgh.deadLetter") && contains(value)))
 }
