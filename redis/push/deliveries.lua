@@ -53,7 +53,7 @@ end
 -- follow.
 local function acknowledge(root, args, tokens, id_lists, now)
     local queue, fields, cutoff = Receipt.open(root, args[QUEUE],
-                                               args[GENERATION], now)
+                                               args[GENERATION], now, true)
 
     if queue and not queue.fifo and not cutoff then
         local state, total = Receive.state(fields), tonumber(args[TOTAL])

@@ -90,8 +90,12 @@ end
 -- Reads a queue.  Returns its plan and the fields of Receive.read_receive(),
 -- or nothing where the generation is gone; and as the third
 -- the moment at which or before which was sent what outlived retention.
-function Receipt.open(root, q, gen, now)
-    local h = call('HMGET', Keys.hot(root, q), 's', 'cur', 't', 'nb', 'nf', 'op')
+-- The fields have the pause and the retry policy only with_options: an ack needs
+-- neither.
+function Receipt.open(root, q, gen, now, with_options)
+    local key = Keys.hot(root, q)
+    local h = with_options and call('HMGET', key, 's', 'cur', 't', 'nb', 'nf', 'op')
+              or call('HMGET', key, 's', 'cur', 't', 'nb', 'nf')
     local p = h[1] and Keys.plan(root, h[1])
 
     if p and not p.sub then
@@ -199,13 +203,13 @@ end
 -- A group's hold replaces Limits.HOLD, and retry.lua describes more of its
 -- members.  The queue's retry policy applies if run.is_pull is set.
 function Receipt.move_run(root, run, now, out)
-    local p, h, cutoff = Receipt.open(root, run.q, run.gen, now)
+    local p, h, cutoff = Receipt.open(root, run.q, run.gen, now, run.is_pull)
 
     if not p then
         return
     end
 
-    local delays = run.is_pull and h[6] and Retry.delays(h[6])
+    local delays = h[6] and Retry.delays(h[6])
 
     if delays then
         for _, lease in ipairs(run) do
