@@ -213,7 +213,8 @@ function FifoReceipt.move_fifo(p, h, run, now, out)
 
     Fifo.close_fifo(c)
 
-    if c.soon and c.soon <= now then
+    -- A receive with a timeout of 0 must not dead-letter its own messages.
+    if c.soon and c.soon <= now and not run.is_receive then
         FifoDue.catch_up_fifo(p, now, 50)
     end
 end

@@ -71,8 +71,8 @@ local function dead_letter(root, run, now, results)
 end
 
 
--- Changes the visibility.  A failed message that would expire before its retry
--- is dead-lettered now.
+-- Changes the visibility.  A failed or postponed message that would expire before
+-- it returns is dead-lettered now.
 local function release(root, run, now, results)
     local final_ids = {}
 
@@ -81,7 +81,7 @@ local function release(root, run, now, results)
     end
 
     for _, lease in ipairs(run) do
-        lease.on_final = lease.has_failed and on_final
+        lease.on_final = (lease.has_failed or lease.is_unattempted) and on_final
     end
 
     run.is_pull = true

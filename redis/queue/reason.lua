@@ -13,6 +13,8 @@ local concat, floor = table.concat, math.floor
 local MEMBER = '"ezgh.deadLetterReason":"'
 local TIMED_OUT = 'visibility_timeout: The visibility timeout expired '
                   .. 'before the message was acknowledged.'
+local TOO_LATE = 'visibility_timeout: The message would have expired before its '
+                 .. 'next attempt.'
 local UNKNOWN = 'worker: No reason was recorded.'
 local EARLIER = ' The last failure was '
 local ORIGIN_BYTES = 64             -- of a dead letter: see queue/dead.lua
@@ -120,6 +122,10 @@ local function find_reason(plan, field, received)
 
     if reason then
         return reason
+    end
+
+    if field.is_final then
+        return TOO_LATE .. earlier
     end
 
     -- The delivery may have failed before the redrive policy was set.

@@ -111,7 +111,8 @@ local function serve_with_options(queue, fields, claims, now)
     end
 
     local replies = serve(queue, fields, claims, now)
-    local run = { q = queue.q, gen = queue.gen, is_pull = true }
+    local run = { q = queue.q, gen = queue.gen, is_pull = true,
+                  is_receive = true }
 
     for index, reply in ipairs(replies) do
         if reply[Reply.MESSAGES] then

@@ -8,8 +8,8 @@
 --     reason           its packed reason, if there is memory for it
 --     is_fatal         the worker dead-letters the message
 --     is_unattempted   the delivery ends without using a receive
---     on_final         with has_failed: if the retry would fall after the expiry,
---                      the message is dead-lettered now, and on_final(id) is called
+--     on_final         if the wait starts now and would end after the expiry, the
+--                      message is dead-lettered now, and on_final(id) is called
 
 local Retry = ...
 local Fifo, Lib = require('fifo.fifo'), require('lib.lib')
@@ -61,12 +61,13 @@ function Retry.expires_by(queue, id, time)
 end
 
 
--- Sets the wait that follows an attempt, and returns the message's deadline.  The
+-- Sets the wait for the next attempt, and returns the message's deadline.  The
 -- last attempt has no retry, and so neither a delay nor a wait.
 local function plan_retry(queue, lease, id, field, count, ends, now)
     local is_last = queue.mrc > 0 and count >= queue.mrc
-    local start = lease.has_failed and now or ends
-    local due = is_last and ends or ends + policy_delay(lease.delays, count)
+    local start = (lease.has_failed or lease.is_unattempted) and now or ends
+    local due = (is_last or lease.is_unattempted) and ends
+                or ends + policy_delay(lease.delays, count)
 
     if due <= start then
         return due
@@ -107,14 +108,13 @@ function Retry.apply(queue, lease, id, delivery, ends, now)
     if lease.is_fatal then
         field.token, field.failure = '', field.failure or Reason.UNKNOWN
 
-    elseif lease.is_unattempted then
-        deadline = now + lease.ms
-        field.token, field.is_earlier = TokenField.NOBODY, true
-        field.start, field.due = deadline > now and now, deadline
-        delivery.count = delivery.count - 1
-        delivery.first = delivery.count > 0 and delivery.first or '0'
-
     else
+        if lease.is_unattempted then    -- the 12-hour cap ends with the delivery
+            field.token, field.is_earlier = TokenField.NOBODY, true
+            delivery.count, ends = delivery.count - 1, now + lease.ms
+            delivery.first = delivery.count > 0 and delivery.first or '0'
+        end
+
         deadline = plan_retry(queue, lease, id, field, delivery.count, ends, now)
     end
 

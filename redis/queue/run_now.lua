@@ -13,6 +13,7 @@ local Scan, TokenField = require('queue.scan'), require('queue.token_field')
 local call, match, concat = redis.call, string.match, table.concat
 
 local PASS_IDLE = 60000     -- ms without a step after which a pass is abandoned
+local MAX_REMAINING = 10000 -- so that repeated requests do not each read all
 
 
 -- Makes messages of a standard queue due.  index is Key.deadlines or Key.delays.
@@ -119,7 +120,7 @@ end
 
 
 -- run_now: a step of a scan over the messages in flight.  It makes up to limit
--- waiting retries due, and counts the others.
+-- waiting retries due, and counts up to 10,000 others.
 -- cursor is empty at the start and at the end.  remaining is that of the
 -- previous step's reply, or 0.  Errors: NOQUEUE.
 -- Cost: one scan step, and O(log in flight) for each message that becomes due.
@@ -154,7 +155,10 @@ RunNow.run_now = Keys.with_plan(function(_, args, queue)
         return true
     end)
 
-    if not scan.cursor and remaining == 0 then
+    if remaining >= MAX_REMAINING then
+        scan.cursor, remaining = nil, MAX_REMAINING
+
+    elseif not scan.cursor and remaining == 0 then
         call('HDEL', queue.hot, 'rn')
     end
 

@@ -120,6 +120,20 @@ for my $kind (qw/standard fifo/) {
         ok($subscription->done, 'the resume wakes it');
         is($subscription->bodies, 'a b', 'each message is delivered once');
     };
+
+    subtest "$kind: a delivery that ends during a pause starts no other" => sub {
+        my $queue = queue(kind => $kind);
+        my $subscription = $push->subscribe(queue => $queue, batchSize => 2,
+                                            maxConcurrency => 1, state => 'paused');
+
+        $subscription->on({ hold => $kind });
+        put($queue, $_) for qw/a b c/;
+        $subscription->resume;
+        $subscription->wait(1);
+        pause($queue);
+        $push->endpoint->release($kind, always => 1);
+        ok(wait_for { $queue->counts eq '1 0 0' }, 'the last message stays visible');
+    };
 }
 
 subtest 'SQS pauses, and its resume serves its long poll' => sub {

@@ -235,7 +235,15 @@ sub test_expiry {
     is($queue->counts, '0 3 0', 'the release is a failure');
     $redis->advance(600);
     is(bodies($queue->receive), '', 'so is the timeout');
-    is(join(' ', map { $_->{body} } receive_all($dead)), 'a d e', 'both have moved');
+    is($queue->postpone(3600, $held[1]), 'ok', 'a failed job is postponed too far');
+
+    my $too_late = 'visibility_timeout: The message would have expired before its '
+                   . 'next attempt.';
+
+    is_deeply({ map { $_->{body} => reason($_) } peek_all($dead) },
+              { a => 'worker: too late', d => $too_late, e => $too_late,
+                b => "$too_late The last failure was worker: in time" },
+              'they have moved, and say why');
 
     return;
 }

@@ -57,7 +57,8 @@ for my $protocol (qw/json query/) {
     like(change($sqs, $protocol, RetryDelaysSeconds => $_),
          qr/^RetryDelaysSeconds must be empty, or 1 to 20 integers from 1 to 86400/,
          "\"$_\" is rejected")
-        for '0', '86401', '5,,6', ',', '5, 60', '5 410', '5s', '-1', '1.5', '1,' x 20 . '1';
+        for '0', '86401', '5,,6', '5,', ',', '5, 60', '5 410', '5s', '-1', '1.5',
+            '1,' x 20 . '1';
     like(change($sqs, $protocol, Paused => $_, RetryDelaysSeconds => 1),
          qr/^Paused must be/, "Paused=$_ is rejected") for '', '1';
     change($sqs, $protocol, DelaySeconds => 1);

@@ -39,7 +39,8 @@ ngx_queues_api_strict_unknown(ngx_queues_api_input_t *object, ngx_str_t *key,
         names[n] = fields[n].name;
     }
 
-    allowed = ngx_queues_api_join(buf, names, n);
+    allowed = n ? ngx_queues_api_join(buf, names, n)
+                : (ngx_str_t) ngx_string("none");
 
     if (key->len > NGX_QUEUES_API_FIELD_MAX) {
         ngx_queues_api_error(in.api, NGX_QUEUES_API_INVALID_ARGUMENT, NULL,

@@ -14,6 +14,7 @@ ngx_queues_sqs_read_retry(ngx_queues_sqs_t *sqs, ngx_str_t *value,
     /* in the stored form, a space starts the statuses of "pauseOn" */
 
     if (ngx_strlchr(value->data, value->data + value->len, ' ')
+        || (value->len && value->data[value->len - 1] == ',')
         || ngx_queues_store_retry_parse(value, &retry) != NGX_OK)
     {
         return ngx_queues_sqs_fail(sqs, NGX_QUEUES_SQS_INVALID_ATTRIBUTE_VALUE,

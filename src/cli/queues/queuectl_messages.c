@@ -18,9 +18,9 @@
     { "reason", 0, QUEUECTL_TEXT, "REASON",                                   \
       "Require this whole reason, or its id from messages reasons" },         \
     { "since", 0, QUEUECTL_TEXT, "TIME",                                      \
-      "Failed at or after this timestamp or age, such as 2h" },               \
+      "Dead-lettered or sent since this time or age, such as 2h" },           \
     { "until", 0, QUEUECTL_TEXT, "TIME",                                      \
-      "Failed before this timestamp or age" },                                \
+      "Dead-lettered or sent before this time or age" },                      \
     { "state", 's', QUEUECTL_TEXT, "STATE", states },                         \
     { "max", 'n', QUEUECTL_NUMBER, "N",                                       \
       "Maximum number of messages (default: all)" }

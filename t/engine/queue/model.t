@@ -257,7 +257,7 @@ my %do = (
                 if $got->{count} != $m->{count};
             wrong("$got->{body} has the attributes $got->{attributes}")
                 if ($got->{attributes} =~ /Reason":"([^"]*)/ ? $1 : '')
-                   =~ s/: The visibility .*?\.( The last failure was )?//r
+                   =~ s/: The .*?\.( The last failure was )?//r
                    ne ($m->{cause} // '');
             $m->{first} = $got->{first} if $m->{count} == 1;
             wrong("$got->{body} was received first at $got->{first},"
@@ -378,7 +378,7 @@ my %do = (
         quiet();
 
         my @m = held($q) or return;
-        my $vt = pick(0, 0, 450, 1050);
+        my $vt = pick(0, 0, 450, 1050, 4050);
 
         note_("unattempted $q->{name} $vt", map { "$_->{id}/$_->{token}" } @m);
         over(@m);
@@ -388,7 +388,7 @@ my %do = (
         } @m);
 
         wrong("unattempted: $got") if $got ne '1' x @m;
-        $model->postpone($_, $vt) for @m;
+        $model->postpone($q, $_, $vt) for @m;
         quiet();
     },
 

@@ -48,6 +48,23 @@ for my $kind (qw/standard fifo/) {
     sound('the store is consistent');
 }
 
+my $last = create('last', kind => 'fifo', rp => 1000, mrc => 1,
+                  dlq => create('dead', kind => 'fifo'));
+
+put_fifo($last, 'a', 'a');
+
+my (undef, $held) = take_fifo($last, 1, 0, 0);
+
+is(hot($last, 'dl'), undef, 'a receive does not dead-letter its own message');
+is("@{ ack($last, 1, $held->{id}, token()) }", '1', 'which can be acknowledged');
+
+my $many = create('many', rp => 1000);
+
+put($many, '', 1 .. 500);
+take($many, 500, 0, 0);
+is_deeply(f('run_now', "q$many", '', 0, 9900), [ '', 0, 10_000 ],
+          'a request stops counting at 10,000');
+
 my $merged = create('merged', rp => 1000);
 
 put($merged, '', 1 .. 5);

@@ -259,10 +259,12 @@ sub is_waiting {
 }
 
 sub postpone {
-    my ($self, $m, $seconds) = @_;
+    my ($self, $q, $m, $seconds) = @_;
 
     $self->give_back($m);
     @$m{qw(waits ends jitter is_last)} = ($self->{now}, $self->{now} + $seconds, 0, 0);
+    @$m{qw(ends final)} = ($self->{now}, 1)
+        if $q->{dlq} && $m->{ends} >= $m->{sent} + $q->{ret};
 }
 
 sub give_back {
