@@ -67,6 +67,18 @@ function Policy.count_request(root, subscription)
 end
 
 
+-- Takes back a request that was counted, but not made.
+function Policy.refund_request(root, subscription)
+    local interval = parse_rate(subscription.rl)
+    local full_at = interval and tonumber(subscription.rt)
+
+    if full_at then
+        call('HSET', Keys.subscription(root, subscription.k), 'rt',
+             Lib.text(full_at - interval))
+    end
+end
+
+
 -- Returns when (seconds) the backoff after a failure (na) and the rate limit
 -- allow the next attempt, or 0 if neither delays it.
 function Policy.next_attempt(subscription)

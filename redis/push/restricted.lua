@@ -5,10 +5,11 @@ local Restricted = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Project = require('lib.project')
 local Health, Push = require('push.health'), require('push.push')
+local Policy = require('push.policy')
 local Subscription, Keys = require('push.subscription'), require('queue.keys')
 local call, try, find = redis.call, redis.pcall, string.find
 local gmatch, match, concat = string.gmatch, string.match, table.concat
-local floor = math.floor
+local abs, floor = math.abs, math.floor
 
 
 function Restricted.restricted(root)
@@ -19,6 +20,12 @@ end
 local PLACEHOLDERS = 100            -- the highest max concurrency
 local NEVER = '9000000000000000'    -- their score
 local SAMPLE = 100
+local OFFER_LIFETIME = 20           -- seconds
+local ABSTENTION = 15               -- seconds
+local NO_SIGNATURES = '00000000'    -- as a worker's signing checksum
+
+-- Begins the reason of an offer, which older nodes take for a decline.
+local OFFER = 'Other messages are delivered. '
 
 Restricted.NEVER = NEVER
 
@@ -71,14 +78,60 @@ function Restricted.count_deliveries(key, subscription)
 end
 
 
--- When and why the owner declined the current settings, or nothing.
-function Restricted.declined(subscription)
+-- When and why the owner declined or offered the current settings, and whether
+-- it is an offer; or nothing.
+local function read_decline(subscription)
     local fence, version, time, reason =
         match(subscription.dc or '', '^(%d+) (%d+) (%d+) (.*)$')
 
     if fence == subscription.fn and version == subscription.ver then
+        return time, reason, find(reason, OFFER, 1, true) == 1
+    end
+end
+
+
+-- When and why the owner declined the current settings, or nothing.
+function Restricted.declined(subscription)
+    local time, reason, is_offer = read_decline(subscription)
+
+    if time and not is_offer then
         return time, reason
     end
+end
+
+
+-- When and why the owner has recently postponed a message, or nothing.
+function Restricted.offered(subscription)
+    local time, reason, is_offer = read_decline(subscription)
+
+    if is_offer and abs(Context.now() / 1000 - time) < OFFER_LIFETIME then
+        return tonumber(time), reason
+    end
+end
+
+
+-- Maps the signing checksums of recent offers to their times.  An offer does not
+-- show what its messages need, so these nodes leave it to the others.
+local function recent_offerers(root, id)
+    local text = call('HGET', Keys.subscription(root, id), 'ob') or ''
+    local times = {}
+
+    for checksum, time in gmatch(text, '(%x+):(%d+)') do
+        if abs(Context.now() / 1000 - time) < ABSTENTION then
+            times[checksum] = time
+        end
+    end
+
+    return times
+end
+
+
+local function is_offered_to(root, subscription, worker)
+    local checksum = match(worker, '~(%x+)')
+
+    return Restricted.offered(subscription) and checksum ~= NO_SIGNATURES
+           and checksum ~= match(subscription.o, '~(%x+)')
+           and not recent_offerers(root, subscription.k)[checksum]
 end
 
 
@@ -97,7 +150,7 @@ end
 
 
 -- Returns the subscription if it waits for a worker that can deliver it.
-function Restricted.stalled_subscription(root, id)
+function Restricted.stalled_subscription(root, id, worker)
     if call('HGET', Keys.subscription(root, id), 'v') ~= Lib.SCHEMA then
         call('SREM', Restricted.restricted(root), id)  -- deleted by a legacy node
         return
@@ -110,6 +163,7 @@ function Restricted.stalled_subscription(root, id)
     end
 
     if Restricted.declined(subscription)
+        or is_offered_to(root, subscription, worker)
         or Restricted.blocked_by_legacy(root, subscription)
     then
         return subscription
@@ -122,7 +176,7 @@ function Restricted.offer_stalled(root, worker, jobs)
     local sample = call('SRANDMEMBER', Restricted.restricted(root), SAMPLE)
 
     for _, id in ipairs(sample) do
-        local subscription = Restricted.stalled_subscription(root, id)
+        local subscription = Restricted.stalled_subscription(root, id, worker)
 
         if subscription and subscription.o ~= worker then
             subscription.fn = '0'
@@ -137,7 +191,7 @@ end
 -- appends them as jobs.
 function Restricted.adopt_stalled(root, worker, ids, jobs)
     for id in gmatch(ids, '............') do
-        local subscription = Restricted.stalled_subscription(root, id)
+        local subscription = Restricted.stalled_subscription(root, id, worker)
 
         if subscription then
             call('SREM', Subscription.free(root), id)
@@ -191,6 +245,38 @@ function Restricted.push_decline(root, args)
     call('HSET', Keys.subscription(root, id), 'dc',
          concat({ fence, version, Lib.text(floor(Context.now() / 1000)),
                   args.reason }, ' '))
+
+    return 1
+end
+
+
+-- push_offer: the owner has postponed a message that it cannot sign.  It keeps
+-- delivering, but a worker with other signatures may adopt the subscription.
+-- Returns 1, or 0 if the worker is not the owner.
+-- Cost: O(1).
+function Restricted.push_offer(root, args)
+    local subscription = Subscription.read_subscription(root, args.id)
+
+    if not subscription or subscription.o ~= args.worker
+        or Restricted.declined(subscription)
+    then
+        return 0
+    end
+
+    local second = Lib.text(floor(Context.now() / 1000))
+    local times, offerers = recent_offerers(root, args.id), {}
+
+    times[match(args.worker, '~(%x+)') or NO_SIGNATURES] = second
+
+    for checksum, time in pairs(times) do
+        offerers[#offerers + 1] = checksum .. ':' .. time
+    end
+
+    call('SADD', Restricted.restricted(root), args.id)
+    call('HSET', Keys.subscription(root, args.id), 'ob', concat(offerers, ' '),
+         'dc', concat({ subscription.fn, subscription.ver, second,
+                        OFFER .. args.reason }, ' '))
+    Policy.refund_request(root, subscription)
 
     return 1
 end

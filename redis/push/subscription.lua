@@ -82,9 +82,13 @@ local function health_of(root, s)
     local at, class, status, message =
         match(s.le or '', '^(%d+) ([^ ]*) (%d+) (.*)$')
 
+    local offered_at, lack = Restricted.offered(s)
+
     if reason then
         at, class = floor(failing_at / 1000), 'connection'
         status, message = 0, reason
+    elseif offered_at and s.fl ~= '1' then
+        at, class, status, message = offered_at, 'connection', 0, lack
     end
 
     return health, tonumber(s.ls), tonumber(at or 0), class or '',

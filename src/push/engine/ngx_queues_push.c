@@ -19,7 +19,8 @@ ngx_queues_push_engine_t   ngx_queues_push_engine;
 
 static u_char              ngx_queues_push_name[NGX_INT64_LEN + 1 + 16
                                                 + sizeof("-nodns") - 1
-                                                + NGX_QUEUES_PUSH_ABILITY_LEN];
+                                                + NGX_QUEUES_PUSH_ABILITY_LEN
+                                                  * 2];
 
 static ngx_event_t         ngx_queues_push_pause_event;
 static ngx_event_t         ngx_queues_push_drain_event;
@@ -89,6 +90,7 @@ ngx_queues_push_worker(void)
 
     p = ngx_sprintf(ngx_queues_push_name, "%P-", ngx_pid);
     p = ngx_hex_dump(p, bytes, sizeof(bytes));
+    p = ngx_queues_push_signing_print(p);
 
     /* push_join reads this mark */
 

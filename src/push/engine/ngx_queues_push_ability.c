@@ -2,24 +2,20 @@
 /*
  * Nodes may differ in their locations, resolver, secrets and version.  An owner
  * that cannot deliver a subscription claims nothing and declines it, so that a
- * worker of another node can adopt it.
+ * worker of another node can adopt it.  One that cannot sign a message only
+ * postpones that message, and offers the subscription while it goes on.
  */
 
 #include "ngx_queues_push_ability.h"
 
 
-#define NGX_QUEUES_PUSH_STALLS  64
+/* all in ms */
+#define NGX_QUEUES_PUSH_POSTPONE_MIN  3000      /* longer than a sync takes */
+#define NGX_QUEUES_PUSH_POSTPONE_MAX  600000
+#define NGX_QUEUES_PUSH_POSTPONE_GAP  10
 
-
-/*
- * An offer does not show the obstacles of its messages.  A worker remembers its
- * latest stalls, so that unable workers do not keep adopting from each other.
- */
-
-static struct {
-    u_char    id[NGX_QUEUES_PUSH_ID_LEN];
-    uint64_t  version;
-} ngx_queues_push_stalls[NGX_QUEUES_PUSH_STALLS];
+/* the signing checksum of a worker without any queues_signature */
+#define NGX_QUEUES_PUSH_NO_SIGNATURES  "~00000000"
 
 
 /* The tag of an empty text identifies a key without revealing it. */
@@ -42,6 +38,62 @@ ngx_queues_push_ability_add_keys(uint32_t *crc, ngx_queues_conf_push_t *conf)
             ngx_crc32_update(crc, tag, sizeof(tag));
         }
     }
+}
+
+
+u_char *
+ngx_queues_push_signing_print(u_char *p)
+{
+    uint32_t                      sum;
+    ngx_uint_t                    i;
+    ngx_queues_conf_signing_t    *signing;
+    ngx_queues_conf_signature_t  *s;
+
+    signing = &ngx_queues_push_engine.conf->signing;
+    sum = 0;
+
+    /* a sum, because the order makes no difference */
+
+    for (s = signing->signatures; s; s = s->next) {
+        sum += ngx_murmur_hash2(s->name.data, s->name.len);
+    }
+
+    for (i = 0; signing->signatures && i < signing->nkeys; i++) {
+        sum += ngx_murmur_hash2(signing->keys[i].id,
+                                NGX_QUEUES_BASE_PROOF_ID_SIZE);
+    }
+
+    return ngx_sprintf(p, "~%08xD", sum);
+}
+
+
+ngx_uint_t
+ngx_queues_push_others_may_sign(ngx_str_t *workers, ngx_uint_t n)
+{
+    u_char      own[NGX_QUEUES_PUSH_ABILITY_LEN], *last, *checksum;
+    ngx_uint_t  i;
+
+    (void) ngx_queues_push_signing_print(own);
+
+    for (i = 0; i < n; i++) {
+        last = workers[i].data + workers[i].len;
+        checksum = ngx_strlchr(workers[i].data, last, '~');
+
+        /* an older version does not say what it has */
+
+        if (checksum == NULL || (size_t) (last - checksum) < sizeof(own)) {
+            return 1;
+        }
+
+        if (ngx_memcmp(checksum, own, sizeof(own)) != 0
+            && ngx_memcmp(checksum, NGX_QUEUES_PUSH_NO_SIGNATURES, sizeof(own))
+               != 0)
+        {
+            return 1;
+        }
+    }
+
+    return 0;
 }
 
 
@@ -166,13 +218,6 @@ ngx_queues_push_obstacle(ngx_str_t *root, ngx_queues_store_job_t *owned)
 void
 ngx_queues_push_job_stall(ngx_queues_push_job_t *job)
 {
-    static ngx_uint_t  n;
-
-    ngx_memcpy(ngx_queues_push_stalls[n].id, job->id, NGX_QUEUES_PUSH_ID_LEN);
-    ngx_queues_push_stalls[n].version = job->version;
-
-    n = (n + 1) % NGX_QUEUES_PUSH_STALLS;
-
     ngx_log_error(NGX_LOG_WARN, ngx_cycle->log, 0,
                   "this node cannot deliver subscription \"%V\" of \"%V\": %s",
                   &job->config->name, &job->config->queue,
@@ -205,25 +250,82 @@ ngx_queues_push_decline(ngx_queues_push_job_t *job)
 }
 
 
+/* Spreads the messages out, so that many of them cannot displace all others. */
+
+static ngx_msec_t
+ngx_queues_push_postponement(void)
+{
+    ngx_msec_t  elapsed;
+
+    static ngx_msec_t  last, queued;
+
+    elapsed = ngx_current_msec - last;
+    last = ngx_current_msec;
+
+    queued = queued > elapsed ? queued - elapsed : 0;
+    queued = ngx_min(queued + NGX_QUEUES_PUSH_POSTPONE_GAP,
+                     NGX_QUEUES_PUSH_POSTPONE_MAX);
+
+    return ngx_max(queued, NGX_QUEUES_PUSH_POSTPONE_MIN);
+}
+
+
+ngx_int_t
+ngx_queues_push_postpone(ngx_queues_push_delivery_t *d, ngx_str_t *reason)
+{
+    ngx_queues_store_receipt_t  receipt = {
+        .place = d->place,
+        .spot = d->messages[0].spot,
+        .token = d->token,
+        .visibility = (int64_t) (ngx_queues_push_postponement() / 1000),
+        .reason = ngx_string(NGX_QUEUES_STORE_UNATTEMPTED)
+    };
+    ngx_queues_store_handover_t  offer = {
+        .id = { NGX_QUEUES_PUSH_ID_LEN, d->id },
+        .worker = ngx_queues_push_engine.worker,
+        .reason = *reason
+    };
+
+    static time_t  logged;
+
+    if (ngx_queues_store_report_failure(&d->project->root, &receipt, 1,
+                                        ngx_queues_store_background_done,
+                                        "postpone a message")
+        != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    d->postponed = 1;
+
+    if (ngx_abs(ngx_time() - logged) >= NGX_QUEUES_CONF_SIGNATURE_LOG) {
+        logged = ngx_time();
+
+        ngx_log_error(NGX_LOG_WARN, ngx_cycle->log, 0,
+                      "this node cannot deliver message %*s of \"%V\", which "
+                      "waits for another node: %V",
+                      (size_t) NGX_QUEUES_BASE_UUID_LEN, d->messages[0].id,
+                      &d->config->queue, reason);
+    }
+
+    /* if this fails, it is repeated when the message returns */
+
+    (void) ngx_queues_store_push_offer(&d->project->root, &offer,
+                                       ngx_queues_store_background_done,
+                                       "offer a subscription");
+
+    return NGX_OK;
+}
+
+
 void
 ngx_queues_push_offered(ngx_queues_push_project_t *p,
     ngx_queues_store_job_t *offer)
 {
-    ngx_uint_t                 i;
     ngx_queues_push_config_t  *config;
 
     if (p->adopt_len == sizeof(p->adopt)) {
         return;
-    }
-
-    for (i = 0; i < NGX_QUEUES_PUSH_STALLS; i++) {
-        if (ngx_queues_push_stalls[i].version == offer->version
-            && ngx_memcmp(ngx_queues_push_stalls[i].id, offer->id.data,
-                          NGX_QUEUES_PUSH_ID_LEN)
-               == 0)
-        {
-            return;
-        }
     }
 
     config = ngx_queues_push_config_create(&p->root, offer);

@@ -53,6 +53,12 @@ ngx_queues_push_deliver(ngx_queues_push_job_t *job,
     ngx_queues_push_engine.slow += job->slow;
     ngx_queues_stat_gauge(NGX_QUEUES_STAT_DELIVERIES, 1);
 
+    if (d->postponed) {
+        ngx_queues_push_delivery_back(d);
+
+        return NGX_OK;
+    }
+
     if (d->config->wrong || d->denied) {
         ngx_queues_push_delivery_denied(d);
 

@@ -132,7 +132,6 @@ struct ngx_queues_push_config_s {
     ngx_queues_store_retry_t      retry;
 
     const char                   *obstacle;    /* NULL: this node delivers */
-    u_char                        lack[160];   /* one that a message showed */
     const char                   *wrong;       /* with the URL, NULL: nothing */
     ngx_queues_base_endpoint_t    endpoint;
     ngx_queues_conf_target_t     *target;      /* NULL: use the endpoint */
@@ -263,6 +262,7 @@ struct ngx_queues_push_delivery_s {
     unsigned                      success:1;
     unsigned                      throttled:1;
     unsigned                      undo:1;
+    unsigned                      postponed:1; /* left to another node */
     unsigned                      begun:1;     /* it has a connection */
     unsigned                      waiting:1;   /* for others to be settled */
     unsigned                      calling:1;   /* a settle is under way */
@@ -332,6 +332,7 @@ typedef struct {
     unsigned                      active:1;    /* queues_push is on */
     unsigned                      listed:1;    /* all projects are known */
     unsigned                      mixed:1;     /* workers' abilities differ */
+    unsigned                      others_sign:1;  /* with other signatures */
     unsigned                      draining:1;  /* the worker is leaving ... */
     unsigned                      aborted:1;   /* ... and waits for nothing */
 } ngx_queues_push_engine_t;

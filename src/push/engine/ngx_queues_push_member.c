@@ -295,6 +295,8 @@ ngx_queues_push_member_set(ngx_queues_store_joined_t *reply)
 
     ngx_queues_push_engine.mixed =
         ngx_queues_push_abilities_differ(workers, reply->workers.nelts);
+    ngx_queues_push_engine.others_sign =
+        ngx_queues_push_others_may_sign(workers, reply->workers.nelts);
 
     ngx_queues_push_projects_share();
 

@@ -187,28 +187,32 @@ ngx_queues_push_resign_skip(ngx_queues_push_delivery_t *d, const char *reason)
 }
 
 
-/* Only a message shows this obstacle.  It lasts as long as the settings. */
+/* What no other node can have must not hold the message back. */
 
 static ngx_int_t
-ngx_queues_push_resign_decline(ngx_queues_push_delivery_t *d,
-    ngx_str_t *name, const char *format)
+ngx_queues_push_resign_lacking(ngx_queues_push_delivery_t *d, ngx_str_t *name)
 {
-    ngx_str_t               id = { NGX_QUEUES_PUSH_ID_LEN, d->id };
-    ngx_queues_push_job_t  *job;
+    u_char     text[NGX_QUEUES_STORE_LAST_ERROR];
+    ngx_str_t  reason = { 0, text };
 
-    job = ngx_queues_push_job_find(d->project, &id);
+    if (!ngx_queues_push_engine.others_sign) {
+        *ngx_snprintf(text, sizeof(text) - 1,
+                      name ? "there is no \"queues_signature %V\""
+                           : "the secret that it was verified with is not in "
+                             "\"queues_secret_file\"", name) = '\0';
 
-    if (job && job->config->obstacle == NULL) {
-        *ngx_snprintf(job->config->lack, sizeof(job->config->lack) - 1, format,
-                      name) = '\0';
-
-        job->config->obstacle = (const char *) job->config->lack;
-        job->config->ready = 0;
-
-        ngx_queues_push_job_stall(job);
+        return ngx_queues_push_resign_skip(d, (const char *) text);
     }
 
-    return NGX_ERROR;
+    reason.len = ngx_snprintf(text, sizeof(text),
+                     name ? "A message needs \"queues_signature %V\", which "
+                            "this node lacks. Add it, and reload."
+                          : "A message was verified with a secret that is not "
+                            "in this node's \"queues_secret_file\". Add it, "
+                            "and reload.", name)
+                 - text;
+
+    return ngx_queues_push_postpone(d, &reason);
 }
 
 
@@ -252,16 +256,8 @@ ngx_queues_push_resign(ngx_queues_push_delivery_t *d,
         key++;
     }
 
-    /* a lost secret must not stop the queue, if no other node can have it */
-
     if (key == last) {
-        return ngx_queues_push_engine.mixed
-               ? ngx_queues_push_resign_decline(d, NULL,
-                       "A message was verified with a secret that is not in "
-                       "this node's \"queues_secret_file\". Add it, and "
-                       "reload.")
-               : ngx_queues_push_resign_skip(d, "the secret that it was "
-                       "verified with is not in \"queues_secret_file\"");
+        return ngx_queues_push_resign_lacking(d, NULL);
     }
 
     signature = ngx_queues_conf_signature(signing, &proof.name);
@@ -290,9 +286,7 @@ ngx_queues_push_resign(ngx_queues_push_delivery_t *d,
     }
 
     if (signature == NULL) {
-        return ngx_queues_push_resign_decline(d, &proof.name,
-                       "A message needs \"queues_signature %V\", which this "
-                       "node lacks. Add it, and reload.");
+        return ngx_queues_push_resign_lacking(d, &proof.name);
     }
 
     if (signature->signer.scheme.flags & NGX_QUEUES_BASE_SCHEME_TOKEN) {

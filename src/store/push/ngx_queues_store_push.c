@@ -220,3 +220,13 @@ const ngx_queues_function_t  ngx_queues_store_push_decline_function = {
         ngx_queues_column(ngx_queues_store_decline_t, version, UINT),
         ngx_queues_column(ngx_queues_store_decline_t, reason, TEXT))
 };
+
+
+const ngx_queues_function_t  ngx_queues_store_push_offer_function = {
+    .name = "push_offer",
+    .flags = NGX_QUEUES_FUNCTION_READS,
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_handover_t, id, TEXT),
+        ngx_queues_column(ngx_queues_store_handover_t, worker, TEXT),
+        ngx_queues_column(ngx_queues_store_handover_t, reason, TEXT))
+};

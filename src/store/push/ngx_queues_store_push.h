@@ -186,6 +186,13 @@ typedef struct {
 
 
 typedef struct {
+    ngx_str_t                  id;
+    ngx_str_t                  worker;
+    ngx_str_t                  reason;       /* shown in the status */
+} ngx_queues_store_handover_t;
+
+
+typedef struct {
     uint64_t                   first;        /* set by the call */
     ngx_uint_t                 count;        /* batches to claim */
 } ngx_queues_store_tokens_t;
@@ -318,6 +325,8 @@ ngx_queues_store_declare(ngx_queues_store_push_leave, ngx_str_t);
 ngx_queues_store_declare(ngx_queues_store_push_sync, ngx_queues_store_sync_t);
 ngx_queues_store_declare(ngx_queues_store_push_decline,
     ngx_queues_store_decline_t);
+ngx_queues_store_declare(ngx_queues_store_push_offer,
+    ngx_queues_store_handover_t);
 
 /* How many subscriptions of a project are active, told to all workers. */
 ngx_int_t ngx_queues_store_push_note(ngx_str_t *root, int64_t active,

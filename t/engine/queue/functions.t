@@ -59,7 +59,7 @@ subtest 'library' => sub {
         push_leave => 'allow-oom', push_note => 'allow-oom',
         push_sync => 'allow-oom', push_claim => 'allow-oom',
         push_settle => 'allow-oom', push_done => 'allow-oom',
-        push_decline => 'allow-oom',
+        push_decline => 'allow-oom', push_offer => 'allow-oom',
         check_commands => 'no-writes', check_writes => 'allow-oom',
         sqs_get => 'no-writes',
         (map { ("sqs_$_" => '') } qw(create tag permission move_start)),
