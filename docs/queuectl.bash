@@ -14,7 +14,7 @@ _queuectl_flags() {
     local push='--oidc-account --oidc-audience --no-wrapper --write-metadata'
     local subscription='--url --location --headers-file --delivery-timeout
                         --batch-size --max-concurrency --retry --pause-on
-                        --rate --burst'
+                        --rate --burst --format'
 
     case $1 in
         'queues create')                echo --fifo $queue ;;
@@ -140,6 +140,8 @@ _queuectl_value() {
             echo snapshots ;;
         --state|-s)
             echo visible inFlight delayed running waiting ;;
+        --format)
+            echo batch raw ;;
         --color)
             echo auto always never ;;
         --content-based-deduplication|--dead-letters|--encryption|\

@@ -78,7 +78,7 @@ local records = {
         timeout:int batch:int concurrency:int paused:a|p created:int updated:int
         failing:is_failing last_success:int failed_at:int class status:int
         message deliveries:int failures:int messages:int headers owned:flag
-        retry rate next_attempt:int warning]],
+        retry rate next_attempt:int warning body_format]],
     NEXT_CLAIM = 'id worker fencing_token:int version:int tokens:tokens',
     TOPIC = 'id version:uint name config',
     SUB = [[id version:uint name topic config detached:flag topic_retention:uint
@@ -245,7 +245,7 @@ return {
                 #released{ id } taken{ id:short_id queue:short_id
                 fencing_token:uint version:uint url timeout:uint batch:uint
                 concurrency:uint secrets concurrency_limit:uint format headers
-                queue_name retry }]] },
+                queue_name retry body_format }]] },
     { name = 'push_claim', module = 'push.delivery', flags = ALLOW_OOM,
       own_checks = true, args = 'NEXT_CLAIM selection:selection',
       reply = 'PACKED' },

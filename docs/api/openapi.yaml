@@ -542,6 +542,33 @@ webhooks:
           description: The batch is retried. Retry-After on a 429 replaces the backoff.
         default:
           description: The batch is retried. Retry-After on a 503 replaces the backoff.
+  rawDelivery:
+    post:
+      operationId: DeliverRawMessage
+      summary: One message's body, for a target with the format raw
+      description: Verify a signature before you trust the body. queues_push_header_prefix changes the EZGH prefix.
+      security: []
+      parameters:
+        - {name: EZGH-Signature, in: header, required: true, schema: {type: string, pattern: '^t=\d+(,v1=[0-9a-f]{64})+$'}}
+        - {name: EZGH-Delivery-Id, in: header, required: true, schema: {$ref: '#/components/schemas/Uuid'}}
+        - {name: EZGH-Message-Id, in: header, required: true, schema: {$ref: '#/components/schemas/Uuid'}}
+        - {name: EZGH-Receive-Count, in: header, required: true, schema: {type: string, pattern: '^\d+$'}}
+        - {name: EZGH-Sent-At, in: header, required: true, schema: {$ref: '#/components/schemas/Timestamp'}}
+        - {name: webhook-id, in: header, required: true, description: The messageId, schema: {$ref: '#/components/schemas/Uuid'}}
+        - {name: webhook-timestamp, in: header, required: true, schema: {type: string, pattern: '^\d+$'}}
+        - {name: webhook-signature, in: header, required: true, schema: {type: string, pattern: '^v1,'}}
+        - {name: traceparent, in: header, description: The attribute of this name if it is valid, schema: {type: string}}
+        - {name: tracestate, in: header, description: The attribute of this name if both are valid, schema: {type: string}}
+      requestBody:
+        description: The message's body, with its kept Content-Type or else application/json
+        content: {'*/*': {}}
+      responses:
+        2XX:
+          description: Acknowledges the message. The body is ignored.
+        4XX:
+          description: The message is retried. Retry-After on a 429 replaces the backoff.
+        default:
+          description: The message is retried. Retry-After on a 503 replaces the backoff.
 
 components:
   securitySchemes:
@@ -943,6 +970,7 @@ components:
             kind: {type: string, enum: [https, location]}
             url: {type: string, maxLength: 2048}
             name: {type: string}
+            format: {type: string, enum: [batch, raw], description: 'Default: batch, which responses omit. raw sends one message body per request and sets batchSize to 1.'}
             timeoutSeconds: {type: integer, minimum: 1, maximum: 60}
             headers: {type: object, writeOnly: true, additionalProperties: {type: string}}
             headerNames: {type: array, readOnly: true, items: {type: string}}

@@ -113,7 +113,8 @@ function Delivery.claim(root, s, args, token, now, out, selection)
 
     if s.ver ~= args[VERSION] then
         out[n + 1] = CHANGED
-        return Push.job(out, root, Subscription.read_subscription(root, s.k))
+        return Push.job(out, root, Restricted.guard_subscription(root,
+            Subscription.read_subscription(root, s.k)))
     end
 
     local key = Subscription.deliveries(root, s.k)
@@ -194,7 +195,7 @@ end
 -- 0    the queue's visibility timeout (seconds), and what receive answers: where
 --      there are no messages, the queue's next change publishes a hint
 -- 1    the worker is not the owner, or the subscription is paused or deleted
--- 2    settings have changed, and these are they: 14 elements, as of push_sync
+-- 2    settings have changed, and these are they: 15 elements, as of push_sync
 -- 3    as many deliveries are open as may be: in how many ms the first one counts
 --      as given up; or 1 if the search for a new message is incomplete; or
 --      when to repeat a sweep that took nothing

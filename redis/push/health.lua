@@ -61,6 +61,12 @@ local function interruption(root, subscription, now)
     local declined_at, reason = Restricted.declined(subscription)
 
     if declined_at then
+        -- An owner that does not know the format blames the secret, and does
+        -- not set df.
+        if subscription.fm ~= '' and subscription.df ~= subscription.fn then
+            reason = NODE_TOO_OLD
+        end
+
         return Health.mark_unserved(root, subscription,
                                     min(declined_at * 1000, now)),
                reason, FAILING

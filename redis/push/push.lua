@@ -212,16 +212,17 @@ function Push.push_note(key, args)
 end
 
 
--- What the owner of a subscription needs, 14 elements appended.
+-- What the owner of a subscription needs, 15 elements appended.
 -- Elements: K Q fn ver url to bs mc sec w x (empty except for Pub/Sub) hd, the
--- name of the queue or Pub/Sub subscription, and rp.
+-- name of the queue or Pub/Sub subscription, rp and fm.
 function Push.job(out, root, s)
     return Lib.append(out, s.k, s.q, tonumber(s.fn), tonumber(s.ver), s.url,
-                      tonumber(s.to), tonumber(s.bs), tonumber(s.mc), s.sec,
-                      tonumber(s.w), s.x or '', s.hd,
+                      tonumber(s.to), tonumber(s.bs), tonumber(s.mc),
+                      Restricted.unguarded_secrets(s), tonumber(s.w),
+                      s.x or '', s.hd,
                       s.x and match(match(s.x, '^[^\n]*'), '[^/]*$')
                       or Subscription.subscribed_queue(root, s).name or '',
-                      s.rp)
+                      s.rp, s.fm)
 end
 
 

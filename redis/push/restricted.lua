@@ -9,7 +9,7 @@ local Policy = require('push.policy')
 local Subscription, Keys = require('push.subscription'), require('queue.keys')
 local call, try, find = redis.call, redis.pcall, string.find
 local gmatch, match, concat = string.gmatch, string.match, table.concat
-local abs, floor = math.abs, math.floor
+local abs, floor, gsub = math.abs, math.floor, string.gsub
 
 
 function Restricted.restricted(root)
@@ -34,8 +34,31 @@ Restricted.NEVER = NEVER
 local function excludes_legacy(subscription)
     local scheme = match(subscription.url:lower(), '^(%a+):')
 
-    return subscription.hd ~= '' or scheme == 'location'
-           or (scheme == 'http' and not subscription.x)
+    return subscription.hd ~= '' or subscription.fm ~= ''
+           or scheme == 'location' or (scheme == 'http' and not subscription.x)
+end
+
+
+-- Versions without the raw format would send envelopes.  They decline a
+-- subscription whose secrets they cannot decrypt, so those of a raw one start
+-- with "!".  This also undoes their updates of the secrets and the batch size.
+local function guard_format(root, subscription)
+    local is_raw = subscription.fm == 'raw'
+    local secrets = gsub(subscription.sec, '(%d+) !?([^ ]+)',
+                         is_raw and '%1 !%2' or '%1 %2')
+    local batch_size = is_raw and '1' or subscription.bs
+
+    if secrets ~= subscription.sec or batch_size ~= subscription.bs then
+        call('HSET', Keys.subscription(root, subscription.k), 'sec', secrets,
+             'bs', batch_size)
+        subscription.sec, subscription.bs = secrets, batch_size
+    end
+end
+
+
+-- A subscription's secrets without the marks of guard_format().
+function Restricted.unguarded_secrets(subscription)
+    return (gsub(subscription.sec, '!', ''))
 end
 
 
@@ -45,6 +68,8 @@ end
 function Restricted.guard_subscription(root, subscription)
     local id, state = subscription.k, 'a'
     local deliveries = Subscription.deliveries(root, id)
+
+    guard_format(root, subscription)
 
     if excludes_legacy(subscription) then
         local entries = {}
@@ -242,7 +267,7 @@ function Restricted.push_decline(root, args)
 
     call('SADD', Restricted.restricted(root), id)
     Health.mark_unserved(root, subscription, Context.now())
-    call('HSET', Keys.subscription(root, id), 'dc',
+    call('HSET', Keys.subscription(root, id), 'df', fence, 'dc',
          concat({ fence, version, Lib.text(floor(Context.now() / 1000)),
                   args.reason }, ' '))
 

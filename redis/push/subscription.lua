@@ -27,10 +27,11 @@ local PREVIOUS = 86400      -- s for which the secret before is still in use
 
 local FIELDS = { 'id', 'q', 'url', 'to', 'bs', 'mc', 'st', 'ct', 'ut', 'fl', 'ls',
                  'le', 'nd', 'ne', 'nm', 'sec', 'ver', 'o', 'fn', 'w', 'x', 'v',
-                 'hd', 'dc', 'us', 'rp', 'rl', 'rt', 'na' }
+                 'hd', 'dc', 'us', 'rp', 'rl', 'rt', 'na', 'fm', 'df' }
 
--- Settings that may be absent or empty: headers, retry policy and rate limit.
-local OPTIONAL = { hd = true, rp = true, rl = true }
+-- Settings that may be absent or empty: headers, retry policy, rate limit and
+-- format.
+local OPTIONAL = { hd = true, rp = true, rl = true, fm = true }
 
 
 -- A subscription, or nothing.
@@ -41,6 +42,7 @@ function Subscription.read_subscription(root, k)
 
     if s.id then
         s.k, s.hd, s.rp, s.rl = k, s.hd or '', s.rp or '', s.rl or ''
+        s.fm = s.fm or ''
 
         return s
     end
@@ -96,10 +98,10 @@ local function health_of(root, s)
 end
 
 
--- Appends the 27 elements that tell of a subscription.
+-- Appends the 28 elements that tell of a subscription.
 -- Elements: K id Q queue-id queue-name url to bs mc st ct ut, the six of
 -- health_of(), then nd ne nm hd, 1 if it has an owner, rp, rl, the time of the
--- next attempt and a warning.  Absent values are 0 or empty.
+-- next attempt, a warning and fm.  Absent values are 0 or empty.
 local function tell(out, root, s)
     local queue = Subscription.subscribed_queue(root, s)
     local health, succeeded, at, class, status, message = health_of(root, s)
@@ -109,7 +111,8 @@ local function tell(out, root, s)
                       s.st, tonumber(s.ct), tonumber(s.ut), health, succeeded,
                       at, class, status, message, tonumber(s.nd), tonumber(s.ne),
                       tonumber(s.nm), s.hd, s.o ~= '' and 1 or 0, s.rp, s.rl,
-                      Policy.next_attempt(s), Policy.retention_warning(root, s))
+                      Policy.next_attempt(s), Policy.retention_warning(root, s),
+                      s.fm)
 end
 
 
@@ -157,6 +160,10 @@ local function is_valid_setting(field, value)
         return whole_number(value)
     end
 
+    if field == 'fm' then
+        return value == '' or value == 'raw'
+    end
+
     return field == 'url' or field == 'hd'
            or OPTIONAL[field] and Policy.is_valid(field, value)
 end
@@ -179,7 +186,7 @@ local function answered(root, key, hash)
     end
 
     -- Legacy nodes replay the same record, so it has only their 21 elements.
-    return Lib.append(out, '', 0, '', '', 0, '')
+    return Lib.append(out, '', 0, '', '', 0, '', '')
 end
 
 
@@ -208,7 +215,7 @@ end
 -- subscription_create: makes the subscription of a queue.
 -- paused: a active, p paused.  secret is encrypted.  idempotency is absent, or
 -- a key and the request's hash; a repeat within 24 hours gets the first reply,
--- with replayed 1.  target is pairs of a field (hd rp rl) and its value.
+-- with replayed 1.  target is pairs of a field (hd rp rl fm) and its value.
 -- active counts the project's active subscriptions.  Errors: NOQUEUE, SUBEXISTS
 -- (the queue has one), IDTAKEN (K is in use), CONFLICT.
 -- Cost: O(log subscriptions).
@@ -347,7 +354,7 @@ end
 
 -- subscription_update: changes settings, also where memory is full: deliveries
 -- make room there.  Where all is as it was, that is no change.
--- target is pairs of a field (url hd rp rl to bs mc) and its value.
+-- target is pairs of a field (url hd rp rl fm to bs mc) and its value.
 -- Errors: NOSUB.
 -- Cost: O(fields).
 Subscription.subscription_update = with_subscription(function(root, args, s)

@@ -64,11 +64,12 @@ function described(s) {
     s.warning && note(s.warning, "warn"),
     pairs(
       [s.target.kind === "location" ? "Location" : "Endpoint", h("span", { class: "mono" }, s.target.name ?? s.target.url)],
+      ["Format", s.target.format === "raw" ? "Raw" : "Batch"],
       ["Headers", s.target.headerNames?.join(", ") ?? "none"],
       ["Last success", moment(s.status.lastSuccessAt)],
       s.status.nextAttemptAt && ["Next attempt", moment(s.status.nextAttemptAt)],
       ["Timeout", duration(s.target.timeoutSeconds)],
-      ["Batch size", `up to ${count(s.batchSize)}`],
+      s.target.format !== "raw" && ["Batch size", `up to ${count(s.batchSize)}`],
       ["Max concurrency", count(s.maxConcurrency)],
       ...policyRows(s),
       ["ID", h("code", {}, s.subscription)]),
@@ -92,19 +93,25 @@ function subscriptionFields(s) {
   })
   const headers = pairsField("target.headers", "Header", "Optional, such as Authorization. Values are stored encrypted and never shown again.")
   headers.node.classList.add("wide")
+  const format = field("target.format", "Format", {
+    wide: true, options: [["batch", "Batch"], ["raw", "Raw"]], value: s?.target.format ?? "batch",
+    hint: "Batch sends messages in a JSON envelope. Raw sends each message's body as its own request.",
+  })
+  const batch = field("batchSize", "Batch size", {
+    type: "number", value: String(s?.batchSize ?? 10), hint: "Maximum messages per delivery: 1 to 10.",
+  })
   const showRelevant = () => {
+    batch.node.hidden = format.text === "raw"
     url.node.hidden = kind.text !== "https"
     name.node.hidden = kind.text !== "location"
     headers.node.hidden = Boolean(keep?.input.checked)
   }
   kind.input.addEventListener("change", showRelevant)
+  format.input.addEventListener("change", showRelevant)
   keep?.input.addEventListener("change", showRelevant)
   showRelevant()
   const timeout = field("target.timeoutSeconds", "Timeout", {
     type: "number", unit: "seconds", value: String(s?.target.timeoutSeconds ?? 30), hint: "Time limit for each delivery: 1 to 60.",
-  })
-  const batch = field("batchSize", "Batch size", {
-    type: "number", value: String(s?.batchSize ?? 10), hint: "Maximum messages per delivery: 1 to 10.",
   })
   const open = field("maxConcurrency", "Max concurrency", {
     type: "number", value: String(s?.maxConcurrency ?? 10), hint: "Maximum concurrent deliveries: 1 to 100.",
@@ -114,15 +121,17 @@ function subscriptionFields(s) {
     type: "checkbox", wide: true, hint: "Lets you configure the signing secret on the endpoint before deliveries start.",
   })
   return {
-    node: h("div", { class: "fields" }, kind.node, url.node, name.node, keep?.node, headers.node,
+    node: h("div", { class: "fields" }, kind.node, url.node, name.node, format.node, keep?.node, headers.node,
       timeout.node, batch.node, open.node, policies.nodes, paused && paused.node),
     values: () => ({
       target: {
         ...(kind.text === "location" ? { name: name.text } : { url: url.text }),
         ...(!headers.node.hidden && { headers: headers.pairs() ?? (keep && {}) }),
+        // Older nodes reject this field, so it is sent only if it changes.
+        ...(format.text !== (s?.target.format ?? "batch") && { format: format.text }),
         timeoutSeconds: timeout.number,
       },
-      batchSize: batch.number, maxConcurrency: open.number, ...policies.values(),
+      batchSize: batch.node.hidden ? 1 : batch.number, maxConcurrency: open.number, ...policies.values(),
       ...(paused && paused.input.checked && { state: "paused" }),
     }),
   }

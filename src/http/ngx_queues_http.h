@@ -105,6 +105,7 @@ typedef struct {
     const ngx_str_t               *error;
     ngx_str_t                     *subscription;
     ngx_str_t                     *delivery_id;
+    ngx_str_t                     *message_id;
     ngx_str_t                      names[NGX_QUEUES_HTTP_NAMES];
     ngx_int_t                      messages;  /* -1: none to be counted */
 
@@ -172,6 +173,10 @@ ngx_queues_http_note_t *ngx_queues_http_note(ngx_http_request_t *r);
 /* Notes who asks, in a copy; NGX_ERROR when out of memory. */
 ngx_int_t ngx_queues_http_note_principal(ngx_queues_http_op_t *op,
     ngx_str_t *name);
+
+/* The same for $queues_message_id. */
+ngx_int_t ngx_queues_http_note_message_id(ngx_queues_http_op_t *op,
+    ngx_str_t *id);
 
 /* The variables that tell what is in the note; a preconfiguration. */
 ngx_int_t ngx_queues_http_add_variables(ngx_conf_t *cf);

@@ -46,6 +46,11 @@ static ngx_http_variable_t  ngx_queues_http_variables[] = {
       offsetof(ngx_queues_http_note_t, delivery_id),
       NGX_HTTP_VAR_NOCACHEABLE, 0 },
 
+    { ngx_string("queues_message_id"), NULL,
+      ngx_queues_http_variable_text,
+      offsetof(ngx_queues_http_note_t, message_id),
+      NGX_HTTP_VAR_NOCACHEABLE, 0 },
+
       ngx_http_null_variable
 };
 
@@ -91,23 +96,38 @@ ngx_queues_http_note(ngx_http_request_t *r)
 }
 
 
-ngx_int_t
-ngx_queues_http_note_principal(ngx_queues_http_op_t *op, ngx_str_t *name)
+static ngx_int_t
+ngx_queues_http_note_copy(ngx_queues_http_op_t *op, ngx_str_t **field,
+    ngx_str_t *text)
 {
     ngx_str_t  *copy;
 
-    copy = ngx_palloc(op->request->pool, sizeof(ngx_str_t) + name->len);
+    copy = ngx_palloc(op->request->pool, sizeof(ngx_str_t) + text->len);
     if (copy == NULL) {
         return NGX_ERROR;
     }
 
-    copy->len = name->len;
+    copy->len = text->len;
     copy->data = (u_char *) copy + sizeof(ngx_str_t);
-    ngx_memcpy(copy->data, name->data, name->len);
+    ngx_memcpy(copy->data, text->data, text->len);
 
-    op->note->principal = copy;
+    *field = copy;
 
     return NGX_OK;
+}
+
+
+ngx_int_t
+ngx_queues_http_note_principal(ngx_queues_http_op_t *op, ngx_str_t *name)
+{
+    return ngx_queues_http_note_copy(op, &op->note->principal, name);
+}
+
+
+ngx_int_t
+ngx_queues_http_note_message_id(ngx_queues_http_op_t *op, ngx_str_t *id)
+{
+    return ngx_queues_http_note_copy(op, &op->note->message_id, id);
 }
 
 

@@ -65,6 +65,13 @@ is("$r->{json}[0]{batchSize} $r->{json}[0]{target}{timeoutSeconds} "
 is($c->run(qw/subscriptions update/, $id)->{status}, 2,
    'update nothing: usage');
 
+like($c->ok(qw/subscriptions update --format raw/, $id)->{out}, qr/^Format +raw$/m,
+     '--format raw');
+like($c->run(qw/subscriptions update --batch-size 2/, $id)->{err},
+     qr/must be 1 with the format "raw"/, '... rejects a batch size');
+unlike($c->ok(qw/subscriptions update --format batch/, $id)->{out}, qr/^Format/m,
+       '--format batch');
+
 like($c->ok(qw/subscriptions resume/, $id)->{out}, qr/^State +active$/m, 'resume');
 like($c->ok(qw/subscriptions pause/, $id)->{out}, qr/^State +paused$/m, 'pause');
 

@@ -39,7 +39,7 @@ fuzz_subscriptions(ngx_queues_store_subscription_t *s, ngx_uint_t n,
     ngx_uint_t                 i;
     ngx_queues_redis_reply_t  *elt;
 
-    fuzz_assert(fuzz_call.reply->nelts == from + 27 * n);
+    fuzz_assert(fuzz_call.reply->nelts == from + 28 * n);
 
     elt = fuzz_call.reply->elts + from;
 
@@ -68,9 +68,10 @@ fuzz_subscriptions(ngx_queues_store_subscription_t *s, ngx_uint_t n,
                     && fuzz_same(&s->message, &elt[17].str)
                     && s->deliveries == elt[18].integer
                     && s->failures == elt[19].integer
-                    && s->messages == elt[20].integer);
+                    && s->messages == elt[20].integer
+                    && fuzz_same(&s->target.body_format, &elt[27].str));
 
-        elt += 27;
+        elt += 28;
     }
 }
 
@@ -81,7 +82,7 @@ fuzz_jobs(ngx_queues_store_job_t *job, ngx_uint_t n, ngx_uint_t from)
     ngx_uint_t                 i;
     ngx_queues_redis_reply_t  *elt;
 
-    fuzz_assert(fuzz_call.reply->nelts == from + 14 * n);
+    fuzz_assert(fuzz_call.reply->nelts == from + 15 * n);
 
     elt = fuzz_call.reply->elts + from;
 
@@ -100,9 +101,10 @@ fuzz_jobs(ngx_queues_store_job_t *job, ngx_uint_t n, ngx_uint_t from)
                     && job->target.batch == elt[6].integer
                     && job->target.concurrency == elt[7].integer
                     && fuzz_same(&job->secrets, &elt[8].str)
-                    && job->concurrency_limit == fuzz_unsigned(&elt[9]));
+                    && job->concurrency_limit == fuzz_unsigned(&elt[9])
+                    && fuzz_same(&job->target.body_format, &elt[14].str));
 
-        elt += 14;
+        elt += 15;
     }
 }
 

@@ -1,7 +1,7 @@
 #!/usr/bin/perl
 
 # The endpoints that the page gives to its readers, as they stand there (t/client),
-# behind an nginx with TLS; and the library standardwebhooks.
+# behind an nginx with TLS; and the libraries standardwebhooks and svix.
 
 use strict;
 use warnings;
@@ -144,6 +144,24 @@ line($r[3], $new);
 line($r[0], $new);
 line($r[0], $old, 'webhook-id' => $r[1]{headers}{'webhook-id'});
 
+# A raw delivery as it came, then with another body.
+
+my $raw = $p->subscribe(format => 'raw');
+my $event = { type => 'invoice.paid', data => { name => "Zo\x{eb} \x{1f60a}", n => [1] } };
+my @libraries = qw/standardwebhooks svix/;
+
+$raw->send(JSON::PP->new->pretty->encode($event));
+
+my ($delivery) = $raw->wait(1);
+
+for my $library (@libraries) {
+    push @lines, map {
+        $json->encode({ library => $library, headers => $delivery->{headers},
+                        secret => $raw->is('standardWebhooksSecret'),
+                        body => encode_base64($_, '') })
+    } $delivery->{body}, $delivery->{body} =~ s/paid/void/r;
+}
+
 spurt("$dir/lines", join "\n", @lines, '');
 is(reap(spawn({ out => "$dir/webhooks", env => { MODULES => $modules } },
               'sh', '-c', 'exec node "$0" < "$1"', "$client/webhooks.cjs",
@@ -154,6 +172,13 @@ my @said = split /\n/, slurp("$dir/webhooks");
 is("@said[0 .. 4]", 'ok ok ok ok ok', 'deliveries, and both secrets');
 like($said[$_], qr/No matching signature/, 'another secret; another id')
     for 5, 6;
+
+splice @said, 0, 7;
+
+for my $library (@libraries) {
+    is_deeply($json->decode(shift @said), $event, "$library returns the sender's object");
+    like(shift @said, qr/No matching signature/, "$library rejects a changed body");
+}
 
 $p->finish;
 

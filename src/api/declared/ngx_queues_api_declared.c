@@ -356,6 +356,16 @@ ngx_queues_api_declared_subscription(void *data,
         return;
     }
 
+    if (stored->target.body_format.len
+        && (declared->target.batch > 1 || declared->unwrap))
+    {
+        ngx_queues_api_declared_fail(declared,
+                         "its subscription has the format \"raw\", which "
+                         "excludes \"unwrap\" and a \"batch_size=\" above 1; "
+                         "set its \"target.format\" to \"batch\"");
+        return;
+    }
+
     edit.ref.data = buf;
     edit.ref.len = ngx_snprintf(buf, sizeof(buf), "q%V", &stored->id) - buf;
     edit.target = declared->target;

@@ -31,6 +31,7 @@ struct ngx_queues_api_declared_s {
     ngx_queues_api_declared_t     *dead_letter;
     ngx_str_t                      push;        /* empty: no subscription */
     ngx_queues_store_target_t      target;
+    ngx_flag_t                     unwrap;      /* of that target */
 
     /* a worker's progress with the stored queue of this UUID */
     u_char                         uuid[NGX_QUEUES_BASE_UUID_LEN];

@@ -353,6 +353,7 @@ ngx_queues_api_declared_link(ngx_queues_api_declared_t *declared)
         }
 
         target->batch = 1;
+        declared->unwrap = 1;
     }
 
     return NULL;

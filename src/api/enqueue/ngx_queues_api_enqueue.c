@@ -334,12 +334,21 @@ ngx_queues_api_enqueue_sent(ngx_queues_api_t *api,
     ngx_queues_api_enqueuing_t *ctx = api->data;
     ngx_queues_store_send_reply_t *reply = result->reply;
 
-    ngx_str_t          body;
+    u_char             buf[NGX_QUEUES_BASE_UUID_LEN];
+    ngx_str_t          body, id = { sizeof(buf), buf };
     ngx_queues_json_t  out;
 
     ngx_queues_api_limit_learn(api, result->place.queue);
 
     api->op->note->messages = 1;
+
+    (void) ngx_queues_store_message_id(buf, &reply->sent->place,
+                                       &reply->sent->spot);
+
+    if (ngx_queues_http_note_message_id(api->op, &id) != NGX_OK) {
+        ngx_queues_api_no_memory(api);
+        return;
+    }
 
     if (ctx->conf->body == NULL) {
         ngx_queues_api_json(api, &out, 0);

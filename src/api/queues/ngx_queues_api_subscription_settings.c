@@ -39,6 +39,25 @@ ngx_queues_api_read_target_kind(ngx_queues_api_input_t *in, void *member)
 
 
 static ngx_int_t
+ngx_queues_api_read_target_format(ngx_queues_api_input_t *in, void *member)
+{
+    ngx_str_t *format = member;
+
+    if (ngx_queues_api_input_is(in, "raw")) {
+        ngx_str_set(format, "raw");
+
+    } else if (ngx_queues_api_input_is(in, "batch")) {
+        ngx_str_set(format, "");
+
+    } else {
+        return ngx_queues_api_reject(in, "must be \"batch\" or \"raw\"");
+    }
+
+    return NGX_OK;
+}
+
+
+static ngx_int_t
 ngx_queues_api_target_endpoint(ngx_queues_api_input_t *in, ngx_str_t *url)
 {
     u_char                      *buf;
@@ -138,6 +157,7 @@ static const ngx_queues_api_field_t  ngx_queues_api_target_fields[] = {
                                 .flags = NGX_QUEUES_API_ALWAYS),
     ngx_queues_api_target_field("name", target_address, stored.url,
                                 .flags = NGX_QUEUES_API_ALWAYS),
+    ngx_queues_api_target_field("format", target_format, stored.body_format),
     ngx_queues_api_target_field("headers", headers, lines),
     ngx_queues_api_target_field("timeoutSeconds", integer, stored.timeout,
                                 .min = 1, .max = NGX_QUEUES_API_TIMEOUT_MAX),
@@ -190,12 +210,25 @@ ngx_queues_api_target_required(ngx_queues_api_t *api,
 }
 
 
+static ngx_int_t
+ngx_queues_api_target_check_batch(ngx_queues_api_t *api,
+    ngx_queues_store_target_t *target)
+{
+    if (target->body_format.len == 0 || target->batch <= 1) {
+        return NGX_OK;
+    }
+
+    return ngx_queues_api_invalid_field(api, "batchSize",
+                                        "must be 1 with the format \"raw\"");
+}
+
+
 ngx_int_t
 ngx_queues_api_subscription_new(ngx_queues_api_t *api,
     ngx_queues_api_target_t *target)
 {
     target->stored.timeout = NGX_QUEUES_API_TIMEOUT;
-    target->stored.batch = 10;
+    target->stored.batch = -1;
     target->stored.concurrency = NGX_QUEUES_API_CONCURRENCY;
 
     if (ngx_queues_api_read_body(api, &ngx_queues_api_strict, 0,
@@ -216,7 +249,16 @@ ngx_queues_api_subscription_new(ngx_queues_api_t *api,
         return NGX_ERROR;
     }
 
-    return ngx_queues_api_target_required(api, target);
+    if (target->stored.batch == -1) {
+        target->stored.batch = target->stored.body_format.len
+                               ? 1 : NGX_QUEUES_STORE_BATCH_MAX;
+    }
+
+    if (ngx_queues_api_target_required(api, target) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    return ngx_queues_api_target_check_batch(api, &target->stored);
 }
 
 
@@ -241,6 +283,32 @@ ngx_queues_api_subscription_change(ngx_queues_api_t *api,
 }
 
 
+static ngx_int_t
+ngx_queues_api_target_check_unwrap(ngx_queues_api_t *api,
+    ngx_queues_store_target_t *target, ngx_str_t *queue)
+{
+    ngx_str_t                  name;
+    ngx_queues_conf_target_t  *location;
+
+    if (target->body_format.len == 0
+        || !ngx_queues_store_target_name(&target->url, &name))
+    {
+        return NGX_OK;
+    }
+
+    location = ngx_queues_store_target_location(&api->qmcf->push, &api->root,
+                                                queue, &name);
+
+    if (location == NULL || !location->unwrap) {
+        return NGX_OK;
+    }
+
+    return ngx_queues_api_invalid_field(api, "target.format",
+                      "cannot be \"raw\" for a target with \"unwrap\", which "
+                      "delivers the original request; use \"batch\"");
+}
+
+
 /* one error for unknown and forbidden names hides other tenants' targets */
 
 ngx_int_t
@@ -253,7 +321,7 @@ ngx_queues_api_target_allowed(ngx_queues_api_t *api,
         || ngx_queues_store_target_location(&api->qmcf->push, &api->root, queue,
                                             &name))
     {
-        return NGX_OK;
+        return ngx_queues_api_target_check_unwrap(api, &target->stored, queue);
     }
 
     return ngx_queues_api_invalid_field(api, "target.name",
@@ -284,6 +352,22 @@ ngx_queues_api_target_update(ngx_queues_api_t *api,
 
     if (target->stored.url.len) {
         updated.url = target->stored.url;
+    }
+
+    if (target->stored.body_format.data) {
+        updated.body_format = target->stored.body_format;
+    }
+
+    /* Redis lowers a stored batch size */
+
+    updated.batch = target->stored.batch;
+
+    if (ngx_queues_api_target_check_batch(api, &updated) != NGX_OK
+        || ngx_queues_api_target_check_unwrap(api, &updated,
+                                              &current->queue_name)
+           != NGX_OK)
+    {
+        return NGX_ERROR;
     }
 
     if (target->lines.data == NULL
@@ -323,6 +407,10 @@ ngx_queues_api_target_write(ngx_queues_json_t *out,
     } else {
         ngx_queues_json_cstring(out, "kind", "https");
         ngx_queues_json_string(out, "url", &target->url);
+    }
+
+    if (target->body_format.len) {
+        ngx_queues_json_string(out, "format", &target->body_format);
     }
 
     ngx_queues_json_int(out, "timeoutSeconds", target->timeout);

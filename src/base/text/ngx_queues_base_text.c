@@ -98,6 +98,24 @@ ngx_queues_base_decimal_parse(ngx_str_t *text, uint64_t *n)
 }
 
 
+void
+ngx_queues_base_trim(ngx_str_t *text, const char *characters)
+{
+    size_t  n;
+
+    n = ngx_strlen(characters);
+
+    while (text->len && memchr(characters, text->data[0], n)) {
+        text->data++;
+        text->len--;
+    }
+
+    while (text->len && memchr(characters, text->data[text->len - 1], n)) {
+        text->len--;
+    }
+}
+
+
 ngx_int_t
 ngx_queues_base_word(ngx_str_t *text, u_char separator, ngx_str_t *word)
 {

@@ -56,6 +56,9 @@ ngx_int_t ngx_queues_base_decimal_parse(ngx_str_t *text, uint64_t *n);
 ngx_int_t ngx_queues_base_word(ngx_str_t *text, u_char separator,
     ngx_str_t *word);
 
+/* Removes these characters from both ends of a text. */
+void ngx_queues_base_trim(ngx_str_t *text, const char *characters);
+
 /*
  * Writes a number in decimal, at most NGX_QUEUES_BASE_DECIMAL_MAX bytes, and
  * returns the end.

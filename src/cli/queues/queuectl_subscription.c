@@ -98,6 +98,11 @@ queuectl_subscription_show(queuectl_t *q, queuectl_span_t span, int secret)
     queuectl_table_row(&t, "Queue",
         queuectl_queue_name(q, queuectl_shown(subscription, "queue")));
     queuectl_subscription_destination(&t, target);
+
+    if (cJSON_HasObjectItem(target, "format")) {
+        queuectl_table_member(&t, "Format", target, "format");
+    }
+
     queuectl_table_add(&t, "Delivery timeout");
     queuectl_table_seconds(&t, queuectl_shown_number(target, "timeoutSeconds"));
     queuectl_table_number(&t, "Batch size", subscription, "batchSize");

@@ -29,6 +29,7 @@ queuectl_subscription_target(queuectl_t *q, queuectl_buf_t *body)
     static const queuectl_field_t  members[] = {
         { "url", "url", QUEUECTL_FIELD_TEXT },
         { "location", "name", QUEUECTL_FIELD_TEXT },
+        { "format", "format", QUEUECTL_FIELD_TEXT },
         { "delivery-timeout", "timeoutSeconds", QUEUECTL_FIELD_NUMBER },
         { NULL, NULL, 0 }
     };

@@ -27,12 +27,14 @@ static queuectl_exit_e queuectl_subscriptions_secret(queuectl_t *q,
       "HTTPS endpoint that receives the messages" },                          \
     { "location", 0, QUEUECTL_TEXT, "NAME",                                   \
       "Deliver to this queues_push_target instead of a URL" },                \
+    { "format", 0, QUEUECTL_TEXT, "FORMAT",                                   \
+      "batch, or raw: one message's body per request (default: batch)" },     \
     { "headers-file", 0, QUEUECTL_TEXT, "FILE",                               \
       "Custom headers, one \"Name: value\" per line (- for stdin)" },         \
     { "delivery-timeout", 0, QUEUECTL_SECONDS, "TIME",                        \
       "Timeout for each delivery, 1-60s (default: 30s)" },                    \
     { "batch-size", 0, QUEUECTL_NUMBER, "N",                                  \
-      "Maximum messages per delivery, 1-10 (default: 10)" },                  \
+      "Maximum messages per delivery, 1-10 (default: 10; raw: 1)" },          \
     { "max-concurrency", 0, QUEUECTL_NUMBER, "N",                             \
       "Maximum concurrent deliveries, 1-100 (default: 10)" },                 \
     { "retry", 0, QUEUECTL_TEXT, "DELAYS",                                    \

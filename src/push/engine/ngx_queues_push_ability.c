@@ -116,6 +116,10 @@ ngx_queues_push_ability_print(u_char *p)
     ngx_crc32_init(crc);
     ngx_crc32_update(&crc, flags, sizeof(flags));
 
+    /* versions without this format decline subscriptions that have it */
+
+    ngx_crc32_update(&crc, (u_char *) "raw", sizeof("raw"));
+
     ngx_queues_push_ability_add_keys(&crc, conf);
 
     /* the null byte after a directive's argument is the separator */
@@ -190,6 +194,11 @@ ngx_queues_push_obstacle(ngx_str_t *root, ngx_queues_store_job_t *owned)
         if (target && target->unwrap && owned->format.len) {
             return "A target with \"unwrap\" serves only queues. Use another "
                    "target, and \"noWrapper\" for raw bodies.";
+        }
+
+        if (target && target->unwrap && owned->target.body_format.len) {
+            return "A target with \"unwrap\" cannot have the format \"raw\". "
+                   "Set \"target.format\" to \"batch\".";
         }
 
         return target ? NULL : NGX_QUEUES_STORE_NO_LOCATION;

@@ -193,6 +193,7 @@ ngx_queues_push_delivery_start(ngx_queues_push_delivery_t *d)
         .queue = d->config->queue,
         .subscription = d->config->name,
         .delivery_id = { NGX_QUEUES_BASE_UUID_LEN, d->uuid },
+        .message_id = d->message_id,
         .nmessages = d->nmessages,
         .timeout = d->config->timeout,
         .body = d->body,

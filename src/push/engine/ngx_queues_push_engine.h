@@ -243,6 +243,7 @@ struct ngx_queues_push_delivery_s {
     ngx_str_t                     head;        /* header lines, of a format
                                                   that makes them before */
     size_t                        lines_max;   /* of one that has "lines" */
+    ngx_str_t                     message_id;  /* in its API; empty: several */
     ngx_queues_base_request_t    *original;    /* to replay, or NULL */
     ngx_str_t                     credential;  /* a provider's, added to head */
     const char                   *denied;      /* why no request could be */

@@ -1,4 +1,5 @@
 
+#include "ngx_queues_push_format.h"
 #include "../engine/ngx_queues_push_ability.h"
 #include "../../base/crypto/ngx_queues_base_wipe.h"
 
@@ -63,6 +64,9 @@ ngx_queues_push_config_create(ngx_str_t *root, ngx_queues_store_job_t *owned)
 
     } else if (config->target && config->target->unwrap) {
         config->format = &ngx_queues_push_format_unwrap;
+
+    } else if (owned->target.body_format.len) {
+        config->format = &ngx_queues_push_format_raw;
 
     } else {
         config->format = &ngx_queues_push_format_queues;

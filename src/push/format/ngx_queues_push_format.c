@@ -1,5 +1,5 @@
 
-#include "../engine/ngx_queues_push_engine.h"
+#include "ngx_queues_push_format.h"
 #include "../../base/json/ngx_queues_base_json.h"
 #include "../../base/url/ngx_queues_base_retry.h"
 
@@ -9,12 +9,9 @@
 /* the root of a project, "/" and a short id */
 #define NGX_QUEUES_PUSH_CONTEXT_MAX    512
 
-#define NGX_QUEUES_PUSH_FIELDS                                                \
-    "User-Agent: ngx_queues" CRLF "Content-Type: application/json" CRLF
-
-/* the header lines at most, without their two prefixes */
+/* the header lines at most, without d->head and their two prefixes */
 #define NGX_QUEUES_PUSH_LINES_MAX                                             \
-    (sizeof(NGX_QUEUES_PUSH_FIELDS) - 1                                       \
+    (sizeof(NGX_QUEUES_PUSH_AGENT) - 1                                        \
      + sizeof("-Signature: " CRLF) + NGX_QUEUES_BASE_SIGNATURE_MAX            \
      + sizeof("-Delivery-Id: " CRLF) + NGX_QUEUES_BASE_UUID_LEN               \
      + sizeof("webhook-id: " CRLF) + NGX_QUEUES_BASE_UUID_LEN                 \
@@ -32,6 +29,9 @@ static ngx_int_t ngx_queues_push_format_sealed(
     ngx_str_t *sealed);
 static ngx_int_t ngx_queues_push_format_request(ngx_queues_push_delivery_t *d,
     ngx_queues_store_claimed_t *claimed);
+static ngx_int_t ngx_queues_push_format_raw_request(
+    ngx_queues_push_delivery_t *d, ngx_queues_store_claimed_t *claimed);
+static void ngx_queues_push_format_prepare(ngx_queues_push_delivery_t *d);
 static u_char *ngx_queues_push_format_lines(void *data, u_char *p);
 static void ngx_queues_push_format_webhook_id(ngx_queues_push_delivery_t *d,
     u_char *id);
@@ -51,6 +51,16 @@ const ngx_queues_push_format_t  ngx_queues_push_format_queues = {
     .request = ngx_queues_push_format_request,
     .lines = ngx_queues_push_format_lines,
     .failed = ngx_queues_push_format_failed,
+    .throttled = ngx_queues_push_format_throttled,
+    .delay = ngx_queues_push_format_delay,
+    .api = NGX_QUEUES_STAT_QUEUES
+};
+
+
+const ngx_queues_push_format_t  ngx_queues_push_format_raw = {
+    .configure = ngx_queues_push_format_configure,
+    .request = ngx_queues_push_format_raw_request,
+    .lines = ngx_queues_push_format_lines,
     .throttled = ngx_queues_push_format_throttled,
     .delay = ngx_queues_push_format_delay,
     .api = NGX_QUEUES_STAT_QUEUES
@@ -159,8 +169,9 @@ ngx_queues_push_format_request(ngx_queues_push_delivery_t *d,
     ngx_uint_t          i;
     ngx_queues_json_t   out;
 
-    d->lines_max = NGX_QUEUES_PUSH_LINES_MAX
-                   + 2 * ngx_queues_push_engine.conf->header_prefix.len;
+    ngx_queues_push_format_prepare(d);
+
+    ngx_str_set(&d->head, NGX_QUEUES_PUSH_JSON_TYPE);
 
     hint = NGX_QUEUES_PUSH_ENVELOPE;
 
@@ -198,6 +209,29 @@ ngx_queues_push_format_request(ngx_queues_push_delivery_t *d,
 }
 
 
+static ngx_int_t
+ngx_queues_push_format_raw_request(ngx_queues_push_delivery_t *d,
+    ngx_queues_store_claimed_t *claimed)
+{
+    ngx_queues_push_format_prepare(d);
+
+    return ngx_queues_push_raw(d, &claimed->received.messages[0]);
+}
+
+
+static void
+ngx_queues_push_format_prepare(ngx_queues_push_delivery_t *d)
+{
+    d->lines_max = NGX_QUEUES_PUSH_LINES_MAX
+                   + 2 * ngx_queues_push_engine.conf->header_prefix.len;
+
+    if (d->nmessages == 1) {
+        d->message_id.data = d->messages[0].id;
+        d->message_id.len = NGX_QUEUES_BASE_UUID_LEN;
+    }
+}
+
+
 /* made where the request is sent: a signature is good for some minutes */
 
 static u_char *
@@ -217,7 +251,8 @@ ngx_queues_push_format_lines(void *data, u_char *p)
 
     ngx_queues_push_format_secrets(d->config, t, &secrets);
 
-    p = ngx_queues_base_copy(p, NGX_QUEUES_PUSH_FIELDS);
+    p = ngx_queues_base_copy(p, NGX_QUEUES_PUSH_AGENT);
+    p = ngx_cpymem(p, d->head.data, d->head.len);
 
     p = ngx_cpymem(p, prefix->data, prefix->len);
     p = ngx_queues_base_copy(p, "-Signature: ");

@@ -234,6 +234,14 @@ ngx_queues_push_pubsub_request(ngx_queues_push_delivery_t *d,
 
     ngx_queues_push_pubsub_read(&published, message);
 
+    d->message_id.data = ngx_pnalloc(d->pool, published.nid);
+    if (d->message_id.data == NULL) {
+        return NGX_ERROR;
+    }
+
+    d->message_id.len = published.nid;
+    ngx_memcpy(d->message_id.data, published.id, published.nid);
+
     /* the header lines follow the body in one allocation */
 
     head_max = NGX_QUEUES_PUSH_PUBSUB_LINES + token.len;

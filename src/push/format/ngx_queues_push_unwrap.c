@@ -1,19 +1,9 @@
 
 /* Targets with "unwrap": a message becomes the request that was enqueued. */
 
-#include "../engine/ngx_queues_push_engine.h"
+#include "ngx_queues_push_format.h"
 #include "../../base/json/ngx_queues_base_json.h"
 #include "../../base/message/ngx_queues_base_request.h"
-
-
-#define NGX_QUEUES_PUSH_UNWRAP_AGENT  "User-Agent: ngx_queues" CRLF
-
-/* the module's own lines, without their three prefixes */
-#define NGX_QUEUES_PUSH_UNWRAP_OWN_LEN                                        \
-    (sizeof("-Message-Id: " CRLF "-Receive-Count: " CRLF "-Sent-At: " CRLF    \
-            NGX_QUEUES_PUSH_UNWRAP_AGENT)                                     \
-     + NGX_QUEUES_BASE_UUID_LEN + NGX_QUEUES_BASE_DECIMAL_MAX                 \
-     + NGX_QUEUES_BASE_TIME_LEN)
 
 
 /* the state while a message's attributes become header lines */
@@ -58,9 +48,7 @@ ngx_queues_push_unwrap_spelling(ngx_str_t *name, ngx_str_t *spellings)
 }
 
 
-/* Writes a value's original bytes.  NULL if they would break a line. */
-
-static u_char *
+u_char *
 ngx_queues_push_unwrap_value(u_char *p, ngx_str_t *raw)
 {
     u_char  *src, *last, byte;
@@ -252,7 +240,7 @@ ngx_queues_push_unwrap_attribute(ngx_queues_push_unwrap_t *u, ngx_str_t *key,
 }
 
 
-static u_char *
+u_char *
 ngx_queues_push_unwrap_own(ngx_queues_push_delivery_t *d,
     ngx_queues_store_message_t *message, u_char *p)
 {
@@ -274,6 +262,17 @@ ngx_queues_push_unwrap_own(ngx_queues_push_delivery_t *d,
                                (int64_t) (message->origin.spot.major / 1000));
 
     return ngx_queues_base_copy(p, CRLF);
+}
+
+
+void
+ngx_queues_push_unwrap_body(ngx_str_t *body, ngx_str_t *stored,
+    ngx_uint_t base64)
+{
+    if (!base64 || ngx_decode_base64(body, stored) != NGX_OK) {
+        body->len = ngx_queues_base_json_decode(body->data, stored)
+                    - body->data;
+    }
 }
 
 
@@ -319,7 +318,7 @@ ngx_queues_push_unwrap_head(ngx_queues_push_unwrap_t *u,
 
     if (!u->has_agent && (d->original == NULL || d->original->method.len == 0))
     {
-        u->pos = ngx_queues_base_copy(u->pos, NGX_QUEUES_PUSH_UNWRAP_AGENT);
+        u->pos = ngx_queues_base_copy(u->pos, NGX_QUEUES_PUSH_AGENT);
     }
 
     d->head.len = u->pos - d->head.data;
@@ -341,8 +340,8 @@ ngx_queues_push_unwrap_request(ngx_queues_push_delivery_t *d,
 
     d->body.data = ngx_pnalloc(d->pool,
                            message->body.len + message->attributes.len
-                           + 3 * ngx_queues_push_engine.conf->header_prefix.len
-                           + NGX_QUEUES_PUSH_UNWRAP_OWN_LEN);
+                           + ngx_queues_push_unwrap_own_length()
+                           + sizeof(NGX_QUEUES_PUSH_AGENT));
     if (d->body.data == NULL) {
         return NGX_ERROR;
     }
@@ -353,12 +352,10 @@ ngx_queues_push_unwrap_request(ngx_queues_push_delivery_t *d,
         return NGX_ERROR;
     }
 
-    if (!unwrap.base64
-        || ngx_decode_base64(&d->body, &message->body) != NGX_OK)
-    {
-        d->body.len = ngx_queues_base_json_decode(d->body.data, &message->body)
-                      - d->body.data;
-    }
+    ngx_queues_push_unwrap_body(&d->body, &message->body, unwrap.base64);
+
+    d->message_id.data = d->messages[0].id;
+    d->message_id.len = NGX_QUEUES_BASE_UUID_LEN;
 
     if (ngx_queues_push_resign(d, message) != NGX_OK) {
         return NGX_ERROR;

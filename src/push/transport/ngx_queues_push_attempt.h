@@ -71,6 +71,7 @@ typedef struct {
     ngx_str_t                     queue;
     ngx_str_t                     subscription;
     ngx_str_t                     delivery_id;
+    ngx_str_t                     message_id;  /* empty for several */
     ngx_uint_t                    nmessages;
 } ngx_queues_push_request_t;
 

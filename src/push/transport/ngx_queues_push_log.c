@@ -20,6 +20,7 @@ ngx_queues_push_log_prepare(ngx_queues_push_attempt_t *a, ngx_http_request_t *r)
     note->names[0] = a->request.queue;
     note->subscription = &a->request.subscription;
     note->delivery_id = &a->request.delivery_id;
+    note->message_id = &a->request.message_id;
     note->messages = (ngx_int_t) a->request.nmessages;
 
     /* an endpoint's query string often contains a token */

@@ -40,6 +40,7 @@ typedef struct {
     int64_t                   concurrency;
     ngx_str_t                 retry;         /* ngx_queues_store_policy.h */
     ngx_str_t                 rate;
+    ngx_str_t                 body_format;   /* "raw"; empty: batches */
 } ngx_queues_store_target_t;
 
 

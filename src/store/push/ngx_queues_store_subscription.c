@@ -46,6 +46,7 @@ ngx_queues_store_options_encode(ngx_queues_encoder_t *encoder,
     ngx_queues_store_text_pair(encoder, "hd", &target->headers);
     ngx_queues_store_text_pair(encoder, "rp", &target->retry);
     ngx_queues_store_text_pair(encoder, "rl", &target->rate);
+    ngx_queues_store_text_pair(encoder, "fm", &target->body_format);
 }
 
 
@@ -108,6 +109,8 @@ static const ngx_queues_column_t  ngx_queues_store_subscription_columns[] = {
     ngx_queues_column(ngx_queues_store_subscription_t, target.rate, TEXT),
     ngx_queues_column(ngx_queues_store_subscription_t, next_attempt, INT),
     ngx_queues_column(ngx_queues_store_subscription_t, warning, TEXT),
+    ngx_queues_column(ngx_queues_store_subscription_t, target.body_format,
+                      TEXT),
     ngx_queues_null_column
 };
 

@@ -23,7 +23,7 @@ package NgxQueues::Push;
 #
 # subscribe: queue (a NgxQueues::Queue or its settings), host
 # ('hooks.example.com'), path ('/s1' …), port, url, timeoutSeconds, batchSize,
-# maxConcurrency, state, headers, target. What it gives is below.
+# maxConcurrency, state, headers, format, target. What it gives is below.
 #
 # Other endpoints and nodes: $p->another_endpoint(options), $p->node(options of
 # a server).
@@ -123,6 +123,8 @@ sub subscribe {
 
     %target = %{ delete $options{target} } if $options{target};
     $target{headers} = delete $options{headers} if $options{headers};
+
+    $target{format} = delete $options{format} if $options{format};
 
     $target{timeoutSeconds} = delete $options{timeoutSeconds}
         if exists $options{timeoutSeconds};
@@ -309,7 +311,8 @@ sub problems {
     push @p, "EZGH-Delivery-Id: $id" if $id !~ /^[0-9a-f]{8}-[0-9a-f]{4}
         -7[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}\z/x;
     push @p, "deliveryId is not $id"
-        if $r->{body} !~ /^\{"subscription":"\w+","queue":"\w+",
+        if !$h->{'ezgh-message-id'}
+        && $r->{body} !~ /^\{"subscription":"\w+","queue":"\w+",
                           "deliveryId":"$id",/x;
     push @p, "webhook-id: $webhook_id"
         if $webhook_id !~ /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}\z/;
