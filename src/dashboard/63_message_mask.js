@@ -2,7 +2,7 @@
 // Hides credentials in the attributes of an enqueued request.
 
 /**
- * queuectl has the same rule, in queuectl_mask.c.
+ * queuectl and the module have the same rule, in ngx_queues_base_credential.h.
  * @param {string} name
  */
 const namesCredential = (name) => /auth|cookie|credential|jwt|key|passw|secret|session|token/i.test(name) && !/idempotency/i.test(name)

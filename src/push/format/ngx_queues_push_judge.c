@@ -1,5 +1,6 @@
 
-#include "../engine/ngx_queues_push_engine.h"
+#include "ngx_queues_push_format.h"
+#include "../../base/text/ngx_queues_base_mask.h"
 #include "../../base/text/ngx_queues_base_utf8.h"
 #include "../../base/url/ngx_queues_base_retry.h"
 
@@ -203,7 +204,8 @@ ngx_queues_push_judge_text(ngx_queues_push_delivery_t *d,
     ngx_queues_push_answer_t *answer)
 {
     u_char                        *p;
-    ngx_str_t                      reason, ids;
+    u_char                         buf[NGX_QUEUES_BASE_MASK_TEXT_MAX];
+    ngx_str_t                      reason, ids, excerpt, none = ngx_null_string;
     ngx_queues_base_json_value_t   list;
 
     ngx_str_null(&ids);
@@ -225,8 +227,18 @@ ngx_queues_push_judge_text(ngx_queues_push_delivery_t *d,
                         d->success ? " with failed messages" : "");
 
         if (answer->body.len) {
+
+            /* longer at first, so that the limit cuts no credential unseen */
+
+            excerpt.data = buf;
+            excerpt.len = ngx_queues_push_judge_clean(buf, &answer->body, &ids,
+                                                      sizeof(buf) / 4)
+                          - buf;
+
+            ngx_queues_push_mask(d, &excerpt, !answer->whole);
+
             *p++ = ' ';
-            p = ngx_queues_push_judge_clean(p, &answer->body, &ids,
+            p = ngx_queues_push_judge_clean(p, &excerpt, &none,
                                             NGX_QUEUES_STORE_LAST_ERROR
                                             - (p - d->text));
         }
