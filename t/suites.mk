@@ -87,10 +87,15 @@ TOPOLOGY_SOAKS := $(call tests,soak/cluster soak/reshard soak/sentinel \
 OLD_UPGRADE_TESTS := $(filter-out t/compat/0.3.0/%, \
                          $(call tests,compat/* compat/*/*))
 
+# It also runs this, whose npm packages take minutes to install.
+
+SENDER_TESTS := $(call tests,enqueue/senders_client)
+
 # CI runs "make test", and the three lists below. So the files of "make test"
 # run with and without sanitizers, and every other file runs once.
 
-CI_TESTS := $(filter-out $(TOPOLOGY_SOAKS) $(OLD_UPGRADE_TESTS),$(ALL_TESTS))
+CI_TESTS := $(filter-out $(TOPOLOGY_SOAKS) $(OLD_UPGRADE_TESTS) \
+                         $(SENDER_TESTS),$(ALL_TESTS))
 
 CI_SANITIZED := $(filter-out $(UNSANITIZED_TESTS),$(CI_TESTS))
 CI_REMAINING := $(filter-out $(QUICK_TESTS) $(CI_SANITIZED),$(CI_TESTS))

@@ -127,6 +127,12 @@ sub is_fresh {
 
     my ($time) = $request->{head} =~ /(?:timestamp: |\bt=)(\d+)/i;
     my %expected = $schemes{$scheme}->($new, $request->{body}, $time // 0);
+    my %second = $schemes{$scheme}->($old, $request->{body}, $time // 0);
+
+    # These schemes have a signature for each secret.
+
+    $expected{$_} .= $second{$_} =~ s/^t=\d+//r =~ s/^v1,/ v1,/r
+        for grep { /^(?:stripe|webhook|svix)-signature$/i } keys %expected;
 
     ok(($time // $started) >= $started
        && !grep({ $request->{head} !~ /^\Q$_: $expected{$_}\E\r?$/m

@@ -38,6 +38,8 @@ my %signatures = (
     token => 'token secret_file=DIR/plain header=X-Token',
     sha1 => 'hmac secret_file=DIR/rfc header=X-Mac algorithm=sha1 prefix=m=',
     sha256 => 'hmac secret_file=DIR/rfc header=X-Mac encoding=base64',
+    comma => 'hmac secret_file=DIR/rfc header=X-Mac algorithm=sha1 "prefix={a, b}"',
+    zoom => 'zoom secret_file=DIR/plain tolerance=30y',
     sha512 => 'hmac secret_file=DIR/rfc header=X-Mac algorithm=sha512',
 );
 
@@ -298,10 +300,20 @@ would store the token of "queues_signature token"
 
 
 
-=== TEST 14: neither rejections nor handshakes were stored
---- request
-GET /v1/organizations/o/projects/p/queues/empty/messages
---- response_body_like: "messages":\[\]
+=== TEST 14: neither rejections nor handshakes, such as ssl_check, are stored
+--- request eval
+[(map { "POST /empty\n$_" } 'ssl_check=1&token=a', 'command=a&ssl_check=1',
+      'ssl_check=10', 'a=ssl_check=1', 'ssl_check=1'),
+ "POST /github\nssl_check=1", "POST /slack\n$::command",
+ 'GET /v1/organizations/o/projects/p/queues/empty/messages']
+--- more_headers eval
+my $form = 'Content-Type: application/x-www-form-urlencoded';
+[($form) x 4, 'Content-Type: application/json', $form,
+ "$form\n" . ::slack($::command), 'X: 1']
+--- error_code eval
+[200, 200, 401, 401, 401, 401, 202, 200]
+--- response_body_like eval
+[('^$') x 2, ('header is missing') x 4, 'messageId', '"messages":\[\]']
 
 
 
@@ -355,3 +367,48 @@ $::sha1
 ['X-Token: whsec_two', 'X-Token: other']
 --- error_code eval
 [202, 202]
+
+
+
+=== TEST 20: one entry of a list is enough for hmac, whose prefix may have a comma
+--- request eval
+[map { "POST /$_\n$::rfc" } ('sha1') x 4, 'comma']
+--- more_headers eval
+my ($good, $bad) = ($::sha1 =~ s/X-Mac: //r, 'm=' . '0' x 40);
+[map { "X-Mac: $_" } "$bad,$good", "$good, $bad", "$bad,$bad", "$bad $good",
+     $good =~ s/m=/{a, b}/r]
+--- error_code eval
+[202, 202, 401, 401, 202]
+
+
+
+=== TEST 21: GitHub's SHA-1 signature is not enough
+--- request
+POST /github
+x
+--- more_headers eval
+'X-Hub-Signature: sha1=' . unpack 'H*', ::hmac_sha1('x', 'new')
+--- error_code: 401
+
+
+
+=== TEST 22: Twilio's query is verified as it was sent
+--- request eval
+[map { "POST /myapp?n=$_" } ('O%27hara', 'a+b') x 2]
+--- more_headers eval
+[map { ::twilio('a', "https://a/myapp?n=$_") } 'O%27hara', 'a+b', "O'hara", 'a%20b']
+--- error_code eval
+[202, 202, 401, 401]
+
+
+
+=== TEST 23: Zoom's challenge uses the secret that verified the request
+--- request
+POST /zoom
+{"event":"endpoint.url_validation","payload":{"plainToken":"a"}}
+--- more_headers eval
+"x-zm-request-timestamp: 1700000000\nx-zm-signature: v0=" . ::hmac_sha256_hex(
+    'v0:1700000000:{"event":"endpoint.url_validation","payload":{"plainToken":"a"}}',
+    'whsec_two')
+--- response_body_like eval
+::hmac_sha256_hex('a', 'whsec_two')

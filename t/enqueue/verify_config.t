@@ -7,7 +7,8 @@ use warnings;
 
 use Test::More;
 
-use NgxQueues::Process 'spurt';
+use NgxQueues::Jwt;
+use NgxQueues::Process qw/slurp spurt/;
 use NgxQueues::Server;
 
 my $server = NgxQueues::Server->new(redis => { start => 0 }, start => 0);
@@ -18,6 +19,15 @@ spurt("$dir/text", "not base64!\n");
 spurt("$dir/empty", "# comment\n\n");
 spurt("$dir/control", "a\x01b\n");
 spurt("$dir/nine", "a\n" x 9);
+
+for my $kind (qw/ed25519 p384 rsa/) {
+    my $key = NgxQueues::Jwt->key($kind);
+
+    spurt("$dir/$kind", slurp($key->public) =~ s/\n/\n\n/gr);
+    spurt("$dir/$kind.key", slurp($key->private));
+}
+
+spurt("$dir/many", slurp("$dir/ed25519") x 9);
 
 sub check {
     my ($signature, $parameters) = @_;
@@ -40,6 +50,10 @@ like(check($github, 'verify=s; queues_auth on'), qr/queues_api_keys/,
      '... unless its location asks for them');
 like(check($github, 'verify=t'), qr/"verify=t" must name/, 'an unknown name');
 like(check($github, 'verify=s verify=s'), qr/invalid "verify=s"/, 'two names');
+
+like(check("s hmac secret_file=good header=A \"text=$_\{body}\"", 'verify=s'),
+     qr/signs \{url\} or \{method\}, so add "request"/, "$_ without request")
+    for qw/{url} {method}/;
 
 for my $unwrap ('', 'unwrap') {
     $server->configure(queues => 1, http => 'queues_queue o/p/q push=app;',
@@ -87,3 +101,36 @@ s hmac secret_file=good header=A:;                    header name
 s hmac secret_file=good header=A algorithm=md5;       sha1, sha256 or sha512
 s hmac secret_file=good header=A encoding=raw;        hex or base64
 s hmac secret_file=good header=A "prefix=\n";         printable
+s hmac secret_file=good header=A key=hex;             text or base64
+s hmac secret_file=text header=A key=base64;          in base64
+s hmac secret_file=good header=A "text={time}";       must have {body}
+s hmac secret_file=good header=A "text={id}{body}";   placeholders {body}, {time}, {method} and {url}
+s hmac secret_file=good header=A "text={body}{";      braces are only for
+s hmac secret_file=good header=A "text={body}{body}"; only once
+s hmac secret_file=good header=A "text=$uri{body}";   cannot have variables
+s hmac secret_file=good header=A "text={time}{body}"; needs "time_header=", or {time} in "format="
+s hmac secret_file=good header=A format=v1;           must have {mac}
+s hmac secret_file=good header=A "format={body}";     placeholders {mac} and {time}
+s hmac secret_file=good header=A "format={time}{mac}";        followed by a separator
+s hmac secret_file=good header=A "format=1,{mac},{time}";     looks like the timestamp
+s hmac secret_file=good header=A "format={mac}x";             followed by a separator
+s hmac secret_file=good header=A "format=\r{mac}";            printable
+s hmac secret_file=good header=A "format= {mac}";             begin or end with a space
+s hmac secret_file=good header=A "format={time},{mac}";       timestamp is not signed
+s hmac secret_file=good header=A "format={mac}" prefix=a;     only one of them
+s hmac secret_file=good header=A time_header=B;       timestamp is not signed
+s hmac secret_file=good header=A time_unit=ms;        timestamp is not signed
+s hmac secret_file=good header=A tolerance=1m;        timestamp is not signed
+s hmac secret_file=good header=A url=https://a;       must have {url}
+s hmac secret_file=good header=A "text={time}{body}" time_header=a;                       in "format=" instead
+s hmac secret_file=good header=A "text={time}{body}" time_header=B time_unit=us;          s or ms
+s hmac secret_file=good header=A "text={time}{body}" time_header=B "format={time},{mac}"; already has {time}
+s stripe secret_file=good "text={body}";              "stripe" allows
+s public_key header=A;                                needs "key_file="
+s public_key header=A key_file=ed25519 secret_file=good;   "public_key" allows, once each: key_file=
+s public_key header=A key_file=ed25519 algorithm=sha1;     invalid "algorithm=sha1"
+s public_key header=A key_file=good;                  public keys in PEM
+s public_key header=A key_file=ed25519.key;                is a private key
+s public_key header=A key_file=p384;                  use P-256
+s public_key header=A key_file=rsa;                   Ed25519 or ECDSA P-256
+s public_key header=A key_file=many;                  at most 8 keys

@@ -39,7 +39,7 @@ fuzz_signed(ngx_queues_base_signed_t *request)
     uint64_t                   now;
     ngx_queues_base_signed_t   again;
 
-    buf = fuzz_alloc(2 * NGX_QUEUES_BASE_SCHEME_VALUE);
+    buf = fuzz_alloc(ngx_queues_base_scheme_room(&fuzz_signer));
     now = ~request->seconds;
 
     fuzz_assert(ngx_queues_base_scheme_sign(&fuzz_signer, request, now, buf)
@@ -47,7 +47,7 @@ fuzz_signed(ngx_queues_base_signed_t *request)
     fuzz_assert(ngx_queues_base_scheme_read(&fuzz_signer.scheme, fuzz_header,
                                             request->values, &again)
                 == NGX_QUEUES_BASE_VALID);
-    fuzz_assert(again.seconds == now
+    fuzz_assert(again.seconds == now / 1000
                 || !(again.scheme->flags & NGX_QUEUES_BASE_SCHEME_TIMESTAMP));
 
     again.body = request->body;
@@ -97,7 +97,7 @@ fuzz_request(const ngx_queues_base_scheme_t *scheme, ngx_str_t *lines,
     fuzz_assert(ngx_queues_base_scheme_verify(&fuzz_signer, &request)
                 == NGX_QUEUES_BASE_INVALID);
 
-    if (scheme->text) {
+    if (scheme->text.len && !(scheme->flags & NGX_QUEUES_BASE_SCHEME_TWILIO)) {
         fuzz_signed(&request);
     }
 }

@@ -245,6 +245,7 @@ struct ngx_queues_api_s {
     ngx_queues_api_error_e        error;       /* found before the body */
     ngx_str_t                     wrong;       /* a name that cannot be one */
     const char                   *refused;     /* why a JWT was, or NULL */
+    ngx_str_t                     binding;     /* of a verified webhook */
     ngx_uint_t                    allow;       /* methods, for a 405 */
     ngx_uint_t                    retry_after; /* seconds, 0: one */
     ngx_uint_t                    flags;       /* of the routes at the path */

@@ -93,10 +93,20 @@ ngx_int_t ngx_queues_api_verify_head(ngx_queues_api_t *api,
 
 /*
  * Verifies a request whose body was read, then applies the rate limits.
- * NGX_DONE after a response: an error, or Slack's handshake.
+ * NGX_DONE after a response: an error, or a handshake.
  */
 ngx_int_t ngx_queues_api_verify(ngx_queues_api_t *api,
     ngx_queues_api_enqueue_t *conf);
+
+/* 1 if only the body shows whether this is Slack's unsigned "ssl_check". */
+ngx_uint_t ngx_queues_api_verify_may_be_unsigned(ngx_queues_api_t *api,
+    ngx_queues_api_enqueue_t *conf);
+
+/* These return NGX_OK after a response, and NGX_DECLINED for an event. */
+ngx_int_t ngx_queues_api_verify_ssl_check(ngx_queues_api_t *api,
+    ngx_queues_api_enqueue_t *conf);
+ngx_int_t ngx_queues_api_verify_challenge(ngx_queues_api_t *api,
+    ngx_queues_base_signed_t *verified);
 
 /*
  * Rejects a message that has a token, and adds the proof for "verify=".

@@ -191,6 +191,11 @@ ngx_queues_api_enqueue_attributes(ngx_queues_api_t *api,
     ngx_queues_json_init(&out, r->pool, 0);
     ngx_queues_json_object(&out, NULL);
 
+    if (api->binding.len) {
+        ngx_queues_json_string(&out, NGX_QUEUES_BASE_PROOF_BINDING,
+                               &api->binding);
+    }
+
     if (base64) {
         ngx_queues_json_cstring(&out, NGX_QUEUES_BASE_ENCODING, "base64");
     }

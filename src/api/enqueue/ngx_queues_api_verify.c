@@ -1,5 +1,5 @@
 
-/* Verifies a provider's signature on arrival, and responds to handshakes. */
+/* Verifies a provider's signature on arrival. */
 
 #include "ngx_queues_api_enqueue.h"
 #include "../core/ngx_queues_api_request.h"
@@ -177,6 +177,10 @@ ngx_queues_api_verify_head(ngx_queues_api_t *api,
         return ngx_queues_http_no_body(api->op, ngx_queues_api_verify_meta);
     }
 
+    if (ngx_queues_api_verify_may_be_unsigned(api, conf)) {
+        return NGX_DECLINED;
+    }
+
     /* the caller rejects another method, unless a fallback location takes it */
 
     if (((r->method & api->allow)
@@ -188,62 +192,6 @@ ngx_queues_api_verify_head(ngx_queues_api_t *api,
     }
 
     return NGX_DECLINED;
-}
-
-
-/* NGX_OK after responding to "url_verification", as Slack's own library does */
-
-static ngx_int_t
-ngx_queues_api_verify_slack(ngx_queues_api_t *api)
-{
-    ngx_str_t                     *body, key, challenge;
-    ngx_uint_t                     handshake;
-    const char                    *error;
-    ngx_queues_json_t              out;
-    ngx_queues_base_json_iter_t    it;
-    ngx_queues_base_json_value_t   value;
-
-    static const char  type[] = "url_verification";
-
-    body = &api->op->body;
-
-    if (body->len == 0
-        || memmem(body->data, body->len, type, sizeof(type) - 1) == NULL
-        || ngx_queues_base_json_parse(body, &value, &error) != NGX_OK
-        || value.type != NGX_QUEUES_BASE_JSON_OBJECT)
-    {
-        return NGX_DECLINED;
-    }
-
-    handshake = 0;
-    ngx_str_null(&challenge);
-
-    ngx_queues_base_json_open(&it, &value);
-
-    while (ngx_queues_base_json_next(&it, &key, &value) == NGX_OK) {
-
-        if (value.type != NGX_QUEUES_BASE_JSON_STRING) {
-            continue;
-        }
-
-        if (ngx_queues_text_is(&key, "type")) {
-            handshake = ngx_queues_text_is(&value.raw, type);
-
-        } else if (ngx_queues_text_is(&key, "challenge")) {
-            challenge = value.raw;
-        }
-    }
-
-    if (!handshake || challenge.data == NULL) {
-        return NGX_DECLINED;
-    }
-
-    ngx_queues_api_begin(api, &out, 0);
-    ngx_queues_json_escaped(&out, "challenge", &challenge);
-
-    (void) ngx_queues_api_end(api, NGX_HTTP_OK, &out);
-
-    return NGX_OK;
 }
 
 
@@ -268,9 +216,10 @@ ngx_queues_api_verify_unloaded(ngx_queues_api_t *api,
     status = (api->op->body_status == NGX_QUEUES_HTTP_BODY_TOO_LARGE)
              ? NGX_HTTP_REQUEST_ENTITY_TOO_LARGE : NGX_HTTP_SERVICE_UNAVAILABLE;
 
-    /* Twilio's text is decoded, then hashed up to four times for each secret */
+    /* these texts are copied, or hashed up to four times for each secret */
 
-    max = (signer->scheme.flags & NGX_QUEUES_BASE_SCHEME_URL)
+    max = (signer->scheme.flags
+           & (NGX_QUEUES_BASE_SCHEME_URL|NGX_QUEUES_BASE_SCHEME_PUBLIC))
           ? NGX_QUEUES_API_BODY_MAX : NGX_QUEUES_API_VERIFY_MAX;
 
     if (size > max
@@ -294,6 +243,22 @@ ngx_queues_api_verify_unloaded(ngx_queues_api_t *api,
 }
 
 
+static ngx_int_t
+ngx_queues_api_verify_bind(ngx_queues_api_t *api,
+    ngx_queues_base_signed_t *request)
+{
+    api->binding.data = ngx_pnalloc(api->op->request->pool,
+                                    NGX_QUEUES_BASE_SCHEME_BINDING_LEN);
+    if (api->binding.data == NULL) {
+        return NGX_ERROR;
+    }
+
+    api->binding.len = NGX_QUEUES_BASE_SCHEME_BINDING_LEN;
+
+    return ngx_queues_base_scheme_bind(request, api->binding.data);
+}
+
+
 ngx_int_t
 ngx_queues_api_verify(ngx_queues_api_t *api, ngx_queues_api_enqueue_t *conf)
 {
@@ -304,12 +269,17 @@ ngx_queues_api_verify(ngx_queues_api_t *api, ngx_queues_api_enqueue_t *conf)
     ngx_queues_base_signed_t   request;
     ngx_queues_base_verdict_e  verdict;
 
+    if (ngx_queues_api_verify_ssl_check(api, conf) == NGX_OK) {
+        return NGX_DONE;
+    }
+
     verdict = ngx_queues_api_verify_read(r, conf, &request);
 
     if (verdict == NGX_QUEUES_BASE_VALID
         && !ngx_queues_api_verify_is(conf, NGX_QUEUES_BASE_SCHEME_TOKEN))
     {
         request.body = op->body;
+        request.method = r->main->method_name;
         request.uri = r->main->unparsed_uri;
         request.host = r->headers_in.host ? r->headers_in.host->value
                                           : r->headers_in.server;
@@ -336,9 +306,14 @@ ngx_queues_api_verify(ngx_queues_api_t *api, ngx_queues_api_enqueue_t *conf)
         return NGX_DONE;
     }
 
-    if (ngx_queues_api_verify_is(conf, NGX_QUEUES_BASE_SCHEME_SLACK)
-        && ngx_queues_api_verify_slack(api) == NGX_OK)
+    if (ngx_queues_api_verify_challenge(api, &request) == NGX_OK) {
+        return NGX_DONE;
+    }
+
+    if (ngx_queues_api_verify_is(conf, NGX_QUEUES_BASE_SCHEME_BOUND)
+        && ngx_queues_api_verify_bind(api, &request) != NGX_OK)
     {
+        ngx_queues_api_no_memory(api);
         return NGX_DONE;
     }
 

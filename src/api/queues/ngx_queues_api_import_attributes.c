@@ -64,6 +64,7 @@ typedef struct {
 
 static const ngx_str_t  ngx_queues_api_import_dropped[] = {
     ngx_string("ezgh.verified"), ngx_string("ezgh.proof"),
+    ngx_string("ezgh.template"),
     ngx_string("ezgh.deadLetterSourceQueue"), ngx_string("ezgh.deadLetteredAt"),
     ngx_string("ezgh.deadLetterReceiveCount"), ngx_null_string
 };

@@ -178,6 +178,12 @@ ngx_queues_base_proof_read(ngx_str_t *attributes,
 
     proof->members = rest;
 
+    ngx_str_null(&proof->binding);
+
+    (void) ngx_queues_base_proof_member(&rest,
+                                     "\"" NGX_QUEUES_BASE_PROOF_BINDING "\":\"",
+                                     &proof->binding);
+
     return NGX_OK;
 }
 

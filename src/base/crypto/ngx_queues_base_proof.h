@@ -6,6 +6,7 @@
  *
  * The MAC covers the queue, the name, the other attributes and the body.  Its
  * key comes from queues_secret_file, so access to Redis cannot produce one.
+ * If a template verified the message, the first other attribute is its binding.
  */
 
 #ifndef _NGX_QUEUES_BASE_PROOF_H_INCLUDED_
@@ -14,6 +15,8 @@
 
 #include "ngx_queues_base_seal.h"
 
+
+#define NGX_QUEUES_BASE_PROOF_BINDING  "ezgh.template"
 
 #define NGX_QUEUES_BASE_PROOF_ID_SIZE  4
 #define NGX_QUEUES_BASE_PROOF_SIZE     24       /* with the key id */
@@ -31,6 +34,7 @@ typedef struct {
 typedef struct {
     ngx_str_t  name;
     ngx_str_t  members;         /* the other attributes, without braces */
+    ngx_str_t  binding;         /* in the members; may be empty */
     u_char     bytes[NGX_QUEUES_BASE_PROOF_SIZE];
 } ngx_queues_base_proof_t;
 

@@ -6,120 +6,14 @@
 #include <openssl/evp.h>
 
 
-/* the length of the longest "text" below */
-#define NGX_QUEUES_BASE_SCHEME_PARTS  6
+/* of a signed text: five placeholders, and the literals around them */
+#define NGX_QUEUES_BASE_SCHEME_PARTS  (10 + NGX_QUEUES_BASE_SCHEME_URL_PARTS)
 
-#define ngx_queues_base_standard_scheme(scheme_name, family, other)           \
-    { .name = (scheme_name),                                                  \
-      .flags = NGX_QUEUES_BASE_SCHEME_TIMESTAMP|NGX_QUEUES_BASE_SCHEME_BASE64 \
-               |NGX_QUEUES_BASE_SCHEME_BASE64_KEY,                            \
-      .headers = { ngx_string(family "-signature"),                           \
-                   ngx_string(family "-timestamp"),                           \
-                   ngx_string(family "-id") },                                \
-      .text = "I.T.B",                                                        \
-      .prefix = ngx_string("v1,"),                                            \
-      .separator = ' ',                                                       \
-      .alias = (other) }
+/* bytes of a decoded signature; the longest is ECDSA's */
+#define NGX_QUEUES_BASE_SCHEME_SIGNATURE  72
 
-
-static const ngx_queues_base_scheme_t  ngx_queues_base_svix_headers =
-    ngx_queues_base_standard_scheme(NULL, "svix", NULL);
-
-
-static const ngx_queues_base_scheme_t  ngx_queues_base_shopify_events = {
-    .flags = NGX_QUEUES_BASE_SCHEME_BASE64,
-    .headers = { ngx_string("shopify-hmac-sha256") },
-    .text = "B"
-};
-
-
-static const ngx_queues_base_scheme_t  ngx_queues_base_schemes[] = {
-
-    { .name = "github",
-      .headers = { ngx_string("x-hub-signature-256") },
-      .text = "B",
-      .prefix = ngx_string("sha256=") },
-
-    { .name = "stripe",
-      .flags = NGX_QUEUES_BASE_SCHEME_TIMESTAMP,
-      .headers = { ngx_string("stripe-signature") },
-      .text = "T.B",
-      .prefix = ngx_string("v1="),
-      .separator = ',' },
-
-    { .name = "slack",
-      .flags = NGX_QUEUES_BASE_SCHEME_TIMESTAMP|NGX_QUEUES_BASE_SCHEME_SLACK,
-      .headers = { ngx_string("x-slack-signature"),
-                   ngx_string("x-slack-request-timestamp") },
-      .text = "v0:T:B",
-      .prefix = ngx_string("v0=") },
-
-    { .name = "shopify",
-      .flags = NGX_QUEUES_BASE_SCHEME_BASE64,
-      .headers = { ngx_string("x-shopify-hmac-sha256") },
-      .text = "B",
-      .alias = &ngx_queues_base_shopify_events },
-
-    { .name = "meta",
-      .flags = NGX_QUEUES_BASE_SCHEME_META,
-      .headers = { ngx_string("x-hub-signature-256") },
-      .text = "B",
-      .prefix = ngx_string("sha256=") },
-
-    ngx_queues_base_standard_scheme("standard", "webhook",
-                                    &ngx_queues_base_svix_headers),
-
-    ngx_queues_base_standard_scheme("svix", "webhook",
-                                    &ngx_queues_base_svix_headers),
-
-    { .name = "twilio",
-      .flags = NGX_QUEUES_BASE_SCHEME_URL|NGX_QUEUES_BASE_SCHEME_BASE64,
-      .headers = { ngx_string("x-twilio-signature") },
-      .digest = NGX_QUEUES_BASE_SHA1 },
-
-    { .name = "token",
-      .flags = NGX_QUEUES_BASE_SCHEME_TOKEN },
-
-    { .name = "hmac",
-      .flags = NGX_QUEUES_BASE_SCHEME_CUSTOM,
-      .text = "B" },
-
-    { .name = NULL }
-};
-
-
-const ngx_queues_base_scheme_t *
-ngx_queues_base_scheme_find(ngx_str_t *name)
-{
-    const ngx_queues_base_scheme_t  *scheme;
-
-    for (scheme = ngx_queues_base_schemes; scheme->name; scheme++) {
-        if (ngx_queues_text_is(name, scheme->name)) {
-            return scheme;
-        }
-    }
-
-    return NULL;
-}
-
-
-/* removes the prefix and returns 1, if the text has it */
-
-static ngx_uint_t
-ngx_queues_base_scheme_strip(ngx_str_t *text, const ngx_str_t *prefix)
-{
-    if (text->len < prefix->len
-        || (prefix->len
-            && ngx_memcmp(text->data, prefix->data, prefix->len) != 0))
-    {
-        return 0;
-    }
-
-    text->data += prefix->len;
-    text->len -= prefix->len;
-
-    return 1;
-}
+/* each try of a public key hashes the body of an unauthenticated request */
+#define NGX_QUEUES_BASE_SCHEME_PUBLIC_TRIES  2
 
 
 /* decodes either alphabet, padded or not; dst may be text->data */
@@ -153,7 +47,7 @@ ngx_queues_base_scheme_key(const ngx_queues_base_scheme_t *scheme,
     size_t     i;
     ngx_str_t  text;
 
-    static const ngx_str_t  prefix = ngx_string("whsec_");
+    static const char  prefix[] = "whsec_";
 
     /* a token becomes a header value */
 
@@ -168,7 +62,13 @@ ngx_queues_base_scheme_key(const ngx_queues_base_scheme_t *scheme,
     }
 
     text = *secret;
-    (void) ngx_queues_base_scheme_strip(&text, &prefix);
+
+    if (text.len >= sizeof(prefix) - 1
+        && ngx_memcmp(text.data, prefix, sizeof(prefix) - 1) == 0)
+    {
+        text.data += sizeof(prefix) - 1;
+        text.len -= sizeof(prefix) - 1;
+    }
 
     return ngx_queues_base_scheme_base64(&text, secret->data, text.len,
                                          &secret->len);
@@ -178,23 +78,48 @@ ngx_queues_base_scheme_key(const ngx_queues_base_scheme_t *scheme,
 static ngx_queues_base_verdict_e
 ngx_queues_base_scheme_timestamp(ngx_queues_base_signed_t *request)
 {
-    ngx_str_t  rest, item, *timestamp;
+    const ngx_queues_base_scheme_t *scheme = request->scheme;
 
-    static const ngx_str_t  prefix = ngx_string("t=");
+    ngx_str_t  rest, *timestamp;
 
     timestamp = &request->values[NGX_QUEUES_BASE_TIMESTAMP_HEADER];
     rest = request->values[NGX_QUEUES_BASE_SIGNATURE_HEADER];
 
-    while (timestamp->len == 0
-           && ngx_queues_base_word(&rest, ',', &item) == NGX_OK)
-    {
-        if (ngx_queues_base_scheme_strip(&item, &prefix)) {
-            *timestamp = item;
-        }
-    }
+    /* if the prefixes are equal, a MAC can be the first match */
 
-    return ngx_queues_base_decimal_parse(timestamp, &request->seconds) == NGX_OK
-           ? NGX_QUEUES_BASE_VALID : NGX_QUEUES_BASE_INVALID;
+    do {
+        if (scheme->format.has_time
+            && ngx_queues_base_format_find(&scheme->format,
+                                           &scheme->format.time, &rest,
+                                           timestamp)
+               != NGX_OK)
+        {
+            return NGX_QUEUES_BASE_INVALID;
+        }
+
+        if (ngx_queues_base_decimal_parse(timestamp, &request->seconds)
+            != NGX_OK)
+        {
+            continue;
+        }
+
+        /* in "{body}{time}", a body's last zero could pass as a leading one */
+
+        if ((scheme->flags & NGX_QUEUES_BASE_SCHEME_CUSTOM)
+            && timestamp->len > 1 && timestamp->data[0] == '0')
+        {
+            break;
+        }
+
+        if (scheme->flags & NGX_QUEUES_BASE_SCHEME_MSEC) {
+            request->seconds /= 1000;
+        }
+
+        return NGX_QUEUES_BASE_VALID;
+
+    } while (scheme->format.has_time);
+
+    return NGX_QUEUES_BASE_INVALID;
 }
 
 
@@ -238,49 +163,168 @@ ngx_queues_base_scheme_read(const ngx_queues_base_scheme_t *scheme,
 }
 
 
-/* 1 if any of the signatures in the header is this MAC */
+/* decodes the next well-formed signature of a header into signature->data */
 
-static ngx_uint_t
-ngx_queues_base_scheme_has(ngx_queues_base_signed_t *request,
-    ngx_queues_base_mac_t *mac)
+static ngx_int_t
+ngx_queues_base_scheme_next(const ngx_queues_base_scheme_t *scheme,
+    ngx_str_t *rest, ngx_str_t *signature)
 {
-    u_char                           given[NGX_QUEUES_BASE_MAC_MAX];
-    size_t                           size;
-    ngx_int_t                        rc;
-    ngx_str_t                        rest, item;
-    const ngx_queues_base_scheme_t  *scheme;
+    ngx_int_t  rc;
+    ngx_str_t  text;
 
-    scheme = request->scheme;
-    rest = request->values[NGX_QUEUES_BASE_SIGNATURE_HEADER];
-
-    while (ngx_queues_base_word(&rest, scheme->separator, &item) == NGX_OK) {
-
-        if (!ngx_queues_base_scheme_strip(&item, &scheme->prefix)) {
-            continue;
-        }
-
+    while (ngx_queues_base_format_find(&scheme->format, &scheme->format.mac,
+                                       rest, &text)
+           == NGX_OK)
+    {
         if (scheme->flags & NGX_QUEUES_BASE_SCHEME_BASE64) {
-            rc = ngx_queues_base_scheme_base64(&item, given, mac->len, &size);
+            rc = ngx_queues_base_scheme_base64(&text, signature->data,
+                                               NGX_QUEUES_BASE_SCHEME_SIGNATURE,
+                                               &signature->len);
 
         } else {
-            size = item.len / 2;
-            rc = (size == mac->len) ? ngx_queues_base_hex_parse(&item, given)
-                                    : NGX_ERROR;
+            signature->len = text.len / 2;
+
+            rc = (signature->len <= NGX_QUEUES_BASE_SCHEME_SIGNATURE)
+                 ? ngx_queues_base_hex_parse(&text, signature->data)
+                 : NGX_ERROR;
         }
 
-        if (rc == NGX_OK && size == mac->len
-            && CRYPTO_memcmp(given, mac->data, size) == 0)
-        {
-            return 1;
+        /* without prefixes, the timestamp also looks like a signature */
+
+        if (rc == NGX_OK && signature->len >= SHA_DIGEST_LENGTH) {
+            return NGX_OK;
         }
     }
 
-    return 0;
+    return NGX_DECLINED;
 }
 
 
-ngx_queues_base_verdict_e
-ngx_queues_base_scheme_compare(ngx_queues_base_signer_t *signer,
+/* counts the signatures in the header that equal the MAC, or all for NULL */
+
+static ngx_uint_t
+ngx_queues_base_scheme_count(ngx_queues_base_signed_t *request,
+    ngx_queues_base_mac_t *mac)
+{
+    u_char      bytes[NGX_QUEUES_BASE_SCHEME_SIGNATURE];
+    ngx_str_t   rest, given;
+    ngx_uint_t  n;
+
+    rest = request->values[NGX_QUEUES_BASE_SIGNATURE_HEADER];
+    given.data = bytes;
+    n = 0;
+
+    while (ngx_queues_base_scheme_next(request->scheme, &rest, &given)
+           == NGX_OK)
+    {
+        n += mac == NULL
+             || (given.len == mac->len
+                 && CRYPTO_memcmp(bytes, mac->data, mac->len) == 0);
+    }
+
+    return n;
+}
+
+
+/*
+ * Sets the nth form of the request's URL, or returns NGX_DECLINED.  A load
+ * balancer may have ended TLS, and a sender may sign a URL with or without its
+ * port.  So there are four forms, unless the origin is configured.
+ */
+
+static ngx_int_t
+ngx_queues_base_scheme_url(ngx_queues_base_signer_t *signer,
+    ngx_queues_base_signed_t *request, ngx_uint_t n)
+{
+    size_t      i;
+    ngx_str_t  *url, *host, *port;
+
+    static const ngx_str_t  schemes[] = { ngx_string("https://"),
+                                          ngx_string("http://") };
+    static const ngx_str_t  ports[] = { ngx_string(":443"), ngx_string(":80") };
+
+    url = request->url;
+    url[3] = request->uri;
+
+    if (signer->origin.len
+        || !(signer->scheme.flags & NGX_QUEUES_BASE_SCHEME_URL))
+    {
+        url[0] = signer->origin;
+        return n == 0 ? NGX_OK : NGX_DECLINED;
+    }
+
+    if (n == 4) {
+        return NGX_DECLINED;
+    }
+
+    host = &url[1];
+    port = &url[2];
+
+    url[0] = schemes[n / 2];
+    *host = request->host;
+    *port = ports[n / 2];
+
+    for (i = host->len; i > 0 && host->data[i - 1] != ']'; i--) {
+        if (host->data[i - 1] == ':') {
+            port->data = &host->data[i - 1];
+            port->len = host->len - (i - 1);
+            host->len = i - 1;
+            break;
+        }
+    }
+
+    if (n % 2 == 0) {
+        port->len = 0;
+    }
+
+    return NGX_OK;
+}
+
+
+/* returns the number of parts of the signed text */
+
+static ngx_uint_t
+ngx_queues_base_scheme_text(ngx_queues_base_signed_t *request, ngx_str_t *parts)
+{
+    ngx_str_t   rest;
+    ngx_uint_t  n;
+
+    rest = request->scheme->text;
+    n = 0;
+
+    for ( ;; ) {
+        switch (ngx_queues_base_template_next(&rest, &parts[n++])) {
+
+        case NGX_QUEUES_BASE_SLOT_BODY:
+            parts[n++] = request->body;
+            break;
+
+        case NGX_QUEUES_BASE_SLOT_TIME:
+            parts[n++] = request->values[NGX_QUEUES_BASE_TIMESTAMP_HEADER];
+            break;
+
+        case NGX_QUEUES_BASE_SLOT_ID:
+            parts[n++] = request->values[NGX_QUEUES_BASE_ID_HEADER];
+            break;
+
+        case NGX_QUEUES_BASE_SLOT_METHOD:
+            parts[n++] = request->method;
+            break;
+
+        case NGX_QUEUES_BASE_SLOT_URL:
+            ngx_memcpy(&parts[n], request->url, sizeof(request->url));
+            n += NGX_QUEUES_BASE_SCHEME_URL_PARTS;
+            break;
+
+        default:
+            return n;
+        }
+    }
+}
+
+
+static ngx_queues_base_verdict_e
+ngx_queues_base_scheme_try_secrets(ngx_queues_base_signer_t *signer,
     ngx_queues_base_signed_t *request, ngx_str_t *parts, ngx_uint_t n)
 {
     ngx_uint_t             i;
@@ -294,7 +338,8 @@ ngx_queues_base_scheme_compare(ngx_queues_base_signer_t *signer,
             return NGX_QUEUES_BASE_UNCHECKED;
         }
 
-        if (ngx_queues_base_scheme_has(request, &mac)) {
+        if (ngx_queues_base_scheme_count(request, &mac)) {
+            request->secret = &signer->secrets[i];
             return NGX_QUEUES_BASE_VALID;
         }
     }
@@ -303,38 +348,58 @@ ngx_queues_base_scheme_compare(ngx_queues_base_signer_t *signer,
 }
 
 
-/* returns the number of parts of the signed text */
-
-static ngx_uint_t
-ngx_queues_base_scheme_text(ngx_queues_base_signed_t *request, ngx_str_t *parts)
+static ngx_queues_base_verdict_e
+ngx_queues_base_scheme_try_keys(ngx_queues_base_signer_t *signer,
+    ngx_queues_base_signed_t *request, ngx_str_t *parts, ngx_uint_t n)
 {
-    ngx_uint_t   n;
-    const char  *text;
+    u_char                     bytes[NGX_QUEUES_BASE_SCHEME_SIGNATURE];
+    ngx_str_t                  rest, given;
+    ngx_uint_t                 i;
+    ngx_queues_base_verdict_e  verdict;
 
-    text = request->scheme->text;
+    rest = request->values[NGX_QUEUES_BASE_SIGNATURE_HEADER];
+    given.data = bytes;
 
-    for (n = 0; text[n]; n++) {
-        switch (text[n]) {
-
-        case 'I':
-            parts[n] = request->values[NGX_QUEUES_BASE_ID_HEADER];
+    for (i = 0; i < NGX_QUEUES_BASE_SCHEME_PUBLIC_TRIES; i++) {
+        if (ngx_queues_base_scheme_next(request->scheme, &rest, &given)
+            != NGX_OK)
+        {
             break;
+        }
 
-        case 'T':
-            parts[n] = request->values[NGX_QUEUES_BASE_TIMESTAMP_HEADER];
-            break;
+        verdict = ngx_queues_base_public_key_verify(signer, &given, parts, n);
 
-        case 'B':
-            parts[n] = request->body;
-            break;
-
-        default:
-            parts[n].data = (u_char *) &text[n];
-            parts[n].len = 1;
+        if (verdict != NGX_QUEUES_BASE_INVALID) {
+            return verdict;
         }
     }
 
-    return n;
+    return NGX_QUEUES_BASE_INVALID;
+}
+
+
+ngx_queues_base_verdict_e
+ngx_queues_base_scheme_compare(ngx_queues_base_signer_t *signer,
+    ngx_queues_base_signed_t *request)
+{
+    ngx_str_t                  parts[NGX_QUEUES_BASE_SCHEME_PARTS];
+    ngx_uint_t                 i, n;
+    ngx_queues_base_verdict_e  verdict;
+
+    for (i = 0; ngx_queues_base_scheme_url(signer, request, i) == NGX_OK; i++) {
+        n = ngx_queues_base_scheme_text(request, parts);
+
+        verdict = signer->nkeys
+                  ? ngx_queues_base_scheme_try_keys(signer, request, parts, n)
+                  : ngx_queues_base_scheme_try_secrets(signer, request, parts,
+                                                       n);
+
+        if (verdict != NGX_QUEUES_BASE_INVALID) {
+            return verdict;
+        }
+    }
+
+    return NGX_QUEUES_BASE_INVALID;
 }
 
 
@@ -342,17 +407,14 @@ ngx_queues_base_verdict_e
 ngx_queues_base_scheme_verify(ngx_queues_base_signer_t *signer,
     ngx_queues_base_signed_t *request)
 {
-    ngx_str_t   parts[NGX_QUEUES_BASE_SCHEME_PARTS];
-    ngx_uint_t  i, n;
+    ngx_uint_t  i;
 
-    if (signer->scheme.flags & NGX_QUEUES_BASE_SCHEME_URL) {
+    if (signer->scheme.flags & NGX_QUEUES_BASE_SCHEME_TWILIO) {
         return ngx_queues_base_twilio_verify(signer, request);
     }
 
     if (!(signer->scheme.flags & NGX_QUEUES_BASE_SCHEME_TOKEN)) {
-        n = ngx_queues_base_scheme_text(request, parts);
-
-        return ngx_queues_base_scheme_compare(signer, request, parts, n);
+        return ngx_queues_base_scheme_compare(signer, request);
     }
 
     for (i = 0; i < signer->nsecrets; i++) {
@@ -368,19 +430,81 @@ ngx_queues_base_scheme_verify(ngx_queues_base_signer_t *signer,
 }
 
 
-static u_char *
-ngx_queues_base_scheme_print(u_char *p, const ngx_queues_base_scheme_t *scheme,
-    ngx_queues_base_mac_t *mac)
+ngx_int_t
+ngx_queues_base_scheme_bind(ngx_queues_base_signed_t *request, u_char *binding)
 {
-    if (scheme->prefix.len) {
-        p = ngx_cpymem(p, scheme->prefix.data, scheme->prefix.len);
+    ngx_str_t                 parts[NGX_QUEUES_BASE_SCHEME_PARTS];
+    ngx_uint_t                n;
+    ngx_queues_base_mac_t     mac;
+    ngx_queues_base_signed_t  fixed;
+
+    /* the proof covers the body, and the timestamp is replaced */
+
+    fixed = *request;
+    fixed.body.len = 0;
+    fixed.values[NGX_QUEUES_BASE_TIMESTAMP_HEADER].len = 0;
+
+    n = ngx_queues_base_scheme_text(&fixed, parts);
+
+    if (ngx_queues_base_mac(NGX_QUEUES_BASE_SHA256, &request->scheme->text,
+                            parts, n, &mac)
+        != NGX_OK)
+    {
+        return NGX_ERROR;
     }
+
+    (void) ngx_queues_base_hex_print(binding, mac.data,
+                                     NGX_QUEUES_BASE_SCHEME_BINDING_LEN / 2);
+
+    return NGX_OK;
+}
+
+
+ngx_int_t
+ngx_queues_base_scheme_restore(ngx_queues_base_signer_t *signer,
+    ngx_queues_base_signed_t *request, ngx_str_t *binding)
+{
+    u_char      expected[NGX_QUEUES_BASE_SCHEME_BINDING_LEN];
+    ngx_uint_t  i;
+
+    if (!(signer->scheme.flags & NGX_QUEUES_BASE_SCHEME_BOUND)) {
+        return binding->len ? NGX_DECLINED : NGX_OK;
+    }
+
+    if (binding->len != sizeof(expected)) {
+        return NGX_DECLINED;
+    }
+
+    for (i = 0; ngx_queues_base_scheme_url(signer, request, i) == NGX_OK; i++) {
+        if (ngx_queues_base_scheme_bind(request, expected) != NGX_OK) {
+            return NGX_ERROR;
+        }
+
+        if (ngx_memcmp(expected, binding->data, sizeof(expected)) == 0) {
+            return NGX_OK;
+        }
+    }
+
+    return NGX_DECLINED;
+}
+
+
+static void
+ngx_queues_base_scheme_print(const ngx_queues_base_scheme_t *scheme,
+    ngx_queues_base_mac_t *mac, ngx_str_t *header)
+{
+    u_char     buf[2 * NGX_QUEUES_BASE_MAC_MAX];
+    ngx_str_t  text = { 0, buf };
 
     if (scheme->flags & NGX_QUEUES_BASE_SCHEME_BASE64) {
-        return p + EVP_EncodeBlock(p, mac->data, (int) mac->len);
+        text.len = EVP_EncodeBlock(buf, mac->data, (int) mac->len);
+
+    } else {
+        text.len = ngx_queues_base_hex_print(buf, mac->data, mac->len) - buf;
     }
 
-    return ngx_queues_base_hex_print(p, mac->data, mac->len);
+    ngx_queues_base_format_append(&scheme->format, &scheme->format.mac, &text,
+                                  header);
 }
 
 
@@ -388,47 +512,67 @@ ngx_int_t
 ngx_queues_base_scheme_sign(ngx_queues_base_signer_t *signer,
     ngx_queues_base_signed_t *request, uint64_t now, u_char *buf)
 {
-    u_char                          *p;
-    ngx_str_t                       *timestamp, *signature;
-    ngx_str_t                        parts[NGX_QUEUES_BASE_SCHEME_PARTS];
-    ngx_uint_t                       n;
-    ngx_queues_base_mac_t            mac;
-    const ngx_queues_base_scheme_t  *scheme;
+    const ngx_queues_base_scheme_t *scheme = request->scheme;
+    const ngx_queues_base_format_t *format = &scheme->format;
 
-    scheme = request->scheme;
+    ngx_str_t              *timestamp, *secret, header;
+    ngx_str_t               parts[NGX_QUEUES_BASE_SCHEME_PARTS];
+    ngx_uint_t              i, n, nmacs, each, current;
+    ngx_queues_base_mac_t   mac;
+
+    if (!(scheme->flags & NGX_QUEUES_BASE_SCHEME_MSEC)) {
+        now /= 1000;
+    }
+
     timestamp = &request->values[NGX_QUEUES_BASE_TIMESTAMP_HEADER];
-    signature = &request->values[NGX_QUEUES_BASE_SIGNATURE_HEADER];
-
-    timestamp->data = buf + NGX_QUEUES_BASE_SCHEME_VALUE;
-    timestamp->len = ngx_queues_base_decimal_print(timestamp->data, now)
-                     - timestamp->data;
+    timestamp->data = buf;
+    timestamp->len = ngx_queues_base_decimal_print(buf, now) - buf;
 
     n = ngx_queues_base_scheme_text(request, parts);
 
-    if (ngx_queues_base_mac(scheme->digest, signer->secrets, parts, n, &mac)
-        != NGX_OK)
-    {
-        return NGX_ERROR;
+    /* the application can read a list if its sender has sent one */
+
+    each = scheme->flags & NGX_QUEUES_BASE_SCHEME_EACH;
+    nmacs = (each || ngx_queues_base_scheme_count(request, NULL) > 1)
+            ? signer->nsecrets : 1;
+
+    header.data = buf + NGX_QUEUES_BASE_SCHEME_ENTRY;
+    header.len = 0;
+
+    if (format->has_time && !format->time_last) {
+        ngx_queues_base_format_append(format, &format->time, timestamp,
+                                      &header);
     }
 
-    p = buf;
+    current = !(scheme->flags & NGX_QUEUES_BASE_SCHEME_TIMESTAMP);
 
-    if (!(scheme->flags & NGX_QUEUES_BASE_SCHEME_TIMESTAMP)) {
+    for (i = 0; i < nmacs; i++) {
 
-        /* the application may need the sender's form, such as uppercase hex */
+        /* Paddle's library reads only the last signature of a list */
 
-        if (ngx_queues_base_scheme_has(request, &mac)) {
-            return NGX_OK;
+        secret = &signer->secrets[each ? i : nmacs - 1 - i];
+
+        if (ngx_queues_base_mac(scheme->digest, secret, parts, n, &mac)
+            != NGX_OK)
+        {
+            return NGX_ERROR;
         }
 
-    } else if (scheme->headers[NGX_QUEUES_BASE_TIMESTAMP_HEADER].len == 0) {
-        p = ngx_queues_base_copy(p, "t=");
-        p = ngx_cpymem(p, timestamp->data, timestamp->len);
-        *p++ = ',';
+        current = current && ngx_queues_base_scheme_count(request, &mac);
+
+        ngx_queues_base_scheme_print(scheme, &mac, &header);
     }
 
-    signature->data = buf;
-    signature->len = ngx_queues_base_scheme_print(p, scheme, &mac) - buf;
+    if (format->time_last) {
+        ngx_queues_base_format_append(format, &format->time, timestamp,
+                                      &header);
+    }
+
+    /* the application may need the sender's form, such as uppercase hex */
+
+    if (!current) {
+        request->values[NGX_QUEUES_BASE_SIGNATURE_HEADER] = header;
+    }
 
     return NGX_OK;
 }

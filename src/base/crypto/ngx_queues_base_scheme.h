@@ -6,24 +6,45 @@
 
 
 #include "ngx_queues_base_mac.h"
+#include "ngx_queues_base_template.h"
+
+#include <openssl/types.h>
 
 
 #define NGX_QUEUES_BASE_SCHEME_SECRETS  8
 #define NGX_QUEUES_BASE_SCHEME_PREFIX   64      /* bytes, at most */
 
-/* "t=SECONDS,", a prefix and a MAC in hex */
-#define NGX_QUEUES_BASE_SCHEME_VALUE                                          \
-    (23 + NGX_QUEUES_BASE_SCHEME_PREFIX + 2 * NGX_QUEUES_BASE_MAC_MAX)
+/* a timestamp, or a MAC in hex, with its separator, prefix and suffix */
+#define NGX_QUEUES_BASE_SCHEME_ENTRY                                          \
+    (NGX_QUEUES_BASE_TEMPLATE_MAX + 2 * NGX_QUEUES_BASE_MAC_MAX)
+
+/* the room for a signature header's value, and for a timestamp header's */
+#define ngx_queues_base_scheme_room(signer)                                   \
+    (((signer)->nsecrets + 2) * NGX_QUEUES_BASE_SCHEME_ENTRY)
+
+/* the next set of headers that a request may have, or NULL */
+#define ngx_queues_base_scheme_other(scheme)                                  \
+    ((scheme)->alias ? (scheme)->alias : (scheme)->legacy)
+
+#define NGX_QUEUES_BASE_SCHEME_URL_PARTS    4
+#define NGX_QUEUES_BASE_SCHEME_BINDING_LEN  32
 
 /* a scheme's flags */
-#define NGX_QUEUES_BASE_SCHEME_BASE64      0x01  /* the MAC; otherwise hex */
-#define NGX_QUEUES_BASE_SCHEME_BASE64_KEY  0x02  /* after "whsec_" */
-#define NGX_QUEUES_BASE_SCHEME_TIMESTAMP   0x04
-#define NGX_QUEUES_BASE_SCHEME_URL         0x08  /* Twilio's signed text */
-#define NGX_QUEUES_BASE_SCHEME_TOKEN       0x10  /* the header is the secret */
-#define NGX_QUEUES_BASE_SCHEME_CUSTOM      0x20  /* the operator describes it */
-#define NGX_QUEUES_BASE_SCHEME_SLACK       0x40  /* handshakes */
-#define NGX_QUEUES_BASE_SCHEME_META        0x80
+#define NGX_QUEUES_BASE_SCHEME_BASE64      0x0001  /* the MAC; otherwise hex */
+#define NGX_QUEUES_BASE_SCHEME_BASE64_KEY  0x0002  /* after any "whsec_" */
+#define NGX_QUEUES_BASE_SCHEME_TIMESTAMP   0x0004  /* the text has {time} */
+#define NGX_QUEUES_BASE_SCHEME_URL         0x0008  /* {url} */
+#define NGX_QUEUES_BASE_SCHEME_METHOD      0x0010  /* {method} */
+#define NGX_QUEUES_BASE_SCHEME_MSEC        0x0020  /* the timestamp's unit */
+#define NGX_QUEUES_BASE_SCHEME_EACH        0x0040  /* every secret signs */
+#define NGX_QUEUES_BASE_SCHEME_TOKEN       0x0080  /* the header is a secret */
+#define NGX_QUEUES_BASE_SCHEME_PUBLIC      0x0100  /* a public key verifies */
+#define NGX_QUEUES_BASE_SCHEME_CUSTOM      0x0200  /* nginx.conf describes it */
+#define NGX_QUEUES_BASE_SCHEME_BOUND       0x0400  /* messages get a binding */
+#define NGX_QUEUES_BASE_SCHEME_TWILIO      0x0800  /* {body} is a sorted form */
+#define NGX_QUEUES_BASE_SCHEME_SLACK       0x1000  /* handshakes */
+#define NGX_QUEUES_BASE_SCHEME_META        0x2000
+#define NGX_QUEUES_BASE_SCHEME_ZOOM        0x4000
 
 
 typedef enum {
@@ -50,16 +71,16 @@ struct ngx_queues_base_scheme_s {
     const char                      *name;
     ngx_uint_t                       flags;
 
-    /* in lowercase; without a timestamp header, "t=" is in the signature's */
+    /* in lowercase */
     ngx_str_t                        headers[NGX_QUEUES_BASE_SCHEME_HEADERS];
 
-    const char                      *text;       /* I: id, T: timestamp,
-                                                    B: body */
+    ngx_queues_base_format_t         format;     /* of the signature header */
+    ngx_str_t                        text;       /* a template */
     ngx_queues_base_digest_e         digest;
-    ngx_str_t                        prefix;     /* of each MAC */
-    u_char                           separator;  /* of several MACs */
 
     const ngx_queues_base_scheme_t  *alias;      /* with other header names */
+    const ngx_queues_base_scheme_t  *legacy;     /* renewed, but too weak to
+                                                    verify a request */
 };
 
 
@@ -67,6 +88,8 @@ typedef struct {
     ngx_queues_base_scheme_t         scheme;
     ngx_str_t                        secrets[NGX_QUEUES_BASE_SCHEME_SECRETS];
     ngx_uint_t                       nsecrets;   /* the first one signs */
+    EVP_PKEY                        *keys[NGX_QUEUES_BASE_SCHEME_SECRETS];
+    ngx_uint_t                       nkeys;
     ngx_str_t                        origin;     /* of URLs; may be empty */
 } ngx_queues_base_signer_t;
 
@@ -75,9 +98,12 @@ typedef struct {
     const ngx_queues_base_scheme_t  *scheme;
     ngx_str_t                        values[NGX_QUEUES_BASE_SCHEME_HEADERS];
     uint64_t                         seconds;    /* the timestamp */
+    ngx_str_t                        url[NGX_QUEUES_BASE_SCHEME_URL_PARTS];
+    ngx_str_t                       *secret;     /* the one that verified it */
 
     /* set by the caller */
     ngx_str_t                        body;
+    ngx_str_t                        method;
     ngx_str_t                        host;       /* as in the Host header */
     ngx_str_t                        uri;        /* undecoded, with the query */
 } ngx_queues_base_signed_t;
@@ -108,20 +134,40 @@ ngx_queues_base_verdict_e ngx_queues_base_scheme_verify(
     ngx_queues_base_signer_t *signer, ngx_queues_base_signed_t *request);
 
 /*
- * Gives a request that was read the values of a signature made now.  They are
- * written to buf, which has 2 * NGX_QUEUES_BASE_SCHEME_VALUE bytes.  Not for a
- * token or a signed URL.  NGX_ERROR if OpenSSL fails.
+ * Gives a request that was read the values of a signature made at "now", in
+ * milliseconds.  They are written to buf, of ngx_queues_base_scheme_room()
+ * bytes.  Only for an HMAC other than Twilio's.  NGX_ERROR if OpenSSL fails.
  */
 ngx_int_t ngx_queues_base_scheme_sign(ngx_queues_base_signer_t *signer,
     ngx_queues_base_signed_t *request, uint64_t now, u_char *buf);
 
-/* Compares the request's signature with the MAC of a text, for each secret. */
+/*
+ * A binding is a hash of the template, method and URL that a request was
+ * verified with.  Stored under the proof, it keeps a changed configuration from
+ * signing anything else.  Writes NGX_QUEUES_BASE_SCHEME_BINDING_LEN characters.
+ * NGX_ERROR if OpenSSL fails.
+ */
+ngx_int_t ngx_queues_base_scheme_bind(ngx_queues_base_signed_t *request,
+    u_char *binding);
+
+/*
+ * Checks a stored request against its binding, which may be empty, and restores
+ * its signed URL.  NGX_DECLINED if it must not be signed.
+ */
+ngx_int_t ngx_queues_base_scheme_restore(ngx_queues_base_signer_t *signer,
+    ngx_queues_base_signed_t *request, ngx_str_t *binding);
+
+/* Verifies the signature of the scheme's text, for each form of the URL. */
 ngx_queues_base_verdict_e ngx_queues_base_scheme_compare(
-    ngx_queues_base_signer_t *signer, ngx_queues_base_signed_t *request,
-    ngx_str_t *parts, ngx_uint_t n);
+    ngx_queues_base_signer_t *signer, ngx_queues_base_signed_t *request);
 
 ngx_queues_base_verdict_e ngx_queues_base_twilio_verify(
     ngx_queues_base_signer_t *signer, ngx_queues_base_signed_t *request);
+
+/* Ed25519, or ECDSA with SHA-256 and a signature in DER. */
+ngx_queues_base_verdict_e ngx_queues_base_public_key_verify(
+    ngx_queues_base_signer_t *signer, ngx_str_t *signature, ngx_str_t *parts,
+    ngx_uint_t n);
 
 
 #pragma GCC visibility pop

@@ -83,65 +83,6 @@ ngx_queues_base_twilio_form(ngx_str_t *body, ngx_str_t *text)
 }
 
 
-/*
- * A load balancer may have ended TLS, and Twilio signs some URLs with their
- * port and some without.  All four forms are therefore tried.
- */
-
-static ngx_queues_base_verdict_e
-ngx_queues_base_twilio_urls(ngx_queues_base_signer_t *signer,
-    ngx_queues_base_signed_t *request, ngx_str_t *form)
-{
-    u_char                     *p;
-    ngx_str_t                   parts[5], host, port;
-    ngx_uint_t                  i;
-    ngx_queues_base_verdict_e   verdict;
-
-    static const ngx_str_t  schemes[] = { ngx_string("https://"),
-                                          ngx_string("http://") };
-    static const ngx_str_t  ports[] = { ngx_string(":443"), ngx_string(":80") };
-
-    parts[3] = request->uri;
-    parts[4] = *form;
-
-    if (signer->origin.len) {
-        parts[2] = signer->origin;
-
-        return ngx_queues_base_scheme_compare(signer, request, &parts[2], 3);
-    }
-
-    host = request->host;
-    ngx_str_null(&port);
-
-    for (i = host.len; i > 0 && host.data[i - 1] != ']'; i--) {
-        p = &host.data[i - 1];
-
-        if (*p == ':') {
-            port.data = p;
-            port.len = host.data + host.len - p;
-            host.len -= port.len;
-            break;
-        }
-    }
-
-    verdict = NGX_QUEUES_BASE_INVALID;
-
-    for (i = 0; i < 4 && verdict == NGX_QUEUES_BASE_INVALID; i++) {
-        parts[0] = schemes[i / 2];
-        parts[1] = host;
-        parts[2] = port.len ? port : ports[i / 2];
-
-        if (i % 2 == 0) {
-            parts[2].len = 0;
-        }
-
-        verdict = ngx_queues_base_scheme_compare(signer, request, parts, 5);
-    }
-
-    return verdict;
-}
-
-
 /* NGX_OK with the value of "bodySHA256", or NGX_DECLINED */
 
 static ngx_int_t
@@ -169,6 +110,7 @@ ngx_queues_base_twilio_verify(ngx_queues_base_signer_t *signer,
 {
     u_char                     given[32], actual[32];
     ngx_str_t                  hash, form, *body;
+    ngx_queues_base_signed_t   sorted;
     ngx_queues_base_verdict_e  verdict;
 
     body = &request->body;
@@ -202,7 +144,10 @@ ngx_queues_base_twilio_verify(ngx_queues_base_signer_t *signer,
         }
     }
 
-    verdict = ngx_queues_base_twilio_urls(signer, request, &form);
+    sorted = *request;
+    sorted.body = form;
+
+    verdict = ngx_queues_base_scheme_compare(signer, &sorted);
 
     free(form.data);
 

@@ -4,6 +4,9 @@
 #include "../engine/ngx_queues_push_ability.h"
 
 
+/* the length from which any part of a credential is masked */
+#define NGX_QUEUES_PUSH_RESIGN_RUN  8
+
 #define ngx_queues_push_same_text(a, b)                                       \
     (ngx_memn2cmp((a)->data, (b)->data, (a)->len, (b)->len) == 0)
 
@@ -103,69 +106,6 @@ ngx_queues_push_resign_token(ngx_queues_push_delivery_t *d,
 }
 
 
-/* Signs under each set of header names that has the id that was verified. */
-
-static ngx_int_t
-ngx_queues_push_resign_mac(ngx_queues_push_delivery_t *d,
-    ngx_queues_base_signer_t *signer)
-{
-    u_char                          *buf;
-    ngx_str_t                        id;
-    ngx_uint_t                       i;
-    ngx_queues_base_signed_t         request;
-    const ngx_queues_base_scheme_t  *scheme;
-
-    buf = ngx_pnalloc(d->pool, 2 * NGX_QUEUES_BASE_SCHEME_VALUE);
-    if (buf == NULL) {
-        return NGX_ERROR;
-    }
-
-    ngx_str_null(&id);
-
-    for (scheme = &signer->scheme;
-         ngx_queues_base_scheme_read(scheme, ngx_queues_push_resign_header,
-                                     &d->head, &request)
-         == NGX_QUEUES_BASE_VALID;
-         scheme = request.scheme->alias)
-    {
-        if (id.len
-            && !ngx_queues_push_same_text(&id,
-                                   &request.values[NGX_QUEUES_BASE_ID_HEADER]))
-        {
-            break;
-        }
-
-        id = request.values[NGX_QUEUES_BASE_ID_HEADER];
-        request.body = d->body;
-
-        if (ngx_queues_base_scheme_sign(signer, &request, ngx_time(), buf)
-            != NGX_OK)
-        {
-            return NGX_ERROR;
-        }
-
-        /* a signature that was left as it is, is in the message anyway */
-
-        if (request.values[NGX_QUEUES_BASE_SIGNATURE_HEADER].data == buf) {
-            d->credential = request.values[NGX_QUEUES_BASE_SIGNATURE_HEADER];
-        }
-
-        for (i = 0; i <= NGX_QUEUES_BASE_TIMESTAMP_HEADER; i++) {
-            if (request.scheme->headers[i].len
-                && ngx_queues_push_resign_replace(d,
-                                                  &request.scheme->headers[i],
-                                                  &request.values[i])
-                   != NGX_OK)
-            {
-                return NGX_ERROR;
-            }
-        }
-    }
-
-    return NGX_OK;
-}
-
-
 /* The message is still delivered, as it is stored. */
 
 static ngx_int_t
@@ -184,6 +124,153 @@ ngx_queues_push_resign_skip(ngx_queues_push_delivery_t *d, const char *reason)
     }
 
     return NGX_OK;
+}
+
+
+/* Replaces the signature and timestamp of a request that was read. */
+
+static ngx_int_t
+ngx_queues_push_resign_renew(ngx_queues_push_delivery_t *d,
+    ngx_queues_base_signer_t *signer, ngx_queues_base_signed_t *request)
+{
+    u_char      *buf, *p;
+    ngx_str_t   *signature, stored;
+    ngx_uint_t   i;
+    ngx_time_t  *now;
+
+    buf = ngx_pnalloc(d->pool, ngx_queues_base_scheme_room(signer));
+    if (buf == NULL) {
+        return NGX_ERROR;
+    }
+
+    signature = &request->values[NGX_QUEUES_BASE_SIGNATURE_HEADER];
+    stored = *signature;
+    now = ngx_timeofday();
+
+    request->body = d->body;
+
+    if (ngx_queues_base_scheme_sign(signer, request,
+                                    (uint64_t) now->sec * 1000 + now->msec, buf)
+        != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    /* a signature that was left as it is, is in the message anyway */
+
+    if (signature->data == stored.data) {
+        return NGX_OK;
+    }
+
+    if (d->credential.len == 0) {
+        d->credential = *signature;
+
+    } else {
+        p = ngx_pnalloc(d->pool, d->credential.len + 1 + signature->len);
+        if (p == NULL) {
+            return NGX_ERROR;
+        }
+
+        d->credential.len = ngx_sprintf(p, "%V %V", &d->credential, signature)
+                            - p;
+        d->credential.data = p;
+    }
+
+    for (i = 0; i <= NGX_QUEUES_BASE_TIMESTAMP_HEADER; i++) {
+        if (request->scheme->headers[i].len
+            && ngx_queues_push_resign_replace(d, &request->scheme->headers[i],
+                                              &request->values[i])
+               != NGX_OK)
+        {
+            return NGX_ERROR;
+        }
+    }
+
+    return NGX_OK;
+}
+
+
+/*
+ * Signs under each set of header names that has the id that was verified.
+ * "verified" has the method and URL.
+ */
+
+static ngx_int_t
+ngx_queues_push_resign_mac(ngx_queues_push_delivery_t *d,
+    ngx_queues_base_signer_t *signer, ngx_queues_base_signed_t *verified)
+{
+    ngx_str_t                        id;
+    ngx_queues_base_signed_t         request;
+    const ngx_queues_base_scheme_t  *scheme;
+
+    ngx_str_null(&id);
+
+    for (scheme = &signer->scheme;
+         ngx_queues_base_scheme_read(scheme, ngx_queues_push_resign_header,
+                                     &d->head, &request)
+         == NGX_QUEUES_BASE_VALID;
+         scheme = ngx_queues_base_scheme_other(request.scheme))
+    {
+        if (id.len
+            && !ngx_queues_push_same_text(&id,
+                                   &request.values[NGX_QUEUES_BASE_ID_HEADER]))
+        {
+            break;
+        }
+
+        id = request.values[NGX_QUEUES_BASE_ID_HEADER];
+
+        request.method = verified->method;
+        ngx_memcpy(request.url, verified->url, sizeof(request.url));
+
+        if (ngx_queues_push_resign_renew(d, signer, &request) != NGX_OK) {
+            return NGX_ERROR;
+        }
+    }
+
+    return NGX_OK;
+}
+
+
+/* The message's proof is valid, and the target may get its signature. */
+
+static ngx_int_t
+ngx_queues_push_resign_proven(ngx_queues_push_delivery_t *d,
+    ngx_queues_conf_signature_t *signature, ngx_str_t *binding)
+{
+    ngx_queues_base_signer_t *signer = &signature->signer;
+
+    ngx_int_t                 rc;
+    ngx_queues_base_signed_t  verified = { .scheme = &signer->scheme };
+
+    /* Twilio's signature never expires, and a public key cannot sign */
+
+    if (signer->scheme.flags
+        & (NGX_QUEUES_BASE_SCHEME_TWILIO|NGX_QUEUES_BASE_SCHEME_PUBLIC))
+    {
+        return NGX_OK;
+    }
+
+    if (d->original) {
+        verified.method = d->original->method;
+        verified.host = d->original->host;
+        verified.uri = d->original->uri;
+    }
+
+    rc = ngx_queues_base_scheme_restore(signer, &verified, binding);
+
+    if (rc == NGX_DECLINED) {
+        return ngx_queues_push_resign_skip(d, "it was verified with another "
+                                           "\"text=\" or URL");
+    }
+
+    if (rc != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    return (signer->scheme.flags & NGX_QUEUES_BASE_SCHEME_TOKEN)
+           ? ngx_queues_push_resign_token(d, signature)
+           : ngx_queues_push_resign_mac(d, signer, &verified);
 }
 
 
@@ -289,45 +376,59 @@ ngx_queues_push_resign(ngx_queues_push_delivery_t *d,
         return ngx_queues_push_resign_lacking(d, &proof.name);
     }
 
-    if (signature->signer.scheme.flags & NGX_QUEUES_BASE_SCHEME_TOKEN) {
-        return ngx_queues_push_resign_token(d, signature);
-    }
-
-    /* Twilio's signature never expires, and covers a URL that is not stored */
-
-    return (signature->signer.scheme.flags & NGX_QUEUES_BASE_SCHEME_URL)
-           ? NGX_OK : ngx_queues_push_resign_mac(d, &signature->signer);
+    return ngx_queues_push_resign_proven(d, signature, &proof.binding);
 }
 
 
-/* the longest run of letters and digits survives any escaping of the whole */
-
-void
-ngx_queues_push_resign_mask(ngx_queues_push_delivery_t *d, ngx_str_t *response)
+static void
+ngx_queues_push_resign_hide(ngx_str_t *response, u_char *secret, size_t len)
 {
-    u_char     *p, *last;
-    size_t      i, run;
-    ngx_str_t   secrets[2] = { d->credential, d->credential };
+    u_char  *p, *last;
 
-    secrets[1].len = 0;
-
-    for (i = 0, run = 0; i < d->credential.len; i++) {
-        run = isalnum(d->credential.data[i]) ? run + 1 : 0;
-
-        if (run > secrets[1].len) {
-            secrets[1].data = d->credential.data + i + 1 - run;
-            secrets[1].len = run;
-        }
+    if (len == 0 || response->len == 0) {
+        return;
     }
 
     last = response->data + response->len;
 
-    for (i = 0; i < 2 && secrets[i].len && response->len; i++) {
-        for (p = response->data;
-             (p = memmem(p, last - p, secrets[i].data, secrets[i].len));
-             p += secrets[i].len)
-        {
-            ngx_memset(p, '*', secrets[i].len);
+    for (p = response->data; (p = memmem(p, last - p, secret, len)); p += len) {
+        ngx_memset(p, '*', len);
+    }
+}
+
+
+/*
+ * Runs of letters and digits survive any escaping of the whole.  The longest
+ * one is masked for a short token, and all long ones for a list of signatures.
+ */
+
+void
+ngx_queues_push_resign_mask(ngx_queues_push_delivery_t *d, ngx_str_t *response)
+{
+    u_char     *data;
+    size_t      i, run;
+    ngx_str_t   longest = ngx_null_string;
+
+    data = d->credential.data;
+
+    ngx_queues_push_resign_hide(response, data, d->credential.len);
+
+    for (i = 0; i < d->credential.len; i += run + 1) {
+        run = 0;
+
+        while (i + run < d->credential.len && isalnum(data[i + run])) {
+            run++;
+        }
+
+        if (run >= NGX_QUEUES_PUSH_RESIGN_RUN) {
+            ngx_queues_push_resign_hide(response, data + i, run);
+        }
+
+        if (run > longest.len) {
+            longest.data = data + i;
+            longest.len = run;
         }
     }
+
+    ngx_queues_push_resign_hide(response, longest.data, longest.len);
 }

@@ -66,7 +66,8 @@ sub whole {
     if (!$top{http} && !$top{events}) {
         my $signatures = '';
 
-        $signatures .= $1 while $text =~ s/^(queues_signature\s[^;]*;)//m;
+        $signatures .= $1
+            while $text =~ s/^(queues_signature\s(?:"[^"]*"|[^;"])*;)//m;
         $text = "server {\nlisten 8080;\n$text\n}"
             if $top{location} && !$top{server};
         $text = "http {\n$signatures\n$text\n}";
@@ -119,6 +120,9 @@ sub check {
         make_path(dirname($file));
         spurt($file, 'whsec_' . sha256_hex('signature') . "\n", 0600);
     }
+
+    spurt($_, slurp(NgxQueues::Jwt->ed25519->public))
+        for $text =~ /\bkey_file=([^;\s]+)/g;
 
     spurt($conf, $text);
 
