@@ -35,10 +35,23 @@ local function both_ends(key, count)
 end
 
 
--- Returns one of the names with the fewest receives, unless that is above the
--- limit.  The random token picks the newest half of the time, else any.
-local function least_received(names, counts, limit, token)
-    local best = {}
+-- Of the first count members of a sorted set, returns one with the fewest
+-- receives, unless that is above the limit.  count_receives maps a list of
+-- members to these numbers.  The random token picks the newest half of the
+-- time, else any.
+local function least_received(key, count, count_receives, limit, token)
+    local wants_newest, random = token % 2 == 0, floor(token / 2)
+
+    if count > 2 * SCAN and not wants_newest then
+        local anywhere = call('ZRANGE', key, random % count, random % count)
+
+        if count_receives(anywhere)[1] == 0 then
+            return anywhere[1]
+        end
+    end
+
+    local names, best = both_ends(key, count), {}
+    local counts = names[1] and count_receives(names)
 
     for index, name in ipairs(names) do
         if counts[index] < limit then
@@ -50,14 +63,14 @@ local function least_received(names, counts, limit, token)
         end
     end
 
-    return best[1] and best[token % 2 == 0 and #best
-                            or floor(token / 2) % #best + 1]
+    return best[1] and best[wants_newest and #best or random % #best + 1]
 end
 
 
 -- Moves the cursor over about limit new messages, which stay visible as if they
--- had been received and released.  Returns the id of the last, or nothing.
-local function skip_ahead(queue, state, limit, now)
+-- had been received and released.  Returns the id of one, or nothing.  The
+-- token picks it, because a fixed distance can keep meeting bad messages.
+local function skip_ahead(queue, state, limit, token, now)
     local released = '-:0:0:' .. Lib.text(now)
     local page_size = min(Limits.few(queue), limit)
     local deliveries, deadlines, cursor, count = {}, {}, state.cursor, 0
@@ -83,7 +96,7 @@ local function skip_ahead(queue, state, limit, now)
     call('HSET', queue.hot, 'cur', cursor, 'nf', state.single + count)
     Keys.ends(queue, state.next_due, tonumber(deadlines[1]))
 
-    return cursor
+    return deliveries[2 * (token % count) + 1]
 end
 
 
@@ -91,7 +104,7 @@ end
 local function pick_message(queue, state, limit, token, now)
     local key = queue[Key.deadlines]
     local may_skip = call('ZCARD', key) < SKIPPED_MAX
-    local id = may_skip and skip_ahead(queue, state, SKIP, now)
+    local id = may_skip and skip_ahead(queue, state, SKIP, token, now)
 
     if id then
         return { [Key.deadlines] = { id } }
@@ -104,19 +117,25 @@ local function pick_message(queue, state, limit, token, now)
         return { [Key.delays] = delayed }
     end
 
-    local ids = both_ends(key, call('ZCOUNT', key, '-inf', Lib.text(now)))
-    local counts = Lib.call_with('HMGET', queue[Key.deliveries], ids)
+    local function count_receives(ids)
+        local counts = Lib.call_with('HMGET', queue[Key.deliveries], ids)
 
-    for index = 1, #ids do
-        counts[index] = tonumber(match(counts[index] or '', ':(%d+):')) or 0
+        for index = 1, #ids do
+            counts[index] = tonumber(match(counts[index] or '', ':(%d+):')) or 0
+        end
+
+        return counts
     end
+
+    local due = call('ZCOUNT', key, '-inf', Lib.text(now))
 
     -- Retries must not keep the next new message waiting.
-    if not may_skip and not least_received(ids, counts, 0, token) then
-        id = skip_ahead(queue, state, 1, now)
+    if not may_skip then
+        id = least_received(key, due, count_receives, 0, token)
+             or skip_ahead(queue, state, 1, token, now)
     end
 
-    id = id or least_received(ids, counts, limit, token)
+    id = id or least_received(key, due, count_receives, limit, token)
 
     return id and { [Key.deadlines] = { id } }
 end
@@ -124,19 +143,24 @@ end
 
 -- Moves a ready group of a FIFO queue to the front.  Returns its name.
 local function pick_group(queue, limit, token)
-    local ready, counts = queue[Key.ready_groups], {}
-    local names = both_ends(ready, call('ZCARD', ready))
-    local records = names[1] and call('HMGET', queue[Key.groups], unpack(names))
+    local function count_receives(names)
+        local records = call('HMGET', queue[Key.groups], unpack(names))
+        local counts = {}
 
-    for index, name in ipairs(names) do
-        local group = records[index] and Fifo.group(name, records[index])
-        local first = group and group.received
-                      and Fifo.received(queue, group.gid)[1]
+        for index, name in ipairs(names) do
+            local group = records[index] and Fifo.group(name, records[index])
+            local first = group and group.received
+                          and Fifo.received(queue, group.gid)[1]
 
-        counts[index] = first and first.count or 0
+            counts[index] = first and first.count or 0
+        end
+
+        return counts
     end
 
-    local name = least_received(names, counts, limit, token)
+    local ready = queue[Key.ready_groups]
+    local name = least_received(ready, call('ZCARD', ready), count_receives,
+                                limit, token)
 
     if name then
         call('ZADD', ready, '0', name)

@@ -1,7 +1,7 @@
 #!/usr/bin/perl
 
 # Messages that an endpoint rejects do not hold up new ones, while their retries
-# still back off.
+# still back off. t/unit/pacing_rules.c checks the lengths of the backoffs.
 
 use strict;
 use warnings;
@@ -92,30 +92,15 @@ for my $subscription (@backing_off) {
 
 my ($rejecting, $overloaded) = map { subscribe(0) } 1, 2;
 
+$overloaded->on({ status => 429 });
+$overloaded->publish(map { keyed("new$_") } 1 .. 10);
 $rejecting->on(({ status => 500 }) x 200, {});
 $rejecting->publish((map { keyed("bad$_") } 1 .. 200), keyed('good'));
 ok((within_idle { $rejecting->requests > 200 } 10), 'a message passes 200 rejected ones');
-$overloaded->on({ status => 429 });
 
-my $start = time;
+my @throttled = $overloaded->wait(4);
 
-$overloaded->publish(map { keyed("new$_") } 1 .. 100);
-$overloaded->wait(10);
-cmp_ok(time - $start, '>=', 3, 'after a 429, the pauses grow from 100 ms to 500 ms');
-
-# One success during an outage suspends the backoff for three retries only.
-
-for my $is_ordered (0, 1) {
-    my $subscription = subscribe($is_ordered);
-
-    $subscription->on(({ status => 500 }) x 30, {}, { status => 500 });
-    $subscription->publish((map { keyed("bad$_") } 1 .. 30), keyed('good'));
-    $subscription->wait(31 + 3 + 3);
-    ok(!(within_idle { $subscription->requests >= 31 + 30 } 1),
-       "ordered $is_ordered: the backoff resumes");
-    $subscription->delete;
-}
-
+cmp_ok($throttled[3]{time} - $throttled[0]{time}, '>', 0.65, 'a 429 causes pauses');
 $_->delete for $rejecting, $overloaded;
 
 # more rejected ordering keys than one claim inspects

@@ -2,11 +2,11 @@
 
 # The circuit breaker: an outage costs few requests and attempts, and bad
 # messages do not look like one. All cases run side by side.
+# t/unit/pacing_rules.c checks the thresholds and intervals.
 
 use strict;
 use warnings;
 
-use List::Util 'min';
 use Test::More;
 
 use NgxQueues::Endpoint;
@@ -41,7 +41,8 @@ sub start {
         : subscribe($site, 'u' . ++$serial, endpoint => $app, @options);
 
     @$hook{qw/dead fifo/} = ($dead, $fifo);
-    $hook->on(@{ $case{on} // [{ reject => 'bad-' }] });
+    $hook->{bad} = grep { (ref ? $_->{body} : $_) =~ /bad-/ } @{ $case{bodies} };
+    $hook->on(@{ $case{on} // [{ reject => '\bbad-' }] });
     enqueue($hook, @{ $case{bodies} });
     $hook->resume;
 
@@ -61,27 +62,19 @@ sub bad { return map { "bad-$_" } $_[0] .. $_[1] }
 sub good { return map { "good-$_" } $_[0] .. $_[1] }
 sub count { return scalar(() = $_[0]->requests) }
 
-sub stored {
-    my ($visible, $in_flight) = split ' ', $_[0]->counts;
+sub only_bad_left {
+    my ($hook) = @_;
 
-    return $visible + $in_flight;
-}
+    my ($visible, $in_flight, $delayed) = split ' ', $hook->counts;
 
-# The mean seconds between the requests with these indexes.
-
-sub interval {
-    my ($hook, $from, $to) = @_;
-
-    my @requests = $hook->requests;
-
-    return ($requests[$to]{time} - $requests[$from]{time}) / ($to - $from);
+    return $visible + $in_flight + $delayed == $hook->{bad};
 }
 
 my %places = (
-    before => [ good(1, 3), bad(1, 100) ],
-    between => [ bad(1, 50), 'good-1', bad(51, 100) ],
-    after => [ bad(1, 100), 'good-1' ],
-    scattered => [ map { (bad(10 * $_ + 1, 10 * $_ + 10), "good-$_") } 0 .. 9 ],
+    before => [ good(1, 3), bad(1, 30) ],
+    between => [ bad(1, 15), 'good-1', bad(16, 30) ],
+    after => [ bad(1, 30), 'good-1' ],
+    scattered => [ map { (bad(10 * $_ + 1, 10 * $_ + 10), "good-$_") } 0 .. 2 ],
     'ahead of a backlog' => [ bad(1, 100), good(1, 200) ],
 );
 my (%mixed, %outages);
@@ -105,15 +98,14 @@ $refused->down;
 
 my $down = start(delays => [1], receives => 7, bodies => ['good-1'],
                  on => [{}], settings => { endpoint => $refused });
-my $rejected = start(delays => [3600], bodies => [ bad(1, 200) ],
-                     on => [{ status => 404 }]);
+my $known = start(delays => [1], receives => 4, bodies => [ bad(1, 20) ]);
 my $plain = $site->subscribe(batchSize => 1);
 
 $plain->on({ status => 500 });
 enqueue($plain, bad(1, 30));
 
 for my $kind (qw/standard fifo/) {
-    my @case = (kind => $kind, receives => 2, bodies => [ good(1, 1000) ],
+    my @case = (kind => $kind, receives => 2, bodies => [ good(1, 400) ],
                 on => [{ status => 500 }]);
 
     $outages{"unwrap, $kind"} = start(@case);
@@ -124,52 +116,46 @@ for my $kind (qw/standard fifo/) {
 
 my $arrivals = 0;
 
-# The shorter of the last two intervals between requests, once three of them
-# were probe intervals. One stall cannot lengthen both.
+# Probes soon pass the first 100 messages.
 
-sub probe_interval {
-    my @times = map { $_->{time} } $_[0]->requests;
-    my @intervals = map { $times[$_] - $times[$_ - 1] } 1 .. $#times;
-
-    return 3 <= grep({ $_ > 0.9 } @intervals) ? min(@intervals[-2, -1]) : 0;
-}
-
-# A stall can look like a probe, so each interval is kept once it has grown.
-
-my %grown = map { $_ => 0 } keys %outages;
+sub has_skipped { return grep { $_->{body} =~ /good-(\d+)/ && $1 > 100 } $_[0]->requests }
 
 wait_for {
-    my $number = 1000 + ++$arrivals;
+    my $number = 400 + ++$arrivals;
 
     enqueue($_, "good-$number") for $arrivals <= 100 ? values %outages : ();
-    $grown{$_} = probe_interval($outages{$_})
-        for grep { $grown{$_} <= 1.9 } keys %outages;
-    !grep { $_ <= 1.9 } values %grown;
+    !grep { !has_skipped($_) } values %outages;
 } 120;
 
 for my $name (sort keys %outages) {
     my $hook = $outages{$name};
 
     cmp_ok(count($hook), '<=', 20, "$name: an outage gets few requests");
-    cmp_ok($grown{$name}, '>', 1.9, "$name: the probe interval grows");
     is($hook->{dead}->counts, '0 0 0', "$name: no dead letters");
     ok((wait_for { $hook->status->{nextAttemptAt} }), "$name: nextAttemptAt");
     $hook->on({});
 }
 
+# After a success, known bad messages follow their schedule to the end.
+
+wait_for {
+    my %tried = map { $_->{body} => 1 } $known->messages;
+
+    keys %tried == 20;
+} 60;
+enqueue($known, 'good-1');
+
 ok($outages{$_}->done(180), "$_: delivery resumes") for sort keys %outages;
 
-ok((wait_for { count($rejected) >= 200 } 60), '404 does not open the breaker');
-cmp_ok(interval($rejected, 0, 199), '<', 0.2, '... nor slow deliveries down');
-ok((wait_for { count($plain) >= 90 } 60), 'without a policy, 500 does not either');
+ok((wait_for { count($plain) >= 90 } 60), 'without a policy, 500 opens no breaker');
 $plain->delete;
 
-# At one probe interval per bad message, these would take 12 minutes or more.
+# At one probe interval per bad message, these would take minutes.
 
 for my $name (sort keys %mixed) {
     my $hook = $mixed{$name};
 
-    ok((wait_for { stored($hook) == 100 } 180), "$name: good messages pass")
+    ok((wait_for { only_bad_left($hook) } 180), "$name: good messages pass")
         or diag($hook->counts);
 }
 
@@ -178,7 +164,7 @@ for my $name (grep { /between/ } sort keys %mixed) {
 }
 
 for my $name (grep { /between/ } sort keys %mixed) {
-    ok((wait_for { stored($mixed{$name}) == 100 } 180),
+    ok((wait_for { only_bad_left($mixed{$name}) } 180),
        "$name: so does a later one");
 }
 
@@ -192,16 +178,6 @@ $refused->up;
 is(($down->wait(1))[0]{json}{messages}[0]{receiveCount}, 6,
    'a probe that cannot connect uses no attempt');
 
-# After a success, known bad messages follow their schedule to the end.
-
-my $known = start(delays => [1], receives => 4, bodies => [ bad(1, 20) ]);
-
-wait_for {
-    my %tried = map { $_->{body} => 1 } $known->messages;
-
-    keys %tried == 20;
-} 60;
-enqueue($known, 'good-1');
 ok((wait_for { $known->{dead}->counts eq '20 0 0' } 60),
    'known bad messages do not reopen the breaker');
 

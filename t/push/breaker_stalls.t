@@ -36,18 +36,18 @@ sub arrives {
     return wait_at_most { $hook->bodies =~ /$body/ } 30;
 }
 
-my $removed = start({ status => 503, headers => ['Retry-After' => 1],
-                      hold => 'removed' }, {});
+my $removed = start(({ status => 503, headers => ['Retry-After' => 3600],
+                       hold => 'removed' }) x 5, {});
 
-$removed->send('first');
-$removed->wait(1);
+$removed->send(map { "first-$_" } 1 .. 5);
+$removed->wait(5);
 $removed->update(retryPolicy => undef, batchSize => 10);
 arrives($removed, 'second');
 $removed->endpoint->release('removed');
-$removed->done;
+wait_for { failures($removed) == 5 };
 $removed->send('a' .. 'j');
-is($removed->bodies(($removed->wait(4))[3]), 'a b c d e f g h i j',
-   'a late failure opens no breaker after the policy was removed');
+is($removed->bodies(($removed->wait(7))[6]), 'a b c d e f g h i j',
+   'late failures open no breaker after the policy was removed');
 
 my $busy = start({ status => 500, hold => 'busy' }, {},
                  { status => 429, headers => ['Retry-After' => 3600] }, {});
@@ -62,7 +62,7 @@ ok(arrives($busy, 'later'), "a known bad message's Retry-After delays no other")
 
 # Probes stop skipping ahead when 10,000 messages wait for a retry.
 
-my $crowded = start({ reject => 'bad-' });
+my $crowded = start({ reject => '\bbad-' });
 my $queue = $crowded->queue;
 my $deadlines = $queue->key =~ s/:h:/:f:/r . ':' . $queue->generation;
 

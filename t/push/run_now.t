@@ -61,11 +61,11 @@ for my $kind (qw/standard fifo/) {
 
 subtest 'run-now ends the backoff of the subscription' => sub {
     my $queue = NgxQueues::Queue->new($site->server);
-    my $hook = $site->subscribe(queue => $queue, @HOUR);
+    my $hook = $site->subscribe(queue => $queue, batchSize => 1, @HOUR);
 
-    $hook->on({ status => 503, headers => [ 'Retry-After' => 3000 ] }, {});
-    $queue->send('a');
-    waiting($queue, 1);
+    $hook->on(({ status => 503, headers => [ 'Retry-After' => 3000 ] }) x 5, {});
+    $queue->send('a' .. 'e');
+    waiting($queue, 5);
     run_now($queue);
     ok(wait_for { $queue->counts eq '0 0 0' }, 'it does not wait for a minute');
 };

@@ -140,17 +140,16 @@ enqueue($plain, 'a');
 waits($plain, 1, 30, 30, 'without a policy, the visibility timeout is the limit');
 is($plain->status->{nextAttemptAt}, undef, '... and there is no nextAttemptAt');
 
-my $asked = start('standard', { delaysSeconds => [1] }, batchSize => 1);
+my $asked = start('standard', { delaysSeconds => [1] }, batchSize => 1,
+                  maxConcurrency => 1);
 
-$asked->on({ status => 503, headers => ['Retry-After' => 4] }, {});
-enqueue($asked, 'a');
-wait_for { $asked->last_error };
-enqueue($asked, 'b');
+$asked->on(({ status => 503, headers => ['Retry-After' => 4] }) x 5, {});
+enqueue($asked, 'a' .. 'f');
 
-my @requests = $asked->wait(2);
+my @requests = $asked->wait(6);
 
-cmp_ok($requests[1]{time} - $requests[0]{time}, '>', 3.9,
-       'Retry-After also holds back other messages');
+cmp_ok($requests[5]{time} - $requests[4]{time}, '>', 3.9,
+       'after five failures, Retry-After also holds back other messages');
 
 my $maintenance = start('standard', { delaysSeconds => [3600] });
 

@@ -135,15 +135,18 @@ ngx_queues_push_exit(ngx_cycle_t *cycle)
 
     n = ngx_queues_push_attempts_exit();
 
-    if (n || engine->open || engine->claims || engine->slow
-        || engine->unsettled || engine->njobs)
-    {
+    if (n || ngx_queues_push_slots_used() || engine->slow || engine->njobs) {
         ngx_log_error(NGX_LOG_ALERT, cycle->log, 0,
                       "push state leaked at worker exit: %ui attempts, %ui of "
                       "%ui slots, %ui claims, %ui settlements, %ui "
                       "subscriptions",
-                      n, engine->open, engine->slow, engine->claims,
-                      engine->unsettled, engine->njobs);
+                      n,
+                      ngx_queues_push_slots_taken(NGX_QUEUES_PUSH_SLOT_ATTEMPT),
+                      engine->slow,
+                      ngx_queues_push_slots_taken(NGX_QUEUES_PUSH_SLOT_CLAIM),
+                      ngx_queues_push_slots_taken(
+                                                NGX_QUEUES_PUSH_SLOT_UNSETTLED),
+                      engine->njobs);
     }
 }
 
@@ -217,6 +220,19 @@ ngx_queues_push_timer(ngx_event_t *ev, ngx_msec_t ms)
     ngx_queues_net_event_cancel(ev);
 
     ngx_add_timer(ev, ms);
+}
+
+
+ngx_uint_t
+ngx_queues_push_is_new_problem(const char **last, const char *reason)
+{
+    if (*last == reason) {
+        return 0;
+    }
+
+    *last = reason;
+
+    return 1;
 }
 
 

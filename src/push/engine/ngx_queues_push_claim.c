@@ -31,7 +31,7 @@ ngx_queues_push_job_claim(ngx_queues_push_job_t *job,
     claim->fencing_token = (int64_t) job->fence;
     claim->version = (int64_t) job->version;
     claim->tokens.count = 1;
-    claim->selection = ngx_queues_push_job_selection(job);
+    claim->selection = job->pacing.selection;
 }
 
 
@@ -45,7 +45,7 @@ ngx_queues_push_job_ready(ngx_queues_push_job_t *job)
     }
 
     return job->probe
-           || (job->wanted && !job->broken && !job->resting
+           || (job->wanted && !job->broken && !job->pacing.claim_wait
                && job->open + job->nhandled + job->claims < job->window);
 }
 
@@ -64,7 +64,7 @@ ngx_queues_push_job_follow(ngx_queues_push_job_t *job)
 {
     /* only a separate claim can select its messages */
 
-    if (ngx_queues_push_job_selection(job) != NGX_QUEUES_STORE_SELECT_ANY) {
+    if (job->pacing.selection != NGX_QUEUES_STORE_SELECT_ANY) {
         ngx_queues_push_job_line(job);
         return 0;
     }
@@ -75,7 +75,7 @@ ngx_queues_push_job_follow(ngx_queues_push_job_t *job)
 
     ngx_queues_push_job_begin(job);
 
-    ngx_queues_push_engine.claims++;
+    ngx_queues_push_slot_take(NGX_QUEUES_PUSH_SLOT_CLAIM);
 
     return 1;
 }
@@ -84,10 +84,7 @@ ngx_queues_push_job_follow(ngx_queues_push_job_t *job)
 void
 ngx_queues_push_job_unclaimed(ngx_queues_push_job_t *job)
 {
-    job->claims--;
-
-    ngx_queues_push_engine.claims--;
-
+    ngx_queues_push_job_spared(job);
     ngx_queues_push_job_pause(job);
 }
 
@@ -97,9 +94,7 @@ ngx_queues_push_job_spared(ngx_queues_push_job_t *job)
 {
     job->claims--;
 
-    ngx_queues_push_engine.claims--;
-
-    ngx_queues_push_line_run();
+    ngx_queues_push_slot_release(NGX_QUEUES_PUSH_SLOT_CLAIM);
 }
 
 
@@ -136,7 +131,7 @@ ngx_queues_push_job_start(ngx_queues_push_job_t *job)
         job->again = job->wanted;
 
     } else {
-        ngx_queues_push_engine.claims++;
+        ngx_queues_push_slot_take(NGX_QUEUES_PUSH_SLOT_CLAIM);
     }
 
     ngx_queues_push_engine.claim_calls++;
@@ -184,10 +179,11 @@ ngx_queues_push_job_claimed(ngx_queues_push_job_t *job,
     }
 
     if (slot) {
-        ngx_queues_push_engine.claims--;
-    }
+        ngx_queues_push_slot_release(NGX_QUEUES_PUSH_SLOT_CLAIM);
 
-    ngx_queues_push_line_run();
+    } else {
+        ngx_queues_push_line_run();
+    }
 
     if (job->dropped || ngx_queues_push_engine.draining) {
 
@@ -216,10 +212,9 @@ ngx_queues_push_job_claimed(ngx_queues_push_job_t *job,
     job->eager = 0;
 
     if (ngx_queues_store_ready(&job->project->root)) {
-        level = (job->problem == ngx_queues_store_reason(result))
-                ? NGX_LOG_INFO : NGX_LOG_ERR;
-
-        job->problem = ngx_queues_store_reason(result);
+        level = ngx_queues_push_is_new_problem(&job->problem,
+                                               ngx_queues_store_reason(result))
+                ? NGX_LOG_ERR : NGX_LOG_INFO;
 
         ngx_log_error(level, ngx_cycle->log, 0,
                       "could not claim messages for subscription \"%V\" of "
@@ -254,10 +249,10 @@ ngx_queues_push_job_result(ngx_queues_push_job_t *job,
     case NGX_QUEUES_STORE_CLAIMED:
 
         if (claimed->received.nmessages == 0) {
-            job->new_first = 0;
-
-            ngx_queues_push_job_idle(job, job->holding
+            ngx_queues_push_job_idle(job, job->pacing.retry_wait
                                           ? -1 : claimed->received.next);
+
+            ngx_queues_push_job_pace(job, NGX_QUEUES_PUSH_ON_EMPTY);
 
             if (again) {
                 ngx_queues_push_job_wake(job);

@@ -2,15 +2,14 @@
 #include "ngx_queues_push_engine.h"
 
 
-/* bounded, so that one success during an outage does not end the backoff */
-#define NGX_QUEUES_PUSH_TOLERANCE  3
-
 /* a delivery and a small request share one allocation */
 #define NGX_QUEUES_PUSH_POOL_SIZE  6144
 
 
 static ngx_queues_push_delivery_t *ngx_queues_push_delivery_create(
     ngx_queues_push_job_t *job, ngx_queues_store_claimed_t *claimed);
+static void ngx_queues_push_delivery_attach(ngx_queues_push_delivery_t *d,
+    ngx_queues_push_job_t *job);
 static void ngx_queues_push_delivery_denied(ngx_queues_push_delivery_t *d);
 static ngx_int_t ngx_queues_push_delivery_start(
     ngx_queues_push_delivery_t *d);
@@ -43,15 +42,8 @@ ngx_queues_push_deliver(ngx_queues_push_job_t *job,
 
     ngx_queue_insert_tail(&ngx_queues_push_engine.deliveries, &d->all);
 
-    d->job = job;
-    ngx_queue_insert_tail(&job->deliveries, &d->queue);
-
-    job->connecting++;
-    job->open++;
-
-    ngx_queues_push_engine.open++;
-    ngx_queues_push_engine.slow += job->slow;
-    ngx_queues_stat_gauge(NGX_QUEUES_STAT_DELIVERIES, 1);
+    ngx_queues_push_delivery_attach(d, job);
+    ngx_queues_push_slot_take(NGX_QUEUES_PUSH_SLOT_ATTEMPT);
 
     if (d->postponed) {
         ngx_queues_push_delivery_back(d);
@@ -149,9 +141,8 @@ ngx_queues_push_delivery_create(ngx_queues_push_job_t *job,
     d->config->refs++;
 
     d->window = ngx_queues_push_window(job);
-    d->round = job->round;
 
-    d->project->holds++;
+    ngx_queues_push_project_hold(d->project);
 
     return d;
 }
@@ -330,10 +321,20 @@ ngx_queues_push_delivery_closed(ngx_queues_push_delivery_t *d)
         ngx_queues_push_delivery_detach(d);
     }
 
-    ngx_queues_push_engine.open--;
-    ngx_queues_stat_gauge(NGX_QUEUES_STAT_DELIVERIES, -1);
+    ngx_queues_push_slot_release(NGX_QUEUES_PUSH_SLOT_ATTEMPT);
+}
 
-    ngx_queues_push_line_run();
+
+static void
+ngx_queues_push_delivery_attach(ngx_queues_push_delivery_t *d,
+    ngx_queues_push_job_t *job)
+{
+    d->job = job;
+    ngx_queue_insert_tail(&job->deliveries, &d->queue);
+
+    job->connecting++;
+    job->open++;
+    ngx_queues_push_engine.slow += job->slow;
 }
 
 
@@ -358,27 +359,17 @@ static void
 ngx_queues_push_delivery_learn(ngx_queues_push_job_t *job,
     ngx_queues_push_delivery_t *d)
 {
-    if (job->breaker.open) {
-        ngx_queues_push_job_window(job, 1);
+    ngx_uint_t  limit;
 
-    } else if (d->throttled) {
-        ngx_queues_push_job_window(job, ngx_max(job->window / 2, 1));
+    limit = ngx_queues_push_pacing_concurrency(&job->pacing, job->window,
+                                               job->config->concurrency,
+                                               d->throttled, d->success);
 
-    } else if (d->success && job->window < job->config->concurrency) {
-        ngx_queues_push_job_window(job, job->window + 1);
+    if (limit != job->window) {
+        ngx_queues_push_job_window(job, limit);
     }
 
     d->window = ngx_queues_push_window(job);
-
-    if (d->throttled) {
-        job->tolerance = 0;
-
-    } else if (d->success) {
-        job->tolerance = NGX_QUEUES_PUSH_TOLERANCE;
-
-    } else if (job->tolerance) {
-        job->tolerance--;
-    }
 
     job->answers = (d->status != 0);
 
@@ -429,8 +420,7 @@ ngx_queues_push_delivery_free(ngx_queues_push_delivery_t *d)
     ngx_queues_net_event_cancel(&d->timer);
 
     if (d->unsettled) {
-        ngx_queues_push_engine.unsettled--;
-        ngx_queues_push_line_run();
+        ngx_queues_push_slot_release(NGX_QUEUES_PUSH_SLOT_UNSETTLED);
     }
 
     ngx_queue_remove(&d->all);

@@ -268,18 +268,15 @@ ngx_queues_push_done_handler(void *data, ngx_queues_store_result_t *result)
 
     /* the next call is under way while what this one has brought is sent */
 
+    ngx_queues_push_job_hold(job);
+
     job->settles--;
 
     ngx_queues_push_done_run(job);
-
-    job->settles++;
-
     ngx_queues_push_done_claimed(group, result);
-
-    job->settles--;
-
     ngx_queues_push_done_run(job);
-    ngx_queues_push_job_check(job);
+
+    ngx_queues_push_job_release(job);
 
     ngx_free(group);
 }

@@ -14,7 +14,7 @@
  *     done      it is settled with others, all messages being handled,
  *     settle    or else by itself
  *     judge     what an answer means
- *     rest      the backoff after a failure, and the circuit breaker
+ *     pacing    the backoff after a failure, and the circuit breaker
  *     format    what an API says of requests and answers
  *     pubsub    another one, and its requests
  *
@@ -27,7 +27,8 @@
 
 
 #include "ngx_queues_push.h"
-#include "ngx_queues_push_backoff.h"
+#include "ngx_queues_push_pacing.h"
+#include "ngx_queues_push_slots.h"
 #include "../transport/ngx_queues_push_attempt.h"
 #include "../../base/message/ngx_queues_base_id.h"
 #include "../../base/crypto/ngx_queues_base_sign.h"
@@ -63,6 +64,8 @@ typedef enum {
 
 
 typedef struct ngx_queues_push_project_s   ngx_queues_push_project_t;
+typedef struct ngx_queues_push_job_s       ngx_queues_push_job_t;
+typedef struct ngx_queues_push_delivery_s  ngx_queues_push_delivery_t;
 typedef struct ngx_queues_push_message_s   ngx_queues_push_message_t;
 typedef struct ngx_queues_push_config_s    ngx_queues_push_config_t;
 typedef struct ngx_queues_push_format_s    ngx_queues_push_format_t;
@@ -161,6 +164,7 @@ struct ngx_queues_push_job_s {
     ngx_queue_t                   handled;     /* deliveries to be settled, */
     ngx_uint_t                    nhandled;    /* open for the store */
     ngx_uint_t                    settles;     /* of such, under way */
+    ngx_uint_t                    holds;       /* callers that still use it */
 
     uint64_t                      fence;
     uint64_t                      version;
@@ -173,15 +177,8 @@ struct ngx_queues_push_job_s {
     ngx_queues_push_line_e        place;       /* the line it is in */
     ngx_uint_t                    claims;      /* under way */
 
-    ngx_event_t                   rest;        /* until its end */
-    ngx_msec_t                    rests;       /* how long the last one is, 0:
-                                                  a success came since */
-    ngx_uint_t                    round;       /* how many have ended */
-    ngx_msec_t                    retry_at;    /* the end of "holding" */
-    ngx_msec_t                    pause;       /* the last for new messages */
-    ngx_uint_t                    tolerance;   /* retries that may yet be
-                                                  rejected without a backoff */
-    ngx_queues_push_breaker_t     breaker;
+    ngx_queues_push_pacing_t      pacing;
+    ngx_event_t                   pacing_timer;
 
     u_char                        id[NGX_QUEUES_PUSH_ID_LEN];
     u_char                        queue_id[NGX_QUEUES_PUSH_ID_LEN];
@@ -196,9 +193,6 @@ struct ngx_queues_push_job_s {
     unsigned                      paused:1;    /* by the timer: no hint helps */
     unsigned                      slow:1;      /* its last attempt hung */
     unsigned                      answers:1;   /* its last attempt had one */
-    unsigned                      resting:1;   /* claims only to probe */
-    unsigned                      holding:1;   /* retries must wait */
-    unsigned                      new_first:1; /* new messages before retries */
     unsigned                      broken:1;    /* no request can be made */
     unsigned                      dropped:1;   /* freed with its claim */
 };
@@ -247,7 +241,6 @@ struct ngx_queues_push_delivery_s {
     ngx_queues_base_request_t    *original;    /* to replay, or NULL */
     ngx_str_t                     credential;  /* a provider's, added to head */
     const char                   *denied;      /* why no request could be */
-    ngx_uint_t                    round;       /* of the job */
 
     /* what came of it */
     ngx_queues_stat_outcome_e     class;
@@ -298,15 +291,10 @@ struct ngx_queues_push_format_s {
     void    (*failed)(ngx_queues_push_delivery_t *delivery,
         ngx_queues_push_answer_t *answer);
 
-    /* 1 if it is to be given less at once */
-    ngx_uint_t (*throttled)(ngx_queues_push_delivery_t *delivery);
-
     /* in how many ms a message that has failed is tried again */
     uint64_t (*delay)(ngx_queues_push_delivery_t *delivery,
         ngx_queues_push_message_t *message);
 
-    ngx_uint_t                 rests;          /* unsigned  rests:1; failures
-                                                  pause a subscription */
     ngx_queues_stat_api_e      api;
 };
 
@@ -324,10 +312,6 @@ typedef struct {
     ngx_event_t                   serve;       /* posted: jobs are to claim */
     ngx_event_t                   sync;        /* posted: projects may sync */
 
-    /* slots, of which there are conf->max */
-    ngx_uint_t                    open;        /* attempts */
-    ngx_uint_t                    claims;      /* that may become attempts */
-    ngx_uint_t                    unsettled;   /* settles that have failed */
     ngx_uint_t                    slow;        /* attempts of slow jobs */
 
     unsigned                      active:1;    /* queues_push is on */
@@ -362,6 +346,10 @@ void ngx_queues_push_timer(ngx_event_t *ev, ngx_msec_t ms);
 void ngx_queues_push_event(ngx_event_t *ev, ngx_event_handler_pt handler,
     void *data);
 
+/* Records a failure's reason, so that only a new one is logged as an error. */
+ngx_uint_t ngx_queues_push_is_new_problem(const char **last,
+    const char *reason);
+
 /* Tells all workers how many subscriptions of a project are active. */
 void ngx_queues_push_note(ngx_str_t *root, int64_t active);
 
@@ -390,7 +378,8 @@ void ngx_queues_push_projects_exit(void);
 
 ngx_queues_push_project_t *ngx_queues_push_project_find(ngx_str_t *root);
 
-/* Undoes p->holds++, and may free the project. */
+/* A held project stays allocated.  Releasing it may free it. */
+void ngx_queues_push_project_hold(ngx_queues_push_project_t *p);
 void ngx_queues_push_project_release(ngx_queues_push_project_t *p);
 
 /* The registry's number of active subscriptions; NGX_ERROR: out of memory. */
@@ -445,11 +434,25 @@ void ngx_queues_push_job_window(ngx_queues_push_job_t *job, ngx_uint_t n);
 
 /* One that was dropped goes when nothing comes back to it. */
 void ngx_queues_push_job_check(ngx_queues_push_job_t *job);
+void ngx_queues_push_job_hold(ngx_queues_push_job_t *job);
+void ngx_queues_push_job_release(ngx_queues_push_job_t *job);
 
 /* NULL: out of memory.  Its refs are 1. */
 ngx_queues_push_config_t *ngx_queues_push_config_create(ngx_str_t *root,
     ngx_queues_store_job_t *owned);
 void ngx_queues_push_config_release(ngx_queues_push_config_t *config);
+
+
+/* pacing */
+
+ngx_queues_push_rules_e ngx_queues_push_config_rules(
+    ngx_queues_push_config_t *config);
+void ngx_queues_push_job_pace(ngx_queues_push_job_t *job,
+    ngx_queues_push_event_e event);
+void ngx_queues_push_job_pacing_handler(ngx_event_t *ev);
+
+/* Applies a response to its job.  Sets d->throttled and d->backoff. */
+void ngx_queues_push_delivery_pace(ngx_queues_push_delivery_t *d);
 
 
 /* line */
@@ -559,7 +562,6 @@ void ngx_queues_push_done_flush(ngx_queues_push_job_t *job);
 
 /* format, pubsub: functions of formats that are defined in another file */
 
-ngx_uint_t ngx_queues_push_format_throttled(ngx_queues_push_delivery_t *d);
 uint64_t ngx_queues_push_format_delay(ngx_queues_push_delivery_t *d,
     ngx_queues_push_message_t *message);
 ngx_int_t ngx_queues_push_pubsub_request(ngx_queues_push_delivery_t *d,

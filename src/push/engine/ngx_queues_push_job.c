@@ -71,7 +71,8 @@ ngx_queues_push_job_create(ngx_queues_push_project_t *p,
     ngx_memcpy(job->queue_id, owned->queue.data, NGX_QUEUES_PUSH_ID_LEN);
 
     ngx_queues_push_event(&job->timer, ngx_queues_push_job_timer_handler, job);
-    ngx_queues_push_event(&job->rest, ngx_queues_push_rest_end, job);
+    ngx_queues_push_event(&job->pacing_timer,
+                          ngx_queues_push_job_pacing_handler, job);
 
     ngx_queue_init(&job->deliveries);
     ngx_queue_init(&job->handled);
@@ -83,7 +84,7 @@ ngx_queues_push_job_create(ngx_queues_push_project_t *p,
     ngx_rbtree_insert(&p->by_id, &job->by_id.node);
     ngx_rbtree_insert(&p->by_queue, &job->by_queue.node);
 
-    p->holds++;
+    ngx_queues_push_project_hold(p);
 
     p->njobs++;
     ngx_queues_push_engine.njobs++;
@@ -99,7 +100,7 @@ ngx_queues_push_jobs_drop(ngx_queues_push_project_t *p, ngx_uint_t undo)
     ngx_queue_t            *q;
     ngx_queues_push_job_t  *job;
 
-    p->holds++;
+    ngx_queues_push_project_hold(p);
 
     while (!ngx_queue_empty(&p->jobs)) {
         q = ngx_queue_head(&p->jobs);
@@ -132,7 +133,7 @@ ngx_queues_push_job_drop(ngx_queues_push_job_t *job, ngx_uint_t undo)
     ngx_queues_push_job_leave(job);
 
     ngx_queues_net_event_cancel(&job->timer);
-    ngx_queues_net_event_cancel(&job->rest);
+    ngx_queues_net_event_cancel(&job->pacing_timer);
 
     ngx_rbtree_delete(&job->project->by_id, &job->by_id.node);
     ngx_rbtree_delete(&job->project->by_queue, &job->by_queue.node);
@@ -162,9 +163,25 @@ ngx_queues_push_job_window(ngx_queues_push_job_t *job, ngx_uint_t n)
 
 
 void
+ngx_queues_push_job_hold(ngx_queues_push_job_t *job)
+{
+    job->holds++;
+}
+
+
+void
+ngx_queues_push_job_release(ngx_queues_push_job_t *job)
+{
+    job->holds--;
+
+    ngx_queues_push_job_check(job);
+}
+
+
+void
 ngx_queues_push_job_check(ngx_queues_push_job_t *job)
 {
-    if (!job->dropped || job->claims || job->settles) {
+    if (!job->dropped || job->claims || job->settles || job->holds) {
         return;
     }
 
@@ -225,11 +242,7 @@ ngx_queues_push_job_configure(ngx_queues_push_job_t *job,
 
     /* what has failed with other settings says nothing of these */
 
-    job->tolerance = 0;
-
-    ngx_memzero(&job->breaker, sizeof(ngx_queues_push_breaker_t));
-
-    ngx_queues_push_job_rested(job);
+    ngx_queues_push_job_pace(job, NGX_QUEUES_PUSH_ON_RESET);
 }
 
 

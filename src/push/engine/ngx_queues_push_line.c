@@ -165,7 +165,7 @@ ngx_queues_push_slots(void)
 
     engine = &ngx_queues_push_engine;
 
-    used = engine->open + engine->claims + engine->unsettled;
+    used = ngx_queues_push_slots_used();
 
     if (used >= engine->conf->max) {
         return 0;
@@ -186,7 +186,7 @@ ngx_queues_push_connections(void)
     ngx_uint_t  n, claims;
 
     n = ngx_cycle->free_connection_n + ngx_cycle->reusable_connections_n;
-    claims = ngx_queues_push_engine.claims;
+    claims = ngx_queues_push_slots_taken(NGX_QUEUES_PUSH_SLOT_CLAIM);
 
     return n > claims ? n - claims : 0;
 }

@@ -178,10 +178,9 @@ ngx_queues_push_member_done(void *data, ngx_queues_store_result_t *result)
         m->failures++;
 
         if (!ngx_queues_store_is_outage(result)
-            && m->problem != ngx_queues_store_reason(result))
+            && ngx_queues_push_is_new_problem(&m->problem,
+                                              ngx_queues_store_reason(result)))
         {
-            m->problem = ngx_queues_store_reason(result);
-
             ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
                           "worker could not register for push delivery: %s",
                           m->problem);

@@ -33,7 +33,7 @@ ngx_queues_push_projects_exit(void)
         q = ngx_queue_head(&ngx_queues_push_projects);
         p = ngx_queue_data(q, ngx_queues_push_project_t, queue);
 
-        p->holds++;
+        ngx_queues_push_project_hold(p);
 
         ngx_queues_push_jobs_drop(p, 0);
         ngx_queues_net_event_cancel(&p->timer);
@@ -79,6 +79,13 @@ ngx_queues_push_project_create(ngx_str_t *root)
     ngx_queues_push_engine.nprojects++;
 
     return p;
+}
+
+
+void
+ngx_queues_push_project_hold(ngx_queues_push_project_t *p)
+{
+    p->holds++;
 }
 
 

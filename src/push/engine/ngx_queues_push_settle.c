@@ -32,10 +32,15 @@ ngx_queues_push_settle_call(ngx_queues_push_delivery_t *d)
         .outcome.message = d->message,
         .concurrency_limit = d->undo ? -1 : (int64_t) d->window,
         .acknowledged.elts = spots,
-        .failed.elts = failed,
-        .backoff = (d->message.len && ngx_queues_push_has_breaker(d->config))
-                   ? &d->backoff : NULL
+        .failed.elts = failed
     };
+
+    if (d->message.len
+        && ngx_queues_push_config_rules(d->config)
+           == NGX_QUEUES_PUSH_RULES_BREAKER)
+    {
+        settle.backoff = &d->backoff;
+    }
 
     if (d->claimer) {
         ngx_queues_push_job_claim(d->claimer, &settle.claim);
@@ -187,7 +192,7 @@ ngx_queues_push_settle_later(ngx_queues_push_delivery_t *d,
 
     if (!d->unsettled && !ngx_queues_redis_blocked(&d->project->root)) {
         d->unsettled = 1;
-        ngx_queues_push_engine.unsettled++;
+        ngx_queues_push_slot_take(NGX_QUEUES_PUSH_SLOT_UNSETTLED);
     }
 
     d->failures++;

@@ -219,7 +219,7 @@ ngx_queues_push_sync_done(void *data, ngx_queues_store_result_t *result)
     p->failures = 0;
     p->problem = NULL;
 
-    p->holds++;
+    ngx_queues_push_project_hold(p);
 
     if (ngx_queues_push_engine.draining) {
 
@@ -252,9 +252,7 @@ ngx_queues_push_sync_failed(ngx_queues_push_project_t *p,
 
     if (ngx_queues_store_ready(&p->root)) {
 
-        if (p->problem != reason) {
-            p->problem = reason;
-
+        if (ngx_queues_push_is_new_problem(&p->problem, reason)) {
             ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
                           "could not renew the push lease for \"%V\": %s",
                           &p->root, reason);

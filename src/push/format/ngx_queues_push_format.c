@@ -51,7 +51,6 @@ const ngx_queues_push_format_t  ngx_queues_push_format_queues = {
     .request = ngx_queues_push_format_request,
     .lines = ngx_queues_push_format_lines,
     .failed = ngx_queues_push_format_failed,
-    .throttled = ngx_queues_push_format_throttled,
     .delay = ngx_queues_push_format_delay,
     .api = NGX_QUEUES_STAT_QUEUES
 };
@@ -381,14 +380,6 @@ ngx_queues_push_format_failed(ngx_queues_push_delivery_t *d,
             }
         }
     }
-}
-
-
-ngx_uint_t
-ngx_queues_push_format_throttled(ngx_queues_push_delivery_t *d)
-{
-    return d->status == 429 || d->status == 503
-           || d->class == NGX_QUEUES_STAT_TIMEOUT;
 }
 
 

@@ -43,20 +43,17 @@ ngx_queues_push_judge(ngx_queues_push_delivery_t *d,
     d->undo = answer->held
               || (answer->unreached
                   && (d->config->format == &ngx_queues_push_format_unwrap
-                      || (d->job && d->job->breaker.open)));
-
-    d->throttled = d->undo || d->config->format->throttled(d);
+                      || (d->job && d->job->pacing.state
+                                    == NGX_QUEUES_PUSH_BREAKER_OPEN)));
 
     if (answer->retry_after.len) {
         d->retry_after = ngx_queues_push_judge_retry_after(d, answer);
     }
 
-    if (d->job) {
-        ngx_queues_push_job_rest(d->job, d);
+    ngx_queues_push_delivery_pace(d);
 
-        if (!d->success) {
-            ngx_queues_push_judge_pause(d);
-        }
+    if (d->job && !d->success) {
+        ngx_queues_push_judge_pause(d);
     }
 
     for (i = 0; i < d->nmessages; i++) {

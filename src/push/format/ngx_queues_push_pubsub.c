@@ -15,8 +15,6 @@ static void ngx_queues_push_pubsub_configure(ngx_queues_push_config_t *config,
     u_char *buf, ngx_str_t *text);
 static ngx_int_t ngx_queues_push_pubsub_parse(ngx_queues_push_config_t *config,
     ngx_str_t *text);
-static ngx_uint_t ngx_queues_push_pubsub_throttled(
-    ngx_queues_push_delivery_t *d);
 static uint64_t ngx_queues_push_pubsub_delay(ngx_queues_push_delivery_t *d,
     ngx_queues_push_message_t *message);
 
@@ -26,9 +24,7 @@ static uint64_t ngx_queues_push_pubsub_delay(ngx_queues_push_delivery_t *d,
 const ngx_queues_push_format_t  ngx_queues_push_format_pubsub = {
     .configure = ngx_queues_push_pubsub_configure,
     .request = ngx_queues_push_pubsub_request,
-    .throttled = ngx_queues_push_pubsub_throttled,
     .delay = ngx_queues_push_pubsub_delay,
-    .rests = 1,
     .api = NGX_QUEUES_STAT_PUBSUB
 };
 
@@ -113,23 +109,6 @@ ngx_queues_push_pubsub_parse(ngx_queues_push_config_t *config,
 }
 
 
-/*
- * If an endpoint accepts other messages and rejects one again, the message is
- * at fault, unless the response means that the endpoint is unavailable.
- */
-
-static ngx_uint_t
-ngx_queues_push_pubsub_throttled(ngx_queues_push_delivery_t *d)
-{
-    if (d->success) {
-        return 0;
-    }
-
-    return d->job == NULL || d->job->tolerance == 0
-           || d->messages[0].count == 1 || ngx_queues_push_unavailable(d);
-}
-
-
 /* the longest of its retry policy, its own backoff and the subscription's */
 
 static uint64_t
@@ -150,7 +129,7 @@ ngx_queues_push_pubsub_delay(ngx_queues_push_delivery_t *d,
         }
     }
 
-    ms = ngx_max(ms, (d->job ? d->job->rests : 0));
+    ms = ngx_max(ms, (d->job ? d->job->pacing.backoff : 0));
 
     n = (uint64_t) NGX_QUEUES_PUSH_PUBSUB_DELAY_MIN
         << ngx_min(message->count - 1, 10);

@@ -383,7 +383,6 @@ ngx_queues_push_unwrap_request(ngx_queues_push_delivery_t *d,
 const ngx_queues_push_format_t  ngx_queues_push_format_unwrap = {
     .configure = ngx_queues_push_unwrap_configure,
     .request = ngx_queues_push_unwrap_request,
-    .throttled = ngx_queues_push_format_throttled,
     .delay = ngx_queues_push_format_delay,
     .api = NGX_QUEUES_STAT_QUEUES
 };

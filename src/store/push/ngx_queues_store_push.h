@@ -9,6 +9,7 @@
 
 
 #include "ngx_queues_store_policy.h"
+#include "ngx_queues_store_selection.h"
 #include "../queue/ngx_queues_store_message.h"
 #include "../queue/ngx_queues_store_queue.h"
 
@@ -197,15 +198,6 @@ typedef struct {
     uint64_t                   first;        /* set by the call */
     ngx_uint_t                 count;        /* batches to claim */
 } ngx_queues_store_tokens_t;
-
-
-/* see push_claim */
-typedef enum {
-    NGX_QUEUES_STORE_SELECT_ANY = 0,
-    NGX_QUEUES_STORE_SELECT_NEW,
-    NGX_QUEUES_STORE_SELECT_PROBE,
-    NGX_QUEUES_STORE_SELECT_SWEEP
-} ngx_queues_store_selection_e;
 
 
 /* starts the arguments of settle and done too; with no tokens, set only id */

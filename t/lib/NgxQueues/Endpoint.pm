@@ -19,6 +19,7 @@ package NgxQueues::Endpoint;
 #
 #     status, reason    200, what is usual
 #     reject            a regular expression: 500 if the request's body matches
+#     rejection         a behaviour instead of that 500
 #     headers           [Name => value, …]
 #     body              bytes; 204 and 304 have none
 #     failed            { body => [regular expressions], index => [0, …],

@@ -295,7 +295,8 @@ sub advance {
         my $reject = $c->{behaviour}{reject};
 
         $c->{steps} = NgxQueues::Endpoint::Answer::steps($r,
-            $reject && $r->{body} =~ $reject ? { status => 500 } : $c->{behaviour});
+            $reject && $r->{body} =~ $reject
+            ? $c->{behaviour}{rejection} // { status => 500 } : $c->{behaviour});
         steps($c);
     }
 }

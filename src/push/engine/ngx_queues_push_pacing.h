@@ -1,0 +1,120 @@
+
+/*
+ * When a subscription claims, and which messages: the reconnect backoff,
+ * Pub/Sub's backoff and the circuit breaker.  These functions are pure, and use
+ * no clock or timer.  See "Pacing" in docs/internals/push.md.
+ */
+
+#ifndef _NGX_QUEUES_PUSH_PACING_H_INCLUDED_
+#define _NGX_QUEUES_PUSH_PACING_H_INCLUDED_
+
+
+#include <ngx_config.h>
+#include <ngx_core.h>
+
+#include "../../store/push/ngx_queues_store_selection.h"
+
+
+typedef enum {
+    NGX_QUEUES_PUSH_FLOWING = 0,
+    NGX_QUEUES_PUSH_RECONNECTING,   /* the application was not reached */
+    NGX_QUEUES_PUSH_NEW_FIRST,      /* Pub/Sub, after a failure */
+    NGX_QUEUES_PUSH_BACKING_OFF,    /* ... once no new message is left */
+    NGX_QUEUES_PUSH_BREAKER_OPEN
+} ngx_queues_push_state_e;
+
+
+typedef enum {
+    NGX_QUEUES_PUSH_ON_RESET = 0,   /* the settings version has changed */
+    NGX_QUEUES_PUSH_ON_TIMER,
+    NGX_QUEUES_PUSH_ON_EMPTY,       /* a claim found no message */
+    NGX_QUEUES_PUSH_ON_SUCCESS,
+    NGX_QUEUES_PUSH_ON_FAILURE,
+    NGX_QUEUES_PUSH_ON_UNREACHED    /* a failure that uses no attempt */
+} ngx_queues_push_event_e;
+
+
+/* how a subscription reacts to ON_FAILURE */
+typedef enum {
+    NGX_QUEUES_PUSH_RULES_PLAIN = 0,
+    NGX_QUEUES_PUSH_RULES_PUBSUB,
+    NGX_QUEUES_PUSH_RULES_BREAKER
+} ngx_queues_push_rules_e;
+
+
+/* Only a delivery sets more than the event. */
+typedef struct {
+    ngx_queues_push_event_e        event;
+    ngx_queues_push_rules_e        rules;
+    ngx_uint_t                     status;       /* 0: no response */
+    ngx_msec_t                     duration;     /* since its claim */
+    uint64_t                       retry_after;  /* ms, 0: none */
+
+    /* ms by Redis's clock */
+    uint64_t                       completed_at;
+    uint64_t                       first_received_at;   /* the latest of them;
+                                                           UINT64_MAX: now */
+    unsigned                       is_retry:1;
+    unsigned                       timed_out:1;
+} ngx_queues_push_outcome_t;
+
+
+/* All zeros is the initial value. */
+typedef struct {
+    ngx_queues_push_state_e        state;
+
+    /* what the caller has to do */
+    ngx_queues_store_selection_e   selection;    /* of the next claim */
+    ngx_msec_t                     wake_in;      /* ON_TIMER is due; 0: never */
+    ngx_uint_t                     released;     /* a wait has just ended */
+
+    /* ms left at updated_at: unlike deadlines, these cannot wrap around */
+    ngx_msec_t                     updated_at;
+    ngx_msec_t                     claim_wait;   /* no claim */
+    ngx_msec_t                     probe_wait;   /* only sweeps */
+    ngx_msec_t                     retry_wait;   /* only untried messages */
+    ngx_msec_t                     requested;    /* of a Retry-After */
+    ngx_msec_t                     per_message;  /* it holds back no others */
+    ngx_msec_t                     misled;       /* the threshold stays up */
+
+    ngx_msec_t                     requested_at;
+    ngx_msec_t                     resumed_at;   /* the last backoff's end */
+    ngx_msec_t                     backoff;      /* doubles until a success */
+
+    /* Pub/Sub */
+    ngx_msec_t                     first_backoff;   /* after first attempts */
+    ngx_uint_t                     tolerance;    /* rejected retries to ignore */
+
+    /* the circuit breaker */
+    ngx_uint_t                     failures;     /* consecutive */
+    ngx_uint_t                     allowance;    /* raises the threshold */
+    uint64_t                       succeeded_at; /* ms by Redis's clock */
+} ngx_queues_push_pacing_t;
+
+
+#pragma GCC visibility push(hidden)
+
+
+ngx_queues_push_pacing_t ngx_queues_push_pacing_next(
+    ngx_queues_push_pacing_t pacing, const ngx_queues_push_outcome_t *outcome,
+    ngx_msec_t now);
+
+/* Whether an outcome halves the concurrency.  Ask before the transition. */
+ngx_uint_t ngx_queues_push_pacing_throttles(
+    const ngx_queues_push_pacing_t *pacing,
+    const ngx_queues_push_outcome_t *outcome);
+
+/* The concurrency limit after a delivery's transition. */
+ngx_uint_t ngx_queues_push_pacing_concurrency(
+    const ngx_queues_push_pacing_t *pacing, ngx_uint_t limit, ngx_uint_t max,
+    ngx_uint_t throttled, ngx_uint_t acknowledged);
+
+/* The ms until the next attempt, after a failure's transition. */
+ngx_msec_t ngx_queues_push_pacing_delay(const ngx_queues_push_pacing_t *pacing,
+    const ngx_queues_push_outcome_t *outcome);
+
+
+#pragma GCC visibility pop
+
+
+#endif /* _NGX_QUEUES_PUSH_PACING_H_INCLUDED_ */
