@@ -31,7 +31,7 @@ my %faults = (
           machine => 'return p->failures >=',
                      'return outcome->retry_after || p->failures >=' ],
     "a probe's Retry-After always holds back the others" =>
-        [ 'stream retry_after_60 runs 25', 60,
+        [ 'stream retry_after_60 runs 50', 300,
           machine => 'p->per_message == 0', '1' ],
     'probes are 100 messages apart' =>
         [ 'backlog 1 in 2', 60,
@@ -44,9 +44,9 @@ my %faults = (
 );
 
 sub object {
-    my ($source, $name) = @_;
+    my ($source, $name, @options) = @_;
 
-    compile(@flags, '-c', $source, '-o', temp_path("$name.o"))
+    compile(@flags, @options, '-c', $source, '-o', temp_path("$name.o"))
         or die "cannot compile $source\n";
 
     return temp_path("$name.o");
@@ -85,9 +85,14 @@ for my $failure (qw/400 500 retry_after_1 retry_after_60/) {
 
 cmp_ok($figures->{"stream $_ runs 50"}, '<=', 60, "$_, 50 in a row: a minute at most")
     for qw/500 retry_after_1/;
+cmp_ok($figures->{'stream retry_after_60 runs 50'}, '<=', 300,
+       'retry_after_60, 50 in a row: five minutes at most');
 
 cmp_ok($figures->{"stream 400 $_ 90"}, '<', 1, "400, $_, 90%: good ones do not wait")
     for qw/random periodic fives runs/;
+
+cmp_ok($figures->{'stream timeout_2 random 1'}, '<=', 60,
+       'rare short timeouts: a minute at most');
 
 cmp_ok($figures->{"backlog $_"}, '<=', 60, "a backlog in which $_ are bad")
     for '1 in 2', '1 in 4', '1 in 5', '1 in 10', '5 in 10';
@@ -112,7 +117,7 @@ for my $name (sort keys %faults) {
     $code =~ s/\Q$text\E/$replacement/ or die "$sources{$file} lacks \"$text\"\n";
     spurt(temp_path('faulty.c'), $code);
 
-    my %faulty = (%objects, $file => object(temp_path('faulty.c'), 'faulty'));
+    my %faulty = (%objects, $file => object(temp_path('faulty.c'), 'faulty', '-O0'));
 
     cmp_ok(simulate(\%faulty, $case)->{$case}, '>', $limit,
            "a target is missed if $name");

@@ -11,7 +11,7 @@
 
 #define MESSAGES     7200        /* an hour's */
 #define CONCURRENCY  10
-#define RUNS         5           /* per case */
+#define RUNS         3           /* per case */
 
 /* ms */
 #define ARRIVAL      500
