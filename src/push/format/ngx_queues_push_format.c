@@ -60,7 +60,6 @@ const ngx_queues_push_format_t  ngx_queues_push_format_raw = {
     .configure = ngx_queues_push_format_configure,
     .request = ngx_queues_push_format_raw_request,
     .lines = ngx_queues_push_format_lines,
-    .throttled = ngx_queues_push_format_throttled,
     .delay = ngx_queues_push_format_delay,
     .api = NGX_QUEUES_STAT_QUEUES
 };
