@@ -12,7 +12,7 @@ createInterface({ input: process.stdin }).on("line", (line) => {
   const { Webhook } = load(library ?? "standardwebhooks")
   try {
     const event = new Webhook(secret).verify(Buffer.from(body, "base64").toString("utf8"), headers)
-    console.log(library ? JSON.stringify(event) : "ok")
+    console.log(library ? JSON.stringify(event ?? null) : "ok")
   } catch (err) {
     console.log(String(err))
   }

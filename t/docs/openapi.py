@@ -109,9 +109,11 @@ def main():
         for exchange in exchanges:
             check_exchange(route, operation, exchange)
 
-    webhook = strict(DOCUMENT["webhooks"]["delivery"]["post"])
     for delivery in RECORDING["deliveries"]:
-        validate_body("webhook", webhook["requestBody"], delivery["json"])
+        name = "delivery" if delivery["json"] else "rawDelivery"
+        webhook = strict(DOCUMENT["webhooks"][name]["post"])
+        if delivery["json"]:
+            validate_body("webhook", webhook["requestBody"], delivery["json"])
         for header in webhook["parameters"]:
             value = delivery["headers"].get(header["name"].lower())
             validate(header["name"], header["schema"], value)

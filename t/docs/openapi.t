@@ -133,6 +133,15 @@ call(POST => "$project/queues/options/messages/receive?maxMessages=2&waitSeconds
 call(OPTIONS => "/v1/receipts/$_") for qw/ack visibility dead-letter/;
 $recording{deliveries} = [map { +{ %$_{qw/headers json/} } } $hook->wait(2)];
 
+call(POST => "$project/queues", { name => 'raw' });
+call(POST => "$project/subscriptions",
+     { queueId => 'raw', target => { url => $hook->url . '/raw', format => 'raw' } });
+call(POST => "$project/queues/raw/messages", { body => 'a', attributes =>
+     { traceparent => join('-', '00', 1 x 32, 1 x 16, '01'), tracestate => 'a=b' } });
+push @{ $recording{deliveries} }, map { +{ headers => $_->{headers}, json => undef } }
+    $hook->endpoint->wait(1, path => $hook->path . '/raw');
+is($recording{deliveries}[-1]{headers}{tracestate}, 'a=b', 'a raw delivery is recorded');
+
 is(problems(), '', 'the document matches the server');
 
 $recording{routes}{'GET /v1/new'} = '';

@@ -148,13 +148,12 @@ line($r[0], $old, 'webhook-id' => $r[1]{headers}{'webhook-id'});
 
 my $raw = $p->subscribe(format => 'raw');
 my $event = { type => 'invoice.paid', data => { name => "Zo\x{eb} \x{1f60a}", n => [1] } };
-my @libraries = qw/standardwebhooks svix/;
 
 $raw->send(JSON::PP->new->pretty->encode($event));
 
 my ($delivery) = $raw->wait(1);
 
-for my $library (@libraries) {
+for my $library (qw/standardwebhooks svix/) {
     push @lines, map {
         $json->encode({ library => $library, headers => $delivery->{headers},
                         secret => $raw->is('standardWebhooksSecret'),
@@ -175,10 +174,14 @@ like($said[$_], qr/No matching signature/, 'another secret; another id')
 
 splice @said, 0, 7;
 
-for my $library (@libraries) {
-    is_deeply($json->decode(shift @said), $event, "$library returns the sender's object");
-    like(shift @said, qr/No matching signature/, "$library rejects a changed body");
-}
+is_deeply($json->decode($said[0]), $event, "standardwebhooks returns the sender's object");
+like($said[1], qr/No matching signature/, '... and rejects a changed body');
+
+# svix never returns a payload, so its users parse the body themselves.
+
+is($said[2], 'null', 'svix accepts the delivery');
+is_deeply($json->decode($delivery->{body}), $event, "... whose body is the sender's object");
+like($said[3], qr/No matching signature/, '... and rejects a changed body');
 
 $p->finish;
 

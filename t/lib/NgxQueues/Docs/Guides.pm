@@ -184,13 +184,13 @@ sub webhooks {
     my ($self) = @_;
 
     my @blocks = blocks('docs/guides/webhooks.md');
-    my ($first) = grep { $_->{text} =~ /queueId/ } @blocks;
+    my @printed = grep { $_->{text} =~ /queueId/ } @blocks;
     my ($send) = grep { $_->{text} =~ /endpoint\.py/ } @blocks;
     my $run = $self->dir . '/run';
 
     # A reader waits for the delivery before checking its status.
 
-    $first->{text} .= "wait\n";
+    $_->{text} .= "wait\n" for @printed;
     $send->{text} .= <<'END';
 until grep -qs orderId run/hooks.sqlite \
       && api "$P/subscriptions?queue=hooks" | grep -q healthy; do
@@ -203,6 +203,8 @@ END
 
     like(slurp("$run/request.txt"), qr/^EZGH-Signature: t=.*"messages":\[\{/msi,
          'three commands deliver a signed batch to print_request.py');
+    like(slurp("$run/raw.txt"), qr/^webhook-signature: v1,.*^\{"type": "invoice.paid"\}$/ms,
+         'and a raw body');
     is($delivered->{status}{health}, 'healthy', 'the webhook is delivered');
     like(slurp("$run/hooks.sqlite"), qr/\{"orderId": 1\}/, 'and stored');
     is($policy->{retryPolicy}{pauseOn}[0], 410, 'the retry policy is set');
