@@ -126,7 +126,7 @@ export async function story(t) {
   t.is(endpoint.got.length, before, "paused: nothing is delivered")
   await page.getByRole("button", { name: "Resume" }).click()
   await eventually(() => endpoint.got.length > before)
-  await page.locator(".tiles").first().scrollIntoViewIfNeeded()    // only what is on the screen is refreshed
+  await page.evaluate(() => document.querySelector(".tiles").scrollIntoView())    // only what is on the screen is refreshed
   await t.until(page, page.locator(".tiles dd").first().getByText("0", { exact: true }))
   await page.getByRole("button", { name: "Edit…" }).click()
   await dialog(page).getByLabel("Batch size").fill("11")
