@@ -13,6 +13,7 @@ use NgxQueues::Endpoint;
 use NgxQueues::Location qw/targets subscribe outcome/;
 use NgxQueues::Process 'slurp';
 use NgxQueues::Push;
+use NgxQueues::Wait;
 
 my @standard = qw/
     ancient_browser arg_x args binary_remote_addr body_bytes_sent bytes_sent
@@ -50,7 +51,7 @@ my @standard = qw/
     upstream_trailer_x uri
 /;
 my @variables = (@standard, map { "queues_$_" }
-    qw/queue subscription delivery_id messages error operation principal/);
+    qw/queue subscription delivery_id message_id messages error operation principal/);
 
 my $app = NgxQueues::Endpoint->new(plain => 1);
 my $p = NgxQueues::Push->new(start => 0,
@@ -67,7 +68,8 @@ while (1) {
     $server->configure(
         http => $p->directives . 'root %%DIR%%; variables_hash_bucket_size 128;'
                 . qq(log_format all escape=json '{' $fields '"":""}';),
-        server => "location \@urls { queues_push_url_log; $log }" . targets(
+        server => 'location /v1/projects/ { queues_pubsub_api o; }'
+                  . "location \@urls { queues_push_url_log; $log }" . targets(
             early => "$early return 204;",
             app => "$log proxy_pass http://127.0.0.1:" . $app->port . ';'));
 
@@ -128,6 +130,18 @@ for my $case (
     is("@{ (lines($s))[0] }{qw/status queues_error/}", $expected, $expected);
     $s->delete;
 }
+
+my $topic = 'projects/p/topics/orders';
+
+$p->client->put("/v1/$topic", {});
+$p->client->put('/v1/projects/p/subscriptions/billing', { topic => $topic, pushConfig =>
+    { pushEndpoint => 'https://hooks.example.com:' . $p->endpoint->port . '/billing' } });
+
+my $id = $p->client->post("/v1/$topic:publish", { messages => [{ data => 'YQ==' }] })
+    ->{json}{messageIds}[0];
+
+ok((wait_for { slurp($server->dir . '/push.log') =~ /"queues_message_id":"$id"/ } 30) && $id,
+   'a Pub/Sub push logs its own message id');
 
 my $early = subscribe($p, 'early');
 

@@ -12,6 +12,30 @@
 #define NGX_QUEUES_BASE_MASK_NON_ASCII  0x80
 
 
+/* The few digits of an escape cannot overflow. */
+
+static ngx_int_t
+ngx_queues_base_mask_number(const u_char *p, size_t len, size_t base)
+{
+    size_t       i;
+    ngx_int_t    n;
+    const char  *digit;
+
+    static const char  digits[] = "0123456789abcdef";
+
+    for (n = 0, i = 0; i < len; i++) {
+        digit = memchr(digits, ngx_tolower(p[i]), base);
+        if (digit == NULL) {
+            return NGX_ERROR;
+        }
+
+        n = n * (ngx_int_t) base + (digit - digits);
+    }
+
+    return len ? n : NGX_ERROR;
+}
+
+
 /* These three read what follows "%", "\" or "&".  NGX_ERROR: no escape. */
 
 static ngx_int_t
@@ -19,8 +43,12 @@ ngx_queues_base_mask_hex(u_char **pos, const u_char *last, size_t digits)
 {
     ngx_int_t  c;
 
-    c = ((size_t) (last - *pos) < digits) ? NGX_ERROR
-                                          : ngx_hextoi(*pos, digits);
+    if ((size_t) (last - *pos) < digits) {
+        return NGX_ERROR;
+    }
+
+    c = ngx_queues_base_mask_number(*pos, digits, 16);
+
     if (c != NGX_ERROR) {
         *pos += digits;
     }
@@ -79,8 +107,8 @@ ngx_queues_base_mask_entity(u_char **pos, const u_char *last)
 
     if (name.data[0] == '#') {
         c = ngx_tolower(name.data[1]) == 'x'
-            ? ngx_hextoi(name.data + 2, name.len - 2)
-            : ngx_atoi(name.data + 1, name.len - 1);
+            ? ngx_queues_base_mask_number(name.data + 2, name.len - 2, 16)
+            : ngx_queues_base_mask_number(name.data + 1, name.len - 1, 10);
     }
 
     for (i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
