@@ -193,6 +193,14 @@ return {
       coalesced = BY_RESOURCE, args = 'SEND_FIFO', reply = 'PACKED' },
     { name = 'enqueue_fifo', module = 'fifo.send', flags = WRITES,
       coalesced = BY_RESOURCE, args = 'SEND_FIFO', reply = 'PACKED' },
+    { name = 'enqueue_copy', module = 'queue.copy', flags = WRITES,
+      coalesced = BY_RESOURCE, reply = 'PACKED',
+      args = [[ref longest:uint messages{ key:deduplication_key delay:delay body
+               attributes archive }]] },
+    { name = 'enqueue_copy_fifo', module = 'queue.copy', flags = WRITES,
+      coalesced = BY_RESOURCE, reply = 'PACKED',
+      args = [[ref longest:uint messages{ group deduplication:deduplication body
+               attributes archive }]] },
     { name = 'send_fifo_sqs', module = 'fifo.send', flags = WRITES,
       coalesced = BY_RESOURCE, args = 'SEND_FIFO', reply = 'PACKED' },
 

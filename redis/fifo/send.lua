@@ -434,6 +434,24 @@ function FifoSend.append(queue, messages, admit)
 end
 
 
+-- Sends a message that has a group, body and attributes, and is never a
+-- duplicate.  length is that of the decoded body.  Returns like append().
+function FifoSend.send_without_key(queue, length, message)
+    local problem = not queue.fifo
+                    and Report.err('NOTFIFO', 'a standard queue has no groups')
+                    or length > queue.limit and Send.too_big(queue)
+                    or Send.outlasts_retention(queue, queue.delay)
+
+    if problem then
+        return nil, problem
+    end
+
+    message.delay = queue.delay * 1000
+
+    return FifoSend.append(queue, { message }, Admission.check_fifo)
+end
+
+
 -- Returns the error of a send_fifo request, or false.
 local function rejection(queue, request)
     local longest = tonumber(request[2])

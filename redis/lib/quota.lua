@@ -96,7 +96,8 @@ end
 
 -- Returns the measured bytes and those admitted since, after a step of
 -- measurement if one is due.  Maintenance alone would be too slow for a flood.
-local function current_usage(root, limit, cost)
+-- memory is the size that the caller must not exceed.
+local function current_usage(root, limit, cost, memory)
     local measured, recent, measured_at, pass_cost, pass = read_usage(root)
     local now = Context.now()
     local is_due
@@ -104,8 +105,8 @@ local function current_usage(root, limit, cost)
     if pass then
         is_due = abs(now - limit.stepped_at) >= limit.step_pause
     else
-        local is_full = measured >= limit.memory
-        local is_near = measured + 2 * (recent + cost) > limit.memory * TARGET
+        local is_full = measured >= memory
+        local is_near = measured + 2 * (recent + cost) > memory * TARGET
         local pause = (is_full or is_near) and FULL_PAUSE or IDLE_PAUSE
 
         is_due = (is_near and recent > 0 and not is_full
@@ -175,7 +176,7 @@ function Quota.admit(root, bytes)
         return false
     end
 
-    local measured, recent = current_usage(root, limit, cost)
+    local measured, recent = current_usage(root, limit, cost, limit.memory)
 
     if measured >= limit.memory
         or measured + recent + cost > limit.memory * CEILING
@@ -196,6 +197,21 @@ function Quota.admit(root, bytes)
     limit.credit = credit
 
     return false
+end
+
+
+-- Whether more bytes would take the project above a share of its memory limit.
+function Quota.exceeds_share(root, bytes, share)
+    local limit, cost = Context.limit, bytes * ROUNDING
+
+    if not limit.memory then
+        return false
+    end
+
+    local memory = limit.memory * share
+    local measured, recent = current_usage(root, limit, cost, memory)
+
+    return measured + cost > memory or measured + recent + cost > memory * CEILING
 end
 
 

@@ -65,7 +65,7 @@ function Admission.check_fifo(queue, state, messages)
 
     for _, message in ipairs(messages) do
         bytes = bytes + #message.body + #message.attributes + #message.group
-                + #message.key
+                + #(message.key or '')
     end
 
     return Quota.admit(queue.root, bytes)

@@ -11,7 +11,6 @@
 local Recurring = ...
 local Fifo, FifoSend = require('fifo.fifo'), require('fifo.send')
 local Context, Lib = require('lib.context'), require('lib.lib')
-local Report, Admission = require('lib.report'), require('queue.admission')
 local Key, Queue = require('queue.key'), require('queue.queue')
 local Receive, Send = require('queue.receive'), require('queue.send')
 local call, concat = redis.call, table.concat
@@ -131,26 +130,9 @@ end
 
 
 local function send_fifo(queue, args)
-    local problem = not queue.fifo
-                    and Report.err('NOTFIFO', 'a standard queue has no groups')
-                    or args.length > queue.limit and Send.too_big(queue)
-                    or Send.outlasts_retention(queue, queue.delay)
-
-    if problem then
-        return nil, problem
-    end
-
-    local message = { group = args.group, body = args.body,
-                      attributes = args.attributes, delay = queue.delay * 1000 }
-
-    -- Admission measures the deduplication key, which a run does not have.
-    local function admit(_, state)
-        return Admission.check_fifo(queue, state, {
-            setmetatable({ key = '' }, { __index = message })
-        })
-    end
-
-    local words, rejection = FifoSend.append(queue, { message }, admit)
+    local words, rejection = FifoSend.send_without_key(queue, args.length, {
+        group = args.group, body = args.body, attributes = args.attributes
+    })
 
     if not words then
         return nil, rejection

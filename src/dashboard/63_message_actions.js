@@ -88,7 +88,7 @@ class BulkRun {
 /**
  * @param {Selection} selection
  * @param {BulkRun} bulk
- * @param {{ title: string, action: string, kind: string, inside: HTMLElement[], cancel?: string }} options
+ * @param {{ title: string, action: string, kind: string, inside: HTMLElement[], cancel?: string, validate?: () => void }} options
  */
 function confirmBulk({ ids, criteria, onRemoved }, bulk, options) {
   const bar = h("progress", { "aria-label": "Progress", max: ids.length, value: 0 })
@@ -113,6 +113,7 @@ function confirmBulk({ ids, criteria, onRemoved }, bulk, options) {
   const { dialog, back } = confirmIn({
     ...options, inside: [criteria, ...options.inside, progress],
     async submit() {
+      options.validate?.()
       setRunning(true)
       try {
         await bulk.run(showProgress)

@@ -51,6 +51,8 @@ class MessagesCard {
     this.notice = h("div", {})
     this.previous = button("Previous", () => this.turn(-1), "")
     this.next = button("Next", () => this.turn(1), "")
+    this.replayAll = button("Replay all matches…", () => this.actOnAll(replayMessages), "plain")
+    this.actions.prepend(this.replayAll)
     this.pager = h("nav", { class: "pages", "aria-label": "Pages" }, this.previous, this.next)
 
     const head = filter.message ? [h("a", { href: messagesHref(page.queue.queue, {}) }, "Show all messages")] : [this.form.state, this.limit]
@@ -175,6 +177,7 @@ class MessagesCard {
     this.runAll.hidden = !matches.some((match) => this.list.canRun(match, state))
     this.previous.disabled = this.offset === 0
     this.next.disabled = done ? matches.length <= end : matches.length < end
+    this.replayAll.hidden = !matches.every((match) => canReplay(match, state))
     this.pager.hidden = this.previous.disabled && this.next.disabled
     this.notice.replaceChildren(done && matches.length === 0 ? h("div", { class: "empty" }, this.emptyState()) : "")
   }

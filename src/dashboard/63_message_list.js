@@ -71,6 +71,8 @@ class MessageList {
       h("div", { class: "selection row" }, h("label", { class: "row" }, this.all, "Select page"), this.tally,
         h("span", { class: "row end" }, this.retryButton, this.runButton, this.deleteButton)),
       this.items)
+    this.replayButton = button("Replay selected", () => replayMessages(this.choose(this.selected())), "plain")
+    this.retryButton.after(this.replayButton)
   }
 
   /** @type {(match: Match, state: string) => boolean} */
@@ -91,6 +93,7 @@ class MessageList {
 
   showSelection() {
     const { length } = this.selected()
+    this.replayButton.disabled = length === 0
     this.all.checked = length > 0 && length === this.rows.size
     this.all.indeterminate = length > 0 && length < this.rows.size
     this.tally.textContent = length ? `${count(length)} selected` : ""
@@ -112,6 +115,7 @@ class MessageList {
     for (const [index, { node }] of [...this.rows.values()].entries()) {
       if (this.items.children[index] !== node) this.items.insertBefore(node, this.items.children[index] ?? null)
     }
+    this.replayButton.hidden = !matches.every((match) => canReplay(match, state))
     this.node.hidden = matches.length === 0
     this.retryButton.hidden = !matches.some((match) => this.canRetry(match, state))
     this.runButton.hidden = !matches.some((match) => this.canRun(match, state))

@@ -52,6 +52,15 @@ typedef enum {
 } ngx_queues_stat_run_e;
 
 
+/* the outcomes of "copy=" */
+typedef enum {
+    NGX_QUEUES_STAT_COPY_STORED = 0,
+    NGX_QUEUES_STAT_COPY_SKIPPED,
+    NGX_QUEUES_STAT_COPY_FAILED,
+    NGX_QUEUES_STAT_NCOPY_OUTCOMES
+} ngx_queues_stat_copy_e;
+
+
 typedef enum {
     NGX_QUEUES_STAT_PARKED = 0,
     NGX_QUEUES_STAT_DELIVERIES,          /* attempts */
@@ -127,6 +136,7 @@ typedef struct {
     ngx_atomic_t                  unverified[NGX_QUEUES_BASE_NREJECTIONS];
     ngx_atomic_t                  rejected[NGX_QUEUES_STAT_NREJECTIONS];
     ngx_atomic_t                  runs[NGX_QUEUES_STAT_NRUN_OUTCOMES];
+    ngx_atomic_t                  copies[NGX_QUEUES_STAT_NCOPY_OUTCOMES];
 
     ngx_queues_stat_histogram_t   delivery;
     ngx_queues_stat_histogram_t   command;

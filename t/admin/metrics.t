@@ -248,7 +248,7 @@ my %is = $m->{text} =~ /^queues_(\w+)\{organization="acme",project="shop",queue=
 my $age = delete $is{queue_oldest_message_age_seconds};
 ok(defined $age && $age <= time - $^T + 1, 'how old the oldest message is');
 is_deeply(\%is, { queue_messages_sent_total => 3, queue_messages_acknowledged_total => 2,
-                  queue_paused => 0 },
+                  queue_messages_expired_total => 0, queue_paused => 0 },
           'what came and went');
 like($m->{text}, qr/queue_messages\{organization="acme",project="shop",queue="gcp\.sub\.mine",state="in_flight"\} 0/,
      'subscriptions of Pub/Sub');

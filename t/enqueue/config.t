@@ -113,5 +113,13 @@ queues_enqueue o/p/q type=xml body=a;                    such as text/xml
 queues_enqueue o/p/dead deduplication_id=1;              needs a FIFO queue
 queues_enqueue o/p/dead group_id=1;                      needs a queue with "fifo"
 queues_enqueue o/p/dead.fifo;                            needs "group_id="
+queues_enqueue o/p/q copy=absent;                        another "queues_queue"
+queues_enqueue o/p/q copy=o/p/dead;                      the bare name
+queues_enqueue o/other/q copy=dead;                      same project
+queues_enqueue o/p/dead copy=dead;                       another "queues_queue"
+queues_enqueue o/p/dead copy=dead.fifo;                  same project and kind
+queues_enqueue o/p/dead.fifo group_id=g copy=dead;       same project and kind
+queues_enqueue o/p/q copy=dead copy=brief;               once each
+queues_enqueue o/p/q copy=;                              once each
 queues_enqueue o/p/q; queues_api;                        same location
 queues_push_target other unwrap;                         comes after them

@@ -13,6 +13,7 @@ use JSON::PP 'encode_json';
 use MIME::Base64 'encode_base64';
 use Test::More;
 
+use NgxQueues::Cli;
 use NgxQueues::Client;
 use NgxQueues::Clock;
 use NgxQueues::Docs 'block';
@@ -216,6 +217,37 @@ subtest "the README's lines for verification" => sub {
        'a forged event');
     send_and_wait_an_hour('readme', 'stripe');
     libraries(accepted => 'readme', 'stripe');
+};
+
+subtest "the guide's replay after an hour" => sub {
+    my $guide = 'docs/guides/enqueue.md';
+    my ($signature) = block('README.md', qr/queues_signature/) =~ /^(.*?;)/;
+    my ($archive, $location) = block($guide, qr/copy=/) =~ /^(.*?;)\s*(.*)/s;
+    my $cli = NgxQueues::Cli->new(server => $server, project => 'acme/shop');
+    my $accepted = sub {
+        grep { $_ eq "$_[0]-stripe" } @{ $app->get('/accepted')->{json} };
+    };
+
+    configure($signature . $archive
+              . $readme =~ s/location \/webhooks \{.*?\}/$location/sr);
+
+    for my $label (qw/invoice.paid invoice.sent/) {
+        send_events($label, 'stripe');
+        libraries(accepted => $label, 'stripe');
+    }
+
+    wait_for { queue($admin, 'inbox')->{totals}{acknowledged} >= 2
+               && !queue($admin, 'inbox')->{counts}{inFlight} } 60;
+    an_hour_passes();
+
+    my ($search, $replay) = map { $cli->ok(split ' ') }
+        block($guide, qr/messages retry archive/) =~ /^queuectl (.*)/mg;
+
+    like($search->{out}, qr/invoice\.paid/, 'the search finds the event');
+    is($replay->{err}, block($guide, qr/moved/), 'the output of the replay');
+    ok(wait_for(sub { $accepted->('invoice.paid') == 2 }, 60),
+       "Stripe's library accepts the event again");
+    is(queue($admin, 'archive')->{counts}{visible}, 1, 'the other stays archived');
 };
 
 configure(block('docs/guides/enqueue.md', qr/verify=stripe/));

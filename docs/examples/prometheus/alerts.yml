@@ -5,6 +5,25 @@
 # Per-node metrics are summed or evaluated for each node.
 
 groups:
+  - name: queues-archives
+    rules:
+      # The queues that copy= fills. Their messages are meant to expire, so the
+      # backlog and expiry alerts ignore them. List your archives' names here.
+      - record: queues:archive
+        expr: >
+          group by (organization, project, queue) (
+            queues_queue_messages{queue=~"archive|archive[.]fifo"})
+
+      - alert: QueuesCopiesMissing
+        expr: >
+          sum by (outcome) (
+            increase(queues_enqueue_copies_total{outcome!="stored"}[15m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "Requests were stored without a copy in their archive ({{ $labels.outcome }})"
+          description: "They cannot be replayed. The error log names the archive and the cause."
+
   - name: queues-nodes
     rules:
       - alert: QueuesNodeDown
@@ -188,6 +207,7 @@ groups:
         expr: >
           max by (organization, project, queue) (
             queues_queue_oldest_message_age_seconds) > 900
+          unless queues:archive
           unless max by (organization, project, queue) (queues_queue_paused) == 1
         for: 5m
         labels:
@@ -203,6 +223,7 @@ groups:
           and
           max by (organization, project, queue) (
             deriv(queues_queue_messages{state="visible"}[30m])) > 0
+          unless queues:archive
           unless max by (organization, project, queue) (queues_queue_paused) == 1
         for: 30m
         labels:
@@ -273,6 +294,10 @@ groups:
         expr: >
           max by (organization, project) (
             increase(queues_messages_expired_total[1h])) > 0
+          unless on (organization, project) queues:archive
+          or max by (organization, project) (
+            increase(queues_queue_messages_expired_total[1h])
+            unless on (organization, project, queue) queues:archive) > 0
         labels:
           severity: warning
         annotations:

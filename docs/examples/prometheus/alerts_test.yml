@@ -474,6 +474,61 @@ tests:
       - alertname: QueuesMessagesExpired
         eval_time: 90m
 
+  - name: an archive causes no alert, and hides no other queue's expiry
+    interval: 1m
+    input_series:
+      - series: queues_messages_expired_total{job="queues", instance="a", organization="o", project="quiet"}
+        values: 0+10x90
+      - series: queues_queue_messages{job="queues", instance="a", organization="o", project="quiet", queue="archive", state="visible"}
+        values: 2000+10x90
+      - series: queues_queue_oldest_message_age_seconds{job="queues", instance="a", organization="o", project="quiet", queue="archive"}
+        values: 604800x90
+      - series: queues_queue_messages_expired_total{job="queues", instance="a", organization="o", project="quiet", queue="archive"}
+        values: 0+10x90
+      - series: queues_queue_messages_expired_total{job="queues", instance="a", organization="o", project="quiet", queue="inbox"}
+        values: 0x90
+      - series: queues_messages_expired_total{job="queues", instance="a", organization="o", project="losing"}
+        values: 0+10x90
+      - series: queues_queue_messages{job="queues", instance="a", organization="o", project="losing", queue="archive", state="visible"}
+        values: 2000+10x90
+      - series: queues_queue_oldest_message_age_seconds{job="queues", instance="a", organization="o", project="losing", queue="archive"}
+        values: 604800x90
+      - series: queues_queue_messages_expired_total{job="queues", instance="a", organization="o", project="losing", queue="archive"}
+        values: 0+10x90
+      - series: queues_queue_messages_expired_total{job="queues", instance="a", organization="o", project="losing", queue="inbox"}
+        values: 0x20 1x70
+    alert_rule_test:
+      - alertname: QueuesOldMessages
+        eval_time: 60m
+      - alertname: QueuesBacklogGrows
+        eval_time: 60m
+      - alertname: QueuesMessagesExpired
+        eval_time: 15m
+      - alertname: QueuesMessagesExpired
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: { severity: warning, organization: o, project: losing }
+            exp_annotations:
+              summary: "o/losing: messages expired before they were acknowledged"
+
+  - name: copies are skipped
+    interval: 1m
+    input_series:
+      - series: queues_enqueue_copies_total{job="queues", instance="a", outcome="stored"}
+        values: 0+10x30
+      - series: queues_enqueue_copies_total{job="queues", instance="a", outcome="skipped"}
+        values: 0x10 1x20
+    alert_rule_test:
+      - alertname: QueuesCopiesMissing
+        eval_time: 8m
+      - alertname: QueuesCopiesMissing
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { severity: warning, outcome: skipped }
+            exp_annotations:
+              summary: Requests were stored without a copy in their archive (skipped)
+              description: They cannot be replayed. The error log names the archive and the cause.
+
   - name: endpoints fail
     interval: 1m
     input_series:

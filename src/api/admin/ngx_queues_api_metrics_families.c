@@ -67,6 +67,10 @@ const ngx_queues_api_family_t
     [NGX_QUEUES_API_SCHEDULE_RUNS] =
         { ngx_string("queues_schedule_runs_total"), ngx_string("counter"),
           ngx_string("Runs of queues_schedule, by outcome.") },
+    [NGX_QUEUES_API_COPIES] =
+        { ngx_string("queues_enqueue_copies_total"), ngx_string("counter"),
+          ngx_string("Copies that queues_enqueue makes for an archive, by "
+                     "outcome.") },
     [NGX_QUEUES_API_REDIS_UP] =
         { ngx_string("queues_redis_up"), ngx_string("gauge"),
           ngx_string("1 if Redis responded to this scrape.") },
@@ -178,6 +182,11 @@ const ngx_queues_api_family_t
         { ngx_string("queues_queue_messages_acknowledged_total"),
           ngx_string("counter"),
           ngx_string("Messages acknowledged since the queue was created or "
+                     "purged.") },
+    [NGX_QUEUES_API_QUEUE_EXPIRED] =
+        { ngx_string("queues_queue_messages_expired_total"),
+          ngx_string("counter"),
+          ngx_string("Messages that expired since the queue was created or "
                      "purged.") },
     [NGX_QUEUES_API_QUEUE_PUSH_FAILING] =
         { ngx_string("queues_queue_push_failing"), ngx_string("gauge"),

@@ -32,6 +32,8 @@ static void ngx_queues_api_node_messages(ngx_queues_stat_counters_t *c,
     ngx_queues_api_samples_t *s);
 static void ngx_queues_api_node_rejections(ngx_queues_stat_counters_t *c,
     ngx_queues_api_samples_t *s);
+static void ngx_queues_api_node_copies(ngx_queues_stat_counters_t *c,
+    ngx_queues_api_samples_t *s);
 static void ngx_queues_api_node_runs(ngx_queues_stat_counters_t *c,
     ngx_queues_api_samples_t *s);
 static void ngx_queues_api_node_push(ngx_queues_stat_counters_t *c,
@@ -86,6 +88,7 @@ ngx_queues_api_metrics_node(ngx_queues_api_t *api,
     ngx_queues_api_node_requests(c, samples);
     ngx_queues_api_node_messages(c, samples);
     ngx_queues_api_node_rejections(c, samples);
+    ngx_queues_api_node_copies(c, samples);
     ngx_queues_api_node_runs(c, samples);
     ngx_queues_api_node_push(c, samples);
     ngx_queues_api_node_links(api, gauges, samples);
@@ -259,6 +262,25 @@ ngx_queues_api_node_rejections(ngx_queues_stat_counters_t *c,
     for (i = 0; i < NGX_QUEUES_BASE_NREJECTIONS; i++) {
         ngx_queues_api_node_labeled(&s[NGX_QUEUES_API_SIGNATURE_FAILURES],
                                     "reason", signature[i], c->unverified[i]);
+    }
+}
+
+
+static void
+ngx_queues_api_node_copies(ngx_queues_stat_counters_t *c,
+    ngx_queues_api_samples_t *s)
+{
+    ngx_uint_t  i;
+
+    static const char  *outcomes[NGX_QUEUES_STAT_NCOPY_OUTCOMES] = {
+        [NGX_QUEUES_STAT_COPY_STORED] = "stored",
+        [NGX_QUEUES_STAT_COPY_SKIPPED] = "skipped",
+        [NGX_QUEUES_STAT_COPY_FAILED] = "failed"
+    };
+
+    for (i = 0; i < NGX_QUEUES_STAT_NCOPY_OUTCOMES; i++) {
+        ngx_queues_api_node_labeled(&s[NGX_QUEUES_API_COPIES], "outcome",
+                                    outcomes[i], c->copies[i]);
     }
 }
 

@@ -76,6 +76,8 @@ ngx_queues_api_metrics_queue(ngx_queues_api_samples_t *samples,
                           3, queue->totals.sent);
     ngx_queues_api_sample(&samples[NGX_QUEUES_API_QUEUE_ACKNOWLEDGED], NULL,
                           labels, 3, queue->totals.acknowledged);
+    ngx_queues_api_sample(&samples[NGX_QUEUES_API_QUEUE_EXPIRED], NULL, labels,
+                          3, queue->totals.expired);
 
     if (queue->push_failing >= 0) {
         ngx_queues_api_sample(&samples[NGX_QUEUES_API_QUEUE_PUSH_FAILING], NULL,

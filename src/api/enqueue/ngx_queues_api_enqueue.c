@@ -299,9 +299,23 @@ static void
 ngx_queues_api_enqueue_send(ngx_queues_api_t *api)
 {
     ngx_queues_api_enqueuing_t *ctx = api->data;
+    ngx_queues_api_declared_t *archive = ctx->conf->archive;
 
     if (api->op->request == NULL && !ctx->detached) {
         return;
+    }
+
+    if (archive) {
+        ctx->message.archive = archive->address.ref;
+
+        /* a worker that has just started may still be creating the archive */
+
+        if (archive->busy && !archive->queue_applied
+            && api->repeats < NGX_QUEUES_API_ENQUEUE_RETRIES / 2
+            && ngx_queues_api_enqueue_wait(api) == NGX_OK)
+        {
+            return;
+        }
     }
 
     ngx_queues_api_started(api,
@@ -315,6 +329,11 @@ static void
 ngx_queues_api_enqueue_done(void *data, ngx_queues_store_result_t *result)
 {
     ngx_queues_api_t *api = data;
+    ngx_queues_api_enqueuing_t *ctx = api->data;
+
+    if (result->code == NGX_QUEUES_STORE_OK && ctx->conf->archive) {
+        ngx_queues_api_enqueue_copied(ctx->conf, result->reply);
+    }
 
     if (result->code != NGX_QUEUES_STORE_OK) {
         ngx_queues_api_enqueue_failed(api, result);
@@ -371,55 +390,6 @@ ngx_queues_api_enqueue_sent(ngx_queues_api_t *api,
 }
 
 
-/* why the location does not fit its queue, or NULL */
-
-static const char *
-ngx_queues_api_enqueue_mismatch(ngx_queues_api_enqueuing_t *ctx,
-    ngx_queues_store_code_e code)
-{
-    ngx_queues_api_declared_t *declared = ctx->conf->declared;
-
-    switch (code) {
-
-    case NGX_QUEUES_STORE_NO_DEDUPLICATION:
-
-        if (declared && declared->settings.deduplication_window > 0) {
-            return "it lacks its declared \"deduplication_window=\"; reload "
-                   "nginx to apply it again";
-        }
-
-        return "it has no deduplication window; set one, or remove "
-               "\"deduplication_id=\"";
-
-    case NGX_QUEUES_STORE_LIMIT:
-
-        if (ctx->message.delay.kind == NGX_QUEUES_DELAY_DEFAULT) {
-            return "its delay is not shorter than its retention";
-        }
-
-        /* a delay from variables is the sender's, who gets 400 */
-
-        if (ctx->conf->delay->lengths && !ctx->detached) {
-            return NULL;
-        }
-
-        return ngx_queues_api_retention_needed(&ctx->message.delay)
-               > NGX_QUEUES_STORE_RETENTION_MAX
-               ? "\"delay=\" is too long for the maximum retention, 14 days"
-               : "its retention is too short for \"delay=\"";
-
-    case NGX_QUEUES_STORE_IS_FIFO:
-        return "it is a FIFO queue; add \"group_id=\"";
-
-    case NGX_QUEUES_STORE_NOT_FIFO:
-        return "it is not a FIFO queue; remove \"group_id=\"";
-
-    default:
-        return NULL;
-    }
-}
-
-
 static void
 ngx_queues_api_enqueue_failed(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
@@ -445,7 +415,8 @@ ngx_queues_api_enqueue_failed(ngx_queues_api_t *api,
     case NGX_QUEUES_STORE_NO_DEDUPLICATION:
 
         if (ctx->conf->group == NULL) {
-            problem = ngx_queues_api_enqueue_mismatch(ctx, result->code);
+            problem = ngx_queues_api_enqueue_mismatch(ctx->conf, &ctx->message,
+                                                  ctx->detached, result->code);
             break;
         }
 
@@ -465,6 +436,7 @@ ngx_queues_api_enqueue_failed(ngx_queues_api_t *api,
     case NGX_QUEUES_STORE_NO_QUEUE:
 
         if (ctx->conf->declared && ngx_queues_api_enqueue_wait(api) == NGX_OK) {
+            ngx_queues_api_declared_sync(ctx->conf->archive);
             ngx_queues_api_declared_sync(ctx->conf->declared);
             return;
         }
@@ -490,7 +462,8 @@ ngx_queues_api_enqueue_failed(ngx_queues_api_t *api,
         return;
 
     default:
-        problem = ngx_queues_api_enqueue_mismatch(ctx, result->code);
+        problem = ngx_queues_api_enqueue_mismatch(ctx->conf, &ctx->message,
+                                                  ctx->detached, result->code);
 
         if (problem) {
             break;

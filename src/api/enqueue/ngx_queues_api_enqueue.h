@@ -28,6 +28,13 @@ struct ngx_queues_api_enqueue_s {
     ngx_str_t                   verify;         /* the signature's name */
     ngx_queues_conf_signature_t  *signature;
 
+    ngx_str_t                   copy;           /* the archive's name */
+    ngx_queues_api_declared_t  *archive;
+
+    /* a worker's last line about a copy: its time, and its cause's checksum */
+    time_t                      copy_logged_at;
+    uint32_t                    copy_logged;
+
     ngx_array_t                 headers;        /* ngx_str_t, in lowercase */
     ngx_str_t                   hidden;         /* a header that is never kept,
                                                    in lowercase */
@@ -56,6 +63,11 @@ char *ngx_queues_api_enqueue_parse(ngx_conf_t *cf, ngx_command_t *cmd,
 ngx_int_t ngx_queues_api_enqueue_check(ngx_conf_t *cf,
     ngx_queues_conf_main_t *qmcf);
 
+/* Why a location does not fit its queue, or NULL.  detached: no client. */
+const char *ngx_queues_api_enqueue_mismatch(ngx_queues_api_enqueue_t *conf,
+    ngx_queues_store_send_t *message, ngx_uint_t detached,
+    ngx_queues_store_code_e code);
+
 /* NGX_DONE after an error response; NGX_ERROR when out of memory. */
 ngx_int_t ngx_queues_api_enqueue_message(ngx_queues_api_t *api,
     ngx_queues_api_enqueue_t *conf, ngx_queues_store_send_t *message);
@@ -73,6 +85,14 @@ void ngx_queues_api_enqueue_respond(ngx_queues_api_t *api, ngx_uint_t status,
 
 /* Responds with 503 after an operator's mistake was logged. */
 void ngx_queues_api_enqueue_not_ready(ngx_queues_api_t *api);
+
+/* Resolves "copy=".  NGX_ERROR after an [emerg]. */
+ngx_int_t ngx_queues_api_enqueue_copy_link(ngx_conf_t *cf,
+    ngx_queues_conf_main_t *qmcf, ngx_queues_api_enqueue_t *enqueue);
+
+/* Counts and logs what became of a stored request's copy. */
+void ngx_queues_api_enqueue_copied(ngx_queues_api_enqueue_t *conf,
+    ngx_queues_store_send_reply_t *reply);
 
 
 /* queues_signature, and "verify=" of queues_enqueue. */

@@ -224,6 +224,11 @@ ngx_queues_api_enqueue_argument(ngx_conf_t *cf,
         return NGX_OK;
     }
 
+    if (ngx_queues_conf_parameter(arg, "copy", &value) && !enqueue->copy.len) {
+        enqueue->copy = value;
+        return NGX_OK;
+    }
+
     if (ngx_queues_conf_parameter(arg, "header", &value)) {
         return ngx_queues_api_enqueue_header(cf, enqueue, &value);
     }
@@ -250,7 +255,7 @@ ngx_queues_api_enqueue_argument(ngx_conf_t *cf,
     return ngx_queues_api_parameter_error(cf, arg,
                                    "allowed: header=, attribute=, and once "
                                    "each request, status=, type=, body=, "
-                                   "verify=, delay=, group_id= and "
+                                   "verify=, copy=, delay=, group_id= and "
                                    "deduplication_id=");
 }
 
@@ -407,6 +412,12 @@ ngx_queues_api_enqueue_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
             rule = "\"header=Authorization\" would store API keys; remove it "
                    "or add \"queues_auth off;\"";
 
+        } else if (enqueue->copy.len
+                   && ngx_queues_api_enqueue_copy_link(cf, qmcf, enqueue)
+                      != NGX_OK)
+        {
+            return NGX_ERROR;
+
         } else {
             continue;
         }
@@ -417,4 +428,52 @@ ngx_queues_api_enqueue_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
     }
 
     return NGX_OK;
+}
+
+
+const char *
+ngx_queues_api_enqueue_mismatch(ngx_queues_api_enqueue_t *conf,
+    ngx_queues_store_send_t *message, ngx_uint_t detached,
+    ngx_queues_store_code_e code)
+{
+    ngx_queues_api_declared_t *declared = conf->declared;
+
+    switch (code) {
+
+    case NGX_QUEUES_STORE_NO_DEDUPLICATION:
+
+        if (declared && declared->settings.deduplication_window > 0) {
+            return "it lacks its declared \"deduplication_window=\"; reload "
+                   "nginx to apply it again";
+        }
+
+        return "it has no deduplication window; set one, or remove "
+               "\"deduplication_id=\"";
+
+    case NGX_QUEUES_STORE_LIMIT:
+
+        if (message->delay.kind == NGX_QUEUES_DELAY_DEFAULT) {
+            return "its delay is not shorter than its retention";
+        }
+
+        /* a delay from variables is the sender's, who gets 400 */
+
+        if (conf->delay->lengths && !detached) {
+            return NULL;
+        }
+
+        return ngx_queues_api_retention_needed(&message->delay)
+               > NGX_QUEUES_STORE_RETENTION_MAX
+               ? "\"delay=\" is too long for the maximum retention, 14 days"
+               : "its retention is too short for \"delay=\"";
+
+    case NGX_QUEUES_STORE_IS_FIFO:
+        return "it is a FIFO queue; add \"group_id=\"";
+
+    case NGX_QUEUES_STORE_NOT_FIFO:
+        return "it is not a FIFO queue; remove \"group_id=\"";
+
+    default:
+        return NULL;
+    }
 }

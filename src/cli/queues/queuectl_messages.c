@@ -115,13 +115,16 @@ const queuectl_command_t  queuectl_messages_commands[] = {
       queuectl_messages_get_flags, queuectl_messages_get },
 
     { "messages", "retry", "QUEUE [ID...]", 1, -1, QUEUECTL_API,
-      "Move selected dead letters back to their source queues",
+      "Retry selected dead letters, or replay an archive's messages",
       "QUEUE is the dead-letter queue. Select messages by id or with filters.\n"
       "Messages that fail again during the run stay in QUEUE. To retry all\n"
       "messages, use queuectl queues redrive. For messages that wait for a\n"
       "retry, use queuectl messages run-now.\n\n"
+      "If QUEUE is an archive, pass --destination. The replay moves the\n"
+      "messages out of the archive.\n\n"
       "  queuectl messages retry orders-dead --reason 'worker: timeout'\n"
-      "  queuectl messages retry orders-dead --match A-1042 --since 2h\n",
+      "  queuectl messages retry orders-dead --match A-1042 --since 2h\n"
+      "  queuectl messages retry archive --since 2h --destination inbox\n",
       queuectl_messages_retry_flags, queuectl_messages_retry },
 
     { "messages", "run-now", "QUEUE [ID...]", 1, -1, QUEUECTL_API,

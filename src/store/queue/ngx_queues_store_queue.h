@@ -89,6 +89,8 @@ typedef struct {
     ngx_str_t                 id;        /* of deduplication, or empty */
     ngx_str_t                 token;     /* from an Idempotency-Key, or empty;
                                             the id has priority */
+    ngx_str_t                 archive;   /* enqueue: the ref of the queue that
+                                            gets a copy, or empty */
 
     /* send_fifo */
     ngx_str_t                 group;
@@ -189,6 +191,7 @@ typedef struct {
 typedef struct {
     ngx_queues_store_sent_t     *sent;
     ngx_uint_t                   nsent;
+    ngx_str_t                    copy;       /* see redis/queue/copy.lua */
 } ngx_queues_store_send_reply_t;
 
 

@@ -55,10 +55,10 @@ ngx_queues_store_sent_word(ngx_str_t *word, ngx_queues_store_sent_t *sent)
 }
 
 
-/* "Q G id ..." */
+/* "Q G id ...", and what became of a copy */
 
-ngx_int_t
-ngx_queues_store_send_parse(ngx_queues_store_call_t *call,
+static ngx_int_t
+ngx_queues_store_copy_parse(ngx_queues_store_call_t *call,
     ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
 {
     ngx_queues_store_lengths_t *lengths = call->context;
@@ -111,7 +111,25 @@ ngx_queues_store_send_parse(ngx_queues_store_call_t *call,
         }
     }
 
-    return text.len ? NGX_ERROR : NGX_OK;
+    send->copy = text;
+
+    return NGX_OK;
+}
+
+
+ngx_int_t
+ngx_queues_store_send_parse(ngx_queues_store_call_t *call,
+    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
+{
+    ngx_queues_store_send_reply_t  *send;
+
+    if (ngx_queues_store_copy_parse(call, reply, result) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    send = result->reply;
+
+    return send->copy.len ? NGX_ERROR : NGX_OK;
 }
 
 
@@ -346,6 +364,40 @@ static const ngx_queues_function_t  ngx_queues_store_enqueue_fifo_function = {
     .error = ngx_queues_store_send_error
 };
 
+static const ngx_queues_function_t  ngx_queues_store_copy_function = {
+    .name = "enqueue_copy",
+    .flags = NGX_QUEUES_FUNCTION_DURABLE|NGX_QUEUES_FUNCTION_COALESCED,
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_send_args_t, ref, TEXT),
+        ngx_queues_column(ngx_queues_store_send_args_t, longest, UINT),
+        ngx_queues_column_rows(ngx_queues_store_send_args_t, messages, ROWS,
+            ngx_queues_columns(
+                ngx_queues_column_value(key, DEDUPLICATION_KEY),
+                ngx_queues_column(ngx_queues_store_send_t, delay, DELAY),
+                ngx_queues_column(ngx_queues_store_send_t, body, TEXT),
+                ngx_queues_column(ngx_queues_store_send_t, attributes, TEXT),
+                ngx_queues_column(ngx_queues_store_send_t, archive, TEXT)))),
+    .parse = ngx_queues_store_copy_parse,
+    .error = ngx_queues_store_send_error
+};
+
+static const ngx_queues_function_t  ngx_queues_store_copy_fifo_function = {
+    .name = "enqueue_copy_fifo",
+    .flags = NGX_QUEUES_FUNCTION_DURABLE|NGX_QUEUES_FUNCTION_COALESCED,
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_send_args_t, ref, TEXT),
+        ngx_queues_column(ngx_queues_store_send_args_t, longest, UINT),
+        ngx_queues_column_rows(ngx_queues_store_send_args_t, messages, ROWS,
+            ngx_queues_columns(
+                ngx_queues_column(ngx_queues_store_send_t, group, TEXT),
+                ngx_queues_column_value(deduplication, DEDUPLICATION),
+                ngx_queues_column(ngx_queues_store_send_t, body, TEXT),
+                ngx_queues_column(ngx_queues_store_send_t, attributes, TEXT),
+                ngx_queues_column(ngx_queues_store_send_t, archive, TEXT)))),
+    .parse = ngx_queues_store_copy_parse,
+    .error = ngx_queues_store_send_error
+};
+
 
 ngx_int_t
 ngx_queues_store_send_as(const ngx_queues_function_t *function, ngx_str_t *root,
@@ -437,7 +489,11 @@ ngx_queues_store_enqueue(ngx_str_t *root, ngx_str_t *ref,
 {
     const ngx_queues_function_t  *function;
 
-    if (fifo) {
+    if (message->archive.len) {
+        function = fifo ? &ngx_queues_store_copy_fifo_function
+                        : &ngx_queues_store_copy_function;
+
+    } else if (fifo) {
         function = &ngx_queues_store_enqueue_fifo_function;
 
     } else if (message->id.len || message->delay.kind) {

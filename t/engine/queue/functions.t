@@ -38,6 +38,7 @@ subtest 'library' => sub {
         queue_update => 'allow-oom', queue_purge => 'allow-oom',
         queue_delete => 'allow-oom', send => '', send_each => '',
         send_unique => '', enqueue_unique => '',
+        enqueue_copy => '', enqueue_copy_fifo => '',
         send_with => '', send_fifo => '', enqueue => '', enqueue_fifo => '',
         receive => 'allow-oom', ack => 'allow-oom', ack_receive => 'allow-oom',
         visibility => 'allow-oom', undo => 'allow-oom',

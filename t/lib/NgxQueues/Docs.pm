@@ -36,6 +36,8 @@ our @elsewhere = (
          qw{README.md docs/guides/queues.md docs/guides/webhooks.md}),
     ['docs/queuectl.md', 'sh', qr/./, 't/docs/cli_docs.t'],
     ['docs/guides/sqs.md', 'sh', qr/./, 't/docs/guides_sqs.t'],
+    (map { ['docs/guides/enqueue.md', $_, qr/archive/, 't/enqueue/providers_client.t'] }
+         qw/sh nginx/),
     ['docs/guides/enqueue.md', 'sh', qr/./, 't/docs/run.t'],
     ['docs/install.md', 'sh', qr/./, 't/deb/packages.t'],
     (map { ["docs/examples/$_/README.md", 'sh', qr/./, 't/docs/examples.t'] }

@@ -220,7 +220,7 @@ sub enqueue {
     my ($fifo, $mirror) = map { block($ENQUEUE, $_) } qr/group_id/, qr/mirror/;
 
     $self->configure($main . $fifo . $mirror);
-    $self->follow(blocks($ENQUEUE));
+    $self->follow(grep { $_->{text} !~ /archive|moved/ } blocks($ENQUEUE));
 
     my $app = NgxQueues::Endpoint->new(plain => 1);
     my $key = slurp($self->dir . '/run/key') =~ s/\n//r;
