@@ -284,7 +284,7 @@ release-test:
 	    echo "== make $$*"; \
 	    $(MAKE) --no-print-directory "$$@" || failed+=" $$1"; \
 	}; \
-	check test TESTS='$(OLD_UPGRADE_TESTS) $(MODEL_TESTS)'; \
+	check test TESTS='$(OLD_UPGRADE_TESTS) $(MODEL_TESTS) $(SENDER_TESTS)'; \
 	check sanitize TESTS='$(TOPOLOGY_SOAKS)'; \
 	check lint; \
 	check valkey VALKEY_TESTS='$(VALKEY_SAMPLE)'; \
@@ -419,7 +419,7 @@ soak: install-test $(MODULE)
 	@export TEST_NGINX_BINARY='$(NGINX_BINARY)' NGX_QUEUES_MODULE='$(MODULE)' \
 	        NGX_QUEUES_SEED=$${NGX_QUEUES_SEED:-random}; \
 	    t/soak/run && t/soak/push && t/soak/outage && t/soak/workers \
-	    && t/soak/topology cluster \
+	    && t/soak/bad_messages && t/soak/topology cluster \
 	    && t/soak/topology reshard && t/soak/topology sentinel \
 	    && REDIS_SERVER=$$(t/tools/newer_redis '$(BUILD)') && export REDIS_SERVER \
 	    && t/soak/topology cluster && t/soak/topology sentinel
