@@ -84,9 +84,12 @@ for my $kind (qw/standard fifo/) {
         for keys %places;
     $mixed{"signed, $kind, between"} =
         start(kind => $kind, delays => [3600], bodies => $places{between});
+
+    # With fewer than five batches, the breaker opens only after their retries.
+
     $mixed{"batches, $kind, between"} =
         start(kind => $kind, delays => [5], batch => 10,
-              bodies => $places{between});
+              bodies => [ bad(1, 25), 'good-1', bad(26, 50) ]);
 }
 
 $mixed{'unwrap, delayed messages'} = start(bodies =>
