@@ -12,7 +12,7 @@ use Test::More;
 use NgxQueues::Idle;
 use NgxQueues::PubsubPush;
 
-my $site = NgxQueues::PubsubPush->new;
+my $site = NgxQueues::PubsubPush->new(clock => 1);
 
 sub keyed {
     my ($key, $data) = @_;
@@ -118,6 +118,8 @@ $many->configure({ pushEndpoint => $many->url });
 is($many->data(($many->wait(2))[1]), 'good', 'it overtakes 250 ordering keys');
 $many->delete;
 
+$site->advance(60);
+$_->publish(keyed('wake-up')) for @backing_off;
 ok($_->done(40), 'the messages that backed off are acknowledged') for @backing_off;
 
 $site->finish;

@@ -2,6 +2,8 @@
 /* The transitions of a push subscription's pacing, with exact times. */
 
 #include "unit.h"
+
+/* NOLINTNEXTLINE(bugprone-suspicious-include): only src/base is linked */
 #include "../../src/push/engine/ngx_queues_push_pacing.c"
 
 

@@ -6,7 +6,7 @@
  */
 
 #include "../unit.h"
-#include "ngx_queues_push_pacing.h"
+#include "../../../src/push/engine/ngx_queues_push_pacing.h"
 
 
 #define MESSAGES     7200        /* an hour's */
@@ -295,7 +295,7 @@ retry_delay(ngx_uint_t receives)
         return w.failure->retry_after;
     }
 
-    ms = delays[ngx_min(receives, UNIT_ROWS(delays)) - 1]
+    ms = delays[ngx_min(receives - 1, UNIT_ROWS(delays) - 1)]
          * (800 + unit_random() % 401);
 
     return ngx_max(ms, w.failure->retry_after);
