@@ -38,6 +38,9 @@ my %faults = (
           queue => '(int) (unit_random() % count)', 'count - 1' ],
     'the threshold falls between runs of failures' =>
         [ 'backlog 5 in 10', 60, machine => ' && p->misled == 0', '' ],
+    'retries that time out keep the concurrency low' =>
+        [ 'stream timeout_2 random 10', 60,
+          machine => '(acknowledged || timed_out)', '(acknowledged || 0 * timed_out)' ],
     'the probe interval does not grow' =>
         [ 'outage 500 0', 99,
           machine => 'ngx_min(p->backoff, NGX_QUEUES_PUSH_PROBE_MAX)', '1000' ],
@@ -91,8 +94,8 @@ cmp_ok($figures->{'stream retry_after_60 runs 50'}, '<=', 300,
 cmp_ok($figures->{"stream 400 $_ 90"}, '<', 1, "400, $_, 90%: good ones do not wait")
     for qw/random periodic fives runs/;
 
-cmp_ok($figures->{'stream timeout_2 random 1'}, '<=', 60,
-       'rare short timeouts: a minute at most');
+cmp_ok($figures->{"stream $_"}, '<=', 60, "$_: a minute at most")
+    for 'timeout_2 random 1', 'timeout_2 random 25', 'timeout_30 random 1';
 
 cmp_ok($figures->{"backlog $_"}, '<=', 60, "a backlog in which $_ are bad")
     for '1 in 2', '1 in 4', '1 in 5', '1 in 10', '5 in 10';

@@ -363,7 +363,8 @@ ngx_queues_push_delivery_learn(ngx_queues_push_job_t *job,
 
     limit = ngx_queues_push_pacing_concurrency(&job->pacing, job->window,
                                                job->config->concurrency,
-                                               d->throttled, d->success);
+                                               d->throttled, d->success,
+                                           d->class == NGX_QUEUES_STAT_TIMEOUT);
 
     if (limit != job->window) {
         ngx_queues_push_job_window(job, limit);

@@ -403,6 +403,15 @@ ngx_queues_push_pacing_throttles(const ngx_queues_push_pacing_t *pacing,
         return outcome->event == NGX_QUEUES_PUSH_ON_UNREACHED;
     }
 
+    /* others succeeded since it was first tried, so the message is at fault */
+
+    if (outcome->rules == NGX_QUEUES_PUSH_RULES_BREAKER && outcome->timed_out
+        && outcome->is_retry
+        && outcome->first_received_at <= pacing->succeeded_at)
+    {
+        return 0;
+    }
+
     if (outcome->rules != NGX_QUEUES_PUSH_RULES_PUBSUB) {
         return outcome->status == 429 || outcome->status == 503
                || outcome->timed_out;
@@ -418,7 +427,7 @@ ngx_queues_push_pacing_throttles(const ngx_queues_push_pacing_t *pacing,
 ngx_uint_t
 ngx_queues_push_pacing_concurrency(const ngx_queues_push_pacing_t *pacing,
     ngx_uint_t limit, ngx_uint_t max, ngx_uint_t throttled,
-    ngx_uint_t acknowledged)
+    ngx_uint_t acknowledged, ngx_uint_t timed_out)
 {
     if (pacing->state == NGX_QUEUES_PUSH_BREAKER_OPEN) {
         return 1;
@@ -428,7 +437,9 @@ ngx_queues_push_pacing_concurrency(const ngx_queues_push_pacing_t *pacing,
         return ngx_max(limit / 2, 1);
     }
 
-    return (acknowledged && limit < max) ? limit + 1 : limit;
+    /* or else retries that hang would occupy a low limit for good */
+
+    return ((acknowledged || timed_out) && limit < max) ? limit + 1 : limit;
 }
 
 

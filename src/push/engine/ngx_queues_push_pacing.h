@@ -107,7 +107,7 @@ ngx_uint_t ngx_queues_push_pacing_throttles(
 /* The concurrency limit after a delivery's transition. */
 ngx_uint_t ngx_queues_push_pacing_concurrency(
     const ngx_queues_push_pacing_t *pacing, ngx_uint_t limit, ngx_uint_t max,
-    ngx_uint_t throttled, ngx_uint_t acknowledged);
+    ngx_uint_t throttled, ngx_uint_t acknowledged, ngx_uint_t timed_out);
 
 /* The ms until the next attempt, after a failure's transition. */
 ngx_msec_t ngx_queues_push_pacing_delay(const ngx_queues_push_pacing_t *pacing,

@@ -337,7 +337,7 @@ respond(request_t request)
 
     w.limit = ngx_queues_push_pacing_concurrency(&w.pacing, w.limit,
                                                  CONCURRENCY, throttled,
-                                                 !m->bad);
+                                                 !m->bad, outcome.timed_out);
 }
 
 
