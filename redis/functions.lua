@@ -238,7 +238,7 @@ return {
     { name = 'push_decline', module = 'push.restricted', flags = ALLOW_OOM,
       args = 'id fencing_token:serial version:serial reason' },
     { name = 'push_offer', module = 'push.restricted', flags = ALLOW_OOM,
-      args = 'id worker:nonempty reason' },
+      args = 'id worker:nonempty mark:nonempty reason' },
     { name = 'push_join', module = 'push.push', flags = ALLOW_OOM,
       args = 'worker:nonempty since:uint limit:uint ...',
       reply = [[since:uint more:flag next_expiry:int #workers{ worker }

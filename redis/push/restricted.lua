@@ -21,8 +21,11 @@ local PLACEHOLDERS = 100            -- the highest max concurrency
 local NEVER = '9000000000000000'    -- their score
 local SAMPLE = 100
 local OFFER_LIFETIME = 20           -- seconds
-local ABSTENTION = 15               -- seconds
-local NO_SIGNATURES = '00000000'    -- as a worker's signing checksum
+local MAX_LACKS = 256               -- bytes of the field ob
+
+-- Seconds.  An owner keeps a subscription until the messages that the previous
+-- one postponed have returned, so two nodes cannot starve each other.
+local OFFER_DELAY = 3
 
 -- Begins the reason of an offer, which older nodes take for a decline.
 local OFFER = 'Other messages are delivered. '
@@ -135,28 +138,29 @@ function Restricted.offered(subscription)
 end
 
 
--- Maps the signing checksums of recent offers to their times.  An offer does not
--- show what its messages need, so these nodes leave it to the others.
-local function recent_offerers(root, id)
-    local text = call('HGET', Keys.subscription(root, id), 'ob') or ''
-    local times = {}
+-- Returns "fence mark:time ...": what the owner lacks, and since when (ms).
+local function read_lacks(root, subscription)
+    local text = call('HGET', Keys.subscription(root, subscription.k), 'ob')
 
-    for checksum, time in gmatch(text, '(%x+):(%d+)') do
-        if abs(Context.now() / 1000 - time) < ABSTENTION then
-            times[checksum] = time
-        end
-    end
-
-    return times
+    return match(text or '', '^%d+') == subscription.fn and text or subscription.fn
 end
 
 
+-- Whether a worker's name has the mark of something that the owner lacks.
 local function is_offered_to(root, subscription, worker)
-    local checksum = match(worker, '~(%x+)')
+    if not Restricted.offered(subscription) then
+        return false
+    end
 
-    return Restricted.offered(subscription) and checksum ~= NO_SIGNATURES
-           and checksum ~= match(subscription.o, '~(%x+)')
-           and not recent_offerers(root, subscription.k)[checksum]
+    for mark, time in gmatch(read_lacks(root, subscription), ' (%S+):(%d+)') do
+        if abs(Context.now() - time) >= OFFER_DELAY * 1000
+            and (find(worker, mark, 1, true) or find(worker, '~*', 1, true))
+        then
+            return true
+        end
+    end
+
+    return false
 end
 
 
@@ -276,7 +280,7 @@ end
 
 
 -- push_offer: the owner has postponed a message that it cannot sign.  It keeps
--- delivering, but a worker with other signatures may adopt the subscription.
+-- delivering, but a worker whose name has the mark may adopt the subscription.
 -- Returns 1, or 0 if the worker is not the owner.
 -- Cost: O(1).
 function Restricted.push_offer(root, args)
@@ -289,16 +293,14 @@ function Restricted.push_offer(root, args)
     end
 
     local second = Lib.text(floor(Context.now() / 1000))
-    local times, offerers = recent_offerers(root, args.id), {}
+    local lacks = read_lacks(root, subscription)
 
-    times[match(args.worker, '~(%x+)') or NO_SIGNATURES] = second
-
-    for checksum, time in pairs(times) do
-        offerers[#offerers + 1] = checksum .. ':' .. time
+    if #lacks < MAX_LACKS and not find(lacks, args.mark, 1, true) then
+        lacks = lacks .. ' ' .. args.mark .. ':' .. Lib.text(Context.now())
     end
 
     call('SADD', Restricted.restricted(root), args.id)
-    call('HSET', Keys.subscription(root, args.id), 'ob', concat(offerers, ' '),
+    call('HSET', Keys.subscription(root, args.id), 'ob', lacks,
          'dc', concat({ subscription.fn, subscription.ver, second,
                         OFFER .. args.reason }, ' '))
     Policy.refund_request(root, subscription)

@@ -306,7 +306,13 @@ my @limited = map {
                 . "queues_signature $_ stripe secret_file=$file;");
 } qw/one two/;
 
-$client = $limited[0]->client;
+# This one never delivers. Its signature tells the others that nodes differ.
+
+my $bystander = NgxQueues::Server->new(node_of => $server, workers => 1,
+    http => "queues_signature three stripe secret_file=$file;",
+    server => $targets =~ s/target app/target spare/r);
+
+$client = $bystander->client;
 change(POST => "$inbox/resume", {});
 
 ok(wait_for(sub {
@@ -314,9 +320,18 @@ ok(wait_for(sub {
         =~ /needs "queues_signature stripe"/;
 }, 30), 'the status names the missing signature');
 
-for my $node (@limited) {
-    ok(wait_for(sub { $node->error_log =~ /this node cannot deliver/ }, 30),
-       'the node has declined');
+# Neither node adopts what it cannot sign, so the first must make way.
+
+my @running = @limited;
+
+for my $turn (1, 2) {
+    my $owner = wait_for {
+        (grep { $_->error_log =~ /this node cannot deliver/ } @running)[0];
+    } 30;
+
+    ok($owner, 'the node has declined');
+    @running = grep { $_ != $owner } @running;
+    $owner->quit if @running;
 }
 
 is(scalar $app->requests, 0, 'nothing was delivered');
@@ -329,7 +344,7 @@ $app->forget;
 is_fresh($request, 'stripe', 'a node that has it takes over');
 is($request->{headers}{'ezgh-receive-count'}, 1, 'no attempt was used');
 
-$_->finish for @limited;
+$_->finish for @limited, $bystander;
 
 # Rotation of queues_secret_file
 

@@ -19,8 +19,8 @@ ngx_queues_push_engine_t   ngx_queues_push_engine;
 
 static u_char              ngx_queues_push_name[NGX_INT64_LEN + 1 + 16
                                                 + sizeof("-nodns") - 1
-                                                + NGX_QUEUES_PUSH_ABILITY_LEN
-                                                  * 2];
+                                                + NGX_QUEUES_PUSH_SIGNING_LEN
+                                                + NGX_QUEUES_PUSH_ABILITY_LEN];
 
 static ngx_event_t         ngx_queues_push_pause_event;
 static ngx_event_t         ngx_queues_push_drain_event;

@@ -10,12 +10,12 @@
 
 
 /* all in ms */
-#define NGX_QUEUES_PUSH_POSTPONE_MIN  3000      /* longer than a sync takes */
+#define NGX_QUEUES_PUSH_POSTPONE_MIN  3000      /* see OFFER_DELAY in Lua */
 #define NGX_QUEUES_PUSH_POSTPONE_MAX  600000
 #define NGX_QUEUES_PUSH_POSTPONE_GAP  10
 
-/* the signing checksum of a worker without any queues_signature */
-#define NGX_QUEUES_PUSH_NO_SIGNATURES  "~00000000"
+/* stands for a signature's name or a key's id in a worker's name */
+#define NGX_QUEUES_PUSH_MARK_LEN  (sizeof(".abcdef") - 1)
 
 
 /* The tag of an empty text identifies a key without revealing it. */
@@ -41,55 +41,78 @@ ngx_queues_push_ability_add_keys(uint32_t *crc, ngx_queues_conf_push_t *conf)
 }
 
 
+static u_char *
+ngx_queues_push_mark(u_char *p, u_char *data, size_t len)
+{
+    return ngx_sprintf(p, ".%06xD", ngx_murmur_hash2(data, len) & 0xffffff);
+}
+
+
 u_char *
 ngx_queues_push_signing_print(u_char *p)
 {
-    uint32_t                      sum;
-    ngx_uint_t                    i;
+    ngx_uint_t                    i, n;
     ngx_queues_conf_signing_t    *signing;
     ngx_queues_conf_signature_t  *s;
 
     signing = &ngx_queues_push_engine.conf->signing;
-    sum = 0;
 
-    /* a sum, because the order makes no difference */
+    *p++ = '~';
+
+    for (n = 0, s = signing->signatures; s; s = s->next) {
+        n++;
+    }
+
+    if ((n + signing->nkeys) * NGX_QUEUES_PUSH_MARK_LEN
+        >= NGX_QUEUES_PUSH_SIGNING_LEN)
+    {
+        *p++ = '*';
+        return p;
+    }
 
     for (s = signing->signatures; s; s = s->next) {
-        sum += ngx_murmur_hash2(s->name.data, s->name.len);
+        p = ngx_queues_push_mark(p, s->name.data, s->name.len);
     }
 
-    for (i = 0; signing->signatures && i < signing->nkeys; i++) {
-        sum += ngx_murmur_hash2(signing->keys[i].id,
-                                NGX_QUEUES_BASE_PROOF_ID_SIZE);
+    for (i = 0; n && i < signing->nkeys; i++) {
+        p = ngx_queues_push_mark(p, signing->keys[i].id,
+                                 NGX_QUEUES_BASE_PROOF_ID_SIZE);
     }
 
-    return ngx_sprintf(p, "~%08xD", sum);
+    return p;
 }
 
 
 ngx_uint_t
 ngx_queues_push_others_may_sign(ngx_str_t *workers, ngx_uint_t n)
 {
-    u_char      own[NGX_QUEUES_PUSH_ABILITY_LEN], *last, *checksum;
-    ngx_uint_t  i;
+    u_char      *p, *last;
+    ngx_str_t   *own;
+    ngx_uint_t   i;
 
-    (void) ngx_queues_push_signing_print(own);
+    own = &ngx_queues_push_engine.worker;
 
     for (i = 0; i < n; i++) {
+        if (!ngx_queues_push_abilities_differ(&workers[i], 1)) {
+            continue;
+        }
+
         last = workers[i].data + workers[i].len;
-        checksum = ngx_strlchr(workers[i].data, last, '~');
+        p = ngx_strlchr(workers[i].data, last, '~');
 
-        /* an older version does not say what it has */
+        /* an older version, or a list that is too long */
 
-        if (checksum == NULL || (size_t) (last - checksum) < sizeof(own)) {
+        if (p == NULL || ngx_strlchr(p, last, '*')) {
             return 1;
         }
 
-        if (ngx_memcmp(checksum, own, sizeof(own)) != 0
-            && ngx_memcmp(checksum, NGX_QUEUES_PUSH_NO_SIGNATURES, sizeof(own))
-               != 0)
+        for (p++;
+             (size_t) (last - p) >= NGX_QUEUES_PUSH_MARK_LEN && *p == '.';
+             p += NGX_QUEUES_PUSH_MARK_LEN)
         {
-            return 1;
+            if (!memmem(own->data, own->len, p, NGX_QUEUES_PUSH_MARK_LEN)) {
+                return 1;
+            }
         }
     }
 
@@ -280,8 +303,11 @@ ngx_queues_push_postponement(void)
 
 
 ngx_int_t
-ngx_queues_push_postpone(ngx_queues_push_delivery_t *d, ngx_str_t *reason)
+ngx_queues_push_postpone(ngx_queues_push_delivery_t *d, ngx_str_t *lack,
+    ngx_str_t *reason)
 {
+    u_char  mark[NGX_QUEUES_PUSH_MARK_LEN];
+
     ngx_queues_store_receipt_t  receipt = {
         .place = d->place,
         .spot = d->messages[0].spot,
@@ -292,6 +318,7 @@ ngx_queues_push_postpone(ngx_queues_push_delivery_t *d, ngx_str_t *reason)
     ngx_queues_store_handover_t  offer = {
         .id = { NGX_QUEUES_PUSH_ID_LEN, d->id },
         .worker = ngx_queues_push_engine.worker,
+        .mark = { sizeof(mark), mark },
         .reason = *reason
     };
 
@@ -316,6 +343,8 @@ ngx_queues_push_postpone(ngx_queues_push_delivery_t *d, ngx_str_t *reason)
                       (size_t) NGX_QUEUES_BASE_UUID_LEN, d->messages[0].id,
                       &d->config->queue, reason);
     }
+
+    (void) ngx_queues_push_mark(mark, lack->data, lack->len);
 
     /* if this fails, it is repeated when the message returns */
 

@@ -13,7 +13,7 @@
 #pragma GCC visibility push(hidden)
 
 
-/* Writes a checksum of what this worker can sign, as a part of its name. */
+/* Writes the marks of this worker's signatures and keys, for its name. */
 u_char *ngx_queues_push_signing_print(u_char *p);
 
 /* 1 if any of these workers may have a signature or key that this one lacks. */
@@ -21,10 +21,10 @@ ngx_uint_t ngx_queues_push_others_may_sign(ngx_str_t *workers, ngx_uint_t n);
 
 /*
  * Leaves a delivery's first message to other nodes, without using a receive,
- * and sets d->postponed.
+ * and sets d->postponed.  lack is a signature's name or a key's id.
  */
 ngx_int_t ngx_queues_push_postpone(ngx_queues_push_delivery_t *d,
-    ngx_str_t *reason);
+    ngx_str_t *lack, ngx_str_t *reason);
 
 /* Writes the end of this worker's name. */
 u_char *ngx_queues_push_ability_print(u_char *p);

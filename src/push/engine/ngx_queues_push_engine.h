@@ -43,6 +43,7 @@
 
 /* "+" and a checksum of the node's abilities end a worker's name */
 #define NGX_QUEUES_PUSH_ABILITY_LEN  9
+#define NGX_QUEUES_PUSH_SIGNING_LEN  512      /* at most */
 
 #define NGX_QUEUES_PUSH_ADOPT_MAX    8         /* subscriptions per sync */
 

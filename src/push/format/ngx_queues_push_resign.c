@@ -274,13 +274,18 @@ ngx_queues_push_resign_proven(ngx_queues_push_delivery_t *d,
 }
 
 
-/* What no other node can have must not hold the message back. */
+/*
+ * What no other node can have must not hold the message back.
+ * name is the missing signature's, or NULL if the proof's key is missing.
+ */
 
 static ngx_int_t
-ngx_queues_push_resign_lacking(ngx_queues_push_delivery_t *d, ngx_str_t *name)
+ngx_queues_push_resign_lacking(ngx_queues_push_delivery_t *d,
+    ngx_queues_base_proof_t *proof, ngx_str_t *name)
 {
     u_char     text[NGX_QUEUES_STORE_LAST_ERROR];
     ngx_str_t  reason = { 0, text };
+    ngx_str_t  key_id = { NGX_QUEUES_BASE_PROOF_ID_SIZE, proof->bytes };
 
     if (!ngx_queues_push_engine.others_sign) {
         *ngx_snprintf(text, sizeof(text) - 1,
@@ -299,7 +304,7 @@ ngx_queues_push_resign_lacking(ngx_queues_push_delivery_t *d, ngx_str_t *name)
                             "and reload.", name)
                  - text;
 
-    return ngx_queues_push_postpone(d, &reason);
+    return ngx_queues_push_postpone(d, name ? name : &key_id, &reason);
 }
 
 
@@ -344,7 +349,7 @@ ngx_queues_push_resign(ngx_queues_push_delivery_t *d,
     }
 
     if (key == last) {
-        return ngx_queues_push_resign_lacking(d, NULL);
+        return ngx_queues_push_resign_lacking(d, &proof, NULL);
     }
 
     signature = ngx_queues_conf_signature(signing, &proof.name);
@@ -373,7 +378,7 @@ ngx_queues_push_resign(ngx_queues_push_delivery_t *d,
     }
 
     if (signature == NULL) {
-        return ngx_queues_push_resign_lacking(d, &proof.name);
+        return ngx_queues_push_resign_lacking(d, &proof, &proof.name);
     }
 
     return ngx_queues_push_resign_proven(d, signature, &proof.binding);

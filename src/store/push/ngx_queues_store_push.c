@@ -229,5 +229,6 @@ const ngx_queues_function_t  ngx_queues_store_push_offer_function = {
     .args = ngx_queues_columns(
         ngx_queues_column(ngx_queues_store_handover_t, id, TEXT),
         ngx_queues_column(ngx_queues_store_handover_t, worker, TEXT),
+        ngx_queues_column(ngx_queues_store_handover_t, mark, TEXT),
         ngx_queues_column(ngx_queues_store_handover_t, reason, TEXT))
 };

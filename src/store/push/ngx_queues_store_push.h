@@ -190,6 +190,7 @@ typedef struct {
 typedef struct {
     ngx_str_t                  id;
     ngx_str_t                  worker;
+    ngx_str_t                  mark;         /* of what the worker lacks */
     ngx_str_t                  reason;       /* shown in the status */
 } ngx_queues_store_handover_t;
 
