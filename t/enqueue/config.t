@@ -52,6 +52,10 @@ for my $api ('queues_enqueue o/p/q;', 'queues_api;') {
            qr/overrides/, "$api in a nested location");
 }
 
+like((check('queues_queue o/p/q max_receives=3 dead_letter=dead;',
+            'queues_enqueue o/p/q copy=dead;'))[1],
+     qr/would mix the copies with the queue's dead letters/, 'an archive of dead letters');
+
 while (my $case = <DATA>) {
     my ($directive, $error) = $case =~ /(.*;)\s+(.*)/;
 

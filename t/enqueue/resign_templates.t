@@ -37,6 +37,7 @@ my %changes = (
     loses_text => [qq($hmac "text=a{body}"), $hmac],
     literal => [qq($hmac "text=a{body}"), qq($hmac "text=b{body}")],
     origin => [map { qq($hmac "text={url}{body}" url=https://$_) } qw/a b/],
+    header => [qq($hmac "text=a{body}"), 'hmac header=X-Token "text=a{body}"'],
     token => [qq($hmac "text=a{body}"), 'token header=X-Token'],
 );
 
@@ -188,6 +189,9 @@ subtest 'recipes' => sub {
     is_deeply([map { $_->{body} } @{ $client->get(project
                    . '/queues/once/messages')->{json}{messages} }],
               [1, 2], "two GitHub apps' events are kept, and a retry is dropped");
+    unlike(arrive('/once', $_, 'X-Hub-Signature-256' => 'sha256='
+                               . hmac_sha256_hex($_, 'new'))->{body},
+           qr/duplicate|error/, 'without the headers, nothing is dropped') for 3, 4;
 };
 
 subtest 'a changed template signs no waiting message' => sub {
@@ -197,7 +201,8 @@ subtest 'a changed template signs no waiting message' => sub {
                    keys %changes;
 
     set_state('pause');
-    arrive("/$_", $_, 'X-Mac' => $sent{$_}) for keys %sent;
+    arrive("/$_", $_, 'X-Mac' => $sent{$_},
+           $_ eq 'header' ? ('X-Token' => $sent{$_}) : ()) for keys %sent;
 
     $server->configure(http => http(1));
     $server->reload(drained => 30);

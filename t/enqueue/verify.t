@@ -308,7 +308,7 @@ would store the token of "queues_signature token"
  'GET /v1/organizations/o/projects/p/queues/empty/messages']
 --- more_headers eval
 my $form = 'Content-Type: application/x-www-form-urlencoded';
-[($form) x 4, 'Content-Type: application/json', $form,
+[$form, "$form; charset=utf-8", ($form) x 2, 'Content-Type: application/json', $form,
  "$form\n" . ::slack($::command), 'X: 1']
 --- error_code eval
 [200, 200, 401, 401, 401, 401, 202, 200]

@@ -6,22 +6,22 @@
 
 #include "fuzz.h"
 #include "message/ngx_queues_base_trace.h"
-#include "text/ngx_queues_base_mask.h"
+#include "text/ngx_queues_base_redact.h"
 #include "text/ngx_queues_base_text.h"
 
 
 static void
 fuzz_masks(ngx_str_t *original, ngx_str_t *secret, ngx_uint_t is_cut)
 {
-    u_char                  buf[NGX_QUEUES_BASE_MASK_TEXT_MAX];
+    u_char                  buf[NGX_QUEUES_BASE_REDACT_TEXT_MAX];
     size_t                  i;
     ngx_str_t               text = { original->len, buf };
-    ngx_queues_base_mask_t  mask;
+    ngx_queues_base_redact_t  mask;
 
     ngx_memcpy(buf, original->data, text.len);
 
-    ngx_queues_base_mask_init(&mask, &text, is_cut);
-    ngx_queues_base_mask(&mask, secret);
+    ngx_queues_base_redact_init(&mask, &text, is_cut);
+    ngx_queues_base_redact(&mask, secret);
 
     for (i = 0; i < text.len; i++) {
         fuzz_assert(buf[i] == '*' || buf[i] == original->data[i]);
@@ -49,7 +49,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
 
     if (ngx_queues_base_word(&text, LF, &secret) == NGX_OK && text.len
-        && text.len <= NGX_QUEUES_BASE_MASK_TEXT_MAX)
+        && text.len <= NGX_QUEUES_BASE_REDACT_TEXT_MAX)
     {
         fuzz_masks(&text, &secret, 0);
         fuzz_masks(&text, &secret, 1);

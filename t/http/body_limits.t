@@ -34,7 +34,7 @@ my @calls = (
     ['update', PATCH => $q->path, '{"delaySeconds":0}', 65536, 200],
     ['ack', POST => '/v1/receipts/ack', '{"receiptHandles":["x"]}', 65536, 200],
     ['visibility', POST => '/v1/receipts/visibility', '{"entries":[{'
-     . '"receiptHandle":"x","visibilityTimeoutSeconds":1}]}', 65536, 200],
+     . '"receiptHandle":"x","visibilityTimeoutSeconds":1}]}', 1048576, 200],
     ['send', POST => $q->path('/messages'), '{"body":"x"}', 2097152, 201],
 );
 

@@ -63,7 +63,8 @@ for my $listed (@listed) {
     my $got = $server->client->get("$queues/$listed->{name}")->{json};
 
     delete $_->{counts}{oldestMessageAgeSeconds} for $listed, $got;
-    is_deeply($listed, { %$got, subscription => undef }, "$got->{name} is as in Get");
+    is_deeply({ %$listed, schedules => [] }, { %$got, subscription => undef },
+              "$got->{name} is as in Get");
 }
 
 $server->redis->advance(60);

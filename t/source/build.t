@@ -188,6 +188,11 @@ for my $file (glob 'src/*/*.c src/*/*/*.c') {
 ok($seen{'src/store/core'}{ngx_queues_coalescers}, 'variables are recognized');
 is("@merged", '', 'static variables have unique names within a folder');
 
+my %files;
+
+is(join(' ', grep { $files{ basename($_) }++ } glob 'src/base/*/*.[ch]'), '',
+   'files have unique names, as their objects and include guards need');
+
 # curl says that what follows -d is a form, unless it is told
 
 my @forms;

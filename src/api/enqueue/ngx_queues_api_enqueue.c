@@ -33,6 +33,8 @@ static void ngx_queues_api_enqueue_sent(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result);
 static void ngx_queues_api_enqueue_failed(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result);
+static void ngx_queues_api_enqueue_report(ngx_queues_api_t *api,
+    const char *problem);
 static ngx_int_t ngx_queues_api_enqueue_wait(ngx_queues_api_t *api);
 static void ngx_queues_api_enqueue_resume(ngx_event_t *ev);
 static void ngx_queues_api_enqueue_lost(ngx_queues_api_t *api,
@@ -477,6 +479,15 @@ ngx_queues_api_enqueue_failed(ngx_queues_api_t *api,
         problem = (result->full || result->reserve)
                   ? "Redis is full" : "Redis did not confirm it";
     }
+
+    ngx_queues_api_enqueue_report(api, problem);
+}
+
+
+static void
+ngx_queues_api_enqueue_report(ngx_queues_api_t *api, const char *problem)
+{
+    ngx_queues_api_enqueuing_t *ctx = api->data;
 
     if (api->op->request == NULL) {
         if (ctx->detached) {

@@ -27,6 +27,13 @@ ngx_queues_api_enqueue_copy_link(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf,
                       &enqueue->copy);
     }
 
+    if (enqueue->declared && archive == enqueue->declared->dead_letter) {
+        return ngx_queues_conf_error(cf,
+                      "invalid \"queues_enqueue %V\": \"copy=%V\" would mix "
+                      "the copies with the queue's dead letters; declare "
+                      "another queue", &enqueue->address.path, &enqueue->copy);
+    }
+
     /* it takes whatever the queue takes */
 
     if (archive->settings.max_bytes < 0) {

@@ -453,7 +453,8 @@ ngx_queues_api_signature_arguments(ngx_conf_t *cf,
 
     args = cf->args->elts;
     n = cf->args->nelts;
-    p = ngx_sprintf(allowed, "\"%V\" allows, once each:", &args[2]);
+    p = ngx_sprintf(allowed, "with a value, \"%V\" allows, once each:",
+                    &args[2]);
 
     for (parameter = ngx_queues_api_signature_parameters;
          parameter->name;

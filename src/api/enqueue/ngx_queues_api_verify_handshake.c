@@ -10,12 +10,16 @@ ngx_queues_api_verify_may_be_unsigned(ngx_queues_api_t *api,
 {
     ngx_http_request_t *r = api->op->request;
 
+    static u_char  form[] = "application/x-www-form-urlencoded";
+
     return (conf->signature->signer.scheme.flags & NGX_QUEUES_BASE_SCHEME_SLACK)
            && r->method == NGX_HTTP_POST
            && r->headers_in.content_length_n <= (off_t) api->route->max
            && r->headers_in.content_type
-           && ngx_queues_text_is(&r->headers_in.content_type->value,
-                                 "application/x-www-form-urlencoded");
+           && r->headers_in.content_type->value.len >= sizeof(form) - 1
+           && ngx_strncasecmp(r->headers_in.content_type->value.data, form,
+                              sizeof(form) - 1)
+              == 0;
 }
 
 

@@ -435,8 +435,12 @@ ngx_queues_base_scheme_bind(ngx_queues_base_signed_t *request, u_char *binding)
 {
     ngx_str_t                 parts[NGX_QUEUES_BASE_SCHEME_PARTS];
     ngx_uint_t                n;
-    ngx_queues_base_mac_t     mac;
+    ngx_queues_base_mac_t     mac, bound;
     ngx_queues_base_signed_t  fixed;
+
+    static const ngx_str_t  kinds[] = {
+        ngx_string("hmac"), ngx_string("public_key")
+    };
 
     /* the proof covers the body, and the timestamp is replaced */
 
@@ -453,7 +457,21 @@ ngx_queues_base_scheme_bind(ngx_queues_base_signed_t *request, u_char *binding)
         return NGX_ERROR;
     }
 
-    (void) ngx_queues_base_hex_print(binding, mac.data,
+    /* another header was never verified, and a public key signs nothing */
+
+    parts[0] = (ngx_str_t) { mac.len, mac.data };
+    parts[1] = request->scheme->headers[NGX_QUEUES_BASE_SIGNATURE_HEADER];
+
+    if (ngx_queues_base_mac(NGX_QUEUES_BASE_SHA256,
+                            &kinds[!!(request->scheme->flags
+                                      & NGX_QUEUES_BASE_SCHEME_PUBLIC)],
+                            parts, 2, &bound)
+        != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    (void) ngx_queues_base_hex_print(binding, bound.data,
                                      NGX_QUEUES_BASE_SCHEME_BINDING_LEN / 2);
 
     return NGX_OK;

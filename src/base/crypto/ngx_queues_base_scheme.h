@@ -142,9 +142,10 @@ ngx_int_t ngx_queues_base_scheme_sign(ngx_queues_base_signer_t *signer,
     ngx_queues_base_signed_t *request, uint64_t now, u_char *buf);
 
 /*
- * A binding is a hash of the template, method and URL that a request was
- * verified with.  Stored under the proof, it keeps a changed configuration from
- * signing anything else.  Writes NGX_QUEUES_BASE_SCHEME_BINDING_LEN characters.
+ * A binding is a hash of the kind of key, header, template, method and URL that
+ * a request was verified with.  Stored under the proof, it keeps a changed
+ * configuration from signing anything else.
+ * Writes NGX_QUEUES_BASE_SCHEME_BINDING_LEN characters.
  * NGX_ERROR if OpenSSL fails.
  */
 ngx_int_t ngx_queues_base_scheme_bind(ngx_queues_base_signed_t *request,

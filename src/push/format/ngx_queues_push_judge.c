@@ -1,6 +1,6 @@
 
 #include "ngx_queues_push_format.h"
-#include "../../base/text/ngx_queues_base_mask.h"
+#include "../../base/text/ngx_queues_base_redact.h"
 #include "../../base/text/ngx_queues_base_utf8.h"
 #include "../../base/url/ngx_queues_base_retry.h"
 
@@ -201,7 +201,7 @@ ngx_queues_push_judge_text(ngx_queues_push_delivery_t *d,
     ngx_queues_push_answer_t *answer)
 {
     u_char                        *p;
-    u_char                         buf[NGX_QUEUES_BASE_MASK_TEXT_MAX];
+    u_char                         buf[NGX_QUEUES_BASE_REDACT_TEXT_MAX];
     ngx_str_t                      reason, ids, excerpt, none = ngx_null_string;
     ngx_queues_base_json_value_t   list;
 

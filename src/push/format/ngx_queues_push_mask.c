@@ -7,7 +7,7 @@
 #include "ngx_queues_push_format.h"
 #include "../../base/ngx_queues_base_credential.h"
 #include "../../base/json/ngx_queues_base_json.h"
-#include "../../base/text/ngx_queues_base_mask.h"
+#include "../../base/text/ngx_queues_base_redact.h"
 
 
 /* base64 characters of "user:password" that are decoded */
@@ -18,7 +18,7 @@
 
 
 static void
-ngx_queues_push_mask_query(ngx_queues_base_mask_t *mask, ngx_str_t uri)
+ngx_queues_push_mask_query(ngx_queues_base_redact_t *mask, ngx_str_t uri)
 {
     ngx_str_t  path, parameter, name;
 
@@ -28,14 +28,14 @@ ngx_queues_push_mask_query(ngx_queues_base_mask_t *mask, ngx_str_t uri)
         if (ngx_queues_base_word(&parameter, '=', &name) == NGX_OK
             && ngx_queues_push_mask_applies(&name))
         {
-            ngx_queues_base_mask(mask, &parameter);
+            ngx_queues_base_redact(mask, &parameter);
         }
     }
 }
 
 
 static void
-ngx_queues_push_mask_password(ngx_queues_base_mask_t *mask, ngx_str_t encoded)
+ngx_queues_push_mask_password(ngx_queues_base_redact_t *mask, ngx_str_t encoded)
 {
     u_char     buf[NGX_QUEUES_PUSH_MASK_BASIC];
     ngx_str_t  user, password = { 0, buf };
@@ -47,7 +47,7 @@ ngx_queues_push_mask_password(ngx_queues_base_mask_t *mask, ngx_str_t encoded)
     {
         /* some APIs take their key as the user name */
 
-        ngx_queues_base_mask(mask, password.len ? &password : &user);
+        ngx_queues_base_redact(mask, password.len ? &password : &user);
     }
 }
 
@@ -55,7 +55,7 @@ ngx_queues_push_mask_password(ngx_queues_base_mask_t *mask, ngx_str_t encoded)
 /* An application may quote only one cookie, or what follows a scheme. */
 
 static void
-ngx_queues_push_mask_header(ngx_queues_base_mask_t *mask, ngx_str_t *name,
+ngx_queues_push_mask_header(ngx_queues_base_redact_t *mask, ngx_str_t *name,
     ngx_str_t value)
 {
     ngx_str_t   part, label;
@@ -66,7 +66,7 @@ ngx_queues_push_mask_header(ngx_queues_base_mask_t *mask, ngx_str_t *name,
     }
 
     ngx_queues_base_trim(&value, " \t\r");
-    ngx_queues_base_mask(mask, &value);
+    ngx_queues_base_redact(mask, &value);
 
     is_cookie = ngx_queues_text_is_nocase(name, "cookie");
 
@@ -75,7 +75,7 @@ ngx_queues_push_mask_header(ngx_queues_base_mask_t *mask, ngx_str_t *name,
     while (ngx_queues_base_word(&value, is_cookie ? ';' : ',', &part) == NGX_OK)
     {
         ngx_queues_base_trim(&part, " \t");
-        ngx_queues_base_mask(mask, &part);
+        ngx_queues_base_redact(mask, &part);
 
         if (ngx_queues_base_word(&part, is_cookie ? '=' : ' ', &label)
             != NGX_OK)
@@ -84,7 +84,7 @@ ngx_queues_push_mask_header(ngx_queues_base_mask_t *mask, ngx_str_t *name,
         }
 
         ngx_queues_base_trim(&part, " \t\"");
-        ngx_queues_base_mask(mask, &part);
+        ngx_queues_base_redact(mask, &part);
 
         if (ngx_queues_text_is_nocase(&label, "basic")) {
             ngx_queues_push_mask_password(mask, part);
@@ -94,7 +94,7 @@ ngx_queues_push_mask_header(ngx_queues_base_mask_t *mask, ngx_str_t *name,
 
 
 static void
-ngx_queues_push_mask_lines(ngx_queues_base_mask_t *mask, ngx_str_t lines)
+ngx_queues_push_mask_lines(ngx_queues_base_redact_t *mask, ngx_str_t lines)
 {
     ngx_str_t  line, name;
 
@@ -128,7 +128,7 @@ ngx_queues_push_mask_member(ngx_queues_base_json_value_t *value,
 
 
 static void
-ngx_queues_push_mask_attributes(ngx_queues_base_mask_t *mask,
+ngx_queues_push_mask_attributes(ngx_queues_base_redact_t *mask,
     ngx_queues_base_json_value_t *attributes)
 {
     size_t                        prefix;
@@ -167,7 +167,7 @@ ngx_queues_push_mask_attributes(ngx_queues_base_mask_t *mask,
 /* All messages of a batch share the excerpt. */
 
 static void
-ngx_queues_push_mask_batch(ngx_queues_base_mask_t *mask, ngx_str_t *body)
+ngx_queues_push_mask_batch(ngx_queues_base_redact_t *mask, ngx_str_t *body)
 {
     const char                    *error;
     ngx_queues_base_json_iter_t    it;
@@ -198,9 +198,9 @@ void
 ngx_queues_push_mask(ngx_queues_push_delivery_t *d, ngx_str_t *excerpt,
     ngx_uint_t is_cut)
 {
-    ngx_queues_base_mask_t  mask;
+    ngx_queues_base_redact_t  mask;
 
-    ngx_queues_base_mask_init(&mask, excerpt, is_cut);
+    ngx_queues_base_redact_init(&mask, excerpt, is_cut);
 
     ngx_queues_push_mask_lines(&mask, d->head);
     ngx_queues_push_mask_lines(&mask, d->config->headers);

@@ -1,21 +1,21 @@
 
-#include "ngx_queues_base_mask.h"
+#include "ngx_queues_base_redact.h"
 #include "ngx_queues_base_text.h"
 
 
-#define NGX_QUEUES_BASE_MASK_PREFIX     12
-#define NGX_QUEUES_BASE_MASK_SHORT      6
+#define NGX_QUEUES_BASE_REDACT_PREFIX     12
+#define NGX_QUEUES_BASE_REDACT_SHORT      6
 
-#define NGX_QUEUES_BASE_MASK_ENTITY     sizeof("#x10ffff;")
+#define NGX_QUEUES_BASE_REDACT_ENTITY     sizeof("#x10ffff;")
 
 /* a run of other characters, whose bytes depend on the assumed charset */
-#define NGX_QUEUES_BASE_MASK_NON_ASCII  0x80
+#define NGX_QUEUES_BASE_REDACT_NON_ASCII  0x80
 
 
 /* The few digits of an escape cannot overflow. */
 
 static ngx_int_t
-ngx_queues_base_mask_number(const u_char *p, size_t len, size_t base)
+ngx_queues_base_redact_number(const u_char *p, size_t len, size_t base)
 {
     size_t       i;
     ngx_int_t    n;
@@ -39,7 +39,7 @@ ngx_queues_base_mask_number(const u_char *p, size_t len, size_t base)
 /* These three read what follows "%", "\" or "&".  NGX_ERROR: no escape. */
 
 static ngx_int_t
-ngx_queues_base_mask_hex(u_char **pos, const u_char *last, size_t digits)
+ngx_queues_base_redact_hex(u_char **pos, const u_char *last, size_t digits)
 {
     ngx_int_t  c;
 
@@ -47,7 +47,7 @@ ngx_queues_base_mask_hex(u_char **pos, const u_char *last, size_t digits)
         return NGX_ERROR;
     }
 
-    c = ngx_queues_base_mask_number(*pos, digits, 16);
+    c = ngx_queues_base_redact_number(*pos, digits, 16);
 
     if (c != NGX_ERROR) {
         *pos += digits;
@@ -58,7 +58,7 @@ ngx_queues_base_mask_hex(u_char **pos, const u_char *last, size_t digits)
 
 
 static ngx_int_t
-ngx_queues_base_mask_backslash(u_char **pos, const u_char *last)
+ngx_queues_base_redact_backslash(u_char **pos, const u_char *last)
 {
     u_char     letter;
     ngx_int_t  c;
@@ -77,14 +77,14 @@ ngx_queues_base_mask_backslash(u_char **pos, const u_char *last)
         return letter;
     }
 
-    c = ngx_queues_base_mask_hex(pos, last, letter == 'u' ? 4 : 2);
+    c = ngx_queues_base_redact_hex(pos, last, letter == 'u' ? 4 : 2);
 
     return c == NGX_ERROR ? letter : c;
 }
 
 
 static ngx_int_t
-ngx_queues_base_mask_entity(u_char **pos, const u_char *last)
+ngx_queues_base_redact_entity(u_char **pos, const u_char *last)
 {
     u_char      *end;
     ngx_int_t    c;
@@ -95,7 +95,7 @@ ngx_queues_base_mask_entity(u_char **pos, const u_char *last)
     static const u_char       characters[] = "&'><\"";
 
     end = memchr(*pos, ';', ngx_min((size_t) (last - *pos),
-                                    NGX_QUEUES_BASE_MASK_ENTITY));
+                                    NGX_QUEUES_BASE_REDACT_ENTITY));
     if (end == NULL || end - *pos < 2) {
         return NGX_ERROR;
     }
@@ -107,8 +107,8 @@ ngx_queues_base_mask_entity(u_char **pos, const u_char *last)
 
     if (name.data[0] == '#') {
         c = ngx_tolower(name.data[1]) == 'x'
-            ? ngx_queues_base_mask_number(name.data + 2, name.len - 2, 16)
-            : ngx_queues_base_mask_number(name.data + 1, name.len - 1, 10);
+            ? ngx_queues_base_redact_number(name.data + 2, name.len - 2, 16)
+            : ngx_queues_base_redact_number(name.data + 1, name.len - 1, 10);
     }
 
     for (i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
@@ -128,7 +128,7 @@ ngx_queues_base_mask_entity(u_char **pos, const u_char *last)
 /* An escape's result can begin another escape, as in "%252F". */
 
 static u_char
-ngx_queues_base_mask_character(u_char **pos, const u_char *last)
+ngx_queues_base_redact_character(u_char **pos, const u_char *last)
 {
     ngx_int_t  c, decoded;
 
@@ -140,15 +140,15 @@ ngx_queues_base_mask_character(u_char **pos, const u_char *last)
         switch (c) {
 
         case '%':
-            decoded = ngx_queues_base_mask_hex(pos, last, 2);
+            decoded = ngx_queues_base_redact_hex(pos, last, 2);
             break;
 
         case '\\':
-            decoded = ngx_queues_base_mask_backslash(pos, last);
+            decoded = ngx_queues_base_redact_backslash(pos, last);
             break;
 
         case '&':
-            decoded = ngx_queues_base_mask_entity(pos, last);
+            decoded = ngx_queues_base_redact_entity(pos, last);
             break;
 
         default:
@@ -161,24 +161,24 @@ ngx_queues_base_mask_character(u_char **pos, const u_char *last)
         return ' ';
     }
 
-    return (u_char) ngx_min(c, NGX_QUEUES_BASE_MASK_NON_ASCII);
+    return (u_char) ngx_min(c, NGX_QUEUES_BASE_REDACT_NON_ASCII);
 }
 
 
 /* A run of spaces, or of non-ASCII characters, is one symbol. */
 
 static u_char
-ngx_queues_base_mask_symbol(u_char **pos, const u_char *last)
+ngx_queues_base_redact_symbol(u_char **pos, const u_char *last)
 {
     u_char  *next, symbol;
 
-    symbol = ngx_queues_base_mask_character(pos, last);
+    symbol = ngx_queues_base_redact_character(pos, last);
 
-    if (symbol == ' ' || symbol == NGX_QUEUES_BASE_MASK_NON_ASCII) {
+    if (symbol == ' ' || symbol == NGX_QUEUES_BASE_REDACT_NON_ASCII) {
         next = *pos;
 
         while (next < last
-               && ngx_queues_base_mask_character(&next, last) == symbol)
+               && ngx_queues_base_redact_character(&next, last) == symbol)
         {
             *pos = next;
         }
@@ -191,7 +191,7 @@ ngx_queues_base_mask_symbol(u_char **pos, const u_char *last)
 /* Every offset is read, because a secret may follow a stray "%" or "\". */
 
 void
-ngx_queues_base_mask_init(ngx_queues_base_mask_t *mask, ngx_str_t *text,
+ngx_queues_base_redact_init(ngx_queues_base_redact_t *mask, ngx_str_t *text,
     ngx_uint_t is_cut)
 {
     u_char  *p;
@@ -206,7 +206,7 @@ ngx_queues_base_mask_init(ngx_queues_base_mask_t *mask, ngx_str_t *text,
     for (i = 0; i < text->len; i++) {
         p = text->data + i;
 
-        mask->symbols[i] = ngx_queues_base_mask_symbol(&p,
+        mask->symbols[i] = ngx_queues_base_redact_symbol(&p,
                                                        text->data + text->len);
         mask->ends[i] = (uint16_t) (p - text->data);
 
@@ -220,7 +220,7 @@ ngx_queues_base_mask_init(ngx_queues_base_mask_t *mask, ngx_str_t *text,
 /* Returns the end of the secret that begins at this offset, or 0. */
 
 static size_t
-ngx_queues_base_mask_match(ngx_queues_base_mask_t *mask, size_t start,
+ngx_queues_base_redact_match(ngx_queues_base_redact_t *mask, size_t start,
     ngx_str_t *symbols)
 {
     size_t  n, end;
@@ -235,7 +235,7 @@ ngx_queues_base_mask_match(ngx_queues_base_mask_t *mask, size_t start,
         end = mask->ends[end];
     }
 
-    if (n >= NGX_QUEUES_BASE_MASK_PREFIX
+    if (n >= NGX_QUEUES_BASE_REDACT_PREFIX
         || (mask->is_cut && end == mask->text.len))
     {
         return end;
@@ -245,7 +245,7 @@ ngx_queues_base_mask_match(ngx_queues_base_mask_t *mask, size_t start,
         return 0;
     }
 
-    if (n >= NGX_QUEUES_BASE_MASK_SHORT) {
+    if (n >= NGX_QUEUES_BASE_REDACT_SHORT) {
         return end;
     }
 
@@ -261,10 +261,10 @@ ngx_queues_base_mask_match(ngx_queues_base_mask_t *mask, size_t start,
 
 
 void
-ngx_queues_base_mask(ngx_queues_base_mask_t *mask, ngx_str_t *secret)
+ngx_queues_base_redact(ngx_queues_base_redact_t *mask, ngx_str_t *secret)
 {
     u_char     *p, *last;
-    u_char      buf[NGX_QUEUES_BASE_MASK_TEXT_MAX];
+    u_char      buf[NGX_QUEUES_BASE_REDACT_TEXT_MAX];
     size_t      i, end;
     ngx_str_t   symbols = { 0, buf };
 
@@ -276,7 +276,7 @@ ngx_queues_base_mask(ngx_queues_base_mask_t *mask, ngx_str_t *secret)
     last = p + secret->len;
 
     do {
-        buf[symbols.len++] = ngx_queues_base_mask_symbol(&p, last);
+        buf[symbols.len++] = ngx_queues_base_redact_symbol(&p, last);
     } while (p < last && symbols.len < sizeof(buf));
 
     /* "token=+" would hide every space */
@@ -287,7 +287,7 @@ ngx_queues_base_mask(ngx_queues_base_mask_t *mask, ngx_str_t *secret)
 
     for (i = 0; i < mask->text.len; i++) {
         end = (mask->symbols[i] == buf[0])
-              ? ngx_queues_base_mask_match(mask, i, &symbols) : 0;
+              ? ngx_queues_base_redact_match(mask, i, &symbols) : 0;
 
         if (end) {
             ngx_memset(mask->text.data + i, '*', end - i);
