@@ -113,23 +113,32 @@ fits_ok(json_with('docs/api/queues.md', qr/"due"/),
         ok_json($jobs->post('/messages/run-now', { messageIds => \@job_ids })),
         'run-now');
 
-my @lines = split /\n/, block('docs/api/queues.md', qr/^EZGH-Delivery-Id/m);
+my $raw = $p->subscribe(path => '/hooks', format => 'raw');
 
-is(shift @lines, "POST $request->{path} HTTP/1.1", 'its request line');
+$raw->send($message->{body});
 
 my %forms = (
     'EZGH-Signature' => qr/t=\d{10},v1=[0-9a-f]{64}/,
+    'EZGH-Sent-At' => qr/\d{4}-\d\d-\d\dT[\d:]{8}Z/,
     'webhook-signature' => qr{v1,[\w/+]{43}=},
     'webhook-timestamp' => qr/\d{10}/,
     'Host' => qr/hooks\.example\.com:\d+/,
 );
 
-for (@lines) {
-    my ($name, $value) = /^([\w-]+): (.*)/ or die;
-    my $form = $forms{$name} // ($value =~ /^\w{8}-\w{4}-/
-        ? qr/\w{8}-(?:\w{4}-){3}\w{12}/ : quotemeta $value);
+for my $sent ($request, $raw->wait(1)) {
+    my ($head, $body) = split /\n\n/,
+        block('docs/api/queues.md', qr/^POST \Q$sent->{path}\E HTTP/m);
+    my (undef, @lines) = split /\n/, $head;
 
-    like($request->{headers}{lc $name} // 'none', qr/^$form$/, "its $name");
+    for (@lines) {
+        my ($name, $value) = /^([\w-]+): (.*)/ or die;
+        my $form = $forms{$name} // ($value =~ /^\w{8}-\w{4}-/
+            ? qr/\w{8}-(?:\w{4}-){3}\w{12}/ : quotemeta $value);
+
+        like($sent->{headers}{lc $name} // 'none', qr/^$form$/, "its $name");
+    }
+
+    is("$sent->{body}\n", $body, 'its body') if $body;
 }
 
 # queen.md
