@@ -40,7 +40,7 @@ my %faults = (
         [ 'backlog 5 in 10', 60, machine => ' && p->misled == 0', '' ],
     'retries that time out keep the concurrency low' =>
         [ 'stream timeout_2 random 10', 60,
-          machine => '(acknowledged || timed_out)', '(acknowledged || 0 * timed_out)' ],
+          machine => '(acknowledged || timed_out)', '((void) timed_out, acknowledged)' ],
     'the probe interval does not grow' =>
         [ 'outage 500 0', 99,
           machine => 'ngx_min(p->backoff, NGX_QUEUES_PUSH_PROBE_MAX)', '1000' ],
