@@ -65,7 +65,7 @@ my $report = `env -i PATH=$bin $top/src/tools/install build run 2>&1`;
 
 isnt($?, 0, 'missing dependencies stop the build');
 like($report, qr/^  .*\Q$_\E/m, "$_ is listed")
-    for qw/hiredis OpenSSL zlib PCRE2 NGINX_DEV redis-server/;
+    for qw/hiredis OpenSSL zlib libzstd PCRE2 NGINX_DEV redis-server/;
 unlike($report, qr/curl/, 'an installed program is not listed');
 
 # With apt-get, but without root or sudo, the script names the packages.
