@@ -150,18 +150,23 @@ $(BUILD)/inputs: install-build FORCE
 	   find ngx_queues_module.c src redis -name '*.[ch]' -o -name '*.lua' \
 	       -o -path 'src/dashboard/*.*' | LC_ALL=C sort; \
 	   dpkg-query -W nginx-dev libhiredis-dev libssl-dev \
-	       libprotobuf-c-dev protobuf-c-compiler 2>/dev/null; \
+	       libprotobuf-c-dev protobuf-c-compiler libzstd-dev 2>/dev/null; \
 	   cksum $(NGINX_DEV)/src/core/nginx.h; \
 	   echo '$(CC) $(CC_OPT) $(LD_OPT)'; \
 	   echo '$(SANITIZE_CC_OPT) $(SANITIZE_LD_OPT)'; } > $$new; \
 	 if cmp -s $$new $@; then rm $$new; else mv $$new $@; fi
+
+# an nginx without threads cannot load a module that uses them
+
+THREADS = $(if $(shell $(NGINX_BINARY) -V 2>&1 | grep 'configure arguments' \
+                       | grep -v -e --with-threads),,--with-threads)
 
 $(BUILD)/objs/Makefile: $(BUILD)/inputs
 	@echo 'Configuring the module'
 	@rm -rf $(BUILD)/objs
 	cd $(NGINX_DEV) \
 	    && NGX_CONF_FLAGS=(--with-compat --with-http_ssl_module \
-	                       --with-http_v2_module) \
+	                       --with-http_v2_module $(THREADS)) \
 	    && { [ ! -e conf_flags ] || . ./conf_flags; } \
 	    && bash ./configure "$${NGX_CONF_FLAGS[@]}" \
 	    --with-cc='$(CC)' --with-cc-opt='$(CC_OPT)' \
@@ -169,7 +174,7 @@ $(BUILD)/objs/Makefile: $(BUILD)/inputs
 	    --add-dynamic-module=$(CURDIR) --builddir=$(BUILD)/objs \
 	    > $(BUILD)/configure.log 2>&1 \
 	    || { tail -n 20 $(BUILD)/configure.log; rm -f $@; exit 1; }
-	@grep 'gRPC is disabled' $(BUILD)/configure.log || :
+	@grep 'ngx_queues: .* is disabled' $(BUILD)/configure.log || :
 
 # never written over: an nginx that runs has it in its memory
 
@@ -412,7 +417,7 @@ $(FUZZ_OBJECTS): $(BUILD)/fuzz/objs/%.o: %.c \
 $(BUILD)/fuzz/%: t/fuzz/%.c $(wildcard t/fuzz/*.h src/*/*.[ch] src/*/*/*.[ch]) \
                  $(FUZZ_OBJECTS) | install-fuzz
 	$(FUZZ_CC) $(FUZZ_CC_OPT) $(FUZZ_INCS) $< $(FUZZ_OBJECTS) \
-	    -lcrypto -lhiredis -lprotobuf-c -lz -o $@
+	    -lcrypto -lhiredis -lprotobuf-c -lz -lzstd -o $@
 
 
 soak: install-test $(MODULE)

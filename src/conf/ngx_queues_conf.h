@@ -12,6 +12,7 @@
 #include <ngx_core.h>
 #include <ngx_http.h>
 
+#include "ngx_queues_conf_backlog.h"
 #include "ngx_queues_conf_redis.h"
 #include "ngx_queues_conf_push.h"
 #include "ngx_queues_conf_url.h"
@@ -87,6 +88,9 @@ typedef struct {
     void                           *declared;      /* lists of queues_queue */
     void                           *enqueues;      /* and queues_enqueue */
     ngx_array_t                     schedules;     /* of src/api */
+
+    ngx_array_t                     backlogs;      /* of queues_backlog */
+    ngx_queues_conf_backlog_path_t *backlog_path;  /* or NULL */
 
     ngx_str_t                       zone_name;
     size_t                          zone_size;
@@ -244,6 +248,9 @@ char *ngx_queues_conf_merge_loc(ngx_conf_t *cf, void *parent, void *child);
 
 void ngx_queues_conf_create_limits(ngx_queues_conf_main_t *qmcf);
 char *ngx_queues_conf_init_limits(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf);
+
+char *ngx_queues_conf_init_backlog(ngx_conf_t *cf,
+    ngx_queues_conf_main_t *qmcf);
 
 /* Setters of directives that are more than one stock slot. */
 char *ngx_queues_conf_set_redis(ngx_conf_t *cf, ngx_command_t *cmd,

@@ -97,6 +97,20 @@ const ngx_command_t  ngx_queues_conf_limits_commands[] = {
       0,
       NULL },
 
+    { ngx_string("queues_backlog"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_2MORE,
+      ngx_queues_conf_set_backlog,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      0,
+      NULL },
+
+    { ngx_string("queues_backlog_path"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_1MORE,
+      ngx_queues_conf_set_backlog_path,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      0,
+      NULL },
+
     { ngx_string("queues_auth"),
       NGX_HTTP_MAIN_CONF|NGX_HTTP_SRV_CONF|NGX_HTTP_LOC_CONF|NGX_CONF_FLAG,
       ngx_conf_set_flag_slot,
@@ -186,7 +200,7 @@ ngx_queues_conf_init_limits(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
                                     qmcf->pubsub_max_ordered_snapshot,
                                     NGX_QUEUES_CONF_SNAPSHOT))
     {
-        return NGX_CONF_OK;
+        return ngx_queues_conf_init_backlog(cf, qmcf);
     }
 
     return NGX_CONF_ERROR;

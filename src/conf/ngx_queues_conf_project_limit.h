@@ -5,24 +5,19 @@
 #define _NGX_QUEUES_CONF_PROJECT_LIMIT_H_INCLUDED_
 
 
-#include <ngx_config.h>
-#include <ngx_core.h>
+#include "ngx_queues_conf_pattern.h"
 
-
-/* "ngxq:{org/project}" */
-#define NGX_QUEUES_CONF_ROOT_MAX  (sizeof("ngxq:{/}") - 1 + 2 * 64)
 
 #define NGX_QUEUES_CONF_LIMIT_SUFFIX_MAX                                      \
     (sizeof(":limit::") + NGX_OFF_T_LEN + NGX_INT_T_LEN)
 
 
 typedef struct {
-    ngx_str_t   pattern;
-    ngx_uint_t  rank;           /* the highest matching rank applies */
-    off_t       memory;         /* bytes; 0: no limit */
-    ngx_int_t   queues;         /* 0: no limit */
-    ngx_str_t   suffix;         /* of the key that declares the limit: see
-                                   redis/lib/quota.lua */
+    ngx_queues_conf_pattern_t  pattern;
+    off_t                      memory;   /* bytes; 0: no limit */
+    ngx_int_t                  queues;   /* 0: no limit */
+    ngx_str_t                  suffix;   /* of the key that declares the limit:
+                                            see redis/lib/quota.lua */
 } ngx_queues_conf_project_limit_t;
 
 

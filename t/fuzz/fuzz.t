@@ -59,7 +59,8 @@ my $program = temp_path('fuzz');
 ok(@base
    && compile('-DFUZZ_TARGETS=' . join(' ', map { "FUZZ_TARGET($_)" } @all),
               "$dir/main.c", (map { temp_path("fuzz_$_.o") } @all), @base,
-              '-lcrypto', '-lhiredis', '-lprotobuf-c', '-lz', '-o', $program),
+              '-lcrypto', '-lhiredis', '-lprotobuf-c', '-lz', '-lzstd',
+              '-o', $program),
    'src/base and main.c compile');
 
 for my $name (@targets) {

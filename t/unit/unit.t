@@ -31,7 +31,7 @@ sub run_unit {
 
     my $program = temp_path(basename($source, '.c'));
 
-    if (!compile($source, @objects, '-lcrypto', '-o', $program)) {
+    if (!compile($source, @objects, '-lcrypto', '-lzstd', '-o', $program)) {
         fail('compiles');
         return;
     }

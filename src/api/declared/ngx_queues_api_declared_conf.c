@@ -387,7 +387,8 @@ ngx_queues_api_declared_check_limit(ngx_conf_t *cf,
                       "the project of \"queues_queue %V\" declares more queues "
                       "than \"queues_project_limit %V queues=%i\" allows; "
                       "raise the limit",
-                      &declared->address.path, &limit->pattern, limit->queues);
+                      &declared->address.path, &limit->pattern.text,
+                      limit->queues);
     }
 }
 

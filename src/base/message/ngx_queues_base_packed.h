@@ -16,6 +16,9 @@
 #define NGX_QUEUES_BASE_RECORD         0x01
 #define NGX_QUEUES_BASE_REFERENCE      0x02
 
+/* unpacked bytes; above any message, even if every character is escaped */
+#define NGX_QUEUES_BASE_PACKED_MAX     (16 * 1024 * 1024)
+
 /* lengths of a reference's parts, which are lowercase hex digits */
 #define NGX_QUEUES_BASE_DIRECTORY_LEN  8
 #define NGX_QUEUES_BASE_FOLDER_MAX     16
@@ -28,7 +31,8 @@
      + NGX_SIZE_T_LEN)
 
 #define ngx_queues_base_is_packed(body)                                       \
-    ((body)->len && (body)->data[0] <= NGX_QUEUES_BASE_REFERENCE)
+    ((body)->len && ((body)->data[0] == NGX_QUEUES_BASE_RECORD                \
+                     || (body)->data[0] == NGX_QUEUES_BASE_REFERENCE))
 
 
 typedef struct {
