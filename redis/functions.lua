@@ -489,7 +489,10 @@ return {
 
     { name = 'maintain', module = 'maintenance.maintain', flags = ALLOW_OOM,
       args = 'holder steps:uint ...',
-      reply = 'leased:flag next:int active:int' },
+      reply = 'leased:flag next:int active:int directory?' },
+    { name = 'folders_remove', module = 'maintenance.cleanup', flags = ALLOW_OOM,
+      args = 'directory keep:uint>=0 removed{ folder }0-100',
+      reply = 'folders{ folder }' },
     { name = 'project_note', module = 'maintenance.maintain', flags = ALLOW_OOM,
       global = true, args = 'projects{ root delay }1-200' },
     { name = 'project_due', module = 'maintenance.maintain', flags = NO_WRITES,

@@ -7,6 +7,7 @@ local Context, Lib = require('lib.context'), require('lib.lib')
 local Dead, Hooks = require('queue.dead'), require('queue.hooks')
 local Reason, Repair = require('queue.reason'), require('queue.repair')
 local History = require('queue.sqs_history')
+local Folders, Packed = require('queue.folders'), require('queue.packed')
 local call, match, sub = redis.call, string.match, string.sub
 local concat, table_insert = table.concat, table.insert
 local table_remove, min = table.remove, math.min
@@ -41,7 +42,7 @@ local function bury(c, to, g, entries)
     end
 
     if list[1] then
-        FifoSend.append(to, list)
+        FifoDue.append_moved(to, list)
     end
 
     for index = 1, n do
@@ -68,6 +69,18 @@ function FifoDue.moved(p, g, value, reason)
     return { group = g.name, body = sub(value, at, at + length - 1),
              attributes = Reason.with_reason(sub(value, at + length), reason),
              origin = Dead.origin(p, id, origin ~= '' and origin or nil) }
+end
+
+
+-- Stores messages from FifoDue.moved() in their new queue.
+function FifoDue.append_moved(queue, messages)
+    local words = FifoSend.append(queue, messages)
+
+    for index = 1, #messages do
+        if Packed.is_packed(messages[index].body) then
+            Folders.enter(queue, messages[index].body, words[index])
+        end
+    end
 end
 
 

@@ -31,14 +31,20 @@ function Report.fail(code, text)
 end
 
 
+local function is_packed(version, kind)
+    return version == Lib.PACKED_SCHEMA and kind == 'queue'
+end
+
+
 -- Aborts the call if a record has a format that this build cannot read.  A
 -- missing version passes: the caller handles lost records.
 function Report.check_version(version, kind, name)
-    if version and version ~= Lib.SCHEMA then
+    if version and version ~= Lib.SCHEMA and not is_packed(version, kind) then
         Report.fail('VERSION', format(
             'The %s "%s" has format version %s, but this build reads version '
-            .. '%s. Upgrade ngx_queues on this node.',
-            kind, name or '', version, Lib.SCHEMA))
+            .. '%s. Upgrade ngx_queues on this node.', kind, name or '', version,
+            kind == 'queue' and Lib.SCHEMA .. ' or ' .. Lib.PACKED_SCHEMA
+            or Lib.SCHEMA))
     end
 end
 
@@ -48,7 +54,7 @@ end
 function Report.check_record(key, kind)
     local version = call('HGET', key, 'v')
 
-    if version and version ~= Lib.SCHEMA then
+    if version and version ~= Lib.SCHEMA and not is_packed(version, kind) then
         Report.check_version(version, kind, call('HGET', key, 'name'))
     end
 

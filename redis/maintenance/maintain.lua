@@ -15,6 +15,7 @@ local Dead, Keys = require('queue.dead'), require('queue.keys')
 local Records, Move = require('queue.records'), require('sqs.move')
 local Quota, Usage = require('lib.quota'), require('maintenance.usage')
 local Deduplication = require('queue.deduplication')
+local Cleanup = require('maintenance.cleanup')
 local call, match, sub, floor = redis.call, string.match, string.sub, math.floor
 local max, min = math.max, math.min
 
@@ -158,10 +159,11 @@ end
 
 
 -- When the project next needs maintenance (ms), or nothing.  The check of push
--- subscriptions and the measurement of memory are not on the agenda, from which
--- older nodes would remove them.
-local function next_due(root, check_at, is_measuring)
-    local due = Lib.earlier(check_at, Lib.first_score(Project.agenda(root)))
+-- subscriptions, the cleanup and the measurement of memory are not on the agenda,
+-- from which older nodes would remove them.
+local function next_due(root, check_at, cleanup_at, is_measuring)
+    local due = Lib.earlier(Lib.earlier(check_at, cleanup_at),
+                            Lib.first_score(Project.agenda(root)))
 
     return Lib.earlier(is_measuring and Context.now() + MEASURE_PAUSE, due)
 end
@@ -171,7 +173,7 @@ end
 -- holder names the calling worker; steps limits the queues.  If leased is 1,
 -- next is the ms until more is due, or -1 for never.  Otherwise another worker
 -- holds the lease for next ms.  active counts the project's active
--- subscriptions.
+-- subscriptions.  directory asks nodes with that id to call folders_remove.
 -- Cost: O(steps * 100 * log).
 function Maintain.maintain(root, args)
     local holder, steps = args.holder, args.steps
@@ -195,21 +197,27 @@ function Maintain.maintain(root, args)
         Health.watch_subscriptions, root, now,
         call('EXISTS', Project.agenda(root)) == 1))
     local is_measuring = Usage.is_pending(root)
-    local head = next_due(root, check_at, is_measuring)
+    local cleanup_at = Cleanup.next_due(root, now)
+    local head = next_due(root, check_at, cleanup_at, is_measuring)
 
     if owner and name ~= holder and head and tonumber(at) <= head + 500 then
-        return { 0, max(1, call('PTTL', lease)), active }
+        return { 0, max(1, call('PTTL', lease)), active,
+                 cleanup_at and Cleanup.directory_to_visit(root) }
     end
 
     if is_measuring and Usage.step(root, now) then
         is_measuring = false
-        head = next_due(root, check_at)
+        head = next_due(root, check_at, cleanup_at)
     end
 
     if head and head <= now then
         work(root, now, max(1, min(steps, 100)))
         active = call('SCARD', Subscription.active(root))
-        head = next_due(root, check_at, is_measuring)
+        head = next_due(root, check_at, cleanup_at, is_measuring)
+    end
+
+    if cleanup_at then
+        head = next_due(root, check_at, Cleanup.step(root, now), is_measuring)
     end
 
     if not head then
@@ -223,7 +231,7 @@ function Maintain.maintain(root, args)
          holder .. '@' .. Lib.text(now) .. ' ' .. Lib.text(now + soon), 'PX',
          Lib.text(soon + GRACE))
 
-    return { 1, soon, active }
+    return { 1, soon, active, cleanup_at and Cleanup.directory_to_visit(root) }
 end
 
 

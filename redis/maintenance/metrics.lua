@@ -87,7 +87,7 @@ end
 -- metrics_queues: what became of a project's messages, and some of its queues: in
 -- the order of their names, then subscriptions of Pub/Sub.
 -- cursor is empty at the start and at the end; limit is 0 to 50.  empty: the
--- project has no queue, subscription, topic, snapshot or log.  oldest is in
+-- project has no queue, subscription, topic, snapshot, log or folder.  oldest is in
 -- seconds, or -1 without messages.  push_failing is -1 without a push
 -- subscription, and paused for Pub/Sub.  The first page runs a step of usage.lua:
 -- bytes and largest are from its last pass (-1: none), and measuring is 1 if
@@ -107,7 +107,7 @@ function Metrics.metrics_queues(root, args)
     local lost = try('HMGET', Totals.losses(root), 'ex', 'dl', 'dropped')
     local all = call('ZCARD', Keys.listing(root)) + call('ZCARD', subs)
     local is_empty = all == 0 and call('EXISTS', root .. ':gl', root .. ':gm',
-                                       root .. ':ln') == 0
+                                       root .. ':ln', root .. ':bh') == 0
     local out = { '', all }
 
     for i = 1, 3 do

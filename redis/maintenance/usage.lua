@@ -32,7 +32,8 @@ local PROJECT_KEYS = {
     n = HASH, n2 = HASH, l = SORTED_SET, t = SORTED_SET, p = HASH,
     v = SORTED_SET, gt = HASH, gl = SORTED_SET, gs = HASH, gk = SORTED_SET,
     gn = HASH, gm = SORTED_SET, ln = HASH, ll = SORTED_SET, lKA = SORTED_SET,
-    lw = SORTED_SET, lGS = SORTED_SET
+    lw = SORTED_SET, lGS = SORTED_SET, bh = HASH, bt = SORTED_SET,
+    br = SORTED_SET, bq = SORTED_SET
 }
 local QUEUE_RECORDS = { q = HASH, h = HASH }
 local SUBSCRIPTION_RECORDS = { gq = HASH, h = HASH }

@@ -8,7 +8,7 @@ local Dead, Keys = require('queue.dead'), require('queue.keys')
 local Estimate, QueueSize = require('queue.estimate'), require('queue.size')
 local Message, Queue = require('queue.message'), require('queue.queue')
 local Records, Totals = require('queue.records'), require('queue.totals')
-local Settings = require('queue.settings')
+local Settings, Version = require('queue.settings'), require('queue.version')
 local call, floor, max = redis.call, math.floor, math.max
 
 
@@ -119,6 +119,7 @@ Count.queue_count = Queue.with_settings(function(root, _, p, s)
 
     if not Context.is_read_only then    -- as in Records.sync_copies()
         Settings.write_copies(p.hot, s)
+        Version.repair(p, s)
     end
 
     return Lib.append(Queue.append_settings({}, root, p.q, s),

@@ -14,6 +14,7 @@ local Message, Reason = require('queue.message'), require('queue.reason')
 local Receive, Records = require('queue.receive'), require('queue.records')
 local Send, History = require('queue.send'), require('queue.sqs_history')
 local TokenField, Totals = require('queue.token_field'), require('queue.totals')
+local Folders, Packed = require('queue.folders'), require('queue.packed')
 local call, match, concat = redis.call, string.match, table.concat
 
 -- What is visible again on a queue with a dead-letter queue has the moment
@@ -106,6 +107,10 @@ function Dead.move(p, to, ids, now, way, note)
             local new_id = Send.put(to, entry[2][2],
                                     Reason.with_reason(fields.a or '', reason),
                                     Dead.origin(p, id, fields.o) .. suffix)
+
+            if Packed.is_packed(entry[2][2]) then
+                Folders.enter(to, entry[2][2], new_id)
+            end
 
             if via_sqs then
                 History.record_dead_letter(p, id, to, new_id)

@@ -5,7 +5,7 @@
 
 local Lookup = ...
 local FifoDue, Fifo = require('fifo.due'), require('fifo.fifo')
-local FifoRemove, FifoSend = require('fifo.remove'), require('fifo.send')
+local FifoRemove = require('fifo.remove')
 local Context = require('lib.context')
 local Lib, Report = require('lib.lib'), require('lib.report')
 local Batch, Count = require('queue.batch'), require('queue.count')
@@ -374,8 +374,8 @@ end
 
 
 function fifo.move(scan, message, destination)
-    FifoSend.append(destination, { FifoDue.moved(scan.plan, message.group,
-                                                 message.value) })
+    FifoDue.append_moved(destination, { FifoDue.moved(scan.plan, message.group,
+                                                      message.value) })
     fifo.delete(scan, message)
 end
 

@@ -8,6 +8,7 @@ local FifoSend, Context = require('fifo.send'), require('lib.context')
 local Lib, Project = require('lib.lib'), require('lib.project')
 local Report, Keys = require('lib.report'), require('queue.keys')
 local Queue, Settings = require('queue.queue'), require('queue.settings')
+local Version = require('queue.version')
 local call, try, sub, floor = redis.call, redis.pcall, string.sub, math.floor
 
 local PURGES_PROBED = 1000
@@ -85,7 +86,7 @@ function Records.load_settings(root, queue_id)
     local settings = Settings.read(Keys.queue(root, queue_id),
                                    Keys.hot(root, queue_id))
 
-    if settings.v == Lib.SCHEMA then
+    if settings.v == Lib.SCHEMA or settings.v == Lib.PACKED_SCHEMA then
         return settings
     end
 
@@ -107,7 +108,8 @@ function Records.load_settings(root, queue_id)
         vt = Lib.text(plan.vt), wait = Lib.text(plan.wait),
         ret = Lib.text(plan.ret / 1000), delay = plan.delay,
         max = Lib.text(plan.limit), cbd = plan.cbd and '1' or '0',
-        dlq = plan.dlq, mrc = Lib.text(plan.mrc), ct = created, ut = created
+        dlq = plan.dlq, mrc = Lib.text(plan.mrc), ct = created, ut = created,
+        v = call('HGET', plan.hot, 'v')
     }, plan.hot)
 
     Report.damage('the settings hash of queue "' .. plan.name .. '" was lost')
@@ -128,6 +130,7 @@ function Records.sync_copies(queue)
 
     if settings then
         Settings.write_copies(queue.hot, settings)
+        Version.repair(queue, settings)
     end
 end
 
@@ -175,6 +178,7 @@ function Records.restore_state(root, queue_id)
 
     call('UNLINK', plan.b, plan.e)
     Settings.write_copies(plan.hot, settings)
+    Version.repair(plan, settings)
 
     -- The totals are lost, so a redrive cannot be ruled out: see moved.lua.
     call('HSET', plan.hot, 'di', plan.gen .. ' -1')

@@ -2,7 +2,7 @@
 
 local Redrive = ...
 local FifoDue, Fifo = require('fifo.due'), require('fifo.fifo')
-local FifoRemove, FifoSend = require('fifo.remove'), require('fifo.send')
+local FifoRemove = require('fifo.remove')
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Count = require('lib.report'), require('queue.count')
 local Dead, Keys = require('queue.dead'), require('queue.keys')
@@ -235,7 +235,7 @@ local function redrive_group(v, p, name, to_of, now, cutoff)
     end
 
     if to then
-        FifoSend.append(to, list)
+        FifoDue.append_moved(to, list)
         call('HDEL', unpack(gone))
         c.n, v.moved = c.n - #list, v.moved + #list
         Fifo.lose_fifo(c, 'rd', #list)

@@ -149,8 +149,9 @@ end
 -- The record also has v, the format version: false if there is no hash.
 function Settings.read(key, state_key)
     local record = Lib.read_record(key, FIELDS)
+    local is_readable = record.v == Lib.SCHEMA or record.v == Lib.PACKED_SCHEMA
 
-    return Settings.complete(record, state_key, record.v == Lib.SCHEMA and key)
+    return Settings.complete(record, state_key, is_readable and key)
 end
 
 
@@ -170,7 +171,7 @@ end
 
 -- command is call or try.
 function Settings.write(command, key, record)
-    local fields = { 'v', Lib.SCHEMA }
+    local fields = { 'v', record.v or Lib.SCHEMA }
 
     for _, setting in ipairs(LIST) do
         append_pair(fields, setting.name, record[setting.name])

@@ -148,7 +148,7 @@ subtest 'errors' => sub {
     my $settings = $newer->key =~ s/:h:/:q:/r;
     my $stream = $broken->key =~ s/:h:(.*)/:m:$1:1/r;
 
-    $redis->command('HSET', $settings, 'v', 2);
+    $redis->command('HSET', $settings, 'v', 3);
     $redis->command('SET', $stream, 'not a stream');
 
     my @responses = $burst->run(
@@ -159,7 +159,7 @@ subtest 'errors' => sub {
         sends($good, { body => 'd' }));
 
     is(statuses(@responses), '201 400 404 400 503 503 201 201', 'statuses');
-    like($responses[4]{body}, qr/format version 2/, 'a raised error keeps its text');
+    like($responses[4]{body}, qr/format version 3/, 'a raised error keeps its text');
     like($server->error_log, qr/function failed in Redis: ".*WRONGTYPE/, 'logged');
     is(bodies($good->drain), 'a d', 'a rejected request stores nothing');
     is(bodies($elsewhere->drain), 'c', 'projects stay apart');

@@ -8,6 +8,7 @@ package NgxQueues::Check;
 use strict;
 use warnings;
 
+use NgxQueues::CheckBacklog;
 use NgxQueues::CheckFifo;
 use NgxQueues::CheckLog;
 use NgxQueues::CheckPubsub;
@@ -118,6 +119,7 @@ sub _project {
     my %push = @{ $r->call('HGETALL', "$root:p") };
 
     push @p, @wrong, NgxQueues::CheckSqs::project($r, $root, $keys, \%known);
+    push @p, NgxQueues::CheckBacklog::project($r, $root, [ values %n ], \%known);
     $has{$_} = 1 for grep { /^[mw]:/ } keys %agenda;    # may outlast their queue
     $has{"g:$_"} = 1 for grep { $topics->{$_}{log} } keys %$topics;
     $has{"n:$_"} = 1 for keys %$snaps;

@@ -1,0 +1,326 @@
+-- Releases the folders that no queue holds, hands them to a node for removal, and
+-- returns empty queues to format version 1: see docs/internals/backlog.md.  None
+-- of this is on the agenda, from which older nodes would remove it.
+
+local Cleanup = ...
+local Clock, Context = require('lib.clock'), require('lib.context')
+local Lib, Report = require('lib.lib'), require('lib.report')
+local Folders, Holders = require('queue.folders'), require('queue.holders')
+local Keys, Records = require('queue.keys'), require('queue.records')
+local Totals, Version = require('queue.totals'), require('queue.version')
+local call, try = redis.call, redis.pcall
+local abs, max, min = math.abs, math.max, math.min
+
+local PER_CALL = 100            -- queues, and folders
+local REMOVALS_PER_CALL = 20
+
+-- all in ms
+local TICK = 5000               -- between calls, and between a queue's checks
+local INTERVAL = 10000          -- between a folder's checks, if messages leave
+local IDLE_INTERVAL = 600000    -- and if none does
+local WRITE_GRACE = 10000       -- for which a send may still be writing files
+local REMOVAL_RETRY = 15000     -- until a folder is handed out again
+
+
+local function first_due(key, time, limit)
+    return call('ZRANGEBYSCORE', key, '-inf', Lib.text(time), 'LIMIT', '0',
+                Lib.text(limit))
+end
+
+
+local function mark_changed(root, now)
+    if try('HEXISTS', Folders.records(root), 'id') == 1 then
+        call('HSET', Folders.records(root), 'changed', Lib.text(now))
+    end
+end
+
+
+-- The latest score of root:bt that is due.  A folder that was checked after the
+-- last change need not be checked again, so an idle backlog costs almost nothing.
+local function folder_horizon(root, now)
+    local changed = tonumber(call('HGET', Folders.records(root), 'changed')) or now
+
+    return min(now, max(changed + INTERVAL, now + INTERVAL - IDLE_INTERVAL))
+end
+
+
+-- Returns whether the queue still has version 2, and whether a message may have
+-- left it since the last check.  The state field bs has the count of that check.
+local function check_queue(root, queue_id)
+    local descriptor = Records.read_state(root, queue_id, Keys.read_plan)
+
+    if not descriptor then
+        return false, true
+    end
+
+    local queue = Keys.plan(root, descriptor)
+
+    Records.sync_copies(queue)
+
+    local totals, stored = Totals.totals(queue)
+
+    if (queue.fifo and call('HLEN', queue.u) or stored) == 0 then
+        Version.lower(queue)
+        return false, true
+    end
+
+    local departures = queue.gen .. ' ' .. Lib.text(totals.sent - stored)
+
+    if call('HGET', queue.hot, 'bs') ~= departures then
+        call('HSET', queue.hot, 'bs', departures)
+        return true, true
+    end
+
+    return true, totals.sent < stored   -- without XINFO, sent is unknown
+end
+
+
+local function check_queues(root, now)
+    local key = Version.watched(root)
+
+    Clock.lower_scores(key, now + TICK + Clock.TOLERANCE, now)
+
+    for index, queue_id in ipairs(first_due(key, now, PER_CALL)) do
+        if index > 1 and Context.spent() then
+            return
+        end
+
+        local succeeded, is_packed, has_changed = pcall(check_queue, root, queue_id)
+
+        if not succeeded then
+            Report.damage(is_packed)
+        elseif has_changed then
+            mark_changed(root, now)
+        end
+
+        if is_packed then               -- or an error
+            call('ZADD', key, Lib.text(now + TICK), queue_id)
+        else
+            call('ZREM', key, queue_id)
+        end
+    end
+end
+
+
+-- Drops the holders that have ended.  Returns the results of the others, as a set.
+local function drop_holders(root, folder, check)
+    local kept, ended, results = {}, {}, {}
+
+    for _, holder in ipairs(folder.holders) do
+        local result = kept[1] and Context.spent() and Holders.UNDECIDED
+                       or check(holder)
+
+        Lib.append(result == Holders.ENDED and ended or kept, holder)
+        results[result] = true
+    end
+
+    if ended[1] then
+        folder.holders = kept
+        Folders.write(root, folder)
+    end
+
+    for _, holder in ipairs(ended) do
+        Folders.charge(root, holder.q, -folder.bytes)
+    end
+
+    return results
+end
+
+
+local function release(root, folder, now)
+    call('ZADD', Folders.released(root), Lib.text(now), folder.name)
+    folder.time, folder.is_released = now, true
+    Folders.write(root, folder)
+    call('HSET', Folders.records(root), 'seen', Lib.text(now))
+end
+
+
+-- Returns the time of the folder's next check, or nothing if it needs none.
+local function check_folder(root, name, check, now)
+    local text = call('HGET', Folders.records(root), name)
+    local folder = Folders.parse(name, text)
+
+    if not folder then
+        Report.damage('the record of backlog folder ' .. name .. ' is '
+                      .. (text and 'damaged' or 'lost')
+                      .. '; the folder stays on disk')
+        return text and now + INTERVAL
+    end
+
+    local results = drop_holders(root, folder, check)
+
+    if results[Holders.LIVE] then
+        return now + INTERVAL
+    end
+
+    if not folder.holders[1] and abs(now - folder.time) >= WRITE_GRACE then
+        release(root, folder, now)
+        return
+    end
+
+    mark_changed(root, now)
+
+    if not folder.holders[1] then
+        return min(folder.time, now) + WRITE_GRACE
+    end
+
+    return results[Holders.DAMAGED] and now + INTERVAL or now
+end
+
+
+local function check_folders(root, now)
+    local key, check = Folders.checks(root), Holders.checker(root, now)
+    local scores = {}
+
+    Clock.lower_scores(key, now + INTERVAL + Clock.TOLERANCE, now)
+
+    for index, name in ipairs(first_due(key, folder_horizon(root, now), PER_CALL)) do
+        if index > 1 and Context.spent() then
+            break
+        end
+
+        local next_check = check_folder(root, name, check, now)
+
+        if next_check then
+            Lib.append_pair(scores, Lib.text(next_check), name)
+        else
+            call('ZREM', key, name)
+        end
+    end
+
+    Lib.call_with('ZADD', key, scores)
+end
+
+
+local function count_indexed(root)
+    return call('ZCARD', Folders.checks(root)) + call('ZCARD', Folders.released(root))
+end
+
+
+-- One step of rebuilding root:bt and root:br, if they lack folders.
+local function reindex_folders(root, now)
+    local key = Folders.records(root)
+    local count, cursor = unpack(call('HMGET', key, 'folders', 'scan'))
+
+    if not cursor and count_indexed(root) >= (tonumber(count) or 0) then
+        return
+    end
+
+    local page = call('HSCAN', key, cursor or '0', 'COUNT', PER_CALL)
+
+    Report.damage('an index of the backlog folders was lost')
+
+    for name, text in pairs(Lib.by_name(page[2])) do
+        local folder = Folders.parse(name, text)
+
+        if folder and folder.is_released then
+            call('ZADD', Folders.released(root), 'NX', Lib.text(folder.time), name)
+        elseif string.find(name, '^%x+$') then
+            Folders.schedule(root, name)
+        end
+    end
+
+    if page[1] ~= '0' then
+        call('HSET', key, 'scan', page[1])
+    elseif count_indexed(root) > 0 then
+        call('HSET', key, 'folders', Lib.text(count_indexed(root)),
+             'changed', Lib.text(now))
+        call('HDEL', key, 'scan')
+    else
+        call('UNLINK', key)
+    end
+end
+
+
+local function is_due(root, now)
+    return first_due(Version.watched(root), now, 1)[1]
+           or first_due(Folders.checks(root), folder_horizon(root, now), 1)[1]
+           or call('HEXISTS', Folders.records(root), 'scan') == 1
+end
+
+
+-- When step() should run next, or nothing if the project has no folder and no
+-- queue of version 2.
+function Cleanup.next_due(root, now)
+    if call('EXISTS', Folders.records(root), Version.watched(root),
+            Folders.checks(root)) == 0
+    then
+        return
+    end
+
+    return select(2, Report.attempt(is_due, root, now)) and now or now + TICK
+end
+
+
+-- Checks up to 100 queues and 100 folders, and reads about 2 MiB at most.  Returns
+-- like next_due().
+function Cleanup.step(root, now)
+    local has_failed = false
+
+    for _, stage in ipairs({ check_queues, reindex_folders, check_folders }) do
+        has_failed = not Report.attempt(stage, root, now) or has_failed
+    end
+
+    return has_failed and now + TICK or Cleanup.next_due(root, now)
+end
+
+
+-- The project's directory id if it has released folders, or else nothing.
+function Cleanup.directory_to_visit(root)
+    local id = call('EXISTS', Folders.released(root)) == 1
+               and try('HGET', Folders.records(root), 'id')
+
+    return type(id) == 'string' and id or nil
+end
+
+
+local function forget(root, name)
+    local key, folder = Folders.records(root), Folders.read(root, name)
+
+    if not (folder and folder.is_released) then
+        return
+    end
+
+    call('ZREM', Folders.released(root), name)
+    call('HDEL', key, name)
+    call('HINCRBY', key, 'bytes', Lib.text(-folder.bytes))
+
+    if call('HINCRBY', key, 'folders', '-1') <= 0 then
+        call('UNLINK', key, Folders.released(root))
+    end
+end
+
+
+-- folders_remove: forgets the folders that a node has removed, and returns more
+-- that were released at least keep ms ago.
+-- It does nothing unless directory is the project's directory id.  A folder is
+-- returned again after 15 s, unless it is reported as removed.
+-- Cost: O(log folders) for each of at most 20 folders.
+function Cleanup.folders_remove(root, args)
+    local key, now, names = Folders.released(root), Context.now(), {}
+
+    if call('HGET', Folders.records(root), 'id') ~= args.directory then
+        return names
+    end
+
+    call('HSET', Folders.records(root), 'seen', Lib.text(now))
+
+    for _, name in ipairs(args.removed) do
+        forget(root, name)
+    end
+
+    Clock.lower_scores(key, now + REMOVAL_RETRY + Clock.TOLERANCE, now)
+
+    for _, name in ipairs(first_due(key, now - args.keep, REMOVALS_PER_CALL)) do
+        local folder = Folders.read(root, name)
+
+        if folder and folder.is_released then
+            call('ZADD', key, Lib.text(now - args.keep + REMOVAL_RETRY), name)
+            names[#names + 1] = name
+        else
+            call('ZREM', key, name)
+        end
+    end
+
+    return names
+end

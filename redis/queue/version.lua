@@ -1,0 +1,45 @@
+-- The format version of a queue: 2 while it may have packed messages, which
+-- older nodes would deliver as they are stored.  Those nodes check the field v of
+-- the settings hash.  The state hash has a copy, which is absent for version 1.
+
+local Version = ...
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Records = require('queue.records')
+local call, try = redis.call, redis.pcall
+
+
+-- A sorted set: queue of version 2 → its next check by maintenance/cleanup.lua.
+function Version.watched(root) return root .. ':bq' end
+
+
+local function set_packed(queue)
+    call('HSET', queue.settings, 'v', Lib.PACKED_SCHEMA)
+    call('HSET', queue.hot, 'v', Lib.PACKED_SCHEMA)
+    try('ZADD', Version.watched(queue.root), 'NX', Lib.text(Context.now()),
+        queue.q)
+end
+
+
+-- Sets version 2, after rebuilding a lost settings hash.
+function Version.raise(queue)
+    if call('HGET', queue.settings, 'v') ~= Lib.PACKED_SCHEMA
+        and Records.load_settings(queue.root, queue.q)
+    then
+        set_packed(queue)
+    end
+end
+
+
+-- Sets version 1.  The queue must be empty.
+function Version.lower(queue)
+    call('HSET', queue.settings, 'v', Lib.SCHEMA)
+    call('HDEL', queue.hot, 'v', 'bs')
+end
+
+
+-- Restores what a lost key, or its repair by an older node, has left out.
+function Version.repair(queue, settings)
+    if settings.v == Lib.PACKED_SCHEMA or call('HEXISTS', queue.hot, 'v') == 1 then
+        set_packed(queue)
+    end
+end

@@ -1,0 +1,176 @@
+package NgxQueues::Folders;
+
+# Short ways to call redis/queue/folders.lua and the cleanup without nginx, on top
+# of NgxQueues::Functions.  start() loads the library with three more functions.
+
+use strict;
+use warnings;
+
+use Exporter 'import';
+use File::Temp 'tempdir';
+
+use NgxQueues::CheckBacklog;
+use NgxQueues::Functions;
+use NgxQueues::Process 'slurp';
+
+our @EXPORT_OK = qw($DIRECTORY open_folder record_files put_reference put_record
+                    folder_names held released remove_folders pass_time version);
+our %EXPORT_TAGS = (all => \@EXPORT_OK);
+
+our $DIRECTORY = '0a1b2c3d';
+
+my $MODULE = <<'END';
+local Probes = ...
+local Folders, Keys = require('queue.folders'), require('queue.keys')
+
+function Probes.probe_open(root, args)
+    local name, files, room = Folders.open(Keys.load_plan(root, args[1]), args[2],
+                                           tonumber(args[3]))
+    return { name or '', files, room }
+end
+
+function Probes.probe_record(root, args)
+    return Folders.record(Keys.load_plan(root, args[1]), args[2], args[3],
+                          tonumber(args[4]), tonumber(args[5])) and 1 or 0
+end
+
+function Probes.probe_enter(root, args)
+    Folders.enter(Keys.load_plan(root, args[1]), args[2], args[3])
+    return 1
+end
+END
+
+my $files = 0;
+
+sub _write {
+    my ($path, $text) = @_;
+
+    open my $file, '>', $path or die "$path: $!\n";
+    print {$file} $text;
+    close $file or die "$path: $!\n";
+
+    return;
+}
+
+# Loads the library with the probes.  Each further argument is a fault to plant:
+# [ file, text, replacement ].
+sub load {
+    my @faults = @_;
+    my $copy = tempdir(CLEANUP => 1);
+    my $entries = join '', map { "{ name = 'probe_$_', module = 'queue.probes', "
+                                 . "flags = ALLOW_OOM },\n" } qw(open record enter);
+    my $first = "{ name = 'maintain',";
+
+    system('cp', '-R', NgxQueues::Functions::folder() . '/.', $copy) == 0
+        or die "cannot copy the library\n";
+    _write("$copy/queue/probes.lua", $MODULE);
+
+    for ([ 'functions.lua', $first, $entries . $first ], @faults) {
+        my ($file, $old, $new) = @$_;
+        my $text = slurp("$copy/$file");
+
+        $text =~ s/\Q$old/$new/ or die "$file lacks: $old\n";
+        _write("$copy/$file", $text);
+    }
+
+    return $lib = $r->load_library($copy);
+}
+
+sub start {
+    NgxQueues::Functions::start();
+    return load();
+}
+
+sub _probe {
+    my ($name, @arguments) = @_;
+
+    return $r->call('FCALL', "${lib}_probe_$name", 1, $root, @arguments);
+}
+
+# Returns the folder, its free files and the free bytes; or '' and the cause.
+sub open_folder {
+    my ($queue, %options) = @_;
+
+    return @{ _probe('open', $queue, $options{directory} // $DIRECTORY,
+                     $options{max_size} // 1e12) };
+}
+
+sub record_files {
+    my ($queue, $folder, $count, %options) = @_;
+
+    return _probe('record', $queue, $options{directory} // $DIRECTORY, $folder,
+                  $count, $count * 4096);
+}
+
+sub _put {
+    my ($queue, $body, %options) = @_;
+    my $reply = $options{group}
+        ? f('send_fifo', "q$queue", 1, $options{group}, 'd' . ++$files, $body, '')
+        : f('send_each', "q$queue", 1, $options{delay} // 0, $body, '');
+
+    die "send: $reply\n" if ref $reply;
+
+    my $id = (split / /, $reply)[2];
+
+    _probe('enter', $queue, $body, $id);
+
+    return $id;
+}
+
+# Stores a reference to a new file, and returns its folder and the message's id.
+# Options: group, delay.
+sub put_reference {
+    my ($queue, %options) = @_;
+    my ($folder) = open_folder($queue);
+
+    record_files($queue, $folder, 1) or die "cannot record a file in '$folder'\n";
+
+    my $id = _put($queue, sprintf("\x02%s/%s/%016x:600", $DIRECTORY, $folder,
+                                  ++$files), %options);
+
+    return wantarray ? ($folder, $id) : $folder;
+}
+
+sub put_record {
+    my ($queue, %options) = @_;
+
+    return _put($queue, "\x01600:600:frame", %options);
+}
+
+sub folder_names {
+    my ($released) = @_;
+    my ($folders) = NgxQueues::CheckBacklog::folders($r, $root);
+
+    return join ' ', sort grep { !$folders->{$_}{released} == !$released }
+                     keys %$folders;
+}
+
+sub held { return folder_names(0) }
+sub released { return folder_names(1) }
+sub version { return $r->call('HGET', key('q', $_[0]), 'v') }
+
+# Lets seconds pass, with maintenance every 5 s.
+sub pass_time {
+    my ($seconds) = @_;
+
+    for (1 .. $seconds / 5) {
+        advance(5);
+        tend();
+    }
+
+    return;
+}
+
+# Acts as a node that has the directory.  Returns the folders that it removed.
+sub remove_folders {
+    my ($keep) = @_;
+    my (@removed, @batch);
+
+    while (@batch = @{ f('folders_remove', $DIRECTORY, $keep * 1000, @batch) }) {
+        push @removed, @batch;
+    }
+
+    return join ' ', sort @removed;
+}
+
+1;
