@@ -489,7 +489,7 @@ return {
 
     { name = 'maintain', module = 'maintenance.maintain', flags = ALLOW_OOM,
       args = 'holder steps:uint ...',
-      reply = 'leased:flag next:int active:int directory?' },
+      reply = 'leased:flag next:int active:int directories{ id }' },
     { name = 'folders_remove', module = 'maintenance.cleanup', flags = ALLOW_OOM,
       args = 'directory keep:uint>=0 removed{ folder }0-100',
       reply = 'folders{ folder }' },

@@ -173,7 +173,8 @@ end
 -- holder names the calling worker; steps limits the queues.  If leased is 1,
 -- next is the ms until more is due, or -1 for never.  Otherwise another worker
 -- holds the lease for next ms.  active counts the project's active
--- subscriptions.  directory asks nodes with that id to call folders_remove.
+-- subscriptions.  directories has the project's directory id if a node with that
+-- directory should call folders_remove.
 -- Cost: O(steps * 100 * log).
 function Maintain.maintain(root, args)
     local holder, steps = args.holder, args.steps

@@ -47,9 +47,10 @@ typedef struct {
 
 
 typedef struct {
-    ngx_uint_t     leased;       /* this worker holds the lease */
-    int64_t        next;         /* ms, -1: never; or until the lease ends */
-    int64_t        active;       /* push subscriptions */
+    ngx_uint_t         leased;   /* this worker holds the lease */
+    int64_t            next;     /* ms, -1: never; or until the lease ends */
+    int64_t            active;   /* push subscriptions */
+    ngx_queues_list_t  directories;  /* the id, if folders are released */
 } ngx_queues_store_maintained_t;
 
 
@@ -61,7 +62,9 @@ static const ngx_queues_function_t  ngx_queues_store_maintain_function = {
     .reply = ngx_queues_columns(
         ngx_queues_column(ngx_queues_store_maintained_t, leased, FLAG),
         ngx_queues_column(ngx_queues_store_maintained_t, next, INT),
-        ngx_queues_column(ngx_queues_store_maintained_t, active, INT))
+        ngx_queues_column(ngx_queues_store_maintained_t, active, INT),
+        ngx_queues_column_rows(ngx_queues_store_maintained_t, directories, ROWS,
+            ngx_queues_columns(ngx_queues_column_value(id, TEXT))))
 };
 
 

@@ -108,9 +108,9 @@ for_each_kind 'the life of a folder' => sub {
     is(version($queue), 1, 'the empty queue has version 1');
     pass_time(5);
     is(released(), $folder, 'the folder is released');
-    is(named('maintain', 'tender', 10)->{directory}, $DIRECTORY,
+    is(f('maintain', 'tender', 10)->[3], $DIRECTORY,
        'the lease holder learns that');
-    is(named('maintain', 'other', 10)->{directory}, $DIRECTORY, 'so do others');
+    is(f('maintain', 'other', 10)->[3], $DIRECTORY, 'so do others');
     is(record_files($queue, $folder, 1), 0, 'a late file is rejected');
 
     advance(3590);

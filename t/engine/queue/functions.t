@@ -45,6 +45,7 @@ subtest 'library' => sub {
         report_failure => 'allow-oom',
         run_now => 'allow-oom', message_run_now => 'allow-oom',
         peek => 'no-writes', redrive => '', maintain => 'allow-oom',
+        folders_remove => 'allow-oom',
         project_note => 'allow-oom', project_due => 'no-writes',
         known_note => 'allow-oom', known_list => 'no-writes',
         known_forget => 'allow-oom', metrics_queues => 'allow-oom',
