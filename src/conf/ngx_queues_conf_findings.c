@@ -43,6 +43,12 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "search the nginx error log for \"cannot apply\", which names each "
         "queue and its fix" },
 
+    [NGX_QUEUES_CHECK_BACKLOG_PATH] = {
+        ngx_string("backlog_path"), NGX_QUEUES_LEVEL_ERROR,
+        "new messages may stay in Redis, and messages in files may be delayed",
+        "mount the same directory at \"queues_backlog_path\" on every node, "
+        "and check its disk, its free space and the worker user's access" },
+
     [NGX_QUEUES_CHECK_DISK_ERROR] = {
         ngx_string("disk_error"), NGX_QUEUES_LEVEL_ERROR,
         "Redis cannot write to its disk, so it may reject writes, and a "

@@ -61,6 +61,22 @@ typedef enum {
 } ngx_queues_stat_copy_e;
 
 
+/* how queues_backlog has stored a message */
+typedef enum {
+    NGX_QUEUES_STAT_PACKED_RECORD = 0,
+    NGX_QUEUES_STAT_PACKED_FILE,
+    NGX_QUEUES_STAT_NPACKED_FORMS
+} ngx_queues_stat_packed_e;
+
+
+typedef enum {
+    NGX_QUEUES_STAT_BACKLOG_WRITE = 0,
+    NGX_QUEUES_STAT_BACKLOG_READ,
+    NGX_QUEUES_STAT_BACKLOG_LOST,
+    NGX_QUEUES_STAT_NBACKLOG_ERRORS
+} ngx_queues_stat_backlog_error_e;
+
+
 typedef enum {
     NGX_QUEUES_STAT_PARKED = 0,
     NGX_QUEUES_STAT_DELIVERIES,          /* attempts */
@@ -137,6 +153,9 @@ typedef struct {
     ngx_atomic_t                  rejected[NGX_QUEUES_STAT_NREJECTIONS];
     ngx_atomic_t                  runs[NGX_QUEUES_STAT_NRUN_OUTCOMES];
     ngx_atomic_t                  copies[NGX_QUEUES_STAT_NCOPY_OUTCOMES];
+    ngx_atomic_t                  backlog_packed[NGX_QUEUES_STAT_NPACKED_FORMS];
+    ngx_atomic_t                  backlog_errors
+                                      [NGX_QUEUES_STAT_NBACKLOG_ERRORS];
 
     ngx_queues_stat_histogram_t   delivery;
     ngx_queues_stat_histogram_t   command;
@@ -153,10 +172,44 @@ typedef struct {
 } ngx_queues_stat_worker_t;
 
 
-/* what the Redis checks of all workers share */
+/* the parts of the finding backlog_path, which begin and end separately */
+typedef enum {
+    NGX_QUEUES_STAT_FAULT_ID = 0,
+    NGX_QUEUES_STAT_FAULT_SPACE,
+    NGX_QUEUES_STAT_FAULT_ACCESS,
+    NGX_QUEUES_STAT_FAULT_OTHER_ID,
+    NGX_QUEUES_STAT_FAULT_WRITE,
+    NGX_QUEUES_STAT_FAULT_READ,
+    NGX_QUEUES_STAT_FAULT_REMOVE,
+    NGX_QUEUES_STAT_NFAULTS
+} ngx_queues_stat_fault_e;
+
+
+#define NGX_QUEUES_STAT_FAULT_MAX   512
+#define NGX_QUEUES_STAT_FAULT_HOLD  60000    /* ms, unless it is repeated */
+
+#define ngx_queues_stat_fault_lasts(fault)                                    \
+    ((fault)->evidence[0]                                                     \
+     && (ngx_msec_int_t) (ngx_current_msec - (fault)->seen)                   \
+        < NGX_QUEUES_STAT_FAULT_HOLD)
+
+
+/* Needs no lock: the last byte stays 0, so a race can only mix two texts. */
+typedef struct {
+    ngx_msec_t                    seen;
+    uint32_t                      subject;          /* hash of what failed */
+    u_char                        evidence[NGX_QUEUES_STAT_FAULT_MAX];
+} ngx_queues_stat_fault_t;
+
+
+/* what the checks of all workers share */
 typedef struct {
     time_t                        lost_at;          /* the last data loss */
     ngx_atomic_t                  diagnoses;        /* diagnostics requests */
+
+    off_t                         backlog_free;     /* bytes */
+    ngx_uint_t                    backlog_measured; /* backlog_free is known */
+    ngx_queues_stat_fault_t       backlog_faults[NGX_QUEUES_STAT_NFAULTS];
 } ngx_queues_stat_node_t;
 
 

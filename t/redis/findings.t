@@ -303,7 +303,8 @@ subtest 'the docs and alert rules agree with the table' => sub {
     my ($critical) = $rules =~ /queues_redis_risk\{check=~"(.*?)"/;
 
     is_deeply([ sort split /\|/, $excluded ],
-              [ sort qw/disk_error eviction data_loss declaration_failing/,
+              [ sort qw/disk_error eviction data_loss declaration_failing
+                        backlog_path/,
                      split(/\|/, $critical),
                      grep { $level{$_} eq 'note' } keys %level ],
               'notes do not alert');

@@ -70,6 +70,23 @@ groups:
           summary: "{{ $labels.instance }} cannot apply a queues_queue directive"
           description: "Messages may be accepted but not delivered. Search the nginx error log for 'cannot apply'."
 
+      - alert: QueuesBacklogPathFailing
+        expr: queues_redis_risk{check="backlog_path"} == 1
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} cannot use its backlog directory"
+          description: "New messages may fill Redis, and messages in files may be delayed. Run 'queuectl doctor' for the cause."
+
+      - alert: QueuesBacklogBodyLost
+        expr: increase(queues_backlog_errors_total{reason="lost"}[15m]) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} found a message whose content is missing or damaged"
+          description: "Search the nginx error log for 'body_lost', and restore the files from a backup."
+
       - alert: QueuesScheduleFailing
         expr: increase(queues_schedule_runs_total{outcome=~"failed|missed"}[15m]) > 0
         labels:
@@ -105,7 +122,7 @@ groups:
 
       # Every other check, except the notes and those with a rule of their own.
       - alert: QueuesRedisRisk
-        expr: queues_redis_risk{check!~"sends_paused|missing_commands|writes_rejected|data_loss|declaration_failing|disk_error|eviction|partial_wait|min_replicas|low_quorum"} == 1
+        expr: queues_redis_risk{check!~"sends_paused|missing_commands|writes_rejected|data_loss|declaration_failing|backlog_path|disk_error|eviction|partial_wait|min_replicas|low_quorum"} == 1
         for: 2m
         labels:
           severity: warning

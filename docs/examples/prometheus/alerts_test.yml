@@ -87,6 +87,37 @@ tests:
               summary: "a cannot apply a queues_queue directive"
               description: "Messages may be accepted but not delivered. Search the nginx error log for 'cannot apply'."
 
+  - name: the backlog directory fails, and a file is lost
+    interval: 1m
+    input_series:
+      - series: queues_redis_risk{job="queues", instance="a", check="backlog_path"}
+        values: 0 1x6
+      - series: queues_backlog_errors_total{job="queues", instance="a", reason="write"}
+        values: 0+5x7
+      - series: queues_backlog_errors_total{job="queues", instance="a", reason="lost"}
+        values: 0x4 1x2
+    alert_rule_test:
+      - alertname: QueuesBacklogPathFailing
+        eval_time: 2m
+      - alertname: QueuesBacklogPathFailing
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: queues, instance: a, check: backlog_path }
+            exp_annotations:
+              summary: "a cannot use its backlog directory"
+              description: "New messages may fill Redis, and messages in files may be delayed. Run 'queuectl doctor' for the cause."
+      - alertname: QueuesRedisRisk
+        eval_time: 4m
+      - alertname: QueuesBacklogBodyLost
+        eval_time: 4m
+      - alertname: QueuesBacklogBodyLost
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: queues, instance: a, reason: lost }
+            exp_annotations:
+              summary: "a found a message whose content is missing or damaged"
+              description: "Search the nginx error log for 'body_lost', and restore the files from a backup."
+
   - name: a schedule misses a run
     interval: 1m
     input_series:

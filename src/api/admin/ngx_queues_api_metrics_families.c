@@ -71,6 +71,18 @@ const ngx_queues_api_family_t
         { ngx_string("queues_enqueue_copies_total"), ngx_string("counter"),
           ngx_string("Copies that queues_enqueue makes for an archive, by "
                      "outcome.") },
+    [NGX_QUEUES_API_BACKLOG_PACKED] =
+        { ngx_string("queues_backlog_packed_total"), ngx_string("counter"),
+          ngx_string("Messages that queues_backlog stored as a compressed "
+                     "record in Redis or as a file.") },
+    [NGX_QUEUES_API_BACKLOG_ERRORS] =
+        { ngx_string("queues_backlog_errors_total"), ngx_string("counter"),
+          ngx_string("Failed writes and reads of packed messages, by "
+                     "reason.") },
+    [NGX_QUEUES_API_BACKLOG_FREE] =
+        { ngx_string("queues_backlog_free_bytes"), ngx_string("gauge"),
+          ngx_string("Free space in the file system of "
+                     "queues_backlog_path.") },
     [NGX_QUEUES_API_REDIS_UP] =
         { ngx_string("queues_redis_up"), ngx_string("gauge"),
           ngx_string("1 if Redis responded to this scrape.") },

@@ -34,6 +34,8 @@ static void ngx_queues_api_node_rejections(ngx_queues_stat_counters_t *c,
     ngx_queues_api_samples_t *s);
 static void ngx_queues_api_node_copies(ngx_queues_stat_counters_t *c,
     ngx_queues_api_samples_t *s);
+static void ngx_queues_api_node_backlog(ngx_queues_stat_counters_t *c,
+    ngx_queues_api_samples_t *s);
 static void ngx_queues_api_node_runs(ngx_queues_stat_counters_t *c,
     ngx_queues_api_samples_t *s);
 static void ngx_queues_api_node_push(ngx_queues_stat_counters_t *c,
@@ -89,6 +91,7 @@ ngx_queues_api_metrics_node(ngx_queues_api_t *api,
     ngx_queues_api_node_messages(c, samples);
     ngx_queues_api_node_rejections(c, samples);
     ngx_queues_api_node_copies(c, samples);
+    ngx_queues_api_node_backlog(c, samples);
     ngx_queues_api_node_runs(c, samples);
     ngx_queues_api_node_push(c, samples);
     ngx_queues_api_node_links(api, gauges, samples);
@@ -281,6 +284,40 @@ ngx_queues_api_node_copies(ngx_queues_stat_counters_t *c,
     for (i = 0; i < NGX_QUEUES_STAT_NCOPY_OUTCOMES; i++) {
         ngx_queues_api_node_labeled(&s[NGX_QUEUES_API_COPIES], "outcome",
                                     outcomes[i], c->copies[i]);
+    }
+}
+
+
+static void
+ngx_queues_api_node_backlog(ngx_queues_stat_counters_t *c,
+    ngx_queues_api_samples_t *s)
+{
+    ngx_uint_t  i;
+
+    static const char  *forms[NGX_QUEUES_STAT_NPACKED_FORMS] = {
+        [NGX_QUEUES_STAT_PACKED_RECORD] = "record",
+        [NGX_QUEUES_STAT_PACKED_FILE] = "file"
+    };
+
+    static const char  *reasons[NGX_QUEUES_STAT_NBACKLOG_ERRORS] = {
+        [NGX_QUEUES_STAT_BACKLOG_WRITE] = "write",
+        [NGX_QUEUES_STAT_BACKLOG_READ] = "read",
+        [NGX_QUEUES_STAT_BACKLOG_LOST] = "lost"
+    };
+
+    for (i = 0; i < NGX_QUEUES_STAT_NPACKED_FORMS; i++) {
+        ngx_queues_api_node_labeled(&s[NGX_QUEUES_API_BACKLOG_PACKED], "form",
+                                    forms[i], c->backlog_packed[i]);
+    }
+
+    for (i = 0; i < NGX_QUEUES_STAT_NBACKLOG_ERRORS; i++) {
+        ngx_queues_api_node_labeled(&s[NGX_QUEUES_API_BACKLOG_ERRORS], "reason",
+                                    reasons[i], c->backlog_errors[i]);
+    }
+
+    if (ngx_queues_stat_node->backlog_measured) {
+        ngx_queues_api_sample(&s[NGX_QUEUES_API_BACKLOG_FREE], NULL, NULL, 0,
+                              ngx_queues_stat_node->backlog_free);
     }
 }
 

@@ -153,6 +153,24 @@ ngx_queues_redis_finding_of_declarations(ngx_queues_conf_main_t *qmcf,
 }
 
 
+static u_char *
+ngx_queues_redis_finding_of_backlog(void)
+{
+    ngx_uint_t                i;
+    ngx_queues_stat_fault_t  *fault;
+
+    for (i = 0; i < NGX_QUEUES_STAT_NFAULTS; i++) {
+        fault = &ngx_queues_stat_node->backlog_faults[i];
+
+        if (ngx_queues_stat_fault_lasts(fault)) {
+            return fault->evidence;
+        }
+    }
+
+    return NULL;
+}
+
+
 /* The evidence if the check fails for the node as a whole, or NULL. */
 
 static u_char *
@@ -176,6 +194,9 @@ ngx_queues_redis_finding_of_setup(ngx_queues_conf_main_t *qmcf,
 
     case NGX_QUEUES_CHECK_DECLARATION_FAILING:
         return ngx_queues_redis_finding_of_declarations(qmcf, buf);
+
+    case NGX_QUEUES_CHECK_BACKLOG_PATH:
+        return ngx_queues_redis_finding_of_backlog();
 
     case NGX_QUEUES_CHECK_NO_REPLICA_WAIT:
         failed = ngx_queues_conf_lacks_replica_wait(&qmcf->redis);
@@ -326,7 +347,8 @@ ngx_queues_redis_risk(ngx_queues_conf_main_t *qmcf, ngx_queues_check_e check)
 
     if (check == NGX_QUEUES_CHECK_NO_REPLICA_WAIT
         || check == NGX_QUEUES_CHECK_DATA_LOSS
-        || check == NGX_QUEUES_CHECK_DECLARATION_FAILING)
+        || check == NGX_QUEUES_CHECK_DECLARATION_FAILING
+        || check == NGX_QUEUES_CHECK_BACKLOG_PATH)
     {
         return ngx_queues_redis_finding_of_setup(qmcf, check, buf) != NULL;
     }
