@@ -11,6 +11,7 @@
 #include "src/stat/ngx_queues_stat_metrics.h"
 #include "src/redis/checks/ngx_queues_redis_findings.h"
 #include "src/redis/durability/ngx_queues_redis_durability.h"
+#include "src/store/backlog/ngx_queues_store_files.h"
 #include "src/store/core/ngx_queues_store.h"
 #include "src/http/ngx_queues_http.h"
 #include "src/api/core/ngx_queues_api_operations.h"
@@ -186,6 +187,7 @@ static ngx_int_t
 ngx_queues_init_module(ngx_cycle_t *cycle)
 {
     ngx_queues_store_maintain_load();
+    ngx_queues_files_prepare(cycle);
 
     return NGX_OK;
 }
@@ -209,6 +211,7 @@ ngx_queues_init_process(ngx_cycle_t *cycle)
     }
 
     ngx_queues_stat_begin(qmcf);
+    ngx_queues_files_init(cycle);
 
     if (ngx_queues_http_wait_init(cycle) != NGX_OK
         || ngx_queues_store_maintain_init(cycle) != NGX_OK
@@ -247,6 +250,7 @@ ngx_queues_exit_process(ngx_cycle_t *cycle)
         return;
     }
 
+    ngx_queues_files_exit();
     ngx_queues_redis_exit(cycle);
     ngx_queues_push_exit(cycle);
     ngx_queues_store_maintain_exit(cycle);

@@ -319,6 +319,10 @@ ngx_queues_conf_init_backlog(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
                            "the http block", &rules[i].pattern.text);
             return NGX_CONF_ERROR;
         }
+
+        if (rules[i].policy.disk) {
+            qmcf->backlog_path->written = 1;
+        }
     }
 
     return NGX_CONF_OK;

@@ -20,6 +20,7 @@ typedef struct {
     ngx_str_t    name;          /* absolute, and null-terminated */
     off_t        min_free;
     ngx_msec_t   keep;
+    ngx_flag_t   written;       /* some queues_backlog has "disk" */
     void        *threads;       /* ngx_thread_pool_t */
 } ngx_queues_conf_backlog_path_t;
 

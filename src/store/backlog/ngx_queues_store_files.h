@@ -42,7 +42,13 @@ typedef void (*ngx_queues_files_done_pt)(void *data, ngx_queues_file_t *files,
 #pragma GCC visibility push(hidden)
 
 
-/* The directory's id as this worker last read it; NULL if it has none. */
+/* In the master: reads the id, and creates it if the directory is new. */
+void ngx_queues_files_prepare(ngx_cycle_t *cycle);
+
+void ngx_queues_files_init(ngx_cycle_t *cycle);
+void ngx_queues_files_exit(void);
+
+/* The directory's id as this worker last read it; NULL if it never could. */
 ngx_str_t *ngx_queues_files_directory_id(void);
 
 /*
@@ -68,11 +74,14 @@ ngx_int_t ngx_queues_files_remove_folder(const ngx_str_t *root,
     const ngx_str_t *directory_id, const ngx_str_t *folder,
     ngx_queues_files_done_pt done, void *data);
 
-/* Removes a file that Redis has rejected, and its folder if that is empty. */
+/* Removes a file from a folder that Redis no longer uses, and an empty folder. */
 void ngx_queues_files_discard(const ngx_str_t *root,
     const ngx_str_t *reference);
 
-/* Reports that n files were not written: the project uses another directory. */
+/*
+ * Reports that n files were not written, because the project uses another
+ * directory or this worker has no id.
+ */
 void ngx_queues_files_report_other_directory(const ngx_str_t *root,
     ngx_uint_t n);
 

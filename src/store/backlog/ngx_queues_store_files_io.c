@@ -1,0 +1,644 @@
+
+/*
+ * The file operations, which run in threads.  All paths are relative to one
+ * descriptor of the directory, so an unmount cannot come between reading the
+ * id and opening a file.
+ */
+
+#include "ngx_queues_store_files_task.h"
+
+#include <sys/statvfs.h>
+
+
+#define NGX_QUEUES_FILES_DIRECTORY    (O_RDONLY|O_DIRECTORY|O_CLOEXEC)
+
+/* O_NONBLOCK: opening a FIFO must not hang */
+#define NGX_QUEUES_FILES_INPUT        (O_RDONLY|O_NONBLOCK|O_CLOEXEC)
+
+/* room for a record's clear header */
+#define NGX_QUEUES_FILES_HEADER_MAX   4096
+
+
+static ngx_int_t
+ngx_queues_files_error(ngx_queues_files_outcome_t *outcome,
+    ngx_queues_files_cause_e cause, ngx_err_t err)
+{
+    outcome->cause = cause;
+    outcome->err = err;
+
+    return NGX_ERROR;
+}
+
+
+static ngx_int_t
+ngx_queues_files_io_error(ngx_queues_files_task_t *task)
+{
+    return ngx_queues_files_error(&task->outcome, NGX_QUEUES_FILES_IO_ERROR,
+                                  ngx_errno);
+}
+
+
+/* For a descriptor without unsynced data.  Preserves errno. */
+
+static void
+ngx_queues_files_close(ngx_fd_t fd)
+{
+    ngx_err_t  err;
+
+    err = ngx_errno;
+    (void) close(fd);
+    ngx_set_errno(err);
+}
+
+
+ngx_int_t
+ngx_queues_files_read_id(ngx_fd_t directory,
+    ngx_queues_files_outcome_t *outcome)
+{
+    char      text[NGX_QUEUES_BASE_DIRECTORY_LEN + sizeof("\n?")];
+    ssize_t   n;
+    ngx_fd_t  fd;
+
+    fd = openat(directory, NGX_QUEUES_FILES_ID, NGX_QUEUES_FILES_INPUT);
+    n = -1;
+
+    if (fd != -1) {
+        n = read(fd, text, sizeof(text) - 1);
+        ngx_queues_files_close(fd);
+    }
+
+    if (n == -1) {
+        return ngx_queues_files_error(outcome, NGX_QUEUES_FILES_NO_ID,
+                                      ngx_errno);
+    }
+
+    if (n && text[n - 1] == '\n') {
+        n--;
+    }
+
+    text[n] = '\0';
+
+    if (n != NGX_QUEUES_BASE_DIRECTORY_LEN
+        || strspn(text, "0123456789abcdef") != (size_t) n)
+    {
+        return ngx_queues_files_error(outcome, NGX_QUEUES_FILES_BAD_ID, 0);
+    }
+
+    ngx_memcpy(outcome->id, text, n);
+
+    return NGX_OK;
+}
+
+
+static ngx_int_t
+ngx_queues_files_verify_id(ngx_queues_files_task_t *task, ngx_fd_t directory)
+{
+    if (ngx_queues_files_read_id(directory, &task->outcome) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    if (task->kind != NGX_QUEUES_FILES_CHECK
+        && ngx_memcmp(task->outcome.id, task->id, sizeof(task->id)) != 0)
+    {
+        return ngx_queues_files_error(&task->outcome, NGX_QUEUES_FILES_OTHER_ID,
+                                      0);
+    }
+
+    return NGX_OK;
+}
+
+
+ngx_int_t
+ngx_queues_files_write_all(ngx_fd_t fd, const u_char *p, size_t size)
+{
+    ssize_t  n;
+
+    for ( /* void */ ; size; p += n, size -= n) {
+        n = write(fd, p, size);
+
+        if (n == -1) {
+            return NGX_ERROR;
+        }
+    }
+
+    return NGX_OK;
+}
+
+
+/* EINVAL: the file system cannot sync a directory, as with SMB. */
+
+static ngx_int_t
+ngx_queues_files_sync_entries(ngx_fd_t directory)
+{
+    return (fsync(directory) == 0 || ngx_errno == NGX_EINVAL) ? NGX_OK
+                                                              : NGX_ERROR;
+}
+
+
+ngx_int_t
+ngx_queues_files_sync_directory(ngx_fd_t base, const char *path)
+{
+    ngx_fd_t   fd;
+    ngx_int_t  rc;
+
+    fd = openat(base, path, NGX_QUEUES_FILES_DIRECTORY);
+    if (fd == -1) {
+        return NGX_ERROR;
+    }
+
+    rc = ngx_queues_files_sync_entries(fd);
+    ngx_queues_files_close(fd);
+
+    return rc;
+}
+
+
+/* Sets the free space, and fails if it is below min_free. */
+
+static ngx_int_t
+ngx_queues_files_measure(ngx_queues_files_task_t *task, ngx_fd_t directory)
+{
+    struct statvfs  fs;
+
+    if (fstatvfs(directory, &fs) == -1) {
+        return ngx_queues_files_io_error(task);
+    }
+
+    task->outcome.free = (off_t) fs.f_bavail * (off_t) fs.f_frsize;
+
+    if (task->outcome.free < task->conf->min_free) {
+        return ngx_queues_files_error(&task->outcome, NGX_QUEUES_FILES_NO_SPACE,
+                                      0);
+    }
+
+    return NGX_OK;
+}
+
+
+static void
+ngx_queues_files_check(ngx_queues_files_task_t *task, ngx_fd_t directory)
+{
+    (void) ngx_queues_files_measure(task, directory);
+
+    if (faccessat(directory, ".", W_OK, 0) == -1) {
+        (void) ngx_queues_files_error(&task->outcome,
+                                      NGX_QUEUES_FILES_NO_ACCESS, ngx_errno);
+    }
+}
+
+
+/*
+ * Creates the organization, the project and the folder.  It syncs the parent of
+ * an existing one too, because its creator may not have done that yet.
+ */
+
+static ngx_int_t
+ngx_queues_files_create_folder(ngx_queues_files_task_t *task,
+    ngx_fd_t directory)
+{
+    char    path[NGX_QUEUES_FILES_PATH_MAX], parent[NGX_QUEUES_FILES_PATH_MAX];
+    size_t  len;
+
+    ngx_memcpy(parent, ".", sizeof("."));
+
+    for (len = 0; /* void */ ; len++) {
+        len += strcspn((char *) task->path + len, "/");
+
+        ngx_memcpy(path, task->path, len);
+        path[len] = '\0';
+
+        if ((mkdirat(directory, path, 0700) == -1 && ngx_errno != NGX_EEXIST)
+            || ngx_queues_files_sync_directory(directory, parent) != NGX_OK)
+        {
+            return NGX_ERROR;
+        }
+
+        if (task->path[len] == '\0') {
+            return NGX_OK;
+        }
+
+        ngx_memcpy(parent, path, len + 1);
+    }
+}
+
+
+static ngx_fd_t
+ngx_queues_files_open_folder(ngx_queues_files_task_t *task, ngx_fd_t directory)
+{
+    ngx_fd_t  fd;
+
+    if (task->parents_synced) {
+        fd = openat(directory, (char *) task->path,
+                    NGX_QUEUES_FILES_DIRECTORY|O_NOFOLLOW);
+
+        if (fd != -1 || ngx_errno != NGX_ENOENT) {
+            return fd;
+        }
+    }
+
+    if (ngx_queues_files_create_folder(task, directory) != NGX_OK) {
+        return -1;
+    }
+
+    return openat(directory, (char *) task->path,
+                  NGX_QUEUES_FILES_DIRECTORY|O_NOFOLLOW);
+}
+
+
+/* Sets the item's size once its file exists, even if the rest fails. */
+
+static ngx_int_t
+ngx_queues_files_write_item(ngx_queues_files_task_t *task, ngx_fd_t folder,
+    ngx_queues_files_item_t *item)
+{
+    u_char     *record, *end;
+    ngx_fd_t    fd;
+    ngx_int_t   rc;
+
+    record = malloc(ngx_queues_base_record_bound(item->total));
+
+    end = record ? ngx_queues_base_record_pack(record, &item->file.body,
+                                               &item->file.attributes)
+                 : NULL;
+
+    if (end == NULL) {
+        free(record);
+        return ngx_queues_files_error(&task->outcome, NGX_QUEUES_FILES_IO_ERROR,
+                                      NGX_ENOMEM);
+    }
+
+    fd = openat(folder, (char *) item->name,
+                O_WRONLY|O_CREAT|O_EXCL|O_CLOEXEC, 0600);
+
+    if (fd == -1) {
+        rc = ngx_queues_files_io_error(task);
+        free(record);
+        return rc;
+    }
+
+    item->file.size = end - record;
+
+    rc = (ngx_queues_files_write_all(fd, record, item->file.size) == NGX_OK
+          && fsync(fd) == 0)
+         ? NGX_OK : ngx_queues_files_io_error(task);
+
+    free(record);
+
+    if (close(fd) == -1 && rc == NGX_OK) {
+        return ngx_queues_files_io_error(task);
+    }
+
+    return rc;
+}
+
+
+/* Hands the outcome to the worker.  Returns 0 if the task has timed out. */
+
+static ngx_uint_t
+ngx_queues_files_finish(ngx_queues_files_task_t *task)
+{
+    return ngx_atomic_cmp_set(&task->state, NGX_QUEUES_FILES_RUNNING,
+                              NGX_QUEUES_FILES_FINISHED);
+}
+
+
+static void
+ngx_queues_files_write_items(ngx_queues_files_task_t *task, ngx_fd_t directory)
+{
+    ngx_fd_t    folder;
+    ngx_int_t   rc;
+    ngx_uint_t  i;
+
+    if (ngx_queues_files_measure(task, directory) != NGX_OK) {
+        return;
+    }
+
+    folder = ngx_queues_files_open_folder(task, directory);
+
+    if (folder == -1) {
+        (void) ngx_queues_files_io_error(task);
+        return;
+    }
+
+    rc = NGX_OK;
+
+    for (i = 0; i < task->n && rc == NGX_OK; i++) {
+        rc = task->state == NGX_QUEUES_FILES_ABANDONED
+             ? NGX_ABORT
+             : ngx_queues_files_write_item(task, folder, &task->items[i]);
+    }
+
+    if (rc == NGX_OK && ngx_queues_files_sync_entries(folder) != NGX_OK) {
+        rc = ngx_queues_files_io_error(task);
+    }
+
+    /* a file that cannot be removed here is removed with its folder */
+
+    if (rc != NGX_OK || !ngx_queues_files_finish(task)) {
+
+        for (i = 0; i < task->n && task->items[i].file.size; i++) {
+            (void) unlinkat(folder, (char *) task->items[i].name, 0);
+        }
+    }
+
+    ngx_queues_files_close(folder);
+}
+
+
+static ngx_int_t
+ngx_queues_files_damaged(ngx_queues_files_task_t *task)
+{
+    return ngx_queues_files_error(&task->outcome, NGX_QUEUES_FILES_DAMAGED, 0);
+}
+
+
+/* Reads a whole file into text->data, which the caller frees in any case. */
+
+static ngx_int_t
+ngx_queues_files_load(ngx_queues_files_task_t *task, ngx_fd_t fd,
+    ngx_str_t *text)
+{
+    size_t           max;
+    ssize_t          n;
+    ngx_file_info_t  info;
+
+    if (ngx_fd_info(fd, &info) == -1) {
+        return ngx_queues_files_io_error(task);
+    }
+
+    max = ngx_queues_base_record_bound(task->items->total)
+          + NGX_QUEUES_FILES_HEADER_MAX;
+
+    if (!ngx_is_file(&info) || info.st_size == 0 || info.st_size > (off_t) max)
+    {
+        return ngx_queues_files_damaged(task);
+    }
+
+    text->data = malloc(info.st_size);
+    if (text->data == NULL) {
+        return ngx_queues_files_io_error(task);
+    }
+
+    while (text->len < (size_t) info.st_size) {
+        n = read(fd, text->data + text->len, info.st_size - text->len);
+
+        if (n <= 0) {
+            return n == 0 ? ngx_queues_files_damaged(task)
+                          : ngx_queues_files_io_error(task);
+        }
+
+        text->len += n;
+    }
+
+    return NGX_OK;
+}
+
+
+static ngx_int_t
+ngx_queues_files_decode(ngx_queues_files_task_t *task, const ngx_str_t *text)
+{
+    ngx_int_t                  rc;
+    ngx_queues_file_t         *file;
+    ngx_queues_base_record_t   record;
+
+    if (ngx_queues_base_record_parse(text, &record) != NGX_OK
+        || record.total != task->items->total)
+    {
+        return ngx_queues_files_damaged(task);
+    }
+
+    task->buffer = malloc(record.total + 1);
+
+    rc = task->buffer ? ngx_queues_base_record_unpack(&record, task->buffer)
+                      : NGX_ERROR;
+
+    if (rc == NGX_DECLINED) {
+        return ngx_queues_files_damaged(task);
+    }
+
+    if (rc != NGX_OK) {
+        return ngx_queues_files_error(&task->outcome, NGX_QUEUES_FILES_IO_ERROR,
+                                      NGX_ENOMEM);
+    }
+
+    file = &task->items->file;
+
+    file->body.data = task->buffer;
+    file->body.len = record.body;
+    file->attributes.data = task->buffer + record.body;
+    file->attributes.len = record.total - record.body;
+
+    return NGX_OK;
+}
+
+
+static void
+ngx_queues_files_read_item(ngx_queues_files_task_t *task, ngx_fd_t directory)
+{
+    ngx_fd_t   fd;
+    ngx_err_t  err;
+    ngx_str_t  text = ngx_null_string;
+
+    fd = openat(directory, (char *) task->path,
+                NGX_QUEUES_FILES_INPUT|O_NOFOLLOW);
+
+    if (fd != -1) {
+        if (ngx_queues_files_load(task, fd, &text) == NGX_OK) {
+            (void) ngx_queues_files_decode(task, &text);
+        }
+
+        free(text.data);
+        ngx_queues_files_close(fd);
+        return;
+    }
+
+    err = ngx_errno;
+
+    if (err == NGX_ELOOP) {
+        (void) ngx_queues_files_damaged(task);
+
+    } else if (err != NGX_ENOENT && err != NGX_ENOTDIR) {
+        (void) ngx_queues_files_io_error(task);
+
+    /* a mount that has just failed can look like an empty directory */
+
+    } else if (ngx_queues_files_verify_id(task, directory) == NGX_OK) {
+        (void) ngx_queues_files_error(&task->outcome, NGX_QUEUES_FILES_MISSING,
+                                      0);
+    }
+}
+
+
+/*
+ * Opens the directory that is "depth" levels down the path, without following
+ * a symbolic link.  Sets "rest" to the remaining levels.
+ */
+
+static ngx_fd_t
+ngx_queues_files_descend(ngx_fd_t base, const char *path, ngx_uint_t depth,
+    const char **rest)
+{
+    char      name[NGX_QUEUES_FILES_PATH_MAX];
+    size_t    len;
+    ngx_fd_t  fd, parent;
+
+    for (fd = base; depth && fd != -1; depth--) {
+        len = strcspn(path, "/");
+
+        ngx_memcpy(name, path, len);
+        name[len] = '\0';
+        path += len + 1;
+
+        parent = fd;
+        fd = openat(parent, name, NGX_QUEUES_FILES_DIRECTORY|O_NOFOLLOW);
+
+        if (parent != base) {
+            ngx_queues_files_close(parent);
+        }
+    }
+
+    *rest = path;
+
+    return fd;
+}
+
+
+/* Unlinks a folder's entries, and goes on after an error. */
+
+static ngx_int_t
+ngx_queues_files_empty_folder(ngx_fd_t project, const char *name)
+{
+    DIR            *dir;
+    ngx_fd_t        fd;
+    ngx_err_t       err;
+    struct dirent  *entry;
+
+    fd = openat(project, name, NGX_QUEUES_FILES_DIRECTORY|O_NOFOLLOW);
+    if (fd == -1) {
+        return NGX_ERROR;
+    }
+
+    dir = fdopendir(fd);
+    if (dir == NULL) {
+        ngx_queues_files_close(fd);
+        return NGX_ERROR;
+    }
+
+    err = 0;
+
+    /* if this ends early, the caller's rmdir() fails */
+
+    while ((entry = readdir(dir)) != NULL) {
+
+        if (ngx_strcmp(entry->d_name, ".") != 0
+            && ngx_strcmp(entry->d_name, "..") != 0
+            && unlinkat(fd, entry->d_name, 0) == -1 && ngx_errno != NGX_ENOENT)
+        {
+            err = ngx_errno;
+        }
+    }
+
+    (void) closedir(dir);
+    ngx_set_errno(err);
+
+    return err ? NGX_ERROR : NGX_OK;
+}
+
+
+static void
+ngx_queues_files_remove(ngx_queues_files_task_t *task, ngx_fd_t directory)
+{
+    ngx_fd_t     project;
+    const char  *name;
+
+    project = ngx_queues_files_descend(directory, (char *) task->path, 2,
+                                       &name);
+
+    /* Redis forgets the folder next, so it must not reappear after a crash */
+
+    if (project == -1
+        || ngx_queues_files_empty_folder(project, name) != NGX_OK
+        || unlinkat(project, name, AT_REMOVEDIR) == -1
+        || ngx_queues_files_sync_entries(project) != NGX_OK)
+    {
+        if (ngx_errno == NGX_ENOENT) {
+            (void) ngx_queues_files_verify_id(task, directory);
+
+        } else {
+            (void) ngx_queues_files_io_error(task);
+        }
+    }
+
+    if (project != -1) {
+        ngx_queues_files_close(project);
+    }
+}
+
+
+static void
+ngx_queues_files_discard_item(ngx_queues_files_task_t *task, ngx_fd_t directory)
+{
+    char         path[NGX_QUEUES_FILES_PATH_MAX];
+    ngx_fd_t     folder;
+    const char  *name;
+
+    folder = ngx_queues_files_descend(directory, (char *) task->path, 3, &name);
+
+    if ((folder == -1 || unlinkat(folder, name, 0) == -1)
+        && ngx_errno != NGX_ENOENT)
+    {
+        (void) ngx_queues_files_io_error(task);
+    }
+
+    if (folder != -1) {
+        ngx_queues_files_close(folder);
+
+        /* this fails while the folder has other files */
+
+        ngx_cpystrn((u_char *) path, task->path, name - (char *) task->path);
+        (void) unlinkat(directory, path, AT_REMOVEDIR);
+    }
+}
+
+
+void
+ngx_queues_files_run(void *data, ngx_log_t *log)
+{
+    ngx_queues_files_task_t *task = data;
+
+    ngx_fd_t   directory;
+    ngx_int_t  rc;
+
+    static void (*const handlers[])(ngx_queues_files_task_t *, ngx_fd_t) = {
+        [NGX_QUEUES_FILES_CHECK] = ngx_queues_files_check,
+        [NGX_QUEUES_FILES_WRITE] = ngx_queues_files_write_items,
+        [NGX_QUEUES_FILES_READ] = ngx_queues_files_read_item,
+        [NGX_QUEUES_FILES_REMOVE] = ngx_queues_files_remove,
+        [NGX_QUEUES_FILES_DISCARD] = ngx_queues_files_discard_item
+    };
+
+    if (task->state == NGX_QUEUES_FILES_ABANDONED) {
+        return;
+    }
+
+    directory = open((char *) task->conf->name.data,
+                     NGX_QUEUES_FILES_DIRECTORY);
+
+    rc = directory == -1
+         ? ngx_queues_files_error(&task->outcome, NGX_QUEUES_FILES_NO_ID,
+                                  ngx_errno)
+         : ngx_queues_files_verify_id(task, directory);
+
+    if (ngx_atomic_cmp_set(&task->state, NGX_QUEUES_FILES_QUEUED,
+                           NGX_QUEUES_FILES_RUNNING)
+        && rc == NGX_OK)
+    {
+        handlers[task->kind](task, directory);
+    }
+
+    (void) ngx_queues_files_finish(task);
+
+    if (directory != -1) {
+        ngx_queues_files_close(directory);
+    }
+}

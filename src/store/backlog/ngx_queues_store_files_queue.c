@@ -1,0 +1,475 @@
+
+/*
+ * Posts tasks to the thread pool, and times them out.  A thread cannot be
+ * interrupted, so a task that has timed out is "overdue" until it returns.
+ */
+
+#include "ngx_queues_store_files_task.h"
+
+
+/* of the default pool's 32 threads; slow syncs leave the rest for reads */
+#define NGX_QUEUES_FILES_WRITERS       24
+
+/* of all tasks, including their copies of messages */
+#define NGX_QUEUES_FILES_WRITE_BYTES   (24 * 1024 * 1024)
+#define NGX_QUEUES_FILES_BYTES         (40 * 1024 * 1024)
+
+/* with this many timeouts, further tasks fail immediately */
+#define NGX_QUEUES_FILES_STALLED       8
+#define NGX_QUEUES_FILES_HUNG_CHECKS   4
+
+#define NGX_QUEUES_FILES_LINGER        1000     /* ms */
+
+#define ngx_queues_files_is_writer(task)                                      \
+    ((task)->kind != NGX_QUEUES_FILES_READ                                    \
+     && (task)->kind != NGX_QUEUES_FILES_CHECK)
+
+
+typedef struct {
+    ngx_queue_t   waiting;      /* writers beyond the limit */
+    ngx_queue_t   overdue;
+    ngx_event_t   linger;       /* keeps an exiting worker for overdue tasks */
+    ngx_msec_t    timeout;
+    size_t        bytes;
+    ngx_uint_t    writers;      /* that are posted */
+    ngx_uint_t    overdue_writers;
+    ngx_uint_t    checks;       /* that are posted */
+    ngx_uint_t    late_ids;     /* timeouts since a task last returned */
+    ngx_flag_t    closed;       /* the thread pool is gone */
+} ngx_queues_files_queue_t;
+
+
+static void ngx_queues_files_returned(ngx_event_t *ev);
+static void ngx_queues_files_op_end(ngx_event_t *ev);
+
+
+static ngx_queues_files_queue_t  ngx_queues_files_queue;
+
+
+/* Without this timer, nginx would wait for the threads in a busy loop. */
+
+static void
+ngx_queues_files_linger(ngx_event_t *ev)
+{
+    if (!ngx_queue_empty(&ngx_queues_files_queue.overdue)) {
+        ngx_add_timer(ev, NGX_QUEUES_FILES_LINGER);
+
+    } else if (ev->timer_set) {
+        ngx_del_timer(ev);
+    }
+}
+
+
+void
+ngx_queues_files_queue_init(ngx_cycle_t *cycle)
+{
+    ngx_queues_files_queue_t *q = &ngx_queues_files_queue;
+
+    ngx_queues_conf_main_t  *qmcf;
+
+    qmcf = ngx_http_cycle_get_module_main_conf(cycle, ngx_queues_module);
+
+    ngx_queue_init(&q->waiting);
+    ngx_queue_init(&q->overdue);
+
+    q->timeout = qmcf->redis.timeout;
+    q->linger.handler = ngx_queues_files_linger;
+    q->linger.data = q;
+    q->linger.log = cycle->log;
+}
+
+
+void
+ngx_queues_files_queue_close(void)
+{
+    ngx_queues_files_queue.closed = 1;
+}
+
+
+ngx_queues_files_op_t *
+ngx_queues_files_op_create(ngx_uint_t n, ngx_queues_files_done_pt done,
+    void *data)
+{
+    ngx_queues_files_op_t  *op;
+
+    op = ngx_calloc(sizeof(ngx_queues_files_op_t)
+                    + n * (sizeof(ngx_queues_file_t) + sizeof(void *)),
+                    ngx_cycle->log);
+    if (op == NULL) {
+        return NULL;
+    }
+
+    op->done = done;
+    op->data = data;
+    op->files = (ngx_queues_file_t *) (op + 1);
+    op->tasks = (ngx_queues_files_task_t **) (op->files + n);
+
+    op->event.handler = ngx_queues_files_op_end;
+    op->event.data = op;
+    op->event.log = ngx_cycle->log;
+
+    return op;
+}
+
+
+ngx_queues_files_task_t *
+ngx_queues_files_op_add(ngx_queues_files_op_t *op, ngx_queues_files_kind_e kind,
+    ngx_uint_t n, size_t extra)
+{
+    size_t                    size;
+    ngx_queues_files_task_t  *task;
+
+    size = sizeof(ngx_queues_files_task_t)
+           + n * sizeof(ngx_queues_files_item_t);
+
+    task = ngx_alloc(size + extra, ngx_cycle->log);
+    if (task == NULL) {
+        return NULL;
+    }
+
+    ngx_memzero(task, size);
+
+    task->kind = kind;
+    task->conf = ngx_queues_conf_backlog_path();
+    task->n = n;
+    task->outcome.free = -1;
+    task->items = (ngx_queues_files_item_t *) (task + 1);
+    task->op = op;
+    task->size = size + extra;
+
+    op->tasks[op->ntasks++] = task;
+    ngx_queues_files_queue.bytes += task->size;
+
+    return task;
+}
+
+
+static void
+ngx_queues_files_task_free(ngx_queues_files_task_t *task)
+{
+    ngx_queues_files_queue.bytes -= task->size;
+
+    ngx_free(task->buffer);
+    ngx_free(task);
+}
+
+
+void
+ngx_queues_files_op_free(ngx_queues_files_op_t *op)
+{
+    ngx_uint_t  i;
+
+    for (i = 0; i < op->ntasks; i++) {
+        op->tasks[i]->op = NULL;
+
+        if (!op->tasks[i]->posted) {
+            ngx_queues_files_task_free(op->tasks[i]);
+        }
+    }
+
+    ngx_free(op);
+}
+
+
+static void
+ngx_queues_files_op_release(ngx_queues_files_op_t *op)
+{
+    if (--op->pending == 0) {
+        ngx_post_event(&op->event, &ngx_posted_events);
+    }
+}
+
+
+/* Ends a task that no thread has. */
+
+static void
+ngx_queues_files_fail(ngx_queues_files_task_t *task,
+    ngx_queues_files_cause_e cause)
+{
+    task->outcome.cause = cause;
+    task->state = NGX_QUEUES_FILES_FINISHED;
+
+    ngx_queues_files_op_release(task->op);
+}
+
+
+static void
+ngx_queues_files_post(ngx_queues_files_task_t *task)
+{
+#if (NGX_THREADS)
+
+    task->thread.ctx = task;
+    task->thread.handler = ngx_queues_files_run;
+    task->thread.event.handler = ngx_queues_files_returned;
+    task->thread.event.data = task;
+    task->thread.event.log = ngx_cycle->log;
+
+    task->posted = !ngx_queues_files_queue.closed
+                   && ngx_thread_task_post(task->conf->threads, &task->thread)
+                      == NGX_OK;
+
+#else
+
+    (void) ngx_queues_files_returned;
+
+#endif
+
+    if (!task->posted) {
+        ngx_queues_files_fail(task, NGX_QUEUES_FILES_BUSY);
+        return;
+    }
+
+    ngx_queues_files_queue.writers += ngx_queues_files_is_writer(task);
+    ngx_queues_files_queue.checks += (task->kind == NGX_QUEUES_FILES_CHECK);
+}
+
+
+static void
+ngx_queues_files_post_waiting(void)
+{
+    ngx_queues_files_queue_t *q = &ngx_queues_files_queue;
+
+    ngx_queues_files_task_t  *task;
+
+    while (q->writers < NGX_QUEUES_FILES_WRITERS
+           && !ngx_queue_empty(&q->waiting))
+    {
+        task = ngx_queue_data(ngx_queue_head(&q->waiting),
+                              ngx_queues_files_task_t, queue);
+
+        ngx_queue_remove(&task->queue);
+        task->waiting = 0;
+
+        ngx_queues_files_post(task);
+    }
+}
+
+
+/* Whether a thread still hangs in an earlier attempt at the same thing. */
+
+static ngx_uint_t
+ngx_queues_files_hangs(const ngx_queues_files_task_t *task)
+{
+    ngx_queue_t              *link, *overdue;
+    ngx_queues_files_task_t  *other;
+
+    overdue = &ngx_queues_files_queue.overdue;
+
+    /* those that began are at the head, and the pool's size bounds them */
+
+    for (link = ngx_queue_head(overdue);
+         link != ngx_queue_sentinel(overdue);
+         link = ngx_queue_next(link))
+    {
+        other = ngx_queue_data(link, ngx_queues_files_task_t, queue);
+
+        if (!other->began) {
+            break;
+        }
+
+        if (other->kind == task->kind
+            && ngx_strcmp(other->path, task->path) == 0)
+        {
+            return 1;
+        }
+    }
+
+    return 0;
+}
+
+
+/* Why a task must fail immediately, if it must. */
+
+static ngx_queues_files_cause_e
+ngx_queues_files_admit(const ngx_queues_files_task_t *task)
+{
+    ngx_queues_files_queue_t *q = &ngx_queues_files_queue;
+
+    if (task->conf == NULL) {
+        return NGX_QUEUES_FILES_NO_PATH;
+    }
+
+    if (task->outcome.cause != NGX_QUEUES_FILES_SUCCESS) {
+        return task->outcome.cause;
+    }
+
+    /* a check ends the stall if the directory works while old threads hang */
+
+    if (task->kind == NGX_QUEUES_FILES_CHECK) {
+        return q->checks < NGX_QUEUES_FILES_HUNG_CHECKS
+               ? NGX_QUEUES_FILES_SUCCESS : NGX_QUEUES_FILES_LATE_ID;
+    }
+
+    if (q->late_ids >= NGX_QUEUES_FILES_STALLED) {
+        return NGX_QUEUES_FILES_LATE_ID;
+    }
+
+    if (task->kind == NGX_QUEUES_FILES_WRITE) {
+
+        if (q->overdue_writers >= NGX_QUEUES_FILES_STALLED) {
+            return NGX_QUEUES_FILES_TIMEOUT;
+        }
+
+        return q->bytes > NGX_QUEUES_FILES_WRITE_BYTES
+               ? NGX_QUEUES_FILES_BUSY : NGX_QUEUES_FILES_SUCCESS;
+    }
+
+    if (ngx_queues_files_hangs(task)) {
+        return NGX_QUEUES_FILES_TIMEOUT;
+    }
+
+    return q->bytes > NGX_QUEUES_FILES_BYTES
+           ? NGX_QUEUES_FILES_BUSY : NGX_QUEUES_FILES_SUCCESS;
+}
+
+
+void
+ngx_queues_files_op_start(ngx_queues_files_op_t *op)
+{
+    ngx_uint_t                 i;
+    ngx_queues_files_task_t   *task;
+    ngx_queues_files_cause_e   cause;
+
+    op->pending = op->ntasks + 1;
+
+    ngx_add_timer(&op->event, ngx_queues_files_queue.timeout);
+
+    for (i = 0; i < op->ntasks; i++) {
+        task = op->tasks[i];
+        cause = ngx_queues_files_admit(task);
+
+        if (cause != NGX_QUEUES_FILES_SUCCESS) {
+            ngx_queues_files_fail(task, cause);
+
+        } else if (ngx_queues_files_is_writer(task)) {
+            task->waiting = 1;
+            ngx_queue_insert_tail(&ngx_queues_files_queue.waiting,
+                                  &task->queue);
+
+        } else {
+            ngx_queues_files_post(task);
+        }
+    }
+
+    ngx_queues_files_post_waiting();
+    ngx_queues_files_op_release(op);
+}
+
+
+static void
+ngx_queues_files_returned(ngx_event_t *ev)
+{
+    ngx_queues_files_task_t *task = ev->data;
+    ngx_queues_files_queue_t *q = &ngx_queues_files_queue;
+
+    task->posted = 0;
+
+    q->late_ids = 0;
+    q->writers -= ngx_queues_files_is_writer(task);
+    q->checks -= (task->kind == NGX_QUEUES_FILES_CHECK);
+
+    if (task->state == NGX_QUEUES_FILES_ABANDONED) {
+        q->overdue_writers -= ngx_queues_files_is_writer(task);
+
+        ngx_queue_remove(&task->queue);
+        ngx_queues_files_linger(&q->linger);
+    }
+
+    if (task->op) {
+        ngx_queues_files_op_release(task->op);
+
+    } else {
+        ngx_queues_files_task_free(task);
+    }
+
+    ngx_queues_files_post_waiting();
+}
+
+
+/* Gives up on a task, and returns why; SUCCESS if it has finished after all. */
+
+static ngx_queues_files_cause_e
+ngx_queues_files_abandon(ngx_queues_files_task_t *task)
+{
+    ngx_queues_files_queue_t *q = &ngx_queues_files_queue;
+
+    if (task->waiting) {
+        ngx_queue_remove(&task->queue);
+        return NGX_QUEUES_FILES_BUSY;
+    }
+
+    if (ngx_atomic_cmp_set(&task->state, NGX_QUEUES_FILES_QUEUED,
+                           NGX_QUEUES_FILES_ABANDONED))
+    {
+        q->late_ids++;
+        ngx_queue_insert_tail(&q->overdue, &task->queue);
+
+    } else if (ngx_atomic_cmp_set(&task->state, NGX_QUEUES_FILES_RUNNING,
+                                  NGX_QUEUES_FILES_ABANDONED))
+    {
+        task->began = 1;
+        ngx_queue_insert_head(&q->overdue, &task->queue);
+
+    } else {
+        return NGX_QUEUES_FILES_SUCCESS;
+    }
+
+    q->overdue_writers += ngx_queues_files_is_writer(task);
+    ngx_queues_files_linger(&q->linger);
+
+    return task->began ? NGX_QUEUES_FILES_TIMEOUT : NGX_QUEUES_FILES_LATE_ID;
+}
+
+
+static void
+ngx_queues_files_op_end(ngx_event_t *ev)
+{
+    ngx_queues_files_op_t *op = ev->data;
+
+    ngx_uint_t                 i, k, n;
+    ngx_queues_file_t          result, *file;
+    ngx_queues_files_task_t   *task;
+    ngx_queues_files_cause_e   cause;
+
+    if (ev->timer_set) {
+        ngx_del_timer(ev);
+    }
+
+    if (ev->posted) {
+        ngx_delete_posted_event(ev);
+    }
+
+    n = 0;
+
+    for (i = 0; i < op->ntasks; i++) {
+        task = op->tasks[i];
+        cause = ngx_queues_files_abandon(task);
+
+        ngx_memzero(&result, sizeof(ngx_queues_file_t));
+
+        if (cause == NGX_QUEUES_FILES_SUCCESS) {
+            ngx_queues_files_remember(task);
+            ngx_queues_files_report(task, &task->outcome, &result);
+
+        } else {
+            ngx_queues_files_report(task, ngx_queues_files_failure(cause),
+                                    &result);
+        }
+
+        for (k = 0; k < task->n; k++) {
+            file = &op->files[n++];
+            *file = result.status == NGX_QUEUES_FILE_OK ? task->items[k].file
+                                                        : result;
+
+            if (task->kind == NGX_QUEUES_FILES_READ) {
+                file->reference = task->items[k].file.reference;
+            }
+        }
+    }
+
+    if (op->done) {
+        op->done(op->data, op->files, n);
+    }
+
+    ngx_queues_files_op_free(op);
+}

@@ -1,0 +1,183 @@
+
+/* A task for a thread.  For the sources of ngx_queues_store_files.h only. */
+
+#ifndef _NGX_QUEUES_STORE_FILES_TASK_H_INCLUDED_
+#define _NGX_QUEUES_STORE_FILES_TASK_H_INCLUDED_
+
+
+#include "ngx_queues_store_files.h"
+#include "../../stat/ngx_queues_stat_metrics.h"
+
+#if (NGX_THREADS)
+#include <ngx_thread_pool.h>
+#endif
+
+
+#define NGX_QUEUES_FILES_ID           "id"
+
+/* the directory of the organization "id"; no name contains a dot */
+#define NGX_QUEUES_FILES_ID_SUFFIX    ".org"
+
+/* "ORG/PROJECT/FOLDER/NAME", with its null */
+#define NGX_QUEUES_FILES_PATH_MAX                                             \
+    (2 * NGX_QUEUES_CONF_NAME_MAX + NGX_QUEUES_BASE_FOLDER_MAX                \
+     + NGX_QUEUES_BASE_FILE_NAME_LEN + sizeof("///"))
+
+
+typedef enum {
+    NGX_QUEUES_FILES_CHECK = 0,
+    NGX_QUEUES_FILES_WRITE,
+    NGX_QUEUES_FILES_READ,
+    NGX_QUEUES_FILES_REMOVE,
+    NGX_QUEUES_FILES_DISCARD
+} ngx_queues_files_kind_e;
+
+
+typedef enum {
+    NGX_QUEUES_FILES_QUEUED = 0,         /* until its thread has read the id */
+    NGX_QUEUES_FILES_RUNNING,
+    NGX_QUEUES_FILES_FINISHED,           /* the worker may read the outcome */
+    NGX_QUEUES_FILES_ABANDONED           /* it timed out */
+} ngx_queues_files_state_e;
+
+
+typedef enum {
+    NGX_QUEUES_FILES_SUCCESS = 0,
+    NGX_QUEUES_FILES_NO_PATH,
+    NGX_QUEUES_FILES_NO_ID,
+    NGX_QUEUES_FILES_BAD_ID,
+    NGX_QUEUES_FILES_LATE_ID,
+    NGX_QUEUES_FILES_OTHER_ID,
+    NGX_QUEUES_FILES_BUSY,
+    NGX_QUEUES_FILES_NO_SPACE,
+    NGX_QUEUES_FILES_NO_ACCESS,
+    NGX_QUEUES_FILES_BAD_NAME,
+    NGX_QUEUES_FILES_IO_ERROR,
+    NGX_QUEUES_FILES_TIMEOUT,
+    NGX_QUEUES_FILES_MISSING,
+    NGX_QUEUES_FILES_DAMAGED,
+    NGX_QUEUES_FILES_NCAUSES
+} ngx_queues_files_cause_e;
+
+
+typedef struct {
+    ngx_queues_files_cause_e    cause;
+    ngx_err_t                   err;
+    off_t                       free;    /* bytes; -1: not measured */
+    u_char                      id[NGX_QUEUES_BASE_DIRECTORY_LEN];  /* as read,
+                                                                  or zeros */
+} ngx_queues_files_outcome_t;
+
+
+typedef struct {
+    ngx_queues_file_t           file;
+    size_t                      total;
+    u_char                      name[NGX_QUEUES_BASE_FILE_NAME_LEN + 1];
+    u_char                      reference[NGX_QUEUES_BASE_REFERENCE_MAX];
+} ngx_queues_files_item_t;
+
+
+typedef struct ngx_queues_files_op_s  ngx_queues_files_op_t;
+
+
+/*
+ * The thread owns the outcome, the buffer and the items until the state is
+ * FINISHED.  The fields before them do not change while it runs.
+ */
+
+typedef struct {
+    ngx_queues_files_kind_e          kind;
+    ngx_queues_conf_backlog_path_t  *conf;
+    ngx_uint_t                       n;
+    ngx_flag_t                       parents_synced;
+    u_char                           id[NGX_QUEUES_BASE_DIRECTORY_LEN];
+
+    /* below the directory: a file to read or discard, or else a folder */
+    u_char                           path[NGX_QUEUES_FILES_PATH_MAX];
+
+    ngx_atomic_t                     state;
+
+    ngx_queues_files_outcome_t       outcome;
+    u_char                          *buffer;    /* what was read */
+    ngx_queues_files_item_t         *items;
+
+    /* the worker's */
+
+#if (NGX_THREADS)
+    ngx_thread_task_t                thread;
+#endif
+    ngx_queue_t                      queue;     /* while waiting or overdue */
+    ngx_queues_files_op_t           *op;        /* NULL once that has ended */
+    size_t                           size;      /* of this allocation */
+    unsigned                         waiting:1; /* for its turn to be posted */
+    unsigned                         posted:1;
+    unsigned                         began:1;   /* before it timed out */
+} ngx_queues_files_task_t;
+
+
+/* one call, which ends when its tasks have ended or its timer expires */
+
+struct ngx_queues_files_op_s {
+    ngx_event_t                      event;
+    ngx_queues_files_done_pt         done;
+    void                            *data;
+    ngx_queues_file_t               *files;
+    ngx_queues_files_task_t        **tasks;
+    ngx_uint_t                       ntasks;
+    ngx_uint_t                       pending;
+};
+
+
+/* an outcome that no thread has produced */
+#define ngx_queues_files_failure(why)                                         \
+    (&(ngx_queues_files_outcome_t) { .cause = (why), .free = -1 })
+
+
+#pragma GCC visibility push(hidden)
+
+
+/* ngx_queues_store_files_queue.c */
+
+void ngx_queues_files_queue_init(ngx_cycle_t *cycle);
+void ngx_queues_files_queue_close(void);
+
+/* An operation on n files, which has room for as many tasks. */
+ngx_queues_files_op_t *ngx_queues_files_op_create(ngx_uint_t n,
+    ngx_queues_files_done_pt done, void *data);
+
+/* Adds a task for the next n files, with "extra" bytes after its items. */
+ngx_queues_files_task_t *ngx_queues_files_op_add(ngx_queues_files_op_t *op,
+    ngx_queues_files_kind_e kind, ngx_uint_t n, size_t extra);
+
+/* A task whose outcome already has a cause fails without a thread. */
+void ngx_queues_files_op_start(ngx_queues_files_op_t *op);
+void ngx_queues_files_op_free(ngx_queues_files_op_t *op);
+
+
+/* ngx_queues_store_files_io.c: these block, so a worker must not call them */
+
+void ngx_queues_files_run(void *task, ngx_log_t *log);
+ngx_int_t ngx_queues_files_read_id(ngx_fd_t directory,
+    ngx_queues_files_outcome_t *outcome);
+ngx_int_t ngx_queues_files_write_all(ngx_fd_t fd, const u_char *p, size_t size);
+ngx_int_t ngx_queues_files_sync_directory(ngx_fd_t base, const char *path);
+
+
+/* ngx_queues_store_files_report.c */
+
+/* Counts and logs an outcome, updates the finding, and sets file's status. */
+void ngx_queues_files_report(const ngx_queues_files_task_t *task,
+    const ngx_queues_files_outcome_t *outcome, ngx_queues_file_t *file);
+
+
+/* ngx_queues_store_files_directory.c */
+
+/* Remembers the id and the synced folder of a task that has finished. */
+void ngx_queues_files_remember(const ngx_queues_files_task_t *task);
+ngx_flag_t ngx_queues_files_parents_synced(const u_char *folder);
+
+
+#pragma GCC visibility pop
+
+
+#endif /* _NGX_QUEUES_STORE_FILES_TASK_H_INCLUDED_ */
