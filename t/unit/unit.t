@@ -31,7 +31,8 @@ sub run_unit {
 
     my $program = temp_path(basename($source, '.c'));
 
-    if (!compile($source, @objects, '-lcrypto', '-lzstd', '-o', $program)) {
+    if (!compile($source, @objects, '-lcrypto', '-lzstd', '-pthread',
+                 '-o', $program)) {
         fail('compiles');
         return;
     }
