@@ -284,6 +284,7 @@ my %value = (
     queues_queen_api => 'acme/shop', queues_pubsub_api => 'acme',
     queues_pubsub_max_delivery_attempts => '5',
     queues_redis_accept => 'no_aof', queues_project_limit => '* memory=1g',
+    queues_backlog => '* disk', queues_backlog_path => "$dir/backlog",
 );
 
 spurt("$dir/keys", '');
