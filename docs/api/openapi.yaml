@@ -706,6 +706,7 @@ components:
             deadLetterSource: {$ref: '#/components/schemas/Count'}
             oldestMessageAgeSeconds: {$ref: '#/components/schemas/Count'}
             approximateBytes: {$ref: '#/components/schemas/Count'}
+            approximateDiskBytes: {$ref: '#/components/schemas/Count', description: The size of the backlog files that the queue holds}
         schedules:
           type: array
           description: The queue's queues_schedule directives on this node
@@ -769,7 +770,7 @@ components:
           maxItems: 10
           items:
             type: object
-            description: A message as peek returns it. Its sentAt, firstReceivedAt, nextAttemptAt, lastFailure, receiveCount, receiptHandle, seq and state are ignored.
+            description: A message as peek returns it. Its sentAt, firstReceivedAt, nextAttemptAt, lastFailure, receiveCount, receiptHandle, seq and state are ignored. A message with bodyLost is rejected.
             required: [body]
             properties:
               body: {type: string}
@@ -799,6 +800,7 @@ components:
       properties:
         messageId: {$ref: '#/components/schemas/Uuid'}
         body: {type: string}
+        bodyLost: {type: boolean, const: true, description: 'Peek and GetMessage, if the stored body and attributes are missing or damaged. The body is then empty.'}
         attributes:
           type: object
           description: A schedule's messages have ezgh.schedule and ezgh.scheduledFor. Dead letters gain ezgh.deadLetterReason, ezgh.deadLetterSourceQueue, ezgh.deadLetterReceiveCount and ezgh.deadLetteredAt.
@@ -806,7 +808,7 @@ components:
         sentAt: {$ref: '#/components/schemas/Timestamp'}
         deliverAt: {type: string, format: date-time, description: Only while the message is delayed}
         nextAttemptAt: {type: string, format: date-time, description: 'Peek and GetMessage, while the message waits for a retry'}
-        lastFailure: {type: string, description: 'Peek and GetMessage, if the message has failed: "worker: REASON", or the class and status of a push failure'}
+        lastFailure: {type: string, description: 'Peek and GetMessage, if the message has failed: "worker: REASON", "body_lost: CAUSE", "body_unreadable: CAUSE", or the class and status of a push failure'}
         firstReceivedAt: {type: [string, 'null'], format: date-time, description: Absent in webhooks}
         receiveCount: {$ref: '#/components/schemas/Count'}
         groupId: {type: string, description: FIFO queues only}
@@ -1027,7 +1029,7 @@ components:
           required: [at, class, message]
           properties:
             at: {$ref: '#/components/schemas/Timestamp'}
-            class: {type: string, enum: [http, timeout, connection, refused, tls]}
+            class: {type: string, enum: [http, timeout, connection, refused, tls, backlog]}
             status: {type: integer}
             message: {type: string, maxLength: 200}
         lastSuccessAt: {type: [string, 'null'], format: date-time}

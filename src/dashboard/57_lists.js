@@ -84,6 +84,7 @@ function countsRow(title, kinds, look) {
     kinds.forEach(([, name], i) => putNumber(cells[i], counts[name]))
     putNumber(cells[kinds.length], age, kinds.some(([, name]) => counts[name]) ? duration(age) : "–")
     putNumber(cells[kinds.length + 1], counts.approximateBytes, bytes(counts.approximateBytes))
+    if (counts.approximateDiskBytes) cells[kinds.length + 1].append(h("div", { class: "small muted" }, `${bytes(counts.approximateDiskBytes)} on disk`))
     chart.replaceChildren(spark(remember(sample)))
   }, (error) => {
     if (error.passing) return

@@ -195,13 +195,14 @@ class MessagesCard {
 
   /** @param {number} shown */
   drawProgress(shown) {
-    const { scan: { done, scanned, state, truncated }, matches: { length }, filtered, filter } = this
+    const { scan: { done, scanned, unsearched, state, truncated }, matches: { length }, filtered, filter } = this
     const total = done && !truncated ? scanned : Math.max(this.page.queue.counts[state], scanned)
     const unfinished = !done && this.needsAll && !filter.message
 
     this.summary.setAttribute("aria-busy", String(this.reading !== null))
     this.summary.textContent = filter.message ? (shown ? `State: ${Object.fromEntries(STATES)[state]}.` : "") : [
       filtered && `Searched ${count(scanned)} of ${plural(total, "message")}: ${plural(length, "match", "matches")}.`,
+      unsearched > 0 && `The content of ${plural(unsearched, "message")} is lost, and could not be searched.`,
       !filtered && unfinished && `Read ${count(scanned)} of ${plural(total, "message")}.`,
       shown > 0 && (!filtered || shown < length) && `Showing ${count(this.offset + 1)}–${count(this.offset + shown)}.`,
       shown > 0 && unfinished && filter.order && "Newer messages may be among the rest.",

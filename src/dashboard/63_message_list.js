@@ -32,6 +32,12 @@ const retryNote = ({ lastFailure, nextAttemptAt }) => (lastFailure || nextAttemp
   lastFailure && reasonLine(lastFailure),
   h("p", { class: "muted small" }, nextAttemptAt ? ["Next attempt ", moment(nextAttemptAt)] : "Reported by an earlier attempt"))
 
+// Replaces body(), because there is nothing to copy.
+const lostBody = () => [
+  h("p", { class: "note warn" }, "The stored body and attributes are missing or damaged. This message cannot be delivered unless its file is restored."),
+  h("div", { class: "row" }),
+]
+
 /**
  * @param {Message} message
  * @param {string} state
@@ -39,6 +45,7 @@ const retryNote = ({ lastFailure, nextAttemptAt }) => (lastFailure || nextAttemp
 function messageFacts(message, state) {
   const { receiveCount, deliverAt, groupId } = message
   return [
+    message.bodyLost && badge("Body lost", "bad"),
     state === "inFlight" && (message.nextAttemptAt ? badge("Waiting for retry", "warn") : badge("Running", "ok")),
     h("span", {}, "sent ", moment(message.sentAt)),
     deliverAt && h("span", { class: state === "delayed" && "badge" }, "scheduled for ", moment(deliverAt)),
@@ -161,7 +168,7 @@ class MessageList {
     const source = sourceOf(message)
     const chosen = this.choose([message.messageId])
     const scheduled = state === "delayed"
-    const [text, tools] = body(message.body)
+    const [text, tools] = message.bodyLost ? lostBody() : body(message.body)
     tools.append(h("span", { class: "row end" },
       h("a", { class: "small", href: messagesHref(queue.queue, { message: message.messageId }) }, "Link"),
       this.canRetry(match, state) && button("Retry", () => retryMessages(chosen), "plain"),

@@ -5,6 +5,7 @@
  * @typedef {object} Message
  * @property {string} messageId
  * @property {string} body
+ * @property {boolean} [bodyLost]
  * @property {string} sentAt
  * @property {number} receiveCount
  * @property {Record<string, string>} [attributes]
@@ -36,6 +37,7 @@ class MessageScan {
   found = new Map()
   startedAt = Date.now()
   scanned = 0
+  unsearched = 0
   position = 0
   characters = 0
   kept = 0
@@ -87,6 +89,7 @@ class MessageScan {
     this.characters += size
     this.hasReasons ||= reason !== undefined
     if (this.text && !messageMatches(message, this.text)) {
+      if (message.bodyLost) this.unsearched++
       this.found.delete(message.messageId)      // it may have matched before it failed again
       return
     }

@@ -77,12 +77,12 @@ function deadLetterNote(page) {
 const memoryTile = (counts) => tile("Memory", bytes(counts.approximateBytes), "Approximate memory in Redis")
 
 function tiles(queue) {
-  const { visible, inFlight, delayed, oldestMessageAgeSeconds: age } = queue.counts
+  const { visible, inFlight, delayed, oldestMessageAgeSeconds: age, approximateDiskBytes: disk } = queue.counts
   const t = queue.totals
   return [
-    h("dl", { class: "tiles fifths" }, tile("Visible", count(visible)), tile("In flight", count(inFlight)),
+    h("dl", { class: `tiles ${disk ? "sixths" : "fifths"}` }, tile("Visible", count(visible)), tile("In flight", count(inFlight)),
       tile("Delayed", count(delayed)), tile("Oldest message age", age || visible + inFlight ? duration(age) : "–", `${count(age)} seconds`),
-      memoryTile(queue.counts)),
+      memoryTile(queue.counts), disk > 0 && tile("Disk", bytes(disk), "Approximate size of the queue's backlog files")),
     queue.counts.deadLetterSource > 0 && visible > 0 && h("p", { class: "totals expiry" },
       `Dead letters are deleted ${duration(queue.retentionSeconds)} after they arrive. ${oldestExpiry(queue)}`),
     t && h("p", { class: "totals" }, `Since creation or last purge: ${count(t.sent)} sent, ${count(t.acknowledged)} acknowledged, `

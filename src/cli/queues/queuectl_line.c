@@ -5,7 +5,7 @@
 #include "../text/queuectl_out.h"
 #include "../text/queuectl_reader.h"
 #include "../core/queuectl_send.h"
-#include "queuectl_queues.h"
+#include "queuectl_triage.h"
 
 #include <limits.h>
 #include <stdlib.h>
@@ -40,6 +40,25 @@ static const char *const  queuectl_line_history[] = {
 };
 
 
+/* Peek shows a lost body as an empty one, which must not be sent instead. */
+
+static int
+queuectl_line_is_message(queuectl_span_t line)
+{
+    if (!queuectl_line_is_object(line)) {
+        return 0;
+    }
+
+    if (queuectl_message_is_lost(queuectl_json_value(line))) {
+        queuectl_error("the line has \"bodyLost\", so its body is not the "
+                       "original; remove the line, or pass --keep-going");
+        return 0;
+    }
+
+    return 1;
+}
+
+
 queuectl_exit_e
 queuectl_send_line(queuectl_span_t line, long long number,
     queuectl_buf_t *object)
@@ -48,7 +67,7 @@ queuectl_send_line(queuectl_span_t line, long long number,
     queuectl_buf_t   field = { 0 };
     queuectl_span_t  name = { 0 }, value;
 
-    if (!queuectl_line_is_object(line)) {
+    if (!queuectl_line_is_message(line)) {
         return QUEUECTL_FAILED;
     }
 
@@ -105,7 +124,7 @@ queuectl_import_line(queuectl_span_t line, queuectl_buf_t *object)
     queuectl_buf_t   field = { 0 };
     queuectl_span_t  name = { 0 }, value;
 
-    if (!queuectl_line_is_object(line)) {
+    if (!queuectl_line_is_message(line)) {
         return QUEUECTL_FAILED;
     }
 

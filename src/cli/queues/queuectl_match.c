@@ -120,6 +120,13 @@ queuectl_message_is_waiting(queuectl_span_t message)
 }
 
 
+int
+queuectl_message_is_lost(queuectl_span_t message)
+{
+    return queuectl_json_member_true(message, "bodyLost");
+}
+
+
 /* A dead letter can also fail in its dead-letter queue, and then has both. */
 
 queuectl_span_t

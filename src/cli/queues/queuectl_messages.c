@@ -105,7 +105,8 @@ const queuectl_command_t  queuectl_messages_commands[] = {
       "Print messages as JSON Lines without receiving them",
       "TEXT filters as in messages search. messages import reads the output.\n"
       "If consumers are active or messages are unacknowledged, a message can\n"
-      "be missed or exported twice.\n\n"
+      "be missed or exported twice. A message whose body is lost is skipped\n"
+      "with a warning.\n\n"
       "  queuectl messages export orders-dead > dead.jsonl\n"
       "  queuectl messages import orders --file dead.jsonl\n",
       queuectl_messages_filter_flags, queuectl_export },
@@ -157,6 +158,15 @@ queuectl_messages_get(queuectl_t *q)
     rc = queuectl_receive_form(q);
     rc = rc ? rc : queuectl_messages_check_ids(q);
     rc = rc ? rc : queuectl_messages_call(q, "GET", q->arguments[1], &a);
+
+    if (rc == QUEUECTL_OK && queuectl_given(q, "raw")
+        && queuectl_message_is_lost(a.json))
+    {
+        queuectl_error("the body of message %s is lost; to see its other "
+                       "fields, omit --raw", q->arguments[1]);
+        rc = QUEUECTL_FAILED;
+    }
+
     rc = rc ? rc : queuectl_message_print(q, a.json);
 
     queuectl_http_free(&a);

@@ -10,6 +10,7 @@
 
 
 #define QUEUECTL_OLD_BACKLOG_SECONDS  900
+#define QUEUECTL_DISK_COLUMN          9
 
 
 static queuectl_exit_e queuectl_queue_item(queuectl_t *q,
@@ -30,10 +31,10 @@ queuectl_queues_list(queuectl_t *q)
     queuectl_exit_e   rc;
     queuectl_table_t  table;
 
-    static const char *const  headings[] = {
+    const char  *headings[] = {
         "NAME", "KIND", "STATUS", ">VISIBILITY", ">RETENTION", ">DELAY",
-        "DEAD LETTERS", "CREATED", ">MEMORY", ">VISIBLE", ">IN FLIGHT",
-        ">DELAYED"
+        "DEAD LETTERS", "CREATED", ">MEMORY", ">DISK", ">VISIBLE",
+        ">IN FLIGHT", ">DELAYED"
     };
 
     counts = queuectl_given(q, "counts");
@@ -42,7 +43,7 @@ queuectl_queues_list(queuectl_t *q)
         return queuectl_usage(q, "--counts and --names cannot be combined");
     }
 
-    queuectl_table_init(&table, headings, counts ? 12 : 9);
+    queuectl_table_init(&table, headings, counts ? 13 : 10);
 
     full = !q->json && !queuectl_given(q, "names");
 
@@ -52,6 +53,8 @@ queuectl_queues_list(queuectl_t *q)
     rc = queuectl_list_pages(q, full ? QUEUECTL_LIST_FULL : 0, &path, "queues",
                              counts ? queuectl_queue_counted
                                     : queuectl_queue_item, &table);
+
+    queuectl_table_hide_unused(&table, headings, QUEUECTL_DISK_COLUMN);
 
     if (!queuectl_table_end(q, &table) && rc == QUEUECTL_OK && full) {
         queuectl_note(q, "no queues in %s", q->project);
@@ -142,7 +145,14 @@ queuectl_queue_row(queuectl_t *q, queuectl_span_t item,
         ? queuectl_queue_name(q, queuectl_shown(policy, "deadLetterQueueId"))
         : "-");
     queuectl_table_add(table, queuectl_shown(queue, "createdAt"));
-    queuectl_table_memory(table, counts);
+    queuectl_table_size(table, counts, "approximateBytes");
+
+    if (queuectl_shown_number(counts, "approximateDiskBytes") > 0) {
+        queuectl_table_size(table, counts, "approximateDiskBytes");
+
+    } else {
+        queuectl_table_add(table, "-");
+    }
 
     for (i = 0; i < 3 && queuectl_given(q, "counts"); i++) {
         queuectl_table_print_cell(table, "%lld",

@@ -34,6 +34,7 @@ typedef struct {
     long long             max;
     long long             scanned;
     long long             matched;
+    long long             unsearched;   /* no match, but the body is lost */
     int                   bulk;
     queuectl_progress_t   progress;
     queuectl_exit_e     (*print)(queuectl_t *q, queuectl_span_t message);
@@ -243,6 +244,14 @@ queuectl_scan_queue(queuectl_t *q, queuectl_scan_t *scan)
                       rc ? " (incomplete)" : "");
     }
 
+    if (scan->unsearched
+        && (scan->filter.text || queuectl_given(q, "attribute")))
+    {
+        queuectl_error("warning: the content of %lld %s is lost, and could not "
+                       "be searched", scan->unsearched,
+                       scan->unsearched == 1 ? "message" : "messages");
+    }
+
     if (rc == QUEUECTL_OK && scan->matched == 0) {
         if (scan->scanned && queuectl_given(q, "reason")) {
             queuectl_note(q, "--reason takes a whole reason or its id; list "
@@ -318,15 +327,26 @@ queuectl_scan_page(queuectl_t *q, queuectl_scan_t *scan,
     {
         scan->scanned++;
 
-        if ((state->part && (state->part == QUEUECTL_SCAN_WAITING)
-                            != queuectl_message_is_waiting(message))
-            || !queuectl_message_matches(message, &scan->filter))
+        if (state->part && (state->part == QUEUECTL_SCAN_WAITING)
+                           != queuectl_message_is_waiting(message))
         {
+            continue;
+        }
+
+        if (!queuectl_message_matches(message, &scan->filter)) {
+            scan->unsearched += queuectl_message_is_lost(message);
             continue;
         }
 
         if (scan->print && scan->progress.shown && isatty(STDOUT_FILENO)) {
             fputs("\r\033[K", stderr);          /* erases the progress bar */
+        }
+
+        if (scan->print == queuectl_scan_print_line
+            && queuectl_message_is_lost(message))
+        {
+            queuectl_message_warn_lost(message);
+            continue;
         }
 
         rc = queuectl_scan_take(q, scan, state, message);

@@ -151,7 +151,12 @@ queuectl_show_counts(queuectl_table_t *t, const cJSON *counts)
                      queuectl_shown_number(counts, "oldestMessageAgeSeconds"));
 
     queuectl_table_add(t, "Memory");
-    queuectl_table_memory(t, counts);
+    queuectl_table_size(t, counts, "approximateBytes");
+
+    if (queuectl_shown_number(counts, "approximateDiskBytes") > 0) {
+        queuectl_table_add(t, "Disk");
+        queuectl_table_size(t, counts, "approximateDiskBytes");
+    }
 }
 
 
@@ -211,7 +216,13 @@ queuectl_message_print(queuectl_t *q, queuectl_span_t message)
             return QUEUECTL_FAILED;
         }
 
-        queuectl_out_raw(body, 1);
+        if (queuectl_message_is_lost(message)) {
+            queuectl_message_warn_lost(message);
+
+        } else {
+            queuectl_out_raw(body, 1);
+        }
+
         return QUEUECTL_OK;
     }
 
@@ -220,12 +231,34 @@ queuectl_message_print(queuectl_t *q, queuectl_span_t message)
     queuectl_message_history(q, message);
     queuectl_message_attributes(q, message, "ezgh.deadLetter");
 
-    queuectl_json_text(body, &text);
-    queuectl_message_lines(q, "Body", queuectl_buf_span(&text));
-    queuectl_buf_free(&text);
+    /* under "Body", this text could be mistaken for the content */
+
+    if (queuectl_message_is_lost(message)) {
+        queuectl_message_field(q, "Body lost",
+                               queuectl_span("the stored body and attributes "
+                                             "are missing or damaged"));
+
+    } else {
+        queuectl_json_text(body, &text);
+        queuectl_message_lines(q, "Body", queuectl_buf_span(&text));
+        queuectl_buf_free(&text);
+    }
+
     putchar('\n');
 
     return QUEUECTL_OK;
+}
+
+
+void
+queuectl_message_warn_lost(queuectl_span_t message)
+{
+    queuectl_buf_t  id = { 0 };
+
+    queuectl_json_member_text(message, "messageId", &id);
+    queuectl_error("warning: skipped message %s, whose body is lost",
+                   id.len ? id.data : "-");
+    queuectl_buf_free(&id);
 }
 
 

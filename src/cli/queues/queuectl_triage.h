@@ -58,12 +58,18 @@ int queuectl_message_matches(queuectl_span_t message,
     queuectl_filter_t *filter);
 
 int queuectl_message_is_waiting(queuectl_span_t message);
+int queuectl_message_is_lost(queuectl_span_t message);
 
 /* the JSON string by which a message is grouped; empty if it has none */
 queuectl_span_t queuectl_message_reason(queuectl_span_t message);
 
 /* when it was dead-lettered (returns 1), or else when it was sent */
 int queuectl_message_time(queuectl_span_t message, queuectl_buf_t *time);
+
+
+/* queuectl_show.c: reports a message that is left out of the output */
+
+void queuectl_message_warn_lost(queuectl_span_t message);
 
 
 /* queuectl_unescape.c: ignores ASCII case, and JSON and form escapes */

@@ -95,9 +95,15 @@ void queuectl_table_member(queuectl_table_t *t, const char *label,
 void queuectl_table_number(queuectl_table_t *t, const char *label,
     const cJSON *object, const char *name);
 
-/* a queue's approximate memory, as "1.5 MiB"; "-" if the server omits it */
+/* a number of bytes, as "1.5 MiB"; "-" if the object lacks it */
 
-void queuectl_table_memory(queuectl_table_t *t, const cJSON *counts);
+void queuectl_table_size(queuectl_table_t *t, const cJSON *object,
+    const char *name);
+
+/* removes a column whose cells are all "-", also from the table's headings */
+
+void queuectl_table_hide_unused(queuectl_table_t *t, const char **headings,
+    size_t column);
 
 /* prints it, and frees it; returns 0 and prints nothing if it has no rows */
 

@@ -80,7 +80,7 @@ queuectl_table_number(queuectl_table_t *t, const char *label,
 
 
 void
-queuectl_table_memory(queuectl_table_t *t, const cJSON *counts)
+queuectl_table_size(queuectl_table_t *t, const cJSON *object, const char *name)
 {
     double        size;
     size_t        unit;
@@ -88,7 +88,7 @@ queuectl_table_memory(queuectl_table_t *t, const cJSON *counts)
 
     static const char *const  units[] = { "B", "KiB", "MiB", "GiB", NULL };
 
-    bytes = cJSON_GetObjectItemCaseSensitive(counts, "approximateBytes");
+    bytes = cJSON_GetObjectItemCaseSensitive(object, name);
 
     if (!cJSON_IsNumber(bytes)) {
         queuectl_table_add(t, "-");
@@ -102,6 +102,35 @@ queuectl_table_memory(queuectl_table_t *t, const cJSON *counts)
     }
 
     queuectl_table_print_cell(t, "%.*f %s", unit ? 1 : 0, size, units[unit]);
+}
+
+
+void
+queuectl_table_hide_unused(queuectl_table_t *t, const char **headings,
+    size_t column)
+{
+    size_t  i, n;
+
+    for (i = column; i < t->cells.n; i += t->columns) {
+        if (strcmp(t->cells.items[i], "-") != 0) {
+            return;
+        }
+    }
+
+    for (i = n = 0; i < t->cells.n; i++) {
+        if (i % t->columns == column) {
+            free(t->cells.items[i]);
+
+        } else {
+            t->cells.items[n++] = t->cells.items[i];
+        }
+    }
+
+    t->cells.n = n;
+    t->columns--;
+
+    memmove(&headings[column], &headings[column + 1],
+            (t->columns - column) * sizeof(headings[0]));
 }
 
 
