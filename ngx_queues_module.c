@@ -251,6 +251,7 @@ ngx_queues_exit_process(ngx_cycle_t *cycle)
     }
 
     ngx_queues_files_exit();
+    ngx_queues_store_unpack_exit();
     ngx_queues_redis_exit(cycle);
     ngx_queues_push_exit(cycle);
     ngx_queues_store_maintain_exit(cycle);

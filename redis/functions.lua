@@ -104,6 +104,8 @@ local records = {
     MESSAGE = 'log_id:short_id partition:serial transaction_id',
     LOOKUP = 'ref destination cursor ids{ id }1-100',
     FOUND = 'cursor outcomes more:flag remaining:int retries PACKED',
+    WITHHOLD = [[receiver problem queue:short_id generation:serial token:serial
+                 messages{ id reason }]],
     RECURRING = 'ref name timing:digits after:int',
     RUN = 'outcome:uint now_ms:int previous:int through:int',
     CHANGED = 'active:int replayed:flag SUBSCRIPTION',
@@ -171,6 +173,8 @@ return {
     { name = 'undo', module = 'queue.undo', handler = 'handle_undo',
       flags = ALLOW_OOM,
       args = 'queue:short_id generation:serial token:serial ids{ id }' },
+    { name = 'withhold', module = 'queue.withhold', flags = ALLOW_OOM,
+      args = 'WITHHOLD' },
     { name = 'redrive', module = 'queue.redrive', flags = WRITES,
       args = 'ref destination limit:uint ...',
       reply = 'moved:int remaining:int more:flag' },
@@ -269,6 +273,8 @@ return {
                messages:uint deliveries{ token:uint
                acknowledged:message_ids }]],
       reply = 'PACKED' },
+    { name = 'push_withhold', module = 'push.withhold', flags = ALLOW_OOM,
+      args = 'WITHHOLD' },
 
     { name = 'sqs_create', module = 'sqs.queue', flags = WRITES,
       own_checks = true, args = 'METADATA NEW_QUEUE', reply = 'QUEUE' },
@@ -290,6 +296,8 @@ return {
       args = 'ref label statement policy_id', reply = 'QUEUE' },
     { name = 'sqs_receive', module = 'sqs.attempt', flags = ALLOW_OOM,
       own_checks = true, args = 'RECEIVE attempt', reply = 'PACKED' },
+    { name = 'sqs_withhold', module = 'sqs.attempt', flags = ALLOW_OOM,
+      args = 'WITHHOLD' },
     { name = 'sqs_stale', module = 'sqs.stale', flags = ALLOW_OOM,
       own_checks = true,
       args = [[ref queue:short_id receipts{ generation:uint token:uint spot

@@ -26,6 +26,7 @@ local Fifo = ...
 local Lib, Hooks = require('lib.lib'), require('queue.hooks')
 local Keys, Limits = require('queue.keys'), require('queue.limits')
 local Repair, Totals = require('queue.repair'), require('queue.totals')
+local Packed = require('queue.packed')
 local call, gmatch, match = redis.call, string.gmatch, string.match
 local concat, max, min = table.concat, math.max, math.min
 
@@ -78,6 +79,14 @@ function Fifo.head(value)
         match(value, '^(%d+)%-(%d+):(%d*):(%d+):([^:]*):()')
 
     return tonumber(ms), n, tonumber(due), tonumber(length), origin, at
+end
+
+
+-- The bytes of a value once its body is unpacked.
+function Fifo.unpacked_size(value)
+    local _, _, _, length, _, at = Fifo.head(value)
+
+    return #value + (at and Packed.expansion(value:sub(at, at + length - 1)) or 0)
 end
 
 

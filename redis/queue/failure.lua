@@ -45,7 +45,7 @@ local function each_handle(run, visit)
 end
 
 
-local function dead_letter(root, run, now, results)
+function Failure.dead_letter(root, run, now, results)
     local queue = Receipt.open(root, run.q, run.gen, now)
     local target = queue and queue.mrc > 0 and Dead.dead_letter_queue(queue)
 
@@ -73,7 +73,7 @@ end
 
 -- Changes the visibility.  A failed or postponed message that would expire before
 -- it returns is dead-lettered now.
-local function release(root, run, now, results)
+function Failure.release(root, run, now, results)
     local final_ids = {}
 
     local function on_final(id)
@@ -84,7 +84,6 @@ local function release(root, run, now, results)
         lease.on_final = (lease.has_failed or lease.is_unattempted) and on_final
     end
 
-    run.is_pull = true
     Receipt.move_run(root, run, now, results)
 
     -- A FIFO queue has moved them already.
@@ -122,9 +121,10 @@ function Failure.report_failure(root, args)
         end
 
         if run.is_fatal then
-            dead_letter(root, run, now, results)
+            Failure.dead_letter(root, run, now, results)
         else
-            release(root, run, now, results)
+            run.is_pull = true
+            Failure.release(root, run, now, results)
         end
     end
 

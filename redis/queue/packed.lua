@@ -29,6 +29,12 @@ function Packed.size(body)
 end
 
 
+-- The bytes that unpacking adds to a body.
+function Packed.expansion(body)
+    return Packed.size(body) - #body
+end
+
+
 -- The folder of a reference; nothing for another body.
 function Packed.folder(body)
     return byte(body) == REFERENCE and match(body, '^%x+/(%x+)/', skip_header(body))

@@ -9,7 +9,7 @@ local Keys, Limits = require('queue.keys'), require('queue.limits')
 local Message, Receive = require('queue.message'), require('queue.receive')
 local ReceiveNew, Repair = require('queue.receive_new'), require('queue.repair')
 local Reply, Totals = require('queue.reply'), require('queue.totals')
-local TokenField = require('queue.token_field')
+local Packed, TokenField = require('queue.packed'), require('queue.token_field')
 local append_pair, call, match = Lib.append_pair, redis.call, string.match
 local concat, table_insert, min = table.concat, table.insert, math.min
 
@@ -113,6 +113,7 @@ local function select_message(queue, receive, id, delivery)
                 Lib.text(receive.deadline + Receive.backoff(queue, count)), id)
 
     receive.bytes = receive.bytes + #entry[2][2] + #(entry[2][4] or '')
+                    + (Context.has_packed and Packed.expansion(entry[2][2]) or 0)
     receive.wanted = receive.wanted - 1
 
     return true

@@ -6,7 +6,7 @@ local Context, Lib = require('lib.context'), require('lib.lib')
 local Batch, Key = require('queue.batch'), require('queue.key')
 local Keys, Limits = require('queue.keys'), require('queue.limits')
 local Receipt, Receive = require('queue.receipt'), require('queue.receive')
-local Reply = require('queue.reply')
+local Packed, Reply = require('queue.packed'), require('queue.reply')
 local append_pair, new_list, call = Lib.append_pair, Lib.new_list, redis.call
 local try, concat, floor, max = redis.pcall, table.concat, math.floor, math.max
 local min = math.min
@@ -26,6 +26,19 @@ function ReceiveNew.tell(reply, fields)
     end
 
     return letters
+end
+
+
+-- The bytes that entries first to last gain when they are unpacked.  Callers
+-- check Context.has_packed, so that other queues pay nothing per message.
+local function expansion(entries, first, last)
+    local bytes = 0
+
+    for index = first, last do
+        bytes = bytes + Packed.expansion(entries[index][2][2])
+    end
+
+    return bytes
 end
 
 
@@ -84,6 +97,7 @@ function ReceiveNew.deliver(reply, entries, first, last)
     end
 
     Context.work = Context.work + bytes
+                   + (Context.has_packed and expansion(entries, first, last) or 0)
     ids = Lib.join(ids, ' ')
 
     return ids, words and concat(words, ' ') or ids
@@ -183,12 +197,13 @@ end
 -- Returns how many of count entries, from entries[first] on, it takes to
 -- reach the work limit.
 local function within_work_limit(entries, first, count)
-    local budget = Context.WORK - Context.work
+    local budget, has_packed = Context.WORK - Context.work, Context.has_packed
 
     for index = 1, count - 1 do
         local fields = entries[first + index - 1][2]
 
-        budget = budget - #fields[2] - #(fields[4] or '')
+        budget = budget - #(fields[4] or '')
+                 - (has_packed and Packed.size(fields[2]) or #fields[2])
 
         if budget <= 0 then
             return index
@@ -225,6 +240,10 @@ local function read_new(queue, cursor, claims)
 
             entries[size + position] = page[position]
             bytes = bytes + #fields[2] + #(fields[4] or '')
+        end
+
+        if Context.has_packed then
+            bytes = bytes + expansion(page, 1, #page)
         end
 
         size, cursor = size + #page, page[count] and page[count][1]
@@ -323,7 +342,8 @@ function ReceiveNew.receive_alone(queue, fields, count, token, visibility, wait,
     local reply = { queue.q, queue.number, wait, -1, '', nil }
 
     reply[Reply.WORDS] = now_text .. ' ' .. id .. ReceiveNew.tell(reply, message)
-    Context.work = Context.work + #message[2] + #(message[4] or '')
+    Context.work = Context.work + #(message[4] or '')
+                   + (Context.has_packed and Packed.size(message[2]) or #message[2])
 
     write_single(queue, id,
                  first_delivery(token, Context.receive_mark .. now_text),

@@ -11,6 +11,7 @@ local Dead, Limits = require('queue.dead'), require('queue.limits')
 local Receive, Fifo = require('queue.receive'), require('fifo.fifo')
 local Reason, ReceiveNew = require('queue.reason'), require('queue.receive_new')
 local Retry, TokenField = require('queue.retry'), require('queue.token_field')
+local Packed = require('queue.packed')
 local append_pair, call, format = Lib.append_pair, redis.call, string.format
 local match, concat = string.match, table.concat
 local max, min = math.max, math.min
@@ -191,6 +192,10 @@ function Scan.show_entry(scan, id, entry, count, first, due)
                                       and ':' .. Lib.text(due) or '')
                                   .. ReceiveNew.tell(scan.values, entry[2])
     scan.left = scan.left - 1
+
+    if Context.has_packed then
+        scan.bytes = scan.bytes + Packed.expansion(entry[2][2])
+    end
 end
 
 
@@ -202,6 +207,10 @@ function Scan.show_value(scan, group, sequence, value, count, first)
                                            first }, ':')
     append_pair(values, group.name, value)
     scan.left = scan.left - 1
+
+    if Context.has_packed then
+        scan.bytes = scan.bytes + Fifo.unpacked_size(value) - #value
+    end
 end
 
 

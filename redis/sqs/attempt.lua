@@ -6,11 +6,24 @@ local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Keys = require('lib.report'), require('queue.keys')
 local Receipt, Receive = require('queue.receipt'), require('queue.receive')
 local Reply, Retry = require('queue.reply'), require('queue.retry')
-local TokenField = require('queue.token_field')
+local TokenField, Withhold = require('queue.token_field'), require('queue.withhold')
 local append_pair, call, gmatch = Lib.append_pair, redis.call, string.gmatch
 local match, concat, min = string.match, table.concat, math.min
 
 local MAX_AGE = 300000              -- ms
+
+-- Follows the ids of a retried attempt.  Only queues with packed messages have
+-- it, and older nodes do not read those.
+local RETRIED = '+'
+
+
+-- Returns an attempt's key, and its generation, token, start (ms), ids and mark.
+local function read_attempt(root, plan, attempt)
+    local key = concat({ root, 'ra', plan.q, attempt }, ':')
+
+    return key, match(plan.fifo and call('GET', key) or '',
+                      '^(%d+) (%d+) (%d+) ([^+]+)(.?)$')
+end
 
 
 -- Returns a message's delivery and group name, if the token holds it.
@@ -74,9 +87,8 @@ Attempt.sqs_receive = Keys.with_plan(function(root, args, plan)
         return Report.wrong('sqs_receive')
     end
 
-    local key, now = concat({ root, 'ra', plan.q, args[6] }, ':'), Context.now()
-    local generation, token, started, ids = match(
-        plan.fifo and call('GET', key) or '', '^(%d+) (%d+) (%d+) (.+)$')
+    local key, generation, token, started, ids = read_attempt(root, plan, args[6])
+    local now, mark = Context.now(), Context.has_packed and RETRIED or ''
     local reply = generation == plan.gen
                   and not Retry.is_paused(call('HGET', plan.hot, 'op'))
                   and replay(plan, token, ids, now)
@@ -84,6 +96,7 @@ Attempt.sqs_receive = Keys.with_plan(function(root, args, plan)
     if reply then
         Receipt.visibility(root, { plan.q, plan.gen, token,
                                    Lib.text(timeout), ids })
+        ids = ids .. mark
     else
         reply = receive(root, { unpack(args, 1, 5) })
 
@@ -104,3 +117,42 @@ Attempt.sqs_receive = Keys.with_plan(function(root, args, plan)
 
     return { tonumber(token), unpack(reply) }
 end)
+
+
+-- sqs_withhold: withhold for a receive whose attempt id is the receiver.  A later
+-- retry gets the remaining messages.  After a retry, another node may have
+-- delivered all of them, so they stay in flight.
+-- Cost: that of withhold.
+function Attempt.sqs_withhold(root, args)
+    local plan = Receipt.open(root, args.queue, args.generation, Context.now())
+
+    if not plan then
+        return 0
+    end
+
+    local key, generation, token, started, ids, mark
+        = read_attempt(root, plan, args.receiver)
+
+    if token ~= args.token then
+        return Withhold.withhold(root, args)
+    end
+
+    if mark == RETRIED then
+        return 0
+    end
+
+    local released, remaining = Withhold.withhold(root, args), ' ' .. ids .. ' '
+
+    for _, message in ipairs(args.messages) do
+        remaining = remaining:gsub(' ' .. message.id .. ' ', ' ')
+    end
+
+    if remaining == ' ' then
+        call('UNLINK', key)
+    else
+        call('SET', key, concat({ generation, token, started }, ' ')
+                         .. remaining:sub(1, -2), 'XX', 'KEEPTTL')
+    end
+
+    return released
+end

@@ -235,6 +235,18 @@ ngx_queues_store_known_scraped(ngx_str_t *root)
 }
 
 
+/* the records and references have targets of their own */
+
+void
+ngx_queues_store_unpack(ngx_queues_store_call_t *call,
+    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
+{
+    fuzz_assert(reply == fuzz_call.reply);
+
+    ngx_queues_store_call_end(call, result);
+}
+
+
 void
 ngx_queues_store_maintain_note(ngx_str_t *root)
 {

@@ -9,6 +9,9 @@
 /* ms between looks without hints, and as much again at random */
 #define NGX_QUEUES_API_LOOK      400
 
+/* further receives of a request whose messages could not be read */
+#define NGX_QUEUES_API_REPEATS   3
+
 
 static ngx_msec_t ngx_queues_api_wait_limit(ngx_queues_api_t *api);
 static ngx_int_t ngx_queues_api_wait_try(ngx_queues_http_op_t *op);
@@ -140,6 +143,13 @@ ngx_queues_api_wait_first(ngx_queues_api_t *api,
         return;
     }
 
+    if (result->withheld && wait->repeats++ < NGX_QUEUES_API_REPEATS
+        && !ngx_exiting && !ngx_terminate)
+    {
+        ngx_queues_api_started(api, wait->calls->try(api));
+        return;
+    }
+
     ms = wait->calls->ms(api, result);
     ms = ngx_min(ms, wait->limit);
     passed = ngx_current_msec - wait->start;
@@ -176,7 +186,9 @@ ngx_queues_api_wait_again(ngx_queues_api_t *api,
     op = api->op;
     wait = api->data;
 
-    if (result->code == NGX_QUEUES_STORE_UNAVAILABLE) {
+    /* released messages would wake the request again, so it gets the error */
+
+    if (result->code == NGX_QUEUES_STORE_UNAVAILABLE && !result->unreadable) {
         ngx_queues_http_tried(op, NGX_QUEUES_HTTP_TRY_FAILED, -1);
         return;
     }

@@ -434,6 +434,10 @@ ngx_queues_api_message_write(ngx_queues_json_t *out,
 
     ngx_queues_store_message_write(out, message);
 
+    if (message->lost) {
+        ngx_queues_json_bool(out, "bodyLost", 1);
+    }
+
     if (message->due) {
         ngx_queues_json_time(out, "deliverAt", message->due / 1000);
     }

@@ -236,6 +236,7 @@ ngx_queues_push_job_result(ngx_queues_push_job_t *job,
     int64_t  next;
 
     if (claimed->status != NGX_QUEUES_STORE_CLAIM_NONE
+        && claimed->status != NGX_QUEUES_STORE_CLAIM_UNREADABLE
         && claimed->received.nmessages == 0)
     {
         job->failures = 0;
@@ -300,6 +301,14 @@ ngx_queues_push_job_result(ngx_queues_push_job_t *job,
 
         break;
 
+    case NGX_QUEUES_STORE_CLAIM_WITHHELD:
+
+        /* those messages are hidden or gone, so the next claim gets others */
+
+        job->wanted = 1;
+        break;
+
+    case NGX_QUEUES_STORE_CLAIM_UNREADABLE:
     case NGX_QUEUES_STORE_CLAIM_NONE:
 
         /* a settle went well, and the claim with it did not */

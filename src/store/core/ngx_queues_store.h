@@ -101,6 +101,12 @@ struct ngx_queues_store_result_s {
                                                  memory */
     ngx_uint_t                    reserve;    /* unavailable: what is left of
                                                  it is for other senders */
+    unsigned                      unreadable:1;  /* unavailable: this node
+                                                    cannot unpack messages */
+    unsigned                      withheld:1; /* a receive is empty because its
+                                                 messages could not be read */
+    unsigned                      packed:1;   /* within the store: messages
+                                                 must be unpacked */
     void                         *reply;      /* the function's own struct */
 
     ngx_queues_store_place_t      place;      /* the queue of the call */
@@ -168,6 +174,9 @@ ngx_int_t ngx_queues_store_new_id(u_char *id, u_char *uuid);
 void ngx_queues_store_maintain_load(void);
 ngx_int_t ngx_queues_store_maintain_init(ngx_cycle_t *cycle);
 void ngx_queues_store_maintain_exit(ngx_cycle_t *cycle);
+
+/* Ends the calls that wait for files.  It precedes the connections' exit. */
+void ngx_queues_store_unpack_exit(void);
 
 
 #pragma GCC visibility pop

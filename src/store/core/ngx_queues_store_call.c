@@ -1,5 +1,6 @@
 
 #include "ngx_queues_store_call.h"
+#include "../backlog/ngx_queues_store_unpack.h"
 #include "../maintenance/ngx_queues_store_maintain.h"
 
 #include <openssl/rand.h>
@@ -245,6 +246,40 @@ ngx_queues_store_call_free(ngx_queues_store_call_t *call)
 }
 
 
+/* Parses a reply.  NGX_DONE if a further step has taken over the call. */
+
+static ngx_int_t
+ngx_queues_store_call_reply(ngx_queues_store_call_t *call,
+    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
+{
+    if (call->durable) {
+        ngx_queues_redis_accepted += ngx_max(call->messages, 1);
+    }
+
+    if (call->parse(call, reply, result) != NGX_OK) {
+        ngx_log_error(NGX_LOG_ALERT, ngx_cycle->log, 0,
+                      "unexpected reply from a Redis function");
+
+        result->code = NGX_QUEUES_STORE_UNAVAILABLE;
+        result->reason = "unexpected reply";
+
+        return NGX_OK;
+    }
+
+    if (result->packed) {
+        reply = call->batch_reply ? call->batch_reply : reply;
+        ngx_queues_store_unpack(call, reply, result);
+
+        return NGX_DONE;
+    }
+
+    return (ngx_queues_store_announces(call) && result->active >= 0
+            && ngx_queues_store_tell(&call->root, result->active, call, reply,
+                                     result)
+               == NGX_OK) ? NGX_DONE : NGX_OK;
+}
+
+
 void
 ngx_queues_store_call_done(void *data, ngx_queues_redis_result_e rc,
     ngx_queues_redis_reply_t *reply)
@@ -303,22 +338,7 @@ ngx_queues_store_call_done(void *data, ngx_queues_redis_result_e rc,
 
     if (rc == NGX_QUEUES_REDIS_OK) {
 
-        if (call->durable) {
-            ngx_queues_redis_accepted += ngx_max(call->messages, 1);
-        }
-
-        if (call->parse(call, reply, &result) != NGX_OK) {
-            ngx_log_error(NGX_LOG_ALERT, ngx_cycle->log, 0,
-                          "unexpected reply from a Redis function");
-
-            result.code = NGX_QUEUES_STORE_UNAVAILABLE;
-            result.reason = "unexpected reply";
-
-        } else if (ngx_queues_store_announces(call) && result.active >= 0
-                   && ngx_queues_store_tell(&call->root, result.active, call,
-                                            reply, &result)
-                      == NGX_OK)
-        {
+        if (ngx_queues_store_call_reply(call, reply, &result) == NGX_DONE) {
             return;
         }
 

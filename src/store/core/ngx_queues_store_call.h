@@ -27,6 +27,14 @@ typedef enum {
     NGX_QUEUES_STORE_MERGE_ARGS          /* an argument each */
 } ngx_queues_store_merge_e;
 
+/* what the messages of a reply are, in case they cannot be unpacked */
+typedef enum {
+    NGX_QUEUES_STORE_READ_PAGE = 0,      /* not leased: peek, get by id */
+    NGX_QUEUES_STORE_READ_RECEIVE,
+    NGX_QUEUES_STORE_READ_ATTEMPT,       /* SQS, with an attempt id */
+    NGX_QUEUES_STORE_READ_CLAIMS
+} ngx_queues_store_reading_e;
+
 /* the progress of merged calls through the reply that they share */
 typedef struct {
     ngx_uint_t                   taken;       /* messages or bytes */
@@ -57,6 +65,13 @@ struct ngx_queues_store_call_s {
     ngx_str_t                    root;
     uint64_t                     token;       /* further claims have those
                                                  that follow it */
+
+    /* receiver is the attempt id, or the subscription's short id */
+    ngx_queues_store_reading_e   reading;
+    ngx_str_t                    receiver;
+
+    /* a call in a batch: the reply that its own is a part of */
+    ngx_queues_redis_reply_t    *batch_reply;
 
     ngx_pool_t                  *pool;        /* freed with the call, or NULL */
 

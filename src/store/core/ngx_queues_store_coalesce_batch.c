@@ -314,6 +314,7 @@ ngx_queues_coalesce_dispatch(ngx_queues_coalesce_batch_t *batch,
 
         if (rc == NGX_OK) {
             call->shared = call->merge ? &shared : NULL;
+            call->batch_reply = reply;
 
             ngx_queues_coalesce_reply(call, &part);
             continue;

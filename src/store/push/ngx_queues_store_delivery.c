@@ -462,6 +462,9 @@ ngx_queues_store_claim_start(const ngx_queues_function_t *function,
 
         ngx_memcpy(context->id, claim->id.data,
                    ngx_min(claim->id.len, sizeof(context->id)));
+
+        call->reading = NGX_QUEUES_STORE_READ_CLAIMS;
+        call->receiver = (ngx_str_t) { sizeof(context->id), context->id };
     }
 
     return ngx_queues_store_start(call, claim);

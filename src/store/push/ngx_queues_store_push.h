@@ -220,8 +220,12 @@ typedef enum {
                                                 in next ms */
     NGX_QUEUES_STORE_CLAIM_NONE,             /* a settle succeeded, but its
                                                 claim was missing or failed */
-    NGX_QUEUES_STORE_CLAIM_LIMITED           /* at the rate limit: retry in
+    NGX_QUEUES_STORE_CLAIM_LIMITED,          /* at the rate limit: retry in
                                                 next ms */
+
+    /* not from Redis: packed messages were claimed, but none is left */
+    NGX_QUEUES_STORE_CLAIM_WITHHELD,         /* other messages may be readable */
+    NGX_QUEUES_STORE_CLAIM_UNREADABLE        /* this node can read none */
 } ngx_queues_store_claim_e;
 
 

@@ -121,6 +121,7 @@ typedef struct {
     /* peek and get by id */
     uint64_t                   retry_at; /* ms, 0: it waits for no retry */
     ngx_str_t                  failure;  /* escaped for JSON, or empty */
+    ngx_uint_t                 lost;     /* its packed content is gone */
 } ngx_queues_store_message_t;
 
 

@@ -2,6 +2,7 @@
 /* Receives, and the packed replies that carry messages. */
 
 #include "ngx_queues_store_queue_call.h"
+#include "../../base/message/ngx_queues_base_packed.h"
 
 
 /* elements of a reply before the messages */
@@ -124,6 +125,10 @@ ngx_queues_store_standard_parse(ngx_queues_redis_reply_t *reply,
                 && ngx_queues_store_string(elt++, &m->attributes) != NGX_OK))
         {
             return NGX_ERROR;
+        }
+
+        if (ngx_queues_base_is_packed(&m->body)) {
+            result->packed = 1;
         }
 
         m->origin.place = result->place;
@@ -262,6 +267,10 @@ ngx_queues_store_fifo_parse(ngx_queues_redis_reply_t *reply,
                 return NGX_ERROR;
             }
 
+            if (ngx_queues_base_is_packed(&m->body)) {
+                result->packed = 1;
+            }
+
             if (m->due <= now) {
                 m->due = 0;
             }
@@ -394,6 +403,10 @@ ngx_queues_store_receive_parse(ngx_queues_store_call_t *call,
     *result = shared->result;
     result->reply = own;
 
+    if (result->packed) {
+        result->packed = ngx_queues_base_is_packed(&own->messages->body);
+    }
+
     return NGX_OK;
 }
 
@@ -456,11 +469,13 @@ ngx_queues_store_receive_as(const ngx_queues_function_t *function,
         return NGX_ERROR;
     }
 
-    /* the context takes the call's share of a merged reply */
+    /* the context takes the call's share of a merged reply, or the attempt */
 
     call = ngx_queues_store_prepare(function, root,
-                                    sizeof(ngx_queues_store_received_t), done,
-                                    data);
+                                    attempt
+                                    ? attempt->len
+                                    : sizeof(ngx_queues_store_received_t),
+                                    done, data);
     if (call == NULL) {
         return NGX_ERROR;
     }
@@ -468,8 +483,13 @@ ngx_queues_store_receive_as(const ngx_queues_function_t *function,
     if (attempt) {
         args.attempt = *attempt;
         call->late = ngx_queues_store_attempt_late;
+        call->reading = NGX_QUEUES_STORE_READ_ATTEMPT;
+        call->receiver = (ngx_str_t) { attempt->len, call->context };
+
+        ngx_memcpy(call->context, attempt->data, attempt->len);
 
     } else {
+        call->reading = NGX_QUEUES_STORE_READ_RECEIVE;
         call->token = args.token;
         call->late = ngx_queues_store_receive_late;
 

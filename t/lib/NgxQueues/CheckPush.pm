@@ -95,7 +95,8 @@ sub _record {
     push @p, "fl is $s->{fl}" if $s->{fl} !~ /^[01]\z/;
     push @p, "le is $s->{le}"
         if $s->{le} !~ /^(?:\d+ [^ ]+ \d+ .*)?\z/s
-           || ($s->{le} eq '') != ($s->{ne} == 0);
+           || ($s->{le} !~ /^\d+ backlog /
+               && ($s->{le} eq '') != ($s->{ne} == 0));
     push @p, 'fails, without a failure' if $s->{fl} && $s->{le} eq '';
     push @p, "ne is $s->{ne}, nd is $s->{nd}" if $s->{ne} > $s->{nd};
 
