@@ -67,9 +67,9 @@ local records = {
                owned:flag failing:is_failing last_success:uint failed_at:uint
                class status:uint message last_expired:uint bytes:uint]],
     RECEIVE = 'ref max:uint visibility:int wait:int token:uint',
-    SEND_FIFO = [[ref longest:uint messages{ group deduplication:deduplication
+    SEND_FIFO = [[ref longest:longest messages{ group deduplication:deduplication
         body attributes }]],
-    SEND_UNIQUE = [[ref longest:uint messages{ key:deduplication_key delay:delay
+    SEND_UNIQUE = [[ref longest:longest messages{ key:deduplication_key delay:delay
         body attributes }]],
     METADATA = '#attributes{ key value } #tags{ key value }',
     TASKS = [[#tasks{ id status destination rate:uint moved:uint total:uint
@@ -129,17 +129,17 @@ return {
     { name = 'queue_count', module = 'queue.count', flags = ALLOW_OOM,
       args = 'REF', reply = 'QUEUE COUNTS', fallback = true },
     { name = 'send', module = 'queue.send', flags = WRITES,
-      coalesced = BY_RESOURCE, args = 'ref longest:uint messages{ body }',
+      coalesced = BY_RESOURCE, args = 'ref longest:longest messages{ body }',
       reply = 'PACKED' },
     { name = 'send_with', module = 'queue.send', flags = WRITES,
       coalesced = BY_RESOURCE,
-      args = 'ref longest:uint attributes messages{ body }', reply = 'PACKED' },
+      args = 'ref longest:longest attributes messages{ body }', reply = 'PACKED' },
     { name = 'enqueue', module = 'queue.send', flags = WRITES,
       coalesced = BY_RESOURCE,
-      args = 'ref longest:uint attributes messages{ body }', reply = 'PACKED' },
+      args = 'ref longest:longest attributes messages{ body }', reply = 'PACKED' },
     { name = 'send_each', module = 'queue.send', flags = WRITES,
       coalesced = BY_RESOURCE,
-      args = 'ref longest:uint messages{ delay:delay body attributes }',
+      args = 'ref longest:longest messages{ delay:delay body attributes }',
       reply = 'PACKED' },
     { name = 'send_unique', module = 'queue.deduplication', flags = WRITES,
       coalesced = BY_RESOURCE, args = 'SEND_UNIQUE', reply = 'PACKED' },
@@ -193,19 +193,19 @@ return {
       args = 'ref cursor limit:uint remaining:uint',
       reply = 'cursor due:uint remaining:uint' },
 
-    { name = 'send_fifo', module = 'fifo.send', flags = WRITES,
+    { name = 'send_fifo', module = 'fifo.send_requests', flags = WRITES,
       coalesced = BY_RESOURCE, args = 'SEND_FIFO', reply = 'PACKED' },
-    { name = 'enqueue_fifo', module = 'fifo.send', flags = WRITES,
+    { name = 'enqueue_fifo', module = 'fifo.send_requests', flags = WRITES,
       coalesced = BY_RESOURCE, args = 'SEND_FIFO', reply = 'PACKED' },
     { name = 'enqueue_copy', module = 'queue.copy', flags = WRITES,
       coalesced = BY_RESOURCE, reply = 'PACKED',
-      args = [[ref longest:uint messages{ key:deduplication_key delay:delay body
-               attributes archive }]] },
+      args = [[ref longest:longest messages{ key:deduplication_key delay:delay body
+               attributes archive packed_copy }]] },
     { name = 'enqueue_copy_fifo', module = 'queue.copy', flags = WRITES,
       coalesced = BY_RESOURCE, reply = 'PACKED',
-      args = [[ref longest:uint messages{ group deduplication:deduplication body
-               attributes archive }]] },
-    { name = 'send_fifo_sqs', module = 'fifo.send', flags = WRITES,
+      args = [[ref longest:longest messages{ group deduplication:deduplication body
+               attributes archive packed_copy }]] },
+    { name = 'send_fifo_sqs', module = 'fifo.send_requests', flags = WRITES,
       coalesced = BY_RESOURCE, args = 'SEND_FIFO', reply = 'PACKED' },
 
     { name = 'recurring_check', module = 'queue.recurring', flags = ALLOW_OOM,

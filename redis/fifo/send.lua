@@ -4,11 +4,11 @@ local FifoSend = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Project, Report = require('lib.project'), require('lib.report')
 local Key, Keys = require('queue.key'), require('queue.keys')
-local Admission = require('queue.admission')
+local Admission, Packing = require('queue.admission'), require('queue.packing')
 local Send = require('queue.send')
 local append_pair, call_with = Lib.append_pair, Lib.call_with
 local new_list, call, byte = Lib.new_list, redis.call, string.byte
-local find, match, sub = string.find, string.match, string.sub
+local match = string.match
 local concat, floor, max, min = table.concat, math.floor, math.max, math.min
 
 FifoSend.WINDOW = 300000    -- ms in which a message is known again
@@ -406,20 +406,26 @@ end
 -- (ms), id and ms (from another queue), and a deduplication key, for all or
 -- none.  With messages.has_aliases, some have a second key, alias.
 -- messages.checked: the caller has called FifoSend.can_append_late().
--- admit(queue, state, fresh), if given, can return an error for the messages
+-- admit(queue, state, fresh, messages), if given, can return an error for those
 -- that are not duplicates.  Then none is stored, and that is the second result.
+-- messages.may_be_packed: some bodies of a send may be packed.
 function FifoSend.append(queue, messages, admit)
     local state, words = read_state(queue), new_list(#messages)
     local fresh, first_send = deduplicate(queue, state, messages)
 
     if fresh[1] then
-        local problem = admit and admit(queue, state, fresh)
+        local problem = admit and admit(queue, state, fresh, messages)
 
         if problem then
             return nil, problem
         end
 
         store(queue, state, fresh, first_send, messages.checked)
+
+        for index = 1, messages.may_be_packed and #fresh or 0 do
+            Packing.stored(queue, fresh[index].body,
+                           match(fresh[index].word, '^[^:]*'))
+        end
     end
 
     for index = 1, #messages do
@@ -448,146 +454,6 @@ function FifoSend.send_without_key(queue, length, message)
 
     message.delay = queue.delay * 1000
 
-    return FifoSend.append(queue, { message }, Admission.check_fifo)
-end
-
-
--- Returns the error of a send_fifo request, or false.
-local function rejection(queue, request)
-    local longest = tonumber(request[2])
-
-    if not queue then
-        return Report.noqueue()
-    end
-
-    if not (longest and request[3] and #request % 4 == 2) then
-        return Report.wrong('send_fifo')
-    end
-
-    if not queue.fifo then
-        return Report.err('NOTFIFO', 'a standard queue has no groups')
-    end
-
-    if longest > queue.limit then
-        return Send.too_big(queue)
-    end
-
-    for index = 4, #request, 4 do
-        local key, kind = request[index], byte(request[index])
-
-        if kind == 107 then                                         -- k
-            request[index] = queue.cbd and 'h' .. sub(key, 2, 65)
-                             or 'k' .. sub(key, 66)
-
-        elseif kind == 104 and not queue.cbd then                   -- h
-            return Report.err('NODEDUP', 'a message needs a deduplication id')
-        end
-    end
-
-    return Send.outlasts_retention(queue, queue.delay)
-end
-
-
--- An explicit id that looks like a SHA-256 also counts as that body hash.
--- It keeps its own key, under which older nodes and other APIs look for it.
-local function alias_hash_ids(messages)
-    for index = 1, #messages do
-        local key = messages[index].key
-
-        if #key == 65 and find(key, '^d[0-9a-f]+$') then
-            messages[index].alias = 'h' .. sub(key, 2)
-            messages.has_aliases = true
-        end
-    end
-end
-
-
--- Appends the messages of the requests that have no reply, and sets their
--- replies.  If admit rejects them, changes nothing and returns its error.
-local function append_requests(queue, requests, admit, via_sqs)
-    local messages, delay = new_list(#requests), queue.delay * 1000
-
-    for number = 1, #requests do
-        local request = requests[number]
-
-        for index = 3, request.reply and 0 or #request, 4 do
-            messages[#messages + 1] = {
-                group = request[index], key = request[index + 1],
-                body = request[index + 2], attributes = request[index + 3],
-                delay = delay
-            }
-        end
-    end
-
-    if via_sqs and queue.cbd then
-        alias_hash_ids(messages)
-    end
-
-    local words, problem = FifoSend.append(queue, messages, admit)
-    local last = 0
-
-    for number = 1, words and #requests or 0 do
-        local request = requests[number]
-
-        if not request.reply then
-            local first = last + 1
-
-            last = last + (#request - 2) / 4
-            request.reply = queue.head .. concat(words, ' ', first, last)
-        end
-    end
-
-    return problem
-end
-
-
--- send_fifo: appends messages to their groups, all or none.
--- Arguments: ref, the longest decoded body length, then per message: group,
--- deduplication key ("d" and an id; "h" and the body's hash; or "k", that hash
--- and the digest of an Idempotency-Key), body, attributes (empty: none).
--- Reply: "Q G" and a word per message: "id:seq", or, for a duplicate within
--- 5 minutes, the first message's "id:seq:generation".
--- Errors: NOQUEUE, NOTFIFO, TOOBIG limit, NODEDUP ("h" without content-based
--- deduplication), LIMIT (the delay is not shorter than the retention), and,
--- unless all messages are duplicates, QUEUEFULL and PROJECTLIMIT.
--- Cost: O(n), and O(log groups) per group that was empty.
-function FifoSend.send_fifo(root, requests, refusal, via_sqs)
-    local queue = Keys.find(root, requests[1][1] or '', Keys.read_plan)
-    local valid = 0
-
-    for number = 1, #requests do
-        local request = requests[number]
-
-        request.reply = rejection(queue, request)
-        valid = request.reply and valid or valid + 1
-    end
-
-    if valid == 0 then
-        return
-    end
-
-    local admit = refusal and function() return refusal end
-                  or Admission.check_fifo
-    local problem = append_requests(queue, requests, admit, via_sqs)
-
-    -- Some requests may still fit, or have only duplicates.
-    for number = 1, problem and #requests or 0 do
-        local request = requests[number]
-
-        if not request.reply then
-            request.reply = valid == 1 and problem
-                            or append_requests(queue, { request }, admit, via_sqs)
-                            or request.reply
-        end
-    end
-end
-
-
--- enqueue_fifo: send_fifo for queues_enqueue.  Errors: also RESERVE.
-FifoSend.enqueue_fifo = Admission.with_reserve(FifoSend.send_fifo)
-
-
--- send_fifo_sqs: send_fifo in which explicit ids match generated ones.
-function FifoSend.send_fifo_sqs(root, requests)
-    FifoSend.send_fifo(root, requests, false, true)
+    return FifoSend.append(queue, { message, may_be_packed = true },
+                           Admission.check_fifo)
 end

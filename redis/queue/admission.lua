@@ -48,17 +48,23 @@ function Admission.take_room(queue, max_backlog, room, request, count)
 end
 
 
--- Returns an error if a FIFO queue or its project has no room for the messages
--- of a send, after its duplicates have been removed.
-function Admission.check_fifo(queue, state, messages)
+-- Returns an error if a FIFO queue has no room for the messages of a send, after
+-- its duplicates have been removed.
+function Admission.check_fifo_backlog(queue, state, messages)
     local room = state.max_backlog and state.max_backlog - state.stored
 
-    if room and #messages > room then
-        return queue_full(queue, state.max_backlog, room, #messages)
-    end
+    return room and #messages > room
+           and queue_full(queue, state.max_backlog, room, #messages)
+end
 
-    if not Context.limit then
-        return false
+
+-- The same for the queue and its project.
+function Admission.check_fifo(queue, state, messages)
+    local problem = state.max_backlog
+                    and Admission.check_fifo_backlog(queue, state, messages)
+
+    if problem or not Context.limit then
+        return problem or false
     end
 
     local bytes = #messages * FIFO_OVERHEAD
@@ -97,15 +103,9 @@ local function read_credit(bytes)
 end
 
 
--- Returns an error if the requests would use the memory that is reserved for
+-- Returns an error if so many bytes would use the memory that is reserved for
 -- other senders.  INFO costs more than a send, so calls share a reading.
-local function check_reserve(requests)
-    local bytes = 0
-
-    for number = 1, #requests do
-        bytes = bytes + Admission.bytes(requests[number])
-    end
-
+function Admission.check_reserve(bytes)
     calls = calls + 1
 
     -- TIME is not cheap either, so a burst reads it only now and then.
@@ -132,6 +132,12 @@ end
 -- that would store a message.
 function Admission.with_reserve(send)
     return function(root, requests)
-        send(root, requests, check_reserve(requests))
+        local bytes = 0
+
+        for number = 1, #requests do
+            bytes = bytes + Admission.bytes(requests[number])
+        end
+
+        send(root, requests, Admission.check_reserve(bytes))
     end
 end

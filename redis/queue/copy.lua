@@ -3,18 +3,19 @@
 
 local Copy = ...
 local FifoSend, Context = require('fifo.send'), require('lib.context')
+local FifoRequests = require('fifo.send_requests')
 local Memory, Quota = require('lib.memory'), require('lib.quota')
 local Report, Admission = require('lib.report'), require('queue.admission')
 local Deduplication = require('queue.deduplication')
 local Keys, Send = require('queue.keys'), require('queue.send')
-local find, match, table_remove = string.find, string.match, table.remove
-local abs = math.abs
+local Folders, Packing = require('queue.folders'), require('queue.packing')
+local find, match, abs = string.find, string.match, math.abs
 
-local SHARE = 0.5               -- of the project's limit, and of maxmemory
+local SHARE = 0.5               -- of the project's limit, maxmemory and max_size
 local READING_LIFETIME = 10     -- ms for which a reading of free memory is used
 
 -- Positions in a request; a FIFO request has the group before the body.
-local LENGTH, GROUP, BODY, ATTRIBUTES = 2, 3, 5, 6
+local LENGTH, GROUP, BODY, ATTRIBUTES, ARCHIVE, PACKED_COPY = 2, 3, 5, 6, 7, 8
 
 local CAUSES = {
     NOQUEUE = 'the archive does not exist',
@@ -45,7 +46,8 @@ end
 -- The two functions below return an error or nothing.  Neither deduplicates.
 
 local function store_standard(root, archive, request)
-    local copy = { archive, request[LENGTH], request[ATTRIBUTES], request[BODY] }
+    local copy = { archive, request[LENGTH], request[ATTRIBUTES], request[BODY],
+                   packing = request.packing and {} }
 
     Send.send_with(root, { copy }, nil, true)
 
@@ -67,8 +69,13 @@ local function store_fifo(root, archive, request)
 end
 
 
-local function attempt(store, root, archive, request)
-    local bytes = Admission.bytes(request)
+-- Returns the outcome if there is no room for a copy of so many bytes.
+local function check_room(root, bytes, packing)
+    if packing and packing.directory
+        and Folders.project_bytes(root) > packing.max_size * SHARE
+    then
+        return 'skipped the project is above half of its max_size'
+    end
 
     if Context.limit and Quota.exceeds_share(root, bytes, SHARE) then
         return 'skipped the project is above half of its memory limit'
@@ -77,8 +84,33 @@ local function attempt(store, root, archive, request)
     if not take_memory(bytes) then
         return 'skipped Redis is above half of maxmemory'
     end
+end
 
-    return store(root, archive, request) or 'stored'
+
+local function attempt(store, root, archive, request)
+    if request.packed_copy then
+        request[BODY], request[ATTRIBUTES] = request.packed_copy, ''
+    end
+
+    return check_room(root, Admission.bytes(request), request.packing)
+           or store(root, archive, request) or 'stored'
+end
+
+
+-- An archive is usually long while its queue is short.  Then only the copy is
+-- packed, and its file is in the archive's folder.
+local function read_packing(root, archive, request, packed_copy)
+    request.packed_copy = packed_copy ~= '' and packed_copy
+
+    local _, owner = pcall(Keys.find_plan, root,
+                           request.packed_copy and archive or request[1])
+
+    if Packing.read(request, type(owner) == 'table' and owner.q and owner) then
+        request.packing.find_archive = function()
+            return not check_room(root, 0, request.packing)
+                   and Keys.find_plan(root, archive)
+        end
+    end
 end
 
 
@@ -97,17 +129,25 @@ local function outcome_of(...)
 end
 
 
--- Wraps a send of one message per request, whose last argument is the archive.
+-- Wraps a send of one message per request, whose last arguments are the archive
+-- and the packed copy.
 local function with_copy(send, store)
     return function(root, requests)
         local archives = {}
 
         for index, request in ipairs(requests) do
-            if #request ~= ATTRIBUTES + 1 then
+            if #request ~= PACKED_COPY then
                 error(Report.wrong('enqueue_copy'))
             end
 
-            archives[index] = table_remove(request)
+            local archive, packed_copy = request[ARCHIVE], request[PACKED_COPY]
+
+            archives[index] = archive
+            request[PACKED_COPY], request[ARCHIVE] = nil, nil
+
+            if not tonumber(request[LENGTH]) then
+                read_packing(root, archive, request, packed_copy)
+            end
         end
 
         send(root, requests)
@@ -126,11 +166,12 @@ end
 
 
 -- enqueue_copy, enqueue_copy_fifo: enqueue_unique and enqueue_fifo for one
--- message, followed by a reference to the archive.  The copy has the message's
--- body, attributes and group, and the archive's delay.
+-- message, followed by a reference to the archive, and by the copy's body if only
+-- the copy is packed.  The copy has the message's body, attributes and group, and
+-- the archive's delay.
 -- Reply: theirs and, unless the message is a duplicate, a space and the copy's
 -- outcome: "stored", or else "skipped", "missing" or "failed" and the cause.
 -- Errors: theirs, but never one of the copy.
 -- Cost: that of two sends, and an INFO every 10 ms.
 Copy.enqueue_copy = with_copy(Deduplication.enqueue_unique, store_standard)
-Copy.enqueue_copy_fifo = with_copy(FifoSend.enqueue_fifo, store_fifo)
+Copy.enqueue_copy_fifo = with_copy(FifoRequests.enqueue_fifo, store_fifo)

@@ -11,6 +11,7 @@ local Lib, Project = require('lib.lib'), require('lib.project')
 local Quota, Report = require('lib.quota'), require('lib.report')
 local Admission, Keys = require('queue.admission'), require('queue.keys')
 local Records, Send = require('queue.records'), require('queue.send')
+local Packing = require('queue.packing')
 local call, try, byte = redis.call, redis.pcall, string.byte
 local find, gmatch, match = string.find, string.gmatch, string.match
 local sub, concat, abs, min = string.sub, table.concat, math.abs, math.min
@@ -20,7 +21,7 @@ Deduplication.PREFIX = 'w:'     -- of a queue's member in the agenda
 local STARTED, WRITTEN = 's', 'w'       -- fields of each hash: times in ms
 local DEFAULT_WINDOW = 300000           -- ms, if the queue has none
 local RECORD_BYTES = 100                -- charged to the project, plus the key
-local EXPLICIT = byte('d')
+local EXPLICIT, CONTENT = byte('d'), byte('h')
 local BINARY = '"ezgh.bodyEncoding":"base64"'
 
 -- An exported message id, which replaces the content, and any Idempotency-Key.
@@ -133,8 +134,10 @@ local function message_keys(queue, request, has_window)
             key = queue.cbd and imported or digest ~= '' and 'k' .. digest or ''
 
         elseif byte(key) ~= EXPLICIT then
-            key = queue.cbd
-                  and content_key(request[index + 2], request[index + 3]) or key
+            key = queue.cbd and (
+                request.packing and Packing.content_hash(
+                    request.packing, #keys + 1, request[index + 2])
+                or content_key(request[index + 2], request[index + 3])) or key
 
         elseif not has_window then
             Report.fail('NODEDUP', 'the queue has no deduplication window')
@@ -199,10 +202,28 @@ local function remember(queue, window, current, other, fields)
 end
 
 
+-- The words of the error PACK: see queue/packing.lua.
+local function packing_words(keys, duplicates)
+    local words, seen = {}, {}
+
+    for number, key in ipairs(keys) do
+        words[number] = (duplicates[number] or seen[key]) and '='
+                        or byte(key) == CONTENT and key or '-'
+        seen[key] = key ~= ''
+    end
+
+    return words
+end
+
+
 -- Returns the reply to a send_unique request.
 local function serve(queue, request, refusal, window, has_window)
     if not request[3] or #request % 4 ~= 2 then
         return Report.wrong('send_unique')
+    end
+
+    if request[2] ~= '0' and not tonumber(request[2]) then
+        Packing.read(request, queue)
     end
 
     local keys = message_keys(queue, request, has_window)
@@ -223,10 +244,13 @@ local function serve(queue, request, refusal, window, has_window)
         return queue.head .. concat(words, ' ')
     end
 
+    fresh.packing = request.packing
     Send.send_each(queue.root, { fresh }, refusal, true)
 
     if type(fresh.reply) ~= 'string' then
-        return fresh.reply
+        return fresh.packing and Packing.add_words(fresh.packing, fresh.reply,
+                                                   packing_words(keys, words))
+               or fresh.reply
     end
 
     local next_id = gmatch(sub(fresh.reply, #queue.head + 1), '%S+')

@@ -6,7 +6,7 @@ local Report, Key = require('lib.report'), require('queue.key')
 local Keys, Queue = require('queue.keys'), require('queue.queue')
 local Quota, Admission = require('lib.quota'), require('queue.admission')
 local Deduplication = require('queue.deduplication')
-local Schedule = require('queue.schedule')
+local Packing, Schedule = require('queue.packing'), require('queue.schedule')
 local append_pair, call, concat = Lib.append_pair, redis.call, table.concat
 local max, min = math.max, math.min
 
@@ -144,6 +144,38 @@ local function store_bodies(queue, request, new_id, header)
 end
 
 
+-- Calls store() for a request that may have packed messages.
+local function store_packed(store, queue, request, new_id, header, width)
+    local bodies = {}
+
+    for index = header + min(width, 2), #request, width do
+        bodies[#bodies + 1] = request[index]
+    end
+
+    local ids = store(queue, request, new_id, header)
+
+    for number, id in ipairs(Lib.matches(ids, '%S+')) do
+        Packing.stored(queue, bodies[number], id)
+    end
+
+    return ids
+end
+
+
+-- Returns a request's reply so far, unless the worker must send it again.
+local function check_packing(queue, request, count, room, refusal)
+    local reply = request.reply
+
+    if (not reply or reply == refusal) and count <= (room or count)
+        and Packing.must_resend(queue, request.packing)
+    then
+        return Packing.reply(queue, request.packing, count, refusal)
+    end
+
+    return reply
+end
+
+
 local function has_triples(request)
     for index = 3, #request, 3 do
         if request[index] ~= '' and not tonumber(request[index])
@@ -241,6 +273,8 @@ local function send_handler(name, header, width, check_delay, store)
         for index = 1, #requests do
             local request = requests[index]
             local longest = request[2] == '0' and 0 or tonumber(request[2])
+                            or Packing.read(request, queue)
+            local packing = request.packing
 
             if not queue then
                 request.reply = Report.noqueue()
@@ -262,6 +296,11 @@ local function send_handler(name, header, width, check_delay, store)
                                 and check_delay(queue, request) or refusal
             end
 
+            if packing then
+                request.reply = check_packing(
+                    queue, request, (#request - header) / width, room, refusal)
+            end
+
             if Context.limit and not request.reply and (room or 1) > 0 then
                 request.reply = Quota.admit(root, Admission.bytes(request))
             end
@@ -273,8 +312,10 @@ local function send_handler(name, header, width, check_delay, store)
             end
 
             if not request.reply then
-                request.reply = queue.head .. store(queue, request, new_id,
-                                                    header)
+                request.reply = queue.head .. (
+                    packing and store_packed(store, queue, request, new_id, header,
+                                             width)
+                    or store(queue, request, new_id, header))
 
                 -- Not after the loop, which a later request may abort.
                 if not announced then
@@ -290,9 +331,10 @@ end
 
 -- send: stores messages, all or none, with the queue's delay and without
 -- attributes.
--- Arguments: ref, the longest decoded body length, then the bodies.
+-- Arguments: ref, the longest decoded body length (see also queue/packing.lua),
+-- then the bodies.
 -- Reply: "Q G id id ...".  Errors: NOQUEUE, ISFIFO, TOOBIG limit, LIMIT
--- (a delay is not shorter than the retention), QUEUEFULL, PROJECTLIMIT.
+-- (a delay is not shorter than the retention), QUEUEFULL, PROJECTLIMIT, PACK.
 -- Cost: O(n), and O(log delayed) per delayed message.
 Send.send = send_handler('send', 2, 1, check_default_delay, store_bodies)
 

@@ -37,6 +37,7 @@ static ngx_queues_store_error_t  ngx_queues_store_errors[] = {
     { ngx_string("ISFIFO"), NGX_QUEUES_STORE_IS_FIFO },
     { ngx_string("NOTFIFO"), NGX_QUEUES_STORE_NOT_FIFO },
     { ngx_string("NODEDUP"), NGX_QUEUES_STORE_NO_DEDUPLICATION },
+    { ngx_string("PACK"), NGX_QUEUES_STORE_PACK },
     { ngx_string("NODLQ"), NGX_QUEUES_STORE_NO_DEAD_LETTER },
     { ngx_string("DLQKIND"), NGX_QUEUES_STORE_DEAD_LETTER_KIND },
     { ngx_string("DLQSELF"), NGX_QUEUES_STORE_DEAD_LETTER_SELF },

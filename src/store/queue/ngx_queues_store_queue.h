@@ -91,6 +91,7 @@ typedef struct {
                                             the id has priority */
     ngx_str_t                 archive;   /* enqueue: the ref of the queue that
                                             gets a copy, or empty */
+    ngx_str_t                 packed_copy;    /* set by the store */
 
     /* send_fifo */
     ngx_str_t                 group;

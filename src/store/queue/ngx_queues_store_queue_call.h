@@ -24,6 +24,17 @@ typedef struct {
     ngx_str_t                     attempt;   /* of sqs_receive */
 } ngx_queues_store_receive_args_t;
 
+/* the parameters of ngx_queues_store_send_as() */
+typedef struct {
+    const ngx_queues_function_t  *function;
+    ngx_str_t                     root;
+    ngx_str_t                     ref;
+    ngx_queues_store_send_t      *messages;
+    ngx_uint_t                    n;
+    ngx_queues_store_done_pt      done;
+    void                         *data;
+} ngx_queues_store_sending_t;
+
 
 #pragma GCC visibility push(hidden)
 
@@ -48,7 +59,11 @@ ngx_int_t ngx_queues_store_send_parse(ngx_queues_store_call_t *call,
 ngx_int_t ngx_queues_store_send_error(ngx_queues_store_call_t *call,
     ngx_str_t *text, ngx_queues_store_result_t *result);
 
-/* The same for a receive; attempt is NULL unless the function takes it. */
+/* One call of a send.  For the declaration, see redis/queue/packing.lua. */
+ngx_int_t ngx_queues_store_send_start(const ngx_queues_store_sending_t *send,
+    const ngx_str_t *declaration);
+
+/* A receive through this function; attempt is NULL unless it takes one. */
 ngx_int_t ngx_queues_store_receive_as(const ngx_queues_function_t *function,
     ngx_str_t *root, ngx_str_t *ref, ngx_queues_store_receive_t *receive,
     ngx_str_t *attempt, ngx_queues_store_done_pt done, void *data);

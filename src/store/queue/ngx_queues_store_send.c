@@ -1,5 +1,6 @@
 
 #include "ngx_queues_store_queue_call.h"
+#include "../backlog/ngx_queues_store_pack.h"
 
 
 /* a message's deduplication key, for send_fifo and for send_unique */
@@ -9,10 +10,15 @@ typedef ngx_queues_store_send_t  ngx_queues_DEDUPLICATION_KEY_t;
 typedef ngx_queues_store_delay_t  ngx_queues_DELAY_t;
 
 typedef struct {
-    ngx_str_t          ref;
-    uint64_t           longest;        /* decoded body */
-    ngx_str_t          attributes;     /* of send_with */
-    ngx_queues_list_t  messages;
+    uint64_t              length;      /* of the longest decoded body */
+    const ngx_str_t      *declaration; /* or NULL */
+} ngx_queues_LONGEST_t;
+
+typedef struct {
+    ngx_str_t             ref;
+    ngx_queues_LONGEST_t  longest;
+    ngx_str_t             attributes;  /* of send_with */
+    ngx_queues_list_t     messages;
 } ngx_queues_store_send_args_t;
 
 /* the context of a send: decoded lengths, to report which one is too big */
@@ -142,6 +148,10 @@ ngx_queues_store_send_error(ngx_queues_store_call_t *call, ngx_str_t *text,
     uint64_t    limit;
     ngx_uint_t  i;
 
+    if (result->code == NGX_QUEUES_STORE_PACK) {
+        result->detail = *text;
+    }
+
     if (result->code != NGX_QUEUES_STORE_TOO_BIG
         || ngx_queues_base_decimal_parse(text, &limit) != NGX_OK)
     {
@@ -237,6 +247,36 @@ ngx_queues_delay_encode(ngx_queues_encoder_t *encoder,
 }
 
 
+static void
+ngx_queues_longest_encode(ngx_queues_encoder_t *encoder,
+    const ngx_queues_column_t *column, const void *member)
+{
+    const ngx_queues_LONGEST_t *longest = member;
+
+    u_char  *p;
+    size_t   len;
+
+    len = longest->declaration ? longest->declaration->len : 0;
+
+    p = ngx_queues_encode_reserve(encoder, NGX_QUEUES_BASE_DECIMAL_MAX + len);
+    if (p == NULL) {
+        return;
+    }
+
+    p = ngx_queues_base_decimal_print(p, longest->length);
+
+    if (len) {
+        p = ngx_cpymem(p, longest->declaration->data, len);
+    }
+
+    ngx_queues_encode_commit(encoder, p);
+}
+
+
+static const ngx_queues_codec_t  ngx_queues_codec_LONGEST = {
+    .encode = ngx_queues_longest_encode
+};
+
 static const ngx_queues_codec_t  ngx_queues_codec_DELAY = {
     .encode = ngx_queues_delay_encode
 };
@@ -257,7 +297,7 @@ static const ngx_queues_column_t  ngx_queues_store_body_columns[] = {
 
 static const ngx_queues_column_t  ngx_queues_store_send_with_columns[] = {
     ngx_queues_column(ngx_queues_store_send_args_t, ref, TEXT),
-    ngx_queues_column(ngx_queues_store_send_args_t, longest, UINT),
+    ngx_queues_column(ngx_queues_store_send_args_t, longest, LONGEST),
     ngx_queues_column(ngx_queues_store_send_args_t, attributes, TEXT),
     ngx_queues_column_rows(ngx_queues_store_send_args_t, messages, ROWS,
                            ngx_queues_store_body_columns),
@@ -266,7 +306,7 @@ static const ngx_queues_column_t  ngx_queues_store_send_with_columns[] = {
 
 static const ngx_queues_column_t  ngx_queues_store_send_unique_columns[] = {
     ngx_queues_column(ngx_queues_store_send_args_t, ref, TEXT),
-    ngx_queues_column(ngx_queues_store_send_args_t, longest, UINT),
+    ngx_queues_column(ngx_queues_store_send_args_t, longest, LONGEST),
     ngx_queues_column_rows(ngx_queues_store_send_args_t, messages, ROWS,
         ngx_queues_columns(
             ngx_queues_column_value(key, DEDUPLICATION_KEY),
@@ -278,7 +318,7 @@ static const ngx_queues_column_t  ngx_queues_store_send_unique_columns[] = {
 
 const ngx_queues_column_t  ngx_queues_store_send_fifo_columns[] = {
     ngx_queues_column(ngx_queues_store_send_args_t, ref, TEXT),
-    ngx_queues_column(ngx_queues_store_send_args_t, longest, UINT),
+    ngx_queues_column(ngx_queues_store_send_args_t, longest, LONGEST),
     ngx_queues_column_rows(ngx_queues_store_send_args_t, messages, ROWS,
         ngx_queues_columns(
             ngx_queues_column(ngx_queues_store_send_t, group, TEXT),
@@ -294,7 +334,7 @@ static const ngx_queues_function_t  ngx_queues_store_send_function = {
     .flags = NGX_QUEUES_FUNCTION_DURABLE|NGX_QUEUES_FUNCTION_COALESCED,
     .args = ngx_queues_columns(
         ngx_queues_column(ngx_queues_store_send_args_t, ref, TEXT),
-        ngx_queues_column(ngx_queues_store_send_args_t, longest, UINT),
+        ngx_queues_column(ngx_queues_store_send_args_t, longest, LONGEST),
         ngx_queues_column_rows(ngx_queues_store_send_args_t, messages, ROWS,
                                ngx_queues_store_body_columns)),
     .parse = ngx_queues_store_send_parse,
@@ -314,7 +354,7 @@ static const ngx_queues_function_t  ngx_queues_store_send_each_function = {
     .flags = NGX_QUEUES_FUNCTION_DURABLE|NGX_QUEUES_FUNCTION_COALESCED,
     .args = ngx_queues_columns(
         ngx_queues_column(ngx_queues_store_send_args_t, ref, TEXT),
-        ngx_queues_column(ngx_queues_store_send_args_t, longest, UINT),
+        ngx_queues_column(ngx_queues_store_send_args_t, longest, LONGEST),
         ngx_queues_column_rows(ngx_queues_store_send_args_t, messages, ROWS,
             ngx_queues_columns(
                 ngx_queues_column(ngx_queues_store_send_t, delay, DELAY),
@@ -369,14 +409,15 @@ static const ngx_queues_function_t  ngx_queues_store_copy_function = {
     .flags = NGX_QUEUES_FUNCTION_DURABLE|NGX_QUEUES_FUNCTION_COALESCED,
     .args = ngx_queues_columns(
         ngx_queues_column(ngx_queues_store_send_args_t, ref, TEXT),
-        ngx_queues_column(ngx_queues_store_send_args_t, longest, UINT),
+        ngx_queues_column(ngx_queues_store_send_args_t, longest, LONGEST),
         ngx_queues_column_rows(ngx_queues_store_send_args_t, messages, ROWS,
             ngx_queues_columns(
                 ngx_queues_column_value(key, DEDUPLICATION_KEY),
                 ngx_queues_column(ngx_queues_store_send_t, delay, DELAY),
                 ngx_queues_column(ngx_queues_store_send_t, body, TEXT),
                 ngx_queues_column(ngx_queues_store_send_t, attributes, TEXT),
-                ngx_queues_column(ngx_queues_store_send_t, archive, TEXT)))),
+                ngx_queues_column(ngx_queues_store_send_t, archive, TEXT),
+                ngx_queues_column(ngx_queues_store_send_t, packed_copy, TEXT)))),
     .parse = ngx_queues_store_copy_parse,
     .error = ngx_queues_store_send_error
 };
@@ -386,17 +427,66 @@ static const ngx_queues_function_t  ngx_queues_store_copy_fifo_function = {
     .flags = NGX_QUEUES_FUNCTION_DURABLE|NGX_QUEUES_FUNCTION_COALESCED,
     .args = ngx_queues_columns(
         ngx_queues_column(ngx_queues_store_send_args_t, ref, TEXT),
-        ngx_queues_column(ngx_queues_store_send_args_t, longest, UINT),
+        ngx_queues_column(ngx_queues_store_send_args_t, longest, LONGEST),
         ngx_queues_column_rows(ngx_queues_store_send_args_t, messages, ROWS,
             ngx_queues_columns(
                 ngx_queues_column(ngx_queues_store_send_t, group, TEXT),
                 ngx_queues_column_value(deduplication, DEDUPLICATION),
                 ngx_queues_column(ngx_queues_store_send_t, body, TEXT),
                 ngx_queues_column(ngx_queues_store_send_t, attributes, TEXT),
-                ngx_queues_column(ngx_queues_store_send_t, archive, TEXT)))),
+                ngx_queues_column(ngx_queues_store_send_t, archive, TEXT),
+                ngx_queues_column(ngx_queues_store_send_t, packed_copy, TEXT)))),
     .parse = ngx_queues_store_copy_parse,
     .error = ngx_queues_store_send_error
 };
+
+
+ngx_int_t
+ngx_queues_store_send_start(const ngx_queues_store_sending_t *send,
+    const ngx_str_t *declaration)
+{
+    const ngx_queues_function_t *function = send->function;
+
+    ngx_uint_t                     i;
+    ngx_queues_store_call_t       *call;
+    ngx_queues_store_lengths_t    *lengths;
+    ngx_queues_store_send_args_t   args = {
+        send->ref, { 0, declaration }, send->messages->attributes,
+        { send->messages, send->n }
+    };
+
+    call = ngx_queues_store_prepare(function, (ngx_str_t *) &send->root,
+                                    sizeof(*lengths) + send->n * sizeof(size_t),
+                                    send->done, send->data);
+    if (call == NULL) {
+        return NGX_ERROR;
+    }
+
+    lengths = call->context;
+    lengths->n = send->n;
+    call->messages = send->n;
+
+    for (i = 0; i < send->n; i++) {
+        lengths->lengths[i] = send->messages[i].length;
+        args.longest.length = ngx_max(args.longest.length, lengths->lengths[i]);
+    }
+
+    if (send->n == 1 && declaration == NULL
+        && (function == &ngx_queues_store_send_function
+            || function == &ngx_queues_store_send_with_function
+            || function == &ngx_queues_store_enqueue_function))
+    {
+        call->merge = NGX_QUEUES_STORE_MERGE_ARGS;
+
+        /* messages that fit into any queue can merge whatever their length */
+
+        if (args.longest.length <= NGX_QUEUES_STORE_MAX_BYTES_MIN) {
+            args.longest.length = 0;
+        }
+    }
+
+    return ngx_queues_store_start(call, &args);
+}
 
 
 ngx_int_t
@@ -404,43 +494,24 @@ ngx_queues_store_send_as(const ngx_queues_function_t *function, ngx_str_t *root,
     ngx_str_t *ref, ngx_queues_store_send_t *messages, ngx_uint_t n,
     ngx_queues_store_done_pt done, void *data)
 {
-    ngx_uint_t                     i;
-    ngx_queues_store_call_t       *call;
-    ngx_queues_store_lengths_t    *lengths;
-    ngx_queues_store_send_args_t   args = {
-        *ref, 0, messages->attributes, { messages, n }
+    ngx_int_t                   rc;
+    ngx_uint_t                  i;
+    ngx_queues_store_sending_t  send = {
+        function, *root, *ref, messages, n, done, data
     };
 
-    call = ngx_queues_store_prepare(function, root,
-                                    sizeof(*lengths) + n * sizeof(size_t), done,
-                                    data);
-    if (call == NULL) {
-        return NGX_ERROR;
-    }
-
-    lengths = call->context;
-    lengths->n = n;
-    call->messages = n;
+    rc = NGX_DECLINED;
 
     for (i = 0; i < n; i++) {
-        lengths->lengths[i] = messages[i].length;
-        args.longest = ngx_max(args.longest, messages[i].length);
-    }
-
-    if (n == 1 && (function == &ngx_queues_store_send_function
-                   || function == &ngx_queues_store_send_with_function
-                   || function == &ngx_queues_store_enqueue_function))
-    {
-        call->merge = NGX_QUEUES_STORE_MERGE_ARGS;
-
-        /* messages that fit into any queue can merge whatever their length */
-
-        if (args.longest <= NGX_QUEUES_STORE_MAX_BYTES_MIN) {
-            args.longest = 0;
+        if (ngx_queues_store_plain_size(&messages[i])
+            >= NGX_QUEUES_STORE_PACK_MIN)
+        {
+            rc = ngx_queues_store_pack(&send);
+            break;
         }
     }
 
-    return ngx_queues_store_start(call, &args);
+    return rc == NGX_DECLINED ? ngx_queues_store_send_start(&send, NULL) : rc;
 }
 
 

@@ -51,6 +51,22 @@ sub new {
     return $self;
 }
 
+# A queue that nginx.conf declares. Waits until it exists.
+
+sub existing {
+    my ($class, $s, $project, $name) = @_;
+
+    my $queues = '/v1/organizations/' . $project =~ s{/}{/projects/}r . '/queues';
+    my $self = bless { server => $s, client => $s->client, project => $project,
+                       queues => $queues, name => $name,
+                       path => "$queues/$name" }, $class;
+
+    wait_for { $self->get('')->{status} == 200 };
+    $self->{is} = expect($self->get(''), 200);
+
+    return $self;
+}
+
 sub name { $_[0]{name} }
 sub client { $_[0]{client} }
 sub is { $_[0]{is}{$_[1]} }

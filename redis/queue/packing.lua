@@ -1,0 +1,196 @@
+-- Decides whether a send must be packed, and accepts the packed one.  The other
+-- half is ngx_queues_store_pack.c.
+--
+-- A worker with a queues_backlog policy extends a large send's second argument,
+-- its longest body length, so other sends pay nothing:
+--
+--   LONGEST MAX_SIZE DIRECTORY NEEDED
+--       The messages are plain.  They must be packed if the queue and its
+--       dead-letter queue have NEEDED messages.
+--   LONGEST MAX_SIZE DIRECTORY FOLDER FILES BYTES WORD ...
+--       The worker has packed them, and has written FILES files of BYTES bytes.
+--
+-- DIRECTORY (its id) and FOLDER are "-" if there is none.  The error PACK has the
+-- worker send again:
+--
+--   PACK message|copy STORED FOLDER FILES BYTES WORD ...
+--       Pack the messages, or only the archive's copy.  FOLDER is "-" for records,
+--       and "!" if that is because the project uses another directory.  Until
+--       they reach FILES and BYTES, further sends may be packed without asking.
+--       If there are words, each message has one: "=" for a duplicate, which
+--       stays plain, the content hash if the queue needs it, or else "-".
+--   PACK records
+--       The folder has been released.
+--   PACK plain
+--       A content hash is missing, because the queue's settings have changed.
+
+local Packing = ...
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Quota, Report = require('lib.quota'), require('lib.report')
+local Admission, Folders = require('queue.admission'), require('queue.folders')
+local Key, Keys = require('queue.key'), require('queue.keys')
+local Packed = require('queue.packed')
+local call, format, match = redis.call, string.format, string.match
+local concat, min = table.concat, math.min
+
+local REFERENCE_BYTES = 128     -- the least that a packed message is charged
+
+-- What a worker may write without asking, and so the most by which it can exceed
+-- the limits of a folder and max_size.
+local ALLOWED_FILES, ALLOWED_BYTES = 128, 8388608
+local UNLIMITED = 2 ^ 31 - 1
+
+
+-- Moves a request's declaration to request.packing, and returns the longest body
+-- length; nothing if it is malformed.  owner is the queue whose folder it names.
+function Packing.read(request, owner)
+    local longest, max_size, directory, rest = match(request[2] or '',
+                                                     '^(%d+) (%d+) (%S+) (.+)$')
+    local folder, files, bytes, words = match(rest or '', '^(%S+) (%d+) (%d+)(.*)$')
+    local needed = tonumber(rest)
+
+    if not (needed or folder) then
+        return
+    end
+
+    local packing = { needed = needed, directory = directory ~= '-' and directory,
+                      max_size = tonumber(max_size) }
+
+    if folder then
+        packing.words = Lib.matches(words, '%S+')
+        packing.is_released = folder ~= '-' and not (owner and Folders.record(
+            owner, directory, folder, tonumber(files), tonumber(bytes)))
+    end
+
+    request[2], request.packing = longest, packing
+
+    return tonumber(longest)
+end
+
+
+local function count_messages(queue)
+    if queue.fifo then
+        return tonumber(call('HGET', queue.hot, 'n')) or 0
+    end
+
+    return call('XLEN', queue[Key.messages]) + call('XLEN', queue[Key.delayed])
+end
+
+
+local function count_dead_letters(queue)
+    local dead_letter_queue = Keys.load_plan(queue.root, queue.dlq)
+
+    return dead_letter_queue and count_messages(dead_letter_queue) or 0
+end
+
+
+-- A damaged dead-letter queue must not fail the send.
+local function count_backlog(queue, needed)
+    local stored = count_messages(queue)
+
+    if stored >= needed or queue.dlq == '' then
+        return stored
+    end
+
+    local succeeded, dead_letters = pcall(count_dead_letters, queue)
+
+    return stored + (succeeded and dead_letters or 0)
+end
+
+
+-- Whether the worker must send again: see Packing.reply().  The optional
+-- packing.find_archive() returns the queue that would get a copy.
+function Packing.must_resend(queue, packing)
+    if not packing.needed then
+        return packing.is_released
+    end
+
+    packing.owner, packing.stored = queue, count_backlog(queue, packing.needed)
+
+    if packing.stored < packing.needed and packing.find_archive then
+        local succeeded, stored = pcall(function()
+            packing.owner = packing.find_archive()
+
+            return packing.owner and count_backlog(packing.owner, packing.needed)
+        end)
+
+        packing.stored = succeeded and stored or 0
+    end
+
+    return packing.stored >= packing.needed
+end
+
+
+-- Returns the folder and the allowance of files and bytes.
+local function choose_folder(packing)
+    if not packing.directory then
+        return '-', UNLIMITED, UNLIMITED
+    end
+
+    local folder, files, bytes = Folders.open(packing.owner, packing.directory,
+                                              packing.max_size)
+
+    if not folder then
+        return files == 'directory' and '!' or '-', UNLIMITED, UNLIMITED
+    end
+
+    return folder, min(files, ALLOWED_FILES), min(bytes, ALLOWED_BYTES)
+end
+
+
+-- The error for a send of count new messages that must be sent again.  If they
+-- would not fit even as references, it rejects them, so no file is written.
+-- refusal is the error of queues_enqueue's reserve for their plain size.
+function Packing.reply(queue, packing, count, refusal)
+    if packing.is_released then
+        return Report.err('PACK', 'records')
+    end
+
+    local bytes = count * REFERENCE_BYTES
+    local problem = refusal and Admission.check_reserve(bytes)
+                    or Context.limit and Quota.admit(queue.root, bytes)
+
+    if problem then
+        return problem
+    end
+
+    local folder, files, allowed_bytes = choose_folder(packing)
+
+    -- Only Lua computes a standard queue's content hashes.
+    if queue.cbd and not queue.fifo then
+        files = 0
+    end
+
+    packing.reply = Report.err('PACK', format(
+        '%s %.0f %s %.0f %.0f', packing.owner == queue and 'message' or 'copy',
+        packing.stored, folder, files, allowed_bytes))
+
+    return packing.reply
+end
+
+
+-- Adds the messages' words to a reply, if it asks for packing.
+function Packing.add_words(packing, reply, words)
+    if reply == packing.reply then
+        reply.err = reply.err .. ' ' .. concat(words, ' ')
+    end
+
+    return reply
+end
+
+
+-- The content hash of a send's message, if its body is packed.
+function Packing.content_hash(packing, number, body)
+    if packing.words and Packed.is_packed(body) then
+        return match(packing.words[number] or '', '^h.*')
+               or Report.fail('PACK', 'plain')
+    end
+end
+
+
+-- Call after storing a message of a send that has request.packing.
+function Packing.stored(queue, body, id)
+    if Packed.is_packed(body) then
+        Folders.enter(queue, body, id)
+    end
+end
