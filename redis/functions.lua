@@ -58,14 +58,15 @@ local records = {
               delay:int max_bytes:int by_content:int dead_letter
               max_receives:int created:int updated:int EXTRA_SETTINGS retry
               paused:int warning]],
-    COUNTS = [[more:flag visible:int in_flight:int delayed:int oldest:int
-               sources:int sent:uint acknowledged:uint expired:uint
+    COUNTS = [[disk_bytes:uint more:flag visible:int in_flight:int delayed:int
+               oldest:int sources:int sent:uint acknowledged:uint expired:uint
                dead_lettered:uint bytes:uint]],
     STATUS = [[name visible:uint in_flight:uint delayed:uint oldest:int
                sent:uint acknowledged:uint expired:uint dead_lettered:uint
                dropped:uint sources:uint id url paused:a|p updated:uint
                owned:flag failing:is_failing last_success:uint failed_at:uint
-               class status:uint message last_expired:uint bytes:uint]],
+               class status:uint message last_expired:uint bytes:uint
+               disk_bytes:uint]],
     RECEIVE = 'ref max:uint visibility:int wait:int token:uint',
     SEND_FIFO = [[ref longest:longest messages{ group deduplication:deduplication
         body attributes }]],

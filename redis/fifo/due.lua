@@ -318,6 +318,12 @@ end
 function FifoDue.look_at_age(c, name, cutoff, limit)
     local p, g, n = c.p, Fifo.read_group(c.p, name), 0
 
+    -- Without its record in d, its received messages would not count.
+    if g and g.received and call('HEXISTS', p.d, g.gid) == 0 then
+        Repair.repair_group(c, g)
+        g = Fifo.read_group(p, name)
+    end
+
     if not g then
         call('ZREM', p.x, name)
         return 1

@@ -12,11 +12,12 @@ local Metrics, Lib = require('maintenance.metrics'), require('lib.lib')
 local Catalog, Sub = require('pubsub.catalog'), require('pubsub.sub')
 local Subscription, Keys = require('push.subscription'), require('queue.keys')
 local Records, QueueSize = require('queue.records'), require('queue.size')
+local Folders = require('queue.folders')
 local call, min = redis.call, math.min
 
 local MAX_ROWS = 100
 local UNREADABLE = { '', 0, 0, 0, 0, 0, 0, 0, 0, 0, 0,
-                     '', '', '', 0, 0, 0, 0, 0, '', 0, '', 0, 0 }
+                     '', '', '', 0, 0, 0, 0, 0, '', 0, '', 0, 0, 0 }
 
 
 local function status_row(plan, name)
@@ -28,7 +29,7 @@ local function status_row(plan, name)
     local expired = call('HMGET', plan.hot, 'ex', 'xt')
 
     return Lib.append(row, tonumber(expired[1] and expired[2] or 0),
-                      QueueSize.queue_bytes(plan))
+                      QueueSize.queue_bytes(plan), Folders.queue_bytes(plan))
 end
 
 

@@ -9,6 +9,7 @@ local Estimate, QueueSize = require('queue.estimate'), require('queue.size')
 local Message, Queue = require('queue.message'), require('queue.queue')
 local Records, Totals = require('queue.records'), require('queue.totals')
 local Settings, Version = require('queue.settings'), require('queue.version')
+local Folders = require('queue.folders')
 local call, floor, max = redis.call, math.floor, math.max
 
 
@@ -111,6 +112,7 @@ end
 -- oldest is in seconds, or -1 without messages.  sources counts the queues that
 -- have it as their dead-letter queue.  Totals count from its creation or purge.
 -- bytes is its approximate memory: see lib/size.lua, also for the cost.
+-- disk_bytes is the size of the folders that it holds.
 -- The call first expires, unbatches and dead-letters about 1,000 messages each;
 -- more is 1 if some may be left.  Errors: NOQUEUE.
 -- Cost: O(log in flight + log delayed), and O(log) for each of those messages.
@@ -123,6 +125,7 @@ Count.queue_count = Queue.with_settings(function(root, _, p, s)
     end
 
     return Lib.append(Queue.append_settings({}, root, p.q, s),
+                      Folders.queue_bytes(p),
                       counts.more and 1 or 0, counts.visible, counts.in_flight,
                       counts.delayed, counts.oldest_age,
                       tonumber(call('HGET', Keys.sources(root), p.q) or 0),

@@ -238,9 +238,14 @@ function Folders.project_bytes(root)
 end
 
 
--- The bytes of the folders that a queue holds.
+-- The bytes of the folders that a queue holds.  An empty queue holds none, even
+-- before maintenance has noticed that.
 function Folders.queue_bytes(queue)
-    return tonumber(try('HGET', Folders.records(queue.root), 'q:' .. queue.q)) or 0
+    local bytes = tonumber(try('HGET', Folders.records(queue.root), 'q:' .. queue.q))
+
+    return bytes and (queue.fifo and call('HLEN', queue.u)
+                      or call('XLEN', queue.m) + call('XLEN', queue.z)) > 0
+           and bytes or 0
 end
 
 

@@ -470,6 +470,7 @@ ngx_queues_api_counts_write(ngx_queues_json_t *out,
     ngx_queues_json_int(out, "oldestMessageAgeSeconds",
                         ngx_max(counts->oldest, 0));
     ngx_queues_json_uint(out, "approximateBytes", counts->bytes);
+    ngx_queues_json_uint(out, "approximateDiskBytes", counts->disk_bytes);
     ngx_queues_json_end_object(out);
 
     ngx_queues_json_object(out, "totals");

@@ -6,6 +6,7 @@
  */
 
 #include "ngx_queues_store_maintain.h"
+#include "../backlog/ngx_queues_store_cleanup.h"
 
 
 /* all in ms */
@@ -70,6 +71,7 @@ ngx_queues_store_maintain_init(ngx_cycle_t *cycle)
     ngx_queues_store_note_init(cycle);
     ngx_queues_store_known_init(cycle);
     ngx_queues_store_tell_init();
+    ngx_queues_cleanup_init(cycle);
 
     /*
      * What was used through nodes and workers that are no more is found in
@@ -101,6 +103,7 @@ ngx_queues_store_maintain_exit(ngx_cycle_t *cycle)
 
     m->active = 0;
 
+    ngx_queues_cleanup_exit();
     ngx_queues_store_registry_exit();
     ngx_queues_store_note_exit();
     ngx_queues_store_known_exit();

@@ -5,6 +5,7 @@
  */
 
 #include "ngx_queues_store_maintain.h"
+#include "../backlog/ngx_queues_store_cleanup.h"
 #include "../core/ngx_queues_store_call.h"
 #include "../../redis/ngx_queues_redis_status.h"
 
@@ -209,6 +210,10 @@ ngx_queues_store_work_settle(ngx_queues_store_project_t *p,
     p->failures = 0;
 
     ngx_queues_store_push_saw(&p->root, done->active);
+
+    if (done->directories.nelts) {
+        ngx_queues_cleanup_visit(&p->root, done->directories.elts);
+    }
 
     next = ngx_min(done->next, NGX_QUEUES_STORE_FAR);
 

@@ -250,6 +250,7 @@ const ngx_queues_column_t  ngx_queues_store_totals_columns[] = {
 const ngx_queues_column_t  ngx_queues_store_counted_columns[] = {
     ngx_queues_column_struct(ngx_queues_store_counted_t, queue,
                              ngx_queues_store_queue_columns),
+    ngx_queues_column(ngx_queues_store_counted_t, counts.disk_bytes, UINT),
     ngx_queues_column(ngx_queues_store_counted_t, more, FLAG),
     ngx_queues_column(ngx_queues_store_counted_t, counts.visible, INT),
     ngx_queues_column(ngx_queues_store_counted_t, counts.in_flight, INT),

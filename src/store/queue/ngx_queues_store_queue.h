@@ -36,6 +36,7 @@ typedef struct {
     int64_t                   oldest;    /* seconds, -1: no message */
     int64_t                   sources;   /* queues that it is dead-letter of */
     uint64_t                  bytes;     /* approximate memory in Redis */
+    uint64_t                  disk_bytes;
 } ngx_queues_store_counts_t;
 
 

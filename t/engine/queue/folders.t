@@ -34,20 +34,13 @@ sub for_each_kind {
     return;
 }
 
-sub receive {
-    my ($queue, $count) = @_;
-    my (undef, @messages) = hot($queue, 's') =~ /:f\d:/
-                            ? take_fifo($queue, $count, 30)
-                            : take($queue, $count, 30);
+sub full {
+    my ($steps) = @_;
 
-    return map { ref eq 'HASH' ? $_->{id} : $_->[0] } @messages;
-}
+    $r->call('CONFIG', 'SET', 'maxmemory', 1);
+    $steps->();
 
-sub consume {
-    my ($queue, $count) = @_;
-    my $generation = (split /:/, hot($queue, 's'))[2];
-
-    return ack(map { ($queue, $generation, $_, token()) } receive($queue, $count));
+    return $r->call('CONFIG', 'SET', 'maxmemory', 0);
 }
 
 sub backlog_keys { return join ' ', sort @{ $r->call('KEYS', "$root:b?") } }
@@ -153,6 +146,254 @@ for_each_kind 'moves' => sub {
     consume($other, 1);
     pass_time(10);
     is(released(), $folder, 'the ack releases the folder');
+};
+
+for_each_kind 'a move by id, and an SQS move task on a full Redis' => sub {
+    my ($kind, @group) = @_;
+    my $dead = create('dead', kind => $kind);
+    my $queue = create('q', kind => $kind, dlq => $dead, mrc => 1);
+    my ($folder, $id) = put_reference($queue, @group);
+
+    receive($queue, 1);
+    full(sub { pass_time(60) });
+    is(held() . version($dead), "${folder}2", 'a dead letter');
+
+    f('sqs_move_start', "q$dead", '', 0, 'task');
+    full(sub { pass_time(30) });
+    is(join(' ', held(), version($dead), version($queue)), "$folder 1 2", 'a task');
+
+    redrive_by_id($queue, $id, $dead);
+    pass_time(30);
+    is(join(' ', held(), version($dead), version($queue)), "$folder 2 1", 'by id');
+
+    consume($dead, 1);
+    full(sub { pass_time(10); is(remove_folders(0), $folder, 'the removal') });
+};
+
+for_each_kind 'purge, deletion and expiry' => sub {
+    my ($kind, @group) = @_;
+    my @queues = map { create($_, kind => $kind, ret => 60) } qw(a b c);
+    my @folders = map { scalar put_reference($_, @group) } @queues;
+
+    pass_time(30);
+    f('queue_purge', "q$queues[0]");
+    is(count_of($queues[0])->{disk_bytes}, 0, 'an empty queue uses no disk');
+
+    my $next = put_reference($queues[0], @group);
+
+    f('queue_delete', "q$queues[1]");
+    pass_time(10);
+    is(remove_folders(0), join(' ', sort @folders[0, 1]), 'a purge and a deletion');
+    pass_time(30);
+    is(remove_folders(0), $folders[2], 'expiry');
+
+    f('queue_delete', "q$_") for @queues;
+    is(named('metrics_queues', '', 0)->{empty}, 0, 'the project stays known');
+    pass_time(10);
+    is(remove_folders(0), $next, 'cleanup continues without queues');
+    is(tend(), '1 -1', 'and then maintenance ends');
+};
+
+scenario 'a scheduled message holds only its folder' => sub {
+    my $queue = create('q');
+    my $scheduled = put_reference($queue, delay => 86400);
+
+    advance(3600);
+
+    my $later = put_reference($queue);
+
+    is(count_of($queue)->{disk_bytes}, 8192, 'the queue holds two folders');
+    consume($queue, 1);
+    pass_time(15);
+    is(held() . ' ' . released(), "$scheduled $later", 'the later one is released');
+    is(count_of($queue)->{disk_bytes}, 4096, 'and no longer counts');
+};
+
+scenario 'a FIFO queue with many groups whose age is out of date' => sub {
+    my $queue = create('q', kind => 'fifo');
+    my @messages = map { ("g$_", 'd', '"x"', '') } 1 .. 600;
+    my $send = sub {
+        f('send_fifo', "q$queue", 1, map { $_ eq 'd' ? 'd' . rand : $_ } @messages);
+    };
+    my $first = put_reference($queue, group => 'g1');
+
+    $send->();
+    advance(3600);
+    $send->();
+
+    my $second = put_reference($queue, group => 'g1');
+
+    consume($queue, 1) for 0 .. 600;
+    pass_time(15);
+    is(held() . ' ' . released(), "$second $first", 'the older folder is released');
+};
+
+for_each_kind 'a clock that goes back' => sub {
+    my ($kind, @group) = @_;
+    my $queue = create('q', kind => $kind);
+    my $folder = put_reference($queue, @group);
+
+    pass_time(15);
+    advance(-600);
+    put_reference($queue, @group, @group ? () : (delay => 1));
+    advance(1);
+    consume($queue, 1);
+    pass_time(15);
+    is(held(), $folder, 'a message of the earlier time holds the folder');
+
+    advance(-600);
+    f('queue_purge', "q$queue");
+    pass_time(15);
+    is(released(), $folder, 'checks continue');
+
+    advance(-600);
+    is(remove_folders(60), '', 'keep starts again');
+    advance(60);
+    is(remove_folders(60), $folder, 'and then ends');
+};
+
+for_each_kind 'lost keys' => sub {
+    my ($kind, @group) = @_;
+    my $queue = create('q', kind => $kind);
+    my $folder = put_reference($queue, @group);
+
+    advance(1);
+    visibility($queue, 1, receive($queue, 1), token(), 3600);
+    put_record($queue, @group);
+    pass_time(15);
+    save_data();
+
+    for my $key (grep { !/:[mug]:|:(?:bh|t|a)\z/ } @{ $r->call('KEYS', "$root:*") }) {
+        for my $damage ([ 'DEL', $key ], [ 'SET', $key, 'x' ]) {
+            restore_data();
+            $r->call(@$damage);
+            $r->call('HSET', "$root:bh", 'changed', now_ms() + 60_000);
+            pass_time(15);
+            is(held(), $folder, "@$damage: the folder stays");
+            is(version($queue), 2, 'and so does the version') if $damage->[0] eq 'DEL';
+        }
+    }
+
+    restore_data();
+    $r->call('DEL', key('h', $queue), key('q', $queue));
+    pass_time(15);
+    is(held(), $folder, 'also without both hashes');
+
+    for my $key (qw(bt bq)) {
+        restore_data();
+        $r->call('DEL', "$root:$key");
+        count_of($queue);
+        f('queue_purge', "q$queue");
+        pass_time(15);
+        is(released() . version($queue), "${folder}1", "$key is rebuilt");
+    }
+
+    $r->call('DEL', "$root:br");
+    pass_time(5);
+    is(remove_folders(0), $folder, 'br is rebuilt');
+};
+
+scenario 'lost folder records' => sub {
+    my ($queue, $other) = map { create($_) } qw(a b);
+    my $folder = put_reference($queue);
+
+    put_reference($queue);
+    $r->call('DEL', "$root:bh");
+    is(record_files($queue, $folder, 1), 0, 'a file of the folder is rejected');
+
+    my $next = put_reference($other);
+
+    f('redrive', "q$queue", "q$other", 1);
+    consume($other, 2);
+    pass_time(15);
+    like($r->damage, qr/record of backlog folder $folder is lost/, 'it is reported');
+    is(remove_folders(0), $next, 'only the new folder is removed');
+    isnt((open_folder($queue))[0], $folder, 'the queue opens another folder');
+};
+
+scenario 'keys of the wrong type' => sub {
+    my $queue = create('q');
+
+    for my $key (map { "$root:$_" } qw(bh bt)) {
+        $r->call('SET', $key, 'x');
+        is_deeply([ open_folder($queue) ], [ '', 'size' ], "$key: no folder");
+        like($r->damage, qr/WRONGTYPE/, 'but a report');
+        is(tend(), '1 5000', 'maintenance does not spin');
+        $r->call('DEL', $key);
+    }
+
+    $r->damage;
+};
+
+scenario 'moving a project to another directory' => sub {
+    my $queue = create('q');
+    my $folder = put_reference($queue);
+    my $open = sub { (open_folder($queue, directory => 'ffffffff'))[1] };
+
+    pass_time(90);
+    is($open->(), 'directory', 'not while a folder is held');
+    consume($queue, 1);
+    pass_time(90);
+    remove_folders(3600);
+    is($open->(), 'directory', 'nor while a node has the old directory');
+    advance(60);
+    is($open->(), 1000, 'but a minute later');
+    is(released(), '', 'the old folders are forgotten');
+};
+
+scenario 'an idle backlog is not checked' => sub {
+    my $queue = create('q');
+    my @folders;
+
+    for (1 .. 250) {
+        push @folders, scalar put_reference($queue);
+        record_files($queue, $folders[-1], 999);
+        advance(0.001);
+    }
+
+    my $reads = sub {
+        $r->call('CONFIG', 'RESETSTAT');
+        $_[0]->();
+        return ($r->call('INFO', 'commandstats') =~ /xrange:calls=(\d+)/)[0] // 0;
+    };
+
+    is($reads->(sub { f('maintain', 'tender', 10) }), 100, 'a call checks 100');
+    pass_time(30);
+    put_record($queue);
+    is($reads->(sub { pass_time(300) }), 0, 'none is checked while no message leaves');
+    consume($queue, 100) for 1, 2;
+    pass_time(5);
+    is(remove_folders(0), join(' ', sort @folders[0 .. 199]), 'then all are');
+};
+
+for_each_kind 'the format version' => sub {
+    my ($kind, @group) = @_;
+    my $queue = create('q', kind => $kind);
+
+    put_record($queue, @group);
+    is(backlog_keys(), "$root:bq", 'a record needs no folder');
+    f('queue_update', "q$queue", 'vt', 60);
+    f('sqs_update', 1, 'Policy', '{}', 0, "q$queue", 'wait', 1);
+    is(named('queue_get', "q$queue")->{wait} . version($queue), '12', 'updates keep it');
+
+    $r->call('DEL', key('q', $queue));
+    put_record($queue, @group);
+    is(named('queue_get', "q$queue")->{visibility} . version($queue), '602',
+       'a send rebuilds lost settings');
+
+    for my $hash (qw(h q)) {
+        $r->call('DEL', key($hash, $queue));
+        count_of($queue);
+        is(version($queue), 2, "so does a read without $hash");
+    }
+
+    $r->call('HSET', key('q', $queue), 'v', 1);
+    pass_time(5);
+    is(version($queue), 2, 'a repair by an older node is corrected');
+    consume($queue, 2);
+    pass_time(5);
+    is(version($queue) . backlog_keys(), 1, 'it ends with the last message');
+    $r->damage;
 };
 
 done_testing();

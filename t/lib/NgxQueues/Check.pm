@@ -201,7 +201,7 @@ sub _queue {
                               "q$q");
             return "$root: $q: queue_count: $count" if ref $count ne 'ARRAY';
 
-            # extra settings lie between the 14 fixed columns and the 11 counts
+            # later columns lie between the 14 fixed ones and the 11 counts
             splice @$count, 14, -11;
 
             # the count repairs damage, which must not hide it

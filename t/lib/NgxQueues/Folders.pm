@@ -1,7 +1,7 @@
 package NgxQueues::Folders;
 
 # Short ways to call redis/queue/folders.lua and the cleanup without nginx, on top
-# of NgxQueues::Functions.  start() loads the library with three more functions.
+# of NgxQueues::Functions.  start() loads the library with some more functions.
 
 use strict;
 use warnings;
@@ -14,7 +14,8 @@ use NgxQueues::Functions;
 use NgxQueues::Process 'slurp';
 
 our @EXPORT_OK = qw($DIRECTORY open_folder record_files put_reference put_record
-                    folder_names held released remove_folders pass_time version);
+                    folder_names held released remove_folders pass_time version
+                    receive consume redrive_by_id);
 our %EXPORT_TAGS = (all => \@EXPORT_OK);
 
 our $DIRECTORY = '0a1b2c3d';
@@ -22,6 +23,7 @@ our $DIRECTORY = '0a1b2c3d';
 my $MODULE = <<'END';
 local Probes = ...
 local Folders, Keys = require('queue.folders'), require('queue.keys')
+local MessageId = require('queue.message_id')
 
 function Probes.probe_open(root, args)
     local name, files, room = Folders.open(Keys.load_plan(root, args[1]), args[2],
@@ -37,6 +39,10 @@ end
 function Probes.probe_enter(root, args)
     Folders.enter(Keys.load_plan(root, args[1]), args[2], args[3])
     return 1
+end
+
+function Probes.probe_uuid(_, args)
+    return MessageId.message_uuid(args[1])
 end
 END
 
@@ -58,7 +64,8 @@ sub load {
     my @faults = @_;
     my $copy = tempdir(CLEANUP => 1);
     my $entries = join '', map { "{ name = 'probe_$_', module = 'queue.probes', "
-                                 . "flags = ALLOW_OOM },\n" } qw(open record enter);
+                                 . "flags = ALLOW_OOM },\n" }
+                           qw(open record enter uuid);
     my $first = "{ name = 'maintain',";
 
     system('cp', '-R', NgxQueues::Functions::folder() . '/.', $copy) == 0
@@ -135,6 +142,32 @@ sub put_record {
     my ($queue, %options) = @_;
 
     return _put($queue, "\x01600:600:frame", %options);
+}
+
+# Receives from a queue of either kind, and returns the ids.
+sub receive {
+    my ($queue, $count) = @_;
+    my (undef, @messages) = hot($queue, 's') =~ /:f\d:/
+                            ? take_fifo($queue, $count, 30)
+                            : take($queue, $count, 30);
+
+    return map { ref eq 'HASH' ? $_->{id} : $_->[0] } @messages;
+}
+
+sub consume {
+    my ($queue, $count) = @_;
+    my $generation = (split /:/, hot($queue, 's'))[2];
+    my @ids = receive($queue, $count) or return;
+
+    return ack(map { ($queue, $generation, $_, token()) } @ids);
+}
+
+# Moves a message out of the queue that it was sent to under this id.
+sub redrive_by_id {
+    my ($queue, $id, $destination) = @_;
+
+    return f('message_redrive', "q$queue", "q$destination", '',
+             _probe('uuid', "$queue,1," . $id =~ s/:.*//r));
 }
 
 sub folder_names {
