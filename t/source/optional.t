@@ -50,6 +50,20 @@ my $queue = NgxQueues::Queue->new($server);
 $queue->send('x' x 1000);
 is(($queue->receive)[0]{body}, 'x' x 1000, 'it serves queues');
 
+my $packer = NgxQueues::Server->new(node_of => $server, redis => $server->redis,
+                                    http => 'queues_backlog * compress after=0;');
+
+$queue->send({ at => $packer->client }, 'y' x 1000);
+
+my $response = $queue->post('/messages/receive', {});
+
+is($response->{status}, 503, 'but not packed messages');
+like($response->{body}, qr/the module was built without libzstd/, 'and says why');
+is(($queue->receive(at => $packer->client, waitSeconds => 20))[0]{receiveCount}, 1,
+   'it releases them for other nodes');
+
+$packer->finish;
+
 for my $case (['queues_backlog * compress;', qr/needs libzstd.*libzstd-dev/],
               ["queues_backlog_path $dir/files;", qr/needs threads.*--with-threads/])
 {

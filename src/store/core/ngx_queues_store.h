@@ -176,7 +176,7 @@ void ngx_queues_store_maintain_load(void);
 ngx_int_t ngx_queues_store_maintain_init(ngx_cycle_t *cycle);
 void ngx_queues_store_maintain_exit(ngx_cycle_t *cycle);
 
-/* Ends the calls that wait for files.  It precedes the connections' exit. */
+/* Fails the calls that wait for files.  It precedes their callers' exit. */
 void ngx_queues_store_unpack_exit(void);
 
 
