@@ -215,7 +215,7 @@ write(int fd, const void *data, size_t size)
 }
 
 
-/* A real sync can take seconds on a busy machine, and no test cuts the power. */
+/* A real sync can take seconds on a busy machine, and changes no result. */
 
 int
 fsync(int fd)

@@ -16,7 +16,7 @@
 typedef enum {
     NGX_QUEUES_FILE_OK = 0,
     NGX_QUEUES_FILE_NO_DIRECTORY,   /* its id is missing, late or another one */
-    NGX_QUEUES_FILE_FAILED,         /* an error, a timeout or too little space */
+    NGX_QUEUES_FILE_FAILED,         /* an error, a timeout or no space */
     NGX_QUEUES_FILE_LOST            /* reading: missing or damaged */
 } ngx_queues_file_status_e;
 
@@ -33,7 +33,8 @@ typedef struct {
 
 /*
  * Called exactly once, and never before the function that started the operation
- * has returned.  The files are in the caller's order, and live until it returns.
+ * has returned.  The files are in the caller's order, and live until it
+ * returns.  Each has its own status.
  */
 typedef void (*ngx_queues_files_done_pt)(void *data, ngx_queues_file_t *files,
     ngx_uint_t n);
@@ -74,7 +75,7 @@ ngx_int_t ngx_queues_files_remove_folder(const ngx_str_t *root,
     const ngx_str_t *directory_id, const ngx_str_t *folder,
     ngx_queues_files_done_pt done, void *data);
 
-/* Removes a file from a folder that Redis no longer uses, and an empty folder. */
+/* Removes a file of a released folder, and then the folder if it is empty. */
 void ngx_queues_files_discard(const ngx_str_t *root,
     const ngx_str_t *reference);
 

@@ -1,7 +1,7 @@
 
 /* The directory's id, its periodic check, and the folders that are synced. */
 
-#include "ngx_queues_store_files_task.h"
+#include "ngx_queues_store_files_io.h"
 
 #include <openssl/rand.h>
 
@@ -27,7 +27,7 @@ static ngx_queues_files_synced_t  ngx_queues_files_synced
                                       [NGX_QUEUES_FILES_SYNCED];
 
 
-/* Creates a synced file with the id.  The worker user must be able to read it. */
+/* Creates a synced file with the id.  Any worker user can read it. */
 
 static ngx_int_t
 ngx_queues_files_write_id(ngx_fd_t directory, const char *name,
@@ -73,6 +73,7 @@ ngx_queues_files_create_id(ngx_fd_t directory)
                     + NGX_QUEUES_BASE_DIRECTORY_LEN];
     u_char     random[NGX_QUEUES_BASE_DIRECTORY_LEN / 2];
     u_char     line[NGX_QUEUES_BASE_DIRECTORY_LEN + sizeof("\n")];
+    ngx_fd_t   parent;
     ngx_err_t  err;
 
     if (RAND_bytes(random, sizeof(random)) != 1) {
@@ -99,13 +100,18 @@ ngx_queues_files_create_id(ngx_fd_t directory)
 
     (void) unlinkat(directory, temp, 0);
 
-    if (err == 0 && ngx_queues_files_sync_directory(directory, ".") != NGX_OK) {
+    if (err == 0 && ngx_queues_files_sync_entries(directory) != NGX_OK) {
         err = ngx_errno;
     }
 
-    /* nginx may have just created the directory; the parent can be unreadable */
+    /* nginx may have just created the directory; its parent may be private */
 
-    (void) ngx_queues_files_sync_directory(directory, "..");
+    parent = openat(directory, "..", NGX_QUEUES_FILES_DIRECTORY);
+
+    if (parent != -1) {
+        (void) ngx_queues_files_sync_entries(parent);
+        (void) close(parent);
+    }
 
     return err;
 }
@@ -161,7 +167,7 @@ ngx_queues_files_prepare(ngx_cycle_t *cycle)
 
     /* the workers' check reports an id that cannot be read */
 
-    directory = open((char *) conf->name.data, O_RDONLY|O_DIRECTORY|O_CLOEXEC);
+    directory = open((char *) conf->name.data, NGX_QUEUES_FILES_DIRECTORY);
     if (directory == -1) {
         return;
     }
@@ -238,13 +244,6 @@ ngx_queues_files_init(ngx_cycle_t *cycle)
     /* from the event loop, when the thread pools are certain to be ready */
 
     ngx_add_timer(ev, 0);
-}
-
-
-void
-ngx_queues_files_exit(void)
-{
-    ngx_queues_files_queue_close();
 }
 
 

@@ -5,12 +5,10 @@
  * id and opening a file.
  */
 
-#include "ngx_queues_store_files_task.h"
+#include "ngx_queues_store_files_io.h"
 
 #include <sys/statvfs.h>
 
-
-#define NGX_QUEUES_FILES_DIRECTORY    (O_RDONLY|O_DIRECTORY|O_CLOEXEC)
 
 /* O_NONBLOCK: opening a FIFO must not hang */
 #define NGX_QUEUES_FILES_INPUT        (O_RDONLY|O_NONBLOCK|O_CLOEXEC)
@@ -30,7 +28,7 @@ ngx_queues_files_error(ngx_queues_files_outcome_t *outcome,
 }
 
 
-static ngx_int_t
+ngx_int_t
 ngx_queues_files_io_error(ngx_queues_files_task_t *task)
 {
     return ngx_queues_files_error(&task->outcome, NGX_QUEUES_FILES_IO_ERROR,
@@ -38,9 +36,7 @@ ngx_queues_files_io_error(ngx_queues_files_task_t *task)
 }
 
 
-/* For a descriptor without unsynced data.  Preserves errno. */
-
-static void
+void
 ngx_queues_files_close(ngx_fd_t fd)
 {
     ngx_err_t  err;
@@ -90,7 +86,7 @@ ngx_queues_files_read_id(ngx_fd_t directory,
 }
 
 
-static ngx_int_t
+ngx_int_t
 ngx_queues_files_verify_id(ngx_queues_files_task_t *task, ngx_fd_t directory)
 {
     if (ngx_queues_files_read_id(directory, &task->outcome) != NGX_OK) {
@@ -127,29 +123,11 @@ ngx_queues_files_write_all(ngx_fd_t fd, const u_char *p, size_t size)
 
 /* EINVAL: the file system cannot sync a directory, as with SMB. */
 
-static ngx_int_t
+ngx_int_t
 ngx_queues_files_sync_entries(ngx_fd_t directory)
 {
     return (fsync(directory) == 0 || ngx_errno == NGX_EINVAL) ? NGX_OK
                                                               : NGX_ERROR;
-}
-
-
-ngx_int_t
-ngx_queues_files_sync_directory(ngx_fd_t base, const char *path)
-{
-    ngx_fd_t   fd;
-    ngx_int_t  rc;
-
-    fd = openat(base, path, NGX_QUEUES_FILES_DIRECTORY);
-    if (fd == -1) {
-        return NGX_ERROR;
-    }
-
-    rc = ngx_queues_files_sync_entries(fd);
-    ngx_queues_files_close(fd);
-
-    return rc;
 }
 
 
@@ -164,7 +142,11 @@ ngx_queues_files_measure(ngx_queues_files_task_t *task, ngx_fd_t directory)
         return ngx_queues_files_io_error(task);
     }
 
-    task->outcome.free = (off_t) fs.f_bavail * (off_t) fs.f_frsize;
+    /* bucket mounts report more than an off_t holds */
+
+    if (__builtin_mul_overflow(fs.f_bavail, fs.f_frsize, &task->outcome.free)) {
+        task->outcome.free = NGX_MAX_OFF_T_VALUE;
+    }
 
     if (task->outcome.free < task->conf->min_free) {
         return ngx_queues_files_error(&task->outcome, NGX_QUEUES_FILES_NO_SPACE,
@@ -188,37 +170,41 @@ ngx_queues_files_check(ngx_queues_files_task_t *task, ngx_fd_t directory)
 
 
 /*
- * Creates the organization, the project and the folder.  It syncs the parent of
- * an existing one too, because its creator may not have done that yet.
+ * Creates the organization, the project and the folder, and opens the last.
+ * It syncs the parent of an existing one too, because its creator may not have
+ * done that yet.  It follows no symbolic link, because cleanup would not.
  */
 
-static ngx_int_t
+static ngx_fd_t
 ngx_queues_files_create_folder(ngx_queues_files_task_t *task,
     ngx_fd_t directory)
 {
-    char    path[NGX_QUEUES_FILES_PATH_MAX], parent[NGX_QUEUES_FILES_PATH_MAX];
-    size_t  len;
+    char      path[NGX_QUEUES_FILES_PATH_MAX], *name, *rest;
+    ngx_fd_t  fd, parent;
 
-    ngx_memcpy(parent, ".", sizeof("."));
+    ngx_memcpy(path, task->path, sizeof(path));
 
-    for (len = 0; /* void */ ; len++) {
-        len += strcspn((char *) task->path + len, "/");
+    fd = directory;
+    name = strtok_r(path, "/", &rest);
 
-        ngx_memcpy(path, task->path, len);
-        path[len] = '\0';
+    while (name && fd != -1) {
+        parent = fd;
+        fd = -1;
 
-        if ((mkdirat(directory, path, 0700) == -1 && ngx_errno != NGX_EEXIST)
-            || ngx_queues_files_sync_directory(directory, parent) != NGX_OK)
+        if ((mkdirat(parent, name, 0700) == 0 || ngx_errno == NGX_EEXIST)
+            && ngx_queues_files_sync_entries(parent) == NGX_OK)
         {
-            return NGX_ERROR;
+            fd = openat(parent, name, NGX_QUEUES_FILES_DIRECTORY|O_NOFOLLOW);
         }
 
-        if (task->path[len] == '\0') {
-            return NGX_OK;
+        if (parent != directory) {
+            ngx_queues_files_close(parent);
         }
 
-        ngx_memcpy(parent, path, len + 1);
+        name = strtok_r(NULL, "/", &rest);
     }
+
+    return fd;
 }
 
 
@@ -236,12 +222,7 @@ ngx_queues_files_open_folder(ngx_queues_files_task_t *task, ngx_fd_t directory)
         }
     }
 
-    if (ngx_queues_files_create_folder(task, directory) != NGX_OK) {
-        return -1;
-    }
-
-    return openat(directory, (char *) task->path,
-                  NGX_QUEUES_FILES_DIRECTORY|O_NOFOLLOW);
+    return ngx_queues_files_create_folder(task, directory);
 }
 
 
@@ -465,138 +446,6 @@ ngx_queues_files_read_item(ngx_queues_files_task_t *task, ngx_fd_t directory)
     } else if (ngx_queues_files_verify_id(task, directory) == NGX_OK) {
         (void) ngx_queues_files_error(&task->outcome, NGX_QUEUES_FILES_MISSING,
                                       0);
-    }
-}
-
-
-/*
- * Opens the directory that is "depth" levels down the path, without following
- * a symbolic link.  Sets "rest" to the remaining levels.
- */
-
-static ngx_fd_t
-ngx_queues_files_descend(ngx_fd_t base, const char *path, ngx_uint_t depth,
-    const char **rest)
-{
-    char      name[NGX_QUEUES_FILES_PATH_MAX];
-    size_t    len;
-    ngx_fd_t  fd, parent;
-
-    for (fd = base; depth && fd != -1; depth--) {
-        len = strcspn(path, "/");
-
-        ngx_memcpy(name, path, len);
-        name[len] = '\0';
-        path += len + 1;
-
-        parent = fd;
-        fd = openat(parent, name, NGX_QUEUES_FILES_DIRECTORY|O_NOFOLLOW);
-
-        if (parent != base) {
-            ngx_queues_files_close(parent);
-        }
-    }
-
-    *rest = path;
-
-    return fd;
-}
-
-
-/* Unlinks a folder's entries, and goes on after an error. */
-
-static ngx_int_t
-ngx_queues_files_empty_folder(ngx_fd_t project, const char *name)
-{
-    DIR            *dir;
-    ngx_fd_t        fd;
-    ngx_err_t       err;
-    struct dirent  *entry;
-
-    fd = openat(project, name, NGX_QUEUES_FILES_DIRECTORY|O_NOFOLLOW);
-    if (fd == -1) {
-        return NGX_ERROR;
-    }
-
-    dir = fdopendir(fd);
-    if (dir == NULL) {
-        ngx_queues_files_close(fd);
-        return NGX_ERROR;
-    }
-
-    err = 0;
-
-    /* if this ends early, the caller's rmdir() fails */
-
-    while ((entry = readdir(dir)) != NULL) {
-
-        if (ngx_strcmp(entry->d_name, ".") != 0
-            && ngx_strcmp(entry->d_name, "..") != 0
-            && unlinkat(fd, entry->d_name, 0) == -1 && ngx_errno != NGX_ENOENT)
-        {
-            err = ngx_errno;
-        }
-    }
-
-    (void) closedir(dir);
-    ngx_set_errno(err);
-
-    return err ? NGX_ERROR : NGX_OK;
-}
-
-
-static void
-ngx_queues_files_remove(ngx_queues_files_task_t *task, ngx_fd_t directory)
-{
-    ngx_fd_t     project;
-    const char  *name;
-
-    project = ngx_queues_files_descend(directory, (char *) task->path, 2,
-                                       &name);
-
-    /* Redis forgets the folder next, so it must not reappear after a crash */
-
-    if (project == -1
-        || ngx_queues_files_empty_folder(project, name) != NGX_OK
-        || unlinkat(project, name, AT_REMOVEDIR) == -1
-        || ngx_queues_files_sync_entries(project) != NGX_OK)
-    {
-        if (ngx_errno == NGX_ENOENT) {
-            (void) ngx_queues_files_verify_id(task, directory);
-
-        } else {
-            (void) ngx_queues_files_io_error(task);
-        }
-    }
-
-    if (project != -1) {
-        ngx_queues_files_close(project);
-    }
-}
-
-
-static void
-ngx_queues_files_discard_item(ngx_queues_files_task_t *task, ngx_fd_t directory)
-{
-    char         path[NGX_QUEUES_FILES_PATH_MAX];
-    ngx_fd_t     folder;
-    const char  *name;
-
-    folder = ngx_queues_files_descend(directory, (char *) task->path, 3, &name);
-
-    if ((folder == -1 || unlinkat(folder, name, 0) == -1)
-        && ngx_errno != NGX_ENOENT)
-    {
-        (void) ngx_queues_files_io_error(task);
-    }
-
-    if (folder != -1) {
-        ngx_queues_files_close(folder);
-
-        /* this fails while the folder has other files */
-
-        ngx_cpystrn((u_char *) path, task->path, name - (char *) task->path);
-        (void) unlinkat(directory, path, AT_REMOVEDIR);
     }
 }
 

@@ -80,7 +80,7 @@ ngx_queues_files_queue_init(ngx_cycle_t *cycle)
 
 
 void
-ngx_queues_files_queue_close(void)
+ngx_queues_files_exit(void)
 {
     ngx_queues_files_queue.closed = 1;
 }
@@ -229,13 +229,16 @@ ngx_queues_files_post_waiting(void)
 {
     ngx_queues_files_queue_t *q = &ngx_queues_files_queue;
 
+    ngx_queue_t              *next;
     ngx_queues_files_task_t  *task;
 
+    next = ngx_queue_head(&q->waiting);
+
     while (q->writers < NGX_QUEUES_FILES_WRITERS
-           && !ngx_queue_empty(&q->waiting))
+           && next != ngx_queue_sentinel(&q->waiting))
     {
-        task = ngx_queue_data(ngx_queue_head(&q->waiting),
-                              ngx_queues_files_task_t, queue);
+        task = ngx_queue_data(next, ngx_queues_files_task_t, queue);
+        next = ngx_queue_next(next);
 
         ngx_queue_remove(&task->queue);
         task->waiting = 0;

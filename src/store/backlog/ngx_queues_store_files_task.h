@@ -139,7 +139,6 @@ struct ngx_queues_files_op_s {
 /* ngx_queues_store_files_queue.c */
 
 void ngx_queues_files_queue_init(ngx_cycle_t *cycle);
-void ngx_queues_files_queue_close(void);
 
 /* An operation on n files, which has room for as many tasks. */
 ngx_queues_files_op_t *ngx_queues_files_op_create(ngx_uint_t n,
@@ -154,13 +153,10 @@ void ngx_queues_files_op_start(ngx_queues_files_op_t *op);
 void ngx_queues_files_op_free(ngx_queues_files_op_t *op);
 
 
-/* ngx_queues_store_files_io.c: these block, so a worker must not call them */
+/* ngx_queues_store_files_io.c */
 
-void ngx_queues_files_run(void *task, ngx_log_t *log);
-ngx_int_t ngx_queues_files_read_id(ngx_fd_t directory,
-    ngx_queues_files_outcome_t *outcome);
-ngx_int_t ngx_queues_files_write_all(ngx_fd_t fd, const u_char *p, size_t size);
-ngx_int_t ngx_queues_files_sync_directory(ngx_fd_t base, const char *path);
+/* What the thread does. */
+void ngx_queues_files_run(void *data, ngx_log_t *log);
 
 
 /* ngx_queues_store_files_report.c */
