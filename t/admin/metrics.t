@@ -26,7 +26,8 @@ my %keys = ('qk_all' => 'queues.metrics.read */*',
             'qk_other' => 'queues.messages.* *');
 
 my $p = NgxQueues::Push->new(workers => 2,
-    http => 'queues_zone queues 1m; queues_project_limit * memory=1g;',
+    http => 'queues_zone queues 1m; queues_project_limit * memory=1g;
+             queues_backlog_path %%DIR%%/backlog;',
     keys => [map { sha256_hex($_) . " $_ $keys{$_}" } sort keys %keys],
     locations => <<'END');
 location / { queues_api; client_max_body_size 16k; }
@@ -233,6 +234,7 @@ is($m->look('queues_zone_bytes{state="used"}') + $m->look('queues_zone_bytes{sta
 
 # all there is: as the documents have it
 
+wait_for { $m->value('queues_backlog_free_bytes') };
 NgxQueues::Metrics::check_format($m->scrape);
 
 my %told = slurp("$NgxQueues::Process::top/docs/monitoring.md")

@@ -181,9 +181,9 @@ ngx_queues_files_prepare(ngx_cycle_t *cycle)
 
         if (err) {
             ngx_log_error(NGX_LOG_ERR, cycle->log, err,
-                          "cannot create the backlog directory's id \"%V/"
-                          NGX_QUEUES_FILES_ID "\": make the directory "
-                          "writable, and reload nginx", &conf->name);
+                          "cannot create the backlog directory's id "
+                          "\"%V/%s\": make the directory writable, and reload "
+                          "nginx", &conf->name, NGX_QUEUES_FILES_ID);
         }
 
         (void) ngx_queues_files_read_id(directory, &outcome);
