@@ -24,7 +24,8 @@ RUN apt-get update \
     && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
        nginx ca-certificates curl /tmp/*.deb \
     && rm -rf /tmp/*.deb /var/lib/apt/lists/* \
-    && install -d -o www-data -g www-data -m 700 /var/lib/ngx_queues
+    && install -d -o www-data -g www-data -m 700 /var/lib/ngx_queues \
+       /var/lib/nginx/queues
 
 COPY --chmod=644 src/docker/nginx.conf /etc/nginx/nginx.conf
 COPY --chmod=755 src/docker/entrypoint /usr/local/bin/queues-entrypoint

@@ -23,10 +23,12 @@ services:
       QUEUES_SECRET_FILE: /var/lib/ngx_queues/secret
       QUEUES_API_KEYS_FILE: /var/lib/ngx_queues/keys
       QUEUES_KEY_FILE: /var/lib/ngx_queues/key     # for queuectl
+      QUEUES_BACKLOG: ${QUEUES_BACKLOG:-}          # "* disk" keeps long backlogs in files
     ports:
       - 127.0.0.1:${PORT:-8080}:8080
     volumes:
       - secrets:/var/lib/ngx_queues:ro
+      - backlog:/var/lib/nginx/queues
     read_only: true
     tmpfs: /tmp
     restart: unless-stopped
@@ -55,3 +57,4 @@ services:
 volumes:
   secrets:
   messages:
+  backlog:

@@ -46,6 +46,8 @@ sub output {
     return $out =~ s/\n\z//r;
 }
 
+local $ENV{QUEUES_BACKLOG} = '* disk after=0';
+
 my %services = %{ decode_json(output(split(' ', $ENV{COMPOSE}),
     qw{-f src/docker/compose.yaml config --format json}))->{services} };
 my $image = decode_json(output(qw/buildah inspect --type image ngx_queues/))
@@ -56,8 +58,8 @@ my $root = output(qw/buildah mount/, $container);
 
 # An engine gives a new volume the owner and mode of the directory in the image.
 
-system('cp', '-a', "$root/var/lib/ngx_queues", "$dir/secrets") == 0
-    or die "cp: $?\n";
+output('cp', '-a', "$root/var/lib/ngx_queues", "$dir/secrets");
+output('cp', '-a', "$root/var/lib/nginx/queues", "$dir/backlog");
 mkdir "$dir/$_" for qw/messages conf.d/;
 
 sub run_service {
@@ -145,6 +147,10 @@ refused({ %valid, QUEUES_API_KEYS_FILE => '/etc/shadow' },
 refused({ %valid, QUEUES_PROJECT => '' }, qr/QUEUES_PROJECT must be/,
         'with an empty project');
 refused({ %valid, QUEUES_WORKERS => 0 }, qr/QUEUES_WORKERS/, 'without workers');
+refused({ %valid, QUEUES_BACKLOG => '* disk' }, qr/mount a volume/,
+        'with a backlog on disk but no volume');
+refused({ %valid, QUEUES_BACKLOG => 'disk' }, qr/QUEUES_BACKLOG must be/,
+        'with a backlog mode but no pattern');
 refused({ %valid, QUEUES_REDIS_MODE => 'standalone"; queues_push "off' },
         qr/invalid "queues_redis_mode standalone";/, 'with a directive in a value');
 
@@ -187,6 +193,12 @@ is((execute(qw/queuectl send orders hello/))[0], 0, 'send with queuectl');
 like((execute(qw/queuectl doctor/))[1], qr/No problems found/,
      'Redis has the production settings');
 
+my $packed = 'packed' x 200;
+
+client()->post($queues, { name => 'long' });
+client()->post("$queues/long/messages", { body => $packed });
+is(scalar(() = glob "$dir/backlog/acme/shop/*/*"), 1, 'a message is in the volume');
+
 # A stop waits for the delivery in progress.
 
 $endpoint->on('/hook', { hold => 'first' }, {});
@@ -214,18 +226,22 @@ is(setup_key(), $key, 'the key survives a restart');
 
 $redis = start_redis('--requirepass', my $password = 'a "quoted" password');
 $broker = start_broker({ user => 'root', environment => {
+    QUEUES_BACKLOG         => "acme/shop compress\r\n",
     QUEUES_REDIS           => "redis://redis:6379\r\n",
     QUEUES_WORKERS         => "1\n",
     QUEUES_REDIS_PASSWORD  => $password,
     QUEUES_SECRET          => slurp("$dir/secrets/secret"),
     QUEUES_API_KEYS        => slurp("$dir/secrets/keys"),
     QUEUES_SQS_CREDENTIALS => 'TEST ' . 'x' x 40 . ' test * *',
-} });
+}, volumes => [grep { $_->{source} eq 'backlog' } @{ $services{queues}{volumes} }] });
+
+is(client()->post("$queues/long/messages/receive", {})->{json}{messages}[0]{body},
+   $packed, 'the message in the volume survives too');
 
 my $message =
     client()->post("$queues/orders/messages/receive", {})->{json}{messages}[0];
 
-is($message->{body}, 'hello', 'so does the message');
+is($message->{body}, 'hello', 'and so does the one in Redis');
 ok(client()->post('/v1/receipts/ack',
                   { receiptHandles => [$message->{receiptHandle}] })
    ->{json}{results}[0]{ok}, 'acknowledge');

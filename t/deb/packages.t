@@ -195,6 +195,7 @@ is(sh('queuectl receive first --ack --raw'), "durable\n", 'which keeps messages'
 my ($example) = slurp("$top/README.md") =~ /^```nginx\n(.*?)^```$/ms;
 
 sh("cat > /etc/nginx/conf.d/inbox.conf <<'END'\n${example}END");
+sh(q{sed -i 's/^# queues_backlog /queues_backlog /' /etc/nginx/conf.d/queues.conf});
 unlike(sh('nginx -t && service nginx reload'), qr/\[warn\]/, 'no warning');
 have('new', 1, 'it has been reloaded with the example');
 
@@ -211,6 +212,15 @@ perl -MIO::Socket::INET -e '
     print $body' | cmp - event
 END
 sh('rm /etc/nginx/conf.d/inbox.conf');
+
+# The packaged line puts a long backlog on disk, which must survive the upgrade below.
+
+my $long = 'queuectl --project acme/long';
+
+sh("$long queues create long");
+sh("for n in {1..8}; do seq \$n 25000 | base64 -w0 | tee -a sent | $long send long -; done");
+like(said('stat -c "%U %a" /var/lib/nginx/queues/acme/long/*/* | uniq'),
+     qr/\Awww-data 600\z/, "a long backlog is on disk, for the workers' user only");
 
 # the setup for the guides, whose commands t/docs/guides_packaged.t runs
 
@@ -254,6 +264,7 @@ have('old', 1, 'a reload goes on with the code that there was');
 sh($upgrade);
 have('new', 0, 'until nginx has taken over from itself');
 is(sh('queuectl receive first --ack --raw'), "kept\n", 'what was sent is there');
+sh("for n in {1..8}; do $long receive long --ack --raw; done | tr -d '\\n' | cmp - sent");
 
 # without what it needs it stays away, and comes back with it
 

@@ -1,7 +1,7 @@
 #!/usr/bin/perl
 
 # A first run in a minimal Debian: install git and make, clone the current
-# commit, "make run", then send, receive and acknowledge a message.
+# commit, "make run", then send, receive and acknowledge a message on disk.
 # "make distro-test" creates the root and runs this file.
 
 use strict;
@@ -25,6 +25,8 @@ is($root->run(<<"END", 1200), 0, 'make run starts') or BAIL_OUT($root->out);
 { apt-get update && apt-get install -y --no-install-recommends git make; } \\
     >apt.log 2>&1 || { tail apt.log; exit 1; }
 git clone -q source.bundle ngx_queues && cd ngx_queues || exit
+mkdir -p run/http.d
+echo 'queues_backlog * disk after=0;' >run/http.d/backlog.conf
 make run PORT=$port >../run.log 2>&1 &
 while kill -0 \$! && ! grep -q 'API key' ../run.log; do sleep 1; done
 tail -n 40 ../run.log
@@ -36,12 +38,13 @@ my $client = NgxQueues::Client->new(port => $port, key => $key);
 my $queues = '/v1/organizations/acme/projects/shop/queues';
 
 is($client->post($queues, { name => 'orders' })->{status}, 201, 'create');
-$client->post("$queues/orders/messages", { body => 'hello' });
+$client->post("$queues/orders/messages", { body => 'hello' x 200 });
+is($root->run('ls ngx_queues/run/backlog/standalone/acme/shop/*/*'), 0, 'a file');
 
 my $message =
     $client->post("$queues/orders/messages/receive", {})->{json}{messages}[0];
 
-is($message->{body}, 'hello', 'send and receive');
+is($message->{body}, 'hello' x 200, 'send and receive');
 ok($client->post('/v1/receipts/ack',
                  { receiptHandles => [$message->{receiptHandle}] })
    ->{json}{results}[0]{ok}, 'acknowledge');

@@ -8,6 +8,7 @@
 use strict;
 use warnings;
 
+use File::Path 'remove_tree';
 use Test::More;
 
 use NgxQueues::Docs 'block';
@@ -20,7 +21,9 @@ my $e = NgxQueues::Example->new('one-server', systemctl => 1);
 my $url = 'http://127.0.0.1:8080/v1';
 my $P = "$url/organizations/acme/projects/shop";
 my $backups = "$e->{dir}/var/backups/queues";
+my $backlog = "$e->{dir}/var/lib/nginx/queues";
 
+$e->{replace}{'# queues_backlog    * disk'} = 'queues_backlog * disk after=0';
 $e->{systemctl} = 0;
 $e->sh('Set up');
 $e->{systemctl} = 1;
@@ -40,11 +43,11 @@ my ($server) = grep { -x } map { "$_/$name-server" }
 symlink $server, $check or die $!;
 
 sub backup {
-    my ($out) = @_;
+    my ($out, %env) = @_;
 
     return reap(spawn({ out => $out, env => {
         REDIS_SOCKET => "$e->{dir}/run/redis/redis.sock",
-        REDIS_CHECK_RDB => $check,
+        REDIS_CHECK_RDB => $check, BACKLOG_DIR => $backlog, %env,
     } }, "$top/docs/examples/systemd/queues-backup", $backups, 2), 60);
 }
 
@@ -112,6 +115,11 @@ for my $way (qw/snapshot file/) {
 
     acknowledge($done);
 
+    my $packed = $way x 200;
+
+    call('queues', qq({"name":"packed-$way"}));
+    call("queues/packed-$way/messages", qq({"body":"$packed"}));
+
     if ($way eq 'snapshot') {
         my $out = "$e->{dir}/backup.out";
         my $status = backup($out);
@@ -137,9 +145,17 @@ for my $way (qw/snapshot file/) {
     call("queues/$queue/messages", '{"body":"late"}');
     $e->kill('redis');
 
+    if ($way eq 'snapshot') {
+        is(scalar(() = glob "$backlog/acme/shop/*/*"), 1, 'one message is on disk');
+        remove_tree($backlog);
+        $e->script('restore the directory', block('docs/operations.md', qr/\.backlog/));
+    }
+
     $e->script("restore a $way", block('docs/operations.md', $way eq 'snapshot'
         ? qr/appendonly no/ : qr{^cp -a .*appendonlydir /var/lib/redis/}m));
+    $e->nginx_start('nginx') if $way eq 'snapshot';
 
+    is(bodies("packed-$way"), $packed, 'the message on disk is intact');
     is(acknowledge($held), 'ok', 'a handle of before the copy is good');
     is(acknowledge($held), 'receipt_handle_stale', 'once');
     is(acknowledge($done), 'receipt_handle_stale', 'what was done stays done');
@@ -169,6 +185,14 @@ my @left = glob "$backups/*.rdb";
 
 is(scalar @left, 2, 'the last two stay');
 ok(!-e $first, 'the first is gone');
+is_deeply([glob "$backups/*.backlog"], [map { s/rdb$/backlog/r } @left],
+          'and so is its copy of the directory');
+is(join(' ', map { (stat)[3] } glob "$backups/*.backlog/acme/shop/*/*"), '2 2 2 2',
+   'the two copies share their files');
+
+isnt(backup("$e->{dir}/slow.out", BACKLOG_KEEP => 0), 0, 'a backup that outlasts keep fails');
+like(slurp("$e->{dir}/slow.out"), qr/longer than BACKLOG_KEEP/, 'with the cause');
+is_deeply([glob "$backups/*.rdb*"], \@left, 'and replaces no good one');
 
 $e->finish;
 done_testing;

@@ -41,7 +41,8 @@ $guides->follow(map {
 
 for my $file (glob "$folder/*.conf") {
     spurt($file, $shell->replaced($guides->with_ports(slurp($file)))
-                 =~ s/127\.0\.0\.1:6379/$server->redis->address/er);
+                 =~ s/127\.0\.0\.1:6379/$server->redis->address/er
+                 =~ s{/var/lib/nginx}{$server->dir}er);
 }
 
 $server->start;

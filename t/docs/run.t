@@ -10,10 +10,12 @@ use warnings;
 use IO::Socket::INET;
 use Test::More;
 
+use NgxQueues::Client;
 use NgxQueues::Docs ();
 use NgxQueues::Docs::Guides;
-use NgxQueues::Process qw/spawn reap gone stop slurp
+use NgxQueues::Process qw/spawn reap gone stop slurp spurt
                           sanitizer_env sanitizer_reports/;
+use NgxQueues::Queue;
 use NgxQueues::Wait;
 
 my $top = $NgxQueues::Process::top;
@@ -75,11 +77,43 @@ ok(stop($run, 'INT', 20), 'it ends');
 ok(!IO::Socket::INET->new(PeerAddr => "127.0.0.1:$port{8080}"), 'nginx has ended');
 ok(!-e "$dir/run/redis.sock", 'and Redis');
 
-$run = spawn({ out => "$dir/listen", death => 'TERM',
-               env => { %env, LISTEN => '127.0.0.2' } }, "$top/src/tools/run");
-wait_for(sub { slurp("$dir/listen") =~ /API key/ || gone($run) }, 20);
-like(slurp("$dir/listen"), qr{Base URL +http://127\.0\.0\.2:}, 'LISTEN is printed');
+# Starts another run, and returns its output.
+
+sub restart {
+    my ($name, %more) = @_;
+
+    $run = spawn({ out => "$dir/$name", death => 'TERM', env => { %env, %more } },
+                 "$top/src/tools/run");
+    wait_for(sub { slurp("$dir/$name") =~ /API key/ || gone($run) }, 20);
+
+    return slurp("$dir/$name");
+}
+
+# The printed command moves long backlogs to disk.
+
+unlink "$dir/run/http.d/inbox.conf" or die "unlink: $!\n";
+$shell->run(slurp("$dir/out") =~ /^ +(echo 'queues_backlog .*)/m);
+restart('disk');
+
+my $queue = NgxQueues::Queue->new(undef, project => 'acme/long',
+    client => NgxQueues::Client->new(port => $port{8080}, key => $key));
+my @bodies = map { $_ x 200_000 } 1 .. 8;
+
+$queue->send($_) for @bodies;
+ok(scalar(() = glob "$dir/run/backlog/standalone/acme/long/*/*"),
+   'the printed command puts a long backlog on disk');
+stop($run, 'INT', 20);
+
+restart('again');
+ok(join('', sort map { $_->{body} } $queue->drain) eq join('', @bodies),
+   'the next run delivers it');
+stop($run, 'INT', 20);
+
+spurt("$dir/run/http.d/path.conf", "queues_backlog_path $dir/elsewhere;\n");
+like(restart('listen', LISTEN => '127.0.0.2'), qr{Base URL +http://127\.0\.0\.2:},
+     'LISTEN is printed');
 ok(IO::Socket::INET->new(PeerAddr => "127.0.0.2:$port{8080}"), 'and served');
+ok(wait_for(sub { -s "$dir/elsewhere/id" }), 'a backlog path in http.d takes precedence');
 stop($run, 'INT', 20);
 
 is(sanitizer_reports($prefix), '', 'no sanitizer report');

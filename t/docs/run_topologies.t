@@ -1,7 +1,7 @@
 #!/usr/bin/perl
 
 # "make run REDIS=cluster" and "make run REDIS=sentinel": messages survive the
-# failover that the output suggests, and a restart.
+# failover that the output suggests, and a restart, also those on disk.
 
 use strict;
 use warnings;
@@ -11,7 +11,7 @@ use List::Util 'uniq';
 use Test::More;
 
 use NgxQueues::Client;
-use NgxQueues::Process qw/spawn reap gone stop free_port slurp temp_dir/;
+use NgxQueues::Process qw/spawn reap gone stop free_port slurp spurt temp_dir/;
 use NgxQueues::Queue;
 use NgxQueues::Redis;
 use NgxQueues::Wait;
@@ -20,6 +20,10 @@ my $dir = temp_dir();
 my $port = free_port(12);
 my $redis_port = free_port(18);
 my %servers = (cluster => 9, sentinel => 6);
+my $packed = 'before' x 200;
+
+mkdir "$dir/http.d" or die "mkdir: $!\n";
+spurt("$dir/http.d/backlog.conf", "queues_backlog o/p1 disk after=0;\n");
 
 # Returns the process and its output once it serves or has failed.
 
@@ -64,7 +68,10 @@ for my $topology (qw/cluster sentinel/) {
         NgxQueues::Queue->new(undef, client => $client, project => "o/p$_")
     } 1 .. 4;
 
-    $_->send('before') for @queues;
+    $_->send($packed) for @queues;
+
+    is(scalar(() = glob "$dir/backlog/$topology/o/*/*/*"), 1,
+       "$topology: one project's message is in the topology's directory");
 
     like(slurp("$dir/nginx.conf"), qr/queues_redis_replicas all /,
          "$topology: sends wait for all replicas");
@@ -96,7 +103,7 @@ for my $topology (qw/cluster sentinel/) {
     serving(@queues);
 
     is_deeply([ map { uniq map { $_->{body} } $_->drain } @queues ],
-              [ (qw/before after/) x @queues ],
+              [ ($packed, 'after') x @queues ],
               "$topology: the next run has all messages");
 
     stop($pid, 'INT', 30);

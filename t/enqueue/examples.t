@@ -68,10 +68,14 @@ subtest 'the backlog is bounded' => sub {
     configure($example =~ s/memory=256m/memory=4m/r);
     $admin->post("$path/pause", undef);
 
+    is(scalar(grep { $sender->post('/webhooks', 'a' x 2**19)->{status} == 200 } 1 .. 12),
+       12, 'a project of 4 MiB holds 6 MiB that compress well');
+
+    my $incompressible = join '', map { sha256($_) } 1 .. 2**20 / 32;
     my $status;
 
     for (1 .. 20) {
-        $status = $sender->post('/webhooks', $largest)->{status};
+        $status = $sender->post('/webhooks', $incompressible)->{status};
         last if $status != 200;
     }
 

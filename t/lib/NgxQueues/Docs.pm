@@ -38,13 +38,13 @@ our @elsewhere = (
     ['docs/guides/sqs.md', 'sh', qr/./, 't/docs/guides_sqs.t'],
     (map { ['docs/guides/enqueue.md', $_, qr/archive/, 't/enqueue/providers_client.t'] }
          qw/sh nginx/),
-    ['docs/guides/enqueue.md', 'sh', qr/./, 't/docs/run.t'],
+    (map { ['docs/guides/enqueue.md', $_, qr/./, 't/docs/run.t'] } qw/sh json/),
     ['docs/install.md', 'sh', qr/./, 't/deb/packages.t'],
     (map { ["docs/examples/$_/README.md", 'sh', qr/./, 't/docs/examples.t'] }
          qw/one-server tls-http2 several-nodes two-hosts systemd/),
     ['docs/security.md', 'sh', qr/head -n -1/, 't/docs/examples.t'],
     ['docs/operations.md', 'sh',
-     qr/appendonly no|rewrite-percentage 0|appendonlydir/, 't/docs/backup.t'],
+     qr/appendonly no|rewrite-percentage 0|appendonlydir|\.backlog/, 't/docs/backup.t'],
     ['docs/operations.md', 'sh', qr/--cluster import/, 't/compat/data.t'],
     ['docs/operations.md', 'sh', qr/GETKEYSINSLOT/, 't/redis/cluster_scripts.t'],
     ['docs/security.md', 'redis', qr/^ACL SETUSER/, 't/redis/acl.t'],

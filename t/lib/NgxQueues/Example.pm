@@ -37,7 +37,7 @@ my $top = $NgxQueues::Process::top;
 my $json = JSON::PP->new->utf8->allow_nonref;
 
 my %pretend = (
-    (map { $_ => 'exit 0' } qw/adduser chown/),
+    (map { $_ => 'exit 0' } qw/adduser apt-get chown/),
     install => <<'END_OF_SCRIPT',
 for word; do
     shift
@@ -71,8 +71,8 @@ sub new {
     chmod 0755, $dir;
 
     for (qw{bin home temp etc etc/nginx etc/nginx/tls etc/redis etc/redis/tls run
-            run/redis var var/lib var/lib/redis var/log var/log/nginx
-            var/log/redis var/backups var/backups/queues})
+            run/redis var var/lib var/lib/nginx var/lib/redis var/log
+            var/log/nginx var/log/redis var/backups var/backups/queues})
     {
         mkdir "$dir/$_" or die "$dir/$_: $!";
     }

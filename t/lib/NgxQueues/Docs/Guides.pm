@@ -220,7 +220,16 @@ sub enqueue {
     my ($fifo, $mirror) = map { block($ENQUEUE, $_) } qr/group_id/, qr/mirror/;
 
     $self->configure($main . $fifo . $mirror);
-    $self->follow(grep { $_->{text} !~ /archive|moved/ } blocks($ENQUEUE));
+
+    my @blocks = grep { $_->{text} !~ /archive|moved/ } blocks($ENQUEUE);
+    my ($disk) = grep { $blocks[$_]{text} =~ /^queues_backlog .* disk/ } 0 .. $#blocks;
+
+    $self->follow(@blocks[0 .. $disk]);
+    $self->configure($main =~ s/^queues_backlog .*\n/$blocks[$disk]{text}/mr);
+
+    my ($inbox) = $self->follow(@blocks[$disk .. $#blocks]);
+
+    cmp_ok($inbox->{counts}{approximateDiskBytes}, '>', 0, 'the webhook was on disk');
 
     my $app = NgxQueues::Endpoint->new(plain => 1);
     my $key = slurp($self->dir . '/run/key') =~ s/\n//r;

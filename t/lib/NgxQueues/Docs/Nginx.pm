@@ -80,6 +80,8 @@ sub whole {
         queues_api_keys => '/etc/nginx/docs.keys',
         ssl_certificate => '/etc/nginx/docs.pem',
         ssl_certificate_key => '/etc/nginx/docs.key',
+        $text =~ /^\s*queues_backlog\s+\S+\s+disk/m
+            ? (queues_backlog_path => '/var/lib/nginx/queues') : (),
     );
     my $missing = join '', map { "$_ $mine{$_};\n" }
         grep { $text !~ /^\s*$_\s/m } sort keys %mine;
@@ -103,11 +105,13 @@ sub check {
     my %ports;
 
     $text = $self->whole($text);
-    $text =~ s{([\s=])/(etc|var|run|usr/share/nginx)/}{$1$dir/$2/}g;
+    $text =~ s{([\s=])/(etc|mnt|var|run|usr/share/nginx)/}{$1$dir/$2/}g;
     $text =~ s{^(\s*listen\s+)(?:[\w.*\[\]:]+:)?(\d+)\b}
               {$1 . '127.0.0.1:' . ($ports{$2} //= free_port())}mge;
 
     make_path(map { "$dir/$_" } qw{var/log/nginx run etc/nginx logs});
+
+    make_path(dirname($_)) for $text =~ /^\s*queues_backlog_path\s+(\Q$dir\E[^;\s]+)/mg;
 
     while ($text =~ /^\s*(\w+)\s+(\Q$dir\E\S+?)[;\s]/mg) {
         my $content = $self->{files}{$1} // next;
