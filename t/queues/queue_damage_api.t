@@ -28,7 +28,7 @@ $redis->call('HSET', $settings, v => 99);
 my $response = $queue->post('/messages', { body => 'c' });
 
 is($response->{status}, 503, 'an unknown format version fails a send');
-like($response->{body}, qr/version 99, .* version 1\. [\w ]+\."/,
+like($response->{body}, qr/version 99, .* version 1 or 2\. [\w ]+\."/,
      'the message names both versions');
 $redis->call('HSET', $settings, v => 1);
 

@@ -188,8 +188,9 @@ sub check_version {
     $r->call('HSET', $key, v => 99);
 
     my $before = snapshot($r);
+    my $readable = $key =~ /:q:/ ? '1 or 2' : '1';
 
-    like(f(@$_), qr/^QUEUES VERSION .* version 99, .* version 1\./,
+    like(f(@$_), qr/^QUEUES VERSION .* version 99, .* version $readable\./,
          "$kind: $_->[0] rejects version 99") for @calls;
     is_deeply(snapshot($r), $before, 'and nothing changes');
 
