@@ -232,9 +232,9 @@ subtest 'writes behind a hanging disk take bounded memory' => sub {
 
     $disk->hold(fsync => 'large/p/*/*');
 
-    my @sends = start_sends($queue, 104, 'x' x 250_000);
+    my @sends = start_sends($queue, 70, 'x' x 250_000);
 
-    ok($client->wait_any(\@sends, 60), 'beyond 24 MiB, a send does not wait');
+    ok($client->wait_any(\@sends, 60), 'beyond 16 MiB, a send does not wait');
     like(finding(), qr/too many file operations/, 'which is a finding');
 
     $disk->release;
@@ -260,6 +260,31 @@ subtest 'the queue of the thread pool is full' => sub {
 
 reload();
 
+subtest 'reading the id times out' => sub {
+    my $queue = queue('stalled/p');
+
+    reload(timeout => scaled(2) . 's');
+    $disk->forget;
+    $disk->hold(open => 'id');
+
+    is(statuses(start_sends($queue, 8)), 201, 'the sends succeed');
+    like(finding(), qr/id timed out/, 'with a finding');
+
+    # up to 4 checks can hang too
+
+    $queue->send($body) for 1 .. 5;
+    cmp_ok(scalar $disk->held, '<=', 8 + 4, 'further sends take no thread');
+    is(forms($queue), join(' ', ('record') x 13), 'all are records');
+
+    $disk->release;
+
+    ok(wait_for(sub { $queue->send($body); forms($queue) =~ /reference$/ }),
+       'writes resume when the threads return');
+    is(scalar files("$dir/stalled"), 1, 'those that timed out wrote no file');
+};
+
+reload();
+
 subtest 'writes and a read time out' => sub {
     my ($queue, $other) = (queue('late/p'), queue('late/read'));
 
@@ -278,7 +303,7 @@ subtest 'writes and a read time out' => sub {
     is(statuses(start_sends($queue, 8)), 201, 'the sends succeed');
     is(forms($queue), 'reference' . ' record' x 8, 'as records');
     like(finding(), qr/timed out/, 'with a finding');
-    $read->result;
+    statuses($read);
 
     my ($held, $errors) = (scalar $disk->held, errors('read'));
 

@@ -11,8 +11,8 @@
 #define NGX_QUEUES_FILES_WRITERS       24
 
 /* of all tasks, including their copies of messages */
-#define NGX_QUEUES_FILES_WRITE_BYTES   (24 * 1024 * 1024)
-#define NGX_QUEUES_FILES_BYTES         (40 * 1024 * 1024)
+#define NGX_QUEUES_FILES_WRITE_BYTES   (16 * 1024 * 1024)
+#define NGX_QUEUES_FILES_BYTES         (24 * 1024 * 1024)
 
 /* with this many timeouts, further tasks fail immediately */
 #define NGX_QUEUES_FILES_STALLED       8
