@@ -698,7 +698,7 @@ components:
         updatedAt: {$ref: '#/components/schemas/Timestamp'}
         counts:
           type: object
-          required: [visible, inFlight, delayed, deadLetterSource, oldestMessageAgeSeconds, approximateBytes]
+          required: [visible, inFlight, delayed, deadLetterSource, oldestMessageAgeSeconds, approximateBytes, approximateDiskBytes]
           properties:
             visible: {$ref: '#/components/schemas/Count'}
             inFlight: {$ref: '#/components/schemas/Count'}

@@ -1,12 +1,13 @@
 // The dashboard in a real Chromium: the stories of t/client/dashboard, four at a time but
 // for the last one, which takes the store away. Environment: URL, CHROMIUM, MODULES,
-// KEY (may all), LIMITED (may little), READER (may look at logs alone),
+// KEY (may all), LIMITED (may little), READER (may look at logs alone), BACKLOG (the queues_backlog_path),
 // ENDPOINT_CERTIFICATE, ENDPOINT_KEY, REDIS_PID, REDIS_SOCKET, SHOTS (a folder for pictures, to be looked at; may be missing), ONLY (names
 // of stories, with commas; all where it is missing), WAITING_RETRIES (the size of twoCauses; default: 1100).
 // Lines "ok - what" and "not ok - what" tell how it went.
 
 import { createRequire } from "node:module"
 
+import { backlog } from "./dashboard/backlog.mjs"
 import { Browser } from "./dashboard/browser.mjs"
 import { bulk, large, scheduled, vectors, workers } from "./dashboard/bulk.mjs"
 import { deduplication } from "./dashboard/deduplication.mjs"
@@ -37,7 +38,7 @@ await browser.start()
 try {
   const only = process.env.ONLY?.split(",")
   const all = Object.entries({ story, reading, keyboard, moves, rights, prefix, kinds, names, late, logs, logsReadable, topics, topicsReadable, pushes, targets, policies, sampling, sqs, deduplication, readable, triage, selection, binary, attention, expired, vectors, bulk, workers, large, scheduled,
-    twoCauses, waiting, queuePolicy, pause, inFlightLimit, schedules, replay })
+    twoCauses, waiting, queuePolicy, pause, inFlightLimit, schedules, replay, backlog })
   const wanted = all.filter(([name]) => !only || only.includes(name))
   await Promise.all(Array.from({ length: 4 }, async () => {
     while (wanted.length) await browser.play(...wanted.shift())

@@ -22,6 +22,8 @@ my $p = NgxQueues::Push->new(workers => 2,
     http => 'client_max_body_size 16m;'
             . ' queues_oidc_issuer https://queues.example.com; queues_oidc_key '
             . NgxQueues::Jwt->rsa->private . ';'
+            . ' queues_backlog_path %%DIR%%/backlog min_free=0;'
+            . ' queues_backlog o/backlog disk after=0;'
             . ' queues_queue o/schedules/reports;'
             . ' queues_schedule tick o/schedules/reports every=1s;'
             . ' queues_schedule leap-day o/schedules/reports "cron=0 9 29 2 *";',
@@ -47,7 +49,7 @@ die "there is no chromium: src/tools/install test\n" if !defined $chromium;
 my $dir = temp_dir();
 my $node = spawn({ out => "$dir/out", env => {
     URL => $s->url, CHROMIUM => $chromium, KEY => $s->key, LIMITED => $limited,
-    READER => $reader,
+    READER => $reader, BACKLOG => $s->dir . '/backlog',
     MODULES => "$NgxQueues::Process::top/build/client",
     ENDPOINT_CERTIFICATE => $files->{certificate}, ENDPOINT_KEY => $files->{key},
     REDIS_PID => join(' ', map { $_->pid } $s->redis->primaries),

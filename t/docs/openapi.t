@@ -15,7 +15,8 @@ use NgxQueues::Wait;
 
 chdir $NgxQueues::Process::top or die "chdir: $!\n";
 
-my $site = NgxQueues::Push->new;
+my $site = NgxQueues::Push->new(http => 'queues_backlog o/files disk after=0;'
+                                . 'queues_backlog_path %%DIR%%/files min_free=0;');
 my $project = '/v1/organizations/o/projects/p';
 my %recording;
 
@@ -141,6 +142,17 @@ call(POST => "$project/queues/raw/messages", { body => 'a', attributes =>
 push @{ $recording{deliveries} }, map { +{ headers => $_->{headers}, json => undef } }
     $hook->endpoint->wait(1, path => $hook->path . '/raw');
 is($recording{deliveries}[-1]{headers}{tracestate}, 'a=b', 'a raw delivery is recorded');
+
+my $on_disk = '/v1/organizations/o/projects/files/queues';
+
+call(POST => $on_disk, { name => 'lost' });
+wait_for {
+    call(POST => "$on_disk/lost/purge");
+    call(POST => "$on_disk/lost/messages", { body => 'a' x 1000 });
+    unlink glob $site->server->dir . '/files/o/files/*/*';
+};
+ok(call(GET => "$on_disk/lost")->{counts}{approximateDiskBytes}, 'so is disk use');
+ok(call(GET => "$on_disk/lost/messages")->{messages}[0]{bodyLost}, 'and a lost body');
 
 is(problems(), '', 'the document matches the server');
 
