@@ -120,7 +120,7 @@ fuzz_packed_round_trip(ngx_str_t *text)
     ngx_queues_base_record_t   record;
 
     rest = *text;
-    body = (ngx_str_t) { fuzz_number(&rest, 2) % (text->len + 1), text->data };
+    body = (ngx_str_t) { fuzz_number(&rest, 1) * text->len / 255, text->data };
     attributes = (ngx_str_t) { text->len - body.len, text->data + body.len };
 
     packed.data = fuzz_alloc(ngx_queues_base_record_bound(text->len));

@@ -88,7 +88,7 @@ unit_frames(void)
     size_t                    len, total;
     u_char                    packed[256], frame[512];
     ngx_str_t                 text = { 0, packed };
-    ngx_queues_base_record_t  record;
+    ngx_queues_base_record_t  record = { 0, 0, { 0, packed } };
 
     static const u_char  skippable[] = { 0x50, 0x2a, 0x4d, 0x18, 0, 0, 0, 0 };
 
