@@ -152,6 +152,36 @@ queuectl_import_line(queuectl_span_t line, queuectl_buf_t *object)
 }
 
 
+/*
+ * A FIFO send needs a deduplication id, which peek does not return. Using the
+ * message id keeps equal bodies apart and makes an import safe to retry.
+ */
+
+queuectl_exit_e
+queuectl_export_line(queuectl_t *q, queuectl_span_t message)
+{
+    queuectl_buf_t   line = { 0 };
+    queuectl_span_t  group, id;
+
+    (void) q;
+
+    if (queuectl_json_member(message, "groupId", &group)
+        && queuectl_json_member(message, "messageId", &id))
+    {
+        queuectl_buf_add(&line, message.data, message.len - 1);
+        queuectl_buf_member_span(&line, "deduplicationId", id);
+        queuectl_buf_text(&line, "}");
+
+        message = queuectl_buf_span(&line);
+    }
+
+    queuectl_out_json(message);
+    queuectl_buf_free(&line);
+
+    return QUEUECTL_OK;
+}
+
+
 /* 3600.0, 3.6e3 or "3600"; the string "3.600" could mean 3.6 or 3600 */
 
 static int

@@ -56,8 +56,6 @@ static queuectl_exit_e queuectl_scan_token(queuectl_scan_t *scan,
     queuectl_span_t page, queuectl_buf_t *token);
 static queuectl_exit_e queuectl_scan_print_id(queuectl_t *q,
     queuectl_span_t message);
-static queuectl_exit_e queuectl_scan_print_line(queuectl_t *q,
-    queuectl_span_t message);
 
 
 /* A full scan takes the first three, which preserves a FIFO group's order. */
@@ -152,7 +150,7 @@ queuectl_search(queuectl_t *q)
 queuectl_exit_e
 queuectl_export(queuectl_t *q)
 {
-    queuectl_scan_t  scan = { .print = queuectl_scan_print_line };
+    queuectl_scan_t  scan = { .print = queuectl_export_line };
 
     return queuectl_scan_queue(q, &scan);
 }
@@ -239,7 +237,7 @@ queuectl_scan_queue(queuectl_t *q, queuectl_scan_t *scan)
 
     if (rc == QUEUECTL_OK || scan->scanned) {
         queuectl_note(q, "%lld scanned, %lld %s%s", scan->scanned,
-                      scan->matched, scan->print == queuectl_scan_print_line
+                      scan->matched, scan->print == queuectl_export_line
                                      ? "exported" : "found",
                       rc ? " (incomplete)" : "");
     }
@@ -342,7 +340,7 @@ queuectl_scan_page(queuectl_t *q, queuectl_scan_t *scan,
             fputs("\r\033[K", stderr);          /* erases the progress bar */
         }
 
-        if (scan->print == queuectl_scan_print_line
+        if (scan->print == queuectl_export_line
             && queuectl_message_is_lost(message))
         {
             queuectl_message_warn_lost(message);
@@ -372,7 +370,7 @@ queuectl_scan_take(queuectl_t *q, queuectl_scan_t *scan,
     queuectl_buf_t   copy = { 0 };
     queuectl_exit_e  rc;
 
-    prints_json = scan->print == queuectl_scan_print_line
+    prints_json = scan->print == queuectl_export_line
                   || (q->json && (scan->print || scan->matches->newest));
 
     /* Unlike a get, a page omits the state. Printed JSON stays unchanged. */
@@ -424,36 +422,6 @@ queuectl_scan_print_id(queuectl_t *q, queuectl_span_t message)
     }
 
     queuectl_out_string("", id, "", "\n");
-
-    return QUEUECTL_OK;
-}
-
-
-/*
- * A FIFO send needs a deduplication id, which peek does not return. Using the
- * message id keeps equal bodies apart and makes an import safe to retry.
- */
-
-static queuectl_exit_e
-queuectl_scan_print_line(queuectl_t *q, queuectl_span_t message)
-{
-    queuectl_buf_t   line = { 0 };
-    queuectl_span_t  group, id;
-
-    (void) q;
-
-    if (queuectl_json_member(message, "groupId", &group)
-        && queuectl_json_member(message, "messageId", &id))
-    {
-        queuectl_buf_add(&line, message.data, message.len - 1);
-        queuectl_buf_member_span(&line, "deduplicationId", id);
-        queuectl_buf_text(&line, "}");
-
-        message = queuectl_buf_span(&line);
-    }
-
-    queuectl_out_json(message);
-    queuectl_buf_free(&line);
 
     return QUEUECTL_OK;
 }

@@ -72,6 +72,11 @@ int queuectl_message_time(queuectl_span_t message, queuectl_buf_t *time);
 void queuectl_message_warn_lost(queuectl_span_t message);
 
 
+/* queuectl_line.c: prints a message as messages import reads it */
+
+queuectl_exit_e queuectl_export_line(queuectl_t *q, queuectl_span_t message);
+
+
 /* queuectl_unescape.c: ignores ASCII case, and JSON and form escapes */
 
 int queuectl_text_contains(queuectl_buf_t *text, const char *needle);
