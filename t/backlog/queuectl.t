@@ -23,12 +23,13 @@ END
 
 my $cli = NgxQueues::Cli->new(server => $server);
 my $failed = NgxQueues::Queue->new($server, name => 'failed');
-my $orders = NgxQueues::Queue->new($server, name => 'orders', redrivePolicy =>
+my $orders = NgxQueues::Queue->new($server, name => 'orders',
+    visibilityTimeoutSeconds => 3600, redrivePolicy =>
     { deadLetterQueueId => $failed->is('queueId'), maxReceiveCount => 5 });
 
 sub body { "order $_[0]" . ' and more' x 100 }
 sub bodies { [map { $_->{body} } @_] }
-sub files { glob $server->dir . '/files/o/p/*/*' }
+sub files { my @files = glob $server->dir . '/files/o/p/*/*'; return @files }
 
 unlike($cli->ok('queues', 'list', '--counts')->{out}, qr/DISK/,
        'without files, the list has no column for them');

@@ -47,7 +47,7 @@ export async function backlog(t) {
   await search(page, "order A-")
   await page.getByText("1 match. The content of 1 message is lost, and could not be searched.").waitFor()
 
-  await t.api("POST", "/queues/orders/messages/receive", { maxMessages: 10 })
+  await t.api("POST", "/queues/orders/messages/receive", { maxMessages: 10, visibilityTimeoutSeconds: 3600 })
   await eventually(async () => await visible(t, "failed") === 1)
 
   const small = await t.inside("#/queues/failed", phoneOptions)
