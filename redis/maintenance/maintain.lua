@@ -201,7 +201,10 @@ function Maintain.maintain(root, args)
     local cleanup_at = Cleanup.next_due(root, now)
     local head = next_due(root, check_at, cleanup_at, is_measuring)
 
-    if owner and name ~= holder and head and tonumber(at) <= head + 500 then
+    -- The holder may be an older node, which would never run the cleanup.
+    if owner and name ~= holder and head and tonumber(at) <= head + 500
+        and cleanup_at ~= now
+    then
         return { 0, max(1, call('PTTL', lease)), active,
                  cleanup_at and Cleanup.directory_to_visit(root) }
     end

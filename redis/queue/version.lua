@@ -39,7 +39,11 @@ end
 
 -- Restores what a lost key, or its repair by an older node, has left out.
 function Version.repair(queue, settings)
-    if settings.v == Lib.PACKED_SCHEMA or call('HEXISTS', queue.hot, 'v') == 1 then
+    local has_copy = call('HEXISTS', queue.hot, 'v') == 1
+
+    if has_copy ~= (settings.v == Lib.PACKED_SCHEMA)
+        or has_copy and not try('ZSCORE', Version.watched(queue.root), queue.q)
+    then
         set_packed(queue)
     end
 end

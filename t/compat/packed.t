@@ -25,7 +25,8 @@ my $site = NgxQueues::Release->new(clock => 1, start => 0, %sqs_options);
 my ($release, $redis) = ($site->server, $site->server->redis);
 my $http = $site->directives . $sqs_options{http}
            . "queues_push off; queues_backlog_path $dir min_free=1m keep=0;";
-my $current = $site->current(http => "$http queues_backlog o/p disk after=0;");
+my $current = $site->current(start => 1,
+                             http => "$http queues_backlog o/p disk after=0;");
 
 sub rejects {
     my ($response, $name) = @_;

@@ -126,6 +126,15 @@ scenario 'a folder without messages' => sub {
     is(released(), $folder, 'but not for a crashed one');
 };
 
+scenario 'a busy older node holds the lease' => sub {
+    my ($folder) = open_folder(create('q'));
+
+    advance(10);
+    $r->call('SET', "$root:a", 'older ' . now_ms(), 'PX', 2000);
+    tend();
+    is(released(), $folder, 'a newer one takes it for the cleanup');
+};
+
 for_each_kind 'moves' => sub {
     my ($kind, @group) = @_;
     my $dead = create('dead', kind => $kind);
