@@ -160,8 +160,11 @@ fuzz_good(u_char operation, ngx_queues_store_result_t *result)
         fuzz_queues(result->reply, 1, elts);
 
         if (operation == 'n') {
-            elts += 19;
             counts = &counted->counts;
+
+            fuzz_assert(counts->disk_bytes == fuzz_unsigned(&elts[19]));
+
+            elts += 20;
 
             fuzz_assert(counted->more == (fuzz_unsigned(&elts[0]) != 0)
                         && counts->visible == elts[1].integer
