@@ -17,6 +17,15 @@
 #define FUZZ_RECEIPTS  4
 
 
+/* as for a project without queues_backlog */
+
+ngx_int_t
+ngx_queues_store_pack(const ngx_queues_store_sending_t *send)
+{
+    return NGX_DECLINED;
+}
+
+
 static void
 fuzz_sent(ngx_queues_store_result_t *result)
 {
