@@ -34,7 +34,7 @@ const retryNote = ({ lastFailure, nextAttemptAt }) => (lastFailure || nextAttemp
 
 // Replaces body(), because there is nothing to copy.
 const lostBody = () => [
-  h("p", { class: "note warn" }, "The stored body and attributes are missing or damaged. This message cannot be delivered unless its file is restored."),
+  h("p", { class: "note warn failure" }, "The stored body and attributes are missing or damaged. This message cannot be delivered unless its file is restored."),
   h("div", { class: "row" }),
 ]
 
