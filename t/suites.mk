@@ -78,11 +78,13 @@ VALKEY_SAMPLE := $(call tests,redis/acl redis/replicas redis/libraries \
 
 MODEL_TESTS := $(call tests,engine/queue/model queen/histories)
 
-# "make release-test" runs these instead of CI: the topology soaks, and upgrades
-# from the releases before the last.
+# "make release-test" runs these instead of CI: the topology and backlog soaks,
+# and upgrades from the releases before the last.
 
 TOPOLOGY_SOAKS := $(call tests,soak/cluster soak/reshard soak/sentinel \
     redis/fencing_quorum)
+
+BACKLOG_SOAK := $(call tests,soak/backlog)
 
 OLD_UPGRADE_TESTS := $(filter-out t/compat/0.3.0/%, \
                          $(call tests,compat/* compat/*/*))
@@ -95,7 +97,7 @@ SENDER_TESTS := $(call tests,enqueue/senders_client)
 # run with and without sanitizers, and every other file runs once.
 
 CI_TESTS := $(filter-out $(TOPOLOGY_SOAKS) $(OLD_UPGRADE_TESTS) \
-                         $(SENDER_TESTS),$(ALL_TESTS))
+                         $(BACKLOG_SOAK) $(SENDER_TESTS),$(ALL_TESTS))
 
 CI_SANITIZED := $(filter-out $(UNSANITIZED_TESTS),$(CI_TESTS))
 CI_REMAINING := $(filter-out $(QUICK_TESTS) $(CI_SANITIZED),$(CI_TESTS))

@@ -26,6 +26,7 @@ my $unavailable = qr/(?:no\ connection\ to\ Redis
 my $late = 'Redis timed out, outcome unknown';
 my $replica = 'Redis is a read-only replica';
 my $refused = 'Redis rejected CLIENT SETNAME';
+my $no_space = qr/the file operation failed \(28: |free space is below min_free/;
 my $status = qr/is dead-lettering|has (?:failing|healthy) push deliveries|gets no push/;
 
 my $away = 'redis kick freeze replica limit';
@@ -66,6 +67,7 @@ my @explained = (
     [replica => error => qr/^Redis replied: "READONLY [^"]+"$while$/],
     [limit => error => qr/^no $link: $refused$while$/],
     [limit => error => qr/^Redis replied: "ERR max number of clients [^"]+"/],
+    [disk => error => qr/^backlog directory failed: .*, because $no_space/],
     [worker => alert => qr/^worker process (\d+) exited on signal 9$/],
     ['' => warn => qr/^a client request body is buffered to a temporary file/],
     ['' => warn => qr/^delivery status in \S+ \w+ "[^"]+" $status/],
