@@ -7,9 +7,6 @@
 use strict;
 use warnings;
 
-use File::Compare 'compare';
-use File::Copy 'copy';
-use File::Path 'make_path';
 use IO::Socket::INET;
 use JSON::PP 'encode_json';
 use Test::More;
@@ -18,6 +15,7 @@ use NgxQueues::Client;
 use NgxQueues::Clock;
 use NgxQueues::Docs 'block';
 use NgxQueues::Enqueue qw/project queue subscription/;
+use NgxQueues::Npm 'npm_install';
 use NgxQueues::Process qw/spawn gone free_port temp_dir slurp/;
 use NgxQueues::Senders;
 use NgxQueues::Server;
@@ -26,17 +24,7 @@ use NgxQueues::Wait;
 my @NAMES = qw/discord hubspot mux paddle sendgrid square/;
 
 my $top = $NgxQueues::Process::top;
-my $modules = "$top/build/senders";
-my $lock = "$top/t/client/senders/package-lock.json";
-my $installed = "$modules/node_modules/installed-lock.json";
-
-if (compare($lock, $installed) != 0) {
-    make_path($modules);
-    copy($_, $modules) or die "$_: $!\n" for glob "$top/t/client/senders/*";
-    system(qw/npm ci --ignore-scripts --no-audit --no-fund --silent --prefix/,
-           $modules) == 0 or die "npm cannot install $lock\n";
-    copy($lock, $installed) or die "$installed: $!\n";
-}
+my $modules = npm_install('t/client/senders');
 
 my $log = temp_dir() . '/node.log';
 my $clock = NgxQueues::Clock->new;
