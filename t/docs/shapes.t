@@ -16,6 +16,7 @@ use NgxQueues::Docs qw/blocks block/;
 use NgxQueues::Docs::Shape qw/shown fits/;
 use NgxQueues::Endpoint;
 use NgxQueues::Jwt;
+use NgxQueues::PackedQueue 'directives';
 use NgxQueues::Process qw/spawn reap slurp spurt temp_dir/;
 use NgxQueues::Push;
 use NgxQueues::Queue;
@@ -31,8 +32,9 @@ my ($directives) = block('docs/security.md', qr/queues_jwt_issuer/)
 
 $directives =~ s{/etc/nginx/queues\.jwks}{$jwt->public}e or die;
 
+my $backlog = temp_dir() . '/backlog';
 my $p = NgxQueues::Push->new(
-    http => 'client_max_body_size 12m;'
+    http => 'client_max_body_size 12m;' . directives($backlog) =~ s{o/p }{o/files }r
             . 'queues_push_allow_localhost on; queues_oidc_issuer https://id.example.com;'
             . 'queues_oidc_key ' . $oidc->private . ";\n$directives",
     locations => 'location / { queues_api; }'
@@ -112,6 +114,11 @@ fits_ok(json_with('docs/api/queues.md', qr/"lastFailure"/),
 fits_ok(json_with('docs/api/queues.md', qr/"due"/),
         ok_json($jobs->post('/messages/run-now', { messageIds => \@job_ids })),
         'run-now');
+
+my $packed = NgxQueues::PackedQueue->new($p->server, $backlog, project => 'o/files');
+
+fits_ok(json_with('docs/api/queues.md', qr/"bodyLost"/),
+        ($packed->add('a1')->lose('a1')->peek)[0], 'a lost body');
 
 my $raw = $p->subscribe(path => '/hooks', format => 'raw');
 
