@@ -53,11 +53,11 @@ local records = {
     PAGE = 'after limit:uint ...',
     NEW_QUEUE = [[id uuid name kind visibility:int wait:int retention:int
         delay:int max_bytes:int by_content:int dead_letter max_receives:int
-        EXTRA_SETTINGS retry paused:int]],
+        EXTRA_SETTINGS retry paused:int fair_groups:int group_limit:int]],
     QUEUE = [[id:short_id uuid name kind visibility:int wait:int retention:int
               delay:int max_bytes:int by_content:int dead_letter
               max_receives:int created:int updated:int EXTRA_SETTINGS retry
-              paused:int warning]],
+              paused:int fair_groups:int group_limit:int warning]],
     COUNTS = [[more:flag visible:int in_flight:int delayed:int oldest:int
                sources:int sent:uint acknowledged:uint expired:uint
                dead_lettered:uint bytes:uint]],

@@ -18,8 +18,8 @@ local call, try, match, max = redis.call, redis.pcall, string.match, math.max
 -- copy       The state hash has the same field, unless the value is the default.
 --            The copy restores a lost settings hash.  A hot path reads it in the
 --            HMGET that it runs anyway, and takes false for the default.
--- option     The copy is this part of the state field op, "PA:RP".  The field is
---            absent if all options have their defaults.
+-- option     The copy is this part of the state field op, "PA:RP:FG:GL".  The
+--            field is absent if all options have their defaults.
 -- pattern    Every value but the default matches it.
 local LIST = {
     { name = 'id', text = true, immutable = true },         -- the UUID
@@ -41,6 +41,10 @@ local LIST = {
     { name = 'rp', text = true, default = '', option = 2,
       pattern = '^[1-9][%d,]*$' },
     { name = 'pa', option = 1, default = '0', pattern = '^1$' },    -- 1: paused
+    -- 1: message groups take turns; so they do if gl is above 0
+    { name = 'fg', option = 3, default = '0', pattern = '^1$' },
+    -- the most messages in flight per group; 0: no limit
+    { name = 'gl', option = 4, default = '0', pattern = '^[1-9]%d?%d?%d?%d?$' },
 }
 
 -- Older nodes replay every line of a stored reply, and expect this many.

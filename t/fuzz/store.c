@@ -102,9 +102,11 @@ fuzz_queues(ngx_queues_store_queue_t *queues, ngx_uint_t n,
                     && settings->deduplication_window == elt[15].integer
                     && fuzz_same(&settings->retry, &elt[16].str)
                     && settings->paused == elt[17].integer
-                    && fuzz_same(&queue->warning, &elt[18].str));
+                    && settings->fair_groups == elt[18].integer
+                    && settings->group_limit == elt[19].integer
+                    && fuzz_same(&queue->warning, &elt[20].str));
 
-        elt += 19;
+        elt += 21;
     }
 
     fuzz_assert(elt <= fuzz_call.reply->elts + fuzz_call.reply->nelts);
@@ -160,7 +162,7 @@ fuzz_good(u_char operation, ngx_queues_store_result_t *result)
         fuzz_queues(result->reply, 1, elts);
 
         if (operation == 'n') {
-            elts += 19;
+            elts += 21;
             counts = &counted->counts;
 
             fuzz_assert(counted->more == (fuzz_unsigned(&elts[0]) != 0)
@@ -306,6 +308,8 @@ fuzz_start(u_char *operation)
     queue.settings.by_content = INT64_MAX;
     queue.settings.max_receives = INT64_MAX;
     queue.settings.paused = INT64_MAX;
+    queue.settings.fair_groups = INT64_MAX;
+    queue.settings.group_limit = INT64_MAX;
 
     switch (*operation) {
 

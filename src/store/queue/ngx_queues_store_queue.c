@@ -41,6 +41,8 @@ ngx_queues_store_settings_init(ngx_queues_store_settings_t *settings)
     settings->by_content = -1;
     settings->max_receives = -1;
     settings->paused = -1;
+    settings->fair_groups = -1;
+    settings->group_limit = -1;
     ngx_str_null(&settings->dead_letter);
     ngx_str_null(&settings->retry);
 }
@@ -62,6 +64,8 @@ ngx_queues_store_settings_complete(ngx_queues_store_settings_t *settings,
     settings->by_content = ngx_max(settings->by_content, 0);
     settings->max_receives = ngx_max(settings->max_receives, 0);
     settings->paused = ngx_max(settings->paused, 0);
+    settings->fair_groups = ngx_max(settings->fair_groups, 0);
+    settings->group_limit = ngx_max(settings->group_limit, 0);
 }
 
 
@@ -78,6 +82,8 @@ ngx_queues_changes_encode(ngx_queues_encoder_t *encoder,
     static const ngx_str_t  max_receives = ngx_string("mrc");
     static const ngx_str_t  retry = ngx_string("rp");
     static const ngx_str_t  paused = ngx_string("pa");
+    static const ngx_str_t  fair_groups = ngx_string("fg");
+    static const ngx_str_t  group_limit = ngx_string("gl");
 
     for (i = 0; i < NGX_QUEUES_STORE_NSETTINGS; i++) {
         if (settings->values[i] >= 0) {
@@ -107,6 +113,16 @@ ngx_queues_changes_encode(ngx_queues_encoder_t *encoder,
     if (settings->paused >= 0) {
         ngx_queues_encode_text(encoder, &paused);
         ngx_queues_encode_int(encoder, settings->paused);
+    }
+
+    if (settings->fair_groups >= 0) {
+        ngx_queues_encode_text(encoder, &fair_groups);
+        ngx_queues_encode_int(encoder, settings->fair_groups);
+    }
+
+    if (settings->group_limit >= 0) {
+        ngx_queues_encode_text(encoder, &group_limit);
+        ngx_queues_encode_int(encoder, settings->group_limit);
     }
 }
 
@@ -214,6 +230,8 @@ const ngx_queues_column_t  ngx_queues_store_new_queue_columns[] = {
     NGX_QUEUES_EXTRA_SETTINGS(ngx_queues_setting_column)
     ngx_queues_column(ngx_queues_store_queue_t, settings.retry, TEXT),
     ngx_queues_column(ngx_queues_store_queue_t, settings.paused, INT),
+    ngx_queues_column(ngx_queues_store_queue_t, settings.fair_groups, INT),
+    ngx_queues_column(ngx_queues_store_queue_t, settings.group_limit, INT),
     ngx_queues_null_column
 };
 
@@ -229,6 +247,8 @@ const ngx_queues_column_t  ngx_queues_store_queue_columns[] = {
     NGX_QUEUES_EXTRA_SETTINGS(ngx_queues_setting_column)
     ngx_queues_column(ngx_queues_store_queue_t, settings.retry, TEXT),
     ngx_queues_column(ngx_queues_store_queue_t, settings.paused, INT),
+    ngx_queues_column(ngx_queues_store_queue_t, settings.fair_groups, INT),
+    ngx_queues_column(ngx_queues_store_queue_t, settings.group_limit, INT),
     ngx_queues_column(ngx_queues_store_queue_t, warning, TEXT),
     ngx_queues_null_column
 };

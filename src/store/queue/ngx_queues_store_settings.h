@@ -73,7 +73,8 @@ typedef enum {
 /* NGX_QUEUES_STORE_DELAY_MIN, NGX_QUEUES_STORE_DELAY_MAX and so on */
 enum {
     NGX_QUEUES_SETTINGS(ngx_queues_setting_range)
-    NGX_QUEUES_STORE_RECEIVES_MAX = 1000
+    NGX_QUEUES_STORE_RECEIVES_MAX = 1000,
+    NGX_QUEUES_STORE_GROUP_LIMIT_MAX = 10000
 };
 
 
@@ -98,6 +99,8 @@ typedef struct {
     ngx_str_t     retry;                 /* see ngx_queues_store_policy.h;
                                             no data: unchanged */
     int64_t       paused;                /* 0, 1 */
+    int64_t       fair_groups;           /* 0, 1 */
+    int64_t       group_limit;           /* in flight per group; 0: none */
 } ngx_queues_store_settings_t;
 
 

@@ -50,7 +50,7 @@ my @steps = (
 for my $step (pairs @steps) {
     $step->value->();
     $queue->counts;
-    is(stored(), 'paused 500 600 1:500,600', 'they survive ' . $step->key);
+    is(stored(), 'paused 500 600 1:500,600:0:0', 'they survive ' . $step->key);
 }
 
 $queue->send('a');

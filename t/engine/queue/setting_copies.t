@@ -36,7 +36,7 @@ sub unusual_queue {
     my %values = ((map { $_ => ++$number }
                    grep { $rows{$_} !~ /immutable|automatic/ } sort keys %rows),
                   cbd => 1, dlq => "q$dead", ret => 9000, rp => '5,60', pa => 1,
-                  $kind eq 'fifo' ? (dd => 0) : ());
+                  $kind eq 'fifo' ? (dd => 0, fg => 0, gl => 0) : (fg => 1));
 
     f('sqs_update', 1, DeduplicationScope => $kind eq 'fifo' ? 'messageGroup' : '',
       0, "q$queue", %values);
@@ -59,13 +59,13 @@ sub survives {
 
     return subtest $name => sub {
         my $after = stored($queue);
+        my $options = join ':', @$before{qw/pa rp fg gl/};
 
         is($after->{$_}, $before->{$_}, $_)
             for sort(keys %rows), 'a:DeduplicationScope';
         is(hot($queue, $_), $before->{$_} eq $default{$_} ? undef : $before->{$_},
            "the copy of $_") for @copied;
-        is(hot($queue, 'op'), $before->{pa} || $before->{rp}
-                              ? "$before->{pa}:$before->{rp}" : undef,
+        is(hot($queue, 'op'), $options eq '0::0:0' ? undef : $options,
            'the copy of the options');
         is(hot($queue, 'ds'), $scope, 'the copy of DeduplicationScope');
         sound('the invariants hold');
@@ -99,7 +99,8 @@ my %damage = (
         $r->call('HSET', key('q', $queue), pa => 0, map { $_ => 77 } @copied, 'rp');
     },
     obsolete => sub {
-        $r->call('HSET', key('q', $queue), %default{@copied}, rp => '', pa => 0);
+        $r->call('HSET', key('q', $queue), %default{@copied}, rp => '', pa => 0,
+                 fg => 0, gl => 0);
     },
 );
 my %calls = (

@@ -33,7 +33,7 @@ my @settings = ('standard', 30, 1, 600, 2, 1024, 0, '', 0, 5, 6);
 my @old = ('q00000000001', uuid(1), 'old', @settings);
 my @new = ('q00000000002', uuid(2), 'new', @settings);
 
-my @options = ('5,60', 1);
+my @options = ('5,60', 1, 1, 3);
 
 my $old = f('queue_create', @old, @options, 'key1', 'hash');
 my $new = newer('queue_create', @new, 42, @options, 'key2', 'hash');

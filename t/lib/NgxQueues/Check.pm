@@ -92,7 +92,8 @@ sub _project {
         push @p, "$root: $q: the hashes differ in mx"
             if ($h{mx} // 0) != ($hot{mx} // 0);
         push @p, "$root: $q: the hashes differ in op"
-            if defined $h{pa} && "$h{pa}:$h{rp}" ne ($hot{op} // '0:');
+            if defined $h{gl}
+               && join(':', @h{qw/pa rp fg gl/}) ne ($hot{op} // '0::0:0');
 
         my $fifo = ($h{kind} // '') eq 'fifo';
         my ($flags, $gen) =
