@@ -67,9 +67,9 @@ local records = {
                owned:flag failing:is_failing last_success:uint failed_at:uint
                class status:uint message last_expired:uint bytes:uint]],
     RECEIVE = 'ref max:uint visibility:int wait:int token:uint',
-    SEND_FIFO = [[ref longest:uint messages{ group deduplication:deduplication
+    SEND_FIFO = [[ref longest:longest messages{ group deduplication:deduplication
         body attributes }]],
-    SEND_UNIQUE = [[ref longest:uint messages{ key:deduplication_key delay:delay
+    SEND_UNIQUE = [[ref longest:longest messages{ key:deduplication_key delay:delay
         body attributes }]],
     METADATA = '#attributes{ key value } #tags{ key value }',
     TASKS = [[#tasks{ id status destination rate:uint moved:uint total:uint
@@ -104,6 +104,8 @@ local records = {
     MESSAGE = 'log_id:short_id partition:serial transaction_id',
     LOOKUP = 'ref destination cursor ids{ id }1-100',
     FOUND = 'cursor outcomes more:flag remaining:int retries PACKED',
+    WITHHOLD = [[receiver problem queue:short_id generation:serial token:serial
+                 messages{ id reason }]],
     RECURRING = 'ref name timing:digits after:int',
     RUN = 'outcome:uint now_ms:int previous:int through:int',
     CHANGED = 'active:int replayed:flag SUBSCRIPTION',
@@ -127,17 +129,17 @@ return {
     { name = 'queue_count', module = 'queue.count', flags = ALLOW_OOM,
       args = 'REF', reply = 'QUEUE COUNTS', fallback = true },
     { name = 'send', module = 'queue.send', flags = WRITES,
-      coalesced = BY_RESOURCE, args = 'ref longest:uint messages{ body }',
+      coalesced = BY_RESOURCE, args = 'ref longest:longest messages{ body }',
       reply = 'PACKED' },
     { name = 'send_with', module = 'queue.send', flags = WRITES,
       coalesced = BY_RESOURCE,
-      args = 'ref longest:uint attributes messages{ body }', reply = 'PACKED' },
+      args = 'ref longest:longest attributes messages{ body }', reply = 'PACKED' },
     { name = 'enqueue', module = 'queue.send', flags = WRITES,
       coalesced = BY_RESOURCE,
-      args = 'ref longest:uint attributes messages{ body }', reply = 'PACKED' },
+      args = 'ref longest:longest attributes messages{ body }', reply = 'PACKED' },
     { name = 'send_each', module = 'queue.send', flags = WRITES,
       coalesced = BY_RESOURCE,
-      args = 'ref longest:uint messages{ delay:delay body attributes }',
+      args = 'ref longest:longest messages{ delay:delay body attributes }',
       reply = 'PACKED' },
     { name = 'send_unique', module = 'queue.deduplication', flags = WRITES,
       coalesced = BY_RESOURCE, args = 'SEND_UNIQUE', reply = 'PACKED' },
@@ -171,6 +173,8 @@ return {
     { name = 'undo', module = 'queue.undo', handler = 'handle_undo',
       flags = ALLOW_OOM,
       args = 'queue:short_id generation:serial token:serial ids{ id }' },
+    { name = 'withhold', module = 'queue.withhold', flags = ALLOW_OOM,
+      args = 'WITHHOLD' },
     { name = 'redrive', module = 'queue.redrive', flags = WRITES,
       args = 'ref destination limit:uint ...',
       reply = 'moved:int remaining:int more:flag' },
@@ -189,19 +193,19 @@ return {
       args = 'ref cursor limit:uint remaining:uint',
       reply = 'cursor due:uint remaining:uint' },
 
-    { name = 'send_fifo', module = 'fifo.send', flags = WRITES,
+    { name = 'send_fifo', module = 'fifo.send_requests', flags = WRITES,
       coalesced = BY_RESOURCE, args = 'SEND_FIFO', reply = 'PACKED' },
-    { name = 'enqueue_fifo', module = 'fifo.send', flags = WRITES,
+    { name = 'enqueue_fifo', module = 'fifo.send_requests', flags = WRITES,
       coalesced = BY_RESOURCE, args = 'SEND_FIFO', reply = 'PACKED' },
     { name = 'enqueue_copy', module = 'queue.copy', flags = WRITES,
       coalesced = BY_RESOURCE, reply = 'PACKED',
-      args = [[ref longest:uint messages{ key:deduplication_key delay:delay body
-               attributes archive }]] },
+      args = [[ref longest:longest messages{ key:deduplication_key delay:delay body
+               attributes archive packed_copy }]] },
     { name = 'enqueue_copy_fifo', module = 'queue.copy', flags = WRITES,
       coalesced = BY_RESOURCE, reply = 'PACKED',
-      args = [[ref longest:uint messages{ group deduplication:deduplication body
-               attributes archive }]] },
-    { name = 'send_fifo_sqs', module = 'fifo.send', flags = WRITES,
+      args = [[ref longest:longest messages{ group deduplication:deduplication body
+               attributes archive packed_copy }]] },
+    { name = 'send_fifo_sqs', module = 'fifo.send_requests', flags = WRITES,
       coalesced = BY_RESOURCE, args = 'SEND_FIFO', reply = 'PACKED' },
 
     { name = 'recurring_check', module = 'queue.recurring', flags = ALLOW_OOM,
@@ -269,6 +273,8 @@ return {
                messages:uint deliveries{ token:uint
                acknowledged:message_ids }]],
       reply = 'PACKED' },
+    { name = 'push_withhold', module = 'push.withhold', flags = ALLOW_OOM,
+      args = 'WITHHOLD' },
 
     { name = 'sqs_create', module = 'sqs.queue', flags = WRITES,
       own_checks = true, args = 'METADATA NEW_QUEUE', reply = 'QUEUE' },
@@ -290,6 +296,8 @@ return {
       args = 'ref label statement policy_id', reply = 'QUEUE' },
     { name = 'sqs_receive', module = 'sqs.attempt', flags = ALLOW_OOM,
       own_checks = true, args = 'RECEIVE attempt', reply = 'PACKED' },
+    { name = 'sqs_withhold', module = 'sqs.attempt', flags = ALLOW_OOM,
+      args = 'WITHHOLD' },
     { name = 'sqs_stale', module = 'sqs.stale', flags = ALLOW_OOM,
       own_checks = true,
       args = [[ref queue:short_id receipts{ generation:uint token:uint spot
@@ -489,7 +497,10 @@ return {
 
     { name = 'maintain', module = 'maintenance.maintain', flags = ALLOW_OOM,
       args = 'holder steps:uint ...',
-      reply = 'leased:flag next:int active:int' },
+      reply = 'leased:flag next:int active:int directories{ id }' },
+    { name = 'folders_remove', module = 'maintenance.cleanup', flags = ALLOW_OOM,
+      args = 'directory keep:uint>=0 removed{ folder }0-100',
+      reply = 'folders{ folder }' },
     { name = 'project_note', module = 'maintenance.maintain', flags = ALLOW_OOM,
       global = true, args = 'projects{ root delay }1-200' },
     { name = 'project_due', module = 'maintenance.maintain', flags = NO_WRITES,

@@ -91,6 +91,7 @@ typedef struct {
                                             the id has priority */
     ngx_str_t                 archive;   /* enqueue: the ref of the queue that
                                             gets a copy, or empty */
+    ngx_str_t                 packed_copy;    /* set by the store */
 
     /* send_fifo */
     ngx_str_t                 group;
@@ -121,6 +122,7 @@ typedef struct {
     /* peek and get by id */
     uint64_t                   retry_at; /* ms, 0: it waits for no retry */
     ngx_str_t                  failure;  /* escaped for JSON, or empty */
+    ngx_uint_t                 lost;     /* its packed content is gone */
 } ngx_queues_store_message_t;
 
 
