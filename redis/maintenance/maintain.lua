@@ -16,6 +16,7 @@ local Records, Move = require('queue.records'), require('sqs.move')
 local Quota, Usage = require('lib.quota'), require('maintenance.usage')
 local Deduplication = require('queue.deduplication')
 local Cleanup = require('maintenance.cleanup')
+local GroupRepair = require('queue.group_repair')
 local call, match, sub, floor = redis.call, string.match, string.sub, math.floor
 local max, min = math.max, math.min
 
@@ -29,13 +30,14 @@ local MEASURE_PAUSE = 10    -- ms between the steps of a measurement
 -- or nothing.
 local function tend(p, now, limit)
     local left = Count.catch_up(p, now, limit)
+    local repair_at = not p.sub and GroupRepair.tend(p, now) or nil
 
     if call('XLEN', p.m) + call('XLEN', p.z) == 0 then
         Keys.emptied(p)
         return
     end
 
-    if left then
+    if left or repair_at == now then
         return now
     end
 
@@ -52,7 +54,7 @@ local function tend(p, now, limit)
         end
     end
 
-    return max(soon, now + 1)
+    return max(Lib.earlier(soon, repair_at), now + 1)
 end
 
 

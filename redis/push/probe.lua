@@ -7,7 +7,7 @@ local FifoDue, Fifo = require('fifo.due'), require('fifo.fifo')
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Count, Key = require('queue.count'), require('queue.key')
 local Keys, Limits = require('queue.keys'), require('queue.limits')
-local Receive = require('queue.receive')
+local Groups, Receive = require('queue.groups'), require('queue.receive')
 local ReceiveDue, Reply = require('queue.receive_due'), require('queue.reply')
 local append_pair, call, match = Lib.append_pair, redis.call, string.match
 local floor, max, min = math.floor, math.max, math.min
@@ -113,7 +113,7 @@ local function pick_message(queue, state, limit, token, now)
     local delayed = call('ZRANGE', queue[Key.delays], Lib.text(now), '-inf',
                          'BYSCORE', 'REV', 'LIMIT', '0', '1')
 
-    if delayed[1] then
+    if delayed[1] and not Groups.limit(state.options) then
         return { [Key.delays] = delayed }
     end
 
@@ -138,6 +138,19 @@ local function pick_message(queue, state, limit, token, now)
     id = id or least_received(key, due, count_receives, limit, token)
 
     return id and { [Key.deadlines] = { id } }
+end
+
+
+-- In a fair queue, receives an untried message of the group whose turn it is.
+-- Returns the reply, or nothing if there is no such message.
+local function probe_groups(queue, fields, token, visibility, now)
+    local first = Lib.first_score(queue[Key.delays])
+    local claim = { max = 1, token = token, wait = 0, new_only = true,
+                    is_probe = true }
+    local reply = first and first <= now and ReceiveDue.receive_due(
+        queue, Receive.state(fields), claim, visibility, now)
+
+    return reply and reply[Reply.MESSAGES] and reply
 end
 
 
@@ -202,6 +215,16 @@ function Probe.receive_probe(subscription, queue, selection, token, visibility,
     local _, fields = Receive.read_receive(queue.hot)
     local picked
 
+    if Groups.limit(fields[6]) then
+        local reply = probe_groups(queue, fields, token, visibility, now)
+
+        if reply then
+            return reply
+        end
+
+        queue, fields = Receive.reread(queue)
+    end
+
     if queue.fifo then
         if now >= tonumber(fields[3]) then
             FifoDue.catch_up_fifo(queue, now, Limits.PACK)
@@ -241,9 +264,11 @@ function Probe.next_due(queue, now)
                or FifoDue.next_end(queue)
     end
 
-    if Count.counts(queue, now) > 0 then
+    local is_fair = Groups.limit(call('HGET', queue.hot, 'op'))
+
+    if Count.counts(queue, now) > (is_fair and Groups.count_blocked(queue) or 0) then
         return now
     end
 
-    return ReceiveDue.read_due_times(queue).first
+    return ReceiveDue.read_due_times(queue, is_fair).first
 end

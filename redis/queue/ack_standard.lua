@@ -13,7 +13,7 @@ local AckStandard = ...
 local Lib, Batch = require('lib.lib'), require('queue.batch')
 local Key, Keys = require('queue.key'), require('queue.keys')
 local Limits, Receipt = require('queue.limits'), require('queue.receipt')
-local Receive = require('queue.receive')
+local Groups, Receive = require('queue.groups'), require('queue.receive')
 local TokenField = require('queue.token_field')
 local append_pair, new_list, call = Lib.append_pair, Lib.new_list, redis.call
 local byte, find, match = string.byte, string.find, string.match
@@ -306,7 +306,7 @@ function AckStandard.ack(queue, state, receipts, cutoff, results)
         Keys.wake(queue)
     end
 
-    return was_full
+    return removal.delayed and Groups.free_slots(queue, removal.singles) or was_full
 end
 
 
@@ -322,7 +322,9 @@ function AckStandard.ack_single(queue, token, id)
     local in_flight = call('ZCARD', deadlines)      -- a wrong type fails here
     local was_full = queue.waits and in_flight >= Limits.CAP
 
-    call('XDEL', Receive.locate(queue, id))
+    local stream, entry_id = Receive.locate(queue, id)
+
+    call('XDEL', stream, entry_id)
 
     if in_flight == 1 then
         call('UNLINK', deadlines, deliveries)
@@ -335,7 +337,7 @@ function AckStandard.ack_single(queue, token, id)
         Keys.wake(queue)
     end
 
-    return '1', was_full
+    return '1', entry_id ~= id and Groups.free_slots(queue, { id }) or was_full
 end
 
 

@@ -106,7 +106,8 @@ function Dead.move(p, to, ids, now, way, note)
 
             local new_id = Send.put(to, entry[2][2],
                                     Reason.with_reason(fields.a or '', reason),
-                                    Dead.origin(p, id, fields.o) .. suffix)
+                                    Dead.origin(p, id, fields.o) .. suffix,
+                                    way == 'dl')
 
             if Packed.is_packed(entry[2][2]) then
                 Folders.enter(to, entry[2][2], new_id)

@@ -78,8 +78,8 @@ end
 
 
 -- Keys of a generation: of both kinds of queues, of standard, of FIFO ones.
-local KEYS = { 'y', 'f', 'd', 'b', 'e', s = { 'm', 'z' },
-               f = { 'u', 'g', 'o', 'x', 'k' } }
+local KEYS = { 'y', 'f', 'd', 'b', 'e', 'g', 'o', s = { 'm', 'z' },
+               f = { 'u', 'x', 'k' } }
 
 
 -- A subscription of Pub/Sub is a queue that has no id, but in its place

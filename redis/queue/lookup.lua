@@ -22,6 +22,7 @@ local concat, floor, max = table.concat, math.floor, math.max
 
 local UNPACK_LIMIT = 500            -- batched messages unpacked per step
 local BATCH_LIMIT = 400             -- batches read per read-only step
+local PLAIN_PHASES = 3              -- the most that search_moved() has
 
 -- Outcomes, as in ngx_queues_store_lookup.h.
 local PENDING, DONE, EXPIRED, NO_SOURCE = '?', '+', 'x', 's'
@@ -52,27 +53,14 @@ local function consider_entry(scan, entry, id)
 end
 
 
-function standard.search(scan, own_ids, moved_since)
+local function consider_grouped(scan, entry)
+    consider_entry(scan, entry, 'z' .. entry[1])
+end
+
+
+-- Scans the plain stream for messages that were moved there.
+local function search_moved(scan, moved_since)
     local plan = scan.plan
-
-    for _, id in ipairs(own_ids) do
-        local entry = scan.from.phase == 0 and scan.bytes < Lib.BYTES
-                      and Scan.scan_entry(scan, id)
-
-        if entry then
-            consider_entry(scan, entry, id)
-        end
-    end
-
-    if scan.found[1] then
-        scan.cursor = ''
-        return
-    end
-
-    if not moved_since then
-        return
-    end
-
     local unmoved, has_moved = Moved.unmoved_prefix(plan, scan.from.phase == 0)
 
     if not has_moved then
@@ -99,6 +87,38 @@ function standard.search(scan, own_ids, moved_since)
 
     if scan.start and scan.found[1] then
         Moved.set_last_found(plan, scan.found[#scan.found].id)
+    end
+end
+
+
+function standard.search(scan, own_ids, moved_since)
+    local plan = scan.plan
+
+    for _, id in ipairs(own_ids) do
+        local entry = scan.from.phase == 0 and scan.bytes < Lib.BYTES
+                      and Scan.scan_entry(scan, id)
+
+        if entry then
+            consider_entry(scan, entry, id)
+        end
+    end
+
+    if scan.found[1] then
+        scan.cursor = ''
+        return
+    end
+
+    if not moved_since then
+        return
+    end
+
+    search_moved(scan, moved_since)
+
+    local after, last = Moved.grouped_range(plan)
+
+    if after then
+        scan.phase = PLAIN_PHASES       -- also if they were skipped
+        Scan.scan_stream(scan, after, last, consider_grouped, plan.z)
     end
 end
 

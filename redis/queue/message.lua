@@ -4,6 +4,7 @@ local Message = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Project, Batch = require('lib.project'), require('queue.batch')
 local Limits, Totals = require('queue.limits'), require('queue.totals')
+local Groups = require('queue.groups')
 local call, min = redis.call, math.min
 
 
@@ -18,6 +19,7 @@ function Message.drop(p, stream, ids, raw)
 
     if stream == p.z then
         call('ZREM', p.y, unpack(ids))
+        Groups.free_slots(p, ids)
     end
 
     return n

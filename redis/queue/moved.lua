@@ -2,7 +2,7 @@
 -- Older nodes move messages without marking the destination, so this uses only
 -- what every version writes: the source's totals, and the entries themselves.
 --
--- The state fields "di", "lf" and "um" are "G value".  Older nodes keep them at a
+-- The state fields "di", "lf", "um" and "zm" are "G value".  Older nodes keep them at a
 -- purge, so they count only in generation G.
 
 local Moved = ...
@@ -97,6 +97,24 @@ end
 
 function Moved.set_last_found(plan, id)
     call('HSET', plan.hot, 'lf', plan.gen .. ' ' .. id)
+end
+
+
+-- Records that a moved message has entered the delayed stream, to join its group.
+-- is_first says that the stream was empty before.
+function Moved.record_grouped(plan, id, is_first)
+    local after = not is_first and Moved.grouped_range(plan)
+                  or Lib.text(Lib.sent(id) - 1) .. '-0'
+
+    call('HSET', plan.hot, 'zm', plan.gen .. ' ' .. after .. ' ' .. id)
+end
+
+
+-- Returns the range (after, last] of the delayed stream that has its moved
+-- messages, or nothing.
+function Moved.grouped_range(plan)
+    return match(of_generation(plan, call('HGET', plan.hot, 'zm')) or '',
+                 '^(%S+) (%S+)$')
 end
 
 

@@ -9,6 +9,7 @@ local Hooks, Keys = require('queue.hooks'), require('queue.keys')
 local Records, Settings = require('queue.records'), require('queue.settings')
 local Deduplication = require('queue.deduplication')
 local Schedule, Arguments = require('queue.schedule'), require('lib.arguments')
+local GroupRepair = require('queue.group_repair')
 local append_pair, call, try = Lib.append_pair, redis.call, redis.pcall
 local find, match = string.find, string.match
 local sub, floor, max, min = string.sub, math.floor, math.max, math.min
@@ -281,6 +282,10 @@ Queue.queue_update = Queue.with_settings(function(root, args, p, s)
 
     if new.dd ~= s.dd then
         Deduplication.window_changed(p)
+    end
+
+    if new.fg ~= s.fg or new.gl ~= s.gl then
+        GroupRepair.settings_changed(p, now)
     end
 
     if new.dlq ~= s.dlq then

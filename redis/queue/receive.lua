@@ -22,8 +22,8 @@ local MAX_PAGE = 32
 
 
 -- Returns the descriptor string of a state hash, and the fields that
--- Receive.state() and Fifo.open_fifo() take.  The sixth has the pause and the
--- retry policy, and is false if the queue has neither.
+-- Receive.state() and Fifo.open_fifo() take.  The sixth has the pause, the retry
+-- policy and the settings of groups, and is false if the queue has none.
 function Receive.read_receive(key)
     local fields = call('HMGET', key, 's', 'cur', 't', 'nb', 'nf', 'op')
 
@@ -41,7 +41,8 @@ end
 
 function Receive.state(fields)
     return { cursor = fields[2], next_due = fields[3] + 0,
-             batched = fields[4] + 0, single = fields[5] + 0 }
+             batched = fields[4] + 0, single = fields[5] + 0,
+             options = fields[6] }
 end
 
 
@@ -259,7 +260,9 @@ function Receive.handle_receive(root, requests, queue, fields)
         queue, fields = Keys.find(root, request[1] or '', Receive.read_receive)
     end
 
-    if queue and not (requests[2] or request.merged or fields[6]) then
+    local has_options = queue and fields[6] and Retry.affects_receives(fields[6])
+
+    if queue and not (requests[2] or request.merged or has_options) then
         local count, wait, visibility = parse_request(queue, request)
 
         request.reply = count and Receive.receive(queue, fields, count,
@@ -274,7 +277,7 @@ function Receive.handle_receive(root, requests, queue, fields)
         local replies
 
         if claims and claims[1] then
-            replies = (fields[6] and serve_with_options or serve)(
+            replies = (has_options and serve_with_options or serve)(
                 queue, fields, claims, Context.now())
 
             if is_drained(replies[1]) then

@@ -10,15 +10,18 @@ local Message, Receive = require('queue.message'), require('queue.receive')
 local ReceiveNew, Repair = require('queue.receive_new'), require('queue.repair')
 local Reply, Totals = require('queue.reply'), require('queue.totals')
 local Packed, TokenField = require('queue.packed'), require('queue.token_field')
+local Groups, Turns = require('queue.groups'), require('queue.turns')
 local append_pair, call, match = Lib.append_pair, redis.call, string.match
 local concat, table_insert, min = table.concat, table.insert, math.min
 
 local STEP = 50             -- expired messages or dead letters per receive
+local GONE_COST = 4096      -- bytes of work
 
 
-function ReceiveDue.read_due_times(queue)
+-- In a fair queue, messages that wait in groups do not count.
+function ReceiveDue.read_due_times(queue, is_fair)
     local due = { single = Lib.first_score(queue[Key.deadlines]),
-                  delay = Lib.first_score(queue[Key.delays]),
+                  delay = Lib.first_score(queue[Key.delays], is_fair and '(0'),
                   batch = Lib.first_score(queue[Key.batch_deadlines]) }
 
     due.first = Lib.earlier(Lib.earlier(due.single, due.delay), due.batch)
@@ -75,7 +78,7 @@ end
 
 -- Adds a due message to the reply and returns true, unless it is expired,
 -- lost or a dead letter.  delivery is the record of its last delivery.
-local function select_message(queue, receive, id, delivery)
+function ReceiveDue.select_message(queue, receive, id, delivery)
     local stream, entry_id = Receive.locate(queue, id)
     local live = not (receive.cutoff and Lib.sent(id) <= receive.cutoff)
     local count, first_receive = match(delivery or '',
@@ -121,19 +124,22 @@ end
 
 
 -- Selects the due messages of Key.deadlines or Key.delays, without writing.
--- Returns their ids.
-local function select_due(queue, receive, source)
+-- Returns their ids.  A further call continues after them.
+function ReceiveDue.select_due(queue, receive, source)
     local extra = (receive.cutoff or queue.mrc > 0) and STEP or 0
     local ids = receive.only and (receive.only[source] or {})
                 or call('ZRANGEBYSCORE', queue[source], '-inf',
-                        receive.now_text, 'LIMIT', '0', receive.wanted + extra)
+                        receive.now_text, 'LIMIT', receive[source] or '0',
+                        receive.wanted + extra)
     local deliveries = source == Key.deadlines and ids[1]
                        and call('HMGET', queue[Key.deliveries], unpack(ids))
     local selected = {}
 
     for index, id in ipairs(ids) do
-        if select_message(queue, receive, id,
-                          deliveries and deliveries[index])
+        receive[source] = (receive[source] or 0) + 1
+
+        if ReceiveDue.select_message(queue, receive, id,
+                                     deliveries and deliveries[index])
         then
             selected[#selected + 1] = id
         end
@@ -149,15 +155,29 @@ local function select_due(queue, receive, source)
 end
 
 
-local function read_new(queue, state, receive)
+-- Adds up to count new messages to receive.entries, without writing.  Returns
+-- whether there were so many.
+function ReceiveDue.select_new(queue, state, receive, count)
     local from = '(' .. state.cursor
+
+    if receive.no_new then
+        return false
+    end
 
     if receive.cutoff and Lib.sent(state.cursor) <= receive.cutoff then
         from = Lib.text(receive.cutoff + 1)
     end
 
-    return ReceiveNew.entries(queue, from, receive.wanted,
-                              Context.pull_bytes - receive.bytes)
+    local entries = ReceiveNew.entries(queue, from, count,
+                                       Context.pull_bytes - receive.bytes)
+
+    if entries[1] then
+        state.cursor, receive.wanted = entries[#entries][1], receive.wanted - #entries
+        receive.entries = receive.entries and Lib.extend(receive.entries, entries)
+                          or entries
+    end
+
+    return #entries == count
 end
 
 
@@ -179,23 +199,34 @@ local function discard(queue, receive)
 end
 
 
--- Takes timed-out, then delayed, then new messages.
-local function take(queue, state, receive, due)
-    local now, undelayed, entries = receive.now, nil, nil
+-- Selects timed-out, then delayed, then new messages.
+local function select_in_order(queue, state, receive, due)
+    local now = receive.now
 
     if receive.wanted > 0 and due.single and due.single <= now
         and not receive.new_only
     then
-        select_due(queue, receive, Key.deadlines)
+        ReceiveDue.select_due(queue, receive, Key.deadlines)
     end
 
     if receive.wanted > 0 and due.delay and due.delay <= now then
-        undelayed = select_due(queue, receive, Key.delays)
+        receive.undelayed = ReceiveDue.select_due(queue, receive, Key.delays)
     end
 
-    if receive.wanted > 0 and not receive.no_new then
-        entries = read_new(queue, state, receive)
+    if receive.wanted > 0 then
+        ReceiveDue.select_new(queue, state, receive, receive.wanted)
     end
+end
+
+
+local function take(queue, state, receive, due)
+    if receive.group_limit and receive.wanted > 0 and not receive.only then
+        Turns.select(queue, state, receive, due)
+    else
+        select_in_order(queue, state, receive, due)
+    end
+
+    local undelayed, entries = receive.undelayed, receive.entries
 
     if receive.dead_letters[1] then
         Dead.can_move(queue, receive.dead_letter_queue)
@@ -215,10 +246,14 @@ local function take(queue, state, receive, due)
         state.single = state.single + #undelayed
     end
 
+    if receive.slots then
+        Turns.hold_slots(queue, receive)
+    end
+
     discard(queue, receive)
     Context.work = Context.work + receive.bytes
 
-    if entries and entries[1] then
+    if entries then
         local ids, words = ReceiveNew.deliver(receive.reply, entries, 1,
                                               #entries)
         local lease = { token = receive.token, count = #entries, ids = ids }
@@ -226,7 +261,6 @@ local function take(queue, state, receive, due)
         ReceiveNew.lease(queue, state, { lease }, receive.now_text,
                          Lib.text(receive.deadline + Receive.backoff(queue, 1)))
         table_insert(receive.words, words)
-        state.cursor = entries[#entries][1]
     end
 end
 
@@ -244,7 +278,7 @@ end
 -- When an empty receive is worth repeating, or nothing.
 local function retry_time(queue, receive, due, is_full)
     -- A subscription's dead letters may have been published to itself.
-    if receive.dead_letters[1] and queue.sub then
+    if receive.dead_letters[1] and queue.sub or receive.is_unfinished then
         return receive.now
     end
 
@@ -259,9 +293,42 @@ local function retry_time(queue, receive, due, is_full)
 end
 
 
+-- Updates due, and returns the state field t.
+local function next_due_time(queue, state, receive, due)
+    local are_waiting = receive.group_limit and Turns.are_waiting(queue, receive)
+
+    if are_waiting and receive.words[2] then
+        return Groups.WAITING
+    end
+
+    if receive.deliveries[1] or receive.gone[1] or receive.dead_letters[1]
+        or receive.group_limit and due.delay
+    then
+        due.first = ReceiveDue.read_due_times(queue, receive.group_limit).first
+
+    elseif receive.entries then
+        due.first = Lib.earlier(due.first,
+                                receive.deadline + Receive.backoff(queue, 1))
+    end
+
+    return are_waiting and Groups.WAITING or Lib.earlier(state.next_due, due.first)
+end
+
+
+local function receive_again(queue, claim, visibility, now)
+    local current, fields = Receive.reread(queue)
+
+    claim.no_new = false
+
+    return ReceiveDue.receive_due(current, Receive.state(fields), claim, visibility,
+                                  now)
+end
+
+
 -- claim.new_only skips timed-out messages.  claim.only restricts the due
 -- messages to lists of ids under Key.deadlines and Key.delays.  claim.no_new:
--- the caller has just found that there are no new messages.
+-- the caller has just found that there are no new messages.  claim.is_probe: see
+-- queue/turns.lua.
 function ReceiveDue.receive_due(queue, state, claim, visibility, now)
     local reply, stored_due = Reply.new(queue, claim), state.next_due
     local now_text = Lib.text(now)
@@ -275,25 +342,26 @@ function ReceiveDue.receive_due(queue, state, claim, visibility, now)
 
     receive.only, receive.no_new = claim.only, claim.no_new
 
+    if state.options then
+        receive.group_limit = Groups.limit(state.options)
+        receive.is_probe = claim.is_probe
+    end
+
     if now >= stored_due then
         state = catch_up(queue, state, receive)
     end
 
-    local due = ReceiveDue.read_due_times(queue)
+    local due = ReceiveDue.read_due_times(queue, receive.group_limit)
     local is_full = apply_limit(queue, state, receive)
 
     take(queue, state, receive, due)
     reply[Reply.WORDS] = concat(receive.words, ' ')
 
-    if receive.deliveries[1] or receive.gone[1] or receive.dead_letters[1] then
-        due = ReceiveDue.read_due_times(queue)
+    local next_due = next_due_time(queue, state, receive, due)
 
-    elseif receive.words[2] then        -- only new messages
-        due.first = Lib.earlier(due.first,
-                                receive.deadline + Receive.backoff(queue, 1))
+    if receive.turn then
+        call('HSET', queue.hot, 'tn', Lib.text(receive.turn), 'tr', receive.odd)
     end
-
-    local next_due = Lib.earlier(state.next_due, due.first)
 
     if receive.words[2] then
         if queue.mrc > 0 then
@@ -309,13 +377,20 @@ function ReceiveDue.receive_due(queue, state, claim, visibility, now)
     if (now >= stored_due or state.batched > 0)
         and repair(queue, receive, due)
     then
-        local _, fields = Receive.read_receive(queue.hot)
-
         Context.repaired = true         -- one attempt per call
-        claim.no_new = false
 
-        return ReceiveDue.receive_due(queue, Receive.state(fields), claim,
-                                      visibility, now)
+        return receive_again(queue, claim, visibility, now)
+    end
+
+    -- Messages that have just left may have freed slots.
+    if receive.slots and (receive.dead_letters[1] or receive.gone[1]) then
+        Context.spend(#receive.gone * GONE_COST)
+
+        if not Context.spent() then
+            return receive_again(queue, claim, visibility, now)
+        end
+
+        receive.is_unfinished = true
     end
 
     if next_due ~= stored_due then

@@ -194,7 +194,7 @@ function Records.restore_state(root, queue_id)
     else
         -- That leaves received delayed messages in no index: see repair.lua.
         call('UNLINK', plan.f, plan.d)
-        call('HSET', plan.hot, 'repair', '-')
+        call('HSET', plan.hot, 'repair', '-', 'zm', plan.gen .. ' 0-0 +')
     end
 
     Keys.due(plan, now)

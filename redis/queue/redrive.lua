@@ -163,7 +163,7 @@ local function redrive_standard(v, p, dest, to_of, now)
     local more = Count.catch_up(p, now, v.limit)
     local from = dest and '-inf' or OTHERS
 
-    -- what is delayed never came from elsewhere
+    -- what is delayed or waits in a group is no dead letter
     return redrive_due(v, p, p.f, from, to_of, now)
            or (dest and redrive_due(v, p, p.y, from, to_of, now))
            or redrive_new(v, p, dest, to_of, now)

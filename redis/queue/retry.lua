@@ -15,7 +15,7 @@ local Retry = ...
 local Fifo, Lib = require('fifo.fifo'), require('lib.lib')
 local Key, Reason = require('queue.key'), require('queue.reason')
 local TokenField = require('queue.token_field')
-local byte, match, call = string.byte, string.match, redis.call
+local byte, find, match, call = string.byte, string.find, string.match, redis.call
 local floor, min, random = math.floor, math.min, math.random
 
 local JITTER = 0.2
@@ -24,6 +24,12 @@ local JITTER = 0.2
 -- options is the state field op, or false: see settings.lua.
 function Retry.is_paused(options)
     return options and byte(options) == 49                      -- 1
+end
+
+
+-- Whether the queue is paused or has a retry policy.
+function Retry.affects_receives(options)
+    return not find(options, '^0::')
 end
 
 

@@ -152,8 +152,9 @@ function Scan.scan_index(scan, key, after, last, visit)
 end
 
 
--- Calls visit(scan, entry) for the entries of m with ids in (after, last].
-function Scan.scan_stream(scan, after, last, visit)
+-- Calls visit(scan, entry) for the entries with ids in (after, last], of the
+-- optional stream or else of m.
+function Scan.scan_stream(scan, after, last, visit, stream)
     local runs, from = next_phase(scan)
     local resume = from and format('%.0f-%.0f', from.major, from.minor)
     local start = resume and Lib.after(resume, after) and resume
@@ -161,8 +162,8 @@ function Scan.scan_stream(scan, after, last, visit)
 
     while runs do
         local count = min(scan.left + 1, Limits.few(scan.plan))
-        local entries = call('XRANGE', scan.plan.m, start, last, 'COUNT',
-                             count)
+        local entries = call('XRANGE', stream or scan.plan.m, start, last,
+                             'COUNT', count)
 
         for _, entry in ipairs(entries) do
             if Scan.scan_stops(scan, Lib.parts(entry[1])) then

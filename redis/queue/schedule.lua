@@ -19,6 +19,7 @@
 local Schedule = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Key = require('lib.report'), require('queue.key')
+local Groups = require('queue.groups')
 local call, format, match = redis.call, string.format, string.match
 local find, sub = string.find, string.sub
 local ceil, floor, max, min = math.ceil, math.floor, math.max, math.min
@@ -159,7 +160,8 @@ function Schedule.waiting_since(queue, state, length, first_sent)
     end
 
     local delays = queue[Key.delays]
-    local since = Lib.first_score(delays) or math.huge
+    local since = min(Lib.first_score(delays, '(0') or math.huge,
+                      Groups.waiting_since(queue) or math.huge)
 
     if call('ZCARD', delays) < length then
         since = min(since, first_received(queue))

@@ -6,6 +6,7 @@ local Report, Key = require('lib.report'), require('queue.key')
 local Keys, Queue = require('queue.keys'), require('queue.queue')
 local Quota, Admission = require('lib.quota'), require('queue.admission')
 local Deduplication = require('queue.deduplication')
+local Groups, Moved = require('queue.groups'), require('queue.moved')
 local Packing, Schedule = require('queue.packing'), require('queue.schedule')
 local append_pair, call, concat = Lib.append_pair, redis.call, table.concat
 local max, min = math.max, math.min
@@ -44,9 +45,7 @@ local function add(stream, id, body, attributes)
 end
 
 
--- Appends a message that comes from another queue.
-function Send.put(queue, body, attributes, origin)
-    local stream = queue[Key.messages]
+local function add_moved(queue, stream, body, attributes, origin)
     local id = next_id(queue, stream)
 
     if attributes == '' then
@@ -57,9 +56,66 @@ function Send.put(queue, body, attributes, origin)
 end
 
 
+-- Appends a message that comes from another queue, and returns its id.  Dead
+-- letters join no group, since a redrive looks for them in the plain stream.
+function Send.put(queue, body, attributes, origin, is_dead_letter)
+    local group = not is_dead_letter and Groups.of(body, attributes)
+    local limit = group and Groups.limit(call('HGET', queue.hot, 'op'))
+    local turns = limit and Groups.open(queue, limit)
+
+    if not turns then
+        return add_moved(queue, queue[Key.messages], body, attributes, origin)
+    end
+
+    local is_first = call('XLEN', queue[Key.delayed]) == 0
+
+    call('ZCARD', queue[Key.delays])        -- a key of a wrong type fails here
+    Groups.enter(queue, turns, { group })
+
+    local id = add_moved(queue, queue[Key.delayed], body, attributes, origin)
+
+    call('ZADD', queue[Key.delays], '-' .. group, 'z' .. id)
+    Moved.record_grouped(queue, id, is_first)
+
+    return 'z' .. id
+end
+
+
+-- Enters the groups of a send_each request's undelayed messages.  Returns the
+-- groups by the position of their messages, or nothing if there is none.
+local function enter_groups(queue, request, turns)
+    local group_at, groups, is_listed = {}, {}, {}
+
+    for index = 3, #request, 3 do
+        local group = request[index] == '0'
+                      and Groups.of(request[index + 1], request[index + 2])
+
+        if group then
+            group_at[index] = group
+            groups[#groups + 1] = not is_listed[group] and group or nil
+            is_listed[group] = true
+        end
+    end
+
+    if not groups[1] then
+        return
+    end
+
+    call('ZCARD', queue[Key.delays])        -- keys of a wrong type fail here
+
+    if request[6] then
+        Lib.check_types('XLEN', queue[Key.messages], queue[Key.delayed])
+    end
+
+    Groups.enter(queue, turns, groups)
+
+    return group_at
+end
+
+
 -- Stores the messages of a send_each request, whose delays check_each_delay()
--- has resolved, and returns their ids.
-local function store_each(queue, request, new_id)
+-- has resolved, and returns their ids.  turns is that of Groups.open().
+local function store_each(queue, request, new_id, _, turns)
     local stream, delayed_stream = queue[Key.messages], queue[Key.delayed]
     local ids, delays, delayed_id, first_due = {}, nil, nil, nil
     local is_first, scheduled, last_scheduled
@@ -77,10 +133,21 @@ local function store_each(queue, request, new_id)
         end
     end
 
+    local group_at = turns and enter_groups(queue, request, turns)
+
+    if group_at and not delays then
+        delays, delayed_id = {}, next_id(queue, delayed_stream)
+    end
+
     for index = 3, #request, 3 do
         local delay, body, attributes = unpack(request, index, index + 2)
 
-        if delay == '0' then
+        if group_at and group_at[index] then
+            ids[#ids + 1] = 'z' .. add(delayed_stream, delayed_id, body,
+                                       attributes)
+            append_pair(delays, '-' .. group_at[index], ids[#ids])
+
+        elseif delay == '0' then
             ids[#ids + 1] = add(stream, new_id, body, attributes)
         else
             local seconds = tonumber(delay)
@@ -102,6 +169,9 @@ local function store_each(queue, request, new_id)
 
     if delays then
         call('ZADD', queue[Key.delays], unpack(delays))
+    end
+
+    if first_due then
         Keys.ends(queue, call('HGET', queue.hot, 't'), first_due)
     end
 
@@ -115,10 +185,10 @@ end
 
 -- Stores the bodies after the header, and returns their ids.  A third argument
 -- of the header is their attributes.
-local function store_bodies(queue, request, new_id, header)
+local function store_bodies(queue, request, new_id, header, turns)
     local first, attributes = header + 1, header == 3 and request[3] or ''
 
-    if queue.delay ~= '0' then
+    if turns or queue.delay ~= '0' then
         local expanded = { request[1], request[2] }
 
         for index = first, #request do
@@ -126,7 +196,7 @@ local function store_bodies(queue, request, new_id, header)
             append_pair(expanded, request[index], attributes)
         end
 
-        return store_each(queue, expanded, new_id)
+        return store_each(queue, expanded, new_id, header, turns)
     end
 
     local stream = queue[Key.messages]
@@ -145,14 +215,14 @@ end
 
 
 -- Calls store() for a request that may have packed messages.
-local function store_packed(store, queue, request, new_id, header, width)
+local function store_packed(store, queue, request, new_id, header, width, turns)
     local bodies = {}
 
     for index = header + min(width, 2), #request, width do
         bodies[#bodies + 1] = request[index]
     end
 
-    local ids = store(queue, request, new_id, header)
+    local ids = store(queue, request, new_id, header, turns)
 
     for number, id in ipairs(Lib.matches(ids, '%S+')) do
         Packing.stored(queue, bodies[number], id)
@@ -237,11 +307,11 @@ local function check_each_delay(queue, request)
 end
 
 
--- Returns a state hash's descriptor and maxBacklog.
+-- Returns a state hash's descriptor, and a list of that, maxBacklog and the options.
 local function read_state(key)
-    local fields = call('HMGET', key, 's', 'mx')
+    local fields = call('HMGET', key, 's', 'mx', 'op')
 
-    return fields[1], fields[2]
+    return fields[1], fields
 end
 
 
@@ -249,14 +319,15 @@ end
 -- handler's optional refusal is the error for requests that are otherwise valid.
 local function send_handler(name, header, width, check_delay, store)
     return function(root, requests, refusal, is_deduplicated)
-        local queue, max_backlog = Keys.find(root, requests[1][1] or '',
-                                             read_state)
+        local queue, fields = Keys.find(root, requests[1][1] or '', read_state)
 
         if queue and queue.cbd and not (queue.fifo or is_deduplicated) then
             return Deduplication.by_content(queue, requests, refusal, header,
                                             width)
         end
 
+        local max_backlog = queue and fields[2]
+        local group_limit = queue and fields[3] and Groups.limit(fields[3])
         local new_id = queue and not queue.fifo
                        and (queue.low and next_id(queue, queue[Key.messages])
                             or '*')
@@ -312,10 +383,12 @@ local function send_handler(name, header, width, check_delay, store)
             end
 
             if not request.reply then
+                local turns = group_limit and Groups.open(queue, group_limit)
+
                 request.reply = queue.head .. (
                     packing and store_packed(store, queue, request, new_id, header,
-                                             width)
-                    or store(queue, request, new_id, header))
+                                             width, turns)
+                    or store(queue, request, new_id, header, turns))
 
                 -- Not after the loop, which a later request may abort.
                 if not announced then

@@ -10,6 +10,7 @@ use warnings;
 
 use NgxQueues::CheckBacklog;
 use NgxQueues::CheckFifo;
+use NgxQueues::CheckGroups;
 use NgxQueues::CheckLog;
 use NgxQueues::CheckPubsub;
 use NgxQueues::CheckPush;
@@ -175,8 +176,8 @@ sub _project {
 sub _generation_keys {
     my ($known, $root, $q, $gen, $fifo, $hot) = @_;
 
-    $known->{"$root:$_:$q:$gen"} = 1 for qw(y f d b e),
-        $fifo ? qw(u g o x k) : qw(m z);
+    $known->{"$root:$_:$q:$gen"} = 1 for qw(y f d b e g o),
+        $fifo ? qw(u x k) : qw(m z);
 
     for my $w ([ 'i', $hot->{dw} ], [ 'c', $hot->{cw} ]) {
         $known->{"$root:$w->[0]:$q:$_"} = 1
@@ -373,7 +374,8 @@ sub _generation {
         if $h{nb} != keys %batch;
     push @p, "nf is $h{nf}, in flight are " . keys %f if $h{nf} < keys %f;
     push @p, "t is $h{t} after " . $_
-        for grep { ($h{t} // 0) > $_ } $h{hx}, values %y, values %b,
+        for grep { ($h{t} // 0) > $_ } $h{hx}, values %b,
+                                       (map { $_ < 0 ? 0 : $_ } values %y),
                                        map { _moment($_) } values %f;
 
     for my $id (sort keys %f) {
@@ -397,6 +399,8 @@ sub _generation {
         push @p, "$id delayed and not of z" unless $id =~ /^z/;
         push @p, "$id delayed and in flight" if exists $f{$id};
     }
+
+    push @p, NgxQueues::CheckGroups::generation($r, $c, \%y, \%f);
 
     for my $id (sort keys %body) {
         if ($id =~ /^z/) {

@@ -1,0 +1,130 @@
+-- Corrects a fair queue's slots and turns once a minute.  Older nodes and lost
+-- keys can leak a slot, or leave a group without a turn.
+--
+-- The state field gr is the time of the next repair, or the position of a running
+-- one: "slots CURSOR" or "turns SCORE".
+
+local GroupRepair = ...
+local Lib, Groups = require('lib.lib'), require('queue.groups')
+local Key, Keys = require('queue.key'), require('queue.keys')
+local Repair = require('queue.repair')
+local call, find, match = redis.call, string.find, string.match
+
+local STEP = 100                -- slots or groups per call
+
+
+-- Each of the three steps returns the next position, or nothing at the end.
+
+local function start(queue, now)
+    local last = call('ZRANGE', queue[Key.turns], '-1', '-1', 'WITHSCORES')[2]
+
+    -- A lost state hash restarts the turns, which would starve these groups.
+    if last and tonumber(last) > (tonumber(call('HGET', queue.hot, 'tn')) or 0) then
+        call('HSET', queue.hot, 'tn', last)
+    end
+
+    if call('XLEN', queue[Key.delayed]) > call('ZCARD', queue[Key.delays])
+                                          + call('ZCARD', queue[Key.deadlines])
+    then
+        Repair.reindex_delayed(queue, now, call('HGET', queue.hot, 'repair') or '-')
+    end
+
+    return 'slots 0'
+end
+
+
+local function free_leaked_slots(queue, cursor)
+    local page = call('HSCAN', queue[Key.slots], cursor, 'COUNT', STEP)
+    local leaked = {}
+
+    for _, field in ipairs(Lib.names(page[2])) do
+        if find(field, '^z') and not call('ZSCORE', queue[Key.deadlines], field) then
+            leaked[#leaked + 1] = field
+        end
+    end
+
+    if leaked[1] then
+        Groups.free_slots(queue, leaked)
+    end
+
+    return page[1] == '0' and 'turns -inf' or 'slots ' .. page[1]
+end
+
+
+local function restore_turns(queue, after, limit)
+    local groups = {}
+
+    for index = 1, STEP do
+        groups[index] = Groups.next_waiting(queue, after)
+
+        if not groups[index] then
+            break
+        end
+
+        after = '(-' .. groups[index]
+    end
+
+    if groups[1] and Groups.enter(queue, Groups.open(queue, limit, true), groups) > 0
+    then
+        Keys.wake(queue)
+    end
+
+    return groups[STEP] and 'turns ' .. after or nil
+end
+
+
+-- Runs what is due, and returns when to come again, or nothing.
+function GroupRepair.tend(queue, now)
+    local options, position, next_due = unpack(call('HMGET', queue.hot, 'op', 'gr',
+                                                    't'))
+    local limit, due = Groups.limit(options), tonumber(position)
+
+    if call('XLEN', queue[Key.delayed]) == 0 then
+        call('UNLINK', queue[Key.turns], queue[Key.slots])
+
+        if tonumber(next_due) < 0 then
+            call('HSET', queue.hot, 't', '0')
+        end
+
+        return
+    end
+
+    if not limit then
+        return
+    end
+
+    if due and due > now and due <= now + Groups.REPAIR_PERIOD then
+        return due
+    end
+
+    if not position or due then
+        position = start(queue, now)
+    end
+
+    local cursor = match(position, '^slots (%d+)$')
+
+    position = cursor and free_leaked_slots(queue, cursor) or position
+
+    if not find(position, '^slots %d+$') then
+        position = restore_turns(queue, match(position, '^turns (%(%-%d+)$') or '-inf',
+                                 limit)
+    end
+
+    call('HSET', queue.hot, 'gr', position or Lib.text(now + Groups.REPAIR_PERIOD))
+
+    return position and now or now + Groups.REPAIR_PERIOD
+end
+
+
+-- A higher limit gives groups their turn back, and so do turns that start again.
+function GroupRepair.settings_changed(queue, now)
+    call('HDEL', queue.hot, 'gr')
+
+    local due = GroupRepair.tend(queue, now)
+
+    if due then
+        Keys.due(queue, due)
+    end
+
+    Keys.wake(queue)
+end

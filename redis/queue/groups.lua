@@ -1,0 +1,232 @@
+-- Message groups on standard queues: see docs/internals/queues.md.  This file has
+-- how messages join a group and free its slots; queue/turns.lua receives them.
+--
+-- A group is its number, as decimal text.  Group 0 is the messages without one.
+
+local Groups = ...
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Dead, Key = require('queue.dead'), require('queue.key')
+local Keys, Limits = require('queue.keys'), require('queue.limits')
+local append_pair, call, try = Lib.append_pair, redis.call, redis.pcall
+local byte, find, match, sub = string.byte, string.find, string.match, string.sub
+local max, min = math.max, math.min
+
+Groups.NONE = '0'
+Groups.WAITING = -1             -- the state field t while messages wait in groups
+Groups.REPAIR_PERIOD = 60000    -- ms
+
+local ATTRIBUTE = '"ezgh.groupId":"'
+local OPEN_BRACE, COMMA, MINUS = byte('{,-', 1, 3)
+local SHORT = 10                -- unread messages up to which a queue keeps up
+local STEP = 50                 -- delayed messages that join their groups per call
+local SAMPLE = 20               -- groups whose age is read
+
+local limits, remember_limit = Lib.bounded_cache(1000)
+local numbers, remember_number = Lib.bounded_cache(2000)
+
+
+-- Returns the limit of each group (0: none), or false if the queue is not fair.
+-- options is the state field op, or false.
+function Groups.limit(options)
+    local limit = options and limits[options]
+
+    if limit ~= nil then
+        return limit
+    end
+
+    local is_fair, text = match(options, '^%d:[^:]*:(%d):(%d+)')
+
+    limit = tonumber(text) or 0
+
+    return remember_limit(options, (is_fair == '1' or limit > 0) and limit)
+end
+
+
+-- The group of a stored message, or nothing.  nginx repeats it in the clear header
+-- of a packed one: see ngx_queues_base_group.c.
+function Groups.of(body, attributes)
+    local first, last = find(attributes, ATTRIBUTE, 1, true)
+
+    if not first then
+        return match(body, '^[\1\2]%[g=(%d+)')
+    end
+
+    local before, name = byte(attributes, first - 1), match(attributes, '^[^"]*',
+                                                            last + 1)
+
+    if before ~= OPEN_BRACE and before ~= COMMA then
+        return
+    end
+
+    return numbers[name] or remember_number(
+        name, Lib.text(max(1, tonumber(sub(redis.sha1hex(name), 1, 12), 16))))
+end
+
+
+-- Whether a new message would be delivered soon if it went to the plain stream.
+-- Near the in-flight limit, groups need their slots counted.
+local function keeps_up(queue, batched)
+    local unbatched = call('XLEN', queue[Key.messages]) - batched
+
+    if unbatched < SHORT then
+        return batched <= Limits.CROWDED
+    end
+
+    -- Only without delayed messages are all single deliveries from that stream.
+    local single = call('XLEN', queue[Key.delayed]) == 0
+                   and call('ZCARD', queue[Key.deadlines])
+
+    return single and unbatched - single < SHORT
+           and batched + single <= Limits.CROWDED
+end
+
+
+-- Returns what Groups.enter() needs, or nothing if new messages may skip their
+-- groups.  always is set if they may not.
+function Groups.open(queue, limit, always)
+    local fields = call('HMGET', queue.hot, 't', 'nb', 'tn')
+    local is_waiting = byte(fields[1]) == MINUS
+
+    if always or is_waiting or limit > 0 or not keeps_up(queue, fields[2] + 0) then
+        return { limit = limit, is_waiting = is_waiting, turn = fields[3] or '0' }
+    end
+end
+
+
+-- Gives a turn to each of the groups that has none and is below its limit.  Call
+-- it before their messages are indexed: a key of a wrong type fails here.
+-- Returns how many turns were added.
+function Groups.enter(queue, turns, groups)
+    local counts = turns.limit > 0 and call('HMGET', queue[Key.slots], unpack(groups))
+    local members = { turns.turn, Groups.NONE, nil, nil }
+
+    for index = 1, #groups do
+        if not counts or (tonumber(counts[index]) or 0) < turns.limit then
+            append_pair(members, turns.turn, groups[index])
+        end
+    end
+
+    local added = call('ZADD', queue[Key.turns], 'NX', unpack(members))
+
+    if not turns.is_waiting then
+        turns.is_waiting = true
+        call('HSET', queue.hot, 't', Groups.WAITING, 'gs', Lib.text(Context.now()))
+        Keys.due(queue, Context.now() + Groups.REPAIR_PERIOD)
+    end
+
+    return added
+end
+
+
+-- Moves a step of the delayed messages that are due into their groups.
+function Groups.admit_delayed(queue, limit, now)
+    local ids = call('ZRANGEBYSCORE', queue[Key.delays], '(0', Lib.text(now),
+                     'LIMIT', '0', STEP)
+    local groups, scores = {}, {}
+
+    for index, id in ipairs(ids) do
+        local entry = call('XRANGE', queue[Key.delayed], sub(id, 2), sub(id, 2))[1]
+
+        groups[index] = entry and Groups.of(entry[2][2], Lib.by_name(entry[2]).a or '')
+                        or Groups.NONE
+        append_pair(scores, '-' .. groups[index], id)
+        Context.spend(Dead.entry_size(entry))
+
+        if Context.spent() then
+            break
+        end
+    end
+
+    if groups[1] then
+        Groups.enter(queue, Groups.open(queue, limit, true), groups)
+        call('ZADD', queue[Key.delays], 'XX', unpack(scores))
+    end
+end
+
+
+-- Frees the slots of messages that have left the queue.  It never fails, because
+-- they are gone already.  Returns whether it woke waiting receivers.
+function Groups.free_slots(queue, ids)
+    local slots = queue[Key.slots]
+    local owners = try('HMGET', slots, unpack(ids))
+    local fields, groups, freed
+
+    for index = 1, #owners do
+        local group = owners[index]
+
+        if group then
+            fields, groups, freed = fields or {}, groups or {}, freed or {}
+            fields[#fields + 1] = ids[index]
+            groups[#groups + 1] = not freed[group] and group or nil
+            freed[group] = (freed[group] or 0) + 1
+        end
+    end
+
+    if not fields then
+        return false
+    end
+
+    local members, turn = {}, nil
+
+    for _, group in ipairs(groups) do
+        local left = try('HINCRBY', slots, group, Lib.text(-freed[group]))
+        local waiting = try('ZCOUNT', queue[Key.delays], '-' .. group, '-' .. group)
+
+        if type(left) ~= 'number' or left <= 0 then
+            fields[#fields + 1] = group
+        end
+
+        if waiting ~= 0 then
+            turn = turn or call('HGET', queue.hot, 'tn') or '0'
+            append_pair(members, turn, group)
+        end
+    end
+
+    call('HDEL', slots, unpack(fields))
+
+    if not turn then
+        return false
+    end
+
+    try('ZADD', queue[Key.turns], 'NX', unpack(members))
+    Keys.wake(queue)
+
+    return queue.waits
+end
+
+
+-- The group after this score that has waiting messages, and its first message.
+function Groups.next_waiting(queue, after)
+    local head = call('ZRANGEBYSCORE', queue[Key.delays], after, '0', 'WITHSCORES',
+                      'LIMIT', '0', '1')
+
+    return head[1] and Lib.text(math.abs(head[2])), head[1]
+end
+
+
+-- Estimates since when the oldest message in a group has been visible; nothing if
+-- none waits.  A scheduled message was sent long before that, but not visible
+-- before the groups began to wait (the state field gs).
+function Groups.waiting_since(queue)
+    local after, earliest = '-inf', nil
+
+    for _ = 1, SAMPLE do
+        local group, id = Groups.next_waiting(queue, after)
+
+        if not group then
+            break
+        end
+
+        after, earliest = '(-' .. group, min(earliest or math.huge, Lib.sent(id))
+    end
+
+    return earliest and max(earliest, tonumber(call('HGET', queue.hot, 'gs')) or 0)
+end
+
+
+-- How many visible messages no receive can take, because all their groups are at
+-- the limit.  0 if some group has a turn.
+function Groups.count_blocked(queue)
+    return call('ZCARD', queue[Key.turns]) > 1 and 0
+           or call('ZCOUNT', queue[Key.delays], '-inf', '(0')
+end

@@ -1,0 +1,64 @@
+package NgxQueues::Groups;
+
+# Shortcuts for tests of message groups with NgxQueues::Functions. A message's
+# body is its group's name and a number, as in "a1". The name "_" means no group.
+
+use strict;
+use warnings;
+
+use Exporter 'import';
+
+use NgxQueues::Functions;
+
+our @EXPORT_OK = qw/send_to receive_from settle group_of/;
+
+sub group_of { return $_[0] =~ s/\d+\z//r }
+
+sub attributes_of {
+    my $group = group_of(@_);
+
+    return $group eq '_' ? '' : qq({"ezgh.groupId":"$group"});
+}
+
+# Sends the bodies in requests of up to 50. Returns their ids.
+
+sub send_to {
+    my ($queue, $delay, @bodies) = @_;
+
+    my @ids;
+
+    while (my @part = splice @bodies, 0, 50) {
+        my $reply = f('send_each', "q$queue", 0,
+                      map { ($delay, $_, attributes_of($_)) } @part);
+
+        die "send: $reply\n" if ref $reply;
+        push @ids, $reply =~ / (z?\d+-\d+)/g;
+    }
+
+    return @ids;
+}
+
+# Returns a hash for each message: body, id, count and token.
+
+sub receive_from {
+    my ($queue, $count, $visibility) = @_;
+
+    my (undef, @messages) = take($queue, $count, $visibility // 600, 0);
+
+    return map { +{ id => $_->[0], body => $_->[1], count => $_->[3], token => token() } }
+        @messages;
+}
+
+# Acknowledges the messages, or changes their visibility timeout.
+
+sub settle {
+    my ($queue, $visibility, @messages) = @_;
+
+    my $generation = (split /:/, hot($queue, 's'))[2];
+    my @receipts = map { ($queue, $generation, @{$_}{qw/id token/}, $visibility // ()) }
+        @messages;
+
+    return join '', @{ defined $visibility ? visibility(@receipts) : ack(@receipts) };
+}
+
+1;
