@@ -16,7 +16,7 @@ Groups.WAITING = -1             -- the state field t while messages wait in grou
 Groups.REPAIR_PERIOD = 60000    -- ms
 
 local ATTRIBUTE = '"ezgh.groupId":"'
-local OPEN_BRACE, COMMA, MINUS = byte('{,-', 1, 3)
+local BACKSLASH, MINUS = byte('\\'), byte('-')
 local SHORT = 10                -- unread messages up to which a queue keeps up
 local STEP = 50                 -- delayed messages that join their groups per call
 local SAMPLE = 20               -- groups whose age is read
@@ -43,20 +43,20 @@ end
 
 
 -- The group of a stored message, or nothing.  nginx repeats it in the clear header
--- of a packed one: see ngx_queues_base_group.c.
+-- of a packed one: see ngx_queues_store_pack.c.
 function Groups.of(body, attributes)
     local first, last = find(attributes, ATTRIBUTE, 1, true)
+
+    -- Another attribute's name can end like this one's, with an escaped quote.
+    while first and byte(attributes, first - 1) == BACKSLASH do
+        first, last = find(attributes, ATTRIBUTE, last, true)
+    end
 
     if not first then
         return match(body, '^[\1\2]%[g=(%d+)')
     end
 
-    local before, name = byte(attributes, first - 1), match(attributes, '^[^"]*',
-                                                            last + 1)
-
-    if before ~= OPEN_BRACE and before ~= COMMA then
-        return
-    end
+    local name = match(attributes, '^[^"]*', last + 1)
 
     return numbers[name] or remember_number(
         name, Lib.text(max(1, tonumber(sub(redis.sha1hex(name), 1, 12), 16))))

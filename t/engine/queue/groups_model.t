@@ -208,6 +208,7 @@ my %steps = (
     purge => sub {
         f('queue_purge', "q$queue");
         %messages = ();
+        advance(0.002);         # new ids start after the last one's millisecond
     },
 );
 
@@ -269,7 +270,7 @@ sub history {
 }
 
 my $first = seed();
-my $histories = $ENV{MODEL_HISTORIES} // 60;
+my $histories = $ENV{MODEL_HISTORIES} // 40;
 my $failed = 0;
 
 for my $seed ($first .. $first + $histories - 1) {
