@@ -6,7 +6,8 @@ _queuectl_flags() {
     local filters='--attribute --reason --since --until --state --max'
     local queue='--visibility-timeout --receive-wait --retention --delay
                  --max-message-bytes --max-backlog --deduplication-window
-                 --content-based-deduplication
+                 --content-based-deduplication --fair-groups
+                 --max-in-flight-per-group
                  --dead-letter-queue --max-receive-count --retry'
     local sub='--ack-deadline --retention --retain-acked --expiration
                --no-expiration --exactly-once --dead-letter-topic
@@ -145,13 +146,14 @@ _queuectl_value() {
         --color)
             echo auto always never ;;
         --content-based-deduplication|--dead-letters|--encryption|\
-        --retain-acked|--exactly-once)
+        --retain-acked|--exactly-once|--fair-groups)
             echo on off ;;
         --endpoint|-e|--project|-p|--key|--timeout|--connect-timeout|--retries|\
         --visibility-timeout|-t|--receive-wait|--wait|-w|--retention|--delay|-d|\
         --max-message-bytes|--max-receive-count|--prefix|--attribute|--group|-g|\
         --deduplication-id|--start-line|--max|--url|-u|--delivery-timeout|\
         --location|--max-backlog|--deduplication-window|\
+        --max-in-flight-per-group|\
         --match|--reason|--since|--until|--deliver-at|\
         --retry|--pause-on|--rate|--burst|\
         --batch-size|--max-concurrency|--permissions|--resources|--interval|-i|\

@@ -659,6 +659,8 @@ components:
         maxBacklog: {type: integer, minimum: 0, maximum: 1000000000, description: 'Stored messages at which sends get 429 queue_full. 0: no limit'}
         deduplicationWindowSeconds: {type: integer, minimum: 0, maximum: 86400, description: 'How long a standard queue drops duplicates. 0: no window'}
         contentBasedDeduplication: {type: boolean}
+        fairGroups: {type: boolean, description: Message groups take turns. Standard queues only}
+        maxInFlightPerGroup: {type: integer, minimum: 0, maximum: 10000, description: 'Above 0, it turns fairGroups on. 0: no limit'}
         redrivePolicy:
           type: [object, 'null']
           required: [deadLetterQueueId, maxReceiveCount]
@@ -686,7 +688,7 @@ components:
       description: Get adds counts, totals and schedules. List with view=full adds counts, totals and subscription.
       required: [queueId, queue, name, kind, visibilityTimeoutSeconds, receiveWaitSeconds, retentionSeconds, delaySeconds,
                  maxMessageBytes, maxBacklog, deduplicationWindowSeconds, contentBasedDeduplication,
-                 redrivePolicy, retryPolicy, state, createdAt, updatedAt]
+                 fairGroups, maxInFlightPerGroup, redrivePolicy, retryPolicy, state, createdAt, updatedAt]
       properties:
         queueId: {$ref: '#/components/schemas/Uuid'}
         queue: {$ref: '#/components/schemas/QueueShortId'}
@@ -749,7 +751,7 @@ components:
         attributes: {type: object, maxProperties: 10, additionalProperties: {type: string, maxLength: 1024}}
         delaySeconds: {type: integer, minimum: 0, maximum: 1209600, description: "Less than the queue's retentionSeconds; above 900, by at least 60. Standard queues only."}
         deliverAt: {type: string, format: date-time, description: Instead of delaySeconds. At least 60 seconds before the message expires. Standard queues only.}
-        groupId: {type: string, minLength: 1, maxLength: 128, description: Required in FIFO queues}
+        groupId: {type: string, minLength: 1, maxLength: 128, description: Required in FIFO queues. Allowed in standard queues with fairGroups}
         deduplicationId: {type: string, minLength: 1, maxLength: 128, description: Needs a FIFO queue or deduplicationWindowSeconds}
 
     SendRequest:
@@ -803,7 +805,7 @@ components:
         bodyLost: {type: boolean, const: true, description: 'Peek and GetMessage, if the stored body and attributes are missing or damaged. The body is then empty.'}
         attributes:
           type: object
-          description: A schedule's messages have ezgh.schedule and ezgh.scheduledFor. Dead letters gain ezgh.deadLetterReason, ezgh.deadLetterSourceQueue, ezgh.deadLetterReceiveCount and ezgh.deadLetteredAt.
+          description: In a standard queue, a message's group is ezgh.groupId. A schedule's messages have ezgh.schedule and ezgh.scheduledFor. Dead letters gain ezgh.deadLetterReason, ezgh.deadLetterSourceQueue, ezgh.deadLetterReceiveCount and ezgh.deadLetteredAt.
           additionalProperties: {type: string}
         sentAt: {$ref: '#/components/schemas/Timestamp'}
         deliverAt: {type: string, format: date-time, description: Only while the message is delayed}

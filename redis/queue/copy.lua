@@ -46,8 +46,9 @@ end
 -- The two functions below return an error or nothing.  Neither deduplicates.
 
 local function store_standard(root, archive, request)
-    local copy = { archive, request[LENGTH], request[ATTRIBUTES], request[BODY],
-                   packing = request.packing and {} }
+    -- Without its "+": an archive needs no fair groups.
+    local copy = { archive, match(request[LENGTH], '%d+'), request[ATTRIBUTES],
+                   request[BODY], packing = request.packing and {} }
 
     Send.send_with(root, { copy }, nil, true)
 

@@ -45,7 +45,7 @@ local UNLIMITED = 2 ^ 31 - 1
 -- length; nothing if it is malformed.  owner is the queue whose folder it names.
 function Packing.read(request, owner)
     local longest, max_size, directory, rest = match(request[2] or '',
-                                                     '^(%d+) (%d+) (%S+) (.+)$')
+                                                     '^(%+?%d+) (%d+) (%S+) (.+)$')
     local folder, files, bytes, words = match(rest or '', '^(%S+) (%d+) (%d+)(.*)$')
     local needed = tonumber(rest)
 

@@ -117,8 +117,8 @@ end
 -- dead_letter is a reference, or empty.  once is absent, or a key and the
 -- request's hash; a repeat within 24 hours gets the first reply.  Errors:
 -- EXISTS (the name), IDTAKEN (Q is in use), NODLQ, DLQKIND, CONFLICT (the key
--- is the same, the hash not), PROJECTLIMIT, and ISFIFO and NOTFIFO as in
--- queue_update.
+-- is the same, the hash not), PROJECTLIMIT, and ISFIFO, NOTFIFO, FIFOFAIR and
+-- FIFOLIMIT as in queue_update.
 -- Cost: O(log queues).
 function Queue.queue_create(root, args)
     local settings, count = Settings.from_arguments(args)
@@ -132,6 +132,7 @@ function Queue.queue_create(root, args)
     end
 
     local invalid = Deduplication.check_settings(settings)
+                    or Settings.check_groups(settings)
 
     if invalid then
         return invalid
@@ -229,7 +230,8 @@ end
 -- settings is pairs of a field and its value; dlq is a reference, or empty.
 -- Errors: NOQUEUE, NODLQ, DLQKIND, DLQSELF, ISFIFO (a deduplication window in a
 -- FIFO queue), NOTFIFO (content-based deduplication without a window), LIMIT
--- (scheduled messages need a longer retention).
+-- (scheduled messages need a longer retention), FIFOFAIR and FIFOLIMIT (fg or gl
+-- in a FIFO queue), NOTFAIR (fg is turned off, but gl stays).
 -- Cost: O(fields).
 Queue.queue_update = Queue.with_settings(function(root, args, p, s)
     if #args % 2 == 0 then
@@ -261,6 +263,7 @@ Queue.queue_update = Queue.with_settings(function(root, args, p, s)
 
     local invalid = (new.cbd ~= s.cbd or new.dd ~= s.dd)
                     and Deduplication.check_settings(new)
+                    or Settings.check_groups(new, s)
 
     if invalid then
         return invalid

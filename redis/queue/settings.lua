@@ -3,7 +3,7 @@
 -- settings has the strings by name.
 
 local Settings = ...
-local Lib = require('lib.lib')
+local Lib, Report = require('lib.lib'), require('lib.report')
 local append_pair, gmatch, concat = Lib.append_pair, string.gmatch, table.concat
 local call, try, match, max = redis.call, redis.pcall, string.match, math.max
 
@@ -207,6 +207,19 @@ function Settings.can_update(name, value)
 
     return setting and not (setting.immutable or setting.automatic)
            and accepts(setting, value)
+end
+
+
+-- Returns an error if a queue cannot have a record's group settings.  previous
+-- is the record before an update.
+function Settings.check_groups(record, previous)
+    if record.kind == 'fifo' then
+        return record.gl ~= '0' and Report.err('FIFOLIMIT', 'it is a FIFO queue')
+               or record.fg ~= '0' and Report.err('FIFOFAIR', 'it is a FIFO queue')
+    end
+
+    return previous and previous.fg == '1' and record.fg == '0'
+           and record.gl ~= '0' and Report.err('NOTFAIR', 'it has a group limit')
 end
 
 

@@ -31,6 +31,14 @@ async function queueFields(queue, deadLetterName = "") {
     type: "checkbox", value: queue?.contentBasedDeduplication ?? false, wide: true,
     hint: "Messages without a deduplication ID are deduplicated by body, within the window (FIFO: 5 minutes).",
   })
+  const fair = field("fairGroups", "Fair groups", {
+    type: "checkbox", value: queue?.fairGroups ?? false, wide: true,
+    hint: "Message groups take turns, so one group's backlog does not delay the others.",
+  })
+  const groupLimit = field("maxInFlightPerGroup", "Max in flight per group", {
+    type: "number", unit: "messages", wide: true, value: String(queue?.maxInFlightPerGroup ?? 0),
+    hint: "Includes messages that wait for a retry; 0 means no limit: 0 to 10,000.",
+  })
   const delays = delaysField(queue?.retryPolicy, "Leave empty for no delay. Push deliveries ignore this setting.", true)
   const dead = field("redrivePolicy.deadLetterQueueId", "Dead-letter queue", {
     list: names, value: deadLetterName, hint: "Optional. The name of an existing queue of the same kind.",
@@ -45,13 +53,17 @@ async function queueFields(queue, deadLetterName = "") {
   const turn = () => {
     windowField.node.hidden = fifo()
     dedup.node.hidden = !deduplicates()
+    fair.node.hidden = fifo()
+    groupLimit.node.hidden = fifo() || !fair.input.checked
   }
+  fair.input.addEventListener("change", turn)
   if (kind) kind.input.addEventListener("change", turn)
   windowField.input.addEventListener("input", turn)
   turn()
 
   return {
-    nodes: [h("div", { class: "fields" }, name && name.node, kind && kind.node, numbers.map((f) => f.node), dedup.node, delays.node),
+    nodes: [h("div", { class: "fields" }, name && name.node, kind && kind.node, numbers.map((f) => f.node), dedup.node,
+              fair.node, groupLimit.node, delays.node),
             h("fieldset", { class: "stack" }, h("legend", {}, "Dead letters"),
               h("div", { class: "fields" }, dead.node, receives.node))],
     values() {
@@ -59,6 +71,10 @@ async function queueFields(queue, deadLetterName = "") {
       SETTINGS.forEach(([id], i) => { values[id] = numbers[i].number })
       if (fifo()) delete values.deduplicationWindowSeconds
       values.contentBasedDeduplication = deduplicates() && dedup.input.checked
+      if (!fifo()) {
+        values.fairGroups = fair.input.checked
+        values.maxInFlightPerGroup = fair.input.checked ? groupLimit.number : 0
+      }
       if (delays.text !== (delaysText(queue?.retryPolicy) ?? "")) {
         values.retryPolicy = delays.text ? { delaysSeconds: readDelays(delays.text) } : null
       }

@@ -43,7 +43,7 @@ const lostBody = () => [
  * @param {string} state
  */
 function messageFacts(message, state) {
-  const { receiveCount, deliverAt, groupId } = message
+  const { receiveCount, deliverAt, seq, groupId = message.attributes?.[GROUP_ATTRIBUTE] } = message
   return [
     message.bodyLost && badge("Body lost", "bad"),
     state === "inFlight" && (message.nextAttemptAt ? badge("Waiting for retry", "warn") : badge("Running", "ok")),
@@ -51,7 +51,7 @@ function messageFacts(message, state) {
     deliverAt && h("span", { class: state === "delayed" && "badge" }, "scheduled for ", moment(deliverAt)),
     receiveCount ? h("span", {}, `received ${plural(receiveCount, "time")}`) : !sourceOf(message) && h("span", {}, "never received"),
     isBinary(message) && h("span", {}, "binary data, shown as base64"),
-    groupId !== undefined && h("span", {}, "group ", h("bdi", {}, groupId), ` · ${message.seq}`),
+    groupId !== undefined && h("span", {}, "group ", h("bdi", {}, groupId), seq !== undefined && ` · ${seq}`),
   ]
 }
 
@@ -175,7 +175,8 @@ class MessageList {
       this.canRun(match, state) && button("Run now", () => runMessages(chosen), "plain"),
       button(scheduled ? "Cancel delivery" : "Delete", () => deleteMessages(chosen, scheduled), "danger plain")))
 
-    const attributes = Object.entries(message.attributes ?? {}).filter(([name]) => !source || !name.startsWith("ezgh.deadLetter"))
+    const attributes = Object.entries(message.attributes ?? {})
+      .filter(([name]) => name !== GROUP_ATTRIBUTE && (!source || !name.startsWith("ezgh.deadLetter")))
     return [source && failureNote(message.attributes ?? {}, this.sourceLink(source), queue), retryNote(message),
       attributeList(Object.fromEntries(attributes.map(maskAttribute))), text, tools]
   }

@@ -2,6 +2,7 @@
 // How messages are searched and grouped. queuectl has the same rules, and both are tested with t/data/triage.json.
 
 const REASON_ATTRIBUTE = "ezgh.deadLetterReason"
+const GROUP_ATTRIBUTE = "ezgh.groupId"
 const JSON_LEVELS = 3
 
 /** @param {Message} message */

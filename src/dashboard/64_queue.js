@@ -107,6 +107,7 @@ function settingsCard(page, done) {
     pairs(
       ...SETTINGS.map(([id, label, unit]) => (id !== "deduplicationWindowSeconds" || q[id] > 0) && [label, id === "maxBacklog" && !q[id] ? "unlimited" : ({ seconds: duration, bytes }[unit] ?? count)(q[id])]),
       (q.kind === "fifo" || q.deduplicationWindowSeconds > 0) && ["Content-based deduplication", q.contentBasedDeduplication ? "on" : "off"],
+      q.fairGroups && ["Fair groups", q.maxInFlightPerGroup ? `on, at most ${count(q.maxInFlightPerGroup)} in flight per group` : "on, no limit per group"],
       ["Retry delays", delaysText(q.retryPolicy) ?? "none"],
       ["Dead letters", ...(q.redrivePolicy
         ? ["to ", dead, ` after ${plural(q.redrivePolicy.maxReceiveCount, "receive")}`]

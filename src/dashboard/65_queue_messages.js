@@ -6,7 +6,9 @@ function sendMessage(page) {
   const fifo = queue.kind === "fifo"
   const text = field("body", "Body", { type: "textarea", hint: `Text, up to ${bytes(queue.maxMessageBytes)}.` })
   const attributes = pairsField("attributes", "Attribute", "Up to 10. Consumers receive them with the body.")
-  const group = fifo && field("groupId", "Group ID", { hint: "Messages in a group are received in order." })
+  const group = (fifo || queue.fairGroups) && field("groupId", "Group ID", {
+    hint: fifo ? "Messages in a group are received in order." : "Optional. Groups take turns.",
+  })
   const dedupWindow = fifo ? 300 : queue.deduplicationWindowSeconds
   const dedup = dedupWindow > 0 && field("deduplicationId", "Deduplication ID", {
     hint: queue.contentBasedDeduplication ? "Leave empty to deduplicate by body." : `Further messages with this ID are discarded for ${duration(dedupWindow)}.`,
@@ -24,9 +26,8 @@ function sendMessage(page) {
     async submit() {
       const message = { body: text.input.value, attributes: attributes.pairs() }
       if (dedup && dedup.text) message.deduplicationId = dedup.text
-      if (fifo) {
-        if (group.text) message.groupId = group.text
-      } else {
+      if (group && group.text) message.groupId = group.text
+      if (!fifo) {
         message.delaySeconds = delay.number
         message.deliverAt = timestampIn(due.input) || undefined
         if (!message.deliverAt && (due.text || due.input.validity.badInput)) {

@@ -95,11 +95,20 @@ queues_queue o/p/q push=app push_rate=0/s;               requests per period
 queues_queue o/p/q push=app push_rate=/s;                requests per period
 queues_queue o/p/q push=app push_rate=1/x;               requests per period
 queues_queue o/p/q push=app push_rate=1/8d;              requests per period
+queues_queue o/p/q fair_groups=yes;                      specify on or off
+queues_queue o/p/q fair_groups=on fair_groups=off;       once each
+queues_queue o/p/q max_in_flight_per_group=10001;        0 to 10000 messages
+queues_queue o/p/q fair_groups=off max_in_flight_per_group=1;  remove "fair_groups=off"
+queues_queue o/p/q fifo fair_groups=on;                  need a standard queue
+queues_queue o/p/q.fifo max_in_flight_per_group=1;       need a standard queue
 queues_queue o/p/q push=app batch_size=2;                one message per request
 queues_enqueue o/p/$arg_queue;                           ORGANIZATION/PROJECT/QUEUE
 queues_enqueue o/p/q delay=15d;                          a time of 0 to 14d
 queues_enqueue o/p/brief delay=1h;                       too long for the queue
-queues_enqueue o/p/q delay=1 group_id=g;                 no delays per message
+queues_enqueue o/p/dead.fifo delay=1 group_id=g;         no delays per message
+queues_enqueue o/p/q.fifo delay=1 group_id=g;            no delays per message
+queues_enqueue o/p/q delay=1 group_id=g;                 accepted
+queues_enqueue o/p/q group_id=g copy=dead;               accepted
 queues_enqueue o/p/q headers=A;                          allowed: header=
 queues_enqueue o/p/q header=A,B;                         repeat "header="
 queues_enqueue o/p/q header=Content-Length;              reserved

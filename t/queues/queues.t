@@ -30,7 +30,8 @@ sub queue {
                qw/visibilityTimeoutSeconds receiveWaitSeconds retentionSeconds
                   delaySeconds maxMessageBytes maxBacklog
                   deduplicationWindowSeconds/)
-        . ',"contentBasedDeduplication":false,"redrivePolicy":null,'
+        . ',"contentBasedDeduplication":false,"fairGroups":false,'
+        . '"maxInFlightPerGroup":0,"redrivePolicy":null,'
         . '"retryPolicy":null,"state":"active",'
         . "\"createdAt\":\"$time\",\"updatedAt\":\"$time\""
         . (defined $counts ? ",\"counts\":\\{$counts}" : '')

@@ -272,7 +272,9 @@ ngx_queues_api_declared_differs(ngx_queues_api_declared_t *declared,
      */
 
     return declared->dead_letter || wanted->deduplication_window > 0
-           || ngx_queues_api_differs(wanted->by_content, stored->by_content);
+           || ngx_queues_api_differs(wanted->by_content, stored->by_content)
+           || ngx_queues_api_differs(wanted->fair_groups, stored->fair_groups)
+           || ngx_queues_api_differs(wanted->group_limit, stored->group_limit);
 }
 
 

@@ -34,6 +34,9 @@ static const ngx_queues_api_number_t  ngx_queues_api_numbers[] = {
     { "max_receives", "receives",
       ngx_queues_api_from_one(settings.max_receives,
                               NGX_QUEUES_STORE_RECEIVES_MAX) },
+    { "max_in_flight_per_group", "messages",
+      offsetof(ngx_queues_api_declared_t, settings.group_limit), 0,
+      NGX_QUEUES_STORE_GROUP_LIMIT_MAX },
     { "push_timeout", "seconds",
       ngx_queues_api_from_one(target.timeout, NGX_QUEUES_API_TIMEOUT_MAX) },
     { "batch_size", "messages",
@@ -121,6 +124,7 @@ ngx_queues_api_declare_number(ngx_conf_t *cf,
         return ngx_queues_api_parameter_error(cf, arg,
                    "allowed, once each: fifo, content_deduplication=on|off, "
                    NGX_QUEUES_SETTINGS(ngx_queues_api_declared_name)
+                   "fair_groups=on|off, max_in_flight_per_group=, "
                    "dead_letter=, max_receives=, push=, push_timeout=, "
                    "batch_size=, max_concurrency=, retry=, push_rate=");
     }
@@ -165,6 +169,17 @@ ngx_queues_api_declare_parameter(ngx_conf_t *cf,
 
     } else if (ngx_strcmp(arg->data, "content_deduplication=off") == 0) {
         declared->settings.by_content = 0;
+
+    } else if (ngx_queues_conf_parameter(arg, "fair_groups", &value)
+               && declared->settings.fair_groups < 0)
+    {
+        declared->settings.fair_groups = ngx_queues_text_is(&value, "on");
+
+        if (!declared->settings.fair_groups
+            && !ngx_queues_text_is(&value, "off"))
+        {
+            return ngx_queues_api_parameter_error(cf, arg, "specify on or off");
+        }
 
     } else if (ngx_queues_conf_parameter(arg, "dead_letter", &value)
                && declared->dead_letter_name.len == 0)
@@ -276,6 +291,31 @@ ngx_queues_api_declared_find(ngx_queues_conf_main_t *qmcf, ngx_str_t *root,
     }
 
     return declared;
+}
+
+
+/* returns the broken rule, or NULL */
+
+static const char *
+ngx_queues_api_declared_groups(ngx_queues_api_declared_t *declared)
+{
+    if (ngx_queues_store_settings_imply_fair(&declared->settings) != NGX_OK) {
+        return "\"max_in_flight_per_group=\" needs fair groups; remove "
+               "\"fair_groups=off\"";
+    }
+
+    if (declared->fifo && declared->settings.fair_groups == 1) {
+        return "\"fair_groups=on\" and \"max_in_flight_per_group=\" need a "
+               "standard queue";
+    }
+
+    /* a stored limit would make Redis reject the update */
+
+    if (declared->settings.fair_groups == 0) {
+        declared->settings.group_limit = 0;
+    }
+
+    return NULL;
 }
 
 
@@ -400,7 +440,8 @@ ngx_queues_api_declared_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
     ngx_queues_api_declared_t  *declared;
 
     for (declared = qmcf->declared; declared; declared = declared->next) {
-        rule = ngx_queues_api_declared_link(declared);
+        rule = ngx_queues_api_declared_groups(declared);
+        rule = rule ? rule : ngx_queues_api_declared_link(declared);
 
         if (rule) {
             return ngx_queues_conf_error(cf,

@@ -299,8 +299,25 @@ ngx_queues_api_runner_message(ngx_conf_t *cf, ngx_queues_api_runner_t *runner,
     ngx_queues_json_time(&out, NGX_QUEUES_BASE_SCHEDULED_FOR, 0);
     ngx_queues_json_end_object(&out);
 
-    if (ngx_queues_json_finish(&out, &call->attributes) != NGX_OK) {
-        return NGX_ERROR;
+    return ngx_queues_json_finish(&out, &call->attributes);
+}
+
+
+/* completes the message once the queue's kind is known */
+
+static ngx_int_t
+ngx_queues_api_runner_finish(ngx_conf_t *cf, ngx_queues_api_runner_t *runner)
+{
+    ngx_queues_store_offer_t *call = &runner->call;
+
+    if (call->group.len && !runner->declared->fifo) {
+        if (ngx_queues_api_group_add(cf->pool, &call->group, &call->attributes)
+            != NGX_OK)
+        {
+            return NGX_ERROR;
+        }
+
+        call->group.len = 0;
     }
 
     runner->scheduled_for = call->attributes.data + call->attributes.len
@@ -429,8 +446,10 @@ ngx_queues_api_runner_link(ngx_queues_conf_main_t *qmcf,
         return "declare the queue with \"queues_queue\"";
     }
 
-    if (runner->call.group.len && !declared->fifo) {
-        return "\"group_id=\" needs a queue with \"fifo\"";
+    if (runner->call.group.len && !declared->fifo
+        && declared->settings.fair_groups != 1)
+    {
+        return NGX_QUEUES_API_GROUP_RULE;
     }
 
     if (declared->settings.max_bytes >= 0
@@ -468,6 +487,10 @@ ngx_queues_api_runners_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
             return ngx_queues_conf_error(cf,
                               "invalid \"queues_schedule %V %V\": %s",
                               &schedules[i].name, &runner->address.path, rule);
+        }
+
+        if (ngx_queues_api_runner_finish(cf, runner) != NGX_OK) {
+            return NGX_ERROR;
         }
     }
 

@@ -11,14 +11,6 @@
 #define NGX_QUEUES_API_ENQUEUE_RETRIES  10
 
 
-typedef struct {
-    ngx_queues_api_enqueue_t  *conf;
-    ngx_queues_store_send_t    message;
-    u_char                     unique_id[NGX_QUEUES_BASE_UUID_LEN];
-    unsigned                   detached:1;  /* outlives a mirrored request */
-} ngx_queues_api_enqueuing_t;
-
-
 static ngx_int_t ngx_queues_api_enqueue_dispatch(ngx_queues_api_t *api);
 static ngx_int_t ngx_queues_api_enqueue_reject(ngx_queues_api_t *api,
     ngx_queues_api_error_e error);
@@ -215,7 +207,6 @@ ngx_queues_api_enqueue_start(ngx_queues_http_op_t *op)
 {
     ngx_queues_api_t *api = op->data;
 
-    ngx_int_t                    rc;
     ngx_queues_conf_loc_t       *qlcf;
     ngx_queues_api_enqueuing_t  *ctx;
 
@@ -236,17 +227,8 @@ ngx_queues_api_enqueue_start(ngx_queues_http_op_t *op)
     qlcf = ngx_http_get_module_loc_conf(op->request, ngx_queues_module);
     ctx->conf = qlcf->enqueue;
 
-    rc = ngx_queues_api_enqueue_message(api, ctx->conf, &ctx->message);
-
-    if (rc == NGX_OK) {
-        rc = ngx_queues_api_verify_mark(api, ctx->conf, &ctx->message);
-    }
-
-    if (rc == NGX_OK) {
+    if (ngx_queues_api_enqueue_prepare(api) == NGX_OK) {
         ngx_queues_api_enqueue_send(api);
-
-    } else if (rc == NGX_ERROR) {
-        ngx_queues_api_no_memory(api);
     }
 }
 
@@ -262,7 +244,7 @@ ngx_queues_api_enqueue_detach(ngx_queues_http_op_t *op)
     ngx_queues_api_t *api = op->data;
     ngx_queues_api_enqueuing_t *ctx = api->data;
 
-    ngx_str_t   *parts[4];
+    ngx_str_t   *parts[5];
     ngx_uint_t   i;
 
     if (op->answered) {
@@ -278,8 +260,9 @@ ngx_queues_api_enqueue_detach(ngx_queues_http_op_t *op)
     parts[1] = &ctx->message.attributes;
     parts[2] = &ctx->message.group;
     parts[3] = &ctx->message.id;
+    parts[4] = ctx->other ? &ctx->other->attributes : NULL;
 
-    for (i = 0; i < 4; i++) {
+    for (i = 0; i < 5 && parts[i]; i++) {
         if (parts[i]->len == 0 || parts[i]->data == NULL) {
             continue;
         }
@@ -322,8 +305,7 @@ ngx_queues_api_enqueue_send(ngx_queues_api_t *api)
 
     ngx_queues_api_started(api,
         ngx_queues_store_enqueue(&api->root, &api->ref, &ctx->message,
-                                 ctx->conf->group != NULL,
-                                 ngx_queues_api_enqueue_done, api));
+                                 ctx->fifo, ngx_queues_api_enqueue_done, api));
 }
 
 
@@ -333,11 +315,25 @@ ngx_queues_api_enqueue_done(void *data, ngx_queues_store_result_t *result)
     ngx_queues_api_t *api = data;
     ngx_queues_api_enqueuing_t *ctx = api->data;
 
+    ngx_int_t  rc;
+
     if (result->code == NGX_QUEUES_STORE_OK && ctx->conf->archive) {
         ngx_queues_api_enqueue_copied(ctx->conf, result->reply);
     }
 
-    if (result->code != NGX_QUEUES_STORE_OK) {
+    if (result->code == NGX_QUEUES_STORE_IS_FIFO
+        || result->code == NGX_QUEUES_STORE_NOT_FIFO)
+    {
+        rc = ngx_queues_api_enqueue_switch_kind(api);
+
+        if (rc == NGX_OK) {
+            ngx_queues_api_enqueue_send(api);
+
+        } else if (rc == NGX_DECLINED) {
+            ngx_queues_api_enqueue_failed(api, result);
+        }
+
+    } else if (result->code != NGX_QUEUES_STORE_OK) {
         ngx_queues_api_enqueue_failed(api, result);
 
     } else if (api->op->request) {
@@ -416,7 +412,7 @@ ngx_queues_api_enqueue_failed(ngx_queues_api_t *api,
 
     case NGX_QUEUES_STORE_NO_DEDUPLICATION:
 
-        if (ctx->conf->group == NULL) {
+        if (!ctx->fifo) {
             problem = ngx_queues_api_enqueue_mismatch(ctx->conf, &ctx->message,
                                                   ctx->detached, result->code);
             break;
@@ -462,6 +458,18 @@ ngx_queues_api_enqueue_failed(ngx_queues_api_t *api,
                              "The request was not stored, because %s. "
                              "Retry it later.", result->reason);
         return;
+
+    case NGX_QUEUES_STORE_NOT_FAIR:
+
+        /* a worker that has just started may still be applying the setting */
+
+        if (ctx->conf->declared && !ctx->conf->declared->queue_applied
+            && ngx_queues_api_enqueue_wait(api) == NGX_OK)
+        {
+            return;
+        }
+
+        /* fall through */
 
     default:
         problem = ngx_queues_api_enqueue_mismatch(ctx->conf, &ctx->message,

@@ -24,6 +24,8 @@ struct ngx_queues_api_enqueue_s {
 
     ngx_queues_api_address_t    address;
     ngx_queues_api_declared_t  *declared;       /* NULL: created by the API */
+    ngx_flag_t                  fifo;
+    ngx_flag_t                  learns_kind;    /* fifo is a worker's guess */
 
     ngx_str_t                   verify;         /* the signature's name */
     ngx_queues_conf_signature_t  *signature;
@@ -52,6 +54,18 @@ struct ngx_queues_api_enqueue_s {
 };
 
 
+/* a request's api->data */
+typedef struct {
+    ngx_queues_api_enqueue_t   *conf;
+    ngx_queues_store_send_t     message;
+    ngx_queues_store_send_t    *other;          /* for the other kind of queue */
+    u_char                      unique_id[NGX_QUEUES_BASE_UUID_LEN];
+    unsigned                    fifo:1;         /* the message's kind */
+    unsigned                    switched:1;
+    unsigned                    detached:1;     /* outlives a mirrored request */
+} ngx_queues_api_enqueuing_t;
+
+
 #pragma GCC visibility push(hidden)
 
 
@@ -68,9 +82,29 @@ const char *ngx_queues_api_enqueue_mismatch(ngx_queues_api_enqueue_t *conf,
     ngx_queues_store_send_t *message, ngx_uint_t detached,
     ngx_queues_store_code_e code);
 
-/* NGX_DONE after an error response; NGX_ERROR when out of memory. */
+/* Decides the queue's kind.  Returns the broken rule, or NULL. */
+const char *ngx_queues_api_enqueue_group_link(ngx_queues_conf_main_t *qmcf,
+    ngx_queues_api_enqueue_t *enqueue);
+
+/* Builds the request's message.  Anything but NGX_OK follows a response. */
+ngx_int_t ngx_queues_api_enqueue_prepare(ngx_queues_api_t *api);
+
+/*
+ * Adapts the message after Redis has named the other kind of queue.
+ * NGX_DECLINED if that is an error, and NGX_DONE after a response.
+ */
+ngx_int_t ngx_queues_api_enqueue_switch_kind(ngx_queues_api_t *api);
+
+/* Responds with 400 because of the "group" or "deduplication" id. */
+void ngx_queues_api_enqueue_invalid_id(ngx_queues_api_t *api, const char *name);
+
+/*
+ * Fills a zeroed message, whose body may be that of an earlier call.  NGX_DONE
+ * after an error response; NGX_ERROR when out of memory.
+ */
 ngx_int_t ngx_queues_api_enqueue_message(ngx_queues_api_t *api,
-    ngx_queues_api_enqueue_t *conf, ngx_queues_store_send_t *message);
+    ngx_queues_api_enqueue_t *conf, ngx_uint_t fifo,
+    ngx_queues_store_send_t *message);
 
 /*
  * Writes the attributes of "request" that precede the headers, and initializes

@@ -366,7 +366,7 @@ ngx_queues_api_enqueue_too_late(ngx_queues_api_enqueue_t *enqueue)
 ngx_int_t
 ngx_queues_api_enqueue_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
 {
-    const char                 *rule;
+    const char                 *rule, *group_rule;
     ngx_queues_api_enqueue_t   *enqueue;
     ngx_queues_api_declared_t  *declared;
 
@@ -388,19 +388,16 @@ ngx_queues_api_enqueue_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
             }
         }
 
+        group_rule = ngx_queues_api_enqueue_group_link(qmcf, enqueue);
+
         if (enqueue->deduplication && declared && !declared->fifo
             && declared->settings.deduplication_window <= 0)
         {
             rule = "\"deduplication_id=\" needs a FIFO queue, or a queue with "
                    "\"deduplication_window=\"";
 
-        } else if (declared && declared->fifo != (enqueue->group != NULL)) {
-            rule = declared->fifo ? "a FIFO queue needs \"group_id=\""
-                                  : "\"group_id=\" needs a queue with \"fifo\"";
-
-        } else if (enqueue->delay && enqueue->group) {
-            rule = "a FIFO queue has no delays per message; move \"delay=\" to "
-                   "\"queues_queue\"";
+        } else if (group_rule) {
+            rule = group_rule;
 
         } else if (ngx_queues_api_enqueue_too_late(enqueue)) {
             rule = "\"delay=\" is too long for the queue's \"retention=\", "
@@ -468,10 +465,19 @@ ngx_queues_api_enqueue_mismatch(ngx_queues_api_enqueue_t *conf,
                : "its retention is too short for \"delay=\"";
 
     case NGX_QUEUES_STORE_IS_FIFO:
-        return "it is a FIFO queue; add \"group_id=\"";
+        return conf->group == NULL ? "it is a FIFO queue; add \"group_id=\""
+               : conf->delay ? "it is a FIFO queue; remove \"delay=\""
+               : "it is a FIFO queue, but the configuration expects a standard "
+                 "queue";
+
+    case NGX_QUEUES_STORE_NOT_FAIR:
+        return declared ? "it lacks its declared \"fair_groups=on\"; reload "
+                          "nginx to apply it again"
+                        : "it is not a FIFO queue; remove \"group_id=\", or "
+                          "turn on its fairGroups";
 
     case NGX_QUEUES_STORE_NOT_FIFO:
-        return "it is not a FIFO queue; remove \"group_id=\"";
+        return "it is not a FIFO queue, but the configuration expects one";
 
     default:
         return NULL;

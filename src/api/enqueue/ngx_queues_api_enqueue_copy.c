@@ -18,7 +18,7 @@ ngx_queues_api_enqueue_copy_link(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf,
                                            &enqueue->copy);
 
     if (archive == NULL || archive == enqueue->declared
-        || archive->fifo != (enqueue->group != NULL))
+        || !archive->fifo != !enqueue->fifo)
     {
         return ngx_queues_conf_error(cf,
                       "invalid \"queues_enqueue %V\": \"copy=%V\" must be the "

@@ -29,6 +29,10 @@ ngx_queues_api_enqueue_body(ngx_queues_http_op_t *op, ngx_str_t *stored)
 
     text = (ngx_queues_base_utf8_xml_length(&op->body) == op->body.len);
 
+    if (stored->data) {
+        return text ? NGX_OK : NGX_DECLINED;
+    }
+
     /* copying is cheaper than a pass that measures the escaped length */
 
     if (text && op->body.len <= NGX_QUEUES_API_SHORT_BODY) {
@@ -177,9 +181,10 @@ ngx_queues_api_enqueue_headers(ngx_http_request_t *r, ngx_array_t *kept,
 
 static ngx_int_t
 ngx_queues_api_enqueue_attributes(ngx_queues_api_t *api,
-    ngx_queues_api_enqueue_t *conf, ngx_uint_t base64, ngx_str_t *id,
-    ngx_str_t *json)
+    ngx_queues_api_enqueue_t *conf, ngx_uint_t base64,
+    ngx_queues_store_send_t *message)
 {
+    ngx_str_t *json = &message->attributes;
     ngx_http_request_t *r = api->op->request;
 
     ngx_int_t          rc;
@@ -200,8 +205,13 @@ ngx_queues_api_enqueue_attributes(ngx_queues_api_t *api,
         ngx_queues_json_cstring(&out, NGX_QUEUES_BASE_ENCODING, "base64");
     }
 
-    if (id->len) {
-        ngx_queues_json_string(&out, NGX_QUEUES_BASE_DEDUPLICATION, id);
+    if (message->id.len) {
+        ngx_queues_json_string(&out, NGX_QUEUES_BASE_DEDUPLICATION,
+                               &message->id);
+    }
+
+    if (message->needs_fair) {
+        ngx_queues_api_group_write(&out, &message->group);
     }
 
     for (i = 0; i < conf->nattributes; i++) {
@@ -255,6 +265,14 @@ ngx_queues_api_enqueue_attributes(ngx_queues_api_t *api,
 }
 
 
+void
+ngx_queues_api_enqueue_invalid_id(ngx_queues_api_t *api, const char *name)
+{
+    ngx_queues_api_invalid(api, "The request's %s id must be 1 to 128 printable "
+                           "ASCII characters.", name);
+}
+
+
 static ngx_int_t
 ngx_queues_api_enqueue_id(ngx_queues_api_t *api, const char *name,
     ngx_http_complex_value_t *value, size_t min, ngx_str_t *id)
@@ -270,9 +288,7 @@ ngx_queues_api_enqueue_id(ngx_queues_api_t *api, const char *name,
     if ((id->len || min)
         && !ngx_queues_api_printable(id, NGX_QUEUES_API_ID_MAX))
     {
-        ngx_queues_api_invalid(api,
-                               "The request's %s id must be 1 to 128 printable "
-                               "ASCII characters.", name);
+        ngx_queues_api_enqueue_invalid_id(api, name);
         return NGX_DONE;
     }
 
@@ -304,15 +320,18 @@ ngx_queues_api_enqueue_delay(ngx_queues_api_t *api,
 
 ngx_int_t
 ngx_queues_api_enqueue_message(ngx_queues_api_t *api,
-    ngx_queues_api_enqueue_t *conf, ngx_queues_store_send_t *message)
+    ngx_queues_api_enqueue_t *conf, ngx_uint_t fifo,
+    ngx_queues_store_send_t *message)
 {
     ngx_int_t  rc;
 
     message->delay.kind = NGX_QUEUES_DELAY_DEFAULT;
     message->length = api->op->body.len;
 
-    rc = ngx_queues_api_enqueue_id(api, "group", conf->group, 1,
-                                   &message->group);
+    rc = ngx_queues_api_enqueue_id(api, "group", conf->group,
+                                   fifo && !conf->learns_kind, &message->group);
+
+    message->needs_fair = (!fifo && message->group.len);
 
     if (rc == NGX_OK) {
         rc = ngx_queues_api_enqueue_id(api, "deduplication",
@@ -331,11 +350,10 @@ ngx_queues_api_enqueue_message(ngx_queues_api_t *api,
 
     if (rc != NGX_ERROR) {
         rc = ngx_queues_api_enqueue_attributes(api, conf, rc == NGX_DECLINED,
-                                               &message->id,
-                                               &message->attributes);
+                                               message);
     }
 
-    if (rc == NGX_OK && conf->group && message->id.len == 0
+    if (rc == NGX_OK && fifo && message->id.len == 0
         && EVP_Digest(api->op->body.data, api->op->body.len, message->hash,
                       NULL, EVP_sha256(), NULL)
            != 1)

@@ -11,11 +11,11 @@
 
 
 typedef struct {
-    ngx_queues_store_send_t  message;
-    ngx_str_t                exported_id;
-    ngx_queues_api_input_t   body;
-    ngx_queues_api_input_t   attributes;
-    ngx_queues_api_input_t   deliver_at;
+    ngx_queues_store_send_t    message;
+    ngx_queues_api_exported_t  exported;
+    ngx_queues_api_input_t     body;
+    ngx_queues_api_input_t     attributes;
+    ngx_queues_api_input_t     deliver_at;
 } ngx_queues_api_imported_t;
 
 
@@ -46,7 +46,7 @@ static const ngx_queues_api_field_t  ngx_queues_api_imported_fields[] = {
     ngx_queues_api_import_field("deduplicationId", ngx_queues_api_read_fifo_id,
                                 message.id),
     ngx_queues_api_import_field("messageId", ngx_queues_api_read_fifo_id,
-                                exported_id),
+                                exported.id),
 
     /* the history of the exported message */
     { .name = ngx_string("sentAt") },
@@ -134,7 +134,8 @@ ngx_queues_api_import_item(ngx_queues_api_input_t *item, void *data)
 
     if (ngx_queues_api_read(item, ngx_queues_api_imported_fields, &in) != NGX_OK
         || (!ngx_queues_api_absent(&in.attributes)
-            && ngx_queues_api_import_attributes(&in.attributes, message, &base64)
+            && ngx_queues_api_import_attributes(&in.attributes, message, &base64,
+                                                &in.exported.group)
                != NGX_OK)
         || ngx_queues_api_import_body(&in.body, base64, message) != NGX_OK
         || (!ngx_queues_api_absent(&in.deliver_at)
@@ -144,38 +145,25 @@ ngx_queues_api_import_item(ngx_queues_api_input_t *item, void *data)
         return NGX_ERROR;
     }
 
-    if (message->group.len) {
+    if (in.exported.id.len) {
 
-        /* a FIFO queue applies its own delay */
-
-        message->delay.kind = NGX_QUEUES_DELAY_DEFAULT;
-
-        /* content-based deduplication would drop messages with equal bodies */
-
-        if (message->id.len == 0) {
-            message->id = in.exported_id;
-        }
-
-        if (message->id.len == 0) {
-            return ngx_queues_api_reject(item, "has a \"groupId\", so it needs a "
-                                         "\"messageId\" or \"deduplicationId\"");
-        }
-
-    } else if (in.exported_id.len) {
-
-        /* likewise: redis/queue/deduplication.lua prefers this to content */
+        /*
+         * Content-based deduplication would drop messages with equal bodies, so
+         * redis/queue/deduplication.lua prefers this to content.
+         */
 
         token = &message->token;
-        token->len = sizeof("import:") - 1 + in.exported_id.len;
+        token->len = sizeof("import:") - 1 + in.exported.id.len;
         token->data = ngx_queues_api_alloc(item->api, token->len);
 
         if (token->data == NULL) {
             return NGX_ERROR;
         }
 
-        (void) ngx_sprintf(token->data, "import:%V", &in.exported_id);
+        (void) ngx_sprintf(token->data, "import:%V", &in.exported.id);
     }
 
+    batch->exported[batch->n] = in.exported;
     batch->messages[batch->n++] = *message;
 
     return NGX_OK;

@@ -474,7 +474,7 @@ ngx_queues_api_members_read(ngx_queues_api_input_t *in,
 
 ngx_int_t
 ngx_queues_api_import_attributes(ngx_queues_api_input_t *in,
-    ngx_queues_store_send_t *message, ngx_uint_t *base64)
+    ngx_queues_store_send_t *message, ngx_uint_t *base64, ngx_str_t *group)
 {
     ngx_uint_t                 kind;
     ngx_queues_json_t          out;
@@ -490,11 +490,21 @@ ngx_queues_api_import_attributes(ngx_queues_api_input_t *in,
 
     for (kind = 0; kind <= NGX_QUEUES_API_MEMBER_REASON; kind++) {
         for (member = all.members; member < all.members + all.n; member++) {
-            if (member->kind == kind) {
-                ngx_queues_api_member_write(&out, member);
-                *base64 |= ngx_queues_text_is(&member->name,
-                                              NGX_QUEUES_BASE_ENCODING);
+            if (member->kind != kind) {
+                continue;
             }
+
+            if (ngx_queues_text_is(&member->name,
+                                   NGX_QUEUES_API_GROUP_ATTRIBUTE))
+            {
+                *group = member->value;
+                ngx_queues_api_group_write(&out, group);
+                continue;
+            }
+
+            ngx_queues_api_member_write(&out, member);
+            *base64 |= ngx_queues_text_is(&member->name,
+                                          NGX_QUEUES_BASE_ENCODING);
         }
     }
 

@@ -173,7 +173,7 @@ static const ngx_queues_api_import_rule_t  ngx_queues_api_import_rules[] = {
       .rule = "must be base64" },
     { ngx_string(NGX_QUEUES_BASE_DEDUPLICATION), ngx_queues_api_import_is_id,
       .rule = "must be 1 to 128 printable ASCII characters" },
-    { ngx_string("ezgh.groupId"), ngx_queues_api_import_is_id,
+    { ngx_string(NGX_QUEUES_API_GROUP_ATTRIBUTE), ngx_queues_api_import_is_id,
       .rule = "must be 1 to 128 printable ASCII characters" },
     { ngx_string("ezgh.traceHeader"), ngx_queues_api_import_is_trace,
       .rule = "must be 1 to 1024 bytes of text" },

@@ -8,6 +8,7 @@
 
 
 #include "ngx_queues_api_queues.h"
+#include "../core/ngx_queues_api_groups.h"
 #include "../../store/queue/ngx_queues_store_message.h"
 
 
@@ -27,11 +28,20 @@ typedef enum {
 } ngx_queues_api_receipt_e;
 
 
+/* what an exported message says about itself; either may be empty */
+typedef struct {
+    ngx_str_t                  id;
+    ngx_str_t                  group;     /* its attribute */
+} ngx_queues_api_exported_t;
+
+
 /* the messages of a send or an import */
 typedef struct {
-    ngx_uint_t               n;
-    ngx_uint_t               single;      /* it is not in "messages" */
-    ngx_queues_store_send_t  messages[NGX_QUEUES_STORE_BATCH_MAX];
+    ngx_uint_t                 n;
+    ngx_uint_t                 single;    /* it is not in "messages" */
+    ngx_queues_store_send_t    messages[NGX_QUEUES_STORE_BATCH_MAX];
+    ngx_queues_api_exported_t  exported[NGX_QUEUES_STORE_BATCH_MAX];
+                                          /* only of an import */
 } ngx_queues_api_batch_t;
 
 
@@ -99,9 +109,10 @@ extern const ngx_queues_api_field_t  ngx_queues_api_import_fields[];
 /*
  * Checks the attributes, and writes them in the form and order in which they
  * are stored on arrival.  Adds to message->length what counts toward the size.
+ * Sets group if the attributes have one.
  */
 ngx_int_t ngx_queues_api_import_attributes(ngx_queues_api_input_t *in,
-    ngx_queues_store_send_t *message, ngx_uint_t *base64);
+    ngx_queues_store_send_t *message, ngx_uint_t *base64, ngx_str_t *group);
 
 /* 1 for a path and query that nginx accepts.  A NUL must follow the value. */
 ngx_uint_t ngx_queues_api_is_uri(ngx_connection_t *c, ngx_pool_t *pool,

@@ -430,6 +430,8 @@ ngx_queues_api_queue_write(ngx_queues_json_t *out,
 
     ngx_queues_json_bool(out, "contentBasedDeduplication",
                          settings->by_content != 0);
+    ngx_queues_json_bool(out, "fairGroups", settings->fair_groups != 0);
+    ngx_queues_json_int(out, "maxInFlightPerGroup", settings->group_limit);
 
     if (settings->dead_letter.len) {
         ngx_queues_json_object(out, "redrivePolicy");

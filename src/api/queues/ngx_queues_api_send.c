@@ -12,15 +12,29 @@ typedef struct {
 } ngx_queues_api_fault_t;
 
 
-/* what errors need, since the messages are gone when Redis replies */
 typedef struct {
-    ngx_uint_t                single;
-    ngx_uint_t                n;
-    ngx_queues_api_fault_t    if_too_late;  /* the longest delay */
-    ngx_queues_api_fault_t    if_standard;
-    ngx_queues_api_fault_t    if_fifo;
-    ngx_queues_api_fault_t    if_no_deduplication;
+    ngx_uint_t                  single;
+    ngx_uint_t                  n;
+    ngx_uint_t                  fifo;        /* the kind that was last tried */
+    int64_t                     query_delay; /* or -1 */
+
+    /* only with groups, since the other kind of queue may have to be tried */
+    ngx_queues_store_send_t    *messages;
+    ngx_queues_api_exported_t  *exported;    /* NULL: not an import */
+
+    ngx_queues_api_fault_t      if_too_late; /* the longest delay */
+    ngx_queues_api_fault_t      if_fifo;
+    ngx_queues_api_fault_t      if_standard;
+    ngx_queues_api_fault_t      if_not_fair;
+    ngx_queues_api_fault_t      if_no_window;
+    ngx_queues_api_fault_t      if_not_by_content;
 } ngx_queues_api_send_t;
+
+
+static void ngx_queues_api_send_grouped(ngx_queues_api_t *api, ngx_uint_t fifo);
+
+
+static const ngx_str_t  ngx_queues_api_query_delay = ngx_string("delaySeconds");
 
 
 static void
@@ -33,36 +47,51 @@ ngx_queues_api_send_fault(ngx_queues_api_fault_t *fault, ngx_uint_t index,
 }
 
 
+/* exported is NULL unless the message is imported */
+
 static void
 ngx_queues_api_send_faults(ngx_queues_api_send_t *send, ngx_uint_t i,
-    ngx_queues_store_send_t *message)
+    ngx_queues_store_send_t *message, ngx_queues_api_exported_t *exported)
 {
     if (message->group.len) {
-        ngx_queues_api_send_fault(&send->if_standard, i, "groupId",
-                                  "is allowed only for FIFO queues");
+        ngx_queues_api_send_fault(&send->if_not_fair, i, "groupId",
+                                  "is allowed only for FIFO queues and queues "
+                                  "with fairGroups");
 
     } else {
         ngx_queues_api_send_fault(&send->if_fifo, i, "groupId",
                                   "is required in a FIFO queue");
     }
 
-    if (message->id.len && message->group.len == 0) {
-        ngx_queues_api_send_fault(&send->if_no_deduplication, i,
-                                  "deduplicationId",
+    if (message->id.len) {
+        ngx_queues_api_send_fault(&send->if_no_window, i, "deduplicationId",
                                   "is allowed only for FIFO queues and queues "
                                   "with deduplicationWindowSeconds");
 
-    } else if (message->id.len == 0 && message->group.len) {
-        ngx_queues_api_send_fault(&send->if_no_deduplication, i,
+    } else if (exported == NULL) {
+        ngx_queues_api_send_fault(&send->if_not_by_content, i,
                                   "deduplicationId",
                                   "is required unless the queue has "
                                   "contentBasedDeduplication");
+
+    } else if (exported->id.len == 0) {
+        ngx_queues_api_send_fault(&send->if_fifo, i, "",
+                                  "has a \"groupId\", so it needs a "
+                                  "\"messageId\" or \"deduplicationId\"");
     }
 
-    if (message->delay.kind != NGX_QUEUES_DELAY_DEFAULT) {
+    if (exported == NULL && message->delay.kind != NGX_QUEUES_DELAY_DEFAULT) {
         ngx_queues_api_send_fault(&send->if_fifo, i,
                                   ngx_queues_api_delay_field(message->delay),
                                   "cannot be set per message in a FIFO queue");
+    }
+
+    if (exported && exported->group.len && message->group.len
+        && !ngx_queues_same_name(&exported->group, &message->group))
+    {
+        ngx_queues_api_send_fault(&send->if_standard, i, "groupId",
+                                  "must equal the attribute \"ezgh.groupId\" "
+                                  "in a standard queue");
     }
 }
 
@@ -78,7 +107,8 @@ ngx_queues_api_send_path(ngx_queues_api_t *api, ngx_uint_t index,
     u_char  *end;
 
     end = send->single ? ngx_sprintf(buf, "%s", name)
-                       : ngx_sprintf(buf, "messages[%ui].%s", index, name);
+                       : ngx_sprintf(buf, "messages[%ui]%s%s", index,
+                                     *name ? "." : "", name);
 
     return (ngx_str_t) { end - buf, buf };
 }
@@ -107,8 +137,9 @@ ngx_queues_api_send_error(ngx_queues_api_t *api,
     fault = code == NGX_QUEUES_STORE_LIMIT ? &send->if_too_late
             : code == NGX_QUEUES_STORE_IS_FIFO ? &send->if_fifo
             : code == NGX_QUEUES_STORE_NOT_FIFO ? &send->if_standard
-            : code == NGX_QUEUES_STORE_NO_DEDUPLICATION
-                ? &send->if_no_deduplication : NULL;
+            : code == NGX_QUEUES_STORE_NOT_FAIR ? &send->if_not_fair
+            : code != NGX_QUEUES_STORE_NO_DEDUPLICATION ? NULL
+            : send->fifo ? &send->if_not_by_content : &send->if_no_window;
 
     if (fault && fault->field) {
         path = ngx_queues_api_send_path(api, fault->index, fault->field, buf);
@@ -180,31 +211,55 @@ ngx_queues_api_send_done(ngx_queues_api_t *api,
 }
 
 
-/* No queue accepts the messages; its kind decides which error applies. */
+/* A queue without a window may also reject an earlier message's group. */
 
 static void
-ngx_queues_api_send_mixed(ngx_queues_api_t *api,
+ngx_queues_api_send_no_window(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    ngx_queues_store_queue_t *queue = result->reply;
+
+    ngx_queues_api_send_error(api, result, queue->settings.fair_groups
+                                           ? NGX_QUEUES_STORE_NO_DEDUPLICATION
+                                           : NGX_QUEUES_STORE_NOT_FAIR);
+}
+
+
+static void
+ngx_queues_api_send_grouped_done(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
     ngx_queues_api_send_t *send = api->data;
-    ngx_queues_store_queue_t *queue = result->reply;
 
-    ngx_queues_store_code_e  code;
+    ngx_queues_api_fault_t  *fault;
 
-    if (queue->kind.data[0] == 'f') {
-        code = NGX_QUEUES_STORE_IS_FIFO;
-
-    } else if (queue->settings.deduplication_window == 0
-               && send->if_no_deduplication.field
-               && send->if_no_deduplication.index < send->if_standard.index)
+    if (result->code == NGX_QUEUES_STORE_IS_FIFO
+        || result->code == NGX_QUEUES_STORE_NOT_FIFO)
     {
-        code = NGX_QUEUES_STORE_NO_DEDUPLICATION;
+        ngx_queues_api_remember_kind(api, !send->fifo);
 
-    } else {
-        code = NGX_QUEUES_STORE_NOT_FIFO;
+        fault = send->fifo ? &send->if_standard : &send->if_fifo;
+
+        /* the queue may be replaced between two calls */
+
+        if (fault->field == NULL && api->repeats++ < 2) {
+            ngx_queues_api_send_grouped(api, !send->fifo);
+            return;
+        }
+
+    } else if (send->fifo && send->query_delay >= 0) {
+        ngx_queues_api_query_warn(api, &ngx_queues_api_query_delay,
+                                  "a FIFO queue has no delays per message");
+
+    } else if (!send->fifo && result->code == NGX_QUEUES_STORE_NO_DEDUPLICATION
+               && send->if_not_fair.index <= send->if_no_window.index)
+    {
+        ngx_queues_api_invoke(api, ngx_queues_store_queue_get, &api->ref,
+                              ngx_queues_api_send_no_window);
+        return;
     }
 
-    ngx_queues_api_send_error(api, result, code);
+    ngx_queues_api_send_done(api, result);
 }
 
 
@@ -246,19 +301,28 @@ ngx_queues_api_send_fifo(ngx_queues_api_t *api,
 
     ngx_uint_t  i;
 
-    if (send->if_fifo.field) {
-        ngx_queues_api_invoke(api, ngx_queues_store_queue_get, &api->ref,
-                              ngx_queues_api_send_mixed);
-        return;
-    }
-
     for (i = 0; i < send->n; i++) {
+
+        /* an import gets the queue's delay, and is not deduplicated by content */
+
+        if (send->exported) {
+            messages[i].delay.kind = NGX_QUEUES_DELAY_DEFAULT;
+
+            if (messages[i].id.len == 0) {
+                messages[i].id = send->exported[i].id;
+            }
+        }
+
         if (messages[i].id.len == 0
             && ngx_queues_api_send_hash(&messages[i]) != NGX_OK)
         {
             ngx_queues_api_no_memory(api);
             return;
         }
+    }
+
+    if (ngx_queues_api_idempotency_tokens(api, messages, send->n) != NGX_OK) {
+        return;
     }
 
     ngx_queues_api_started(api,
@@ -278,19 +342,7 @@ ngx_queues_api_send_delays(ngx_queues_api_t *api,
     int64_t     delay, needed, longest;
     ngx_uint_t  i, implied;
 
-    static const ngx_str_t  name = ngx_string("delaySeconds");
-
-    delay = -1;
-
-    ngx_queues_api_query_option(api, &name, 0, NGX_QUEUES_API_DELAY_MAX,
-                                &delay);
-
-    if (delay >= 0 && send->if_standard.field) {
-        ngx_queues_api_query_warn(api, &name,
-                                  "a FIFO queue has no delays per message");
-        delay = -1;
-    }
-
+    delay = send->query_delay;
     longest = 0;
     implied = 0;
 
@@ -326,23 +378,27 @@ ngx_queues_api_send_delays(ngx_queues_api_t *api,
 }
 
 
-void
-ngx_queues_api_send(ngx_queues_api_t *api)
+static void
+ngx_queues_api_send_standard(ngx_queues_api_t *api,
+    ngx_queues_store_send_t *messages)
 {
-    ngx_queues_api_send_t    *send;
-    ngx_queues_api_batch_t    batch;
-    ngx_queues_store_send_t  *messages = batch.messages;
+    ngx_queues_api_send_t *send = api->data;
 
-    send = ngx_queues_api_context(api, sizeof(ngx_queues_api_send_t));
+    ngx_uint_t  i;
 
-    if (send == NULL || ngx_queues_api_read_send(api, &batch) != NGX_OK) {
-        return;
-    }
+    for (i = 0; i < send->n; i++) {
+        messages[i].needs_fair = (messages[i].group.len != 0);
 
-    send->single = batch.single;
-
-    for (send->n = 0; send->n < batch.n; send->n++) {
-        ngx_queues_api_send_faults(send, send->n, &messages[send->n]);
+        if (messages[i].needs_fair
+            && !(send->exported && send->exported[i].group.len)
+            && ngx_queues_api_group_add(api->op->request->pool,
+                                        &messages[i].group,
+                                        &messages[i].attributes)
+               != NGX_OK)
+        {
+            ngx_queues_api_no_memory(api);
+            return;
+        }
     }
 
     ngx_queues_api_send_delays(api, messages);
@@ -351,14 +407,123 @@ ngx_queues_api_send(ngx_queues_api_t *api)
         return;
     }
 
-    api->reply = ngx_queues_api_send_done;
-
-    if (send->if_standard.field) {
-        ngx_queues_api_send_fifo(api, messages);
-        return;
-    }
-
     ngx_queues_api_started(api,
         ngx_queues_store_send(&api->root, &api->ref, messages, send->n,
                               ngx_queues_api_queue_done, api));
+}
+
+
+static void
+ngx_queues_api_send_grouped(ngx_queues_api_t *api, ngx_uint_t fifo)
+{
+    ngx_queues_api_send_t *send = api->data;
+
+    ngx_queues_store_send_t  messages[NGX_QUEUES_STORE_BATCH_MAX];
+
+    ngx_memcpy(messages, send->messages, send->n * sizeof(messages[0]));
+
+    send->fifo = fifo;
+    api->reply = ngx_queues_api_send_grouped_done;
+
+    if (fifo) {
+        ngx_queues_api_send_fifo(api, messages);
+
+    } else {
+        ngx_queues_api_send_standard(api, messages);
+    }
+}
+
+
+/* No queue accepts the messages; its kind decides which error applies. */
+
+static void
+ngx_queues_api_send_impossible(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    ngx_queues_store_queue_t *queue = result->reply;
+
+    ngx_queues_api_send_error(api, result, queue->kind.data[0] == 'f'
+                                           ? NGX_QUEUES_STORE_IS_FIFO
+                                           : NGX_QUEUES_STORE_NOT_FIFO);
+}
+
+
+static void *
+ngx_queues_api_send_keep(ngx_queues_api_t *api, void *data, size_t size)
+{
+    void  *copy;
+
+    copy = ngx_queues_api_alloc(api, size);
+
+    if (copy) {
+        ngx_memcpy(copy, data, size);
+    }
+
+    return copy;
+}
+
+
+static void
+ngx_queues_api_send_groups(ngx_queues_api_t *api, ngx_queues_api_batch_t *batch)
+{
+    ngx_queues_api_send_t *send = api->data;
+
+    if (send->if_fifo.field && send->if_standard.field) {
+        ngx_queues_api_invoke(api, ngx_queues_store_queue_get, &api->ref,
+                              ngx_queues_api_send_impossible);
+        return;
+    }
+
+    send->messages = ngx_queues_api_send_keep(api, batch->messages,
+                                         send->n * sizeof(batch->messages[0]));
+    if (send->messages == NULL) {
+        return;
+    }
+
+    if (api->route == ngx_queues_api_import_routes) {
+        send->exported = ngx_queues_api_send_keep(api, batch->exported,
+                                         send->n * sizeof(batch->exported[0]));
+        if (send->exported == NULL) {
+            return;
+        }
+    }
+
+    ngx_queues_api_send_grouped(api, send->if_standard.field
+                                     || (send->if_fifo.field == NULL
+                                         && ngx_queues_api_guess_fifo(api)));
+}
+
+
+void
+ngx_queues_api_send(ngx_queues_api_t *api)
+{
+    ngx_queues_api_send_t   *send;
+    ngx_queues_api_batch_t   batch;
+
+    send = ngx_queues_api_context(api, sizeof(ngx_queues_api_send_t));
+
+    if (send == NULL || ngx_queues_api_read_send(api, &batch) != NGX_OK) {
+        return;
+    }
+
+    send->single = batch.single;
+    send->query_delay = -1;
+
+    for (send->n = 0; send->n < batch.n; send->n++) {
+        ngx_queues_api_send_faults(send, send->n, &batch.messages[send->n],
+                                   api->route == ngx_queues_api_import_routes
+                                   ? &batch.exported[send->n] : NULL);
+    }
+
+    ngx_queues_api_query_option(api, &ngx_queues_api_query_delay, 0,
+                                NGX_QUEUES_API_DELAY_MAX, &send->query_delay);
+
+    if (send->if_not_fair.field) {
+        ngx_queues_api_send_groups(api, &batch);
+        return;
+    }
+
+    api->reply = ngx_queues_api_send_done;
+
+    ngx_queues_api_send_standard(api, batch.messages);
 }

@@ -5,6 +5,10 @@
 #include "../../base/message/ngx_queues_base_queue_name.h"
 
 
+#define NGX_QUEUES_API_LIMIT_NEEDS_FAIR                                       \
+    "can be false only if maxInFlightPerGroup is 0"
+
+
 typedef struct {
     ngx_queues_store_queue_t  *queue;        /* NULL in an update */
     ngx_uint_t                 fifo;
@@ -84,7 +88,7 @@ ngx_queues_api_read_queue_kind(ngx_queues_api_input_t *in, void *member)
 
 
 static ngx_int_t
-ngx_queues_api_read_by_content(ngx_queues_api_input_t *in, void *member)
+ngx_queues_api_read_switch(ngx_queues_api_input_t *in, void *member)
 {
     *(int64_t *) member = (in->value.type == NGX_QUEUES_BASE_JSON_TRUE);
 
@@ -149,6 +153,8 @@ static const ngx_queues_api_field_t  ngx_queues_api_identity_fields[] = {
     { .name = ngx_string("contentBasedDeduplication") },
     { .name = ngx_string("redrivePolicy") },
     { .name = ngx_string("retryPolicy") },
+    { .name = ngx_string("fairGroups") },
+    { .name = ngx_string("maxInFlightPerGroup") },
     { .name = ngx_string("state"), .read = ngx_queues_api_read_queue_state },
     ngx_queues_api_null_field
 };
@@ -158,13 +164,18 @@ static const ngx_queues_api_field_t  ngx_queues_api_settings_fields[] = {
     { .name = ngx_string("name") },
     { .name = ngx_string("kind") },
     ngx_queues_api_field("contentBasedDeduplication",
-                         ngx_queues_api_read_by_content,
+                         ngx_queues_api_read_switch,
                          ngx_queues_store_settings_t, by_content),
     { ngx_string("redrivePolicy"), ngx_queues_api_read_policy,
       .flags = NGX_QUEUES_API_ALWAYS },
     ngx_queues_api_field("retryPolicy", ngx_queues_api_read_queue_retry,
                          ngx_queues_store_settings_t, retry,
                          .flags = NGX_QUEUES_API_ALWAYS),
+    ngx_queues_api_field("fairGroups", ngx_queues_api_read_switch,
+                         ngx_queues_store_settings_t, fair_groups),
+    ngx_queues_api_field("maxInFlightPerGroup", ngx_queues_api_read_integer,
+                         ngx_queues_store_settings_t, group_limit,
+                         .max = NGX_QUEUES_STORE_GROUP_LIMIT_MAX),
     { .name = ngx_string("state") },
     ngx_queues_api_null_field
 };
@@ -197,6 +208,11 @@ ngx_queues_api_settings_read(ngx_queues_api_t *api,
         != NGX_OK)
     {
         return NGX_ERROR;
+    }
+
+    if (ngx_queues_store_settings_imply_fair(settings) != NGX_OK) {
+        return ngx_queues_api_invalid_field(api, "fairGroups",
+                                            NGX_QUEUES_API_LIMIT_NEEDS_FAIR);
     }
 
     if (queue == NULL) {
@@ -258,6 +274,12 @@ ngx_queues_api_settings_error(ngx_queues_api_t *api,
           "deduplicationWindowSeconds" },
         { NGX_QUEUES_STORE_IS_FIFO, "deduplicationWindowSeconds",
           "must be 0 for a FIFO queue, whose window is always 5 minutes" },
+        { NGX_QUEUES_STORE_FIFO_FAIR, "fairGroups",
+          "is allowed only for standard queues" },
+        { NGX_QUEUES_STORE_FIFO_GROUP_LIMIT, "maxInFlightPerGroup",
+          "is allowed only for standard queues" },
+        { NGX_QUEUES_STORE_NOT_FAIR, "fairGroups",
+          NGX_QUEUES_API_LIMIT_NEEDS_FAIR },
         { NGX_QUEUES_STORE_NO_DEAD_LETTER, "redrivePolicy.deadLetterQueueId",
           "must name an existing queue in this project" },
         { NGX_QUEUES_STORE_DEAD_LETTER_KIND, "redrivePolicy.deadLetterQueueId",

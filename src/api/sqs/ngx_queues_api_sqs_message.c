@@ -1,5 +1,6 @@
 
 #include "ngx_queues_api_sqs_message.h"
+#include "../core/ngx_queues_api_groups.h"
 #include "../../base/message/ngx_queues_base_request.h"
 #include "../../base/text/ngx_queues_base_number.h"
 #include "../../base/text/ngx_queues_base_utf8.h"
@@ -26,7 +27,7 @@ typedef struct {
 
 
 static const ngx_queues_sqs_extra_t  ngx_queues_sqs_extras[] = {
-    { ngx_string("ezgh.groupId"),
+    { ngx_string(NGX_QUEUES_API_GROUP_ATTRIBUTE),
       offsetof(ngx_queues_sqs_attributes_t, group_id) },
     { ngx_string(NGX_QUEUES_BASE_DEDUPLICATION),
       offsetof(ngx_queues_sqs_attributes_t, deduplication_id) },
@@ -244,7 +245,17 @@ ngx_queues_sqs_pack_attributes(ngx_queues_sqs_t *sqs,
         }
     }
 
-    for (extra = ngx_queues_sqs_extras; extra->name.len; extra++) {
+    if (attributes->group_id.len) {
+        if (map.count++ == 0) {
+            ngx_queues_json_object(&out.json, NULL);
+        }
+
+        ngx_queues_api_group_write(&out.json, &attributes->group_id);
+    }
+
+    /* the first one is the group */
+
+    for (extra = &ngx_queues_sqs_extras[1]; extra->name.len; extra++) {
         if (ngx_queues_sqs_extra(attributes, extra)->len) {
             ngx_queues_sqs_put_item(&out, &map, &extra->name,
                                     ngx_queues_sqs_extra(attributes, extra));

@@ -34,6 +34,26 @@ ngx_queues_sqs_fifo_only(ngx_queues_sqs_t *sqs, const ngx_str_t *name)
 }
 
 
+static ngx_queues_sqs_settings_t *
+ngx_queues_sqs_read_queue(ngx_queues_sqs_t *sqs)
+{
+    ngx_queues_sqs_settings_t  *settings;
+
+    settings = ngx_queues_sqs_read_settings(sqs);
+
+    if (settings
+        && ngx_queues_store_settings_imply_fair(&settings->queue.settings)
+           != NGX_OK)
+    {
+        ngx_queues_sqs_fail(sqs, NGX_QUEUES_SQS_INVALID_ATTRIBUTE_VALUE,
+                            NGX_QUEUES_SQS_LIMIT_NEEDS_FAIR);
+        return NULL;
+    }
+
+    return settings;
+}
+
+
 static void
 ngx_queues_sqs_compare_existing(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
@@ -133,7 +153,7 @@ ngx_queues_sqs_create_queue(ngx_queues_api_t *api)
 
     static ngx_str_t  kinds[] = { ngx_string("standard"), ngx_string("fifo") };
 
-    settings = ngx_queues_sqs_read_settings(sqs);
+    settings = ngx_queues_sqs_read_queue(sqs);
 
     if (settings == NULL
         || ngx_queues_sqs_read_tags(sqs, &settings->metadata) != NGX_OK)
@@ -271,7 +291,7 @@ ngx_queues_sqs_set_attributes(ngx_queues_api_t *api)
     ngx_queues_sqs_t *sqs = api->data;
 
     if (ngx_queues_sqs_required(sqs, NGX_QUEUES_SQS_ATTRIBUTES)) {
-        sqs->data = ngx_queues_sqs_read_settings(sqs);
+        sqs->data = ngx_queues_sqs_read_queue(sqs);
     }
 
     if (sqs->data == NULL) {

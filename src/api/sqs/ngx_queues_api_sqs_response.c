@@ -3,7 +3,7 @@
  * The envelopes of results and errors.
  */
 
-#include "ngx_queues_api_sqs.h"
+#include "ngx_queues_api_sqs_settings.h"
 
 
 #define NGX_QUEUES_SQS_XML     "<?xml version=\"1.0\"?>"
@@ -373,6 +373,20 @@ ngx_queues_sqs_store_error(ngx_queues_api_t *api,
                             "DeduplicationWindowSeconds cannot be 0 while the "
                             "queue has contentBasedDeduplication. Turn that "
                             "off with the Queues API.");
+        break;
+
+    case NGX_QUEUES_STORE_FIFO_FAIR:
+    case NGX_QUEUES_STORE_FIFO_GROUP_LIMIT:
+        ngx_queues_sqs_fail(api->data, NGX_QUEUES_SQS_INVALID_ATTRIBUTE_VALUE,
+                            "%s applies only to standard queues. Omit it for a "
+                            "FIFO queue.",
+                            result->code == NGX_QUEUES_STORE_FIFO_FAIR
+                            ? "FairGroups" : "MaxInFlightPerGroup");
+        break;
+
+    case NGX_QUEUES_STORE_NOT_FAIR:
+        ngx_queues_sqs_fail(api->data, NGX_QUEUES_SQS_INVALID_ATTRIBUTE_VALUE,
+                            NGX_QUEUES_SQS_LIMIT_NEEDS_FAIR);
         break;
 
     case NGX_QUEUES_STORE_NO_DEDUPLICATION:

@@ -38,6 +38,8 @@ typedef enum {
     NGX_QUEUES_SQS_KIND_BY_CONTENT,
     NGX_QUEUES_SQS_KIND_RETRY,
     NGX_QUEUES_SQS_KIND_PAUSED,
+    NGX_QUEUES_SQS_KIND_FAIR,
+    NGX_QUEUES_SQS_KIND_GROUP_LIMIT,
     NGX_QUEUES_SQS_KIND_REDRIVE,       /* its ARN is kept in the metadata */
     NGX_QUEUES_SQS_KIND_POLICY,        /* a JSON object in the metadata */
     NGX_QUEUES_SQS_KIND_STORED,        /* anything else in the metadata */
@@ -75,6 +77,10 @@ static const ngx_queues_sqs_row_t  ngx_queues_sqs_rows[] = {
     ngx_queues_sqs_row("RetryDelaysSeconds", RETRY, .flags = 0),
     ngx_queues_sqs_row("Paused", PAUSED,
                        .choices = { ngx_string("false"), ngx_string("true") }),
+    ngx_queues_sqs_row("FairGroups", FAIR,
+                       .choices = { ngx_string("false"), ngx_string("true") }),
+    ngx_queues_sqs_row("MaxInFlightPerGroup", GROUP_LIMIT,
+                       .max = NGX_QUEUES_STORE_GROUP_LIMIT_MAX),
 
     ngx_queues_sqs_choice("FifoQueue", FIFO, FIFO_ONLY, "false", "true"),
     ngx_queues_sqs_choice("ContentBasedDeduplication", BY_CONTENT, FIFO_ONLY,
@@ -283,6 +289,14 @@ ngx_queues_sqs_read_setting(ngx_queues_sqs_t *sqs,
         settings->queue.settings.paused = n;
         break;
 
+    case NGX_QUEUES_SQS_KIND_FAIR:
+        settings->queue.settings.fair_groups = n;
+        break;
+
+    case NGX_QUEUES_SQS_KIND_GROUP_LIMIT:
+        settings->queue.settings.group_limit = n;
+        break;
+
     default:
         if (row->max) {
             value.len = ngx_sprintf(value.data, "%i", n) - value.data;
@@ -437,6 +451,15 @@ ngx_queues_sqs_current_value(ngx_queues_sqs_t *sqs,
     case NGX_QUEUES_SQS_KIND_PAUSED:
         return queue->settings.paused ? row->choices[1]
                                       : (ngx_str_t) ngx_null_string;
+
+    case NGX_QUEUES_SQS_KIND_FAIR:
+        return queue->settings.fair_groups ? row->choices[1]
+                                           : (ngx_str_t) ngx_null_string;
+
+    case NGX_QUEUES_SQS_KIND_GROUP_LIMIT:
+        p = queue->settings.group_limit
+            ? ngx_sprintf(buf, "%L", queue->settings.group_limit) : buf;
+        break;
 
     case NGX_QUEUES_SQS_KIND_ARN:
         return ngx_queues_sqs_arn(sqs, &queue->name, buf);

@@ -15,6 +15,9 @@
 #define NGX_QUEUES_SQS_UNENFORCED_HINT                                        \
     "To store it without effect, add \"unenforced=store\" to queues_sqs_api."
 
+#define NGX_QUEUES_SQS_LIMIT_NEEDS_FAIR                                       \
+    "FairGroups can be false only if MaxInFlightPerGroup is 0."
+
 
 typedef struct {
     ngx_queues_store_queue_t      queue;

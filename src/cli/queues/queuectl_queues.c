@@ -33,6 +33,10 @@ static queuectl_exit_e queuectl_queues_policy(queuectl_t *q,
     QUEUECTL_QUEUE_SETTINGS(queuectl_setting_flag)                            \
     { "content-based-deduplication", 0, QUEUECTL_TEXT, "on|off",              \
       "Drop identical bodies; needs FIFO or a window" },                      \
+    { "fair-groups", 0, QUEUECTL_TEXT, "on|off",                              \
+      "Standard only: message groups take turns (default: off)" },            \
+    { "max-in-flight-per-group", 0, QUEUECTL_NUMBER, "N",                     \
+      "Implies --fair-groups on, 0-10000 (default: 0, no limit)" },           \
     { "dead-letter-queue", 0, QUEUECTL_TEXT, "QUEUE",                         \
       "Destination for messages that keep failing" },                         \
     { "max-receive-count", 0, QUEUECTL_NUMBER, "N",                           \
@@ -75,7 +79,8 @@ const queuectl_command_t  queuectl_queues_commands[] = {
       "  queuectl queues create payments --fifo\n"
       "  queuectl queues create jobs --dead-letter-queue jobs-dead "
       "--max-receive-count 5\n"
-      "  queuectl queues create emails --retry 5s,1m,5m\n",
+      "  queuectl queues create emails --retry 5s,1m,5m\n"
+      "  queuectl queues create reports --max-in-flight-per-group 5\n",
       queuectl_queues_create_flags, queuectl_queues_create },
 
     { "queues", "list", "", 0, 0, QUEUECTL_API, "List queues",
@@ -158,6 +163,9 @@ queuectl_queues_settings(queuectl_t *q, queuectl_buf_t *body)
         QUEUECTL_QUEUE_SETTINGS(queuectl_setting_field)
         { "content-based-deduplication", "contentBasedDeduplication",
           QUEUECTL_FIELD_ON_OFF },
+        { "fair-groups", "fairGroups", QUEUECTL_FIELD_ON_OFF },
+        { "max-in-flight-per-group", "maxInFlightPerGroup",
+          QUEUECTL_FIELD_NUMBER },
         { NULL, NULL, 0 }
     };
 

@@ -36,7 +36,8 @@ static const queuectl_flag_t  queuectl_send_flags[] = {
       "Delivery delay, below the retention (default: the queue's)" },
     { "deliver-at", 0, QUEUECTL_TEXT, "TIMESTAMP",
       "Delivery time, such as 2027-01-05T09:00:00Z" },
-    { "group", 'g', QUEUECTL_TEXT, "GROUP", "FIFO only: message group" },
+    { "group", 'g', QUEUECTL_TEXT, "GROUP",
+      "Message group; needs FIFO or fair groups" },
     { "deduplication-id", 0, QUEUECTL_TEXT, "ID",
       "Drop repeats of this id; needs FIFO or a window" },
     QUEUECTL_LOAD_FLAGS,
@@ -67,7 +68,7 @@ const queuectl_command_t  queuectl_send_commands[] = {
 
     { "messages", "import", "QUEUE", 1, 1, QUEUECTL_API,
       "Restore messages from the output of messages export",
-      "Keeps binary bodies, headers, FIFO groups and due times. Messages get\n"
+      "Keeps binary bodies, headers, groups and due times. Messages get\n"
       "new ids and are not marked as verified. It needs the permission\n"
       "queues.import.\n\n"
       "  queuectl messages import orders --file dead.jsonl\n",

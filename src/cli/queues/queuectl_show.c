@@ -109,12 +109,24 @@ queuectl_queue_show(queuectl_t *q, queuectl_span_t span)
 static void
 queuectl_show_optional(queuectl_t *q, queuectl_table_t *t, const cJSON *queue)
 {
+    long long     group_limit;
     const cJSON  *item;
 
     item = cJSON_GetObjectItemCaseSensitive(queue, "contentBasedDeduplication");
 
     if (cJSON_IsTrue(item)) {
         queuectl_table_row(t, "Deduplication", "by content");
+    }
+
+    group_limit = queuectl_shown_number(queue, "maxInFlightPerGroup");
+
+    if (group_limit > 0) {
+        queuectl_table_add(t, "Fair groups");
+        queuectl_table_print_cell(t, "on, at most %lld in flight per group",
+                                  group_limit);
+
+    } else if (cJSON_IsTrue(cJSON_GetObjectItem(queue, "fairGroups"))) {
+        queuectl_table_row(t, "Fair groups", "on, no limit per group");
     }
 
     item = cJSON_GetObjectItemCaseSensitive(queue, "redrivePolicy");
@@ -205,6 +217,11 @@ queuectl_message_print(queuectl_t *q, queuectl_span_t message)
         { NULL, NULL }
     };
 
+    static const queuectl_message_label_t  attribute_labels[] = {
+        { "ezgh.groupId", "Group" },
+        { NULL, NULL }
+    };
+
     if (q->json) {
         queuectl_out_json(message);
         return QUEUECTL_OK;
@@ -228,6 +245,8 @@ queuectl_message_print(queuectl_t *q, queuectl_span_t message)
 
     queuectl_message_state(q, message);
     queuectl_message_fields(q, message, labels);
+    queuectl_message_fields(q, queuectl_json_get(message, "attributes"),
+                            attribute_labels);
     queuectl_message_history(q, message);
     queuectl_message_attributes(q, message, "ezgh.deadLetter");
 

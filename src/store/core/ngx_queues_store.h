@@ -34,6 +34,12 @@ typedef enum {
     NGX_QUEUES_STORE_IS_FIFO,            /* send, without groups */
     NGX_QUEUES_STORE_NOT_FIFO,           /* send with groups, update */
     NGX_QUEUES_STORE_NO_DEDUPLICATION,   /* send: an id is needed */
+    NGX_QUEUES_STORE_NOT_FAIR,           /* send with groups; update: the queue
+                                            would keep its group limit */
+
+    /* create, update: a FIFO queue cannot have these settings */
+    NGX_QUEUES_STORE_FIFO_FAIR,
+    NGX_QUEUES_STORE_FIFO_GROUP_LIMIT,
     NGX_QUEUES_STORE_PACK,               /* send: never leaves src/store */
 
     /* create, update: there is none, is of the other kind, the queue itself */

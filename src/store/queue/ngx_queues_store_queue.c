@@ -69,6 +69,21 @@ ngx_queues_store_settings_complete(ngx_queues_store_settings_t *settings,
 }
 
 
+ngx_int_t
+ngx_queues_store_settings_imply_fair(ngx_queues_store_settings_t *settings)
+{
+    if (settings->group_limit > 0) {
+        if (settings->fair_groups == 0) {
+            return NGX_ERROR;
+        }
+
+        settings->fair_groups = 1;
+    }
+
+    return NGX_OK;
+}
+
+
 static void
 ngx_queues_changes_encode(ngx_queues_encoder_t *encoder,
     const ngx_queues_column_t *column, const void *member)

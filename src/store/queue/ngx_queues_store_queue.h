@@ -93,6 +93,8 @@ typedef struct {
     ngx_str_t                 archive;   /* enqueue: the ref of the queue that
                                             gets a copy, or empty */
     ngx_str_t                 packed_copy;    /* set by the store */
+    ngx_uint_t                needs_fair;    /* its group is in the attributes,
+                                                and must have an effect */
 
     /* send_fifo */
     ngx_str_t                 group;

@@ -12,6 +12,7 @@ typedef ngx_queues_store_delay_t  ngx_queues_DELAY_t;
 typedef struct {
     uint64_t              length;      /* of the longest decoded body */
     const ngx_str_t      *declaration; /* or NULL */
+    ngx_uint_t            needs_fair;  /* see redis/queue/send.lua */
 } ngx_queues_LONGEST_t;
 
 typedef struct {
@@ -258,9 +259,13 @@ ngx_queues_longest_encode(ngx_queues_encoder_t *encoder,
 
     len = longest->declaration ? longest->declaration->len : 0;
 
-    p = ngx_queues_encode_reserve(encoder, NGX_QUEUES_BASE_DECIMAL_MAX + len);
+    p = ngx_queues_encode_reserve(encoder, 1 + NGX_QUEUES_BASE_DECIMAL_MAX + len);
     if (p == NULL) {
         return;
+    }
+
+    if (longest->needs_fair) {
+        *p++ = '+';
     }
 
     p = ngx_queues_base_decimal_print(p, longest->length);
@@ -451,7 +456,7 @@ ngx_queues_store_send_start(const ngx_queues_store_sending_t *send,
     ngx_queues_store_call_t       *call;
     ngx_queues_store_lengths_t    *lengths;
     ngx_queues_store_send_args_t   args = {
-        send->ref, { 0, declaration }, send->messages->attributes,
+        send->ref, { 0, declaration, 0 }, send->messages->attributes,
         { send->messages, send->n }
     };
 
@@ -469,6 +474,7 @@ ngx_queues_store_send_start(const ngx_queues_store_sending_t *send,
     for (i = 0; i < send->n; i++) {
         lengths->lengths[i] = send->messages[i].length;
         args.longest.length = ngx_max(args.longest.length, lengths->lengths[i]);
+        args.longest.needs_fair |= send->messages[i].needs_fair;
     }
 
     if (send->n == 1 && declaration == NULL

@@ -117,6 +117,10 @@ void ngx_queues_store_settings_init(ngx_queues_store_settings_t *settings);
 void ngx_queues_store_settings_complete(ngx_queues_store_settings_t *settings,
     ngx_uint_t sqs);
 
+/* Turns fair groups on for a group limit.  NGX_ERROR if they are set to off. */
+ngx_int_t ngx_queues_store_settings_imply_fair(
+    ngx_queues_store_settings_t *settings);
+
 
 #pragma GCC visibility pop
 

@@ -1,0 +1,146 @@
+
+/*
+ * "group_id=" fits FIFO queues and fair standard queues, whose messages differ.
+ * If the configuration does not show the kind, each worker tries the last one
+ * that it saw.
+ */
+
+#include "ngx_queues_api_enqueue.h"
+
+
+const char *
+ngx_queues_api_enqueue_group_link(ngx_queues_conf_main_t *qmcf,
+    ngx_queues_api_enqueue_t *enqueue)
+{
+    ngx_queues_api_declared_t *declared = enqueue->declared;
+
+    if (enqueue->group == NULL) {
+        return (declared && declared->fifo) ? "a FIFO queue needs \"group_id=\""
+                                            : NULL;
+    }
+
+    if (declared && !declared->fifo && declared->settings.fair_groups != 1) {
+        return NGX_QUEUES_API_GROUP_RULE;
+    }
+
+    /* an archive is of its queue's kind */
+
+    if (declared == NULL && enqueue->copy.len) {
+        declared = ngx_queues_api_declared_find(qmcf, &enqueue->address.root,
+                                                &enqueue->copy);
+    }
+
+    if (declared) {
+        enqueue->fifo = declared->fifo;
+
+    } else if (ngx_strstr(enqueue->address.path.data, ".fifo")) {
+        enqueue->fifo = 1;
+
+    } else if (enqueue->delay == NULL) {
+        enqueue->fifo = 1;
+        enqueue->learns_kind = 1;
+    }
+
+    return (enqueue->fifo && enqueue->delay)
+           ? "a FIFO queue has no delays per message; move \"delay=\" to "
+             "\"queues_queue\""
+           : NULL;
+}
+
+
+static ngx_int_t
+ngx_queues_api_enqueue_build(ngx_queues_api_t *api, ngx_uint_t fifo,
+    ngx_queues_store_send_t *message)
+{
+    ngx_queues_api_enqueuing_t *ctx = api->data;
+
+    ngx_int_t  rc;
+
+    rc = ngx_queues_api_enqueue_message(api, ctx->conf, fifo, message);
+
+    if (rc == NGX_OK) {
+        rc = ngx_queues_api_verify_mark(api, ctx->conf, message);
+    }
+
+    if (rc == NGX_ERROR) {
+        ngx_queues_api_no_memory(api);
+    }
+
+    return rc;
+}
+
+
+static ngx_int_t
+ngx_queues_api_enqueue_build_other(ngx_queues_api_t *api)
+{
+    ngx_queues_api_enqueuing_t *ctx = api->data;
+
+    ctx->other = ngx_queues_api_pcalloc(api, sizeof(ngx_queues_store_send_t));
+    if (ctx->other == NULL) {
+        return NGX_ERROR;
+    }
+
+    ctx->other->body = ctx->message.body;
+
+    return ngx_queues_api_enqueue_build(api, !ctx->fifo, ctx->other);
+}
+
+
+ngx_int_t
+ngx_queues_api_enqueue_prepare(ngx_queues_api_t *api)
+{
+    ngx_http_request_t *r = api->op->request;
+    ngx_queues_api_enqueuing_t *ctx = api->data;
+
+    ngx_int_t  rc;
+
+    rc = ngx_queues_api_enqueue_build(api, ctx->conf->fifo, &ctx->message);
+
+    ctx->fifo = (ctx->conf->fifo && ctx->message.group.len);
+
+    /* a mirrored request may be gone when Redis names the other kind */
+
+    if (rc == NGX_OK && r != r->main && ctx->conf->learns_kind
+        && ctx->message.group.len)
+    {
+        return ngx_queues_api_enqueue_build_other(api);
+    }
+
+    return rc;
+}
+
+
+ngx_int_t
+ngx_queues_api_enqueue_switch_kind(ngx_queues_api_t *api)
+{
+    ngx_queues_api_enqueuing_t *ctx = api->data;
+
+    if (!ctx->conf->learns_kind || ctx->switched) {
+        return NGX_DECLINED;
+    }
+
+    ctx->conf->fifo = !ctx->fifo;
+
+    if (ctx->other == NULL && api->op->request == NULL) {
+        return NGX_DECLINED;
+    }
+
+    if (ctx->message.group.len == 0) {
+        ngx_queues_api_enqueue_invalid_id(api, "group");
+        return NGX_DONE;
+    }
+
+    if (ctx->other == NULL && ngx_queues_api_enqueue_build_other(api) != NGX_OK)
+    {
+        return NGX_DONE;
+    }
+
+    ctx->message.attributes = ctx->other->attributes;
+    ctx->message.needs_fair = ctx->other->needs_fair;
+    ngx_memcpy(ctx->message.hash, ctx->other->hash, sizeof(ctx->message.hash));
+
+    ctx->fifo = !ctx->fifo;
+    ctx->switched = 1;
+
+    return NGX_OK;
+}
