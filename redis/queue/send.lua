@@ -6,12 +6,14 @@ local Report, Key = require('lib.report'), require('queue.key')
 local Keys, Queue = require('queue.keys'), require('queue.queue')
 local Quota, Admission = require('lib.quota'), require('queue.admission')
 local Deduplication = require('queue.deduplication')
+local Records = require('queue.records')
 local Groups, Moved = require('queue.groups'), require('queue.moved')
 local Packing, Schedule = require('queue.packing'), require('queue.schedule')
 local append_pair, call, concat = Lib.append_pair, redis.call, table.concat
-local max, min = math.max, math.min
+local byte, max, min = string.byte, math.max, math.min
 
 local SHORT_DELAY = 900         -- seconds; see queue/schedule.lua
+local NEEDS_FAIR = byte('+')
 
 
 -- Returns the id argument of XADD.  Ids stay above the floor of a purge,
@@ -315,6 +317,14 @@ local function read_state(key)
 end
 
 
+-- An older node that rebuilds the state hash omits the options.
+local function restore_group_limit(queue)
+    Records.sync_copies(queue)
+
+    return Groups.limit(call('HGET', queue.hot, 'op'))
+end
+
+
 -- A request has header arguments, then width arguments per message.  The
 -- handler's optional refusal is the error for requests that are otherwise valid.
 local function send_handler(name, header, width, check_delay, store)
@@ -346,6 +356,12 @@ local function send_handler(name, header, width, check_delay, store)
             local longest = request[2] == '0' and 0 or tonumber(request[2])
                             or Packing.read(request, queue)
             local packing = request.packing
+            local needs_fair = not group_limit and request[2] ~= '0' and longest
+                               and byte(request[2]) == NEEDS_FAIR
+
+            if needs_fair and new_id then
+                group_limit = restore_group_limit(queue)
+            end
 
             if not queue then
                 request.reply = Report.noqueue()
@@ -358,6 +374,9 @@ local function send_handler(name, header, width, check_delay, store)
                         and (width == 1 or has_triples(request)))
             then
                 request.reply = Report.wrong(name)
+
+            elseif needs_fair and not group_limit then
+                request.reply = Report.err('NOTFAIR', 'it has no fair groups')
 
             elseif longest > queue.limit then
                 request.reply = Send.too_big(queue)
@@ -405,7 +424,8 @@ end
 -- send: stores messages, all or none, with the queue's delay and without
 -- attributes.
 -- Arguments: ref, the longest decoded body length (see also queue/packing.lua),
--- then the bodies.
+-- then the bodies.  With "+" before the length, a queue without fair groups
+-- returns NOTFAIR.
 -- Reply: "Q G id id ...".  Errors: NOQUEUE, ISFIFO, TOOBIG limit, LIMIT
 -- (a delay is not shorter than the retention), QUEUEFULL, PROJECTLIMIT, PACK.
 -- Cost: O(n), and O(log delayed) per delayed message.

@@ -218,7 +218,11 @@ subtest 'invalid messages' => sub {
     like($queue->post('/messages/import',
                       '{"messages":[{"body":"a","attributes":{"a":"1","\u0061":"2"}}]}')->{body},
          qr/only once/, 'a repeated name');
-    like($post->({ body => 'a', groupId => 'g' }), qr/^400 .*"messageId"/, 'FIFO without an id');
+    like(queue(kind => 'fifo')->post('/messages/import',
+                                     { messages => [{ body => 'a', groupId => 'g' }] })->{body},
+         qr/messages\[0\].* needs a .*messageId/, 'FIFO without an id');
+    like($post->({ body => 'a', groupId => 'g' }), qr/^400 .*messages\[1\]\.groupId.*fairGroups/,
+         'a group without fairGroups');
     like($post->({ body => 'a', other => 1 }), qr/^400 .*other/, 'an unknown field');
     like($post->({}), qr/^400 .*body/, 'no body');
     like($post->({ body => 'a' }), qr/^429 /, 'maxBacklog applies');
