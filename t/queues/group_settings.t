@@ -54,6 +54,7 @@ my $contradiction = main::invalid(fairGroups => 'only if maxInFlightPerGroup is 
 
 === a repeated create returns the first settings
 --- more_headers
+Authorization: Bearer qk_test-all-0123456789abcdefghijklmn
 Idempotency-Key: once
 --- request eval
 my $create = main::create('"name":"once","maxInFlightPerGroup":7');
