@@ -79,7 +79,7 @@ my $whole = qr/\A(.*)\z/s;
 
 my $lua = 'redis/queue/settings.lua';
 my %extra = map { $_->{field} => 1 } @settings[5 .. $#settings];
-my %other = map { $_ => 1 } qw/id name kind cbd dlq mrc ct ut rp pa/;
+my %other = map { $_ => 1 } qw/id name kind cbd dlq mrc ct ut rp pa fg gl/;
 my $fields = check($lua, qr/^local LIST = [{](.*?)^[}]/ms, sub {
     my ($setting) = @_;
 

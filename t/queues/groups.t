@@ -126,7 +126,7 @@ subtest 'retries, dead letters and redrives' => sub {
     my $queue = queue(maxInFlightPerGroup => 1, retryPolicy => { delaysSeconds => [600] },
                       redrivePolicy => { deadLetterQueueId => $dead->name, maxReceiveCount => 2 });
 
-    $queue->send(map { message('a', body => $_) } 1, 2);
+    $queue->send(map { message('a', body => $_) } qw/1 2/);
 
     my ($first) = $queue->drain;
 

@@ -31,7 +31,10 @@ for my $name (sort keys %damage) {
     $old->get($queue->path);
     $queue->send(({ body => 'x', groupId => 'a' }) x 3);
     is(scalar(() = $queue->drain), 2, "the limit survives $name by the release");
-    $queue->post('/purge', {}, at => $old);
+
+    # This also restores the settings hash, before the other hash is lost.
+    is($queue->get->{json}{maxInFlightPerGroup}, 2, 'and is returned');
+    $queue->post('/purge', {});
 }
 
 my @sent = map { +{ body => "m$_", groupId => 'g' . $_ % 3, $_ > 30 ? (delaySeconds => 600) : () } }
@@ -56,6 +59,11 @@ is_deeply({ map { $_->{body} => $_->{attributes}{'ezgh.groupId'} } @received },
           'the release delivers all, with their groups');
 is(join(' ', map { $rolled_back->ack($_) } @received), join(' ', ('ok') x 37), 'once each');
 is($rolled_back->counts, '0 0 0', 'and the queue is empty');
+
+# The release's acks have left their slots taken.
+$node = NgxQueues::Server->new(node_of => $release);
+is($queue->post('/purge', {}, at => $node->client)->{status}, 202, 'an upgraded node purges it');
+$node->finish;
 
 $release->finish(allow => [qr/hash of queue "q2" was lost/]);
 
