@@ -214,7 +214,7 @@ ngx_queues_init_process(ngx_cycle_t *cycle)
     ngx_queues_files_init(cycle);
 
     if (ngx_queues_http_wait_init(cycle) != NGX_OK
-        || ngx_queues_store_maintain_init(cycle) != NGX_OK
+        || ngx_queues_store_maintain_init(cycle, qmcf->history) != NGX_OK
         || ngx_queues_push_init(cycle, qmcf) != NGX_OK)
     {
         return NGX_ERROR;

@@ -21,6 +21,7 @@ _queuectl_flags() {
         'queues create')                echo --fifo $queue ;;
         'queues list')                  echo --prefix --names --counts ;;
         'queues get')                   ;;
+        'queues history')               echo --range ;;
         'queues update')                echo $queue --no-dead-letter-queue ;;
         'queues pause')                 ;;
         'queues resume')                ;;
@@ -141,6 +142,8 @@ _queuectl_value() {
             echo snapshots ;;
         --state|-s)
             echo visible inFlight delayed running waiting ;;
+        --range)
+            echo 3h 7d ;;
         --format)
             echo batch raw ;;
         --color)
@@ -266,7 +269,8 @@ _queuectl() {
             'messages ')
                 value='search reasons export import get retry run-now delete' ;;
             'queues ')
-                value='create list get update pause resume delete purge redrive' ;;
+                value='create list get history update pause resume delete purge
+                       redrive' ;;
             'subscriptions ')
                 value='create list get update pause resume delete
                        rotate-secret' ;;
@@ -291,6 +295,7 @@ _queuectl() {
                     || value='endpoint project key key-file cacert' ;;
             *'queues get'|*'queues update'|*'queues delete'|*'queues purge'|\
             *'queues pause'|*'queues resume'|'messages '?*|\
+            *'queues history'|\
             *'queues redrive'|*'subscriptions create'|send|receive|drain|peek)
                 [ $arguments -gt 0 ] || value=queues ;;
             *'topics get'|*'topics update'|*'topics delete'|\

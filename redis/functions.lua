@@ -129,6 +129,10 @@ return {
       args = 'REF', reply = 'PACKED' },
     { name = 'queue_count', module = 'queue.count', flags = ALLOW_OOM,
       args = 'REF', reply = 'QUEUE COUNTS', fallback = true },
+    { name = 'queue_history', module = 'queue.history', flags = NO_WRITES,
+      args = 'ref step:uint>=60',
+      reply = [[points{ at:int sent:uint acknowledged:uint dead_lettered:uint
+                visible:uint in_flight:uint delayed:uint }]] },
     { name = 'send', module = 'queue.send', flags = WRITES,
       coalesced = BY_RESOURCE, args = 'ref longest:longest messages{ body }',
       reply = 'PACKED' },
@@ -497,7 +501,7 @@ return {
                 last_used:uint }]] },
 
     { name = 'maintain', module = 'maintenance.maintain', flags = ALLOW_OOM,
-      args = 'holder steps:uint ...',
+      args = 'holder steps:uint history:flag? used:flag? ...',
       reply = 'leased:flag next:int active:int directories{ id }' },
     { name = 'folders_remove', module = 'maintenance.cleanup', flags = ALLOW_OOM,
       args = 'directory keep:uint>=0 removed{ folder }0-100',

@@ -17,6 +17,7 @@ local Quota, Usage = require('lib.quota'), require('maintenance.usage')
 local Deduplication = require('queue.deduplication')
 local Cleanup = require('maintenance.cleanup')
 local GroupRepair = require('queue.group_repair')
+local Sampling = require('maintenance.sampling')
 local call, match, sub, floor = redis.call, string.match, string.sub, math.floor
 local max, min = math.max, math.min
 
@@ -176,7 +177,8 @@ end
 -- next is the ms until more is due, or -1 for never.  Otherwise another worker
 -- holds the lease for next ms.  active counts the project's active
 -- subscriptions.  directories has the project's directory id if a node with that
--- directory should call folders_remove.
+-- directory should call folders_remove.  history turns sampling on, and used is 1
+-- if the worker has served the project since its last call.
 -- Cost: O(steps * 100 * log).
 function Maintain.maintain(root, args)
     local holder, steps = args.holder, args.steps
@@ -202,8 +204,10 @@ function Maintain.maintain(root, args)
     local is_measuring = Usage.is_pending(root)
     local cleanup_at = Cleanup.next_due(root, now)
     local head = next_due(root, check_at, cleanup_at, is_measuring)
+    local pass = args.history and Sampling.pass(root, now, args.used)
+    local first = Lib.earlier(Sampling.due(pass, now), head)
 
-    if owner and name ~= holder and head and tonumber(at) <= head + 500 then
+    if owner and name ~= holder and first and tonumber(at) <= first + 500 then
         return { 0, max(1, call('PTTL', lease)), active,
                  cleanup_at and Cleanup.directory_to_visit(root) }
     end
@@ -222,6 +226,12 @@ function Maintain.maintain(root, args)
     if cleanup_at then
         head = next_due(root, check_at, Cleanup.step(root, now), is_measuring)
     end
+
+    if pass and pass.due <= now then
+        pass = Sampling.step(root, pass, now)
+    end
+
+    head = Lib.earlier(Sampling.due(pass, now), head)
 
     if not head then
         call('UNLINK', lease)

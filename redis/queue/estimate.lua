@@ -72,23 +72,30 @@ local function oldest_fifo(plan)
 end
 
 
+-- Returns how many of the stored messages are visible, in flight and delayed.
+function Estimate.states(plan, now, stored)
+    local after = '(' .. Lib.text(now)
+    local batched, single = unpack(call('HMGET', plan.hot, 'nb', 'nf'))
+    local delayed = call('ZCOUNT', plan.y, after, '+inf')
+    local in_flight = count_in_flight(plan.b, batched, after)
+                      + (plan.fifo and count_in_flight(plan.f, single, after)
+                         or call('ZCOUNT', plan.f, after, '+inf'))
+
+    return max(0, stored - in_flight - delayed), in_flight, delayed
+end
+
+
 -- Returns the same fields as Count.of().
 function Estimate.counts(plan, now)
-    local after = '(' .. Lib.text(now)
     local counts, stored, oldest = Totals.totals(plan)
-    local batched, single = unpack(call('HMGET', plan.hot, 'nb', 'nf'))
-    local in_flight = count_in_flight(plan.b, batched, after)
 
-    counts.delayed = call('ZCOUNT', plan.y, after, '+inf')
+    counts.visible, counts.in_flight, counts.delayed
+        = Estimate.states(plan, now, stored)
 
     if plan.fifo then
-        counts.in_flight = in_flight + count_in_flight(plan.f, single, after)
         oldest = oldest_fifo(plan)
-    else
-        counts.in_flight = in_flight + call('ZCOUNT', plan.f, after, '+inf')
     end
 
-    counts.visible = max(0, stored - counts.in_flight - counts.delayed)
     counts.oldest_age = oldest and max(0, floor((now - oldest) / 1000)) or -1
 
     return counts

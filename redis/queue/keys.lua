@@ -28,6 +28,11 @@ function Keys.exit_keys(queue)
 end
 
 
+-- See queue/history.lua and maintenance/sampling.lua.
+function Keys.history(queue) return queue.root .. ':hs:' .. queue.q end
+function Keys.sampling(root) return root .. ':hs' end
+
+
 local plans = {}                    -- the field s of a hot hash → its plan
 local known = {}                    -- root → reference → plan
 local admit, forget_plan
@@ -103,8 +108,9 @@ end
 -- What the field s of a hot hash says, with the names of the generation's
 -- keys.  Plans are shared by calls: they are never changed, but for guess, how
 -- many groups the last receive of a FIFO queue had, and copied_window (see
--- deduplication.lua).
-function Keys.plan(root, s)
+-- deduplication.lua).  A walk over all queues sets skip_cache, so that idle ones
+-- do not fill the cache.
+function Keys.plan(root, s, skip_cache)
     local p = plans[s]
 
     if p and p.root == root then
@@ -142,7 +148,7 @@ function Keys.plan(root, s)
 
     Keys.plan_sub(p)
 
-    if admit() then
+    if not skip_cache and admit() then
         plans[s] = p
     end
 

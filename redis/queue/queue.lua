@@ -382,7 +382,12 @@ Queue.queue_delete = Queue.with_settings(function(root, _, p, s)
         Deduplication.forget(p)
     end
 
-    call('UNLINK', Keys.queue(root, q), p.hot)
+    call('UNLINK', Keys.queue(root, q), p.hot, Keys.history(p))
+
+    if call('EXISTS', Keys.listing(root)) == 0 then
+        call('UNLINK', Keys.sampling(root))
+    end
+
     Project.hint(root, q)
 
     return subscription and { 1, Hooks.unsubscribe(root, subscription) } or 1

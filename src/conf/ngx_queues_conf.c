@@ -28,6 +28,7 @@ ngx_queues_conf_create_main(ngx_conf_t *cf)
     qmcf->redis.database = NGX_CONF_UNSET_UINT;
     qmcf->jwt.leeway = NGX_CONF_UNSET;
     qmcf->max_attempts = NGX_CONF_UNSET_UINT;
+    qmcf->history = NGX_CONF_UNSET;
 
     ngx_queues_conf_create_limits(qmcf);
 
@@ -79,6 +80,7 @@ ngx_queues_conf_init_main(ngx_conf_t *cf, void *conf)
     ngx_conf_init_msec_value(qmcf->redis.connect_timeout, 1000);
     ngx_conf_init_msec_value(qmcf->redis.timeout, 5000);
     ngx_conf_init_uint_value(qmcf->max_attempts, 0);
+    ngx_conf_init_value(qmcf->history, 1);
 
     if (qmcf->zone_name.len == 0) {
         ngx_str_set(&qmcf->zone_name, "queues");

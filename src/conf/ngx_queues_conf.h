@@ -92,6 +92,8 @@ typedef struct {
     ngx_array_t                     backlogs;      /* of queues_backlog */
     ngx_queues_conf_backlog_path_t *backlog_path;  /* or NULL */
 
+    ngx_flag_t                      history;
+
     ngx_str_t                       zone_name;
     size_t                          zone_size;
     void                           *zone;          /* of src/stat */

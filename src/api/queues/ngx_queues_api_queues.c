@@ -294,6 +294,13 @@ const ngx_queues_api_route_t  ngx_queues_api_queues_routes[] = {
       ngx_string("queues.get"),
       .start = ngx_queues_api_get },
 
+    { NGX_HTTP_GET,
+      ngx_string(NGX_QUEUES_API_QUEUE "/{queue}/history"),
+      ngx_string("GetQueueHistory"),
+      NGX_QUEUES_CONF_CONTROL,
+      ngx_string("queues.get"),
+      .start = ngx_queues_api_history },
+
     { NGX_HTTP_PATCH,
       ngx_string(NGX_QUEUES_API_QUEUE "/{queue}"),
       ngx_string("UpdateQueue"),

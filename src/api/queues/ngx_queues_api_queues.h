@@ -173,6 +173,7 @@ void ngx_queues_api_counts_write(ngx_queues_json_t *out,
 /* Route handlers. */
 void ngx_queues_api_projects(ngx_queues_api_t *api);
 void ngx_queues_api_diagnostics(ngx_queues_api_t *api);
+void ngx_queues_api_history(ngx_queues_api_t *api);
 void ngx_queues_api_lookup(ngx_queues_api_t *api);
 void ngx_queues_api_list(ngx_queues_api_t *api);
 void ngx_queues_api_peek(ngx_queues_api_t *api);

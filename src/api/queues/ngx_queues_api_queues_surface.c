@@ -63,6 +63,13 @@ const ngx_command_t  ngx_queues_api_queues_commands[] = {
       0,
       (void *) &ngx_queues_api_queues_surface },
 
+    { ngx_string("queues_history"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_FLAG,
+      ngx_conf_set_flag_slot,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      offsetof(ngx_queues_conf_main_t, history),
+      NULL },
+
       ngx_null_command
 };
 

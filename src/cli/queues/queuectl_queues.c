@@ -66,6 +66,12 @@ static const queuectl_flag_t  queuectl_queues_list_flags[] = {
     { NULL, 0, 0, NULL, NULL }
 };
 
+static const queuectl_flag_t  queuectl_queues_history_flags[] = {
+    { "range", 0, QUEUECTL_TEXT, "3h|7d",
+      "3 hours by minute, or 7 days by hour (default: 3h)" },
+    { NULL, 0, 0, NULL, NULL }
+};
+
 static const queuectl_flag_t  queuectl_queues_redrive_flags[] = {
     { "destination", 0, QUEUECTL_TEXT, "QUEUE",
       "Move messages to this queue instead of their source queues" },
@@ -92,6 +98,13 @@ const queuectl_command_t  queuectl_queues_commands[] = {
     { "queues", "get", "QUEUE", 1, 1, QUEUECTL_API,
       "Show a queue and its message counts",
       "QUEUE is a queue name or id.\n", NULL, queuectl_queues_get },
+
+    { "queues", "history", "QUEUE", 1, 1, QUEUECTL_API,
+      "Show a queue's traffic and backlog over time",
+      "SENT, ACKNOWLEDGED and DEAD-LETTERED count the messages of the minute\n"
+      "or hour that ends at TIME. The other columns are the state at TIME.\n\n"
+      "  queuectl queues history orders --range 7d\n",
+      queuectl_queues_history_flags, queuectl_queues_history },
 
     { "queues", "update", "QUEUE", 1, 1, QUEUECTL_API,
       "Change a queue's settings",

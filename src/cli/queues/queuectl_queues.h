@@ -53,6 +53,7 @@ int queuectl_queue_try_get(queuectl_t *q, const char *name,
 void queuectl_queue_show(queuectl_t *q, queuectl_span_t queue);
 
 queuectl_exit_e queuectl_queues_list(queuectl_t *q);
+queuectl_exit_e queuectl_queues_history(queuectl_t *q);
 queuectl_exit_e queuectl_redrive(queuectl_t *q);
 queuectl_exit_e queuectl_peek(queuectl_t *q);
 queuectl_exit_e queuectl_search(queuectl_t *q);

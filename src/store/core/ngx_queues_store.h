@@ -179,7 +179,8 @@ ngx_int_t ngx_queues_store_new_id(u_char *id, u_char *uuid);
  * before the links', exit after theirs, as that answers what is open.
  */
 void ngx_queues_store_maintain_load(void);
-ngx_int_t ngx_queues_store_maintain_init(ngx_cycle_t *cycle);
+ngx_int_t ngx_queues_store_maintain_init(ngx_cycle_t *cycle,
+    ngx_uint_t history);
 void ngx_queues_store_maintain_exit(ngx_cycle_t *cycle);
 
 /* Fails the calls that wait for files.  It precedes their callers' exit. */

@@ -47,14 +47,14 @@ ngx_queues_store_maintain_load(void)
 
 
 ngx_int_t
-ngx_queues_store_maintain_init(ngx_cycle_t *cycle)
+ngx_queues_store_maintain_init(ngx_cycle_t *cycle, ngx_uint_t history)
 {
     ngx_uint_t                    late;
     ngx_queues_store_maintain_t  *m;
 
     m = &ngx_queues_store_maintain;
 
-    if (ngx_queues_store_work_init(cycle) != NGX_OK
+    if (ngx_queues_store_work_init(cycle, history) != NGX_OK
         || ngx_queues_store_projects_init() != NGX_OK)
     {
         return NGX_ERROR;

@@ -55,7 +55,7 @@ ngx_msec_t ngx_queues_store_maintain_pause(ngx_uint_t failures,
 
 
 /* The calls; their exit comes after that of the links. */
-ngx_int_t ngx_queues_store_work_init(ngx_cycle_t *cycle);
+ngx_int_t ngx_queues_store_work_init(ngx_cycle_t *cycle, ngx_uint_t history);
 void ngx_queues_store_work_exit(void);
 
 /* Starts what is READY a little later, and never within a reply. */

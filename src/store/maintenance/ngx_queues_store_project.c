@@ -283,6 +283,7 @@ ngx_queues_store_project_take(void)
 
     p->state = NGX_QUEUES_STORE_PROJECT_CALLING;
     p->touched = 0;
+    p->unreported |= p->used;
     p->used = 0;
 
     return p;

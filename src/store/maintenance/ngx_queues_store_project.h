@@ -52,6 +52,8 @@ struct ngx_queues_store_project_s {
     unsigned                           noting:1;
     unsigned                           nothing:1; /* in place of a moment */
     unsigned                           used:1;    /* since its last call */
+    unsigned                           unreported:1; /* a use that no call has
+                                                        reported yet */
     unsigned                           touched:1; /* CALLING: used since */
     unsigned                           adopted:1; /* known by the registry
                                                      only */

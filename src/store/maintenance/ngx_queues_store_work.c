@@ -35,6 +35,7 @@ typedef struct {
     ngx_queue_t    calling;      /* projects */
     ngx_uint_t     failures;     /* in a row, of whatever project */
     time_t         logged;
+    ngx_uint_t     history;      /* queues_history */
 
     ngx_str_t      holder;
     u_char         name[NGX_MAXHOSTNAMELEN + NGX_INT64_LEN + 2 + 16];
@@ -44,6 +45,8 @@ typedef struct {
 typedef struct {
     ngx_str_t      holder;
     uint64_t       steps;
+    ngx_uint_t     history;
+    ngx_uint_t     used;
 } ngx_queues_store_maintain_args_t;
 
 
@@ -59,7 +62,9 @@ static const ngx_queues_function_t  ngx_queues_store_maintain_function = {
     .name = "maintain",
     .args = ngx_queues_columns(
         ngx_queues_column(ngx_queues_store_maintain_args_t, holder, TEXT),
-        ngx_queues_column(ngx_queues_store_maintain_args_t, steps, UINT)),
+        ngx_queues_column(ngx_queues_store_maintain_args_t, steps, UINT),
+        ngx_queues_column(ngx_queues_store_maintain_args_t, history, FLAG),
+        ngx_queues_column(ngx_queues_store_maintain_args_t, used, FLAG)),
     .reply = ngx_queues_columns(
         ngx_queues_column(ngx_queues_store_maintained_t, leased, FLAG),
         ngx_queues_column(ngx_queues_store_maintained_t, next, INT),
@@ -208,6 +213,7 @@ ngx_queues_store_work_settle(ngx_queues_store_project_t *p,
     }
 
     p->failures = 0;
+    p->unreported = 0;
 
     ngx_queues_store_push_saw(&p->root, done->active);
 
@@ -317,7 +323,8 @@ ngx_queues_store_work_run_handler(ngx_event_t *ev)
 
     work = &ngx_queues_store_work;
     args = (ngx_queues_store_maintain_args_t) { work->holder,
-                                                NGX_QUEUES_STORE_STEPS };
+                                                NGX_QUEUES_STORE_STEPS,
+                                                work->history, 0 };
 
     if (ngx_exiting
         || work->pause.timer_set
@@ -348,6 +355,8 @@ ngx_queues_store_work_run_handler(ngx_event_t *ev)
             continue;
         }
 
+        args.used = p->unreported;
+
         if (ngx_queues_store_invoke_raw(&ngx_queues_store_maintain_function,
                                         &p->root, &args,
                                         ngx_queues_store_work_done, p)
@@ -366,13 +375,14 @@ ngx_queues_store_work_run_handler(ngx_event_t *ev)
 
 
 ngx_int_t
-ngx_queues_store_work_init(ngx_cycle_t *cycle)
+ngx_queues_store_work_init(ngx_cycle_t *cycle, ngx_uint_t history)
 {
     u_char                   *p, bytes[8];
     ngx_queues_store_work_t  *work;
 
     work = &ngx_queues_store_work;
 
+    work->history = history;
     work->ident = (ngx_socket_t) -1;
 
     ngx_queues_net_event_init(&work->pause, ngx_queues_store_work_pause_handler,

@@ -54,7 +54,7 @@ subtest 'library' => sub {
         message_get => 'allow-oom', message_delete => 'allow-oom',
         message_redrive => '', sub_count_list => 'allow-oom',
         recurring_check => 'allow-oom', recurring_send => '',
-        recurring_get => 'no-writes',
+        recurring_get => 'no-writes', queue_history => 'no-writes',
         subscription_create => '', subscription_get => 'no-writes',
         subscription_list => 'no-writes',
         subscription_update => 'allow-oom', subscription_state => 'allow-oom',

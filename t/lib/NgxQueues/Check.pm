@@ -64,7 +64,7 @@ sub _project {
     my (@p, %known, %named, %has);
 
     $known{"$root:$_"} = 1 for qw(n n2 l r t a m u);
-    $known{$_} = 1 for grep { /^\Q$root\E:(?:j:[0-9a-f]+|dr:\w+:\d+|w:\w+:[01])\z/
+    $known{$_} = 1 for grep { /^\Q$root\E:(?:j:[0-9a-f]+|dr:\w+:\d+|w:\w+:[01]|hs(?::\w+)?)\z/
                               && $r->call('TTL', $_) >= 0 } @$keys;
 
     for my $name (sort keys %l) {
