@@ -130,6 +130,24 @@ paths:
         4XX: {$ref: '#/components/responses/Error'}
         default: {$ref: '#/components/responses/Error'}
 
+  /v1/organizations/{org}/projects/{project}/queues/{queue}/history:
+    parameters:
+      - $ref: '#/components/parameters/org'
+      - $ref: '#/components/parameters/project'
+      - $ref: '#/components/parameters/queue'
+    get:
+      operationId: GetQueueHistory
+      summary: Get a queue's traffic and backlog over time
+      x-permission: queues.get
+      parameters:
+        - $ref: '#/components/parameters/range'
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/QueueHistory'}}}
+        4XX: {$ref: '#/components/responses/Error'}
+        default: {$ref: '#/components/responses/Error'}
+
   /v1/organizations/{org}/projects/{project}/queues/{queue}/pause:
     parameters:
       - $ref: '#/components/parameters/org'
@@ -587,6 +605,7 @@ components:
     view: {name: view, in: query, description: 'Adds counts, totals and subscription', schema: {type: string, enum: [full]}}
     queueFilter: {name: queue, in: query, schema: {$ref: '#/components/schemas/QueueReference'}}
     limit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 10}}
+    range: {name: range, in: query, schema: {type: string, enum: [3h, 7d], default: 3h}}
     state: {name: state, in: query, schema: {type: string, enum: [visible, inFlight, delayed], default: visible}}
 
   responses:
@@ -742,6 +761,26 @@ components:
       properties:
         queues: {type: array, items: {$ref: '#/components/schemas/Queue'}}
         nextPageToken: {$ref: '#/components/schemas/NextPageToken'}
+
+    QueueHistory:
+      type: object
+      required: [stepSeconds, points]
+      properties:
+        stepSeconds: {type: integer, enum: [60, 3600]}
+        points: {type: array, items: {$ref: '#/components/schemas/HistoryPoint'}}
+
+    HistoryPoint:
+      description: The first three counts are per step. The others are the state at its end.
+      type: object
+      required: [at, sent, acknowledged, deadLettered, visible, inFlight, delayed]
+      properties:
+        at: {type: string, format: date-time, description: The end of the step}
+        sent: {type: integer, format: int64}
+        acknowledged: {type: integer, format: int64}
+        deadLettered: {type: integer, format: int64}
+        visible: {type: integer, format: int64}
+        inFlight: {type: integer, format: int64}
+        delayed: {type: integer, format: int64}
 
     NewMessage:
       type: object

@@ -3,10 +3,11 @@
 
 const WIDE = 300
 const HIGH = 100
+const LIVE_RANGE = { span: MINUTES * 60000, step: EVERY, text: `${MINUTES} minutes` }
 
-function line(points, top, close) {
+function line(points, top, close, span) {
   const now = Date.now()
-  const x = (time) => Math.max(0, WIDE * (1 - (now - time) / (MINUTES * 60000)))
+  const x = (time) => Math.min(WIDE, Math.max(0, WIDE * (1 - (now - time) / span)))
   const y = (value) => HIGH - HIGH * value / top
   let path = ""
   let start = null
@@ -16,13 +17,14 @@ function line(points, top, close) {
     start = null
   }
   for (const [time, value] of points) {
-    if (time < now - MINUTES * 60000) continue
+    if (time < now - span) continue
     if (value === null) {
       finish()
       continue
     }
     end = x(time)
     path += `${start === null ? "M" : "L"}${end.toFixed(1)} ${y(value).toFixed(1)}`
+    if (start === null) path += "h0"        // a lone point shows as a dot
     if (start === null) start = end
   }
   finish()
@@ -45,12 +47,12 @@ function rounded(value) {
 
 // series: [[class, points], …], of which the first one is filled
 
-function plot(series, top, label) {
+function plot(series, top, label, { span } = LIVE_RANGE) {
   return svg("svg", { class: "chart", viewBox: `0 0 ${WIDE} ${HIGH}`, preserveAspectRatio: "none", role: "img",
                       "aria-label": label },
     svg("path", { class: "base", d: `M0 ${HIGH}H${WIDE}` }),
-    svg("path", { class: "fill", d: line(series[0][1], top, true) }),
-    series.map(([kind, points]) => svg("path", { class: kind, d: line(points, top, false) })))
+    svg("path", { class: "fill", d: line(series[0][1], top, true, span) }),
+    series.map(([kind, points]) => svg("path", { class: kind, d: line(points, top, false, span) })))
 }
 
 // in a row of the list
@@ -67,15 +69,16 @@ function spark(samples) {
 
 // on a queue's page; parts: [[class, name, points, text], …]
 
-function chart(title, parts, unit) {
+function chart(title, parts, unit, range = LIVE_RANGE) {
   const top = rounded(highest(parts.map(([, , points]) => points)))
   const now = parts.map(([, name, , text]) => `${name} ${text}`).join(", ")
   return h("figure", { class: "card" },
     h("figcaption", {}, title, h("span", { class: "legend" }, parts.map(([kind, name, , text]) =>
       h("span", {}, h("i", { class: kind }), `${name} ${text}`)))),
     h("div", { class: "axis" }, h("span", {}, unit(top))),
-    plot(parts.map(([kind, , points]) => [kind, points]), top, `${title}, last ${MINUTES} minutes; now ${now}`),
-    h("div", { class: "axis" }, h("span", {}, `${MINUTES} min ago`), h("span", {}, "now")))
+    plot(parts.map(([kind, , points]) => [kind, points]), top, `${title}, last ${range.text}; now ${now}`, range),
+    h("div", { class: "axis" }, h("span", {}, `${duration(range.span / 1000)} ago`),
+      range !== LIVE_RANGE && [2, 1].map((thirds) => h("span", {}, `${duration(range.span / 3000 * thirds)} ago`)), h("span", {}, "now")))
 }
 
 function ratesChart(samples) {

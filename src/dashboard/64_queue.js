@@ -15,7 +15,9 @@ async function queuePage(id) {
   const status = queueStatus(page, (now) => see(now))
   const chartsLast = queue.counts.deadLetterSource > 0 || location.hash.includes("?")
   const overview = h("section", { class: "card", "aria-label": "Counts" })
-  const charts = h("section", { class: "charts", "aria-label": `Last ${MINUTES} minutes` })
+  const charts = new QueueCharts(queue.queue)
+  const send = button("Send message", () => sendMessage(page))
+  const triage = button("Triage", () => startTriage(messages), "first")
 
   page.refreshCounts = () => watchAgain(overview)
   page.again = () => messages.load()       // after something was done
@@ -30,16 +32,17 @@ async function queuePage(id) {
         h("p", { class: "under" }, h("code", {}, queue.queue), " ",
           button("Copy ID", () => copy(queue.queue, "ID"), "link"))),
       h("div", { class: "row", role: "group", "aria-label": "Actions" },
-        button("Send message", () => sendMessage(page), "first"), status.toggle, button("Redrive…", () => redrive(page)),
+        triage, send, status.toggle, button("Redrive…", () => redrive(page)),
         button("Purge…", () => purge(page), "danger"), button("Delete…", () => deleteQueue(page.queue), "danger"))),
-    h("div", { class: "stack" }, overview, deadLetters.node, status.schedules, !chartsLast && charts, messages.reasons.node,
+    h("div", { class: "stack" }, overview, deadLetters.node, status.schedules, !chartsLast && charts.node, messages.reasons.node,
       h("div", { class: "halves" }, messages.node, h("div", { class: "stack" }, subscription, settings)),
-      chartsLast && charts))
+      chartsLast && charts.node))
 
   const see = (now) => {
     overview.replaceChildren(...stoppageNotes(now), ...tiles(now))
-    const samples = remember(now)
-    charts.replaceChildren(ratesChart(samples), depthChart(samples))
+    charts.update(remember(now))
+    triage.hidden = !now.counts.deadLetterSource
+    send.classList.toggle("first", triage.hidden)
     if (now.updatedAt !== page.queue.updatedAt || now.counts.deadLetterSource !== page.queue.counts.deadLetterSource) {
       changed(now)
     }
@@ -51,6 +54,18 @@ async function queuePage(id) {
   changed(queue)
   messages.load()
   watch(overview, async () => see(await get(queueAt(queue.queue))), toldIn(overview, "queue"))
+}
+
+/**
+ * Moves to the failure reasons, or to the messages if there are none.
+ * @param {MessagesCard} messages
+ */
+function startTriage(messages) {
+  const target = messages.reasons.node.hidden ? messages.node : messages.reasons.node
+  const heading = target.querySelector("h2")
+  heading.tabIndex = -1
+  heading.focus({ preventScroll: true })
+  target.scrollIntoView()
 }
 
 /**

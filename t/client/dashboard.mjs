@@ -13,6 +13,7 @@ import { deduplication } from "./dashboard/deduplication.mjs"
 import { diagnostics } from "./dashboard/diagnostics.mjs"
 import { readable } from "./dashboard/readable.mjs"
 import { reading } from "./dashboard/hostile.mjs"
+import { history } from "./dashboard/history.mjs"
 import { keyboard } from "./dashboard/keyboard.mjs"
 import { late } from "./dashboard/late.mjs"
 import { logs, logsReadable } from "./dashboard/logs.mjs"
@@ -37,7 +38,7 @@ await browser.start()
 try {
   const only = process.env.ONLY?.split(",")
   const all = Object.entries({ story, reading, keyboard, moves, rights, prefix, kinds, names, late, logs, logsReadable, topics, topicsReadable, pushes, targets, policies, sampling, sqs, deduplication, readable, triage, selection, binary, attention, expired, vectors, bulk, workers, large, scheduled,
-    twoCauses, waiting, queuePolicy, pause, inFlightLimit, schedules, replay })
+    twoCauses, waiting, queuePolicy, pause, inFlightLimit, schedules, replay, history })
   const wanted = all.filter(([name]) => !only || only.includes(name))
   await Promise.all(Array.from({ length: 4 }, async () => {
     while (wanted.length) await browser.play(...wanted.shift())

@@ -116,6 +116,7 @@ for my $kind (qw/standard fifo/) {
     call(POST => "$dead/messages/run-now", {});
     call(POST => "$dead/messages/delete", { messageIds => [$id] });
     call(PATCH => $queue, { retryPolicy => { delaysSeconds => [ (86_400) x 20 ] } });
+    call(GET => "$queue/history$_") for '', '?range=7d';
     call(POST => "$queue/$_") for qw/pause resume purge/;
     call(DELETE => $_) for $dead, ($subscription, $queue) x 2;
 }

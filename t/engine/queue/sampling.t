@@ -28,6 +28,14 @@ sub maintain {
     die "maintenance does not end\n";
 }
 
+sub consume_one {
+    my ($queue, $take) = @_;
+
+    my (undef, $message) = $take->($queue, 1, 600);
+
+    return join '', @{ ack($queue, 1, $message->[0], token()) };
+}
+
 sub used { return maintain(used => 1) }
 
 sub minutes {
@@ -60,11 +68,7 @@ for my $kind (qw/standard fifo/) {
         return $kind eq 'fifo' ? map { put_fifo($queue, $_, $_) } @bodies
                                : put($queue, '', @bodies);
     };
-    my $receive = sub {
-        my (undef, @messages) = ($kind eq 'fifo' ? \&take_fifo : \&take)->(@_);
-
-        return @messages;
-    };
+    my $receive = $kind eq 'fifo' ? \&take_fifo : \&take;
 
     scenario "$kind: counts per step" => sub {
         my $dead = create('dead', kind => $kind);
@@ -72,7 +76,7 @@ for my $kind (qw/standard fifo/) {
 
         create('unused', kind => $kind);
         $send->($queue, 1 .. 9);
-        is(ack($receive->($queue, 1, 600)), 'o', 'an ack');
+        is(consume_one($queue, $receive), 'o', 'an ack');
         $receive->($queue, 2, 600);
         $receive->($queue, 1, 70);
         is(used(), 50000, 'the first sample is due at the end of the minute');
@@ -139,7 +143,7 @@ scenario 'a lost state hash lowers the totals' => sub {
     my $queue = create('lost', kind => 'fifo');
 
     put_fifo($queue, 'g', 1 .. 3);
-    ack((take_fifo($queue, 1, 60))[1]);
+    consume_one($queue, \&take_fifo);
     used();
     minutes(1);
     $r->call('DEL', "$root:h:$queue");
@@ -152,7 +156,7 @@ scenario 'an idle project stops' => sub {
     my ($drained, $stuck) = map { create($_, ret => 345600) } qw/drained stuck/;
 
     put($_, '', 'a') for $drained, $stuck;
-    ack((take($drained, 1, 60))[1]);
+    consume_one($drained, \&take);
     used();
     is(max(map { minutes(1) } 1 .. 60), 60000, 'it is sampled for an hour');
     cmp_ok(minutes(1), '>', 86400000, 'and then waits for the retention');

@@ -45,12 +45,14 @@ sub now_s { $r->call('TIME')->[0] }
 # starts all that, or skips the file
 
 sub start {
+    my (%options) = @_;
+
     my $server = $ENV{REDIS_SERVER} || 'redis-server';
 
     # histories and the like run beside tests of nginx for which a tenth of a
     # second counts
 
-    POSIX::nice(10);
+    POSIX::nice($options{nice} // 10);
 
     plan skip_all => 'no redis-server'
         unless grep { -x "$_/$server" || -x $server }

@@ -1,0 +1,164 @@
+
+// A queue's charts: its stored history, continued with live samples.
+
+/**
+ * @typedef {{ at: number, counts: Record<string, number>, totals: Record<string, number> | null }} Sample
+ * @typedef {{ at: number, counts: Record<string, number> }} StoredPoint
+ * @typedef {{ span: number, step: number, text: string }} ChartRange times in milliseconds
+ */
+
+/** @type {Record<string, ChartRange>} */
+const RANGES = {
+  live: LIVE_RANGE,
+  "3h": { span: 3 * 3600000, step: 60000, text: "3 hours" },
+  "7d": { span: 7 * 86400000, step: 3600000, text: "7 days" },
+}
+const HISTORY_REFRESH_MS = 30000
+const DRAIN_WINDOW_MS = 60000
+const MIN_DRAIN_WINDOW_MS = 15000
+const DRAIN_POINTS = 3
+
+/** @type {string | null} the user's choice, which also applies to the next queue */
+let chosenRange = null
+
+/**
+ * Returns a line through the stored points and the present value. Missing steps interrupt it.
+ * @param {StoredPoint[]} points
+ * @param {number} step
+ * @param {(point: StoredPoint) => number} valueOf
+ * @param {number | null} present
+ * @returns {[number, number | null][]}
+ */
+function storedLine(points, step, valueOf, present) {
+  /** @type {[number, number | null][]} */
+  const values = []
+  let previous = Infinity
+  for (const point of points) {
+    if (point.at - previous > step) values.push([point.at, null])
+    values.push([point.at, valueOf(point)])
+    previous = point.at
+  }
+  const now = Date.now()
+  if (now - previous > step + 2 * HISTORY_REFRESH_MS) values.push([now, null])
+  return now >= previous || points.length === 0 ? [...values, [now, present]] : values
+}
+
+/** @param {{ counts: Record<string, number> }} sample */
+const backlogOf = ({ counts }) => counts.visible + counts.inFlight
+
+/**
+ * Returns by how many messages per second the backlog shrinks: by the live samples once there are enough,
+ * and until then by the latest minutes. A purge is no trend.
+ * @param {Sample[]} samples
+ * @param {StoredPoint[]} minutes
+ */
+function drainRate(samples, minutes) {
+  const last = samples[samples.length - 1]
+  const watched = samples.filter((sample) => last.at - sample.at <= DRAIN_WINDOW_MS)
+  const [first] = watched
+  if (watched.some((sample, i) => i > 0 && sample.totals?.sent < watched[i - 1].totals?.sent)) return 0
+  if (last.at - first.at >= MIN_DRAIN_WINDOW_MS) return (backlogOf(first) - backlogOf(last)) * 1000 / (last.at - first.at)
+
+  const [start, ...steps] = minutes.filter((point) => last.at - point.at <= DRAIN_POINTS * RANGES["3h"].step)
+  const end = steps[steps.length - 1]
+  if (!end || backlogOf(last) >= backlogOf(start)) return 0
+  const consumed = steps.reduce((sum, { counts }) => sum + counts.acknowledged + counts.deadLettered - counts.sent, 0)
+  return Math.min(consumed, backlogOf(start) - backlogOf(end)) * 1000 / (end.at - start.at)
+}
+
+/**
+ * @param {number} backlog
+ * @param {number} perSecond
+ */
+function drainText(backlog, perSecond) {
+  const seconds = backlog / perSecond
+  const when = seconds < 60 ? "less than a minute" : `about ${duration(Math.round(seconds / 60) * 60)}`
+  return `The backlog is shrinking by ${rate(perSecond)}. At this rate, it will be empty in ${when}.`
+}
+
+class QueueCharts {
+  /** @type {Record<string, StoredPoint[]>} by range; missing until loaded */
+  stored = {}
+  /** @type {Record<string, number>} by range: when to request it again */
+  due = {}
+  /** @type {Sample[]} */
+  samples = []
+  failure = ""
+  isSupported = true
+
+  /** @param {string} queueId */
+  constructor(queueId) {
+    this.queueId = queueId
+    this.switch = radioSwitch("Chart range", Object.entries(RANGES).map(([name, { text }]) => [name, text]), this.range, (name) => {
+      chosenRange = name
+      this.update(this.samples)
+    })
+    this.notice = h("span", { class: "muted small" })
+    this.forecast = h("p", { class: "forecast" })
+    this.figures = h("div", { class: "charts" })
+    this.node = h("section", { class: "history", "aria-label": "Charts" },
+      h("div", { class: "row" }, this.forecast, this.notice, this.switch), this.figures)
+  }
+
+  // Without stored points, only the live range has something to show.
+  get range() {
+    if (!this.isSupported) return "live"
+    return chosenRange ?? (this.stored["3h"]?.length === 0 || this.failure && !this.stored["3h"] ? "live" : "3h")
+  }
+
+  /** @param {Sample[]} samples */
+  update(samples) {
+    this.samples = samples
+    this.draw()
+    this.load("3h")
+    if (this.range === "7d") this.load("7d")
+  }
+
+  /** @param {string} range */
+  async load(range) {
+    if (!this.isSupported || Date.now() < this.due[range]) return
+    this.due[range] = Date.now() + HISTORY_REFRESH_MS
+    try {
+      /** @type {{ points: ({ at: string } & Record<string, number>)[] }} */
+      const { points } = await get(`${queueAt(this.queueId)}/history?range=${range}`, { has: "points" })
+      this.stored[range] = points.map((point) => ({ at: Date.parse(point.at), counts: point }))
+      this.failure = ""
+    } catch (error) {
+      // An older node has no such route. If other nodes have answered, they will again.
+      if (error.status === 404 && !this.stored["3h"]) this.isSupported = false
+      else this.failure = `The history could not be loaded. ${inWords(error)}`
+    }
+    this.draw()
+  }
+
+  draw() {
+    const { samples, range } = this
+    const last = samples[samples.length - 1]
+    const perSecond = last.counts.visible > 0 ? drainRate(samples, this.stored["3h"] ?? []) : 0
+    const isEmpty = range !== "live" && this.stored[range]?.length === 0
+
+    this.forecast.textContent = perSecond > 0 ? drainText(backlogOf(last), perSecond) : ""
+    this.notice.textContent = this.failure || (isEmpty ? "No stored history in this range." : "")
+    this.switch.hidden = !this.isSupported
+    for (const input of this.switch.querySelectorAll("input")) input.checked = input.value === range
+    this.figures.replaceChildren(...(range === "live" ? [ratesChart(samples), depthChart(samples)] : this.storedCharts(range)))
+  }
+
+  /** @param {string} name */
+  storedCharts(name) {
+    const { samples } = this
+    const range = RANGES[name]
+    const points = this.stored[name] ?? []
+    const { counts } = samples[samples.length - 1]
+    const latest = this.stored["3h"]?.findLast((point) => Date.now() - point.at <= 2 * RANGES["3h"].step)
+
+    const rateLines = [["in", "sent"], ["out", "acknowledged"]].map(([kind, total]) => {
+      const present = recent(samples, total) ?? (latest ? latest.counts[total] / 60 : null)
+      return [kind, total, storedLine(points, range.step, (point) => point.counts[total] * 1000 / range.step, present), rate(present)]
+    })
+    const depthLines = DEPTHS.map(([kind, text, state]) =>
+      [kind, text, storedLine(points, range.step, (point) => point.counts[state], counts[state]), count(counts[state])])
+
+    return [chart("Rates", rateLines, rate, range), chart("Backlog", depthLines, count, range)]
+  }
+}
