@@ -39,7 +39,8 @@ sub traffic {
 
     my (undef, $message) = ($queue->{is_fifo} ? \&take_fifo : \&take)->($queue->{id}, 1, 600);
 
-    ack($queue->{id}, 1, $message->[0], token());
+    ack($queue->{id}, 1, ref $message eq 'HASH' ? $message->{id} : $message->[0],
+        token());
 
     return;
 }

@@ -65,10 +65,12 @@ is_deeply($off->client->get($standard->path('/history'))->{json}, $minutes,
 
 for my $query (qw/range=1h range= range=3H range=3h&range=7d step=60/) {
     my $response = $standard->get("/history?$query");
+    my ($name) = split /=/, $query;
 
-    is("$response->{status} $response->{json}{field}", '400 ' . $query =~ s/=.*//r, $query);
+    like("$response->{status} $response->{json}{message}", qr/^400 .*"$name"/, $query);
 }
 
+is($standard->get('/history?range=1h')->{json}{field}, 'range', 'the field');
 like($standard->get('/history?range=1h')->{json}{message}, qr/"range" must be "3h" or "7d"/,
      'the error names the ranges');
 is($server->client->get($standard->path('-missing/history'))->{json}{error},

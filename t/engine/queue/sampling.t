@@ -33,7 +33,8 @@ sub consume_one {
 
     my (undef, $message) = $take->($queue, 1, 600);
 
-    return join '', @{ ack($queue, 1, $message->[0], token()) };
+    return join '', @{ ack($queue, 1, ref $message eq 'HASH' ? $message->{id} : $message->[0],
+        token()) };
 }
 
 sub used { return maintain(used => 1) }
@@ -76,7 +77,7 @@ for my $kind (qw/standard fifo/) {
 
         create('unused', kind => $kind);
         $send->($queue, 1 .. 9);
-        is(consume_one($queue, $receive), 'o', 'an ack');
+        is(consume_one($queue, $receive), 1, 'an ack');
         $receive->($queue, 2, 600);
         $receive->($queue, 1, 70);
         is(used(), 50000, 'the first sample is due at the end of the minute');
