@@ -15,7 +15,7 @@ local call, try, match = redis.call, redis.pcall, string.match
 local floor, max = math.floor, math.max
 
 local MINUTE = History.MINUTE
-local QUEUES = 40               -- of a step
+local QUEUES = 20               -- of a step
 local STEP_PAUSE = 10           -- ms
 local STOPPED, STOPPED_TTL = 'stopped', '30000'
 local START = '-'
@@ -85,7 +85,7 @@ end
 
 
 -- Runs a step of a pass that is due.  Returns what Sampling.pass() would.
--- Cost: about 3 ms.
+-- Cost: about 2 ms.
 function Sampling.step(root, pass, now)
     local names = try('ZRANGEBYLEX', Keys.listing(root), pass.from, '+', 'LIMIT',
                       '0', QUEUES + 1)

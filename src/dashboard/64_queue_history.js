@@ -56,7 +56,7 @@ function drainRate(samples, minutes) {
   const last = samples[samples.length - 1]
   const watched = samples.filter((sample) => last.at - sample.at <= DRAIN_WINDOW_MS)
   const [first] = watched
-  if (watched.some((sample, i) => i > 0 && sample.totals?.sent < watched[i - 1].totals?.sent)) return 0
+  if (watched.some((sample, i) => i > 0 && (sample.totals?.sent ?? 0) < (watched[i - 1].totals?.sent ?? 0))) return 0
   if (last.at - first.at >= MIN_DRAIN_WINDOW_MS) return (backlogOf(first) - backlogOf(last)) * 1000 / (last.at - first.at)
 
   const [start, ...steps] = minutes.filter((point) => last.at - point.at <= DRAIN_POINTS * RANGES["3h"].step)
@@ -125,7 +125,7 @@ class QueueCharts {
       this.failure = ""
     } catch (error) {
       // An older node has no such route. If other nodes have answered, they will again.
-      if (error.status === 404 && !this.stored["3h"]) this.isSupported = false
+      if (error instanceof Refused && "status" in error && error.status === 404 && !this.stored["3h"]) this.isSupported = false
       else this.failure = `The history could not be loaded. ${inWords(error)}`
     }
     this.draw()
@@ -150,7 +150,7 @@ class QueueCharts {
     const range = RANGES[name]
     const points = this.stored[name] ?? []
     const { counts } = samples[samples.length - 1]
-    const latest = this.stored["3h"]?.findLast((point) => Date.now() - point.at <= 2 * RANGES["3h"].step)
+    const latest = this.stored["3h"]?.filter((point) => Date.now() - point.at <= 2 * RANGES["3h"].step).pop()
 
     const rateLines = [["in", "sent"], ["out", "acknowledged"]].map(([kind, total]) => {
       const present = recent(samples, total) ?? (latest ? latest.counts[total] / 60 : null)

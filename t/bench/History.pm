@@ -55,8 +55,9 @@ sub pass {
     advance(60 - now_s() % 60);
 
     for my $project (@roots) {
-        local $root = $project;
         my $next;
+
+        $root = $project;
 
         do {
             my $before = cpu_ms();
@@ -74,7 +75,7 @@ sub pass {
 sub fill_histories {
     my (@queues) = @_;
 
-    local $root = 'ngxq:{o/model}';
+    $root = 'ngxq:{o/model}';
 
     my $model = create('model', ret => 1209600);
 
@@ -89,7 +90,7 @@ sub fill_histories {
 
     $r->call('COPY', $key, "$_->{root}:hs:$_->{id}") for @queues;
 
-    return $r->call('MEMORY', 'USAGE', $key, 'SAMPLES', 0);
+    return $r->call('MEMORY', 'USAGE', $key, 'SAMPLES', 0) // die "no history to copy\n";
 }
 
 sub measure {
@@ -101,7 +102,7 @@ sub measure {
     $r->call('FLUSHALL');
 
     for my $number (1 .. QUEUES) {
-        local $root = $roots[$number % $projects];
+        $root = $roots[$number % $projects];
 
         my $is_fifo = $number % 4 == 0;
 
@@ -113,7 +114,7 @@ sub measure {
 
     for my $minute (1 .. MINUTES) {
         for my $queue (@queues) {
-            local $root = $queue->{root};
+            $root = $queue->{root};
 
             traffic($queue);
             maintain(1) if $minute == 1;
@@ -122,7 +123,7 @@ sub measure {
         push @calls, pass(@roots);
     }
 
-    local $root = $queues[-1]{root};
+    $root = $queues[-1]{root};
 
     named('queue_history', "q$queues[-1]{id}", 60)->{points}[-1]{sent} == 2
         or die "the last queue was not sampled\n";

@@ -224,7 +224,7 @@ scenario 'many queues, and damage' => sub {
     is(scalar(map { points($_) } @queues[0, 1]), 0, 'a damaged history is empty');
     advance(50);
     is(named('maintain', 'worker', 10, 1, 0)->{next}, 10, 'a pass has steps');
-    cmp_ok(history_keys(), '<=', 40, 'of bounded size');
+    cmp_ok(history_keys(), '<=', 20, 'of bounded size');
     maintain();
     is_deeply([grep { (latest($queues[$_]) // '') ne '1 0 0 1 0 0' } 0 .. $#queues], [2],
               'only the damaged queue has no point');
