@@ -19,8 +19,10 @@ await browser.play("shop", async (t) => {
     await t.login(page)
     await page.getByText("The backlog is shrinking").waitFor()
     await page.getByRole("button", { name: "Copy body" }).first().waitFor()
-    await page.getByRole("button", { name: "Subscribe an endpoint" }).waitFor()
-    if (view === "light") await page.screenshot({ path })
+    if (view === "light") {
+      await page.getByRole("button", { name: "Subscribe an endpoint" }).waitFor()
+      await page.screenshot({ path })
+    }
     await t.check(page, view, "3h")
     await within(page, "Charts").getByText("7 days", { exact: true }).click()
     await t.check(page, view, "7d")
