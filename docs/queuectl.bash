@@ -6,7 +6,8 @@ _queuectl_flags() {
     local filters='--attribute --reason --since --until --state --max'
     local queue='--visibility-timeout --receive-wait --retention --delay
                  --max-message-bytes --max-backlog --deduplication-window
-                 --content-based-deduplication
+                 --content-based-deduplication --fair-groups
+                 --max-in-flight-per-group
                  --dead-letter-queue --max-receive-count --retry'
     local sub='--ack-deadline --retention --retain-acked --expiration
                --no-expiration --exactly-once --dead-letter-topic
@@ -20,6 +21,7 @@ _queuectl_flags() {
         'queues create')                echo --fifo $queue ;;
         'queues list')                  echo --prefix --names --counts ;;
         'queues get')                   ;;
+        'queues history')               echo --range ;;
         'queues update')                echo $queue --no-dead-letter-queue ;;
         'queues pause')                 ;;
         'queues resume')                ;;
@@ -140,18 +142,21 @@ _queuectl_value() {
             echo snapshots ;;
         --state|-s)
             echo visible inFlight delayed running waiting ;;
+        --range)
+            echo 3h 7d ;;
         --format)
             echo batch raw ;;
         --color)
             echo auto always never ;;
         --content-based-deduplication|--dead-letters|--encryption|\
-        --retain-acked|--exactly-once)
+        --retain-acked|--exactly-once|--fair-groups)
             echo on off ;;
         --endpoint|-e|--project|-p|--key|--timeout|--connect-timeout|--retries|\
         --visibility-timeout|-t|--receive-wait|--wait|-w|--retention|--delay|-d|\
         --max-message-bytes|--max-receive-count|--prefix|--attribute|--group|-g|\
         --deduplication-id|--start-line|--max|--url|-u|--delivery-timeout|\
         --location|--max-backlog|--deduplication-window|\
+        --max-in-flight-per-group|\
         --match|--reason|--since|--until|--deliver-at|\
         --retry|--pause-on|--rate|--burst|\
         --batch-size|--max-concurrency|--permissions|--resources|--interval|-i|\
@@ -264,7 +269,8 @@ _queuectl() {
             'messages ')
                 value='search reasons export import get retry run-now delete' ;;
             'queues ')
-                value='create list get update pause resume delete purge redrive' ;;
+                value='create list get history update pause resume delete purge
+                       redrive' ;;
             'subscriptions ')
                 value='create list get update pause resume delete
                        rotate-secret' ;;
@@ -289,6 +295,7 @@ _queuectl() {
                     || value='endpoint project key key-file cacert' ;;
             *'queues get'|*'queues update'|*'queues delete'|*'queues purge'|\
             *'queues pause'|*'queues resume'|'messages '?*|\
+            *'queues history'|\
             *'queues redrive'|*'subscriptions create'|send|receive|drain|peek)
                 [ $arguments -gt 0 ] || value=queues ;;
             *'topics get'|*'topics update'|*'topics delete'|\

@@ -53,11 +53,11 @@ local records = {
     PAGE = 'after limit:uint ...',
     NEW_QUEUE = [[id uuid name kind visibility:int wait:int retention:int
         delay:int max_bytes:int by_content:int dead_letter max_receives:int
-        EXTRA_SETTINGS retry paused:int]],
+        EXTRA_SETTINGS retry paused:int fair_groups:int group_limit:int]],
     QUEUE = [[id:short_id uuid name kind visibility:int wait:int retention:int
               delay:int max_bytes:int by_content:int dead_letter
               max_receives:int created:int updated:int EXTRA_SETTINGS retry
-              paused:int warning]],
+              paused:int fair_groups:int group_limit:int warning]],
     COUNTS = [[disk_bytes:uint more:flag visible:int in_flight:int delayed:int
                oldest:int sources:int sent:uint acknowledged:uint expired:uint
                dead_lettered:uint bytes:uint]],
@@ -129,6 +129,10 @@ return {
       args = 'REF', reply = 'PACKED' },
     { name = 'queue_count', module = 'queue.count', flags = ALLOW_OOM,
       args = 'REF', reply = 'QUEUE COUNTS', fallback = true },
+    { name = 'queue_history', module = 'queue.history', flags = NO_WRITES,
+      args = 'ref step:uint>=60',
+      reply = [[points{ at:int sent:uint acknowledged:uint dead_lettered:uint
+                visible:uint in_flight:uint delayed:uint }]] },
     { name = 'send', module = 'queue.send', flags = WRITES,
       coalesced = BY_RESOURCE, args = 'ref longest:longest messages{ body }',
       reply = 'PACKED' },
@@ -497,7 +501,7 @@ return {
                 last_used:uint }]] },
 
     { name = 'maintain', module = 'maintenance.maintain', flags = ALLOW_OOM,
-      args = 'holder steps:uint ...',
+      args = 'holder steps:uint history:flag? used:flag? ...',
       reply = 'leased:flag next:int active:int directories{ id }' },
     { name = 'folders_remove', module = 'maintenance.cleanup', flags = ALLOW_OOM,
       args = 'directory keep:uint>=0 removed{ folder }0-100',

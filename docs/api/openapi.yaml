@@ -130,6 +130,24 @@ paths:
         4XX: {$ref: '#/components/responses/Error'}
         default: {$ref: '#/components/responses/Error'}
 
+  /v1/organizations/{org}/projects/{project}/queues/{queue}/history:
+    parameters:
+      - $ref: '#/components/parameters/org'
+      - $ref: '#/components/parameters/project'
+      - $ref: '#/components/parameters/queue'
+    get:
+      operationId: GetQueueHistory
+      summary: Get a queue's traffic and backlog over time
+      x-permission: queues.get
+      parameters:
+        - $ref: '#/components/parameters/range'
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/QueueHistory'}}}
+        4XX: {$ref: '#/components/responses/Error'}
+        default: {$ref: '#/components/responses/Error'}
+
   /v1/organizations/{org}/projects/{project}/queues/{queue}/pause:
     parameters:
       - $ref: '#/components/parameters/org'
@@ -587,6 +605,7 @@ components:
     view: {name: view, in: query, description: 'Adds counts, totals and subscription', schema: {type: string, enum: [full]}}
     queueFilter: {name: queue, in: query, schema: {$ref: '#/components/schemas/QueueReference'}}
     limit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 10}}
+    range: {name: range, in: query, schema: {type: string, enum: [3h, 7d], default: 3h}}
     state: {name: state, in: query, schema: {type: string, enum: [visible, inFlight, delayed], default: visible}}
 
   responses:
@@ -659,6 +678,8 @@ components:
         maxBacklog: {type: integer, minimum: 0, maximum: 1000000000, description: 'Stored messages at which sends get 429 queue_full. 0: no limit'}
         deduplicationWindowSeconds: {type: integer, minimum: 0, maximum: 86400, description: 'How long a standard queue drops duplicates. 0: no window'}
         contentBasedDeduplication: {type: boolean}
+        fairGroups: {type: boolean, description: Message groups take turns. Standard queues only}
+        maxInFlightPerGroup: {type: integer, minimum: 0, maximum: 10000, description: 'Above 0, it turns fairGroups on. 0: no limit'}
         redrivePolicy:
           type: [object, 'null']
           required: [deadLetterQueueId, maxReceiveCount]
@@ -686,7 +707,7 @@ components:
       description: Get adds counts, totals and schedules. List with view=full adds counts, totals and subscription.
       required: [queueId, queue, name, kind, visibilityTimeoutSeconds, receiveWaitSeconds, retentionSeconds, delaySeconds,
                  maxMessageBytes, maxBacklog, deduplicationWindowSeconds, contentBasedDeduplication,
-                 redrivePolicy, retryPolicy, state, createdAt, updatedAt]
+                 fairGroups, maxInFlightPerGroup, redrivePolicy, retryPolicy, state, createdAt, updatedAt]
       properties:
         queueId: {$ref: '#/components/schemas/Uuid'}
         queue: {$ref: '#/components/schemas/QueueShortId'}
@@ -741,6 +762,26 @@ components:
         queues: {type: array, items: {$ref: '#/components/schemas/Queue'}}
         nextPageToken: {$ref: '#/components/schemas/NextPageToken'}
 
+    QueueHistory:
+      type: object
+      required: [stepSeconds, points]
+      properties:
+        stepSeconds: {type: integer, enum: [60, 3600]}
+        points: {type: array, items: {$ref: '#/components/schemas/HistoryPoint'}}
+
+    HistoryPoint:
+      description: The first three counts are per step. The others are the state at its end.
+      type: object
+      required: [at, sent, acknowledged, deadLettered, visible, inFlight, delayed]
+      properties:
+        at: {type: string, format: date-time, description: The end of the step}
+        sent: {type: integer, format: int64}
+        acknowledged: {type: integer, format: int64}
+        deadLettered: {type: integer, format: int64}
+        visible: {type: integer, format: int64}
+        inFlight: {type: integer, format: int64}
+        delayed: {type: integer, format: int64}
+
     NewMessage:
       type: object
       required: [body]
@@ -749,7 +790,7 @@ components:
         attributes: {type: object, maxProperties: 10, additionalProperties: {type: string, maxLength: 1024}}
         delaySeconds: {type: integer, minimum: 0, maximum: 1209600, description: "Less than the queue's retentionSeconds; above 900, by at least 60. Standard queues only."}
         deliverAt: {type: string, format: date-time, description: Instead of delaySeconds. At least 60 seconds before the message expires. Standard queues only.}
-        groupId: {type: string, minLength: 1, maxLength: 128, description: Required in FIFO queues}
+        groupId: {type: string, minLength: 1, maxLength: 128, description: Required in FIFO queues. Allowed in standard queues with fairGroups}
         deduplicationId: {type: string, minLength: 1, maxLength: 128, description: Needs a FIFO queue or deduplicationWindowSeconds}
 
     SendRequest:
@@ -803,7 +844,7 @@ components:
         bodyLost: {type: boolean, const: true, description: 'Peek and GetMessage, if the stored body and attributes are missing or damaged. The body is then empty.'}
         attributes:
           type: object
-          description: A schedule's messages have ezgh.schedule and ezgh.scheduledFor. Dead letters gain ezgh.deadLetterReason, ezgh.deadLetterSourceQueue, ezgh.deadLetterReceiveCount and ezgh.deadLetteredAt.
+          description: In a standard queue, a message's group is ezgh.groupId. A schedule's messages have ezgh.schedule and ezgh.scheduledFor. Dead letters gain ezgh.deadLetterReason, ezgh.deadLetterSourceQueue, ezgh.deadLetterReceiveCount and ezgh.deadLetteredAt.
           additionalProperties: {type: string}
         sentAt: {$ref: '#/components/schemas/Timestamp'}
         deliverAt: {type: string, format: date-time, description: Only while the message is delayed}

@@ -3,7 +3,7 @@
 -- settings has the strings by name.
 
 local Settings = ...
-local Lib = require('lib.lib')
+local Lib, Report = require('lib.lib'), require('lib.report')
 local append_pair, gmatch, concat = Lib.append_pair, string.gmatch, table.concat
 local call, try, match, max = redis.call, redis.pcall, string.match, math.max
 
@@ -18,8 +18,8 @@ local call, try, match, max = redis.call, redis.pcall, string.match, math.max
 -- copy       The state hash has the same field, unless the value is the default.
 --            The copy restores a lost settings hash.  A hot path reads it in the
 --            HMGET that it runs anyway, and takes false for the default.
--- option     The copy is this part of the state field op, "PA:RP".  The field is
---            absent if all options have their defaults.
+-- option     The copy is this part of the state field op, "PA:RP:FG:GL".  The
+--            field is absent if all options have their defaults.
 -- pattern    Every value but the default matches it.
 local LIST = {
     { name = 'id', text = true, immutable = true },         -- the UUID
@@ -41,6 +41,10 @@ local LIST = {
     { name = 'rp', text = true, default = '', option = 2,
       pattern = '^[1-9][%d,]*$' },
     { name = 'pa', option = 1, default = '0', pattern = '^1$' },    -- 1: paused
+    -- 1: message groups take turns; so they do if gl is above 0
+    { name = 'fg', option = 3, default = '0', pattern = '^1$' },
+    -- the most messages in flight per group; 0: no limit
+    { name = 'gl', option = 4, default = '0', pattern = '^[1-9]%d?%d?%d?%d?$' },
 }
 
 -- Older nodes replay every line of a stored reply, and expect this many.
@@ -203,6 +207,19 @@ function Settings.can_update(name, value)
 
     return setting and not (setting.immutable or setting.automatic)
            and accepts(setting, value)
+end
+
+
+-- Returns an error if a queue cannot have a record's group settings.  previous
+-- is the record before an update.
+function Settings.check_groups(record, previous)
+    if record.kind == 'fifo' then
+        return record.gl ~= '0' and Report.err('FIFOLIMIT', 'it is a FIFO queue')
+               or record.fg ~= '0' and Report.err('FIFOFAIR', 'it is a FIFO queue')
+    end
+
+    return previous and previous.fg == '1' and record.fg == '0'
+           and record.gl ~= '0' and Report.err('NOTFAIR', 'it has a group limit')
 end
 
 

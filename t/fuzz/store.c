@@ -111,9 +111,11 @@ fuzz_queues(ngx_queues_store_queue_t *queues, ngx_uint_t n,
                     && settings->deduplication_window == elt[15].integer
                     && fuzz_same(&settings->retry, &elt[16].str)
                     && settings->paused == elt[17].integer
-                    && fuzz_same(&queue->warning, &elt[18].str));
+                    && settings->fair_groups == elt[18].integer
+                    && settings->group_limit == elt[19].integer
+                    && fuzz_same(&queue->warning, &elt[20].str));
 
-        elt += 19;
+        elt += 21;
     }
 
     fuzz_assert(elt <= fuzz_call.reply->elts + fuzz_call.reply->nelts);
@@ -171,9 +173,9 @@ fuzz_good(u_char operation, ngx_queues_store_result_t *result)
         if (operation == 'n') {
             counts = &counted->counts;
 
-            fuzz_assert(counts->disk_bytes == fuzz_unsigned(&elts[19]));
+            fuzz_assert(counts->disk_bytes == fuzz_unsigned(&elts[21]));
 
-            elts += 20;
+            elts += 22;
 
             fuzz_assert(counted->more == (fuzz_unsigned(&elts[0]) != 0)
                         && counts->visible == elts[1].integer
@@ -318,6 +320,8 @@ fuzz_start(u_char *operation)
     queue.settings.by_content = INT64_MAX;
     queue.settings.max_receives = INT64_MAX;
     queue.settings.paused = INT64_MAX;
+    queue.settings.fair_groups = INT64_MAX;
+    queue.settings.group_limit = INT64_MAX;
 
     switch (*operation) {
 

@@ -294,6 +294,13 @@ const ngx_queues_api_route_t  ngx_queues_api_queues_routes[] = {
       ngx_string("queues.get"),
       .start = ngx_queues_api_get },
 
+    { NGX_HTTP_GET,
+      ngx_string(NGX_QUEUES_API_QUEUE "/{queue}/history"),
+      ngx_string("GetQueueHistory"),
+      NGX_QUEUES_CONF_CONTROL,
+      ngx_string("queues.get"),
+      .start = ngx_queues_api_history },
+
     { NGX_HTTP_PATCH,
       ngx_string(NGX_QUEUES_API_QUEUE "/{queue}"),
       ngx_string("UpdateQueue"),
@@ -430,6 +437,8 @@ ngx_queues_api_queue_write(ngx_queues_json_t *out,
 
     ngx_queues_json_bool(out, "contentBasedDeduplication",
                          settings->by_content != 0);
+    ngx_queues_json_bool(out, "fairGroups", settings->fair_groups != 0);
+    ngx_queues_json_int(out, "maxInFlightPerGroup", settings->group_limit);
 
     if (settings->dead_letter.len) {
         ngx_queues_json_object(out, "redrivePolicy");

@@ -13,6 +13,8 @@
 #include "../../net/ngx_queues_net_buffer.h"
 #include "../../stat/ngx_queues_stat_metrics.h"
 
+#include <ngx_sha1.h>
+
 
 typedef enum {
     NGX_QUEUES_PACK_ASKING = 0,
@@ -186,17 +188,80 @@ ngx_queues_pack_send(ngx_queues_pack_t *pack, ngx_queues_pack_step_e step)
 }
 
 
-static void
-ngx_queues_pack_replace(ngx_queues_pack_t *pack, ngx_uint_t i,
-    const ngx_str_t *body, const ngx_str_t *reason)
+/* The number of a message's group, as in redis/queue/groups.lua; 0: none. */
+
+static uint64_t
+ngx_queues_pack_group(const ngx_str_t *attributes)
 {
+    u_char      *p, *last, *end, digest[20];
+    uint64_t     number;
+    ngx_uint_t   i;
+    ngx_sha1_t   sha1;
+
+    static ngx_str_t  member = ngx_string("\"ezgh.groupId\":\"");
+
+    if (attributes->len == 0) {
+        return 0;
+    }
+
+    p = attributes->data;
+    last = p + attributes->len;
+
+    do {
+        p = ngx_strnstr(p + 1, (char *) member.data, last - p - 1);
+    } while (p && p[-1] == '\\');
+
+    if (p == NULL) {
+        return 0;
+    }
+
+    p += member.len;
+    end = ngx_strlchr(p, last, '"');
+
+    ngx_sha1_init(&sha1);
+    ngx_sha1_update(&sha1, p, (end ? end : last) - p);
+    ngx_sha1_final(digest, &sha1);
+
+    for (number = 0, i = 0; i < 6; i++) {
+        number = number << 8 | digest[i];
+    }
+
+    return ngx_max(number, 1);
+}
+
+
+/* Lua cannot read packed attributes, so the clear header repeats the group. */
+
+static ngx_int_t
+ngx_queues_pack_replace(ngx_queues_pack_t *pack, ngx_uint_t i, ngx_str_t body,
+    const ngx_str_t *reason)
+{
+    u_char    *p, *start;
+    uint64_t   group;
+
+    group = ngx_queues_pack_group(&pack->plain.messages[i].attributes);
+
+    if (group) {
+        start = ngx_pnalloc(pack->pool, body.len + sizeof("[g=]") + NGX_INT64_LEN);
+        if (start == NULL) {
+            return NGX_ERROR;
+        }
+
+        p = ngx_sprintf(start, "%c[g=%uL]", body.data[0], group);
+        p = ngx_cpymem(p, body.data + 1, body.len - 1);
+
+        body = (ngx_str_t) { p - start, start };
+    }
+
     if (pack->permit.copy_only) {
-        pack->packed[i].packed_copy = *body;
+        pack->packed[i].packed_copy = body;
 
     } else {
-        pack->packed[i].body = *body;
+        pack->packed[i].body = body;
         pack->packed[i].attributes = *reason;
     }
+
+    return NGX_OK;
 }
 
 
@@ -229,11 +294,8 @@ ngx_queues_pack_record(ngx_queues_pack_t *pack, ngx_uint_t i)
 
     record.len = end - record.data;
 
-    if (record.len < total) {
-        ngx_queues_pack_replace(pack, i, &record, &reason);
-    }
-
-    return NGX_OK;
+    return record.len < total ? ngx_queues_pack_replace(pack, i, record, &reason)
+                              : NGX_OK;
 }
 
 
@@ -254,12 +316,10 @@ ngx_queues_pack_reference(ngx_queues_pack_t *pack, ngx_uint_t i,
         return NGX_ERROR;
     }
 
-    ngx_queues_pack_replace(pack, i, &reference, &reason);
-
     pack->files++;
     pack->bytes += ngx_max(file->size, NGX_QUEUES_PERMIT_FILE_MIN);
 
-    return NGX_OK;
+    return ngx_queues_pack_replace(pack, i, reference, &reason);
 }
 
 

@@ -34,6 +34,12 @@ typedef enum {
     NGX_QUEUES_STORE_IS_FIFO,            /* send, without groups */
     NGX_QUEUES_STORE_NOT_FIFO,           /* send with groups, update */
     NGX_QUEUES_STORE_NO_DEDUPLICATION,   /* send: an id is needed */
+    NGX_QUEUES_STORE_NOT_FAIR,           /* send with groups; update: the queue
+                                            would keep its group limit */
+
+    /* create, update: a FIFO queue cannot have these settings */
+    NGX_QUEUES_STORE_FIFO_FAIR,
+    NGX_QUEUES_STORE_FIFO_GROUP_LIMIT,
     NGX_QUEUES_STORE_PACK,               /* send: never leaves src/store */
 
     /* create, update: there is none, is of the other kind, the queue itself */
@@ -173,7 +179,8 @@ ngx_int_t ngx_queues_store_new_id(u_char *id, u_char *uuid);
  * before the links', exit after theirs, as that answers what is open.
  */
 void ngx_queues_store_maintain_load(void);
-ngx_int_t ngx_queues_store_maintain_init(ngx_cycle_t *cycle);
+ngx_int_t ngx_queues_store_maintain_init(ngx_cycle_t *cycle,
+    ngx_uint_t history);
 void ngx_queues_store_maintain_exit(ngx_cycle_t *cycle);
 
 /* Fails the calls that wait for files.  It precedes their callers' exit. */

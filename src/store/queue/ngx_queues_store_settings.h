@@ -73,7 +73,8 @@ typedef enum {
 /* NGX_QUEUES_STORE_DELAY_MIN, NGX_QUEUES_STORE_DELAY_MAX and so on */
 enum {
     NGX_QUEUES_SETTINGS(ngx_queues_setting_range)
-    NGX_QUEUES_STORE_RECEIVES_MAX = 1000
+    NGX_QUEUES_STORE_RECEIVES_MAX = 1000,
+    NGX_QUEUES_STORE_GROUP_LIMIT_MAX = 10000
 };
 
 
@@ -98,6 +99,8 @@ typedef struct {
     ngx_str_t     retry;                 /* see ngx_queues_store_policy.h;
                                             no data: unchanged */
     int64_t       paused;                /* 0, 1 */
+    int64_t       fair_groups;           /* 0, 1 */
+    int64_t       group_limit;           /* in flight per group; 0: none */
 } ngx_queues_store_settings_t;
 
 
@@ -113,6 +116,10 @@ void ngx_queues_store_settings_init(ngx_queues_store_settings_t *settings);
 /* Replaces "unchanged" with the defaults of a new queue. */
 void ngx_queues_store_settings_complete(ngx_queues_store_settings_t *settings,
     ngx_uint_t sqs);
+
+/* Turns fair groups on for a group limit.  NGX_ERROR if they are set to off. */
+ngx_int_t ngx_queues_store_settings_imply_fair(
+    ngx_queues_store_settings_t *settings);
 
 
 #pragma GCC visibility pop

@@ -45,12 +45,14 @@ sub now_s { $r->call('TIME')->[0] }
 # starts all that, or skips the file
 
 sub start {
+    my (%options) = @_;
+
     my $server = $ENV{REDIS_SERVER} || 'redis-server';
 
     # histories and the like run beside tests of nginx for which a tenth of a
     # second counts
 
-    POSIX::nice(10);
+    POSIX::nice($options{nice} // 10);
 
     plan skip_all => 'no redis-server'
         unless grep { -x "$_/$server" || -x $server }
@@ -112,7 +114,8 @@ sub new_queue {
 
 my %COLUMN = (vt => 'visibility', ret => 'retention', max => 'max_bytes',
               cbd => 'by_content', dlq => 'dead_letter', mrc => 'max_receives',
-              rp => 'retry', pa => 'paused');
+              rp => 'retry', pa => 'paused', fg => 'fair_groups',
+              gl => 'group_limit');
 
 # A queue with these settings, named as for queue_update; returns Q or the error.
 
