@@ -106,7 +106,7 @@ sub sqs {
     my $queue = NgxQueues::Queue->new($server, project => $project, name => $name,
         $is_fifo ? (kind => 'fifo', contentBasedDeduplication => \1) : ());
     my $sent = $sqs->call(SendMessageBatch => QueueUrl => $name, Entries => [
-        map { +{ Id => $_, MessageBody => "<$_>&\x{e9}" x 200,
+        map { +{ Id => "m$_", MessageBody => "<$_>&\x{e9}" x 200,
                  $is_fifo ? (MessageGroupId => 'g') : (),
                  MessageAttributes => { b => { DataType => 'Binary',
                                                BinaryValue => 'AAEC' } } } } 1, 2]);

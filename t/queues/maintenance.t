@@ -16,8 +16,11 @@ use NgxQueues::Redis;
 use NgxQueues::Server;
 use NgxQueues::Wait;
 
+# History is off, because its sampling keeps a used project due for an hour.
+
 my $serial = 0;
-my $s = NgxQueues::Server->new(redis => { aof => 1, clock => 1 });
+my $s = NgxQueues::Server->new(http => 'queues_history off;',
+    redis => { aof => 1, clock => 1 });
 my $redis = $s->redis->client;
 my $clock = $s->redis->clock;
 
@@ -347,12 +350,14 @@ cmp_ok($last, '<', $many * 0.7, 'queues of the same project as well');
 $s->configure(workers => 2);
 $s->reload(drained => 20);
 
-my $node = NgxQueues::Server->new(node_of => $s, workers => 2);
+my $node = NgxQueues::Server->new(http => 'queues_history off;',
+    node_of => $s, workers => 2);
 my @clients = ($s->client, $node->client);
 
 # what is used through one node only, which dies
 
-my $third = NgxQueues::Server->new(node_of => $s, workers => 1);
+my $third = NgxQueues::Server->new(http => 'queues_history off;',
+    node_of => $s, workers => 1);
 my $lonely = queue('lonely', dlq => my $lost = queue('lonely'));
 
 put($third->client, $lonely, 'lonely');

@@ -16,8 +16,11 @@ use NgxQueues::Queue;
 use NgxQueues::Server;
 use NgxQueues::Wait;
 
+# History is off, because its sampling keeps a used project due for an hour.
+
 my $key = 'ngxq:projects';
-my $s = NgxQueues::Server->new(workers => 2, redis => { clock => 1 });
+my $s = NgxQueues::Server->new(http => 'queues_history off;',
+    workers => 2, redis => { clock => 1 });
 my $redis = $s->redis->client;
 
 sub now { return $s->redis->clock->now }
@@ -127,7 +130,8 @@ ok(wait_for(sub { defined left($q) }), 'the registry is lost: noted again');
 
 # idle projects that have messages, two nodes
 
-my $node = NgxQueues::Server->new(node_of => $s, workers => 2);
+my $node = NgxQueues::Server->new(http => 'queues_history off;',
+    node_of => $s, workers => 2);
 my @nodes = ($s, $node);
 
 for (1 .. 10) {
@@ -162,7 +166,8 @@ undef $calls;
 
 # a node dies right after the receive; the other one has never seen the project
 
-my $third = NgxQueues::Server->new(node_of => $s, workers => 2);
+my $third = NgxQueues::Server->new(http => 'queues_history off;',
+    node_of => $s, workers => 2);
 
 ($q, $dead) = pair($third);
 $q->send('left alone');

@@ -11,6 +11,7 @@ use strict;
 use warnings;
 
 use Exporter 'import';
+use List::Util 'sum0';
 
 use NgxQueues::Wait;
 
@@ -50,37 +51,73 @@ sub calls {
 sub coalesced {
     my ($self) = @_;
 
-    my $count = 0;
-
-    $count += coalesced_on($self, $_) for $self->{server}->redis->primaries;
-
-    return $count;
+    return sum0(map { $_->{coalesced} } monitors($self));
 }
 
-# Ends that count. It uses MONITOR, which takes seconds for a large argument.
+# Counts a project's calls and coalesced requests since this was first called,
+# except those that workers make by themselves.
 
-sub stop_monitor { delete $_[0]->redis->{coalesced} }
+sub foreground_calls {
+    my ($self, $root) = @_;
 
-sub coalesced_on {
-    my ($self, $primary) = @_;
+    return sum0(map { $_->{foreground}{$root} // 0 } monitors($self));
+}
 
-    my $watch = $self->redis->{coalesced}{$primary} //= do {
-        my $monitor = $primary->client;
+# Ends those counts. They use MONITOR, which takes seconds for a large argument.
 
-        $monitor->call('MONITOR');
-        $monitor->{socket}->blocking(0);
-        +{ socket => $monitor->{socket}, text => $monitor->{buffer}, count => 0 };
-    };
+sub stop_monitor { delete $_[0]->redis->{monitors} }
 
-    1 while sysread $watch->{socket}, $watch->{text}, 1 << 20,
-                    length $watch->{text};
+sub monitors {
+    my ($self) = @_;
 
-    my $lines = substr $watch->{text}, 0, rindex($watch->{text}, "\n") + 1, '';
+    my $monitors = $self->redis->{monitors} //= {};
 
-    $watch->{count} += length(s/\\(?:x..|.)/./gr) - 1
-        for $lines =~ /_many" "\d" (?:"ngxq:\S+ )+"((?:[^"\\]|\\.)*)"/g;
+    read_monitor($monitors->{$_} //= { coalesced => 0 }, $_)
+        for $self->{server}->redis->primaries;
 
-    return $watch->{count};
+    return values %$monitors;
+}
+
+# Returns the lines since the last call, and reconnects if Redis has restarted.
+
+sub monitor_lines {
+    my ($monitor, $primary) = @_;
+
+    my $client = $monitor->{client};
+    my $has_ended = !$client || !syswrite $client->{socket}, "ECHO end-of-lines\r\n";
+
+    while (!$has_ended && $client->{buffer} !~ /^end-of-lines\r\n/m) {
+        $has_ended = !sysread $client->{socket}, $client->{buffer}, 1 << 20,
+                              length $client->{buffer};
+    }
+
+    my $lines = $client && substr $client->{buffer}, 0,
+                                  rindex($client->{buffer}, "\n") + 1, '';
+
+    ($monitor->{client} = $primary->client)->call('MONITOR') if $has_ended;
+
+    return $lines // '';
+}
+
+sub read_monitor {
+    my ($monitor, $primary) = @_;
+
+    local $SIG{PIPE} = 'IGNORE';
+
+    my $lines = monitor_lines($monitor, $primary);
+
+    while ($lines =~ /"FCALL" "(\w+)" "\d" "(ngxq:[^"]+)"(.*)/g) {
+        my ($function, $root, $rest) = ($1, $2, $3);
+        my ($shapes) = $function =~ /_many\z/
+                       ? $rest =~ /\A(?: "ngxq:\S+)* "((?:[^"\\]|\\.)*)"/ : '.';
+        my $requests = length $shapes =~ s/\\(?:x..|.)/./gr;
+
+        $monitor->{coalesced} += $requests - 1;
+        $monitor->{foreground}{$root} += $requests
+            if $function !~ /_(?:maintain|folders_remove|push_sync)\z/;
+    }
+
+    return;
 }
 
 # waits until so many calls that wait have looked at the store and found

@@ -21,7 +21,6 @@ package NgxQueues::Queue;
 use strict;
 use warnings;
 
-use List::Util 'sum0';
 
 use NgxQueues::Api 'expect';
 use NgxQueues::Wait;
@@ -215,20 +214,10 @@ sub parked {
     } or die "no receive waits\n";
 }
 
-# how many functions Redis has been asked for, by anybody; but not those of due
-# work, of members and of projects that are known, which workers call by themselves,
-# and which alone use one of these commands, once (but for create, visibility while
-# somebody waits, and claims)
+# A running count of the function calls for this project, without background work.
+# Each request of a coalesced call counts.
 
-sub calls {
-    my ($self) = @_;
-
-    my $stats = $self->redis->call(qw/INFO commandstats/);
-    my %calls = $stats =~ /^cmdstat_(\w+):calls=(\d+)/mg;
-
-    return ($calls{fcall} // 0) + NgxQueues::Api::coalesced($self)
-           - sum0(map { $calls{$_} // 0 } qw/get zmscore exists zremrangebyscore/);
-}
+sub calls { return NgxQueues::Api::foreground_calls($_[0], $_[0]->root) }
 
 # the queue in Redis
 
