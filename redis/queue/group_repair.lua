@@ -23,6 +23,10 @@ local function start(queue, now)
         call('HSET', queue.hot, 'tn', last)
     end
 
+    -- An older node purges or deletes a queue without these keys.
+    call('PEXPIRE', queue[Key.turns], Lib.text(queue.ret + Lib.DAY))
+    call('PEXPIRE', queue[Key.slots], Lib.text(queue.ret + Lib.DAY))
+
     if call('XLEN', queue[Key.delayed]) > call('ZCARD', queue[Key.delays])
                                           + call('ZCARD', queue[Key.deadlines])
     then

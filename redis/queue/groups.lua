@@ -85,10 +85,17 @@ end
 -- groups.  always is set if they may not.
 function Groups.open(queue, limit, always)
     local fields = call('HMGET', queue.hot, 't', 'nb', 'tn')
-    local is_waiting = byte(fields[1]) == MINUS
 
-    if always or is_waiting or limit > 0 or not keeps_up(queue, fields[2] + 0) then
-        return { limit = limit, is_waiting = is_waiting, turn = fields[3] or '0' }
+    return Groups.open_with(queue, limit, fields[1], fields[2], fields[3], always)
+end
+
+
+-- The same for a caller that has read the state fields t, nb and tn.
+function Groups.open_with(queue, limit, next_due, batched, turn, always)
+    local is_waiting = byte(next_due) == MINUS
+
+    if always or is_waiting or limit > 0 or not keeps_up(queue, batched + 0) then
+        return { limit = limit, is_waiting = is_waiting, turn = turn or '0' }
     end
 end
 

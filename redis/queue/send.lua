@@ -15,6 +15,8 @@ local byte, max, min = string.byte, math.max, math.min
 local SHORT_DELAY = 900         -- seconds; see queue/schedule.lua
 local NEEDS_FAIR = byte('+')
 
+local fair_keys, remember_fair = Lib.bounded_cache(1000)
+
 
 -- Returns the id argument of XADD.  Ids stay above the floor of a purge,
 -- even if the clock went back.
@@ -86,16 +88,14 @@ end
 -- Enters the groups of a send_each request's undelayed messages.  Returns the
 -- groups by the position of their messages, or nothing if there is none.
 local function enter_groups(queue, request, turns)
-    local group_at, groups, is_listed = {}, {}, {}
+    local group_at, groups = {}, {}
 
     for index = 3, #request, 3 do
         local group = request[index] == '0'
                       and Groups.of(request[index + 1], request[index + 2])
 
         if group then
-            group_at[index] = group
-            groups[#groups + 1] = not is_listed[group] and group or nil
-            is_listed[group] = true
+            group_at[index], groups[#groups + 1] = group, group
         end
     end
 
@@ -105,13 +105,28 @@ local function enter_groups(queue, request, turns)
 
     call('ZCARD', queue[Key.delays])        -- keys of a wrong type fail here
 
-    if request[6] then
+    if #groups * 3 + 2 < #request then
         Lib.check_types('XLEN', queue[Key.messages], queue[Key.delayed])
     end
 
     Groups.enter(queue, turns, groups)
 
     return group_at
+end
+
+
+-- store_each() for one undelayed message of a group.
+local function store_grouped(queue, turns, group, body, attributes)
+    local stream = queue[Key.delayed]
+
+    call('ZCARD', queue[Key.delays])        -- a key of a wrong type fails here
+    Groups.enter(queue, turns, { group })
+
+    local id = 'z' .. add(stream, next_id(queue, stream), body, attributes)
+
+    call('ZADD', queue[Key.delays], '-' .. group, id)
+
+    return id
 end
 
 
@@ -191,6 +206,13 @@ local function store_bodies(queue, request, new_id, header, turns)
     local first, attributes = header + 1, header == 3 and request[3] or ''
 
     if turns or queue.delay ~= '0' then
+        local group = queue.delay == '0' and not request[first + 1]
+                      and Groups.of(request[first], attributes)
+
+        if group then
+            return store_grouped(queue, turns, group, request[first], attributes)
+        end
+
         local expanded = { request[1], request[2] }
 
         for index = first, #request do
@@ -309,11 +331,34 @@ local function check_each_delay(queue, request)
 end
 
 
--- Returns a state hash's descriptor, and a list of that, maxBacklog and the options.
-local function read_state(key)
-    local fields = call('HMGET', key, 's', 'mx', 'op')
+-- Both return a state hash's descriptor, and a list of that and maxBacklog.  The
+-- second adds the options and, where it has seen fair groups, their state.
+
+local function read_backlog_limit(key)
+    local fields = call('HMGET', key, 's', 'mx')
 
     return fields[1], fields
+end
+
+
+local function read_with_options(key)
+    local fields = fair_keys[key] and call('HMGET', key, 's', 'mx', 'op', 't', 'nb',
+                                           'tn')
+                   or call('HMGET', key, 's', 'mx', 'op')
+
+    return fields[1], fields
+end
+
+
+-- Returns what Groups.open() does.  fields are those of read_with_options().
+local function open_groups(queue, limit, fields)
+    if not fields[4] then
+        remember_fair(queue.hot, true)
+
+        return Groups.open(queue, limit)
+    end
+
+    return Groups.open_with(queue, limit, fields[4], fields[5], fields[6])
 end
 
 
@@ -328,6 +373,8 @@ end
 -- A request has header arguments, then width arguments per message.  The
 -- handler's optional refusal is the error for requests that are otherwise valid.
 local function send_handler(name, header, width, check_delay, store)
+    local read_state = name == 'send' and read_backlog_limit or read_with_options
+
     return function(root, requests, refusal, is_deduplicated)
         local queue, fields = Keys.find(root, requests[1][1] or '', read_state)
 
@@ -338,6 +385,7 @@ local function send_handler(name, header, width, check_delay, store)
 
         local max_backlog = queue and fields[2]
         local group_limit = queue and fields[3] and Groups.limit(fields[3])
+        local turns
         local new_id = queue and not queue.fifo
                        and (queue.low and next_id(queue, queue[Key.messages])
                             or '*')
@@ -353,15 +401,20 @@ local function send_handler(name, header, width, check_delay, store)
 
         for index = 1, #requests do
             local request = requests[index]
-            local longest = request[2] == '0' and 0 or tonumber(request[2])
-                            or Packing.read(request, queue)
-            local packing = request.packing
-            local needs_fair = not group_limit and request[2] ~= '0' and longest
-                               and byte(request[2]) == NEEDS_FAIR
+            local longest, lacks_groups = 0, false
 
-            if needs_fair and new_id then
-                group_limit = restore_group_limit(queue)
+            if request[2] ~= '0' then
+                longest = tonumber(request[2]) or Packing.read(request, queue)
+
+                if longest and new_id and not group_limit
+                    and byte(request[2]) == NEEDS_FAIR
+                then
+                    group_limit = restore_group_limit(queue)
+                    lacks_groups = not group_limit
+                end
             end
+
+            local packing = request.packing
 
             if not queue then
                 request.reply = Report.noqueue()
@@ -375,7 +428,7 @@ local function send_handler(name, header, width, check_delay, store)
             then
                 request.reply = Report.wrong(name)
 
-            elseif needs_fair and not group_limit then
+            elseif lacks_groups then
                 request.reply = Report.err('NOTFAIR', 'it has no fair groups')
 
             elseif longest > queue.limit then
@@ -402,7 +455,9 @@ local function send_handler(name, header, width, check_delay, store)
             end
 
             if not request.reply then
-                local turns = group_limit and Groups.open(queue, group_limit)
+                if group_limit and not turns then
+                    turns = open_groups(queue, group_limit, fields)
+                end
 
                 request.reply = queue.head .. (
                     packing and store_packed(store, queue, request, new_id, header,
