@@ -1,0 +1,145 @@
+#!/usr/bin/perl
+
+# Message groups in situations that the random histories of groups_model.t do not
+# reach. GROUP_BACKLOG sets the size of the busy group.
+
+use strict;
+use warnings;
+
+use List::Util qw/first uniq/;
+use Test::More;
+
+use NgxQueues::Functions;
+use NgxQueues::Groups qw/send_to receive_from settle group_of/;
+
+NgxQueues::Functions::start();
+
+sub groups { return join ' ', sort map { group_of($_->{body}) } @_ }
+sub numbered { my ($group, $count) = @_; return map { "$group$_" } 1 .. $count }
+
+sub scenario {
+    my ($name, $code) = @_;
+
+    $r->call('FLUSHALL');
+
+    return subtest $name => $code;
+}
+
+scenario 'a quiet group is not behind a backlog' => sub {
+    my $queue = create('q', fg => 1);
+
+    send_to($queue, 0, numbered('busy', $ENV{GROUP_BACKLOG} // 2000), 'quiet1');
+
+    my @bodies = map { $_->{body} } map { receive_from($queue, 1) } 1 .. 25;
+    my $position = first { $bodies[$_] eq 'quiet1' } 0 .. $#bodies;
+
+    cmp_ok($position // 25, '<', 3, 'its message is among the first three');
+};
+
+scenario 'near the in-flight limit, a group without a limit gets one' => sub {
+    my $queue = create('q', fg => 1);
+
+    put($queue, '', (1) x 1000) for 1 .. 61;
+    take($queue, 1000, 600) for 1 .. 61;
+    send_to($queue, 0, numbered('failing', 10_010));
+
+    is(scalar(map { receive_from($queue, 1000) } 1 .. 11), 10_000, 'of 10,000');
+    send_to($queue, 0, 'other1');
+    is(groups(receive_from($queue, 10)), 'other', 'and others still deliver');
+};
+
+scenario 'probes rotate through the groups, and obey their limit' => sub {
+    my $queue = create('q', gl => 2);
+    my $id = 'k00000000001';
+
+    f('subscription_create', "q$queue", $id, uuid(1000), 'https://x.example/', 20, 1,
+      1000, 'a', 'S');
+    f('push_sync', 'w', 1000);
+    send_to($queue, 0, map { numbered($_, 50) } qw/a b c/);
+
+    my @probed = map { f('push_claim', $id, 'w', 1, 1, 5000 + $_, 'new')->[8] // () }
+        1 .. 6;
+
+    is(scalar(uniq map { group_of($_) } @probed[0 .. 2]), 3, 'each has a turn');
+    is(join(' ', sort map { group_of($_) } @probed), 'a a b b c c', 'and another');
+
+    my $next = f('push_claim', $id, 'w', 1, 1, 6000, 'new')->[8];
+
+    is(counts($queue), '144 6 0', 'then no further message is taken');
+    ok(!$next || grep({ $_ eq $next } @probed), 'and a probe can only repeat one');
+};
+
+my %damage = (
+    'a slot that an older node has leaked' => sub {
+        my ($queue, $message) = @_;
+
+        $r->call('XDEL', key('z', $queue, 1), substr $message->{id}, 1);
+        $r->call('ZREM', key('f', $queue, 1), $message->{id});
+        $r->call('HDEL', key('d', $queue, 1), $message->{id});
+    },
+    'lost turns' => sub {
+        settle($_[0], undef, $_[1]);
+        $r->call('DEL', key('o', $_[0], 1));
+    },
+    'lost slots and turns' => sub {
+        $r->call('DEL', map { key($_, $_[0], 1) } qw/g o/);
+    },
+    'a lost index' => sub {
+        settle($_[0], undef, $_[1]);
+        $r->call('DEL', key('y', $_[0], 1));
+    },
+);
+
+for my $name (sort keys %damage) {
+    scenario "maintenance repairs $name" => sub {
+        my $queue = create('q', gl => 1);
+
+        send_to($queue, 0, numbered('a', 3));
+        $damage{$name}->($queue, receive_from($queue, 10));
+        advance(61);
+        f('maintain', 'tender', 20) for 1, 2;
+        is(groups(receive_from($queue, 10)), 'a', 'the group continues, within its limit');
+        sound('the keys agree');
+    };
+}
+
+scenario 'the keys of groups outlive the messages, but not an older purge' => sub {
+    my $queue = create('q', gl => 1, ret => 3600);
+
+    send_to($queue, 0, numbered('a', 2));
+    receive_from($queue, 1);
+    advance(61);
+    tend();
+    is($r->call('TTL', key($_, $queue, 1)), 3600 + 86_400, "$_ expires") for qw/g o/;
+};
+
+for my $letter (qw/z y o g/) {
+    scenario "a send stores nothing if $letter has the wrong type" => sub {
+        my $queue = create('q', gl => 1);
+
+        $r->call('SET', key($letter, $queue, 1), 'x');
+
+        for my $request (['send_with', '{"ezgh.groupId":"a"}', 'a1'],
+                         ['send_each', 0, '_1', '', 0, 'a1', '{"ezgh.groupId":"a"}'])
+        {
+            my ($function, @arguments) = @$request;
+
+            like(f($function, "q$queue", 0, @arguments), qr/WRONGTYPE/, $function);
+        }
+
+        $r->call('DEL', key($letter, $queue, 1));
+        is(counts($queue), '0 0 0', 'the queue is empty');
+    };
+}
+
+scenario 'the age of the oldest message' => sub {
+    my $queue = create('q', gl => 1);
+
+    send_to($queue, 3000, 'late1');
+    advance(1000);
+    send_to($queue, 0, numbered('a', 2));
+    advance(50);
+    is(count_of($queue)->{oldest}, 50, 'ignores a scheduled one');
+};
+
+done_testing;
