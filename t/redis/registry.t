@@ -149,7 +149,7 @@ $redis->call('ZADD', $key, map { ($far + $_, "ngxq:{far/p$_}") }
     $_ * 1000 .. $_ * 1000 + 999) for 0 .. 9;
 wait_for { !$redis->call('ZCOUNT', $key, 0, 1000 * (now() + 60)) }
     or die "some projects stay due\n";
-sleep_idle(3);                  # other workers' timers for them run out
+sleep_idle(4);                  # other workers' timers run out in 3 s; notes follow
 
 my $idle_since = now();
 my $calls = NgxQueues::Calls->new($s->redis);
