@@ -141,7 +141,8 @@ end
 
 
 local function find_singles(queue, removal, receipts, cutoff, results)
-    local ids, tokens, positions, count = { nil }, { nil }, { nil }, 0
+    local size, count = receipts[1].n, 0
+    local ids, tokens, positions = new_list(size), new_list(size), new_list(size)
 
     for index = 1, #receipts do
         local receipt = receipts[index]
@@ -168,13 +169,13 @@ local function find_singles(queue, removal, receipts, cutoff, results)
             local _, entry_id = Receive.locate(queue, id)
 
             seen[id], results[positions[index]] = true, '1'
-            removal.singles = removal.singles or { nil }
+            removal.singles = removal.singles or new_list(#ids)
             table_insert(removal.singles, id)
 
             if entry_id == id then
                 table_insert(removal.entries, id)
             else
-                removal.delayed = removal.delayed or {}
+                removal.delayed = removal.delayed or new_list(#ids)
                 table_insert(removal.delayed, entry_id)
             end
         end

@@ -95,7 +95,8 @@ function Groups.open_with(queue, limit, next_due, batched, turn, always)
     local is_waiting = byte(next_due) == MINUS
 
     if always or is_waiting or limit > 0 or not keeps_up(queue, batched + 0) then
-        return { limit = limit, is_waiting = is_waiting, turn = turn or '0' }
+        return { limit = limit, is_waiting = is_waiting, turn = turn or '0',
+                 is_listed = is_waiting and not always }
     end
 end
 
@@ -105,7 +106,12 @@ end
 -- Returns how many turns were added.
 function Groups.enter(queue, turns, groups)
     local counts = turns.limit > 0 and call('HMGET', queue[Key.slots], unpack(groups))
-    local members = { turns.turn, Groups.NONE, nil, nil }
+    local members = Lib.new_list(2 * #groups)
+
+    -- Group 0 keeps its turn for as long as messages wait.
+    if not turns.is_listed then
+        append_pair(members, turns.turn, Groups.NONE)
+    end
 
     for index = 1, #groups do
         if not counts or (tonumber(counts[index]) or 0) < turns.limit then
@@ -113,7 +119,7 @@ function Groups.enter(queue, turns, groups)
         end
     end
 
-    local added = call('ZADD', queue[Key.turns], 'NX', unpack(members))
+    local added = members[1] and call('ZADD', queue[Key.turns], 'NX', unpack(members))
 
     if not turns.is_waiting then
         turns.is_waiting = true
@@ -121,7 +127,7 @@ function Groups.enter(queue, turns, groups)
         Keys.due(queue, Context.now() + Groups.REPAIR_PERIOD)
     end
 
-    return added
+    return added or 0
 end
 
 

@@ -76,13 +76,37 @@ local function apply_limit(queue, state, receive)
 end
 
 
+-- Returns a message's new record and deadline, and the history for its word in the
+-- reply.  All first deliveries of a receive have the same.
+local function describe_delivery(queue, receive, delivery, count, first_receive)
+    if not delivery and receive.first_record then
+        return receive.first_record, receive.first_deadline, ''
+    end
+
+    local history = ':' .. Lib.text(count) .. ':'
+                    .. (count > 1 and first_receive or receive.now_text)
+    local record = TokenField.hand_over(delivery, receive.token) .. history .. ':'
+                   .. Context.receive_mark .. receive.now_text
+    local deadline = Lib.text(receive.deadline + Receive.backoff(queue, count))
+
+    if not delivery and receive.wanted > 1 then
+        receive.first_record, receive.first_deadline = record, deadline
+    end
+
+    return record, deadline, count > 1 and history or ''
+end
+
+
 -- Adds a due message to the reply and returns true, unless it is expired,
 -- lost or a dead letter.  delivery is the record of its last delivery.
 function ReceiveDue.select_message(queue, receive, id, delivery)
     local stream, entry_id = Receive.locate(queue, id)
     local live = not (receive.cutoff and Lib.sent(id) <= receive.cutoff)
-    local count, first_receive = match(delivery or '',
-                                       '^[^:]*:(%d+):(%d+):')
+    local count, first_receive
+
+    if delivery then
+        count, first_receive = match(delivery, '^[^:]*:(%d+):(%d+):')
+    end
 
     count = (count or 0) + 1
 
@@ -104,16 +128,13 @@ function ReceiveDue.select_message(queue, receive, id, delivery)
         return false
     end
 
-    local history = ':' .. Lib.text(count) .. ':'
-                    .. (count > 1 and first_receive or receive.now_text)
+    local record, deadline, history = describe_delivery(queue, receive, delivery,
+                                                        count, first_receive)
 
-    table_insert(receive.words, id .. (count > 1 and history or '')
-                                .. ReceiveNew.tell(receive.reply, entry[2]))
-    append_pair(receive.deliveries, id,
-                TokenField.hand_over(delivery, receive.token) .. history .. ':'
-                .. Context.receive_mark .. receive.now_text)
-    append_pair(receive.deadlines,
-                Lib.text(receive.deadline + Receive.backoff(queue, count)), id)
+    receive.words[#receive.words + 1] = id .. history
+                                        .. ReceiveNew.tell(receive.reply, entry[2])
+    append_pair(receive.deliveries, id, record)
+    append_pair(receive.deadlines, deadline, id)
 
     receive.bytes = receive.bytes + #entry[2][2] + #(entry[2][4] or '')
                     + (Context.has_packed and Packed.expansion(entry[2][2]) or 0)

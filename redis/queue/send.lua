@@ -10,7 +10,7 @@ local Records = require('queue.records')
 local Groups, Moved = require('queue.groups'), require('queue.moved')
 local Packing, Schedule = require('queue.packing'), require('queue.schedule')
 local append_pair, call, concat = Lib.append_pair, redis.call, table.concat
-local byte, max, min = string.byte, math.max, math.min
+local byte, max, min, new_list = string.byte, math.max, math.min, Lib.new_list
 
 local SHORT_DELAY = 900         -- seconds; see queue/schedule.lua
 local NEEDS_FAIR = byte('+')
@@ -88,7 +88,7 @@ end
 -- Enters the groups of a send_each request's undelayed messages.  Returns the
 -- groups by the position of their messages, or nothing if there is none.
 local function enter_groups(queue, request, turns)
-    local group_at, groups = {}, {}
+    local group_at, groups = new_list(#request), new_list((#request - 2) / 3)
 
     for index = 3, #request, 3 do
         local group = request[index] == '0'
@@ -153,7 +153,7 @@ local function store_each(queue, request, new_id, _, turns)
     local group_at = turns and enter_groups(queue, request, turns)
 
     if group_at and not delays then
-        delays, delayed_id = {}, next_id(queue, delayed_stream)
+        delays, delayed_id = new_list(#request), next_id(queue, delayed_stream)
     end
 
     for index = 3, #request, 3 do

@@ -8,9 +8,10 @@ local Turns = ...
 local Lib, Groups = require('lib.lib'), require('queue.groups')
 local Key, Keys = require('queue.key'), require('queue.keys')
 local Limits, ReceiveDue = require('queue.limits'), require('queue.receive_due')
-local append_pair, call, NONE = Lib.append_pair, redis.call, '0'
+local append_pair, new_list, call = Lib.append_pair, Lib.new_list, redis.call
 local ceil, floor, min = math.ceil, math.floor, math.min
 
+local NONE = '0'                -- Groups.NONE
 local MAX_EMPTY_TURNS = 200     -- per receive: of groups that have nothing to give
 
 
@@ -42,7 +43,7 @@ local function waiting_ids(queue, receive, group, count)
     end
 
     local ids = call('ZRANGEBYSCORE', key, score, score, 'LIMIT',
-                     Lib.text(skipped or 0), Lib.text(count + 1))
+                     skipped and Lib.text(skipped) or '0', Lib.text(count + 1))
     local has_more = ids[count + 1] ~= nil
 
     ids[count + 1] = nil
@@ -125,7 +126,7 @@ end
 local function serve_round(queue, state, receive, groups)
     local counts = receive.group_limit > 0
                    and call('HMGET', queue[Key.slots], unpack(groups))
-    local kept, removed, empty = {}, {}, 0
+    local kept, removed, empty = new_list(2 * #groups), {}, 0
 
     for index = 1, #groups do
         local group, wanted = groups[index], receive.wanted
@@ -207,7 +208,8 @@ function Turns.select(queue, state, receive, due)
 
     receive.group_limit = effective_limit(queue, state, receive.group_limit)
     receive.turn, receive.seen = tonumber(turn) or 0, {}
-    receive.undelayed, receive.slots, receive.held = {}, {}, {}
+    receive.undelayed, receive.slots, receive.held = new_list(wanted), {}, {}
+    receive.deliveries, receive.deadlines = new_list(2 * wanted), new_list(2 * wanted)
 
     local retries = has_retries and serve_retries(
         queue, receive, floor((wanted + (odd == '1' and 1 or 0)) / 2)) or 0
