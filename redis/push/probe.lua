@@ -21,6 +21,10 @@ local SKIPPED_MAX = 10000   -- tracked messages at which skipping stops
 
 Probe.SWEEP_RECHECK = 1000  -- ms
 
+-- By queue: the groups that sweeps have tried since the last success.  It is only
+-- in Lua's memory, because losing it costs one more attempt per group.
+local sweeps, remember_sweep = Lib.bounded_cache(1000)
+
 
 -- Of the first count members of a sorted set, returns those near either end.
 local function both_ends(key, count)
@@ -154,6 +158,36 @@ local function probe_groups(queue, fields, token, visibility, now)
 end
 
 
+-- In a fair queue, gives the next turn to a group that no sweep has tried, so that
+-- a failing group does not hold up the others.  Returns whether there is one.
+local function promote_unswept(subscription, queue, cursor)
+    local sweep = sweeps[queue.hot]
+
+    if not sweep or sweep.since ~= subscription.ls then
+        sweep = remember_sweep(queue.hot, { since = subscription.ls, count = 0 })
+    end
+
+    if sweep.count >= SMALL then
+        return false
+    end
+
+    local groups = call('ZRANGE', queue[Key.turns], '0', SMALL)
+
+    for _, group in ipairs(groups[1] and groups or { Groups.NONE }) do
+        if not sweep[group] and (group ~= Groups.NONE or call(
+               'XRANGE', queue[Key.messages], '(' .. cursor, '+', 'COUNT', '1')[1])
+        then
+            sweep[group], sweep.count = true, sweep.count + 1
+            call('ZADD', queue[Key.turns], 'XX', '-1', group)
+
+            return true
+        end
+    end
+
+    return false
+end
+
+
 -- Moves a ready group of a FIFO queue to the front.  Returns its name.
 local function pick_group(queue, limit, token)
     local function count_receives(names)
@@ -200,11 +234,18 @@ end
 
 
 -- Receives one message.  selection is "probe" for any message, "new" for an
--- untried one, or "sweep" for an untried one of a small and quiet queue.
--- Returns the reply of a receive, or nothing if a sweep takes no message.
+-- untried one, or "sweep" for an untried one of a small and quiet queue or of an
+-- untried group.  Returns the reply of a receive, or nothing if a sweep takes no
+-- message.
 function Probe.receive_probe(subscription, queue, selection, token, visibility,
                              now)
-    if selection == 'sweep' and not is_small_and_quiet(queue, now) then
+    local _, fields = Receive.read_receive(queue.hot)
+    local is_fair = Groups.limit(fields[6])
+
+    if selection == 'sweep'
+        and not (is_fair and promote_unswept(subscription, queue, fields[2]))
+        and not is_small_and_quiet(queue, now)
+    then
         return
     end
 
@@ -212,10 +253,9 @@ function Probe.receive_probe(subscription, queue, selection, token, visibility,
     local limit = selection == 'probe' and math.huge
                   or subscription.bs == '1' and 0 or 1
     local claim = { max = 1, token = token, wait = 1 }
-    local _, fields = Receive.read_receive(queue.hot)
     local picked
 
-    if Groups.limit(fields[6]) then
+    if is_fair then
         local reply = probe_groups(queue, fields, token, visibility, now)
 
         if reply then

@@ -1,5 +1,6 @@
--- Corrects a fair queue's slots and turns once a minute.  Older nodes and lost
--- keys can leak a slot, or leave a group without a turn.
+-- Maintenance of a fair queue.  It moves delayed messages into their groups when
+-- they are due, and corrects the slots and turns once a minute.  Older nodes and
+-- lost keys can leak a slot, or leave a group without a turn.
 --
 -- The state field gr is the time of the next repair, or the position of a running
 -- one: "slots CURSOR" or "turns SCORE".
@@ -11,6 +12,8 @@ local Repair = require('queue.repair')
 local call, find, match = redis.call, string.find, string.match
 
 local STEP = 100                -- slots or groups per call
+local ADMITTED = 500            -- due delayed messages per call
+local ADMISSION_GAP = 250       -- ms; receives admit the messages in between
 
 
 -- Each of the three steps returns the next position, or nothing at the end.
@@ -77,25 +80,9 @@ local function restore_turns(queue, after, limit)
 end
 
 
--- Runs what is due, and returns when to come again, or nothing.
-function GroupRepair.tend(queue, now)
-    local options, position, next_due = unpack(call('HMGET', queue.hot, 'op', 'gr',
-                                                    't'))
-    local limit, due = Groups.limit(options), tonumber(position)
-
-    if call('XLEN', queue[Key.delayed]) == 0 then
-        call('UNLINK', queue[Key.turns], queue[Key.slots])
-
-        if tonumber(next_due) < 0 then
-            call('HSET', queue.hot, 't', '0')
-        end
-
-        return
-    end
-
-    if not limit then
-        return
-    end
+-- Returns when to come again.
+local function repair(queue, limit, position, now)
+    local due = tonumber(position)
 
     if due and due > now and due <= now + Groups.REPAIR_PERIOD then
         return due
@@ -117,6 +104,47 @@ function GroupRepair.tend(queue, now)
     call('HSET', queue.hot, 'gr', position or Lib.text(now + Groups.REPAIR_PERIOD))
 
     return position and now or now + Groups.REPAIR_PERIOD
+end
+
+
+-- Without this, a group's due message would wait behind all earlier ones.  Returns
+-- when to come again, or nothing.
+local function admit_delayed(queue, limit, now)
+    local first = Lib.first_score(queue[Key.delays], '(0')
+
+    if first and first <= now then
+        local has_more = Groups.admit_delayed(queue, limit, now, ADMITTED)
+
+        Keys.wake(queue)
+
+        if has_more then
+            return now
+        end
+
+        first = Lib.first_score(queue[Key.delays], '(0')
+    end
+
+    return first and math.max(first, now + ADMISSION_GAP)
+end
+
+
+-- Runs what is due, and returns when to come again, or nothing.
+function GroupRepair.tend(queue, now)
+    local options, position, next_due = unpack(call('HMGET', queue.hot, 'op', 'gr',
+                                                    't'))
+    local limit = Groups.limit(options)
+
+    if call('XLEN', queue[Key.delayed]) == 0 then
+        call('UNLINK', queue[Key.turns], queue[Key.slots])
+
+        if tonumber(next_due) < 0 then
+            call('HSET', queue.hot, 't', '0')
+        end
+
+    elseif limit then
+        return Lib.earlier(repair(queue, limit, position, now),
+                           admit_delayed(queue, limit, now))
+    end
 end
 
 

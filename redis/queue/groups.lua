@@ -18,8 +18,7 @@ Groups.REPAIR_PERIOD = 60000    -- ms
 local ATTRIBUTE = '"ezgh.groupId":"'
 local BACKSLASH, MINUS = byte('\\'), byte('-')
 local SHORT = 10                -- unread messages up to which a queue keeps up
-local STEP = 50                 -- delayed messages that join their groups per call
-local SAMPLE = 20               -- groups whose age is read
+local SAMPLE = 20               -- groups and messages whose age is read
 
 local limits, remember_limit = Lib.bounded_cache(1000)
 local numbers, remember_number = Lib.bounded_cache(2000)
@@ -131,10 +130,11 @@ function Groups.enter(queue, turns, groups)
 end
 
 
--- Moves a step of the delayed messages that are due into their groups.
-function Groups.admit_delayed(queue, limit, now)
+-- Moves up to count delayed messages that are due into their groups.  Returns
+-- whether more may be due.
+function Groups.admit_delayed(queue, limit, now, count)
     local ids = call('ZRANGEBYSCORE', queue[Key.delays], '(0', Lib.text(now),
-                     'LIMIT', '0', STEP)
+                     'LIMIT', '0', count)
     local groups, scores = {}, {}
 
     for index, id in ipairs(ids) do
@@ -154,6 +154,8 @@ function Groups.admit_delayed(queue, limit, now)
         Groups.enter(queue, Groups.open(queue, limit, true), groups)
         call('ZADD', queue[Key.delays], 'XX', unpack(scores))
     end
+
+    return #groups == count or #groups < #ids
 end
 
 
@@ -231,6 +233,16 @@ function Groups.waiting_since(queue)
         end
 
         after, earliest = '(-' .. group, min(earliest or math.huge, Lib.sent(id))
+    end
+
+    -- Among many groups, the sample can miss the oldest message.
+    for _, entry in ipairs(earliest and call('XRANGE', queue[Key.delayed], '-', '+',
+                               'COUNT', min(SAMPLE, Limits.few(queue))) or {})
+    do
+        if (tonumber(call('ZSCORE', queue[Key.delays], 'z' .. entry[1])) or 1) <= 0 then
+            earliest = min(earliest, Lib.sent(entry[1]))
+            break
+        end
     end
 
     return earliest and max(earliest, tonumber(call('HGET', queue.hot, 'gs')) or 0)

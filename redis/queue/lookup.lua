@@ -117,8 +117,14 @@ function standard.search(scan, own_ids, moved_since)
     local after, last = Moved.grouped_range(plan)
 
     if after then
+        -- As in search_moved(), the entries from before the send come last.
+        local boundary = Lib.sent(after) >= moved_since and after
+                         or last ~= '+' and Lib.sent(last) < moved_since and last
+                         or Scan.last_id_at(moved_since - 1)
+
         scan.phase = PLAIN_PHASES       -- also if they were skipped
-        Scan.scan_stream(scan, after, last, consider_grouped, plan.z)
+        Scan.scan_stream(scan, boundary, last, consider_grouped, plan.z)
+        Scan.scan_stream(scan, after, boundary, consider_grouped, plan.z)
     end
 end
 

@@ -404,7 +404,9 @@ function ReceiveDue.receive_due(queue, state, claim, visibility, now)
     end
 
     -- Messages that have just left may have freed slots.
-    if receive.slots and (receive.dead_letters[1] or receive.gone[1]) then
+    if receive.may_find_more
+        or receive.slots and (receive.dead_letters[1] or receive.gone[1])
+    then
         Context.spend(#receive.gone * GONE_COST)
 
         if not Context.spent() then

@@ -6,7 +6,7 @@ local Fifo, FifoRemove = require('fifo.fifo'), require('fifo.remove')
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Dead = require('lib.report'), require('queue.dead')
 local Key, Keys = require('queue.key'), require('queue.keys')
-local Limits = require('queue.limits')
+local Groups, Limits = require('queue.groups'), require('queue.limits')
 local call, format, table_insert = redis.call, string.format, table.insert
 
 local STEP = 100                    -- groups per call
@@ -47,6 +47,7 @@ function Repair.reindex_delayed(plan, now, cursor)
                 and call('ZADD', plan[Key.delays], 'NX', Lib.text(now), id) == 1
             then
                 found = true
+                Groups.free_slots(plan, { id })
             end
 
             Context.spend(Dead.entry_size(entry))

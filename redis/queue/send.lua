@@ -189,7 +189,13 @@ local function store_each(queue, request, new_id, _, turns)
     end
 
     if first_due then
-        Keys.ends(queue, call('HGET', queue.hot, 't'), first_due)
+        local next_due, options = unpack(call('HMGET', queue.hot, 't', 'op'))
+
+        Keys.ends(queue, next_due, first_due)
+
+        if Groups.limit(options) then       -- see queue/group_repair.lua
+            Keys.due(queue, first_due)
+        end
     end
 
     if scheduled then

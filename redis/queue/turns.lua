@@ -12,6 +12,7 @@ local append_pair, new_list, call = Lib.append_pair, Lib.new_list, redis.call
 local ceil, floor, min = math.ceil, math.floor, math.min
 
 local NONE = '0'                -- Groups.NONE
+local ADMITTED = 50             -- due delayed messages that join per receive
 local MAX_EMPTY_TURNS = 200     -- per receive: of groups that have nothing to give
 
 
@@ -195,7 +196,8 @@ end
 
 
 -- Selects the messages of a receive.  Sets receive.are_waiting if groups are known
--- to have more, and receive.is_unfinished if it stopped early.
+-- to have more, receive.may_find_more if due messages have yet to join them, and
+-- receive.is_unfinished if it stopped early.
 function Turns.select(queue, state, receive, due)
     local turn, odd = unpack(call('HMGET', queue.hot, 'tn', 'tr'))
     local has_retries = due.single and due.single <= receive.now
@@ -203,7 +205,8 @@ function Turns.select(queue, state, receive, due)
     local wanted = receive.wanted
 
     if due.delay and due.delay <= receive.now then
-        Groups.admit_delayed(queue, receive.group_limit, receive.now)
+        receive.may_find_more = Groups.admit_delayed(queue, receive.group_limit,
+                                                     receive.now, ADMITTED)
     end
 
     receive.group_limit = effective_limit(queue, state, receive.group_limit)

@@ -204,7 +204,7 @@ fuzz_good(u_char operation, ngx_queues_store_result_t *result)
             break;
         }
 
-        fuzz_assert(fuzz_call.reply->nelts == 1 + 19 * page->queues.nelts);
+        fuzz_assert(fuzz_call.reply->nelts == 1 + 21 * page->queues.nelts);
         fuzz_assert(page->more == (fuzz_unsigned(&elts[0]) != 0));
         fuzz_queues(page->queues.elts, page->queues.nelts, elts + 1);
         break;

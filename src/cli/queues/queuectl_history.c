@@ -48,8 +48,9 @@ queuectl_history_table(queuectl_t *q, queuectl_span_t points)
     }
 
     if (!queuectl_table_end(q, &table)) {
-        queuectl_note(q, "no history for %s in this range: the queue is idle "
-                         "or new, or queues_history is off", q->arguments[0]);
+        queuectl_note(q, "no history for %s in this range: the queue is idle, "
+                         "its first full minute or hour has not ended, or "
+                         "queues_history is off", q->arguments[0]);
     }
 }
 

@@ -217,11 +217,6 @@ queuectl_message_print(queuectl_t *q, queuectl_span_t message)
         { NULL, NULL }
     };
 
-    static const queuectl_message_label_t  attribute_labels[] = {
-        { "ezgh.groupId", "Group" },
-        { NULL, NULL }
-    };
-
     if (q->json) {
         queuectl_out_json(message);
         return QUEUECTL_OK;
@@ -245,8 +240,6 @@ queuectl_message_print(queuectl_t *q, queuectl_span_t message)
 
     queuectl_message_state(q, message);
     queuectl_message_fields(q, message, labels);
-    queuectl_message_fields(q, queuectl_json_get(message, "attributes"),
-                            attribute_labels);
     queuectl_message_history(q, message);
     queuectl_message_attributes(q, message, "ezgh.deadLetter");
 

@@ -69,6 +69,54 @@ scenario 'probes rotate through the groups, and obey their limit' => sub {
     ok(!$next || grep({ $_ eq $next } @probed), 'and a probe can only repeat one');
 };
 
+scenario 'between probes, a sweep tries each group once per success' => sub {
+    my $queue = create('q', fg => 1);
+    my $id = 'k00000000001';
+    my $token = 5000;
+    my $sweep = sub {
+        return join ' ', sort map { group_of($_) }
+            map { f('push_claim', $id, 'w', 1, 1, ++$token, 'sweep')->[8] // () } 1 .. 5;
+    };
+
+    f('subscription_create', "q$queue", $id, uuid(1000), 'https://x.example/', 20, 1,
+      1000, 'a', 'S');
+    f('push_sync', 'w', 1000);
+    send_to($queue, 0, numbered('failing', 500));
+    is($sweep->(), 'failing failing', 'the plain stream and the group');
+    send_to($queue, 0, numbered('healthy', 2));
+    is($sweep->(), 'healthy', 'then only a new group');
+
+    $r->call('HSET', key('s', $id), 'ls', now_s());
+    is($sweep->(), 'failing failing healthy', 'and all again after a success');
+};
+
+scenario 'a delayed message is not behind a delayed backlog' => sub {
+    my $queue = create('q', gl => 2);
+
+    send_to($queue, 1, numbered('busy', 400), 'quiet1');
+    advance(2);
+    is(groups(map { receive_from($queue, 10) } 1, 2), 'busy busy quiet',
+       'no receive is empty while a group may deliver');
+
+    $queue = create('without_limit', fg => 1);
+    send_to($queue, 1, numbered('busy', 2000), 'quiet1');
+    advance(2);
+    tend();
+    like(groups(receive_from($queue, 2)), qr/quiet/, 'maintenance admits a burst');
+};
+
+scenario 'a redelivery after a lost state hash holds one slot' => sub {
+    my $queue = create('q', gl => 2);
+
+    send_to($queue, 0, numbered('a', 5));
+    receive_from($queue, 1);
+    $r->call('DEL', key('h', $queue));
+    f('queue_count', "q$queue");
+    settle($queue, undef, receive_from($queue, 10));
+    is(groups(receive_from($queue, 10)), 'a a', 'the group has both again');
+    sound('the keys agree');
+};
+
 my %damage = (
     'a slot that an older node has leaked' => sub {
         my ($queue, $message) = @_;
@@ -140,6 +188,8 @@ scenario 'the age of the oldest message' => sub {
     send_to($queue, 0, numbered('a', 2));
     advance(50);
     is(count_of($queue)->{oldest}, 50, 'ignores a scheduled one');
+    send_to($queue, 0, map { "${_}1" } 'aa' .. 'zz');
+    is(count_of($queue)->{oldest}, 50, 'and is found among many groups');
 };
 
 done_testing;
