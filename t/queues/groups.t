@@ -148,6 +148,28 @@ subtest 'retries, dead letters and redrives' => sub {
     is(groups($queue->receive(ack => [$second[0]{receiptHandle}])), 'a', 'until an ack');
 };
 
+subtest 'a redriven message is found without a scan of the backlog' => sub {
+    my ($dead, $queue) = (queue(fairGroups => \1), queue(maxInFlightPerGroup => 1));
+    my $redriven = sub {
+        my ($id) = $dead->send(message('a'));
+
+        expect($dead->post('/redrive', { destinationQueueId => $queue->name }), 200);
+
+        return $id;
+    };
+    my ($first, $late) = ($redriven->(), $dead->send(message('a')));
+
+    $queue->send((message('busy')) x 1000);
+
+    my $last = $redriven->();
+    my $calls = $queue->calls;
+
+    is($queue->get("/messages/$last")->{json}{state}, 'visible', 'if it was sent after that');
+    is($queue->calls - $calls, 1, 'in one call');
+    is($queue->get("/messages/$_")->{json}{state}, 'visible', 'earlier ones are found too')
+        for $first, $late;
+};
+
 subtest 'a freed slot wakes a long poll, which does not poll' => sub {
     my %free = (
         ack => sub { $_[0]->ack($_[1]) },

@@ -12,6 +12,8 @@ use POSIX 'strftime';
 use Test::More;
 
 use NgxQueues::Cli;
+use NgxQueues::Docs 'block';
+use NgxQueues::Docs::Shape qw/shown fits/;
 use NgxQueues::History 'next_minute';
 use NgxQueues::Queue;
 use NgxQueues::Server;
@@ -56,6 +58,8 @@ my %point = (at => $at, sent => 5, acknowledged => 1, deadLettered => 0, visible
 my $minutes = { stepSeconds => 60, points => [\%point] };
 
 is_deeply($standard->get($_)->{json}, $minutes, $_) for '/history', '/history?range=3h';
+is(join("\n", fits(shown(block('docs/api/queues.md', qr/"stepSeconds"/)), $minutes)), '',
+   'as the reference shows');
 is_deeply($standard->get('/history?range=7d')->{json},
           { stepSeconds => 3600, points => [\%point] }, 'by hour');
 is_deeply($fifo->get('/history')->{json}{points}, [{ %point, visible => 3, delayed => 0 }],
