@@ -37,6 +37,7 @@
 -- a|b            One of these strings.
 -- nonempty       Any string but the empty one.
 -- new_id         12 characters without colons or spaces.
+-- tag            Hex digits.
 -- short_id       A resource's id, unchecked.
 -- serial         A number that is only compared or stored, unchecked.
 --
@@ -81,6 +82,9 @@ local records = {
         message deliveries:int failures:int messages:int headers owned:flag
         retry rate next_attempt:int warning body_format]],
     NEXT_CLAIM = 'id worker fencing_token:int version:int tokens:tokens',
+    SETTLE = [[NEXT_CLAIM token:uint queue:short_id generation:uint outcome:outcome
+        concurrency_limit:int acknowledged:message_ids failed:retries
+        backoff:backoff]],
     TOPIC = 'id version:uint name config',
     SUB = [[id version:uint name topic config detached:flag topic_retention:uint
             is_push:flag]],
@@ -197,6 +201,13 @@ return {
     { name = 'run_now', module = 'queue.run_now', flags = ALLOW_OOM,
       args = 'ref cursor limit:uint remaining:uint',
       reply = 'cursor due:uint remaining:uint' },
+    { name = 'reply_get', module = 'queue.reply_calls', flags = NO_WRITES,
+      args = 'queue:short_id generation:serial spot seq:uint group tag:tag',
+      reply = 'state:uint text' },
+    { name = 'reply_ack', module = 'queue.reply_calls', flags = ALLOW_OOM,
+      args = [[leases{ queue:short_id generation:serial token:serial spot
+               reply }1-10]],
+      reply = 'PACKED' },
 
     { name = 'send_fifo', module = 'fifo.send_requests', flags = WRITES,
       coalesced = BY_RESOURCE, args = 'SEND_FIFO', reply = 'PACKED' },
@@ -267,11 +278,9 @@ return {
       own_checks = true, args = 'NEXT_CLAIM selection:selection',
       reply = 'PACKED' },
     { name = 'push_settle', module = 'push.delivery', flags = ALLOW_OOM,
-      own_checks = true,
-      args = [[NEXT_CLAIM token:uint queue:short_id generation:uint
-               outcome:outcome concurrency_limit:int acknowledged:message_ids
-               failed:retries backoff:backoff]],
-      reply = 'PACKED' },
+      own_checks = true, args = 'SETTLE', reply = 'PACKED' },
+    { name = 'push_reply', module = 'push.reply', flags = ALLOW_OOM,
+      own_checks = true, args = 'reply SETTLE', reply = 'PACKED' },
     { name = 'push_done', module = 'push.deliveries', flags = ALLOW_OOM,
       own_checks = true,
       args = [[NEXT_CLAIM concurrency_limit:int queue:short_id generation:uint

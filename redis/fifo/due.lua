@@ -76,7 +76,10 @@ end
 function FifoDue.append_moved(queue, messages)
     local words = FifoSend.append(queue, messages)
 
-    for index = 1, #messages do
+    for index, message in ipairs(messages) do
+        Dead.notify_sender(queue, nil, message.origin, message.body,
+                           message.attributes)
+
         if Packed.is_packed(messages[index].body) then
             Folders.enter(queue, messages[index].body, words[index])
         end

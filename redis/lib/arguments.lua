@@ -15,6 +15,7 @@ local TYPES = {
     uint = tonumber, int = tonumber,
     nonempty = matching('.+'),
     digits = matching('^%d+$'),
+    tag = matching('^%x+$'),
     new_id = matching('^' .. string.rep('[^:%s]', 12) .. '$'),
     flag = function(text) return text == '1' end,
     seconds = function(text)

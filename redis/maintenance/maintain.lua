@@ -17,6 +17,7 @@ local Quota, Usage = require('lib.quota'), require('maintenance.usage')
 local Deduplication = require('queue.deduplication')
 local Cleanup = require('maintenance.cleanup')
 local GroupRepair = require('queue.group_repair')
+local StoredReply = require('queue.stored_reply')
 local Sampling = require('maintenance.sampling')
 local call, match, sub, floor = redis.call, string.match, string.sub, math.floor
 local max, min = math.max, math.min
@@ -84,13 +85,14 @@ end
 
 -- Members of the agenda that are no queues, by how they begin: logs; of Pub/Sub
 -- subscriptions that expire, logs of topics, and snapshots; SQS move tasks;
--- deduplication records.
+-- deduplication records; replies.
 local OTHERS = {
     ['l:'] = LogDue.due,
     ['x:'] = Forward.expire_sub,
     ['g:'] = BringBack.trim_log,
     ['n:'] = Snapshot.expire_snap,
     [Deduplication.PREFIX] = Deduplication.expire,
+    [StoredReply.PREFIX] = StoredReply.expire,
     [Move.PREFIX] = Move.run_task
 }
 

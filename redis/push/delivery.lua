@@ -321,7 +321,7 @@ end
 
 -- Ends a delivery for its messages.  Returns how many were acknowledged, or an
 -- error.
-local function finish(root, delivery, run, now)
+function Delivery.finish(root, delivery, run, now)
     local q, gen, token = delivery.q, delivery.gen, delivery.token
     local ok, n, p = delivery.ok, 0, nil
 
@@ -449,7 +449,8 @@ end
 -- the owner any more.  Where the subscription or the queue is gone, what is
 -- left of them is done all the same.
 -- Cost: as of ack, visibility and receive together.
-function Delivery.push_settle(root, args)
+-- finish optionally replaces Delivery.finish().
+function Delivery.push_settle(root, args, finish)
     local k, _, _, _, new_token, token, q, gen, outcome, window, ok =
         unpack(args, 1, 11)
     local delivery = { q = q, gen = gen, token = token, outcome = outcome,
@@ -481,7 +482,7 @@ function Delivery.push_settle(root, args)
 
     failed.longest = s and s.rp and POLICY_LONGEST or nil
 
-    local done = finish(root, delivery, failed, now)
+    local done = (finish or Delivery.finish)(root, delivery, failed, now)
 
     if type(done) == 'table' then
         return done

@@ -9,6 +9,7 @@ local Report, Admission = require('lib.report'), require('queue.admission')
 local Deduplication = require('queue.deduplication')
 local Keys, Send = require('queue.keys'), require('queue.send')
 local Folders, Packing = require('queue.folders'), require('queue.packing')
+local StoredReply = require('queue.stored_reply')
 local find, match, abs = string.find, string.match, math.abs
 
 local SHARE = 0.5               -- of the project's limit, maxmemory and max_size
@@ -93,6 +94,9 @@ local function attempt(store, root, archive, request)
         request[BODY], request[ATTRIBUTES] = request.packed_copy, ''
     end
 
+    request[BODY], request[ATTRIBUTES]
+        = StoredReply.without_request(request[BODY], request[ATTRIBUTES])
+
     return check_room(root, Admission.bytes(request), request.packing)
            or store(root, archive, request) or 'stored'
 end
@@ -168,8 +172,8 @@ end
 
 -- enqueue_copy, enqueue_copy_fifo: enqueue_unique and enqueue_fifo for one
 -- message, followed by a reference to the archive, and by the copy's body if only
--- the copy is packed.  The copy has the message's body, attributes and group, and
--- the archive's delay.
+-- the copy is packed.  The copy has the message's body, group and attributes
+-- except ezgh.reply, and the archive's delay.
 -- Reply: theirs and, unless the message is a duplicate, a space and the copy's
 -- outcome: "stored", or else "skipped", "missing" or "failed" and the cause.
 -- Errors: theirs, but never one of the copy.

@@ -15,6 +15,7 @@ local Receive, Records = require('queue.receive'), require('queue.records')
 local Send, History = require('queue.send'), require('queue.sqs_history')
 local TokenField, Totals = require('queue.token_field'), require('queue.totals')
 local Folders, Packed = require('queue.folders'), require('queue.packed')
+local StoredReply = require('queue.stored_reply')
 local call, match, concat = redis.call, string.match, table.concat
 
 -- What is visible again on a queue with a dead-letter queue has the moment
@@ -39,6 +40,14 @@ end
 function Dead.origin(p, id, origin)
     return origin and match(origin, '^[^,]*,[^,]*,[^,]*')
            or concat({ p.q, p.gen, id }, ',')
+end
+
+
+-- Wakes the clients that wait for a message which leaves without a reply.
+function Dead.notify_sender(p, id, origin, body, attributes)
+    if StoredReply.requested(body, attributes) then
+        StoredReply.notify(p.root, Dead.origin(p, id, origin))
+    end
 end
 
 
@@ -117,6 +126,7 @@ function Dead.move(p, to, ids, now, way, note)
                 History.record_dead_letter(p, id, to, new_id)
             end
 
+            Dead.notify_sender(p, id, fields.o, entry[2][2], fields.a)
             moved = moved + 1
         end
 

@@ -197,6 +197,8 @@ function standard.delete(scan, message)
     Totals.lose(plan, 'rd',
                 Message.drop(plan, stream, { message.id }, { stream_id }))
     Keys.wake(plan)                 -- it may have been at the in-flight limit
+    Dead.notify_sender(plan, message.id, message.origin, message.entry[2][2],
+                       Lib.by_name(message.entry[2]).a)
 end
 
 
@@ -388,8 +390,12 @@ end
 
 
 function fifo.delete(scan, message)
+    local content = FifoDue.moved(scan.plan, message.group, message.value)
+
     FifoRemove.remove_from_group(scan.plan, message.group.name, message.sequence,
                                  scan.now)
+    Dead.notify_sender(scan.plan, message.id, message.origin, content.body,
+                       content.attributes)
 end
 
 

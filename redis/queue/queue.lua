@@ -10,6 +10,7 @@ local Records, Settings = require('queue.records'), require('queue.settings')
 local Deduplication = require('queue.deduplication')
 local Schedule, Arguments = require('queue.schedule'), require('lib.arguments')
 local GroupRepair = require('queue.group_repair')
+local StoredReply = require('queue.stored_reply')
 local append_pair, call, try = Lib.append_pair, redis.call, redis.pcall
 local find, match = string.find, string.match
 local sub, floor, max, min = string.sub, math.floor, math.max, math.min
@@ -56,6 +57,7 @@ end
 function Queue.unlink(p)
     call('UNLINK', unpack(p.keys))
     call('UNLINK', Keys.exit_keys(p))
+    StoredReply.forget(p.root, p.q)
 end
 
 

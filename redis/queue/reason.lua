@@ -150,7 +150,8 @@ function Reason.dead_letter_reason(plan, token, received, size)
     local field = TokenField.parse(token)
     local is_reported = not field.is_earlier
                         and (find(field.failure or '', '^worker')
-                             or find(field.failure or '', '^body_'))
+                             or find(field.failure or '', '^body_')
+                             or find(field.failure or '', '^http %d+\1'))
     local reason = is_reported and Reason.unpack(field.failure)
                    or find_reason(plan, field, received)
 

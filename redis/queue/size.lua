@@ -1,9 +1,10 @@
 -- The approximate memory of a queue's messages, their indexes and its
--- deduplication records.  docs/internals/queues.md describes the keys.
+-- deduplication records and replies.  docs/internals/queues.md describes the keys.
 
 local QueueSize = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Size, Deduplication = require('lib.size'), require('queue.deduplication')
+local StoredReply = require('queue.stored_reply')
 local STREAM, MESSAGE_HASH = Size.STREAM, Size.MESSAGE_HASH
 local HASH, SORTED_SET = Size.HASH, Size.SORTED_SET
 
@@ -30,6 +31,8 @@ function QueueSize.add_queue(meter, queue)
                  generation)
     Size.add_all(meter, queue.sub and SEEK_KEYS or EXIT_KEYS, root,
                  queue.sub and generation or id)
+
+    meter.bytes = meter.bytes + (queue.sub and 0 or StoredReply.bytes(root, queue.q))
 
     if not queue.fifo then
         local before = meter.bytes

@@ -3,6 +3,7 @@
 
 #include "ngx_queues_api_messages.h"
 #include "../core/ngx_queues_api_site.h"
+#include "../../base/message/ngx_queues_base_reply.h"
 #include "../../base/message/ngx_queues_base_request.h"
 #include "../../base/text/ngx_queues_base_base64.h"
 #include "../../base/text/ngx_queues_base_number.h"
@@ -60,11 +61,11 @@ typedef struct {
 } ngx_queues_api_members_t;
 
 
-/* Only queues_enqueue verifies, and only a move makes a dead letter. */
+/* Only queues_enqueue verifies and waits; only a move makes a dead letter. */
 
 static const ngx_str_t  ngx_queues_api_import_dropped[] = {
     ngx_string("ezgh.verified"), ngx_string("ezgh.proof"),
-    ngx_string("ezgh.template"),
+    ngx_string("ezgh.template"), ngx_string(NGX_QUEUES_BASE_REPLY),
     ngx_string("ezgh.deadLetterSourceQueue"), ngx_string("ezgh.deadLetteredAt"),
     ngx_string("ezgh.deadLetterReceiveCount"), ngx_null_string
 };

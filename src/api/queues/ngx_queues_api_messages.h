@@ -24,7 +24,8 @@ typedef enum {
     NGX_QUEUES_API_RECEIPT_OK,
     NGX_QUEUES_API_RECEIPT_STALE,
     NGX_QUEUES_API_RECEIPT_INVALID,
-    NGX_QUEUES_API_RECEIPT_NO_DEAD_LETTER_QUEUE
+    NGX_QUEUES_API_RECEIPT_NO_DEAD_LETTER_QUEUE,
+    NGX_QUEUES_API_RECEIPT_REPLY_TOO_LARGE
 } ngx_queues_api_receipt_e;
 
 
@@ -57,6 +58,13 @@ typedef struct {
 /* Writes an array of results, and returns how many are OK. */
 ngx_uint_t ngx_queues_api_receipts_write(ngx_queues_json_t *out,
     const char *name, ngx_queues_api_receipt_e *results, ngx_uint_t n);
+
+/* Reads an entry of /v1/receipts/reply: its handle, and the stored form. */
+ngx_int_t ngx_queues_api_read_reply(ngx_queues_api_input_t *item,
+    ngx_str_t *handle, ngx_str_t *text);
+
+/* A field type: the raw text of a receipt handle. */
+ngx_int_t ngx_queues_api_read_handle(ngx_queues_api_input_t *in, void *member);
 
 void ngx_queues_api_receipt_of(ngx_queues_store_receipt_t *receipt,
     ngx_queues_base_handle_t *handle);

@@ -9,6 +9,9 @@
 /* of a request with reasons, which can be whole stack traces */
 #define NGX_QUEUES_API_REASONS_BODY   1048576
 
+/* enough for the largest reply, even if all but ASCII is escaped */
+#define NGX_QUEUES_API_REPLIES_BODY   4194304
+
 #define NGX_QUEUES_API_HANDLE_FIELD                                           \
     ngx_queues_api_field("receiptHandle", ngx_queues_api_read_handle,         \
                          ngx_queues_api_entry_t, handle,                      \
@@ -55,6 +58,7 @@ typedef struct {
     int64_t                        visibility;
     ngx_str_t                      reason;
     ngx_uint_t                     attempted;
+    ngx_str_t                      reply;
 } ngx_queues_api_entry_t;
 
 
@@ -142,6 +146,7 @@ ngx_queues_api_receipt_add(ngx_queues_api_t *api,
     ngx_queues_api_receipt_of(receipt, &handle);
     receipt->visibility = entry->visibility;
     receipt->reason = entry->reason;
+    receipt->reply = entry->reply;
 
     group->index[group->n++] = index;
 
@@ -169,7 +174,8 @@ ngx_queues_api_receipts_write(ngx_queues_json_t *out, const char *name,
         ngx_string("{\"ok\":true}"),
         ngx_string("{\"error\":\"receipt_handle_stale\"}"),
         ngx_string("{\"error\":\"receipt_handle_invalid\"}"),
-        ngx_string("{\"error\":\"no_dead_letter_queue\"}")
+        ngx_string("{\"error\":\"no_dead_letter_queue\"}"),
+        ngx_string("{\"error\":\"reply_too_large\"}")
     };
 
     ngx_queues_json_array(out, name);
@@ -222,7 +228,8 @@ ngx_queues_api_receipts_done(void *data, ngx_queues_store_result_t *result)
     static const ngx_queues_api_receipt_e  outcomes[] = {
         NGX_QUEUES_API_RECEIPT_STALE,
         NGX_QUEUES_API_RECEIPT_OK,
-        NGX_QUEUES_API_RECEIPT_NO_DEAD_LETTER_QUEUE
+        NGX_QUEUES_API_RECEIPT_NO_DEAD_LETTER_QUEUE,
+        NGX_QUEUES_API_RECEIPT_REPLY_TOO_LARGE
     };
 
     api = group->api;
@@ -280,7 +287,7 @@ ngx_queues_api_receipts_start(ngx_queues_api_t *api,
 }
 
 
-static ngx_int_t
+ngx_int_t
 ngx_queues_api_read_handle(ngx_queues_api_input_t *in, void *member)
 {
     *(ngx_str_t *) member = in->value.raw;
@@ -357,7 +364,10 @@ ngx_queues_api_read_entry(ngx_queues_api_input_t *item, void *data)
         .visibility = NGX_QUEUES_STORE_DEAD_LETTER
     };
 
-    if (ngx_queues_api_read(item, ctx->entry, &entry) != NGX_OK) {
+    if ((ctx->entry ? ngx_queues_api_read(item, ctx->entry, &entry)
+                    : ngx_queues_api_read_reply(item, &entry.handle, &entry.reply))
+        != NGX_OK)
+    {
         return NGX_ERROR;
     }
 
@@ -369,7 +379,7 @@ ngx_queues_api_read_entry(ngx_queues_api_input_t *item, void *data)
 }
 
 
-/* The body has "entries" with these fields or, if they are NULL, handles. */
+/* An ack has handles, and other calls "entries": these fields, or replies. */
 
 static void
 ngx_queues_api_receipts(ngx_queues_api_t *api,
@@ -409,7 +419,8 @@ ngx_queues_api_receipts(ngx_queues_api_t *api,
     ctx->entry = entry;
 
     if (ngx_queues_api_read_body(api, &ngx_queues_api_strict, 0,
-                                 entry ? entries : handles, ctx)
+                                 call == ngx_queues_store_ack ? handles : entries,
+                                 ctx)
         == NGX_OK)
     {
         ngx_queues_api_receipts_start(api, ctx);
@@ -421,6 +432,13 @@ static void
 ngx_queues_api_ack(ngx_queues_api_t *api)
 {
     ngx_queues_api_receipts(api, NULL, ngx_queues_store_ack);
+}
+
+
+static void
+ngx_queues_api_ack_with_reply(ngx_queues_api_t *api)
+{
+    ngx_queues_api_receipts(api, NULL, ngx_queues_store_reply_ack);
 }
 
 
@@ -498,6 +516,15 @@ const ngx_queues_api_route_t  ngx_queues_api_receipts_routes[] = {
       NGX_QUEUES_API_REASONS_BODY,
       .start = ngx_queues_api_dead_letter },
 
+    { NGX_HTTP_POST,
+      ngx_string("/v1/receipts/reply"),
+      ngx_string("ReplyToMessages"),
+      NGX_QUEUES_CONF_RECEIPTS|NGX_QUEUES_API_CORS|NGX_QUEUES_API_ACKNOWLEDGES,
+      ngx_null_string,
+      NGX_QUEUES_API_ANY_BODY,
+      NGX_QUEUES_API_REPLIES_BODY,
+      .start = ngx_queues_api_ack_with_reply },
+
     { NGX_HTTP_OPTIONS,
       ngx_string("/v1/receipts/ack"),
       ngx_string("Preflight"),
@@ -512,6 +539,12 @@ const ngx_queues_api_route_t  ngx_queues_api_receipts_routes[] = {
 
     { NGX_HTTP_OPTIONS,
       ngx_string("/v1/receipts/dead-letter"),
+      ngx_string("Preflight"),
+      NGX_QUEUES_CONF_RECEIPTS|NGX_QUEUES_API_CORS,
+      .start = ngx_queues_api_preflight },
+
+    { NGX_HTTP_OPTIONS,
+      ngx_string("/v1/receipts/reply"),
       ngx_string("Preflight"),
       NGX_QUEUES_CONF_RECEIPTS|NGX_QUEUES_API_CORS,
       .start = ngx_queues_api_preflight },

@@ -1,11 +1,12 @@
 
 /*
- * Validation of "target.headers".  No error quotes a value, or an invalid name,
- * which may be a whole header line.
+ * Validation of "target.headers" and of a reply's headers.  No error quotes a
+ * value, or an invalid name, which may be a whole header line.
  */
 
 #include "ngx_queues_api_subscriptions.h"
 #include "../core/ngx_queues_api_site.h"
+#include "../../base/message/ngx_queues_base_reply.h"
 
 
 #define NGX_QUEUES_API_HEADERS_MAX  16
@@ -80,7 +81,7 @@ ngx_queues_api_header_reserved(ngx_str_t *name, ngx_str_t *prefix)
 
 static ngx_int_t
 ngx_queues_api_header_append(ngx_queues_api_input_t *header, ngx_str_t *lines,
-    ngx_str_t *names, ngx_uint_t index)
+    ngx_str_t *names, ngx_uint_t index, ngx_uint_t is_reply)
 {
     u_char      *p, *last;
     ngx_str_t   *name, *raw;
@@ -89,7 +90,12 @@ ngx_queues_api_header_append(ngx_queues_api_input_t *header, ngx_str_t *lines,
     name = &names[index];
     raw = &header->value.raw;
 
-    if (ngx_queues_api_header_reserved(name,
+    if (is_reply && !ngx_queues_base_reply_allows(name)) {
+        return ngx_queues_api_reject(header, "is reserved for nginx; remove it");
+    }
+
+    if (!is_reply
+        && ngx_queues_api_header_reserved(name,
                                        &header->api->qmcf->push.header_prefix))
     {
         return ngx_queues_api_reject(header,
@@ -122,11 +128,10 @@ ngx_queues_api_header_append(ngx_queues_api_input_t *header, ngx_str_t *lines,
 }
 
 
-ngx_int_t
-ngx_queues_api_read_headers(ngx_queues_api_input_t *in, void *member)
+static ngx_int_t
+ngx_queues_api_header_lines(ngx_queues_api_input_t *in, ngx_str_t *lines,
+    ngx_uint_t is_reply)
 {
-    ngx_str_t *lines = member;
-
     ngx_str_t                    *wiped, key;
     ngx_str_t                     names[NGX_QUEUES_API_HEADERS_MAX];
     ngx_uint_t                    n;
@@ -174,7 +179,9 @@ ngx_queues_api_read_headers(ngx_queues_api_input_t *in, void *member)
 
         field.name = names[n];
 
-        if (ngx_queues_api_header_append(&header, lines, names, n) != NGX_OK) {
+        if (ngx_queues_api_header_append(&header, lines, names, n, is_reply)
+            != NGX_OK)
+        {
             return NGX_ERROR;
         }
     }
@@ -185,6 +192,20 @@ ngx_queues_api_read_headers(ngx_queues_api_input_t *in, void *member)
     }
 
     return NGX_OK;
+}
+
+
+ngx_int_t
+ngx_queues_api_read_headers(ngx_queues_api_input_t *in, void *member)
+{
+    return ngx_queues_api_header_lines(in, member, 0);
+}
+
+
+ngx_int_t
+ngx_queues_api_read_reply_headers(ngx_queues_api_input_t *in, void *member)
+{
+    return ngx_queues_api_header_lines(in, member, 1);
 }
 
 

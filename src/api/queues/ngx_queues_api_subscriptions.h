@@ -68,6 +68,8 @@ ngx_int_t ngx_queues_api_subscription_change(ngx_queues_api_t *api,
 
 /* The field type of "target.headers": an ngx_str_t of header lines. */
 ngx_int_t ngx_queues_api_read_headers(ngx_queues_api_input_t *in, void *member);
+ngx_int_t ngx_queues_api_read_reply_headers(ngx_queues_api_input_t *in,
+    void *member);
 
 /*
  * The field types of "retryPolicy" and "rateLimit", with NGX_QUEUES_API_ALWAYS:

@@ -40,6 +40,17 @@ ngx_queues_base_packed_open(ngx_str_t *text, u_char form)
 }
 
 
+ngx_uint_t
+ngx_queues_base_packed_has_reply(const ngx_str_t *text)
+{
+    ngx_str_t  rest = *text;
+
+    return text->len
+           && ngx_queues_base_packed_open(&rest, text->data[0]) == NGX_OK
+           && memmem(text->data, rest.data - text->data, "r=", 2) != NULL;
+}
+
+
 /* Takes 1 to "max" lowercase hex digits and the separator off the text. */
 
 static ngx_int_t

@@ -80,6 +80,9 @@ u_char *ngx_queues_base_reference_print(u_char *p,
 ngx_int_t ngx_queues_base_reference_parse(const ngx_str_t *text,
     ngx_queues_base_reference_t *reference);
 
+/* 1 if the clear header repeats ezgh.reply.  That of an archive's copy does not. */
+ngx_uint_t ngx_queues_base_packed_has_reply(const ngx_str_t *text);
+
 /*
  * Lua replaces ezgh.deadLetterReason, so it stays outside the record.  These two
  * divide attributes into the others and an object with only the reason, and put

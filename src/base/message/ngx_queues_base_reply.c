@@ -90,6 +90,37 @@ ngx_queues_base_reply_requested(const ngx_str_t *attributes, ngx_str_t *value)
 }
 
 
+void
+ngx_queues_base_reply_drop(ngx_str_t *attributes)
+{
+    size_t  len;
+
+    len = ngx_queues_base_reply_requested(attributes, NULL);
+
+    if (len == attributes->len) {
+        attributes->len = 0;
+
+    } else if (len) {
+        attributes->data += len - 1;
+        attributes->len -= len - 1;
+        attributes->data[0] = '{';
+    }
+}
+
+
+uint64_t
+ngx_queues_base_reply_wait(ngx_str_t value)
+{
+    uint64_t   wait;
+    ngx_str_t  tag, digits;
+
+    return (ngx_queues_base_word(&value, ':', &tag) == NGX_OK
+            && ngx_queues_base_word(&value, ':', &digits) == NGX_OK
+            && ngx_queues_base_decimal_parse(&digits, &wait) == NGX_OK)
+           ? wait : 0;
+}
+
+
 ngx_uint_t
 ngx_queues_base_reply_allows(const ngx_str_t *name)
 {

@@ -49,6 +49,12 @@ ngx_int_t ngx_queues_base_reply_request(ngx_pool_t *pool, ngx_str_t *attributes,
 size_t ngx_queues_base_reply_requested(const ngx_str_t *attributes,
     ngx_str_t *value);
 
+/* Removes ezgh.reply from the attributes, in place.  Its value stays intact. */
+void ngx_queues_base_reply_drop(ngx_str_t *attributes);
+
+/* The milliseconds that the sender waits, from the attribute's value. */
+uint64_t ngx_queues_base_reply_wait(ngx_str_t value);
+
 /*
  * 1 for the name of a header that a reply can have: a token that is no framing
  * or connection header, and not Date, Server or X-Accel-*.

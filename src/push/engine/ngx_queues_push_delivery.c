@@ -1,5 +1,6 @@
 
 #include "ngx_queues_push_engine.h"
+#include "../../net/ngx_queues_net_buffer.h"
 
 
 /* a delivery and a small request share one allocation */
@@ -189,6 +190,7 @@ ngx_queues_push_delivery_start(ngx_queues_push_delivery_t *d)
         .timeout = d->config->timeout,
         .body = d->body,
         .original = d->original,
+        .reply_pool = d->wants_reply ? d->pool : NULL,
         .head = d->head,
         .lines = d->config->format->lines,
         .lines_max = d->lines_max,
@@ -243,6 +245,11 @@ ngx_queues_push_delivery_done(void *data, ngx_queues_push_answer_t *answer)
         ngx_queues_push_delivery_back(d);
         return;
     }
+
+    d->has_reply = answer->is_reply;
+    d->reply = answer->reply;
+
+    ngx_queues_net_buffer_add(d->reply.len);
 
     ngx_queues_push_judge(d, answer);
     ngx_queues_push_delivery_count(d);
@@ -425,6 +432,8 @@ ngx_queues_push_delivery_free(ngx_queues_push_delivery_t *d)
     }
 
     ngx_queue_remove(&d->all);
+
+    ngx_queues_net_buffer_release(d->reply.len);
 
     ngx_queues_push_config_release(d->config);
     ngx_queues_push_project_release(d->project);

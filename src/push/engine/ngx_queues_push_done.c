@@ -40,7 +40,7 @@ ngx_queues_push_done_may(ngx_queues_push_delivery_t *d)
 {
     ngx_uint_t  i;
 
-    if (!d->success || d->undo || ngx_exiting) {
+    if (!d->success || d->undo || d->has_reply || ngx_exiting) {
         return 0;
     }
 

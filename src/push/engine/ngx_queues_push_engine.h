@@ -243,6 +243,9 @@ struct ngx_queues_push_delivery_s {
     ngx_str_t                     credential;  /* a provider's, added to head */
     const char                   *denied;      /* why no request could be */
 
+    uint64_t                      awaited_until;  /* ms: the sender's wait */
+    ngx_str_t                     reply;       /* empty if it is too large */
+
     /* what came of it */
     ngx_queues_stat_outcome_e     class;
     ngx_uint_t                    status;
@@ -255,6 +258,8 @@ struct ngx_queues_push_delivery_s {
     ngx_uint_t                    failures;
 
     unsigned                      success:1;
+    unsigned                      wants_reply:1;
+    unsigned                      has_reply:1;
     unsigned                      throttled:1;
     unsigned                      undo:1;
     unsigned                      postponed:1; /* left to another node */

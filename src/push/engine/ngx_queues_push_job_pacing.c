@@ -93,7 +93,9 @@ ngx_queues_push_delivery_outcome(ngx_queues_push_delivery_t *d)
         .timed_out = (d->class == NGX_QUEUES_STAT_TIMEOUT)
     };
 
-    if (d->success) {
+    /* a sender's bad request must not open the breaker for the others */
+
+    if (d->success || d->has_reply) {
         outcome.event = NGX_QUEUES_PUSH_ON_SUCCESS;
 
     } else if (d->undo) {

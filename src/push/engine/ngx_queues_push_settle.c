@@ -32,7 +32,9 @@ ngx_queues_push_settle_call(ngx_queues_push_delivery_t *d)
         .outcome.message = d->message,
         .concurrency_limit = d->undo ? -1 : (int64_t) d->window,
         .acknowledged.elts = spots,
-        .failed.elts = failed
+        .failed.elts = failed,
+        .has_reply = d->has_reply,
+        .reply = d->reply
     };
 
     if (d->message.len

@@ -35,6 +35,14 @@ ngx_queues_push_judge(ngx_queues_push_delivery_t *d,
         d->success = (answer->status >= 200 && answer->status < 300);
     }
 
+    /* a rejection that reaches the waiting sender needs no dead letter */
+
+    if (d->has_reply
+        && d->now + (ngx_current_msec - d->since) < d->awaited_until)
+    {
+        d->success = 1;
+    }
+
     /*
      * nginx's own limits must not use up a message's receives.  With unwrap or
      * an open circuit breaker, neither must the application's downtime.

@@ -3,6 +3,7 @@
 
 #include "ngx_queues_push_format.h"
 #include "../../base/json/ngx_queues_base_json.h"
+#include "../../base/message/ngx_queues_base_reply.h"
 #include "../../base/message/ngx_queues_base_request.h"
 
 
@@ -331,12 +332,23 @@ static ngx_int_t
 ngx_queues_push_unwrap_request(ngx_queues_push_delivery_t *d,
     ngx_queues_store_claimed_t *claimed)
 {
+    ngx_str_t                    reply;
     ngx_uint_t                   i;
     ngx_queues_base_spot_t       surplus[NGX_QUEUES_STORE_BATCH_MAX];
     ngx_queues_push_unwrap_t     unwrap = { .delivery = d };
     ngx_queues_store_message_t  *message;
 
     message = &claimed->received.messages[0];
+
+    if (ngx_queues_base_reply_requested(&message->attributes, &reply)) {
+        d->wants_reply = 1;
+        d->awaited_until = message->origin.spot.major
+                           + ngx_queues_base_reply_wait(reply);
+
+        /* a proof of verification follows it */
+
+        ngx_queues_base_reply_drop(&message->attributes);
+    }
 
     d->body.data = ngx_pnalloc(d->pool,
                            message->body.len + message->attributes.len

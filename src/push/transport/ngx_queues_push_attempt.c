@@ -44,6 +44,7 @@ ngx_queues_push_attempt_start(ngx_queues_push_request_t *request)
     a->ident = (ngx_socket_t) -1;
     a->request = *request;
     a->started = ngx_current_msec;
+    a->response.is_wanted = (request->reply_pool != NULL);
 
     a->log = *ngx_cycle->log;
 
@@ -355,6 +356,18 @@ ngx_queues_push_attempt_answered(ngx_queues_push_attempt_t *a)
     ngx_queues_push_response_t  *response;
 
     response = &a->response;
+
+    if (ngx_queues_push_capture(a) != NGX_OK) {
+        ngx_queues_push_attempt_fail(a, NGX_QUEUES_STAT_CONNECTION,
+                                     "There was no memory for the reply.");
+        return;
+    }
+
+    /* a reply keeps its Content-Encoding, so only an excerpt is decoded */
+
+    if (a->answer.is_reply && response->status.code < 300) {
+        response->len = 0;
+    }
 
     if (ngx_queues_push_inflate(response, &a->log) != NGX_OK) {
 

@@ -33,6 +33,8 @@ typedef struct {
                                                   byte of the request */
     ngx_uint_t                    held;        /* a limit of nginx stopped it
                                                   before the upstream */
+    ngx_uint_t                    is_reply;    /* it is final, and wanted */
+    ngx_str_t                     reply;       /* empty if it is too large */
 } ngx_queues_push_answer_t;
 
 
@@ -58,6 +60,7 @@ typedef struct {
                                                   the answer */
     ngx_str_t                     body;
     ngx_queues_base_request_t    *original;    /* for a location, or NULL */
+    ngx_pool_t                   *reply_pool;  /* NULL: no reply is wanted */
     ngx_str_t                     head;        /* the format's header lines, */
     ngx_queues_push_lines_pt      lines;       /* unless this writes them */
     size_t                        lines_max;

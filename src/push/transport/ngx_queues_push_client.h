@@ -78,6 +78,8 @@ typedef struct {
     unsigned                       keepalive:1;
     unsigned                       close:1;
     unsigned                       complete:1;
+    unsigned                       truncated:1;
+    unsigned                       is_wanted:1;  /* as a reply */
     unsigned                       over:1;   /* the body is longer than
                                                 the limit */
 } ngx_queues_push_response_t;
@@ -195,6 +197,9 @@ ngx_uint_t ngx_queues_push_location_held(ngx_queues_push_attempt_t *a);
 ngx_uint_t ngx_queues_push_location_unreached(ngx_queues_push_attempt_t *a);
 void ngx_queues_push_location_finalized(ngx_queues_push_attempt_t *a,
     ngx_int_t rc);
+
+/* _capture.c: sets the answer's reply.  NGX_ERROR: out of memory. */
+ngx_int_t ngx_queues_push_capture(ngx_queues_push_attempt_t *a);
 
 /* _replay.c.  host becomes the value of the Host header, if one was kept. */
 ngx_int_t ngx_queues_push_replay_init(ngx_conf_t *cf);

@@ -1,5 +1,6 @@
 
 #include "ngx_queues_push_client.h"
+#include "../../store/queue/ngx_queues_store_settings.h"
 
 
 #define NGX_QUEUES_PUSH_BODY_SIZE  4096
@@ -66,6 +67,7 @@ ngx_queues_push_response_cut(ngx_queues_push_attempt_t *a, const char *reason)
         && response->status.code >= NGX_HTTP_SPECIAL_RESPONSE)
     {
         response->over = 1;
+        response->truncated = 1;
         ngx_queues_push_attempt_answered(a);
         return;
     }
@@ -231,17 +233,20 @@ ngx_queues_push_response_append(ngx_queues_push_response_t *response,
     size_t len)
 {
     u_char      *body;
-    size_t       size, n;
+    size_t       size, limit, n;
     ngx_buf_t   *b;
 
     b = response->buf;
 
-    n = ngx_min(len, NGX_QUEUES_PUSH_ANSWER_MAX - response->len);
+    limit = response->is_wanted ? NGX_QUEUES_STORE_MAX_BYTES_MAX
+                                : NGX_QUEUES_PUSH_ANSWER_MAX;
+
+    n = ngx_min(len, limit - response->len);
 
     if (response->len + n > response->size) {
 
         size = ngx_max(response->size * 2, NGX_QUEUES_PUSH_BODY_SIZE);
-        size = ngx_max(size, response->len + n);
+        size = ngx_min(ngx_max(size, response->len + n), limit);
 
         body = ngx_alloc(size, ngx_cycle->log);
         if (body == NULL) {

@@ -8,6 +8,7 @@
 #include "ngx_queues_store_files.h"
 #include "ngx_queues_store_permit.h"
 #include "../maintenance/ngx_queues_store_maintain.h"
+#include "../../base/message/ngx_queues_base_reply.h"
 #include "../../conf/ngx_queues_conf.h"
 #include "../../conf/ngx_queues_conf_backlog.h"
 #include "../../net/ngx_queues_net_buffer.h"
@@ -230,7 +231,7 @@ ngx_queues_pack_group(const ngx_str_t *attributes)
 }
 
 
-/* Lua cannot read packed attributes, so the clear header repeats the group. */
+/* Lua cannot read packed attributes, so the clear header repeats two. */
 
 static ngx_int_t
 ngx_queues_pack_replace(ngx_queues_pack_t *pack, ngx_uint_t i, ngx_str_t body,
@@ -238,16 +239,24 @@ ngx_queues_pack_replace(ngx_queues_pack_t *pack, ngx_uint_t i, ngx_str_t body,
 {
     u_char    *p, *start;
     uint64_t   group;
+    ngx_str_t  reply = ngx_null_string;
 
     group = ngx_queues_pack_group(&pack->plain.messages[i].attributes);
 
-    if (group) {
-        start = ngx_pnalloc(pack->pool, body.len + sizeof("[g=]") + NGX_INT64_LEN);
+    if (ngx_queues_base_reply_requested(&pack->plain.messages[i].attributes,
+                                        &reply)
+        || group)
+    {
+        start = ngx_pnalloc(pack->pool, body.len + sizeof("[g=,r=]")
+                                        + NGX_INT64_LEN + reply.len);
         if (start == NULL) {
             return NGX_ERROR;
         }
 
-        p = ngx_sprintf(start, "%c[g=%uL]", body.data[0], group);
+        p = ngx_sprintf(start, "%c[", body.data[0]);
+        p = group ? ngx_sprintf(p, "g=%uL,", group) : p;
+        p = reply.len ? ngx_sprintf(p, "r=%V,", &reply) : p;
+        p[-1] = ']';
         p = ngx_cpymem(p, body.data + 1, body.len - 1);
 
         body = (ngx_str_t) { p - start, start };

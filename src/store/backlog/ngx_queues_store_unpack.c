@@ -5,6 +5,7 @@
  */
 
 #include "ngx_queues_store_unpack.h"
+#include "../../base/message/ngx_queues_base_reply.h"
 #include "../../conf/ngx_queues_conf.h"
 #include "../../conf/ngx_queues_conf_backlog.h"
 #include "../../net/ngx_queues_net_buffer.h"
@@ -334,6 +335,12 @@ ngx_queues_unpack_batch(ngx_queues_unpack_batch_t *batch,
 
         } else {
             ngx_queues_unpack_record(&message->body, content, pool);
+        }
+
+        if (content->status == NGX_QUEUES_FILE_OK
+            && !ngx_queues_base_packed_has_reply(&message->body))
+        {
+            ngx_queues_base_reply_drop(&content->attributes);
         }
 
         reason = message->attributes;

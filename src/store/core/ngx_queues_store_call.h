@@ -157,6 +157,10 @@ ngx_int_t ngx_queues_store_token(uint64_t *token);
 void ngx_queues_store_join_spots(ngx_queues_encoder_t *encoder,
     const void *spots, ngx_uint_t n, size_t stride);
 
+/* Prints an id as receipts have it, at most NGX_QUEUES_STORE_SPOT_MAX bytes. */
+u_char *ngx_queues_store_spot_print(u_char *p,
+    const ngx_queues_base_spot_t *spot);
+
 /* Elements of a reply; NGX_ERROR if it is something else. */
 ngx_int_t ngx_queues_store_integer(ngx_queues_redis_reply_t *elt, int64_t *n);
 ngx_int_t ngx_queues_store_unsigned(ngx_queues_redis_reply_t *elt,

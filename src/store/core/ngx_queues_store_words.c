@@ -2,7 +2,7 @@
 #include "ngx_queues_store_call.h"
 
 
-static u_char *
+u_char *
 ngx_queues_store_spot_print(u_char *p, const ngx_queues_base_spot_t *spot)
 {
     if (spot->kind == NGX_QUEUES_BASE_SPOT_DELAYED) {

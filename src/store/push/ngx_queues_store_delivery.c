@@ -366,19 +366,32 @@ static const ngx_queues_column_t  ngx_queues_store_next_claim[] = {
     ngx_queues_null_column
 };
 
+static const ngx_queues_column_t  ngx_queues_store_settle_columns[] = {
+    ngx_queues_column_struct(ngx_queues_store_settle_t, claim,
+                             ngx_queues_store_next_claim),
+    ngx_queues_column(ngx_queues_store_settle_t, token, UINT),
+    ngx_queues_column(ngx_queues_store_settle_t, place.queue, SHORT_ID),
+    ngx_queues_column(ngx_queues_store_settle_t, place.generation, UINT),
+    ngx_queues_column(ngx_queues_store_settle_t, outcome, OUTCOME),
+    ngx_queues_column(ngx_queues_store_settle_t, concurrency_limit, INT),
+    ngx_queues_column(ngx_queues_store_settle_t, acknowledged, MESSAGE_IDS),
+    ngx_queues_column(ngx_queues_store_settle_t, failed, RETRIES),
+    ngx_queues_column(ngx_queues_store_settle_t, backoff, BACKOFF),
+    ngx_queues_null_column
+};
+
 static const ngx_queues_function_t  ngx_queues_store_push_settle_function = {
     .name = "push_settle",
+    .args = ngx_queues_store_settle_columns,
+    .parse = ngx_queues_store_settle_parse
+};
+
+static const ngx_queues_function_t  ngx_queues_store_push_reply_function = {
+    .name = "push_reply",
     .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_settle_t, reply, TEXT),
         ngx_queues_column_struct(ngx_queues_store_settle_t, claim,
-                                 ngx_queues_store_next_claim),
-        ngx_queues_column(ngx_queues_store_settle_t, token, UINT),
-        ngx_queues_column(ngx_queues_store_settle_t, place.queue, SHORT_ID),
-        ngx_queues_column(ngx_queues_store_settle_t, place.generation, UINT),
-        ngx_queues_column(ngx_queues_store_settle_t, outcome, OUTCOME),
-        ngx_queues_column(ngx_queues_store_settle_t, concurrency_limit, INT),
-        ngx_queues_column(ngx_queues_store_settle_t, acknowledged, MESSAGE_IDS),
-        ngx_queues_column(ngx_queues_store_settle_t, failed, RETRIES),
-        ngx_queues_column(ngx_queues_store_settle_t, backoff, BACKOFF)),
+                                 ngx_queues_store_settle_columns)),
     .parse = ngx_queues_store_settle_parse
 };
 
@@ -484,7 +497,9 @@ ngx_int_t
 ngx_queues_store_push_settle(ngx_str_t *root, ngx_queues_store_settle_t *settle,
     ngx_queues_store_done_pt done, void *data)
 {
-    return ngx_queues_store_claim_start(&ngx_queues_store_push_settle_function,
+    return ngx_queues_store_claim_start(settle->has_reply
+                                        ? &ngx_queues_store_push_reply_function
+                                        : &ngx_queues_store_push_settle_function,
                                         root, &settle->claim, done, data);
 }
 

@@ -265,6 +265,8 @@ typedef struct {
     ngx_queues_list_t          acknowledged; /* spots; for undo, all of them */
     ngx_queues_list_t          failed;
     ngx_msec_t                *backoff;      /* for nextAttemptAt, or NULL */
+    ngx_uint_t                 has_reply;    /* see redis/push/reply.lua */
+    ngx_str_t                  reply;
 } ngx_queues_store_settle_t;
 
 

@@ -135,6 +135,7 @@ typedef struct {
     uint64_t                  token;
     int64_t                   visibility;
     ngx_str_t                 reason;     /* for report_failure only */
+    ngx_str_t                 reply;      /* for reply_ack only */
 } ngx_queues_store_receipt_t;
 
 
@@ -286,9 +287,15 @@ ngx_int_t ngx_queues_store_visibility(ngx_str_t *root,
 
 /* in the reply's "ok" */
 #define NGX_QUEUES_STORE_NO_DEAD_LETTER_QUEUE  2
+#define NGX_QUEUES_STORE_REPLY_REJECTED        3
 
 /* Changes the visibility, and records the reasons that are not empty. */
 ngx_int_t ngx_queues_store_report_failure(ngx_str_t *root,
+    ngx_queues_store_receipt_t *receipts, ngx_uint_t n,
+    ngx_queues_store_done_pt done, void *data);
+
+/* Acknowledges with replies in their stored form, unless they are too large. */
+ngx_int_t ngx_queues_store_reply_ack(ngx_str_t *root,
     ngx_queues_store_receipt_t *receipts, ngx_uint_t n,
     ngx_queues_store_done_pt done, void *data);
 

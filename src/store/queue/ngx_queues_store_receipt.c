@@ -110,6 +110,9 @@ ngx_queues_store_failures_parse(ngx_queues_store_call_t *call,
     for (i = 0; i < acked->nok; i++) {
         if (reply->str.data[i] == '2') {
             acked->ok[i] = NGX_QUEUES_STORE_NO_DEAD_LETTER_QUEUE;
+
+        } else if (reply->str.data[i] == '3') {
+            acked->ok[i] = NGX_QUEUES_STORE_REPLY_REJECTED;
         }
     }
 
@@ -153,6 +156,15 @@ static const ngx_queues_column_t  ngx_queues_store_failure_columns[] = {
     ngx_queues_null_column
 };
 
+static const ngx_queues_column_t  ngx_queues_store_reply_ack_columns[] = {
+    ngx_queues_column(ngx_queues_store_receipt_t, place.queue, SHORT_ID),
+    ngx_queues_column(ngx_queues_store_receipt_t, place.generation, UINT),
+    ngx_queues_column(ngx_queues_store_receipt_t, token, UINT),
+    ngx_queues_column(ngx_queues_store_receipt_t, spot, SPOT),
+    ngx_queues_column(ngx_queues_store_receipt_t, reply, TEXT),
+    ngx_queues_null_column
+};
+
 
 static const ngx_queues_function_t  ngx_queues_store_ack_function = {
     .name = "ack",
@@ -186,6 +198,14 @@ static const ngx_queues_function_t  ngx_queues_store_failure_function = {
     .args = ngx_queues_columns(
         ngx_queues_column_rows(ngx_queues_store_leases_t, leases, ROWS,
                                ngx_queues_store_failure_columns)),
+    .parse = ngx_queues_store_failures_parse
+};
+
+static const ngx_queues_function_t  ngx_queues_store_reply_ack_function = {
+    .name = "reply_ack",
+    .args = ngx_queues_columns(
+        ngx_queues_column_rows(ngx_queues_store_leases_t, leases, ROWS,
+                               ngx_queues_store_reply_ack_columns)),
     .parse = ngx_queues_store_failures_parse
 };
 
@@ -249,7 +269,9 @@ ngx_queues_store_receipts(const ngx_queues_function_t *function,
 
     ack = (ref || function == &ngx_queues_store_ack_function);
 
-    if (function == &ngx_queues_store_failure_function) {
+    if (function == &ngx_queues_store_failure_function
+        || function == &ngx_queues_store_reply_ack_function)
+    {
         args.leases = (ngx_queues_list_t) { receipts, n };
 
     } else {
@@ -316,6 +338,15 @@ ngx_queues_store_report_failure(ngx_str_t *root,
     ngx_queues_store_done_pt done, void *data)
 {
     return ngx_queues_store_receipts(&ngx_queues_store_failure_function, root,
+                                     NULL, receipts, n, 0, done, data);
+}
+
+
+ngx_int_t
+ngx_queues_store_reply_ack(ngx_str_t *root, ngx_queues_store_receipt_t *receipts,
+    ngx_uint_t n, ngx_queues_store_done_pt done, void *data)
+{
+    return ngx_queues_store_receipts(&ngx_queues_store_reply_ack_function, root,
                                      NULL, receipts, n, 0, done, data);
 }
 

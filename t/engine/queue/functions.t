@@ -43,6 +43,8 @@ subtest 'library' => sub {
         receive => 'allow-oom', ack => 'allow-oom', ack_receive => 'allow-oom',
         visibility => 'allow-oom', undo => 'allow-oom',
         report_failure => 'allow-oom',
+        reply_get => 'no-writes', reply_ack => 'allow-oom',
+        push_reply => 'allow-oom',
         (map { ("${_}withhold" => 'allow-oom') } '', 'push_', 'sqs_'),
         run_now => 'allow-oom', message_run_now => 'allow-oom',
         peek => 'no-writes', redrive => '', maintain => 'allow-oom',

@@ -14,6 +14,7 @@ use NgxQueues::CheckGroups;
 use NgxQueues::CheckLog;
 use NgxQueues::CheckPubsub;
 use NgxQueues::CheckPush;
+use NgxQueues::CheckReplies;
 use NgxQueues::CheckSqs;
 
 
@@ -121,8 +122,9 @@ sub _project {
     my %push = @{ $r->call('HGETALL', "$root:p") };
 
     push @p, @wrong, NgxQueues::CheckSqs::project($r, $root, $keys, \%known);
+    push @p, NgxQueues::CheckReplies::project($r, $root, $keys, \%known);
     push @p, NgxQueues::CheckBacklog::project($r, $root, [ values %n ], \%known);
-    $has{$_} = 1 for grep { /^[mw]:/ } keys %agenda;    # may outlast their queue
+    $has{$_} = 1 for grep { /^[mrw]:/ } keys %agenda;    # may outlast their queue
     $has{"g:$_"} = 1 for grep { $topics->{$_}{log} } keys %$topics;
     $has{"n:$_"} = 1 for keys %$snaps;
     $has{"x:$_"} = 1 for grep { $subs->{$_}{ttl} } keys %$subs;

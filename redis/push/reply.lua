@@ -1,0 +1,71 @@
+-- Settles a delivery whose response is the reply to its message.
+
+local PushReply = ...
+local Report, Delivery = require('lib.report'), require('push.delivery')
+local Count, Dead = require('queue.count'), require('queue.dead')
+local Failure, Receipt = require('queue.failure'), require('queue.receipt')
+local ReplyCalls = require('queue.reply_calls')
+local StoredReply = require('queue.stored_reply')
+local call, gsub = redis.call, string.gsub
+
+
+local function has_room_for_dead_letter(queue, now)
+    local target = queue.mrc > 0 and Dead.dead_letter_queue(queue)
+    local max_backlog = target and tonumber(call('HGET', target.hot, 'mx'))
+
+    if not max_backlog then
+        return target
+    end
+
+    local visible, in_flight, delayed = Count.counts(target, now)
+
+    return visible + in_flight + delayed < max_backlog
+end
+
+
+-- Replaces Delivery.finish().
+local function finish(text, root, delivery, failed, now)
+    local queue = Receipt.open(root, delivery.q, delivery.gen, now)
+    local acknowledged = 0
+
+    if not queue or failed[1] and not has_room_for_dead_letter(queue, now) then
+        return Delivery.finish(root, delivery, failed, now)
+    end
+
+    local function acknowledge()
+        acknowledged = Delivery.finish(root, delivery, failed, now)
+
+        return acknowledged == 1
+    end
+
+    local function dead_letter()
+        local reason = gsub(delivery.outcome, '^%-(%S+ %d+) ', '%1: ')
+
+        return Failure.report_failure(root, { delivery.q, delivery.gen,
+            delivery.token, '', reason, failed[1].text }) == '1'
+    end
+
+    ReplyCalls.settle(queue, failed[1] and failed[1].text or delivery.ok,
+                      ReplyCalls.is_too_large(queue, text) and StoredReply.TOO_LARGE
+                      or text,
+                      failed[1] and dead_letter or acknowledge)
+
+    return acknowledged
+end
+
+
+-- push_reply: push_settle for one message, after the stored form of the response,
+-- which is empty if it was too large.  An acknowledged message gets it as its
+-- reply.  A failed one gets it and is dead-lettered, or else retried without it.
+-- Cost: that of push_settle, and the size of the message and the reply.
+function PushReply.push_reply(root, args)
+    local text = table.remove(args, 1)
+
+    if not text then
+        return Report.wrong('push_reply')
+    end
+
+    return Delivery.push_settle(root, args, function(...)
+        return finish(text, ...)
+    end)
+end

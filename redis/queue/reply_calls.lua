@@ -1,0 +1,154 @@
+-- Reads the reply to a message, and settles messages with one.
+
+local ReplyCalls = ...
+local Fifo, Context = require('fifo.fifo'), require('lib.context')
+local Lib, Report = require('lib.lib'), require('lib.report')
+local Ack, Dead = require('queue.ack'), require('queue.dead')
+local Keys, Receipt = require('queue.keys'), require('queue.receipt')
+local Receive, StoredReply = require('queue.receive'), require('queue.stored_reply')
+local call, find, match, sub = redis.call, string.find, string.match, string.sub
+
+-- States, as in ngx_queues_store_reply.h.
+local READY, TOO_LARGE, PENDING, GONE, FOREIGN = 0, 1, 2, 3, 4
+
+local STALE, DONE, REJECTED = '0', '1', '3'
+
+
+-- Returns the id, origin, tag and ttl of the message at a place, which is an id
+-- as receipts have it; nothing if there is none.
+local function read_message(queue, place)
+    local id, origin, body, attributes
+
+    if queue.fifo then
+        local value = call('HGET', queue.u, place)
+
+        if not value then
+            return
+        end
+
+        local _, _, _, length, moved_from, start = Fifo.head(value)
+
+        id, origin = match(value, '^[^:]*'), moved_from ~= '' and moved_from or nil
+        body, attributes = sub(value, start, start + length - 1),
+                           sub(value, start + length)
+    else
+        local stream, stream_id = Receive.locate(queue, place)
+        local entry = find(stream_id, '^%d+%-%d+$')
+                      and call('XRANGE', stream, stream_id, stream_id)[1]
+
+        if not entry then
+            return
+        end
+
+        local fields = Lib.by_name(entry[2])
+
+        id, origin, body, attributes = place, fields.o, entry[2][2], fields.a
+    end
+
+    local tag, ttl = StoredReply.requested(body, attributes)
+
+    return { id = id, origin = Dead.origin(queue, id, origin), tag = tag,
+             ttl = ttl }
+end
+
+
+local function find_message(queue, args)
+    local group = queue.fifo and Fifo.read_group(queue, args.group)
+    local message = (group or not queue.fifo) and read_message(
+        queue, group and Fifo.field(group, args.seq) or args.spot)
+
+    return message and message.id == args.spot
+           and Lib.sent(message.id) > Context.now() - queue.ret and message
+end
+
+
+-- reply_get: the reply to a message, for its owner.
+-- spot is the message's id when it was sent.  A FIFO queue also needs its group
+-- and seq.  The text is empty unless the state is READY.
+-- Cost: O(log), and the size of the reply or the message.
+function ReplyCalls.reply_get(root, args)
+    local exists = Report.check_record(Keys.queue(root, args.queue), 'queue')
+    local queue = Keys.own_plan(root, Keys.read_plan(Keys.hot(root, args.queue)))
+
+    -- A lost state hash is rebuilt by the next call that may write.
+    if not queue or queue.gen ~= args.generation then
+        return { exists and not queue and PENDING or GONE, '' }
+    end
+
+    local tag, text = StoredReply.read(root, Dead.origin(queue, args.spot))
+
+    if tag == args.tag then
+        return { text == StoredReply.TOO_LARGE and TOO_LARGE or READY, text }
+    end
+
+    local message = find_message(queue, args)
+
+    return { message and message.tag == args.tag and PENDING
+             or (message or tag) and FOREIGN or GONE, '' }
+end
+
+
+function ReplyCalls.is_too_large(queue, text)
+    local _, head = find(text, '\r\n\r\n', 1, true)
+
+    return not head or #text - head > queue.limit
+end
+
+
+-- Calls remove().  If that returns true, the message at the place has left the
+-- queue, and text becomes its reply if it asks for one.
+function ReplyCalls.settle(queue, place, text, remove)
+    local message = read_message(queue, place)
+
+    if not remove() then
+        return false
+    end
+
+    if message and message.tag then
+        local queue_id, generation = match(message.origin, '^([^,]*),([^,]*)')
+        local _, first = Report.attempt(Keys.load_plan, queue.root, queue_id)
+
+        if first and first.gen == generation then
+            StoredReply.store(first, message.origin, message.tag, message.ttl, text)
+        end
+    end
+
+    return true
+end
+
+
+local function acknowledge(root, lease, now)
+    local queue = Receipt.open(root, lease.queue, lease.generation, now)
+
+    if not queue then
+        return STALE
+    end
+
+    if ReplyCalls.is_too_large(queue, lease.reply) then
+        return REJECTED
+    end
+
+    return ReplyCalls.settle(queue, lease.spot, lease.reply, function()
+        return Ack.ack(root, { lease.queue, lease.generation, lease.token,
+                               lease.spot }, now) == DONE
+    end) and DONE or STALE
+end
+
+
+-- reply_ack: acknowledges messages, and stores their replies.
+-- Reply: that of ack, with 3 if the body exceeds the queue's max_message_size.
+-- That message stays in flight.
+-- Cost: that of ack, and the size of the messages and replies.
+function ReplyCalls.reply_ack(root, args)
+    local results, now = {}, Context.now()
+
+    for _, lease in ipairs(args.leases) do
+        Report.check_record(Keys.queue(root, lease.queue), 'queue')
+    end
+
+    for index, lease in ipairs(args.leases) do
+        results[index] = acknowledge(root, lease, now)
+    end
+
+    return table.concat(results)
+end
