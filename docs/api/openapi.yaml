@@ -411,6 +411,30 @@ paths:
         4XX: {$ref: '#/components/responses/Error'}
         default: {$ref: '#/components/responses/Error'}
 
+  /v1/receipts/reply:
+    post:
+      operationId: ReplyToMessages
+      summary: Acknowledge received messages, and reply to their senders
+      security: []
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/ReplyRequest'}}}
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/ReceiptResults'}}}
+        4XX: {$ref: '#/components/responses/Error'}
+        default: {$ref: '#/components/responses/Error'}
+    options:
+      operationId: PreflightReply
+      summary: CORS preflight
+      security: []
+      responses:
+        '204':
+          description: No content
+        4XX: {$ref: '#/components/responses/Error'}
+        default: {$ref: '#/components/responses/Error'}
+
   /v1/organizations/{org}/projects/{project}/subscriptions:
     parameters:
       - $ref: '#/components/parameters/org'
@@ -921,6 +945,24 @@ components:
               receiptHandle: {type: string}
               reason: {$ref: '#/components/schemas/FailureReason'}
 
+    ReplyRequest:
+      type: object
+      required: [entries]
+      properties:
+        entries:
+          type: array
+          minItems: 1
+          maxItems: 10
+          items:
+            type: object
+            required: [receiptHandle, status]
+            properties:
+              receiptHandle: {type: string}
+              status: {type: integer, minimum: 200, maximum: 599}
+              headers: {type: object, maxProperties: 16, additionalProperties: {type: string}}
+              body: {type: string}
+              bodyEncoding: {type: string, enum: [base64]}
+
     FailureReason:
       type: string
       description: Why the delivery failed. Its first 1,024 bytes appear in lastFailure and ezgh.deadLetterReason.
@@ -936,7 +978,7 @@ components:
       description: Either ok or error
       properties:
         ok: {type: boolean}
-        error: {type: string, enum: [receipt_handle_stale, receipt_handle_invalid, no_dead_letter_queue]}
+        error: {type: string, enum: [receipt_handle_stale, receipt_handle_invalid, no_dead_letter_queue, reply_too_large]}
 
     RedriveRequest:
       type: object

@@ -92,6 +92,9 @@ for my $kind (qw/standard fifo/) {
     call(POST => '/v1/receipts/ack', { receiptHandles => [$handle, $handle, 'x'] });
     call(POST => '/v1/receipts/dead-letter', { entries => [
         { receiptHandle => $handle, reason => 'invalid order' }] });
+    call(POST => '/v1/receipts/reply', { entries => [
+        { receiptHandle => $handle, status => 200, headers => { ETag => '"1"' },
+          body => 'YQ==', bodyEncoding => 'base64' }] });
     call(POST => "$dead/messages/receive", { ack => [$handle, 'x'] });
 
     my $subscription = "$project/subscriptions/"
@@ -132,7 +135,7 @@ call(POST => "$project/queues/options/messages", $_)
 call(GET => "$project/queues/options/messages?state=delayed");
 call(POST => "$project/queues/options/messages/receive?maxMessages=2&waitSeconds=0"
              . '&visibilityTimeoutSeconds=5', {});
-call(OPTIONS => "/v1/receipts/$_") for qw/ack visibility dead-letter/;
+call(OPTIONS => "/v1/receipts/$_") for qw/ack visibility dead-letter reply/;
 $recording{deliveries} = [map { +{ %$_{qw/headers json/} } } $hook->wait(2)];
 
 call(POST => "$project/queues", { name => 'raw' });

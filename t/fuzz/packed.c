@@ -161,6 +161,10 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     fuzz_packed_record(&text, string);
     fuzz_packed_round_trip(&text);
 
+    fuzz_assert(!ngx_queues_base_packed_has_reply(&text)
+                || (string[1] == '['
+                    && strstr(string + 1, "r=") < strchr(string + 1, ']')));
+
     free(string);
     free(text.data);
 

@@ -126,17 +126,19 @@ ngx_queues_base_reply_allows(const ngx_str_t *name)
 {
     const char *const  *hidden;
 
-    ngx_str_t  prefix = { ngx_min(name->len, sizeof("x-accel-") - 1),
-                          name->data };
+    static const char  accel[] = "x-accel-";
 
     if (name->len == 0 || !ngx_queues_base_consists_of(name, "-!#$%&'*+.^_`|~")
-        || ngx_queues_text_is_nocase(&prefix, "x-accel-"))
+        || (name->len >= sizeof(accel) - 1
+            && strncasecmp((char *) name->data, accel, sizeof(accel) - 1) == 0))
     {
         return 0;
     }
 
     for (hidden = ngx_queues_base_reply_hidden; *hidden; hidden++) {
-        if (ngx_queues_text_is_nocase(name, *hidden)) {
+        if (name->len == ngx_strlen(*hidden)
+            && strncasecmp((char *) name->data, *hidden, name->len) == 0)
+        {
             return 0;
         }
     }
