@@ -42,8 +42,8 @@ QUICK_TESTS := $(filter-out $(TOOL_TESTS) $(SLOW_TESTS),$(ALL_TESTS))
 ifneq ($(filter cluster sentinel,$(REDIS)),)
 QUICK_TESTS := $(filter-out $(call tests,pubsub/damage queen/damage \
     queen/faults queen/limits push/headers push/subscription_secrets), \
-    $(filter $(patsubst %,t/%/%,admin queues queen pubsub push sqs), \
-             $(QUICK_TESTS)))
+    $(filter $(patsubst %,t/%/%,admin queues queen pubsub push sqs) \
+             t/replies/nodes.t,$(QUICK_TESTS)))
 endif
 
 # "make cluster-test" runs this sample on a cluster. On the newer server it adds
@@ -53,7 +53,7 @@ CLUSTER_TESTS := $(call tests,admin/metrics admin/totals queues/fifo \
     queues/receipts queues/waiters queues/redrive queen/tx queen/walkthrough \
     pubsub/snapshots pubsub/grpc_calls push/location sqs/interfaces \
     sqs/queues queues/project_limit queues/failure_reasons queues/pause \
-    queues/groups \
+    queues/groups replies/nodes \
     queues/stored_history dashboard/dashboard)
 
 TOPOLOGY_TESTS := $(call tests,redis/cluster* redis/sentinel redis/modes \

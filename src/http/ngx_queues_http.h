@@ -53,6 +53,7 @@ typedef struct {
     ngx_queues_http_wait_state_e   state;
     ngx_uint_t                     ended;     /* the last try is under way */
     ngx_uint_t                     since;     /* wakes before the first look */
+    ngx_uint_t                     gauge;     /* 0: that of long polls */
     ngx_queues_http_try_pt         try;       /* see ngx_queues_http_park() */
     ngx_queues_http_op_pt          end;
 } ngx_queues_http_wait_t;
@@ -143,6 +144,7 @@ struct ngx_queues_http_op_s {
 
     unsigned                       own_body:1;/* nobody else has read it */
     unsigned                       raw_body:1;/* Content-Encoding stays */
+    unsigned                       relayed:1; /* the caller has set the type */
     unsigned                       answered:1;
     unsigned                       parked:1;  /* at some time */
     unsigned                       async:1;   /* out of the request's event */
@@ -238,6 +240,9 @@ void ngx_queues_http_over(ngx_queues_http_op_t *op, ngx_uint_t status);
 /* Gives a body's memory back where it was an allocation of its own. */
 void ngx_queues_http_drop_body(ngx_queues_http_op_t *op);
 
+/* Frees the scratch pool and what was counted for copies of the body. */
+void ngx_queues_http_release_body(ngx_queues_http_op_t *op);
+
 /*
  * Everyone who will come back to the operation holds it; the last release of
  * one whose request is over frees it.
@@ -318,6 +323,10 @@ void ngx_queues_http_tried(ngx_queues_http_op_t *op,
  * had one, is over; NULL where there is none.
  */
 ngx_queues_http_op_t *ngx_queues_http_before(ngx_queues_http_op_t *op);
+
+/* The length of a wait list, named as in ngx_queues_http_park(). */
+ngx_uint_t ngx_queues_http_waiting(ngx_str_t *root, ngx_str_t *queue,
+    ngx_str_t *part);
 
 /* Takes the operation out of its line, whatever its state. */
 void ngx_queues_http_unpark(ngx_queues_http_op_t *op);

@@ -59,8 +59,9 @@ ngx_queues_http_answer_chain(ngx_queues_http_op_t *op, ngx_uint_t status,
         ngx_http_set_log_request(c->log, r);
     }
 
-    ngx_queues_http_finalize(op, ngx_queues_http_send(r, status, &op->type,
-                                                      out, size));
+    ngx_queues_http_finalize(op, ngx_queues_http_send(r, status,
+                                             op->relayed ? NULL : &op->type,
+                                             out, size));
 }
 
 
@@ -107,7 +108,8 @@ ngx_queues_http_send(ngx_http_request_t *r, ngx_uint_t status,
     r->err_status = 0;
 
     r->headers_out.status = status;
-    r->headers_out.content_length_n = size;
+    r->headers_out.content_length_n = (status == NGX_HTTP_NOT_MODIFIED)
+                                      ? -1 : size;
 
     if (ngx_exiting) {
 
@@ -119,7 +121,7 @@ ngx_queues_http_send(ngx_http_request_t *r, ngx_uint_t status,
     if (size == 0) {
         r->header_only = 1;
 
-    } else {
+    } else if (type) {
         r->headers_out.content_type = *type;
 
         if (type->len == 0) {

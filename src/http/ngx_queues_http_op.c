@@ -130,6 +130,26 @@ ngx_queues_http_op_release(ngx_queues_http_op_t *op)
         return;
     }
 
+    if (op->memory.body && op->request && op->lost == NULL) {
+
+        /* a slow reader must not keep the copies of its body alive */
+
+        op->cleanup->handler = NULL;
+        op->note->op = NULL;
+        op->request = NULL;
+    }
+
+    ngx_queues_http_release_body(op);
+
+    if (op->request == NULL) {
+        ngx_destroy_pool(op->pool);
+    }
+}
+
+
+void
+ngx_queues_http_release_body(ngx_queues_http_op_t *op)
+{
     if (op->scratch) {
         ngx_destroy_pool(op->scratch);
         op->scratch = NULL;
@@ -138,19 +158,6 @@ ngx_queues_http_op_release(ngx_queues_http_op_t *op)
     if (op->memory.body) {
         ngx_queues_net_buffer_release(op->memory.body);
         op->memory.body = 0;
-
-        if (op->request && op->lost == NULL) {
-
-            /* a slow reader must not keep the copies of its body alive */
-
-            op->cleanup->handler = NULL;
-            op->note->op = NULL;
-            op->request = NULL;
-        }
-    }
-
-    if (op->request == NULL) {
-        ngx_destroy_pool(op->pool);
     }
 }
 

@@ -50,7 +50,7 @@ ngx_queues_http_park(ngx_queues_http_op_t *op, ngx_str_t *root,
     ngx_queue_insert_tail(&line->waits, &wait->queue);
 
     op->parked = 1;
-    ngx_queues_stat_gauge(NGX_QUEUES_STAT_PARKED, 1);
+    ngx_queues_stat_gauge(wait->gauge, 1);
 
     ngx_add_timer(&wait->timer, ms);
 
@@ -73,6 +73,33 @@ ngx_queues_http_park(ngx_queues_http_op_t *op, ngx_str_t *root,
     }
 
     return NGX_OK;
+}
+
+
+ngx_uint_t
+ngx_queues_http_waiting(ngx_str_t *root, ngx_str_t *queue, ngx_str_t *part)
+{
+    ngx_uint_t               n;
+    ngx_queue_t             *q;
+    ngx_queues_http_line_t  *line;
+
+    line = ngx_queues_http_line_get(root, queue, part);
+    if (line == NULL) {
+        return 0;
+    }
+
+    n = 0;
+
+    for (q = ngx_queue_head(&line->waits);
+         q != ngx_queue_sentinel(&line->waits);
+         q = ngx_queue_next(q))
+    {
+        n++;
+    }
+
+    ngx_queues_http_line_check(line);
+
+    return n;
 }
 
 
@@ -114,7 +141,7 @@ ngx_queues_http_leave(ngx_queues_http_wait_t *wait,
 
     wait->state = state;
 
-    ngx_queues_stat_gauge(NGX_QUEUES_STAT_PARKED, -1);
+    ngx_queues_stat_gauge(wait->gauge, -1);
 }
 
 

@@ -61,6 +61,20 @@ typedef enum {
 } ngx_queues_stat_copy_e;
 
 
+/* how a request that asked for a reply has ended */
+typedef enum {
+    NGX_QUEUES_STAT_REPLY_RETURNED = 0,
+    NGX_QUEUES_STAT_REPLY_PENDING,
+    NGX_QUEUES_STAT_REPLY_LIMITED,
+    NGX_QUEUES_STAT_REPLY_DISCONNECTED,
+    NGX_QUEUES_STAT_REPLY_TOO_LARGE,
+    NGX_QUEUES_STAT_REPLY_GONE,
+    NGX_QUEUES_STAT_REPLY_CONFLICT,
+    NGX_QUEUES_STAT_REPLY_INVALID,
+    NGX_QUEUES_STAT_NREPLY_OUTCOMES
+} ngx_queues_stat_reply_e;
+
+
 /* how queues_backlog has stored a message */
 typedef enum {
     NGX_QUEUES_STAT_PACKED_RECORD = 0,
@@ -88,6 +102,7 @@ typedef enum {
     NGX_QUEUES_STAT_LINK_HINTS,
     NGX_QUEUES_STAT_LINK_DISCOVERY,
     NGX_QUEUES_STAT_DECLARATIONS,        /* that cannot be applied */
+    NGX_QUEUES_STAT_REPLY_WAITERS,
     NGX_QUEUES_STAT_NGAUGES
 } ngx_queues_stat_gauge_e;
 
@@ -153,6 +168,7 @@ typedef struct {
     ngx_atomic_t                  rejected[NGX_QUEUES_STAT_NREJECTIONS];
     ngx_atomic_t                  runs[NGX_QUEUES_STAT_NRUN_OUTCOMES];
     ngx_atomic_t                  copies[NGX_QUEUES_STAT_NCOPY_OUTCOMES];
+    ngx_atomic_t                  replies[NGX_QUEUES_STAT_NREPLY_OUTCOMES];
     ngx_atomic_t                  backlog_packed[NGX_QUEUES_STAT_NPACKED_FORMS];
     ngx_atomic_t                  backlog_errors
                                       [NGX_QUEUES_STAT_NBACKLOG_ERRORS];

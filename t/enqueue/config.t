@@ -56,6 +56,11 @@ like((check('queues_queue o/p/q max_receives=3 dead_letter=dead;',
             'queues_enqueue o/p/q copy=dead;'))[1],
      qr/would mix the copies with the queue's dead letters/, 'an archive of dead letters');
 
+like((check('queues_queue o/p/batches push=plain;',
+            'queues_enqueue o/p/batches request reply=1s; '
+            . 'location /plain { queues_push_target plain o/p/batches; }'))[1],
+     qr/"reply=" needs a push target with "unwrap"/, 'a target that cannot reply');
+
 while (my $case = <DATA>) {
     my ($directive, $error) = $case =~ /(.*;)\s+(.*)/;
 
@@ -134,5 +139,17 @@ queues_enqueue o/p/dead copy=dead.fifo;                  same project and kind
 queues_enqueue o/p/dead.fifo group_id=g copy=dead;       same project and kind
 queues_enqueue o/p/q copy=dead copy=brief;               once each
 queues_enqueue o/p/q copy=;                              once each
+queues_enqueue o/p/q request reply=0 reply_ttl=1s;       accepted
+queues_enqueue o/p/q reply_ttl=24h reply=5m request;     accepted
+queues_enqueue o/p/q request reply=301s;                 0 to 5m
+queues_enqueue o/p/q request reply=$arg_wait;            0 to 5m
+queues_enqueue o/p/q request reply=1 reply_ttl=999ms;    1s to 24h
+queues_enqueue o/p/q request reply=1 reply_ttl=86401;    1s to 24h
+queues_enqueue o/p/q request reply=0 reply=0;            once each
+queues_enqueue o/p/q request reply_ttl=1 reply_ttl=1;    once each
+queues_enqueue o/p/q request reply=;                     once each
+queues_enqueue o/p/q request reply_ttl=1m;               "reply_ttl=" needs "reply="
+queues_enqueue o/p/q reply=1s;                           "reply=" needs "request"
+queues_enqueue o/p/q request reply=1s delay=$arg_delay;  remove "reply=" or "delay="
 queues_enqueue o/p/q; queues_api;                        same location
 queues_push_target other unwrap;                         comes after them

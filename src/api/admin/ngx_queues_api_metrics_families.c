@@ -71,6 +71,12 @@ const ngx_queues_api_family_t
         { ngx_string("queues_enqueue_copies_total"), ngx_string("counter"),
           ngx_string("Copies that queues_enqueue makes for an archive, by "
                      "outcome.") },
+    [NGX_QUEUES_API_REPLIES] =
+        { ngx_string("queues_replies_total"), ngx_string("counter"),
+          ngx_string("Requests that asked for a reply, by outcome.") },
+    [NGX_QUEUES_API_REPLY_WAITERS] =
+        { ngx_string("queues_reply_waiting_requests"), ngx_string("gauge"),
+          ngx_string("Requests that are waiting for a reply.") },
     [NGX_QUEUES_API_BACKLOG_PACKED] =
         { ngx_string("queues_backlog_packed_total"), ngx_string("counter"),
           ngx_string("Messages that queues_backlog stored as a compressed "

@@ -34,6 +34,8 @@ static void ngx_queues_api_node_rejections(ngx_queues_stat_counters_t *c,
     ngx_queues_api_samples_t *s);
 static void ngx_queues_api_node_copies(ngx_queues_stat_counters_t *c,
     ngx_queues_api_samples_t *s);
+static void ngx_queues_api_node_replies(ngx_queues_stat_counters_t *c,
+    ngx_queues_api_samples_t *s);
 static void ngx_queues_api_node_backlog(ngx_queues_stat_counters_t *c,
     ngx_queues_api_samples_t *s);
 static void ngx_queues_api_node_runs(ngx_queues_stat_counters_t *c,
@@ -91,6 +93,7 @@ ngx_queues_api_metrics_node(ngx_queues_api_t *api,
     ngx_queues_api_node_messages(c, samples);
     ngx_queues_api_node_rejections(c, samples);
     ngx_queues_api_node_copies(c, samples);
+    ngx_queues_api_node_replies(c, samples);
     ngx_queues_api_node_backlog(c, samples);
     ngx_queues_api_node_runs(c, samples);
     ngx_queues_api_node_push(c, samples);
@@ -112,6 +115,7 @@ ngx_queues_api_node_values(ngx_queues_stat_counters_t *c, int64_t *gauges,
         int64_t                  value;
     } values[] = {
         { NGX_QUEUES_API_PARKED, gauges[NGX_QUEUES_STAT_PARKED] },
+        { NGX_QUEUES_API_REPLY_WAITERS, gauges[NGX_QUEUES_STAT_REPLY_WAITERS] },
         { NGX_QUEUES_API_IN_FLIGHT, gauges[NGX_QUEUES_STAT_DELIVERIES] },
         { NGX_QUEUES_API_WINDOW, gauges[NGX_QUEUES_STAT_WINDOW] },
         { NGX_QUEUES_API_OWNED, gauges[NGX_QUEUES_STAT_SUBSCRIPTIONS] },
@@ -284,6 +288,30 @@ ngx_queues_api_node_copies(ngx_queues_stat_counters_t *c,
     for (i = 0; i < NGX_QUEUES_STAT_NCOPY_OUTCOMES; i++) {
         ngx_queues_api_node_labeled(&s[NGX_QUEUES_API_COPIES], "outcome",
                                     outcomes[i], c->copies[i]);
+    }
+}
+
+
+static void
+ngx_queues_api_node_replies(ngx_queues_stat_counters_t *c,
+    ngx_queues_api_samples_t *s)
+{
+    ngx_uint_t  i;
+
+    static const char  *outcomes[NGX_QUEUES_STAT_NREPLY_OUTCOMES] = {
+        [NGX_QUEUES_STAT_REPLY_RETURNED] = "returned",
+        [NGX_QUEUES_STAT_REPLY_PENDING] = "pending",
+        [NGX_QUEUES_STAT_REPLY_LIMITED] = "limited",
+        [NGX_QUEUES_STAT_REPLY_DISCONNECTED] = "disconnected",
+        [NGX_QUEUES_STAT_REPLY_TOO_LARGE] = "too_large",
+        [NGX_QUEUES_STAT_REPLY_GONE] = "gone",
+        [NGX_QUEUES_STAT_REPLY_CONFLICT] = "conflict",
+        [NGX_QUEUES_STAT_REPLY_INVALID] = "invalid_token"
+    };
+
+    for (i = 0; i < NGX_QUEUES_STAT_NREPLY_OUTCOMES; i++) {
+        ngx_queues_api_node_labeled(&s[NGX_QUEUES_API_REPLIES], "outcome",
+                                    outcomes[i], c->replies[i]);
     }
 }
 

@@ -49,6 +49,9 @@ typedef enum {
     NGX_QUEUES_API_RESOURCE_EXISTS,
     NGX_QUEUES_API_ABORTED,
     NGX_QUEUES_API_UNIMPLEMENTED,
+
+    NGX_QUEUES_API_REPLY_GONE,           /* of queues_enqueue alone: */
+    NGX_QUEUES_API_REPLY_TOO_LARGE,
     NGX_QUEUES_API_NERRORS
 } ngx_queues_api_error_e;
 

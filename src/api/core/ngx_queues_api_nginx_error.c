@@ -115,7 +115,7 @@ ngx_queues_api_nginx_code(const ngx_queues_api_surface_t *surface,
         told->error = NGX_QUEUES_API_UNIMPLEMENTED;
     }
 
-    for (i = 0; i < NGX_QUEUES_API_NERRORS; i++) {
+    for (i = 0; i <= NGX_QUEUES_API_UNAVAILABLE; i++) {
 
         if (ngx_queues_api_codes[i].status == status) {
             told->error = i;

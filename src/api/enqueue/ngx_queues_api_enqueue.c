@@ -1,7 +1,7 @@
 
 /* The handler of queues_enqueue. */
 
-#include "ngx_queues_api_enqueue.h"
+#include "ngx_queues_api_reply.h"
 #include "../core/ngx_queues_api_request.h"
 #include "../core/ngx_queues_api_site.h"
 
@@ -17,11 +17,10 @@ static ngx_int_t ngx_queues_api_enqueue_reject(ngx_queues_api_t *api,
 static ngx_int_t ngx_queues_api_enqueue_admit(ngx_queues_api_t *api);
 static void ngx_queues_api_enqueue_pass_on(ngx_queues_http_op_t *op);
 static void ngx_queues_api_enqueue_start(ngx_queues_http_op_t *op);
+static void ngx_queues_api_enqueue_store(ngx_queues_api_t *api);
 static void ngx_queues_api_enqueue_detach(ngx_queues_http_op_t *op);
 static void ngx_queues_api_enqueue_send(ngx_queues_api_t *api);
 static void ngx_queues_api_enqueue_done(void *data,
-    ngx_queues_store_result_t *result);
-static void ngx_queues_api_enqueue_sent(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result);
 static void ngx_queues_api_enqueue_failed(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result);
@@ -42,6 +41,9 @@ static const ngx_queues_api_route_t  ngx_queues_api_enqueue_routes[] = {
       .flags = NGX_QUEUES_API_SENDS,
       .permission = ngx_string("queues.messages.send"),
       .max = NGX_QUEUES_API_BODY_MAX },
+
+    { .method = NGX_HTTP_GET|NGX_HTTP_HEAD,
+      .name = ngx_string("GetReply") },
 
     ngx_queues_api_null_route
 };
@@ -83,8 +85,16 @@ ngx_queues_api_enqueue_dispatch(ngx_queues_api_t *api)
     api->project.data = address->path.data;
     api->project.len = address->path.len - api->queue.len - 1;
 
-    op->note->operation = &api->route->name;
     ngx_memcpy(op->note->names, address->names, sizeof(address->names));
+
+    if (conf->reply && ngx_queues_api_reply_is_url(r)) {
+        api->route = &ngx_queues_api_enqueue_routes[++api->number];
+        op->note->operation = &api->route->name;
+
+        return ngx_queues_http_no_body(op, ngx_queues_api_reply_get);
+    }
+
+    op->note->operation = &api->route->name;
 
     api->allow = api->route->method;
 
@@ -207,7 +217,6 @@ ngx_queues_api_enqueue_start(ngx_queues_http_op_t *op)
 {
     ngx_queues_api_t *api = op->data;
 
-    ngx_queues_conf_loc_t       *qlcf;
     ngx_queues_api_enqueuing_t  *ctx;
 
     if (ngx_queues_api_enqueue_admit(api) != NGX_OK) {
@@ -219,14 +228,43 @@ ngx_queues_api_enqueue_start(ngx_queues_http_op_t *op)
         return;
     }
 
-    ctx = ngx_queues_api_context(api, sizeof(ngx_queues_api_enqueuing_t));
+    ctx = ngx_queues_api_enqueue_context(api);
     if (ctx == NULL) {
         return;
     }
 
-    qlcf = ngx_http_get_module_loc_conf(op->request, ngx_queues_module);
-    ctx->conf = qlcf->enqueue;
+    /* nobody waits for the reply to a mirrored request */
 
+    if (ctx->conf->reply && op->request == op->request->main) {
+        api->next = ngx_queues_api_enqueue_store;
+        ngx_queues_api_reply_begin(api);
+
+    } else {
+        ngx_queues_api_enqueue_store(api);
+    }
+}
+
+
+ngx_queues_api_enqueuing_t *
+ngx_queues_api_enqueue_context(ngx_queues_api_t *api)
+{
+    ngx_queues_conf_loc_t       *qlcf;
+    ngx_queues_api_enqueuing_t  *ctx;
+
+    qlcf = ngx_http_get_module_loc_conf(api->op->request, ngx_queues_module);
+
+    ctx = ngx_queues_api_context(api, sizeof(ngx_queues_api_enqueuing_t));
+    if (ctx) {
+        ctx->conf = qlcf->enqueue;
+    }
+
+    return ctx;
+}
+
+
+static void
+ngx_queues_api_enqueue_store(ngx_queues_api_t *api)
+{
     if (ngx_queues_api_enqueue_prepare(api) == NGX_OK) {
         ngx_queues_api_enqueue_send(api);
     }
@@ -341,50 +379,6 @@ ngx_queues_api_enqueue_done(void *data, ngx_queues_store_result_t *result)
     }
 
     ngx_queues_http_op_release(api->op);
-}
-
-
-static void
-ngx_queues_api_enqueue_sent(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result)
-{
-    ngx_queues_api_enqueuing_t *ctx = api->data;
-    ngx_queues_store_send_reply_t *reply = result->reply;
-
-    u_char             buf[NGX_QUEUES_BASE_UUID_LEN];
-    ngx_str_t          body, id = { sizeof(buf), buf };
-    ngx_queues_json_t  out;
-
-    ngx_queues_api_limit_learn(api, result->place.queue);
-
-    api->op->note->messages = 1;
-
-    (void) ngx_queues_store_message_id(buf, &reply->sent->place,
-                                       &reply->sent->spot);
-
-    if (ngx_queues_http_note_message_id(api->op, &id) != NGX_OK) {
-        ngx_queues_api_no_memory(api);
-        return;
-    }
-
-    if (ctx->conf->body == NULL) {
-        ngx_queues_api_json(api, &out, 0);
-        ngx_queues_api_sent_write(&out, reply->sent);
-
-        (void) ngx_queues_api_respond(api, ctx->conf->status, &out);
-        return;
-    }
-
-    if (ngx_http_complex_value(api->op->request, ctx->conf->body, &body)
-        != NGX_OK)
-    {
-        ngx_queues_api_no_memory(api);
-        return;
-    }
-
-    api->op->type = ctx->conf->type;
-
-    ngx_queues_http_answer(api->op, ctx->conf->status, &body);
 }
 
 

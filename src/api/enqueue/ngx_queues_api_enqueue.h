@@ -16,7 +16,9 @@ typedef struct {
 } ngx_queues_api_variable_t;
 
 
-typedef struct ngx_queues_api_enqueue_s  ngx_queues_api_enqueue_t;
+typedef struct ngx_queues_api_enqueue_s     ngx_queues_api_enqueue_t;
+typedef struct ngx_queues_api_reply_conf_s  ngx_queues_api_reply_conf_t;
+typedef struct ngx_queues_api_waiter_s      ngx_queues_api_waiter_t;
 
 struct ngx_queues_api_enqueue_s {
     ngx_queues_api_enqueue_t   *next;
@@ -51,6 +53,7 @@ struct ngx_queues_api_enqueue_s {
     ngx_uint_t                  status;
     ngx_str_t                   type;
     ngx_http_complex_value_t   *body;           /* NULL: the message's id */
+    ngx_queues_api_reply_conf_t  *reply;        /* NULL: no "reply=" */
 };
 
 
@@ -59,6 +62,7 @@ typedef struct {
     ngx_queues_api_enqueue_t   *conf;
     ngx_queues_store_send_t     message;
     ngx_queues_store_send_t    *other;          /* for the other kind of queue */
+    ngx_queues_api_waiter_t    *waiter;         /* NULL: it gets no reply */
     u_char                      unique_id[NGX_QUEUES_BASE_UUID_LEN];
     unsigned                    fifo:1;         /* the message's kind */
     unsigned                    switched:1;
@@ -112,6 +116,22 @@ ngx_int_t ngx_queues_api_enqueue_message(ngx_queues_api_t *api,
  */
 ngx_int_t ngx_queues_api_enqueue_request(ngx_queues_api_t *api,
     ngx_queues_api_enqueue_t *conf, ngx_array_t *names, ngx_queues_json_t *out);
+
+/* Creates api->data.  NULL after an error response. */
+ngx_queues_api_enqueuing_t *ngx_queues_api_enqueue_context(
+    ngx_queues_api_t *api);
+
+/* Responds to a request that was stored, or waits for its reply. */
+void ngx_queues_api_enqueue_sent(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result);
+
+/* Sets $queues_message_id.  NGX_ERROR when out of memory. */
+ngx_int_t ngx_queues_api_enqueue_note(ngx_queues_api_t *api,
+    ngx_queues_store_sent_t *sent);
+
+/* Sends the location's response to a stored request. */
+void ngx_queues_api_enqueue_accept(ngx_queues_api_t *api,
+    ngx_queues_store_sent_t *sent);
 
 /* An api->respond that passes an error to its fallback location, if any. */
 void ngx_queues_api_enqueue_respond(ngx_queues_api_t *api, ngx_uint_t status,

@@ -1,7 +1,7 @@
 
 /* Parses and checks queues_enqueue. */
 
-#include "ngx_queues_api_enqueue.h"
+#include "ngx_queues_api_reply.h"
 #include "../core/ngx_queues_api_site.h"
 
 
@@ -213,6 +213,11 @@ ngx_queues_api_enqueue_argument(ngx_conf_t *cf,
     }
 
     rc = ngx_queues_api_enqueue_response(cf, enqueue, arg);
+
+    if (rc == NGX_DECLINED) {
+        rc = ngx_queues_api_reply_parameter(cf, enqueue, arg);
+    }
+
     if (rc != NGX_DECLINED) {
         return rc;
     }
@@ -255,7 +260,8 @@ ngx_queues_api_enqueue_argument(ngx_conf_t *cf,
     return ngx_queues_api_parameter_error(cf, arg,
                                    "allowed: header=, attribute=, and once "
                                    "each request, status=, type=, body=, "
-                                   "verify=, copy=, delay=, group_id= and "
+                                   "reply=, reply_ttl=, verify=, copy=, "
+                                   "delay=, group_id= and "
                                    "deduplication_id=");
 }
 
@@ -376,6 +382,10 @@ ngx_queues_api_enqueue_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
         declared = ngx_queues_api_declared_find(qmcf, &enqueue->address.root,
                                                 &enqueue->address.names[2]);
         enqueue->declared = declared;
+
+        if (enqueue->reply && ngx_queues_api_reply_link(cf, enqueue) != NGX_OK) {
+            return NGX_ERROR;
+        }
 
         if (declared == NULL) {
             ngx_queues_api_enqueue_undeclared(cf, qmcf, &enqueue->address);

@@ -5,7 +5,7 @@
  * that it saw.
  */
 
-#include "ngx_queues_api_enqueue.h"
+#include "ngx_queues_api_reply.h"
 
 
 const char *
@@ -60,6 +60,10 @@ ngx_queues_api_enqueue_build(ngx_queues_api_t *api, ngx_uint_t fifo,
 
     if (rc == NGX_OK) {
         rc = ngx_queues_api_verify_mark(api, ctx->conf, message);
+    }
+
+    if (rc == NGX_OK && ctx->waiter) {
+        rc = ngx_queues_api_reply_mark(api, fifo, message);
     }
 
     if (rc == NGX_ERROR) {

@@ -22,6 +22,7 @@ package NgxQueues::Endpoint;
 #     rejection         a behaviour instead of that 500
 #     headers           [Name => value, …]
 #     body              bytes; 204 and 304 have none
+#     echo              1: the request's body
 #     failed            { body => [regular expressions], index => [0, …],
 #                       all => 1, more => [ids] }: a body that lists messages
 #     list              a body, in which MARK stands for the id of the second

@@ -119,6 +119,7 @@ sub body {
     my ($request, $b) = @_;
 
     my $body = $b->{failed} ? failed($request, $b->{failed})
+        : $b->{echo} ? $request->{body}
         : $b->{list} // $b->{body} // '';
 
     if (defined $b->{list}) {

@@ -1,0 +1,69 @@
+
+/* The response to a request that was stored. */
+
+#include "ngx_queues_api_reply.h"
+
+
+void
+ngx_queues_api_enqueue_sent(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    ngx_queues_api_enqueuing_t *ctx = api->data;
+    ngx_queues_store_send_reply_t *reply = result->reply;
+
+    ngx_queues_api_limit_learn(api, result->place.queue);
+
+    api->op->note->messages = 1;
+
+    if (ngx_queues_api_enqueue_note(api, reply->sent) != NGX_OK) {
+        ngx_queues_api_no_memory(api);
+
+    } else if (ctx->waiter) {
+        ngx_queues_api_reply_await(api, reply->sent);
+
+    } else {
+        ngx_queues_api_enqueue_accept(api, reply->sent);
+    }
+}
+
+
+ngx_int_t
+ngx_queues_api_enqueue_note(ngx_queues_api_t *api, ngx_queues_store_sent_t *sent)
+{
+    u_char     buf[NGX_QUEUES_BASE_UUID_LEN];
+    ngx_str_t  id = { sizeof(buf), buf };
+
+    (void) ngx_queues_store_message_id(buf, &sent->place, &sent->spot);
+
+    return ngx_queues_http_note_message_id(api->op, &id);
+}
+
+
+void
+ngx_queues_api_enqueue_accept(ngx_queues_api_t *api,
+    ngx_queues_store_sent_t *sent)
+{
+    ngx_queues_api_enqueuing_t *ctx = api->data;
+
+    ngx_str_t          body;
+    ngx_queues_json_t  out;
+
+    if (ctx->conf->body == NULL) {
+        ngx_queues_api_json(api, &out, 0);
+        ngx_queues_api_sent_write(&out, sent);
+
+        (void) ngx_queues_api_respond(api, ctx->conf->status, &out);
+        return;
+    }
+
+    if (ngx_http_complex_value(api->op->request, ctx->conf->body, &body)
+        != NGX_OK)
+    {
+        ngx_queues_api_no_memory(api);
+        return;
+    }
+
+    api->op->type = ctx->conf->type;
+
+    ngx_queues_http_answer(api->op, ctx->conf->status, &body);
+}

@@ -1,0 +1,221 @@
+
+/* What ties a reply to its sender: the owner tag and the reply URL. */
+
+#include "ngx_queues_api_reply.h"
+#include "../core/ngx_queues_api_site.h"
+
+#include <openssl/rand.h>
+
+
+static void
+ngx_queues_api_reply_describe(ngx_queues_json_t *out, const char *name,
+    ngx_str_t *value)
+{
+    ngx_queues_json_open_string(out, name);
+
+    if (value->len) {
+        ngx_queues_api_header_latin1(out, value);
+    }
+
+    ngx_queues_json_close_string(out);
+}
+
+
+static ngx_int_t
+ngx_queues_api_reply_sender(ngx_queues_api_t *api,
+    ngx_queues_store_send_t *message, ngx_str_t *sender)
+{
+    ngx_http_request_t *r = api->op->request;
+    ngx_queues_api_enqueuing_t *ctx = api->data;
+
+    ngx_str_t          name;
+    ngx_uint_t         i;
+    ngx_list_part_t   *part;
+    ngx_table_elt_t   *header;
+    ngx_queues_json_t  out;
+
+    ngx_queues_api_begin(api, &out, 0);
+
+    ngx_queues_api_reply_describe(&out, "place", &ctx->conf->reply->place);
+    ngx_queues_api_reply_describe(&out, "method", &r->method_name);
+    ngx_queues_api_reply_describe(&out, "host", &r->headers_in.server);
+    ngx_queues_api_reply_describe(&out, "uri", &r->unparsed_uri);
+    ngx_queues_api_reply_describe(&out, "group", &message->group);
+
+    if (api->principal) {
+        ngx_queues_api_reply_describe(&out, "principal", &api->principal->name);
+    }
+
+    for (part = &r->headers_in.headers.part; part; part = part->next) {
+        for (i = 0, header = part->elts; i < part->nelts; i++, header++) {
+            name.len = header->key.len;
+            name.data = header->lowcase_key;
+
+            if (ngx_queues_text_is(&name, "authorization")) {
+                ngx_queues_api_reply_describe(&out, "authorization",
+                                              &header->value);
+
+            } else if (ngx_queues_text_is(&name, "cookie")
+                       && ngx_queues_names_have(&ctx->conf->headers, &name))
+            {
+                ngx_queues_api_reply_describe(&out, "cookie", &header->value);
+            }
+        }
+    }
+
+    ngx_queues_json_end_object(&out);
+
+    return ngx_queues_json_finish(&out, sender);
+}
+
+
+ngx_int_t
+ngx_queues_api_reply_mark(ngx_queues_api_t *api, ngx_uint_t fifo,
+    ngx_queues_store_send_t *message)
+{
+    ngx_queues_api_enqueuing_t *ctx = api->data;
+    ngx_queues_base_token_t *token = &ctx->waiter->token;
+
+    ngx_str_t  sender;
+
+    if (message->id.len || ctx->waiter->by_content) {
+        if (ngx_queues_api_reply_sender(api, message, &sender) != NGX_OK
+            || ngx_queues_base_token_owner(api->qmcf->push.seal_keys[0], &sender,
+                                           &api->op->body, token->owner)
+               != NGX_OK)
+        {
+            return NGX_ERROR;
+        }
+
+    } else if (RAND_bytes(token->owner, sizeof(token->owner)) != 1) {
+        return NGX_ERROR;
+    }
+
+    token->group_len = fifo ? message->group.len : 0;
+
+    if (token->group_len) {
+        ngx_memcpy(token->group, message->group.data, token->group_len);
+    }
+
+    return ngx_queues_base_reply_request(api->op->request->pool,
+                                         &message->attributes, token->owner,
+                                         ctx->waiter->wait,
+                                         ctx->conf->reply->ttl);
+}
+
+
+ngx_int_t
+ngx_queues_api_reply_add_url(ngx_queues_api_t *api)
+{
+    ngx_http_request_t *r = api->op->request;
+    ngx_queues_api_enqueuing_t *ctx = api->data;
+
+    u_char       buf[NGX_QUEUES_BASE_TOKEN_TEXT_MAX], *end;
+    ngx_str_t    path, url;
+    const char  *prefix;
+
+    end = ngx_queues_base_token_print(api->qmcf->push.seal_keys[0],
+                                      &ctx->conf->reply->place,
+                                      &ctx->waiter->token, buf);
+    if (end == NULL) {
+        return NGX_ERROR;
+    }
+
+    /* the client's own path, because a rewrite may have changed r->uri */
+
+    path = r->unparsed_uri;
+
+    for (path.len = 0; path.len < r->unparsed_uri.len; path.len++) {
+        if (path.data[path.len] == '?' || path.data[path.len] == '#') {
+            break;
+        }
+    }
+
+    /* a client would take "//name" or "/\name" for another host */
+
+    if (path.len > 1 && (path.data[1] == '/' || path.data[1] == '\\')) {
+        prefix = "/.";
+
+    } else {
+        prefix = path.len ? "" : "/";
+    }
+
+    if (ngx_queues_format(r->pool, &url,
+                          "%s%V?" NGX_QUEUES_API_REPLY_PARAMETER "=%*s", prefix,
+                          &path, (size_t) (end - buf), buf)
+        != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    return ngx_queues_http_add_header(r, "Location", &url);
+}
+
+
+static ngx_int_t
+ngx_queues_api_reply_argument(ngx_http_request_t *r, ngx_str_t *text)
+{
+    return ngx_http_arg(r, (u_char *) NGX_QUEUES_API_REPLY_PARAMETER,
+                        sizeof(NGX_QUEUES_API_REPLY_PARAMETER) - 1, text);
+}
+
+
+ngx_uint_t
+ngx_queues_api_reply_is_url(ngx_http_request_t *r)
+{
+    ngx_str_t  text;
+
+    return (r->method & (NGX_HTTP_GET|NGX_HTTP_HEAD)) && r == r->main
+           && ngx_queues_api_reply_argument(r, &text) == NGX_OK;
+}
+
+
+/* The error log and $request repeat the request line. */
+
+static ngx_int_t
+ngx_queues_api_reply_mask(ngx_http_request_t *r, ngx_str_t *text)
+{
+    ngx_str_t line = r->request_line;
+
+    u_char  *start, *end;
+
+    start = text->len ? memmem(line.data, line.len, text->data, text->len) : NULL;
+
+    if (start == NULL) {
+        return NGX_OK;
+    }
+
+    end = start + text->len;
+
+    return ngx_queues_format(r->pool, &r->request_line, "%*s***%*s",
+                             (size_t) (start - line.data), line.data,
+                             (size_t) (line.data + line.len - end), end);
+}
+
+
+ngx_int_t
+ngx_queues_api_reply_open_url(ngx_queues_api_t *api)
+{
+    ngx_queues_api_enqueuing_t *ctx = api->data;
+
+    ngx_str_t   text;
+    ngx_uint_t  i;
+
+    if (ngx_queues_api_reply_argument(api->op->request, &text) != NGX_OK
+        || ngx_queues_api_reply_mask(api->op->request, &text) != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    for (i = 0; i < api->qmcf->push.nseal_keys; i++) {
+        if (ngx_queues_base_token_parse(api->qmcf->push.seal_keys[i],
+                                        &ctx->conf->reply->place, &text,
+                                        ngx_time(), &ctx->waiter->token)
+            == NGX_OK)
+        {
+            return NGX_OK;
+        }
+    }
+
+    return NGX_DECLINED;
+}
