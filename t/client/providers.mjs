@@ -199,8 +199,11 @@ app.post("/webhooks/slack", (request, response) => receiver.requestListener(requ
 app.post("/webhooks/twilio", express.urlencoded(),
   express.json({ verify: (request, response, body) => { request.rawBody = String(body) } }),
   twilio.webhook(secrets.twilio), (request, response) => {
+    const twiml = new twilio.twiml.MessagingResponse()
+
     accepted.push(request.body.MessageSid)
-    response.end()
+    twiml.message(`Received ${request.body.MessageSid}`)
+    response.type("text/xml").send(twiml.toString())
   })
 
 const shopify = shopifyApi({ apiKey: "key", apiSecretKey: secrets.shopify, hostName: "shop.example.com",

@@ -1,8 +1,8 @@
 #!/usr/bin/perl
 
 # "make run", and the commands of README.md and the guides against it: queues.md,
-# webhooks.md, enqueue.md, pubsub.md and queen.md. Only the ports are changed.
-# t/docs/guides_sqs.t has the SQS guide.
+# webhooks.md, enqueue.md, replies.md, pubsub.md and queen.md. Only ports change.
+# t/docs/guides_sqs.t has the SQS guide. The commands of replies.md run slow_app.py.
 
 use strict;
 use warnings;

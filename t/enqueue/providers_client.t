@@ -329,6 +329,22 @@ subtest 'dead letters that are redriven after an hour' => sub {
     libraries(accepted => 'redriven', @EVENTS);
 };
 
+subtest "the application's TwiML" => sub {
+    my ($signature, $location) = block('docs/guides/replies.md', qr/twilio/)
+        =~ s/reply=10s/reply=5m/r =~ /^(.*?;)\s*(.*)/s;
+
+    configure($signature . $readme =~ s/location \/webhooks \{.*?\}/$location/sr);
+
+    for my $event (qw/twilio twilio_json/) {
+        my $response = post(sign($event, 'reply'));
+
+        is("$response->{status} $response->{headers}{'content-type'}",
+           '200 text/xml; charset=utf-8', "Twilio's library accepts $event");
+        like($response->{body}, qr{<Response><Message>Received reply-$event</Message>},
+             'and the sender gets its response');
+    }
+};
+
 is_deeply([grep { !/^unverified-/ } @{ $app->get('/rejected')->{json} }], [],
           'the libraries rejected nothing else');
 is_deeply([grep { /^(?:unverified|forged|genuine|changed)-/ }

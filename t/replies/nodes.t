@@ -63,7 +63,7 @@ subtest 'a reload' => sub {
     my $request = $clients[0]->start(POST => '/jobs', 'b');
 
     waiting($clients[0], 1);
-    $first->reload(drained => 60);
+    $first->reload;
 
     my ($response) = $clients[0]->wait_all([$request], 60);
 

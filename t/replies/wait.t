@@ -149,6 +149,7 @@ subtest 'headers' => sub {
     my %caching = map { $_ => 'x' } qw/Age Cache-Control CDN-Cache-Control ETag Expires
                                        Last-Modified Pragma Surrogate-Control/;
     my %headers = (%caching, 'Set-Cookie' => 'a=b', Location => '/next',
+                   'Clear-Site-Data' => '"cookies"',
                    'Content-Type' => 'text/csv; charset=latin1');
     my ($direct, $fetched, $url) = exchange('/cookies', status => 303, headers => \%headers);
 

@@ -46,7 +46,9 @@ ngx_queues_api_reply_omits(ngx_queues_api_enqueuing_t *ctx, ngx_str_t *name)
                || !ngx_queues_names_have(&ctx->conf->headers, &cookie);
     }
 
-    return ctx->waiter->by_url && ngx_queues_api_reply_is_replaced(name);
+    return ctx->waiter->by_url
+           && (ngx_queues_text_is_nocase(name, "clear-site-data")
+               || ngx_queues_api_reply_is_replaced(name));
 }
 
 

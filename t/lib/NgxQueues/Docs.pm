@@ -34,6 +34,8 @@ my $top = $NgxQueues::Process::top;
 our @elsewhere = (
     (map { ([$_, 'sh', qr/./, 't/docs/run.t'], [$_, 'json', qr/./, 't/docs/run.t']) }
          qw{README.md docs/guides/queues.md docs/guides/webhooks.md}),
+    ['docs/guides/replies.md', 'sh', qr/./, 't/docs/run.t'],
+    ['README.md', 'nginx', qr/reply=/, 't/docs/run.t'],
     ['docs/queuectl.md', 'sh', qr/./, 't/docs/cli_docs.t'],
     ['docs/guides/sqs.md', 'sh', qr/./, 't/docs/guides_sqs.t'],
     (map { ['docs/guides/enqueue.md', $_, qr/archive/, 't/enqueue/providers_client.t'] }

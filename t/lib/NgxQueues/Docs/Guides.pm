@@ -38,7 +38,7 @@ sub new {
     symlink "$top/build/client/node_modules", $shell->dir . '/work/node_modules';
 
     return bless { shell => $shell, ports => {
-        map { $_ => free_port() } 3000, 8000 .. 8002, 8080, 8081, 8085, 9324
+        map { $_ => free_port() } 3000, 3001, 8000 .. 8003, 8080, 8081, 8085, 9324
     } }, $class;
 }
 
@@ -93,7 +93,7 @@ sub follow_all {
     @$self{ keys %broker } = values %broker;
 
     $self->follow(blocks('docs/guides/queen.md'));
-    $self->$_ for qw/queues readme pubsub webhooks enqueue/;
+    $self->$_ for qw/queues readme pubsub webhooks enqueue replies/;
 
     return;
 }
@@ -249,6 +249,26 @@ sub enqueue {
             ->get('/v1/organizations/acme/projects/shop/queues/audit')
             ->{json}{counts}{visible}
     }), 'stores a copy');
+
+    return;
+}
+
+sub replies {
+    my ($self) = @_;
+
+    my $page = 'docs/guides/replies.md';
+    my ($queue, $location) = split /^/, block('README.md', qr/reply=/);
+    my $main = block('README.md', qr/queues_push_target/) =~ s/^server \{\K/$location/mr;
+    my $app = NgxQueues::Endpoint->new(plain => 1);
+
+    local $self->{ports}{3000} = $app->port;
+    $app->on('*', { status => 201, echo => 1 });
+
+    $self->configure($queue . $main . block($page, qr/queues_push_target/));
+    is(join(' ', @{ $self->client(8000, timeout => 60)->post('/render', 'a') }{qw/status body/}),
+       '201 a', "the README's two lines return the application's response");
+
+    $self->follow(blocks($page));
 
     return;
 }
