@@ -20,7 +20,7 @@ use constant {
     CLIENTS => 500,
     OUTAGE => 10,               # seconds
     WAITERS => 10_000,
-    QUIET => 3,                 # seconds: at most one periodic maintenance call
+    QUIET => 10,                # seconds
 };
 
 # Runs the code on a broker of its own, and passes it the application.
@@ -123,20 +123,18 @@ sub idle {
         waiting(client(), WAITERS) or die "not all clients wait\n";
 
         my $bytes = (dirty() - $before) / WAITERS;
+        my $socket = redis()->socket;
+        my $commands = qx(timeout ${\ QUIET} redis-cli -s $socket MONITOR);
+        my @functions = $commands =~ /"FCALL(?:_RO)?" "(\w+)"/g;
+        my $reads = grep { /reply_get/ } @functions;
 
-        sleep 2;                # maintenance runs a second after the last send
-
-        my $old = commands();
-
-        sleep QUIET;
-
-        my $calls = commands()->{fcall} - $old->{fcall};
-
+        die "MONITOR failed\n" if $commands !~ /^OK/;
         die "some clients did not wait\n" if load_stop($run)->{early};
 
         row(WAITERS . ' waiting clients', values => [
             [sprintf '%.0f bytes each, with the connection', $bytes],
-            ["$calls Redis calls in " . QUIET . ' s', $calls <= 1, '<= 1']]);
+            ["$reads reads of replies in " . QUIET . ' s', $reads == 0, '= 0'],
+            [@functions - $reads . ' background calls']]);
     });
 }
 

@@ -2,7 +2,7 @@
 
 # "make run", and the commands of README.md and the guides against it: queues.md,
 # webhooks.md, enqueue.md, replies.md, pubsub.md and queen.md. Only ports change.
-# t/docs/guides_sqs.t has the SQS guide. The commands of replies.md run slow_app.py.
+# t/docs/guides_sqs.t has the SQS guide.
 
 use strict;
 use warnings;

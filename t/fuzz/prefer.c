@@ -1,5 +1,5 @@
 
-/* A Prefer header, compared with a parser that first blanks quoted separators. */
+/* A Prefer header, compared with a parser that blanks quoted separators. */
 
 #include "fuzz.h"
 #include "message/ngx_queues_base_prefer.h"
@@ -18,6 +18,8 @@ fuzz_blank_quoted(ngx_str_t *line)
     for (i = 0, quoted = 0, escaped = 0; i < line->len; i++) {
         quoted ^= (line->data[i] == '"' && !escaped);
         escaped = (quoted && !escaped && line->data[i] == '\\');
+
+        line->data[i] = ngx_tolower(line->data[i]);
 
         if (quoted && line->data[i] && strchr(",;=", line->data[i])) {
             line->data[i] = '?';
@@ -48,9 +50,9 @@ fuzz_expected(ngx_str_t rest)
         ngx_queues_base_trim(&word, " \t");
         ngx_queues_base_trim(&value, " \t\"");
 
-        async |= ngx_queues_text_is_nocase(&word, "respond-async");
+        async |= ngx_queues_text_is(&word, "respond-async");
 
-        if (!has_wait && ngx_queues_text_is_nocase(&word, "wait")) {
+        if (!has_wait && ngx_queues_text_is(&word, "wait")) {
             has_wait = ngx_queues_base_decimal_parse(&value, &seconds) == NGX_OK;
         }
 

@@ -392,6 +392,20 @@ subtest 'bounds' => sub {
     is(summary((exchange('/jobs'))[0]), '200 re: a', 'then requests wait again');
 };
 
+subtest 'a Redis outage' => sub {
+    my $url = url('/jobs', 'a');
+    my $request = $client->start(POST => '/cookies', 'b');
+
+    waiting($client, 1);
+    is_deeply([$server->redis->check], [], 'the data is consistent until then');
+    $server->redis->shutdown;
+
+    is(summary(look($url)), '503 unavailable', 'a reply URL reports it');
+
+    $server->signal('QUIT');
+    is(summary($request) =~ s/ .*//r, 202, 'a stored request gets no error or fallback');
+};
+
 $server->finish;
 
 done_testing;

@@ -1,4 +1,4 @@
-"""A slow application that knows nothing of the queue. Usage: slow_app.py PORT"""
+"""A slow application, unaware of the queue. Usage: slow_app.py PORT"""
 
 import json
 import sys

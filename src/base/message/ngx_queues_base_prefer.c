@@ -38,6 +38,14 @@ ngx_queues_base_prefer_take(ngx_str_t *text, u_char separator)
 }
 
 
+static ngx_uint_t
+ngx_queues_base_prefer_is(ngx_str_t *name, const char *word)
+{
+    return name->len == ngx_strlen(word)
+           && strncasecmp((char *) name->data, word, name->len) == 0;
+}
+
+
 void
 ngx_queues_base_prefer_parse(const ngx_str_t *line,
     ngx_queues_base_prefer_t *prefer)
@@ -54,10 +62,10 @@ ngx_queues_base_prefer_parse(const ngx_str_t *line,
 
         ngx_queues_base_trim(&value, " \t\"");
 
-        if (ngx_queues_text_is_nocase(&name, "respond-async")) {
+        if (ngx_queues_base_prefer_is(&name, "respond-async")) {
             prefer->async = 1;
 
-        } else if (ngx_queues_text_is_nocase(&name, "wait") && !prefer->has_wait
+        } else if (ngx_queues_base_prefer_is(&name, "wait") && !prefer->has_wait
                    && ngx_queues_base_decimal_parse(&value, &seconds) == NGX_OK)
         {
             prefer->seconds = seconds;

@@ -268,6 +268,8 @@ sub replies {
     is(join(' ', @{ $self->client(8000, timeout => 60)->post('/render', 'a') }{qw/status body/}),
        '201 a', "the README's two lines return the application's response");
 
+    # The commands start and stop slow_app.py.
+
     $self->follow(blocks($page));
 
     return;
