@@ -292,6 +292,7 @@ release-test:
 	check test TESTS='$(OLD_UPGRADE_TESTS) $(MODEL_TESTS) $(SENDER_TESTS)'; \
 	check sanitize TESTS='$(TOPOLOGY_SOAKS)'; \
 	check sanitize TESTS='$(BACKLOG_SOAK)'; \
+	check sanitize TESTS='$(REPLIES_SOAK)'; \
 	check lint; \
 	check valkey VALKEY_TESTS='$(VALKEY_SAMPLE)'; \
 	check cluster-test; \
@@ -425,7 +426,8 @@ soak: install-test $(MODULE)
 	@export TEST_NGINX_BINARY='$(NGINX_BINARY)' NGX_QUEUES_MODULE='$(MODULE)' \
 	        NGX_QUEUES_SEED=$${NGX_QUEUES_SEED:-random}; \
 	    t/soak/run && t/soak/push && t/soak/outage && t/soak/workers \
-	    && t/soak/bad_messages && t/soak/backlog && t/soak/topology cluster \
+	    && t/soak/bad_messages && t/soak/backlog && t/soak/replies \
+	    && t/soak/topology cluster \
 	    && t/soak/topology reshard && t/soak/topology sentinel \
 	    && REDIS_SERVER=$$(t/tools/newer_redis '$(BUILD)') && export REDIS_SERVER \
 	    && t/soak/topology cluster && t/soak/topology sentinel

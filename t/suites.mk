@@ -53,7 +53,7 @@ CLUSTER_TESTS := $(call tests,admin/metrics admin/totals queues/fifo \
     queues/receipts queues/waiters queues/redrive queen/tx queen/walkthrough \
     pubsub/snapshots pubsub/grpc_calls push/location sqs/interfaces \
     sqs/queues queues/project_limit queues/failure_reasons queues/pause \
-    queues/groups replies/nodes \
+    queues/groups replies/nodes replies/pull \
     queues/stored_history dashboard/dashboard)
 
 TOPOLOGY_TESTS := $(call tests,redis/cluster* redis/sentinel redis/modes \
@@ -79,13 +79,14 @@ VALKEY_SAMPLE := $(call tests,redis/acl redis/replicas redis/libraries \
 
 MODEL_TESTS := $(call tests,engine/queue/model queen/histories)
 
-# "make release-test" runs these instead of CI: the topology and backlog soaks,
-# and upgrades from the releases before the last.
+# "make release-test" runs these instead of CI: the topology, backlog and replies
+# soaks, and upgrades from the releases before the last.
 
 TOPOLOGY_SOAKS := $(call tests,soak/cluster soak/reshard soak/sentinel \
     redis/fencing_quorum)
 
 BACKLOG_SOAK := $(call tests,soak/backlog)
+REPLIES_SOAK := $(call tests,soak/replies)
 
 OLD_UPGRADE_TESTS := $(filter-out t/compat/0.3.0/%, \
                          $(call tests,compat/* compat/*/*))
@@ -98,7 +99,8 @@ SENDER_TESTS := $(call tests,enqueue/senders_client)
 # run with and without sanitizers, and every other file runs once.
 
 CI_TESTS := $(filter-out $(TOPOLOGY_SOAKS) $(OLD_UPGRADE_TESTS) \
-                         $(BACKLOG_SOAK) $(SENDER_TESTS),$(ALL_TESTS))
+                         $(BACKLOG_SOAK) $(REPLIES_SOAK) $(SENDER_TESTS), \
+                         $(ALL_TESTS))
 
 CI_SANITIZED := $(filter-out $(UNSANITIZED_TESTS),$(CI_TESTS))
 CI_REMAINING := $(filter-out $(QUICK_TESTS) $(CI_SANITIZED),$(CI_TESTS))

@@ -40,6 +40,45 @@ ngx_queues_base_packed_open(ngx_str_t *text, u_char form)
 }
 
 
+ngx_int_t
+ngx_queues_base_packed_add_header(ngx_pool_t *pool, ngx_str_t *text,
+    uint64_t group, const ngx_str_t *reply)
+{
+    u_char  *start, *p;
+
+    if (group == 0 && reply->len == 0) {
+        return NGX_OK;
+    }
+
+    start = ngx_pnalloc(pool, text->len + sizeof("[g=,r=]")
+                              + NGX_QUEUES_BASE_DECIMAL_MAX + reply->len);
+    if (start == NULL) {
+        return NGX_ERROR;
+    }
+
+    p = start;
+    *p++ = text->data[0];
+    *p++ = '[';
+
+    if (group) {
+        p = ngx_queues_base_decimal_print(ngx_queues_base_copy(p, "g="), group);
+        *p++ = ',';
+    }
+
+    if (reply->len) {
+        p = ngx_cpymem(ngx_queues_base_copy(p, "r="), reply->data, reply->len);
+        *p++ = ',';
+    }
+
+    p[-1] = ']';
+    p = ngx_cpymem(p, text->data + 1, text->len - 1);
+
+    *text = (ngx_str_t) { p - start, start };
+
+    return NGX_OK;
+}
+
+
 ngx_uint_t
 ngx_queues_base_packed_has_reply(const ngx_str_t *text)
 {

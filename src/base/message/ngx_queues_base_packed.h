@@ -80,6 +80,13 @@ u_char *ngx_queues_base_reference_print(u_char *p,
 ngx_int_t ngx_queues_base_reference_parse(const ngx_str_t *text,
     ngx_queues_base_reference_t *reference);
 
+/*
+ * Adds a clear header to a record or reference, unless the group is 0 and the
+ * value of ezgh.reply is empty.  NGX_ERROR: out of memory.
+ */
+ngx_int_t ngx_queues_base_packed_add_header(ngx_pool_t *pool, ngx_str_t *text,
+    uint64_t group, const ngx_str_t *reply);
+
 /* 1 if the clear header repeats ezgh.reply.  That of an archive's copy does not. */
 ngx_uint_t ngx_queues_base_packed_has_reply(const ngx_str_t *text);
 

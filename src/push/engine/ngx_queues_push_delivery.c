@@ -190,7 +190,7 @@ ngx_queues_push_delivery_start(ngx_queues_push_delivery_t *d)
         .timeout = d->config->timeout,
         .body = d->body,
         .original = d->original,
-        .reply_pool = d->wants_reply ? d->pool : NULL,
+        .reply_pool = d->awaited_until ? d->pool : NULL,
         .head = d->head,
         .lines = d->config->format->lines,
         .lines_max = d->lines_max,

@@ -242,8 +242,7 @@ struct ngx_queues_push_delivery_s {
     ngx_queues_base_request_t    *original;    /* to replay, or NULL */
     ngx_str_t                     credential;  /* a provider's, added to head */
     const char                   *denied;      /* why no request could be */
-
-    uint64_t                      awaited_until;  /* ms: the sender's wait */
+    uint64_t                      awaited_until;  /* ms; 0: wants no reply */
     ngx_str_t                     reply;       /* empty if it is too large */
 
     /* what came of it */
@@ -258,7 +257,6 @@ struct ngx_queues_push_delivery_s {
     ngx_uint_t                    failures;
 
     unsigned                      success:1;
-    unsigned                      wants_reply:1;
     unsigned                      has_reply:1;
     unsigned                      throttled:1;
     unsigned                      undo:1;

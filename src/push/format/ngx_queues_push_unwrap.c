@@ -341,7 +341,6 @@ ngx_queues_push_unwrap_request(ngx_queues_push_delivery_t *d,
     message = &claimed->received.messages[0];
 
     if (ngx_queues_base_reply_requested(&message->attributes, &reply)) {
-        d->wants_reply = 1;
         d->awaited_until = message->origin.spot.major
                            + ngx_queues_base_reply_wait(reply);
 

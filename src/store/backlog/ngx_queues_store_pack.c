@@ -237,29 +237,17 @@ static ngx_int_t
 ngx_queues_pack_replace(ngx_queues_pack_t *pack, ngx_uint_t i, ngx_str_t body,
     const ngx_str_t *reason)
 {
-    u_char    *p, *start;
-    uint64_t   group;
+    ngx_str_t *attributes = &pack->plain.messages[i].attributes;
+
     ngx_str_t  reply = ngx_null_string;
 
-    group = ngx_queues_pack_group(&pack->plain.messages[i].attributes);
+    (void) ngx_queues_base_reply_requested(attributes, &reply);
 
-    if (ngx_queues_base_reply_requested(&pack->plain.messages[i].attributes,
-                                        &reply)
-        || group)
+    if (ngx_queues_base_packed_add_header(pack->pool, &body,
+                                          ngx_queues_pack_group(attributes), &reply)
+        != NGX_OK)
     {
-        start = ngx_pnalloc(pack->pool, body.len + sizeof("[g=,r=]")
-                                        + NGX_INT64_LEN + reply.len);
-        if (start == NULL) {
-            return NGX_ERROR;
-        }
-
-        p = ngx_sprintf(start, "%c[", body.data[0]);
-        p = group ? ngx_sprintf(p, "g=%uL,", group) : p;
-        p = reply.len ? ngx_sprintf(p, "r=%V,", &reply) : p;
-        p[-1] = ']';
-        p = ngx_cpymem(p, body.data + 1, body.len - 1);
-
-        body = (ngx_str_t) { p - start, start };
+        return NGX_ERROR;
     }
 
     if (pack->permit.copy_only) {

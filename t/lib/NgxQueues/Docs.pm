@@ -54,6 +54,7 @@ our @elsewhere = (
     ['docs/api/queues.md', 'json', qr/"deliveryId"|"delaySeconds"|"lastFailure"|"due"/,
      't/docs/shapes.t'],
     ['docs/api/queues.md', 'json', qr/"bodyLost"/, 't/docs/shapes.t'],
+    ['docs/api/queues.md', 'json', qr{text/csv}, 't/replies/pull.t'],
     ['docs/api/queen.md', 'json', qr/"leaseId"|"noop"|"type"|"lease_expires_at"/,
      't/docs/shapes.t'],
     ['docs/api/queen.md', 'json', qr/"leaseTime"|"pagination"|"next"|"ready"/,

@@ -5,7 +5,7 @@ package Soak::Application;
 #
 #     my $pid = Soak::Application::start($port, sub {
 #         my ($path, $headers, $body) = @_;      # lowercase header names
-#         return 200;
+#         return 200;                            # or 200, 'a body'
 #     });
 #
 # It runs until it is killed or its parent exits.
@@ -58,8 +58,10 @@ sub serve {
                 close $socket;
 
             } elsif (my @request = take_request($buffer)) {
-                syswrite $socket, 'HTTP/1.1 ' . $handler->(@request)
-                                  . " \r\nContent-Length: 0\r\n\r\n";
+                my ($status, $body) = ($handler->(@request), '');
+
+                syswrite $socket, "HTTP/1.1 $status \r\nContent-Length: "
+                                  . length($body) . "\r\n\r\n$body";
             }
         }
     }
