@@ -23,32 +23,47 @@ local function has_room_for_dead_letter(queue, now)
 end
 
 
+-- Returns whether the failed message has left the queue.  Even if the dead-letter
+-- queue is full, it does after its last receive.
+local function reject(queue, delivery, failed, now)
+    local place = failed[1].text
+
+    if not has_room_for_dead_letter(queue, now) then
+        Delivery.finish(queue.root, delivery, failed, now)
+
+        return not ReplyCalls.read_message(queue, place)
+    end
+
+    local reason = gsub(delivery.outcome, '^%-(%S+ %d+) ', '%1: ')
+
+    return Failure.report_failure(queue.root, { delivery.q, delivery.gen,
+                                  delivery.token, '', reason, place }) == '1'
+end
+
+
 -- Replaces Delivery.finish().
 local function finish(text, root, delivery, failed, now)
     local queue = Receipt.open(root, delivery.q, delivery.gen, now)
     local acknowledged = 0
 
-    if not queue or failed[1] and not has_room_for_dead_letter(queue, now) then
-        return Delivery.finish(root, delivery, failed, now)
+    if not queue then
+        return 0
     end
 
-    local function acknowledge()
+    if ReplyCalls.is_too_large(queue, text) then
+        text = StoredReply.TOO_LARGE
+    end
+
+    ReplyCalls.settle(queue, failed[1] and failed[1].text or delivery.ok, text,
+                      function()
+        if failed[1] then
+            return reject(queue, delivery, failed, now)
+        end
+
         acknowledged = Delivery.finish(root, delivery, failed, now)
 
         return acknowledged == 1
-    end
-
-    local function dead_letter()
-        local reason = gsub(delivery.outcome, '^%-(%S+ %d+) ', '%1: ')
-
-        return Failure.report_failure(root, { delivery.q, delivery.gen,
-            delivery.token, '', reason, failed[1].text }) == '1'
-    end
-
-    ReplyCalls.settle(queue, failed[1] and failed[1].text or delivery.ok,
-                      ReplyCalls.is_too_large(queue, text) and StoredReply.TOO_LARGE
-                      or text,
-                      failed[1] and dead_letter or acknowledge)
+    end)
 
     return acknowledged
 end

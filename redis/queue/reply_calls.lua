@@ -16,7 +16,7 @@ local STALE, DONE, REJECTED = '0', '1', '3'
 
 -- Returns the id, origin, tag and ttl of the message at a place, which is an id
 -- as receipts have it; nothing if there is none.
-local function read_message(queue, place)
+function ReplyCalls.read_message(queue, place)
     local id, origin, body, attributes
 
     if queue.fifo then
@@ -54,7 +54,7 @@ end
 
 local function find_message(queue, args)
     local group = queue.fifo and Fifo.read_group(queue, args.group)
-    local message = (group or not queue.fifo) and read_message(
+    local message = (group or not queue.fifo) and ReplyCalls.read_message(
         queue, group and Fifo.field(group, args.seq) or args.spot)
 
     return message and message.id == args.spot
@@ -98,7 +98,7 @@ end
 -- Calls remove().  If that returns true, the message at the place has left the
 -- queue, and text becomes its reply if it asks for one.
 function ReplyCalls.settle(queue, place, text, remove)
-    local message = read_message(queue, place)
+    local message = ReplyCalls.read_message(queue, place)
 
     if not remove() then
         return false

@@ -162,7 +162,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     fuzz_packed_round_trip(&text);
 
     fuzz_assert(!ngx_queues_base_packed_has_reply(&text)
-                || (string[1] == '['
+                || (size > 1 && string[1] == '['
                     && strstr(string + 1, "r=") < strchr(string + 1, ']')));
 
     free(string);

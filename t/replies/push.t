@@ -26,6 +26,7 @@ my %QUEUES = (
     'main.fifo' => 'dead_letter=failed.fifo max_receives=5',
     alone => '',
     tight => 'dead_letter=one max_receives=5',
+    once => 'dead_letter=one max_receives=1',
 );
 my $app = NgxQueues::Endpoint->new(plain => 1);
 my $port = $app->port;
@@ -181,6 +182,8 @@ subtest 'retries' => sub {
     is($client->get(ask(tight => { status => 404 }, %NOW)->{headers}{location})->{status},
        404, 'the last free place in a dead-letter queue');
     is_retried(tight => { status => 404 }, 'a full one');
+    is($client->get(ask(once => { status => 404 }, %NOW)->{headers}{location})->{status},
+       404, '... still takes a message after its last receive');
 };
 
 subtest 'responses that are too large' => sub {

@@ -195,11 +195,15 @@ subtest 'a full Redis' => sub {
     my $queue = create('full');
     my $message = ask($queue);
 
+    local $r->{notice};
+
     $r->call('CONFIG', 'SET', 'maxmemory', 1);
     advance(1);
     hints();
     is(answer($queue, 'a'), '1', 'the message is acknowledged');
     is(hints() . ' ' . get($message), "$message->{name} gone", '... without a reply');
+    is($r->{notice}, qq{queue "full" stores no replies (Redis is above 90% of maxmemory)\n},
+       '... which is logged');
     $r->call('CONFIG', 'SET', 'maxmemory', 0);
 };
 

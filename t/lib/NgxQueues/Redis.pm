@@ -64,7 +64,7 @@ sub _without_damage {
     } elsif (ref $reply eq 'ARRAY' && ref $reply->[-1]
              && "$reply->[-1]" =~ /^(DAMAGE|NOTICE) ([AS]) (.*)/)
     {
-        $self->{damage} .= "$3\n" if $1 eq 'DAMAGE';
+        $self->{ lc $1 } .= "$3\n";
         pop @$reply;
         return $reply->[0] if $2 eq 'S';
     }
