@@ -8,6 +8,7 @@
 #include "ngx_queues_store_files.h"
 #include "ngx_queues_store_permit.h"
 #include "../maintenance/ngx_queues_store_maintain.h"
+#include "../../base/message/ngx_queues_base_reply.h"
 #include "../../conf/ngx_queues_conf.h"
 #include "../../conf/ngx_queues_conf_backlog.h"
 #include "../../net/ngx_queues_net_buffer.h"
@@ -230,27 +231,23 @@ ngx_queues_pack_group(const ngx_str_t *attributes)
 }
 
 
-/* Lua cannot read packed attributes, so the clear header repeats the group. */
+/* Lua cannot read packed attributes, so the clear header repeats two. */
 
 static ngx_int_t
 ngx_queues_pack_replace(ngx_queues_pack_t *pack, ngx_uint_t i, ngx_str_t body,
     const ngx_str_t *reason)
 {
-    u_char    *p, *start;
-    uint64_t   group;
+    ngx_str_t *attributes = &pack->plain.messages[i].attributes;
 
-    group = ngx_queues_pack_group(&pack->plain.messages[i].attributes);
+    ngx_str_t  reply = ngx_null_string;
 
-    if (group) {
-        start = ngx_pnalloc(pack->pool, body.len + sizeof("[g=]") + NGX_INT64_LEN);
-        if (start == NULL) {
-            return NGX_ERROR;
-        }
+    (void) ngx_queues_base_reply_requested(attributes, &reply);
 
-        p = ngx_sprintf(start, "%c[g=%uL]", body.data[0], group);
-        p = ngx_cpymem(p, body.data + 1, body.len - 1);
-
-        body = (ngx_str_t) { p - start, start };
+    if (ngx_queues_base_packed_add_header(pack->pool, &body,
+                                          ngx_queues_pack_group(attributes), &reply)
+        != NGX_OK)
+    {
+        return NGX_ERROR;
     }
 
     if (pack->permit.copy_only) {

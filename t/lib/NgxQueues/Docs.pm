@@ -34,6 +34,8 @@ my $top = $NgxQueues::Process::top;
 our @elsewhere = (
     (map { ([$_, 'sh', qr/./, 't/docs/run.t'], [$_, 'json', qr/./, 't/docs/run.t']) }
          qw{README.md docs/guides/queues.md docs/guides/webhooks.md}),
+    ['docs/guides/replies.md', 'sh', qr/./, 't/docs/run.t'],
+    ['README.md', 'nginx', qr/reply=/, 't/docs/run.t'],
     ['docs/queuectl.md', 'sh', qr/./, 't/docs/cli_docs.t'],
     ['docs/guides/sqs.md', 'sh', qr/./, 't/docs/guides_sqs.t'],
     (map { ['docs/guides/enqueue.md', $_, qr/archive/, 't/enqueue/providers_client.t'] }
@@ -53,6 +55,7 @@ our @elsewhere = (
      't/docs/shapes.t'],
     ['docs/api/queues.md', 'json', qr/"bodyLost"/, 't/docs/shapes.t'],
     ['docs/api/queues.md', 'json', qr/"stepSeconds"/, 't/queues/stored_history.t'],
+    ['docs/api/queues.md', 'json', qr{text/csv}, 't/replies/pull.t'],
     ['docs/api/queen.md', 'json', qr/"leaseId"|"noop"|"type"|"lease_expires_at"/,
      't/docs/shapes.t'],
     ['docs/api/queen.md', 'json', qr/"leaseTime"|"pagination"|"next"|"ready"/,
