@@ -53,7 +53,7 @@ CLUSTER_TESTS := $(call tests,admin/metrics admin/totals queues/fifo \
     queues/receipts queues/waiters queues/redrive queen/tx queen/walkthrough \
     pubsub/snapshots pubsub/grpc_calls push/location sqs/interfaces \
     sqs/queues queues/project_limit queues/failure_reasons queues/pause \
-    queues/groups replies/nodes replies/pull \
+    queues/groups replies/nodes replies/pull backlog/same_results \
     queues/stored_history dashboard/dashboard)
 
 TOPOLOGY_TESTS := $(call tests,redis/cluster* redis/sentinel redis/modes \

@@ -132,7 +132,7 @@ end
 -- result is a flat array that ends with an error element: "DAMAGE A text" after
 -- the elements of an array, or "DAMAGE S text" after any other reply.  An error
 -- reply stays an error, with the text after a tab.  Notices have NOTICE in
--- place of DAMAGE, and tabs between them.
+-- place of DAMAGE, tabs between them, and a second tab after an error.
 function Report.with_damage(reply)
     local kind, text = 'DAMAGE', Context.damaged
 
@@ -145,7 +145,7 @@ function Report.with_damage(reply)
     end
 
     if reply.err then
-        return kind == 'DAMAGE' and { err = reply.err .. '\t' .. text } or reply
+        return { err = reply.err .. (kind == 'DAMAGE' and '\t' or '\t\t') .. text }
     end
 
     -- a copy, since functions may reuse their reply tables

@@ -158,6 +158,8 @@ local function open(queue, directory_id, max_size)
     local room = max_size - (tonumber(bytes) or 0)
 
     if room <= 0 then
+        Report.notice(queue, 'keeps new messages in Redis',
+                      'its project has reached max_size')
         return nil, 'size'
     end
 

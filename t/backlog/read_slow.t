@@ -5,6 +5,7 @@
 use strict;
 use warnings;
 
+use Errno qw/EACCES EMFILE ENFILE ENOMEM/;
 use Test::More;
 
 use NgxQueues::Api 'expect';
@@ -51,6 +52,24 @@ sub subscribe {
         { queueId => $queue->is('queueId'), target => { kind => 'https', url => $url } }),
         201)->{subscription};
 }
+
+subtest 'an error counts as a receive only if it is the file\'s own' => sub {
+    my $queue = queue(name => 'errors')->add('a1');
+    my $file = substr $queue->file('a1'), 1 + length $disk->dir;
+
+    for my $errno (EMFILE, ENFILE, ENOMEM, EACCES) {
+        $disk->fail($_ => $file, $errno) for qw/open access/;
+        is($queue->post('/messages/receive', {})->{status} . ' ' . $queue->counts,
+           '503 1 0 0', "error $errno releases the message");
+    }
+
+    $disk->release;
+    $disk->fail(open => $file, EACCES);
+
+    is(received($queue->receive) . $queue->counts, '0 1 0', 'an unreadable file is hidden');
+    $disk->release;
+    is($queue->message('a1')->{receiveCount}, 1, 'and only that receive has counted');
+};
 
 subtest 'other requests overtake it' => sub {
     my $queue = queue()->add(qw/a1 b1 c1/);

@@ -190,6 +190,8 @@ subtest 'max_size' => sub {
     is(forms($queue), join(' ', ('reference') x 4, ('record') x 2),
        'a file counts 4 KB, and further messages are records');
     is(packed('record'), $before + 2, '... which are counted');
+    like($server->error_log, qr/\[warn\].*queue "${\ $queue->name }" keeps new .* max_size/,
+         'the operator is told');
     is($queue->get('')->{json}{counts}{approximateDiskBytes}, 16_384, 'GetQueue');
 };
 

@@ -15,7 +15,7 @@
 
 typedef enum {
     NGX_QUEUES_FILE_OK = 0,
-    NGX_QUEUES_FILE_NO_DIRECTORY,   /* its id is missing, late or another one */
+    NGX_QUEUES_FILE_NO_DIRECTORY,   /* the node is at fault, not one file */
     NGX_QUEUES_FILE_FAILED,         /* an error, a timeout or no space */
     NGX_QUEUES_FILE_LOST            /* reading: missing or damaged */
 } ngx_queues_file_status_e;

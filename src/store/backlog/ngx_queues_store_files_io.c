@@ -414,7 +414,7 @@ ngx_queues_files_decode(ngx_queues_files_task_t *task, const ngx_str_t *text)
 
 
 static void
-ngx_queues_files_read_item(ngx_queues_files_task_t *task, ngx_fd_t directory)
+ngx_queues_files_read_file(ngx_queues_files_task_t *task, ngx_fd_t directory)
 {
     ngx_fd_t   fd;
     ngx_err_t  err;
@@ -446,6 +446,33 @@ ngx_queues_files_read_item(ngx_queues_files_task_t *task, ngx_fd_t directory)
     } else if (ngx_queues_files_verify_id(task, directory) == NGX_OK) {
         (void) ngx_queues_files_error(&task->outcome, NGX_QUEUES_FILES_MISSING,
                                       0);
+    }
+}
+
+
+/*
+ * An error that is not the file's own must not use up its message's receives,
+ * or a whole backlog would be dead-lettered.  F_OK checks only the folders.
+ */
+
+static void
+ngx_queues_files_read_item(ngx_queues_files_task_t *task, ngx_fd_t directory)
+{
+    ngx_err_t  err;
+
+    ngx_queues_files_read_file(task, directory);
+
+    if (task->outcome.cause != NGX_QUEUES_FILES_IO_ERROR) {
+        return;
+    }
+
+    err = task->outcome.err;
+
+    if (err == NGX_EMFILE || err == NGX_ENFILE || err == NGX_ENOMEM
+        || (err == NGX_EACCES
+            && faccessat(directory, (char *) task->path, F_OK, 0) == -1))
+    {
+        task->outcome.cause = NGX_QUEUES_FILES_UNREACHABLE;
     }
 }
 

@@ -52,6 +52,10 @@ static const ngx_queues_files_cause_t  ngx_queues_files_causes[] = {
         NGX_QUEUES_FILE_NO_DIRECTORY, NGX_QUEUES_FILES_OF_KIND,
         "too many file operations are waiting" },
 
+    [NGX_QUEUES_FILES_UNREACHABLE] = {
+        NGX_QUEUES_FILE_NO_DIRECTORY, NGX_QUEUES_FILES_OF_KIND,
+        "the worker lacks access to a folder, or descriptors or memory" },
+
     [NGX_QUEUES_FILES_NO_SPACE] = {
         NGX_QUEUES_FILE_FAILED, NGX_QUEUES_STAT_FAULT_SPACE,
         "free space is below min_free" },

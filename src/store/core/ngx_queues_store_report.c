@@ -106,10 +106,20 @@ ngx_queues_store_damage(ngx_str_t *root, ngx_queues_redis_reply_t *reply)
         last = reply->str.data + reply->str.len;
         tab = ngx_strlchr(reply->str.data, last, '\t');
 
-        if (tab) {
-            ngx_queues_store_damage_log(root, tab + 1, last);
-            reply->str.len = tab - reply->str.data;
+        if (tab == NULL) {
+            return;
         }
+
+        if (tab + 1 < last && tab[1] == '\t') {
+            text.data = tab + 2;
+            text.len = last - text.data;
+            ngx_queues_store_notices_log(root, &text);
+
+        } else {
+            ngx_queues_store_damage_log(root, tab + 1, last);
+        }
+
+        reply->str.len = tab - reply->str.data;
 
         return;
     }
