@@ -41,6 +41,7 @@ ngx_queues_conf_backlog_options(ngx_conf_t *cf, ngx_uint_t first,
     ngx_queues_conf_backlog_option_t  *option;
 
     value = cf->args->elts;
+    ngx_str_null(&text);
 
     for (i = first; i < cf->args->nelts; i++) {
 
