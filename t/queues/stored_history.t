@@ -94,17 +94,22 @@ like($cli->run(@command, qw/--range 1h/)->{err}, qr/--range must be 3h or 7d/,
      'and rejects other ranges');
 
 # After an hour without a change, only the retention is left in the registry.
+# Workers report activity late, so the number of passes varies. While a pass is
+# scheduled, the test advances the clock by an hour, which makes the project overdue.
 
-$server->redis->advance(3600);
-$fifo->post('/resume', {});
-wait_for { $standard->get('/history')->{json}{points}[1] } or die "no second sample\n";
-$server->redis->advance(3600);
-$fifo->post('/resume', {});
-wait_for { $standard->get('/history')->{json}{points}[2] } or die "no third sample\n";
+$off->finish;
+
 ok(wait_for(sub {
-    ($redis->call('ZSCORE', 'ngxq:projects', $standard->root) // 0) / 1000 - $clock->now > 3600
-}), 'an idle project with messages is no longer sampled');
+    my $left = ($redis->call('ZSCORE', 'ngxq:projects', $standard->root) // 0) / 1000
+               - $clock->now;
 
-$_->finish for $off, $server;
+    $server->redis->advance(3600) if $left > 0 && $left <= 3600;
+
+    return $left > 3600;
+}, 60), 'an idle project with messages is no longer sampled');
+
+unlike($redis->call('GET', $standard->root . ':hs') // '', qr/^\d/, 'no pass is scheduled');
+
+$server->finish;
 
 done_testing;
