@@ -29,6 +29,7 @@ RUN apt-get update \
 
 COPY --chmod=644 src/docker/nginx.conf /etc/nginx/nginx.conf
 COPY --chmod=755 src/docker/entrypoint /usr/local/bin/queues-entrypoint
+COPY --chmod=644 src/docker/entrypoint_*.sh /usr/local/lib/
 
 ENV QUEUES_URL=http://127.0.0.1:8080 QUEUES_PROJECT=acme/shop
 
