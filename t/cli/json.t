@@ -21,9 +21,7 @@ my @command = (split(' ', $ENV{CC} || 'cc'), split(' ', '-std=c11 -D_GNU_SOURCE 
     "-I$top/src/cli", "$top/t/cli/json.c",
     map({ "$top/src/cli/text/queuectl_$_.c" } qw/json text/),
     "-I$top/src/cli/compat", "$top/src/base/text/ngx_queues_base_utf8.c",
-    map({ "$top/src/base/json/ngx_queues_base_$_.c" }
-        qw/json json_blocks json_string json_walk/),
-    '-o', "$dir/json");
+    glob(qq{"$top/src/base/json/*_json*.c"}), '-o', "$dir/json");
 
 is(system(@command), 0, 'it compiles') or BAIL_OUT('no driver');
 
