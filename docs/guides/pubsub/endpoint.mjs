@@ -1,6 +1,6 @@
-// Takes the pushes of a subscription that has an oidcToken: what the server has
-// signed for this audience and account, and nothing else. SIGTERM ends it when what
-// it has in hand is done.
+// Receives the pushes of a subscription with an oidcToken. It accepts only tokens
+// that the server signed for this audience and account. On SIGTERM, it finishes
+// the requests in progress and exits.
 //
 //   ISSUER=https://queues.example.com AUDIENCE=orders ACCOUNT=push@example.com \
 //   PORT=8081 node endpoint.mjs
@@ -20,8 +20,8 @@ async function verify(authorization) {
   if (payload.email !== ACCOUNT || !payload.email_verified) throw new Error("wrong service account")
 }
 
-// Delivery is at least once, so a message whose id is known is done; with a
-// database, do the work and keep the id in one transaction.
+// Delivery is at least once, so skip ids that are already done. With a database,
+// do the work and store the id in one transaction.
 const done = new Set(existsSync(DONE) ? readFileSync(DONE, "utf8").split("\n") : [])
 
 async function handle({ messageId, data = "" }) {
@@ -31,7 +31,7 @@ async function handle({ messageId, data = "" }) {
   done.add(messageId)
 }
 
-const limit = 16 << 20 // bytes of a request
+const limit = 16 << 20 // maximum request size in bytes
 
 const server = createServer(async (request, response) => {
   const chunks = []
@@ -42,7 +42,7 @@ const server = createServer(async (request, response) => {
       if (length <= limit) chunks.push(chunk)
     }
   } catch (error) {
-    return // whoever sent it has gone in the middle
+    return // the client disconnected
   }
   if (length > limit) {
     response.writeHead(413).end()
@@ -58,7 +58,7 @@ const server = createServer(async (request, response) => {
     await handle(JSON.parse(Buffer.concat(chunks)).message)
     response.writeHead(204).end() // acknowledged
   } catch (error) {
-    response.writeHead(503).end(error.message) // it comes again
+    response.writeHead(503).end(error.message) // the message is redelivered
   }
 })
 

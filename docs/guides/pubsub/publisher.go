@@ -26,8 +26,8 @@ type message struct {
 
 var client = &http.Client{Timeout: 10 * time.Second}
 
-// What is busy or away (429, 503, no connection) is asked again, later each time,
-// but not before it says (Retry-After, where that is seconds; a minute at most).
+// Retries 429, 503 and connection errors with backoff, waiting at least for
+// Retry-After (at most a minute).
 func post(path string, body, answer interface{}) error {
 	text, err := json.Marshal(body)
 	if err != nil {

@@ -11,7 +11,7 @@ import { GoogleAuth, OAuth2Client } from "google-auth-library"
 const { PUBSUB_URL, PROJECT_ID: projectId, API_KEY } = process.env
 const url = new URL(PUBSUB_URL)
 const authClient = new OAuth2Client()
-authClient.setCredentials({ access_token: API_KEY }) // a key is to it an access token
+authClient.setCredentials({ access_token: API_KEY }) // the API key is the access token
 const publisher = new v1.PublisherClient({
   fallback: true, // REST, not gRPC
   protocol: url.protocol.replace(":", ""),
@@ -25,8 +25,8 @@ const topic = `projects/${projectId}/topics/${process.argv[2]}`
 let messages = []
 
 async function publish() {
-  // The client asks again what was UNAVAILABLE (503), for a minute; a message may be
-  // there twice then, with the same id of ours.
+  // The client retries UNAVAILABLE (503) for a minute. That can publish a message
+  // twice, so the id attribute lets subscribers recognize the copy.
   if (messages.length > 0) await publisher.publish({ topic, messages })
   messages = []
 }

@@ -16,8 +16,8 @@ import uuid
 TOPIC = f"projects/{os.environ['PROJECT_ID']}/topics/{sys.argv[1]}"
 
 
-# What is busy or away (429, 503, no connection) is asked again, later each time,
-# but not before it says (Retry-After, where that is seconds; a minute at most).
+# Retries 429, 503 and connection errors with backoff, waiting at least for
+# Retry-After (at most a minute).
 def post(path, body):
     request = urllib.request.Request(
         f"{os.environ['PUBSUB_URL']}/v1/{path}", json.dumps(body).encode(),

@@ -40,9 +40,8 @@ type object map[string]interface{}
 
 var deadline = 30 // seconds
 
-// What is busy or away (429, 503, no connection) is asked again, later each time,
-// but not before it says (Retry-After, where that is seconds; a minute at most),
-// until the context ends.
+// Retries 429, 503 and connection errors with backoff, waiting at least for
+// Retry-After (at most a minute), until the context ends.
 func post(ctx context.Context, timeout time.Duration, verb string, body, answer interface{}) error {
 	text, err := json.Marshal(body)
 	if err != nil {

@@ -1,5 +1,5 @@
-// Pulls the messages of a subscription, handles each, acknowledges it, with Google's
-// client. SIGTERM ends it when what it has in hand is done.
+// Pulls, handles and acknowledges a subscription's messages with Google's client.
+// On SIGTERM, it finishes the current message, releases the others and exits.
 //
 //   PUBSUB_URL=http://127.0.0.1:8080 PROJECT_ID=shop API_KEY=qk_... \
 //   node subscriber.mjs billing
@@ -12,7 +12,7 @@ import { GoogleAuth, OAuth2Client } from "google-auth-library"
 const { PUBSUB_URL, PROJECT_ID: projectId, API_KEY, DONE = "done.txt" } = process.env
 const url = new URL(PUBSUB_URL)
 const authClient = new OAuth2Client()
-authClient.setCredentials({ access_token: API_KEY }) // a key is to it an access token
+authClient.setCredentials({ access_token: API_KEY }) // the API key is the access token
 const subscriber = new v1.SubscriberClient({
   fallback: true, // REST, not gRPC
   protocol: url.protocol.replace(":", ""),
@@ -29,20 +29,20 @@ let pulling = false
 for (const signal of ["SIGTERM", "SIGINT"]) {
   process.on(signal, () => {
     stopping = true
-    if (pulling) process.exit(0) // nothing is in hand: what comes now comes again
+    if (pulling) process.exit(0) // idle: a message that arrives now is redelivered
   })
 }
 
 const extend = (ackIds, ackDeadlineSeconds) =>
   ackIds.length > 0 && subscriber.modifyAckDeadline({ subscription, ackIds, ackDeadlineSeconds })
 
-// Delivery is at least once, so an order whose id is known is done. Here a line of
-// a file is both the work and the note that it was done; with a database, do both
-// in one transaction, the id being a unique key.
+// Delivery is at least once, so skip ids that are already done. Here one line in a
+// file is both the work and its record. With a database, do both in one
+// transaction, with the id as a unique key.
 const done = new Set(existsSync(DONE) ? readFileSync(DONE, "utf8").split("\n") : [])
 
 async function handle(message) {
-  const order = JSON.parse(message.data) // what cannot be read ends as a dead letter
+  const order = JSON.parse(message.data) // invalid JSON becomes a dead letter
   const id = message.attributes.id ?? message.messageId
   if (done.has(id)) return
   await sleep((order.seconds ?? 0) * 1000) // your code
@@ -53,8 +53,8 @@ async function handle(message) {
 async function handleAll(received) {
   const open = new Set(received.map(({ ackId }) => ackId))
   const handled = []
-  const failed = new Set() // ordering keys, of which what follows waits
-  // Work may take longer than the deadline: it is moved meanwhile.
+  const failed = new Set() // ordering keys whose later messages must wait
+  // The work may outlast the deadline, so keep extending it.
   await extend([...open], deadline)
   const timer = setInterval(
     () => extend([...open], deadline)?.catch?.(console.error), (deadline / 3) * 1000)
@@ -71,11 +71,11 @@ async function handleAll(received) {
         if (message.orderingKey) failed.add(message.orderingKey)
       }
       open.delete(ackId)
-      await extend([ackId], 0) // it comes again
+      await extend([ackId], 0) // releases the message
     }
   } finally {
     clearInterval(timer)
-    await acknowledge(handled) // also where a release failed
+    await acknowledge(handled) // even if a release failed
   }
 }
 

@@ -31,7 +31,7 @@ stopping = pulling = False
 def stop(*_):
     global stopping
     stopping = True
-    if pulling:                         # nothing is in hand: what comes now comes again
+    if pulling:                         # idle: a message that arrives now is redelivered
         raise Stop
 
 
@@ -39,9 +39,8 @@ signal.signal(signal.SIGTERM, stop)
 signal.signal(signal.SIGINT, stop)
 
 
-# What is busy or away (429, 503, no connection) is asked again, later each time,
-# but not before it says (Retry-After, where that is seconds; a minute at most);
-# three times more when it is to stop.
+# Retries 429, 503 and connection errors with backoff, waiting at least for
+# Retry-After (at most a minute). During shutdown, it gives up after three retries.
 def post(verb, body, timeout=10):
     request = urllib.request.Request(
         f"{os.environ['PUBSUB_URL']}/v1/{SUBSCRIPTION}:{verb}", json.dumps(body).encode(),

@@ -1,6 +1,6 @@
-// Pops events, and pushes a receipt of each to another queue, exactly once: what
-// was handled is acknowledged in the transaction that pushes what comes of it.
-// SIGTERM ends it when what it has in hand is done.
+// Pops events and pushes a receipt for each to another queue, exactly once: one
+// transaction acknowledges the events and pushes their receipts. On SIGTERM, it
+// finishes the current event, releases the others and exits.
 //
 //   QUEEN_URL=http://127.0.0.1:8080 QUEEN_KEY=qk_... \
 //   node consumer.mjs events billing receipts
@@ -14,9 +14,8 @@ const lease = Number(process.env.LEASE ?? 30) // seconds
 const stop = new AbortController()
 for (const signal of ["SIGTERM", "SIGINT"]) process.on(signal, () => stop.abort())
 
-// What is busy or away (429, 503, no connection) is asked again, later each time,
-// but not before it says (Retry-After, where that is seconds; a minute at most);
-// three times more when it is to stop.
+// Retries 429, 503 and connection errors with backoff, waiting at least for
+// Retry-After (at most a minute). During shutdown, it gives up after three retries.
 async function call(method, path, body, timeout = 10, signals = []) {
   for (let attempt = 0; ; attempt++) {
     let pause = Math.min(0.2 * 2 ** attempt, 10) * (0.5 + Math.random() / 2)
@@ -29,12 +28,12 @@ async function call(method, path, body, timeout = 10, signals = []) {
         signal: AbortSignal.any([AbortSignal.timeout(timeout * 1000), ...signals]),
       })
       status = response.status
-      if (status === 204) return null // nothing there, and no body
+      if (status === 204) return null // no messages, and no body
       if (response.ok) return await response.json()
-      const after = response.headers.get("retry-after") // a date, of some proxies
+      const after = response.headers.get("retry-after") // some proxies send a date
       if (/^\d+$/.test(after)) pause = Math.max(pause, Math.min(Number(after), 60))
     } catch (error) {
-      status = undefined // no answer, or a part of one
+      status = undefined // no response, or an incomplete one
     }
     if (status !== undefined && status !== 429 && status !== 503) {
       throw new Error(`${path}: ${status}`)
@@ -53,13 +52,13 @@ async function handle(event) {
 }
 
 async function handleAll({ leaseId, messages }) {
-  // Work may take longer than the lease: it is extended meanwhile.
+  // The work may outlast the lease, so keep extending it.
   const timer = setInterval(
     () => call("POST", `/lease/${leaseId}/extend`, { seconds: lease }).catch(console.error),
     (lease / 3) * 1000)
   const items = []
-  const completed = new Map() // the last one of each partition, which stands for all before it
-  const held = new Map() // the first one of each that was not handled: all behind it waits
+  const completed = new Map() // per partition, the last success: its ack covers the earlier ones
+  const held = new Map() // per partition, the first unhandled event: later ones wait
   for (const { partitionId, partition, transactionId, data } of messages) {
     if (held.has(partitionId)) continue
     const ack = { type: "ack", transactionId, partitionId, leaseId, consumerGroup }
@@ -70,7 +69,7 @@ async function handleAll({ leaseId, messages }) {
       }
       items.push({
         queue: results, partition, payload: await handle(data),
-        transactionId: `${leaseId}-${transactionId}`, // the same when this is asked again
+        transactionId: `${leaseId}-${transactionId}`, // unchanged in a retry
       })
       completed.set(partitionId, { ...ack, status: "completed" })
     } catch (error) {
@@ -82,8 +81,8 @@ async function handleAll({ leaseId, messages }) {
     const { success, reason, error } = await call("POST", "/transaction", {
       operations: [{ type: "push", items }, ...completed.values()], requiredLeases: [leaseId],
     })
-    // "duplicate": an earlier try went through, and its answer was lost. All else
-    // means that nothing was done, and that the messages come again.
+    // "duplicate" means that an earlier attempt succeeded and its response was lost.
+    // After any other failure, nothing changed and the events are redelivered.
     if (!success && reason !== "duplicate") return console.error(error)
   }
   if (held.size > 0) {

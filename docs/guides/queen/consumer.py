@@ -32,7 +32,7 @@ stopping = polling = False
 def stop(*_):
     global stopping
     stopping = True
-    if polling:                         # nothing is in hand: what comes now comes again
+    if polling:                         # idle: a message that arrives now is redelivered
         raise Stop
 
 
@@ -40,9 +40,8 @@ signal.signal(signal.SIGTERM, stop)
 signal.signal(signal.SIGINT, stop)
 
 
-# What is busy or away (429, 503, no connection) is asked again, later each time,
-# but not before it says (Retry-After, where that is seconds; a minute at most);
-# three times more when it is to stop.
+# Retries 429, 503 and connection errors with backoff, waiting at least for
+# Retry-After (at most a minute). During shutdown, it gives up after three retries.
 def call(method, path, body=None, timeout=10):
     request = urllib.request.Request(
         URL + "/api/v1" + path, None if body is None else json.dumps(body).encode(),

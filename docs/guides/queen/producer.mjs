@@ -24,10 +24,10 @@ async function push(items) {
       })
       status = response.status
       if (response.ok) return await response.json()
-      const after = response.headers.get("retry-after") // a date, of some proxies
+      const after = response.headers.get("retry-after") // some proxies send a date
       if (/^\d+$/.test(after)) pause = Math.max(pause, Math.min(Number(after), 60))
     } catch (error) {
-      status = undefined // no answer, or a part of one
+      status = undefined // no response, or an incomplete one
     }
     if (status !== undefined && status !== 429 && status < 500) {
       throw new Error(`push: ${status}`)
@@ -39,7 +39,7 @@ async function push(items) {
 let items = []
 
 async function send() {
-  // "queued", or "duplicate" of what an earlier try, or an earlier run, has stored
+  // The status is "queued", or "duplicate" if an earlier attempt or run stored the event.
   if (items.length > 0) for (const { status } of await push(items)) console.log(status)
   items = []
 }

@@ -1,5 +1,5 @@
-// Takes the deliveries of a push subscription, behind a server that has the
-// certificate. SIGTERM ends it when what it has in hand is done.
+// Receives the deliveries of a push subscription, behind a proxy that terminates
+// TLS. On SIGTERM, it finishes the requests in progress and exits.
 //
 //   SIGNING_SECRETS=whsec_... PORT=8081 node endpoint.mjs
 
@@ -8,9 +8,10 @@ import { appendFileSync, existsSync, readFileSync } from "node:fs"
 import { createServer } from "node:http"
 
 const { SIGNING_SECRETS, PORT = "8081", DONE = "done.txt" } = process.env
-const secrets = SIGNING_SECRETS.split(" ") // during a rotation both, new and old
+const secrets = SIGNING_SECRETS.split(" ") // the new and the old one during a rotation
 
-// EZGH-Signature: t=1791997360,v1=5f0c...: of these bytes, within five minutes
+// Checks that EZGH-Signature (t=1791997360,v1=5f0c...) matches the body, and that
+// its timestamp is within five minutes of now.
 function genuine(header, body) {
   const parts = (header ?? "").split(",").map((part) => part.trim().split("="))
   const time = parts.filter(([name]) => name === "t").map(([, value]) => value)
@@ -26,8 +27,8 @@ function genuine(header, body) {
   })
 }
 
-// Delivery is at least once, so an order whose id is known is done; with a
-// database, do the work and keep the id in one transaction.
+// Delivery is at least once, so skip ids that are already done. With a database,
+// do the work and store the id in one transaction.
 const done = new Set(existsSync(DONE) ? readFileSync(DONE, "utf8").split("\n") : [])
 
 async function handle(message) {
@@ -37,7 +38,7 @@ async function handle(message) {
   done.add(message.messageId)
 }
 
-const limit = 16 << 20 // bytes of a request
+const limit = 16 << 20 // maximum request size in bytes
 
 const server = createServer(async (request, response) => {
   const chunks = []
@@ -48,7 +49,7 @@ const server = createServer(async (request, response) => {
       if (length <= limit) chunks.push(chunk)
     }
   } catch (error) {
-    return // whoever sent it has gone in the middle
+    return // the client disconnected
   }
   if (length > limit) {
     response.writeHead(413).end()
@@ -59,7 +60,7 @@ const server = createServer(async (request, response) => {
     response.writeHead(401).end()
     return
   }
-  const failed = [] // these come again, all others are acknowledged
+  const failed = [] // these are redelivered, and all others are acknowledged
   for (const message of JSON.parse(body).messages) {
     try {
       await handle(message)
