@@ -234,9 +234,8 @@ is_deeply($r->{json}, json_with($page, qr/"Resource not found/), 'an error');
 
 ok_json($c->put("$at/topics/orders", {}));
 ok_json($c->put("$at/subscriptions/billing", { topic => 'projects/shop/topics/orders',
-    deadLetterPolicy => { deadLetterTopic => 'projects/shop/topics/orders' },
     enableExactlyOnceDelivery => JSON::PP::true }));
-ok_json($c->patch("$at/subscriptions/billing", json_with($page, qr/"updateMask"/)));
+ok_json($c->patch("$at/subscriptions/billing", json_with($page, qr/^\{"subscription"/)));
 is(ok_json($c->get("$at/subscriptions/billing"))->{ackDeadlineSeconds}, 60,
    'a patch');
 
