@@ -12,6 +12,7 @@
 #define FUZZ_BATCH  6
 #define FUZZ_NONE   NGX_QUEUES_STORE_LOG_NONE
 
+#define FUZZ_VERDICTS   "onaublcdxp"
 #define FUZZ_SHORTAGES  24    /* allocations of a call, more or less */
 
 #include "scarce.h"
@@ -150,7 +151,8 @@ fuzz_acked(ngx_queues_redis_reply_t *elts)
 
             fuzz_assert(ack->released == (ngx_uint_t) text[0] - '0'
                         && ack->verdict == text[1 + k]);
-            fuzz_assert(ack->released <= 1 && strchr("onaublcdx", text[1 + k]));
+            fuzz_assert(ack->released <= 1
+                        && strchr(FUZZ_VERDICTS, text[1 + k]));
         }
 
         fuzz_assert(elts[i].str.len == 1 + k);
@@ -281,7 +283,7 @@ fuzz_bundle(ngx_queues_store_result_t *result, ngx_queues_redis_reply_t *elts)
     if (i == NGX_QUEUES_STORE_LOG_ACK_REFUSED) {
         text = fuzz_string(&elts[2].str);
 
-        fuzz_assert(strchr("onaublcdx", text[0]) && text[1] == ' ');
+        fuzz_assert(strchr(FUZZ_VERDICTS, text[0]) && text[1] == ' ');
         fuzz_assert(atoi(text + 2) >= 0 && atoi(text + 2) < FUZZ_ACKS);
         fuzz_assert(result->index == numbers[atoi(text + 2)]);
         fuzz_assert((char) fuzz_acks[result->index].verdict == text[0]);
