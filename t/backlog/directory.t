@@ -85,6 +85,10 @@ subtest 'the id is created at startup' => sub {
 };
 
 subtest 'another node creates the id at the same time' => sub {
+
+    # A running worker would report the missing id.
+
+    $server->quit;
     unlink "$dir/id";
     $disk->hold(link => 'id');
 
@@ -97,7 +101,7 @@ subtest 'another node creates the id at the same time' => sub {
         exec 'true';
     }
 
-    restart();
+    $disk->run(sub { $server->start });
     waitpid $other, 0;
     $disk->release;
 
