@@ -7,6 +7,7 @@ use warnings;
 
 use Test::More;
 
+use NgxQueues::Burst;
 use NgxQueues::Metrics;
 use NgxQueues::RedisCluster;
 use NgxQueues::Server;
@@ -164,11 +165,21 @@ subtest 'a migration that outlasts a reload and the timeout' => sub {
 
     $server->configure(http => 'queues_redis_timeout 1s;');
     $server->reload;
-    is(send_status($queue), 503, 'a held call gets 503 at its deadline');
+    ok(wait_for(sub { send_status($queues[0]) == 201 }), 'another slot is served');
+
+    # Two calls share a deadline. The first is retried, and may be in flight
+    # then, which is a plain timeout. The second never leaves the worker.
+
+    my @expired = NgxQueues::Burst->new($server)->run(
+        [ $queue->path('/messages'), { body => 'expired' } ],
+        [ $queue->path('/purge'), {} ]);
+
+    is(join(' ', map { $_->{status} } @expired), '503 503',
+       'held calls get 503 at their deadline');
     like($server->error_log, qr/migrating to another shard/, 'with the reason');
     $finish->();
     is(statuses($queue, $send), 201, 'the old worker finishes its held call');
-    is(bodies($queue->drain), 'old', 'the expired call never runs');
+    is(bodies($queue->drain), 'old', 'the expired send never runs');
 };
 
 subtest 'a redirected send waits for the replicas of its new shard' => sub {
