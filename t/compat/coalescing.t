@@ -58,6 +58,6 @@ for my $kind (qw/standard fifo/) {
     is($old->counts, '0 0 0', 'coalesced acks remove the rest');
 }
 
-is(join("\n", $site->server->redis->check), '', 'the invariants hold');
+$site->finish;
 
 done_testing;

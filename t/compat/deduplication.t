@@ -40,6 +40,6 @@ is(outcome($current), 'duplicate', 'as are the records');
 $old->client->delete($old->path);
 cmp_ok($old->redis->call(TTL => $old->key =~ s/:h:/:w:/r . ':1'), '>', 0,
        'which expire if the release deletes the queue');
-is(join("\n", $site->server->redis->check), '', 'the invariants hold');
+$site->finish;
 
 done_testing;

@@ -43,6 +43,6 @@ for my $kind (qw/standard fifo/) {
     is(reason($dead->receive), "worker: $text", 'it reads the dead letter');
 }
 
-is(join("\n", $release->redis->check), '', 'the invariants hold');
+$site->finish;
 
 done_testing;

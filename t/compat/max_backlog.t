@@ -37,6 +37,6 @@ for my $kind (qw/standard fifo/) {
     is($send->(($current) x 3), '201 201 429', 'and applies');
 }
 
-is(join("\n", $site->server->redis->check), '', 'the invariants hold');
+$site->finish;
 
 done_testing;

@@ -42,6 +42,6 @@ for my $kind (qw/standard fifo/) {
     is($queue->counts, '0 0 0', 'and acknowledges everything');
 }
 
-is(join("\n", $site->server->redis->check), '', 'the invariants hold');
+$site->finish;
 
 done_testing;

@@ -42,6 +42,6 @@ $queue->send({ body => 'c', delaySeconds => 900 });
 is($current->patch($queue->path, { retentionSeconds => 600 })->{status}, 200,
    "but not after the release's purge");
 
-is(join("\n", $redis->check), '', 'the invariants hold');
+$site->finish;
 
 done_testing;

@@ -196,8 +196,8 @@ cmp_ok(connections(), '<=', $before + 2, 'connections are as many as before');
 delete $_->{redis} for $q, $other;
 is($q->ack(@rest), 'ok', 'and all goes on');
 $redis->client->call('DEL', map { "key$_" } 1 .. 3000);
-is(join("\n", $redis->check), '', 'Redis has what it should have');
 $s->finish;
+is(join("\n", $redis->check), '', 'Redis has what it should have');
 $redis->shutdown;
 
 done_testing;

@@ -201,9 +201,9 @@ $late->send('room');
 responses_within(2, $h);
 is($h->result->{json}{messages}[0]{body}, 'room', 'a wait outlasts it');
 
+$s->finish;
 $problems = join "\n", $one->check;
 is($problems, '', 'Redis has what it should have');
-$s->finish;
 $_->shutdown for $other, $one;
 
 done_testing;

@@ -233,10 +233,8 @@ $redis->restart;
 returns('restart');
 $redis->cli('FLUSHALL');
 
-my $problems = join "\n", $redis->check;
-
-is($problems, '', 'Redis has what it should have');
 $s->finish;
+is(join("\n", $redis->check), '', 'Redis has what it should have');
 $redis->shutdown;
 
 done_testing;

@@ -181,8 +181,8 @@ for my $type (sort keys %planted) {
 $odd->send('fine');
 is($odd->ack($odd->receive), 'ok', 'and it goes on');
 
-is(join("\n", $redis->check), '', 'Redis has what it should have');
 $s->finish(allow => [qr/function failed in Redis: "WRONGTYPE/]);
+is(join("\n", $redis->check), '', 'Redis has what it should have');
 $redis->shutdown;
 
 done_testing;

@@ -216,8 +216,8 @@ for my $cause (@causes[ 1, 3 ]) {
     wait_for { send_status() == 201 };
 }
 
-is(join("\n", $redis->check), '', 'the data is consistent');
 $s->finish;
+is(join("\n", $redis->check), '', 'the data is consistent');
 
 # Push delivery resumes without a request.
 

@@ -341,9 +341,9 @@ my @lost = grep { !$got{$_} } keys %answered;
 is("@lost", '', 'all of ' . keys(%answered) . ' that were stored are there');
 is((grep { $_ > 1 } values %got), 0, 'once');
 stores('the new primary');
-is(join("\n", $replica->check), '', 'Redis has what it should have');
 
 $s->finish;
+is(join("\n", $replica->check), '', 'Redis has what it should have');
 $_->shutdown for $third, $replica;
 
 done_testing;

@@ -57,6 +57,6 @@ for my $kind (qw/standard fifo/) {
          qr/^visibility_timeout: .* worker: first\z/, 'it can read an earlier failure');
 }
 
-is(join("\n", $release->redis->check), '', 'the invariants hold');
+$site->finish;
 
 done_testing;

@@ -39,6 +39,7 @@ use warnings;
 
 use Digest::SHA 'sha256_hex';
 use IO::Socket::INET;
+use Scalar::Util 'weaken';
 use Test::More ();
 
 use NgxQueues::Client;
@@ -50,6 +51,7 @@ use NgxQueues::Tls;
 use NgxQueues::Wait;
 
 my $owner = $$;
+my @servers;
 
 sub new {
     my ($class, %options) = @_;
@@ -79,6 +81,8 @@ sub new {
         $self->{tls} = NgxQueues::Tls->new if !ref $self->{tls};
         $self->{tls_files} = $self->{tls}->files('localhost', '127.0.0.1');
     }
+
+    weaken($servers[@servers] = $self);
 
     $self->files($node);
     $self->configure;
@@ -372,6 +376,19 @@ sub kill {
 
 sub alive { slurp("/proc/$_[0]/stat") =~ /^\d+ \(.*\) [^ZX]/s }
 
+# The check reads Redis with many commands, so no node may write meanwhile.
+
+sub check_redis {
+    my ($self) = @_;
+
+    my $redis = $self->{redis};
+    my @nodes = grep { $_ && $_->{redis} && $_->{redis} == $redis } @servers;
+    my @stuck = grep { $_->{pid} && !gone($_->{pid}) && !$_->quit } @nodes;
+
+    return (map({ "the node on port $_->{port} did not end" } @stuck),
+            $redis->check);
+}
+
 # What no test may leave behind. allow => [qr/…/] are lines of the error log
 # that are as they should be. One test, whatever is found.
 
@@ -404,7 +421,7 @@ sub finish {
         @{ $self->{prefixes} || [] };
 
     if ($self->{redis_is_ours}) {
-        push @problems, $self->{redis}->check;
+        push @problems, $self->check_redis;
         $self->{redis}->shutdown or push @problems, 'Redis did not end';
     }
 
