@@ -198,7 +198,25 @@ sub agree {
         map { $_->command(qw/CLUSTER NODES/) . "\n" } $self->running;
 }
 
-sub settle { $_[0]->agree; $_[0]->synced }
+sub settle {
+    my ($self) = @_;
+
+    $self->agree;
+    $self->reattach_chained_replicas;
+    $self->synced;
+}
+
+# In Redis 8.8, a replica that hears of a failover from the old primary first
+# keeps following that node. This is the repair in docs/operations.md.
+
+sub reattach_chained_replicas {
+    my ($self) = @_;
+
+    for my $primary ($self->primaries) {
+        $_->command(qw/CLUSTER REPLICATE/, $primary->{id})
+            for map { $self->replicas_of($_) } $self->replicas_of($primary);
+    }
+}
 
 sub view {
     my ($node) = @_;
