@@ -19,7 +19,7 @@ use NgxQueues::Dns;
 use NgxQueues::Jwt;
 use NgxQueues::Metrics;
 use NgxQueues::Process qw/slurp gone reap free_port/;
-use NgxQueues::Programs qw/done is_done busy/;
+use NgxQueues::Programs qw/done is_done busy $START_SECONDS/;
 use NgxQueues::Pubsub;
 use NgxQueues::Server;
 use NgxQueues::Wait;
@@ -100,7 +100,7 @@ sub endpoint {
 
     ok(wait_for(sub {
         IO::Socket::INET->new(PeerAddr => "127.0.0.1:$port{$language}")
-    }, 20), "$language: the endpoint runs") or diag($programs->out($run));
+    }, $START_SECONDS), "$language: the endpoint runs") or diag($programs->out($run));
 
     return $run;
 }
@@ -287,7 +287,7 @@ for my $language (@languages) {
 for my $language (@languages) {
     my $run = $half{$language};
 
-    ok(wait_for(sub { $programs->out($run) =~ /403/ }, 15),
+    ok(wait_for(sub { $programs->out($run) =~ /403/ }, $START_SECONDS),
        "$language: a release is refused") or diag($programs->out($run));
     kill TERM => $run->{pid} if !gone($run->{pid});
     ok(defined reap($run->{pid}, 10), 'and the subscriber ends')

@@ -13,7 +13,7 @@ use JSON::PP ();
 use Test::More;
 
 use NgxQueues::Process qw/reap free_port/;
-use NgxQueues::Programs qw/busy open_up asks_again/;
+use NgxQueues::Programs qw/busy open_up asks_again $START_SECONDS/;
 use NgxQueues::Queen;
 use NgxQueues::Wait;
 
@@ -64,7 +64,8 @@ for my $language (@languages) {
     $programs->feed($producer{$language}, events(1, 20));
 }
 
-ok(wait_for(sub { receipts($_) >= 20 }, 20), "$_: it begins") for @languages;
+ok(wait_for(sub { receipts($_) >= 20 }, $START_SECONDS), "$_: it begins")
+    for @languages;
 
 # one consumer dies with what it has in hand, then Redis
 

@@ -16,7 +16,7 @@ use Test::More;
 use NgxQueues::Client;
 use NgxQueues::Messages qw/peek_all reason/;
 use NgxQueues::Process qw/slurp gone reap free_port/;
-use NgxQueues::Programs qw/done is_done busy/;
+use NgxQueues::Programs qw/done is_done busy $START_SECONDS/;
 use NgxQueues::Push;
 use NgxQueues::Queue;
 use NgxQueues::Wait;
@@ -205,7 +205,7 @@ for my $language (@languages) {
 for my $language (@languages) {
     my $run = $worker{$language};
 
-    ok(wait_for(sub { $programs->out($run) =~ /403/ }, 15),
+    ok(wait_for(sub { $programs->out($run) =~ /403/ }, $START_SECONDS),
        "$language: a release is refused");
     kill TERM => $run->{pid} if !gone($run->{pid});
     ok(defined reap($run->{pid}, 10), 'and the worker ends')
@@ -234,7 +234,7 @@ for my $language (@languages) {
               MAX_MESSAGES => $name eq 'no-ack' ? 1 : 2,
               DONE => "$dir/$language-$name" }, $queue->name);
 
-        ok(wait_for(sub { $queue->counts eq '0 0 0' }, 15),
+        ok(wait_for(sub { $queue->counts eq '0 0 0' }, $START_SECONDS),
            "$language: acknowledged behind the proxy $name")
             or diag($programs->out($run));
         kill KILL => $run->{pid} if !gone($run->{pid});
@@ -275,7 +275,8 @@ sub endpoint {
         SIGNING_SECRETS => $subscription{$language}->is('signingSecret'),
     });
 
-    ok(wait_for(sub { IO::Socket::INET->new(PeerAddr => "127.0.0.1:$port") }, 20),
+    ok(wait_for(sub { IO::Socket::INET->new(PeerAddr => "127.0.0.1:$port") },
+                $START_SECONDS),
        "$language: the endpoint runs") or diag($programs->out($run));
 
     return $run;

@@ -28,8 +28,13 @@ use NgxQueues::Go;
 use NgxQueues::Process qw/spawn reap gone slurp temp_dir/;
 use NgxQueues::Wait;
 
-our @EXPORT_OK = qw/done is_done busy open_up asks_again/;
+our @EXPORT_OK = qw/done is_done busy open_up asks_again $START_SECONDS/;
 our @languages = qw/node python go/;
+
+# The limit of a wait that includes a program's start. Loading a client library
+# takes about a second of CPU time, and far longer on a busy machine.
+
+our $START_SECONDS = 60;
 
 my $top = $NgxQueues::Process::top;
 
@@ -105,7 +110,7 @@ sub ends {
 
     kill $signal => $run->{pid} if $signal && !gone($run->{pid});
 
-    my $status = reap($run->{pid}, $seconds || 20);
+    my $status = reap($run->{pid}, $seconds || $START_SECONDS);
 
     Test::More::is($status, 0, "$run->{name} ends" . ($signal ? " by $signal" : ''))
         or Test::More::diag($self->out($run));
@@ -127,7 +132,8 @@ sub is_done {
 
     local $Test::Builder::Level = $Test::Builder::Level + 1;
 
-    Test::More::ok(wait_for(sub { (my @all = done($file)) >= $n }, 20), "$n are done")
+    Test::More::ok(wait_for(sub { (my @all = done($file)) >= $n }, $START_SECONDS),
+                   "$n are done")
         or Test::More::diag(scalar(done($file)));
 }
 
@@ -165,7 +171,7 @@ sub asks_again {
     wait_for(sub {
         @at = slurp("$proxy->{dir}/asked") =~ m{^(\S+) /\Q$path\E/}mg;
         @at >= 3
-    }, 20);
+    }, $START_SECONDS);
 
     my $least = $path =~ /^seconds/ ? 1.9 : 0.29;
 
