@@ -19,7 +19,7 @@ use NgxQueues::Dns;
 use NgxQueues::Jwt;
 use NgxQueues::Metrics;
 use NgxQueues::Process qw/slurp gone reap free_port/;
-use NgxQueues::Programs qw/done is_done busy $START_SECONDS/;
+use NgxQueues::Programs qw/done is_done await_first_job busy $START_SECONDS/;
 use NgxQueues::Pubsub;
 use NgxQueues::Server;
 use NgxQueues::Wait;
@@ -107,6 +107,7 @@ sub endpoint {
 
 $endpoint{$_} = endpoint($_) for @languages;
 $programs->feed($publisher{$_}, orders(1, 20)) for @languages;
+await_first_job("$dir/$_") for @languages;
 is_done("$dir/$_", 10) for @languages;
 
 $s->redis->written;
@@ -287,7 +288,8 @@ for my $language (@languages) {
 for my $language (@languages) {
     my $run = $half{$language};
 
-    ok(wait_for(sub { $programs->out($run) =~ /403/ }, $START_SECONDS),
+    await_first_job("$dir/half-$language");
+    ok(wait_for(sub { $programs->out($run) =~ /403/ }, 15),
        "$language: a release is refused") or diag($programs->out($run));
     kill TERM => $run->{pid} if !gone($run->{pid});
     ok(defined reap($run->{pid}, 10), 'and the subscriber ends')

@@ -64,8 +64,8 @@ for my $language (@languages) {
     $programs->feed($producer{$language}, events(1, 20));
 }
 
-ok(wait_for(sub { receipts($_) >= 20 }, $START_SECONDS), "$_: it begins")
-    for @languages;
+wait_for { receipts($_) > 0 } $START_SECONDS for @languages;
+ok(wait_for(sub { receipts($_) >= 20 }, 20), "$_: it begins") for @languages;
 
 # one consumer dies with what it has in hand, then Redis
 

@@ -16,7 +16,7 @@ use Test::More;
 use NgxQueues::Client;
 use NgxQueues::Messages qw/peek_all reason/;
 use NgxQueues::Process qw/slurp gone reap free_port/;
-use NgxQueues::Programs qw/done is_done busy $START_SECONDS/;
+use NgxQueues::Programs qw/done is_done await_first_job busy $START_SECONDS/;
 use NgxQueues::Push;
 use NgxQueues::Queue;
 use NgxQueues::Wait;
@@ -75,6 +75,7 @@ for my $language (@languages) {
         join '', map { "{\"orderId\": $_}\n" } 1 .. 20);
 }
 
+await_first_job("$dir/$_") for @languages;
 is_done("$dir/$_", 10) for @languages;
 
 # the groups of a FIFO queue: the third message of one fails
@@ -205,7 +206,8 @@ for my $language (@languages) {
 for my $language (@languages) {
     my $run = $worker{$language};
 
-    ok(wait_for(sub { $programs->out($run) =~ /403/ }, $START_SECONDS),
+    wait_for { (done("$dir/$language"))[-1] eq 'before' } $START_SECONDS;
+    ok(wait_for(sub { $programs->out($run) =~ /403/ }, 15),
        "$language: a release is refused");
     kill TERM => $run->{pid} if !gone($run->{pid});
     ok(defined reap($run->{pid}, 10), 'and the worker ends')
@@ -234,7 +236,8 @@ for my $language (@languages) {
               MAX_MESSAGES => $name eq 'no-ack' ? 1 : 2,
               DONE => "$dir/$language-$name" }, $queue->name);
 
-        ok(wait_for(sub { $queue->counts eq '0 0 0' }, $START_SECONDS),
+        await_first_job("$dir/$language-$name");
+        ok(wait_for(sub { $queue->counts eq '0 0 0' }, 15),
            "$language: acknowledged behind the proxy $name")
             or diag($programs->out($run));
         kill KILL => $run->{pid} if !gone($run->{pid});

@@ -28,11 +28,13 @@ use NgxQueues::Go;
 use NgxQueues::Process qw/spawn reap gone slurp temp_dir/;
 use NgxQueues::Wait;
 
-our @EXPORT_OK = qw/done is_done busy open_up asks_again $START_SECONDS/;
+our @EXPORT_OK = qw/done is_done await_first_job busy open_up asks_again
+                    $START_SECONDS/;
 our @languages = qw/node python go/;
 
-# The limit of a wait that includes a program's start. Loading a client library
-# takes about a second of CPU time, and far longer on a busy machine.
+# How long a program may take to show its first activity: a client library loads
+# slowly on a busy machine. Later checks need shorter limits, or they would
+# accept a program that merely waits for a redelivery or a default deadline.
 
 our $START_SECONDS = 60;
 
@@ -110,7 +112,7 @@ sub ends {
 
     kill $signal => $run->{pid} if $signal && !gone($run->{pid});
 
-    my $status = reap($run->{pid}, $seconds || $START_SECONDS);
+    my $status = reap($run->{pid}, $seconds || 20);
 
     Test::More::is($status, 0, "$run->{name} ends" . ($signal ? " by $signal" : ''))
         or Test::More::diag($self->out($run));
@@ -127,13 +129,18 @@ for row in sqlite3.connect(sys.argv[1]).execute("SELECT id FROM orders ORDER BY 
     print(row[0])' $file 2>/dev/null`;
 }
 
+sub await_first_job {
+    my ($file) = @_;
+
+    return wait_for { scalar done($file) } $START_SECONDS;
+}
+
 sub is_done {
     my ($file, $n) = @_;
 
     local $Test::Builder::Level = $Test::Builder::Level + 1;
 
-    Test::More::ok(wait_for(sub { (my @all = done($file)) >= $n }, $START_SECONDS),
-                   "$n are done")
+    Test::More::ok(wait_for(sub { (my @all = done($file)) >= $n }, 20), "$n are done")
         or Test::More::diag(scalar(done($file)));
 }
 
@@ -167,11 +174,13 @@ sub asks_again {
     local $Test::Builder::Level = $Test::Builder::Level + 1;
 
     my @at;
-
-    wait_for(sub {
+    my $requests = sub {
         @at = slurp("$proxy->{dir}/asked") =~ m{^(\S+) /\Q$path\E/}mg;
-        @at >= 3
-    }, $START_SECONDS);
+        return scalar @at;
+    };
+
+    wait_for { $requests->() } $START_SECONDS;
+    wait_for { $requests->() >= 3 } 20;
 
     my $least = $path =~ /^seconds/ ? 1.9 : 0.29;
 
