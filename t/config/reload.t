@@ -77,6 +77,8 @@ for my $turn (1 .. 4) {
         $c->start(POST => $q->path('/messages'), { body => $body }, fresh => 1)
     } 1 .. 40;
 
+    my @old = $s->worker_pids;
+
     $s->reload if $turn % 2;
     $s->signal('HUP') if $turn % 2 == 0;
 
@@ -90,6 +92,7 @@ for my $turn (1 .. 4) {
         $n == @receives || $q->counts =~ /^0 /
     } 10;
 
+    $s->await_reload(\@old);
     $s->reload;
 
     for my $r ($c->wait_all(\@receives, 20)) {

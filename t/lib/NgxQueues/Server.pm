@@ -309,9 +309,19 @@ sub signal {
 sub reload {
     my ($self, %options) = @_;
 
-    my %old = map { $_ => 1 } $self->worker_pids;
+    my @old = $self->worker_pids;
 
     $self->signal('HUP');
+    $self->await_reload(\@old, %options);
+}
+
+# A test that sends HUP itself must call this before the next reload, which
+# would otherwise take the workers of that HUP for its own.
+
+sub await_reload {
+    my ($self, $old_workers, %options) = @_;
+
+    my %old = map { $_ => 1 } @$old_workers;
 
     wait_for {
         my @now = $self->worker_pids;
