@@ -186,10 +186,15 @@ ngx_queues_postconfiguration(ngx_conf_t *cf)
 static ngx_int_t
 ngx_queues_init_module(ngx_cycle_t *cycle)
 {
-    ngx_queues_store_maintain_load();
     ngx_queues_files_prepare(cycle);
 
-    return NGX_OK;
+    /* a worker compares its start with the end of the load, not its start */
+
+    ngx_time_update();
+
+    ngx_queues_store_maintain_load();
+
+    return ngx_queues_http_reload_commit(cycle);
 }
 
 
@@ -209,6 +214,10 @@ ngx_queues_init_process(ngx_cycle_t *cycle)
     if (qmcf == NULL || !qmcf->used) {
         return NGX_OK;
     }
+
+    /* a timer from the master's cached time could expire immediately */
+
+    ngx_time_update();
 
     ngx_queues_stat_begin(qmcf);
     ngx_queues_files_init(cycle);

@@ -54,6 +54,7 @@ typedef struct {
     ngx_uint_t                     ended;     /* the last try is under way */
     ngx_uint_t                     since;     /* wakes before the first look */
     ngx_uint_t                     gauge;     /* 0: that of long polls */
+    ngx_uint_t                     survives_reload;
     ngx_queues_http_try_pt         try;       /* see ngx_queues_http_park() */
     ngx_queues_http_op_pt          end;
 } ngx_queues_http_wait_t;
@@ -303,8 +304,8 @@ void ngx_queues_http_look(ngx_queues_http_op_t *op);
  * common to whom the same is receivable: they stand in one line.  next: in how
  * many ms something becomes receivable by itself, -1: nothing does.  try starts
  * another receive, whose outcome is told by ngx_queues_http_tried(), or returns
- * NGX_ERROR.  end answers an operation whose time is over, early when the
- * worker exits.  NGX_ERROR when out of memory: the operation is not parked.
+ * NGX_ERROR.  end answers an operation whose time is over, or that may no
+ * longer wait.  NGX_ERROR when out of memory: the operation is not parked.
  */
 ngx_int_t ngx_queues_http_park(ngx_queues_http_op_t *op, ngx_str_t *root,
     ngx_str_t *queue, ngx_str_t *part, ngx_msec_t ms, int64_t next,
@@ -333,6 +334,12 @@ void ngx_queues_http_unpark(ngx_queues_http_op_t *op);
 
 /* Something may be receivable in this queue; empty: in the whole project. */
 void ngx_queues_http_wake(ngx_str_t *root, ngx_str_t *queue);
+
+/* 0 if the worker's exit ends this operation's wait. */
+ngx_uint_t ngx_queues_http_may_wait(ngx_queues_http_op_t *op);
+
+/* Called in the master for each configuration that takes effect. */
+ngx_int_t ngx_queues_http_reload_commit(ngx_cycle_t *cycle);
 
 /* The worker's lines.  NGX_ERROR where the worker cannot start. */
 ngx_int_t ngx_queues_http_wait_init(ngx_cycle_t *cycle);

@@ -7,7 +7,6 @@
 #define NGX_QUEUES_HTTP_WAKES         64      /* that are remembered */
 
 
-static void ngx_queues_http_lines_end(ngx_event_t *ev);
 static void ngx_queues_http_lines_wake(uint32_t hash, ngx_str_t *prefix);
 static ngx_rbtree_node_t *ngx_queues_http_lines_from(uint32_t hash,
     ngx_str_t *key);
@@ -38,7 +37,7 @@ ngx_queues_http_wait_init(ngx_cycle_t *cycle)
     ngx_queue_init(&ngx_queues_http_all_lines);
 
     ngx_queues_http_watcher = ngx_queues_net_watcher(cycle,
-                                                     ngx_queues_http_lines_end);
+                                                  ngx_queues_http_exit_handler);
 
     return ngx_queues_http_watcher ? NGX_OK : NGX_ERROR;
 }
@@ -55,18 +54,19 @@ ngx_queues_http_wait_exit(ngx_cycle_t *cycle)
 
 
 /*
- * Ends every wait when the worker is to exit.  It uses the timers, as a
- * response here could finish other requests that this loop stands on.
+ * This uses the timers, as a response here could finish other requests that
+ * this loop stands on.
  */
 
-static void
-ngx_queues_http_lines_end(ngx_event_t *ev)
+void
+ngx_queues_http_lines_end(void)
 {
     ngx_queue_t             *q, *w;
     ngx_queues_http_wait_t  *wait;
     ngx_queues_http_line_t  *line;
 
-    ngx_log_debug0(NGX_LOG_DEBUG_HTTP, ev->log, 0, "queues waits drained");
+    ngx_log_debug0(NGX_LOG_DEBUG_HTTP, ngx_cycle->log, 0,
+                   "queues waits drained");
 
     for (q = ngx_queue_head(&ngx_queues_http_all_lines);
          q != ngx_queue_sentinel(&ngx_queues_http_all_lines);
@@ -80,7 +80,9 @@ ngx_queues_http_lines_end(ngx_event_t *ev)
         {
             wait = ngx_queue_data(w, ngx_queues_http_wait_t, queue);
 
-            ngx_add_timer(&wait->timer, 0);
+            if (!ngx_queues_http_may_wait(wait->timer.data)) {
+                ngx_add_timer(&wait->timer, 0);
+            }
         }
     }
 }

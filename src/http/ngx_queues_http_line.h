@@ -67,6 +67,12 @@ ngx_uint_t ngx_queues_http_line_wakes(void);
 ngx_uint_t ngx_queues_http_line_woken(ngx_queues_http_line_t *line,
     ngx_uint_t since);
 
+/* Ends the waits that ngx_queues_http_may_wait() no longer allows. */
+void ngx_queues_http_lines_end(void);
+
+/* The handler of the connection that watches for the worker's exit. */
+void ngx_queues_http_exit_handler(ngx_event_t *ev);
+
 
 #pragma GCC visibility pop
 

@@ -222,7 +222,7 @@ ngx_queues_http_end_handler(ngx_event_t *ev)
 
     wait = &op->wait;
 
-    if (wait->ended || ngx_exiting) {
+    if (wait->ended || !ngx_queues_http_may_wait(op)) {
         wait->end(op);
         return;
     }

@@ -64,14 +64,10 @@ subtest 'a reload' => sub {
 
     waiting($clients[0], 1);
     $first->reload;
-
-    my ($response) = $clients[0]->wait_all([$request], 60);
-
-    is($response->{status}, 202, 'ends the wait');
-
     reply($clients[1], take($clients[1], 'jobs'));
-    is(summary($clients[0]->get($response->{headers}{location})), '200 re: b',
-       'with a URL that works');
+    is(summary($request), '200 re: b', 'does not end the wait');
+
+    wait_for { $first->worker_pids(all => 1) == 1 } 60 or die "the old worker stays\n";
 };
 
 subtest 'a lost subscription' => sub {
