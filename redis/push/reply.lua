@@ -2,42 +2,35 @@
 
 local PushReply = ...
 local Report, Delivery = require('lib.report'), require('push.delivery')
-local Count, Dead = require('queue.count'), require('queue.dead')
+local Dead = require('queue.dead')
 local Failure, Receipt = require('queue.failure'), require('queue.receipt')
 local ReplyCalls = require('queue.reply_calls')
 local StoredReply = require('queue.stored_reply')
-local call, gsub = redis.call, string.gsub
+local gsub, match = string.gsub, string.match
 
 
-local function has_room_for_dead_letter(queue, now)
-    local target = queue.mrc > 0 and Dead.dead_letter_queue(queue)
-    local max_backlog = target and tonumber(call('HGET', target.hot, 'mx'))
-
-    if not max_backlog then
-        return target
-    end
-
-    local visible, in_flight, delayed = Count.counts(target, now)
-
-    return visible + in_flight + delayed < max_backlog
-end
-
-
--- Returns whether the failed message has left the queue.  Even if the dead-letter
--- queue is full, it does after its last receive.
-local function reject(queue, delivery, failed, now)
-    local place = failed[1].text
-
-    if not has_room_for_dead_letter(queue, now) then
-        Delivery.finish(queue.root, delivery, failed, now)
-
-        return not ReplyCalls.read_message(queue, place)
-    end
-
+-- Removes a message whose rejection no sender has seen.  A retry would repeat the
+-- request, so it becomes a dead letter even beyond that queue's max_backlog.
+-- Returns whether it has left the queue.
+local function reject(queue, delivery, place, now)
     local reason = gsub(delivery.outcome, '^%-(%S+ %d+) ', '%1: ')
 
-    return Failure.report_failure(queue.root, { delivery.q, delivery.gen,
-                                  delivery.token, '', reason, place }) == '1'
+    if queue.mrc > 0 and Dead.dead_letter_queue(queue) then
+        return Failure.report_failure(queue.root, { delivery.q, delivery.gen,
+                                      delivery.token, '', reason, place }) == '1'
+    end
+
+    if Delivery.acked(queue.root, { delivery.q, delivery.gen, delivery.token,
+                                    place }, now) ~= 1
+    then
+        return false
+    end
+
+    Report.notice(queue, 'has no dead-letter queue, so it removed a request '
+                  .. 'that the application rejected after its client had '
+                  .. 'stopped waiting', match(reason, '^[^:]*'))
+
+    return true
 end
 
 
@@ -57,7 +50,7 @@ local function finish(text, root, delivery, failed, now)
     ReplyCalls.settle(queue, failed[1] and failed[1].text or delivery.ok, text,
                       function()
         if failed[1] then
-            return reject(queue, delivery, failed, now)
+            return reject(queue, delivery, failed[1].text, now)
         end
 
         acknowledged = Delivery.finish(root, delivery, failed, now)
@@ -70,8 +63,8 @@ end
 
 
 -- push_reply: push_settle for one message, after the stored form of the response,
--- which is empty if it was too large.  An acknowledged message gets it as its
--- reply.  A failed one gets it and is dead-lettered, or else retried without it.
+-- which is empty if it was too large.  The message gets it as its reply, and is
+-- never retried: a failed one is dead-lettered if possible.
 -- Cost: that of push_settle, and the size of the message and the reply.
 function PushReply.push_reply(root, args)
     local text = table.remove(args, 1)

@@ -25,8 +25,10 @@ my %QUEUES = (
     small => 'dead_letter=failed max_receives=5 max_message_size=1k',
     'main.fifo' => 'dead_letter=failed.fifo max_receives=5',
     alone => '',
+    'alone.fifo' => '',
     tight => 'dead_letter=one max_receives=5',
-    once => 'dead_letter=one max_receives=1',
+    'tight.fifo' => 'dead_letter=one.fifo max_receives=5',
+    limited => 'max_concurrency=4 push_timeout=1m',
 );
 my $app = NgxQueues::Endpoint->new(plain => 1);
 my $port = $app->port;
@@ -34,7 +36,7 @@ my $server = NgxQueues::Server->new(
     http => join("\n", 'queues_redis_timeout 60s;',
         "queues_signature stripe stripe secret_file=$secret;",
         'queues_queue acme/shop/failed;', 'queues_queue acme/shop/failed.fifo;',
-        'queues_queue acme/shop/one max_backlog=1;',
+        (map { "queues_queue acme/shop/$_ max_backlog=1;" } qw/one one.fifo/),
         map { "queues_queue acme/shop/$_ push=app retry=1h $QUEUES{$_};" }
         sort keys %QUEUES),
     server => <<"END" . join "\n", map { location($_) } sort keys %QUEUES);
@@ -62,6 +64,9 @@ sub ask {
 
     return $client->post("/$queue", 'request ' . ++$requests, @options);
 }
+
+# The reply to a request whose sender does not wait.
+sub late { return $client->get(ask(@_, %NOW)->{headers}{location}) }
 
 sub summary { return "$_[0]{status} " . ($_[0]{json}{error} // $_[0]{body}) }
 
@@ -178,12 +183,52 @@ subtest 'retries' => sub {
     is_retried(main => { status => $_ }, $_) for 408, 429, 500;
     is_retried(main => { status => $_, body => 'x' x 100, cut => 'half', end => 'close' },
                "a truncated $_") for 200, 404;
-    is_retried(alone => { status => 404 }, 'no dead-letter queue');
-    is($client->get(ask(tight => { status => 404 }, %NOW)->{headers}{location})->{status},
-       404, 'the last free place in a dead-letter queue');
-    is_retried(tight => { status => 404 }, 'a full one');
-    is($client->get(ask(once => { status => 404 }, %NOW)->{headers}{location})->{status},
-       404, '... still takes a message after its last receive');
+};
+
+subtest 'a late final response is never retried' => sub {
+    for my $queue (qw/main main.fifo alone alone.fifo/) {
+        my $response = late($queue, { status => 303, headers => [Location => '/done'] });
+
+        is("$response->{status} $response->{headers}{location}", '303 /done',
+           "$queue: a redirect is the reply");
+        is(subscription($client, $queue)->{status}{health}, 'healthy', '... and no failure');
+    }
+
+    is(stored(qw/main main.fifo alone alone.fifo failed failed.fifo/), '0 0 0 0 0 0',
+       '... nor a dead letter');
+
+    for my $queue (qw/alone alone.fifo/) {
+        is(summary(late($queue, { status => 422, body => 'no' })), '422 no',
+           "$queue: a rejection without a dead-letter queue");
+        is(stored($queue), 0, '... is removed');
+
+        my $warning = qr/\[warn\].*"$queue" has no dead-letter queue.*\(http 422\)/;
+
+        ok((wait_for { $server->error_log =~ $warning } 60), '... and logged');
+    }
+
+    for my $queue (qw/tight tight.fifo/) {
+        is(late($queue, { status => 404 })->{status}, 404, "$queue: rejection $_") for 1, 2;
+        is(stored($queue, $queue =~ s/tight/one/r), '0 2', '... exceeds max_backlog');
+    }
+};
+
+subtest 'a 429 concerns only its request' => sub {
+    for my $headers (['Retry-After' => 60], []) {
+        ask(limited => { status => 429, headers => $headers }, %NOW) for 1 .. 8;
+        ok((wait_for { 8 == grep { $_->{lastFailure} } messages(limited => 'inFlight') } 20),
+           "all get their attempt (@$headers)");
+
+        $app->on('/app', { hold => 'others', body => 'served' });
+
+        my @others = map { $client->start(POST => '/limited', $_) } 1 .. 4;
+
+        ok((wait_for { $app->open('/app') == 4 } 20), '... and others have the whole concurrency');
+        $app->release('others');
+        is_deeply([map { summary($_) } $client->wait_all(\@others, 60)], [('200 served') x 4],
+                  '... and their replies');
+        $client->post(project . '/queues/limited/purge', {});
+    }
 };
 
 subtest 'responses that are too large' => sub {
@@ -197,8 +242,8 @@ subtest 'responses that are too large' => sub {
     is(summary(ask(small => { headers => [A => 'x' x 8188] })), $error, 'one byte more');
     is(summary(ask(small => { status => 400, body => 'x' x 1025 })), $error, 'a rejection');
     is(stored(qw/small main failed/), '0 0 0', 'all are acknowledged');
-    is(summary($client->get(ask(small => { status => 400, body => 'x' x 1025 }, %NOW)
-                            ->{headers}{location})), $error, 'a late rejection');
+    is(summary(late(small => { status => 400, body => 'x' x 1025 })), $error,
+       'a late rejection');
     is(stored(qw/small failed/), '0 1', '... is dead-lettered');
 };
 

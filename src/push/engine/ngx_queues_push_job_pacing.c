@@ -93,9 +93,12 @@ ngx_queues_push_delivery_outcome(ngx_queues_push_delivery_t *d)
         .timed_out = (d->class == NGX_QUEUES_STAT_TIMEOUT)
     };
 
-    /* a sender's bad request must not open the breaker for the others */
+    /* a sender's bad request or rate limit must not slow down the others */
 
-    if (d->success || d->has_reply) {
+    if (d->success || d->has_reply
+        || (d->awaited_until && d->status == NGX_HTTP_TOO_MANY_REQUESTS
+            && !d->undo))
+    {
         outcome.event = NGX_QUEUES_PUSH_ON_SUCCESS;
 
     } else if (d->undo) {

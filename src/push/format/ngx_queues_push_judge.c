@@ -35,10 +35,14 @@ ngx_queues_push_judge(ngx_queues_push_delivery_t *d,
         d->success = (answer->status >= 200 && answer->status < 300);
     }
 
-    /* a rejection that reaches the waiting sender needs no dead letter */
+    /*
+     * A redirect is a result, and a rejection that reaches the waiting sender
+     * needs no dead letter.
+     */
 
     if (d->has_reply
-        && d->now + (ngx_current_msec - d->since) < d->awaited_until)
+        && (d->status < NGX_HTTP_BAD_REQUEST
+            || d->now + (ngx_current_msec - d->since) < d->awaited_until))
     {
         d->success = 1;
     }
