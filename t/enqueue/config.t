@@ -125,6 +125,18 @@ queues_enqueue o/p/q request header=Authorization;       would store API keys
 queues_enqueue o/p/q request request;                    once each
 queues_enqueue o/p/q status=200 status=201;              once each
 queues_enqueue o/p/q status=302;                         200 to 204
+queues_enqueue o/p/q request reply=1 status=500;         also 503 or 504
+queues_enqueue o/p/q request reply=1 status=503;         accepted
+queues_enqueue o/p/q status=504;                         every request with an error
+queues_enqueue o/p/q request reply=0 status=504;         every request with an error
+queues_enqueue o/p/q set_header=A;                       set_header=NAME:VALUE
+queues_enqueue o/p/q set_header=:a;                      set_header=NAME:VALUE
+queues_enqueue o/p/q set_header=A.b:c;                   set_header=NAME:VALUE
+queues_enqueue o/p/q set_header=Host:a;                  reserved
+queues_enqueue o/p/q "set_header=A:b\nc";                no control characters
+queues_enqueue o/p/q set_header=X-A:1 set_header=x_a:;   remove one
+queues_enqueue o/p/q set_header=A:$missing;              unknown "missing" variable
+queues_enqueue o/p/q set_header=Authorization:a;         accepted
 queues_enqueue o/p/q status=204 body=a;                  remove one
 queues_enqueue o/p/q type=text/xml;                      no response body
 queues_enqueue o/p/q type=xml body=a;                    such as text/xml

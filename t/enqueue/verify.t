@@ -62,6 +62,10 @@ location /outer { queues_enqueue o/p/q verify=token; if ($arg_a) { set $a 1; }
                   location /outer/inner { queues_enqueue o/p/q; } }
 location = /leak { queues_enqueue o/p/empty verify=token
                        attribute=a:is-$http_x_token; }
+location = /copied { queues_enqueue o/p/empty verify=token
+                         set_header=X-Copy:$http_x_token; }
+location = /removed { queues_auth off;
+                      queues_enqueue o/p/q request set_header=X-Token:; }
 location = /limited { queues_enqueue o/p/q verify=sha1;
                       queues_rate_limit queue=1/m burst=1; }
 location = /fallback { queues_enqueue o/p/q verify=shopify;
@@ -290,11 +294,11 @@ my $body = '{"challenge":"a\"b","type":"url_verification"}';
 
 === TEST 13: neither a variable nor another location stores the token
 --- request eval
-[map { "POST /$_" } qw(leak open listed spill)]
+[map { "POST /$_" } qw(leak copied open listed spill)]
 --- more_headers
 X-Token: whsec_two
 --- error_code eval
-[503, 503, 503, 503]
+[503, 503, 503, 503, 503]
 --- error_log
 would store the token of "queues_signature token"
 
@@ -362,11 +366,11 @@ $::sha1
 
 === TEST 19: without verify=, a token that is not kept or is another is accepted
 --- request eval
-['POST /bare', 'POST /open/q']
+['POST /bare', 'POST /removed', 'POST /open/q']
 --- more_headers eval
-['X-Token: whsec_two', 'X-Token: other']
+[('X-Token: whsec_two') x 2, 'X-Token: other']
 --- error_code eval
-[202, 202]
+[202, 202, 202]
 
 
 

@@ -50,6 +50,8 @@ like(check($github, 'verify=s; queues_auth on'), qr/queues_api_keys/,
      '... unless its location asks for them');
 like(check($github, 'verify=t'), qr/"verify=t" must name/, 'an unknown name');
 like(check($github, 'verify=s verify=s'), qr/invalid "verify=s"/, 'two names');
+like(check($github, "verify=s set_header=$_:"), qr/needs the sender's own "$_"/,
+     "set_header= for $_") for qw/X-Hub-Signature-256 X-Hub-Signature/;
 
 like(check("s hmac secret_file=good header=A \"text=$_\{body}\"", 'verify=s'),
      qr/signs \{url\} or \{method\}, so add "request"/, "$_ without request")

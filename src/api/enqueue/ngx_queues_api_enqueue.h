@@ -16,6 +16,13 @@ typedef struct {
 } ngx_queues_api_variable_t;
 
 
+typedef struct {
+    ngx_str_t                   name;           /* in lowercase */
+    ngx_str_t                   spelling;
+    ngx_http_complex_value_t   *value;
+} ngx_queues_api_set_header_t;
+
+
 typedef struct ngx_queues_api_enqueue_s     ngx_queues_api_enqueue_t;
 typedef struct ngx_queues_api_reply_conf_s  ngx_queues_api_reply_conf_t;
 typedef struct ngx_queues_api_waiter_s      ngx_queues_api_waiter_t;
@@ -40,6 +47,7 @@ struct ngx_queues_api_enqueue_s {
     uint32_t                    copy_logged;
 
     ngx_array_t                 headers;        /* ngx_str_t, in lowercase */
+    ngx_array_t                 set_headers;    /* ..._set_header_t */
     ngx_str_t                   hidden;         /* a header that is never kept,
                                                    in lowercase */
     ngx_flag_t                  request;        /* keeps the whole request */
@@ -55,6 +63,11 @@ struct ngx_queues_api_enqueue_s {
     ngx_http_complex_value_t   *body;           /* NULL: the message's id */
     ngx_queues_api_reply_conf_t  *reply;        /* NULL: no "reply=" */
 };
+
+
+/* with "reply=", the status can report that there is no reply */
+#define ngx_queues_api_enqueue_reports_error(conf)                            \
+    ((conf)->status >= NGX_HTTP_INTERNAL_SERVER_ERROR)
 
 
 /* a request's api->data */
@@ -80,6 +93,11 @@ char *ngx_queues_api_enqueue_parse(ngx_conf_t *cf, ngx_command_t *cmd,
     void *conf);
 ngx_int_t ngx_queues_api_enqueue_check(ngx_conf_t *cf,
     ngx_queues_conf_main_t *qmcf);
+
+/* Helpers for parameters.  The second turns a valid name into lowercase. */
+ngx_int_t ngx_queues_api_enqueue_compile(ngx_conf_t *cf, ngx_str_t *text,
+    ngx_http_complex_value_t **value);
+ngx_int_t ngx_queues_api_enqueue_header_name(ngx_conf_t *cf, ngx_str_t *name);
 
 /* Why a location does not fit its queue, or NULL.  detached: no client. */
 const char *ngx_queues_api_enqueue_mismatch(ngx_queues_api_enqueue_t *conf,
@@ -112,10 +130,11 @@ ngx_int_t ngx_queues_api_enqueue_message(ngx_queues_api_t *api,
 
 /*
  * Writes the attributes of "request" that precede the headers, and initializes
- * "names" with the headers to keep.  Returns like the function above.
+ * "names" with those of "headers" to keep.  Returns like the function above.
  */
 ngx_int_t ngx_queues_api_enqueue_request(ngx_queues_api_t *api,
-    ngx_queues_api_enqueue_t *conf, ngx_array_t *names, ngx_queues_json_t *out);
+    ngx_queues_api_enqueue_t *conf, ngx_list_t *headers, ngx_array_t *names,
+    ngx_queues_json_t *out);
 
 /* Creates api->data.  NULL after an error response. */
 ngx_queues_api_enqueuing_t *ngx_queues_api_enqueue_context(
@@ -131,6 +150,10 @@ ngx_int_t ngx_queues_api_enqueue_note(ngx_queues_api_t *api,
 
 /* Sends the location's response to a stored request. */
 void ngx_queues_api_enqueue_accept(ngx_queues_api_t *api,
+    ngx_queues_store_sent_t *sent);
+
+/* Responds with the message's id instead of the location's body. */
+void ngx_queues_api_enqueue_identify(ngx_queues_api_t *api, ngx_uint_t status,
     ngx_queues_store_sent_t *sent);
 
 /* An api->respond that passes an error to its fallback location, if any. */
@@ -149,6 +172,24 @@ void ngx_queues_api_enqueue_copied(ngx_queues_api_enqueue_t *conf,
     ngx_queues_store_send_reply_t *reply);
 
 
+/* "set_header=" of queues_enqueue. */
+
+/* NGX_ERROR after an [emerg]. */
+ngx_int_t ngx_queues_api_set_header_parse(ngx_conf_t *cf,
+    ngx_queues_api_enqueue_t *enqueue, ngx_str_t *pair);
+
+/* 1 if the location replaces or removes the header with this lowercase name. */
+ngx_uint_t ngx_queues_api_set_header_replaces(ngx_queues_api_enqueue_t *conf,
+    ngx_str_t *name);
+
+/*
+ * Lists the request's headers as the application must get them.  NGX_DECLINED
+ * if the value for the header "invalid" is not allowed.
+ */
+ngx_int_t ngx_queues_api_set_headers(ngx_http_request_t *r,
+    ngx_queues_api_enqueue_t *conf, ngx_list_t **headers, ngx_str_t **invalid);
+
+
 /* queues_signature, and "verify=" of queues_enqueue. */
 
 char *ngx_queues_api_signature_parse(ngx_conf_t *cf, ngx_command_t *cmd,
@@ -157,6 +198,10 @@ char *ngx_queues_api_signature_parse(ngx_conf_t *cf, ngx_command_t *cmd,
 /* Resolves each "verify=", and decides which targets get signatures. */
 ngx_int_t ngx_queues_api_verify_check(ngx_conf_t *cf,
     ngx_queues_conf_main_t *qmcf);
+
+/* 1 if the location's signature reads the header with this lowercase name. */
+ngx_uint_t ngx_queues_api_verify_uses(ngx_queues_api_enqueue_t *conf,
+    ngx_str_t *name);
 
 /*
  * Responds to Meta's handshake, or to a request that its headers already

@@ -25,9 +25,8 @@ const ngx_command_t  ngx_queues_api_enqueue_commands[] = {
 };
 
 
-static ngx_int_t
-ngx_queues_api_enqueue_header(ngx_conf_t *cf,
-    ngx_queues_api_enqueue_t *enqueue, ngx_str_t *name)
+ngx_int_t
+ngx_queues_api_enqueue_header_name(ngx_conf_t *cf, ngx_str_t *name)
 {
     if (ngx_queues_base_name_check(name, NGX_QUEUES_BASE_HEADER_NAME_MAX)
         != NGX_OK)
@@ -44,11 +43,11 @@ ngx_queues_api_enqueue_header(ngx_conf_t *cf,
                         "this header is reserved for the delivery; remove it");
     }
 
-    return ngx_queues_names_add(&enqueue->headers, name);
+    return NGX_OK;
 }
 
 
-static ngx_int_t
+ngx_int_t
 ngx_queues_api_enqueue_compile(ngx_conf_t *cf, ngx_str_t *text,
     ngx_http_complex_value_t **value)
 {
@@ -112,9 +111,13 @@ ngx_queues_api_enqueue_response(ngx_conf_t *cf,
     if (ngx_queues_conf_parameter(arg, "status", &value) && !enqueue->status) {
         status = ngx_atoi(value.data, value.len);
 
-        if (status < NGX_HTTP_OK || status > NGX_HTTP_NO_CONTENT) {
+        if ((status < NGX_HTTP_OK || status > NGX_HTTP_NO_CONTENT)
+            && status != NGX_HTTP_SERVICE_UNAVAILABLE
+            && status != NGX_HTTP_GATEWAY_TIME_OUT)
+        {
             return ngx_queues_api_parameter_error(cf, arg,
-                                                  "specify 200 to 204");
+                        "specify 200 to 204, or with \"reply=\" also 503 or "
+                        "504");
         }
 
         enqueue->status = status;
@@ -168,6 +171,13 @@ ngx_queues_api_enqueue_response_check(ngx_queues_api_enqueue_t *enqueue)
         }
 
         enqueue->body = &empty;
+    }
+
+    if (ngx_queues_api_enqueue_reports_error(enqueue)
+        && (enqueue->reply == NULL || enqueue->reply->wait == 0))
+    {
+        return "would respond to every request with an error; add a "
+               "\"reply=\" above 0, or specify a \"status=\" of 200 to 204";
     }
 
     if (enqueue->status == 0) {
@@ -235,7 +245,12 @@ ngx_queues_api_enqueue_argument(ngx_conf_t *cf,
     }
 
     if (ngx_queues_conf_parameter(arg, "header", &value)) {
-        return ngx_queues_api_enqueue_header(cf, enqueue, &value);
+        return ngx_queues_api_enqueue_header_name(cf, &value) == NGX_OK
+               ? ngx_queues_names_add(&enqueue->headers, &value) : NGX_ERROR;
+    }
+
+    if (ngx_queues_conf_parameter(arg, "set_header", &value)) {
+        return ngx_queues_api_set_header_parse(cf, enqueue, &value);
     }
 
     if (ngx_queues_conf_parameter(arg, "attribute", &value)) {
@@ -258,10 +273,10 @@ ngx_queues_api_enqueue_argument(ngx_conf_t *cf,
     }
 
     return ngx_queues_api_parameter_error(cf, arg,
-                                   "allowed: header=, attribute=, and once "
-                                   "each request, status=, type=, body=, "
-                                   "reply=, reply_ttl=, verify=, copy=, "
-                                   "delay=, group_id= and "
+                                   "allowed: header=, set_header=, attribute=, "
+                                   "and once each request, status=, type=, "
+                                   "body=, reply=, reply_ttl=, verify=, "
+                                   "copy=, delay=, group_id= and "
                                    "deduplication_id=");
 }
 
@@ -279,6 +294,9 @@ ngx_queues_api_enqueue_parse(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
     if (enqueue == NULL
         || ngx_queues_api_address(cf, 1, &enqueue->address) != NGX_OK
         || ngx_array_init(&enqueue->headers, cf->pool, 4, sizeof(ngx_str_t))
+           != NGX_OK
+        || ngx_array_init(&enqueue->set_headers, cf->pool, 1,
+                          sizeof(ngx_queues_api_set_header_t))
            != NGX_OK
         || (kept = ngx_array_push_n(&enqueue->headers, 2)) == NULL)
     {
@@ -414,7 +432,9 @@ ngx_queues_api_enqueue_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
                    "whose maximum is 14 days";
 
         } else if (enqueue->qlcf->auth && !enqueue->qlcf->keyless
-                   && ngx_queues_names_have(&enqueue->headers, &authorization))
+                   && ngx_queues_names_have(&enqueue->headers, &authorization)
+                   && !ngx_queues_api_set_header_replaces(enqueue,
+                                                          &authorization))
         {
             rule = "\"header=Authorization\" would store API keys; remove it "
                    "or add \"queues_auth off;\"";

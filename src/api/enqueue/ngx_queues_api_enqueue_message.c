@@ -76,7 +76,7 @@ ngx_queues_api_enqueue_body(ngx_queues_http_op_t *op, ngx_str_t *stored)
  */
 
 static ngx_str_t *
-ngx_queues_api_enqueue_keep(ngx_http_request_t *r, ngx_str_t *name,
+ngx_queues_api_enqueue_keep(ngx_list_t *lines, ngx_str_t *name,
     ngx_queues_json_t *out)
 {
     ngx_str_t        *spelling;
@@ -86,7 +86,7 @@ ngx_queues_api_enqueue_keep(ngx_http_request_t *r, ngx_str_t *name,
 
     spelling = NULL;
 
-    for (part = &r->headers_in.headers.part; part; part = part->next) {
+    for (part = &lines->part; part; part = part->next) {
         for (i = 0, header = part->elts; i < part->nelts; i++, header++) {
 
             if (header->key.len != name->len
@@ -123,7 +123,7 @@ ngx_queues_api_enqueue_keep(ngx_http_request_t *r, ngx_str_t *name,
 /* The headers are written aside, because their spellings must precede them. */
 
 static ngx_int_t
-ngx_queues_api_enqueue_headers(ngx_http_request_t *r, ngx_array_t *kept,
+ngx_queues_api_enqueue_headers(ngx_list_t *lines, ngx_array_t *kept,
     ngx_str_t *hidden, ngx_queues_json_t *out)
 {
     ngx_str_t          *names, *spelling, members;
@@ -132,14 +132,14 @@ ngx_queues_api_enqueue_headers(ngx_http_request_t *r, ngx_array_t *kept,
 
     names = kept->elts;
 
-    ngx_queues_json_init(&headers, r->pool, 0);
+    ngx_queues_json_init(&headers, lines->pool, 0);
 
     for (i = 0, n = 0; i < kept->nelts; i++) {
         if (ngx_queues_same_name(&names[i], hidden)) {
             continue;
         }
 
-        spelling = ngx_queues_api_enqueue_keep(r, &names[i], &headers);
+        spelling = ngx_queues_api_enqueue_keep(lines, &names[i], &headers);
 
         if (spelling == NULL
             || ngx_memcmp(spelling->data, names[i].data, names[i].len) == 0)
@@ -172,6 +172,39 @@ ngx_queues_api_enqueue_headers(ngx_http_request_t *r, ngx_array_t *kept,
 
 
 static ngx_int_t
+ngx_queues_api_enqueue_kept(ngx_queues_api_t *api,
+    ngx_queues_api_enqueue_t *conf, ngx_queues_json_t *out)
+{
+    ngx_int_t     rc;
+    ngx_str_t    *invalid;
+    ngx_list_t   *headers;
+    ngx_array_t   names;
+
+    rc = ngx_queues_api_set_headers(api->op->request, conf, &headers, &invalid);
+
+    if (rc == NGX_DECLINED) {
+        ngx_queues_api_invalid_input(api, "header", invalid,
+                                     "that nginx sets from the request must "
+                                     "be at most 8192 bytes, without control "
+                                     "characters");
+        return NGX_DONE;
+    }
+
+    names = conf->headers;
+
+    if (rc == NGX_OK && conf->request) {
+        rc = ngx_queues_api_enqueue_request(api, conf, headers, &names, out);
+    }
+
+    if (rc != NGX_OK) {
+        return rc;
+    }
+
+    return ngx_queues_api_enqueue_headers(headers, &names, &conf->hidden, out);
+}
+
+
+static ngx_int_t
 ngx_queues_api_enqueue_attributes(ngx_queues_api_t *api,
     ngx_queues_api_enqueue_t *conf, ngx_uint_t base64,
     ngx_queues_store_send_t *message)
@@ -182,7 +215,6 @@ ngx_queues_api_enqueue_attributes(ngx_queues_api_t *api,
     ngx_int_t          rc;
     ngx_str_t          value;
     ngx_uint_t         i;
-    ngx_array_t        names;
     ngx_queues_json_t  out;
 
     ngx_queues_json_init(&out, r->pool, 0);
@@ -228,19 +260,9 @@ ngx_queues_api_enqueue_attributes(ngx_queues_api_t *api,
         }
     }
 
-    names = conf->headers;
-
-    if (conf->request) {
-        rc = ngx_queues_api_enqueue_request(api, conf, &names, &out);
-        if (rc != NGX_OK) {
-            return rc;
-        }
-    }
-
-    if (ngx_queues_api_enqueue_headers(r, &names, &conf->hidden, &out)
-        != NGX_OK)
-    {
-        return NGX_ERROR;
+    rc = ngx_queues_api_enqueue_kept(api, conf, &out);
+    if (rc != NGX_OK) {
+        return rc;
     }
 
     ngx_queues_json_end_object(&out);

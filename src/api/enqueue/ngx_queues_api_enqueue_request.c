@@ -35,7 +35,9 @@ ngx_queues_api_request_selects(ngx_queues_api_t *api,
                                                              : NGX_DECLINED;
     }
 
-    if (!ngx_queues_text_is(name, "authorization")) {
+    if (!ngx_queues_text_is(name, "authorization")
+        || ngx_queues_api_set_header_replaces(conf, name))
+    {
         return NGX_OK;
     }
 
@@ -61,7 +63,8 @@ ngx_queues_api_request_selects(ngx_queues_api_t *api,
 
 static ngx_int_t
 ngx_queues_api_request_lines(ngx_queues_api_t *api,
-    ngx_queues_api_enqueue_t *conf, ngx_table_elt_t **lines, ngx_uint_t *n)
+    ngx_queues_api_enqueue_t *conf, ngx_list_t *headers, ngx_table_elt_t **lines,
+    ngx_uint_t *n)
 {
     size_t            size;
     ngx_int_t         rc;
@@ -72,9 +75,8 @@ ngx_queues_api_request_lines(ngx_queues_api_t *api,
 
     *n = 0;
     size = api->op->request->main->unparsed_uri.len;
-    part = &api->op->request->headers_in.headers.part;
 
-    for ( /* void */ ; part; part = part->next) {
+    for (part = &headers->part; part; part = part->next) {
         for (i = 0, header = part->elts; i < part->nelts; i++, header++) {
             name.len = header->key.len;
             name.data = header->lowcase_key;
@@ -277,7 +279,8 @@ ngx_queues_api_request_parts(ngx_http_request_t *r, ngx_queues_json_t *out)
 
 ngx_int_t
 ngx_queues_api_enqueue_request(ngx_queues_api_t *api,
-    ngx_queues_api_enqueue_t *conf, ngx_array_t *names, ngx_queues_json_t *out)
+    ngx_queues_api_enqueue_t *conf, ngx_list_t *headers, ngx_array_t *names,
+    ngx_queues_json_t *out)
 {
     ngx_http_request_t *r = api->op->request;
 
@@ -285,7 +288,7 @@ ngx_queues_api_enqueue_request(ngx_queues_api_t *api,
     ngx_uint_t        n;
     ngx_table_elt_t  *lines[NGX_QUEUES_API_REQUEST_LINES];
 
-    rc = ngx_queues_api_request_lines(api, conf, lines, &n);
+    rc = ngx_queues_api_request_lines(api, conf, headers, lines, &n);
     if (rc != NGX_OK) {
         return rc;
     }

@@ -40,19 +40,46 @@ ngx_queues_api_enqueue_note(ngx_queues_api_t *api, ngx_queues_store_sent_t *sent
 
 
 void
+ngx_queues_api_enqueue_identify(ngx_queues_api_t *api, ngx_uint_t status,
+    ngx_queues_store_sent_t *sent)
+{
+    ngx_queues_json_t  out;
+
+    ngx_queues_api_begin(api, &out, 0);
+
+    if (status >= NGX_HTTP_INTERNAL_SERVER_ERROR) {
+        ngx_queues_json_cstring(&out, "error", "no_reply");
+        ngx_queues_json_cstring(&out, "message",
+                                "The request was stored, but the application "
+                                "has not responded to it. Do not repeat it: "
+                                "GET the URL in the Location header.");
+    }
+
+    ngx_queues_api_sent_write(&out, sent);
+
+    (void) ngx_queues_api_end(api, status, &out);
+}
+
+
+void
 ngx_queues_api_enqueue_accept(ngx_queues_api_t *api,
     ngx_queues_store_sent_t *sent)
 {
     ngx_queues_api_enqueuing_t *ctx = api->data;
 
-    ngx_str_t          body;
-    ngx_queues_json_t  out;
+    ngx_str_t  body;
+
+    /* a client that does not ask to wait has not missed a reply */
+
+    if (ngx_queues_api_enqueue_reports_error(ctx->conf)
+        && (ctx->waiter == NULL || ctx->waiter->async))
+    {
+        ngx_queues_api_enqueue_identify(api, NGX_HTTP_ACCEPTED, sent);
+        return;
+    }
 
     if (ctx->conf->body == NULL) {
-        ngx_queues_api_json(api, &out, 0);
-        ngx_queues_api_sent_write(&out, sent);
-
-        (void) ngx_queues_api_respond(api, ctx->conf->status, &out);
+        ngx_queues_api_enqueue_identify(api, ctx->conf->status, sent);
         return;
     }
 

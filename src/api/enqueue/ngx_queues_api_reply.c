@@ -62,6 +62,19 @@ ngx_queues_api_reply_record(ngx_queues_api_t *api, ngx_uint_t status)
 }
 
 
+/* "status=504" also reports the application's delay, and no module error */
+
+static void
+ngx_queues_api_reply_record_pending(ngx_queues_api_t *api)
+{
+    ngx_queues_api_enqueuing_t *ctx = api->data;
+
+    ngx_queues_api_reply_record(api,
+        (ctx->waiter->by_url || ngx_queues_api_enqueue_reports_error(ctx->conf))
+        ? NGX_HTTP_ACCEPTED : ctx->conf->status);
+}
+
+
 static void
 ngx_queues_api_reply_over(ngx_queues_http_op_t *op, ngx_uint_t status)
 {
@@ -105,10 +118,12 @@ ngx_queues_api_reply_create(ngx_queues_api_t *api)
 
     ctx->waiter->wait = ngx_queues_base_prefer_wait(&prefer,
                                                     ctx->conf->reply->wait);
+    ctx->waiter->async = prefer.async;
     ctx->waiter->outcome = NGX_QUEUES_STAT_NREPLY_OUTCOMES;
 
     api->op->over = ngx_queues_api_reply_over;
     api->op->wait.gauge = NGX_QUEUES_STAT_REPLY_WAITERS;
+    api->op->wait.survives_reload = 1;
 
     ngx_queues_http_look(api->op);
 
@@ -213,19 +228,18 @@ ngx_queues_api_reply_postpone(ngx_queues_http_op_t *op)
     ngx_queues_api_t *api = op->data;
     ngx_queues_api_waiter_t *waiter = ngx_queues_api_waiter(api);
 
-    ngx_queues_json_t  out;
-
     waiter->outcome = waiter->limited ? NGX_QUEUES_STAT_REPLY_LIMITED
                                       : NGX_QUEUES_STAT_REPLY_PENDING;
 
     if (ngx_queues_api_reply_add_url(api) != NGX_OK) {
         ngx_queues_api_no_memory(api);
+        return;
+    }
 
-    } else if (waiter->by_url) {
-        ngx_queues_api_json(api, &out, 0);
-        ngx_queues_api_sent_write(&out, &waiter->sent);
+    ngx_queues_api_reply_record_pending(api);
 
-        (void) ngx_queues_api_respond(api, NGX_HTTP_ACCEPTED, &out);
+    if (waiter->by_url) {
+        ngx_queues_api_enqueue_identify(api, NGX_HTTP_ACCEPTED, &waiter->sent);
 
     } else {
         ngx_queues_api_enqueue_accept(api, &waiter->sent);
@@ -254,8 +268,7 @@ ngx_queues_api_reply_next_read(ngx_queues_api_t *api, ngx_uint_t failed)
 static void
 ngx_queues_api_reply_park(ngx_queues_api_t *api)
 {
-    ngx_queues_api_enqueuing_t *ctx = api->data;
-    ngx_queues_api_waiter_t *waiter = ctx->waiter;
+    ngx_queues_api_waiter_t *waiter = ngx_queues_api_waiter(api);
     ngx_queues_store_reply_ref_t ref = ngx_queues_api_reply_ref(api);
 
     u_char     text[NGX_QUEUES_STORE_REPLY_NAME_MAX];
@@ -282,7 +295,7 @@ ngx_queues_api_reply_park(ngx_queues_api_t *api)
 
     api->op->own_body = 0;
 
-    if (waiter->wait == 0 || ngx_exiting || ngx_terminate
+    if (waiter->wait == 0 || !ngx_queues_http_may_wait(api->op)
         || ngx_queues_http_park(api->op, &api->root, &name, &part, waiter->wait,
                                 ngx_queues_api_reply_next_read(api, 0),
                                 ngx_queues_api_reply_read,
@@ -295,8 +308,7 @@ ngx_queues_api_reply_park(ngx_queues_api_t *api)
 
     waiter->outcome = NGX_QUEUES_STAT_REPLY_DISCONNECTED;
 
-    ngx_queues_api_reply_record(api, waiter->by_url ? NGX_HTTP_ACCEPTED
-                                                    : ctx->conf->status);
+    ngx_queues_api_reply_record_pending(api);
 }
 
 
@@ -319,7 +331,7 @@ ngx_queues_api_reply_missing(ngx_queues_api_t *api, ngx_uint_t foreign)
 
         ngx_queues_api_error(api, NGX_QUEUES_API_IDEMPOTENCY_CONFLICT, NULL,
                              "The request was deduplicated against one with "
-                             "another sender, URL or body. Use a new "
+                             "another sender, URL, header or body. Use a new "
                              "deduplication id, or change the body.");
 
     } else {

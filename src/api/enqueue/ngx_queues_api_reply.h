@@ -33,6 +33,7 @@ struct ngx_queues_api_waiter_s {
 
     unsigned                      by_content:1; /* the queue deduplicates so */
     unsigned                      by_url:1;
+    unsigned                      async:1;      /* Prefer: respond-async */
     unsigned                      has_slot:1;
     unsigned                      limited:1;    /* it may not wait */
     unsigned                      recorded:1;   /* in the request metrics */
@@ -52,6 +53,10 @@ ngx_int_t ngx_queues_api_reply_link(ngx_conf_t *cf,
 
 /* Makes a request that is about to be enqueued a waiter, then calls api->next. */
 void ngx_queues_api_reply_begin(ngx_queues_api_t *api);
+
+/* Describes the sender of a finished message.  NGX_ERROR: out of memory. */
+ngx_int_t ngx_queues_api_reply_sender(ngx_queues_api_t *api,
+    ngx_queues_store_send_t *message, ngx_str_t *sender);
 
 /* Adds ezgh.reply to a waiter's finished message.  NGX_ERROR: out of memory. */
 ngx_int_t ngx_queues_api_reply_mark(ngx_queues_api_t *api, ngx_uint_t fifo,

@@ -2,71 +2,8 @@
 /* What ties a reply to its sender: the owner tag and the reply URL. */
 
 #include "ngx_queues_api_reply.h"
-#include "../core/ngx_queues_api_site.h"
 
 #include <openssl/rand.h>
-
-
-static void
-ngx_queues_api_reply_describe(ngx_queues_json_t *out, const char *name,
-    ngx_str_t *value)
-{
-    ngx_queues_json_open_string(out, name);
-
-    if (value->len) {
-        ngx_queues_api_header_latin1(out, value);
-    }
-
-    ngx_queues_json_close_string(out);
-}
-
-
-static ngx_int_t
-ngx_queues_api_reply_sender(ngx_queues_api_t *api,
-    ngx_queues_store_send_t *message, ngx_str_t *sender)
-{
-    ngx_http_request_t *r = api->op->request;
-    ngx_queues_api_enqueuing_t *ctx = api->data;
-
-    ngx_str_t          name;
-    ngx_uint_t         i;
-    ngx_list_part_t   *part;
-    ngx_table_elt_t   *header;
-    ngx_queues_json_t  out;
-
-    ngx_queues_api_begin(api, &out, 0);
-
-    ngx_queues_api_reply_describe(&out, "place", &ctx->conf->reply->place);
-    ngx_queues_api_reply_describe(&out, "method", &r->method_name);
-    ngx_queues_api_reply_describe(&out, "host", &r->headers_in.server);
-    ngx_queues_api_reply_describe(&out, "uri", &r->unparsed_uri);
-    ngx_queues_api_reply_describe(&out, "group", &message->group);
-
-    if (api->principal) {
-        ngx_queues_api_reply_describe(&out, "principal", &api->principal->name);
-    }
-
-    for (part = &r->headers_in.headers.part; part; part = part->next) {
-        for (i = 0, header = part->elts; i < part->nelts; i++, header++) {
-            name.len = header->key.len;
-            name.data = header->lowcase_key;
-
-            if (ngx_queues_text_is(&name, "authorization")) {
-                ngx_queues_api_reply_describe(&out, "authorization",
-                                              &header->value);
-
-            } else if (ngx_queues_text_is(&name, "cookie")
-                       && ngx_queues_names_have(&ctx->conf->headers, &name))
-            {
-                ngx_queues_api_reply_describe(&out, "cookie", &header->value);
-            }
-        }
-    }
-
-    ngx_queues_json_end_object(&out);
-
-    return ngx_queues_json_finish(&out, sender);
-}
 
 
 ngx_int_t

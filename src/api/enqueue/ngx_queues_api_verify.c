@@ -326,6 +326,27 @@ ngx_queues_api_verify(ngx_queues_api_t *api, ngx_queues_api_enqueue_t *conf)
 }
 
 
+static ngx_uint_t
+ngx_queues_api_verify_contains(ngx_str_t *text, ngx_str_t *token)
+{
+    return text->len && memmem(text->data, text->len, token->data, token->len);
+}
+
+
+static ngx_int_t
+ngx_queues_api_verify_value(ngx_http_request_t *r,
+    ngx_http_complex_value_t *value, ngx_str_t *token)
+{
+    ngx_str_t  text;
+
+    if (ngx_http_complex_value(r, value, &text) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    return ngx_queues_api_verify_contains(&text, token) ? NGX_DECLINED : NGX_OK;
+}
+
+
 /* NGX_DECLINED if the message would have this signature's token */
 
 static ngx_int_t
@@ -333,9 +354,11 @@ ngx_queues_api_verify_token(ngx_http_request_t *r,
     ngx_queues_api_enqueue_t *conf, ngx_queues_base_signer_t *signer,
     ngx_queues_store_send_t *message)
 {
+    ngx_queues_api_set_header_t *set = conf->set_headers.elts;
+
+    ngx_int_t                  rc;
     ngx_str_t                 *token, *header;
-    ngx_str_t                  values[NGX_QUEUES_API_ATTRIBUTES_MAX + 2];
-    ngx_uint_t                 i, n;
+    ngx_uint_t                 i;
     ngx_queues_base_signed_t   request;
 
     if (ngx_queues_base_scheme_read(&signer->scheme,
@@ -353,31 +376,25 @@ ngx_queues_api_verify_token(ngx_http_request_t *r,
     /* omitting it would make the message undeliverable: it has no proof */
 
     if (conf->signature == NULL
-        && (conf->request || ngx_queues_names_have(&conf->headers, header)))
+        && (conf->request || ngx_queues_names_have(&conf->headers, header))
+        && !ngx_queues_api_set_header_replaces(conf, header))
     {
         return NGX_DECLINED;
     }
 
-    for (n = 0; n < conf->nattributes; n++) {
-        if (ngx_http_complex_value(r, conf->attributes[n].value, &values[n])
-            != NGX_OK)
-        {
-            return NGX_ERROR;
-        }
+    rc = (ngx_queues_api_verify_contains(&message->group, token)
+          || ngx_queues_api_verify_contains(&message->id, token))
+         ? NGX_DECLINED : NGX_OK;
+
+    for (i = 0; rc == NGX_OK && i < conf->nattributes; i++) {
+        rc = ngx_queues_api_verify_value(r, conf->attributes[i].value, token);
     }
 
-    values[n++] = message->group;
-    values[n++] = message->id;
-
-    for (i = 0; i < n; i++) {
-        if (values[i].len
-            && memmem(values[i].data, values[i].len, token->data, token->len))
-        {
-            return NGX_DECLINED;
-        }
+    for (i = 0; rc == NGX_OK && i < conf->set_headers.nelts; i++) {
+        rc = ngx_queues_api_verify_value(r, set[i].value, token);
     }
 
-    return NGX_OK;
+    return rc;
 }
 
 

@@ -5,12 +5,33 @@
 #include "../core/ngx_queues_api_site.h"
 
 
+ngx_uint_t
+ngx_queues_api_verify_uses(ngx_queues_api_enqueue_t *conf, ngx_str_t *name)
+{
+    ngx_uint_t                       i;
+    const ngx_queues_base_scheme_t  *scheme;
+
+    scheme = conf->signature ? &conf->signature->signer.scheme : NULL;
+
+    for ( /* void */ ; scheme; scheme = ngx_queues_base_scheme_other(scheme)) {
+        for (i = 0; i < NGX_QUEUES_BASE_SCHEME_HEADERS; i++) {
+            if (ngx_queues_same_name(&scheme->headers[i], name)) {
+                return 1;
+            }
+        }
+    }
+
+    return 0;
+}
+
+
 static ngx_int_t
 ngx_queues_api_verify_link(ngx_conf_t *cf, ngx_queues_conf_signing_t *signing,
     ngx_queues_api_enqueue_t *enqueue)
 {
     ngx_str_t                        name;
     ngx_uint_t                       i;
+    ngx_queues_api_set_header_t     *set;
     const ngx_queues_base_scheme_t  *scheme;
 
     enqueue->signature = ngx_queues_conf_signature(signing, &enqueue->verify);
@@ -20,6 +41,18 @@ ngx_queues_api_verify_link(ngx_conf_t *cf, ngx_queues_conf_signing_t *signing,
                       "invalid \"queues_enqueue %V\": \"verify=%V\" must name "
                       "a \"queues_signature\"", &enqueue->address.path,
                       &enqueue->verify);
+    }
+
+    set = enqueue->set_headers.elts;
+
+    for (i = 0; i < enqueue->set_headers.nelts; i++) {
+        if (ngx_queues_api_verify_uses(enqueue, &set[i].name)) {
+            return ngx_queues_conf_error(cf,
+                      "invalid \"queues_enqueue %V\": \"verify=%V\" needs the "
+                      "sender's own \"%V\"; remove its \"set_header=\"",
+                      &enqueue->address.path, &enqueue->verify,
+                      &set[i].spelling);
+        }
     }
 
     scheme = &enqueue->signature->signer.scheme;

@@ -78,6 +78,8 @@ ngx_int_t ngx_queues_api_read_send(ngx_queues_api_t *api,
     ngx_queues_api_batch_t *batch);
 
 void ngx_queues_api_send(ngx_queues_api_t *api);
+
+/* Writes the members that identify a sent message. */
 void ngx_queues_api_sent_write(ngx_queues_json_t *out,
     ngx_queues_store_sent_t *sent);
 

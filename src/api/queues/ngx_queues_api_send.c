@@ -166,7 +166,6 @@ ngx_queues_api_sent_write(ngx_queues_json_t *out, ngx_queues_store_sent_t *sent)
 
     (void) ngx_queues_store_message_id(buf, &sent->place, &sent->spot);
 
-    ngx_queues_json_object(out, NULL);
     ngx_queues_json_printed(out, "messageId", buf, buf + sizeof(buf));
 
     if (sent->seq) {
@@ -177,8 +176,6 @@ ngx_queues_api_sent_write(ngx_queues_json_t *out, ngx_queues_store_sent_t *sent)
     if (sent->duplicate) {
         ngx_queues_json_bool(out, "duplicate", 1);
     }
-
-    ngx_queues_json_end_object(out);
 }
 
 
@@ -200,7 +197,9 @@ ngx_queues_api_send_done(ngx_queues_api_t *api,
     ngx_queues_json_array(&out, "messages");
 
     for (i = 0; i < reply->nsent; i++) {
+        ngx_queues_json_object(&out, NULL);
         ngx_queues_api_sent_write(&out, &reply->sent[i]);
+        ngx_queues_json_end_object(&out);
     }
 
     ngx_queues_json_end_array(&out);

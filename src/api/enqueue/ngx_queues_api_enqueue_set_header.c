@@ -1,0 +1,210 @@
+
+/* "set_header=" of queues_enqueue: headers that the client cannot choose. */
+
+#include "ngx_queues_api_enqueue.h"
+#include "../../base/message/ngx_queues_base_reply.h"
+
+
+#define NGX_QUEUES_API_SET_HEADER_MAX  8192     /* bytes of a value */
+
+
+static ngx_uint_t
+ngx_queues_api_set_header_is_valid(ngx_str_t *value)
+{
+    return value->len <= NGX_QUEUES_API_SET_HEADER_MAX
+           && ngx_queues_base_reply_is_value(value);
+}
+
+
+ngx_int_t
+ngx_queues_api_set_header_parse(ngx_conf_t *cf,
+    ngx_queues_api_enqueue_t *enqueue, ngx_str_t *pair)
+{
+    ngx_str_t                     spelling, name, text;
+    ngx_queues_api_set_header_t  *header;
+
+    text = *pair;
+
+    if (ngx_queues_base_word(&text, ':', &spelling) != NGX_OK
+        || spelling.len == pair->len
+        || ngx_queues_base_name_check(&spelling, NGX_QUEUES_BASE_HEADER_NAME_MAX)
+           != NGX_OK)
+    {
+        return ngx_queues_api_parameter_error(cf, pair,
+                 "write set_header=NAME:VALUE, or set_header=NAME: to remove "
+                 "the header; a name has 1 to 100 letters, digits, \"-\" or "
+                 "\"_\"");
+    }
+
+    ngx_queues_base_trim(&text, " \t");
+
+    if (!ngx_queues_api_set_header_is_valid(&text)) {
+        return ngx_queues_api_parameter_error(cf, &spelling,
+                 "the value of \"set_header=\" has at most 8192 bytes, and no "
+                 "control characters");
+    }
+
+    name.len = spelling.len;
+    name.data = ngx_pstrdup(cf->pool, &spelling);
+
+    if (name.data == NULL
+        || ngx_queues_api_enqueue_header_name(cf, &name) != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    if (ngx_queues_api_set_header_replaces(enqueue, &name)) {
+        return ngx_queues_api_parameter_error(cf, pair,
+                 "another \"set_header=\" has this name; remove one");
+    }
+
+    if (text.len && ngx_queues_names_add(&enqueue->headers, &name) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    header = ngx_array_push(&enqueue->set_headers);
+    if (header == NULL) {
+        return NGX_ERROR;
+    }
+
+    header->name = name;
+    header->spelling = spelling;
+
+    return ngx_queues_api_enqueue_compile(cf, &text, &header->value);
+}
+
+
+/* CGI and many frameworks read X_User and X.User as X-User */
+
+static ngx_uint_t
+ngx_queues_api_set_header_is_alike(ngx_str_t *one, ngx_str_t *other)
+{
+    size_t  i;
+
+    if (one->len != other->len) {
+        return 0;
+    }
+
+    for (i = 0; i < one->len; i++) {
+        if (one->data[i] != other->data[i]
+            && (ngx_queues_base_is_alnum(one->data[i])
+                || ngx_queues_base_is_alnum(other->data[i])))
+        {
+            return 0;
+        }
+    }
+
+    return 1;
+}
+
+
+ngx_uint_t
+ngx_queues_api_set_header_replaces(ngx_queues_api_enqueue_t *conf,
+    ngx_str_t *name)
+{
+    ngx_queues_api_set_header_t *headers = conf->set_headers.elts;
+
+    ngx_uint_t  i;
+
+    for (i = 0; i < conf->set_headers.nelts; i++) {
+        if (ngx_queues_api_set_header_is_alike(&headers[i].name, name)) {
+            return 1;
+        }
+    }
+
+    return 0;
+}
+
+
+static ngx_int_t
+ngx_queues_api_set_header_copy_others(ngx_http_request_t *r,
+    ngx_queues_api_enqueue_t *conf, ngx_list_t *headers)
+{
+    ngx_str_t         name;
+    ngx_uint_t        i;
+    ngx_list_part_t  *part;
+    ngx_table_elt_t  *header, *copy;
+
+    for (part = &r->headers_in.headers.part; part; part = part->next) {
+        for (i = 0, header = part->elts; i < part->nelts; i++, header++) {
+            name.len = header->key.len;
+            name.data = header->lowcase_key;
+
+            if (ngx_queues_api_set_header_replaces(conf, &name)) {
+                continue;
+            }
+
+            copy = ngx_list_push(headers);
+            if (copy == NULL) {
+                return NGX_ERROR;
+            }
+
+            *copy = *header;
+        }
+    }
+
+    return NGX_OK;
+}
+
+
+ngx_int_t
+ngx_queues_api_set_headers(ngx_http_request_t *r, ngx_queues_api_enqueue_t *conf,
+    ngx_list_t **headers, ngx_str_t **invalid)
+{
+    ngx_queues_api_set_header_t *set = conf->set_headers.elts;
+
+    ngx_str_t         value;
+    ngx_uint_t        i;
+    ngx_table_elt_t  *header;
+
+    if (conf->set_headers.nelts == 0) {
+        *headers = &r->headers_in.headers;
+        return NGX_OK;
+    }
+
+    *headers = ngx_list_create(r->pool, r->headers_in.headers.nalloc,
+                               sizeof(ngx_table_elt_t));
+
+    if (*headers == NULL
+        || ngx_queues_api_set_header_copy_others(r, conf, *headers) != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    for (i = 0; i < conf->set_headers.nelts; i++, set++) {
+        if (ngx_http_complex_value(r, set->value, &value) != NGX_OK) {
+            return NGX_ERROR;
+        }
+
+        if (!ngx_queues_api_set_header_is_valid(&value)) {
+            *invalid = &set->spelling;
+            return NGX_DECLINED;
+        }
+
+        if (value.len == 0) {
+            continue;
+        }
+
+        header = ngx_list_push(*headers);
+        if (header == NULL) {
+            return NGX_ERROR;
+        }
+
+        /* other modules expect a null byte after a header's value */
+
+        *header = (ngx_table_elt_t) {
+            .hash = ngx_hash_key(set->name.data, set->name.len),
+            .key = set->spelling,
+            .lowcase_key = set->name.data,
+            .value = { value.len, ngx_pcalloc(r->pool, value.len + 1) }
+        };
+
+        if (header->value.data == NULL) {
+            return NGX_ERROR;
+        }
+
+        ngx_memcpy(header->value.data, value.data, value.len);
+    }
+
+    return NGX_OK;
+}

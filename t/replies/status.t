@@ -1,0 +1,82 @@
+#!/usr/bin/perl
+
+# status=503 and status=504 report that a stored request has no reply.
+
+use strict;
+use warnings;
+
+use NgxQueues::Env;
+use Test::Nginx::Socket 'no_plan';
+
+add_block_preprocessor(sub {
+    my ($block) = @_;
+
+    $block->set_value(http_config => <<'END');
+$TEST_NGINX_QUEUES
+queues_redis_timeout 60s;
+queues_queue o/p/idle;
+queues_queue o/p/failed;
+queues_queue o/p/failing push=app dead_letter=failed max_receives=1;
+queues_auth off;
+END
+
+    $block->set_value(config => $block->config . <<'END');
+location = /_app { internal; queues_push_target app o/p/failing unwrap; return 500; }
+location @direct { return 200 direct; }
+location = /metrics { queues_metrics; }
+END
+
+    $block->set_value(timeout => 60);
+});
+
+no_long_string();
+no_shuffle();
+run_tests();
+
+__DATA__
+
+=== the wait ends, and neither a fallback nor an error page gets the request
+--- config
+error_page 503 504 = @direct;
+location = /a { queues_enqueue o/p/idle request reply=1ms status=503;
+                error_page 503 = @direct; }
+location = /b { queues_enqueue o/p/idle request reply=1ms status=504; }
+--- request eval: ['POST /a', 'POST /b']
+--- error_code eval: [503, 504]
+--- response_headers_like eval: ['Location: /a\?ezgh-reply=[\w-]+', 'Location: /b\?ezgh-reply=[\w-]+']
+--- response_body_like eval: [('^\{"error":"no_reply","message":"The request was stored.*","messageId":"[\w-]+"\}$') x 2]
+
+
+
+=== the message is dead-lettered
+--- config
+location = /in { queues_enqueue o/p/failing request reply=5m status=504 type=text/html body=<p>Later</p>; }
+--- request
+POST /in
+--- error_code: 504
+--- response_headers_like
+Location: /in\?ezgh-reply=[\w-]+
+Content-Type: text/html
+--- response_body_like: ^<p>Later</p>$
+
+
+
+=== respond-async gets 202 and the id, but a short wait does not
+--- config
+location = /in { queues_enqueue o/p/idle request reply=5m status=504 body=Failed; }
+--- more_headers eval: ['Prefer: respond-async', 'Prefer: respond-async, wait=1', 'Prefer: wait=0']
+--- request eval: [('POST /in') x 3]
+--- error_code eval: [202, 202, 504]
+--- response_body_like eval: [('^\{"messageId":"[\w-]+"\}$') x 2, '^Failed$']
+
+
+
+=== the metrics count a sent message, and no error of the module
+--- config
+location = /in { queues_enqueue o/p/idle request reply=1ms status=504; }
+--- more_headers eval: ['Prefer: wait=1', 'Prefer: wait=0', 'Accept: text/plain']
+--- request eval: ['POST /in', 'POST /in', 'GET /metrics']
+--- error_code eval: [504, 504, 200]
+--- response_body_like eval
+['no_reply', 'no_reply',
+ '(?s)^(?!.*queues_requests_total[^\n]*status="5).*queues_messages_sent_total\{api="queues"\} 2\n']
