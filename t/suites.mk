@@ -17,7 +17,7 @@ TOOL_TESTS := $(call tests,dashboard/dashboard docs/guides_* docs/docs \
     admin/prometheus pubsub/*client pubsub/push_oidc push/clients \
     push/location_modules \
     push/location_php queen/client sqs/*client queues/consumer_loop \
-    enqueue/*client)
+    enqueue/*client replies/*client)
 
 # These take long: soaks, model runs, C programs to compile, exhaustive fault
 # injection, large backlogs, and waits for leases and backoffs to expire.
@@ -33,7 +33,7 @@ SLOW_TESTS := $(call tests,soak/* redis/registry queues/maintenance \
     redis/fencing* redis/cluster_fencing redis/replicas_all \
     cli/triage cli/retries \
     pubsub/push_rejected push/breaker enqueue/declared_failures \
-    redis/loss_history redis/background_errors)
+    redis/loss_history redis/background_errors config/slow_reload)
 
 QUICK_TESTS := $(filter-out $(TOOL_TESTS) $(SLOW_TESTS),$(ALL_TESTS))
 
@@ -80,14 +80,14 @@ VALKEY_SAMPLE := $(call tests,redis/acl redis/replicas redis/libraries \
 
 MODEL_TESTS := $(call tests,engine/queue/model queen/histories)
 
-# "make release-test" runs these instead of CI: the topology, backlog and replies
-# soaks, and upgrades from the releases before the last.
+# "make release-test" runs these instead of CI: the topology, backlog, replies and
+# reloads soaks, and upgrades from the releases before the last.
 
 TOPOLOGY_SOAKS := $(call tests,soak/cluster soak/reshard soak/sentinel \
     redis/fencing_quorum)
 
 BACKLOG_SOAK := $(call tests,soak/backlog)
-REPLIES_SOAK := $(call tests,soak/replies)
+REPLIES_SOAK := $(call tests,soak/replies soak/reloads)
 
 OLD_UPGRADE_TESTS := $(filter-out t/compat/0.3.0/%, \
                          $(call tests,compat/* compat/*/*))

@@ -202,7 +202,7 @@ like(in_shell($exports, @try), qr/^Stripe-Signature: t=.*invoice\.paid/ms,
 like(in_shell((commands('docs/guides/webhooks.md'))[0, 1], 'wait'),
      qr/^EZGH-Signature: t=/mi, 'a subscription delivers to localhost');
 
-configure(block('docs/guides/replies.md', qr/queues_push_target/));
+configure(block('docs/guides/replies.md', qr/queues_push_target renderer/));
 like(in_shell(commands('docs/guides/replies.md')), qr/January.*February.*March/s,
      'the guide to replies');
 

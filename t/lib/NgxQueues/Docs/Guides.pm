@@ -308,7 +308,7 @@ sub replies {
     local $self->{ports}{3000} = $app->port;
     $app->on('*', { status => 201, echo => 1 });
 
-    $self->configure($queue . $main . block($page, qr/queues_push_target/));
+    $self->configure($queue . $main . block($page, qr/queues_push_target renderer/));
     is(join(' ', @{ $self->client(8000, timeout => 60)->post('/render', 'a') }{qw/status body/}),
        '201 a', "the README's two lines return the application's response");
 
