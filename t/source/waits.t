@@ -1,7 +1,7 @@
 #!/usr/bin/perl
 
-# The test libraries: a discarded timeout fails the test, and a failure prints
-# the seed.
+# The test libraries: a discarded timeout fails the test, progress extends a
+# wait, and a failure prints the seed.
 
 use strict;
 use warnings;
@@ -34,7 +34,10 @@ sub run {
 
 for my $wait ('wait_for { 0 } 0.01', 'within_idle { 0 } 0.01',
               'sub { return wait_for { 0 } 0.01 }->()',
-              'reap(spawn({}, "sleep", 60), 0.01)')
+              'wait_with_progress { 0 } sub { "stalled" }, 0.01',
+              'wait_with_progress { 0 } sub { ++$::endless }, 0.01',
+              'reap(spawn({}, "sleep", 60), 0.01)',
+              'reap(spawn({}, "sleep", 60), 0.01, $0)')
 {
     like(run($wait), qr/\A1\n.*^not ok 1 - a wait timed out at .*\.t line 2$/ms,
          "discarded: $wait");
@@ -43,6 +46,9 @@ for my $wait ('wait_for { 0 } 0.01', 'within_idle { 0 } 0.01',
 
 like(run($_), qr/\A0\nok 1\n1\.\.1\n\z/, "no failure: $_")
     for 'wait_for { 1 } 0.01', 'wait_at_most { 0 } 0.01', 'sleep_idle(0.01)';
+
+like(run('my $end = time + 3; wait_with_progress { time >= $end } sub { ++$::n }, 1'),
+     qr/\A0\n/, 'progress extends a wait');
 
 like(run('fail'), qr/^# NGX_QUEUES_SEED=1$/m, 'a failure prints the seed');
 

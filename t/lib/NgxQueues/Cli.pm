@@ -12,7 +12,9 @@ package NgxQueues::Cli;
 # an empty folder, $c->home; all of QUEUES_* is only what is said here.
 #
 # run: options first, in a hash: stdin (bytes; none is /dev/null), env, seconds.
-# What a sanitizer reports dies.
+# What a sanitizer reports dies. "seconds" (default: 20) limits the time without
+# output or a response from the server. After a signal, or with --wait, it limits
+# the total time, because those tests check that queuectl stops waiting.
 #
 #     my $h = $c->start({ … }, 'tail');     runs on; $h->{pid}
 #     $c->out($h), $c->err($h)              what it has written so far
@@ -104,7 +106,10 @@ sub end {
 
     kill $signal => $h->{pid} if $signal && !gone($h->{pid});
 
-    my $status = reap($h->{pid}, $h->{seconds});
+    my $must_stop = $signal || grep { /^--wait\b/ } @{ $h->{words} };
+    my @progress = ("$h->{name}.out", "$h->{name}.err",
+                    $self->{server} ? $self->{server}->dir . '/access.log' : ());
+    my $status = reap($h->{pid}, $h->{seconds}, $must_stop ? () : @progress);
 
     if (!defined $status) {
         kill KILL => $h->{pid};

@@ -104,6 +104,8 @@ sub die_with_parent {
 
 # gone(pid) → whether the child has ended; reap(pid, seconds) waits for that
 # and gives its wait status, or undef where it goes on running
+#
+# With reap(pid, seconds, files), the seconds start again whenever a file grows.
 
 sub gone {
     my ($pid) = @_;
@@ -122,9 +124,12 @@ sub gone {
 }
 
 sub reap {
-    my ($pid, $seconds) = @_;
+    my ($pid, $seconds, @files) = @_;
 
-    wait_for { gone($pid) } $seconds or return timed_out();
+    my $sizes = sub { join ' ', map { -s $_ || 0 } @files };
+
+    wait_with_progress { gone($pid) } $sizes, $seconds || 20
+        or return timed_out();
 
     return $status{$pid} || 0;
 }

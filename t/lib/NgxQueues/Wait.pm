@@ -12,6 +12,11 @@ package NgxQueues::Wait;
 # If the caller discards the result, a timeout fails the test. A helper that
 # ends with "return wait_for ..." passes this on to its own caller. Use
 # wait_at_most for a condition that need not come true.
+#
+#     wait_with_progress { $dead->counts eq '9000 0 0' } sub { $dead->counts }, 20;
+#
+# is for a large amount of work. The seconds start again whenever the second
+# function returns a different value, so they limit a stall and not the work.
 
 use strict;
 use warnings;
@@ -19,9 +24,12 @@ use warnings;
 use Exporter 'import';
 use Time::HiRes qw/time sleep/;
 
-our @EXPORT = qw/wait_for wait_at_most timed_out scaled/;
+our @EXPORT = qw/wait_for wait_at_most wait_with_progress timed_out scaled/;
 
 my $owner = $$;
+
+# An endless loop also shows progress. It fails after this multiple of the limit.
+my $LOOP_GUARD = 15;
 
 sub scaled {
     my ($seconds) = @_;
@@ -51,6 +59,25 @@ sub wait_at_most (&$) {
         sleep $pause;
         $pause *= 1.5 if $pause < 0.05;
     }
+}
+
+sub wait_with_progress :prototype(&$$) {
+    my ($condition, $progress, $seconds) = @_;
+
+    my $deadline = time + scaled($LOOP_GUARD * $seconds);
+
+    while (1) {
+        my $before = $progress->();
+        my $value;
+
+        wait_at_most { ($value = $condition->()) || $progress->() ne $before }
+            $seconds or last;
+
+        return $value if $value;
+        last if time >= $deadline;
+    }
+
+    return timed_out();
 }
 
 # A waiting helper ends with "return timed_out()". In void context that fails
