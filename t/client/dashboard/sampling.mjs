@@ -101,7 +101,7 @@ export async function sampling(t) {
   await page.getByRole("link", { name: "q-09" }).waitFor({ state: "detached" })
   t.is(await page.getByRole("link", { name: /^q-1/ }).count(), 10, "those that begin so")
   await page.getByLabel("Search by name prefix").fill("<b>")
-  await page.getByText("No name starts with “<b>”").or(page.locator(".note")).waitFor()
+  await page.getByText("No name starts with “<b>”").waitFor()
   t.ok(true, "none that begins so")
 
   // another project has pages of its own

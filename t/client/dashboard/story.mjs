@@ -2,12 +2,12 @@
 // redrives dead letters, by the dashboard alone.
 
 import { createHmac } from "node:crypto"
-import { dialog, eventually, inDialog, submitRejected } from "./browser.mjs"
+import { dialog, eventually, inDialog, submitRejected, within } from "./browser.mjs"
 
 export async function story(t) {
   const endpoint = await t.endpoint()
   const page = await t.open()
-  const heading = (name) => page.getByRole("heading", { level: 1, name })
+  const heading = (name) => page.getByRole("heading", { level: 1, name, exact: true })
 
   // log in
 
@@ -80,7 +80,7 @@ export async function story(t) {
   await inDialog(page, "Send").click()
   await t.said(page, /Message .* stored/)
   await t.until(page, page.getByText("Failing", { exact: true }))
-  t.ok(await page.locator(".note", { hasText: "500" }).isVisible(), "it is seen to fail, and how")
+  t.ok(await within(page, "Subscription").locator(".note", { hasText: "500" }).isVisible(), "it is seen to fail, and how")
   await t.shot(page, "failing")
 
   // its dead letter
