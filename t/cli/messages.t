@@ -42,7 +42,7 @@ subtest 'one order among 10,000 dead letters' => sub {
 
     $hook->on({ failed => { index => [0 .. 9] } });
     $cli->ok(qw/subscriptions resume/, $subscription);
-    wait_for(sub { $dead->counts eq '10000 0 0' }, 180);
+    wait_with_progress { $dead->counts eq '10000 0 0' } sub { $dead->counts }, 180;
 
     my $list = output(qw/queues list/);
 

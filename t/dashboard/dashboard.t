@@ -57,7 +57,7 @@ my $node = spawn({ out => "$dir/out", env => {
     HOME => $dir, TMPDIR => $dir,
 } }, 'node', "$NgxQueues::Process::top/t/client/dashboard.mjs");
 
-is(reap($node, 1200), 0, 'node ends');
+is(reap($node, 600, "$dir/out"), 0, 'node ends');
 
 my $told = slurp("$dir/out");
 

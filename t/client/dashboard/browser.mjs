@@ -225,3 +225,10 @@ export async function eventually(condition) {
     await new Promise((done) => { setTimeout(done, 100) })
   }
 }
+
+// Waits until count() returns the total. The time limit applies to each hundred, so a slow machine can take longer for all.
+
+export async function reaches(total, count) {
+  for (let step = 100; step < total; step += 100) await eventually(async () => await count() >= step)
+  await eventually(async () => await count() === total)
+}

@@ -1,6 +1,6 @@
 // Finding failed messages, reading their reasons, and retrying or deleting them.
 
-import { dialog, eventually, inDialog, within } from "./browser.mjs"
+import { dialog, eventually, inDialog, reaches, within } from "./browser.mjs"
 
 export const press = (scope, name) => scope.getByRole("button", { name, exact: true }).click()
 export const visible = async (t, queue) => (await t.api("GET", `/queues/${queue}`)).counts.visible
@@ -33,7 +33,7 @@ async function failOrders(t, total, kind) {
     while (orders.length) await t.api("POST", "/queues/orders/messages", { messages: orders.splice(0, 10) })
   }))
   await t.api("POST", "/subscriptions", { queueId: "orders", target: { url: endpoint.url } })
-  await eventually(async () => await visible(t, "orders-dead") === total)
+  await reaches(total, () => visible(t, "orders-dead"))
   endpoint.body = undefined
   endpoint.got.length = 0
   return endpoint
