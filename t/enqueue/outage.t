@@ -81,10 +81,10 @@ for my $round (1 .. 2 * $REQUESTS / $PIPELINE) {
 is(scalar keys %accepted, $REQUESTS + 1, 'all requests are accepted');
 
 $app->start;
-wait_for {
+wait_with_progress {
     my $totals = queue($admin, 'inbox')->{totals};
     $totals->{acknowledged} == $totals->{sent};
-} 120;
+} sub { queue($admin, 'inbox')->{totals}{acknowledged} }, 120;
 $app->finish;
 
 my %received = map { s/\\x(..)/chr hex $1/ger => 1 }
