@@ -267,11 +267,12 @@ compile-commands: $(BUILD)/objs/Makefile
 # The upgrade test: the current build against each released commit.
 
 RELEASES := $(BUILD)/release/built $(BUILD)/release-0.2.0/built \
-            $(BUILD)/release-0.3.0/built
+            $(BUILD)/release-0.3.0/built $(BUILD)/release-0.4.0/built
 
 $(BUILD)/release/built:       COMMIT = 3a8849c
 $(BUILD)/release-0.2.0/built: COMMIT = 74255eb
 $(BUILD)/release-0.3.0/built: COMMIT = d4e971f0
+$(BUILD)/release-0.4.0/built: COMMIT = 48a05c4a
 
 $(RELEASES): t/tools/release | install-cli
 	@echo 'Building the released commit $(COMMIT)'
@@ -434,7 +435,7 @@ soak: install-test $(MODULE)
 	    && REDIS_SERVER=$$(t/tools/newer_redis '$(BUILD)') && export REDIS_SERVER \
 	    && t/soak/topology cluster && t/soak/topology sentinel
 
-bench: install-test $(MODULE) $(RELEASES)
+bench: install-test $(MODULE) $(BUILD)/release/built $(BUILD)/release-0.3.0/built
 	@$(MISSING) bench
 	@NGINX_BINARY='$(NGINX_BINARY)' MODULE='$(MODULE)' \
 	    RELEASE_MODULE='$(BUILD)/release/build/ngx_queues_module.so' \
