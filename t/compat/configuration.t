@@ -174,6 +174,56 @@ server {
 }
 END
 
+if (release_at_least('0.4.0')) {
+    spurt("$etc/sender.pem", slurp(NgxQueues::Jwt->ed25519->public));
+
+    $complete .= <<'END';
+queues_redis_accept sends_paused missing_commands writes_rejected data_loss
+                    declaration_failing backlog_path large_repl_backlog missing_replica
+                    few_sentinels no_function_info no_memory_usage no_notifications
+                    low_quorum;
+queues_history off;
+
+queues_backlog_path /var/lib/nginx/queues min_free=20g keep=1d threads=default;
+queues_backlog * compress after=2m;
+queues_backlog acme/shop disk after=4m max_size=50g;
+queues_backlog acme/chat off;
+
+queues_queue acme/shop/archive retention=7d;
+queues_queue acme/shop/exports fair_groups=on max_in_flight_per_group=2 retry=10s,1m;
+queues_queue acme/shop/render push=renderer;
+
+queues_schedule daily acme/shop/exports "cron=0 9 * * mon-fri" time_zone=Europe/Berlin
+                body=sales attribute=source:cron group_id=reports overlap=allow;
+queues_schedule tidy acme/shop/render every=5m uri=/cron/tidy overlap=skip;
+
+queues_signature zoom zoom secret_file=/etc/nginx/queues.secret tolerance=10m;
+queues_signature mux hmac secret_file=/etc/nginx/queues.secret header=Mux-Signature
+                 key=text "format=t={time},v1={mac}" "text={time}.{body}" tolerance=10m;
+queues_signature hubspot hmac secret_file=/etc/nginx/queues.secret header=X-Signature
+                 key=base64 time_header=X-Timestamp time_unit=ms
+                 "text={method}{url}{body}{time}" url=https://queues.example.com;
+queues_signature discord public_key key_file=/etc/nginx/sender.pem header=X-Signature
+                 encoding=base64 prefix=v1= time_header=X-Timestamp "text={time}{body}";
+
+log_format ids $queues_message_id;
+
+server {
+    listen 127.0.0.1:8081;
+
+    location = /exports {
+        queues_enqueue acme/shop/exports group_id=$arg_tenant verify=discord copy=archive;
+    }
+    location = /render { queues_enqueue acme/shop/render request reply=30s reply_ttl=1h; }
+    location = /_renderer {
+        internal;
+        queues_push_target renderer acme/shop/render unwrap;
+        return 204;
+    }
+}
+END
+}
+
 loads_in_http('a cluster', <<'END');
 queues_redis 127.0.0.1:7000 127.0.0.1:7001;
 queues_redis_mode cluster;

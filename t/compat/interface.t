@@ -172,6 +172,22 @@ queues delete jobs --yes
 queues delete dead --yes
 END
 
+push @script, split /\n/, <<'END' if release_at_least('0.4.0');
+queues create exports --fair-groups on --retry 10m,1h
+queues update exports --max-in-flight-per-group 2
+send exports january --group tenant-7
+queues pause exports
+queues resume exports
+receive exports --visibility-timeout 20m
+change-visibility HANDLE --visibility-timeout 0 --not-attempted
+receive exports --visibility-timeout 20m
+change-visibility HANDLE --visibility-timeout 0 --reason declined
+peek exports --state waiting
+messages run-now exports
+subscriptions create exports --url https://hooks.example.com/exports --paused --format raw
+queues delete exports --yes
+END
+
 sub run_script {
     my ($node, $version) = @_;
     my $queuectl = $site->queuectl($node, $version);
