@@ -9,21 +9,15 @@ use warnings;
 use Test::More;
 
 use NgxQueues::Pubsub;
-use NgxQueues::Release 'release_dir';
+use NgxQueues::Release 'release_acl';
 use NgxQueues::Wait;
 
 my $site = NgxQueues::Release->new;
-my $path = release_dir() . '/docs/examples/several-nodes/users.acl';
-
-open my $acl, '<', $path or die "$path: $!\n";
-my ($rules) = map { /^user queues on \S+ (.*)/ } <$acl>;
-close $acl;
-
 my $admin = NgxQueues::Pubsub->new($site->server)->redis;
 
 $admin->call(qw(ACL SETUSER admin on nopass ~* &* +@all));
 $admin->call(qw(AUTH admin any));
-is($admin->call(qw(ACL SETUSER default), split q{ }, $rules), 'OK', 'the ACL');
+is($admin->call(qw(ACL SETUSER default), release_acl()), 'OK', 'the ACL');
 
 sub reaches {
     my ($api, $name, $count) = @_;

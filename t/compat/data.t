@@ -5,20 +5,22 @@
 # a Redis restart, in both directions while the versions run side by side, and
 # in a cluster. Data of 0.1.0 gets there as docs/operations.md describes.
 # A feature that stores something new adds a scenario here, or to deadlines.t if
-# time has to pass.
+# time has to pass. From 0.4.0 on, the single Redis has the release's ACL.
 
 use strict;
 use warnings;
 
+use Digest::SHA qw/hmac_sha256_hex sha256_hex/;
 use JSON::PP 'encode_json';
-use MIME::Base64 'decode_base64';
+use MIME::Base64 qw/decode_base64 encode_base64/;
 use Test::More;
 
 use NgxQueues::Api 'expect';
 use NgxQueues::Endpoint;
 use NgxQueues::Enqueue qw/app_target subscription/;
 use NgxQueues::Location 'targets';
-use NgxQueues::Messages qw/queue_pair reason/;
+use NgxQueues::Messages qw/consume_all queue_pair reason run_now/;
+use NgxQueues::Metrics;
 use NgxQueues::Process qw/spurt temp_dir/;
 use NgxQueues::Pubsub;
 use NgxQueues::Queen;
@@ -26,7 +28,9 @@ use NgxQueues::Queue;
 use NgxQueues::RedisCluster;
 use NgxQueues::RedisImport;
 use NgxQueues::Release qw/release_version release_at_least differences/;
+use NgxQueues::Replies qw/take reply summary/;
 use NgxQueues::Sqs;
+use NgxQueues::Stored 'forms';
 use NgxQueues::Traffic;
 use NgxQueues::Wait;
 
@@ -46,10 +50,11 @@ location = /sqs   { queues_sqs_api acme/shop; }
 location = /inbox { queues_enqueue acme/shop/inbox header=X-Event; }
 END
 
-if (release_at_least('0.3.0')) {
-    my $token_file = temp_dir() . '/token';
+my $token_file = temp_dir() . '/token';
 
-    spurt($token_file, "open sesame\n");
+spurt($token_file, "open sesame\n");
+
+if (release_at_least('0.3.0')) {
     $features{http} .= <<"END";
 queues_signature plain token header=X-Token secret_file=$token_file;
 queues_queue acme/shop/verified push=replay;
@@ -65,7 +70,31 @@ location = /_replay {
 END
 }
 
-my $site = NgxQueues::Release->new(redis => { aof => 1 },
+if (release_at_least('0.4.0')) {
+    $features{http} .= <<"END";
+queues_backlog_path ${\ temp_dir()}/backlog min_free=0;
+queues_backlog acme/*-compress compress after=0;
+queues_backlog acme/*-disk disk after=0;
+queues_signature template hmac secret_file=$token_file header=X-Mac tolerance=2h
+                 "format=t={time},v1={mac}" "text={time}.{body}";
+queues_queue acme/shop/events push=replay_all;
+queues_queue acme/shop/archive;
+queues_queue acme/shop/render push=replay_all;
+queues_queue acme/shop/jobs;
+END
+    $features{server} .= <<"END";
+location /events/ { queues_enqueue acme/shop/events request verify=template copy=archive; }
+location /render/ { queues_enqueue acme/shop/render request reply=5m reply_ttl=1h; }
+location = /pulled { queues_enqueue acme/shop/jobs request reply=5m reply_ttl=1h; }
+location = /_replay_all {
+    internal;
+    queues_push_target replay_all acme/shop/events acme/shop/render unwrap;
+    proxy_pass http://127.0.0.1:${\ $app->port};
+}
+END
+}
+
+my $site = NgxQueues::Release->new(redis => { aof => 1 }, acl => release_at_least('0.4.0'),
                                    $first_release ? () : %features);
 my $release = $site->server;
 my $client = $site->client;
@@ -595,14 +624,268 @@ $since_0_3{'project-limit'} = sub {
 
 %scenarios = (%scenarios, %since_0_3) if release_at_least('0.3.0');
 
+my %since_0_4;
+
+# Each body is long enough to be packed, and has characters that JSON escapes.
+
+sub long_message {
+    my ($kind, $label) = @_;
+
+    return { body => "$label \0\"\\\n\x{20ac}\x{1f600} " . sha256_hex($label) x 10,
+             attributes => { label => $label, sign => "\x{20ac}" },
+             $kind eq 'fifo' ? (groupId => substr($label, 0, 1),
+                                deduplicationId => $label) : () };
+}
+
+sub contents { my @messages = @_; return [map { [@$_{qw/body attributes/}] } @messages] }
+
+sub packed_scenario {
+    my ($kind, $form, $name, $writer) = @_;
+    my ($queue, $dead) = queue_pair($writer, $kind, client => $client,
+                                    project => "acme/$name");
+    my @sent = map { long_message($kind, $_) } qw/a1 b1 c1 c2 c3/;
+
+    $queue->send($sent[0]);
+    $queue->dead_letter('broken', $queue->receive);
+    $queue->send($sent[1]);
+
+    my @held = $queue->receive;
+
+    $queue->send(@sent[2 .. 4]);
+    is(forms($dead) . ' ' . forms($queue), join(' ', ($form) x 5), "$name: stored form");
+    view($queue->path, map { $_->path('/messages') } $queue, $dead);
+
+    return sub {
+        is($queue->counts, '3 1 0', 'counts');
+        is_deeply(contents(consume_all($queue)), contents(@sent[2 .. 4]),
+                  'bodies and attributes, in order');
+        is($queue->dead_letter('broken', @held), 'ok', 'a handle dead-letters');
+        is($dead->post('/redrive', {})->{json}{moved}, 2, 'redrive');
+        is_deeply(contents(consume_all($queue)), contents(@sent[0, 1]),
+                  'the dead letters of both versions return whole');
+        is($queue->counts, '0 0 0', 'nothing is left');
+    };
+}
+
+for my $kind (qw/standard fifo/) {
+    $since_0_4{"$kind-compress"} = sub { packed_scenario($kind, 'record', @_) };
+    $since_0_4{"$kind-disk"} = sub { packed_scenario($kind, 'reference', @_) };
+
+    $since_0_4{"$kind-waiting-retries"} = sub {
+        my $queue = queue(kind => $kind, retryPolicy => { delaysSeconds => [3600] });
+
+        $queue->send(grouped($kind, qw/a b c/));
+
+        my ($failed, $acked, $running) = $queue->receive(maxMessages => 3);
+
+        $queue->fail(0, 'declined', $failed, $acked);
+        view($queue->path, $queue->path('/messages?state=inFlight'));
+
+        return sub {
+            is(bodies($queue->drain), '', 'the retries wait');
+            is($queue->ack($acked), 'ok', 'the handle of a waiting one acknowledges');
+            is(run_now($queue)->{due}, 1, 'run-now finds the other');
+            is_deeply([map { @$_{qw/body receiveCount/} } $queue->drain],
+                      [$failed->{body}, 2], 'it gets its second attempt');
+            is($queue->visibility(0, $running), 'ok', 'a running one is released');
+            is($queue->counts, '0 2 0', 'and waits as the policy requires');
+        };
+    };
+
+    $since_0_4{"$kind-pause"} = sub {
+        my $queue = queue(kind => $kind);
+
+        $queue->send(grouped($kind, qw/a1 a2/));
+
+        my @held = $queue->receive;
+
+        expect($queue->post('/pause', {}), 200);
+        view($queue->path);
+
+        return sub {
+            is($queue->ack(@held), 'ok', 'a handle acknowledges');
+            $queue->send(grouped($kind, 'a3'));
+            is(bodies($queue->drain), '', 'the pause holds');
+            is($queue->post('/resume', {})->{json}{state}, 'active', 'resume');
+            is(bodies($queue->drain), 'a2 a3', 'the messages follow in order');
+        };
+    };
+}
+
+# A body starts with its group.
+
+sub in_groups {
+    my @bodies = @_;
+
+    return map { +{ body => $_, groupId => substr($_, 0, 1) } } @bodies;
+}
+
+$since_0_4{'fair-groups'} = sub {
+    my $fair = queue(fairGroups => \1);
+    my $limited = queue(maxInFlightPerGroup => 2);
+
+    # Groups take turns only in a queue with at least 10 unread messages. The
+    # hashes of their names put c before b.
+
+    $fair->send(in_groups(map({ "a$_" } 0 .. 9), qw/b1 b2 c1 c2/));
+    $limited->send(in_groups(qw/a1 a2 a3 a4/));
+
+    my @first = map { $fair->receive } 1, 2;
+    my @held = $limited->drain;
+
+    view(map { ($_->path, $_->path('/messages')) } $fair, $limited);
+
+    return sub {
+        my @all = (@first, map { $fair->receive } 1 .. 6);
+
+        is(bodies(@all), 'a0 c1 b1 a1 c2 b2 a2 a3', 'the turns continue');
+        is(join('', map { $_->{attributes}{'ezgh.groupId'} } @all), 'acbacbaa', 'groups');
+        is($fair->ack(@all), join(' ', ('ok') x 8), 'handles acknowledge');
+
+        $limited->send(in_groups(qw/a5 b1/));
+        is(bodies($limited->drain), 'b1', 'the slots stay taken');
+        is($limited->ack($held[0]), 'ok', 'an ack');
+        is(bodies($limited->drain), 'a3', '... frees one slot');
+        is($limited->counts, '2 3 0', 'the others wait');
+    };
+};
+
+$since_0_4{raw} = sub {
+    my $hook = $site->subscribe(queue => queue(), format => 'raw');
+
+    expect($hook->queue->post('/pause', {}), 200);
+    $hook->rotate;
+    $hook->send('not JSON');
+    view($hook->{at});
+
+    return sub {
+        is($hook->counts, '1 0 0', 'a paused queue is not pushed');
+        $hook->queue->post('/resume', {});
+
+        my ($request) = $hook->wait(1);
+
+        is($request->{body}, 'not JSON', 'the body has no envelope');
+        is($hook->verify($request), '', 'both encrypted secrets sign');
+        ok($hook->done, 'it is acknowledged');
+    };
+};
+
+sub is_empty {
+    my ($name) = @_;
+    my $counts = expect($client->get("$project/queues/$name"), 200)->{counts};
+
+    return !grep { $_ } @$counts{qw/visible inFlight delayed/};
+}
+
+$since_0_4{archive} = sub {
+    my ($name) = @_;
+    my $body = "\xff\0$name";
+    my $signature = sub { "t=$_[0],v1=" . hmac_sha256_hex("$_[0].$body", 'open sesame') };
+    my $signed_at = time - 3600;
+
+    subscription($client, 'events');
+    expect($client->put("/events/$name?a=1", $body, headers =>
+                        { 'X-Mac' => $signature->($signed_at), 'X-Event' => $name }), 202);
+    wait_for { is_empty('events') };
+    view("$project/queues/archive/messages");
+
+    return sub {
+        is($client->post("$project/queues/archive/redrive",
+                         { destinationQueueId => 'events' })->{json}{moved}, 1, 'a replay');
+
+        my (undef, $request) = $app->wait(2, path => "/events/$name");
+        my ($time) = $request->{headers}{'x-mac'} =~ /^t=(\d+)/;
+
+        is("@$request{qw/method uri body/} $request->{headers}{'x-event'}",
+           "PUT /events/$name?a=1 $body $name", 'has the original request');
+        cmp_ok($time, '>=', $signed_at + 3600, 'a new timestamp');
+        is($request->{headers}{'x-mac'}, $signature->($time), 'and its signature');
+        ok(wait_for(sub { is_empty('events') }), 'it is acknowledged');
+        ok(is_empty('archive'), 'and not copied again');
+    };
+};
+
+my %async = (headers => { Prefer => 'respond-async' });
+
+sub reply_url {
+    my ($path, $body) = @_;
+    my $response = $client->post($path, $body, %async);
+
+    expect($response, 202);
+
+    return $response->{headers}{location};
+}
+
+$since_0_4{'pulled-replies'} = sub {
+    my $bytes = join '', map { chr } 0 .. 255;
+
+    NgxQueues::Enqueue::queue($client, 'jobs');
+
+    my %urls = map { $_ => reply_url('/pulled', $_) } qw/stored held acked/;
+    my %held = map { $_->{body} => $_ } take($client, 'jobs', 3);
+
+    reply($client, $held{stored}, status => 201, headers => { 'X-Result' => 'a, b' },
+          body => encode_base64($bytes, ''), bodyEncoding => 'base64');
+    expect($client->post('/v1/receipts/ack',
+                         { receiptHandles => [$held{acked}{receiptHandle}] }), 200);
+    $urls{queued} = reply_url('/pulled', 'queued');
+    view("$project/queues/jobs/messages");
+
+    return sub {
+        my $stored = $client->get($urls{stored});
+
+        is_deeply([@$stored{qw/status body/}, $stored->{headers}{'x-result'}],
+                  [201, $bytes, 'a, b'], 'a URL returns the stored reply');
+        is(summary($client->get($urls{acked})), '410 reply_gone', 'an ack stored none');
+        is($client->get($urls{held}, %async)->{json}{messageId}, $held{held}{messageId},
+           'a pending URL names its message');
+
+        reply($client, $_) for $held{held}, take($client, 'jobs');
+        is(summary($client->get($urls{$_})), "200 re: $_", "the $_ request gets its reply")
+            for qw/held queued/;
+        ok(is_empty('jobs'), 'the replies acknowledge');
+    };
+};
+
+$since_0_4{'pushed-replies'} = sub {
+    my ($name) = @_;
+    my $path = "/render/$name";
+
+    subscription($client, 'render');
+    $app->on($path, { status => 201, headers => ['X-Result' => $name], echo => 1 });
+
+    my %urls = (stored => reply_url($path, "\xff\0stored"));
+
+    wait_for { is_empty('render') };
+    expect($client->post("$project/queues/render/pause", {}), 200);
+    $urls{queued} = reply_url($path, "\xff\0queued");
+
+    return sub {
+        is($client->get($urls{queued}, %async)->{status}, 202, 'one request is queued');
+        $client->post("$project/queues/render/resume", {});
+
+        for my $request (qw/stored queued/) {
+            my $response = $client->get($urls{$request});
+
+            is("@$response{qw/status body/} $response->{headers}{'x-result'}",
+               "201 \xff\0$request $name", "the application's response to the $request one");
+        }
+
+        is(scalar(() = $app->requests($path)), 2, 'each was delivered once');
+    };
+};
+
+%scenarios = (%scenarios, %since_0_4) if release_at_least('0.4.0');
+
 sub run_scenarios {
     my ($round, $writer, $get_reader) = @_;
+    my $declared = qr/^(?:inbox|verified|events|archive|render|jobs)$/;
 
     %views = ();
     $release_wrote = defined $writer->{module};
     $site->route_to($writer);
 
-    my %checks = map { $_ => $scenarios{$_}->("$round-$_") } sort keys %scenarios;
+    my %checks = map { $_ => $scenarios{$_}->("$round-$_", $writer) } sort keys %scenarios;
 
     $views{$_} = expect($client->get($_), 200) for keys %views;
     $site->route_to($get_reader->());
@@ -613,7 +896,7 @@ sub run_scenarios {
         # A node that starts applies the settings of its declared queues.
 
         if ($path =~ m{^$project/queues(?:/inbox)?$}) {
-            delete $_->{updatedAt} for grep { $_->{name} =~ /^(?:inbox|verified)$/ }
+            delete $_->{updatedAt} for grep { $_->{name} =~ $declared }
                                        map { @{ $_->{queues} // [$_] } } @pair;
         }
 
@@ -647,6 +930,15 @@ for my $nodes ([$release, $current], [$current, $release]) {
     $queue->send({ at => $nodes->[1]->client }, 'wake');
     is(($client->wait_all([$poll], 30))[0]{json}{messages}[0]{body}, 'wake',
        'a long poll gets a message from the other version');
+
+    next if !release_at_least('0.4.0');
+
+    my ($sender, $worker) = map { $_->client } @$nodes;
+    my $request = $sender->start(POST => '/pulled', 'wake');
+
+    NgxQueues::Metrics->new($sender, '/prometheus')->is('queues_reply_waiting_requests', 1, 60);
+    reply($worker, take($worker, 'jobs'));
+    is(summary($request), '200 re: wake', 'a waiting sender gets its reply from it');
 }
 
 my $traffic = NgxQueues::Traffic->new(queue(), at => [$release->client, $current->client]);
@@ -663,10 +955,12 @@ my $cluster = NgxQueues::RedisCluster->new(password => 'sesame', tls => $site->t
 $release->quit;
 
 my $writer = $site->node(start => 0);
+my @in_cluster = (redis => $cluster, http => $site->directives
+                                             . ($first_release ? '' : $features{http}));
 
 $writer->configure($first_release
     ? (http => $site->directives . 'queues_redis_database 3;')
-    : (redis => $cluster));
+    : @in_cluster);
 $writer->start;
 
 run_scenarios('cluster', $writer, sub {
@@ -674,7 +968,7 @@ run_scenarios('cluster', $writer, sub {
     import_ok($release->redis, 3, $cluster) if $first_release;
 
     $current = $site->current(start => 0);
-    $current->configure(redis => $cluster);
+    $current->configure(@in_cluster);
     $current->start;
 
     return $current;

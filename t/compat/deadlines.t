@@ -9,9 +9,11 @@ use warnings;
 use POSIX 'strftime';
 use Test::More;
 
-use NgxQueues::Messages qw/bodies send_all/;
+use NgxQueues::Enqueue ();
+use NgxQueues::Messages qw/bodies peek_all send_all/;
 use NgxQueues::Queue;
 use NgxQueues::Release 'release_at_least';
+use NgxQueues::Replies qw/take reply summary/;
 use NgxQueues::Wait;
 
 plan skip_all => 'the release lacks these features' if !release_at_least('0.3.0');
@@ -22,6 +24,8 @@ my $HOUR = 3600;
 # which is at most two hours away.
 
 my %scenarios;
+
+sub rfc3339 { my ($time) = @_; return strftime('%FT%TZ', gmtime $time) }
 
 sub queue {
     my ($site, %settings) = @_;
@@ -51,7 +55,7 @@ $scenarios{'scheduled messages'} = sub {
     my ($site) = @_;
     my $queue = queue($site, visibilityTimeoutSeconds => $HOUR);
 
-    $queue->send({ body => 'at', deliverAt => strftime('%FT%TZ', gmtime(time + $HOUR)) },
+    $queue->send({ body => 'at', deliverAt => rfc3339(time + $HOUR) },
                  { body => 'after', delaySeconds => 1.5 * $HOUR },
                  { body => 'tomorrow', delaySeconds => 24 * $HOUR });
 
@@ -122,8 +126,114 @@ $scenarios{'push rate limit'} = sub {
     }, sub { $is_limited->('a b c d', 1) };
 };
 
+my %since_0_4;
+
+for my $kind (qw/standard fifo/) {
+    $since_0_4{"$kind retry policy"} = sub {
+        my ($site) = @_;
+        my $queue = queue($site, kind => $kind, visibilityTimeoutSeconds => 600,
+                          retryPolicy => { delaysSeconds => [$HOUR, 10 * $HOUR] });
+        my $waiting = sub {
+            +{ map { $_->{body} => $_ } peek_all($queue, 'state=inFlight') };
+        };
+
+        send_all($queue, qw/failed later/);
+
+        my %held = map { $_->{body} => $_ } $queue->drain;
+
+        $queue->fail(0, 'declined', $held{failed});
+        $queue->fail(2 * $HOUR, 'busy', $held{later});
+
+        my $stored = $waiting->();
+
+        return sub {
+            is(bodies($queue->drain), '', 'none is retried early');
+            is_deeply([map { @$_{qw/nextAttemptAt lastFailure/} }
+                           @{ $waiting->() }{qw/failed later/}],
+                      [$stored->{failed}{nextAttemptAt}, 'worker: declined',
+                       $stored->{later}{nextAttemptAt}, 'worker: busy'],
+                      'due times and failures');
+        }, sub {
+            my @due = $queue->drain;
+
+            is_deeply([map { @$_{qw/body receiveCount/} } @due], ['failed', 2],
+                      'the due one is retried');
+            is($waiting->()->{later}{nextAttemptAt}, $stored->{later}{nextAttemptAt},
+               'the other keeps its due time');
+            $queue->fail(0, 'declined', @due);
+
+            my $next = $waiting->()->{failed}{nextAttemptAt};
+
+            ok($next gt rfc3339($site->now + 7 * $HOUR)
+               && $next lt rfc3339($site->now + 13 * $HOUR),
+               'the next failure gets the second delay') or diag($next);
+        };
+    };
+}
+
+$since_0_4{'paused queue'} = sub {
+    my ($site) = @_;
+    my $queue = queue($site, visibilityTimeoutSeconds => $HOUR);
+
+    $queue->send('leased', { body => 'delayed', delaySeconds => 1.5 * $HOUR });
+    $queue->receive;
+    $queue->post('/pause', {});
+
+    return sub { is($queue->get->{json}{state}, 'paused', 'it is paused') }, sub {
+        is(bodies($queue->drain), '', 'due messages wait');
+        $queue->post('/resume', {});
+        is(bodies($queue->drain), 'leased delayed', 'until the resume');
+    };
+};
+
+$since_0_4{'grouped messages'} = sub {
+    my ($site) = @_;
+    my $queue = queue($site, maxInFlightPerGroup => 1, visibilityTimeoutSeconds => $HOUR);
+
+    $queue->send({ body => 'leased', groupId => 'a' }, { body => 'next', groupId => 'a' },
+                 { body => 'delayed', groupId => 'b', delaySeconds => 900 });
+    $queue->receive;
+
+    return sub { is(bodies($queue->drain), '', 'the slot and the delay hold') }, sub {
+        my @due = sort { $a->{body} cmp $b->{body} } $queue->drain;
+
+        is(bodies(@due), 'delayed leased', 'the expired lease keeps its slot');
+        $queue->ack(@due);
+        is(bodies($queue->drain), 'next', 'until its ack');
+    };
+};
+
+$since_0_4{'stored replies'} = sub {
+    my ($site) = @_;
+    my $client = $site->client;
+
+    NgxQueues::Enqueue::queue($client, 'jobs');
+
+    my @urls = map { $client->post("/$_", $_)->{headers}{location} } qw/hour day/;
+    my $replies = sub { [map { summary($client->get($_)) } @urls] };
+
+    reply($client, $_) for take($client, 'jobs', 2);
+
+    return sub {
+        is_deeply($replies->(), ['200 re: hour', '200 re: day'], 'both are kept');
+    }, sub {
+        is_deeply($replies->(), ['410 reply_gone', '200 re: day'], 'one has expired');
+    };
+};
+
+my %features;
+
+if (release_at_least('0.4.0')) {
+    %scenarios = (%scenarios, %since_0_4);
+    %features = (acl => 1, http => 'queues_queue acme/shop/jobs;', server => <<'END');
+location = /hour { queues_enqueue acme/shop/jobs request reply=0 reply_ttl=1h; }
+location = /day  { queues_enqueue acme/shop/jobs request reply=0 reply_ttl=24h; }
+END
+}
+
 for my $writer_version (qw/release current/) {
-    my $site = NgxQueues::Release->new(redis => { aof => 1, clock => 1 }, start => 0);
+    my $site = NgxQueues::Release->new(redis => { aof => 1, clock => 1 }, start => 0,
+                                       %features);
     my $current = $site->current(start => 0);
     my ($writer, $reader) = $writer_version eq 'release' ? ($site->server, $current)
                                                          : ($current, $site->server);

@@ -9,6 +9,9 @@ package NgxQueues::Release;
 #     my $current = $site->current;            another node: the current build
 #     $site->route_to($current);               where $site->client sends
 #     $site->queuectl($current, 'release');    an NgxQueues::Cli
+#
+# With new(acl => 1), the nodes log in to Redis with the release's ACL, unless a
+# node has its own option "http".
 
 use strict;
 use warnings;
@@ -20,10 +23,10 @@ use JSON::PP ();
 use version ();
 
 use NgxQueues::Cli;
-use NgxQueues::Process ();
+use NgxQueues::Process qw/slurp spurt temp_dir/;
 
 our @EXPORT_OK = qw/release_dir release_module release_version release_at_least
-                    run_against differences/;
+                    release_acl run_against differences/;
 
 my $release_version = '0.1.0';
 
@@ -42,6 +45,16 @@ sub release_dir {
 
 sub release_module { return release_dir() . '/build/ngx_queues_module.so' }
 
+# The rules of the Redis user that the release documents.
+
+sub release_acl {
+    my $file = release_dir() . '/docs/examples/several-nodes/users.acl';
+    my ($rules) = slurp($file) =~ /^user queues on \S+ (.*)/m
+        or die "$file has no user \"queues\"\n";
+
+    return split ' ', $rules;
+}
+
 # Runs the file in t/compat that has the name of the calling test.
 
 sub run_against {
@@ -58,6 +71,14 @@ sub run_against {
 
 sub new {
     my ($class, %options) = @_;
+
+    if (delete $options{acl}) {
+        my $file = temp_dir() . '/password';
+
+        spurt($file, "sesame\n", oct 600);
+        push @{ $options{redis}{config} }, qw/--user queues on >sesame/, release_acl();
+        $options{http} .= "queues_redis_user queues; queues_redis_password_file $file;\n";
+    }
 
     return $class->SUPER::new(
         module => release_module(),
