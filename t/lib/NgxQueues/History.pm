@@ -13,9 +13,10 @@ our @EXPORT_OK = qw/next_minute/;
 
 # Moves Redis's clock past the next pass, and waits until that has run.  nginx's
 # timers do not move, so a resume, which changes nothing, prompts maintenance.
+# $late is the seconds past the pass.  After 2, another node's lease has expired.
 
 sub next_minute {
-    my ($server, $queue) = @_;
+    my ($server, $queue, $late) = @_;
 
     my $redis = $server->redis->client;
     my $due = sub {
@@ -23,7 +24,7 @@ sub next_minute {
     };
     my $first = wait_for { $due->() } or die "no pass is scheduled\n";
 
-    $server->redis->advance($first / 1000 - $server->redis->clock->now + 0.001);
+    $server->redis->advance($first / 1000 - $server->redis->clock->now + ($late // 0.001));
     $queue->post('/resume', {});
     wait_for { ($due->() // 0) > $first } or die "the pass did not run\n";
 
