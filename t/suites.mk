@@ -89,7 +89,7 @@ TOPOLOGY_SOAKS := $(call tests,soak/cluster soak/reshard soak/sentinel \
 BACKLOG_SOAK := $(call tests,soak/backlog)
 REPLIES_SOAK := $(call tests,soak/replies soak/reloads)
 
-OLD_UPGRADE_TESTS := $(filter-out t/compat/0.3.0/%, \
+OLD_UPGRADE_TESTS := $(filter-out t/compat/0.4.0/%, \
                          $(call tests,compat/* compat/*/*))
 
 # It also runs this, whose npm packages take minutes to install.
