@@ -188,7 +188,7 @@ ngx_queues_init_module(ngx_cycle_t *cycle)
 {
     ngx_queues_files_prepare(cycle);
 
-    /* a worker compares its start with the end of the load, not its start */
+    /* a slow load must not make the first workers look like replacements */
 
     ngx_time_update();
 

@@ -10,7 +10,7 @@
 
 /* in milliseconds */
 #define NGX_QUEUES_HTTP_RELOAD_CHECK   200
-#define NGX_QUEUES_HTTP_RELOAD_MARGIN  1000
+#define NGX_QUEUES_HTTP_RELOAD_MARGIN  5000
 
 
 static void ngx_queues_http_reload_check(ngx_event_t *ev);
@@ -91,13 +91,18 @@ ngx_queues_http_reload_check(ngx_event_t *ev)
 static ngx_uint_t
 ngx_queues_http_reload_has_time(void)
 {
+    ngx_msec_t        margin;
     ngx_core_conf_t  *ccf;
 
     ccf = (ngx_core_conf_t *) ngx_get_conf(ngx_cycle->conf_ctx, ngx_core_module);
 
+    margin = ngx_min(ccf->shutdown_timeout / 2, NGX_QUEUES_HTTP_RELOAD_MARGIN);
+
+    /* the next check must not be too late */
+
     return ccf->shutdown_timeout == 0
            || ngx_current_msec - ngx_queues_http_exiting_since
-              + NGX_QUEUES_HTTP_RELOAD_MARGIN < ccf->shutdown_timeout;
+              + NGX_QUEUES_HTTP_RELOAD_CHECK + margin < ccf->shutdown_timeout;
 }
 
 

@@ -37,9 +37,11 @@ sub job {
 }
 
 sub is_postponed {
-    my ($request, $name) = @_;
+    my ($request, $name, $seconds) = @_;
 
     my ($response) = $client->wait_all([$request], 60);
+
+    cmp_ok($response->{time}, '>', $seconds, "after more than $seconds s") if $seconds;
 
     return like("$response->{status} " . ($response->{headers}{location} // ''),
                 qr{^202 /jobs\?ezgh-reply=}, $name);
@@ -104,10 +106,10 @@ subtest 'an old worker' => sub {
     $request->close;
     old_workers_exit();
 
-    $request = $client->start(POST => '/jobs', 'c', headers => { Prefer => 'wait=2' });
+    $request = $client->start(POST => '/jobs', 'c', headers => { Prefer => 'wait=5' });
     take($client, 'jobs', 2);
     $server->reload;
-    is_postponed($request, 'ends a wait whose time is over');
+    is_postponed($request, 'ends a wait whose time is over', 4.9);
     old_workers_exit();
 };
 
@@ -125,13 +127,13 @@ subtest 'a stop' => sub {
 };
 
 subtest 'worker_shutdown_timeout' => sub {
-    $server->configure(main => 'worker_shutdown_timeout 3s;');
+    $server->configure(main => 'worker_shutdown_timeout 10s;');
     $server->start;
 
     my $request = job('f');
 
     $server->reload;
-    is_postponed($request, 'the client gets its URL before nginx closes the connection');
+    is_postponed($request, 'the client gets its URL before nginx closes the connection', 4.5);
 };
 
 $server->finish;

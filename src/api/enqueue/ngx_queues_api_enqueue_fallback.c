@@ -5,33 +5,6 @@
 #include "../core/ngx_queues_api_site.h"
 
 
-/* Otherwise a client could send its own trusted header with a GET. */
-
-static ngx_int_t
-ngx_queues_api_enqueue_replace_headers(ngx_http_request_t *r)
-{
-    ngx_str_t              *invalid;
-    ngx_list_t             *headers;
-    ngx_queues_conf_loc_t  *qlcf;
-
-    qlcf = ngx_http_get_module_loc_conf(r, ngx_queues_module);
-
-    if (ngx_queues_api_set_headers(r, qlcf->enqueue, &headers, &invalid)
-        != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    r->headers_in.headers = *headers;
-
-    if (headers->last == &headers->part) {
-        r->headers_in.headers.last = &r->headers_in.headers.part;
-    }
-
-    return NGX_OK;
-}
-
-
 /*
  * Passes an error to its fallback location.  nginx's own error handling is not
  * used, because it would record a rejection and close the connection after 413.
@@ -54,7 +27,7 @@ ngx_queues_api_enqueue_respond(ngx_queues_api_t *api, ngx_uint_t status,
     r = api->op->request;
     page = ngx_queues_api_fallback(r, status, &name);
 
-    if (page == NULL || ngx_queues_api_enqueue_replace_headers(r) != NGX_OK) {
+    if (page == NULL) {
         ngx_queues_http_answer(api->op, status, json);
         return;
     }
