@@ -127,6 +127,9 @@ ngx_queues_conf_merge_loc(ngx_conf_t *cf, void *parent, void *child)
     ngx_conf_merge_value(conf->auth, prev->auth, 1);
     ngx_conf_merge_ptr_value(conf->limits, prev->limits, NULL);
 
+    conf->block = ((ngx_http_conf_ctx_t *) cf->ctx)->loc_conf;
+    conf->outer_block = prev->block;
+
     ngx_queues_conf_merge_api(cf, prev, conf);
 
     return NGX_CONF_OK;

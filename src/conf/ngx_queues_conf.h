@@ -191,6 +191,8 @@ typedef struct {
     off_t                           body_max;      /* client_max_body_size, as
                                                       it was written */
     ngx_http_handler_pt             overridden;    /* by the API; or NULL */
+    void                          **block;         /* all modules' loc_conf */
+    void                          **outer_block;
     ngx_array_t                    *error_pages;   /* own or inherited */
     ngx_flag_t                      fallback;      /* they were written beside
                                                       queues_enqueue */

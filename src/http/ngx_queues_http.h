@@ -278,6 +278,13 @@ ngx_int_t ngx_queues_http_add_header(ngx_http_request_t *r, const char *name,
     ngx_str_t *value);
 
 /*
+ * Makes a request header known to headers_in, or clears its field there.  The
+ * list of headers stays as it is.  NGX_ERROR when out of memory.
+ */
+ngx_int_t ngx_queues_http_link_header(ngx_http_request_t *r, ngx_table_elt_t *h);
+void ngx_queues_http_unlink_header(ngx_http_request_t *r, ngx_table_elt_t *h);
+
+/*
  * Before an answer with a secret: the text that is set in what it gives is
  * wiped when the request is over, and so is each copy on its way to the client.
  * NULL when out of memory.

@@ -52,6 +52,18 @@ for my $api ('queues_enqueue o/p/q;', 'queues_api;') {
            qr/overrides/, "$api in a nested location");
 }
 
+for (['queues_enqueue o/p/dead; proxy_set_header X-User a;', 'X-User'],
+     ['proxy_set_header A a; proxy_set_header B b; queues_enqueue o/p/dead set_header=a:;', 'B'],
+     ['proxy_set_header X-User a; location /a { queues_enqueue o/p/dead; }'],
+     ['proxy_set_header X-User a; queues_api;'])
+{
+    my ($location, @headers) = @$_;
+
+    ($valid, $output) = check('', $location);
+    is_deeply([!!$valid, $output =~ /"proxy_set_header (\S+)" does not apply/g],
+              [1, @headers], "warnings for $location");
+}
+
 like((check('queues_queue o/p/q max_receives=3 dead_letter=dead;',
             'queues_enqueue o/p/q copy=dead;'))[1],
      qr/would mix the copies with the queue's dead letters/, 'an archive of dead letters');
@@ -132,6 +144,12 @@ queues_enqueue o/p/q request reply=0 status=504;         every request with an e
 queues_enqueue o/p/q set_header=A;                       set_header=NAME:VALUE
 queues_enqueue o/p/q set_header=:a;                      set_header=NAME:VALUE
 queues_enqueue o/p/q set_header=A.b:c;                   set_header=NAME:VALUE
+queues_enqueue o/p/q set_header=A: $uri;                 a value with spaces
+queues_enqueue o/p/q set_header A $uri;                  a value with spaces
+queues_enqueue o/p/q set_header="A: $uri";               a value with spaces
+queues_enqueue o/p/q set_header=A:"";                    the quotes would be part
+queues_enqueue o/p/q set_header=A:'$uri';                the quotes would be part
+queues_enqueue o/p/q header=A:$uri;                      use "set_header=NAME:VALUE"
 queues_enqueue o/p/q set_header=Host:a;                  reserved
 queues_enqueue o/p/q "set_header=A:b\nc";                no control characters
 queues_enqueue o/p/q set_header=X-A:1 set_header=x_a:;   remove one

@@ -60,6 +60,36 @@ Cookie: sid=1
 
 
 
+=== a fallback checks the client's credential, and its variables have the new headers
+--- config
+auth_request /_check;
+location = /_check { auth_request off;
+                     if ($http_authorization != client) { return 401; } return 204; }
+location = /in {
+    if ($http_x_user$cookie_admin$proxy_add_x_forwarded_for) { set $cached 1; }
+    queues_auth off;
+    queues_enqueue o/p/q request set_header=X-User:alice set_header=Authorization:
+        set_header=Cookie:sid=$cookie_sid set_header=X-Forwarded-For:192.0.2.1;
+    error_page 405 = @variables;
+}
+location @variables {
+    rewrite ^ /open break;
+    proxy_set_header X-All "$http_x_user|$http_authorization|$http_cookie|$cookie_admin|$proxy_add_x_forwarded_for";
+    proxy_pass http://127.0.0.1:$TEST_NGINX_SERVER_PORT;
+}
+location = /open { return 200 $http_x_all; }
+--- more_headers
+Authorization: client
+X-User: admin
+Cookie: sid=1; admin=1
+X-Forwarded-For: 192.0.2.66
+--- request
+GET /in
+--- response_body chomp
+alice||sid=1||192.0.2.1, 127.0.0.1
+
+
+
 === an empty variable and an empty value remove the header
 --- config
 queues_auth off;

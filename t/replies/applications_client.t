@@ -125,8 +125,8 @@ subtest 'a Django form' => sub {
 subtest 'a PHP-FPM site' => sub {
     my ($fpm) = glob '/usr/sbin/php-fpm*' or die "needs the package php-fpm\n";
 
-    make_path("$dir/site/shop");
-    spurt("$dir/site/$_.php", <<"END") for qw{contact order index shop/index};
+    make_path("$dir/site/shop", "$dir/site/.well-known");
+    spurt("$dir/site/$_.php", <<"END") for qw{contact order index shop/index .well-known/a};
 <?php
 setcookie('seen', '$_');
 echo "$_ \$_SERVER[SCRIPT_NAME] \$_SERVER[PHP_SELF] \$_SERVER[REQUEST_URI] ",
@@ -146,7 +146,7 @@ END
 
     for (['/contact.php?a=1', 'contact'], ['/order.php?a=1', 'order'],
          ['/shop/?a=1', 'shop/index'], ['/products/7?a=1', 'index'],
-         ['/order.php/../%63ontact.php?a=1', 'contact'])
+         ['/.well-known/a.php?a=1', '.well-known/a'], ['/order.php/../%63ontact.php?a=1', 'contact'])
     {
         my ($uri, $script) = @$_;
         my $expected = qq(200 $script /$script.php /$script.php $uri [{"a":"1"},FORM,{"sid":"1"}]);

@@ -53,12 +53,13 @@ my $server = NgxQueues::Server->new(workers => 2,
         (map { location($_, $_, "header=Cookie header=Proxy-Authorization $QUEUES{$_}[1]") }
          sort keys %QUEUES),
         location(signed => id => "$BY_ID verify=custom"),
-        location(set => id => "$BY_ID set_header=X-User:\$cookie_user set_header=X-Try:"),
-        location(address => id => "$BY_ID set_header=X-Client:\$remote_addr"),
+        location(set => id => "$BY_ID set_header=X-User:\$cookie_user set_header=X-Try: "
+                 . 'set_header=X-Trace:$request_id'),
+        location(address => id => "$BY_ID set_header=X-Real-IP:\$remote_addr"),
         location(pushed => id => "$BY_ID attribute=user:\$cookie_user"),
         location(pulled => pulled => "$BY_ID attribute=user:\$request_id-\${cookie_user}"),
         location(traced => pulled => "$BY_ID attribute=user:\$cookie_user "
-                 . 'attribute=trace:${request_id}-$http_x_request_id-$remote_port'));
+                 . 'attribute=trace:${request_id}-$http_x_request_id-$remote_port-$http_x_real_ip'));
 my $admin = $server->client(timeout => 60);
 my $client = $server->client(timeout => 60, key => undef);
 my $requests = 0;
@@ -152,8 +153,8 @@ subtest 'attribute=' => sub {
         reply($admin, take($admin, 'pulled'));
 
         is(send_as($path, $id, Cookie => 'user=b'), $CONFLICT, "/$path: identifies a caller");
-        is(send_as($path, $id, Cookie => 'user=a', 'X-Request-Id' => 2), "200 re: $id",
-           'unless it only describes the attempt') if $path eq 'traced';
+        is(send_as($path, $id, Cookie => 'user=a', 'X-Request-Id' => 2, 'X-Real-IP' => '::1'),
+           "200 re: $id", 'unless it only describes the attempt') if $path eq 'traced';
     }
 
     my $id = ++$requests;

@@ -16,12 +16,13 @@ $TEST_NGINX_QUEUES
 queues_redis_timeout 60s;
 queues_queue o/p/idle;
 queues_queue o/p/failed;
+queues_queue o/p/once push=app dead_letter=failed max_receives=1 deduplication_window=1h;
 queues_queue o/p/failing push=app dead_letter=failed max_receives=1;
 queues_auth off;
 END
 
     $block->set_value(config => $block->config . <<'END');
-location = /_app { internal; queues_push_target app o/p/failing unwrap; return 500; }
+location = /_app { internal; queues_push_target app o/p/* unwrap; return 500; }
 location @direct { return 200 direct; }
 location = /metrics { queues_metrics; }
 END
@@ -58,6 +59,15 @@ POST /in
 Location: /in\?ezgh-reply=[\w-]+
 Content-Type: text/html
 --- response_body_like: ^<p>Later</p>$
+
+
+
+=== a duplicate of a request that has left the queue gets 410, which ends its retries
+--- config
+location = /in { queues_enqueue o/p/once request reply=5m status=504 deduplication_id=a; }
+--- request eval: ['POST /in', 'POST /in']
+--- error_code eval: [504, 410]
+--- response_body_like eval: ['no_reply', 'reply_gone']
 
 
 

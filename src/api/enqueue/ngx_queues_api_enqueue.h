@@ -174,13 +174,21 @@ void ngx_queues_api_enqueue_copied(ngx_queues_api_enqueue_t *conf,
 
 /* "set_header=" of queues_enqueue. */
 
+#define NGX_QUEUES_API_SET_HEADER_FORM                                        \
+    "write set_header=NAME:VALUE, \"set_header=NAME:a value with spaces\", "  \
+    "or set_header=NAME: to remove the header"
+
 /* NGX_ERROR after an [emerg]. */
 ngx_int_t ngx_queues_api_set_header_parse(ngx_conf_t *cf,
     ngx_queues_api_enqueue_t *enqueue, ngx_str_t *pair);
 
-/* 1 if the location replaces or removes the header with this lowercase name. */
-ngx_uint_t ngx_queues_api_set_header_replaces(ngx_queues_api_enqueue_t *conf,
-    ngx_str_t *name);
+/* Warns of the location's "proxy_set_header", which would not be applied. */
+void ngx_queues_api_set_header_check(ngx_conf_t *cf,
+    ngx_queues_api_enqueue_t *enqueue);
+
+/* What replaces or removes the header with this name, or NULL. */
+ngx_queues_api_set_header_t *ngx_queues_api_set_header_replaces(
+    ngx_queues_api_enqueue_t *conf, ngx_str_t *name);
 
 /*
  * Lists the request's headers as the application must get them.  NGX_DECLINED
@@ -188,6 +196,15 @@ ngx_uint_t ngx_queues_api_set_header_replaces(ngx_queues_api_enqueue_t *conf,
  */
 ngx_int_t ngx_queues_api_set_headers(ngx_http_request_t *r,
     ngx_queues_api_enqueue_t *conf, ngx_list_t **headers, ngx_str_t **invalid);
+
+/*
+ * Prepares these headers for a fallback location, in whose precontent phase a
+ * handler applies them.  NGX_ERROR: the request must not go there.
+ */
+ngx_int_t ngx_queues_api_fallback_headers_record(ngx_http_request_t *r);
+
+/* Installs that handler. */
+ngx_int_t ngx_queues_api_fallback_headers_init(ngx_conf_t *cf);
 
 
 /* queues_signature, and "verify=" of queues_enqueue. */

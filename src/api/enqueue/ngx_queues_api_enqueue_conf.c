@@ -33,7 +33,8 @@ ngx_queues_api_enqueue_header_name(ngx_conf_t *cf, ngx_str_t *name)
     {
         return ngx_queues_api_parameter_error(cf, name,
                           "a header name has 1 to 100 letters, digits, \"-\" "
-                          "or \"_\"; repeat \"header=\" for several headers");
+                          "or \"_\"; repeat \"header=\" for several headers, "
+                          "or use \"set_header=NAME:VALUE\" to set one");
     }
 
     ngx_strlow(name->data, name->data, name->len);
@@ -272,6 +273,16 @@ ngx_queues_api_enqueue_argument(ngx_conf_t *cf,
                                               &enqueue->deduplication);
     }
 
+    /* spaces as in proxy_set_header */
+
+    if (ngx_queues_conf_after(arg, "set_header", &value)
+        || (ngx_queues_conf_after(arg - 1, "set_header", &value)
+            && ngx_strchr(arg->data, '=') == NULL))
+    {
+        return ngx_queues_api_parameter_error(cf, arg,
+                                              NGX_QUEUES_API_SET_HEADER_FORM);
+    }
+
     return ngx_queues_api_parameter_error(cf, arg,
                                    "allowed: header=, set_header=, attribute=, "
                                    "and once each request, status=, type=, "
@@ -416,6 +427,8 @@ ngx_queues_api_enqueue_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
             }
         }
 
+        ngx_queues_api_set_header_check(cf, enqueue);
+
         group_rule = ngx_queues_api_enqueue_group_link(qmcf, enqueue);
 
         if (enqueue->deduplication && declared && !declared->fifo
@@ -454,7 +467,7 @@ ngx_queues_api_enqueue_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
                       &enqueue->address.path, rule);
     }
 
-    return NGX_OK;
+    return qmcf->enqueues ? ngx_queues_api_fallback_headers_init(cf) : NGX_OK;
 }
 
 

@@ -27,7 +27,7 @@ ngx_queues_api_enqueue_respond(ngx_queues_api_t *api, ngx_uint_t status,
     r = api->op->request;
     page = ngx_queues_api_fallback(r, status, &name);
 
-    if (page == NULL) {
+    if (page == NULL || ngx_queues_api_fallback_headers_record(r) != NGX_OK) {
         ngx_queues_http_answer(api->op, status, json);
         return;
     }

@@ -50,9 +50,9 @@ ngx_queues_api_enqueue_identify(ngx_queues_api_t *api, ngx_uint_t status,
     if (status >= NGX_HTTP_INTERNAL_SERVER_ERROR) {
         ngx_queues_json_cstring(&out, "error", "no_reply");
         ngx_queues_json_cstring(&out, "message",
-                                "The request was stored, but the application "
-                                "has not responded to it. Do not repeat it: "
-                                "GET the URL in the Location header.");
+                                "The request was stored, but it has no final "
+                                "response, and may still run. Do not repeat "
+                                "it: GET the URL in the Location header.");
     }
 
     ngx_queues_api_sent_write(&out, sent);

@@ -31,12 +31,21 @@ ngx_queues_api_set_header_parse(ngx_conf_t *cf,
            != NGX_OK)
     {
         return ngx_queues_api_parameter_error(cf, pair,
-                 "write set_header=NAME:VALUE, or set_header=NAME: to remove "
-                 "the header; a name has 1 to 100 letters, digits, \"-\" or "
-                 "\"_\"");
+                 NGX_QUEUES_API_SET_HEADER_FORM "; a name has 1 to 100 "
+                 "letters, digits, \"-\" or \"_\"");
     }
 
     ngx_queues_base_trim(&text, " \t");
+
+    /* nginx removes quotes only around a whole parameter */
+
+    if (text.len > 1 && (text.data[0] == '"' || text.data[0] == '\'')
+        && text.data[text.len - 1] == text.data[0])
+    {
+        return ngx_queues_api_parameter_error(cf, pair,
+                 "the quotes would be part of the value; "
+                 NGX_QUEUES_API_SET_HEADER_FORM);
+    }
 
     if (!ngx_queues_api_set_header_is_valid(&text)) {
         return ngx_queues_api_parameter_error(cf, &spelling,
@@ -86,7 +95,7 @@ ngx_queues_api_set_header_is_alike(ngx_str_t *one, ngx_str_t *other)
     }
 
     for (i = 0; i < one->len; i++) {
-        if (one->data[i] != other->data[i]
+        if (ngx_tolower(one->data[i]) != ngx_tolower(other->data[i])
             && (ngx_queues_base_is_alnum(one->data[i])
                 || ngx_queues_base_is_alnum(other->data[i])))
         {
@@ -98,7 +107,7 @@ ngx_queues_api_set_header_is_alike(ngx_str_t *one, ngx_str_t *other)
 }
 
 
-ngx_uint_t
+ngx_queues_api_set_header_t *
 ngx_queues_api_set_header_replaces(ngx_queues_api_enqueue_t *conf,
     ngx_str_t *name)
 {
@@ -108,11 +117,70 @@ ngx_queues_api_set_header_replaces(ngx_queues_api_enqueue_t *conf,
 
     for (i = 0; i < conf->set_headers.nelts; i++) {
         if (ngx_queues_api_set_header_is_alike(&headers[i].name, name)) {
-            return 1;
+            return &headers[i];
         }
     }
 
-    return 0;
+    return NULL;
+}
+
+
+/* The proxy module's configuration is private, but its directives are not. */
+
+static ngx_array_t *
+ngx_queues_api_set_header_proxy_lines(ngx_conf_t *cf, void **block)
+{
+    ngx_module_t  **module;
+    ngx_command_t  *cmd;
+
+    for (module = cf->cycle->modules; *module; module++) {
+        if (ngx_strcmp((*module)->name, "ngx_http_proxy_module") != 0) {
+            continue;
+        }
+
+        for (cmd = (*module)->commands; cmd->name.len; cmd++) {
+            if (ngx_queues_text_is(&cmd->name, "proxy_set_header")
+                && cmd->set == ngx_conf_set_keyval_slot)
+            {
+                return *(ngx_array_t **)
+                       ((u_char *) block[(*module)->ctx_index] + cmd->offset);
+            }
+        }
+    }
+
+    return NULL;
+}
+
+
+void
+ngx_queues_api_set_header_check(ngx_conf_t *cf, ngx_queues_api_enqueue_t *enqueue)
+{
+    ngx_queues_conf_loc_t *qlcf = enqueue->qlcf;
+
+    ngx_uint_t     i;
+    ngx_array_t   *lines;
+    ngx_keyval_t  *line;
+
+    lines = ngx_queues_api_set_header_proxy_lines(cf, qlcf->block);
+
+    /* inherited lines are usually the target's too */
+
+    if (lines == NULL
+        || lines == ngx_queues_api_set_header_proxy_lines(cf, qlcf->outer_block))
+    {
+        return;
+    }
+
+    for (i = 0, line = lines->elts; i < lines->nelts; i++, line++) {
+        if (!ngx_queues_api_set_header_replaces(enqueue, &line->key)) {
+            ngx_log_error(NGX_LOG_WARN, cf->log, 0,
+                          "\"proxy_set_header %V\" does not apply to the "
+                          "requests that \"queues_enqueue %V\" stores: use "
+                          "\"set_header=%V:VALUE\", or move it to the push "
+                          "target", &line->key, &enqueue->address.path,
+                          &line->key);
+        }
+    }
 }
 
 

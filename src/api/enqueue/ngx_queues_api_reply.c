@@ -317,9 +317,17 @@ ngx_queues_api_reply_park(ngx_queues_api_t *api)
 static void
 ngx_queues_api_reply_missing(ngx_queues_api_t *api, ngx_uint_t foreign)
 {
-    ngx_queues_api_waiter_t *waiter = ngx_queues_api_waiter(api);
+    ngx_queues_api_enqueuing_t *ctx = api->data;
+    ngx_queues_api_waiter_t *waiter = ctx->waiter;
 
-    if (waiter->by_url) {
+    ngx_uint_t  is_finished;
+
+    /* after "status=504", a client would go on repeating a finished request */
+
+    is_finished = !foreign && !api->op->parked && !waiter->async
+                  && ngx_queues_api_enqueue_reports_error(ctx->conf);
+
+    if (waiter->by_url || is_finished) {
         waiter->outcome = NGX_QUEUES_STAT_REPLY_GONE;
 
         ngx_queues_api_error(api, NGX_QUEUES_API_REPLY_GONE, NULL,

@@ -58,15 +58,18 @@ static ngx_str_t  ngx_queues_api_reply_attempt_headers = ngx_string(
 /* with "-" for "_" */
 
 static ngx_str_t  ngx_queues_api_reply_attempt_variables = ngx_string(
-    "binary-remote-addr,connection,connection-*,date-gmt,date-local,hostname,"
-    "msec,pid,proxy-add-x-forwarded-for,remote-addr,remote-port,request-id,"
-    "request-length,request-time,time-iso8601,time-local");
+    "connection,connection-*,date-gmt,date-local,hostname,msec,pid,remote-port,"
+    "request-id,request-length,request-time,time-iso8601,time-local");
+
+static ngx_str_t  ngx_queues_api_reply_address_variables = ngx_string(
+    "binary-remote-addr,http-cf-connecting-ip,http-true-client-ip,"
+    "http-x-forwarded-for,http-x-real-ip,proxy-add-x-forwarded-for,remote-addr");
 
 
 /* text starts after the variable's "$" */
 
 static ngx_uint_t
-ngx_queues_api_reply_is_attempt_variable(ngx_str_t text)
+ngx_queues_api_reply_is_attempt_variable(ngx_str_t text, ngx_uint_t by_address)
 {
     u_char     buf[NGX_QUEUES_BASE_HEADER_NAME_MAX], c;
     ngx_str_t  name = { 0, buf }, header;
@@ -83,6 +86,11 @@ ngx_queues_api_reply_is_attempt_variable(ngx_str_t text)
         buf[name.len++] = (c == '_') ? '-' : ngx_tolower(c);
     }
 
+    if (ngx_queues_base_glob_list(&ngx_queues_api_reply_address_variables, &name))
+    {
+        return !by_address;
+    }
+
     if (ngx_queues_conf_after(&name, "http-", &header)) {
         return ngx_queues_base_glob_list(&ngx_queues_api_reply_attempt_headers,
                                          &header);
@@ -93,17 +101,20 @@ ngx_queues_api_reply_is_attempt_variable(ngx_str_t text)
 }
 
 
-/* "attribute=user:$user" identifies a sender, but "id:$request_id" does not */
+/* $user identifies a sender, $request_id does not, and an address may */
 
 static ngx_uint_t
-ngx_queues_api_reply_is_lasting_value(ngx_str_t source)
+ngx_queues_api_reply_identifies(ngx_http_complex_value_t *value,
+    ngx_uint_t by_address)
 {
+    ngx_str_t source = value->value;
+
     ngx_str_t  text;
 
     (void) ngx_queues_base_word(&source, '$', &text);
 
     while (ngx_queues_base_word(&source, '$', &text) == NGX_OK) {
-        if (!ngx_queues_api_reply_is_attempt_variable(text)) {
+        if (!ngx_queues_api_reply_is_attempt_variable(text, by_address)) {
             return 1;
         }
     }
@@ -116,10 +127,19 @@ static ngx_uint_t
 ngx_queues_api_reply_is_trait(ngx_queues_api_enqueue_t *conf,
     ngx_str_t *attribute)
 {
-    ngx_str_t   header;
-    ngx_uint_t  i;
+    ngx_str_t                     header;
+    ngx_uint_t                    i;
+    ngx_queues_api_set_header_t  *set;
 
     if (ngx_queues_conf_after(attribute, NGX_QUEUES_BASE_HEADER, &header)) {
+        set = ngx_queues_api_set_header_replaces(conf, &header);
+
+        /* the application trusts it, whatever its name */
+
+        if (set) {
+            return ngx_queues_api_reply_identifies(set->value, 1);
+        }
+
         return !ngx_queues_api_verify_uses(conf, &header)
                && !ngx_queues_base_glob_list(
                                 &ngx_queues_api_reply_attempt_headers, &header);
@@ -133,8 +153,7 @@ ngx_queues_api_reply_is_trait(ngx_queues_api_enqueue_t *conf,
 
     for (i = 0; i < conf->nattributes; i++) {
         if (ngx_queues_same_name(&conf->attributes[i].name, attribute)) {
-            return ngx_queues_api_reply_is_lasting_value(
-                                              conf->attributes[i].value->value);
+            return ngx_queues_api_reply_identifies(conf->attributes[i].value, 0);
         }
     }
 

@@ -6,8 +6,6 @@
 
 static ngx_int_t ngx_queues_push_location_headers(ngx_http_request_t *r,
     ngx_buf_t *b);
-static ngx_int_t ngx_queues_push_location_link_header(ngx_http_request_t *r,
-    ngx_table_elt_t *h);
 static ngx_uint_t ngx_queues_push_location_own_header(ngx_http_request_t *r,
     ngx_str_t *name);
 
@@ -99,80 +97,16 @@ ngx_queues_push_location_headers(ngx_http_request_t *r, ngx_buf_t *b)
 
         h = ngx_queues_push_header_add(&r->headers_in.headers, &name, &value);
 
-        if (h == NULL || ngx_queues_push_location_link_header(r, h) != NGX_OK) {
+        if (h == NULL || ngx_queues_http_link_header(r, h) != NGX_OK) {
             return NGX_ERROR;
         }
     }
-
-    return (rc == NGX_HTTP_PARSE_HEADER_DONE) ? NGX_OK : NGX_ERROR;
-}
-
-
-/*
- * Sets the field of headers_in through which variables and modules read a
- * header.  nginx's own handlers for this would finalize the main request.
- */
-
-static ngx_int_t
-ngx_queues_push_location_link_header(ngx_http_request_t *r, ngx_table_elt_t *h)
-{
-    void                       *field;
-    ngx_table_elt_t           **ph;
-    ngx_http_header_t          *known;
-    ngx_http_core_main_conf_t  *cmcf;
-
-    cmcf = ngx_http_get_module_main_conf(r, ngx_http_core_module);
-
-    known = ngx_hash_find(&cmcf->headers_in_hash, h->hash, h->lowcase_key,
-                          h->key.len);
-    if (known == NULL || known->offset == 0) {
-        return NGX_OK;
-    }
-
-    field = (u_char *) &r->headers_in + known->offset;
-    ph = field;
 
     /* $remote_user would put a part of the credential in the access log */
 
-    if (ph == &r->headers_in.authorization) {
-        return NGX_OK;
-    }
+    r->headers_in.authorization = NULL;
 
-#if (nginx_version >= 1023000)
-
-    while (*ph) {
-        ph = &(*ph)->next;
-    }
-
-#else
-
-    if (field == &r->headers_in.cookies
-#if (NGX_HTTP_X_FORWARDED_FOR)
-        || field == &r->headers_in.x_forwarded_for
-#endif
-       )
-    {
-        if (((ngx_array_t *) field)->elts == NULL
-            && ngx_array_init(field, r->pool, 1, sizeof(ngx_table_elt_t *))
-               != NGX_OK)
-        {
-            return NGX_ERROR;
-        }
-
-        ph = ngx_array_push(field);
-        if (ph == NULL) {
-            return NGX_ERROR;
-        }
-
-    } else if (*ph) {
-        return NGX_OK;
-    }
-
-#endif
-
-    *ph = h;
-
-    return NGX_OK;
+    return (rc == NGX_HTTP_PARSE_HEADER_DONE) ? NGX_OK : NGX_ERROR;
 }
 
 
