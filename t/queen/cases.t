@@ -13,8 +13,11 @@ use Time::HiRes 'time';
 use NgxQueues::Idle;
 use NgxQueues::Queen;
 
+# One push creates a thousand queues, which takes seconds on a busy machine.
+
 my $s = NgxQueues::Queen::server(workers => 2, http2 => 1,
-                                 redis => { clock => 1 });
+    http => 'queues_redis_timeout 60s;',
+    redis => { clock => 1, config => ['--busy-reply-threshold', 60_000] });
 my $q = NgxQueues::Queen->new($s);
 my $c = $q->client;
 
@@ -235,8 +238,9 @@ woken($h, $begin, '1', 'a label that is given');
 
 # one push among a thousand queues of a label
 
-$q->post('push', { items => [map { { queue => "thousand.$_", payload => $_ } }
-                             1 .. 1000] });
+is($q->post('push', { items => [map { { queue => "thousand.$_", payload => $_ } }
+                                1 .. 1000] }, timeout => 60)->{status},
+   201, 'one push creates them');
 
 my $n = 0;
 
