@@ -33,6 +33,9 @@ my @IDENTIFYING = qw/X-Api-Key Authorization Cookie Proxy-Authorization X-User X
     CF-Access-Jwt-Assertion X-Amzn-Oidc-Identity X-Amz-Security-Token X-Shopify-Shop-Domain
     X-Hub-Signature-256 X-Signature Webhook-Id Idempotency-Key Dates B3-User/;
 
+my @ADDRESSES = qw/cf-connecting-ip fastly-client-ip forwarded true-client-ip x-azure-clientip
+    x-azure-socketip x-envoy-external-address x-forwarded-for x-original-forwarded-for x-real-ip/;
+
 my $top = $NgxQueues::Process::top;
 my ($table) = slurp("$top/docs/directives.md") =~ /^These headers change.*?\n\n(.*?)\n\n/ms;
 my @PER_ATTEMPT = $table =~ /`(.*?)`/g;
@@ -56,6 +59,7 @@ my $server = NgxQueues::Server->new(workers => 2,
         location(set => id => "$BY_ID set_header=X-User:\$cookie_user set_header=X-Try: "
                  . 'set_header=X-Trace:$request_id'),
         location(address => id => "$BY_ID set_header=X-Real-IP:\$remote_addr"),
+        (map { location($_ => id => "$BY_ID set_header=X-Client:\$http_" . tr/-/_/r) } @ADDRESSES),
         location(pushed => id => "$BY_ID attribute=user:\$cookie_user"),
         location(pulled => pulled => "$BY_ID attribute=user:\$request_id-\${cookie_user}"),
         location(traced => pulled => "$BY_ID attribute=user:\$cookie_user "
@@ -143,6 +147,13 @@ subtest 'set_header=' => sub {
     is_deeply([map { summary($server->client(local => "127.0.0.$_", key => undef, timeout => 60)
                                  ->post("/address?id=$id", 'a')) } 2, 2, 3],
               ['200 a', '200 a', $CONFLICT], "and can be the client's address");
+
+    for my $header (@ADDRESSES) {
+        $id = ++$requests;
+
+        is_deeply([map { send_as($header, $id, $header => "192.0.2.$_") } 2, 2, 3],
+                  ["200 $id", "200 $id", $CONFLICT], "also from a proxy's $header");
+    }
 };
 
 subtest 'attribute=' => sub {

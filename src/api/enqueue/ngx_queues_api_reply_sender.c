@@ -61,9 +61,14 @@ static ngx_str_t  ngx_queues_api_reply_attempt_variables = ngx_string(
     "connection,connection-*,date-gmt,date-local,hostname,msec,pid,remote-port,"
     "request-id,request-length,request-time,time-iso8601,time-local");
 
+/* with each of the proxies' headers above that has the client's address */
+
 static ngx_str_t  ngx_queues_api_reply_address_variables = ngx_string(
-    "binary-remote-addr,http-cf-connecting-ip,http-true-client-ip,"
-    "http-x-forwarded-for,http-x-real-ip,proxy-add-x-forwarded-for,remote-addr");
+    "binary-remote-addr,proxy-add-x-forwarded-for,remote-addr,"
+    "http-cf-connecting-ip,http-fastly-client-ip,http-forwarded,"
+    "http-true-client-ip,http-x-azure-clientip,http-x-azure-socketip,"
+    "http-x-envoy-external-address,http-x-forwarded-for,"
+    "http-x-original-forwarded-for,http-x-real-ip");
 
 
 /* text starts after the variable's "$" */
