@@ -175,10 +175,10 @@ ngx_queues_api_set_header_check(ngx_conf_t *cf, ngx_queues_api_enqueue_t *enqueu
         if (!ngx_queues_api_set_header_replaces(enqueue, &line->key)) {
             ngx_log_error(NGX_LOG_WARN, cf->log, 0,
                           "\"proxy_set_header %V\" does not apply to the "
-                          "requests that \"queues_enqueue %V\" stores: use "
-                          "\"set_header=%V:VALUE\", or move it to the push "
-                          "target", &line->key, &enqueue->address.path,
-                          &line->key);
+                          "requests that \"queues_enqueue %V\" stores: move "
+                          "it to the push target or, if it needs a variable of "
+                          "this location, use \"set_header=NAME:VALUE\"",
+                          &line->key, &enqueue->address.path);
         }
     }
 }
