@@ -181,6 +181,12 @@ found($s);
 is(wait_for { ($q->receive)[0] && 'given back' }, 'given back',
    'its message is the next one\'s');
 
+# Only one worker has met that failover. The other must leave the replica too, or
+# it would be at the next primary already.
+
+$at[1]->cli(qw/CLIENT KILL TYPE normal/);
+wait_for { (() = $at[0]->cli(qw/CLIENT LIST TYPE normal/) =~ /name=ngx_queues-commands/g) == 2 };
+
 # the workers leave, and finish first
 
 @h = refused($s, 50, sub { send_all($q, map { "reload $_" } 1 .. 50) });
