@@ -111,7 +111,7 @@ local records = {
     FOUND = 'cursor outcomes more:flag remaining:int retries PACKED',
     WITHHOLD = [[receiver problem queue:short_id generation:serial token:serial
                  messages{ id reason }]],
-    RECURRING = 'ref name timing:digits after:int',
+    SCHEDULE = 'ref name timing:digits after:int',
     RUN = 'outcome:uint now_ms:int previous:int through:int',
     CHANGED = 'active:int replayed:flag SUBSCRIPTION',
 }
@@ -182,7 +182,7 @@ return {
     { name = 'undo', module = 'queue.undo', handler = 'handle_undo',
       flags = ALLOW_OOM,
       args = 'queue:short_id generation:serial token:serial ids{ id }' },
-    { name = 'withhold', module = 'queue.withhold', flags = ALLOW_OOM,
+    { name = 'withhold', module = 'backlog.withhold', flags = ALLOW_OOM,
       args = 'WITHHOLD' },
     { name = 'redrive', module = 'queue.redrive', flags = WRITES,
       args = 'ref destination limit:uint ...',
@@ -201,10 +201,10 @@ return {
     { name = 'run_now', module = 'queue.run_now', flags = ALLOW_OOM,
       args = 'ref cursor limit:uint remaining:uint',
       reply = 'cursor due:uint remaining:uint' },
-    { name = 'reply_get', module = 'queue.reply_calls', flags = NO_WRITES,
+    { name = 'reply_get', module = 'replies.calls', flags = NO_WRITES,
       args = 'queue:short_id generation:serial spot seq:uint group tag:tag',
       reply = 'state:uint text' },
-    { name = 'reply_ack', module = 'queue.reply_calls', flags = ALLOW_OOM,
+    { name = 'reply_ack', module = 'replies.calls', flags = ALLOW_OOM,
       args = [[leases{ queue:short_id generation:serial token:serial spot
                reply }1-10]],
       reply = 'PACKED' },
@@ -224,13 +224,13 @@ return {
     { name = 'send_fifo_sqs', module = 'fifo.send_requests', flags = WRITES,
       coalesced = BY_RESOURCE, args = 'SEND_FIFO', reply = 'PACKED' },
 
-    { name = 'recurring_check', module = 'queue.recurring', flags = ALLOW_OOM,
-      args = 'RECURRING', reply = 'RUN' },
-    { name = 'recurring_send', module = 'queue.recurring', flags = WRITES,
-      args = [[RECURRING run:int next_run:int skip_overlap:flag length:uint group
+    { name = 'schedule_check', module = 'schedules.schedules', flags = ALLOW_OOM,
+      args = 'SCHEDULE', reply = 'RUN' },
+    { name = 'schedule_send', module = 'schedules.schedules', flags = WRITES,
+      args = [[SCHEDULE run:int next_run:int skip_overlap:flag length:uint group
                body attributes]],
       reply = 'RUN' },
-    { name = 'recurring_get', module = 'queue.recurring', flags = NO_WRITES,
+    { name = 'schedule_get', module = 'schedules.schedules', flags = NO_WRITES,
       args = 'ref names{ name }1-100',
       reply = 'schedules{ after:int last_run:int }' },
 

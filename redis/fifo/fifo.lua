@@ -26,7 +26,7 @@ local Fifo = ...
 local Lib, Hooks = require('lib.lib'), require('queue.hooks')
 local Keys, Limits = require('queue.keys'), require('queue.limits')
 local Repair, Totals = require('queue.repair'), require('queue.totals')
-local Packed = require('queue.packed')
+local Packed = require('backlog.packed')
 local call, gmatch, match = redis.call, string.gmatch, string.match
 local concat, max, min = table.concat, math.max, math.min
 

@@ -3,7 +3,7 @@
 local FifoRequests = ...
 local FifoSend, Lib = require('fifo.send'), require('lib.lib')
 local Report, Admission = require('lib.report'), require('queue.admission')
-local Keys, Packing = require('queue.keys'), require('queue.packing')
+local Keys, Packing = require('queue.keys'), require('backlog.packing')
 local Send = require('queue.send')
 local byte, find, sub = string.byte, string.find, string.sub
 local new_list, concat = Lib.new_list, table.concat

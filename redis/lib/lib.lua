@@ -190,7 +190,7 @@ Lib.hset, Lib.zadd = {}, {}
 
 
 Lib.SCHEMA = '1'
-Lib.PACKED_SCHEMA = '2'     -- of queues only: see queue/version.lua
+Lib.PACKED_SCHEMA = '2'     -- of queues only: see backlog/version.lua
 Lib.DAY = 86400000          -- ms
 Lib.BATCH = 1000            -- messages in one call
 Lib.BYTES = 4194304         -- of bodies that one call copies, and one body

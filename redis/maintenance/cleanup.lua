@@ -5,9 +5,9 @@
 local Cleanup = ...
 local Clock, Context = require('lib.clock'), require('lib.context')
 local Lib, Report = require('lib.lib'), require('lib.report')
-local Folders, Holders = require('queue.folders'), require('queue.holders')
+local Folders, Holders = require('backlog.folders'), require('backlog.holders')
 local Keys, Records = require('queue.keys'), require('queue.records')
-local Totals, Version = require('queue.totals'), require('queue.version')
+local Totals, Version = require('queue.totals'), require('backlog.version')
 local call, try = redis.call, redis.pcall
 local abs, max, min = math.abs, math.max, math.min
 

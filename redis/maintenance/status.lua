@@ -12,7 +12,7 @@ local Metrics, Lib = require('maintenance.metrics'), require('lib.lib')
 local Catalog, Sub = require('pubsub.catalog'), require('pubsub.sub')
 local Subscription, Keys = require('push.subscription'), require('queue.keys')
 local Records, QueueSize = require('queue.records'), require('queue.size')
-local Folders = require('queue.folders')
+local Folders = require('backlog.folders')
 local call, min = redis.call, math.min
 
 local MAX_ROWS = 100

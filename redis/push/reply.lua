@@ -4,8 +4,8 @@ local PushReply = ...
 local Report, Delivery = require('lib.report'), require('push.delivery')
 local Dead = require('queue.dead')
 local Failure, Receipt = require('queue.failure'), require('queue.receipt')
-local ReplyCalls = require('queue.reply_calls')
-local StoredReply = require('queue.stored_reply')
+local ReplyCalls = require('replies.calls')
+local StoredReply = require('replies.stored')
 local gsub, match = string.gsub, string.match
 
 

@@ -3,7 +3,7 @@
 local PushWithhold = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Policy, Subscription = require('push.policy'), require('push.subscription')
-local Keys, Withhold = require('queue.keys'), require('queue.withhold')
+local Keys, Withhold = require('queue.keys'), require('backlog.withhold')
 local call, floor = redis.call, math.floor
 
 

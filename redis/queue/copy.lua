@@ -8,8 +8,8 @@ local Memory, Quota = require('lib.memory'), require('lib.quota')
 local Report, Admission = require('lib.report'), require('queue.admission')
 local Deduplication = require('queue.deduplication')
 local Keys, Send = require('queue.keys'), require('queue.send')
-local Folders, Packing = require('queue.folders'), require('queue.packing')
-local StoredReply = require('queue.stored_reply')
+local Folders, Packing = require('backlog.folders'), require('backlog.packing')
+local StoredReply = require('replies.stored')
 local find, match, abs = string.find, string.match, math.abs
 
 local SHARE = 0.5               -- of the project's limit, maxmemory and max_size

@@ -8,8 +8,8 @@ local Dead, Keys = require('queue.dead'), require('queue.keys')
 local Estimate, QueueSize = require('queue.estimate'), require('queue.size')
 local Message, Queue = require('queue.message'), require('queue.queue')
 local Records, Totals = require('queue.records'), require('queue.totals')
-local Settings, Version = require('queue.settings'), require('queue.version')
-local Folders = require('queue.folders')
+local Settings, Version = require('queue.settings'), require('backlog.version')
+local Folders = require('backlog.folders')
 local call, floor, max = redis.call, math.floor, math.max
 
 

@@ -14,8 +14,8 @@ local Message, Reason = require('queue.message'), require('queue.reason')
 local Receive, Records = require('queue.receive'), require('queue.records')
 local Send, History = require('queue.send'), require('queue.sqs_history')
 local TokenField, Totals = require('queue.token_field'), require('queue.totals')
-local Folders, Packed = require('queue.folders'), require('queue.packed')
-local StoredReply = require('queue.stored_reply')
+local Folders, Packed = require('backlog.folders'), require('backlog.packed')
+local StoredReply = require('replies.stored')
 local call, match, concat = redis.call, string.match, table.concat
 
 -- What is visible again on a queue with a dead-letter queue has the moment

@@ -11,7 +11,7 @@ local Lib, Project = require('lib.lib'), require('lib.project')
 local Quota, Report = require('lib.quota'), require('lib.report')
 local Admission, Keys = require('queue.admission'), require('queue.keys')
 local Records, Send = require('queue.records'), require('queue.send')
-local Packing = require('queue.packing')
+local Packing = require('backlog.packing')
 local call, try, byte = redis.call, redis.pcall, string.byte
 local find, gmatch, match = string.find, string.gmatch, string.match
 local sub, concat, abs, min = string.sub, table.concat, math.abs, math.min
@@ -202,7 +202,7 @@ local function remember(queue, window, current, other, fields)
 end
 
 
--- The words of the error PACK: see queue/packing.lua.
+-- The words of the error PACK: see backlog/packing.lua.
 local function packing_words(keys, duplicates)
     local words, seen = {}, {}
 

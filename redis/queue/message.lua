@@ -4,7 +4,7 @@ local Message = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Project, Batch = require('lib.project'), require('queue.batch')
 local Limits, Totals = require('queue.limits'), require('queue.totals')
-local Groups = require('queue.groups')
+local Groups = require('groups.groups')
 local call, min = redis.call, math.min
 
 

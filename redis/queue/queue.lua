@@ -8,9 +8,9 @@ local Quota = require('lib.quota')
 local Hooks, Keys = require('queue.hooks'), require('queue.keys')
 local Records, Settings = require('queue.records'), require('queue.settings')
 local Deduplication = require('queue.deduplication')
-local Schedule, Arguments = require('queue.schedule'), require('lib.arguments')
-local GroupRepair = require('queue.group_repair')
-local StoredReply = require('queue.stored_reply')
+local Delay, Arguments = require('queue.delay'), require('lib.arguments')
+local GroupRepair = require('groups.repair')
+local StoredReply = require('replies.stored')
 local append_pair, call, try = Lib.append_pair, redis.call, redis.pcall
 local find, match = string.find, string.match
 local sub, floor, max, min = string.sub, math.floor, math.max, math.min
@@ -252,7 +252,7 @@ Queue.queue_update = Queue.with_settings(function(root, args, p, s)
         if field == 'dlq' then
             value, failed = dead_letters(root, value, p.q, s.kind)
         elseif field == 'ret' then
-            failed = Schedule.check_retention(p, tonumber(value))
+            failed = Delay.check_retention(p, tonumber(value))
         end
 
         if failed then

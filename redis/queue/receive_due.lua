@@ -9,8 +9,8 @@ local Keys, Limits = require('queue.keys'), require('queue.limits')
 local Message, Receive = require('queue.message'), require('queue.receive')
 local ReceiveNew, Repair = require('queue.receive_new'), require('queue.repair')
 local Reply, Totals = require('queue.reply'), require('queue.totals')
-local Packed, TokenField = require('queue.packed'), require('queue.token_field')
-local Groups, Turns = require('queue.groups'), require('queue.turns')
+local Packed, TokenField = require('backlog.packed'), require('queue.token_field')
+local Groups, Turns = require('groups.groups'), require('groups.turns')
 local append_pair, call, match = Lib.append_pair, redis.call, string.match
 local concat, table_insert, min = table.concat, table.insert, math.min
 
@@ -349,7 +349,7 @@ end
 -- claim.new_only skips timed-out messages.  claim.only restricts the due
 -- messages to lists of ids under Key.deadlines and Key.delays.  claim.no_new:
 -- the caller has just found that there are no new messages.  claim.is_probe: see
--- queue/turns.lua.
+-- groups/turns.lua.
 function ReceiveDue.receive_due(queue, state, claim, visibility, now)
     local reply, stored_due = Reply.new(queue, claim), state.next_due
     local now_text = Lib.text(now)

@@ -8,7 +8,7 @@ local FifoSend, Context = require('fifo.send'), require('lib.context')
 local Lib, Project = require('lib.lib'), require('lib.project')
 local Report, Keys = require('lib.report'), require('queue.keys')
 local Queue, Settings = require('queue.queue'), require('queue.settings')
-local Version = require('queue.version')
+local Version = require('backlog.version')
 local call, try, sub, floor = redis.call, redis.pcall, string.sub, math.floor
 
 local PURGES_PROBED = 1000

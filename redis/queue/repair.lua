@@ -6,7 +6,7 @@ local Fifo, FifoRemove = require('fifo.fifo'), require('fifo.remove')
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Dead = require('lib.report'), require('queue.dead')
 local Key, Keys = require('queue.key'), require('queue.keys')
-local Groups, Limits = require('queue.groups'), require('queue.limits')
+local Groups, Limits = require('groups.groups'), require('queue.limits')
 local call, format, table_insert = redis.call, string.format, table.insert
 
 local STEP = 100                    -- groups per call

@@ -7,12 +7,12 @@ local Keys, Queue = require('queue.keys'), require('queue.queue')
 local Quota, Admission = require('lib.quota'), require('queue.admission')
 local Deduplication = require('queue.deduplication')
 local Records = require('queue.records')
-local Groups, Moved = require('queue.groups'), require('queue.moved')
-local Packing, Schedule = require('queue.packing'), require('queue.schedule')
+local Groups, Moved = require('groups.groups'), require('queue.moved')
+local Packing, Delay = require('backlog.packing'), require('queue.delay')
 local append_pair, call, concat = Lib.append_pair, redis.call, table.concat
 local byte, max, min, new_list = string.byte, math.max, math.min, Lib.new_list
 
-local SHORT_DELAY = 900         -- seconds; see queue/schedule.lua
+local SHORT_DELAY = 900         -- seconds; see queue/delay.lua
 local NEEDS_FAIR = byte('+')
 
 local fair_keys, remember_fair = Lib.bounded_cache(1000)
@@ -169,7 +169,7 @@ local function store_each(queue, request, new_id, _, turns)
         else
             local seconds = tonumber(delay)
             local due = seconds and Context.now() + seconds * 1000
-                        or Schedule.due_time(delay)
+                        or Delay.due_time(delay)
 
             ids[#ids + 1] = 'z' .. add(delayed_stream, delayed_id, body,
                                        attributes)
@@ -193,13 +193,13 @@ local function store_each(queue, request, new_id, _, turns)
 
         Keys.ends(queue, next_due, first_due)
 
-        if Groups.limit(options) then       -- see queue/group_repair.lua
+        if Groups.limit(options) then       -- see groups/repair.lua
             Keys.due(queue, first_due)
         end
     end
 
     if scheduled then
-        Schedule.record(queue, scheduled, last_scheduled, is_first)
+        Delay.record(queue, scheduled, last_scheduled, is_first)
     end
 
     return concat(ids, ' ')
@@ -279,7 +279,7 @@ end
 local function has_triples(request)
     for index = 3, #request, 3 do
         if request[index] ~= '' and not tonumber(request[index])
-            and not Schedule.has_kind(request[index])
+            and not Delay.has_kind(request[index])
         then
             return false
         end
@@ -320,19 +320,19 @@ local function check_each_delay(queue, request)
             local seconds = tonumber(delay)
 
             if not seconds then
-                delay = Schedule.resolve(queue, delay)
+                delay = Delay.resolve(queue, delay)
                 request[index], seconds = delay, tonumber(delay)
             end
 
             if seconds and seconds <= SHORT_DELAY then
                 longest = max(longest, seconds)
             else
-                latest = latest and Schedule.later(latest, delay) or delay
+                latest = latest and Delay.later(latest, delay) or delay
             end
         end
     end
 
-    return latest and Schedule.check_delay(queue, latest)
+    return latest and Delay.check_delay(queue, latest)
            or longest > 0 and Send.outlasts_retention(queue, longest)
 end
 
@@ -489,7 +489,7 @@ end
 
 -- send: stores messages, all or none, with the queue's delay and without
 -- attributes.
--- Arguments: ref, the longest decoded body length (see also queue/packing.lua),
+-- Arguments: ref, the longest decoded body length (see also backlog/packing.lua),
 -- then the bodies.  With "+" before the length, a queue without fair groups
 -- returns NOTFAIR.
 -- Reply: "Q G id id ...".  Errors: NOQUEUE, ISFIFO, TOOBIG limit, LIMIT
@@ -506,5 +506,5 @@ Send.send_with = send_handler('send_with', 3, 1, check_default_delay,
 Send.enqueue = Admission.with_reserve(Send.send_with)
 
 -- send_each: like send, with three arguments per message: delay (see
--- queue/schedule.lua), body, attributes (empty: none).
+-- queue/delay.lua), body, attributes (empty: none).
 Send.send_each = send_handler('send_each', 2, 3, check_each_delay, store_each)

@@ -4,7 +4,7 @@
 local QueueSize = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Size, Deduplication = require('lib.size'), require('queue.deduplication')
-local StoredReply = require('queue.stored_reply')
+local StoredReply = require('replies.stored')
 local STREAM, MESSAGE_HASH = Size.STREAM, Size.MESSAGE_HASH
 local HASH, SORTED_SET = Size.HASH, Size.SORTED_SET
 

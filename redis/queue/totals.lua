@@ -12,7 +12,7 @@
 local Totals = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Dead = require('lib.report'), require('queue.dead')
-local Schedule = require('queue.schedule')
+local Delay = require('queue.delay')
 local call, try, floor, max = redis.call, redis.pcall, math.floor, math.max
 
 local EVENTS = { ex = 'has messages that expired unacknowledged',
@@ -90,7 +90,7 @@ function Totals.totals(p)
         local z, z_came, z_first = stream(p.z)
 
         totals.sent, held = m_came and z_came and m_came + z_came or 0, m + z
-        z_first = z_first and Schedule.waiting_since(p, scheduled, z, z_first)
+        z_first = z_first and Delay.waiting_since(p, scheduled, z, z_first)
         oldest = Lib.earlier(m_first, z_first)
     end
 

@@ -6,7 +6,7 @@ local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Keys = require('lib.report'), require('queue.keys')
 local Receipt, Receive = require('queue.receipt'), require('queue.receive')
 local Reply, Retry = require('queue.reply'), require('queue.retry')
-local TokenField, Withhold = require('queue.token_field'), require('queue.withhold')
+local TokenField, Withhold = require('queue.token_field'), require('backlog.withhold')
 local append_pair, call, gmatch = Lib.append_pair, redis.call, string.gmatch
 local match, concat, min = string.match, table.concat, math.min
 

@@ -12,15 +12,16 @@ use NgxQueues::Process 'slurp';
 
 chdir $NgxQueues::Process::top or die $!;
 
+my @engine = qw/queue fifo backlog groups replies schedules/;
+
 my %may_import = (
     lib         => 'lib',
     log         => 'lib log',
-    queue       => 'lib queue fifo',
-    fifo        => 'lib queue fifo',
-    sqs         => 'lib queue fifo sqs',
-    push        => 'lib queue fifo push',
-    pubsub      => 'lib queue fifo push pubsub',
-    maintenance => 'lib queue fifo push pubsub sqs log maintenance',
+    (map { $_   => "lib @engine" } @engine),
+    sqs         => "lib @engine sqs",
+    push        => "lib @engine push",
+    pubsub      => "lib @engine push pubsub",
+    maintenance => "lib @engine push pubsub sqs log maintenance",
 );
 
 my %library = map { s{^redis/|\.lua$}{}gr =~ tr{/}{.}r => slurp($_) }

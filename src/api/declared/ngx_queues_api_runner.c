@@ -109,11 +109,11 @@ ngx_queues_api_runner_timer(ngx_event_t *ev)
 
         (void) ngx_queues_base_time_print(runner->scheduled_for, call->run);
 
-        rc = ngx_queues_store_recurring_send(root, call,
+        rc = ngx_queues_store_schedule_send(root, call,
                                             ngx_queues_api_runner_done, runner);
 
     } else {
-        rc = ngx_queues_store_recurring_check(root, call,
+        rc = ngx_queues_store_schedule_check(root, call,
                                             ngx_queues_api_runner_done, runner);
     }
 

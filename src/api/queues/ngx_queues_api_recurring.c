@@ -96,6 +96,6 @@ ngx_queues_api_respond_with_schedules(ngx_queues_api_t *api,
     args.ref = api->ref;
     args.names = (ngx_queues_list_t) { names, ctx->count };
 
-    ngx_queues_api_invoke(api, ngx_queues_store_recurring_get, &args,
+    ngx_queues_api_invoke(api, ngx_queues_store_schedule_get, &args,
                           ngx_queues_api_schedules_done);
 }

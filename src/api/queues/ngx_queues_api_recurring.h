@@ -7,7 +7,7 @@
 
 #include "ngx_queues_api_queues.h"
 #include "../../base/cron/ngx_queues_base_cron.h"
-#include "../../store/queue/ngx_queues_store_recurring.h"
+#include "../../store/queue/ngx_queues_store_schedule.h"
 
 
 /* an element of qmcf->schedules, in the order of the directives */

@@ -1,7 +1,7 @@
 
 /*
  * Packs the messages of a send when Redis asks for it, and sends them again.
- * redis/queue/packing.lua describes the exchange.
+ * redis/backlog/packing.lua describes the exchange.
  */
 
 #include "ngx_queues_store_pack.h"
@@ -189,7 +189,7 @@ ngx_queues_pack_send(ngx_queues_pack_t *pack, ngx_queues_pack_step_e step)
 }
 
 
-/* The number of a message's group, as in redis/queue/groups.lua; 0: none. */
+/* The number of a message's group, as in redis/groups/groups.lua; 0: none. */
 
 static uint64_t
 ngx_queues_pack_group(const ngx_str_t *attributes)

@@ -1,7 +1,7 @@
 
 /*
  * Packed messages that cannot be read: what the caller gets instead, and what
- * becomes of them in Redis (redis/queue/withhold.lua).
+ * becomes of them in Redis (redis/backlog/withhold.lua).
  */
 
 #include "ngx_queues_store_unpack.h"

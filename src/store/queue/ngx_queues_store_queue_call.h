@@ -59,7 +59,7 @@ ngx_int_t ngx_queues_store_send_parse(ngx_queues_store_call_t *call,
 ngx_int_t ngx_queues_store_send_error(ngx_queues_store_call_t *call,
     ngx_str_t *text, ngx_queues_store_result_t *result);
 
-/* One call of a send.  For the declaration, see redis/queue/packing.lua. */
+/* One call of a send.  For the declaration, see redis/backlog/packing.lua. */
 ngx_int_t ngx_queues_store_send_start(const ngx_queues_store_sending_t *send,
     const ngx_str_t *declaration);
 

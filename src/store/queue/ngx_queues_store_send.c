@@ -218,7 +218,7 @@ ngx_queues_deduplication_key_encode(ngx_queues_encoder_t *encoder,
 }
 
 
-/* see redis/queue/schedule.lua */
+/* see redis/queue/delay.lua */
 
 static void
 ngx_queues_delay_encode(ngx_queues_encoder_t *encoder,

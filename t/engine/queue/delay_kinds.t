@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# The kinds of a send's delay argument: see redis/queue/schedule.lua.
+# The kinds of a send's delay argument: see redis/queue/delay.lua.
 
 use strict;
 use warnings;

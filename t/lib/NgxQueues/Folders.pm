@@ -1,6 +1,6 @@
 package NgxQueues::Folders;
 
-# Short ways to call redis/queue/folders.lua and the cleanup without nginx, on top
+# Short ways to call redis/backlog/folders.lua and the cleanup without nginx, on top
 # of NgxQueues::Functions.  start() loads the library with some more functions.
 
 use strict;
@@ -22,7 +22,7 @@ our $DIRECTORY = '0a1b2c3d';
 
 my $MODULE = <<'END';
 local Probes = ...
-local Folders, Keys = require('queue.folders'), require('queue.keys')
+local Folders, Keys = require('backlog.folders'), require('queue.keys')
 local MessageId = require('queue.message_id')
 
 function Probes.probe_open(root, args)

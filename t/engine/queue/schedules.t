@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# redis/queue/recurring.lua: which offer of a run is accepted, overlap=skip, the
+# redis/schedules/schedules.lua: which offer of a run is accepted, overlap=skip, the
 # limits of a send, and the state of removed schedules.
 
 use strict;
@@ -25,7 +25,7 @@ sub queue {
 sub check {
     my ($queue, %args) = @_;
 
-    return named('recurring_check', "q$queue", $args{name} // 'tick',
+    return named('schedule_check', "q$queue", $args{name} // 'tick',
                  $args{timing} // 1, $args{after} // 0)->{through};
 }
 
@@ -45,7 +45,7 @@ sub offer {
     my %args = (name => 'tick', timing => 1, after => 1, run => now_s(),
                 next_run => now_s() + 1, skip => 0, length => 1,
                 group => $is_fifo ? 'g' : '', %given);
-    my $reply = f('recurring_send', "q$queue",
+    my $reply = f('schedule_send', "q$queue",
                   @args{qw/name timing after run next_run skip length group/}, 'x', '');
 
     return ref $reply eq 'ARRAY' ? ('not due', 'sent', 'skipped')[ $reply->[0] ]
@@ -108,7 +108,7 @@ both 'overlap=skip' => sub {
     advance(30);
     is(counts($queue), '0 1 0', 'the retry policy holds it');
     $expect->(skipped => 'waiting for a retry');
-    is(named('recurring_get', "q$queue", 'tick')->{schedules}[0]{last_run},
+    is(named('schedule_get', "q$queue", 'tick')->{schedules}[0]{last_run},
        now_s() - 39, 'a skipped run is not the last run');
 
     advance(30);

@@ -1,5 +1,5 @@
 -- Message groups on standard queues: see docs/internals/queues.md.  This file has
--- how messages join a group and free its slots; queue/turns.lua receives them.
+-- how messages join a group and free its slots; groups/turns.lua receives them.
 --
 -- A group is its number, as decimal text.  Group 0 is the messages without one.
 

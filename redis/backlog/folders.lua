@@ -14,8 +14,8 @@
 
 local Folders = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
-local Report, Packed = require('lib.report'), require('queue.packed')
-local Version = require('queue.version')
+local Report, Packed = require('lib.report'), require('backlog.packed')
+local Version = require('backlog.version')
 local call, try, match = redis.call, redis.pcall, string.match
 local abs, max, min = math.abs, math.max, math.min
 

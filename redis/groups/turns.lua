@@ -5,7 +5,7 @@
 -- message of the next receive.
 
 local Turns = ...
-local Lib, Groups = require('lib.lib'), require('queue.groups')
+local Lib, Groups = require('lib.lib'), require('groups.groups')
 local Key, Keys = require('queue.key'), require('queue.keys')
 local Limits, ReceiveDue = require('queue.limits'), require('queue.receive_due')
 local append_pair, new_list, call = Lib.append_pair, Lib.new_list, redis.call

@@ -5,7 +5,7 @@ local Fifo, Context = require('fifo.fifo'), require('lib.context')
 local Lib, Report = require('lib.lib'), require('lib.report')
 local Ack, Dead = require('queue.ack'), require('queue.dead')
 local Keys, Receipt = require('queue.keys'), require('queue.receipt')
-local Receive, StoredReply = require('queue.receive'), require('queue.stored_reply')
+local Receive, StoredReply = require('queue.receive'), require('replies.stored')
 local call, find, match, sub = redis.call, string.find, string.match, string.sub
 
 -- States, as in ngx_queues_store_reply.h.

@@ -1,5 +1,5 @@
 
-#include "ngx_queues_store_recurring.h"
+#include "ngx_queues_store_schedule.h"
 
 
 static const ngx_queues_column_t  ngx_queues_store_run_reply_columns[] = {
@@ -11,8 +11,8 @@ static const ngx_queues_column_t  ngx_queues_store_run_reply_columns[] = {
 };
 
 
-const ngx_queues_function_t  ngx_queues_store_recurring_check_function = {
-    .name = "recurring_check",
+const ngx_queues_function_t  ngx_queues_store_schedule_check_function = {
+    .name = "schedule_check",
     .flags = NGX_QUEUES_FUNCTION_READS,
     .args = ngx_queues_columns(
         ngx_queues_column(ngx_queues_store_offer_t, ref, TEXT),
@@ -22,8 +22,8 @@ const ngx_queues_function_t  ngx_queues_store_recurring_check_function = {
     .reply = ngx_queues_store_run_reply_columns
 };
 
-const ngx_queues_function_t  ngx_queues_store_recurring_send_function = {
-    .name = "recurring_send",
+const ngx_queues_function_t  ngx_queues_store_schedule_send_function = {
+    .name = "schedule_send",
     .flags = NGX_QUEUES_FUNCTION_DURABLE,
     .args = ngx_queues_columns(
         ngx_queues_column(ngx_queues_store_offer_t, ref, TEXT),
@@ -40,8 +40,8 @@ const ngx_queues_function_t  ngx_queues_store_recurring_send_function = {
     .reply = ngx_queues_store_run_reply_columns
 };
 
-const ngx_queues_function_t  ngx_queues_store_recurring_get_function = {
-    .name = "recurring_get",
+const ngx_queues_function_t  ngx_queues_store_schedule_get_function = {
+    .name = "schedule_get",
     .flags = NGX_QUEUES_FUNCTION_READS,
     .args = ngx_queues_columns(
         ngx_queues_column(ngx_queues_store_schedule_names_t, ref, TEXT),

@@ -1,8 +1,8 @@
 
-/* The runs of queues_schedule: see redis/queue/recurring.lua. */
+/* The runs of queues_schedule: see redis/schedules/schedules.lua. */
 
-#ifndef _NGX_QUEUES_STORE_RECURRING_H_INCLUDED_
-#define _NGX_QUEUES_STORE_RECURRING_H_INCLUDED_
+#ifndef _NGX_QUEUES_STORE_SCHEDULE_H_INCLUDED_
+#define _NGX_QUEUES_STORE_SCHEDULE_H_INCLUDED_
 
 
 #include "../core/ngx_queues_store_function.h"
@@ -66,17 +66,17 @@ typedef struct {
 
 
 /* Both reply with an ngx_queues_store_run_reply_t. */
-ngx_queues_store_declare(ngx_queues_store_recurring_check,
+ngx_queues_store_declare(ngx_queues_store_schedule_check,
     ngx_queues_store_offer_t);
-ngx_queues_store_declare(ngx_queues_store_recurring_send,
+ngx_queues_store_declare(ngx_queues_store_schedule_send,
     ngx_queues_store_offer_t);
 
 /* The reply is an ngx_queues_store_schedules_t. */
-ngx_queues_store_declare(ngx_queues_store_recurring_get,
+ngx_queues_store_declare(ngx_queues_store_schedule_get,
     ngx_queues_store_schedule_names_t);
 
 
 #pragma GCC visibility pop
 
 
-#endif /* _NGX_QUEUES_STORE_RECURRING_H_INCLUDED_ */
+#endif /* _NGX_QUEUES_STORE_SCHEDULE_H_INCLUDED_ */

@@ -5,8 +5,8 @@
 #include "../../base/text/ngx_queues_base_moment.h"
 
 
-/* as in redis/queue/schedule.lua */
-#define NGX_QUEUES_API_SCHEDULE_MARGIN  60
+/* as in redis/queue/delay.lua */
+#define NGX_QUEUES_API_DELAY_MARGIN  60
 
 
 static ngx_int_t
@@ -75,9 +75,9 @@ ngx_queues_api_retention_needed(ngx_queues_store_delay_t *delay)
 {
     if (delay->kind == NGX_QUEUES_DELAY_DUE_TIME) {
         return delay->value / 1000 - ngx_time()
-               + NGX_QUEUES_API_SCHEDULE_MARGIN;
+               + NGX_QUEUES_API_DELAY_MARGIN;
     }
 
     return delay->value + (delay->value > NGX_QUEUES_STORE_DELAY_MAX
-                           ? NGX_QUEUES_API_SCHEDULE_MARGIN : 1);
+                           ? NGX_QUEUES_API_DELAY_MARGIN : 1);
 }

@@ -6,7 +6,7 @@
 -- one: "slots CURSOR" or "turns SCORE".
 
 local GroupRepair = ...
-local Lib, Groups = require('lib.lib'), require('queue.groups')
+local Lib, Groups = require('lib.lib'), require('groups.groups')
 local Key, Keys = require('queue.key'), require('queue.keys')
 local Repair = require('queue.repair')
 local call, find, match = redis.call, string.find, string.match

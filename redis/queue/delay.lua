@@ -16,10 +16,10 @@
 -- messages since the delayed stream was empty.  SHORT_DUE is the last due time
 -- of those whose lead does not tell them from other delayed messages.
 
-local Schedule = ...
+local Delay = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Key = require('lib.report'), require('queue.key')
-local Groups = require('queue.groups')
+local Groups = require('groups.groups')
 local call, format, match = redis.call, string.format, string.match
 local find, sub = string.find, string.sub
 local ceil, floor, max, min = math.ceil, math.floor, math.max, math.min
@@ -39,22 +39,22 @@ local function parse(state)
 end
 
 
--- Whether a delay argument is of a kind that Schedule.resolve() takes.
-function Schedule.has_kind(argument)
+-- Whether a delay argument is of a kind that Delay.resolve() takes.
+function Delay.has_kind(argument)
     return find(argument, '^[?@]%d+$')
 end
 
 
--- delay is a result of Schedule.resolve(), or seconds.
-function Schedule.due_time(delay)
+-- delay is a result of Delay.resolve(), or seconds.
+function Delay.due_time(delay)
     local seconds = tonumber(delay)
 
     return seconds and Context.now() + seconds * 1000 or tonumber(sub(delay, 2))
 end
 
 
-function Schedule.later(delay, other)
-    return Schedule.due_time(other) > Schedule.due_time(delay) and other or delay
+function Delay.later(delay, other)
+    return Delay.due_time(other) > Delay.due_time(delay) and other or delay
 end
 
 
@@ -64,8 +64,8 @@ end
 
 
 -- Returns an error if a scheduled message would be due too late.
-function Schedule.check_delay(queue, delay)
-    local lead = lead_of(Schedule.due_time(delay))
+function Delay.check_delay(queue, delay)
+    local lead = lead_of(Delay.due_time(delay))
 
     if lead <= 0 or (lead + MARGIN) * 1000 <= queue.ret then
         return false
@@ -87,7 +87,7 @@ end
 
 -- Returns the delay to apply for a "?" or "@" argument: seconds, or the argument
 -- itself if it is a due time in the future.
-function Schedule.resolve(queue, argument)
+function Delay.resolve(queue, argument)
     local text = sub(argument, 2)
     local value = tonumber(text)
 
@@ -108,7 +108,7 @@ end
 
 -- Records the scheduled messages of a send, by their due times and the last
 -- one's id.  is_first says that the delayed stream was empty before.
-function Schedule.record(queue, due_times, last_id, is_first)
+function Delay.record(queue, due_times, last_id, is_first)
     local _, longest, short_due = parse(not is_first
                                         and call('HGET', queue.hot, 'sc'))
 
@@ -154,7 +154,7 @@ end
 -- The time from which the age of the delayed stream counts, or nothing.  state
 -- is the field sc; the stream has length entries, from first_sent on.  A receive
 -- forgets the due time, so the first receive takes its place.
-function Schedule.waiting_since(queue, state, length, first_sent)
+function Delay.waiting_since(queue, state, length, first_sent)
     if parse(state) < first_sent then
         return first_sent
     end
@@ -202,7 +202,7 @@ end
 
 -- Returns an error if scheduled messages need more than this retention
 -- (seconds).  Cost: O(log delayed + Lib.BATCH).
-function Schedule.check_retention(queue, retention)
+function Delay.check_retention(queue, retention)
     local needed = retention * 1000 < queue.ret
                    and longest_lead(queue, retention - MARGIN) + MARGIN
 

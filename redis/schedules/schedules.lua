@@ -8,7 +8,7 @@
 --     timing      a checksum of its expression and time zone, or its interval
 --     message     "G,id" of the last message, then ",gid:seq" in a FIFO queue
 
-local Recurring = ...
+local Schedules = ...
 local Fifo, FifoSend = require('fifo.fifo'), require('fifo.send')
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Key, Queue = require('queue.key'), require('queue.queue')
@@ -21,7 +21,7 @@ local PREFIX = 'c:'
 local MAX_STATES = 200      -- per queue; twice what one node may declare
 local SEEN_INTERVAL = 60    -- s
 
--- Outcomes, as in ngx_queues_store_recurring.h.
+-- Outcomes, as in ngx_queues_store_schedule.h.
 local NOT_DUE, SENT, SKIPPED = 0, 1, 2
 
 
@@ -145,12 +145,12 @@ local function send_fifo(queue, args)
 end
 
 
--- recurring_check: registers a schedule.  A new one, or one with a new timing,
+-- schedule_check: registers a schedule.  A new one, or one with a new timing,
 -- starts now.  after is the latest through that the worker knows, or 0.
 -- The reply has Redis's time (ms), and through before and after the call.
 -- Errors: NOQUEUE.
 -- Cost: O(1); for a new schedule, O(fields of the settings hash).
-Recurring.recurring_check = Queue.with_settings(function(_, args, queue,
+Schedules.schedule_check = Queue.with_settings(function(_, args, queue,
                                                          settings)
     local state = open(queue, settings, args)
 
@@ -158,12 +158,12 @@ Recurring.recurring_check = Queue.with_settings(function(_, args, queue,
 end)
 
 
--- recurring_send: as recurring_check, and sends a run without deduplication.
+-- schedule_send: as schedule_check, and sends a run without deduplication.
 -- The run must be later than through, and now must be in [run, next_run).
 -- group is empty for a standard queue.  length is that of the decoded body.
 -- Errors: those of send or send_fifo; the run then stays due.
 -- Cost: that of a send.
-Recurring.recurring_send = Queue.with_settings(function(_, args, queue,
+Schedules.schedule_send = Queue.with_settings(function(_, args, queue,
                                                         settings)
     local state, now = open(queue, settings, args)
     local previous, outcome = state.through, SKIPPED
@@ -190,11 +190,11 @@ Recurring.recurring_send = Queue.with_settings(function(_, args, queue,
 end)
 
 
--- recurring_get: for each name, the time (s) after which the next run comes,
+-- schedule_get: for each name, the time (s) after which the next run comes,
 -- and that of the last one or 0.
 -- Errors: NOQUEUE.
 -- Cost: O(names).
-Recurring.recurring_get = Queue.with_settings(function(_, args, queue)
+Schedules.schedule_get = Queue.with_settings(function(_, args, queue)
     local reply, now = {}, floor(Context.now() / 1000)
 
     for _, name in ipairs(args.names) do

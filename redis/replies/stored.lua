@@ -1,5 +1,5 @@
 -- The replies to a queue's messages: see docs/internals/replies.md.  This file
--- keeps them; queue/reply_calls.lua ties them to messages.
+-- keeps them; replies/calls.lua ties them to messages.
 
 local StoredReply = ...
 local Context, Lib = require('lib.context'), require('lib.lib')

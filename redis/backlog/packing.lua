@@ -27,9 +27,9 @@
 local Packing = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Quota, Report = require('lib.quota'), require('lib.report')
-local Admission, Folders = require('queue.admission'), require('queue.folders')
+local Admission, Folders = require('queue.admission'), require('backlog.folders')
 local Key, Keys = require('queue.key'), require('queue.keys')
-local Packed = require('queue.packed')
+local Packed = require('backlog.packed')
 local call, format, match = redis.call, string.format, string.match
 local concat, min = table.concat, math.min
 
