@@ -15,7 +15,7 @@
 local Folders = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Packed = require('lib.report'), require('backlog.packed')
-local Version = require('backlog.version')
+local Version, Records = require('backlog.version'), require('queue.records')
 local call, try, match = redis.call, redis.pcall, string.match
 local abs, max, min = math.abs, math.max, math.min
 
@@ -286,13 +286,23 @@ local function hold(queue, name, id)
 end
 
 
+-- Sets version 2, after rebuilding a lost settings hash.
+local function raise_version(queue)
+    if call('HGET', queue.settings, 'v') ~= Lib.PACKED_SCHEMA
+        and Records.load_settings(queue.root, queue.q)
+    then
+        Version.raise(queue)
+    end
+end
+
+
 -- Call it after a packed body has been stored in a queue under this message id.
 -- Sets the queue's format version, and makes the queue a holder of a reference's
 -- folder.  Raises no error.
 function Folders.enter(queue, body, id)
     local name = Packed.folder(body)
 
-    Report.attempt(Version.raise, queue)
+    Report.attempt(raise_version, queue)
 
     if name then
         Report.attempt(hold, queue, name, id)

@@ -4,7 +4,7 @@
 local Holders = ...
 local FifoDue, Fifo = require('fifo.due'), require('fifo.fifo')
 local Context, Lib = require('lib.context'), require('lib.lib')
-local Report, Dead = require('lib.report'), require('queue.dead')
+local Report, Entry = require('lib.report'), require('queue.entry')
 local Keys, Records = require('queue.keys'), require('queue.records')
 local call = redis.call
 
@@ -20,7 +20,7 @@ local function check_standard(queue, holder)
                            Lib.text(holder.last), 'COUNT', '1')[1]
 
         if entry then
-            Context.spend(Dead.entry_size(entry))
+            Context.spend(Entry.size(entry))
             return Holders.LIVE
         end
     end

@@ -4,7 +4,6 @@
 
 local Version = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
-local Records = require('queue.records')
 local call, try = redis.call, redis.pcall
 
 
@@ -12,21 +11,12 @@ local call, try = redis.call, redis.pcall
 function Version.watched(root) return root .. ':bq' end
 
 
-local function set_packed(queue)
+-- Sets version 2.  The settings hash must exist.
+function Version.raise(queue)
     call('HSET', queue.settings, 'v', Lib.PACKED_SCHEMA)
     call('HSET', queue.hot, 'v', Lib.PACKED_SCHEMA)
     try('ZADD', Version.watched(queue.root), 'NX', Lib.text(Context.now()),
         queue.q)
-end
-
-
--- Sets version 2, after rebuilding a lost settings hash.
-function Version.raise(queue)
-    if call('HGET', queue.settings, 'v') ~= Lib.PACKED_SCHEMA
-        and Records.load_settings(queue.root, queue.q)
-    then
-        set_packed(queue)
-    end
 end
 
 
@@ -44,6 +34,6 @@ function Version.repair(queue, settings)
     if has_copy ~= (settings.v == Lib.PACKED_SCHEMA)
         or has_copy and not try('ZSCORE', Version.watched(queue.root), queue.q)
     then
-        set_packed(queue)
+        Version.raise(queue)
     end
 end

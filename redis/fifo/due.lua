@@ -6,8 +6,7 @@ local Fifo, FifoSend = require('fifo.fifo'), require('fifo.send')
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Dead, Hooks = require('queue.dead'), require('queue.hooks')
 local Reason, Repair = require('queue.reason'), require('queue.repair')
-local History = require('queue.sqs_history')
-local Folders, Packed = require('backlog.folders'), require('backlog.packed')
+local History, Entry = require('queue.sqs_history'), require('queue.entry')
 local call, match, sub = redis.call, string.match, string.sub
 local concat, table_insert = table.concat, table.insert
 local table_remove, min = table.remove, math.min
@@ -68,21 +67,17 @@ function FifoDue.moved(p, g, value, reason)
 
     return { group = g.name, body = sub(value, at, at + length - 1),
              attributes = Reason.with_reason(sub(value, at + length), reason),
-             origin = Dead.origin(p, id, origin ~= '' and origin or nil) }
+             origin = Entry.origin(p, id, origin ~= '' and origin or nil) }
 end
 
 
 -- Stores messages from FifoDue.moved() in their new queue.
 function FifoDue.append_moved(queue, messages)
-    local words = FifoSend.append(queue, messages)
+    FifoSend.append(queue, messages)
 
-    for index, message in ipairs(messages) do
+    for _, message in ipairs(messages) do
         Dead.notify_sender(queue, nil, message.origin, message.body,
                            message.attributes)
-
-        if Packed.is_packed(messages[index].body) then
-            Folders.enter(queue, messages[index].body, words[index])
-        end
     end
 end
 

@@ -25,7 +25,7 @@
 local Fifo = ...
 local Lib, Hooks = require('lib.lib'), require('queue.hooks')
 local Keys, Limits = require('queue.keys'), require('queue.limits')
-local Repair, Totals = require('queue.repair'), require('queue.totals')
+local Totals, Context = require('queue.totals'), require('lib.context')
 local Packed = require('backlog.packed')
 local call, gmatch, match = redis.call, string.gmatch, string.match
 local concat, max, min = table.concat, math.max, math.min
@@ -63,6 +63,28 @@ end
 
 function Fifo.is_stored(p, g, seq)
     return call('HEXISTS', p.u, Fifo.field(g, seq)) == 1
+end
+
+
+-- Whether messages were removed from inside groups: see fifo/remove.lua.
+function Fifo.has_gaps(plan)
+    return call('HGET', plan.hot, 'gaps') == plan.gen
+end
+
+
+-- Advances group.h over a gap, as far as the call's budget allows.  Returns
+-- whether it moved; the caller stores the group.
+function Fifo.skip_gap(plan, group)
+    local first = group.h
+
+    while group.h <= group.t and (group.h == first or not Context.spent())
+          and not Fifo.is_stored(plan, group, group.h)
+    do
+        group.h = group.h + 1
+        Context.spend(0)
+    end
+
+    return group.h > first
 end
 
 
@@ -277,6 +299,17 @@ function Fifo.groups_of(record)
 end
 
 
+-- Returns the group that a batch holds from message first on, or nothing if
+-- its record was lost, and perhaps created again, since the receive.
+function Fifo.batch_group(name, record, group_id, first)
+    local group = record and Fifo.group(name, record)
+
+    if group and group.gid == group_id and group.h == first then
+        return group
+    end
+end
+
+
 -- Takes a batch apart: its messages are in flight one by one, until the same
 -- moment.
 function Fifo.explode_fifo(c, token, record)
@@ -290,8 +323,8 @@ function Fifo.explode_fifo(c, token, record)
 
     for i = 1, #list do
         local name, entries = list[i].name, {}
-        local g = Repair.batch_group(name, call('HGET', p.g, name), list[i].gid,
-                                     list[i].a)
+        local g = Fifo.batch_group(name, call('HGET', p.g, name), list[i].gid,
+                                   list[i].a)
 
         for seq = list[i].a, list[i].z do
             entries[#entries + 1] = { seq = seq, token = token, count = 1,

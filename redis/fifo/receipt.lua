@@ -4,7 +4,7 @@
 local FifoReceipt = ...
 local FifoDue, Fifo = require('fifo.due'), require('fifo.fifo')
 local Lib, Batch = require('lib.lib'), require('queue.batch')
-local Limits, Receipt = require('queue.limits'), require('queue.receipt')
+local Limits = require('queue.limits')
 local Retry, History = require('queue.retry'), require('queue.sqs_history')
 local TokenField = require('queue.token_field')
 local call, find, match = redis.call, string.find, string.match
@@ -169,7 +169,7 @@ function FifoReceipt.move_fifo(p, h, run, now, out)
         end
 
         local _, _, received = Fifo.groups_of(record)
-        local moment = min(now + Receipt.delay_of(p, g, 1),
+        local moment = min(now + Retry.delay_of(p, g, 1),
                            received + (g.hold or Limits.HOLD))
 
         -- those who wait know of the later end
@@ -194,7 +194,7 @@ function FifoReceipt.move_fifo(p, h, run, now, out)
     end
 
     FifoReceipt.change_singles(c, singles, out, nil, function(e, single)
-        local moment = min(now + Receipt.delay_of(p, single.group, e.count),
+        local moment = min(now + Retry.delay_of(p, single.group, e.count),
                            e.last + (single.group.hold or Limits.HOLD))
 
         if Retry.changes_records(single.group) or find(e.token, '!', 1, true) then

@@ -13,8 +13,8 @@ local FifoDue, Fifo = require('fifo.due'), require('fifo.fifo')
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Batch = require('lib.report'), require('queue.batch')
 local Dead, Hooks = require('queue.dead'), require('queue.hooks')
-local Key = require('queue.key')
-local Limits, Receive = require('queue.limits'), require('queue.receive')
+local Key, State = require('queue.key'), require('queue.state')
+local Limits, Retry = require('queue.limits'), require('queue.retry')
 local Repair, Reply = require('queue.repair'), require('queue.reply')
 local Reason, History = require('queue.reason'), require('queue.sqs_history')
 local TokenField = require('queue.token_field')
@@ -278,7 +278,7 @@ local function redeliver(change, group, selection, deadline, reply, words)
                                        or Lib.text(now))
             entry.token = TokenField.hand_over(entry.token, selection.token)
             entry.last = now
-            entry.moment = deadline + Receive.backoff(queue, entry.count)
+            entry.moment = deadline + Retry.backoff(queue, entry.count)
             words[#words + 1] = concat({ id, sequence, entry.count,
                                          entry.first }, ':')
             append_pair(reply, group.name, value)
@@ -329,7 +329,7 @@ local function take(change, claims, capacity)
     until index == #selections or not reply[Reply.MESSAGES] or Context.spent()
 
     if writes.names[1] then
-        local first_deadline = deadline + Receive.backoff(queue, 1)
+        local first_deadline = deadline + Retry.backoff(queue, 1)
 
         Batch.write(queue, writes.batches, Lib.text(first_deadline))
         call('ZREM', queue[Key.ready_groups], unpack(writes.names))
@@ -371,7 +371,7 @@ local function catch_up(queue, wanted, now)
         Fifo.close_fifo(change)
     end
 
-    local current, fields = Receive.reread(queue)
+    local current, fields = State.reread(queue)
     local change = Fifo.open_fifo(current, now, fields)
 
     change.cutoff = cutoff
@@ -411,7 +411,7 @@ function FifoReceive.receive(queue, fields, claims, now)
     -- The groups began with deleted messages.
     if change.skipped and not Context.spent() then
         return FifoReceive.receive(queue,
-                                   select(2, Receive.read_receive(queue.hot)),
+                                   select(2, State.read(queue.hot)),
                                    claims, now)
     end
 

@@ -5,29 +5,7 @@
 
 local FifoRemove = ...
 local FifoDue, Fifo = require('fifo.due'), require('fifo.fifo')
-local Context = require('lib.context')
 local call = redis.call
-
-
-function FifoRemove.has_gaps(plan)
-    return call('HGET', plan.hot, 'gaps') == plan.gen
-end
-
-
--- Advances group.h over a gap, as far as the call's budget allows.  Returns
--- whether it moved; the caller stores the group.
-function FifoRemove.skip_gap(plan, group)
-    local first = group.h
-
-    while group.h <= group.t and (group.h == first or not Context.spent())
-          and not Fifo.is_stored(plan, group, group.h)
-    do
-        group.h = group.h + 1
-        Context.spend(0)
-    end
-
-    return group.h > first
-end
 
 
 -- Removes a stored message from a group that is in no batch.
@@ -36,7 +14,7 @@ function FifoRemove.remove_from_group(plan, name, sequence, now)
     local field, kept = Fifo.field(group, sequence), {}
     local turn = tonumber(call('ZSCORE', plan.o, name)) or now
 
-    FifoRemove.skip_gap(plan, group)
+    Fifo.skip_gap(plan, group)
 
     -- A group that redrive skipped may be movable without its first message.
     if turn < 0 and sequence == FifoDue.first_of(plan, group) then
@@ -60,7 +38,7 @@ function FifoRemove.remove_from_group(plan, name, sequence, now)
     change.n = change.n - 1
 
     Fifo.lose_fifo(change, 'rd', 1)
-    FifoRemove.skip_gap(plan, group)
+    Fifo.skip_gap(plan, group)
     FifoDue.release_dead_letter(change, kept[1])
     Fifo.settle(change, group, kept, turn)
     Fifo.close_fifo(change)

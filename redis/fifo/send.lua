@@ -5,13 +5,11 @@ local Context, Lib = require('lib.context'), require('lib.lib')
 local Project, Report = require('lib.project'), require('lib.report')
 local Key, Keys = require('queue.key'), require('queue.keys')
 local Admission, Packing = require('queue.admission'), require('backlog.packing')
-local Send = require('queue.send')
+local Limits = require('queue.limits')
 local append_pair, call_with = Lib.append_pair, Lib.call_with
 local new_list, call, byte = Lib.new_list, redis.call, string.byte
 local match = string.match
 local concat, floor, max, min = table.concat, math.floor, math.max, math.min
-
-FifoSend.WINDOW = 300000    -- ms in which a message is known again
 
 -- What was sent in a window is known by the hash i of that window, and which
 -- sequence number a group had last by the hash c of that day.  Each is looked
@@ -43,7 +41,7 @@ function FifoSend.forget_old(p, now)
     for i, letter in ipairs({ 'i', 'c' }) do
         if h[i] then
             local old = tonumber(h[i])
-            local over = (old + 2) * (i == 1 and FifoSend.WINDOW or Lib.DAY)
+            local over = (old + 2) * (i == 1 and Limits.FIFO_WINDOW or Lib.DAY)
 
             if now >= over then
                 call('UNLINK', window_key(p, letter, old),
@@ -91,7 +89,7 @@ local function read_state(queue)
     local time, serial = Lib.parts(newest or '0-0')
     local now = Context.now()
     local now_text = Lib.text(now)
-    local window, today = floor(now / FifoSend.WINDOW), floor(now / Lib.DAY)
+    local window, today = floor(now / Limits.FIFO_WINDOW), floor(now / Lib.DAY)
 
     window_number, day = tonumber(window_number), tonumber(day)
 
@@ -111,7 +109,7 @@ end
 
 
 local function if_recent(record, now)
-    return record and match(record, '(%d+)$') + FifoSend.WINDOW > now and record
+    return record and match(record, '(%d+)$') + Limits.FIFO_WINDOW > now and record
 end
 
 
@@ -375,7 +373,7 @@ local function store(queue, state, messages, first_send, is_checked)
     if is_new_window then
         turn_over(queue, 'i', 'dw', state.stored_window or state.window,
                   state.window)
-        Keys.due(queue, (state.window + 2) * FifoSend.WINDOW)
+        Keys.due(queue, (state.window + 2) * Limits.FIFO_WINDOW)
     end
 
     if is_new_day then
@@ -408,8 +406,8 @@ end
 -- messages.checked: the caller has called FifoSend.can_append_late().
 -- admit(queue, state, fresh, messages), if given, can return an error for those
 -- that are not duplicates.  Then none is stored, and that is the second result.
--- messages.may_be_packed: some bodies of a send may be packed.
-function FifoSend.append(queue, messages, admit)
+-- are_plain saves the search for packed bodies, which a subscription never has.
+function FifoSend.append(queue, messages, admit, are_plain)
     local state, words = read_state(queue), new_list(#messages)
     local fresh, first_send = deduplicate(queue, state, messages)
 
@@ -422,7 +420,7 @@ function FifoSend.append(queue, messages, admit)
 
         store(queue, state, fresh, first_send, messages.checked)
 
-        for index = 1, messages.may_be_packed and #fresh or 0 do
+        for index = 1, (are_plain or queue.sub) and 0 or #fresh do
             Packing.stored(queue, fresh[index].body,
                            match(fresh[index].word, '^[^:]*'))
         end
@@ -445,8 +443,8 @@ end
 function FifoSend.send_without_key(queue, length, message)
     local problem = not queue.fifo
                     and Report.err('NOTFIFO', 'a standard queue has no groups')
-                    or length > queue.limit and Send.too_big(queue)
-                    or Send.outlasts_retention(queue, queue.delay)
+                    or length > queue.limit and Admission.too_big(queue)
+                    or Admission.outlasts_retention(queue, queue.delay)
 
     if problem then
         return nil, problem
@@ -454,6 +452,5 @@ function FifoSend.send_without_key(queue, length, message)
 
     message.delay = queue.delay * 1000
 
-    return FifoSend.append(queue, { message, may_be_packed = true },
-                           Admission.check_fifo)
+    return FifoSend.append(queue, { message }, Admission.check_fifo)
 end

@@ -4,7 +4,7 @@ local FifoRequests = ...
 local FifoSend, Lib = require('fifo.send'), require('lib.lib')
 local Report, Admission = require('lib.report'), require('queue.admission')
 local Keys, Packing = require('queue.keys'), require('backlog.packing')
-local Send = require('queue.send')
+local Records = require('queue.records')
 local byte, find, sub = string.byte, string.find, string.sub
 local new_list, concat = Lib.new_list, table.concat
 
@@ -26,7 +26,7 @@ local function rejection(queue, request)
     end
 
     if longest > queue.limit then
-        return Send.too_big(queue)
+        return Admission.too_big(queue)
     end
 
     for index = 4, #request, 4 do
@@ -41,7 +41,7 @@ local function rejection(queue, request)
         end
     end
 
-    return Send.outlasts_retention(queue, queue.delay)
+    return Admission.outlasts_retention(queue, queue.delay)
 end
 
 
@@ -63,12 +63,13 @@ end
 -- replies.  If admit rejects them, changes nothing and returns its error.
 local function append_requests(queue, requests, admit, via_sqs)
     local messages, delay = new_list(#requests), queue.delay * 1000
+    local are_plain = true
 
     for number = 1, #requests do
         local request = requests[number]
 
         if request.packing then
-            messages.may_be_packed = true
+            are_plain = false
         end
 
         for index = 3, request.reply and 0 or #request, 4 do
@@ -84,7 +85,7 @@ local function append_requests(queue, requests, admit, via_sqs)
         alias_hash_ids(messages)
     end
 
-    local words, problem = FifoSend.append(queue, messages, admit)
+    local words, problem = FifoSend.append(queue, messages, admit, are_plain)
     local last = 0
 
     for number = 1, words and #requests or 0 do
@@ -136,7 +137,7 @@ end
 -- unless all messages are duplicates, QUEUEFULL, PROJECTLIMIT and PACK.
 -- Cost: O(n), and O(log groups) per group that was empty.
 function FifoRequests.send_fifo(root, requests, refusal, via_sqs)
-    local queue = Keys.find(root, requests[1][1] or '', Keys.read_plan)
+    local queue = Records.find(root, requests[1][1] or '', Keys.read_plan)
     local valid = 0
 
     for number = 1, #requests do

@@ -5,7 +5,7 @@
 
 local Groups = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
-local Dead, Key = require('queue.dead'), require('queue.key')
+local Key, Entry = require('queue.key'), require('queue.entry')
 local Keys, Limits = require('queue.keys'), require('queue.limits')
 local append_pair, call, try = Lib.append_pair, redis.call, redis.pcall
 local byte, find, match, sub = string.byte, string.find, string.match, string.sub
@@ -20,25 +20,7 @@ local BACKSLASH, MINUS = byte('\\'), byte('-')
 local SHORT = 10                -- unread messages up to which a queue keeps up
 local SAMPLE = 20               -- groups and messages whose age is read
 
-local limits, remember_limit = Lib.bounded_cache(1000)
 local numbers, remember_number = Lib.bounded_cache(2000)
-
-
--- Returns the limit of each group (0: none), or false if the queue is not fair.
--- options is the state field op, or false.
-function Groups.limit(options)
-    local limit = options and limits[options]
-
-    if limit ~= nil then
-        return limit
-    end
-
-    local is_fair, text = match(options, '^%d:[^:]*:(%d):(%d+)')
-
-    limit = tonumber(text) or 0
-
-    return remember_limit(options, (is_fair == '1' or limit > 0) and limit)
-end
 
 
 -- The group of a stored message, or nothing.  nginx repeats it in the clear header
@@ -143,7 +125,7 @@ function Groups.admit_delayed(queue, limit, now, count)
         groups[index] = entry and Groups.of(entry[2][2], Lib.by_name(entry[2]).a or '')
                         or Groups.NONE
         append_pair(scores, '-' .. groups[index], id)
-        Context.spend(Dead.entry_size(entry))
+        Context.spend(Entry.size(entry))
 
         if Context.spent() then
             break

@@ -8,7 +8,7 @@
 local GroupRepair = ...
 local Lib, Groups = require('lib.lib'), require('groups.groups')
 local Key, Keys = require('queue.key'), require('queue.keys')
-local Repair = require('queue.repair')
+local Repair, Settings = require('queue.repair'), require('queue.settings')
 local call, find, match = redis.call, string.find, string.match
 
 local STEP = 100                -- slots or groups per call
@@ -132,7 +132,7 @@ end
 function GroupRepair.tend(queue, now)
     local options, position, next_due = unpack(call('HMGET', queue.hot, 'op', 'gr',
                                                     't'))
-    local limit = Groups.limit(options)
+    local limit = Settings.options(options).group_limit
 
     if call('XLEN', queue[Key.delayed]) == 0 then
         call('UNLINK', queue[Key.turns], queue[Key.slots])

@@ -7,7 +7,7 @@ local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Sub = require('lib.report'), require('pubsub.sub')
 local Health, Page = require('push.health'), require('lib.page')
 local PushRepair = require('push.subscription_repair')
-local Estimate = require('queue.estimate')
+local Estimate, Settings = require('queue.estimate'), require('queue.settings')
 local Keys, Totals = require('queue.keys'), require('queue.totals')
 local Usage = require('maintenance.usage')
 local call, try, match = redis.call, redis.pcall, string.match
@@ -44,7 +44,7 @@ local function metrics_row(root, ids, name, now)
     local row = { plan.name, plan.fifo and 'fifo' or 'standard' }
 
     local paused = plan.sub and -1
-                   or match(call('HGET', plan.hot, 'op') or '', '^1') and 1 or 0
+                   or Settings.read_options(plan.hot).is_paused and 1 or 0
 
     return Lib.append(Metrics.append_counts(row, plan, now), subscription
                       and min(1, (Health.push_health(root, subscription)))

@@ -23,8 +23,7 @@ local Report, Catalog = require('lib.report'), require('pubsub.catalog')
 local Filter, Publish = require('pubsub.filter'), require('pubsub.publish')
 local Sub, Topic = require('pubsub.sub'), require('pubsub.topic')
 local Keys, Limits = require('queue.keys'), require('queue.limits')
-local Receive = require('queue.receive')
-local Quota = require('lib.quota')
+local Quota, State = require('lib.quota'), require('queue.state')
 local call, try, format = redis.call, redis.pcall, string.format
 local match, sub = string.match, string.sub
 local concat, table_remove, max = table.concat, table.remove, math.max
@@ -366,7 +365,7 @@ end
 
 
 -- A step of what a seek brings back to the subscription of p.  Returns its plan,
--- and its hot hash as Receive.read_receive() reads it.  If the seek is waiting for
+-- and its hot hash as State.read() reads it.  If the seek is waiting for
 -- memory, also returns when to try again.
 function BringBack.bring_back(p, now)
     local root, f = p.root, Catalog.read(p.root, 'subscription', p.q)
@@ -382,7 +381,7 @@ function BringBack.bring_back(p, now)
     check(p, f.t)
 
     if must_pause(p, lines[1]) then
-        local _, state = Receive.read_receive(p.hot)
+        local _, state = State.read(p.hot)
 
         return p, state, now + PAUSE
     end
@@ -414,7 +413,7 @@ function BringBack.bring_back(p, now)
         Keys.wake(plan)
     end
 
-    return Receive.reread(p)
+    return State.reread(p)
 end
 
 

@@ -5,12 +5,12 @@ local Fifo, Coalesce = require('fifo.fifo'), require('lib.coalesce')
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, BringBack = require('lib.report'), require('pubsub.bring_back')
 local Catalog, Restore = require('pubsub.catalog'), require('pubsub.restore')
-local Stream = require('pubsub.stream')
+local Stream, Retry = require('pubsub.stream'), require('queue.retry')
 local Ack, Count = require('queue.ack'), require('queue.count')
 local Dead, Hooks = require('queue.dead'), require('queue.hooks')
 local Key, Keys = require('queue.key'), require('queue.keys')
 local Limits, Receipt = require('queue.limits'), require('queue.receipt')
-local Receive = require('queue.receive')
+local Receive, State = require('queue.receive'), require('queue.state')
 local call, gmatch, match = redis.call, string.gmatch, string.match
 local sub, concat, table_insert = string.sub, table.concat, table.insert
 local floor, max = math.floor, math.max
@@ -81,7 +81,7 @@ end
 
 
 -- A receive of a subscription, to which a seek may have to bring messages back
--- first; for pull and push.  h is what Receive.read_receive() read.  It stops
+-- first; for pull and push.  h is what State.read() read.  It stops
 -- at the message that reaches the optional byte limit.
 function Pull.receive_sub(p, h, need, token, vt, wait, now, bytes)
     local resume_at
@@ -103,7 +103,7 @@ function Pull.receive_sub(p, h, need, token, vt, wait, now, bytes)
 end
 
 
--- Returns a subscription's queue descriptor and its state as Receive.read_receive()
+-- Returns a subscription's queue descriptor and its state as State.read()
 -- reads it, or nothing.
 local function open(root, name)
     local id = Catalog.resource_id(root, 'subscription', name)
@@ -113,14 +113,14 @@ local function open(root, name)
     end
 
     local has_record = Catalog.check_record(root, 'subscription', id)
-    local packed, state = Receive.read_receive(Keys.hot(root, id))
+    local packed, state = State.read(Keys.hot(root, id))
 
     if not packed then
         if not Restore.restore_sub(root, id) then
             Report.fail('DAMAGED', Catalog.lost_record('subscription', name))
         end
 
-        packed, state = Receive.read_receive(Keys.hot(root, id))
+        packed, state = State.read(Keys.hot(root, id))
     end
 
     if not has_record then              -- the backlog can still be drained
@@ -208,7 +208,7 @@ local function single_end(p, id, token, groups)
         local by, count = match(call('HGET', p.d, id) or '', '^(%d+):(%d+):')
         local moment = by == token and call('ZSCORE', p.f, id)
 
-        return moment and moment - Receive.backoff(p, tonumber(count))
+        return moment and moment - Retry.backoff(p, tonumber(count))
     end
 
     local gid, seq = match(id, '^(%d+):(%d+)$')
@@ -221,7 +221,7 @@ local function single_end(p, id, token, groups)
 
     for _, e in ipairs(groups[gid]) do
         if e.seq == seq and e.token == token then
-            return e.moment - Receive.backoff(p, e.count)
+            return e.moment - Retry.backoff(p, e.count)
         end
     end
 end
@@ -233,7 +233,7 @@ function Pull.lease_ends(p, token, ids)
     local ends = record and call('ZSCORE', p.b, token)
     local batch, list, groups = record and ids_in(p, record) or {}, {}, {}
 
-    ends = ends and ends - Receive.backoff(p, 1) or 0
+    ends = ends and ends - Retry.backoff(p, 1) or 0
 
     for i, id in ipairs(ids) do
         list[i] = batch[id] and ends or single_end(p, id, token, groups) or 0

@@ -6,7 +6,7 @@ local Context, Lib = require('lib.context'), require('lib.lib')
 local Project, Report = require('lib.project'), require('lib.report')
 local BringBack, Seek = require('pubsub.bring_back'), require('pubsub.seek')
 local Sub, Hooks = require('pubsub.sub'), require('queue.hooks')
-local Keys, Queue = require('queue.keys'), require('queue.queue')
+local Keys = require('queue.keys')
 local Catalog, Records = require('pubsub.catalog'), require('queue.records')
 local call, try, format = redis.call, redis.pcall, string.format
 local match = string.match
@@ -32,7 +32,7 @@ function Restore.restore_sub(root, id)
     Report.damage(format('the state of the subscription "%s" is missing; its '
                          .. 'unacknowledged messages will be redelivered',
                          record.name))
-    Queue.reset(plan.hot, packed)
+    Records.reset_state(plan.hot, packed)
     call('HSET', plan.hot, 'use', Lib.text(now), 'n',
          plan.fifo and call('HLEN', plan.u) or 0)
 

@@ -6,7 +6,7 @@ local Sub = ...
 local Lib, Project = require('lib.lib'), require('lib.project')
 local Catalog = require('pubsub.catalog')
 local Restore, Topic = require('pubsub.restore'), require('pubsub.topic')
-local Keys, Queue = require('queue.keys'), require('queue.queue')
+local Keys, Records = require('queue.keys'), require('queue.records')
 local call, find, sub = redis.call, string.find, string.sub
 local concat, max = table.concat, math.max
 
@@ -137,7 +137,7 @@ function Sub.renew(root, q, p, new, kept)
         gone[#gone + 1] = not (kept and kept[key]) and key or nil
     end
 
-    Queue.reset(p.hot, plan.s)
+    Records.reset_state(p.hot, plan.s)
 
     if gone[1] then
         call('UNLINK', unpack(gone))

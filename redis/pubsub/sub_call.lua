@@ -6,9 +6,8 @@ local Lib, Project = require('lib.lib'), require('lib.project')
 local Report, BringBack = require('lib.report'), require('pubsub.bring_back')
 local Catalog, Filter = require('pubsub.catalog'), require('pubsub.filter')
 local Forward, Sub = require('pubsub.forward'), require('pubsub.sub')
-local Topic = require('pubsub.topic')
+local Topic, Records = require('pubsub.topic'), require('queue.records')
 local Subscription, Keys = require('push.subscription'), require('queue.keys')
-local Queue = require('queue.queue')
 local Memory, Quota = require('lib.memory'), require('lib.quota')
 local call, find, match = redis.call, string.find, string.match
 
@@ -152,7 +151,7 @@ function SubCall.sub_create(root, args)
 
     local active = set_push(root, f, k, args.url, args.push_options)
 
-    Queue.reset(Keys.hot(root, q), Sub.packed_sub(root, f, nil, {}))
+    Records.reset_state(Keys.hot(root, q), Sub.packed_sub(root, f, nil, {}))
     call('HSET', Keys.hot(root, q), 'use', Lib.text(now))
     call('HSET', Sub.subs_by_name(root), name, q)
     call('ZADD', listing(root), '0', name)

@@ -5,12 +5,11 @@
 local Deliveries = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Delivery = require('lib.report'), require('push.delivery')
-local Restricted = require('push.restricted')
+local Restricted, State = require('push.restricted'), require('queue.state')
 local Subscription = require('push.subscription')
 local AckStandard, Keys = require('queue.ack_standard'), require('queue.keys')
-local Receipt, Receive = require('queue.receipt'), require('queue.receive')
+local Receipt, Settings = require('queue.receipt'), require('queue.settings')
 local ReceiveNew, Reply = require('queue.receive_new'), require('queue.reply')
-local Retry = require('queue.retry')
 local append_pair, new_list, call = Lib.append_pair, Lib.new_list, redis.call
 local try, find, min = redis.pcall, string.find, math.min
 local text_of_now = Lib.cached_text()
@@ -57,13 +56,13 @@ local function acknowledge(root, args, tokens, id_lists, now)
                                                args[GENERATION], now, true)
 
     if queue and not queue.fifo and not cutoff then
-        local state, total = Receive.state(fields), tonumber(args[TOTAL])
+        local state, total = State.parse(fields), tonumber(args[TOTAL])
 
         local ack = total == #tokens and AckStandard.ack_singles
                     or AckStandard.ack_batches
 
         if ack(queue, state, tokens, id_lists, total) then
-            return total, not Retry.is_paused(fields[6]) and queue, state
+            return total, not Settings.options(fields[6]).is_paused and queue, state
         end
     end
 
@@ -183,11 +182,11 @@ end
 
 
 local function read_standard(root, queue_id)
-    local descriptor, fields = Receive.read_receive(Keys.hot(root, queue_id))
+    local descriptor, fields = State.read(Keys.hot(root, queue_id))
     local queue = descriptor and Keys.plan(root, descriptor)
 
-    if queue and not queue.fifo and not Retry.is_paused(fields[6]) then
-        return queue, Receive.state(fields)
+    if queue and not queue.fifo and not Settings.options(fields[6]).is_paused then
+        return queue, State.parse(fields)
     end
 end
 

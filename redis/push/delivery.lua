@@ -13,8 +13,8 @@ local Hooks, Keys = require('queue.hooks'), require('queue.keys')
 local Limits, Message = require('queue.limits'), require('queue.message')
 local Reason, Receipt = require('queue.reason'), require('queue.receipt')
 local Receive, Records = require('queue.receive'), require('queue.records')
-local Reply, Retry = require('queue.reply'), require('queue.retry')
-local Undo = require('queue.undo')
+local Reply, Settings = require('queue.reply'), require('queue.settings')
+local Undo, State = require('queue.undo'), require('queue.state')
 local call, try, gsub = redis.call, redis.pcall, string.gsub
 local match, sub, concat = string.match, string.sub, table.concat
 local floor, max, min = math.floor, math.max, math.min
@@ -132,10 +132,10 @@ function Delivery.claim(root, s, args, token, now, out, selection)
         return out
     end
 
-    local text, h = Records.read_state(root, s.q, Receive.read_receive)
+    local text, h = Records.read_state(root, s.q, State.read)
 
     if not text and Hooks.restore_sub(root, s.q) then
-        text, h = Receive.read_receive(Keys.hot(root, s.q))
+        text, h = State.read(Keys.hot(root, s.q))
     end
 
     local p = text and Keys.plan(root, text)
@@ -149,7 +149,7 @@ function Delivery.claim(root, s, args, token, now, out, selection)
     local receive = p.sub and Hooks.receive_sub or Receive.receive
     local got
 
-    if h[6] and Retry.is_paused(h[6]) then
+    if h[6] and Settings.options(h[6]).is_paused then
         got = Reply.nothing(p, { wait = 1 }, nil, now)
     elseif selection and not p.sub then
         got = Probe.receive_probe(s, p, selection, token, vt, now)

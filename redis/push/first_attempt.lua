@@ -7,6 +7,7 @@ local Lib, Key = require('lib.lib'), require('queue.key')
 local Keys, Limits = require('queue.keys'), require('queue.limits')
 local Clock, Receive = require('lib.clock'), require('queue.receive')
 local ReceiveDue, Reply = require('queue.receive_due'), require('queue.reply')
+local State = require('queue.state')
 local call, sub, max = redis.call, string.sub, math.max
 
 local PAGE = 100                    -- ordering keys inspected per call
@@ -53,7 +54,7 @@ local function receive_ordered(queue, fields, claim, visibility, now,
                                record_key)
     if now >= tonumber(fields[3]) then
         FifoDue.catch_up_fifo(queue, now, Limits.PACK)
-        queue, fields = Receive.reread(queue)
+        queue, fields = State.reread(queue)
     end
 
     local is_found = promote_new_group(queue, record_key, now)
@@ -71,7 +72,7 @@ end
 
 -- Receives one message that was never delivered.  Returns the reply of a
 -- receive, or nothing if the call must be repeated.  fields are those of
--- Receive.read_receive().
+-- State.read().
 function FirstAttempt.receive_first_attempt(subscription, queue, fields, token,
                                             visibility, now)
     local claim = { max = 1, token = token, wait = 1, new_only = true }
@@ -83,6 +84,6 @@ function FirstAttempt.receive_first_attempt(subscription, queue, fields, token,
                                Keys.subscription(queue.root, subscription.k))
     end
 
-    return ReceiveDue.receive_due(queue, Receive.state(fields), claim,
+    return ReceiveDue.receive_due(queue, State.parse(fields), claim,
                                   visibility, now)
 end

@@ -9,6 +9,7 @@ local Count, Key = require('queue.count'), require('queue.key')
 local Keys, Limits = require('queue.keys'), require('queue.limits')
 local Groups, Receive = require('groups.groups'), require('queue.receive')
 local ReceiveDue, Reply = require('queue.receive_due'), require('queue.reply')
+local Settings, State = require('queue.settings'), require('queue.state')
 local append_pair, call, match = Lib.append_pair, redis.call, string.match
 local floor, max, min = math.floor, math.max, math.min
 local table_insert = table.insert
@@ -117,7 +118,7 @@ local function pick_message(queue, state, limit, token, now)
     local delayed = call('ZRANGE', queue[Key.delays], Lib.text(now), '-inf',
                          'BYSCORE', 'REV', 'LIMIT', '0', '1')
 
-    if delayed[1] and not Groups.limit(state.options) then
+    if delayed[1] and not Settings.options(state.options).group_limit then
         return { [Key.delays] = delayed }
     end
 
@@ -152,7 +153,7 @@ local function probe_groups(queue, fields, token, visibility, now)
     local claim = { max = 1, token = token, wait = 0, new_only = true,
                     is_probe = true }
     local reply = first and first <= now and ReceiveDue.receive_due(
-        queue, Receive.state(fields), claim, visibility, now)
+        queue, State.parse(fields), claim, visibility, now)
 
     return reply and reply[Reply.MESSAGES] and reply
 end
@@ -239,8 +240,8 @@ end
 -- message.
 function Probe.receive_probe(subscription, queue, selection, token, visibility,
                              now)
-    local _, fields = Receive.read_receive(queue.hot)
-    local is_fair = Groups.limit(fields[6])
+    local _, fields = State.read(queue.hot)
+    local is_fair = Settings.options(fields[6]).group_limit
 
     if selection == 'sweep'
         and not (is_fair and promote_unswept(subscription, queue, fields[2]))
@@ -262,7 +263,7 @@ function Probe.receive_probe(subscription, queue, selection, token, visibility,
             return reply
         end
 
-        queue, fields = Receive.reread(queue)
+        queue, fields = State.reread(queue)
     end
 
     if queue.fifo then
@@ -272,7 +273,7 @@ function Probe.receive_probe(subscription, queue, selection, token, visibility,
 
         picked = pick_group(queue, limit, tonumber(token))
     else
-        picked = pick_message(queue, Receive.state(fields), limit,
+        picked = pick_message(queue, State.parse(fields), limit,
                               tonumber(token), now)
     end
 
@@ -280,7 +281,7 @@ function Probe.receive_probe(subscription, queue, selection, token, visibility,
         return
     end
 
-    queue, fields = Receive.reread(queue)
+    queue, fields = State.reread(queue)
 
     if not picked and selection == 'new' then
         return Reply.nothing(queue, claim, nil, now)
@@ -292,7 +293,7 @@ function Probe.receive_probe(subscription, queue, selection, token, visibility,
 
     claim.only = picked
 
-    return ReceiveDue.receive_due(queue, Receive.state(fields), claim,
+    return ReceiveDue.receive_due(queue, State.parse(fields), claim,
                                   visibility, now)
 end
 
@@ -304,7 +305,7 @@ function Probe.next_due(queue, now)
                or FifoDue.next_end(queue)
     end
 
-    local is_fair = Groups.limit(call('HGET', queue.hot, 'op'))
+    local is_fair = Settings.read_options(queue.hot).group_limit
 
     if Count.counts(queue, now) > (is_fair and Groups.count_blocked(queue) or 0) then
         return now

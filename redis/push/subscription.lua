@@ -248,7 +248,7 @@ function Subscription.subscription_create(root, args)
         return before
     end
 
-    local p = Keys.find_plan(root, ref)
+    local p = Records.find_plan(root, ref)
 
     if not p then
         return Report.noqueue()
@@ -297,7 +297,7 @@ function Subscription.subscription_list(root, args)
     local list
 
     if ref ~= '' then
-        local p = Keys.find_plan(root, ref)
+        local p = Records.find_plan(root, ref)
 
         if not p then
             return Report.noqueue()

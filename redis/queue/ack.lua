@@ -8,7 +8,7 @@ local Ack = ...
 local FifoAck, Coalesce = require('fifo.ack'), require('lib.coalesce')
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, AckStandard = require('lib.report'), require('queue.ack_standard')
-local Receipt, Receive = require('queue.receipt'), require('queue.receive')
+local Receipt, State = require('queue.receipt'), require('queue.state')
 local new_list, find, rep = Lib.new_list, string.find, string.rep
 local concat = table.concat
 
@@ -54,7 +54,7 @@ local function ack_queue(receipts, now, results, queue, fields, cutoff)
         return true
 
     elseif queue then
-        local state = Receive.state(fields)
+        local state = State.parse(fields)
         local woke = AckStandard.ack(queue, state, receipts, cutoff, results)
 
         fields[4] = Lib.text(state.batched)
@@ -114,7 +114,7 @@ local function ack_batches(queue, fields, requests)
         count_of[token], total = count, total + count
     end
 
-    local state = Receive.state(fields)
+    local state = State.parse(fields)
 
     if not AckStandard.ack_batches(queue, state, tokens, id_lists, total, true)
     then
@@ -202,8 +202,8 @@ end
 -- Reply: one character per id: 1, or 0 if the delivery is over, which
 -- includes the second mention of an id.
 -- Cost: O(n * log in flight).
--- If all receipts name one queue, a caller can pass the results of Keys.find()
--- with Receive.read_receive().  Returns whether they are still up to date.
+-- If all receipts name one queue, a caller can pass the results of Records.find()
+-- with State.read().  Returns whether they are still up to date.
 function Ack.handle_ack(root, requests, queue, fields)
     local index = 1
 

@@ -2,7 +2,8 @@
 
 local AckReceive = ...
 local Report, Ack = require('lib.report'), require('queue.ack')
-local Keys, Receive = require('queue.keys'), require('queue.receive')
+local Receive, Records = require('queue.receive'), require('queue.records')
+local State = require('queue.state')
 local table_remove = table.remove
 
 local QUEUE_ID_LENGTH = 12
@@ -29,8 +30,7 @@ end
 -- Reply: that of ack, or of receive.
 -- Errors: NOQUEUE.  Cost: that of both.
 function AckReceive.ack_receive(root, requests)
-    local queue, fields = Keys.find(root, requests[1][1] or '',
-                                    Receive.read_receive)
+    local queue, fields = Records.find(root, requests[1][1] or '', State.read)
     local acks = { nil }
 
     if not queue then

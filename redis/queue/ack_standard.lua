@@ -13,7 +13,7 @@ local AckStandard = ...
 local Lib, Batch = require('lib.lib'), require('queue.batch')
 local Key, Keys = require('queue.key'), require('queue.keys')
 local Limits, Receipt = require('queue.limits'), require('queue.receipt')
-local Groups, Receive = require('groups.groups'), require('queue.receive')
+local Groups, Entry = require('groups.groups'), require('queue.entry')
 local TokenField = require('queue.token_field')
 local append_pair, new_list, call = Lib.append_pair, Lib.new_list, redis.call
 local byte, find, match = string.byte, string.find, string.match
@@ -168,7 +168,7 @@ local function find_singles(queue, removal, receipts, cutoff, results)
         if TokenField.record_has_token(deliveries[index], tokens[index])
             and not seen[id] and not is_expired(id, cutoff)
         then
-            local _, entry_id = Receive.locate(queue, id)
+            local _, entry_id = Entry.locate(queue, id)
 
             seen[id], results[positions[index]] = true, '1'
             removal.singles = removal.singles or new_list(#ids)
@@ -325,7 +325,7 @@ function AckStandard.ack_single(queue, token, id)
     local in_flight = call('ZCARD', deadlines)      -- a wrong type fails here
     local was_full = queue.waits and in_flight >= Limits.CAP
 
-    local stream, entry_id = Receive.locate(queue, id)
+    local stream, entry_id = Entry.locate(queue, id)
 
     call('XDEL', stream, entry_id)
 

@@ -4,7 +4,7 @@
 local Admission = ...
 local Coalesce, Context = require('lib.coalesce'), require('lib.context')
 local Memory, Report = require('lib.memory'), require('lib.report')
-local Quota = require('lib.quota')
+local Quota, Lib = require('lib.quota'), require('lib.lib')
 local format = string.format
 local abs, max, min = math.abs, math.max, math.min
 
@@ -25,6 +25,22 @@ local function queue_full(queue, max_backlog, room, count)
         queue.name, max_backlog, max(room, 0), count,
         count > tonumber(max_backlog) and 'Send smaller batches.'
         or 'Retry when some have been acknowledged.'))
+end
+
+
+function Admission.too_big(queue)
+    return Report.err('TOOBIG', Lib.text(queue.limit))
+end
+
+
+-- Returns an error if a message with this delay (seconds) would expire
+-- before it becomes visible.
+function Admission.outlasts_retention(queue, delay)
+    return delay ~= '0' and delay * 1000 >= queue.ret
+           and Report.err('LIMIT', 'The delay of ' .. delay .. ' seconds must be '
+                          .. "shorter than the queue's retention of "
+                          .. Lib.text(queue.ret / 1000) .. ' seconds, or the '
+                          .. 'message would expire before it is delivered.')
 end
 
 

@@ -9,7 +9,7 @@ local Report, Admission = require('lib.report'), require('queue.admission')
 local Deduplication = require('queue.deduplication')
 local Keys, Send = require('queue.keys'), require('queue.send')
 local Folders, Packing = require('backlog.folders'), require('backlog.packing')
-local StoredReply = require('replies.stored')
+local StoredReply, Records = require('replies.stored'), require('queue.records')
 local find, match, abs = string.find, string.match, math.abs
 
 local SHARE = 0.5               -- of the project's limit, maxmemory and max_size
@@ -58,7 +58,7 @@ end
 
 
 local function store_fifo(root, archive, request)
-    local queue = Keys.find(root, archive, Keys.read_plan)
+    local queue = Records.find(root, archive, Keys.read_plan)
 
     if not queue then
         return Report.noqueue()
@@ -107,13 +107,13 @@ end
 local function read_packing(root, archive, request, packed_copy)
     request.packed_copy = packed_copy ~= '' and packed_copy
 
-    local _, owner = pcall(Keys.find_plan, root,
+    local _, owner = pcall(Records.find_plan, root,
                            request.packed_copy and archive or request[1])
 
     if Packing.read(request, type(owner) == 'table' and owner.q and owner) then
         request.packing.find_archive = function()
             return not check_room(root, 0, request.packing)
-                   and Keys.find_plan(root, archive)
+                   and Records.find_plan(root, archive)
         end
     end
 end

@@ -11,10 +11,9 @@ local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Hooks = require('lib.report'), require('queue.hooks')
 local Keys, Limits = require('queue.keys'), require('queue.limits')
 local Message, Reason = require('queue.message'), require('queue.reason')
-local Receive, Records = require('queue.receive'), require('queue.records')
-local Send, History = require('queue.send'), require('queue.sqs_history')
+local Records, Append = require('queue.records'), require('queue.append')
+local History, Entry = require('queue.sqs_history'), require('queue.entry')
 local TokenField, Totals = require('queue.token_field'), require('queue.totals')
-local Folders, Packed = require('backlog.folders'), require('backlog.packed')
 local StoredReply = require('replies.stored')
 local call, match, concat = redis.call, string.match, table.concat
 
@@ -24,29 +23,10 @@ local call, match, concat = redis.call, string.match, table.concat
 Dead.AGAIN = 100000000000000
 
 
--- The bytes of a stream entry's body, attributes and origin; 0 without entry.
-function Dead.entry_size(entry)
-    local size = 0
-
-    for index = 2, entry and #entry[2] or 0, 2 do
-        size = size + #entry[2][index]
-    end
-
-    return size
-end
-
-
--- The origin of a message that moves: that of before, if it has one.
-function Dead.origin(p, id, origin)
-    return origin and match(origin, '^[^,]*,[^,]*,[^,]*')
-           or concat({ p.q, p.gen, id }, ',')
-end
-
-
 -- Wakes the clients that wait for a message which leaves without a reply.
 function Dead.notify_sender(p, id, origin, body, attributes)
     if StoredReply.requested(body, attributes) then
-        StoredReply.notify(p.root, Dead.origin(p, id, origin))
+        StoredReply.notify(p.root, Entry.origin(p, id, origin))
     end
 end
 
@@ -99,28 +79,24 @@ function Dead.move(p, to, ids, now, way, note)
 
     for i = 1, #ids do
         local id = ids[i]
-        local stream, raw = Receive.locate(p, id)
+        local stream, raw = Entry.locate(p, id)
         local entry = call('XRANGE', stream, raw, raw)[1]
 
         n = i
-        Context.spend(Dead.entry_size(entry))
+        Context.spend(Entry.size(entry))
 
         if entry and Lib.sent(id) > now - p.ret then
             local fields = Lib.by_name(entry[2])
             local suffix, reason, via_sqs = '', nil, false
 
             if note then
-                suffix, reason, via_sqs = note(id, Dead.entry_size(entry))
+                suffix, reason, via_sqs = note(id, Entry.size(entry))
             end
 
-            local new_id = Send.put(to, entry[2][2],
-                                    Reason.with_reason(fields.a or '', reason),
-                                    Dead.origin(p, id, fields.o) .. suffix,
-                                    way == 'dl')
-
-            if Packed.is_packed(entry[2][2]) then
-                Folders.enter(to, entry[2][2], new_id)
-            end
+            local new_id = Append.put(to, entry[2][2],
+                                      Reason.with_reason(fields.a or '', reason),
+                                      Entry.origin(p, id, fields.o) .. suffix,
+                                      way == 'dl')
 
             if via_sqs then
                 History.record_dead_letter(p, id, to, new_id)

@@ -302,7 +302,7 @@ end
 -- for the messages that are not duplicates.
 -- Cost: that of send_each, and O(n).
 function Deduplication.send_unique(root, requests, refusal)
-    local queue = Keys.find_plan(root, requests[1][1])
+    local queue = Records.find_plan(root, requests[1][1])
     local handler = queue and not queue.fifo and server(queue, refusal)
 
     for _, request in ipairs(requests) do

@@ -1,7 +1,7 @@
 -- A queue's counts without running its overdue maintenance.
 
 local Estimate = ...
-local Fifo, FifoRemove = require('fifo.fifo'), require('fifo.remove')
+local Fifo = require('fifo.fifo')
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Totals = require('queue.totals')
 local call, match = redis.call, string.match
@@ -29,7 +29,7 @@ local function first_sent(plan, name)
     local received = group and group.received and call('HGET', plan.d, group.gid)
 
     if group and not received then
-        FifoRemove.skip_gap(plan, group)
+        Fifo.skip_gap(plan, group)
     end
 
     local sequence = received and match(received, '\n(%d+),')

@@ -14,7 +14,7 @@
 local History = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Estimate, Keys = require('queue.estimate'), require('queue.keys')
-local Totals = require('queue.totals')
+local Totals, Records = require('queue.totals'), require('queue.records')
 local call, try = redis.call, redis.pcall
 local byte, char, find, sub = string.byte, string.char, string.find, string.sub
 local ceil, floor, max = math.ceil, math.floor, math.max
@@ -313,7 +313,7 @@ end
 -- queue_history: a queue's points in time order, for the steps that have ended.
 -- step is 60 or 3600 seconds, and at is in Unix seconds.  Errors: NOQUEUE.
 -- Cost: O(180).
-History.queue_history = Keys.with_plan(function(_, args, queue)
+History.queue_history = Records.with_plan(function(_, args, queue)
     local fields = try('HMGET', Keys.history(queue), 's', 'r', 'm', 'h')
     local state, seconds, reply = decode_state(fields[1]), tonumber(args.step), {}
 

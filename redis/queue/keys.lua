@@ -1,10 +1,8 @@
--- The names of all keys, what the hot hash of a queue says, and how a
--- reference finds a queue.
+-- The names of all keys, and what the hot hash of a queue says.
 
 local Keys = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Memory, Project = require('lib.memory'), require('lib.project')
-local Records, Arguments = require('queue.records'), require('lib.arguments')
 local Report = require('lib.report')
 local call, try = redis.call, redis.pcall
 local gmatch, match, sub = string.gmatch, string.match, string.sub
@@ -34,8 +32,9 @@ function Keys.sampling(root) return root .. ':hs' end
 
 
 local plans = {}                    -- the field s of a hot hash → its plan
-local known = {}                    -- root → reference → plan
-local admit, forget_plan
+local forget_plan
+
+Keys.known = {}                     -- root → reference → plan: see Records.find()
 
 do
     local SMALL, FULL = 1000, 20000         -- entries of both caches together
@@ -47,7 +46,7 @@ do
     -- they have, since eviction would make a round over more queues miss every
     -- time.  Large caches restart once a minute if new entries keep coming,
     -- which drops deleted and idle queues.
-    function admit()
+    function Keys.admit()
         if entries >= SMALL then
             if not large_since then         -- Lua can count towards maxmemory
                 local _, maxmemory = Memory.free_memory(1)
@@ -57,7 +56,7 @@ do
             end
 
             if math.abs(Context.now() - large_since) >= LIFETIME then
-                plans, known, entries, large_since = {}, {}, 0, nil
+                plans, Keys.known, entries, large_since = {}, {}, 0, nil
             end
         end
 
@@ -76,8 +75,8 @@ end
 
 -- Makes the next call look up a name that another queue may have had.
 function Keys.forget_name(root, name)
-    if known[root] then
-        known[root]['n' .. name] = nil
+    if Keys.known[root] then
+        Keys.known[root]['n' .. name] = nil
     end
 end
 
@@ -148,7 +147,7 @@ function Keys.plan(root, s, skip_cache)
 
     Keys.plan_sub(p)
 
-    if not skip_cache and admit() then
+    if not skip_cache and Keys.admit() then
         plans[s] = p
     end
 
@@ -177,70 +176,6 @@ function Keys.own_plan(root, s)
 end
 
 
--- Finds the queue of a reference.  read(key) gives s and what else it reads
--- of a hot hash.  Returns the plan and that, or nothing; and as the third
--- whether the reference says all by itself, whatever other queues there are.
--- ref is "q" + Q, "u" + Q + UUID (which must match the stored one), or "n" +
--- name.  An id that matches no queue is tried as a name.
-local function look_up(root, ref, read)
-    local kind, name = sub(ref, 1, 1), sub(ref, 2)
-
-    if kind == 'q' or kind == 'u' then
-        local s, more = Records.read_state(root, kind == 'q' and name
-                                                 or sub(name, 1, 12), read)
-        local p = Keys.own_plan(root, s)
-
-        name = kind == 'q' and 'que_' .. name or sub(name, 13)
-
-        if p and (kind == 'q' or p.id == name) then
-            return p, more, true
-        end
-    end
-
-    local q = Records.queue_id(root, name)
-    if q then
-        local s, more = Records.read_state(root, q, read)
-        if s then
-            return Keys.plan(root, s), more, kind == 'n'
-        end
-    end
-end
-
-
--- The same with one read where the reference was seen before: s says itself
--- whether the queue is still the one that was meant.
-function Keys.find(root, ref, read)
-    local refs = known[root]
-    local old = refs and refs[ref]
-
-    if old then
-        Report.check_record(old.settings, 'queue')
-
-        local s, more = read(old.hot)
-
-        if s == old.s then
-            return old, more
-        end
-
-        local p = s and Keys.plan(root, s)
-
-        if p and p.id == old.id and p.name == old.name then
-            refs[ref] = p
-            return p, more
-        end
-    end
-
-    local p, more, direct = look_up(root, ref, read)
-
-    if p and direct and (old or admit()) then
-        known[root] = known[root] or {}
-        known[root][ref] = p
-    end
-
-    return p, more
-end
-
-
 -- Reads no more than s.
 function Keys.read_plan(key)
     return call('HGET', key, 's')
@@ -253,15 +188,6 @@ function Keys.load_plan(root, q)
 
     return s and Keys.plan(root, s)
 end
-
-
-function Keys.find_plan(root, ref)
-    return Keys.find(root, ref or '', Keys.read_plan)
-end
-
-
--- Wraps a handler(root, args, plan).  Errors: NOQUEUE.
-Keys.with_plan = Arguments.resolver(Keys.find_plan, Report.noqueue)
 
 
 -- Sets or clears a flag of s, as it is now.  Returns whether it was otherwise.

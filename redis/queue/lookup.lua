@@ -5,7 +5,7 @@
 
 local Lookup = ...
 local FifoDue, Fifo = require('fifo.due'), require('fifo.fifo')
-local FifoRemove = require('fifo.remove')
+local FifoRemove, Records = require('fifo.remove'), require('queue.records')
 local Context = require('lib.context')
 local Lib, Report = require('lib.lib'), require('lib.report')
 local Batch, Count = require('queue.batch'), require('queue.count')
@@ -15,7 +15,7 @@ local Hooks, Key = require('queue.hooks'), require('queue.key')
 local Moved, Retry = require('queue.moved'), require('queue.retry')
 local RunNow = require('queue.run_now')
 local TokenField = require('queue.token_field')
-local Receive, Redrive = require('queue.receive'), require('queue.redrive')
+local Redrive, Entry = require('queue.redrive'), require('queue.entry')
 local Scan, Totals = require('queue.scan'), require('queue.totals')
 local call, find, match = redis.call, string.find, string.match
 local concat, floor, max = table.concat, math.floor, math.max
@@ -36,8 +36,8 @@ local function consider(scan, origin, message)
     local original = origin and match(origin, '^[^,]*,[^,]*,([^,]*)')
                      or message.id
     local uuid = scan.original_ids[original]
-                 and MessageId.message_uuid(Dead.origin(scan.plan, message.id,
-                                                        origin))
+                 and MessageId.message_uuid(Entry.origin(scan.plan, message.id,
+                                                         origin))
 
     if uuid and scan.indexes[uuid] then
         message.index, message.origin = scan.indexes[uuid], origin
@@ -197,7 +197,7 @@ end
 
 function standard.delete(scan, message)
     local plan = scan.plan
-    local stream, stream_id = Receive.locate(plan, message.id)
+    local stream, stream_id = Entry.locate(plan, message.id)
 
     Message.can_drop(plan)
     Totals.lose(plan, 'rd',
@@ -487,7 +487,7 @@ end
 -- receive reply with the messages of message_get.  Errors: as for redrive.
 -- Cost: one scan step, and O(log) for each message found or unpacked.
 local function search_handler(act)
-    return Keys.with_plan(function(_, args, plan)
+    return Records.with_plan(function(_, args, plan)
         local destination, failure
             = Redrive.redrive_destination(plan, args.destination)
 

@@ -7,7 +7,7 @@
 
 local Moved = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
-local Dead, Keys = require('queue.dead'), require('queue.keys')
+local Keys, Entry = require('queue.keys'), require('queue.entry')
 local Limits, MessageId = require('queue.limits'), require('queue.message_id')
 local call, find, match = redis.call, string.find, string.match
 local min, sub = math.min, string.sub
@@ -68,13 +68,13 @@ function Moved.classify(plan, uuids)
     local own_ids, moved_since = {}, nil
 
     -- Computing a UUID is slow, and its end depends only on the queue.
-    local own_end = sub(MessageId.message_uuid(Dead.origin(plan, '0-0')), -8)
+    local own_end = sub(MessageId.message_uuid(Entry.origin(plan, '0-0')), -8)
 
     for _, uuid in ipairs(uuids) do
         local id = MessageId.original_id(uuid)
         local sent = Lib.sent(id)
         local is_own = sub(uuid, -8) == own_end
-                       and MessageId.message_uuid(Dead.origin(plan, id)) == uuid
+                       and MessageId.message_uuid(Entry.origin(plan, id)) == uuid
 
         own_ids[#own_ids + 1] = is_own and id or nil
 
@@ -144,7 +144,7 @@ function Moved.unmoved_prefix(plan, extend)
                 break
             end
 
-            Context.spend(Dead.entry_size(entry))
+            Context.spend(Entry.size(entry))
             last = entry[1]
         end
     end

@@ -1,9 +1,8 @@
 -- Peek: pages of messages, without receiving them.
 
 local Peek = ...
-local Fifo = require('fifo.fifo')
+local Fifo, Records = require('fifo.fifo'), require('queue.records')
 local Lib, Report = require('lib.lib'), require('lib.report')
-local Keys, Repair = require('queue.keys'), require('queue.repair')
 local Scan = require('queue.scan')
 local call, find, format = redis.call, string.find, string.format
 local gmatch, match = string.gmatch, string.match
@@ -181,9 +180,9 @@ local function show_fifo_batch(scan, token, first_index, resume)
         end
 
         local group = not in_flight and not scan.cursor
-                      and Repair.batch_group(range.name,
-                                             call('HGET', plan.g, range.name),
-                                             range.gid, range.a)
+                      and Fifo.batch_group(range.name,
+                                           call('HGET', plan.g, range.name),
+                                           range.gid, range.a)
 
         if group then
             scan.reads = scan.reads + 1
@@ -257,7 +256,7 @@ end
 -- Errors: NOQUEUE; LIMIT (invalid cursor).
 -- Cost: one scan step.
 function Peek.peek(root, args)
-    local plan = Keys.find_plan(root, args[1])
+    local plan = Records.find_plan(root, args[1])
     local state, limit = args[2], tonumber(args[3])
 
     if not plan then

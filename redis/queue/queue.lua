@@ -4,7 +4,7 @@ local Queue = ...
 local FifoSend, Context = require('fifo.send'), require('lib.context')
 local Lib, Page = require('lib.lib'), require('lib.page')
 local Project, Report = require('lib.project'), require('lib.report')
-local Quota = require('lib.quota')
+local Quota, Entry = require('lib.quota'), require('queue.entry')
 local Hooks, Keys = require('queue.hooks'), require('queue.keys')
 local Records, Settings = require('queue.records'), require('queue.settings')
 local Deduplication = require('queue.deduplication')
@@ -18,7 +18,7 @@ local sub, floor, max, min = string.sub, math.floor, math.max, math.min
 
 -- The plan and the settings of a queue, or nothing.
 function Queue.find_settings(root, ref)
-    local p = Keys.find_plan(root, ref)
+    local p = Records.find_plan(root, ref)
     local s = p and Records.load_settings(root, p.q)
 
     if s then
@@ -61,14 +61,6 @@ function Queue.unlink(p)
 end
 
 
--- What a hot hash has for a generation without messages.
-function Queue.reset(p_hot, s)
-    call('HSET', p_hot, 's', s, 'cur', '0-0', 't', '0', 'nb', '0', 'nf', '0',
-         'hx', '0', 'n', '0')
-    call('HDEL', p_hot, 'ex', 'dl', 'dropped', 'rd', 'in', 'repair', 'bf')
-end
-
-
 -- The dead-letter queue that a reference means, for a queue of this id and
 -- kind: its id, '' for none; or nothing and an error.
 local function dead_letters(root, ref, q, kind)
@@ -76,7 +68,7 @@ local function dead_letters(root, ref, q, kind)
         return ''
     end
 
-    local p = Keys.find_plan(root, ref)
+    local p = Records.find_plan(root, ref)
 
     if not p then
         return nil, Report.err('NODLQ', 'no such dead-letter queue')
@@ -173,7 +165,7 @@ function Queue.queue_create(root, args)
     settings.dlq, settings.ct, settings.ut = dlq, now, now
 
     Settings.write(call, Keys.queue(root, q), settings)
-    Queue.reset(Keys.hot(root, q), Keys.pack('0', q, '1', '0-0', settings))
+    Records.reset_state(Keys.hot(root, q), Keys.pack('0', q, '1', '0-0', settings))
     Settings.write_copies(Keys.hot(root, q), settings)
     call('HSET', Keys.names(root), name, q)
     try('HSET', Records.names_copy(root), name, q)
@@ -313,24 +305,6 @@ Queue.queue_update = Queue.with_settings(function(root, args, p, s)
 end)
 
 
--- The larger of an id and the last one that a stream gave.
-function Queue.last(key, id)
-    if call('EXISTS', key) == 0 then
-        return id
-    end
-
-    local last = Lib.by_name(try('XINFO', 'STREAM', key))['last-generated-id']
-
-    -- Without XINFO, the id of a temporary entry is an upper bound.
-    if not last then
-        last = call('XADD', key, '*', 'b', '')
-        call('XDEL', key, last)
-    end
-
-    return Lib.after(last, id) and last or id
-end
-
-
 -- queue_purge: drops all messages, in flight ones too.
 -- Errors: NOQUEUE.
 -- Cost: O(1); the memory is freed in the background.
@@ -338,11 +312,11 @@ Queue.queue_purge = Queue.with_settings(function(root, _, p, s)
     local low = p.low or '0-0'
 
     if not p.fifo then
-        low = Queue.last(p.z, Queue.last(p.m, low))
+        low = Entry.last_id(p.z, Entry.last_id(p.m, low))
     end
 
-    Queue.reset(p.hot,
-                Keys.pack(sub(p.s, 1, 1), p.q, Lib.text(p.gen + 1), low, s))
+    Records.reset_state(p.hot,
+                        Keys.pack(sub(p.s, 1, 1), p.q, Lib.text(p.gen + 1), low, s))
     call('HSET', Keys.queue(root, p.q), 'gen', Lib.text(p.gen + 1))
     Queue.unlink(p)
 

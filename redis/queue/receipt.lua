@@ -5,7 +5,7 @@ local Receipt = ...
 local FifoReceipt, Context = require('fifo.receipt'), require('lib.context')
 local Lib, Report = require('lib.lib'), require('lib.report')
 local Batch, Keys = require('queue.batch'), require('queue.keys')
-local Limits, Receive = require('queue.limits'), require('queue.receive')
+local Limits, Settings = require('queue.limits'), require('queue.settings')
 local Retry, TokenField = require('queue.retry'), require('queue.token_field')
 local call, find, match, sub = redis.call, string.find, string.match, string.sub
 local concat, min = table.concat, math.min
@@ -87,7 +87,7 @@ function Receipt.all_stale(total)
 end
 
 
--- Reads a queue.  Returns its plan and the fields of Receive.read_receive(),
+-- Reads a queue.  Returns its plan and the fields of State.read(),
 -- or nothing where the generation is gone; and as the third
 -- the moment at which or before which was sent what outlived retention.
 -- The fields have the pause and the retry policy only with_options: an ack needs
@@ -115,18 +115,6 @@ function Receipt.check_runs(root, runs)
     for index = 2, #runs do
         Report.check_record(Keys.queue(root, runs[index].q), 'queue')
     end
-end
-
-
--- In how many ms from now the visibility of a message ends that a group g is to
--- move, which was received count times: of Pub/Sub later by the backoff, unless
--- it goes to the dead letters.
-function Receipt.delay_of(p, g, count)
-    if not g.backs_off or (g.dead and count >= p.mrc) then
-        return g.ms
-    end
-
-    return g.ms + Receive.backoff(p, count)
 end
 
 
@@ -160,7 +148,7 @@ local function move_singles(p, ids, singles, cutoff, now, out, seen)
             and not (cutoff and Lib.sent(id) <= cutoff)
         then
             local count, last = match(state, '^[^:]*:(%d+):%d+:(%d+)$')
-            local moment = min(now + Receipt.delay_of(p, g, tonumber(count)),
+            local moment = min(now + Retry.delay_of(p, g, tonumber(count)),
                                last + (g.hold or Limits.HOLD))
 
             -- Backdating the receive makes Limits.HOLD block any later extension.
@@ -209,7 +197,7 @@ function Receipt.move_run(root, run, now, out)
         return
     end
 
-    local delays = h[6] and Retry.delays(h[6])
+    local delays = h[6] and Settings.options(h[6]).retry_delays
 
     if delays then
         for _, lease in ipairs(run) do
@@ -238,7 +226,7 @@ function Receipt.move_run(root, run, now, out)
         end
 
         if record then
-            local moment = min(now + Receipt.delay_of(p, g, 1),
+            local moment = min(now + Retry.delay_of(p, g, 1),
                                received + (g.hold or Limits.HOLD))
 
             if p.waits

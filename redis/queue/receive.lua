@@ -10,67 +10,12 @@
 local Receive = ...
 local FifoReceive, Coalesce = require('fifo.receive'), require('lib.coalesce')
 local Context, Lib = require('lib.context'), require('lib.lib')
-local Report, Key = require('lib.report'), require('queue.key')
-local Keys, ReceiveDue = require('queue.keys'), require('queue.receive_due')
+local Report, Limits = require('lib.report'), require('queue.limits')
+local ReceiveDue, Records = require('queue.receive_due'), require('queue.records')
 local ReceiveNew, Reply = require('queue.receive_new'), require('queue.reply')
-local Receipt, Retry = require('queue.receipt'), require('queue.retry')
-local History = require('queue.sqs_history')
-local call, byte, match, sub = redis.call, string.byte, string.match, string.sub
-local floor, min = math.floor, math.min
-
-local MAX_PAGE = 32
-
-
--- Returns the descriptor string of a state hash, and the fields that
--- Receive.state() and Fifo.open_fifo() take.  The sixth has the pause, the retry
--- policy and the settings of groups, and is false if the queue has none.
-function Receive.read_receive(key)
-    local fields = call('HMGET', key, 's', 'cur', 't', 'nb', 'nf', 'op')
-
-    return fields[1], fields
-end
-
-
--- Returns a queue's current descriptor and those fields.
-function Receive.reread(queue)
-    local descriptor, fields = Receive.read_receive(queue.hot)
-
-    return Keys.plan(queue.root, descriptor), fields
-end
-
-
-function Receive.state(fields)
-    return { cursor = fields[2], next_due = fields[3] + 0,
-             batched = fields[4] + 0, single = fields[5] + 0,
-             options = fields[6] }
-end
-
-
--- Returns the stream of a message and its id there.
-function Receive.locate(queue, id)
-    if byte(id) == 122 then                                     -- z
-        return queue[Key.delayed], sub(id, 2)
-    end
-
-    return queue[Key.messages], id
-end
-
-
--- How many ms a Pub/Sub retry policy adds to the visibility timeout of a
--- message that was received count times.
-function Receive.backoff(queue, count)
-    return queue.low_backoff
-           and min(queue.low_backoff * 2 ^ min(count - 1, 30),
-                   queue.high_backoff)
-           or 0
-end
-
-
--- How many messages several claims may read at once.  Moved messages, and
--- those sent before an update, can exceed the queue's size limit.
-function Receive.page_size(queue)
-    return min(MAX_PAGE, floor(Lib.PULL / queue.limit))
-end
+local Receipt, Settings = require('queue.receipt'), require('queue.settings')
+local History, State = require('queue.sqs_history'), require('queue.state')
+local match = string.match
 
 
 local function within_limits(count)
@@ -85,7 +30,7 @@ local function serve(queue, fields, claims, now)
         return FifoReceive.receive(queue, fields, claims, now)
     end
 
-    local state, claim = Receive.state(fields), claims[1]
+    local state, claim = State.parse(fields), claims[1]
     local replies = ReceiveNew.receive_new(queue, state, claims, now)
 
     if replies then
@@ -107,7 +52,7 @@ end
 -- The policy is applied like a visibility change, which costs more than a
 -- combined write but nothing on other queues.
 local function serve_with_options(queue, fields, claims, now)
-    if Retry.is_paused(fields[6]) then
+    if Settings.options(fields[6]).is_paused then
         return { Reply.nothing(queue, claims[1], nil, now) }
     end
 
@@ -133,7 +78,7 @@ end
 
 
 -- One receive, which ignores the pause and the retry policy.  fields are those
--- of Receive.read_receive().
+-- of State.read().
 function Receive.receive(queue, fields, count, token, visibility, wait, now)
     count = within_limits(count)
 
@@ -147,7 +92,7 @@ function Receive.receive(queue, fields, count, token, visibility, wait, now)
                                            visibility, wait, now)
 
     return reply or ReceiveDue.receive_due(
-        queue, Receive.state(fields),
+        queue, State.parse(fields),
         { max = count, token = token, wait = wait, no_new = reply == false },
         visibility, now)
 end
@@ -189,7 +134,7 @@ local function next_claims(queue, requests, first)
     local visibility = timeout == '' and queue.vt or tonumber(timeout)
     local claims = { nil, nil, nil, nil, nil, nil, nil, nil, total = 0,
                      visibility = visibility }
-    local page_size, index = Receive.page_size(queue), first
+    local page_size, index = Limits.page_size(queue), first
 
     -- A timeout of 0 makes messages due again for the next claim.  A FIFO
     -- receive reads all its messages at once, whatever their size.
@@ -252,15 +197,16 @@ end
 -- or in-flight capacity becomes available; otherwise it is -1.  After an
 -- empty reply with wait > 0, the next change publishes a notification.
 -- Errors: NOQUEUE.  Cost: O(max * log in flight).
--- A caller that has the results of Keys.find() can pass them.
+-- A caller that has the results of Records.find() can pass them.
 function Receive.handle_receive(root, requests, queue, fields)
     local request, served = requests[1], 0
 
     if not queue then
-        queue, fields = Keys.find(root, request[1] or '', Receive.read_receive)
+        queue, fields = Records.find(root, request[1] or '', State.read)
     end
 
-    local has_options = queue and fields[6] and Retry.affects_receives(fields[6])
+    local options = queue and fields[6] and Settings.options(fields[6])
+    local has_options = options and (options.is_paused or options.retry_delays)
 
     if queue and not (requests[2] or request.merged or has_options) then
         local count, wait, visibility = parse_request(queue, request)
@@ -301,7 +247,7 @@ function Receive.handle_receive(root, requests, queue, fields)
         end
 
         if queue then
-            queue, fields = Receive.reread(queue)
+            queue, fields = State.reread(queue)
         end
     end
 end

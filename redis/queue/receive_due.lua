@@ -6,11 +6,13 @@ local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Batch = require('lib.report'), require('queue.batch')
 local Dead, Key = require('queue.dead'), require('queue.key')
 local Keys, Limits = require('queue.keys'), require('queue.limits')
-local Message, Receive = require('queue.message'), require('queue.receive')
+local Message, Entry = require('queue.message'), require('queue.entry')
 local ReceiveNew, Repair = require('queue.receive_new'), require('queue.repair')
 local Reply, Totals = require('queue.reply'), require('queue.totals')
 local Packed, TokenField = require('backlog.packed'), require('queue.token_field')
 local Groups, Turns = require('groups.groups'), require('groups.turns')
+local Retry, Settings = require('queue.retry'), require('queue.settings')
+local State = require('queue.state')
 local append_pair, call, match = Lib.append_pair, redis.call, string.match
 local concat, table_insert, min = table.concat, table.insert, math.min
 
@@ -50,8 +52,7 @@ local function catch_up(queue, state, receive)
         Batch.explode_ended(queue, receive.now_text, receive.wanted)
     end
 
-    return Receive.state(call('HMGET', queue.hot, 's', 'cur', 'hx', 'nb',
-                              'nf'))
+    return State.parse(call('HMGET', queue.hot, 's', 'cur', 'hx', 'nb', 'nf'))
 end
 
 
@@ -87,7 +88,7 @@ local function describe_delivery(queue, receive, delivery, count, first_receive)
                     .. (count > 1 and first_receive or receive.now_text)
     local record = TokenField.hand_over(delivery, receive.token) .. history .. ':'
                    .. Context.receive_mark .. receive.now_text
-    local deadline = Lib.text(receive.deadline + Receive.backoff(queue, count))
+    local deadline = Lib.text(receive.deadline + Retry.backoff(queue, count))
 
     if not delivery and receive.wanted > 1 then
         receive.first_record, receive.first_deadline = record, deadline
@@ -100,7 +101,7 @@ end
 -- Adds a due message to the reply and returns true, unless it is expired,
 -- lost or a dead letter.  delivery is the record of its last delivery.
 function ReceiveDue.select_message(queue, receive, id, delivery)
-    local stream, entry_id = Receive.locate(queue, id)
+    local stream, entry_id = Entry.locate(queue, id)
     local live = not (receive.cutoff and Lib.sent(id) <= receive.cutoff)
     local count, first_receive
 
@@ -206,7 +207,7 @@ local function discard(queue, receive)
     local removed = 0
 
     for _, id in ipairs(receive.gone) do
-        local stream, entry_id = Receive.locate(queue, id)
+        local stream, entry_id = Entry.locate(queue, id)
 
         removed = removed + Message.drop(queue, stream, { id }, { entry_id })
     end
@@ -280,7 +281,7 @@ local function take(queue, state, receive, due)
         local lease = { token = receive.token, count = #entries, ids = ids }
 
         ReceiveNew.lease(queue, state, { lease }, receive.now_text,
-                         Lib.text(receive.deadline + Receive.backoff(queue, 1)))
+                         Lib.text(receive.deadline + Retry.backoff(queue, 1)))
         table_insert(receive.words, words)
     end
 end
@@ -329,7 +330,7 @@ local function next_due_time(queue, state, receive, due)
 
     elseif receive.entries then
         due.first = Lib.earlier(due.first,
-                                receive.deadline + Receive.backoff(queue, 1))
+                                receive.deadline + Retry.backoff(queue, 1))
     end
 
     return are_waiting and Groups.WAITING or Lib.earlier(state.next_due, due.first)
@@ -337,11 +338,11 @@ end
 
 
 local function receive_again(queue, claim, visibility, now)
-    local current, fields = Receive.reread(queue)
+    local current, fields = State.reread(queue)
 
     claim.no_new = false
 
-    return ReceiveDue.receive_due(current, Receive.state(fields), claim, visibility,
+    return ReceiveDue.receive_due(current, State.parse(fields), claim, visibility,
                                   now)
 end
 
@@ -364,7 +365,7 @@ function ReceiveDue.receive_due(queue, state, claim, visibility, now)
     receive.only, receive.no_new = claim.only, claim.no_new
 
     if state.options then
-        receive.group_limit = Groups.limit(state.options)
+        receive.group_limit = Settings.options(state.options).group_limit
         receive.is_probe = claim.is_probe
     end
 

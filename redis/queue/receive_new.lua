@@ -5,8 +5,9 @@ local ReceiveNew = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Batch, Key = require('queue.batch'), require('queue.key')
 local Keys, Limits = require('queue.keys'), require('queue.limits')
-local Receipt, Receive = require('queue.receipt'), require('queue.receive')
+local Receipt, Retry = require('queue.receipt'), require('queue.retry')
 local Packed, Reply = require('backlog.packed'), require('queue.reply')
+local State = require('queue.state')
 local append_pair, new_list, call = Lib.append_pair, Lib.new_list, redis.call
 local try, concat, floor, max = redis.pcall, table.concat, math.floor, math.max
 local min = math.min
@@ -217,7 +218,7 @@ end
 -- Reads the entries for as many claims as the work limit allows.  Sizes are
 -- unknown beforehand, so each page is sized for the largest messages.
 local function read_new(queue, cursor, claims)
-    local page_size = Receive.page_size(queue)
+    local page_size = Limits.page_size(queue)
 
     if not claims[2] or claims.total <= page_size or queue.sub then
         return ReceiveNew.entries(queue, '(' .. cursor, claims.total,
@@ -257,7 +258,7 @@ end
 -- work limit.
 local function read_singles(queue, cursor, count)
     local entries, size = new_list(count), 0
-    local page_size, has_packed = Receive.page_size(queue), Context.has_packed
+    local page_size, has_packed = Limits.page_size(queue), Context.has_packed
 
     repeat
         local wanted = min(count - size, page_size)
@@ -297,7 +298,7 @@ end
 local function serve_claims(queue, state, claims, entries, now)
     local now_text, taken = text_of_now(now), 0
     local replies, leases = new_list(#claims), { nil, nil, nil, nil }
-    local deadline = now + claims.visibility * 1000 + Receive.backoff(queue, 1)
+    local deadline = now + claims.visibility * 1000 + Retry.backoff(queue, 1)
 
     repeat
         local claim = claims[#replies + 1]
@@ -400,12 +401,12 @@ function ReceiveNew.receive_alone(queue, fields, count, token, visibility, wait,
         local claims = { visibility = visibility,
                          { max = count, token = token, wait = wait } }
 
-        return serve_claims(queue, Receive.state(fields), claims, entries,
+        return serve_claims(queue, State.parse(fields), claims, entries,
                             now)[1]
     end
 
     local id, message, now_text = entries[1][1], entries[1][2], text_of_now(now)
-    local deadline = now + visibility * 1000 + Receive.backoff(queue, 1)
+    local deadline = now + visibility * 1000 + Retry.backoff(queue, 1)
     local reply = { queue.q, queue.number, wait, -1, '', nil }
 
     reply[Reply.WORDS] = now_text .. ' ' .. id .. ReceiveNew.tell(reply, message)

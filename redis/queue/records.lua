@@ -1,13 +1,13 @@
--- Recovery of a queue's records.  The settings hash and the state hash can be
--- rebuilt from each other, and the name index has a copy, so the loss of one
--- key does not lose the queue.  Repairs write with try(): a read-only function
+-- Finding and recovering a queue's records.  The settings hash and the state hash
+-- can be rebuilt from each other, and the name index has a copy, so the loss of
+-- one key does not lose the queue.  Repairs write with try(): a read-only function
 -- gets the right result and leaves the repair to a later call.
 
 local Records = ...
-local FifoSend, Context = require('fifo.send'), require('lib.context')
+local Context, Arguments = require('lib.context'), require('lib.arguments')
 local Lib, Project = require('lib.lib'), require('lib.project')
 local Report, Keys = require('lib.report'), require('queue.keys')
-local Queue, Settings = require('queue.queue'), require('queue.settings')
+local Settings, Limits = require('queue.settings'), require('queue.limits')
 local Version = require('backlog.version')
 local call, try, sub, floor = redis.call, redis.pcall, string.sub, math.floor
 
@@ -151,6 +151,14 @@ function Records.find_generation(root, queue_id, first, last)
 end
 
 
+-- What a hot hash has for a generation without messages.
+function Records.reset_state(p_hot, s)
+    call('HSET', p_hot, 's', s, 'cur', '0-0', 't', '0', 'nb', '0', 'nf', '0',
+         'hx', '0', 'n', '0')
+    call('HDEL', p_hot, 'ex', 'dl', 'dropped', 'rd', 'in', 'repair', 'bf')
+end
+
+
 -- Rebuilds a lost state hash; messages in flight are delivered again.
 -- Returns its field s, or nothing if there is no such queue.
 function Records.restore_state(root, queue_id)
@@ -172,7 +180,7 @@ function Records.restore_state(root, queue_id)
 
     Report.damage('the state hash of queue "' .. plan.name .. '" was lost')
 
-    if not pcall(Queue.reset, plan.hot, packed) then
+    if not pcall(Records.reset_state, plan.hot, packed) then
         return packed
     end
 
@@ -188,7 +196,7 @@ function Records.restore_state(root, queue_id)
         call('HSET', plan.hot, 'gid', Lib.text(now), 'repair', '0',
              'n', call('HLEN', plan.u), 'last', Lib.text(now) .. '-0',
              'cur', Lib.text(now + MAX_DELAY),
-             'dw', Lib.text(floor(now / FifoSend.WINDOW)),
+             'dw', Lib.text(floor(now / Limits.FIFO_WINDOW)),
              'cw', Lib.text(floor(now / Lib.DAY)))
         Records.apply_deduplication_scope(root, queue_id)
     else
@@ -231,3 +239,76 @@ function Records.apply_deduplication_scope(root, queue_id)
         call('HDEL', Keys.hot(root, queue_id), 'ds')
     end
 end
+
+
+-- Finds the queue of a reference.  read(key) gives s and what else it reads
+-- of a hot hash.  Returns the plan and that, or nothing; and as the third
+-- whether the reference says all by itself, whatever other queues there are.
+-- ref is "q" + Q, "u" + Q + UUID (which must match the stored one), or "n" +
+-- name.  An id that matches no queue is tried as a name.
+local function look_up(root, ref, read)
+    local kind, name = sub(ref, 1, 1), sub(ref, 2)
+
+    if kind == 'q' or kind == 'u' then
+        local s, more = Records.read_state(root, kind == 'q' and name
+                                                 or sub(name, 1, 12), read)
+        local p = Keys.own_plan(root, s)
+
+        name = kind == 'q' and 'que_' .. name or sub(name, 13)
+
+        if p and (kind == 'q' or p.id == name) then
+            return p, more, true
+        end
+    end
+
+    local q = Records.queue_id(root, name)
+    if q then
+        local s, more = Records.read_state(root, q, read)
+        if s then
+            return Keys.plan(root, s), more, kind == 'n'
+        end
+    end
+end
+
+
+-- The same with one read where the reference was seen before: s says itself
+-- whether the queue is still the one that was meant.
+function Records.find(root, ref, read)
+    local refs = Keys.known[root]
+    local old = refs and refs[ref]
+
+    if old then
+        Report.check_record(old.settings, 'queue')
+
+        local s, more = read(old.hot)
+
+        if s == old.s then
+            return old, more
+        end
+
+        local p = s and Keys.plan(root, s)
+
+        if p and p.id == old.id and p.name == old.name then
+            refs[ref] = p
+            return p, more
+        end
+    end
+
+    local p, more, direct = look_up(root, ref, read)
+
+    if p and direct and (old or Keys.admit()) then
+        Keys.known[root] = Keys.known[root] or {}
+        Keys.known[root][ref] = p
+    end
+
+    return p, more
+end
+
+
+function Records.find_plan(root, ref)
+    return Records.find(root, ref or '', Keys.read_plan)
+end
+
+
+-- Wraps a handler(root, args, plan).  Errors: NOQUEUE.
+Records.with_plan = Arguments.resolver(Records.find_plan, Report.noqueue)

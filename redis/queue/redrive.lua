@@ -2,12 +2,11 @@
 
 local Redrive = ...
 local FifoDue, Fifo = require('fifo.due'), require('fifo.fifo')
-local FifoRemove = require('fifo.remove')
+local Entry = require('queue.entry')
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Count = require('lib.report'), require('queue.count')
 local Dead, Keys = require('queue.dead'), require('queue.keys')
 local Limits, Records = require('queue.limits'), require('queue.records')
-local Receive = require('queue.receive')
 local call, match = redis.call, string.match
 local table_remove, max, min = table.remove, math.max, math.min
 
@@ -54,7 +53,7 @@ local function look(v, id, entry)
     v.seen = v.seen + 1
 
     return { id = id, origin = entry and Lib.by_name(entry[2]).o,
-             size = Dead.entry_size(entry) }
+             size = Entry.size(entry) }
 end
 
 
@@ -108,7 +107,7 @@ local function redrive_due(v, p, index, from, to_of, now)
         local list = {}
 
         for i, id in ipairs(ids) do
-            local stream, raw = Receive.locate(p, id)
+            local stream, raw = Entry.locate(p, id)
 
             list[i] = look(v, id, call('XRANGE', stream, raw, raw)[1])
         end
@@ -223,7 +222,7 @@ local function redrive_group(v, p, name, to_of, now, cutoff)
     local g = Fifo.read_group(p, name)
     local to, list, left, gone
 
-    if g and not g.received and FifoRemove.skip_gap(p, g) then
+    if g and not g.received and Fifo.skip_gap(p, g) then
         Fifo.settle(c, g, {}, now)
         Fifo.close_fifo(c)
 
@@ -280,7 +279,7 @@ function Redrive.redrive_destination(plan, ref)
         return
     end
 
-    local destination = Keys.find_plan(plan.root, ref)
+    local destination = Records.find_plan(plan.root, ref)
 
     if not destination then
         return nil, Report.err('NODEST', 'no such queue')
@@ -315,7 +314,7 @@ end
 -- another kind), DESTSELF.
 -- Cost: O(log in flight) for each of at most 1,000 messages; it stops after
 -- 2 MiB.
-Redrive.redrive = Keys.with_plan(function(_, args, p)
+Redrive.redrive = Records.with_plan(function(_, args, p)
     local dest, failure = Redrive.redrive_destination(p, args.destination)
 
     if failure then

@@ -2,9 +2,9 @@
 -- Repairs run in bounded steps and prefer a repeated delivery to a lost one.
 
 local Repair = ...
-local Fifo, FifoRemove = require('fifo.fifo'), require('fifo.remove')
+local Fifo, Entry = require('fifo.fifo'), require('queue.entry')
 local Context, Lib = require('lib.context'), require('lib.lib')
-local Report, Dead = require('lib.report'), require('queue.dead')
+local Report = require('lib.report')
 local Key, Keys = require('queue.key'), require('queue.keys')
 local Groups, Limits = require('groups.groups'), require('queue.limits')
 local call, format, table_insert = redis.call, string.format, table.insert
@@ -50,7 +50,7 @@ function Repair.reindex_delayed(plan, now, cursor)
                 Groups.free_slots(plan, { id })
             end
 
-            Context.spend(Dead.entry_size(entry))
+            Context.spend(Entry.size(entry))
             cursor = '(' .. entry[1]
         end
     end
@@ -120,8 +120,8 @@ end
 local function skip_lost(plan, group)
     local stored = group.t + 1
 
-    if FifoRemove.has_gaps(plan) then   -- the search needs a single gap
-        FifoRemove.skip_gap(plan, group)
+    if Fifo.has_gaps(plan) then         -- the search needs a single gap
+        Fifo.skip_gap(plan, group)
         return
     end
 
@@ -144,8 +144,8 @@ function Repair.repair_group(change, group)
     local plan, kept = change.p, {}
     local entries = Fifo.received(plan, group.gid)
 
-    if not group.received and FifoRemove.has_gaps(plan)
-        and FifoRemove.skip_gap(plan, group)
+    if not group.received and Fifo.has_gaps(plan)
+        and Fifo.skip_gap(plan, group)
     then
         change.skipped = true
     else
@@ -167,17 +167,6 @@ function Repair.repair_group(change, group)
     skip_lost(plan, group)
     call('ZADD', plan.x, 'NX', '0', group.name)
     Fifo.settle(change, group, kept, change.now)
-end
-
-
--- Returns the group that a batch holds from message first on, or nothing if
--- its record was lost, and perhaps created again, since the receive.
-function Repair.batch_group(name, record, group_id, first)
-    local group = record and Fifo.group(name, record)
-
-    if group and group.gid == group_id and group.h == first then
-        return group
-    end
 end
 
 

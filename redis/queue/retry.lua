@@ -15,29 +15,30 @@ local Retry = ...
 local Fifo, Lib = require('fifo.fifo'), require('lib.lib')
 local Key, Reason = require('queue.key'), require('queue.reason')
 local TokenField = require('queue.token_field')
-local byte, find, match, call = string.byte, string.find, string.match, redis.call
-local floor, min, random = math.floor, math.min, math.random
+local call, floor, min, random = redis.call, math.floor, math.min, math.random
 
 local JITTER = 0.2
 
 
--- options is the state field op, or false: see settings.lua.
-function Retry.is_paused(options)
-    return options and byte(options) == 49                      -- 1
+-- How many ms a Pub/Sub retry policy adds to the visibility timeout of a
+-- message that was received count times.
+function Retry.backoff(queue, count)
+    return queue.low_backoff
+           and min(queue.low_backoff * 2 ^ min(count - 1, 30),
+                   queue.high_backoff)
+           or 0
 end
 
 
--- Whether the queue is paused or has a retry policy.
-function Retry.affects_receives(options)
-    return not find(options, '^0::')
-end
+-- In how many ms from now the visibility of a message ends that a group g is to
+-- move, which was received count times: of Pub/Sub later by the backoff, unless
+-- it goes to the dead letters.
+function Retry.delay_of(p, g, count)
+    if not g.backs_off or (g.dead and count >= p.mrc) then
+        return g.ms
+    end
 
-
--- Returns the delays of the retry policy, or nothing.
-function Retry.delays(options)
-    local list = options and match(options, '^%d:([%d,]+)')
-
-    return list and Lib.matches(list, '%d+')
+    return g.ms + Retry.backoff(p, count)
 end
 
 

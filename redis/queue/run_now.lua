@@ -5,7 +5,7 @@
 -- that had started when it began.  The state field rn is "G BEGAN LAST_STEP".
 
 local RunNow = ...
-local Fifo = require('fifo.fifo')
+local Fifo, Records = require('fifo.fifo'), require('queue.records')
 local Lib, Report = require('lib.lib'), require('lib.report')
 local Hooks, Key = require('queue.hooks'), require('queue.key')
 local Keys, Retry = require('queue.keys'), require('queue.retry')
@@ -124,7 +124,7 @@ end
 -- cursor is empty at the start and at the end.  remaining is that of the
 -- previous step's reply, or 0.  Errors: NOQUEUE.
 -- Cost: one scan step, and O(log in flight) for each message that becomes due.
-RunNow.run_now = Keys.with_plan(function(_, args, queue)
+RunNow.run_now = Records.with_plan(function(_, args, queue)
     local scan = Scan.open_scan(queue, 'r', args.cursor, math.huge)
 
     if not scan then                -- another queue has taken its name

@@ -7,8 +7,8 @@
 
 local Scan = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
-local Dead, Limits = require('queue.dead'), require('queue.limits')
-local Receive, Fifo = require('queue.receive'), require('fifo.fifo')
+local Limits, Entry = require('queue.limits'), require('queue.entry')
+local Fifo = require('fifo.fifo')
 local Reason, ReceiveNew = require('queue.reason'), require('queue.receive_new')
 local Retry, TokenField = require('queue.retry'), require('queue.token_field')
 local Packed = require('backlog.packed')
@@ -76,10 +76,10 @@ end
 
 -- Reads a standard queue's stream entry.
 function Scan.scan_entry(scan, id)
-    local stream, stream_id = Receive.locate(scan.plan, id)
+    local stream, stream_id = Entry.locate(scan.plan, id)
     local entry = call('XRANGE', stream, stream_id, stream_id)[1]
 
-    count_read(scan, Dead.entry_size(entry))
+    count_read(scan, Entry.size(entry))
 
     return entry
 end
@@ -170,7 +170,7 @@ function Scan.scan_stream(scan, after, last, visit, stream)
                 return
             end
 
-            count_read(scan, Dead.entry_size(entry))
+            count_read(scan, Entry.size(entry))
             visit(scan, entry)
         end
 

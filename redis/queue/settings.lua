@@ -7,6 +7,17 @@ local Lib, Report = require('lib.lib'), require('lib.report')
 local append_pair, gmatch, concat = Lib.append_pair, string.gmatch, table.concat
 local call, try, match, max = redis.call, redis.pcall, string.match, math.max
 
+
+local function is_on(value)
+    return value == '1'
+end
+
+
+local function to_list(value)
+    return value ~= '' and Lib.matches(value, '%d+')
+end
+
+
 -- The order is that of a stored reply, so a new setting goes last, with a default
 -- and a copy.  Arguments and replies start with Q, and have the options last.
 --
@@ -20,6 +31,8 @@ local call, try, match, max = redis.call, redis.pcall, string.match, math.max
 --            HMGET that it runs anyway, and takes false for the default.
 -- option     The copy is this part of the state field op, "PA:RP:FG:GL".  The
 --            field is absent if all options have their defaults.
+-- field      An option's name in the result of Settings.options().
+-- decode     Converts an option's string for that result.
 -- pattern    Every value but the default matches it.
 local LIST = {
     { name = 'id', text = true, immutable = true },         -- the UUID
@@ -39,12 +52,15 @@ local LIST = {
     { name = 'dd', default = '0', copy = true },    -- deduplication window, s
     -- the retry policy's delays, s: "5,60,300"
     { name = 'rp', text = true, default = '', option = 2,
-      pattern = '^[1-9][%d,]*$' },
-    { name = 'pa', option = 1, default = '0', pattern = '^1$' },    -- 1: paused
-    -- 1: message groups take turns; so they do if gl is above 0
-    { name = 'fg', option = 3, default = '0', pattern = '^1$' },
+      pattern = '^[1-9][%d,]*$', field = 'retry_delays', decode = to_list },
+    { name = 'pa', option = 1, default = '0', pattern = '^1$',
+      field = 'is_paused', decode = is_on },
+    -- message groups take turns; so they do if gl is above 0
+    { name = 'fg', option = 3, default = '0', pattern = '^1$',
+      field = 'has_fair_groups', decode = is_on },
     -- the most messages in flight per group; 0: no limit
-    { name = 'gl', option = 4, default = '0', pattern = '^[1-9]%d?%d?%d?%d?$' },
+    { name = 'gl', option = 4, default = '0', pattern = '^[1-9]%d?%d?%d?%d?$',
+      field = 'max_per_group', decode = tonumber },
 }
 
 -- Older nodes replay every line of a stored reply, and expect this many.
@@ -54,6 +70,7 @@ local STORED_LINES = 14
 local STORED_EMPTY = '-'
 
 local FIELDS, BY_NAME, COLUMNS, ARGUMENTS, OPTIONS = { 'v' }, {}, {}, {}, {}
+local known_options, remember_options = Lib.bounded_cache(1000)
 
 for _, options in ipairs({ false, true }) do
     for _, setting in ipairs(LIST) do
@@ -85,6 +102,43 @@ local function accepts(setting, value)
 end
 
 
+-- A setting's part of the field op, or false if that is missing or damaged.
+local function option_value(packed, setting)
+    local value = packed and Lib.matches(packed .. ':', '([^:]*):')[setting.option]
+
+    return accepts(setting, value) and value or false
+end
+
+
+-- Returns the options in the state field op, which may be false.  Calls share the
+-- result, so they must not change it.  Its group_limit is max_per_group, or false
+-- if the queue is not fair.
+function Settings.options(packed)
+    local options = known_options[packed]
+
+    if options then
+        return options
+    end
+
+    options = {}
+
+    for _, setting in ipairs(OPTIONS) do
+        options[setting.field] = setting.decode(option_value(packed, setting)
+                                                or setting.default)
+    end
+
+    options.group_limit = (options.has_fair_groups or options.max_per_group > 0)
+                          and options.max_per_group
+
+    return remember_options(packed or false, options)
+end
+
+
+function Settings.read_options(state_key)
+    return Settings.options(call('HGET', state_key, 'op'))
+end
+
+
 local function read_state_field(state_key, field)
     local value = try('HGET', state_key, field)
 
@@ -97,10 +151,7 @@ local function read_copy(state_key, setting)
         return setting.copy and read_state_field(state_key, setting.name)
     end
 
-    local packed = read_state_field(state_key, 'op')
-    local value = packed and Lib.matches(packed .. ':', '([^:]*):')[setting.option]
-
-    return accepts(setting, value) and value
+    return option_value(read_state_field(state_key, 'op'), setting)
 end
 
 

@@ -11,7 +11,7 @@
 
 local Totals = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
-local Report, Dead = require('lib.report'), require('queue.dead')
+local Report, Entry = require('lib.report'), require('queue.entry')
 local Delay = require('queue.delay')
 local call, try, floor, max = redis.call, redis.pcall, math.floor, math.max
 
@@ -57,7 +57,7 @@ local function stream(key)
     if info.err then
         local head = call('XRANGE', key, '-', '+', 'COUNT', '1')[1]
 
-        Context.spend(Dead.entry_size(head))
+        Context.spend(Entry.size(head))
 
         return call('XLEN', key), nil, head and Lib.sent(head[1])
     end
@@ -65,7 +65,7 @@ local function stream(key)
     local has = Lib.by_name(info)
     local first, last = has['first-entry'], has['last-entry']
 
-    Context.spend(Dead.entry_size(first) + Dead.entry_size(last))
+    Context.spend(Entry.size(first) + Entry.size(last))
 
     return has.length, has['entries-added'], first and Lib.sent(first[1])
 end

@@ -3,9 +3,9 @@
 local ReplyCalls = ...
 local Fifo, Context = require('fifo.fifo'), require('lib.context')
 local Lib, Report = require('lib.lib'), require('lib.report')
-local Ack, Dead = require('queue.ack'), require('queue.dead')
+local Ack, Entry = require('queue.ack'), require('queue.entry')
 local Keys, Receipt = require('queue.keys'), require('queue.receipt')
-local Receive, StoredReply = require('queue.receive'), require('replies.stored')
+local StoredReply = require('replies.stored')
 local call, find, match, sub = redis.call, string.find, string.match, string.sub
 
 -- States, as in ngx_queues_store_reply.h.
@@ -32,7 +32,7 @@ function ReplyCalls.read_message(queue, place)
         body, attributes = sub(value, start, start + length - 1),
                            sub(value, start + length)
     else
-        local stream, stream_id = Receive.locate(queue, place)
+        local stream, stream_id = Entry.locate(queue, place)
         local entry = find(stream_id, '^%d+%-%d+$')
                       and call('XRANGE', stream, stream_id, stream_id)[1]
 
@@ -47,7 +47,7 @@ function ReplyCalls.read_message(queue, place)
 
     local tag, ttl = StoredReply.requested(body, attributes)
 
-    return { id = id, origin = Dead.origin(queue, id, origin), tag = tag,
+    return { id = id, origin = Entry.origin(queue, id, origin), tag = tag,
              ttl = ttl }
 end
 
@@ -75,7 +75,7 @@ function ReplyCalls.reply_get(root, args)
         return { exists and not queue and PENDING or GONE, '' }
     end
 
-    local tag, text = StoredReply.read(root, Dead.origin(queue, args.spot))
+    local tag, text = StoredReply.read(root, Entry.origin(queue, args.spot))
 
     if tag == args.tag then
         return { text == StoredReply.TOO_LARGE and TOO_LARGE or READY, text }

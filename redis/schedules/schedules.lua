@@ -12,7 +12,7 @@ local Schedules = ...
 local Fifo, FifoSend = require('fifo.fifo'), require('fifo.send')
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Key, Queue = require('queue.key'), require('queue.queue')
-local Receive, Send = require('queue.receive'), require('queue.send')
+local Send, Entry = require('queue.send'), require('queue.entry')
 local call, concat = redis.call, table.concat
 local match, sub = string.match, string.sub
 local floor, max = math.floor, math.max
@@ -108,7 +108,7 @@ local function is_in_queue(queue, message)
         return call('HEXISTS', queue[Key.fifo_messages], field) == 1
     end
 
-    local stream, stream_id = Receive.locate(queue, id)
+    local stream, stream_id = Entry.locate(queue, id)
 
     return call('XRANGE', stream, stream_id, stream_id)[1] ~= nil
 end

@@ -3,10 +3,11 @@
 local Attempt = ...
 local Fifo, Coalesce = require('fifo.fifo'), require('lib.coalesce')
 local Context, Lib = require('lib.context'), require('lib.lib')
-local Report, Keys = require('lib.report'), require('queue.keys')
+local Report, Records = require('lib.report'), require('queue.records')
 local Receipt, Receive = require('queue.receipt'), require('queue.receive')
 local Reply, Retry = require('queue.reply'), require('queue.retry')
 local TokenField, Withhold = require('queue.token_field'), require('backlog.withhold')
+local Settings = require('queue.settings')
 local append_pair, call, gmatch = Lib.append_pair, redis.call, string.gmatch
 local match, concat, min = string.match, table.concat, math.min
 
@@ -80,7 +81,7 @@ local receive = Coalesce.one_request(Receive.receive_sqs)
 -- Returns the token that holds the messages, then the reply of receive.
 -- Errors: NOQUEUE.
 -- Cost: that of receive.
-Attempt.sqs_receive = Keys.with_plan(function(root, args, plan)
+Attempt.sqs_receive = Records.with_plan(function(root, args, plan)
     local timeout = args[3] == '' and plan.vt or tonumber(args[3] or '')
 
     if #args ~= 6 or not timeout then
@@ -90,7 +91,7 @@ Attempt.sqs_receive = Keys.with_plan(function(root, args, plan)
     local key, generation, token, started, ids = read_attempt(root, plan, args[6])
     local now, mark = Context.now(), Context.has_packed and RETRIED or ''
     local reply = generation == plan.gen
-                  and not Retry.is_paused(call('HGET', plan.hot, 'op'))
+                  and not Settings.read_options(plan.hot).is_paused
                   and replay(plan, token, ids, now)
 
     if reply then

@@ -131,7 +131,7 @@ local function with_metadata_read(wrapped)
             return queue
         end
 
-        local plan = Keys.find_plan(root, args[1])
+        local plan = Records.find_plan(root, args[1])
         local fields = Lib.by_name(call('HGETALL', plan.settings))
         local target = plan.dlq ~= '' and Records.load_settings(root, plan.dlq)
         local reply = { #queue, unpack(queue) }

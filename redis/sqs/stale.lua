@@ -4,7 +4,7 @@ local Stale = ...
 local Fifo, Context = require('fifo.fifo'), require('lib.context')
 local Lib, Report = require('lib.lib'), require('lib.report')
 local Ack, Dead = require('queue.ack'), require('queue.dead')
-local Key, Keys = require('queue.key'), require('queue.keys')
+local Key, Records = require('queue.key'), require('queue.records')
 local Message, Receipt = require('queue.message'), require('queue.receipt')
 local History, Totals = require('queue.sqs_history'), require('queue.totals')
 local call, find, match = redis.call, string.find, string.match
@@ -113,7 +113,7 @@ end
 -- Reply: one character per receipt: 0 no effect, 1 applied, 2 ref names
 -- another queue, 3 a FIFO delete came too late.  Errors: NOQUEUE.
 -- Cost: O(n * log in flight).
-Stale.sqs_stale = Keys.with_plan(function(_, args, queue)
+Stale.sqs_stale = Records.with_plan(function(_, args, queue)
     local outcomes = {}
 
     if #args % RECEIPT_ARGS ~= 2 then

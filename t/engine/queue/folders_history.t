@@ -99,8 +99,8 @@ sub history {
 is(history($_), '', "$_ queues") for qw(standard fifo);
 
 NgxQueues::Folders::load(
-    [ 'queue/dead.lua', 'Folders.enter(to, entry[2][2], new_id)', '' ],
-    [ 'fifo/due.lua', 'Folders.enter(queue, messages[index].body, words[index])', '' ]);
+    [ 'queue/append.lua', 'Folders.enter(queue, body, added)', '' ],
+    [ 'fifo/send.lua', '(are_plain or queue.sub)', 'not admit' ]);
 
 like(history($_), qr/was released/, "$_ queues, without holders for moves")
     for qw(standard fifo);

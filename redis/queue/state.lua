@@ -1,0 +1,30 @@
+-- The fields of a queue's state hash that receives and acks work with.
+
+local State = ...
+local Keys = require('queue.keys')
+local call = redis.call
+
+
+-- Returns the descriptor string of a state hash, and the fields that
+-- State.parse() and Fifo.open_fifo() take.  The sixth has the pause, the retry
+-- policy and the settings of groups, and is false if the queue has none.
+function State.read(key)
+    local fields = call('HMGET', key, 's', 'cur', 't', 'nb', 'nf', 'op')
+
+    return fields[1], fields
+end
+
+
+-- Returns a queue's current descriptor and those fields.
+function State.reread(queue)
+    local descriptor, fields = State.read(queue.hot)
+
+    return Keys.plan(queue.root, descriptor), fields
+end
+
+
+function State.parse(fields)
+    return { cursor = fields[2], next_due = fields[3] + 0,
+             batched = fields[4] + 0, single = fields[5] + 0,
+             options = fields[6] }
+end
