@@ -1,11 +1,12 @@
 #!/usr/bin/perl
 
 # The imports between the Lua modules. luacheck sees one file at a time, so it
-# cannot know which fields an imported table has.
+# cannot know which fields an imported table has, or which cycles there are.
 
 use strict;
 use warnings;
 
+use List::Util 'any';
 use Test::More;
 
 use NgxQueues::Process 'slurp';
@@ -26,6 +27,24 @@ my %may_import = (
 
 my %library = map { s{^redis/|\.lua$}{}gr =~ tr{/}{.}r => slurp($_) }
     'redis/functions.lua', glob 'redis/*/*.lua';
+
+# The engine's levels are a table in the documentation, whose rows look like
+# "| 2 | Storing | `queue/{append,dead}`, `fifo/send` |".
+
+my $MAX_CYCLE = 5;
+my $architecture = slurp('docs/internals/architecture.md');
+my ($default_level) = $architecture =~ /^\| (\d) \|.*\| All others \|$/m
+    or die "no level is for all other modules\n";
+my %level;
+
+while ($architecture =~ /^\| (\d) \|.*\| (`.*`) \|$/mg) {
+    my ($number, $list) = ($1, $2);
+
+    $level{tr{/}{.}r} = $number for map { glob } $list =~ /`([^`]+)`/g;
+}
+
+sub in_engine { my ($name) = @_; return any { $name =~ /^$_\./ } @engine }
+sub level { return $level{ $_[0] } // $default_level }
 
 my $string = qr/'(?:\\.|[^'\\\n])*'|"(?:\\.|[^"\\\n])*"/;
 
@@ -108,6 +127,55 @@ sub module_problems {
     return map { "$name: $_" } @problems;
 }
 
+sub level_problems {
+    my ($modules) = @_;
+    my (%imports, %reaches, %cycles);
+
+    my @problems = map { "$_ has a level, but is not in the engine" }
+        grep { !$modules->{$_} || !in_engine($_) } sort keys %level;
+    my @names = grep { in_engine($_) } sort keys %$modules;
+
+    for my $name (@names) {
+        $imports{$name} = [grep { in_engine($_) }
+                           map { $_->[1] } @{ $modules->{$name}{imports} }];
+
+        push @problems, map { "$name: import of $_ from a higher level" }
+            grep { level($_) > level($name) } @{ $imports{$name} };
+    }
+
+    for my $name (@names) {
+        my @pending = ($name);
+
+        while (my $next = pop @pending) {
+            push @pending, grep { !$reaches{$name}{$_}++ } @{ $imports{$next} // [] };
+        }
+    }
+
+    for my $name (@names) {
+        my @cycle = grep { $reaches{$name}{$_} && $reaches{$_}{$name} } @names;
+
+        $cycles{"import cycle: @cycle"} = 1 if @cycle > $MAX_CYCLE;
+    }
+
+    return @problems, sort keys %cycles;
+}
+
+# Other modules may only pass the state field op to Settings.options().  This
+# finds string operations on the expressions that hold it.
+
+sub option_problems {
+    my ($name, $text) = @_;
+
+    return if $name eq 'queue.settings' || $name =~ /^(?:lib|log)\./;
+
+    my $options = qr/(?:\w+\.)?options\b(?!\.)|\w+\[6\]|\w+\([^()]*'op'\)/;
+    my $operation = qr/(?:byte|find|g?match|matches|g?sub)/;
+
+    return without_comments($text)
+           =~ /\b$operation\((?:$options)|(?:$options):$operation\(|'HGET'[^()]*'op'/
+           ? "$name: takes the field op apart" : ();
+}
+
 sub hook_problems {
     my ($modules) = @_;
     my %count = map { $_ => 0 } keys %{ $modules->{'queue.hooks'}{fields} };
@@ -152,11 +220,13 @@ sub problems {
 
         $modules{$name} = $module if $module;
         push @problems, "$name: no \"local Name = ...\"" if !$module;
+        push @problems, option_problems($name, $texts{$name});
     }
 
     return @problems,
         (map { module_problems($_, \%modules) } sort keys %modules),
-        hook_problems(\%modules), manifest_problems($manifest, \%modules);
+        level_problems(\%modules), hook_problems(\%modules),
+        manifest_problems($manifest, \%modules);
 }
 
 is(join("\n", problems(%library)), '', 'the library has no problem');
@@ -188,6 +258,20 @@ for (
      'log.log: upward import of queue.keys'],
     ['queue.send', 'Keys.stocked(', "require('pubsub.pull').note_use(",
      'queue.send: require outside the imports'],
+    ['queue.keys', "= ...\n", "= ...\nlocal Dead = require('queue.dead')\n",
+     'queue.keys: import of queue.dead from a higher level'],
+    ['queue.dead', "= ...\n", "= ...\nlocal Ack = require('queue.ack')\n",
+     'queue.dead: import of queue.ack from a higher level'],
+    ['queue.ack', "= ...\n", "= ...\nlocal Count = require('queue.count')\n",
+     'queue.ack: import of queue.count from a higher level'],
+    ['queue.entry', 'local Entry = ...', '',
+     'queue.entry has a level, but is not in the engine'],
+    ['queue.receive_due', 'Settings.options(state.options)', 'byte(state.options)',
+     'queue.receive_due: takes the field op apart'],
+    ['queue.receipt', 'Settings.options(h[6])', "h[6]:match('^0::')",
+     'queue.receipt: takes the field op apart'],
+    ['maintenance.metrics', 'Settings.read_options(plan.hot)',
+     "call('HGET', plan.hot, 'op')", 'maintenance.metrics: takes the field op apart'],
     ['push.subscription', 'Hooks.unsubscribe =', 'local _ =',
      'hook unsubscribe is set 0 times'],
     ['queue.peek', 'function Peek.peek(', 'function Peek.page(',
@@ -201,5 +285,22 @@ for (
     ok(scalar(grep { $_ eq $problem } @found), "planted: $problem")
         or diag explain \@found;
 }
+
+# The problems of so many more modules, each of which imports the next.
+
+sub ring_problems {
+    my ($size) = @_;
+
+    return join "\n", problems(%library, map {
+        my $next = $_ % $size + 1;
+
+        ("queue.ring$_" => "local Ring$_ = ...\n"
+                           . "local Ring$next = require('queue.ring$next')\nRing$next()")
+    } 1 .. $size);
+}
+
+is(ring_problems(5), '', 'a cycle may have five modules');
+is(ring_problems(6), join(' ', 'import cycle:', map { "queue.ring$_" } 1 .. 6),
+   'planted: a cycle of six');
 
 done_testing;

@@ -1,7 +1,7 @@
 #!/usr/bin/perl
 
-# One more line in redis/queue/settings.lua adds an integer setting, and the
-# libraries with and without it work side by side.
+# One more line in redis/queue/settings.lua adds an integer setting or a switch,
+# and the libraries with and without it work side by side.
 
 use strict;
 use warnings;
@@ -66,5 +66,26 @@ is(newer('queue_get', 'nold')->[16], 9, 'an older update keeps it');
 
 $r->call('DEL', "$root:q:$old[0]");
 is(newer('queue_get', 'nold')->[16], 7, 'a rebuilt hash has the default');
+
+# A switch that takes over the field is_paused needs no effect of its own.
+
+my $switch = "{ name = 'sw', option = 5, default = '0', pattern = '^1\$', "
+             . "field = 'is_paused', decode = is_on },";
+
+$r->call(qw/FUNCTION LOAD REPLACE/,
+         $text =~ s/\Q$line/$switch/r =~ s/$lib/newer/gr);
+
+$r->call('FLUSHALL');
+
+my $queue = create('switched');
+
+sub received { return newer('receive', "q$queue", 1, 0, 0, $_[0])->[5] }
+
+put($queue, '', 'body');
+ok(received(1), 'a switch is off in an older queue');
+
+newer('queue_update', "q$queue", sw => 1);
+is($r->call('HGET', "$root:h:$queue", 'op'), '0::0:0:1', 'it joins the field op');
+ok(!received(2), 'and reaches the decoded options');
 
 done_testing;
