@@ -11,8 +11,8 @@
 #include "src/stat/ngx_queues_stat_metrics.h"
 #include "src/redis/checks/ngx_queues_redis_findings.h"
 #include "src/redis/durability/ngx_queues_redis_durability.h"
-#include "src/store/backlog/ngx_queues_store_files.h"
-#include "src/store/core/ngx_queues_store.h"
+#include "src/store/backlog/ngx_queues_store_unpack.h"
+#include "src/store/maintenance/ngx_queues_store_maintain.h"
 #include "src/http/ngx_queues_http.h"
 #include "src/api/core/ngx_queues_api_operations.h"
 #include "src/api/declared/ngx_queues_api_runner.h"
@@ -30,6 +30,13 @@ static ngx_int_t ngx_queues_init_module(ngx_cycle_t *cycle);
 static ngx_int_t ngx_queues_init_process(ngx_cycle_t *cycle);
 static void ngx_queues_exit_process(ngx_cycle_t *cycle);
 static void ngx_queues_wake(ngx_str_t *root, ngx_str_t *id);
+
+
+static const ngx_queues_store_hooks_t  ngx_queues_hooks = {
+    .unpack = ngx_queues_store_unpack,
+    .maintain = ngx_queues_store_maintain_note,
+    .tell = ngx_queues_store_tell
+};
 
 
 /* each feature has its own directives; an API is registered by its directive */
@@ -218,6 +225,8 @@ ngx_queues_init_process(ngx_cycle_t *cycle)
     /* a timer from the master's cached time could expire immediately */
 
     ngx_time_update();
+
+    ngx_queues_store_hooks = &ngx_queues_hooks;
 
     ngx_queues_stat_begin(qmcf);
     ngx_queues_files_init(cycle);

@@ -237,9 +237,9 @@ ngx_queues_store_known_scraped(ngx_str_t *root)
 
 /* the records and references have targets of their own */
 
-void
-ngx_queues_store_unpack(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
+static void
+fuzz_unpack(ngx_queues_store_call_t *call, ngx_queues_redis_reply_t *reply,
+    ngx_queues_store_result_t *result)
 {
     fuzz_assert(reply == fuzz_call.reply);
 
@@ -253,6 +253,19 @@ ngx_queues_store_maintain_note(ngx_str_t *root)
     fuzz_assert(fuzz_call.limited || fuzz_same(root, &fuzz_root));
 
     fuzz_call.notes++;
+}
+
+
+static void __attribute__((constructor))
+fuzz_set_hooks(void)
+{
+    static const ngx_queues_store_hooks_t  hooks = {
+        .unpack = fuzz_unpack,
+        .maintain = ngx_queues_store_maintain_note,
+        .tell = ngx_queues_store_tell
+    };
+
+    ngx_queues_store_hooks = &hooks;
 }
 
 

@@ -104,8 +104,10 @@ my (%code, %defined_in, %calls, @foreign, @from_core, @from_client);
 sub api_folder { $_[0] =~ m{^src/api/([^/]+)/} ? $1 : '' }
 sub redis_rank { $redis_rank{ basename(dirname($_[0])) } // 0 }
 
+sub code { $_[0] =~ s{/\*.*?\*/|"(?:\\.|[^"\\\n])*"}{}gsr }
+
 for my $file (grep { api_folder($_) || redis_rank($_) } @sources) {
-    $code{$file} = slurp($file) =~ s{/\*.*?\*/|"(?:\\.|[^"\\\n])*"}{}gsr;
+    $code{$file} = code(slurp($file));
 
     # exported functions and constants
 
@@ -172,6 +174,74 @@ ok($calls{'src/redis/checks/ngx_queues_redis_inspect.c'}
 is(join("\n", @from_client), '',
    'checks use durability, and both use the Redis client, never the reverse');
 is($cycle, undef, 'the files of api/core have no call cycle');
+
+# store/core reaches the other folders of the store only through its hooks.
+
+my %text = map { $_ => slurp($_) } @sources;
+
+sub above_store_core { $_[0] =~ m{^src/store/(?!core/)} }
+
+my %store_names = map { $_ => 1 }
+    map { /^(?!static)\w.*\n(\w+)\([^;{]*\{/mg,
+          /^(?!static|extern|typedef)\w[\w *]*?(\w+)(?:\[\w*\])?(?: =|;)/mg }
+    map { code($text{$_}) } grep { above_store_core($_) } @sources;
+
+sub store_core_problems {
+    my ($file, $text) = @_;
+
+    return map { "$file: $_" }
+        (grep { above_store_core(included($file, $_)) }
+              $text =~ /^\s*#\s*include\s+"([^"]+)"/mg),
+        grep { $store_names{$_} } code($text) =~ /\w+/g;
+}
+
+is(join("\n", map { store_core_problems($_, $text{$_}) }
+              grep { m{^src/store/core/} } @sources),
+   '', 'store/core includes and calls no other folder of the store');
+
+for (['#include "%s"', '../backlog/ngx_queues_store_unpack.h'],
+     ['#include "%s"', '../maintenance/ngx_queues_store_maintain.h'],
+     ['%s(call, reply, result);', 'ngx_queues_store_unpack'],
+     ['%s(root);', 'ngx_queues_store_maintain_note'])
+{
+    my ($format, $name) = @$_;
+
+    is_deeply([store_core_problems('src/store/core/a.c', sprintf $format, $name)],
+              ["src/store/core/a.c: $name"], "planted: $name");
+}
+
+# Two files that define the same type name cannot be used together.  Within one
+# file, the compiler checks it, and #if may select one of two definitions.
+
+sub types_defined_twice {
+    my @texts = @_;
+    my %count;
+
+    for my $code (map { code($_) } @texts) {
+        my %names = map { $_ => 1 }
+            $code =~ /^typedef [^;{]*\{.*?^\} *(\w+);/msg,
+            $code =~ /^typedef [^;{(]*?(\w+)(?:\[[^]]*\])?;/mg,
+            $code =~ /^typedef [^;{(]*\(\*?(\w+)\)/mg,
+            $code =~ /^(?:typedef )?(?:struct|union|enum) (\w+) \{/mg;
+
+        $count{$_}++ for keys %names;
+    }
+
+    return join ' ', grep { $count{$_} > 1 } sort keys %count;
+}
+
+is(types_defined_twice(values %text), '', 'no type name is defined twice');
+
+for (["typedef enum {\n    A\n} %s;", 'ngx_queues_push_state_e'],
+     ['typedef int  %s[2];', 'ngx_queues_api_label_t'],
+     ['typedef void (*%s)(void);', 'ngx_queues_store_done_pt'],
+     ["struct %s {\n    int  a;\n};", 'ngx_queues_store_call_s'])
+{
+    my ($format, $name) = @$_;
+
+    is(types_defined_twice(values %text, sprintf $format, $name), $name,
+       "planted: a second $name");
+}
 
 # A folder is one translation unit, where C merges two declarations of a static
 # variable without a warning.

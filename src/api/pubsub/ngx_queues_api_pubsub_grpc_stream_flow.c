@@ -185,7 +185,7 @@ ngx_int_t
 ngx_queues_pubsub_flow_checked(ngx_queues_pubsub_flow_t *flow,
     ngx_queues_store_result_t *result)
 {
-    ngx_queues_store_leases_t *leases = result->reply;
+    ngx_queues_store_sub_leases_t *leases = result->reply;
 
     uint64_t                          ended;
     ngx_uint_t                        i;

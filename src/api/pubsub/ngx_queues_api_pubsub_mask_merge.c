@@ -7,12 +7,12 @@
 typedef struct {
     ngx_str_t               key;
     ngx_str_t               value;           /* NULL data: removed */
-} ngx_queues_api_label_t;
+} ngx_queues_api_mask_label_t;
 
 typedef struct {
-    ngx_uint_t              n;
-    ngx_queues_api_label_t  items[NGX_QUEUES_BASE_LABELS_MAX
-                                  + NGX_QUEUES_BASE_MASK_KEYS];
+    ngx_uint_t                   n;
+    ngx_queues_api_mask_label_t  items[NGX_QUEUES_BASE_LABELS_MAX
+                                       + NGX_QUEUES_BASE_MASK_KEYS];
 } ngx_queues_api_labels_t;
 
 
@@ -35,8 +35,8 @@ ngx_queues_api_labels_split(ngx_str_t *text, ngx_queues_api_labels_t *labels)
     ngx_queues_base_json_open(&it, &value);
 
     while (ngx_queues_base_json_next(&it, &key, &value) == NGX_OK) {
-        labels->items[labels->n++] = (ngx_queues_api_label_t) { key,
-                                                                value.raw };
+        labels->items[labels->n++] =
+            (ngx_queues_api_mask_label_t) { key, value.raw };
     }
 }
 
@@ -72,7 +72,7 @@ ngx_queues_api_labels_join(ngx_queues_api_t *api,
 }
 
 
-static ngx_queues_api_label_t *
+static ngx_queues_api_mask_label_t *
 ngx_queues_api_labels_find(ngx_queues_api_labels_t *labels, ngx_str_t *key)
 {
     ngx_uint_t  i;
@@ -120,15 +120,15 @@ ngx_queues_api_label_sent_as(ngx_str_t *key, ngx_str_t *path)
 static ngx_int_t
 ngx_queues_api_label_for(ngx_queues_api_t *api, ngx_str_t *path,
     ngx_queues_api_labels_t *current, ngx_queues_api_labels_t *patch,
-    ngx_queues_api_label_t *label)
+    ngx_queues_api_mask_label_t *label)
 {
-    ngx_uint_t               found;
-    ngx_queues_api_label_t  *item;
+    ngx_uint_t                    found;
+    ngx_queues_api_mask_label_t  *item;
 
     item = ngx_queues_api_labels_find(patch, path);
     found = item || ngx_queues_api_labels_find(current, path);
 
-    *label = item ? *item : (ngx_queues_api_label_t) { .key = *path };
+    *label = item ? *item : (ngx_queues_api_mask_label_t) { .key = *path };
 
     for (item = patch->items; item < patch->items + patch->n; item++) {
 
@@ -159,9 +159,9 @@ ngx_int_t
 ngx_queues_api_pubsub_merge_labels(ngx_queues_api_t *api, ngx_str_t *labels,
     ngx_str_t *patch, ngx_queues_base_mask_t *mask)
 {
-    ngx_uint_t               i;
-    ngx_queues_api_label_t   label, *slot;
-    ngx_queues_api_labels_t  merged, requested;
+    ngx_uint_t                   i;
+    ngx_queues_api_labels_t      merged, requested;
+    ngx_queues_api_mask_label_t  label, *slot;
 
     if (mask->bits & NGX_QUEUES_MASK_LABELS) {
         *labels = *patch;

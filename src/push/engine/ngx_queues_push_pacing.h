@@ -21,7 +21,7 @@ typedef enum {
     NGX_QUEUES_PUSH_NEW_FIRST,      /* Pub/Sub, after a failure */
     NGX_QUEUES_PUSH_BACKING_OFF,    /* ... once no new message is left */
     NGX_QUEUES_PUSH_BREAKER_OPEN
-} ngx_queues_push_state_e;
+} ngx_queues_push_pacing_e;
 
 
 typedef enum {
@@ -61,7 +61,7 @@ typedef struct {
 
 /* All zeros is the initial value. */
 typedef struct {
-    ngx_queues_push_state_e        state;
+    ngx_queues_push_pacing_e       state;
 
     /* what the caller has to do */
     ngx_queues_store_selection_e   selection;    /* of the next claim */

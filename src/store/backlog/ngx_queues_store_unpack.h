@@ -42,6 +42,9 @@ void ngx_queues_unpack_withhold(ngx_queues_store_call_t *call,
     ngx_queues_unpack_batch_t *batch, const char *cause, ngx_pool_t *pool,
     ngx_queues_store_result_t *result);
 
+/* Fails the calls that wait for files.  It precedes their callers' exit. */
+void ngx_queues_store_unpack_exit(void);
+
 
 #pragma GCC visibility pop
 

@@ -173,19 +173,6 @@ ngx_int_t ngx_queues_store_random(u_char *p, size_t len);
  */
 ngx_int_t ngx_queues_store_new_id(u_char *id, u_char *uuid);
 
-/*
- * Due work, done by the workers without being asked: dead letters, retention.
- * load is the master's, after each reading of the configuration.  init comes
- * before the links', exit after theirs, as that answers what is open.
- */
-void ngx_queues_store_maintain_load(void);
-ngx_int_t ngx_queues_store_maintain_init(ngx_cycle_t *cycle,
-    ngx_uint_t history);
-void ngx_queues_store_maintain_exit(ngx_cycle_t *cycle);
-
-/* Fails the calls that wait for files.  It precedes their callers' exit. */
-void ngx_queues_store_unpack_exit(void);
-
 
 #pragma GCC visibility pop
 

@@ -1,7 +1,5 @@
 
 #include "ngx_queues_store_call.h"
-#include "../backlog/ngx_queues_store_unpack.h"
-#include "../maintenance/ngx_queues_store_maintain.h"
 
 #include <openssl/rand.h>
 
@@ -24,6 +22,9 @@ static void ngx_queues_store_call_late(ngx_queues_store_call_t *call,
     ngx_queues_redis_result_e rc, ngx_queues_redis_reply_t *reply);
 static void ngx_queues_store_call_error(ngx_queues_store_call_t *call,
     ngx_str_t *text, ngx_queues_store_result_t *result);
+
+
+const ngx_queues_store_hooks_t  *ngx_queues_store_hooks;
 
 
 /* the codes of docs/internals/architecture.md */
@@ -272,14 +273,14 @@ ngx_queues_store_call_reply(ngx_queues_store_call_t *call,
 
     if (result->packed) {
         reply = call->batch_reply ? call->batch_reply : reply;
-        ngx_queues_store_unpack(call, reply, result);
+        ngx_queues_store_hooks->unpack(call, reply, result);
 
         return NGX_DONE;
     }
 
     return (ngx_queues_store_announces(call) && result->active >= 0
-            && ngx_queues_store_tell(&call->root, result->active, call, reply,
-                                     result)
+            && ngx_queues_store_hooks->tell(&call->root, result->active, call,
+                                            reply, result)
                == NGX_OK) ? NGX_DONE : NGX_OK;
 }
 
@@ -327,7 +328,7 @@ ngx_queues_store_call_done(void *data, ngx_queues_redis_result_e rc,
     if (!(call->function->flags & NGX_QUEUES_FUNCTION_READS)
         && (rc == NGX_QUEUES_REDIS_OK || rc == NGX_QUEUES_REDIS_LOST))
     {
-        ngx_queues_store_maintain_note(&call->root);
+        ngx_queues_store_hooks->maintain(&call->root);
     }
 
     if (call->answered) {
@@ -353,7 +354,7 @@ ngx_queues_store_call_done(void *data, ngx_queues_redis_result_e rc,
         /* admission may have begun a measurement, which maintenance finishes */
 
         if (result.code == NGX_QUEUES_STORE_PROJECT_LIMIT) {
-            ngx_queues_store_maintain_note(&call->root);
+            ngx_queues_store_hooks->maintain(&call->root);
         }
 
     } else {
@@ -409,8 +410,8 @@ ngx_queues_store_call_late(ngx_queues_store_call_t *call,
             call->late(call, &result);
 
         } else if (result.active >= 0) {
-            (void) ngx_queues_store_tell(&call->root, result.active, NULL,
-                                         NULL, NULL);
+            (void) ngx_queues_store_hooks->tell(&call->root, result.active,
+                                                NULL, NULL, NULL);
         }
     }
 

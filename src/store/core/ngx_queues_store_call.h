@@ -98,7 +98,31 @@ struct ngx_queues_store_call_s {
 };
 
 
+/*
+ * What a call needs from the folders that build on core/.  The module sets the
+ * table when a worker starts.
+ */
+typedef struct {
+    /* Takes over a call whose result has packed messages, and ends it. */
+    void        (*unpack)(ngx_queues_store_call_t *call,
+                    ngx_queues_redis_reply_t *reply,
+                    ngx_queues_store_result_t *result);
+
+    /* A call may have made something due in the project. */
+    void        (*maintain)(ngx_str_t *root);
+
+    /* Announces the active subscriptions.  NGX_OK: it takes over the call. */
+    ngx_int_t   (*tell)(ngx_str_t *root, int64_t active,
+                    ngx_queues_store_call_t *call,
+                    ngx_queues_redis_reply_t *reply,
+                    ngx_queues_store_result_t *result);
+} ngx_queues_store_hooks_t;
+
+
 #pragma GCC visibility push(hidden)
+
+
+extern const ngx_queues_store_hooks_t  *ngx_queues_store_hooks;
 
 
 /* Of one that was not started. */
@@ -128,16 +152,6 @@ void ngx_queues_store_call_done(void *data, ngx_queues_redis_result_e rc,
 
 /* The end of a call that was executed: done, and its memory. */
 void ngx_queues_store_call_end(ngx_queues_store_call_t *call,
-    ngx_queues_store_result_t *result);
-
-/*
- * Tells all workers how many subscriptions of the root are active, again and
- * again for a while where that fails.  call, whose reply has said so, ends as
- * soon as it is told or has failed once; NULL: nobody waits for it.  NGX_ERROR
- * when out of memory: then call is as before.
- */
-ngx_int_t ngx_queues_store_tell(ngx_str_t *root, int64_t active,
-    ngx_queues_store_call_t *call, ngx_queues_redis_reply_t *reply,
     ngx_queues_store_result_t *result);
 
 /* Fills result from an error of Report.fail(); NGX_DECLINED for others. */

@@ -2,14 +2,14 @@
 /*
  * What the parts of the worker's due work know of each other: when a project
  * is looked after (maintain), the calls (work), what the registry is told
- * (note) and tells (registry).  For src/store only.
+ * (note) and tells (registry).  For src/store and the module.
  */
 
 #ifndef _NGX_QUEUES_STORE_MAINTAIN_H_INCLUDED_
 #define _NGX_QUEUES_STORE_MAINTAIN_H_INCLUDED_
 
 
-#include "../core/ngx_queues_store.h"
+#include "../core/ngx_queues_store_function.h"
 #include "../global/ngx_queues_store_global.h"
 #include "ngx_queues_store_project.h"
 
@@ -22,6 +22,16 @@
 
 #pragma GCC visibility push(hidden)
 
+
+/*
+ * Due work, done by the workers without being asked: dead letters, retention.
+ * load is the master's, after each reading of the configuration.  init comes
+ * before the links', exit after theirs, as that answers what is open.
+ */
+void ngx_queues_store_maintain_load(void);
+ngx_int_t ngx_queues_store_maintain_init(ngx_cycle_t *cycle,
+    ngx_uint_t history);
+void ngx_queues_store_maintain_exit(ngx_cycle_t *cycle);
 
 /*
  * A call of the project was executed that may have made something due: the
@@ -60,6 +70,16 @@ void ngx_queues_store_work_exit(void);
 
 /* Starts what is READY a little later, and never within a reply. */
 void ngx_queues_store_work_run(void);
+
+/*
+ * Tells all workers how many subscriptions of the root are active, again and
+ * again for a while where that fails.  call, whose reply has said so, ends as
+ * soon as it is told or has failed once; NULL: nobody waits for it.  NGX_ERROR
+ * when out of memory: then call is as before.
+ */
+ngx_int_t ngx_queues_store_tell(ngx_str_t *root, int64_t active,
+    ngx_queues_store_call_t *call, ngx_queues_redis_reply_t *reply,
+    ngx_queues_store_result_t *result);
 
 /* What is to be told of subscriptions; the exit comes after the links'. */
 void ngx_queues_store_tell_init(void);

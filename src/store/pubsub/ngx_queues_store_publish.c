@@ -313,10 +313,10 @@ const ngx_queues_function_t  ngx_queues_store_sub_leases_function = {
         ngx_queues_column(ngx_queues_store_sub_receipts_t, receipts,
                           PULL_GROUPS)),
     .reply = ngx_queues_columns(
-        ngx_queues_column(ngx_queues_store_leases_t, mailbox, UINT),
-        ngx_queues_column_rows(ngx_queues_store_leases_t, groups, LIST,
+        ngx_queues_column(ngx_queues_store_sub_leases_t, mailbox, UINT),
+        ngx_queues_column_rows(ngx_queues_store_sub_leases_t, groups, LIST,
                                ngx_queues_pubsub_lease_group),
-        ngx_queues_column_rows(ngx_queues_store_leases_t, reports, ROWS,
+        ngx_queues_column_rows(ngx_queues_store_sub_leases_t, reports, ROWS,
                                ngx_queues_pubsub_lease_report))
 };
 

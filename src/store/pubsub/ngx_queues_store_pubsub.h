@@ -189,7 +189,7 @@ typedef struct {
     uint64_t                  mailbox;
     ngx_queues_list_t         groups;
     ngx_queues_list_t         reports;
-} ngx_queues_store_leases_t;
+} ngx_queues_store_sub_leases_t;
 
 
 #pragma GCC visibility push(hidden)
