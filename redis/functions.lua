@@ -69,10 +69,7 @@ local records = {
                class status:uint message last_expired:uint bytes:uint
                disk_bytes:uint]],
     RECEIVE = 'ref max:uint visibility:int wait:int token:uint',
-    SEND_FIFO = [[ref longest:longest messages{ group deduplication:deduplication
-        body attributes }]],
-    SEND_UNIQUE = [[ref longest:longest messages{ key:deduplication_key delay:delay
-        body attributes }]],
+    SEND = 'ref longest:uint #options{ name value }',
     METADATA = '#attributes{ key value } #tags{ key value }',
     TASKS = [[#tasks{ id status destination rate:uint moved:uint total:uint
               started:uint }]],
@@ -137,23 +134,20 @@ return {
       args = 'ref step:uint>=60',
       reply = [[points{ at:int sent:uint acknowledged:uint dead_lettered:uint
                 visible:uint in_flight:uint delayed:uint }]] },
-    { name = 'send', module = 'queue.send', flags = WRITES,
-      coalesced = BY_RESOURCE, args = 'ref longest:longest messages{ body }',
+    { name = 'send', module = 'queue.send_plain', flags = WRITES,
+      coalesced = BY_RESOURCE, args = 'ref longest:uint messages{ body }',
       reply = 'PACKED' },
-    { name = 'send_with', module = 'queue.send', flags = WRITES,
-      coalesced = BY_RESOURCE,
-      args = 'ref longest:longest attributes messages{ body }', reply = 'PACKED' },
-    { name = 'enqueue', module = 'queue.send', flags = WRITES,
-      coalesced = BY_RESOURCE,
-      args = 'ref longest:longest attributes messages{ body }', reply = 'PACKED' },
-    { name = 'send_each', module = 'queue.send', flags = WRITES,
-      coalesced = BY_RESOURCE,
-      args = 'ref longest:longest messages{ delay:delay body attributes }',
-      reply = 'PACKED' },
-    { name = 'send_unique', module = 'queue.deduplication', flags = WRITES,
-      coalesced = BY_RESOURCE, args = 'SEND_UNIQUE', reply = 'PACKED' },
-    { name = 'enqueue_unique', module = 'queue.deduplication', flags = WRITES,
-      coalesced = BY_RESOURCE, args = 'SEND_UNIQUE', reply = 'PACKED' },
+    { name = 'send_with', module = 'queue.send_plain', flags = WRITES,
+      coalesced = BY_RESOURCE, reply = 'PACKED',
+      args = 'SEND attributes messages{ body }' },
+    { name = 'send_standard', module = 'queue.send', flags = WRITES,
+      coalesced = BY_RESOURCE, reply = 'PACKED',
+      args = [[SEND #keys{ key:deduplication_key } #delays{ delay:delay }
+               messages{ body attributes }]] },
+    { name = 'send_fifo', module = 'queue.send', flags = WRITES,
+      coalesced = BY_RESOURCE, reply = 'PACKED',
+      args = [[SEND messages{ group deduplication:deduplication body
+               attributes }]] },
     { name = 'receive', module = 'queue.receive', handler = 'handle_receive',
       flags = ALLOW_OOM, coalesced = BY_RESOURCE, args = 'RECEIVE',
       reply = 'PACKED' },
@@ -208,21 +202,6 @@ return {
       args = [[leases{ queue:short_id generation:serial token:serial spot
                reply }1-10]],
       reply = 'PACKED' },
-
-    { name = 'send_fifo', module = 'fifo.send_requests', flags = WRITES,
-      coalesced = BY_RESOURCE, args = 'SEND_FIFO', reply = 'PACKED' },
-    { name = 'enqueue_fifo', module = 'fifo.send_requests', flags = WRITES,
-      coalesced = BY_RESOURCE, args = 'SEND_FIFO', reply = 'PACKED' },
-    { name = 'enqueue_copy', module = 'queue.copy', flags = WRITES,
-      coalesced = BY_RESOURCE, reply = 'PACKED',
-      args = [[ref longest:longest messages{ key:deduplication_key delay:delay body
-               attributes archive packed_copy }]] },
-    { name = 'enqueue_copy_fifo', module = 'queue.copy', flags = WRITES,
-      coalesced = BY_RESOURCE, reply = 'PACKED',
-      args = [[ref longest:longest messages{ group deduplication:deduplication body
-               attributes archive packed_copy }]] },
-    { name = 'send_fifo_sqs', module = 'fifo.send_requests', flags = WRITES,
-      coalesced = BY_RESOURCE, args = 'SEND_FIFO', reply = 'PACKED' },
 
     { name = 'schedule_check', module = 'schedules.schedules', flags = ALLOW_OOM,
       args = 'SCHEDULE', reply = 'RUN' },

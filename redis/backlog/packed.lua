@@ -5,6 +5,8 @@ local byte, find, match = string.byte, string.find, string.match
 
 local RECORD, REFERENCE, HEADER = 1, 2, byte('[')
 
+Packed.FORMS = { [RECORD] = true, [REFERENCE] = true }      -- by first byte
+
 
 function Packed.is_packed(body)
     local first = byte(body)

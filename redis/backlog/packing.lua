@@ -1,13 +1,13 @@
 -- Decides whether a send must be packed, and accepts the packed one.  The other
 -- half is ngx_queues_store_pack.c.
 --
--- A worker with a queues_backlog policy extends a large send's second argument,
--- its longest body length, so other sends pay nothing:
+-- A worker with a queues_backlog policy declares it in a large send's argument
+-- "packing":
 --
---   LONGEST MAX_SIZE DIRECTORY NEEDED
+--   MAX_SIZE DIRECTORY NEEDED
 --       The messages are plain.  They must be packed if the queue and its
 --       dead-letter queue have NEEDED messages.
---   LONGEST MAX_SIZE DIRECTORY FOLDER FILES BYTES WORD ...
+--   MAX_SIZE DIRECTORY FOLDER FILES BYTES WORD ...
 --       The worker has packed them, and has written FILES files of BYTES bytes.
 --
 -- DIRECTORY (its id) and FOLDER are "-" if there is none.  The error PACK has the
@@ -41,30 +41,24 @@ local ALLOWED_FILES, ALLOWED_BYTES = 128, 8388608
 local UNLIMITED = 2 ^ 31 - 1
 
 
--- Moves a request's declaration to request.packing, and returns the longest body
--- length; nothing if it is malformed.  owner is the queue whose folder it names.
-function Packing.read(request, owner)
-    local longest, max_size, directory, rest = match(request[2] or '',
-                                                     '^(%+?%d+) (%d+) (%S+) (.+)$')
-    local folder, files, bytes, words = match(rest or '', '^(%S+) (%d+) (%d+)(.*)$')
-    local needed = tonumber(rest)
+-- Returns a send's declaration as a record, and counts the files that it reports.
+-- owner is the queue whose folder it names, if that exists.
+function Packing.read(text, owner)
+    local max_size, directory, rest = match(text, '^(%d+) (%S+) (.+)$')
+    local packing = { needed = tonumber(rest), max_size = tonumber(max_size),
+                      directory = directory ~= '-' and directory,
+                      owner = false, stored = 0 }
 
-    if not (needed or folder) then
-        return
-    end
+    if not packing.needed then
+        local folder, files, bytes, words = match(rest or '',
+                                                  '^(%S+) (%d+) (%d+)(.*)$')
 
-    local packing = { needed = needed, directory = directory ~= '-' and directory,
-                      max_size = tonumber(max_size) }
-
-    if folder then
-        packing.words = Lib.matches(words, '%S+')
+        packing.words = Lib.matches(words or error(Report.wrong('a send')), '%S+')
         packing.is_released = folder ~= '-' and not (owner and Folders.record(
             owner, directory, folder, tonumber(files), tonumber(bytes)))
     end
 
-    request[2], request.packing = longest, packing
-
-    return tonumber(longest)
+    return packing
 end
 
 
@@ -121,6 +115,12 @@ function Packing.must_resend(queue, packing)
 end
 
 
+-- Whether a send's messages are packed, or must be.
+function Packing.is_involved(queue, packing)
+    return not packing.needed or Packing.must_resend(queue, packing)
+end
+
+
 -- Returns the folder and the allowance of files and bytes.
 local function choose_folder(packing)
     if not packing.directory then
@@ -140,14 +140,16 @@ end
 
 -- The error for a send of count new messages that must be sent again.  If they
 -- would not fit even as references, it rejects them, so no file is written.
--- refusal is the error of queues_enqueue's reserve for their plain size.
-function Packing.reply(queue, packing, count, refusal)
+-- words is optional.
+function Packing.reply(queue, send, count, words)
+    local packing = send.packing
+
     if packing.is_released then
         return Report.err('PACK', 'records')
     end
 
     local bytes = count * REFERENCE_BYTES
-    local problem = refusal and Admission.check_reserve(bytes)
+    local problem = send.reserve and Admission.check_reserve(bytes)
                     or Context.limit and Quota.admit(queue.root, bytes)
 
     if problem then
@@ -156,26 +158,16 @@ function Packing.reply(queue, packing, count, refusal)
 
     local folder, files, allowed_bytes = choose_folder(packing)
 
-    -- Only Lua computes a standard queue's content hashes.
-    if queue.cbd and not queue.fifo then
+    -- Any send can be a duplicate, which must write no file.  And only Lua computes
+    -- a standard queue's content hashes.
+    if queue.cbd and (not queue.fifo or files < UNLIMITED) then
         files = 0
     end
 
-    packing.reply = Report.err('PACK', format(
-        '%s %.0f %s %.0f %.0f', packing.owner == queue and 'message' or 'copy',
-        packing.stored, folder, files, allowed_bytes))
-
-    return packing.reply
-end
-
-
--- Adds the messages' words to a reply, if it asks for packing.
-function Packing.add_words(packing, reply, words)
-    if reply == packing.reply then
-        reply.err = reply.err .. ' ' .. concat(words, ' ')
-    end
-
-    return reply
+    return Report.err('PACK', format(
+        '%s %.0f %s %.0f %.0f%s', packing.owner == queue and 'message' or 'copy',
+        packing.stored, folder, files, allowed_bytes,
+        words and ' ' .. concat(words, ' ') or ''))
 end
 
 
@@ -184,13 +176,5 @@ function Packing.content_hash(packing, number, body)
     if packing.words and Packed.is_packed(body) then
         return match(packing.words[number] or '', '^h.*')
                or Report.fail('PACK', 'plain')
-    end
-end
-
-
--- Call after storing a message of a send that has request.packing.
-function Packing.stored(queue, body, id)
-    if Packed.is_packed(body) then
-        Folders.enter(queue, body, id)
     end
 end

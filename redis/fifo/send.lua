@@ -2,9 +2,9 @@
 
 local FifoSend = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
-local Project, Report = require('lib.project'), require('lib.report')
+local Project = require('lib.project')
 local Key, Keys = require('queue.key'), require('queue.keys')
-local Admission, Packing = require('queue.admission'), require('backlog.packing')
+local Folders, Packed = require('backlog.folders'), require('backlog.packed')
 local Limits = require('queue.limits')
 local append_pair, call_with = Lib.append_pair, Lib.call_with
 local new_list, call, byte = Lib.new_list, redis.call, string.byte
@@ -177,6 +177,8 @@ local function deduplicate(queue, state, messages)
         if not record then
             fresh[#fresh + 1] = message
         end
+
+        message.is_duplicate = record and true or nil
 
         first_send[key] = record or true
     end
@@ -404,15 +406,14 @@ end
 -- (ms), id and ms (from another queue), and a deduplication key, for all or
 -- none.  With messages.has_aliases, some have a second key, alias.
 -- messages.checked: the caller has called FifoSend.can_append_late().
--- admit(queue, state, fresh, messages), if given, can return an error for those
+-- admit(queue, state, fresh), if given, can return an error for those
 -- that are not duplicates.  Then none is stored, and that is the second result.
--- are_plain saves the search for packed bodies, which a subscription never has.
-function FifoSend.append(queue, messages, admit, are_plain)
+function FifoSend.append(queue, messages, admit)
     local state, words = read_state(queue), new_list(#messages)
     local fresh, first_send = deduplicate(queue, state, messages)
 
     if fresh[1] then
-        local problem = admit and admit(queue, state, fresh, messages)
+        local problem = admit and admit(queue, state, fresh)
 
         if problem then
             return nil, problem
@@ -420,9 +421,12 @@ function FifoSend.append(queue, messages, admit, are_plain)
 
         store(queue, state, fresh, first_send, messages.checked)
 
-        for index = 1, (are_plain or queue.sub) and 0 or #fresh do
-            Packing.stored(queue, fresh[index].body,
-                           match(fresh[index].word, '^[^:]*'))
+        -- A subscription has no packed messages.
+        for index = 1, queue.sub and 0 or #fresh do
+            if Packed.is_packed(fresh[index].body) then
+                Folders.enter(queue, fresh[index].body,
+                              match(fresh[index].word, '^[^:]*'))
+            end
         end
     end
 
@@ -435,22 +439,4 @@ function FifoSend.append(queue, messages, admit, are_plain)
     end
 
     return words
-end
-
-
--- Sends a message that has a group, body and attributes, and is never a
--- duplicate.  length is that of the decoded body.  Returns like append().
-function FifoSend.send_without_key(queue, length, message)
-    local problem = not queue.fifo
-                    and Report.err('NOTFIFO', 'a standard queue has no groups')
-                    or length > queue.limit and Admission.too_big(queue)
-                    or Admission.outlasts_retention(queue, queue.delay)
-
-    if problem then
-        return nil, problem
-    end
-
-    message.delay = queue.delay * 1000
-
-    return FifoSend.append(queue, { message }, Admission.check_fifo)
 end

@@ -2,24 +2,32 @@
 -- that queues_enqueue may fill.  Moves between queues are exempt from both.
 
 local Admission = ...
-local Coalesce, Context = require('lib.coalesce'), require('lib.context')
+local Context, Key = require('lib.context'), require('queue.key')
 local Memory, Report = require('lib.memory'), require('lib.report')
 local Quota, Lib = require('lib.quota'), require('lib.lib')
-local format = string.format
+local call, format = redis.call, string.format
 local abs, max, min = math.abs, math.max, math.min
 
 local READING_LIFETIME = 100    -- ms for which a reading of free memory is used
-local BURST = 16                -- calls per reading that make a burst
+local BURST = 16                -- sends per reading that make a burst
 local COLLECT_PAUSE = 1000      -- ms between garbage collections
-local ARGUMENT_OVERHEAD = 128   -- bytes
+local BODY_OVERHEAD = 128       -- bytes
+local MESSAGE_OVERHEAD = 384    -- the same, with a delay or group
 local FIFO_OVERHEAD = 800       -- bytes that a project is charged per message
 
 local credit, read_at, collected_at = 0, 0, 0
 local calls = 0                 -- since the last reading
 
 
+-- How many more messages a standard queue takes.
+function Admission.room(queue, max_backlog)
+    return max_backlog - call('XLEN', queue[Key.messages])
+           - call('XLEN', queue[Key.delayed])
+end
+
+
 -- The error for count messages that exceed the room in a queue.
-local function queue_full(queue, max_backlog, room, count)
+function Admission.queue_full(queue, max_backlog, room, count)
     return Report.err('QUEUEFULL', format('Queue "%s" is full: its maxBacklog '
         .. 'of %s leaves room for %d more messages, and the request has %d. %s',
         queue.name, max_backlog, max(room, 0), count,
@@ -44,33 +52,13 @@ function Admission.outlasts_retention(queue, delay)
 end
 
 
--- Returns the error of a request with count messages that do not fit, and the
--- room that remains.  Of merged requests, only those that do not fit fail.
-function Admission.take_room(queue, max_backlog, room, request, count)
-    if count <= room then
-        return false, room - count
-    end
-
-    local full = queue_full(queue, max_backlog, request.merged and 0 or room,
-                            request.merged and 1 or count)
-
-    if not request.merged or room <= 0 then
-        return full, room
-    end
-
-    Coalesce.fail_after(request, room, full)
-
-    return false, 0
-end
-
-
 -- Returns an error if a FIFO queue has no room for the messages of a send, after
 -- its duplicates have been removed.
 function Admission.check_fifo_backlog(queue, state, messages)
     local room = state.max_backlog and state.max_backlog - state.stored
 
     return room and #messages > room
-           and queue_full(queue, state.max_backlog, room, #messages)
+           and Admission.queue_full(queue, state.max_backlog, room, #messages)
 end
 
 
@@ -94,12 +82,25 @@ function Admission.check_fifo(queue, state, messages)
 end
 
 
--- Estimates the memory that the messages of a send request take.
-function Admission.bytes(request)
-    local bytes = 0
+-- Both estimate the memory that new messages take.  The second is for the bodies
+-- in a list, from the position first on.
 
-    for index = 3, #request do
-        bytes = bytes + #request[index] + ARGUMENT_OVERHEAD
+function Admission.bytes(messages)
+    local bytes = #messages * MESSAGE_OVERHEAD
+
+    for index = 1, #messages do
+        bytes = bytes + #messages[index].body + #messages[index].attributes
+    end
+
+    return bytes
+end
+
+
+function Admission.body_bytes(bodies, first, attributes)
+    local bytes = (#bodies - first + 1) * (BODY_OVERHEAD + #attributes)
+
+    for index = first, #bodies do
+        bytes = bytes + #bodies[index]
     end
 
     return bytes
@@ -120,7 +121,7 @@ end
 
 
 -- Returns an error if so many bytes would use the memory that is reserved for
--- other senders.  INFO costs more than a send, so calls share a reading.
+-- other senders.  INFO costs more than a send, so sends share a reading.
 function Admission.check_reserve(bytes)
     calls = calls + 1
 
@@ -141,19 +142,4 @@ function Admission.check_reserve(bytes)
     end
 
     credit = credit - bytes
-end
-
-
--- Wraps send(root, requests, refusal), which gives that error to each request
--- that would store a message.
-function Admission.with_reserve(send)
-    return function(root, requests)
-        local bytes = 0
-
-        for number = 1, #requests do
-            bytes = bytes + Admission.bytes(requests[number])
-        end
-
-        send(root, requests, Admission.check_reserve(bytes))
-    end
 end

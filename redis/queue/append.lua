@@ -4,18 +4,17 @@ local Append = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Key, Keys = require('queue.key'), require('queue.keys')
 local Groups, Moved = require('groups.groups'), require('queue.moved')
-local Packing, Delay = require('backlog.packing'), require('queue.delay')
+local Delay = require('queue.delay')
 local Folders, Packed = require('backlog.folders'), require('backlog.packed')
 local Entry, Settings = require('queue.entry'), require('queue.settings')
-local append_pair, call, concat = Lib.append_pair, redis.call, table.concat
+local call, concat = redis.call, table.concat
 local max, min, new_list = math.max, math.min, Lib.new_list
-
-local SHORT_DELAY = 900         -- seconds; see queue/delay.lua
+local byte, PACKED_FORMS = string.byte, Packed.FORMS
 
 
 -- Returns the id argument of XADD.  Ids stay above the floor of a purge,
 -- even if the clock went back.
-function Append.next_id(queue, stream)
+local function next_id(queue, stream)
     local floor_time = queue.low and Lib.sent(queue.low)
 
     -- XADD may use a clock that was frozen up to a second earlier.
@@ -45,7 +44,7 @@ end
 
 
 local function add_moved(queue, stream, body, attributes, origin)
-    local id = Append.next_id(queue, stream)
+    local id = next_id(queue, stream)
     local added = attributes == ''
                   and call('XADD', stream, id, 'b', body, 'o', origin)
                   or call('XADD', stream, id, 'b', body, 'a', attributes, 'o', origin)
@@ -83,14 +82,14 @@ function Append.put(queue, body, attributes, origin, is_dead_letter)
 end
 
 
--- Enters the groups of a send_each request's undelayed messages.  Returns the
--- groups by the position of their messages, or nothing if there is none.
-local function enter_groups(queue, request, turns)
-    local group_at, groups = new_list(#request), new_list((#request - 2) / 3)
+-- Enters the groups of the undelayed messages.  Returns the groups by the position
+-- of their messages, or nothing if there is none.
+local function enter_groups(queue, messages, turns)
+    local group_at, groups = new_list(#messages), new_list(#messages)
 
-    for index = 3, #request, 3 do
-        local group = request[index] == '0'
-                      and Groups.of(request[index + 1], request[index + 2])
+    for index = 1, #messages do
+        local message = messages[index]
+        local group = not message.delay and Groups.of(message.body, message.attributes)
 
         if group then
             group_at[index], groups[#groups + 1] = group, group
@@ -103,7 +102,7 @@ local function enter_groups(queue, request, turns)
 
     call('ZCARD', queue[Key.delays])        -- keys of a wrong type fail here
 
-    if #groups * 3 + 2 < #request then
+    if #groups < #messages then
         Lib.check_types('XLEN', queue[Key.messages], queue[Key.delayed])
     end
 
@@ -113,14 +112,113 @@ local function enter_groups(queue, request, turns)
 end
 
 
--- Append.store_each() for one undelayed message of a group.
-local function store_grouped(queue, turns, group, body, attributes)
+-- Indexes the messages in the delayed stream, which have these ids, by their groups
+-- or due times.
+local function index_waiting(queue, messages, ids, group_at)
+    local entries, size = new_list(2 * #messages), 0
+    local first_due, scheduled, last_scheduled
+
+    for index = 1, #messages do
+        local delay, id = messages[index].delay, ids[index]
+        local score = group_at and group_at[index] and '-' .. group_at[index]
+
+        if delay then
+            local due, is_scheduled = Delay.due_time(delay)
+
+            if is_scheduled then
+                scheduled = scheduled or {}
+                scheduled[#scheduled + 1], last_scheduled = due, id
+            end
+
+            score, first_due = Lib.text(due), first_due and min(first_due, due) or due
+        end
+
+        if score then
+            entries[size + 1], entries[size + 2], size = score, id, size + 2
+        end
+    end
+
+    call('ZADD', queue[Key.delays], unpack(entries))
+
+    if not first_due then
+        return
+    end
+
+    local fields = scheduled and call('HMGET', queue.hot, 't', 'op', 'sc')
+                   or call('HMGET', queue.hot, 't', 'op')
+
+    Keys.ends(queue, fields[1], first_due)
+
+    if fields[2] and Settings.options(fields[2]).group_limit then
+        Keys.due(queue, first_due)          -- see groups/repair.lua
+    end
+
+    if scheduled then
+        Delay.record(queue, scheduled, last_scheduled,
+                     call('XLEN', queue[Key.delayed]) > size / 2 and fields[3])
+    end
+end
+
+
+-- Stores messages whose delays Delay.resolve_all() has resolved, and returns their
+-- ids.  turns is that of Groups.open().
+function Append.messages(queue, messages, turns)
+    local stream, delayed_stream = queue[Key.messages], queue[Key.delayed]
+    local ids, delayed = new_list(#messages), 0
+
+    for index = 1, #messages do
+        if messages[index].delay then
+            delayed = delayed + 1
+        end
+    end
+
+    -- Keys of a wrong type fail here, or at the first XADD.
+    if delayed > 0 then
+        call('ZCARD', queue[Key.delays])
+
+        if delayed < #messages then
+            Lib.check_types('XLEN', stream, delayed_stream)
+        end
+    end
+
+    local group_at = turns and enter_groups(queue, messages, turns)
+    local new_id = queue.low and next_id(queue, stream) or '*'
+    local delayed_id = queue.low and next_id(queue, delayed_stream) or '*'
+
+    for index = 1, #messages do
+        local message = messages[index]
+        local body, attributes = message.body, message.attributes
+
+        if message.delay or group_at and group_at[index] then
+            ids[index] = 'z' .. add(delayed_stream, delayed_id, body, attributes)
+
+        elseif attributes == '' then
+            ids[index] = call('XADD', stream, new_id, 'b', body)
+        else
+            ids[index] = call('XADD', stream, new_id, 'b', body, 'a', attributes)
+        end
+
+        if PACKED_FORMS[byte(body) or 0] then
+            Folders.enter(queue, body, ids[index])
+        end
+    end
+
+    if delayed > 0 or group_at then
+        index_waiting(queue, messages, ids, group_at)
+    end
+
+    return ids
+end
+
+
+-- Append.messages() for one undelayed message of a group.
+local function add_grouped(queue, turns, group, body, attributes)
     local stream = queue[Key.delayed]
 
     call('ZCARD', queue[Key.delays])        -- a key of a wrong type fails here
     Groups.enter(queue, turns, { group })
 
-    local id = 'z' .. add(stream, Append.next_id(queue, stream), body, attributes)
+    local id = 'z' .. add(stream, next_id(queue, stream), body, attributes)
 
     call('ZADD', queue[Key.delays], '-' .. group, id)
 
@@ -128,134 +226,42 @@ local function store_grouped(queue, turns, group, body, attributes)
 end
 
 
--- Stores the messages of a send_each request, whose delays check_each_delay()
--- has resolved, and returns their ids.  turns is that of Groups.open().
-function Append.store_each(queue, request, new_id, _, turns)
-    local stream, delayed_stream = queue[Key.messages], queue[Key.delayed]
-    local ids, delays, delayed_id, first_due = {}, nil, nil, nil
-    local is_first, scheduled, last_scheduled
+-- Messages without keys, for the bodies in a list from the position first on.
+function Append.as_messages(bodies, first, attributes, delay)
+    local messages = new_list(#bodies - first + 1)
 
-    for index = 3, #request, 3 do
-        if request[index] == '' then
-            request[index] = queue.delay
-        end
-
-        if request[index] ~= '0' and not delays then
-            call('XLEN', stream)        -- keys of a wrong type fail here
-            is_first = call('XLEN', delayed_stream) == 0
-            call('ZCARD', queue[Key.delays])
-            delays, delayed_id = {}, Append.next_id(queue, delayed_stream)
-        end
+    for index = first, #bodies do
+        messages[#messages + 1] = { delay = delay, body = bodies[index],
+                                    attributes = attributes }
     end
 
-    local group_at = turns and enter_groups(queue, request, turns)
-
-    if group_at and not delays then
-        delays = new_list(#request)
-        delayed_id = Append.next_id(queue, delayed_stream)
-    end
-
-    for index = 3, #request, 3 do
-        local delay, body, attributes = unpack(request, index, index + 2)
-
-        if group_at and group_at[index] then
-            ids[#ids + 1] = 'z' .. add(delayed_stream, delayed_id, body,
-                                       attributes)
-            append_pair(delays, '-' .. group_at[index], ids[#ids])
-
-        elseif delay == '0' then
-            ids[#ids + 1] = add(stream, new_id, body, attributes)
-        else
-            local seconds = tonumber(delay)
-            local due = seconds and Context.now() + seconds * 1000
-                        or Delay.due_time(delay)
-
-            ids[#ids + 1] = 'z' .. add(delayed_stream, delayed_id, body,
-                                       attributes)
-
-            if not seconds or seconds > SHORT_DELAY then
-                scheduled = scheduled or {}
-                scheduled[#scheduled + 1], last_scheduled = due, ids[#ids]
-            end
-
-            append_pair(delays, Lib.text(due), ids[#ids])
-            first_due = min(first_due or due, due)
-        end
-    end
-
-    if delays then
-        call('ZADD', queue[Key.delays], unpack(delays))
-    end
-
-    if first_due then
-        local next_due, options = unpack(call('HMGET', queue.hot, 't', 'op'))
-
-        Keys.ends(queue, next_due, first_due)
-
-        if Settings.options(options).group_limit then       -- see groups/repair.lua
-            Keys.due(queue, first_due)
-        end
-    end
-
-    if scheduled then
-        Delay.record(queue, scheduled, last_scheduled, is_first)
-    end
-
-    return concat(ids, ' ')
+    return messages
 end
 
 
--- Stores the bodies after the header, and returns their ids.  A third argument
--- of the header is their attributes.
-function Append.store_bodies(queue, request, new_id, header, turns)
-    local first, attributes = header + 1, header == 3 and request[3] or ''
-
+-- Stores such bodies, which must not be packed, with the queue's delay.  Returns
+-- their ids, separated by spaces.
+function Append.bodies(queue, bodies, first, attributes, turns)
     if turns or queue.delay ~= '0' then
-        local group = queue.delay == '0' and not request[first + 1]
-                      and Groups.of(request[first], attributes)
+        local group = queue.delay == '0' and not bodies[first + 1]
+                      and Groups.of(bodies[first], attributes)
 
-        if group then
-            return store_grouped(queue, turns, group, request[first], attributes)
-        end
-
-        local expanded = { request[1], request[2] }
-
-        for index = first, #request do
-            expanded[#expanded + 1] = queue.delay
-            append_pair(expanded, request[index], attributes)
-        end
-
-        return Append.store_each(queue, expanded, new_id, header, turns)
+        return group and add_grouped(queue, turns, group, bodies[first], attributes)
+               or concat(Append.messages(queue, Append.as_messages(
+                      bodies, first, attributes, queue.delay ~= '0' and tonumber(queue.delay)), turns), ' ')
     end
 
     local stream = queue[Key.messages]
+    local new_id = queue.low and next_id(queue, stream) or '*'
 
-    if not request[first + 1] then
-        return add(stream, new_id, request[first], attributes)
+    if not bodies[first + 1] then
+        return add(stream, new_id, bodies[first], attributes)
     end
 
     -- Each id replaces its body, which saves a table.
-    for index = first, #request do
-        request[index] = add(stream, new_id, request[index], attributes)
+    for index = first, #bodies do
+        bodies[index] = add(stream, new_id, bodies[index], attributes)
     end
 
-    return concat(request, ' ', first)
-end
-
-
--- Calls store() for a request that may have packed messages.
-function Append.store_packed(store, queue, request, new_id, header, width, turns)
-    local bodies = {}
-
-    for index = header + min(width, 2), #request, width do
-        bodies[#bodies + 1] = request[index]
-    end
-
-    local ids = store(queue, request, new_id, header, turns)
-
-    for number, id in ipairs(Lib.matches(ids, '%S+')) do
-        Packing.stored(queue, bodies[number], id)
-    end
-
-    return ids
+    return concat(bodies, ' ', first)
 end

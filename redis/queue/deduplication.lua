@@ -6,15 +6,13 @@
 -- that is a window old, the other has fully expired and is reused.
 
 local Deduplication = ...
-local Coalesce, Context = require('lib.coalesce'), require('lib.context')
-local Lib, Project = require('lib.lib'), require('lib.project')
-local Quota, Report = require('lib.quota'), require('lib.report')
-local Admission, Keys = require('queue.admission'), require('queue.keys')
-local Records, Send = require('queue.records'), require('queue.send')
-local Packing = require('backlog.packing')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Project, Quota = require('lib.project'), require('lib.quota')
+local Report, Keys = require('lib.report'), require('queue.keys')
+local Records, Packing = require('queue.records'), require('backlog.packing')
 local call, try, byte = redis.call, redis.pcall, string.byte
-local find, gmatch, match = string.find, string.gmatch, string.match
-local sub, concat, abs, min = string.sub, table.concat, math.abs, math.min
+local find, match, new_list = string.find, string.match, Lib.new_list
+local concat, abs, min = table.concat, math.abs, math.min
 
 Deduplication.PREFIX = 'w:'     -- of a queue's member in the agenda
 
@@ -121,37 +119,31 @@ local function content_key(body, attributes)
 end
 
 
--- Returns the key of each message, which is empty if it has none.  Content
--- replaces an Idempotency-Key, since a repeated request has the same content.
-local function message_keys(queue, request, has_window)
-    local keys = {}
+-- Returns the key that a message has in this queue, which is empty if it has none.
+-- Content replaces an Idempotency-Key, since a repeated request has the same content.
+local function key_of(queue, window, send, number)
+    local message = send.messages[number]
+    local key = message.key or ''
+    local imported, digest = match(key, IMPORTED)
 
-    for index = 3, #request, 4 do
-        local key = request[index]
-        local imported, digest = match(key, IMPORTED)
+    if imported then
+        return queue.cbd and imported or digest ~= '' and 'k' .. digest or ''
 
-        if imported then
-            key = queue.cbd and imported or digest ~= '' and 'k' .. digest or ''
+    elseif byte(key) ~= EXPLICIT then
+        return queue.cbd and (
+            send.packing and Packing.content_hash(send.packing, number, message.body)
+            or content_key(message.body, message.attributes)) or key
 
-        elseif byte(key) ~= EXPLICIT then
-            key = queue.cbd and (
-                request.packing and Packing.content_hash(
-                    request.packing, #keys + 1, request[index + 2])
-                or content_key(request[index + 2], request[index + 3])) or key
-
-        elseif not has_window then
-            Report.fail('NODEDUP', 'the queue has no deduplication window')
-        end
-
-        keys[#keys + 1] = key
+    elseif not window.is_own then
+        Report.fail('NODEDUP', 'the queue has no deduplication window')
     end
 
-    return keys
+    return key
 end
 
 
 -- Returns the current and the other hash, each as { key, started, records }.
-local function look_up(queue, keys)
+local function read_hashes(queue, keys)
     local hashes = { Deduplication.hashes(queue.root, queue.q) }
 
     for index, key in ipairs(hashes) do
@@ -179,7 +171,7 @@ end
 
 
 -- fields is pairs of a key and its record.
-local function remember(queue, window, current, other, fields)
+local function write_records(queue, window, current, other, fields)
     local now = Context.now()
 
     if abs(now - current.started) < window then
@@ -202,68 +194,75 @@ local function remember(queue, window, current, other, fields)
 end
 
 
--- The words of the error PACK: see backlog/packing.lua.
-local function packing_words(keys, duplicates)
-    local words, seen = {}, {}
+-- The window for look_up(): its length in ms, and whether it is the queue's own.
+function Deduplication.window(queue)
+    local length, is_own = read_window(queue.settings, queue.hot)
+
+    -- The copy is checked once per cached descriptor and window, not per send.
+    if (is_own and length) ~= queue.copied_window then
+        Records.sync_copies(queue)
+        queue.copied_window = is_own and length
+    end
+
+    return { length = length, is_own = is_own }
+end
+
+
+-- Finds the duplicates of a send, and marks them.  The result has the other
+-- messages as fresh, and the words of those that an earlier send stored.
+function Deduplication.look_up(queue, window, send)
+    local messages = send.messages
+    local keys, fresh, words, seen = new_list(#messages), new_list(#messages), {}, {}
+
+    for number = 1, #messages do
+        keys[number] = key_of(queue, window, send, number)
+    end
+
+    local current, other = read_hashes(queue, keys)
 
     for number, key in ipairs(keys) do
-        words[number] = (duplicates[number] or seen[key]) and '='
+        words[number] = word_if_recent(current.records[number], window.length)
+                        or word_if_recent(other.records[number], window.length)
+                        or false
+
+        if words[number] or seen[key] then
+            messages[number].is_duplicate = true
+        else
+            fresh[#fresh + 1], seen[key] = messages[number], key ~= ''
+        end
+    end
+
+    return { fresh = fresh, words = words, keys = keys, messages = messages,
+             window = window.length, current = current, other = other }
+end
+
+
+-- The words of the error PACK: see backlog/packing.lua.
+function Deduplication.packing_words(found)
+    local words = {}
+
+    for number, key in ipairs(found.keys) do
+        words[number] = found.messages[number].is_duplicate and '='
                         or byte(key) == CONTENT and key or '-'
-        seen[key] = key ~= ''
     end
 
     return words
 end
 
 
--- Returns the reply to a send_unique request.
-local function serve(queue, request, refusal, window, has_window)
-    if not request[3] or #request % 4 ~= 2 then
-        return Report.wrong('send_unique')
-    end
+-- Records the fresh messages, which got these ids.  Returns the words of all.
+function Deduplication.remember(queue, found, ids)
+    local words, first, fields, used = found.words, {}, {}, 0
 
-    if request[2] ~= '0' and not tonumber(request[2]) then
-        Packing.read(request, queue)
-    end
-
-    local keys = message_keys(queue, request, has_window)
-    local current, other = look_up(queue, keys)
-    local fresh, words, seen = { request[1], request[2] }, {}, {}
-
-    for number, key in ipairs(keys) do
-        words[number] = word_if_recent(current.records[number], window)
-                        or word_if_recent(other.records[number], window) or false
-
-        if not (words[number] or seen[key]) then
-            Lib.append(fresh, unpack(request, 4 * number, 4 * number + 2))
-            seen[key] = key ~= ''
-        end
-    end
-
-    if not fresh[3] then
-        return queue.head .. concat(words, ' ')
-    end
-
-    fresh.packing = request.packing
-    Send.send_each(queue.root, { fresh }, refusal, true)
-
-    if type(fresh.reply) ~= 'string' then
-        return fresh.packing and Packing.add_words(fresh.packing, fresh.reply,
-                                                   packing_words(keys, words))
-               or fresh.reply
-    end
-
-    local next_id = gmatch(sub(fresh.reply, #queue.head + 1), '%S+')
-    local first, fields = {}, {}
-
-    for number, key in ipairs(keys) do
+    for number, key in ipairs(found.keys) do
         words[number] = words[number] or first[key]
 
         if not words[number] then
-            words[number] = next_id()
+            used = used + 1
+            words[number] = ids[used]
 
             if key ~= '' then
-                first[key] = words[number] .. ':0:' .. queue.gen
+                first[key] = ids[used] .. ':0:' .. queue.gen
                 Lib.append_pair(fields, key,
                                 first[key] .. ' ' .. Lib.text(Context.now()))
             end
@@ -271,78 +270,8 @@ local function serve(queue, request, refusal, window, has_window)
     end
 
     if fields[1] then
-        remember(queue, window, current, other, fields)
+        write_records(queue, found.window, found.current, found.other, fields)
     end
 
-    return queue.head .. concat(words, ' ')
-end
-
-
--- Returns a function for Coalesce.reply_of().
-local function server(queue, refusal)
-    local window, has_window = read_window(queue.settings, queue.hot)
-    local own_window = has_window and window
-
-    -- The copy is checked once per cached descriptor and window, not per send.
-    if own_window ~= queue.copied_window then
-        Records.sync_copies(queue)
-        queue.copied_window = own_window
-    end
-
-    return function(_, request)
-        return serve(queue, request, refusal, window, has_window)
-    end
-end
-
-
--- send_unique: send_each with a key before each message (empty: none).
--- Reply: "Q G" and a word per message: its id or, for a duplicate, the first
--- message's "id:0:generation".
--- Errors: NOQUEUE, ISFIFO, NODEDUP ("d" without a window), and those of send_each
--- for the messages that are not duplicates.
--- Cost: that of send_each, and O(n).
-function Deduplication.send_unique(root, requests, refusal)
-    local queue = Records.find_plan(root, requests[1][1])
-    local handler = queue and not queue.fifo and server(queue, refusal)
-
-    for _, request in ipairs(requests) do
-        request.reply = handler and Coalesce.reply_of(handler, root, request)
-                        or queue and Report.err('ISFIFO', 'a group is needed')
-                        or Report.noqueue()
-    end
-end
-
--- enqueue_unique: send_unique for queues_enqueue.  Errors: also RESERVE.
-Deduplication.enqueue_unique = Admission.with_reserve(Deduplication.send_unique)
-
-
--- Serves the other sends to a queue with content-based deduplication.  Their
--- requests have header arguments, then width arguments per message.
-function Deduplication.by_content(queue, requests, refusal, header, width)
-    local handler = server(queue, refusal)
-
-    for _, request in ipairs(requests) do
-        local attributes = header == 3 and request[3] or ''
-        local is_merged, part = request.merged, request
-        local keyed = { request[1], request[2] }
-
-        request.merged = nil
-
-        for index = header + 1, #request, width do
-            if width == 1 then
-                Lib.append(keyed, '', '', request[index], attributes)
-            else
-                Lib.append(keyed, '', unpack(request, index, index + 2))
-            end
-
-            -- Each of the merged requests succeeds or fails alone.
-            if is_merged and index < #request then
-                part.reply = Coalesce.reply_of(handler, queue.root, keyed)
-                part.rest = {}
-                part, keyed = part.rest, { request[1], request[2] }
-            end
-        end
-
-        part.reply = Coalesce.reply_of(handler, queue.root, keyed)
-    end
+    return words
 end

@@ -19,9 +19,9 @@
 local Delay = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Key = require('lib.report'), require('queue.key')
-local Groups = require('groups.groups')
+local Groups, Admission = require('groups.groups'), require('queue.admission')
 local call, format, match = redis.call, string.format, string.match
-local find, sub = string.find, string.sub
+local sub = string.sub
 local ceil, floor, max, min = math.ceil, math.floor, math.max, math.min
 
 local DUE_TIME = '@'
@@ -39,21 +39,17 @@ local function parse(state)
 end
 
 
--- Whether a delay argument is of a kind that Delay.resolve() takes.
-function Delay.has_kind(argument)
-    return find(argument, '^[?@]%d+$')
-end
-
-
--- delay is a result of Delay.resolve(), or seconds.
+-- Returns the due time of a resolved delay, and whether that is scheduled.
 function Delay.due_time(delay)
-    local seconds = tonumber(delay)
+    if type(delay) == 'number' then
+        return Context.now() + delay * 1000, delay > SHORT_DELAY
+    end
 
-    return seconds and Context.now() + seconds * 1000 or tonumber(sub(delay, 2))
+    return tonumber(sub(delay, 2)), true
 end
 
 
-function Delay.later(delay, other)
+local function later(delay, other)
     return Delay.due_time(other) > Delay.due_time(delay) and other or delay
 end
 
@@ -64,7 +60,7 @@ end
 
 
 -- Returns an error if a scheduled message would be due too late.
-function Delay.check_delay(queue, delay)
+local function check_lead(queue, delay)
     local lead = lead_of(Delay.due_time(delay))
 
     if lead <= 0 or (lead + MARGIN) * 1000 <= queue.ret then
@@ -87,30 +83,55 @@ end
 
 -- Returns the delay to apply for a "?" or "@" argument: seconds, or the argument
 -- itself if it is a due time in the future.
-function Delay.resolve(queue, argument)
-    local text = sub(argument, 2)
+local function resolve(queue, argument)
+    local text = match(argument, '^[?@](%d+)$') or error(Report.wrong('a send'))
     local value = tonumber(text)
 
     if sub(argument, 1, 1) == DUE_TIME then
-        return value > Context.now() and argument or '0'
+        return value > Context.now() and argument or 0
     end
 
     if (value + (value > SHORT_DELAY and MARGIN or 1)) * 1000 <= queue.ret then
-        return text
+        return value
     end
 
     Report.notice(queue, 'ignores "delaySeconds" in a query string',
                   text .. ' seconds is too long for its retention')
 
-    return queue.delay
+    return tonumber(queue.delay)
+end
+
+
+-- Replaces each message's delay argument with the delay to apply: false, a number
+-- of seconds, or a due time as in the argument.  Returns an error if one does not
+-- fit the retention.
+function Delay.resolve_all(queue, messages)
+    local longest, latest = 0, nil
+
+    for index = 1, #messages do
+        local message = messages[index]
+        local argument = message.delay ~= '' and message.delay or queue.delay
+        local delay = tonumber(argument) or resolve(queue, argument)
+
+        if type(delay) ~= 'number' or delay > SHORT_DELAY then
+            latest = latest and later(latest, delay) or delay
+
+        elseif delay > longest then
+            longest = delay
+        end
+
+        message.delay = delay ~= 0 and delay
+    end
+
+    return latest and check_lead(queue, latest)
+           or longest * 1000 >= queue.ret and Admission.outlasts_retention(queue, longest)
 end
 
 
 -- Records the scheduled messages of a send, by their due times and the last
--- one's id.  is_first says that the delayed stream was empty before.
-function Delay.record(queue, due_times, last_id, is_first)
-    local _, longest, short_due = parse(not is_first
-                                        and call('HGET', queue.hot, 'sc'))
+-- one's id.  state is the field sc, or false if the delayed stream was empty.
+function Delay.record(queue, due_times, last_id, state)
+    local _, longest, short_due = parse(state)
 
     for _, due in ipairs(due_times) do
         local lead = lead_of(due)

@@ -1,250 +1,196 @@
--- Sending to standard queues.
+-- The general send functions.  Each reads a request into a record, a send, and
+-- passes it to the sequence for its kind of queue: queue/send_standard.lua or
+-- fifo/send_requests.lua.  Copies and schedules build such records themselves.
+--
+--     messages     Each has a body and attributes, and also a group and
+--                  deduplication (FIFO), or optionally a key and a delay.
+--     has_delays   They have delays.
+--     longest      The length of the longest decoded body.
+--     is_original  It is not deduplicated, not even by content.
+--
+-- A request's options are further fields.  Redis pays for each argument, so it has
+-- only those that are set:
+--
+--     reserve      Stop at the share of maxmemory that queues_enqueue may fill.
+--     needs_fair   A standard queue must have fair groups.
+--     aliases      In a FIFO queue, an explicit id matches an equal body hash.
+--     archive      The ref of a queue that gets a copy of the only message.
+--     packed_copy  The copy's body, if only the copy is packed.
+--     packing      See backlog/packing.lua.
+--
+-- A sequence returns a word for each message, or nil and an error.  It sets
+-- is_duplicate in the messages that it did not store for that reason.
 
 local Send = ...
-local Context, Lib = require('lib.context'), require('lib.lib')
-local Report, Key = require('lib.report'), require('queue.key')
-local Keys, Append = require('queue.keys'), require('queue.append')
-local Quota, Admission = require('lib.quota'), require('queue.admission')
-local Deduplication = require('queue.deduplication')
-local Records = require('queue.records')
-local Groups, Settings = require('groups.groups'), require('queue.settings')
-local Packing, Delay = require('backlog.packing'), require('queue.delay')
-local call, byte, max = redis.call, string.byte, math.max
+local FifoRequests, Lib = require('fifo.send_requests'), require('lib.lib')
+local Coalesce, Report = require('lib.coalesce'), require('lib.report')
+local Copy, Packing = require('queue.copy'), require('backlog.packing')
+local Records, SendStandard = require('queue.records'), require('queue.send_standard')
+local concat, new_list = table.concat, Lib.new_list
 
-local SHORT_DELAY = 900         -- seconds; see queue/delay.lua
-local NEEDS_FAIR = byte('+')
+local target = {}               -- reused, which saves an allocation
 
-local fair_keys, remember_fair = Lib.bounded_cache(1000)
+-- NUMBER[argument] is tonumber(argument), but faster for the usual ones.
+local NUMBER = setmetatable({}, { __index = function(_, text)
+    return tonumber(text)
+end })
+
+for number = 0, 10 do
+    NUMBER[tostring(number)] = number
+end
+
+Send.NUMBER = NUMBER
 
 
--- Returns a request's reply so far, unless the worker must send it again.
-local function check_packing(queue, request, count, room, refusal)
-    local reply = request.reply
+-- Returns a send without messages, and the position after the request's options;
+-- nothing if the header is malformed.  queue is nil if it does not exist.
+local function read_header(root, queue, request)
+    local send = { longest = NUMBER[request[2]], messages = false, has_delays = false }
+    local options = NUMBER[request[3]]
+    local after = send.longest and options and 4 + 2 * options
 
-    if (not reply or reply == refusal) and count <= (room or count)
-        and Packing.must_resend(queue, request.packing)
+    if not (after and request[after]) then
+        return
+    end
+
+    for index = 4, after - 2, 2 do
+        send[request[index]] = request[index + 1]
+    end
+
+    if send.packing then
+        send.packing = send.archive and Copy.read_packing(root, queue, send)
+                       or Packing.read(send.packing, queue)
+    end
+
+    return send, after
+end
+
+
+-- Stores the send's copy, if it has one, and returns its reply.
+local function finish(queue, send, words, problem)
+    if problem then
+        return problem
+    end
+
+    if send.archive and not send.messages[1].is_duplicate then
+        words[2] = Copy.store(queue, send)
+    end
+
+    return queue.head .. (words[2] and concat(words, ' ') or words[1])
+end
+
+
+local function serve_standard(root, request)
+    local send, keys_at = read_header(root, target.queue, request)
+    local keys = send and NUMBER[request[keys_at]]
+    local delays_at = keys and keys_at + keys + 1
+    local delays = keys and NUMBER[request[delays_at]]
+    local first = delays and delays_at + delays + 1
+    local count = first and (#request - first + 1) / 2 or 0
+
+    if count < 1 or count % 1 ~= 0 or keys > 0 and keys ~= count
+        or delays > 0 and delays ~= count
     then
-        return Packing.reply(queue, request.packing, count, refusal)
+        return Report.wrong('send_standard')
     end
 
-    return reply
-end
+    local messages, has_keys, has_delays = new_list(count), keys > 0, delays > 0
 
+    for number = 1, count do
+        local body, attributes = request[first], request[first + 1]
 
-local function has_triples(request)
-    for index = 3, #request, 3 do
-        if request[index] ~= '' and not tonumber(request[index])
-            and not Delay.has_kind(request[index])
-        then
-            return false
-        end
+        first = first + 2
+
+        -- The smaller table is much cheaper.
+        messages[number] = (has_keys or has_delays) and {
+            body = body, attributes = attributes,
+            key = has_keys and request[keys_at + number],
+            delay = has_delays and request[delays_at + number]
+        } or { body = body, attributes = attributes }
     end
 
-    return #request % 3 == 2
+    send.messages, send.has_delays = messages, has_delays
+
+    return finish(target.queue, send, SendStandard.run(target, send))
 end
 
 
-local function check_default_delay(queue)
-    return Admission.outlasts_retention(queue, queue.delay)
+local serve_each = Coalesce.each_request(serve_standard)
+
+
+-- send_standard: stores messages in a standard queue, all or none.  keys and delays
+-- are each empty, or have a row per message: see queue/deduplication.lua and
+-- queue/delay.lua.
+-- Reply: "Q G" and a word per message: its id or, for a duplicate, the first
+-- message's "id:0:generation".  Then the outcome of a copy.
+-- Errors: NOQUEUE, ISFIFO, NODEDUP ("d" without a window) and, unless all messages
+-- are duplicates, NOTFAIR, TOOBIG limit, LIMIT (a delay does not fit the
+-- retention), PACK, RESERVE, PROJECTLIMIT and QUEUEFULL.
+-- Cost: O(n), and O(log delayed) per delayed or grouped message.
+function Send.send_standard(root, requests)
+    SendStandard.open(target, Records.find(root, requests[1][1] or '',
+                                           SendStandard.read_state))
+
+    serve_each(root, requests)
 end
 
 
-local function check_each_delay(queue, request)
-    local longest, latest = 0, nil
+-- Returns false if the request is malformed.
+local function read_fifo(root, queue, request)
+    local send, first = read_header(root, queue, request)
 
-    for index = 3, #request, 3 do
-        local delay = request[index] == '' and queue.delay or request[index]
-
-        if delay ~= '0' then
-            local seconds = tonumber(delay)
-
-            if not seconds then
-                delay = Delay.resolve(queue, delay)
-                request[index], seconds = delay, tonumber(delay)
-            end
-
-            if seconds and seconds <= SHORT_DELAY then
-                longest = max(longest, seconds)
-            else
-                latest = latest and Delay.later(latest, delay) or delay
-            end
-        end
+    if not send or (#request - first + 1) % 4 ~= 0 then
+        return false
     end
 
-    return latest and Delay.check_delay(queue, latest)
-           or longest > 0 and Admission.outlasts_retention(queue, longest)
-end
+    local messages = new_list((#request - first + 1) / 4)
 
-
--- Both return a state hash's descriptor, and a list of that and maxBacklog.  The
--- second adds the options and, where it has seen fair groups, their state.
-
-local function read_backlog_limit(key)
-    local fields = call('HMGET', key, 's', 'mx')
-
-    return fields[1], fields
-end
-
-
-local function read_with_options(key)
-    local fields = fair_keys[key] and call('HMGET', key, 's', 'mx', 'op', 't', 'nb',
-                                           'tn')
-                   or call('HMGET', key, 's', 'mx', 'op')
-
-    return fields[1], fields
-end
-
-
--- Returns what Groups.open() does.  fields are those of read_with_options().
-local function open_groups(queue, limit, fields)
-    if not fields[4] then
-        remember_fair(queue.hot, true)
-
-        return Groups.open(queue, limit)
+    for index = first, #request, 4 do
+        messages[#messages + 1] = {
+            group = request[index], deduplication = request[index + 1],
+            body = request[index + 2], attributes = request[index + 3], delay = 0
+        }
     end
 
-    return Groups.open_with(queue, limit, fields[4], fields[5], fields[6])
+    send.messages = messages
+
+    return send
 end
 
 
--- An older node that rebuilds the state hash omits the options.
-local function restore_group_limit(queue)
-    Records.sync_copies(queue)
+local function serve_fifo(queue, send)
+    if not send then
+        return Report.wrong('send_fifo')
 
-    return Settings.read_options(queue.hot).group_limit
+    elseif send.words then
+        return finish(queue, send, send.words)
+    end
+
+    return finish(queue, send, FifoRequests.run(queue, send))
 end
 
 
--- A request has header arguments, then width arguments per message.  The
--- handler's optional refusal is the error for requests that are otherwise valid.
-local function send_handler(name, header, width, check_delay, store)
-    local read_state = name == 'send' and read_backlog_limit or read_with_options
+-- send_fifo: appends messages to their groups, all or none.  deduplication is "d"
+-- and an id; "h" and the body's hash; or "k", that hash and a token, of which the
+-- hash counts if the queue deduplicates by content.
+-- Reply: "Q G" and a word per message: "id:seq", or, for a duplicate within
+-- 5 minutes, the first message's "id:seq:generation".  Then the outcome of a copy.
+-- Errors: NOQUEUE, NOTFIFO, TOOBIG limit, NODEDUP ("h" without content-based
+-- deduplication), LIMIT (the delay is not shorter than the retention) and, unless
+-- all messages are duplicates, PACK, RESERVE, QUEUEFULL and PROJECTLIMIT.
+-- Cost: O(n), and O(log groups) per group that was empty.
+function Send.send_fifo(root, requests)
+    local queue, sends = Records.find_plan(root, requests[1][1]), new_list(#requests)
 
-    return function(root, requests, refusal, is_deduplicated)
-        local queue, fields = Records.find(root, requests[1][1] or '', read_state)
+    for index = 1, #requests do
+        sends[index] = read_fifo(root, queue, requests[index])
+    end
 
-        if not queue then
-            for index = 1, #requests do
-                requests[index].reply = Report.noqueue()
-            end
+    if sends[2] then
+        FifoRequests.run_together(queue, sends)
+    end
 
-            return
-        end
-
-        if queue.cbd and not (queue.fifo or is_deduplicated) then
-            return Deduplication.by_content(queue, requests, refusal, header,
-                                            width)
-        end
-
-        local max_backlog = fields[2]
-        local group_limit = fields[3] and Settings.options(fields[3]).group_limit
-        local turns
-        local new_id = not queue.fifo
-                       and (queue.low and Append.next_id(queue, queue[Key.messages])
-                            or '*')
-        local room = new_id and max_backlog
-                     and max_backlog - call('XLEN', queue[Key.messages])
-                         - call('XLEN', queue[Key.delayed])
-
-        -- A scheduled queue without waiting receivers needs no announcement.
-        local announced = queue.due and not queue.waits
-
-        -- Before the writes, so that it is not later than their ids.
-        local now = not queue.due and Context.now()
-
-        for index = 1, #requests do
-            local request = requests[index]
-            local longest, lacks_groups = 0, false
-
-            if request[2] ~= '0' then
-                longest = tonumber(request[2]) or Packing.read(request, queue)
-
-                if longest and new_id and not group_limit
-                    and byte(request[2]) == NEEDS_FAIR
-                then
-                    group_limit = restore_group_limit(queue)
-                    lacks_groups = not group_limit
-                end
-            end
-
-            local packing = request.packing
-
-            if queue.fifo then
-                request.reply = Report.err('ISFIFO', 'the messages of a FIFO '
-                                                     .. 'queue need a group')
-
-            elseif not (longest and request[header + 1]
-                        and (width == 1 or has_triples(request)))
-            then
-                request.reply = Report.wrong(name)
-
-            elseif lacks_groups then
-                request.reply = Report.err('NOTFAIR', 'it has no fair groups')
-
-            elseif longest > queue.limit then
-                request.reply = Admission.too_big(queue)
-
-            else
-                request.reply = (width > 1 or queue.delay ~= '0')
-                                and check_delay(queue, request) or refusal
-            end
-
-            if packing then
-                request.reply = check_packing(
-                    queue, request, (#request - header) / width, room, refusal)
-            end
-
-            if Context.limit and not request.reply and (room or 1) > 0 then
-                request.reply = Quota.admit(root, Admission.bytes(request))
-            end
-
-            if room and not request.reply then
-                request.reply, room = Admission.take_room(
-                    queue, max_backlog, room, request,
-                    (#request - header) / width)
-            end
-
-            if not request.reply then
-                if group_limit and not turns then
-                    turns = open_groups(queue, group_limit, fields)
-                end
-
-                request.reply = queue.head .. (
-                    packing and Append.store_packed(store, queue, request, new_id,
-                                                    header, width, turns)
-                    or store(queue, request, new_id, header, turns))
-
-                -- Not after the loop, which a later request may abort.
-                if not announced then
-                    Keys.stocked(queue, now)
-                    Keys.wake(queue)
-                    announced = true
-                end
-            end
-        end
+    for index = 1, #requests do
+        requests[index].reply = Coalesce.reply_of(serve_fifo, queue, sends[index])
     end
 end
-
-
--- send: stores messages, all or none, with the queue's delay and without
--- attributes.
--- Arguments: ref, the longest decoded body length (see also backlog/packing.lua),
--- then the bodies.  With "+" before the length, a queue without fair groups
--- returns NOTFAIR.
--- Reply: "Q G id id ...".  Errors: NOQUEUE, ISFIFO, TOOBIG limit, LIMIT
--- (a delay is not shorter than the retention), QUEUEFULL, PROJECTLIMIT, PACK.
--- Cost: O(n), and O(log delayed) per delayed message.
-Send.send = send_handler('send', 2, 1, check_default_delay, Append.store_bodies)
-
--- send_with: like send, with the attributes of all messages before the
--- bodies.
-Send.send_with = send_handler('send_with', 3, 1, check_default_delay,
-                              Append.store_bodies)
-
--- enqueue: send_with for queues_enqueue.  Errors: also RESERVE.
-Send.enqueue = Admission.with_reserve(Send.send_with)
-
--- send_each: like send, with three arguments per message: delay (see
--- queue/delay.lua), body, attributes (empty: none).
-Send.send_each = send_handler('send_each', 2, 3, check_each_delay,
-                              Append.store_each)

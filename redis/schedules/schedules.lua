@@ -9,10 +9,10 @@
 --     message     "G,id" of the last message, then ",gid:seq" in a FIFO queue
 
 local Schedules = ...
-local Fifo, FifoSend = require('fifo.fifo'), require('fifo.send')
+local Fifo, FifoRequests = require('fifo.fifo'), require('fifo.send_requests')
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Key, Queue = require('queue.key'), require('queue.queue')
-local Send, Entry = require('queue.send'), require('queue.entry')
+local SendStandard, Entry = require('queue.send_standard'), require('queue.entry')
 local call, concat = redis.call, table.concat
 local match, sub = string.match, string.sub
 local floor, max = math.floor, math.max
@@ -114,34 +114,23 @@ local function is_in_queue(queue, message)
 end
 
 
--- Both senders return the message part of the state, or nothing and an error.
-
-local function send_standard(queue, args)
-    local request = { args.ref, args.length, args.attributes, args.body }
-
-    Send.send_with(queue.root, { request }, nil, true)
-
-    if type(request.reply) ~= 'string' then
-        return nil, request.reply
-    end
-
-    return queue.gen .. ',' .. sub(request.reply, #queue.head + 1)
-end
-
-
-local function send_fifo(queue, args)
-    local words, rejection = FifoSend.send_without_key(queue, args.length, {
-        group = args.group, body = args.body, attributes = args.attributes
+-- Returns the message part of the state, or nothing and an error.
+local function send_run(queue, args)
+    local sequence = args.group == '' and SendStandard or FifoRequests
+    local words, problem = sequence.run_alone(queue.root, args.ref, {
+        longest = args.length, is_original = true,
+        messages = { { group = args.group, body = args.body,
+                       attributes = args.attributes } }
     })
 
-    if not words then
-        return nil, rejection
+    if problem or not queue.fifo then
+        return words and queue.gen .. ',' .. words[1], problem
     end
 
-    local id, sequence = match(words[1], '^(.*):(%d+)$')
+    local id, number = match(words[1], '^(.*):(%d+)$')
     local group = Fifo.read_group(queue, args.group)
 
-    return concat({ queue.gen, id, Fifo.field(group, tonumber(sequence)) }, ',')
+    return concat({ queue.gen, id, Fifo.field(group, tonumber(number)) }, ',')
 end
 
 
@@ -161,7 +150,7 @@ end)
 -- schedule_send: as schedule_check, and sends a run without deduplication.
 -- The run must be later than through, and now must be in [run, next_run).
 -- group is empty for a standard queue.  length is that of the decoded body.
--- Errors: those of send or send_fifo; the run then stays due.
+-- Errors: those of send_standard or send_fifo; the run then stays due.
 -- Cost: that of a send.
 Schedules.schedule_send = Queue.with_settings(function(_, args, queue,
                                                         settings)
@@ -173,8 +162,7 @@ Schedules.schedule_send = Queue.with_settings(function(_, args, queue,
     end
 
     if not (args.skip_overlap and is_in_queue(queue, state.message)) then
-        local send = args.group == '' and send_standard or send_fifo
-        local message, problem = send(queue, args)
+        local message, problem = send_run(queue, args)
 
         if not message then
             return problem

@@ -8,6 +8,7 @@
 
 #include "store.h"
 
+#include "../../src/store/queue/ngx_queues_store_kind.c"
 #include "../../src/store/queue/ngx_queues_store_lookup.c"
 #include "../../src/store/queue/ngx_queues_store_queue.c"
 #include "../../src/store/queue/ngx_queues_store_send.c"
@@ -272,8 +273,12 @@ fuzz_receipts(u_char *operation)
 static ngx_int_t
 fuzz_send(u_char *operation)
 {
-    ngx_uint_t               i;
-    ngx_queues_store_send_t  messages[FUZZ_SENT];
+    ngx_uint_t                  i;
+    ngx_queues_store_send_t     messages[FUZZ_SENT];
+    ngx_queues_store_sending_t  send = {
+        .root = fuzz_root, .ref = fuzz_ref, .messages = messages, .n = FUZZ_SENT,
+        .done = fuzz_result, .data = operation, .fifo = (*operation == 'f')
+    };
 
     memset(messages, 0, sizeof(messages));
 
@@ -290,11 +295,7 @@ fuzz_send(u_char *operation)
         }
     }
 
-    return *operation == 'f'
-           ? ngx_queues_store_send_fifo(&fuzz_root, &fuzz_ref, messages,
-                                        FUZZ_SENT, fuzz_result, operation)
-           : ngx_queues_store_send(&fuzz_root, &fuzz_ref, messages, FUZZ_SENT,
-                                   fuzz_result, operation);
+    return ngx_queues_store_send(&send);
 }
 
 

@@ -237,7 +237,7 @@ for (
      'queue_create: NO_WRITES without READS'],
     [lua => 'flags = NO_WRITES', 'flags = WRITES',
      'queue_get: READS with WRITES'],
-    [lua => "send', flags = WRITES", "send', flags = NO_WRITES",
+    [lua => "plain', flags = WRITES", "plain', flags = NO_WRITES",
      'send: DURABLE with NO_WRITES'],
 ) {
     my ($side, $old, $new, $problem) = @$_;

@@ -28,14 +28,6 @@ void ngx_queues_api_group_write(ngx_queues_json_t *out, ngx_str_t *group);
 ngx_int_t ngx_queues_api_group_add(ngx_pool_t *pool, ngx_str_t *group,
     ngx_str_t *attributes);
 
-/*
- * A send with groups must choose its Redis function by the queue's kind.  Each
- * worker remembers some standard queues, and takes the others for FIFO queues.
- * A wrong guess costs one more call.
- */
-ngx_uint_t ngx_queues_api_guess_fifo(ngx_queues_api_t *api);
-void ngx_queues_api_remember_kind(ngx_queues_api_t *api, ngx_uint_t fifo);
-
 
 #pragma GCC visibility pop
 

@@ -324,12 +324,21 @@ ngx_queues_api_enqueue_send(ngx_queues_api_t *api)
     ngx_queues_api_enqueuing_t *ctx = api->data;
     ngx_queues_api_declared_t *archive = ctx->conf->archive;
 
+    u_char                      token[NGX_QUEUES_BASE_UUID_LEN];
+    ngx_queues_store_send_t     message = ctx->message;
+    ngx_queues_store_sending_t  send = {
+        .root = api->root, .ref = api->ref, .messages = &message, .n = 1,
+        .done = ngx_queues_api_enqueue_done, .data = api, .fifo = ctx->fifo,
+        .reserve = 1, .needs_fair = !ctx->fifo && message.group.len,
+        .random_tokens = 1
+    };
+
     if (api->op->request == NULL && !ctx->detached) {
         return;
     }
 
     if (archive) {
-        ctx->message.archive = archive->address.ref;
+        send.archive = archive->address.ref;
 
         /* a worker that has just started may still be creating the archive */
 
@@ -341,9 +350,19 @@ ngx_queues_api_enqueue_send(ngx_queues_api_t *api)
         }
     }
 
-    ngx_queues_api_started(api,
-        ngx_queues_store_enqueue(&api->root, &api->ref, &ctx->message,
-                                 ctx->fifo, ngx_queues_api_enqueue_done, api));
+    /* a FIFO queue uses the token unless it deduplicates by content */
+
+    if (ctx->fifo && message.id.len == 0) {
+        message.token = (ngx_str_t) { sizeof(token), token };
+
+        if (ngx_queues_store_new_id(NULL, token) != NGX_OK) {
+            ngx_queues_api_enqueue_report(api, "no deduplication id could be "
+                                               "generated");
+            return;
+        }
+    }
+
+    ngx_queues_api_started(api, ngx_queues_store_send(&send));
 }
 
 
@@ -402,27 +421,6 @@ ngx_queues_api_enqueue_failed(ngx_queues_api_t *api,
         ngx_queues_api_error(api, NGX_QUEUES_API_REQUEST_TOO_LARGE, NULL,
                              "The body exceeds the queue's limit of %L bytes "
                              "(max_message_size).", result->limit);
-        return;
-
-    case NGX_QUEUES_STORE_NO_DEDUPLICATION:
-
-        if (!ctx->fifo) {
-            problem = ngx_queues_api_enqueue_mismatch(ctx->conf, &ctx->message,
-                                                  ctx->detached, result->code);
-            break;
-        }
-
-        /* without an id or content deduplication, no request is a duplicate */
-
-        if (ngx_queues_store_new_id(NULL, ctx->unique_id) != NGX_OK) {
-            problem = "no deduplication id could be generated";
-            break;
-        }
-
-        ctx->message.id.data = ctx->unique_id;
-        ctx->message.id.len = sizeof(ctx->unique_id);
-
-        ngx_queues_api_enqueue_send(api);
         return;
 
     case NGX_QUEUES_STORE_NO_QUEUE:

@@ -34,7 +34,7 @@ struct ngx_queues_api_enqueue_s {
     ngx_queues_api_address_t    address;
     ngx_queues_api_declared_t  *declared;       /* NULL: created by the API */
     ngx_flag_t                  fifo;
-    ngx_flag_t                  learns_kind;    /* fifo is a worker's guess */
+    ngx_flag_t                  learns_kind;    /* fifo is only a guess */
 
     ngx_str_t                   verify;         /* the signature's name */
     ngx_queues_conf_signature_t  *signature;
@@ -76,7 +76,6 @@ typedef struct {
     ngx_queues_store_send_t     message;
     ngx_queues_store_send_t    *other;          /* for the other kind of queue */
     ngx_queues_api_waiter_t    *waiter;         /* NULL: it gets no reply */
-    u_char                      unique_id[NGX_QUEUES_BASE_UUID_LEN];
     unsigned                    fifo:1;         /* the message's kind */
     unsigned                    switched:1;
     unsigned                    detached:1;     /* outlives a mirrored request */

@@ -1,8 +1,7 @@
 
 /*
  * "group_id=" fits FIFO queues and fair standard queues, whose messages differ.
- * If the configuration does not show the kind, each worker tries the last one
- * that it saw.
+ * If the configuration does not show the kind, the store's guess is tried first.
  */
 
 #include "ngx_queues_api_reply.h"
@@ -96,11 +95,16 @@ ngx_queues_api_enqueue_prepare(ngx_queues_api_t *api)
     ngx_http_request_t *r = api->op->request;
     ngx_queues_api_enqueuing_t *ctx = api->data;
 
-    ngx_int_t  rc;
+    ngx_int_t   rc;
+    ngx_uint_t  fifo;
 
-    rc = ngx_queues_api_enqueue_build(api, ctx->conf->fifo, &ctx->message);
+    fifo = ctx->conf->learns_kind
+           ? ngx_queues_store_is_fifo(&api->root, &api->ref, ctx->conf->fifo)
+           : (ngx_uint_t) ctx->conf->fifo;
 
-    ctx->fifo = (ctx->conf->fifo && ctx->message.group.len);
+    rc = ngx_queues_api_enqueue_build(api, fifo, &ctx->message);
+
+    ctx->fifo = (fifo && ctx->message.group.len);
 
     /* a mirrored request may be gone when Redis names the other kind */
 
@@ -123,8 +127,6 @@ ngx_queues_api_enqueue_switch_kind(ngx_queues_api_t *api)
         return NGX_DECLINED;
     }
 
-    ctx->conf->fifo = !ctx->fifo;
-
     if (ctx->other == NULL && api->op->request == NULL) {
         return NGX_DECLINED;
     }
@@ -140,7 +142,6 @@ ngx_queues_api_enqueue_switch_kind(ngx_queues_api_t *api)
     }
 
     ctx->message.attributes = ctx->other->attributes;
-    ctx->message.needs_fair = ctx->other->needs_fair;
     ngx_memcpy(ctx->message.hash, ctx->other->hash, sizeof(ctx->message.hash));
 
     ctx->fifo = !ctx->fifo;

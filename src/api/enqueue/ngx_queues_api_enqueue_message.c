@@ -206,7 +206,7 @@ ngx_queues_api_enqueue_kept(ngx_queues_api_t *api,
 
 static ngx_int_t
 ngx_queues_api_enqueue_attributes(ngx_queues_api_t *api,
-    ngx_queues_api_enqueue_t *conf, ngx_uint_t base64,
+    ngx_queues_api_enqueue_t *conf, ngx_uint_t fifo, ngx_uint_t base64,
     ngx_queues_store_send_t *message)
 {
     ngx_str_t *json = &message->attributes;
@@ -234,7 +234,7 @@ ngx_queues_api_enqueue_attributes(ngx_queues_api_t *api,
                                &message->id);
     }
 
-    if (message->needs_fair) {
+    if (!fifo && message->group.len) {
         ngx_queues_api_group_write(&out, &message->group);
     }
 
@@ -345,8 +345,6 @@ ngx_queues_api_enqueue_message(ngx_queues_api_t *api,
     rc = ngx_queues_api_enqueue_id(api, "group", conf->group,
                                    fifo && !conf->learns_kind, &message->group);
 
-    message->needs_fair = (!fifo && message->group.len);
-
     if (rc == NGX_OK) {
         rc = ngx_queues_api_enqueue_id(api, "deduplication",
                                        conf->deduplication, 0, &message->id);
@@ -363,8 +361,8 @@ ngx_queues_api_enqueue_message(ngx_queues_api_t *api,
     rc = ngx_queues_api_enqueue_body(api->op, &message->body);
 
     if (rc != NGX_ERROR) {
-        rc = ngx_queues_api_enqueue_attributes(api, conf, rc == NGX_DECLINED,
-                                               message);
+        rc = ngx_queues_api_enqueue_attributes(api, conf, fifo,
+                                               rc == NGX_DECLINED, message);
     }
 
     if (rc == NGX_OK && fifo && message->id.len == 0

@@ -235,8 +235,6 @@ ngx_queues_api_send_grouped_done(ngx_queues_api_t *api,
     if (result->code == NGX_QUEUES_STORE_IS_FIFO
         || result->code == NGX_QUEUES_STORE_NOT_FIFO)
     {
-        ngx_queues_api_remember_kind(api, !send->fifo);
-
         fault = send->fifo ? &send->if_standard : &send->if_fifo;
 
         /* the queue may be replaced between two calls */
@@ -259,6 +257,24 @@ ngx_queues_api_send_grouped_done(ngx_queues_api_t *api,
     }
 
     ngx_queues_api_send_done(api, result);
+}
+
+
+static void
+ngx_queues_api_send_start(ngx_queues_api_t *api,
+    ngx_queues_store_send_t *messages)
+{
+    ngx_queues_api_send_t *send = api->data;
+
+    ngx_queues_store_sending_t  sending = {
+        .root = api->root, .ref = api->ref, .messages = messages, .n = send->n,
+        .done = ngx_queues_api_queue_done, .data = api, .fifo = send->fifo,
+        .needs_fair = !send->fifo && send->if_not_fair.field
+    };
+
+    if (ngx_queues_api_idempotency_tokens(api, messages, send->n) == NGX_OK) {
+        ngx_queues_api_started(api, ngx_queues_store_send(&sending));
+    }
 }
 
 
@@ -320,13 +336,7 @@ ngx_queues_api_send_fifo(ngx_queues_api_t *api,
         }
     }
 
-    if (ngx_queues_api_idempotency_tokens(api, messages, send->n) != NGX_OK) {
-        return;
-    }
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_send_fifo(&api->root, &api->ref, messages, send->n,
-                                   ngx_queues_api_queue_done, api));
+    ngx_queues_api_send_start(api, messages);
 }
 
 
@@ -386,9 +396,7 @@ ngx_queues_api_send_standard(ngx_queues_api_t *api,
     ngx_uint_t  i;
 
     for (i = 0; i < send->n; i++) {
-        messages[i].needs_fair = (messages[i].group.len != 0);
-
-        if (messages[i].needs_fair
+        if (messages[i].group.len
             && !(send->exported && send->exported[i].group.len)
             && ngx_queues_api_group_add(api->op->request->pool,
                                         &messages[i].group,
@@ -401,14 +409,7 @@ ngx_queues_api_send_standard(ngx_queues_api_t *api,
     }
 
     ngx_queues_api_send_delays(api, messages);
-
-    if (ngx_queues_api_idempotency_tokens(api, messages, send->n) != NGX_OK) {
-        return;
-    }
-
-    ngx_queues_api_started(api,
-        ngx_queues_store_send(&api->root, &api->ref, messages, send->n,
-                              ngx_queues_api_queue_done, api));
+    ngx_queues_api_send_start(api, messages);
 }
 
 
@@ -487,9 +488,10 @@ ngx_queues_api_send_groups(ngx_queues_api_t *api, ngx_queues_api_batch_t *batch)
         }
     }
 
-    ngx_queues_api_send_grouped(api, send->if_standard.field
-                                     || (send->if_fifo.field == NULL
-                                         && ngx_queues_api_guess_fifo(api)));
+    ngx_queues_api_send_grouped(api,
+        send->if_standard.field
+        || (send->if_fifo.field == NULL
+            && ngx_queues_store_is_fifo(&api->root, &api->ref, 1)));
 }
 
 

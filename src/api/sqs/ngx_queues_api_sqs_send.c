@@ -11,6 +11,9 @@
 
 #define NGX_QUEUES_SQS_TRACE_MAX  1024
 
+#define ngx_queues_sqs_fits_fifo(stored)                                      \
+    ((stored)->group.len && (stored)->delay.value == 0)
+
 
 typedef struct {
     ngx_queues_store_send_t       stored;
@@ -191,6 +194,30 @@ ngx_queues_sqs_fail_larger(ngx_queues_sqs_t *sqs, size_t limit)
 }
 
 
+/* for a name without ".fifo", which other APIs also allow for FIFO queues */
+
+static ngx_uint_t
+ngx_queues_sqs_guess_fifo(ngx_queues_sqs_t *sqs)
+{
+    ngx_queues_sqs_send_t *send = sqs->data;
+
+    ngx_uint_t                i, has_id;
+    ngx_queues_store_send_t  *stored;
+
+    for (i = 0, has_id = 0; i < sqs->nentries; i++) {
+        stored = &send->messages[i].stored;
+
+        if (!sqs->entries[i].error && !ngx_queues_sqs_fits_fifo(stored)) {
+            return 0;
+        }
+
+        has_id |= (stored->id.len != 0);
+    }
+
+    return ngx_queues_store_is_fifo(&sqs->api->root, &sqs->api->ref, has_id);
+}
+
+
 void
 ngx_queues_sqs_send(ngx_queues_api_t *api)
 {
@@ -213,7 +240,6 @@ ngx_queues_sqs_send(ngx_queues_api_t *api)
     }
 
     sqs->data = send;
-    send->fifo = sqs->fifo_suffix;
     trace_id = ngx_queues_sqs_trace_id(api->op->request);
 
     for (i = 0, total = 0; i < sqs->nentries; i++) {
@@ -225,7 +251,6 @@ ngx_queues_sqs_send(ngx_queues_api_t *api)
         ngx_queues_sqs_read_message(sqs, message);
 
         total += message->stored.length;
-        send->fifo |= (message->stored.id.len != 0);
     }
 
     sqs->entry = NULL;
@@ -241,6 +266,8 @@ ngx_queues_sqs_send(ngx_queues_api_t *api)
 
         ngx_queues_sqs_fail_larger(sqs, NGX_QUEUES_SQS_MESSAGE_MAX);
     }
+
+    send->fifo = sqs->fifo_suffix || ngx_queues_sqs_guess_fifo(sqs);
 
     ngx_queues_sqs_send_try(sqs);
 }
@@ -260,7 +287,7 @@ ngx_queues_sqs_check_type(ngx_queues_sqs_t *sqs)
         stored = &send->messages[i].stored;
 
         if (sqs->entries[i].error
-            || (send->fifo ? stored->group.len && stored->delay.value == 0
+            || (send->fifo ? ngx_queues_sqs_fits_fifo(stored)
                            : stored->id.len == 0 || !send->no_window))
         {
             continue;
@@ -314,7 +341,6 @@ ngx_queues_sqs_prepare(ngx_queues_sqs_t *sqs,
 
     } else {
         attributes.group_id = stored->group;
-        stored->group.len = 0;
     }
 
     stored->attributes = ngx_queues_sqs_pack_attributes(sqs, &attributes);
@@ -398,9 +424,14 @@ ngx_queues_sqs_send_try(ngx_queues_sqs_t *sqs)
     ngx_queues_api_t *api = sqs->api;
     ngx_queues_sqs_send_t *send = sqs->data;
 
-    ngx_int_t                rc;
-    ngx_uint_t               i, n;
-    ngx_queues_store_send_t  batch[NGX_QUEUES_SQS_ITEMS_MAX];
+    ngx_int_t                   rc;
+    ngx_uint_t                  i, n;
+    ngx_queues_store_send_t     batch[NGX_QUEUES_SQS_ITEMS_MAX];
+    ngx_queues_store_sending_t  sending = {
+        .root = api->root, .ref = api->ref, .messages = batch,
+        .done = ngx_queues_api_done_any, .data = api, .fifo = send->fifo,
+        .aliases = send->fifo
+    };
 
     rc = ngx_queues_sqs_check_type(sqs);
     if (rc == NGX_ERROR) {
@@ -419,9 +450,8 @@ ngx_queues_sqs_send_try(ngx_queues_sqs_t *sqs)
         rc = NGX_ERROR;
 
     } else if (n) {
-        rc = (send->fifo ? ngx_queues_store_sqs_send_fifo
-                         : ngx_queues_store_send)
-             (&api->root, &api->ref, batch, n, ngx_queues_api_done_any, api);
+        sending.n = n;
+        rc = ngx_queues_store_send(&sending);
 
     } else if (!send->confirmed) {
         rc = ngx_queues_store_queue_get(&api->root, &api->ref,

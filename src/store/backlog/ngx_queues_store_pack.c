@@ -17,6 +17,13 @@
 #include <ngx_sha1.h>
 
 
+/* smaller messages gain too little, and stay as they are */
+#define NGX_QUEUES_STORE_PACK_MIN  512
+
+#define ngx_queues_store_plain_size(message)                                  \
+    ((message)->body.len + (message)->attributes.len)
+
+
 typedef enum {
     NGX_QUEUES_PACK_ASKING = 0,
     NGX_QUEUES_PACK_PACKED,
@@ -38,6 +45,7 @@ typedef struct {
     /* for each message: whether to pack it, and what is sent */
     u_char                      *chosen;
     ngx_queues_store_send_t     *packed;
+    ngx_str_t                    packed_copy;
 
     ngx_uint_t                   files;      /* written */
     uint64_t                     bytes;
@@ -76,7 +84,8 @@ ngx_queues_pack_copy(ngx_queues_pack_t *pack,
 
     if (m == NULL
         || ngx_queues_pack_keep(pool, &pack->plain.root) != NGX_OK
-        || ngx_queues_pack_keep(pool, &pack->plain.ref) != NGX_OK)
+        || ngx_queues_pack_keep(pool, &pack->plain.ref) != NGX_OK
+        || ngx_queues_pack_keep(pool, &pack->plain.archive) != NGX_OK)
     {
         return NGX_ERROR;
     }
@@ -93,7 +102,6 @@ ngx_queues_pack_copy(ngx_queues_pack_t *pack,
             || ngx_queues_pack_keep(pool, &m->attributes) != NGX_OK
             || ngx_queues_pack_keep(pool, &m->id) != NGX_OK
             || ngx_queues_pack_keep(pool, &m->token) != NGX_OK
-            || ngx_queues_pack_keep(pool, &m->archive) != NGX_OK
             || ngx_queues_pack_keep(pool, &m->group) != NGX_OK)
         {
             return NGX_ERROR;
@@ -155,7 +163,7 @@ static ngx_int_t
 ngx_queues_pack_send(ngx_queues_pack_t *pack, ngx_queues_pack_step_e step)
 {
     ngx_int_t                    rc;
-    ngx_str_t                   *directory, declaration = ngx_null_string;
+    ngx_str_t                   *directory;
     ngx_queues_store_sending_t   send;
 
     static ngx_str_t  none = ngx_string("-");
@@ -171,21 +179,22 @@ ngx_queues_pack_send(ngx_queues_pack_t *pack, ngx_queues_pack_step_e step)
     rc = NGX_OK;
 
     if (step == NGX_QUEUES_PACK_ASKING) {
-        rc = ngx_queues_format(pack->pool, &declaration, " %O %V %uL",
+        rc = ngx_queues_format(pack->pool, &send.packing, "%O %V %uL",
                                pack->policy->max_size, directory,
                                ngx_queues_pack_threshold(pack));
 
     } else if (step == NGX_QUEUES_PACK_PACKED) {
         send.messages = pack->packed;
+        send.packed_copy = pack->packed_copy;
 
-        rc = ngx_queues_format(pack->pool, &declaration, " %O %V %*s %ui %uL %V",
+        rc = ngx_queues_format(pack->pool, &send.packing, "%O %V %*s %ui %uL %V",
                                pack->policy->max_size, directory,
                                pack->files ? pack->permit.folder_len : none.len,
                                pack->files ? pack->permit.folder : none.data,
                                pack->files, pack->bytes, &pack->words);
     }
 
-    return rc == NGX_OK ? ngx_queues_store_send_start(&send, &declaration) : rc;
+    return rc == NGX_OK ? ngx_queues_store_send_start(&send) : rc;
 }
 
 
@@ -251,7 +260,7 @@ ngx_queues_pack_replace(ngx_queues_pack_t *pack, ngx_uint_t i, ngx_str_t body,
     }
 
     if (pack->permit.copy_only) {
-        pack->packed[i].packed_copy = body;
+        pack->packed_copy = body;
 
     } else {
         pack->packed[i].body = body;
@@ -270,8 +279,6 @@ ngx_queues_pack_record(ngx_queues_pack_t *pack, ngx_uint_t i)
     u_char     *end;
     size_t      total;
     ngx_str_t   record, others, reason;
-
-    pack->packed[i] = *m;
 
     if (ngx_queues_base_reason_split(pack->pool, &m->attributes, &others, &reason)
         != NGX_OK)
@@ -331,6 +338,7 @@ ngx_queues_pack_send_packed(ngx_queues_pack_t *pack, ngx_queues_file_t *files)
 
     pack->files = 0;
     pack->bytes = 0;
+    pack->packed_copy.len = 0;
 
     for (i = 0; i < pack->plain.n; i++) {
         pack->packed[i] = pack->plain.messages[i];
@@ -455,8 +463,7 @@ ngx_queues_pack_accept_permit(ngx_queues_pack_t *pack, ngx_str_t text)
 static ngx_str_t *
 ngx_queues_pack_body(ngx_queues_pack_t *pack, ngx_uint_t i)
 {
-    return pack->permit.copy_only ? &pack->packed[i].packed_copy
-                                  : &pack->packed[i].body;
+    return pack->permit.copy_only ? &pack->packed_copy : &pack->packed[i].body;
 }
 
 
@@ -549,11 +556,20 @@ ngx_int_t
 ngx_queues_store_pack(const ngx_queues_store_sending_t *send)
 {
     ngx_int_t                   rc;
+    ngx_uint_t                  i;
     ngx_pool_t                 *pool;
     ngx_queues_pack_t          *pack;
     ngx_queues_conf_backlog_t  *policy;
 
-    policy = ngx_queues_conf_backlog(&send->root);
+    for (i = 0; i < send->n; i++) {
+        if (ngx_queues_store_plain_size(&send->messages[i])
+            >= NGX_QUEUES_STORE_PACK_MIN)
+        {
+            break;
+        }
+    }
+
+    policy = i < send->n ? ngx_queues_conf_backlog(&send->root) : NULL;
     if (policy == NULL) {
         return NGX_DECLINED;
     }

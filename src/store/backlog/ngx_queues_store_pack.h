@@ -8,18 +8,11 @@
 #include "../queue/ngx_queues_store_queue_call.h"
 
 
-/* smaller messages gain too little, and stay as they are */
-#define NGX_QUEUES_STORE_PACK_MIN  512
-
-#define ngx_queues_store_plain_size(message)                                  \
-    ((message)->body.len + (message)->attributes.len)
-
-
 #pragma GCC visibility push(hidden)
 
 /*
- * Takes over a send with a large message, or returns NGX_DECLINED if the project
- * has no queues_backlog.
+ * Takes over a send, or returns NGX_DECLINED if its messages are small or the
+ * project has no queues_backlog.
  */
 ngx_int_t ngx_queues_store_pack(const ngx_queues_store_sending_t *send);
 

@@ -34,6 +34,8 @@ ngx_queues_permit_spend(ngx_queues_permit_t *permit, ngx_uint_t n, size_t size)
 }
 
 
+/* A queue that deduplicates by content gets no permit for files. */
+
 static ngx_uint_t
 ngx_queues_permit_may_be_duplicate(const ngx_queues_store_sending_t *send)
 {
@@ -43,7 +45,7 @@ ngx_queues_permit_may_be_duplicate(const ngx_queues_store_sending_t *send)
     for (i = 0; i < send->n; i++) {
         m = &send->messages[i];
 
-        if (m->id.len || m->token.len || m->group.len) {
+        if (m->id.len || (m->token.len && !send->random_tokens)) {
             return 1;
         }
     }
@@ -61,8 +63,7 @@ ngx_queues_permit_use(const ngx_queues_store_sending_t *send, size_t size,
     ngx_crc32_init(permit->key);
     ngx_crc32_update(&permit->key, send->root.data, send->root.len);
     ngx_crc32_update(&permit->key, send->ref.data, send->ref.len);
-    ngx_crc32_update(&permit->key, send->messages->archive.data,
-                     send->messages->archive.len);
+    ngx_crc32_update(&permit->key, send->archive.data, send->archive.len);
 
     slot = ngx_queues_permit_slot(permit);
 

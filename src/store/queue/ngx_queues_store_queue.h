@@ -90,17 +90,37 @@ typedef struct {
     ngx_str_t                 id;        /* of deduplication, or empty */
     ngx_str_t                 token;     /* from an Idempotency-Key, or empty;
                                             the id has priority */
-    ngx_str_t                 archive;   /* enqueue: the ref of the queue that
-                                            gets a copy, or empty */
-    ngx_str_t                 packed_copy;    /* set by the store */
-    ngx_uint_t                needs_fair;    /* its group is in the attributes,
-                                                and must have an effect */
 
-    /* send_fifo */
+    /* only read in a send to a FIFO queue */
     ngx_str_t                 group;
     u_char                    hash[NGX_QUEUES_STORE_HASH_SIZE];
                                          /* of the decoded body, if no id */
 } ngx_queues_store_send_t;
+
+
+/* Messages for one queue, which are stored all or none. */
+typedef struct {
+    ngx_str_t                 root;
+    ngx_str_t                 ref;
+    ngx_queues_store_send_t  *messages;
+    ngx_uint_t                n;
+    ngx_queues_store_done_pt  done;
+    void                     *data;
+
+    ngx_uint_t                fifo;          /* the kind that they are for */
+    ngx_uint_t                reserve;       /* stop at 90% of maxmemory */
+    ngx_uint_t                needs_fair;    /* attributes have a group, which
+                                                must have an effect */
+    ngx_uint_t                aliases;       /* FIFO: an explicit id matches an
+                                                equal body hash, as in SQS */
+    ngx_uint_t                random_tokens; /* so they make no duplicate */
+    ngx_str_t                 archive;       /* the ref of a queue that gets a
+                                                copy of the only message */
+
+    /* set by ngx_queues_store_pack.c */
+    ngx_str_t                 packed_copy;
+    ngx_str_t                 packing;
+} ngx_queues_store_sending_t;
 
 
 typedef struct {
@@ -245,17 +265,15 @@ ngx_queues_store_declare(ngx_queues_store_queue_update,
 ngx_queues_store_declare(ngx_queues_store_queue_redrive,
                          ngx_queues_store_redrive_t);
 
-ngx_int_t ngx_queues_store_send(ngx_str_t *root, ngx_str_t *ref,
-    ngx_queues_store_send_t *messages, ngx_uint_t n,
-    ngx_queues_store_done_pt done, void *data);
-ngx_int_t ngx_queues_store_send_fifo(ngx_str_t *root, ngx_str_t *ref,
-    ngx_queues_store_send_t *messages, ngx_uint_t n,
-    ngx_queues_store_done_pt done, void *data);
+/* Fails with IS_FIFO or NOT_FIFO if the queue is of the other kind. */
+ngx_int_t ngx_queues_store_send(const ngx_queues_store_sending_t *send);
 
-/* A send that stops at 90% of maxmemory.  It uses the queue's delay. */
-ngx_int_t ngx_queues_store_enqueue(ngx_str_t *root, ngx_str_t *ref,
-    ngx_queues_store_send_t *message, ngx_uint_t fifo,
-    ngx_queues_store_done_pt done, void *data);
+/*
+ * The kind to try first, for messages that fit both: what Redis reported when
+ * this worker last tried the wrong one, or else the caller's guess.
+ */
+ngx_uint_t ngx_queues_store_is_fifo(const ngx_str_t *root, const ngx_str_t *ref,
+    ngx_uint_t guess);
 
 /* Messages that arrive after the call has timed out are released. */
 ngx_int_t ngx_queues_store_receive(ngx_str_t *root, ngx_str_t *ref,

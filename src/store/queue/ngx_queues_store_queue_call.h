@@ -24,17 +24,6 @@ typedef struct {
     ngx_str_t                     attempt;   /* of sqs_receive */
 } ngx_queues_store_receive_args_t;
 
-/* the parameters of ngx_queues_store_send_as() */
-typedef struct {
-    const ngx_queues_function_t  *function;
-    ngx_str_t                     root;
-    ngx_str_t                     ref;
-    ngx_queues_store_send_t      *messages;
-    ngx_uint_t                    n;
-    ngx_queues_store_done_pt      done;
-    void                         *data;
-} ngx_queues_store_sending_t;
-
 
 #pragma GCC visibility push(hidden)
 
@@ -46,22 +35,14 @@ extern const ngx_queues_function_t  ngx_queues_store_ack_receive_function;
 extern const ngx_queues_column_t  ngx_queues_store_new_queue_columns[],
     ngx_queues_store_update_columns[], ngx_queues_store_queue_columns[],
     ngx_queues_store_counted_columns[], ngx_queues_store_totals_columns[],
-    ngx_queues_store_send_fifo_columns[], ngx_queues_store_receive_columns[],
-    ngx_queues_store_queue_ref_columns[];
+    ngx_queues_store_receive_columns[], ngx_queues_store_queue_ref_columns[];
 
 
-/* A send through this function, with the parser and error handler for it. */
-ngx_int_t ngx_queues_store_send_as(const ngx_queues_function_t *function,
-    ngx_str_t *root, ngx_str_t *ref, ngx_queues_store_send_t *messages,
-    ngx_uint_t n, ngx_queues_store_done_pt done, void *data);
-ngx_int_t ngx_queues_store_send_parse(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result);
-ngx_int_t ngx_queues_store_send_error(ngx_queues_store_call_t *call,
-    ngx_str_t *text, ngx_queues_store_result_t *result);
+/* One call of a send, without the exchange that packs it. */
+ngx_int_t ngx_queues_store_send_start(const ngx_queues_store_sending_t *send);
 
-/* One call of a send.  For the declaration, see redis/backlog/packing.lua. */
-ngx_int_t ngx_queues_store_send_start(const ngx_queues_store_sending_t *send,
-    const ngx_str_t *declaration);
+void ngx_queues_store_remember_kind(const ngx_str_t *root, const ngx_str_t *ref,
+    ngx_uint_t fifo);
 
 /* A receive through this function; attempt is NULL unless it takes one. */
 ngx_int_t ngx_queues_store_receive_as(const ngx_queues_function_t *function,

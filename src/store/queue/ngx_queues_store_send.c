@@ -3,30 +3,38 @@
 #include "../backlog/ngx_queues_store_pack.h"
 
 
-/* a message's deduplication key, for send_fifo and for send_unique */
+#define ngx_queues_store_switch(is_on)  { (is_on) != 0, (u_char *) "1" }
+
+
+/* a message's deduplication key, for send_fifo and for send_standard */
 typedef ngx_queues_store_send_t  ngx_queues_DEDUPLICATION_t;
 typedef ngx_queues_store_send_t  ngx_queues_DEDUPLICATION_KEY_t;
 
 typedef ngx_queues_store_delay_t  ngx_queues_DELAY_t;
 
 typedef struct {
-    uint64_t              length;      /* of the longest decoded body */
-    const ngx_str_t      *declaration; /* or NULL */
-    ngx_uint_t            needs_fair;  /* see redis/queue/send.lua */
-} ngx_queues_LONGEST_t;
+    ngx_str_t                   name;
+    ngx_str_t                   value;       /* empty: it is not sent */
+} ngx_queues_store_option_t;
 
+/* the columns of all four functions; see redis/queue/send.lua */
 typedef struct {
-    ngx_str_t             ref;
-    ngx_queues_LONGEST_t  longest;
-    ngx_str_t             attributes;  /* of send_with */
-    ngx_queues_list_t     messages;
+    ngx_str_t                   ref;
+    uint64_t                    longest;
+    ngx_queues_list_t           options;
+    ngx_queues_list_t           keys;
+    ngx_queues_list_t           delays;
+    ngx_str_t                   attributes;
+    ngx_queues_list_t           messages;
 } ngx_queues_store_send_args_t;
 
-/* the context of a send: decoded lengths, to report which one is too big */
+/* what the reply's parsers need of a send */
 typedef struct {
-    ngx_uint_t         n;
-    size_t             lengths[];
-} ngx_queues_store_lengths_t;
+    ngx_str_t                   ref;
+    ngx_uint_t                  has_archive;
+    ngx_uint_t                  n;
+    size_t                      lengths[];   /* to report which is too big */
+} ngx_queues_store_send_context_t;
 
 
 /* "id"; of a FIFO queue "id:seq", of a duplicate "id:seq:G" or "id:0:G" */
@@ -65,10 +73,10 @@ ngx_queues_store_sent_word(ngx_str_t *word, ngx_queues_store_sent_t *sent)
 /* "Q G id ...", and what became of a copy */
 
 static ngx_int_t
-ngx_queues_store_copy_parse(ngx_queues_store_call_t *call,
+ngx_queues_store_send_parse(ngx_queues_store_call_t *call,
     ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
 {
-    ngx_queues_store_lengths_t *lengths = call->context;
+    ngx_queues_store_send_context_t *context = call->context;
 
     size_t                          taken;
     ngx_str_t                       text, word;
@@ -98,13 +106,13 @@ ngx_queues_store_copy_parse(ngx_queues_store_call_t *call,
     }
 
     send = ngx_pcalloc(reply->pool,
-                       sizeof(*send) + lengths->n * sizeof(*send->sent));
+                       sizeof(*send) + context->n * sizeof(*send->sent));
     if (send == NULL) {
         return NGX_ERROR;
     }
 
     send->sent = (ngx_queues_store_sent_t *) &send[1];
-    send->nsent = lengths->n;
+    send->nsent = context->n;
 
     result->reply = send;
 
@@ -120,37 +128,28 @@ ngx_queues_store_copy_parse(ngx_queues_store_call_t *call,
 
     send->copy = text;
 
-    return NGX_OK;
+    return (text.len && !context->has_archive) ? NGX_ERROR : NGX_OK;
 }
 
 
-ngx_int_t
-ngx_queues_store_send_parse(ngx_queues_store_call_t *call,
-    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
-{
-    ngx_queues_store_send_reply_t  *send;
-
-    if (ngx_queues_store_copy_parse(call, reply, result) != NGX_OK) {
-        return NGX_ERROR;
-    }
-
-    send = result->reply;
-
-    return send->copy.len ? NGX_ERROR : NGX_OK;
-}
-
-
-ngx_int_t
+static ngx_int_t
 ngx_queues_store_send_error(ngx_queues_store_call_t *call, ngx_str_t *text,
     ngx_queues_store_result_t *result)
 {
-    ngx_queues_store_lengths_t *lengths = call->context;
+    ngx_queues_store_send_context_t *context = call->context;
 
     uint64_t    limit;
     ngx_uint_t  i;
 
     if (result->code == NGX_QUEUES_STORE_PACK) {
         result->detail = *text;
+    }
+
+    if (result->code == NGX_QUEUES_STORE_IS_FIFO
+        || result->code == NGX_QUEUES_STORE_NOT_FIFO)
+    {
+        ngx_queues_store_remember_kind(&call->root, &context->ref,
+                                       result->code == NGX_QUEUES_STORE_IS_FIFO);
     }
 
     if (result->code != NGX_QUEUES_STORE_TOO_BIG
@@ -161,8 +160,8 @@ ngx_queues_store_send_error(ngx_queues_store_call_t *call, ngx_str_t *text,
 
     result->limit = (int64_t) limit;
 
-    for (i = 0; i < lengths->n; i++) {
-        if (lengths->lengths[i] > limit) {
+    for (i = 0; i < context->n; i++) {
+        if (context->lengths[i] > limit) {
             result->index = i;
             break;
         }
@@ -248,40 +247,6 @@ ngx_queues_delay_encode(ngx_queues_encoder_t *encoder,
 }
 
 
-static void
-ngx_queues_longest_encode(ngx_queues_encoder_t *encoder,
-    const ngx_queues_column_t *column, const void *member)
-{
-    const ngx_queues_LONGEST_t *longest = member;
-
-    u_char  *p;
-    size_t   len;
-
-    len = longest->declaration ? longest->declaration->len : 0;
-
-    p = ngx_queues_encode_reserve(encoder, 1 + NGX_QUEUES_BASE_DECIMAL_MAX + len);
-    if (p == NULL) {
-        return;
-    }
-
-    if (longest->needs_fair) {
-        *p++ = '+';
-    }
-
-    p = ngx_queues_base_decimal_print(p, longest->length);
-
-    if (len) {
-        p = ngx_cpymem(p, longest->declaration->data, len);
-    }
-
-    ngx_queues_encode_commit(encoder, p);
-}
-
-
-static const ngx_queues_codec_t  ngx_queues_codec_LONGEST = {
-    .encode = ngx_queues_longest_encode
-};
-
 static const ngx_queues_codec_t  ngx_queues_codec_DELAY = {
     .encode = ngx_queues_delay_encode
 };
@@ -300,36 +265,9 @@ static const ngx_queues_column_t  ngx_queues_store_body_columns[] = {
     ngx_queues_null_column
 };
 
-static const ngx_queues_column_t  ngx_queues_store_send_with_columns[] = {
-    ngx_queues_column(ngx_queues_store_send_args_t, ref, TEXT),
-    ngx_queues_column(ngx_queues_store_send_args_t, longest, LONGEST),
-    ngx_queues_column(ngx_queues_store_send_args_t, attributes, TEXT),
-    ngx_queues_column_rows(ngx_queues_store_send_args_t, messages, ROWS,
-                           ngx_queues_store_body_columns),
-    ngx_queues_null_column
-};
-
-static const ngx_queues_column_t  ngx_queues_store_send_unique_columns[] = {
-    ngx_queues_column(ngx_queues_store_send_args_t, ref, TEXT),
-    ngx_queues_column(ngx_queues_store_send_args_t, longest, LONGEST),
-    ngx_queues_column_rows(ngx_queues_store_send_args_t, messages, ROWS,
-        ngx_queues_columns(
-            ngx_queues_column_value(key, DEDUPLICATION_KEY),
-            ngx_queues_column(ngx_queues_store_send_t, delay, DELAY),
-            ngx_queues_column(ngx_queues_store_send_t, body, TEXT),
-            ngx_queues_column(ngx_queues_store_send_t, attributes, TEXT))),
-    ngx_queues_null_column
-};
-
-const ngx_queues_column_t  ngx_queues_store_send_fifo_columns[] = {
-    ngx_queues_column(ngx_queues_store_send_args_t, ref, TEXT),
-    ngx_queues_column(ngx_queues_store_send_args_t, longest, LONGEST),
-    ngx_queues_column_rows(ngx_queues_store_send_args_t, messages, ROWS,
-        ngx_queues_columns(
-            ngx_queues_column(ngx_queues_store_send_t, group, TEXT),
-            ngx_queues_column_value(deduplication, DEDUPLICATION),
-            ngx_queues_column(ngx_queues_store_send_t, body, TEXT),
-            ngx_queues_column(ngx_queues_store_send_t, attributes, TEXT))),
+static const ngx_queues_column_t  ngx_queues_store_option_columns[] = {
+    ngx_queues_column(ngx_queues_store_option_t, name, TEXT),
+    ngx_queues_column(ngx_queues_store_option_t, value, TEXT),
     ngx_queues_null_column
 };
 
@@ -339,7 +277,7 @@ static const ngx_queues_function_t  ngx_queues_store_send_function = {
     .flags = NGX_QUEUES_FUNCTION_DURABLE|NGX_QUEUES_FUNCTION_COALESCED,
     .args = ngx_queues_columns(
         ngx_queues_column(ngx_queues_store_send_args_t, ref, TEXT),
-        ngx_queues_column(ngx_queues_store_send_args_t, longest, LONGEST),
+        ngx_queues_column(ngx_queues_store_send_args_t, longest, UINT),
         ngx_queues_column_rows(ngx_queues_store_send_args_t, messages, ROWS,
                                ngx_queues_store_body_columns)),
     .parse = ngx_queues_store_send_parse,
@@ -349,30 +287,35 @@ static const ngx_queues_function_t  ngx_queues_store_send_function = {
 static const ngx_queues_function_t  ngx_queues_store_send_with_function = {
     .name = "send_with",
     .flags = NGX_QUEUES_FUNCTION_DURABLE|NGX_QUEUES_FUNCTION_COALESCED,
-    .args = ngx_queues_store_send_with_columns,
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_store_send_args_t, ref, TEXT),
+        ngx_queues_column(ngx_queues_store_send_args_t, longest, UINT),
+        ngx_queues_column_rows(ngx_queues_store_send_args_t, options, LIST,
+                               ngx_queues_store_option_columns),
+        ngx_queues_column(ngx_queues_store_send_args_t, attributes, TEXT),
+        ngx_queues_column_rows(ngx_queues_store_send_args_t, messages, ROWS,
+                               ngx_queues_store_body_columns)),
     .parse = ngx_queues_store_send_parse,
     .error = ngx_queues_store_send_error
 };
 
-static const ngx_queues_function_t  ngx_queues_store_send_each_function = {
-    .name = "send_each",
+static const ngx_queues_function_t  ngx_queues_store_send_standard_function = {
+    .name = "send_standard",
     .flags = NGX_QUEUES_FUNCTION_DURABLE|NGX_QUEUES_FUNCTION_COALESCED,
     .args = ngx_queues_columns(
         ngx_queues_column(ngx_queues_store_send_args_t, ref, TEXT),
-        ngx_queues_column(ngx_queues_store_send_args_t, longest, LONGEST),
+        ngx_queues_column(ngx_queues_store_send_args_t, longest, UINT),
+        ngx_queues_column_rows(ngx_queues_store_send_args_t, options, LIST,
+                               ngx_queues_store_option_columns),
+        ngx_queues_column_rows(ngx_queues_store_send_args_t, keys, LIST,
+            ngx_queues_columns(ngx_queues_column_value(key, DEDUPLICATION_KEY))),
+        ngx_queues_column_rows(ngx_queues_store_send_args_t, delays, LIST,
+            ngx_queues_columns(
+                ngx_queues_column(ngx_queues_store_send_t, delay, DELAY))),
         ngx_queues_column_rows(ngx_queues_store_send_args_t, messages, ROWS,
             ngx_queues_columns(
-                ngx_queues_column(ngx_queues_store_send_t, delay, DELAY),
                 ngx_queues_column(ngx_queues_store_send_t, body, TEXT),
                 ngx_queues_column(ngx_queues_store_send_t, attributes, TEXT)))),
-    .parse = ngx_queues_store_send_parse,
-    .error = ngx_queues_store_send_error
-};
-
-static const ngx_queues_function_t  ngx_queues_store_send_unique_function = {
-    .name = "send_unique",
-    .flags = NGX_QUEUES_FUNCTION_DURABLE|NGX_QUEUES_FUNCTION_COALESCED,
-    .args = ngx_queues_store_send_unique_columns,
     .parse = ngx_queues_store_send_parse,
     .error = ngx_queues_store_send_error
 };
@@ -380,115 +323,123 @@ static const ngx_queues_function_t  ngx_queues_store_send_unique_function = {
 static const ngx_queues_function_t  ngx_queues_store_send_fifo_function = {
     .name = "send_fifo",
     .flags = NGX_QUEUES_FUNCTION_DURABLE|NGX_QUEUES_FUNCTION_COALESCED,
-    .args = ngx_queues_store_send_fifo_columns,
-    .parse = ngx_queues_store_send_parse,
-    .error = ngx_queues_store_send_error
-};
-
-static const ngx_queues_function_t  ngx_queues_store_enqueue_function = {
-    .name = "enqueue",
-    .flags = NGX_QUEUES_FUNCTION_DURABLE|NGX_QUEUES_FUNCTION_COALESCED,
-    .args = ngx_queues_store_send_with_columns,
-    .parse = ngx_queues_store_send_parse,
-    .error = ngx_queues_store_send_error
-};
-
-static const ngx_queues_function_t  ngx_queues_store_enqueue_unique_function = {
-    .name = "enqueue_unique",
-    .flags = NGX_QUEUES_FUNCTION_DURABLE|NGX_QUEUES_FUNCTION_COALESCED,
-    .args = ngx_queues_store_send_unique_columns,
-    .parse = ngx_queues_store_send_parse,
-    .error = ngx_queues_store_send_error
-};
-
-static const ngx_queues_function_t  ngx_queues_store_enqueue_fifo_function = {
-    .name = "enqueue_fifo",
-    .flags = NGX_QUEUES_FUNCTION_DURABLE|NGX_QUEUES_FUNCTION_COALESCED,
-    .args = ngx_queues_store_send_fifo_columns,
-    .parse = ngx_queues_store_send_parse,
-    .error = ngx_queues_store_send_error
-};
-
-static const ngx_queues_function_t  ngx_queues_store_copy_function = {
-    .name = "enqueue_copy",
-    .flags = NGX_QUEUES_FUNCTION_DURABLE|NGX_QUEUES_FUNCTION_COALESCED,
     .args = ngx_queues_columns(
         ngx_queues_column(ngx_queues_store_send_args_t, ref, TEXT),
-        ngx_queues_column(ngx_queues_store_send_args_t, longest, LONGEST),
-        ngx_queues_column_rows(ngx_queues_store_send_args_t, messages, ROWS,
-            ngx_queues_columns(
-                ngx_queues_column_value(key, DEDUPLICATION_KEY),
-                ngx_queues_column(ngx_queues_store_send_t, delay, DELAY),
-                ngx_queues_column(ngx_queues_store_send_t, body, TEXT),
-                ngx_queues_column(ngx_queues_store_send_t, attributes, TEXT),
-                ngx_queues_column(ngx_queues_store_send_t, archive, TEXT),
-                ngx_queues_column(ngx_queues_store_send_t, packed_copy, TEXT)))),
-    .parse = ngx_queues_store_copy_parse,
-    .error = ngx_queues_store_send_error
-};
-
-static const ngx_queues_function_t  ngx_queues_store_copy_fifo_function = {
-    .name = "enqueue_copy_fifo",
-    .flags = NGX_QUEUES_FUNCTION_DURABLE|NGX_QUEUES_FUNCTION_COALESCED,
-    .args = ngx_queues_columns(
-        ngx_queues_column(ngx_queues_store_send_args_t, ref, TEXT),
-        ngx_queues_column(ngx_queues_store_send_args_t, longest, LONGEST),
+        ngx_queues_column(ngx_queues_store_send_args_t, longest, UINT),
+        ngx_queues_column_rows(ngx_queues_store_send_args_t, options, LIST,
+                               ngx_queues_store_option_columns),
         ngx_queues_column_rows(ngx_queues_store_send_args_t, messages, ROWS,
             ngx_queues_columns(
                 ngx_queues_column(ngx_queues_store_send_t, group, TEXT),
                 ngx_queues_column_value(deduplication, DEDUPLICATION),
                 ngx_queues_column(ngx_queues_store_send_t, body, TEXT),
-                ngx_queues_column(ngx_queues_store_send_t, attributes, TEXT),
-                ngx_queues_column(ngx_queues_store_send_t, archive, TEXT),
-                ngx_queues_column(ngx_queues_store_send_t, packed_copy, TEXT)))),
-    .parse = ngx_queues_store_copy_parse,
+                ngx_queues_column(ngx_queues_store_send_t, attributes, TEXT)))),
+    .parse = ngx_queues_store_send_parse,
     .error = ngx_queues_store_send_error
 };
 
 
-ngx_int_t
-ngx_queues_store_send_start(const ngx_queues_store_sending_t *send,
-    const ngx_str_t *declaration)
-{
-    const ngx_queues_function_t *function = send->function;
+/* Adds what the messages need, and returns the cheapest function for them. */
 
-    ngx_uint_t                     i;
-    ngx_queues_store_call_t       *call;
-    ngx_queues_store_lengths_t    *lengths;
-    ngx_queues_store_send_args_t   args = {
-        send->ref, { 0, declaration, 0 }, send->messages->attributes,
-        { send->messages, send->n }
+static const ngx_queues_function_t *
+ngx_queues_store_send_choose(const ngx_queues_store_sending_t *send,
+    ngx_queues_store_send_args_t *args)
+{
+    ngx_uint_t                i, has_attributes;
+    ngx_queues_store_send_t  *m;
+
+    has_attributes = 0;
+
+    for (i = 0, m = send->messages; i < send->n; i++, m++) {
+        args->longest = ngx_max(args->longest, m->length);
+        has_attributes |= (m->attributes.len != 0);
+
+        if (m->id.len || m->token.len) {
+            args->keys = args->messages;
+        }
+
+        if (m->delay.kind != NGX_QUEUES_DELAY_DEFAULT) {
+            args->delays = args->messages;
+        }
+    }
+
+    /* messages that fit into any queue can merge whatever their length */
+
+    if (args->longest <= NGX_QUEUES_STORE_MAX_BYTES_MIN) {
+        args->longest = 0;
+    }
+
+    if (send->fifo) {
+        return &ngx_queues_store_send_fifo_function;
+    }
+
+    if (send->archive.len || args->keys.nelts || args->delays.nelts
+        || (has_attributes && send->n > 1))
+    {
+        return &ngx_queues_store_send_standard_function;
+    }
+
+    return (has_attributes || args->options.nelts)
+           ? &ngx_queues_store_send_with_function : &ngx_queues_store_send_function;
+}
+
+
+ngx_int_t
+ngx_queues_store_send_start(const ngx_queues_store_sending_t *send)
+{
+    size_t                            size;
+    ngx_uint_t                        i;
+    ngx_queues_store_call_t          *call;
+    ngx_queues_store_send_context_t  *context;
+
+    ngx_queues_store_option_t  options[] = {
+        { ngx_string("reserve"), ngx_queues_store_switch(send->reserve) },
+        { ngx_string("needs_fair"), ngx_queues_store_switch(send->needs_fair) },
+        { ngx_string("aliases"), ngx_queues_store_switch(send->aliases) },
+        { ngx_string("archive"), send->archive },
+        { ngx_string("packed_copy"), send->packed_copy },
+        { ngx_string("packing"), send->packing }
     };
 
-    call = ngx_queues_store_prepare(function, (ngx_str_t *) &send->root,
-                                    sizeof(*lengths) + send->n * sizeof(size_t),
-                                    send->done, send->data);
+    ngx_queues_store_send_args_t  args = {
+        .ref = send->ref, .options.elts = options,
+        .attributes = send->messages->attributes,
+        .messages = { send->messages, send->n }
+    };
+
+    for (i = 0; i < sizeof(options) / sizeof(options[0]); i++) {
+        if (options[i].value.len) {
+            options[args.options.nelts++] = options[i];
+        }
+    }
+
+    size = sizeof(*context) + send->n * sizeof(size_t);
+
+    call = ngx_queues_store_prepare(ngx_queues_store_send_choose(send, &args),
+                                    (ngx_str_t *) &send->root,
+                                    size + send->ref.len, send->done, send->data);
     if (call == NULL) {
         return NGX_ERROR;
     }
 
-    lengths = call->context;
-    lengths->n = send->n;
     call->messages = send->n;
 
+    context = call->context;
+    context->has_archive = (send->archive.len != 0);
+    context->n = send->n;
+    context->ref = (ngx_str_t) { send->ref.len, (u_char *) context + size };
+
+    ngx_memcpy(context->ref.data, send->ref.data, send->ref.len);
+
     for (i = 0; i < send->n; i++) {
-        lengths->lengths[i] = send->messages[i].length;
-        args.longest.length = ngx_max(args.longest.length, lengths->lengths[i]);
-        args.longest.needs_fair |= send->messages[i].needs_fair;
+        context->lengths[i] = send->messages[i].length;
     }
 
-    if (send->n == 1 && declaration == NULL
-        && (function == &ngx_queues_store_send_function
-            || function == &ngx_queues_store_send_with_function
-            || function == &ngx_queues_store_enqueue_function))
+    if (send->n == 1 && send->packing.len == 0
+        && (call->function == &ngx_queues_store_send_function
+            || call->function == &ngx_queues_store_send_with_function))
     {
         call->merge = NGX_QUEUES_STORE_MERGE_ARGS;
-
-        /* messages that fit into any queue can merge whatever their length */
-
-        if (args.longest.length <= NGX_QUEUES_STORE_MAX_BYTES_MIN) {
-            args.longest.length = 0;
-        }
     }
 
     return ngx_queues_store_start(call, &args);
@@ -496,90 +447,11 @@ ngx_queues_store_send_start(const ngx_queues_store_sending_t *send,
 
 
 ngx_int_t
-ngx_queues_store_send_as(const ngx_queues_function_t *function, ngx_str_t *root,
-    ngx_str_t *ref, ngx_queues_store_send_t *messages, ngx_uint_t n,
-    ngx_queues_store_done_pt done, void *data)
+ngx_queues_store_send(const ngx_queues_store_sending_t *send)
 {
-    ngx_int_t                   rc;
-    ngx_uint_t                  i;
-    ngx_queues_store_sending_t  send = {
-        function, *root, *ref, messages, n, done, data
-    };
+    ngx_int_t  rc;
 
-    rc = NGX_DECLINED;
+    rc = ngx_queues_store_pack(send);
 
-    for (i = 0; i < n; i++) {
-        if (ngx_queues_store_plain_size(&messages[i])
-            >= NGX_QUEUES_STORE_PACK_MIN)
-        {
-            rc = ngx_queues_store_pack(&send);
-            break;
-        }
-    }
-
-    return rc == NGX_DECLINED ? ngx_queues_store_send_start(&send, NULL) : rc;
-}
-
-
-ngx_int_t
-ngx_queues_store_send(ngx_str_t *root, ngx_str_t *ref,
-    ngx_queues_store_send_t *messages, ngx_uint_t n,
-    ngx_queues_store_done_pt done, void *data)
-{
-    ngx_uint_t                    i;
-    const ngx_queues_function_t  *function;
-
-    function = &ngx_queues_store_send_function;
-
-    for (i = 0; i < n; i++) {
-        if (messages[i].id.len || messages[i].token.len) {
-            function = &ngx_queues_store_send_unique_function;
-            break;
-        }
-
-        if (messages[i].delay.kind || messages[i].attributes.len) {
-            function = (n == 1 && !messages->delay.kind)
-                       ? &ngx_queues_store_send_with_function
-                       : &ngx_queues_store_send_each_function;
-        }
-    }
-
-    return ngx_queues_store_send_as(function, root, ref, messages, n, done,
-                                    data);
-}
-
-
-ngx_int_t
-ngx_queues_store_send_fifo(ngx_str_t *root, ngx_str_t *ref,
-    ngx_queues_store_send_t *messages, ngx_uint_t n,
-    ngx_queues_store_done_pt done, void *data)
-{
-    return ngx_queues_store_send_as(&ngx_queues_store_send_fifo_function, root,
-                                    ref, messages, n, done, data);
-}
-
-
-ngx_int_t
-ngx_queues_store_enqueue(ngx_str_t *root, ngx_str_t *ref,
-    ngx_queues_store_send_t *message, ngx_uint_t fifo,
-    ngx_queues_store_done_pt done, void *data)
-{
-    const ngx_queues_function_t  *function;
-
-    if (message->archive.len) {
-        function = fifo ? &ngx_queues_store_copy_fifo_function
-                        : &ngx_queues_store_copy_function;
-
-    } else if (fifo) {
-        function = &ngx_queues_store_enqueue_fifo_function;
-
-    } else if (message->id.len || message->delay.kind) {
-        function = &ngx_queues_store_enqueue_unique_function;
-
-    } else {
-        function = &ngx_queues_store_enqueue_function;
-    }
-
-    return ngx_queues_store_send_as(function, root, ref, message, 1, done,
-                                    data);
+    return rc == NGX_DECLINED ? ngx_queues_store_send_start(send) : rc;
 }

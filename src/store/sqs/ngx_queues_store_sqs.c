@@ -137,14 +137,6 @@ const ngx_queues_function_t  ngx_queues_store_sqs_purge_function = {
     .args = ngx_queues_store_queue_ref_columns
 };
 
-static const ngx_queues_function_t  ngx_queues_store_send_fifo_sqs_function = {
-    .name = "send_fifo_sqs",
-    .flags = NGX_QUEUES_FUNCTION_DURABLE|NGX_QUEUES_FUNCTION_COALESCED,
-    .args = ngx_queues_store_send_fifo_columns,
-    .parse = ngx_queues_store_send_parse,
-    .error = ngx_queues_store_send_error
-};
-
 static const ngx_queues_function_t  ngx_queues_store_receive_sqs_function = {
     .name = "receive_sqs",
     .flags = NGX_QUEUES_FUNCTION_COALESCED,
@@ -198,16 +190,6 @@ ngx_queues_store_sqs_create(ngx_str_t *root, ngx_queues_store_queue_t *queue,
                                           root, &args,
                                           &ngx_queues_store_queue_get_function,
                                           "n", &queue->name, done, data);
-}
-
-
-ngx_int_t
-ngx_queues_store_sqs_send_fifo(ngx_str_t *root, ngx_str_t *ref,
-    ngx_queues_store_send_t *messages, ngx_uint_t n,
-    ngx_queues_store_done_pt done, void *data)
-{
-    return ngx_queues_store_send_as(&ngx_queues_store_send_fifo_sqs_function,
-                                    root, ref, messages, n, done, data);
 }
 
 

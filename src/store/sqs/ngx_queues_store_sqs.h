@@ -126,11 +126,6 @@ ngx_queues_store_declare(ngx_queues_store_sqs_permission,
 /* queue_purge that also drops the deduplication windows */
 ngx_queues_store_declare(ngx_queues_store_sqs_purge, ngx_str_t);
 
-/* send_fifo in which an explicit id matches an equal body hash */
-ngx_int_t ngx_queues_store_sqs_send_fifo(ngx_str_t *root, ngx_str_t *ref,
-    ngx_queues_store_send_t *messages, ngx_uint_t n,
-    ngx_queues_store_done_pt done, void *data);
-
 /*
  * ack and visibility of 0 to 10 receipts, limited to the queue that ref names.
  * ref is "n" + name.  The reply has a NGX_QUEUES_STORE_RECEIPT_* for each.

@@ -68,7 +68,7 @@ scenario 'FIFO delay' => sub {
 
 scenario 'FIFO deduplication' => sub {
     my $queue = create('q', kind => 'fifo');
-    my $send = sub { (split /:/, f('send_fifo', "q$queue", 1, 'g', $_[0], 1, ''))[1] };
+    my $send = sub { (split /:/, send_fifo("q$queue", 1, 'g', $_[0], 1, ''))[1] };
 
     $send->('da');
     $clock->set(0);

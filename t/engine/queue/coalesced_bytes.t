@@ -31,7 +31,7 @@ for my $kind (qw/standard fifo/) {
 
         for my $number (1 .. 8) {
             $kind eq 'fifo'
-                ? f('send_fifo', "q$queue", $SIZE, $number, "d$number", $body, '')
+                ? send_fifo("q$queue", $SIZE, $number, "d$number", $body, '')
                 : f('send', "q$queue", $SIZE, $body);
         }
 

@@ -77,7 +77,7 @@ sub can_merge {
     return @args == 5 if $function eq 'ack_receive' && is_ack(@args);
     return $args[1] eq '1' if $function =~ /receive/;
     return @args == 4 && $args[3] !~ /  / if $function eq 'ack';
-    return @args == ({ send => 3, send_with => 4 }->{$function} // 0);
+    return @args == ({ send => 3, send_with => 5 }->{$function} // 0);
 }
 
 # The arguments of a call, with requests merged as the worker does.
@@ -151,7 +151,7 @@ sub send_request {
     my ($queue, $function) = @_;
 
     my %fields = (send => ['body'], send_with => ['body'],
-                  send_each => [qw/delay body attributes/],
+                  send_standard => [qw/body attributes/],
                   send_fifo => [qw/group key body attributes/]);
     my $common = { send => '', send_with => pick('{a}', '{a}', '{b}') }->{$function};
     my @messages = map {
@@ -159,8 +159,12 @@ sub send_request {
           key => 'd' . ($serial - pick(0, 0, 0, 1, 5)),
           attributes => $common // pick('', "{$serial}") }
     } 1 .. pick(1, 1, 4);
-    my @args = ($common || (), map { @$_{ @{ $fields{$function} } } } @messages);
     my $ref = "q$queue->{id}";
+    my (undef, undef, @args) = NgxQueues::Manifest::send_arguments(
+        $function, $ref, 1,
+        $function eq 'send_standard' ? { delays => [ map { $_->{delay} } @messages ] }
+        : $common ? { attributes => $common } : (),
+        map { @$_{ @{ $fields{$function} } } } @messages);
 
     return rejected($queue->{fifo} ? 'ISFIFO' : 'NOTFIFO', $ref, 1, @args)
         if $queue->{fifo} xor $function eq 'send_fifo';
@@ -327,7 +331,7 @@ sub step {
 
     if ($choice < 0.25) {
         my $function = $queue->{fifo} ? 'send_fifo'
-                                      : pick(qw/send send_with send_each/);
+                                      : pick(qw/send send_with send_standard/);
 
         run($function, map { send_request($_, $function) } @targets);
 
@@ -388,7 +392,7 @@ ok(eval {
 
 ok($covered{$_}, "covered: $_")
     for 'duplicate', 'empty', 'redelivery', 'stale', 'other queue',
-        (map { "full $_" } qw/send send_with send_each send_fifo/),
+        (map { "full $_" } qw/send send_with send_standard send_fifo/),
         map { "shared $_" } qw/send send_with receive ack ack_receive/;
 
 my $whole = create('whole', vt => 3600);

@@ -218,7 +218,8 @@ for my $type (qw(standard fifo)) {
     my $claim = [ 'push_claim', $push, 'worker', 1, 1, 7 ];
 
     check_version(key('q', $queue), $claim,
-        $kind eq 'fifo' ? [ qw(send_fifo nmain 1 g d1 "x"), '' ]
+        $kind eq 'fifo' ? [ 'send_fifo', NgxQueues::Manifest::send_arguments(
+                                qw(send_fifo nmain 1 g d1 "x"), '') ]
                         : [qw(send nmain 1 "x")],
         [qw(receive nmain 1 1 0 7)], [qw(peek nmain v 1)],
         [ 'ack', @{ $held[1] } ], [ 'undo', @{ $held[1] } ],

@@ -127,8 +127,8 @@ both('what moves is what it was' => sub {
     my ($body, $attributes) = ('"\u0000é' . join('', map { chr } 0 .. 255) . '"',
                                '{"a":"b c","x":":,;"}');
     my $reply = $fifo
-        ? f('send_fifo', "q$q", 9, 'g:1 2', 'd', $body, $attributes)
-        : f('send_each', "q$q", 9, '450', $body, $attributes);
+        ? send_fifo("q$q", 9, 'g:1 2', 'd', $body, $attributes)
+        : send_standard("q$q", 9, '450', $body, $attributes);
     my ($id) = $reply =~ / (z?\d+-\d+)(?::1)?\z/;
 
     advance(600);

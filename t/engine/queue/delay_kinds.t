@@ -13,7 +13,7 @@ NgxQueues::Functions::start();
 
 my $queue = create('main', delay => 7, ret => 3600);
 
-sub send_after { return f('send_each', "q$queue", 1, $_[0], '"x"', '') }
+sub send_after { return send_standard("q$queue", 1, $_[0], '"x"', '') }
 
 # Returns the due time of a new message and the time of its send, in ms.
 

@@ -18,8 +18,8 @@ NgxQueues::Functions::start();
 
 subtest 'send' => sub {
     my $q = create('send', delay => 0, max => 1024);
-    my $reply = f('send_each', 'nsend', 5, '', '"abc"', '', '0',
-                  '"d\u0000"', '{"a":"b"}');
+    my $reply = send_standard('nsend', 5, '', '"abc"', '', '0',
+                              '"d\u0000"', '{"a":"b"}');
     like($reply, qr/^$q 1 \d+-\d+ \d+-\d+$/, 'Q, G and ids');
     my @sent = (split / /, $reply)[2, 3];
     my ($h, @m) = take($q, 10);
@@ -39,15 +39,15 @@ subtest 'send' => sub {
     ack($q, 1, $m[0][0], token());
 
     is(f('send', 'nsend', 1025, 'x', 'y'), 'QUEUES TOOBIG 1024', 'too big');
-    is(f('send_each', 'nsend', 1025, '', 'x', ''), 'QUEUES TOOBIG 1024',
+    is(send_standard('nsend', 1025, '', 'x', ''), 'QUEUES TOOBIG 1024',
        'likewise');
     is(counts($q), '0 0 0', 'nothing is stored');
     like(f('send', 'nnone', 1, 'x'), qr/^QUEUES NOQUEUE /, 'no queue');
-    like(f('send_each', 'nnone', 1, '', 'x', ''), qr/^QUEUES NOQUEUE /,
+    like(send_standard('nnone', 1, '', 'x', ''), qr/^QUEUES NOQUEUE /,
          'no queue');
     like(f('send', 'nsend', @$_), qr/^QUEUES ARGUMENT /, 'arguments')
         for [], [ 0 ], [ 'x', 'y' ];
-    like(f('send_each', 'nsend', @$_), qr/^QUEUES ARGUMENT /, 'arguments')
+    like(send_standard('nsend', @$_), qr/^QUEUES ARGUMENT /, 'arguments')
         for [], [ 1 ], [ 1, '', 'x' ], [ 1, '', 'x', '', '' ],
             [ 'x', '', 'x', '' ], [ 1, 'x', 'x', '' ];
 
@@ -78,7 +78,7 @@ subtest 'send' => sub {
     # wrong types under its keys: an error, and nothing half done
     $r->call('RENAME', key('y', $q, 1), 'ngxq-aside');
     $r->call('SET', key('y', $q, 1), 'x');
-    like(f('send_each', 'nsend', 1, '0', 'x', '', '1', 'x', ''),
+    like(send_standard('nsend', 1, '0', 'x', '', '1', 'x', ''),
          qr/WRONGTYPE/, 'a key of a wrong type');
     $r->call('RENAME', 'ngxq-aside', key('y', $q, 1));
     is(counts($q), '0 2 1', 'nothing is stored');

@@ -40,7 +40,7 @@ sub hold {
 # is known
 sub once {
     my ($q, $group, $key, $body) = @_;
-    my $reply = f('send_fifo', "q$q", 1, $group, $key, qq("$body"), '');
+    my $reply = send_fifo("q$q", 1, $group, $key, qq("$body"), '');
 
     return ref $reply ? "$reply" : (split / /, $reply)[2] =~ s/^[^:]*://r;
 }
@@ -49,8 +49,8 @@ sub once {
 subtest 'send' => sub {
     my $q = fifo('send', max => 1024);
     my $s = create('standard');
-    my $reply = f('send_fifo', 'nsend', 5, 'g', 'd1', '"a\u0000"', '{"k":"v"}',
-                  'h', 'd2', '"b"', '', 'g', 'd3', '"c"', '');
+    my $reply = send_fifo('nsend', 5, 'g', 'd1', '"a\u0000"', '{"k":"v"}',
+                          'h', 'd2', '"b"', '', 'g', 'd3', '"c"', '');
     like($reply, qr/^$q 1 (\d+-\d+):1 \d+-\d+:1 \d+-\d+:2$/, 'Q, G, id and seq');
     my ($id) = $reply =~ / (\d+-\d+):1/;
     my ($h, @m) = take_fifo($q, 10);
@@ -64,7 +64,7 @@ subtest 'send' => sub {
     is(counts($q), '0 0 0', 'and nothing is left');
 
     my $bytes = join '', map { chr } 0 .. 255;
-    f('send_fifo', 'nsend', 9, '~ !"{}:%', 'dx', $bytes, $bytes);
+    send_fifo('nsend', 9, '~ !"{}:%', 'dx', $bytes, $bytes);
     ($h, @m) = take_fifo($q, 1);
     is_deeply([ @{ $m[0] }{qw(group body attributes)} ],
               [ '~ !"{}:%', $bytes =~ tr/"//dr, $bytes ], 'any bytes');
@@ -74,17 +74,17 @@ subtest 'send' => sub {
     done($q, token(), @m);
 
     like(f('send', "q$q", 1, '"x"'), qr/^QUEUES ISFIFO /, 'send');
-    like(f('send_each', "q$q", 1, '', '"x"', ''), qr/^QUEUES ISFIFO /,
-         'send_each');
-    like(f('send_fifo', "q$s", 1, 'g', 'd1', '"x"', ''), qr/^QUEUES NOTFIFO /,
+    like(send_standard("q$q", 1, '', '"x"', ''), qr/^QUEUES ISFIFO /,
+         'send_standard');
+    like(send_fifo("q$s", 1, 'g', 'd1', '"x"', ''), qr/^QUEUES NOTFIFO /,
          'a standard queue');
-    like(f('send_fifo', 'nnone', 1, 'g', 'd1', '"x"', ''), qr/^QUEUES NOQUEUE /,
+    like(send_fifo('nnone', 1, 'g', 'd1', '"x"', ''), qr/^QUEUES NOQUEUE /,
          'no queue');
-    is(f('send_fifo', "q$q", 1025, 'g', 'd9', '"x"', ''), 'QUEUES TOOBIG 1024',
+    is(send_fifo("q$q", 1025, 'g', 'd9', '"x"', ''), 'QUEUES TOOBIG 1024',
        'too big');
-    like(f('send_fifo', "q$q", 1, 'g', 'd9', '"x"', '', 'g', 'h0', '"y"', ''),
+    like(send_fifo("q$q", 1, 'g', 'd9', '"x"', '', 'g', 'h0', '"y"', ''),
          qr/^QUEUES NODEDUP /, 'one without a deduplication id');
-    like(f('send_fifo', "q$q", @$_), qr/^QUEUES ARGUMENT /, 'arguments')
+    like(send_fifo("q$q", @$_), qr/^QUEUES ARGUMENT /, 'arguments')
         for [], [ 1 ], [ 1, 'g', 'd9', '"x"' ], [ 'x', 'g', 'd9', '"x"', '' ],
             [ 1, 'g', 'd9', '"x"', '', 'g' ];
     is(counts($q), '0 0 0', 'nothing is stored');
@@ -385,7 +385,7 @@ subtest 'deduplication' => sub {
     is(once($q, 'g', 'dk', 'b'), '1:1', 'the same id, another body');
     is(once($q, 'h', 'dk', 'a'), '1:1', 'another group: of the queue');
     is(counts($q), '1 0 0', 'stored once');
-    my ($first) = f('send_fifo', "q$q", 1, 'g', 'dk', '"a"', '') =~ / (\S+):1:1$/;
+    my ($first) = send_fifo("q$q", 1, 'g', 'dk', '"a"', '') =~ / (\S+):1:1$/;
     my @m = get($q, 10);
     is("$m[0]{ms}-$m[0]{n}", $first, 'the first id');
     done($q, token(), @m);
@@ -394,9 +394,9 @@ subtest 'deduplication' => sub {
     is(once($q, 'g', 'dk', 'a'), 2, 'new after the window');
     is(once($q, 'g', 'dk', 'a'), '2:1', 'which begins anew');
 
-    my $reply = f('send_fifo', "q$q", 1, map { @$_ } [ 'g', 'dn', '"1"', '' ],
-                  [ 'i', 'dn', '"2"', '' ], [ 'g', 'dk', '"3"', '' ],
-                  [ 'g', 'do', '"4"', '' ], [ 'g', 'dn', '"5"', '' ]);
+    my $reply = send_fifo("q$q", 1, map { @$_ } [ 'g', 'dn', '"1"', '' ],
+                          [ 'i', 'dn', '"2"', '' ], [ 'g', 'dk', '"3"', '' ],
+                          [ 'g', 'do', '"4"', '' ], [ 'g', 'dn', '"5"', '' ]);
     my @w = split / /, $reply;
     is(join(' ', map { s/^[^:]*://r } @w[2 .. 6]), '3 3:1 2:1 4 3:1',
        'within a batch');

@@ -100,8 +100,8 @@ for my $end (sort keys %ends) {
     $q = create('q', kind => 'fifo', vt => 900);
 
     for my $group (1 .. 21) {
-        my $reply = f('send_fifo', "q$q", 1,
-                      map { ("g$group", "d$group-$_", '"m"', '') } 1 .. 1000);
+        my $reply = send_fifo("q$q", 1,
+                              map { ("g$group", "d$group-$_", '"m"', '') } 1 .. 1000);
         die "send_fifo: $reply\n" if ref $reply;
     }
 

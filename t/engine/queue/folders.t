@@ -222,7 +222,7 @@ scenario 'a FIFO queue with many groups whose age is out of date' => sub {
     my $queue = create('q', kind => 'fifo');
     my @messages = map { ("g$_", 'd', '"x"', '') } 1 .. 600;
     my $send = sub {
-        f('send_fifo', "q$queue", 1, map { $_ eq 'd' ? 'd' . rand : $_ } @messages);
+        send_fifo("q$queue", 1, map { $_ eq 'd' ? 'd' . rand : $_ } @messages);
     };
     my $first = put_reference($queue, group => 'g1');
 

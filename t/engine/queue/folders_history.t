@@ -100,7 +100,7 @@ is(history($_), '', "$_ queues") for qw(standard fifo);
 
 NgxQueues::Folders::load(
     [ 'queue/append.lua', 'Folders.enter(queue, body, added)', '' ],
-    [ 'fifo/send.lua', '(are_plain or queue.sub)', 'not admit' ]);
+    [ 'fifo/send.lua', 'queue.sub and 0', 'not admit and 0' ]);
 
 like(history($_), qr/was released/, "$_ queues, without holders for moves")
     for qw(standard fifo);

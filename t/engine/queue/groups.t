@@ -167,12 +167,13 @@ for my $letter (qw/z y o g/) {
 
         $r->call('SET', key($letter, $queue, 1), 'x');
 
-        for my $request (['send_with', '{"ezgh.groupId":"a"}', 'a1'],
-                         ['send_each', 0, '_1', '', 0, 'a1', '{"ezgh.groupId":"a"}'])
+        for my $request (['send_with', { attributes => '{"ezgh.groupId":"a"}' }, 'a1'],
+                         ['send_standard', '_1', '', 'a1', '{"ezgh.groupId":"a"}'])
         {
             my ($function, @arguments) = @$request;
 
-            like(f($function, "q$queue", 0, @arguments), qr/WRONGTYPE/, $function);
+            like(send_by($function, "q$queue", 0, @arguments), qr/WRONGTYPE/,
+                 $function);
         }
 
         $r->call('DEL', key($letter, $queue, 1));

@@ -69,8 +69,8 @@ sub fill_queue {
         if $kind eq 'standard';
 
     return fill(sub {
-        f('send_fifo', 'nwork', $size,
-          map { ('g' . $serial % 50, 'd' . ++$serial, qq("$body"), '') } 1 .. 10);
+        send_fifo('nwork', $size,
+                  map { ('g' . $serial % 50, 'd' . ++$serial, qq("$body"), '') } 1 .. 10);
     });
 }
 

@@ -45,7 +45,8 @@ sub filled {
     my $queue = create($name, max => 1 << 20);
 
     f('receive', "q$queue", 1, 600, 0, 1);      # the first one is served alone
-    f('send_with', "q$queue", 1, $attributes // '', map { qq("$_") } 1 .. $count);
+    send_by('send_with', "q$queue", 1, { attributes => $attributes },
+            map { qq("$_") } 1 .. $count);
 
     return $queue;
 }

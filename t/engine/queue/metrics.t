@@ -111,7 +111,7 @@ for (0, 1) {
         is(totals(), '12 6 0 0 0', 'released');
 
         if ($fifo) {
-            f('send_fifo', "q$q", 1, ('g', 'd-again', '"x"', '') x 2);
+            send_fifo("q$q", 1, ('g', 'd-again', '"x"', '') x 2);
             is(totals(), '13 6 0 0 0', 'a duplicate does not come in');
         } else {
             put($q, 60, 'x');

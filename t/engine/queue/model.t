@@ -153,7 +153,7 @@ my %do = (
             note_("send $q->{name} delay '$delay': @b");
 
             if ($delay && $delay + 60 > $q->{ret}) {
-                my $reply = f('send_each', "q$q->{q}", 1, $delay, '"late"', '');
+                my $reply = send_standard("q$q->{q}", 1, $delay, '"late"', '');
 
                 wrong("a delay beyond the retention: $reply") if $reply !~ /^QUEUES LIMIT/;
                 return;
@@ -191,7 +191,7 @@ my %do = (
 
         note_("send_fifo $q->{name}: ", @args);
 
-        my $reply = f('send_fifo', "q$q->{q}", 1, @args);
+        my $reply = send_fifo("q$q->{q}", 1, @args);
         wrong($reply) if ref $reply;
 
         my (undef, $gen, @words) = split / /, $reply;

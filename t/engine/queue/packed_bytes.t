@@ -23,7 +23,7 @@ sub filled {
 
     for my $number (1 .. $count) {
         $kind eq 'fifo'
-            ? f('send_fifo', "q$queue", 1, $number, "d$number", $record, '')
+            ? send_fifo("q$queue", 1, $number, "d$number", $record, '')
             : f('send', "q$queue", 1, $record);
     }
 

@@ -32,7 +32,7 @@ subtest 'standard' => sub {
     put($q, '', 'a', 'b', 'c');
     put($q, 450, 'late');
     put($q, 900, 'later');
-    f('send_each', "q$q", 1, 0, '"d"', '{"k":"v"}');
+    send_standard("q$q", 1, 0, '"d"', '{"k":"v"}');
     my $before = all();
     is(std($q, 'v'), 'a:0 b:0 c:0 d:0', 'visible');
     is(std($q, 'd'), 'late:0 later:0', 'delayed');

@@ -66,8 +66,8 @@ my %calls = (
     'receive a few' => sub { f('receive', "q$q", 3, 900, 20, 999999) },
     redrive => sub { f('redrive', "q$q", "q$d", 100) },
     send => sub { f('send', "q$q", 1, '"n"') },
-    'send to groups' => sub { f('send_fifo', "q$q", 1, 'new', 'd1', '"n"', '',
-                                'one', 'd2', '"n"', '') },
+    'send to groups' => sub { send_fifo("q$q", 1, 'new', 'd1', '"n"', '',
+                                        'one', 'd2', '"n"', '') },
 );
 
 my %receipts = (

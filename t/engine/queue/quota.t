@@ -120,7 +120,10 @@ subtest 'a damaged record does not stop sends' => sub {
 
 subtest 'FIFO messages that are not stored are not charged' => sub {
     my $queue = create('fifo', kind => 'fifo');
-    my $send = sub { limited('send_fifo', 'nfifo', $size, 'g', "d$_[0]", $body, '') };
+    my $send = sub {
+        limited('send_fifo', NgxQueues::Manifest::send_arguments(
+            'send_fifo', 'nfifo', $size, 'g', "d$_[0]", $body, ''));
+    };
 
     restart();
     $send->('first');

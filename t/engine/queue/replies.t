@@ -27,8 +27,8 @@ sub ask {
     my @content = $options{packed} ? ("\1[$options{packed}r=$value]9:9:frame" =~ s/\[-/[/r, '')
                   : ('"body"', $options{attributes} // qq({"ezgh.reply":"$value","a":"b"}));
     my $reply = hot($queue, 's') =~ /:f[01]:/
-        ? f('send_fifo', "q$queue", 1, 'group', 'd' . ++$sends, @content)
-        : f('send_each', "q$queue", 1, $options{delay} // '', @content);
+        ? send_fifo("q$queue", 1, 'group', 'd' . ++$sends, @content)
+        : send_standard("q$queue", 1, $options{delay} // '', @content);
 
     die "send: $reply\n" if ref $reply;
 

@@ -80,7 +80,7 @@ for my $kind (qw/standard fifo/) {
 
 sub send_unique {
     my ($queue) = @_;
-    my $reply = f('send_unique', "q$queue", 1, 'did', '', '"x"', '');
+    my $reply = send_by('send_standard', "q$queue", 1, { keys => ['did'] }, '"x"', '');
 
     return ref $reply ? "$reply" : $reply =~ /:0:/ ? 'duplicate' : 'new';
 }

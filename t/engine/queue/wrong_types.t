@@ -88,12 +88,13 @@ sub handles {
 }
 
 my %do = (
-    'send' => sub { $fifo ? f('send_fifo', "q$q", 1, 'n', 'dnew', '"new"', '',
-                              'new', 'dnew2', '"new"', '')
-                          : f('send_each', "q$q", 1, 0, '"new"', '', 300,
-                              '"new"', '') },
-    'send one' => sub { $fifo ? f('send_fifo', "q$q", 1, 'n', 'dnew', '"new"', '')
-                              : f('send_with', "q$q", 1, '{}', '"new"') },
+    'send' => sub { $fifo ? send_fifo("q$q", 1, 'n', 'dnew', '"new"', '',
+                                      'new', 'dnew2', '"new"', '')
+                          : send_standard("q$q", 1, 0, '"new"', '', 300,
+                                          '"new"', '') },
+    'send one' => sub { $fifo ? send_fifo("q$q", 1, 'n', 'dnew', '"new"', '')
+                              : send_by('send_with', "q$q", 1, { attributes => '{}' },
+                                        '"new"') },
     'receive' => sub { f('receive', "q$q", 100, 450, 5, 77) },
     'receive one' => sub { f('receive', "q$q", 1, 450, 5, 77) },
     'ack' => sub { f('ack', handles('batch')) },

@@ -121,7 +121,7 @@ subtest 'deduplication' => sub {
         f('sqs_update', metadata({ DeduplicationScope => $_[0] }), 'nf');
     };
     my $send = sub {
-        f('send_fifo', 'nf', 1, map { ($_, 'dsame', '"x"', '') } @_);
+        send_fifo('nf', 1, map { ($_, 'dsame', '"x"', '') } @_);
 
         return counts($queue) =~ s/ .*//r;
     };

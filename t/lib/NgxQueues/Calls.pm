@@ -32,6 +32,17 @@ sub seen {
         sort { $a->{at} <=> $b->{at} } @{ $self->{calls} };
 }
 
+# Makes seen() start from now.
+
+sub forget {
+    my ($self) = @_;
+
+    $self->seen;
+    $self->{calls} = [];
+
+    return;
+}
+
 sub collect {
     my ($self, $monitor, $redis) = @_;
 

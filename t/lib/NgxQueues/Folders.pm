@@ -112,8 +112,8 @@ sub record_files {
 sub _put {
     my ($queue, $body, %options) = @_;
     my $reply = $options{group}
-        ? f('send_fifo', "q$queue", 1, $options{group}, 'd' . ++$files, $body, '')
-        : f('send_each', "q$queue", 1, $options{delay} // 0, $body, '');
+        ? send_fifo("q$queue", 1, $options{group}, 'd' . ++$files, $body, '')
+        : send_standard("q$queue", 1, $options{delay} // 0, $body, '');
 
     die "send: $reply\n" if ref $reply;
 

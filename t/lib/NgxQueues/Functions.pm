@@ -22,7 +22,7 @@ our @EXPORT = qw($r $lib $root $clock f named members hints uuid new_queue creat
                  put take token ack visibility bodies count_of counts key sound
                  waits waiting retention hot soon serial folder address put_fifo
                  take_fifo moved peek tend advance now_ms now_s save_data
-                 restore_data);
+                 restore_data send_by send_standard send_fifo);
 
 our ($r, $lib, $clock);         # the connection, the library's name, the clock
 our $root = 'ngxq:{acme/shop}';
@@ -132,6 +132,20 @@ sub create {
     return ref $reply eq 'ARRAY' ? $q : $reply;
 }
 
+# These take a ref, the longest length and the rows: see Manifest::send_arguments().
+# A row of send_standard() is a delay, a body and attributes.
+
+sub send_by { f($_[0], NgxQueues::Manifest::send_arguments(@_)) }
+sub send_fifo { send_by('send_fifo', @_) }
+
+sub send_standard {
+    my ($ref, $longest, @rows) = @_;
+
+    return send_by('send_standard', $ref, $longest,
+                   { delays => [ @rows[ grep { $_ % 3 == 0 } 0 .. $#rows ] ] },
+                   @rows[ grep { $_ % 3 } 0 .. $#rows ]);
+}
+
 # sends bodies, with the delay of the queue if it is ''; returns ids
 
 sub put {
@@ -142,8 +156,8 @@ sub put {
 
     my $reply = $delay eq ''
         ? f('send', "q$q", $longest, map { qq("$_") } @bodies)
-        : f('send_each', "q$q", $longest,
-            map { ($delay, qq("$_"), '') } @bodies);
+        : send_standard("q$q", $longest,
+                        map { ($delay, qq("$_"), '') } @bodies);
     die "send: $reply\n" if ref $reply;
 
     my ($queue, $gen, @ids) = split / /, $reply;
@@ -196,8 +210,8 @@ my $dedup = 0;
 sub put_fifo {
     my ($q, $group, @bodies) = @_;
 
-    my $reply = f('send_fifo', "q$q", 1,
-                  map { ($group, 'd-' . ++$dedup, qq("$_"), '') } @bodies);
+    my $reply = send_fifo("q$q", 1,
+                          map { ($group, 'd-' . ++$dedup, qq("$_"), '') } @bodies);
     die "send_fifo: $reply\n" if ref $reply;
 
     my ($queue, $gen, @words) = split / /, $reply;

@@ -28,8 +28,8 @@ sub send_to {
     my @ids;
 
     while (my @part = splice @bodies, 0, 50) {
-        my $reply = f('send_each', "q$queue", 0,
-                      map { ($delay, $_, attributes_of($_)) } @part);
+        my $reply = send_standard("q$queue", 0,
+                                  map { ($delay, $_, attributes_of($_)) } @part);
 
         die "send: $reply\n" if ref $reply;
         push @ids, $reply =~ / (z?\d+-\d+)/g;

@@ -227,4 +227,19 @@ sub new_queue {
     return @arguments;
 }
 
+# Returns the arguments of a send function.  The rows may be preceded by a hash of
+# its other columns and options, in which keys and delays are lists.
+
+sub send_arguments {
+    my ($name, $ref, $longest, @rows) = @_;
+
+    my %given = ref $rows[0] ? %{ shift @rows } : ();
+    my @after_options = $name eq 'send_with' ? delete $given{attributes} // ''
+                      : map { scalar @$_, @$_ } map { delete $given{$_} // [] }
+                        $name eq 'send_standard' ? qw/keys delays/ : ();
+
+    return $ref, $longest // '', $name eq 'send' ? () : scalar keys %given,
+           %given{ sort keys %given }, @after_options, @rows;
+}
+
 1;

@@ -1,0 +1,146 @@
+-- The fast paths to standard queues, for bodies that share their attributes and
+-- have no key, delay or copy.  Their requests can be merged, and need no records of
+-- messages.  Errors of validation, packing and content-based deduplication are left
+-- to queue/send_standard.lua.
+
+local SendPlain = ...
+local Coalesce, Context = require('lib.coalesce'), require('lib.context')
+local Report, Admission = require('lib.report'), require('queue.admission')
+local Append, SendStandard = require('queue.append'), require('queue.send_standard')
+local Keys, Records = require('queue.keys'), require('queue.records')
+local Packing, Send = require('backlog.packing'), require('queue.send')
+local Settings = require('queue.settings')
+local call, concat, NUMBER = redis.call, table.concat, Send.NUMBER
+
+
+local function run_sequence(target, send)
+    local words, problem = SendStandard.run(target, send)
+
+    return problem or target.queue.head .. concat(words, ' ')
+end
+
+
+-- Each of the merged requests succeeds or fails alone.
+local function serve_in_sequence(target, send, request, first, attributes)
+    local messages = Append.as_messages(request, first, attributes, false)
+    local part, parts = request, request.merged or 1
+
+    if not (send.longest and messages[1]) then
+        request.reply = Report.wrong('a send')
+        return
+    end
+
+    request.merged = nil
+
+    for number = 1, parts do
+        send.messages = parts == 1 and messages or { messages[number] }
+        part.reply = Coalesce.reply_of(run_sequence, target, send)
+        part.rest = number < parts and {} or nil
+        part = part.rest
+    end
+end
+
+
+-- Returns the error of a request with count messages that do not fit, and the
+-- room that remains.  Of merged requests, only those that do not fit fail.
+local function take_room(queue, max_backlog, room, request, count)
+    if count <= room then
+        return false, room - count
+    end
+
+    local full = Admission.queue_full(queue, max_backlog, request.merged and 0 or room,
+                                      request.merged and 1 or count)
+
+    if not request.merged or room <= 0 then
+        return full, room
+    end
+
+    Coalesce.fail_after(request, room, full)
+
+    return false, 0
+end
+
+
+local function handler(has_header, read_state)
+    return function(root, requests)
+        local queue, fields = Records.find(root, requests[1][1] or '', read_state)
+        local is_fast = queue and not (queue.fifo or queue.cbd)
+                        and (queue.delay == '0'
+                             or not Admission.outlasts_retention(queue, queue.delay))
+        local group_limit = is_fast and fields[3]
+                            and Settings.options(fields[3]).group_limit
+        local room = is_fast and fields[2] and Admission.room(queue, fields[2])
+        local must_announce = is_fast and (not queue.due or queue.waits)
+        local now = must_announce and not queue.due and Context.now()
+        local target, turns
+
+        for index = 1, #requests do
+            local request, first, attributes = requests[index], 3, ''
+            local longest, reserve, needs_fair, packing = NUMBER[request[2]], nil, nil, nil
+
+            if has_header then
+                first = 5 + 2 * (NUMBER[request[3]] or 0)
+                attributes = request[first - 1]
+
+                for at = 4, first - 3, 2 do
+                    if request[at] == 'reserve' then
+                        reserve = true
+                    elseif request[at] == 'needs_fair' then
+                        needs_fair = true
+                    else
+                        packing = Packing.read(request[at + 1], queue)
+                    end
+                end
+            end
+
+            if is_fast and request[first] and longest and longest <= queue.limit
+                and (group_limit or not needs_fair)
+                and not (packing and Packing.is_involved(queue, packing))
+            then
+                local problem = (reserve or Context.limit) and SendStandard.check_memory(
+                    queue, room, Admission.body_bytes(request, first, attributes), reserve)
+
+                if room and not problem then
+                    problem, room = take_room(queue, fields[2], room, request,
+                                              #request - first + 1)
+                end
+
+                if group_limit and not (turns or problem) then
+                    turns = SendStandard.open_groups(queue, group_limit, fields)
+                end
+
+                request.reply = problem or queue.head .. Append.bodies(
+                    queue, request, first, attributes, turns)
+
+                if must_announce and not problem then
+                    Keys.stocked(queue, now)
+                    Keys.wake(queue)
+                    must_announce = false
+                end
+            else
+                -- Later requests follow, since only the target now knows the room.
+                if not target then
+                    target, is_fast = {}, false
+                    SendStandard.open(target, queue, fields)
+                    target.turns = turns
+                end
+
+                serve_in_sequence(target, {
+                    longest = longest, reserve = reserve, needs_fair = needs_fair,
+                    packing = packing
+                }, request, first, attributes)
+            end
+        end
+    end
+end
+
+
+-- send: send_standard for bodies alone.  They have no groups, so it reads no options.
+SendPlain.send = handler(false, function(key)
+    local fields = call('HMGET', key, 's', 'mx')
+
+    return fields[1], fields
+end)
+
+-- send_with: send_standard for bodies with the same attributes, and no archive.
+SendPlain.send_with = handler(true, SendStandard.read_state)

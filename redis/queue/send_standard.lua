@@ -1,0 +1,160 @@
+-- The sequence of a send to a standard queue: see queue/send.lua.  The first
+-- functions also serve queue/send_plain.lua.
+
+local SendStandard = ...
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Report = require('lib.report')
+local Keys, Append = require('queue.keys'), require('queue.append')
+local Quota, Admission = require('lib.quota'), require('queue.admission')
+local Deduplication = require('queue.deduplication')
+local Records, Settings = require('queue.records'), require('queue.settings')
+local Groups, Delay = require('groups.groups'), require('queue.delay')
+local Packing = require('backlog.packing')
+local call = redis.call
+
+local fair_keys, remember_fair = Lib.bounded_cache(1000)
+
+
+-- Returns a state hash's descriptor, and a list of that, maxBacklog, the options
+-- and, where it has seen fair groups, their state.
+function SendStandard.read_state(key)
+    local fields = fair_keys[key] and call('HMGET', key, 's', 'mx', 'op', 't', 'nb',
+                                           'tn')
+                   or call('HMGET', key, 's', 'mx', 'op')
+
+    return fields[1], fields
+end
+
+
+-- Returns what Groups.open() does.  fields are those of read_state().
+function SendStandard.open_groups(queue, limit, fields)
+    if not fields[4] then
+        remember_fair(queue.hot, true)
+
+        return Groups.open(queue, limit)
+    end
+
+    return Groups.open_with(queue, limit, fields[4], fields[5], fields[6])
+end
+
+
+-- Returns an error if so many bytes do not fit into Redis or the project.  A full
+-- queue charges the project nothing.
+function SendStandard.check_memory(queue, room, bytes, reserve)
+    return reserve and Admission.check_reserve(bytes)
+           or Context.limit and (room or 1) > 0 and Quota.admit(queue.root, bytes)
+end
+
+
+-- Fills target with what the sends of one call to one queue share.  queue and
+-- fields are the results of Records.find() with read_state().
+function SendStandard.open(target, queue, fields)
+    target.queue = queue
+
+    if queue and not queue.fifo then
+        target.fields, target.turns, target.window = fields, false, false
+        target.group_limit = fields[3] and Settings.options(fields[3]).group_limit
+        target.room = fields[2] and Admission.room(queue, fields[2])
+
+        -- A queue that is in the maintenance schedule, and has no waiting
+        -- receivers, needs no announcement.
+        target.must_announce = not queue.due or queue.waits
+    end
+end
+
+
+-- An older node that rebuilds the state hash omits the options.
+local function check_fair(target)
+    Records.sync_copies(target.queue)
+    target.group_limit = Settings.read_options(target.queue.hot).group_limit
+
+    return not target.group_limit and Report.err('NOTFAIR', 'it has no fair groups')
+end
+
+
+-- Returns the error of a send's new messages.  found is its deduplication, if any.
+local function rejection(target, send, messages, found)
+    local queue, room, count = target.queue, target.room, #messages
+
+    return send.needs_fair and not target.group_limit and check_fair(target)
+           or send.longest > queue.limit and Admission.too_big(queue)
+           or (send.has_delays or queue.delay ~= '0')
+              and Delay.resolve_all(queue, messages)
+           or send.packing and count <= (room or count)
+              and Packing.must_resend(queue, send.packing)
+              and Packing.reply(queue, send, count,
+                                found and Deduplication.packing_words(found))
+           or (send.reserve or Context.limit) and SendStandard.check_memory(
+                  queue, room, Admission.bytes(messages), send.reserve)
+           or room and count > room
+              and Admission.queue_full(queue, target.fields[2], room, count)
+end
+
+
+local function store(target, messages)
+    local queue = target.queue
+
+    -- Before the writes, so that it is not later than their ids.
+    local now = not queue.due and Context.now()
+
+    if target.group_limit and not target.turns then
+        target.turns = SendStandard.open_groups(queue, target.group_limit,
+                                                target.fields)
+    end
+
+    local ids = Append.messages(queue, messages, target.turns)
+
+    target.room = target.room and target.room - #messages
+
+    if target.must_announce then
+        Keys.stocked(queue, now)
+        Keys.wake(queue)
+        target.must_announce = false
+    end
+
+    return ids
+end
+
+
+-- Deduplication comes first: the retry of a stored message succeeds, even if the
+-- queue's settings would now reject it.
+function SendStandard.run(target, send)
+    local queue, messages, found = target.queue, send.messages, nil
+
+    if not queue then
+        return nil, Report.noqueue()
+
+    elseif queue.fifo then
+        return nil, Report.err('ISFIFO', 'the messages of a FIFO queue need a group')
+    end
+
+    if messages[1].key or queue.cbd and not send.is_original then
+        target.window = target.window or Deduplication.window(queue)
+        found = Deduplication.look_up(queue, target.window, send)
+        messages = found.fresh
+
+        if not messages[1] then
+            return found.words
+        end
+    end
+
+    local problem = rejection(target, send, messages, found)
+
+    if problem then
+        return nil, problem
+    end
+
+    local ids = store(target, messages)
+
+    return found and Deduplication.remember(queue, found, ids) or ids
+end
+
+
+-- A send of its own to the queue with this ref.
+function SendStandard.run_alone(root, ref, send)
+    local target = {}
+
+    SendStandard.open(target, Records.find(root, ref, SendStandard.read_state))
+
+    return SendStandard.run(target, send)
+end
