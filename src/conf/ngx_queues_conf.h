@@ -13,6 +13,7 @@
 #include <ngx_http.h>
 
 #include "ngx_queues_conf_backlog.h"
+#include "ngx_queues_conf_params.h"
 #include "ngx_queues_conf_redis.h"
 #include "ngx_queues_conf_push.h"
 #include "ngx_queues_conf_url.h"

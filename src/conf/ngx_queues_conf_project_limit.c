@@ -7,54 +7,38 @@
 #define NGX_QUEUES_CONF_SMALL_LIMIT  65536      /* bytes */
 
 
-static ngx_int_t
-ngx_queues_conf_limit_parameter(ngx_queues_conf_project_limit_t *limit,
-    ngx_str_t *value)
-{
-    ngx_str_t  text;
-
-    if (ngx_queues_conf_parameter(value, "memory", &text) && !limit->memory) {
-        limit->memory = ngx_parse_offset(&text);
-
-        return limit->memory > 0 ? NGX_OK : NGX_ERROR;
-    }
-
-    if (ngx_queues_conf_parameter(value, "queues", &text) && !limit->queues) {
-        limit->queues = ngx_atoi(text.data, text.len);
-
-        return limit->queues > 0 ? NGX_OK : NGX_ERROR;
-    }
-
-    return NGX_ERROR;
-}
+static const ngx_queues_param_t  ngx_queues_conf_limit_params[] = {
+    { "memory", ngx_queues_param_size,
+      ngx_queues_param_field(ngx_queues_conf_project_limit_t, memory),
+      .min = 1 },
+    { "queues", ngx_queues_param_number,
+      ngx_queues_param_field(ngx_queues_conf_project_limit_t, queues),
+      .min = 1 },
+    { .name = NULL }
+};
 
 
 static char *
 ngx_queues_conf_limit_parse(ngx_conf_t *cf,
     ngx_queues_conf_project_limit_t *limit)
 {
-    ngx_str_t   *value;
-    ngx_uint_t   i;
-
-    value = cf->args->elts;
+    ngx_str_t *value = cf->args->elts;
 
     if (ngx_queues_conf_pattern_parse(cf, &limit->pattern) != NGX_CONF_OK) {
         return NGX_CONF_ERROR;
     }
 
-    if (cf->args->nelts == 3 && ngx_strcmp(value[2].data, "off") == 0) {
-        return NGX_CONF_OK;
+    if (ngx_queues_text_is(&value[2], "off")
+        || ngx_queues_text_is(&value[cf->args->nelts - 1], "off"))
+    {
+        return cf->args->nelts == 3 ? NGX_CONF_OK
+                                    : "has both a limit and \"off\": remove one";
     }
 
-    for (i = 2; i < cf->args->nelts; i++) {
-        if (ngx_queues_conf_limit_parameter(limit, &value[i]) != NGX_OK) {
-            return ngx_queues_conf_invalid(cf,
-                               "invalid or repeated \"%V\" in "
-                               "\"queues_project_limit\": write "
-                               "\"memory=SIZE\" or \"queues=N\" with values "
-                               "above 0, such as \"memory=256m\", or only "
-                               "\"off\"", &value[i]);
-        }
+    if (ngx_queues_params_read(cf, 2, ngx_queues_conf_limit_params, 0, limit)
+        != NGX_OK)
+    {
+        return NGX_CONF_ERROR;
     }
 
     if (limit->memory && limit->memory < NGX_QUEUES_CONF_SMALL_LIMIT) {

@@ -14,11 +14,15 @@ my @invalid = (
     ['o/p', 'invalid number of arguments in "queues_project_limit"'],
     (map { ["$_ queues=1", "invalid pattern \"$_\""] }
      qw(acme a* /p o/ o/p/q o/p.q), 'o/' . 'p' x 65),
-    (map { ["o/p $_", "invalid or repeated \"$_\""] }
-     qw(memory= memory=0 memory=1t memory=-1 queues=0 queues=1k logs=12 1m)),
-    ['o/p memory=1m memory=2m', 'invalid or repeated "memory=2m"'],
-    ['o/p queues=1 queues=2', 'invalid or repeated "queues=2"'],
-    ['o/p queues=1 off', 'invalid or repeated "off"'],
+    (map { ["o/p $_", "invalid \"$_\""] }
+     qw(memory=0 memory=1t memory=-1 queues=0 queues=1k)),
+    ['o/p memory=', 'empty parameter "memory="'],
+    ['o/p logs=12', 'unknown parameter "logs="'],
+    ['o/p 1m', 'unknown parameter "1m"'],
+    ['o/p memory=1m memory=2m', 'duplicate parameter "memory="'],
+    ['o/p queues=1 queues=2', 'duplicate parameter "queues="'],
+    ['o/p queues=1 off', 'has both a limit and "off": remove one'],
+    ['o/p off queues=1', 'has both a limit and "off": remove one'],
     ['* queues=1; queues_project_limit o/p off; queues_project_limit */* off',
      'duplicate "queues_project_limit */*"'],
 );

@@ -1,0 +1,246 @@
+
+/* The stock readers of parameter values. */
+
+#include "ngx_queues_conf.h"
+
+
+typedef struct {
+    const char                     *suffix;
+    int64_t                         factor;
+} ngx_queues_param_unit_t;
+
+
+typedef struct {
+    const char                     *noun;
+    const char                     *example;
+    const ngx_queues_param_unit_t  *units;      /* down to the factor 1 */
+} ngx_queues_param_quantity_t;
+
+
+static const ngx_queues_param_quantity_t  ngx_queues_param_in_seconds = {
+    "a time", "5m", (const ngx_queues_param_unit_t []) {
+        { "d", 86400 }, { "h", 3600 }, { "m", 60 }, { "s", 1 }
+    }
+};
+
+static const ngx_queues_param_quantity_t  ngx_queues_param_in_msec = {
+    "a time", "5m", (const ngx_queues_param_unit_t []) {
+        { "d", 86400000 }, { "h", 3600000 }, { "m", 60000 }, { "s", 1000 },
+        { "ms", 1 }
+    }
+};
+
+static const ngx_queues_param_quantity_t  ngx_queues_param_in_bytes = {
+    "a size", "512m", (const ngx_queues_param_unit_t []) {
+        { "g", 1 << 30 }, { "m", 1 << 20 }, { "k", 1 << 10 }, { "", 1 }
+    }
+};
+
+static const ngx_queues_param_quantity_t  ngx_queues_param_in_items = {
+    "a number", "100", (const ngx_queues_param_unit_t []) { { "", 1 } }
+};
+
+
+static u_char *
+ngx_queues_param_print(u_char *buffer, int64_t amount,
+    const ngx_queues_param_quantity_t *quantity)
+{
+    const ngx_queues_param_unit_t *unit = quantity->units;
+
+    while (amount % unit->factor) {
+        unit++;
+    }
+
+    (void) ngx_sprintf(buffer, "%L%s%Z", amount / unit->factor,
+                       amount ? unit->suffix : "");
+
+    return buffer;
+}
+
+
+u_char *
+ngx_queues_param_print_time(u_char *buffer, int64_t seconds)
+{
+    return ngx_queues_param_print(buffer, seconds,
+                                  &ngx_queues_param_in_seconds);
+}
+
+
+u_char *
+ngx_queues_param_print_msec(u_char *buffer, int64_t ms)
+{
+    return ngx_queues_param_print(buffer, ms, &ngx_queues_param_in_msec);
+}
+
+
+u_char *
+ngx_queues_param_print_size(u_char *buffer, int64_t bytes)
+{
+    return ngx_queues_param_print(buffer, bytes, &ngx_queues_param_in_bytes);
+}
+
+
+static const char *
+ngx_queues_param_store(const ngx_queues_param_t *param, int64_t n, void *field)
+{
+    int32_t  narrow = (int32_t) n;
+
+    if (param->size == sizeof(narrow)) {
+        ngx_memcpy(field, &narrow, sizeof(narrow));
+
+    } else {
+        ngx_memcpy(field, &n, sizeof(n));
+    }
+
+    return NULL;
+}
+
+
+/* nginx's parsers return -1 for an invalid text, which is below every range */
+
+static const char *
+ngx_queues_param_amount(ngx_conf_t *cf, const ngx_queues_param_t *param,
+    int64_t amount, const ngx_queues_param_quantity_t *quantity, void *field)
+{
+    u_char     min[NGX_QUEUES_PARAM_AMOUNT_LEN];
+    u_char     max[NGX_QUEUES_PARAM_AMOUNT_LEN];
+    ngx_int_t  rc;
+    ngx_str_t  fix;
+
+    if (amount >= param->min && (param->max == 0 || amount <= param->max)) {
+        return ngx_queues_param_store(param, amount, field);
+    }
+
+    (void) ngx_queues_param_print(min, param->min, quantity);
+    (void) ngx_queues_param_print(max, param->max, quantity);
+
+    if (param->max) {
+        rc = ngx_queues_format(cf->temp_pool, &fix, "specify %s of %s to %s%Z",
+                               quantity->noun, min, max);
+
+    } else if (param->min) {
+        rc = ngx_queues_format(cf->temp_pool, &fix,
+                               "specify %s of at least %s, such as %s%Z",
+                               quantity->noun, min, quantity->example);
+
+    } else {
+        rc = ngx_queues_format(cf->temp_pool, &fix, "specify %s, such as %s%Z",
+                               quantity->noun, quantity->example);
+    }
+
+    return rc == NGX_OK ? (char *) fix.data : NGX_CONF_ERROR;
+}
+
+
+const char *
+ngx_queues_param_seconds(ngx_conf_t *cf, const ngx_queues_param_t *param,
+    ngx_str_t *value, void *field)
+{
+    return ngx_queues_param_amount(cf, param, ngx_parse_time(value, 1),
+                                   &ngx_queues_param_in_seconds, field);
+}
+
+
+const char *
+ngx_queues_param_msec(ngx_conf_t *cf, const ngx_queues_param_t *param,
+    ngx_str_t *value, void *field)
+{
+    return ngx_queues_param_amount(cf, param, ngx_parse_time(value, 0),
+                                   &ngx_queues_param_in_msec, field);
+}
+
+
+const char *
+ngx_queues_param_size(ngx_conf_t *cf, const ngx_queues_param_t *param,
+    ngx_str_t *value, void *field)
+{
+    return ngx_queues_param_amount(cf, param, ngx_parse_offset(value),
+                                   &ngx_queues_param_in_bytes, field);
+}
+
+
+const char *
+ngx_queues_param_number(ngx_conf_t *cf, const ngx_queues_param_t *param,
+    ngx_str_t *value, void *field)
+{
+    return ngx_queues_param_amount(cf, param, ngx_atoi(value->data, value->len),
+                                   &ngx_queues_param_in_items, field);
+}
+
+
+const char *
+ngx_queues_param_switch(ngx_conf_t *cf, const ngx_queues_param_t *param,
+    ngx_str_t *value, void *field)
+{
+    ngx_uint_t  on = ngx_queues_text_is(value, "on");
+
+    return (on || ngx_queues_text_is(value, "off"))
+           ? ngx_queues_param_store(param, on, field) : "specify on or off";
+}
+
+
+const char *
+ngx_queues_param_word(ngx_conf_t *cf, const ngx_queues_param_t *param,
+    ngx_str_t *value, void *field)
+{
+    const char *const *words = param->words;
+
+    ngx_str_t   fix = ngx_string("specify");
+    ngx_uint_t  i;
+
+    for (i = 0; words[i]; i++) {
+        if (ngx_queues_text_is(value, words[i])) {
+            return ngx_queues_param_store(param, i, field);
+        }
+    }
+
+    for (i = 0; words[i]; i++) {
+        if (ngx_queues_format(cf->temp_pool, &fix, "%s%s %s%Z", fix.data,
+                              i == 0 ? "" : words[i + 1] ? "," : " or",
+                              words[i])
+            != NGX_OK)
+        {
+            return NGX_CONF_ERROR;
+        }
+    }
+
+    return (char *) fix.data;
+}
+
+
+const char *
+ngx_queues_param_bare(ngx_conf_t *cf, const ngx_queues_param_t *param,
+    ngx_str_t *value, void *field)
+{
+    return ngx_queues_param_store(param, 1, field);
+}
+
+
+const char *
+ngx_queues_param_text(ngx_conf_t *cf, const ngx_queues_param_t *param,
+    ngx_str_t *value, void *field)
+{
+    *(ngx_str_t *) field = *value;
+
+    return NULL;
+}
+
+
+const char *
+ngx_queues_param_complex(ngx_conf_t *cf, const ngx_queues_param_t *param,
+    ngx_str_t *value, void *field)
+{
+    ngx_http_compile_complex_value_t  ccv = { .cf = cf, .value = value };
+
+    ccv.complex_value = ngx_palloc(cf->pool, sizeof(ngx_http_complex_value_t));
+
+    if (ccv.complex_value == NULL
+        || ngx_http_compile_complex_value(&ccv) != NGX_OK)
+    {
+        return NGX_CONF_ERROR;
+    }
+
+    *(ngx_http_complex_value_t **) field = ccv.complex_value;
+
+    return NULL;
+}
