@@ -24,109 +24,50 @@ typedef struct {
 } ngx_queues_conf_backlog_rule_t;
 
 
-typedef struct {
-    const char                *name;
-    ngx_str_t                  value;       /* no data: it is not given */
-} ngx_queues_conf_backlog_option_t;
+static ngx_queues_param_reader_t  ngx_queues_conf_backlog_threads;
 
 
-/* Assigns the arguments from "first" on to the options, which end with NULL. */
-
-static char *
-ngx_queues_conf_backlog_options(ngx_conf_t *cf, ngx_uint_t first,
-    ngx_queues_conf_backlog_option_t *options, const char *usage)
-{
-    ngx_str_t                         *value, text;
-    ngx_uint_t                         i;
-    ngx_queues_conf_backlog_option_t  *option;
-
-    value = cf->args->elts;
-    ngx_str_null(&text);
-
-    for (i = first; i < cf->args->nelts; i++) {
-
-        for (option = options; option->name; option++) {
-            if (ngx_queues_conf_parameter(&value[i], option->name, &text)) {
-                break;
-            }
-        }
-
-        if (option->name == NULL) {
-            return ngx_queues_conf_invalid(cf, "invalid option \"%V\" in "
-                                           "\"%V\": write %s",
-                                           &value[i], &value[0], usage);
-        }
-
-        if (option->value.data) {
-            return ngx_queues_conf_invalid(cf, "duplicate option \"%s=\" in "
-                                           "\"%V\": specify it once",
-                                           option->name, &value[0]);
-        }
-
-        option->value = text;
-    }
-
-    return NGX_CONF_OK;
-}
+static const ngx_queues_param_t  ngx_queues_conf_backlog_params[] = {
+    { "after", ngx_queues_param_size,
+      ngx_queues_param_field(ngx_queues_conf_backlog_t, after) },
+    { "max_size", ngx_queues_param_size,
+      ngx_queues_param_field(ngx_queues_conf_backlog_t, max_size),
+      .min = NGX_QUEUES_CONF_BACKLOG_BLOCK },
+    { .name = NULL }
+};
 
 
-/* Leaves "size" as it is if the option is not given. */
-
-static char *
-ngx_queues_conf_backlog_size(ngx_conf_t *cf,
-    ngx_queues_conf_backlog_option_t *option, off_t *size)
-{
-    if (option->value.data) {
-        *size = ngx_parse_offset(&option->value);
-    }
-
-    if (*size == NGX_ERROR) {
-        return ngx_queues_conf_invalid(cf, "invalid \"%s=%V\" in \"%V\": write "
-                                       "a size such as \"512m\" or \"10g\"",
-                                       option->name, &option->value,
-                                       cf->args->elts);
-    }
-
-    return NGX_CONF_OK;
-}
+static const ngx_queues_param_t  ngx_queues_conf_backlog_path_params[] = {
+    { "min_free", ngx_queues_param_size,
+      ngx_queues_param_field(ngx_queues_conf_backlog_path_t, min_free) },
+    { "keep", ngx_queues_param_msec,
+      ngx_queues_param_field(ngx_queues_conf_backlog_path_t, keep) },
+    { "threads", ngx_queues_conf_backlog_threads,
+      ngx_queues_param_field(ngx_queues_conf_backlog_path_t, threads) },
+    { .name = NULL }
+};
 
 
 static char *
 ngx_queues_conf_backlog_policy(ngx_conf_t *cf,
     ngx_queues_conf_backlog_t *policy)
 {
-    ngx_queues_conf_backlog_option_t  *after, *max_size;
-    ngx_queues_conf_backlog_option_t   options[] = {
-        { .name = "after" }, { .name = "max_size" }, { .name = NULL }
-    };
-
-    after = &options[0];
-    max_size = &options[1];
-
     policy->after = NGX_QUEUES_CONF_BACKLOG_AFTER;
-    policy->max_size = NGX_QUEUES_CONF_BACKLOG_MAX_SIZE;
 
-    if (ngx_queues_conf_backlog_options(cf, 3, options,
-                                        "\"after=SIZE\" or \"max_size=SIZE\"")
-        != NGX_CONF_OK
-        || ngx_queues_conf_backlog_size(cf, after, &policy->after)
-           != NGX_CONF_OK
-        || ngx_queues_conf_backlog_size(cf, max_size, &policy->max_size)
-           != NGX_CONF_OK)
+    if (ngx_queues_params_read(cf, 3, ngx_queues_conf_backlog_params, 0, policy)
+        != NGX_OK)
     {
         return NGX_CONF_ERROR;
     }
 
-    if (max_size->value.data && !policy->disk) {
+    if (policy->max_size && !policy->disk) {
         return ngx_queues_conf_invalid(cf, "\"max_size=\" in "
                            "\"queues_backlog\" limits files, but \"compress\" "
                            "writes none: remove it, or use \"disk\"");
     }
 
-    if (policy->max_size < NGX_QUEUES_CONF_BACKLOG_BLOCK) {
-        return ngx_queues_conf_invalid(cf, "\"max_size=%V\" in "
-                           "\"queues_backlog\" is too small for one file: "
-                           "write at least \"4k\"", &max_size->value);
+    if (policy->max_size == 0) {
+        policy->max_size = NGX_QUEUES_CONF_BACKLOG_MAX_SIZE;
     }
 
 #if (NGX_QUEUES_HAVE_ZSTD)
@@ -188,8 +129,9 @@ static char *
 ngx_queues_conf_backlog_directory(ngx_conf_t *cf,
     ngx_queues_conf_backlog_path_t *backlog)
 {
-    ngx_str_t   *value;
-    ngx_path_t  *path;
+    ngx_str_t                 *value, rest;
+    ngx_path_t                *path;
+    const ngx_queues_param_t  *param;
 
     value = cf->args->elts;
     backlog->name = value[1];
@@ -200,11 +142,14 @@ ngx_queues_conf_backlog_directory(ngx_conf_t *cf,
         backlog->name.data[--backlog->name.len] = '\0';
     }
 
-    if (backlog->name.len == 0
-        || ngx_strlchr(value[1].data, value[1].data + value[1].len, '$')
-        || ngx_queues_conf_parameter(&value[1], "min_free", &(ngx_str_t) { 0 })
-        || ngx_queues_conf_parameter(&value[1], "keep", &(ngx_str_t) { 0 })
-        || ngx_queues_conf_parameter(&value[1], "threads", &(ngx_str_t) { 0 }))
+    for (param = ngx_queues_conf_backlog_path_params; param->name; param++) {
+        if (ngx_queues_conf_parameter(&value[1], param->name, &rest)) {
+            break;
+        }
+    }
+
+    if (backlog->name.len == 0 || param->name
+        || ngx_strlchr(value[1].data, value[1].data + value[1].len, '$'))
     {
         return ngx_queues_conf_invalid(cf, "\"queues_backlog_path\" must start "
                            "with a directory of its own, without variables, "
@@ -231,17 +176,21 @@ ngx_queues_conf_backlog_directory(ngx_conf_t *cf,
 }
 
 
-static char *
-ngx_queues_conf_backlog_threads(ngx_conf_t *cf, ngx_str_t *name,
-    ngx_queues_conf_backlog_path_t *backlog)
+/* without a name, this selects the default pool */
+
+static const char *
+ngx_queues_conf_backlog_threads(ngx_conf_t *cf, const ngx_queues_param_t *param,
+    ngx_str_t *name, void *field)
 {
 #if (NGX_THREADS)
 
+    void **threads = field;
+
     /* nginx rejects an unknown name once it has read all thread_pool lines */
 
-    backlog->threads = ngx_thread_pool_add(cf, name->data ? name : NULL);
+    *threads = ngx_thread_pool_add(cf, name);
 
-    return backlog->threads ? NGX_CONF_OK : NGX_CONF_ERROR;
+    return *threads ? NULL : NGX_CONF_ERROR;
 
 #else
 
@@ -257,12 +206,7 @@ ngx_queues_conf_set_backlog_path(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 {
     ngx_queues_conf_main_t *qmcf = conf;
 
-    ngx_queues_conf_backlog_path_t    *backlog;
-    ngx_queues_conf_backlog_option_t  *min_free, *keep, *threads;
-    ngx_queues_conf_backlog_option_t   options[] = {
-        { .name = "min_free" }, { .name = "keep" }, { .name = "threads" },
-        { .name = NULL }
-    };
+    ngx_queues_conf_backlog_path_t  *backlog;
 
     if (qmcf->backlog_path) {
         return "is duplicate";
@@ -275,32 +219,21 @@ ngx_queues_conf_set_backlog_path(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 
     qmcf->backlog_path = backlog;
 
-    min_free = &options[0];
-    keep = &options[1];
-    threads = &options[2];
-
     backlog->min_free = NGX_QUEUES_CONF_BACKLOG_MIN_FREE;
+    backlog->keep = NGX_QUEUES_CONF_BACKLOG_KEEP;
 
     if (ngx_queues_conf_backlog_directory(cf, backlog) != NGX_CONF_OK
-        || ngx_queues_conf_backlog_options(cf, 2, options, "\"min_free=SIZE\", "
-                                           "\"keep=TIME\" or \"threads=POOL\"")
-           != NGX_CONF_OK
-        || ngx_queues_conf_backlog_size(cf, min_free, &backlog->min_free)
-           != NGX_CONF_OK)
+        || ngx_queues_params_read(cf, 2, ngx_queues_conf_backlog_path_params, 0,
+                                  backlog)
+           != NGX_OK
+        || (backlog->threads == NULL
+            && ngx_queues_conf_backlog_threads(cf, NULL, NULL,
+                                               &backlog->threads)))
     {
         return NGX_CONF_ERROR;
     }
 
-    backlog->keep = keep->value.data ? ngx_parse_time(&keep->value, 0)
-                                     : NGX_QUEUES_CONF_BACKLOG_KEEP;
-
-    if (backlog->keep == (ngx_msec_t) NGX_ERROR) {
-        return ngx_queues_conf_invalid(cf, "invalid \"keep=%V\" in "
-                           "\"queues_backlog_path\": write a time such as "
-                           "\"30m\" or \"1d\"", &keep->value);
-    }
-
-    return ngx_queues_conf_backlog_threads(cf, &threads->value, backlog);
+    return NGX_CONF_OK;
 }
 
 

@@ -31,8 +31,10 @@ ngx_queues_conf_limit_parse(ngx_conf_t *cf,
     if (ngx_queues_text_is(&value[2], "off")
         || ngx_queues_text_is(&value[cf->args->nelts - 1], "off"))
     {
-        return cf->args->nelts == 3 ? NGX_CONF_OK
-                                    : "has both a limit and \"off\": remove one";
+        return cf->args->nelts == 3
+               ? NGX_CONF_OK
+               : ngx_queues_conf_invalid(cf, "\"queues_project_limit\" has both "
+                                         "a limit and \"off\": remove one");
     }
 
     if (ngx_queues_params_read(cf, 2, ngx_queues_conf_limit_params, 0, limit)

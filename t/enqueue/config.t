@@ -126,29 +126,29 @@ queues_enqueue o/p/dead.fifo delay=1 group_id=g;         no delays per message
 queues_enqueue o/p/q.fifo delay=1 group_id=g;            no delays per message
 queues_enqueue o/p/q delay=1 group_id=g;                 accepted
 queues_enqueue o/p/q group_id=g copy=dead;               accepted
-queues_enqueue o/p/q headers=A;                          allowed: header=
+queues_enqueue o/p/q headers=A;                          unknown parameter "headers="
 queues_enqueue o/p/q header=A,B;                         repeat "header="
 queues_enqueue o/p/q header=Content-Length;              reserved
 queues_enqueue o/p/q header=Authorization;               would store API keys
 queues_enqueue o/p/q attribute=ezgh.header.a:b;          no "ezgh." prefix
 queues_enqueue o/p/q attribute=a;                        NAME:VALUE
-queues_enqueue o/p/q attribute=a:1 attribute=a:2;        different names
+queues_enqueue o/p/q attribute=a:1 attribute=a:2;        has this name
 queues_enqueue o/p/q request header=Authorization;       would store API keys
-queues_enqueue o/p/q request request;                    once each
-queues_enqueue o/p/q status=200 status=201;              once each
+queues_enqueue o/p/q request request;                    duplicate parameter "request"
+queues_enqueue o/p/q status=200 status=201;              duplicate parameter "status="
 queues_enqueue o/p/q status=302;                         200 to 204
 queues_enqueue o/p/q request reply=1 status=500;         also 503 or 504
 queues_enqueue o/p/q request reply=1 status=503;         accepted
 queues_enqueue o/p/q status=504;                         every request with an error
 queues_enqueue o/p/q request reply=0 status=504;         every request with an error
 queues_enqueue o/p/q set_header=A;                       set_header=NAME:VALUE
-queues_enqueue o/p/q set_header=:a;                      set_header=NAME:VALUE
-queues_enqueue o/p/q set_header=A.b:c;                   set_header=NAME:VALUE
-queues_enqueue o/p/q set_header=A: $uri;                 a value with spaces
-queues_enqueue o/p/q set_header A $uri;                  a value with spaces
-queues_enqueue o/p/q set_header="A: $uri";               a value with spaces
-queues_enqueue o/p/q set_header=A:"";                    the quotes would be part
-queues_enqueue o/p/q set_header=A:'$uri';                the quotes would be part
+queues_enqueue o/p/q set_header=:a;                      a header name has
+queues_enqueue o/p/q set_header=A.b:c;                   a header name has
+queues_enqueue o/p/q set_header=A: $uri;                 quote the whole parameter
+queues_enqueue o/p/q set_header A $uri;                  write set_header=NAME:VALUE
+queues_enqueue o/p/q set_header="A: $uri";               misplaced quotes
+queues_enqueue o/p/q set_header=A:"";                    with "set_header=A:"
+queues_enqueue o/p/q set_header=A:'$uri';                misplaced quotes
 queues_enqueue o/p/q header=A:$uri;                      use "set_header=NAME:VALUE"
 queues_enqueue o/p/q set_header=Host:a;                  reserved
 queues_enqueue o/p/q "set_header=A:b\nc";                no control characters
@@ -167,17 +167,17 @@ queues_enqueue o/other/q copy=dead;                      same project
 queues_enqueue o/p/dead copy=dead;                       another "queues_queue"
 queues_enqueue o/p/dead copy=dead.fifo;                  same project and kind
 queues_enqueue o/p/dead.fifo group_id=g copy=dead;       same project and kind
-queues_enqueue o/p/q copy=dead copy=brief;               once each
-queues_enqueue o/p/q copy=;                              once each
+queues_enqueue o/p/q copy=dead copy=brief;               duplicate parameter "copy="
+queues_enqueue o/p/q copy=;                              empty parameter "copy="
 queues_enqueue o/p/q request reply=0 reply_ttl=1s;       accepted
 queues_enqueue o/p/q reply_ttl=24h reply=5m request;     accepted
 queues_enqueue o/p/q request reply=301s;                 0 to 5m
 queues_enqueue o/p/q request reply=$arg_wait;            0 to 5m
-queues_enqueue o/p/q request reply=1 reply_ttl=999ms;    1s to 24h
-queues_enqueue o/p/q request reply=1 reply_ttl=86401;    1s to 24h
-queues_enqueue o/p/q request reply=0 reply=0;            once each
-queues_enqueue o/p/q request reply_ttl=1 reply_ttl=1;    once each
-queues_enqueue o/p/q request reply=;                     once each
+queues_enqueue o/p/q request reply=1 reply_ttl=999ms;    1s to 1d
+queues_enqueue o/p/q request reply=1 reply_ttl=86401;    1s to 1d
+queues_enqueue o/p/q request reply=0 reply=0;            duplicate parameter "reply="
+queues_enqueue o/p/q request reply_ttl=1 reply_ttl=1;    duplicate parameter "reply_ttl="
+queues_enqueue o/p/q request reply=;                     empty parameter "reply="
 queues_enqueue o/p/q request reply_ttl=1m;               "reply_ttl=" needs "reply="
 queues_enqueue o/p/q reply=1s;                           "reply=" needs "request"
 queues_enqueue o/p/q request reply=1s delay=$arg_delay;  remove "reply=" or "delay="

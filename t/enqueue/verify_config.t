@@ -49,7 +49,7 @@ is(check($github, 'verify=s header=Authorization'), 'accepted',
 like(check($github, 'verify=s; queues_auth on'), qr/queues_api_keys/,
      '... unless its location asks for them');
 like(check($github, 'verify=t'), qr/"verify=t" must name/, 'an unknown name');
-like(check($github, 'verify=s verify=s'), qr/invalid "verify=s"/, 'two names');
+like(check($github, 'verify=s verify=s'), qr/duplicate parameter "verify="/, 'two names');
 like(check($github, "verify=s set_header=$_:"), qr/needs the sender's own "$_"/,
      "set_header= for $_") for qw/X-Hub-Signature-256 X-Hub-Signature/;
 
@@ -81,13 +81,13 @@ __DATA__
 s.t github secret_file=good;                          1 to 64 letters
 s meta secret_file=good; queues_signature s meta;     is duplicate
 s paypal secret_file=good;                            the schemes are
-s github;                                             needs "secret_file="
+s github;                                             missing parameter "secret_file="
 s github secret_file=absent;                          No such file
 s github secret_file=empty;                           has no secret
 s github secret_file=nine;                            at most 8
-s github secret_file=good secret_file=good;           once each
-s github secret_file=good tolerance=1m;               "github" allows, once each: secret_file=
-s github secret_file=good verify_token_file=good;     invalid "verify_token_file=
+s github secret_file=good secret_file=good;           duplicate parameter "secret_file="
+s github secret_file=good tolerance=1m;               with "github", use one of secret_file= in
+s github secret_file=good verify_token_file=good;     unknown parameter "verify_token_file="
 s stripe secret_file=good tolerance=0;                at least 1s
 s stripe secret_file=good tolerance=soon;             at least 1s
 s standard secret_file=text;                          in base64
@@ -95,12 +95,12 @@ s meta secret_file=good verify_token_file=nine;       only one token
 s twilio secret_file=good url=example.com;            what precedes
 s twilio secret_file=good url=https://example.com/;   what precedes
 s twilio secret_file=good url=https://$host;          what precedes
-s token secret_file=good;                             needs "header="
+s token secret_file=good;                             missing parameter "header="
 s token secret_file=control header=A;                 control characters
 s token secret_file=good header=Host;                 reserved
-s token secret_file=good header=A prefix=B;           invalid "prefix=B"
+s token secret_file=good header=A prefix=B;           unknown parameter "prefix="
 s hmac secret_file=good header=A:;                    header name
-s hmac secret_file=good header=A algorithm=md5;       sha1, sha256 or sha512
+s hmac secret_file=good header=A algorithm=md5;       sha256, sha1 or sha512
 s hmac secret_file=good header=A encoding=raw;        hex or base64
 s hmac secret_file=good header=A "prefix=\n";         printable
 s hmac secret_file=good header=A key=hex;             text or base64
@@ -127,10 +127,10 @@ s hmac secret_file=good header=A url=https://a;       must have {url}
 s hmac secret_file=good header=A "text={time}{body}" time_header=a;                       in "format=" instead
 s hmac secret_file=good header=A "text={time}{body}" time_header=B time_unit=us;          s or ms
 s hmac secret_file=good header=A "text={time}{body}" time_header=B "format={time},{mac}"; already has {time}
-s stripe secret_file=good "text={body}";              "stripe" allows
-s public_key header=A;                                needs "key_file="
-s public_key header=A key_file=ed25519 secret_file=good;   "public_key" allows, once each: key_file=
-s public_key header=A key_file=ed25519 algorithm=sha1;     invalid "algorithm=sha1"
+s stripe secret_file=good "text={body}";              unknown parameter "text="
+s public_key header=A;                                missing parameter "key_file="
+s public_key header=A key_file=ed25519 secret_file=good;   with "public_key", use one of key_file=
+s public_key header=A key_file=ed25519 algorithm=sha1;     unknown parameter "algorithm="
 s public_key header=A key_file=good;                  public keys in PEM
 s public_key header=A key_file=ed25519.key;                is a private key
 s public_key header=A key_file=p384;                  use P-256

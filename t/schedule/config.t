@@ -74,9 +74,9 @@ a o/p/q every=1s; queues_schedule a o/p/q every=2s;   duplicate
 a o/p/q every=0;                                1s to 7d
 a o/p/q every=604801;                           1s to 7d
 a o/p/q every=500ms;                            1s to 7d
-a o/p/q every=1s every=2s;                      once each
-a o/p/q every=1s delay=1s;                      "delay=1s"
-a o/p/q every=1s body=;                         with a value
+a o/p/q every=1s every=2s;                      duplicate parameter "every="
+a o/p/q every=1s delay=1s;                      unknown parameter "delay="
+a o/p/q every=1s body=;                         empty parameter "body="
 a o/p/q every=1s time_zone=UTC;                 it needs "cron="
 a o/p/q every=1s overlap=replace;               allow or skip
 a o/p/q every=1s group_id=g;                    needs a queue with "fifo"
@@ -85,10 +85,10 @@ a o/p/q every=1s "uri=/a b";                    percent-encoded path
 a o/p/q every=1s uri=cron;                      percent-encoded path
 a o/p/q every=1s uri=/../a;                     percent-encoded path
 a o/p/q every=1s uri=/%zz;                      percent-encoded path
-a o/p/q every=1s attribute=a;                   write NAME:VALUE
-a o/p/q every=1s attribute=ezgh.uri:/a;         write NAME:VALUE
-a o/p/q every=1s attribute=a:1 attribute=a:2;   different names
-a o/p/q cron=0 9 * * *;                         in quotes
+a o/p/q every=1s attribute=a;                   write attribute=NAME:VALUE
+a o/p/q every=1s attribute=ezgh.uri:/a;         no "ezgh." prefix
+a o/p/q every=1s attribute=a:1 attribute=a:2;   has this name
+a o/p/q cron=0 9 * * *;                         as in "cron=0 9 * * *"
 a o/p/q "cron=0 0 9 * * *";                     five fields
 a o/p/q "cron=0 24 * * *";                      the hour must be
 a o/p/q "cron=0 0 30 2 *";                      never matches

@@ -2,7 +2,7 @@
 /* Parses and checks queues_schedule. */
 
 #include "ngx_queues_api_runner.h"
-#include "../queues/ngx_queues_api_messages.h"
+#include "ngx_queues_api_attribute_param.h"
 #include "../../base/message/ngx_queues_base_request.h"
 #include "../../base/text/ngx_queues_base_utf8.h"
 #include "../../conf/ngx_queues_conf_time_zone.h"
@@ -11,17 +11,18 @@
 #define NGX_QUEUES_API_EVERY_MAX  604800      /* seconds */
 
 
-/* the parameters as written; an omitted one is empty */
+/* an omitted parameter is empty or 0 */
 typedef struct {
-    ngx_str_t           cron;
-    ngx_str_t           every;
-    ngx_str_t           time_zone;
-    ngx_str_t           body;
-    ngx_str_t           group_id;
-    ngx_str_t           uri;
-    ngx_str_t           overlap;
-    ngx_keyval_t        attributes[NGX_QUEUES_API_ATTRIBUTES_MAX];
-    ngx_uint_t          nattributes;
+    ngx_queues_base_cron_t            cron;
+    ngx_str_t                         expression;
+    time_t                            every;
+    ngx_str_t                         time_zone;
+    ngx_str_t                         body;
+    ngx_str_t                         group_id;
+    ngx_str_t                         uri;
+    ngx_flag_t                        skip_overlap;
+    ngx_queues_api_attribute_param_t  attributes[NGX_QUEUES_API_ATTRIBUTES_MAX];
+    ngx_uint_t                        nattributes;
 } ngx_queues_api_runner_parameters_t;
 
 
@@ -38,89 +39,96 @@ const ngx_command_t  ngx_queues_api_runner_commands[] = {
 };
 
 
-static ngx_int_t
-ngx_queues_api_runner_invalid(ngx_conf_t *cf, const char *name,
-    ngx_str_t *value, const char *rule)
+static const char *
+ngx_queues_api_runner_cron(ngx_conf_t *cf, const ngx_queues_param_t *param,
+    ngx_str_t *value, void *conf)
 {
-    (void) ngx_queues_conf_invalid(cf, "invalid \"%s=%*s\" in "
-                                   "\"queues_schedule\": %s", name,
-                                   ngx_min(value->len, 256), value->data, rule);
-    return NGX_ERROR;
+    ngx_queues_api_runner_parameters_t *given = conf;
+
+    given->expression = *value;
+
+    return ngx_queues_base_cron_parse(&given->cron, value);
 }
 
 
-static ngx_int_t
-ngx_queues_api_runner_attribute(ngx_conf_t *cf,
-    ngx_queues_api_runner_parameters_t *given, ngx_str_t *pair)
+static const char *
+ngx_queues_api_runner_body(ngx_conf_t *cf, const ngx_queues_param_t *param,
+    ngx_str_t *value, void *field)
 {
-    ngx_uint_t                    i;
-    ngx_keyval_t                  attribute = { .value = *pair };
-    ngx_queues_base_json_value_t  empty = { NGX_QUEUES_BASE_JSON_STRING,
-                                            ngx_string("") };
-
-    if (ngx_queues_base_word(&attribute.value, ':', &attribute.key) != NGX_OK
-        || !ngx_queues_base_consists_of(&attribute.key, "_.-")
-        || ngx_queues_api_attribute_error(&attribute.key, &empty)
-        || attribute.value.len == 0
-        || attribute.value.len > NGX_QUEUES_API_ATTRIBUTE_VALUE
-        || ngx_queues_base_utf8_check(&attribute.value) != NGX_OK)
-    {
-        return ngx_queues_api_runner_invalid(cf, "attribute", pair,
-                   "write NAME:VALUE; a name has 1 to 128 letters, digits, "
-                   "\"_\", \".\" or \"-\" and no \"ezgh.\" prefix, and a value "
-                   "1 to 1024 bytes of UTF-8");
-    }
-
-    for (i = 0; i < given->nattributes; i++) {
-        if (i + 1 == NGX_QUEUES_API_ATTRIBUTES_MAX
-            || ngx_queues_same_name(&given->attributes[i].key, &attribute.key))
-        {
-            return ngx_queues_api_runner_invalid(cf, "attribute", pair,
-                       "specify at most 10 attributes, with different names");
-        }
-    }
-
-    given->attributes[given->nattributes++] = attribute;
-
-    return NGX_OK;
+    return ngx_queues_base_utf8_check(value) == NGX_OK
+           ? ngx_queues_param_text(cf, param, value, field)
+           : "specify UTF-8 text";
 }
 
 
-static ngx_int_t
-ngx_queues_api_runner_parameter(ngx_conf_t *cf,
-    ngx_queues_api_runner_parameters_t *given, ngx_str_t *arg)
+static const char *
+ngx_queues_api_runner_attribute(ngx_conf_t *cf, const ngx_queues_param_t *param,
+    ngx_str_t *value, void *conf)
 {
-    ngx_str_t   value;
-    ngx_uint_t  i;
+    ngx_queues_api_runner_parameters_t *given = conf;
 
-    struct {
-        const char  *name;
-        ngx_str_t   *value;
-    } single[] = {
-        { "cron", &given->cron }, { "every", &given->every },
-        { "time_zone", &given->time_zone }, { "body", &given->body },
-        { "group_id", &given->group_id }, { "uri", &given->uri },
-        { "overlap", &given->overlap }
-    };
+    ngx_str_t   *text;
+    const char  *fix;
 
-    if (ngx_queues_conf_parameter(arg, "attribute", &value)) {
-        return ngx_queues_api_runner_attribute(cf, given, &value);
+    fix = ngx_queues_api_attribute_param(value, given->attributes,
+                                         &given->nattributes);
+    if (fix) {
+        return fix;
     }
 
-    for (i = 0; i < sizeof(single) / sizeof(single[0]); i++) {
-        if (single[i].value->len == 0
-            && ngx_queues_conf_parameter(arg, single[i].name, &value))
-        {
-            *single[i].value = value;
-            return NGX_OK;
-        }
-    }
+    text = &given->attributes[given->nattributes - 1].text;
 
-    return ngx_queues_api_parameter_error(cf, arg,
-               "allowed, with a value: attribute=, and once each "
-               "\"cron=0 9 * * *\" (in quotes), every=, time_zone=, body=, "
-               "group_id=, uri= and overlap=");
+    return text->len <= NGX_QUEUES_API_ATTRIBUTE_VALUE
+           && ngx_queues_base_utf8_check(text) == NGX_OK
+           ? NULL : "specify a value of 1 to 1024 bytes of UTF-8";
 }
+
+
+static const char *
+ngx_queues_api_runner_group(ngx_conf_t *cf, const ngx_queues_param_t *param,
+    ngx_str_t *value, void *field)
+{
+    return ngx_queues_api_printable(value, NGX_QUEUES_API_ID_MAX)
+           ? ngx_queues_param_text(cf, param, value, field)
+           : "specify 1 to 128 printable ASCII characters";
+}
+
+
+static const char *
+ngx_queues_api_runner_uri(ngx_conf_t *cf, const ngx_queues_param_t *param,
+    ngx_str_t *value, void *field)
+{
+    ngx_connection_t  connection = { .log = cf->log };
+
+    return ngx_queues_api_printable(value, value->len)
+           && ngx_queues_api_is_uri(&connection, cf->temp_pool, value, 1)
+           ? ngx_queues_param_text(cf, param, value, field)
+           : "specify a percent-encoded path with an optional query, such as "
+             "/cron/tidy?days=7";
+}
+
+
+#define ngx_queues_api_runner_field(member)                                   \
+    ngx_queues_param_field(ngx_queues_api_runner_parameters_t, member)
+
+static const ngx_queues_param_t  ngx_queues_api_runner_params[] = {
+    { "cron", ngx_queues_api_runner_cron, .flags = NGX_QUEUES_PARAM_SPACES },
+    { "every", ngx_queues_param_seconds, ngx_queues_api_runner_field(every),
+      .min = 1, .max = NGX_QUEUES_API_EVERY_MAX },
+    { "time_zone", ngx_queues_param_text,
+      ngx_queues_api_runner_field(time_zone) },
+    { "body", ngx_queues_api_runner_body, ngx_queues_api_runner_field(body),
+      .flags = NGX_QUEUES_PARAM_SPACES },
+    { "attribute", ngx_queues_api_runner_attribute,
+      .flags = NGX_QUEUES_API_ATTRIBUTE_FLAGS },
+    { "group_id", ngx_queues_api_runner_group,
+      ngx_queues_api_runner_field(group_id) },
+    { "uri", ngx_queues_api_runner_uri, ngx_queues_api_runner_field(uri) },
+    { "overlap", ngx_queues_param_word,
+      ngx_queues_api_runner_field(skip_overlap),
+      .words = (const char *const []) { "allow", "skip", NULL } },
+    { .name = NULL }
+};
 
 
 /* schedules of one time zone share its table */
@@ -164,40 +172,29 @@ ngx_queues_api_runner_timing(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf,
 {
     ngx_queues_api_runner_t *runner = schedule->runner;
 
-    uint32_t     checksum;
-    const char  *rule;
+    uint32_t  checksum;
 
-    if ((given->cron.len > 0) == (given->every.len > 0)) {
+    if ((given->expression.len > 0) == (given->every > 0)) {
         return ngx_queues_api_parameter_error(cf, &schedule->name,
                                     "specify either \"cron=\" or \"every=\"");
     }
 
-    if (given->every.len) {
+    if (given->every) {
         if (given->time_zone.len) {
-            return ngx_queues_api_runner_invalid(cf, "time_zone",
-                       &given->time_zone, "it needs \"cron=\", because "
-                       "\"every=\" runs at multiples of Unix time");
+            (void) ngx_queues_conf_invalid(cf, "invalid \"time_zone=%V\" in "
+                       "\"queues_schedule\": it needs \"cron=\", because "
+                       "\"every=\" runs at multiples of Unix time",
+                       &given->time_zone);
+            return NGX_ERROR;
         }
 
-        schedule->cron.every = ngx_parse_time(&given->every, 1);
-
-        if (schedule->cron.every < 1
-            || schedule->cron.every > NGX_QUEUES_API_EVERY_MAX)
-        {
-            return ngx_queues_api_runner_invalid(cf, "every", &given->every,
-                                                 "specify 1s to 7d");
-        }
-
-        runner->call.timing = schedule->cron.every;
+        schedule->cron.every = given->every;
+        runner->call.timing = given->every;
 
         return NGX_OK;
     }
 
-    rule = ngx_queues_base_cron_parse(&schedule->cron, &given->cron);
-    if (rule) {
-        return ngx_queues_api_runner_invalid(cf, "cron", &given->cron, rule);
-    }
-
+    schedule->cron = given->cron;
     runner->time_zone = given->time_zone;
 
     if (ngx_queues_api_runner_zone(cf, qmcf, &schedule->cron,
@@ -208,49 +205,10 @@ ngx_queues_api_runner_timing(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf,
     }
 
     ngx_crc32_init(checksum);
-    ngx_crc32_update(&checksum, given->cron.data, given->cron.len);
+    ngx_crc32_update(&checksum, given->expression.data, given->expression.len);
     ngx_crc32_update(&checksum, runner->time_zone.data, runner->time_zone.len);
 
     runner->call.timing = checksum;
-
-    return NGX_OK;
-}
-
-
-static ngx_int_t
-ngx_queues_api_runner_check_message(ngx_conf_t *cf,
-    ngx_queues_api_runner_parameters_t *given)
-{
-    ngx_connection_t  connection = { .log = cf->log };
-
-    if (ngx_queues_base_utf8_check(&given->body) != NGX_OK) {
-        return ngx_queues_api_runner_invalid(cf, "body", &given->body,
-                                             "specify UTF-8 text");
-    }
-
-    if (given->group_id.len
-        && !ngx_queues_api_printable(&given->group_id, NGX_QUEUES_API_ID_MAX))
-    {
-        return ngx_queues_api_runner_invalid(cf, "group_id", &given->group_id,
-                                 "specify 1 to 128 printable ASCII characters");
-    }
-
-    if (given->uri.len
-        && !(ngx_queues_api_printable(&given->uri, given->uri.len)
-             && ngx_queues_api_is_uri(&connection, cf->temp_pool, &given->uri,
-                                      1)))
-    {
-        return ngx_queues_api_runner_invalid(cf, "uri", &given->uri,
-                   "specify a percent-encoded path with an optional query, "
-                   "such as /cron/tidy?days=7");
-    }
-
-    if (given->overlap.len && !ngx_queues_text_is(&given->overlap, "allow")
-        && !ngx_queues_text_is(&given->overlap, "skip"))
-    {
-        return ngx_queues_api_runner_invalid(cf, "overlap", &given->overlap,
-                                             "specify allow or skip");
-    }
 
     return NGX_OK;
 }
@@ -274,7 +232,7 @@ ngx_queues_api_runner_message(ngx_conf_t *cf, ngx_queues_api_runner_t *runner,
 
     call->length = given->body.len;
     call->group = given->group_id;
-    call->skip_overlap = ngx_queues_text_is(&given->overlap, "skip");
+    call->skip_overlap = given->skip_overlap;
 
     ngx_queues_json_init(&out, cf->pool, given->body.len);
     ngx_queues_json_append_text(&out, &given->body);
@@ -287,8 +245,8 @@ ngx_queues_api_runner_message(ngx_conf_t *cf, ngx_queues_api_runner_t *runner,
     ngx_queues_json_object(&out, NULL);
 
     for (i = 0; i < given->nattributes; i++) {
-        ngx_queues_json_key(&out, &given->attributes[i].key);
-        ngx_queues_json_string(&out, NULL, &given->attributes[i].value);
+        ngx_queues_json_key(&out, &given->attributes[i].name);
+        ngx_queues_json_string(&out, NULL, &given->attributes[i].text);
     }
 
     if (given->uri.len) {
@@ -378,7 +336,6 @@ ngx_queues_api_runner_declare(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
     ngx_queues_conf_main_t *qmcf = conf;
 
     ngx_str_t                           *args;
-    ngx_uint_t                           i;
     ngx_queues_api_runner_t             *runner;
     ngx_queues_api_recurring_t           schedule = { .runner = NULL };
     ngx_queues_api_runner_parameters_t   given = { .nattributes = 0 };
@@ -395,15 +352,11 @@ ngx_queues_api_runner_declare(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
     runner = ngx_pcalloc(cf->pool, sizeof(ngx_queues_api_runner_t));
 
     if (runner == NULL
-        || ngx_queues_api_address(cf, 2, &runner->address) != NGX_OK)
+        || ngx_queues_api_address(cf, 2, &runner->address) != NGX_OK
+        || ngx_queues_params_read(cf, 3, ngx_queues_api_runner_params, 0, &given)
+           != NGX_OK)
     {
         return NGX_CONF_ERROR;
-    }
-
-    for (i = 3; i < cf->args->nelts; i++) {
-        if (ngx_queues_api_runner_parameter(cf, &given, &args[i]) != NGX_OK) {
-            return NGX_CONF_ERROR;
-        }
     }
 
     schedule.root = runner->address.root;
@@ -417,7 +370,6 @@ ngx_queues_api_runner_declare(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
     if (ngx_queues_format(cf->pool, &runner->label, "\"%V\" of queue \"%V\"",
                           &args[1], &args[2]) != NGX_OK
         || ngx_queues_api_runner_timing(cf, qmcf, &schedule, &given) != NGX_OK
-        || ngx_queues_api_runner_check_message(cf, &given) != NGX_OK
         || ngx_queues_api_runner_message(cf, runner, &given) != NGX_OK
         || ngx_queues_api_runner_add(cf, &qmcf->schedules, &schedule) != NGX_OK)
     {

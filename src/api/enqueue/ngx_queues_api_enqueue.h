@@ -5,15 +5,10 @@
 #define _NGX_QUEUES_API_ENQUEUE_H_INCLUDED_
 
 
+#include "../declared/ngx_queues_api_attribute_param.h"
 #include "../declared/ngx_queues_api_declared.h"
 #include "../queues/ngx_queues_api_messages.h"
 #include "../../base/message/ngx_queues_base_request.h"
-
-
-typedef struct {
-    ngx_str_t                   name;
-    ngx_http_complex_value_t   *value;
-} ngx_queues_api_variable_t;
 
 
 typedef struct {
@@ -54,7 +49,7 @@ struct ngx_queues_api_enqueue_s {
     ngx_http_complex_value_t   *delay;
     ngx_http_complex_value_t   *group;
     ngx_http_complex_value_t   *deduplication;
-    ngx_queues_api_variable_t   attributes[NGX_QUEUES_API_ATTRIBUTES_MAX];
+    ngx_queues_api_attribute_param_t  attributes[NGX_QUEUES_API_ATTRIBUTES_MAX];
     ngx_uint_t                  nattributes;
 
     /* the response to a stored request */
@@ -93,10 +88,9 @@ char *ngx_queues_api_enqueue_parse(ngx_conf_t *cf, ngx_command_t *cmd,
 ngx_int_t ngx_queues_api_enqueue_check(ngx_conf_t *cf,
     ngx_queues_conf_main_t *qmcf);
 
-/* Helpers for parameters.  The second turns a valid name into lowercase. */
-ngx_int_t ngx_queues_api_enqueue_compile(ngx_conf_t *cf, ngx_str_t *text,
-    ngx_http_complex_value_t **value);
-ngx_int_t ngx_queues_api_enqueue_header_name(ngx_conf_t *cf, ngx_str_t *name);
+/* Copies a header name in lowercase.  Returns like a parameter's reader. */
+const char *ngx_queues_api_enqueue_header_name(ngx_conf_t *cf,
+    ngx_str_t *spelling, ngx_str_t *name);
 
 /* Why a location does not fit its queue, or NULL.  detached: no client. */
 const char *ngx_queues_api_enqueue_mismatch(ngx_queues_api_enqueue_t *conf,
@@ -173,13 +167,7 @@ void ngx_queues_api_enqueue_copied(ngx_queues_api_enqueue_t *conf,
 
 /* "set_header=" of queues_enqueue. */
 
-#define NGX_QUEUES_API_SET_HEADER_FORM                                        \
-    "write set_header=NAME:VALUE, \"set_header=NAME:a value with spaces\", "  \
-    "or set_header=NAME: to remove the header"
-
-/* NGX_ERROR after an [emerg]. */
-ngx_int_t ngx_queues_api_set_header_parse(ngx_conf_t *cf,
-    ngx_queues_api_enqueue_t *enqueue, ngx_str_t *pair);
+ngx_queues_param_reader_t  ngx_queues_api_set_header_parse;
 
 /* Warns of the location's "proxy_set_header", which would not be applied. */
 void ngx_queues_api_set_header_check(ngx_conf_t *cf,
@@ -210,6 +198,10 @@ ngx_int_t ngx_queues_api_fallback_headers_init(ngx_conf_t *cf);
 
 char *ngx_queues_api_signature_parse(ngx_conf_t *cf, ngx_command_t *cmd,
     void *conf);
+
+/* Warns if this line of a parameter's file is more than a secret. */
+void ngx_queues_api_verify_lint(ngx_conf_t *cf, const char *parameter,
+    ngx_str_t *file, ngx_uint_t number, ngx_str_t *line);
 
 /* Resolves each "verify=", and decides which targets get signatures. */
 ngx_int_t ngx_queues_api_verify_check(ngx_conf_t *cf,

@@ -5,6 +5,19 @@
 #include "../core/ngx_queues_api_site.h"
 
 
+/* in milliseconds */
+#define NGX_QUEUES_API_REPLY_WAIT_MAX  300000
+#define NGX_QUEUES_API_REPLY_TTL_MIN   1000
+#define NGX_QUEUES_API_REPLY_TTL_MAX   86400000
+
+
+/* a reader without a field takes this for its first member */
+typedef struct {
+    ngx_queues_api_enqueue_t     enqueue;
+    ngx_queues_api_reply_conf_t  reply;
+} ngx_queues_api_enqueue_directive_t;
+
+
 const ngx_command_t  ngx_queues_api_enqueue_commands[] = {
 
     { ngx_string("queues_signature"),
@@ -25,130 +38,165 @@ const ngx_command_t  ngx_queues_api_enqueue_commands[] = {
 };
 
 
-ngx_int_t
-ngx_queues_api_enqueue_header_name(ngx_conf_t *cf, ngx_str_t *name)
+const char *
+ngx_queues_api_enqueue_header_name(ngx_conf_t *cf, ngx_str_t *spelling,
+    ngx_str_t *name)
 {
-    if (ngx_queues_base_name_check(name, NGX_QUEUES_BASE_HEADER_NAME_MAX)
+    if (ngx_queues_base_name_check(spelling, NGX_QUEUES_BASE_HEADER_NAME_MAX)
         != NGX_OK)
     {
-        return ngx_queues_api_parameter_error(cf, name,
-                          "a header name has 1 to 100 letters, digits, \"-\" "
-                          "or \"_\"; repeat \"header=\" for several headers, "
-                          "or use \"set_header=NAME:VALUE\" to set one");
+        return "a header name has 1 to 100 letters, digits, \"-\" or \"_\"";
     }
 
-    ngx_strlow(name->data, name->data, name->len);
+    name->len = spelling->len;
 
-    if (ngx_queues_api_connection_header(name)) {
-        return ngx_queues_api_parameter_error(cf, name,
-                        "this header is reserved for the delivery; remove it");
+    name->data = ngx_pnalloc(cf->pool, name->len);
+    if (name->data == NULL) {
+        return NGX_CONF_ERROR;
     }
 
-    return NGX_OK;
+    ngx_strlow(name->data, spelling->data, name->len);
+
+    return ngx_queues_api_connection_header(name)
+           ? "this header is reserved for the delivery" : NULL;
 }
 
 
-ngx_int_t
-ngx_queues_api_enqueue_compile(ngx_conf_t *cf, ngx_str_t *text,
-    ngx_http_complex_value_t **value)
+static const char *
+ngx_queues_api_enqueue_read_header(ngx_conf_t *cf,
+    const ngx_queues_param_t *param, ngx_str_t *value, void *headers)
 {
-    ngx_http_compile_complex_value_t  ccv = { .cf = cf, .value = text };
+    ngx_str_t    name;
+    const char  *fix;
 
-    *value = ngx_palloc(cf->pool, sizeof(ngx_http_complex_value_t));
-    ccv.complex_value = *value;
+    if (ngx_strchr(value->data, ':')) {
+        return "to set a header, use \"set_header=NAME:VALUE\"";
+    }
 
-    return *value ? ngx_http_compile_complex_value(&ccv) : NGX_ERROR;
+    if (ngx_strchr(value->data, ',')) {
+        return "repeat \"header=\" for each header";
+    }
+
+    fix = ngx_queues_api_enqueue_header_name(cf, value, &name);
+    if (fix) {
+        return fix;
+    }
+
+    return ngx_queues_names_add(headers, &name) == NGX_OK ? NULL
+                                                          : NGX_CONF_ERROR;
 }
 
 
-static ngx_int_t
-ngx_queues_api_enqueue_attribute(ngx_conf_t *cf,
-    ngx_queues_api_enqueue_t *enqueue, ngx_str_t *pair)
+static const char *
+ngx_queues_api_enqueue_read_attribute(ngx_conf_t *cf,
+    const ngx_queues_param_t *param, ngx_str_t *value, void *conf)
 {
-    ngx_str_t                     name, text;
-    ngx_uint_t                    i;
-    ngx_queues_base_json_value_t  empty = { NGX_QUEUES_BASE_JSON_STRING,
-                                            ngx_string("") };
+    ngx_queues_api_enqueue_t *enqueue = conf;
 
-    text = *pair;
+    const char                        *fix;
+    ngx_queues_api_attribute_param_t  *added;
 
-    /* without a backslash, the name is the same in JSON */
+    added = &enqueue->attributes[enqueue->nattributes];
+    fix = ngx_queues_api_attribute_param(value, enqueue->attributes,
+                                         &enqueue->nattributes);
 
-    if (ngx_queues_base_word(&text, ':', &name) != NGX_OK
-        || text.len == 0
-        || ngx_strlchr(name.data, name.data + name.len, '\\')
-        || ngx_queues_api_attribute_error(&name, &empty))
-    {
-        return ngx_queues_api_parameter_error(cf, pair,
-                 "write attribute=NAME:VALUE; a name has 1 to 128 letters, "
-                 "digits, \"_\", \".\" or \"-\" and no \"ezgh.\" prefix");
-    }
-
-    for (i = 0; i < enqueue->nattributes; i++) {
-        if (i + 1 == NGX_QUEUES_API_ATTRIBUTES_MAX
-            || ngx_queues_base_json_equal(&enqueue->attributes[i].name, &name))
-        {
-            return ngx_queues_api_parameter_error(cf, pair,
-                       "specify at most 10 attributes, with different names");
-        }
-    }
-
-    enqueue->attributes[enqueue->nattributes++].name = name;
-
-    return ngx_queues_api_enqueue_compile(cf, &text,
-                                          &enqueue->attributes[i].value);
+    return fix ? fix
+               : ngx_queues_param_complex(cf, param, &added->text, &added->value);
 }
 
 
-/* NGX_DECLINED: the argument is not about the response, or is repeated */
-
-static ngx_int_t
-ngx_queues_api_enqueue_response(ngx_conf_t *cf,
-    ngx_queues_api_enqueue_t *enqueue, ngx_str_t *arg)
+static const char *
+ngx_queues_api_enqueue_read_status(ngx_conf_t *cf,
+    const ngx_queues_param_t *param, ngx_str_t *value, void *conf)
 {
+    ngx_queues_api_enqueue_t *enqueue = conf;
+
     ngx_int_t  status;
-    ngx_str_t  value;
 
-    if (ngx_queues_conf_parameter(arg, "status", &value) && !enqueue->status) {
-        status = ngx_atoi(value.data, value.len);
+    status = ngx_atoi(value->data, value->len);
 
-        if ((status < NGX_HTTP_OK || status > NGX_HTTP_NO_CONTENT)
-            && status != NGX_HTTP_SERVICE_UNAVAILABLE
-            && status != NGX_HTTP_GATEWAY_TIME_OUT)
-        {
-            return ngx_queues_api_parameter_error(cf, arg,
-                        "specify 200 to 204, or with \"reply=\" also 503 or "
-                        "504");
-        }
-
-        enqueue->status = status;
-
-        return NGX_OK;
+    if ((status < NGX_HTTP_OK || status > NGX_HTTP_NO_CONTENT)
+        && status != NGX_HTTP_SERVICE_UNAVAILABLE
+        && status != NGX_HTTP_GATEWAY_TIME_OUT)
+    {
+        return "specify 200 to 204, or with \"reply=\" also 503 or 504";
     }
 
-    if (ngx_queues_conf_parameter(arg, "type", &value) && !enqueue->type.len) {
-        if (!ngx_queues_api_printable(&value, value.len)
-            || ngx_strchr(value.data, '/') == NULL
-            || ngx_strchr(value.data, '$'))
-        {
-            return ngx_queues_api_parameter_error(cf, arg,
-                        "specify a media type without variables, such as "
-                        "text/xml");
-        }
+    enqueue->status = status;
 
-        enqueue->type = value;
-
-        return NGX_OK;
-    }
-
-    /* the body may be empty */
-
-    if (ngx_queues_conf_after(arg, "body=", &value) && !enqueue->body) {
-        return ngx_queues_api_enqueue_compile(cf, &value, &enqueue->body);
-    }
-
-    return NGX_DECLINED;
+    return NULL;
 }
+
+
+static const char *
+ngx_queues_api_enqueue_read_type(ngx_conf_t *cf,
+    const ngx_queues_param_t *param, ngx_str_t *value, void *field)
+{
+    if (!ngx_queues_api_printable(value, value->len)
+        || ngx_strchr(value->data, '/') == NULL
+        || ngx_strchr(value->data, '$'))
+    {
+        return "specify a media type without variables, such as text/xml";
+    }
+
+    return ngx_queues_param_text(cf, param, value, field);
+}
+
+
+static const char *
+ngx_queues_api_enqueue_read_delay(ngx_conf_t *cf,
+    const ngx_queues_param_t *param, ngx_str_t *value, void *field)
+{
+    ngx_queues_store_delay_t  delay;
+
+    if (ngx_http_script_variables_count(value) == 0
+        && ngx_queues_api_parse_delay(value, &delay) != NGX_OK)
+    {
+        return "specify a time of 0 to 14d, an RFC 3339 timestamp or a variable";
+    }
+
+    return ngx_queues_param_complex(cf, param, value, field);
+}
+
+
+#define ngx_queues_api_enqueue_field(member)                                  \
+    ngx_queues_param_field(ngx_queues_api_enqueue_directive_t, member)
+
+static const ngx_queues_param_t  ngx_queues_api_enqueue_params[] = {
+    { "request", ngx_queues_param_bare,
+      ngx_queues_api_enqueue_field(enqueue.request) },
+    { "header", ngx_queues_api_enqueue_read_header,
+      ngx_queues_api_enqueue_field(enqueue.headers),
+      .flags = NGX_QUEUES_PARAM_REPEATABLE },
+    { "set_header", ngx_queues_api_set_header_parse,
+      .flags = NGX_QUEUES_PARAM_REPEATABLE|NGX_QUEUES_PARAM_PAIR
+               |NGX_QUEUES_PARAM_SPACES|NGX_QUEUES_PARAM_SECRET
+               |NGX_QUEUES_PARAM_NO_QUOTES },
+    { "attribute", ngx_queues_api_enqueue_read_attribute,
+      .flags = NGX_QUEUES_API_ATTRIBUTE_FLAGS },
+    { "status", ngx_queues_api_enqueue_read_status, .flags = 0 },
+    { "type", ngx_queues_api_enqueue_read_type,
+      ngx_queues_api_enqueue_field(enqueue.type) },
+    { "body", ngx_queues_param_complex,
+      ngx_queues_api_enqueue_field(enqueue.body),
+      .flags = NGX_QUEUES_PARAM_MAY_BE_EMPTY|NGX_QUEUES_PARAM_SPACES },
+    { "reply", ngx_queues_param_msec, ngx_queues_api_enqueue_field(reply.wait),
+      .max = NGX_QUEUES_API_REPLY_WAIT_MAX },
+    { "reply_ttl", ngx_queues_param_msec,
+      ngx_queues_api_enqueue_field(reply.ttl),
+      .min = NGX_QUEUES_API_REPLY_TTL_MIN, .max = NGX_QUEUES_API_REPLY_TTL_MAX },
+    { "verify", ngx_queues_param_text,
+      ngx_queues_api_enqueue_field(enqueue.verify) },
+    { "copy", ngx_queues_param_text,
+      ngx_queues_api_enqueue_field(enqueue.copy) },
+    { "delay", ngx_queues_api_enqueue_read_delay,
+      ngx_queues_api_enqueue_field(enqueue.delay) },
+    { "group_id", ngx_queues_param_complex,
+      ngx_queues_api_enqueue_field(enqueue.group) },
+    { "deduplication_id", ngx_queues_param_complex,
+      ngx_queues_api_enqueue_field(enqueue.deduplication) },
+    { .name = NULL }
+};
 
 
 /* sets the defaults; returns NGX_CONF_OK or the broken rule */
@@ -193,117 +241,25 @@ ngx_queues_api_enqueue_response_check(ngx_queues_api_enqueue_t *enqueue)
 }
 
 
-static ngx_int_t
-ngx_queues_api_enqueue_compile_delay(ngx_conf_t *cf,
-    ngx_queues_api_enqueue_t *enqueue, ngx_str_t *text)
-{
-    ngx_queues_store_delay_t  delay;
-
-    if (ngx_http_script_variables_count(text) == 0
-        && ngx_queues_api_parse_delay(text, &delay) != NGX_OK)
-    {
-        return ngx_queues_api_parameter_error(cf, text,
-                        "\"delay=\" takes a time of 0 to 14d, an RFC 3339 "
-                        "timestamp or a variable");
-    }
-
-    return ngx_queues_api_enqueue_compile(cf, text, &enqueue->delay);
-}
-
-
-static ngx_int_t
-ngx_queues_api_enqueue_argument(ngx_conf_t *cf,
-    ngx_queues_api_enqueue_t *enqueue, ngx_str_t *arg)
-{
-    ngx_int_t  rc;
-    ngx_str_t  value;
-
-    if (ngx_queues_text_is(arg, "request") && !enqueue->request) {
-        enqueue->request = 1;
-        return NGX_OK;
-    }
-
-    rc = ngx_queues_api_enqueue_response(cf, enqueue, arg);
-
-    if (rc == NGX_DECLINED) {
-        rc = ngx_queues_api_reply_parameter(cf, enqueue, arg);
-    }
-
-    if (rc != NGX_DECLINED) {
-        return rc;
-    }
-
-    if (ngx_queues_conf_parameter(arg, "verify", &value)
-        && !enqueue->verify.len)
-    {
-        enqueue->verify = value;
-        return NGX_OK;
-    }
-
-    if (ngx_queues_conf_parameter(arg, "copy", &value) && !enqueue->copy.len) {
-        enqueue->copy = value;
-        return NGX_OK;
-    }
-
-    if (ngx_queues_conf_parameter(arg, "header", &value)) {
-        return ngx_queues_api_enqueue_header_name(cf, &value) == NGX_OK
-               ? ngx_queues_names_add(&enqueue->headers, &value) : NGX_ERROR;
-    }
-
-    if (ngx_queues_conf_parameter(arg, "set_header", &value)) {
-        return ngx_queues_api_set_header_parse(cf, enqueue, &value);
-    }
-
-    if (ngx_queues_conf_parameter(arg, "attribute", &value)) {
-        return ngx_queues_api_enqueue_attribute(cf, enqueue, &value);
-    }
-
-    if (ngx_queues_conf_parameter(arg, "delay", &value) && !enqueue->delay) {
-        return ngx_queues_api_enqueue_compile_delay(cf, enqueue, &value);
-    }
-
-    if (ngx_queues_conf_parameter(arg, "group_id", &value) && !enqueue->group) {
-        return ngx_queues_api_enqueue_compile(cf, &value, &enqueue->group);
-    }
-
-    if (ngx_queues_conf_parameter(arg, "deduplication_id", &value)
-        && !enqueue->deduplication)
-    {
-        return ngx_queues_api_enqueue_compile(cf, &value,
-                                              &enqueue->deduplication);
-    }
-
-    /* spaces as in proxy_set_header */
-
-    if (ngx_queues_conf_after(arg, "set_header", &value)
-        || (ngx_queues_conf_after(arg - 1, "set_header", &value)
-            && ngx_strchr(arg->data, '=') == NULL))
-    {
-        return ngx_queues_api_parameter_error(cf, arg,
-                                              NGX_QUEUES_API_SET_HEADER_FORM);
-    }
-
-    return ngx_queues_api_parameter_error(cf, arg,
-                                   "allowed: header=, set_header=, attribute=, "
-                                   "and once each request, status=, type=, "
-                                   "body=, reply=, reply_ttl=, verify=, "
-                                   "copy=, delay=, group_id= and "
-                                   "deduplication_id=");
-}
-
-
 char *
 ngx_queues_api_enqueue_parse(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 {
-    ngx_str_t                 *args, *kept;
-    ngx_uint_t                 i;
-    ngx_queues_conf_main_t    *qmcf;
-    ngx_queues_api_enqueue_t  *enqueue;
+    ngx_str_t                           *kept;
+    ngx_queues_conf_main_t              *qmcf;
+    ngx_http_core_loc_conf_t            *clcf;
+    ngx_queues_api_enqueue_t            *enqueue;
+    ngx_queues_api_reply_conf_t         *reply;
+    ngx_queues_api_enqueue_directive_t  *directive;
 
-    enqueue = ngx_pcalloc(cf->pool, sizeof(ngx_queues_api_enqueue_t));
+    directive = ngx_pcalloc(cf->pool, sizeof(*directive));
+    if (directive == NULL) {
+        return NGX_CONF_ERROR;
+    }
 
-    if (enqueue == NULL
-        || ngx_queues_api_address(cf, 1, &enqueue->address) != NGX_OK
+    enqueue = &directive->enqueue;
+    reply = &directive->reply;
+
+    if (ngx_queues_api_address(cf, 1, &enqueue->address) != NGX_OK
         || ngx_array_init(&enqueue->headers, cf->pool, 4, sizeof(ngx_str_t))
            != NGX_OK
         || ngx_array_init(&enqueue->set_headers, cf->pool, 1,
@@ -317,12 +273,22 @@ ngx_queues_api_enqueue_parse(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
     ngx_str_set(&kept[0], "content-type");
     ngx_str_set(&kept[1], "content-encoding");
 
-    args = cf->args->elts;
+    reply->wait = NGX_CONF_UNSET_MSEC;
+    reply->ttl = NGX_CONF_UNSET_MSEC;
 
-    for (i = 2; i < cf->args->nelts; i++) {
-        if (ngx_queues_api_enqueue_argument(cf, enqueue, &args[i]) != NGX_OK) {
-            return NGX_CONF_ERROR;
-        }
+    if (ngx_queues_params_read(cf, 2, ngx_queues_api_enqueue_params, 0, directive)
+        != NGX_OK)
+    {
+        return NGX_CONF_ERROR;
+    }
+
+    if (reply->wait != NGX_CONF_UNSET_MSEC || reply->ttl != NGX_CONF_UNSET_MSEC) {
+        clcf = ngx_http_conf_get_module_loc_conf(cf, ngx_http_core_module);
+
+        reply->location = clcf->name;
+        reply->server = ngx_http_conf_get_module_srv_conf(cf,
+                                                         ngx_http_core_module);
+        enqueue->reply = reply;
     }
 
     qmcf = ngx_http_conf_get_module_main_conf(cf, ngx_queues_module);

@@ -16,70 +16,54 @@ ngx_queues_api_set_header_is_valid(ngx_str_t *value)
 }
 
 
-ngx_int_t
-ngx_queues_api_set_header_parse(ngx_conf_t *cf,
-    ngx_queues_api_enqueue_t *enqueue, ngx_str_t *pair)
+const char *
+ngx_queues_api_set_header_parse(ngx_conf_t *cf, const ngx_queues_param_t *param,
+    ngx_str_t *value, void *conf)
 {
+    ngx_queues_api_enqueue_t *enqueue = conf;
+
     ngx_str_t                     spelling, name, text;
+    const char                   *fix;
     ngx_queues_api_set_header_t  *header;
 
-    text = *pair;
+    text = *value;
 
     if (ngx_queues_base_word(&text, ':', &spelling) != NGX_OK
-        || spelling.len == pair->len
-        || ngx_queues_base_name_check(&spelling, NGX_QUEUES_BASE_HEADER_NAME_MAX)
-           != NGX_OK)
+        || spelling.len == value->len)
     {
-        return ngx_queues_api_parameter_error(cf, pair,
-                 NGX_QUEUES_API_SET_HEADER_FORM "; a name has 1 to 100 "
-                 "letters, digits, \"-\" or \"_\"");
+        return "write set_header=NAME:VALUE, or set_header=NAME: to remove the "
+               "header";
+    }
+
+    fix = ngx_queues_api_enqueue_header_name(cf, &spelling, &name);
+    if (fix) {
+        return fix;
     }
 
     ngx_queues_base_trim(&text, " \t");
 
-    /* nginx removes quotes only around a whole parameter */
-
-    if (text.len > 1 && (text.data[0] == '"' || text.data[0] == '\'')
-        && text.data[text.len - 1] == text.data[0])
-    {
-        return ngx_queues_api_parameter_error(cf, pair,
-                 "the quotes would be part of the value; "
-                 NGX_QUEUES_API_SET_HEADER_FORM);
-    }
-
     if (!ngx_queues_api_set_header_is_valid(&text)) {
-        return ngx_queues_api_parameter_error(cf, &spelling,
-                 "the value of \"set_header=\" has at most 8192 bytes, and no "
-                 "control characters");
-    }
-
-    name.len = spelling.len;
-    name.data = ngx_pstrdup(cf->pool, &spelling);
-
-    if (name.data == NULL
-        || ngx_queues_api_enqueue_header_name(cf, &name) != NGX_OK)
-    {
-        return NGX_ERROR;
+        return "specify a value of at most 8192 bytes, with no control "
+               "characters";
     }
 
     if (ngx_queues_api_set_header_replaces(enqueue, &name)) {
-        return ngx_queues_api_parameter_error(cf, pair,
-                 "another \"set_header=\" has this name; remove one");
+        return "another \"set_header=\" has this name; remove one";
     }
 
     if (text.len && ngx_queues_names_add(&enqueue->headers, &name) != NGX_OK) {
-        return NGX_ERROR;
+        return NGX_CONF_ERROR;
     }
 
     header = ngx_array_push(&enqueue->set_headers);
     if (header == NULL) {
-        return NGX_ERROR;
+        return NGX_CONF_ERROR;
     }
 
     header->name = name;
     header->spelling = spelling;
 
-    return ngx_queues_api_enqueue_compile(cf, &text, &header->value);
+    return ngx_queues_param_complex(cf, param, &text, &header->value);
 }
 
 

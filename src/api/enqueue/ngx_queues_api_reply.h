@@ -43,10 +43,6 @@ struct ngx_queues_api_waiter_s {
 #pragma GCC visibility push(hidden)
 
 
-/* Parses "reply=" or "reply_ttl=".  NGX_DECLINED: another or a repeated one. */
-ngx_int_t ngx_queues_api_reply_parameter(ngx_conf_t *cf,
-    ngx_queues_api_enqueue_t *enqueue, ngx_str_t *arg);
-
 /* Completes a location's settings.  NGX_ERROR after an [emerg]. */
 ngx_int_t ngx_queues_api_reply_link(ngx_conf_t *cf,
     ngx_queues_api_enqueue_t *enqueue);

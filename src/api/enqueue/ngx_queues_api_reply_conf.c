@@ -1,75 +1,10 @@
 
-/* Parses and checks "reply=" and "reply_ttl=". */
+/* Checks "reply=" and "reply_ttl=". */
 
 #include "ngx_queues_api_reply.h"
 
 
-/* in milliseconds */
-#define NGX_QUEUES_API_REPLY_WAIT_MAX  300000
-#define NGX_QUEUES_API_REPLY_TTL_MIN   1000
-#define NGX_QUEUES_API_REPLY_TTL       600000
-#define NGX_QUEUES_API_REPLY_TTL_MAX   86400000
-
-
-ngx_int_t
-ngx_queues_api_reply_parameter(ngx_conf_t *cf, ngx_queues_api_enqueue_t *enqueue,
-    ngx_str_t *arg)
-{
-    ngx_int_t                     ms;
-    ngx_str_t                     value;
-    ngx_uint_t                    is_wait;
-    ngx_msec_t                   *setting;
-    ngx_http_core_loc_conf_t     *clcf;
-    ngx_queues_api_reply_conf_t  *reply;
-
-    is_wait = ngx_queues_conf_parameter(arg, "reply", &value);
-
-    if (!is_wait && !ngx_queues_conf_parameter(arg, "reply_ttl", &value)) {
-        return NGX_DECLINED;
-    }
-
-    reply = enqueue->reply;
-
-    if (reply == NULL) {
-        reply = ngx_pcalloc(cf->pool, sizeof(ngx_queues_api_reply_conf_t));
-        if (reply == NULL) {
-            return NGX_ERROR;
-        }
-
-        clcf = ngx_http_conf_get_module_loc_conf(cf, ngx_http_core_module);
-
-        reply->wait = NGX_CONF_UNSET_MSEC;
-        reply->ttl = NGX_CONF_UNSET_MSEC;
-        reply->location = clcf->name;
-        reply->server = ngx_http_conf_get_module_srv_conf(cf,
-                                                         ngx_http_core_module);
-        enqueue->reply = reply;
-    }
-
-    setting = is_wait ? &reply->wait : &reply->ttl;
-
-    if (*setting != NGX_CONF_UNSET_MSEC) {
-        return NGX_DECLINED;
-    }
-
-    ms = ngx_parse_time(&value, 0);
-
-    if (is_wait && (ms < 0 || ms > NGX_QUEUES_API_REPLY_WAIT_MAX)) {
-        return ngx_queues_api_parameter_error(cf, arg,
-                                              "specify a time of 0 to 5m");
-    }
-
-    if (!is_wait && (ms < NGX_QUEUES_API_REPLY_TTL_MIN
-                     || ms > NGX_QUEUES_API_REPLY_TTL_MAX))
-    {
-        return ngx_queues_api_parameter_error(cf, arg,
-                                              "specify a time of 1s to 24h");
-    }
-
-    *setting = (ngx_msec_t) ms;
-
-    return NGX_OK;
-}
+#define NGX_QUEUES_API_REPLY_TTL  600000        /* ms */
 
 
 static const char *

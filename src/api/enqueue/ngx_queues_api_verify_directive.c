@@ -12,29 +12,18 @@
     (((slots) & ngx_queues_base_slot_bit(slot)) ? (flag) : 0)
 
 
-typedef struct {
-    const char   *name;
-    ngx_uint_t    schemes;                      /* their flags; 0: all */
-    ngx_uint_t    except;                       /* other schemes' flags */
-    ngx_uint_t    required;
-
-    /* returns NULL, the broken rule, or NGX_CONF_ERROR after logging */
-    const char *(*set)(ngx_conf_t *cf, ngx_queues_conf_signature_t *signature,
-                       ngx_str_t *value);
-} ngx_queues_api_signature_parameter_t;
-
-
 static const char  ngx_queues_api_signature_untimed[] =
     "\"text=\" must have {time}, or the timestamp is not signed";
 
 
-/* reads up to max lines, without comments; returns like a parameter's "set" */
+/* reads up to max lines, without comments; returns like a reader */
 
 static const char *
-ngx_queues_api_signature_lines(ngx_conf_t *cf, ngx_str_t *file,
-    ngx_str_t *lines, ngx_uint_t max, ngx_uint_t *n)
+ngx_queues_api_signature_lines(ngx_conf_t *cf, const ngx_queues_param_t *param,
+    ngx_str_t *file, ngx_str_t *lines, ngx_uint_t max, ngx_uint_t *n)
 {
-    ngx_str_t  rest, line;
+    ngx_str_t   rest, line;
+    ngx_uint_t  number;
 
     if (ngx_queues_conf_read_file(cf, "queues_signature", file,
                                   NGX_QUEUES_CONF_FILE_MAX, &rest)
@@ -46,8 +35,9 @@ ngx_queues_api_signature_lines(ngx_conf_t *cf, ngx_str_t *file,
 
     *n = 0;
 
-    while (ngx_queues_conf_next_line(&rest, &line) == NGX_OK) {
-
+    for (number = 1; ngx_queues_conf_next_line(&rest, &line) == NGX_OK;
+         number++)
+    {
         if (line.len == 0 || line.data[0] == '#') {
             continue;
         }
@@ -56,6 +46,8 @@ ngx_queues_api_signature_lines(ngx_conf_t *cf, ngx_str_t *file,
             return max == 1 ? "the file must have only one token"
                             : "the file must have at most 8 secrets";
         }
+
+        ngx_queues_api_verify_lint(cf, param->name, file, number, &line);
 
         lines[(*n)++] = line;
     }
@@ -67,14 +59,15 @@ ngx_queues_api_signature_lines(ngx_conf_t *cf, ngx_str_t *file,
 
 static const char *
 ngx_queues_api_signature_secrets(ngx_conf_t *cf,
-    ngx_queues_conf_signature_t *signature, ngx_str_t *value)
+    const ngx_queues_param_t *param, ngx_str_t *value, void *conf)
 {
+    ngx_queues_conf_signature_t *signature = conf;
     ngx_queues_base_signer_t *signer = &signature->signer;
 
     ngx_uint_t   i;
     const char  *rule;
 
-    rule = ngx_queues_api_signature_lines(cf, value, signer->secrets,
+    rule = ngx_queues_api_signature_lines(cf, param, value, signer->secrets,
                                           NGX_QUEUES_BASE_SCHEME_SECRETS,
                                           &signer->nsecrets);
 
@@ -94,9 +87,11 @@ ngx_queues_api_signature_secrets(ngx_conf_t *cf,
 
 
 static const char *
-ngx_queues_api_signature_key(ngx_conf_t *cf,
-    ngx_queues_conf_signature_t *signature, ngx_str_t *value)
+ngx_queues_api_signature_key(ngx_conf_t *cf, const ngx_queues_param_t *param,
+    ngx_str_t *value, void *conf)
 {
+    ngx_queues_conf_signature_t *signature = conf;
+
     if (ngx_queues_text_is(value, "base64")) {
         signature->signer.scheme.flags |= NGX_QUEUES_BASE_SCHEME_BASE64_KEY;
         return NULL;
@@ -114,9 +109,11 @@ ngx_queues_api_signature_free_keys(void *keys)
 
 
 static const char *
-ngx_queues_api_signature_keys(ngx_conf_t *cf,
-    ngx_queues_conf_signature_t *signature, ngx_str_t *value)
+ngx_queues_api_signature_keys(ngx_conf_t *cf, const ngx_queues_param_t *param,
+    ngx_str_t *value, void *conf)
 {
+    ngx_queues_conf_signature_t *signature = conf;
+
     ngx_str_t                    text;
     ngx_uint_t                   i, number;
     const char                  *error;
@@ -178,34 +175,37 @@ ngx_queues_api_signature_keys(ngx_conf_t *cf,
 
 static const char *
 ngx_queues_api_signature_verify_token(ngx_conf_t *cf,
-    ngx_queues_conf_signature_t *signature, ngx_str_t *value)
+    const ngx_queues_param_t *param, ngx_str_t *value, void *conf)
 {
+    ngx_queues_conf_signature_t *signature = conf;
+
     ngx_uint_t  n;
 
-    return ngx_queues_api_signature_lines(cf, value, &signature->verify_token,
-                                          1, &n);
+    return ngx_queues_api_signature_lines(cf, param, value,
+                                          &signature->verify_token, 1, &n);
 }
 
 
 static const char *
 ngx_queues_api_signature_tolerance(ngx_conf_t *cf,
-    ngx_queues_conf_signature_t *signature, ngx_str_t *value)
+    const ngx_queues_param_t *param, ngx_str_t *value, void *conf)
 {
+    ngx_queues_conf_signature_t *signature = conf;
+
     if (!(signature->signer.scheme.flags & NGX_QUEUES_BASE_SCHEME_TIMESTAMP)) {
         return ngx_queues_api_signature_untimed;
     }
 
-    signature->tolerance = ngx_parse_time(value, 1);
-
-    return signature->tolerance > 0
-           ? NULL : "specify a time of at least 1s, such as 5m";
+    return ngx_queues_param_seconds(cf, param, value, &signature->tolerance);
 }
 
 
 static const char *
-ngx_queues_api_signature_url(ngx_conf_t *cf,
-    ngx_queues_conf_signature_t *signature, ngx_str_t *value)
+ngx_queues_api_signature_url(ngx_conf_t *cf, const ngx_queues_param_t *param,
+    ngx_str_t *value, void *conf)
 {
+    ngx_queues_conf_signature_t *signature = conf;
+
     if (!(signature->signer.scheme.flags & NGX_QUEUES_BASE_SCHEME_URL)) {
         return "\"text=\" must have {url}";
     }
@@ -226,44 +226,23 @@ ngx_queues_api_signature_url(ngx_conf_t *cf,
 
 
 static const char *
-ngx_queues_api_signature_header_name(ngx_conf_t *cf, ngx_str_t *value,
-    ngx_str_t *name)
+ngx_queues_api_signature_header(ngx_conf_t *cf, const ngx_queues_param_t *param,
+    ngx_str_t *value, void *conf)
 {
-    if (ngx_queues_base_name_check(value, NGX_QUEUES_BASE_HEADER_NAME_MAX)
-        != NGX_OK)
-    {
-        return "a header name has 1 to 100 letters, digits, \"-\" or \"_\"";
-    }
+    ngx_queues_conf_signature_t *signature = conf;
 
-    name->len = value->len;
-
-    name->data = ngx_pnalloc(cf->pool, name->len);
-    if (name->data == NULL) {
-        return NGX_CONF_ERROR;
-    }
-
-    ngx_strlow(name->data, value->data, name->len);
-
-    return ngx_queues_api_connection_header(name)
-           ? "this header is reserved for the delivery" : NULL;
-}
-
-
-static const char *
-ngx_queues_api_signature_header(ngx_conf_t *cf,
-    ngx_queues_conf_signature_t *signature, ngx_str_t *value)
-{
     signature->header = *value;
 
-    return ngx_queues_api_signature_header_name(cf, value,
+    return ngx_queues_api_enqueue_header_name(cf, value,
            &signature->signer.scheme.headers[NGX_QUEUES_BASE_SIGNATURE_HEADER]);
 }
 
 
 static const char *
 ngx_queues_api_signature_time_header(ngx_conf_t *cf,
-    ngx_queues_conf_signature_t *signature, ngx_str_t *value)
+    const ngx_queues_param_t *param, ngx_str_t *value, void *conf)
 {
+    ngx_queues_conf_signature_t *signature = conf;
     ngx_queues_base_scheme_t *scheme = &signature->signer.scheme;
 
     if (!(scheme->flags & NGX_QUEUES_BASE_SCHEME_TIMESTAMP)) {
@@ -282,15 +261,17 @@ ngx_queues_api_signature_time_header(ngx_conf_t *cf,
                "\"format=\" instead";
     }
 
-    return ngx_queues_api_signature_header_name(cf, value,
+    return ngx_queues_api_enqueue_header_name(cf, value,
                             &scheme->headers[NGX_QUEUES_BASE_TIMESTAMP_HEADER]);
 }
 
 
 static const char *
 ngx_queues_api_signature_time_unit(ngx_conf_t *cf,
-    ngx_queues_conf_signature_t *signature, ngx_str_t *value)
+    const ngx_queues_param_t *param, ngx_str_t *value, void *conf)
 {
+    ngx_queues_conf_signature_t *signature = conf;
+
     if (!(signature->signer.scheme.flags & NGX_QUEUES_BASE_SCHEME_TIMESTAMP)) {
         return ngx_queues_api_signature_untimed;
     }
@@ -305,9 +286,10 @@ ngx_queues_api_signature_time_unit(ngx_conf_t *cf,
 
 
 static const char *
-ngx_queues_api_signature_text(ngx_conf_t *cf,
-    ngx_queues_conf_signature_t *signature, ngx_str_t *value)
+ngx_queues_api_signature_text(ngx_conf_t *cf, const ngx_queues_param_t *param,
+    ngx_str_t *value, void *conf)
 {
+    ngx_queues_conf_signature_t *signature = conf;
     ngx_queues_base_scheme_t *scheme = &signature->signer.scheme;
 
     ngx_uint_t   slots;
@@ -333,9 +315,10 @@ ngx_queues_api_signature_text(ngx_conf_t *cf,
 
 
 static const char *
-ngx_queues_api_signature_format(ngx_conf_t *cf,
-    ngx_queues_conf_signature_t *signature, ngx_str_t *value)
+ngx_queues_api_signature_format(ngx_conf_t *cf, const ngx_queues_param_t *param,
+    ngx_str_t *value, void *conf)
 {
+    ngx_queues_conf_signature_t *signature = conf;
     ngx_queues_base_scheme_t *scheme = &signature->signer.scheme;
 
     const char  *rule;
@@ -358,26 +341,11 @@ ngx_queues_api_signature_format(ngx_conf_t *cf,
 
 
 static const char *
-ngx_queues_api_signature_algorithm(ngx_conf_t *cf,
-    ngx_queues_conf_signature_t *signature, ngx_str_t *value)
-{
-    ngx_queues_base_digest_e  digest;
-
-    for (digest = 0; digest < NGX_QUEUES_BASE_NDIGESTS; digest++) {
-        if (ngx_queues_text_is(value, ngx_queues_base_digests[digest])) {
-            signature->signer.scheme.digest = digest;
-            return NULL;
-        }
-    }
-
-    return "specify sha1, sha256 or sha512";
-}
-
-
-static const char *
 ngx_queues_api_signature_encoding(ngx_conf_t *cf,
-    ngx_queues_conf_signature_t *signature, ngx_str_t *value)
+    const ngx_queues_param_t *param, ngx_str_t *value, void *conf)
 {
+    ngx_queues_conf_signature_t *signature = conf;
+
     if (ngx_queues_text_is(value, "base64")) {
         signature->signer.scheme.flags |= NGX_QUEUES_BASE_SCHEME_BASE64;
         return NULL;
@@ -388,9 +356,11 @@ ngx_queues_api_signature_encoding(ngx_conf_t *cf,
 
 
 static const char *
-ngx_queues_api_signature_prefix(ngx_conf_t *cf,
-    ngx_queues_conf_signature_t *signature, ngx_str_t *value)
+ngx_queues_api_signature_prefix(ngx_conf_t *cf, const ngx_queues_param_t *param,
+    ngx_str_t *value, void *conf)
 {
+    ngx_queues_conf_signature_t *signature = conf;
+
     if (!ngx_queues_api_printable(value, NGX_QUEUES_BASE_SCHEME_PREFIX)) {
         return "specify at most 64 printable ASCII characters";
     }
@@ -401,108 +371,47 @@ ngx_queues_api_signature_prefix(ngx_conf_t *cf,
 }
 
 
-/* applied in this order, because a parameter may depend on earlier ones */
+/* read in this order, because a parameter may depend on earlier ones */
 
-static const ngx_queues_api_signature_parameter_t
-    ngx_queues_api_signature_parameters[] =
-{
-    { "key", NGX_QUEUES_BASE_SCHEME_CUSTOM, NGX_QUEUES_BASE_SCHEME_PUBLIC, 0,
-      ngx_queues_api_signature_key },
-    { "secret_file", 0, NGX_QUEUES_BASE_SCHEME_PUBLIC, 1,
-      ngx_queues_api_signature_secrets },
-    { "key_file", NGX_QUEUES_BASE_SCHEME_PUBLIC, 0, 1,
-      ngx_queues_api_signature_keys },
-    { "text", NGX_QUEUES_BASE_SCHEME_CUSTOM, 0, 0,
-      ngx_queues_api_signature_text },
-    { "tolerance",
-      NGX_QUEUES_BASE_SCHEME_TIMESTAMP|NGX_QUEUES_BASE_SCHEME_CUSTOM, 0, 0,
-      ngx_queues_api_signature_tolerance },
-    { "verify_token_file", NGX_QUEUES_BASE_SCHEME_META, 0, 0,
-      ngx_queues_api_signature_verify_token },
-    { "url", NGX_QUEUES_BASE_SCHEME_URL|NGX_QUEUES_BASE_SCHEME_CUSTOM, 0, 0,
-      ngx_queues_api_signature_url },
-    { "header", NGX_QUEUES_BASE_SCHEME_TOKEN|NGX_QUEUES_BASE_SCHEME_CUSTOM, 0,
-      1, ngx_queues_api_signature_header },
-    { "algorithm", NGX_QUEUES_BASE_SCHEME_CUSTOM, NGX_QUEUES_BASE_SCHEME_PUBLIC,
-      0, ngx_queues_api_signature_algorithm },
-    { "encoding", NGX_QUEUES_BASE_SCHEME_CUSTOM, 0, 0,
-      ngx_queues_api_signature_encoding },
-    { "prefix", NGX_QUEUES_BASE_SCHEME_CUSTOM, 0, 0,
-      ngx_queues_api_signature_prefix },
-    { "format", NGX_QUEUES_BASE_SCHEME_CUSTOM, 0, 0,
-      ngx_queues_api_signature_format },
-    { "time_header", NGX_QUEUES_BASE_SCHEME_CUSTOM, 0, 0,
-      ngx_queues_api_signature_time_header },
-    { "time_unit", NGX_QUEUES_BASE_SCHEME_CUSTOM, 0, 0,
-      ngx_queues_api_signature_time_unit },
+static const ngx_queues_param_t  ngx_queues_api_signature_params[] = {
+    { "key", ngx_queues_api_signature_key,
+      .only = NGX_QUEUES_BASE_SCHEME_CUSTOM,
+      .except = NGX_QUEUES_BASE_SCHEME_PUBLIC },
+    { "secret_file", ngx_queues_api_signature_secrets,
+      .flags = NGX_QUEUES_PARAM_REQUIRED,
+      .except = NGX_QUEUES_BASE_SCHEME_PUBLIC },
+    { "key_file", ngx_queues_api_signature_keys,
+      .flags = NGX_QUEUES_PARAM_REQUIRED,
+      .only = NGX_QUEUES_BASE_SCHEME_PUBLIC },
+    { "text", ngx_queues_api_signature_text, .flags = NGX_QUEUES_PARAM_SPACES,
+      .only = NGX_QUEUES_BASE_SCHEME_CUSTOM },
+    { "tolerance", ngx_queues_api_signature_tolerance,
+      .size = sizeof(time_t), .min = 1,
+      .only = NGX_QUEUES_BASE_SCHEME_TIMESTAMP|NGX_QUEUES_BASE_SCHEME_CUSTOM },
+    { "verify_token_file", ngx_queues_api_signature_verify_token,
+      .only = NGX_QUEUES_BASE_SCHEME_META },
+    { "url", ngx_queues_api_signature_url,
+      .only = NGX_QUEUES_BASE_SCHEME_URL|NGX_QUEUES_BASE_SCHEME_CUSTOM },
+    { "header", ngx_queues_api_signature_header,
+      .flags = NGX_QUEUES_PARAM_REQUIRED,
+      .only = NGX_QUEUES_BASE_SCHEME_TOKEN|NGX_QUEUES_BASE_SCHEME_CUSTOM },
+    { "algorithm", ngx_queues_param_word,
+      ngx_queues_param_field(ngx_queues_conf_signature_t, signer.scheme.digest),
+      .words = ngx_queues_base_digests,
+      .only = NGX_QUEUES_BASE_SCHEME_CUSTOM,
+      .except = NGX_QUEUES_BASE_SCHEME_PUBLIC },
+    { "encoding", ngx_queues_api_signature_encoding,
+      .only = NGX_QUEUES_BASE_SCHEME_CUSTOM },
+    { "prefix", ngx_queues_api_signature_prefix,
+      .flags = NGX_QUEUES_PARAM_SPACES, .only = NGX_QUEUES_BASE_SCHEME_CUSTOM },
+    { "format", ngx_queues_api_signature_format,
+      .flags = NGX_QUEUES_PARAM_SPACES, .only = NGX_QUEUES_BASE_SCHEME_CUSTOM },
+    { "time_header", ngx_queues_api_signature_time_header,
+      .only = NGX_QUEUES_BASE_SCHEME_CUSTOM },
+    { "time_unit", ngx_queues_api_signature_time_unit,
+      .only = NGX_QUEUES_BASE_SCHEME_CUSTOM },
     { .name = NULL }
 };
-
-
-/* applies the scheme's parameters, and rejects any other argument */
-
-static ngx_int_t
-ngx_queues_api_signature_arguments(ngx_conf_t *cf,
-    ngx_queues_conf_signature_t *signature)
-{
-    u_char                                      *p, allowed[256];
-    ngx_str_t                                   *args, value;
-    ngx_uint_t                                   i, n;
-    const char                                  *rule;
-    const ngx_queues_api_signature_parameter_t  *parameter;
-
-    args = cf->args->elts;
-    n = cf->args->nelts;
-    p = ngx_sprintf(allowed, "with a value, \"%V\" allows, once each:",
-                    &args[2]);
-
-    for (parameter = ngx_queues_api_signature_parameters;
-         parameter->name;
-         parameter++)
-    {
-        if ((parameter->schemes
-             && !(parameter->schemes & signature->signer.scheme.flags))
-            || (parameter->except & signature->signer.scheme.flags))
-        {
-            continue;
-        }
-
-        p = ngx_sprintf(p, " %s=", parameter->name);
-
-        for (i = 3; i < n; i++) {
-            if (ngx_queues_conf_parameter(&args[i], parameter->name, &value)) {
-                break;
-            }
-        }
-
-        if (i == n) {
-            if (!parameter->required) {
-                continue;
-            }
-
-            ngx_conf_log_error(NGX_LOG_EMERG, cf, 0,
-                               "\"queues_signature %V %V\" needs \"%s=\"",
-                               &args[1], &args[2], parameter->name);
-            return NGX_ERROR;
-        }
-
-        rule = parameter->set(cf, signature, &value);
-
-        if (rule) {
-            return rule == NGX_CONF_ERROR
-                   ? NGX_ERROR
-                   : ngx_queues_api_parameter_error(cf, &args[i], rule);
-        }
-
-        args[i] = args[--n];
-    }
-
-    *p = '\0';
-
-    return n > 3
-           ? ngx_queues_api_parameter_error(cf, &args[3], (char *) allowed)
-           : NGX_OK;
-}
 
 
 char *
@@ -552,7 +461,10 @@ ngx_queues_api_signature_parse(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
     signature->next = signing->signatures;
     signing->signatures = signature;
 
-    if (ngx_queues_api_signature_arguments(cf, signature) != NGX_OK) {
+    if (ngx_queues_params_read(cf, 3, ngx_queues_api_signature_params,
+                               scheme->flags, signature)
+        != NGX_OK)
+    {
         return NGX_CONF_ERROR;
     }
 

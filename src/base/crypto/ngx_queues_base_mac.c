@@ -9,7 +9,7 @@
 #include <openssl/params.h>
 
 
-const char *const  ngx_queues_base_digests[NGX_QUEUES_BASE_NDIGESTS] = {
+const char *const  ngx_queues_base_digests[NGX_QUEUES_BASE_NDIGESTS + 1] = {
     [NGX_QUEUES_BASE_SHA256] = "sha256",
     [NGX_QUEUES_BASE_SHA1] = "sha1",
     [NGX_QUEUES_BASE_SHA512] = "sha512"

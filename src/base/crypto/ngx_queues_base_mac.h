@@ -38,7 +38,8 @@ typedef struct {
 #pragma GCC visibility push(hidden)
 
 
-extern const char *const  ngx_queues_base_digests[NGX_QUEUES_BASE_NDIGESTS];
+/* their names, followed by NULL */
+extern const char *const  ngx_queues_base_digests[NGX_QUEUES_BASE_NDIGESTS + 1];
 
 
 /* NGX_ERROR if OpenSSL fails.  A copy of the last key stays in memory. */
