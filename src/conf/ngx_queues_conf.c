@@ -148,6 +148,8 @@ ngx_queues_conf_set_replicas(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
         return "is duplicate";
     }
 
+    ngx_queues_params_check_quotes(cf);
+
     value = cf->args->elts;
 
     qmcf->redis.replicas_all = (ngx_strcmp(value[1].data, "all") == 0);

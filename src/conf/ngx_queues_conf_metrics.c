@@ -32,6 +32,8 @@ ngx_queues_conf_set_metrics(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 
     metrics->queues = NGX_CONF_UNSET_UINT;
 
+    ngx_queues_params_check_quotes(cf);
+
     value = cf->args->elts;
 
     for (i = 1; i < cf->args->nelts; i++) {

@@ -21,6 +21,8 @@ ngx_queues_conf_set_redis_mode(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
     ngx_str_t                *value;
     ngx_queues_conf_redis_t  *redis;
 
+    ngx_queues_params_check_quotes(cf);
+
     redis = &qmcf->redis;
     value = cf->args->elts;
 

@@ -157,6 +157,8 @@ ngx_queues_sqs_parse(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 
     ngx_str_t  *value;
 
+    ngx_queues_params_check_quotes(cf);
+
     value = cf->args->elts;
 
     if (cf->args->nelts == 3) {
