@@ -70,6 +70,9 @@ ngx_queues_conf_required(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
 static ngx_int_t
 ngx_queues_conf_times(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
 {
+    u_char  wait[NGX_QUEUES_PARAM_AMOUNT_LEN];
+    u_char  limit[NGX_QUEUES_PARAM_AMOUNT_LEN];
+
     /* to nginx 0 is a time like others, here nothing could ever be in time */
 
     if (qmcf->redis.timeout == 0 || qmcf->redis.connect_timeout == 0) {
@@ -83,10 +86,12 @@ ngx_queues_conf_times(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
 
     if (qmcf->redis.replicas_timeout > qmcf->redis.timeout) {
         return ngx_queues_conf_error(cf,
-                      "the \"queues_redis_replicas\" timeout of %Mms is too "
-                      "long for the command timeout of %Mms: use at most half "
+                      "the \"queues_redis_replicas\" timeout of %s is too "
+                      "long for the command timeout of %s: use at most half "
                       "of that, or raise \"queues_redis_timeout\"",
-                      qmcf->redis.replicas_timeout, qmcf->redis.timeout);
+                      ngx_queues_param_print_msec(wait,
+                                                  qmcf->redis.replicas_timeout),
+                      ngx_queues_param_print_msec(limit, qmcf->redis.timeout));
     }
 
     if (qmcf->redis.node_timeout == 0) {

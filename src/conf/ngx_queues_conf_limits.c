@@ -169,6 +169,8 @@ ngx_queues_conf_create_limits(ngx_queues_conf_main_t *qmcf)
 char *
 ngx_queues_conf_init_limits(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
 {
+    u_char  size[NGX_QUEUES_PARAM_AMOUNT_LEN];
+
     ngx_conf_init_size_value(qmcf->buffer_limit, NGX_QUEUES_CONF_BUFFER_LIMIT);
     ngx_conf_init_value(qmcf->queen_max_atomic_items,
                         NGX_QUEUES_CONF_ATOMIC_ITEMS);
@@ -181,9 +183,20 @@ ngx_queues_conf_init_limits(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
 
     if (qmcf->buffer_limit < NGX_QUEUES_CONF_BUFFER_MIN) {
         ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
-                      "\"queues_worker_buffer_limit\" is %uz bytes, but must "
+                      "\"queues_worker_buffer_limit\" is %s, but must "
                       "be at least 1m: write a size such as \"128m\"",
-                      qmcf->buffer_limit);
+                      ngx_queues_param_print_size(size, qmcf->buffer_limit));
+        return NGX_CONF_ERROR;
+    }
+
+    if (qmcf->pubsub_max_fanout_size < 1
+        || qmcf->pubsub_max_fanout_size > NGX_QUEUES_CONF_FANOUT_SIZE)
+    {
+        ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
+                      "\"queues_pubsub_max_fanout_size\" is %s, but must be "
+                      "between 1 and 1024m",
+                      ngx_queues_param_print_size(size,
+                                                  qmcf->pubsub_max_fanout_size));
         return NGX_CONF_ERROR;
     }
 
@@ -193,9 +206,6 @@ ngx_queues_conf_init_limits(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
         && ngx_queues_conf_in_range(cf, "queues_pubsub_max_fanout",
                                     qmcf->pubsub_max_fanout,
                                     NGX_QUEUES_CONF_FANOUT)
-        && ngx_queues_conf_in_range(cf, "queues_pubsub_max_fanout_size",
-                                    qmcf->pubsub_max_fanout_size,
-                                    NGX_QUEUES_CONF_FANOUT_SIZE)
         && ngx_queues_conf_in_range(cf, "queues_pubsub_max_ordered_snapshot",
                                     qmcf->pubsub_max_ordered_snapshot,
                                     NGX_QUEUES_CONF_SNAPSHOT))

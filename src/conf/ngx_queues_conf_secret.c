@@ -244,13 +244,10 @@ ngx_queues_conf_secret_read_only(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf,
         }
 
         ngx_log_error(NGX_LOG_WARN, cf->log, 0,
-                      "line %ui of \"queues_secret_file %V\" %s; the first "
-                      "release takes its exact bytes as a secret, so they stay "
-                      "a read-only key. If that release used this file, keep "
-                      "the line unchanged until the data encrypted with it "
-                      "is gone, and give nodes that still run it the bare "
-                      "secret as another line. Otherwise leave only the bare "
-                      "secrets in the file, in UTF-8",
+                      "line %ui of \"queues_secret_file %V\" %s, so its exact "
+                      "bytes are a read-only key: once no stored data is "
+                      "encrypted with it, leave only the bare secrets in the "
+                      "file, in UTF-8",
                       i + 1, &qmcf->secret_file,
                       ngx_queues_conf_secret_flaw(&line[i]));
 

@@ -96,4 +96,9 @@ for my $source ([qw/messages l/], [qw/pop l/]) {
 }
 
 $server->finish;
+for my $command (\@send, [qw/topics publish news --jsonl/], [qw/logs push l --jsonl/]) {
+    like($cli->run({ stdin => '{"orderId": 1}' }, @$command)->{err},
+         qr/the line has no "\w+".* field; use --lines to send each line as/, "@$command");
+}
+
 done_testing;

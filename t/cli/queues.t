@@ -103,6 +103,21 @@ $r = $c->run(qw/queues update jobs --delay 2d/);
 is($r->{status}, 1, 'what the server refuses: 1');
 like($r->{err}, qr/invalid_argument in delaySeconds, 400/, 'with the field');
 
+for (['queues update jobs --max-backlog 5 --retention 30d', '--retention 30d: expected 1m to 14d'],
+     ['queues update jobs --max-message-bytes 2m', '--max-message-bytes 2m: expected 1k to 1m'],
+     ['queues update jobs --max-backlog 2000000000', '--max-backlog 2000000000: expected 0 to 1000000000'],
+     ['receive jobs -t 1d', '--visibility-timeout 1d: expected 0 to 12h'],
+     ['queues update jobs --retry 5s, 1m', '--retry: remove the spaces after the commas'],
+     ['queues update jobs --fair-groups yes', '--fair-groups yes: expected on or off'])
+{
+    my ($words, $error) = @$_;
+
+    like($c->run(split / /, $words)->{err}, qr/^queuectl: \Q$error\E(?: \(|$)/m, $words);
+}
+
+like($c->run(qw/queues update jobs --retry/, '5s, 1m')->{err},
+     qr/--retry 5s, 1m: remove the spaces$/m, 'spaces in a list');
+
 $c->ok(qw/send pay x --group g/);
 $r = $c->ok(qw/queues list --counts/);
 is($r->{lines}[0] =~ s/  +/, /gr, 'NAME, KIND, STATUS, VISIBILITY, RETENTION, DELAY, '

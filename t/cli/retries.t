@@ -64,7 +64,7 @@ subtest 'retry policy' => sub {
                      --max-receive-count 5/)->{out},
          qr/^Retry delays.*\nWarning +\S.*retention/m, 'a warning');
     is($cli->ok(qw/queues update jobs --retry off --json/)->{json}[0]{retryPolicy}, undef, 'off');
-    like(outcome(qw/queues update jobs --retry/, $_), qr/^2 .*--retry takes delays/, "--retry $_")
+    like(outcome(qw/queues update jobs --retry/, $_), qr/^2 .*--retry \Q$_\E: expected delays/, "--retry $_")
         for '', '0', '5s,', 'soon';
 };
 

@@ -68,6 +68,9 @@ for my $words ('ack sub', 'nack sub', 'extend sub x', 'extend sub x --deadline 0
 $r = $c->run(qw/subs ack sub nonsense/);
 is($r->{status}, 1, 'an id that is none: 1');
 like($r->{err}, qr/INVALID_ARGUMENT, 400/, 'is said');
+like($c->run(qw/subs update sub/, @$_[0, 1])->{err}, qr/$_->[0] $_->[1]: expected $_->[2] \(/,
+     "the range of $_->[0]")
+    for ['--retention', '40d', '10m to 31d'], ['--max-backoff', '1h', '0 to 10m'];
 is($c->run(qw/subs ack none x/)->{status}, 3, 'no such subscription: 3');
 is($c->run(qw/subs pull none/)->{status}, 3, 'nor to pull from');
 

@@ -68,8 +68,10 @@ our @wrong = (
         '', '.', '.test', '*.test', 'redis.test:6379', '[::1]'),
     (map { ["$base queues_$_;", 'but must be between 1 and'] }
         'queen_max_atomic_items 0', 'queen_max_atomic_items 10001',
-        'pubsub_max_fanout 20001', 'pubsub_max_fanout_size 1025m',
+        'pubsub_max_fanout 20001',
         'pubsub_max_ordered_snapshot 100001'),
+    ["$base queues_pubsub_max_fanout_size 1025m;", 'is 1025m, but must be between 1 and 1024m'],
+    ["$base queues_worker_buffer_limit 64k;", 'is 64k, but must be at least 1m'],
     ["$base queues_worker_buffer_limit 128;", 'but must be at least 1m'],
     ["$base queues_redis_trusted_certificate \$TEST_NGINX_CA;",
      'add "queues_redis_tls on;", or "off" to ignore them'],
@@ -99,9 +101,9 @@ our @wrong = (
         'queues_redis_replicas all 1s',
         'queues_redis_mode cluster; queues_redis_replicas 1 1s'),
     ["$base queues_redis_replicas 1 6s;",
-     '6000ms is too long for the command timeout of 5000ms: use at most half'],
+     '6s is too long for the command timeout of 5s: use at most half'],
     ["$base queues_redis_replicas 1 2s; queues_redis_timeout 1s;",
-     '2000ms is too long for the command timeout of 1000ms'],
+     '2s is too long for the command timeout of 1s'],
     ['queues_redis_connect_timeout -1;', 'invalid value'],
     ["queues_redis 127.0.0.1:1; queues_secret_file $dir/none;"
      . ' queues_api_keys $TEST_NGINX_KEYS_FILE;',

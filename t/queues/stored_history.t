@@ -90,7 +90,7 @@ is_deeply([map { [split /  +/] } @{ $cli->ok(@command)->{lines} }],
            [$at, 5, 1, 0, 2, 1, 1]], 'queuectl prints a table');
 is_deeply(decode_json($cli->ok(@command, qw/--range 7d --json/)->{out}),
           { stepSeconds => 3600, points => [\%point] }, 'or the response');
-like($cli->run(@command, qw/--range 1h/)->{err}, qr/--range must be 3h or 7d/,
+like($cli->run(@command, qw/--range 1h/)->{err}, qr/--range 1h: expected 3h or 7d/,
      'and rejects other ranges');
 
 # After an hour without a change, only the retention is left in the registry.

@@ -288,6 +288,8 @@ static queuectl_exit_e
 queuectl_args_check(queuectl_t *q)
 {
     int                        i;
+    const char                *comma;
+    queuectl_given_t          *given;
     const queuectl_command_t  *c;
 
     c = q->command;
@@ -308,6 +310,15 @@ queuectl_args_check(queuectl_t *q)
     }
 
     if (c->most >= 0 && q->narguments > c->most) {
+        for (given = q->given; given < q->given + q->ngiven; given++) {
+            comma = given->text ? strrchr(given->text, ',') : NULL;
+
+            if (comma && comma[1] == '\0') {
+                return queuectl_usage(q, "--%s: remove the spaces after the "
+                                         "commas", given->flag->name);
+            }
+        }
+
         return queuectl_usage(q, "unexpected argument: %s",
                               q->arguments[c->most]);
     }

@@ -242,6 +242,10 @@ queuectl_http_failed(queuectl_t *q, queuectl_answer_t *a)
     {
         queuectl_error_member(error, "field", &field);
 
+        if (a->status == 400) {
+            queuectl_range_restate(q, &message);
+        }
+
         queuectl_error("%s (%s%s%s, %ld)", message.data, code.data,
                        field.len ? " in " : "", field.len ? field.data : "",
                        a->status);

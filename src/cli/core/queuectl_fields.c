@@ -38,7 +38,8 @@ queuectl_field(queuectl_t *q, const queuectl_field_t *f, queuectl_buf_t *object)
 
     case QUEUECTL_FIELD_ON_OFF:
         if (!queuectl_fields_on_off(text, &on)) {
-            return queuectl_usage(q, "--%s must be on or off", f->flag);
+            return queuectl_usage(q, "--%s %s: expected on or off", f->flag,
+                                  text);
         }
 
         queuectl_buf_member_json(object, f->member, on ? "true" : "false");

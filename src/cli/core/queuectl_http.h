@@ -66,6 +66,10 @@ void queuectl_http_free(queuectl_answer_t *a);
 
 queuectl_exit_e queuectl_http_failed(queuectl_t *q, queuectl_answer_t *a);
 
+/* rewrites the server's message if it is about the range of a given flag */
+
+void queuectl_range_restate(queuectl_t *q, queuectl_buf_t *message);
+
 /* the field that is to blame, where the answer names one */
 
 int queuectl_http_blamed(queuectl_answer_t *a, queuectl_buf_t *field);

@@ -195,7 +195,8 @@ queuectl_logs_push_line(queuectl_span_t *line, queuectl_span_t *payload)
     if (!queuectl_json_member(*line, "payload", payload)
         && !queuectl_json_member(*line, "data", payload))
     {
-        queuectl_error("the line has no \"payload\" or \"data\" field");
+        queuectl_error("the line has no \"payload\" or \"data\" field; use "
+                       "--lines to send each line as a payload");
         return QUEUECTL_FAILED;
     }
 

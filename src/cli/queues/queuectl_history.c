@@ -67,7 +67,7 @@ queuectl_queues_history(queuectl_t *q)
     range = queuectl_text(q, "range");
 
     if (range && strcmp(range, "3h") != 0 && strcmp(range, "7d") != 0) {
-        return queuectl_usage(q, "--range must be 3h or 7d");
+        return queuectl_usage(q, "--range %s: expected 3h or 7d", range);
     }
 
     queuectl_path(q, &path, "queues", q->arguments[0], "/history");

@@ -74,7 +74,8 @@ queuectl_send_line(queuectl_span_t line, long long number,
     line = queuectl_json_value(line);
 
     if (queuectl_json_is_null(queuectl_json_get(line, "body"))) {
-        queuectl_error("the line has no \"body\" field");
+        queuectl_error("the line has no \"body\" field; use --lines to send "
+                       "each line as a body");
         return QUEUECTL_FAILED;
     }
 

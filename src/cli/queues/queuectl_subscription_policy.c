@@ -44,6 +44,16 @@ queuectl_policy_array(queuectl_buf_t *body, const char *member,
 
 
 static queuectl_exit_e
+queuectl_policy_invalid(queuectl_t *q, const char *flag, const char *expected)
+{
+    const char  *text = queuectl_text(q, flag);
+
+    return queuectl_usage(q, "--%s %s: %s", flag, text,
+                          strchr(text, ' ') ? "remove the spaces" : expected);
+}
+
+
+static queuectl_exit_e
 queuectl_policy_retry(queuectl_t *q, queuectl_buf_t *body, const char *delays)
 {
     const char  *statuses;
@@ -55,8 +65,8 @@ queuectl_policy_retry(queuectl_t *q, queuectl_buf_t *body, const char *delays)
     if (!queuectl_policy_array(body, "delaysSeconds", QUEUECTL_SECONDS, delays,
                                1, 86400))
     {
-        return queuectl_usage(q, "--retry takes delays of 1s to 24h, such as "
-                                 "5s,1m,2h, or off");
+        return queuectl_policy_invalid(q, "retry", "expected delays of 1s to "
+                                       "24h, such as 5s,1m,2h, or off");
     }
 
     if (statuses) {
@@ -65,8 +75,9 @@ queuectl_policy_retry(queuectl_t *q, queuectl_buf_t *body, const char *delays)
         if (!queuectl_policy_array(body, "pauseOn", QUEUECTL_NUMBER, statuses,
                                    300, 599))
         {
-            return queuectl_usage(q, "--pause-on takes HTTP statuses from 300 "
-                                     "to 599, such as 404,410");
+            return queuectl_policy_invalid(q, "pause-on", "expected HTTP "
+                                           "statuses of 300 to 599, such as "
+                                           "404,410");
         }
     }
 
@@ -106,8 +117,8 @@ queuectl_policy_rate(queuectl_t *q, queuectl_buf_t *body, const char *rate)
     queuectl_buf_free(&time);
 
     if (!valid) {
-        return queuectl_usage(q, "--rate takes requests per period, such as "
-                                 "100/m or 5/10s, or off");
+        return queuectl_policy_invalid(q, "rate", "expected requests per "
+                                       "period, such as 100/m or 5/10s, or off");
     }
 
     queuectl_buf_print(body, "{\"requests\":%lld,\"periodSeconds\":%lld",

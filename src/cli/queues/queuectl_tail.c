@@ -55,8 +55,8 @@ queuectl_tail(queuectl_t *q)
     interval = queuectl_number(q, "interval", QUEUECTL_TAIL_INTERVAL);
 
     if (interval < 1 || interval > 86400) {
-        return queuectl_usage(q, "--interval must be between 1 second and 1 "
-                                 "day");
+        return queuectl_usage(q, "--interval %s: expected 1s to 1d",
+                              queuectl_text(q, "interval"));
     }
 
     /* the next look is another try */

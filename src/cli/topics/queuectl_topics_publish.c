@@ -138,7 +138,8 @@ queuectl_topics_publish_line(queuectl_span_t line, long long number,
     if (!queuectl_json_member(value, "data", &message)
         && !queuectl_json_member(value, "attributes", &message))
     {
-        queuectl_error("the line has no \"data\" or \"attributes\" field");
+        queuectl_error("the line has no \"data\" or \"attributes\" field; use "
+                       "--lines to send each line as data");
         return QUEUECTL_FAILED;
     }
 
