@@ -100,8 +100,11 @@ ngx_queues_api_enqueue_read_attribute(ngx_conf_t *cf,
     fix = ngx_queues_api_attribute_param(value, enqueue->attributes,
                                          &enqueue->nattributes);
 
-    return fix ? fix
-               : ngx_queues_param_complex(cf, param, &added->text, &added->value);
+    if (fix) {
+        return fix;
+    }
+
+    return ngx_queues_param_complex(cf, param, &added->text, &added->value);
 }
 
 
@@ -152,7 +155,8 @@ ngx_queues_api_enqueue_read_delay(ngx_conf_t *cf,
     if (ngx_http_script_variables_count(value) == 0
         && ngx_queues_api_parse_delay(value, &delay) != NGX_OK)
     {
-        return "specify a time of 0 to 14d, an RFC 3339 timestamp or a variable";
+        return "specify a time of 0 to 14d, an RFC 3339 timestamp or a "
+               "variable";
     }
 
     return ngx_queues_param_complex(cf, param, value, field);
@@ -184,7 +188,8 @@ static const ngx_queues_param_t  ngx_queues_api_enqueue_params[] = {
       .max = NGX_QUEUES_API_REPLY_WAIT_MAX },
     { "reply_ttl", ngx_queues_param_msec,
       ngx_queues_api_enqueue_field(reply.ttl),
-      .min = NGX_QUEUES_API_REPLY_TTL_MIN, .max = NGX_QUEUES_API_REPLY_TTL_MAX },
+      .min = NGX_QUEUES_API_REPLY_TTL_MIN,
+      .max = NGX_QUEUES_API_REPLY_TTL_MAX },
     { "verify", ngx_queues_param_text,
       ngx_queues_api_enqueue_field(enqueue.verify) },
     { "copy", ngx_queues_param_text,
@@ -276,13 +281,16 @@ ngx_queues_api_enqueue_parse(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
     reply->wait = NGX_CONF_UNSET_MSEC;
     reply->ttl = NGX_CONF_UNSET_MSEC;
 
-    if (ngx_queues_params_read(cf, 2, ngx_queues_api_enqueue_params, 0, directive)
+    if (ngx_queues_params_read(cf, 2, ngx_queues_api_enqueue_params, 0,
+                               directive)
         != NGX_OK)
     {
         return NGX_CONF_ERROR;
     }
 
-    if (reply->wait != NGX_CONF_UNSET_MSEC || reply->ttl != NGX_CONF_UNSET_MSEC) {
+    if (reply->wait != NGX_CONF_UNSET_MSEC
+        || reply->ttl != NGX_CONF_UNSET_MSEC)
+    {
         clcf = ngx_http_conf_get_module_loc_conf(cf, ngx_http_core_module);
 
         reply->location = clcf->name;
