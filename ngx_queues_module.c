@@ -15,8 +15,8 @@
 #include "src/store/maintenance/ngx_queues_store_maintain.h"
 #include "src/http/ngx_queues_http.h"
 #include "src/api/core/ngx_queues_api_operations.h"
-#include "src/api/declared/ngx_queues_api_runner.h"
 #include "src/api/enqueue/ngx_queues_api_enqueue.h"
+#include "src/api/schedules/ngx_queues_api_schedules.h"
 #include "src/push/engine/ngx_queues_push.h"
 
 
@@ -55,7 +55,7 @@ extern const ngx_command_t  ngx_queues_api_health_commands[];
 extern const ngx_command_t  ngx_queues_api_metrics_commands[];
 extern const ngx_command_t  ngx_queues_api_dashboard_commands[];
 extern const ngx_command_t  ngx_queues_api_declared_commands[];
-extern const ngx_command_t  ngx_queues_api_runner_commands[];
+extern const ngx_command_t  ngx_queues_api_schedule_commands[];
 extern const ngx_command_t  ngx_queues_api_enqueue_commands[];
 #pragma GCC visibility pop
 
@@ -74,7 +74,7 @@ static const ngx_command_t  *const ngx_queues_command_tables[] = {
     ngx_queues_api_metrics_commands,
     ngx_queues_api_dashboard_commands,
     ngx_queues_api_declared_commands,
-    ngx_queues_api_runner_commands,
+    ngx_queues_api_schedule_commands,
     ngx_queues_api_enqueue_commands,
     NULL
 };
@@ -178,7 +178,7 @@ ngx_queues_postconfiguration(ngx_conf_t *cf)
         || ngx_queues_api_declared_check(cf, qmcf) != NGX_OK
         || ngx_queues_api_verify_check(cf, qmcf) != NGX_OK
         || ngx_queues_api_enqueue_check(cf, qmcf) != NGX_OK
-        || ngx_queues_api_runners_check(cf, qmcf) != NGX_OK
+        || ngx_queues_api_schedules_check(cf, qmcf) != NGX_OK
         || ngx_queues_api_operations(cf, qmcf) != NGX_OK
         || ngx_queues_stat_add_zone(cf, qmcf) != NGX_OK
         || ngx_queues_auth_load(cf, qmcf) != NGX_OK)
@@ -239,7 +239,7 @@ ngx_queues_init_process(ngx_cycle_t *cycle)
     }
 
     ngx_queues_api_declared_start(cycle, qmcf);
-    ngx_queues_api_runners_start(cycle, qmcf);
+    ngx_queues_api_schedules_start(cycle, qmcf);
 
     return ngx_queues_redis_init(cycle, &qmcf->redis, ngx_queues_wake,
                                  &ngx_queues_redis_durability,

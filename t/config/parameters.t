@@ -40,7 +40,7 @@ my %starts = (
     conf_project_limit => ['queues_project_limit o/p'],
     conf_backlog => ['queues_backlog o/p disk', "queues_backlog_path $dir/files"],
     api_declared_conf => ['queues_queue o/p/other'],
-    api_runner_conf => ['queues_schedule s o/p/q'],
+    api_schedules_conf => ['queues_schedule s o/p/q'],
     api_enqueue_conf => ['queues_enqueue o/p/q'],
     api_verify_directive => [map { "queues_signature s $_" } split /, | and /, $schemes],
 );

@@ -93,7 +93,8 @@ is(join("\n", @long_functions), '', 'functions have at most 100 lines');
 # In src/api, a folder may depend on itself, on core and on those listed here.
 
 my %allowed = map { $_ => 1 }
-    'pubsub grpc', 'declared queues', 'enqueue queues', 'enqueue declared';
+    'pubsub grpc', 'declared queues', 'enqueue queues', 'enqueue declared',
+    'schedules queues', 'schedules declared';
 
 # In src/redis, the client is at the bottom.
 

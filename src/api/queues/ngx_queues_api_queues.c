@@ -1,5 +1,5 @@
 
-#include "ngx_queues_api_recurring.h"
+#include "ngx_queues_api_queues.h"
 
 
 #define NGX_QUEUES_API_QUEUE  "/v1/organizations/{org}/projects/{project}"    \
@@ -20,6 +20,9 @@ static void ngx_queues_api_create_try(ngx_queues_api_t *api);
 static void ngx_queues_api_get(ngx_queues_api_t *api);
 
 
+ngx_queues_api_queue_ending_t  *ngx_queues_api_queue_ending;
+
+
 static void
 ngx_queues_api_answer_queue(ngx_queues_api_t *api, ngx_uint_t status,
     ngx_queues_store_queue_t *queue, ngx_queues_store_counted_t *counted)
@@ -31,7 +34,7 @@ ngx_queues_api_answer_queue(ngx_queues_api_t *api, ngx_uint_t status,
 
     if (counted) {
         ngx_queues_api_counts_write(&out, &counted->counts, &counted->totals);
-        ngx_queues_api_respond_with_schedules(api, &out, &queue->name);
+        ngx_queues_api_queue_ending(api, &out, &queue->name);
         return;
     }
 

@@ -42,8 +42,16 @@ typedef struct {
 } ngx_queues_api_cause_t;
 
 
+/* Adds "schedules" to the open object of a queue, and responds with it. */
+typedef void ngx_queues_api_queue_ending_t(ngx_queues_api_t *api,
+    ngx_queues_json_t *out, ngx_str_t *queue_name);
+
+
 #pragma GCC visibility push(hidden)
 
+
+/* set by src/api/schedules, which depends on this folder */
+extern ngx_queues_api_queue_ending_t  *ngx_queues_api_queue_ending;
 
 extern const ngx_queues_api_route_t  ngx_queues_api_queues_routes[];
 extern const ngx_queues_api_route_t  ngx_queues_api_messages_routes[];

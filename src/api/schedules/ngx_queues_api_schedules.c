@@ -5,188 +5,189 @@
  * the monotonic clock measures from there.
  */
 
-#include "ngx_queues_api_runner.h"
+#include "ngx_queues_api_schedules.h"
 #include "../../stat/ngx_queues_stat_metrics.h"
 
 
 /* ms */
-#define NGX_QUEUES_API_RUNNER_SHORTEST  10
-#define NGX_QUEUES_API_RUNNER_RETRY     100
-#define NGX_QUEUES_API_RUNNER_LONGEST   10000    /* to notice clock steps */
+#define NGX_QUEUES_API_SCHEDULE_SHORTEST  10
+#define NGX_QUEUES_API_SCHEDULE_RETRY     100
+#define NGX_QUEUES_API_SCHEDULE_LONGEST   10000    /* to notice clock steps */
 
 /* seconds by which Redis's clock may go back without a warning */
-#define NGX_QUEUES_API_RUNNER_STEP_MAX  60
+#define NGX_QUEUES_API_SCHEDULE_STEP_MAX  60
 
 
-static void ngx_queues_api_runner_timer(ngx_event_t *ev);
-static void ngx_queues_api_runner_done(void *data,
+static void ngx_queues_api_schedule_timer(ngx_event_t *ev);
+static void ngx_queues_api_schedule_done(void *data,
     ngx_queues_store_result_t *result);
-static void ngx_queues_api_runner_failed(ngx_queues_api_runner_t *runner,
+static void ngx_queues_api_schedule_failed(ngx_queues_api_schedule_t *schedule,
     ngx_queues_store_result_t *result);
-static void ngx_queues_api_runner_report(ngx_queues_api_runner_t *runner,
+static void ngx_queues_api_schedule_report(ngx_queues_api_schedule_t *schedule,
     ngx_queues_store_run_reply_t *reply);
 
 
 void
-ngx_queues_api_runners_start(ngx_cycle_t *cycle, ngx_queues_conf_main_t *qmcf)
+ngx_queues_api_schedules_start(ngx_cycle_t *cycle, ngx_queues_conf_main_t *qmcf)
 {
-    ngx_uint_t                   i;
-    ngx_queues_api_runner_t     *runner;
-    ngx_queues_api_recurring_t  *schedules;
+    ngx_uint_t                  i;
+    ngx_queues_api_schedule_t  *schedule, *schedules;
 
     schedules = qmcf->schedules.elts;
 
     for (i = 0; ngx_worker == 0 && i < qmcf->schedules.nelts; i++) {
-        runner = schedules[i].runner;
+        schedule = &schedules[i];
 
-        runner->logged_run = -1;
+        schedule->logged_run = -1;
 
-        runner->timer.handler = ngx_queues_api_runner_timer;
-        runner->timer.data = runner;
-        runner->timer.log = cycle->log;
-        runner->timer.cancelable = 1;
+        schedule->timer.handler = ngx_queues_api_schedule_timer;
+        schedule->timer.data = schedule;
+        schedule->timer.log = cycle->log;
+        schedule->timer.cancelable = 1;
 
-        ngx_add_timer(&runner->timer, 0);
+        ngx_add_timer(&schedule->timer, 0);
     }
 }
 
 
 static int64_t
-ngx_queues_api_runner_now_ms(ngx_queues_api_runner_t *runner)
+ngx_queues_api_schedule_now_ms(ngx_queues_api_schedule_t *schedule)
 {
-    return runner->redis_ms + (int64_t) (ngx_current_msec - runner->redis_seen);
+    return schedule->redis_ms
+           + (int64_t) (ngx_current_msec - schedule->redis_seen);
 }
 
 
 /* sleeps until the first run after that time, but no longer than the limit */
 
 static void
-ngx_queues_api_runner_sleep(ngx_queues_api_runner_t *runner, int64_t after,
-    ngx_msec_t limit)
+ngx_queues_api_schedule_sleep(ngx_queues_api_schedule_t *schedule,
+    int64_t after, ngx_msec_t limit)
 {
     int64_t  delay;
 
-    delay = ngx_queues_base_cron_next(&runner->schedule->cron, after) * 1000
-            - ngx_queues_api_runner_now_ms(runner);
+    delay = ngx_queues_base_cron_next(&schedule->cron, after) * 1000
+            - ngx_queues_api_schedule_now_ms(schedule);
 
-    delay = ngx_max(delay, NGX_QUEUES_API_RUNNER_SHORTEST);
+    delay = ngx_max(delay, NGX_QUEUES_API_SCHEDULE_SHORTEST);
 
-    ngx_add_timer(&runner->timer, (ngx_msec_t) ngx_min(delay, (int64_t) limit));
+    ngx_add_timer(&schedule->timer,
+                  (ngx_msec_t) ngx_min(delay, (int64_t) limit));
 }
 
 
 static void
-ngx_queues_api_runner_timer(ngx_event_t *ev)
+ngx_queues_api_schedule_timer(ngx_event_t *ev)
 {
-    ngx_queues_api_runner_t *runner = ev->data;
+    ngx_queues_api_schedule_t *schedule = ev->data;
 
     ngx_int_t                  rc;
     ngx_str_t                 *root;
     ngx_queues_base_cron_t    *cron;
     ngx_queues_store_offer_t  *call;
 
-    if (ngx_queues_stat_superseded(runner->declared->qmcf)) {
+    if (ngx_queues_stat_superseded(schedule->declared->qmcf)) {
         return;
     }
 
-    root = &runner->address.root;
+    root = &schedule->address.root;
 
     if (!ngx_queues_store_ready(root)) {
-        ngx_add_timer(ev, NGX_QUEUES_API_RUNNER_RETRY);
+        ngx_add_timer(ev, NGX_QUEUES_API_SCHEDULE_RETRY);
         return;
     }
 
-    cron = &runner->schedule->cron;
-    call = &runner->call;
+    cron = &schedule->cron;
+    call = &schedule->call;
 
     call->run = call->after == 0
                 ? 0
                 : ngx_queues_base_cron_latest(cron, call->after,
-                                  ngx_queues_api_runner_now_ms(runner) / 1000);
+                              ngx_queues_api_schedule_now_ms(schedule) / 1000);
 
     if (call->run) {
         call->next_run = ngx_queues_base_cron_next(cron, call->run);
 
-        (void) ngx_queues_base_time_print(runner->scheduled_for, call->run);
+        (void) ngx_queues_base_time_print(schedule->scheduled_for, call->run);
 
         rc = ngx_queues_store_schedule_send(root, call,
-                                            ngx_queues_api_runner_done, runner);
+                                        ngx_queues_api_schedule_done, schedule);
 
     } else {
         rc = ngx_queues_store_schedule_check(root, call,
-                                            ngx_queues_api_runner_done, runner);
+                                        ngx_queues_api_schedule_done, schedule);
     }
 
     /* the allocator has logged the failure */
 
     if (rc != NGX_OK) {
-        ngx_add_timer(ev, NGX_QUEUES_API_RUNNER_RETRY);
+        ngx_add_timer(ev, NGX_QUEUES_API_SCHEDULE_RETRY);
     }
 }
 
 
 static void
-ngx_queues_api_runner_done(void *data, ngx_queues_store_result_t *result)
+ngx_queues_api_schedule_done(void *data, ngx_queues_store_result_t *result)
 {
-    ngx_queues_api_runner_t *runner = data;
+    ngx_queues_api_schedule_t *schedule = data;
     ngx_queues_store_run_reply_t *reply = result->reply;
 
     ngx_uint_t  is_ahead;
 
     if (result->code != NGX_QUEUES_STORE_OK) {
-        ngx_queues_api_runner_failed(runner, result);
+        ngx_queues_api_schedule_failed(schedule, result);
         return;
     }
 
     if (reply->outcome != NGX_QUEUES_STORE_RUN_NOT_DUE) {
-        ngx_queues_api_runner_report(runner, reply);
+        ngx_queues_api_schedule_report(schedule, reply);
     }
 
     is_ahead = (reply->through
-                > reply->now_ms / 1000 + NGX_QUEUES_API_RUNNER_STEP_MAX);
+                > reply->now_ms / 1000 + NGX_QUEUES_API_SCHEDULE_STEP_MAX);
 
-    if (is_ahead && !runner->logged_clock) {
+    if (is_ahead && !schedule->logged_clock) {
         ngx_log_error(NGX_LOG_WARN, ngx_cycle->log, 0,
                       "schedule %V sends no runs for %L seconds, because "
                       "Redis's clock went back; to restart it now, rename it",
-                      &runner->label, reply->through - reply->now_ms / 1000);
+                      &schedule->label, reply->through - reply->now_ms / 1000);
     }
 
-    runner->logged_clock = is_ahead;
-    runner->logged_run = -1;
-    runner->backoff = 0;
+    schedule->logged_clock = is_ahead;
+    schedule->logged_run = -1;
+    schedule->backoff = 0;
 
-    runner->redis_ms = reply->now_ms;
-    runner->redis_seen = ngx_current_msec;
-    runner->call.after = reply->through;
+    schedule->redis_ms = reply->now_ms;
+    schedule->redis_seen = ngx_current_msec;
+    schedule->call.after = reply->through;
 
-    ngx_queues_api_runner_sleep(runner, reply->through,
-                                NGX_QUEUES_API_RUNNER_LONGEST);
+    ngx_queues_api_schedule_sleep(schedule, reply->through,
+                                  NGX_QUEUES_API_SCHEDULE_LONGEST);
 }
 
 
 /* the run stays due until the next one replaces it */
 
 static void
-ngx_queues_api_runner_failed(ngx_queues_api_runner_t *runner,
+ngx_queues_api_schedule_failed(ngx_queues_api_schedule_t *schedule,
     ngx_queues_store_result_t *result)
 {
     const char  *reason;
 
     if (ngx_queues_store_is_outage(result)) {
-        ngx_add_timer(&runner->timer, NGX_QUEUES_API_RUNNER_RETRY);
+        ngx_add_timer(&schedule->timer, NGX_QUEUES_API_SCHEDULE_RETRY);
         return;
     }
 
     /* the declaration logs why it cannot create the queue */
 
     if (result->code == NGX_QUEUES_STORE_NO_QUEUE) {
-        if (!ngx_queues_stat_superseded(runner->declared->qmcf)) {
-            ngx_queues_api_declared_sync(runner->declared);
+        if (!ngx_queues_stat_superseded(schedule->declared->qmcf)) {
+            ngx_queues_api_declared_sync(schedule->declared);
         }
 
-    } else if (runner->logged_run != runner->call.run) {
-        runner->logged_run = runner->call.run;
+    } else if (schedule->logged_run != schedule->call.run) {
+        schedule->logged_run = schedule->call.run;
 
         reason = result->code == NGX_QUEUES_STORE_TOO_BIG
                  ? "its body exceeds the queue's maximum message size"
@@ -195,48 +196,50 @@ ngx_queues_api_runner_failed(ngx_queues_api_runner_t *runner,
                  ? "the existing queue is of another kind"
                  : ngx_queues_store_reason(result);
 
-        if (runner->call.run) {
+        if (schedule->call.run) {
             ngx_queues_stat_add(runs[NGX_QUEUES_STAT_RUN_FAILED], 1);
 
             ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
                           "schedule %V could not send the run of %*s, and will "
-                          "retry: %s", &runner->label,
+                          "retry: %s", &schedule->label,
                           (size_t) NGX_QUEUES_BASE_TIME_LEN,
-                          runner->scheduled_for, reason);
+                          schedule->scheduled_for, reason);
 
         } else {
             ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
                           "schedule %V could not check for runs, and will "
-                          "retry: %s", &runner->label, reason);
+                          "retry: %s", &schedule->label, reason);
         }
     }
 
-    runner->backoff = ngx_max(2 * runner->backoff, NGX_QUEUES_API_RUNNER_RETRY);
-    runner->backoff = ngx_min(runner->backoff, NGX_QUEUES_API_RUNNER_LONGEST);
+    schedule->backoff = ngx_max(2 * schedule->backoff,
+                                NGX_QUEUES_API_SCHEDULE_RETRY);
+    schedule->backoff = ngx_min(schedule->backoff,
+                                NGX_QUEUES_API_SCHEDULE_LONGEST);
 
-    if (runner->call.after == 0) {
-        ngx_add_timer(&runner->timer, runner->backoff);
+    if (schedule->call.after == 0) {
+        ngx_add_timer(&schedule->timer, schedule->backoff);
         return;
     }
 
-    ngx_queues_api_runner_sleep(runner,
-                                ngx_queues_api_runner_now_ms(runner) / 1000,
-                                runner->backoff);
+    ngx_queues_api_schedule_sleep(schedule,
+                                  ngx_queues_api_schedule_now_ms(schedule) / 1000,
+                                  schedule->backoff);
 }
 
 
 /* only the node that Redis accepted reports, so the nodes' counters add up */
 
 static void
-ngx_queues_api_runner_report(ngx_queues_api_runner_t *runner,
+ngx_queues_api_schedule_report(ngx_queues_api_schedule_t *schedule,
     ngx_queues_store_run_reply_t *reply)
 {
     int64_t                  missed;
     ngx_str_t                time;
     ngx_queues_base_cron_t  *cron;
 
-    time = (ngx_str_t) { NGX_QUEUES_BASE_TIME_LEN, runner->scheduled_for };
-    cron = &runner->schedule->cron;
+    time = (ngx_str_t) { NGX_QUEUES_BASE_TIME_LEN, schedule->scheduled_for };
+    cron = &schedule->cron;
 
     missed = ngx_queues_base_cron_count(cron, reply->previous,
                                         reply->through - 1);
@@ -245,7 +248,7 @@ ngx_queues_api_runner_report(ngx_queues_api_runner_t *runner,
 
         ngx_log_error(NGX_LOG_WARN, ngx_cycle->log, 0,
                       "schedule %V missed runs before %V: %s%L",
-                      &runner->label, &time,
+                      &schedule->label, &time,
                       !cron->every && missed == NGX_QUEUES_BASE_CRON_COUNT_MAX
                       ? "at least " : "", missed);
     }
@@ -255,7 +258,7 @@ ngx_queues_api_runner_report(ngx_queues_api_runner_t *runner,
 
         ngx_log_error(NGX_LOG_WARN, ngx_cycle->log, 0,
                       "schedule %V skipped the run of %V: the previous message "
-                      "is still in the queue", &runner->label, &time);
+                      "is still in the queue", &schedule->label, &time);
         return;
     }
 
@@ -264,5 +267,5 @@ ngx_queues_api_runner_report(ngx_queues_api_runner_t *runner,
                         1);
 
     ngx_log_error(NGX_LOG_INFO, ngx_cycle->log, 0,
-                  "schedule %V sent the run of %V", &runner->label, &time);
+                  "schedule %V sent the run of %V", &schedule->label, &time);
 }

@@ -1,8 +1,8 @@
 
 /* Parses and checks queues_schedule. */
 
-#include "ngx_queues_api_runner.h"
-#include "ngx_queues_api_attribute_param.h"
+#include "ngx_queues_api_schedules.h"
+#include "../declared/ngx_queues_api_attribute_param.h"
 #include "../../base/message/ngx_queues_base_request.h"
 #include "../../base/text/ngx_queues_base_utf8.h"
 #include "../../conf/ngx_queues_conf_time_zone.h"
@@ -23,14 +23,14 @@ typedef struct {
     ngx_flag_t                        skip_overlap;
     ngx_queues_api_attribute_param_t  attributes[NGX_QUEUES_API_ATTRIBUTES_MAX];
     ngx_uint_t                        nattributes;
-} ngx_queues_api_runner_parameters_t;
+} ngx_queues_api_schedule_parameters_t;
 
 
-const ngx_command_t  ngx_queues_api_runner_commands[] = {
+const ngx_command_t  ngx_queues_api_schedule_commands[] = {
 
     { ngx_string("queues_schedule"),
       NGX_HTTP_MAIN_CONF|NGX_CONF_2MORE,
-      ngx_queues_api_runner_declare,
+      ngx_queues_api_schedule_declare,
       NGX_HTTP_MAIN_CONF_OFFSET,
       0,
       NULL },
@@ -40,10 +40,10 @@ const ngx_command_t  ngx_queues_api_runner_commands[] = {
 
 
 static const char *
-ngx_queues_api_runner_cron(ngx_conf_t *cf, const ngx_queues_param_t *param,
+ngx_queues_api_schedule_cron(ngx_conf_t *cf, const ngx_queues_param_t *param,
     ngx_str_t *value, void *conf)
 {
-    ngx_queues_api_runner_parameters_t *given = conf;
+    ngx_queues_api_schedule_parameters_t *given = conf;
 
     given->expression = *value;
 
@@ -52,7 +52,7 @@ ngx_queues_api_runner_cron(ngx_conf_t *cf, const ngx_queues_param_t *param,
 
 
 static const char *
-ngx_queues_api_runner_body(ngx_conf_t *cf, const ngx_queues_param_t *param,
+ngx_queues_api_schedule_body(ngx_conf_t *cf, const ngx_queues_param_t *param,
     ngx_str_t *value, void *field)
 {
     return ngx_queues_base_utf8_check(value) == NGX_OK
@@ -62,10 +62,10 @@ ngx_queues_api_runner_body(ngx_conf_t *cf, const ngx_queues_param_t *param,
 
 
 static const char *
-ngx_queues_api_runner_attribute(ngx_conf_t *cf, const ngx_queues_param_t *param,
-    ngx_str_t *value, void *conf)
+ngx_queues_api_schedule_attribute(ngx_conf_t *cf,
+    const ngx_queues_param_t *param, ngx_str_t *value, void *conf)
 {
-    ngx_queues_api_runner_parameters_t *given = conf;
+    ngx_queues_api_schedule_parameters_t *given = conf;
 
     ngx_str_t   *text;
     const char  *fix;
@@ -85,7 +85,7 @@ ngx_queues_api_runner_attribute(ngx_conf_t *cf, const ngx_queues_param_t *param,
 
 
 static const char *
-ngx_queues_api_runner_group(ngx_conf_t *cf, const ngx_queues_param_t *param,
+ngx_queues_api_schedule_group(ngx_conf_t *cf, const ngx_queues_param_t *param,
     ngx_str_t *value, void *field)
 {
     return ngx_queues_api_printable(value, NGX_QUEUES_API_ID_MAX)
@@ -95,7 +95,7 @@ ngx_queues_api_runner_group(ngx_conf_t *cf, const ngx_queues_param_t *param,
 
 
 static const char *
-ngx_queues_api_runner_uri(ngx_conf_t *cf, const ngx_queues_param_t *param,
+ngx_queues_api_schedule_uri(ngx_conf_t *cf, const ngx_queues_param_t *param,
     ngx_str_t *value, void *field)
 {
     ngx_connection_t  connection = { .log = cf->log };
@@ -108,24 +108,24 @@ ngx_queues_api_runner_uri(ngx_conf_t *cf, const ngx_queues_param_t *param,
 }
 
 
-#define ngx_queues_api_runner_field(member)                                   \
-    ngx_queues_param_field(ngx_queues_api_runner_parameters_t, member)
+#define ngx_queues_api_schedule_field(member)                                 \
+    ngx_queues_param_field(ngx_queues_api_schedule_parameters_t, member)
 
-static const ngx_queues_param_t  ngx_queues_api_runner_params[] = {
-    { "cron", ngx_queues_api_runner_cron, .flags = NGX_QUEUES_PARAM_SPACES },
-    { "every", ngx_queues_param_seconds, ngx_queues_api_runner_field(every),
+static const ngx_queues_param_t  ngx_queues_api_schedule_params[] = {
+    { "cron", ngx_queues_api_schedule_cron, .flags = NGX_QUEUES_PARAM_SPACES },
+    { "every", ngx_queues_param_seconds, ngx_queues_api_schedule_field(every),
       .min = 1, .max = NGX_QUEUES_API_EVERY_MAX },
     { "time_zone", ngx_queues_param_text,
-      ngx_queues_api_runner_field(time_zone) },
-    { "body", ngx_queues_api_runner_body, ngx_queues_api_runner_field(body),
+      ngx_queues_api_schedule_field(time_zone) },
+    { "body", ngx_queues_api_schedule_body, ngx_queues_api_schedule_field(body),
       .flags = NGX_QUEUES_PARAM_SPACES },
-    { "attribute", ngx_queues_api_runner_attribute,
+    { "attribute", ngx_queues_api_schedule_attribute,
       .flags = NGX_QUEUES_API_ATTRIBUTE_FLAGS },
-    { "group_id", ngx_queues_api_runner_group,
-      ngx_queues_api_runner_field(group_id) },
-    { "uri", ngx_queues_api_runner_uri, ngx_queues_api_runner_field(uri) },
+    { "group_id", ngx_queues_api_schedule_group,
+      ngx_queues_api_schedule_field(group_id) },
+    { "uri", ngx_queues_api_schedule_uri, ngx_queues_api_schedule_field(uri) },
     { "overlap", ngx_queues_param_word,
-      ngx_queues_api_runner_field(skip_overlap),
+      ngx_queues_api_schedule_field(skip_overlap),
       .words = (const char *const []) { "allow", "skip", NULL } },
     { .name = NULL }
 };
@@ -134,12 +134,11 @@ static const ngx_queues_param_t  ngx_queues_api_runner_params[] = {
 /* schedules of one time zone share its table */
 
 static ngx_int_t
-ngx_queues_api_runner_zone(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf,
+ngx_queues_api_schedule_zone(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf,
     ngx_queues_base_cron_t *cron, ngx_str_t *name)
 {
-    ngx_uint_t                   i;
-    ngx_queues_api_runner_t     *other;
-    ngx_queues_api_recurring_t  *schedules;
+    ngx_uint_t                  i;
+    ngx_queues_api_schedule_t  *schedules;
 
     /* UTC needs no tzdata */
 
@@ -151,9 +150,7 @@ ngx_queues_api_runner_zone(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf,
     schedules = qmcf->schedules.elts;
 
     for (i = 0; i < qmcf->schedules.nelts; i++) {
-        other = schedules[i].runner;
-
-        if (ngx_queues_same_name(&other->time_zone, name)) {
+        if (ngx_queues_same_name(&schedules[i].time_zone, name)) {
             cron->zone = schedules[i].cron.zone;
             return NGX_OK;
         }
@@ -166,12 +163,10 @@ ngx_queues_api_runner_zone(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf,
 
 
 static ngx_int_t
-ngx_queues_api_runner_timing(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf,
-    ngx_queues_api_recurring_t *schedule,
-    ngx_queues_api_runner_parameters_t *given)
+ngx_queues_api_schedule_timing(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf,
+    ngx_queues_api_schedule_t *schedule,
+    ngx_queues_api_schedule_parameters_t *given)
 {
-    ngx_queues_api_runner_t *runner = schedule->runner;
-
     uint32_t  checksum;
 
     if ((given->expression.len > 0) == (given->every > 0)) {
@@ -189,16 +184,16 @@ ngx_queues_api_runner_timing(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf,
         }
 
         schedule->cron.every = given->every;
-        runner->call.timing = given->every;
+        schedule->call.timing = given->every;
 
         return NGX_OK;
     }
 
     schedule->cron = given->cron;
-    runner->time_zone = given->time_zone;
+    schedule->time_zone = given->time_zone;
 
-    if (ngx_queues_api_runner_zone(cf, qmcf, &schedule->cron,
-                                   &runner->time_zone)
+    if (ngx_queues_api_schedule_zone(cf, qmcf, &schedule->cron,
+                                     &schedule->time_zone)
         != NGX_OK)
     {
         return NGX_ERROR;
@@ -206,9 +201,10 @@ ngx_queues_api_runner_timing(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf,
 
     ngx_crc32_init(checksum);
     ngx_crc32_update(&checksum, given->expression.data, given->expression.len);
-    ngx_crc32_update(&checksum, runner->time_zone.data, runner->time_zone.len);
+    ngx_crc32_update(&checksum, schedule->time_zone.data,
+                     schedule->time_zone.len);
 
-    runner->call.timing = checksum;
+    schedule->call.timing = checksum;
 
     return NGX_OK;
 }
@@ -217,14 +213,15 @@ ngx_queues_api_runner_timing(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf,
 /* encodes the message once; a run only overwrites its time */
 
 static ngx_int_t
-ngx_queues_api_runner_message(ngx_conf_t *cf, ngx_queues_api_runner_t *runner,
-    ngx_queues_api_runner_parameters_t *given)
+ngx_queues_api_schedule_message(ngx_conf_t *cf,
+    ngx_queues_api_schedule_t *schedule,
+    ngx_queues_api_schedule_parameters_t *given)
 {
     ngx_uint_t                 i;
     ngx_queues_json_t          out;
     ngx_queues_store_offer_t  *call;
 
-    call = &runner->call;
+    call = &schedule->call;
 
     if (given->body.len == 0) {
         ngx_str_set(&given->body, "{}");
@@ -264,11 +261,12 @@ ngx_queues_api_runner_message(ngx_conf_t *cf, ngx_queues_api_runner_t *runner,
 /* completes the message once the queue's kind is known */
 
 static ngx_int_t
-ngx_queues_api_runner_finish(ngx_conf_t *cf, ngx_queues_api_runner_t *runner)
+ngx_queues_api_schedule_finish(ngx_conf_t *cf,
+    ngx_queues_api_schedule_t *schedule)
 {
-    ngx_queues_store_offer_t *call = &runner->call;
+    ngx_queues_store_offer_t *call = &schedule->call;
 
-    if (call->group.len && !runner->declared->fifo) {
+    if (call->group.len && !schedule->declared->fifo) {
         if (ngx_queues_api_group_add(cf->pool, &call->group, &call->attributes)
             != NGX_OK)
         {
@@ -278,7 +276,7 @@ ngx_queues_api_runner_finish(ngx_conf_t *cf, ngx_queues_api_runner_t *runner)
         call->group.len = 0;
     }
 
-    runner->scheduled_for = call->attributes.data + call->attributes.len
+    schedule->scheduled_for = call->attributes.data + call->attributes.len
                             - (sizeof("\"}") - 1) - NGX_QUEUES_BASE_TIME_LEN;
 
     return NGX_OK;
@@ -286,17 +284,17 @@ ngx_queues_api_runner_finish(ngx_conf_t *cf, ngx_queues_api_runner_t *runner)
 
 
 static ngx_int_t
-ngx_queues_api_runner_add(ngx_conf_t *cf, ngx_array_t *all,
-    ngx_queues_api_recurring_t *schedule)
+ngx_queues_api_schedule_add(ngx_conf_t *cf, ngx_array_t *all,
+    ngx_queues_api_schedule_t *schedule)
 {
-    ngx_uint_t                   i, count;
-    ngx_queues_api_recurring_t  *others, *added;
+    ngx_uint_t                  i, count;
+    ngx_queues_api_schedule_t  *others, *added;
 
     others = all->elts;
 
     for (count = 1, i = 0; i < all->nelts; i++) {
-        if (!ngx_queues_api_is_schedule_of(&others[i], &schedule->root,
-                                           &schedule->queue))
+        if (!ngx_queues_api_is_schedule_of(&others[i], &schedule->address.root,
+                                           &schedule->address.names[2]))
         {
             continue;
         }
@@ -313,7 +311,7 @@ ngx_queues_api_runner_add(ngx_conf_t *cf, ngx_array_t *all,
     }
 
     if (others == NULL
-        && ngx_array_init(all, cf->pool, 4, sizeof(ngx_queues_api_recurring_t))
+        && ngx_array_init(all, cf->pool, 4, sizeof(ngx_queues_api_schedule_t))
            != NGX_OK)
     {
         return NGX_ERROR;
@@ -331,14 +329,13 @@ ngx_queues_api_runner_add(ngx_conf_t *cf, ngx_array_t *all,
 
 
 char *
-ngx_queues_api_runner_declare(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
+ngx_queues_api_schedule_declare(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 {
     ngx_queues_conf_main_t *qmcf = conf;
 
-    ngx_str_t                           *args;
-    ngx_queues_api_runner_t             *runner;
-    ngx_queues_api_recurring_t           schedule = { .runner = NULL };
-    ngx_queues_api_runner_parameters_t   given = { .nattributes = 0 };
+    ngx_str_t                             *args;
+    ngx_queues_api_schedule_t              schedule = { .declared = NULL };
+    ngx_queues_api_schedule_parameters_t   given = { .nattributes = 0 };
 
     args = cf->args->elts;
 
@@ -349,29 +346,24 @@ ngx_queues_api_runner_declare(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
         return NGX_CONF_ERROR;
     }
 
-    runner = ngx_pcalloc(cf->pool, sizeof(ngx_queues_api_runner_t));
-
-    if (runner == NULL
-        || ngx_queues_api_address(cf, 2, &runner->address) != NGX_OK
-        || ngx_queues_params_read(cf, 3, ngx_queues_api_runner_params, 0, &given)
+    if (ngx_queues_api_address(cf, 2, &schedule.address) != NGX_OK
+        || ngx_queues_params_read(cf, 3, ngx_queues_api_schedule_params, 0,
+                                  &given)
            != NGX_OK)
     {
         return NGX_CONF_ERROR;
     }
 
-    schedule.root = runner->address.root;
-    schedule.queue = runner->address.names[2];
     schedule.name = args[1];
-    schedule.runner = runner;
+    schedule.call.ref = schedule.address.ref;
+    schedule.call.name = schedule.name;
 
-    runner->call.ref = runner->address.ref;
-    runner->call.name = schedule.name;
-
-    if (ngx_queues_format(cf->pool, &runner->label, "\"%V\" of queue \"%V\"",
+    if (ngx_queues_format(cf->pool, &schedule.label, "\"%V\" of queue \"%V\"",
                           &args[1], &args[2]) != NGX_OK
-        || ngx_queues_api_runner_timing(cf, qmcf, &schedule, &given) != NGX_OK
-        || ngx_queues_api_runner_message(cf, runner, &given) != NGX_OK
-        || ngx_queues_api_runner_add(cf, &qmcf->schedules, &schedule) != NGX_OK)
+        || ngx_queues_api_schedule_timing(cf, qmcf, &schedule, &given) != NGX_OK
+        || ngx_queues_api_schedule_message(cf, &schedule, &given) != NGX_OK
+        || ngx_queues_api_schedule_add(cf, &qmcf->schedules, &schedule)
+           != NGX_OK)
     {
         return NGX_CONF_ERROR;
     }
@@ -385,63 +377,60 @@ ngx_queues_api_runner_declare(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 /* returns the broken rule, or NULL */
 
 static const char *
-ngx_queues_api_runner_link(ngx_queues_conf_main_t *qmcf,
-    ngx_queues_api_recurring_t *schedule)
+ngx_queues_api_schedule_link(ngx_queues_conf_main_t *qmcf,
+    ngx_queues_api_schedule_t *schedule)
 {
-    ngx_queues_api_runner_t *runner = schedule->runner;
-
     ngx_queues_api_declared_t  *declared;
 
-    declared = ngx_queues_api_declared_find(qmcf, &schedule->root,
-                                            &schedule->queue);
+    declared = ngx_queues_api_declared_find(qmcf, &schedule->address.root,
+                                            &schedule->address.names[2]);
     if (declared == NULL) {
         return "declare the queue with \"queues_queue\"";
     }
 
-    if (runner->call.group.len && !declared->fifo
+    if (schedule->call.group.len && !declared->fifo
         && declared->settings.fair_groups != 1)
     {
         return NGX_QUEUES_API_GROUP_RULE;
     }
 
     if (declared->settings.max_bytes >= 0
-        && runner->call.length > (uint64_t) declared->settings.max_bytes)
+        && schedule->call.length > (uint64_t) declared->settings.max_bytes)
     {
         return "\"body=\" exceeds the queue's \"max_message_size=\"";
     }
 
-    if (declared->fifo && runner->call.group.len == 0) {
-        runner->call.group = schedule->name;
+    if (declared->fifo && schedule->call.group.len == 0) {
+        schedule->call.group = schedule->name;
     }
 
-    runner->schedule = schedule;
-    runner->declared = declared;
+    schedule->declared = declared;
 
     return NULL;
 }
 
 
 ngx_int_t
-ngx_queues_api_runners_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
+ngx_queues_api_schedules_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
 {
-    ngx_uint_t                   i;
-    const char                  *rule;
-    ngx_queues_api_runner_t     *runner;
-    ngx_queues_api_recurring_t  *schedules;
+    ngx_uint_t                  i;
+    const char                 *rule;
+    ngx_queues_api_schedule_t  *schedule;
 
-    schedules = qmcf->schedules.elts;
+    ngx_queues_api_queue_ending = ngx_queues_api_respond_with_schedules;
 
-    for (i = 0; i < qmcf->schedules.nelts; i++) {
-        runner = schedules[i].runner;
-        rule = ngx_queues_api_runner_link(qmcf, &schedules[i]);
+    schedule = qmcf->schedules.elts;
+
+    for (i = 0; i < qmcf->schedules.nelts; i++, schedule++) {
+        rule = ngx_queues_api_schedule_link(qmcf, schedule);
 
         if (rule) {
             return ngx_queues_conf_error(cf,
                               "invalid \"queues_schedule %V %V\": %s",
-                              &schedules[i].name, &runner->address.path, rule);
+                              &schedule->name, &schedule->address.path, rule);
         }
 
-        if (ngx_queues_api_runner_finish(cf, runner) != NGX_OK) {
+        if (ngx_queues_api_schedule_finish(cf, schedule) != NGX_OK) {
             return NGX_ERROR;
         }
     }

@@ -1,11 +1,13 @@
 
-#include "ngx_queues_api_recurring.h"
+/* The "schedules" of GetQueue. */
+
+#include "ngx_queues_api_schedules.h"
 
 
 typedef struct {
-    ngx_queues_json_t            out;
-    ngx_uint_t                   count;
-    ngx_queues_api_recurring_t  *schedules[NGX_QUEUES_STORE_SCHEDULES_MAX];
+    ngx_queues_json_t           out;
+    ngx_uint_t                  count;
+    ngx_queues_api_schedule_t  *schedules[NGX_QUEUES_STORE_SCHEDULES_MAX];
 } ngx_queues_api_schedules_t;
 
 
@@ -26,7 +28,7 @@ ngx_queues_api_schedules_done(ngx_queues_api_t *api,
     ngx_queues_store_schedules_t *reply = result->reply;
 
     ngx_uint_t                    i;
-    ngx_queues_api_recurring_t   *schedule;
+    ngx_queues_api_schedule_t    *schedule;
     ngx_queues_store_schedule_t  *stored;
 
     stored = reply->schedules.elts;
@@ -60,7 +62,7 @@ ngx_queues_api_respond_with_schedules(ngx_queues_api_t *api,
     ngx_str_t                          names[NGX_QUEUES_STORE_SCHEDULES_MAX];
     ngx_uint_t                         i;
     ngx_queues_api_schedules_t        *ctx;
-    ngx_queues_api_recurring_t        *schedules;
+    ngx_queues_api_schedule_t         *schedules;
     ngx_queues_store_schedule_names_t  args;
 
     ngx_queues_json_array(out, "schedules");
