@@ -264,7 +264,7 @@ for ('--retry 5s,', '--retry 1x', '--pause-on 410', '--retry 1 --pause-on gone',
     my ($flag) = /.*(--\S+)/;
 
     $r = $c->run(qw/subscriptions update/, $id, split);
-    like("$r->{status} $r->{err}", qr/^2 .*$flag (?:takes|needs)/, "usage: $_");
+    like("$r->{status} $r->{err}", qr/^2 .*$flag (?:\S+: expected|needs)/, "usage: $_");
 }
 
 unlike($c->ok(qw/subscriptions update --rate off/, $id)->{out}, qr/Rate/,

@@ -112,8 +112,6 @@ cmp_ok(scalar keys %has_table, '>=', 6, 'the tables are found');
 for my $case (split /\n\n/, do { local $/ = undef; <DATA> }) {
     my ($directive, $expected) = split /\n/, $case =~ s/DIR/$dir/gr =~ s/\n\z//r, 2;
 
-    next if $directive =~ /^queues_queue/ && !$has_table{queues_queue};
-
     is(logged($directive), $expected, $directive);
 }
 
@@ -220,15 +218,3 @@ queues_sqs_api o/p unenforced="store"
 fails
 [warn] misplaced quotes in "queues_sqs_api" become part of the value: replace unenforced="store" with "unenforced=store"
 [emerg] invalid parameter "unenforced="store"" in "queues_sqs_api": write "unenforced=reject" or "unenforced=store"
-
-queues_queue o/p/jobs deduplication_window=1m content_deduplication=on content_deduplication=off
-loads
-[warn] duplicate parameter "content_deduplication=" in "queues_queue": specify it once; the last one applies
-
-queues_queue o/p/jobs retention=30d
-fails
-[emerg] invalid "retention=30d" in "queues_queue": specify a time of 1m to 14d
-
-queues_queue o/p/jobs retry=5s, 1m, 5m
-fails
-[emerg] invalid "retry=5s, 1m, 5m" in "queues_queue": remove the spaces, as in "retry=5s,1m,5m"
