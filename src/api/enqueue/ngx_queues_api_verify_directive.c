@@ -8,6 +8,9 @@
 
 #define NGX_QUEUES_API_TOLERANCE  300           /* seconds */
 
+/* above the flags of schemes, because a variant of 0 means none */
+#define NGX_QUEUES_API_VARIANT    0x40000000
+
 #define ngx_queues_api_signature_flag(slots, slot, flag)                      \
     (((slots) & ngx_queues_base_slot_bit(slot)) ? (flag) : 0)
 
@@ -462,7 +465,7 @@ ngx_queues_api_signature_parse(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
     signing->signatures = signature;
 
     if (ngx_queues_params_read(cf, 3, ngx_queues_api_signature_params,
-                               scheme->flags, signature)
+                               scheme->flags|NGX_QUEUES_API_VARIANT, signature)
         != NGX_OK)
     {
         return NGX_CONF_ERROR;
