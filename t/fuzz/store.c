@@ -100,7 +100,8 @@ fuzz_queues(ngx_queues_store_queue_t *queues, ngx_uint_t n,
                     && fuzz_same(&queue->kind, &elt[3].str));
 
         for (k = 0; k < 5; k++) {
-            fuzz_assert(settings->values[k] == elt[4 + k].integer);
+            fuzz_assert(ngx_queues_setting_number(settings, k)
+                        == elt[4 + k].integer);
         }
 
         fuzz_assert(settings->by_content == elt[9].integer
@@ -315,14 +316,12 @@ fuzz_start(u_char *operation)
     /* the longest arguments */
 
     for (i = 0; i < NGX_QUEUES_STORE_NSETTINGS; i++) {
-        queue.settings.values[i] = INT64_MAX;
+        if (!ngx_queues_setting_is(i, TEXT)) {
+            ngx_queues_setting_number(&queue.settings, i) = INT64_MAX;
+        }
     }
 
-    queue.settings.by_content = INT64_MAX;
     queue.settings.max_receives = INT64_MAX;
-    queue.settings.paused = INT64_MAX;
-    queue.settings.fair_groups = INT64_MAX;
-    queue.settings.group_limit = INT64_MAX;
 
     switch (*operation) {
 

@@ -9,6 +9,7 @@ use Test::More;
 
 use NgxQueues::Manifest;
 use NgxQueues::Process 'slurp';
+use NgxQueues::Settings;
 
 chdir $NgxQueues::Process::top or die $!;
 
@@ -26,6 +27,7 @@ my %TYPES = (
     INT        => qr/int(?:>=\d+)?|digits|serial|seconds/,
     FLAG       => qr/flag|0\|1/,
     ACTIVE     => 'int',
+    SWITCH     => 'int',
     IS_PAUSED  => qr/a\|p/,
     (map { $_ => 'text' } qw/IF_GIVEN SPOT SUB_FLAGS/),
     (map { $_ => 'uint' } qw/COUNT POSITIVE BATCH_SIZE/),
@@ -72,7 +74,7 @@ sub c_columns {
             : $macro eq 'column_rows'   ? {
                   name => $args[1], counted => $args[2] eq 'LIST' ? '#' : '',
                   columns => [ c_columns($code, $args[3]) ] }
-            : $macro eq 'NGX_QUEUES_EXTRA_SETTINGS' ? extra_settings($code)
+            : $macro =~ /_SETTINGS\z/   ? setting_columns($code, $macro)
             : $macro eq 'null_column'   ? ()
             :                             die "$table: unknown column $item\n";
     }
@@ -80,13 +82,14 @@ sub c_columns {
     return @columns;
 }
 
-# Both sides name these columns by their stored field.
+# Both sides name the extra settings by their stored field.
 
-sub extra_settings {
-    my ($rows) = $_[0] =~ /#define NGX_QUEUES_EXTRA_SETTINGS((?:.*\\\n)*.*)/;
+sub setting_columns {
+    my ($code, $list) = @_;
+    my $name = $list eq 'NGX_QUEUES_EXTRA_SETTINGS' ? 'field' : 'column';
 
-    return map { { name => $_, type => 'INT' } }
-        $rows =~ /\brow\(\w+,[\s\\]*\w+,[\s\\]*"(\w+)"/g;
+    return map { { name => $_->{$name}, type => $_->{type} } }
+        NgxQueues::Settings::rows($code, $list);
 }
 
 sub descriptors {
@@ -210,7 +213,8 @@ for (
      'log_extend: reply: C has extended, Lua has renewed'],
     [c => 'log_extended_t, renewed, UINT', 'log_extended_t, renewed, TEXT',
      'log_extend: reply: renewed is TEXT in C, uint in Lua'],
-    [c => 'define NGX_QUEUES_EXTRA_SETTINGS(?:.*\\\\\n)*.*\K', ' row(X, x, "x")',
+    [c => 'define NGX_QUEUES_EXTRA_SETTINGS(?:.*\\\\\n)*.*\K',
+     ' row(X, x, "x", INT)',
      'queue_get: reply: C has x, Lua has retry'],
     [lua => 'renewed:uint deadline:uint', 'deadline:uint renewed:uint',
      'log_extend: reply: C has renewed, Lua has deadline'],

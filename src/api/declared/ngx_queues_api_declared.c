@@ -18,9 +18,6 @@
 #define ngx_queues_api_or_default(value, fallback)                            \
     ((value) < 0 ? (fallback) : (value))
 
-#define ngx_queues_api_differs(declared, stored)                              \
-    ((declared) >= 0 && (declared) != (stored))
-
 
 typedef struct {
     ngx_queues_store_code_e   code;
@@ -249,32 +246,13 @@ static ngx_uint_t
 ngx_queues_api_declared_differs(ngx_queues_api_declared_t *declared,
     ngx_queues_store_settings_t *stored)
 {
-    ngx_uint_t                    i;
-    ngx_queues_store_settings_t  *wanted;
-
-    wanted = &declared->settings;
-
-    for (i = 0; i < NGX_QUEUES_STORE_NSETTINGS; i++) {
-        if (ngx_queues_api_differs(wanted->values[i], stored->values[i])) {
-            return 1;
-        }
-    }
-
-    if (wanted->retry.data
-        && !ngx_queues_same_name(&wanted->retry, &stored->retry))
-    {
-        return 1;
-    }
-
     /*
      * A stored dead-letter queue is a UUID, which only Redis can compare.  The
      * update also writes the copy of the window, which version 0.3.0 omits.
      */
 
-    return declared->dead_letter || wanted->deduplication_window > 0
-           || ngx_queues_api_differs(wanted->by_content, stored->by_content)
-           || ngx_queues_api_differs(wanted->fair_groups, stored->fair_groups)
-           || ngx_queues_api_differs(wanted->group_limit, stored->group_limit);
+    return declared->dead_letter || declared->settings.deduplication_window > 0
+           || ngx_queues_store_settings_differ(&declared->settings, stored);
 }
 
 

@@ -14,12 +14,13 @@ typedef struct {
 } ngx_queues_api_number_t;
 
 
-#define ngx_queues_api_declared_setting(id, column, field, json, sqs, conf,   \
-                                        unit, min, max, ...)                  \
+#define ngx_queues_api_declared_setting(id, column, field, type, json, sqs,   \
+                                        conf, unit, min, max, ...)            \
     { conf, unit, offsetof(ngx_queues_api_declared_t, settings.column),       \
       min, max },
 
-#define ngx_queues_api_declared_name(id, column, field, json, sqs, conf, ...) \
+#define ngx_queues_api_declared_name(id, column, field, type, json, sqs,      \
+                                     conf, ...)                               \
     conf "=, "
 
 #define ngx_queues_api_from_one(member, limit)                                \
@@ -30,7 +31,8 @@ typedef struct {
 
 
 static const ngx_queues_api_number_t  ngx_queues_api_numbers[] = {
-    NGX_QUEUES_SETTINGS(ngx_queues_api_declared_setting)
+    NGX_QUEUES_PACKED_SETTINGS(ngx_queues_api_declared_setting)
+    NGX_QUEUES_EXTRA_SETTINGS(ngx_queues_api_declared_setting)
     { "max_receives", "receives",
       ngx_queues_api_from_one(settings.max_receives,
                               NGX_QUEUES_STORE_RECEIVES_MAX) },
@@ -123,7 +125,8 @@ ngx_queues_api_declare_number(ngx_conf_t *cf,
     if (number->name == NULL || ngx_queues_api_number(declared, number) >= 0) {
         return ngx_queues_api_parameter_error(cf, arg,
                    "allowed, once each: fifo, content_deduplication=on|off, "
-                   NGX_QUEUES_SETTINGS(ngx_queues_api_declared_name)
+                   NGX_QUEUES_PACKED_SETTINGS(ngx_queues_api_declared_name)
+                   NGX_QUEUES_EXTRA_SETTINGS(ngx_queues_api_declared_name)
                    "fair_groups=on|off, max_in_flight_per_group=, "
                    "dead_letter=, max_receives=, push=, push_timeout=, "
                    "batch_size=, max_concurrency=, retry=, push_rate=");

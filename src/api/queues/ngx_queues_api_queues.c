@@ -192,9 +192,7 @@ ngx_queues_api_update_read(ngx_queues_api_t *api)
 {
     ngx_queues_store_settings_t *settings = api->data;
 
-    if (settings->values[NGX_QUEUES_STORE_DELAY] <= 0
-        && settings->values[NGX_QUEUES_STORE_RETENTION] < 0)
-    {
+    if (settings->delay <= 0 && settings->retention < 0) {
         ngx_queues_api_update_start(api);
         return;
     }
@@ -422,6 +420,7 @@ void
 ngx_queues_api_queue_write(ngx_queues_json_t *out,
     ngx_queues_store_queue_t *queue)
 {
+    char                         *name;
     ngx_uint_t                    i;
     ngx_queues_store_settings_t  *settings;
 
@@ -433,15 +432,17 @@ ngx_queues_api_queue_write(ngx_queues_json_t *out,
     ngx_queues_json_string(out, "kind", &queue->kind);
 
     for (i = 0; i < NGX_QUEUES_STORE_NSETTINGS; i++) {
-        ngx_queues_json_int(out,
-                            (char *) ngx_queues_store_settings[i].json.data,
-                            settings->values[i]);
-    }
+        name = (char *) ngx_queues_store_settings[i].json.data;
 
-    ngx_queues_json_bool(out, "contentBasedDeduplication",
-                         settings->by_content != 0);
-    ngx_queues_json_bool(out, "fairGroups", settings->fair_groups != 0);
-    ngx_queues_json_int(out, "maxInFlightPerGroup", settings->group_limit);
+        if (*name && ngx_queues_setting_is(i, INT)) {
+            ngx_queues_json_int(out, name,
+                                ngx_queues_setting_number(settings, i));
+
+        } else if (*name && ngx_queues_setting_is(i, SWITCH)) {
+            ngx_queues_json_bool(out, name,
+                                 ngx_queues_setting_number(settings, i) != 0);
+        }
+    }
 
     if (settings->dead_letter.len) {
         ngx_queues_json_object(out, "redrivePolicy");

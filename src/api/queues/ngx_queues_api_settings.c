@@ -16,14 +16,18 @@ typedef struct {
 } ngx_queues_api_identity_t;
 
 
-#define ngx_queues_api_skipped_setting(id, column, field, json, ...)          \
-    { .name = ngx_string(json) },
+#define ngx_queues_api_setting_field(id, column, field, type, json, sqs,      \
+                                     conf, unit, low, high, ...)              \
+    { ngx_string(json), ngx_queues_api_##type##_reader(column),               \
+      .offset = offsetof(ngx_queues_store_settings_t, column),                \
+      .min = (low), .max = (high) },
 
-#define ngx_queues_api_setting_field(id, column, field, json, sqs, conf,      \
-                                     unit, low, high, ...)                    \
-    ngx_queues_api_field(json, ngx_queues_api_read_integer,                   \
-                         ngx_queues_store_settings_t, column,                 \
-                         .min = (low), .max = (high)),
+#define ngx_queues_api_INT_reader(column)     ngx_queues_api_read_integer
+#define ngx_queues_api_SWITCH_reader(column)  ngx_queues_api_read_switch
+
+/* null removes a text */
+#define ngx_queues_api_TEXT_reader(column)                                    \
+    ngx_queues_api_read_queue_##column, .flags = NGX_QUEUES_API_ALWAYS
 
 
 static ngx_int_t
@@ -140,45 +144,46 @@ ngx_queues_api_read_queue_state(ngx_queues_api_input_t *in, void *member)
 
 
 /*
- * An error lists the settings before the name and kind, but those two are
- * checked first.  So the body is read twice, with the same fields.
+ * An error lists the settings before the name and kind, but the fields with
+ * data are checked first.  So the body is read in two passes.
  */
 
-static const ngx_queues_api_field_t  ngx_queues_api_identity_fields[] = {
-    NGX_QUEUES_SETTINGS(ngx_queues_api_skipped_setting)
+static const ngx_queues_api_field_t  ngx_queues_api_settings_fields[] = {
+    NGX_QUEUES_PACKED_SETTINGS(ngx_queues_api_setting_field)
+    NGX_QUEUES_EXTRA_SETTINGS(ngx_queues_api_setting_field)
     { ngx_string("name"), ngx_queues_api_read_queue_name,
-      .flags = NGX_QUEUES_API_ALWAYS },
+      .flags = NGX_QUEUES_API_ALWAYS, .data = "first" },
     { ngx_string("kind"), ngx_queues_api_read_queue_kind,
+      .flags = NGX_QUEUES_API_ALWAYS, .data = "first" },
+    NGX_QUEUES_CONTENT_SETTINGS(ngx_queues_api_setting_field)
+    { ngx_string("redrivePolicy"), ngx_queues_api_read_policy,
       .flags = NGX_QUEUES_API_ALWAYS },
-    { .name = ngx_string("contentBasedDeduplication") },
-    { .name = ngx_string("redrivePolicy") },
-    { .name = ngx_string("retryPolicy") },
-    { .name = ngx_string("fairGroups") },
-    { .name = ngx_string("maxInFlightPerGroup") },
-    { .name = ngx_string("state"), .read = ngx_queues_api_read_queue_state },
+    NGX_QUEUES_OPTION_SETTINGS(ngx_queues_api_setting_field)
+    { ngx_string("state"), ngx_queues_api_read_queue_state, .data = "first" },
     ngx_queues_api_null_field
 };
 
-static const ngx_queues_api_field_t  ngx_queues_api_settings_fields[] = {
-    NGX_QUEUES_SETTINGS(ngx_queues_api_setting_field)
-    { .name = ngx_string("name") },
-    { .name = ngx_string("kind") },
-    ngx_queues_api_field("contentBasedDeduplication",
-                         ngx_queues_api_read_switch,
-                         ngx_queues_store_settings_t, by_content),
-    { ngx_string("redrivePolicy"), ngx_queues_api_read_policy,
-      .flags = NGX_QUEUES_API_ALWAYS },
-    ngx_queues_api_field("retryPolicy", ngx_queues_api_read_queue_retry,
-                         ngx_queues_store_settings_t, retry,
-                         .flags = NGX_QUEUES_API_ALWAYS),
-    ngx_queues_api_field("fairGroups", ngx_queues_api_read_switch,
-                         ngx_queues_store_settings_t, fair_groups),
-    ngx_queues_api_field("maxInFlightPerGroup", ngx_queues_api_read_integer,
-                         ngx_queues_store_settings_t, group_limit,
-                         .max = NGX_QUEUES_STORE_GROUP_LIMIT_MAX),
-    { .name = ngx_string("state") },
-    ngx_queues_api_null_field
-};
+
+static ngx_int_t
+ngx_queues_api_settings_pass(ngx_queues_api_input_t *body, ngx_uint_t first,
+    void *target)
+{
+    ngx_uint_t                     n;
+    ngx_queues_api_field_t         fields[NGX_QUEUES_API_FIELDS_MAX];
+    const ngx_queues_api_field_t  *field;
+
+    for (n = 0, field = ngx_queues_api_settings_fields; field->read; field++) {
+        if (field->name.len) {
+            fields[n] = *field;
+            fields[n++].read = (field->data != NULL) == first ? field->read
+                                                              : NULL;
+        }
+    }
+
+    fields[n] = *field;
+
+    return ngx_queues_api_read(body, fields, target);
+}
 
 
 ngx_int_t
@@ -191,8 +196,7 @@ ngx_queues_api_settings_read(ngx_queues_api_t *api,
     if (ngx_queues_api_parse_body(api, &ngx_queues_api_strict, queue == NULL,
                                   &body)
         != NGX_OK
-        || ngx_queues_api_read(&body, ngx_queues_api_identity_fields, &identity)
-           != NGX_OK)
+        || ngx_queues_api_settings_pass(&body, 1, &identity) != NGX_OK)
     {
         return NGX_ERROR;
     }
@@ -204,9 +208,7 @@ ngx_queues_api_settings_read(ngx_queues_api_t *api,
 
     ngx_queues_store_settings_init(settings);
 
-    if (ngx_queues_api_read(&body, ngx_queues_api_settings_fields, settings)
-        != NGX_OK)
-    {
+    if (ngx_queues_api_settings_pass(&body, 0, settings) != NGX_OK) {
         return NGX_ERROR;
     }
 
@@ -236,13 +238,13 @@ ngx_queues_api_settings_delay(ngx_queues_api_t *api,
     retention = wanted->retention;
     changed = NGX_QUEUES_STORE_DELAY;
 
-    if (stored && (delay < 0 || delay == stored->values[changed])) {
-        delay = stored->values[changed];
+    if (stored && (delay < 0 || delay == stored->delay)) {
+        delay = stored->delay;
         changed = NGX_QUEUES_STORE_RETENTION;
 
         /* a queue that already breaks the rule can still be updated */
 
-        if (retention < 0 || retention == stored->values[changed]) {
+        if (retention < 0 || retention == stored->retention) {
             return NGX_OK;
         }
 

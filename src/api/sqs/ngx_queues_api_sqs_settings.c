@@ -7,6 +7,7 @@
 
 #define NGX_QUEUES_SQS_FIFO_ONLY     0x01
 #define NGX_QUEUES_SQS_UNENFORCED    0x02    /* unless it has the default */
+#define NGX_QUEUES_SQS_EXTENSION     0x04    /* reported only if it is set */
 
 #define ngx_queues_sqs_row(text, source, ...)                                 \
     { .name = ngx_string(text), .kind = NGX_QUEUES_SQS_KIND_##source,         \
@@ -21,11 +22,26 @@
         : (index) == NGX_QUEUES_STORE_MAX_BYTES ? NGX_QUEUES_STORE_WAIT       \
         : (index)))
 
-#define ngx_queues_sqs_setting(id, column, field, json, sqs, conf, unit,      \
-                               low, high, ...)                                \
+#define ngx_queues_sqs_setting(options, id, column, field, type, json, sqs,   \
+                               conf, unit, low, high, ...)                    \
+    ngx_queues_sqs_row(sqs, SETTING, .flags = (options),                      \
+                       .index = NGX_QUEUES_STORE_##id,                        \
+                       ngx_queues_sqs_##type(column, low, high)),
+
+#define ngx_queues_sqs_INT(column, low, high)  .min = (low), .max = (high)
+#define ngx_queues_sqs_TEXT(column, ...)  .read = ngx_queues_sqs_read_##column
+#define ngx_queues_sqs_SWITCH(...)                                            \
+    .choices = { ngx_string("false"), ngx_string("true") }
+
+#define ngx_queues_sqs_aws_setting(id, ...)                                   \
     [ngx_queues_sqs_position(NGX_QUEUES_STORE_##id)] =                        \
-    ngx_queues_sqs_row(sqs, SETTING, .index = NGX_QUEUES_STORE_##id,          \
-                       .min = (low), .max = (high)),
+    ngx_queues_sqs_setting(0, id, __VA_ARGS__)
+
+#define ngx_queues_sqs_fifo_setting(...)                                      \
+    ngx_queues_sqs_setting(NGX_QUEUES_SQS_FIFO_ONLY, __VA_ARGS__)
+
+#define ngx_queues_sqs_extension(...)                                         \
+    ngx_queues_sqs_setting(NGX_QUEUES_SQS_EXTENSION, __VA_ARGS__)
 
 #define ngx_queues_sqs_choice(text, source, options, first, second)           \
     ngx_queues_sqs_row(text, source, .flags = NGX_QUEUES_SQS_##options,       \
@@ -35,11 +51,6 @@
 typedef enum {
     NGX_QUEUES_SQS_KIND_SETTING = 0,
     NGX_QUEUES_SQS_KIND_FIFO,
-    NGX_QUEUES_SQS_KIND_BY_CONTENT,
-    NGX_QUEUES_SQS_KIND_RETRY,
-    NGX_QUEUES_SQS_KIND_PAUSED,
-    NGX_QUEUES_SQS_KIND_FAIR,
-    NGX_QUEUES_SQS_KIND_GROUP_LIMIT,
     NGX_QUEUES_SQS_KIND_REDRIVE,       /* its ARN is kept in the metadata */
     NGX_QUEUES_SQS_KIND_POLICY,        /* a JSON object in the metadata */
     NGX_QUEUES_SQS_KIND_STORED,        /* anything else in the metadata */
@@ -58,6 +69,8 @@ typedef struct {
     int64_t                min;
     int64_t                max;          /* 0: not an integer */
     ngx_str_t              choices[2];   /* the first is the default */
+    ngx_int_t            (*read)(ngx_queues_sqs_t *sqs, ngx_str_t *value,
+                                 ngx_str_t *stored);     /* a text setting */
 } ngx_queues_sqs_row_t;
 
 
@@ -70,21 +83,15 @@ static const ngx_queues_sqs_row_t  ngx_queues_sqs_rows[] = {
     ngx_queues_sqs_row("CreatedTimestamp", TIME, .index = 0),
     ngx_queues_sqs_row("LastModifiedTimestamp", TIME, .index = 1),
 
-    NGX_QUEUES_SETTINGS(ngx_queues_sqs_setting)
+    NGX_QUEUES_PACKED_SETTINGS(ngx_queues_sqs_aws_setting)
 
-    [NGX_QUEUES_SQS_FIRST_SETTING + NGX_QUEUES_STORE_NSETTINGS] =
+    [ngx_queues_sqs_position(NGX_QUEUES_STORE_MAX_BACKLOG)] =
+    NGX_QUEUES_EXTRA_SETTINGS(ngx_queues_sqs_extension)
     ngx_queues_sqs_row("RedrivePolicy", REDRIVE, .flags = 0),
-    ngx_queues_sqs_row("RetryDelaysSeconds", RETRY, .flags = 0),
-    ngx_queues_sqs_row("Paused", PAUSED,
-                       .choices = { ngx_string("false"), ngx_string("true") }),
-    ngx_queues_sqs_row("FairGroups", FAIR,
-                       .choices = { ngx_string("false"), ngx_string("true") }),
-    ngx_queues_sqs_row("MaxInFlightPerGroup", GROUP_LIMIT,
-                       .max = NGX_QUEUES_STORE_GROUP_LIMIT_MAX),
+    NGX_QUEUES_OPTION_SETTINGS(ngx_queues_sqs_extension)
 
     ngx_queues_sqs_choice("FifoQueue", FIFO, FIFO_ONLY, "false", "true"),
-    ngx_queues_sqs_choice("ContentBasedDeduplication", BY_CONTENT, FIFO_ONLY,
-                          "false", "true"),
+    NGX_QUEUES_CONTENT_SETTINGS(ngx_queues_sqs_fifo_setting)
     ngx_queues_sqs_choice("DeduplicationScope", STORED, FIFO_ONLY, "queue",
                           "messageGroup"),
     ngx_queues_sqs_choice("FifoThroughputLimit", STORED, FIFO_ONLY, "perQueue",
@@ -117,8 +124,8 @@ ngx_queues_sqs_find_row(ngx_queues_sqs_t *sqs, ngx_str_t *name)
 {
     const ngx_queues_sqs_row_t  *row;
 
-    for (row = ngx_queues_sqs_rows; row->name.len; row++) {
-        if (ngx_queues_sqs_equal(&row->name, name)) {
+    for (row = ngx_queues_sqs_rows; row->name.data; row++) {
+        if (row->name.len && ngx_queues_sqs_equal(&row->name, name)) {
             return row;
         }
     }
@@ -245,9 +252,9 @@ ngx_queues_sqs_read_setting(ngx_queues_sqs_t *sqs,
 
     settings->given |= ngx_queues_sqs_bit(row);
 
-    if (row->kind == NGX_QUEUES_SQS_KIND_RETRY) {
-        return ngx_queues_sqs_read_retry(sqs, &value,
-                                         &settings->queue.settings.retry);
+    if (row->read) {
+        return row->read(sqs, &value,
+               &ngx_queues_setting_text(&settings->queue.settings, row->index));
     }
 
     n = (row->kind == NGX_QUEUES_SQS_KIND_REDRIVE)
@@ -274,27 +281,11 @@ ngx_queues_sqs_read_setting(ngx_queues_sqs_t *sqs,
     switch (row->kind) {
 
     case NGX_QUEUES_SQS_KIND_SETTING:
-        settings->queue.settings.values[row->index] = n;
+        ngx_queues_setting_number(&settings->queue.settings, row->index) = n;
         break;
 
     case NGX_QUEUES_SQS_KIND_FIFO:
         settings->fifo = n;
-        break;
-
-    case NGX_QUEUES_SQS_KIND_BY_CONTENT:
-        settings->queue.settings.by_content = n;
-        break;
-
-    case NGX_QUEUES_SQS_KIND_PAUSED:
-        settings->queue.settings.paused = n;
-        break;
-
-    case NGX_QUEUES_SQS_KIND_FAIR:
-        settings->queue.settings.fair_groups = n;
-        break;
-
-    case NGX_QUEUES_SQS_KIND_GROUP_LIMIT:
-        settings->queue.settings.group_limit = n;
         break;
 
     default:
@@ -429,7 +420,8 @@ ngx_queues_sqs_current_value(ngx_queues_sqs_t *sqs,
     ngx_queues_store_queue_t *queue = &stored->counted.queue;
     ngx_queues_store_counts_t *counts = &stored->counted.counts;
 
-    u_char  *p;
+    u_char   *p;
+    int64_t   n;
 
     if ((row->flags & NGX_QUEUES_SQS_FIFO_ONLY)
         && !ngx_queues_sqs_is_fifo(queue))
@@ -442,39 +434,25 @@ ngx_queues_sqs_current_value(ngx_queues_sqs_t *sqs,
     case NGX_QUEUES_SQS_KIND_FIFO:
         return row->choices[1];
 
-    case NGX_QUEUES_SQS_KIND_BY_CONTENT:
-        return row->choices[queue->settings.by_content != 0];
-
-    case NGX_QUEUES_SQS_KIND_RETRY:
-        return queue->settings.retry;
-
-    case NGX_QUEUES_SQS_KIND_PAUSED:
-        return queue->settings.paused ? row->choices[1]
-                                      : (ngx_str_t) ngx_null_string;
-
-    case NGX_QUEUES_SQS_KIND_FAIR:
-        return queue->settings.fair_groups ? row->choices[1]
-                                           : (ngx_str_t) ngx_null_string;
-
-    case NGX_QUEUES_SQS_KIND_GROUP_LIMIT:
-        p = queue->settings.group_limit
-            ? ngx_sprintf(buf, "%L", queue->settings.group_limit) : buf;
-        break;
-
     case NGX_QUEUES_SQS_KIND_ARN:
         return ngx_queues_sqs_arn(sqs, &queue->name, buf);
 
     case NGX_QUEUES_SQS_KIND_SETTING:
+        if (row->read) {
+            return ngx_queues_setting_text(&queue->settings, row->index);
+        }
 
-        /* AWS lacks these attributes, so they are reported only if set */
+        n = ngx_queues_setting_number(&queue->settings, row->index);
 
-        if (row->index >= NGX_QUEUES_STORE_MAX_BACKLOG
-            && queue->settings.values[row->index] == 0)
-        {
+        if (n == 0 && (row->flags & NGX_QUEUES_SQS_EXTENSION)) {
             return (ngx_str_t) ngx_null_string;
         }
 
-        p = ngx_sprintf(buf, "%L", queue->settings.values[row->index]);
+        if (row->choices[0].len) {
+            return row->choices[n != 0];
+        }
+
+        p = ngx_sprintf(buf, "%L", n);
         break;
 
     case NGX_QUEUES_SQS_KIND_TIME:
@@ -510,7 +488,7 @@ ngx_queues_sqs_different_setting(ngx_queues_sqs_t *sqs,
         .counted.queue = settings->queue, .metadata = settings->metadata
     };
 
-    for (row = ngx_queues_sqs_rows; row->name.len; row++) {
+    for (row = ngx_queues_sqs_rows; row->name.data; row++) {
 
         if (!(settings->given & ngx_queues_sqs_bit(row))) {
             continue;
@@ -582,9 +560,9 @@ ngx_queues_sqs_put_settings(ngx_queues_sqs_t *sqs, ngx_uint_t selected,
     const ngx_queues_sqs_row_t  *row;
     ngx_queues_sqs_collection_t  map = { "Attributes", "Attribute", "Name", 0 };
 
-    for (row = ngx_queues_sqs_rows; row->name.len; row++) {
+    for (row = ngx_queues_sqs_rows; row->name.data; row++) {
 
-        if (selected & ngx_queues_sqs_bit(row)) {
+        if (row->name.len && (selected & ngx_queues_sqs_bit(row))) {
             value = ngx_queues_sqs_current_value(sqs, row, stored, buf);
 
             if (value.len) {

@@ -7,7 +7,7 @@
 /* TEXT that is also parsed into result->place.queue */
 typedef ngx_str_t  ngx_queues_QUEUE_ID_t;
 
-/* the name and value of each setting that is not -1 */
+/* the name and value of each setting that an update changes */
 typedef ngx_queues_store_settings_t  ngx_queues_CHANGES_t;
 
 typedef struct {
@@ -16,12 +16,16 @@ typedef struct {
 } ngx_queues_store_queue_create_t;
 
 
-#define ngx_queues_setting_entry(id, column, field, json, sqs, conf, unit,    \
-                                 min, max, initial, sqs_initial)              \
-    { ngx_string(field), ngx_string(json), initial, sqs_initial },
+#define ngx_queues_codec_SWITCH  ngx_queues_codec_INT
 
-#define ngx_queues_setting_column(id, column, ...)                            \
-    ngx_queues_column(ngx_queues_store_queue_t, settings.column, INT),
+#define ngx_queues_setting_entry(id, column, field, type, json, sqs, conf,    \
+                                 unit, min, max, initial, sqs_initial)        \
+    { NGX_QUEUES_SETTING_##type,                                              \
+      offsetof(ngx_queues_store_settings_t, column),                          \
+      ngx_string(field), ngx_string(json), initial, sqs_initial },
+
+#define ngx_queues_setting_column(id, column, field, type, ...)               \
+    ngx_queues_column(ngx_queues_store_settings_t, column, type),
 
 
 const ngx_queues_store_setting_t  ngx_queues_store_settings[] = {
@@ -34,17 +38,23 @@ ngx_queues_store_settings_init(ngx_queues_store_settings_t *settings)
 {
     ngx_uint_t  i;
 
-    for (i = 0; i < NGX_QUEUES_STORE_NSETTINGS; i++) {
-        settings->values[i] = -1;
-    }
+    *settings = (ngx_queues_store_settings_t) { .max_receives = -1 };
 
-    settings->by_content = -1;
-    settings->max_receives = -1;
-    settings->paused = -1;
-    settings->fair_groups = -1;
-    settings->group_limit = -1;
-    ngx_str_null(&settings->dead_letter);
-    ngx_str_null(&settings->retry);
+    for (i = 0; i < NGX_QUEUES_STORE_NSETTINGS; i++) {
+        if (!ngx_queues_setting_is(i, TEXT)) {
+            ngx_queues_setting_number(settings, i) = -1;
+        }
+    }
+}
+
+
+static ngx_uint_t
+ngx_queues_setting_given(const ngx_queues_store_settings_t *settings,
+    ngx_uint_t index)
+{
+    return ngx_queues_setting_is(index, TEXT)
+           ? ngx_queues_setting_text(settings, index).data != NULL
+           : ngx_queues_setting_number(settings, index) >= 0;
 }
 
 
@@ -55,17 +65,49 @@ ngx_queues_store_settings_complete(ngx_queues_store_settings_t *settings,
     ngx_uint_t  i;
 
     for (i = 0; i < NGX_QUEUES_STORE_NSETTINGS; i++) {
-        if (settings->values[i] < 0) {
-            settings->values[i] = sqs ? ngx_queues_store_settings[i].sqs_initial
+        if (!ngx_queues_setting_is(i, TEXT)
+            && !ngx_queues_setting_given(settings, i))
+        {
+            ngx_queues_setting_number(settings, i) =
+                                  sqs ? ngx_queues_store_settings[i].sqs_initial
                                       : ngx_queues_store_settings[i].initial;
         }
     }
 
-    settings->by_content = ngx_max(settings->by_content, 0);
     settings->max_receives = ngx_max(settings->max_receives, 0);
-    settings->paused = ngx_max(settings->paused, 0);
-    settings->fair_groups = ngx_max(settings->fair_groups, 0);
-    settings->group_limit = ngx_max(settings->group_limit, 0);
+}
+
+
+ngx_uint_t
+ngx_queues_store_settings_differ(ngx_queues_store_settings_t *update,
+    ngx_queues_store_settings_t *stored)
+{
+    ngx_str_t   *wanted, *current;
+    ngx_uint_t   i;
+
+    for (i = 0; i < NGX_QUEUES_STORE_NSETTINGS; i++) {
+        if (!ngx_queues_setting_given(update, i)) {
+            continue;
+        }
+
+        if (ngx_queues_setting_is(i, TEXT)) {
+            wanted = &ngx_queues_setting_text(update, i);
+            current = &ngx_queues_setting_text(stored, i);
+
+            if (wanted->len != current->len
+                || ngx_memcmp(wanted->data, current->data, wanted->len) != 0)
+            {
+                return 1;
+            }
+
+        } else if (ngx_queues_setting_number(update, i)
+                   != ngx_queues_setting_number(stored, i))
+        {
+            return 1;
+        }
+    }
+
+    return 0;
 }
 
 
@@ -92,25 +134,24 @@ ngx_queues_changes_encode(ngx_queues_encoder_t *encoder,
 
     ngx_uint_t  i;
 
-    static const ngx_str_t  by_content = ngx_string("cbd");
     static const ngx_str_t  dead_letter = ngx_string("dlq");
     static const ngx_str_t  max_receives = ngx_string("mrc");
-    static const ngx_str_t  retry = ngx_string("rp");
-    static const ngx_str_t  paused = ngx_string("pa");
-    static const ngx_str_t  fair_groups = ngx_string("fg");
-    static const ngx_str_t  group_limit = ngx_string("gl");
 
     for (i = 0; i < NGX_QUEUES_STORE_NSETTINGS; i++) {
-        if (settings->values[i] >= 0) {
-            ngx_queues_encode_text(encoder,
-                                   &ngx_queues_store_settings[i].field);
-            ngx_queues_encode_int(encoder, settings->values[i]);
+        if (!ngx_queues_setting_given(settings, i)) {
+            continue;
         }
-    }
 
-    if (settings->by_content >= 0) {
-        ngx_queues_encode_text(encoder, &by_content);
-        ngx_queues_encode_int(encoder, settings->by_content);
+        ngx_queues_encode_text(encoder, &ngx_queues_store_settings[i].field);
+
+        if (ngx_queues_setting_is(i, TEXT)) {
+            ngx_queues_encode_text(encoder,
+                                   &ngx_queues_setting_text(settings, i));
+
+        } else {
+            ngx_queues_encode_int(encoder,
+                                  ngx_queues_setting_number(settings, i));
+        }
     }
 
     if (settings->max_receives >= 0) {
@@ -118,26 +159,6 @@ ngx_queues_changes_encode(ngx_queues_encoder_t *encoder,
         ngx_queues_encode_text(encoder, &settings->dead_letter);
         ngx_queues_encode_text(encoder, &max_receives);
         ngx_queues_encode_int(encoder, settings->max_receives);
-    }
-
-    if (settings->retry.data) {
-        ngx_queues_encode_text(encoder, &retry);
-        ngx_queues_encode_text(encoder, &settings->retry);
-    }
-
-    if (settings->paused >= 0) {
-        ngx_queues_encode_text(encoder, &paused);
-        ngx_queues_encode_int(encoder, settings->paused);
-    }
-
-    if (settings->fair_groups >= 0) {
-        ngx_queues_encode_text(encoder, &fair_groups);
-        ngx_queues_encode_int(encoder, settings->fair_groups);
-    }
-
-    if (settings->group_limit >= 0) {
-        ngx_queues_encode_text(encoder, &group_limit);
-        ngx_queues_encode_int(encoder, settings->group_limit);
     }
 }
 
@@ -224,14 +245,16 @@ const ngx_queues_column_t  ngx_queues_store_queue_ref_columns[] = {
 };
 
 static const ngx_queues_column_t  ngx_queues_store_settings_columns[] = {
-    ngx_queues_column(ngx_queues_store_settings_t, visibility, INT),
-    ngx_queues_column(ngx_queues_store_settings_t, wait, INT),
-    ngx_queues_column(ngx_queues_store_settings_t, retention, INT),
-    ngx_queues_column(ngx_queues_store_settings_t, delay, INT),
-    ngx_queues_column(ngx_queues_store_settings_t, max_bytes, INT),
-    ngx_queues_column(ngx_queues_store_settings_t, by_content, INT),
+    NGX_QUEUES_PACKED_SETTINGS(ngx_queues_setting_column)
+    NGX_QUEUES_CONTENT_SETTINGS(ngx_queues_setting_column)
     ngx_queues_column(ngx_queues_store_settings_t, dead_letter, TEXT),
     ngx_queues_column(ngx_queues_store_settings_t, max_receives, INT),
+    ngx_queues_null_column
+};
+
+static const ngx_queues_column_t  ngx_queues_store_later_columns[] = {
+    NGX_QUEUES_EXTRA_SETTINGS(ngx_queues_setting_column)
+    NGX_QUEUES_OPTION_SETTINGS(ngx_queues_setting_column)
     ngx_queues_null_column
 };
 
@@ -242,11 +265,8 @@ const ngx_queues_column_t  ngx_queues_store_new_queue_columns[] = {
     ngx_queues_column(ngx_queues_store_queue_t, kind, TEXT),
     ngx_queues_column_struct(ngx_queues_store_queue_t, settings,
                              ngx_queues_store_settings_columns),
-    NGX_QUEUES_EXTRA_SETTINGS(ngx_queues_setting_column)
-    ngx_queues_column(ngx_queues_store_queue_t, settings.retry, TEXT),
-    ngx_queues_column(ngx_queues_store_queue_t, settings.paused, INT),
-    ngx_queues_column(ngx_queues_store_queue_t, settings.fair_groups, INT),
-    ngx_queues_column(ngx_queues_store_queue_t, settings.group_limit, INT),
+    ngx_queues_column_struct(ngx_queues_store_queue_t, settings,
+                             ngx_queues_store_later_columns),
     ngx_queues_null_column
 };
 
@@ -259,11 +279,8 @@ const ngx_queues_column_t  ngx_queues_store_queue_columns[] = {
                              ngx_queues_store_settings_columns),
     ngx_queues_column(ngx_queues_store_queue_t, created, INT),
     ngx_queues_column(ngx_queues_store_queue_t, updated, INT),
-    NGX_QUEUES_EXTRA_SETTINGS(ngx_queues_setting_column)
-    ngx_queues_column(ngx_queues_store_queue_t, settings.retry, TEXT),
-    ngx_queues_column(ngx_queues_store_queue_t, settings.paused, INT),
-    ngx_queues_column(ngx_queues_store_queue_t, settings.fair_groups, INT),
-    ngx_queues_column(ngx_queues_store_queue_t, settings.group_limit, INT),
+    ngx_queues_column_struct(ngx_queues_store_queue_t, settings,
+                             ngx_queues_store_later_columns),
     ngx_queues_column(ngx_queues_store_queue_t, warning, TEXT),
     ngx_queues_null_column
 };

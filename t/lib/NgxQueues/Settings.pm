@@ -12,32 +12,40 @@ use NgxQueues::Process 'slurp';
 
 our @EXPORT_OK = qw/settings extra_settings/;
 
-my $PACKED = 5;
+sub header {
+    return slurp("$NgxQueues::Process::top/src/store/queue/"
+                 . 'ngx_queues_store_settings.h');
+}
 
-# Returns a hash for each row, in the table's order.
+# Returns a hash for each row of a list, which is a macro in the C code.
 
-sub settings {
-    my $table = slurp("$NgxQueues::Process::top/src/store/queue/"
-                      . 'ngx_queues_store_settings.h');
+sub rows {
+    my ($code, $list) = @_;
+    my ($rows) = $code =~ /^#define $list((?:.*\\\n)*.*)/m or die "no $list\n";
     my @settings;
 
-    for my $row ($table =~ /^ +row\((.*?)\)/gms) {
-        my %setting;
+    for my $row ($rows =~ /\brow\((.*?)\)/gs) {
+        my %setting = (list => $list =~ /_([A-Z]+)_SETTINGS/);
 
-        @setting{qw/id column field json sqs conf unit min max default sqs_default/}
-            = $row =~ /(\w+)/g;
+        @setting{qw/id column field type json sqs conf unit min max default
+                    sqs_default/} = map { tr/"//dr } $row =~ /("\w*"|\w+)/g;
         push @settings, \%setting;
     }
 
     return @settings;
 }
 
-# The rows of NGX_QUEUES_EXTRA_SETTINGS.
+# All rows, in the table's order.
+
+sub settings {
+    my $code = header();
+    my ($lists) = $code =~ /^#define NGX_QUEUES_SETTINGS((?:.*\\\n)*.*)/m;
+
+    return map { rows($code, $_) } $lists =~ /(NGX_QUEUES_\w+)/g;
+}
 
 sub extra_settings {
-    my @settings = settings();
-
-    return splice @settings, $PACKED;
+    return rows(header(), 'NGX_QUEUES_EXTRA_SETTINGS');
 }
 
 1;
