@@ -1,6 +1,8 @@
 
 // Creating, changing and deleting a queue.
 
+// API field, label, unit or "switch", default, hint, and further options of field()
+
 const SETTINGS = [
   ["visibilityTimeoutSeconds", "Visibility timeout", "seconds", "30", "How long a received message stays hidden: 0 to 43,200."],
   ["receiveWaitSeconds", "Receive wait time", "seconds", "0", "How long a long poll waits for a message: 0 to 20."],
@@ -9,6 +11,9 @@ const SETTINGS = [
   ["maxMessageBytes", "Max message size", "bytes", "262144", "1,024 to 1,048,576."],
   ["maxBacklog", "Max backlog", "messages", "0", "Sends are rejected at this many stored messages; 0 means no limit: 0 to 1,000,000,000."],
   ["deduplicationWindowSeconds", "Deduplication window", "seconds", "0", "How long a repeated deduplication ID is dropped; 0 turns it off: 0 to 86,400."],
+  ["contentBasedDeduplication", "Content-based deduplication", "switch", false, "Messages without a deduplication ID are deduplicated by body, within the window (FIFO: 5 minutes)."],
+  ["fairGroups", "Fair groups", "switch", false, "Message groups take turns, so one group's backlog does not delay the others."],
+  ["maxInFlightPerGroup", "Max in flight per group", "messages", "0", "Includes messages that wait for a retry; 0 means no limit: 0 to 10,000.", { wide: true }],
 ]
 
 // the fields of a form; queue is null for a new one
@@ -25,20 +30,13 @@ async function queueFields(queue, deadLetterName = "") {
   const kind = !queue && field("kind", "Kind", {
     wide: true, value: "standard", options: [["standard", "Standard"], ["fifo", "FIFO (ordered within each message group)"]],
   })
-  const numbers = SETTINGS.map(([id, label, unit, usual, hint]) =>
-    field(id, label, { type: "number", unit, hint, value: String(queue ? queue[id] : usual) }))
-  const dedup = field("contentBasedDeduplication", "Content-based deduplication", {
-    type: "checkbox", value: queue?.contentBasedDeduplication ?? false, wide: true,
-    hint: "Messages without a deduplication ID are deduplicated by body, within the window (FIFO: 5 minutes).",
-  })
-  const fair = field("fairGroups", "Fair groups", {
-    type: "checkbox", value: queue?.fairGroups ?? false, wide: true,
-    hint: "Message groups take turns, so one group's backlog does not delay the others.",
-  })
-  const groupLimit = field("maxInFlightPerGroup", "Max in flight per group", {
-    type: "number", unit: "messages", wide: true, value: String(queue?.maxInFlightPerGroup ?? 0),
-    hint: "Includes messages that wait for a retry; 0 means no limit: 0 to 10,000.",
-  })
+  const settings = Object.fromEntries(SETTINGS.map(([id, label, unit, usual, hint, options]) => {
+    const value = queue?.[id] ?? usual
+    return [id, field(id, label, unit === "switch"
+      ? { type: "checkbox", hint, value, wide: true }
+      : { type: "number", unit, hint, value: String(value), ...options })]
+  }))
+  const { deduplicationWindowSeconds: windowField, contentBasedDeduplication: dedup, fairGroups: fair, maxInFlightPerGroup: groupLimit } = settings
   const delays = delaysField(queue?.retryPolicy, "Leave empty for no delay. Push deliveries ignore this setting.", true)
   const dead = field("redrivePolicy.deadLetterQueueId", "Dead-letter queue", {
     list: names, value: deadLetterName, hint: "Optional. The name of an existing queue of the same kind.",
@@ -48,7 +46,6 @@ async function queueFields(queue, deadLetterName = "") {
   })
 
   const fifo = () => (queue ? queue.kind : kind.input.value) === "fifo"
-  const windowField = numbers[SETTINGS.findIndex(([id]) => id === "deduplicationWindowSeconds")]
   const deduplicates = () => fifo() || Number(windowField.input.value) > 0
   const turn = () => {
     windowField.node.hidden = fifo()
@@ -62,19 +59,17 @@ async function queueFields(queue, deadLetterName = "") {
   turn()
 
   return {
-    nodes: [h("div", { class: "fields" }, name && name.node, kind && kind.node, numbers.map((f) => f.node), dedup.node,
-              fair.node, groupLimit.node, delays.node),
+    nodes: [h("div", { class: "fields" }, name && name.node, kind && kind.node, Object.values(settings).map((f) => f.node), delays.node),
             h("fieldset", { class: "stack" }, h("legend", {}, "Dead letters"),
               h("div", { class: "fields" }, dead.node, receives.node))],
     values() {
       const values = queue ? {} : { name: name.text, kind: kind.input.value }
-      SETTINGS.forEach(([id], i) => { values[id] = numbers[i].number })
-      if (fifo()) delete values.deduplicationWindowSeconds
-      values.contentBasedDeduplication = deduplicates() && dedup.input.checked
-      if (!fifo()) {
-        values.fairGroups = fair.input.checked
-        values.maxInFlightPerGroup = fair.input.checked ? groupLimit.number : 0
+      for (const [id, , unit] of SETTINGS) {
+        const setting = settings[id]
+        if (!setting.node.hidden) values[id] = unit === "switch" ? setting.input.checked : setting.number
       }
+      if (!deduplicates()) values.contentBasedDeduplication = false
+      if (!fifo() && !fair.input.checked) values.maxInFlightPerGroup = 0
       if (delays.text !== (delaysText(queue?.retryPolicy) ?? "")) {
         values.retryPolicy = delays.text ? { delaysSeconds: readDelays(delays.text) } : null
       }

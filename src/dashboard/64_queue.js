@@ -117,11 +117,16 @@ function settingsCard(page, done) {
     get(queueAt(page.deadLetterName)).then(({ name }) => { page.deadLetterName = link.textContent = name }, () => {})
   }
   if (q.counts.deadLetterSource) sourceLinks(q, sources)
+  const formats = { seconds: duration, bytes, switch: (on) => on ? "on" : "off" }
+  const omitted = {
+    deduplicationWindowSeconds: !q.deduplicationWindowSeconds,
+    contentBasedDeduplication: q.kind !== "fifo" && !q.deduplicationWindowSeconds,
+    fairGroups: true, maxInFlightPerGroup: true,
+  }
   return card("Settings", { head: button("Edit settings", () => editQueue(page.queue, page.deadLetterName, done), "plain") },
     q.warning && note(q.warning, "warn"),
     pairs(
-      ...SETTINGS.map(([id, label, unit]) => (id !== "deduplicationWindowSeconds" || q[id] > 0) && [label, id === "maxBacklog" && !q[id] ? "unlimited" : ({ seconds: duration, bytes }[unit] ?? count)(q[id])]),
-      (q.kind === "fifo" || q.deduplicationWindowSeconds > 0) && ["Content-based deduplication", q.contentBasedDeduplication ? "on" : "off"],
+      ...SETTINGS.map(([id, label, unit]) => !omitted[id] && [label, id === "maxBacklog" && !q[id] ? "unlimited" : (formats[unit] ?? count)(q[id])]),
       q.fairGroups && ["Fair groups", q.maxInFlightPerGroup ? `on, at most ${count(q.maxInFlightPerGroup)} in flight per group` : "on, no limit per group"],
       ["Retry delays", delaysText(q.retryPolicy) ?? "none"],
       ["Dead letters", ...(q.redrivePolicy

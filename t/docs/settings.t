@@ -15,6 +15,12 @@ use NgxQueues::Settings 'settings';
 my $top = $NgxQueues::Process::top;
 my @settings = settings();
 
+# A text has its own syntax in each place.
+my @plain = grep { $_->{type} ne 'TEXT' } @settings;
+my @in_api = grep { $_->{json} } @plain;
+
+sub is_switch { return $_[0]{type} eq 'SWITCH' }
+
 cmp_ok(scalar @settings, '>=', 5, 'the table is read');
 
 # 1209600 as "1,209,600"
@@ -51,12 +57,12 @@ sub short {
 
 # In the expected text of each setting, "*" stands for anything within a line.
 sub check {
-    my ($file, $section, $expected) = @_;
+    my ($file, $section, $rows, $expected) = @_;
     my ($text) = slurp("$top/$file") =~ $section;
     my @missing = grep {
         my $pattern = join '.*', map { quotemeta } split /[*]/;
         ($text // '') !~ /$pattern/;
-    } map { $expected->($_) } @settings;
+    } map { $expected->($_) } @$rows;
 
     ok(!@missing, "$file matches the table")
         or diag(map { "expected: $_\n" } @missing);
@@ -66,30 +72,35 @@ sub check {
 
 # A list must have no settings other than those of the table.
 sub check_list {
-    my ($file, $key, @names) = @_;
+    my ($file, @names) = @_;
 
-    return is("@names", join(' ', map { $_->{$key} } @settings),
+    return is("@names", join(' ', map { $_->{json} } @in_api),
               "$file lists the settings in the table's order");
 }
 
 my $whole = qr/\A(.*)\z/s;
 
-# Older nodes do not store the settings after the first five, so Lua needs their
-# defaults and a copy in the state hash. These follow "ut".
+# Older nodes store only the settings before "ut", so Lua needs the defaults of
+# the others, and a copy in the state hash.
 
 my $lua = 'redis/queue/settings.lua';
-my %extra = map { $_->{field} => 1 } @settings[5 .. $#settings];
-my %other = map { $_ => 1 } qw/id name kind cbd dlq mrc ct ut rp pa fg gl/;
-my $fields = check($lua, qr/^local LIST = [{](.*?)^[}]/ms, sub {
+my %other = map { $_ => 1 } qw/id name kind dlq mrc ct ut/;
+my $fields = check($lua, qr/^local LIST = [{](.*?)^[}]/ms, \@settings, sub {
     my ($setting) = @_;
+    my $start = "{ name = '$setting->{field}'";
 
-    return "{ name = '$setting->{field}'"
-           . ($extra{ $setting->{field} }
-              ? ", default = '$setting->{default}', copy = true }" : ' }');
+    return $setting->{type} eq 'TEXT' ? "$start, text = true, default = ''"
+         : $setting->{list} eq 'OPTION' ? "$start, *default = '$setting->{default}'"
+         : $setting->{list} eq 'EXTRA'
+         ? "$start, default = '$setting->{default}', copy = true }"
+         : "$start }";
 });
 my @fields = $fields =~ /name = '(\w+)'/g;
 
-check_list($lua, 'field', grep { !$other{$_} } @fields);
+# t/source/contracts.t compares the order.
+
+is(join(' ', sort grep { !$other{$_} } @fields),
+   join(' ', sort map { $_->{field} } @settings), "$lua has no other settings");
 is($fields[12], 'ut', "$lua has new settings after the stored ones");
 
 # queuectl's table also supplies the flags to look for in its documentation
@@ -97,7 +108,7 @@ is($fields[12], 'ut', "$lua has new settings after the stored ones");
 my $cli = 'src/cli/queues/queuectl_queues.h';
 my %kinds = (seconds => 'SECONDS', bytes => 'BYTES');
 my $rows = slurp("$top/$cli") =~ s/\s*\\\n\s*/ /gr;
-my %flags = $rows =~ /row\("(\w+)", "[^"]+", "([\w-]+)"/g;
+my %flags = $rows =~ /row\("(\w+)", (?:"[^"]+"|NULL), "([\w-]+)"/g;
 
 sub flag {
     my ($setting) = @_;
@@ -105,46 +116,62 @@ sub flag {
     return '--' . ($flags{ $setting->{json} } // $setting->{conf} =~ tr/_/-/r);
 }
 
+# The end of a flag's help.
+
 sub help {
     my ($setting) = @_;
 
-    return sprintf '%s-%s (default: %s)',
-                   map { short($setting, $_) } qw/min max default/;
+    return '' if is_switch($setting);
+    return sprintf ', %s-%s (default: %s%s)',
+                   (map { short($setting, $_) } qw/min max default/),
+                   $setting->{id} eq 'GROUP_LIMIT' ? ', no limit' : '';
 }
 
-check_list($cli, 'json', $rows =~ /row\("(\w+)"/g);
-check($cli, $whole, sub {
+check_list($cli, $rows =~ /row\("(\w+)"/g);
+check($cli, $whole, \@in_api, sub {
     my ($setting) = @_;
-    my $kind = $kinds{ $setting->{unit} } // 'NUMBER';
+    my $kind = is_switch($setting) ? 'TEXT, "on|off"'
+                                   : $kinds{ $setting->{unit} } // 'NUMBER';
 
-    return sprintf qq{"%s", *QUEUECTL_%s, *\n*, %s"},
+    return sprintf qq{"%s", *QUEUECTL_%s, *\n*%s"},
                    substr(flag($setting), 2), $kind, help($setting);
 });
 
-check('docs/queuectl.bash', qr/local queue='(.*?)'/s, sub { flag(@_) });
-check('docs/queuectl.bash', qr/(--endpoint[|]-e[|].*?\))/s, sub { flag(@_) });
+my $bash = 'docs/queuectl.bash';
+
+check($bash, qr/local queue='(.*?)'/s, \@in_api, \&flag);
+check($bash, qr/(--endpoint[|]-e[|].*?\))/s, [ grep { !is_switch($_) } @in_api ],
+      \&flag);
+check($bash, qr/([^;]*)\)\s+echo on off/, [ grep { is_switch($_) } @in_api ], \&flag);
 
 for my $command (qw/create update/) {
     check('docs/queuectl.1', qr/^[.]B queuectl queues $command (.*?)^[.]RE/ms,
-          sub { (flag(@_) . " *\n*, " . help(@_)) =~ s/-/\\-/gr });
+          \@in_api, sub { (flag(@_) . " *\n*" . help(@_)) =~ s/-/\\-/gr });
 }
 
+sub boolean { return $_[0] ? 'true' : 'false' }
+
 my $dashboard = 'src/dashboard/62_queue_settings.js';
-my $list = check($dashboard, qr/^const SETTINGS = \[(.*?)^\]/ms, sub {
+my $list = check($dashboard, qr/^const SETTINGS = \[(.*?)^\]/ms, \@in_api, sub {
     my ($setting) = @_;
 
-    return sprintf '["%s", "*", "%s", "%s", "*%s to %s."]',
+    return sprintf '["%s", "*", "switch", %s, "', $setting->{json},
+                   boolean($setting->{default}) if is_switch($setting);
+    return sprintf '["%s", "*", "%s", "%s", "*%s to %s."',
                    @{$setting}{qw/json unit default/},
                    map { grouped($setting->{$_}) } qw/min max/;
 });
 
-check_list($dashboard, 'json', $list =~ /^ +\["(\w+)"/gm);
+check_list($dashboard, $list =~ /^ +\["(\w+)"/gm);
 
 my $openapi = 'docs/api/openapi.yaml';
 my $schemas = slurp("$top/$openapi");
 
-check($openapi, qr/^    (QueueSettings:.*?)\n\n/ms, sub {
+check($openapi, qr/^    (QueueSettings:.*?)\n\n/ms, \@in_api, sub {
     my ($setting) = @_;
+
+    return "$setting->{json}: {type: boolean" if is_switch($setting);
+
     my $type = "{type: integer, minimum: $setting->{min}, "
                . "maximum: $setting->{max}";
     my ($shared) = $schemas =~ m{^ +$setting->{json}: .*/schemas/(\w+)'}m;
@@ -152,27 +179,35 @@ check($openapi, qr/^    (QueueSettings:.*?)\n\n/ms, sub {
     return $shared && $schemas =~ /^    $shared: \Q$type\E[,}]/m
            ? "$setting->{json}: *$shared" : "$setting->{json}: $type";
 });
-check($openapi, qr/^    Queue:.*?required: \[(.*?)\]/ms, sub { $_[0]{json} });
+check($openapi, qr/^    Queue:.*?required: \[(.*?)\]/ms, \@in_api,
+      sub { $_[0]{json} });
 
-check('docs/api/queues.md', $whole, sub {
+check('docs/api/queues.md', $whole, \@in_api, sub {
     my ($setting) = @_;
 
+    return sprintf '| `%s` | %s | Boolean |', $setting->{json},
+                   boolean($setting->{default}) if is_switch($setting);
     return sprintf '| `%s` | %s *| %s to %s', $setting->{json},
                    map { grouped($setting->{$_}) } qw/default min max/;
 });
 
-check('docs/api/sqs.md', $whole, sub {
+check('docs/api/sqs.md', $whole, [ grep { $_->{sqs} } @plain ], sub {
     my ($setting) = @_;
     my ($min, $max, $default, $other)
         = map { grouped($setting->{$_}) } qw/min max sqs_default default/;
 
-    return "| `$setting->{sqs}` | $min\xe2\x80\x93$max *| $default"
+    return sprintf '| `%s` *| `true`, `false` | `%s` |', $setting->{sqs},
+                   boolean($default) if is_switch($setting);
+    return "| `$setting->{sqs}` *| $min\xe2\x80\x93$max *| $default"
            . ($default eq $other ? ' |' : "; $other ");
 });
 
-check('docs/directives.md', qr/^### queues_queue$(.*?)^### /ms, sub {
+check('docs/directives.md', qr/^### queues_queue$(.*?)^### /ms,
+      [ grep { $_->{conf} } @plain ], sub {
     my ($setting) = @_;
 
+    return sprintf '| `%s=` | `on` or `off` | `%s` |', $setting->{conf},
+                   $setting->{default} ? 'on' : 'off' if is_switch($setting);
     return sprintf '| `%s=` | `%s` to `%s` | `%s` |', $setting->{conf},
                    map { short($setting, $_) } qw/min max default/;
 });
@@ -183,7 +218,8 @@ my %titles = (visibility => 'Visibility timeout', wait => 'Long poll',
               retention => 'Retention',
               delay => 'Delay of a queue, or of an SQS message');
 
-check('docs/limits.md', qr/^[|] \[Queues\](.*?)^[|] \[SQS\]/ms, sub {
+check('docs/limits.md', qr/^[|] \[Queues\](.*?)^[|] \[SQS\]/ms,
+      [ grep { !is_switch($_) && $_->{list} ne 'OPTION' } @plain ], sub {
     my ($setting) = @_;
     my ($number, undef, $unit) = scale($setting, 'max');
     my $limit = grouped($number) . ' ' . ($number == 1 ? $unit =~ s/s$//r : $unit);
@@ -192,7 +228,7 @@ check('docs/limits.md', qr/^[|] \[Queues\](.*?)^[|] \[SQS\]/ms, sub {
     return $title ? "| $title | $limit |" : "| $limit (`$setting->{json}`";
 });
 
-check('docs/internals/queues.md', qr/^[|] Settings field(.*?)\n\n/ms,
+check('docs/internals/queues.md', qr/^[|] Settings field(.*?)\n\n/ms, \@settings,
       sub { "`$_[0]{field}`" });
 
 done_testing();

@@ -26,17 +26,12 @@ static queuectl_exit_e queuectl_queues_policy(queuectl_t *q,
 
 #define queuectl_setting_flag(member, label, ...)  { __VA_ARGS__ },
 
-#define queuectl_setting_field(member, label, flag, ...)                      \
-    { flag, member, QUEUECTL_FIELD_NUMBER },
+#define queuectl_setting_field(member, label, flag, letter, kind, ...)        \
+    { flag, member,                                                           \
+      (kind) == QUEUECTL_TEXT ? QUEUECTL_FIELD_ON_OFF : QUEUECTL_FIELD_NUMBER },
 
 #define QUEUECTL_QUEUES_FLAGS                                                 \
     QUEUECTL_QUEUE_SETTINGS(queuectl_setting_flag)                            \
-    { "content-based-deduplication", 0, QUEUECTL_TEXT, "on|off",              \
-      "Drop identical bodies; needs FIFO or a window" },                      \
-    { "fair-groups", 0, QUEUECTL_TEXT, "on|off",                              \
-      "Standard only: message groups take turns (default: off)" },            \
-    { "max-in-flight-per-group", 0, QUEUECTL_NUMBER, "N",                     \
-      "Implies --fair-groups on, 0-10000 (default: 0, no limit)" },           \
     { "dead-letter-queue", 0, QUEUECTL_TEXT, "QUEUE",                         \
       "Destination for messages that keep failing" },                         \
     { "max-receive-count", 0, QUEUECTL_NUMBER, "N",                           \
@@ -174,11 +169,6 @@ queuectl_queues_settings(queuectl_t *q, queuectl_buf_t *body)
 
     static const queuectl_field_t  settings[] = {
         QUEUECTL_QUEUE_SETTINGS(queuectl_setting_field)
-        { "content-based-deduplication", "contentBasedDeduplication",
-          QUEUECTL_FIELD_ON_OFF },
-        { "fair-groups", "fairGroups", QUEUECTL_FIELD_ON_OFF },
-        { "max-in-flight-per-group", "maxInFlightPerGroup",
-          QUEUECTL_FIELD_NUMBER },
         { NULL, NULL, 0 }
     };
 

@@ -11,7 +11,10 @@
 #include "../text/queuectl_text.h"
 
 
-/* a queue's integer settings: JSON field, label, then a queuectl_flag_t */
+/*
+ * A queue's integers and switches: JSON field, label, then a queuectl_flag_t.
+ * queuectl_show_optional() prints those without a label.
+ */
 
 #define QUEUECTL_QUEUE_SETTINGS(row)                                          \
     row("visibilityTimeoutSeconds", "Visibility timeout",                     \
@@ -34,7 +37,16 @@
         "Message limit, or 0 for none, 0-1000000000 (default: 0)")            \
     row("deduplicationWindowSeconds", "Deduplication window",                 \
         "deduplication-window", 0, QUEUECTL_SECONDS, "TIME",                  \
-        "Standard only: drop repeated ids, 0-1d (default: 0)")
+        "Standard only: drop repeated ids, 0-1d (default: 0)")                \
+    row("contentBasedDeduplication", NULL,                                    \
+        "content-based-deduplication", 0, QUEUECTL_TEXT, "on|off",            \
+        "Drop identical bodies; needs FIFO or a window")                      \
+    row("fairGroups", NULL,                                                   \
+        "fair-groups", 0, QUEUECTL_TEXT, "on|off",                            \
+        "Standard only: message groups take turns (default: off)")            \
+    row("maxInFlightPerGroup", NULL,                                          \
+        "max-in-flight-per-group", 0, QUEUECTL_NUMBER, "N",                   \
+        "Implies --fair-groups on, 0-10000 (default: 0, no limit)")
 
 
 /* a call of one queue, or with a name of NULL of all; body of NULL: none */

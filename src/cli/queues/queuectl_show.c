@@ -58,15 +58,21 @@ queuectl_queue_show(queuectl_t *q, queuectl_span_t span)
     for (i = 0; i < sizeof(settings) / sizeof(settings[0]); i++) {
         value = queuectl_shown_number(queue, settings[i].member);
 
-        if (value <= 0
-            && strcmp(settings[i].member, "deduplicationWindowSeconds") == 0)
+        if (settings[i].label == NULL
+            || (value <= 0
+                && strcmp(settings[i].member, "deduplicationWindowSeconds")
+                   == 0))
         {
             continue;
         }
 
         queuectl_table_add(&t, settings[i].label);
 
-        if (settings[i].kind == QUEUECTL_SECONDS) {
+        if (settings[i].kind == QUEUECTL_TEXT) {
+            item = cJSON_GetObjectItemCaseSensitive(queue, settings[i].member);
+            queuectl_table_add(&t, cJSON_IsTrue(item) ? "on" : "off");
+
+        } else if (settings[i].kind == QUEUECTL_SECONDS) {
             queuectl_table_seconds(&t, value);
 
         } else if (settings[i].kind == QUEUECTL_NUMBER && value == 0) {
