@@ -265,7 +265,7 @@ ngx_queues_param_report_unknown(ngx_queues_params_t *params, ngx_str_t *arg)
     p = names;
 
     for (param = params->table; param->name; param++) {
-        if (!ngx_queues_param_exists(params, param)) {
+        if (params->variant && !ngx_queues_param_exists(params, param)) {
             p = ngx_slprintf(names, last, "with \"%V\", ", params->first - 1);
         }
     }
