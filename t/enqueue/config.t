@@ -87,10 +87,10 @@ __DATA__
 queues_queue o/p;                                        ORGANIZATION/PROJECT/QUEUE
 queues_queue o/p/q/r;                                    ORGANIZATION/PROJECT/QUEUE
 queues_queue o/p/dead;                                   is duplicate
-queues_queue o/p/q color=red;                            invalid "color=red"
-queues_queue o/p/q delay=1 delay=2;                      once each
-queues_queue o/p/q delay=500ms;                          0 to 900 seconds
-queues_queue o/p/q max_message_size=2m;                  1024 to 1048576 bytes
+queues_queue o/p/q color=red;                            unknown parameter "color="
+queues_queue o/p/q delay=1 delay=2;                      duplicate parameter "delay="
+queues_queue o/p/q delay=500ms;                          a time of 0 to 15m
+queues_queue o/p/q max_message_size=2m;                  a size of 1k to 1m
 queues_queue o/p/q content_deduplication=on;             needs "fifo"
 queues_queue o/p/q fifo deduplication_window=1h;         always deduplicates
 queues_queue o/p/q max_receives=3;                       together
@@ -101,7 +101,7 @@ queues_queue o/p/other push=app;                         matches this queue
 queues_queue o/p/q max_concurrency=2;                    need "push="
 queues_queue o/p/q retry=0;                              delays of 1s to 24h
 queues_queue o/p/q push_rate=off;                        need "push="
-queues_queue o/p/q push=app retry=1s retry=2s;           once each
+queues_queue o/p/q push=app retry=1s retry=2s;           duplicate parameter "retry="
 queues_queue o/p/q push=app retry=0;                     delays of 1s to 24h
 queues_queue o/p/q push=app retry=1s,,2s;                delays of 1s to 24h
 queues_queue o/p/q push=app retry=1s,25h;                delays of 1s to 24h
@@ -113,8 +113,8 @@ queues_queue o/p/q push=app push_rate=/s;                requests per period
 queues_queue o/p/q push=app push_rate=1/x;               requests per period
 queues_queue o/p/q push=app push_rate=1/8d;              requests per period
 queues_queue o/p/q fair_groups=yes;                      specify on or off
-queues_queue o/p/q fair_groups=on fair_groups=off;       once each
-queues_queue o/p/q max_in_flight_per_group=10001;        0 to 10000 messages
+queues_queue o/p/q fair_groups=on fair_groups=off;       duplicate parameter "fair_groups="
+queues_queue o/p/q max_in_flight_per_group=10001;        a number of 0 to 10000
 queues_queue o/p/q fair_groups=off max_in_flight_per_group=1;  remove "fair_groups=off"
 queues_queue o/p/q fifo fair_groups=on;                  need a standard queue
 queues_queue o/p/q.fifo max_in_flight_per_group=1;       need a standard queue

@@ -57,10 +57,8 @@ ngx_int_t ngx_queues_api_parameter_error(ngx_conf_t *cf, ngx_str_t *arg,
     const char *rule);
 
 /* Convert the value of "retry=" or "push_rate=" to its stored form. */
-ngx_int_t ngx_queues_api_declare_retry(ngx_conf_t *cf, ngx_str_t *arg,
-    ngx_str_t value, ngx_str_t *stored);
-ngx_int_t ngx_queues_api_declare_rate(ngx_conf_t *cf, ngx_str_t *arg,
-    ngx_str_t value, ngx_str_t *stored);
+ngx_queues_param_reader_t  ngx_queues_api_declare_retry;
+ngx_queues_param_reader_t  ngx_queues_api_declare_rate;
 
 /* Adds the stored pauseOn and burst, which queues_queue cannot express. */
 ngx_int_t ngx_queues_api_declared_merge_policies(ngx_pool_t *pool,

@@ -5,47 +5,53 @@
 #include "../../base/message/ngx_queues_base_queue_name.h"
 
 
-typedef struct {
-    const char  *name;
-    const char  *unit;
-    size_t       offset;
-    int64_t      min;
-    int64_t      max;
-} ngx_queues_api_number_t;
+#define ngx_queues_api_queue_param(text, reader, member, ...)                 \
+    { text, reader, ngx_queues_param_field(ngx_queues_api_declared_t, member),\
+      __VA_ARGS__ }
+
+/* a setting without a name exists only for a variant that is never read */
+#define ngx_queues_api_setting_param(id, column, field, type, json, sqs,      \
+                                     conf, unit, low, high, ...)              \
+    ngx_queues_api_queue_param(conf,                                          \
+        ngx_queues_api_declare_##type(column, unit), settings.column,         \
+        .min = (low), .max = (high), .only = (sizeof(conf) == 1),             \
+        .flags = ngx_queues_api_setting_flags(NGX_QUEUES_STORE_##id)),
+
+#define ngx_queues_api_setting_flags(index)                                   \
+    ((index) == NGX_QUEUES_STORE_RETRY ? NGX_QUEUES_PARAM_LIST                \
+     : (index) == NGX_QUEUES_STORE_BY_CONTENT ? NGX_QUEUES_PARAM_LAST_WINS : 0)
+
+#define ngx_queues_api_declare_INT(column, unit)   ngx_queues_api_in_##unit
+#define ngx_queues_api_declare_SWITCH(...)         ngx_queues_param_switch
+#define ngx_queues_api_declare_TEXT(column, unit)                             \
+    ngx_queues_api_declare_##column
+
+#define ngx_queues_api_in_seconds   ngx_queues_param_seconds
+#define ngx_queues_api_in_bytes     ngx_queues_param_size
+#define ngx_queues_api_in_messages  ngx_queues_param_number
 
 
-#define ngx_queues_api_declared_setting(id, column, field, type, json, sqs,   \
-                                        conf, unit, min, max, ...)            \
-    { conf, unit, offsetof(ngx_queues_api_declared_t, settings.column),       \
-      min, max },
-
-#define ngx_queues_api_declared_name(id, column, field, type, json, sqs,      \
-                                     conf, ...)                               \
-    conf "=, "
-
-#define ngx_queues_api_from_one(member, limit)                                \
-    offsetof(ngx_queues_api_declared_t, member), 1, limit
-
-#define ngx_queues_api_number(declared, number)                               \
-    (*(int64_t *) ((u_char *) (declared) + (number)->offset))
-
-
-static const ngx_queues_api_number_t  ngx_queues_api_numbers[] = {
-    NGX_QUEUES_PACKED_SETTINGS(ngx_queues_api_declared_setting)
-    NGX_QUEUES_EXTRA_SETTINGS(ngx_queues_api_declared_setting)
-    { "max_receives", "receives",
-      ngx_queues_api_from_one(settings.max_receives,
-                              NGX_QUEUES_STORE_RECEIVES_MAX) },
-    { "max_in_flight_per_group", "messages",
-      offsetof(ngx_queues_api_declared_t, settings.group_limit), 0,
-      NGX_QUEUES_STORE_GROUP_LIMIT_MAX },
-    { "push_timeout", "seconds",
-      ngx_queues_api_from_one(target.timeout, NGX_QUEUES_API_TIMEOUT_MAX) },
-    { "batch_size", "messages",
-      ngx_queues_api_from_one(target.batch, NGX_QUEUES_STORE_BATCH_MAX) },
-    { "max_concurrency", "deliveries",
-      ngx_queues_api_from_one(target.concurrency,
-                              NGX_QUEUES_API_CONCURRENCY_MAX) },
+static const ngx_queues_param_t  ngx_queues_api_queue_params[] = {
+    ngx_queues_api_queue_param("fifo", ngx_queues_param_bare, fifo,
+                               .flags = NGX_QUEUES_PARAM_LAST_WINS),
+    NGX_QUEUES_SETTINGS(ngx_queues_api_setting_param)
+    ngx_queues_api_queue_param("dead_letter", ngx_queues_param_text,
+                               dead_letter_name, .flags = 0),
+    ngx_queues_api_queue_param("max_receives", ngx_queues_param_number,
+                               settings.max_receives,
+                               .min = 1, .max = NGX_QUEUES_STORE_RECEIVES_MAX),
+    ngx_queues_api_queue_param("push", ngx_queues_param_text, push, .flags = 0),
+    ngx_queues_api_queue_param("push_timeout", ngx_queues_param_seconds,
+                               target.timeout,
+                               .min = 1, .max = NGX_QUEUES_API_TIMEOUT_MAX),
+    ngx_queues_api_queue_param("batch_size", ngx_queues_param_number,
+                               target.batch,
+                               .min = 1, .max = NGX_QUEUES_STORE_BATCH_MAX),
+    ngx_queues_api_queue_param("max_concurrency", ngx_queues_param_number,
+                               target.concurrency,
+                               .min = 1, .max = NGX_QUEUES_API_CONCURRENCY_MAX),
+    ngx_queues_api_queue_param("push_rate", ngx_queues_api_declare_rate,
+                               target.rate, .flags = 0),
     { .name = NULL }
 };
 
@@ -107,121 +113,13 @@ ngx_queues_api_address(ngx_conf_t *cf, ngx_uint_t argument,
 }
 
 
-static ngx_int_t
-ngx_queues_api_declare_number(ngx_conf_t *cf,
-    ngx_queues_api_declared_t *declared, ngx_str_t *arg)
-{
-    u_char                          rule[64];
-    int64_t                         parsed;
-    ngx_str_t                       value;
-    const ngx_queues_api_number_t  *number;
-
-    for (number = ngx_queues_api_numbers; number->name; number++) {
-        if (ngx_queues_conf_parameter(arg, number->name, &value)) {
-            break;
-        }
-    }
-
-    if (number->name == NULL || ngx_queues_api_number(declared, number) >= 0) {
-        return ngx_queues_api_parameter_error(cf, arg,
-                   "allowed, once each: fifo, content_deduplication=on|off, "
-                   NGX_QUEUES_PACKED_SETTINGS(ngx_queues_api_declared_name)
-                   NGX_QUEUES_EXTRA_SETTINGS(ngx_queues_api_declared_name)
-                   "fair_groups=on|off, max_in_flight_per_group=, "
-                   "dead_letter=, max_receives=, push=, push_timeout=, "
-                   "batch_size=, max_concurrency=, retry=, push_rate=");
-    }
-
-    if (ngx_strcmp(number->unit, "seconds") == 0) {
-        parsed = ngx_parse_time(&value, 1);
-
-    } else if (ngx_strcmp(number->unit, "bytes") == 0) {
-        parsed = ngx_parse_size(&value);
-
-    } else {
-        parsed = ngx_atoi(value.data, value.len);
-    }
-
-    if (parsed < number->min || parsed > number->max) {
-        (void) ngx_sprintf(rule, "specify %L to %L %s%Z", number->min,
-                           number->max, number->unit);
-
-        return ngx_queues_api_parameter_error(cf, arg, (char *) rule);
-    }
-
-    ngx_queues_api_number(declared, number) = parsed;
-
-    return NGX_OK;
-}
-
-
-static ngx_int_t
-ngx_queues_api_declare_parameter(ngx_conf_t *cf,
-    ngx_queues_api_declared_t *declared, ngx_str_t *arg)
-{
-    ngx_str_t                   value;
-    ngx_queues_store_target_t  *target;
-
-    target = &declared->target;
-
-    if (ngx_strcmp(arg->data, "fifo") == 0) {
-        declared->fifo = 1;
-
-    } else if (ngx_strcmp(arg->data, "content_deduplication=on") == 0) {
-        declared->settings.by_content = 1;
-
-    } else if (ngx_strcmp(arg->data, "content_deduplication=off") == 0) {
-        declared->settings.by_content = 0;
-
-    } else if (ngx_queues_conf_parameter(arg, "fair_groups", &value)
-               && declared->settings.fair_groups < 0)
-    {
-        declared->settings.fair_groups = ngx_queues_text_is(&value, "on");
-
-        if (!declared->settings.fair_groups
-            && !ngx_queues_text_is(&value, "off"))
-        {
-            return ngx_queues_api_parameter_error(cf, arg, "specify on or off");
-        }
-
-    } else if (ngx_queues_conf_parameter(arg, "dead_letter", &value)
-               && declared->dead_letter_name.len == 0)
-    {
-        declared->dead_letter_name = value;
-
-    } else if (ngx_queues_conf_parameter(arg, "push", &value)
-               && declared->push.len == 0)
-    {
-        declared->push = value;
-
-    } else if (ngx_queues_conf_parameter(arg, "retry", &value)
-               && target->retry.data == NULL)
-    {
-        return ngx_queues_api_declare_retry(cf, arg, value, &target->retry);
-
-    } else if (ngx_queues_conf_parameter(arg, "push_rate", &value)
-               && target->rate.data == NULL)
-    {
-        return ngx_queues_api_declare_rate(cf, arg, value, &target->rate);
-
-    } else {
-        return ngx_queues_api_declare_number(cf, declared, arg);
-    }
-
-    return NGX_OK;
-}
-
-
 char *
 ngx_queues_api_declare(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 {
     ngx_queues_conf_main_t *qmcf = conf;
 
-    int64_t                         delay, retention;
-    ngx_str_t                      *args;
-    ngx_uint_t                      i;
-    ngx_queues_api_declared_t      *declared;
-    const ngx_queues_api_number_t  *number;
+    int64_t                     delay, retention;
+    ngx_queues_api_declared_t  *declared;
 
     declared = ngx_pcalloc(cf->pool, sizeof(ngx_queues_api_declared_t));
 
@@ -237,24 +135,27 @@ ngx_queues_api_declare(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
         return "is duplicate for this queue";
     }
 
-    for (number = ngx_queues_api_numbers; number->name; number++) {
-        ngx_queues_api_number(declared, number) = -1;
-    }
-
-    args = cf->args->elts;
-
     ngx_queues_store_settings_init(&declared->settings);
 
-    declared->fifo = (ngx_strstr(args[1].data, ".fifo") != NULL);
+    declared->fifo = (ngx_strstr(declared->address.path.data, ".fifo") != NULL);
+    declared->target.timeout = -1;
+    declared->target.batch = -1;
+    declared->target.concurrency = -1;
 
-    for (i = 2; i < cf->args->nelts; i++) {
-        if (ngx_queues_api_declare_parameter(cf, declared, &args[i]) != NGX_OK)
-        {
-            return NGX_CONF_ERROR;
-        }
+    if (ngx_queues_params_read(cf, 2, ngx_queues_api_queue_params, 0, declared)
+        != NGX_OK)
+    {
+        return NGX_CONF_ERROR;
     }
 
     ngx_queues_api_declared_check_retry(cf, declared);
+
+    /* with "push=", the retry policy is the subscription's */
+
+    if (declared->push.len) {
+        declared->target.retry = declared->settings.retry;
+        ngx_str_null(&declared->settings.retry);
+    }
 
     delay = declared->settings.delay;
     retention = declared->settings.retention;
@@ -263,8 +164,8 @@ ngx_queues_api_declare(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
         ngx_conf_log_error(NGX_LOG_WARN, cf, 0,
                            "the delay of queue \"%V\" (%L seconds) is not "
                            "shorter than its retention (%L seconds), so sends "
-                           "with that delay are rejected", &args[1], delay,
-                           retention);
+                           "with that delay are rejected",
+                           &declared->address.path, delay, retention);
     }
 
     declared->qmcf = qmcf;
@@ -372,8 +273,6 @@ ngx_queues_api_declared_link(ngx_queues_api_declared_t *declared)
     target = &declared->target;
 
     if (declared->push.len == 0) {
-        declared->settings.retry = target->retry;
-
         return target->timeout < 0 && target->batch < 0
                && target->concurrency < 0 && target->rate.data == NULL
                ? NULL

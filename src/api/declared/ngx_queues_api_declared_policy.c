@@ -4,33 +4,33 @@
 #include "ngx_queues_api_declared.h"
 
 
-ngx_int_t
-ngx_queues_api_declare_retry(ngx_conf_t *cf, ngx_str_t *arg, ngx_str_t value,
-    ngx_str_t *stored)
+const char *
+ngx_queues_api_declare_retry(ngx_conf_t *cf, const ngx_queues_param_t *param,
+    ngx_str_t *value, void *stored)
 {
     ngx_int_t                 seconds;
     ngx_str_t                 delay;
     ngx_queues_store_retry_t  retry = { .ndelays = 0 };
 
-    if (ngx_queues_text_is(&value, "off")) {
-        value.len = 0;
+    if (ngx_queues_text_is(value, "off")) {
+        value->len = 0;
     }
 
-    while (ngx_queues_base_word(&value, ',', &delay) == NGX_OK) {
+    while (ngx_queues_base_word(value, ',', &delay) == NGX_OK) {
         seconds = ngx_parse_time(&delay, 1);
 
         if (seconds < 1 || seconds > NGX_QUEUES_STORE_RETRY_DELAY_MAX
             || retry.ndelays == NGX_QUEUES_STORE_DELAYS_MAX)
         {
-            return ngx_queues_api_parameter_error(cf, arg,
-                             "specify \"off\", or 1 to 20 delays of 1s to 24h, "
-                             "as in \"5s,1m,2h\"");
+            return "specify \"off\", or 1 to 20 delays of 1s to 24h, as in "
+                   "\"5s,1m,2h\"";
         }
 
         retry.delays[retry.ndelays++] = (uint32_t) seconds;
     }
 
-    return ngx_queues_store_retry_print(cf->pool, &retry, stored);
+    return ngx_queues_store_retry_print(cf->pool, &retry, stored) == NGX_OK
+           ? NULL : NGX_CONF_ERROR;
 }
 
 
@@ -52,15 +52,15 @@ ngx_queues_api_rate_period(ngx_str_t *text)
 }
 
 
-ngx_int_t
-ngx_queues_api_declare_rate(ngx_conf_t *cf, ngx_str_t *arg, ngx_str_t value,
-    ngx_str_t *stored)
+const char *
+ngx_queues_api_declare_rate(ngx_conf_t *cf, const ngx_queues_param_t *param,
+    ngx_str_t *value, void *stored)
 {
     ngx_str_t                requests;
     ngx_queues_store_rate_t  rate = { .burst = 1 };
 
-    if (!ngx_queues_text_is(&value, "off")) {
-        (void) ngx_queues_base_word(&value, '/', &requests);
+    if (!ngx_queues_text_is(value, "off")) {
+        (void) ngx_queues_base_word(value, '/', &requests);
 
         /* "10r/s", as in limit_req_zone */
 
@@ -69,20 +69,20 @@ ngx_queues_api_declare_rate(ngx_conf_t *cf, ngx_str_t *arg, ngx_str_t value,
         }
 
         rate.requests = ngx_atoi(requests.data, requests.len);
-        rate.period = ngx_queues_api_rate_period(&value);
+        rate.period = ngx_queues_api_rate_period(value);
 
         if (rate.requests < 1
             || rate.requests > NGX_QUEUES_STORE_RATE_REQUESTS_MAX
             || rate.period < 1
             || rate.period > NGX_QUEUES_STORE_RATE_PERIOD_MAX)
         {
-            return ngx_queues_api_parameter_error(cf, arg,
-                          "specify \"off\", or 1 to 1000000 requests per "
-                          "period of 1s to 7d, as in \"100/m\" or \"5/10s\"");
+            return "specify \"off\", or 1 to 1000000 requests per period of "
+                   "1s to 7d, as in \"100/m\" or \"5/10s\"";
         }
     }
 
-    return ngx_queues_store_rate_print(cf->pool, &rate, stored);
+    return ngx_queues_store_rate_print(cf->pool, &rate, stored) == NGX_OK
+           ? NULL : NGX_CONF_ERROR;
 }
 
 
@@ -132,7 +132,7 @@ ngx_queues_api_declared_check_retry(ngx_conf_t *cf,
     ngx_queues_store_retry_t     retry;
     ngx_queues_store_settings_t  settings;
 
-    (void) ngx_queues_store_retry_parse(&declared->target.retry, &retry);
+    (void) ngx_queues_store_retry_parse(&declared->settings.retry, &retry);
 
     if (retry.ndelays == 0) {
         return;

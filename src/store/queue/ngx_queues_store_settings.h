@@ -18,8 +18,9 @@
  * or "" for none; the unit, minimum, maximum, default, and the default of a
  * queue that SQS creates.
  *
- * The type is INT, SWITCH (0 or 1) or TEXT.  A text is empty by default, and
- * each API has its own syntax for it, and a reader named after its column.
+ * The type is INT (in seconds, bytes or messages), SWITCH (0 or 1) or TEXT.  A
+ * text is empty by default.  Each API has its own syntax for it, and a reader
+ * named after its column.
  *
  * The lists differ in how Redis stores them.  The first two are also in the
  * packed descriptor and at fixed positions of stored replies.  Older nodes read
@@ -29,34 +30,34 @@
 #define NGX_QUEUES_PACKED_SETTINGS(row)                                       \
     row(VISIBILITY, visibility, "vt", INT,                                    \
         "visibilityTimeoutSeconds", "VisibilityTimeout", "visibility_timeout",\
-        "seconds", 0, 43200, 30, 30)                                          \
+        seconds, 0, 43200, 30, 30)                                            \
     row(WAIT, wait, "wait", INT,                                              \
         "receiveWaitSeconds", "ReceiveMessageWaitTimeSeconds", "receive_wait",\
-        "seconds", 0, 20, 0, 0)                                               \
+        seconds, 0, 20, 0, 0)                                                 \
     row(RETENTION, retention, "ret", INT,                                     \
         "retentionSeconds", "MessageRetentionPeriod", "retention",            \
-        "seconds", 60, 1209600, 345600, 345600)                               \
+        seconds, 60, 1209600, 345600, 345600)                                 \
     row(DELAY, delay, "delay", INT,                                           \
         "delaySeconds", "DelaySeconds", "delay",                              \
-        "seconds", 0, 900, 0, 0)                                              \
+        seconds, 0, 900, 0, 0)                                                \
     row(MAX_BYTES, max_bytes, "max", INT,                                     \
         "maxMessageBytes", "MaximumMessageSize", "max_message_size",          \
-        "bytes", 1024, 1048576, 262144, 1048576)
+        bytes, 1024, 1048576, 262144, 1048576)
 
 #define NGX_QUEUES_CONTENT_SETTINGS(row)                                      \
     row(BY_CONTENT, by_content, "cbd", SWITCH,                                \
         "contentBasedDeduplication", "ContentBasedDeduplication",             \
-        "content_deduplication", "", 0, 1, 0, 0)
+        "content_deduplication", none, 0, 1, 0, 0)
 
 /* Append new settings here.  Each has a copy in the state hash. */
 
 #define NGX_QUEUES_EXTRA_SETTINGS(row)                                        \
     row(MAX_BACKLOG, max_backlog, "mx", INT,                                  \
         "maxBacklog", "MaxBacklog", "max_backlog",                            \
-        "messages", 0, 1000000000, 0, 0)                                      \
+        messages, 0, 1000000000, 0, 0)                                        \
     row(DEDUPLICATION_WINDOW, deduplication_window, "dd", INT,                \
         "deduplicationWindowSeconds", "DeduplicationWindowSeconds",           \
-        "deduplication_window", "seconds", 0, 86400, 0, 0)
+        "deduplication_window", seconds, 0, 86400, 0, 0)
 
 /*
  * These share one copy, whose format is fixed.  ngx_queues_store_policy.h
@@ -66,16 +67,16 @@
 #define NGX_QUEUES_OPTION_SETTINGS(row)                                       \
     row(RETRY, retry, "rp", TEXT,                                             \
         "retryPolicy", "RetryDelaysSeconds", "retry",                         \
-        "", 0, 0, 0, 0)                                                       \
+        none, 0, 0, 0, 0)                                                     \
     row(PAUSED, paused, "pa", SWITCH,                                         \
         "", "Paused", "",                                                     \
-        "", 0, 1, 0, 0)                                                       \
+        none, 0, 1, 0, 0)                                                     \
     row(FAIR_GROUPS, fair_groups, "fg", SWITCH,                               \
         "fairGroups", "FairGroups", "fair_groups",                            \
-        "", 0, 1, 0, 0)                                                       \
+        none, 0, 1, 0, 0)                                                     \
     row(GROUP_LIMIT, group_limit, "gl", INT,                                  \
         "maxInFlightPerGroup", "MaxInFlightPerGroup",                         \
-        "max_in_flight_per_group", "messages", 0, 10000, 0, 0)
+        "max_in_flight_per_group", messages, 0, 10000, 0, 0)
 
 /* in the order of a response of the Queues API */
 

@@ -1,0 +1,65 @@
+#!/usr/bin/perl
+
+# The exact messages for mistakes in the parameters of queues_queue.
+
+use strict;
+use warnings;
+
+use Test::More;
+
+use NgxQueues::Server;
+use NgxQueues::Settings 'settings';
+
+my $server = NgxQueues::Server->new(redis => { start => 0 }, start => 0);
+
+# nginx -t must log these lines, and pass unless one of them is an error.
+
+sub reports {
+    my ($parameters, @expected) = @_;
+
+    $server->configure(http => "queues_push off; queues_queue o/p/q $parameters;");
+
+    my ($valid, $output) = $server->test_configuration;
+    my @lines = $output =~ /^nginx: (\[.*?)(?: in \S+:\d+)?$/mg;
+
+    return is_deeply([ !!$valid, @lines ],
+                     [ !grep({ /^\[emerg\]/ } @expected), @expected ], $parameters);
+}
+
+reports('retention=30d',
+        '[emerg] invalid "retention=30d" in "queues_queue": specify a time of 1m to 14d');
+reports('retry=5s, 1m, 5m retention=1d',
+        '[emerg] invalid "retry=5s, 1m, 5m" in "queues_queue": remove the spaces, as in '
+        . '"retry=5s,1m,5m"');
+reports('retention=1d retention=2d',
+        '[emerg] duplicate parameter "retention=" in "queues_queue": specify it once');
+reports('retention=',
+        '[emerg] empty parameter "retention=" in "queues_queue": write retention=VALUE, '
+        . 'without spaces');
+reports('retention="1d"',
+        '[warn] misplaced quotes in "queues_queue" become part of the value: replace '
+        . 'retention="1d" with "retention=1d"',
+        '[emerg] invalid "retention="1d"" in "queues_queue": specify a time of 1m to 14d');
+
+# "paused" is a setting that has no name in nginx.conf.
+
+my $names = join ', ', 'fifo', map { "$_=" } (grep { $_ } map { $_->{conf} } settings()),
+    qw/dead_letter max_receives push push_timeout batch_size max_concurrency push_rate/;
+
+reports("${_}on", qq{[emerg] unknown parameter "$_" in "queues_queue": use one of $names})
+    for 'paused=', '=';
+
+# Released versions accept these repeats.  Only "on" needs a window or "fifo".
+
+my $repeat = '[warn] duplicate parameter "%s" in "queues_queue": specify it once; '
+             . 'the last one applies';
+
+reports('fifo fifo', sprintf $repeat, 'fifo');
+reports("${_}content_deduplication=on content_deduplication=off",
+        sprintf $repeat, 'content_deduplication=') for '', 'deduplication_window=1m ';
+reports('content_deduplication=off content_deduplication=on',
+        sprintf($repeat, 'content_deduplication='),
+        '[emerg] invalid "queues_queue o/p/q": "content_deduplication=on" needs "fifo" or '
+        . '"deduplication_window="');
+
+done_testing;
