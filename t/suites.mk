@@ -1,5 +1,5 @@
-# Which make target runs which test files. A new file joins "make test" and
-# "make sanitize" unless it is listed here.
+# Which make target runs which test files. A new file joins "make test-all",
+# "make sanitize" and CI without being listed here.
 
 tests = $(wildcard $(patsubst %,t/%.t,$(1)))
 
@@ -35,16 +35,44 @@ SLOW_TESTS := $(call tests,soak/* redis/registry queues/maintenance \
     pubsub/push_rejected push/breaker enqueue/declared_failures \
     redis/loss_history redis/background_errors config/slow_reload)
 
-QUICK_TESTS := $(filter-out $(TOOL_TESTS) $(SLOW_TESTS),$(ALL_TESTS))
+# "make test": the main path of every feature, and the files that check more
+# without sanitizers (secret_memory, body_limits and queen/metrics).
+
+QUICK_TESTS := $(call tests,admin/health admin/log_variables admin/metrics \
+    auth/auth auth/jwt auth/keys_file auth/secret_memory auth/secret_rotation \
+    backlog/cleanup backlog/read backlog/send \
+    cli/doctor cli/story \
+    config/config config/locations config/parameters config/project_limit \
+    config/reload dashboard/page docs/links docs/log_lines docs/settings \
+    engine/queue/delivery engine/queue/functions \
+    enqueue/copy enqueue/declared_retry enqueue/enqueue enqueue/fallback \
+    enqueue/groups enqueue/mirror enqueue/request enqueue/unwrap enqueue/verify \
+    http/body_limits http/cors http/paths \
+    pubsub/ack pubsub/dead_letter pubsub/filter pubsub/ordering pubsub/publish \
+    pubsub/push pubsub/snapshots pubsub/topics \
+    push/groups push/headers push/location_request push/on push/push push/raw \
+    push/retry_after push/subscriptions push/targets \
+    queen/ack queen/dlq queen/metrics queen/pop queen/push queen/tx \
+    queen/walkthrough \
+    queues/dead_letters queues/deduplication queues/failure_reasons queues/fifo \
+    queues/groups queues/import queues/max_backlog queues/pause queues/peek \
+    queues/queues queues/receipts queues/receive queues/receive_ack \
+    queues/redrive queues/retries queues/schedule queues/send queues/send_calls \
+    queues/visibility queues/waiters \
+    redis/cluster_coalescing redis/failover redis/full redis/modes redis/tls \
+    replies/pull replies/push schedule/runs \
+    source/build source/format \
+    sqs/interfaces sqs/queues sqs/receipts sqs/signature)
 
 # With REDIS=cluster or REDIS=sentinel, "make test" runs the API tests, except
 # those that need a single server's transactions, files or statistics.
 
 ifneq ($(filter cluster sentinel,$(REDIS)),)
 QUICK_TESTS := $(filter-out $(call tests,pubsub/damage queen/damage \
-    queen/faults queen/limits push/headers push/subscription_secrets), \
+    queen/faults queen/limits push/headers push/subscription_secrets) \
+    $(TOOL_TESTS) $(SLOW_TESTS), \
     $(filter $(patsubst %,t/%/%,admin queues queen pubsub push sqs) \
-             t/replies/nodes.t,$(QUICK_TESTS)))
+             t/replies/nodes.t,$(ALL_TESTS)))
 endif
 
 # "make cluster-test" runs this sample on a cluster. On the newer server it adds
@@ -105,7 +133,7 @@ CI_TESTS := $(filter-out $(TOPOLOGY_SOAKS) $(OLD_UPGRADE_TESTS) \
 
 CI_SANITIZED := $(filter-out $(UNSANITIZED_TESTS),$(CI_TESTS))
 CI_REMAINING := $(filter-out $(QUICK_TESTS) $(CI_SANITIZED),$(CI_TESTS))
-CI_COMPUTING := $(filter t/engine/% t/unit/% t/fuzz/%,$(CI_REMAINING))
+CI_COMPUTING := $(filter t/engine/% t/unit/% t/fuzz/% t/source/%,$(CI_REMAINING))
 CI_WAITING   := $(filter-out $(CI_COMPUTING),$(CI_REMAINING))
 
 # Long files start first, so that none runs alone at the end.
